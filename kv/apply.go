@@ -176,6 +176,7 @@ func (s *Store) start(c *command.Call, cmd *Command, a *admission) {
 	c.Databases, c.NoTouch = cmd.databases(), cmd.NoTouch
 	c.Args, c.MaxValue, c.Shard, c.Crossed = cmd.Args, cmd.limit(), a.shard, a.crossed
 	c.Waiting, c.FromSource = cmd.Waiting, cmd.fromSource
+	c.FromValkey = cmd.fromValkey
 	s.stats.lookups.present = command.Lookups{}
 	if s.attempt.running {
 		s.attempt.limit(&s.budget)

@@ -74,6 +74,7 @@ type Command struct {
 	Args    [][]byte // name and arguments
 
 	fromSource bool // see [command.Call.FromSource]; a step implies it, so it has no encoding
+	fromValkey bool // the same for [command.Call.FromValkey]
 }
 
 // The flags of an encoded command, in the order of their bits in the log.

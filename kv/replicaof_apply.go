@@ -7,6 +7,7 @@ import (
 	"diskv/internal/release"
 	"diskv/internal/script"
 	"diskv/internal/upstream"
+	"diskv/internal/valkeyjson"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/program"
@@ -82,6 +83,9 @@ func appendFirstKeys(keys [][]byte, units []upstream.Unit) [][]byte {
 // left.
 func (s *Store) executeFromSource(cmd *Command, commands [][][]byte, full bool) (o *linkError) {
 	defer s.endCommand()
+	if s.has(release.ModuleStreams) {
+		cmd.fromValkey = valkeyjson.Unmark(commands)
+	}
 	a := &s.admitted
 	*a = admission{}
 	if len(commands) == 1 {

@@ -20,7 +20,7 @@ const module = "diskv"
 
 // pure are the packages that decide. They take the time, the disk's answers and
 // chance as inputs, so that the same inputs always give the same outputs.
-var pure = []string{"paxos", "replica", "kv", "shard", "internal/acl", "internal/audience", "internal/backlog", "internal/datatype", "internal/geo", "internal/lua", "internal/ordered", "internal/hll", "internal/indexdef", "internal/jsondoc", "internal/jsonpath", "internal/rdb", "internal/ingest", "internal/script", "internal/seq", "internal/stream", "internal/paged", "internal/bitmap", "internal/origin", "internal/upstream", "internal/switchover", "server/dispatch", "internal/groupopt", "internal/sizing", "internal/health"}
+var pure = []string{"paxos", "replica", "kv", "shard", "internal/acl", "internal/audience", "internal/backlog", "internal/datatype", "internal/geo", "internal/lua", "internal/ordered", "internal/hll", "internal/indexdef", "internal/jsondoc", "internal/jsonpath", "internal/valkeyjson", "internal/rdb", "internal/ingest", "internal/script", "internal/seq", "internal/stream", "internal/paged", "internal/bitmap", "internal/origin", "internal/upstream", "internal/switchover", "server/dispatch", "internal/groupopt", "internal/sizing", "internal/health"}
 
 // arrows says which packages of this module each may import. A directory
 // without a line may import none, and everything below a directory has that
@@ -32,7 +32,7 @@ var arrows = map[string][]string{
 	"replica":  {"replica/internal", "paxos", "internal/sizing", "internal/groupopt", "internal/coroutine", "internal/origin", "internal/release", "internal/wire"},
 	"shard":    {"internal/wire"},
 	"kv": {
-		"internal/ordered", "kv/internal", "kv/internal/types/stream", "internal/indexdef", "shard", "internal/datatype", "internal/groupopt", "internal/acl", "internal/audience", "internal/backlog", "internal/origin", "internal/upstream", "internal/switchover", "internal/piece", "internal/rdb", "internal/script", "internal/seq", "internal/stream", "internal/paged",
+		"internal/ordered", "internal/valkeyjson", "kv/internal", "kv/internal/types/stream", "internal/indexdef", "shard", "internal/datatype", "internal/groupopt", "internal/acl", "internal/audience", "internal/backlog", "internal/origin", "internal/upstream", "internal/switchover", "internal/piece", "internal/rdb", "internal/script", "internal/seq", "internal/stream", "internal/paged",
 		"internal/release", "internal/record", "internal/wire", "internal/resp",
 	},
 	// No package below kv imports kv, so no command can name the store.
@@ -42,7 +42,7 @@ var arrows = map[string][]string{
 	},
 	"kv/internal/types": {
 		"kv/internal/types", "kv/internal/value", "kv/internal/dated", "kv/internal/draft", "kv/internal/command", "kv/internal/effect", "kv/internal/keyspace", "kv/internal/work",
-		"shard", "internal/bitmap", "internal/datatype", "internal/geo", "internal/hll", "internal/jsondoc", "internal/jsonpath", "internal/lua/portable", "internal/rdb", "internal/release", "internal/resp", "internal/seq", "internal/stream",
+		"shard", "internal/bitmap", "internal/datatype", "internal/geo", "internal/hll", "internal/jsondoc", "internal/jsonpath", "internal/valkeyjson", "internal/lua/portable", "internal/rdb", "internal/release", "internal/resp", "internal/seq", "internal/stream",
 	},
 	"kv/internal/search": {
 		"kv/internal/search", "internal/indexdef", "kv/internal/command", "kv/internal/dated", "kv/internal/draft", "kv/internal/image", "kv/internal/keyspace", "kv/internal/work", "shard",
@@ -104,7 +104,7 @@ var arrows = map[string][]string{
 	"server/internal/clientlist":  {"internal/resp"},
 	"server/internal/duty":        {"server/internal/settings", "server/internal/stats", "server/monitor", "server/node", "replica", "kv", "internal/release"},
 	"server/internal/allkeys":     {"kv", "shard", "internal/resp"},
-	"server/internal/follow":      {"internal/sockets", "internal/indexdef", "internal/respconn", "server/config", "server/node", "replica", "paxos", "kv", "shard", "internal/certs", "internal/ingest", "internal/rdb", "internal/release", "internal/resp", "internal/switchover", "internal/upstream"},
+	"server/internal/follow":      {"internal/valkeyjson", "internal/sockets", "internal/indexdef", "internal/respconn", "server/config", "server/node", "replica", "paxos", "kv", "shard", "internal/certs", "internal/ingest", "internal/rdb", "internal/release", "internal/resp", "internal/switchover", "internal/upstream"},
 	"server/internal/graphs":      {"server/node", "replica", "kv"},
 	"server/internal/guard":       {"datadir", "internal/iolock"},
 	"server/internal/idle":        {"server/node", "replica", "internal/collector"},
@@ -143,6 +143,7 @@ var arrows = map[string][]string{
 	"internal/lua":            {"internal/lua"},
 	"internal/piece":          {"internal/seq"},
 	"internal/jsondoc":        {"internal/piece", "internal/seq"},
+	"internal/valkeyjson":     {"internal/jsondoc", "internal/jsonpath"},
 	"internal/jsonpath":       {"internal/jsondoc"},
 	"internal/paged":          {"internal/seq"},
 	"internal/cli":            {"internal/input", "internal/release"},

@@ -140,6 +140,14 @@ func TestFromStream(t *testing.T) {
 	for line, want := range map[string]string{
 		"ft.create i": "FT._CREATEIFNX i", "_FT.DROPINDEX i DD": "FT._DROPINDEXIFX i DD", "_FT._ALTERIFNX i": "FT._ALTERIFNX i",
 		"_FT": "_FT", "BF.ADD k": "BF.ADD k", "PING diskv-index": "PING diskv-index", "": "",
+
+		"_FT._DROPINDEXIFX i _FORCEKEEPDOCS": "FT._DROPINDEXIFX i",
+		"FT._DROPIFX i _FORCEKEEPDOCS":       "FT._DROPINDEXIFX i",
+
+		"FT.CREATE i withoffsets NOSTOPWORDS MINSTEMSIZE 4 SCHEMA t TEXT NOSUFFIXTRIE tag TAG": "FT._CREATEIFNX i STOPWORDS 0 SCHEMA t TEXT tag TAG",
+		"FT.CREATE i PREFIX 2 SCHEMA WITHOFFSETS MINSTEMSIZE 5 SCHEMA NOSUFFIXTRIE TAG":        "FT._CREATEIFNX i PREFIX 2 SCHEMA WITHOFFSETS MINSTEMSIZE 5 SCHEMA NOSUFFIXTRIE TAG",
+		"FT.CREATE i PUNCTUATION " + usualPunctuation + " SCHEMA t TEXT WEIGHT 1 NOSUFFIXTRIE": "FT._CREATEIFNX i SCHEMA t TEXT WEIGHT 1",
+		"FT.CREATE i PREFIX 9": "FT._CREATEIFNX i PREFIX 9",
 	} {
 		require.Equal(t, want, string(bytes.Join(FromStream(bytes.Fields([]byte(line))), []byte(" "))))
 	}

@@ -119,6 +119,10 @@ const (
 	usualStemSize       = "4"
 )
 
+func isUsualPunctuation(marks string) bool {
+	return strings.Trim(marks, usualPunctuation+optionalPunctuation)+strings.Trim(usualPunctuation, marks) == ""
+}
+
 func (i *Info) readOptions(top table) {
 	for _, option := range sortedTexts(top["index_options"]) {
 		switch option {
@@ -142,7 +146,7 @@ func (i *Info) readOptions(top table) {
 			i.add(counted("STOPWORDS", slices.Compact(words))...)
 		}
 	}
-	if marks := top.take("punctuation"); strings.Trim(marks, usualPunctuation+optionalPunctuation)+strings.Trim(usualPunctuation, marks) != "" {
+	if marks := top.take("punctuation"); !isUsualPunctuation(marks) {
 		i.addOption("PUNCTUATION", marks, "")
 	}
 	i.addOption("MINSTEMSIZE", top.take("min_stem_size"), usualStemSize)

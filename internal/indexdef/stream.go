@@ -2,6 +2,7 @@ package indexdef
 
 import (
 	"bytes"
+	"slices"
 	"strings"
 
 	"diskv/internal/wire"
@@ -17,9 +18,11 @@ func Wrap(args [][]byte) []byte { return appendList([]byte(AuxField), args) }
 // RepeatSeed begins the seed of a DISKV.FEED after which the feed repeats all definitions.
 const RepeatSeed = "indexes:"
 
+const dropWithKeys = "FT._DROPIFX"
+
 // repeatable has the forms of commands that succeed if their work is done already.
 var repeatable = map[string]string{
-	"FT.CREATE": Create, "FT.ALTER": Alter, "FT.DROPINDEX": Drop, "FT.DROP": "FT._DROPIFX", "FT.ALIASADD": SetAlias, "FT.ALIASDEL": DeleteAlias,
+	"FT.CREATE": Create, "FT.ALTER": Alter, "FT.DROPINDEX": Drop, "FT.DROP": dropWithKeys, "FT.ALIASADD": SetAlias, "FT.ALIASDEL": DeleteAlias,
 }
 
 // FromStream returns a command of another server's stream as diskv executes it. It undoes [Wrap], and drops the _ of the names _FT.*.
@@ -38,8 +41,16 @@ func FromStream(args [][]byte) [][]byte {
 	if len(bare) < 3 || bare[2] != '.' || !bytes.EqualFold(bare[:2], []byte("FT")) {
 		return args
 	}
-	if name, ok := repeatable[strings.ToUpper(string(bare))]; ok {
-		bare = []byte(name)
+	name := strings.ToUpper(string(bare))
+	if name == "FT.CREATE" && len(args) > 2 { // Redis sends another name
+		args = slices.Concat(args[:2], withoutValkeyOptions(args[2:]))
+	}
+	if other, ok := repeatable[name]; ok {
+		name, bare = other, []byte(other)
+	}
+	// Redis marks each drop like this, and sends a deletion for each key that goes with the index.
+	if (name == Drop || name == dropWithKeys) && len(args) == 3 && is(args[2], "_FORCEKEEPDOCS") {
+		return [][]byte{[]byte(Drop), args[1]}
 	}
 	return append([][]byte{bare}, args[1:]...)
 }

@@ -85,6 +85,8 @@ func (w *walker) holds(c *condition, present jsondoc.Node) bool {
 	a, aCount := w.matches(&c.left, present, 2)
 	b, bCount := w.matches(&c.right, present, 2)
 	switch {
+	case w.valkey && (aCount != 1 || bCount != 1 || !alike(a, b)):
+		return false
 	case aCount != 1 || bCount != 1: // as in Redis, two absent values are not equal
 		return c.operator == "!="
 	case c.operator == "==", c.operator == "!=":

@@ -17,6 +17,7 @@ import (
 type Path struct {
 	segments []segment
 	legacy   bool
+	valkey   bool // its filters have the meaning of valkey-json
 }
 
 // segment leads from a value to those of its children that the selectors name.
@@ -65,22 +66,22 @@ func (p *Path) Single() bool {
 }
 
 // CutName separates the last name from a path other than the root. ok is false if it ends otherwise.
-// The path must be [Path.Single].
+// The path must be [Path.Single], or [Path.EndsInName].
 func (p *Path) CutName() (parent *Path, name []byte, ok bool) {
 	last := len(p.segments) - 1
 	s := &p.segments[last].selectors[0]
-	return &Path{p.segments[:last], p.legacy}, s.name, s.kind == byName
+	return &Path{p.segments[:last], p.legacy, p.valkey}, s.name, s.kind == byName
 }
 
 // Each yields the matches. They are paid from the budget of the root.
 func (p *Path) Each(root jsondoc.Node, yield func(jsondoc.Node) bool) {
-	w := walker{root: root, budget: root.Budget(), yield: func(n jsondoc.Node, _ jsondoc.Place) bool { return yield(n) }}
+	w := walker{root: root, budget: root.Budget(), valkey: p.valkey, yield: func(n jsondoc.Node, _ jsondoc.Place) bool { return yield(n) }}
 	w.follow(root, p.segments, nil)
 }
 
 // EachPlace is Each with the place of each match, which is valid during the call.
 func (p *Path) EachPlace(root jsondoc.Node, yield func(jsondoc.Node, jsondoc.Place) bool) {
-	w := walker{root: root, budget: root.Budget(), yield: yield}
+	w := walker{root: root, budget: root.Budget(), valkey: p.valkey, yield: yield}
 	w.follow(root, p.segments, make(jsondoc.Place, 0, 32))
 }
 
@@ -90,16 +91,17 @@ type walker struct {
 	budget  jsondoc.Budget
 	yield   func(jsondoc.Node, jsondoc.Place) bool
 	pattern *pattern // the last one that stood in the document
+	valkey  bool     // as in Path
 }
 
 func (w *walker) follow(n jsondoc.Node, segments []segment, at jsondoc.Place) bool {
 	if len(segments) == 0 {
 		return w.yield(n, at)
 	}
-	if n.Kind() < jsondoc.Array {
+	s := &segments[0]
+	if n.Kind() < jsondoc.Array && (s.descends || !w.testsItself(n, &s.selectors[0])) {
 		return true
 	}
-	s := &segments[0]
 	for i := range s.selectors {
 		if !w.budget.Spend(stepWork) || !w.choose(n, &s.selectors[i], segments[1:], at) {
 			return false
@@ -113,6 +115,8 @@ func (w *walker) choose(n jsondoc.Node, s *selector, rest []segment, at jsondoc.
 	case s.kind == byName:
 		child, found := n.Member(s.name)
 		return !found || w.follow(child, rest, w.named(at, s.name))
+	case w.testsItself(n, s):
+		return !w.holds(s.filter, n) || w.follow(n, rest, at)
 	case s.kind >= byFilter:
 		return w.children(n, s.filter, rest, at)
 	case n.Kind() != jsondoc.Array:

@@ -21,7 +21,7 @@ const (
 	ShardMessages
 	Documents
 	Filters
-	DocumentMerges
+	RedisEdits
 	Indexes
 	RedisIndexes
 	// LongBackSizes is in none of the sets below, because every server can get such a stream in its own form.
@@ -30,7 +30,7 @@ const (
 	// AllFeatures are those that depend on the release of a server.
 	AllFeatures = Documents - 1
 	// OfModules depend on its modules. No dialect has or lacks them, and a replica without them gets a refusal.
-	OfModules = Documents | Filters | DocumentMerges | Indexes | RedisIndexes
+	OfModules = Documents | Filters | RedisEdits | Indexes | RedisIndexes
 	// Essential are the features without which a replica would have other keys or functions. A server that lacks
 	// one gets a refusal while the data has it. The other features are details, and such a server gets the data without them.
 	Essential = Libraries | ClockLibraries | ValkeyLibraries | FieldDates
@@ -47,7 +47,7 @@ var featureTexts = map[Features]string{
 	ShardMessages:   "the messages of SPUBLISH",
 	Documents:       "JSON documents (module ReJSON)",
 	Filters:         "Bloom filters (module bf of Redis)",
-	DocumentMerges:  "the commands JSON.MERGE and JSON.NUMPOWBY",
+	RedisEdits:      "the JSON edits of Redis (those of Valkey need its rdb-dialect)",
 	LongBackSizes:   "the listpacks of Redis 8.6 and Valkey 9.0",
 	Indexes:         "search indexes (module search)",
 	RedisIndexes:    "the search commands of Redis (those of Valkey need its rdb-dialect)",
@@ -67,7 +67,7 @@ func FeatureOfModule(m datatype.Module) Features {
 var typeFeatures = [datatype.Limit]Features{datatype.JSON: Documents, datatype.Bloom: Filters}
 
 // Absent returns the features of modules that a server of the dialect lacks, although it has some modules.
-// Valkey has modules with the same commands, but other filters, no merges, and fewer commands for indexes.
+// Valkey has modules with the same commands, but other filters, other edits, and fewer commands for indexes.
 func (d Dialect) Absent(modules Features) Features {
 	if d.IsValkey() {
 		return OfModules &^ (modules & (Documents | Indexes))
@@ -76,7 +76,7 @@ func (d Dialect) Absent(modules Features) Features {
 		modules |= RedisIndexes
 	}
 	if modules&Documents != 0 {
-		modules |= DocumentMerges
+		modules |= RedisEdits
 	}
 	return OfModules &^ modules
 }

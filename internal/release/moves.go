@@ -10,3 +10,7 @@ const ShortBackSizes = Fourth
 
 // Redis62Payloads gives DUMP the version of Redis 6.2 under that dialect, and not only for streams.
 const Redis62Payloads = Fourth
+
+// ModuleStreams lets a group follow what the modules of its source replicate: an addition to a full filter, and JSON edits
+// with the meaning of Valkey. The feed for a dialect of Valkey has the effects of JSON edits.
+const ModuleStreams = Fourth

@@ -91,6 +91,8 @@ type Call struct {
 	// FromSource marks a command of the server that the group follows. Nothing has expired for
 	// it, because that server sends a deletion when its own clock says so.
 	FromSource bool
+	// FromValkey gives the JSON edits of such a command the meaning of Valkey.
+	FromValkey bool
 	// Searched marks a query whose only key has been looked up. Found is its item, or zero.
 	Searched bool
 	Found    keyspace.Item

@@ -8,7 +8,7 @@ import "strconv"
 //
 // The function runs after a command that has changed something, and gets its first changed key. It
 // returns one command with the same effect in Redis 6.2 to 8 and Valkey 9. That command sees
-// no expired key among the keys of the original one.
+// no expired key among the keys of the original one. An echo that has recorded its commands itself returns nil.
 type Echo func(c *Call, changed []byte) [][]byte
 
 // Echoer is a watcher of the space that follows each [Echo].

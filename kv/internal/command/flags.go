@@ -58,7 +58,6 @@ const (
 	InKeyspace                                        // has @keyspace
 	AllKeys                                           // covers the keys of all served shards
 	NoView                                            // needs more than a view of the keys has, such as the times of access
-	NotInValkey                                       // edits documents, and Valkey's module lacks it
 	endOfPrivateFlags
 )
 

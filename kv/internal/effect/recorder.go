@@ -2,7 +2,6 @@ package effect
 
 import (
 	"cmp"
-	"fmt"
 	"strings"
 
 	"diskv/internal/backlog"
@@ -122,14 +121,21 @@ func (r *Recorder) Echo(c *command.Call, run func(*command.Call), form command.E
 	for _, e := range expired {
 		r.command(e.db, "DEL", e.key)
 	}
-	if c.Spec.Flags&command.NotInValkey != 0 {
-		r.Use(rdb.DocumentMerges, func() string {
-			return fmt.Sprintf("%s of key %.200q in database %d", strings.ToUpper(c.Spec.Name), r.firstKey, c.DB.Number)
-		})
+	if words := form(c, r.firstKey); words != nil {
+		r.command(c.DB.Number, strings.ToUpper(string(words[0])), words[1:]...)
 	}
-	words := form(c, r.firstKey)
-	r.command(c.DB.Number, strings.ToUpper(string(words[0])), words[1:]...)
 	r.firstKey = nil
+}
+
+// InEcho lets a [command.Echo] record commands for a key itself. The change has no old item.
+func InEcho(c *command.Call, key []byte) *Change {
+	for _, w := range c.Space.Watchers() {
+		if r, ok := w.(*Recorder); ok {
+			next, _ := c.DB.Get(shard.Of(key), key)
+			return &Change{unit: &r.unit, db: c.DB.Number, Key: key, Next: next}
+		}
+	}
+	panic("effect: an echo runs without a recorder")
 }
 
 type keyIn struct {

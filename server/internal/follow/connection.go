@@ -37,6 +37,7 @@ type connection struct {
 	streamed bool   // the attempt has reached the stream
 	met      string // the siblings that the log has
 	indexes  sourceIndexes
+	edits    edits
 
 	// The goroutines beside the reader use these.
 	loading atomic.Bool            // a full copy is under way
@@ -119,11 +120,14 @@ func (c *connection) introduce() (err error) {
 	if c.info["cluster_id"] != "" && c.link.level >= release.IdempotentProducers {
 		capabilities = append(capabilities, "capa", "diskv-0.3")
 	}
-	for _, words := range [][]string{capabilities, {"REPLCONF", "version", dialect}} {
-		if _, err := c.socket.ask(words...); err != nil && !refused(err) { // Redis knows no version
-			return err
-		}
+	if _, err := c.socket.ask(capabilities...); err != nil && !refused(err) {
+		return err
 	}
+	_, err = c.socket.ask("REPLCONF", "version", dialect)
+	if err != nil && !refused(err) { // Redis knows no version
+		return err
+	}
+	c.edits = editsOf(c.info, err == nil)
 	return nil
 }
 
@@ -173,6 +177,9 @@ func (c *connection) stream(offset int64) error {
 	units.Translate = l.translate
 	for {
 		u, asks, err := units.Next()
+		if err == nil {
+			err = c.edits.mark(u, l.has)
+		}
 		if isFinal(err) {
 			err = fmt.Errorf("at offset %d of the stream, %w", after.offset, err)
 		}

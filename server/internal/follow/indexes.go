@@ -155,13 +155,13 @@ func (c *connection) askIndexes(ctx context.Context) ([]indexdef.Info, error) {
 	return all, err
 }
 
-// translate is [indexdef.FromStream] for a group that has indexes. Its level may rise during a connection.
+// translate is [indexdef.FromStream] for a group that has indexes.
 func (l *link) translate(args [][]byte) [][]byte {
 	own := indexdef.FromStream(args)
 	if l.level >= release.Indexes || len(own) == 0 || bytes.Equal(own[0], args[0]) {
 		return own
 	}
-	if _, err := l.state(); err == nil && l.level >= release.Indexes {
+	if l.has(release.Indexes) {
 		return own
 	}
 	l.node.Logger().Warn(noIndexes, "command", upstream.Describe(own))

@@ -57,6 +57,14 @@ func (l *link) state() (st upstream.State, err error) {
 	return st, err
 }
 
+// has reports whether the group has a feature level. That may rise during a connection.
+func (l *link) has(needed release.Level) bool {
+	if l.level < needed {
+		_, _ = l.state() // after an error the level stays
+	}
+	return l.level >= needed
+}
+
 // progress is the place in the stream after a step.
 type progress struct {
 	offset int64 // 0: the step is no part of the stream

@@ -187,14 +187,17 @@ func unexpected(line string) error {
 // info is the reply to INFO, by field.
 type info map[string]string
 
-// searchModule is a field of [info] for that module, because the lines of all modules have the same name.
-const searchModule = "module:search"
+// These fields of [info] stand for a module each, because the lines of all modules have the same name.
+const searchModule, redisJSONModule = "module:search", "module:ReJSON"
 
 func (s *socket) info(sections ...string) (info, error) {
 	text, err := s.ask(append([]string{"INFO"}, sections...)...)
 	fields := resp.InfoFields([]byte(text))
 	if indexdef.HasModule(text) {
 		fields[searchModule] = "1"
+	}
+	if strings.Contains(text, "module:name=ReJSON,") {
+		fields[redisJSONModule] = "1"
 	}
 	return fields, err
 }

@@ -15,6 +15,7 @@ import (
 	"diskv/internal/ingest"
 	"diskv/internal/rdb"
 	"diskv/internal/resp"
+	"diskv/internal/valkeyjson"
 	"diskv/kv"
 )
 
@@ -34,6 +35,7 @@ type replay struct {
 	refused    map[string]bool // commands and keys that have a note already
 	arrivals   arrivals
 	bypassed   bool // the last key of an RDB has needed no sandbox
+	fromValkey bool // it has written the RDB, and so the commands after it
 }
 
 // partition is a temporary file of commands, each with its database as the first word.
@@ -87,6 +89,9 @@ func (b baseReceiver) Aux(_, _ []byte) error               { return nil }
 func (b baseReceiver) Note(n ingest.Note) error            { return b.r.Note(n) }
 
 func (r *replay) record(record *rdb.Record) error {
+	if record.Type == rdb.RecordAux && string(record.Key) == "valkey-ver" {
+		r.fromValkey = true
+	}
 	isKey := record.Type == rdb.RecordValue || record.Type == rdb.RecordForeign
 	if isKey {
 		r.bypassed = !r.plan.changes(record.Key)
@@ -153,7 +158,11 @@ func (r *replay) execute(db int, args [][]byte) error {
 		}
 		return nil
 	}
-	err := r.sandbox.Do(db, args)
+	meant := args
+	if r.fromValkey {
+		meant = valkeyjson.Mark(args)
+	}
+	err := r.sandbox.Do(db, meant)
 	if err == nil {
 		return nil
 	}

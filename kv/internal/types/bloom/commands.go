@@ -172,12 +172,19 @@ func addOne(c *command.Call) {
 // answer adds an item, and appends the result. It returns false after an error.
 func (f *filter) answer(item []byte) bool {
 	added, refusal := f.add(item)
-	if refusal != "" {
-		f.C.Fail(refusal)
-		return false
+	c := f.C
+	replicated := c.FromSource && !c.InScript && c.Has(release.ModuleStreams)
+	switch {
+	case refusal == "":
+		replyBool(c, added)
+	case replicated && refusal == errFull: // the source has had the same error, and passes the command on all the same
+		replyBool(c, false)
+	case replicated: // within an array, the error would not stop the link
+		c.Budget.Abandon(refusal)
+	default:
+		c.Fail(refusal)
 	}
-	replyBool(f.C, added)
-	return true
+	return refusal == ""
 }
 
 func replyBool(c *command.Call, answer bool) {

@@ -48,7 +48,7 @@ var commands = specs([]command.Entry{
 		Syntax: "@key [path]", Since: "1.0.0", Complexity: perValue, Summary: "Delete values, like JSON.DEL"},
 	{Name: "json.get", Arity: -2, Flags: reads, Keys: readKey, Run: get, Reply: command.OneValue,
 		Syntax: "@key [INDENT:indent] [NEWLINE:newline] [SPACE:space] [path...]", Since: "1.0.0", Complexity: perValue, Summary: "Return values as JSON text"},
-	{Name: "json.merge", Arity: 4, Flags: grows | command.NotInValkey, Keys: command.OneKey("RW update"), Run: merge,
+	{Name: "json.merge", Arity: 4, Flags: grows, Keys: command.OneKey("RW update"), Run: merge,
 		Syntax: "@key path value", Since: "2.6.0", Complexity: perValue, Summary: "Apply a merge patch of RFC 7396 to values"},
 	{Name: "json.mget", Arity: -3, Flags: reads, Keys: command.Keys{First: 1, Last: -2, Step: 1, Use: "RO access"}, Run: getMany, Reply: command.ValuePerKey,
 		Syntax: "@key... path", Since: "1.0.0", Complexity: perValue, Summary: "Return the values at a path of several documents"},
@@ -58,7 +58,7 @@ var commands = specs([]command.Entry{
 		Syntax: "@key path %value", Since: "1.0.0", Complexity: perMatch, Summary: "Add to numbers"},
 	{Name: "json.nummultby", Arity: 4, Flags: grows, Keys: editKey, Run: multiply, Reply: command.OneValue, ShapeOf: numbersShape,
 		Syntax: "@key path %value", Since: "1.0.0", Complexity: perMatch, Summary: "Multiply numbers"},
-	{Name: "json.numpowby", Arity: 4, Flags: grows | command.NotInValkey, Keys: editKey, Run: raise, Reply: command.OneValue, ShapeOf: numbersShape,
+	{Name: "json.numpowby", Arity: 4, Flags: grows, Keys: editKey, Run: raise, Reply: command.OneValue, ShapeOf: numbersShape,
 		Syntax: "@key path %value", Since: "1.0.0", Complexity: perMatch, Summary: "Raise numbers to a power"},
 	{Name: "json.objkeys", Arity: -2, Flags: reads, Keys: readKey, Run: objectKeys, Reply: command.ManyValues,
 		Syntax: "@key [path]", Since: "1.0.0", Complexity: perValue, Summary: "Return the names in objects"},
@@ -78,12 +78,12 @@ var commands = specs([]command.Entry{
 		Syntax: "@key [path]", Since: "1.0.0", Complexity: perMatch, Summary: "Return the types of values"},
 })
 
-// specs gives all commands their level. Replicas repeat each write, as those of Redis do.
+// specs gives all commands their level. Each write gets the echo.
 func specs(entries []command.Entry) []*command.Spec {
 	for i := range entries {
 		e := &entries[i]
 		if e.Level = release.Documents; e.Flags&command.Write != 0 {
-			e.Echo = command.AsGiven
+			e.Echo = echo
 		}
 	}
 	return command.Group("json", entries)

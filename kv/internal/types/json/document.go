@@ -21,6 +21,7 @@ const (
 	errWrongType  = "Existing key has wrong Redis type"
 	errNoKey      = "ERR could not perform this operation on a key that doesn't exist"
 	errNotInteger = "Couldn't parse as integer"
+	errNotNumber  = "ERR result is not a number"
 	errBounds     = "ERR index out of bounds"
 )
 
@@ -104,6 +105,13 @@ func begin(c *command.Call, i int) (r request, ok bool) {
 
 // compile returns nil if the call has failed or must stop.
 func compile(c *command.Call, text []byte) *jsonpath.Path {
+	if c.FromValkey {
+		path, known := jsonpath.CompileAsValkey(text, c.Budget)
+		if !known {
+			c.Fail(errValkeyMeaning)
+		}
+		return path
+	}
 	path, err := jsonpath.Compile(text, c.Budget)
 	if err != nil {
 		c.Fail(err.Error())
@@ -179,6 +187,9 @@ func (d *document) matches(path *jsonpath.Path, wants func(jsondoc.Node) bool) (
 	}
 	if !c.Going() {
 		return nil, 0
+	}
+	if c.FromValkey {
+		all = withoutRepeats(all)
 	}
 	return all, count
 }

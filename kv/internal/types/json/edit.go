@@ -128,7 +128,12 @@ func arrayAppend(c *command.Call) { insert(c, 3, func(length int) int { return l
 // arrayInsert implements JSON.ARRINSERT key path index value [value ...].
 func arrayInsert(c *command.Call) {
 	if index, ok := integer(c, 3, 0); ok && index < 0 {
-		insert(c, 4, func(length int) int { return length + index })
+		insert(c, 4, func(length int) int {
+			if length == 0 && c.FromValkey {
+				return 0
+			}
+			return length + index
+		})
 	} else if ok {
 		insert(c, 4, func(int) int { return index })
 	}
@@ -183,6 +188,9 @@ func arrayTrim(c *command.Call) {
 		change[int]{wants: is(jsondoc.Array), complaint: notAnArray, reply: c.Number, edit: func(m match) int {
 			length := m.Len()
 			from, to := clamp(start, length), clamp(stop, length)+1
+			if c.FromValkey { // no index counts from the end
+				from, to = max(start, 0), min(stop+1, length)
+			}
 			if start >= length || from >= to || length == 0 {
 				r.Set(m.place, jsondoc.Empty(jsondoc.Array))
 				return 0
@@ -214,7 +222,10 @@ func stringAppend(c *command.Call) {
 	text := v.Node(c.Budget).Text()
 	change[int]{
 		wants: is(jsondoc.String), complaint: " or not a string", reply: c.Number,
-		refuse: func(match) string {
+		refuse: func(m match) string {
+			if c.FromValkey && (slices.Contains(text, 0) || slices.Contains(m.Text(), 0)) { // Valkey cuts both there
+				return errValkeyMeaning
+			}
 			if v.Kind() != jsondoc.String {
 				return errKind("string", v.Kind())
 			}
@@ -262,14 +273,14 @@ func (op arithmetic) apply(a, b jsondoc.Node) (result jsondoc.Value, refusal str
 	}
 	f := op.float(a.Float(), b.Float())
 	if math.IsInf(f, 0) || math.IsNaN(f) {
-		return result, "ERR result is not a number"
+		return result, errNotNumber
 	}
 	return jsondoc.FloatValue(f), ""
 }
 
-// run implements a command with the arguments "key path number". A fraction has the digits of its JSON
+// compute implements a command with the arguments "key path number". A fraction has the digits of its JSON
 // text, because the reply in RESP2 is made of them.
-func (op arithmetic) run(c *command.Call) {
+func compute(c *command.Call, apply func(a, b jsondoc.Node) (result jsondoc.Value, refusal string)) {
 	r, ok := begin(c, 2)
 	if !ok {
 		return
@@ -286,11 +297,11 @@ func (op arithmetic) run(c *command.Call) {
 				return "bad input number"
 			}
 			c.Spend(work.Score)
-			_, refusal := op.apply(m.Node, operand)
+			_, refusal := apply(m.Node, operand)
 			return refusal
 		},
 		edit: func(m match) jsondoc.Value {
-			result, refusal := op.apply(m.Node, operand)
+			result, refusal := apply(m.Node, operand)
 			if refusal != "" { // the path names this number more than once
 				c.Budget.Abandon(refusal)
 				return jsondoc.IntValue(0)
@@ -309,21 +320,31 @@ func (op arithmetic) run(c *command.Call) {
 	}.run(r)
 }
 
+var addition = arithmetic{
+	func(a, b int64) (int64, bool) { return a + b, a+b > a == (b > 0) },
+	func(a, b float64) float64 { return a + b },
+}
+
 // increment implements JSON.NUMINCRBY key path value.
 func increment(c *command.Call) {
-	arithmetic{
-		func(a, b int64) (int64, bool) { return a + b, a+b > a == (b > 0) },
-		func(a, b float64) float64 { return a + b },
-	}.run(c)
+	if c.FromValkey {
+		compute(c, sumAsValkey)
+		return
+	}
+	compute(c, addition.apply)
 }
 
 // multiply implements JSON.NUMMULTBY key path value.
 func multiply(c *command.Call) {
-	arithmetic{product, func(a, b float64) float64 { return a * b }}.run(c)
+	if c.FromValkey {
+		compute(c, productAsValkey)
+		return
+	}
+	compute(c, arithmetic{product, func(a, b float64) float64 { return a * b }}.apply)
 }
 
 // raise implements JSON.NUMPOWBY key path value.
-func raise(c *command.Call) { arithmetic{power, portable.Pow}.run(c) }
+func raise(c *command.Call) { compute(c, arithmetic{power, portable.Pow}.apply) }
 
 func product(a, b int64) (int64, bool) {
 	return a * b, a == 0 || a*b/a == b && (a != -1 || b != math.MinInt64)

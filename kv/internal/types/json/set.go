@@ -115,7 +115,11 @@ func set(c *command.Call) {
 			o.Fail(command.ErrSyntax)
 		}
 	}
-	if o.OK() {
+	switch {
+	case !o.OK():
+	case c.FromValkey:
+		setAsValkey(c, when)
+	default:
 		put(c, when, (*jsondoc.Editor).Set)
 	}
 }
@@ -130,6 +134,10 @@ func setMany(c *command.Call) {
 		return
 	}
 	if c.Checking() {
+		return
+	}
+	if c.FromValkey {
+		setAsValkey(c, always)
 		return
 	}
 	all, ok := readTriples(c)
@@ -200,6 +208,10 @@ func deleteValues(c *command.Call) {
 	default:
 		all, _ := r.matches(r.path, nil)
 		all = outermost(all)
+		if len(all) == 1 && len(all[0].place) == 0 { // only a filter of Valkey matches the root
+			c.Fail(errValkeyMeaning)
+			return
+		}
 		for i := 0; i < len(all) && c.Going(); i++ {
 			r.Delete(all[i].place)
 		}
@@ -212,6 +224,10 @@ func deleteValues(c *command.Call) {
 func clearValues(c *command.Call) {
 	r, ok := beginOptional(c)
 	if !ok || !r.exists() {
+		return
+	}
+	if c.FromValkey {
+		r.clearAsValkey()
 		return
 	}
 	all, _ := r.matches(r.path, func(n jsondoc.Node) bool { return n.Float() != 0 || n.Kind() >= jsondoc.Array && n.Len() > 0 })

@@ -65,15 +65,7 @@ func (Type) Diff(c *effect.Change) bool {
 	if !c.Creates() {
 		return false
 	}
-	text := textOf(c.Next.Entries(), feedBudget{c})
-	c.Begin("JSON.SET", 3)
-	c.Word(c.Key)
-	c.Text(".")
-	c.BeginWord(text.Len())
-	for part := range text.Parts() {
-		c.Part(part)
-	}
-	c.EndWord()
+	recordSet(c, []byte("."), textOf(c.Next.Entries(), feedBudget{c}))
 	return true
 }
 
