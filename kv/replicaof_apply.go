@@ -180,6 +180,9 @@ func (s *Store) stage(step *upstream.Step) (refusal string) {
 	into.space.Slot, into.logTime, into.wallOffset = s.space.Slot, s.logTime, s.wallOffset
 	into.setup.settings.Events = 0
 	into.indexLimits.group = (*storeEnv)(s)
+	if s.has(release.GrownValues) && s.workingMemory > 0 { // the header of a filter allocates all layers at once
+		into.workingMemory = max(s.workingMemory, s.memoryLimit-s.Memory())
+	}
 	into.takeProgress(s)
 	o := s.applyUnits(into, step, &s.replicaOf.link.Copy.DB, new(int64))
 	s.takeProgress(into)

@@ -152,7 +152,7 @@ var arrows = map[string][]string{
 	"datadir/internal/legacy": {"internal/ordered", "replica", "paxos", "shard", "shard/master", "wal", "snapshot", "internal/record", "internal/release", "internal/resp", "internal/vfs", "internal/wire"},
 	"internal/blob":           {"internal/sockets", "internal/blob", "internal/input", "internal/vfs"},
 	"internal/rdb":            {"internal/seq", "internal/release", "internal/datatype", "internal/resp", "internal/stream"},
-	"internal/ingest":         {"internal/indexdef", "internal/datatype", "internal/release", "internal/resp", "internal/rdb", "internal/stream"},
+	"internal/ingest":         {"internal/jsondoc", "internal/indexdef", "internal/datatype", "internal/release", "internal/resp", "internal/rdb", "internal/stream"},
 	"internal/indexdef":       {"internal/resp", "internal/wire"},
 	"internal/sizing":         {"internal/release"},
 	"internal/backlog":        {"internal/rdb"},

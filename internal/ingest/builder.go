@@ -1,6 +1,7 @@
 package ingest
 
 import (
+	"cmp"
 	"fmt"
 	"iter"
 	"math"
@@ -39,14 +40,14 @@ var addCommands = map[string]string{"string": "APPEND", "hash": "HSET", "list": 
 
 // Piece yields the commands that add a part to a key, without the key's expiry. The caller may
 // keep them.
-func Piece(key []byte, r *rdb.Record) iter.Seq[[][]byte] {
+func (o Options) Piece(key []byte, r *rdb.Record) iter.Seq[[][]byte] {
 	return func(yield func([][]byte) bool) {
 		b, v := &Builder{Key: key, Send: yield}, &r.Value
 		switch v.Kind {
 		case rdb.KindStream:
 			b.Stream(v.Stream, r.Last)
 		case rdb.KindModule:
-			b.Restore(v.Encode())
+			b.module(v, min(batchBytes, cmp.Or(o.MaxValue, maxValue)))
 		case rdb.KindZSet:
 			b.add(addCommands[v.TypeName()], scoresAndMembers(v))
 		case rdb.KindString, rdb.KindList, rdb.KindSet, rdb.KindHash:

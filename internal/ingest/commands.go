@@ -63,10 +63,12 @@ func elements(v *rdb.Value) iter.Seq[[]byte] {
 	}
 }
 
-// IsSmall reports whether a record has a whole value that fits into one argument. That of a module always
-// counts as small, because no command adds a part of it.
+// IsSmall reports whether a record has a whole value that fits into one argument.
 func (o Options) IsSmall(r *rdb.Record) bool {
-	if !r.First || !r.Last || r.Value.Kind == rdb.KindString || r.Value.Kind == rdb.KindModule {
+	if r.Value.Kind == rdb.KindModule {
+		return moduleBytes(r.Value.Module) <= cmp.Or(o.MaxValue, maxValue)
+	}
+	if !r.First || !r.Last || r.Value.Kind == rdb.KindString {
 		return r.First && r.Last
 	}
 	size := 0

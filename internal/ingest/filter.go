@@ -97,7 +97,7 @@ func (f *Filter) obstacle(r *rdb.Record) string {
 		return fmt.Sprintf("its name has more than %d bytes", maxKey)
 	case f.length > limit:
 		return fmt.Sprintf("the string has more than %d bytes (--max-value-bytes)", limit)
-	case r.Value.Kind == rdb.KindModule && moduleBytes(r.Value.Module) > limit:
+	case r.Value.Kind == rdb.KindModule && moduleBytes(r.Value.Module) > limit && divider(r.Value.Module) == nil:
 		return fmt.Sprintf("its value has %d bytes, more than %d (--max-value-bytes)", moduleBytes(r.Value.Module), limit)
 	case longest > limit:
 		return fmt.Sprintf("an element has %d bytes, more than %d (--max-value-bytes)", longest, limit)
@@ -105,7 +105,7 @@ func (f *Filter) obstacle(r *rdb.Record) string {
 	return ""
 }
 
-// moduleBytes bounds the payload of a module's value, which travels as one argument.
+// moduleBytes bounds the payload of a module's value.
 func moduleBytes(m *rdb.Module) int {
 	size := 2 * elementOverhead
 	for _, item := range m.Items {

@@ -96,7 +96,7 @@ func (c *Converter) Add(r *rdb.Record) error {
 	case r.Type == rdb.RecordFunction:
 		return send([]byte("FUNCTION"), []byte("LOAD"), []byte("REPLACE"), r.Text)
 	case !c.filter.IsSmall(r):
-		return sendPiece(r, send)
+		return c.sendPiece(r, send)
 	case r.Value.Kind != rdb.KindString:
 		return send(wordRestore, r.Key, decimal(r.Expiry), Encoded(&r.Value), wordAbsolute)
 	case r.Expiry != 0:
@@ -105,8 +105,8 @@ func (c *Converter) Add(r *rdb.Record) error {
 	return c.addString(r)
 }
 
-func sendPiece(r *rdb.Record, send func(args ...[]byte) error) error {
-	for args := range Piece(r.Key, r) {
+func (c *Converter) sendPiece(r *rdb.Record, send func(args ...[]byte) error) error {
+	for args := range c.filter.Piece(r.Key, r) {
 		if err := send(args...); err != nil {
 			return err
 		}

@@ -14,3 +14,7 @@ const Redis62Payloads = Fourth
 // ModuleStreams lets a group follow what the modules of its source replicate: an addition to a full filter, and JSON edits
 // with the meaning of Valkey. The feed for a dialect of Valkey has the effects of JSON edits.
 const ModuleStreams = Fourth
+
+// GrownValues takes a JSON text of a source beyond --max-value-bytes, because a document may have grown there. A command
+// of a full copy may use all free memory of the data as its working memory.
+const GrownValues = Fourth

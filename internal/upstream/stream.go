@@ -14,6 +14,9 @@ import (
 // ErrStream marks a fault in the content of a stream, which another connection would repeat.
 var ErrStream = errors.New("the source has sent")
 
+// ErrTooLarge marks the [ErrStream] of a unit above the limit.
+var ErrTooLarge = errors.New("raise --max-value-bytes")
+
 // Stream divides the commands of a source into units. Unlike a reader for clients it counts every
 // byte, because the offset depends on that.
 type Stream struct {
@@ -138,5 +141,5 @@ func (s *Stream) tooLarge(args [][]byte) error {
 	if len(s.unit.Commands) > 0 {
 		what = "a transaction with " + what
 	}
-	return fmt.Errorf("%w %s of more than %d bytes: raise --max-value-bytes", ErrStream, what, s.limit)
+	return fmt.Errorf("%w %s of more than %d bytes: %w", ErrStream, what, s.limit, ErrTooLarge)
 }

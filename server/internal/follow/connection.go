@@ -84,7 +84,7 @@ func (c *connection) run() (err error) {
 	logger.Info("following the source", "full copy", full)
 	beside.Go(func() { c.measure(ctx, at.ID) })
 	c.streamed = true
-	return c.stream(at.Offset)
+	return c.stream(at)
 }
 
 // lacksDisk returns an error while the group refuses growing writes.
@@ -134,6 +134,9 @@ func (c *connection) introduce() (err error) {
 // psync asks for the stream. full means that a copy of all data at that position comes first.
 func (c *connection) psync() (at upstream.Position, full bool, err error) {
 	at, next := c.state.Position, "-1"
+	if at == c.link.impassable {
+		at = upstream.Position{}
+	}
 	if at.ID != "" {
 		next = strconv.FormatInt(at.Offset+1, 10)
 	}
@@ -160,10 +163,10 @@ func (c *connection) psync() (at upstream.Position, full bool, err error) {
 	return at, false, unexpected(reply)
 }
 
-// stream logs the commands of the source, from an offset on. A step ends when the next read may wait, so
+// stream logs the commands of the source, from a position on. A step ends when the next read may wait, so
 // steps grow with the load.
-func (c *connection) stream(offset int64) error {
-	l, after := c.link, progress{offset: offset}
+func (c *connection) stream(from upstream.Position) error {
+	l, after := c.link, progress{offset: from.Offset}
 	flush := func() error {
 		if l.steps.Gathered() > 0 {
 			l.log(upstream.Step{Kind: upstream.Apply, Size: c.ahead.Load()}, after)
@@ -179,6 +182,10 @@ func (c *connection) stream(offset int64) error {
 		u, asks, err := units.Next()
 		if err == nil {
 			err = c.edits.mark(u, l.has)
+		}
+		if errors.Is(err, upstream.ErrTooLarge) && c.info["cluster_id"] != "" { // diskv sends the effects of a script, however large
+			l.impassable = upstream.Position{ID: from.ID, Offset: after.offset}
+			err = fmt.Errorf("the write at offset %d exceeds --max-value-bytes, so the group takes a full copy", after.offset)
 		}
 		if isFinal(err) {
 			err = fmt.Errorf("at offset %d of the stream, %w", after.offset, err)

@@ -29,6 +29,9 @@ type link struct {
 	ctx   context.Context
 	end   context.CancelCauseFunc
 
+	// impassable is a position before a unit that is too large for the log. Only a full copy leads past it.
+	impassable upstream.Position
+
 	pending chan struct{} // has an element for each step without an outcome
 
 	// The event loop writes these.

@@ -59,7 +59,7 @@ func (r *run) checkBatch(b *batch) (err error) {
 // checkPiece is sendPieces and publish for a check. A piece with elements can begin a key anew.
 func (r *run) checkPiece(k *largeKey, record *rdb.Record) {
 	independent := ingest.Length(&record.Value) > 0
-	for args := range ingest.Piece(k.Key, record) {
+	for args := range r.filter.Piece(k.Key, record) {
 		k.refusal, independent = cmp.Or(k.refusal, r.largeGauge.add(k.DB, args, independent)), false
 	}
 	if record.Last && k.refusal != nil {

@@ -22,6 +22,7 @@ const draftLife = 24 * time.Hour
 // lengthCommands has the command that counts like [ingest.Length] for each kind.
 var lengthCommands = map[rdb.Kind]string{
 	rdb.KindString: "STRLEN", rdb.KindList: "LLEN", rdb.KindSet: "SCARD", rdb.KindHash: "HLEN", rdb.KindZSet: "ZCARD", rdb.KindStream: "XLEN",
+	rdb.KindModule: "EXISTS",
 }
 
 // largeKey is a key that arrives in pieces. They build a draft under another name, so that
@@ -98,7 +99,7 @@ func (r *run) addLarge(record *rdb.Record) error {
 	for _, date := range record.Value.Dates {
 		k.dated += min(date, 1)
 	}
-	for args := range ingest.Piece(k.draft, record) {
+	for args := range r.filter.Piece(k.draft, record) {
 		cost := keyOverhead
 		for _, arg := range args {
 			cost += len(arg) + keyOverhead/2

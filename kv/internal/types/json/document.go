@@ -7,6 +7,7 @@ import (
 
 	"diskv/internal/jsondoc"
 	"diskv/internal/jsonpath"
+	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/internal/seq"
 	"diskv/kv/internal/command"
@@ -121,7 +122,8 @@ func compile(c *command.Call, text []byte) *jsonpath.Path {
 
 // parse reads argument i as JSON. It returns false if the call has failed or must stop.
 func parse(c *command.Call, i int) (jsondoc.Value, bool) {
-	if !c.Fits(len(c.Args[i])) {
+	exempt := c.FromSource && c.Has(release.GrownValues)
+	if !exempt && !c.Fits(len(c.Args[i])) {
 		return jsondoc.Value{}, false
 	}
 	v, err := jsondoc.Parse(c.Args[i], c.Budget)
