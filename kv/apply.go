@@ -6,6 +6,7 @@ import (
 	"diskv/internal/origin"
 	"diskv/internal/release"
 	"diskv/internal/resp"
+	"diskv/internal/switchover"
 	"diskv/internal/upstream"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
@@ -193,7 +194,7 @@ func (s *Store) start(c *command.Call, cmd *Command, a *admission) {
 	c.Budget, c.FewReplicas = &s.budget, cmd.FewReplicas
 	c.User = userAmong(s.setup.users, cmd)
 	c.Restricted = cmd.restricts(c.User)
-	before := len(c.Out)
+	before, programs := len(c.Out), s.programs
 	c.Spend(c.Prices().Command + c.Prices().Arg*len(c.Args))
 	if d := cmd.Purpose.checkIn(c.DB, c.User, a.key, c.Budget); d.Reason != acl.Allowed {
 		c.Fail(d.Reply())
@@ -206,6 +207,9 @@ func (s *Store) start(c *command.Call, cmd *Command, a *admission) {
 	}
 	if s.indexes.Grown() && !a.grows && s.indexLimits.group == nil && c.Going() && s.overfull() { // such as MOVE into a database with an index
 		s.budget.Abandon(OutOfMemory)
+	}
+	if move := &s.replicaOf.move; move.Guarded && move.Phase == switchover.Switched && c.Logged {
+		guardWayBack(c, programs, s.programs, s.feed.recorder)
 	}
 	if s.publisher.counter != nil {
 		s.publisher.endCounting(&s.budget)

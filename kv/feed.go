@@ -11,6 +11,7 @@ import (
 	"diskv/internal/rdb"
 	"diskv/internal/release"
 	"diskv/internal/script"
+	"diskv/internal/switchover"
 	"diskv/internal/wire"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/effect"
@@ -86,6 +87,9 @@ func renewFeed(c *command.Call) {
 	}
 	if s.feed.renew(c.Args[1], frozen, s.feedFacts()); repeats {
 		s.feed.repeatIndexes(s.indexes.Present(), s.feedFacts())
+	}
+	if bytes.HasPrefix(c.Args[1], []byte(switchover.FollowedSeed)) {
+		s.feed.backlog.Followed++
 	}
 	c.Number(int(s.space.Slot))
 }

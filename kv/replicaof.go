@@ -211,6 +211,7 @@ func (r *replicaOf) read(in *wire.Reader, kind byte, level release.Level, staged
 		expect(in, r.move.Version == 0)
 		r.move = switchover.ReadState(in)
 		valid = level >= release.Switchover && r.move.Version != 0 && (r.move.Phase == switchover.None || r.move.Primary() == r.link.Address)
+		valid = valid && (!r.move.Guarded || level >= release.GuardedWayBack)
 	default:
 		expect(in, r.link.Phase == upstream.Copying)
 		if *staged == nil {
@@ -393,6 +394,8 @@ func editSwitchover(c *command.Call) {
 	switch e, err := switchover.DecodeEdit(c.Args[2]); {
 	case err != nil:
 		c.Fail("ERR " + err.Error())
+	case e.Guarded && !c.Has(release.GuardedWayBack):
+		c.Fail(release.TooNew("--keep-way-back", release.GuardedWayBack, c.Level))
 	case e.Source != "" && !isHostAndPort(e.Source):
 		c.Fail("ERR invalid address of a source")
 	case c.Env.Sharded():

@@ -41,7 +41,7 @@ func TestAReplicaGetsOnlyTheKeysOfItsModules(t *testing.T) {
 		require.NotContains(t, old.rest(), "JSON.SET")
 
 		again := g.dialFeed(t, 0)
-		require.Contains(t, again.continueFrom(old), `-ERR ReJSON-RL "k" in database 0 cannot go to a replica that may lack JSON documents`)
+		require.Contains(t, again.continueFrom(old), `-NOMASTERLINK ReJSON-RL "k" in database 0 cannot go to a replica that may lack JSON documents`)
 		require.Equal(t, "OK", c.do("CONFIG SET replica-modules rejson"))
 		require.Equal(t, "+CONTINUE", again.continueFrom(old))
 		valkey := g.dialFeed(t, 0, "REPLCONF version 9.0.0")
@@ -54,6 +54,6 @@ func TestAReplicaGetsOnlyTheKeysOfItsModules(t *testing.T) {
 		require.NotContains(t, again.rest(), "BF.ADD")
 		require.Equal(t, "OK", c.args("CONFIG", "SET", "replica-modules", "ReJSON bf"))
 		g.dialFeed(t, 0).fullCopy()
-		require.Contains(t, g.dialFeed(t, 0, "REPLCONF version 9.0.0").continueFrom(valkey), `-ERR MBbloom-- "f" in database 0 cannot go`)
+		require.Contains(t, g.dialFeed(t, 0, "REPLCONF version 9.0.0").continueFrom(valkey), `-NOMASTERLINK MBbloom-- "f" in database 0 cannot go`)
 	})
 }

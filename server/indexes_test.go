@@ -45,7 +45,7 @@ func TestReplicasGetIndexesOnlyWithTheModule(t *testing.T) {
 		late := g.dialFeed(t, 0)
 		late.fullCopy()
 		late.expect("MULTI", "FT._CREATEIFNX i SCHEMA t TAG u TAG", "FT.ALIASUPDATE a i", "EXEC")
-		require.Regexp(t, `-ERR index "i" .* rdb-dialect`, g.dialFeed(t, 0, "REPLCONF version 9.0.0").ask("PSYNC ? -1"))
+		require.Regexp(t, `-NOMASTERLINK index "i" .* rdb-dialect`, g.dialFeed(t, 0, "REPLCONF version 9.0.0").ask("PSYNC ? -1"))
 		c.pipeline("FT.ALIASDEL a", "DEL k", "FLUSHDB")
 		late.expect("FT._ALIASDELIFX a", "DEL k", "FT._DROPINDEXIFX i")
 

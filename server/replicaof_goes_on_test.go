@@ -71,7 +71,7 @@ func TestAFormerSourceOfRedis6GetsNothingThatItLacks(t *testing.T) {
 		require.Equal(t, "REDIS0009 0/x", old.fullCopy())
 		require.Equal(t, `"l"`, c.args("FUNCTION", "LOAD", "#!lua name=l\nredis.register_function('f', function() end)"))
 		require.NotContains(t, old.rest(), "FUNCTION")
-		require.Contains(t, g.dialFeed(t, 0).continueFrom(old), `-ERR library "l" cannot go to the dialect redis-6.2`)
+		require.Contains(t, g.dialFeed(t, 0).continueFrom(old), `-NOMASTERLINK library "l" cannot go to the dialect redis-6.2`)
 	})
 }
 
@@ -84,7 +84,7 @@ func TestALibraryOfValkeyReachesNoRedis(t *testing.T) {
 		require.Equal(t, `"l"`, g.dial(0).args("FUNCTION", "LOAD", "#!lua name=l\nserver.register_function('f', function() end)"))
 		require.NotContains(t, redis.rest(), "FUNCTION")
 		const port = "REPLCONF listening-port 6380"
-		require.Contains(t, g.dialFeed(t, 0, port, "REPLCONF capa rdb-channel-repl").continueFrom(redis), `-ERR library "l" cannot go`)
+		require.Contains(t, g.dialFeed(t, 0, port, "REPLCONF capa rdb-channel-repl").continueFrom(redis), `-NOMASTERLINK library "l" cannot go`)
 		g.awaitLog(0, "a replica gets no copy")
 		require.Contains(t, g.dial(0).args("INFO", "replication"), "feed_refusal:library")
 		require.Equal(t, "REDIS0011 library", g.dialFeed(t, 0, port, "REPLCONF version 8.1.0").fullCopy())

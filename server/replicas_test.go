@@ -54,7 +54,7 @@ func (f *feedConn) send(line string) {
 
 // ask sends a command until the member has no passing reason to refuse it.
 func (f *feedConn) ask(line string) (reply string) {
-	for reply = "-NOMASTERLINK"; strings.HasPrefix(reply, "-NOMASTERLINK"); reply = f.line() {
+	for reply = "; try again"; strings.HasSuffix(reply, "; try again"); reply = f.line() {
 		f.send(line)
 	}
 	return reply
@@ -217,7 +217,7 @@ func TestAReplicaWithoutDatesOfFieldsNeverMissesOne(t *testing.T) {
 		g.awaitLog(0, "lacks hash fields that expire")
 
 		again := g.dialFeed(t, 0)
-		require.Contains(t, again.continueFrom(old), `-ERR hash "h" in database 0 cannot go to the dialect redis-7.0, which lacks hash fields that expire`)
+		require.Contains(t, again.continueFrom(old), `-NOMASTERLINK hash "h" in database 0 cannot go to the dialect redis-7.0, which lacks hash fields that expire`)
 		require.Equal(t, "OK", c.do("CONFIG SET rdb-dialect redis-7.4"))
 		require.Equal(t, "+CONTINUE", again.continueFrom(old))
 		require.Equal(t, []string{"MULTI", "HSET h f v"}, []string{again.next(), again.next()})

@@ -18,6 +18,9 @@ type Backlog struct {
 	first, last *block
 	end         int64
 	uses        [16]Use // the last one of each feature
+
+	// Followed counts the reports of members that a Redis reads the feed. Like the uses, it is no part of the state.
+	Followed uint64
 }
 
 // New returns an empty backlog that continues at a position.

@@ -18,3 +18,7 @@ const ModuleStreams = Fourth
 // GrownValues takes a JSON text of a source beyond --max-value-bytes, because a document may have grown there. A command
 // of a full copy may use all free memory of the data as its working memory.
 const GrownValues = Fourth
+
+// GuardedWayBack lets a move refuse the writes that its old primary could not load. Members also tell each other
+// through the feed that a Redis follows them.
+const GuardedWayBack = Fourth

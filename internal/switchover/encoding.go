@@ -19,14 +19,15 @@ const RecordKind = 26
 //	position   id 20 bytes, offset i64
 //	login      user text, password text, TLS u8
 //	sentinels  master text, addresses text, login
+//	guarded    nothing, or u8 1; from feature level 0.4 on
 
 // Append appends the encoding of the state:
 //
-//	version u64, phase u8, source text, notes text, sentinels, fork position, heir 20 bytes
+//	version u64, phase u8, source text, notes text, sentinels, fork position, heir 20 bytes, guarded
 func (s *State) Append(dst []byte) []byte {
 	dst = append(binary.LittleEndian.AppendUint64(dst, s.Version), byte(s.Phase))
 	dst = s.Sentinels.append(appendTexts(dst, s.Source, s.Notes))
-	return append(appendPosition(dst, s.Fork), s.Heir[:]...)
+	return appendGuarded(append(appendPosition(dst, s.Fork), s.Heir[:]...), s.Guarded)
 }
 
 // Bytes returns the length of the encoding, or 0 for the zero state, which images omit.
@@ -36,7 +37,7 @@ func (s *State) Bytes() int64 {
 		return 0
 	}
 	w := &s.Sentinels
-	return int64(fixed + len(s.Source) + len(s.Notes) + len(w.Master) + len(w.Addresses) + len(w.Login.User) + len(w.Login.Password))
+	return int64(fixed + len(appendGuarded(nil, s.Guarded)) + len(s.Source) + len(s.Notes) + len(w.Master) + len(w.Addresses) + len(w.Login.User) + len(w.Login.Password))
 }
 
 var errValue = errors.New("invalid state of a move")
@@ -45,6 +46,7 @@ var errValue = errors.New("invalid state of a move")
 func ReadState(in *wire.Reader) State {
 	s := State{Version: in.Uint64(), Phase: readPhase(in), Source: readText(in), Notes: readText(in), Sentinels: readSentinels(in), Fork: readPosition(in)}
 	copy(s.Heir[:], in.Fixed(len(s.Heir)))
+	s.Guarded = readGuarded(in)
 	if s.Phase == None && s != (State{Version: s.Version}) || s.Phase != None && (s.Source == "" || s.Version == 0) {
 		in.Fail(errValue)
 	}
@@ -53,11 +55,11 @@ func ReadState(in *wire.Reader) State {
 
 // Append appends the encoding of the edit:
 //
-//	version u64, phase u8, redirect u8, source text, notes text, at position, login, sentinels
+//	version u64, phase u8, redirect u8, source text, notes text, at position, login, sentinels, guarded
 func (e *Edit) Append(dst []byte) []byte {
 	dst = append(binary.LittleEndian.AppendUint64(dst, e.Version), byte(e.Phase))
 	dst = appendTexts(wire.AppendBool(dst, e.Redirect), e.Source, e.Notes)
-	return e.Sentinels.append(appendLogin(appendPosition(dst, e.At), e.Login))
+	return appendGuarded(e.Sentinels.append(appendLogin(appendPosition(dst, e.At), e.Login)), e.Guarded)
 }
 
 // DecodeEdit is the inverse of [Edit.Append].
@@ -65,7 +67,7 @@ func DecodeEdit(b []byte) (Edit, error) {
 	in := wire.NewReader(b)
 	e := Edit{
 		Version: in.Uint64(), Phase: readPhase(in), Redirect: in.Bool(), Source: readText(in), Notes: readText(in),
-		At: readPosition(in), Login: readLogin(in), Sentinels: readSentinels(in),
+		At: readPosition(in), Login: readLogin(in), Sentinels: readSentinels(in), Guarded: readGuarded(in),
 	}
 	if e.Redirect && e.Source == "" {
 		in.Fail(errValue)
@@ -74,6 +76,23 @@ func DecodeEdit(b []byte) (Edit, error) {
 		return Edit{}, fmt.Errorf("decode the edit of a move: %w", err)
 	}
 	return e, nil
+}
+
+func appendGuarded(dst []byte, guarded bool) []byte {
+	if guarded {
+		return append(dst, 1)
+	}
+	return dst
+}
+
+func readGuarded(in *wire.Reader) bool {
+	if in.Len() == 0 {
+		return false
+	}
+	if !in.Bool() {
+		in.Fail(errValue)
+	}
+	return true
 }
 
 func readPhase(in *wire.Reader) Phase {

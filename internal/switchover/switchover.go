@@ -98,6 +98,7 @@ type State struct {
 	Source    string // host:port of the primary of Redis, or of the last one
 	Sentinels Sentinels
 	Notes     string // of the tool; the group does not read them
+	Guarded   bool   // after the switch, the group refuses the writes that the source could not load
 
 	// Fork is the position in the source's stream at the last switch. The feed with the id Heir begins there.
 	Fork backlog.Position
@@ -125,6 +126,9 @@ func (s *State) Translate(p backlog.Position) backlog.Position {
 	return p
 }
 
+// FollowedSeed begins the seed of a DISKV.FEED whose member has a Redis as its replica.
+const FollowedSeed = "followed:"
+
 // End forgets the move.
 func (s *State) End() {
 	if s.Phase != None {
@@ -141,8 +145,9 @@ type Edit struct {
 	// Redirect means that the leader has learned Source from the Sentinels. Nothing else changes.
 	Redirect bool
 	// At is the position at which the roles are swapped.
-	At    backlog.Position
-	Notes string
+	At      backlog.Position
+	Notes   string
+	Guarded bool
 
 	// A start, which is an edit to Following with a Source, also replaces these.
 	Login     upstream.Login
@@ -187,6 +192,7 @@ func (s *State) Apply(e *Edit, link *upstream.State, feed backlog.Position, slot
 		link.Follow("")
 	}
 	s.Version, s.Phase, s.Notes = s.Version+1, e.Phase, e.Notes
+	s.Guarded = e.Guarded
 	return forks, ""
 }
 

@@ -86,8 +86,8 @@ func TestSwitchConcernsOneServer(t *testing.T) {
 }
 
 var (
-	goldenState = State{2, Switched, "a:1", watchers, "{}", last, backlog.ID{0xcc}}
-	goldenEdit  = Edit{2, Following, "a:1", false, last, "{}", upstream.Login{Password: "q"}, watchers}
+	goldenState = State{2, Switched, "a:1", watchers, "{}", false, last, backlog.ID{0xcc}}
+	goldenEdit  = Edit{2, Following, "a:1", false, last, "{}", false, upstream.Login{Password: "q"}, watchers}
 )
 
 func TestGoldenBytes(t *testing.T) {
@@ -96,11 +96,18 @@ func TestGoldenBytes(t *testing.T) {
 	sentinels := "010000006d" + "07000000733a3120733a32" + "0100000075" + "0100000070" + "01"
 	require.Equal(t, "0200000000000000"+"04"+texts+sentinels+position+"cc"+zeros, hex.EncodeToString(goldenState.Append(nil)))
 	require.Equal(t, "0200000000000000"+"0100"+texts+position+"00000000010000007100"+sentinels, hex.EncodeToString(goldenEdit.Append(nil)))
+
+	s, e := goldenState, goldenEdit
+	s.Guarded, e.Guarded = true, true
+	require.Equal(t, append(goldenState.Append(nil), 1), s.Append(nil))
+	require.Equal(t, append(goldenEdit.Append(nil), 1), e.Append(nil))
 }
 
 func FuzzDecode(f *testing.F) {
 	f.Add(goldenState.Append(nil))
 	f.Add(goldenEdit.Append(nil))
+	f.Add(append(goldenState.Append(nil), 1))
+	f.Add(append(goldenEdit.Append(nil), 1))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if e, err := DecodeEdit(b); err == nil {
 			require.Equal(t, b, e.Append(nil))

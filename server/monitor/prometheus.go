@@ -25,6 +25,7 @@ func (m *Monitor) Collect(ch chan<- prometheus.Metric) {
 		e.findings(m.ownFindings(&s, info))
 		e.status(&s)
 		e.feed(m.metrics.Replicas())
+		e.gauge("way_back_closed", "1 if the old primary of a move no longer follows the group.", flag(m.metrics.Feed != nil && m.metrics.Feed.WayBackClosed() != ""))
 	}
 }
 

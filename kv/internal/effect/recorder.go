@@ -68,6 +68,17 @@ func (r *Recorder) Commit(to *backlog.Backlog, keep int64) (complete bool) {
 	return complete
 }
 
+// FirstOfModules names the first recorded key whose type has one of some features. Unlike other uses, these are
+// the same on all members even if the unit is broken.
+func (r *Recorder) FirstOfModules(features rdb.Features) (by string, feature rdb.Features) {
+	for _, use := range r.uses {
+		if use.Feature&features&(rdb.Documents|rdb.Filters) != 0 {
+			return use.By, use.Feature
+		}
+	}
+	return "", 0
+}
+
 // RolledBack implements [keyspace.Watcher].
 func (r *Recorder) RolledBack() { r.reset() }
 

@@ -49,6 +49,9 @@ func (s *Service) infoFeed(w *strings.Builder, st node.Status) {
 		field(w, "feed_refused_replica", r.Replica)
 		field(w, "feed_refusal", r.Reason)
 	}
+	if cause := s.Replicas.WayBackClosed(); cause != "" {
+		field(w, "way_back_closed", cause)
+	}
 	id, offset, first := s.Cluster.ID(), int64(st.Commit), int64(0)
 	if f.on() {
 		id, offset, first = f.end.ID.String(), f.end.Offset, f.start+1

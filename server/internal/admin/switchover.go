@@ -59,9 +59,12 @@ func (s *Service) showMove(c Conn) {
 
 func (s *Service) editMove(c Conn, encoded []byte) {
 	e, err := switchover.DecodeEdit(encoded)
-	switch {
+	switch level := s.Router.View().Level; {
 	case err != nil:
 		c.Fail("ERR " + err.Error())
+		return
+	case e.Guarded && level < release.GuardedWayBack: // a member of release 0.3 must not meet it in the log
+		c.Fail(release.TooNew("--keep-way-back", release.GuardedWayBack, level))
 		return
 	case e.Phase == switchover.Following && e.Source != "" && s.isMember(e.Source):
 		c.Fail("ERR " + e.Source + " is a member of this group, which cannot follow itself: name the server that has the data")

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"diskv/internal/backlog"
@@ -44,9 +45,21 @@ const maxCopies = 8
 // later returns a refusal after which a replica of Redis keeps its position, and asks again.
 func later(reason error) string { return "NOMASTERLINK " + reason.Error() + "; try again" }
 
+// lasting returns a refusal that needs an operator. After any other code Redis falls back from PSYNC to SYNC at once, and
+// if that succeeds, it never learns an offset.
+func (r Request) lasting(reason string) string {
+	if r.Partial {
+		return "NOMASTERLINK " + reason
+	}
+	return "ERR " + reason
+}
+
 // Attach prepares the answer to a request. After an empty refusal the caller must call
 // [Link.Send]. Attach may send line breaks meanwhile, which replicas skip.
 func (h *Hub) Attach(c Conn, w Wishes, req Request) (l *Link, refusal string) {
+	if !req.Partial && w.knowsIDs && w.port != 0 { // a fallback after an error such as NOPERM
+		return nil, "ERR a replica that knows PSYNC would have no offset after SYNC: fix the error of its PSYNC"
+	}
 	if refusal = h.catchUp(c, &w); refusal != "" {
 		return nil, refusal
 	}
@@ -62,6 +75,7 @@ func (h *Hub) Attach(c Conn, w Wishes, req Request) (l *Link, refusal string) {
 		return nil, later(err)
 	}
 	if image == nil {
+		l.forgetRefusal()
 		h.Continued.Add(1)
 		return l, ""
 	}
@@ -83,6 +97,8 @@ func (h *Hub) catchUp(c Conn, w *Wishes) (refusal string) {
 	case w.copyOnly && !c.CatchUp(h.node.Options().Replica.RequestTimeout):
 		return later(errors.New("this member cannot confirm that it has all writes, as the leader can"))
 	case w.copyOnly:
+	case level < release.ReplicaFeed && w.port != 0:
+		return later(errors.New(strings.TrimPrefix(release.TooNew("PSYNC", release.ReplicaFeed, level), "ERR ")))
 	case level < release.ReplicaFeed:
 		return release.TooNew("PSYNC", release.ReplicaFeed, level)
 	default:
@@ -162,7 +178,7 @@ func (l *Link) prepareCopy(image *kv.Image) (refusal string) {
 	}
 	if refusal != "" {
 		l.recordRefusal(refusal)
-		return "ERR " + refusal
+		return l.request.lasting(refusal)
 	}
 	l.forgetRefusal()
 	if l.copy.AwaitsIndexes && !l.wishes.copyOnly {

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"diskv/internal/resp"
+	"diskv/internal/switchover"
 	"diskv/kv"
 	"diskv/paxos"
 	"diskv/replica"
@@ -41,6 +42,7 @@ type Hub struct {
 	copying  atomic.Int64            // links that hold an image
 	refused  atomic.Pointer[Refusal] // the last one
 	guesses  guesses
+	wayBack  wayBack
 }
 
 // NewHub returns a hub without links.
@@ -81,6 +83,9 @@ func signal(c chan struct{}) {
 
 // EndRound passes the new bytes of the feed to the links. Only the event loop calls it.
 func (h *Hub) EndRound(r *replica.Replica, now time.Duration) {
+	if !h.node.Options().Shardmaster() {
+		h.wayBack.observe(node.StoreOf(r), now)
+	}
 	for _, l := range h.all() {
 		if l.backlog != nil {
 			l.follow(node.StoreOf(r).Feed(), now)
@@ -108,8 +113,12 @@ func (h *Hub) Run(closed <-chan struct{}) {
 			l.closeIfStalled(h.node.Uptime())
 			feeds = feeds || !l.wishes.copyOnly
 		}
+		prefix := ""
+		if h.feedsServer() {
+			prefix = switchover.FollowedSeed
+		}
 		if feeds {
-			_, _ = h.renew("") // without a leader the replicas hear nothing, and time out as they should
+			_, _ = h.renew(prefix) // without a leader the replicas hear nothing, and time out as they should
 		}
 	}
 }

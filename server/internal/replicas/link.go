@@ -76,6 +76,7 @@ func (l *Link) follow(b *backlog.Backlog, now time.Duration) {
 	case b != l.backlog:
 		reason = errEnded
 	case reason != nil:
+		l.showRefusal(reason.Error()) // before the replica asks again
 	case l.tooFarBehind(b, now):
 		reason = errSlow
 	case l.available.Swap(b.End().Offset) != b.End().Offset:

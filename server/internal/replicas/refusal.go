@@ -31,12 +31,17 @@ func (l *Link) recordRefusal(reason string) {
 	if last := h.Refusal(); last == nil || last.Reason != reason {
 		h.node.Logger().Warn("a replica gets no copy", "replica", l.conn.Addr(), "reason", reason)
 	}
+	l.showRefusal(reason)
+}
+
+// showRefusal keeps the reason for [Hub.Refusal].
+func (l *Link) showRefusal(reason string) {
 	if l.wishes.port != 0 {
-		h.refused.Store(&Refusal{l.address(), reason, h.node.Uptime()})
+		l.hub.refused.Store(&Refusal{l.address(), reason, l.hub.node.Uptime()})
 	}
 }
 
-// forgetRefusal ends the refusal of a replica that gets its copy.
+// forgetRefusal ends the refusal of a replica that gets its copy, or continues.
 func (l *Link) forgetRefusal() {
 	if r := l.hub.refused.Load(); r != nil && r.Replica == l.address() {
 		l.hub.refused.CompareAndSwap(r, nil)
