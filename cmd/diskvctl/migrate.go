@@ -18,7 +18,7 @@ func (a *app) migrate() *cobra.Command {
 		Use: "migrate", Short: "Move from a live Redis or Valkey, and back",
 		Long: `Move from a live Redis or Valkey to the group at --addr, and back. The group stores the
 phase, so each command can be repeated after a break, from any machine.`,
-	}, a.migrateCheck(), a.migrateStart(), a.migrateSwitch(), a.migrateBack(), a.migrateStatus())
+	}, a.migrateCheck(), a.migrateStart(), a.migrateSwitch(), a.migrateBack(), a.migrateFinish(), a.migrateStatus())
 }
 
 func (a *app) migrateStart() *cobra.Command {
@@ -41,15 +41,26 @@ sentinel-user and sentinel-password-file. A later start may name another server.
 }
 
 func (a *app) migrateSwitch() *cobra.Command {
-	return a.swapping((*migrate.Move).Switch, &cobra.Command{
+	const keepFlag = "keep-way-back"
+	var o migrate.Options
+	cmd := a.swapping(&o, (*migrate.Move).Switch, &cobra.Command{
 		Use: "switch [URL]", Short: "Make the group the primary, and the old one its replica",
 		Long: `Make the group the primary, and the old one its replica, without a full copy. The Sentinels of
 the source start no failover from then on. The old primary logs in at the group as this command does.`,
 	})
+	keep := cmd.Flags().Bool(keepFlag, false, "until the move ends, refuse each write that the old primary could not load")
+	run := cmd.RunE
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if cmd.Flags().Changed(keepFlag) { // a repeated switch keeps the earlier choice
+			o.Guarded = keep
+		}
+		return run(cmd, args)
+	}
+	return cmd
 }
 
 func (a *app) migrateBack() *cobra.Command {
-	return a.swapping((*migrate.Move).Back, &cobra.Command{
+	return a.swapping(&migrate.Options{}, (*migrate.Move).Back, &cobra.Command{
 		Use: "back [URL]", Short: "Make the old primary the primary again",
 		Long: `Make the old primary the primary again, and restore its settings and those of its Sentinels.
 The group then follows it.`,
@@ -57,25 +68,37 @@ The group then follows it.`,
 }
 
 // swapping completes a command that swaps the roles.
-func (a *app) swapping(step func(*migrate.Move, context.Context) error, cmd *cobra.Command) *cobra.Command {
-	var o migrate.Options
-	cmd.Args, cmd.RunE = cli.Arguments(0, 1), a.withMove(&o, step)
+func (a *app) swapping(o *migrate.Options, step migrate.Command, cmd *cobra.Command) *cobra.Command {
+	cmd.Args, cmd.RunE = cli.Arguments(0, 1), a.withMove(o, step)
 	cmd.Long += "\n\nA URL is only needed if the login or the TLS files differ from those of migrate start."
 	cmd.Flags().StringVar(&o.Via, "via", "", "`address` under which the old primary reaches the group, such as a balancer (default: the leader's)")
 	cmd.Flags().BoolVar(&o.Overwrite, "overwrite", false, "replace the data of an old primary that has stopped following the group")
 	return cmd
 }
 
+func (a *app) migrateFinish() *cobra.Command {
+	var o migrate.Options
+	cmd := &cobra.Command{
+		Use: "finish [URL]", Short: "End the move, and stay with diskv", Args: cli.Arguments(0, 1),
+		Long: `End the move after a switch, and give up the way back. The group forgets the source and its
+passwords, restores its rdb-dialect and replica-modules, and takes every kind of write.
+Stop the old Sentinels and servers first. The URL is optional, as for migrate switch.`,
+		RunE: a.withMove(&o, (*migrate.Move).Finish),
+	}
+	cmd.Flags().BoolVar(&o.Force, "force", false, "take writes without a switch, because Redis is lost; its last writes may be missing")
+	return cmd
+}
+
 func (a *app) migrateStatus() *cobra.Command {
 	return &cobra.Command{
-		Use: "status", Short: "Print the phase of the move, and the next step", Args: cli.Arguments(0, 0),
+		Use: "status [URL]", Short: "Print the phase of the move, and the next step", Args: cli.Arguments(0, 1),
 		RunE: a.withMove(&migrate.Options{}, func(*migrate.Move, context.Context) error { return nil }),
 	}
 }
 
 // withMove returns the action of a command that takes a step of the move, and then prints its status. --timeout
 // limits each request, but not a copy.
-func (a *app) withMove(o *migrate.Options, step func(*migrate.Move, context.Context) error) func(*cobra.Command, []string) error {
+func (a *app) withMove(o *migrate.Options, step migrate.Command) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
 		if len(args) > 0 {
 			source, err := migrate.ParseURL(input.Clean(args[0]))
@@ -85,16 +108,9 @@ func (a *app) withMove(o *migrate.Options, step func(*migrate.Move, context.Cont
 			o.Source = &source
 		}
 		return a.withClient(cmd.Context(), func(context.Context) error {
-			o.Client, o.Timeout, o.Say, o.Warn, o.Progress = a.client, a.timeout, a.sayStep, a.Warnf, a.Progress
+			o.Timeout, o.Say, o.Warn, o.Progress = a.timeout, a.sayStep, a.Warnf, a.Progress
 			o.Login = upstream.Login{User: a.options.User, Password: a.options.Password, TLS: a.options.TLS != nil}
-			m, err := migrate.Open(cmd.Context(), *o)
-			if err == nil {
-				err = step(m, cmd.Context())
-			}
-			if err != nil {
-				return err
-			}
-			status, err := m.Status(cmd.Context())
+			status, err := migrate.Run(cmd.Context(), a.client, *o, step)
 			if err != nil {
 				return err
 			}
@@ -108,9 +124,13 @@ func (a *app) sayStep(format string, args ...any) {
 }
 
 func (a *app) printMove(s migrate.Status) error {
+	refused := ""
+	if s.Guarded {
+		refused = "the writes that the old primary could not load (--keep-way-back)"
+	}
 	var rows [][]string
 	for _, row := range [][]string{
-		{"phase", s.Phase}, {"writes", s.Writes}, {"source", s.Source}, {"sentinels", strings.Join(s.Sentinels, ", ")},
+		{"phase", s.Phase}, {"writes", s.Writes}, {"refuses", refused}, {"source", s.Source}, {"sentinels", strings.Join(s.Sentinels, ", ")},
 		{"link", s.Link}, {"problem", s.Problem}, {"next", s.Next},
 	} {
 		if row[1] != "" {

@@ -162,7 +162,7 @@ func (s *watchedSite) awaitWhole(t *testing.T) (primary *configured) {
 func (s *watchedSite) requireOwnSettings(t *testing.T) {
 	t.Helper()
 	for _, server := range s.servers {
-		for name, want := range map[string]string{"masterauth": movePassword, "masteruser": "", "min-replicas-to-write": "0", "min-replicas-max-lag": "7"} {
+		for name, want := range map[string]string{"masterauth": movePassword, "masteruser": "", "min-replicas-to-write": "0", "min-replicas-max-lag": "7", "replica-priority": "100"} {
 			require.EventuallyWithT(t, func(t *assert.CollectT) { // a Sentinel may close the connection
 				assert.Equal(t, map[string]string{name: want}, server.fields("CONFIG", "GET", name), server.addr)
 			}, patience, 10*time.Millisecond)

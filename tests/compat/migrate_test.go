@@ -121,7 +121,7 @@ func (m *move) inAndBack(inStart, inSwitch, inBack int) (failed bool) {
 	m.shops[0].takeGap()
 	copies := primary.fields("INFO")["sync_full"]
 
-	failed = m.step(inSwitch, "switch") || failed
+	failed = m.step(inSwitch, "switch", "--keep-way-back") || failed
 	m.shops[0].awaitWrites(t, true)
 	t.Logf("the writes have stopped for %v", m.shops[0].takeGap())
 	m.requireAllAt(m.group.Public[2])
@@ -159,7 +159,17 @@ func (m *move) refuseAndMove() {
 	require.ErrorContains(m.t, run("switch"), "could promote a replica")
 	m.site.sentinels[2].run(m.t)
 	m.site.requireOwnSettings(m.t)
+	require.ErrorContains(m.t, run("finish"), "both sides could take writes")
 	m.inAndBack(never, never, never)
+
+	c := redis.NewClient(&redis.Options{Addr: m.group.Public[0], Password: movePassword})
+	defer c.Close()
+	require.NoError(m.t, run("switch"))
+	require.Equal(m.t, "0", m.site.servers[1].fields("INFO")["slave_priority"])
+	require.ErrorContains(m.t, c.JSONSet(m.t.Context(), "doc", "$", "1").Err(), "would close the way back")
+	require.NoError(m.t, run("finish"))
+	require.Equal(m.t, "none", m.phase())
+	require.NoError(m.t, c.JSONSet(m.t.Context(), "doc", "$", "1").Err())
 }
 
 func (m *move) url() string {

@@ -5,7 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
+	"maps"
+	"slices"
 	"time"
 
 	"diskv/internal/backlog"
@@ -63,7 +64,7 @@ func (m *Move) tryBack(ctx context.Context) error {
 		return err
 	}
 	defer old.close()
-	all := g.sentinels().survey(ctx, m.Timeout)
+	all := g.sentinels().survey(ctx, m.out)
 	defer all.close()
 	own, err := g.info(ctx)
 	if err != nil {
@@ -112,10 +113,17 @@ func (m *Move) promote(ctx context.Context, old *server, all survey) (last backl
 	}
 	// The Sentinels may soon promote one of these, so they need the last write too.
 	var heirs []*server
-	for _, address := range all.replicas() {
-		s, _, err := m.visit(ctx, address)
+	alive := all.replicas()
+	for _, address := range slices.Sorted(maps.Keys(alive)) {
+		if !alive[address] {
+			continue
+		}
+		s, i, err := m.visit(ctx, address)
 		if err == nil {
 			defer s.close()
+			if cmp.Or(g.notes.Priorities[address], i["slave_priority"]) == neverPromoted {
+				continue
+			}
 			err = m.awaitNear(ctx, s)
 		}
 		if err == nil {
@@ -148,7 +156,7 @@ func (m *Move) promote(ctx context.Context, old *server, all survey) (last backl
 
 // awaitNear waits until a replica is so close to the group that the freeze will be short.
 func (m *Move) awaitNear(ctx context.Context, replica *server) error {
-	near, err := poll(ctx, m.Timeout, func() (bool, error) {
+	near, err := m.out.poll(ctx, m.Timeout, func() (bool, error) {
 		own, err := m.group.info(ctx)
 		if err != nil {
 			return false, err
@@ -156,14 +164,14 @@ func (m *Move) awaitNear(ctx context.Context, replica *server) error {
 		return m.feed(ctx, replica, own.end(), nearly)
 	})
 	if !near && err == nil {
-		return fmt.Errorf("%s stays more than %v behind the group: see its log, and try again", replica.address, nearly)
+		return m.explain(ctx, fmt.Errorf("%s stays more than %v behind the group: see its log, and try again", replica.address, nearly))
 	}
 	return err
 }
 
 // feed waits until a replica has passed a position of the feed.
 func (m *Move) feed(ctx context.Context, replica *server, p backlog.Position, limit time.Duration) (bool, error) {
-	return poll(ctx, limit, func() (bool, error) {
+	return m.out.poll(ctx, limit, func() (bool, error) {
 		i, err := replica.info()
 		return i.end().ID == p.ID && i.end().Offset >= p.Offset, err
 	})
@@ -171,10 +179,15 @@ func (m *Move) feed(ctx context.Context, replica *server, p backlog.Position, li
 
 // awaitFile waits while a server rewrites its append-only file. After a full copy that file has the old data until then.
 func (m *Move) awaitFile(ctx context.Context, s *server) error {
-	_, err := poll(ctx, math.MaxInt64, func() (bool, error) {
+	reached := peaks{}
+	written, err := m.out.pollWhileProgress(ctx, m.Timeout+retryTime, func(progressed func()) (bool, error) {
 		i, err := s.info()
+		reached.raise(i, progressed, "current_save_keys_processed")
 		return i["aof_rewrite_in_progress"] != "1" && i["aof_rewrite_scheduled"] != "1" || i["aof_last_bgrewrite_status"] == "err", err
 	})
+	if !written && err == nil {
+		return fmt.Errorf("the rewrite of the append-only file at %s has not advanced within --timeout: see its log, and repeat the command", s.address)
+	}
 	return err
 }
 
@@ -190,18 +203,22 @@ func (m *Move) resumeBack(ctx context.Context) error {
 		return err
 	}
 	defer old.close()
-	all := g.sentinels().survey(ctx, m.Timeout)
+	all := g.sentinels().survey(ctx, m.out)
 	defer all.close()
 	gated, err := isGated(old)
 	if err != nil {
 		return err
 	}
 	again := i["run_id"] != g.notes.Run && g.Source == old.address && (gated || g.leads(i))
+	var replicas []string
 	if again {
 		if err := cmp.Or(all.agree(g.Source), all.complete()); err != nil {
 			return err
 		}
-		m.noteQuorums(all)
+		replicas, err = m.noteFailovers(ctx, all, i)
+		if err != nil {
+			return err
+		}
 	}
 	if err := g.enter(ctx, switchover.Restoring); err != nil {
 		return err
@@ -209,7 +226,7 @@ func (m *Move) resumeBack(ctx context.Context) error {
 	if !again {
 		return m.release(ctx, old, all)
 	}
-	if err := m.suspend(all); err != nil {
+	if err := m.suspend(ctx, all, replicas); err != nil {
 		return err
 	}
 	return g.enter(ctx, switchover.Returning)

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"diskv/client"
 	"diskv/internal/resp"
 	"diskv/internal/switchover"
 	"diskv/internal/wire"
@@ -20,20 +19,20 @@ type notes struct {
 	Login         Login `json:"login"`
 	SentinelLogin Login `json:"sentinel_login"`
 
-	Server   string            `json:"server,omitempty"`   // whose settings a switch has changed
-	Run      string            `json:"run,omitempty"`      // its run_id when it last changed its role
-	Settings map[string]string `json:"settings,omitempty"` // its own values
-	Quorums  map[string]string `json:"quorums,omitempty"`  // the own values of the Sentinels, by address
-	Member   string            `json:"member,omitempty"`   // under which it follows the group
-	Dialect  string            `json:"dialect,omitempty"`  // the group's own rdb-dialect
-	Modules  string            `json:"modules,omitempty"`  // and its own replica-modules
-	Via      string            `json:"via,omitempty"`      // the operator's choice for Member
+	Server     string            `json:"server,omitempty"`     // whose settings a switch has changed
+	Run        string            `json:"run,omitempty"`        // its run_id when it last changed its role
+	Settings   map[string]string `json:"settings,omitempty"`   // its own values
+	Quorums    map[string]string `json:"quorums,omitempty"`    // the own values of the Sentinels, by address
+	Priorities map[string]string `json:"priorities,omitempty"` // the own replica-priority of the old replicas, by address
+	Member     string            `json:"member,omitempty"`     // under which it follows the group
+	Dialect    string            `json:"dialect,omitempty"`    // the group's own rdb-dialect
+	Modules    string            `json:"modules,omitempty"`    // and its own replica-modules
+	Via        string            `json:"via,omitempty"`        // the operator's choice for Member
 }
 
 // group is the diskv group, with the state of its move as this run has last seen or set it.
 type group struct {
-	client  *client.Client
-	timeout time.Duration
+	out     *outside
 	members []string // the one that answered last comes first
 
 	switchover.State
@@ -45,17 +44,34 @@ const memberPatience = 3 * time.Second
 
 // ask asks one member after the other until the timeout. So a command must be harmless if it runs twice.
 func (g *group) ask(ctx context.Context, words ...string) (v resp.Value, err error) {
-	for end := time.Now().Add(g.timeout); ; g.members = append(g.members[1:], g.members[0]) {
-		limited, cancel := context.WithTimeout(ctx, memberPatience)
-		v, err = g.client.Ask(limited, g.members[0], words...)
-		cancel()
+	for end := g.out.now() + g.out.timeout; ; g.members = append(g.members[1:], g.members[0]) {
+		v, err = g.askOne(ctx, g.members[0], words...)
 		if reply, refused := errors.AsType[resp.ErrorReply](err); err == nil || refused && !slices.Contains(passingCodes, reply.Code()) {
 			return v, err
 		}
-		if time.Now().After(end) || sleep(ctx, 20*time.Millisecond) != nil {
+		if g.out.now() > end || g.out.sleep(ctx, 20*time.Millisecond) != nil {
 			return v, fmt.Errorf("the group does not answer: %w; see diskvctl status, and repeat the command", err)
 		}
 	}
+}
+
+func (g *group) askOne(ctx context.Context, member string, words ...string) (resp.Value, error) {
+	r := g.out.do(request{kind: askMember, ctx: ctx, limit: memberPatience, address: member, commands: [][]string{words}})
+	if r.err != nil {
+		return resp.Value{}, r.err
+	}
+	return r.replies[0], nil
+}
+
+// refusal returns the reason why a member gives the old primary no data, or nothing. A balancer may lead it to any member.
+func (g *group) refusal(ctx context.Context) string {
+	for _, member := range g.members {
+		v, _ := g.askOne(ctx, member, "INFO", "replication") // a silent member refuses nobody
+		if reason := resp.InfoFields(v.Str)["feed_refusal"]; reason != "" {
+			return reason
+		}
+	}
+	return ""
 }
 
 // passingCodes are the errors of an election, or of one member.
@@ -76,16 +92,11 @@ func (g *group) info(ctx context.Context) (info, error) {
 // load reads the state. A member may lag, so only an edit proves that it is the present one.
 func (g *group) load(ctx context.Context) error {
 	if g.members == nil {
-		limited, cancel := context.WithTimeout(ctx, g.timeout)
-		defer cancel()
-		groups, err := g.client.Groups(limited)
-		if err != nil || len(groups) == 0 {
-			return errors.Join(errors.New("the group has named no members: see diskvctl status"), err)
+		r := g.out.do(request{kind: listMembers, ctx: ctx, limit: g.out.timeout})
+		if len(r.members) == 0 {
+			return errors.Join(errors.New("the group has named no members: see diskvctl status"), r.err)
 		}
-		g.members = slices.Clone(groups[0].Members)
-		if i := slices.Index(g.members, groups[0].Leader); i > 0 {
-			g.members[0], g.members[i] = g.members[i], g.members[0]
-		}
+		g.members = r.members
 	}
 	v, err := g.ask(ctx, "DISKV.MIGRATE")
 	if err != nil && strings.Contains(err.Error(), "unknown command") {
@@ -115,6 +126,7 @@ func (g *group) record(ctx context.Context, e switchover.Edit) error {
 		return err
 	}
 	e.Version, e.Notes = g.Version, string(text)
+	e.Guarded = g.Guarded
 	_, err = g.ask(ctx, "DISKV.MIGRATE", string(e.Append(nil)))
 	switch reply, _ := errors.AsType[resp.ErrorReply](err); {
 	case err == nil:
@@ -125,7 +137,7 @@ func (g *group) record(ctx context.Context, e switchover.Edit) error {
 	case reply.Code() != switchover.CodeOutdated:
 		return err
 	}
-	now := group{client: g.client, timeout: g.timeout, members: g.members}
+	now := group{out: g.out, members: g.members}
 	if err := now.load(ctx); err != nil {
 		return err
 	}
@@ -155,25 +167,4 @@ func (g *group) sentinels() Sentinels {
 // leads reports whether a server is a replica of the group.
 func (g *group) leads(i info) bool {
 	return !i.isPrimary() && (i.primary() == g.notes.Member || slices.Contains(g.members, i.primary()))
-}
-
-func sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
-}
-
-// poll calls done until it reports true or an error, or the limit has passed.
-func poll(ctx context.Context, limit time.Duration, done func() (bool, error)) (bool, error) {
-	for begun := time.Now(); ; {
-		if ok, err := done(); ok || err != nil || time.Since(begun) > limit {
-			return ok && err == nil, err
-		}
-		if err := sleep(ctx, min(time.Millisecond+time.Since(begun)/8, 100*time.Millisecond)); err != nil {
-			return false, err
-		}
-	}
 }

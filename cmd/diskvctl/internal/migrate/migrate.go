@@ -20,11 +20,9 @@ import (
 	"maps"
 	"net"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
-	"diskv/client"
 	"diskv/internal/datatype"
 	"diskv/internal/rdb"
 	"diskv/internal/release"
@@ -35,7 +33,6 @@ import (
 
 // Options are the surroundings of one run.
 type Options struct {
-	Client  *client.Client
 	Login   upstream.Login // of the operator at the group; the old primary gets it too
 	Timeout time.Duration  // of each request, and of each wait without progress
 
@@ -45,6 +42,10 @@ type Options struct {
 	Via string
 	// Overwrite permits a full copy onto data that is no copy of the other side.
 	Overwrite bool
+	// Guarded replaces [switchover.State.Guarded], if it is not nil.
+	Guarded *bool
+	// Force lets [Move.Finish] end a move in any phase.
+	Force bool
 
 	// Say reports a finished step in one line, and Warn something that needs attention.
 	Say, Warn func(format string, args ...any)
@@ -55,17 +56,15 @@ type Options struct {
 // Move is one run of a command.
 type Move struct {
 	Options
+	out   *outside
 	group *group
-}
-
-// Open reads the state of the move from the group.
-func Open(ctx context.Context, o Options) (*Move, error) {
-	m := &Move{o, &group{client: o.Client, timeout: o.Timeout}}
-	return m, m.load(ctx)
 }
 
 func (m *Move) load(ctx context.Context) error {
 	err := m.group.load(ctx)
+	if m.Guarded != nil {
+		m.group.Guarded = *m.Guarded
+	}
 	n := &m.group.notes
 	if n.Via = cmp.Or(m.Via, n.Via); m.Source != nil {
 		n.Login, n.SentinelLogin.Files = m.Source.Login, m.Source.Login.Files
@@ -80,12 +79,12 @@ var errNoMove = errors.New("no move is under way: begin one with diskvctl migrat
 
 // visit connects to a server of the source, and returns its INFO. The caller must close it.
 func (m *Move) visit(ctx context.Context, address string) (*server, info, error) {
-	s, err := dial(ctx, address, m.group.notes.Login, m.Timeout)
+	s, err := m.out.dial(ctx, address, m.group.notes.Login)
 	if err != nil {
 		return nil, nil, err
 	}
 	var i info
-	loaded, err := poll(ctx, m.Timeout, func() (_ bool, err error) {
+	loaded, err := m.out.poll(ctx, m.Timeout, func() (_ bool, err error) {
 		i, err = s.info()
 		return i["loading"] != "1", err
 	})
@@ -202,61 +201,6 @@ func sharedModules(text string) string {
 	return strings.Join(names, " ")
 }
 
-// noteQuorums notes the own quorum of each Sentinel.
-func (m *Move) noteQuorums(all survey) {
-	n := &m.group.notes
-	if n.Quorums == nil {
-		n.Quorums = map[string]string{}
-	}
-	for _, s := range all {
-		if quorum := s.master["quorum"]; quorum != unreachableQuorum {
-			n.Quorums[s.address] = quorum
-		} else if n.Quorums[s.address] == "" { // an earlier move has ended without its way back
-			n.Quorums[s.address] = strconv.Itoa(len(all)/2 + 1)
-		}
-	}
-}
-
-// suspend ends the failovers of all Sentinels. The group must have their quorums.
-func (m *Move) suspend(all survey) error {
-	for _, s := range all {
-		_ = s.setQuorum(unreachableQuorum) // complete reports it
-	}
-	if err := cmp.Or(all.agree(m.group.Source), all.complete()); err != nil || len(all) == 0 {
-		return err
-	}
-	m.Say("the Sentinels start no failover any more")
-	return nil
-}
-
-// infoPeriod is the time in which a Sentinel notices a change of role.
-const infoPeriod = 10 * time.Second
-
-// resume gives the Sentinels their quorums again. If the primary is alive, it first waits until they see that.
-// The notes keep the quorum of a Sentinel that does not answer.
-func (m *Move) resume(ctx context.Context, all survey, alive bool) error {
-	quorums := m.group.notes.Quorums
-	if len(quorums) == 0 {
-		return nil
-	}
-	if alive {
-		if _, err := poll(ctx, infoPeriod+m.Timeout, func() (bool, error) { return all.calm(), nil }); err != nil {
-			return err
-		}
-	}
-	for _, s := range all {
-		switch quorum, noted := quorums[s.address]; {
-		case !noted:
-		case s.setQuorum(quorum) == nil:
-			delete(quorums, s.address)
-		default:
-			m.Warn("%v: send it SENTINEL SET %s quorum %s when it is back", s.err, m.group.Sentinels.Master, quorum)
-		}
-	}
-	m.Say("the Sentinels have their quorum again")
-	return nil
-}
-
 // release ends a switch that has failed, or a way back: Redis is the primary, and gets all its settings again.
 // The run must have logged an edit in the phase Undoing or Restoring since it has connected to old.
 func (m *Move) release(ctx context.Context, old *server, all survey) error {
@@ -314,7 +258,7 @@ func (m *Move) abandon(ctx context.Context, cause error, givenUp bool) error {
 	if err := g.enter(ctx, phase); err != nil {
 		return err
 	}
-	all := g.sentinels().survey(ctx, m.Timeout)
+	all := g.sentinels().survey(ctx, m.out)
 	defer all.close()
 	if err := m.resume(ctx, all, false); err != nil {
 		return err

@@ -7,8 +7,6 @@ import (
 	"net"
 	"slices"
 	"strings"
-	"sync"
-	"time"
 
 	"diskv/internal/resp"
 )
@@ -38,18 +36,16 @@ type sentinel struct {
 type survey []*sentinel
 
 // survey connects to the Sentinels, and to all others that they know.
-func (s Sentinels) survey(ctx context.Context, timeout time.Duration) (all survey) {
+func (s Sentinels) survey(ctx context.Context, out *outside) (all survey) {
 	var next survey
 	for _, address := range s.Addresses {
 		next = append(next, &sentinel{address: address})
 	}
 	for len(next) > 0 {
 		others := make([]survey, len(next))
-		var asking sync.WaitGroup
 		for i, one := range next {
-			asking.Go(func() { others[i] = one.open(ctx, s, timeout) })
+			others[i] = one.open(ctx, s, out)
 		}
-		asking.Wait()
 		for _, one := range next {
 			if !all.add(one) && one.conn != nil {
 				one.conn.close()
@@ -71,8 +67,8 @@ func (all *survey) add(one *sentinel) bool {
 }
 
 // open connects, and returns the other Sentinels that this one knows.
-func (s *sentinel) open(ctx context.Context, way Sentinels, timeout time.Duration) (others survey) {
-	if s.conn, s.err = dial(ctx, s.address, way.Login, timeout); s.err != nil {
+func (s *sentinel) open(ctx context.Context, way Sentinels, out *outside) (others survey) {
+	if s.conn, s.err = out.dial(ctx, s.address, way.Login); s.err != nil {
 		return nil
 	}
 	replies, err := s.conn.pipe([]string{"SENTINEL", "MASTER", way.Master}, []string{"SENTINEL", "SENTINELS", way.Master}, []string{"SENTINEL", "MYID"})
@@ -157,22 +153,22 @@ func (all survey) primary() (string, error) {
 	return "", fmt.Errorf("no Sentinel names the primary: %w", all[0].err)
 }
 
-// replicas returns the replicas that the first answering Sentinel could promote.
-func (all survey) replicas() (addresses []string) {
+// replicas returns the replicas that the Sentinels know. Each is true if one of them reaches it.
+func (all survey) replicas() map[string]bool {
+	alive := map[string]bool{}
 	for _, s := range all {
-		if s.err != nil {
-			continue
+		var v resp.Value
+		if s.err == nil {
+			v, s.err = s.conn.ask("SENTINEL", "REPLICAS", s.master["name"])
 		}
-		if v, err := s.conn.ask("SENTINEL", "REPLICAS", s.master["name"]); err == nil {
-			for _, elem := range v.Elems {
-				if r := fieldsOf(elem); r["port"] != "0" && r["slave-priority"] != "0" && !strings.Contains(r["flags"], "s_down") {
-					addresses = append(addresses, net.JoinHostPort(r["ip"], r["port"]))
-				}
+		for _, elem := range v.Elems {
+			if r := fieldsOf(elem); r["port"] != "0" {
+				address := net.JoinHostPort(r["ip"], r["port"])
+				alive[address] = alive[address] || !strings.Contains(r["flags"], "s_down") && !strings.Contains(r["flags"], "disconnected")
 			}
-			break
 		}
 	}
-	return addresses
+	return alive
 }
 
 // complete returns an error unless every Sentinel answers.

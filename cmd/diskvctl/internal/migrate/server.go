@@ -6,40 +6,37 @@ import (
 	"fmt"
 	"net"
 	"strconv"
-	"time"
 
 	"diskv/internal/backlog"
-	"diskv/internal/certs"
 	"diskv/internal/resp"
-	"diskv/internal/respconn"
 )
 
 // server is one connection to a Redis or a Sentinel. It never connects again, so all that it learns concerns one process.
 type server struct {
 	address string
-	conn    net.Conn
-	replies *resp.ReplyReader
-	timeout time.Duration
+	out     *outside
+	conn    int
 }
 
 // errSilent marks a server that cannot be reached, or whose connection has failed.
 var errSilent = errors.New("does not answer")
 
-func dial(ctx context.Context, address string, login Login, timeout time.Duration) (*server, error) {
-	a, err := login.Address(address)
-	if err != nil {
-		return nil, err
-	}
-	s := &server{address: address, timeout: timeout}
-	if s.conn, err = respconn.Dial(ctx, address, timeout, certs.For(a.TLS, address)); err != nil {
-		return nil, s.silent(err)
-	}
-	s.replies = resp.NewReplyReader(s.conn, resp.ReplyOptions{})
+func silent(address string, cause error) error {
+	return fmt.Errorf("%s %w (%w)", address, errSilent, cause)
+}
+
+// dial connects and logs in. The caller must close the server once.
+func (o *outside) dial(ctx context.Context, address string, login Login) (*server, error) {
+	o.conns++
+	s := &server{address: address, out: o, conn: o.conns}
+	err := o.do(request{kind: connect, ctx: ctx, limit: o.timeout, address: address, conn: s.conn, login: login}).err
 	switch {
-	case a.User != "":
-		_, err = s.ask("AUTH", a.User, a.Password)
-	case a.Password != "":
-		_, err = s.ask("AUTH", a.Password)
+	case err != nil:
+		return nil, err
+	case login.User != "":
+		_, err = s.ask("AUTH", login.User, login.Password)
+	case login.Password != "":
+		_, err = s.ask("AUTH", login.Password)
 	}
 	if err == nil {
 		return s, nil
@@ -51,27 +48,20 @@ func dial(ctx context.Context, address string, login Login, timeout time.Duratio
 	return nil, err
 }
 
-func (s *server) close() { _ = s.conn.Close() }
-
-func (s *server) silent(err error) error { return fmt.Errorf("%s %w (%w)", s.address, errSilent, err) }
+func (s *server) close() { s.out.do(request{kind: hangUp, conn: s.conn}) }
 
 // pipe sends commands together. It returns their replies up to the first error reply.
-func (s *server) pipe(commands ...[]string) (replies []resp.Value, err error) {
-	_ = s.conn.SetDeadline(time.Now().Add(s.timeout))
-	broken := respconn.Send(s.conn, commands...)
-	for i := 0; i < len(commands) && broken == nil; i++ {
-		var v resp.Value
-		if v, broken = s.replies.ReadReply(); err == nil && v.Err() != nil {
-			err = fmt.Errorf("%s refuses %s: %w", s.address, commands[i][0], v.Err())
-		} else if err == nil {
-			replies = append(replies, v)
+func (s *server) pipe(commands ...[]string) ([]resp.Value, error) {
+	r := s.out.do(request{kind: send, limit: s.out.timeout, address: s.address, conn: s.conn, commands: commands})
+	if r.err != nil {
+		return nil, r.err
+	}
+	for i, v := range r.replies {
+		if v.Err() != nil {
+			return r.replies[:i], fmt.Errorf("%s refuses %s: %w", s.address, commands[i][0], v.Err())
 		}
 	}
-	if broken != nil {
-		s.close() // later replies would belong to other commands
-		return nil, s.silent(broken)
-	}
-	return replies, err
+	return r.replies, nil
 }
 
 func (s *server) ask(words ...string) (resp.Value, error) {

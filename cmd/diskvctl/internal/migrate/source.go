@@ -8,7 +8,6 @@ import (
 	"net/url"
 	"path/filepath"
 	"strings"
-	"time"
 
 	"diskv/cmd/diskvctl/internal/remote"
 	"diskv/internal/certs"
@@ -45,6 +44,12 @@ type Source struct {
 var sentinelSchemes = map[string]string{"redis+sentinel": "redis", "rediss+sentinel": "rediss", "valkey+sentinel": "valkey", "valkeys+sentinel": "valkeys"}
 
 const sentinelForm = "redis+sentinel://HOST:26379,HOST:26379/mymaster"
+
+// NamesSentinels reports whether a text is a URL of Sentinels.
+func NamesSentinels(text string) bool {
+	scheme, _, isURL := strings.Cut(text, "://")
+	return isURL && sentinelSchemes[strings.ToLower(scheme)] != ""
+}
 
 // ParseURL reads the URL of a server as [remote.ParseURL] does, or
 //
@@ -154,17 +159,16 @@ type Site struct {
 	Sentinels Sentinels // zero without any
 }
 
-// Locate asks the Sentinels of a source for its primary, and for each other. It changes nothing.
-func (s Source) Locate(ctx context.Context, timeout time.Duration) (Site, error) {
+func (s Source) locate(ctx context.Context, out *outside) (Site, error) {
 	if s.Master == "" {
 		return Site{Primary: s.Hosts[0], Login: s.Login}, nil
 	}
 	given := Sentinels{Master: s.Master, Addresses: s.Hosts, Login: s.SentinelLogin}
-	all := given.survey(ctx, timeout)
+	all := given.survey(ctx, out)
 	if given.Login.Password == "" && s.Login.Password != "" && all.demandsLogin() {
 		given.Login.Password = s.Login.Password
 		all.close()
-		all = given.survey(ctx, timeout)
+		all = given.survey(ctx, out)
 	}
 	defer all.close()
 	primary, err := all.primary()

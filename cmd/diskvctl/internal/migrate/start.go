@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"strings"
 	"time"
 
@@ -23,7 +22,7 @@ func (m *Move) Start(ctx context.Context, check func(ctx context.Context, site S
 	if err := m.leaveUnfinished(ctx); err != nil {
 		return err
 	}
-	site, err := m.Source.Locate(ctx, m.Timeout)
+	site, err := m.Source.locate(ctx, m.out)
 	if err != nil {
 		return err
 	}
@@ -133,41 +132,79 @@ func (m *Move) imitate(ctx context.Context, s Sentinels) error {
 	return err
 }
 
+const (
+	// syncDelay is the time for which Redis waits for further replicas before a full copy, by default.
+	syncDelay = 5 * time.Second
+	// maxCopies is the number of full copies that may begin during one wait.
+	maxCopies = 3
+)
+
 // awaitCurrent returns when the group has all that its source had a moment ago. It goes on through failovers.
 func (m *Move) awaitCurrent(ctx context.Context) error {
+	first, err := m.group.info(ctx)
+	if err != nil {
+		return err
+	}
 	draw, remove := m.Progress()
 	defer remove()
-	var goal backlog.Position
-	worked := time.Now()
-	_, err := poll(ctx, math.MaxInt64, func() (bool, error) {
-		i, err := m.group.info(ctx)
-		if err != nil {
-			return false, err
+	w := catchingUp{move: m, draw: draw, copiesBefore: first.number(copiesBegun), reached: peaks{}}
+	current, err := m.out.pollWhileProgress(ctx, m.Timeout+syncDelay, func(progressed func()) (bool, error) { return w.look(ctx, progressed) })
+	switch {
+	case current || err != nil:
+		return err
+	case w.problem != "":
+		return fmt.Errorf("the group has no link to its source, and keeps trying: %s", w.problem)
+	}
+	return fmt.Errorf("the group is still %s, without progress within --timeout: it keeps trying; see the log of its source, and repeat the command", w.state)
+}
+
+const copiesBegun = "source_full_copies_begun"
+
+// catchingUp is the state of [Move.awaitCurrent].
+type catchingUp struct {
+	move           *Move
+	draw           func(done, total int64)
+	goal           backlog.Position
+	copiesBefore   int64
+	reached        peaks
+	state, problem string // at the last look
+}
+
+// look asks the group once, and returns whether it is current.
+func (w *catchingUp) look(ctx context.Context, progressed func()) (bool, error) {
+	i, err := w.move.group.info(ctx)
+	if err != nil {
+		return false, err
+	}
+	if i.number(copiesBegun) > w.copiesBefore+maxCopies {
+		return false, fmt.Errorf("the full copy begins again and again, because %s; after fixing that, repeat the command", i["source_copy_cause"])
+	}
+	if i.number(copiesBegun) > w.reached[copiesBegun] {
+		clear(w.reached)
+	}
+	w.reached.raise(i, progressed, copiesBegun, "master_sync_read_bytes")
+	w.state, w.problem = i["source_state"], i["source_problem"]
+	switch w.state {
+	case "":
+		w.problem = "it follows nobody"
+	case "stopped":
+		return false, fmt.Errorf("the group has stopped following: %s; after that, repeat diskvctl migrate start", w.problem)
+	case "streaming":
+		if w.goal.ID != i.followed().ID {
+			w.goal, w.problem = w.move.endOf(ctx, i.primary(), i.followed())
 		}
-		problem := i["source_problem"]
-		switch i["source_state"] {
-		case "":
-			problem = "it follows nobody"
-		case "stopped":
-			return false, fmt.Errorf("the group has stopped following: %s; after that, repeat diskvctl migrate start", problem)
-		case "copying":
-			draw(i.number("master_sync_read_bytes"), cmp.Or(i.number("master_sync_total_bytes"), -1))
-		case "streaming":
-			if goal.ID != i.followed().ID {
-				goal, problem = m.endOf(ctx, i.primary(), i.followed())
-			}
-			if goal.ID == i.followed().ID && goal.Offset <= i.followed().Offset {
-				return true, nil
-			}
+		if w.goal.ID == i.followed().ID {
+			w.reached.raise(i, progressed, "slave_repl_offset")
+			return w.goal.Offset <= i.followed().Offset, nil
 		}
-		if problem == "" {
-			worked = time.Now()
-		} else if time.Since(worked) > m.Timeout {
-			return false, fmt.Errorf("the group has no link to its source, and keeps trying: %s", problem)
-		}
-		return false, nil
-	})
-	return err
+	case "copying":
+		w.draw(i.number("master_sync_read_bytes"), cmp.Or(i.number("master_sync_total_bytes"), -1))
+	}
+	if w.problem == "" && i.number("master_sync_read_bytes") == 0 { // the source may still write its file
+		source, _ := w.move.inspect(ctx, i.primary())
+		w.reached.raise(source, progressed, "current_save_keys_processed")
+	}
+	return false, nil
 }
 
 // endOf returns the end of a server's stream, unless that is another one than the group's.

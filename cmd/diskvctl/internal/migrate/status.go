@@ -17,6 +17,8 @@ type Status struct {
 	// Link describes the link of the side that follows, and Problem says why it does not work.
 	Link    string `json:"link,omitempty"`
 	Problem string `json:"problem,omitempty"`
+	// Guarded means that the group refuses the writes that the old primary could not load.
+	Guarded bool   `json:"keep_way_back,omitempty"`
 	Next    string `json:"next"`
 }
 
@@ -25,14 +27,14 @@ var nextSteps = map[switchover.Phase]string{
 	switchover.Following: "run diskvctl migrate switch, and then give the applications the addresses of diskv",
 	switchover.Switching: "repeat diskvctl migrate switch",
 	switchover.Undoing:   "repeat diskvctl migrate switch, or stay with Redis by diskvctl migrate back",
-	switchover.Switched:  "stay by stopping Redis and sending REPLICAOF NO ONE to diskv, or run diskvctl migrate back",
+	switchover.Switched:  "stay by stopping Redis and running diskvctl migrate finish, or run diskvctl migrate back",
 	switchover.Returning: "repeat diskvctl migrate back",
 	switchover.Restoring: "repeat diskvctl migrate back",
 	switchover.Returned:  "give the applications their old addresses, and stop diskv; or run diskvctl migrate switch again",
 }
 
-// Status describes the move, and changes nothing.
-func (m *Move) Status(ctx context.Context) (Status, error) {
+// status describes the move, and changes nothing.
+func (m *Move) status(ctx context.Context) (Status, error) {
 	g := m.group
 	if err := m.load(ctx); err != nil {
 		return Status{}, err
@@ -62,7 +64,7 @@ func (s *Status) describeFollowing(phase switchover.Phase, own info) {
 	switch state := own["source_state"]; {
 	case phase.Unfinished():
 	case state == "stopped":
-		s.Next = "mend the problem, and repeat diskvctl migrate start"
+		s.Next = "fix the problem, and repeat diskvctl migrate start"
 	case phase == switchover.Returned:
 	case state != "streaming":
 		s.Next = "wait for the link: diskvctl migrate start shows its progress, and can name another server"
@@ -73,22 +75,28 @@ func (s *Status) describeFollowing(phase switchover.Phase, own info) {
 
 func (m *Move) describeOld(ctx context.Context, s *Status, own info) {
 	g := m.group
-	old, i, err := m.visit(ctx, g.Source)
-	if err != nil {
-		s.Problem = "the way back is not open: " + err.Error()
-		return
-	}
-	defer old.close()
+	s.Guarded = g.Guarded
+	i, err := m.inspect(ctx, g.Source)
 	switch {
+	case err != nil:
+		s.Problem = "the way back is not open: " + err.Error()
 	case g.Phase.Unfinished():
 	case !g.leads(i):
 		s.Problem, s.Next = fmt.Sprintf("%s %v", g.Source, errDiverged), "stop it, or repeat diskvctl migrate switch"
 	case i["master_link_status"] != "up":
 		s.Problem, s.Next = fmt.Sprintf("%s has no link to %s", g.Source, i.primary()), "see its log; diskvctl migrate switch gives it another member"
+		if reason := g.refusal(ctx); reason != "" {
+			s.Problem = fmt.Sprintf("the way back is closed: %s", reason)
+			s.Next = fmt.Sprintf("delete that data, and %s follows again; or stay with diskv by diskvctl migrate finish", g.Source)
+		}
 	default:
 		s.Link = fmt.Sprintf("%s follows %s, %d bytes behind", g.Source, i.primary(), max(own.end().Offset-i.end().Offset, 0))
 		if len(s.Sentinels) == 0 {
 			s.Next = "give the applications the addresses of diskv now: " + strings.Join(g.members, ", ") + "; later " + s.Next
 		}
+	}
+	if problem, next := m.rival(ctx, i); problem != "" && !g.Phase.Unfinished() {
+		s.Problem = strings.TrimSuffix(problem+"; "+s.Problem, "; ")
+		s.Next = next
 	}
 }

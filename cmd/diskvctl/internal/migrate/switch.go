@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"strconv"
 	"time"
 
@@ -38,7 +37,14 @@ func (m *Move) Switch(ctx context.Context) error {
 		if err := m.settle(ctx); err != nil {
 			return err
 		}
-	case switchover.Following, switchover.Switched, switchover.Returned:
+	case switchover.Switched:
+		if err := g.enter(ctx, switchover.Switched); err != nil { // stores the options
+			return err
+		}
+		if err := m.relock(ctx); err != nil {
+			return err
+		}
+	case switchover.Following, switchover.Returned:
 	}
 	for attempt := 1; g.Phase != switchover.Switched; attempt++ {
 		err := m.trySwitch(ctx)
@@ -69,9 +75,13 @@ func (m *Move) trySwitch(ctx context.Context) error {
 		return fmt.Errorf("%w, so the group may lack writes: wait for it, or name its successor with diskvctl migrate start", err)
 	}
 	defer old.close()
-	all := g.sentinels().survey(ctx, m.Timeout)
+	all := g.sentinels().survey(ctx, m.out)
 	defer all.close()
 	if err := m.prepareSwitch(ctx, old, i, all); err != nil {
+		return err
+	}
+	replicas, err := m.noteFailovers(ctx, all, i)
+	if err != nil {
 		return err
 	}
 	if err := g.enter(ctx, switchover.Switching); err != nil {
@@ -81,7 +91,7 @@ func (m *Move) trySwitch(ctx context.Context) error {
 	if err := m.setDialect(ctx, old, i); err != nil {
 		return err
 	}
-	if err := m.suspend(all); err != nil {
+	if err := m.suspend(ctx, all, replicas); err != nil {
 		return err
 	}
 	ctx = context.WithoutCancel(ctx) // the rest is short, and must not leave both sides closed
@@ -110,7 +120,6 @@ func (m *Move) prepareSwitch(ctx context.Context, old *server, i info, all surve
 		}
 	}
 	n.Server, n.Run = old.address, i["run_id"]
-	m.noteQuorums(all)
 	dialect, err := m.group.ask(ctx, "CONFIG", "GET", dialectSetting, modulesSetting)
 	if err != nil {
 		return err
@@ -119,7 +128,7 @@ func (m *Move) prepareSwitch(ctx context.Context, old *server, i info, all surve
 	if err := m.awaitCurrent(ctx); err != nil {
 		return err
 	}
-	near, err := poll(ctx, m.Timeout, func() (bool, error) {
+	near, err := m.out.poll(ctx, m.Timeout, func() (bool, error) {
 		_, reached, err := m.catchUp(ctx, old, nearly)
 		return reached, err
 	})
@@ -143,7 +152,7 @@ func (m *Move) catchUp(ctx context.Context, primary *server, limit time.Duration
 
 // reach waits until the group has passed a position of its source.
 func (m *Move) reach(ctx context.Context, p backlog.Position, limit time.Duration) (bool, error) {
-	return poll(ctx, limit, func() (bool, error) {
+	return m.out.poll(ctx, limit, func() (bool, error) {
 		i, err := m.group.info(ctx)
 		return i.followed().ID == p.ID && i.followed().Offset >= p.Offset, err
 	})
@@ -212,7 +221,7 @@ func (m *Move) settle(ctx context.Context) error {
 		return err
 	}
 	defer old.close()
-	all := g.sentinels().survey(ctx, m.Timeout)
+	all := g.sentinels().survey(ctx, m.out)
 	defer all.close()
 	restarted := i["run_id"] != g.notes.Run
 	if g.leads(i) && g.Source == old.address && (restarted || g.Phase == switchover.Switching) {
@@ -233,11 +242,14 @@ func (m *Move) resumeSwitch(ctx context.Context, old info, all survey, restarted
 	if err := cmp.Or(all.agree(g.Source), all.complete()); err != nil {
 		return err
 	}
-	m.noteQuorums(all)
+	replicas, err := m.noteFailovers(ctx, all, old)
+	if err != nil {
+		return err
+	}
 	if err := g.enter(ctx, switchover.Switching); err != nil {
 		return err
 	}
-	if err := m.suspend(all); err != nil {
+	if err := m.suspend(ctx, all, replicas); err != nil {
 		return err
 	}
 	s, i, err := m.visit(ctx, g.Source) // another run may have promoted it before that edit
@@ -275,7 +287,7 @@ func (m *Move) afterSwitch(ctx context.Context) error {
 		err = m.attach(ctx, old)
 	}
 	if err != nil && !errors.Is(err, errDiverged) {
-		m.Warn("the group is the primary, but the way back is not open: %v; repeat diskvctl migrate switch after mending that", err)
+		m.Warn("the group is the primary, but the way back is not open: %v; repeat diskvctl migrate switch after fixing that", err)
 		return nil
 	}
 	return err
@@ -301,28 +313,51 @@ func (m *Move) attach(ctx context.Context, old *server) error {
 			return err
 		}
 	}
+	if err := m.awaitLink(ctx, old); err != nil {
+		return err
+	}
+	m.Say("%s follows the group", old.address)
+	return nil
+}
+
+// retryTime covers a new attempt of a replica, which connects once a second.
+const retryTime = 2 * time.Second
+
+// awaitLink waits for the link of the old primary, as long as its full copy advances.
+func (m *Move) awaitLink(ctx context.Context, old *server) error {
 	draw, remove := m.Progress()
 	defer remove()
-	worked, pointed := time.Now(), time.Now()
-	_, err = poll(ctx, math.MaxInt64, func() (bool, error) {
-		switch i, err := old.info(); {
+	var i info
+	reached, pointed := peaks{}, m.out.now()
+	linked, err := m.out.pollWhileProgress(ctx, m.Timeout+retryTime, func(progressed func()) (_ bool, err error) {
+		i, err = old.info()
+		switch {
 		case err != nil || i["master_link_status"] == "up":
 			return true, err
 		case i["master_sync_in_progress"] == "1":
-			worked = time.Now()
+			reached.raise(i, progressed, "master_sync_read_bytes", "loading_loaded_bytes")
 			draw(i.number("master_sync_read_bytes"), i.number("master_sync_total_bytes"))
-		case time.Since(worked) > m.Timeout+2*time.Second: // a replica connects once a second
-			return false, fmt.Errorf("%s gets no link to %s: its log has the cause, such as data that it cannot hold; --via names another address of the group", old.address, i.primary())
-		case time.Since(pointed) > 2*time.Second: // the member may have died meanwhile
-			pointed = time.Now()
+		case m.out.now()-pointed > retryTime: // the member may have died meanwhile
+			pointed = m.out.now()
 			return false, m.point(ctx, old, i)
 		}
 		return false, nil
 	})
-	if err == nil {
-		m.Say("%s follows the group", old.address)
+	switch {
+	case linked || err != nil:
+		return err
+	case i["master_sync_in_progress"] == "1":
+		return m.explain(ctx, fmt.Errorf("the full copy for %s has not advanced within --timeout: see its log, and repeat the command", old.address))
 	}
-	return err
+	return m.explain(ctx, fmt.Errorf("%s gets no link to %s: its log has the cause; --via names another address of the group", old.address, i.primary()))
+}
+
+// explain replaces the symptom of a link by its cause, if the group knows that.
+func (m *Move) explain(ctx context.Context, symptom error) error {
+	if reason := m.group.refusal(ctx); reason != "" {
+		return fmt.Errorf("%s cannot follow: %s; once that data is deleted, repeat the command", m.group.Source, reason)
+	}
+	return symptom
 }
 
 // point makes the old primary a replica of a living member, unless it is one.
@@ -336,7 +371,10 @@ func (m *Move) point(ctx context.Context, old *server, i info) error {
 	if err != nil || !i.isPrimary() && i.primary() == g.notes.Member && sameLogin {
 		return err
 	}
-	if err := cmp.Or(m.setDialect(ctx, old, i), g.enter(ctx, switchover.Switched)); err != nil {
+	if err := m.setDialect(ctx, old, i); err != nil {
+		return err
+	}
+	if err := g.enter(ctx, switchover.Switched); err != nil {
 		return err
 	}
 	return m.change(old, append(configure(m.asReplica()), replicaOf(g.notes.Member), killClients)...)

@@ -1,0 +1,112 @@
+package migrate
+
+import (
+	"context"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/internal/switchover"
+)
+
+func look(*Move, context.Context) error { return nil }
+
+// afterEachStep stops a command after each of its requests, and passes the world on: at once, after the end of a pause,
+// and after a restart of Redis.
+func afterEachStep(t *testing.T, before []Command, command Command, then func(*world)) {
+	t.Helper()
+	for n, stopped := 1, true; stopped; n++ {
+		for _, meanwhile := range []func(*world){func(*world) {}, func(w *world) { w.now += pauseTime }, (*world).restartRedis} {
+			w := newWorld(t, before...)
+			_, stopped = w.run(command, n)
+			meanwhile(w)
+			w.advance()
+			t.Logf("stopped after %d requests, in the phase %v", n, w.move.Phase)
+			then(w)
+		}
+	}
+}
+
+func (w *world) requireSwitched() {
+	w.t.Helper()
+	require.Empty(w.t, w.must((*Move).Switch).Problem)
+	require.True(w.t, w.groupWrites() && w.redisLinked())
+	require.Equal(w.t, w.settings[oldAddress], w.file)
+	require.Equal(w.t, "redis-8.8", w.settings[memberAddress][dialectSetting])
+	w.requireLocks()
+}
+
+func (w *world) requireBack() {
+	w.t.Helper()
+	if w.move.Phase != switchover.Following {
+		w.must((*Move).Back)
+	}
+	require.True(w.t, w.redisWrites() && w.link.Following())
+	require.Equal(w.t, ownSettings(), w.settings)
+	require.Equal(w.t, w.settings[oldAddress], w.file)
+}
+
+func TestASwitchCanBeRepeatedOrUndoneAfterEachStep(t *testing.T) {
+	afterEachStep(t, nil, (*Move).Switch, func(w *world) {
+		w.requireSwitched()
+		w.requireBack()
+	})
+	afterEachStep(t, nil, (*Move).Switch, (*world).requireBack)
+}
+
+func TestTheWayBackCanBeRepeatedAfterEachStep(t *testing.T) {
+	afterEachStep(t, []Command{(*Move).Switch}, (*Move).Back, func(w *world) {
+		w.requireBack()
+		w.requireSwitched()
+	})
+}
+
+func TestFinishCanBeRepeatedAfterEachStep(t *testing.T) {
+	afterEachStep(t, []Command{(*Move).Switch}, (*Move).Finish, func(w *world) {
+		require.Equal(t, "none", w.must((*Move).Finish).Phase)
+		require.Equal(t, ownSettings()[memberAddress], w.settings[memberAddress])
+		w.requireLocks()
+	})
+	end, _ := newWorld(t).run((*Move).Finish, -1)
+	require.ErrorContains(t, end.err, "--force")
+}
+
+func TestEveryWaitEndsWithItsCause(t *testing.T) {
+	copying := info{"master_link_status": "down", "master_sync_in_progress": "1", "master_sync_read_bytes": "7"}
+	for want, shown := range map[string][2]info{
+		"the-key":          {copying, {"feed_refusal": "the-key"}},
+		"full copy":        {copying},
+		"gets no link":     {{"master_link_status": "down"}},
+		"append-only file": {{"aof_rewrite_scheduled": "1"}},
+		"behind the group": {{"master_repl_offset": "0"}},
+		"is loading":       {{"loading": "1"}},
+	} {
+		w := newWorld(t, (*Move).Switch)
+		w.shownOfRedis, w.shownOfGroup = shown[0], shown[1]
+		end, _ := w.run((*Move).Back, -1)
+		require.ErrorContains(t, end.err, want)
+		require.True(t, w.groupWrites())
+		require.Contains(t, w.must(look).Problem, shown[1]["feed_refusal"])
+	}
+	for _, state := range []string{"connecting", "copying", "streaming"} {
+		w := newWorld(t)
+		w.shownOfGroup = info{"source_state": state, "slave_repl_offset": "0"}
+		end, _ := w.run(start, -1)
+		require.ErrorContains(t, end.err, "still "+state)
+	}
+}
+
+func TestAReplicaThatCouldBePromotedIsReportedAndLocked(t *testing.T) {
+	w := newWorld(t, (*Move).Switch)
+	w.settings[replicaAddress], w.settings["s:1"] = ownSettings()[replicaAddress], ownSettings()["s:1"]
+	require.Contains(t, w.must(look).Problem, "could promote replica:1")
+	w.requireSwitched()
+	w.settings[replicaAddress]["role"] = "master"
+	require.Contains(t, w.must(look).Problem, "replica:1 is a second primary")
+
+	w = newWorld(t)
+	delete(w.settings, replicaAddress)
+	end, _ := w.run((*Move).Switch, -1)
+	require.ErrorContains(t, end.err, "could promote a replica")
+	require.True(t, w.redisWrites())
+}
