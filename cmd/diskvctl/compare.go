@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"diskv/cmd/diskvctl/internal/compare"
+	"diskv/cmd/diskvctl/internal/migrate"
 	"diskv/cmd/diskvctl/internal/remote"
 	"diskv/internal/certs"
 	"diskv/internal/cli"
@@ -68,6 +69,7 @@ A and B are addresses as in --addr, for which the flags for login and TLS hold, 
 
   redis[s]://[USER[:PASSWORD]@]HOST[:PORT][/DATABASE][?password-file=F&ca-file=F&cert-file=F&key-file=F]
   unix://[USER[:PASSWORD]@]/PATH[?db=DATABASE&password-file=F]
+  redis[s]+sentinel://[USER[:PASSWORD]@]HOST[:PORT],.../MASTER, as for migrate start
 
 Exit status: 0 equal, 7 different, 8 no difference, but some keys never stopped changing.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -104,11 +106,33 @@ func (a *app) remoteAddress(text string) (address remote.Address, err error) {
 	return address, err
 }
 
+// locate is [app.remoteAddress] for an argument with a name. It asks the Sentinels of a URL for their master.
+func (a *app) locate(ctx context.Context, name, text string) (remote.Address, error) {
+	text = input.Clean(text)
+	if !migrate.NamesSentinels(text) {
+		address, err := a.remoteAddress(text)
+		if err != nil || len(address.Hosts) == 0 {
+			return address, cli.Usage("%s: %w", name, cmp.Or(err, errors.New("the address is empty")))
+		}
+		return address, nil
+	}
+	source, err := migrate.ParseURL(text)
+	if err != nil {
+		return remote.Address{}, cli.Usage("%s: %w", name, err)
+	}
+	site, err := source.Locate(ctx, a.timeout)
+	if err != nil {
+		return remote.Address{}, err
+	}
+	return site.Login.Address(site.Primary)
+}
+
 func (a *app) compareServers(ctx context.Context, args []string, o compare.Options) (err error) {
 	var addresses [2]remote.Address
 	for i, name := range []string{"A", "B"} {
-		if addresses[i], err = a.remoteAddress(args[i]); err != nil || len(addresses[i].Hosts) == 0 {
-			return cli.Usage("%s: %w", name, cmp.Or(err, errors.New("the address is empty")))
+		addresses[i], err = a.locate(ctx, name, args[i])
+		if err != nil {
+			return err
 		}
 	}
 	db := max(addresses[0].DB, addresses[1].DB)

@@ -113,9 +113,9 @@ func (r *importRun) openSource(ctx context.Context, name string) (source importe
 		}
 		return source, func() {}, err
 	}
-	address, err := remote.ParseURL(input.Clean(name))
+	address, err := r.locate(ctx, "SOURCE", name)
 	if err != nil {
-		return nil, nil, cli.Usage("SOURCE: %w", err)
+		return nil, nil, err
 	}
 	server, err := remote.Open(ctx, address, r.timeout)
 	if err != nil {

@@ -23,6 +23,7 @@ phase, so each command can be repeated after a break, from any machine.`,
 
 func (a *app) migrateStart() *cobra.Command {
 	var o migrate.Options
+	var acceptUnknown bool
 	cmd := &cobra.Command{
 		Use: "start URL", Short: "Check the source, follow it, and wait until the group is current", Args: cli.Arguments(1, 1),
 		Long: `Check the source, follow it, and wait until the group is current. The source does not change.
@@ -33,10 +34,13 @@ sentinel-user and sentinel-password-file. A later start may name another server.
 		Example: `  diskvctl migrate start 'redis://10.0.0.1:6379?password-file=password'
   diskvctl migrate start redis+sentinel://10.0.0.1,10.0.0.2,10.0.0.3/mymaster`,
 		RunE: a.withMove(&o, func(m *migrate.Move, ctx context.Context) error {
-			return m.Start(ctx, a.refuseObstacles)
+			return m.Start(ctx, func(ctx context.Context, site migrate.Site, copied bool) error {
+				return a.refuseObstacles(ctx, site, copied, acceptUnknown)
+			})
 		}),
 	}
 	cmd.Flags().BoolVar(&o.Overwrite, "overwrite", false, "replace the keys that the group has")
+	cmd.Flags().BoolVar(&acceptUnknown, "accept-unknown", false, "go on although some checks got no answer")
 	return cmd
 }
 

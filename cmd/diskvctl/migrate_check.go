@@ -21,7 +21,7 @@ settings, users, Sentinels, and what the way back cannot carry. This reads every
 changes nothing. migrate start --help has the forms of the URL.
 
 Exit status: 0 ready; 6 with a WARN, which applications would notice after the switch;
-7 with a STOP, which also makes migrate start refuse.`,
+7 with a STOP, which also makes migrate start refuse. A check that gets no answer is a STOP.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			source, err := migrate.ParseURL(input.Clean(args[0]))
 			if err != nil {
@@ -43,10 +43,13 @@ Exit status: 0 ready; 6 with a WARN, which applications would notice after the s
 }
 
 // refuseObstacles is the check of migrate start. It goes on after warnings.
-func (a *app) refuseObstacles(ctx context.Context, site migrate.Site, copied bool) error {
+func (a *app) refuseObstacles(ctx context.Context, site migrate.Site, copied, acceptUnknown bool) error {
 	report, err := a.checkMove(ctx, site, copied)
 	if err != nil {
 		return err
+	}
+	if acceptUnknown {
+		report.AcceptUnknown()
 	}
 	if len(report.With(preflight.Stop)) > 0 {
 		return a.reportCheck(report.With(preflight.Stop, preflight.Warn))
@@ -103,7 +106,7 @@ func (a *app) reportCheck(report preflight.Report) error {
 	case stops > 0:
 		verdict, status = fmt.Sprintf("not ready: %s and %s", cli.Count(stops, "obstacle"), cli.Count(warnings, "warning")), exitDifferent
 	case warnings > 0:
-		verdict, status = verdict+", with "+cli.Count(warnings, "warning")+" to mend before the switch", exitUnhealthy
+		verdict, status = verdict+", with "+cli.Count(warnings, "warning")+" to fix before the switch", exitUnhealthy
 	}
 	err := a.Result(report, func() {
 		a.printCheck(report)

@@ -167,6 +167,11 @@ func (m *move) refuseAndMove() {
 	require.NoError(m.t, run("switch"))
 	require.Equal(m.t, "0", m.site.servers[1].fields("INFO")["slave_priority"])
 	require.ErrorContains(m.t, c.JSONSet(m.t.Context(), "doc", "$", "1").Err(), "would close the way back")
+	for _, s := range m.shops {
+		s.stop()
+	}
+	out, err := m.programs.RunWith(patiently(m.t), m.variables(), "diskvctl compare", m.url(), m.group.Public[0])
+	require.NoError(m.t, err, out)
 	require.NoError(m.t, run("finish"))
 	require.Equal(m.t, "none", m.phase())
 	require.NoError(m.t, c.JSONSet(m.t.Context(), "doc", "$", "1").Err())

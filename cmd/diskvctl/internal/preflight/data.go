@@ -42,7 +42,7 @@ func readData(ctx context.Context, m *Move, source, group *remote.Server) (d dat
 		}
 	}
 	if d.whole = err == nil; !d.whole {
-		d.findings = append(d.findings, found(Warn, "mend that, and repeat the check", "not all keys and libraries were checked: %v", err))
+		d.findings = append(d.findings, unanswered("fix that", "not all keys and libraries were checked: %v", err))
 	}
 	return d
 }

@@ -2,7 +2,7 @@
 //
 // Without it an operator meets them one by one, and some only after the switch: a user that is
 // missing, another policy of eviction. So one run reads both sides, changes neither, and goes on after
-// each obstacle. A check that a server refuses to answer is a finding too.
+// each obstacle. A check that a server refuses to answer is an obstacle too.
 package preflight
 
 import (
@@ -47,7 +47,7 @@ const (
 	OK   Verdict = "ok"
 	Note Verdict = "note" // a limit that needs no action
 	Warn Verdict = "WARN" // the group can follow, but applications would notice the switch
-	Stop Verdict = "STOP" // the move cannot succeed
+	Stop Verdict = "STOP" // the move cannot succeed, or the check could not find out
 )
 
 // Finding is one result of a check. Its text may quote names that the source has chosen.
@@ -56,6 +56,8 @@ type Finding struct {
 	Verdict Verdict `json:"verdict"`
 	Text    string  `json:"text"`
 	Remedy  string  `json:"remedy,omitempty"`
+	// Unknown marks the Stop of a check that got no answer.
+	Unknown bool `json:"unknown,omitempty"`
 }
 
 // Report has at least one finding for each check.
@@ -106,7 +108,22 @@ func (s *side) product() string {
 
 // unknown is the finding of a check that a side does not answer.
 func (s *side) unknown(command string, err error) []Finding {
-	return []Finding{found(Warn, "allow it for this user, or compare by hand", "%s does not answer %s: %v", s.name, command, err)}
+	return []Finding{unanswered("allow it for this user", "%s does not answer %s: %v", s.name, command, err)}
+}
+
+func unanswered(remedy, format string, args ...any) Finding {
+	f := found(Stop, remedy+", or check by hand and give migrate start --accept-unknown", format, args...)
+	f.Unknown = true
+	return f
+}
+
+// AcceptUnknown turns the checks without an answer into warnings.
+func (r Report) AcceptUnknown() {
+	for i := range r {
+		if r[i].Unknown {
+			r[i].Verdict, r[i].Remedy = Warn, "accepted by --accept-unknown"
+		}
+	}
 }
 
 func open(ctx context.Context, name string, a remote.Address, timeout time.Duration) (*remote.Server, *side, error) {
@@ -147,13 +164,13 @@ func Check(ctx context.Context, m Move) (r Report, _ error) {
 	}
 	r.add("commands", "diskv has all that the source has counted", examineCommands(source, target))
 	r.add("settings", "those that applications notice are equal", examineSettings(source, target))
-	r.add("users", "the group has all, with the same passwords and rules", examineUsers(source, target))
+	r.add("users", "the group has all, with the same passwords and rights", examineUsers(source, target))
 	if m.Target.TLS != nil {
 		r.add("TLS", "the source has the files to follow the group", examineReplicaTLS(source))
 	} else if m.Source.TLS != nil {
 		r.add("TLS", "", []Finding{found(Warn, "start the members with --tls-cert-file", "the source has TLS, and the group has none")})
 	}
-	r.add("Sentinel", "", examineSentinels(m.Sentinels, source, target, closedMembers(ctx, &m)))
+	r.add("Sentinel", "", examineSentinels(m.Sentinels, source, target, sentinelPorts(ctx, &m)))
 	r.add("way back", source.product()+" can hold everything that diskv can", examineWayBack(source))
 	return r, context.Cause(ctx)
 }

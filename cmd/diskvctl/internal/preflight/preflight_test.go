@@ -16,7 +16,7 @@ func server(info string, replies map[string]resp.Value) *side {
 	s := &side{name: "it", info: map[string]string{}, ask: func(words ...string) (resp.Value, error) {
 		for start, reply := range replies {
 			if strings.HasPrefix(strings.Join(words, " "), start) {
-				return reply, nil
+				return reply, reply.Err()
 			}
 		}
 		return resp.Value{}, resp.ErrorReply("NOPERM no")
@@ -47,9 +47,10 @@ func requireFindings(t *testing.T, got []Finding, want ...string) {
 }
 
 func TestSourceHasAllItsObstaclesListed(t *testing.T) {
-	requireFindings(t, examineSource(server("role=master config_file=/f", nil), ""))
+	requireFindings(t, examineSource(server("role=master config_file=/f", map[string]resp.Value{"ACL DRYRUN": {Kind: resp.KindSimple}}), ""))
 	requireFindings(t, examineSource(server("role=slave cluster_enabled=1", map[string]resp.Value{
 		"COMMAND INFO CONFIG": list(""), "ACL DRYRUN mover PSYNC": text("no permissions"), "ACL DRYRUN mover CLIENT": {Kind: resp.KindSimple},
+		"ACL DRYRUN mover REPL": {Kind: resp.KindSimple},
 	}), "mover"), "^STOP .*cluster", "^WARN .*replica", "^STOP it lacks CONFIG:", `^STOP .*give it \+psync$`, "^note .*no config file")
 }
 
@@ -85,11 +86,46 @@ func TestSettings(t *testing.T) {
 		with("databases 16 notify-keyspace-events AKE maxmemory 9 proto-max-bulk-len 1 hz 10")))
 	requireFindings(t, examineSettings(with("databases 32 maxmemory 9 notify-keyspace-events AE"), with("databases 16 maxmemory 0 notify-keyspace-events gEt")),
 		"option set databases 32$", "CONFIG SET maxmemory 9$", "CONFIG SET notify-keyspace-events AE$")
-	requireFindings(t, examineSettings(server("", nil), with("a b")), "^WARN it does not answer CONFIG GET")
+	requireFindings(t, examineSettings(server("", nil), with("a b")), "^STOP it does not answer CONFIG GET")
 }
 
 func withUsers(info string, lines ...string) *side {
-	return server(info, map[string]resp.Value{"ACL LIST": list(lines...)})
+	var table resp.Value
+	for _, line := range []string{"get @read", "set @write", "keys @read @dangerous", "info @dangerous"} {
+		words := strings.Fields(line)
+		table.Elems = append(table.Elems, resp.Value{Elems: []resp.Value{0: text(words[0]), 6: list(words[1:]...)}})
+	}
+	return server(info, map[string]resp.Value{"ACL LIST": list(lines...), "COMMAND": table})
+}
+
+func TestUsersAreComparedByTheirRights(t *testing.T) {
+	group := withUsers("", "user a on ~x ~y +@all -@dangerous +info (~z +get)")
+	for rules, want := range map[string][]string{
+		"~y ~x +@all -keys (~z +@read -keys)": nil,
+		"~z +get (~x ~y +get +set +info)":     nil,
+		"~x ~y +@all (~z +get)":               {"^WARN .*differ for keys:"},
+		"~x %R~y +@all -keys (~z +get)":       {"^WARN .*differ for get, info, set:"},
+		"~x ~y +@all -keys":                   {"^WARN .*differ for get:"},
+	} {
+		requireFindings(t, examineUsers(withUsers("", "user a on "+rules), group), want...)
+	}
+}
+
+func TestNoAnswerIsNeverAPass(t *testing.T) {
+	refusing := func(message string) *side {
+		return server("redis_version=7.2.0", map[string]resp.Value{"": {Kind: resp.KindError, Str: []byte(message)}})
+	}
+	requireFindings(t, examineCalls(refusing("ERR unknown command 'x'"), ""), "^STOP it lacks PSYNC, REPLCONF, REPLICAOF, CLIENT, CONFIG:")
+	mute, group := refusing("ERR blocked"), withUsers("option_sentinel_name=m", "user default on #"+acl.Hash("a"))
+	withoutTable := server("", map[string]resp.Value{"ACL LIST": list("user default on +get")})
+	for _, got := range []Report{
+		examineCalls(mute, ""), examineCommands(mute, group), examineUsers(mute, group), examineUsers(withoutTable, group), examineReplicaTLS(mute),
+		examineSentinels(nil, mute, group, ports{}), examineSentinels(&Sentinels{Master: "m"}, mute, group, ports{unknown: []string{"h:1"}}),
+	} {
+		require.NotEmpty(t, got.With(Stop), got)
+		got.AcceptUnknown()
+		require.Empty(t, got.With(Stop))
+	}
 }
 
 func TestUsers(t *testing.T) {
@@ -105,11 +141,11 @@ func TestUsers(t *testing.T) {
 func TestSentinels(t *testing.T) {
 	watched := server("", map[string]resp.Value{"PUBSUB": {Elems: []resp.Value{{}, {Int: 3}}}})
 	group := withUsers("option_sentinel_name=shop", "user default on #"+acl.Hash("a"))
-	requireFindings(t, examineSentinels(nil, watched, group, nil), `^STOP .*redis\+sentinel://`)
-	requireFindings(t, examineSentinels(&Sentinels{Master: "shop", Password: "a"}, watched, group, nil), "^ok")
-	requireFindings(t, examineSentinels(&Sentinels{Master: "shop", User: "ada", Password: "a"}, watched, group, nil), `^WARN user "ada"`)
-	requireFindings(t, examineSentinels(&Sentinels{Master: "shop"}, watched, group, nil), "^note .*sentinel-open")
-	requireFindings(t, examineSentinels(&Sentinels{Master: "jobs"}, watched, group, []string{"h:1"}), "^note .*sentinel-name jobs$", "^WARN .*h:1.*--sentinel-listen")
+	requireFindings(t, examineSentinels(nil, watched, group, ports{}), `^STOP .*redis\+sentinel://`)
+	requireFindings(t, examineSentinels(&Sentinels{Master: "shop", Password: "a"}, watched, group, ports{}), "^ok")
+	requireFindings(t, examineSentinels(&Sentinels{Master: "shop", User: "ada", Password: "a"}, watched, group, ports{}), `^WARN user "ada"`)
+	requireFindings(t, examineSentinels(&Sentinels{Master: "shop"}, watched, group, ports{}), "^note .*sentinel-open")
+	requireFindings(t, examineSentinels(&Sentinels{Master: "jobs"}, watched, group, ports{closed: []string{"h:1"}}), "^note .*sentinel-name jobs$", "^WARN .*h:1.*--sentinel-listen")
 }
 
 func TestWayBack(t *testing.T) {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"slices"
 	"strings"
-	"time"
 
 	"diskv/cmd/diskvctl/internal/remote"
 	"diskv/internal/acl"
@@ -13,29 +12,34 @@ import (
 	"diskv/internal/input"
 )
 
-// closedMembers returns the members without a Sentinel port, as far as they answer.
-func closedMembers(ctx context.Context, m *Move) (closed []string) {
+// ports has the members without a Sentinel port, and those that have not said whether they have one.
+type ports struct{ closed, unknown []string }
+
+func sentinelPorts(ctx context.Context, m *Move) (p ports) {
 	if m.Sentinels == nil {
-		return nil
+		return p
 	}
 	for _, member := range slices.Compact(slices.Sorted(slices.Values(m.Target.Hosts))) {
-		ctx, cancel := context.WithTimeout(ctx, probeTimeout)
-		if reply, err := m.Client.Ask(ctx, member, "CONFIG", "GET", "sentinel-listen"); err == nil && remote.Pairs(reply)["sentinel-listen"] == "" {
-			closed = append(closed, member)
-		}
+		ctx, cancel := context.WithTimeout(ctx, m.Timeout)
+		reply, err := m.Client.Ask(ctx, member, "CONFIG", "GET", "sentinel-listen")
 		cancel()
+		if err != nil {
+			p.unknown = append(p.unknown, member)
+		} else if remote.Pairs(reply)["sentinel-listen"] == "" {
+			p.closed = append(p.closed, member)
+		}
 	}
-	return closed
+	return p
 }
 
-// probeTimeout limits the wait for one member, which may be down.
-const probeTimeout = 2 * time.Second
-
-// examineSentinels checks that applications find the group as they find the source. closed has the members
-// without a Sentinel port.
-func examineSentinels(s *Sentinels, source, target *side, closed []string) (all []Finding) {
+// examineSentinels checks that applications find the group as they find the source.
+func examineSentinels(s *Sentinels, source, target *side, p ports) (all []Finding) {
 	if s == nil {
-		if reply, _ := source.ask("PUBSUB", "NUMSUB", "__sentinel__:hello"); len(reply.Elems) == 2 && reply.Elems[1].Int > 0 {
+		reply, err := source.ask("PUBSUB", "NUMSUB", "__sentinel__:hello")
+		if err != nil {
+			return source.unknown("PUBSUB NUMSUB", err)
+		}
+		if len(reply.Elems) == 2 && reply.Elems[1].Int > 0 {
 			return []Finding{found(Stop, "name them in a URL that begins with redis+sentinel://", "Sentinels watch the source, and would undo a switch")}
 		}
 		return []Finding{found(Note, "", "none watches the source, so applications need a new address at the switch")}
@@ -51,9 +55,11 @@ func examineSentinels(s *Sentinels, source, target *side, closed []string) (all 
 	switch user := cmp.Or(s.User, acl.Default); {
 	case s.Password != "" && (!users[user].Accepts(acl.Hash(s.Password)) || s.User == "" && !needsLogin):
 		all = append(all, found(Warn, "add that password with ACL SETUSER, or change it in the applications", "user %q of the group lacks the password of the Sentinels", user))
-	case s.Password == "" && needsLogin && len(closed) > 0:
+	case s.Password == "" && needsLogin && len(p.closed) > 0:
 		all = append(all, found(Warn, "start them with --sentinel-listen HOST:26379",
-			"the Sentinels have no password, and only a Sentinel port can answer without one, which %s lack", strings.Join(closed, ", ")))
+			"the Sentinels have no password, and only a Sentinel port can answer without one, which %s lack", strings.Join(p.closed, ", ")))
+	case s.Password == "" && needsLogin && len(p.unknown) > 0:
+		all = append(all, unanswered("see diskvctl status", "it is unknown whether these members have a Sentinel port: %s", strings.Join(p.unknown, ", ")))
 	case s.Password == "" && needsLogin && target.info["option_sentinel_open"] != "yes":
 		all = append(all, found(Note, "", "the Sentinels have no password, so migrate start turns on sentinel-open"))
 	}

@@ -1,7 +1,6 @@
 package preflight
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -15,9 +14,6 @@ import (
 
 const useImport = "stop its writers, and use diskvctl import"
 
-// neededCommands are the calls that a move sends to the source.
-var neededCommands = []string{"PSYNC ? -1", "REPLCONF", "REPLICAOF NO ONE", "CLIENT PAUSE 1 WRITE", "CONFIG SET masterauth x", "CONFIG REWRITE"}
-
 func examineSource(s *side, user string) (all []Finding) {
 	if s.info["cluster_enabled"] == "1" {
 		all = append(all, found(Stop, useImport, "it is a node of a cluster, and a group follows one server"))
@@ -25,21 +21,7 @@ func examineSource(s *side, user string) (all []Finding) {
 	if s.info["role"] != "master" {
 		all = append(all, found(Warn, "name the primary", "it is a replica of %s:%s, and a switch needs the primary", s.info["master_host"], s.info["master_port"]))
 	}
-	var missing, forbidden []string
-	for _, call := range neededCommands {
-		words := strings.Fields(call)
-		if entry, err := s.ask("COMMAND", "INFO", words[0]); err == nil && len(entry.Elems) == 1 && len(entry.Elems[0].Elems) == 0 {
-			missing = append(missing, words[0])
-		} else if verdict, _ := s.ask(append([]string{"ACL", "DRYRUN", cmp.Or(user, "default")}, words...)...); verdict.Kind == resp.KindBulk {
-			forbidden = append(forbidden, "+"+strings.ToLower(words[0]))
-		}
-	}
-	if len(missing) > 0 {
-		all = append(all, found(Stop, "remove its lines rename-command, or "+useImport, "it lacks %s", strings.Join(slices.Compact(missing), ", ")))
-	}
-	if len(forbidden) > 0 {
-		all = append(all, found(Stop, "give it "+strings.Join(slices.Compact(forbidden), " "), "the user of the URL may not do all steps of a move"))
-	}
+	all = append(all, examineCalls(s, user)...)
 	if s.info["config_file"] == "" {
 		all = append(all, found(Note, "", "it has no config file, so after the switch a restart would make it a primary again"))
 	}
@@ -125,6 +107,9 @@ func examineWayBack(s *side) (all []Finding) {
 
 // examineReplicaTLS checks that the source can follow a group with TLS after the switch.
 func examineReplicaTLS(s *side) []Finding {
+	if _, err := s.ask("CONFIG", "GET", "tls-*"); err != nil {
+		return s.unknown("CONFIG GET", err)
+	}
 	if obstacle, remedy := remote.ReplicaTLSObstacle(s.ask); obstacle != "" {
 		return []Finding{found(Warn, remedy, "the source %s, so it cannot follow the group, and the switch is refused", obstacle)}
 	}

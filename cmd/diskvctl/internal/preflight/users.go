@@ -34,7 +34,7 @@ func (s *side) users() (map[string]*acl.User, error) {
 
 func examineUsers(source, target *side) (all []Finding) {
 	wanted, err := source.users()
-	if verdict.CodeOf(err) == "ERR" {
+	if major, _, _ := strings.Cut(source.info["redis_version"], "."); verdict.CodeOf(err) == "ERR" && len(major) == 1 && major < "6" {
 		return []Finding{found(Note, "", "the source has no ACL: give the group its requirepass")}
 	} else if err != nil {
 		return source.unknown("ACL LIST", err)
@@ -43,6 +43,7 @@ func examineUsers(source, target *side) (all []Finding) {
 	if err != nil {
 		return target.unknown("ACL LIST", err)
 	}
+	rights := rightsOf(source, target)
 	for _, name := range slices.Sorted(maps.Keys(wanted)) {
 		copyLine := "send the group ACL SETUSER with reset and the user's line of ACL LIST"
 		if name == acl.Default { // reset would remove the password of diskvctl and of the operators
@@ -56,7 +57,7 @@ func examineUsers(source, target *side) (all []Finding) {
 		case !admitsAll(own, theirs):
 			all = append(all, found(Warn, copyLine, "user %q has other passwords in the group, or is off", name))
 		case rulesOf(own) != rulesOf(theirs):
-			all = append(all, found(Warn, copyLine, "user %q has the rules %q at the source, and %q in the group", name, rulesOf(theirs), rulesOf(own)))
+			all = append(all, rights.compare(theirs, own, copyLine)...)
 		}
 	}
 	return all
