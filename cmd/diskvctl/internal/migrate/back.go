@@ -111,13 +111,13 @@ func (m *Move) promote(ctx context.Context, old *server, all survey) (last backl
 	if err := m.awaitNear(ctx, old); err != nil {
 		return last, err
 	}
-	// The Sentinels may soon promote one of these, so they need the last write too.
+	primary, err := old.info()
+	if err != nil {
+		return last, err
+	}
+	// The Sentinels may soon promote one of these, so they need the last write too. One that they still show as down may be back.
 	var heirs []*server
-	alive := all.replicas()
-	for _, address := range slices.Sorted(maps.Keys(alive)) {
-		if !alive[address] {
-			continue
-		}
+	for _, address := range slices.Sorted(maps.Keys(candidates(all, primary))) {
 		s, i, err := m.visit(ctx, address)
 		if err == nil {
 			defer s.close()

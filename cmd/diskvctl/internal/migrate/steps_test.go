@@ -110,3 +110,13 @@ func TestAReplicaThatCouldBePromotedIsReportedAndLocked(t *testing.T) {
 	require.ErrorContains(t, end.err, "could promote a replica")
 	require.True(t, w.redisWrites())
 }
+
+func TestTheWayBackWaitsForAReplicaThatHasJustReturned(t *testing.T) {
+	for _, flags := range []string{"slave", "slave,disconnected", "s_down,slave"} {
+		w := newWorld(t, (*Move).Switch)
+		w.replicaFlags = flags
+		w.copyingUntil = w.now + 3*nearly
+		w.requireBack()
+		require.GreaterOrEqual(t, w.now, w.copyingUntil, flags)
+	}
+}

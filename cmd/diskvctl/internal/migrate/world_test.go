@@ -35,6 +35,9 @@ type world struct {
 	runs, forks  byte
 	shownOfRedis info // replaces fields of its INFO
 
+	replicaFlags string        // at the Sentinels
+	copyingUntil time.Duration // the replica has no data before
+
 	move         switchover.State
 	link         upstream.State
 	feed         backlog.Position
@@ -205,7 +208,7 @@ func (w *world) answer(address string, words []string) (v resp.Value) {
 	case name == "SENTINEL MASTER":
 		return list("name", "m", "ip", "old", "port", "1", "quorum", own["quorum"], "role-reported", w.info(oldAddress)["role"])
 	case name == "SENTINEL REPLICAS":
-		v.Elems = []resp.Value{list("ip", "replica", "port", "1")}
+		v.Elems = []resp.Value{list("ip", "replica", "port", "1", "flags", w.replicaFlags)}
 	case address == memberAddress:
 		return w.answerAsGroup(words)
 	case address != oldAddress:
@@ -260,6 +263,9 @@ func (w *world) info(address string) info {
 	switch address {
 	case replicaAddress:
 		i["role"], i["slave_priority"] = cmp.Or(w.settings[address]["role"], "slave"), w.settings[address][prioritySetting]
+		if w.now < w.copyingUntil {
+			i["master_repl_offset"] = "0"
+		}
 	case memberAddress:
 		i["leader_address"], i["master_replid"], i["master_repl_offset"] = memberAddress, w.feed.ID.String(), fmt.Sprint(w.feed.Offset)
 		if w.link.Following() {
