@@ -6,13 +6,15 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/shard"
 	"diskv/tests/kvtest"
 )
 
 func TestMissedShardStopsItsPipeline(t *testing.T) {
-	m := kvtest.NewGroup(t, 1).Raised()
+	m := kvtest.NewGroup(t, 1)
+	m.Store.RaiseLevel(release.OrderedPipelines)
 	own := shard.Of([]byte("own"))
 	configs := kvtest.Configs(kvtest.Give(1, own, own))
 	require.Equal(t, "+OK\r\n", m.Take(configs[1], nil))

@@ -58,8 +58,9 @@ func TestDocumentsAndFiltersAreImported(t *testing.T) {
 	require.NoError(t, ingest.Read(bufio.NewReader(bytes.NewReader(saved.Bytes())), ingest.Options{}, &all))
 	requireModules(run(current(kvtest.New(t)), all.commands))
 	require.NoError(t, ingest.Read(bufio.NewReader(&saved), ingest.Options{MaxValue: 1000}, &limited))
-	require.Len(t, limited.notes, 2)
-	require.Contains(t, limited.notes[0], "more than 1000 (--max-value-bytes)")
+	require.Empty(t, limited.notes, "large values arrive in pieces")
+	require.Greater(t, len(limited.commands), 100)
+	requireModules(run(current(kvtest.New(t)), limited.commands))
 }
 
 func TestDiskvlogShowsADocumentAsJSON(t *testing.T) {
