@@ -44,14 +44,14 @@ type row struct {
 	Diskv, Peer       cells
 }
 
-type cells struct{ Rate, Cost string }
+type cells struct{ Rate, Cost, P50, P99 string }
 
 func (r *results) rows(peer string) []row {
 	var rows []row
 	for _, w := range r.beside(peer) {
 		of := func(system string) cells {
 			median := func(f figure) string { return rounded(r.figure(w.title, system, f).Median) }
-			return cells{median(throughput), median(cost)}
+			return cells{median(throughput), median(cost), median(p50), median(p99)}
 		}
 		rows = append(rows, row{w.title, r.ratio(w.title, peer, throughput).timesWithRange(), w.clients, w.pipeline, of(diskv), of(peer)})
 	}

@@ -24,18 +24,19 @@ func TestPageIsMadeFromTheNumbers(t *testing.T) {
 		"# Performance\n",
 		"2026-01-02, commit abc, Valkey 9.1.0",
 		"2025-03-04:",
-		"diskv reaches **0.7×** of Valkey's rate",
-		"| SET, 1 client | 1×1 | 40,000 / 60,000 | 0.7× | 25 / 17 |\n",
-		"`appendfsync everysec` | 64×1 | 40,000 / 100,000 | 0.4× | 25 / 10 |\n",
-		"| write, 1 client | 40,000 / 8,000 | 5.0× | 25 / 120 |\n",
+		"diskv reaches **0.7×** of Valkey's throughput",
+		"| SET, 1 client | 1×1 | 40,000 | 60,000 | 0.7× | 25 | 17 |\n",
+		"`appendfsync everysec` | 64×1 | 40,000 | 100,000 | 0.4× | 25 | 10 |\n",
+		"| write, 1 client | 40,000 | 8,000 | 5.0× | 25 | 120 |\n",
 		"| diskv | 300 | 310 | 50 | 1.5% |\n| Valkey |",
 		"| diskv, at a follower | 4.0 | 2.0 |\n",
 		"**0.10× (0.09–0.11)**",
-		"| string | 11 / 44 | 22 / 55 | 330 / 670 |\n",
+		"| string | 11 | 44 | 22 | 55 | 330 | 670 |\n",
 		"| diskv | 5,000 | 1.2 s |\n",
 		"2 cores (Example), 8.0 GiB, Linux 6.1, ext4.",
 		"110 µs (p99: 210)",
 		"warms up for 2s and measures for 10s",
+		"| SET, 1 client | 0.025 | 0.075 | 0.017 | 0.050 |\n",
 		"No request failed.",
 	} {
 		require.Contains(t, string(page), want)
@@ -72,7 +73,7 @@ func TestPageOfOneRoundOfSomeLoads(t *testing.T) {
 	r.Measured, r.Syncs = r.Measured[:2], r.Syncs[:1]
 	page, err := (&numbers{Valkey: r}).page()
 	require.NoError(t, err)
-	require.Contains(t, string(page), "| 40,000 / 60,000 | 0.7× |", "one number has no ends")
+	require.Contains(t, string(page), "| 40,000 | 60,000 | 0.7× |", "one number has no ends")
 	require.NotContains(t, string(page), "| HSET |")
 	require.NotContains(t, string(page), "NaN")
 	for _, unmeasured := range []string{"everysec", "## Three zones", "## Beside etcd", "## Memory per key"} {

@@ -53,7 +53,11 @@ type figure func(m measured) float64
 
 func throughput(m measured) float64 { return m.Report.Throughput }
 
-// cost is the processor time of all processes of the system for a request, in microseconds.
+// p50 and p99 are percentiles of the latency, in milliseconds.
+func p50(m measured) float64 { return m.Report.Latency.P50 / 1000 }
+func p99(m measured) float64 { return m.Report.Latency.P99 / 1000 }
+
+// cost is the CPU time of all processes of the system for a request, in microseconds.
 func cost(m measured) float64 { return 1e6 * m.Processor / m.Lasted / m.Report.Throughput }
 
 // spread has the median and the range of some numbers.
