@@ -28,5 +28,5 @@
 //   - A recursive function uses [Call.Nest].
 //
 // Package script tests this package against recorded replies of Redis and with
-// hostile scripts. docs/compatibility.md#scripts lists the differences from Redis.
+// hostile scripts. docs/differences.md#scripts lists the differences from Redis.
 package lua

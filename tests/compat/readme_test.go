@@ -18,7 +18,7 @@ import (
 
 // The tour runs as one script, on a loopback address of its own. Any failed command ends it.
 func TestTourOfTheReadme(t *testing.T) {
-	tour := commandBlocks(section(t, "README.md", "Three minutes with three replicas"))
+	tour := commandBlocks(section(t, "README.md", "A group of three"))
 	// The example of a session uses the members of the tour, which the last block stops.
 	tour = slices.Insert(tour, len(tour)-1, commandBlocks(section(t, "docs/extensions.md", "Exactly once"))...)
 	dir, host := t.TempDir(), fmt.Sprintf("127.73.%d.%d", rand.IntN(256), 1+rand.IntN(254))
@@ -34,6 +34,6 @@ func TestTourOfTheReadme(t *testing.T) {
 	status, err := shell.Wait(t.Context())
 	require.NoError(t, err)
 	require.Zero(t, status, shell.Output())
-	require.Equal(t, 3, strings.Count(shell.Output(), "\nhello"), "two reads and the export:\n%s", shell.Output())
+	require.Equal(t, 2, strings.Count(shell.Output(), "\nhello"), "two reads:\n%s", shell.Output())
 	require.True(t, strings.HasSuffix(shell.Output(), "\n10\n10\n"), shell.Output())
 }
