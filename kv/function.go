@@ -261,6 +261,6 @@ func readDump(c *command.Call, dump []byte, maxSource int) (sources [][]byte, ok
 	if c.Checking() {
 		return nil, true
 	}
-	sources, err := rdb.DecodeLibraries(dump, c.Budget)
+	sources, err := rdb.DecodeLibraries(dump, c.Budget, c.Level)
 	return sources, err == nil && !slices.ContainsFunc(sources, func(s []byte) bool { return len(s) > maxSource })
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/golden"
+	"diskv/internal/release"
 	"diskv/internal/stream"
 )
 
@@ -197,11 +198,18 @@ func TestChecksumIsThatOfJones(t *testing.T) {
 func TestLibraries(t *testing.T) {
 	payload := EncodeLibraries([]string{"a", "bc"})
 	require.Equal(t, Seal(golden.Hex("f5 0161 f5 026263")), payload)
-	sources, err := DecodeLibraries(payload, unlimited{})
+	sources, err := DecodeLibraries(payload, unlimited{}, release.Current)
 	require.NoError(t, err)
 	require.Equal(t, words("a bc"), sources)
-	_, err = DecodeLibraries(Seal(golden.Hex("f5 0161 00 0162")), unlimited{})
+	_, err = DecodeLibraries(Seal(golden.Hex("f5 0161 00 0162")), unlimited{}, release.Current)
 	require.ErrorIs(t, err, ErrFormat)
+
+	clear(payload[len(payload)-8:])
+	_, err = DecodeLibraries(payload, unlimited{}, release.Third)
+	require.ErrorIs(t, err, ErrFooter)
+	sources, err = DecodeLibraries(payload, unlimited{}, release.Redis88Payloads)
+	require.NoError(t, err)
+	require.Equal(t, words("a bc"), sources)
 }
 
 func FuzzReadFile(f *testing.F) {
@@ -215,6 +223,6 @@ func FuzzReadFile(f *testing.F) {
 		bytewise, errBytewise := readRecords(iotest.OneByteReader(bytes.NewReader(file)))
 		require.Equal(t, err, errBytewise)
 		require.Equal(t, whole, bytewise)
-		_, _ = DecodeLibraries(Seal(slices.Clone(file)), new(allowance(1<<20)))
+		_, _ = DecodeLibraries(Seal(slices.Clone(file)), new(allowance(1<<20)), release.Current)
 	})
 }

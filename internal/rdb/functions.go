@@ -24,8 +24,8 @@ func MayBeLibraries(b []byte) bool {
 }
 
 // DecodeLibraries returns the sources in a payload of FUNCTION DUMP, which they may alias.
-func DecodeLibraries(payload []byte, budget Budget) (sources [][]byte, err error) {
-	r := (&decoding{budget: budget, level: release.LaterEncodings}).unseal(payload)
+func DecodeLibraries(payload []byte, budget Budget, level release.Level) (sources [][]byte, err error) {
+	r := (&decoding{budget: budget, level: max(level, release.LaterEncodings)}).unseal(payload)
 	for len(r.rest) > 0 && r.spend(workRecord) && r.hold(recordBytes) {
 		op := r.byte()
 		r.require(op == opFunction || op == opFunctionRC)

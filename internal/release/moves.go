@@ -1,7 +1,7 @@
 package release
 
 // Redis88Payloads lets RESTORE take a checksum of 0, both sizes behind an element of a listpack, documents in CBOR, and
-// hashes with a template.
+// hashes with a template. FUNCTION RESTORE takes that checksum too.
 const Redis88Payloads = Fourth
 
 // ShortBackSizes adds the dialects redis-8.8 and valkey-9.1. A stream with an element whose size these servers encode
