@@ -28,8 +28,8 @@ func guardWayBack(c *command.Call, before, after *program.Set, recorder *effect.
 	if feature == 0 && before != after {
 		by, feature = newLibraryWith(before, after, lacking)
 	}
-	if feature == 0 && recorder != nil { // a key that the command has deleted again
-		by, feature = recorder.FirstOfModules(lacking)
+	if feature == 0 && recorder != nil { // a key or an expiry that the command has deleted again
+		by, feature = recorder.FirstStored(lacking)
 	}
 	if feature != 0 {
 		c.Budget.Abandon(fmt.Sprintf("ERR not executed: %s would close the way back, because the old primary lacks %v: end the move with diskvctl migrate finish first", by, feature))

@@ -32,6 +32,10 @@ func TestAGuardedMoveRefusesWhatTheOldPrimaryLacks(t *testing.T) {
 	}
 	requireRefusals()
 	require.Contains(t, f.do(`DISKV.EXEC "" 0 3 BF.ADD b x 2 DEL b`), "would close the way back")
+	for _, undo := range []string{"5 HPERSIST h FIELDS 1 f", "4 HSET h f w", "2 DEL h"} {
+		require.Regexp(t, `"h".* would close the way back`, f.do(`DISKV.EXEC "" 0 6 HEXPIRE h 100000 FIELDS 1 f `+undo))
+	}
+	require.Equal(t, ":1\r\n", f.do("HSET h other v"))
 	_, marked := f.store.Feed().UseAfter(rdb.Essential|rdb.OfModules, 0)
 	require.False(t, marked)
 

@@ -23,10 +23,14 @@ type migrator struct {
 	demotions int
 	frozenAt  backlog.Position // of the feed, at the last freeze
 	phase     switchover.Phase // after the newest command
+	mayGuard  bool             // the group has the feature level for that
 }
 
 // ownKey is the key of the client.
 const ownKey = "own"
+
+// closingScript writes a document, which the source lacks. It leaves only a change of ownKey behind.
+const closingScript = "redis.call('APPEND', KEYS[1], 'x') redis.call('JSON.SET', KEYS[2], '$', 1) return redis.call('DEL', KEYS[2])"
 
 // recorded is the token of an edit. It continues the run after a success.
 type recorded struct{ then func() }
@@ -54,6 +58,7 @@ func (m *migrator) propose(args [][]byte, then func()) {
 }
 
 func (m *migrator) record(e switchover.Edit, then func()) {
+	e.Guarded = m.mayGuard && e.Phase == switchover.Switched && m.dice.chance(0.7)
 	m.propose(append(words("DISKV.SWITCHOVER", e.Phase.String()), e.Append(nil)), then)
 }
 
@@ -62,6 +67,7 @@ func (m *migrator) run(n *node) bool {
 	if n.rep.Level() < release.Switchover {
 		return false
 	}
+	m.mayGuard = n.rep.Level() >= release.GuardedWayBack
 	p, store := m.source, n.machine().store
 	move, onward := *store.Switchover(), !p.w.calm && m.dice.chance(0.7)
 	edit := func(next switchover.Phase) switchover.Edit {
@@ -79,6 +85,9 @@ func (m *migrator) run(n *node) bool {
 	}
 	if move.Phase != switchover.None {
 		m.propose(words("APPEND", ownKey, "x"), nil)
+	}
+	if move.Guarded {
+		m.propose(words("EVAL", closingScript, "2", ownKey, "closing"), nil)
 	}
 	switch link := store.Source(); move.Phase {
 	case switchover.None, switchover.Returned, switchover.Following:
@@ -132,6 +141,10 @@ func (m *migrator) executed(at *machine, command, reply []byte) {
 	switch {
 	case wrote && (move.Phase != switchover.Switched || !p.demoted):
 		w.fail("member %d takes a write in slot %d and the phase %v; the source is a replica: %v", at.node.id, at.slot, move.Phase, p.demoted)
+	case wrote && move.Guarded && at.store.Feed() != nil && bytes.Contains(command, []byte(closingScript)):
+		w.fail("member %d takes a write in slot %d that closes the guarded way back", at.node.id, at.slot)
+	case bytes.Contains(reply, []byte("would close the way back")):
+		w.mark("source: write that closes the way back refused")
 	case wrote:
 		w.mark("source: group takes a write after a switch")
 	case before == switchover.Switching && move.Phase == switchover.Switched && forkOf(move) != p.position():

@@ -68,13 +68,16 @@ func (r *Recorder) Commit(to *backlog.Backlog, keep int64) (complete bool) {
 	return complete
 }
 
-// FirstOfModules names the first recorded key whose type has one of some features. Unlike other uses, these are
-// the same on all members even if the unit is broken.
-func (r *Recorder) FirstOfModules(features rdb.Features) (by string, feature rdb.Features) {
+// FirstStored names the first stored document, filter or hash with expiring fields among some features. Unlike other uses,
+// these are the same on all members even if the unit is broken.
+func (r *Recorder) FirstStored(features rdb.Features) (by string, feature rdb.Features) {
 	for _, use := range r.uses {
 		if use.Feature&features&(rdb.Documents|rdb.Filters) != 0 {
 			return use.By, use.Feature
 		}
+	}
+	if features&rdb.FieldDates != 0 && !absent(r.dated.item) {
+		return r.dated.item.Describe(r.dated.db), rdb.FieldDates
 	}
 	return "", 0
 }
@@ -99,6 +102,9 @@ func (r *Recorder) Changed(db *keyspace.Database, old, next keyspace.Item) {
 	}
 	if feature := rdb.FeatureOfType(uint8(it.Kind())); feature != 0 && !absent(next) {
 		r.Use(feature, func() string { return it.Describe(db.Number) })
+	}
+	if absent(r.dated.item) && !absent(next) && next.HasDates() {
+		r.dated = datedHash{next, db.Number}
 	}
 	switch {
 	case r.echoing && !r.changed:

@@ -8,6 +8,7 @@ import (
 	"diskv/internal/rdb"
 	"diskv/internal/release"
 	"diskv/internal/resp"
+	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/work"
 )
 
@@ -29,7 +30,14 @@ type unit struct {
 	db       uint8         // of the last command
 	first    uint8         // database of the first command
 	uses     []backlog.Use // the first one of each feature
+	dated    datedHash     // the first one that was stored
 	broken   bool          // the feed cannot describe the changes
+}
+
+// datedHash is a hash with fields that expire. The zero value is none.
+type datedHash struct {
+	item keyspace.Item
+	db   uint8
 }
 
 // terms are the facts of the present batch that decide on the words of its commands.
