@@ -74,6 +74,20 @@ func Agree(args [][]byte) bool {
 	return false
 }
 
+// Replaced returns the keys whose whole document an edit may replace. Valkey drops their expiry, and Redis keeps it.
+func Replaced(args [][]byte) (keys [][]byte) {
+	sets := bytes.EqualFold(args[0], []byte("JSON.SET")) || bytes.EqualFold(args[0], []byte("JSON.MSET"))
+	if !sets || len(args) == 5 && bytes.EqualFold(args[4], []byte("NX")) {
+		return nil
+	}
+	for i := 1; i+2 < len(args); i += 3 {
+		if path, err := jsonpath.Compile(args[i+1], jsondoc.Free); err == nil && path.IsRoot() {
+			keys = append(keys, args[i])
+		}
+	}
+	return keys
+}
+
 func isPortable(text []byte) bool {
 	path, err := jsonpath.Compile(text, jsondoc.Free)
 	return err == nil && path.IsPortable()

@@ -2,6 +2,7 @@ package follow
 
 import (
 	"fmt"
+	"slices"
 
 	"diskv/internal/release"
 	"diskv/internal/upstream"
@@ -30,12 +31,15 @@ func editsOf(i info, knowsVersion bool) edits {
 
 // mark gives the edits of a unit their meaning. It fails at one that the group might apply differently.
 func (e edits) mark(u *upstream.Unit, has func(release.Level) bool) error {
-	for i, args := range u.Commands {
+	for i := 0; i < len(u.Commands); i++ {
+		args := u.Commands[i]
 		switch {
 		case e == editsOfRedis || !valkeyjson.IsEdit(args):
 		case e == editsOfValkey && has(release.ModuleStreams):
 			u.Commands[i] = valkeyjson.Mark(args)
-		case valkeyjson.Agree(args):
+		case e == editsOfValkey && valkeyjson.Agree(args):
+			u.Commands = slices.Insert(u.Commands, i+1, persists(args)...)
+		case valkeyjson.Agree(args) && len(valkeyjson.Replaced(args)) == 0:
 		case e == editsOfValkey:
 			return final{fmt.Errorf("%s has another meaning in Valkey, which the group lacks until diskvctl upgrade finish", upstream.Describe(args))}
 		default:
@@ -43,4 +47,12 @@ func (e edits) mark(u *upstream.Unit, has func(release.Level) bool) error {
 		}
 	}
 	return nil
+}
+
+// persists returns the commands that drop the expiries which an edit has dropped in Valkey.
+func persists(edit [][]byte) (commands [][][]byte) {
+	for _, key := range valkeyjson.Replaced(edit) {
+		commands = append(commands, [][]byte{[]byte("PERSIST"), key})
+	}
+	return commands
 }

@@ -16,7 +16,11 @@ func TestAnEditGetsTheMeaningOfItsSourceOrStopsTheLink(t *testing.T) {
 		if err := editsOf(i, true).mark(u, func(needed release.Level) bool { return level >= needed }); isFinal(err) {
 			return err.Error()
 		}
-		return string(u.Commands[0][0])
+		shown := [][]byte{u.Commands[0][0]}
+		for _, added := range u.Commands[1:] {
+			shown = append(shown, added...)
+		}
+		return string(bytes.Join(shown, []byte(" ")))
 	}
 	valkey := info{"valkey_version": "9.1.0"}
 	require.Equal(t, "VALKEY.json.clear", mark(valkey, release.Current, "json.clear k"))
@@ -25,4 +29,10 @@ func TestAnEditGetsTheMeaningOfItsSourceOrStopsTheLink(t *testing.T) {
 	require.Equal(t, "JSON.SET", mark(valkey, release.Third, "JSON.SET k $.a[0] 1"))
 	require.Contains(t, mark(valkey, release.Third, "JSON.MSET k $ 1 l $.*.a 1"), "upgrade finish")
 	require.Contains(t, mark(info{}, release.Current, "JSON.ARRTRIM k $ 0 -1"), "+info")
+
+	require.Equal(t, "json.set PERSIST k", mark(valkey, release.Third, "json.set k . 1 XX"))
+	require.Equal(t, "JSON.SET", mark(valkey, release.Third, "JSON.SET k $ 1 nx"))
+	require.Equal(t, "JSON.MSET PERSIST k PERSIST m", mark(valkey, release.Third, "JSON.MSET k $ 1 l $.a 1 m $ 1"))
+	require.Contains(t, mark(info{}, release.Current, "JSON.SET k $ 1"), "+info")
+	require.Equal(t, "JSON.SET", mark(info{}, release.Current, "JSON.SET k $.a 1"))
 }

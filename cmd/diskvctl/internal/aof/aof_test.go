@@ -85,6 +85,17 @@ func TestNothingExpiresDuringTheHistory(t *testing.T) {
 	}, got)
 }
 
+func TestJSONEditsOfAnUnknownServerGetOneNote(t *testing.T) {
+	edits := commands("JSON.SET d $ true", "JSON.CLEAR d", "DEL d")
+	got, err := content(t, 0, edits)
+	require.NoError(t, err)
+	require.Len(t, got, 1)
+	require.Contains(t, got[0], "if Valkey wrote")
+	got, err = content(t, 0, base(t), edits)
+	require.NoError(t, err)
+	require.Empty(t, got)
+}
+
 func TestPartitionsChangeNoResult(t *testing.T) {
 	usual := []string{
 		"INCR n%d", "MSET n%d 1 n%d 2", "DEL n%d l%d", "RPUSH l%d %d", "LMOVE l%d l%d LEFT RIGHT", "COPY n%d n%d REPLACE", "MOVE n%d 1",

@@ -28,14 +28,15 @@ const (
 // replay executes a history in sandboxes.
 type replay struct {
 	*history
-	plan       *plan
-	base       *ingest.Converter // of the keys of an RDB that need a sandbox
-	sandbox    *kv.Sandbox
-	partitions []*partition    // nil: all commands run at once, in one sandbox
-	refused    map[string]bool // commands and keys that have a note already
-	arrivals   arrivals
-	bypassed   bool // the last key of an RDB has needed no sandbox
-	fromValkey bool // it has written the RDB, and so the commands after it
+	plan        *plan
+	base        *ingest.Converter // of the keys of an RDB that need a sandbox
+	sandbox     *kv.Sandbox
+	partitions  []*partition    // nil: all commands run at once, in one sandbox
+	refused     map[string]bool // commands and keys that have a note already
+	arrivals    arrivals
+	bypassed    bool // the last key of an RDB has needed no sandbox
+	fromValkey  bool // it has written the RDB, and so the commands after it
+	mayBeValkey bool // no RDB has named the writer, and no note says so yet
 }
 
 // partition is a temporary file of commands, each with its database as the first word.
@@ -45,7 +46,7 @@ type partition struct {
 }
 
 func newReplay(h *history, p *plan) (*replay, error) {
-	r := &replay{history: h, plan: p, sandbox: kv.NewSandbox(h.Now), refused: map[string]bool{}, arrivals: arrivals{}}
+	r := &replay{history: h, plan: p, sandbox: kv.NewSandbox(h.Now), refused: map[string]bool{}, arrivals: arrivals{}, mayBeValkey: true}
 	r.base = ingest.NewConverter(ingest.Options{Databases: kv.MaxDatabases}, baseReceiver{r})
 	n := min(1+h.size/cmp.Or(h.PartitionBytes, defaultPartitionBytes), maxPartitions)
 	if n == 1 || p.reach == anyKeys {
@@ -89,6 +90,7 @@ func (b baseReceiver) Aux(_, _ []byte) error               { return nil }
 func (b baseReceiver) Note(n ingest.Note) error            { return b.r.Note(n) }
 
 func (r *replay) record(record *rdb.Record) error {
+	r.mayBeValkey = false
 	if record.Type == rdb.RecordAux && string(record.Key) == "valkey-ver" {
 		r.fromValkey = true
 	}
@@ -111,8 +113,17 @@ func (r *replay) command(db int, args [][]byte) error {
 			return nil
 		}
 	}
+	if r.mayBeValkey && valkeyjson.IsEdit(args) && (!valkeyjson.Agree(args) || len(valkeyjson.Replaced(args)) > 0) {
+		r.mayBeValkey = false
+		if err := r.Note(ingest.Note{Text: unknownWriter}); err != nil {
+			return err
+		}
+	}
 	return r.route(db, args)
 }
+
+const unknownWriter = "without an RDB preamble, JSON edits get the meaning of Redis: if Valkey wrote the files, " +
+	"documents and their expiries may differ, so import its dump.rdb or its URL instead"
 
 // route passes a command to the sandboxes of its keys.
 func (r *replay) route(db int, args [][]byte) error {
