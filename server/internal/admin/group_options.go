@@ -13,6 +13,7 @@ import (
 	"diskv/internal/input"
 	"diskv/internal/release"
 	"diskv/internal/resp"
+	"diskv/internal/switchover"
 	"diskv/kv"
 	"diskv/paxos"
 	"diskv/replica"
@@ -120,7 +121,7 @@ func (s *Service) proposeOption(e groupopt.Edit) resp.Value {
 	done := make(optionRequest, 1)
 	var refusal error
 	stopped := s.Node.DoBetweenCommands(func(r *replica.Replica) {
-		if refusal = checkDatabases(r, e); refusal == nil {
+		if refusal = checkDatabases(r, e, s.Node.Shared().Databases); refusal == nil {
 			r.Propose(done, e.Append(nil))
 		}
 	})
@@ -138,12 +139,15 @@ func (s *Service) proposeOption(e groupopt.Edit) resp.Value {
 	return resp.Value{}
 }
 
-// checkDatabases refuses a number of databases that would hide keys.
-func checkDatabases(r *replica.Replica, e groupopt.Edit) error {
+// checkDatabases refuses a number of databases that would hide keys, or that the old primary of a move may lack.
+func checkDatabases(r *replica.Replica, e groupopt.Edit, present int) error {
 	if e.Option != groupopt.Databases {
 		return nil
 	}
 	count, _ := strconv.Atoi(e.Value)
+	if phase := node.StoreOf(r).Switchover().Phase; count > present && (phase == switchover.Switched || phase.Frozen()) {
+		return fmt.Errorf("the old primary may have only %d databases, and would put further keys into a wrong one: run diskvctl migrate finish first", present)
+	}
 	for _, db := range node.StoreOf(r).Databases() {
 		if db.Number >= count && db.Keys > 0 {
 			return fmt.Errorf("database %d has keys, which %d databases would hide: move or delete them first", db.Number, count)

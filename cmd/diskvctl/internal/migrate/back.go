@@ -27,6 +27,9 @@ func isGated(s *server) (bool, error) {
 // Back makes the old primary the primary again, with its own settings and Sentinels. The group then follows it.
 func (m *Move) Back(ctx context.Context) (err error) {
 	g := m.group
+	if g.hasLeftLocks() {
+		return m.unlockRest(ctx)
+	}
 	switch g.Phase {
 	case switchover.None:
 		return errNoMove
@@ -101,6 +104,9 @@ func (m *Move) promote(ctx context.Context, old *server, all survey) (last backl
 		if err := g.enter(ctx, switchover.Switched); err != nil {
 			return last, err
 		}
+	}
+	if err := m.requireDatabases(ctx, old); err != nil {
+		return last, err
 	}
 	if err := m.attach(ctx, old); err != nil {
 		return last, err

@@ -46,7 +46,8 @@ func (m *Move) inspect(ctx context.Context, address string) (info, error) {
 }
 
 // noteFailovers notes the own quorums and priorities, and returns the replicas that need the second lock.
-func (m *Move) noteFailovers(ctx context.Context, all survey, primary info) (replicas []string, _ error) {
+// It goes on after the first error.
+func (m *Move) noteFailovers(ctx context.Context, all survey, primary info) (replicas []string, failed error) {
 	m.noteQuorums(all)
 	n := &m.group.notes
 	if n.Priorities == nil {
@@ -56,17 +57,17 @@ func (m *Move) noteFailovers(ctx context.Context, all survey, primary info) (rep
 	for _, address := range slices.Sorted(maps.Keys(alive)) {
 		switch i, err := m.inspect(ctx, address); {
 		case err != nil && alive[address]:
-			return nil, fmt.Errorf("a Sentinel could promote a replica beside diskv: %w; make it reachable from here, or stop it", err)
+			failed = cmp.Or(failed, fmt.Errorf("a Sentinel could promote a replica beside diskv: %w; make it reachable from here, or stop it", err))
 		case err != nil:
 			m.Warn("the replica %v: if it returns, repeat diskvctl migrate switch, so that no Sentinel promotes it", err)
 		case i.isPrimary():
-			return nil, fmt.Errorf("%s is a second primary: stop it, or wait until its Sentinels have made it a replica", address)
+			failed = cmp.Or(failed, fmt.Errorf("%s is a second primary: stop it, or wait until its Sentinels have made it a replica", address))
 		case i["slave_priority"] != neverPromoted:
 			n.Priorities[address] = i["slave_priority"]
 			replicas = append(replicas, address)
 		}
 	}
-	return replicas, nil
+	return replicas, failed
 }
 
 // setPriority changes a replica and its config file.
@@ -84,17 +85,17 @@ func (m *Move) setPriority(ctx context.Context, address, priority string) error 
 	return err
 }
 
-// lock sets both locks. The group must have the notes.
-func (m *Move) lock(ctx context.Context, all survey, replicas []string) error {
+// lock sets both locks wherever it can. The group must have the notes.
+func (m *Move) lock(ctx context.Context, all survey, replicas []string) (failed error) {
 	for _, s := range all {
 		_ = s.setQuorum(unreachableQuorum) // the survey keeps the error
 	}
 	for _, address := range replicas {
 		if err := m.setPriority(ctx, address, neverPromoted); err != nil {
-			return fmt.Errorf("a Sentinel could promote a replica beside diskv: %w", err)
+			failed = cmp.Or(failed, fmt.Errorf("a Sentinel could promote a replica beside diskv: %w", err))
 		}
 	}
-	return nil
+	return failed
 }
 
 // relock sets the locks again after a switch, for servers that have restarted or joined since.
@@ -106,14 +107,12 @@ func (m *Move) relock(ctx context.Context) error {
 		return nil
 	}
 	primary, _ := m.inspect(ctx, g.Source) // the Sentinels know the replicas too
-	replicas, err := m.noteFailovers(ctx, all, primary)
-	if err != nil {
-		return err
-	}
+	replicas, missed := m.noteFailovers(ctx, all, primary)
 	if err := g.enter(ctx, switchover.Switched); err != nil {
 		return err
 	}
-	return m.lock(ctx, all, replicas)
+	err := m.lock(ctx, all, replicas)
+	return cmp.Or(missed, err)
 }
 
 // rival describes a server that is or could become a primary beside the group, with the next step. Both are empty without one.
@@ -188,7 +187,7 @@ func (m *Move) resume(ctx context.Context, all survey, alive bool) error {
 	}
 	for _, address := range slices.Sorted(maps.Keys(priorities)) {
 		if err := m.setPriority(ctx, address, priorities[address]); err != nil {
-			m.Warn("%v: send it CONFIG SET %s %s when it is back", err, prioritySetting, priorities[address])
+			m.Warn("%v: when it is back, repeat diskvctl migrate back, or send it CONFIG SET %s %s", err, prioritySetting, priorities[address])
 			continue
 		}
 		delete(priorities, address)
@@ -199,9 +198,49 @@ func (m *Move) resume(ctx context.Context, all survey, alive bool) error {
 		case s.setQuorum(quorum) == nil:
 			delete(quorums, s.address)
 		default:
-			m.Warn("%v: send it SENTINEL SET %s quorum %s when it is back", s.err, m.group.Sentinels.Master, quorum)
+			m.Warn("%v: when it is back, repeat diskvctl migrate back, or send it SENTINEL SET %s quorum %s", s.err, m.group.Sentinels.Master, quorum)
 		}
 	}
 	m.Say("the Sentinels have their quorum again")
 	return nil
+}
+
+// hasLeftLocks reports whether Redis is the primary again, and [Move.resume] has missed a server.
+func (g *group) hasLeftLocks() bool {
+	return g.Phase.Follows() && !g.Phase.Unfinished() && len(g.notes.Quorums)+len(g.notes.Priorities) > 0
+}
+
+// unlockRest opens the locks of these servers.
+func (m *Move) unlockRest(ctx context.Context) error {
+	g := m.group
+	all := g.sentinels().survey(ctx, m.out)
+	defer all.close()
+	if err := g.enter(ctx, g.Phase); err != nil { // proves that no switch has begun
+		return err
+	}
+	if err := m.resume(ctx, all, false); err != nil {
+		return err
+	}
+	return g.enter(ctx, g.Phase)
+}
+
+// stillLocked returns those among them that are not known to be unlocked.
+func (m *Move) stillLocked(ctx context.Context) (addresses []string) {
+	g := m.group
+	if !g.hasLeftLocks() {
+		return nil
+	}
+	for _, address := range slices.Sorted(maps.Keys(g.notes.Priorities)) {
+		if i, err := m.inspect(ctx, address); err != nil || i["slave_priority"] == neverPromoted {
+			addresses = append(addresses, address)
+		}
+	}
+	all := g.sentinels().survey(ctx, m.out)
+	defer all.close()
+	for _, s := range all {
+		if g.notes.Quorums[s.address] != "" && (s.err != nil || s.master["quorum"] == unreachableQuorum) {
+			addresses = append(addresses, s.address)
+		}
+	}
+	return addresses
 }

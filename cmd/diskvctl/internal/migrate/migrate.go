@@ -169,18 +169,50 @@ func (m *Move) warnOfFile(s *server, cause error) {
 
 const dialectSetting, modulesSetting = "rdb-dialect", "replica-modules"
 
+// dialectFor returns the dialect of a server, as far as the feature level of the group has it.
+func dialectFor(old, own info) (rdb.Dialect, error) {
+	dialect, err := rdb.DialectOf(old["redis_version"], old["valkey_version"])
+	if release.Lacks(own["feature_level"], release.ShortBackSizes) {
+		dialect = dialect.WithLongBackSizes()
+	}
+	return dialect, err
+}
+
+const databasesSetting = "databases"
+
+// surplusDatabases describes databases that only the group has, with the next step. Both are empty without any.
+// A replica ignores a SELECT that fails, and applies the next writes to the database before.
+func (m *Move) surplusDatabases(ctx context.Context, old *server) (problem, next string, _ error) {
+	settings, err := old.settings(databasesSetting)
+	if err != nil {
+		return "", "", err
+	}
+	own, err := m.group.ask(ctx, "CONFIG", "GET", databasesSetting)
+	there, here := info(settings).number(databasesSetting), fieldsOf(own).number(databasesSetting)
+	if err != nil || there == 0 || here <= there {
+		return "", "", err
+	}
+	problem = fmt.Sprintf("the group has %d databases and %s only %d, so keys could reach a wrong one there", here, old.address, there)
+	return problem, fmt.Sprint("run diskvctl option set databases ", there), nil
+}
+
+func (m *Move) requireDatabases(ctx context.Context, old *server) error {
+	problem, next, err := m.surplusDatabases(ctx, old)
+	if problem != "" {
+		return fmt.Errorf("%s: %s, and repeat the command", problem, next)
+	}
+	return err
+}
+
 // setDialect tells the group what the server can load. Its handshake does not show that.
 func (m *Move) setDialect(ctx context.Context, s *server, i info) error {
-	dialect, err := rdb.DialectOf(i["redis_version"], i["valkey_version"])
-	if err != nil {
-		return err
-	}
 	own, err := m.group.info(ctx)
 	if err != nil {
 		return err
 	}
-	if release.Lacks(own["feature_level"], release.ShortBackSizes) {
-		dialect = dialect.WithLongBackSizes()
+	dialect, err := dialectFor(i, own)
+	if err != nil {
+		return err
 	}
 	modules, err := s.ask("INFO", "modules")
 	if err == nil {

@@ -47,6 +47,9 @@ func (m *Move) status(ctx context.Context) (Status, error) {
 	case g.Phase.Follows():
 		s.Writes = g.Source
 		s.describeFollowing(g.Phase, own)
+		if locked := m.stillLocked(ctx); len(locked) > 0 {
+			s.report("the switch still blocks failovers at "+strings.Join(locked, ", "), "repeat diskvctl migrate back when these servers answer")
+		}
 	case g.Phase != switchover.None:
 		m.describeOld(ctx, &s, own)
 	}
@@ -87,7 +90,7 @@ func (m *Move) describeOld(ctx context.Context, s *Status, own info) {
 		s.Problem, s.Next = fmt.Sprintf("%s has no link to %s", g.Source, i.primary()), "see its log; diskvctl migrate switch gives it another member"
 		if reason := g.refusal(ctx); reason != "" {
 			s.Problem = fmt.Sprintf("the way back is closed: %s", reason)
-			s.Next = fmt.Sprintf("delete that data, and %s follows again; or stay with diskv by diskvctl migrate finish", g.Source)
+			s.Next = fmt.Sprintf("fix that or delete that data, and %s follows again; or stay with diskv by diskvctl migrate finish", g.Source)
 		}
 	default:
 		s.Link = fmt.Sprintf("%s follows %s, %d bytes behind", g.Source, i.primary(), max(own.end().Offset-i.end().Offset, 0))
@@ -95,7 +98,35 @@ func (m *Move) describeOld(ctx context.Context, s *Status, own info) {
 			s.Next = "give the applications the addresses of diskv now: " + strings.Join(g.members, ", ") + "; later " + s.Next
 		}
 	}
-	if problem, next := m.rival(ctx, i); problem != "" && !g.Phase.Unfinished() {
+	if g.Phase.Unfinished() {
+		return
+	}
+	if err == nil {
+		s.report(m.misfit(ctx, i, own))
+	}
+	s.report(m.rival(ctx, i))
+}
+
+// misfit describes a setting of the group that does not suit the old primary, with the next step. Both are empty without one.
+func (m *Move) misfit(ctx context.Context, old, own info) (problem, next string) {
+	g := m.group
+	setting, _ := g.ask(ctx, "CONFIG", "GET", dialectSetting) // empty after an error
+	present := fieldsOf(setting)[dialectSetting]
+	if needed, err := dialectFor(old, own); err == nil && present != "" && present != needed.String() {
+		return fmt.Sprintf("%s is %s, but %s needs %v", dialectSetting, present, g.Source, needed), "repeat diskvctl migrate switch"
+	}
+	s, err := m.out.dial(ctx, g.Source, g.notes.Login)
+	if err != nil {
+		return "", ""
+	}
+	defer s.close()
+	problem, next, _ = m.surplusDatabases(ctx, s) // a loading server may refuse CONFIG
+	return problem, next
+}
+
+// report puts a problem before the others, unless it is empty.
+func (s *Status) report(problem, next string) {
+	if problem != "" {
 		s.Problem = strings.TrimSuffix(problem+"; "+s.Problem, "; ")
 		s.Next = next
 	}

@@ -120,3 +120,60 @@ func TestTheWayBackWaitsForAReplicaThatHasJustReturned(t *testing.T) {
 		require.GreaterOrEqual(t, w.now, w.copyingUntil, flags)
 	}
 }
+
+func TestTheDialectFollowsTheFeatureLevel(t *testing.T) {
+	upgraded := func() *world {
+		w := newWorld(t)
+		w.shownOfGroup = info{"feature_level": "0.3"}
+		require.Empty(t, w.must((*Move).Switch).Problem)
+		w.shownOfGroup = nil
+		require.Contains(t, w.must(look).Problem, "is redis-8.6, but old:1 needs redis-8.8")
+		return w
+	}
+	upgraded().requireSwitched()
+
+	w := upgraded()
+	w.shownOfRedis = info{"master_link_status": "down"}
+	w.run((*Move).Back, -1)
+	require.Equal(t, "redis-8.8", w.settings[memberAddress][dialectSetting])
+}
+
+func TestTheGroupMayHaveNoMoreDatabasesThanTheOldPrimary(t *testing.T) {
+	const remedy = "option set databases 4"
+	w := newWorld(t)
+	w.settings[oldAddress][databasesSetting] = "4"
+	for _, command := range []Command{(*Move).Switch, (*Move).Back} {
+		w.settings[memberAddress][databasesSetting] = "16"
+		end, _ := w.run(command, -1)
+		require.ErrorContains(t, end.err, remedy)
+		if !w.redisWrites() {
+			require.Contains(t, w.must(look).Next, remedy)
+		}
+		w.settings[memberAddress][databasesSetting] = "4"
+		require.Empty(t, w.must(command).Problem)
+	}
+}
+
+func TestARepeatedWayBackUnlocksAServerThatWasDown(t *testing.T) {
+	for _, address := range []string{replicaAddress, "s:2"} {
+		w := newWorld(t, (*Move).Switch)
+		locked := w.settings[address]
+		delete(w.settings, address)
+		require.Contains(t, w.must((*Move).Back).Problem, address)
+		w.settings[address] = locked
+		require.Contains(t, w.must(look).Problem, address)
+		w.requireBack()
+		require.Empty(t, w.must(look).Problem)
+	}
+}
+
+func TestARepeatedSwitchGoesOnBesideAnUnreachableReplica(t *testing.T) {
+	w := newWorld(t, (*Move).Switch)
+	delete(w.settings, replicaAddress)
+	w.settings[oldAddress]["masterauth"] = "outdated"
+	w.settings["s:1"]["quorum"] = "2"
+	end, _ := w.run((*Move).Switch, -1)
+	require.ErrorContains(t, end.err, "could promote a replica")
+	require.True(t, w.redisLinked())
+	require.Equal(t, unreachableQuorum, w.settings["s:1"]["quorum"])
+}

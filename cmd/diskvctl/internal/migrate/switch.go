@@ -41,9 +41,11 @@ func (m *Move) Switch(ctx context.Context) error {
 		if err := g.enter(ctx, switchover.Switched); err != nil { // stores the options
 			return err
 		}
-		if err := m.relock(ctx); err != nil {
-			return err
+		unlocked := m.relock(ctx)
+		if errors.Is(unlocked, errOvertaken) {
+			return unlocked
 		}
+		return errors.Join(unlocked, m.afterSwitch(ctx)) // the old primary needs its link in any case
 	case switchover.Following, switchover.Returned:
 	}
 	for attempt := 1; g.Phase != switchover.Switched; attempt++ {
@@ -112,6 +114,9 @@ func (m *Move) prepareSwitch(ctx context.Context, old *server, i info, all surve
 		return cmp.Or(err, fmt.Errorf("%d Sentinels watch %s, and the move knows %d: name all with diskvctl migrate start", watching, old.address, len(all)))
 	}
 	if n.Settings, err = old.settings(changedSettings...); err != nil {
+		return err
+	}
+	if err := m.requireDatabases(ctx, old); err != nil {
 		return err
 	}
 	if m.Login.TLS {
@@ -308,7 +313,11 @@ func (m *Move) attach(ctx context.Context, old *server) error {
 		return err
 	case !g.leads(i) && !gated && !m.Overwrite:
 		return fmt.Errorf("%s %w: save what you need of them, and repeat the command with --overwrite", old.address, errDiverged)
-	case !g.leads(i) || i["master_link_status"] != "up" && i["master_sync_in_progress"] != "1":
+	}
+	if err := m.setDialect(ctx, old, i); err != nil { // either side may have been upgraded since the switch
+		return err
+	}
+	if !g.leads(i) || i["master_link_status"] != "up" && i["master_sync_in_progress"] != "1" {
 		if err := m.point(ctx, old, i); err != nil {
 			return err
 		}
@@ -355,7 +364,7 @@ func (m *Move) awaitLink(ctx context.Context, old *server) error {
 // explain replaces the symptom of a link by its cause, if the group knows that.
 func (m *Move) explain(ctx context.Context, symptom error) error {
 	if reason := m.group.refusal(ctx); reason != "" {
-		return fmt.Errorf("%s cannot follow: %s; once that data is deleted, repeat the command", m.group.Source, reason)
+		return fmt.Errorf("%s cannot follow: %s; after that, or once that data is deleted, repeat the command", m.group.Source, reason)
 	}
 	return symptom
 }
@@ -369,9 +378,6 @@ func (m *Move) point(ctx context.Context, old *server, i info) error {
 	}
 	sameLogin := settings["masteruser"] == m.Login.User && settings["masterauth"] == m.Login.Password && (settings["tls-replication"] == "yes") == m.Login.TLS
 	if err != nil || !i.isPrimary() && i.primary() == g.notes.Member && sameLogin {
-		return err
-	}
-	if err := m.setDialect(ctx, old, i); err != nil {
 		return err
 	}
 	if err := g.enter(ctx, switchover.Switched); err != nil {

@@ -21,7 +21,7 @@ type setting struct {
 const atEachMember = "add the line to the config file of each member"
 
 var settings = []setting{
-	{name: "databases", suffices: atLeast, remedy: "diskvctl option set databases %s"},
+	{name: "databases", remedy: "diskvctl option set databases %s"}, // the way back fails with more, too
 	{name: "maxmemory", suffices: func(source, group string) bool { return source == "0" || group != "0" }},
 	{name: "maxmemory-policy"},
 	{name: "notify-keyspace-events", suffices: hasEvents},
