@@ -91,6 +91,9 @@ func renewFeed(c *command.Call) {
 	if bytes.HasPrefix(c.Args[1], []byte(switchover.FollowedSeed)) {
 		s.feed.backlog.Followed++
 	}
+	if bytes.HasPrefix(c.Args[1], []byte(switchover.SourceSeed)) {
+		s.feed.backlog.FollowedBySource++
+	}
 	c.Number(int(s.space.Slot))
 }
 

@@ -110,7 +110,7 @@ var arrows = map[string][]string{
 	"server/internal/idle":        {"server/node", "replica", "internal/collector"},
 	"server/internal/inherit":     {"server/node", "server/route", "datadir/archive", "replica", "paxos", "internal/blob", "internal/groupopt", "internal/input", "internal/release", "internal/resp"},
 	"server/internal/pubsub":      {"server/node", "replica", "paxos", "kv", "shard", "internal/audience", "internal/push", "internal/release", "internal/resp", "internal/wire"},
-	"server/internal/replicas":    {"internal/switchover", "internal/indexdef", "server/internal/reserve", "server/internal/settings", "server/node", "server/route", "replica", "paxos", "kv", "internal/backlog", "internal/rdb", "internal/release", "internal/resp", "internal/upstream"},
+	"server/internal/replicas":    {"internal/sockets", "internal/switchover", "internal/indexdef", "server/internal/reserve", "server/internal/settings", "server/node", "server/route", "replica", "paxos", "kv", "internal/backlog", "internal/rdb", "internal/release", "internal/resp", "internal/upstream"},
 	"server/internal/reserve":     {"internal/collector", "internal/sizing"},
 	"server/internal/readers":     {"server/internal/reserve"},
 	"server/internal":             {},

@@ -21,6 +21,8 @@ type Backlog struct {
 
 	// Followed counts the reports of members that a Redis reads the feed. Like the uses, it is no part of the state.
 	Followed uint64
+	// FollowedBySource counts those among them in which the replica had the address of the old primary.
+	FollowedBySource uint64
 }
 
 // New returns an empty backlog that continues at a position.

@@ -129,6 +129,9 @@ func (s *State) Translate(p backlog.Position) backlog.Position {
 // FollowedSeed begins the seed of a DISKV.FEED whose member has a Redis as its replica.
 const FollowedSeed = "followed:"
 
+// SourceSeed takes the place of [FollowedSeed] if that replica has the address of the source.
+const SourceSeed = FollowedSeed + "source:"
+
 // End forgets the move.
 func (s *State) End() {
 	if s.Phase != None {

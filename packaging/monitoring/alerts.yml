@@ -217,7 +217,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The old primary no longer follows group {{ $labels.group }} of {{ $labels.job }}, so the move cannot be reversed."
-          description: Run diskvctl status for the cause and the next step.
+          description: Run diskvctl status or diskvctl migrate status. Both name the key that the old primary cannot load, or another cause, and the next step.
 
       - alert: DiskvIndexesPaused
         expr: max by (job, group) (diskv_finding{kind="indexes_paused"})

@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -203,7 +204,11 @@ func (s *sizesTrial) fromDiskv(programs process.Programs, dialect string) {
 	out, err := programs.Run(patiently(t), "diskvctl compare", member.Addr, redis)
 	require.NoError(t, err, out)
 	require.NotContains(t, s.replica.Output(), "CRITICAL", "the replica has refused a command")
-	require.NoError(t, s.group.AwaitField(patiently(t), "sync_full", "1"))
+	copies := "1"
+	if dialect == "redis-7.0" { // its handshake could be that of Redis 8.8, whose file it refuses first
+		copies = "2"
+	}
+	require.NoError(t, s.group.AwaitField(patiently(t), "sync_full", copies))
 
 	s.ask("REPLICAOF", "NO", "ONE")
 	s.do("CONFIG", "SET", "rdb-dialect", dialect)
@@ -233,4 +238,14 @@ func TestEverySizeTravelsBothWays(t *testing.T) {
 			s.fromDiskv(programs, dialect)
 		})
 	}
+}
+
+func TestRedis88WithTheHandshakeOfRedis70GetsItsForm(t *testing.T) {
+	t.Parallel()
+	group, server := process.StartGroup(t, process.Options{Size: 1}), redis8.start(t, "--repl-rdb-channel", "no")
+	s := &sizesTrial{wayBack: &wayBack{t: t, group: group, replica: server}, samples: samplesOf("disputed", strings.Repeat("x", 16378))}
+	s.write(group.Members[0].Addr)
+	s.want = s.read(group.Members[0].Addr)
+	s.attach(group.Members[0])
+	s.requireAllAt(server.Addr, "a full copy")
 }

@@ -13,6 +13,7 @@ import (
 	"diskv/internal/rdb"
 	"diskv/internal/release"
 	"diskv/internal/resp"
+	"diskv/internal/switchover"
 	"diskv/internal/upstream"
 	"diskv/kv"
 	"diskv/replica"
@@ -114,7 +115,8 @@ func (l *Link) join(s *kv.Store) (image *kv.Image, err error) {
 	if s.Source().Copies.Awaited {
 		return nil, upstream.ErrAwaited
 	}
-	l.wishes.settle(s.Dialect(), s.ReplicaModules(), s.Level())
+	l.level = s.Level()
+	l.wishes.settle(s.Dialect(), s.ReplicaModules(), l.level, s.Switchover().Phase != switchover.None)
 	continues := false
 	if !l.wishes.copyOnly {
 		move := s.Switchover()
@@ -155,6 +157,13 @@ func (l *Link) obstacleAfter(b *backlog.Backlog, offset int64) error {
 	if !found {
 		return nil
 	}
+	if use.Feature == rdb.RedisEdits && l.wishes.copy.Dialect.IsValkey() {
+		remedy := "name its release with CONFIG SET rdb-dialect"
+		if l.level < release.ModuleStreams {
+			remedy = "run diskvctl upgrade finish, and " + remedy
+		}
+		return fmt.Errorf("%s has another meaning in Valkey, so each such edit costs the replica a full copy: %s", use.By, remedy)
+	}
 	if use.Feature&rdb.OfModules != 0 {
 		return rdb.ModuleError{By: use.By, Feature: use.Feature}
 	}
@@ -166,14 +175,21 @@ const dialectAdvice = "do without that, or use a server that has it; if the repl
 // prepareCopy checks and measures the full copy. A refusal precedes the first byte, so the
 // replica keeps its data.
 func (l *Link) prepareCopy(image *kv.Image) (refusal string) {
+	options, guessFailed := l.wishes.copy, l.hub.guesses.failed(l.address())
+	if guessFailed && l.wishes.triesBoth {
+		options.Absent &^= rdb.LongBackSizes
+	}
 	var err error
-	l.copy, err = image.RDB(l.wishes.copy)
+	l.copy, err = image.RDB(options)
 	switch {
 	case errors.As(err, new(rdb.ModuleError)):
 		refusal = err.Error()
 	case err != nil:
 		refusal = err.Error() + ": " + dialectAdvice
-	case l.guessesRelease() && l.hub.guesses.failed(l.address()):
+	case !l.guessesRelease() || l.wishes.triesBoth:
+	case l.level < release.ShortBackSizes:
+		refusal = noGuess
+	case guessFailed:
 		refusal = wrongGuess
 	}
 	if refusal != "" {

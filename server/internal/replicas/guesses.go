@@ -8,20 +8,38 @@ import (
 
 // guesses has the replicas that got a file for Redis 8.8 on a guess, and have not acknowledged it.
 //
-// All releases of Redis 8 have the same handshake, but a rare stream needs the exact one; see [rdb.HasDisputedSize].
-// An earlier release refuses the file, and would ask for the same again for ever. So it then gets the remedy instead.
-type guesses struct{ addresses sync.Map }
-
-const wrongGuess = "a stream has an element whose encoding has changed in Redis 8.8, and the replica has not loaded a copy for that release: " +
-	"name its own with CONFIG SET rdb-dialect (redis-7.4 for Redis 8.0 to 8.4)"
-
-func (g *guesses) add(address string)     { g.addresses.Store(address, true) }
-func (g *guesses) confirm(address string) { g.addresses.Delete(address) }
-
-func (g *guesses) failed(address string) bool {
-	_, found := g.addresses.Load(address)
-	return found
+// All releases of Redis 8 have the same handshake, and without repl-rdb-channel it is that of Redis 7.0. But a rare stream
+// needs the exact release; see [rdb.HasDisputedSize]. An earlier one refuses the file for 8.8, while 8.8 loads theirs and
+// aborts later. So the file for 8.8 comes first. After a refusal the replica gets the other file, or the remedy.
+type guesses struct {
+	attempts sync.Map // an int for each address
 }
+
+// maxAttempts is the number of broken transfers that count as a refusal. A replica without a disk hangs up after the header.
+const maxAttempts = 3
+
+const (
+	disputedStream = "a stream has an element whose encoding has changed in Redis 8.8, and "
+	nameRelease    = "name the replica's release with CONFIG SET rdb-dialect (redis-7.4 for Redis 8.0 to 8.4), or repeat diskvctl migrate switch"
+	wrongGuess     = disputedStream + "the replica has not loaded a copy for that release: " + nameRelease
+	noGuess        = disputedStream + "feature level 0.3 cannot tell that from 8.6: run diskvctl upgrade finish; then " + nameRelease
+)
+
+func (g *guesses) count(address string) int {
+	stored, _ := g.attempts.Load(address)
+	n, _ := stored.(int)
+	return n
+}
+
+// begin notes a transfer. After a call of sent, it counts as refused until the replica acknowledges it.
+func (g *guesses) begin(address string) (sent func()) {
+	n := g.count(address) + 1
+	g.attempts.Store(address, n)
+	return func() { g.attempts.CompareAndSwap(address, n, maxAttempts) }
+}
+
+func (g *guesses) confirm(address string)     { g.attempts.Delete(address) }
+func (g *guesses) failed(address string) bool { return g.count(address) >= maxAttempts }
 
 // guessesRelease reports whether the copy needs a later release than the replica is known to have.
 func (l *Link) guessesRelease() bool {

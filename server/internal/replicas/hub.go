@@ -15,7 +15,6 @@ import (
 	"time"
 
 	"diskv/internal/resp"
-	"diskv/internal/switchover"
 	"diskv/kv"
 	"diskv/paxos"
 	"diskv/replica"
@@ -113,12 +112,9 @@ func (h *Hub) Run(closed <-chan struct{}) {
 			l.closeIfStalled(h.node.Uptime())
 			feeds = feeds || !l.wishes.copyOnly
 		}
-		prefix := ""
-		if h.feedsServer() {
-			prefix = switchover.FollowedSeed
-		}
 		if feeds {
-			_, _ = h.renew(prefix) // without a leader the replicas hear nothing, and time out as they should
+			h.wayBack.resolve()
+			_, _ = h.renew(h.wayBack.report(h.all())) // without a leader the replicas hear nothing, and time out as they should
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"diskv/internal/backlog"
+	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/server/internal/reserve"
 	"diskv/server/internal/settings"
@@ -43,6 +44,7 @@ type Link struct {
 	conn    Conn
 	wishes  Wishes
 	request Request
+	level   release.Level    // of the group, at the request
 	start   backlog.Position // after the copy, or where the replica continues
 
 	// Used by the sender only.
@@ -193,8 +195,9 @@ func (l *Link) sendContinue() error {
 
 func (l *Link) sendCopy() error {
 	l.phase.Store(copying)
+	sent := func() {}
 	if l.guessesRelease() {
-		l.hub.guesses.add(l.address())
+		sent = l.hub.guesses.begin(l.address())
 	}
 	head := fmt.Sprintf("$%d\r\n", l.copyBytes)
 	if l.request.Partial {
@@ -206,6 +209,7 @@ func (l *Link) sendCopy() error {
 	if _, err := l.copy.WriteTo(l); err != nil {
 		return err
 	}
+	sent()
 	l.copy = nil
 	l.copyHold.Release()
 	l.phase.Store(online)

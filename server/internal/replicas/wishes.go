@@ -20,6 +20,8 @@ type Wishes struct {
 	knowsIDs bool          // it expects an id after +CONTINUE
 	copyOnly bool          // it wants no feed
 	copy     kv.RDBOptions // the dialect is set if the replica has revealed it
+	// triesBoth means that it gets the long form of a disputed size after it has refused the short one; see [guesses].
+	triesBoth bool
 }
 
 const (
@@ -100,11 +102,10 @@ func (w *Wishes) setFilter(parts string) (refusal string) {
 }
 
 // settle completes the options of the copy by the settings rdb-dialect and replica-modules. A server that names no
-// dialect is at most Redis 7.0, unless the setting says otherwise. Nor does the handshake tell the releases of Redis 8 apart.
-func (w *Wishes) settle(setting rdb.Dialect, modules rdb.Features, level release.Level) {
+// dialect gets the features of Redis 7.0, unless the setting says otherwise. Nor does the handshake tell the releases of Redis 8 apart.
+func (w *Wishes) settle(setting rdb.Dialect, modules rdb.Features, level release.Level, moving bool) {
 	o := &w.copy
 	isRedis8, producers := o.Dialect == rdb.Redis74, setting == rdb.Redis86 || setting == rdb.Redis88
-	named := setting == rdb.Redis74 || producers && level >= release.ShortBackSizes // below that level, redis-8.6 also stands for 8.8
 	if o.Dialect == rdb.AnyDialect || isRedis8 && producers {
 		o.Dialect = setting
 	}
@@ -117,7 +118,11 @@ func (w *Wishes) settle(setting rdb.Dialect, modules rdb.Features, level release
 	if !o.ForDiskv {
 		o.Absent = o.Dialect.Absent(modules)
 	}
-	if o.Dialect.HasShortBackSizes() || isRedis8 && !named {
+	// At level 0.3, redis-8.6 also stands for 8.8, and a move may have begun there.
+	early := level < release.ShortBackSizes
+	unnamed := isRedis8 && setting != rdb.Redis74 && !producers || o.Dialect == rdb.Redis86 && early
+	w.triesBoth = w.port != 0 && (o.Oldest || o.Dialect == rdb.Redis86 && moving && !early)
+	if o.Dialect.HasShortBackSizes() || unnamed || w.triesBoth {
 		o.Absent |= rdb.LongBackSizes
 	}
 	if producers { // the feed has them, and would stop the link after each copy
