@@ -30,9 +30,9 @@ func (m *member) restore() {
 	}
 }
 
-func restoredRig(t *testing.T, size int) *rig {
+func restoredRig(t *testing.T) *rig {
 	t.Helper()
-	g := newRig(t, size, Options{})
+	g := newRig(t, 3, Options{})
 	for _, m := range g.members {
 		m.restore()
 	}
@@ -40,7 +40,7 @@ func restoredRig(t *testing.T, size int) *rig {
 }
 
 func TestRestoredGroupWaitsForAllMembers(t *testing.T) {
-	g := restoredRig(t, 3)
+	g := restoredRig(t)
 	g.members[0].start()
 	g.members[1].start()
 	g.run(3 * time.Second)
@@ -57,7 +57,7 @@ func TestRestoredGroupWaitsForAllMembers(t *testing.T) {
 
 func TestEmptyMemberOfARestoredGroupRecovers(t *testing.T) {
 	for empty := range 3 {
-		g := restoredRig(t, 3)
+		g := restoredRig(t)
 		g.members[empty].format(5)
 		g.startAll()
 		g.run(4 * time.Second)
@@ -70,7 +70,7 @@ func TestEmptyMemberOfARestoredGroupRecovers(t *testing.T) {
 }
 
 func TestRestoredMinorityFormsNoGroup(t *testing.T) {
-	g := restoredRig(t, 3)
+	g := restoredRig(t)
 	g.members[0].format(5)
 	g.members[1].format(6)
 	g.startAll()
@@ -82,7 +82,7 @@ func TestRestoredMinorityFormsNoGroup(t *testing.T) {
 }
 
 func TestRestoredMemberMayCrashWhileItsGroupBegins(t *testing.T) {
-	g := restoredRig(t, 3)
+	g := restoredRig(t)
 	for _, m := range g.members[1:] {
 		m.crashBefore = func() bool { return true }
 	}
@@ -99,7 +99,7 @@ func TestRestoredMemberMayCrashWhileItsGroupBegins(t *testing.T) {
 }
 
 func TestRepeatedRestoreLosesNoWrite(t *testing.T) {
-	g := restoredRig(t, 3)
+	g := restoredRig(t)
 	g.startAll()
 	g.run(2 * time.Second)
 	leader, again, behind := g.leader(), g.followers()[0], g.followers()[1]
@@ -122,7 +122,7 @@ func TestRepeatedRestoreLosesNoWrite(t *testing.T) {
 }
 
 func TestRestoredMembersKeepTheirDataBesideOneOfAnEarlierRelease(t *testing.T) {
-	g := restoredRig(t, 3)
+	g := restoredRig(t)
 	old := &g.members[0].identity
 	old.Phase = PhaseMember
 	old.LogID = 1
@@ -136,7 +136,7 @@ func TestRestoredMembersKeepTheirDataBesideOneOfAnEarlierRelease(t *testing.T) {
 }
 
 func TestOldHellosReviveNoRestoredVoter(t *testing.T) {
-	g := restoredRig(t, 3)
+	g := restoredRig(t)
 	var hellos []paxos.Envelope
 	g.filter = func(e paxos.Envelope) bool {
 		if _, ok := e.Message.(paxos.FormHello); ok && e.To == 2 {

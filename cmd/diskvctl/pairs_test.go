@@ -193,8 +193,9 @@ func (s *trial) pipeline(c plainConn, item int, commands ...string) []resp.Value
 	for i := 0; i < len(replies) && err == nil; i++ {
 		replies[i], err = c.Receive()
 		code, _, _ := strings.Cut(string(replies[i].Str), " ")
-		if s.refusal == "" || code != s.refusal && code != "EXECABORT" {
-			assert.NoError(s.t, replies[i].Err(), "item %d: %.60s", item, commands[i])
+		expected := s.refusal != "" && (code == s.refusal || code == "EXECABORT")
+		if replies[i].Err() != nil && !expected {
+			s.t.Errorf("item %d: %.60s: %v", item, commands[i], replies[i].Err())
 		}
 	}
 	assert.NoError(s.t, err)

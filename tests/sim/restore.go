@@ -70,7 +70,7 @@ func (w *group) restoreAgain(d dice) {
 		w.revive(n)
 		w.sleep(d.between(0, time.Second))
 	}
-	if !w.runUntil(maxSettle, w.world.whole) {
+	if !w.runUntil(maxSettle, w.whole) {
 		w.fail("%v after a repeated restore: %s", maxSettle, w.world.state())
 	}
 	for k, op := range w.useKeys(verbGet) {

@@ -74,7 +74,7 @@ func indexCharge(op *operation) int64 {
 	return s.Memory() - before
 }
 
-func (op *operation) recreatesIndex() bool { return slices.Contains(op.words, recreateIndex) }
+func (o *operation) recreatesIndex() bool { return slices.Contains(o.words, recreateIndex) }
 
 // checkScan follows the creation of an index. Only its definition may pass the limit.
 func (m *machine) checkScan(limit int64) {

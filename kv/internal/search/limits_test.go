@@ -189,7 +189,7 @@ func TestIndexWorkFailsNoDeletion(t *testing.T) {
 		m.store.LimitWorkingMemory(256 << 10)
 		m.limit = 1
 		m.expect(line, "1")
-		require.EqualValues(t, 1, m.store.Indexes()[0].Progress, line)
+		require.InDelta(t, 1, m.store.Indexes()[0].Progress, 0, line)
 		m.store = restart(t, m.store)
 	}
 }
