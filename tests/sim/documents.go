@@ -44,7 +44,6 @@ func (w *world) moduleOf(key string) moduleType {
 }
 
 // moduleArgs is shortArgs for such a key. A document soon becomes a block, and a filter gets several layers.
-// Its error rate is too low for any false positive.
 func (o *operation) moduleArgs() []string {
 	switch {
 	case o.module == document && o.reads():
@@ -66,6 +65,10 @@ func (o *operation) moduleStep(v value) (bool, value) {
 	next := value{text: v.text + o.arg, there: true}
 	if o.module == document {
 		return unknown || o.reply == "+OK\r\n", next
+	}
+	if o.outcome == "*1\r\n#f\r\n" || o.outcome == "*1\r\n:0\r\n" {
+		// The double hashing of Redis gives so small a filter false positives at any error rate. executedFirst rules out a repetition.
+		return v.there && o.result() == o.outcome, v
 	}
 	next.text = v.text + "," // the order of the markers cannot be seen
 	return unknown || o.reply == "*1\r\n#t\r\n" || o.scripted() && o.reply == "*1\r\n:1\r\n", next
