@@ -132,3 +132,11 @@ func TestDoctorOfARealMember(t *testing.T) {
 		retried(t, `^ok +members +1 of 1 ready\n(.*\n)+ok +time limit +command-time-limit of 10 s means about`, do, "doctor")
 	})
 }
+
+func TestAnEarlierLossHidesNoNextStep(t *testing.T) {
+	const lost = "place2:address=db2,state=voter,disk_lost_at=60"
+	s := groupWith("source_state:copying master_host:old master_port:1 "+lost, "consensus_role:follower", "consensus_role:follower")
+	s.assess()
+	require.Contains(t, s.Next, "is copying")
+	require.Equal(t, "disk_lost", s.Findings[1].Kind)
+}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -29,10 +30,12 @@ type shownFinding struct {
 // assess takes the verdict, the next step and the concerns of each member from the judge.
 func (s *clusterStatus) assess() {
 	findings := slices.DeleteFunc(health.Judge(s.observed()), func(f *health.Finding) bool { return f.Severity == health.Advice })
-	s.Healthy = true
+	s.Healthy = len(findings) == 0 || findings[0].Severity < health.Fault
+	if s.Healthy { // a warning about the past must not hide the step that is due now
+		slices.SortStableFunc(findings, func(a, b *health.Finding) int { return cmp.Compare(b.Condition, a.Condition) })
+	}
 	s.Next = "nothing to do"
 	if len(findings) > 0 {
-		s.Healthy = findings[0].Severity < health.Fault
 		s.Next = findings[0].String()
 	}
 	s.Findings = []shownFinding{}
