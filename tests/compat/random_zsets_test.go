@@ -6,9 +6,11 @@ func TestSortedSetsOfARealRedis(t *testing.T) {
 	t.Parallel()
 	compareRandomly(t, 4000, map[string]string{
 		"$z": "z1|z2|z3|z1|z2|k", "$m": `a|b|c|d|e|""|10|ab`, "$i": "0|0|1|2|-1|-1|-3|100|x|9223372036854775807",
-		"$f":     "0|1|2|-3|0.1|2.5|1e17|1e-5|inf|-inf|$odd",
-		"$odd":   `nan|""|1e999|1e-999|0e9|5e-324|1_0|+Infinity|1e|.5|"\x201"|12345678901234567`,
-		"$score": "$f|$f|(1|(0|-0|(|(-inf|(inf|-inf|+inf", "$name": "-|+|-|+|[a|(a|[c|(d|[|(|a|+a",
+		"$f":        "0|1|2|-3|0.1|2.5|1e17|1e-5|inf|-inf|$odd",
+		"$odd":      `nan|""|1e999|1e-999|0e9|5e-324|1_0|+Infinity|1e|.5|"\x201"|12345678901234567`,
+		"$bound":    "0|1|2|-3|0.1|2.5|1e17|1e-5|inf|-inf|$oddBound",
+		"$oddBound": `nan|""|1e999|1e-999|0e9|5e-324|1_0|+Infinity|1e|.5|"1\x20"|12345678901234567`,
+		"$score":    "$bound|$bound|(1|(0|-0|(|(-inf|(inf|-inf|+inf", "$name": "-|+|-|+|[a|(a|[c|(d|[|(|a|+a",
 		"$option": "|||NX|XX|GT|LT|CH|INCR", "$range": "|||WITHSCORES|LIMIT,$i,$i|REV", "$weight": "1|2|0.75|inf|x",
 		"$combine": "||WITHSCORES|WEIGHTS,$weight,$weight|AGGREGATE,MIN|AGGREGATE,max|AGGREGATE,sum|AGGREGATE",
 	}, `
@@ -87,4 +89,12 @@ func TestNumbersThatOnlyRedisTakes(t *testing.T) {
 		RPUSH l 1|2|3
 		SET w1|w2 ""|0x10|-1|5
 		SORT l BY w*`)
+}
+
+// Valkey 9.1 refuses a space before a bound. Redis takes it, so its programs may send one.
+func TestBoundsAfterASpaceOfRedis8(t *testing.T) {
+	t.Parallel()
+	compareRandomlyWith(t, redis8, 100, map[string]string{"$bound": `"\x201"|"(\x201"|-inf|inf`}, `
+		ZADD z 0 a 1 b 2 c
+		ZCOUNT|ZRANGEBYSCORE|ZREMRANGEBYSCORE z $bound $bound`)
 }
