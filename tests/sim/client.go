@@ -279,7 +279,7 @@ func (c *client) done(a *attempt, data []byte, logTime int64) {
 	w, op := c.w, a.op
 	w.printf("client %d: %v: %q", c.id, op, data)
 	if w.moves != nil && bytes.HasPrefix(data, []byte("-"+kv.CodeSessionInvalid)) ||
-		bytes.HasPrefix(data, []byte("-"+kv.CodeSessionExpired)) && w.mostLog(0, w.now) > kv.SessionLifetime {
+		bytes.HasPrefix(data, []byte("-"+kv.CodeSessionExpired)) && w.mostLog(0, w.now)+w.spreadOfStarts() > kv.SessionLifetime {
 		c.beginSession(op, logTime)
 		return
 	}

@@ -1,7 +1,9 @@
 package sim
 
 import (
+	"cmp"
 	"math"
+	"slices"
 	"time"
 )
 
@@ -124,4 +126,13 @@ func (w *group) pauseMachines() {
 		return
 	}
 	w.freeze(w.nodes[d.IntN(len(w.nodes))], long)
+}
+
+// spreadOfStarts returns how far apart the groups have begun their log times. Each one takes the date of its own wall clocks.
+func (w *world) spreadOfStarts() time.Duration {
+	starts := []int64{epoch}
+	for _, g := range w.stores {
+		starts = append(starts, cmp.Or(g.firstTime, epoch))
+	}
+	return time.Duration(slices.Max(starts) - slices.Min(starts))
 }
