@@ -234,7 +234,9 @@ apidiff: $(APIDIFF_DIR)/apidiff ## check that Go programs written for the earlie
 $(APIDIFF_DIR)/apidiff:
 	$(ROOMY) GOBIN=$(APIDIFF_DIR) $(PROGRESS) $(GO) install golang.org/x/exp/cmd/apidiff@$(APIDIFF_VERSION)
 
-LINT := GOGC=400 GOMEMLIMIT=6GiB $(PROGRESS) $(GOLANGCI_DIR)/bin/golangci-lint run
+# Each checkout has its own cache. In a shared one, findings keep the paths of the checkout that made them, and
+# once that is gone the linter cannot read its exceptions.
+LINT := GOLANGCI_LINT_CACHE=$(BIN)/lint-cache GOGC=400 GOMEMLIMIT=6GiB $(PROGRESS) $(GOLANGCI_DIR)/bin/golangci-lint run
 
 lint: $(GOLANGCI_DIR) ## run golangci-lint
 	for m in . $(MODULES); do (cd $$m && $(LINT) --build-tags e2e,packages ./...) || exit 1; done
