@@ -151,7 +151,8 @@ type writeCommand struct {
 var writeCommands = func() (all []writeCommand) {
 	add := func(c acl.Command, s *Spec) {
 		c.Categories = s.Categories()
-		if command.Runs(s) && slices.Contains(c.Categories, "@write") && !changesFunctions(s) {
+		c.FormerCategories = command.ForRules(s).FormerCategories
+		if command.Runs(s) && slices.Contains(c.FormerCategories, "@write") && !changesFunctions(s) {
 			all = append(all, writeCommand{c, s.FirstKey > 0, s.Level()})
 		}
 	}

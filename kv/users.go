@@ -27,6 +27,19 @@ func EditUsers(users *acl.Users, args [][]byte, known acl.Catalog) (_ *acl.Users
 }
 
 func editUsersAt(l release.Level, users *acl.Users, args [][]byte, known acl.Catalog) (_ *acl.Users, refusal string) {
+	next, refusal := applyUserEdit(l, users, args, known)
+	if refusal == "" && l >= release.ModuleCategories {
+		next.ReviseNewRules(users)
+	}
+	return next, refusal
+}
+
+// userFits reports whether a group of a level can hold a user of another group.
+func userFits(u *acl.User, l release.Level) bool {
+	return l >= release.ModuleCategories || !u.HasRevisedRules()
+}
+
+func applyUserEdit(l release.Level, users *acl.Users, args [][]byte, known acl.Catalog) (_ *acl.Users, refusal string) {
 	words := make([]string, len(args)-1)
 	for i, arg := range args[1:] {
 		words[i] = string(arg)

@@ -10,6 +10,8 @@ import (
 type Command struct {
 	Name, Sub  string   // in lower case; Sub is empty except for a subcommand
 	Categories []string // each with its @
+	// FormerCategories are those of release 0.3, which older rules still mean; nil: the same.
+	FormerCategories []string
 }
 
 // String returns a name such as "get" or "client|id".
@@ -130,7 +132,7 @@ func (s *selector) check(r *Request, m Matcher) (Reason, int) {
 // runs reports whether the selector allows a command with this first argument.
 func (s *selector) runs(c *Command, first []byte) bool {
 	for _, r := range slices.Backward(s.commands) {
-		if r.name == c.Name && (r.word == "" || r.word == c.Sub || isWord(first, r.word)) || slices.Contains(c.Categories, r.name) {
+		if r.name == c.Name && (r.word == "" || r.word == c.Sub || isWord(first, r.word)) || r.hasInCategory(c) {
 			return r.allow
 		}
 	}

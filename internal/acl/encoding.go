@@ -12,7 +12,8 @@ import (
 //	version u64, all channels u8, count u32, and for each user by name:
 //	name u32 + bytes, born u64, count u32, and for each rule: u32 + bytes
 //
-// The rules are those of the login, and then those of each selector after nextSelector.
+// The rules are those of the login, and then those of each selector after nextSelector. A revised
+// category is in upper case.
 const nextSelector = "("
 
 // Append appends the encoding of the set.
@@ -57,7 +58,7 @@ func (u *User) rules() []string {
 	}
 	rules = append(rules, u.PasswordRules()...)
 	for _, s := range u.selectors {
-		rules = append(append(rules, nextSelector), slices.Concat(s.keyRules("%RW~"), s.channelRules(), s.databases.rules(), s.commandRules())...)
+		rules = append(append(rules, nextSelector), slices.Concat(s.keyRules("%RW~"), s.channelRules(), s.databases.rules(), s.encodedCommandRules())...)
 	}
 	return rules
 }
@@ -95,7 +96,7 @@ func (u *User) decodeRules(in *wire.Reader) bool {
 		case selectors == nil:
 			u.apply(rules[i], selector{}, grammar{})
 		default:
-			selectors[len(selectors)-1].apply(rules[i], grammar{})
+			selectors[len(selectors)-1].applyEncoded(rules[i])
 		}
 	}
 	u.selectors = selectors

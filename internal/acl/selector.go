@@ -37,6 +37,8 @@ type commandRule struct {
 	allow bool
 	name  string // of a command, or of a category with its @
 	word  string // a subcommand or first argument; empty: any
+
+	revised bool // the category has the commands of feature level 0.4; see categories.go
 }
 
 func (r commandRule) String() string {
@@ -120,7 +122,7 @@ func (s *selector) addCommands(rule string, known Catalog) string {
 		return errSyntax
 	}
 	s.commands = slices.DeleteFunc(s.commands, func(r commandRule) bool { return r.name == name && (word == "" || r.word == word) })
-	s.commands = append(s.commands, commandRule{rule[0] == '+', name, word})
+	s.commands = append(s.commands, commandRule{allow: rule[0] == '+', name: name, word: word})
 	return ""
 }
 

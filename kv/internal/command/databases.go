@@ -64,6 +64,6 @@ func (s *Spec) needDatabases(r *acl.Request, at Place, args [][]byte) {
 	case AllDatabases:
 		r.AllDatabases = true
 	default:
-		r.UsesDB = r.UsesDB || slices.ContainsFunc(r.Categories, func(c string) bool { return c == "@keyspace" || c == "@read" || c == "@write" })
+		r.UsesDB = r.UsesDB || slices.ContainsFunc(r.FormerCategories, func(c string) bool { return c == "@keyspace" || c == "@read" || c == "@write" })
 	}
 }

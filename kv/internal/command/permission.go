@@ -12,24 +12,17 @@ import (
 
 // fixedRights holds the parts of an [acl.Request] that follow from a Spec alone.
 type fixedRights struct {
-	of         *Spec // a copy of it may differ, and must not use them
-	categories []string
-	access     []acl.Access // for each entry of KeyUse
+	of      *Spec // a copy of it may differ, and must not use them
+	command acl.Command
+	access  []acl.Access // for each entry of KeyUse
 }
 
 func fixedRightsOf(s *Spec) fixedRights {
-	r := fixedRights{of: s, categories: s.Categories()}
+	r := fixedRights{of: s, command: ForRules(s)}
 	for use := range strings.SplitSeq(s.KeyUse, ",") {
 		r.access = append(r.access, accessOf(strings.Fields(use)))
 	}
 	return r
-}
-
-func (s *Spec) categories() []string {
-	if s.rights.of == s {
-		return s.rights.categories
-	}
-	return s.Categories()
 }
 
 // keyAccess returns the permission for the n-th key of a command.
@@ -43,7 +36,7 @@ func (s *Spec) keyAccess(args [][]byte, n int) acl.Access {
 // needs returns the permissions for a call of a command that wraps no others.
 func (s *Spec) needs(at Place, args [][]byte, keysOf func([][]byte) [][]byte) acl.Request {
 	r := acl.Request{
-		Command:    acl.Command{Name: s.Name, Categories: s.categories()},
+		Command:    ForRules(s),
 		AnyCommand: s.Flags&(NoAuth|AnyUser) != 0, ReadsAll: s.Flags&Ranges != 0,
 	}
 	if !strings.EqualFold(s.Name, string(args[0])) {
@@ -135,8 +128,8 @@ func categoryOf(group string) string {
 	return groupCategories[group]
 }
 
-// Categories returns the ACL categories of the command, as in Redis.
-func (s *Spec) Categories() []string {
+// impliedCategories returns the ACL categories that follow from the group and the flags.
+func (s *Spec) impliedCategories() []string {
 	names := make([]string, 0, 4)
 	add := func(f Flags, name string) {
 		if s.Flags&f != 0 {
