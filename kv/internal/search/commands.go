@@ -13,6 +13,7 @@ import (
 	"diskv/kv/internal/search/index"
 	"diskv/kv/internal/search/query"
 	"diskv/kv/internal/search/schema"
+	"diskv/kv/internal/search/text"
 	"diskv/kv/internal/work"
 	"diskv/shard"
 )
@@ -153,11 +154,13 @@ func create(c *command.Call) {
 		return
 	}
 	if c.Checking() { // no budget would pay for the paths
-		_, err := schema.Parse(c.Args[2:])
-		failed(c, err)
+		def, err := schema.Parse(c.Args[2:])
+		if !failed(c, err) && def.Language == text.Chinese {
+			c.Uses(release.ChineseText)
+		}
 		return
 	}
-	e, err := define(0, string(c.Args[1]), c.Args[2:], c.Space.Slot, c.Budget)
+	e, err := define(c.Level, 0, string(c.Args[1]), c.Args[2:], c.Space.Slot, c.Budget)
 	if failed(c, err) || !begin(c) {
 		return
 	}

@@ -17,8 +17,9 @@ type excerpts struct {
 	style                   text.Style
 	highlighted, summarized []string // attributes; nil: none, and empty: all texts
 
-	styles map[string]text.Style // by the field of a hash, or the attribute and the path in a JSON document
-	words  map[string]bool
+	styles  map[string]text.Style // by the field of a hash, or the attribute and the path in a JSON document
+	words   map[string]bool
+	chinese bool // the index splits Chinese text
 }
 
 func (x *excerpts) wanted() bool { return x.highlighted != nil || x.summarized != nil }
@@ -102,7 +103,11 @@ func (x *excerpts) apply(field, value []byte, b *work.Budget) []byte {
 		return value
 	}
 	defer b.Free(excerptMemory * len(value))
-	places := text.Places(value, func(word []byte) bool { return b.Pass(work.Step) && x.words[string(word)] })
+	split := text.Places
+	if x.chinese {
+		split = text.ChinesePlaces
+	}
+	places := split(value, func(word []byte) bool { return b.Pass(work.Step) && x.words[string(word)] })
 	size := len(value) + st.Growth(places)
 	if !b.Spend(size) || !b.Hold(size) {
 		return value

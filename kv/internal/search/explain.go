@@ -4,7 +4,6 @@ import (
 	"strings"
 
 	"diskv/kv/internal/command"
-	"diskv/kv/internal/search/index"
 )
 
 // explain implements FT.EXPLAIN index query ...
@@ -28,12 +27,12 @@ func explanation(c *command.Call) []string {
 	if e == nil || !payForArguments(c) {
 		return nil
 	}
-	o, err := readSearch(c.Args[3:])
+	o, err := readSearch(c)
 	if failed(c, err) || !o.parseQuery(c) {
 		return nil
 	}
 	o.addFilters()
-	lines, err := index.Explain(e.index.Def, o.request, c.Budget)
+	lines, err := e.index.Explain(o.request, c.Budget)
 	if failed(c, err) || !c.Going() {
 		return nil
 	}

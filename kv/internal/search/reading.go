@@ -216,7 +216,7 @@ func payForArguments(c *command.Call) bool {
 
 // parseQuery reads the second argument of a call into the request.
 func (o *options) parseQuery(c *command.Call) (ok bool) {
-	q, err := query.Parse(string(c.Args[2]), o.dialect, o.params, c.Budget)
+	q, err := query.Parse(string(c.Args[2]), o.dialect, c.Level, o.params, c.Budget)
 	o.request.Query, o.request.Approximate = q, mayApproximate(c)
 	return !failed(c, err)
 }

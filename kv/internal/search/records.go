@@ -124,7 +124,7 @@ func (s *Set) ReadRecord(in *wire.Reader, count uint32, slot uint64, level relea
 		in.Fail(image.ErrEntry)
 		return
 	}
-	e, err := define(db, name, words, born, unlimited())
+	e, err := define(level, db, name, words, born, unlimited())
 	if err != nil {
 		in.Fail(fmt.Errorf("%w: index %.64q: %w", image.ErrEntry, name, err))
 		return
@@ -149,8 +149,8 @@ func (s *Set) ReadPostings(in *wire.Reader) {
 	e.loader.Read(in.Fixed(in.Len()))
 }
 
-func define(db uint8, name string, words [][]byte, born uint64, b *work.Budget) (*entry, error) {
-	def, err := schema.Parse(words)
+func define(l release.Level, db uint8, name string, words [][]byte, born uint64, b *work.Budget) (*entry, error) {
+	def, err := schema.ParseAt(l, words)
 	if err != nil {
 		return nil, err
 	}

@@ -25,9 +25,9 @@ type searchOptions struct {
 	excerpts                      excerpts
 }
 
-func readSearch(args [][]byte) (*searchOptions, error) {
+func readSearch(c *command.Call) (*searchOptions, error) {
 	const defaultLimit = 10
-	o, w := &searchOptions{options: newOptions()}, schema.NewWords(args)
+	o, w := &searchOptions{options: newOptions()}, schema.WordsAt(c.Level, c.Args[3:])
 	o.request.Limit, o.request.ByScore = defaultLimit, true
 	for w.More() {
 		switch option := w.Option(); option {
@@ -100,7 +100,7 @@ func search(c *command.Call) {
 	if !begin(c) || !payForArguments(c) {
 		return
 	}
-	o, err := readSearch(c.Args[3:])
+	o, err := readSearch(c)
 	if failed(c, err) {
 		return
 	}
@@ -117,7 +117,9 @@ func search(c *command.Call) {
 		return
 	}
 	if x := &o.excerpts; x.wanted() && !o.noContent {
-		if x.words = found.Words(c.Budget); failed(c, x.bind(r.index.Def, o.returns != nil && o.dialect < 3, c.Budget)) {
+		x.words = found.Words(c.Budget)
+		x.chinese = r.index.SplitsChinese()
+		if failed(c, x.bind(r.index.Def, o.returns != nil && o.dialect < 3, c.Budget)) {
 			return
 		}
 	}
@@ -253,7 +255,7 @@ func aggregation(c *command.Call) {
 		return
 	}
 	var steps aggregate.Pipeline
-	o, w, cursor := newOptions(), schema.NewWords(c.Args[3:]), false
+	o, w, cursor := newOptions(), schema.WordsAt(c.Level, c.Args[3:]), false
 	for w.More() {
 		switch option := w.Option(); {
 		case option == "ADDSCORES":
@@ -280,7 +282,7 @@ func aggregation(c *command.Call) {
 		o.request.SortBy = o.request.Query.Nearest.As
 	}
 	var rows []aggregate.Row
-	env := &aggregate.Env{Budget: c.Budget, Params: o.params, Chance: c.Chance}
+	env := &aggregate.Env{Budget: c.Budget, Params: o.params, Chance: c.Chance, Level: c.Level}
 	if !o.compute(c, func() (err error) {
 		rows, err = r.aggregate(env, &steps, &o)
 		return err

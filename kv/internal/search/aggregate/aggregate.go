@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 
+	"diskv/internal/release"
 	"diskv/kv/internal/search/schema"
 	"diskv/kv/internal/work"
 )
@@ -43,6 +44,7 @@ type Env struct {
 	Budget *work.Budget
 	Params map[string]string
 	Chance func() *rand.Rand
+	Level  release.Level
 	// Total begins as the number of rows, and ends as that of the results without any limit.
 	Total int
 

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"diskv/internal/release"
 	"diskv/kv/internal/search/schema"
 	"diskv/kv/internal/search/text"
 	"diskv/kv/internal/work"
@@ -134,7 +135,7 @@ func (g *grouping) run(e *Env, rows iter.Seq[Row]) iter.Seq[Row] {
 		e.Total = len(groups)
 		for _, each := range groups {
 			for i := 0; i < len(g.reducers) && e.spend(4*len(each.row)); i++ {
-				each.row = each.row.With(g.reducers[i].as, g.reducers[i].result(&each.folds[i]))
+				each.row = each.row.With(g.reducers[i].as, g.reducers[i].result(e, &each.folds[i]))
 			}
 			if !e.spend(work.Step) || !yield(each.row) {
 				return
@@ -235,7 +236,13 @@ func (r *reducer) addNumber(e *Env, f *fold, x float64) {
 	}
 }
 
-func (r *reducer) result(f *fold) Value {
+// withoutNumbers has the results of Redis 8 for a group that has no number.
+var withoutNumbers = map[string]float64{"MIN": math.Inf(1), "MAX": math.Inf(-1), "SUM": math.NaN()}
+
+func (r *reducer) result(e *Env, f *fold) Value {
+	if x, ok := withoutNumbers[r.function]; ok && f.n == 0 && e.Level >= release.EmptyGroups {
+		return NumberOf(x)
+	}
 	switch r.function {
 	case "COUNT":
 		return NumberOf(float64(f.n))

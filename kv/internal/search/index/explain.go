@@ -7,16 +7,15 @@ import (
 	"strings"
 
 	"diskv/kv/internal/search/query"
-	"diskv/kv/internal/search/schema"
 	"diskv/kv/internal/search/text"
 	"diskv/kv/internal/work"
 )
 
 // Explain returns the tree of a query as lines, in about the notation of Redis. It plans on an empty index, so it tells nothing about any key.
-func Explain(def *schema.Definition, req Request, b *work.Budget) ([]string, error) {
-	req.Language = cmp.Or(req.Language, def.Language)
-	x := explainer{search: search{ix: &Index{Def: def}, req: req, budget: b}}
-	root := cmp.Or(x.plan(req.Query.Filter), nothing())
+func (ix *Index) Explain(req Request, b *work.Budget) ([]string, error) {
+	req.Language = cmp.Or(req.Language, ix.Def.Language)
+	x := explainer{search: search{ix: &Index{Def: ix.Def, DocumentMemory: ix.DocumentMemory}, req: req, budget: b}}
+	root := x.planFilter()
 	if n := req.Query.Nearest; n != nil {
 		x.plan(n)
 		x.block("VECTOR {", root)
@@ -112,7 +111,7 @@ func (x *explainer) word(p *plan) {
 	}
 	x.linef("%sUNION {", fields)
 	x.linef("  %s%s", fields, word)
-	x.linef("  %s+%s(expanded)", fields, x.req.Language.Stem(word))
+	x.linef("  %s+%s(expanded)", fields, x.stemsOf(word)[0])
 	x.linef("}")
 }
 

@@ -2,7 +2,6 @@ package index
 
 import (
 	"bytes"
-	"unicode/utf8"
 
 	"diskv/kv/internal/search/schema"
 	"diskv/kv/internal/search/text"
@@ -56,10 +55,11 @@ func (w *Writer) foreignTerms(visit func(term []byte)) {
 	var word []byte
 	for s := range w.x.stemmed(w.ix.Def) {
 		for len(s) > 0 && w.budget.Pass(stemWork) {
-			if word, s = text.Next(word[:0], s); utf8.RuneCount(word) < minStemmed || w.ix.Def.StopWords.Has(word) {
+			word, s = text.Next(word[:0], s)
+			if w.ix.Def.StopWords.Has(word) {
 				continue
 			}
-			if stem := w.x.foreign.Stem(string(word)); stem != string(word) {
+			if stem := w.ix.stemOf(w.x.foreign, word); stem != string(word) {
 				w.term = append(append(append(appendField(w.term[:0], foreignSpace), stem...), 0), word...)
 				visit(w.term)
 			}
@@ -75,7 +75,7 @@ func (s *search) foreignWords(stem string, yield func(word []byte)) {
 		if !s.budget.Spend(stemWork) || !bytes.HasPrefix(e.Key, prefix) {
 			break
 		}
-		if word := e.Key[len(prefix):]; s.ix.Def.Language.Stem(string(word)) != stem {
+		if word := e.Key[len(prefix):]; s.ix.stemOf(s.ix.Def.Language, word) != stem {
 			yield(word)
 		}
 	}

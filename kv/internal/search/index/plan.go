@@ -181,13 +181,21 @@ func (s *search) planWord(p *plan) *plan {
 	if t.Match != query.Stemmed || s.req.Verbatim || !s.budget.Spend(stemWork+seekWork) {
 		return p
 	}
-	stem := s.req.Language.Stem(t.Text)
+	for _, stem := range s.stemsOf(t.Text) {
+		s.addDerived(p, stem, t.Text)
+	}
+	return p
+}
+
+// addDerived adds the lists of the words with a stem, except that of the query's own word.
+func (s *search) addDerived(p *plan, stem, own string) {
 	derive := func(word []byte) {
-		if string(word) != t.Text {
+		if string(word) != own {
 			s.addList(p, append(appendField(nil, wordSpace), word...), true)
 		}
 	}
-	if derive([]byte(stem)); def.LanguageField != "" {
+	derive([]byte(stem))
+	if s.ix.Def.LanguageField != "" {
 		s.foreignWords(stem, derive)
 	}
 	prefix := append([]byte(stem), 0)
@@ -198,7 +206,6 @@ func (s *search) planWord(p *plan) *plan {
 		}
 		derive(e.Key[len(prefix):])
 	}
-	return p
 }
 
 // textFields returns the fields that both a clause and INFIELDS allow.

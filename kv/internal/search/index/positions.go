@@ -67,16 +67,24 @@ func (s *search) readPassage(doc *passage, d Document) {
 			}
 			for rest := v.Bytes; len(rest) > 0 && s.budget.Pass(nextWork); {
 				from := len(doc.text)
-				if doc.text, rest = text.Next(doc.text, rest); len(doc.text) > from && !s.ix.Def.StopWords.Has(doc.text[from:]) {
-					doc.tokens = append(doc.tokens, token{span{from, len(doc.text)}, field, position})
+				doc.text, rest = text.Next(doc.text, rest)
+				t := token{span{from, len(doc.text)}, field, position}
+				if word := doc.text[from:]; s.ix.SplitsChinese() && text.HasChinese(word) {
+					position = s.addChineseTokens(doc, t)
+				} else if len(word) > 0 && !s.ix.Def.StopWords.Has(word) {
+					doc.tokens = append(doc.tokens, t)
 					position++
 				}
-				if size := len(doc.text) + tokenMemory*len(doc.tokens); size > doc.held {
-					s.budget.Hold(size - doc.held)
-					doc.held = size
-				}
+				s.holdPassage(doc)
 			}
 		}
+	}
+}
+
+func (s *search) holdPassage(doc *passage) {
+	if size := len(doc.text) + tokenMemory*len(doc.tokens); size > doc.held {
+		s.budget.Hold(size - doc.held)
+		doc.held = size
 	}
 }
 

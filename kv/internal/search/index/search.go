@@ -88,7 +88,7 @@ type search struct {
 func (ix *Index) Search(req Request, src Source, b *work.Budget) (*Result, error) {
 	req.Language = cmp.Or(req.Language, ix.Def.Language)
 	s := &search{ix: ix, req: req, src: src, budget: b}
-	root, nearest := cmp.Or(s.plan(req.Query.Filter), nothing()), (*plan)(nil)
+	root, nearest := s.planFilter(), (*plan)(nil)
 	if req.Query.Nearest != nil {
 		nearest = s.plan(req.Query.Nearest)
 	}

@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/zeebo/xxh3"
 
@@ -221,7 +220,9 @@ func (w *Writer) wordTerms(f *schema.Field, s []byte, visit func(term []byte)) {
 	}
 	for len(s) > 0 && w.budget.Pass(nextWork) {
 		w.term, s = text.Next(w.term[:spaceBytes], s)
-		if word := w.term[spaceBytes:]; len(word) > 0 && !w.ix.Def.StopWords.Has(word) {
+		if word := w.term[spaceBytes:]; w.ix.SplitsChinese() && text.HasChinese(word) {
+			w.chineseTerms(word, visit)
+		} else if len(word) > 0 && !w.ix.Def.StopWords.Has(word) {
 			visit(w.term)
 		}
 	}
@@ -422,10 +423,10 @@ const minStemmed = 4
 func (w *Writer) countTerm(term []byte, sign int) {
 	ix, word := w.ix, term[spaceBytes:]
 	ix.Bytes += int64(sign * (termMemory + len(term)))
-	if !isWord(term) || utf8.RuneCount(word) < minStemmed {
+	if !isWord(term) {
 		return
 	}
-	stem := ix.Def.Language.Stem(string(word))
+	stem := ix.stemOf(ix.Def.Language, word)
 	if stem == string(word) {
 		return
 	}

@@ -59,6 +59,7 @@ func (p *parser) comparison(field string) *Node {
 		}
 		p.modern("a comparison")
 		low := p.value()
+		p.refuseExclusion(low)
 		high := low
 		switch operator {
 		case ">=":
@@ -77,6 +78,13 @@ func (p *parser) comparison(field string) *Node {
 	return nil
 }
 
+// refuseExclusion refuses a parenthesis before a number that is no bound of a range.
+func (p *parser) refuseExclusion(number string) {
+	if p.strict && strings.HasPrefix(number, "(") {
+		p.fail("only a range of two numbers can exclude one; use > or <")
+	}
+}
+
 func (p *parser) checked(n *Node, err error) *Node {
 	if err != nil {
 		p.fail(err.Error())
@@ -89,6 +97,8 @@ func (p *parser) checked(n *Node, err error) *Node {
 func (p *parser) tag() Term {
 	p.spaces()
 	switch {
+	case p.atQuotedTerm():
+		return quotedTag(p.quotedTerm())
 	case p.peek() == '"' || p.atSingleQuote():
 		return Term{Text: unescape(p.quoted()), Match: Exact}
 	case p.dialect > 1 && p.has("w'") && strings.Contains(p.s[p.at+2:], "'"):
@@ -114,7 +124,49 @@ func (p *parser) tag() Term {
 	if start == end {
 		p.fail(`expected a tag; the empty one is ""`)
 	}
+	if p.strict {
+		p.refuseOperators(start, end)
+	}
 	return Term{Text: unescape(p.s[start:end]), Match: affix(before, after, Exact)}
+}
+
+// refuseOperators refuses an unquoted tag that looks like a pattern or an expression. As a literal it would silently find nothing.
+func (p *parser) refuseOperators(start, end int) {
+	tag := p.s[start:end]
+	for i := 0; i < len(tag) && p.err == nil; i++ {
+		if tag[i] == '\\' {
+			i++
+		} else if hint := p.operatorAt(tag, i); hint != "" {
+			p.at = start + i
+			p.fail(hint + ", and a literal tag needs quotes")
+		}
+	}
+}
+
+// operatorAt explains why a byte of an unquoted tag cannot be an operator, or returns "" for an ordinary byte.
+func (p *parser) operatorAt(tag string, i int) (hint string) {
+	switch c := tag[i]; {
+	case c == '*':
+		return "a star within a tag needs w'...'"
+	case c == '$' && p.beginsWithParam(tag[i+1:]):
+		return "a parameter must be the whole tag"
+	case i > 0:
+		return ""
+	case c == '%' && len(tag) > 2 && strings.HasSuffix(tag, "%"):
+		return "tags have no fuzzy matching"
+	case c == '(' && !strings.Contains(tag, ")"):
+		return "a list of tags has no parentheses"
+	}
+	return ""
+}
+
+func (p *parser) beginsWithParam(s string) bool {
+	end := 0
+	for end < len(s) && text.InWord(s[end]) {
+		end++
+	}
+	_, given := p.params[s[:end]]
+	return given
 }
 
 func unescape(s string) string {
@@ -179,6 +231,7 @@ func (p *parser) bracket(field string) *Node {
 		p.failWith(fmt.Errorf("diskv does not support GEOSHAPE and its %s; use a GEO field", values[0]))
 	case len(values) == 1:
 		p.modern("a range of one number")
+		p.refuseExclusion(values[0])
 		return p.checked(NewRange(field, values[0], values[0]))
 	case len(values) == 2:
 		return p.checked(NewRange(field, values[0], values[1]))

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"diskv/internal/release"
 	"diskv/kv/internal/search/text"
 	"diskv/kv/internal/work"
 )
@@ -17,6 +18,7 @@ type parser struct {
 	s       string
 	at      int
 	dialect int
+	strict  bool // dialect 2 or later, from [release.StrictQueries] on
 	params  map[string]string
 	budget  *work.Budget
 	depth   int
@@ -24,8 +26,9 @@ type parser struct {
 }
 
 // Parse reads a query, and puts in the values of its parameters. The budget pays for those, and the caller for the text.
-func Parse(s string, dialect int, params map[string]string, b *work.Budget) (*Query, error) {
+func Parse(s string, dialect int, level release.Level, params map[string]string, b *work.Budget) (*Query, error) {
 	p := &parser{s: s, dialect: dialect, params: params, budget: b}
+	p.strict = dialect > 1 && level >= release.StrictQueries
 	q := &Query{Filter: New(Or), Dialect: dialect} // a query without words finds nothing
 	if p.skip(); p.at < len(s) {
 		q.Filter = p.expression(nil)
@@ -88,6 +91,9 @@ func (p *parser) take(sign string) bool {
 	p.at = start
 	return false
 }
+
+// takeStar consumes a star that follows without a space.
+func (p *parser) takeStar() bool { return p.peek() == '*' && p.take("*") }
 
 func (p *parser) expect(sign string) {
 	if !p.take(sign) {
@@ -173,11 +179,15 @@ func (p *parser) param(name string) string {
 
 // wordOrParam consumes a word, or a parameter in its place.
 func (p *parser) wordOrParam() string {
-	if p.peek() == '$' {
-		p.at++
-		return p.param(p.word())
+	if p.peek() != '$' {
+		return p.word()
 	}
-	return p.word()
+	p.at++
+	value := p.param(p.word())
+	if p.strict {
+		return unescape(value)
+	}
+	return value
 }
 
 func joined(kind Kind, parts []*Node) *Node {
@@ -250,6 +260,8 @@ func (p *parser) primary(fields []string) *Node {
 		return p.field()
 	case len(fields) == 1 && p.take("{"): // LangChain writes @f:({a}|{b})
 		return p.tags(fields)
+	case p.atQuotedTerm():
+		return quotedWords(p.quotedTerm(), fields)
 	case p.peek() == '"' || p.peek() == '\'':
 		return phrase(p.quoted(), fields)
 	case p.dialect > 1 && p.has("ismissing(") && p.take("ismissing("):
@@ -261,6 +273,9 @@ func (p *parser) primary(fields []string) *Node {
 	case p.peek() == '*':
 		p.at++
 		if !p.atWord() && p.peek() != '$' {
+			if p.strict && fields != nil {
+				p.fail("a star alone cannot follow a field; use w'*' for any word")
+			}
 			return New(All)
 		}
 		p.at--
@@ -305,6 +320,9 @@ func (p *parser) term() Term {
 	if end := p.numberEnd(); end > 0 {
 		t := Term{Text: p.s[p.at:end]}
 		p.at = end
+		if p.strict && p.takeStar() {
+			t.Match = Prefix
+		}
 		return t
 	}
 	if p.dialect > 1 && p.has("w'") && strings.Contains(p.s[p.at+2:], "'") {
@@ -325,14 +343,15 @@ func (p *parser) term() Term {
 	}
 	before := p.take("*")
 	t := Term{Text: p.wordOrParam()}
-	after := p.peek() == '*' && p.take("*")
+	after := p.takeStar()
 	t.Match = affix(before, after, Stemmed)
 	return t
 }
 
 // wildcard reads the pattern after a w.
-func (p *parser) wildcard() Term {
-	pattern := p.quoted()
+func (p *parser) wildcard() Term { return p.wildcardOf(p.quoted()) }
+
+func (p *parser) wildcardOf(pattern string) Term {
 	if name, ok := strings.CutPrefix(pattern, "$"); ok {
 		pattern = p.param(name)
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/release"
 	"diskv/kv/internal/work"
 )
 
@@ -33,7 +34,7 @@ func show(n *Node) string {
 }
 
 func parsed(s string, dialect int) string {
-	q, err := Parse(s, dialect, map[string]string{"n": "5", "w": "a-b", "v": "blob"}, new(work.Of(1<<30)))
+	q, err := Parse(s, dialect, release.Current, map[string]string{"n": "5", "w": "a-b", "v": "blob"}, new(work.Of(1<<30)))
 	switch {
 	case err != nil:
 		return err.Error()
@@ -97,7 +98,7 @@ func FuzzParse(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, s string) {
 		for dialect := 1; dialect <= 2; dialect++ {
-			q, err := Parse(s, dialect, map[string]string{"n": "5"}, new(work.Of(1<<30)))
+			q, err := Parse(s, dialect, release.Current, map[string]string{"n": "5"}, new(work.Of(1<<30)))
 			require.NotEqual(t, q == nil, err == nil)
 		}
 	})

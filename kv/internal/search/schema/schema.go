@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"diskv/internal/release"
 	"diskv/internal/vector"
 	"diskv/kv/internal/search/text"
 )
@@ -94,9 +95,12 @@ var (
 )
 
 // Parse reads the words of FT.CREATE after the name. It copies them.
-func Parse(words [][]byte) (*Definition, error) {
+func Parse(words [][]byte) (*Definition, error) { return ParseAt(release.Current, words) }
+
+// ParseAt is Parse at a feature level.
+func ParseAt(l release.Level, words [][]byte) (*Definition, error) {
 	d := &Definition{Language: text.English, Score: 1, StopWords: text.DefaultStopWords, byName: map[string]int{}}
-	w := NewWords(words)
+	w := WordsAt(l, words)
 	if Size(words) > MaxBytes {
 		w.Failf("the definition of an index has at most %d bytes", MaxBytes)
 	}

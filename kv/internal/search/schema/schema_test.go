@@ -34,7 +34,7 @@ func TestRefusals(t *testing.T) {
 		"SCHEMA":                                    "Fields arguments are missing",
 		"PREFIX 9 a SCHEMA t TEXT":                  "Bad arguments for PREFIX",
 		"TEMPORARY 5 SCHEMA t TEXT":                 "does not support TEMPORARY",
-		"LANGUAGE chinese SCHEMA t TEXT":            `LANGUAGE "chinese"`,
+		"LANGUAGE klingon SCHEMA t TEXT":            `LANGUAGE "klingon"`,
 		"FAST SCHEMA t TEXT":                        `Unknown argument "FAST"`,
 		"SCHEMA t TEXT PHONETIC dm:en":              "does not support PHONETIC",
 		"SCHEMA t GEOSHAPE":                         "does not support GEOSHAPE",

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/kv/internal/search/text"
 )
@@ -15,10 +16,14 @@ type Words struct {
 	rest   [][]byte
 	option string // the last one, for messages
 	err    error
+	level  release.Level
 }
 
 // NewWords returns a reader of arguments.
-func NewWords(args [][]byte) *Words { return &Words{rest: args} }
+func NewWords(args [][]byte) *Words { return WordsAt(release.Current, args) }
+
+// WordsAt returns a reader that knows only the languages of a feature level.
+func WordsAt(l release.Level, args [][]byte) *Words { return &Words{rest: args, level: l} }
 
 // Err returns the first error.
 func (w *Words) Err() error { return w.err }
@@ -106,7 +111,7 @@ func (w *Words) Float(least, most float64) float64 {
 // Counted consumes a count and as many words, and passes them to read, which must consume them all.
 func (w *Words) Counted(read func(part *Words)) {
 	n := w.Int(0, max(len(w.rest)-1, 0))
-	part := &Words{rest: w.rest[:n], option: w.option}
+	part := &Words{rest: w.rest[:n], option: w.option, level: w.level}
 	w.rest = w.rest[n:]
 	if read(part); part.More() {
 		part.Failf("Bad arguments for %s: too many arguments", w.option)
@@ -130,7 +135,7 @@ func (w *Words) List() []string {
 // Language consumes the name of a language.
 func (w *Words) Language() text.Language {
 	l := text.Language(text.Lower(w.Text()))
-	if !l.Known() {
+	if !l.Known() && (l != text.Chinese || w.level < release.ChineseText) {
 		w.Failf("diskv does not support the LANGUAGE %.64q; use another one, and NOSTEM", l)
 	}
 	return l

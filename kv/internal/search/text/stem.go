@@ -1,6 +1,7 @@
 package text
 
 import (
+	"strings"
 	"unicode/utf8"
 
 	"github.com/blevesearch/snowballstem"
@@ -26,25 +27,37 @@ import (
 // Language is the name of a stemmer, in lower case.
 type Language string
 
-// English is the default language.
-const English Language = "english"
+// The languages with rules of their own.
+const (
+	English Language = "english" // the default
+	Chinese Language = "chinese" // has no stemmer; see chinese.go
+	Russian Language = "russian"
+)
 
 var stemmers = map[Language]func(*snowballstem.Env) bool{
 	"arabic": arabic.Stem, "danish": danish.Stem, "dutch": dutch.Stem, English: english.Stem, "finnish": finnish.Stem,
 	"french": french.Stem, "german": german.Stem, "hungarian": hungarian.Stem, "irish": irish.Stem, "italian": italian.Stem,
-	"norwegian": norwegian.Stem, "portuguese": portuguese.Stem, "romanian": romanian.Stem, "russian": russian.Stem,
+	"norwegian": norwegian.Stem, "portuguese": portuguese.Stem, "romanian": romanian.Stem, Russian: russian.Stem,
 	"spanish": spanish.Stem, "swedish": swedish.Stem, "turkish": turkish.Stem,
 }
 
 // Known reports whether the language has a stemmer.
 func (l Language) Known() bool { return stemmers[l] != nil }
 
+// Fold returns one spelling for a word in lower case that has several. Russian writes е for ё at will.
+func (l Language) Fold(word string) string {
+	if l != Russian || len(word) > maxStemmed {
+		return word
+	}
+	return strings.ReplaceAll(word, "ё", "е")
+}
+
 // maxStemmed is the size in bytes of the longest word that has a stem.
 const maxStemmed = 64
 
-// Stem returns the stem of a word in lower case, which may be the word itself. The language must be known.
+// Stem returns the stem of a word in lower case, which may be the word itself.
 func (l Language) Stem(word string) (stem string) {
-	if word == "" || len(word) > maxStemmed || word[len(word)-1] <= '9' || !utf8.ValidString(word) {
+	if !l.Known() || word == "" || len(word) > maxStemmed || word[len(word)-1] <= '9' || !utf8.ValidString(word) {
 		return word
 	}
 	defer func() {
