@@ -98,6 +98,7 @@ func runProgram(c *command.Call, flags script.Flags, run func(*script.Engine, sc
 		storeOf(c).caches.scans.BeginScript()
 		storeOf(c).counting.begin()
 		engine := scripts.engine.At(c.Level)
+		engine.ReportVersion(c.Settings.RedisVersion)
 		c.Budget.OnTight(scripts.engine.Collector())
 		out, err := run(engine, script.Run{Host: h, Keys: keys, Args: args, Seed: c.Chance().Int32(), Budget: c.Budget, Rules: program.Rules(c.Level)})
 		h.end(out, err)

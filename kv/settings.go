@@ -62,6 +62,7 @@ var GroupSettings = []*GroupSetting{
 	{"maxmemory-policy", "", policySyntax, int64(command.NoEviction), func(g *command.Settings) *int64 { return (*int64)(&g.Policy) }, release.First},
 	{"notify-keyspace-events", "", eventSyntax, 0, func(g *command.Settings) *int64 { return (*int64)(&g.Events) }, release.First},
 	{"rdb-dialect", "", ChoiceSyntax(rdb.DialectNames...), 0, func(g *command.Settings) *int64 { return &g.Dialect }, release.Second},
+	{"redis-version", "", versionSyntax, int64(release.OldGroupRedis), func(g *command.Settings) *int64 { return (*int64)(&g.RedisVersion) }, release.VersionSetting},
 	{"repl-backlog-size", "", SizeSyntax(1, math.MaxInt64), 32 << 20, func(g *command.Settings) *int64 { return &g.FeedBacklog }, release.Second},
 	{"repl-backlog-ttl", "", IntegerSyntax(0, math.MaxInt32), 3600, func(g *command.Settings) *int64 { return &g.FeedLife }, release.Second},
 	{"replica-modules", "", modulesSyntax, 0, func(g *command.Settings) *int64 { return &g.ReplicaModules }, release.Documents},
@@ -94,6 +95,17 @@ func (s *Store) MemoryCap() int64 { return s.setup.settings.MaxMemory }
 
 // StandaloneReplies reports whether members answer probes as a standalone Redis does.
 func (s *Store) StandaloneReplies() bool { return s.setup.settings.StandaloneReplies != 0 }
+
+// RedisVersion returns the setting redis-version.
+func (s *Store) RedisVersion() release.RedisVersion { return s.setup.settings.RedisVersion }
+
+// setByNewGroup reports whether a new group may have changed a field of the settings by itself.
+func setByNewGroup(all *command.Settings, field *int64) bool {
+	if field == (*int64)(&all.RedisVersion) {
+		return all.RedisVersion == release.NewGroupRedis
+	}
+	return field == &all.StandaloneReplies || field == &all.LocalReads
+}
 
 // settingsAt returns the number of settings that a feature level has.
 func settingsAt(l release.Level) (n int) {
@@ -171,6 +183,17 @@ type Syntax struct {
 }
 
 var anyCount, anySize = IntegerSyntax(0, math.MaxInt64), SizeSyntax(0, math.MaxInt64)
+
+var versionSyntax = Syntax{
+	Parse: func(text []byte) (int64, string) {
+		v, ok := release.ParseRedisVersion(string(command.Cut(text, maxSettingText)))
+		if !ok {
+			return 0, "argument must be a version of Redis, such as 8.0.0 or 7.2.4"
+		}
+		return int64(v), ""
+	},
+	Format: func(value int64) string { return release.RedisVersion(value).String() },
+}
 
 // IntegerSyntax accepts integers from low to high.
 func IntegerSyntax(low, high int64) Syntax {

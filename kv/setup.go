@@ -94,6 +94,9 @@ func (g *groupSetup) encode() []byte {
 func (g *groupSetup) afterCopy(encoded []byte, level release.Level) (*acl.Users, command.Settings, error) {
 	in := wire.NewReader(encoded)
 	users, theirs := acl.Decode(in), initialSettings()
+	if slices.ContainsFunc(users.All(), func(u *acl.User) bool { return !userFits(u, level) }) {
+		in.Fail(wire.ErrBadValue)
+	}
 	for range in.Count(4 + 4) {
 		name, text := in.Bytes(maxSettingText), in.Bytes(maxSettingText)
 		known := slices.ContainsFunc(GroupSettings, func(each *GroupSetting) bool { return each.Name == string(name) && each.level <= level })
@@ -108,7 +111,7 @@ func (g *groupSetup) afterCopy(encoded []byte, level release.Level) (*acl.Users,
 	for _, each := range GroupSettings {
 		_, entered := g.ledger.Find(setup.Setting, each.Name)
 		field := each.field(&settings)
-		unchosen := *field == each.initial || field == &settings.LocalReads // a new group has turned that on by itself
+		unchosen := *field == each.initial || setByNewGroup(&settings, field)
 		if unchosen && field != &settings.StandaloneReplies && !entered {
 			*field = *each.field(&theirs)
 		}
@@ -202,7 +205,7 @@ func (s *Store) mergeSetup(encoded []byte) (refusal string) {
 		return "ERR this group does not share its users and settings yet"
 	}
 	s.work += work.Users + work.Hash*int64(len(encoded))
-	changes, err := lackingChanges(&s.setup.ledger, encoded)
+	changes, err := lackingChanges(&s.setup.ledger, encoded, s.level)
 	if err != nil {
 		return "ERR malformed command in the log: " + err.Error()
 	}
@@ -234,7 +237,7 @@ func (s *Store) SetupAfter(version uint64) (changes ProgramChanges) {
 
 // MergeSetupCommand is like [Store.MergeCommand] for users and settings.
 func (s *Store) MergeSetupCommand(encoded []byte) ([]byte, error) {
-	changes, err := lackingChanges(&s.setup.ledger, encoded)
+	changes, err := lackingChanges(&s.setup.ledger, encoded, s.level)
 	if len(changes) == 0 {
 		return nil, err
 	}
@@ -246,12 +249,12 @@ func (s *Store) MergeSetupCommand(encoded []byte) ([]byte, error) {
 }
 
 // lackingChanges decodes the changes that a ledger lacks. A ledger sends each name once.
-func lackingChanges(l *setup.Ledger, encoded []byte) (changes []setup.Change, _ error) {
+func lackingChanges(l *setup.Ledger, encoded []byte, level release.Level) (changes []setup.Change, _ error) {
 	seen := make(map[setup.Change]bool)
 	for in := wire.NewReader(encoded); in.Len() > 0; {
 		c := setup.ReadChange(in)
 		name, lacks := setup.Change{Kind: c.Kind, Name: c.Name}, l.Lacks(&c)
-		if seen[name] || lacks && !validChange(&c) {
+		if seen[name] || lacks && !validChange(&c, level) {
 			in.Fail(image.ErrEntry)
 		}
 		if in.Err() != nil {
@@ -264,17 +267,18 @@ func lackingChanges(l *setup.Ledger, encoded []byte) (changes []setup.Change, _ 
 	return changes, nil
 }
 
-// validChange reports whether a store can apply a change.
-func validChange(c *setup.Change) bool {
+// validChange reports whether a store of a level can apply a change.
+func validChange(c *setup.Change, level release.Level) bool {
 	switch {
 	case c.Deletes():
 		return acl.ValidName(c.Name) && c.Name != acl.Default
 	case c.Kind == setup.User:
-		return acl.Defined(c.Name, c.Value) != nil
+		u := acl.Defined(c.Name, c.Value)
+		return u != nil && userFits(u, level)
 	case c.Name == channelsSetting:
 		return c.Value == channelsText(true) || c.Value == channelsText(false)
 	}
-	_, refusal := setSetting(new(command.Settings), release.SharedSetup, []byte(c.Name), []byte(c.Value))
+	_, refusal := setSetting(new(command.Settings), max(level, release.SharedSetup), []byte(c.Name), []byte(c.Value))
 	return refusal == "" && groupSettingNamed(c.Name).Shared()
 }
 

@@ -7,6 +7,7 @@ import (
 	"diskv/internal/wire"
 	"diskv/kv/internal/image"
 	"diskv/kv/internal/program"
+	"diskv/kv/internal/setup"
 )
 
 // state has the parts of the replicated state that an assignment copies. None of them changes memory in
@@ -95,7 +96,7 @@ func init() {
 		bytes: func(s *Store) int64 { return s.setup.ledger.Bytes() },
 		write: func(m *Image, w *image.Writer) { w.Records(m.setup.ledger.Records) },
 		read: func(r *restorer, in *wire.Reader, count uint32) {
-			r.store.setup.ledger.ReadRecord(in, count, validChange)
+			r.store.setup.ledger.ReadRecord(in, count, func(c *setup.Change) bool { return validChange(c, r.store.level) })
 		},
 	}, {
 		kinds: []byte{image.Tombstones}, since: release.Tombstones,
@@ -161,6 +162,9 @@ func (s *Store) RaiseLevel(l release.Level) {
 		s.setup.settings.StandaloneReplies = 1
 		if l >= release.LocalReads {
 			s.setup.settings.LocalReads = 1
+		}
+		if l >= release.VersionSetting {
+			s.setup.settings.RedisVersion = release.NewGroupRedis
 		}
 	}
 	if l >= release.Tombstones && !s.has(release.Tombstones) {

@@ -2,6 +2,7 @@ package script
 
 import (
 	"diskv/internal/lua"
+	"diskv/internal/release"
 	"diskv/internal/resp"
 )
 
@@ -29,17 +30,18 @@ func (d Dialect) table() string { return d.words("redis", "server") }
 
 // setVersions adds the versions whose interface a dialect has.
 func (d Dialect) setVersions(t *lua.Table) {
-	set := func(product, text string, number int) {
-		t.SetString(product+"_VERSION", lua.String(text))
-		t.SetString(product+"_VERSION_NUM", lua.Int(number))
-	}
 	if d == Redis70 {
-		set("REDIS", "7.0.0", 0x070000)
+		setVersion(t, "REDIS", 0x070000)
 		return
 	}
-	set("REDIS", "7.2.4", 0x070204)
-	set("VALKEY", "9.1.0", 0x090100)
+	setVersion(t, "REDIS", release.OldGroupRedis)
+	setVersion(t, "VALKEY", 0x090100)
 	t.SetString("SERVER_NAME", lua.String("diskv"))
+}
+
+func setVersion(t *lua.Table, product string, v release.RedisVersion) {
+	t.SetString(product+"_VERSION", lua.String(v.String()))
+	t.SetString(product+"_VERSION_NUM", lua.Int(int(v)))
 }
 
 // double returns the text of a number in a command or a reply.

@@ -15,6 +15,7 @@ import (
 	"fmt"
 
 	"diskv/internal/lua"
+	"diskv/internal/release"
 )
 
 // Host is the database of a running script.
@@ -44,6 +45,7 @@ type Run struct {
 // Engine runs one script at a time. No run leaves a trace in it.
 type Engine struct {
 	dialect Dialect
+	version release.RedisVersion // see ReportVersion
 	vm      *lua.VM
 	loading *lua.Table // the globals for the body of a library
 	state
@@ -75,7 +77,21 @@ type state struct {
 
 // NewEngine returns an engine with all libraries.
 func NewEngine(d Dialect) *Engine {
-	e := &Engine{dialect: d, vm: lua.New()}
+	e := new(Engine)
+	e.reset(d, release.OldGroupRedis)
+	return e
+}
+
+// ReportVersion sets redis.REDIS_VERSION for the following runs. The body of a library always sees the version of the
+// dialect, because it must register the same functions each time.
+func (e *Engine) ReportVersion(v release.RedisVersion) {
+	if v != e.version {
+		e.reset(e.dialect, v) // the tables are sealed
+	}
+}
+
+func (e *Engine) reset(d Dialect, v release.RedisVersion) {
+	*e = Engine{dialect: d, version: v, vm: lua.New()}
 	e.begin = func(c *lua.Call) {
 		c.Charge(64, 0)
 		e.main(c)
@@ -87,6 +103,9 @@ func NewEngine(d Dialect) *Engine {
 	e.json.open(e.vm.Library("cjson"))
 	api := e.vm.Library("redis")
 	e.openRedis(api)
+	if d == Valkey91 {
+		setVersion(api, "REDIS", v)
+	}
 
 	loadingAPI := e.vm.NewTable(0, 8)
 	e.openLog(loadingAPI)
@@ -101,7 +120,6 @@ func NewEngine(d Dialect) *Engine {
 
 	e.setArguments(lua.Bool(false), lua.Bool(false)) // creates both keys
 	e.vm.Seal(e.loading, loadingAPI)
-	return e
 }
 
 // Dialect returns the dialect of all scripts on the engine.

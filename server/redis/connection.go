@@ -9,7 +9,6 @@ import (
 
 	"diskv/internal/resp"
 	"diskv/kv"
-	"diskv/server/internal/admin"
 )
 
 // connectionHandlers are the commands about their own connection.
@@ -152,7 +151,7 @@ func hello(c *client, args [][]byte) {
 	out = resp.AppendBulkString(out, "server")
 	out = resp.AppendBulkString(out, "redis")
 	out = resp.AppendBulkString(out, "version")
-	out = resp.AppendBulkString(out, admin.RedisVersion)
+	out = resp.AppendBulkString(out, c.server.router.View().RedisVersion.String())
 	out = resp.AppendBulkString(out, "proto")
 	out = resp.AppendInt(out, proto)
 	out = resp.AppendBulkString(out, "id")

@@ -11,7 +11,6 @@ import (
 	"diskv/internal/resp"
 	"diskv/kv"
 	"diskv/paxos"
-	"diskv/server/internal/admin"
 	"diskv/server/internal/cluster"
 	"diskv/server/internal/pubsub"
 )
@@ -90,7 +89,7 @@ func sentinelHello(c *client, args [][]byte) {
 		return
 	}
 	c.out = c.out[:start]
-	out := resp.AppendStrings(resp.AppendMap(nil, 6), "server", "redis", "version", admin.RedisVersion, "proto")
+	out := resp.AppendStrings(resp.AppendMap(nil, 6), "server", "redis", "version", c.server.router.View().RedisVersion.String(), "proto")
 	out = resp.AppendInt(out, int64(2+boolInt(c.state.resp3)))
 	out = resp.AppendInt(resp.AppendStrings(out, "id"), int64(c.id))
 	c.reply(resp.AppendArray(resp.AppendStrings(out, "mode", "sentinel", "modules"), 0))
@@ -117,7 +116,7 @@ func sentinelInfo(c *client, args [][]byte) {
 	if !c.state.visitor {
 		text, err = srv.admin.Info(append(sections, "sentinel")...) // without a name it would return the usual ones
 	} else if slices.Contains(sections, "server") {
-		text = "# Server\r\nredis_version:" + admin.RedisVersion + "\r\nredis_mode:sentinel\r\n"
+		text = "# Server\r\nredis_version:" + c.server.router.View().RedisVersion.String() + "\r\nredis_mode:sentinel\r\n"
 	}
 	if err != nil {
 		c.fail("ERR " + err.Error())

@@ -77,7 +77,8 @@ func New(n *node.Node, addr string) *Router {
 	rt.groupLinks.silence = maxSilence
 	rt.ctx, rt.cancel = context.WithCancelCause(context.Background())
 	first := &View{
-		Leadership: Leadership{Why: "the member is starting"}, Level: release.First, Service: rt.opts.Service, Forwards: n.Shared().Forward,
+		RedisVersion: release.OldGroupRedis,
+		Leadership:   Leadership{Why: "the member is starting"}, Level: release.First, Service: rt.opts.Service, Forwards: n.Shared().Forward,
 		group: shard.GroupID(rt.opts.Group), self: paxos.ReplicaID(rt.opts.Index), changed: make(chan struct{}),
 	}
 	rt.setMembers(first, n.Members())
@@ -204,14 +205,19 @@ func (rt *Router) Publish(r *replica.Replica) {
 		rt.mover.describe(store, &next)
 		next.Source = store.Switchover().Primary()
 		next.StandaloneReplies = next.Plain() && store.StandaloneReplies()
+		next.RedisVersion = store.RedisVersion()
 		if r.Founding() && !r.HasLostDisk() || r.AwaitsFirstCommand() {
 			next.StandaloneReplies = next.Plain() && rt.opts.SentinelListen == ""
+		}
+		if r.Founding() && !r.HasLostDisk() { // a library asks once, perhaps before the group has its level
+			next.RedisVersion = release.NewGroupRedis
 		}
 	}
 	if rt.census != nil {
 		next.Placed = node.ConfigsOf(r).Newest()
 	}
 	if next.Leadership == old.Leadership && next.Level == old.Level && next.StandaloneReplies == old.StandaloneReplies && next.ClusterScope == old.ClusterScope &&
+		next.RedisVersion == old.RedisVersion &&
 		next.Source == old.Source && next.Forwards == old.Forwards && next.Serving == old.Serving && next.Placed == old.Placed && next.shards == old.shards && next.Members == old.Members {
 		return
 	}

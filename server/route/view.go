@@ -30,6 +30,8 @@ type View struct {
 	// StandaloneReplies is the setting standalone-replies of a plain group. A new group
 	// has its first value before its first entry.
 	StandaloneReplies bool
+	// RedisVersion is the setting redis-version.
+	RedisVersion release.RedisVersion
 	// Source is the primary that the group follows during diskvctl migrate, or empty. Sentinel clients get its address.
 	Source string
 	// ClusterScope means that the group is sharded, and has keyspace-scope cluster.

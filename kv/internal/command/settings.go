@@ -1,5 +1,7 @@
 package command
 
+import "diskv/internal/release"
+
 // ByAccess reports whether the policy depends on reads.
 func (p Policy) ByAccess() bool { return p.LFU() || p == volatileLRU || p == allKeysLRU }
 
@@ -72,6 +74,8 @@ type Settings struct {
 	StandaloneReplies int64 // 1: yes
 	LocalReads        int64 // 1: yes
 	KeyspaceScope     int64 // 0: group; 1: cluster
+
+	RedisVersion release.RedisVersion // that INFO, HELLO and scripts report
 
 	ForbiddenInScripts int64 // a bit for each command
 

@@ -231,7 +231,7 @@ func (s *Service) rewritten(p *setting) (value string, changed bool) {
 		return p.get(s), changed
 	}
 	value = p.group.Format(s.applied(p.group))
-	if p.name == standaloneReplies && s.note.digests[p.name] == "" {
+	if !hasDefault(p) && s.note.digests[p.name] == "" {
 		return value, changed
 	}
 	noted := cmp.Or(s.note.digests[p.name], settingEntry(p, initialOf(p)).digest())

@@ -48,8 +48,10 @@ func (e entry) editOf(users *acl.Users) [][]byte {
 	return userEntry(keepingPasswords(e.value, users)).edit
 }
 
-// standaloneReplies has no default: its first value depends on the release that formed the group.
 const standaloneReplies = "standalone-replies"
+
+// hasDefault is false for a setting whose first value depends on the release that formed the group.
+func hasDefault(p *setting) bool { return p.name != standaloneReplies && p.name != "redis-version" }
 
 // note is the state of noteFile.
 type note struct {
@@ -132,7 +134,7 @@ func removal(key string) entry {
 	switch p := findSetting(key); {
 	case isUser && name != acl.Default:
 		e.edit = arguments("DELUSER", name)
-	case p != nil && !p.secret && p.name != standaloneReplies && (p.group != nil || p.edit != nil):
+	case p != nil && !p.secret && hasDefault(p) && (p.group != nil || p.edit != nil):
 		e = settingEntry(p, initialOf(p))
 	}
 	e.gone = true

@@ -27,9 +27,6 @@ var infoCommands = []Command{
 		Summary: "Describes the server in numbers."}, Run: (*Service).info},
 }
 
-// RedisVersion is the version of Redis that the server reports, as Valkey does.
-const RedisVersion = "7.2.4"
-
 // infoSections are the sections of INFO, in order.
 var infoSections = []struct {
 	name  string
@@ -107,7 +104,7 @@ func selects(args []string, name string) bool {
 func field(w *strings.Builder, name string, value any) { fmt.Fprintf(w, "%s:%v\r\n", name, value) }
 
 func (s *Service) infoServer(w *strings.Builder, _ node.Status) {
-	field(w, "redis_version", RedisVersion)
+	field(w, "redis_version", s.Router.View().RedisVersion)
 	field(w, "server_name", "diskv")
 	field(w, "redis_git_sha1", "00000000")
 	field(w, "redis_git_dirty", 0)

@@ -28,6 +28,6 @@ func (s *Service) lolwut(c Conn, args [][]byte) {
 	for _, row := range []string{" .----. ", "|'----'|", "|  kv  |", " '----' "} {
 		w.WriteString(strings.TrimRight(strings.Repeat(row+"  ", s.Router.View().Members.Voters.Size()), " ") + "\n")
 	}
-	fmt.Fprintf(&w, "\ndiskv %s, as Redis ver. %s\n", release.Version, RedisVersion)
+	fmt.Fprintf(&w, "\ndiskv %s, as Redis ver. %s\n", release.Version, s.Router.View().RedisVersion)
 	replyText(c, w.String())
 }
