@@ -127,3 +127,35 @@ func TestLoadSharesOnlyTheDefaultUserOfItsFile(t *testing.T) {
 	b.learnSetup(a)
 	require.True(t, b.store.Users().Open())
 }
+
+func TestChangesOfANewLevelWaitForThatLevel(t *testing.T) {
+	for _, line := range []string{"DISKV.SETTINGS redis-version 7.4", "DISKV.SETTINGS rdb-dialect redis-8.8", "DISKV.ACL SETUSER u +@write"} {
+		a, b := upgradedGroup(t, sharingGroup(t, 1)), upgradedGroup(t, sharingGroup(t, 2))
+		a.store.RaiseLevel(release.Fourth)
+		a.do(line)
+		a.store = copyOf(t, a.store)
+		_, err := b.store.MergeSetupCommand(a.store.SetupAfter(0).Encoded)
+		require.Error(t, err, line)
+		b.store.RaiseLevel(release.Fourth)
+		b.learnSetup(a)
+		require.Equal(t, a.store.Setup(), b.store.Setup(), line)
+	}
+}
+
+func TestOnlyANewGroupReportsRedis8(t *testing.T) {
+	fresh := kv.New()
+	fresh.RaiseLevel(release.VersionSetting)
+	require.Equal(t, "8.0.0", fresh.RedisVersion().String())
+	require.Empty(t, fresh.Image().ChangedSettings())
+
+	old := upgradedGroup(t, sharingGroup(t, 1))
+	old.store.RaiseLevel(release.VersionSetting)
+	require.Equal(t, "7.2.4", old.store.RedisVersion().String())
+
+	joining := kv.NewSharded(2)
+	joining.RaiseLevel(release.VersionSetting)
+	command, err := joining.SetupCommand(old.store.Setup())
+	require.NoError(t, err)
+	joining.Apply(nil, command)
+	require.Equal(t, "7.2.4", joining.RedisVersion().String(), "a new group takes the version of its cluster")
+}

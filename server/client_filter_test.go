@@ -108,7 +108,7 @@ func TestCommandlogKeepsLargeRequestsAndReplies(t *testing.T) {
 		COMMANDLOG LEN large-reply => 0
 		COMMANDLOG LEN large-request => 4
 		COMMANDLOG LEN other => -ERR type should be one of the following: slow, large-request, large-reply`)
-		require.Contains(t, c.text("LOLWUT VERSION 6"), "Redis ver. 7.2.4")
+		require.Contains(t, c.text("LOLWUT VERSION 6"), "Redis ver. 8.0.0")
 	})
 }
 

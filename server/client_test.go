@@ -169,7 +169,7 @@ func TestInfoDescribesTheNode(t *testing.T) {
 		require.Eventually(t, func() bool { return strings.Contains(c.text("INFO"), "connected_slaves:2\r\n") }, patience, time.Millisecond)
 		all := c.text("INFO")
 		for _, want := range []string{
-			"# Server\r\n", "redis_version:7.", "redis_mode:cluster\r\n", "# Clients\r\nconnected_clients:", "# Memory\r\n", "# Persistence\r\n",
+			"# Server\r\n", "redis_version:8.", "redis_mode:cluster\r\n", "# Clients\r\nconnected_clients:", "# Memory\r\n", "# Persistence\r\n",
 			"disk_low:0\r\n", "role:master\r\n", "connected_slaves:2\r\n", "cluster_enabled:1\r\n", "db0:keys=1,expires=1,avg_ttl=", "# Diskv\r\n",
 			"phase:member\r\n", "ready:1\r\n", "consensus_role:leader\r\n", fmt.Sprintf("leader:%d\r\n", leader),
 			"member0:address=unix:", "member2:address=unix:", ",connected=1,",

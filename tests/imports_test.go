@@ -156,7 +156,7 @@ var arrows = map[string][]string{
 	"internal/indexdef":       {"internal/resp", "internal/wire"},
 	"internal/sizing":         {"internal/release"},
 	"internal/backlog":        {"internal/rdb"},
-	"internal/script":         {"internal/lua", "internal/resp", "internal/verdict"},
+	"internal/script":         {"internal/lua", "internal/release", "internal/resp", "internal/verdict"},
 	"internal/record":         {"internal/release", "internal/wire"},
 	"internal/stream":         {"internal/seq"},
 	"internal/throttle":       {"internal/vfs"},

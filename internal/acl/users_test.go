@@ -111,3 +111,16 @@ func TestDatabaseRulesAreNewInLevelTwo(t *testing.T) {
 	_, refusal := acl.New().SetDated("u", []string{"alldbs"})
 	require.Equal(t, "ERR Error in ACL SETUSER modifier 'alldbs': Syntax error", refusal)
 }
+
+func TestARevisedRuleIsEncodedInUpperCase(t *testing.T) {
+	before, _ := acl.New().Set("u", []string{"+@read"}, nil)
+	after, _ := before.Set("u", []string{"+@hash", "-@admin"}, nil)
+	after.ReviseNewRules(before)
+	want := golden.Hex(`
+		06000000 03000000 6f6666 01000000 28 05000000 2d40616c6c // off ( -@all
+		06000000 2b4072656164 06000000 2b4068617368              // +@read +@hash
+		07000000 2d4041444d494e                                  // -@ADMIN`)
+	require.Equal(t, string(want), after.Named("u").Definition())
+	require.True(t, acl.Defined("u", string(want)).HasRevisedRules())
+	require.Equal(t, "user u off resetchannels -@all +@read +@hash -@admin", after.Named("u").Line())
+}

@@ -15,3 +15,7 @@ const ChineseText = BoundedIndexes
 
 // EmptyGroups makes MIN, MAX and SUM of a group without numbers inf, -inf and nan instead of 0.
 const EmptyGroups = Fourth
+
+// StreamedQueries lets FT.AGGREGATE find its matches a window at a time, and SORTBY on a number stop at its LIMIT. That changes
+// their prices, and the total under WITHOUTCOUNT.
+const StreamedQueries = Fourth

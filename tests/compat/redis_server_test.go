@@ -53,6 +53,8 @@ func startPairWith(t *testing.T, r reference, options ...string) func(t *testing
 	t.Helper()
 	redis := r.start(t, append([]string{"--proto-max-bulk-len", valueLimit}, options...)...).Addr
 	g := process.StartGroup(t, process.Options{Size: 1, StoreArgs: []string{"--max-value-bytes", valueLimit}})
+	_, err := g.Members[0].Do("CONFIG", "SET", "redis-version", "7.2.4") // as Valkey reports
+	require.NoError(t, err)
 	return func(t *testing.T, version string) *pair {
 		t.Helper()
 		p := &pair{t: t}

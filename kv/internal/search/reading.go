@@ -131,10 +131,11 @@ func (r *reading) open(key []byte) *document {
 
 // options are those that FT.SEARCH and FT.AGGREGATE share.
 type options struct {
-	request index.Request
-	dialect int
-	timeout int // ms; 0: none
-	params  map[string]string
+	request  index.Request
+	dialect  int
+	counting string // WITHCOUNT, WITHOUTCOUNT or neither
+	timeout  int    // ms; 0: none
+	params   map[string]string
 }
 
 func newOptions() options {
@@ -181,7 +182,8 @@ func (o *options) read(option string, w *schema.Words) {
 		req.TanhFactor = float64(w.Int(1, 10000))
 	case "TIMEOUT":
 		o.timeout = min(w.Count(), math.MaxInt/work.PerMilli)
-	case "WITHCOUNT", "WITHOUTCOUNT": // the latter lets Redis estimate the total, and the exact one is always allowed
+	case "WITHCOUNT", "WITHOUTCOUNT":
+		o.counting = option
 	case "HIGHLIGHT", "SUMMARIZE", "EXPANDER", "EXPLAINSCORE", "WITHCURSOR", "FORMAT":
 		w.Lacks(option)
 	default:
@@ -218,6 +220,8 @@ func payForArguments(c *command.Call) bool {
 func (o *options) parseQuery(c *command.Call) (ok bool) {
 	q, err := query.Parse(string(c.Args[2]), o.dialect, c.Level, o.params, c.Budget)
 	o.request.Query, o.request.Approximate = q, mayApproximate(c)
+	o.request.Walks = c.Has(release.StreamedQueries)
+	o.request.NoCount = o.counting == "WITHOUTCOUNT" || o.counting == "" && o.dialect == 4
 	return !failed(c, err)
 }
 

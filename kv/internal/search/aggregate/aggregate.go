@@ -36,6 +36,7 @@ type step struct {
 	uses, sets []string
 	groups     bool // only the properties in sets remain
 	limits     bool
+	sorting    *sorting // nil for other steps
 	run        func(e *Env, rows iter.Seq[Row]) iter.Seq[Row]
 }
 
@@ -57,6 +58,9 @@ func (e *Env) failf(format string, args ...any) Value {
 	}
 	return Value{}
 }
+
+// Err returns the error that has ended the run.
+func (e *Env) Err() error { return e.err }
 
 // spend pays for work, and reports whether the run goes on.
 func (e *Env) spend(units int) bool { return e.err == nil && e.Budget.Spend(units) }
@@ -182,7 +186,7 @@ func (p *Pipeline) readSort(w *schema.Words) {
 	if s.at > 0 && p.steps[s.at-1].limits && p.sorting == nil { // as in Redis, both make one step in either order
 		s.at, s.max = s.at-1, unlimited
 	}
-	p.steps, p.sorting = slices.Insert(p.steps, s.at, step{uses: uses, run: s.run}), s
+	p.steps, p.sorting = slices.Insert(p.steps, s.at, step{uses: uses, sorting: s, run: s.run}), s
 }
 
 const unlimited = 1 << 30
@@ -292,16 +296,50 @@ func (p *Pipeline) Bind(given []string, loadable func(name string) bool) error {
 	return nil
 }
 
-// Run passes rows through the steps, which may change and keep them. After an overdrawn budget the result has no meaning.
-func (p *Pipeline) Run(e *Env, rows iter.Seq[Row]) (results []Row, err error) {
+// Groups reports whether the pipeline has a GROUPBY, so that the number of its first rows does not matter.
+func (p *Pipeline) Groups() bool { return p.grouped }
+
+// HoldsRows reports whether some step keeps its results in memory. Any other pipeline gives the same results in each run.
+func (p *Pipeline) HoldsRows() bool {
+	return p.grouped || slices.ContainsFunc(p.steps, func(s step) bool { return s.sorting != nil })
+}
+
+// Top describes a pipeline that uses only the first rows in the order of one attribute.
+type Top struct {
+	Attribute  string
+	Descending bool
+	Rows       int
+}
+
+// Top returns false unless the first step is such a SORTBY.
+func (p *Pipeline) Top() (_ Top, ok bool) {
+	if len(p.steps) == 0 || p.steps[0].sorting == nil {
+		return Top{}, false
+	}
+	s := p.steps[0].sorting
+	if len(s.keys) != 1 || s.max >= unlimited {
+		return Top{}, false
+	}
+	key := s.keys[0]
+	renamed := slices.ContainsFunc(p.Loads, func(l Load) bool { return l.As == key.name && l.From != key.name })
+	return Top{key.name, key.descending, s.max}, !renamed
+}
+
+// Results passes rows through the steps, which may change and keep them.
+func (p *Pipeline) Results(e *Env, rows iter.Seq[Row]) iter.Seq[Row] {
 	for _, s := range p.steps {
 		rows = s.run(e, rows)
 	}
-	for row := range rows {
+	return rows
+}
+
+// Run collects the results. After an error or an overdrawn budget they have no meaning.
+func (p *Pipeline) Run(e *Env, rows iter.Seq[Row]) (results []Row) {
+	for row := range p.Results(e, rows) {
 		if !e.spend(work.Step) || !e.Budget.Hold(valueMemory+row.size()) {
 			break
 		}
 		results = append(results, row)
 	}
-	return results, e.err
+	return results
 }

@@ -43,12 +43,12 @@ func run(words ...[]byte) string {
 	}
 	budget := work.Of(1 << 22)
 	e := &Env{Budget: &budget, Params: map[string]string{"p": "7"}, Chance: func() *rand.Rand { return rand.New(rand.NewPCG(1, 2)) }}
-	rows, err := p.Run(e, func(yield func(Row) bool) {
+	rows := p.Run(e, func(yield func(Row) bool) {
 		for n := 0; n < 12 && yield(Row{{"n", NumberOf(float64(n))}, {"t", TextOf("abc"[n%3:][:1])}}); n++ {
 			continue
 		}
 	})
-	if err != nil {
+	if err := e.Err(); err != nil {
 		return err.Error()
 	}
 	var lines []string

@@ -245,6 +245,3 @@ func (r *records) get(id uint64) record {
 	_, value, _ := r.docs.Search(key)
 	return readRecord(value)
 }
-
-// recordsWork returns the price of n records.
-func (ix *Index) recordsWork(n int) int { return min(n*seekWork, n*nextWork+ix.Docs()*nextWork/2) }

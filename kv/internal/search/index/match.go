@@ -23,7 +23,7 @@ const hitMemory = 16
 
 // scope is the set of documents that a part of a query looks at. Its scores have no meaning for that part.
 type scope struct {
-	all  bool
+	all  bool // of the present window
 	hits []hit
 }
 
@@ -98,11 +98,12 @@ func (s *search) every(in scope) (hits []hit) {
 		}
 		return hits
 	}
-	if !s.room(s.ix.Docs(), 0) {
+	w := s.bounds()
+	if !s.room(w.docs(), 0) {
 		return nil
 	}
-	hits = make([]hit, 0, s.ix.Docs())
-	for _, e := range s.ix.docs.Forward(0, s.ix.Docs()) {
+	hits = make([]hit, 0, w.docs())
+	for _, e := range s.ix.docs.Forward(w.from, w.to) {
 		if !s.budget.Spend(hitWork) {
 			return nil
 		}
@@ -199,7 +200,8 @@ func (s *search) matchAll(p *plan, in scope) (hits []hit) {
 func (s *search) matchLists(p *plan, in scope) (hits []hit) {
 	for i := range p.lists {
 		l := &p.lists[i]
-		most, price := l.docs, hitWork*l.docs
+		most := s.docsIn(l)
+		price := hitWork * most
 		if !in.all {
 			most, price = min(most, len(in.hits)), min(2*price, 2*seekWork*len(in.hits))
 		}
@@ -218,14 +220,15 @@ func (s *search) matchLists(p *plan, in scope) (hits []hit) {
 func (s *search) appendList(hits []hit, p *plan, l *list, in scope) []hit {
 	def, r := s.ix.Def, s.ix.read(l)
 	once := def.Has("NOFREQS")
-	for id := uint64(0); ; id = r.id + 1 {
+	w := s.bounds()
+	for id := w.firstID; ; id = r.id + 1 {
 		if !in.all {
 			if in.hits = skipTo(in.hits, id); len(in.hits) == 0 {
 				return hits
 			}
 			id = in.hits[0].id
 		}
-		if !r.seek(id) {
+		if !r.seek(id) || r.id > w.lastID {
 			return hits
 		}
 		if !in.all {
@@ -254,8 +257,11 @@ func (s *search) matchNumbers(p *plan, in scope) (hits []hit) {
 	if p.Kind == query.Circle {
 		each = work.Distance
 	}
-	if !in.all && s.ix.recordsWork(len(in.hits))+each*len(in.hits) < (each+nextWork)*p.size {
-		if !s.room(len(in.hits), 0) || !s.budget.Spend(s.ix.recordsWork(len(in.hits))) {
+	if in.all && s.window != nil {
+		in = scope{hits: s.every(in)} // the rows of a range are in no order of ids
+	}
+	if !in.all && s.recordsWork(len(in.hits))+each*len(in.hits) < (each+nextWork)*p.size {
+		if !s.room(len(in.hits), 0) || !s.budget.Spend(s.recordsWork(len(in.hits))) {
 			return nil
 		}
 		docs := s.ix.records()

@@ -243,6 +243,7 @@ func (s *search) addList(p *plan, term []byte, derived bool) {
 func (s *search) keepList(p *plan, term, value []byte, derived bool) {
 	l := listOf(term, value)
 	l.derived = derived
+	s.lists++
 	p.lists, p.size = append(p.lists, l), p.size+l.docs
 	s.budget.Hold(listMemory)
 }

@@ -30,7 +30,7 @@ const tokenMemory = 32
 
 // keepClose leaves the hits of an And whose words have the order and the distance that it demands.
 func (s *search) keepClose(p *plan, hits []hit) []hit {
-	if !s.budget.Spend(s.ix.recordsWork(len(hits))) {
+	if !s.budget.Spend(s.recordsWork(len(hits))) {
 		return nil
 	}
 	var doc passage

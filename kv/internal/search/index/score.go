@@ -46,7 +46,7 @@ func (s Scorer) rarity(docs, with int) float64 {
 
 // score gives each hit the score for one term. weight returns the sum of the term's weights in its document.
 func (s *search) score(hits []hit, rarity float64, weight func(*hit) float64) {
-	if len(hits) == 0 || !s.budget.Spend(s.ix.recordsWork(len(hits))) {
+	if len(hits) == 0 || !s.budget.Spend(s.recordsWork(len(hits))) {
 		return
 	}
 	docs, mean := s.ix.records(), max(float64(s.ix.length), 1)/float64(s.ix.Docs())
@@ -73,7 +73,7 @@ func (s *search) score(hits []hit, rarity float64, weight func(*hit) float64) {
 // weigh turns the sums of the terms' scores into the scores of the documents.
 func (s *search) weigh(hits []hit) {
 	def, scorer, highest := s.ix.Def, s.req.Scorer, 0.0
-	if def.ScoreField != "" && !s.budget.Spend(s.ix.recordsWork(len(hits))) {
+	if def.ScoreField != "" && !s.budget.Spend(s.recordsWork(len(hits))) {
 		return
 	}
 	docs := s.ix.records()

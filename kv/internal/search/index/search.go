@@ -33,6 +33,8 @@ type Request struct {
 	Limit      int // the most matches in the result
 
 	Approximate bool // result and work may depend on the graphs
+	Walks       bool // a SortBy on a number may stop at the Limit; see sorted.go
+	NoCount     bool // the total may then be too low
 }
 
 // Source has the keys behind an index.
@@ -79,46 +81,89 @@ type search struct {
 	budget *work.Budget
 	held   int // bytes of sets
 
-	hasWords, scoring bool
-	result            Result
-	err               error
+	knn        *plan                 // nil: none
+	setSortKey func(*Match, *record) // nil without SortBy
+	hidden     []hit                 // the documents that have expired
+	window     *window               // nil: the whole index
+
+	hasWords, hasVectors, scoring bool
+	lists                         int // in the whole plan
+	result                        Result
+	err                           error
 }
 
 // Search answers a request. After an overdrawn budget the result has no meaning.
 func (ix *Index) Search(req Request, src Source, b *work.Budget) (*Result, error) {
-	req.Language = cmp.Or(req.Language, ix.Def.Language)
-	s := &search{ix: ix, req: req, src: src, budget: b}
-	root, nearest := s.planFilter(), (*plan)(nil)
-	if req.Query.Nearest != nil {
-		nearest = s.plan(req.Query.Nearest)
-	}
-	s.result.root = root
-	sortKey := s.sortKey()
+	s := ix.prepare(req, src, b)
 	if s.err != nil || b.Overdrawn() {
 		return &s.result, s.err
 	}
+	s.findFirst()
+	return &s.result, nil
+}
+
+// prepare plans a request.
+func (ix *Index) prepare(req Request, src Source, b *work.Budget) *search {
+	req.Language = cmp.Or(req.Language, ix.Def.Language)
+	s := &search{ix: ix, req: req, src: src, budget: b}
+	s.result.root = s.planFilter()
+	if req.Query.Nearest != nil {
+		s.knn = s.plan(req.Query.Nearest)
+	}
+	s.setSortKey = s.sortKey()
+	if s.err != nil || b.Overdrawn() {
+		return s
+	}
 	s.scoring = req.Scores || req.ByScore && req.SortBy == "" && (s.hasWords || req.Scorer == Hamming || ix.Def.ScoreField != "" && req.Scorer == DocScore)
-	hidden := s.idsOf(src.Hidden)
-	oneList := root.Kind == query.All || root.Kind == query.Tags && len(root.lists) == 1
-	if oneList && !s.scoring && sortKey == nil && nearest == nil && req.Keys == nil && src.Allowed == nil {
-		s.result.Total = root.size - len(s.match(root, scope{hits: hidden}))
-		s.result.Matches = s.rank(s.beginning(root, hidden), req.Limit, nil, nil)
-		return &s.result, nil
+	s.hidden = s.idsOf(src.Hidden)
+	return s
+}
+
+// findFirst puts the total and the first matches into the result.
+func (s *search) findFirst() {
+	root := s.result.root
+	if root.isOneList() && s.unrestricted() && !s.scoring && s.setSortKey == nil {
+		s.result.Total = s.count()
+		s.result.Matches = s.rank(s.beginning(root, s.hidden), s.req.Limit, nil, nil)
+		return
 	}
-	matches := func(in scope) []hit { return s.visible(without(s.match(root, in), hidden)) }
+	hits, total, walked := s.walkInOrder()
+	if !walked {
+		hits = s.hits()
+		total = len(hits)
+	}
+	s.result.Total = total
+	s.result.Matches = s.rank(hits, s.req.Limit, s.order(), s.setSortKey)
+}
+
+func (p *plan) isOneList() bool {
+	return p.Kind == query.All || p.Kind == query.Tags && len(p.lists) == 1
+}
+
+// unrestricted reports whether each living match of the filter belongs to the result.
+func (s *search) unrestricted() bool {
+	return s.knn == nil && s.req.Keys == nil && s.src.Allowed == nil
+}
+
+// filter returns the living matches of the filter that the user may read.
+func (s *search) filter(in scope) []hit {
+	return s.visible(without(s.match(s.result.root, in), s.hidden))
+}
+
+// hits returns all matches in the present window, with their scores.
+func (s *search) hits() []hit {
 	in := s.firstScope()
-	if nearest != nil && in.all {
-		in = s.likelyNearest(nearest, root.size, matches)
+	if s.knn != nil && in.all {
+		in = s.likelyNearest(s.knn, s.result.root.size, s.filter)
 	}
-	hits := matches(in)
-	if nearest != nil {
-		hits = s.nearest(nearest, hits)
+	hits := s.filter(in)
+	if s.knn != nil {
+		hits = s.nearest(s.knn, hits)
 	}
 	if s.scoring {
 		s.weigh(hits)
 	}
-	s.result.Total, s.result.Matches = len(hits), s.rank(hits, req.Limit, s.order(), sortKey)
-	return &s.result, nil
+	return hits
 }
 
 func (s *search) firstScope() scope {
@@ -148,7 +193,7 @@ func (s *search) visible(hits []hit) []hit {
 		return hits
 	}
 	docs := s.ix.records()
-	s.budget.Spend(s.ix.recordsWork(len(hits)))
+	s.budget.Spend(s.recordsWork(len(hits)))
 	return slices.DeleteFunc(hits, func(h hit) bool { return s.budget.Overdrawn() || !s.src.Allowed(docs.get(h.id).key) })
 }
 
@@ -252,7 +297,7 @@ func (s *search) order() func(a, b *Match) int {
 // rank returns the first hits in an order, which may be nil. Ties have the order of [Index.Born].
 func (s *search) rank(hits []hit, limit int, order func(a, b *Match) int, prepare func(*Match, *record)) []Match {
 	limit = min(limit, len(hits))
-	if limit == 0 || !s.budget.Spend(s.ix.recordsWork(len(hits))) || !s.budget.Hold(matchMemory*min(2*limit, len(hits))) {
+	if limit == 0 || !s.budget.Spend(s.recordsWork(len(hits))) || !s.budget.Hold(matchMemory*min(2*limit, len(hits))) {
 		return nil
 	}
 	compare := func(a, b *Match) int {

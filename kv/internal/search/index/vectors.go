@@ -13,6 +13,7 @@ import (
 // Each distance in a result is measured here, exactly. A graph may narrow the hits before (approximate.go).
 
 func (s *search) planVector(p *plan, f *schema.Field) {
+	s.hasVectors = true
 	if size := f.Dimensions * f.Element.Bytes(); len(p.Vector) != size {
 		s.failf("Error parsing vector similarity query: query vector blob size (%d) does not match index's expected size (%d).", len(p.Vector), size)
 		return
@@ -31,7 +32,7 @@ func (s *search) planVector(p *plan, f *schema.Field) {
 
 // measure returns the hits that have a vector in the field of a plan, with the distance of their nearest one in place of the score.
 func (s *search) measure(p *plan, hits []hit) (distances []hit) {
-	if !s.room(len(hits), 0) || !s.budget.Spend(s.ix.recordsWork(len(hits))) {
+	if !s.room(len(hits), 0) || !s.budget.Spend(s.recordsWork(len(hits))) {
 		return nil
 	}
 	distances = make([]hit, 0, len(hits))
