@@ -86,10 +86,31 @@ var arrows = map[string][]string{
 	"client":        {"shard", "internal/certs", "internal/names", "internal/names", "internal/resp", "internal/verdict"},
 	"server":        {"internal/sockets", "server/config", "server/internal/follow", "server/internal/graphs", "server/internal/idle", "server/internal/inherit", "server/join", "server/lobby", "server/monitor", "server/node", "server/redis", "server/route", "server/transport", "datadir", "replica", "paxos", "internal/release"},
 	"server/redis": {
-		"internal/iolock", "internal/sockets", "server/internal", "server/config", "server/lobby", "server/monitor", "server/node", "server/route", "server/transport",
-		"replica", "paxos", "kv", "shard", "shard/master", "internal/groupopt", "internal/acl", "internal/audience", "internal/backlog", "internal/certs", "server/dispatch", "internal/hll", "internal/host", "internal/push", "internal/release", "internal/resp", "internal/tracking", "internal/verdict",
+		"server/internal", "server/config", "server/monitor", "server/node", "server/route", "server/transport",
+		"replica", "paxos", "kv", "internal/acl", "internal/release", "internal/resp", "internal/tracking",
 	},
-	// The parts of server/redis know neither its clients nor its Server.
+	// The parts of a connection. conn knows no command, a session executes none, and the pipeline and the handlers see each other through interfaces.
+	"server/internal/conn": {
+		"server/internal/clientlist", "server/internal/epoll", "server/internal/limits", "server/internal/settings", "server/internal/stats",
+		"internal/host", "internal/iolock", "internal/push", "internal/release", "internal/resp", "internal/sockets", "replica", "server/config", "server/lobby", "server/node", "server/transport",
+	},
+	"server/internal/command": {
+		"server/internal/admin", "server/internal/cluster",
+		"internal/acl", "internal/resp", "kv", "server/monitor", "server/route", "shard/master",
+	},
+	"server/internal/session": {
+		"server/internal/admin", "server/internal/auth", "server/internal/clientlist", "server/internal/command", "server/internal/conn", "server/internal/limits", "server/internal/pubsub", "server/internal/replicas", "server/internal/settings",
+		"internal/acl", "internal/push", "internal/release", "internal/tracking", "kv", "paxos", "server/config", "server/monitor", "server/node", "server/route", "shard",
+	},
+	"server/internal/pipeline": {
+		"server/internal/allkeys", "server/internal/barrier", "server/internal/command", "server/internal/conn", "server/internal/duty", "server/internal/limits", "server/internal/pubsub", "server/internal/readers", "server/internal/reserve", "server/internal/session", "server/internal/settings", "server/internal/stats", "server/internal/tracer",
+		"internal/acl", "internal/audience", "internal/release", "internal/resp", "internal/tracking", "internal/verdict", "kv", "paxos", "replica", "server/config", "server/dispatch", "server/monitor", "server/node", "server/route", "shard/master",
+	},
+	"server/internal/handlers": {
+		"server/internal/admin", "server/internal/auth", "server/internal/barrier", "server/internal/clientlist", "server/internal/cluster", "server/internal/command", "server/internal/conn", "server/internal/keytransfer", "server/internal/pubsub", "server/internal/replicas", "server/internal/session", "server/internal/stats", "server/internal/tracer",
+		"internal/acl", "internal/backlog", "internal/hll", "internal/push", "internal/release", "internal/resp", "internal/tracking", "kv", "paxos", "replica", "server/config", "server/monitor", "server/node", "server/route", "shard", "shard/mark", "shard/migrate",
+	},
+	// The other parts of server/redis know neither its clients nor its Server.
 	"server/internal/admin": {
 		"internal/iolock", "internal/sockets", "server/internal", "server/config", "server/join", "server/monitor", "server/node", "server/route",
 		"replica", "paxos", "kv", "internal/groupopt", "internal/acl", "internal/backlog", "internal/datatype", "internal/conf", "internal/input", "internal/vfs", "internal/host", "internal/release", "internal/upstream", "internal/resp",

@@ -11,6 +11,8 @@ import (
 	"diskv/replica"
 	"diskv/server/config"
 	"diskv/server/internal/admin"
+	"diskv/server/internal/command"
+	"diskv/server/internal/handlers"
 )
 
 // CheckFiles reports the faults in the directives and the ACL file of complete options.
@@ -21,26 +23,26 @@ func CheckFiles(o *config.Options) error {
 
 // ExamineFiles is CheckFiles with remarks on valid directives, such as those without effect.
 func ExamineFiles(o *config.Options) (remarks []string, _ error) {
-	file, err := admin.ReadFile(o, commandsOf(o).catalog)
+	file, err := admin.ReadFile(o, handlers.TableOf(o).Catalog)
 	return file.Remarks(), err
 }
 
 // IsSetting reports whether a config file may have a setting with a name in lower case.
 func IsSetting(name string) bool { return admin.IsSetting(name) }
 
-// adoptFiles applies the member's own settings from its files.
-func (srv *Server) adoptFiles() error {
-	file, err := admin.ReadFile(srv.opts, srv.commands.catalog)
+// adoptFiles applies the member's own settings from its files. It returns the commands that rename-command has removed.
+func (srv *Server) adoptFiles() (removed []*kv.Spec, _ error) {
+	file, err := admin.ReadFile(srv.opts, srv.commands.Catalog)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	srv.admin.Adopt(file)
 	for _, name := range file.Removed() {
 		if spec, ok := srv.commands.Lookup([]byte(name)); ok {
-			srv.removed = append(srv.removed, spec)
+			removed = append(removed, spec)
 		}
 	}
-	return nil
+	return removed, nil
 }
 
 // shareInterval is the time between two attempts to reach the leader with the member's files.
@@ -75,7 +77,7 @@ func (srv *Server) shareFiles() {
 // need. A sharded one gets it from its shardmasters, and they may be absent.
 func (srv *Server) knowsLevel(waited time.Duration) (known bool) {
 	v := srv.router.View()
-	if srv.sharded() {
+	if srv.router.View().Sharded() {
 		return v.Level == release.Current || v.Placed != nil || waited > srv.opts.Replica.RequestTimeout
 	}
 	_ = srv.node.Do(func(r *replica.Replica) { known = !r.Founding() && r.Levels().Group == v.Level })
@@ -88,13 +90,13 @@ func (srv *Server) executeAsMember(args [][]byte) (reply resp.Value, running boo
 	for {
 		p, refusal := kv.Prepare(args)
 		if refusal != nil {
-			return errorValue(errorText(refusal)), true
+			return command.ErrorValue(command.ErrorText(refusal)), true
 		}
 		p.Command.User = kv.Member
 		srv.router.Forward([]*kv.Prepared{&p}, func(_ int, v resp.Value) { reply = v })
 		if reply.Err() == nil && srv.users.CaughtUp() || reply.Err() != nil && bytes.HasPrefix(reply.Str, []byte("ERR ")) {
-			srv.catchUp(srv.users.Patience())
-			return reply, !srv.stopping.Load()
+			srv.handlers.CatchUp(srv.users.Patience())
+			return reply, !srv.pool.Stopping()
 		}
 		if !srv.rest(shareInterval) {
 			return reply, false
@@ -106,9 +108,9 @@ func (srv *Server) executeAsMember(args [][]byte) (reply resp.Value, running boo
 func (srv *Server) rest(d time.Duration) bool {
 	select {
 	case <-time.After(d):
-		return !srv.stopping.Load()
+		return !srv.pool.Stopping()
 	case <-srv.node.Done():
-	case <-srv.closed:
+	case <-srv.pool.Closed():
 	}
 	return false
 }

@@ -1,47 +1,39 @@
-// Package redis serves the connections of Redis clients.
+// Package redis serves the connections of Redis clients. It accepts them, and puts each one together from four parts
+// below server/internal, none of which knows this package:
 //
-// A client resolves each command once (request.go). Commands of the state machine reach
-// the event loop in batches (batch.go). Every other command has a handler in the file of
-// its topic (commands.go). The packages below server/internal hold the parts that need no
-// access to a client: pub/sub, tracking, the duties of the loop, and the commands of operators.
-//
-// Each client has a goroutine, which may block anywhere. While a client sends only small
-// commands for this member, its goroutine sleeps and a poller serves it (polling.go).
+//   - conn owns the socket and its buffers.
+//   - session owns the user, the database and the transaction.
+//   - pipeline owns the order of replies, retries and forwarding.
+//   - handlers answer the commands outside the log.
 package redis
 
 import (
-	"cmp"
 	"context"
-	"maps"
-	"net"
-	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 	"unsafe"
 
-	"diskv/internal/push"
 	"diskv/internal/release"
+	"diskv/internal/resp"
 	"diskv/internal/tracking"
 	"diskv/kv"
-	"diskv/paxos"
 	"diskv/replica"
 	"diskv/server/config"
-	"diskv/server/dispatch"
 	"diskv/server/internal/admin"
 	"diskv/server/internal/auth"
-	"diskv/server/internal/barrier"
 	"diskv/server/internal/cluster"
+	"diskv/server/internal/command"
+	"diskv/server/internal/conn"
 	"diskv/server/internal/duty"
+	"diskv/server/internal/handlers"
 	"diskv/server/internal/limits"
+	"diskv/server/internal/pipeline"
 	"diskv/server/internal/pubsub"
-	"diskv/server/internal/readers"
 	"diskv/server/internal/replicas"
-	"diskv/server/internal/reserve"
+	"diskv/server/internal/session"
 	"diskv/server/internal/settings"
 	"diskv/server/internal/stats"
 	"diskv/server/internal/tracer"
-	"diskv/server/lobby"
 	"diskv/server/monitor"
 	"diskv/server/node"
 	"diskv/server/route"
@@ -52,165 +44,204 @@ type Server struct {
 	opts     *config.Options
 	node     *node.Node
 	router   *route.Router
-	member   *cluster.Member
+	cluster  *cluster.Member
 	metrics  *monitor.Metrics
-	monitor  *monitor.Monitor
-	commands *commandTable
-	removed  []*kv.Spec // by rename-command
-	admin    *admin.Service
-	replicas *replicas.Hub
-	pollers  pollers
+	commands *handlers.Table
 
-	// Only the event loop uses these.
-	duties     *duty.Duties
-	listener   *pubsub.Listener
-	tracking   *tracking.Table
-	dispatcher *dispatch.Dispatcher
-	heldWaits  []node.Input // enter when nothing holds them any more
+	// What each of the four parts shares among all connections.
+	pool      *conn.Pool
+	realm     *session.Realm
+	pipelines *pipeline.Member
+	handlers  *handlers.Member
 
+	admin       *admin.Service
+	users       *auth.Users
+	aclLog      *auth.Log
+	replicas    *replicas.Hub
 	settings    *settings.Values
+	limits      *limits.Limits
 	broker      *pubsub.Broker
 	subscribers *pubsub.Counts
+	monitors    tracer.Monitors
 	tracked     tracking.Counts
 	latency     stats.Latency
 	traffic     stats.Traffic
 
-	// The memory of all connections.
-	limits   *limits.Limits
-	unsent   unsentReplies
-	readers  *readers.Pool
-	partial  partialCommands
-	pushed   *push.Memory
-	waiting  *reserve.Account // of the dispatcher
-	visitors visitors
-	lobby    *lobby.Lobby
+	// Only the event loop uses these.
+	duties   *duty.Duties
+	listener *pubsub.Listener
 
-	users       *auth.Users
-	unconfirmed unconfirmedClients
-	aclLog      *auth.Log
-
-	pause       pauses
-	monitors    tracer.Monitors
-	nextID      atomic.Uint64
-	blocked     atomic.Int64 // see setBlocked
-	fewReplicas atomic.Bool  // this member leads, and lacks the followers of min-replicas-to-write
-	stopping    atomic.Bool  // set before the deadlines of all connections
-
-	mu      sync.Mutex
-	conns   map[net.Conn]*client // nil before the first byte
-	serving sync.WaitGroup
-
-	closed   chan struct{}
-	sweeping sync.WaitGroup
-	timing   bool // the [timeouts] of some client count; used by the sweeper
+	background sync.WaitGroup
 }
+
+// Commands returns all commands of a member with these options.
+func Commands(o *config.Options) *kv.Table { return handlers.TableOf(o).Table.Table }
 
 // New returns a server without clients.
 func New(n *node.Node, router *route.Router, metrics *monitor.Metrics) (*Server, error) {
 	o := n.Options()
 	srv := &Server{
-		opts: o, node: n, router: router, member: cluster.NewMember(n, router), metrics: metrics,
-		commands: commandsOf(o), settings: settings.New(), broker: pubsub.NewBroker(o.MaxMemoryBytes),
-		limits: limits.New(o, func() release.Level { return router.View().Level }, int(unsafe.Sizeof(command{}))),
-		conns:  make(map[net.Conn]*client), closed: make(chan struct{}),
+		opts: o, node: n, router: router, cluster: cluster.NewMember(n, router), metrics: metrics,
+		commands: handlers.TableOf(o), handlers: new(handlers.Member), settings: settings.New(), broker: pubsub.NewBroker(o.MaxMemoryBytes),
+		limits: limits.New(o, func() release.Level { return router.View().Level }, int(unsafe.Sizeof(command.Command{}))),
 	}
-	srv.openAccounts(n.Reserve())
-	srv.duties = duty.New(n, srv.settings, metrics, &srv.traffic, func(now time.Duration) bool { return srv.pause.Load().lasts(now) })
-	srv.subscribers = pubsub.NewCounts(n, srv.broker)
-	srv.replicas = replicas.NewHub(n, router, srv.settings)
-	metrics.Replicas, metrics.Feed = srv.replicas.Lag, srv.replicas
-	srv.listener = pubsub.NewListener(n, srv.broker)
-	srv.tracking = tracking.NewTable(&srv.settings.TrackedKeys, &srv.tracked)
-	srv.admin = admin.New(admin.Member{
-		Host: adminHost{srv}, Node: n, Router: router, Cluster: srv.member, Metrics: metrics,
-		Settings: srv.settings, Traffic: &srv.traffic, Latency: &srv.latency, Broker: srv.broker, Tracked: &srv.tracked, Replicas: srv.replicas,
-	})
-	srv.lobby = lobby.New(max(o.MaxMemoryBytes/lobbyShare, minLobbyMemory))
-	srv.unconfirmed.added = make(chan struct{}, 1)
-	srv.aclLog = auth.NewLog(&srv.settings.Denials, &srv.traffic.Denied)
-	metrics.Info = srv.admin.Info
-	srv.monitor = monitor.New(n, router, metrics, srv)
-	srv.settings.Unprotected.Store(o.Unprotected)
-	most := fittingClients(int64(o.MaxClients))
-	srv.settings.MaxClients.Store(most)
-	if most < int64(o.MaxClients) {
-		n.Logger().Warn("the limit of open files allows fewer clients than --max-clients: raise it with ulimit -n", "clients", most, "max clients", o.MaxClients)
-	}
-	err := srv.adoptFiles()
-	if err != nil {
+	srv.openServices()
+	if err := srv.openPool(); err != nil {
 		return nil, err
 	}
-	if srv.users, err = auth.Open(n, router, srv.admin, srv.commands.catalog, &srv.stopping, srv.closed); err != nil {
+	if err := srv.openParts(); err != nil {
+		srv.Close()
 		return nil, err
 	}
-	for range pollerCount() {
-		p, err := newPoller(n)
-		if err != nil {
-			srv.Close()
-			return nil, err
-		}
-		srv.pollers = append(srv.pollers, p)
-	}
-	srv.sweeping.Go(srv.sweep)
-	srv.sweeping.Go(func() { srv.broker.Run(srv.closed, srv.relayLogged) })
-	srv.sweeping.Go(func() { srv.replicas.Run(srv.closed) })
-	srv.sweeping.Go(srv.watchViews)
-	srv.sweeping.Go(srv.watchUsers)
-	srv.sweeping.Go(srv.shareFiles)
+	srv.background.Go(func() { srv.pool.Sweep(srv.eachSecond) })
+	srv.background.Go(func() { srv.broker.Run(srv.pool.Closed(), srv.relayLogged) })
+	srv.background.Go(func() { srv.replicas.Run(srv.pool.Closed()) })
+	srv.background.Go(srv.handlers.WatchViews)
+	srv.background.Go(srv.watchUsers)
+	srv.background.Go(srv.shareFiles)
 	return srv, nil
 }
 
-// self returns the id of this member.
-func (srv *Server) self() paxos.ReplicaID { return paxos.ReplicaID(srv.opts.Index) }
+// openServices creates what works without connections.
+func (srv *Server) openServices() {
+	n := srv.node
+	srv.duties = duty.New(n, srv.settings, srv.metrics, &srv.traffic, func(now time.Duration) bool {
+		left, _ := srv.pipelines.PauseLeft(now)
+		return left > 0
+	})
+	srv.subscribers = pubsub.NewCounts(n, srv.broker)
+	srv.listener = pubsub.NewListener(n, srv.broker)
+	srv.replicas = replicas.NewHub(n, srv.router, srv.settings)
+	srv.aclLog = auth.NewLog(&srv.settings.Denials, &srv.traffic.Denied)
+	srv.admin = admin.New(admin.Member{
+		Host: srv.handlers, Node: n, Router: srv.router, Cluster: srv.cluster, Metrics: srv.metrics,
+		Settings: srv.settings, Traffic: &srv.traffic, Latency: &srv.latency, Broker: srv.broker, Tracked: &srv.tracked, Replicas: srv.replicas,
+	})
+	srv.metrics.Replicas = srv.replicas.Lag
+	srv.metrics.Feed = srv.replicas
+	srv.metrics.Info = srv.admin.Info
+}
+
+func (srv *Server) openPool() (err error) {
+	o := srv.opts
+	srv.settings.Unprotected.Store(o.Unprotected)
+	most := conn.FittingClients(int64(o.MaxClients))
+	srv.settings.MaxClients.Store(most)
+	if most < int64(o.MaxClients) {
+		srv.node.Logger().Warn("the limit of open files allows fewer clients than --max-clients: raise it with ulimit -n", "clients", most, "max clients", o.MaxClients)
+	}
+	least := srv.limits.At(release.First).Reader()
+	env := conn.Env{
+		Loop: srv.node, Options: o, Settings: srv.settings,
+		Traffic: &srv.traffic, Sockets: &srv.metrics.Clients, Unsent: &srv.metrics.UnsentBytes, SlowClients: &srv.metrics.SlowClients,
+		Reader: resp.Options{
+			MaxBulk: least.Bulk, MaxCommand: least.Command, MaxArgs: least.Args,
+			Raised: func() resp.Limits { return srv.limits.Now().Reader() },
+		},
+	}
+	srv.pool, err = conn.NewPool(env, func(used func() int64, least int64) func() int64 { return srv.node.Reserve().Open(used, least).Limit })
+	return err
+}
+
+// openParts reads the member's files, and prepares sessions, pipelines and handlers.
+func (srv *Server) openParts() error {
+	removed, err := srv.adoptFiles()
+	if err != nil {
+		return err
+	}
+	srv.users, err = auth.Open(srv.node, srv.router, srv.admin, srv.commands.Catalog, srv.pool.Stopping, srv.pool.Closed())
+	if err != nil {
+		return err
+	}
+	srv.realm = session.NewRealm(session.Env{
+		Options: srv.opts, Settings: srv.settings, Limits: srv.limits, Users: srv.users, Denials: srv.aclLog, Node: srv.node, Router: srv.router,
+	})
+	srv.pipelines = pipeline.NewMember(pipeline.Env{
+		Node: srv.node, Router: srv.router, Cluster: srv.cluster, Pool: srv.pool,
+		Options: srv.opts, Settings: srv.settings, Limits: srv.limits, Removed: removed,
+		Broker: srv.broker, Subscribers: srv.subscribers, Monitors: &srv.monitors,
+		Metrics: srv.metrics, Traffic: &srv.traffic, Latency: &srv.latency,
+	}, srv.node.Reserve())
+	*srv.handlers = handlers.Member{
+		Options: srv.opts, Commands: srv.commands, Node: srv.node, Router: srv.router, Cluster: srv.cluster, Pool: srv.pool, Pipelines: srv.pipelines,
+		Admin: srv.admin, Monitor: monitor.New(srv.node, srv.router, srv.metrics, srv), Replicas: srv.replicas, Users: srv.users, Denials: srv.aclLog,
+		Broker: srv.broker, Subscribers: srv.subscribers, Monitors: &srv.monitors, Tracking: tracking.NewTable(&srv.settings.TrackedKeys, &srv.tracked),
+	}
+	return nil
+}
 
 // BeginRound runs on the event loop, before it takes new batches.
 func (srv *Server) BeginRound(r *replica.Replica) {
 	srv.traceScripts(r)
 	srv.duties.BeginRound(r)
-	srv.trimReaders(r)
-	srv.unsent.turn(r)
+	srv.pipelines.BeginRound(r)
 	srv.users.SeedPassword(r)
 }
 
 // BeforeReplies runs on the event loop, before it finishes requests.
 func (srv *Server) BeforeReplies(r *replica.Replica) {
-	srv.invalidate(r)
+	srv.handlers.Invalidate(r)
 	srv.listener.Follow(r)
 	srv.updateUsers(r)
-	srv.updateDispatcher(r)
+	srv.pipelines.BeforeReplies(r)
 }
 
 // EndRound runs on the event loop, after it has finished requests.
 func (srv *Server) EndRound(r *replica.Replica, now time.Duration) {
-	for _, p := range srv.pollers {
-		p.endRound()
-	}
+	srv.pool.EndRound()
 	srv.replicas.EndRound(r, now)
-	srv.serveWaiters(r)
+	srv.pipelines.EndRound(r, now)
 	srv.duties.EndRound(r, now)
 	srv.subscribers.Renew(r, now)
-	if len(srv.unsent.parked) > 0 || len(srv.heldWaits) > 0 { // no input announces their turn
-		srv.node.TickBy(now + node.TickInterval)
+}
+
+// traceScripts shows the commands of this round's scripts to all monitors.
+func (srv *Server) traceScripts(r *replica.Replica) {
+	if !srv.opts.Shardmaster() {
+		store := node.StoreOf(r)
+		store.TraceScripts(srv.monitors.ForScripts(store))
 	}
 }
 
-// clients returns the served clients, the oldest first.
-func (srv *Server) clients() []*client {
-	srv.mu.Lock()
-	all := slices.Collect(maps.Values(srv.conns))
-	srv.mu.Unlock()
-	all = slices.DeleteFunc(all, func(c *client) bool { return c == nil })
-	slices.SortFunc(all, func(a, b *client) int { return cmp.Compare(a.id, b.id) })
-	return all
+// relayLogged sends the publications of logged commands to the members of all other groups.
+func (srv *Server) relayLogged(logged []kv.Publication) {
+	others := srv.router.OtherGroups()
+	for _, p := range logged {
+		srv.router.RelayLater(others, resp.AppendCommand(nil, []byte("PUBLISH"), p.Channel, p.Payload))
+	}
+}
+
+func (srv *Server) eachSecond() {
+	srv.sampleTraffic()
+	if srv.settings.MinReplicas.Load() > 0 {
+		srv.node.Post(srv.pipelines.CountReplicas)
+	}
+}
+
+// sampleTraffic renews the rates of INFO.
+func (srv *Server) sampleTraffic() {
+	t := &srv.traffic
+	t.Meter.Sample(srv.node.Uptime(), stats.Flow{
+		Commands: float64(srv.metrics.Processed()), BytesIn: float64(t.BytesIn.Load()), BytesOut: float64(t.BytesOut.Load()),
+		FromSource: float64(srv.metrics.SourceBytes.Load()), ToReplicas: float64(srv.replicas.BytesOut.Load()),
+	})
+}
+
+// Monitor returns the monitor that describes this server.
+func (srv *Server) Monitor() *monitor.Monitor { return srv.handlers.Monitor }
+
+// Connections implements [monitor.Clients].
+func (srv *Server) Connections(yield func(monitor.Origin, monitor.Usage) bool) {
+	srv.handlers.Connections(yield)
 }
 
 // Drain accepts no more commands. It waits for the replies to the current ones, until
 // the deadline.
 func (srv *Server) Drain(deadline context.Context) {
-	srv.stop()
+	srv.pool.Stop()
 	idle := make(chan struct{})
 	go func() {
-		srv.serving.Wait()
+		srv.pool.Wait()
 		close(idle)
 	}()
 	select {
@@ -220,34 +251,10 @@ func (srv *Server) Drain(deadline context.Context) {
 	}
 }
 
-// stop stops reading commands.
-func (srv *Server) stop() {
-	srv.mu.Lock()
-	defer srv.mu.Unlock()
-	srv.stopping.Store(true)
-	for conn, c := range srv.conns {
-		_ = conn.SetReadDeadline(time.Now())
-		_ = conn.SetWriteDeadline(time.Now().Add(stopTimeout))
-		if c != nil {
-			c.polling.recall()
-		}
-	}
-}
-
 // Close sends the finished replies, closes every connection and waits for the clients'
 // goroutines. The event loop must not be running.
 func (srv *Server) Close() {
 	srv.broker.Close()
-	srv.stop()
-	for _, p := range srv.pollers {
-		p.close()
-	}
-	close(srv.closed)
-	srv.serving.Wait()
-	srv.sweeping.Wait()
-}
-
-// catchUp reports whether this member has applied all acknowledged writes within a limit.
-func (srv *Server) catchUp(limit time.Duration) bool {
-	return barrier.Await(srv.node, limit, srv.closed)
+	srv.pool.Close()
+	srv.background.Wait()
 }

@@ -1,19 +1,17 @@
 package redis
 
 import (
+	"net"
 	"time"
 
 	"diskv/internal/acl"
-	"diskv/internal/resp"
 	"diskv/kv"
 	"diskv/replica"
 	"diskv/server/internal/auth"
-	"diskv/server/internal/pubsub"
+	"diskv/server/internal/command"
+	"diskv/server/internal/session"
 	"diskv/server/node"
 )
-
-// usersSpec is the command of the store that edits the users.
-var usersSpec, _ = kv.Lookup([]byte("diskv.acl"))
 
 // watchUsers loads the users, settles unconfirmed logins and enforces each edit, until the
 // server closes.
@@ -23,12 +21,12 @@ func (srv *Server) watchUsers() {
 		r := srv.users.Roster()
 		if r.Loaded && r != enforced {
 			enforced = r
-			srv.closeRevoked()
+			srv.handlers.CloseRevoked()
 		}
-		added, again := srv.unconfirmed.added, (<-chan time.Time)(nil)
-		if srv.settleLogins() || !r.Loaded {
+		added, again := srv.realm.Unsettled(), (<-chan time.Time)(nil)
+		if srv.realm.SettleLogins() || !r.Loaded {
 			srv.users.Confirm(nil)
-			if srv.settleLogins() || !r.Loaded {
+			if srv.realm.SettleLogins() || !r.Loaded {
 				added, again = nil, time.After(auth.Interval)
 			}
 		}
@@ -36,85 +34,9 @@ func (srv *Server) watchUsers() {
 		case <-r.Replaced():
 		case <-again:
 		case <-added:
-		case <-srv.closed:
+		case <-srv.pool.Closed():
 			return
 		}
-	}
-}
-
-// closeRevoked closes the connections that have lost their user or a subscribed channel.
-func (srv *Server) closeRevoked() {
-	for _, c := range srv.clients() {
-		if c.revoked() && !c.editing.Load() {
-			c.hangUp()
-		}
-	}
-}
-
-// revoked reports whether the connection must end. Any goroutine may call it.
-func (c *client) revoked() (revoked bool) {
-	state := c.shown.Load() // first, so that the roster is at least as new as the login
-	if state.visitor {
-		return false
-	}
-	u := c.server.users.Roster().Get(state.user)
-	if u == nil || kv.BirthOf(u) != state.userBorn {
-		return true
-	}
-	if c.settle() == refuted && (c.subscribed() || state.monitor || state.tracking.on) {
-		return true // any other connection only has to log in again
-	}
-	if u.Unrestricted() || !c.subscribed() {
-		return false
-	}
-	m := kv.NewMatcher(checkWork)
-	c.broker.EachTopic(&c.subs, func(kind pubsub.Kind, name string) {
-		r := acl.Request{AnyCommand: true, Channels: arguments(name), Patterns: kind == pubsub.Patterns}
-		revoked = revoked || u.Check(&r, m).Reason != acl.Allowed
-	})
-	return revoked
-}
-
-// editUsers sends an edit through the log, and waits until it holds at this member and in the cluster. The
-// reply is an error, or the number of deleted users. The words must have no password.
-func (c *client) editUsers(purpose kv.Purpose, args [][]byte) resp.Value {
-	srv := c.server
-	refusal := srv.users.AwaitCluster()
-	if refusal == "" {
-		refusal = srv.users.CheckEdit(args)
-	}
-	if srv.opts.Shardmaster() {
-		refusal = "ERR a shardmaster has only the default user, with the password of --password-file"
-	}
-	if refusal != "" {
-		return errorValue(refusal)
-	}
-	before := srv.users.Roster().Users
-	c.editing.Store(true)
-	reply := c.askLeader(purpose, append(arguments(usersSpec.Name), args...))
-	if len(reply.Elems) == 2 {
-		srv.users.AwaitVersion(reply.Elems[0].Int)
-		srv.closeRevoked()
-		reply = reply.Elems[1]
-		if failure := srv.users.Spread(before, args); failure != "" {
-			reply = errorValue(failure)
-		}
-	}
-	if !c.revoked() { // otherwise updateRights ends the connection after the reply
-		c.editing.Store(false)
-	}
-	return reply
-}
-
-// usersVersion implements DISKV.USERS. It returns the number of edits of the leader's users.
-func usersVersion(c *client, _ [][]byte) {
-	if c.isMember() {
-		c.showAsMember()
-	}
-	if version, leading := c.server.users.Version(); leading {
-		c.out = resp.AppendInt(c.out, int64(version))
-	} else {
-		c.fail("TRYAGAIN this member does not lead")
 	}
 }
 
@@ -131,4 +53,23 @@ func (srv *Server) updateUsers(r *replica.Replica) {
 			srv.aclLog.AddScript(d)
 		}
 	}
+}
+
+// Admits reports whether an HTTP request with these credentials may see as much as a command
+// shows. An empty name means the default user.
+func (srv *Server) Admits(remote net.Addr, name, password, commandName string) bool {
+	u := srv.users.Roster().Get(name)
+	spec, _ := srv.commands.Lookup([]byte(commandName))
+	return srv.realm.ShutsOut(remote) == "" && u.Accepts(acl.Hash(password)) &&
+		spec.Check(u, command.Args(commandName), kv.NewMatcher(session.CheckWork)).Reason == acl.Allowed
+}
+
+// Trusts reports whether an HTTP request proves the password of a user who may run a command.
+// A user without a password accepts any, and so proves nothing.
+func (srv *Server) Trusts(name, password string, words ...string) bool {
+	r, args := srv.users.Roster(), command.Args(words...)
+	u := r.Get(name)
+	spec, _ := srv.commands.Find(args)
+	return r.Loaded && u.Accepts(acl.Hash(password)) && !u.NoPassword() &&
+		spec.Check(u, args, kv.NewMatcher(session.CheckWork)).Reason == acl.Allowed
 }

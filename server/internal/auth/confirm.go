@@ -61,7 +61,7 @@ func (u *Users) ConfirmedSince(uptime time.Duration) bool {
 func (u *Users) AwaitConfirmation(uptime time.Duration) bool {
 	deadline := time.Now().Add(2 * u.opts.Replica.RequestTimeout)
 	for u.Confirm(nil); !u.ConfirmedSince(uptime); u.Confirm(nil) {
-		if time.Now().After(deadline) || u.stopping.Load() {
+		if time.Now().After(deadline) || u.stopping() {
 			return false
 		}
 		select {

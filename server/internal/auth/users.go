@@ -52,7 +52,7 @@ type Users struct {
 	router   *route.Router
 	files    Files
 	catalog  acl.Catalog
-	stopping *atomic.Bool
+	stopping func() bool
 	closed   <-chan struct{}
 	ended    <-chan struct{} // the event loop
 	ready    func() bool     // the member leads, or follows a leader
@@ -95,8 +95,8 @@ func (u *Users) publish(applied *acl.Users, loaded bool) {
 
 // Open publishes the users from the data directory. A shardmaster stores none, and a
 // group without a secret has no password to miss.
-// The member sets stopping when it takes no more commands, and closes closed at its end.
-func Open(n *node.Node, router *route.Router, files Files, catalog acl.Catalog, stopping *atomic.Bool, closed <-chan struct{}) (*Users, error) {
+// stopping reports whether the member takes no more commands, and closed closes at its end.
+func Open(n *node.Node, router *route.Router, files Files, catalog acl.Catalog, stopping func() bool, closed <-chan struct{}) (*Users, error) {
 	u := &Users{opts: n.Options(), node: n, router: router, files: files, catalog: catalog, stopping: stopping, closed: closed, ended: n.Done()}
 	u.ready = func() bool { return router.View().Why == "" }
 	u.questions = questions{uptime: n.Uptime, ask: u.catchUp, turn: make(chan struct{}, 1)}

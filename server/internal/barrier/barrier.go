@@ -12,6 +12,12 @@ import (
 	"diskv/server/node"
 )
 
+// Loop is the event loop of a member; see [node.Node].
+type Loop interface {
+	Post(...node.Input) bool
+	Done() <-chan struct{}
+}
+
 // Outcome is a token that passes its reply to a goroutine. It needs a capacity of 1.
 type Outcome chan replica.Reply
 
@@ -22,14 +28,14 @@ var emptyQuery = (&kv.Command{User: kv.Member, Args: [][]byte{[]byte("SELECT"), 
 
 // Begin begins an empty read. Done means that this member has applied every write that was
 // acknowledged before the call.
-func Begin(n *node.Node) Outcome {
+func Begin(n Loop) Outcome {
 	done := make(Outcome, 1)
 	n.Post(func(r *replica.Replica) { r.ReadHere(done, emptyQuery, &replica.Allowance{Bytes: 1}) })
 	return done
 }
 
 // Await waits for a barrier, and reports whether it succeeded within the limit and before stop closed.
-func Await(n *node.Node, limit time.Duration, stop <-chan struct{}) bool {
+func Await(n Loop, limit time.Duration, stop <-chan struct{}) bool {
 	select {
 	case reply := <-Begin(n):
 		return reply.Outcome == replica.Done

@@ -1,0 +1,100 @@
+// Package command describes a client's command after its name has been looked up. The session, the pipeline and
+// the handlers pass it among each other, so none of them parses it again.
+package command
+
+import (
+	"cmp"
+	"strconv"
+	"strings"
+	"time"
+
+	"diskv/internal/acl"
+	"diskv/kv"
+	"diskv/server/internal/cluster"
+	"diskv/server/monitor"
+	"diskv/server/route"
+)
+
+// Command is one input of a client. It has a refusal, a handler, or a request for the state machine.
+type Command struct {
+	kv.Resolved
+	Refusal string // error reply
+	Handler string // full name of a command outside the log, such as "client|id"
+	Failure string // error reply in place of the handler's; unlike Refusal, it does not abort a transaction
+	Request Request
+}
+
+// Request is a command of the state machine that is ready for the log, or for another member.
+type Request struct {
+	kv.Prepared
+	Encoded []byte // as a log entry or as a query; nil: not yet
+	// Fixed marks a query whose answer never changes once a member has it. A member
+	// that does not lead may answer it.
+	Fixed  bool
+	Native bool // the client has sent one of diskv's own commands
+	Step   bool // of a handler, which counts itself
+	Stats  *monitor.CommandStats
+	Begun  time.Duration // uptime
+}
+
+// Internal reports whether only members may send a command of the store. It would be a way
+// around the rules for ACL, CONFIG or keys.
+func (cmd *Command) Internal() bool {
+	s := cmd.Request.Spec
+	return s == Users || s == settingsSpec || s == evictSpec || s == feedSpec || s == followSpec || s == sourceLoginSpec || s == switchoverSpec
+}
+
+// Check decides whether a user may send a command with the right number of arguments.
+func (cmd *Command) Check(u *acl.User, work int) acl.Denial {
+	if cmd.Named == databaseSpec {
+		if d := Select.Check(u, [][]byte{[]byte(Select.Name), cmd.Args[1]}, kv.NewMatcher(work)); d.Reason != acl.Allowed {
+			return d
+		}
+	}
+	if cmd.Request.Spec != nil {
+		return cmd.Request.Check(u, kv.NewMatcher(work))
+	}
+	databases := cmp.Or(cmd.Request.Command.Databases, kv.MaxDatabases)
+	own := kv.Prepared{Spec: cmd.Spec, Command: kv.Command{Args: cmd.Args, DB: cmd.Request.Command.DB, Databases: databases}}
+	return own.Check(u, kv.NewMatcher(work))
+}
+
+// ReadsToWrite reports whether a read changes its key in Redis, like PFCOUNT.
+func (cmd *Command) ReadsToWrite() bool {
+	return cmd.Spec.Flags&kv.ReadOnly != 0 && strings.HasPrefix(cmd.Spec.KeyUse, "RW")
+}
+
+// Publishes reports whether a request is a PUBLISH or SPUBLISH that bypasses the log.
+func (req *Request) Publishes() bool {
+	return req.Spec.Flags&kv.PubSub != 0 && !req.Command.Session.IsValid()
+}
+
+// Redirect returns the error that tells a client where to repeat a request.
+func (req *Request) Redirect(d route.Destination) string {
+	switch {
+	case d.Here:
+		return "TRYAGAIN leadership or a shard has gone and come back; the command was not executed"
+	case d.Addr != "":
+		return "MOVED " + strconv.Itoa(int(req.Shard)) + " " + req.movedAddress(d.Addr)
+	default:
+		return d.Refusal
+	}
+}
+
+// movedAddress returns an address for MOVED. Redis writes an IPv6 host without brackets. The
+// members, tools and Go clients of release 0.1 need them, and their commands reveal them.
+func (req *Request) movedAddress(address string) string {
+	if req.Native || !strings.HasPrefix(address, "[") {
+		return address
+	}
+	host, port := cluster.HostPort(address)
+	return host + ":" + strconv.Itoa(port)
+}
+
+// Args returns words as the arguments of a command.
+func Args(words ...string) (args [][]byte) {
+	for _, word := range words {
+		args = append(args, []byte(word))
+	}
+	return args
+}

@@ -1,0 +1,209 @@
+package conn
+
+import (
+	"bufio"
+	"io"
+	"log/slog"
+	"net"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/internal/push"
+	"diskv/replica"
+	"diskv/server/config"
+	"diskv/server/internal/settings"
+	"diskv/server/internal/stats"
+	"diskv/server/node"
+	"diskv/tests/bubble"
+)
+
+// fakeLoop executes a batch at once.
+type fakeLoop struct {
+	pool    *Pool
+	started time.Time
+	mu      sync.Mutex
+}
+
+func (l *fakeLoop) Run(inputs ...node.Input) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, in := range inputs {
+		in(nil)
+	}
+	l.pool.EndRound()
+	return true
+}
+
+func (l *fakeLoop) Post(inputs ...node.Input) bool { return l.Run(inputs...) }
+func (l *fakeLoop) AfterRound(func()) bool         { return false }
+func (l *fakeLoop) Uptime() time.Duration          { return time.Since(l.started) + 1 }
+func (l *fakeLoop) Logger() *slog.Logger           { return slog.New(slog.DiscardHandler) }
+
+// echo answers each command with its first word. The word "call" runs a function of the test first.
+type echo struct {
+	conn   *Conn
+	call   func(*Conn)
+	word   string
+	err    error
+	batch  []string
+	polled atomic.Int64
+}
+
+func (e *echo) Take(args [][]byte, err error) {
+	e.err = err
+	if err == nil {
+		e.word = string(args[0])
+	}
+}
+
+func (e *echo) Do() {
+	if e.err != nil {
+		e.word = e.conn.In.Farewell(e.err)
+		e.conn.Quit()
+	} else if e.word == "call" {
+		e.call(e.conn)
+	}
+	e.batch = append(e.batch, e.word)
+	e.Finish()
+}
+
+func (e *echo) Try() bool {
+	if e.err != nil || e.word == "call" {
+		return false
+	}
+	e.polled.Add(1)
+	e.batch = append(e.batch, e.word)
+	return true
+}
+
+func (e *echo) Finish() {
+	for _, word := range e.batch {
+		e.conn.Out.Append([]byte(word + "\n"))
+	}
+	e.batch = nil
+}
+
+func (e *echo) TryFinish(time.Duration) bool {
+	e.Finish()
+	return true
+}
+
+func (e *echo) Batch() (int, node.Input) {
+	return len(e.batch), func(*replica.Replica) { e.conn.BatchDone() }
+}
+
+func (e *echo) WantsMore() bool { return false }
+func (e *echo) AwaitMore() bool { return false }
+func (e *echo) Pollable() bool  { return true }
+func (e *echo) Traits() Traits  { return Traits{} }
+func (e *echo) YieldToReply()   {}
+func (e *echo) Quit()           {}
+
+// testAccount is the limit of each account of memory.
+const testAccount = 8 << 20
+
+// peer is the client's end of a served connection.
+type peer struct {
+	*echo
+	t      *testing.T
+	socket net.Conn
+	lines  *bufio.Scanner
+}
+
+func connect(t *testing.T, call func(*Conn)) *peer {
+	t.Helper()
+	o := &config.Options{Dir: t.TempDir(), Listen: "127.0.0.1:0", Group: 1, MaxMemoryBytes: 1 << 30}
+	require.NoError(t, o.Complete())
+	loop := &fakeLoop{started: time.Now()}
+	pool, err := NewPool(Env{
+		Loop: loop, Options: o, Settings: settings.New(), Traffic: new(stats.Traffic),
+		Sockets: new(atomic.Int64), Unsent: new(atomic.Int64), SlowClients: new(atomic.Int64),
+	}, func(func() int64, int64) func() int64 { return func() int64 { return testAccount } })
+	require.NoError(t, err)
+	loop.pool = pool
+	go pool.Sweep(func() {})
+
+	near, far := bubble.Connect(t)
+	e := &echo{conn: pool.NewConn(far, nil), call: call}
+	e.conn.Attach(e)
+	e.conn.SetLoggedIn(true)
+	pool.Accept(far, false, func(net.Conn) {
+		defer far.Close()
+		defer e.conn.Release()
+		e.conn.Serve()
+	})
+	t.Cleanup(func() {
+		pool.Stop()
+		pool.Wait()
+		pool.Close()
+		require.Zero(t, pool.partial.total.Load()+pool.Unsent.Load()+pool.pushed.Bytes(), "memory of a client that is gone")
+	})
+	return &peer{e, t, near, bufio.NewScanner(near)}
+}
+
+func (p *peer) send(text string) {
+	p.t.Helper()
+	_, err := io.WriteString(p.socket, text)
+	require.NoError(p.t, err)
+}
+
+// next returns the next line, or "closed".
+func (p *peer) next() string {
+	if !p.lines.Scan() {
+		return "closed"
+	}
+	return p.lines.Text()
+}
+
+func TestPollerAndGoroutineTakeTurns(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		p := connect(t, func(*Conn) {})
+		for range 3 {
+			for range 2 * pollAfter {
+				p.send("a\r\n")
+				require.Equal(t, "a", p.next())
+			}
+			p.send("b\r\ncall\r\nc\r\n")
+			require.Equal(t, []string{"b", "call", "c"}, []string{p.next(), p.next(), p.next()})
+		}
+		require.Equal(t, pollerCount() > 0, p.polled.Load() > 0)
+	})
+}
+
+func TestMessageWaitsForTheReplyUnderWay(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		p := connect(t, func(c *Conn) {
+			c.Push(&push.Message{Body: []byte("during\n")})
+			time.Sleep(10 * time.Millisecond)
+		})
+		p.send("call\r\n")
+		require.Equal(t, []string{"call", "during"}, []string{p.next(), p.next()})
+		p.conn.Push(&push.Message{Body: []byte("idle\n")})
+		require.Equal(t, "idle", p.next())
+	})
+}
+
+func TestWholePipelineMayPrecedeItsFirstRead(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		p, word := connect(t, nil), strings.Repeat("x", 1000)
+		p.send(strings.Repeat(word+"\r\n", 3000))
+		for range 3000 {
+			require.Equal(t, word, p.next())
+		}
+	})
+}
+
+func TestBrokenProtocolEndsTheConnectionAfterEarlierReplies(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		p := connect(t, nil)
+		p.send("a\r\n*1\r\n?\r\nb\r\n")
+		require.Equal(t, "a", p.next())
+		require.Contains(t, p.next(), "Protocol error")
+		require.Equal(t, "closed", p.next())
+	})
+}

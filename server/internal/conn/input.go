@@ -1,0 +1,354 @@
+package conn
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"sync/atomic"
+	"time"
+
+	"diskv/internal/resp"
+	"diskv/replica"
+	"diskv/server/node"
+	"diskv/server/transport"
+)
+
+// partialCommands bounds the memory of commands and transactions that have arrived only
+// in part.
+//
+// Above the limit, only one client at a time may go on with a large command. So that
+// command completes and frees its memory. Small commands always pass. A client that keeps
+// such memory for partialTime loses its connection, unless a long command makes progress:
+// its own, or the one that it waits for.
+type partialCommands struct {
+	limit     func() int64
+	total     atomic.Int64  // bytes, of all clients
+	overdraft chan struct{} // holds an element while a client reads above the limit
+
+	progress  atomic.Pointer[time.Time] // of a long command with the overdraft; nil: none yet
+	executing atomic.Bool               // that command is complete, and waits for its reply
+}
+
+// movedAt returns the last time at which the client with the overdraft has made progress.
+func (p *partialCommands) movedAt() time.Time {
+	if p.executing.Load() {
+		return time.Now()
+	}
+	return *cmp.Or(p.progress.Load(), new(time.Time))
+}
+
+const (
+	partialTime = 5 * time.Second
+	// A command counts above countedCommand bytes, and may wait above largeCommand.
+	countedCommand = 16 << 10
+	largeCommand   = 80 << 10
+	// progressBytes of a command above splitBytes count as progress.
+	progressBytes = 1 << 20
+)
+
+// A command above splitBytes goes through the log in pieces. While it is under way, its member has
+// up to three copies: the encoding, the pieces in the state, and the new value. So such a command
+// keeps its turn in [partialCommands] until its execution has ended.
+const splitBytes = replica.WindowPieces * replica.DefaultPieceBytes
+
+var errEvicted = errors.New("incomplete commands take too much memory (--max-memory), and this one was not executed: connect again")
+
+var errQueryBuffer = errors.New("the command exceeds client-query-buffer-limit, and was not executed")
+
+// Input reads a connection on the client's goroutine. A client may be silent for any time
+// between two commands, but not in the middle of one.
+type Input struct {
+	conn      *Conn
+	pool      *Pool
+	reader    *resp.CommandReader
+	queued    int          // memory of the commands that the service keeps for a transaction
+	timed     bool         // a deadline is set
+	held      atomic.Int64 // this client's part of partialCommands.total
+	since     time.Time    // start of the current command's part in held; zero: none
+	fresh     int          // bytes of a long command since its last progress
+	overdrawn bool         // this client has the overdraft
+	ahead     net.Buffers  // see readAhead; it counts in partialCommands.total
+
+	buffered atomic.Int64 // bytes of further commands while the goroutine waits
+	reading  atomic.Bool  // the goroutine waits for bytes
+	timeouts timeouts
+}
+
+// Read reads from the connection. It sets the deadline before it checks stopping, and
+// the server sets stopping before it changes the deadlines. So no client misses a stop.
+func (in *Input) Read(b []byte) (int, error) {
+	var due time.Time
+	if in.reader.Partial() {
+		in.conn.DelayPolling()
+		due = time.Now().Add(in.pool.Options.CommandTimeout)
+	}
+	for {
+		if err := in.admit(); err != nil {
+			return 0, err
+		}
+		deadline := due
+		if in.held.Load() > 0 && (due.IsZero() || time.Until(due) > time.Second) {
+			deadline = time.Now().Add(time.Second) // to look at the limit again
+		}
+		if in.timed || !deadline.IsZero() {
+			if err := in.conn.socket.SetReadDeadline(deadline); err != nil {
+				return 0, err
+			}
+			in.timed = !deadline.IsZero()
+		}
+		if in.pool.stopping.Load() {
+			return 0, node.ErrStopped
+		}
+		if len(in.ahead) > 0 {
+			n, _ := in.ahead.Read(b)
+			in.pool.partial.total.Add(-int64(n))
+			return n, nil
+		}
+		in.buffered.Store(int64(in.reader.Buffered()))
+		in.reading.Store(true)
+		n, err := in.conn.socket.Read(b)
+		in.reading.Store(false)
+		in.buffered.Store(0)
+		if deadline.Equal(due) || !errors.Is(err, os.ErrDeadlineExceeded) {
+			in.conn.countRead(n)
+			in.recordProgress(n)
+			return n, err
+		}
+	}
+}
+
+// Large reports whether the present command or transaction is above splitBytes.
+func (in *Input) Large() bool { return in.held.Load() > splitBytes }
+
+// recordProgress gives a long command more time while its bytes keep arriving.
+func (in *Input) recordProgress(n int) {
+	if !in.Large() {
+		return
+	}
+	in.fresh += n
+	if in.fresh < progressBytes {
+		return
+	}
+	in.fresh, in.since = 0, time.Now()
+	if in.overdrawn {
+		in.pool.partial.progress.Store(new(in.since))
+	}
+}
+
+// Arrives waits for bytes for a time, and reports whether any have come.
+func (in *Input) Arrives(within time.Duration) bool {
+	if len(in.ahead) > 0 {
+		return in.reader.Fill(in) == nil
+	}
+	in.timed = true
+	return in.conn.socket.SetReadDeadline(time.Now().Add(within)) == nil && in.reader.Fill(countedReader{in.conn}) == nil
+}
+
+// readAhead reads commands into memory while a write waits for the client, until stop is
+// called. Many libraries send a whole pipeline before they read a reply. Both sides would
+// otherwise wait for each other.
+func (in *Input) readAhead() (stop func()) {
+	all, done := &in.pool.partial, make(chan struct{})
+	_ = in.conn.socket.SetReadDeadline(time.Time{})
+	in.timed = true
+	timer := time.AfterFunc(20*time.Millisecond, func() {
+		defer close(done)
+		for buf := make([]byte, 16<<10); all.total.Load() < all.limit()/2; {
+			n, err := io.ReadFull(in.conn.socket, buf)
+			if n > 0 {
+				in.ahead = append(in.ahead, bytes.Clone(buf[:n]))
+				all.total.Add(int64(n))
+				in.conn.countRead(n)
+			}
+			if err != nil {
+				return
+			}
+		}
+	})
+	return func() {
+		if !timer.Stop() {
+			_ = in.conn.socket.SetReadDeadline(time.Now())
+			<-done
+		}
+	}
+}
+
+// WatchEnd calls ended when either side closes the connection, when the server stops, or at
+// the latest in stop. It reads nothing.
+func (in *Input) WatchEnd(ended func()) (stop func()) {
+	done := make(chan struct{})
+	_ = in.conn.socket.SetReadDeadline(time.Time{})
+	in.timed = true
+	go func() {
+		defer close(done)
+		if !in.pool.stopping.Load() { // checked last, as in Read
+			in.conn.raw.AwaitHangUp()
+		}
+		ended()
+	}()
+	return func() {
+		_ = in.conn.socket.SetReadDeadline(time.Now())
+		<-done
+	}
+}
+
+// drain drops input for a short time after the last reply. Closing a socket with unread bytes
+// resets the connection, and the client could lose that reply.
+func (in *Input) drain() {
+	const patience, most = 100 * time.Millisecond, 128 << 10
+	if half, ok := in.conn.socket.(interface{ CloseWrite() error }); ok {
+		_ = half.CloseWrite()
+	}
+	if in.conn.socket.SetReadDeadline(time.Now().Add(patience)) == nil {
+		_, _ = io.CopyN(io.Discard, in.conn.socket, most)
+	}
+}
+
+// close frees the memory of a client that is gone.
+func (in *Input) close() {
+	n, _ := in.ahead.WriteTo(io.Discard)
+	in.pool.partial.total.Add(-n)
+	in.Release()
+}
+
+// admit counts the client's memory, and waits until the client may read more.
+func (in *Input) admit() error {
+	all := &in.pool.partial
+	held := int64(in.reader.Held() + in.queued)
+	if held <= countedCommand {
+		in.Release()
+		return nil
+	}
+	if int64(in.reader.Held()) > in.pool.Settings.QueryBuffer.Load() && !in.conn.service.Traits().Link {
+		in.pool.Traffic.OversizedInputs.Add(1)
+		return errQueryBuffer
+	}
+	all.total.Add(held - in.held.Swap(held))
+	if in.since.IsZero() {
+		in.since = time.Now()
+	}
+	for all.total.Load() > all.limit() && !in.pool.stopping.Load() {
+		if moved := all.movedAt(); !in.overdrawn && held > largeCommand && moved.After(in.since) {
+			in.since = moved
+		}
+		switch {
+		case time.Since(in.since) > partialTime:
+			in.Release()
+			in.pool.Traffic.Evicted.Add(1)
+			return errEvicted
+		case in.overdrawn || held <= largeCommand:
+			return nil
+		}
+		select {
+		case all.overdraft <- struct{}{}:
+			in.overdrawn = true
+		case <-time.After(20 * time.Millisecond):
+		}
+	}
+	return nil
+}
+
+// EndTurn lets another client read above the limit, after a whole command or transaction. Its memory counts until the next read.
+func (in *Input) EndTurn() {
+	in.since = time.Time{}
+	if !in.overdrawn {
+		return
+	}
+	all := &in.pool.partial
+	if all.executing.Load() {
+		all.progress.Store(new(time.Now()))
+		all.executing.Store(false)
+	}
+	in.overdrawn = false
+	<-all.overdraft
+}
+
+// Release removes the client from the account.
+func (in *Input) Release() {
+	if in.held.Load() != 0 {
+		in.pool.partial.total.Add(-in.held.Swap(0))
+		in.EndTurn()
+	}
+}
+
+// KeepTurn tells the waiting clients that a large command is complete, and is being executed.
+func (in *Input) KeepTurn() {
+	if in.overdrawn {
+		in.pool.partial.executing.Store(true)
+	}
+}
+
+// SetQueued records the memory of the commands that the service keeps for a transaction.
+func (in *Input) SetQueued(bytes int) { in.queued = bytes }
+
+// SetWaiting shows the unread commands in CLIENT LIST while the service waits.
+func (in *Input) SetWaiting(waiting bool) {
+	unread := 0
+	if waiting {
+		unread = in.reader.Buffered()
+	}
+	in.buffered.Store(int64(unread))
+}
+
+// Partial reports whether any bytes of a further command have been read.
+func (in *Input) Partial() bool { return in.reader.Partial() }
+
+// Ready reports whether a whole further command has been read.
+func (in *Input) Ready() bool { return in.reader.Ready() }
+
+// Farewell returns the last reply for a client whose input has failed, or "" if it gets none.
+func (in *Input) Farewell(err error) string {
+	var protocol *resp.ProtocolError
+	switch {
+	case errors.As(err, &protocol):
+		return "ERR " + protocol.Error()
+	case errors.Is(err, os.ErrDeadlineExceeded) && !in.pool.stopping.Load():
+		return fmt.Sprintf("ERR Protocol error: half a command and then nothing for %v", in.pool.Options.CommandTimeout)
+	case errors.Is(err, errQueryBuffer):
+		return "ERR " + errQueryBuffer.Error()
+	case errors.Is(err, errEvicted):
+		return "TRYAGAIN " + errEvicted.Error()
+	}
+	return ""
+}
+
+// gather reads on in a pipeline that is longer than the client's buffer, so that its writes
+// share one fsync. It takes only bytes that have arrived, and reports whether there were any.
+func (in *Input) gather() bool {
+	// Only [Input.Read] counts large commands, and keeps the order of bytes that were read ahead.
+	if !in.reader.Partial() || in.reader.Held() > countedCommand || len(in.ahead) > 0 {
+		return false
+	}
+	if transport.IsEncrypted(in.conn.socket) || in.pool.stopping.Load() {
+		return false
+	}
+	return in.reader.Fill(arrivedReader{in.conn}) == nil
+}
+
+// countedReader reads the connection without a deadline of its own.
+type countedReader struct{ *Conn }
+
+func (r countedReader) Read(b []byte) (int, error) {
+	n, err := r.socket.Read(b)
+	if n > 0 {
+		r.countRead(n)
+	}
+	return n, err
+}
+
+// arrivedReader reads an unencrypted connection without waiting. The next ordinary read meets an error
+// or the end again.
+type arrivedReader struct{ *Conn }
+
+func (r arrivedReader) Read(b []byte) (int, error) {
+	n, err := r.raw.ReadNow(b)
+	if err != nil {
+		return 0, err
+	}
+	r.countRead(n)
+	return n, nil
+}

@@ -1,0 +1,189 @@
+package conn
+
+import (
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"diskv/internal/resp"
+	"diskv/server/internal/settings"
+	"diskv/server/transport"
+)
+
+// FlushBytes is the size at which a client sends its replies.
+const FlushBytes = 64 << 10
+
+// Output holds the replies and messages that have not left yet. A position in it is valid until the next Send or Flush.
+type Output struct {
+	conn        *Conn
+	pool        *Pool
+	buf         []byte
+	kept        int // capacity of buf that outlasts a write, if above FlushBytes
+	pushes      pushQueue
+	beforeWrite func() // runs once; guarded by pushes.sending
+
+	unsent  atomic.Int64 // the client's part of [Env.Unsent]
+	pinned  atomic.Int64 // bytes outside buf that count as unsent
+	writing atomic.Int64 // uptime in ns at the start of a write that waits for the client; 0: none
+}
+
+// Append adds encoded replies.
+func (o *Output) Append(b []byte) { o.buf = append(o.buf, b...) }
+
+// AppendRESP2 adds a RESP3 reply in the form of RESP2.
+func (o *Output) AppendRESP2(resp3 []byte) {
+	if len(resp3) >= FlushBytes {
+		o.buf = slices.Grow(o.buf, len(resp3)) // small steps would leave four times as much garbage
+	}
+	o.buf = resp.AppendRESP2(o.buf, resp3)
+}
+
+// AppendBulk adds a string.
+func (o *Output) AppendBulk(b []byte) { o.buf = resp.AppendBulk(o.buf, b) }
+
+// Spare returns an empty slice in which the caller can encode the argument of the next Append.
+func (o *Output) Spare() []byte { return o.buf[len(o.buf):] }
+
+// Len returns the position behind the last reply.
+func (o *Output) Len() int { return len(o.buf) }
+
+// Since returns the replies from a position on.
+func (o *Output) Since(position int) []byte { return o.buf[min(position, len(o.buf)):] }
+
+// Truncate drops the replies from a position on.
+func (o *Output) Truncate(position int) { o.buf = o.buf[:min(position, len(o.buf))] }
+
+// Keep lets a buffer of up to so many bytes outlast its write, for a client that will need it again.
+func (o *Output) Keep(bytes int) { o.kept = bytes }
+
+// Flush sends the replies and then the queued messages, and lets later messages leave at once. It returns false after an error.
+func (o *Output) Flush() bool {
+	o.LockWriter()
+	defer o.unlockWriter()
+	o.takePushes()
+	return o.Send()
+}
+
+// Send sends the replies, but no message. It returns false after an error. The caller has locked the writer.
+func (o *Output) Send() bool { return o.send(max(o.kept, FlushBytes)) }
+
+// SendPart is Send within a long reply. It keeps the buffer for the next part.
+func (o *Output) SendPart() bool { return o.send(4 * FlushBytes) }
+
+func (o *Output) send(kept int) bool {
+	c := o.conn
+	o.prepareWrite()
+	if s := c.unauthenticated(); s != nil {
+		s.Charge(len(o.buf))
+	}
+	if len(o.buf) >= FlushBytes || !o.trySend() {
+		c.DelayPolling()
+		if c.loggedIn { // an unauthenticated client gets no more memory
+			defer c.In.readAhead()()
+		}
+	}
+	ok := o.write(o.buf)
+	o.SetUnsent(0)
+	if cap(o.buf) > kept {
+		o.buf = nil
+	}
+	o.buf = o.buf[:0]
+	return ok
+}
+
+// trySend sends as much as the socket takes at once, and reports whether that was all.
+func (o *Output) trySend() bool {
+	if len(o.buf) > 0 && !transport.IsEncrypted(o.conn.socket) {
+		n, _ := o.conn.raw.WriteNow(o.buf) // the next write meets the error again
+		o.conn.countWrite(n)
+		o.buf = o.buf[:copy(o.buf, o.buf[n:])]
+	}
+	return len(o.buf) == 0
+}
+
+// BeforeNextWrite keeps all further replies and messages from the client until wait has returned. Of several
+// calls before one write, the last one counts.
+func (c *Conn) BeforeNextWrite(wait func()) {
+	c.Out.LockWriter()
+	c.Out.beforeWrite = wait
+}
+
+func (o *Output) prepareWrite() {
+	if wait := o.beforeWrite; wait != nil {
+		o.beforeWrite = nil
+		wait()
+	}
+}
+
+// write sends bytes to the client. It returns false after an error.
+func (o *Output) write(b []byte) bool {
+	if len(b) == 0 {
+		return true
+	}
+	if o.DropOversized(len(b)) {
+		return false
+	}
+	o.SetUnsent(len(b))
+	o.writing.Store(int64(o.pool.Loop.Uptime()))
+	defer o.writing.Store(0)
+	for len(b) > 0 {
+		n, err := o.writePart(b)
+		o.conn.countWrite(n)
+		if err != nil {
+			return false
+		}
+		b = b[n:]
+	}
+	return true
+}
+
+// writePart sends the beginning of b. With a ReplyTimeout the part is small, so that a client
+// that reads steadily meets each deadline.
+func (o *Output) writePart(b []byte) (int, error) {
+	part, deadline := b, time.Time{}
+	if timeout := o.pool.Options.ReplyTimeout; timeout > 0 {
+		part, deadline = b[:min(len(b), FlushBytes)], time.Now().Add(timeout)
+	}
+	if err := o.conn.socket.SetWriteDeadline(deadline); err != nil {
+		return 0, err
+	}
+	if o.pool.stopping.Load() { // checked last, as in Input.Read
+		part = b
+		_ = o.conn.socket.SetWriteDeadline(time.Now().Add(stopTimeout))
+	}
+	return o.conn.socket.Write(part)
+}
+
+// SetUnsent records the bytes of replies that the client has not read. Small replies do not
+// count, because the socket buffer soon takes them.
+func (o *Output) SetUnsent(bytes int) {
+	if bytes < FlushBytes {
+		bytes = 0
+	}
+	bytes += int(o.pinned.Load())
+	if o.unsent.Load() != int64(bytes) {
+		o.pool.Unsent.Add(int64(bytes) - o.unsent.Swap(int64(bytes)))
+	}
+}
+
+// Pin makes memory outside the buffer count in every later SetUnsent. Any goroutine may call both.
+func (o *Output) Pin(bytes int64) { o.pinned.Store(bytes) }
+
+// DropOversized disconnects the client if replies of this size reach the hard limit of normal
+// clients, and reports whether it did.
+func (o *Output) DropOversized(bytes int) bool {
+	if !o.pool.Settings.Output[settings.Normal].Load().Exceeded(int64(bytes)) || o.conn.service.Traits().Subscribed || o.conn.service.Traits().Member {
+		return false
+	}
+	o.conn.dropSlow()
+	return true
+}
+
+// maxWithheld is the highest hard limit below which a long reply leaves only when it is complete.
+const maxWithheld = 4 << 20
+
+// Withholds reports whether a long reply must wait until it is complete. The client then gets no part of an oversized reply.
+func (o *Output) Withholds() bool {
+	hard := o.conn.outputLimit().Hard
+	return hard > 0 && hard <= maxWithheld
+}

@@ -1,0 +1,209 @@
+package conn
+
+import (
+	"cmp"
+	"net"
+	"slices"
+	"time"
+
+	"diskv/server/internal/settings"
+	"diskv/server/lobby"
+	"diskv/server/node"
+	"diskv/server/transport"
+)
+
+// This file closes the connections that exceed a limit of memory or of time. Those of members are exempt from the
+// settings timeout, tcp-keepalive and client-output-buffer-limit.
+
+const (
+	// SlowTime is the time that every client gets to read its replies.
+	SlowTime = time.Second
+	// congestionChecks is the number of times in SlowTime that a congested member looks for slow clients.
+	congestionChecks = 8
+)
+
+// UnsentLimit returns the memory for the unsent replies of all clients.
+func (p *Pool) UnsentLimit() int64 { return p.unsentLimit() }
+
+// SetCongested tells the pool whether the member executes nothing until unsent replies have left.
+func (p *Pool) SetCongested(congested bool) {
+	p.congested.Store(congested)
+	signal(p.congestion)
+}
+
+// Sweep enforces the limits of clients until the pool closes. It also calls eachSecond, so that an idle member wakes only once.
+func (p *Pool) Sweep(eachSecond func()) {
+	var check <-chan time.Time // nil without a congestion
+	checks := 0                // within the congestion
+	for tick := node.NextSecond(); ; {
+		select {
+		case <-p.congestion:
+			check, checks = nil, 0
+			if p.congested.Load() {
+				check = time.Tick(SlowTime / congestionChecks)
+			}
+		case <-check:
+			checks++
+			if len(p.congestion) == 0 {
+				p.closeSlow(p.Loop.Uptime(), checks >= 2*congestionChecks)
+			}
+		case <-tick:
+			tick = node.NextSecond()
+			p.closeSlow(p.Loop.Uptime(), false)
+			p.evictClients()
+			p.closeTimedOut()
+			eachSecond()
+		case <-p.pushed.Tightened():
+			p.closeBacklogged()
+		case <-p.closed:
+			return
+		}
+	}
+}
+
+// closeSlow disconnects slow clients when unsent replies take most of their memory
+// limit. It begins with the largest unsent replies. With all, a client need not be writing: it may
+// keep its replies until the congested member has executed its next command.
+func (p *Pool) closeSlow(now time.Duration, all bool) {
+	total, limit := p.Unsent.Load(), p.UnsentLimit()
+	if total < limit/4*3 {
+		return
+	}
+	var slow []*Conn
+	for _, served := range p.all() {
+		if since := served.Out.writing.Load(); since != 0 && now-time.Duration(since) >= SlowTime || all && served.Out.unsent.Load() > 0 {
+			slow = append(slow, served)
+		}
+	}
+	slices.SortFunc(slow, func(a, b *Conn) int { return cmp.Compare(b.Out.unsent.Load(), a.Out.unsent.Load()) })
+	closed := 0
+	for ; closed < len(slow) && total >= limit/2; closed++ {
+		total -= slow[closed].Out.unsent.Load()
+		slow[closed].HangUp()
+	}
+	if closed > 0 {
+		p.SlowClients.Add(int64(closed))
+		p.Loop.Logger().Warn("clients that do not read their replies were disconnected", "clients", closed, "limit", limit)
+	}
+}
+
+// dropSlow disconnects a client that has too many unsent replies or messages.
+func (c *Conn) dropSlow() {
+	c.pool.SlowClients.Add(1)
+	c.pool.Loop.Logger().Warn("a client that does not read its messages was disconnected: see client-output-buffer-limit", "client", c.addr)
+	c.HangUp()
+	c.Out.pushes.Close()
+}
+
+// closeBacklogged disconnects the clients with the longest queues, until the messages take
+// at most half of their memory.
+func (p *Pool) closeBacklogged() {
+	clients, backlog := p.all(), make(map[*Conn]int64)
+	for _, c := range clients {
+		backlog[c] = c.Out.pushes.Bytes()
+	}
+	slices.SortFunc(clients, func(a, b *Conn) int { return cmp.Compare(backlog[b], backlog[a]) })
+	for _, c := range clients {
+		if backlog[c] == 0 || !p.pushed.Tight() {
+			return
+		}
+		c.HangUp()
+		if c.Out.pushes.Close() {
+			c.dropSlow()
+		}
+	}
+}
+
+// timeouts counts the sweeps in a row that have found a client idle, or above its soft limit.
+// Only the sweeper uses it.
+type timeouts struct {
+	heard      int64 // Conn.heard at the last sweep
+	idle, soft int64
+}
+
+// closeTimedOut disconnects the clients that have been idle or backlogged for too long. The
+// sweeper calls it once a second.
+func (p *Pool) closeTimedOut() {
+	timeout := p.Settings.IdleTimeout.Load()
+	if timeout == 0 && p.Unsent.Load()+p.pushed.Bytes() == 0 && !p.timing {
+		return // an idle member need not visit its clients
+	}
+	p.timing = false
+	for _, c := range p.all() {
+		o, heard, limit := &c.In.timeouts, c.heard.Load(), c.outputLimit()
+		o.idle = countIf(o.idle, timeout > 0 && heard == o.heard && c.idles())
+		o.soft = countIf(o.soft, limit.Soft != 0 && c.Out.unsent.Load()+c.Out.pushes.Bytes() >= limit.Soft)
+		o.heard = heard
+		p.timing = p.timing || o.idle+o.soft > 0
+		switch {
+		case o.idle > timeout:
+			p.Loop.Logger().Debug("an idle client was disconnected: see timeout", "client", c.addr)
+			c.HangUp()
+		case o.soft > limit.Seconds:
+			c.dropSlow()
+		}
+	}
+}
+
+func countIf(n int64, holds bool) int64 {
+	if !holds {
+		return 0
+	}
+	return n + 1
+}
+
+// idles reports whether the client neither waits for a reply nor listens for messages.
+func (c *Conn) idles() bool {
+	t := c.service.Traits()
+	reading := c.In.reading.Load() || c.polling.state.Load() == idle
+	return reading && !t.Waiting && !t.Monitor && !t.Subscribed && !t.Member
+}
+
+var noOutputLimit = new(settings.OutputLimit)
+
+// outputLimit returns the limit of the client's class. Any goroutine may call it.
+func (c *Conn) outputLimit() *settings.OutputLimit {
+	switch t := c.service.Traits(); {
+	case t.Member:
+		return noOutputLimit
+	case t.Subscribed:
+		return c.pool.Settings.Output[settings.PubSub].Load()
+	}
+	return c.pool.Settings.Output[settings.Normal].Load()
+}
+
+// KeepAlive applies tcp-keepalive to a new client. As in Redis, a dead one is gone after twice
+// that time.
+func (p *Pool) KeepAlive(conn net.Conn) {
+	socket := transport.Socket(conn)
+	if waiting, ok := socket.(*lobby.Conn); ok {
+		socket = waiting.Conn
+	}
+	tcp, ok := socket.(*net.TCPConn)
+	if n := p.Settings.KeepAlive.Load(); ok && n != settings.DefaultKeepAlive {
+		silence := time.Duration(n) * time.Second
+		_ = tcp.SetKeepAliveConfig(net.KeepAliveConfig{Enable: n > 0, Idle: silence, Interval: silence / 3, Count: 3})
+	}
+}
+
+// evictClients disconnects the clients with the largest buffers, until the rest fits into
+// maxmemory-clients.
+func (p *Pool) evictClients() {
+	limit := p.Settings.ClientMemory.Load()
+	if limit == 0 {
+		return
+	}
+	clients, memory, total := p.all(), make(map[*Conn]int64), int64(0)
+	for _, c := range clients {
+		if !c.service.Traits().NoEvict {
+			memory[c] = c.In.held.Load() + c.Out.unsent.Load() + c.Out.pushes.Bytes()
+			total += memory[c]
+		}
+	}
+	slices.SortFunc(clients, func(a, b *Conn) int { return cmp.Compare(memory[b], memory[a]) })
+	for i := 0; total > limit; i++ {
+		total -= memory[clients[i]]
+		p.Traffic.Evicted.Add(1)
+		clients[i].HangUp()
+	}
+}

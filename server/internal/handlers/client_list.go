@@ -1,0 +1,102 @@
+package handlers
+
+import (
+	"iter"
+	"slices"
+	"strings"
+
+	"diskv/internal/resp"
+	"diskv/server/internal/clientlist"
+	"diskv/server/internal/command"
+)
+
+// This file has the commands that describe and close connections.
+
+func clientInfo(c *Client, _ [][]byte) {
+	c.session.Show()
+	c.reply(resp.AppendVerbatim(nil, "txt", c.session.Info().String()+"\n"))
+}
+
+// clientList implements CLIENT LIST [filter ...].
+func clientList(c *Client, args [][]byte) {
+	if len(args) == 3 {
+		c.fail(errSyntax)
+		return
+	}
+	filter, ok := parseFilter(c, args[2:])
+	if !ok {
+		return
+	}
+	var w strings.Builder
+	for _, info := range neighbours(c, filter) {
+		w.WriteString(info.String())
+		w.WriteByte('\n')
+	}
+	for _, reply := range askOthers(c, args) {
+		if reply.Kind == resp.KindVerbatim {
+			w.Write(reply.Str)
+		}
+	}
+	c.reply(resp.AppendVerbatim(nil, "txt", w.String()))
+}
+
+// clientKill implements CLIENT KILL address, and CLIENT KILL filter [filter ...].
+func clientKill(c *Client, args [][]byte) {
+	old := len(args) == 3
+	options := slices.Concat(command.Args("SKIPME", "yes"), args[2:])
+	if old {
+		options = append(command.Args("ADDR"), args[2])
+	}
+	filter, ok := parseFilter(c, options)
+	if !ok {
+		return
+	}
+	var n int64
+	for o := range neighbours(c, filter) {
+		n++
+		if o == c {
+			c.conn.Quit() // after the reply
+		} else {
+			o.conn.HangUp()
+		}
+	}
+	if oneID := len(args) == 4 && filter["ID"] != nil; n == 0 || !oneID {
+		for _, reply := range askOthers(c, args) {
+			n += reply.Int + int64(boolInt(reply.Kind == resp.KindSimple))
+		}
+	}
+	switch {
+	case !old:
+		c.integer(n)
+	case n == 0:
+		c.fail("ERR No such client")
+	default:
+		c.ok()
+	}
+}
+
+// parseFilter reads the filter of a command, or answers with an error.
+func parseFilter(c *Client, args [][]byte) (_ clientlist.Filter, ok bool) {
+	hasUser := func(name string) bool { return c.member.Users.Roster().Named(name) != nil }
+	filter, refusal := clientlist.Parse(&clientlist.Asker{ID: c.session.ID, Databases: c.member.Cluster.Databases(), HasUser: hasUser}, args)
+	if refusal != "" {
+		c.fail(refusal)
+	}
+	return filter, refusal == ""
+}
+
+// neighbours yields the connections that CLIENT LIST and KILL cover at this member: those of
+// clients at the same port that pass the filter.
+func neighbours(c *Client, filter clientlist.Filter) iter.Seq2[*Client, *clientlist.Info] {
+	c.session.Show()
+	return func(yield func(*Client, *clientlist.Info) bool) {
+		for _, o := range c.member.clients.all() {
+			if o.session.Sentinel != c.session.Sentinel || o.session.FromMember() || o.conn.Closed() {
+				continue
+			}
+			if info := o.session.Info(); filter.Includes(info) && !yield(o, info) {
+				return
+			}
+		}
+	}
+}

@@ -1,0 +1,96 @@
+package handlers
+
+import (
+	"slices"
+	"strconv"
+
+	"diskv/internal/acl"
+	"diskv/internal/resp"
+	"diskv/kv"
+	"diskv/server/internal/auth"
+	"diskv/server/internal/command"
+	"diskv/server/internal/session"
+)
+
+// memberHandlers implement DISKV.MEMBER, with which members ask each other about matters
+// outside the state. Release 0.1 refuses it, and then counts as a member without an answer.
+var memberHandlers = container(&kv.Spec{Name: "diskv.member", Arity: -2, Flags: kv.Admin | kv.Loading | kv.Stale | kv.NoMulti | kv.NoScript, Group: "diskv", Since: "0.2.0",
+	Complexity: "O(N) where N is the number of connections", Summary: "Answers another member."}, nil,
+	subcommand{name: "for", arity: -5, since: "0.2.0",
+		syntax: "user #birth command [arg...]", summary: "Applies CLIENT or MONITOR to this member's clients.", run: membersOnly(runFor), usage: []string{
+			"FOR <user> <birth> <command> [<arg> ...]", "    Run CLIENT or MONITOR here, for a client of another member."}},
+	subcommand{name: "health", arity: 2, since: "0.2.0", summary: "Tells which members have failed.", run: membersOnly(memberHealth), usage: []string{
+		"HEALTH", "    Return the group, and at a leader the health of each member."}},
+	subcommand{name: "members", arity: -3, since: "0.2.0",
+		syntax: "subcommand [arg...]", summary: "Takes a step of DISKV.MEMBERS.", run: membersOnly(leadMembers), usage: []string{
+			"MEMBERS <subcommand> [<arg> ...]", "    Take the next step of DISKV.MEMBERS, if this member leads."}},
+	subcommand{name: "sentinel", arity: 2, since: "0.2.0", summary: "Names the Sentinel port.", run: membersOnly(memberSentinel), usage: []string{
+		"SENTINEL", "    Return the address of --sentinel-listen for clients, or an empty string."}},
+)
+
+func membersOnly(run func(*Client, [][]byte)) func(*Client, [][]byte) {
+	return func(c *Client, args [][]byte) {
+		if !c.session.IsMember() {
+			c.fail(session.ErrNoMember)
+			return
+		}
+		c.session.ShowAsMember()
+		run(c, args)
+	}
+}
+
+func memberHealth(c *Client, _ [][]byte) { c.replies.Raw(c.member.Router.AppendVerdict(nil)) }
+
+func leadMembers(c *Client, args [][]byte) {
+	c.replies.Raw(resp.AppendValue(nil, c.member.Admin.LeadMembers(args[2:])))
+}
+
+// speaksForGroup reports whether a pause or a monitor at this member covers all members. Clients
+// of a cluster expect that of a master only. Any goroutine may call it.
+func (m *Member) speaksForGroup() bool {
+	return m.Router.View().Plain() || m.Router.View().Leading
+}
+
+// delegated returns the command with which another member acts for this client.
+func delegated(c *Client, args [][]byte) [][]byte {
+	return slices.Concat(command.Args("DISKV.MEMBER", "FOR", c.session.State.UserName(), strconv.FormatUint(c.session.State.UserBorn, 10)), args)
+}
+
+// askOthers has the other members of a plain group run a command on their clients, because
+// such a group appears as one server. It returns the replies.
+func askOthers(c *Client, args [][]byte) []resp.Value {
+	if !c.member.Router.View().Plain() || !c.session.MayAskGroup() {
+		return nil
+	}
+	return c.member.Router.AskGroup(delegated(c, args))
+}
+
+// runFor implements DISKV.MEMBER FOR. It checks the user's permission again, because the other
+// member's copy of the users may be outdated.
+func runFor(c *Client, args [][]byte) {
+	r, refusal := c.session.Table.Resolve(args[4:])
+	born, err := strconv.ParseUint(string(args[3]), 10, 64)
+	if !c.session.Forwarded || err != nil || refusal != "" || r.Named != command.Client && r.Named != monitorSpec || r.Spec.Flags&kv.Admin == 0 {
+		c.fail("ERR DISKV.MEMBER FOR needs the link of a member, a user, its birth, and MONITOR or a CLIENT command of operators")
+		return
+	}
+	permitted := func(users *auth.Roster) bool {
+		u := users.Named(string(args[2]))
+		return users.Loaded && u != nil && kv.BirthOf(u) == born && r.Spec.Check(u, r.Args, kv.NewMatcher(session.CheckWork)).Reason == acl.Allowed
+	}
+	if !permitted(c.member.Users.Roster()) {
+		c.member.Users.Sync() // the leader may just have granted the permission
+	}
+	switch users := c.member.Users.Roster(); {
+	case !permitted(users):
+		c.fail("NOPERM this member's users do not allow the command")
+	case c.conn.Gone(): // the other member has given up, and this command may have overtaken a later one
+		c.conn.Quit()
+	case r.Named == monitorSpec:
+		c.session.State.Link = false                          // the connection now carries messages
+		c.session.Become(users, users.Named(string(args[2]))) // and ends with its user
+		fallthrough
+	default:
+		c.Run(r.Spec, r.Args)
+	}
+}

@@ -1,0 +1,87 @@
+package handlers
+
+import (
+	"net"
+
+	"diskv/server/internal/command"
+	"diskv/server/internal/session"
+	"diskv/server/internal/stats"
+	"diskv/server/monitor"
+)
+
+var reportHandlers = []handler{{command.Report, report}}
+
+// report implements DISKV.REPORT topic. The report contains the slow log and the clients.
+func report(c *Client, args [][]byte) {
+	if !c.session.IsMember() || !c.session.Unrestricted() {
+		c.fail(session.ErrNoMember)
+		return
+	}
+	c.session.ShowAsMember()
+	text, err := c.member.Monitor.Report(string(args[1]))
+	if err != nil {
+		c.fail("ERR " + err.Error())
+		return
+	}
+	c.replies.Bulk(text)
+}
+
+// Connections implements [monitor.Clients].
+func (m *Member) Connections(yield func(monitor.Origin, monitor.Usage) bool) {
+	for _, c := range m.clients.all() {
+		s := c.session.Shown()
+		if s.Member || c.session.ProvedSecret() {
+			continue
+		}
+		_, unsent := c.conn.Buffers()
+		host, _, _ := net.SplitHostPort(c.session.Addr)
+		origin := monitor.Origin{Host: host, User: s.UserName(), Name: s.Name, Library: s.LibName}
+		if !yield(origin, monitor.Usage{
+			Connections: 1, Blocked: boolInt(s.Blocked), Subscribed: boolInt(c.session.Subscribed()), UnsentBytes: unsent,
+		}) {
+			return
+		}
+	}
+}
+
+// Clients sums up the connections for INFO.
+func (m *Member) Clients() stats.Clients {
+	type databaseKey struct {
+		db  uint8
+		key string
+	}
+	watched, awaited := make(map[databaseKey]bool), make(map[databaseKey]bool) // true: a deletion ends the wait
+	n := stats.Clients{Blocked: m.Pipelines.Blocked()}
+	for _, c := range m.clients.all() {
+		watches := c.session.Shown().Watches()
+		for i := range watches {
+			watched[databaseKey{watches[i].DB(), string(watches[i].Key)}] = true
+		}
+		if wait, db, timed := c.pipeline.Awaited(); wait != nil {
+			n.Timed += boolInt(timed)
+			for _, key := range wait.Keys() {
+				at := databaseKey{db, string(key)}
+				awaited[at] = awaited[at] || wait.NeedsKeys()
+			}
+		}
+		input, output := c.conn.Buffers()
+		n.LargestInput = max(n.LargestInput, input)
+		n.LargestOutput = max(n.LargestOutput, output)
+		n.Subscribed += boolInt(c.session.Subscribed())
+		n.Watching += boolInt(len(watches) > 0)
+	}
+	n.WatchedKeys, n.AwaitedKeys = len(watched), len(awaited)
+	for _, needed := range awaited {
+		n.NeededKeys += boolInt(needed)
+	}
+	return n
+}
+
+// ClientMemory implements [admin.Host].
+func (m *Member) ClientMemory() (bytes int64) {
+	for _, c := range m.clients.Range {
+		input, output := c.(*Client).conn.Buffers()
+		bytes += input + output
+	}
+	return bytes
+}

@@ -1,0 +1,114 @@
+package handlers
+
+import (
+	"slices"
+
+	"diskv/internal/push"
+	"diskv/kv"
+	"diskv/server/internal/command"
+	"diskv/server/internal/pubsub"
+	"diskv/shard"
+)
+
+const subscribing = kv.PubSub | kv.NoScript | kv.Loading | kv.Stale | kv.WhileSubscribed
+
+// subscribeHandlers begin and end subscriptions.
+var subscribeHandlers = []handler{
+	{&kv.Spec{Name: "subscribe", Arity: -2, Flags: subscribing | kv.Subscribes, Group: "pubsub", Since: "2.0.0",
+		Complexity: "O(1) for each channel",
+		Syntax:     "channel...", Summary: "Subscribes to channels."}, subscribe(pubsub.Channels)},
+	{&kv.Spec{Name: "unsubscribe", Arity: -1, Flags: subscribing, Group: "pubsub", Since: "2.0.0",
+		Complexity: "O(1) for each channel",
+		Syntax:     "[channel...]", Summary: "Ends subscriptions to channels."}, unsubscribe(pubsub.Channels)},
+	{&kv.Spec{Name: "psubscribe", Arity: -2, Flags: subscribing | kv.SubscribesPatterns, Group: "pubsub", Since: "2.0.0",
+		Complexity: "O(1) for each pattern",
+		Syntax:     "/pattern...", Summary: "Subscribes to all channels that match patterns."}, subscribe(pubsub.Patterns)},
+	{&kv.Spec{Name: "punsubscribe", Arity: -1, Flags: subscribing, Group: "pubsub", Since: "2.0.0",
+		Complexity: "O(1) for each pattern",
+		Syntax:     "[/pattern...]", Summary: "Ends subscriptions to patterns."}, unsubscribe(pubsub.Patterns)},
+	{&kv.Spec{Name: "ssubscribe", Arity: -2, Flags: subscribing | kv.Subscribes, FirstKey: 1, LastKey: -1, Step: 1, KeyUse: "not_key", Group: "pubsub", Since: "7.0.0",
+		Complexity: "O(1) for each channel",
+		Syntax:     "shardchannel...", Summary: "Subscribes to shard channels."}, subscribeShard},
+	{&kv.Spec{Name: "sunsubscribe", Arity: -1, Flags: subscribing, FirstKey: 1, LastKey: -1, Step: 1, KeyUse: "not_key", Group: "pubsub", Since: "7.0.0",
+		Complexity: "O(1) for each channel",
+		Syntax:     "[shardchannel...]", Summary: "Ends subscriptions to shard channels."}, unsubscribe(pubsub.ShardChannels)},
+}
+
+// subscribe returns the handler that subscribes to topics of one kind.
+func subscribe(kind pubsub.Kind) func(*Client, [][]byte) {
+	return func(c *Client, args [][]byte) { subscribeTo(c, kind, args[1:]) }
+}
+
+func subscribeTo(c *Client, kind pubsub.Kind, names [][]byte) {
+	holdConfirmations(c)
+	refusal := c.session.Broker.Subscribe(&c.session.Subs, kind, names, func(m *push.Message) { confirm(c, m) })
+	if refusal != "" {
+		c.fail(refusal)
+	}
+}
+
+// subscribeShard implements SSUBSCRIBE. Any member of the shard's group accepts it.
+func subscribeShard(c *Client, args [][]byte) {
+	req := command.Request{Prepared: kv.Prepared{Keyed: true, Shard: shard.Of(args[1])}}
+	elsewhere := func(name []byte) bool { return shard.Of(name) != req.Shard }
+	switch d := c.member.Router.Await(&req.Prepared); {
+	case c.session.InExec:
+		c.fail("ERR SSUBSCRIBE isn't allowed for a DENY BLOCKING client")
+	case c.member.Router.View().Sharded() && slices.ContainsFunc(args[1:], elsewhere):
+		c.fail(command.ErrCrossSlot)
+	case !c.member.Router.View().Serves(req.Shard):
+		c.fail(req.Redirect(d))
+	default:
+		subscribeTo(c, pubsub.ShardChannels, args[1:])
+		if !c.member.Router.View().Serves(req.Shard) {
+			c.member.unsubscribeMigrated()
+		}
+	}
+}
+
+// unsubscribe returns the handler that ends subscriptions of one kind.
+func unsubscribe(kind pubsub.Kind) func(*Client, [][]byte) {
+	return func(c *Client, args [][]byte) {
+		holdConfirmations(c)
+		c.session.Broker.Unsubscribe(&c.session.Subs, kind, args[1:], func(m *push.Message) { confirm(c, m) })
+	}
+}
+
+// holdConfirmations keeps the next confirmations from the client until the scripts at all members count the
+// changed subscriptions. A pipeline of changes waits once.
+func holdConfirmations(c *Client) {
+	if !c.session.Sentinel {
+		c.conn.BeforeNextWrite(c.member.Subscribers.Directory.AwaitKnown)
+	}
+}
+
+// unsubscribeMigrated ends the subscriptions to channels whose shards have left the group.
+func (m *Member) unsubscribeMigrated() {
+	m.Broker.UnsubscribeMigrated(func(id shard.ID) bool { return m.Router.View().Serves(id) })
+}
+
+// WatchViews tells the subscribers of changed leaders and migrated shards, until the server
+// closes.
+func (m *Member) WatchViews() {
+	for view := m.Router.View(); ; {
+		select {
+		case <-view.Replaced():
+		case <-m.Pool.Closed():
+			return
+		}
+		old := view
+		view = m.Router.View()
+		m.Cluster.AnnounceLeader(m.Broker, old, view)
+		m.unsubscribeMigrated()
+	}
+}
+
+// confirm answers a command with a confirmation. In the queue it keeps its place among the
+// messages, and CLIENT REPLY does not suppress it.
+func confirm(c *Client, m *push.Message) {
+	if c.session.InExec {
+		c.reply(m.Head3)
+	} else {
+		c.conn.Push(m)
+	}
+}

@@ -1,0 +1,186 @@
+package pipeline
+
+import (
+	"sync"
+
+	"diskv/internal/audience"
+	"diskv/internal/tracking"
+	"diskv/paxos"
+	"diskv/replica"
+	"diskv/server/internal/command"
+	"diskv/server/node"
+)
+
+// batch holds requests of one client and of one kind, which are executed together. A
+// client has only one batch at a time. So a read sees all earlier writes of its
+// connection, and no later ones.
+type batch struct {
+	client
+	log     *recorder
+	tracker *tracking.Tracker // of the client; nil without tracking
+	kind    batchKind
+	ordered bool // its later writes have the mark [kv.Command.Follows]
+	batchMemory
+	bytes int // size of the commands
+	held  int // largest possible size of the replies; see maxHeld
+
+	passed bool          // messages may pass it; see Replies.letPushesPass
+	done   chan struct{} // capacity 1
+
+	// Written by the loop.
+	left       int // requests without an outcome
+	replyBytes int
+	allow      replica.Allowance
+	timing     node.Timing
+	awaited    paxos.Slot // the batch waits at least for this slot
+	long       longRead
+}
+
+// batchMemory is reused by later batches.
+type batchMemory struct {
+	reqs     []request // must not move while the loop uses it
+	commands []byte    // the encoding of small commands
+	replies  []byte    // room for the replies to reads
+}
+
+// spareMemory holds each *batchMemory that is too large for an idle client.
+var spareMemory sync.Pool
+
+type batchKind uint8
+
+const (
+	reads      batchKind = iota
+	staleReads           // from the applied state of this member
+	writes
+	forwards          // any commands for other members
+	publications      // PUBLISH outside the log
+	shardPublications // SPUBLISH outside the log
+)
+
+const (
+	// maxBatch and maxBatchBytes bound the commands in a batch.
+	maxBatch      = 1024
+	maxBatchBytes = 4 << 20
+	// keptBatch is the capacity for requests that a client keeps between two batches.
+	keptBatch = 64
+	// keptCommands is the same for the bytes of encoded commands, and keptReplies for replies.
+	keptCommands = 4 << 10
+	keptReplies  = 4 << 10
+	// maxRoom bounds the reused memory for replies.
+	maxRoom = 128 << 10
+)
+
+// add adds a request, and returns false if it needs another batch. An empty batch takes
+// any request.
+func (b *batch) add(req *command.Request, kind batchKind) bool {
+	held, size := 0, req.Command.Size()
+	if kind == writes || kind == forwards {
+		held = min(req.Values*b.member.Options.MaxValueBytes, maxHeld)
+	}
+	if len(b.reqs) > 0 && (kind != b.kind || len(b.reqs) >= maxBatch || b.bytes+size > maxBatchBytes || b.held+held > maxHeld) {
+		return false
+	}
+	if n := len(b.reqs); n > 0 && b.reqs[n-1].Command.Counts.Has(audience.Refusable) {
+		return false // this request would overtake its next attempt
+	}
+	if len(b.reqs) == 0 {
+		b.ordered = kind == writes && repeatsElsewhere(b.member.Router.View(), b.session.Forwarded)
+	} else if b.ordered && req.Encoded != nil {
+		return false // its encoding lacks the mark
+	}
+	req.Command.Follows = b.ordered && len(b.reqs) > 0
+	if b.reqs == nil {
+		if spare, ok := spareMemory.Get().(*batchMemory); ok {
+			b.batchMemory = *spare
+		}
+	}
+	b.reqs = append(b.reqs, request{})
+	added := &b.reqs[len(b.reqs)-1]
+	added.Request = *req
+	added.batch = b
+	switch start := len(b.commands); {
+	case kind >= forwards || req.Encoded != nil:
+	case size <= keptCommands:
+		b.commands = req.Command.Append(b.commands)
+		added.Encoded = b.commands[start:]
+	default:
+		added.Encoded = req.Command.Append(make([]byte, 0, req.Command.Size()))
+	}
+	added.tracked = b.session.Tracks(&req.Prepared)
+	if added.tracked {
+		added.keys, added.loose = req.Reads()
+	}
+	b.kind = kind
+	b.tracker = b.session.Tracker
+	b.bytes += size
+	b.held += held
+	return true
+}
+
+// reset empties the batch.
+func (b *batch) reset() {
+	b.endLongRead()
+	clear(b.reqs)
+	// The next batch of reads probably needs as much room as this one.
+	if need := b.replyBytes + b.replyBytes/8 + 128; b.kind <= staleReads && need > cap(b.replies) && need <= maxRoom {
+		b.replies = make([]byte, 0, min(max(need, 2*cap(b.replies)), maxRoom))
+	}
+	b.reqs = b.reqs[:0]
+	b.commands = b.commands[:0]
+	b.bytes = 0
+	b.held = 0
+	b.allow.Room = nil
+	if cap(b.reqs) > keptBatch || cap(b.commands) > keptCommands || cap(b.replies) > keptReplies {
+		spareMemory.Put(new(b.batchMemory))
+		b.batchMemory = batchMemory{}
+	}
+}
+
+// maxReplies bounds the replies to the reads that are executed together; only the last
+// reply may exceed it. The other reads of the batch follow after these replies have
+// been sent.
+const maxReplies = 4 << 20
+
+// maxHeld bounds the replies to commands that cannot be executed in parts, unlike
+// reads. These are writes that return values, and forwarded commands. Each counts with
+// its largest possible reply.
+const maxHeld = 64 << 20
+
+// submit passes the batch to the replica.
+func (b *batch) submit(r *replica.Replica) {
+	b.left, b.replyBytes = len(b.reqs), 0
+	unsent := &b.member.unsent
+	if b.held > 0 && unsent.overdrawn() {
+		unsent.parked = append(unsent.parked, b)
+		return
+	}
+	b.allow = replica.Allowance{Bytes: maxReplies, Shared: &unsent.allow, Long: true, Room: b.replies, Local: true, AllKeys: b.tracker != nil}
+	b.timing, b.awaited = b.member.Node.BeginTiming(), r.Commit()
+	if b.kind == writes {
+		b.awaited++
+	}
+	for i := range b.reqs {
+		req := &b.reqs[i]
+		req.outcome, req.recorded = 0, false
+		switch {
+		case b.kind == writes && i == 0:
+			r.Submit(req, req.Encoded)
+		case b.kind == writes:
+			r.SubmitNext(req, req.Encoded)
+		case b.kind == staleReads:
+			r.ReadStale(req, req.Encoded, &b.allow)
+		default:
+			b.query(r, req, req.Encoded, &b.allow)
+		}
+	}
+}
+
+// query passes a linearizable read to the replica. A client that gets redirects has no use for
+// a follower's answer, which may wait for an election.
+func (c *client) query(r *replica.Replica, t replica.Token, q []byte, allow *replica.Allowance) {
+	if c.session.Forwards() {
+		r.ReadHere(t, q, allow)
+	} else {
+		r.ReadWithin(t, q, allow)
+	}
+}

@@ -1,0 +1,260 @@
+package pipeline
+
+import (
+	"context"
+	"errors"
+	"math"
+	"sync/atomic"
+	"time"
+
+	"diskv/internal/resp"
+	"diskv/kv"
+	"diskv/replica"
+	"diskv/server/internal/command"
+	"diskv/server/node"
+	"diskv/server/route"
+)
+
+// blockingCall is a blocking command at the member with the client's connection. It waits at
+// one leader after another, until it has an answer or ctx ends. Its timeout, its ticket and its connection
+// stay here, so a failover costs the client neither an error nor its place in the line. Each wait is a
+// [waiter] at this member, or is forwarded.
+type blockingCall struct {
+	route.Blocking
+	client
+	executor *executor
+	replies  *Replies
+	req      *request
+	wait     kv.Wait
+	db       uint8
+	words    [][]byte  // as the client sent them
+	ends     time.Time // zero: never; Deadline ends only the present wait
+
+	ctx          context.Context //nolint:containedctx // lasts as long as the call
+	cancel       context.CancelCauseFunc
+	stopWatching func() // nil until the command has blocked or is late; see watch
+	shown        bool   // other clients see it as blocked
+
+	served    atomic.Bool   // this member has the reply
+	done      chan struct{} // closed when the reply is in the client's output
+	unblocked bool          // by CLIENT UNBLOCK; valid after done
+}
+
+// Reasons for the end of a wait.
+var (
+	errUnblocked   = errors.New("UNBLOCKED client unblocked via CLIENT UNBLOCK")
+	errUnblockNull = errors.New("unblocked as by a timeout")
+	errClientGone  = errors.New("the client is gone")
+)
+
+var (
+	replyNull      = resp.AppendNull(nil)
+	replyNullArray = resp.AppendNullArray(nil)
+)
+
+// forwardedWait holds the arguments of DISKV.BLOCK for the next command. Zero means none.
+type forwardedWait struct{ timeout, ticket int64 }
+
+// waits reports whether a command may wait. An operation of the client's own session never
+// does, because a repetition could not end the first wait. Pollers call it.
+func (e *executor) waits(cmd *command.Command) bool {
+	return cmd.Refusal == "" && cmd.Request.Blocks() && (!cmd.Request.Command.Session.IsValid() || e.nextWait.timeout > 0)
+}
+
+// block answers a command that may wait.
+func (e *executor) block(req *command.Request) {
+	e.conn.DelayPolling()
+	e.finishBatch()
+	if e.conn.Quitting() {
+		return
+	}
+	if e.replies.halts(req) {
+		e.reject(req, e.replies.halt.refusal)
+		return
+	}
+	b := &blockingCall{
+		client: e.client, executor: e, replies: e.replies,
+		req: &request{Request: *req}, wait: req.Wait(), db: req.Command.DB, words: req.Command.Args, done: make(chan struct{}),
+	}
+	b.Blocking = route.Blocking{Prepared: &b.req.Prepared, Ticket: e.nextWait.ticket, Blocked: b.blocked}
+	if e.nextWait.timeout > 0 {
+		b.wait.Timeout = e.nextWait.timeout
+	}
+	if ms := b.wait.Timeout; ms > 0 && ms < math.MaxInt64/int64(time.Millisecond) {
+		b.ends = time.Now().Add(time.Duration(ms) * time.Millisecond)
+	}
+	b.ctx, b.cancel = context.WithCancelCause(context.Background())
+	defer b.cancel(nil)
+	defer close(b.done)
+	reply, refusal := b.run()
+	if b.stopWatching != nil {
+		b.stopWatching()
+	}
+	if b.shown {
+		defer e.blocking.Store(nil)
+		e.replies.setBlocked(false)
+		b.req.Begun = e.member.Node.Uptime() // waiting is no latency
+	}
+	e.out.LockWriter()
+	if refusal != "" {
+		e.reject(req, refusal)
+		e.replies.endForwarded()
+		return
+	}
+	b.finish(reply)
+}
+
+// run returns the reply or a refusal. It returns neither if the call was cancelled.
+func (b *blockingCall) run() (reply []byte, refusal string) {
+	for b.ctx.Err() == nil {
+		b.Deadline = b.nextDeadline()
+		switch d := b.member.Router.Await(b.Prepared); {
+		case b.waitsHere(d):
+			reply, refusal = b.waitHere()
+		case !b.executor.forwardsTo(d):
+			refusal = b.req.Redirect(d)
+		default:
+			b.replies.letPushesPass()
+			if d.Soon {
+				b.watch()
+			}
+			b.replies.wroteAway = b.replies.wroteAway || b.Write
+			if v, ok := b.member.Router.ForwardBlocking(b.ctx, &b.Blocking); ok {
+				reply, b.req.away = resp.AppendValue(nil, v), true
+			}
+		}
+		// A null may have used up the number in the session of a forwarding member.
+		last := b.session.Forwarded || !b.ends.IsZero() && !time.Now().Before(b.ends)
+		if refusal != "" || reply != nil && (last || !kv.StillWaits(reply)) {
+			return reply, refusal
+		}
+		reply = nil
+		if b.conn.Gone() {
+			b.cancel(errClientGone)
+		}
+	}
+	return nil, ""
+}
+
+// nextDeadline returns the end of the next wait. Only the client's own member renews a wait.
+func (b *blockingCall) nextDeadline() time.Time {
+	if b.wait.Renewal > 0 && !b.session.Forwarded {
+		if at := time.Now().Add(time.Duration(b.wait.Renewal) * time.Millisecond); b.ends.IsZero() || at.Before(b.ends) {
+			return at
+		}
+	}
+	return b.ends
+}
+
+// blocked notes that the command waits at a leader. Only then do other clients see it as blocked.
+func (b *blockingCall) blocked(ticket int64, ids []byte) {
+	b.Ticket = ticket
+	b.Pin(ids)
+	if b.shown {
+		return
+	}
+	b.shown = true
+	if b.executor.nextWait.timeout > 0 {
+		b.out.Append(resp.AppendBulk(resp.AppendInt(resp.AppendPush(b.out.Spare(), 2), ticket), ids))
+	}
+	b.executor.blocking.Store(b)
+	b.executor.resuming.Store(false)
+	if b.replies.mute == muteNothing && !b.replies.flush() {
+		b.cancel(errClientGone)
+	}
+	b.replies.setBlocked(true)
+	b.watch()
+}
+
+// watch cancels the call when its client leaves. A call that is answered at once needs no watch,
+// and also serves a client that has only closed its sending side.
+func (b *blockingCall) watch() {
+	if b.stopWatching == nil {
+		b.stopWatching = b.conn.In.WatchEnd(func() { b.cancel(errClientGone) })
+	}
+}
+
+// waitsHere reports whether this member runs the wait. A follower never reads stale data for it.
+func (b *blockingCall) waitsHere(d route.Destination) bool {
+	d.Applied = false
+	return b.executor.runsHere(&b.req.Request, d)
+}
+
+// finish gives the client its reply; nil means that the call was cancelled.
+func (b *blockingCall) finish(reply []byte) {
+	req := b.req
+	switch cause := context.Cause(b.ctx); {
+	case reply != nil && b.stopWatching != nil && !b.session.Forwarded && b.conn.Gone():
+		b.member.Pool.Go(func() { b.refund(reply) })
+		b.conn.Quit()
+		return
+	case reply != nil:
+	case errors.Is(cause, errUnblocked):
+		reply, b.unblocked = resp.AppendError(nil, cause.Error()), true
+	case errors.Is(cause, errUnblockNull):
+		reply, b.unblocked = replyNull, true
+	default:
+		b.conn.Quit()
+		if b.session.Forwarded {
+			b.out.Append(resp.AppendError(b.out.Spare(), "TRYAGAIN the wait has ended; the command was not executed"))
+		}
+		return
+	}
+	if kv.StillWaits(reply) && !b.session.State.RESP3 {
+		reply = replyNullArray // even for BLMOVE
+	}
+	req.reply, req.Command.Args = reply, b.words
+	b.replies.complete(req, b.member.Node.Uptime())
+	if b.session.Tracks(b.Prepared) {
+		keys, _ := b.Reads()
+		b.session.Invalidate(keys)
+	}
+}
+
+// YieldToReply delays the messages to a blocked client whose reply is ready. As in Redis,
+// the invalidations of a pop follow its reply.
+func (p *Pipeline) YieldToReply() {
+	if b := p.executor.blocking.Load(); b != nil && p.member.Node.Do(func(*replica.Replica) {}) == nil && b.served.Load() {
+		<-b.done
+	}
+}
+
+// pause precedes a repetition at this member.
+func (b *blockingCall) pause(view *route.View) {
+	select {
+	case <-view.Replaced():
+	case <-time.After(node.TickInterval):
+	case <-b.ctx.Done():
+	}
+}
+
+// BlockNext lets the next forwarded command wait; see [route.Blocking].
+func (p *Pipeline) BlockNext(millis, ticket int64) {
+	p.executor.nextWait = forwardedWait{millis, ticket}
+}
+
+// Unblock ends the client's wait for keys, with an error or as by a timeout. It returns false without a wait, or if a pop
+// was under way and has succeeded. Any other goroutine may call it.
+func (p *Pipeline) Unblock(withError bool) bool {
+	p.awaitResumption()
+	b := p.executor.blocking.Load()
+	if b == nil {
+		return false
+	}
+	if withError {
+		b.cancel(errUnblocked)
+	} else {
+		b.cancel(errUnblockNull)
+	}
+	<-b.done
+	return b.unblocked
+}
+
+// Awaited returns the client's wait for keys or nil, its database, and whether it has a timeout. Any goroutine may call it.
+func (p *Pipeline) Awaited() (_ *kv.Wait, db uint8, timed bool) {
+	b := p.executor.blocking.Load()
+	if b == nil {
+		return nil, 0, false
+	}
+	return &b.wait, b.db, !b.ends.IsZero()
+}

@@ -1,0 +1,225 @@
+package pipeline
+
+import (
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"diskv/internal/resp"
+	"diskv/replica"
+	"diskv/server/internal/command"
+	"diskv/server/internal/conn"
+	"diskv/server/node"
+	"diskv/server/route"
+)
+
+// executor takes the requests of one client to the place where they run, and repeats those that did not run there.
+type executor struct {
+	client
+	replies  *Replies
+	batch    batch
+	submit   [1]node.Input // submits batch; an array, so that posting it allocates nothing
+	nextWait forwardedWait
+
+	// Read by other goroutines.
+	blocking atomic.Pointer[blockingCall] // nil unless the client waits for keys
+	resuming atomic.Bool                  // a pause has delayed the present command, which has neither ended nor blocked yet
+}
+
+// pushPatience is the time for which invalidations wait behind commands that are not executed.
+const pushPatience = 20 * time.Millisecond
+
+// runsHere reports whether this member executes a request and answers it from its own state.
+func (e *executor) runsHere(req *command.Request, d route.Destination) bool {
+	return d.Here || d.Own && !e.session.Forwarded && !e.readsStale(req, d)
+}
+
+// readsStale reports whether a follower answers a request without asking the leader.
+func (e *executor) readsStale(req *command.Request, d route.Destination) bool {
+	return d.Applied && e.session.State.ReadOnly && !req.Write && !e.session.Watching(req)
+}
+
+// kindHere returns the kind of the batch for a request that runs here.
+func kindHere(req *command.Request) batchKind {
+	if req.Write {
+		return writes
+	}
+	return reads
+}
+
+// elsewhere handles a request that belongs to another member or group.
+func (e *executor) elsewhere(req *command.Request, d route.Destination) {
+	e.conn.DelayPolling()
+	switch {
+	case e.readsStale(req, d):
+		e.enqueue(req, staleReads)
+	case req.Fixed && e.answerFixed(req):
+	case e.forwardsTo(d):
+		e.enqueue(req, forwards)
+	default:
+		e.reject(req, req.Redirect(d))
+		e.replies.endForwarded()
+	}
+}
+
+// reject answers a request with an error, after the requests before it.
+func (e *executor) reject(req *command.Request, refusal string) {
+	e.conn.DelayPolling()
+	e.finishBatch()
+	req.Stats.Reject()
+	e.replies.Fail(refusal)
+}
+
+// enqueue adds a request to this batch or to the next one, unless its pipeline has halted.
+func (e *executor) enqueue(req *command.Request, kind batchKind) {
+	for !e.replies.halts(req) {
+		if e.batch.add(req, kind) {
+			return
+		}
+		e.finishBatch()
+	}
+	e.reject(req, e.replies.halt.refusal)
+}
+
+// finishBatch executes the requests of the batch and answers them.
+func (e *executor) finishBatch() {
+	b := &e.batch
+	if len(b.reqs) == 0 {
+		return
+	}
+	defer b.reset()
+	submitted := e.conn.TakeSubmitted()
+	e.out.LockWriter()
+	if b.kind == forwards {
+		e.replies.letPushesPass()
+		e.forward(b.reqs, false)
+		return
+	}
+	if e.conn.Quitting() && e.session.Forwarded {
+		return // see endForwarded
+	}
+	if b.kind == publications || b.kind == shardPublications {
+		e.publish(b)
+		return
+	}
+	for start := e.out.Len(); !e.conn.Quitting(); submitted = false {
+		if !submitted && !e.awaitBatch() {
+			for i := range b.reqs {
+				b.reqs[i].Stats.Reject()
+				e.replies.Fail("CLUSTERDOWN " + node.ErrStopped.Error() + "; the command was not executed")
+			}
+			e.replies.endForwarded()
+			return
+		}
+		answered := e.outcomes()
+		b.endLongRead() // one that has not run begins again with its request
+		b.reqs = slices.Delete(b.reqs, 0, answered)
+		if len(b.reqs) == 0 {
+			return
+		}
+		// These replies reach the memory limit of a batch. Send them before the rest is
+		// executed.
+		if e.replies.mute != muteNothing {
+			e.out.Truncate(start)
+		} else if !e.replies.capturing && !e.replies.flush() {
+			e.conn.Quit()
+		}
+	}
+}
+
+// tryFinishBatch answers an executed batch, unless a reply is large or a request needs more work. It never blocks.
+func (e *executor) tryFinishBatch(now time.Duration) bool {
+	b := &e.batch
+	if e.out.Len()+b.replyBytes >= conn.FlushBytes {
+		return false
+	}
+	for i := range b.reqs {
+		if !b.reqs[i].executed() || invitesRetry(b.reqs[i].reply) {
+			return false
+		}
+	}
+	for i := range b.reqs {
+		e.replies.complete(&b.reqs[i], now)
+	}
+	b.reset()
+	return true
+}
+
+// awaitBatch submits the batch, and waits until it is finished or the node ends. It
+// returns false if the node had ended before.
+func (e *executor) awaitBatch() bool {
+	e.out.LockWriter()
+	e.out.SetUnsent(0) // a parked batch sends nothing
+	var late <-chan time.Time
+	e.batch.passed = e.out.Urgent()
+	if e.batch.passed {
+		late = time.After(pushPatience)
+		defer e.out.TakeBack()
+	}
+	if !e.member.Node.Post(e.submit[:]...) {
+		return false
+	}
+	for {
+		select {
+		case <-e.batch.done:
+			return true
+		case <-e.member.Node.Done():
+			return true
+		case <-late:
+			e.replies.letPushesPass()
+		}
+	}
+}
+
+// outcomes answers the finished requests of the batch, and returns their number. The
+// caller submits the remaining ones again.
+func (e *executor) outcomes() int {
+	reqs, now := e.batch.reqs, e.member.Node.Uptime()
+	for i := 0; i < len(reqs); i++ {
+		req := &reqs[i]
+		switch {
+		case req.outcome == replica.Deferred, req.outcome == replica.NotLeader && e.runsAtFollower(req):
+			return i
+		case req == e.batch.long.req:
+			e.stream()
+		case req.lacksCounts():
+			e.recount(req)
+			return i
+		case req.executed():
+			e.replies.complete(req, now)
+		case req.outcome == replica.Overloaded:
+			req.Stats.Reject()
+			e.replies.Fail(route.Overloaded)
+			e.replies.endForwarded()
+		case req.outcome == replica.NoLeader:
+			req.Stats.Reject()
+			e.replies.Fail(e.member.noLeader())
+			e.replies.endForwarded()
+		case !req.undone():
+			req.reply = replyUnknown
+			e.replies.complete(req, now)
+			e.replies.endForwarded()
+		case e.session.Forwards():
+			i += e.forwardUndone(reqs[i:]) - 1
+			continue
+		default:
+			req.Stats.Reject()
+			e.replies.Fail(req.Redirect(e.member.Router.Await(&req.Prepared)))
+			e.replies.endForwarded()
+		}
+		if !req.recorded || req.undone() {
+			e.session.Invalidate(req.keys)
+		}
+		e.replies.flushIfLarge()
+	}
+	return len(reqs)
+}
+
+// runsAtFollower reports whether this member can still execute a request after it has lost the
+// leadership.
+func (e *executor) runsAtFollower(req *request) bool {
+	d := e.member.Router.View().Locate(&req.Prepared)
+	return !d.Here && e.batch.kind != staleReads && e.runsHere(&req.Request, d)
+}
+
+var replyUnknown = resp.AppendError(nil, "UNKNOWNRESULT the command may have been executed, or may yet be: its outcome could not be learned in time")

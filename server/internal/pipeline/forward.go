@@ -1,0 +1,101 @@
+package pipeline
+
+import (
+	"slices"
+
+	"diskv/internal/release"
+	"diskv/internal/resp"
+	"diskv/kv"
+	"diskv/replica"
+	"diskv/server/internal/command"
+	"diskv/server/route"
+)
+
+// BeginForwarded makes the connection one on which another member forwards the commands of its clients.
+func (p *Pipeline) BeginForwarded() {
+	p.session.Forwarded = true
+	p.session.State.NoEvict = true
+	p.session.State.Member = true
+	p.session.State.Link = true
+	p.replies.refusing = false
+}
+
+// repeatsElsewhere reports whether a member repeats the writes of a connection that miss their shard, and the log
+// can keep their order. A client that gets MOVED orders its commands itself, as in Redis Cluster.
+func repeatsElsewhere(v *route.View, forwarded bool) bool {
+	return v.Sharded() && v.Level >= release.OrderedPipelines && (v.Forwards || forwarded)
+}
+
+// endForwarded closes a forwarded connection after a command that may not be executed.
+// The other member repeats this command and all later ones in order, so none of them may be
+// executed now.
+func (w *Replies) endForwarded() {
+	if w.session.Forwarded {
+		w.conn.Quit()
+	}
+}
+
+// refuseWrite returns the error for a write that the state of the disks forbids, or "".
+// After such a refusal a forwarded connection executes no write until the next
+// DISKV.FORWARDED. The other member may repeat the refused write, and no later one may
+// overtake it. Pollers call it, so it must not block.
+func (e *executor) refuseWrite(req *command.Request) string {
+	refusal := e.member.tooFull(req)
+	if refusal == "" && e.replies.refusing && req.Write {
+		return "TRYAGAIN an earlier write of this connection was refused; this one was not executed"
+	}
+	return refusal
+}
+
+// forwardsTo reports whether this member forwards a command with that destination.
+func (e *executor) forwardsTo(d route.Destination) bool {
+	return e.session.Forwards() && (d.Addr != "" || d.Soon)
+}
+
+// forward has other members execute requests in order, and answers them. overtaken means that a
+// later write of the pipeline has been executed.
+func (e *executor) forward(reqs []request, overtaken bool) {
+	commands := make([]*kv.Prepared, len(reqs))
+	for i := range reqs {
+		commands[i] = &reqs[i].Prepared
+	}
+	relay := func(i int, reply *route.LongReply) {
+		e.out.LockWriter()
+		e.replies.relay(&reqs[i], reply)
+	}
+	e.member.Router.ForwardInParts(commands, relay, func(i int, reply resp.Value) {
+		req := &reqs[i]
+		e.out.LockWriter()
+		if overtaken {
+			reply = route.WithoutRetry(reply)
+		}
+		req.reply, req.away = resp.AppendValue(nil, reply), true
+		e.replies.wroteAway = e.replies.wroteAway || req.Write
+		req.Stats.Forwarded()
+		e.replies.complete(req, e.member.Node.Uptime())
+		e.session.Invalidate(req.keys)
+		e.replies.flushIfLarge()
+	})
+}
+
+// forwardUndone sends requests to another member after this one has lost their shard, or can no
+// longer execute them. It takes the first requests that were certainly not executed, or all reads, and returns
+// their number.
+func (e *executor) forwardUndone(reqs []request) int {
+	n := 0
+	for n < len(reqs) && reqs[n].undone() && reqs[n].outcome != replica.Overloaded && reqs[n].outcome != replica.NoLeader {
+		n++
+	}
+	if e.replies.halts(&reqs[0].Request) {
+		e.replies.Fail(e.replies.halt.refusal)
+		return 1
+	}
+	if e.batch.kind != writes {
+		n = len(reqs) // a later read must not show an older state
+	}
+	if n == len(reqs) { // no reply waits behind them
+		e.replies.letPushesPass()
+	}
+	e.forward(reqs[:n], slices.ContainsFunc(reqs[n:], func(later request) bool { return later.Write && !later.undone() }))
+	return n
+}

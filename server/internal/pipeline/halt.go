@@ -1,0 +1,70 @@
+package pipeline
+
+import (
+	"bytes"
+	"strings"
+	"time"
+
+	"diskv/internal/verdict"
+	"diskv/server/internal/command"
+)
+
+// halt stops the writes of a pipeline after a refusal that invites a retry. go-redis repeats a
+// whole pipeline after such a reply, so every write that had run would run twice.
+//
+// The protocol does not mark the end of a pipeline. A client sends all of it before it reads a
+// reply, so the halt lasts until the client falls silent.
+type halt struct {
+	refusal string // empty: no halt
+	since   time.Time
+}
+
+const (
+	// pipelineGap is the silence that ends a pipeline.
+	pipelineGap = 50 * time.Millisecond
+	// maxHalt ends the connection of a client that never falls silent.
+	maxHalt = time.Second
+)
+
+// invitesRetry reports whether a reply is an error after which libraries repeat commands.
+func invitesRetry(reply []byte) bool {
+	if !command.IsError(reply) {
+		return false
+	}
+	code, _, _ := bytes.Cut(reply[1:], []byte(" "))
+	return verdict.InvitesRetry(string(code))
+}
+
+// haltIfRetried begins a halt if the reply invites a retry. Members and the Go client repeat
+// commands one by one, in sessions. The connection of a member ends instead, unless it refuses all writes already.
+func (w *Replies) haltIfRetried(reply []byte) {
+	switch {
+	case w.session.InExec || !invitesRetry(reply):
+	case w.session.Forwarded && !w.refusing:
+		w.endForwarded()
+	case w.halt.refusal == "" && !w.session.Forwarded && !w.session.Native:
+		w.halt = halt{command.ErrorText(reply), time.Now()}
+	}
+}
+
+// halts reports whether a request gets the refusal of its pipeline. After CLUSTERDOWN that holds
+// for reads too, because each batch of them would wait anew for a leader.
+func (w *Replies) halts(req *command.Request) bool {
+	return w.halt.refusal != "" && (req.Write || strings.HasPrefix(w.halt.refusal, verdict.ClusterDown))
+}
+
+// awaitPipeline reports whether more of a halted pipeline has arrived. Otherwise it ends the halt.
+// The client has no whole command left.
+func (w *Replies) awaitPipeline() (more bool) {
+	switch {
+	case w.halt.refusal == "" || w.conn.Quitting():
+		return false
+	case !w.conn.In.Partial() && !w.conn.In.Arrives(pipelineGap):
+		w.halt = halt{}
+		return false
+	}
+	if time.Since(w.halt.since) > maxHalt {
+		w.conn.Quit()
+	}
+	return w.conn.In.Ready()
+}

@@ -1,0 +1,46 @@
+package pipeline
+
+import (
+	"fmt"
+
+	"diskv/kv"
+	"diskv/server/internal/command"
+)
+
+// maxWaiting bounds the bytes of a blocking command. The leader attempts it without pieces.
+const maxWaiting = 10 << 20
+
+// handleLarge is handle for a large command, or for the EXEC of a large transaction. Until it has been executed, no
+// other client may read above the limit of input.
+func (p *Pipeline) handleLarge(cmd *command.Command) {
+	if p.err == nil && p.executor.waits(cmd) {
+		p.conn.In.EndTurn() // the wait may last for ever
+		cmd.Refusal = tooLongToWait(&cmd.Request)
+	} else {
+		p.conn.In.KeepTurn()
+	}
+	p.handle(cmd, none)
+	p.executor.finishBatch()
+	p.conn.In.Release()
+}
+
+// encodeLarge encodes a large write, and moves its arguments into the encoding. That frees the
+// copy from the socket.
+func (p *Pipeline) encodeLarge(cmd *command.Command) {
+	req := &cmd.Request
+	if !p.conn.In.Large() || cmd.Refusal != "" || !req.Write || req.Encoded != nil || req.Publishes() {
+		return
+	}
+	req.Encoded = req.Command.Append(make([]byte, 0, req.Command.Size()))
+	if decoded, err := kv.DecodeCommand(req.Encoded); err == nil {
+		copy(req.Command.Args, decoded.Args)
+	}
+}
+
+// tooLongToWait returns the refusal of a blocking command above maxWaiting, or "".
+func tooLongToWait(req *command.Request) string {
+	if req.Command.Size() > maxWaiting {
+		return fmt.Sprintf("ERR a blocking command can have %d bytes at most: name fewer keys", maxWaiting)
+	}
+	return ""
+}

@@ -1,0 +1,114 @@
+package pipeline
+
+import (
+	"cmp"
+
+	"diskv/kv"
+	"diskv/replica"
+	"diskv/server/internal/conn"
+	"diskv/server/internal/readers"
+	"diskv/server/node"
+	"diskv/server/route"
+)
+
+// longRead is a request of a batch that continues on a view. The zero value means none.
+type longRead struct {
+	req    *request
+	read   *kv.LongRead
+	reader *readers.Reader
+	view   int64 // bytes of the view itself
+}
+
+// bytes returns the part of the read's memory that counts as an unsent reply. So the limit for
+// these replies also bounds the number of views.
+func (l *longRead) bytes() int64 {
+	return replica.LongReadBytes/2 + l.view
+}
+
+// beginLongRead takes over the long read of a request. It runs on the event loop.
+func (b *batch) beginLongRead(req *request, read *kv.LongRead) {
+	b.long = longRead{req: req, read: read, reader: b.joinReaders(read), view: read.Memory()}
+	b.out.Pin(b.long.bytes())
+	b.replyBytes += conn.FlushBytes // so a poller gives the client back
+}
+
+// joinReaders adds the client to the pool of readers. view is nil if another member runs the read.
+func (c *client) joinReaders(view readers.View) *readers.Reader {
+	return c.member.readers.Add(view, func() {
+		c.member.Metrics.SlowClients.Add(1)
+		c.member.Node.Logger().Warn("long reads took too much memory, and the oldest reader was disconnected", "client", c.session.Addr)
+		go c.conn.HangUp() // closing a TLS connection may block
+	})
+}
+
+// trimReaders drops readers whose views pin too much memory. It runs on the event loop.
+func (m *Member) trimReaders(r *replica.Replica) {
+	m.readers.Trim(func(oldest readers.View) int64 { return node.StoreOf(r).Pinned(oldest.(*kv.LongRead)) })
+}
+
+// endLongRead frees the long read of the batch, if there is one.
+func (b *batch) endLongRead() {
+	if b.long.req != nil {
+		b.long.reader.End()
+		b.long, b.allow.Begun = longRead{}, nil
+		b.out.Pin(0)
+		b.commands = nil // the notes of the read alias its query, and may outlive the batch
+		b.out.SetUnsent(0)
+	}
+}
+
+// stream runs the long read of the batch on the client's goroutine, and sends its reply in parts.
+func (e *executor) stream() {
+	defer e.batch.endLongRead()
+	l := &e.batch.long
+	r, read := l.reader, l.read
+	if !e.session.State.RESP3 {
+		read.UseRESP2()
+	}
+	out := e.replies.newOutflow(r)
+	r.Work()
+	for part := range read.Parts {
+		if !out.add(part) {
+			continue
+		}
+		r.Rest()
+		e.passNotes(read)
+		if !out.step(read.Memory() - l.view) {
+			break
+		}
+		r.Work()
+	}
+	r.Rest()
+	e.passNotes(read)
+	out.refusal = cmp.Or(out.refusal, read.Refusal())
+	out.end(l.req)
+}
+
+// passNotes passes the side effects of a read to the event loop.
+func (e *executor) passNotes(read *kv.LongRead) {
+	if notes := read.TakeNotes(); notes != nil {
+		e.member.Node.Post(func(r *replica.Replica) { node.StoreOf(r).Settle(notes) })
+	}
+}
+
+// relay passes on the long reply of a forwarded read.
+func (w *Replies) relay(req *request, reply *route.LongReply) {
+	r := w.joinReaders(nil)
+	defer r.End()
+	out, converter := w.newOutflow(r), req.Converter()
+	var converted []byte
+	err := reply.Each(func(part []byte) bool {
+		if !w.session.State.RESP3 {
+			converted, _ = converter.Append(converted[:0], part) // the link has checked the frames
+			part = converted
+		}
+		return !out.add(part) || out.step(0)
+	})
+	if err != nil && out.refusal == "" {
+		out.refusal = "CLUSTERDOWN the read was forwarded, but its reply broke off; try again: " + err.Error()
+	}
+	req.away = true
+	req.Stats.Forwarded()
+	out.end(req)
+	w.session.Invalidate(req.keys)
+}

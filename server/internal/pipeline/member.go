@@ -1,0 +1,203 @@
+package pipeline
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"diskv/internal/resp"
+	"diskv/kv"
+	"diskv/paxos"
+	"diskv/replica"
+	"diskv/server/config"
+	"diskv/server/dispatch"
+	"diskv/server/internal/command"
+	"diskv/server/internal/conn"
+	"diskv/server/internal/limits"
+	"diskv/server/internal/pubsub"
+	"diskv/server/internal/readers"
+	"diskv/server/internal/reserve"
+	"diskv/server/internal/settings"
+	"diskv/server/internal/stats"
+	"diskv/server/internal/tracer"
+	"diskv/server/monitor"
+	"diskv/server/node"
+	"diskv/server/route"
+)
+
+// Node is the event loop of the member. [node.Node] describes the methods.
+type Node interface {
+	Post(...node.Input) bool
+	Do(func(*replica.Replica)) error
+	Done() <-chan struct{}
+	BetweenCommands(*replica.Replica, node.Input)
+	TickBy(uptime time.Duration)
+
+	Uptime() time.Duration
+	TimeOf(uptime time.Duration) time.Time
+	BeginTiming() node.Timing
+	EndTiming(*node.Timing, paxos.Slot)
+
+	Busy() bool
+	BusyWithin(time.Duration) bool
+	FullMemory() bool
+	LowDisk() (member int, low bool)
+	Shared() *node.Shared
+	Logger() *slog.Logger
+}
+
+// Router locates commands, and carries them to other members. [route.Router] describes the methods.
+type Router interface {
+	View() *route.View
+	Await(*kv.Prepared) route.Destination
+
+	Forward(commands []*kv.Prepared, yield func(int, resp.Value))
+	ForwardInParts(commands []*kv.Prepared, relay func(int, *route.LongReply), yield func(int, resp.Value))
+	ForwardBlocking(context.Context, *route.Blocking) (resp.Value, bool)
+	LinkName() string
+
+	Siblings() []string
+	OtherGroups() []string
+	Answering(addrs []string) []string
+	AskMembers(addrs []string, args [][]byte) []resp.Value
+	Relay(addrs []string, commands [][]byte) []int64
+
+	HasPrograms() bool
+	AwaitPrograms() bool
+	SpreadPrograms()
+}
+
+// Cluster tells how the member appears to clients. Package cluster describes the methods.
+type Cluster interface {
+	Clustered() bool
+	HidesCluster() bool
+	Databases() int
+}
+
+// Env is all that pipelines know of their member.
+type Env struct {
+	Node    Node
+	Router  Router
+	Cluster Cluster
+	Pool    *conn.Pool
+
+	Options  *config.Options
+	Settings *settings.Values
+	Limits   *limits.Limits
+	Removed  []*kv.Spec // by rename-command
+
+	Broker      *pubsub.Broker
+	Subscribers *pubsub.Counts
+	Monitors    *tracer.Monitors
+
+	Metrics *monitor.Metrics
+	Traffic *stats.Traffic
+	Latency *stats.Latency
+}
+
+// Member holds what the pipelines of one member share.
+type Member struct {
+	Env
+	readers     *readers.Pool
+	pause       atomic.Pointer[pause] // nil: none
+	blocked     atomic.Int64          // clients
+	fewReplicas atomic.Bool           // this member leads, and lacks the followers of min-replicas-to-write
+
+	// Only the event loop uses these.
+	unsent     unsentReplies
+	dispatcher *dispatch.Dispatcher
+	waiting    *reserve.Account // of the dispatcher
+	heldWaits  []node.Input     // enter when nothing holds them any more
+}
+
+// The limits of accounts in a full member, in bytes.
+const (
+	leastAccount = 8 << 20
+	leastReaders = 32 << 20
+)
+
+// NewMember returns a member without pipelines. Its waits and long reads take their memory from r.
+func NewMember(env Env, r *reserve.Reserve) *Member {
+	m := &Member{Env: env}
+	m.unsent = unsentReplies{limit: env.Pool.UnsentLimit, batch: batchValues(env.Options)}
+	m.waiting = r.Open(func() int64 { return m.dispatcher.Waiters.Bytes() }, min(leastAccount, env.Options.MaxMemoryBytes/8))
+	m.dispatcher = dispatch.New(m.waiting.Limit())
+	// Long reads never overdraw their limit, so they may have twice as much.
+	reading := r.Open(func() int64 { return m.readers.Working() }, leastReaders)
+	m.readers = readers.New(func() int64 { return 2 * reading.Limit() }, r)
+	return m
+}
+
+// BeginRound runs on the event loop, before it takes new batches.
+func (m *Member) BeginRound(r *replica.Replica) {
+	m.trimReaders(r)
+	m.unsent.turn(r, m.Pool)
+}
+
+// BeforeReplies keeps the dispatcher with the replica's store and role, and with this member's
+// rules for writes. It runs on the event loop, before that finishes requests.
+func (m *Member) BeforeReplies(r *replica.Replica) {
+	if m.Options.Shardmaster() {
+		return
+	}
+	d := m.dispatcher
+	r.SetDispatcher(d)
+	d.Follow(r, node.StoreOf(r))
+	d.Waiters.SetLimit(m.waiting.Limit())
+	d.FewReplicas, d.NoRoom = m.fewReplicas.Load(), m.noRoom()
+}
+
+// EndRound runs on the event loop, after it has finished requests.
+func (m *Member) EndRound(r *replica.Replica, now time.Duration) {
+	m.serveWaiters(r)
+	if len(m.unsent.parked) > 0 || len(m.heldWaits) > 0 { // no input announces their turn
+		m.Node.TickBy(now + node.TickInterval)
+	}
+}
+
+// Blocked returns the number of clients that wait.
+func (m *Member) Blocked() int64 { return m.blocked.Load() }
+
+// CountReplicas checks min-replicas-to-write. It runs on the loop, once a second as in Redis.
+func (m *Member) CountReplicas(r *replica.Replica) {
+	members := r.Status().Members
+	good, lag := int64(0), m.Settings.MaxLag.Load()
+	followers := r.Members().Voters.Without(paxos.ReplicaID(m.Options.Index))
+	for i, other := range members {
+		if followers.Has(paxos.ReplicaID(i)) && other.Match > 0 && int64(other.Silence/time.Second) <= lag {
+			good++
+		}
+	}
+	m.fewReplicas.Store(len(members) > 0 && lag > 0 && good < m.Settings.MinReplicas.Load())
+}
+
+// tooFull returns the error for a growing write while disk space is low, and otherwise an
+// empty string.
+func (m *Member) tooFull(req *command.Request) string {
+	if !req.Grows || !req.Write || req.Command.Purpose == kv.ForRefund {
+		return ""
+	}
+	return m.noRoom()
+}
+
+// noRoom returns the error for growing writes while disk space is low, or "".
+func (m *Member) noRoom() string {
+	member, low := m.Node.LowDisk()
+	if !low {
+		return ""
+	}
+	disk := m.Options.Dir
+	if member != m.Options.Index {
+		disk = fmt.Sprintf("member %d, %s,", member, m.Router.View().Addr(paxos.ReplicaID(member)))
+	}
+	return fmt.Sprintf("MISCONF the disk of %s has less than %d bytes free (--min-free-bytes): writes that need more are refused until there is room",
+		disk, m.Options.MinFreeBytes)
+}
+
+// noLeader returns the error for a command that has waited for a leader in vain.
+func (m *Member) noLeader() string {
+	return "CLUSTERDOWN the command was not executed: " + cmp.Or(m.Router.View().Why, "the leader does not answer")
+}

@@ -1,0 +1,125 @@
+package pipeline
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"time"
+
+	"diskv/internal/resp"
+	"diskv/server/internal/command"
+	"diskv/server/internal/conn"
+	"diskv/server/internal/readers"
+)
+
+const errReadEnded = "CLUSTERDOWN the read has ended before its reply; try again"
+
+// outflow sends one reply in parts. The client holds its pushes meanwhile.
+type outflow struct {
+	client
+	replies *Replies
+	reader  *readers.Reader
+	whole   bool // a handler needs the reply in the output
+
+	start   int       // of the unsent part of the reply in the output
+	size    int       // bytes of all parts
+	left    bool      // a part has left
+	checked time.Time // the client was still there
+	refusal string    // the reply stays incomplete for this reason
+}
+
+func (w *Replies) newOutflow(r *readers.Reader) outflow {
+	return outflow{client: w.client, replies: w, reader: r, whole: w.capturing || w.session.InExec, start: w.out.Len(), checked: time.Now()}
+}
+
+// add appends a part, and reports whether the caller must call step before the next one.
+func (o *outflow) add(part []byte) (due bool) {
+	if o.whole || o.replies.mute == muteNothing {
+		o.out.Append(part)
+		o.size += len(part)
+	}
+	return len(part) == 0 || o.out.Len() >= conn.FlushBytes
+}
+
+// step sends the reply so far if it is large enough, and reserves the working memory of its
+// source. It reports whether the reply goes on.
+func (o *outflow) step(memory int64) bool {
+	switch {
+	case !o.replies.capturing && o.out.DropOversized(o.size):
+		o.refusal = errReadEnded
+		o.conn.Quit()
+		return false
+	case o.whole || o.out.Withholds():
+		memory += 2 * int64(o.out.Len()-o.start)
+	case o.out.Len() >= conn.FlushBytes && o.replies.mute == muteNothing && !o.send():
+		o.refusal = errReadEnded
+		return false
+	}
+	err := o.reader.Reserve(memory, o.wanted)
+	switch {
+	case errors.Is(err, readers.ErrTooLarge):
+		o.refusal = fmt.Sprintf("OOM the read needs more than %d bytes of working memory: ask for less at once, or raise --max-memory", o.member.readers.Most())
+	case err != nil || !o.wanted():
+		o.refusal = errReadEnded
+	}
+	return o.refusal == ""
+}
+
+// send sends the output, and keeps its memory for the next part.
+func (o *outflow) send() bool {
+	o.left = o.left || o.out.Len() > o.start
+	ok := o.reader.Send(o.out.SendPart)
+	o.start, o.checked = 0, time.Now()
+	if !ok {
+		o.conn.Quit()
+	}
+	return ok
+}
+
+// wanted reports whether the client still waits for the reply. It looks only after a silence,
+// because a client may close its half of the connection and still read. A forwarding member
+// then hears that the reply will follow.
+func (o *outflow) wanted() bool {
+	select {
+	case <-o.member.Node.Done():
+		return false
+	default:
+	}
+	if time.Since(o.checked) < conn.SlowTime {
+		return true
+	}
+	o.checked = time.Now()
+	if o.conn.Gone() {
+		return false
+	}
+	if !o.session.Forwarded || o.whole || o.left {
+		return true
+	}
+	begun := bytes.Clone(o.out.Since(o.start)) // stays, so that a refusal can still replace it
+	o.out.Truncate(o.start)
+	o.out.Append([]byte(resp.KeepAlive))
+	o.start = o.out.Len()
+	ok := o.send()
+	o.out.Append(begun)
+	return ok
+}
+
+// end completes the reply and counts its request. A client with half a reply loses its connection.
+func (o *outflow) end(req *request) {
+	failed := true
+	switch {
+	case o.refusal != "" && o.left:
+		o.out.Truncate(0)
+		o.conn.Quit()
+		o.conn.HangUp()
+	case o.refusal != "":
+		o.out.Truncate(o.start)
+		o.replies.Fail(o.refusal)
+	case !o.left && command.IsError(o.out.Since(o.start)):
+		o.replies.haltIfRetried(o.out.Since(o.start))
+		o.member.Traffic.CountError(o.out.Since(o.start + 1))
+	default:
+		failed = false
+	}
+	o.replies.count(req, o.member.Node.Uptime()-o.reader.Stalled(), o.size, failed)
+}

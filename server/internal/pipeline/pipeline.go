@@ -1,0 +1,233 @@
+// Package pipeline executes the commands of one connection, and keeps their replies in order, also across retries
+// and forwarding.
+//
+// A command passes these parts, and none of them calls an earlier one:
+//
+//  1. The resolver finds its entry, its keys and its shard (resolve.go).
+//  2. One list of checks decides whether it runs, is refused, or has to wait (checks.go).
+//  3. The executor adds it to the batch for the event loop or for another member (execute.go), or lets it block (blocking.go).
+//  4. [Replies] appends its reply to the output, and the recorder counts it.
+//
+// A command outside the log goes to [Handlers] in place of step 3, after the replies to all earlier commands.
+package pipeline
+
+import (
+	"errors"
+	"time"
+
+	"diskv/internal/resp"
+	"diskv/kv"
+	"diskv/server/internal/command"
+	"diskv/server/internal/conn"
+	"diskv/server/internal/session"
+	"diskv/server/monitor"
+	"diskv/server/node"
+)
+
+// Handlers answer the commands outside the log, for one client.
+type Handlers interface {
+	// Run answers a command.
+	Run(spec *kv.Spec, args [][]byte)
+	// EndPushes ends all messages to a client that leaves.
+	EndPushes()
+}
+
+// client is what every part of a pipeline works with.
+type client struct {
+	member  *Member
+	conn    *conn.Conn
+	out     *conn.Output
+	session *session.Session
+}
+
+// Pipeline is the [conn.Service] of one client.
+type Pipeline struct {
+	client
+	resolver resolver
+	executor executor
+	replies  *Replies
+	log      *recorder
+	handlers Handlers
+
+	next command.Command // taken, but not yet handled
+	err  error           // the input had this error in place of next
+}
+
+// Open returns the pipeline of a connection, and attaches it. It needs [Pipeline.Attach] before its first command.
+func (m *Member) Open(c *conn.Conn, s *session.Session) *Pipeline {
+	own := client{member: m, conn: c, out: &c.Out, session: s}
+	p := &Pipeline{client: own, resolver: resolver{client: own}, log: &recorder{client: own}}
+	p.replies = &Replies{client: own, log: p.log}
+	p.executor = executor{client: own, replies: p.replies, batch: batch{client: own, log: p.log, done: make(chan struct{}, 1)}}
+	p.executor.submit[0] = p.executor.batch.submit
+	c.Attach(p)
+	return p
+}
+
+// Attach gives the pipeline its handlers.
+func (p *Pipeline) Attach(h Handlers) { p.handlers = h }
+
+// Replies returns the writer of the client's replies.
+func (p *Pipeline) Replies() *Replies { return p.replies }
+
+// Take implements [conn.Service].
+func (p *Pipeline) Take(args [][]byte, err error) {
+	p.err = err
+	if err == nil {
+		p.resolver.resolveInput(&p.next, args)
+	}
+	p.session.ShowCommand(&p.next)
+	if in := &p.conn.In; !p.session.Queues(&p.next) && !in.Large() {
+		in.EndTurn()
+	}
+}
+
+// Try implements [conn.Polled].
+func (p *Pipeline) Try() bool {
+	if p.check(&p.next, none) != none || !p.executor.tryExecute(&p.next.Request) {
+		return false
+	}
+	p.next = command.Command{}
+	return true
+}
+
+// Do implements [conn.Service].
+func (p *Pipeline) Do() {
+	cmd := &p.next
+	if p.conn.In.Large() && !p.session.Queues(cmd) {
+		p.handleLarge(cmd)
+	} else {
+		p.handle(cmd, none)
+	}
+	if m := &p.session.State.Tracking; m.Caching && !p.session.Tx.Open && cmd.Named != command.Client {
+		m.Caching = false // it applied to this command only
+	}
+	if cmd.Handler == "" {
+		p.executor.nextWait = forwardedWait{}
+	}
+	if p.executor.resuming.Load() {
+		p.executor.resuming.Store(false)
+	}
+	p.conn.In.SetQueued(p.session.Tx.Memory())
+	*cmd = command.Command{}
+}
+
+// WantsMore implements [conn.Service]. Writes gain, because a batch shares one fsync.
+func (p *Pipeline) WantsMore() bool {
+	b := &p.executor.batch
+	return len(b.reqs) > 0 && len(b.reqs) < maxBatch && (b.kind == writes || b.kind == forwards) && !p.session.Tx.Open
+}
+
+// Batch implements [conn.Polled].
+func (p *Pipeline) Batch() (commands int, submit node.Input) {
+	return len(p.executor.batch.reqs), p.executor.submit[0]
+}
+
+// Finish implements [conn.Service].
+func (p *Pipeline) Finish() { p.executor.finishBatch() }
+
+// TryFinish implements [conn.Polled].
+func (p *Pipeline) TryFinish(now time.Duration) bool { return p.executor.tryFinishBatch(now) }
+
+// AwaitMore implements [conn.Service].
+func (p *Pipeline) AwaitMore() bool { return p.replies.awaitPipeline() }
+
+// Quit implements [conn.Service]. No message follows the reply to QUIT.
+func (p *Pipeline) Quit() { p.handlers.EndPushes() }
+
+// Pollable implements [conn.Polled]. A poller sends no messages, and does not count the memory of a transaction.
+func (p *Pipeline) Pollable() bool {
+	s := p.session
+	if s.Tracker != nil || s.Subscribed() || s.Tx.Open || s.Tx.Memory() > 0 {
+		return false
+	}
+	return p.replies.mute == muteNothing && p.replies.halt.refusal == "" && !p.member.Monitors.Any()
+}
+
+// Traits implements [conn.Service].
+func (p *Pipeline) Traits() conn.Traits {
+	s := p.session.Shown()
+	return conn.Traits{
+		RESP3: s.RESP3, Subscribed: p.session.Subscribed(), Monitor: s.Monitor, Waiting: s.Blocked || s.Replica,
+		NoEvict: s.NoEvict, Member: p.session.FromMember(), Link: s.Link,
+	}
+}
+
+// runHandler answers a command outside the log, after the commands before it.
+func (p *Pipeline) runHandler(cmd *command.Command) {
+	p.conn.DelayPolling()
+	p.executor.finishBatch()
+	p.answer(cmd)
+	p.log.trace(cmd)
+	p.session.Show()
+	p.session.UpdateRights() // an edit of the users may have missed a new login or subscription
+	p.quitIfExpelled()
+}
+
+// answer runs the handler of a command, and counts the command.
+func (p *Pipeline) answer(cmd *command.Command) {
+	start, begun := p.out.Len(), p.member.Node.Uptime()
+	if cmd.Failure != "" {
+		p.replies.Fail(cmd.Failure)
+	} else {
+		p.handlers.Run(cmd.Spec, cmd.Args)
+	}
+	p.session.EndPurpose()
+	took := p.member.Node.Uptime() - begun
+	cmd.Request.Stats.Done(took, command.IsError(p.out.Since(start)))
+	p.session.Answered.Add(1)
+	if !p.session.State.Member {
+		p.log.logSizes(cmd.Args, max(p.out.Len()-start, 0), cmd.Shown)
+	}
+	if cmd.Spec != command.Exec && cmd.Spec != command.Report && p.log.recordLatency(took) { // the commands of EXEC have their own entries
+		p.log.logSlow(cmd.Shown(), begun+took, monitor.Stages{monitor.StageExecute: took})
+	}
+}
+
+// quitIfExpelled ends a connection that has lost its login, after the commands that were admitted before.
+func (p *Pipeline) quitIfExpelled() {
+	if p.session.Expelled() {
+		p.executor.finishBatch()
+		p.conn.Quit()
+	}
+}
+
+// silently runs a command that gets no reply, unless it turns replies on.
+func (p *Pipeline) silently(cmd *command.Command) {
+	p.executor.finishBatch()
+	before := p.out.Len()
+	if p.replies.mute == muteNext {
+		p.replies.mute = muteThis
+	}
+	p.handle(cmd, muted)
+	p.executor.finishBatch()
+	if p.replies.mute != muteNothing {
+		p.replies.unreply(before)
+	}
+}
+
+// refuseInput answers input that is no command. Only after a command that was too large does the connection go on.
+func (p *Pipeline) refuseInput(err error) {
+	p.executor.finishBatch()
+	limit, skipped := errors.AsType[*resp.LimitError](err)
+	if !skipped {
+		p.quitWith(p.conn.In.Farewell(err))
+		return
+	}
+	p.session.Tx.Failed = p.session.Tx.Open
+	before := p.out.Len()
+	p.replies.Fail(p.member.Limits.TooLarge(limit))
+	if p.replies.mute != muteNothing {
+		p.replies.mute = max(p.replies.mute, muteThis)
+		p.replies.unreply(before)
+	}
+}
+
+// quitWith ends the connection after the earlier commands, and after an error unless that is empty.
+func (p *Pipeline) quitWith(refusal string) {
+	p.executor.finishBatch()
+	if refusal != "" {
+		p.replies.Fail(refusal)
+	}
+	p.conn.Quit()
+}

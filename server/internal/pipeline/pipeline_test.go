@@ -1,0 +1,203 @@
+package pipeline
+
+import (
+	"bytes"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/internal/acl"
+	"diskv/internal/release"
+	"diskv/internal/resp"
+	"diskv/kv"
+	"diskv/paxos"
+	"diskv/replica"
+	"diskv/server/config"
+	"diskv/server/internal/auth"
+	"diskv/server/internal/command"
+	"diskv/server/internal/conn"
+	"diskv/server/internal/limits"
+	"diskv/server/internal/reserve"
+	"diskv/server/internal/session"
+	"diskv/server/internal/settings"
+	"diskv/server/internal/stats"
+	"diskv/server/internal/tracer"
+	"diskv/server/monitor"
+	"diskv/server/node"
+	"diskv/server/route"
+	"diskv/tests/bubble"
+)
+
+// world is the member around one pipeline. It forwards, and the other member answers each command with its
+// last argument. Methods that the world does not define must not be called.
+type world struct {
+	Node
+	Router
+	session.Users
+	*Pipeline
+
+	view    route.View
+	roster  auth.Roster
+	shared  node.Shared
+	lowDisk bool
+	batches []int // sizes of the forwarded ones
+}
+
+func (w *world) View() *route.View                      { return &w.view }
+func (w *world) Await(p *kv.Prepared) route.Destination { return w.view.Locate(p) }
+func (w *world) Roster() *auth.Roster                   { return &w.roster }
+func (w *world) Shared() *node.Shared                   { return &w.shared }
+func (w *world) Members() *paxos.Membership             { return nil }
+func (w *world) Uptime() time.Duration                  { return time.Second }
+func (w *world) TimeOf(time.Duration) time.Time         { return time.Now() }
+func (w *world) LowDisk() (int, bool)                   { return 0, w.lowDisk }
+func (w *world) FullMemory() bool                       { return false }
+func (w *world) Clustered() bool                        { return false }
+func (w *world) HidesCluster() bool                     { return false }
+func (w *world) Databases() int                         { return 16 }
+func (w *world) EndPushes()                             {}
+
+func (w *world) ForwardInParts(commands []*kv.Prepared, _ func(int, *route.LongReply), yield func(int, resp.Value)) {
+	w.batches = append(w.batches, len(commands))
+	for i, p := range commands {
+		last := p.Command.Args[len(p.Command.Args)-1]
+		if command.IsError(last) {
+			yield(i, command.ErrorValue(string(last[1:])+" x"))
+		} else {
+			yield(i, resp.Value{Kind: resp.KindSimple, Str: last})
+		}
+	}
+}
+
+var testTable = command.NewTable(kv.Commands(), command.Exec, &kv.Spec{Name: "multi", Arity: 1}, &kv.Spec{Name: "ping", Arity: 1})
+
+func (w *world) Run(spec *kv.Spec, _ [][]byte) {
+	switch spec.Name {
+	case "multi":
+		w.session.BeginTransaction()
+	case "exec":
+		w.Exec()
+	default:
+		w.replies.Raw([]byte("+PONG\r\n"))
+	}
+}
+
+type stoppedClock struct{ conn.Loop }
+
+func (stoppedClock) Uptime() time.Duration { return time.Second }
+
+func newWorld(t *testing.T) *world {
+	t.Helper()
+	o := &config.Options{Dir: t.TempDir(), Listen: "127.0.0.1:0", Group: 1, MaxMemoryBytes: 1 << 30}
+	require.NoError(t, o.Complete())
+	w := &world{
+		view:   route.View{Members: &paxos.Membership{Voters: paxos.Only(0)}, Forwards: true, Service: paxos.ServicePlain, Level: release.First},
+		roster: auth.Roster{Users: acl.New(), Loaded: true}, shared: node.Shared{Databases: 16},
+	}
+	env := Env{
+		Node: worldNode{w}, Router: w, Cluster: w, Options: o, Settings: settings.New(), Limits: limits.New(o, func() release.Level { return w.view.Level }, 1),
+		Monitors: new(tracer.Monitors), Metrics: monitor.NewMetrics(testTable.Table, 0), Traffic: new(stats.Traffic), Latency: new(stats.Latency),
+	}
+	memory := reserve.New(o.MaxMemoryBytes, nil)
+	pool, err := conn.NewPool(conn.Env{Loop: stoppedClock{}, Options: o, Settings: env.Settings, Traffic: env.Traffic, Unsent: new(atomic.Int64)},
+		func(used func() int64, least int64) func() int64 { return memory.Open(used, least).Limit })
+	require.NoError(t, err)
+	t.Cleanup(pool.Close)
+	env.Pool = pool
+
+	_, far := bubble.Connect(t)
+	c := pool.NewConn(far, nil)
+	t.Cleanup(c.Release)
+	realm := session.NewRealm(session.Env{Options: o, Settings: env.Settings, Limits: env.Limits, Users: w, Node: w, Router: w})
+	w.Pipeline = NewMember(env, memory).Open(c, realm.Open(c, session.Port{Table: testTable}, false))
+	w.Attach(w)
+	return w
+}
+
+// worldNode tells the Do of the node from that of the pipeline.
+type worldNode struct{ *world }
+
+func (worldNode) Do(func(*replica.Replica)) error { return node.ErrStopped }
+
+// send handles commands, and leaves the last batch open.
+func (w *world) send(lines ...string) {
+	for _, line := range lines {
+		w.Take(bytes.Fields([]byte(line)), nil)
+		w.Pipeline.Do()
+	}
+}
+
+// received finishes the batch, and takes all replies.
+func (w *world) received() string {
+	w.Finish()
+	defer w.out.Truncate(0)
+	return strings.Join(strings.Fields(string(w.out.Since(0))), " ")
+}
+
+func TestRepliesKeepTheOrderOfTheirCommands(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		w.send("SET k 1", "GET 2", "PING", "SET k 3", "SET k v WHAT", "GET 4")
+		require.Equal(t, "+1 +2 +PONG +3 -ERR syntax error +4", w.received())
+		require.Equal(t, []int{2, 1, 1}, w.batches)
+	})
+}
+
+func TestNoWriteFollowsAnInvitationToRetry(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		w.send("SET k -TRYAGAIN", "PING", "SET k 1", "GET 2")
+		require.Equal(t, "-TRYAGAIN x +PONG -TRYAGAIN x +2", w.received())
+		require.False(t, w.AwaitMore(), "the client has fallen silent")
+		w.send("SET k 3")
+		require.Equal(t, "+3", w.received())
+	})
+}
+
+func TestPollerGivesUpAtEveryObstacle(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		takes := func(line string, change func(*world)) bool {
+			w := newWorld(t)
+			w.view.Leading = true
+			change(w)
+			w.Take(bytes.Fields([]byte(line)), nil)
+			taken := w.Try()
+			require.Zero(t, w.out.Len())
+			return taken
+		}
+		require.True(t, takes("SET k v", func(*world) {}))
+		for _, line := range []string{"PING", "GET", "POST /", "BLPOP k 0", "PUBLISH c m", "DISKV.EVICT 1 0 k"} {
+			require.False(t, takes(line, func(*world) {}), line)
+		}
+		for name, change := range map[string]func(*world){
+			"pause":       func(w *world) { w.member.Pause(time.Hour, false, false) },
+			"transaction": func(w *world) { w.session.BeginTransaction() },
+			"monitor":     func(w *world) { w.member.Monitors.Set(nil, true) },
+			"follower":    func(w *world) { w.view.Leading = false },
+			"full disk":   func(w *world) { w.lowDisk = true },
+			"halt":        func(w *world) { w.replies.halt.refusal = "TRYAGAIN" },
+		} {
+			require.False(t, takes("SET k v", change), name)
+		}
+	})
+}
+
+func TestOrdinaryCommandsAllocateNothing(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		w, reply := newWorld(t), []byte("+OK\r\n")
+		w.view.Leading = true
+		for _, args := range [][][]byte{command.Args("GET", "k"), command.Args("SET", "k", "v")} {
+			require.Zero(t, testing.AllocsPerRun(100, func() {
+				w.Take(args, nil)
+				w.Try()
+				req := &w.executor.batch.reqs[0]
+				req.outcome, req.reply = replica.Done, reply
+				w.TryFinish(time.Second)
+				w.out.Truncate(0)
+			}))
+		}
+	})
+}

@@ -1,0 +1,42 @@
+package pipeline
+
+import "diskv/server/internal/command"
+
+// waitsForPrograms reports whether a request must wait for the programs of other groups, or
+// they for it. Pollers call it, so it must not block.
+func (e *executor) waitsForPrograms(req *command.Request) bool {
+	if !e.member.Router.View().Sharded() {
+		return false
+	}
+	uses, changes := req.Programs()
+	return uses && e.member.Router.View().SharesPrograms() && (changes || !e.member.Router.HasPrograms())
+}
+
+// executeWithPrograms executes a request for which waitsForPrograms holds. Before it, the
+// group catches up with the changes of programs that it may have missed. After a change,
+// the reply waits for the other groups.
+func (e *executor) executeWithPrograms(req *command.Request) {
+	router := e.member.Router
+	view := router.View()
+	here := !req.Keyed || view.Serves(req.Shard) || view.Awaits(req.Shard)
+	stale := e.session.State.ReadOnly && !req.Write && !view.Leading
+	if !here || stale || !view.Leading && !e.session.Forwards() && !view.Known {
+		e.execute(req, sharedPrograms)
+		return
+	}
+	e.finishBatch()
+	if !router.HasPrograms() && !router.AwaitPrograms() {
+		e.reject(req, "CLUSTERDOWN the command was not executed: the group has no leader that knows the functions and scripts of the cluster")
+		e.replies.endForwarded()
+		return
+	}
+	start := e.out.Len()
+	e.execute(req, sharedPrograms)
+	// A command without keys comes from a member of this group, which spreads it itself.
+	if _, changes := req.Programs(); changes && (!e.session.Forwarded || req.Keyed) {
+		e.finishBatch()
+		if !command.IsError(e.out.Since(start)) {
+			router.SpreadPrograms()
+		}
+	}
+}

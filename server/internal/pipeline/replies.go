@@ -1,0 +1,184 @@
+package pipeline
+
+import (
+	"time"
+
+	"diskv/internal/resp"
+	"diskv/kv"
+	"diskv/paxos"
+	"diskv/replica"
+	"diskv/server/internal/command"
+)
+
+// Replies writes the replies of one client, in its version of the protocol.
+type Replies struct {
+	client
+	log *recorder
+
+	mute      mute
+	halt      halt
+	capturing bool // the current reply is not for the client, or not in its final form
+	refusing  bool // a forwarded connection executes no write until the next DISKV.FORWARDED
+
+	wrote     paxos.Slot // slot of the latest write that was executed here
+	wroteAway bool       // another member has executed writes of this connection
+}
+
+// Reply appends a RESP3 reply, converted to the client's protocol version.
+func (w *Replies) Reply(resp3 []byte) {
+	if command.IsError(resp3) {
+		w.haltIfRetried(resp3)
+		w.member.Traffic.CountError(resp3[1:])
+	}
+	if w.session.State.RESP3 {
+		w.out.Append(resp3)
+	} else {
+		w.out.AppendRESP2(resp3)
+	}
+}
+
+// Fail appends an error, whose text begins with its code.
+func (w *Replies) Fail(text string) {
+	w.member.Traffic.CountError([]byte(text))
+	start := w.out.Len()
+	w.out.Append(resp.AppendError(w.out.Spare(), text))
+	w.haltIfRetried(w.out.Since(start))
+}
+
+// Raw appends bytes that need no conversion.
+func (w *Replies) Raw(b []byte) { w.out.Append(b) }
+
+// Bulk appends a string, and copies it only once.
+func (w *Replies) Bulk(b []byte) { w.out.AppendBulk(b) }
+
+// Spare is [conn.Output.Spare] for the next Raw.
+func (w *Replies) Spare() []byte { return w.out.Spare() }
+
+// KeepBuffer is [conn.Output.Keep].
+func (w *Replies) KeepBuffer(bytes int) { w.out.Keep(bytes) }
+
+// Nothing appends the null or the error that stands in place of an array.
+func (w *Replies) Nothing(v resp.Value) {
+	if v.Kind == resp.KindNull && !w.session.State.RESP3 {
+		w.out.Append(resp.AppendNullArray(w.out.Spare()))
+		return
+	}
+	w.Reply(resp.AppendValue(nil, v))
+}
+
+// complete appends the reply of a request, and counts the request. Pollers call it, so it
+// must not block.
+func (w *Replies) complete(req *request, now time.Duration) {
+	if !w.session.State.RESP3 {
+		req.reply = req.Reshape(req.reply)
+	}
+	start := w.out.Len()
+	w.Reply(req.reply)
+	w.count(req, now, w.out.Len()-start, command.IsError(req.reply))
+	req.reply = nil
+	if req.Write {
+		w.wrote = max(w.wrote, req.slot)
+	}
+}
+
+// count adds an answered request to the statistics and the logs of commands. These show no frame
+// of DISKV.ONCE, because the id of a session is a secret.
+func (w *Replies) count(req *request, now time.Duration, replyBytes int, failed bool) {
+	req.Stats.Done(now-req.Begun, failed)
+	if req.Step {
+		req.Stats.Step()
+	}
+	if req.Spec == command.Users { // an ACL command has its own entries, without hashes
+		return
+	}
+	if w.log.recordLatency(now-req.Begun) && w.log.hasOwnEntry(req) {
+		w.log.logSlow(kv.WithoutSecrets(req.Command.Args), now, req.stages(now))
+	}
+	switch large := &w.member.Metrics.LargeReplies; {
+	case w.capturing || w.session.Migrating: // a step of a handler, which counts itself
+	case req.Spec != command.Transaction:
+		w.session.Answered.Add(1)
+		w.log.logSizes(req.Command.Args, replyBytes, func() [][]byte { return kv.WithoutSecrets(req.Command.Args) })
+	case large.WantsSize(replyBytes):
+		large.AddSized(command.Args("EXEC"), replyBytes, w.session.Addr, w.session.State.Name)
+	}
+}
+
+// Written returns a slot that covers all writes of the connection. The slots of
+// forwarded writes are unknown, but every later leader has them in its log.
+func (w *Replies) Written(s *replica.Status) paxos.Slot {
+	if w.wroteAway {
+		return max(w.wrote, s.Last, 1)
+	}
+	return max(w.wrote, 1)
+}
+
+// flush sends the finished replies, and then the queued messages unless they would split the reply to EXEC.
+func (w *Replies) flush() bool {
+	if w.session.InExec {
+		w.out.LockWriter()
+		return w.out.Send()
+	}
+	return w.out.Flush()
+}
+
+// flushIfLarge sends the finished replies if they are large. More replies of the same batch
+// may follow, so nobody else may send yet.
+func (w *Replies) flushIfLarge() {
+	if w.out.Len() >= maxReplies && w.mute == muteNothing && !w.capturing {
+		if !w.out.Send() {
+			w.conn.Quit()
+		}
+	}
+}
+
+// letPushesPass is [conn.Output.LetPushesPass], unless a handler still needs the finished replies.
+func (w *Replies) letPushesPass() {
+	if w.session.InExec || w.out.Len() > 0 && (w.capturing || w.mute != muteNothing) {
+		return
+	}
+	w.out.LetPushesPass()
+}
+
+// Await polls done until it returns true, the timeout passes, or the client or the
+// node is gone. A timeout of zero means no limit.
+func (w *Replies) Await(timeout time.Duration, done func() bool) {
+	const often, seldom = time.Millisecond, 20 * time.Millisecond
+	if !w.session.InExec && w.mute == muteNothing && !w.flush() { // the client may be waiting for earlier replies
+		w.conn.Quit()
+		return
+	}
+	w.setBlocked(true)
+	defer w.setBlocked(false)
+	begun, every := time.Now(), often
+	for !done() && !w.member.Pool.Stopping() {
+		left := every
+		if timeout > 0 {
+			left = min(every, timeout-time.Since(begun))
+			if left <= 0 {
+				return
+			}
+		}
+		select {
+		case <-time.After(left):
+		case <-w.member.Node.Done():
+			return
+		}
+		every = min(every+every/4, seldom)
+		if every == seldom && w.conn.Gone() {
+			return
+		}
+	}
+}
+
+// setBlocked shows the start or the end of a wait in INFO and CLIENT LIST.
+func (w *Replies) setBlocked(blocked bool) {
+	w.session.State.Blocked = blocked
+	w.session.Show()
+	w.conn.In.SetWaiting(blocked)
+	if blocked {
+		w.member.blocked.Add(1)
+	} else {
+		w.member.blocked.Add(-1)
+	}
+}

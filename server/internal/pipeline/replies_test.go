@@ -1,0 +1,18 @@
+package pipeline
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/replica"
+)
+
+// A new leader does not know the slots of writes that it forwarded to the previous
+// leader.
+func TestWaitCoversForwardedWrites(t *testing.T) {
+	s := replica.Status{Last: 9}
+	require.EqualValues(t, 1, (&Replies{}).Written(&s))
+	require.EqualValues(t, 5, (&Replies{wrote: 5}).Written(&s))
+	require.EqualValues(t, 9, (&Replies{wrote: 5, wroteAway: true}).Written(&s))
+}

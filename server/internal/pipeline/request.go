@@ -1,0 +1,92 @@
+package pipeline
+
+import (
+	"bytes"
+
+	"diskv/internal/tracking"
+	"diskv/kv"
+	"diskv/paxos"
+	"diskv/replica"
+	"diskv/server/internal/command"
+	"diskv/server/internal/conn"
+	"diskv/server/node"
+)
+
+// request is a command of the state machine on its way to the log, or to another member. The event loop
+// writes the outcome, and the client reads it after the batch is done.
+type request struct {
+	command.Request
+	batch    *batch
+	timing   *node.Timing // nil unless the event loop has finished the request
+	away     bool         // the reply is from another member
+	recounts uint8        // repetitions with further counts of subscribers
+
+	tracked  bool     // the client may cache the reply
+	recorded bool     // the table of tracking has the keys
+	loose    bool     // tracking the keys is useless; see kv.Prepared.Reads
+	keys     [][]byte // keys that the client may cache with the reply
+
+	outcome replica.Outcome // zero: the node ended before an outcome
+	reply   []byte          // RESP3
+	slot    paxos.Slot      // slot of an executed write
+}
+
+// Executing implements [tracking.Request].
+func (req *request) Executing() (tr *tracking.Tracker, keys [][]byte, cached bool) {
+	if b := req.batch; b.passed {
+		b.out.HoldPushes()
+	}
+	req.recorded = req.tracked && !req.loose
+	if req.recorded && !req.Spec.RunsScript() { // the store reports the other reads
+		keys = req.keys[:len(req.keys)-req.FinalReads()]
+	}
+	return req.batch.tracker, keys, req.tracked
+}
+
+// Finish stores the replica's reply. The last reply of a batch resumes the client.
+func (req *request) Finish(reply replica.Reply) {
+	if b := req.batch; b.kind == writes {
+		reply.Data = req.batch.member.unsent.admit(reply.Data, b.replyBytes)
+	}
+	req.outcome, req.reply, req.slot = reply.Outcome, reply.Data, reply.Slot
+	req.timing = &req.batch.timing
+	if begun := req.batch.allow.Begun; begun != nil && reply.Outcome == replica.Done && reply.Data == nil {
+		req.batch.beginLongRead(req, begun.(*kv.LongRead))
+	}
+	req.batch.left--
+	req.batch.replyBytes += len(reply.Data)
+	if req.batch.left > 0 {
+		return
+	}
+	req.batch.member.Node.EndTiming(&req.batch.timing, max(req.batch.awaited, reply.Slot))
+	if req.batch.replyBytes >= conn.FlushBytes {
+		req.batch.out.SetUnsent(req.batch.replyBytes)
+	}
+	if req.batch.conn.Submitted() {
+		req.batch.conn.BatchDone()
+	} else {
+		req.batch.done <- struct{}{}
+	}
+}
+
+// executed reports whether a finished request has the reply of the state machine.
+func (req *request) executed() bool { return req.outcome == replica.Done && !wrongShard(req.reply) }
+
+// undone reports whether a finished request was certainly not executed, and never will
+// be.
+func (req *request) undone() bool {
+	switch req.outcome {
+	case replica.Done:
+		return wrongShard(req.reply)
+	case replica.NotLeader, replica.Overloaded, replica.NoLeader:
+		return true
+	default:
+		return req.outcome == 0 && !req.Write
+	}
+}
+
+// wrongShard reports whether a reply means that the group did not serve the shard when
+// it reached the command in the log. The command was not executed, and never will be.
+func wrongShard(reply []byte) bool { return bytes.HasPrefix(reply, wrongShardPrefix) }
+
+var wrongShardPrefix = []byte("-" + kv.CodeWrongShard + " ")

@@ -1,0 +1,158 @@
+package pipeline
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"diskv/internal/release"
+	"diskv/kv"
+	"diskv/server/internal/command"
+	"diskv/server/internal/session"
+)
+
+// resolver turns the arguments of one client into commands. Pollers use it, so it never blocks.
+type resolver struct {
+	client
+	scratch kv.Scratch
+}
+
+// resolveInput is resolve for a command that the client has sent itself.
+func (r *resolver) resolveInput(cmd *command.Command, args [][]byte) {
+	r.resolve(cmd, r.session.Table, args)
+	r.hideRemoved(cmd)
+	r.session.Native = r.session.Native || isNative(cmd.Named)
+	cmd.Request.Native = r.session.Native
+}
+
+// resolve finds a command and checks it, into the zero cmd. No later step looks at its
+// name again. Pollers call resolve, so it must not block.
+func (r *resolver) resolve(cmd *command.Command, table *command.Table, args [][]byte) {
+	by := r.session.Sender()
+	if r.session.Forwarded {
+		by, args = session.CutSender(args)
+	}
+	cmd.Resolved, cmd.Refusal = table.Resolve(args)
+	cmd.Handler = table.Handler(cmd.Spec)
+	if r.session.Tx.Open && cmd.Spec == command.Select && !r.member.Cluster.Clustered() {
+		cmd.Handler = ""
+	}
+	r.hideCluster(cmd)
+	req := &cmd.Request
+	switch {
+	case cmd.Handler != "":
+		req.Command.DB = r.session.State.DB
+	case r.member.Options.Shardmaster():
+		cmd.Refusal = r.member.prepareShards(cmd)
+	case cmd.Refusal == "":
+		cmd.Refusal = r.prepare(cmd)
+	}
+	refusal := r.session.Sign(&req.Prepared, by)
+	cmd.Refusal = cmp.Or(cmd.Refusal, refusal, r.refuseKill(cmd.Spec))
+	req.Command.FewReplicas = req.Command.FewReplicas && by.Purpose != kv.ForRefund
+	counted := cmp.Or(cmd.Spec, cmd.Named)
+	if req.Spec != nil && req.Spec != cmd.Named {
+		counted = req.Spec // the command inside DISKV.ONCE or DISKV.DB
+	}
+	req.Stats, req.Begun = r.member.Metrics.Command(counted), r.conn.Now()
+}
+
+// prepare prepares the request of a command for the store, or returns its refusal.
+func (r *resolver) prepare(cmd *command.Command) string {
+	req := &cmd.Request
+	scratch := &r.scratch
+	if r.session.Tx.Open {
+		scratch = nil // Redis reports wrong options only in the reply to EXEC
+	}
+	level := r.member.Router.View().Level
+	r.scratch.Level = level
+	refusal := scratch.Prepare(&req.Prepared, &cmd.Resolved, r.session.State.DB)
+	req.Command.FewReplicas = r.member.fewReplicas.Load()
+	req.Command.MaxValue, req.Command.Databases = uint32(r.member.Settings.ValueLimit(r.member.Options.ValueLimit(level))), uint8(r.member.Node.Shared().Databases)
+	req.Command.NoTouch = r.session.State.NoTouch
+	if refusal == nil && req.Spec.MayPublish() {
+		r.stampAudience(req)
+	}
+	switch {
+	case refusal != nil:
+		return command.ErrorText(refusal)
+	case req.Command.Session.IsValid() && int(req.Command.DB) < r.member.Node.Shared().Databases:
+		// The operation may have run before the group's conversion. Only the state knows that, and
+		// it refuses a new one.
+	case req.Crossed && r.member.Router.View().Sharded():
+		return command.ErrCrossSlot
+	case int(req.Command.DB) >= r.member.Cluster.Databases():
+		return "ERR DB index is out of range"
+	}
+	if req.Level > level && len(req.Command.Args) > kv.MaxFirstArgs {
+		return release.TooNew(fmt.Sprintf("a command with more than %d arguments", kv.MaxFirstArgs), req.Level, level)
+	}
+	return tooNew(req.Spec.Name, req.Level, level)
+}
+
+// isNative reports whether a command is one of diskv's own. Pollers call it.
+func isNative(s *kv.Spec) bool { return s != nil && strings.HasPrefix(s.Name, "diskv.") }
+
+// noCommands resolves every name as unknown.
+var noCommands = command.NewTable(kv.NewTable())
+
+// hideRemoved makes a client's command unknown if rename-command has removed it, also within the wrappers
+// and transactions of diskv. Members and the steps of handlers still have it. Pollers call it, so it must
+// not block.
+func (r *resolver) hideRemoved(cmd *command.Command) {
+	removed := r.member.Removed
+	if len(removed) == 0 || r.session.Forwarded || r.session.ProvedSecret() || r.session.Sentinel {
+		return
+	}
+	words := cmd.Args
+	if !slices.Contains(removed, cmd.Named) {
+		words = cmd.Request.Find(func(name []byte) bool {
+			spec, _ := r.session.Table.Lookup(name)
+			return slices.Contains(removed, spec)
+		})
+	}
+	if words != nil {
+		*cmd = command.Command{}
+		r.resolve(cmd, noCommands, words)
+	}
+}
+
+// hideCluster gives every valid subcommand of CLUSTER the refusal of a standalone Redis. As
+// in Redis, a transaction queues it, and reports the error in its result.
+func (r *resolver) hideCluster(cmd *command.Command) {
+	if cmd.Spec != nil && cmd.Named.Name == command.ClusterName && !r.session.Forwarded && r.member.Cluster.HidesCluster() {
+		cmd.Handler = command.ClusterName + "|" + cmd.Spec.Name
+		cmd.Failure = command.ErrNoCluster
+	}
+}
+
+// tooNew returns the refusal of a command that needs a higher level than the group has.
+func tooNew(name string, needed, group release.Level) string {
+	if needed <= group {
+		return ""
+	}
+	return release.TooNew(strings.ToUpper(name), needed, group)
+}
+
+// errUnkillable has the code with which Redis refuses to kill a script that has written.
+const errUnkillable = "UNKILLABLE A long script or command is running, and every member must end it at the same step. " +
+	"Wait: at command-time-limit it is undone. CONFIG SET can then lower that limit."
+
+// The entries of SCRIPT KILL and FUNCTION KILL.
+var scriptKillSpec, functionKillSpec = storeSpec("script kill"), storeSpec("function kill")
+
+func storeSpec(name string) *kv.Spec {
+	r, _ := kv.Commands().Resolve(bytes.Fields([]byte(name)))
+	return r.Spec
+}
+
+// refuseKill answers SCRIPT KILL and FUNCTION KILL during a long command. The store would answer
+// NOTBUSY, but only after that command.
+func (r *resolver) refuseKill(spec *kv.Spec) (refusal string) {
+	if (spec == scriptKillSpec || spec == functionKillSpec) && !r.session.Tx.Open && r.member.Node.Busy() {
+		return errUnkillable
+	}
+	return ""
+}

@@ -1,0 +1,18 @@
+package pipeline
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/internal/release"
+	"diskv/internal/resp"
+	"diskv/internal/verdict"
+)
+
+// A new leader may not have applied a raised level yet, while the last one has executed
+// the command.
+func TestTooNewSaysNothingAboutEarlierCopies(t *testing.T) {
+	refusal := tooNew("set", release.First+1, release.First)
+	require.Equal(t, verdict.Refused, verdict.Of(resp.Value{Kind: resp.KindError, Str: []byte(refusal)}))
+}

@@ -1,0 +1,175 @@
+package pipeline
+
+import (
+	"bytes"
+	"fmt"
+
+	"diskv/internal/acl"
+	"diskv/internal/resp"
+	"diskv/kv"
+	"diskv/server/internal/command"
+	"diskv/server/internal/session"
+)
+
+const errAborted = "EXECABORT Transaction discarded because of previous errors."
+
+var errReplyDropped = fmt.Sprintf("ERR executed; its reply was dropped, since those of the transaction have more than %d bytes", maxHeld)
+
+// queue queues a command after MULTI. If it answers with an error instead, EXEC will execute nothing.
+func (p *Pipeline) queue(cmd *command.Command) {
+	refusal := p.admit(cmd)
+	if refusal == "" {
+		refusal = p.session.Enqueue(cmd, p.selectedAfter(cmd, p.session.Tx.DB))
+	}
+	if refusal != "" {
+		p.session.Tx.Failed = true
+		p.executor.reject(&cmd.Request, refusal)
+		return
+	}
+	if cmd.Handler == "" {
+		p.log.logSizes(cmd.Args, noReply, cmd.Shown)
+	}
+	p.out.Append(resp.AppendSimple(p.out.Spare(), "QUEUED"))
+}
+
+// admit checks a command before it is queued, and returns the error if there is one.
+func (p *Pipeline) admit(cmd *command.Command) (refusal string) {
+	req := &cmd.Request
+	switch {
+	case cmd.Refusal != "":
+		return cmd.Refusal
+	case cmd.Spec.Flags&kv.NoMulti != 0, cmd.Handler == "" && !cmd.Spec.InTransactions():
+		return "ERR Command '" + cmd.Request.Stats.Name() + "' not allowed inside a transaction"
+	case cmd.Handler != "":
+		return ""
+	}
+	if refusal := p.executor.refuseSpanning(req); refusal != "" {
+		return refusal
+	}
+	if d := p.member.Router.Await(&req.Prepared); !d.Here && !p.executor.forwardsTo(d) {
+		return req.Redirect(d)
+	}
+	if req.Keyed && !p.session.Tx.InShard(req.Shard, p.member.Router.View().Sharded()) {
+		return command.ErrCrossSlot
+	}
+	if p.lacksMemory(&p.session.Tx, cmd.Spec.Flags) {
+		return kv.OutOfMemory
+	}
+	return p.member.tooFull(req)
+}
+
+// lacksMemory reports whether this member knows that the store would refuse commands of
+// the transaction with these flags. The store has the last word.
+func (p *Pipeline) lacksMemory(tx *session.Transaction, flags kv.Flags) bool {
+	return flags&kv.DenyOOM != 0 && p.member.Node.FullMemory() &&
+		p.member.Router.View().Locate(&kv.Prepared{Keyed: tx.Keyed, Shard: tx.Shard}).Here
+}
+
+// Exec executes the queued commands, and answers EXEC.
+func (p *Pipeline) Exec() {
+	tx := p.session.Tx
+	if !tx.Open {
+		p.replies.Fail("ERR EXEC without MULTI") // watched keys stay watched
+		return
+	}
+	p.session.EndTransaction()
+	for i, db := 0, p.session.State.DB; i < len(tx.Queue) && !tx.Failed; i++ {
+		q := tx.Queue[i]
+		db = p.selectedAfter(q, db)
+		q.Request.Command.DB = db
+		p.log.trace(q)
+		if q.Handler == "" {
+			p.session.Answered.Add(1)
+			p.session.InExec = true
+			p.session.Deny(q) // only for ACL LOG: the store decides
+			p.session.InExec = false
+		}
+	}
+	p.quitIfExpelled()
+	switch {
+	case tx.Failed:
+		p.replies.Fail(errAborted)
+	case p.lacksMemory(&tx, tx.Flags):
+		p.replies.Fail(session.ErrDiscarded + kv.OutOfMemory)
+	case tx.Count == 0 && len(tx.Watched) == 0:
+		p.assemble(&tx, nil)
+	case tx.Count == len(tx.Queue) && !tx.Selects:
+		p.executeAll(&tx)
+	default:
+		v := p.Ask(tx.Args())
+		if v.Kind != resp.KindArray || len(v.Elems) != tx.Count {
+			p.session.Answered.Add(-int64(tx.Count))
+			p.replies.Nothing(v)
+			return
+		}
+		p.assemble(&tx, v.Elems)
+	}
+}
+
+// selectedAfter returns the selected database after a queued command that starts in db.
+func (p *Pipeline) selectedAfter(q *command.Command, db uint8) uint8 {
+	if q.Spec == command.Select {
+		if next, refusal := kv.ParseDatabase(q.Args[1], p.member.Cluster.Databases(), p.member.Cluster.Clustered()); refusal == "" {
+			return next
+		}
+	}
+	return db
+}
+
+// executeAll executes a transaction that has only commands for the store.
+func (p *Pipeline) executeAll(tx *session.Transaction) {
+	if len(tx.Watched) == 0 {
+		p.executeArgs(tx.Args()) // without watched keys the reply cannot be null
+		return
+	}
+	start := p.out.Len()
+	p.executeNow(tx.Args())
+	if nothing := resp.AppendRESP2(nil, resp.AppendNull(nil)); bytes.Equal(p.out.Since(start), nothing) {
+		p.out.Truncate(start)
+		p.out.Append(replyNullArray)
+		p.session.Answered.Add(-int64(tx.Count))
+	}
+}
+
+// assemble answers EXEC. It puts the replies of the store and of the server's own
+// commands in order.
+func (p *Pipeline) assemble(tx *session.Transaction, replies []resp.Value) {
+	p.out.Append(resp.AppendArray(p.out.Spare(), len(tx.Queue)))
+	p.session.InExec = true
+	defer func() { p.session.InExec = false }()
+	begin, mode := p.out.Len(), p.session.State.Tracking
+	for _, q := range tx.Queue {
+		if q.Handler == "" {
+			p.replies.Reply(resp.AppendValue(nil, replies[0]))
+			if q.Spec == command.Select && replies[0].Kind != resp.KindError {
+				p.session.State.DB, _ = kv.ParseDatabase(q.Args[1], kv.MaxDatabases, false) // the leader has checked it
+			}
+			replies = replies[1:]
+			continue
+		}
+		start := p.out.Len()
+		q.Request.Command.DB = p.session.State.DB // the store may have refused a SELECT
+		if d := p.session.Deny(q); d.Reason != acl.Allowed {
+			p.replies.Fail(d.InTransaction())
+			continue
+		}
+		p.answer(q)
+		p.executor.finishBatch()
+		if p.out.Len() == start {
+			p.replies.Reply(resp.AppendNull(nil)) // the array needs an element for each command
+		}
+		if p.out.Len()-begin > maxHeld {
+			p.out.Truncate(start)
+			p.replies.Fail(errReplyDropped)
+		}
+	}
+	if p.session.State.Tracking == mode {
+		return
+	}
+	for _, q := range tx.Queue { // the store executed these commands before the tracking mode changed
+		if q.Handler == "" {
+			keys, _ := q.Request.Reads()
+			p.session.Invalidate(keys)
+		}
+	}
+}

@@ -1,0 +1,78 @@
+package pipeline
+
+import (
+	"diskv/internal/release"
+	"diskv/internal/resp"
+	"diskv/replica"
+	"diskv/server/config"
+	"diskv/server/internal/conn"
+)
+
+// unsentReplies bounds the memory of replies that clients have not read yet.
+//
+// Large replies share an allowance. When it is spent, reads with large replies wait
+// in the replica until other clients have read their replies. Small replies still pass. When
+// most of the memory is taken, slow clients with large replies lose their connections.
+//
+// The replies of chosen writes cannot wait, and one push may serve thousands of waiters. If they
+// overflow the memory, the member is congested: it executes nothing until they have left.
+type unsentReplies struct {
+	limit func() int64
+	batch int64 // bytes of the values that the writes of one batch may return
+
+	congested bool
+	allow     replica.Allowance // for the replies of the current turn
+	granted   int64             // the limit at its beginning
+	parked    []*batch
+	grown     bool // a write has got a large reply in this turn
+}
+
+// overflowSlack is the part of [unsentReplies.overflow] that does not depend on --max-memory.
+const overflowSlack = 32 << 20
+
+// batchValues returns the most bytes of the values that one batch of writes returns. A batch counts
+// each value with the limit of feature level 0.1, so that pops share it at every --max-memory.
+func batchValues(o *config.Options) int64 {
+	return max(maxHeld, int64(maxHeld/o.MaxValueBytes)*int64(o.ValueLimit(release.Current)))
+}
+
+// turn renews the allowance and submits parked batches while it lasts. The loop calls
+// it before it takes new batches.
+func (u *unsentReplies) turn(r *replica.Replica, pool *conn.Pool) {
+	total, was := pool.Unsent.Load(), u.congested
+	if is := (was || u.grown) && total > u.overflow(); is != was {
+		u.congested = is
+		r.Congest(is)
+		pool.SetCongested(is)
+	}
+	u.granted = u.limit()
+	u.allow, u.grown = replica.Allowance{Bytes: int(u.granted - total)}, false
+	if u.allow.Bytes <= 0 || len(u.parked) == 0 {
+		return
+	}
+	parked := u.parked
+	u.parked = nil
+	for _, b := range parked {
+		b.submit(r)
+	}
+}
+
+// overdrawn reports whether unsent replies exceed twice the limit. The replies to writes
+// cannot be refused, so writes that return values wait in parked then.
+func (u *unsentReplies) overdrawn() bool { return int64(u.allow.Bytes) <= -u.granted }
+
+// overflow returns the bytes of unsent replies above which those of writes congest the member.
+func (u *unsentReplies) overflow() int64 { return 2*u.limit() + overflowSlack }
+
+var replyDropped = resp.AppendError(nil, "ERR the command was executed, but the replies of its pipeline take too much memory: "+
+	"send fewer such commands at once, or raise --max-memory")
+
+// admit takes the reply of a write, and returns it or an error. earlier is the size of the replies
+// before it in its batch. They leave together, so a congestion cannot make room among them.
+func (u *unsentReplies) admit(reply []byte, earlier int) []byte {
+	if len(reply) >= conn.FlushBytes && int64(earlier) > max(u.overflow(), u.batch) {
+		return replyDropped
+	}
+	u.grown = u.grown || earlier+len(reply) >= conn.FlushBytes
+	return reply
+}

@@ -1,0 +1,317 @@
+package pipeline
+
+import (
+	"time"
+
+	"diskv/kv"
+	"diskv/replica"
+	"diskv/server/dispatch"
+	"diskv/server/internal/barrier"
+	"diskv/server/node"
+	"diskv/server/route"
+)
+
+// waiter is one wait of a blocking call at this member. The client's goroutine cannot look at keys, and the event
+// loop cannot wait for a timer or a socket. So the loop decides the wait, and reports through events; the
+// client's goroutine can only ask it to leave. An element that is taken meanwhile still reaches the call.
+//
+// A pop of this member's own client waits at the leader, as a wait of the origin. The other waits
+// join this member's [kv.Waiters] directly: XREAD, which takes nothing, a forwarded pop in a
+// session, and every pop in a group without origins.
+type waiter struct {
+	kv.Waiter
+	call     *blockingCall
+	replica  *replica.Replica // nil until the wait has entered
+	ofOrigin *replica.Wait    // nil for a direct wait
+
+	withdrawn   bool // has left before it could enter
+	blockedAway bool // the origin's wait has blocked
+	abandoned   bool // the client has got an error, so an element must return
+
+	ids    []byte
+	reply  replica.Reply // of the last attempt
+	timing node.Timing   // the same
+	// events carries false when the command blocks, and true when it has its answer.
+	events chan bool
+
+	// Only the client's goroutine uses the rest. A channel is nil while its events do not matter.
+	late, timeout <-chan time.Time
+	cancelled     <-chan struct{}
+	moved         <-chan struct{}  // announces a new view
+	confirmed     barrier.Outcome  // of the barrier after the timeout
+	giveUpTimer   <-chan time.Time // ends the patience with a group without a leader
+	atLeader      bool             // a leader has confirmed the wait
+	leaving       bool
+	timedOut      bool // the keys were empty after the timeout, unless the answer is an element
+}
+
+// enter begins the wait. It and the methods up to Gone run on the event loop.
+func (w *waiter) enter(r *replica.Replica) {
+	if r.Paused() {
+		w.call.member.Node.BetweenCommands(r, w.enter)
+		return
+	}
+	if w.Write && w.call.member.holdsWaiters() {
+		w.call.member.heldWaits = append(w.call.member.heldWaits, w.enter)
+		return
+	}
+	w.replica = r
+	switch {
+	case w.withdrawn:
+		w.reply.Outcome = replica.NotLeader
+		w.Answer(nil)
+	case w.Write && r.Numbers() && !w.call.session.Forwarded:
+		w.timing = w.call.member.Node.BeginTiming()
+		w.ofOrigin = r.Await(w, w.Command.Append(nil), w.Ticket)
+	default:
+		now, _ := r.LeaderTime()
+		w.call.member.dispatcher.Waiters.Enter(&w.Waiter, dispatch.Ticket(now))
+	}
+}
+
+// leave asks for the end of the wait; see [replica.Replica.Leave].
+func (w *waiter) leave(r *replica.Replica, expired bool) {
+	switch {
+	case w.ofOrigin != nil:
+		r.Leave(w.ofOrigin, expired)
+	case w.replica == nil: // still held
+		w.withdrawn = true
+	case expired && r.Paused():
+		w.call.member.Node.BetweenCommands(r, func(r *replica.Replica) { w.leave(r, true) })
+	case expired:
+		w.call.member.dispatcher.Waiters.Expire(&w.Waiter)
+	default:
+		w.call.member.dispatcher.Waiters.Leave(&w.Waiter)
+	}
+}
+
+// Attempt implements [kv.WaitingClient].
+func (w *waiter) Attempt(command []byte, follows bool) {
+	w.timing = w.call.member.Node.BeginTiming()
+	switch {
+	case !w.Write:
+		w.call.query(w.replica, w, command, &replica.Allowance{Bytes: maxReplies, Shared: &w.call.member.unsent.allow})
+	case follows:
+		w.replica.ProposeNext(w, command)
+	default:
+		w.replica.Propose(w, command)
+	}
+}
+
+// Finish takes the outcome of a direct attempt, or an event of the origin's wait.
+func (w *waiter) Finish(reply replica.Reply) {
+	if reply.Outcome == replica.Blocked {
+		w.Ticket, w.blockedAway = w.ofOrigin.Ticket, true
+		w.Blocked(nil)
+		return
+	}
+	if w.blockedAway {
+		w.timing = w.call.member.Node.BeginTiming() // waiting is no latency
+	}
+	w.reply = reply
+	w.call.member.Node.EndTiming(&w.timing, reply.Slot)
+	if w.ofOrigin != nil {
+		w.Answer(reply.Data)
+	} else {
+		w.call.member.dispatcher.Waiters.Finish(&w.Waiter, reply.Data)
+	}
+}
+
+// Blocked implements [kv.WaitingClient].
+func (w *waiter) Blocked(ids []byte) {
+	w.ids = ids
+	w.events <- false
+}
+
+// Answer implements [kv.WaitingClient].
+func (w *waiter) Answer(reply []byte) {
+	w.reply.Data = reply
+	if reply != nil && !kv.StillWaits(reply) && !wrongShard(reply) && !w.abandoned {
+		w.call.served.Store(true)
+		w.call.out.SetUnsent(len(reply))
+		if w.Write {
+			w.call.member.unsent.admit(reply, 0)
+		}
+	}
+	w.events <- true
+}
+
+// Gone implements [kv.WaitingClient].
+func (w *waiter) Gone() bool { return w.abandoned || w.call.conn.Gone() }
+
+// lateAfter is the time without an answer after which a blocking call watches its client.
+const lateAfter = 100 * time.Millisecond
+
+// waitHere has the command wait at this member. Without a reply and a refusal, it has taken
+// nothing.
+func (b *blockingCall) waitHere() (reply []byte, refusal string) {
+	fresh := b.Ticket == 0
+	if refusal := b.member.tooFull(&b.req.Request); refusal != "" && fresh {
+		return nil, refusal
+	}
+	w, view := &waiter{call: b, events: make(chan bool, 2)}, b.member.Router.View()
+	w.Waiter = kv.Waiter{Prepared: *b.Prepared, Wait: b.wait, Client: w, Ticket: b.Ticket}
+	if !b.member.Node.Post(w.enter) {
+		return nil, "CLUSTERDOWN " + node.ErrStopped.Error() + "; the command was not executed"
+	}
+	w.late, w.cancelled = time.After(lateAfter), b.ctx.Done()
+	if !w.await() {
+		return w.abandon()
+	}
+	switch outcome, data := w.reply.Outcome, w.reply.Data; {
+	case b.Write && outcome == replica.Unknown:
+		return replyUnknown, ""
+	case data != nil && !wrongShard(data):
+		b.req.slot, b.req.timing, b.req.away = w.reply.Slot, &w.timing, false
+		return data, ""
+	case outcome == replica.Overloaded && b.Ticket == 0:
+		return nil, route.Overloaded
+	case outcome == replica.NoLeader:
+		return nil, b.member.noLeader()
+	case w.timedOut && data == nil && (outcome == 0 || outcome == replica.Done):
+		return replyNull, ""
+	}
+	b.pause(view)
+	return nil, ""
+}
+
+// await waits for the answer. It withdraws the waiter when the call ends, or when the command
+// belongs to another member. It returns false if the node or the patience ends first.
+func (w *waiter) await() (answered bool) {
+	b := w.call
+	for {
+		select {
+		case last := <-w.events:
+			if last {
+				return true
+			}
+			w.atLeader = true
+			b.blocked(w.Ticket, w.ids)
+			if !b.Deadline.IsZero() && !w.leaving {
+				w.timeout = time.After(time.Until(b.Deadline))
+			}
+			w.locate()
+		case <-w.late:
+			w.call.replies.letPushesPass()
+			b.watch()
+			if b.Write && w.moved == nil {
+				w.locate()
+			}
+		case <-w.moved:
+			w.locate()
+		case <-w.timeout:
+			w.confirmed = barrier.Begin(w.call.member.Node) // a deposed leader must not claim that the keys are empty
+		case reply := <-w.confirmed:
+			w.timedOut = reply.Outcome == replica.Done
+			w.withdraw()
+		case <-w.cancelled:
+			w.withdraw()
+		case <-w.giveUpTimer:
+			if !w.call.member.Node.BusyWithin(w.patience()) {
+				return false
+			}
+			w.giveUpTimer = time.After(w.patience())
+		case <-w.call.member.Node.Done():
+			if len(w.events) == 0 {
+				return false
+			}
+		}
+	}
+}
+
+// locate follows the view. A pop keeps its wait during an election, because an attempt may be
+// under way. A reader enters again, and so waits for the next leader like any read.
+func (w *waiter) locate() {
+	if w.leaving {
+		return
+	}
+	view := w.call.member.Router.View()
+	w.moved = view.Replaced()
+	switch {
+	case !w.call.waitsHere(view.Locate(w.call.Prepared)), !view.Known && !w.call.Write:
+		w.withdraw()
+	case view.Known && (w.atLeader || view.Leading): // a follower may hear a leader that it cannot reach
+		w.giveUpTimer = nil
+	default:
+		w.losePatience()
+	}
+}
+
+func (w *waiter) withdraw() {
+	w.leaving = true
+	w.cancelled = nil
+	w.moved = nil
+	w.timeout = nil
+	w.confirmed = nil
+	w.losePatience()
+	expired := w.timedOut
+	w.call.member.Node.Post(func(r *replica.Replica) { w.leave(r, expired) })
+}
+
+// losePatience limits the wait for the answer to a pop. The replica ends every other wait, and
+// one that no leader has seen, a little earlier.
+func (w *waiter) losePatience() {
+	if w.giveUpTimer == nil && w.call.Write {
+		w.giveUpTimer = time.After(w.patience())
+	}
+}
+
+func (w *waiter) patience() time.Duration {
+	return 2*w.call.member.Options.Replica.RequestTimeout + lateAfter
+}
+
+// abandon answers a call whose wait has no outcome. A pop stays in the replica, and any element
+// that it has taken returns to its key.
+func (w *waiter) abandon() (reply []byte, refusal string) {
+	b := w.call
+	err := w.call.member.Node.Do(func(r *replica.Replica) {
+		w.abandoned = true
+		w.leave(r, false)
+	})
+	if err == nil {
+		w.call.member.Pool.Go(w.refundLater)
+	}
+	switch {
+	case !b.Write:
+		return nil, ""
+	case err == nil && b.wait.Refundable() && !w.call.session.Forwarded:
+		return nil, "CLUSTERDOWN no leader has answered in time; the command keeps no element"
+	}
+	return replyUnknown, ""
+}
+
+// refundLater waits for the answer to an abandoned waiter.
+func (w *waiter) refundLater() {
+	for last := false; !last; {
+		select {
+		case last = <-w.events:
+		case <-w.call.member.Node.Done():
+			return
+		}
+	}
+	if w.reply.Data != nil && !w.call.session.Forwarded {
+		w.call.refund(w.reply.Data)
+	}
+}
+
+func (m *Member) holdsWaiters() bool { return m.dispatcher.Holds() || m.unsent.overdrawn() }
+
+// serveWaiters proposes the pops for the elements of this round, before any later command.
+func (m *Member) serveWaiters(r *replica.Replica) {
+	if m.Options.Shardmaster() {
+		return
+	}
+	busy := m.dispatcher.Step()
+	if held := m.heldWaits; len(held) > 0 && !m.holdsWaiters() {
+		m.heldWaits, busy = nil, true
+		for _, enter := range held {
+			enter(r)
+		}
+	}
+	if n := m.dispatcher.TakeBlocked(); n != 0 {
+		m.blocked.Add(int64(n))
+	}
+	if busy {
+		m.Node.Post(func(*replica.Replica) {}) // the next round begins at once
+	}
+}

@@ -1,0 +1,107 @@
+package session
+
+import (
+	"strconv"
+
+	"diskv/internal/acl"
+	"diskv/internal/release"
+	"diskv/kv"
+	"diskv/server/route"
+)
+
+// Sender is the user on whose behalf a command runs. The state checks the user's rules at
+// the slot of the command, because this member's copy of them may be outdated.
+type Sender struct {
+	user    string // see kv.Command
+	born    uint64
+	Purpose kv.Purpose
+}
+
+// byMember is the sender of a command that needs no permission.
+var byMember = Sender{user: kv.Member}
+
+// Sender returns the sender of the client's own commands.
+func (s *Session) Sender() Sender {
+	if s.realm.Router.View().Sharded() { // the command may go to another group, whose users have other births
+		return Sender{user: s.State.User}
+	}
+	return Sender{user: s.State.User, born: s.State.UserBorn}
+}
+
+// StepSender returns the sender of the commands that a handler makes for the client.
+func (s *Session) StepSender() Sender {
+	if s.purpose == 0 || s.login.member {
+		return byMember
+	}
+	by := s.Sender()
+	by.Purpose = s.purpose
+	if s.purpose != kv.ForMigrate { // the other steps stay in this group
+		by.born = s.State.UserBorn
+	}
+	return by
+}
+
+// CutSender removes the prefixes with which a member names the sender of a forwarded command.
+func CutSender(args [][]byte) (by Sender, rest [][]byte) {
+	if len(args) > 2 && string(args[0]) == route.AsUser && len(args[1]) <= acl.MaxName {
+		by.user, args = string(args[1]), args[2:]
+	}
+	if len(args) > 3 && string(args[0]) == route.WithRights {
+		purpose, err1 := strconv.ParseUint(string(args[1]), 10, 8)
+		born, err2 := strconv.ParseUint(string(args[2]), 10, 64)
+		if err1 == nil && err2 == nil && kv.Purpose(purpose).IsValid() {
+			by.Purpose, by.born, args = kv.Purpose(purpose), born, args[3:]
+		}
+	}
+	return by, args
+}
+
+// Sign puts the sender and the owner of the session into a command, as far as the feature
+// level allows. Pollers call it, so it must not block.
+func (s *Session) Sign(p *kv.Prepared, by Sender) (refusal string) {
+	cmd := &p.Command
+	cmd.User, cmd.UserBorn, cmd.Purpose = by.user, 0, 0
+	if by.born == 0 && by.Purpose == 0 && !cmd.Session.IsValid() {
+		return ""
+	}
+	if s.realm.Router.View().Level < release.StampedRights {
+		if by.Purpose != 0 {
+			return "TRYAGAIN the command needs feature level 0.2, which this group does not have yet: run diskvctl upgrade finish"
+		}
+		return ""
+	}
+	cmd.UserBorn, cmd.Purpose = by.born, by.Purpose
+	switch {
+	case !cmd.Session.IsValid():
+	case p.FromMember && s.Forwarded:
+		cmd.Owner = kv.OwnedByMembers
+	default:
+		cmd.Owner = kv.OwnedByUser
+	}
+	return ""
+}
+
+// SetPurpose gives the following steps of a handler the purpose of its command, so that the state
+// checks the user's permission. The state lacks that check at feature level 0.1. The member
+// then repeats its own, with users that a leader has just confirmed. key is the next key of
+// MIGRATE.
+func (s *Session) SetPurpose(p kv.Purpose, key []byte) (refusal string) {
+	if s.realm.Router.View().Level >= release.StampedRights {
+		s.purpose = p
+		return s.AwaitLogin()
+	}
+	if s.IsMember() {
+		return ""
+	}
+	if !s.realm.Users.AwaitConfirmation(s.realm.Node.Uptime()) {
+		return errUnconfirmed
+	}
+	s.UpdateRights()
+	if d := p.Check(s.login.user, key, kv.NewMatcher(CheckWork)); d.Reason != acl.Allowed {
+		return d.Reply()
+	}
+	return ""
+}
+
+// EndPurpose undoes SetPurpose at the end of a handler.
+func (s *Session) EndPurpose() { s.purpose = 0 }

@@ -1,0 +1,89 @@
+package session
+
+import (
+	"cmp"
+
+	"diskv/internal/acl"
+	"diskv/kv"
+	"diskv/server/internal/clientlist"
+	"diskv/server/internal/command"
+	"diskv/server/internal/pubsub"
+)
+
+// State holds the settings of a connection that commands have changed. Other goroutines see them after [Session.Show].
+type State struct {
+	Visitor             bool // has no login, and uses an open Sentinel port
+	Name                string
+	LibName, LibVersion string
+	User                string // empty: the default user
+	UserBorn            uint64 // see kv.BirthOf
+	DB                  uint8
+	RESP3               bool
+	ReadOnly            bool // READONLY: a follower may answer reads from its applied state
+	Member              bool // has sent a command of members; this grants no rights
+	Link                bool // the other end is a member, which takes all bytes for replies
+	Blocked             bool
+	Monitor             bool
+	Replica             bool // gets a full copy or the replication stream
+	NoEvict, NoTouch    bool
+	Redirects           bool // CLIENT CAPA REDIRECT
+	Tracking            TrackingMode
+
+	queued      int           // commands since MULTI, which counts too; 0: no transaction
+	queuedBytes int           // their memory
+	watched     *[]kv.Watched // nil: none
+}
+
+// UserName returns the name of the user, also of the default one.
+func (s *State) UserName() string { return cmp.Or(s.User, acl.Default) }
+
+// Watches returns the watched keys. The caller must not change them.
+func (s *State) Watches() []kv.Watched {
+	if s.watched == nil {
+		return nil
+	}
+	return *s.watched
+}
+
+// Protocol returns the version of RESP.
+func (s *State) Protocol() int {
+	if s.RESP3 {
+		return 3
+	}
+	return 2
+}
+
+// Show publishes the client's current state to other connections.
+func (s *Session) Show() {
+	if p := s.Shown(); p == nil || *p != s.State {
+		state := s.State
+		s.shown.Store(&state)
+	}
+}
+
+// ShowCommand shows a command as the client's last one. Pollers call it, so it must not block.
+func (s *Session) ShowCommand(cmd *command.Command) {
+	if s.last.Load() != cmd.Request.Stats {
+		s.last.Store(cmd.Request.Stats)
+	}
+}
+
+// Shown returns the state at the last Show. Any goroutine may call it.
+func (s *Session) Shown() *State { return s.shown.Load() }
+
+// Info describes the connection. Any goroutine may call it.
+func (s *Session) Info() *clientlist.Info {
+	st := s.Shown()
+	i := &clientlist.Info{
+		ID: s.ID, Name: st.Name, LibName: st.LibName, LibVersion: st.LibVersion, User: st.UserName(), DB: st.DB, Protocol: st.Protocol(),
+		Monitor: st.Monitor, Replica: st.Replica, ReadOnly: st.ReadOnly, Blocked: st.Blocked, NoEvict: st.NoEvict, NoTouch: st.NoTouch,
+		Redirects: st.Redirects, Tracking: st.Tracking.On, Broadcast: st.Tracking.Broadcast, TrackingTarget: st.Tracking.Redirect(),
+		Channels: s.Subs.Count(pubsub.Channels), Patterns: s.Subs.Count(pubsub.Patterns), ShardChannels: s.Subs.Count(pubsub.ShardChannels),
+		Queued: st.queued - 1, Watched: len(st.Watches()), QueuedBytes: int64(st.queuedBytes), Commands: s.Answered.Load(),
+	}
+	s.conn.Describe(i)
+	if last := s.last.Load(); last != nil {
+		i.LastCommand = last.Name()
+	}
+	return i
+}

@@ -1,0 +1,183 @@
+package session
+
+import (
+	"fmt"
+	"strings"
+	"unsafe"
+
+	"diskv/kv"
+	"diskv/server/internal/command"
+	"diskv/shard"
+)
+
+// ErrDiscarded precedes the reason for which EXEC is refused.
+const ErrDiscarded = "EXECABORT Transaction discarded because of: "
+
+// Transaction holds the queued commands and watched keys of a connection. Its memory
+// has the same limit as one command.
+type Transaction struct {
+	Open    bool               // after MULTI, until EXEC or DISCARD
+	Failed  bool               // a command could not be queued
+	Flags   kv.Flags           // of all commands in Queue
+	Selects bool               // Queue has a SELECT
+	DB      uint8              // is selected after Queue
+	Queue   []*command.Command // in order
+	Count   int                // commands for the store in Queue
+
+	Watched []kv.Watched
+	known   map[databaseKey]bool // the same keys
+
+	Keyed bool // in a sharded group: the transaction has keys, all of them in Shard
+	Shard shard.ID
+	bytes int // approximate size of the DISKV.EXEC
+}
+
+type databaseKey struct {
+	db  uint8
+	key string
+}
+
+// bytesPerArgument is the overhead of an argument.
+const bytesPerArgument = 32
+
+// Memory returns the approximate memory of the transaction in bytes.
+func (tx *Transaction) Memory() int {
+	return tx.bytes + len(tx.Queue)*int(unsafe.Sizeof(command.Command{}))
+}
+
+// takes adds the size of more arguments to the transaction. It returns false if they do
+// not fit.
+func (tx *Transaction) takes(args [][]byte, room int) bool {
+	n := bytesPerArgument
+	for _, a := range args {
+		n += len(a) + bytesPerArgument
+	}
+	if tx.bytes+n > room {
+		return false
+	}
+	tx.bytes += n
+	return true
+}
+
+// InShard adds a shard to the transaction. It returns false if the transaction is bound
+// to another shard.
+func (tx *Transaction) InShard(id shard.ID, sharded bool) bool {
+	if tx.Keyed && tx.Shard != id {
+		return false
+	}
+	tx.Keyed, tx.Shard = sharded, id
+	return true
+}
+
+// Args returns the DISKV.EXEC command for the transaction.
+func (tx *Transaction) Args() [][]byte {
+	var key []byte
+	if len(tx.Watched) > 0 {
+		key = tx.Watched[0].Key
+	}
+	commands := make([][][]byte, 0, tx.Count)
+	for _, q := range tx.Queue {
+		if q.Handler != "" {
+			continue
+		}
+		commands = append(commands, q.Args)
+		if len(key) == 0 {
+			key = q.Request.Key
+		}
+	}
+	return kv.TransactionArgs(key, tx.Watched, commands)
+}
+
+// BeginTransaction makes the session queue its commands.
+func (s *Session) BeginTransaction() {
+	s.Tx.Open = true
+	s.Tx.DB = s.State.DB
+	s.State.queued = 1
+}
+
+// Queues reports whether a command belongs into the queue of an open transaction.
+func (s *Session) Queues(cmd *command.Command) bool {
+	return s.Tx.Open && (cmd.Named == nil || cmd.Named.Flags&kv.Immediate == 0)
+}
+
+// Enqueue adds a copy of a command to the open transaction, unless that is full. db is selected after the command.
+func (s *Session) Enqueue(cmd *command.Command, db uint8) (refusal string) {
+	tx, most := &s.Tx, s.realm.Limits.Now()
+	if len(tx.Queue) >= most.Queued {
+		return s.realm.Limits.QueueFull()
+	}
+	if !tx.takes(cmd.Args, most.Room()) {
+		return s.realm.Limits.NoRoom()
+	}
+	if cmd.Handler == "" {
+		tx.Count++
+	}
+	tx.DB = db
+	tx.Selects = tx.Selects || cmd.Spec == command.Select
+	tx.Flags |= cmd.Spec.Flags
+	tx.Queue = append(tx.Queue, new(*cmd))
+	s.State.queued++
+	s.State.queuedBytes = tx.Memory()
+	s.Show()
+	return ""
+}
+
+// Abort makes an open transaction fail because of a refused command. It returns the error
+// for the client.
+func (s *Session) Abort(cmd *command.Command) string {
+	if cmd.Named == command.Exec {
+		s.EndTransaction()
+		return ErrDiscarded + strings.TrimPrefix(cmd.Refusal, "ERR ")
+	}
+	s.Tx.Failed = s.Tx.Open
+	return cmd.Refusal
+}
+
+// EndTransaction ends the transaction and removes all watched keys.
+func (s *Session) EndTransaction() {
+	s.Tx = Transaction{}
+	s.State.queued, s.State.queuedBytes, s.State.watched = 0, 0, nil
+}
+
+// Unwatched returns those keys of a WATCH that need a token. A key that is already watched keeps its older one.
+func (s *Session) Unwatched(named [][]byte) (keys [][]byte, refusal string) {
+	tx, fresh := &s.Tx, make(map[string]bool)
+	for _, key := range named {
+		if tx.Keyed && shard.Of(key) != tx.Shard {
+			return nil, command.ErrCrossSlot
+		}
+		if !fresh[string(key)] && !tx.known[databaseKey{s.State.DB, string(key)}] {
+			fresh[string(key)] = true
+			keys = append(keys, key)
+		}
+	}
+	if most := s.realm.Limits.Now().Watched; len(tx.Watched)+len(keys) > most {
+		return nil, fmt.Sprintf("ERR a transaction can watch %d keys at most", most)
+	}
+	return keys, ""
+}
+
+// Watch makes the next EXEC depend on keys from Unwatched. token is their reply to DISKV.WATCH.
+func (s *Session) Watch(keys [][]byte, token []byte) (refusal string) {
+	tx, room := &s.Tx, s.realm.Limits.Now().Room()
+	if !tx.takes(keys, room) || !tx.takes(make([][]byte, 2*len(keys)), room) {
+		return s.realm.Limits.NoRoom()
+	}
+	tx.InShard(shard.Of(keys[0]), s.realm.Router.View().Sharded())
+	if tx.known == nil {
+		tx.known = make(map[databaseKey]bool, len(keys))
+	}
+	for _, key := range keys {
+		tx.known[databaseKey{s.State.DB, string(key)}] = true
+		tx.Watched = append(tx.Watched, kv.Watched{Token: token, Key: key})
+	}
+	s.State.watched = new(tx.Watched)
+	return ""
+}
+
+// Watching reports whether a read belongs to a transaction, or to the reads before one.
+// A lagging member must not answer such a read. Its value could be older than the token
+// of WATCH from another member, and EXEC would not notice.
+func (s *Session) Watching(req *command.Request) bool {
+	return len(s.Tx.Watched) > 0 || req.Spec.Group == "transactions"
+}
