@@ -133,3 +133,19 @@ func TestARetiredIncarnationGetsNothing(t *testing.T) {
 		c.groups[1].awaitLog(0, "the shardmasters do not know as their group 1")
 	})
 }
+
+func TestShardmastersWaitForAGroupThatIsConverting(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := securedGroup(t, 3)
+		c := g.convert()
+		time.Sleep(time.Second)
+		if !bubble.Real { // in real time the conversion may end before their first question
+			c.masters.awaitLog(0, "waiting for a plain group")
+		}
+		require.NotContains(t, c.masters.logs[0].String(), "stop that process")
+		for i := range 3 {
+			require.NotContains(t, g.logs[i].String(), "stop that process")
+		}
+	})
+}

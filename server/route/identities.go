@@ -137,6 +137,8 @@ func (p *identities) judge(ctx context.Context, l *link, id identity, use linkUs
 	case id.shardmaster():
 		lasting, wrong = p.judgeShardmaster(ctx, l.addr, id)
 		return lasting, wrong, nil
+	case !id.sharded() && p.mayBeConverting(ctx, id):
+		return false, "", p.postpone(l.addr, id)
 	case !id.sharded():
 		return false, "and not of this sharded cluster", nil
 	case id.incarnation == p.of(id.group).current:
@@ -151,6 +153,13 @@ func (p *identities) judge(ctx context.Context, l *link, id identity, use linkUs
 	}
 	wrong, err = p.judgeGroup(ctx, l, id)
 	return true, wrong, err
+}
+
+// mayBeConverting reports whether diskvctl cluster create explains why a server is still plain. The shardmasters
+// list a group before it converts, and learn its incarnation only afterwards. A follower converts later still.
+func (p *identities) mayBeConverting(ctx context.Context, id identity) bool {
+	b := p.binding(ctx, id.group, id.incarnation)
+	return b == migrate.Bound || b == migrate.Unbound && p.router.opts.Shardmaster()
 }
 
 // judgeShardmaster admits any shardmasters until some have known this group. The mover takes no config
@@ -258,17 +267,31 @@ func (p *identities) review(ctx context.Context) {
 // refuse returns the error for a server that is not admitted, and logs it now and then.
 func (p *identities) refuse(addr string, id identity, wrong string) error {
 	err := fmt.Errorf("%s is %v, %s: stop that process, or give it the right directory", addr, id, wrong)
+	if p.claimReport(addr) {
+		p.router.node.Logger().Warn("a server at an address of this cluster gets no requests", "error", err)
+	}
+	return err
+}
+
+// postpone is refuse for a server that may be converting, which nobody should stop.
+func (p *identities) postpone(addr string, id identity) error {
+	err := fmt.Errorf("%s is still %v: if this lasts, check the address, and repeat diskvctl cluster create", addr, id)
+	if p.claimReport(addr) {
+		p.router.node.Logger().Info("waiting for a plain group to become a part of this cluster", "reason", err)
+	}
+	return err
+}
+
+// claimReport notes a report about an address. It returns false instead if there was a recent one.
+func (p *identities) claimReport(addr string) bool {
 	p.mu.Lock()
+	defer p.mu.Unlock()
 	maps.DeleteFunc(p.warned, func(_ string, at time.Time) bool { return time.Since(at) >= problemInterval })
 	_, recent := p.warned[addr]
 	if !recent {
 		p.warned[addr] = time.Now()
 	}
-	p.mu.Unlock()
-	if !recent {
-		p.router.node.Logger().Warn("a server at an address of this cluster gets no requests", "error", err)
-	}
-	return err
+	return !recent
 }
 
 // groupsAt returns the groups that this member expects at an address. An address may pass from one
