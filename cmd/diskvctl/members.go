@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"strconv"
 	"strings"
@@ -69,6 +70,15 @@ func (m *member) timedOut() bool { return m.err != nil && m.answered.Sub(m.asked
 func (m *member) mayRun() bool {
 	_, refuses := errors.AsType[client.ErrorReply](m.err)
 	return m.err == nil || refuses || m.timedOut()
+}
+
+// failure returns the error of the probe without the address, for a line that has it already.
+func (m *member) failure() string {
+	text := strings.TrimPrefix(m.err.Error(), m.address+": ")
+	if op, ok := errors.AsType[*net.OpError](m.err); ok {
+		text = strings.Replace(text, op.Error(), op.Err.Error(), 1)
+	}
+	return strings.TrimPrefix(text, "connect: ")
 }
 
 // number returns a numeric field, or 0 if it is missing.

@@ -135,7 +135,8 @@ func (l *memberList) progress(m *listedMember) string {
 	case m.Health == healthCurrent:
 		return "up to date"
 	case m.Health == healthSilent:
-		return strings.TrimSuffix("does not answer: "+m.Problem, ": ")
+		cause := strings.TrimPrefix(m.Problem, "dial tcp "+m.Address+": connect: ") // the row has the address
+		return strings.TrimSuffix("does not answer: "+cause, ": ")
 	case m.SnapshotBytes > 0:
 		const step = 5 // percent between two lines of progress
 		return fmt.Sprintf("has %d%% of a snapshot of %s", m.SnapshotSent*100/m.SnapshotBytes/step*step, cli.Size(m.SnapshotBytes))

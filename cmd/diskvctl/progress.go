@@ -21,13 +21,20 @@ const (
 // poll calls pending until it returns "" or ctx ends. It prints the other results as progress
 // lines on standard error, and returns the last one.
 func (a *app) poll(ctx context.Context, prefix string, pending func() string) (last string, done bool) {
+	return a.pollAfter(ctx, 0, prefix, pending)
+}
+
+// pollAfter is poll without progress lines during an initial silence.
+func (a *app) pollAfter(ctx context.Context, silence time.Duration, prefix string, pending func() string) (last string, done bool) {
+	begun := time.Now()
 	var printed time.Time
 	for {
 		state := pending()
 		if state == "" {
 			return last, true
 		}
-		if ctx.Err() == nil && (state != last || time.Since(printed) >= reminderInterval) {
+		due := state != last || time.Since(printed) >= reminderInterval
+		if ctx.Err() == nil && due && time.Since(begun) >= silence {
 			_, _ = fmt.Fprintf(cli.TextOnly(a.Err), "%s: %s\n", prefix, state)
 			last, printed = state, time.Now()
 		}

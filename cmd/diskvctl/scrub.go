@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -19,6 +20,9 @@ const (
 	scrubRepaired = "repaired"
 	scrubFailed   = "failed"
 )
+
+// scrubSilence is the time for which a scrub prints no progress, so that a short one prints only its results.
+const scrubSilence = 2 * time.Second
 
 // memberScrub is the scrub of one member, and its JSON output.
 type memberScrub struct {
@@ -59,7 +63,7 @@ func (a *app) scrubAll(ctx context.Context, s *clusterStatus) error {
 			all = append(all, a.beginScrub(ctx, m))
 		}
 	}
-	if _, done := a.poll(ctx, "scrubbing", func() string { return a.followScrubs(ctx, all) }); !done {
+	if _, done := a.pollAfter(ctx, scrubSilence, "scrubbing", func() string { return a.followScrubs(ctx, all) }); !done {
 		return errors.New("interrupted; the members finish their scrubs, and diskvctl status shows any finding")
 	}
 	err := a.Result(all, func() {
@@ -84,7 +88,7 @@ func (a *app) beginScrub(ctx context.Context, m member) *memberScrub {
 	s := &memberScrub{Address: m.address, before: m}
 	switch {
 	case m.err != nil:
-		s.fail(m.err.Error())
+		s.fail(m.failure())
 	case m.info["scrubs"] == "":
 		s.fail("diskv " + m.info["diskv_version"] + " cannot scrub: run diskvlog verify on its data directory")
 	default:
@@ -105,7 +109,7 @@ func (a *app) followScrubs(ctx context.Context, all []*memberScrub) string {
 			limited, cancel := a.limited(ctx)
 			v, err := a.client.Ask(limited, s.Address, "INFO")
 			cancel()
-			s.update(&member{err: err, info: resp.InfoFields(v.Str)})
+			s.update(&member{address: s.Address, err: err, info: resp.InfoFields(v.Str)})
 		}
 		if s.Result == "" {
 			running = append(running, fmt.Sprintf("%s at %d %% of %s", s.Address, 5*(20*s.done/max(s.Bytes, 1)), cli.Size(s.Bytes)))
@@ -119,7 +123,7 @@ func (s *memberScrub) update(m *member) {
 	s.Bytes = int64(m.number("scrub_total_bytes"))
 	switch {
 	case m.err != nil:
-		s.fail(m.err.Error())
+		s.fail(m.failure())
 	case m.info["boot"] != s.before.info["boot"]:
 		s.fail("it has restarted: run the scrub again")
 	case m.stranded():

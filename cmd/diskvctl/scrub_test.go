@@ -26,6 +26,9 @@ func TestScrubShowsEachMember(t *testing.T) {
 		do := at(t, g.Addrs...)
 		got := retried(t, `(: sound, .* verified\n.*){3}`, do, "scrub")
 		require.Equal(t, cli.ExitOK, got.status)
+		if !bubble.Real {
+			require.Empty(t, got.stderr, "a short scrub prints no progress")
+		}
 
 		identity := filepath.Join(g.Options[1].Dir, "IDENTITY")
 		require.NoError(t, os.Remove(identity))

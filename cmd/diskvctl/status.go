@@ -160,7 +160,9 @@ func statusOf(id shard.GroupID, standing string, members []member) groupStatus {
 		leads = leads || ms.Role == "leader"
 		switch {
 		case m.err != nil:
-			ms.Problem, ms.Lag, ms.hidden = m.err.Error(), 0, hidden(members, i)
+			ms.Problem = m.failure()
+			ms.Lag = 0
+			ms.hidden = hidden(members, i)
 		case !ms.Ready:
 			ms.Problem = m.info["not_ready_because"]
 		default:

@@ -179,3 +179,18 @@ func TestStatusLogsInAtTheShardmasters(t *testing.T) {
 		retried(t, "no group has joined yet", do, "status", "--addr", masters.Addrs[0])
 	})
 }
+
+func TestRowOfADeadMemberHasItsAddressOnce(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := inproc.Start(t, 3)
+		g.Stop(2)
+		for command, word := range map[string]string{"status": "unreachable", "scrub": g.Addrs[2]} {
+			for line := range strings.Lines(retried(t, word, at(t, g.Addrs...), command).stdout) {
+				if strings.Contains(line, word) {
+					require.Equal(t, 1, strings.Count(line, strings.TrimPrefix(g.Addrs[2], "unix:")), line)
+				}
+			}
+		}
+	})
+}
