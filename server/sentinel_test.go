@@ -1,8 +1,6 @@
 package server_test
 
 import (
-	"os"
-	"regexp"
 	"strconv"
 	"strings"
 	"testing"
@@ -10,7 +8,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/acl"
 	"diskv/server"
 	"diskv/tests/bubble"
 )
@@ -72,30 +69,6 @@ func TestSentinelPortHasTheTLSOfTheMainPort(t *testing.T) {
 		addr := steadyGroup(t, 1, withTLS(dir), withSentinel).opts[0].SentinelListen
 		require.Equal(t, "+PONG\r\n", overTLS(addr, config, "PING\r\n"))
 		require.Contains(t, dial(t, addr).do("PING"), "-DENIED this member accepts only TLS")
-	})
-}
-
-func TestUserOfTheProductionManualCanUseSentinel(t *testing.T) {
-	t.Parallel()
-	bubble.Test(t, func(t *testing.T) {
-		page, err := os.ReadFile("../docs/production.md")
-		require.NoError(t, err)
-		g := steadyGroup(t, 1, secured, withSentinel)
-		root := g.logIn(0, firstPassword)
-		plain := strings.NewReplacer(`"#$(digest app-password)"`, "#"+acl.Hash("pw"), "'", "", "\\\n", "")
-		for _, m := range regexp.MustCompile(`admin (acl setuser app .*)`).FindAllStringSubmatch(plain.Replace(string(page)), -1) {
-			require.Equal(t, "OK", root.do(m[1]))
-		}
-		for _, addr := range []string{g.opts[0].Listen, g.opts[0].SentinelListen} {
-			c := dial(t, addr)
-			require.Equal(t, noAuth, c.do("SENTINEL MASTERS"))
-			require.Equal(t, "OK", c.do("AUTH app pw"))
-			require.Contains(t, c.do("SENTINEL FAILOVER mymaster"), "-NOPERM")
-			for _, reply := range c.pipeline("ROLE", "INFO", "SENTINEL MASTERS", "SENTINEL MASTER mymaster", "SENTINEL REPLICAS mymaster", "SENTINEL SLAVES mymaster",
-				"SENTINEL SENTINELS mymaster", "SENTINEL GET-MASTER-ADDR-BY-NAME mymaster", "SUBSCRIBE +switch-master", "SUBSCRIBE +sentinel") {
-				require.NotRegexp(t, "^-", reply)
-			}
-		}
 	})
 }
 

@@ -13,9 +13,9 @@ import (
 func (a *app) cert() *cobra.Command {
 	return &cobra.Command{
 		Use: "cert DIRECTORY [HOST...]", Short: "Make certificates to try TLS", Args: cli.Arguments(1, math.MaxInt),
-		Long: `Create DIRECTORY with a new authority, a certificate for the members, and one for clients.
-Each HOST is the name or IP address of a member; localhost is always included.
-The certificates are valid for a year. In production, use your own authority.`,
+		Long: `Create DIRECTORY with a new certificate authority (CA), a certificate for the members, and one for
+clients. Each HOST is the name or IP address of a member; localhost is always included.
+The certificates are valid for a year, and cannot be renewed. In production, use diskvctl setup.`,
 		RunE: func(_ *cobra.Command, args []string) error {
 			if err := certs.Generate(args[0], args[1:]...); err != nil {
 				return fmt.Errorf("make certificates in a new directory: %w", err)

@@ -53,7 +53,7 @@ func (f keyFinding) String() string {
 	case f.DB != nil:
 		return fmt.Sprintf("db %d key %s: %s", *f.DB, f.Key, f.Text)
 	case f.Library != "":
-		return fmt.Sprintf("library %q: %s", f.Library, f.Text)
+		return fmt.Sprintf("function library %q: %s", f.Library, f.Text)
 	}
 	return f.Text
 }
@@ -206,7 +206,7 @@ func andIndexes(n int) string {
 
 func libraries(n int) string {
 	if n == 1 {
-		return "1 library"
+		return "1 function library"
 	}
-	return fmt.Sprint(n, " libraries")
+	return fmt.Sprint(n, " function libraries")
 }

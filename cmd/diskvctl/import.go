@@ -67,7 +67,7 @@ is named, and the exit status is then 7.`,
 	}
 	f := cmd.Flags()
 	f.BoolVar(&r.Check, "check", false, "change nothing; report the needed memory and the keys that would be left out")
-	f.BoolVar(&r.Replace, "replace", false, "overwrite keys, libraries and indexes that the cluster has already")
+	f.BoolVar(&r.Replace, "replace", false, "overwrite keys, function libraries and indexes that the cluster has already")
 	f.IntVar(&r.listed, "list", 100, "most conflicts with existing keys to print; all are counted")
 	return cmd
 }
@@ -198,9 +198,9 @@ func (r *importRun) print() error {
 		r.Printf("%s\n", o.summary())
 		switch {
 		case tooLarge:
-			r.Printf("the data needs %s, but the target has room for only %s: raise its --max-memory\n", cli.Size(o.Memory), cli.Size(*o.Free))
+			r.Printf("the data needs %s, but the target has only %s of free memory: raise its --max-memory\n", cli.Size(o.Memory), cli.Size(*o.Free))
 		case o.Free != nil:
-			r.Printf("the data needs %s, and the target has room for %s\n", cli.Size(o.Memory), cli.Size(*o.Free))
+			r.Printf("the data needs %s, and the target has %s of free memory\n", cli.Size(o.Memory), cli.Size(*o.Free))
 		case o.Check:
 			r.Printf("the data needs %s, and so a --max-memory of %s\n", cli.Size(o.Memory), cli.Size(sizing.Needed(o.Memory, release.Current)))
 		case o.Evicted > 0:

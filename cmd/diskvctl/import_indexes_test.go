@@ -34,7 +34,7 @@ func TestImportAndCompareIndexes(t *testing.T) {
 		do, url := at(t, b.Addrs...), strings.Replace(a.Addrs[0], "unix:", "unix://", 1)
 		file := appendOnly(t, "HSET d t x", "_FT.CREATE i SKIPINITIALSCAN SCHEMA t TAG", "FT.ALIASADD a i",
 			"SELECT 3", "FT.CREATE j ON JSON SCHEMA $.v AS v VECTOR HNSW 8 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2 EF_RUNTIME 7")
-		whole := outcome{cli.ExitOK, "imported 1 key and 0 libraries, with 2 indexes\n", ""}
+		whole := outcome{cli.ExitOK, "imported 1 key and 0 function libraries, with 2 indexes\n", ""}
 		require.Equal(t, whole, at(t, a.Addrs...)("import", file))
 		require.Contains(t, do("migrate", "check", url).stdout, "and indexes (2)")
 		require.Contains(t, do("compare", url, b.Addrs[0], "--settle=0").stdout, `index "j" in database 3: only in A`)
@@ -64,7 +64,7 @@ func TestImportAndCompareIndexes(t *testing.T) {
 		parse[restored](t, restoreInto(t, b, 0, location))
 		b.Run(0)
 		b.AwaitReady()
-		require.Equal(t, "equal: compared 1 key in 1 database, and 0 libraries, with 2 indexes\n", do("compare", url, b.Addrs[0]).stdout)
+		require.Equal(t, "equal: compared 1 key in 1 database, and 0 function libraries, with 2 indexes\n", do("compare", url, b.Addrs[0]).stdout)
 	})
 }
 

@@ -92,11 +92,11 @@ func TestImportCheckRepeatAndCompare(t *testing.T) {
 		const expired = "; 1 key expired; 2 hash fields expired"
 
 		check := parse[imported](t, do("import", file, "--check", "--json"))
-		require.Equal(t, outcome{cli.ExitOK, "equal: compared 0 keys in 0 databases, and 0 libraries\n", ""}, do("compare", a.Addrs[0], b.Addrs[0]))
-		require.Equal(t, outcome{cli.ExitOK, consumersNote + "imported 113 keys and 1 library" + expired + "\n", ""}, at(t, a.Addrs...)("import", file))
-		require.Equal(t, outcome{cli.ExitOK, consumersNote + "imported 113 keys and 1 library\n", ""}, do("import", "unix://"+strings.TrimPrefix(a.Addrs[0], "unix:")))
-		require.Equal(t, outcome{cli.ExitOK, "equal: compared 113 keys in 2 databases, and 1 library\n", ""}, do("compare", a.Addrs[0], b.Addrs[0]))
-		require.Equal(t, outcome{cli.ExitOK, "imported 0 keys and 1 library; 113 keys already there" + expired + "\n", ""}, do("import", file))
+		require.Equal(t, outcome{cli.ExitOK, "equal: compared 0 keys in 0 databases, and 0 function libraries\n", ""}, do("compare", a.Addrs[0], b.Addrs[0]))
+		require.Equal(t, outcome{cli.ExitOK, consumersNote + "imported 113 keys and 1 function library" + expired + "\n", ""}, at(t, a.Addrs...)("import", file))
+		require.Equal(t, outcome{cli.ExitOK, consumersNote + "imported 113 keys and 1 function library\n", ""}, do("import", "unix://"+strings.TrimPrefix(a.Addrs[0], "unix:")))
+		require.Equal(t, outcome{cli.ExitOK, "equal: compared 113 keys in 2 databases, and 1 function library\n", ""}, do("compare", a.Addrs[0], b.Addrs[0]))
+		require.Equal(t, outcome{cli.ExitOK, "imported 0 keys and 1 function library; 113 keys already there" + expired + "\n", ""}, do("import", file))
 		require.EqualValues(t, 113, check.Imported)
 		require.InEpsilon(t, *check.Free-*parse[imported](t, do("import", file, "--check", "--json")).Free, check.Memory, 0.02)
 
@@ -113,14 +113,14 @@ db 0 key "set:small": set in A, string in B
 db 0 key "stream:large": stream with different groups or pending entries
 db 0 key "stream:small": stream with different entries-added or max-deleted-entry-id
 ... and 1 more (--list)
-11 differences: compared 114 keys in 2 databases, and 1 library
+11 differences: compared 114 keys in 2 databases, and 1 function library
 `, ""}, do("compare", a.Addrs[0], b.Addrs[0], "--settle=0", "--list=10"))
 
 		for _, args := range [][]string{{"import", file, "--check"}, {"import", file}} {
 			got := do(args...)
 			require.Equal(t, exitDifferent, got.status)
 			require.Contains(t, got.stdout, `conflict: db 0 key "set:large": set of length 2500 in the source, 2501 in the target`)
-			require.Contains(t, got.stdout, " 1 key and 1 library; 103 keys already there"+expired+"; 9 conflicts")
+			require.Contains(t, got.stdout, " 1 key and 1 function library; 103 keys already there"+expired+"; 9 conflicts")
 		}
 		require.Equal(t, "x\n", do("get", "plain1").stdout)
 		require.Equal(t, cli.ExitOK, do("import", file, "--replace").status)
@@ -190,7 +190,7 @@ func TestImportSurvivesABreakAndAFailover(t *testing.T) {
 
 		got = do(bytes.NewReader(dump[:cut]), interlude(func() { g.Stop(g.Leader()) }), bytes.NewReader(dump[cut:]))
 		require.Equal(t, cli.ExitOK, got.status, got)
-		require.Contains(t, do(bytes.NewReader(dump)).stdout, "imported 0 keys and 1 library; 113 keys already there")
+		require.Contains(t, do(bytes.NewReader(dump)).stdout, "imported 0 keys and 1 function library; 113 keys already there")
 		all := strings.Join(g.Addrs, ",")
 		require.Contains(t, ctl(t, "compare", all, all).stdout, "compared 113 keys", "no draft remains")
 	})
@@ -206,7 +206,7 @@ func TestImportIntoShards(t *testing.T) {
 		file := saved(t, sampleDump(t, "SET|other|v"))
 		got := at(t, one.Addrs...)("import", file)
 		require.Equal(t, outcome{exitDifferent, consumersNote + `left out: db 1 key "other": the target has only database 0` + "\n" +
-			"imported 112 keys and 1 library; 1 key expired; 2 hash fields expired; 1 item left out\n", ""}, got)
+			"imported 112 keys and 1 function library; 1 key expired; 2 hash fields expired; 1 item left out\n", ""}, got)
 		require.EqualValues(t, sampleKeys, parse[imported](t, outcome{stdout: at(t, two.Addrs...)("import", file, "--json").stdout}).Present)
 		got = at(t, one.Addrs...)("import", appendOnly(t, "FT.CREATE i SCHEMA t TAG"))
 		require.Equal(t, exitDifferent, got.status)
@@ -229,7 +229,7 @@ func TestImportNamesWhatItCannotTake(t *testing.T) {
 			require.Equal(t, exitDifferent, got.status)
 			require.Contains(t, got.stdout, `left out: db 0 key "m": diskv has no module type TSDB-TYPE`)
 			require.Contains(t, got.stdout, `left out: db 0 key "s": diskv refuses its value at offset 22`)
-			require.Contains(t, got.stdout, " 1 key and 0 libraries; 3 items left out")
+			require.Contains(t, got.stdout, " 1 key and 0 function libraries; 3 items left out")
 		}
 
 		dump := sampleDump(t)

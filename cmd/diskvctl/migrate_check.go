@@ -16,7 +16,7 @@ import (
 func (a *app) migrateCheck() *cobra.Command {
 	return &cobra.Command{
 		Use: "check URL", Short: "List all obstacles to a move; change nothing", Args: cli.Arguments(1, 1),
-		Long: `Compare the server at URL with the group at --addr: memory, keys and libraries, commands in use,
+		Long: `Compare the server at URL with the group at --addr: memory, keys, function libraries, commands in use,
 settings, users, Sentinels, and what the way back cannot carry. This reads every key once, and
 changes nothing. migrate start --help has the forms of the URL.
 

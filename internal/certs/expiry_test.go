@@ -63,3 +63,7 @@ func TestExpiryFollowsTheFiles(t *testing.T) {
 	}
 	require.Nil(t, (*Source)(nil).Expiry(issued))
 }
+
+func writePEM(path, kind string, der []byte) error {
+	return os.WriteFile(path, pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}), 0o600)
+}

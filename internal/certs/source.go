@@ -1,5 +1,4 @@
-// Package certs loads the files for TLS, follows their changes, and makes certificates for
-// tests.
+// Package certs loads the files for TLS, follows their changes, and issues certificates.
 package certs
 
 import (

@@ -16,6 +16,16 @@ func Password(path string, env func(string) (string, bool)) (input.Secret, error
 	return readSecret("password", path, 1, env)
 }
 
+// PasswordIn returns the password in a file that no flag names.
+func PasswordIn(path string) (string, error) {
+	content, err := readSmall(path)
+	if err != nil {
+		return "", err
+	}
+	s := input.SecretOfFile(path, content, 1)
+	return s.Meant, s.Err
+}
+
 // ClusterSecret is like [Password] for --cluster-secret-file and DISKV_CLUSTER_SECRET. They
 // have two values during a change of the secret.
 func ClusterSecret(path string, env func(string) (string, bool)) (input.Secret, error) {

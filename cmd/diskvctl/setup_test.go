@@ -1,0 +1,24 @@
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/internal/cli"
+)
+
+func TestSetupReportsItsFilesAndTheNextStep(t *testing.T) {
+	dir := t.TempDir()
+	setup := func(command, args string) outcome {
+		return ctl(t, append([]string{"setup", command, dir}, strings.Fields(args)...)...)
+	}
+	require.Equal(t, cli.ExitUsage, setup("create", "a:7379").status)
+	require.Contains(t, setup("renew", "").stderr, "that diskvctl setup create has written")
+	require.Contains(t, setup("create", "a,b c --port 7000").stdout, "wrote "+dir+"/members/b: member.key member.crt diskv.env\n")
+	require.Contains(t, setup("add", "d").stdout, "diskvctl member add d:7000")
+	require.Contains(t, setup("add", "e --replace a").stdout, "diskvctl member replace ID e:7000")
+	require.Equal(t, []string{"e", "c", "d"}, parse[setupResult](t, setup("remove", "b --json")).Hosts)
+	require.Equal(t, []string{"members/e/member.crt", "members/c/member.crt", "members/d/member.crt"}, parse[setupResult](t, setup("renew", "--json")).Written)
+}

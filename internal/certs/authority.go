@@ -1,0 +1,120 @@
+package certs
+
+import (
+	"crypto"
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"net"
+	"time"
+
+	"diskv/internal/input"
+)
+
+// backdating makes a new certificate valid on a machine whose clock is behind.
+const backdating = 24 * time.Hour
+
+// NewKey generates a private key, in PEM format.
+func NewKey() ([]byte, error) {
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		return nil, err
+	}
+	der, err := x509.MarshalPKCS8PrivateKey(key)
+	if err != nil {
+		return nil, err
+	}
+	return pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}), nil
+}
+
+func parseKey(keyPEM []byte) (crypto.Signer, error) {
+	block, _ := pem.Decode(input.PEM(keyPEM))
+	if block == nil {
+		return nil, errors.New("no private key in PEM format")
+	}
+	key, err := x509.ParsePKCS8PrivateKey(block.Bytes)
+	signer, ok := key.(crypto.Signer)
+	if err != nil || !ok {
+		return nil, errors.New("no unencrypted signing key in PKCS #8 format")
+	}
+	return signer, nil
+}
+
+// Authority is a certificate authority (CA). All its arguments and results are in PEM format.
+type Authority struct {
+	cert *x509.Certificate
+	key  crypto.PrivateKey
+}
+
+// SelfSign returns the certificate of a new CA.
+func SelfSign(name string, keyPEM []byte, until time.Time) ([]byte, error) {
+	key, err := parseKey(keyPEM)
+	if err != nil {
+		return nil, err
+	}
+	cert := template(name, until)
+	cert.IsCA = true
+	cert.KeyUsage |= x509.KeyUsageCertSign
+	return Authority{cert, key}.sign(cert, key)
+}
+
+// ParseAuthority returns the CA with this certificate and key, if it can issue certificates now.
+func ParseAuthority(certPEM, keyPEM []byte) (Authority, error) {
+	pair, err := tls.X509KeyPair(input.PEM(certPEM), input.PEM(keyPEM))
+	switch {
+	case err != nil:
+		return Authority{}, err
+	case !pair.Leaf.IsCA:
+		return Authority{}, errors.New("the certificate is not that of a CA")
+	case time.Now().After(pair.Leaf.NotAfter):
+		return Authority{}, fmt.Errorf("the CA expired on %s", pair.Leaf.NotAfter.Format(time.DateOnly))
+	}
+	return Authority{pair.Leaf, pair.PrivateKey}, nil
+}
+
+// Expires returns the time from which nobody accepts the certificates of this CA.
+func (a Authority) Expires() time.Time { return a.cert.NotAfter }
+
+// Issue returns a client certificate for a key. With hosts, it is also the certificate of a server at
+// these names or IP addresses.
+func (a Authority) Issue(name string, keyPEM []byte, until time.Time, hosts ...string) ([]byte, error) {
+	key, err := parseKey(keyPEM)
+	if err != nil {
+		return nil, err
+	}
+	cert := template(name, until)
+	cert.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}
+	if len(hosts) > 0 {
+		cert.ExtKeyUsage = append(cert.ExtKeyUsage, x509.ExtKeyUsageServerAuth)
+	}
+	for _, host := range hosts {
+		if ip := net.ParseIP(host); ip != nil {
+			cert.IPAddresses = append(cert.IPAddresses, ip)
+		} else {
+			cert.DNSNames = append(cert.DNSNames, host)
+		}
+	}
+	return a.sign(cert, key)
+}
+
+func template(name string, until time.Time) *x509.Certificate {
+	cert := &x509.Certificate{
+		NotBefore: time.Now().Add(-backdating), NotAfter: until,
+		KeyUsage: x509.KeyUsageDigitalSignature, BasicConstraintsValid: true,
+	}
+	cert.Subject.CommonName = name
+	return cert
+}
+
+func (a Authority) sign(cert *x509.Certificate, holder crypto.Signer) ([]byte, error) {
+	der, err := x509.CreateCertificate(rand.Reader, cert, a.cert, holder.Public(), a.key)
+	if err != nil {
+		return nil, err
+	}
+	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), nil
+}
