@@ -18,7 +18,7 @@ import (
 	"diskv/tests/process"
 )
 
-// haproxyDefaults are the settings that docs/production.md#load-balancers recommends.
+// haproxyDefaults are the settings that docs/connecting.md#load-balancers recommends.
 const haproxyDefaults = `defaults
   mode tcp
   balance roundrobin
