@@ -178,7 +178,7 @@ func TestConversionOnAFullDiskLeavesTheOldFiles(t *testing.T) {
 	require.NoError(t, old.Files.Write(disk, "."))
 	disk.SetFree(1000)
 	_, err := startSingle(disk)
-	require.ErrorContains(t, err, "make room on the disk")
+	require.ErrorContains(t, err, "free some space on the disk")
 	requireUnchanged(t, disk, old.Files)
 	disk.SetFree(-1)
 	requireConverted(t, disk, old)

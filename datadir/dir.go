@@ -198,7 +198,7 @@ func (d *Dir) Explain(err error) error {
 func (d *Dir) explain(err error) error {
 	switch {
 	case errors.Is(err, syscall.ENOSPC):
-		return fmt.Errorf("%w; nothing acknowledged is lost: make room on the disk of %s and start again", err, d.o.Path)
+		return fmt.Errorf("%w; nothing acknowledged is lost: free some space on the disk of %s and start again", err, d.o.Path)
 	case !errors.Is(err, release.ErrOther):
 		return err
 	}

@@ -80,7 +80,7 @@ var storeCommands = command.Group("server", []command.Entry{
 		Syntax: "edit arg...",
 		Since:  "0.1.0", Complexity: "O(N) where N is the number of users.", Summary: "Change the users of the group; only members send it"},
 	{Name: "diskv.feed", Arity: 2, Flags: Write | command.NoData | Admin | NoScript | NoMulti, Run: renewFeed, Level: release.ReplicaFeed,
-		Syntax: "seed", Since: "0.2.0", Complexity: "O(1)", Summary: "Keep the feed for replicas on; members send it"},
+		Syntax: "seed", Since: "0.2.0", Complexity: "O(1)", Summary: "Keep the replication stream on; members send it"},
 	{Name: "diskv.settings", Arity: -3, Flags: Write | command.NoData | Admin | NoScript | NoMulti, Run: changeSettings,
 		Syntax: "(name value)...", Since: "0.1.0", Complexity: "O(1)", Summary: "Change settings of the group"},
 	{Name: "diskv.follow", Arity: 2, Flags: Write | command.NoData | Admin | NoScript | NoMulti, Run: follow, Level: release.ReplicaOf,
@@ -95,7 +95,7 @@ var storeCommands = command.Group("server", []command.Entry{
 
 	// Containers.
 	{Name: "function", Arity: -2, Subcommands: functionSubcommands,
-		Group: "scripting", Since: "7.0.0", Complexity: "Depends on subcommand.", Summary: "A container for commands on libraries"},
+		Group: "scripting", Since: "7.0.0", Complexity: "Depends on subcommand.", Summary: "A container for commands on function libraries"},
 	{Name: "script", Arity: -2, Subcommands: scriptSubcommands,
 		Group: "scripting", Since: "2.6.0", Complexity: "Depends on subcommand.", Summary: "A container for commands on stored scripts"},
 

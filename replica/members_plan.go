@@ -159,6 +159,6 @@ func (p planner) canSpare(id paxos.ReplicaID, voters paxos.Members) error {
 	for other := range (rest &^ usable).All() {
 		absent = append(absent, int(other))
 	}
-	return fmt.Errorf("without member %d the group would lose its majority, which is %d of %d: %s; mend that first", id, voters.Quorum(), voters.Size(),
+	return fmt.Errorf("without member %d the group would lose its majority, which is %d of %d: %s; fix that first", id, voters.Quorum(), voters.Size(),
 		describeMembers(absent, "is down, drained or behind", "are down, drained or behind"))
 }

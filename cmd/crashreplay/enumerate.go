@@ -29,7 +29,7 @@ func (a *app) enumerate() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "enumerate", Short: "Recover from every state that a power cut may leave on a disk",
 		Long: `enumerate runs workloads on nodes in this process and records every disk operation.
-After each operation it builds the states that a power cut may leave: unsynced data is
+After each operation it builds the states that a power cut may leave: data without an fsync is
 dropped, kept or torn. A node must start from each state with all acknowledged writes.
 
 The first bad state ends the run. It is saved with the command that rebuilds it.`,

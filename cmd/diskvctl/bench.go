@@ -84,7 +84,7 @@ func (b *benchmark) checkRoom(ctx context.Context) error {
 	}
 	needed := benchMargin * (float64(b.keys)*(float64(b.valueBytes)+benchKeyBytes) + float64(max(b.clients, benchDeleters)*benchKeyBytes))
 	for _, m := range s.reachable() {
-		const refusal = "%s has too little free %s to run the benchmark safely: lower --keys or --value-bytes, or make room"
+		const refusal = "%s has too little free %s to run the benchmark safely: lower --keys or --value-bytes, or free some"
 		switch limit := float64(m.number("maxmemory")); {
 		case m.info["service"] == "shardmaster":
 		case limit > 0 && float64(m.number("used_memory"))+needed > health.NearlyFull*limit:

@@ -138,7 +138,7 @@ func (l *feedLink) next() (commands []feedCommand, err error) {
 			return nil, err
 		}
 		if len(v.Elems) == 0 {
-			return nil, errors.New("the feed contains something that is no command")
+			return nil, errors.New("the replication stream contains something that is not a command")
 		}
 		l.read += int64(len("*\r\n") + len(strconv.Itoa(len(v.Elems))))
 		words := make([][]byte, len(v.Elems))

@@ -154,7 +154,7 @@ func scopeNote(level string) string {
 
 // differences are the commands that work in another way in a sharded cluster, whatever their keys.
 var differences = []struct{ commands, change string }{
-	{"psync sync", "each group will have a feed of its own, and every migration makes replicas take a full copy"},
+	{"psync sync", "each group will have its own replication stream, and every migration makes replicas take a full copy"},
 	{"publish pubsub", "messages will reach all subscribers, but these will count only those of one member"},
 	{"client|list client|kill client|unblock client|pause monitor", "these will reach one member, and PAUSE and MONITOR at a leader its group"},
 	{"client|tracking", "once further groups have joined, BCAST reports only the keys of the client's own group"},

@@ -85,7 +85,7 @@ func (g *chosenGroup) removeSurplus(ctx context.Context, m *listedMember, wanted
 	}
 	if m.State == placeVoter {
 		if state, done := g.await(ctx, limit, "waiting", func() string { return g.list.unfit(wanted, true) }); !done {
-			return fmt.Errorf("member %d at %s was not removed, because %s; mend that, and repeat the command", m.ID, m.Address, state)
+			return fmt.Errorf("member %d at %s was not removed, because %s; fix that, and repeat the command", m.ID, m.Address, state)
 		}
 	}
 	_, err := g.order(ctx, "REMOVE", strconv.Itoa(m.ID), m.Address)

@@ -171,7 +171,7 @@ func (f *topFrame) lines(height int) []string {
 	for _, c := range f.Slow {
 		slow = append(slow, c.row(f.Time))
 	}
-	table(members, len(members), "GROUP", "ADDRESS", "ROLE", "CMD/S", "ERR/S", "SYNC", "CPU", "LAG", "CONNS", "KEYS", "MEMORY")
+	table(members, len(members), "GROUP", "ADDRESS", "ROLE", "CMD/S", "ERR/S", "FSYNC", "CPU", "LAG", "CONNS", "KEYS", "MEMORY")
 	left := height - len(out) - 2*headLines
 	table(commands, max(left/2, left-len(slow)), "COMMAND", "CMD/S", "MEAN")
 	table(slow, height-len(out)-headLines, "AGO", "ADDRESS", "TOOK", "STAGE", "SLOW COMMAND")

@@ -22,7 +22,7 @@ func TestTopComputesRates(t *testing.T) {
 	f.Time = time.Time{}.Add(3 * time.Second)
 	require.Equal(t, `00:00:03  next: nothing to do
 
-GROUP  ADDRESS  ROLE      CMD/S  ERR/S  SYNC    CPU  LAG  CONNS  KEYS  MEMORY
+GROUP  ADDRESS  ROLE      CMD/S  ERR/S  FSYNC   CPU  LAG  CONNS  KEYS  MEMORY
 1      db0      leader    110    0.5    1.50ms  25%  0    1      7     100 bytes
 1      db1      follower  100    0.5    1.50ms  25%  0    1      7     100 bytes
 1      db2      follower  -      -      -       -    0    1      7     100 bytes

@@ -72,7 +72,7 @@ func TestFaultsInTheFileNameTheirLine(t *testing.T) {
 	writeFile(t, "users", "user ada on >sesame\nuser bob on sesame")
 	for content, want := range map[string]string{
 		"maxmemroy 1gb":                                "conf:2: unknown directive maxmemroy: did you mean maxmemory?",
-		"requirepass=sesame":                           "conf:2: write a blank between requirepass and its value",
+		"requirepass=sesame":                           "conf:2: write a space between requirepass and its value",
 		"sesame":                                       "conf:2: this is no directive",
 		"requirepass open sesame":                      "conf:2: requirepass takes one value, not 2",
 		"timeout soon":                                 "conf:2: timeout: argument couldn't be parsed into an integer",

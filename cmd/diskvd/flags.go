@@ -77,7 +77,7 @@ func (o *serveOptions) memberFlags(f *pflag.FlagSet, dir, listen string) {
 	f.StringVar(&o.opts.ClusterSecretFile, "cluster-secret-file", "", "`file` with the secret by which members know each other (default: DISKV_CLUSTER_SECRET)")
 	f.StringVar(&o.opts.TLS.Cert, "tls-cert-file", "", "PEM `file` with this member's certificate; clients, members and HTTP then need TLS")
 	f.StringVar(&o.opts.TLS.Key, "tls-key-file", "", "PEM `file` with the key of the certificate")
-	f.StringVar(&o.opts.TLS.CA, "tls-ca-file", "", "PEM `file` with the authorities of members and clients (default: those of the system)")
+	f.StringVar(&o.opts.TLS.CA, "tls-ca-file", "", "PEM `file` with the CA certificates of members and clients (default: those of the system)")
 	f.BoolVar(&o.opts.TLSAuthClients, "tls-auth-clients", false, "demand a certificate from every client")
 	f.BoolVar(&o.protected, "protected-mode", true, "without a password, accept only connections from this machine")
 	f.StringVar(&o.opts.HTTP, "http", "", "`address` for the status page, /metrics, /livez and /readyz (default: no HTTP)")

@@ -104,7 +104,7 @@ restart such a member.`,
 	o.storeFlags(f)
 	f.StringVar(&o.opts.SentinelListen, "sentinel-listen", "", "`address` of a port that answers as Redis Sentinel, for clients that insist on one (default: none)")
 	f.BoolVar(&o.opts.SentinelOpen, "sentinel-open", false, "answer questions about the topology at --sentinel-listen without a login")
-	f.StringVar(&o.opts.SourceTLS.CA, "source-ca-file", "", "PEM `file` with the authorities of the server that REPLICAOF names (default: --tls-ca-file)")
+	f.StringVar(&o.opts.SourceTLS.CA, "source-ca-file", "", "PEM `file` with the CA certificates of the server that REPLICAOF names (default: --tls-ca-file)")
 	f.StringVar(&o.opts.SourceTLS.Cert, "source-cert-file", "", "PEM `file` with the certificate for that server (default: --tls-cert-file)")
 	f.StringVar(&o.opts.SourceTLS.Key, "source-key-file", "", "PEM `file` with the key of that certificate")
 	f.Uint64Var(&o.opts.Group, "group", 1, "`number` of the replica group, from 1")

@@ -69,7 +69,7 @@ snapshot in DIR or in --snapshot.`,
 	f.BoolVar(&r.resp, "resp", false, "write commands instead of a snapshot")
 	f.StringArrayVar(&r.keys, "key", nil, "with --resp: only this `key` (repeatable)")
 	f.StringArrayVar(&r.prefixes, "prefix", nil, "with --resp: only keys with this `prefix` (repeatable)")
-	f.BoolVar(&r.missing, "nx", false, "with --resp: keep the keys, libraries and indexes that exist in the target")
+	f.BoolVar(&r.missing, "nx", false, "with --resp: keep the keys, function libraries and indexes that exist in the target")
 	f.BoolVar(&r.rdb, "rdb", false, "write an RDB file of Redis instead of a snapshot")
 	f.StringVar(&r.dialect, "dialect", rdb.AnyDialect.String(), "with --rdb: `name` of the oldest server that must load it: "+strings.Join(rdb.DialectNames[1:], ", "))
 	f.BoolVar(&r.newGroup, "new-group", false, "write the genesis of a new group, for diskvlog recover --install")
@@ -234,7 +234,7 @@ func librariesNote(n int) string {
 	case 0:
 		return ""
 	case 1:
-		return " and 1 library of functions"
+		return " and 1 function library"
 	}
-	return fmt.Sprintf(" and %d libraries of functions", n)
+	return fmt.Sprintf(" and %d function libraries", n)
 }

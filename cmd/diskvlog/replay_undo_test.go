@@ -100,8 +100,8 @@ func TestReplayExportsFunctions(t *testing.T) {
 			return r
 		}
 		all, missing, one := export(), export("--nx"), export("--key", "k")
-		require.Contains(t, all.stderr, "1 key and 1 library of functions; sessions, cached scripts, users, settings (maxmemory-policy) are not included")
-		require.Contains(t, one.stderr, "1 key; sessions, libraries of functions (only without --key and --prefix), ")
+		require.Contains(t, all.stderr, "1 key and 1 function library; sessions, cached scripts, users, settings (maxmemory-policy) are not included")
+		require.Contains(t, one.stderr, "1 key; sessions, function libraries (only without --key and --prefix), ")
 		require.NotContains(t, one.stdout, "FUNCTION")
 
 		load("new")

@@ -15,7 +15,7 @@ import (
 func (a *app) stat() *cobra.Command {
 	return &cobra.Command{
 		Use: "stat DIR", Short: "Print statistics of the commands in a log", Args: cli.Arguments(1, 1),
-		Long: "Print the sizes of batches and commands, the write rate, and the most frequent commands and keys.",
+		Long: "Print the sizes of batches and commands, the write throughput, and the most frequent commands and keys.",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			s, err := examine(cmd.Context(), a, args[0], history.Stat)
 			if err != nil {

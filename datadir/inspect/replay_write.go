@@ -176,7 +176,7 @@ func (r *Replayed) WriteRDB(w io.Writer, dialect string) (WrittenRDB, error) {
 // omitted names the parts of a state that WriteCommands does not write, apart from sessions.
 func omitted(image *kv.Image, s *Selection) (parts []string) {
 	if !s.all() && len(image.Libraries()) > 0 {
-		parts = append(parts, "libraries of functions (only without --key and --prefix)")
+		parts = append(parts, "function libraries (only without --key and --prefix)")
 	}
 	if !s.all() && len(image.Indexes()) > 0 {
 		parts = append(parts, "indexes (only without --key and --prefix)")

@@ -44,7 +44,7 @@ func (d Directive) Value() (string, error) {
 	case 1:
 		return d.Args[0], nil
 	}
-	return "", d.Errorf("%s takes one value, not %d: put a value with blanks in quotes, and a comment on a line of its own", d.Name, len(d.Args))
+	return "", d.Errorf("%s takes one value, not %d: put a value with spaces in quotes, and a comment on a line of its own", d.Name, len(d.Args))
 }
 
 // Limits against wrong files and endless includes.

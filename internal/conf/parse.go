@@ -51,8 +51,8 @@ func parse(file, content string, bare bool) (all []Directive, _ error) {
 }
 
 var (
-	errQuote = errors.New("a quote is not closed, or no blank follows it: write \\\" for a quote within double quotes")
-	errBlank = errors.New("the line has a no-break space: replace it by a blank, or put the value in quotes")
+	errQuote = errors.New("a quote is not closed, or no space follows it: write \\\" for a quote within double quotes")
+	errBlank = errors.New("the line has a no-break space: replace it with a plain space, or put the value in quotes")
 	errCurly = errors.New("a value begins with a typographic quote: use \" or ', and put the value in them if it has that character")
 )
 

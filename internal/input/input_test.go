@@ -68,7 +68,7 @@ func TestSecretValues(t *testing.T) {
 		"#former\nword": "word", " \x01\xfe#\n\x00 ": " \x01\xfe#\n\x00 ",
 	}, map[string]string{
 		"": "is empty", " \n": "is empty", `""`: "is empty", "# put it here\n": "only comments", "a\n\nb": "too many in line 3",
-		"word # production": "# after a blank in line 1", "#a\n#b": "in line 1", "\xff\xfea\x00\n": "save it as UTF-8",
+		"word # production": "# after a space in line 1", "#a\n#b": "in line 1", "\xff\xfea\x00\n": "save it as UTF-8",
 		"\x1b[1mword\x1b[m": "colour code", "word\x00": "zero byte", "two\u00a0words": "invisible character in line 1",
 	})
 	check(t, reader(2), map[string]string{

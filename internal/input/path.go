@@ -39,7 +39,7 @@ func checkUnquoted(s string) error {
 	switch {
 	case quoted:
 	case comment.MatchString(s):
-		return errors.New("has a # after a blank: move a comment to a line of its own, or put the value in quotes")
+		return errors.New("has a # after a space: move a comment to a line of its own, or put the value in quotes")
 	case quotes[first] != 0 || strings.HasSuffix(s, `"`):
 		return errors.New("has a stray quote: remove it")
 	case strings.ContainsFunc(s, unicode.IsControl):

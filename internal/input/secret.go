@@ -79,7 +79,7 @@ func secretValues(text string, most int) ([]string, error) {
 				firstWord = i + 1
 			}
 		case !quoted && comment.MatchString(line):
-			return nil, fmt.Errorf("has a # after a blank in line %d: move a comment to a line of its own, or put the value in quotes", i+1)
+			return nil, fmt.Errorf("has a # after a space in line %d: move a comment to a line of its own, or put the value in quotes", i+1)
 		case !quoted && strings.ContainsFunc(line, isHidden):
 			return nil, fmt.Errorf("has an invisible character in line %d, such as a no-break space: type the value again, or put it in quotes", i+1)
 		default:
@@ -89,7 +89,7 @@ func secretValues(text string, most int) ([]string, error) {
 			}
 		}
 		if len(values) > most {
-			return nil, fmt.Errorf("has a value too many in line %d: remove the line, or begin it with # and a blank", lastValue)
+			return nil, fmt.Errorf("has a value too many in line %d: remove the line, or begin it with # and a space", lastValue)
 		}
 	}
 	switch {
@@ -98,9 +98,9 @@ func secretValues(text string, most int) ([]string, error) {
 	case len(values) == 0 && len(words) == 1:
 		return words, nil
 	case len(values) > 1 && prose > 0:
-		return nil, fmt.Errorf("has a comment or a second value in line %d: begin a comment with # and a blank, or put a value in quotes", prose)
+		return nil, fmt.Errorf("has a comment or a second value in line %d: begin a comment with # and a space, or put a value in quotes", prose)
 	case len(values) < most && len(words) > 0:
-		return nil, fmt.Errorf("has a comment or a value in line %d: put a blank after the # of a comment, or put a value in quotes", firstWord)
+		return nil, fmt.Errorf("has a comment or a value in line %d: put a space after the # of a comment, or put a value in quotes", firstWord)
 	}
 	return values, nil
 }

@@ -13,7 +13,7 @@ import (
 
 // ErrSync marks a failed sync in [Replace] or [Move]. The changes before it may or may not
 // be on the disk, whatever a later sync reports.
-var ErrSync = errors.New("sync failed")
+var ErrSync = errors.New("fsync failed")
 
 // TempSuffix follows the name of a file while [WriteFile] writes it.
 const TempSuffix = ".new"

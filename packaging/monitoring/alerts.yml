@@ -122,7 +122,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "The syncs of {{ $labels.instance }} are slow."
+          summary: "The fsync latency of {{ $labels.instance }} is high."
           description: Remove other load from the disk, or move --dir to a local SSD.
 
       - alert: DiskvSlowWrites
@@ -197,7 +197,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Group {{ $labels.group }} of {{ $labels.job }} has stopped following its source, and its data grows old."
-          description: Run diskvctl doctor for the cause. Mend it, and repeat REPLICAOF.
+          description: Run diskvctl doctor for the cause. Fix it, and repeat REPLICAOF.
 
       # A full copy is no fault while it advances, unless it keeps beginning anew.
       - alert: DiskvSourceLinkDown

@@ -29,9 +29,9 @@ func (o *Options) alone() bool {
 func (o *Options) checkAccess() error {
 	switch secrets := o.ClusterSecret.Lines(); {
 	case o.TLS != (certs.Files{}) && (o.TLS.Cert == "" || o.TLS.Key == ""):
-		return errors.New("TLS needs both --tls-cert-file and --tls-key-file; diskvctl cert makes them for a test")
+		return errors.New("TLS needs both --tls-cert-file and --tls-key-file; diskvctl cert makes them for a test, and diskvctl setup for production")
 	case o.TLSAuthClients && o.TLS.CA == "":
-		return errors.New("--tls-auth-clients needs the authority of the clients: give --tls-ca-file")
+		return errors.New("--tls-auth-clients needs the CA certificate of the clients: give --tls-ca-file")
 	case o.ClusterSecret == "" && o.TLS.Cert != "":
 		return errors.New("TLS does not tell members from clients: give all members the same --cluster-secret-file")
 	case o.ClusterSecret == "" && o.Password != "":

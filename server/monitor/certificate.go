@@ -28,7 +28,7 @@ func certificateOf(e *certs.Expiry) *reportCertificate {
 // certificate exports the next end of a certificate, if the member has TLS.
 func (e exporter) certificate(expiry *certs.Expiry) {
 	if expiry != nil {
-		e.gauge("certificate_expiry_timestamp_seconds", "Next end of a certificate of the member, or of its authority.", float64(expiry.At.Unix()))
+		e.gauge("certificate_expiry_timestamp_seconds", "Next expiry of the member's certificate, or of its certificate authority (CA).", float64(expiry.At.Unix()))
 		e.gauge("certificate_expires_soon", "1 if that certificate is near its end, or past it.", flag(expiry.Soon))
 	}
 }

@@ -20,7 +20,7 @@ func (j *journal) compareOptions(s *node.Status) {
 		}
 	}
 	if s.MemoryRoom < j.last.MemoryRoom && !s.HeavyData {
-		j.note("room", "A member with less memory has lowered the room for data to %s.", health.Size(s.MemoryRoom)).Fault = true
+		j.note("room", "A member with less memory has lowered the data limit to %s.", health.Size(s.MemoryRoom)).Fault = true
 	}
 }
 

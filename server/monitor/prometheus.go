@@ -113,8 +113,8 @@ func (e exporter) status(s *node.Status) {
 
 // feed exports the numbers of the member's replicas.
 func (e exporter) feed(replicas int, lag int64) {
-	e.gauge("feed_replicas", "Replicas that read a full copy or the feed from this member.", float64(replicas))
-	e.gauge("feed_lag_bytes", "Bytes of the feed that the slowest replica has yet to acknowledge.", float64(lag))
+	e.gauge("feed_replicas", "Replicas that read a full copy or the replication stream from this member.", float64(replicas))
+	e.gauge("feed_lag_bytes", "Bytes of the replication stream that the slowest replica has yet to acknowledge.", float64(lag))
 }
 
 // counts exports the numbers that need no answer from the event loop.
@@ -124,9 +124,9 @@ func (e exporter) counts(m *Metrics) {
 	e.gauge("unsent_reply_bytes", "Replies that wait for clients to read them.", float64(m.UnsentBytes.Load()))
 	e.counter("commands_over_limit_total", "Commands refused for their time or their working memory.", m.overruns.total.Load())
 	e.counter("slow_clients_closed_total", "Connections closed because unread replies took too much memory.", uint64(m.SlowClients.Load()))
-	e.histogram("log_sync_seconds", "Time of one write and sync of the log.", m.syncTime.read(), fineTimes)
-	e.histogram("log_sync_records", "Records made durable by one sync of the log.", m.syncRecords.read(), numbers)
-	e.counter("log_slow_syncs_total", "Writes and syncs of the log that took longer than --slow-sync.", m.slowSyncs.Load())
+	e.histogram("log_sync_seconds", "Latency of one write and fsync of the log.", m.syncTime.read(), fineTimes)
+	e.histogram("log_sync_records", "Records made durable by one fsync of the log.", m.syncRecords.read(), numbers)
+	e.counter("log_slow_syncs_total", "Writes and fsyncs of the log that took longer than --slow-sync.", m.slowSyncs.Load())
 	e.counter("log_written_bytes_total", "Bytes appended to the log.", m.logWritten.Load())
 	e.histogram("commit_seconds", "On the leader: time from the proposal of a batch until it is chosen, durable and applied.", m.commitTime.read(), fineTimes)
 	e.histogram("batch_commands", "On the leader: commands per chosen batch.", m.batchCommands.read(), numbers)

@@ -46,7 +46,7 @@ func (w *slowSyncs) look(now time.Time, all Distribution, slow uint64) {
 		return
 	}
 	w.said = now
-	w.logger.Warn("syncs of the log are slow, and every write waits for them: check for other load on this disk, or move the directory to a faster one",
+	w.logger.Warn("fsyncs of the log are slow, and every write waits for them: check for other load on this disk, or move the directory to a faster one",
 		"p99", recent.time(0.99).Round(100*time.Microsecond), "limit", w.limit, "slow", slowNow, "syncs", recent.count,
 		"over", over.Round(time.Second), "dir", w.dir)
 }

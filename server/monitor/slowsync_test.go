@@ -52,7 +52,7 @@ func TestSlowSyncsAreWarnedOfOnceAMinute(t *testing.T) {
 	d.run(30, 50, 1)
 	require.Equal(t, 1, d.warnings())
 	require.True(t, d.w.are.Load())
-	require.Regexp(t, `msg="syncs of the log are slow, and every write waits for them: check for other load on this disk, or move the directory to a faster one"`+
+	require.Regexp(t, `msg="fsyncs of the log are slow, and every write waits for them: check for other load on this disk, or move the directory to a faster one"`+
 		` p99=\d+\.?\d*ms limit=100ms slow=30 syncs=1530 over=30s dir=/data/wal\n$`, d.logged.String())
 	d.run(59, 50, 1)
 	require.Equal(t, 1, d.warnings(), "less than a minute has passed")

@@ -59,7 +59,7 @@ func (n *Node) reportMemory(r *replica.Replica) {
 	}
 	n.memoryNotes = now
 	if now.unreached != 0 && (now.unreached != was.unreached || room != was.room) {
-		n.logger.Warn("maxmemory is above the room of the members, which follows from the smallest --max-memory: raise that flag, or lower maxmemory",
+		n.logger.Warn("maxmemory is above the data limit of the members, which follows from the smallest --max-memory: raise that flag, or lower maxmemory",
 			"maxmemory", configured, "room", room, "needed max memory", sizing.Needed(configured, r.Level()))
 	}
 	switch {
@@ -67,9 +67,9 @@ func (n *Node) reportMemory(r *replica.Replica) {
 		n.logger.Warn("a member has too little memory for the data, and the group evicts nothing for its sake: give it more --max-memory, or lower maxmemory",
 			"used", used, "room", room, "limit", limit)
 	case room < was.room && n.dataIsHeavy(r):
-		n.logger.Info("the data takes more memory than it counts, which lowers its room", "from", was.room, "to", room, "used", used)
+		n.logger.Info("the data takes more memory than it counts, which lowers the data limit", "from", was.room, "to", room, "used", used)
 	case room < was.room && !now.short:
-		n.logger.Warn("a member has less --max-memory than before, which lowers the room for the data of the group", "from", was.room, "to", room, "used", used)
+		n.logger.Warn("a member has less --max-memory than before, which lowers the data limit of the group", "from", was.room, "to", room, "used", used)
 	}
 }
 
@@ -77,6 +77,6 @@ func (n *Node) reportMemory(r *replica.Replica) {
 func (n *Node) warnOfEviction(r *replica.Replica) {
 	room := max(sizing.Room(n.opts.MaxMemoryBytes, r.Level()), sizing.Room(n.opts.EarlierMaxMemory(), release.Second))
 	if used := r.Machine().Memory(); !n.opts.Shardmaster() && used > room+room/32 && StoreOf(r).CanEvict() {
-		n.logger.Warn("--max-memory has no room for the data: unless another member has more, the group evicts the rest", "used", used, "room", room)
+		n.logger.Warn("--max-memory is too low for the data: unless another member has more, the group evicts the rest", "used", used, "room", room)
 	}
 }

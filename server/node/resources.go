@@ -75,7 +75,7 @@ func (n *Node) judgeDisk(r *replica.Replica, free int64) {
 	}
 	if n.lowDisk.Swap(low) != low {
 		if low {
-			n.logger.Warn("disk space is low: commands that need more are refused until there is room",
+			n.logger.Warn("disk space is low: commands that need more are refused until space is free",
 				"member", member, "dir", n.dir.Path(), "free", free, "min free", n.opts.MinFreeBytes)
 		} else {
 			n.logger.Info("disk space is sufficient again", "dir", n.dir.Path(), "free", free)

@@ -132,7 +132,7 @@ func unknownDirective(d conf.Directive) error {
 	nearest, distance := input.Nearest(strings.TrimLeft(name, "-"), names)
 	switch {
 	case distance == 0 && assigns:
-		return d.Errorf("write a blank between %s and its value, without = or :", nearest)
+		return d.Errorf("write a space between %s and its value, without = or :", nearest)
 	case distance <= len(nearest)/4:
 		return d.Errorf("unknown directive %s: did you mean %s?", name, nearest)
 	case directiveName.MatchString(name) && len(d.Args) > 0:

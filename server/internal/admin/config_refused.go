@@ -15,7 +15,7 @@ var refusedSettings = []setting{
 	only("replicaof", "", "send the command REPLICAOF").or("slaveof").words().showing(getSource),
 	only("socket-mark-id", "0", "diskv does not mark its sockets: let the firewall match its user or port, and remove the setting"),
 	only("tls-auth-clients-user", "off", "diskv does not log clients in by their certificates: give the users passwords, and remove the setting"),
-	only("tls-ca-cert-dir", "", "diskv reads authorities from one file: join them in tls-ca-cert-file"),
+	only("tls-ca-cert-dir", "", "diskv reads CA certificates from one file: join them in tls-ca-cert-file"),
 	only("tls-ciphers", "", fixedCiphers),
 	only("tls-ciphersuites", "", fixedCiphers),
 	only("tls-client-cert-file", "", oneCertificate),

@@ -104,7 +104,7 @@ func (s *Service) debugReload(c Conn, args [][]byte) {
 	}
 	s.inspect(c, func(image *kv.Image, memory int64) {
 		if memory > s.opts.MaxMemoryBytes/4 {
-			c.Fail("ERR no room for a copy of the state, which takes over a quarter of --max-memory: check a snapshot with diskvlog")
+			c.Fail("ERR not enough free memory for a copy of the state, which takes over a quarter of --max-memory: check a snapshot with diskvlog")
 		} else if err := image.Verify(); err != nil {
 			c.Fail("ERR " + err.Error())
 		} else {

@@ -90,7 +90,7 @@ func (c *connection) run() (err error) {
 // lacksDisk returns an error while the group refuses growing writes.
 func (c *connection) lacksDisk() error {
 	if member, low := c.link.node.LowDisk(); low {
-		return fmt.Errorf("the disk of member %d has less than --min-free-bytes: the import waits for room", member)
+		return fmt.Errorf("the disk of member %d has less than --min-free-bytes: the import waits for free space", member)
 	}
 	return nil
 }

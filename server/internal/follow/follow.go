@@ -63,7 +63,7 @@ func (f *Follower) Watch(r *replica.Replica) {
 	_, _, leading := r.Leader()
 	now := duty{stopped: st.Phase == upstream.Stopped, link: st.Link}
 	if now.stopped && (!f.seen.stopped || now.link != f.seen.link) {
-		f.node.Logger().Error("the import has stopped: mend the cause, and repeat REPLICAOF", "source", st.Address, "cause", st.Problem)
+		f.node.Logger().Error("the import has stopped: fix the cause, and repeat REPLICAOF", "source", st.Address, "cause", st.Problem)
 		// After a restart the leader may apply the stop of an earlier process, which had less room.
 		if f.seen.connect && f.claimed.Load() == now.link {
 			f.shortage.stopped(roomOf(r))

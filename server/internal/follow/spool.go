@@ -79,7 +79,7 @@ func (c *connection) makeRoom(needed int64) error {
 		return final{fmt.Errorf("the full copy needs about %d bytes: %s; or drop the old keys with REPLICAOF NO ONE and FLUSHALL, and repeat REPLICAOF",
 			needed, upstream.NoMemory)}
 	case lowDisk:
-		return final{fmt.Errorf("the full copy needs about %d bytes above --min-free-bytes on the disk of member %d: make room there", disk, member)}
+		return final{fmt.Errorf("the full copy needs about %d bytes above --min-free-bytes on the disk of member %d: free some space there", disk, member)}
 	}
 	c.link.log(upstream.Step{Kind: upstream.Discard}, progress{})
 	return nil

@@ -127,7 +127,7 @@ func (l *Link) join(s *kv.Store) (image *kv.Image, err error) {
 		l.request.From = move.Translate(l.request.From)
 		b := s.Feed()
 		if b == nil {
-			return nil, errors.New("the feed has just ended")
+			return nil, errors.New("the replication stream has just ended")
 		}
 		l.cursor, continues = b.Seek(l.request.From)
 		if continues = continues && l.obstacleAfter(b, l.request.From.Offset) == nil; !continues {

@@ -150,7 +150,7 @@ func (h *Hub) renew(prefix string) (paxos.Slot, error) {
 func (h *Hub) renewAndApply() error {
 	slot, err := h.renew("")
 	if err != nil {
-		return fmt.Errorf("the group cannot start its feed: %w", err)
+		return fmt.Errorf("the group cannot start its replication stream: %w", err)
 	}
 	const pollInterval = 2 * time.Millisecond
 	for until := time.Now().Add(h.node.Options().Replica.RequestTimeout); time.Now().Before(until); time.Sleep(pollInterval) {

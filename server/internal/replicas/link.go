@@ -30,7 +30,7 @@ const stallTime = time.Minute
 // The reasons to end a link, for the log.
 var (
 	errLeft    = errors.New("the connection has ended")
-	errEnded   = errors.New("the feed has ended, or this member has loaded a snapshot")
+	errEnded   = errors.New("the replication stream has ended, or this member has loaded a snapshot")
 	errSlow    = errors.New("it is too far behind: see client-output-buffer-limit")
 	errMemory  = errors.New("the old values and the writes that wait for it take too much memory: give it a faster line, or raise --max-memory")
 	errStalled = fmt.Errorf("it has read nothing for %v", stallTime)

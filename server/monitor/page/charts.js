@@ -15,11 +15,11 @@ const charts = [
   { name: 'Hit ratio', show: percent, lines: [{ key: '', cls: 'one', of: p => ratio(p.hits, p.misses) }] },
   { name: 'Evicted keys/s', show: rate, lines: [line('', 'two', 'evictions')] },
   { name: 'Connections, with members', show: whole, lines: [line('', 'one', 'connections')], each: p => p.connections },
-  { name: 'Commit', show: seconds, lines: quantiles('commit') },
-  { name: 'Disk sync', show: seconds, lines: quantiles('sync'), each: p99('sync'), detail: 'p99' },
+  { name: 'Commit latency', show: seconds, lines: quantiles('commit') },
+  { name: 'fsync latency', show: seconds, lines: quantiles('sync'), each: p99('sync'), detail: 'p99' },
   { name: 'Follower lag in slots', show: whole, lines: [line('', 'two', 'lag')] },
   { name: 'Missing members of a group', show: whole, lines: [line('', 'two', 'absent')] },
-  { name: 'Processor, of one core', show: percent, lines: [line('', 'one', 'cores')], each: p => p.cores },
+  { name: 'CPU, of one core', show: percent, lines: [line('', 'one', 'cores')], each: p => p.cores },
   { name: 'Memory', show: bytes, binary: true, lines: [line('resident', 'two', 'resident'), line('data', 'one', 'data')], each: p => p.resident, detail: 'resident' },
 ];
 const svgNS = 'http://www.w3.org/2000/svg';
@@ -115,7 +115,7 @@ function drawCharts() {
   const at = hover !== null && points.length > 0 ? points.reduce((a, b) => distance(b) < distance(a) ? b : a) : null;
   for (const c of charts) drawChart(c, (at || points.at(-1))?.time, at !== null);
   render($('legend'), apart() ? members.map(m => h('span', 'key m' + m.member, 'Member ' + m.member))
-    : [h('span', '', 'sums of all members; times, lag, processor and memory of the highest one')]);
+    : [h('span', '', 'sums of all members; latency, lag, CPU and memory of the highest one')]);
   $('views').hidden = members.length < 2;
 }
 

@@ -86,11 +86,11 @@ func cutPower(in *injection) {
 // depend on lost data.
 func failSync(in *injection) {
 	m, after := in.members[0], in.random.IntN(20)
-	in.describe("a sync of the log fails (EIO) after %d more", after)
+	in.describe("an fsync of the log fails (EIO) after %d more", after)
 	armed := in.disk(m).Fault(faultfs.Fault{Op: vfs.OpSync, Path: "data/wal/", Err: syscall.EIO, After: after, Count: 1})
 	failed := in.within(in.Lasts, func() bool { return armed.Hits() > 0 })
 	if failed && !in.within(10*time.Second, func() bool { return !m.Running() }) {
-		in.must(errors.New("the process continues after a failed sync of its log"))
+		in.must(errors.New("the process continues after a failed fsync of its log"))
 	}
 	in.repairAfter(0)
 }

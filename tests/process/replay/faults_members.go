@@ -76,7 +76,7 @@ func replaceMachine(in *injection) {
 }
 
 // passingRefusals end a start with --join because of other faults. An operator would repeat it.
-var passingRefusals = []string{"mend that first", "still runs"}
+var passingRefusals = []string{"fix that first", "still runs"}
 
 // join starts a new machine, sometimes interrupts it, and waits until it counts.
 func (in *injection) join(dead *process.Member) *process.Member {

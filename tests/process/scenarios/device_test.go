@@ -153,7 +153,7 @@ func TestDiskThatFailsEndsTheProcess(t *testing.T) {
 			assert.Contains(t, last, "diskvd: ")
 			assert.Contains(t, last, c.says.Error())
 			if c.says == syscall.ENOSPC {
-				assert.Contains(t, last, "nothing acknowledged is lost: make room on the disk of "+m.Dir+" and start again")
+				assert.Contains(t, last, "nothing acknowledged is lost: free some space on the disk of "+m.Dir+" and start again")
 			}
 
 			disk.Clear()

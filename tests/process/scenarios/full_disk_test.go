@@ -129,7 +129,7 @@ func TestFullDisk(t *testing.T) {
 	require.True(t, strings.HasPrefix(last, "diskvd: log: log "+filepath.Join(m.Dir, "wal")+" failed, nothing more is written to it: "), last)
 	if !limited {
 		require.Contains(t, last, syscall.ENOSPC.Error())
-		require.Contains(t, last, "nothing acknowledged is lost: make room on the disk of "+m.Dir+" and start again")
+		require.Contains(t, last, "nothing acknowledged is lost: free some space on the disk of "+m.Dir+" and start again")
 	}
 
 	if !limited {
@@ -150,7 +150,7 @@ func TestFullDisk(t *testing.T) {
 			require.NoError(t, err)
 			require.Equal(t, 1, status)
 		}
-		require.Contains(t, lastLine(m), "no space left on device; nothing acknowledged is lost: make room on the disk of ")
+		require.Contains(t, lastLine(m), "no space left on device; nothing acknowledged is lost: free some space on the disk of ")
 		require.NoError(t, unix.Mount("tmpfs", disk, "tmpfs", unix.MS_REMOUNT, fmt.Sprintf("size=%d", 4*size)))
 	}
 	m.Wrap = nil

@@ -73,7 +73,7 @@ func TemporaryFile() (*os.File, error) {
 }
 
 func temporaryError(err error) error {
-	return fmt.Errorf("%w: set TMPDIR to a directory with room for the append-only files", err)
+	return fmt.Errorf("%w: set TMPDIR to a directory with enough free space for the append-only files", err)
 }
 
 func (r *replay) close() {

@@ -42,7 +42,7 @@ func readData(ctx context.Context, m *Move, source, group *remote.Server) (d dat
 		}
 	}
 	if d.whole = err == nil; !d.whole {
-		d.findings = append(d.findings, unanswered("fix that", "not all keys and libraries were checked: %v", err))
+		d.findings = append(d.findings, unanswered("fix that", "not all keys and function libraries were checked: %v", err))
 	}
 	return d
 }
@@ -50,7 +50,7 @@ func readData(ctx context.Context, m *Move, source, group *remote.Server) (d dat
 func findingOf(f importer.Finding) Finding {
 	text := f.String()
 	if f.Library != "" {
-		text = fmt.Sprintf("library %.100q: %s", f.Library, f.Text)
+		text = fmt.Sprintf("function library %.100q: %s", f.Library, f.Text)
 	}
 	if f.Omitted {
 		return Finding{Verdict: Stop, Text: text}
@@ -60,15 +60,15 @@ func findingOf(f importer.Finding) Finding {
 
 func (d *data) summary() string {
 	if d.Indexes > 0 {
-		return fmt.Sprintf("diskv can hold all keys (%d), libraries (%d) and indexes (%d)", d.Imported, d.Libraries, d.Indexes)
+		return fmt.Sprintf("diskv can hold all keys (%d), function libraries (%d) and indexes (%d)", d.Imported, d.Libraries, d.Indexes)
 	}
-	return fmt.Sprintf("diskv can hold all keys (%d) and libraries (%d)", d.Imported, d.Libraries)
+	return fmt.Sprintf("diskv can hold all keys (%d) and function libraries (%d)", d.Imported, d.Libraries)
 }
 
 // examineMemory compares the bytes of the source's data in diskv with the room in the group.
 func examineMemory(needed int64, g *side) []Finding {
 	room, limit, own := g.number("data_room"), g.number("data_cap"), g.number("used_memory_dataset")
-	text := fmt.Sprintf("the data needs %s, and the group has room for %s", cli.Size(needed), cli.Size(room))
+	text := fmt.Sprintf("the data needs %s, and the group's data limit is %s", cli.Size(needed), cli.Size(room))
 	raise := func(bytes int64) string { // the data grows
 		return fmt.Sprintf("start each member with --max-memory %dMiB or more", sizing.Needed(bytes+bytes/8, sizing.LevelOf(g.info["feature_level"]))>>20+1)
 	}

@@ -14,7 +14,7 @@ func ReplicaTLSObstacle(ask func(words ...string) (resp.Value, error)) (obstacle
 		return "has no TLS", "run the switch over a port without TLS, and name that with --via"
 	}
 	if settings["tls-cert-file"] == "" || settings["tls-key-file"] == "" || settings["tls-ca-cert-file"]+settings["tls-ca-cert-dir"] == "" {
-		return "has no certificates", "set its tls-cert-file and tls-key-file, and give it the authority of the members in tls-ca-cert-file"
+		return "has no certificates", "set its tls-cert-file and tls-key-file, and give it the CA certificate of the members in tls-ca-cert-file"
 	}
 	return "", ""
 }
