@@ -4,6 +4,7 @@ import (
 	"math/rand/v2"
 
 	"diskv/internal/acl"
+	"diskv/internal/paging"
 	"diskv/internal/resp"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
@@ -69,6 +70,7 @@ func (r *LongRead) UseRESP2() {
 // growth of [LongRead.Memory].
 func (r *LongRead) Parts(yield func(part []byte) bool) {
 	r.yield = yield
+	defer r.forgetClient()
 	r.budget.PauseEvery(stepWork, r.pause)
 	r.watchMemory()
 	c, t := &r.call, r.of.transaction
@@ -162,6 +164,7 @@ type viewEnv struct {
 
 	settings   command.Settings
 	indexes    search.Snapshot
+	cursors    paging.Table // nil: none
 	sharded    bool
 	served     []byte
 	wallOffset int64 // ms

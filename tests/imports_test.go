@@ -20,7 +20,7 @@ const module = "diskv"
 
 // pure are the packages that decide. They take the time, the disk's answers and
 // chance as inputs, so that the same inputs always give the same outputs.
-var pure = []string{"paxos", "replica", "kv", "shard", "internal/acl", "internal/audience", "internal/backlog", "internal/datatype", "internal/geo", "internal/lua", "internal/ordered", "internal/hll", "internal/indexdef", "internal/jsondoc", "internal/jsonpath", "internal/valkeyjson", "internal/rdb", "internal/ingest", "internal/script", "internal/seq", "internal/stream", "internal/paged", "internal/bitmap", "internal/origin", "internal/upstream", "internal/switchover", "server/dispatch", "internal/groupopt", "internal/sizing", "internal/health"}
+var pure = []string{"internal/paging", "paxos", "replica", "kv", "shard", "internal/acl", "internal/audience", "internal/backlog", "internal/datatype", "internal/geo", "internal/lua", "internal/ordered", "internal/hll", "internal/indexdef", "internal/jsondoc", "internal/jsonpath", "internal/valkeyjson", "internal/rdb", "internal/ingest", "internal/script", "internal/seq", "internal/stream", "internal/paged", "internal/bitmap", "internal/origin", "internal/upstream", "internal/switchover", "server/dispatch", "internal/groupopt", "internal/sizing", "internal/health"}
 
 // arrows says which packages of this module each may import. A directory
 // without a line may import none, and everything below a directory has that
@@ -32,7 +32,7 @@ var arrows = map[string][]string{
 	"replica":  {"replica/internal", "paxos", "internal/sizing", "internal/groupopt", "internal/coroutine", "internal/origin", "internal/release", "internal/wire"},
 	"shard":    {"internal/wire"},
 	"kv": {
-		"internal/ordered", "internal/valkeyjson", "kv/internal", "kv/internal/types/stream", "internal/indexdef", "shard", "internal/datatype", "internal/groupopt", "internal/acl", "internal/audience", "internal/backlog", "internal/origin", "internal/upstream", "internal/switchover", "internal/piece", "internal/rdb", "internal/script", "internal/seq", "internal/stream", "internal/paged",
+		"internal/paging", "internal/ordered", "internal/valkeyjson", "kv/internal", "kv/internal/types/stream", "internal/indexdef", "shard", "internal/datatype", "internal/groupopt", "internal/acl", "internal/audience", "internal/backlog", "internal/origin", "internal/upstream", "internal/switchover", "internal/piece", "internal/rdb", "internal/script", "internal/seq", "internal/stream", "internal/paged",
 		"internal/release", "internal/record", "internal/wire", "internal/resp",
 	},
 	// No package below kv imports kv, so no command can name the store.
@@ -45,7 +45,7 @@ var arrows = map[string][]string{
 		"shard", "internal/bitmap", "internal/datatype", "internal/geo", "internal/hll", "internal/jsondoc", "internal/jsonpath", "internal/valkeyjson", "internal/lua/portable", "internal/rdb", "internal/release", "internal/resp", "internal/seq", "internal/stream",
 	},
 	"kv/internal/search": {
-		"kv/internal/search", "internal/indexdef", "kv/internal/command", "kv/internal/dated", "kv/internal/draft", "kv/internal/image", "kv/internal/keyspace", "kv/internal/work", "shard",
+		"kv/internal/search", "internal/coroutine", "internal/paging", "internal/indexdef", "kv/internal/command", "kv/internal/dated", "kv/internal/draft", "kv/internal/image", "kv/internal/keyspace", "kv/internal/work", "shard",
 		"internal/acl", "internal/geo", "internal/jsondoc", "internal/jsonpath", "internal/lua/portable", "internal/piece", "internal/release", "internal/resp", "internal/seq", "internal/vector", "internal/wire",
 	},
 	"kv/internal/value": {
@@ -103,11 +103,11 @@ var arrows = map[string][]string{
 		"internal/acl", "internal/push", "internal/release", "internal/tracking", "kv", "paxos", "server/config", "server/monitor", "server/node", "server/route", "shard",
 	},
 	"server/internal/pipeline": {
-		"server/internal/allkeys", "server/internal/barrier", "server/internal/command", "server/internal/conn", "server/internal/duty", "server/internal/limits", "server/internal/pubsub", "server/internal/readers", "server/internal/reserve", "server/internal/session", "server/internal/settings", "server/internal/stats", "server/internal/tracer",
+		"server/internal/allkeys", "server/internal/barrier", "server/internal/command", "server/internal/conn", "server/internal/cursors", "server/internal/duty", "server/internal/limits", "server/internal/pubsub", "server/internal/readers", "server/internal/reserve", "server/internal/session", "server/internal/settings", "server/internal/stats", "server/internal/tracer",
 		"internal/acl", "internal/audience", "internal/release", "internal/resp", "internal/tracking", "internal/verdict", "kv", "paxos", "replica", "server/config", "server/dispatch", "server/monitor", "server/node", "server/route", "shard/master",
 	},
 	"server/internal/handlers": {
-		"server/internal/admin", "server/internal/auth", "server/internal/barrier", "server/internal/clientlist", "server/internal/cluster", "server/internal/command", "server/internal/conn", "server/internal/keytransfer", "server/internal/pubsub", "server/internal/replicas", "server/internal/session", "server/internal/stats", "server/internal/tracer",
+		"server/internal/admin", "server/internal/auth", "server/internal/barrier", "server/internal/clientlist", "server/internal/cluster", "server/internal/command", "server/internal/conn", "server/internal/cursors", "server/internal/keytransfer", "server/internal/pubsub", "server/internal/replicas", "server/internal/session", "server/internal/stats", "server/internal/tracer",
 		"internal/acl", "internal/backlog", "internal/hll", "internal/push", "internal/release", "internal/resp", "internal/tracking", "kv", "paxos", "replica", "server/config", "server/monitor", "server/node", "server/route", "shard", "shard/mark", "shard/migrate",
 	},
 	// The other parts of server/redis know neither its clients nor its Server.
@@ -133,6 +133,7 @@ var arrows = map[string][]string{
 	"server/internal/pubsub":      {"server/node", "replica", "paxos", "kv", "shard", "internal/audience", "internal/push", "internal/release", "internal/resp", "internal/wire"},
 	"server/internal/replicas":    {"internal/sockets", "internal/switchover", "internal/indexdef", "server/internal/reserve", "server/internal/settings", "server/node", "server/route", "replica", "paxos", "kv", "internal/backlog", "internal/rdb", "internal/release", "internal/resp", "internal/upstream"},
 	"server/internal/reserve":     {"internal/collector", "internal/sizing"},
+	"server/internal/cursors":     {"server/internal/readers", "paxos", "internal/paging", "internal/resp"},
 	"server/internal/readers":     {"server/internal/reserve"},
 	"server/internal":             {},
 	"server/monitor":              {"server/internal/guard", "internal/iolock", "internal/health", "internal/resp", "server/internal/replicas", "internal/switchover", "server/node", "server/route", "replica", "paxos", "kv", "internal/groupopt", "internal/certs", "internal/host", "internal/release", "internal/upstream"},
@@ -177,6 +178,7 @@ var arrows = map[string][]string{
 	"internal/indexdef":       {"internal/resp", "internal/wire"},
 	"internal/sizing":         {"internal/release"},
 	"internal/backlog":        {"internal/rdb"},
+	"internal/paging":         {},
 	"internal/script":         {"internal/lua", "internal/release", "internal/resp", "internal/verdict"},
 	"internal/record":         {"internal/release", "internal/wire"},
 	"internal/stream":         {"internal/seq"},

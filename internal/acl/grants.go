@@ -26,3 +26,11 @@ func (u *User) Grants(c *Command) (all []string) {
 	slices.Sort(all)
 	return slices.Compact(all)
 }
+
+// KeyRules returns the patterns of keys of each selector.
+func (u *User) KeyRules() (all [][]string) {
+	for i := range u.selectors {
+		all = append(all, u.selectors[i].keyRules("~"))
+	}
+	return all
+}

@@ -19,3 +19,6 @@ const EmptyGroups = Fourth
 // StreamedQueries lets FT.AGGREGATE find its matches a window at a time, and SORTBY on a number stop at its LIMIT. That changes
 // their prices, and the total under WITHOUTCOUNT.
 const StreamedQueries = Fourth
+
+// SearchCursors adds the COUNT of WITHCURSOR. Members then keep cursors open, and ask each other for their pages.
+const SearchCursors = Fourth

@@ -92,6 +92,9 @@ type forwardedCommand struct {
 	unsure  bool         // the group may have executed a copy
 }
 
+// movesCursor reports a read that must not be repeated, because it would then skip a page. It travels alone.
+func (c *forwardedCommand) movesCursor() bool { return c.Spec != nil && c.Spec.Name == "ft.cursor" }
+
 // newForwardLinks returns the connections for forwarded commands. They begin with
 // DISKV.FORWARDED. So a wrong member answers MOVED instead of forwarding the command in
 // circles.
@@ -198,6 +201,9 @@ func (d *delivery) destination(cmds []forwardedCommand) (addr string, n int, ref
 // A write waits for a read, because a repetition of the read would see the write. A
 // command without keys follows no redirect of a key, which may lead to another group.
 func (d *delivery) together(before, cmd *forwardedCommand) bool {
+	if before.movesCursor() || cmd.movesCursor() {
+		return false
+	}
 	return (before.Write || !cmd.Write && !d.singly) && (d.hint == "" || cmd.Keyed)
 }
 
@@ -255,6 +261,9 @@ func (d *delivery) attempt(addr string, cmds []forwardedCommand) []resp.Value {
 	replies, long, err := d.router.forwardLinks.exchangeInParts(ctx, addr, encoded, whole)
 	if err != nil {
 		d.last = err.Error()
+	}
+	if err != nil && !errors.Is(err, errNotSent) && cmds[0].movesCursor() {
+		return []resp.Value{errorValue("ERR a page of the cursor may be lost; repeat FT.AGGREGATE: " + d.last)}
 	}
 	// executed reports whether this attempt may have executed a write.
 	executed := func(i int) bool {

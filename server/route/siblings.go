@@ -2,6 +2,7 @@ package route
 
 import (
 	"context"
+	"errors"
 	"strconv"
 	"time"
 
@@ -31,6 +32,17 @@ func (rt *Router) AskGroup(args [][]byte) []resp.Value {
 		reply, _ := rt.relays.links.call(ctx, addr, args)
 		answer(reply)
 	})
+}
+
+// AskOnce sends a command to one member of the group, and never repeats it.
+func (rt *Router) AskOnce(member paxos.ReplicaID, args [][]byte) (resp.Value, error) {
+	addr := rt.PeerAddr(member)
+	if addr == "" {
+		return resp.Value{}, errors.New("the group has no such member")
+	}
+	ctx, cancel := context.WithTimeout(rt.ctx, 2*rt.opts.Replica.RequestTimeout)
+	defer cancel()
+	return rt.forwardLinks.call(ctx, addr, args)
 }
 
 // rewatchPause is the time between two attempts to watch a member.

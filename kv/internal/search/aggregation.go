@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"diskv/internal/paging"
 	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/kv/internal/command"
@@ -22,7 +23,7 @@ type aggregator struct {
 	options
 	call   *command.Call
 	steps  aggregate.Pipeline
-	cursor bool // WITHCURSOR
+	cursor *cursorOptions // nil without WITHCURSOR
 
 	reading       *reading
 	env           aggregate.Env
@@ -43,7 +44,13 @@ func aggregation(c *command.Call) {
 	}
 	a.chooseOrder()
 	a.env = aggregate.Env{Budget: c.Budget, Params: a.params, Chance: c.Chance, Level: c.Level}
+	var table paging.Table
+	if a.cursor != nil {
+		table = reachCursors(c)
+	}
 	switch {
+	case table != nil:
+		a.replyFirstPage(table)
 	case c.Sink != nil && !a.steps.HoldsRows():
 		a.replyInTwoPasses()
 	default:
@@ -58,8 +65,7 @@ func (a *aggregator) readOptions() error {
 		case option == "ADDSCORES":
 			a.request.Scores = true
 		case option == "WITHCURSOR":
-			a.cursor = true
-			readThirdCursor(w)
+			a.cursor = readCursor(a.call, w)
 		case !a.steps.Read(option, w):
 			a.read(option, w)
 		}
@@ -155,7 +161,7 @@ func (a *aggregator) replyInTwoPasses() {
 
 func (a *aggregator) appendResults(n int, rows iter.Seq[aggregate.Row]) {
 	c := a.call
-	if a.cursor {
+	if a.cursor != nil {
 		c.Array(2)
 		defer c.Number(0)
 	}

@@ -46,10 +46,10 @@ var Commands = command.Group("search", complete([]command.Entry{
 	{Name: "ft.aggregate", Arity: -3, Flags: reads, Run: aggregation, Reply: command.ManyValues, Shape: command.Results,
 		Syntax: "index query [LOAD:(#count attribute...)] [GROUPBY:(#count property... [REDUCE:(function #count arg... [AS:name])+])+] " +
 			"[SORTBY:(#count property... [MAX:#num])] [APPLY:(expression AS:name)+] [FILTER:filter+] [LIMIT:(#offset #num)] [ADDSCORES] " +
-			"[WITHCURSOR:([MAXIDLE:#time])]" + querySyntax,
+			"[WITHCURSOR:([COUNT:#count] [MAXIDLE:#time])]" + querySyntax,
 		Complexity: "O(N) where N is the number of matches.", Summary: "Group, compute and sort the matches of a query"},
-	{Name: "ft.cursor", Arity: -4, Flags: reads, Run: useCursor, Reply: command.OneValue, Syntax: "(READ|DEL) index #cursor [COUNT:#count]",
-		Summary: "Report that a cursor is exhausted"},
+	{Name: "ft.cursor", Arity: -4, Flags: reads, Run: useCursor, Reply: command.ManyValues, ShapeOf: cursorShape, Syntax: "(READ|DEL) index #cursor [COUNT:#count]",
+		Summary: "Read the next rows of an aggregation, or end it"},
 	{Name: "ft.explain", Arity: -3, Flags: reads, Run: explain, Reply: command.ManyValues, Syntax: "index query" + querySyntax, Summary: "Show the tree of a query"},
 	{Name: "ft.explaincli", Arity: -3, Flags: reads, Run: explainInLines, Reply: command.ManyValues, Syntax: "index query" + querySyntax,
 		Summary: "Show the tree of a query as a list of lines"},

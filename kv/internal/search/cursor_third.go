@@ -16,8 +16,8 @@ func readThirdCursor(w *schema.Words) {
 	}
 }
 
-// useCursor implements FT.CURSOR READ and DEL, with the errors by which clients know an exhausted cursor.
-func useCursor(c *command.Call) {
+// useThirdCursor implements FT.CURSOR READ and DEL, with the errors by which clients know an exhausted cursor.
+func useThirdCursor(c *command.Call) {
 	const reason = ": the reply of FT.AGGREGATE has had all rows"
 	switch {
 	case !begin(c):

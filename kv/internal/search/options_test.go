@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/tests/kvtest"
 )
@@ -91,11 +92,13 @@ func TestCommandsForSingleKeys(t *testing.T) {
 	m.expect("FT.GET i d:2", "[title a run...", "FT.MGET i d:2 d:3", "NOPERM...", "FT.DEL i d:2", "NOPERM...")
 }
 
-func TestTheFirstReplyExhaustsACursor(t *testing.T) {
+func TestWithoutAMemberTheFirstReplyExhaustsACursor(t *testing.T) {
+	people(t, release.Third).expect(
+		"FT.AGGREGATE i * WITHCURSOR COUNT 1 MAXIDLE 10", "ERR diskv does not support the COUNT...",
+		"FT.AGGREGATE i * WITHCURSOR MAXIDLE 10 COUNT 1", "ERR diskv does not support the COUNT...")
 	library(t).expect(
 		"FT.AGGREGATE i @tags:{b} LOAD 1 year WITHCURSOR MAXIDLE 10", "[[2 [year 2001] [year 1999]] 0]",
-		"FT.AGGREGATE i * WITHCURSOR COUNT 1 MAXIDLE 10", "ERR diskv does not support the COUNT...",
-		"FT.AGGREGATE i * WITHCURSOR MAXIDLE 10 COUNT 1", "ERR diskv does not support the COUNT...",
+		"FT.AGGREGATE i * WITHCURSOR COUNT 1 MAXIDLE 10", "[[3 [] [] []] 0]",
 		"FT.AGGREGATE i @tags:{c} WITHCURSOR", "[[0] 0]",
 		`EVAL "return redis.call('FT.AGGREGATE', 'i', 'cat', 'LOAD', 1, 'title', 'WITHCURSOR')" 0`, "[[1 [title cats]] 0]")
 }

@@ -27,12 +27,16 @@ type reading struct {
 	writer *index.Writer // of the call's own copy of the entry; nil while it needs none
 }
 
+func failNoIndex(c *command.Call, name []byte) {
+	c.Fail("ERR " + string(command.Cut(name, maxName)) + ": no such index")
+}
+
 // read returns the reading of the index that the first argument names, or nil if the call has ended.
 func read(c *command.Call) *reading {
 	all := c.Env.(Reader).Indexes()
 	at := all.find(c.DB.Number, string(c.Args[1]))
 	if at < 0 {
-		c.Fail("ERR " + string(command.Cut(c.Args[1], maxName)) + ": no such index")
+		failNoIndex(c, c.Args[1])
 		return nil
 	}
 	return newReading(c, all[at])

@@ -15,6 +15,7 @@ import (
 	"diskv/server/internal/barrier"
 	"diskv/server/internal/cluster"
 	"diskv/server/internal/conn"
+	"diskv/server/internal/cursors"
 	"diskv/server/internal/pubsub"
 	"diskv/server/internal/replicas"
 	"diskv/server/internal/tracer"
@@ -41,6 +42,7 @@ type Member struct {
 	Cluster   *cluster.Member
 	Pool      *conn.Pool
 	Pipelines Pipelines
+	Cursors   *cursors.Table
 	Admin     *admin.Service
 	Monitor   *monitor.Monitor
 	Replicas  *replicas.Hub

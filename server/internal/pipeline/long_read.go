@@ -6,6 +6,7 @@ import (
 	"diskv/kv"
 	"diskv/replica"
 	"diskv/server/internal/conn"
+	"diskv/server/internal/cursors"
 	"diskv/server/internal/readers"
 	"diskv/server/node"
 	"diskv/server/route"
@@ -13,10 +14,11 @@ import (
 
 // longRead is a request of a batch that continues on a view. The zero value means none.
 type longRead struct {
-	req    *request
-	read   *kv.LongRead
-	reader *readers.Reader
-	view   int64 // bytes of the view itself
+	req      *request
+	read     *kv.LongRead
+	reader   *readers.Reader
+	view     int64 // bytes of the view itself
+	isCursor bool  // the table of cursors has taken over the reader
 }
 
 // bytes returns the part of the read's memory that counts as an unsent reply. So the limit for
@@ -49,7 +51,9 @@ func (m *Member) trimReaders(r *replica.Replica) {
 // endLongRead frees the long read of the batch, if there is one.
 func (b *batch) endLongRead() {
 	if b.long.req != nil {
-		b.long.reader.End()
+		if !b.long.isCursor {
+			b.long.reader.End()
+		}
 		b.long, b.allow.Begun = longRead{}, nil
 		b.out.Pin(0)
 		b.commands = nil // the notes of the read alias its query, and may outlive the batch
@@ -66,28 +70,32 @@ func (e *executor) stream() {
 		read.UseRESP2()
 	}
 	out := e.replies.newOutflow(r)
+	m := e.member // a cursor must not keep its client in memory
+	paging := m.Cursors.Begin(cursors.Read{Reader: r, Memory: read.Memory, Settle: func() { m.passNotes(read) }}, out.wanted)
+	read.UseCursors(paging)
 	r.Work()
 	for part := range read.Parts {
 		if !out.add(part) {
 			continue
 		}
 		r.Rest()
-		e.passNotes(read)
+		m.passNotes(read)
 		if !out.step(read.Memory() - l.view) {
 			break
 		}
 		r.Work()
 	}
 	r.Rest()
-	e.passNotes(read)
+	m.passNotes(read)
 	out.refusal = cmp.Or(out.refusal, read.Refusal())
 	out.end(l.req)
+	l.isCursor = paging.End(out.refusal == "")
 }
 
 // passNotes passes the side effects of a read to the event loop.
-func (e *executor) passNotes(read *kv.LongRead) {
+func (m *Member) passNotes(read *kv.LongRead) {
 	if notes := read.TakeNotes(); notes != nil {
-		e.member.Node.Post(func(r *replica.Replica) { node.StoreOf(r).Settle(notes) })
+		m.Node.Post(func(r *replica.Replica) { node.StoreOf(r).Settle(notes) })
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 	"diskv/server/dispatch"
 	"diskv/server/internal/command"
 	"diskv/server/internal/conn"
+	"diskv/server/internal/cursors"
 	"diskv/server/internal/limits"
 	"diskv/server/internal/pubsub"
 	"diskv/server/internal/readers"
@@ -63,6 +64,7 @@ type Router interface {
 	OtherGroups() []string
 	Answering(addrs []string) []string
 	AskMembers(addrs []string, args [][]byte) []resp.Value
+	AskOnce(paxos.ReplicaID, [][]byte) (resp.Value, error)
 	Relay(addrs []string, commands [][]byte) []int64
 
 	HasPrograms() bool
@@ -101,6 +103,8 @@ type Env struct {
 // Member holds what the pipelines of one member share.
 type Member struct {
 	Env
+	Cursors *cursors.Table
+
 	readers     *readers.Pool
 	pause       atomic.Pointer[pause] // nil: none
 	blocked     atomic.Int64          // clients
@@ -128,6 +132,7 @@ func NewMember(env Env, r *reserve.Reserve) *Member {
 	// Long reads never overdraw their limit, so they may have twice as much.
 	reading := r.Open(func() int64 { return m.readers.Working() }, leastReaders)
 	m.readers = readers.New(func() int64 { return 2 * reading.Limit() }, r)
+	m.Cursors = cursors.New(cursors.Env{Self: paxos.ReplicaID(env.Options.Index), Readers: m.readers, Done: env.Pool.Closed(), Ask: env.Router.AskOnce})
 	return m
 }
 

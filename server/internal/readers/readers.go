@@ -47,7 +47,7 @@ type Pool struct {
 	freed  chan struct{} // closed and replaced when waiting readers should look again
 }
 
-// Reader is a client's part in the pool. Only the client's goroutine calls its methods.
+// Reader is a client's part in the pool. Only one goroutine at a time calls its methods.
 type Reader struct {
 	pool       *Pool
 	view       View          // nil if another member runs the read
@@ -57,6 +57,7 @@ type Reader struct {
 
 	// Guarded by the pool's mu.
 	held    int64
+	parked  int64 // see Park
 	dropped bool
 	stalled time.Duration // spent in finished sends
 	sending time.Time     // start of the present send; zero: none
@@ -103,7 +104,7 @@ func (p *Pool) Trim(pinned func(oldest View) int64) {
 		}
 		total := pinned(p.live[i].view)
 		for _, r := range p.live {
-			total += r.held
+			total += r.held + r.parked
 		}
 		if total <= p.limit() {
 			return
@@ -133,6 +134,10 @@ func (p *Pool) remove(r *Reader) {
 	}
 	r.dropped = true
 	p.live = slices.DeleteFunc(p.live, func(other *Reader) bool { return other == r })
+	p.wake()
+}
+
+func (p *Pool) wake() {
 	close(p.freed)
 	p.freed = make(chan struct{})
 }
@@ -143,14 +148,35 @@ func (r *Reader) End() {
 	p := r.pool
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	p.release(r)
+	p.remove(r)
+	r.hold.Release()
+}
+
+// release takes the memory of a reader out of the account.
+func (p *Pool) release(r *Reader) {
 	if p.large == r {
 		p.large = nil
 	} else {
 		p.common -= r.held
 	}
-	p.working.Add(-r.held)
-	p.remove(r)
-	r.hold.Release()
+	p.working.Add(-r.held - r.parked)
+	r.held = 0
+	r.parked = 0
+}
+
+// Park makes the reader an idle cursor with some memory. That still counts toward the limit, but no other reader waits for it.
+// From now on the pool calls drop instead of disconnecting the client. Park returns false if the reader was dropped before.
+func (r *Reader) Park(bytes int64, drop func()) bool {
+	p := r.pool
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.release(r)
+	p.working.Add(bytes)
+	r.parked = bytes
+	r.disconnect = drop
+	p.wake()
+	return !r.dropped
 }
 
 // Work waits until the reader may compute. Readers take turns.
