@@ -160,14 +160,23 @@ func (b *Builder) link(n uint32) {
 	w.from = nil
 }
 
-// choose returns links to some of the candidates, which are in order. It prefers different directions to the least distances, so
-// that a cluster keeps links to others.
+// choose returns links to some of the candidates, which are in order, and overwrites them. It prefers different directions to
+// the least distances, so that a cluster keeps links to others.
+//
+// A hub, such as a vector of zeros among unit vectors, is nearer to all candidates than they are to each other. It would be the only
+// link of every node, and could link back to few of them. So while the links are few, a further round ignores the earlier ones.
 func (b *Builder) choose(candidates []candidate, most int) []uint32 {
 	links := make([]uint32, 0, most)
-	for i := 0; i < len(candidates) && len(links) < most; i++ {
-		if !b.covered(candidates[i], links) {
-			links = append(links, candidates[i].node())
+	for len(candidates) > 0 && 2*len(links) < most {
+		earlier, rest := len(links), candidates[:0]
+		for i := 0; i < len(candidates) && len(links) < most; i++ {
+			if b.covered(candidates[i], links[earlier:]) {
+				rest = append(rest, candidates[i])
+			} else {
+				links = append(links, candidates[i].node())
+			}
 		}
+		candidates = rest
 	}
 	return links
 }
