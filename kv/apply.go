@@ -1,6 +1,8 @@
 package kv
 
 import (
+	"time"
+
 	"diskv/internal/acl"
 	"diskv/internal/groupopt"
 	"diskv/internal/origin"
@@ -21,12 +23,13 @@ import (
 
 // Begin starts the batch at slot. logTime, in ns, is the time at which its
 // commands execute. If it is before the time of the last batch, the last time
-// counts. Begin also removes some expired keys and sessions, and lets a new index read some keys.
+// counts. Begin also removes some expired keys and sessions, and takes a step in the scan or the drop of an index.
 func (s *Store) Begin(slot uint64, logTime int64) {
 	s.space.Slot, s.space.Effects, s.drawnInBatch = slot, 0, 0
 	s.stall.work = 0
 	s.pipeline = pipelineOrder{}
 	s.caches.prefetch.results.forget()
+	elapsed := time.Duration(max(logTime-s.logTime, 0))
 	s.logTime = max(s.logTime, logTime)
 	if s.feed.on() {
 		s.feed.beginSlot(s.feedFacts())
@@ -36,8 +39,8 @@ func (s *Store) Begin(slot uint64, logTime int64) {
 	if s.feed.on() {
 		s.feed.beginCommands(s.feedFacts())
 	}
-	if !s.indexLimits.unknown && s.indexes.Step() {
-		s.work += int64(s.indexes.Commit())
+	if !s.indexLimits.unknown {
+		s.stepIndexes(elapsed)
 	}
 	s.indexLimits = indexLimits{}
 }

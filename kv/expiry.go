@@ -64,10 +64,10 @@ func (s *Store) reapMany(n int) {
 }
 
 // NextExpiry returns the log time, in ns, from which on a batch would remove
-// something, or continue the scan of a new index. ok is false if nothing ever expires. An idle leader may choose a
+// something, or continue the scan or the drop of an index. ok is false if nothing ever expires. An idle leader may choose a
 // time entry at that time, so that memory is freed without traffic.
 func (s *Store) NextExpiry() (at int64, ok bool) {
-	if s.indexes.Scanning() && !s.indexes.Stuck() {
+	if s.dropsKeys() || s.indexes.Scanning() && !s.indexes.Stuck() {
 		return s.logTime, true
 	}
 	due := s.sessions.NextEnd()
@@ -113,7 +113,7 @@ func (s *Store) reapFields(db *keyspace.Database, id shard.ID, limit int) (used 
 	if len(names) > 0 {
 		s.publisher.notifyFields(s.setup.settings.Events, db.Number, "hexpired", key, names)
 	}
-	if n == h.Fields {
+	if n == h.Fields || s.indexes.AwaitsDeletion(db.Number, old) { // a drop would take the change for a write, and spare the key
 		s.space.Remove(db, id, key)
 		s.publisher.notify(s.setup.settings.Events, db.Number, command.GenericEvents, "del", key)
 	} else {

@@ -47,7 +47,7 @@ func (m *Image) awaitedIndexes(o RDBOptions) (awaited bool, _ error) {
 	if o.ForDiskv || o.WithoutKeys {
 		return false, nil
 	}
-	all := fedIndexes(m.indexes, &m.setup.settings)
+	all := fedIndexes(m.indexes.Snapshot, &m.setup.settings)
 	if lacking := indexFeatures(0, &m.setup.settings) & o.Absent; lacking != 0 && len(all) > 0 {
 		return false, rdb.ModuleError{By: all[0].String(), Feature: lacking}
 	}

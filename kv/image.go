@@ -25,7 +25,7 @@ type Image struct {
 	shards     sharding.Snapshot
 	replicaOf  replicaOfImage
 	feed       feedImage
-	indexes    search.Snapshot
+	indexes    search.Image
 	postings   bool
 	bytes      int64
 }
@@ -45,7 +45,7 @@ func (s *Store) Image() *Image {
 	return &Image{
 		state: s.state, view: s.space.View(), slot: s.space.Slot, keys: s.space.Keys, tombstones: s.space.Tombstones,
 		sessions: s.sessions.Snapshot(), shards: s.shards.Snapshot(), replicaOf: s.replicaOf.image(), feed: s.feed.image(),
-		indexes: s.indexes.Share(), bytes: s.Bytes(),
+		indexes: s.indexes.Image(), bytes: s.Bytes(),
 	}
 }
 

@@ -159,7 +159,7 @@ type keeper struct{}
 func (keeper) Changed(*keyspace.Database, keyspace.Item, keyspace.Item) {}
 func (keeper) Vacated()                                                 {}
 func (keeper) RolledBack()                                              {}
-func (keeper) Compares() bool                                           { return false }
+func (keeper) Compares(keyspace.Type) bool                              { return false }
 
 func TestEntriesStayValidForAWatcher(t *testing.T) {
 	s, key := newBulkStore(), []byte("l")

@@ -2,9 +2,13 @@ package kv
 
 import (
 	"cmp"
+	"time"
 
 	"diskv/internal/release"
+	"diskv/kv/internal/command"
+	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/search"
+	"diskv/shard"
 )
 
 // IndexStatus describes an index of FT.CREATE.
@@ -19,6 +23,36 @@ type GraphTask = search.GraphTask
 // GraphTask returns nil if there is no such work. The owner calls it between two commands, and only after the last task has finished.
 func (s *Store) GraphTask() *GraphTask { return s.indexes.GraphTask() }
 
+// IndexStepDue reports whether the next batch would continue the scan or the drop of an index. The steps are short, so a
+// leader should propose that batch at once.
+func (s *Store) IndexStepDue() bool { return s.dropsKeys() || s.indexes.Hurries() }
+
+// DroppingSince reports whether the FT.DROPINDEX DD of a slot has keys left to delete.
+func (s *Store) DroppingSince(slot uint64) bool {
+	return s.space.Slot < slot || s.indexes.DroppingSince(slot)
+}
+
+// dropsKeys reports whether a drop takes steps. Like expiry, it rests while the group is read-only.
+func (s *Store) dropsKeys() bool { return s.indexes.Dropping() && !s.replicaOf.readOnly() }
+
+// stepIndexes continues a drop, which frees memory, or else a scan. elapsed is the log time since the last slot.
+func (s *Store) stepIndexes(elapsed time.Duration) {
+	allowance := s.indexes.StepWork(elapsed)
+	if !s.dropsKeys() {
+		if s.indexes.Step(allowance) {
+			s.work += int64(s.indexes.Commit())
+		}
+		return
+	}
+	s.reaping = true
+	s.indexes.StepDrop(allowance, func(db *keyspace.Database, id shard.ID, key []byte) {
+		s.space.Remove(db, id, key)
+		s.publisher.notify(s.setup.settings.Events, db.Number, command.GenericEvents, "del", key)
+	})
+	s.commit()
+	s.reaping = false
+}
+
 var (
 	_ search.Owner  = (*storeEnv)(nil)
 	_ search.Reader = (*storeEnv)(nil)
@@ -26,6 +60,7 @@ var (
 )
 
 func (e *storeEnv) IndexSet() *search.Set    { return &e.indexes }
+func (e *storeEnv) InTransaction() bool      { return e.admitted.transaction != nil }
 func (e *storeEnv) Indexes() search.Snapshot { return e.indexes.Present() }
 func (e *viewEnv) Indexes() search.Snapshot  { return e.indexes }
 

@@ -9,8 +9,8 @@ import (
 // A member with a lease knows the commands that a client may have seen executed, but has not applied them all. It may
 // still answer a read if none of them touches its keys. Only the table of commands knows these keys.
 
-// LocalReads returns the setting local-reads.
-func (s *Store) LocalReads() bool { return s.setup.settings.LocalReads != 0 }
+// LocalReads returns the setting local-reads. It is false while FT.DROPINDEX deletes in steps, because no command names those keys.
+func (s *Store) LocalReads() bool { return s.setup.settings.LocalReads != 0 && !s.indexes.Dropping() }
 
 // OverestimateTime says whether the time of the following queries is only an upper bound. A query that would
 // show the time then has no answer, like one that meets a key which expires before it.

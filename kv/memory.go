@@ -8,7 +8,6 @@ import (
 	"diskv/internal/release"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
-	"diskv/kv/internal/search"
 )
 
 // Whether a write is refused for lack of memory must not depend on the heap of one process, or members would
@@ -112,6 +111,7 @@ func (s *Store) DropKeys() {
 	slot := s.space.Slot
 	s.space = keyspace.NewSpace()
 	s.space.Slot, s.space.Budget = slot, &s.budget
-	s.replicaOf.staged, s.call, s.indexes = nil, command.Call{}, search.NewSet((*storeEnv)(s))
+	s.replicaOf.staged, s.call = nil, command.Call{}
+	s.indexes.Free()
 	s.caches.prefetch, s.caches.eviction, s.caches.pins = prefetch{}, evictor{}, pins{}
 }

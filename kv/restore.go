@@ -103,7 +103,7 @@ func (r *restorer) finish() (*Store, error) {
 	if err := errors.Join(s.shards.FinishRestore(), s.replicaOf.finishRestore(r.staged, s.Sharded(), s.space.Slot)); err != nil {
 		return nil, fmt.Errorf("restore: %w: %w", ErrRecord, err)
 	}
-	if s.Sharded() && len(s.indexes.Present()) > 0 {
+	if s.Sharded() && (len(s.indexes.Present()) > 0 || s.indexes.Dropping()) {
 		return nil, fmt.Errorf("restore: %w: a sharded group has an index", ErrRecord)
 	}
 	s.indexes.Load(&s.space)

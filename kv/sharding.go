@@ -121,6 +121,9 @@ func (s *Store) Obstacles() (obstacles []string) {
 	for _, index := range s.Indexes() {
 		obstacles = append(obstacles, fmt.Sprintf("database %d has the index %.200q, and a sharded cluster has no search: remove it with FT.DROPINDEX", index.Database, index.Name))
 	}
+	if s.indexes.Dropping() {
+		obstacles = append(obstacles, "FT.DROPINDEX is still deleting the keys of an index: wait for its reply")
+	}
 	return obstacles
 }
 

@@ -32,7 +32,8 @@ func (s *Store) countWork(logged bool) {
 		return
 	}
 	s.stall.work += s.budget.Used()
-	if s.stall.work >= min(stallWork, s.timeLimit()) && !s.pipeline.stopped {
+	long := s.stall.work >= min(stallWork, s.timeLimit()) && !s.pipeline.stopped
+	if long || s.indexes.DroppingSince(s.space.Slot) { // a drop tells the writes after it by their later slots
 		s.stall.slot = s.space.Slot
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"diskv/internal/wire"
 	"diskv/kv/internal/image"
 	"diskv/kv/internal/program"
+	"diskv/kv/internal/search"
 	"diskv/kv/internal/setup"
 )
 
@@ -107,19 +108,16 @@ func init() {
 			r.store.space.Tombstones.ReadRecord(in, count, r.records.Slot)
 		},
 	}, {
-		kinds: []byte{image.Index, image.Postings}, since: release.Indexes,
+		kinds: []byte{image.Index, image.Postings, image.IndexOrder, image.IndexDrop, image.IndexPace}, since: release.Indexes,
 		bytes: func(s *Store) int64 { return s.indexes.Bytes() },
 		write: func(m *Image, w *image.Writer) {
-			if m.indexes.Write(w, m.postings); w.Drains() {
-				m.indexes = nil
+			m.indexes.Write(w, m.postings)
+			if w.Drains() {
+				m.indexes = search.Image{}
 			}
 		},
 		read: func(r *restorer, in *wire.Reader, count uint32) {
-			if r.kind == image.Postings {
-				r.store.indexes.ReadPostings(in)
-			} else {
-				r.store.indexes.ReadRecord(in, count, r.records.Slot, r.records.Level)
-			}
+			r.store.indexes.ReadRecord(in, r.kind, count, r.records.Slot, r.records.Level)
 		},
 	}}
 }

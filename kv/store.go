@@ -62,7 +62,7 @@ type Store struct {
 	pausing   pausing
 	attempt   attempt
 	leased    leasedReads
-	reaping   bool // the present removals are expiries or evictions
+	reaping   bool // the present removals are expiries, evictions or the step of a drop
 
 	// Scratch memory, so that a command allocates only the data that it stores.
 	work      int64       // of all commands so far

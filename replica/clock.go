@@ -51,6 +51,11 @@ func (r *Replica) tickClock() {
 	}
 }
 
+// LeadsIdly reports whether this member leads, and has applied all that it was asked to propose.
+func (r *Replica) LeadsIdly() bool {
+	return r.leading && len(r.proposals.queue)+len(r.proposals.waiting) == 0 && r.reads.timeEntry.slot == 0
+}
+
 // AdvanceTime makes a leader propose an empty batch. Log time then catches up
 // with the leader's clock, and expired keys are removed without any request.
 func (r *Replica) AdvanceTime() {

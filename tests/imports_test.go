@@ -103,7 +103,7 @@ var arrows = map[string][]string{
 		"internal/acl", "internal/push", "internal/release", "internal/tracking", "kv", "paxos", "server/config", "server/monitor", "server/node", "server/route", "shard",
 	},
 	"server/internal/pipeline": {
-		"server/internal/allkeys", "server/internal/barrier", "server/internal/command", "server/internal/conn", "server/internal/cursors", "server/internal/duty", "server/internal/limits", "server/internal/pubsub", "server/internal/readers", "server/internal/reserve", "server/internal/session", "server/internal/settings", "server/internal/stats", "server/internal/tracer",
+		"internal/indexdef", "server/internal/allkeys", "server/internal/barrier", "server/internal/command", "server/internal/conn", "server/internal/cursors", "server/internal/duty", "server/internal/limits", "server/internal/pubsub", "server/internal/readers", "server/internal/reserve", "server/internal/session", "server/internal/settings", "server/internal/stats", "server/internal/tracer",
 		"internal/acl", "internal/audience", "internal/release", "internal/resp", "internal/tracking", "internal/verdict", "kv", "paxos", "replica", "server/config", "server/dispatch", "server/monitor", "server/node", "server/route", "shard/master",
 	},
 	"server/internal/handlers": {
@@ -123,7 +123,7 @@ var arrows = map[string][]string{
 	"server/internal/limits":      {"server/config", "kv", "internal/release", "internal/resp"},
 	"server/internal/tracer":      {"internal/push"},
 	"server/internal/clientlist":  {"internal/resp"},
-	"server/internal/duty":        {"server/internal/settings", "server/internal/stats", "server/monitor", "server/node", "replica", "kv", "internal/release"},
+	"server/internal/duty":        {"paxos", "server/internal/settings", "server/internal/stats", "server/monitor", "server/node", "replica", "kv", "internal/release"},
 	"server/internal/allkeys":     {"kv", "shard", "internal/resp"},
 	"server/internal/follow":      {"internal/valkeyjson", "internal/sockets", "internal/indexdef", "internal/respconn", "server/config", "server/node", "replica", "paxos", "kv", "shard", "internal/certs", "internal/ingest", "internal/rdb", "internal/release", "internal/resp", "internal/switchover", "internal/upstream"},
 	"server/internal/graphs":      {"server/node", "replica", "kv"},
@@ -142,7 +142,7 @@ var arrows = map[string][]string{
 		"replica", "paxos", "kv", "shard", "shard/master", "shard/migrate", "internal/groupopt", "internal/host", "internal/input", "internal/names", "internal/release", "internal/resp", "internal/verdict",
 	},
 	"server/node": {
-		"server/internal/guard", "internal/sockets", "server/config", "server/transport", "server/internal/reserve", "internal/collector", "internal/sizing",
+		"internal/indexdef", "server/internal/guard", "internal/sockets", "server/config", "server/transport", "server/internal/reserve", "internal/collector", "internal/sizing",
 		"datadir", "replica", "paxos", "kv", "shard", "shard/master", "wal", "internal/groupopt", "internal/blob", "internal/release", "internal/switchover", "internal/upstream",
 	},
 	"server/join":     {"internal/sockets", "internal/respconn", "datadir/archive", "internal/blob", "internal/input", "internal/release", "server/config", "server/transport", "datadir", "paxos", "internal/groupopt", "internal/certs", "internal/resp", "internal/verdict"},

@@ -79,6 +79,35 @@ func (p *Path) Each(root jsondoc.Node, yield func(jsondoc.Node) bool) {
 	w.follow(root, p.segments, nil)
 }
 
+// AppendMatches appends the matches until dst has a length of most. It spends the work of Each, but allocates nothing for a
+// path of plain names.
+func (p *Path) AppendMatches(dst []jsondoc.Node, n jsondoc.Node, most int) []jsondoc.Node {
+	for _, s := range p.segments {
+		if s.descends || len(s.selectors) != 1 || s.selectors[0].kind != byName {
+			return p.appendEach(dst, n, most)
+		}
+	}
+	for _, s := range p.segments {
+		if n.Kind() < jsondoc.Array || !n.Budget().Spend(stepWork) {
+			return dst
+		}
+		child, found := n.Member(s.selectors[0].name)
+		if !found {
+			return dst
+		}
+		n = child
+	}
+	return append(dst, n)
+}
+
+func (p *Path) appendEach(dst []jsondoc.Node, root jsondoc.Node, most int) []jsondoc.Node {
+	p.Each(root, func(n jsondoc.Node) bool {
+		dst = append(dst, n)
+		return len(dst) < most
+	})
+	return dst
+}
+
 // EachPlace is Each with the place of each match, which is valid during the call.
 func (p *Path) EachPlace(root jsondoc.Node, yield func(jsondoc.Node, jsondoc.Place) bool) {
 	w := walker{root: root, budget: root.Budget(), valkey: p.valkey, yield: yield}

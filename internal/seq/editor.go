@@ -10,14 +10,15 @@ import "slices"
 // since the last Share, and the node of a child with the bit owned among children that it owns.
 // The results of all other functions have no owner, whatever bits they have copied.
 //
-// The editor overwrites the bytes of a leaf only after [Editor.Recycle]. Otherwise entries stay valid.
+// The editor overwrites the bytes of a leaf only after [Editor.Recycle], and in [Editor.Byte]. Otherwise entries stay valid.
 type Editor struct {
 	id     *byte  // tells its turns from those of other editors; nil before the first splice
 	ended  uint64 // turns so far; the present one has the next number
 	shared uint64 // the last turn whose nodes others may read
 
-	steps []step
-	kept  int // bounds the bytes that only steps keep alive
+	patches []patch
+	steps   []step
+	kept    int // bounds the bytes that only steps keep alive
 
 	leaves   spares[byte]
 	children spares[child]
@@ -73,10 +74,16 @@ func (e *Editor) Commit() {
 	e.leaves.forget()
 	clear(e.steps)
 	e.steps, e.kept = e.steps[:0], 0
+	if len(e.patches) > 0 {
+		e.dropPatches()
+	}
 }
 
 // Undo ends a turn. The sequences from before the turn are valid again, and later ones are not.
 func (e *Editor) Undo() {
+	for _, p := range slices.Backward(e.patches) {
+		*p.at = p.old
+	}
 	for _, s := range slices.Backward(e.steps) {
 		*s.place = s.child
 		if s.child.head&owned != 0 {
@@ -110,14 +117,7 @@ func (e *Editor) Splice(s *Seq, from, to int, add ...Entry) {
 		}
 		return
 	}
-	turn := e.ended + 1
-	if e.id == nil {
-		e.id = new(byte)
-	}
-	if !e.Owns(s) || s.taken != turn && e.kept > maxKept {
-		s.root.children, s.taken, s.taker = disowned(s.root.children), turn, e.id
-	}
-	c.logged = s.taken != turn
+	c.logged = e.take(s, e.kept > maxKept)
 	if c.logged {
 		e.kept += depth*stepBytes + len(n.leaf) + c.size
 	}
@@ -127,6 +127,19 @@ func (e *Editor) Splice(s *Seq, from, to int, add ...Entry) {
 	} else if n < 2 {
 		*s = s.withRoots(s.root.children)
 	}
+}
+
+// take makes the editor own the children of a root, and returns true if changes below them need a record for the undo.
+// With anew, it leaves the version of an earlier turn intact instead.
+func (e *Editor) take(s *Seq, anew bool) (logged bool) {
+	turn := e.ended + 1
+	if e.id == nil {
+		e.id = new(byte)
+	}
+	if !e.Owns(s) || s.taken != turn && anew {
+		s.root.children, s.taken, s.taker = disowned(s.root.children), turn, e.id
+	}
+	return s.taken != turn
 }
 
 // maxHeight is the number of inner levels up to which an editor works in place.

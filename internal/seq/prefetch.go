@@ -62,3 +62,28 @@ func descend(searches []search) []search {
 	}
 	return open
 }
+
+// Spot is a byte in the value of an entry that fills its leaf.
+type Spot struct{ Index, Offset int }
+
+// MaxSpots is the number of cache misses that a CPU can overlap, roughly.
+const MaxSpots = 16
+
+// LoadSpots loads up to MaxSpots bytes with their paths.
+func (p *Prefetcher) LoadSpots(s *Seq, spots []Spot) {
+	var nodes [MaxSpots]*node
+	var within [MaxSpots]int
+	for i, spot := range spots {
+		nodes[i], within[i] = &s.root, spot.Index
+	}
+	for len(spots) > 0 && nodes[0].children != nil {
+		for i := range spots {
+			k, rest := nodes[i].locateEvenly(within[i])
+			nodes[i], within[i] = nodes[i].children[k].node, rest
+		}
+	}
+	for i, spot := range spots {
+		leaf := nodes[i].leaf
+		p.sum += int(leaf[0]) + int(leaf[min(spot.Offset, len(leaf)-1)])
+	}
+}

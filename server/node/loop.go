@@ -135,9 +135,17 @@ func (n *Node) carryOut(out replica.Output) {
 	}
 	n.stopwatch.endWork(n.Uptime())
 	for _, reply := range out.Replies {
-		if req, ok := reply.Token.(Request); ok { // the shard mover reads the state instead of replies
+		req, ok := reply.Token.(Request)
+		if !ok {
+			continue // the shard mover reads the state instead of replies
+		}
+		held := n.drops.hold(reply, n.stopwatch.now)
+		if !held {
 			req.Finish(reply)
 		}
+	}
+	if len(n.drops.replies) > 0 && !n.replica.Paused() {
+		n.drops.release(StoreOf(n.replica), n.replica.Applied(), n.stopwatch.now)
 	}
 	n.replica.Recycle(out.Replies)
 	if len(out.Decided) > 0 {

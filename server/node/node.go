@@ -59,6 +59,7 @@ type Node struct {
 	log          *wal.Log         // nil until the group has formed
 	healing      *datadir.Healing // replaces log; nil while the files are sound
 	offers       offers
+	drops        heldDrops
 	hooks        Hooks
 	stopwatch    stopwatch
 	alarm        alarm

@@ -132,6 +132,7 @@ func (m *machine) Begin(slot uint64, logTime int64) {
 	m.check.begun = max(m.check.begun, paxos.Slot(slot))
 	m.mix(slot)
 	m.mix(uint64(logTime))
+	m.markIndexSteps()
 	m.state.Begin(slot, logTime)
 }
 

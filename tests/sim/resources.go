@@ -65,6 +65,9 @@ func (m *machine) checkMemory(op *operation, command []byte) {
 		m.checkScan(limit + overhead)
 		return
 	}
+	if op.altersIndex() {
+		return // its script may run in a full group
+	}
 	if p.Grows && !op.refunds() && m.Memory() > limit+int64(len(command))+overhead+indexCharge(op) {
 		m.node.w.fail("%v is executed with %d bytes in use and a limit of %d", op, m.Memory(), m.limit)
 	}

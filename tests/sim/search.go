@@ -11,15 +11,22 @@ import (
 	"diskv/replica"
 )
 
-// A searcher changes a few hashes, and creates and drops their index, at any member. It reads the hashes and searches them in one
+// A searcher changes a few hashes, and creates, alters and drops their index, at any member. It reads the hashes and searches them in one
 // transaction. Other checks show that the former is fresh, so the search must find exactly the hashes that the transaction has seen.
 
 const (
 	searchedKeys = 4
+	crowdBytes   = 32 << 10 // bounds the memory that addCrowd adds
 	createIndex  = "FT._CREATEIFNX"
 	// recreateIndex also runs in a full group, where the scan pauses.
 	recreateIndex = "#!lua flags=allow-oom\nredis.call('FT._DROPINDEXIFX', 'i') return redis.call('FT.CREATE', 'i', 'PREFIX', 1, 'searched:', 'SCHEMA', 't', 'TAG')"
+	// alterIndex adds a field with the same tags, unless the index is missing or has that field.
+	alterIndex = "#!lua flags=allow-oom\nredis.pcall('FT.ALTER', 'i', 'SCHEMA', 'ADD', 't', 'AS', ARGV[1], 'TAG')"
+	// addCrowd adds enough hashes for FT.ALTER and FT.DROPINDEX to need several steps. No search finds them.
+	addCrowd = "for i = 1, 66 do redis.call('HSET', 'searched:crowd' .. i, 't', 0) end"
 )
+
+var searchedFields = []string{"t", "t", "u", "v"}
 
 func searchedKey(i int) string { return "searched:" + strconv.Itoa(i) }
 
@@ -37,8 +44,16 @@ func (w *group) searcher(d dice, first bool) {
 			return
 		}
 		op, key := w.literal(keyFiller, createIndex, "i", "PREFIX", "1", "searched:", "SCHEMA", "t", "TAG"), searchedKey(d.IntN(searchedKeys))
-		switch n := d.IntN(20); {
+		ops := []*operation{op}
+		crowd := func() { ops = []*operation{w.literal(keyFiller, "EVAL", addCrowd, "0"), op} }
+		switch n := d.IntN(26); {
 		case first || n < 2:
+		case n >= 22:
+			crowd()
+			op.words = []string{"EVAL", alterIndex, "0", searchedFields[d.IntN(len(searchedFields))]}
+		case n >= 20:
+			crowd()
+			op.words = []string{"FT._DROPINDEXIFX", "i", "DD"}
 		case n < 3:
 			op.words = []string{"FT._DROPINDEXIFX", "i"}
 		case n < 4:
@@ -48,12 +63,13 @@ func (w *group) searcher(d dice, first bool) {
 		case n < 11:
 			op.words = []string{"PEXPIRE", key, strconv.Itoa(d.IntN(200))}
 		default:
-			op.verb, op.words = verbGet, []string{"DISKV.EXEC", key, "0", "4", "FT.SEARCH", "i", "@t:{1}", "NOCONTENT"}
+			query := "@" + searchedFields[d.IntN(len(searchedFields))] + ":{1}"
+			op.verb, op.words = verbGet, []string{"DISKV.EXEC", key, "0", "6", "FT.SEARCH", "i", query, "NOCONTENT", "DIALECT", "2"}
 			for i := range searchedKeys {
 				op.words = append(op.words, "3", "HGET", searchedKey(i), "t")
 			}
 		}
-		w.pipeline(w.drawNode(d), []*operation{op}, func() { w.searcher(d, false) }).answered = func(r replica.Reply) {
+		w.pipeline(w.drawNode(d), ops, func() { w.searcher(d, false) }).answered = func(r replica.Reply) {
 			if op.reads() && r.Outcome == replica.Done {
 				w.checkSearch(r.Data)
 			}
@@ -61,8 +77,11 @@ func (w *group) searcher(d dice, first bool) {
 	})
 }
 
-// indexCharge returns the memory of the empty index that an operation creates, or 0.
+// indexCharge returns the memory of the empty index or the crowd that an operation creates, or 0.
 func indexCharge(op *operation) int64 {
+	if slices.Contains(op.words, addCrowd) {
+		return crowdBytes
+	}
 	if len(op.words) == 0 || op.words[0] != createIndex {
 		return 0
 	}
@@ -75,6 +94,19 @@ func indexCharge(op *operation) int64 {
 }
 
 func (o *operation) recreatesIndex() bool { return slices.Contains(o.words, recreateIndex) }
+
+func (o *operation) altersIndex() bool { return slices.Contains(o.words, alterIndex) }
+
+// markIndexSteps notes the unfinished work of indexes at the start of a slot.
+func (m *machine) markIndexSteps() {
+	switch {
+	case m.store == nil || !m.store.IndexStepDue():
+	case m.store.DroppingSince(m.slot - 1):
+		m.node.w.mark("a drop deletes in steps")
+	case len(m.store.Indexes()) > 0 && m.store.Indexes()[0].Progress < 1:
+		m.node.w.mark("an index scans in steps")
+	}
+}
 
 // checkScan follows the creation of an index. Only its definition may pass the limit.
 func (m *machine) checkScan(limit int64) {
@@ -91,7 +123,7 @@ func (w *group) checkSearch(reply []byte) {
 		w.mark("search meets a paused index")
 	}
 	if len(v.Elems) == 0 || v.Elems[0].Kind != resp.KindMap {
-		return // there is no index, or it is paused
+		return // there is no such index or field, or the scan is paused
 	}
 	var want, got []string
 	for i, tag := range v.Elems[1:] {

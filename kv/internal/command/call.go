@@ -376,7 +376,7 @@ func (c *Call) Live(it keyspace.Item, expiry int64) {
 		cost += c.Prices().Bytes(n) // the value shares its memory with the expiry
 	}
 	if c.Spend(cost) {
-		c.Space.Put(c.DB, c.ShardOf(it.Key()), it.WithExpiry(expiry)) // keeps the spare capacity for APPEND
+		c.Space.SetExpiry(c.DB, c.ShardOf(it.Key()), it, expiry) // keeps the spare capacity for APPEND
 	}
 }
 

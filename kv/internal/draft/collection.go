@@ -142,12 +142,21 @@ func (v *Collection) Splice(from, to int, add ...seq.Entry) {
 	switch {
 	case size > work.StepBytes:
 		v.spliceInSteps(from, to, add)
-	case v.inPlace && !c.Space.KeepsOldEntries():
+	case v.inPlace && !c.Space.KeepsOldEntries(v.Kind):
 		c.Space.Editor().Splice(&v.Entries, from, to, add...)
 	default:
 		v.Entries = v.Entries.Splice(from, to, add...)
 	}
 	v.Changed = true
+}
+
+// Byte is [seq.Editor.Byte]. The caller spends the work, and counts the memory for a copy of the entry.
+func (v *Collection) Byte(index, offset int) *byte {
+	v.Changed = true
+	if v.inPlace && !v.C.Space.KeepsOldEntries(v.Kind) {
+		return v.C.Space.Editor().Byte(&v.Entries, index, offset)
+	}
+	return new(seq.Editor).Byte(&v.Entries, index, offset)
 }
 
 // spliceInSteps is a splice with pauses, for entries that are paid.

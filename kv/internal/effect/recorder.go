@@ -86,7 +86,7 @@ func (r *Recorder) FirstStored(features rdb.Features) (by string, feature rdb.Fe
 func (r *Recorder) RolledBack() { r.reset() }
 
 // Compares implements [keyspace.Watcher].
-func (r *Recorder) Compares() bool { return !r.echoing }
+func (r *Recorder) Compares(keyspace.Type) bool { return !r.echoing }
 
 // Vacated implements [keyspace.Watcher].
 func (r *Recorder) Vacated() {

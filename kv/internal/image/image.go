@@ -12,7 +12,7 @@
 //     then programs: scripts by kind and age, libraries by name;
 //     then, once the group has shared a program: ledger, and changes by number; then feed, while it is on;
 //     then setup, once the group has shared a user or a setting; then tombstones, once it has removed a key;
-//     then index, for each index by database and name, and in a member's snapshot its postings
+//     then index, for each index by database and name, with its order and in a member's snapshot its postings; drops; pace
 //  2. for each database with keys, removals or a swap: database, which number 0 has only
 //     after a swap; keys, by shard and key; removals, by shard
 //  3. sessions, by id; origins, by member
@@ -50,6 +50,7 @@
 //	tombstones  see [keyspace.Tombstones.Records]; from feature level 0.3 on
 //	index     see package search; from feature level 0.3 on
 //	postings  likewise
+//	order, drop, pace  likewise; from feature level 0.4 on
 //	database  number u8, slot u64 of the last SWAPDB (0: never)
 //	keys      count times: changed u64 (slot), a part of an item (part.go)
 //	removals  count times: shard u16, slot u64 of the last removal of a key
@@ -108,6 +109,9 @@ const (
 	Feed       = 30
 	Index      = 31
 	Postings   = 32
+	IndexOrder = 33
+	IndexDrop  = 34
+	IndexPace  = 35
 	Options    = groupopt.RecordKind
 )
 
@@ -118,6 +122,7 @@ var names = map[byte]string{
 	Feed: "feed", Group: "group", Incoming: "incoming", Leaving: "leaving", Outgoing: "outgoing",
 	Source: "source", Staged: "staged", Switchover: "switchover", Setup: "setup", Options: "options",
 	Tombstones: "tombstones", Index: "index", Postings: "postings",
+	IndexOrder: "order", IndexDrop: "drop", IndexPace: "pace",
 }
 
 // Name returns the word that tools print for a kind. It is empty for an unknown kind.

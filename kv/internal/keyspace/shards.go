@@ -131,6 +131,13 @@ func (s *Space) Put(db *Database, id shard.ID, it Item) (old Item, existed bool)
 	return s.put(db, id, it, s.Budget.Written())
 }
 
+// SetExpiry gives a stored item another expiry.
+func (s *Space) SetExpiry(db *Database, id shard.ID, it Item, expiry int64) {
+	s.keepsValue = true
+	s.Put(db, id, it.WithExpiry(expiry))
+	s.keepsValue = false
+}
+
 // PutShared is Put for an item with the tree of another key, which the command may have written.
 func (s *Space) PutShared(db *Database, id shard.ID, it Item) (old Item, existed bool) {
 	return s.put(db, id, it, s.Journal.added)

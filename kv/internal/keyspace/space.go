@@ -31,6 +31,7 @@ type Space struct {
 
 	Tombstones Tombstones
 	watchers   []Watcher
+	keepsValue bool // the present change only sets an expiry
 
 	Generation uint64 // increases with every view
 	empty      empty

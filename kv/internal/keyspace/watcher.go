@@ -12,9 +12,9 @@ type Watcher interface {
 	Vacated()
 	// RolledBack reports that all changes since the last commit are undone.
 	RolledBack()
-	// Compares reports whether Changed needs the entries of the old item. No command may edit
+	// Compares reports whether Changed needs the entries of an old item of a type. No command may edit
 	// them in place then.
-	Compares() bool
+	Compares(kind Type) bool
 }
 
 // Watch adds a watcher. Watchers hear of a change in the order of their arrival.
@@ -28,12 +28,15 @@ func (s *Space) Unwatch(w Watcher) {
 // Watchers returns the watchers. The caller must not change the slice.
 func (s *Space) Watchers() []Watcher { return s.watchers }
 
-// KeepsOldEntries reports whether the present command must leave the entries of replaced items intact.
-func (s *Space) KeepsOldEntries() bool {
+// KeepsOldEntries reports whether the present command must leave the entries of replaced items of a type intact.
+func (s *Space) KeepsOldEntries(kind Type) bool {
 	for _, w := range s.watchers {
-		if w.Compares() {
+		if w.Compares(kind) {
 			return true
 		}
 	}
 	return false
 }
+
+// KeepsValue reports to a watcher whether the present change is one of [Space.SetExpiry].
+func (s *Space) KeepsValue() bool { return s.keepsValue }

@@ -17,7 +17,7 @@ type listener struct {
 func (l *listener) Changed(*Database, Item, Item) { l.heard = append(l.heard, "changed") }
 func (l *listener) Vacated()                      { l.heard = append(l.heard, "vacated") }
 func (l *listener) RolledBack()                   { l.heard = append(l.heard, "rolled back") }
-func (l *listener) Compares() bool                { return l.compares }
+func (l *listener) Compares(Type) bool            { return l.compares }
 
 func TestEachWatcherHearsOfChangesUntilItLeaves(t *testing.T) {
 	s, stays, leaves := NewSpace(), &listener{}, &listener{compares: true}
@@ -25,10 +25,10 @@ func TestEachWatcherHearsOfChangesUntilItLeaves(t *testing.T) {
 	s.Watch(stays)
 	key := []byte("k")
 	s.Put(&s.DBs[0], shard.Of(key), NewItem(TypeString, key, nil, 0))
-	require.True(t, s.KeepsOldEntries())
+	require.True(t, s.KeepsOldEntries(TypeHash))
 
 	s.Unwatch(leaves)
-	require.False(t, s.KeepsOldEntries())
+	require.False(t, s.KeepsOldEntries(TypeHash))
 	s.Remove(&s.DBs[0], shard.Of(key), key)
 	s.Vacate(&s.DBs[0])
 	s.RollBack()

@@ -43,6 +43,10 @@ func aggregation(c *command.Call) {
 		return
 	}
 	a.chooseOrder()
+	a.reading = a.reading.covering(&a.request)
+	if a.reading == nil {
+		return
+	}
 	a.env = aggregate.Env{Budget: c.Budget, Params: a.params, Chance: c.Chance, Level: c.Level}
 	var table paging.Table
 	if a.cursor != nil {

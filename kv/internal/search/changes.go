@@ -9,6 +9,7 @@ import (
 type keyChange struct {
 	db        uint8
 	old, next keyspace.Item
+	sameValue bool // only the expiry differs, and the indexes may rely on that
 }
 
 // deletes reports whether the change removes a document, shortens it, or only gives it its first expiry.
@@ -24,7 +25,12 @@ func (c keyChange) deletes() bool {
 	return c.next.Length() < c.old.Length()
 }
 
-func (c keyChange) concerns(e *entry) bool { return e.holds(c.old) || e.holds(c.next) }
+func (c keyChange) concerns(e *entry) bool {
+	if e.holds(c.old) {
+		return !c.sameValue
+	}
+	return e.holds(c.next)
+}
 
 func isDocument(it keyspace.Item) bool {
 	return it.Kind() == keyspace.TypeHash || it.Kind() == keyspace.TypeJSON
@@ -41,10 +47,11 @@ func (s *Set) Grown() bool { return s.growth.bytes > 0 }
 
 // Changed implements [keyspace.Watcher].
 func (s *Set) Changed(db *keyspace.Database, old, next keyspace.Item) {
+	s.wrote = s.wrote || s.space.Budget.InCommand()
 	if !isDocument(old) && !isDocument(next) {
 		return
 	}
-	c, b := keyChange{db.Number, old, next}, s.space.Budget
+	c, b := keyChange{db.Number, old, next, s.space.KeepsValue() && s.incremental()}, s.space.Budget
 	switch {
 	case !s.bounded():
 		s.followUnbounded(c, b)
@@ -89,7 +96,7 @@ func (s *Set) followDeletion(c keyChange, outer *work.Budget) {
 			continue
 		}
 		b := pausingWith(outer, max(limits.Work-s.unpaid, 0))
-		if e.index.DocumentMemory == 0 {
+		if e.oldest().index.DocumentMemory == 0 {
 			b.LimitMemory(limits.Document)
 		}
 		grown := s.update(i, c, b)
@@ -109,17 +116,40 @@ func (e *entry) matchWork() int { return work.Step * len(e.index.Def.Prefixes) }
 
 // update applies a change to one index, and returns its growth in bytes.
 func (s *Set) update(i int, c keyChange, b *work.Budget) (grown int64) {
+	defer s.versions.close()
+	if e := s.list[i]; s.incremental() && e.holds(c.old) && e.holds(c.next) {
+		return s.updateInPlace(i, c, b)
+	}
 	e := s.own(i)
 	before := e.index.Bytes
 	s.writer.Begin(&e.index, b)
 	if e.holds(c.old) {
-		s.writer.Remove(c.old.Key(), s.doc.open(e, c.old, b))
+		s.writer.Remove(c.old.Key(), s.versions.old.openIndexed(e, c.old, b))
 	}
 	if e.holds(c.next) {
-		s.writer.Add(c.next.Key(), c.next.Changed(), s.doc.open(e, c.next, b))
+		s.writer.Add(c.next.Key(), c.next.Changed(), s.versions.next.openIndexed(e, c.next, b))
 	}
 	s.writer.End()
-	s.doc = document{}
+	return e.index.Bytes - before
+}
+
+// updateInPlace is update for a key that the index has before and after the change.
+func (s *Set) updateInPlace(i int, c keyChange, b *work.Budget) (grown int64) {
+	v := &s.versions
+	v.old.openIndexed(s.list[i], c.old, b)
+	v.next.openIndexed(s.list[i], c.next, b)
+	onlyCounters := v.findCounters()
+	if b.Overdrawn() || onlyCounters && len(v.counters) == 0 {
+		return 0
+	}
+	e := s.own(i)
+	before := e.index.Bytes
+	s.writer.Begin(&e.index, b)
+	done := onlyCounters && s.writer.SetCounters(c.next.Key(), v.counters)
+	if !done {
+		s.writer.Update(c.next.Key(), c.next.Changed(), &v.old, &v.next)
+	}
+	s.writer.End()
 	return e.index.Bytes - before
 }
 

@@ -1,28 +1,27 @@
 package search
 
 import (
-	"math"
 	"slices"
 	"strings"
 
-	"diskv/internal/acl"
 	"diskv/internal/indexdef"
 	"diskv/internal/release"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
-	"diskv/kv/internal/search/index"
-	"diskv/kv/internal/search/query"
 	"diskv/kv/internal/search/schema"
 	"diskv/kv/internal/search/text"
 	"diskv/kv/internal/work"
-	"diskv/shard"
 )
 
 // Reader is the [command.Env] of a command that reads indexes, also on a view.
 type Reader interface{ Indexes() Snapshot }
 
 // Owner is the [command.Env] of a command that changes indexes.
-type Owner interface{ IndexSet() *Set }
+type Owner interface {
+	IndexSet() *Set
+	// InTransaction reports whether the present command is one of several in a transaction.
+	InTransaction() bool
+}
 
 // Each command of this package may depend on keys that it does not name.
 const (
@@ -182,11 +181,16 @@ func create(c *command.Call) {
 // firstScan lets a new definition read a small database at once.
 func firstScan(c *command.Call, s *Set, at int) {
 	s.own(at).index.DocumentMemory = s.scanLimits().Document
-	s.step(at, c.Budget, min(firstStep, c.Budget.Left/4))
+	allowance := firstStep
+	if len(s.list[at].stages) > 0 { // an application is using the index
+		allowance = firstAlterStep
+		s.wrote = true
+	}
+	s.step(at, c.Budget, min(allowance, c.Budget.Left/4))
 	c.OK()
 }
 
-// alter implements FT.ALTER index SCHEMA ADD field ... The index reads all keys again.
+// alter implements FT.ALTER index SCHEMA ADD field ...
 func alter(c *command.Call) {
 	w := schema.NewWords(c.Args[2:])
 	if w.Take("SKIPINITIALSCAN") {
@@ -218,88 +222,13 @@ func alter(c *command.Call) {
 	e, err := newEntry(old.db, old.name, def, c.Space.Slot, c.Budget)
 	if !failed(c, err) {
 		s := changeSet(c)
+		if s.incremental() {
+			e.inherit(old)
+		}
 		e.aliases, e.owned, s.list[at] = old.aliases, true, e
 		s.record(e, indexdef.Alter, e.name, c.Args[2:]...)
 		firstScan(c, s, at)
 	}
-}
-
-// dropIndex implements FT.DROPINDEX index [DD].
-func dropIndex(c *command.Call) {
-	if with, ok := onlyOption(c, "DD"); ok {
-		drop(c, with)
-	}
-}
-
-// dropWithKeys implements FT.DROP index [KEEPDOCS].
-func dropWithKeys(c *command.Call) {
-	if keep, ok := onlyOption(c, "KEEPDOCS"); ok {
-		drop(c, !keep)
-	}
-}
-
-// onlyOption reads the third argument. Some releases of redis-py send an empty one in place of none.
-func onlyOption(c *command.Call, option string) (given, ok bool) {
-	given = len(c.Args) > 2 && command.Is(c.Args[2], option)
-	if len(c.Args) > 3 || len(c.Args) == 3 && !given && len(c.Args[2]) > 0 {
-		c.Fail("ERR Unknown argument: the only option is " + option)
-		return false, false
-	}
-	return given, true
-}
-
-func drop(c *command.Call, withKeys bool) {
-	if !begin(c) {
-		return
-	}
-	all := c.Env.(Reader).Indexes()
-	at := all.find(c.DB.Number, string(c.Args[1]))
-	if at < 0 {
-		already(c, errUnknownIndex)
-		return
-	}
-	var keys []index.Match
-	if withKeys && scanning(all[at]) && c.Has(release.BoundedIndexes) {
-		keys = keysWithoutTrees(c, all[at])
-	} else if withKeys {
-		r := newReading(c, all[at])
-		if r == nil {
-			return
-		}
-		r.source.Allowed = nil
-		found, _ := r.index.Search(index.Request{Query: &query.Query{Filter: query.New(query.All)}, Limit: math.MaxInt}, r.source, c.Budget)
-		keys = found.Matches
-	}
-	if may := c.Permits(acl.Write); may != nil && slices.ContainsFunc(keys, func(m index.Match) bool { return !may(m.Key) }) {
-		c.Fail("NOPERM the index has keys that this user may not delete: drop it without its keys")
-		return
-	}
-	s := changeSet(c)
-	s.record(all[at], indexdef.Drop, all[at].name)
-	s.list = slices.Delete(s.list, at, at+1)
-	crossed := c.Crossed
-	c.Crossed = true
-	for i := 0; i < len(keys) && c.Going(); i++ {
-		c.Del(keys[i].Key)
-	}
-	c.Crossed = crossed
-	c.OK()
-}
-
-// keysWithoutTrees returns the keys that an index would have after its scan, for which the memory may be missing.
-func keysWithoutTrees(c *command.Call, e *entry) (keys []index.Match) {
-	const matchMemory = 128
-	var w index.Writer
-	doc := document{alive: c.Alive}
-	w.Begin(new(e.index), c.Budget)
-	defer w.End()
-	e.walk(c.DB, cursor{}, c.Budget, func(_ shard.ID, it keyspace.Item) bool {
-		if e.wants(it) && c.Exists(it) && w.Accepts(doc.open(e, it, c.Budget)) && c.Budget.Hold(matchMemory) {
-			keys = append(keys, index.Match{Key: it.Key()})
-		}
-		return true
-	})
-	return keys
 }
 
 // addAlias implements FT.ALIASADD alias index.

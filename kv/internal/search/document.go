@@ -27,6 +27,7 @@ type document struct {
 	entries seq.Seq
 	dates   dated.Hash
 	floats  []float64
+	wasRead bool // under caps, since it was opened
 }
 
 var _ index.Document = (*document)(nil)
@@ -34,6 +35,7 @@ var _ index.Document = (*document)(nil)
 // open makes d the reader of a key that the index wants, and returns d.
 func (d *document) open(e *entry, it keyspace.Item, b *work.Budget) *document {
 	d.of, d.budget.Budget, d.key, d.entries = e, b, it.Key(), it.Entries()
+	d.wasRead = false
 	switch {
 	case e.index.Def.JSON:
 		d.root = jsondoc.Root(d.entries, &d.budget)
@@ -41,6 +43,16 @@ func (d *document) open(e *entry, it keyspace.Item, b *work.Budget) *document {
 		d.dates = dated.Read(d.entries)
 	}
 	return d
+}
+
+// openIndexed is open with the definition under which the trees have the key.
+func (d *document) openIndexed(e *entry, it keyspace.Item, b *work.Budget) *document {
+	return d.open(e.readerOf(it.Key()), it, b)
+}
+
+// Schema implements [index.Document].
+func (d *document) Schema() (def *schema.Definition, memoryCap int) {
+	return d.of.index.Def, d.of.index.DocumentMemory
 }
 
 // The work that the paths of an index may do in a small JSON document, so that a restart takes a time in proportion to the data.
@@ -53,6 +65,10 @@ func (d *document) Capped() *index.Meter {
 	if d.of.index.Def.JSON {
 		most = min(most, leastPathWork+pathByteWork*d.entries.Bytes())
 	}
+	if d.wasRead && d.of.index.Def.JSON { // a used root saves work, which could change the verdict
+		d.root = jsondoc.Root(d.entries, &d.budget)
+	}
+	d.wasRead = true
 	d.budget.Cap(most)
 	return &d.budget
 }
@@ -123,7 +139,8 @@ func (d *document) field(name string) (value []byte, found bool) {
 		return nil, false
 	}
 	d.budget.Spend(work.Seek + len(name))
-	key := draft.AppendHashed(nil, []byte(name))
+	var room [48]byte
+	key := draft.AppendHashed(room[:0], []byte(name))
 	if d.entries.Form == dated.Form {
 		key = dated.FieldKey(key)
 	}

@@ -6,6 +6,7 @@ import (
 	"diskv/internal/indexdef"
 	"diskv/internal/release"
 	"diskv/internal/wire"
+	"diskv/kv/internal/image"
 )
 
 // Recorder is a watcher of the space that passes the changes of definitions on to replicas.
@@ -65,7 +66,7 @@ func (l Snapshot) Definitions() (all []indexdef.Definition) {
 // ReadDefinition reads a record of an image by itself, for a tool. It returns nil after an error.
 func ReadDefinition(in *wire.Reader, count uint32) *indexdef.Definition {
 	var s Set
-	s.ReadRecord(in, count, ^uint64(0), release.Current)
+	s.ReadRecord(in, image.Index, count, ^uint64(0), release.Current)
 	if in.Err() != nil {
 		return nil
 	}

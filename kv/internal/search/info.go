@@ -31,6 +31,9 @@ func tagValues(c *command.Call) {
 		return
 	}
 	r := read(c)
+	if r != nil && r.entry.isAdding(string(c.Args[2])) {
+		r = r.whole()
+	}
 	if r == nil {
 		return
 	}
@@ -57,7 +60,7 @@ func (r *reading) removeHidden() {
 	for _, key := range r.source.Hidden {
 		w := r.copy()
 		w.Begin(&r.entry.index, r.call.Budget)
-		w.Remove(key, new(document).open(r.entry, r.item(key), r.call.Budget))
+		w.Remove(key, new(document).openIndexed(r.entry, r.item(key), r.call.Budget))
 		w.End()
 	}
 }
@@ -113,7 +116,7 @@ func info(c *command.Call) {
 	}
 	e := all[at]
 	ix, def, indexing := &e.index, e.index.Def, 1
-	if e.scan.done {
+	if !scanning(e) {
 		indexing = 0
 	}
 	var attributes []pairs
@@ -129,7 +132,7 @@ func info(c *command.Call) {
 		"offset_vectors_sz_mb", 0.0, "doc_table_size_mb", 0.0, "sortable_values_size_mb", 0.0, "key_table_size_mb", 0.0,
 		"records_per_doc_avg", float64(ix.Postings) / float64(max(ix.Docs(), 1)), "bytes_per_record_avg", lists / float64(max(ix.Postings, 1)),
 		"offsets_per_term_avg", 0.0, "offset_bits_per_record_avg", 0.0,
-		"hash_indexing_failures", ix.Failures, "indexing", indexing, "percent_indexed", e.scan.progress(),
+		"hash_indexing_failures", ix.Failures, "indexing", indexing, "percent_indexed", e.progress(),
 		"gc_stats", pairs{"bytes_collected", 0, "total_ms_run", 0, "total_cycles", 0, "average_cycle_time_ms", 0, "last_run_time_ms", 0, "gc_numeric_trees_missed", 0, "gc_blocks_denied", 0},
 		"cursor_stats", pairs{"global_idle", 0, "global_total", 0, "index_capacity", 0, "index_total", 0},
 	}

@@ -32,12 +32,15 @@ type Limiter interface {
 
 func (s *Set) bounded() bool { return s.limiter.Level() >= release.BoundedIndexes }
 
+func (s *Set) incremental() bool { return s.limiter.Level() >= release.IncrementalIndexes }
+
 // restart drops the trees of an index, and begins its scan again.
 func (s *Set) restart(i int) {
 	e := s.own(i)
 	e.index = index.Index{Def: e.index.Def, Born: s.space.Slot, DocumentMemory: e.index.DocumentMemory}
 	e.builder = index.NewGraphBuilder(e.index.Def)
 	e.scan = cursor{}
+	e.setStages(nil)
 }
 
 // maxCarried is the size of the indexes that a new group takes over whole, in bytes.

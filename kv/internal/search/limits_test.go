@@ -53,13 +53,15 @@ func (m *machine) requireWithin(excess int64) {
 }
 
 func TestAScanPausesAtTheLimitAndResumes(t *testing.T) {
+	const vectorField = vectorField + " INDEXMISSING"
+	const countAll = "FT.SEARCH i -ismissing(@v) LIMIT 0 0 DIALECT 2"
 	for _, lines := range [][]string{
 		{"FT.CREATE i SCHEMA" + vectorField, "OK"},
 		{"FT.CREATE i SCHEMA t TAG", "OK", "FT.ALTER i SCHEMA ADD" + vectorField, "OK"},
 	} {
 		m := newMachine(t).withVectors(60)
 		m.expect(lines...)
-		m.expect(countAll, paused, `EVAL "return redis.call('FT.SEARCH', 'i', '*')" 0`, paused)
+		m.expect(countAll, paused, `EVAL "return redis.call('FT.SEARCH', 'i', 'ismissing(@v)', 'DIALECT', 2)" 0`, paused)
 		m.requireWithin(vectorBytes)
 		require.Contains(t, m.do("FT.INFO i"), "indexing_paused 1")
 		_, wantsBatch := m.store.NextExpiry()
@@ -196,7 +198,8 @@ func TestIndexWorkFailsNoDeletion(t *testing.T) {
 
 func TestTheIndexWorkOfDeletionsIsBounded(t *testing.T) {
 	m := newMachine(t)
-	m.expect("FT.CREATE i SCHEMA t TAG", "OK", each(50, "redis.call('HSET', 'k', i, 1)"), "nil",
+	m.store.LimitWorkingMemory(32 << 20) // so each change of a tag must weigh the long one
+	m.expect("FT.CREATE i SCHEMA t TAG "+numbered("%d TAG ", 51), "OK", each(50, "redis.call('HSET', 'k', i, 1)"), "nil",
 		each(1, "redis.call('HSET', 'k', 't', ('x'):rep(3e6))"), "nil")
 	m.configure("command-time-limit 100")
 	before := m.store.Work()

@@ -20,7 +20,12 @@ func (s *Set) Load(space *keyspace.Space) {
 		if db := &space.DBs[e.db]; e.loader == nil || !e.loadSaved(db) {
 			e.rebuild(db)
 		}
+		e.order = nil
 	}
+	if s.Dropping() {
+		s.watch(space)
+	}
+	s.stepping = s.hasSteps()
 	s.graphsDue = true
 }
 
@@ -32,7 +37,8 @@ func (e *entry) loadSaved(db *keyspace.Database) bool {
 	keys := func(yield func([]byte, uint64) bool) {
 		e.walk(db, cursor{}, b, func(_ shard.ID, it keyspace.Item) bool { return !e.holds(it) || yield(it.Key(), it.Changed()) })
 	}
-	if l.Begin(b); vectors || !l.HasExactly(keys) {
+	l.Begin(b, e.order)
+	if vectors || !l.HasExactly(keys) {
 		e.findEach(l, db, b, vectors)
 	}
 	ix, ok := l.End()
@@ -50,13 +56,13 @@ func (e *entry) findEach(l *index.Loader, db *keyspace.Database, b *work.Budget,
 		if !e.holds(it) {
 			return true
 		}
-		if id := l.Find(it.Key(), it.Changed(), func() index.Document { return doc.open(e, it, b) }); id != 0 && vectors {
+		if id := l.Find(it.Key(), it.Changed(), func() index.Document { return doc.openIndexed(e, it, b) }); id != 0 && vectors {
 			byID = append(byID, ranked{id, it})
 		}
 		return true
 	})
 	for id, it := range byRank(byID) {
-		l.AddVectors(id, doc.open(e, it, b))
+		l.AddVectors(id, doc.openIndexed(e, it, b))
 	}
 }
 
@@ -65,22 +71,36 @@ func (e *entry) rebuild(db *keyspace.Database) {
 	var w index.Writer
 	var doc document
 	var later []ranked
-	b := unlimited()
+	b, entered := unlimited(), e.entrySlots(db)
 	w.BeginLoad(&e.index, b)
 	e.walk(db, cursor{}, b, func(_ shard.ID, it keyspace.Item) bool {
-		switch {
+		switch slot := entered(it); {
 		case !e.holds(it):
-		case it.Changed() < e.index.Born:
-			w.Add(it.Key(), it.Changed(), doc.open(e, it, b))
+		case slot < e.index.Born:
+			w.Add(it.Key(), slot, doc.openIndexed(e, it, b))
 		default:
-			later = append(later, ranked{it.Changed(), it})
+			later = append(later, ranked{slot, it})
 		}
 		return true
 	})
 	for slot, it := range byRank(later) {
-		w.Add(it.Key(), slot, doc.open(e, it, b))
+		w.Add(it.Key(), slot, doc.openIndexed(e, it, b))
 	}
 	w.End()
+}
+
+// entrySlots returns a function for the slot in which a key has entered the index. Any slot before Born stands for the first scan.
+func (e *entry) entrySlots(db *keyspace.Database) func(keyspace.Item) uint64 {
+	if e.order == nil {
+		return keyspace.Item.Changed
+	}
+	slots := make(map[keyspace.Item]uint64, e.order.Len())
+	for key, slot := range e.order.All {
+		if it, found := db.Get(shard.Of(key), key); found {
+			slots[it] = slot
+		}
+	}
+	return func(it keyspace.Item) uint64 { return slots[it] }
 }
 
 type ranked struct {

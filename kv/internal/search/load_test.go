@@ -9,6 +9,7 @@ import (
 
 	"diskv/internal/golden"
 	"diskv/internal/record"
+	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/kv/internal/image"
 	"diskv/tests/kvtest"
@@ -27,7 +28,11 @@ func restart(tb testing.TB, s *kv.Store) *kv.Store {
 	restored, err := kvtest.Restore(kvtest.Snapshot(tb, s))
 	require.NoError(tb, err)
 	require.Equal(tb, postingsOf(tb, s), postingsOf(tb, restored))
-	require.Equal(tb, s.Indexes(), restored.Indexes())
+	want, got := s.Indexes(), restored.Indexes()
+	for i := range min(len(want), len(got)) {
+		want[i].Backlog = got[i].Backlog // a snapshot has no graphs
+	}
+	require.Equal(tb, want, got)
 	return restored
 }
 
@@ -131,12 +136,20 @@ func TestUnfitPostingsAreRebuilt(t *testing.T) {
 		"wrong end of a block": edited(2, "00020000004e", "00020000004d"),
 		"a key less":           after("DEL 5"),
 		"a key more":           after("HSET new t x"),
-		"a changed key":        after("HSET 5 n 6"),
+		"another order":        after(`EVAL "redis.call('RENAME', 5, 'x') redis.call('RENAME', 'x', 5)" 0`),
 	} {
 		require.Equal(t, rebuilt, postingsOf(t, m.withPostings(t, postings...).store), name)
 	}
 	_, err := kvtest.Restore(slices.Insert(kvtest.Records(t, m.store.Image()), 1, good[0]))
 	require.ErrorIs(t, err, image.ErrOrder)
+}
+
+func TestPostingsOfLevelThreeNeedTheVersionOfEachKey(t *testing.T) {
+	m := machineAt(t, release.Indexes)
+	m.expect("FT.CREATE i SCHEMA n NUMERIC", "OK", "HSET k n 5", "1")
+	outdated := postingsOf(t, m.store)
+	m.expect("HSET k n 6", "0")
+	m.withPostings(t, outdated...).expect("FT.SEARCH i '@n:[6 6]' NOCONTENT", "[1 k]")
 }
 
 func FuzzPostings(f *testing.F) {

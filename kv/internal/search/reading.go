@@ -21,6 +21,7 @@ import (
 type reading struct {
 	call   *command.Call
 	entry  *entry
+	shared *entry // of which entry may be a copy
 	index  *index.Index
 	source index.Source
 	doc    document
@@ -43,11 +44,25 @@ func read(c *command.Call) *reading {
 }
 
 // newReading returns nil if the call must wait, has failed, or has overdrawn its budget.
-func newReading(c *command.Call, e *entry) *reading {
-	r := &reading{call: c, entry: e, doc: document{alive: c.Alive}}
+// The fields that FT.ALTER is adding need [reading.whole].
+func newReading(c *command.Call, e *entry) *reading { return openReading(c, e, !e.scan.done) }
+
+// whole returns a reading that also has the fields that FT.ALTER is adding, or nil like [newReading].
+func (r *reading) whole() *reading { return openReading(r.call, r.shared, true) }
+
+// covering returns a reading with the fields of a request, or nil like [newReading].
+func (r *reading) covering(req *index.Request) *reading {
+	if r.entry.lacksFieldsOf(req) {
+		return r.whole()
+	}
+	return r
+}
+
+func openReading(c *command.Call, e *entry, needsScan bool) *reading {
+	r := &reading{call: c, entry: e, shared: e, doc: document{alive: c.Alive}}
 	canWait := !c.Logged && c.Space != nil
 	switch {
-	case e.scan.done:
+	case !needsScan:
 	case e.scan.paused && (!canWait || c.Now <= c.Log): // a read first waits for a new slot, in which the scan may resume
 		c.Fail(fmt.Sprintf(errPaused, e.name))
 		return nil
@@ -74,13 +89,13 @@ func (r *reading) finishScan() {
 	c, w := r.call, r.copy()
 	e := r.entry
 	if !c.Has(release.BoundedIndexes) {
-		e.advance(w, c.DB, c.Budget, math.MaxInt, math.MaxInt64)
+		e.advance(w, c.DB, c.Budget, scanStep{work: math.MaxInt, free: math.MaxInt64})
 		return
 	}
 	const stepBytes = 1 << 20
 	for scanning(e) && c.Going() {
 		before := e.index.Bytes
-		e.advance(w, c.DB, c.Budget, slotStep, stepBytes)
+		e.advance(w, c.DB, c.Budget, scanStep{work: slotStep, free: stepBytes})
 		c.Budget.Hold(int(e.index.Bytes - before))
 	}
 }
@@ -109,7 +124,7 @@ func (r *reading) hideExpired() {
 		default:
 			w := r.copy()
 			w.Begin(&r.entry.index, c.Budget)
-			w.Replace(it.Key(), it.Changed(), new(document).open(r.entry, it, c.Budget), r.doc.open(r.entry, it, c.Budget))
+			w.Replace(it.Key(), it.Changed(), new(document).openIndexed(r.entry, it, c.Budget), r.doc.openIndexed(r.entry, it, c.Budget))
 			w.End()
 		}
 		return c.Spend(work.Visit+work.Seek) && !c.Open

@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"encoding/binary"
 	"fmt"
+	"iter"
 	"slices"
+	"time"
 
 	"diskv/internal/release"
 	"diskv/internal/wire"
@@ -27,24 +29,53 @@ import (
 //
 // From level 0.4 on, this follows, unless the index is as level 0.3 has left it:
 //
-//	version   u8: 2
+//	version   u8: 2, or 3 with stages
 //	defined   u64, the slot of the definition
 //	cap       u64, bytes of working memory for a document; 0: none yet
 //	paused    u8
+//	stages    only in version 3: u32, and for each: shard u16, key u32 + bytes, cap u64, SKIPINITIALSCAN u8, and the
+//	          number u32 of the index's words that its definition has
 //
-// In a member's snapshot, a record of postings follows for each of [index.Index.Chunks].
+// From level 0.4 on, a record follows for each of [index.Index.OrderChunks]. In a member's snapshot, a record of postings follows for
+// each of [index.Index.Chunks]. After the last index come the drops, in the form of an index, and then the pace unless it is zero:
+//
+//	quietIn   i64, ns
 
-// Write adds the records. The postings differ between members, and need a snapshot from [Set.Share].
-func (l Snapshot) Write(w *image.Writer, postings bool) {
-	for _, e := range l {
+// Image is the state of a set at one moment.
+type Image struct {
+	Snapshot
+	drops   []*entry
+	pace    pace
+	ordered bool // the order of the documents is state
+}
+
+// Image returns the present state, which any goroutine may read. No command may be running.
+func (s *Set) Image() Image { return Image{s.Share(), s.drops, s.pace, s.incremental()} }
+
+// Write adds the records. The postings differ between members.
+func (m *Image) Write(w *image.Writer, postings bool) {
+	for _, e := range m.Snapshot {
 		w.Record(image.Index, e.appendRecord)
-		if !postings {
-			continue
+		if m.ordered {
+			writeChunks(w, image.IndexOrder, e.index.OrderChunks())
 		}
-		for chunk := range e.index.Chunks() {
-			if w.Record(image.Postings, func(dst []byte) []byte { return append(dst, chunk...) }); w.Err() != nil {
-				return
-			}
+		if postings {
+			writeChunks(w, image.Postings, e.index.Chunks())
+		}
+	}
+	for _, d := range m.drops {
+		w.Record(image.IndexDrop, d.appendRecord)
+	}
+	if m.pace != (pace{}) {
+		w.Record(image.IndexPace, func(dst []byte) []byte { return binary.LittleEndian.AppendUint64(dst, uint64(m.pace.quietIn)) })
+	}
+}
+
+func writeChunks(w *image.Writer, kind byte, chunks iter.Seq[[]byte]) {
+	for chunk := range chunks {
+		w.Record(kind, func(dst []byte) []byte { return append(dst, chunk...) })
+		if w.Err() != nil {
+			return
 		}
 	}
 }
@@ -71,13 +102,63 @@ func (e *entry) appendRecord(dst []byte) []byte {
 	if !e.hasBounds() {
 		return dst
 	}
-	dst = append(dst, boundsVersion)
+	dst = append(dst, e.version())
 	dst = binary.LittleEndian.AppendUint64(dst, e.defined)
 	dst = binary.LittleEndian.AppendUint64(dst, uint64(e.index.DocumentMemory))
-	return wire.AppendBool(dst, e.scan.paused)
+	return e.stages.append(wire.AppendBool(dst, e.scan.paused))
 }
 
-const boundsVersion = 2
+const boundsVersion, stagesVersion = 2, 3
+
+func (e *entry) version() uint8 {
+	if len(e.stages) > 0 {
+		return stagesVersion
+	}
+	return boundsVersion
+}
+
+func (all stages) append(dst []byte) []byte {
+	if len(all) > 0 {
+		dst = binary.LittleEndian.AppendUint32(dst, uint32(len(all)))
+	}
+	for _, s := range all {
+		ix := &s.reader.index
+		dst = binary.LittleEndian.AppendUint16(dst, uint16(s.from.shard))
+		dst = wire.AppendBytes(dst, s.from.key)
+		dst = binary.LittleEndian.AppendUint64(dst, uint64(ix.DocumentMemory))
+		dst = wire.AppendBool(dst, ix.Def.Has("SKIPINITIALSCAN"))
+		dst = binary.LittleEndian.AppendUint32(dst, uint32(len(ix.Def.ScanningWords())))
+	}
+	return dst
+}
+
+func (e *entry) readStages(in *wire.Reader) {
+	const leastBytes = 19
+	var all stages
+	words := e.index.Def.Words
+	for i := range in.Count(leastBytes) {
+		from := cursor{shard: shard.ID(in.Uint16()), key: bytes.Clone(in.Bytes(keyspace.MaxKey))}
+		memoryCap, skips, n := int(in.Int64()), in.Bool(), int(in.Uint32())
+		ascends := i == 0 || from.compare(all[i-1].from) > 0
+		if !e.scan.done || i == maxStages || !ascends || from.shard >= shard.Count || memoryCap < 0 || n >= len(words) {
+			in.Fail(image.ErrEntry)
+			return
+		}
+		words = words[:n]
+		own := words
+		if skips {
+			own = append([][]byte{[]byte("SKIPINITIALSCAN")}, words...)
+		}
+		reader, err := define(release.IncrementalIndexes, e.db, e.name, own, e.defined, unlimited())
+		if err != nil || !e.index.Def.Extends(reader.index.Def) {
+			in.Fail(image.ErrEntry)
+			return
+		}
+		reader.index.DocumentMemory = memoryCap
+		all = append(all, stage{from, reader})
+	}
+	e.setStages(all)
+}
 
 // hasBounds reports whether the record needs the part of level 0.4.
 func (e *entry) hasBounds() bool {
@@ -89,7 +170,10 @@ func (e *entry) readBounds(in *wire.Reader) {
 	e.defined = in.Uint64()
 	e.index.DocumentMemory = int(in.Int64())
 	e.scan.paused = in.Bool()
-	if version != boundsVersion || !e.hasBounds() || e.defined > e.index.Born || e.index.DocumentMemory < 0 || e.scan.paused && e.scan.done {
+	if version == stagesVersion {
+		e.readStages(in)
+	}
+	if version != e.version() || !e.hasBounds() || e.defined > e.index.Born || e.index.DocumentMemory < 0 || e.scan.paused && !scanning(e) {
 		in.Fail(image.ErrEntry)
 	}
 }
@@ -99,12 +183,82 @@ func (s *Set) Bytes() (n int64) {
 	const fixed = 36
 	for _, e := range s.list {
 		n += fixed + e.bytes
+		if s.incremental() {
+			n += e.index.OrderBytes()
+		}
+	}
+	for _, d := range s.drops {
+		n += fixed + d.bytes
 	}
 	return n
 }
 
-// ReadRecord reads the next index of an image that has a slot and a level. [Set.Load] must follow the last record of the image.
-func (s *Set) ReadRecord(in *wire.Reader, count uint32, slot uint64, level release.Level) {
+// ReadRecord reads a record of an image that has a slot and a level. [Set.Load] must follow the last record of the image.
+func (s *Set) ReadRecord(in *wire.Reader, kind byte, count uint32, slot uint64, level release.Level) {
+	switch {
+	case count != 0:
+		in.Fail(image.ErrEntry)
+	case kind == image.Index:
+		s.readIndex(in, slot, level)
+	case kind == image.Postings:
+		s.readPostings(in)
+	case level < release.IncrementalIndexes:
+		in.Fail(image.ErrKind)
+	case kind == image.IndexOrder:
+		s.readOrder(in, slot)
+	case kind == image.IndexDrop:
+		s.readDrop(in, slot, level)
+	default:
+		s.readPace(in)
+	}
+}
+
+func (s *Set) readIndex(in *wire.Reader, slot uint64, level release.Level) {
+	e := readEntry(in, slot, level)
+	if in.Err() != nil {
+		return
+	}
+	if at, _ := s.list.search(e.db, e.name); at < len(s.list) || at == maxIndexes {
+		in.Fail(image.ErrEntry)
+		return
+	}
+	if level >= release.IncrementalIndexes {
+		e.order = new(index.Order)
+	}
+	s.list = append(s.list, e)
+}
+
+func (s *Set) readOrder(in *wire.Reader, slot uint64) {
+	if len(s.list) == 0 {
+		in.Fail(image.ErrOrder)
+		return
+	}
+	e := s.list[len(s.list)-1]
+	if err := e.order.Read(in.Fixed(in.Len()), e.index.Born, slot); err != nil {
+		in.Fail(fmt.Errorf("%w: index %.64q: %w", image.ErrEntry, e.name, err))
+	}
+}
+
+func (s *Set) readDrop(in *wire.Reader, slot uint64, level release.Level) {
+	d := readEntry(in, slot, level)
+	switch {
+	case in.Err() != nil:
+	case d.scan.done || len(s.drops) == maxIndexes:
+		in.Fail(image.ErrEntry)
+	default:
+		s.drops = append(s.drops, d)
+	}
+}
+
+func (s *Set) readPace(in *wire.Reader) {
+	s.pace.quietIn = time.Duration(in.Int64())
+	if s.pace.quietIn <= 0 || s.pace.quietIn > quietTime || !s.hasSteps() {
+		in.Fail(image.ErrEntry)
+	}
+}
+
+// readEntry reads an index or a drop. The result has no meaning after an error.
+func readEntry(in *wire.Reader, slot uint64, level release.Level) *entry {
 	db, name, born := in.Uint8(), string(in.Bytes(maxName)), in.Uint64()
 	scan := cursor{done: in.Bool(), shard: shard.ID(in.Uint16()), key: bytes.Clone(in.Bytes(keyspace.MaxKey))}
 	var aliases []string
@@ -116,28 +270,27 @@ func (s *Set) ReadRecord(in *wire.Reader, count uint32, slot uint64, level relea
 		words = append(words, in.Bytes(schema.MaxBytes))
 	}
 	if in.Err() != nil {
-		return
+		return nil
 	}
-	at, _ := s.list.search(db, name)
-	if count != 0 || db >= keyspace.MaxDatabases || born > slot || scan.shard >= shard.Count || scan.done && (scan.shard != 0 || len(scan.key) > 0) ||
-		at < len(s.list) || at == maxIndexes || len(aliases) > maxAliases || !slices.IsSorted(aliases) {
+	if db >= keyspace.MaxDatabases || born > slot || scan.shard >= shard.Count || scan.done && (scan.shard != 0 || len(scan.key) > 0) ||
+		len(aliases) > maxAliases || !slices.IsSorted(aliases) {
 		in.Fail(image.ErrEntry)
-		return
+		return nil
 	}
 	e, err := define(level, db, name, words, born, unlimited())
 	if err != nil {
 		in.Fail(fmt.Errorf("%w: index %.64q: %w", image.ErrEntry, name, err))
-		return
+		return nil
 	}
 	e.scan, e.aliases = scan, aliases
 	if in.Len() > 0 && level >= release.BoundedIndexes {
 		e.readBounds(in)
 	}
-	s.list = append(s.list, e)
+	return e
 }
 
-// ReadPostings reads a record of postings, which belongs to the last index. A fault in its content only makes [Set.Load] slower.
-func (s *Set) ReadPostings(in *wire.Reader) {
+// readPostings reads a record of postings, which belongs to the last index. A fault in its content only makes [Set.Load] slower.
+func (s *Set) readPostings(in *wire.Reader) {
 	if len(s.list) == 0 {
 		in.Fail(image.ErrOrder)
 		return

@@ -19,7 +19,7 @@ import (
 // A step ends before a document for which no memory is free. The log has the limit, so all members pause at the same key. Each
 // later step tries again, and until one succeeds, searches fail instead of waiting.
 
-// The work of the step within FT.CREATE, and of the step at the start of each slot. The numbers belong to the log format.
+// The work of the step within FT.CREATE, and of each later one at level 0.3. The numbers belong to the log format.
 const (
 	firstStep = 32 << 20
 	slotStep  = 16 << 20
@@ -34,10 +34,28 @@ type cursor struct {
 }
 
 func (c *cursor) passed(key []byte) bool {
-	return c.done || cmp.Or(cmp.Compare(shard.Of(key), c.shard), bytes.Compare(key, c.key)) < 0
+	return c.done || c.compare(cursor{shard: shard.Of(key), key: key}) > 0
 }
 
-func (c *cursor) progress() float64 {
+// compare orders two cursors that are not done.
+func (c *cursor) compare(other cursor) int {
+	return cmp.Or(cmp.Compare(c.shard, other.shard), bytes.Compare(c.key, other.key))
+}
+
+func (c *cursor) isAt(id shard.ID, it keyspace.Item) bool {
+	return id == c.shard && bytes.Equal(it.Key(), c.key)
+}
+
+// position returns the cursor of the scan that runs, or else one that is done.
+func (e *entry) position() cursor {
+	if len(e.stages) > 0 {
+		return e.stages[0].from
+	}
+	return e.scan
+}
+
+func (e *entry) progress() float64 {
+	c := e.position()
 	if c.done {
 		return 1
 	}
@@ -55,6 +73,9 @@ func (e *entry) wants(it keyspace.Item) bool {
 
 // holds reports whether the index has seen a key.
 func (e *entry) holds(it keyspace.Item) bool {
+	if len(e.stages) > 0 {
+		return e.wants(it) && e.readerOf(it.Key()).wants(it)
+	}
 	return e.wants(it) && (it.Changed() > e.index.Born || e.scan.passed(it.Key()))
 }
 
@@ -88,17 +109,26 @@ func (e *entry) walk(db *keyspace.Database, from cursor, b *work.Budget, visit f
 	}
 }
 
-// advance continues the scan for about an amount of work, or until the index has grown by about some free bytes.
-// It returns true if it has stopped for lack of memory.
-func (e *entry) advance(w *index.Writer, db *keyspace.Database, b *work.Budget, allowance int, free int64) (full bool) {
+// scanStep describes one step of a scan, which may exceed both bounds by one document.
+type scanStep struct {
+	work int
+	free int64  // bytes by which the index may grow
+	slot uint64 // 0 in the private copy of a call
+}
+
+// advance continues the scan. It returns true if it has stopped for lack of memory.
+func (e *entry) advance(w *index.Writer, db *keyspace.Database, b *work.Budget, step scanStep) (full bool) {
+	if len(e.stages) > 0 {
+		return e.extend(w, db, b, step)
+	}
 	var doc document
 	start, from, size := b.Spent(), e.scan, e.index.Bytes
 	e.scan = cursor{done: true}
 	w.Begin(&e.index, b)
 	e.walk(db, from, b, func(id shard.ID, it keyspace.Item) bool {
 		missing := it.Changed() <= e.index.Born && e.wants(it)
-		full = missing && e.index.Bytes-size >= free
-		if full || b.Spent()-start > allowance && (id != from.shard || !bytes.Equal(it.Key(), from.key)) {
+		full = missing && e.index.Bytes-size >= step.free
+		if full || b.Spent()-start > step.work && !from.isAt(id, it) {
 			e.scan = cursor{shard: id, key: bytes.Clone(it.Key())}
 			return false
 		}
@@ -114,7 +144,7 @@ func (e *entry) advance(w *index.Writer, db *keyspace.Database, b *work.Budget, 
 // Scanning reports whether some index has not read all present keys yet.
 func (s *Set) Scanning() bool { return slices.ContainsFunc(s.list, scanning) }
 
-func scanning(e *entry) bool { return !e.scan.done }
+func scanning(e *entry) bool { return !e.scan.done || len(e.stages) > 0 }
 
 // Stuck reports whether each unfinished scan has paused, and still lacks memory.
 func (s *Set) Stuck() bool {
@@ -130,7 +160,7 @@ func (s *Set) scanLimits() Limits {
 }
 
 // Step continues a scan at the start of a slot, and reports whether there was one. [Set.Commit] must follow then.
-func (s *Set) Step() bool {
+func (s *Set) Step(allowance int) bool {
 	first := slices.IndexFunc(s.list, scanning)
 	if first < 0 {
 		return false
@@ -139,8 +169,14 @@ func (s *Set) Step() bool {
 		s.capScans()
 	}
 	b := unlimited()
-	s.step(first, b, slotStep)
-	s.unpaid += b.Spent()
+	if e := s.list[first]; e.oldest().index.DocumentMemory == 0 { // FT.ALTER may meet a document of level 0.3, of any size
+		b.LimitMemory(e.index.DocumentMemory)
+	}
+	s.step(first, b, allowance)
+	s.unpaid += b.Used()
+	if b.Overdrawn() {
+		s.restart(first)
+	}
 	paused := s.list[first].scan.paused
 	for i, e := range s.list {
 		if scanning(e) && e.scan.paused != paused { // it waits behind the first one
@@ -162,8 +198,9 @@ func (s *Set) capScans() {
 
 func (s *Set) step(i int, b *work.Budget, allowance int) {
 	e, before, limits := s.own(i), b.Spent(), s.scanLimits()
-	full := e.advance(&s.writer, &s.space.DBs[e.db], b, allowance, limits.Free)
+	full := e.advance(&s.writer, &s.space.DBs[e.db], b, scanStep{work: allowance, free: limits.Free, slot: s.space.Slot})
 	e.scan.paused = full && !limits.Evicting
 	b.Wrote(before - b.Spent())
-	s.space.AddEffect(keyspace.Checksum([]byte(e.name), e.scan.key) ^ uint64(e.index.Bytes)<<16 ^ uint64(e.scan.shard))
+	at := e.position()
+	s.space.AddEffect(keyspace.Checksum([]byte(e.name), at.key) ^ uint64(e.index.Bytes)<<16 ^ uint64(at.shard))
 }

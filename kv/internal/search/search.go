@@ -109,6 +109,10 @@ func search(c *command.Call) {
 		return
 	}
 	o.addFilters()
+	r = r.covering(&o.request)
+	if r == nil {
+		return
+	}
 	var found *index.Result
 	if !o.compute(c, func() (err error) {
 		found, err = r.index.Search(o.request, r.source, c.Budget)

@@ -269,7 +269,8 @@ func TestLongSearchKeepsItsView(t *testing.T) {
 	for i := range 700 {
 		m.do(fmt.Sprintf("HSET d:%d t x w y n 0", 2*i))
 	}
-	m.expect("FT.DROPINDEX i DD", "OK")
+	m.beginDrop()
+	m.finishSteps()
 	long.UseRESP2()
 	var reply []byte
 	for part := range long.Parts {

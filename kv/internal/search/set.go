@@ -4,8 +4,9 @@
 // the [Set] watches the key space. It changes the trees of package index within the write, pays from the write's budget, and takes
 // the changes back with it. So a search at any member sees each write that a read of the key would see.
 //
-// The trees are no part of the state. A restart takes them from the member's snapshot, or builds them anew (load.go). A new index must
-// not stop the group, so it reads the present keys in steps, one for each slot (scan.go). All this work obeys the memory limit (limits.go).
+// The trees are no part of the state, except for the order of their documents. A restart takes them from the member's snapshot, or
+// builds them anew (load.go). A command on a whole index must not stop the group, so it passes the keys in steps, one for each slot
+// (scan.go, alter.go, drop.go, pace.go). All this work obeys the memory limit (limits.go).
 package search
 
 import (
@@ -27,22 +28,27 @@ import (
 // Invariants:
 //
 //  1. The trees of an entry have exactly the keys for which [entry.holds] is true, expired or not.
-//  2. The set watches the space while it has an entry.
+//  2. The set watches the space while it has an entry or a drop.
 //  3. Only the present command changes entries, and only its own copies of them. So a [Snapshot] never changes.
 //  4. Only those who have called [Set.Share] keep bytes of the trees beyond their command. So a write may reuse the leaves that
 //     earlier ones have replaced. As garbage they would leave gaps in the heap that are larger than the index.
 type Set struct {
-	list    Snapshot
-	limiter Limiter
-	space   *keyspace.Space // nil unless it is watched
-	writer  index.Writer
-	doc     document
+	list     Snapshot
+	drops    []*entry // the oldest first; neither the slice nor its entries ever change
+	pace     pace
+	limiter  Limiter
+	space    *keyspace.Space // nil unless it is watched
+	writer   index.Writer
+	versions comparison
+	stepping bool // a scan or a drop was unfinished at the last commit
 
-	changing bool     // the present command has its own list
-	before   Snapshot // the list before that
-	unpaid   int      // work that no budget has paid
-	evicting bool
-	growth   growth // by the present command
+	changing    bool     // the present command has its own list
+	before      Snapshot // the list before that
+	dropsBefore []*entry
+	wrote       bool // the present command counts as a write for the pace
+	unpaid      int  // work that no budget has paid
+	evicting    bool
+	growth      growth // by the present command
 
 	graphsDue bool // some graph may be behind its index
 	graphTurn int  // the place of the last [GraphTask]
@@ -67,10 +73,12 @@ type entry struct {
 	paths    []*jsonpath.Path // of the fields of JSON documents, and then of those that options name
 	filter   *filter          // nil: none
 	defined  uint64           // the slot of the definition
-	scan     cursor
+	scan     cursor           // of the first scan
+	stages   stages           // empty unless FT.ALTER scans
 	index    index.Index
 	builder  *index.GraphBuilder // nil without a graph; all copies of the entry share it, and only a [GraphTask] uses it
 	loader   *index.Loader       // of the saved trees, until [Set.Load]; nil: none
+	order    *index.Order        // from the image, until [Set.Load]; nil at level 0.3
 	bytes    int64               // of the definition
 	compiled int64               // the memory of the paths
 	owned    bool                // by the present command
@@ -150,17 +158,26 @@ func (s *Set) Share() Snapshot {
 
 // Memory returns the share of the indexes in the memory account.
 func (s *Set) Memory() (bytes int64) {
-	const each, copies = 2 << 10, 8 // the parsed definition is larger than its words
 	for _, e := range s.list {
-		bytes += each + copies*e.bytes + e.compiled + e.index.Bytes
+		bytes += e.memory()
+	}
+	for _, d := range s.drops {
+		bytes += d.memory()
 	}
 	return bytes
+}
+
+func (e *entry) memory() int64 {
+	const each, copies = 2 << 10, 8 // the parsed definition is larger than its words
+	definition := each + copies*e.bytes + e.compiled
+	return definition*int64(1+len(e.stages)) + e.index.Bytes
 }
 
 // change gives the present command its own list.
 func (s *Set) change() {
 	if !s.changing {
 		s.changing, s.before, s.list = true, s.list, slices.Clone(s.list)
+		s.dropsBefore = s.drops
 	}
 }
 
@@ -198,8 +215,16 @@ func (s *Set) commit() (unpaid int) {
 		}
 		s.writer.Editor.Recycle()
 		s.changing, s.before = false, nil
+		s.dropsBefore = nil
+		s.stepping = s.hasSteps()
 	}
-	if len(s.list) == 0 {
+	if !s.stepping {
+		s.pace = pace{}
+	} else if s.wrote && s.incremental() {
+		s.pace.quietIn = quietTime
+	}
+	s.wrote = false
+	if len(s.list) == 0 && len(s.drops) == 0 {
 		s.space.Unwatch(s)
 		s.space = nil
 	}
@@ -211,15 +236,19 @@ func (s *Set) commit() (unpaid int) {
 // RolledBack implements [keyspace.Watcher].
 func (s *Set) RolledBack() {
 	s.unpaid = 0
+	s.wrote = false
 	s.growth = growth{}
 	if s.changing {
 		s.writer.Editor.Undo()
+		s.drops, s.dropsBefore = s.dropsBefore, nil
 		s.list, s.before, s.changing = s.before, nil, false
 	}
 }
 
 // Compares implements [keyspace.Watcher]. The old value of a key tells which postings it has.
-func (s *Set) Compares() bool { return len(s.list) > 0 }
+func (s *Set) Compares(kind keyspace.Type) bool {
+	return len(s.list) > 0 && (kind == keyspace.TypeHash || kind == keyspace.TypeJSON)
+}
 
 // Vacated implements [keyspace.Watcher]. Each cause has a method of its own.
 func (*Set) Vacated() {}
@@ -230,10 +259,12 @@ func unlimited() *work.Budget { return new(work.Of(unlimitedWork)) }
 
 // Flushing implements [command.Follower]. As in Redis, a flush drops the indexes.
 func (s *Set) Flushing(db uint8) {
-	if in := func(e *entry) bool { return e.db == db }; slices.ContainsFunc(s.list, in) {
+	in := func(e *entry) bool { return e.db == db }
+	if slices.ContainsFunc(s.list, in) || slices.ContainsFunc(s.drops, in) {
 		s.change()
 		s.recordFlush(db)
 		s.list = slices.DeleteFunc(s.list, in)
+		s.drops = slices.DeleteFunc(slices.Clone(s.drops), in)
 	}
 }
 
@@ -246,6 +277,13 @@ func (s *Set) Swapping(a, b uint8) {
 		}
 	}
 	slices.SortFunc(s.list, compareEntries)
+	s.drops = slices.Clone(s.drops)
+	for i, d := range s.drops {
+		if d.db == a || d.db == b {
+			s.drops[i] = new(*d)
+			s.drops[i].db ^= a ^ b
+		}
+	}
 }
 
 // TakeOver replaces the indexes by those of a full copy, whose keys the present command has taken into a space.
@@ -253,7 +291,11 @@ func (s *Set) TakeOver(from *Set, space *keyspace.Space) {
 	s.watch(space)
 	s.change()
 	s.list = slices.Clone(from.Share())
+	s.drops = nil
 }
+
+// Free drops the indexes of a state that a snapshot will replace. The drops stay unfinished, for the replies that await them.
+func (s *Set) Free() { *s = Set{limiter: s.limiter, drops: s.drops} }
 
 // Status describes an index.
 type Status struct {
@@ -264,12 +306,13 @@ type Status struct {
 	Bytes    int64   // in the memory account
 	Progress float64 // of its scan, from 0 to 1
 	Paused   bool    // the scan waits for free memory
+	Backlog  int     // documents that a graph of this member has not got yet
 }
 
 // Status describes the indexes.
 func (l Snapshot) Status() (all []Status) {
 	for _, e := range l {
-		all = append(all, Status{int(e.db), e.name, e.index.Docs(), e.index.Failures, e.index.Bytes, e.scan.progress(), e.scan.paused})
+		all = append(all, Status{int(e.db), e.name, e.index.Docs(), e.index.Failures, e.index.Bytes, e.progress(), e.scan.paused, e.index.Backlog()})
 	}
 	return all
 }

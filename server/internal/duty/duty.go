@@ -24,6 +24,7 @@ type Duties struct {
 
 	eviction  eviction
 	scans     scanGuard
+	stepper   stepper
 	expired   time.Duration // uptime at the last search for expired keys
 	expiresAt time.Duration // uptime at which that search expects the next one; 0: never
 	warnAt    time.Duration // earliest uptime of the next warning about an overrun
@@ -55,6 +56,9 @@ func (d *Duties) EndRound(r *replica.Replica, now time.Duration) {
 			d.tally.metrics.CountOverrun()
 		}
 		d.expire(r, now)
+		if !d.paused(now) {
+			d.stepper.run(d.node, r, now)
+		}
 		if d.eviction.ended { // writes may wait for the next one
 			d.node.TickBy(now)
 		}

@@ -41,7 +41,7 @@ func (d *Duties) findExpired(r *replica.Replica, now time.Duration) {
 	if !ok {
 		return
 	}
-	if at <= clock {
+	if at <= clock && !node.StoreOf(r).IndexStepDue() { // otherwise the stepper proposes batches
 		r.AdvanceTime()
 	}
 	d.expiresAt = now + min(time.Duration(max(at, clock)-clock), time.Hour)

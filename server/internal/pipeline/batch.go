@@ -4,6 +4,7 @@ import (
 	"sync"
 
 	"diskv/internal/audience"
+	"diskv/internal/indexdef"
 	"diskv/internal/tracking"
 	"diskv/paxos"
 	"diskv/replica"
@@ -82,6 +83,9 @@ func (b *batch) add(req *command.Request, kind batchKind) bool {
 	}
 	if n := len(b.reqs); n > 0 && b.reqs[n-1].Command.Counts.Has(audience.Refusable) {
 		return false // this request would overtake its next attempt
+	}
+	if n := len(b.reqs); n > 0 && b.reqs[n-1].Write && indexdef.IsDrop(b.reqs[n-1].Spec.Name) {
+		return false // this request would overtake its deletions
 	}
 	if len(b.reqs) == 0 {
 		b.ordered = kind == writes && repeatsElsewhere(b.member.Router.View(), b.session.Forwarded)

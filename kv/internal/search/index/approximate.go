@@ -26,19 +26,22 @@ type approach struct {
 	clause  *plan
 	width   int // EF_RUNTIME
 	later   [zones]span
-	backlog int // rows in later
+	revised []uint64
+	backlog int // rows in later, and revised ids
 
 	scanWork, lookWork, widthWork float64 // for each scanned document, each vector in the graph, and each unit of width
 }
 
 // approach returns nil if a clause needs a scan.
 func (s *search) approach(p *plan) *approach {
-	if !s.req.Approximate || p.vector == nil || p.Policy == query.Scan || s.ix.Graphs.fields == nil || s.ix.Graphs.fields[p.field].Graph == nil {
+	if !s.req.Approximate || p.vector == nil || p.Policy == query.Scan || s.ix.Graphs.of(p.field).Graph == nil {
 		return nil
 	}
 	f := &s.ix.Def.Fields[p.field]
 	a := &approach{search: s, graph: &s.ix.Graphs.fields[p.field], clause: p, width: max(cmp.Or(p.Width, f.Graph.Runtime), 1)}
 	a.later, a.backlog = s.ix.later(a.graph.through)
+	a.revised = s.ix.revised(p.field, func(bytes int) bool { return s.budget.Spend(nextWork + bytes/16) })
+	a.backlog += len(a.revised)
 	a.scanWork, a.lookWork = float64(4*nextWork+vector.ElementBytes*f.Dimensions/8), float64(nextWork/2+f.Dimensions/16)
 	a.widthWork = a.lookWork*float64(linksOf(f)) + nextWork
 	return a
@@ -70,7 +73,8 @@ func (a *approach) propose(width int, radius, work float64) (hits []hit, ok bool
 		var room [idBytes + spaceBytes]byte
 		hits = slices.DeleteFunc(hits, func(h hit) bool {
 			_, _, found := a.ix.vectors.Search(appendField(appendID(room[:0], h.id), a.clause.field))
-			return !a.budget.Spend(seekWork) || !found
+			_, outdated := slices.BinarySearch(a.revised, h.id)
+			return !a.budget.Spend(seekWork) || !found || outdated
 		})
 	}
 	return hits, !a.budget.Overdrawn()
@@ -81,6 +85,12 @@ func (a *approach) withBacklog(hits []hit) []hit {
 	if a.backlog == 0 || !a.room(a.backlog, 0) {
 		return hits
 	}
+	for _, id := range a.revised {
+		if _, _, found := a.ix.docs.Search(appendID(nil, id)); a.budget.Spend(seekWork) && found {
+			hits = append(hits, hit{id: id})
+		}
+	}
+	hits = a.merged(hits, 1+len(a.revised), true)
 	all := make([]hit, 0, len(hits)+a.backlog)
 	for _, rows := range a.later {
 		for _, e := range a.ix.vectors.Forward(rows.from, rows.to) {

@@ -13,6 +13,8 @@ import (
 
 // Document is a hash or a JSON document, as an index sees it.
 type Document interface {
+	// Schema returns the definition under which the document is read, and its [Index.DocumentMemory].
+	Schema() (def *schema.Definition, memoryCap int)
 	// AppendValues appends the values of a field, with the elements of an array in place of the array. The fields are
 	// those of [schema.Definition.Path]. The bytes must stay valid until the next change of the key.
 	AppendValues(dst []Value, field int) []Value
@@ -57,6 +59,9 @@ func ParsePoint(s string) (p geo.Point, ok bool) {
 
 // extract has the checked values of one document.
 type extract struct {
+	def       *schema.Definition
+	memoryCap int
+
 	values  []Value
 	fields  []span // of each field in values
 	numbers []number
@@ -82,17 +87,30 @@ type vectorSpan struct {
 
 // read takes the values of a document, and pays for all work on them except that on postings. It returns false if one has a
 // wrong type, or if they exceed the caps. As in Redis, the whole document then stays out of the index.
-func (x *extract) read(ix *Index, d Document, b *work.Budget) (valid bool) {
+func (x *extract) read(d Document, b *work.Budget) (valid bool) {
 	x.release(b)
-	def, m := ix.Def, d.Capped()
-	if ix.DocumentMemory != 0 {
-		m.mostHeld = min(m.mostHeld, ix.DocumentMemory/growthCopies)
+	return x.readCapped(d, d.Capped()) && b.Spend(editWork*len(x.numbers))
+}
+
+// skim is read for a caller that pays itself for the texts that it splits, and for the numbers that it stores.
+func (x *extract) skim(d Document, b *work.Budget) (valid bool) {
+	x.release(b)
+	m := d.Capped()
+	m.skims = true
+	return x.readCapped(d, m) && !b.Overdrawn()
+}
+
+func (x *extract) readCapped(d Document, m *Meter) (valid bool) {
+	x.def, x.memoryCap = d.Schema()
+	def := x.def
+	if x.memoryCap != 0 {
+		m.mostHeld = min(m.mostHeld, x.memoryCap/growthCopies)
 	}
 	wanted := d.Wanted()
 	x.unwanted, x.foreign = !wanted && !m.Exceeded(), ""
 	valid = wanted && x.readFields(def, d, m) && (def.LanguageField == "" || x.readLanguage(def, d, m)) && !m.Exceeded()
 	x.held = m.uncap()
-	return valid && b.Spend(editWork*len(x.numbers))
+	return valid
 }
 
 // failures returns 1 for a refused document, unless the filter has refused it.
@@ -107,6 +125,15 @@ func (x *extract) failures() int {
 func (x *extract) release(b *work.Budget) {
 	b.Free(x.held)
 	x.held = 0
+}
+
+// close releases the last document, and keeps only a little scratch memory.
+func (x *extract) close(b *work.Budget) {
+	x.release(b)
+	clear(x.values[:cap(x.values)]) // they would keep old keys in memory
+	if cap(x.values) > maxKept || cap(x.vectors) > 64*maxKept {
+		*x = extract{}
+	}
 }
 
 func (x *extract) readFields(def *schema.Definition, d Document, m *Meter) (valid bool) {
@@ -126,7 +153,7 @@ func (x *extract) readFields(def *schema.Definition, d Document, m *Meter) (vali
 	}
 	if from := len(x.values); def.ScoreField != "" {
 		if x.values = d.AppendValues(x.values, len(def.Fields)); len(x.values) > from {
-			if score, ok := x.values[from].number(); ok && score >= 0 && score <= 1e9 {
+			if score, ok := x.values[from].AsNumber(); ok && score >= 0 && score <= 1e9 {
 				x.numbers = append(x.numbers, number{len(def.Fields), ordered(score)})
 			}
 		}
@@ -134,7 +161,8 @@ func (x *extract) readFields(def *schema.Definition, d Document, m *Meter) (vali
 	return true
 }
 
-func (v *Value) number() (float64, bool) {
+// AsNumber returns the value for a numeric field, and whether it is valid there.
+func (v *Value) AsNumber() (float64, bool) {
 	if v.Kind == Raw {
 		return schema.ParseNumber(string(v.Bytes[:min(len(v.Bytes), longestNumber)]))
 	}
@@ -150,7 +178,7 @@ func (x *extract) take(i int, f *schema.Field, v Value, m *Meter) (valid bool) {
 	case schema.Text, schema.Tag:
 		return (text || v.Kind == Boolean && f.Type == schema.Tag) && (f.NoIndex || m.split(v.Bytes))
 	case schema.Numeric:
-		n, ok := v.number()
+		n, ok := v.AsNumber()
 		x.numbers = append(x.numbers, number{i, ordered(n)})
 		return ok
 	case schema.Geo:

@@ -13,25 +13,74 @@ import (
 
 // An insertion into a graph takes too long for a write, and its result differs between members. So each member builds the graphs
 // of its HNSW fields beside the writes, from copies of the index between two commands. A graph is therefore always behind the tree
-// vectors, but in a known way, because no id is issued twice and its vectors never change: the graph has each vector up to some id
-// of each zone, and perhaps some that have left. A search scans the later ids, and drops those that have left (approximate.go).
+// vectors, but in a known way, because no id is issued twice: the graph has each vector up to some id of each zone, except for
+// revised ones, and perhaps some that have left. A search scans the later and the revised ids, and drops those that have left (approximate.go).
 
 // Graphs has a version of each graph of an index, and never changes. The zero value has none.
 type Graphs struct {
-	fields   []graph
-	removals uint64 // of the index that the builder has seen
-	vectors  int    // the length of its tree
-	done     bool   // the builder has left no work on that index
+	fields    []graph
+	removals  uint64  // of the index that the builder has seen
+	revisions uint64  // likewise
+	vectors   seq.Seq // likewise
+	done      bool    // the builder has left no work on that index
 }
 
 // GraphsAreEven reports whether a builder would have nothing to do.
 func (ix *Index) GraphsAreEven() bool {
-	return ix.Graphs.done && ix.Graphs.removals == ix.removals && ix.Graphs.vectors == ix.vectors.Len()
+	g := &ix.Graphs
+	return g.done && len(g.fields) == len(ix.Def.Fields) && g.removals == ix.removals && g.revisions == ix.revisions && g.vectors.Len() == ix.vectors.Len()
+}
+
+// of returns the graph of a field, which is empty until the builder has seen that field.
+func (g *Graphs) of(field int) *graph {
+	if field >= len(g.fields) {
+		return new(graph)
+	}
+	return &g.fields[field]
 }
 
 type graph struct {
 	*hnsw.Graph               // nil for another kind of field
 	through     [zones]uint64 // the number of ids whose vectors it has got
+	revised     []uint64      // those among them whose present vectors it lacks, ascending
+}
+
+// reaches reports whether an id is among the first ones of its zone.
+func reaches(through [zones]uint64, id uint64) bool {
+	zone := min(id>>zoneShift, laterZone)
+	return id-zone<<zoneShift <= through[zone]
+}
+
+// union returns the ids of two ascending lists, and changes neither.
+func union(a, b []uint64) []uint64 {
+	if len(b) == 0 {
+		return a
+	}
+	all := make([]uint64, 0, len(a)+len(b))
+	for _, id := range b {
+		n, found := slices.BinarySearch(a, id)
+		all = append(all, a[:n]...)
+		a = a[n:]
+		if !found {
+			all = append(all, id)
+		}
+	}
+	return append(all, a...)
+}
+
+// revised returns the ids that the graph of a field has got, but not with their present vectors. pace is that of [seq.Diff].
+func (ix *Index) revised(field int, pace func(bytes int) bool) []uint64 {
+	g := ix.Graphs.of(field)
+	if ix.Graphs.revisions == ix.revisions {
+		return g.revised
+	}
+	var recent []uint64
+	seq.Diff(&ix.Graphs.vectors, &ix.vectors, pace, func(d seq.Difference) {
+		if id, of := splitVectorKey(d.Key); d.InNext && of == field && reaches(g.through, id) {
+			recent = append(recent, id)
+		}
+	})
+	return union(g.revised, recent)
 }
 
 // The bounds of the parameters of a graph. That of the links belongs to the log format.
@@ -72,11 +121,9 @@ func splitVectorKey(key []byte) (id uint64, field int) {
 func (ix *Index) Backlog() (docs int) {
 	for i := range ix.Def.Fields {
 		if ix.Def.Fields[i].HasGraph() {
-			var g graph
-			if ix.Graphs.fields != nil {
-				g = ix.Graphs.fields[i]
-			}
+			g := ix.Graphs.of(i)
 			_, n := ix.later(g.through)
+			n += len(g.revised) + int(ix.revisions-ix.Graphs.revisions)
 			docs = max(docs, min(n, ix.Docs()))
 		}
 	}
@@ -92,6 +139,7 @@ type GraphBuilder struct {
 type fieldBuilder struct {
 	graph   *hnsw.Builder // nil for another kind of field
 	through [zones]uint64
+	revised []uint64 // as in graph, which shares the array
 }
 
 // NewGraphBuilder returns nil if a definition has no graph.
@@ -99,13 +147,17 @@ func NewGraphBuilder(def *schema.Definition) *GraphBuilder {
 	if !slices.ContainsFunc(def.Fields, func(f schema.Field) bool { return f.HasGraph() }) {
 		return nil
 	}
-	return &GraphBuilder{fields: make([]fieldBuilder, len(def.Fields))}
+	return new(GraphBuilder)
 }
 
 // Follow brings the graphs closer to an index that never changes, and is no older than the last one. It asks more after each
 // short step.
 func (b *GraphBuilder) Follow(ix *Index, more func() bool) Graphs {
-	b.remove(ix, more)
+	if len(b.fields) > 0 {
+		b.compare(ix, more)
+	}
+	b.vectors = ix.vectors
+	b.fields = append(b.fields, make([]fieldBuilder, len(ix.Def.Fields)-len(b.fields))...)
 	fields, done := make([]graph, len(b.fields)), true
 	for i := range b.fields {
 		own, f := &b.fields[i], &ix.Def.Fields[i]
@@ -119,28 +171,42 @@ func (b *GraphBuilder) Follow(ix *Index, more func() bool) Graphs {
 		for done && own.graph.Tidy() {
 			done = more()
 		}
-		fields[i] = graph{own.graph.Graph(), own.through}
+		fields[i] = graph{own.graph.Graph(), own.through, own.revised}
 	}
-	return Graphs{fields, ix.removals, ix.vectors.Len(), done}
+	return Graphs{fields, ix.removals, ix.revisions, ix.vectors, done}
 }
 
-// remove takes out all vectors that have left the index. That is quick, and more cannot end it.
-func (b *GraphBuilder) remove(ix *Index, more func() bool) {
-	if b.vectors.Len() > 0 {
-		seq.Diff(&b.vectors, &ix.vectors, func(int) bool { return true }, func(d seq.Difference) {
-			if id, field := splitVectorKey(d.Key); d.InOld && b.fields[field].graph != nil {
-				for v := range slices.Chunk(d.Old, vector.ElementBytes*ix.Def.Fields[field].Dimensions) {
-					b.fields[field].graph.Remove(id, v)
-				}
-				more()
-			}
-		})
+// compare takes out all vectors that have left the index, and notes the revised ones. That is quick, and more cannot end it.
+func (b *GraphBuilder) compare(ix *Index, more func() bool) {
+	revised := make([][]uint64, len(b.fields))
+	seq.Diff(&b.vectors, &ix.vectors, func(int) bool { return true }, func(d seq.Difference) {
+		id, field := splitVectorKey(d.Key)
+		if field >= len(b.fields) || b.fields[field].graph == nil {
+			return
+		}
+		for v := range slices.Chunk(d.Old, vector.ElementBytes*ix.Def.Fields[field].Dimensions) {
+			b.fields[field].graph.Remove(id, v)
+			more()
+		}
+		if d.InNext && reaches(b.fields[field].through, id) {
+			revised[field] = append(revised[field], id)
+		}
+	})
+	for field, ids := range revised {
+		b.fields[field].revised = union(b.fields[field].revised, ids)
 	}
-	b.vectors = ix.vectors
 }
 
-// add reports whether the graph has got all vectors of its field.
+// add gives the graph the vectors of its field, and returns true once it has all.
 func (b *fieldBuilder) add(ix *Index, field int, more func() bool) (done bool) {
+	f := &ix.Def.Fields[field]
+	for ; len(b.revised) > 0; b.revised = b.revised[1:] {
+		_, vectors, found := ix.vectors.Search(appendField(appendID(nil, b.revised[0]), field))
+		if found && !b.addDocument(b.revised[0], vectors, f, more) {
+			return false
+		}
+	}
+	b.revised = nil
 	rows, _ := ix.later(b.through)
 	for zone, r := range rows {
 		for _, e := range ix.vectors.Forward(r.from, r.to) {
@@ -148,20 +214,28 @@ func (b *fieldBuilder) add(ix *Index, field int, more func() bool) (done bool) {
 			if of != field {
 				continue
 			}
-			for v := range slices.Chunk(e.Value, vector.ElementBytes*ix.Def.Fields[field].Dimensions) {
-				if len(e.Value) < seq.LeafBytes { // it would keep each old version of a shared leaf in memory
-					v = bytes.Clone(v)
-				}
-				if !b.graph.Add(id, v) { // an earlier call has ended within this document
-					continue
-				}
-				if b.graph.Tidy(); !more() {
-					return false
-				}
+			if !b.addDocument(id, e.Value, f, more) {
+				return false
 			}
 			b.through[zone] = id - uint64(zone)<<zoneShift
 		}
 		b.through[zone] = ix.issued[zone]
+	}
+	return true
+}
+
+func (b *fieldBuilder) addDocument(id uint64, vectors []byte, f *schema.Field, more func() bool) (done bool) {
+	for v := range slices.Chunk(vectors, vector.ElementBytes*f.Dimensions) {
+		if len(vectors) < seq.LeafBytes { // it would keep each old version of a shared leaf in memory
+			v = bytes.Clone(v)
+		}
+		if !b.graph.Add(id, v) { // an earlier call has ended within this document
+			continue
+		}
+		b.graph.Tidy()
+		if !more() {
+			return false
+		}
 	}
 	return true
 }

@@ -1,8 +1,8 @@
 // Package index has the trees of one index, and answers queries from them.
 //
-// The definition and the keys determine each reply, and the trees only make it fast. Each member derives its own, and may build
-// them anew at a restart. So nothing that leaves this package may depend on the id of a document, on the cut of a list into
-// blocks or on the shape of a tree: no result, no order, no price and no count of memory.
+// The definition, the keys and their order (order.go) determine each reply, and the trees only make it fast. Each member derives its
+// own, and may build them anew at a restart. So nothing that leaves this package may depend on the id of a document, on the
+// cut of a list into blocks or on the shape of a tree: no result, no order, no price and no count of memory.
 //
 // All trees are sequences of package seq, so a copy of an [Index] is a snapshot:
 //
@@ -19,6 +19,7 @@
 package index
 
 import (
+	"cmp"
 	"encoding/binary"
 	"math"
 
@@ -31,8 +32,10 @@ import (
 // Index is the derived data of one definition.
 type Index struct {
 	Def *schema.Definition
+	// EarlierDef returns the definition of a document that lacks the last fields so far, or nil. It is nil if none does.
+	EarlierDef func(key []byte) *schema.Definition
 	// Born is the slot in which the scan began. Documents from before it come first in a reply, in the order of the key space.
-	// The others follow by the slot of their last change, and then by key.
+	// The others follow by the slot in which they have entered, and then by key. At level 0.3 they enter anew with each change.
 	Born uint64
 	// DocumentMemory caps the bytes that adding or removing one document may take. It is 0, for no cap, in an index of level 0.3.
 	DocumentMemory int
@@ -49,6 +52,15 @@ type Index struct {
 	docs, terms, blocks, stems, numbers, vectors seq.Seq
 	issued                                       [zones]uint64
 	removals                                     uint64 // of documents with vectors, so far
+	revisions                                    uint64 // vectors that documents have got after they had entered, so far
+}
+
+// defOf returns the definition that numbers the fields in the record of a key.
+func (ix *Index) defOf(key []byte) *schema.Definition {
+	if ix.EarlierDef == nil {
+		return ix.Def
+	}
+	return cmp.Or(ix.EarlierDef(key), ix.Def)
 }
 
 // Docs returns the number of documents.

@@ -53,7 +53,7 @@ func (x *extract) stemmed(def *schema.Definition) func(yield func([]byte) bool) 
 
 func (w *Writer) foreignTerms(visit func(term []byte)) {
 	var word []byte
-	for s := range w.x.stemmed(w.ix.Def) {
+	for s := range w.x.stemmed(w.x.def) {
 		for len(s) > 0 && w.budget.Pass(stemWork) {
 			word, s = text.Next(word[:0], s)
 			if w.ix.Def.StopWords.Has(word) {

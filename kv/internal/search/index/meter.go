@@ -13,7 +13,8 @@ const (
 	maxMemory = 256 << 20
 	maxText   = 32 << 20 // bytes of texts and tags
 
-	valueMemory = 48
+	valueMemory    = 48
+	skimmedPerWork = 32 // bytes of a text that is only compared
 )
 
 // Meter passes work and memory on to a budget, as long as they stay within caps. Until [Meter.Cap] it has none.
@@ -21,7 +22,8 @@ type Meter struct {
 	Budget *work.Budget
 
 	capped, exceeded bool
-	work, held, text int // work is the rest
+	work, held, text int  // work is the rest
+	skims            bool // texts count toward the caps, but the caller pays for those that it splits
 	mostValues       int
 	mostHeld         int
 }
@@ -47,8 +49,13 @@ func (m *Meter) allows(fits bool) bool {
 
 // Spend is [work.Budget.Spend] within the cap.
 func (m *Meter) Spend(work int) bool {
+	return m.Reserve(work) && m.Budget.Spend(work)
+}
+
+// Reserve counts work toward the cap without spending it.
+func (m *Meter) Reserve(work int) bool {
 	m.work -= work
-	return m.allows(m.work >= 0) && m.Budget.Spend(work)
+	return m.allows(m.work >= 0)
 }
 
 // Hold is [work.Budget.Hold] within the cap.
@@ -76,7 +83,20 @@ func (m *Meter) Append(dst []Value, v Value) []Value {
 // split pays for a text that will be cut into words or tags.
 func (m *Meter) split(text []byte) bool {
 	m.text += len(text)
-	return m.allows(m.text <= maxText) && m.Spend(byteWork*len(text))
+	if !m.allows(m.text <= maxText) || !m.Reserve(byteWork*len(text)) {
+		return false
+	}
+	if m.skims {
+		return m.Budget.Spend(len(text) / skimmedPerWork)
+	}
+	return m.Budget.Spend(byteWork * len(text))
+}
+
+// Release ends the caps, frees the memory that was held under them, and returns its size.
+func (m *Meter) Release() (held int) {
+	held = m.uncap()
+	m.Budget.Free(held)
+	return held
 }
 
 // uncap ends the caps, and returns the memory that was held under them.

@@ -58,8 +58,8 @@ func (ix *Index) SavedBytes() (n int64) {
 	return n
 }
 
-// Loader restores an index from its chunks. It checks that the trees are well formed, and that they have exactly the present version of
-// each key. For the terms of a document it relies on the checksums of the snapshot.
+// Loader restores an index from its chunks. It checks that the trees are well formed, and that they have exactly the present keys
+// in their order. For the terms of a document it relies on the checksums of the snapshot.
 //
 // The calls have this order: Read for each chunk, Begin, Find for each key, AddVectors for each document if the schema has any, End.
 // A successful HasExactly replaces the calls of Find.
@@ -72,7 +72,8 @@ type Loader struct {
 	ix     Index
 	writer Writer
 	ids    idSet
-	sum    uint64            // of the hashes of each key with its slot
+	order  *Order            // nil if each document has the slot of its key's last change
+	sum    uint64            // of [Loader.hash] for all documents
 	byKey  map[uint64]uint64 // the ids by these hashes; nil before Find
 	found  int
 }
@@ -111,14 +112,15 @@ func (l *Loader) Read(chunk []byte) {
 }
 
 // Begin checks the saved trees, and derives the numbers, the stems and the totals. The budget must be unlimited.
-func (l *Loader) Begin(b *work.Budget) {
+func (l *Loader) Begin(b *work.Budget, order *Order) {
+	l.order = order
 	ix := &l.ix
 	for i, tree := range ix.saved() {
 		*tree = l.trees[i].Seq()
 	}
 	l.writer.Begin(ix, b)
 	l.writer.vectors = ix.vectors.Insert(0, nil)
-	if l.refused || !l.expect(l.takeDocs() && l.takeTerms()) {
+	if l.refused || !l.expect(l.takeDocs() && l.hasOrder() && l.takeTerms()) {
 		return
 	}
 	numbers := ix.numbers.Insert(0, nil)
@@ -143,12 +145,41 @@ func (l *Loader) takeDocs() (valid bool) {
 			return false
 		}
 		ix.issued[zone], latest = id-uint64(zone)<<zoneShift, r.slot
-		l.sum += xxh3.HashSeed(r.key, r.slot)
+		l.sum += l.hash(r.key, r.slot)
+		w.x.def = ix.defOf(r.key)
 		l.ids.add(id)
 		w.count(1, &r, 0)
 		w.gatherNumbers(id, r.key)
 	}
 	return true
+}
+
+// hash returns a value in which a document and its key agree.
+func (l *Loader) hash(key []byte, slot uint64) uint64 {
+	if l.order != nil {
+		return xxh3.Hash(key)
+	}
+	return hashWithSlot(key, slot)
+}
+
+// hashWithSlot spreads the slot first, because XXH3 gives similar short keys equal hashes under similar seeds.
+func hashWithSlot(key []byte, slot uint64) uint64 { return xxh3.HashSeed(key, slot*0x9e3779b97f4a7c15) }
+
+// hasOrder reports whether the documents have the slots that the state gives them.
+func (l *Loader) hasOrder() bool {
+	if l.order == nil {
+		return true
+	}
+	var sum uint64
+	for key, slot := range l.order.All {
+		sum += hashWithSlot(key, slot)
+	}
+	for slot, keys := range l.ix.keysBySlot {
+		for _, key := range keys {
+			sum -= hashWithSlot(key, slot)
+		}
+	}
+	return sum == 0
 }
 
 // parseRecord is [readRecord] for any bytes. It makes the numbers those of the writer's present document.
@@ -230,7 +261,7 @@ func (l *Loader) checkBlock(block []byte, words bool, above uint64) (docs int, l
 func (l *Loader) HasExactly(keys iter.Seq2[[]byte, uint64]) bool {
 	n, sum := 0, uint64(0)
 	for key, slot := range keys {
-		n, sum = n+1, sum+xxh3.HashSeed(key, slot)
+		n, sum = n+1, sum+l.hash(key, slot)
 	}
 	if sum == l.sum {
 		l.found = n
@@ -247,11 +278,12 @@ func (l *Loader) Find(key []byte, slot uint64, open func() Document) (id uint64)
 		l.byKey = make(map[uint64]uint64, l.ix.Docs())
 		for _, e := range l.ix.docs.Forward(0, l.ix.Docs()) {
 			r := readRecord(e.Value)
-			l.byKey[xxh3.HashSeed(r.key, r.slot)] = idAtEnd(e.Key)
+			l.byKey[l.hash(r.key, r.slot)] = idAtEnd(e.Key)
 		}
+		l.expect(len(l.byKey) == l.ix.Docs())
 	}
 	w := &l.writer
-	if id = l.byKey[xxh3.HashSeed(key, slot)]; id != 0 {
+	if id = l.byKey[l.hash(key, slot)]; id != 0 {
 		l.found++
 	} else if l.expect(!w.read(open())) {
 		l.ix.Failures += w.x.failures()
@@ -261,7 +293,7 @@ func (l *Loader) Find(key []byte, slot uint64, open func() Document) (id uint64)
 
 // AddVectors takes the vectors of a document, which would double the size of a snapshot. The ids must ascend.
 func (l *Loader) AddVectors(id uint64, d Document) {
-	if w := &l.writer; !l.refused && l.expect(w.x.read(&l.ix, d, w.budget)) {
+	if w := &l.writer; !l.refused && l.expect(w.x.read(d, w.budget)) {
 		w.addVectors(id)
 	}
 }

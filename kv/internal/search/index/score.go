@@ -81,7 +81,7 @@ func (s *search) weigh(hits []hit) {
 		h, own := &hits[i], def.Score
 		if def.ScoreField != "" {
 			r := docs.get(h.id)
-			if score, found := r.number(len(def.Fields), nil); found {
+			if score, found := r.number(len(s.ix.defOf(r.key).Fields), nil); found {
 				own = score
 			}
 		}

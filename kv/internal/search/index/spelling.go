@@ -12,6 +12,11 @@ import (
 
 func (ix *Index) builtAtThird() bool { return ix.DocumentMemory == 0 }
 
+// HasOutdatedTerms reports whether a new index would give some documents other terms.
+func (ix *Index) HasOutdatedTerms() bool {
+	return ix.builtAtThird() && (ix.Def.Language == text.Russian || ix.Def.LanguageField != "")
+}
+
 // SplitsChinese reports whether the terms of Chinese text are its [text.Parts]. That holds for all documents if any may be
 // Chinese, so that a query needs no language.
 func (ix *Index) SplitsChinese() bool {

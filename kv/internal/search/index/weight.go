@@ -22,20 +22,21 @@ const (
 )
 
 // Accepts reports whether the index would take a document.
-func (w *Writer) Accepts(d Document) bool { return w.budget.Spend(docWork) && w.read(d) }
+func (w *Writer) Accepts(d Document) bool {
+	return w.budget.Spend(docWork) && w.x.skim(d, w.budget) && w.withinCap()
+}
 
 // read makes d the present document. It returns false if d stays out of the index, or if the budget is overdrawn.
-func (w *Writer) read(d Document) bool {
-	if !w.x.read(w.ix, d, w.budget) {
-		return false
-	}
-	return w.ix.DocumentMemory == 0 || w.fits() && !w.budget.Overdrawn()
+func (w *Writer) read(d Document) bool { return w.x.read(d, w.budget) && w.withinCap() }
+
+func (w *Writer) withinCap() bool {
+	return w.x.memoryCap == 0 || w.fits() && !w.budget.Overdrawn()
 }
 
 // fits weighs the present document. Only a long text needs a count of its terms.
 func (w *Writer) fits() bool {
-	x, def := &w.x, w.ix.Def
-	free := w.ix.DocumentMemory - growthCopies*x.held - numberPeak*len(x.numbers) - x.vectorBytes(def)
+	x, def := &w.x, w.x.def
+	free := x.memoryCap - growthCopies*x.held - numberPeak*len(x.numbers) - x.vectorBytes(def)
 	text := x.textBytes(def)
 	mostTerms := text + len(x.values) + len(def.Fields)
 	if termPeak*mostTerms <= free {
@@ -61,7 +62,7 @@ func (w *Writer) termsFit(free int) bool {
 			w.budget.Spend(nextWork)
 		}
 	}
-	for field := range w.ix.Def.Fields {
+	for field := range w.x.def.Fields {
 		seen = map[uint64]struct{}{}
 		w.fieldTerms(field, count)
 	}
@@ -78,12 +79,17 @@ func (w *Writer) termsFit(free int) bool {
 // textBytes returns the size of the values that are split into terms.
 func (x *extract) textBytes(def *schema.Definition) (n int) {
 	for i := range def.Fields {
-		if f := &def.Fields[i]; f.NoIndex || f.Type != schema.Text && f.Type != schema.Tag {
-			continue
-		}
-		for _, v := range x.of(i) {
-			n += len(v.Bytes)
-		}
+		n += x.fieldText(i)
+	}
+	return n
+}
+
+func (x *extract) fieldText(field int) (n int) {
+	if f := &x.def.Fields[field]; f.NoIndex || f.Type != schema.Text && f.Type != schema.Tag {
+		return 0
+	}
+	for _, v := range x.of(field) {
+		n += len(v.Bytes)
 	}
 	return n
 }

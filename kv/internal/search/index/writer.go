@@ -31,8 +31,10 @@ type Writer struct {
 	// While an empty index is loaded:
 	docs, vectors *seq.Builder
 
-	x               extract
-	touched         []int // runs of the present field
+	x               extract // the present document
+	old             extract // its previous version, during an update
+	changed         []bool  // by field, whether the two differ
+	touched         []int   // runs of the present field
 	term, key, room []byte
 }
 
@@ -61,10 +63,10 @@ func (w *Writer) BeginLoad(ix *Index, b *work.Budget) {
 // End completes the changes.
 func (w *Writer) End() {
 	w.flush()
-	w.x.release(w.budget)
-	clear(w.x.values[:cap(w.x.values)]) // they would keep old keys in memory
-	if cap(w.x.values) > maxKept || cap(w.x.vectors)+cap(w.term)+cap(w.room) > 64*maxKept {
-		w.x, w.term, w.key, w.room = extract{}, nil, nil, nil
+	w.x.close(w.budget)
+	w.old.close(w.budget)
+	if cap(w.term)+cap(w.room) > 64*maxKept {
+		w.term, w.key, w.room = nil, nil, nil
 	}
 	w.ix, w.budget = nil, nil
 }
@@ -123,7 +125,7 @@ func (w *Writer) addVectors(id uint64) {
 func (w *Writer) gatherNumbers(id uint64, key []byte) {
 	ix := w.ix
 	for _, n := range w.x.numbers {
-		if searchable(ix.Def, n.field) {
+		if searchable(w.x.def, n.field) {
 			w.numbers[n.field] = appendPair(w.numbers[n.field], pair{n.value, id})
 		}
 	}
@@ -183,16 +185,23 @@ func (w *Writer) countVectors(sign int) {
 
 // gather adds the terms of the present document to the batch, sets the lengths of its record, and returns the number of terms.
 func (w *Writer) gather(id uint64, r *record) (terms int) {
-	def := w.ix.Def
-	for i := range def.Fields {
-		w.fieldTerms(i, w.touch)
-		terms += w.endField(id, i, len(w.x.of(i)) > 0 && def.Fields[i].Type == schema.Text, r)
+	for i := range w.x.def.Fields {
+		terms += w.gatherField(id, i, r)
 	}
-	if w.x.foreign != "" {
-		w.foreignTerms(w.touch)
-		terms += w.endField(id, 0, false, r)
+	return terms + w.gatherForeign(id, r)
+}
+
+func (w *Writer) gatherField(id uint64, field int, r *record) (terms int) {
+	w.fieldTerms(field, w.touch)
+	return w.endField(id, field, len(w.x.of(field)) > 0 && w.x.def.Fields[field].Type == schema.Text, r)
+}
+
+func (w *Writer) gatherForeign(id uint64, r *record) (terms int) {
+	if w.x.foreign == "" {
+		return 0
 	}
-	return terms
+	w.foreignTerms(w.touch)
+	return w.endField(id, 0, false, r)
 }
 
 // fieldTerms calls visit for each occurrence of a term in a field of the present document.
@@ -280,9 +289,7 @@ func (w *Writer) endField(id uint64, field int, words bool, doc *record) (terms 
 			terms++
 		}
 		if words {
-			if r.block = binary.AppendUvarint(r.block, 2*uint64(field)+min(r.count-1, 1)); r.count > 1 {
-				r.block = binary.AppendUvarint(r.block, r.count)
-			}
+			r.block = frequency{uint64(field), r.count}.append(r.block)
 			r.weight += weight * r.count
 			doc.length, doc.most = doc.length+weight*r.count, max(doc.most, r.weight)
 		}

@@ -328,6 +328,11 @@ func (d *Definition) Extend(fields [][]byte) (*Definition, error) {
 	return Parse(append(d.ScanningWords(), fields...))
 }
 
+// Extends reports whether the definition begins with the fields of another one.
+func (d *Definition) Extends(other *Definition) bool {
+	return len(other.Fields) <= len(d.Fields) && slices.Equal(other.Fields, d.Fields[:len(other.Fields)])
+}
+
 // ScanningWords returns the words without SKIPINITIALSCAN.
 func (d *Definition) ScanningWords() (words [][]byte) {
 	w, scratch := NewWords(d.Words), new(Definition)
