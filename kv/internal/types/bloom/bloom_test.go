@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/collector"
 	"diskv/internal/golden"
 	"diskv/internal/rdb"
 	"diskv/internal/release"
@@ -200,4 +201,33 @@ func TestTheCountOfItemsSaturates(t *testing.T) {
 	m.Expect("BF.ADD k a", "#t", "BF.CARD k", ":4611686018427387903")
 	require.NoError(t, m.Store.CheckCollections())
 	require.Equal(t, "+OK\r\n", m.RestoreKey("copy", m.Dump("k")))
+}
+
+func TestBitsAreSetInPlace(t *testing.T) {
+	const items = 2000
+	m := machine(t)
+	m.Expect("FT.CREATE i SCHEMA t TAG", "OK", "BF.RESERVE f 0.001 1000000", "OK")
+	add := func(prefix string) (allocated int) {
+		args := kvtest.Args(t, "BF.MADD f")
+		for i := range items {
+			args = append(args, fmt.Append(nil, prefix, i))
+		}
+		command := (&kv.Command{Args: args}).Append(nil)
+		before := collector.ReadHeap().Allocated
+		m.Store.Apply(nil, command)
+		return int(collector.ReadHeap().Allocated - before)
+	}
+	add("a")
+	add("b")
+	require.Less(t, add("c"), 200*items)
+
+	want := chunks(m, "f")
+	m.Store.LimitWorkingMemory(16 << 20)
+	m.Expect(`EVAL "for i = 1, 100 do redis.call('BF.ADD', 'f', i) end string.rep('x', 1e8)" 0`, "OOM", "COPY f copy", "1")
+	add("d")
+	require.Equal(t, want, chunks(m, "copy"), "neither undone nor later bits")
+	image := m.Store.Image()
+	records := kvtest.Records(t, image)
+	add("e")
+	require.Equal(t, records, kvtest.Records(t, image))
 }

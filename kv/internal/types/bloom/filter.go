@@ -49,7 +49,8 @@ func (h *header) bitmap(entries seq.Seq, layer, from, to int, spend func(work in
 type filter struct {
 	draft.Collection
 	header
-	dirty map[int][]byte // by the index of the entry
+	dirty   map[int][]byte // by the index of the entry
+	bitsSet int            // in place
 }
 
 // open returns the filter of the first key. It has no layers for an absent key, and after WRONGTYPE.
@@ -147,6 +148,7 @@ func (f *filter) has(p probes) bool {
 // add reports whether the item is new. After a refusal it has changed nothing.
 func (f *filter) add(item []byte) (added bool, refusal string) {
 	p := probesOf(f.C, item)
+	f.prefetch(p)
 	if f.has(p) || !f.C.Going() {
 		return false, ""
 	}
@@ -164,7 +166,12 @@ func (f *filter) add(item []byte) (added bool, refusal string) {
 	l := &f.layers[len(f.layers)-1]
 	for i := range l.hashes {
 		page, at, mask := p.bit(l, i)
-		f.writable(f.Len() - l.pages() + page)[at] |= mask
+		page += f.Len() - l.pages()
+		if f.setsInPlace() {
+			f.setBit(page, at, mask)
+		} else {
+			f.writable(page)[at] |= mask
+		}
 	}
 	l.items++
 	f.items = min(f.items+1, maxItems) // a loaded header may claim any number
@@ -197,7 +204,17 @@ func (f *filter) save(event string) {
 			f.C.Budget.Free(len(f.dirty[index]))
 			delete(f.dirty, index)
 		}
-		f.Splice(0, 1, seq.Entry{Value: f.append(make([]byte, 0, headerBytes+len(f.layers)*layerBytes))})
+		f.saveHeader()
+	} else if f.bitsSet > 0 {
+		f.saveHeader()
 	}
 	f.Save(event)
+}
+
+func (f *filter) saveHeader() {
+	encoded := f.append(make([]byte, 0, headerBytes+len(f.layers)*layerBytes))
+	stored := f.bitsSet > 0 && f.overwriteHeader(encoded)
+	if !stored {
+		f.Splice(0, 1, seq.Entry{Value: encoded})
+	}
 }

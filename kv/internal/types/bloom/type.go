@@ -2,7 +2,7 @@
 //
 // A filter moves between Redis and diskv as its bits, without its items. With another hash or another size it
 // would then deny items that it has taken. So hashes, sizes and growth are exactly those of Redis. The bits lie
-// in pages of one leaf, and an item costs a page for each hash function, whatever the size of the filter.
+// in pages of one leaf, and an item touches a page for each hash function, whatever the size of the filter.
 //
 // Valkey's filters hash differently, and have their own type bloomfltr, which diskv lacks.
 package bloom
