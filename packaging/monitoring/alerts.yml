@@ -227,6 +227,14 @@ groups:
           summary: "Group {{ $labels.group }} of {{ $labels.job }} has paused a search index at its memory limit, so its searches fail."
           description: Delete keys, raise --max-memory on every member, or drop the index.
 
+      - alert: DiskvDocumentsLeftOut
+        expr: max by (job, group, db, index) (diskv_search_index_failures) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Searches in the index {{ $labels.index }} of group {{ $labels.group }} of {{ $labels.job }} miss {{ $value }} documents."
+          description: Compare the documents with the schema in FT.INFO. A field has a value of the wrong type, or a document is too large.
+
       # Every kind without a rule of its own, also those of later releases.
       - alert: DiskvFinding
         expr: |

@@ -28,7 +28,9 @@ func (m *Monitor) httpServer() *http.Server {
 	mux.HandleFunc("GET /livez", m.livez)
 	mux.HandleFunc("GET /healthz", m.livez)
 	mux.HandleFunc("GET /readyz", m.readyz)
-	mux.Handle("GET /metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{}))
+	mux.HandleFunc("GET /metrics", func(w http.ResponseWriter, r *http.Request) {
+		promhttp.HandlerFor(prometheus.Gatherers{registry, m.indexMetrics(r)}, promhttp.HandlerOpts{}).ServeHTTP(w, r)
+	})
 	handlePprof(mux, m.node.Options().Pprof)
 	quiet := slog.NewLogLogger(m.node.Logger().Handler(), slog.LevelDebug) // anybody can cause failed handshakes at will
 	return &http.Server{

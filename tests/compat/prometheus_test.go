@@ -84,6 +84,8 @@ func TestEachAlertFiresForItsFaultOnly(t *testing.T) {
 		{"MemoryNearlyFull", found("memory_full")},
 		{"MemoryNearlyFull", series{"diskv_memory_used_bytes": "95x70"}},
 		{"IndexesPaused", found("indexes_paused")},
+		{"", series{"diskv_search_index_failures": "0x70"}},
+		{"DocumentsLeftOut", series{"diskv_search_index_failures": "7x70"}},
 		{"WayBackClosed", found("way_back_closed")},
 		{"Finding", found("snapshot_fails")},
 		{"ArchiveFails", found("archive_fails")},
