@@ -189,7 +189,7 @@ bench-memory: $(VALKEY_DIR) ## write the table of memory per key in docs/perform
 bench-restart: $(VALKEY_DIR) ## write the table of loading and restarting in docs/performance.md: diskv and Valkey
 	$(COMPARE) --restart 10000000
 
-bench-search: $(REDIS8_DIR) ## measure an index of a million documents, and HNSW beside the vector sets of Redis
+bench-search: $(REDIS8_DIR) ## measure an index of a million documents, a mixed load on it, and HNSW beside the vector sets of Redis
 	REDIS8_DIR=$(REDIS8_DIR) $(PROGRESS) $(GO) test ./tests/bench -run '^$$' -bench 'Documents|Vectors' -benchtime 1x -timeout 30m
 
 # $(call conda,PACKAGE,VARIABLE) installs a package into the target directory.
