@@ -89,11 +89,12 @@ type Conn struct {
 	heard             atomic.Int64 // latest read, in ns since since
 	bytesIn, bytesOut atomic.Int64
 	closed            atomic.Bool // by this member
+	released          chan struct{}
 }
 
 // NewConn returns the connection for an accepted socket, or for TLS on top of it. first holds the bytes that were already read.
 func (p *Pool) NewConn(socket net.Conn, first []byte) *Conn {
-	c := &Conn{pool: p, socket: socket, number: p.opened.Add(1), since: time.Now()}
+	c := &Conn{pool: p, socket: socket, number: p.opened.Add(1), since: time.Now(), released: make(chan struct{})}
 	c.raw = host.SocketOf(transport.Socket(socket))
 	_ = c.raw.Control(func(fd uintptr) { c.fd = int(fd) })
 	c.addr, c.laddr = addresses(socket)
@@ -120,7 +121,7 @@ const pollAfter = 2
 // Serve answers commands until the client disconnects, the service quits, or the pool stops.
 func (c *Conn) Serve() {
 	c.pool.register(c)
-	for !c.quitting {
+	for !c.quitting && !c.Closed() {
 		if !c.peek() {
 			if c.service.WantsMore() && c.In.gather() {
 				continue
@@ -159,7 +160,11 @@ func (c *Conn) Release() {
 	c.Out.SetUnsent(0)
 	c.Out.pushes.Close()
 	c.Out.unlockWriter()
+	close(c.released)
 }
+
+// Released returns a channel that closes when the last command of the connection has ended.
+func (c *Conn) Released() <-chan struct{} { return c.released }
 
 // peek gives the service a command from the arrived bytes, unless it has one. It returns false without any, and never blocks.
 func (c *Conn) peek() bool {
@@ -197,4 +202,4 @@ func (c *Conn) Closed() bool { return c.closed.Load() }
 
 // Gone reports whether either side has closed the connection, even if unread bytes
 // remain.
-func (c *Conn) Gone() bool { return c.raw.HungUp() }
+func (c *Conn) Gone() bool { return c.In.ended.Load() || c.raw.HungUp() }

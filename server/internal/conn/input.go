@@ -1,7 +1,6 @@
 package conn
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -62,16 +61,20 @@ var errQueryBuffer = errors.New("the command exceeds client-query-buffer-limit, 
 // Input reads a connection on the client's goroutine. A client may be silent for any time
 // between two commands, but not in the middle of one.
 type Input struct {
-	conn      *Conn
-	pool      *Pool
-	reader    *resp.CommandReader
-	queued    int          // memory of the commands that the service keeps for a transaction
-	timed     bool         // a deadline is set
-	held      atomic.Int64 // this client's part of partialCommands.total
-	since     time.Time    // start of the current command's part in held; zero: none
-	fresh     int          // bytes of a long command since its last progress
-	overdrawn bool         // this client has the overdraft
-	ahead     net.Buffers  // see readAhead; it counts in partialCommands.total
+	conn               *Conn
+	pool               *Pool
+	reader             *resp.CommandReader
+	queued, queuedArgs int          // memory of the commands of an open transaction, and the bytes of their arguments
+	timed              bool         // a deadline is set
+	held               atomic.Int64 // this client's part of partialCommands.total
+	since              time.Time    // start of the current command's part in held; zero: none
+	fresh              int          // bytes of a long command since its last progress
+	overdrawn          bool         // this client has the overdraft
+	ahead              net.Buffers  // see readAhead; it counts in partialCommands.total
+
+	aheadBytes atomic.Int64 // of ahead
+	watching   bool         // WatchEnd reads the socket
+	ended      atomic.Bool  // it has found the end, or has given up on the client
 
 	buffered atomic.Int64 // bytes of further commands while the goroutine waits
 	reading  atomic.Bool  // the goroutine waits for bytes
@@ -106,6 +109,7 @@ func (in *Input) Read(b []byte) (int, error) {
 		if len(in.ahead) > 0 {
 			n, _ := in.ahead.Read(b)
 			in.pool.partial.total.Add(-int64(n))
+			in.aheadBytes.Add(-int64(n))
 			return n, nil
 		}
 		in.buffered.Store(int64(in.reader.Buffered()))
@@ -148,54 +152,6 @@ func (in *Input) Arrives(within time.Duration) bool {
 	return in.conn.socket.SetReadDeadline(time.Now().Add(within)) == nil && in.reader.Fill(countedReader{in.conn}) == nil
 }
 
-// readAhead reads commands into memory while a write waits for the client, until stop is
-// called. Many libraries send a whole pipeline before they read a reply. Both sides would
-// otherwise wait for each other.
-func (in *Input) readAhead() (stop func()) {
-	all, done := &in.pool.partial, make(chan struct{})
-	_ = in.conn.socket.SetReadDeadline(time.Time{})
-	in.timed = true
-	timer := time.AfterFunc(20*time.Millisecond, func() {
-		defer close(done)
-		for buf := make([]byte, 16<<10); all.total.Load() < all.limit()/2; {
-			n, err := io.ReadFull(in.conn.socket, buf)
-			if n > 0 {
-				in.ahead = append(in.ahead, bytes.Clone(buf[:n]))
-				all.total.Add(int64(n))
-				in.conn.countRead(n)
-			}
-			if err != nil {
-				return
-			}
-		}
-	})
-	return func() {
-		if !timer.Stop() {
-			_ = in.conn.socket.SetReadDeadline(time.Now())
-			<-done
-		}
-	}
-}
-
-// WatchEnd calls ended when either side closes the connection, when the server stops, or at
-// the latest in stop. It reads nothing.
-func (in *Input) WatchEnd(ended func()) (stop func()) {
-	done := make(chan struct{})
-	_ = in.conn.socket.SetReadDeadline(time.Time{})
-	in.timed = true
-	go func() {
-		defer close(done)
-		if !in.pool.stopping.Load() { // checked last, as in Read
-			in.conn.raw.AwaitHangUp()
-		}
-		ended()
-	}()
-	return func() {
-		_ = in.conn.socket.SetReadDeadline(time.Now())
-		<-done
-	}
-}
-
 // drain drops input for a short time after the last reply. Closing a socket with unread bytes
 // resets the connection, and the client could lose that reply.
 func (in *Input) drain() {
@@ -223,7 +179,7 @@ func (in *Input) admit() error {
 		in.Release()
 		return nil
 	}
-	if int64(in.reader.Held()) > in.pool.Settings.QueryBuffer.Load() && !in.conn.service.Traits().Link {
+	if in.exceedsLimit(0) {
 		in.pool.Traffic.OversizedInputs.Add(1)
 		return errQueryBuffer
 	}
@@ -282,8 +238,16 @@ func (in *Input) KeepTurn() {
 	}
 }
 
-// SetQueued records the memory of the commands that the service keeps for a transaction.
-func (in *Input) SetQueued(bytes int) { in.queued = bytes }
+// SetQueued records the memory of the commands that the service keeps for a transaction, and the bytes of their arguments.
+func (in *Input) SetQueued(memory, args int) {
+	in.queued = memory
+	in.queuedArgs = args
+}
+
+// exceedsLimit reports whether the input that has not been executed exceeds client-query-buffer-limit with further bytes.
+func (in *Input) exceedsLimit(further int64) bool {
+	return int64(in.reader.Held()+in.queuedArgs)+further > in.pool.Settings.QueryBuffer.Load() && !in.conn.service.Traits().Link
+}
 
 // SetWaiting shows the unread commands in CLIENT LIST while the service waits.
 func (in *Input) SetWaiting(waiting bool) {

@@ -196,7 +196,7 @@ func (p *Pool) evictClients() {
 	clients, memory, total := p.all(), make(map[*Conn]int64), int64(0)
 	for _, c := range clients {
 		if !c.service.Traits().NoEvict {
-			memory[c] = c.In.held.Load() + c.Out.unsent.Load() + c.Out.pushes.Bytes()
+			memory[c] = c.In.held.Load() + c.In.aheadBytes.Load() + c.Out.unsent.Load() + c.Out.pushes.Bytes()
 			total += memory[c]
 		}
 	}

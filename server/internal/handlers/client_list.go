@@ -4,6 +4,7 @@ import (
 	"iter"
 	"slices"
 	"strings"
+	"time"
 
 	"diskv/internal/resp"
 	"diskv/server/internal/clientlist"
@@ -52,14 +53,17 @@ func clientKill(c *Client, args [][]byte) {
 		return
 	}
 	var n int64
+	var killed []*Client
 	for o := range neighbours(c, filter) {
 		n++
 		if o == c {
 			c.conn.Quit() // after the reply
 		} else {
 			o.conn.HangUp()
+			killed = append(killed, o)
 		}
 	}
+	awaitEnd(killed)
 	if oneID := len(args) == 4 && filter["ID"] != nil; n == 0 || !oneID {
 		for _, reply := range askOthers(c, args) {
 			n += reply.Int + int64(boolInt(reply.Kind == resp.KindSimple))
@@ -97,6 +101,21 @@ func neighbours(c *Client, filter clientlist.Filter) iter.Seq2[*Client, *clientl
 			if info := o.session.Info(); filter.Includes(info) && !yield(o, info) {
 				return
 			}
+		}
+	}
+}
+
+// killPatience limits the wait of CLIENT KILL for commands that have begun. A group without a leader cannot end them.
+const killPatience = 200 * time.Millisecond
+
+// awaitEnd waits for killed clients, so that no write of theirs appears after the reply to CLIENT KILL.
+func awaitEnd(killed []*Client) {
+	late := time.After(killPatience)
+	for _, c := range killed {
+		select {
+		case <-c.conn.Released():
+		case <-late:
+			return
 		}
 	}
 }

@@ -67,6 +67,7 @@ type Conn interface {
 	HangUp()
 	Closed() bool
 	Gone() bool
+	Released() <-chan struct{}
 }
 
 // Client is one connection as the handlers see it.

@@ -83,6 +83,10 @@ func awaitFollowers(c *Client, want int64, timeout time.Duration) (n int64, ok b
 		}
 		return !ok || n >= want || c.session.InExec // as in Redis, nothing waits in a transaction
 	})
+	if ok && n < want && !c.session.InExec && c.conn.Gone() { // the commands behind WAIT may rely on it
+		c.conn.Quit()
+		return 0, false
+	}
 	if !ok {
 		c.fail("ERR WAIT cannot be used with replica instances. Please also note that since Redis 4.0 if a replica is configured to be writable" +
 			" (which is not the default) writes to replicas are just local and are not propagated.")

@@ -153,6 +153,12 @@ const maxHeld = 64 << 20
 // submit passes the batch to the replica.
 func (b *batch) submit(r *replica.Replica) {
 	b.left, b.replyBytes = len(b.reqs), 0
+	if b.killed() { // while the batch was on its way, or parked
+		for i := range b.reqs {
+			b.reqs[i].Finish(replica.Reply{Outcome: replica.Deferred})
+		}
+		return
+	}
 	unsent := &b.member.unsent
 	if b.held > 0 && unsent.overdrawn() {
 		unsent.parked = append(unsent.parked, b)

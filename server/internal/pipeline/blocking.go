@@ -65,7 +65,7 @@ func (e *executor) waits(cmd *command.Command) bool {
 func (e *executor) block(req *command.Request) {
 	e.conn.DelayPolling()
 	e.finishBatch()
-	if e.conn.Quitting() {
+	if e.conn.Quitting() || e.killed() {
 		return
 	}
 	if e.replies.halts(req) {

@@ -89,6 +89,9 @@ func (e *executor) finishBatch() {
 	}
 	defer b.reset()
 	submitted := e.conn.TakeSubmitted()
+	if e.killed() {
+		return
+	}
 	e.out.LockWriter()
 	if b.kind == forwards {
 		e.replies.letPushesPass()
@@ -102,7 +105,7 @@ func (e *executor) finishBatch() {
 		e.publish(b)
 		return
 	}
-	for start := e.out.Len(); !e.conn.Quitting(); submitted = false {
+	for start := e.out.Len(); !e.conn.Quitting() && !e.killed(); submitted = false {
 		if !submitted && !e.awaitBatch() {
 			for i := range b.reqs {
 				b.reqs[i].Stats.Reject()

@@ -100,7 +100,7 @@ func (p *Pipeline) awaitUnpause(cmd *command.Command) bool {
 		return resumed
 	})
 	p.out.LockWriter()
-	if !resumed {
+	if !resumed || p.conn.Gone() {
 		p.conn.Quit()
 	}
 	return !p.conn.Quitting()

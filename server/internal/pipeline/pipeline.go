@@ -40,6 +40,10 @@ type client struct {
 	session *session.Session
 }
 
+// killed reports whether this member has closed the connection, so that no further command may begin. A MIGRATE
+// that has begun still ends, or a key would stay at both servers.
+func (c *client) killed() bool { return c.conn.Closed() && !c.session.Migrating }
+
 // Pipeline is the [conn.Service] of one client.
 type Pipeline struct {
 	client
@@ -108,7 +112,7 @@ func (p *Pipeline) Do() {
 	if p.executor.resuming.Load() {
 		p.executor.resuming.Store(false)
 	}
-	p.conn.In.SetQueued(p.session.Tx.Memory())
+	p.conn.In.SetQueued(p.session.Tx.Memory(), p.session.Tx.ArgBytes)
 	*cmd = command.Command{}
 }
 
@@ -157,6 +161,9 @@ func (p *Pipeline) Traits() conn.Traits {
 func (p *Pipeline) runHandler(cmd *command.Command) {
 	p.conn.DelayPolling()
 	p.executor.finishBatch()
+	if p.killed() {
+		return
+	}
 	p.answer(cmd)
 	p.log.trace(cmd)
 	p.session.Show()

@@ -201,3 +201,14 @@ func TestOrdinaryCommandsAllocateNothing(t *testing.T) {
 		}
 	})
 }
+
+func TestNothingBeginsAfterAKill(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		w.send("SET k 1")
+		w.conn.HangUp()
+		w.send("PING", "BLPOP k 0", "SET k 2")
+		require.Empty(t, w.received())
+		require.Empty(t, w.batches)
+	})
+}

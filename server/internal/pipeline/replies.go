@@ -151,6 +151,7 @@ func (w *Replies) Await(timeout time.Duration, done func() bool) {
 	w.setBlocked(true)
 	defer w.setBlocked(false)
 	begun, every := time.Now(), often
+	var gone chan struct{} // nil during a short wait
 	for !done() && !w.member.Pool.Stopping() {
 		left := every
 		if timeout > 0 {
@@ -161,12 +162,15 @@ func (w *Replies) Await(timeout time.Duration, done func() bool) {
 		}
 		select {
 		case <-time.After(left):
+		case <-gone:
+			return
 		case <-w.member.Node.Done():
 			return
 		}
 		every = min(every+every/4, seldom)
-		if every == seldom && w.conn.Gone() {
-			return
+		if every == seldom && gone == nil {
+			gone = make(chan struct{})
+			defer w.conn.In.WatchEnd(func() { close(gone) })()
 		}
 	}
 }

@@ -16,13 +16,14 @@ const ErrDiscarded = "EXECABORT Transaction discarded because of: "
 // Transaction holds the queued commands and watched keys of a connection. Its memory
 // has the same limit as one command.
 type Transaction struct {
-	Open    bool               // after MULTI, until EXEC or DISCARD
-	Failed  bool               // a command could not be queued
-	Flags   kv.Flags           // of all commands in Queue
-	Selects bool               // Queue has a SELECT
-	DB      uint8              // is selected after Queue
-	Queue   []*command.Command // in order
-	Count   int                // commands for the store in Queue
+	Open     bool               // after MULTI, until EXEC or DISCARD
+	Failed   bool               // a command could not be queued
+	Flags    kv.Flags           // of all commands in Queue
+	Selects  bool               // Queue has a SELECT
+	DB       uint8              // is selected after Queue
+	Queue    []*command.Command // in order
+	Count    int                // commands for the store in Queue
+	ArgBytes int                // of the arguments in Queue
 
 	Watched []kv.Watched
 	known   map[databaseKey]bool // the same keys
@@ -111,6 +112,9 @@ func (s *Session) Enqueue(cmd *command.Command, db uint8) (refusal string) {
 	}
 	if cmd.Handler == "" {
 		tx.Count++
+	}
+	for _, arg := range cmd.Args {
+		tx.ArgBytes += len(arg)
 	}
 	tx.DB = db
 	tx.Selects = tx.Selects || cmd.Spec == command.Select

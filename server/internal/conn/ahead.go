@@ -1,0 +1,114 @@
+package conn
+
+import (
+	"bytes"
+	"errors"
+	"os"
+	"time"
+)
+
+// While the goroutine of a connection waits, a second one may read the input into memory. There are two reasons.
+//
+// Many libraries send a whole pipeline before they read a reply, so both sides could wait for each other to read.
+//
+// And the end of a connection arrives only behind all its bytes. If these fill the socket's buffer, a worker
+// that has died behind its BLPOP looks alive, and takes a job.
+
+// The buffer for such reads starts small, because most blocked clients send nothing.
+const firstAhead, maxAhead = 256, 16 << 10
+
+// collect reads into ahead until a read fails, or until fits returns false. In that case the error is nil.
+func (in *Input) collect(fits func() bool) error {
+	for buf := make([]byte, firstAhead); fits(); {
+		n, err := in.conn.socket.Read(buf)
+		if n > 0 {
+			in.keepAhead(buf[:n])
+		}
+		if err != nil {
+			return err
+		}
+		if n == len(buf) && n < maxAhead {
+			buf = make([]byte, maxAhead)
+		}
+	}
+	return nil
+}
+
+func (in *Input) keepAhead(b []byte) {
+	if last := len(in.ahead) - 1; last >= 0 && len(in.ahead[last])+len(b) <= maxAhead {
+		in.ahead[last] = append(in.ahead[last], b...)
+	} else {
+		in.ahead = append(in.ahead, bytes.Clone(b))
+	}
+	in.aheadBytes.Add(int64(len(b)))
+	in.pool.partial.total.Add(int64(len(b)))
+	in.conn.countRead(len(b))
+}
+
+// spare reports whether there is memory for reading ahead. The other half stays for commands that can complete.
+func (p *partialCommands) spare() bool { return p.total.Load() < p.limit()/2 }
+
+// readAhead reads commands into memory while a write waits for the client, until stop is called.
+func (in *Input) readAhead() (stop func()) {
+	if in.watching {
+		return func() {}
+	}
+	done := make(chan struct{})
+	_ = in.conn.socket.SetReadDeadline(time.Time{})
+	in.timed = true
+	timer := time.AfterFunc(20*time.Millisecond, func() {
+		defer close(done)
+		_ = in.collect(in.pool.partial.spare) // the next read meets the error again
+	})
+	return func() {
+		if !timer.Stop() {
+			_ = in.conn.socket.SetReadDeadline(time.Now())
+			<-done
+		}
+	}
+}
+
+// WatchEnd calls ended when the client is [Conn.Gone], when the pool stops, or at the latest in stop. A client
+// also counts as gone if it sends more meanwhile than the member can keep.
+func (in *Input) WatchEnd(ended func()) (stop func()) {
+	done, loggedIn := make(chan struct{}), in.conn.loggedIn
+	_ = in.conn.socket.SetReadDeadline(time.Time{})
+	in.timed = true
+	in.watching = true
+	go func() {
+		defer close(done)
+		defer ended()
+		switch {
+		case in.pool.stopping.Load(): // checked last, as in Read
+		case loggedIn:
+			err := in.collect(in.admitAhead)
+			if !errors.Is(err, os.ErrDeadlineExceeded) {
+				in.ended.Store(true)
+			}
+		default: // such a client gets no more memory
+			in.conn.raw.AwaitHangUp()
+		}
+	}()
+	return func() {
+		_ = in.conn.socket.SetReadDeadline(time.Now())
+		<-done
+		in.watching = false
+	}
+}
+
+// admitAhead counts and logs a waiting client that has sent too much, and then returns false.
+func (in *Input) admitAhead() bool {
+	ahead, limit := in.aheadBytes.Load(), ""
+	switch {
+	case in.exceedsLimit(ahead):
+		in.pool.Traffic.OversizedInputs.Add(1)
+		limit = "client-query-buffer-limit"
+	case ahead > countedCommand && !in.pool.partial.spare():
+		in.pool.Traffic.Evicted.Add(1)
+		limit = "--max-memory"
+	default:
+		return true
+	}
+	in.pool.Loop.Logger().Warn("a blocked client has sent too many further commands, and is disconnected", "client", in.conn.addr, "bytes", ahead, "limit", limit)
+	return false
+}

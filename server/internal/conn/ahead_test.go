@@ -1,0 +1,56 @@
+package conn
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/tests/bubble"
+)
+
+// untilGone blocks until the client is gone, and ends the connection.
+func untilGone(c *Conn) {
+	gone := make(chan struct{})
+	stop := c.In.WatchEnd(func() { close(gone) })
+	<-gone
+	stop()
+	c.Quit()
+}
+
+func TestInputBehindAWaitKeepsItsOrder(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		watching, sent := make(chan struct{}), make(chan struct{})
+		p := connect(t, func(c *Conn) {
+			defer c.In.WatchEnd(func() {})()
+			close(watching)
+			<-sent
+		})
+		p.send("call\r\n")
+		<-watching
+		for i := range 2000 {
+			p.send(fmt.Sprintf("%0500d\r\n", i))
+		}
+		close(sent)
+		require.Equal(t, "call", p.next())
+		for i := range 2000 {
+			require.Equal(t, fmt.Sprintf("%0500d", i), p.next())
+		}
+		require.False(t, p.conn.Gone())
+	})
+}
+
+func TestInputBehindAWaitIsBounded(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		for _, limit := range []int64{1 << 20, 1 << 30} {
+			p := connect(t, untilGone)
+			pool := p.conn.pool
+			pool.Settings.QueryBuffer.Store(limit)
+			p.send("call\r\n")
+			_, _ = p.socket.Write(make([]byte, testAccount))
+			<-p.conn.Released()
+			require.InDelta(t, min(limit, testAccount/2), p.conn.bytesIn.Load(), 3*maxAhead)
+			require.EqualValues(t, 1, pool.Traffic.OversizedInputs.Load()+pool.Traffic.Evicted.Load())
+		}
+	})
+}
