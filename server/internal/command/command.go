@@ -33,6 +33,7 @@ type Request struct {
 	Fixed  bool
 	Native bool // the client has sent one of diskv's own commands
 	Step   bool // of a handler, which counts itself
+	Silent bool // the client expects no reply
 	Stats  *monitor.CommandStats
 	Begun  time.Duration // uptime
 }

@@ -84,7 +84,7 @@ func timeCommand(c *Client, _ [][]byte) {
 func reset(c *Client, _ [][]byte) {
 	stopListening(c)
 	c.conn.DiscardPushes()
-	c.replies.Enable(true)
+	c.replies.Reset()
 	c.session.Reset()
 	c.status("RESET")
 }

@@ -32,6 +32,7 @@ type Replies interface {
 
 	Enable(on bool)
 	SkipNext()
+	Reset()
 	Await(timeout time.Duration, done func() bool)
 	Written(*replica.Status) paxos.Slot
 }

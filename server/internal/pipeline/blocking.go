@@ -159,7 +159,7 @@ func (b *blockingCall) blocked(ticket int64, ids []byte) {
 	}
 	b.executor.blocking.Store(b)
 	b.executor.resuming.Store(false)
-	if b.replies.mute == muteNothing && !b.replies.flush() {
+	if !b.replies.flush() {
 		b.cancel(errClientGone)
 	}
 	b.replies.setBlocked(true)

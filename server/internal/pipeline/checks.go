@@ -23,7 +23,6 @@ const (
 	badInput
 	httpRequest
 	paused
-	muted
 	unchecked // the user's rights need a closer look
 	onlyListening
 	inTransaction
@@ -51,8 +50,6 @@ func (p *Pipeline) check(cmd *command.Command, passed obstacle) obstacle {
 		return httpRequest
 	case passed < paused && p.paused(cmd):
 		return paused
-	case passed < muted && p.replies.mute != muteNothing:
-		return muted
 	case passed < unchecked && !s.Permits(cmd):
 		return unchecked
 	case s.OnlyListens() && cmd.Refusal == "" && cmd.Spec.Flags&kv.WhileSubscribed == 0:
@@ -107,8 +104,6 @@ func (p *Pipeline) handle(cmd *command.Command, passed obstacle) {
 		if resumed {
 			p.handle(cmd, paused)
 		}
-	case muted:
-		p.silently(cmd)
 	case unchecked:
 		p.session.Authorize(cmd)
 		p.quitIfExpelled()

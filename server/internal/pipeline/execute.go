@@ -88,6 +88,7 @@ func (e *executor) finishBatch() {
 		return
 	}
 	defer b.reset()
+	defer e.replies.resume(e.replies.mute)
 	submitted := e.conn.TakeSubmitted()
 	if e.killed() {
 		return
@@ -105,9 +106,10 @@ func (e *executor) finishBatch() {
 		e.publish(b)
 		return
 	}
-	for start := e.out.Len(); !e.conn.Quitting() && !e.killed(); submitted = false {
+	for ; !e.conn.Quitting() && !e.killed(); submitted = false {
 		if !submitted && !e.awaitBatch() {
 			for i := range b.reqs {
+				e.replies.begin(&b.reqs[i])
 				b.reqs[i].Stats.Reject()
 				e.replies.Fail("CLUSTERDOWN " + node.ErrStopped.Error() + "; the command was not executed")
 			}
@@ -122,9 +124,7 @@ func (e *executor) finishBatch() {
 		}
 		// These replies reach the memory limit of a batch. Send them before the rest is
 		// executed.
-		if e.replies.mute != muteNothing {
-			e.out.Truncate(start)
-		} else if !e.replies.capturing && !e.replies.flush() {
+		if !e.replies.capturing && !e.replies.flush() {
 			e.conn.Quit()
 		}
 	}
@@ -141,7 +141,9 @@ func (e *executor) tryFinishBatch(now time.Duration) bool {
 			return false
 		}
 	}
+	defer e.replies.resume(e.replies.mute)
 	for i := range b.reqs {
+		e.replies.begin(&b.reqs[i])
 		e.replies.complete(&b.reqs[i], now)
 	}
 	b.reset()
@@ -180,6 +182,7 @@ func (e *executor) outcomes() int {
 	reqs, now := e.batch.reqs, e.member.Node.Uptime()
 	for i := 0; i < len(reqs); i++ {
 		req := &reqs[i]
+		e.replies.begin(req)
 		switch {
 		case req.outcome == replica.Deferred, req.outcome == replica.NotLeader && e.runsAtFollower(req):
 			return i

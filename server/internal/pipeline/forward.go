@@ -61,11 +61,13 @@ func (e *executor) forward(reqs []request, overtaken bool) {
 	}
 	relay := func(i int, reply *route.LongReply) {
 		e.out.LockWriter()
+		e.replies.begin(&reqs[i])
 		e.replies.relay(&reqs[i], reply)
 	}
 	e.member.Router.ForwardInParts(commands, relay, func(i int, reply resp.Value) {
 		req := &reqs[i]
 		e.out.LockWriter()
+		e.replies.begin(req)
 		if overtaken {
 			reply = route.WithoutRetry(reply)
 		}

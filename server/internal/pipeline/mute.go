@@ -1,36 +1,40 @@
 package pipeline
 
-// mute selects the replies that the client does not get.
-type mute uint8
+import (
+	"bytes"
 
-const (
-	muteNothing mute = iota
-	muteNext         // the reply to the next command
-	muteThis         // the reply to the current command
-	muteAll
+	"diskv/server/internal/command"
 )
 
-// Enable turns the replies on or off, from that to the current command on.
-func (w *Replies) Enable(on bool) {
-	w.mute = muteAll
-	if on {
-		w.mute = muteNothing
-	}
+// mute is the state of CLIENT REPLY. Whether a command gets a reply is decided when the command arrives, and
+// travels with its request. So commands with and without replies share their batches.
+type mute struct {
+	off      bool
+	skipNext bool
+	skipped  bool // SKIP covers the latest command
+	silent   bool // the reply that is being written is not for the client
 }
+
+// advance begins the next command.
+func (m *mute) advance() {
+	m.skipped = m.skipNext
+	m.skipNext = false
+	m.silent = m.off || m.skipped
+}
+
+// drops reports whether the reply that is being written is needed by nobody.
+func (w *Replies) drops() bool { return w.mute.silent && !w.capturing }
+
+// Enable turns the replies on or off, from that to the current command on.
+func (w *Replies) Enable(on bool) { w.mute = mute{off: !on, silent: !on} }
 
 // SkipNext drops the reply to the next command.
-func (w *Replies) SkipNext() {
-	if w.mute != muteAll {
-		w.mute = muteNext
-	}
-}
+func (w *Replies) SkipNext() { w.mute.skipNext = !w.mute.off }
 
-// unreply truncates the replies to the length before. A client that has turned
-// replies off does not expect them.
-func (w *Replies) unreply(before int) {
-	w.out.Truncate(min(before, w.out.Len()))
-	w.out.SetUnsent(0) // a blocked client flushes nothing while its replies are off
-	if w.mute == muteThis {
-		w.mute = muteNothing
-	}
+// Reset turns the replies on. Unlike Enable, it leaves a skipped command without one.
+func (w *Replies) Reset() { w.mute = mute{silent: w.mute.skipped} }
+
+// onlyMutes reports whether a command is CLIENT REPLY OFF or SKIP. It has no reply, so it need not wait for earlier ones.
+func onlyMutes(cmd *command.Command) bool {
+	return cmd.Handler == "client|reply" && (bytes.EqualFold(cmd.Args[2], []byte("OFF")) || bytes.EqualFold(cmd.Args[2], []byte("SKIP")))
 }

@@ -34,7 +34,7 @@ func (w *Replies) newOutflow(r *readers.Reader) outflow {
 
 // add appends a part, and reports whether the caller must call step before the next one.
 func (o *outflow) add(part []byte) (due bool) {
-	if o.whole || o.replies.mute == muteNothing {
+	if !o.replies.drops() {
 		o.out.Append(part)
 		o.size += len(part)
 	}
@@ -51,7 +51,7 @@ func (o *outflow) step(memory int64) bool {
 		return false
 	case o.whole || o.out.Withholds():
 		memory += 2 * int64(o.out.Len()-o.start)
-	case o.out.Len() >= conn.FlushBytes && o.replies.mute == muteNothing && !o.send():
+	case o.out.Len() >= conn.FlushBytes && !o.send():
 		o.refusal = errReadEnded
 		return false
 	}

@@ -80,6 +80,8 @@ func (p *Pipeline) Take(args [][]byte, err error) {
 	if err == nil {
 		p.resolver.resolveInput(&p.next, args)
 	}
+	p.replies.mute.advance()
+	p.next.Request.Silent = p.replies.mute.silent
 	p.session.ShowCommand(&p.next)
 	if in := &p.conn.In; !p.session.Queues(&p.next) && !in.Large() {
 		in.EndTurn()
@@ -145,7 +147,7 @@ func (p *Pipeline) Pollable() bool {
 	if s.Tracker != nil || s.Subscribed() || s.Tx.Open || s.Tx.Memory() > 0 {
 		return false
 	}
-	return p.replies.mute == muteNothing && p.replies.halt.refusal == "" && !p.member.Monitors.Any()
+	return p.replies.halt.refusal == "" && !p.member.Monitors.Any()
 }
 
 // Traits implements [conn.Service].
@@ -160,7 +162,9 @@ func (p *Pipeline) Traits() conn.Traits {
 // runHandler answers a command outside the log, after the commands before it.
 func (p *Pipeline) runHandler(cmd *command.Command) {
 	p.conn.DelayPolling()
-	p.executor.finishBatch()
+	if !onlyMutes(cmd) {
+		p.executor.finishBatch()
+	}
 	if p.killed() {
 		return
 	}
@@ -174,6 +178,7 @@ func (p *Pipeline) runHandler(cmd *command.Command) {
 // answer runs the handler of a command, and counts the command.
 func (p *Pipeline) answer(cmd *command.Command) {
 	start, begun := p.out.Len(), p.member.Node.Uptime()
+	p.replies.droppedError = false
 	if cmd.Failure != "" {
 		p.replies.Fail(cmd.Failure)
 	} else {
@@ -181,7 +186,7 @@ func (p *Pipeline) answer(cmd *command.Command) {
 	}
 	p.session.EndPurpose()
 	took := p.member.Node.Uptime() - begun
-	cmd.Request.Stats.Done(took, command.IsError(p.out.Since(start)))
+	cmd.Request.Stats.Done(took, command.IsError(p.out.Since(start)) || p.replies.droppedError && cmd.Spec != command.Exec)
 	p.session.Answered.Add(1)
 	if !p.session.State.Member {
 		p.log.logSizes(cmd.Args, max(p.out.Len()-start, 0), cmd.Shown)
@@ -199,20 +204,6 @@ func (p *Pipeline) quitIfExpelled() {
 	}
 }
 
-// silently runs a command that gets no reply, unless it turns replies on.
-func (p *Pipeline) silently(cmd *command.Command) {
-	p.executor.finishBatch()
-	before := p.out.Len()
-	if p.replies.mute == muteNext {
-		p.replies.mute = muteThis
-	}
-	p.handle(cmd, muted)
-	p.executor.finishBatch()
-	if p.replies.mute != muteNothing {
-		p.replies.unreply(before)
-	}
-}
-
 // refuseInput answers input that is no command. Only after a command that was too large does the connection go on.
 func (p *Pipeline) refuseInput(err error) {
 	p.executor.finishBatch()
@@ -222,12 +213,7 @@ func (p *Pipeline) refuseInput(err error) {
 		return
 	}
 	p.session.Tx.Failed = p.session.Tx.Open
-	before := p.out.Len()
 	p.replies.Fail(p.member.Limits.TooLarge(limit))
-	if p.replies.mute != muteNothing {
-		p.replies.mute = max(p.replies.mute, muteThis)
-		p.replies.unreply(before)
-	}
 }
 
 // quitWith ends the connection after the earlier commands, and after an error unless that is empty.

@@ -53,6 +53,7 @@ func (e *executor) publish(b *batch) {
 		if e.session.Forwarded {
 			b.reqs[i].Stats.Forwarded() // the publisher's member counts it
 		}
+		e.replies.begin(&b.reqs[i])
 		e.replies.complete(&b.reqs[i], now)
 	}
 }

@@ -15,10 +15,11 @@ type Replies struct {
 	client
 	log *recorder
 
-	mute      mute
-	halt      halt
-	capturing bool // the current reply is not for the client, or not in its final form
-	refusing  bool // a forwarded connection executes no write until the next DISKV.FORWARDED
+	mute         mute
+	droppedError bool // the running handler has failed without a reply
+	halt         halt
+	capturing    bool // the current reply is not for the client, or not in its final form
+	refusing     bool // a forwarded connection executes no write until the next DISKV.FORWARDED
 
 	wrote     paxos.Slot // slot of the latest write that was executed here
 	wroteAway bool       // another member has executed writes of this connection
@@ -29,6 +30,10 @@ func (w *Replies) Reply(resp3 []byte) {
 	if command.IsError(resp3) {
 		w.haltIfRetried(resp3)
 		w.member.Traffic.CountError(resp3[1:])
+		w.droppedError = w.drops()
+	}
+	if w.drops() {
+		return
 	}
 	if w.session.State.RESP3 {
 		w.out.Append(resp3)
@@ -38,18 +43,21 @@ func (w *Replies) Reply(resp3 []byte) {
 }
 
 // Fail appends an error, whose text begins with its code.
-func (w *Replies) Fail(text string) {
-	w.member.Traffic.CountError([]byte(text))
-	start := w.out.Len()
-	w.out.Append(resp.AppendError(w.out.Spare(), text))
-	w.haltIfRetried(w.out.Since(start))
-}
+func (w *Replies) Fail(text string) { w.Reply(resp.AppendError(nil, text)) }
 
 // Raw appends bytes that need no conversion.
-func (w *Replies) Raw(b []byte) { w.out.Append(b) }
+func (w *Replies) Raw(b []byte) {
+	if !w.drops() {
+		w.out.Append(b)
+	}
+}
 
 // Bulk appends a string, and copies it only once.
-func (w *Replies) Bulk(b []byte) { w.out.AppendBulk(b) }
+func (w *Replies) Bulk(b []byte) {
+	if !w.drops() {
+		w.out.AppendBulk(b)
+	}
+}
 
 // Spare is [conn.Output.Spare] for the next Raw.
 func (w *Replies) Spare() []byte { return w.out.Spare() }
@@ -60,11 +68,17 @@ func (w *Replies) KeepBuffer(bytes int) { w.out.Keep(bytes) }
 // Nothing appends the null or the error that stands in place of an array.
 func (w *Replies) Nothing(v resp.Value) {
 	if v.Kind == resp.KindNull && !w.session.State.RESP3 {
-		w.out.Append(resp.AppendNullArray(w.out.Spare()))
+		w.Raw(replyNullArray)
 		return
 	}
 	w.Reply(resp.AppendValue(nil, v))
 }
+
+// begin precedes the reply to a request of the batch.
+func (w *Replies) begin(req *request) { w.mute.silent = req.Silent }
+
+// resume returns to the current command after the replies of a batch.
+func (w *Replies) resume(current mute) { w.mute = current }
 
 // complete appends the reply of a request, and counts the request. Pollers call it, so it
 // must not block.
@@ -125,7 +139,7 @@ func (w *Replies) flush() bool {
 // flushIfLarge sends the finished replies if they are large. More replies of the same batch
 // may follow, so nobody else may send yet.
 func (w *Replies) flushIfLarge() {
-	if w.out.Len() >= maxReplies && w.mute == muteNothing && !w.capturing {
+	if w.out.Len() >= maxReplies && !w.capturing {
 		if !w.out.Send() {
 			w.conn.Quit()
 		}
@@ -134,7 +148,7 @@ func (w *Replies) flushIfLarge() {
 
 // letPushesPass is [conn.Output.LetPushesPass], unless a handler still needs the finished replies.
 func (w *Replies) letPushesPass() {
-	if w.session.InExec || w.out.Len() > 0 && (w.capturing || w.mute != muteNothing) {
+	if w.session.InExec || w.out.Len() > 0 && w.capturing {
 		return
 	}
 	w.out.LetPushesPass()
@@ -144,7 +158,7 @@ func (w *Replies) letPushesPass() {
 // node is gone. A timeout of zero means no limit.
 func (w *Replies) Await(timeout time.Duration, done func() bool) {
 	const often, seldom = time.Millisecond, 20 * time.Millisecond
-	if !w.session.InExec && w.mute == muteNothing && !w.flush() { // the client may be waiting for earlier replies
+	if !w.session.InExec && !w.flush() { // the client may be waiting for earlier replies
 		w.conn.Quit()
 		return
 	}

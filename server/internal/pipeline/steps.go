@@ -18,6 +18,7 @@ func (p *Pipeline) executeArgs(args [][]byte) {
 	var cmd command.Command
 	p.resolver.resolve(&cmd, p.session.Table, args)
 	cmd.Request.Step = true
+	cmd.Request.Silent = p.replies.mute.silent
 	if cmd.Named != command.Transaction || p.session.Migrating {
 		p.session.Sign(&cmd.Request.Prepared, p.session.StepSender())
 	}
@@ -76,6 +77,7 @@ func (c *client) forwardArgs(args [][]byte, by session.Sender) resp.Value {
 // PassToLeader has the leader answer a handler's command: by forwarding, or with a redirect.
 func (p *Pipeline) PassToLeader(spec *kv.Spec, args [][]byte) {
 	req := &command.Request{Prepared: kv.Prepared{Spec: spec, Command: kv.Command{Args: args}}, Begun: p.member.Node.Uptime()}
+	req.Silent = p.replies.mute.silent
 	d := p.member.Router.View().Locate(&req.Prepared)
 	d.Applied = false
 	p.executor.elsewhere(req, d)

@@ -29,7 +29,7 @@ func (p *Pipeline) queue(cmd *command.Command) {
 	if cmd.Handler == "" {
 		p.log.logSizes(cmd.Args, noReply, cmd.Shown)
 	}
-	p.out.Append(resp.AppendSimple(p.out.Spare(), "QUEUED"))
+	p.replies.Raw(resp.AppendSimple(p.out.Spare(), "QUEUED"))
 }
 
 // admit checks a command before it is queued, and returns the error if there is one.
@@ -129,12 +129,15 @@ func (p *Pipeline) executeAll(tx *session.Transaction) {
 		p.out.Append(replyNullArray)
 		p.session.Answered.Add(-int64(tx.Count))
 	}
+	if p.replies.drops() {
+		p.out.Truncate(start)
+	}
 }
 
 // assemble answers EXEC. It puts the replies of the store and of the server's own
 // commands in order.
 func (p *Pipeline) assemble(tx *session.Transaction, replies []resp.Value) {
-	p.out.Append(resp.AppendArray(p.out.Spare(), len(tx.Queue)))
+	p.replies.Raw(resp.AppendArray(p.out.Spare(), len(tx.Queue)))
 	p.session.InExec = true
 	defer func() { p.session.InExec = false }()
 	begin, mode := p.out.Len(), p.session.State.Tracking
