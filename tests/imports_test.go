@@ -100,11 +100,11 @@ var arrows = map[string][]string{
 	},
 	"server/internal/session": {
 		"server/internal/admin", "server/internal/auth", "server/internal/clientlist", "server/internal/command", "server/internal/conn", "server/internal/limits", "server/internal/pubsub", "server/internal/replicas", "server/internal/settings",
-		"internal/acl", "internal/push", "internal/release", "internal/tracking", "kv", "paxos", "server/config", "server/monitor", "server/node", "server/route", "shard",
+		"internal/acl", "internal/push", "internal/release", "internal/tracking", "internal/verdict", "kv", "paxos", "server/config", "server/monitor", "server/node", "server/route", "shard",
 	},
 	"server/internal/pipeline": {
 		"internal/indexdef", "server/internal/allkeys", "server/internal/barrier", "server/internal/command", "server/internal/conn", "server/internal/cursors", "server/internal/duty", "server/internal/limits", "server/internal/pubsub", "server/internal/readers", "server/internal/reserve", "server/internal/session", "server/internal/settings", "server/internal/stats", "server/internal/tracer",
-		"internal/acl", "internal/audience", "internal/release", "internal/resp", "internal/tracking", "internal/verdict", "kv", "paxos", "replica", "server/config", "server/dispatch", "server/monitor", "server/node", "server/route", "shard/master",
+		"internal/push", "internal/acl", "internal/audience", "internal/release", "internal/resp", "internal/tracking", "internal/verdict", "kv", "paxos", "replica", "server/config", "server/dispatch", "server/monitor", "server/node", "server/route", "shard/master",
 	},
 	"server/internal/handlers": {
 		"server/internal/admin", "server/internal/auth", "server/internal/barrier", "server/internal/clientlist", "server/internal/cluster", "server/internal/command", "server/internal/conn", "server/internal/cursors", "server/internal/keytransfer", "server/internal/pubsub", "server/internal/replicas", "server/internal/session", "server/internal/stats", "server/internal/tracer",

@@ -12,6 +12,7 @@ type Message struct {
 	// take it for a reply.
 	Optional bool
 	Monitor  bool         // a line of MONITOR, which must not follow the reply to RESET
+	Caused   Moment       // zero: the message only keeps its place behind the previous one
 	queues   atomic.Int32 // number of queues that hold the message
 }
 
@@ -29,3 +30,12 @@ type Receiver interface {
 	// it, and it never blocks.
 	Push(*Message) bool
 }
+
+// Moment orders the causes of messages and the executions of commands within one process. Messages reach a queue on
+// several ways, and replies on yet another. By their moments a connection restores the order of events.
+type Moment uint64
+
+var moments atomic.Uint64
+
+// Now returns a moment after all earlier ones.
+func Now() Moment { return Moment(moments.Add(1)) }

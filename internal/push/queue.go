@@ -1,6 +1,8 @@
 package push
 
 import (
+	"cmp"
+	"slices"
 	"sync"
 	"sync/atomic"
 )
@@ -163,4 +165,28 @@ func (q *Queue) IsClosed() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	return q.closed
+}
+
+// Sort puts the messages into the order of their causes. None passes a message without a moment.
+func (q *Queue) Sort() {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	start := len(q.messages)
+	for start > 0 && q.messages[start-1].Caused != 0 {
+		start--
+	}
+	slices.SortStableFunc(q.messages[start:], func(a, b *Message) int { return cmp.Compare(a.Caused, b.Caused) })
+}
+
+// BytesBefore returns the size of the first messages, as far as they were caused before a moment.
+func (q *Queue) BytesBefore(moment Moment) (bytes int64) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for _, m := range q.messages {
+		if m.Caused >= moment {
+			break
+		}
+		bytes += m.Size()
+	}
+	return bytes
 }

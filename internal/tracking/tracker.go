@@ -47,7 +47,7 @@ func (tr *Tracker) send(m *push.Message) {
 	if !tr.target.Push(m) {
 		tr.broken.Store(true)
 		head := resp.AppendBulkString(resp.AppendPush(nil, 2), "tracking-redir-broken")
-		tr.client.Push(&push.Message{Head3: resp.AppendInt(head, int64(tr.targetID))})
+		tr.client.Push(&push.Message{Head3: resp.AppendInt(head, int64(tr.targetID)), Caused: m.Caused})
 	}
 }
 
@@ -67,8 +67,8 @@ var (
 // everything.
 func invalidation(keys ...string) *push.Message {
 	if len(keys) == 0 {
-		return &push.Message{Head2: resp.AppendRESP2(invalidate2, resp.AppendNull(nil)), Head3: resp.AppendNull(invalidate3), Optional: true}
+		return &push.Message{Head2: resp.AppendRESP2(invalidate2, resp.AppendNull(nil)), Head3: resp.AppendNull(invalidate3), Optional: true, Caused: push.Now()}
 	}
 	body := resp.AppendStrings(resp.AppendArray(nil, len(keys)), keys...)
-	return &push.Message{Head2: invalidate2, Head3: invalidate3, Body: body, Optional: true}
+	return &push.Message{Head2: invalidate2, Head3: invalidate3, Body: body, Optional: true, Caused: push.Now()}
 }

@@ -141,7 +141,7 @@ func (c *Conn) Serve() {
 			c.read()
 		}
 		c.Out.LockWriter()
-		c.Out.takePushes()
+		c.Out.TakePushes()
 		c.service.Do()
 		c.taken = false
 		if c.Out.Len() >= FlushBytes && !c.Out.Flush() {

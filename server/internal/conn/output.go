@@ -60,7 +60,7 @@ func (o *Output) Keep(bytes int) { o.kept = bytes }
 func (o *Output) Flush() bool {
 	o.LockWriter()
 	defer o.unlockWriter()
-	o.takePushes()
+	o.TakePushes()
 	return o.Send()
 }
 

@@ -125,10 +125,18 @@ func (o *Output) appendPushes(out []byte, queued int64) []byte {
 	return out
 }
 
-// takePushes is appendPushes for the client's goroutine. The client may read nothing until
-// it has sent its pipeline.
-func (o *Output) takePushes() {
-	if queued := o.pushes.Bytes(); queued > 0 {
+// TakePushes puts the queued messages behind the replies so far. The caller has locked the writer.
+func (o *Output) TakePushes() { o.take(o.pushes.Bytes()) }
+
+// SortPushes prepares the queued messages for TakePushesBefore.
+func (o *Output) SortPushes() { o.pushes.Sort() }
+
+// TakePushesBefore is TakePushes for the messages that were caused before a moment.
+func (o *Output) TakePushesBefore(moment push.Moment) { o.take(o.pushes.BytesBefore(moment)) }
+
+// take is appendPushes for the client's goroutine. The client may read nothing until it has sent its pipeline.
+func (o *Output) take(queued int64) {
+	if queued > 0 {
 		defer o.conn.In.readAhead()()
 		o.buf = o.appendPushes(o.buf, queued)
 	}

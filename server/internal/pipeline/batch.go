@@ -19,6 +19,7 @@ type batch struct {
 	client
 	log     *recorder
 	tracker *tracking.Tracker // of the client; nil without tracking
+	listens bool              // the client gets messages, which have their places among the replies
 	kind    batchKind
 	ordered bool // its later writes have the mark [kv.Command.Follows]
 	batchMemory
@@ -29,7 +30,8 @@ type batch struct {
 	done   chan struct{} // capacity 1
 
 	// Written by the loop.
-	left       int // requests without an outcome
+	wrote      bool // the previous batch had writes
+	left       int  // requests without an outcome
 	replyBytes int
 	allow      replica.Allowance
 	timing     node.Timing
@@ -81,13 +83,14 @@ func (b *batch) add(req *command.Request, kind batchKind) bool {
 	if len(b.reqs) > 0 && (kind != b.kind || len(b.reqs) >= maxBatch || b.bytes+size > maxBatchBytes || b.held+held > maxHeld) {
 		return false
 	}
-	if n := len(b.reqs); n > 0 && b.reqs[n-1].Command.Counts.Has(audience.Refusable) {
-		return false // this request would overtake its next attempt
+	if n := len(b.reqs); n > 0 && b.endsWith(&b.reqs[n-1]) {
+		return false
 	}
 	if n := len(b.reqs); n > 0 && b.reqs[n-1].Write && indexdef.IsDrop(b.reqs[n-1].Spec.Name) {
 		return false // this request would overtake its deletions
 	}
 	if len(b.reqs) == 0 {
+		b.listens = b.session.Listens()
 		b.ordered = kind == writes && repeatsElsewhere(b.member.Router.View(), b.session.Forwarded)
 	} else if b.ordered && req.Encoded != nil {
 		return false // its encoding lacks the mark
@@ -119,6 +122,15 @@ func (b *batch) add(req *command.Request, kind batchKind) bool {
 	b.bytes += size
 	b.held += held
 	return true
+}
+
+// endsWith reports whether no request may follow one in the batch.
+func (b *batch) endsWith(last *request) bool {
+	if last.Command.Counts.Has(audience.Refusable) {
+		return true // it would overtake the next attempt
+	}
+	// The messages of a forwarded command have no moment among the replies.
+	return b.listens && b.kind == forwards && b.session.Subscribed() && last.MayPublish() && b.member.inOwnGroup(&last.Prepared)
 }
 
 // reset empties the batch.
@@ -164,6 +176,12 @@ func (b *batch) submit(r *replica.Replica) {
 		unsent.parked = append(unsent.parked, b)
 		return
 	}
+	afterWrite := b.wrote && b.kind == reads
+	b.wrote = b.kind == writes
+	if afterWrite && b.member.owesEviction(r) {
+		b.member.holdReads(r, b)
+		return
+	}
 	b.allow = replica.Allowance{Bytes: maxReplies, Shared: &unsent.allow, Long: true, Room: b.replies, Local: true, AllKeys: b.tracker != nil}
 	b.timing, b.awaited = b.member.Node.BeginTiming(), r.Commit()
 	if b.kind == writes {
@@ -171,7 +189,9 @@ func (b *batch) submit(r *replica.Replica) {
 	}
 	for i := range b.reqs {
 		req := &b.reqs[i]
-		req.outcome, req.recorded = 0, false
+		req.outcome = 0
+		req.recorded = false
+		req.follows = 0
 		switch {
 		case b.kind == writes && i == 0:
 			r.Submit(req, req.Encoded)

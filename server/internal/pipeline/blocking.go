@@ -64,7 +64,7 @@ func (e *executor) waits(cmd *command.Command) bool {
 // block answers a command that may wait.
 func (e *executor) block(req *command.Request) {
 	e.conn.DelayPolling()
-	e.finishBatch()
+	e.settle()
 	if e.conn.Quitting() || e.killed() {
 		return
 	}
@@ -118,7 +118,7 @@ func (b *blockingCall) run() (reply []byte, refusal string) {
 			if d.Soon {
 				b.watch()
 			}
-			b.replies.wroteAway = b.replies.wroteAway || b.Write
+			b.replies.noteForwarded(b.Prepared)
 			if v, ok := b.member.Router.ForwardBlocking(b.ctx, &b.Blocking); ok {
 				reply, b.req.away = resp.AppendValue(nil, v), true
 			}

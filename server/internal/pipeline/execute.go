@@ -65,7 +65,7 @@ func (e *executor) elsewhere(req *command.Request, d route.Destination) {
 // reject answers a request with an error, after the requests before it.
 func (e *executor) reject(req *command.Request, refusal string) {
 	e.conn.DelayPolling()
-	e.finishBatch()
+	e.settle()
 	req.Stats.Reject()
 	e.replies.Fail(refusal)
 }
@@ -81,6 +81,12 @@ func (e *executor) enqueue(req *command.Request, kind batchKind) {
 	e.reject(req, e.replies.halt.refusal)
 }
 
+// settle appends all replies and messages that precede the reply to the current command.
+func (e *executor) settle() {
+	e.finishBatch()
+	e.replies.takePushes()
+}
+
 // finishBatch executes the requests of the batch and answers them.
 func (e *executor) finishBatch() {
 	b := &e.batch
@@ -94,6 +100,7 @@ func (e *executor) finishBatch() {
 		return
 	}
 	e.out.LockWriter()
+	e.replies.takePushes() // a poller has submitted no batch of a listener
 	if b.kind == forwards {
 		e.replies.letPushesPass()
 		e.forward(b.reqs, false)
@@ -115,6 +122,9 @@ func (e *executor) finishBatch() {
 			}
 			e.replies.endForwarded()
 			return
+		}
+		if b.listens {
+			e.replies.orderPushes(b.reqs)
 		}
 		answered := e.outcomes()
 		b.endLongRead() // one that has not run begins again with its request

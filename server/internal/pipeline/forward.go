@@ -72,7 +72,7 @@ func (e *executor) forward(reqs []request, overtaken bool) {
 			reply = route.WithoutRetry(reply)
 		}
 		req.reply, req.away = resp.AppendValue(nil, reply), true
-		e.replies.wroteAway = e.replies.wroteAway || req.Write
+		e.replies.noteForwarded(&req.Prepared)
 		req.Stats.Forwarded()
 		e.replies.complete(req, e.member.Node.Uptime())
 		e.session.Invalidate(req.keys)

@@ -59,6 +59,7 @@ type Router interface {
 	ForwardInParts(commands []*kv.Prepared, relay func(int, *route.LongReply), yield func(int, resp.Value))
 	ForwardBlocking(context.Context, *route.Blocking) (resp.Value, bool)
 	LinkName() string
+	QueryLeader(limit time.Duration, args [][]byte) resp.Value
 
 	Siblings() []string
 	OtherGroups() []string
@@ -108,6 +109,7 @@ type Member struct {
 	readers     *readers.Pool
 	pause       atomic.Pointer[pause] // nil: none
 	blocked     atomic.Int64          // clients
+	lagsUntil   atomic.Int64          // uptime before which no client waits for this member to catch up
 	fewReplicas atomic.Bool           // this member leads, and lacks the followers of min-replicas-to-write
 
 	// Only the event loop uses these.
@@ -115,6 +117,7 @@ type Member struct {
 	dispatcher *dispatch.Dispatcher
 	waiting    *reserve.Account // of the dispatcher
 	heldWaits  []node.Input     // enter when nothing holds them any more
+	heldReads  []heldReads      // the oldest first
 }
 
 // The limits of accounts in a full member, in bytes.
@@ -140,6 +143,7 @@ func NewMember(env Env, r *reserve.Reserve) *Member {
 func (m *Member) BeginRound(r *replica.Replica) {
 	m.trimReaders(r)
 	m.unsent.turn(r, m.Pool)
+	m.releaseReads(r)
 }
 
 // BeforeReplies keeps the dispatcher with the replica's store and role, and with this member's
@@ -158,7 +162,10 @@ func (m *Member) BeforeReplies(r *replica.Replica) {
 // EndRound runs on the event loop, after it has finished requests.
 func (m *Member) EndRound(r *replica.Replica, now time.Duration) {
 	m.serveWaiters(r)
-	if len(m.unsent.parked) > 0 || len(m.heldWaits) > 0 { // no input announces their turn
+	if m.releasesReads(r) {
+		m.Node.Post(func(*replica.Replica) {}) // the next round begins at once
+	}
+	if len(m.unsent.parked) > 0 || len(m.heldWaits) > 0 || len(m.heldReads) > 0 { // no input announces their turn
 		m.Node.TickBy(now + node.TickInterval)
 	}
 }

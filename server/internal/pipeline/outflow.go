@@ -29,7 +29,7 @@ type outflow struct {
 }
 
 func (w *Replies) newOutflow(r *readers.Reader) outflow {
-	return outflow{client: w.client, replies: w, reader: r, whole: w.capturing || w.session.InExec, start: w.out.Len(), checked: time.Now()}
+	return outflow{client: w.client, replies: w, reader: r, whole: w.withinReply(), start: w.out.Len(), checked: time.Now()}
 }
 
 // add appends a part, and reports whether the caller must call step before the next one.

@@ -144,7 +144,7 @@ func (p *Pipeline) Quit() { p.handlers.EndPushes() }
 // Pollable implements [conn.Polled]. A poller sends no messages, and does not count the memory of a transaction.
 func (p *Pipeline) Pollable() bool {
 	s := p.session
-	if s.Tracker != nil || s.Subscribed() || s.Tx.Open || s.Tx.Memory() > 0 {
+	if s.Listens() || s.Tx.Open || s.Tx.Memory() > 0 {
 		return false
 	}
 	return p.replies.halt.refusal == "" && !p.member.Monitors.Any()
@@ -163,7 +163,7 @@ func (p *Pipeline) Traits() conn.Traits {
 func (p *Pipeline) runHandler(cmd *command.Command) {
 	p.conn.DelayPolling()
 	if !onlyMutes(cmd) {
-		p.executor.finishBatch()
+		p.executor.settle()
 	}
 	if p.killed() {
 		return
@@ -177,6 +177,10 @@ func (p *Pipeline) runHandler(cmd *command.Command) {
 
 // answer runs the handler of a command, and counts the command.
 func (p *Pipeline) answer(cmd *command.Command) {
+	if changesListening(cmd) {
+		p.replies.catchUp(p.member.Options.Replica.RequestTimeout)
+		p.replies.ahead = false // a pipeline of changes waits once
+	}
 	start, begun := p.out.Len(), p.member.Node.Uptime()
 	p.replies.droppedError = false
 	if cmd.Failure != "" {

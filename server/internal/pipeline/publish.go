@@ -3,6 +3,7 @@ package pipeline
 import (
 	"runtime"
 
+	"diskv/internal/push"
 	"diskv/internal/resp"
 	"diskv/kv"
 	"diskv/server/internal/command"
@@ -28,11 +29,15 @@ func (e *executor) publish(b *batch) {
 	if b.kind == publications {
 		scope, others = kv.ToCluster, append(others, e.member.Router.OtherGroups()...)
 	}
+	e.replies.catchUpBriefly() // the messages of the client's earlier scripts come first
 	// Go resumes the connection with the newest input first. An earlier SUBSCRIBE or UNSUBSCRIBE
 	// should usually win, as in Redis.
 	runtime.Gosched()
 	receivers := make([]int64, len(b.reqs))
 	for i := range b.reqs {
+		if b.listens {
+			b.reqs[i].follows = push.Now()
+		}
 		args := b.reqs[i].Command.Args
 		receivers[i] = e.session.Broker.Publish(kv.Publication{Scope: scope, Channel: args[1], Payload: args[2]})
 	}

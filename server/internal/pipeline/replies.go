@@ -23,6 +23,7 @@ type Replies struct {
 
 	wrote     paxos.Slot // slot of the latest write that was executed here
 	wroteAway bool       // another member has executed writes of this connection
+	ahead     bool       // this member may not have applied them yet
 }
 
 // Reply appends a RESP3 reply, converted to the client's protocol version.
@@ -75,7 +76,12 @@ func (w *Replies) Nothing(v resp.Value) {
 }
 
 // begin precedes the reply to a request of the batch.
-func (w *Replies) begin(req *request) { w.mute.silent = req.Silent }
+func (w *Replies) begin(req *request) {
+	w.mute.silent = req.Silent
+	if req.follows != 0 && !w.withinReply() {
+		w.out.TakePushesBefore(req.follows)
+	}
+}
 
 // resume returns to the current command after the replies of a batch.
 func (w *Replies) resume(current mute) { w.mute = current }

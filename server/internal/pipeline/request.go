@@ -3,6 +3,7 @@ package pipeline
 import (
 	"bytes"
 
+	"diskv/internal/push"
 	"diskv/internal/tracking"
 	"diskv/kv"
 	"diskv/paxos"
@@ -26,6 +27,10 @@ type request struct {
 	loose    bool     // tracking the keys is useless; see kv.Prepared.Reads
 	keys     [][]byte // keys that the client may cache with the reply
 
+	// Zero unless the client listens.
+	follows   push.Moment // earlier messages precede the reply
+	published push.Moment // after the last message of the command
+
 	outcome replica.Outcome // zero: the node ended before an outcome
 	reply   []byte          // RESP3
 	slot    paxos.Slot      // slot of an executed write
@@ -35,6 +40,9 @@ type request struct {
 func (req *request) Executing() (tr *tracking.Tracker, keys [][]byte, cached bool) {
 	if b := req.batch; b.passed {
 		b.out.HoldPushes()
+	}
+	if req.batch.listens {
+		req.follows = push.Now()
 	}
 	req.recorded = req.tracked && !req.loose
 	if req.recorded && !req.Spec.RunsScript() { // the store reports the other reads

@@ -35,7 +35,7 @@ func (e *executor) executeInAllGroups(req *command.Request) {
 		return
 	}
 	e.conn.DelayPolling()
-	e.finishBatch()
+	e.settle()
 	if e.replies.halts(req) {
 		e.reject(req, e.replies.halt.refusal)
 		return
@@ -44,7 +44,7 @@ func (e *executor) executeInAllGroups(req *command.Request) {
 		return e.forwardArgs(args, e.session.Sender())
 	}}
 	reply := resp.AppendValue(nil, cluster.Run(req.Spec, req.Command.Args))
-	e.replies.wroteAway = e.replies.wroteAway || req.Write
+	e.replies.noteForwarded(&req.Prepared)
 	e.replies.complete(&request{Request: *req, reply: reply, away: true}, e.member.Node.Uptime())
 	e.replies.flushIfLarge()
 }

@@ -36,6 +36,7 @@ type Broker struct {
 
 	mu     sync.Mutex
 	topics [kinds]map[string]*topic
+	latest push.Moment // of the last message; it never falls, so that sorting keeps the order of all subscribers
 }
 
 // topic is a channel or a pattern with at least one subscriber.
@@ -73,9 +74,13 @@ func (b *Broker) Run(done <-chan struct{}, relay func([]kv.Publication)) {
 	for {
 		select {
 		case <-b.feed.filled:
-			b.flush()
+			b.Flush()
 		case <-b.outgoing.filled:
-			relay(b.outgoing.take())
+			var all []kv.Publication
+			for _, p := range b.outgoing.take() {
+				all = append(all, p.Publication)
+			}
+			relay(all)
 		case <-done:
 			return
 		}
@@ -94,8 +99,8 @@ func (b *Broker) lock() {
 	b.deliverFeed()
 }
 
-// flush delivers the feed.
-func (b *Broker) flush() {
+// Flush returns when the messages of all applied commands are in the queues of their subscribers.
+func (b *Broker) Flush() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.deliverFeed()
@@ -111,11 +116,12 @@ func (b *Broker) deliverFeed() {
 func (b *Broker) Publish(p kv.Publication) (receivers int64) {
 	b.lock()
 	defer b.mu.Unlock()
-	return b.deliver(p)
+	return b.deliver(posted{p, push.Now()})
 }
 
 // deliver is Publish for a holder of mu.
-func (b *Broker) deliver(p kv.Publication) (receivers int64) {
+func (b *Broker) deliver(p posted) (receivers int64) {
+	b.latest = max(b.latest, p.at)
 	var body []byte
 	send := func(t *topic, words ...string) {
 		if t == nil {
@@ -124,7 +130,7 @@ func (b *Broker) deliver(p kv.Publication) (receivers int64) {
 		if body == nil {
 			body = resp.AppendBulk(resp.AppendBulk(make([]byte, 0, len(p.Channel)+len(p.Payload)+32), p.Channel), p.Payload)
 		}
-		m := &push.Message{Head3: resp.AppendStrings(resp.AppendPush(make([]byte, 0, 32), len(words)+2), words...), Body: body}
+		m := &push.Message{Head3: resp.AppendStrings(resp.AppendPush(make([]byte, 0, 32), len(words)+2), words...), Body: body, Caused: b.latest}
 		m.Head2 = bytes.Clone(m.Head3)
 		m.Head2[0] = byte(resp.KindArray)
 		for s := range t.subscribers {

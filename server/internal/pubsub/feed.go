@@ -15,8 +15,14 @@ type feed struct {
 	filled  chan struct{} // capacity 1
 
 	mu    sync.Mutex
-	queue []kv.Publication
+	queue []posted
 	bytes int64
+}
+
+// posted is a message with the moment of its command.
+type posted struct {
+	kv.Publication
+	at push.Moment
 }
 
 func newFeed(limit int64) *feed { return &feed{limit: limit, filled: make(chan struct{}, 1)} }
@@ -29,7 +35,7 @@ func (f *feed) post(p kv.Publication) {
 		f.dropped.Add(1)
 		return
 	}
-	f.queue = append(f.queue, p)
+	f.queue = append(f.queue, posted{p, push.Now()})
 	f.bytes += int64(push.Overhead + len(p.Channel) + len(p.Payload))
 	select {
 	case f.filled <- struct{}{}:
@@ -38,7 +44,7 @@ func (f *feed) post(p kv.Publication) {
 }
 
 // take removes and returns all messages.
-func (f *feed) take() (queue []kv.Publication) {
+func (f *feed) take() (queue []posted) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	queue, f.queue, f.bytes = f.queue, nil, 0

@@ -22,6 +22,12 @@ type Listener struct {
 	leading   bool
 }
 
+// Request is the token of a client's command.
+type Request interface {
+	// Published follows each message of the command.
+	Published()
+}
+
 // NewListener returns the listener of a member.
 func NewListener(n *node.Node, b *Broker) *Listener { return &Listener{node: n, broker: b} }
 
@@ -73,6 +79,9 @@ func (l *Listener) publish(r *replica.Replica, p kv.Publication) {
 	}
 	if l.broker.bytes.Load() > 0 {
 		l.broker.feed.post(p)
+		if req, ok := r.Running().(Request); ok {
+			req.Published()
+		}
 	}
 	_, _, leading := r.Leader()
 	proposed := leading && l.leading && paxos.Slot(l.store.Slot()) > l.inherited

@@ -106,6 +106,9 @@ func (s *Session) Close() {
 // Subscribed reports whether the client has a subscription. Any goroutine may call it.
 func (s *Session) Subscribed() bool { return s.Subs.Subscribed() }
 
+// Listens reports whether the client gets messages that its own commands may cause.
+func (s *Session) Listens() bool { return s.Tracker != nil || s.Subscribed() }
+
 // OnlyListens reports whether the client could not tell most replies from messages.
 func (s *Session) OnlyListens() bool { return !s.State.RESP3 && s.Subscribed() }
 

@@ -1,0 +1,48 @@
+package server_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/tests/bubble"
+)
+
+func TestMessagesHaveTheirPlaceAmongTheReplies(t *testing.T) {
+	t.Parallel()
+	atEachKindOfMember(t, func(t *testing.T, g *group, member int) {
+		t.Helper()
+		c := g.dial(member)
+		c.do("HELLO 3")
+		const script = `EVAL "redis.call('PUBLISH','a','m') return 7" 0`
+		for range 5 {
+			require.Equal(t, `7, >subscribe "a", 7, >message "a", OK, 1, >message "a", 1, >message "a", 7, >message "a", >unsubscribe "a", 7`,
+				c.exchangeAll(strings.ReplaceAll("S., SUBSCRIBE a, S., SET k v, PUBLISH a m, PUBLISH a m, S., UNSUBSCRIBE a, S.", "S.", script)))
+		}
+	})
+}
+
+func TestInvalidationsHaveTheirPlaceAmongTheReplies(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := steadyGroup(t, 2, forwarding)
+		for _, member := range []int{g.leader(), g.follower()} {
+			g.served(member).do("DEL a b")
+			require.Equal(t, `0, 1, >invalidate ["a"], 2, 1, >invalidate ["b"], PONG`,
+				g.tracked(member, "").exchangeAll("EXISTS a b, INCR a, INCR a, INCR b, PING"))
+		}
+	})
+}
+
+func TestEvictionPrecedesTheNextRead(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := steadyGroup(t, 2, forwarding)
+		for _, member := range []int{g.leader(), g.follower()} {
+			g.served(member).pipeline("FLUSHALL", "CONFIG SET maxmemory 1mb maxmemory-policy volatile-lru", "SET victim v EX 1000")
+			require.Equal(t, `1, 2000001, >invalidate ["victim"], 0`,
+				g.tracked(member, "").exchangeAll("EXISTS victim, SETRANGE large 2000000 x, EXISTS victim"))
+		}
+	})
+}
