@@ -212,7 +212,11 @@ func (r *Replica) answer(q query) {
 		r.runner.unasked = append(r.runner.unasked, q)
 		return
 	}
-	r.exec.charge(r.machine.Work() - before)
+	work := r.machine.Work() - before
+	r.exec.charge(work)
+	if work >= leastMetered {
+		reportWork(q.token, work)
+	}
 	if q.atIsBound && !ok {
 		r.reads.ask(q, ReadTimeInDoubt, r.leading)
 		return

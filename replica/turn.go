@@ -181,7 +181,11 @@ func (r *Replica) applyCommand(s paxos.Slot, command []byte, own *proposal) {
 		r.arena = nil
 		return
 	}
-	r.snapshots.work += r.exec.charge(r.machine.Work() - before)
+	work := r.machine.Work() - before
+	r.snapshots.work += r.exec.charge(work)
+	if work >= leastMetered {
+		reportWork(r.tokenOf(command, own), work)
+	}
 	reply := r.arena[start:len(r.arena):len(r.arena)]
 	r.digests.addReply(reply)
 	r.receipts.noteReply(reply)

@@ -26,13 +26,14 @@ func TestClientsOfAFollowerTakeNoPlaceAtTheLeader(t *testing.T) {
 		producer := g.served(g.follower())
 		var workers []*conn
 		for _, i := range []int{g.follower(), (g.leader() + 2) % 3} {
+			observer := g.dial(i)
 			for range 9 {
 				w := g.served(i)
 				require.NoError(t, w.Send("BRPOP", "jobs", "0"))
 				workers = append(workers, w)
 			}
+			observer.awaitBlockedClients(9)
 		}
-		g.dial(g.leader()).awaitBlockedClients(len(workers))
 		require.Equal(t, "18", producer.do("LPUSH jobs"+strings.Repeat(" job", len(workers))))
 		for _, w := range workers {
 			require.Equal(t, `["jobs" "job"]`, w.receive())

@@ -233,7 +233,7 @@ func TestLeaderOfAShardedGroupMonitorsAndPausesItsFollowers(t *testing.T) {
 		follower.do("SET " + key + "a 1")
 		stranger.pipeline("GET "+key+"a", "PUBLISH news x")
 		follower.do("ECHO end")
-		m.awaitTraces("SET "+key+"a 1", "GET "+key+"a", "PUBLISH news x", "ECHO end")
+		m.awaitTraces("SET "+key+"a 1", "GET "+key+"a", "ECHO end") // the message came from a member
 
 		require.NotContains(t, follower.listed("", "id"), leader.do("CLIENT ID"), "clients of a cluster ask each member")
 		require.Equal(t, "OK", follower.do("CLIENT PAUSE 600000 WRITE"))

@@ -84,8 +84,9 @@ func TestGroupWorksOverTLS(t *testing.T) {
 		require.NoError(t, err)
 		_, err = io.WriteString(waiter, "BLPOP queue 0\r\n")
 		require.NoError(t, err)
-		leader := g.Addrs[g.leader()]
-		blocked := func() bool { return strings.Contains(overTLS(leader, config, "INFO clients\r\n"), "blocked_clients:1") }
+		blocked := func() bool {
+			return strings.Contains(overTLS(follower, config, "INFO clients\r\n"), "blocked_clients:1")
+		}
 		require.Eventually(t, blocked, patience, 10*time.Millisecond)
 		require.NoError(t, waiter.Close())
 		require.Eventually(t, func() bool { return !blocked() }, patience/2, 10*time.Millisecond, "the wait ends before the request timeout")

@@ -54,6 +54,8 @@ func (d *Dispatcher) Step() (busy bool) {
 }
 
 // TakeBlocked returns by how many the blocked clients of other members have grown since the last call.
+//
+// Deprecated: each member counts its own blocked clients.
 func (d *Dispatcher) TakeBlocked() (change int) {
 	change, d.blocked = d.blocked, 0
 	return change

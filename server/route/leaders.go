@@ -76,6 +76,7 @@ func (rt *Router) AskLeader(ctx context.Context, leader paxos.ReplicaID) (commit
 	ctx, cancel := context.WithTimeout(ctx, leaderTimeout)
 	defer cancel()
 	link := newOutbound(1 << 20)
+	rt.introduce(link)
 	link.present = rt.present
 	defer link.close()
 	// ROLE would describe the group as a replica of its source, or as the primary of its feed.

@@ -65,6 +65,8 @@ func New(n *node.Node, addr string) *Router {
 		probeLinks: newOutbound(1 << 20), reportLinks: newOutbound(maxReport), reporting: make(chan struct{}, parallelReports),
 	}
 	rt.forwardLinks = newForwardLinks(rt.LinkName())
+	rt.introduce(rt.queryLinks)
+	rt.introduce(rt.probeLinks)
 	rt.forwardLinks.maxElems = max(int(rt.opts.MaxMemoryBytes/parsedValueMemory), resp.DefaultMaxElems)
 	rt.relays.links, rt.relays.byAddr = newForwardLinks(rt.LinkName()), make(map[string]*relay)
 	for _, links := range rt.allLinks() {

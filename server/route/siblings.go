@@ -175,3 +175,11 @@ func (rt *Router) spawn(task func()) bool {
 	}
 	return !rt.relays.closed
 }
+
+// introduce names the connections on which a member sends ordinary commands, such as INFO. Without a secret, the
+// other end would take them for those of a client.
+func (rt *Router) introduce(links *outbound) {
+	if rt.opts.ClusterSecret == "" {
+		links.greeting = [][][]byte{{[]byte("HELLO"), []byte("2"), []byte("SETNAME"), []byte(rt.LinkName())}}
+	}
+}

@@ -199,7 +199,8 @@ func lacking(w *strings.Builder, names string) {
 }
 
 func (s *Service) infoClients(w *strings.Builder, _ node.Status) {
-	field(w, "connected_clients", s.Metrics.Clients.Load())
+	clients := s.Host.Clients()
+	field(w, "connected_clients", max(s.Metrics.Clients.Load()-int64(clients.Links), 0))
 	peers := 0
 	if !s.Cluster.Standalone() {
 		peers = s.connectedPeers()
@@ -207,7 +208,6 @@ func (s *Service) infoClients(w *strings.Builder, _ node.Status) {
 	field(w, "cluster_connections", peers)
 	field(w, "maxclients", s.Settings.MaxClients.Load())
 	field(w, "maxclients_lacking_files", int64(s.opts.MaxClients)-s.Host.FittingClients(int64(s.opts.MaxClients)))
-	clients := s.Host.Clients()
 	field(w, "client_recent_max_input_buffer", clients.LargestInput)
 	field(w, "client_recent_max_output_buffer", clients.LargestOutput)
 	field(w, "blocked_clients", clients.Blocked)

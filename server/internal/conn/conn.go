@@ -86,7 +86,7 @@ type Conn struct {
 	since             time.Time
 	addr, laddr       string
 	fd                int
-	heard             atomic.Int64 // latest read, in ns since since
+	heard             atomic.Int64 // latest read or write, in ns since since
 	bytesIn, bytesOut atomic.Int64
 	closed            atomic.Bool // by this member
 	released          chan struct{}

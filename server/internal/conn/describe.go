@@ -45,7 +45,7 @@ func (c *Conn) Describe(i *clientlist.Info) {
 func (c *Conn) unsentBytes() int64 { return c.Out.unsent.Load() + c.Out.pushes.Bytes() }
 
 func (c *Conn) countRead(n int) {
-	c.heard.Store(int64(time.Since(c.since)))
+	c.noteActivity()
 	c.bytesIn.Add(int64(n))
 	c.pool.Traffic.Reads.Add(1)
 	c.pool.Traffic.BytesIn.Add(int64(n))
@@ -68,3 +68,6 @@ func addresses(conn net.Conn) (remote, local string) {
 	}
 	return conn.RemoteAddr().String(), conn.LocalAddr().String()
 }
+
+// noteActivity ends the idle time. As in Redis, writes count too. Those of a poller need no note, because they follow a read.
+func (c *Conn) noteActivity() { c.heard.Store(int64(time.Since(c.since))) }

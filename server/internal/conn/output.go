@@ -72,6 +72,9 @@ func (o *Output) SendPart() bool { return o.send(4 * FlushBytes) }
 
 func (o *Output) send(kept int) bool {
 	c := o.conn
+	if len(o.buf) > 0 {
+		c.noteActivity()
+	}
 	o.prepareWrite()
 	if s := c.unauthenticated(); s != nil {
 		s.Charge(len(o.buf))
@@ -123,6 +126,7 @@ func (o *Output) write(b []byte) bool {
 	if o.DropOversized(len(b)) {
 		return false
 	}
+	defer o.conn.noteActivity()
 	o.SetUnsent(len(b))
 	o.writing.Store(int64(o.pool.Loop.Uptime()))
 	defer o.writing.Store(0)

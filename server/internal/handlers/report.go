@@ -53,6 +53,10 @@ func (m *Member) Clients() stats.Clients {
 	watched, awaited := make(map[databaseKey]bool), make(map[databaseKey]bool) // true: a deletion ends the wait
 	n := stats.Clients{Blocked: m.Pipelines.Blocked()}
 	for _, c := range m.clients.all() {
+		if c.session.FromMember() {
+			n.Links++
+			continue
+		}
 		watches := c.session.Shown().Watches()
 		for i := range watches {
 			watched[databaseKey{watches[i].DB(), string(watches[i].Key)}] = true

@@ -117,7 +117,7 @@ func (p *Pipeline) handle(cmd *command.Command, passed obstacle) {
 	case invalid:
 		p.executor.reject(req, p.session.Abort(cmd))
 	case monitored:
-		p.log.trace(cmd)
+		p.announce(cmd)
 		p.handle(cmd, monitored)
 	case mayBlock:
 		p.executor.block(req)

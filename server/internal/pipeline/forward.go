@@ -101,3 +101,8 @@ func (e *executor) forwardUndone(reqs []request) int {
 	e.forward(reqs[:n], slices.ContainsFunc(reqs[n:], func(later request) bool { return later.Write && !later.undone() }))
 	return n
 }
+
+// fromOwnGroup reports whether another member of this group forwards the commands.
+func (c *client) fromOwnGroup() bool {
+	return c.session.Forwarded && c.session.State.Name == c.member.Router.LinkName()
+}

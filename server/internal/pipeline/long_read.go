@@ -2,6 +2,7 @@ package pipeline
 
 import (
 	"cmp"
+	"time"
 
 	"diskv/kv"
 	"diskv/replica"
@@ -69,7 +70,7 @@ func (e *executor) stream() {
 	if !e.session.State.RESP3 {
 		read.UseRESP2()
 	}
-	out := e.replies.newOutflow(r)
+	out, begun := e.replies.newOutflow(r), time.Now()
 	m := e.member // a cursor must not keep its client in memory
 	paging := m.Cursors.Begin(cursors.Read{Reader: r, Memory: read.Memory, Settle: func() { m.passNotes(read) }}, out.wanted)
 	read.UseCursors(paging)
@@ -88,6 +89,7 @@ func (e *executor) stream() {
 	r.Rest()
 	m.passNotes(read)
 	out.refusal = cmp.Or(out.refusal, read.Refusal())
+	l.req.ran += time.Since(begun)
 	out.end(l.req)
 	l.isCursor = paging.End(out.refusal == "")
 }

@@ -107,6 +107,7 @@ type Member struct {
 	Cursors *cursors.Table
 
 	readers     *readers.Pool
+	stalls      stalls
 	pause       atomic.Pointer[pause] // nil: none
 	blocked     atomic.Int64          // clients
 	lagsUntil   atomic.Int64          // uptime before which no client waits for this member to catch up

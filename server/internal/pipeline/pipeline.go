@@ -20,7 +20,6 @@ import (
 	"diskv/server/internal/command"
 	"diskv/server/internal/conn"
 	"diskv/server/internal/session"
-	"diskv/server/monitor"
 	"diskv/server/node"
 )
 
@@ -183,6 +182,7 @@ func (p *Pipeline) answer(cmd *command.Command) {
 	}
 	start, begun := p.out.Len(), p.member.Node.Uptime()
 	p.replies.droppedError = false
+	p.replies.waited = 0
 	if cmd.Failure != "" {
 		p.replies.Fail(cmd.Failure)
 	} else {
@@ -190,13 +190,16 @@ func (p *Pipeline) answer(cmd *command.Command) {
 	}
 	p.session.EndPurpose()
 	took := p.member.Node.Uptime() - begun
+	if cmd.Spec.Flags&kv.Blocking != 0 {
+		took -= p.replies.waited // waiting is no latency
+	}
 	cmd.Request.Stats.Done(took, command.IsError(p.out.Since(start)) || p.replies.droppedError && cmd.Spec != command.Exec)
 	p.session.Answered.Add(1)
 	if !p.session.State.Member {
 		p.log.logSizes(cmd.Args, max(p.out.Len()-start, 0), cmd.Shown)
 	}
 	if cmd.Spec != command.Exec && cmd.Spec != command.Report && p.log.recordLatency(took) { // the commands of EXEC have their own entries
-		p.log.logSlow(cmd.Shown(), begun+took, monitor.Stages{monitor.StageExecute: took})
+		p.log.logLateHandler(cmd, begun, took)
 	}
 }
 

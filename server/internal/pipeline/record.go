@@ -25,6 +25,7 @@ func (l *recorder) recordLatency(took time.Duration) (slow bool) {
 }
 
 func (l *recorder) logSlow(args [][]byte, ended time.Duration, stages monitor.Stages) {
+	l.member.stalls.note(ended-stages.Total(), ended)
 	l.member.Metrics.SlowLog.AddOf(l.session.ID, l.member.Node.TimeOf(ended), args, stages, l.session.Addr, l.session.State.Name)
 }
 
@@ -87,27 +88,4 @@ func (req *request) stages(now time.Duration) monitor.Stages {
 	default:
 		return monitor.Stages{monitor.StageExecute: now - req.Begun}
 	}
-}
-
-// trace shows a command of the client to all monitors.
-func (l *recorder) trace(cmd *command.Command) {
-	if l.member.Monitors.Any() && cmd.Refusal == "" && cmd.Spec.Flags&kv.Admin == 0 && !cmd.Internal() && l.traces(cmd) {
-		l.member.Monitors.Trace(cmd.Request.Command.DB, l.session.Addr, cmd.Shown(), false)
-	}
-}
-
-// traces reports whether this member is the one of its group that shows a command. That is the
-// member with the client's connection, or the leader for a command from outside the group.
-func (l *recorder) traces(cmd *command.Command) bool {
-	req, view := &cmd.Request, l.member.Router.View()
-	switch {
-	case l.session.Sentinel || l.session.Greets(cmd):
-		return false
-	case l.session.Forwarded:
-		return view.Leading && l.session.State.Name != l.member.Router.LinkName()
-	case cmd.Handler != "" || l.session.Forwards() || req.Publishes() || req.Fixed:
-		return true
-	}
-	d := view.Locate(&req.Prepared)
-	return d.Addr == "" || d.Applied && l.session.State.ReadOnly && !req.Write // after MOVED the client sends it again
 }

@@ -16,7 +16,8 @@ type Replies struct {
 	log *recorder
 
 	mute         mute
-	droppedError bool // the running handler has failed without a reply
+	droppedError bool          // the running handler has failed without a reply
+	waited       time.Duration // by the running handler, in Await
 	halt         halt
 	capturing    bool // the current reply is not for the client, or not in its final form
 	refusing     bool // a forwarded connection executes no write until the next DISKV.FORWARDED
@@ -105,6 +106,9 @@ func (w *Replies) complete(req *request, now time.Duration) {
 // of DISKV.ONCE, because the id of a session is a secret.
 func (w *Replies) count(req *request, now time.Duration, replyBytes int, failed bool) {
 	req.Stats.Done(now-req.Begun, failed)
+	if req.Untraced {
+		w.log.traceAnswered(req)
+	}
 	if req.Step {
 		req.Stats.Step()
 	}
@@ -112,7 +116,7 @@ func (w *Replies) count(req *request, now time.Duration, replyBytes int, failed 
 		return
 	}
 	if w.log.recordLatency(now-req.Begun) && w.log.hasOwnEntry(req) {
-		w.log.logSlow(kv.WithoutSecrets(req.Command.Args), now, req.stages(now))
+		w.log.logLate(req, now)
 	}
 	switch large := &w.member.Metrics.LargeReplies; {
 	case w.capturing || w.session.Migrating: // a step of a handler, which counts itself
@@ -171,6 +175,7 @@ func (w *Replies) Await(timeout time.Duration, done func() bool) {
 	w.setBlocked(true)
 	defer w.setBlocked(false)
 	begun, every := time.Now(), often
+	defer func() { w.waited += time.Since(begun) }()
 	var gone chan struct{} // nil during a short wait
 	for !done() && !w.member.Pool.Stopping() {
 		left := every
@@ -200,6 +205,9 @@ func (w *Replies) setBlocked(blocked bool) {
 	w.session.State.Blocked = blocked
 	w.session.Show()
 	w.conn.In.SetWaiting(blocked)
+	if w.fromOwnGroup() {
+		return // the client's own member counts it
+	}
 	if blocked {
 		w.member.blocked.Add(1)
 	} else {

@@ -2,6 +2,7 @@ package pipeline
 
 import (
 	"bytes"
+	"time"
 
 	"diskv/internal/push"
 	"diskv/internal/tracking"
@@ -18,9 +19,10 @@ import (
 type request struct {
 	command.Request
 	batch    *batch
-	timing   *node.Timing // nil unless the event loop has finished the request
-	away     bool         // the reply is from another member
-	recounts uint8        // repetitions with further counts of subscribers
+	timing   *node.Timing  // nil unless the event loop has finished the request
+	ran      time.Duration // upper estimate of its own execution; 0: short
+	away     bool          // the reply is from another member
+	recounts uint8         // repetitions with further counts of subscribers
 
 	tracked  bool     // the client may cache the reply
 	recorded bool     // the table of tracking has the keys

@@ -3,6 +3,7 @@ package pipeline
 import (
 	"bytes"
 	"fmt"
+	"slices"
 
 	"diskv/internal/acl"
 	"diskv/internal/resp"
@@ -10,6 +11,8 @@ import (
 	"diskv/server/internal/command"
 	"diskv/server/internal/session"
 )
+
+var replyNullString = resp.AppendRESP2(nil, replyNull)
 
 const errAborted = "EXECABORT Transaction discarded because of previous errors."
 
@@ -77,7 +80,6 @@ func (p *Pipeline) Exec() {
 		q := tx.Queue[i]
 		db = p.selectedAfter(q, db)
 		q.Request.Command.DB = db
-		p.log.trace(q)
 		if q.Handler == "" {
 			p.session.Answered.Add(1)
 			p.session.InExec = true
@@ -92,17 +94,42 @@ func (p *Pipeline) Exec() {
 	case p.lacksMemory(&tx, tx.Flags):
 		p.replies.Fail(session.ErrDiscarded + kv.OutOfMemory)
 	case tx.Count == 0 && len(tx.Watched) == 0:
+		p.log.traceQueue(&tx)
 		p.assemble(&tx, nil)
-	case tx.Count == len(tx.Queue) && !tx.Selects:
-		p.executeAll(&tx)
+	case onlyForStore(&tx) && len(tx.Watched) == 0 && !p.member.Monitors.Any():
+		p.executeArgs(tx.Args()) // nothing here depends on its reply
 	default:
-		v := p.Ask(tx.Args())
-		if v.Kind != resp.KindArray || len(v.Elems) != tx.Count {
-			p.session.Answered.Add(-int64(tx.Count))
-			p.replies.Nothing(v)
-			return
-		}
-		p.assemble(&tx, v.Elems)
+		p.executeAndAssemble(&tx)
+	}
+}
+
+// executeAndAssemble has the store execute its commands of a transaction, and then runs the others.
+func (p *Pipeline) executeAndAssemble(tx *session.Transaction) {
+	// Monitors see a script before its commands, unless WATCH may still prevent it.
+	early := len(tx.Watched) == 0 && slices.ContainsFunc(tx.Queue, func(q *command.Command) bool { return q.Spec.RunsScript() })
+	if early {
+		p.log.traceQueue(tx)
+	}
+	whole := onlyForStore(tx)
+	var executed bool
+	var v resp.Value
+	if whole {
+		executed = p.executeWhole(tx)
+	} else {
+		v = p.Ask(tx.Args())
+		executed = v.Kind == resp.KindArray && len(v.Elems) == tx.Count
+	}
+	if !executed {
+		p.session.Answered.Add(-int64(tx.Count))
+	} else if !early {
+		p.log.traceQueue(tx)
+	}
+	switch {
+	case whole:
+	case executed:
+		p.assemble(tx, v.Elems)
+	default:
+		p.replies.Nothing(v)
 	}
 }
 
@@ -116,22 +143,20 @@ func (p *Pipeline) selectedAfter(q *command.Command, db uint8) uint8 {
 	return db
 }
 
-// executeAll executes a transaction that has only commands for the store.
-func (p *Pipeline) executeAll(tx *session.Transaction) {
-	if len(tx.Watched) == 0 {
-		p.executeArgs(tx.Args()) // without watched keys the reply cannot be null
-		return
-	}
+// onlyForStore reports whether the store's reply to a transaction is that to EXEC.
+func onlyForStore(tx *session.Transaction) bool { return tx.Count == len(tx.Queue) && !tx.Selects }
+
+// executeWhole executes and answers such a transaction. It returns false if that was aborted or refused.
+func (p *Pipeline) executeWhole(tx *session.Transaction) (executed bool) {
 	start := p.out.Len()
 	p.executeNow(tx.Args())
-	if nothing := resp.AppendRESP2(nil, resp.AppendNull(nil)); bytes.Equal(p.out.Since(start), nothing) {
+	reply := p.out.Since(start)
+	executed = len(reply) > 0 && reply[0] == byte(resp.KindArray)
+	if p.replies.drops() || bytes.Equal(reply, replyNullString) { // RESP2 has another null for an array
 		p.out.Truncate(start)
-		p.out.Append(replyNullArray)
-		p.session.Answered.Add(-int64(tx.Count))
+		p.replies.Raw(replyNullArray)
 	}
-	if p.replies.drops() {
-		p.out.Truncate(start)
-	}
+	return executed
 }
 
 // assemble answers EXEC. It puts the replies of the store and of the server's own

@@ -31,6 +31,7 @@ type waiter struct {
 	ids    []byte
 	reply  replica.Reply // of the last attempt
 	timing node.Timing   // the same
+	ran    time.Duration // the same; see request
 	// events carries false when the command blocks, and true when it has its answer.
 	events chan bool
 
@@ -162,7 +163,10 @@ func (b *blockingCall) waitHere() (reply []byte, refusal string) {
 	case b.Write && outcome == replica.Unknown:
 		return replyUnknown, ""
 	case data != nil && !wrongShard(data):
-		b.req.slot, b.req.timing, b.req.away = w.reply.Slot, &w.timing, false
+		b.req.slot = w.reply.Slot
+		b.req.timing = &w.timing
+		b.req.ran = w.ran
+		b.req.away = false
 		return data, ""
 	case outcome == replica.Overloaded && b.Ticket == 0:
 		return nil, route.Overloaded
@@ -307,9 +311,6 @@ func (m *Member) serveWaiters(r *replica.Replica) {
 		for _, enter := range held {
 			enter(r)
 		}
-	}
-	if n := m.dispatcher.TakeBlocked(); n != 0 {
-		m.blocked.Add(int64(n))
 	}
 	if busy {
 		m.Node.Post(func(*replica.Replica) {}) // the next round begins at once

@@ -2,6 +2,7 @@ package stats
 
 // Clients sums up the connections of a member at one time.
 type Clients struct {
+	Links      int // connections of other members, which count in no other number of clients
 	Blocked    int64
 	Timed      int // blocked clients with a timeout
 	Subscribed int
