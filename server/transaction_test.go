@@ -481,3 +481,11 @@ func TestAPlainGroupTakesAnyKeys(t *testing.T) {
 		EXEC => nil`)
 	})
 }
+
+func TestExecOfASubscriberIsDiscarded(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		c := startGroup(t, 1).subscriber(0, "SUBSCRIBE news")
+		require.Contains(t, c.do("EXEC"), "-EXECABORT Transaction discarded because of: Can't execute 'exec'")
+	})
+}

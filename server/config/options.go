@@ -136,6 +136,7 @@ type Options struct {
 	SegmentBytes int64
 	// CommandTimeout limits a client's silence in the middle of a command. A client may
 	// be idle between two commands for any time. Default 60 s.
+	// With 0, the limit is a minute before the login, and the setting timeout after it.
 	CommandTimeout time.Duration
 	// ReplyTimeout limits the time in which a client reads nothing of its replies or
 	// messages. By default only the limits of memory apply, as in Redis.
@@ -197,7 +198,6 @@ func (o *Options) setDefaults() {
 	o.Databases = cmp.Or(o.Databases, kv.DefaultDatabases)
 	o.MaxClients = cmp.Or(o.MaxClients, 10_000)
 	o.MinFreeBytes = cmp.Or(o.MinFreeBytes, 256<<20)
-	o.CommandTimeout = cmp.Or(o.CommandTimeout, time.Minute)
 	o.ShutdownTimeout = cmp.Or(o.ShutdownTimeout, 2*time.Second)
 	o.Logger = cmp.Or(o.Logger, slog.Default())
 	o.LogLevel = cmp.Or(o.LogLevel, new(slog.LevelVar))

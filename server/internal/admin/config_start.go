@@ -1,11 +1,13 @@
 package admin
 
 import (
+	"cmp"
 	"strconv"
 	"strings"
 
 	"diskv/internal/groupopt"
 	"diskv/server/internal/cluster"
+	"diskv/server/internal/settings"
 )
 
 // startSettings follow from the options of the member. diskvd turns their directives into flags.
@@ -18,7 +20,7 @@ var startSettings = []setting{
 	{name: "await-place", get: func(s *Service) string { return yesNo(s.opts.AwaitPlace) }},
 	{name: "check", get: fixed("no")}, // with it no member runs
 	{name: "cluster-enabled", get: func(s *Service) string { return yesNo(s.Cluster.Clustered()) }},
-	{name: "command-timeout", get: func(s *Service) string { return s.opts.CommandTimeout.String() }},
+	{name: "command-timeout", get: func(s *Service) string { return cmp.Or(s.opts.CommandTimeout, settings.LoginTimeout).String() }},
 	{name: "config", get: func(s *Service) string { return s.opts.ConfigFile }},
 	{name: "databases", get: func(s *Service) string { return strconv.Itoa(s.Cluster.Databases()) }},
 	{name: "dir", get: func(s *Service) string { return s.opts.Dir }, fits: keepDir},

@@ -207,3 +207,18 @@ func TestBrokenProtocolEndsTheConnectionAfterEarlierReplies(t *testing.T) {
 		require.Equal(t, "closed", p.next())
 	})
 }
+
+func TestHalfACommandTimesOutOnlyWithoutALogin(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		p := connect(t, func(c *Conn) { c.SetLoggedIn(false) })
+		require.Zero(t, p.conn.In.patience())
+		if bubble.Real {
+			return // the rest takes minutes
+		}
+		p.send("ha")
+		time.Sleep(2 * settings.LoginTimeout)
+		p.send("lf\r\ncall\r\nha")
+		require.Equal(t, []string{"half", "call"}, []string{p.next(), p.next()})
+		require.Contains(t, p.next(), "half a command and then nothing for 1m0s")
+	})
+}

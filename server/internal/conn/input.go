@@ -12,6 +12,7 @@ import (
 
 	"diskv/internal/resp"
 	"diskv/replica"
+	"diskv/server/internal/settings"
 	"diskv/server/node"
 	"diskv/server/transport"
 )
@@ -58,8 +59,7 @@ var errEvicted = errors.New("incomplete commands take too much memory (--max-mem
 
 var errQueryBuffer = errors.New("the command exceeds client-query-buffer-limit, and was not executed")
 
-// Input reads a connection on the client's goroutine. A client may be silent for any time
-// between two commands, but not in the middle of one.
+// Input reads a connection on the client's goroutine.
 type Input struct {
 	conn               *Conn
 	pool               *Pool
@@ -87,7 +87,9 @@ func (in *Input) Read(b []byte) (int, error) {
 	var due time.Time
 	if in.reader.Partial() {
 		in.conn.DelayPolling()
-		due = time.Now().Add(in.pool.Options.CommandTimeout)
+		if patience := in.patience(); patience > 0 {
+			due = time.Now().Add(patience)
+		}
 	}
 	for {
 		if err := in.admit(); err != nil {
@@ -123,6 +125,14 @@ func (in *Input) Read(b []byte) (int, error) {
 			return n, err
 		}
 	}
+}
+
+// patience returns the longest silence in the middle of a command, or 0 if only the setting timeout limits it.
+func (in *Input) patience() time.Duration {
+	if in.conn.loggedIn {
+		return in.pool.Options.CommandTimeout
+	}
+	return cmp.Or(in.pool.Options.CommandTimeout, settings.LoginTimeout)
 }
 
 // Large reports whether the present command or transaction is above splitBytes.
@@ -271,7 +281,7 @@ func (in *Input) Farewell(err error) string {
 	case errors.As(err, &protocol):
 		return "ERR " + protocol.Error()
 	case errors.Is(err, os.ErrDeadlineExceeded) && !in.pool.stopping.Load():
-		return fmt.Sprintf("ERR Protocol error: half a command and then nothing for %v", in.pool.Options.CommandTimeout)
+		return fmt.Sprintf("ERR Protocol error: half a command and then nothing for %v", in.patience())
 	case errors.Is(err, errQueryBuffer):
 		return "ERR " + errQueryBuffer.Error()
 	case errors.Is(err, errEvicted):

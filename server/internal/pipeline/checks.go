@@ -109,7 +109,8 @@ func (p *Pipeline) handle(cmd *command.Command, passed obstacle) {
 		p.quitIfExpelled()
 		p.handle(cmd, unchecked)
 	case onlyListening:
-		p.executor.reject(req, errOnlyListens(cmd))
+		cmd.Refusal = errOnlyListens(cmd)
+		p.executor.reject(req, p.session.Abort(cmd))
 	case inTransaction:
 		p.queue(cmd)
 	case outsideLog:

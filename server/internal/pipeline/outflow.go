@@ -114,7 +114,7 @@ func (o *outflow) end(req *request) {
 		o.conn.HangUp()
 	case o.refusal != "":
 		o.out.Truncate(o.start)
-		o.replies.Fail(o.refusal)
+		o.replies.Fail(refusalFor(req, o.refusal))
 	case !o.left && command.IsError(o.out.Since(o.start)):
 		o.replies.haltIfRetried(o.out.Since(o.start))
 		o.member.Traffic.CountError(o.out.Since(o.start + 1))

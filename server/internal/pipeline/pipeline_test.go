@@ -212,3 +212,13 @@ func TestNothingBeginsAfterAKill(t *testing.T) {
 		require.Empty(t, w.batches)
 	})
 }
+
+func TestOnlyALackOfMemoryDiscardsAForwardedTransaction(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		for code, prefix := range map[string]string{"OOM": session.ErrDiscarded, "MOVED": "", "TRYAGAIN": "", "UNKNOWNRESULT": ""} {
+			w := newWorld(t)
+			w.send("MULTI", "SET k -"+code, "EXEC")
+			require.Equal(t, "+QUEUED -"+prefix+code+" x", w.received())
+		}
+	})
+}

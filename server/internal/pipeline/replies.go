@@ -93,6 +93,9 @@ func (w *Replies) complete(req *request, now time.Duration) {
 	if !w.session.State.RESP3 {
 		req.reply = req.Reshape(req.reply)
 	}
+	if req.Step && command.IsError(req.reply) && !w.session.Migrating {
+		req.reply = resp.AppendError(nil, refusalFor(req, command.ErrorText(req.reply)))
+	}
 	start := w.out.Len()
 	w.Reply(req.reply)
 	w.count(req, now, w.out.Len()-start, command.IsError(req.reply))

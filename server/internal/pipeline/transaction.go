@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"slices"
+	"strings"
 
 	"diskv/internal/acl"
 	"diskv/internal/resp"
@@ -49,7 +50,8 @@ func (p *Pipeline) admit(cmd *command.Command) (refusal string) {
 	if refusal := p.executor.refuseSpanning(req); refusal != "" {
 		return refusal
 	}
-	if d := p.member.Router.Await(&req.Prepared); !d.Here && !p.executor.forwardsTo(d) {
+	d := p.member.Router.Await(&req.Prepared)
+	if !d.Here && !p.executor.forwardsTo(d) {
 		return req.Redirect(d)
 	}
 	if req.Keyed && !p.session.Tx.InShard(req.Shard, p.member.Router.View().Sharded()) {
@@ -57,6 +59,9 @@ func (p *Pipeline) admit(cmd *command.Command) (refusal string) {
 	}
 	if p.lacksMemory(&p.session.Tx, cmd.Spec.Flags) {
 		return kv.OutOfMemory
+	}
+	if !p.executor.runsHere(req, d) {
+		return "" // the member that executes it judges the disks
 	}
 	return p.member.tooFull(req)
 }
@@ -200,4 +205,12 @@ func (p *Pipeline) assemble(tx *session.Transaction, replies []resp.Value) {
 			p.session.Invalidate(keys)
 		}
 	}
+}
+
+// refusalFor returns an error of the store as the client gets it. An EXEC that lacks memory is discarded, as in Redis.
+func refusalFor(req *request, refusal string) string {
+	if req.Step && req.Spec == command.Transaction && strings.HasPrefix(refusal, "OOM ") {
+		return session.ErrDiscarded + refusal
+	}
+	return refusal
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"unsafe"
 
+	"diskv/internal/verdict"
 	"diskv/kv"
 	"diskv/server/internal/command"
 	"diskv/shard"
@@ -131,6 +132,9 @@ func (s *Session) Enqueue(cmd *command.Command, db uint8) (refusal string) {
 func (s *Session) Abort(cmd *command.Command) string {
 	if cmd.Named == command.Exec {
 		s.EndTransaction()
+		if code, _, _ := strings.Cut(cmd.Refusal, " "); verdict.InvitesRetry(code) {
+			return cmd.Refusal
+		}
 		return ErrDiscarded + strings.TrimPrefix(cmd.Refusal, "ERR ")
 	}
 	s.Tx.Failed = s.Tx.Open

@@ -2,7 +2,10 @@
 // settings of the whole group are part of the state (kv.GroupSettings).
 package settings
 
-import "sync/atomic"
+import (
+	"sync/atomic"
+	"time"
+)
 
 // Values are the settings of one member. Any goroutine may use them.
 type Values struct {
@@ -45,6 +48,9 @@ func New() *Values {
 	v.Output[PubSub].Store(&OutputLimit{Hard: 32 << 20, Soft: 8 << 20, Seconds: 60})
 	return v
 }
+
+// LoginTimeout is the default limit on the silence within a command of a client without a login.
+const LoginTimeout = time.Minute
 
 // DefaultKeepAlive is the time in s that package net sets for each accepted connection.
 const DefaultKeepAlive = 15
