@@ -111,7 +111,7 @@ func (n *Node) close() error {
 	return n.node.Close()
 }
 
-// Run serves with an opened node until ctx ends or the node fails. If the node loses its
+// Run serves with an opened node until ctx ends, a client sends SHUTDOWN, or the node fails. If the node loses its
 // disk, Run opens the same directory again, and the next node recovers its data from the
 // other members.
 func Run(ctx context.Context, n *Node) error {
@@ -169,6 +169,11 @@ func (n *Node) run(ctx context.Context) error {
 	select {
 	case <-ctx.Done():
 		logger.Info("stopping", "cause", context.Cause(ctx))
+		n.drain()
+		n.node.SecureFiles()
+	case client := <-n.redis.Shutdowns():
+		defer client.Close()
+		logger.Info("stopping", "cause", "SHUTDOWN", "client", client.RemoteAddr())
 		n.drain()
 		n.node.SecureFiles()
 	case <-n.node.Retired():

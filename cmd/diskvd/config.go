@@ -133,7 +133,7 @@ func (o *serveOptions) setFlags(f *configFile) error {
 		switch {
 		case name == "tls-auth-clients" && strings.EqualFold(value, "optional"):
 			value = "no" // a certificate grants nothing
-		case name == "enable-debug-command" || name == "log":
+		case name == "enable-debug-command" || name == "enable-shutdown-command" || name == "log":
 			value = strings.ToLower(value)
 		}
 		if err := flag.Value.Set(value); err != nil {

@@ -54,7 +54,7 @@ var flagGroups = []cli.FlagGroup{
 	{Heading: "Clients of Sentinel", Flags: "sentinel-listen sentinel-name sentinel-open"},
 	{Heading: "Following a Redis", Flags: "source-ca-file source-cert-file source-key-file"},
 	{Heading: "Sharding", Flags: "shardmasters group forward"},
-	{Heading: "Logs and debugging", Flags: "log log-file slow-sync pprof enable-debug-command"},
+	{Heading: "Logs and debugging", Flags: "log log-file slow-sync pprof enable-debug-command enable-shutdown-command"},
 }
 
 // memberFlags defines the flags for a member of any group.
@@ -80,6 +80,7 @@ func (o *serveOptions) memberFlags(f *pflag.FlagSet, dir, listen string) {
 	f.StringVar(&o.opts.TLS.CA, "tls-ca-file", "", "PEM `file` with the CA certificates of members and clients (default: those of the system)")
 	f.BoolVar(&o.opts.TLSAuthClients, "tls-auth-clients", false, "demand a certificate from every client")
 	f.BoolVar(&o.protected, "protected-mode", true, "without a password, accept only connections from this machine")
+	f.StringVar(&o.opts.ShutdownCommand, "enable-shutdown-command", "", "`clients` that may use SHUTDOWN: no, local or yes (default local for a single node, else no)")
 	f.StringVar(&o.opts.HTTP, "http", "", "`address` for the status page, /metrics, /livez and /readyz (default: no HTTP)")
 	f.BoolVar(&o.opts.Pprof, "pprof", false, "serve Go profiles at /debug/pprof/; requires --http")
 }

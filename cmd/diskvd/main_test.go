@@ -314,6 +314,8 @@ func TestConfigShowsEveryFlag(t *testing.T) {
 				want = dir
 			case fl.Name == "listen":
 				want = addr
+			case fl.Name == "enable-shutdown-command":
+				want = "local"
 			case fl.Name == "election-timeout":
 				want = "300ms"
 			case fl.Name == "max-value-bytes":

@@ -74,6 +74,8 @@ type Options struct {
 	// DebugCommand names the clients that may use DEBUG on the state: "yes" for all, "no",
 	// or by default "local".
 	DebugCommand string
+	// ShutdownCommand is the same for SHUTDOWN. The default is "local" while the member is a whole group, and otherwise "no".
+	ShutdownCommand string
 	// SlowSync is the duration above which a sync of the log counts as slow. The node
 	// logs a warning when more than one sync in a hundred is slow. 0 disables the
 	// warning.
@@ -247,6 +249,8 @@ func (o *Options) check() error {
 		return errors.New("--pprof: profiles are served at the address of --http: give it as well")
 	case strings.Contains(o.SentinelName, " "):
 		return fmt.Errorf("--sentinel-name %q: must be one word", o.SentinelName)
+	case !slices.Contains([]string{"", "no", "local", "yes"}, o.ShutdownCommand):
+		return fmt.Errorf("--enable-shutdown-command %q: must be no, local or yes", o.ShutdownCommand)
 	case !slices.Contains([]string{"no", "local", "yes"}, o.DebugCommand):
 		return fmt.Errorf("--enable-debug-command %q: must be no, local or yes", o.DebugCommand)
 	case o.ArchiveRetention < 0:

@@ -86,7 +86,6 @@ func (srv *Server) greet(socket net.Conn, at port) {
 		srv.node.AcceptPeer(transport.Prepend(socket, first[:]))
 		return
 	}
-	defer socket.Close()
 	switch {
 	case crowded && !errors.Is(err, io.EOF):
 		srv.traffic.Rejected.Add(1)
@@ -97,12 +96,20 @@ func (srv *Server) greet(socket net.Conn, at port) {
 			srv.pool.KeepAlive(socket)
 		}
 		srv.traffic.Connections.Add(1)
-		srv.serve(srv.pool.NewConn(socket, first[:]), at, member)
+		shutdown := srv.serve(srv.pool.NewConn(socket, first[:]), at, member)
+		if shutdown {
+			select {
+			case srv.shutdowns <- socket:
+				return
+			default: // another client was first
+			}
+		}
 	}
+	_ = socket.Close()
 }
 
 // serve puts the parts of a client together, and runs them until the connection ends.
-func (srv *Server) serve(c *conn.Conn, at port, member bool) {
+func (srv *Server) serve(c *conn.Conn, at port, member bool) (shutdown bool) {
 	defer c.Release()
 	s := srv.realm.Open(c, session.Port{Table: at.commands.Table, Broker: at.broker, Sentinel: at.sentinel}, member)
 	defer s.Close()
@@ -114,6 +121,7 @@ func (srv *Server) serve(c *conn.Conn, at port, member bool) {
 	if s.Replica != nil {
 		s.Replica()
 	}
+	return s.StopsMember
 }
 
 // admit passes TLS and the challenge of a member. It replaces first by the first byte after

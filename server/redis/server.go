@@ -9,6 +9,7 @@ package redis
 
 import (
 	"context"
+	"net"
 	"sync"
 	"time"
 	"unsafe"
@@ -72,6 +73,7 @@ type Server struct {
 	listener *pubsub.Listener
 
 	background sync.WaitGroup
+	shutdowns  chan net.Conn // capacity 1
 }
 
 // Commands returns all commands of a member with these options.
@@ -81,7 +83,7 @@ func Commands(o *config.Options) *kv.Table { return handlers.TableOf(o).Table.Ta
 func New(n *node.Node, router *route.Router, metrics *monitor.Metrics) (*Server, error) {
 	o := n.Options()
 	srv := &Server{
-		opts: o, node: n, router: router, cluster: cluster.NewMember(n, router), metrics: metrics,
+		opts: o, node: n, router: router, cluster: cluster.NewMember(n, router), metrics: metrics, shutdowns: make(chan net.Conn, 1),
 		commands: handlers.TableOf(o), handlers: new(handlers.Member), settings: settings.New(), broker: pubsub.NewBroker(o.MaxMemoryBytes),
 		limits: limits.New(o, func() release.Level { return router.View().Level }, int(unsafe.Sizeof(command.Command{}))),
 	}
@@ -236,6 +238,10 @@ func (srv *Server) Connections(yield func(monitor.Origin, monitor.Usage) bool) {
 	srv.handlers.Connections(yield)
 }
 
+// Shutdowns delivers the connection of a client that has sent SHUTDOWN. The receiver stops the member, and
+// closes the connection last, because a script takes that as the sign that it may start the next process.
+func (srv *Server) Shutdowns() <-chan net.Conn { return srv.shutdowns }
+
 // Drain accepts no more commands. It waits for the replies to the current ones, until
 // the deadline.
 func (srv *Server) Drain(deadline context.Context) {
@@ -258,4 +264,9 @@ func (srv *Server) Close() {
 	srv.broker.Close()
 	srv.pool.Close()
 	srv.background.Wait()
+	select {
+	case unheard := <-srv.shutdowns:
+		_ = unheard.Close()
+	default:
+	}
 }

@@ -49,6 +49,8 @@ type Conn interface {
 	// FromMember reports whether the other end has proved the cluster secret.
 	FromMember() bool
 	Backup() *Backup
+	// StopMember stops the member, and ends the connection without a reply.
+	StopMember()
 
 	// Confirm makes sure that a leader has confirmed the login.
 	Confirm() (refusal string)

@@ -26,6 +26,7 @@ var startSettings = []setting{
 	{name: "dir", get: func(s *Service) string { return s.opts.Dir }, fits: keepDir},
 	{name: "election-timeout", get: func(s *Service) string { return s.opts.Replica.ElectionTimeout.String() }},
 	{name: "enable-debug-command", get: func(s *Service) string { return s.opts.DebugCommand }},
+	{name: "enable-shutdown-command", get: (*Service).shutdownClients},
 	{name: "forward", get: func(s *Service) string { return yesNo(s.Router.View().Forwards) }},
 	{name: "group", get: func(s *Service) string { return strconv.FormatUint(s.opts.Group, 10) }},
 	{name: "http", get: func(s *Service) string { return s.opts.HTTP }},

@@ -3,7 +3,6 @@ package admin
 import (
 	"encoding/hex"
 	"math"
-	"net"
 	"strconv"
 	"strings"
 	"time"
@@ -58,11 +57,10 @@ func inertDebug(name, syntax string) Subcommand {
 // restricted subjects a subcommand on the store to --enable-debug-command.
 func restricted(run Handler) Handler {
 	return func(s *Service, c Conn, args [][]byte) {
-		tcp, isTCP := c.RemoteAddr().(*net.TCPAddr)
 		switch o := s.opts; {
 		case o.Shardmaster():
 			c.Fail("ERR a shardmaster holds no keys")
-		case o.DebugCommand == "no", o.DebugCommand == "local" && isTCP && !tcp.IP.IsLoopback():
+		case !enabledFor(o.DebugCommand, c.RemoteAddr()):
 			c.Fail("ERR DEBUG command not allowed for this connection: see --enable-debug-command")
 		default:
 			run(s, c, args)

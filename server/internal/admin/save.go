@@ -25,11 +25,7 @@ var saveCommands = []Command{
 	{Spec: &kv.Spec{Name: "bgrewriteaof", Arity: 1, Flags: kv.Admin | kv.NoScript, Group: "server", Since: "1.0.0", Complexity: "O(1)",
 		Summary: "Has a snapshot taken, which is what makes the log shorter."}, Run: caughtUp(patiently, (*Service).bgRewriteAOF)},
 	{Spec: &kv.Spec{Name: "shutdown", Arity: -1, Flags: kv.Admin | kv.NoScript | kv.NoMulti, Group: "server", Since: "1.0.0", Complexity: "O(1)",
-		Syntax: "[([NOSAVE|SAVE] [NOW] [FORCE] [SAFE] [FAILOVER])|ABORT]", Summary: "Is refused: a signal stops a member."}, Run: (*Service).shutdown},
-}
-
-func (s *Service) shutdown(c Conn, _ [][]byte) {
-	c.Fail("ERR no client may stop a member: send SIGTERM to diskvd")
+		Syntax: "[([NOSAVE|SAVE] [NOW] [FORCE] [SAFE] [FAILOVER])|ABORT]", Summary: "Stops this member, as SIGTERM does."}, Run: (*Service).shutdown},
 }
 
 func (s *Service) lastSave(c Conn, _ [][]byte) {

@@ -74,3 +74,8 @@ func (a adminConn) AskLeader(p kv.Purpose, args [][]byte) resp.Value {
 	return a.c.pipeline.AskLeader(p, args)
 }
 func (a adminConn) EditUsers(p kv.Purpose, args [][]byte) resp.Value { return editUsers(a.c, p, args) }
+
+func (a adminConn) StopMember() {
+	a.c.session.StopsMember = true
+	a.c.conn.Quit()
+}

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/resp"
+	"diskv/server/internal/command"
 	"diskv/server/internal/session"
 )
 
@@ -59,4 +60,12 @@ func TestSentinelPortHasNoCommandOnKeys(t *testing.T) {
 		require.NotEmpty(t, table.Handler(spec), spec.Name)
 		require.Zero(t, spec.FirstKey, spec.Name)
 	}
+}
+
+func TestSentinelPortRefusesShutdown(t *testing.T) {
+	m, r := &Member{Commands: keyValueCommands}, new(recording)
+	c := m.Open(m.SentinelTable(), new(session.Session), nil, nil, r)
+	cmd, _ := c.table.Resolve(command.Args("SHUTDOWN"))
+	c.Run(cmd.Spec, cmd.Args)
+	require.Contains(t, string(r.out), "this is the Sentinel port")
 }

@@ -47,7 +47,7 @@ func (p *sentinelPort) handlers() []handler {
 	own := map[string]func(*Client, [][]byte){
 		"hello": sentinelHello, "role": sentinelRole, "info": sentinelInfo, "sentinel|sentinels": asSentinel(p.others),
 		"sentinel|replicas": asSentinel(p.replicas), "sentinel|slaves": asSentinel(p.replicas),
-		"client|pause": elsewhere, "client|unpause": elsewhere, "client|unblock": elsewhere,
+		"client|pause": elsewhere, "client|unpause": elsewhere, "client|unblock": elsewhere, "shutdown": elsewhere,
 	}
 	for i, h := range all {
 		if run := own[p.member.Commands.Handler(h.spec)]; run != nil {

@@ -58,6 +58,7 @@ type Session struct {
 	// What handlers have begun for the client.
 	Tracker      *tracking.Tracker // nil without CLIENT TRACKING
 	Subs         pubsub.Subscriber
+	StopsMember  bool   // the client has sent SHUTDOWN
 	StopMonitors func() // ends MONITOR at the other members; nil: none
 	Backup       admin.Backup
 	Replconf     replicas.Wishes
