@@ -153,6 +153,7 @@ func TestUpdatesEqualARebuild(t *testing.T) {
 			}
 			for _, m := range []*machine{w.m, w.restarted} {
 				m.now += 200 * time.Microsecond
+				m.store.LimitWorkingMemory(640 << 10) // so an update takes the versions of a long text one after the other
 				m.begin()
 			}
 			if round == 0 {

@@ -231,3 +231,23 @@ func TestBitsAreSetInPlace(t *testing.T) {
 	add("e")
 	require.Equal(t, records, kvtest.Records(t, image))
 }
+
+func BenchmarkAddThousand(b *testing.B) {
+	for _, capacity := range []int{100_000, 20_000_000} {
+		b.Run(strconv.Itoa(capacity), func(b *testing.B) {
+			s := kv.New()
+			s.RaiseLevel(release.Current)
+			s.Begin(1, 1)
+			s.Apply(nil, (&kv.Command{Args: resp.Words("BF.RESERVE k 0.001 ?", capacity)}).Append(nil))
+			b.ReportAllocs()
+			for b.Loop() {
+				s.Begin(s.Slot()+1, 1)
+				args := resp.Words("BF.MADD k")
+				for i := range uint64(1000) {
+					args = append(args, strconv.AppendUint(nil, 1000*s.Slot()+i, 10))
+				}
+				s.Apply(nil, (&kv.Command{Args: args}).Append(nil))
+			}
+		})
+	}
+}
