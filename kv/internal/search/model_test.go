@@ -199,6 +199,9 @@ func (w *world) check() {
 		require.Equal(w.t, slices.Sorted(slices.Values(want)), slices.Sorted(slices.Values(got[1:])), query)
 		require.Equal(w.t, got[:min(len(got), 4)], strings.Fields(strings.Trim(w.m.do(line+"LIMIT 0 3"), "[]")), query)
 		require.Equal(w.t, strconv.Itoa(len(want)), got[0])
+		for w.restarted.store.Slot() < w.m.store.Slot() { // the search has waited for the steps of a scan
+			w.restarted.begin()
+		}
 		w.both(line + w.pick("WITHSCORES NOCONTENT") + " LIMIT 2 20")
 		w.both(line + "SORTBY " + w.pick("n w"))
 	}
