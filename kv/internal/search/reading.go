@@ -122,9 +122,12 @@ func (r *reading) hideExpired() {
 		case !c.Exists(it):
 			r.source.Hidden = append(r.source.Hidden, it.Key())
 		default:
-			w := r.copy()
+			w, slot := r.copy(), it.Changed()
+			if c.Has(release.IncrementalIndexes) {
+				slot = r.entry.index.LastSlot() + 1 // as after the removal of the field
+			}
 			w.Begin(&r.entry.index, c.Budget)
-			w.Replace(it.Key(), it.Changed(), new(document).openIndexed(r.entry, it, c.Budget), r.doc.openIndexed(r.entry, it, c.Budget))
+			w.Replace(it.Key(), slot, new(document).openIndexed(r.entry, it, c.Budget), r.doc.openIndexed(r.entry, it, c.Budget))
 			w.End()
 		}
 		return c.Spend(work.Visit+work.Seek) && !c.Open

@@ -85,6 +85,18 @@ func TestTiesKeepTheirOrderFromLevelFourOn(t *testing.T) {
 	m.expect(all, "[4 old c b a]", "DEL c", "1", "HSET c t x", "1", all, "[4 old b a c]")
 }
 
+func TestAnExpiredFieldInMemoryMovesNoDocument(t *testing.T) {
+	m := newMachine(t)
+	m.expect("FT.CREATE i SCHEMA t TAG n NUMERIC", "OK", "HSET invalid t x n word", "2", "HPEXPIRE invalid 2 FIELDS 1 n", "[1]",
+		"HSET a t x n 1", "2", "HSET b t x", "1", "HPEXPIRE a 2 FIELDS 1 n", "[1]",
+		each(600, "redis.call('SET', i, 1, 'PX', 1)"), "nil") // these are removed first
+	m.now += time.Second
+	for range 2 {
+		m.begin()
+		m.expect("FT.SEARCH i * NOCONTENT", "[3 a b invalid]", "FT.SEARCH i * NOCONTENT LIMIT 0 1", "[3 a]")
+	}
+}
+
 func TestAnIgnoredFieldCanTakeADocumentBeyondTheCaps(t *testing.T) {
 	m := newMachine(t)
 	m.expect("FT.CREATE i ON JSON SCHEMA $..*..*..*..*..t AS t TAG", "OK", "JSON.SET k $ {}", "OK", "JSON.SET k $.other '"+nested(100)+"'", "OK")

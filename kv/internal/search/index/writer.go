@@ -89,8 +89,12 @@ func (w *Writer) Add(key []byte, slot uint64, d Document) {
 	w.add(uint64(zone)<<zoneShift+w.ix.issued[zone], key, slot, d)
 }
 
-// Replace gives a key other values, and keeps its place in the order.
+// Replace gives a key other values, and keeps its place in the order. The slot counts only if the key has been left out so far.
 func (w *Writer) Replace(key []byte, slot uint64, old, next Document) {
+	if id := w.ix.find(key); id != 0 {
+		_, stored := w.findRecord(id)
+		slot = readRecord(stored).slot
+	}
 	if id := w.Remove(key, old); id != 0 {
 		w.add(id, key, slot, next)
 	} else {
