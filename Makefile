@@ -177,7 +177,7 @@ packages-test: deb ## follow docs/install.md in containers (needs the tools in d
 
 COMPARE = cd tests/bench/load && PATH="$(VALKEY_DIR)/bin:$$PATH" $(PROGRESS) $(GO) run ./compare --out $(OUT) --dir $(CURDIR)
 
-bench-compare: $(VALKEY_DIR) ## write docs/performance.md: diskv beside Valkey and etcd, ROUNDS (5) times; PARTS=valkey,zones,etcd, PROFILES=dir
+bench-compare: $(VALKEY_DIR) ## write docs/performance.md: diskv beside Valkey and etcd, ROUNDS (5) times; PARTS=latency,valkey,zones,etcd, PROFILES=dir
 	$(COMPARE) --rounds $(ROUNDS) --duration $(EACH) $(if $(PARTS),--parts $(PARTS)) $(COMPARE_FLAGS) $(if $(PROFILES),--profiles $(abspath $(PROFILES)))
 
 bench-cache: $(VALKEY_DIR) ## compare the hit ratios of each eviction policy with Valkey's

@@ -231,12 +231,20 @@ func (b *bench) measure(ctx context.Context, round int, w workload, name string)
 	if err != nil {
 		return err
 	}
+	leaderBefore, err := s.leaderTime()
+	if err != nil {
+		return err
+	}
 	r, err := b.run(ctx, w, s)
 	if err != nil {
 		return err
 	}
+	leaderAfter, err := s.leaderTime()
+	if err != nil {
+		return err
+	}
 	after, err := s.processorTime()
-	m := measured{Round: round, Workload: w.title, System: name, Report: r, Processor: after - before, Lasted: r.Seconds}
+	m := measured{Round: round, Workload: w.title, System: name, Report: r, Processor: after - before, Leader: leaderAfter - leaderBefore, Lasted: r.Seconds}
 	if w.command == nil {
 		m.Lasted += b.settings.Warmup.Seconds()
 	}

@@ -55,7 +55,7 @@ func run(ctx context.Context, args []string, say io.Writer) error {
 	dir := f.String("dir", ".", "`directory` below which the systems keep their data; on a disk")
 	f.IntVar(&s.Rounds, "rounds", 5, "`number` of rounds")
 	f.Float64Var(&s.Scale, "scale", 1, "`factor` for the number of requests of each load beside Valkey, and in the zones")
-	f.DurationVar(&s.Duration, "duration", 5*time.Second, "`duration` of each measurement beside etcd")
+	f.DurationVar(&s.Duration, "duration", 5*time.Second, "`duration` of each measurement of latency, and beside etcd")
 	f.DurationVar(&s.Warmup, "warmup", 2*time.Second, "`duration` of the load before each measurement")
 	f.IntVar(&s.Keys, "keys", 100_000, "`number` of keys")
 	f.IntVar(&s.ValueBytes, "value-bytes", 100, "length of a value in `bytes`")
@@ -99,6 +99,7 @@ func run(ctx context.Context, args []string, say io.Writer) error {
 		wanted  bool
 		measure func() error
 	}{
+		{slices.Contains(parts, "latency"), func() error { return replace(&n.Latency)(b.compareLatencies(ctx)) }},
 		{slices.Contains(parts, "zones"), func() error { return replace(&n.Zones)(b.compareZones(ctx)) }},
 		{slices.Contains(parts, "valkey"), func() error { return replace(&n.Valkey)(b.compare(ctx, valkey, *profiles)) }},
 		{slices.Contains(parts, "etcd"), func() error { return replace(&n.Etcd)(b.compare(ctx, etcd, *profiles)) }},
@@ -113,7 +114,7 @@ func run(ctx context.Context, args []string, say io.Writer) error {
 }
 
 // allParts lists the parts that run in rounds.
-const allParts = "valkey,zones,etcd"
+const allParts = "latency,valkey,zones,etcd"
 
 func parseParts(list string) ([]string, error) {
 	parts := strings.FieldsFunc(strings.ToLower(list), func(r rune) bool { return r == ',' || r == ' ' })

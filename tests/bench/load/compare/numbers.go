@@ -21,6 +21,7 @@ const (
 // numbers is the content of performance.json, from which the page and the chart come.
 // Each part may come from another run, and is nil until one has measured it.
 type numbers struct {
+	Latency *latencyResults `json:"latency,omitempty"`
 	Valkey  *results        `json:"valkey,omitempty"`
 	Etcd    *results        `json:"etcd,omitempty"`
 	Zones   *zoneResults    `json:"zones,omitempty"`

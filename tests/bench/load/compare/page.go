@@ -25,6 +25,7 @@ var pageTemplate = template.Must(template.New(pageFile).Funcs(template.FuncMap{
 	"mean":     func(r *results) string { return r.meanRatio(valkey).times() },
 	"failures": (*results).failures,
 	"syncs":    (*results).syncTimes,
+	"steady":   (*latencyResults).rows,
 	"places":   (*zoneResults).rows,
 	"zoneMean": func(z *zoneResults) string { return z.ratio().timesWithRange() },
 	"machines": (*numbers).machines,
@@ -44,14 +45,14 @@ type row struct {
 	Diskv, Peer       cells
 }
 
-type cells struct{ Rate, Cost, P50, P99 string }
+type cells struct{ Rate, Cost, LeaderCost, P50, P99 string }
 
 func (r *results) rows(peer string) []row {
 	var rows []row
 	for _, w := range r.beside(peer) {
 		of := func(system string) cells {
 			median := func(f figure) string { return rounded(r.figure(w.title, system, f).Median) }
-			return cells{median(throughput), median(cost), median(p50), median(p99)}
+			return cells{median(throughput), median(cost), median(leaderCost), median(p50), median(p99)}
 		}
 		rows = append(rows, row{w.title, r.ratio(w.title, peer, throughput).timesWithRange(), w.clients, w.pipeline, of(diskv), of(peer)})
 	}
@@ -79,6 +80,9 @@ func (n *numbers) machines() string {
 		if parts[text] = append(parts[text], part); len(parts[text]) == 1 {
 			texts = append(texts, text)
 		}
+	}
+	if n.Latency != nil {
+		add("latency", n.Latency.Machine)
 	}
 	if n.Valkey != nil {
 		add(valkey, n.Valkey.Machine)

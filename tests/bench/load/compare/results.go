@@ -44,8 +44,9 @@ type measured struct {
 	Workload  string      `json:"workload"`
 	System    string      `json:"system"`
 	Report    loop.Report `json:"report"`
-	Processor float64     `json:"system_processor_seconds"` // of the system, including the warm-up
-	Lasted    float64     `json:"lasted_seconds"`           // duration of the load, including the warm-up
+	Processor float64     `json:"system_processor_seconds"`           // of the system, including the warm-up
+	Leader    float64     `json:"leader_processor_seconds,omitempty"` // the share of its leader or primary; 0 for etcd
+	Lasted    float64     `json:"lasted_seconds"`                     // duration of the load, including the warm-up
 }
 
 // figure extracts a number from a measurement.
@@ -59,6 +60,9 @@ func p99(m measured) float64 { return m.Report.Latency.P99 / 1000 }
 
 // cost is the CPU time of all processes of the system for a request, in microseconds.
 func cost(m measured) float64 { return 1e6 * m.Processor / m.Lasted / m.Report.Throughput }
+
+// leaderCost is the leader's part of cost. It sets the limit when each member has its own machine.
+func leaderCost(m measured) float64 { return 1e6 * m.Leader / m.Lasted / m.Report.Throughput }
 
 // spread has the median and the range of some numbers.
 type spread struct{ Median, Low, High float64 }

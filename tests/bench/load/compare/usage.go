@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"path/filepath"
+	"slices"
 
 	"diskv/tests/process"
 
@@ -40,6 +41,19 @@ func (s *system) processorTime() (sum float64, _ error) {
 		sum += stat.CPUTime()
 	}
 	return sum, nil
+}
+
+// leaderTime returns the CPU time of the leader or primary, in seconds. It is 0 for etcd.
+func (s *system) leaderTime() (float64, error) {
+	if s.name == etcd {
+		return 0, nil
+	}
+	addr, err := s.target(false)
+	if err != nil {
+		return 0, err
+	}
+	stat, err := inspect(s.servers[slices.Index(s.addrs, addr)], procfs.Proc.Stat)
+	return stat.CPUTime(), err
 }
 
 // inspect reads a file of a running process in /proc.
