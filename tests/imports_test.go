@@ -112,7 +112,7 @@ var arrows = map[string][]string{
 	},
 	// The other parts of server/redis know neither its clients nor its Server.
 	"server/internal/admin": {
-		"internal/iolock", "internal/sockets", "server/internal", "server/config", "server/join", "server/monitor", "server/node", "server/route",
+		"internal/envelope", "internal/iolock", "internal/sockets", "server/internal", "server/config", "server/join", "server/monitor", "server/node", "server/route",
 		"replica", "paxos", "kv", "internal/groupopt", "internal/acl", "internal/backlog", "internal/datatype", "internal/conf", "internal/input", "internal/vfs", "internal/host", "internal/release", "internal/upstream", "internal/resp",
 		"internal/verdict", "internal/switchover", "internal/tracking", "shard",
 	},
@@ -142,15 +142,16 @@ var arrows = map[string][]string{
 		"replica", "paxos", "kv", "shard", "shard/master", "shard/migrate", "internal/groupopt", "internal/host", "internal/input", "internal/names", "internal/release", "internal/resp", "internal/verdict",
 	},
 	"server/node": {
-		"internal/indexdef", "server/internal/guard", "internal/sockets", "server/config", "server/transport", "server/internal/reserve", "internal/collector", "internal/sizing",
+		"internal/envelope", "internal/indexdef", "server/internal/guard", "internal/sockets", "server/config", "server/transport", "server/internal/reserve", "internal/collector", "internal/sizing",
 		"datadir", "replica", "paxos", "kv", "shard", "shard/master", "wal", "internal/groupopt", "internal/blob", "internal/release", "internal/switchover", "internal/upstream",
 	},
 	"server/join":     {"internal/sockets", "internal/respconn", "datadir/archive", "internal/blob", "internal/input", "internal/release", "server/config", "server/transport", "datadir", "paxos", "internal/groupopt", "internal/certs", "internal/resp", "internal/verdict"},
 	"server/config":   {"internal/collector", "server/transport", "kv", "replica", "paxos", "internal/groupopt", "internal/certs", "internal/conf", "internal/host", "internal/release", "internal/vfs"},
 	"datadir":         {"internal/iolock", "replica", "paxos", "kv", "shard", "shard/master", "wal", "snapshot", "datadir/internal/legacy", "internal/record", "internal/release", "internal/throttle", "internal/vfs"},
-	"datadir/archive": {"datadir", "replica", "paxos", "shard", "shard/mark", "snapshot", "internal/groupopt", "internal/blob", "internal/release", "internal/wire"},
+	"datadir/archive": {"internal/envelope", "datadir", "replica", "paxos", "shard", "shard/mark", "snapshot", "internal/groupopt", "internal/blob", "internal/release", "internal/wire"},
 	// Tools read directories with the code of those who write them, and run nothing.
 	"datadir/inspect":     {"internal/indexdef", "internal/datatype", "internal/ingest", "datadir", "replica", "paxos", "kv", "shard", "shard/master", "wal", "snapshot", "internal/groupopt", "internal/host", "datadir/internal/legacy", "internal/origin", "internal/upstream", "internal/rdb", "internal/release", "internal/vfs", "internal/resp", "internal/stream"},
+	"internal/envelope":   {"internal/input", "internal/release", "internal/wire"},
 	"internal/groupopt":   {"internal/record", "internal/resp", "internal/wire"},
 	"internal/acl":        {"internal/datatype", "internal/resp", "internal/wire"},
 	"internal/origin":     {"internal/piece", "internal/wire"},

@@ -14,6 +14,7 @@ import (
 	"diskv/datadir/archive"
 	"diskv/internal/blob"
 	"diskv/internal/cli"
+	"diskv/internal/envelope"
 	"diskv/internal/resp"
 	"diskv/paxos"
 )
@@ -22,8 +23,9 @@ import (
 type backedUp struct {
 	Location string `json:"location"`
 	archive.Point
-	Bytes   int64 `json:"bytes"`
-	Deleted int   `json:"deleted"` // objects, by --retention
+	Bytes     int64 `json:"bytes"`
+	Deleted   int   `json:"deleted"` // objects, by --retention
+	Encrypted bool  `json:"encrypted,omitempty"`
 }
 
 func (a *app) backup() *cobra.Command {
@@ -36,7 +38,7 @@ has every write that was acknowledged before the command, with all sessions and 
 In a sharded cluster it has all groups and the shardmasters, at one mark.
 
 S3 needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and outside AWS also AWS_ENDPOINT_URL.
-For a continuous backup, see diskvd --archive.`,
+For a continuous backup, see diskvd --archive. For encryption, see diskvctl backup keygen.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			store, err := blob.Open(to)
 			switch {
@@ -59,20 +61,55 @@ For a continuous backup, see diskvd --archive.`,
 				if err != nil {
 					return err
 				}
-				return a.Line(done, "%s: backup of %v, %s, verified; %s deleted", done.Location, done.Point, cli.Size(done.Bytes), cli.Count(done.Deleted, "old object"))
+				return a.Line(done, "%s: backup of %v, %s, %s; %s deleted", done.Location, done.Point, cli.Size(done.Bytes), done.assurance(), cli.Count(done.Deleted, "old object"))
 			})
 		},
 	}
 	cmd.Flags().StringVar(&to, "to", "", "`location` of the backup: a directory or s3://BUCKET/PREFIX")
 	cmd.Flags().DurationVar(&retention, "retention", 0, "afterwards delete the backups that no moment within this age needs (default: keep all)")
-	return cli.Parent(cmd,
-		a.overHistories("list", "Show the moments that can be restored, and the gaps", func(context.Context, string, []*archive.History) error { return nil }),
-		a.overHistories("verify", "Restore every moment in memory, and check all checksums and digests", a.verifyHistories))
+	return cli.Parent(cmd, a.listBackups(), a.verifyBackups(), a.keygen())
 }
 
-func (a *app) verifyHistories(ctx context.Context, location string, all []*archive.History) error {
+func (a *app) listBackups() *cobra.Command {
+	return &cobra.Command{
+		Use: "list LOCATION", Short: "Show the moments that can be restored, and the gaps", Args: cli.Arguments(1, 1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			histories, err := archive.FindAll(cmd.Context(), args[0])
+			if err != nil {
+				return err
+			}
+			return a.describeHistories(histories, "")
+		},
+	}
+}
+
+func (a *app) verifyBackups() *cobra.Command {
+	var keyFiles []string
+	cmd := &cobra.Command{
+		Use: "verify LOCATION", Short: "Restore every moment in memory, and check all checksums and digests", Args: cli.Arguments(1, 1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			keys, err := envelope.ReadPrivateKeys(keyFiles)
+			if err != nil {
+				return err
+			}
+			histories, err := archive.FindAll(cmd.Context(), args[0])
+			if err != nil {
+				return err
+			}
+			if err := a.verifyHistories(cmd.Context(), args[0], histories, keys); err != nil {
+				return err
+			}
+			return a.describeHistories(histories, "verified: each of these moments can be restored\n")
+		},
+	}
+	cmd.Flags().StringArrayVar(&keyFiles, "private-key", nil, envelope.FlagUsage)
+	return cmd
+}
+
+func (a *app) verifyHistories(ctx context.Context, location string, all []*archive.History, keys envelope.PrivateKeys) error {
 	found := make(map[paxos.Service]bool)
 	for _, h := range all {
+		h.SetPrivateKeys(keys)
 		draw, remove := a.Progress()
 		err := h.Verify(ctx, draw)
 		remove()
@@ -87,29 +124,17 @@ func (a *app) verifyHistories(ctx context.Context, location string, all []*archi
 	return nil
 }
 
-// overHistories returns a command that checks the histories at a location, and describes them.
-func (a *app) overHistories(name, short string, check func(ctx context.Context, location string, all []*archive.History) error) *cobra.Command {
-	return &cobra.Command{
-		Use: name + " LOCATION", Short: short, Args: cli.Arguments(1, 1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			histories, err := archive.FindAll(cmd.Context(), args[0])
-			if err != nil {
-				return err
-			}
-			if err := check(cmd.Context(), args[0], histories); err != nil {
-				return err
-			}
-			var all []archive.Summary
-			for _, h := range histories {
-				all = append(all, h.Summary())
-			}
-			return a.Result(all, func() {
-				for _, s := range all {
-					a.Printf("%v", s)
-				}
-			})
-		},
+func (a *app) describeHistories(histories []*archive.History, conclusion string) error {
+	var all []archive.Summary
+	for _, h := range histories {
+		all = append(all, h.Summary())
 	}
+	return a.Result(all, func() {
+		for _, s := range all {
+			a.Printf("%v", s)
+		}
+		a.Printf("%s", conclusion)
+	})
 }
 
 // backUpGroup copies the state of the group of some members to a store.
@@ -123,11 +148,12 @@ func (a *app) backUpGroup(ctx context.Context, addrs []string, store blob.Store,
 	}
 	draw, remove := a.Progress()
 	defer remove()
-	h, o, err := a.copyCapture(ctx, capture{leader, key}, store, draw)
+	c := capture{leader, key}
+	h, o, err := a.copyCapture(ctx, c, store, draw)
 	if err != nil {
 		return backedUp{}, err
 	}
-	done := backedUp{Location: h.Location(), Point: o.Last, Bytes: o.Size}
+	done := backedUp{Location: h.Location(), Point: o.Last, Bytes: o.Size, Encrypted: c.encrypted()}
 	if retention > 0 {
 		done.Deleted, err = h.Prune(ctx, h.RetainedSince(retention))
 	}

@@ -60,6 +60,9 @@ func (a *app) backUpCluster(ctx context.Context, masters []string, store blob.St
 	if err != nil {
 		return err
 	}
+	if err := checkEncryption(captures); err != nil {
+		return err
+	}
 	done := clusterBackup{Mark: m.Number(), Time: m.Number().Time()}
 	if done.Groups, err = a.copyCaptures(ctx, captures, store); err != nil {
 		return err
@@ -74,8 +77,8 @@ func (a *app) backUpCluster(ctx context.Context, masters []string, store blob.St
 	for _, g := range done.Groups {
 		size += g.Bytes
 	}
-	return a.Line(done, "%v: backup of the shardmasters and %s at %v, %s, verified; %s deleted",
-		store, cli.Count(len(m)-1, "group"), done.Mark, cli.Size(size), cli.Count(done.Deleted, "old object"))
+	return a.Line(done, "%v: backup of the shardmasters and %s at %v, %s, %s; %s deleted",
+		store, cli.Count(len(m)-1, "group"), done.Mark, cli.Size(size), done.Groups[0].assurance(), cli.Count(done.Deleted, "old object"))
 }
 
 // captureCluster takes a mark at which every leader has captured its state.
@@ -161,7 +164,7 @@ func (a *app) copyCaptures(ctx context.Context, captures []capture, store blob.S
 			cancel(err)
 			return backedUp{}
 		}
-		return backedUp{Location: h.Location(), Point: o.Last, Bytes: o.Size}
+		return backedUp{Location: h.Location(), Point: o.Last, Bytes: o.Size, Encrypted: captures[i].encrypted()}
 	})
 	return copies, context.Cause(ctx)
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"diskv/internal/cli"
+	"diskv/internal/envelope"
 	"diskv/internal/groupopt"
 )
 
@@ -26,12 +27,13 @@ func (a *app) option() *cobra.Command {
 		},
 		&cobra.Command{
 			Use: "set NAME VALUE", Short: "Change an option at all members, without a restart", Args: cli.Arguments(2, 2),
-			Long: `Change archive, archive-retention, databases, forward, sentinel-name or sentinel-open for the
-group at --addr. The value overrides the flags of its members, also after restarts. The other
-groups of a cluster keep their own options.`,
+			Long: `Change archive, archive-retention, backup-public-key, databases, forward, sentinel-name or
+sentinel-open for the group at --addr. The value overrides the flags of its members, also after
+restarts. The other groups of a cluster keep their own options.`,
 			Example: `  diskvctl option set archive s3://backups/diskv
   diskvctl option set archive ""                  end the continuous backup
-  diskvctl option set archive-retention 30d`,
+  diskvctl option set archive-retention 30d
+  diskvctl option set backup-public-key age1...   encrypt backups; see diskvctl backup keygen`,
 			RunE: func(cmd *cobra.Command, args []string) error {
 				return a.withGroup(func(ctx context.Context, best member, _ []member) error {
 					return a.setOption(ctx, best, args[0], args[1])
@@ -56,7 +58,7 @@ func (a *app) listOptions(_ context.Context, best member, _ []member) error {
 	for o := range groupopt.Count {
 		if shown, has := best.info[optionField("option", o)]; has {
 			option, from := groupOption{o.String(), groupopt.Unquote(shown), slices.Contains(strings.Fields(stored), o.String())}, "flags"
-			if option.Stored {
+			if option.Stored || o == groupopt.BackupKey {
 				from = "group"
 			}
 			all, rows = append(all, option), append(rows, []string{option.Name, shown, from})
@@ -69,12 +71,18 @@ func (a *app) setOption(ctx context.Context, best member, name, value string) er
 	if _, tells := best.info["options_stored"]; !tells {
 		return fmt.Errorf("%s runs a release before 0.3: restart all members with the new flag", best.address)
 	}
+	option, known := groupopt.Find(strings.ToLower(name))
+	if option == groupopt.BackupKey { // a private key must not even reach a member
+		if _, err := envelope.ParsePublicKeys(value); err != nil {
+			return cli.Usage("%v: %w", option, err)
+		}
+	}
 	ctx, cancel := context.WithTimeout(ctx, a.timeout)
 	defer cancel()
 	if _, err := a.client.Ask(ctx, best.address, "DISKV.OPTION", name, value); err != nil {
 		return err
 	}
-	if strings.HasPrefix(strings.ToLower(name), groupopt.Archive.String()) && best.info["service"] != "plain" {
+	if known && option.OfShardmasters() && best.info["service"] != "plain" {
 		_, _ = fmt.Fprintf(cli.TextOnly(a.Err), "warning: a cluster can only be restored as a whole: give the shardmasters and all groups the same %s, and check diskvctl status\n", name)
 	}
 	return a.Result(groupOption{name, value, true}, func() { a.Printf("the group has %s %s\n", name, groupopt.Show(value)) })

@@ -12,6 +12,7 @@ import (
 	"diskv/datadir"
 	"diskv/datadir/archive"
 	"diskv/internal/cli"
+	"diskv/internal/envelope"
 	"diskv/paxos"
 )
 
@@ -20,7 +21,7 @@ type restoreFlags struct {
 	from, at, dir, label string
 	index, members       int
 	group                uint64
-	addresses            []string
+	addresses, keyFiles  []string
 }
 
 // restored is the JSON output of restore.
@@ -79,14 +80,19 @@ group and of the shardmasters, with its --group, and with equal --at, --addresse
 	f.IntVar(&r.index, "index", 0, "the member's `position` in --peers, from 0")
 	f.IntVar(&r.members, "members", 0, "`number` of members of the new group (default: as in the old one)")
 	f.StringVar(&r.label, "label", "", "any `text` that tells this restore from others of the same moment")
+	f.StringArrayVar(&r.keyFiles, "private-key", nil, envelope.FlagUsage)
 	f.Uint64Var(&r.group, "group", 0, "in a sharded cluster: `number` of the member's group, 0 for the shardmasters")
 	f.StringArrayVar(&r.addresses, "addresses", nil, "in a sharded cluster: same, or once for each group its new --peers as `GROUP=ADDRESS,...`")
 	return cmd
 }
 
 func (a *app) restoreMember(ctx context.Context, r *restoreFlags, to archive.Target) (*restored, error) {
+	keys, err := envelope.ReadPrivateKeys(r.keyFiles)
+	if err != nil {
+		return nil, err
+	}
 	if len(r.addresses) > 0 {
-		return a.restoreClusterMember(ctx, r, to)
+		return a.restoreClusterMember(ctx, r, to, keys)
 	}
 	all, err := archive.FindAll(ctx, r.from)
 	if err != nil {
@@ -102,6 +108,7 @@ func (a *app) restoreMember(ctx context.Context, r *restoreFlags, to archive.Tar
 	if err != nil {
 		return nil, err
 	}
+	h.SetPrivateKeys(keys)
 	return a.install(ctx, r, func(progress archive.Progress) (*archive.State, error) { return h.Replay(ctx, to, progress) })
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"diskv/datadir/archive"
 	"diskv/internal/cli"
+	"diskv/internal/envelope"
 	"diskv/shard"
 )
 
@@ -32,7 +33,7 @@ func parseAddresses(values []string) (map[shard.GroupID][]string, error) {
 
 // restoreClusterMember is restoreMember for a sharded cluster. The slot of the target is the
 // number of a mark.
-func (a *app) restoreClusterMember(ctx context.Context, r *restoreFlags, to archive.Target) (*restored, error) {
+func (a *app) restoreClusterMember(ctx context.Context, r *restoreFlags, to archive.Target, keys envelope.PrivateKeys) (*restored, error) {
 	servers, err := parseAddresses(r.addresses)
 	if err != nil {
 		return nil, err
@@ -41,6 +42,7 @@ func (a *app) restoreClusterMember(ctx context.Context, r *restoreFlags, to arch
 	if err != nil {
 		return nil, err
 	}
+	cluster.SetPrivateKeys(keys)
 	m, notes, err := cluster.Choose(ctx, archive.MarkNumber(to.Slot), to.Time)
 	if err != nil {
 		return nil, err

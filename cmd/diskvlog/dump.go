@@ -87,7 +87,7 @@ func (a *app) dumpPath(ctx context.Context, path string, d *dumpFlags, keyed boo
 		if terminal {
 			draw, remove = nil, func() {}
 		}
-		err = dumpHistory(ctx, path, filter, draw, visit)
+		err = a.dumpHistory(ctx, path, filter, draw, visit)
 		remove()
 	}
 	return cmp.Or(err, out.Flush())

@@ -3,7 +3,10 @@ package main
 import (
 	"context"
 
+	"github.com/spf13/cobra"
+
 	"diskv/datadir/inspect"
+	"diskv/internal/envelope"
 )
 
 // history is a data directory or an archive.
@@ -12,16 +15,35 @@ type history interface {
 	Replay(inspect.Target, inspect.Progress) (*inspect.Replayed, error)
 }
 
-func openHistory(ctx context.Context, location string) (history, error) {
+func (a *app) openHistory(ctx context.Context, location string) (history, error) {
 	if inspect.IsArchive(location) {
-		return inspect.OpenArchive(ctx, location)
+		return a.openArchive(ctx, location)
 	}
 	return inspect.Open(location)
 }
 
+// readsBackups gives a command the flag for encrypted backups.
+func (a *app) readsBackups(cmd *cobra.Command) *cobra.Command {
+	cmd.Flags().StringArrayVar(&a.keyFiles, "private-key", nil, envelope.FlagUsage)
+	return cmd
+}
+
+func (a *app) openArchive(ctx context.Context, location string) (*inspect.Archive, error) {
+	keys, err := envelope.ReadPrivateKeys(a.keyFiles)
+	if err != nil {
+		return nil, err
+	}
+	archive, err := inspect.OpenArchive(ctx, location)
+	if err != nil {
+		return nil, err
+	}
+	archive.SetPrivateKeys(keys)
+	return archive, nil
+}
+
 // examine opens a history and calls read with a progress bar.
 func examine[T any](ctx context.Context, a *app, location string, read func(history, inspect.Progress) (T, error)) (result T, err error) {
-	s, err := openHistory(ctx, location)
+	s, err := a.openHistory(ctx, location)
 	if err != nil {
 		return result, err
 	}
@@ -30,26 +52,26 @@ func examine[T any](ctx context.Context, a *app, location string, read func(hist
 	return read(s, draw)
 }
 
-func dumpHistory(ctx context.Context, location string, f inspect.Filter, progress inspect.Progress, visit func(*inspect.Record) error) error {
+func (a *app) dumpHistory(ctx context.Context, location string, f inspect.Filter, progress inspect.Progress, visit func(*inspect.Record) error) error {
 	if !inspect.IsArchive(location) {
 		return inspect.Dump(location, f, progress, visit)
 	}
-	a, err := inspect.OpenArchive(ctx, location)
+	archive, err := a.openArchive(ctx, location)
 	if err != nil {
 		return err
 	}
-	return a.Dump(f, progress, visit)
+	return archive.Dump(f, progress, visit)
 }
 
-func verifyHistory(ctx context.Context, location string, progress inspect.Progress) (*inspect.Check, error) {
+func (a *app) verifyHistory(ctx context.Context, location string, progress inspect.Progress) (*inspect.Check, error) {
 	if !inspect.IsArchive(location) {
 		return inspect.Verify(location, progress)
 	}
-	a, err := inspect.OpenArchive(ctx, location)
+	archive, err := a.openArchive(ctx, location)
 	if err != nil {
 		return nil, err
 	}
-	return a.Verify(progress)
+	return archive.Verify(progress)
 }
 
 // examineDirectory is examine for a command that needs a data directory.

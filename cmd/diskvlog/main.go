@@ -38,7 +38,10 @@ func main() {
 }
 
 // app is one run of the program.
-type app struct{ cli.Program }
+type app struct {
+	cli.Program
+	keyFiles []string // --private-key
+}
 
 // exitStatus maps verdicts to exit statuses, which rise with the severity.
 var exitStatus = map[inspect.Verdict]int{
@@ -59,7 +62,7 @@ func (a *app) field(label string, value any) {
 
 // run is main without the global state of the process.
 func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer) int {
-	a := &app{cli.Program{In: stdin, Out: stdout, Err: stderr}}
+	a := &app{Program: cli.Program{In: stdin, Out: stdout, Err: stderr}}
 	err := a.Execute(ctx, a.root(), args)
 	if errors.As(err, new(*inspect.Fault)) {
 		err = cli.ExitError{Status: exitDamaged, Err: err}
@@ -79,7 +82,8 @@ Exit status: 0 success, 1 failure, 2 usage error, 3 torn log tail (diskvd repair
 startup), 4 suspect log tail (acknowledged writes may be lost), 5 other damage.`,
 	})
 	root.PersistentFlags().BoolVar(&a.JSON, "json", false, "print JSON")
-	cli.GroupCommands(root, "Look, also while diskvd runs", a.info(), a.verify(), a.dump(), a.stat(), a.replay())
+	cli.GroupCommands(root, "Look, also while diskvd runs", a.info(),
+		a.readsBackups(a.verify()), a.readsBackups(a.dump()), a.readsBackups(a.stat()), a.readsBackups(a.replay()))
 	cli.GroupCommands(root, "Repair, while diskvd is stopped", a.repair(), a.recover(), a.convert())
 	root.AddCommand(cli.CompletionCommand("diskvlog"), a.VersionCommand())
 	return root

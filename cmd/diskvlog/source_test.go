@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/cli"
+	"diskv/internal/envelope"
 	"diskv/server"
 	"diskv/tests/bubble"
 	"diskv/tests/inproc"
@@ -44,5 +45,28 @@ func TestArchiveReadsLikeADirectory(t *testing.T) {
 		require.NoError(t, os.Truncate(segments[0], 100))
 		require.Equal(t, exitDamaged, call("", "verify", location).status)
 		require.Equal(t, exitDamaged, call("", "dump", location).status)
+	})
+}
+
+func TestEncryptedArchiveNeedsItsKey(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		location, keyFile := t.TempDir(), filepath.Join(t.TempDir(), "key")
+		private, public, err := envelope.NewKey()
+		require.NoError(t, err)
+		require.NoError(t, os.WriteFile(keyFile, private, 0o600))
+		g := inproc.Start(t, 1, func(o *server.Options) { o.Archive = location })
+		require.Equal(t, "OK", do(t, dialed(t, g.Addrs[0]), "DISKV.OPTION backup-public-key "+string(public)))
+		require.Equal(t, "OK", do(t, dialed(t, g.Addrs[0]), "SET greeting hello"))
+		g.Stop(0)
+		require.Contains(t, call("", "info", location).stdout, "encrypted")
+		for want, args := range map[string][]string{
+			": ok: ": {"verify"}, "greeting": {"stat"}, "hello": {"dump"}, "$5\r\nhello": {"replay", "--until", "end", "--resp", "--out", "-"},
+		} {
+			require.Contains(t, call("", append(args, location, "--private-key", keyFile)...).stdout, want)
+			got := call("", append(args, location)...)
+			require.Equal(t, cli.ExitFailure, got.status, "a missing key is no damage")
+			require.Contains(t, got.stderr, "--private-key")
+		}
 	})
 }

@@ -163,7 +163,9 @@ func (c *Cluster) Replay(ctx context.Context, m Mark, group shard.GroupID, to sh
 	if i < 0 {
 		return nil, fmt.Errorf("%v has no group %d: start that group empty, and let it join", m.Number(), group)
 	}
-	s, err := c.histories[historyOf(m[i])].Replay(ctx, Target{Slot: paxos.Slot(m[i].Slot)}, progress)
+	h := c.histories[historyOf(m[i])]
+	h.keys = c.masters.keys
+	s, err := h.Replay(ctx, Target{Slot: paxos.Slot(m[i].Slot)}, progress)
 	if err != nil {
 		return nil, err
 	}

@@ -9,6 +9,8 @@
 //	    heads/RANK-SLOT-DIGEST.v2                 the newest one has the slot after which writers continue
 //	    HEAD                                      the same at level 0.1, and the only object that changes
 //
+// An encrypted snapshot or segment has the further ending .KEYS.enc.
+//
 // Writers need no lock. Each object appears atomically, and holds only chosen entries or
 // the state that follows from them. Objects of two writers may overlap, but they agree.
 // Readers learn the restorable [Span]s from the names alone. The head shows them a lost end.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"diskv/internal/blob"
+	"diskv/internal/envelope"
 	"diskv/paxos"
 	"diskv/replica"
 )
@@ -25,6 +26,7 @@ type History struct {
 	heads   []replica.Position // of version 2; the newest first
 	gaps    []gap              // that leaders have recorded
 	missing string             // describes slots that the head counts after the last object
+	keys    envelope.PrivateKeys
 }
 
 // Location returns the place of the history, in the form that [Find] takes.
@@ -170,6 +172,14 @@ func (h *History) chain(after paxos.Slot) iter.Seq[Object] {
 	}
 }
 
+// newestChain returns the newest snapshot, or zero, and the segments that continue it.
+func (h *History) newestChain() (base Object, log []Object) {
+	if n := len(h.Snapshots); n > 0 {
+		base = h.Snapshots[n-1]
+	}
+	return base, slices.Collect(h.chain(base.Last.Slot))
+}
+
 // Spans returns the restorable ranges, oldest first. Entries are missing between them.
 func (h *History) Spans() []Span {
 	spans := []Span{}
@@ -233,11 +243,21 @@ type Summary struct {
 	Newest    Point        `json:"newest"`
 	Marks     []MarkNumber `json:"marks,omitempty"`
 	Missing   string       `json:"missing,omitempty"`
+	Encrypted int          `json:"encrypted,omitempty"` // snapshots and segments
 }
 
 // Summary describes the history.
 func (h *History) Summary() Summary {
-	return Summary{h.Location(), len(h.Snapshots), len(h.Segments), h.Bytes(), h.Spans(), h.Newest(), h.Marks, h.missing}
+	s := Summary{
+		Location: h.Location(), Snapshots: len(h.Snapshots), Segments: len(h.Segments), Bytes: h.Bytes(),
+		Spans: h.Spans(), Newest: h.Newest(), Marks: h.Marks, Missing: h.missing,
+	}
+	for _, o := range slices.Concat(h.Snapshots, h.Segments) {
+		if o.keyID != 0 {
+			s.Encrypted++
+		}
+	}
+	return s
 }
 
 // String returns a heading, and a line for each span and each gap.
@@ -259,6 +279,9 @@ func (s Summary) String() string {
 	}
 	if s.Missing != "" {
 		text += "  GAP         " + s.Missing + ": if this is a copy, copy it again\n"
+	}
+	if s.Encrypted > 0 {
+		text += fmt.Sprintf("  encrypted   %d of %d objects\n", s.Encrypted, s.Snapshots+s.Segments)
 	}
 	if n := len(s.Marks); n > 0 {
 		text += fmt.Sprintf("  marks       %d, from %v to %v\n", n, s.Marks[0], s.Marks[n-1])

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"diskv/internal/envelope"
 	"diskv/paxos"
 	"diskv/replica"
 )
@@ -80,12 +81,23 @@ type Object struct {
 	Size  int64
 
 	digest uint64 // of the state at Last
+	keyID  uint64 // of the public keys; 0 for a plain object
 }
 
 func (o Object) isSegment() bool { return o.First.Slot != 0 }
 
 // name returns the name of the object within its history.
-func (o Object) name() string {
+func (o Object) name() string { return o.plainName() + keySuffix(o.keyID) }
+
+func keySuffix(id uint64) string {
+	if id == 0 {
+		return ""
+	}
+	return fmt.Sprintf(".%016x%s", id, envelope.Extension)
+}
+
+// plainName returns the part of the name that follows from the content.
+func (o Object) plainName() string {
 	if o.isSegment() {
 		return fmt.Sprintf("log/%s-%s-%016x.seg", o.First.name(), o.Last.name(), o.digest)
 	}
@@ -102,8 +114,11 @@ func parseObject(name string) (o Object, ok bool) {
 	if len(fields) != 3 {
 		return o, false
 	}
-	digest, _, _ := strings.Cut(fields[2], ".")
+	endings := strings.Split(fields[2], ".") // DIGEST.snap or DIGEST.snap.KEYS.enc
+	if len(endings) > 2 {
+		o.keyID, _ = strconv.ParseUint(endings[2], 16, 64)
+	}
 	o.Last = parsePoint(fields[0], fields[1])
-	o.digest, _ = strconv.ParseUint(digest, 16, 64)
+	o.digest, _ = strconv.ParseUint(endings[0], 16, 64)
 	return o, max(o.First.Slot, 1) <= o.Last.Slot && o.name() == name
 }

@@ -33,6 +33,9 @@ func asDamage(err error) error {
 	if c, ok := errors.AsType[*snapshot.CorruptionError](err); ok {
 		return &Damage{c.File, c.Offset, c.Reason}
 	}
+	if d, ok := errors.AsType[*Damage](err); ok {
+		return d // it names its file
+	}
 	return err
 }
 
@@ -77,22 +80,35 @@ func (h *History) open(ctx context.Context, o Object, m *meter) (*snapshot.Reade
 	if err != nil {
 		return nil, err
 	}
-	r, err := snapshot.OpenStream(h.file(o), metered{body, m}, o.Size)
+	content, size := io.Reader(metered{body, m}), o.Size
+	if o.keyID != 0 {
+		content, size, err = h.decrypt(o, content)
+		if err != nil {
+			_ = body.Close()
+			return nil, err
+		}
+	}
+	r, err := snapshot.OpenStream(h.file(o), filtered{content, body}, size)
 	if err != nil {
 		return nil, asDamage(err)
 	}
 	head := r.Header()
 	if head.Cluster != uint64(h.Cluster) || head.Group != uint64(h.Group) ||
-		!o.isSegment() && snapshotObject(datadir.ReplicaHeader(head)).name() != o.name() {
+		!o.isSegment() && snapshotObject(datadir.ReplicaHeader(head)).name() != o.plainName() {
 		_ = r.Close()
 		return nil, &Damage{File: h.file(o), Reason: misnamed}
 	}
 	return r, nil
 }
 
-// Check verifies the checksums of one object, in bounded memory.
+// Check verifies the checksums of one object, in bounded memory. It needs no private key.
 func (h *History) Check(ctx context.Context, o Object, progress Progress) error {
-	r, err := h.open(ctx, o, &meter{total: o.Size, progress: progress})
+	m := &meter{total: o.Size, progress: progress}
+	if o.keyID != 0 {
+		_, err := h.checkEnvelope(ctx, o, m)
+		return err
+	}
+	r, err := h.open(ctx, o, m)
 	if err != nil {
 		return err
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"diskv/datadir"
+	"diskv/internal/envelope"
 	"diskv/internal/groupopt"
 	"diskv/paxos"
 	"diskv/replica"
@@ -159,7 +160,9 @@ func (h *History) load(ctx context.Context, base Object, m *meter) (s *State, er
 	s = &State{ID: h.ID, history: h}
 	if base.Last.Slot == 0 {
 		s.Machine = datadir.NewMachine(h.Service, uint64(h.Group))
-	} else if err := s.loadSnapshot(ctx, base, m); err != nil {
+	} else if err := s.loadSnapshot(ctx, base, m); errors.As(err, new(*envelope.KeyError)) {
+		return nil, err
+	} else if err != nil {
 		return nil, asDamage(fmt.Errorf("load %s: %w", h.file(base), err))
 	}
 	s.player, err = replica.NewPlayer(s.Machine, s.Header)

@@ -16,6 +16,7 @@ import (
 
 	"diskv/datadir"
 	"diskv/internal/blob"
+	"diskv/internal/envelope"
 	"diskv/internal/record"
 	"diskv/internal/release"
 	"diskv/internal/vfs"
@@ -55,6 +56,8 @@ type rig struct {
 	level   release.Level // of new writers
 	states  map[paxos.Slot][32]byte
 	writers []*Writer
+	public  envelope.PublicKeys  // of new writers
+	private envelope.PrivateKeys // of restores
 }
 
 func newRig(t *testing.T) *rig {
@@ -76,6 +79,7 @@ func (r *rig) writer(as role) *Writer {
 		Capture: func(context.Context) (*replica.SnapshotTask, error) { return r.state(), nil },
 	})
 	w.id, w.members, w.role, w.level = r.id, 3, as, r.level
+	w.SetPublicKeys(r.public)
 	w.backlog.reach(r.state().Header.Position())
 	r.writers = append(r.writers, w)
 	return w
@@ -152,6 +156,7 @@ func (r *rig) work(w *Writer) {
 // backUp stores a snapshot as diskvctl backup does.
 func (r *rig) backUp() Object {
 	key, content := Export(r.id, r.state())
+	key, content = Encrypt(r.public, key, content)
 	_, o, err := Import(r.t.Context(), r.store, key, content, nil)
 	require.NoError(r.t, err)
 	return o
@@ -160,6 +165,7 @@ func (r *rig) backUp() Object {
 func (r *rig) history() *History {
 	h, err := Open(r.t.Context(), r.store, r.id)
 	require.NoError(r.t, err)
+	h.SetPrivateKeys(r.private)
 	return h
 }
 

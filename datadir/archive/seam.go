@@ -85,17 +85,30 @@ func (w *Writer) explain(ctx context.Context, id ID, head replica.Position, own 
 	if !objects[i].isSegment() {
 		return diverged, nil
 	}
-	s, err := h.segment(ctx, objects[i], &meter{})
-	if errors.As(err, new(*Damage)) {
+	same, err := h.endsWith(ctx, objects[i], own)
+	switch {
+	case errors.As(err, new(*Damage)):
 		return diverged, nil
-	} else if err != nil {
+	case err != nil:
 		return unread, err
-	}
-	last := s.entries[len(s.entries)-1]
-	if last.After.Date != own.After.Date || own.Value != nil && !bytes.Equal(last.Value, own.Value) {
+	case !same:
 		return foreign, nil
 	}
 	return diverged, nil
+}
+
+// endsWith reports whether a segment ends with an entry, apart from its digest. It needs no private key.
+func (h *History) endsWith(ctx context.Context, o Object, own Entry) (bool, error) {
+	if o.keyID != 0 {
+		note, err := h.checkEnvelope(ctx, o, &meter{})
+		return own.fitsNote(note), err
+	}
+	s, err := h.segment(ctx, o, &meter{})
+	if err != nil {
+		return false, err
+	}
+	last := s.entries[len(s.entries)-1]
+	return last.After.Date == own.After.Date && (own.Value == nil || bytes.Equal(last.Value, own.Value)), nil
 }
 
 // distrusts reports whether the member must not rely on the snapshots in the archive.

@@ -99,7 +99,7 @@ func readSegment(r *snapshot.Reader, o Object) (s segment, err error) {
 		}
 		s.entries, size = append(s.entries, e), size+e.cost()
 	}
-	if len(s.entries) == 0 || s.object().name() != o.name() {
+	if len(s.entries) == 0 || s.object().name() != o.plainName() {
 		return s, &Damage{File: file, Reason: misnamed}
 	}
 	return s, nil

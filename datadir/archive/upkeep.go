@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"io/fs"
-	"slices"
 	"time"
 
 	"diskv/paxos"
@@ -99,8 +98,8 @@ func (w *Writer) prune(ctx context.Context, h *History) error {
 	return h.pruneHeads(ctx)
 }
 
-// cover writes a snapshot if an archived slot cannot be restored, or only slowly, or if a wrong
-// state may have reached the archive.
+// cover writes a snapshot if an archived slot cannot be restored, or only slowly, or only with a former key,
+// or if a wrong state may have reached the archive.
 func (w *Writer) cover(ctx context.Context, h *History, archived paxos.Slot) error {
 	end := h.End().Slot
 	w.noteRestorable(end, archived)
@@ -110,7 +109,7 @@ func (w *Writer) cover(ctx context.Context, h *History, archived paxos.Slot) err
 	}
 	distrusts, head, suspect := w.distrusts() || w.snapshotSlot < w.raised, w.head, w.suspect
 	w.mu.Unlock()
-	if end >= archived && !distrusts && !w.logTooLong(h) {
+	if end >= archived && !distrusts && !w.logTooLong(h) && h.endsWithKeys(w.publicKeys()) {
 		return nil
 	}
 	state, err := w.o.Capture(ctx)
@@ -125,6 +124,7 @@ func (w *Writer) cover(ctx context.Context, h *History, archived paxos.Slot) err
 		export = Export
 	}
 	key, content := export(h.ID, state)
+	key, content = Encrypt(w.publicKeys(), key, content)
 	defer func() { _ = content.Close() }()
 	if err := w.o.Store.Put(ctx, key, content); err != nil {
 		return err
@@ -172,11 +172,7 @@ func (w *Writer) noteRestorable(end, archived paxos.Slot) {
 func (w *Writer) logAge() time.Duration { return min(maxLogAge, cmp.Or(w.retention()/2, maxLogAge)) }
 
 func (w *Writer) logTooLong(h *History) bool {
-	var base Object
-	if n := len(h.Snapshots); n > 0 {
-		base = h.Snapshots[n-1]
-	}
-	log := slices.Collect(h.chain(base.Last.Slot))
+	base, log := h.newestChain()
 	return len(log) > maxLogSegments || sizeOf(log) > max(minLogBytes, logPerSnapshot*base.Size) ||
 		len(log) > 0 && log[len(log)-1].Last.Time.Sub(firstDate(log)) > w.logAge()
 }

@@ -29,6 +29,7 @@ func (h *History) Verify(ctx context.Context, progress Progress) error {
 		if err != nil {
 			return err
 		}
+		now.keys = h.keys
 		*h = *now
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"diskv/internal/blob"
+	"diskv/internal/envelope"
 	"diskv/internal/release"
 	"diskv/paxos"
 	"diskv/replica"
@@ -70,6 +71,7 @@ type Writer struct {
 	members   int
 	level     release.Level
 	role      role
+	keys      envelope.PublicKeys
 	backlog   backlog
 	unflushed int64 // bytes added since the last early flush
 
@@ -335,9 +337,10 @@ func (w *Writer) nextSegment() (s segment, lost gap, end replica.Position, ok bo
 // store writes a segment and the record of the gap before it. Either may be empty.
 func (w *Writer) store(ctx context.Context, id ID, s segment, lost gap) error {
 	if len(s.entries) > 0 {
-		content := piped(func(to io.Writer) error { return s.write(to, id) })
+		label := envelope.Label{Name: id.key(s.object().name()), Keys: w.publicKeys(), Note: s.entries[len(s.entries)-1].note()}
+		key, content := encrypt(label, piped(func(to io.Writer) error { return s.write(to, id) }))
 		defer func() { _ = content.Close() }()
-		if err := w.o.Store.Put(ctx, id.key(s.object().name()), content); err != nil {
+		if err := w.o.Store.Put(ctx, key, content); err != nil {
 			return err
 		}
 	}

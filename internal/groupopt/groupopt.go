@@ -29,12 +29,19 @@ const (
 	Forward                    // yes or no
 	SentinelName               // one word
 	SentinelOpen               // yes or no
+	BackupKey                  // public keys of age; empty for none. From level 0.4 on, and without a flag.
 	Count
 )
 
-var names = [Count]string{"archive", "archive-retention", "databases", "forward", "sentinel-name", "sentinel-open"}
+// flagged is the number of options that have flags. They come first.
+const flagged = BackupKey
 
-// String returns the name of the option's flag.
+// OfShardmasters reports whether the option has an effect on shardmasters.
+func (o Option) OfShardmasters() bool { return o == Archive || o == Retention || o == BackupKey }
+
+var names = [Count]string{"archive", "archive-retention", "databases", "forward", "sentinel-name", "sentinel-open", "backup-public-key"}
+
+// String returns the name of the option, which is also that of its flag.
 func (o Option) String() string { return names[o] }
 
 // Find returns the option with the name of a flag.
@@ -57,7 +64,7 @@ const (
 func (o Option) Check(value string) error {
 	valid := len(value) <= maxValueBytes
 	switch o {
-	case Archive:
+	case Archive, BackupKey:
 	case Retention:
 		d, err := time.ParseDuration(value)
 		valid = err == nil && d >= 0 && d.String() == value
@@ -143,10 +150,10 @@ type Flags struct {
 
 // Append appends the encoding:
 //
-//	named u8, a bit for each option | for each option: value u32 + bytes
+//	named u8, a bit for each option | for each option with a flag: value u32 + bytes
 func (f *Flags) Append(dst []byte) []byte {
 	dst = append(dst, byte(f.Named))
-	for _, value := range f.Values {
+	for _, value := range f.Values[:flagged] {
 		dst = appendValue(dst, value)
 	}
 	return dst
@@ -156,7 +163,7 @@ func (f *Flags) Append(dst []byte) []byte {
 func DecodeFlags(b []byte) (f Flags, _ error) {
 	in := wire.NewReader(b)
 	f.Named = readSet(in)
-	for o := range Count {
+	for o := range flagged {
 		f.Values[o] = readValue(in, o)
 	}
 	return f, in.Close()

@@ -18,7 +18,7 @@ type Poll struct {
 // Next returns the next edit, if one is due. voters has the flags of all voters, at least one. Every
 // member calls it, because each may lead when another one begins to differ.
 func (p *Poll) Next(s *Stored, voters []Flags) (e Edit, due bool) {
-	for o := range Count {
+	for o := range flagged {
 		if value, cause := p.decide(o, s, voters); cause != 0 && !due {
 			e, due = Edit{Cause: cause, Option: o, Value: value}, true
 		}

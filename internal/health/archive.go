@@ -4,6 +4,9 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"diskv/internal/groupopt"
+	"diskv/internal/input"
 )
 
 // maxArchiveLag is the age of the oldest write without a backup from which a group is unhealthy.
@@ -56,5 +59,22 @@ func (j *judge) clusterArchive(c *Cluster) {
 		j.find(archiveMissing, j.Name+effect, "Let its members reach the archive of the shardmasters, and give it that location:").Command = set
 	case j.Group == c.Masters && slices.ContainsFunc(c.Groups, (*Group).archives):
 		j.find(archiveUnmarked, "the shardmaster group"+effect, "Give it the archive of the other groups:").Command = set
+	}
+}
+
+// clusterBackupKey checks that a group encrypts its backups like the shardmasters, because shards move between the groups.
+func (j *judge) clusterBackupKey(c *Cluster) {
+	if j.Leader == nil || j.Leader.Facts == nil || c.Masters.Leader == nil || c.Masters.Leader.Facts == nil {
+		return
+	}
+	own := groupopt.Unquote(j.Leader.Facts.Options[groupopt.BackupKey])
+	wanted := groupopt.Unquote(c.Masters.Leader.Facts.Options[groupopt.BackupKey])
+	switch wanted {
+	case own:
+	case "":
+		j.find(backupKeyDiffers, j.Name+" encrypts its backups, but the shardmasters do not", "Give the shardmasters and all groups the same backup-public-key.")
+	default:
+		f := j.find(backupKeyDiffers, j.Name+" does not encrypt its backups with the key of the shardmasters", "Give it that key:")
+		f.Command = j.ctl("option set %v %s", groupopt.BackupKey, input.ShellWord(wanted))
 	}
 }

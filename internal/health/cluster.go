@@ -25,6 +25,7 @@ func (j *judge) placeInCluster(c *Cluster) {
 	}
 	if !j.Forfeited && !j.Unlisted {
 		j.clusterArchive(c)
+		j.clusterBackupKey(c)
 	}
 	if j.SetupError != "" {
 		j.find(setupUnknown, "the users and settings of "+j.Name+" are unknown", "Check again.").Detail = j.SetupError

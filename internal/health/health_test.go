@@ -91,6 +91,14 @@ func TestAllGroupsOfAClusterNeedTheArchive(t *testing.T) {
 	}
 }
 
+func TestAllGroupsOfAClusterNeedTheBackupKey(t *testing.T) {
+	const with, without, differs = "option_backup_public_key:age1a", `option_backup_public_key:""`, "warning backup_key_differs"
+	for _, c := range [][3]string{{without, "", ""}, {with, with, ""}, {with, without, differs}, {without, with, differs}, {with, with + "b", differs}} {
+		masters := serving(c[0])
+		require.Equal(t, c[2], kindsOf(Judge(&Cluster{Masters: masters, Groups: []*Group{masters, serving(c[1])}})))
+	}
+}
+
 func TestMemberWithoutAnAnswerProvesNothing(t *testing.T) {
 	g := serving("migration_phase:switched", "", "")
 	require.Equal(t, "warning old_primary_gone", kindsOf(judged(g)))

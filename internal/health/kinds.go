@@ -61,10 +61,11 @@ var (
 	certificateExpires = Kind{"certificate_expires", CheckCertificate, Warning, Degraded}
 	certificateExpired = Kind{"certificate_expired", CheckCertificate, Fault, Degraded}
 
-	archiveMissing  = Kind{"archive_missing", CheckArchive, Fault, Degraded}
-	archiveLags     = Kind{"archive_lags", CheckArchive, Fault, Degraded}
-	archiveFails    = Kind{"archive_fails", CheckArchive, Fault, Degraded}
-	archiveUnmarked = Kind{"archive_unmarked", CheckArchive, Warning, Degraded}
+	archiveMissing   = Kind{"archive_missing", CheckArchive, Fault, Degraded}
+	archiveLags      = Kind{"archive_lags", CheckArchive, Fault, Degraded}
+	archiveFails     = Kind{"archive_fails", CheckArchive, Fault, Degraded}
+	archiveUnmarked  = Kind{"archive_unmarked", CheckArchive, Warning, Degraded}
+	backupKeyDiffers = Kind{"backup_key_differs", CheckArchive, Warning, Degraded}
 
 	sourceStopped  = Kind{"source_stopped", CheckSource, Fault, Degraded}
 	sourceLinkDown = Kind{"source_link_down", CheckSource, Fault, Degraded}

@@ -40,7 +40,7 @@ func (o *Options) SharedFlags(formed paxos.Service) groupopt.Flags {
 		f.Values[groupopt.Forward] = "yes"
 	}
 	for _, name := range o.Named {
-		if option, ok := groupopt.Find(name); ok && option != groupopt.Archive {
+		if option, ok := groupopt.Find(name); ok && option != groupopt.Archive && option != groupopt.BackupKey {
 			f.Named = f.Named.With(option)
 		}
 	}

@@ -39,7 +39,7 @@ func (j *joiner) checkDemands(ctx context.Context, group *datadir.Place, d deman
 		value, flag, stored := d["option-"+o.String()], own.Values[o], d["stored-"+o.String()] != ""
 		switch {
 		case !own.Named.Has(o) || flag == value || release.Level(level) < release.GroupOptions:
-		case group.Service == paxos.ServiceShardmaster && o > groupopt.Retention:
+		case group.Service == paxos.ServiceShardmaster && !o.OfShardmasters():
 		case !stored && o <= groupopt.Retention: // the group takes a first archive; checkArchive compares the others
 		default:
 			return fmt.Errorf("--%v %s: the group has %s: omit the flag, or change the group first with diskvctl option set %v %s",

@@ -11,6 +11,7 @@ import (
 
 	"diskv/datadir/archive"
 	"diskv/internal/blob"
+	"diskv/internal/envelope"
 	"diskv/internal/groupopt"
 	"diskv/internal/upstream"
 	"diskv/kv"
@@ -29,14 +30,33 @@ const (
 const windowShare, maxWindowBytes = 32, 32 << 20
 
 // archiving connects the member to the archive that is in force. The loop owns it; other goroutines may
-// load writer and broken.
+// load the atomic fields.
 type archiving struct {
 	writer   atomic.Pointer[archive.Writer] // nil without an archive
 	broken   atomic.Pointer[error]          // the location cannot be opened here, so there is no writer
+	keys     atomic.Value                   // the envelope.PublicKeys of the group, once it has that option
 	location string                         // empty also while the writer only collects the replayed log
 	named    string                         // the last location that an operator has given this member as the leader
 	started  bool
 	cluster  func(context.Context) mark.Cluster
+}
+
+func (a *archiving) publicKeys() envelope.PublicKeys {
+	keys, _ := a.keys.Load().(envelope.PublicKeys)
+	return keys
+}
+
+// followKeys adopts the public keys of the group. It must run before the writer gets the next entry, because the
+// writer may store that at once. A state without the option is older than the known keys, and changes nothing.
+func (a *archiving) followKeys(s *groupopt.Stored) {
+	keys, ok := s.Get(groupopt.BackupKey)
+	if !ok {
+		return
+	}
+	a.keys.Store(envelope.PublicKeys(keys))
+	if w := a.writer.Load(); w != nil {
+		w.SetPublicKeys(a.publicKeys())
+	}
 }
 
 // openArchive checks --archive, without contacting the store.
@@ -58,6 +78,7 @@ func (n *Node) collect() *archive.Writer {
 		a.writer.Store(archive.NewWriter(archive.Options{
 			Capture: n.capture, Export: n.exportToArchive, Logger: n.logger, BacklogBytes: min(n.opts.MaxMemoryBytes/backlogShare, maxBacklogBytes),
 		}))
+		a.writer.Load().SetPublicKeys(a.publicKeys())
 	}
 	return a.writer.Load()
 }
@@ -155,6 +176,7 @@ func (n *Node) replicaOptions() replica.Options {
 		o.FirstCommand = (&kv.Command{User: kv.Member, Args: bytes.Fields([]byte("DISKV.SETTINGS standalone-replies no"))}).Append(nil)
 	}
 	o.OnOptions = func(s *groupopt.Stored) {
+		n.archiving.followKeys(s)
 		if location, _ := s.Get(groupopt.Archive); location != "" && n.Shared() == nil { // later, followOptions does that
 			n.collect()
 		}
@@ -178,6 +200,7 @@ func (n *Node) capture(ctx context.Context) (*replica.SnapshotTask, error) {
 	var awaited bool // written before done
 	n.Post(func(r *replica.Replica) {
 		r.Capture(func(state *replica.SnapshotTask) {
+			n.archiving.followKeys(r.GroupOptions())
 			awaited = state != nil && !n.opts.Shardmaster() && StoreOf(r).Source().Copies.Awaited
 			done <- state
 		})
@@ -198,12 +221,14 @@ func (n *Node) capture(ctx context.Context) (*replica.SnapshotTask, error) {
 	}
 }
 
-// Export returns a snapshot with all acknowledged writes, as [archive.Export] does. Only a leader has one.
+// Export returns a snapshot with all acknowledged writes, as [archive.Export] does, and encrypted if the group
+// has public keys. Only a leader has one.
 func (n *Node) Export(ctx context.Context) (key string, content io.ReadCloser, err error) {
 	state, err := n.capture(ctx)
 	if err != nil {
 		return "", nil, err
 	}
 	key, content = n.exportState(archive.IDOf(n.dir.Identity()), state)
+	key, content = archive.Encrypt(n.archiving.publicKeys(), key, content)
 	return key, content, nil
 }

@@ -61,6 +61,7 @@ func (n *Node) followOptions(r *replica.Replica) {
 	next.SentinelOpen = next.Values[groupopt.SentinelOpen] == "yes"
 	r.SetFlags(next.Flags)
 	n.sharedSource = source
+	n.archiving.followKeys(&source.stored)
 	n.followArchive(next) // first, so that nobody takes the writer of the former location for that of the new one
 	n.shared.Store(next)
 	before := next.Flags.Values

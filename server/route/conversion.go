@@ -278,6 +278,9 @@ func (rt *Router) examineMasters(ctx context.Context, shardmasters []string) (cl
 	if err := rt.checkMastersLevel(ctx, shardmasters); err != nil {
 		return "", err
 	}
+	if err := rt.checkMastersKeys(ctx, shardmasters); err != nil {
+		return "", err
+	}
 	return identities[0]["cluster_id"], rt.checkMastersArchive(ctx, shardmasters)
 }
 
@@ -297,6 +300,23 @@ func (rt *Router) checkMastersArchive(ctx context.Context, shardmasters []string
 			return fmt.Errorf("shardmaster %s has no archive or another one, so no later moment of this group could be restored:"+
 				" start all shardmasters with its --archive", address)
 		}
+	}
+	return nil
+}
+
+// checkMastersKeys refuses shardmasters that do not encrypt their backups, if this group does. Later groups
+// follow the shardmasters, and would archive the data of this one in plain text.
+func (rt *Router) checkMastersKeys(ctx context.Context, shardmasters []string) error {
+	keys := rt.node.Shared().Values[groupopt.BackupKey]
+	if keys == "" {
+		return nil
+	}
+	v, err := rt.askPatiently(ctx, shardmasters, [][]byte{[]byte("CONFIG"), []byte("GET"), []byte(groupopt.BackupKey.String())})
+	if err := cmp.Or(err, v.Err()); err != nil {
+		return err
+	}
+	if len(v.Elems) != 2 || len(v.Elems[1].Str) == 0 {
+		return fmt.Errorf("this group encrypts its backups, but the shardmasters do not: run diskvctl --addr %s option set %v %s", shardmasters[0], groupopt.BackupKey, keys)
 	}
 	return nil
 }

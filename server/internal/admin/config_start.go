@@ -15,6 +15,7 @@ var startSettings = []setting{
 	{name: "advertise", get: func(s *Service) string { return s.opts.Advertise }},
 	sharedSetting(groupopt.Archive),
 	sharedSetting(groupopt.Retention),
+	sharedSetting(groupopt.BackupKey),
 	{name: "bind", get: func(s *Service) string { host, _ := cluster.HostPort(s.Router.Addr()); return host }},
 	{name: "bootstrap", get: func(s *Service) string { return yesNo(s.opts.Bootstrap) }},
 	{name: "await-place", get: func(s *Service) string { return yesNo(s.opts.AwaitPlace) }},

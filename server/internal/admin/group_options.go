@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"diskv/internal/envelope"
 	"diskv/internal/groupopt"
 	"diskv/internal/input"
 	"diskv/internal/release"
@@ -48,6 +49,8 @@ func (s *Service) setOption(c Conn, args [][]byte) {
 	switch v := s.Router.View(); {
 	case v.Known && v.Level < release.GroupOptions:
 		reply = errorValue(release.TooNew("DISKV.OPTION", release.GroupOptions, v.Level))
+	case v.Known && v.Level < release.EncryptedBackups && edit.Option == groupopt.BackupKey:
+		reply = errorValue(release.TooNew(edit.Option.String(), release.EncryptedBackups, v.Level))
 	case v.Leading:
 		reply = s.proposeOption(edit)
 	case !v.Known || c.FromMember():
@@ -71,8 +74,8 @@ func (s *Service) parseOption(name, value string) (groupopt.Edit, error) {
 	o, known := groupopt.Find(strings.ToLower(name))
 	switch {
 	case !known:
-		return groupopt.Edit{}, fmt.Errorf("%.64q is no option of a group: give archive, archive-retention, databases, forward, sentinel-name or sentinel-open", name)
-	case s.opts.Shardmaster() && o != groupopt.Archive && o != groupopt.Retention:
+		return groupopt.Edit{}, fmt.Errorf("%.64q is no option of a group: give archive, archive-retention, backup-public-key, databases, forward, sentinel-name or sentinel-open", name)
+	case s.opts.Shardmaster() && !o.OfShardmasters():
 		return groupopt.Edit{}, fmt.Errorf("%v has no effect on shardmasters: give the address of a member that stores keys", o)
 	}
 	wanted := "one word"
@@ -94,6 +97,13 @@ func (s *Service) parseOption(name, value string) (groupopt.Edit, error) {
 		if on, err := input.Bool(value); err == nil {
 			value = yesNo(on)
 		}
+	case groupopt.BackupKey:
+		wanted = "fewer keys"
+		keys, err := envelope.ParsePublicKeys(value)
+		if err != nil {
+			return groupopt.Edit{}, fmt.Errorf("%v: %w", o, err)
+		}
+		value = string(keys)
 	case groupopt.SentinelName, groupopt.Count:
 	}
 	if o.Check(value) != nil || strings.ContainsAny(value, "\r\n\x00") {
@@ -171,8 +181,8 @@ func sharedSetting(o groupopt.Option) setting {
 func (s *Service) infoOptions(w *strings.Builder, st node.Status) {
 	var stored []string
 	for o := range groupopt.Count {
-		if s.opts.Shardmaster() && o > groupopt.Retention {
-			break
+		if s.opts.Shardmaster() && !o.OfShardmasters() {
+			continue
 		}
 		name := strings.ReplaceAll(o.String(), "-", "_")
 		field(w, "option_"+name, groupopt.Show(st.Shared.Values[o]))

@@ -88,7 +88,7 @@ func (h *Heir) due() bool {
 // proposal is the token of an edit. The options of the group show its effect.
 type proposal struct{}
 
-// take proposes the archive of the cluster, if it has one, and before it the retention.
+// take proposes the archive of the cluster, if it has one, and before it the public keys and the retention.
 func (h *Heir) take(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
@@ -100,6 +100,12 @@ func (h *Heir) take(ctx context.Context) error {
 		return err
 	}
 	var edits []groupopt.Edit
+	if cluster.keys != "" {
+		if level := h.router.View().Level; level < release.EncryptedBackups {
+			return fmt.Errorf("the cluster encrypts its backups, which feature level %v cannot: see diskvctl upgrade status", level)
+		}
+		edits = append(edits, groupopt.Edit{Cause: groupopt.FirstFlags, Option: groupopt.BackupKey, Value: cluster.keys})
+	}
 	if !h.node.Shared().Flags.Named.Has(groupopt.Retention) {
 		edits = append(edits, groupopt.Edit{Cause: groupopt.FirstFlags, Option: groupopt.Retention, Value: cluster.retention})
 	}
@@ -120,6 +126,8 @@ func (h *Heir) Check(ctx context.Context) error {
 	shared := h.node.Shared()
 	own := shared.Values[groupopt.Archive]
 	switch {
+	case own != "" && cluster.keys != "" && !shared.Stored.Has(groupopt.BackupKey):
+		return fmt.Errorf("its group would archive the data of an encrypted cluster in plain text: run diskvctl option set %v %s for that group", groupopt.BackupKey, cluster.keys)
 	case own != "":
 		return h.probe(ctx, cluster, own)
 	case shared.Stored.Has(groupopt.Archive):
@@ -133,6 +141,7 @@ func (h *Heir) Check(ctx context.Context) error {
 // clusterArchive is the archive of the shardmasters.
 type clusterArchive struct {
 	location, retention string
+	keys                string // public ones; empty without encryption
 	history             archive.ID
 	level               string // of the shardmasters
 }
@@ -154,6 +163,7 @@ func (h *Heir) ask(ctx context.Context) (*clusterArchive, error) {
 	cluster, _ := strconv.ParseUint(info["cluster_id"], 16, 64)
 	return &clusterArchive{
 		location: groupopt.Unquote(info["option_archive"]), retention: info["option_archive_retention"], level: info["feature_level"],
+		keys:    groupopt.Unquote(info["option_backup_public_key"]),
 		history: archive.ID{Service: paxos.ServiceShardmaster, Cluster: paxos.ClusterID(cluster)},
 	}, nil
 }

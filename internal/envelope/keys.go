@@ -1,0 +1,154 @@
+package envelope
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+	"unicode"
+
+	"filippo.io/age"
+
+	"diskv/internal/input"
+)
+
+const (
+	publicPrefix  = "age1"
+	privatePrefix = "AGE-SECRET-KEY-"
+	maxKeyFile    = 1 << 20
+)
+
+// PublicKeys are recipients of age, sorted, with commas between them. The private key of any one
+// opens an envelope. The empty value means no encryption.
+type PublicKeys string
+
+// ParsePublicKeys reads keys as an operator types them. Its errors never repeat the text, which may be a secret.
+func ParsePublicKeys(text string) (PublicKeys, error) {
+	if strings.Contains(strings.ToUpper(text), privatePrefix) {
+		return "", errors.New("this is a private key, which members must not have: give the public key, which begins with " + publicPrefix)
+	}
+	words := strings.FieldsFunc(text, func(r rune) bool { return r == ',' || unicode.IsSpace(r) })
+	for i, word := range words {
+		if _, err := PublicKeys(word).recipients(); err != nil {
+			return "", fmt.Errorf("key %d is no public key of age, or has a typo: give the word beginning with %s that diskvctl backup keygen has printed", i+1, publicPrefix)
+		}
+	}
+	slices.Sort(words)
+	keys := PublicKeys(strings.Join(slices.Compact(words), ","))
+	if keys == "" {
+		return "", nil
+	}
+	if _, err := keys.encrypt(io.Discard); err != nil {
+		return "", fmt.Errorf("%w: give keys of one kind", err)
+	}
+	return keys, nil
+}
+
+// ID returns a short hash of the keys. It is 0 only for no keys.
+func (k PublicKeys) ID() uint64 {
+	if k == "" {
+		return 0
+	}
+	sum := sha256.Sum256([]byte(k))
+	return max(binary.BigEndian.Uint64(sum[:]), 1)
+}
+
+func (k PublicKeys) recipients() ([]age.Recipient, error) {
+	return age.ParseRecipients(strings.NewReader(strings.ReplaceAll(string(k), ",", "\n")))
+}
+
+func (k PublicKeys) encrypt(to io.Writer) (io.WriteCloser, error) {
+	recipients, err := k.recipients()
+	if err != nil {
+		return nil, err
+	}
+	return age.Encrypt(to, recipients...)
+}
+
+// PrivateKeys are identities of age.
+type PrivateKeys []age.Identity
+
+// NewKey returns the content of a key file, as age-keygen writes it, and its public key.
+func NewKey() (file []byte, public PublicKeys, err error) {
+	key, err := age.GenerateX25519Identity()
+	if err != nil {
+		return nil, "", err
+	}
+	public = PublicKeys(key.Recipient().String())
+	return fmt.Appendf(nil, "# public key: %s\n%v\n", public, key), public, nil
+}
+
+// ParsePrivateKeys reads the content of a key file. Its errors never repeat the content.
+func ParsePrivateKeys(content []byte) (keys PrivateKeys, _ error) {
+	for i, line := range input.Lines(string(content)) {
+		switch {
+		case line == "" || line[0] == '#':
+			continue
+		case strings.HasPrefix(line, publicPrefix):
+			return nil, fmt.Errorf("line %d is a public key: give the file with the line that begins with %s", i+1, privatePrefix)
+		case strings.HasPrefix(line, "age-encryption.org/") || strings.Contains(line, "AGE ENCRYPTED FILE"):
+			return nil, errors.New("the file is itself encrypted: give <(age --decrypt FILE)")
+		}
+		key, err := age.ParseIdentities(strings.NewReader(input.Clean(line)))
+		if err != nil {
+			return nil, fmt.Errorf("line %d is no private key of age, or has a typo: give the file that diskvctl backup keygen has written", i+1)
+		}
+		keys = append(keys, key...)
+	}
+	if len(keys) == 0 {
+		return nil, errors.New("the file has no key: give the file that diskvctl backup keygen has written")
+	}
+	return keys, nil
+}
+
+// FlagUsage is the help of --private-key.
+const FlagUsage = "`file` with the private key of an encrypted backup; repeat the flag for several keys"
+
+// ReadPrivateKeys reads the files of --private-key. They may be pipes.
+func ReadPrivateKeys(paths []string) (all PrivateKeys, _ error) {
+	for _, path := range paths {
+		if strings.Contains(path, privatePrefix) {
+			return nil, errors.New("--private-key: give the path of the key's file, and not the key itself")
+		}
+		keys, err := readKeyFile(path)
+		if err != nil {
+			return nil, fmt.Errorf("--private-key %s: %w", path, err)
+		}
+		all = append(all, keys...)
+	}
+	return all, nil
+}
+
+func readKeyFile(path string) (PrivateKeys, error) {
+	path, err := input.Path(path)
+	if err != nil {
+		return nil, err
+	}
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, errors.Unwrap(err) // the caller names the path
+	}
+	defer func() { _ = f.Close() }()
+	content, err := io.ReadAll(io.LimitReader(f, maxKeyFile))
+	if err != nil {
+		return nil, err
+	}
+	return ParsePrivateKeys(content)
+}
+
+// KeyError reports an envelope that none of the given keys opens.
+type KeyError struct {
+	Needed PublicKeys
+	Given  int
+}
+
+func (e *KeyError) Error() string {
+	if e.Given == 0 {
+		return fmt.Sprintf("the backup is encrypted for %.200q: give the file of its private key with --private-key", e.Needed)
+	}
+	return fmt.Sprintf("the private key is wrong, because this object is encrypted for %.200q: add the file of that key with --private-key", e.Needed)
+}
