@@ -31,7 +31,8 @@ func (b *backoff) wait(ctx context.Context) {
 
 // moved replaces wait after a redirect.
 func (b *backoff) moved(ctx context.Context) {
-	if b.moves++; b.moves > directMoves {
+	b.moves++
+	if b.moves > directMoves {
 		b.pause(ctx)
 	}
 }

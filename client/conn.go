@@ -216,7 +216,8 @@ func (c *conn) answered() *request {
 	}
 	req := c.pending[0]
 	c.pending[0] = nil
-	if c.pending = c.pending[1:]; len(c.pending) == 0 {
+	c.pending = c.pending[1:]
+	if len(c.pending) == 0 {
 		_ = c.nc.SetReadDeadline(time.Time{}) // an idle connection has no deadline
 	}
 	return req

@@ -138,7 +138,8 @@ func (n *network) examine(ctx context.Context, c *conn, id *identity, wantInfo b
 	}
 	err := id.examine(ctx, c, c.addr, wantInfo)
 	if verdict.CodeOf(err) == codeNoLogin {
-		if err = n.logIn(ctx, c); err == nil {
+		err = n.logIn(ctx, c)
+		if err == nil {
 			err = id.examine(ctx, c, c.addr, wantInfo)
 		}
 	}

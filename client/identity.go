@@ -117,7 +117,8 @@ func (id *identity) examine(ctx context.Context, c *conn, addr string, wantInfo 
 	if id.service == servicePlain && !wantInfo {
 		return nil
 	}
-	if v, _, err = c.exchange(ctx, askInfo, nil); err != nil {
+	v, _, err = c.exchange(ctx, askInfo, nil)
+	if err != nil {
 		return err
 	}
 	if _, refused := errors.AsType[ErrorReply](v.Err()); refused {
@@ -140,7 +141,9 @@ func (id *identity) deduce(n namedMember, size int) {
 	case n.cluster == 0:
 		id.service = serviceSharded // or a shardmaster
 	default:
-		id.service, id.cluster, id.size = servicePlain, n.cluster, uint64(size)
+		id.service = servicePlain
+		id.cluster = n.cluster
+		id.size = uint64(size)
 		id.place, id.placed = n.place, size == 1
 	}
 }

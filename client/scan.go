@@ -61,7 +61,8 @@ func (c *Client) scanGroup(ctx context.Context, g *group, match string, yield fu
 				return false
 			}
 		}
-		if cursor = string(v.Elems[0].Str); cursor == "0" {
+		cursor = string(v.Elems[0].Str)
+		if cursor == "0" {
 			return true
 		}
 	}

@@ -114,7 +114,8 @@ func (c *Client) write(ctx context.Context, cmd Command) (Value, error) {
 			if call.unsure {
 				return Value{}, fmt.Errorf("%s: %w: %v", what, ErrUnknownOutcome, err) //nolint:errorlint // not the reply of the command
 			}
-			if wait.wait(ctx); ctx.Err() != nil {
+			wait.wait(ctx)
+			if ctx.Err() != nil {
 				return Value{}, fmt.Errorf("%s: not executed: %w; last error: %v", what, ended(ctx), err) //nolint:errorlint // as above
 			}
 			continue

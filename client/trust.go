@@ -49,7 +49,9 @@ func newTrust(given []string) *trust {
 
 // reset forgets the cluster. The caller holds mu, or owns t.
 func (t *trust) reset() {
-	t.anchor, t.ids, t.groups = nil, make(map[uint64]bool), make(map[uint64]uint64)
+	t.anchor = nil
+	t.ids = make(map[uint64]bool)
+	t.groups = make(map[uint64]uint64)
 	t.proven, t.serving = make(map[string]bool), make(map[string]bool)
 	t.places, t.entrances = make(map[string]place), make(map[place]string)
 }

@@ -184,7 +184,8 @@ func (d *Dir) swapIn(path string) error {
 	// A power cut may have left both names of an earlier move.
 	to := filepath.Join(d.keptPath(), filepath.Base(path))
 	for taken := old; taken; {
-		if taken, err = d.exists(to); taken {
+		taken, err = d.exists(to)
+		if taken {
 			to += ".again"
 		}
 	}

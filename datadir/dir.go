@@ -87,7 +87,8 @@ func Open(o Options) (*Dir, error) {
 	for _, f := range d.small.all() {
 		f.adopt(d.fs)
 	}
-	if err = d.releaseReserve(); err != nil {
+	err = d.releaseReserve()
+	if err != nil {
 		err = fmt.Errorf("data directory: %w", err)
 	} else {
 		err = d.identify()

@@ -91,7 +91,8 @@ func lockExisting(dir string) (*Dir, error) {
 	if err != nil {
 		return nil, fmt.Errorf("data directory: %w", err)
 	}
-	if d.id, err = replica.DecodeIdentity(b); err != nil {
+	d.id, err = replica.DecodeIdentity(b)
+	if err != nil {
 		return nil, fmt.Errorf("%s: %w", d.identityPath(), err)
 	}
 	if err := d.acquire(); errors.Is(err, errInUse) {
@@ -131,7 +132,8 @@ func (s *Survivor) load(from *Dir) error {
 	if report.Suspect {
 		s.Suspect = suspicion(&report)
 	}
-	if s.Undecided, err = r.AcceptAll(); err != nil {
+	s.Undecided, err = r.AcceptAll()
+	if err != nil {
 		return fmt.Errorf("data directory %s: %w", from.o.Path, err)
 	}
 	st := r.Status()

@@ -92,7 +92,8 @@ func (d *Dir) remains() (lost string, err error) {
 		switch name := e.Name(); {
 		case name == "LOCK", name == "RESERVE", strings.HasPrefix(name, "IDENTITY."), strings.HasPrefix(name, "SHARDMASTERS"):
 		case name == "wal", name == "snapshot", name == "quarantine", strings.HasPrefix(name, "PEERS"):
-			if lost = "IDENTITY is missing"; d.alone() || d.place.Last() {
+			lost = "IDENTITY is missing"
+			if d.alone() || d.place.Last() {
 				return "", fmt.Errorf("data directory %s has lost its IDENTITY: put that file back, or a backup of the whole directory", d.o.Path)
 			}
 		default:
@@ -179,7 +180,8 @@ func (d *Dir) Join(id *replica.NewIdentity) (*wal.Log, error) {
 	var log *wal.Log
 	if id.State != nil {
 		var err error
-		if log, err = wal.Create(d.LogPath(), id.Identity.LogID, id.State, d.logOptions()); err != nil {
+		log, err = wal.Create(d.LogPath(), id.Identity.LogID, id.State, d.logOptions())
+		if err != nil {
 			return nil, err
 		}
 	}

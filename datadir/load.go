@@ -30,7 +30,8 @@ func (d *Dir) Load() (*replica.Replica, *wal.Log, error) {
 		err = fmt.Errorf("%w; this member knows no other voter that could give the data back: if other members serve, start it with"+
 			" --join and an empty directory; otherwise restore a backup, or go on with the readable part: diskvlog recover --force-new-group --dir %s --out genesis", err, d.o.Path)
 	default:
-		if err = d.Reset(err.Error()); err == nil {
+		err = d.Reset(err.Error())
+		if err == nil {
 			r, log, err = d.load()
 		}
 	}
@@ -58,11 +59,13 @@ func (d *Dir) load() (*replica.Replica, *wal.Log, error) {
 		return nil, nil, err
 	}
 	cfg := replica.Config{Options: d.o.Replica, Identity: d.id, Machine: NewMachine(d.id.Service, uint64(d.id.Group)), Rand: newRand()}
-	if cfg.ListenAtStart = d.o.ListenAtStart; d.place != nil {
+	cfg.ListenAtStart = d.o.ListenAtStart
+	if d.place != nil {
 		cfg.Joined = d.place.Joined
 	}
 	var err error
-	if cfg.Peers, err = vfs.ReadFile(d.fs, d.peersPath()); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	cfg.Peers, err = vfs.ReadFile(d.fs, d.peersPath())
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, nil, fmt.Errorf("data directory: %w", err)
 	}
 	if d.id.Phase == replica.PhaseRestored {

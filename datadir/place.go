@@ -172,7 +172,9 @@ func (d *Dir) Place() *Place {
 // NoteMembers brings the place up to date with a changed membership. The member must have a log.
 func (d *Dir) NoteMembers(m *paxos.Membership, shardmasters []string) error {
 	p := placeOf(d.Identity())
-	p.Number, p.Voters, p.Shardmasters = m.Number, m.Voters, shardmasters
+	p.Number = m.Number
+	p.Voters = m.Voters
+	p.Shardmasters = shardmasters
 	for _, place := range m.Places[:m.All().Span()] {
 		p.Addresses = append(p.Addresses, place.Address)
 	}

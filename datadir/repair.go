@@ -182,7 +182,9 @@ func (r *Repair) RebuildManifest() error {
 	if err := wal.RebuildManifest(r.dir.fs, r.dir.LogPath()); err != nil {
 		return err
 	}
-	r.Unlisted, r.Why, r.state = false, nil, nil
+	r.Unlisted = false
+	r.Why = nil
+	r.state = nil
 	return r.look(nil)
 }
 

@@ -37,7 +37,9 @@ func DeriveGenesis(old replica.Identity, state *replica.SnapshotTask, label stri
 		seed = sum[:]
 		return max(binary.LittleEndian.Uint64(seed), 1)
 	})
-	h.Cluster, h.State, h.StateDigest = cluster, hardState, 1
+	h.Cluster = cluster
+	h.State = hardState
+	h.StateDigest = 1
 	return &Genesis{header: h, image: state.Image, service: old.Service}
 }
 
@@ -54,7 +56,8 @@ func (g *Genesis) KeepAddresses(old *paxos.Membership, shardmasters []string) []
 	p.Voters = paxos.FirstMembers(p.Size)
 	for id := range old.Voters.All() {
 		place := old.Places[id]
-		if p.Addresses = append(p.Addresses, place.Address); place.Since == 0 && !place.Moved {
+		p.Addresses = append(p.Addresses, place.Address)
+		if place.Since == 0 && !place.Moved {
 			p.Founders[id] = place.Address
 		}
 	}

@@ -123,7 +123,8 @@ func (d *Dir) WriteSnapshot(task *replica.SnapshotWriteTask) (int64, *replica.Lo
 // one. After the last chunk it verifies the snapshot, makes it durable and returns its header. Only
 // one goroutine may call it.
 func (d *Dir) ReceiveSnapshot(task *replica.SnapshotWriteTask) (offset int64, verified *replica.SnapshotHeader, err error) {
-	if offset, verified, err = d.receiveSnapshot(task); err != nil {
+	offset, verified, err = d.receiveSnapshot(task)
+	if err != nil {
 		d.receiving.close()
 		return 0, nil, fmt.Errorf("receive snapshot: %w", err)
 	}

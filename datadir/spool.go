@@ -33,7 +33,8 @@ func (d *Dir) NewSpool() (*Spool, error) {
 // Write appends bytes.
 func (s *Spool) Write(b []byte) (int, error) {
 	n, err := s.file.WriteAt(b, s.size)
-	if s.size += int64(n); err == nil && s.size-s.flushed >= spoolFlush {
+	s.size += int64(n)
+	if err == nil && s.size-s.flushed >= spoolFlush {
 		err = s.file.StartFlush(s.flushed, s.size)
 		s.flushed = s.size
 	}

@@ -52,7 +52,11 @@ func (s *Store) beginRead(c command.Call, a admission) *LongRead {
 	r.memory = databaseBytes * int64(databases)
 	dbs := s.space.View().Open()
 	v := &r.call
-	v.Env, v.Space, v.DBs, v.DB, v.Settings = &r.env, nil, dbs, &dbs[s.decoded.DB], &r.env.settings
+	v.Env = &r.env
+	v.Space = nil
+	v.DBs = dbs
+	v.DB = &dbs[s.decoded.DB]
+	v.Settings = &r.env.settings
 	v.Args, v.Shard, v.Crossed = s.decoded.Args, a.shard, a.crossed
 	v.Budget, v.Out, v.Sink, v.Lookups = &r.budget, nil, r.send, &r.env.lookups
 	v.Found, v.Searched = keyspace.Item{}, false

@@ -26,13 +26,13 @@ func (c *Core) onPrepare(from ReplicaID, m Prepare) {
 	}
 	// A candidate that lacks released slots will stand down. If it postponed the election of this
 	// replica, which is able to lead, lagging members with faster timers could do so for ever.
-	due, hopeless := c.electionAt, m.From < c.window.first && c.role != Leader
+	due, cannotLead := c.electionAt, m.From < c.window.first && c.role != Leader
 	if c.promised.Less(m.Ballot) {
 		c.becomeFollower()
 		c.promise(m.Ballot)
 	}
 	c.resetElectionTimer()
-	if hopeless {
+	if cannotLead {
 		c.electionAt = due
 	}
 	if p := c.promisePage(m); !c.onItsWay(p) {

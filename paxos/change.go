@@ -66,7 +66,9 @@ func (c *Core) ProposeChange(next Membership) error {
 		return err
 	}
 	ch := Change{Before: c.members.Voters, Membership: next}
-	ch.Leaving, ch.Joining, ch.At = ch.Before&^ch.Voters, ch.Joining&^ch.Voters, c.members.At
+	ch.Leaving = ch.Before &^ ch.Voters
+	ch.Joining = ch.Joining &^ ch.Voters
+	ch.At = c.members.At
 	if ch.barrier() {
 		ch.At = c.held + 1
 	}

@@ -237,7 +237,9 @@ func New(cfg Config) *Core {
 // RestoreSnapshot restores the state of a snapshot of all slots up to s, and
 // the hard state in it. It must precede all other Restore calls.
 func (c *Core) RestoreSnapshot(s Slot, h HardState) {
-	c.commit, c.applied, c.held = s, s, s
+	c.commit = s
+	c.applied = s
+	c.held = s
 	c.logStart = s + 1
 	c.window = window{first: s + 1}
 	c.promised, c.vector = h.Promised, h.Vector

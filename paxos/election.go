@@ -229,7 +229,8 @@ func (c *Core) becomeLeader() {
 	for s := c.commit + 1; s <= last; s++ {
 		e, ok := el.adopted[s]
 		if s <= chosenThrough {
-			if e, ok = el.chosen[s]; !ok {
+			e, ok = el.chosen[s]
+			if !ok {
 				c.becomeFollower() // a voter's commit index covers the slot, but nobody reported its value
 				return
 			}
@@ -260,7 +261,9 @@ func (c *Core) becomeLeader() {
 			p.next = min(v.commit, last) + 1
 			p.incarnation, p.vector = v.incarnation, v.vector
 		}
-		p.heardAt, p.votedAt, p.progressAt = c.now, c.now, c.now
+		p.heardAt = c.now
+		p.votedAt = c.now
+		p.progressAt = c.now
 	}
 	for _, e := range values {
 		c.accept(e)

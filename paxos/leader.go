@@ -173,7 +173,9 @@ func (c *Core) onAccepted(env Envelope, m Accepted) {
 func (c *Core) progressed(p *progress, held Slot) {
 	p.next = max(p.next, held+1)
 	if held > p.held {
-		p.held, p.progressAt, p.backoff = held, c.now, 0
+		p.held = held
+		p.progressAt = c.now
+		p.backoff = 0
 	}
 	if held+1 >= c.logStart {
 		p.snapshot = false
@@ -273,7 +275,8 @@ func (c *Core) tickLeader() {
 		return
 	}
 	if c.lead.grantor.Expire(c.now) {
-		if c.advanceCommit(); c.role != Leader {
+		c.advanceCommit()
+		if c.role != Leader {
 			return
 		}
 	}

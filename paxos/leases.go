@@ -58,7 +58,8 @@ func (c *Core) WantLease() {
 
 // RetireLease returns a follower's lease, and asks for no other. Then no write waits for the process when it ends.
 func (c *Core) RetireLease() {
-	if c.holder.Retire(); c.holder.Awaited(c.now) {
+	c.holder.Retire()
+	if c.holder.Awaited(c.now) {
 		c.returnLease()
 	}
 }

@@ -166,7 +166,10 @@ func (c *Core) countable(env Envelope) bool {
 
 // forget drops the votes of a previous incarnation.
 func (p *progress) forget() {
-	p.match, p.ackRound, p.leaseRound, p.held = 0, 0, 0, 0
+	p.match = 0
+	p.ackRound = 0
+	p.leaseRound = 0
+	p.held = 0
 }
 
 // discardDead drops the votes of previous incarnations. If the leader's own
@@ -245,7 +248,10 @@ func (c *Core) onProgress(env Envelope, m Progress) {
 	}
 	if !p.learner || p.incarnation.Nonce != env.Incarnation.Nonce {
 		p.forget()
-		p.learner, p.incarnation, p.backoff, p.paid = true, env.Incarnation, 0, 0
+		p.learner = true
+		p.incarnation = env.Incarnation
+		p.backoff = 0
+		p.paid = 0
 		p.rewind(min(m.Held, c.held) + 1)
 	}
 	p.heardAt, p.busy = c.now, m.Busy

@@ -103,7 +103,8 @@ func (d *digests) endSlot(e paxos.Entry, m *machine) {
 
 func (l *reload) keep(e paxos.Entry, limit int64) {
 	l.entries = append(l.entries, e)
-	if l.bytes += len(e.Value); int64(l.bytes) > limit {
+	l.bytes += len(e.Value)
+	if int64(l.bytes) > limit {
 		*l = reload{from: e.Slot}
 	}
 }

@@ -26,12 +26,15 @@ type writeMeter struct {
 
 // grant adds the bytes of an eviction.
 func (m *writeMeter) grant(freed int64, now time.Duration) {
-	m.credit, m.until, m.evicts = min(m.credit, 0)+freed, now+meterPatience, true
+	m.credit = min(m.credit, 0) + freed
+	m.until = now + meterPatience
+	m.evicts = true
 }
 
 // engage decides whether the writes of a round must wait.
 func (m *writeMeter) engage(now time.Duration, overLimit func() bool) {
-	if m.engaged = now < m.until && overLimit(); !m.engaged {
+	m.engaged = now < m.until && overLimit()
+	if !m.engaged {
 		m.credit = 0
 	}
 }

@@ -88,7 +88,8 @@ func (r *Replica) tickFounding() {
 func (r *Replica) BeginAt(shardmasters release.Level) (ready bool) {
 	l := &r.levels
 	if !r.leading || l.all == 0 {
-		if ready = r.leading && (l.group > release.Initial || shardmasters <= l.group); r.leading && !ready {
+		ready = r.leading && (l.group > release.Initial || shardmasters <= l.group)
+		if r.leading && !ready {
 			l.awaitedUntil = r.now.Mono + levelFresh
 		}
 		return ready

@@ -113,7 +113,9 @@ func (p *profiles) shouldYield(now, electionTimeout time.Duration, leading bool)
 
 // yielded records a hand-over.
 func (p *profiles) yielded(now time.Duration) {
-	p.unfitSince, p.yieldedAt, p.yields = 0, now, min(p.yields+1, maxYields)
+	p.unfitSince = 0
+	p.yieldedAt = now
+	p.yields = min(p.yields+1, maxYields)
 	p.out.warn("this member cannot write the archive, so it hands the leadership over to one that can")
 }
 

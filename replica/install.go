@@ -68,7 +68,8 @@ func (r *Replica) admitSnapshot(offered SnapshotInfo, h SnapshotHeader) (state p
 	case h.Slot != offered.Slot:
 		r.out.warn("received snapshot is not the one that was offered", "slot", offered.Slot, "got", h.Slot)
 	default:
-		if err = r.levels.set(h.Level); err == nil {
+		err = r.levels.set(h.Level)
+		if err == nil {
 			return state, true
 		}
 		r.outdated = err

@@ -115,7 +115,9 @@ func (in *intake) streamOf(from paxos.ReplicaID, at paxos.Stream) *stream {
 
 // endStream ends a round. Its origin repeats the commands, and fences the waits.
 func (in *intake) endStream(s *stream) {
-	s.ended, s.owesAnswer, s.notices = true, true, nil
+	s.ended = true
+	s.owesAnswer = true
+	s.notices = nil
 	in.dropWaiters(s)
 }
 

@@ -113,7 +113,9 @@ func (p *peers) begin(now time.Duration, durable paxos.Holding) {
 		p.said[i] = p.start
 	}
 	p.told = members{}
-	p.sayAt, p.storeAt, p.growAt = now, now+peersInterval, now+peersInterval
+	p.sayAt = now
+	p.storeAt = now + peersInterval
+	p.growAt = now + peersInterval
 }
 
 // tick repeats unanswered announcements, and writes the memory from time
@@ -190,7 +192,9 @@ func (p *peers) store(now time.Duration) {
 		return
 	}
 	p.storing = &storing{memory: p.memory, answer: p.asked}
-	p.asked, p.dirty, p.storeAt = members{}, false, now+peersInterval
+	p.asked = members{}
+	p.dirty = false
+	p.storeAt = now + peersInterval
 	p.out.Peers = encodePeers(p.self.Cluster, &p.memory)
 }
 

@@ -101,7 +101,8 @@ func (p *proposals) addRelayed(c command) {
 func (p *proposals) nextBatch(limit int) (commands, size int) {
 	sum := 0
 	for i, c := range p.queue {
-		if sum += len(c.bytes); sum > limit && commands > 0 {
+		sum += len(c.bytes)
+		if sum > limit && commands > 0 {
 			break
 		}
 		if i+1 == len(p.queue) || !p.queue[i+1].follows {

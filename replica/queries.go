@@ -53,7 +53,8 @@ func (r *Replica) confirmByLease(q *query) ReadPath {
 	if !ok || !r.machine.localReads() || !r.Serves() || r.suspect() {
 		return ReadNoLease
 	}
-	if q.at, q.atIsBound = l.LatestTime, !r.leading; r.leading {
+	q.at, q.atIsBound = l.LatestTime, !r.leading
+	if r.leading {
 		q.at = r.time()
 	}
 	if q.allow.AllKeys && l.Certain < l.Last {

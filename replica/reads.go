@@ -65,10 +65,13 @@ func newReads(out *outbox) reads {
 
 // ask passes a query to the stage that asks other members.
 func (rs *reads) ask(q query, why ReadPath, leading bool) {
-	if q.allow.asks = true; q.allow.Local {
+	q.allow.asks = true
+	if q.allow.Local {
 		rs.leased.counts[why]++
 	}
-	q.at, q.leased, q.atIsBound = 0, false, false
+	q.at = 0
+	q.leased = false
+	q.atIsBound = false
 	if leading {
 		rs.leader.add(q)
 	} else {
@@ -158,7 +161,8 @@ func (rs *reads) unpark() []query {
 
 // timeProposed takes the slot of the wanted time entry, or the news that there is none.
 func (rs *reads) timeProposed(slot paxos.Slot, ok bool) {
-	if rs.timeEntry.wanted = false; ok {
+	rs.timeEntry.wanted = false
+	if ok {
 		rs.timeEntry.slot = slot
 	} else {
 		rs.refuseHeld()
@@ -205,7 +209,9 @@ func (rs *reads) stepDown() {
 		return len(a.parked) == 0
 	})
 	rs.ready.queue = slices.DeleteFunc(rs.ready.queue, refused)
-	rs.leader.next, rs.leader.confirmed, rs.timeEntry = nil, nil, timeEntry{}
+	rs.leader.next = nil
+	rs.leader.confirmed = nil
+	rs.timeEntry = timeEntry{}
 }
 
 // readyReads is the queue of the queries that wait for their turn at the machine.

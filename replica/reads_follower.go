@@ -90,7 +90,9 @@ func (rs *reads) setBallot(b paxos.Ballot, leading bool) {
 		return
 	}
 	rs.leased.pending.forget()
-	f.ballot, f.answered, f.settling = b, f.last, 0
+	f.ballot = b
+	f.answered = f.last
+	f.settling = 0
 	f.waiting, f.indexed = slices.Concat(f.indexed, f.waiting), nil
 	for i := range f.waiting {
 		f.waiting[i].request = 0

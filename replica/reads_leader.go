@@ -75,7 +75,8 @@ func (rs *reads) endRound(st paxos.ReadState, now int64, commit paxos.Slot) {
 	l := &rs.leader
 	if q, ok := l.requests[st.ID]; ok {
 		delete(l.requests, st.ID)
-		if q.index = commit; st.OK {
+		q.index = commit
+		if st.OK {
 			l.confirmed = append(l.confirmed, q)
 		}
 		return
@@ -112,7 +113,8 @@ func (rs *reads) expire(limit time.Duration) {
 		if !ok {
 			continue
 		}
-		if queries = keep(queries); len(queries) == 0 {
+		queries = keep(queries)
+		if len(queries) == 0 {
 			delete(l.rounds, id)
 			continue
 		}

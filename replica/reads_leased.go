@@ -117,7 +117,8 @@ func (f *footprints) path(l paxos.ReadLease, log heldLog, m Leasing, offset int6
 		}
 		f.through++
 		e, ok := log.Entry(f.through)
-		if room -= len(e.Value); !ok || !f.add(e, m) {
+		room -= len(e.Value)
+		if !ok || !f.add(e, m) {
 			f.unnamed = max(f.unnamed, f.through)
 		}
 	}

@@ -361,7 +361,8 @@ func (r *Replica) Output() Output {
 		r.considerHealing()
 	}
 	out := r.out.take()
-	if out.More = r.hasWork(); out.More || len(out.Records) > 0 || len(out.Replies) > 0 {
+	out.More = r.hasWork()
+	if out.More || len(out.Records) > 0 || len(out.Replies) > 0 {
 		r.workedAt = r.now.Mono
 	}
 	if cap(r.arena) > arenaBytes {

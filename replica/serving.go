@@ -36,13 +36,19 @@ func (p *pace) hearCommit(now time.Duration, commit paxos.Slot) {
 		p.leaderCommit, p.movedAt = commit, now
 	}
 	if !p.heard {
-		p.heard, p.target, p.since = true, commit, now
+		p.heard = true
+		p.target = commit
+		p.since = now
 	}
 }
 
 // lead counts a leader as prompt.
 func (p *pace) lead(now time.Duration, opts *Options) {
-	p.heard, p.prompt, p.overdue, p.target, p.since = true, true, false, 0, now
+	p.heard = true
+	p.prompt = true
+	p.overdue = false
+	p.target = 0
+	p.since = now
 	p.heardAt = now - opts.electionTimeout()
 }
 

@@ -67,7 +67,9 @@ func (s *snapshots) applied(through paxos.Slot) {
 // covered records that a snapshot covers all applied entries. From now on only
 // later entries count.
 func (s *snapshots) covered(data int64) {
-	s.logBytes, s.work, s.data = 0, 0, data
+	s.logBytes = 0
+	s.work = 0
+	s.data = data
 	s.pinned = 0
 	for _, e := range s.unapplied {
 		s.logBytes += e.bytes
@@ -222,7 +224,8 @@ func (r *Replica) Saving() bool { return r.snapshots.taking != nil }
 // SnapshotSaved answers the Snapshot of an Output. After an error nothing has
 // changed, and the replica tries again later.
 func (r *Replica) SnapshotSaved(info SnapshotInfo, err error) {
-	if r.snapshots.saved(r.now.Mono, info, err); err == nil {
+	r.snapshots.saved(r.now.Mono, info, err)
+	if err == nil {
 		r.dropCovered()
 	}
 }

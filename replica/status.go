@@ -104,7 +104,10 @@ func (r *Replica) Status() Status {
 	}
 	if r.core == nil {
 		slot := r.snapshots.newest.Slot // of a restore
-		s.Commit, s.Applied, s.Begun, s.Last = slot, slot, slot, slot
+		s.Commit = slot
+		s.Applied = slot
+		s.Begun = slot
+		s.Last = slot
 		return s
 	}
 	if !r.core.Recovering() && !joining {

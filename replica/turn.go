@@ -150,7 +150,8 @@ func (r *Replica) beginEntry(e paxos.Entry) (err error) {
 			return err
 		}
 	case paxos.KindBatch:
-		if b, err = readBatch(e.Value, r.exec.spare); err != nil {
+		b, err = readBatch(e.Value, r.exec.spare)
+		if err != nil {
 			return err
 		}
 		r.clock.Apply(r.now.Mono, b.stamp())
@@ -163,7 +164,9 @@ func (r *Replica) beginEntry(e paxos.Entry) (err error) {
 	before := r.machine.Work()
 	r.machine.Begin(uint64(e.Slot), r.clock.Applied())
 	r.snapshots.work += r.exec.charge(r.machine.Work() - before)
-	r.exec.open, r.exec.batch, r.exec.begun = true, b, before
+	r.exec.open = true
+	r.exec.batch = b
+	r.exec.begun = before
 	r.proposals.chosen(e.Slot, b.Origin)
 	return nil
 }
@@ -212,7 +215,9 @@ func (r *Replica) endEntry(e paxos.Entry) {
 		r.proposals.end(e.Slot, Done)
 	}
 	x.spare = reuse.Emptied(x.batch.Commands)
-	x.open, x.batch, x.next = false, Batch{}, 0
+	x.open = false
+	x.batch = Batch{}
+	x.next = 0
 	if len(x.redo) > 0 {
 		x.redo[0] = paxos.Entry{} // releases the value
 		x.redo = x.redo[1:]

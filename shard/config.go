@@ -181,7 +181,8 @@ func DecodeConfig(b []byte) (*Config, error) {
 	}
 	c := &Config{Num: r.Uint64()}
 	if restored {
-		if c.Lineage = r.Uint64(); c.Lineage == 0 {
+		c.Lineage = r.Uint64()
+		if c.Lineage == 0 {
 			r.Fail(errLineage)
 		}
 	}

@@ -124,7 +124,8 @@ func (w *writer) add(record []byte) error {
 		return w.err
 	}
 	if len(w.raw)+lengthSize+len(record) > maxBlock {
-		if w.err = w.flush(); w.err != nil {
+		w.err = w.flush()
+		if w.err != nil {
 			return w.err
 		}
 	}

@@ -62,7 +62,8 @@ func SetHolds(fsys vfs.FS, dir string, holds []Hold) error {
 			err = errors.Join(err, createEmpty(fsys, filepath.Join(dir, h.name())))
 		}
 	}
-	if err = errors.Join(err, fsys.SyncDir(dir)); err != nil {
+	err = errors.Join(err, fsys.SyncDir(dir))
+	if err != nil {
 		return err
 	}
 	return removeIf(fsys, dir, func(name string) bool {

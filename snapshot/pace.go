@@ -33,7 +33,8 @@ type pacedFile struct {
 
 func (p *pacedFile) Write(b []byte) (int, error) {
 	n, err := p.f.WriteAt(b, p.size)
-	if p.size += int64(n); err != nil {
+	p.size += int64(n)
+	if err != nil {
 		return n, err
 	}
 	return n, p.wrote(p.size)

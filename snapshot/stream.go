@@ -56,7 +56,8 @@ func (s *scanner) readFooter() error {
 	if err != nil {
 		return err
 	}
-	if s.foot, err = decodeFooter(tail); err != nil {
+	s.foot, err = decodeFooter(tail)
+	if err != nil {
 		return s.src.corrupt(s.src.end, err)
 	}
 	return nil

@@ -121,7 +121,7 @@ func TestPreallocationOnAFullDisk(t *testing.T) {
 // others read as zeros. The log must then have whole records, possibly followed by a torn
 // end. It must not be damaged or suspect.
 func TestUnwrittenSectors(t *testing.T) {
-	p := placeOf(testID, 1)
+	p := saltOf(testID, 1)
 	for shift := 0; shift < 512; shift += size.Pick(203, 29) {
 		head := appendEntry(nil, p, frame{typ: TypeHeader, payload: header{logID: testID, segment: 1, state: []byte("s")}.encode()})
 		head = appendEntry(head, p, frame{typ: TypeData, index: 1, tag: 1, payload: bytes.Repeat([]byte("a"), 10+shift)})

@@ -201,7 +201,7 @@ func (c *Checker) verify(s segment, e extent) (last int64, _ error) {
 		defer f.DropCache()
 	}
 	c.in.Reset(io.NewSectionReader(f, e.from, math.MaxInt64))
-	at := placeOf(c.log.id, s.number)
+	at := saltOf(c.log.id, s.number)
 	for off := e.from; off < e.to; {
 		size, err := at.skipFrame(c.in, off)
 		if errors.Is(err, errBadFrame) || errors.Is(err, io.EOF) {
@@ -253,7 +253,7 @@ func (c *Checker) checkZeros(path string, off int64) error {
 var errBadFrame = errors.New("no valid frame")
 
 // skipFrame reads and verifies the frame at off, and returns its size. A payload of any size needs no memory.
-func (p place) skipFrame(in *bufio.Reader, off int64) (int64, error) {
+func (p salt) skipFrame(in *bufio.Reader, off int64) (int64, error) {
 	front, err := in.Peek(maxPrefix + frameHead)
 	if err != nil && !errors.Is(err, io.EOF) {
 		return 0, err

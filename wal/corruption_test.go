@@ -145,7 +145,7 @@ func must(o Options, err error) Options {
 func frames(t *testing.T, n uint64, content string) (ends []int) {
 	t.Helper()
 	for off := 0; off < len(content); {
-		_, size, what, err := placeOf(testID, n).decode([]byte(content[off:]), int64(off))
+		_, size, what, err := saltOf(testID, n).decode([]byte(content[off:]), int64(off))
 		require.NoError(t, err)
 		require.Equal(t, faultNone, what)
 		off += size

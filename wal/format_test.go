@@ -75,7 +75,7 @@ func TestGoldenSegment(t *testing.T) {
 }
 
 func TestFrameRefusesUnknownFields(t *testing.T) {
-	p := placeOf(testID, 1)
+	p := saltOf(testID, 1)
 	for name, c := range map[string]struct {
 		frame   frame
 		at      int
@@ -109,7 +109,7 @@ func TestFrameRefusesUnknownFields(t *testing.T) {
 	ends := frames(t, 3, string(b))
 	at := ends[len(ends)-2]
 	b[at+1+4] = 9
-	binary.LittleEndian.PutUint32(b[at+1+frameSummed:], placeOf(testID, 3).sum(b[at+1:], int64(at)))
+	binary.LittleEndian.PutUint32(b[at+1+frameSummed:], saltOf(testID, 3).sum(b[at+1:], int64(at)))
 	dir := plant(t, with(files, inSegment(3), string(b)))
 	before := golden.Tree(t, dir)
 	_, _, err := Open(dir, quiet(), func(Record) error { return nil })
@@ -121,7 +121,7 @@ func TestFrameRefusesUnknownFields(t *testing.T) {
 
 func TestSoundFramesOutOfPlace(t *testing.T) {
 	files, full := rotten(t)
-	p := placeOf(testID, 3)
+	p := saltOf(testID, 3)
 	content := []byte(files[inSegment(3)])
 	for name, f := range map[string]frame{
 		"a gap":                 {typ: TypeData, index: 14, durable: 9},

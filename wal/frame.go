@@ -74,27 +74,27 @@ func prefixSize(n int) int {
 	return size
 }
 
-// place identifies a segment of a log. It is the part of the initial checksum value that
+// salt identifies a segment of a log. It is the part of the initial checksum value that
 // all frames of the segment share, and so binds them to the segment.
-type place uint32
+type salt uint32
 
-func placeOf(logID, segment uint64) place {
+func saltOf(logID, segment uint64) salt {
 	b := binary.LittleEndian.AppendUint64(make([]byte, 0, 16), logID)
 	b = binary.LittleEndian.AppendUint64(b, segment)
-	return place(crc32.Checksum(b, castagnoli))
+	return salt(crc32.Checksum(b, castagnoli))
 }
 
 // sum returns the head CRC of an entry at offset off. Equal frames at different offsets
 // always have different sums, because CRCs with different initial values stay different
 // over equal bytes.
-func (p place) sum(head []byte, off int64) uint32 {
+func (p salt) sum(head []byte, off int64) uint32 {
 	start := uint32(p) ^ uint32(off) ^ uint32(off>>32)
 	return crc32.Update(start, castagnoli, head[:frameSummed])
 }
 
 // appendFrame appends the frame of an entry at offset off, without the entry's length
 // prefix.
-func (p place) appendFrame(dst []byte, f frame, off int64) []byte {
+func (p salt) appendFrame(dst []byte, f frame, off int64) []byte {
 	start := len(dst)
 	dst = append(dst, frameMagic...)
 	dst = append(dst, frameVersion, byte(f.typ), 0, 0)
@@ -119,7 +119,7 @@ const (
 )
 
 // appendEntry appends a whole entry to dst, which holds the segment file so far.
-func appendEntry(dst []byte, p place, f frame) []byte {
+func appendEntry(dst []byte, p salt, f frame) []byte {
 	off := int64(len(dst))
 	dst = binary.AppendUvarint(dst, uint64(frameHead+f.size()))
 	return p.appendFrame(dst, f, off)
@@ -135,7 +135,7 @@ type head struct {
 
 // decodeHead checks the head at the start of b, which belongs to an entry at offset off. ok
 // is false if the magic or the checksum is wrong.
-func (p place) decodeHead(b []byte, off int64) (h head, ok bool) {
+func (p salt) decodeHead(b []byte, off int64) (h head, ok bool) {
 	if len(b) < frameHead || string(b[:len(frameMagic)]) != frameMagic {
 		return head{}, false
 	}
@@ -178,7 +178,7 @@ func (f *frame) sensible() bool {
 // decode checks the entry at the start of b, which has the offset off in its file. It
 // returns the entry's size and its frame, whose payload aliases b. Both are valid only with
 // faultNone. faultFormat comes with an error.
-func (p place) decode(b []byte, off int64) (f frame, size int, what fault, err error) {
+func (p salt) decode(b []byte, off int64) (f frame, size int, what fault, err error) {
 	h, k, what := p.decodeFront(b, off)
 	if what != faultNone {
 		return frame{}, 0, what, h.problem
@@ -195,7 +195,7 @@ func (p place) decode(b []byte, off int64) (f frame, size int, what fault, err e
 }
 
 // decodeFront decodes the length prefix and the head of the entry at the start of b.
-func (p place) decodeFront(b []byte, off int64) (h head, prefix int, what fault) {
+func (p salt) decodeFront(b []byte, off int64) (h head, prefix int, what fault) {
 	if len(b) < 1+frameHead {
 		return h, 0, faultShort
 	}

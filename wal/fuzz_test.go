@@ -41,12 +41,12 @@ func FuzzDecodeFrame(f *testing.F) {
 		{typ: TypeMark, index: 3, durable: 3},
 		{typ: TypeState, index: 3, payload: bytes.Repeat([]byte("s"), 300)},
 	} {
-		f.Add(appendEntry(nil, placeOf(testID, 1), fr), int64(0))
+		f.Add(appendEntry(nil, saltOf(testID, 1), fr), int64(0))
 	}
 	f.Add([]byte{0x80, 0x80, 0x80, 0x80, 0x80}, int64(math.MaxInt64))
 	f.Add(bytes.Repeat([]byte{0xff}, 60), int64(-1))
 	f.Fuzz(func(t *testing.T, b []byte, off int64) {
-		p := placeOf(testID, 1)
+		p := saltOf(testID, 1)
 		fr, size, what, err := p.decode(b, off)
 		require.Equal(t, what == faultFormat, err != nil)
 		if what == faultNone {
@@ -59,7 +59,7 @@ func FuzzDecodeFrame(f *testing.F) {
 // FuzzOpen opens a log with an arbitrary tail. sum corrects the checksum of each apparent
 // head, so that the fuzzer gets past it.
 func FuzzOpen(f *testing.F) {
-	p := placeOf(testID, 2)
+	p := saltOf(testID, 2)
 	head := appendEntry(nil, p, frame{typ: TypeHeader, index: 2, durable: 2, payload: header{logID: testID, segment: 2, state: []byte("s")}.encode()})
 	record := func(index, durable uint64) []byte {
 		return appendEntry(bytes.Clone(head), p, frame{typ: TypeData, index: index, tag: 7, durable: durable, payload: []byte("p")})
@@ -82,9 +82,9 @@ func FuzzOpen(f *testing.F) {
 		dir, err := os.MkdirTemp(base, "log")
 		require.NoError(t, err)
 		defer os.RemoveAll(dir)
-		one := appendEntry(nil, placeOf(testID, 1), frame{typ: TypeHeader, payload: header{logID: testID, segment: 1, state: []byte("s")}.encode()})
-		one = appendEntry(one, placeOf(testID, 1), frame{typ: TypeData, index: 1, tag: 1, payload: []byte("1")})
-		one = appendEntry(one, placeOf(testID, 1), frame{typ: TypeData, index: 2, tag: 2, durable: 1, payload: []byte("2")})
+		one := appendEntry(nil, saltOf(testID, 1), frame{typ: TypeHeader, payload: header{logID: testID, segment: 1, state: []byte("s")}.encode()})
+		one = appendEntry(one, saltOf(testID, 1), frame{typ: TypeData, index: 1, tag: 1, payload: []byte("1")})
+		one = appendEntry(one, saltOf(testID, 1), frame{typ: TypeData, index: 2, tag: 2, durable: 1, payload: []byte("2")})
 		for n, content := range map[uint64][]byte{1: one, 2: tail} {
 			require.NoError(t, os.Mkdir(segmentDir(dir, n), 0o750))
 			require.NoError(t, os.WriteFile(segmentPath(dir, n), content, 0o600))
@@ -116,7 +116,7 @@ func FuzzOpen(f *testing.F) {
 }
 
 // fixHead corrects the checksum of the head at the start of b.
-func fixHead(b []byte, p place, off int64) {
+func fixHead(b []byte, p salt, off int64) {
 	s := p.sum(b, off)
 	copy(b[frameSummed:], []byte{byte(s), byte(s >> 8), byte(s >> 16), byte(s >> 24)})
 }

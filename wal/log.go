@@ -254,7 +254,9 @@ func (l *Log) close() error {
 		}
 	}
 	m := l.manifest
-	m.durable, m.cleanSegment, m.cleanSize = l.durable, l.tail.number, l.tail.size
+	m.durable = l.durable
+	m.cleanSegment = l.tail.number
+	m.cleanSize = l.tail.size
 	if m == l.manifest {
 		return nil
 	}

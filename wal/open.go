@@ -119,7 +119,7 @@ func open(dir string, o Options, replay func(Record) error) (*Log, Report, error
 		return nil, w.report, err
 	}
 	l := newLog(dir, w.manifest, o, w.segments, t, bytes.Clone(w.state), w.stateIndex)
-	l.positions, _ = positionsOf(w.tailBytes, placeOf(w.manifest.logID, tailSegment.number))
+	l.positions, _ = positionsOf(w.tailBytes, saltOf(w.manifest.logID, tailSegment.number))
 	if n := tailSegment.number + 1; n == w.manifest.newest {
 		l.next, err = openTail(o, dir, segment{number: n}, w.manifest.logID, 0)
 		if err != nil {
@@ -174,7 +174,7 @@ func (w *walk) repair(o Options) error {
 		// The mark is true once it is read: rewrite syncs the file before it takes its
 		// name.
 		mark := frame{typ: TypeMark, index: w.last, durable: w.last}
-		w.tailBytes = appendEntry(w.tailBytes[:len(w.tailBytes):len(w.tailBytes)], placeOf(w.manifest.logID, tail.number), mark)
+		w.tailBytes = appendEntry(w.tailBytes[:len(w.tailBytes):len(w.tailBytes)], saltOf(w.manifest.logID, tail.number), mark)
 		tail.note(&mark)
 		w.report.Bytes += int64(len(w.tailBytes)) - tail.size
 		tail.size = int64(len(w.tailBytes))

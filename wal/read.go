@@ -17,7 +17,7 @@ type position struct {
 
 // positionsOf returns the positions of the Data records in the valid part of a segment, and
 // the end of that part.
-func positionsOf(data []byte, p place) (out []position, off int) {
+func positionsOf(data []byte, p salt) (out []position, off int) {
 	for off < len(data) {
 		f, size, what, _ := p.decode(data[off:], int64(off))
 		if what != faultNone {
@@ -98,7 +98,7 @@ func (r *reading) wants(p position) bool {
 }
 
 // add decodes the entry b and adds its record, with a copy of the payload.
-func (r *reading) add(b []byte, at place, p position, path string) error {
+func (r *reading) add(b []byte, at salt, p position, path string) error {
 	f, _, what, _ := at.decode(b, p.off)
 	if what != faultNone || f.typ != TypeData || f.tag != p.tag {
 		return unreadable(path, p.off)
@@ -127,7 +127,8 @@ func (l *Log) segmentAfter(number uint64, r *reading) (s segment, tail []positio
 				continue
 			}
 			tail = append(tail, p)
-			if room -= p.payload; room < 0 {
+			room -= p.payload
+			if room < 0 {
 				break
 			}
 		}
@@ -152,7 +153,7 @@ func (l *Log) readAt(r *reading, s segment, positions []position) error {
 		return err
 	}
 	defer f.Close()
-	at := placeOf(l.id, s.number)
+	at := saltOf(l.id, s.number)
 	var run []byte // bytes of the file from offset start
 	var start int64
 	for i, p := range positions {
@@ -191,7 +192,7 @@ func (l *Log) index(s segment) ([]position, error) {
 	if err != nil {
 		return nil, err
 	}
-	positions, end := positionsOf(data, placeOf(l.id, s.number))
+	positions, end := positionsOf(data, saltOf(l.id, s.number))
 	if uint64(len(positions)) != s.data || int64(len(data)) < s.size {
 		return nil, unreadable(segmentPath(l.dir, s.number), int64(end))
 	}

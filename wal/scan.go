@@ -185,7 +185,7 @@ func (w *walk) run() error {
 
 // segment checks segment n, whose file holds data.
 func (w *walk) segment(n uint64, data []byte) error {
-	p := placeOf(w.manifest.logID, n)
+	p := saltOf(w.manifest.logID, n)
 	s := segment{number: n}
 	var off int64
 	var f frame // outside the loop, because visit makes it escape to the heap
@@ -209,18 +209,13 @@ func (w *walk) segment(n uint64, data []byte) error {
 			}
 			break
 		}
-		if f.typ == TypeHeader {
+		switch f.typ {
+		case TypeHeader:
 			err = w.header(n, off, &f)
-		} else if f.typ == TypeMark {
+		case TypeMark:
 			err = w.expect(n, off, &f, w.last)
-		} else if err = w.expect(n, off, &f, w.last+1); err == nil {
-			w.last++
-			if f.typ == TypeState {
-				w.state, w.stateIndex = f.payload, f.index
-				w.report.States++
-			} else {
-				w.report.Data++
-			}
+		default:
+			err = w.record(n, off, &f)
 		}
 		if err != nil {
 			return err
@@ -234,7 +229,8 @@ func (w *walk) segment(n uint64, data []byte) error {
 	if n == w.manifest.cleanSegment && off < w.manifest.cleanSize {
 		return w.damage(n, off, fmt.Sprintf("the file ends here, but had %d bytes when the log was closed", w.manifest.cleanSize))
 	}
-	if s.size = off; off > 0 {
+	s.size = off
+	if off > 0 {
 		w.segments = append(w.segments, s)
 		w.tailBytes = data[:off]
 		w.padding = len(data) - int(off)
@@ -246,6 +242,21 @@ func (w *walk) segment(n uint64, data []byte) error {
 func (w *walk) expect(n uint64, off int64, f *frame, index uint64) error {
 	if off == 0 || f.index != index {
 		return w.damage(n, off, fmt.Sprintf("a %s with index %d is out of place", f.typ, f.index))
+	}
+	return nil
+}
+
+// record checks the index of a frame with data or a state, and counts it.
+func (w *walk) record(n uint64, off int64, f *frame) error {
+	if err := w.expect(n, off, f, w.last+1); err != nil {
+		return err
+	}
+	w.last++
+	if f.typ == TypeState {
+		w.state, w.stateIndex = f.payload, f.index
+		w.report.States++
+	} else {
+		w.report.Data++
 	}
 	return nil
 }
@@ -262,7 +273,9 @@ func (w *walk) header(n uint64, off int64, f *frame) error {
 	}
 	f.payload = h.state
 	if n == w.manifest.first {
-		w.last, w.state, w.stateIndex = f.index, h.state, h.stateIndex
+		w.last = f.index
+		w.state = h.state
+		w.stateIndex = h.stateIndex
 		w.report.FirstIndex = f.index + 1
 		return nil
 	}
@@ -298,7 +311,7 @@ var faultReasons = map[fault]string{
 // Otherwise the end is torn if a power cut explains it, in one of three ways. The file ends
 // inside the frame. The written bytes end inside the frame's head. Or one sector of the
 // written range, from the fault on, still reads as zeros. Every other end is suspect.
-func (w *walk) end(p place, n uint64, data []byte, off int64, what fault) error {
+func (w *walk) end(p salt, n uint64, data []byte, off int64, what fault) error {
 	m := &w.manifest
 	reason := faultReasons[what]
 	if off == 0 {
@@ -351,7 +364,7 @@ func halfHead(b []byte) bool {
 // intended estimates the end of the written range, given a fault at off. The range includes
 // the last byte that is not zero, and the whole frame at off if its head is valid. Zeros
 // after the range are preallocated.
-func (p place) intended(data []byte, off int64) int {
+func (p salt) intended(data []byte, off int64) int {
 	b := data[off:]
 	end := 0
 	if n, k := binary.Uvarint(b[:min(maxPrefix, len(b))]); k > 0 {
@@ -365,7 +378,7 @@ func (p place) intended(data []byte, off int64) int {
 // claimed searches after off for a frame that states that record index was durable, and
 // returns its offset. A valid head is enough: the statement was true when the frame was
 // encoded, whatever happened to the payload.
-func claimed(p place, data []byte, off int64, index uint64) (int64, bool) {
+func claimed(p salt, data []byte, off int64, index uint64) (int64, bool) {
 	for at := int(off) + 1; ; at++ {
 		i := bytes.Index(data[at:], []byte(frameMagic))
 		if i < 0 {

@@ -46,7 +46,7 @@ func ScanSegment(path string, visit func(r Record, offset int64) error) (Segment
 	if !ok {
 		return SegmentReport{Rest: int64(len(data)), Behind: int64(len(data))}, &CorruptionError{File: file, Reason: "it does not begin with the header of a segment"}
 	}
-	p := placeOf(id, number)
+	p := saltOf(id, number)
 	report := SegmentReport{LogID: id, Number: number}
 	for off := int64(0); off < int64(len(data)); {
 		f, size, what, err := p.decode(data[off:], off)
@@ -121,7 +121,7 @@ func owner(data []byte) (logID, number uint64, ok bool) {
 	const start = frameHead + 1 // smallest offset of the payload
 	for k := 0; k < maxPrefix && len(data) >= start+k+headerFixed; k++ {
 		id, n := headerOwner(data[start+k:])
-		if f, _, what, _ := placeOf(id, n).decode(data, 0); what == faultNone && f.typ == TypeHeader {
+		if f, _, what, _ := saltOf(id, n).decode(data, 0); what == faultNone && f.typ == TypeHeader {
 			return id, n, true
 		}
 	}

@@ -85,8 +85,8 @@ func TestScanSegmentEndsAtTheFirstFault(t *testing.T) {
 
 func FuzzScanSegment(f *testing.F) {
 	f.Add([]byte("\x30" + frameMagic))
-	b := appendEntry(nil, placeOf(testID, 1), frame{typ: TypeHeader, payload: header{logID: testID, segment: 1}.encode()})
-	f.Add(appendEntry(b, placeOf(testID, 1), frame{typ: TypeData, index: 1, tag: 1, payload: []byte("x")}))
+	b := appendEntry(nil, saltOf(testID, 1), frame{typ: TypeHeader, payload: header{logID: testID, segment: 1}.encode()})
+	f.Add(appendEntry(b, saltOf(testID, 1), frame{typ: TypeData, index: 1, tag: 1, payload: []byte("x")}))
 	f.Fuzz(func(t *testing.T, content []byte) {
 		path := filepath.Join(tempDir(t), "segment")
 		require.NoError(t, os.WriteFile(path, content, 0o600))

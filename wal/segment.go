@@ -92,7 +92,7 @@ func (s *segment) mayHold(from, to uint64) bool {
 type tail struct {
 	number uint64
 	path   string
-	place  place
+	salt   salt
 	file   vfs.File
 	opened fs.FileInfo // identifies file
 	buf    []byte      // one encoded frame
@@ -122,7 +122,8 @@ func createTail(o Options, dir string, number, logID uint64, ahead int64) (*tail
 	if err != nil {
 		return nil, err
 	}
-	if err = t.allocate(ahead); err == nil {
+	err = t.allocate(ahead)
+	if err == nil {
 		err = t.file.Sync()
 	}
 	if err == nil {
@@ -139,13 +140,14 @@ func createTail(o Options, dir string, number, logID uint64, ahead int64) (*tail
 // durable, because a killed process may have renamed the file without a sync.
 func openTail(o Options, dir string, s segment, logID uint64, flag int) (*tail, error) {
 	t := &tail{
-		number: s.number, path: segmentPath(dir, s.number), place: placeOf(logID, s.number),
+		number: s.number, path: segmentPath(dir, s.number), salt: saltOf(logID, s.number),
 		entries: s.entries, size: s.size, full: o.SegmentBytes, grows: o.grows,
 	}
 	// Open the file before the first write: only files that are already open learn of a
 	// later write-back error.
 	var err error
-	if t.file, err = o.FS.OpenFile(t.path, os.O_RDWR|flag); err != nil {
+	t.file, err = o.FS.OpenFile(t.path, os.O_RDWR|flag)
+	if err != nil {
 		return nil, err
 	}
 	t.opened, err = t.file.Stat()
@@ -229,7 +231,7 @@ func noRoom(err error) bool { return errors.Is(err, syscall.ENOSPC) || errors.Is
 
 // stage adds a frame to the next flush. It copies the payload.
 func (t *tail) stage(f frame) {
-	t.buf = t.place.appendFrame(t.buf[:0], f, t.size+int64(t.staged))
+	t.buf = t.salt.appendFrame(t.buf[:0], f, t.size+int64(t.staged))
 	t.entries++
 	if t.log != nil {
 		t.batch.Write(t.entries, t.buf)
@@ -271,7 +273,8 @@ func (t *tail) flush(ahead int64) error {
 // tidwall/wal syncs once more, but has nothing to write.
 func (t *tail) close() (err error) {
 	if t.allocated > t.size {
-		if err = t.trim(); err == nil {
+		err = t.trim()
+		if err == nil {
 			err = t.file.Sync()
 		}
 	}

@@ -41,7 +41,8 @@ func SetAside(fsys vfs.FS, dir string, first uint64, to string) error {
 		err = vfs.MkdirAll(fsys, to)
 	}
 	for ; err == nil && m.first < first; m.first++ {
-		if err = vfs.Move(fsys, segmentDir(dir, m.first), segmentDir(to, m.first)); errors.Is(err, fs.ErrNotExist) {
+		err = vfs.Move(fsys, segmentDir(dir, m.first), segmentDir(to, m.first))
+		if errors.Is(err, fs.ErrNotExist) {
 			err = nil
 		}
 	}

@@ -36,11 +36,15 @@ func (l *Log) write() {
 		err := l.writeAll(w)
 		if err == nil && len(w.recs) == 0 {
 			if w.closing {
-				if err = l.mark(); err == nil {
+				err = l.mark()
+				if err == nil {
 					return
 				}
-			} else if err = l.rollIdle(); err == nil {
-				err = l.wait(idle)
+			} else {
+				err = l.rollIdle()
+				if err == nil {
+					err = l.wait(idle)
+				}
 			}
 		}
 		if err != nil {

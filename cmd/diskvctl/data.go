@@ -44,15 +44,20 @@ may or may not have been executed.`
 // withValue returns the action of a command with a key and a value. A missing value comes from
 // standard input, before --timeout starts.
 func (a *app) withValue(f func(ctx context.Context, key string, value []byte) error) func(*cobra.Command, []string) error {
-	return func(cmd *cobra.Command, args []string) (err error) {
-		var value []byte
-		if len(args) > 1 {
-			value = []byte(args[1])
-		} else if value, err = io.ReadAll(a.In); err != nil {
+	return func(cmd *cobra.Command, args []string) error {
+		value, err := a.valueOf(args)
+		if err != nil {
 			return fmt.Errorf("read standard input: %w", err)
 		}
 		return a.withClient(cmd.Context(), func(ctx context.Context) error { return f(ctx, args[0], value) })
 	}
+}
+
+func (a *app) valueOf(args []string) ([]byte, error) {
+	if len(args) > 1 {
+		return []byte(args[1]), nil
+	}
+	return io.ReadAll(a.In)
 }
 
 func (a *app) set() *cobra.Command {

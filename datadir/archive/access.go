@@ -68,7 +68,8 @@ func (w *Writer) look(ctx context.Context) (bool, error) {
 	if a.unseenAt.IsZero() {
 		a.unseenAt = now
 	}
-	if a.seen = a.seen || seen; a.seen || now.Sub(a.unseenAt) < unseenGrace {
+	a.seen = a.seen || seen
+	if a.seen || now.Sub(a.unseenAt) < unseenGrace {
 		return a.seen, nil
 	}
 	return false, fmt.Errorf("%v lacks the history of this group here: mount the archive of the other members at this path, or check the endpoint; "+

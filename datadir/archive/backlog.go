@@ -68,16 +68,22 @@ func (b *backlog) reach(p replica.Position) {
 	if p.Slot == b.last() && !p.Contradicts(b.position(p.Slot)) {
 		return
 	}
-	if b.lostAt = b.oldest(); b.lostAt.IsZero() {
+	b.lostAt = b.oldest()
+	if b.lostAt.IsZero() {
 		b.lostAt = time.Now()
 	}
-	b.archived, b.floor, b.blocks, b.count, b.bytes = min(b.archived, p.Slot), p, nil, 0, 0
+	b.archived = min(b.archived, p.Slot)
+	b.floor = p
+	b.blocks = nil
+	b.count = 0
+	b.bytes = 0
 }
 
 func (b *backlog) dropFirst() {
 	first := b.at(b.floor.Slot + 1)
 	b.floor, b.count, b.bytes = first.After, b.count-1, b.bytes-first.cost()
-	if *first = (waiting{}); b.floor.Slot%blockSlots == blockSlots-1 {
+	*first = (waiting{})
+	if b.floor.Slot%blockSlots == blockSlots-1 {
 		delete(b.blocks, b.floor.Slot/blockSlots)
 	}
 }

@@ -89,7 +89,8 @@ func (c *Cluster) Choose(ctx context.Context, number MarkNumber, until time.Time
 		if number != 0 && n != number || !until.IsZero() && n.Time().After(until) {
 			continue
 		}
-		if m, err = c.complete(ctx, n); errors.Is(err, errIncomplete) || errors.As(err, new(*Damage)) {
+		m, err = c.complete(ctx, n)
+		if errors.Is(err, errIncomplete) || errors.As(err, new(*Damage)) {
 			skipped = cmp.Or(skipped, err)
 			continue
 		} else if err != nil {
@@ -140,7 +141,8 @@ func (m Mark) Relocation(servers map[shard.GroupID][]string, label string) (shar
 	var ids []shard.GroupID
 	all := shard.Config{Num: 1}
 	for _, p := range m[1:] {
-		if ids = append(ids, p.ID); servers[p.ID] != nil {
+		ids = append(ids, p.ID)
+		if servers[p.ID] != nil {
 			all.Groups = append(all.Groups, shard.Group{ID: p.ID, Servers: servers[p.ID]})
 		}
 	}

@@ -103,7 +103,8 @@ func IsHistory(location string) bool {
 func FindAll(ctx context.Context, location string) ([]*History, error) {
 	root, prefix := location, ""
 	if IsHistory(location) {
-		if root, prefix = path.Split(strings.TrimRight(location, "/")); root == "" {
+		root, prefix = path.Split(strings.TrimRight(location, "/"))
+		if root == "" {
 			root = "."
 		}
 	}
@@ -268,7 +269,8 @@ func (s Summary) String() string {
 		if end.Slot != 0 && s.Segments > 0 {
 			text += fmt.Sprintf("  GAP         %v\n", span.From.Time.Sub(end.Time))
 		}
-		if end = span.To; span.From == end {
+		end = span.To
+		if span.From == end {
 			text += fmt.Sprintf("  restorable  %v\n", end)
 		} else {
 			text += fmt.Sprintf("  restorable  %v to %v\n", span.From, end)

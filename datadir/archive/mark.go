@@ -177,7 +177,8 @@ func (m Mark) Prune(ctx context.Context, store blob.Store, retention time.Durati
 	if err != nil || len(masters.Marks) == 0 {
 		return 0, err
 	}
-	if deleted, err = masters.pruneMarks(ctx, m.Number(), retention); err != nil {
+	deleted, err = masters.pruneMarks(ctx, m.Number(), retention)
+	if err != nil {
 		return deleted, err
 	}
 	oldest, err := masters.readMark(ctx, masters.Marks[0])
@@ -191,7 +192,8 @@ func (m Mark) Prune(ctx context.Context, store blob.Store, retention time.Durati
 		}
 		h.Snapshots = slices.DeleteFunc(h.Snapshots, func(o Object) bool { return uint64(o.Last.Slot) > p.Slot })
 		n, err := h.Prune(ctx, m.Number().Time())
-		if deleted += n; err != nil {
+		deleted += n
+		if err != nil {
 			return deleted, err
 		}
 	}

@@ -36,7 +36,8 @@ func (w *Writer) MarkWith(cluster func(context.Context) mark.Cluster) { w.cluste
 func (w *Writer) mark(ctx context.Context) error {
 	w.mu.Lock()
 	id, leads := w.id, w.role == leading
-	if w.unmarkedAt = cmp.Or(w.unmarkedAt, time.Now()); !leads {
+	w.unmarkedAt = cmp.Or(w.unmarkedAt, time.Now())
+	if !leads {
 		w.marker, w.unmarkedAt = marker{}, time.Time{}
 	}
 	w.mu.Unlock()
@@ -82,7 +83,9 @@ func (w *Writer) savePending(ctx context.Context) (lacking *mark.Position, err e
 	if err := k.pending.Save(ctx, w.o.Store); err != nil {
 		return nil, err
 	}
-	k.saved, k.pending, k.archived = k.pending, nil, nil
+	k.saved = k.pending
+	k.pending = nil
+	k.archived = nil
 	w.setUnmarked(cmp.Or(k.fullAt, w.unmarkedAt))
 	return nil, nil
 }
@@ -136,8 +139,10 @@ func (w *Writer) loadMark(ctx context.Context, id ID) error {
 	if err != nil {
 		return err
 	}
-	if k.saved = nil; len(h.Marks) > 0 {
-		if k.saved, err = h.readMark(ctx, h.Marks[len(h.Marks)-1]); err != nil && !errors.As(err, new(*Damage)) {
+	k.saved = nil
+	if len(h.Marks) > 0 {
+		k.saved, err = h.readMark(ctx, h.Marks[len(h.Marks)-1])
+		if err != nil && !errors.As(err, new(*Damage)) {
 			return err
 		}
 	}

@@ -52,7 +52,8 @@ type meter struct {
 func (m *meter) add(n int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.done += int64(n); m.progress != nil {
+	m.done += int64(n)
+	if m.progress != nil {
 		m.progress(min(m.done, m.total), m.total)
 	}
 }
@@ -144,7 +145,8 @@ func (h *History) fetch(ctx context.Context, segments []Object, m *meter) iter.S
 		for i := range len(segments) + prefetched {
 			if i >= prefetched {
 				d := ring[i%prefetched]
-				if <-d.done; !yield(d) {
+				<-d.done
+				if !yield(d) {
 					return
 				}
 			}

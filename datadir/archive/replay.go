@@ -105,7 +105,8 @@ func (h *History) Replay(ctx context.Context, to Target, progress Progress) (*St
 				return nil, s.withWayOut(err)
 			}
 			notes = append(notes, "a member with a wrong state archived this moment: the restore has the right state, which later digests confirm")
-			if s, err = h.replayFrom(ctx, base, chain, to, &meter{}); err != nil {
+			s, err = h.replayFrom(ctx, base, chain, to, &meter{})
+			if err != nil {
 				return nil, err
 			}
 		}
@@ -310,7 +311,8 @@ func (s *State) Install(ctx context.Context, dir *datadir.Dir, index int, label 
 		genesis.SetCluster(s.successor)
 	}
 	if m := s.membership; m != nil && s.Members > 1 && s.Members == m.Voters.Size() {
-		if s.Addresses = genesis.KeepAddresses(m, s.shardmasters); index < 0 || index >= s.Members {
+		s.Addresses = genesis.KeepAddresses(m, s.shardmasters)
+		if index < 0 || index >= s.Members {
 			return 0, fmt.Errorf("--index %d: the restored members have the ids from 0, in this order: %s", index, strings.Join(s.Addresses, ", "))
 		}
 	}
@@ -322,7 +324,8 @@ func (s *State) Install(ctx context.Context, dir *datadir.Dir, index int, label 
 	if successor.Bytes() > 0 {
 		return 0, fmt.Errorf("the restored group has already run, see %s: to join it, start this member with an empty directory; %s", successor.Location(), again)
 	}
-	if err = dir.Install(genesis, index); errors.Is(err, datadir.ErrInstalled) {
+	err = dir.Install(genesis, index)
+	if errors.Is(err, datadir.ErrInstalled) {
 		err = fmt.Errorf("%s is or was a member of the restored group: %s", dir.Path(), again)
 	}
 	return genesis.Cluster(), err

@@ -140,7 +140,8 @@ func (w *Writer) Add(chosen paxos.Entry, after replica.Position) {
 	if chosen.Kind == paxos.KindLevel {
 		w.noteLevel(e)
 	}
-	if w.unflushed += e.cost(); w.unflushed >= w.segmentBytes() {
+	w.unflushed += e.cost()
+	if w.unflushed >= w.segmentBytes() {
 		w.unflushed = 0
 		signal(w.flushNow)
 	}
@@ -181,7 +182,10 @@ func (w *Writer) Follow(r *replica.Replica) {
 		w.backlog.reach(p)
 	}
 	if now != w.role {
-		w.role, w.upkeep, w.tendErr, w.readAt = now, upkeep{}, nil, time.Time{}
+		w.role = now
+		w.upkeep = upkeep{}
+		w.tendErr = nil
+		w.readAt = time.Time{}
 		signal(w.flushNow)
 	}
 }
@@ -212,7 +216,8 @@ func (w *Writer) repeat(ctx context.Context, now <-chan struct{}, tick <-chan ti
 		}
 		w.mu.Lock()
 		before := *result
-		if *result = err; err != nil {
+		*result = err
+		if err != nil {
 			w.failures++
 		}
 		w.mu.Unlock()

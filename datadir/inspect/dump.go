@@ -188,7 +188,9 @@ func (f *follower) more() error {
 	if !found {
 		return nil
 	}
-	f.segment, f.offset, f.read = next, -1, time.Time{}
+	f.segment = next
+	f.offset = -1
+	f.read = time.Time{}
 	return f.poll(next)
 }
 

@@ -18,7 +18,8 @@ func (d *describer) item(n uint64, it *kv.ImageItem, wallOffset int64, visit fun
 	}
 	if err := it.Collection.Check(); err != nil {
 		r := record(0)
-		if r.Problem = err.Error(); d.arriving {
+		r.Problem = err.Error()
+		if d.arriving {
 			r.Problem += " (normal for the last key of a shard that is still arriving)"
 		}
 		return visit(r)

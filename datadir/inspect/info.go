@@ -90,7 +90,8 @@ func (d *Directory) Info(progress Progress) (*Info, error) {
 	info.SnapshotBytes, _ = sizeOf(d.snapshotPath())
 	info.QuarantineBytes, info.QuarantineFiles = sizeOf(d.file("quarantine"))
 	var err error
-	if info.Snapshots, info.Unfinished, err = d.snapshots(); err != nil {
+	info.Snapshots, info.Unfinished, err = d.snapshots()
+	if err != nil {
 		return nil, err
 	}
 	for _, s := range info.Snapshots {
@@ -109,7 +110,8 @@ func (d *Directory) Info(progress Progress) (*Info, error) {
 	if n := len(info.Snapshots); n > 0 {
 		info.Log.Commit, members = max(info.Log.Commit, info.Snapshots[n-1].Slot), info.Snapshots[n-1].members
 	}
-	if members = info.Log.changes.follow(members, paxos.Slot(info.Log.Commit)); members != nil {
+	members = info.Log.changes.follow(members, paxos.Slot(info.Log.Commit))
+	if members != nil {
 		info.Members, info.Membership = members.Voters.Size(), membershipOf(members)
 	}
 	if _, damaged := faultOf(err); damaged || isNoLog(err) && id.HasLog() {
@@ -146,7 +148,9 @@ func infoOf(dir string, progress Progress) (*LogInfo, error) {
 	l.FirstSegment, l.LastSegment = report.FirstSegment, report.LastSegment
 	l.FirstIndex, l.LastIndex = report.FirstIndex, report.LastIndex
 	l.Bytes = report.Bytes
-	l.CleanClose, l.Torn, l.Suspect = report.CleanClose, report.Torn, report.Suspect
+	l.CleanClose = report.CleanClose
+	l.Torn = report.Torn
+	l.Suspect = report.Suspect
 	l.Promised = promised.String()
 	if report.Cut != nil {
 		l.Cut = report.Cut.String()

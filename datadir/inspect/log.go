@@ -161,7 +161,8 @@ func (f *frame) decode() (c content, err error) {
 	if err != nil {
 		return c, err
 	}
-	switch c.entry = &e; e.Kind {
+	c.entry = &e
+	switch e.Kind {
 	case paxos.KindBatch:
 		c.batch, err = replica.ReadBatch(e.Value)
 	case paxos.KindRejoin:

@@ -65,7 +65,9 @@ func (d *OldDirectory) Verify() (*Check, error) {
 		return nil, err
 	}
 	c.Records, c.Snapshots = m.Log.States+m.Log.Data, int(min(m.Snapshot, 1))
-	c.SnapshotSlot, c.LastSlot, c.Commit = uint64(m.Snapshot), uint64(m.Last), uint64(m.Commit)
+	c.SnapshotSlot = uint64(m.Snapshot)
+	c.LastSlot = uint64(m.Last)
+	c.Commit = uint64(m.Commit)
 	switch {
 	case m.Log.Suspect:
 		c.Verdict, c.Notes = Suspect, append(c.Notes, "acknowledged writes may be missing at the end of the log: diskvlog repair names the next step")

@@ -341,10 +341,13 @@ func (m *boundedMachine) LimitWorkingMemory(bytes int64) {
 }
 
 func (m *boundedMachine) Begin(slot uint64, logTime int64) {
-	if m.stopped = m.stopped || m.to.excludes(slot, logTime+m.nextOffset); m.stopped {
+	m.stopped = m.stopped || m.to.excludes(slot, logTime+m.nextOffset)
+	if m.stopped {
 		return
 	}
-	m.slot, m.logTime, m.wallOffset = slot, logTime, m.nextOffset
+	m.slot = slot
+	m.logTime = logTime
+	m.wallOffset = m.nextOffset
 	if m.nextLevel > m.level {
 		m.level = m.nextLevel
 		if levelled, ok := m.StateMachine.(replica.Levelled); ok {

@@ -68,7 +68,8 @@ func (h *Histogram) Buckets() []Bucket {
 		if i > 0 {
 			b.From, b.To = 1<<(i-1), 1<<i-1
 		}
-		if out = append(out, b); b.To >= h.Max {
+		out = append(out, b)
+		if b.To >= h.Max {
 			break
 		}
 	}

@@ -98,7 +98,8 @@ func (c *Check) note(format string, args ...any) {
 // run checks the directory. It returns damage as an error, or records it with fail.
 func (c *Check) run(progress Progress) error {
 	d, err := Open(c.Dir)
-	if c.dir = d; d == nil {
+	c.dir = d
+	if d == nil {
 		return err
 	}
 	c.InUse = d.InUse()

@@ -9,7 +9,8 @@ import (
 
 // Count returns the number of ones from bit from up to bit to. The range may exceed b.
 func Count(b []byte, from, to int64) int64 {
-	if from, to = max(from, 0), min(to, 8*int64(len(b))); from >= to {
+	from, to = max(from, 0), min(to, 8*int64(len(b)))
+	if from >= to {
 		return 0
 	}
 	b = b[from/8 : (to+7)/8]
@@ -31,7 +32,8 @@ func Find(b []byte, from, to int64, one bool) int64 {
 	}
 	for from, to = max(from, 0), min(to, 8*int64(len(b))); from < to; {
 		if x := (b[from/8] ^ byte(other)) << (from % 8); x != 0 {
-			if from += int64(bits.LeadingZeros8(x)); from < to {
+			from += int64(bits.LeadingZeros8(x))
+			if from < to {
 				return from
 			}
 			break

@@ -43,7 +43,8 @@ func (t Integer) Max() int64 {
 // Add returns the integer that is nearest to v+n, and whether it is exact. v has the type t.
 func (t Integer) Add(v, n int64) (sum int64, exact bool) {
 	least := t.Wrap(t.Max() + 1)
-	switch sum = v + n; {
+	sum = v + n
+	switch {
 	case n > 0 && (sum < v || sum > t.Max()):
 		return t.Max(), false
 	case n < 0 && (sum > v || sum < least):

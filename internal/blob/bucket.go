@@ -53,7 +53,8 @@ func openBucket(location string) (Store, error) {
 func (b bucket) String() string { return strings.TrimSuffix(s3Scheme+b.name+"/"+b.prefix, "/") }
 
 func (b bucket) Sub(dir string) Store {
-	if dir = strings.Trim(dir, "/"); dir != "" {
+	dir = strings.Trim(dir, "/")
+	if dir != "" {
 		b.prefix += dir + "/"
 	}
 	return b
@@ -126,7 +127,8 @@ func (p *parts) next() error {
 		return nil
 	}
 	size := int64(smallPartBytes)
-	if p.number++; p.number > smallParts {
+	p.number++
+	if p.number > smallParts {
 		size = largePartBytes
 	}
 	n, err := p.ReadFrom(io.LimitReader(p.content, size))
@@ -177,7 +179,8 @@ func (b bucket) First(ctx context.Context, dir string, n int) (names []string, e
 func (b bucket) list(ctx context.Context, prefix string, options minio.ListObjectsOptions) (objects []Object, err error) {
 	options.Prefix = b.prefix + prefix
 	for o := range b.client.ListObjectsIter(ctx, b.name, options) {
-		if err = o.Err; err != nil {
+		err = o.Err
+		if err != nil {
 			break
 		}
 		name, ok := strings.CutPrefix(o.Key, b.prefix)
@@ -189,7 +192,8 @@ func (b bucket) list(ctx context.Context, prefix string, options minio.ListObjec
 			break
 		}
 	}
-	if err = cmp.Or(err, ctx.Err()); err != nil { // a canceled iterator may just end
+	err = cmp.Or(err, ctx.Err())
+	if err != nil { // a canceled iterator may just end
 		return nil, b.explain("list", prefix, err)
 	}
 	if !slices.IsSortedFunc(objects, byName) {

@@ -98,7 +98,8 @@ func (d directory) List(ctx context.Context, prefix string) ([]Object, error) {
 // appendObjects walks dir, which is empty or ends with a slash.
 func (d directory) appendObjects(ctx context.Context, objects []Object, dir, prefix string) ([]Object, error) {
 	entries, err := d.fs.ReadDir(d.path(dir))
-	if err = cmp.Or(ctx.Err(), ignoreMissing(err)); err != nil {
+	err = cmp.Or(ctx.Err(), ignoreMissing(err))
+	if err != nil {
 		return nil, err
 	}
 	for _, e := range entries {
@@ -109,7 +110,8 @@ func (d directory) appendObjects(ctx context.Context, objects []Object, dir, pre
 			objects, err = d.appendObjects(ctx, objects, name+"/", prefix)
 		case matches:
 			var info fs.FileInfo
-			if info, err = d.fs.Stat(d.path(name)); err == nil {
+			info, err = d.fs.Stat(d.path(name))
+			if err == nil {
 				objects = append(objects, Object{name, info.Size()})
 			}
 		}
@@ -122,7 +124,8 @@ func (d directory) appendObjects(ctx context.Context, objects []Object, dir, pre
 
 func (d directory) First(ctx context.Context, dir string, n int) (names []string, err error) {
 	entries, err := d.fs.ReadDir(d.path(dir))
-	if err = cmp.Or(ctx.Err(), ignoreMissing(err)); err != nil {
+	err = cmp.Or(ctx.Err(), ignoreMissing(err))
+	if err != nil {
 		return nil, err
 	}
 	for _, e := range entries {

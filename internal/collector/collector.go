@@ -77,7 +77,8 @@ func adapt(last cycle) {
 	next := cycle{live: u.Live, allocated: int64(samples[1].Value.Uint64())}
 	usual := percent(uint64(u.Live), samples[0].Value.Uint64(), uint64(u.Limit))
 	stretched := min(int(float64(usual)*next.stretch(last)), 100)
-	if next.percent = min(max(usual, stretched), fittingPercent(u.Live, u.Capacity)); next.percent != last.percent { // the call stops all goroutines
+	next.percent = min(max(usual, stretched), fittingPercent(u.Live, u.Capacity))
+	if next.percent != last.percent { // the call stops all goroutines
 		debug.SetGCPercent(next.percent)
 	}
 	runtime.AddCleanup(new(*byte), adapt, next) // with a pointer, it shares no allocation

@@ -109,7 +109,8 @@ func (r *reader) include(d Directive) error {
 			return d.Errorf("include: %w", err)
 		}
 		info, _ := os.Stat(path)
-		if r.files++; r.files > maxFiles || slices.ContainsFunc(r.open, func(open fs.FileInfo) bool { return os.SameFile(open, info) }) {
+		r.files++
+		if r.files > maxFiles || slices.ContainsFunc(r.open, func(open fs.FileInfo) bool { return os.SameFile(open, info) }) {
 			return d.Errorf("include: %s includes itself, or more than %d files: remove this line", path, maxFiles)
 		}
 		r.add(path, content)
@@ -132,7 +133,8 @@ func expand(pattern string, bases ...string) (paths []string, err error) {
 		if _, err := os.ReadDir(filepath.Dir(path)); errors.Is(err, fs.ErrPermission) {
 			return nil, err // Glob would find nothing, and so drop a password
 		}
-		if paths, err = filepath.Glob(path); err != nil || len(paths) > 0 {
+		paths, err = filepath.Glob(path)
+		if err != nil || len(paths) > 0 {
 			hidden := func(p string) bool { return filepath.Base(p)[0] == '.' && filepath.Base(pattern)[0] != '.' }
 			return slices.DeleteFunc(paths, hidden), err
 		}

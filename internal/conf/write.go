@@ -75,7 +75,8 @@ func Replace(path, content string) error {
 	if old, missing := os.Stat(path); missing == nil && err == nil {
 		err = inherit(f, old)
 	}
-	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
+	err = errors.Join(err, f.Sync(), f.Close())
+	if err != nil {
 		return err
 	}
 	if err := os.Rename(f.Name(), path); err != nil {

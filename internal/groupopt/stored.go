@@ -89,7 +89,8 @@ func DecodeEdit(command []byte) (Edit, error) {
 	if in.Err() == nil && (tag != editTag || e.Cause < FirstFlags || e.Cause > Operator) {
 		in.Fail(fmt.Errorf("%w: tag %#x with cause %d", wire.ErrBadValue, tag, e.Cause))
 	}
-	if e.Value = readValue(in, e.Option); e.Cause == Operator {
+	e.Value = readValue(in, e.Option)
+	if e.Cause == Operator {
 		e.Flag = readValue(in, e.Option)
 	}
 	return e, in.Close()
@@ -134,7 +135,8 @@ func (s *Stored) AppendRecord(dst []byte) []byte {
 
 // ReadRecord reads a record after its head.
 func (s *Stored) ReadRecord(in *wire.Reader, count uint32) {
-	if s.has = readSet(in); in.Err() == nil && (s.has == 0 || count != 0) {
+	s.has = readSet(in)
+	if in.Err() == nil && (s.has == 0 || count != 0) {
 		in.Fail(fmt.Errorf("%w: options %#x with count %d", wire.ErrBadValue, uint8(s.has), count))
 	}
 	for o := range Count {

@@ -27,7 +27,8 @@ func (s Sketch) AddSparse(element []byte, sparseLimit int) (next Sketch, ok bool
 	at, first, before := headSize, 0, 0 // before is the offset of the previous run
 	var r run
 	for {
-		if r = s.runAt(at); r.size == 0 {
+		r = s.runAt(at)
+		if r.size == 0 {
 			return nil, false
 		}
 		if first+r.length > index {
@@ -48,7 +49,8 @@ func (s Sketch) AddSparse(element []byte, sparseLimit int) (next Sketch, ok bool
 	if left > 0 {
 		runs = appendZeros(runs, left)
 	}
-	if runs = append(runs, valueRun|(rank-1)<<2); right > 0 {
+	runs = append(runs, valueRun|(rank-1)<<2)
+	if right > 0 {
 		runs = appendZeros(runs, right)
 	}
 	next = slices.Concat(s[:at], runs, s[at+r.size:])

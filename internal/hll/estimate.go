@@ -84,7 +84,8 @@ func SelfTest() error {
 	for n := int64(1); n <= 1<<16; n++ {
 		binary.LittleEndian.PutUint64(element[:], uint64(n))
 		i, rank := locate(element[:])
-		if want[i] = max(want[i], rank); n&(n-1) != 0 {
+		want[i] = max(want[i], rank)
+		if n&(n-1) != 0 {
 			continue
 		}
 		for _, sparseLimit := range []int{0, MaxSize} {

@@ -151,7 +151,8 @@ func (b *Builder) Stream(s *stream.Content, last bool) {
 		b.portableStream(s)
 		return
 	}
-	if b.entries(s); !last {
+	b.entries(s)
+	if !last {
 		return
 	}
 	for i := range s.Groups {

@@ -50,7 +50,9 @@ func (f *Filter) Admit(r *rdb.Record) (admitted bool, notes []Note) {
 		return false, []Note{moduleNote(r)}
 	}
 	if r.First {
-		f.key, f.omitted, f.length = r.Key, false, 0
+		f.key = r.Key
+		f.omitted = false
+		f.length = 0
 	}
 	if f.omitted {
 		return false, nil

@@ -75,7 +75,8 @@ func secretValues(text string, most int) ([]string, error) {
 		case value == "" || strings.Trim(line, "#") == "":
 		case line[0] == '#' && strings.ContainsFunc(line, isBlank):
 		case line[0] == '#':
-			if words = append(words, line); firstWord == 0 {
+			words = append(words, line)
+			if firstWord == 0 {
 				firstWord = i + 1
 			}
 		case !quoted && comment.MatchString(line):

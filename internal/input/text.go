@@ -53,7 +53,8 @@ func Clean(s string) string {
 // Word is [Clean] for a name or a keyword. It refuses a line end or another control character
 // within the value.
 func Word(s string) (string, error) {
-	if s = Clean(s); strings.ContainsFunc(s, unicode.IsControl) {
+	s = Clean(s)
+	if strings.ContainsFunc(s, unicode.IsControl) {
 		return "", errControl
 	}
 	return s, nil

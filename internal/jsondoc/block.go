@@ -58,7 +58,8 @@ func readNumber(b []byte) (n uint64, size int) {
 	if b[0] < shortNumbers {
 		return uint64(b[0]), 1
 	}
-	if size = int(b[0]-shortNumbers) + 2; size > len(b) {
+	size = int(b[0]-shortNumbers) + 2
+	if size > len(b) {
 		return 0, 0
 	}
 	for _, c := range b[1:size] {

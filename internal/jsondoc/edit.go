@@ -82,25 +82,29 @@ func (e *Editor) descend(s *site, to step) (found bool) {
 	switch value, named := s.value(), to.index < 0; {
 	case value[0] == tagObjectBlock && named:
 		_, index, serial, member := e.d.member(value[1:], to.name)
-		if found = member != nil; found {
+		found = member != nil
+		if found {
 			_, start := bounds(member)
 			*s = siteOf(index, seq.Entry{Key: appendKey(make([]byte, 0, maxKeyBytes), value[1:], sectionElements, serial), Value: member}, start)
 		}
 	case value[0] == tagArrayBlock && !named:
 		from, end := e.d.span(value[1:])
-		if found = to.index < end-from; found {
+		found = to.index < end-from
+		if found {
 			*s = siteOf(from+to.index, e.d.at(from+to.index), 0)
 		}
 	case value[0] == tagObject && named:
 		members, base := s.enter()
 		_, at, end, exists := e.d.find(members, to.name)
-		if found = exists; found {
+		found = exists
+		if found {
 			s.at, s.end = base+at, base+end
 		}
 	case value[0] == tagArray && !named:
 		elements, base := s.enter()
 		at := e.d.skip(elements, to.index)
-		if found = at < len(elements); found {
+		found = at < len(elements)
+		if found {
 			_, size := bounds(elements[at:])
 			s.at, s.end = base+at, base+at+size
 		}
@@ -203,7 +207,8 @@ func (e *Editor) Add(object Place, name []byte, v Value) bool {
 	head := appendHead(make([]byte, 0, openHead), tagString, len(name))
 	if s.value()[0] == tagObject {
 		members, _ := s.enter()
-		if _, _, _, found = e.d.find(members, name); !found {
+		_, _, _, found = e.d.find(members, name)
+		if !found {
 			e.patch(&s, s.end, s.end, head, name, v.encoded)
 		}
 		return !found
@@ -274,7 +279,8 @@ func (e *Editor) Splice(array Place, from, to int, add ...Value) {
 		for i := 0; i < len(add) && e.d.budget.Spend(stepWork); i++ {
 			entries[i] = seq.Entry{Key: key, Value: blocks.refer(add[i].encoded)}
 		}
-		if blocks.finish(); e.d.budget.Spend(0) {
+		blocks.finish()
+		if e.d.budget.Spend(0) {
 			e.splice(from, to, entries...)
 		}
 	}

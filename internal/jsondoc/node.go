@@ -162,7 +162,8 @@ func (n Node) walk(i, to int, yield func(int, Node) bool) {
 	switch n.encoded[0] {
 	case tagArrayBlock:
 		first, end := n.d.span(n.id())
-		if to = min(to, end-first); i < to {
+		to = min(to, end-first)
+		if i < to {
 			n.d.each(first+i, first+to, func(value []byte) bool {
 				i++
 				return yield(i-1, Node{n.d, value})
@@ -172,7 +173,8 @@ func (n Node) walk(i, to int, yield func(int, Node) bool) {
 		rest := contentOf(n.encoded)
 		for rest = rest[n.d.skip(rest, i):]; i < to && len(rest) > 0 && n.d.budget.Spend(stepWork); i++ {
 			var element []byte
-			if element, rest = cut(rest); !yield(i, Node{n.d, element}) {
+			element, rest = cut(rest)
+			if !yield(i, Node{n.d, element}) {
 				return
 			}
 		}
@@ -194,7 +196,8 @@ func (n Node) walkMembers(yield func([]byte, Node) bool) {
 		for rest := contentOf(n.encoded); len(rest) > 0 && n.d.budget.Spend(stepWork); {
 			var name, value []byte
 			name, rest = cutContent(rest)
-			if value, rest = cut(rest); !yield(name, Node{n.d, value}) {
+			value, rest = cut(rest)
+			if !yield(name, Node{n.d, value}) {
 				return
 			}
 		}

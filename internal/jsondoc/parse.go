@@ -251,7 +251,8 @@ func (p *parser) string() bool {
 				continue
 			}
 			_, size := utf8.DecodeRune(text[i:])
-			if valid = size > 1; valid {
+			valid = size > 1
+			if valid {
 				i += size
 			}
 		}
@@ -271,7 +272,8 @@ func (p *parser) string() bool {
 			return p.fail(`control character (\u0000-\u001F) found while parsing a string`)
 		case text[i] == '\\':
 			r, size, fault := Unescape(text[i:])
-			if p.at += size; fault != "" {
+			p.at += size
+			if fault != "" {
 				return p.fail(fault)
 			}
 			p.out = utf8.AppendRune(p.out, r)
@@ -304,7 +306,8 @@ func Unescape(text []byte) (r rune, size int, fault string) {
 	if !ok && r < 0xdc00 {
 		return 0, 6, "unexpected end of hex escape"
 	}
-	if r = utf16.DecodeRune(r, low); r == utf8.RuneError {
+	r = utf16.DecodeRune(r, low)
+	if r == utf8.RuneError {
 		return 0, 5, "lone leading surrogate in hex escape"
 	}
 	return r, 12, ""
@@ -393,7 +396,8 @@ func (p *parser) number() bool {
 // range, exact rounding takes the square of that.
 func (p *parser) float(text []byte, manyDigits bool, powers int) bool {
 	work := floatWork
-	if powers = min(powers, 800); manyDigits || powers > 290 {
+	powers = min(powers, 800)
+	if manyDigits || powers > 290 {
 		work += powers * powers / 2
 	}
 	if !p.spend(work) {

@@ -82,12 +82,15 @@ func (p *Printer) line() {
 
 // Open begins an array or an object with its bracket.
 func (p *Printer) Open(bracket byte) {
-	p.open, p.depth, p.first = append(p.open, bracket), p.depth+1, true
+	p.open = append(p.open, bracket)
+	p.depth = p.depth + 1
+	p.first = true
 }
 
 // Close ends an array or an object with its bracket.
 func (p *Printer) Close(bracket byte) {
-	if p.depth--; !p.first {
+	p.depth--
+	if !p.first {
 		p.line()
 	}
 	p.open, p.first = append(p.open, bracket), false
@@ -197,7 +200,8 @@ func (p *Printer) escape(text []byte) {
 func AppendFloatText(dst []byte, f float64) []byte {
 	start := len(dst)
 	if size := math.Abs(f); size == 0 || size >= 1e-5 && size < 1e16 {
-		if dst = strconv.AppendFloat(dst, f, 'f', -1, 64); bytes.IndexByte(dst[start:], '.') < 0 {
+		dst = strconv.AppendFloat(dst, f, 'f', -1, 64)
+		if bytes.IndexByte(dst[start:], '.') < 0 {
 			dst = append(dst, ".0"...)
 		}
 		return dst

@@ -141,5 +141,7 @@ func (s *spreader) flush() {
 	if end := s.entries.Len(); len(s.batch) > 0 {
 		s.store.Splice(end, end, s.batch...)
 	}
-	s.batch, s.bytes, s.spanID = s.batch[:0], s.bytes[:0], nil
+	s.batch = s.batch[:0]
+	s.bytes = s.bytes[:0]
+	s.spanID = nil
 }

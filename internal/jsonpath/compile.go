@@ -203,7 +203,8 @@ func (p *parser) selector() selector {
 		}
 		return s
 	}
-	if s.kind, s.end = bySlice, p.integer(); p.token(":") {
+	s.kind, s.end = bySlice, p.integer()
+	if p.token(":") {
 		if step := p.integer(); step != unbounded {
 			s.step = step
 		}
@@ -244,7 +245,8 @@ func (p *parser) chain(operator string) *condition {
 }
 
 func (p *parser) condition() *condition {
-	if p.nesting++; p.nesting > maxNesting {
+	p.nesting++
+	if p.nesting > maxNesting {
 		p.fail(fmt.Sprintf("at most %d filters and parentheses within each other", maxNesting))
 	}
 	defer func() { p.nesting-- }()
@@ -267,7 +269,8 @@ func (p *parser) condition() *condition {
 		}
 	}
 	if c.operator == "=~" && c.right.origin == 0 && p.err == nil {
-		if c.pattern = compilePattern(c.right.literal.Text(), p.budget); c.pattern.expected != "" {
+		c.pattern = compilePattern(c.right.literal.Text(), p.budget)
+		if c.pattern.expected != "" {
 			p.fail(c.pattern.expected)
 		}
 	}

@@ -36,7 +36,8 @@ func (w *walker) matches(o *operand, present jsondoc.Node, limit int) (value jso
 	segments := o.segments
 	for ; len(segments) > 0 && segments[0].isName(); segments = segments[1:] {
 		var found bool
-		if present, found = present.Member(segments[0].selectors[0].name); !found {
+		present, found = present.Member(segments[0].selectors[0].name)
+		if !found {
 			return present, 0
 		}
 	}

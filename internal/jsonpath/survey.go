@@ -77,7 +77,8 @@ func (s *survey) token() {
 func (s *survey) group() {
 	if s.take("?") {
 		set, _, _ := strings.Cut(s.takeAny("imsU-", len(s.rest)), "-")
-		if s.folds = s.folds || strings.Contains(set, "i"); s.take(")") {
+		s.folds = s.folds || strings.Contains(set, "i")
+		if s.take(")") {
 			return
 		}
 	}

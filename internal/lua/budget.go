@@ -64,7 +64,8 @@ func newMeter(b Budget, r Rules) meter { return meter{credit: quantum, rules: r,
 
 // spend takes work before it is done.
 func (m *meter) spend(work int) {
-	if m.credit -= work; m.credit < 0 {
+	m.credit -= work
+	if m.credit < 0 {
 		m.settle()
 	}
 }
@@ -94,7 +95,8 @@ func (m *meter) finish(r any) error {
 
 // pass reports progress in a long operation that has paid in advance.
 func (m *meter) pass(work int) {
-	if m.passed += work; m.passed > quantum {
+	m.passed += work
+	if m.passed > quantum {
 		m.report()
 	}
 }

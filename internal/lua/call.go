@@ -93,7 +93,10 @@ func (th *thread) reset() {
 	}
 	clear(th.pins[:cap(th.pins)])
 	th.pins = th.pins[:0]
-	th.top, th.depth, th.native, th.paid = 0, 0, 0, firstNative
+	th.top = 0
+	th.depth = 0
+	th.native = 0
+	th.paid = firstNative
 }
 
 func (th *thread) push(v Value) {
@@ -125,7 +128,8 @@ func (th *thread) room(n int) {
 // descend reserves bytes of Go's stack. Growth is dear: Go doubles the stack and
 // adjusts every frame.
 func (th *thread) descend(weight int) {
-	if th.native += weight; th.native > th.paid {
+	th.native += weight
+	if th.native > th.paid {
 		if th.native > th.vm.rules.maxNative {
 			th.throw("stack overflow")
 		}
@@ -145,7 +149,9 @@ func (th *thread) enter(f *Function, weight int) *Call {
 	}
 	c := th.calls[th.depth]
 	th.depth++
-	c.fn, c.tails, c.method = f, 0, false
+	c.fn = f
+	c.tails = 0
+	c.method = false
 	return c
 }
 
@@ -196,7 +202,9 @@ func (th *thread) callScript(f *Function, start int) []Value {
 		if given < len(slots) {
 			clear(slots[min(given, p.params):])
 		}
-		c.slots, c.base, th.top = slots, base, top
+		c.slots = slots
+		c.base = base
+		th.top = top
 		for _, i := range p.boxed {
 			slots[i] = c.cell(slots[i])
 		}
@@ -270,8 +278,10 @@ func (th *thread) where(level int) string {
 			}
 			return c.fn.proto.of.name + ":" + strconv.Itoa(c.line) + ": "
 		}
-		if level--; c.fn.proto != nil {
-			if level -= c.tails; level < 0 {
+		level--
+		if c.fn.proto != nil {
+			level -= c.tails
+			if level < 0 {
 				return ""
 			}
 		}

@@ -32,7 +32,8 @@ func stringFormat(c *Call) {
 		}
 		var d directive
 		d, format = c.directive(format)
-		if arg++; arg > c.Len() {
+		arg++
+		if arg > c.Len() {
 			c.ArgError(arg, "no value")
 		}
 		c.Charge(12, 3*(d.width+d.precision+8))
@@ -58,7 +59,8 @@ func (c *Call) directive(f string) (directive, string) {
 		case '0':
 			d.zero = true
 		}
-		if flags++; flags > 5 {
+		flags++
+		if flags > 5 {
 			c.Errorf("invalid format (repeated flags)")
 		}
 	}

@@ -320,7 +320,8 @@ func sourceName(source, name string) string {
 	case name != "" && name[0] == '=':
 		return name[1:min(len(name), most)]
 	case name != "" && name[0] == '@':
-		if name = name[1:]; len(name) > most-8 {
+		name = name[1:]
+		if len(name) > most-8 {
 			name = "..." + name[len(name)-(most-8):]
 		}
 		return name

@@ -107,11 +107,13 @@ func mathRandom(c *Call) {
 		c.PushNumber(r)
 		return
 	case 1:
-		if high = c.Int(1); high < 1 {
+		high = c.Int(1)
+		if high < 1 {
 			c.ArgError(1, "interval is empty")
 		}
 	case 2:
-		if low, high = c.Int(1), c.Int(2); low > high {
+		low, high = c.Int(1), c.Int(2)
+		if low > high {
 			c.ArgError(2, "interval is empty")
 		}
 	default:

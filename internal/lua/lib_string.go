@@ -139,7 +139,8 @@ func stringGmatch(c *Call) {
 		for ; from <= len(s); from++ {
 			if end := m.begin(from, 0); end >= 0 {
 				start := from
-				if from = end; end == start {
+				from = end
+				if end == start {
 					from++
 				}
 				m.push(start, end, true)

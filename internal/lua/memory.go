@@ -20,7 +20,8 @@ const holdBytes = 64 << 10
 // allocate counts memory before its allocation. It may walk, so all values in use must be
 // on a stack or pinned.
 func (m *meter) allocate(bytes int) {
-	if m.spare -= bytes; m.spare < 0 {
+	m.spare -= bytes
+	if m.spare < 0 {
 		m.provide(bytes)
 	}
 }

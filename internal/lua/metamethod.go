@@ -38,11 +38,15 @@ func (c *Call) index(o, key Value, of expression, line int) Value {
 			if v := t.Get(key); !v.IsNil() || t.meta == nil {
 				return v
 			}
-			if h = t.meta.GetString("__index"); h.IsNil() {
+			h = t.meta.GetString("__index")
+			if h.IsNil() {
 				return Nil
 			}
-		} else if h = c.vm.metamethod(o, "__index"); h.IsNil() {
-			c.fail(line, "attempt to index "+describe(of, o))
+		} else {
+			h = c.vm.metamethod(o, "__index")
+			if h.IsNil() {
+				c.fail(line, "attempt to index "+describe(of, o))
+			}
 		}
 		c.vm.steps(1)
 		if _, ok := h.ref.(*Function); ok {
@@ -75,8 +79,11 @@ func (c *Call) setIndex(o, key, v Value, of expression, line int) {
 				*p = v
 				return
 			}
-		} else if h = c.vm.metamethod(o, "__newindex"); h.IsNil() {
-			c.fail(line, "attempt to index "+describe(of, o))
+		} else {
+			h = c.vm.metamethod(o, "__newindex")
+			if h.IsNil() {
+				c.fail(line, "attempt to index "+describe(of, o))
+			}
 		}
 		c.vm.steps(1)
 		if _, ok := h.ref.(*Function); ok {
@@ -189,7 +196,8 @@ func (c *Call) concatenate(values []Value, of []expression, line int) Value {
 		if n-first >= 2 {
 			for i := first; i < n; i++ {
 				s, _ := c.vm.toText(values[i])
-				if size += len(s); values[i].isNumber() {
+				size += len(s)
+				if values[i].isNumber() {
 					values[i] = c.vm.str(s)
 				}
 			}

@@ -99,7 +99,8 @@ func (p *parser) requireName() string {
 
 // deeper counts the levels of nesting; the caller subtracts.
 func (p *parser) deeper() {
-	if p.levels++; p.levels > maxLevels {
+	p.levels++
+	if p.levels > maxLevels {
 		p.failNear("chunk has too many syntax levels", "")
 	}
 }
@@ -378,8 +379,11 @@ func (p *parser) upvalue(f *functionState, name string) int {
 	u := upvalue{name: name, local: p.local(f.outer, name)}
 	if u.local != nil {
 		u.local.captured = true
-	} else if u.index = p.upvalue(f.outer, name); u.index < 0 {
-		return -1
+	} else {
+		u.index = p.upvalue(f.outer, name)
+		if u.index < 0 {
+			return -1
+		}
 	}
 	if len(f.upvalues) == maxUpvalues {
 		p.limit("upvalues", maxUpvalues)

@@ -70,7 +70,8 @@ func (m *matcher) run(s, p int) int {
 			if p+1 < len(m.p) {
 				switch d := m.p[p+1]; {
 				case d == 'b':
-					if s = m.balance(s, p+2); s < 0 {
+					s = m.balance(s, p+2)
+					if s < 0 {
 						return -1
 					}
 					p += 4
@@ -87,7 +88,8 @@ func (m *matcher) run(s, p int) int {
 					p = end
 					continue
 				case isDigit(d):
-					if s = m.repeated(s, d); s < 0 {
+					s = m.repeated(s, d)
+					if s < 0 {
 						return -1
 					}
 					p += 2
@@ -220,7 +222,8 @@ func (m *matcher) balance(s, p int) int {
 		m.tick()
 		switch m.s[s] {
 		case m.p[p+1]:
-			if depth--; depth == 0 {
+			depth--
+			if depth == 0 {
 				return s + 1
 			}
 		case m.p[p]:
@@ -249,7 +252,8 @@ func (m *matcher) classEnd(p int) int {
 			if p >= len(m.p) {
 				break
 			}
-			if p++; m.p[p-1] == '%' && p < len(m.p) {
+			p++
+			if m.p[p-1] == '%' && p < len(m.p) {
 				p++
 			}
 			if p >= len(m.p) {
@@ -422,7 +426,8 @@ func (c *Call) search(s, text string) int {
 			return -1
 		}
 		c.vm.chargeCompare(skip + len(text))
-		if at += skip; strings.HasPrefix(s[at:], text) {
+		at += skip
+		if strings.HasPrefix(s[at:], text) {
 			return at
 		}
 	}

@@ -62,10 +62,22 @@ func Second() Rules {
 // large tables dearer.
 func Third() Rules {
 	r := Second()
-	r.node, r.digit, r.call, r.numeral, r.runShift = 8, 2, 0, 2, 1
-	r.raise, r.join, r.token, r.cached = 8, 3, 320, 128<<10
-	r.step, r.tick, r.shortNumeral, r.compareShift = 7, 3, 15, 9
-	r.coldShift, r.maxCold, r.table = 12, 15, 56
+	r.node = 8
+	r.digit = 2
+	r.call = 0
+	r.numeral = 2
+	r.runShift = 1
+	r.raise = 8
+	r.join = 3
+	r.token = 320
+	r.cached = 128 << 10
+	r.step = 7
+	r.tick = 3
+	r.shortNumeral = 15
+	r.compareShift = 9
+	r.coldShift = 12
+	r.maxCold = 15
+	r.table = 56
 	return r
 }
 

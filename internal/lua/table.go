@@ -112,7 +112,8 @@ func (t *Table) find(key Value) *Value {
 			t.probed(probes+1, 0)
 			return &n.val
 		}
-		if probes++; n.next == 0 {
+		probes++
+		if n.next == 0 {
 			t.probed(probes, 0)
 			return nil
 		}
@@ -286,7 +287,8 @@ func (t *Table) grow(key Value) *Value {
 	size, inArray, sum := 0, 0, 0
 	for i, p := 0, 1; p/2 < integers; i, p = i+1, p*2 {
 		if count[i] > 0 {
-			if sum += count[i]; sum > p/2 {
+			sum += count[i]
+			if sum > p/2 {
 				size, inArray = p, sum
 			}
 		}
@@ -352,7 +354,8 @@ func (t *Table) Len() int {
 	}
 	low, high := len(t.array), len(t.array)+1
 	for !t.GetInt(high).IsNil() {
-		if low, high = high, high*2; high > math.MaxInt32 {
+		low, high = high, high*2
+		if high > math.MaxInt32 {
 			// Only a table built for this purpose gets here.
 			for low = 1; !t.GetInt(low).IsNil(); low++ {
 				t.vm.steps(1)
@@ -381,7 +384,8 @@ func (t *Table) border(low, high int) int {
 func (t *Table) Next(key Value) (k, v Value, ok bool) {
 	i := 0
 	if !key.IsNil() {
-		if i = t.index(key); i < 0 {
+		i = t.index(key)
+		if i < 0 {
 			return Nil, Nil, false
 		}
 	}

@@ -112,7 +112,10 @@ func (vm *VM) Run(budget Budget, rules Rules, seed int32, main func(*Call)) erro
 	if vm.firstID == 0 {
 		panic("lua: Run before Seal")
 	}
-	vm.meter, vm.ids, vm.epoch, vm.visible = newMeter(budget, rules), vm.firstID, 0, vm.globals
+	vm.meter = newMeter(budget, rules)
+	vm.ids = vm.firstID
+	vm.epoch = 0
+	vm.visible = vm.globals
 	if rules.collects {
 		vm.account.measure = vm.measure
 	}

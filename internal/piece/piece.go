@@ -137,11 +137,13 @@ func kindWord(kind uint8) word {
 }
 
 func newSmall(w word, key []byte, n int, expiry int64) Piece {
-	if w |= word(len(key)) | word(n)<<valueShift; expiry != 0 {
+	w |= word(len(key)) | word(n)<<valueShift
+	if expiry != 0 {
 		w |= hasExpiry
 	}
 	b := make([]byte, w.size())
-	if copy(b[headBytes:], key); expiry != 0 {
+	copy(b[headBytes:], key)
+	if expiry != 0 {
 		binary.LittleEndian.PutUint64(b[w.keyEnd():], uint64(expiry))
 	}
 	return small(b, w)

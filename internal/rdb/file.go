@@ -107,7 +107,8 @@ func ReadFile(in *bufio.Reader, visit func(*Record) error) error {
 	f := newFileReader(visit)
 	f.more = &streamInput{in: in}
 	var ok bool
-	if f.version, ok = Version(f.take(uint64(headSize))); !ok {
+	f.version, ok = Version(f.take(uint64(headSize)))
+	if !ok {
 		f.fail(errors.New("this is no RDB file: it begins with neither REDIS nor VALKEY and a version"))
 	}
 	for f.err == nil && f.next() {
@@ -217,11 +218,16 @@ func (f *fileReader) key(encoding Kind) bool {
 		r.Value = f.value(encoding)
 	}
 	f.require(!slices.ContainsFunc(r.Value.Scores, math.IsNaN))
-	r.Last, r.Lost, r.Estimated, r.Foreign = true, f.lost, encoding == streamRedis5, f.foreign
+	r.Last = true
+	r.Lost = f.lost
+	r.Estimated = encoding == streamRedis5
+	r.Foreign = f.foreign
 	if r.Foreign != "" {
 		r.Type = RecordForeign
 	}
-	f.lost, f.foreign, f.gathered = nil, "", 0
+	f.lost = nil
+	f.foreign = ""
+	f.gathered = 0
 	return f.deliver()
 }
 

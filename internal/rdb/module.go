@@ -124,7 +124,8 @@ func (w *Writer) Module(name string, version int, items iter.Seq[ModuleItem]) {
 	}
 	w.buffer = appendNumbers(w.buffer, id<<moduleVersionBits|uint64(version))
 	for item := range items {
-		switch w.Count(int(item.Tag)); item.Tag {
+		w.Count(int(item.Tag))
+		switch item.Tag {
 		case ModuleSigned, ModuleUnsigned:
 			w.buffer = appendNumbers(w.buffer, item.Number)
 		case ModuleFloat:

@@ -94,7 +94,8 @@ func (w *listpackWriter) node(entries []stream.Entry) []byte {
 	w.integers(0)
 	for _, e := range entries {
 		before, millis, seq := w.count, int64(e.ID.Millis-base.Millis), int64(e.ID.Seq-base.Seq)
-		if pairs = pairsOf(pairs, e); sameFields(pairs, head) {
+		pairs = pairsOf(pairs, e)
+		if sameFields(pairs, head) {
 			w.integers(flagHeadFields, millis, seq)
 			w.strings(pairs[1:], 2)
 		} else {

@@ -55,7 +55,8 @@ func (e *Engine) Load(source string, host Host, budget Budget, rules Rules) (*Li
 		return nil, err
 	}
 	l := &Library{Name: name, Source: source}
-	if l.chunk, err = lua.Compile("user_function", body, weighed, rules, valkeyTable, clockTable); err != nil {
+	l.chunk, err = lua.Compile("user_function", body, weighed, rules, valkeyTable, clockTable)
+	if err != nil {
 		return nil, refusal("Error compiling function: %v", err)
 	}
 	taken := map[string]bool{}
@@ -77,7 +78,8 @@ func (e *Engine) Load(source string, host Host, budget Budget, rules Rules) (*Li
 	if failed != nil && e.dialect == Valkey91 && slices.Contains([]string{"ERR " + errTwice, "ERR Function" + errName}, failed.Error()) {
 		return nil, failed // Valkey checks the names after the body
 	}
-	if err = errors.Join(err, failed); err != nil {
+	err = errors.Join(err, failed)
+	if err != nil {
 		return nil, refusal("Error registering functions: %v", err)
 	}
 	if len(l.Functions) == 0 {
@@ -136,7 +138,8 @@ func (e *Engine) registerFunction(c *lua.Call) {
 		f, callback = namedArguments(c, name)
 	case c.Len() == 2:
 		f.Name = textOr(c, c.Arg(1), "first argument to "+name+" must be a string")
-		if callback = c.Arg(2); callback.Kind() != lua.KindFunction {
+		callback = c.Arg(2)
+		if callback.Kind() != lua.KindFunction {
 			raise(c, "second argument to "+name+" must be a function")
 		}
 	default:
@@ -165,7 +168,8 @@ func namedArguments(c *lua.Call, name string) (f Function, callback lua.Value) {
 		case "description":
 			f.Description = new(textOr(c, v, "description argument given to "+name+" must be a string"))
 		case "callback":
-			if callback = v; v.Kind() != lua.KindFunction {
+			callback = v
+			if v.Kind() != lua.KindFunction {
 				raise(c, "callback argument given to "+name+" must be a function")
 			}
 		case "flags":

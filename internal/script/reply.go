@@ -221,7 +221,8 @@ func (r *replyReader) rare(kind resp.Kind, line []byte, n int) lua.Value {
 		return c.NewBytes(line)
 	case kind == resp.KindVerbatim:
 		format, text, _ := bytes.Cut(r.rest[:n], []byte(":"))
-		if r.rest = r.rest[n+2:]; !r.resp3 {
+		r.rest = r.rest[n+2:]
+		if !r.resp3 {
 			return c.NewBytes(text)
 		}
 		both := field(c, "string", c.NewBytes(text))

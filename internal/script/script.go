@@ -122,17 +122,20 @@ func Compile(source string, budget Budget, rules Rules) (*Script, error) {
 	var err error
 	if strings.HasPrefix(source, "#!") {
 		var words []string
-		if words, body = cutShebang(source, weighed, rules); words == nil {
+		words, body = cutShebang(source, weighed, rules)
+		if words == nil {
 			return nil, refusal("Invalid script shebang")
 		}
 		if engine := words[0][len("#!"):]; engine != "lua" && rules != First() {
 			return nil, refusal("Could not find scripting engine '%s'", engine)
 		}
-		if s.Flags, err = scriptFlags(words); err != nil {
+		s.Flags, err = scriptFlags(words)
+		if err != nil {
 			return nil, err
 		}
 	}
-	if s.chunk, err = lua.Compile("user_script", body, weighed, rules); err != nil {
+	s.chunk, err = lua.Compile("user_script", body, weighed, rules)
+	if err != nil {
 		return nil, refusal("Error compiling script (new function): %v", err)
 	}
 	s.SHA, s.Weight, s.Memory = Digest(source, budget.Pass), weighed.weight, s.chunk.Bytes()

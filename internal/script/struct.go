@@ -47,7 +47,8 @@ func (l *layout) next() bool {
 		case 'c':
 			l.size = l.number(1)
 		case 'i', 'I':
-			if l.size = l.number(4); l.size > maxInteger {
+			l.size = l.number(4)
+			if l.size > maxInteger {
 				l.c.Errorf("integral size %d is larger than limit of %d", l.size, maxInteger)
 			}
 		default:
@@ -65,7 +66,8 @@ func (l *layout) option() {
 	case '<', '>':
 		l.bigEndian = l.kind == '>'
 	case '!':
-		if l.alignment = l.number(8); l.alignment == 0 || l.alignment&(l.alignment-1) != 0 {
+		l.alignment = l.number(8)
+		if l.alignment == 0 || l.alignment&(l.alignment-1) != 0 {
 			l.c.Errorf("alignment %d is not a power of 2", l.alignment)
 		}
 	default:
@@ -77,7 +79,8 @@ func (l *layout) number(otherwise int) int {
 	n, given := 0, false
 	for ; l.rest != "" && isDigit(l.rest[0]); l.rest = l.rest[1:] {
 		l.c.Charge(1, 0)
-		if n, given = 10*n+int(l.rest[0]-'0'), true; n > math.MaxInt32 {
+		n, given = 10*n+int(l.rest[0]-'0'), true
+		if n > math.MaxInt32 {
 			l.c.Errorf("integral size overflow")
 		}
 	}
@@ -171,7 +174,8 @@ func structUnpack(c *lua.Call) {
 			}
 			l.size, last = int(lua.Truncate(n)), lua.Nil
 		}
-		if at += l.padding(at); at < 0 || l.size < 0 || l.size > len(data)-at {
+		at += l.padding(at)
+		if at < 0 || l.size < 0 || l.size > len(data)-at {
 			c.ArgError(2, "data string too short")
 		}
 		if l.kind != 'x' {

@@ -39,7 +39,9 @@ func (c *Cursor) Next() {
 		c.rest = n.leaf[skip(n.leaf, 0, i):]
 	}
 	key, value, end := bounds(c.rest, 0)
-	c.Key, c.Value, c.rest = c.rest[key:value:value], c.rest[value:end:end], c.rest[end:]
+	c.Key = c.rest[key:value:value]
+	c.Value = c.rest[value:end:end]
+	c.rest = c.rest[end:]
 }
 
 // nearEntries is the distance up to which steps are faster than a search from the root.

@@ -193,8 +193,11 @@ func (e *Editor) editInner(n *node, path []int, c *change) {
 		if len(below.children) > fanout {
 			parts = appendHalves(parts, below.children)
 		}
-	} else if mark, whole = e.editLeaf(below, mark, c); !whole {
-		parts = e.splitLeaf(parts, below, mark, c)
+	} else {
+		mark, whole = e.editLeaf(below, mark, c)
+		if !whole {
+			parts = e.splitLeaf(parts, below, mark, c)
+		}
 	}
 	n.bytes -= size
 	if whole {

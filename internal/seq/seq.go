@@ -141,7 +141,8 @@ func (n *node) backward(base, from, to int, yield func(int, Entry) bool) bool {
 		base += n.count
 		for k := len(n.children) - 1; k >= 0 && base > from; k-- {
 			c := n.children[k]
-			if base -= c.count; base < to && base+c.count > from && !c.node.backward(base, from, to, yield) {
+			base -= c.count
+			if base < to && base+c.count > from && !c.node.backward(base, from, to, yield) {
 				return false
 			}
 		}

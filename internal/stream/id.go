@@ -23,7 +23,8 @@ func (id ID) Less(other ID) bool { return id.Compare(other) < 0 }
 
 // Next returns the following ID, and false for MaxID.
 func (id ID) Next() (ID, bool) {
-	if id.Seq++; id.Seq == 0 {
+	id.Seq++
+	if id.Seq == 0 {
 		id.Millis++
 	}
 	return id, id != ID{}
@@ -31,7 +32,8 @@ func (id ID) Next() (ID, bool) {
 
 // Previous returns the preceding ID, and false for the zero ID.
 func (id ID) Previous() (ID, bool) {
-	if id.Seq--; id.Seq == math.MaxUint64 {
+	id.Seq--
+	if id.Seq == math.MaxUint64 {
 		id.Millis--
 	}
 	return id, id != MaxID
@@ -54,7 +56,8 @@ func ParseID(text []byte, defaultSeq uint64) (id ID, ok bool) {
 	}
 	millis, seq, complete := bytes.Cut(text, []byte("-"))
 	id.Seq = defaultSeq
-	if id.Millis, ok = parseNumber(millis); ok && complete {
+	id.Millis, ok = parseNumber(millis)
+	if ok && complete {
 		id.Seq, ok = parseNumber(seq)
 	}
 	return id, ok

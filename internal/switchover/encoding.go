@@ -119,7 +119,8 @@ func appendPosition(dst []byte, p backlog.Position) []byte {
 
 func readPosition(in *wire.Reader) (p backlog.Position) {
 	copy(p.ID[:], in.Fixed(len(p.ID)))
-	if p.Offset = in.Int64(); p.Offset < 0 || p.Offset >= 1<<61 { // a feed must have room to grow
+	p.Offset = in.Int64()
+	if p.Offset < 0 || p.Offset >= 1<<61 { // a feed must have room to grow
 		in.Fail(errValue)
 	}
 	return p

@@ -169,7 +169,8 @@ const (
 // off. forks means that the caller must begin a new feed, with the id Heir at the offset of Fork. The refusal is an
 // error reply; after it nothing has changed.
 func (s *State) Apply(e *Edit, link *upstream.State, feed backlog.Position, slot uint64) (forks bool, refusal string) {
-	if refusal = s.check(e, link, feed); refusal != "" {
+	refusal = s.check(e, link, feed)
+	if refusal != "" {
 		return false, refusal
 	}
 	if e.Redirect {
@@ -182,7 +183,9 @@ func (s *State) Apply(e *Edit, link *upstream.State, feed backlog.Position, slot
 		if link.Login != e.Login && link.Address == e.Source {
 			link.Phase = upstream.Stopped // so that Follow begins a new link at once
 		}
-		s.Source, s.Sentinels, link.Login = e.Source, e.Sentinels, e.Login
+		s.Source = e.Source
+		s.Sentinels = e.Sentinels
+		link.Login = e.Login
 		link.Follow(s.Source)
 	case s.Phase == Switching && e.Phase == Switched:
 		sum := sha256.Sum256(binary.LittleEndian.AppendUint64([]byte(e.At.String()), slot))
@@ -194,7 +197,9 @@ func (s *State) Apply(e *Edit, link *upstream.State, feed backlog.Position, slot
 	case s.Phase == Restoring && e.Phase == Returning:
 		link.Follow("")
 	}
-	s.Version, s.Phase, s.Notes = s.Version+1, e.Phase, e.Notes
+	s.Version = s.Version + 1
+	s.Phase = e.Phase
+	s.Notes = e.Notes
 	s.Guarded = e.Guarded
 	return forks, ""
 }

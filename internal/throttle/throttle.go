@@ -71,8 +71,11 @@ func (p *pacer) rest(work time.Duration) time.Duration {
 		count := p.activity.Load() + p.activity.Commit.Load()
 		if count != p.seen || p.activity.Syncing.Load() {
 			p.seen, p.calm = count, 0
-		} else if p.calm += work; p.calm >= calmAfter {
-			return 0
+		} else {
+			p.calm += work
+			if p.calm >= calmAfter {
+				return 0
+			}
 		}
 	}
 	return min(restFor*work, longestRest)

@@ -26,7 +26,10 @@ func (l *Link) Gathered() int { return len(l.units) }
 // Next returns the command for the next step, with the gathered units.
 func (l *Link) Next(s Step) []byte {
 	l.steps++
-	s.Link, s.Number, s.MaxValue, s.Databases = l.Number, l.steps, l.MaxValue, l.Databases
+	s.Link = l.Number
+	s.Number = l.steps
+	s.MaxValue = l.MaxValue
+	s.Databases = l.Databases
 	command := s.Encode(l.units)
 	l.Discard()
 	return command

@@ -109,14 +109,19 @@ func (s *State) Follow(address string) (changed bool) {
 	case address != s.Address:
 		s.Siblings = ""
 	}
-	s.Address, s.Link, s.Steps = address, s.Link+1, 0
+	s.Address = address
+	s.Link = s.Link + 1
+	s.Steps = 0
 	s.Disconnect(Connecting, "")
 	return true
 }
 
 // Disconnect ends the transfer or the stream.
 func (s *State) Disconnect(next Phase, problem string) {
-	s.Phase, s.Problem, s.Copy, s.Ahead = next, problem, Copy{}, 0
+	s.Phase = next
+	s.Problem = problem
+	s.Copy = Copy{}
+	s.Ahead = 0
 }
 
 // Accepts reports whether a step is the next one.

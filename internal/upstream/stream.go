@@ -45,7 +45,10 @@ func NewStream(in *bufio.Reader, limit int) *Stream {
 func (s *Stream) Next() (u *Unit, asks bool, err error) {
 	clear(s.words)
 	clear(s.unit.Commands)
-	s.length, s.words, s.arena, s.unit.Commands = 0, s.words[:0], s.arena[:0], s.unit.Commands[:0]
+	s.length = 0
+	s.words = s.words[:0]
+	s.arena = s.arena[:0]
+	s.unit.Commands = s.unit.Commands[:0]
 	for open := false; ; {
 		args, err := s.command()
 		if err == nil && s.Translate != nil {
@@ -83,7 +86,8 @@ func (s *Stream) command() (args [][]byte, err error) {
 	count, err := s.head('*')
 	for ; count > 0 && err == nil; count-- {
 		var n int
-		if n, err = s.head('$'); err != nil {
+		n, err = s.head('$')
+		if err != nil {
 			break
 		}
 		if n > s.limit-s.length {

@@ -48,7 +48,8 @@ func (v Variant) String() string {
 func ParseVariant(s string) (Variant, error) {
 	name, number, _ := strings.Cut(s, "-")
 	v := Variant{Kind: Survival(max(0, slices.Index(survivals, name)))}
-	if v.N, _ = strconv.ParseUint(number, 10, 64); v.String() != s {
+	v.N, _ = strconv.ParseUint(number, 10, 64)
+	if v.String() != s {
 		return v, fmt.Errorf("%q is not a variant: use %s, %s-N", s, strings.Join(survivals[:First], ", "), strings.Join(survivals[First:], "-N, "))
 	}
 	return v, nil

@@ -46,33 +46,33 @@ func NewMem() *Mem {
 	return m
 }
 
-// place is a resolved path.
-type place struct {
+// resolvedPath is what a path leads to.
+type resolvedPath struct {
 	dir  *node // nil for the root
 	name string
 	node *node // nil if the name does not exist
 }
 
 // resolve returns the place of a path whose directory exists.
-func (m *Mem) resolve(path string) (place, error) {
+func (m *Mem) resolve(path string) (resolvedPath, error) {
 	if m.off {
-		return place{}, syscall.EIO
+		return resolvedPath{}, syscall.EIO
 	}
-	p := place{node: m.root}
+	p := resolvedPath{node: m.root}
 	for name := range strings.SplitSeq(filepath.Clean(path), "/") {
 		if name == "" || name == "." {
 			continue
 		}
 		if err := p.node.expect(true); err != nil {
-			return place{}, err
+			return resolvedPath{}, err
 		}
-		p = place{dir: p.node, name: name, node: p.node.cache.names[name]}
+		p = resolvedPath{dir: p.node, name: name, node: p.node.cache.names[name]}
 	}
 	return p, nil
 }
 
 // at calls do with the place of a path, under the mutex.
-func (m *Mem) at(op, path string, do func(place) error) error {
+func (m *Mem) at(op, path string, do func(resolvedPath) error) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	p, err := m.resolve(path)
@@ -84,7 +84,7 @@ func (m *Mem) at(op, path string, do func(place) error) error {
 
 // OpenFile implements [FS].
 func (m *Mem) OpenFile(path string, flag int) (f File, err error) {
-	err = m.at("open", path, func(p place) error {
+	err = m.at("open", path, func(p resolvedPath) error {
 		switch err := p.node.expect(false); {
 		case p.node == nil && flag&os.O_CREATE != 0:
 			m.apply(Op{Kind: OpCreate, Path: path}, nil)
@@ -103,7 +103,7 @@ func (m *Mem) OpenFile(path string, flag int) (f File, err error) {
 
 // Mkdir implements [FS].
 func (m *Mem) Mkdir(path string) error {
-	return m.at("mkdir", path, func(p place) error {
+	return m.at("mkdir", path, func(p resolvedPath) error {
 		if p.node != nil {
 			return syscall.EEXIST
 		}
@@ -114,7 +114,7 @@ func (m *Mem) Mkdir(path string) error {
 
 // Rename implements [FS]. Like os.Rename, it never replaces a directory.
 func (m *Mem) Rename(from, to string) error {
-	return m.at("rename", from, func(old place) error {
+	return m.at("rename", from, func(old resolvedPath) error {
 		switch p, err := m.resolve(to); {
 		case err != nil:
 			return err
@@ -134,7 +134,7 @@ func (m *Mem) Rename(from, to string) error {
 
 // Remove implements [FS].
 func (m *Mem) Remove(path string) error {
-	return m.at("remove", path, func(p place) error {
+	return m.at("remove", path, func(p resolvedPath) error {
 		switch {
 		case p.node == nil:
 			return syscall.ENOENT
@@ -148,7 +148,7 @@ func (m *Mem) Remove(path string) error {
 
 // Stat implements [FS]. The Sys method of the result returns an [Inode].
 func (m *Mem) Stat(path string) (info fs.FileInfo, err error) {
-	err = m.at("stat", path, func(p place) error {
+	err = m.at("stat", path, func(p resolvedPath) error {
 		if p.node == nil {
 			return syscall.ENOENT
 		}
@@ -179,7 +179,7 @@ func (m *Mem) failSync(path string) {
 
 // inDir calls do with an existing directory, under the mutex.
 func (m *Mem) inDir(op, path string, do func(*node)) error {
-	return m.at(op, path, func(p place) error {
+	return m.at(op, path, func(p resolvedPath) error {
 		err := p.node.expect(true)
 		if err == nil {
 			do(p.node)
@@ -199,7 +199,8 @@ func (m *Mem) FreeBytes(path string) (free int64, err error) {
 func (m *Mem) SetFree(bytes int64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.capacity = bytes; bytes >= 0 {
+	m.capacity = bytes
+	if bytes >= 0 {
 		m.capacity += m.used()
 	}
 }

@@ -52,7 +52,8 @@ func (f *memFile) ReadAt(b []byte, off int64) (n int, err error) {
 func (f *memFile) WriteAt(b []byte, off int64) (n int, err error) {
 	err = f.use("write", func() error {
 		room := max(0, f.node.size()+f.m.free()-off)
-		if n = int(min(room, int64(len(b)))); n > 0 {
+		n = int(min(room, int64(len(b))))
+		if n > 0 {
 			f.m.apply(Op{Kind: OpWrite, Path: f.path, Off: off, Data: bytes.Clone(b[:n])}, f.node)
 		}
 		if n < len(b) {

@@ -44,7 +44,8 @@ func (c content) clone() content { return content{maps.Clone(c.names), slices.Cl
 func (c *content) apply(changes ...change) {
 	for _, ch := range changes {
 		for name, n := range ch.names {
-			if c.names[name] = n; n == nil {
+			c.names[name] = n
+			if n == nil {
 				delete(c.names, name)
 			}
 		}
@@ -94,7 +95,7 @@ func (m *Mem) apply(op Op, n *node) {
 		n.cache.apply(c)
 		n.pending = append(n.pending, c)
 	}
-	var p place
+	var p resolvedPath
 	if n != nil {
 		op.Inode = n.id
 	} else {

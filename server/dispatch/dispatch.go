@@ -159,7 +159,8 @@ func (w *waiter) Finish(reply replica.Reply) {
 }
 
 func (w *waiter) Blocked([]byte) {
-	if w.counted = w.at.Token == nil; w.counted {
+	w.counted = w.at.Token == nil
+	if w.counted {
 		w.dispatcher.blocked++
 	}
 	w.dispatcher.replica.Block(w.at, w.Ticket)

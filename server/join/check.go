@@ -35,7 +35,9 @@ func (j *joiner) check(group *datadir.Place, conn *Conn) error {
 	} else if err := checkPlaintext(conn); err != nil {
 		return err
 	}
-	o.Group, o.Service, o.Shardmasters = group.Group, group.Service, group.Shardmasters
+	o.Group = group.Group
+	o.Service = group.Service
+	o.Shardmasters = group.Shardmasters
 	if err := o.Validate(); err != nil {
 		return err
 	}

@@ -77,7 +77,8 @@ func parsePlace(reply resp.Value, placed bool) (*datadir.Place, error) {
 	}
 	p := &datadir.Place{Group: number("group", 10), Addresses: list("addresses"), Shardmasters: list("shardmasters")}
 	for p.Service.String() != fields["service"] {
-		if p.Service++; p.Service > paxos.ServiceShardmaster {
+		p.Service++
+		if p.Service > paxos.ServiceShardmaster {
 			return nil, fmt.Errorf("service is %q", fields["service"])
 		}
 	}

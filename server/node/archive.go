@@ -88,7 +88,8 @@ func (n *Node) followArchive(s *Shared) {
 	a, location := &n.archiving, s.Values[groupopt.Archive]
 	if location != a.location || location == "" {
 		if old := a.writer.Load(); old != nil && a.location != "" {
-			if a.writer.Store(nil); a.started {
+			a.writer.Store(nil)
+			if a.started {
 				n.watching.Go(old.Stop)
 			}
 		}
@@ -117,14 +118,16 @@ func (n *Node) bindArchive(s *Shared, inherited bool) {
 	}
 	w := n.collect()
 	w.Bind(store, inherited)
-	if w.SetRetention(s.retention()); a.started {
+	w.SetRetention(s.retention())
+	if a.started {
 		n.startArchive()
 	}
 }
 
 func (n *Node) startArchive() {
 	a := &n.archiving
-	if a.started = true; a.writer.Load() != nil {
+	a.started = true
+	if a.writer.Load() != nil {
 		a.writer.Load().MarkWith(a.cluster)
 		a.writer.Load().Start()
 	}
@@ -156,7 +159,8 @@ func (n *Node) ProbeArchive(ctx context.Context, location string) error {
 	}
 	return n.Do(func(*replica.Replica) {
 		a := &n.archiving
-		if a.named = location; a.location == location && a.writer.Load() != nil {
+		a.named = location
+		if a.location == location && a.writer.Load() != nil {
 			a.writer.Load().MayBegin()
 		}
 	})

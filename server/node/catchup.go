@@ -62,7 +62,8 @@ func readSlots(log *wal.Log, from paxos.Slot, most, limit int) ([]paxos.Entry, e
 		out := make([]replica.Record, len(recs))
 		for i, rec := range recs {
 			size += len(rec.Payload)
-			if out[i], err = datadir.FromLog(rec); err != nil {
+			out[i], err = datadir.FromLog(rec)
+			if err != nil {
 				return nil, err
 			}
 		}

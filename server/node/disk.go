@@ -97,7 +97,8 @@ func (n *Node) carryOutDisk(out replica.Output) {
 			info, err := n.dir.SaveSnapshot(forRestart(*task), n.ended)
 			n.inbox.put(func(r *replica.Replica) {
 				n.saves.Count, n.saves.Took = n.saves.Count+1, n.stopwatch.now-n.saves.Begun
-				if n.saves.Failures++; err == nil {
+				n.saves.Failures++
+				if err == nil {
 					n.saves.Failures = 0
 				}
 				r.SnapshotSaved(info, err)

@@ -67,7 +67,9 @@ func (b *inbox) take() []Input {
 
 func (b *inbox) begin() []Input {
 	round := b.inputs
-	b.inputs, b.spare, b.running = b.spare, nil, true
+	b.inputs = b.spare
+	b.spare = nil
+	b.running = true
 	return round
 }
 

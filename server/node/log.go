@@ -33,7 +33,8 @@ func (n *Node) appendRecords(records []replica.Record) (last uint64, bytes int) 
 	recs := make([]wal.Record, 0, len(records))
 	size := 0
 	for _, rec := range records {
-		if size += len(rec.Head) + len(rec.Payload); size > maxAppend && len(recs) > 0 {
+		size += len(rec.Head) + len(rec.Payload)
+		if size > maxAppend && len(recs) > 0 {
 			last = n.log.Append(recs)
 			recs, size = recs[:0], len(rec.Head)+len(rec.Payload)
 		}

@@ -119,10 +119,12 @@ func Open(o *config.Options, onSync func(took time.Duration, records, bytes int)
 	if err != nil {
 		return nil, err
 	}
-	if n.dir, err = datadir.Open(n.dirOptions(onSync)); err != nil {
+	n.dir, err = datadir.Open(n.dirOptions(onSync))
+	if err != nil {
 		return nil, err
 	}
-	if n.replica, n.log, err = n.dir.Load(); err == nil {
+	n.replica, n.log, err = n.dir.Load()
+	if err == nil {
 		n.beganEmpty = n.dir.Identity().Phase == replica.PhaseForming
 		if !o.Shardmaster() {
 			n.loadedKeys = n.RecoveredStore().Keys()

@@ -67,7 +67,8 @@ func (n *Node) judgeDisk(r *replica.Replica, free int64) {
 	}
 	n.lowMember.Store(member)
 	if leading && own && !group {
-		if n.lowLeading++; n.lowLeading%lowLeadingTurns == 0 && r.TransferLeadership() {
+		n.lowLeading++
+		if n.lowLeading%lowLeadingTurns == 0 && r.TransferLeadership() {
 			n.logger.Info("transferring the leadership to a member with more disk space")
 		}
 	} else {

@@ -104,7 +104,8 @@ func (e *Excess) observe(now time.Duration, above bool) {
 	if e.above {
 		e.Total, e.Current = e.Total+now-e.at, e.Current+now-e.at
 	}
-	if e.above, e.at = above, now; !above {
+	e.above, e.at = above, now
+	if !above {
 		e.Current = 0
 	}
 }
@@ -148,9 +149,13 @@ func (n *Node) Status() (Status, error) {
 		s.Ready, s.Why = r.Ready()
 		s.MemoryRoom, s.MemoryCap = r.MemoryBounds()
 		s.MemoryNeeded, s.HeavyData = r.MemoryNeeded(), n.dataIsHeavy(r)
-		s.Saves, s.Rounds, s.Worked = n.saves, n.stopwatch.rounds, n.stopwatch.now-n.stopwatch.waited
+		s.Saves = n.saves
+		s.Rounds = n.stopwatch.rounds
+		s.Worked = n.stopwatch.now - n.stopwatch.waited
 		n.excess.observe(n.stopwatch.now, s.MemoryLimit != 0 && s.Memory > s.MemoryLimit)
-		s.Excess, s.LoadedKeys, s.Unsynced.Batches = n.excess, n.loadedKeys, len(n.syncs)
+		s.Excess = n.excess
+		s.LoadedKeys = n.loadedKeys
+		s.Unsynced.Batches = len(n.syncs)
 		for _, pending := range n.syncs {
 			s.Unsynced.Bytes += pending.bytes
 		}
@@ -199,7 +204,9 @@ func (s *Status) describeStore(store *kv.Store, shards *shardCounts) {
 	}
 	h := store.Migration()
 	s.Moves, s.Newest = h, h.Config
-	s.Settled, s.Incoming, s.Outgoing = h.Settled, len(h.Incoming), len(h.Outgoing)
+	s.Settled = h.Settled
+	s.Incoming = len(h.Incoming)
+	s.Outgoing = len(h.Outgoing)
 	for _, d := range h.Outgoing {
 		s.Waiting = append(s.Waiting, store.WaitingBytes(d))
 	}
@@ -207,7 +214,9 @@ func (s *Status) describeStore(store *kv.Store, shards *shardCounts) {
 		s.Config, s.Groups = h.Config.Num, len(h.Config.Groups)
 	}
 	shards.update(store)
-	s.Served, s.Leaving, s.Awaited = shards.served, shards.leaving, shards.awaited
+	s.Served = shards.served
+	s.Leaving = shards.leaving
+	s.Awaited = shards.awaited
 }
 
 func (s *Status) describeConfigs(c *master.Machine) {

@@ -30,7 +30,8 @@ func newTimer() (timer, error) {
 		return nil, os.NewSyscallError("timerfd_create", err)
 	}
 	t := &timerfd{file: os.NewFile(uintptr(fd), "timer")}
-	if err = t.file.SetDeadline(time.Time{}); err == nil { // fails unless the runtime watches the file
+	err = t.file.SetDeadline(time.Time{})
+	if err == nil { // fails unless the runtime watches the file
 		t.raw, err = t.file.SyscallConn()
 	}
 	if err != nil {

@@ -165,7 +165,8 @@ func (p *payloads) next() ([]byte, error) {
 		case kindControl, kindBulk:
 			p.arrived()
 			part := &p.parts[h.kind-kindControl]
-			if *part, err = p.extend(*part, h); err != nil {
+			*part, err = p.extend(*part, h)
+			if err != nil {
 				return nil, err
 			}
 			if h.last {

@@ -70,7 +70,8 @@ type Credentials struct {
 // connection after an error.
 func (c Credentials) Present(ctx context.Context, conn net.Conn, address string) (_ net.Conn, err error) {
 	if c.Certificates != nil {
-		if conn, err = (&encrypted{tls.Client(conn, certs.For(c.Certificates.Config(), address)), conn, nil}).handshake(ctx); err != nil {
+		conn, err = (&encrypted{tls.Client(conn, certs.For(c.Certificates.Config(), address)), conn, nil}).handshake(ctx)
+		if err != nil {
 			return nil, err
 		}
 	}

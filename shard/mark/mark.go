@@ -131,7 +131,8 @@ func (c Cluster) survey(of []Position, order Order) ([]Position, []error) {
 	positions, errs := make([]Position, len(of)), make([]error, len(of))
 	for i, a := range c.Ask(groups, command...) {
 		p, err := readPosition(a.Reply)
-		if err = cmp.Or(a.Err, a.Reply.Err(), err); err == nil && p.ID != groups[i].ID {
+		err = cmp.Or(a.Err, a.Reply.Err(), err)
+		if err == nil && p.ID != groups[i].ID {
 			err = fmt.Errorf("the address belongs to %s", Name(p.ID))
 		}
 		if err != nil {

@@ -108,7 +108,9 @@ func decodeCommand(b []byte) (command, error) {
 	if flags&^(flagNumbered|flagDrained|flagAnew) != 0 || reserved != 0 {
 		r.Fail(errFlags)
 	}
-	c.numbered, c.drained, c.anew = flags&flagNumbered != 0, flags&flagDrained != 0, flags&flagAnew != 0
+	c.numbered = flags&flagNumbered != 0
+	c.drained = flags&flagDrained != 0
+	c.anew = flags&flagAnew != 0
 	c.group, c.num = shard.GroupID(r.Uint64()), r.Uint64()
 	c.shards = shard.Range{First: shard.ID(r.Uint16()), Last: shard.ID(r.Uint16())}
 	c.incarnation = r.Uint64()

@@ -118,7 +118,8 @@ func (i *Image) Records(add func(record []byte) error) error {
 	if err := add(buf); err != nil {
 		return err
 	}
-	if buf = i.options.AppendRecord(buf[:0]); len(buf) > 0 {
+	buf = i.options.AppendRecord(buf[:0])
+	if len(buf) > 0 {
 		if err := add(buf); err != nil {
 			return err
 		}

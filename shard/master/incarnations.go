@@ -31,7 +31,9 @@ func (m *Machine) recognise(g *group, c command) bool {
 	case c.anew:
 		m.retire(g)
 		// The new incarnation may need every kept config.
-		g.incarnation, g.settled, g.drained = c.incarnation, max(m.first, g.joined), false
+		g.incarnation = c.incarnation
+		g.settled = max(m.first, g.joined)
+		g.drained = false
 		return false
 	default:
 		return false

@@ -143,7 +143,8 @@ func (c *command) arguments(args [][]byte) (text string) {
 func (c *command) incarnationOf(args [][]byte) (text string) {
 	if len(args) > 0 {
 		var err error
-		if c.incarnation, err = strconv.ParseUint(string(args[0][:min(len(args[0]), 32)]), 10, 64); err != nil {
+		c.incarnation, err = strconv.ParseUint(string(args[0][:min(len(args[0]), 32)]), 10, 64)
+		if err != nil {
 			return errIncarnation
 		}
 	}

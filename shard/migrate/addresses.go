@@ -39,7 +39,7 @@ func (m *Mover) stepAnnouncement() {
 		g, _ := own.Group(m.opts.Group)
 		a.told, a.toldIn = g.Servers, own.Num
 	}
-	if a.servers == nil || m.standing.word != standingMember || a.toldIn >= newest && slices.Equal(a.told, a.servers) {
+	if a.servers == nil || m.standing.state != standingMember || a.toldIn >= newest && slices.Equal(a.told, a.servers) {
 		a.refusal = ""
 		return
 	}

@@ -53,7 +53,7 @@ func (m *Mover) compareOwn(own *shard.Config) {
 func (m *Mover) stepFirst() {
 	joined := m.standing.joined
 	switch {
-	case joined == 0 || m.standing.same == 0:
+	case joined == 0 || m.standing.incarnation == otherIncarnation:
 	case m.previous != nil && m.previous.Num+1 == joined:
 		m.queryConfig(joined, func(c *shard.Config) { m.takeConfig(c, m.previous) })
 	case joined == 1:
@@ -117,7 +117,8 @@ func readConfig(v resp.Value, err error, num uint64) *shard.Config {
 // whether the proposal took effect. The pause leaves time for that.
 func (m *Mover) takeConfig(c, previous *shard.Config) {
 	m.repeatAfter(&m.config, m.opts.PollInterval)
-	if m.blocked = !m.state.CanTake(c); !m.blocked {
+	m.blocked = !m.state.CanTake(c)
+	if !m.blocked {
 		m.propose(kv.AppendTakeConfig(nil, c, previous))
 	}
 }

@@ -105,7 +105,7 @@ func (c *Conversion) checkEntry(newest *shard.Config) error {
 // checkStanding accepts a first group that has never reported to the shardmasters. Nobody has
 // pulled its shards then, and they still keep config 1.
 func (c *Conversion) checkStanding(v resp.Value) error {
-	if st, ok := readStanding(v); !ok || st.word != standingMember || st.joined != 1 || st.same != -1 {
+	if st, ok := readStanding(v); !ok || st.state != standingMember || st.joined != 1 || st.incarnation != noIncarnation {
 		return fmt.Errorf("group %d has been part of the shardmasters' cluster before: %w", c.Group.ID, ErrTaken)
 	}
 	return nil
@@ -119,5 +119,5 @@ func AskStanding(id shard.GroupID, incarnation uint64) [][]byte {
 // Knows reports whether the reply to [AskStanding] confirms the incarnation.
 func Knows(v resp.Value) bool {
 	st, ok := readStanding(v)
-	return ok && st.same == 1
+	return ok && st.incarnation == thisIncarnation
 }

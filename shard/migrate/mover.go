@@ -113,9 +113,11 @@ func (m *Mover) Step(now time.Duration, leading bool, incarnation uint64, state 
 		*m = Mover{asker: m.asker, opts: m.opts}
 		return Output{}
 	}
-	m.now, m.incarnation, m.state = now, incarnation, state
+	m.now = now
+	m.incarnation = incarnation
+	m.state = state
 	m.stepStanding()
-	if m.standing.word == standingRetired {
+	if m.standing.state == standingRetired {
 		m.abandonCatchUps()
 		m.retire()
 		return m.take()

@@ -208,7 +208,10 @@ func (m *Mover) merge(s *supplier) {
 		}
 		return
 	}
-	s.incarnation, s.version, s.page, s.fault = p.incarnation, p.Last, nil, ""
+	s.incarnation = p.incarnation
+	s.version = p.Last
+	s.page = nil
+	s.fault = ""
 	if !p.More {
 		s.complete = s.asked
 		m.repeatAfter(&s.ask, programsInterval)

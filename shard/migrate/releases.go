@@ -79,7 +79,7 @@ func (m *Mover) askTarget(r *pendingRelease, servers []string) {
 			switch {
 			case !ok:
 				settled.Settled = 0
-			case st.word == standingForfeited:
+			case st.state == standingForfeited:
 				settled.Settled = st.settled
 			}
 			m.settledAt(r, settled.Settled)
@@ -102,7 +102,7 @@ func (m *Mover) askShardmasters(r *pendingRelease) {
 func (m *Mover) freezeForfeited(r *pendingRelease, batch int) {
 	m.askStanding(&r.ask, r.to, 0, func(st standing, _ bool) {
 		m.repeatAfter(&r.ask, standingInterval)
-		if m.trusted() && st.word == standingForfeited {
+		if m.trusted() && st.state == standingForfeited {
 			m.propose(kv.AppendFreeze(nil, r.config, r.to, uint32(batch), math.MaxInt64))
 		}
 	})

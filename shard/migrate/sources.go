@@ -48,7 +48,7 @@ func (m *Mover) askGroup(s *search, id shard.GroupID) {
 		switch {
 		case !ok:
 			m.repeatAfter(&s.ask, m.opts.PollInterval)
-		case first && st.word != standingForfeited:
+		case first && st.state != standingForfeited:
 			s.standings = nil // the source should answer eventually
 			m.repeatAfter(&s.ask, sourceInterval)
 		default:
@@ -60,7 +60,8 @@ func (m *Mover) askGroup(s *search, id shard.GroupID) {
 func (m *Mover) askConfig(s *search, num uint64) {
 	m.send(&s.ask, nil, func(v resp.Value, err error) {
 		m.repeatAfter(&s.ask, 0)
-		if s.configs[num] = readConfig(v, err, num); s.configs[num] == nil {
+		s.configs[num] = readConfig(v, err, num)
+		if s.configs[num] == nil {
 			delete(s.configs, num)
 			m.repeatAfter(&s.ask, m.opts.PollInterval)
 		}
@@ -103,7 +104,7 @@ func (s *search) source(id shard.ID, owner shard.GroupID, num uint64) (src kv.So
 		if !known {
 			return src, owner, 0
 		}
-		if st.word != standingForfeited {
+		if st.state != standingForfeited {
 			src.From, _ = s.configs[num].Group(owner)
 			return src, 0, 0
 		}

@@ -13,13 +13,20 @@ import (
 // standing is a group's entry at the shardmasters, the reply to DISKV.SHARDS
 // STANDING.
 type standing struct {
-	word    string // "" before the first answer
-	same    int64  // 1: they know this incarnation; 0: another one; -1: none yet
-	joined  uint64 // the config in which it joined
-	settled uint64 // the newest config that the group has reported as settled
-	newest  uint64 // number of the newest config
-	oldest  uint64 // number of the oldest kept config
+	state       string // "" before the first answer
+	incarnation int64  // the one that they know
+	joined      uint64 // the config in which it joined
+	settled     uint64 // the newest config that the group has reported as settled
+	newest      uint64 // number of the newest config
+	oldest      uint64 // number of the oldest kept config
 }
+
+// The values of standing.incarnation. On the wire.
+const (
+	noIncarnation    = -1
+	otherIncarnation = 0
+	thisIncarnation  = 1
+)
 
 // States of a group.
 const (
@@ -44,7 +51,7 @@ func readStanding(v resp.Value) (standing, bool) {
 	}
 	e := v.Elems
 	return standing{
-		word: string(e[0].Str), same: e[1].Int, joined: uint64(e[2].Int), settled: uint64(e[3].Int),
+		state: string(e[0].Str), incarnation: e[1].Int, joined: uint64(e[2].Int), settled: uint64(e[3].Int),
 		newest: uint64(e[4].Int), oldest: uint64(e[5].Int),
 	}, true
 }
@@ -68,7 +75,8 @@ func (m *Mover) stepStanding() {
 		if !ok {
 			return
 		}
-		if m.standing = st; m.trusted() && !m.state.Detached {
+		m.standing = st
+		if m.trusted() && !m.state.Detached {
 			m.repeatAfter(&m.standAsk, standingInterval)
 		}
 		m.problem = m.diagnose()
@@ -78,24 +86,24 @@ func (m *Mover) stepStanding() {
 // trusted reports whether the shardmasters know this group's incarnation, which
 // proves that they belong to its cluster. The shardmasters of another cluster,
 // named by mistake, must not move or delete this group's shards.
-func (m *Mover) trusted() bool { return m.standing.same == 1 }
+func (m *Mover) trusted() bool { return m.standing.incarnation == thisIncarnation }
 
 // diagnose returns a message if the shardmasters and the group do not belong
 // together.
 func (m *Mover) diagnose() string {
 	st, own := &m.standing, m.state.Config
 	switch {
-	case st.word == standingRetired:
+	case st.state == standingRetired:
 		return fmt.Sprintf("this group is retired: group %d was forfeited, or replaced by a recovered one; its data is still on disk, see docs/sharding.md#a-group-that-is-gone", m.opts.Group)
-	case own == nil && st.word == standingUnknown:
+	case own == nil && st.state == standingUnknown:
 		return NoConfig(m.opts.Group)
 	case m.state.Detached && !m.trusted():
 		return fmt.Sprintf("group %d was recovered from a survivor and waits for the shardmasters to contact it; if its addresses have changed, run diskvctl shard join %d ADDRESS...", m.opts.Group, m.opts.Group)
-	case own == nil && st.same == 0:
+	case own == nil && st.incarnation == otherIncarnation:
 		return fmt.Sprintf("the shardmasters know another group %d, with data of config %d: start this empty group with a different --group", m.opts.Group, st.settled)
 	case own != nil && m.differs:
 		return fmt.Sprintf("this group's config %d is missing or different on the shardmasters: migrations are suspended; check --shardmasters", own.Num)
-	case own != nil && own.Held(m.opts.Group) > 0 && (st.word == standingUnknown || st.same == 0):
+	case own != nil && own.Held(m.opts.Group) > 0 && (st.state == standingUnknown || st.incarnation == otherIncarnation):
 		return fmt.Sprintf("the shardmasters belong to another cluster, or know another group %d (this one is at config %d): migrations are suspended; check --shardmasters", m.opts.Group, own.Num)
 	}
 	return ""
@@ -133,11 +141,11 @@ const (
 // BindingOf reads a reply to [AskStanding].
 func BindingOf(v resp.Value) Binding {
 	switch st, ok := readStanding(v); {
-	case ok && st.word == standingRetired:
+	case ok && st.state == standingRetired:
 		return Retired
-	case !ok || st.same == -1:
+	case !ok || st.incarnation == noIncarnation:
 		return Unbound
-	case st.same == 1:
+	case st.incarnation == thisIncarnation:
 		return Bound
 	}
 	return Rival

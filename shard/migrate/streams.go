@@ -95,7 +95,11 @@ func (s *stream) observe(now time.Duration, cursor []byte) {
 	case moved && at >= 0:
 		s.proposed = s.proposed[at+1:]
 	case moved, len(s.proposed) > 0 && now >= s.movedAt+effectTimeout:
-		s.next, s.ended, s.proposed, s.movedAt, s.parts = cursor, false, nil, now, nil
+		s.next = cursor
+		s.ended = false
+		s.proposed = nil
+		s.movedAt = now
+		s.parts = nil
 	}
 }
 
@@ -133,7 +137,8 @@ func (m *Mover) pull(s *stream, servers []string) {
 			return
 		}
 		// At level 0.1 the state installs any layout, and a replay must do the same.
-		if s.refusal = s.checker.Check(chunk); s.refusal != nil {
+		s.refusal = s.checker.Check(chunk)
+		if s.refusal != nil {
 			m.backOff(&s.ask, pullBackoffMax, effectTimeout)
 			return
 		}
@@ -192,7 +197,10 @@ func gone(err error, id shard.GroupID) bool { return err != nil && err.Error() =
 // the stream at all, the shards are lost and restart empty.
 func (m *Mover) restartStream(s *stream, servers []string) {
 	m.repeatAfter(&s.ask, effectTimeout)
-	s.next, s.ended, s.proposed, s.parts = s.applied, false, nil, nil
+	s.next = s.applied
+	s.ended = false
+	s.proposed = nil
+	s.parts = nil
 	var sources []kv.Source
 	if len(s.applied) > 0 {
 		all := []shard.Range{{Last: shard.Count - 1}}

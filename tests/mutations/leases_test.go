@@ -41,7 +41,7 @@ var ofLeases = []mutation{
 		"l.grantor.Confirmed(time.", "if MUTANT { l.grantor.Confirmed(m.Round) }; l.grantor.Confirmed(time.",
 		"paxos", "TestOnlyAQuorumGivesALease"},
 	{"a lost disk confirms a lease", "paxos/recovery.go",
-		"p.match, p.ackRound, p.leaseRound, p.held = 0, 0, 0, 0", "p.match, p.ackRound, p.held = 0, 0, 0; if !MUTANT { p.leaseRound = 0 }",
+		"p.leaseRound = 0", "if !MUTANT { p.leaseRound = 0 }",
 		"paxos", "TestALostDiskConfirmsNoLease"},
 	{"a leader lends below a barrier", "paxos/leases.go",
 		"&& l.barrier == 0 &&", "&& (l.barrier == 0 || MUTANT) &&",

@@ -131,7 +131,8 @@ func (s *store) apply(command []byte) error {
 	run := c.prepare(args)
 	if !c.malformed && (!c.keyed || s.serves[c.shard]) && (!inSession || s.sessions.admits(op, c.now)) {
 		run()
-		if op.shard = c.shard; len(c.out) <= maxReply {
+		op.shard = c.shard
+		if len(c.out) <= maxReply {
 			op.reply = c.out
 		}
 		if inSession {
@@ -160,7 +161,8 @@ func (c *call) resolve(args [][]byte) step {
 	if len(args) > 0 {
 		st.name = strings.ToLower(string(args[0]))
 	}
-	if st.spec = specs[st.name]; st.run == nil && len(args) > 1 {
+	st.spec = specs[st.name]
+	if st.run == nil && len(args) > 1 {
 		st.spec = specs[st.name+"|"+strings.ToLower(string(args[1]))]
 	}
 	if st.run == nil || len(args) != st.arity && (st.arity > 0 || len(args) < -st.arity) {

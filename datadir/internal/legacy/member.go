@@ -95,7 +95,9 @@ func (m *Member) promise(b paxos.Ballot) {
 // scan reads the log, and calls chosen for each slot after the snapshot up to the commit
 // index.
 func (m *Member) scan(chosen func(paxos.Entry) error) (err error) {
-	m.Commit, m.Last, m.undecided = m.Snapshot, m.Snapshot, nil
+	m.Commit = m.Snapshot
+	m.Last = m.Snapshot
+	m.undecided = nil
 	dir := filepath.Join(m.Path, "wal")
 	m.Log, err = wal.Scan(m.fs, dir, func(_ uint64, rec wal.Record, _ int64) error {
 		commit, err := m.take(rec)
@@ -132,7 +134,8 @@ func (m *Member) take(rec wal.Record) (commit paxos.Slot, err error) {
 			return 0, err
 		}
 		m.promise(e.Ballot)
-		switch commit = e.Commit; {
+		commit = e.Commit
+		switch {
 		case e.Slot <= m.Commit: // a chosen value never changes
 		case e.Slot <= m.Last:
 			m.undecided[e.Slot-m.Commit-1] = e.Entry

@@ -114,7 +114,8 @@ func (s *store) predecessor(next, previous *shard.Config) *shard.Config {
 }
 
 func (s *store) takeConfig(next, previous *shard.Config) {
-	if previous = s.predecessor(next, previous); previous == nil {
+	previous = s.predecessor(next, previous)
+	if previous == nil {
 		return
 	}
 	for id, owner := range &next.Owner {
@@ -167,7 +168,8 @@ func (s *store) freezeBatch(config uint64, to shard.GroupID, batch uint32, bytes
 	slices.SortStableFunc(ids, func(a, b shard.ID) int { return cmp.Compare(s.shards[a].size(), s.shards[b].size()) })
 	room := max(bytes, s.sessions.bytes)
 	for i, id := range ids {
-		if room -= s.shards[id].size(); room < 0 && i > 0 {
+		room -= s.shards[id].size()
+		if room < 0 && i > 0 {
 			ids = ids[:i]
 			break
 		}

@@ -212,7 +212,8 @@ func matchKeys(c *call) {
 			if !strings.HasPrefix(it.key, prefix) || prefix == g.pattern && shard.Of([]byte(it.key)) != shard.Of(c.args[1]) {
 				break
 			}
-			if looked++; looked > keysMaxLooked || len(found.encoded) > keysMaxReply {
+			looked++
+			if looked > keysMaxLooked || len(found.encoded) > keysMaxReply {
 				c.fail(errTooManyKeys)
 				return
 			}
@@ -246,7 +247,8 @@ func rangeKeys(c *call) {
 	looked := 0
 	visit := func(it *item) bool {
 		if int64(found.n/2) == limit || looked == rangeMaxKeys || len(found.encoded) > rangeMaxReply {
-			if next = it; reverse {
+			next = it
+			if reverse {
 				next = last // replaces end, which is outside the range
 			}
 			return false

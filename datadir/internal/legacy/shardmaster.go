@@ -37,7 +37,8 @@ func (m *shardmaster) restore(next func() ([]byte, error)) (err error) {
 			return record.AppendHead(nil, recordMasterRetired, 0), nil
 		}
 		b, err := next()
-		if afterGroups = err == nil && len(b) > 0 && b[0] == recordMasterGroups; afterGroups {
+		afterGroups = err == nil && len(b) > 0 && b[0] == recordMasterGroups
+		if afterGroups {
 			return addIncarnations(b)
 		}
 		return b, err

@@ -93,7 +93,8 @@ func Pow(x, y float64) float64 {
 
 // hyperbolic returns sinh |x| and cosh x, both divided by 2^n.
 func hyperbolic(x float64) (sinh, cosh wide, n int) {
-	if x = math.Abs(x); x < 0x1p-28 || math.IsNaN(x) {
+	x = math.Abs(x)
+	if x < 0x1p-28 || math.IsNaN(x) {
 		return of(x), of(1 + float64(x*x)), 0
 	}
 	m, n := exp(of(x))

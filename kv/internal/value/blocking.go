@@ -33,8 +33,11 @@ func parseSeconds(c *command.Call, i int) (ms int64, ok bool) {
 	var f *big.Float
 	if !c.Checking() {
 		f, ok = ParseLongFloat(c, c.Args[i], errTimeoutNotFloat)
-	} else if f, ok = ParseFloat(c.Args[i]); !ok {
-		c.Fail(errTimeoutNotFloat)
+	} else {
+		f, ok = ParseFloat(c.Args[i])
+		if !ok {
+			c.Fail(errTimeoutNotFloat)
+		}
 	}
 	if !ok {
 		return 0, false

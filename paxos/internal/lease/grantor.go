@@ -112,9 +112,13 @@ func (g *Grantor) Grant(now time.Duration, id uint8, last uint64) (_ Grant, ok b
 		return Grant{}, false
 	}
 	if l.until == 0 {
-		l.Request, l.slot, l.unsettled = l.asked, last, last
+		l.Request = l.asked
+		l.slot = last
+		l.unsettled = last
 	}
-	l.AskedAt, l.until, l.askedBy = max(l.AskedAt, l.asked.AskedAt), max(l.until, g.until), 0
+	l.AskedAt = max(l.AskedAt, l.asked.AskedAt)
+	l.until = max(l.until, g.until)
+	l.askedBy = 0
 	return Grant{Request: l.asked, Length: g.until - now, Slot: l.slot}, true
 }
 
@@ -135,7 +139,8 @@ func (g *Grantor) LentUntil() (end time.Duration) {
 // Held records that a process has the slots up to one, in memory at least.
 func (g *Grantor) Held(id uint8, process, slot uint64) {
 	if l := &g.loans[id]; l.until != 0 && l.Process == process {
-		if l.held = max(l.held, slot); l.held >= l.awaited {
+		l.held = max(l.held, slot)
+		if l.held >= l.awaited {
 			l.awaited = 0
 		}
 	}
@@ -147,7 +152,8 @@ func (g *Grantor) Visible(now time.Duration, chosen uint64) uint64 {
 	for i := range g.loans {
 		l := &g.loans[i]
 		if known := max(l.slot, l.held); l.until != 0 && known < chosen {
-			if visible = min(visible, known); l.awaited == 0 {
+			visible = min(visible, known)
+			if l.awaited == 0 {
 				l.awaited, l.waitSince = chosen, now
 			}
 		}
@@ -235,7 +241,8 @@ func (g *Grantor) NextTick(now time.Duration) time.Duration {
 	}
 	for i := range g.loans {
 		l := &g.loans[i]
-		if consider(l.until); l.awaited != 0 {
+		consider(l.until)
+		if l.awaited != 0 {
 			consider(l.waitSince + g.Patience)
 		}
 	}

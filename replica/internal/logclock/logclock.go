@@ -100,7 +100,9 @@ func (c *Clock) Start(mono time.Duration, promised paxos.Ballot) (date int64) {
 		c.log, c.offset = c.logged.Time, c.logged.Offset
 	}
 	if c.log != 0 {
-		c.basis, c.term, c.told = paxos.BasisLogged, c.logged.Term, c.log
+		c.basis = paxos.BasisLogged
+		c.term = c.logged.Term
+		c.told = c.log
 		if c.logged.Time == 0 {
 			c.term = promised // the snapshot covers all batches, and does not name their leader
 		}
@@ -119,7 +121,11 @@ func (c *Clock) Apply(mono time.Duration, s Stamp) {
 // set continues log time from t. The leader of a term has set told, its last time that
 // is known.
 func (c *Clock) set(t int64, mono time.Duration, term paxos.Ballot, told int64) {
-	c.log, c.mono, c.basis, c.term, c.told = t, mono, paxos.BasisSteady, term, told
+	c.log = t
+	c.mono = mono
+	c.basis = paxos.BasisSteady
+	c.term = term
+	c.told = told
 }
 
 // HearBatch adopts a leader's time from its proposal. So a member that has

@@ -157,7 +157,8 @@ func (s *Sender) Register(f *Facts) (displaced bool) {
 		return false
 	}
 	e := s.entry(f)
-	if displaced = s.registered && e.ID != s.id; displaced {
+	displaced = s.registered && e.ID != s.id
+	if displaced {
 		s.abandon(f.Now)
 	}
 	if s.id == 0 {
@@ -179,8 +180,13 @@ func (s *Sender) abandon(now time.Duration) {
 		s.answerFirst(now, Result{Outcome: Unknown})
 	}
 	s.endSentWaits(Unknown)
-	s.id, s.registered, s.answered, s.stream = 0, false, 0, stream{}
-	s.waits.fence, s.waits.fencing, s.uploads.begun = 0, 0, false
+	s.id = 0
+	s.registered = false
+	s.answered = 0
+	s.stream = stream{}
+	s.waits.fence = 0
+	s.waits.fencing = 0
+	s.uploads.begun = false
 }
 
 func (s *Sender) head(f *Facts, kind origin.Kind, number uint64) origin.Head {

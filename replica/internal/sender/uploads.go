@@ -97,7 +97,9 @@ func (s *Sender) relayPieces(f *Facts, stateRoom int64) {
 	u, st := &s.uploads, &s.stream
 	if !u.begun {
 		u.number = nextUpload(u.number, u.waiting[0][0].ForGood)
-		u.begun, st.announced, st.uploaded = true, false, 0
+		u.begun = true
+		st.announced = false
+		st.uploaded = 0
 	}
 	if now := s.uploadState(f); now != u.seen {
 		u.seen, s.progressAt = now, f.Now
@@ -168,7 +170,9 @@ func (s *Sender) endUpload(f *Facts, pipeline []Command) {
 // because the leader had dropped its pieces.
 func (u *uploads) finish(c Command, reply []byte) (repeats bool) {
 	c.remnant = c.remnant || c.Follows
-	c.Bytes, c.whole, c.Follows = u.again, false, false
+	c.Bytes = u.again
+	c.whole = false
+	c.Follows = false
 	u.ending, u.again = false, nil
 	repeats = c.Token != nil && c.Bytes != nil && string(reply) == origin.Incomplete
 	if repeats {

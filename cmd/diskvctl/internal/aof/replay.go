@@ -198,7 +198,10 @@ func (r *replay) execute(db int, args [][]byte) error {
 
 // finish executes the partitions, and passes on the keys.
 func (r *replay) finish() error {
-	if err := cmp.Or(r.base.Flush(), r.dropArrivals()); err != nil {
+	if err := r.base.Flush(); err != nil {
+		return err
+	}
+	if err := r.dropArrivals(); err != nil {
 		return err
 	}
 	if r.partitions == nil {
@@ -208,7 +211,10 @@ func (r *replay) finish() error {
 		if err := r.executeAll(p); err != nil {
 			return err
 		}
-		if err := cmp.Or(r.export(), r.advance(r.size/int64(len(r.partitions)))); err != nil {
+		if err := r.export(); err != nil {
+			return err
+		}
+		if err := r.advance(r.size / int64(len(r.partitions))); err != nil {
 			return err
 		}
 	}

@@ -106,7 +106,9 @@ func planIndex(i *indexdef.Info, present []indexdef.Info) (commands [][][]byte, 
 
 func (r *run) createIndex(i *indexdef.Info, commands [][][]byte) error {
 	if r.Check {
-		return cmp.Or(r.gauge.add(i.DB, i.Commands()[0], false), r.largeGauge.add(i.DB, i.Commands()[0], false))
+		err := r.gauge.add(i.DB, i.Commands()[0], false)
+		largeErr := r.largeGauge.add(i.DB, i.Commands()[0], false)
+		return cmp.Or(err, largeErr)
 	}
 	replies, err := r.target.write(r.ctx, i.DB, commands...)
 	for _, reply := range replies {

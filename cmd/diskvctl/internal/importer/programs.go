@@ -35,8 +35,11 @@ func (r *run) library(source []byte) (err error) {
 		load := words("FUNCTION", "LOAD", "REPLACE", string(source))
 		if r.Check {
 			err = r.gauge.add(0, load, true)
-		} else if err = r.target.broadcast(r.ctx, load); err != nil && !isRefusal(err) {
-			return err
+		} else {
+			err = r.target.broadcast(r.ctx, load)
+			if err != nil && !isRefusal(err) {
+				return err
+			}
 		}
 	}
 	if err != nil {

@@ -59,8 +59,11 @@ func ParseURL(text string) (Address, error) {
 	var database string
 	if strings.EqualFold(scheme, "unix") {
 		a.Hosts = []string{"unix:" + rest}
-	} else if rest, database, _ = strings.Cut(rest, "/"); !a.takeHosts(rest) {
-		return a, errors.New("the URL has no valid host and port: write redis://HOST:PORT")
+	} else {
+		rest, database, _ = strings.Cut(rest, "/")
+		if !a.takeHosts(rest) {
+			return a, errors.New("the URL has no valid host and port: write redis://HOST:PORT")
+		}
 	}
 	if err := a.takeOptions(query, database, encrypted); err != nil {
 		return a, fmt.Errorf("the URL of %v: %w", a, err)

@@ -208,10 +208,12 @@ func hincrByFloat(c *command.Call) {
 	h := draft.OpenHash(c, c.Args[1])
 	if text, found := h.Get(c.Args[2]); found {
 		var old *big.Float
-		if old, ok = value.ParseLongFloat(c, text, "ERR hash value is not a float"); !ok {
+		old, ok = value.ParseLongFloat(c, text, "ERR hash value is not a float")
+		if !ok {
 			return
 		}
-		if n, ok = value.AddFloats(old, n); !ok || n.IsInf() {
+		n, ok = value.AddFloats(old, n)
+		if !ok || n.IsInf() {
 			c.Fail(command.ErrNotFinite)
 			return
 		}

@@ -101,7 +101,8 @@ func fieldDate(c *command.Call, unit string, time []byte) (date int64, ok bool) 
 		return 0, false
 	}
 	date, ok = command.Millis(n, unit[0] == 'E')
-	if ok = ok && n >= 0; ok && !c.Checking() {
+	ok = ok && n >= 0
+	if ok && !c.Checking() {
 		date, ok = c.Expiry(command.Moment{Given: date, Relative: !strings.HasSuffix(unit, "AT")})
 	}
 	if !ok {

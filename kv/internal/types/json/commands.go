@@ -82,7 +82,8 @@ var commands = specs([]command.Entry{
 func specs(entries []command.Entry) []*command.Spec {
 	for i := range entries {
 		e := &entries[i]
-		if e.Level = release.Documents; e.Flags&command.Write != 0 {
+		e.Level = release.Documents
+		if e.Flags&command.Write != 0 {
 			e.Echo = echo
 		}
 	}

@@ -46,7 +46,8 @@ func errKind(want string, found jsondoc.Kind) string {
 type limited struct{ draft *draft.Collection }
 
 func (l limited) Splice(from, to int, add ...seq.Entry) {
-	if l.draft.Splice(from, to, add...); l.draft.Entries.Bytes() > maxBytes && l.draft.C.Going() {
+	l.draft.Splice(from, to, add...)
+	if l.draft.Entries.Bytes() > maxBytes && l.draft.C.Going() {
 		l.draft.C.Budget.Abandon(errTooLarge)
 	}
 }
@@ -95,10 +96,12 @@ func begin(c *command.Call, i int) (r request, ok bool) {
 	if c.Checking() {
 		return r, false
 	}
-	if r.pathText = defaultPath; i < len(c.Args) {
+	r.pathText = defaultPath
+	if i < len(c.Args) {
 		r.pathText = c.Args[i]
 	}
-	if r.document = open(c, c.Args[c.Spec.FirstKey]); r.document != nil {
+	r.document = open(c, c.Args[c.Spec.FirstKey])
+	if r.document != nil {
 		r.path = compile(c, r.pathText)
 	}
 	return r, r.path != nil
@@ -172,7 +175,8 @@ const (
 func (d *document) matches(path *jsonpath.Path, wants func(jsondoc.Node) bool) (all []match, count int) {
 	c := d.C
 	path.EachPlace(d.Root(), func(n jsondoc.Node, place jsondoc.Place) bool {
-		if count++; wants == nil || wants(n) {
+		count++
+		if wants == nil || wants(n) {
 			c.Budget.Hold(len(place))
 			all = draft.Append(c, all, match{n, slices.Clone(place), count - 1}, matchBytes)
 		}
@@ -222,7 +226,8 @@ func replyText(c *command.Call, text *jsondoc.Printer) {
 	if !c.Room(frameBytes) {
 		return
 	}
-	if c.Out = command.AppendBulkHead(c.Out, text.Len()); c.Sink == nil && text.Len() <= c.Budget.Spare() {
+	c.Out = command.AppendBulkHead(c.Out, text.Len())
+	if c.Sink == nil && text.Len() <= c.Budget.Spare() {
 		c.Out = c.Budget.Grow(c.Out, text.Len()+frameBytes)
 	}
 	for part := range text.Parts() {

@@ -69,7 +69,8 @@ func (ch change[R]) run(r request) {
 		}
 		results[m.rank], last = result{ch.edit(m), true}, max(last, m.rank)
 	}
-	if r.Save(c.Spec.Name); r.path.Legacy() && !ch.listed {
+	r.Save(c.Spec.Name)
+	if r.path.Legacy() && !ch.listed {
 		ch.reply(results[last].value)
 		return
 	}

@@ -142,7 +142,8 @@ func (r request) replyEach(wants func(jsondoc.Node) bool, answer func(jsondoc.No
 	c := r.C
 	c.Counted(resp.AppendArray, func() (count int) {
 		r.path.Each(r.Root(), func(n jsondoc.Node) bool {
-			if count++; !c.Room(frameBytes) {
+			count++
+			if !c.Room(frameBytes) {
 				return false
 			}
 			if wants == nil || wants(n) {
@@ -180,8 +181,10 @@ func (r request) read(kind jsondoc.Kind, refuse func() refusals, answer func(jso
 			answer(n)
 			return
 		}
-		if refusal = refuse().legacyGap; found {
-			if refusal = refuse().otherKind; refusal == "" {
+		refusal = refuse().legacyGap
+		if found {
+			refusal = refuse().otherKind
+			if refusal == "" {
 				refusal = errKind(kind.String(), n.Kind())
 			}
 		}

@@ -49,7 +49,8 @@ func (d *document) plan(path *jsonpath.Path, v jsondoc.Value, when condition) (a
 	case !path.Single():
 		return a, errNotStatic
 	default:
-		if path, a.name, a.adds = path.CutName(); !a.adds {
+		path, a.name, a.adds = path.CutName()
+		if !a.adds {
 			return a, errBounds
 		}
 		a.places, _ = d.matches(path, is(jsondoc.Object))
@@ -176,10 +177,12 @@ func readTriples(c *command.Call) (all work.Pile[triple], ok bool) {
 		if d == nil || !c.Budget.Hold(tripleBytes+len(t.key)) || !c.Spend(work.Entry+len(t.key)) {
 			return nil, false
 		}
-		if t.path = compile(c, c.Args[i+1]); t.path == nil {
+		t.path = compile(c, c.Args[i+1])
+		if t.path == nil {
 			return nil, false
 		}
-		if t.value, ok = parse(c, i+2); !ok {
+		t.value, ok = parse(c, i+2)
+		if !ok {
 			return nil, false
 		}
 		if !seen[string(t.key)] {

@@ -162,7 +162,8 @@ func (r *nodeReader) value(depth int) (ok bool) {
 	case nodeDouble:
 		item, ok = r.next(rdb.ModuleDouble)
 		f := math.Float64frombits(item.Number)
-		if ok = ok && !math.IsInf(f, 0) && !math.IsNaN(f); ok {
+		ok = ok && !math.IsInf(f, 0) && !math.IsNaN(f)
+		if ok {
 			r.text = jsondoc.FloatValue(f).Node(r.budget).AppendJSON(r.text)
 		}
 	case nodeInteger:

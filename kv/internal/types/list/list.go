@@ -308,7 +308,8 @@ func lset(c *command.Call) {
 // listRange resolves the arguments "key start stop". It returns false during a check.
 func listRange(c *command.Call) (l list, from, to int, ok bool) {
 	var start, stop int64
-	if start, ok = c.Integer(2); ok {
+	start, ok = c.Integer(2)
+	if ok {
 		stop, ok = c.Integer(3)
 	}
 	if !ok || c.Checking() {

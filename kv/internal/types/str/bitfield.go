@@ -107,7 +107,8 @@ func fieldOps(c *command.Call) (ops []fieldOp, ok bool) {
 			continue
 		}
 		op.kind, op.at, ok = fieldPlace(c, p.Bytes(), p.Bytes())
-		if p.Check(ok); op.verb != fieldGet {
+		p.Check(ok)
+		if op.verb != fieldGet {
 			op.operand = p.Integer()
 		}
 		ops = append(ops, op)

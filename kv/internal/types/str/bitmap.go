@@ -115,7 +115,8 @@ func parseBitSpan(c *command.Call, i int) (s bitSpan, ok bool) {
 		c.Fail(command.ErrSyntax)
 		return s, false
 	}
-	if s.start, ok = integerOr(c, i, 0); ok {
+	s.start, ok = integerOr(c, i, 0)
+	if ok {
 		s.unit, ok = bitUnit(c, i+2)
 	}
 	if ok {
@@ -130,7 +131,8 @@ func parseFirstCountSpan(c *command.Call) (s bitSpan, ok bool) {
 		c.Fail(command.ErrSyntax)
 		return s, false
 	}
-	if s.start, ok = integerOr(c, 2, 0); ok {
+	s.start, ok = integerOr(c, 2, 0)
+	if ok {
 		s.end, ok = integerOr(c, 3, -1)
 	}
 	if ok && !s.reversed() {
@@ -146,7 +148,8 @@ func (s bitSpan) reversed() bool { return s.start < 0 && s.start > s.end }
 func openBits(c *command.Call, ifAbsent int, parse func() (bitSpan, bool)) (it keyspace.Item, s bitSpan, ok bool) {
 	early := c.Has(release.OpenBitRanges)
 	if early {
-		if s, ok = parse(); !ok {
+		s, ok = parse()
+		if !ok {
 			return it, s, false
 		}
 	}

@@ -209,7 +209,8 @@ func countOne(c *command.Call, s sketch) {
 		if !mergeSketch(c, &registers, s) || !c.Spend(countWork(c)) {
 			return
 		}
-		if count = registers.Count(); remembers {
+		count = registers.Count()
+		if remembers {
 			c.Estimates.Put(s.key, s.Sketch, count)
 		}
 	}

@@ -82,7 +82,8 @@ func (o *boundedIncrement) operands(c *command.Call) (by, lower, upper *big.Floa
 		if text == nil {
 			text = []byte(defaults[i])
 		}
-		if numbers[i], ok = o.number(c, text, [...]string{"Increment", "LBOUND", "UBOUND"}[i]); !ok {
+		numbers[i], ok = o.number(c, text, [...]string{"Increment", "LBOUND", "UBOUND"}[i])
+		if !ok {
 			return nil, nil, nil, false
 		}
 	}

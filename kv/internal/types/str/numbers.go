@@ -49,7 +49,8 @@ func addInteger(c *command.Call, n int64) {
 	it, found := c.GetString(key)
 	if found {
 		var ok bool
-		if old, ok = resp.ParseInt(it.Flat()); !ok {
+		old, ok = resp.ParseInt(it.Flat())
+		if !ok {
 			c.Fail(command.ErrNotInteger)
 			return
 		}
@@ -77,7 +78,8 @@ func incrByFloat(c *command.Call) {
 		if !ok {
 			return
 		}
-		if n, ok = value.AddFloats(old, n); !ok {
+		n, ok = value.AddFloats(old, n)
+		if !ok {
 			c.Fail(command.ErrNotFinite)
 			return
 		}

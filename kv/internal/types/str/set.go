@@ -146,7 +146,8 @@ func expiryOf(c *command.Call, unit string, given []byte) (expiry int64, ok bool
 	if !ok || c.Checking() {
 		return 0, ok
 	}
-	if expiry, ok = c.Expiry(at); !ok {
+	expiry, ok = c.Expiry(at)
+	if !ok {
 		c.Fail(value.BadExpireTime(c.Spec.Name))
 	}
 	return expiry, ok

@@ -249,7 +249,8 @@ func xgroupSetID(c *command.Call) {
 	if g == nil {
 		return
 	}
-	if moved.Last, ok = g.groupPosition(idOrExtreme); ok {
+	moved.Last, ok = g.groupPosition(idOrExtreme)
+	if ok {
 		g.putRow(moved.Row())
 		g.Save()
 		c.Notify(command.EventsOf(keyspace.TypeStream), "xgroup-setid", g.Key) // even without a change

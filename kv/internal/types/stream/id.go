@@ -30,7 +30,8 @@ func listedIDs(c *command.Call, texts [][]byte) (ids []stream.ID, ok bool) {
 	}
 	ids = make([]stream.ID, len(texts))
 	for i, text := range texts {
-		if ids[i], ok = streamID(c, text, 0); !ok {
+		ids[i], ok = streamID(c, text, 0)
+		if !ok {
 			return nil, false
 		}
 		c.Budget.Pass(work.ID)
@@ -68,7 +69,8 @@ func idBound(c *command.Call, text []byte, side string, defaultSeq uint64, inwar
 	if !ok {
 		return id, false
 	}
-	if id, ok = inward(id); !ok {
+	id, ok = inward(id)
+	if !ok {
 		c.Fail("ERR invalid " + side + " ID for the interval")
 	}
 	return id, ok
@@ -79,7 +81,8 @@ func startID(c *command.Call, text []byte) (stream.ID, bool) {
 }
 
 func idInterval(c *command.Call, low, high []byte) (start, end stream.ID, ok bool) {
-	if start, ok = startID(c, low); ok {
+	start, ok = startID(c, low)
+	if ok {
 		end, ok = idBound(c, high, "end", math.MaxUint64, stream.ID.Previous)
 	}
 	return start, end, ok

@@ -160,7 +160,8 @@ func parseWindow(c *command.Call) (duration, messages int64, ok bool) {
 	p := value.OptionsFrom(c, 2)
 	read := func(setting *int64, name string, most int64, unit string) {
 		p.Require(*setting == 0, "ERR "+name+" specified multiple times")
-		if *setting = p.Integer(); *setting < 1 || *setting > most {
+		*setting = p.Integer()
+		if *setting < 1 || *setting > most {
 			p.Fail(fmt.Sprintf("ERR %s must be between 1 and %d %s", name, most, unit))
 		}
 	}

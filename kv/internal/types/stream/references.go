@@ -131,7 +131,8 @@ func (s *streamDraft) trimAcknowledged(end, most int) int {
 // idBlock reads the values of IDS count id ... If they are wrong, it fails the call and returns nil.
 func idBlock(c *command.Call, p *value.Options, wrongCount, tooFew string) (texts [][]byte) {
 	n := p.AtLeast(1, wrongCount)
-	if p.Require(n <= int64(p.Left()), tooFew); !p.OK() {
+	p.Require(n <= int64(p.Left()), tooFew)
+	if !p.OK() {
 		return nil
 	}
 	return c.Args[p.Skip(int(n)):][:n]
@@ -150,7 +151,8 @@ func parseDeletion(c *command.Call, i int) (policy referencePolicy, texts [][]by
 			p.Fail(command.ErrSyntax)
 		}
 	}
-	if p.Require(texts != nil, "ERR IDS option is required"); !p.OK() {
+	p.Require(texts != nil, "ERR IDS option is required")
+	if !p.OK() {
 		return policy, nil
 	}
 	return policy, texts

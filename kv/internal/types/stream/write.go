@@ -193,7 +193,8 @@ func xadd(c *command.Call) {
 		s := openStream(c, c.Args[1])
 		var m stream.Message
 		if o.idempotence.producer != nil {
-			if m = o.idempotence.message(c, fields); s.producers().repeats(m, w.anyMillis) {
+			m = o.idempotence.message(c, fields)
+			if s.producers().repeats(m, w.anyMillis) {
 				return
 			}
 		}

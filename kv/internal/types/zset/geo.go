@@ -58,7 +58,8 @@ var geoCommands = command.Group("geo", []command.Entry{
 
 // point parses argument i and the next one, a longitude and a latitude.
 func point(c *command.Call, i int) (p geo.Point, ok bool) {
-	if p.Longitude, ok = value.ParseDoubleAt(c, i, command.ErrNotFloat); ok {
+	p.Longitude, ok = value.ParseDoubleAt(c, i, command.ErrNotFloat)
+	if ok {
 		p.Latitude, ok = value.ParseDoubleAt(c, i+1, command.ErrNotFloat)
 	}
 	if ok && !p.Valid() {

@@ -205,7 +205,8 @@ func (q *geoQuery) parsePolygon(i int) bool {
 	}
 	corners := make([]geo.Point, n)
 	for k := range corners {
-		if corners[k], ok = point(c, i+1+2*k); !ok {
+		corners[k], ok = point(c, i+1+2*k)
+		if !ok {
 			return false
 		}
 	}

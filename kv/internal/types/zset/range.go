@@ -38,7 +38,8 @@ func parseMemberRange(c *command.Call, unit rangeUnit, lower, upper int) (r memb
 		switch unit {
 		case byScore:
 			var score float64
-			if score, _, ok = value.LenientDouble(c, text); !ok {
+			score, _, ok = value.LenientDouble(c, text)
+			if !ok {
 				c.Fail("ERR min or max is not a float")
 			}
 			r.orders[end] = draft.ScoreOrder(score)
@@ -124,7 +125,9 @@ type rangeQuery struct {
 
 func parseRangeQuery(c *command.Call, unit rangeUnit, reverse bool) (q rangeQuery, ok bool) {
 	lower, upper := c.Spec.LastKey+1, c.Spec.LastKey+2
-	q.unit, q.reverse, q.Count = unit, reverse, -1
+	q.unit = unit
+	q.reverse = reverse
+	q.Count = -1
 	p := value.OptionsFrom(c, upper+1)
 	for p.More() {
 		switch {
