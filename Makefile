@@ -241,6 +241,7 @@ LINT := GOLANGCI_LINT_CACHE=$(BIN)/lint-cache GOGC=400 GOMEMLIMIT=6GiB $(PROGRES
 lint: $(GOLANGCI_DIR) ## run golangci-lint
 	for m in . $(MODULES); do (cd $$m && $(LINT) --build-tags e2e,packages ./...) || exit 1; done
 	$(LINT) ./tests/bubble
+	$(GO) test -vet=off ./tests -run OneEffect
 
 # The build from source takes minutes.
 $(GOLANGCI_DIR):

@@ -58,7 +58,9 @@ func (a *admission) take(key []byte) (refusal string) {
 		a.crossed = true
 	}
 	if !a.keyed {
-		a.keyed, a.shard, a.key = true, id, key
+		a.keyed = true
+		a.shard = id
+		a.key = key
 	}
 	return ""
 }
@@ -164,7 +166,8 @@ func (s *Store) admit(cmd *Command) (a *admission, refusal string) {
 	if cmd.DB != 0 && s.Sharded() {
 		return a, command.ErrSelectSharded
 	}
-	switch refusal = a.admit(cmd.Args, &pacer{pause: s.pausing.pause}); {
+	refusal = a.admit(cmd.Args, &pacer{pause: s.pausing.pause})
+	switch {
 	case refusal != "":
 	case a.crossed && s.Sharded():
 		*a, refusal = admission{}, command.ErrCrossSlot

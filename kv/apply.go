@@ -25,7 +25,9 @@ import (
 // commands execute. If it is before the time of the last batch, the last time
 // counts. Begin also removes some expired keys and sessions, and takes a step in the scan or the drop of an index.
 func (s *Store) Begin(slot uint64, logTime int64) {
-	s.space.Slot, s.space.Effects, s.drawnInBatch = slot, 0, 0
+	s.space.Slot = slot
+	s.space.Effects = 0
+	s.drawnInBatch = 0
 	s.stall.work = 0
 	s.pipeline = pipelineOrder{}
 	s.caches.prefetch.results.forget()
@@ -162,7 +164,9 @@ func (s *Store) execute(dst []byte, cmd *Command, a *admission, refusal string) 
 func (s *Store) newCall(dst []byte, log, now int64) *command.Call {
 	c := &s.call
 	*c = command.Call{}
-	c.Out, c.Log, c.Now = dst, log, now
+	c.Out = dst
+	c.Log = log
+	c.Now = now
 	return c
 }
 
@@ -217,7 +221,7 @@ func (s *Store) start(c *command.Call, cmd *Command, a *admission) {
 	if s.publisher.counter != nil {
 		s.publisher.endCounting(&s.budget)
 	}
-	if c.Open {
+	if c.MustRetry {
 		s.publisher.pending = nil // the query will be repeated
 	}
 	if s.budget.Dropped() {

@@ -61,7 +61,11 @@ func (p *Prepared) Wait() Wait {
 	if !command.ReadsStreams(s) {
 		d := command.Demand{Keys: w.keys, Count: 1}
 		(&command.Call{Args: args, Wait: &d}).Run(s)
-		w.Timeout, w.keys, w.demand, w.target, w.atLast = d.Timeout, d.Keys, d.Count, d.Target, d.AtLast
+		w.Timeout = d.Timeout
+		w.keys = d.Keys
+		w.demand = d.Count
+		w.target = d.Target
+		w.atLast = d.AtLast
 	} else {
 		r, _ := command.ParseStreamRead(s, args)
 		w.Timeout, w.demand = r.Timeout, r.Count

@@ -153,7 +153,9 @@ func inspects(spec *Spec) bool {
 
 func (k *clusterCheck) recordDatabase(db uint8, date int64) {
 	if db != 0 {
-		k.databaseCalls, k.databaseLast, k.database = k.databaseCalls+1, max(k.databaseLast, date), db
+		k.databaseCalls = k.databaseCalls + 1
+		k.databaseLast = max(k.databaseLast, date)
+		k.database = db
 	}
 }
 

@@ -69,7 +69,8 @@ func (s *Store) CheckCollections() (err error) {
 			if it.Kind() == TypeString {
 				return true
 			}
-			if err = (&Collection{it.Kind(), it.Entries()}).Check(); err != nil {
+			err = (&Collection{it.Kind(), it.Entries()}).Check()
+			if err != nil {
 				err = fmt.Errorf("%v %.200q in database %d is inconsistent: %w", it.Kind(), it.Key(), db, err)
 			}
 			return err == nil

@@ -252,7 +252,8 @@ func (c *Command) decode(b []byte, level release.Level) error {
 		}
 	}
 	if flags&commandUser != 0 {
-		if c.User = string(r.Bytes(acl.MaxName)); c.User == "" {
+		c.User = string(r.Bytes(acl.MaxName))
+		if c.User == "" {
 			r.Fail(errFlags)
 		}
 	}
@@ -277,7 +278,8 @@ func (c *Command) decode(b []byte, level release.Level) error {
 		c.Args = append(c.Args, r.Bytes(maxCommandArg))
 	}
 	if version == countsVersion {
-		if c.Counts = r.Bytes(maxCommandArg); !c.Counts.Valid() {
+		c.Counts = r.Bytes(maxCommandArg)
+		if !c.Counts.Valid() {
 			r.Fail(errCounts)
 		}
 	}

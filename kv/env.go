@@ -14,7 +14,9 @@ type storeEnv Store
 // connect lets a call run on the store, in a database.
 func (s *Store) connect(c *command.Call, db uint8) {
 	c.Env, c.Space, c.DBs, c.DB = (*storeEnv)(s), &s.space, &s.space.DBs, &s.space.DBs[db]
-	c.Settings, c.Level, c.Lookups = &s.setup.settings, s.level, &s.stats.lookups.present
+	c.Settings = &s.setup.settings
+	c.Level = s.level
+	c.Lookups = &s.stats.lookups.present
 }
 
 // storeOf returns the store on which a call runs. The commands of this package need it, so

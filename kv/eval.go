@@ -116,7 +116,8 @@ func compile(c *command.Call, sha string, source []byte) (s *script.Script, know
 	if !c.Spend(work.Hash * len(source)) {
 		return nil, false
 	}
-	if s = findScript(c, sha); s != nil {
+	s = findScript(c, sha)
+	if s != nil {
 		return s, true
 	}
 	s, err := script.Compile(string(source), c.Budget, program.Rules(c.Level))

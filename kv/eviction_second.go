@@ -46,7 +46,8 @@ func (w *sweep) next(n int) []candidate {
 	for ; ; w.db, w.shard, w.from = (w.db+1)%MaxDatabases, 0, nil {
 		db := &w.space.DBs[w.db]
 		for ; w.shard < shard.Count && w.policy.Candidates(db.Keys, db.Expires) > 0; w.shard, w.from = w.shard+1, nil {
-			if w.work += work.Skip; db.Shards[w.shard] == nil {
+			w.work += work.Skip
+			if db.Shards[w.shard] == nil {
 				continue
 			}
 			w.work += work.Shard

@@ -85,7 +85,8 @@ func renewFeed(c *command.Call) {
 		c.Fail(errFrozenFeed)
 		return
 	}
-	if s.feed.renew(c.Args[1], frozen, s.feedFacts()); repeats {
+	s.feed.renew(c.Args[1], frozen, s.feedFacts())
+	if repeats {
 		s.feed.repeatIndexes(s.indexes.Present(), s.feedFacts())
 	}
 	if bytes.HasPrefix(c.Args[1], []byte(switchover.FollowedSeed)) {

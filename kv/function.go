@@ -229,7 +229,8 @@ func functionRestore(c *command.Call) {
 	defer limitScript(c, script.Digest(c.Args[2], c.Budget.Pass))()
 	libraries := make([]*script.Library, len(sources))
 	for i, source := range sources {
-		if libraries[i] = loadLibrary(c, source); libraries[i] == nil {
+		libraries[i] = loadLibrary(c, source)
+		if libraries[i] == nil {
 			return
 		}
 	}

@@ -41,7 +41,8 @@ type RDBOptions struct {
 
 // RDB returns the image as a file. It fails if the dialect cannot hold one. It may read all keys.
 func (m *Image) RDB(o RDBOptions) (_ *RDB, err error) {
-	if o.Dialect, err = m.dialectFor(o); err != nil {
+	o.Dialect, err = m.dialectFor(o)
+	if err != nil {
 		return nil, err
 	}
 	awaits, err := m.awaitedIndexes(o)

@@ -84,7 +84,8 @@ type ImageReader struct {
 // join adds a part. It returns the collection so far, or nil for a string.
 func (r *ImageReader) join(p *image.Part) (*Collection, error) {
 	v := r.unfinished
-	switch r.unfinished = nil; {
+	r.unfinished = nil
+	switch {
 	case v == nil && p.Type == TypeString:
 		return nil, nil
 	case v == nil && p.First == 0:
@@ -92,7 +93,8 @@ func (r *ImageReader) join(p *image.Part) (*Collection, error) {
 	case v == nil || p.First != v.entries.Len() || p.Type != v.kind || !bytes.Equal(p.Key, r.key):
 		return nil, errPartOrder
 	}
-	if v.entries = v.entries.Splice(p.First, p.First, p.Entries...); p.Next != 0 {
+	v.entries = v.entries.Splice(p.First, p.First, p.Entries...)
+	if p.Next != 0 {
 		r.unfinished = v
 	}
 	return v, nil
@@ -133,12 +135,14 @@ func (r *ImageReader) Read(b []byte) (ImageRecord, error) {
 			}
 			it := ImageItem{Type: e.Type, Key: e.Key, Changed: changed, Expiry: e.Expiry}
 			var ordered bool
-			if it.Value, ordered = r.strings.Join(&e); !ordered {
+			it.Value, ordered = r.strings.Join(&e)
+			if !ordered {
 				in.Fail(errPartOrder)
 				break
 			}
 			var err error
-			if it.Collection, err = r.join(&e); err != nil {
+			it.Collection, err = r.join(&e)
+			if err != nil {
 				in.Fail(err)
 			} else if e.Next == 0 {
 				rec.Items = append(rec.Items, it)

@@ -35,7 +35,8 @@ func (s *Store) SearchKeys(k *KeySearch, effort int) (ended bool) {
 			if d == nil {
 				continue
 			}
-			if effort--; effort < 0 || k.mayImprove(d) && !k.searchShard(d, &effort) {
+			effort--
+			if effort < 0 || k.mayImprove(d) && !k.searchShard(d, &effort) {
 				return false
 			}
 		}

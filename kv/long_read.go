@@ -57,8 +57,13 @@ func (s *Store) beginRead(c command.Call, a admission) *LongRead {
 	v.DBs = dbs
 	v.DB = &dbs[s.decoded.DB]
 	v.Settings = &r.env.settings
-	v.Args, v.Shard, v.Crossed = s.decoded.Args, a.shard, a.crossed
-	v.Budget, v.Out, v.Sink, v.Lookups = &r.budget, nil, r.send, &r.env.lookups
+	v.Args = s.decoded.Args
+	v.Shard = a.shard
+	v.Crossed = a.crossed
+	v.Budget = &r.budget
+	v.Out = nil
+	v.Sink = r.send
+	v.Lookups = &r.env.lookups
 	v.Found, v.Searched = keyspace.Item{}, false
 	s.decoded = Command{} // the arguments belong to the read now
 	return r
@@ -86,7 +91,9 @@ func (r *LongRead) Parts(yield func(part []byte) bool) {
 	c.Flush()
 	for i := 0; i < len(t.commands) && c.Spend(work.Command); i++ {
 		inner := &t.commands[i]
-		c.Args, c.Shard, c.Crossed = inner.args, inner.shard, inner.crossed
+		c.Args = inner.args
+		c.Shard = inner.shard
+		c.Crossed = inner.crossed
 		if r.run(inner.spec, acl.Denial.InTransaction) {
 			r.env.notes().counted.Executed(inner.spec, r.failed)
 		}

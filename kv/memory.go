@@ -113,5 +113,7 @@ func (s *Store) DropKeys() {
 	s.space.Slot, s.space.Budget = slot, &s.budget
 	s.replicaOf.staged, s.call = nil, command.Call{}
 	s.indexes.Free()
-	s.caches.prefetch, s.caches.eviction, s.caches.pins = prefetch{}, evictor{}, pins{}
+	s.caches.prefetch = prefetch{}
+	s.caches.eviction = evictor{}
+	s.caches.pins = pins{}
 }

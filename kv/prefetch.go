@@ -163,7 +163,8 @@ func (f *results) get(d *keyspace.ShardData, key []byte) (it keyspace.Item, know
 		if f.list[i].Shard != d { // a compaction replaces a shard together with its items
 			continue
 		}
-		if it, known = f.list[i].Get(key); known {
+		it, known = f.list[i].Get(key)
+		if known {
 			f.next = i
 			return it, true
 		}

@@ -173,7 +173,9 @@ func (s *Scratch) Prepare(p *Prepared, r *Resolved, db uint8) (refusal []byte) {
 		p.Command.DB = db
 		return refusal
 	case s != nil:
-		s.call.Args, s.call.Shard, s.call.MaxValue = args, a.shard, command.HardMaxValue
+		s.call.Args = args
+		s.call.Shard = a.shard
+		s.call.MaxValue = command.HardMaxValue
 		s.call.Level = s.Level
 		s.call.Run(a.spec)
 		refusal, p.Level = s.call.Out, s.call.Needed
@@ -183,10 +185,15 @@ func (s *Scratch) Prepare(p *Prepared, r *Resolved, db uint8) (refusal []byte) {
 		p.Level = 0
 		return refusal
 	}
-	p.Spec, p.spec, p.transaction = r.Named, a.spec, a.transaction
+	p.Spec = r.Named
+	p.spec = a.spec
+	p.transaction = a.transaction
 	p.Command.DB, p.Command.Args = db, args
 	p.Write, p.Grows, p.Level, p.Values = a.write, a.grows || a.mayGrow, max(p.Level, a.level()), a.values
-	p.Keyed, p.Shard, p.Crossed, p.Key = a.keyed, a.shard, a.crossed, a.key
+	p.Keyed = a.keyed
+	p.Shard = a.shard
+	p.Crossed = a.crossed
+	p.Key = a.key
 	return nil
 }
 
@@ -197,7 +204,8 @@ func prepareIn(args [][]byte) (Prepared, []byte) {
 	if refusal == "" && r.Spec.Name == databaseName {
 		refusal = command.ErrNestedDB
 	}
-	if refusal = cmp.Or(wrongIndex, refusal); refusal != "" {
+	refusal = cmp.Or(wrongIndex, refusal)
+	if refusal != "" {
 		return Prepared{}, resp.AppendError(nil, refusal)
 	}
 	return r.Prepare(db, new(Scratch))

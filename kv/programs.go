@@ -141,7 +141,8 @@ func (s *Store) mergePrograms(changes []byte) (refusal string) {
 		return "ERR this group does not share its programs yet"
 	}
 	p, cost, err := s.programs.Merged(changes, &s.scripting.engine, s.level)
-	if s.work += cost; err != nil {
+	s.work += cost
+	if err != nil {
 		return "ERR malformed change of programs in the log: " + err.Error()
 	}
 	s.programs = p

@@ -85,7 +85,9 @@ func (s *Store) query(dst []byte, now int64, query []byte, mayBegin bool) (reply
 	}
 	t := &s.attempt
 	tries := mayBegin && a.runsOnView()
-	t.running, t.outlasted, t.accesses = tries, false, 0
+	t.running = tries
+	t.outlasted = false
+	t.accesses = 0
 	s.counting.deferring = tries && a.transaction != nil
 	c := s.newCall(dst, s.now(), max(s.logTime, now)/nanosPerMilli)
 	c.NowIsBound = s.leased.timeIsBound
@@ -95,16 +97,16 @@ func (s *Store) query(dst []byte, now int64, query []byte, mayBegin bool) (reply
 	s.start(c, &s.decoded, a)
 	if tries {
 		t.running = false
-		c.Open = c.Open || t.outlasted && c.NowIsBound // on a view it is too late to find that the reply shows the time
+		c.MustRetry = c.MustRetry || t.outlasted && c.NowIsBound // on a view it is too late to find that the reply shows the time
 		if s.counting.deferring {
-			s.counting.settle(!t.outlasted && !c.Open)
+			s.counting.settle(!t.outlasted && !c.MustRetry)
 		}
-		if t.outlasted && !c.Open {
+		if t.outlasted && !c.MustRetry {
 			long = s.leaveAttempt(dst, c, a)
 		}
 	}
-	if c.Open || long != nil {
-		return dst, long, !c.Open
+	if c.MustRetry || long != nil {
+		return dst, long, !c.MustRetry
 	}
 	return c.Out, nil, true
 }
@@ -125,7 +127,7 @@ func (s *Store) leaveAttempt(dst []byte, c *command.Call, a *admission) *LongRea
 	case refused:
 		s.start(s.newCall(dst, c.Log, c.Now), &s.decoded, a) // it runs no command, and c gets its reply
 		return nil
-	case c.Open:
+	case c.MustRetry:
 		return nil
 	}
 	s.observers.finalReads(a.transaction)
@@ -151,11 +153,11 @@ func (s *Store) examine(c *command.Call, a *admission) (refused bool) {
 	if !s.unchanged(c, a.transaction.watched) {
 		return true
 	}
-	c.Open = c.Open || s.expiring(c)
+	c.MustRetry = c.MustRetry || s.expiring(c)
 	if !s.observers.waiters.empty() {
 		for _, db := range append(s.Databases(), DatabaseSize{Number: int(s.decoded.DB)}) { // it may select any of them
 			for _, inner := range a.transaction.commands {
-				c.Open = c.Open || s.withholdsAny(uint8(db.Number), inner.spec.Keys(inner.args))
+				c.MustRetry = c.MustRetry || s.withholdsAny(uint8(db.Number), inner.spec.Keys(inner.args))
 			}
 		}
 	}
@@ -168,11 +170,11 @@ func (s *Store) examineKeys(c *command.Call, a *admission) {
 		return
 	}
 	keys := a.spec.Keys(c.Args)
-	c.Open = s.withholdsAny(c.DB.Number, keys)
+	c.MustRetry = s.withholdsAny(c.DB.Number, keys)
 	switch {
 	case !s.expiring(c):
 	case len(keys) == 0 || len(keys) > fewKeys || command.ReadsUnnamed(a.spec):
-		c.Open = true // it may read any key
+		c.MustRetry = true // it may read any key
 	default:
 		for _, key := range keys {
 			it, _ := c.DB.Get(c.ShardOf(key), key)

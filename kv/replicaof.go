@@ -91,7 +91,8 @@ func (r *replicaOf) apply(step *upstream.Step, level release.Level, date int64, 
 	if level >= release.CopyLog {
 		st.CountCopy(step)
 	}
-	if refusal = r.takeStep(step, date, host); refusal != "" {
+	refusal = r.takeStep(step, date, host)
+	if refusal != "" {
 		st.Disconnect(upstream.Stopped, upstream.Line(refusal))
 		refusal = "ERR " + st.Problem
 	}
@@ -119,7 +120,10 @@ func (r *replicaOf) takeStep(step *upstream.Step, date int64, host replicaHost) 
 	case upstream.Meet:
 		st.Siblings = step.Text
 	case upstream.Continue:
-		st.Phase, st.Problem, st.ID, st.Ahead = upstream.Streaming, "", step.Text, step.Size
+		st.Phase = upstream.Streaming
+		st.Problem = ""
+		st.ID = step.Text
+		st.Ahead = step.Size
 		st.PartialSyncs++
 	case upstream.Begin:
 		if r.move.Phase.KeepsData() {
@@ -132,14 +136,18 @@ func (r *replicaOf) takeStep(step *upstream.Step, date int64, host replicaHost) 
 		st.Copy.Loaded = step.Offset
 		refusal = host.stage(step)
 	case upstream.Switch:
-		if refusal = host.switchToCopy(step); refusal == "" {
-			st.Phase, st.Position, st.Copy = upstream.Streaming, st.Copy.Position, upstream.Copy{}
+		refusal = host.switchToCopy(step)
+		if refusal == "" {
+			st.Phase = upstream.Streaming
+			st.Position = st.Copy.Position
+			st.Copy = upstream.Copy{}
 			st.DB, st.Ahead = uint8(step.Offset), step.Size
 			st.FullCopies++
 			st.Copies.Awaited = false
 		}
 	case upstream.Discard:
-		if refusal = host.discardKeys(step); refusal == "" {
+		refusal = host.discardKeys(step)
+		if refusal == "" {
 			st.Position, st.Copies.Awaited = upstream.Position{}, st.Copies.Begun > 0
 		}
 	case upstream.Apply:

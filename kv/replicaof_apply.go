@@ -165,7 +165,9 @@ func refused(args [][]byte, refusal string) *linkError {
 
 func (s *Store) newCopy() *Store {
 	staged := New()
-	staged.level, staged.space.Slot, staged.logTime = s.level, s.space.Slot, s.logTime
+	staged.level = s.level
+	staged.space.Slot = s.space.Slot
+	staged.logTime = s.logTime
 	return staged
 }
 
@@ -176,8 +178,12 @@ func (s *Store) applyLive(step *upstream.Step, db *uint8, offset *int64) *linkEr
 // stage executes the commands of a step in the copy, as a part of the present slot.
 func (s *Store) stage(step *upstream.Step) (refusal string) {
 	into := s.replicaOf.staged
-	into.level, into.setup.settings, into.workingMemory = s.level, s.setup.settings, s.workingMemory
-	into.space.Slot, into.logTime, into.wallOffset = s.space.Slot, s.logTime, s.wallOffset
+	into.level = s.level
+	into.setup.settings = s.setup.settings
+	into.workingMemory = s.workingMemory
+	into.space.Slot = s.space.Slot
+	into.logTime = s.logTime
+	into.wallOffset = s.wallOffset
 	into.setup.settings.Events = 0
 	into.indexLimits.group = (*storeEnv)(s)
 	if s.has(release.GrownValues) && s.workingMemory > 0 { // the header of a filter allocates all layers at once
@@ -196,7 +202,9 @@ func (s *Store) stage(step *upstream.Step) (refusal string) {
 // takeProgress continues the slot that another store has worked on.
 func (s *Store) takeProgress(from *Store) {
 	s.space.Effects, s.drawnInBatch = from.space.Effects, from.drawnInBatch
-	s.work, s.stall, s.pausing = from.work, from.stall, from.pausing
+	s.work = from.work
+	s.stall = from.stall
+	s.pausing = from.pausing
 }
 
 // switchSpec runs the switch like a command, which gives it a budget, an undo and all reports of changes.
@@ -241,7 +249,8 @@ func takeCopy(c *command.Call) {
 		}
 	}
 	for each := range s.replicaOf.staged.programs.Scripts { // before Redis 7 the stream has EVALSHA
-		if keep(c, each, program.Loaded); !c.Going() {
+		keep(c, each, program.Loaded)
+		if !c.Going() {
 			break
 		}
 	}

@@ -48,7 +48,8 @@ func (r *restorer) record(b []byte) error {
 	if in.Err() != nil {
 		return in.Err()
 	}
-	if r.kind = kind; kind != image.Sessions {
+	r.kind = kind
+	if kind != image.Sessions {
 		r.sessions.EndRun()
 	}
 	switch s := r.store; kind {

@@ -165,7 +165,10 @@ func (h *scriptHost) Execute(dst []byte, args [][]byte, resp3 bool) []byte {
 	if o := storeOf(h.outer).observers.cache; o != nil && a.spec.Flags&ReadOnly != 0 {
 		h.reportRead(o, a.spec.Keys(args))
 	}
-	h.inner.Args, h.inner.Out, h.inner.Shard, h.inner.Crossed = args, dst, a.shard, a.crossed
+	h.inner.Args = args
+	h.inner.Out = dst
+	h.inner.Shard = a.shard
+	h.inner.Crossed = a.crossed
 	counting := &storeOf(h.outer).counting
 	before := h.outer.Budget.Used()
 	h.inner.Cold = false
@@ -174,7 +177,7 @@ func (h *scriptHost) Execute(dst []byte, args [][]byte, resp3 bool) []byte {
 		h.outer.Spend(h.outer.Budget.Used() - before) // it has waited for memory as long again
 	}
 	h.recordError(h.inner.Out, len(dst))
-	h.outer.Open = h.inner.Open
+	h.outer.MustRetry = h.inner.MustRetry
 	if shape := command.Shape(a.spec, args) & (resp.FlatPairs | resp.NestedPairs | resp.Condensed); shape != 0 && !resp3 && h.outer.Spend(2*prices.Reply(len(h.inner.Out))) {
 		h.inner.Out, _ = resp.Reshape(h.inner.Out[:len(dst)], slices.Clone(h.inner.Out[len(dst):]), shape)
 	}
@@ -239,7 +242,8 @@ func (h *scriptHost) admit(args [][]byte) (a admission, refusal string) {
 	case !command.Runs(spec) || spec.Flags&(NoScript|NoMulti) != 0 || spec.Flags&command.FirstNoScript != 0 && !c.Has(release.ValkeyScripting):
 		return a, errNotInScripts
 	}
-	if refusal = h.permit(spec, args); refusal != "" {
+	refusal = h.permit(spec, args)
+	if refusal != "" {
 		return a, refusal
 	}
 	a, refusal = admitKeys(spec, args)

@@ -79,7 +79,8 @@ func (k *scriptState) write(w *image.Writer) {
 func (k *scriptState) read(in *wire.Reader, count uint32) {
 	expect(in, k.empty())
 	k.time = in.Int64()
-	if k.cursors.Read(in, count); k.empty() {
+	k.cursors.Read(in, count)
+	if k.empty() {
 		in.Fail(image.ErrEntry)
 	}
 }

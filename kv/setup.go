@@ -57,7 +57,8 @@ func (g *groupSetup) writeUsers(w *image.Writer) {
 
 func (g *groupSetup) readUsers(in *wire.Reader, count uint32) {
 	expect(in, g.users.Version == 0)
-	if g.users = acl.Decode(in); count != 0 || g.users.Version == 0 {
+	g.users = acl.Decode(in)
+	if count != 0 || g.users.Version == 0 {
 		in.Fail(image.ErrEntry)
 	}
 }
@@ -260,7 +261,8 @@ func lackingChanges(l *setup.Ledger, encoded []byte, level release.Level) (chang
 		if in.Err() != nil {
 			return nil, fmt.Errorf("changes of users and settings: %w", in.Err())
 		}
-		if seen[name] = true; lacks {
+		seen[name] = true
+		if lacks {
 			changes = append(changes, c)
 		}
 	}

@@ -20,7 +20,9 @@ type stats struct {
 
 // reset implements [Store.ResetCounts].
 func (n *stats) reset() {
-	n.expiredKeys, n.expiredFields, n.evicted = 0, 0, 0
+	n.expiredKeys = 0
+	n.expiredFields = 0
+	n.evicted = 0
 	n.lookups.total, n.clusterCheck = command.Lookups{}, clusterCheck{}
 }
 
@@ -91,7 +93,7 @@ func (s *Store) Lookups() (hits, misses int64) {
 
 // countLookups counts the reads of a command that has run to its end.
 func (s *Store) countLookups(c *command.Call) {
-	if !c.Open && s.stats.lookups.present != (command.Lookups{}) && (!c.Logged || s.counting.countsLookups()) {
+	if !c.MustRetry && s.stats.lookups.present != (command.Lookups{}) && (!c.Logged || s.counting.countsLookups()) {
 		s.stats.lookups.total.Add(s.stats.lookups.present)
 	}
 }

@@ -67,7 +67,7 @@ func (n *counting) now() int64 {
 func (n *counting) run(c *command.Call, spec *Spec, begun int64) (ended int64) {
 	start := len(c.Out)
 	c.Run(spec)
-	if !n.on || c.Open {
+	if !n.on || c.MustRetry {
 		return begun
 	}
 	cmd := Inner{spec, c.Args, begun, n.now(), failedAt(c.Out, start), c.InScript}

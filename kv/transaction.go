@@ -158,7 +158,8 @@ func admitTransaction(a *admission, args [][]byte, pace *pacer) (refusal string)
 	t := &transaction{}
 	a.transaction = t
 	if key := args[1]; len(key) > 0 {
-		if refusal = a.take(key); refusal != "" {
+		refusal = a.take(key)
+		if refusal != "" {
 			return refusal
 		}
 	}
@@ -175,7 +176,8 @@ func admitTransaction(a *admission, args [][]byte, pace *pacer) (refusal string)
 		if !ok {
 			return errToken
 		}
-		if refusal = a.take(rest[1]); refusal != "" {
+		refusal = a.take(rest[1])
+		if refusal != "" {
 			return refusal
 		}
 		t.watched = append(t.watched, watchedKey{since: since, key: rest[1]})

@@ -170,7 +170,8 @@ func (ws *Waiters) Enter(w *Waiter, now int64) {
 	if w.wants.shared || !w.Command.Waiting || (!resumed || w.Renewal > 0) && ws.store.announces(w) || ws.store.refuses(w) {
 		ws.choose(w, w.queues[0])
 	}
-	if ws.Step(); !w.attempting {
+	ws.Step()
+	if !w.attempting {
 		w.block(nil)
 	}
 }
@@ -212,7 +213,8 @@ func (w *Waiter) block(ids []byte) {
 
 // Leave ends a wait. If an attempt is under way, its outcome decides the answer.
 func (ws *Waiters) Leave(w *Waiter) {
-	if w.leaving = true; w.queues != nil && !w.attempting {
+	w.leaving = true
+	if w.queues != nil && !w.attempting {
 		ws.answer(w, nil)
 	}
 }
@@ -233,10 +235,12 @@ func (ws *Waiters) Expire(w *Waiter) {
 
 func (ws *Waiters) answer(w *Waiter, reply []byte) {
 	for _, l := range w.queues {
-		if l.idle.Delete(w); w.blocked {
+		l.idle.Delete(w)
+		if w.blocked {
 			l.blocked--
 		}
-		if l.members--; l.members == 0 {
+		l.members--
+		if l.members == 0 {
 			l.key.queues = slices.DeleteFunc(l.key.queues, func(other *waitQueue) bool { return other == l })
 		}
 		if len(l.key.queues) == 0 {
@@ -250,14 +254,16 @@ func (ws *Waiters) answer(w *Waiter, reply []byte) {
 
 // Finish takes the reply to an attempt, or nil if the attempt has failed.
 func (ws *Waiters) Finish(w *Waiter, reply []byte) {
-	if w.claim.claimed -= w.demand; w.Write {
+	w.claim.claimed -= w.demand
+	if w.Write {
 		ws.writes--
 	}
 	if w.late {
 		ws.late--
 	}
 	if w.late && w.target != nil {
-		if ws.targets[w.targetKey()]--; ws.targets[w.targetKey()] == 0 {
+		ws.targets[w.targetKey()]--
+		if ws.targets[w.targetKey()] == 0 {
 			delete(ws.targets, w.targetKey())
 		}
 	}
@@ -413,7 +419,8 @@ func (ws *Waiters) start(withPush bool) (started bool) {
 		ws.chosen, ws.pushes = nil, nil
 		slices.SortFunc(chosen, compareWaiters)
 		for _, w := range chosen {
-			if w.late = w.Write && w.blocked && !withPush; w.late {
+			w.late = w.Write && w.blocked && !withPush
+			if w.late {
 				ws.late++
 			}
 			if w.target != nil {
@@ -435,7 +442,8 @@ func (ws *Waiters) servePush(f push) {
 		return
 	}
 	for _, l := range slices.Clone(k.queues) {
-		if ws.effort++; l.kind == f.kind && !l.shared {
+		ws.effort++
+		if l.kind == f.kind && !l.shared {
 			ws.serve(l, f.count)
 		}
 	}

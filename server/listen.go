@@ -25,7 +25,8 @@ const maxHTTPConnections = 64
 func (n *Node) listenForClients() (err error) {
 	o := &n.opts
 	if !slices.ContainsFunc(o.Sockets, func(s config.Socket) bool { return s.Address == o.Listen }) {
-		if n.listener, err = listen("--listen", o.Listen, false); err != nil {
+		n.listener, err = listen("--listen", o.Listen, false)
+		if err != nil {
 			return err
 		}
 	}

@@ -58,7 +58,8 @@ func Open(o Options) (*Node, error) {
 		return nil, err
 	}
 	n := &Node{opts: o, metrics: monitor.NewMetrics(redis.Commands(&o), o.SlowSync)}
-	if n.node, err = node.Open(&n.opts, n.metrics.ObserveSync); err != nil {
+	n.node, err = node.Open(&n.opts, n.metrics.ObserveSync)
+	if err != nil {
 		return nil, err
 	}
 	if err := n.connect(); err != nil {
@@ -70,16 +71,19 @@ func Open(o Options) (*Node, error) {
 
 // connect opens the sockets and creates the parts above the event loop.
 func (n *Node) connect() (err error) {
-	if err = n.listenForClients(); err != nil {
+	err = n.listenForClients()
+	if err != nil {
 		return err
 	}
 	if n.opts.SentinelListen != "" {
-		if n.sentinel, err = listen("--sentinel-listen", n.opts.SentinelListen, false); err != nil {
+		n.sentinel, err = listen("--sentinel-listen", n.opts.SentinelListen, false)
+		if err != nil {
 			return err
 		}
 	}
 	if n.opts.HTTP != "" {
-		if n.http, err = sockets.Listen("tcp", n.opts.HTTP); err != nil {
+		n.http, err = sockets.Listen("tcp", n.opts.HTTP)
+		if err != nil {
 			return listenError("--http", err)
 		}
 		n.http = lobby.Listen(n.http, maxHTTPConnections)
@@ -120,7 +124,8 @@ func Run(ctx context.Context, n *Node) error {
 		if !errors.As(err, new(*node.LostDiskError)) {
 			return err
 		}
-		if n, err = Open(n.opts); err != nil {
+		n, err = Open(n.opts)
+		if err != nil {
 			return err
 		}
 	}

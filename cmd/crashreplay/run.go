@@ -99,13 +99,16 @@ func free(name string) string {
 // execute runs the scenario and prints the result.
 func (a *app) execute(cmd *cobra.Command, s settings, o replay.Options) error {
 	var err error
-	if o.Dir, err = filepath.Abs(s.dir); err != nil {
+	o.Dir, err = filepath.Abs(s.dir)
+	if err != nil {
 		return err
 	}
-	if o.Log = a.err; s.quiet {
+	o.Log = a.err
+	if s.quiet {
 		o.Log = io.Discard
 	}
-	if o.Binary, err = findServer(s.binary); err != nil {
+	o.Binary, err = findServer(s.binary)
+	if err != nil {
 		return fmt.Errorf("%w: name diskvd with --binary", err)
 	}
 	result, err := replay.Run(cmd.Context(), o)

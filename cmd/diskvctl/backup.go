@@ -193,7 +193,8 @@ func (a *app) beginBackup(ctx context.Context, addrs []string) (leader member, k
 	ctx, cancel := context.WithTimeout(ctx, a.timeout)
 	defer cancel()
 	state, done := a.poll(ctx, "waiting", func() string {
-		if leader = a.findLeader(ctx, addrs); leader.err != nil {
+		leader = a.findLeader(ctx, addrs)
+		if leader.err != nil {
 			return leader.err.Error()
 		}
 		var v client.Value
@@ -216,7 +217,8 @@ func (a *app) beginBackup(ctx context.Context, addrs []string) (leader member, k
 // findLeader returns the leader of the first member that answers, or else [newestStranded].
 func (a *app) findLeader(ctx context.Context, addrs []string) (failed member) {
 	for _, m := range a.probe(ctx, addrs) {
-		if failed = m; m.err != nil {
+		failed = m
+		if m.err != nil {
 			continue
 		}
 		peers := a.probe(ctx, m.peers())
@@ -242,7 +244,8 @@ type chunks struct {
 
 func (c *chunks) Read(b []byte) (int, error) {
 	if len(c.rest) == 0 && c.err == nil {
-		if c.rest, c.err = c.next(); len(c.rest) == 0 && c.err == nil {
+		c.rest, c.err = c.next()
+		if len(c.rest) == 0 && c.err == nil {
 			c.err = io.EOF
 		}
 	}

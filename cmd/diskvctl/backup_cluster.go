@@ -64,10 +64,12 @@ func (a *app) backUpCluster(ctx context.Context, masters []string, store blob.St
 		return err
 	}
 	done := clusterBackup{Mark: m.Number(), Time: m.Number().Time()}
-	if done.Groups, err = a.copyCaptures(ctx, captures, store); err != nil {
+	done.Groups, err = a.copyCaptures(ctx, captures, store)
+	if err != nil {
 		return err
 	}
-	if err = m.Save(ctx, store); err == nil && retention > 0 {
+	err = m.Save(ctx, store)
+	if err == nil && retention > 0 {
 		done.Deleted, err = m.Prune(ctx, store, retention)
 	}
 	if err != nil {
@@ -107,7 +109,8 @@ func (a *app) captureCluster(ctx context.Context, masters []string) (m archive.M
 		})...)
 	}
 	state, done := a.poll(ctx, "waiting", func() string {
-		if m, err = cluster.Take(pin); err != nil {
+		m, err = cluster.Take(pin)
+		if err != nil {
 			return err.Error()
 		}
 		return ""

@@ -79,7 +79,8 @@ func (b *benchmark) checkRoom(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if s.assess(); !s.Healthy {
+	s.assess()
+	if !s.Healthy {
 		return fmt.Errorf("the cluster is unhealthy, so the benchmark did not start: %s", s.Next)
 	}
 	needed := benchMargin * (float64(b.keys)*(float64(b.valueBytes)+benchKeyBytes) + float64(max(b.clients, benchDeleters)*benchKeyBytes))
@@ -125,7 +126,8 @@ func (b *benchmark) writeAndRead(ctx context.Context) ([]benchResult, error) {
 	value := make([]byte, b.valueBytes)
 	_, _ = rand.Read(value) // never fails
 	writes, err := b.measure(ctx, "SET", b.keys, value, []byte("PX"), strconv.AppendInt(nil, b.lifetime().Milliseconds(), 10))
-	if b.written = min(writes.Requests, b.keys); err != nil {
+	b.written = min(writes.Requests, b.keys)
+	if err != nil {
 		return nil, err
 	}
 	reads, err := b.measure(ctx, "GET", b.written)

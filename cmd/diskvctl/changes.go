@@ -33,7 +33,8 @@ Exit status 3: no member has the position any more.`,
 			w := &changeWatcher{app: a, out: bufio.NewWriterSize(a.Out, 64<<10), known: a.addrs()}
 			if cmd.Flags().Changed("from") {
 				var ok bool
-				if w.position, ok = backlog.ParsePosition(from); !ok {
+				w.position, ok = backlog.ParsePosition(from)
+				if !ok {
 					return cli.Usage("--from %q: must be the position of an earlier line, of the form ID:OFFSET", from)
 				}
 			}

@@ -89,13 +89,15 @@ func (l *feedLink) begin(greeting [][]string, from backlog.Position) error {
 	}
 	l.commands = resp.NewReplyReader(in, resp.ReplyOptions{MaxReply: 2 << 30, MaxElems: 1 << 30, Buffer: 64 << 10})
 	if from != (backlog.Position{}) {
-		if l.position = from; !strings.HasPrefix(status, "+CONTINUE") {
+		l.position = from
+		if !strings.HasPrefix(status, "+CONTINUE") {
 			return errPositionGone
 		}
 		return nil
 	}
 	var ok bool
-	if l.position, ok = backlog.ParsePosition(strings.Replace(strings.TrimPrefix(status, "+FULLRESYNC "), " ", ":", 1)); !ok {
+	l.position, ok = backlog.ParsePosition(strings.Replace(strings.TrimPrefix(status, "+FULLRESYNC "), " ", ":", 1))
+	if !ok {
 		return fmt.Errorf("unexpected reply to PSYNC: %.100q", status)
 	}
 	head, err := respconn.ReadLine(in)

@@ -64,7 +64,8 @@ func (cr *creation) run(cmd *cobra.Command, args []string) error {
 		if !cr.JSON {
 			cr.printReport(p)
 		}
-		if err = cr.refusal(p); err == nil && !cr.dryRun {
+		err = cr.refusal(p)
+		if err == nil && !cr.dryRun {
 			err = cr.convert(cmd.Context(), p)
 		}
 		if err != nil && !cr.JSON {

@@ -88,10 +88,12 @@ Exit status: 0 equal, 7 different, 8 no difference, but some keys never stopped 
 
 // remoteAddress reads a URL, or addresses for which the common flags hold.
 func (a *app) remoteAddress(text string) (address remote.Address, err error) {
-	if text = input.Clean(text); remote.IsURL(text) {
+	text = input.Clean(text)
+	if remote.IsURL(text) {
 		return remote.ParseURL(text)
 	}
-	if text, err = input.Addresses(text); err != nil {
+	text, err = input.Addresses(text)
+	if err != nil {
 		return address, err
 	}
 	address = remote.Address{Hosts: cli.List(text), User: a.options.User, Password: a.options.Password, DB: remote.AllDatabases}
@@ -142,7 +144,8 @@ func (a *app) compareServers(ctx context.Context, args []string, o compare.Optio
 			return cli.Usage("compare: A and B name different databases")
 		}
 		address.DB = db
-		if servers[i], err = remote.Open(ctx, address, a.timeout); err != nil {
+		servers[i], err = remote.Open(ctx, address, a.timeout)
+		if err != nil {
 			return err
 		}
 		defer servers[i].Close()

@@ -29,12 +29,14 @@ func (a *app) withClient(ctx context.Context, f func(context.Context) error) (er
 	ctx, cancel := a.limited(ctx)
 	defer cancel()
 	if a.tls || a.tlsFiles != (certs.Files{}) {
-		if a.options.TLS, err = a.tlsFiles.Load(); err != nil {
+		a.options.TLS, err = a.tlsFiles.Load()
+		if err != nil {
 			return cli.UsageError{Err: err}
 		}
 	}
 	a.options.FailFast = !a.retryConnect
-	if a.client, err = a.options.Open(ctx, a.addrs()...); err != nil {
+	a.client, err = a.options.Open(ctx, a.addrs()...)
+	if err != nil {
 		if errors.Is(err, client.ErrLogin) {
 			return fmt.Errorf("%w (check --tls, --user, and --password-file or DISKV_PASSWORD)", err)
 		}
@@ -55,10 +57,12 @@ func (a *app) connected(f func(ctx context.Context, args []string) error) func(*
 // members of any group.
 func (a *app) withMasters(ctx context.Context, f func(context.Context) error) error {
 	return a.withClient(ctx, func(ctx context.Context) (err error) {
-		if a.masterAddrs, err = findMasters(a.probe(ctx, a.addrs())); err != nil {
+		a.masterAddrs, err = findMasters(a.probe(ctx, a.addrs()))
+		if err != nil {
 			return err
 		}
-		if a.masters, err = a.client.OpenShardmaster(ctx, a.masterAddrs...); err != nil {
+		a.masters, err = a.client.OpenShardmaster(ctx, a.masterAddrs...)
+		if err != nil {
 			return fmt.Errorf("shardmasters: %w", err)
 		}
 		defer a.masters.Close()

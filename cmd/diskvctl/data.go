@@ -125,7 +125,8 @@ func (a *app) scan() *cobra.Command {
 					if err == nil {
 						err = a.Line(key, "%s", a.Text(key))
 					}
-					if n++; err != nil || n == limit {
+					n++
+					if err != nil || n == limit {
 						return err
 					}
 				}

@@ -40,7 +40,8 @@ If the group comes back, it serves nothing. To remove a running group, use leave
 }
 
 func (f *forfeit) run(cmd *cobra.Command, args []string) (err error) {
-	if f.id, err = parseGroup(args[0]); err != nil {
+	f.id, err = parseGroup(args[0])
+	if err != nil {
 		return err
 	}
 	return f.withMasters(cmd.Context(), func(request context.Context) error {

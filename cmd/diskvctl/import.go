@@ -85,7 +85,8 @@ func (r *importRun) run(ctx context.Context, name string) error {
 	})
 	if !connected && r.Check && !errors.As(err, new(cli.UsageError)) && ctx.Err() == nil {
 		r.Warnf("the check cannot know the limits and the keys of the target: %v", err)
-		if err = r.copy(ctx, source, nil); err == nil {
+		err = r.copy(ctx, source, nil)
+		if err == nil {
 			err = r.print()
 		}
 	}
@@ -104,11 +105,13 @@ func (r *importRun) openSource(ctx context.Context, name string) (source importe
 	if !remote.IsURL(input.Clean(name)) {
 		path := name
 		if !input.InUse(name) {
-			if path, err = input.Path(name); err != nil {
+			path, err = input.Path(name)
+			if err != nil {
 				return nil, nil, cli.Usage("SOURCE: %w", err)
 			}
 		}
-		if source, err = importer.FromPath(path, r.draw); errors.Is(err, fs.ErrNotExist) && strings.Contains(path, ":") {
+		source, err = importer.FromPath(path, r.draw)
+		if errors.Is(err, fs.ErrNotExist) && strings.Contains(path, ":") {
 			err = errors.New("SOURCE is no file: for a server, write redis://HOST:PORT") // the text may have a password
 		}
 		return source, func() {}, err
@@ -160,7 +163,9 @@ func (r *importRun) intoCluster(ctx context.Context, source importer.Source) err
 }
 
 func (r *importRun) copy(ctx context.Context, source importer.Source, target *importer.Target) (err error) {
-	r.Found, r.out.Check, r.out.Findings = r.found, r.Check, []keyFinding{}
+	r.Found = r.found
+	r.out.Check = r.Check
+	r.out.Findings = []keyFinding{}
 	r.out.Report, err = importer.Run(ctx, source, target, r.Options)
 	r.removeBar()
 	if err != nil && !r.Check && r.out.Imported > 0 {
@@ -178,7 +183,8 @@ func (r *importRun) found(f importer.Finding) {
 	}
 	if f.Conflict {
 		finding.Kind = "conflict"
-		if r.conflicts++; r.conflicts > r.listed {
+		r.conflicts++
+		if r.conflicts > r.listed {
 			return
 		}
 	}

@@ -56,7 +56,8 @@ func (g *chosenGroup) open(ctx context.Context, f func(context.Context) error) e
 	}
 	number, _ := parseGroup(g.choice) // 0 for the shardmasters
 	return g.withClient(ctx, func(request context.Context) (err error) {
-		if g.members, err = g.find(request, number); err != nil {
+		g.members, err = g.find(request, number)
+		if err != nil {
 			return err
 		}
 		if err := g.refresh(ctx); err != nil {
@@ -224,7 +225,8 @@ func (g *chosenGroup) await(ctx context.Context, limit time.Duration, prefix str
 	return g.poll(ctx, prefix, func() string {
 		var err error
 		for begun := time.Now(); ; { // each change of the voters has a short election
-			if err = g.refresh(ctx); err == nil && g.list.Leader != nil {
+			err = g.refresh(ctx)
+			if err == nil && g.list.Leader != nil {
 				return pending()
 			}
 			if ctx.Err() != nil || time.Since(begun) > time.Second {

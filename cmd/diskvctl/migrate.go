@@ -112,7 +112,10 @@ func (a *app) withMove(o *migrate.Options, step migrate.Command) func(*cobra.Com
 			o.Source = &source
 		}
 		return a.withClient(cmd.Context(), func(context.Context) error {
-			o.Timeout, o.Say, o.Warn, o.Progress = a.timeout, a.sayStep, a.Warnf, a.Progress
+			o.Timeout = a.timeout
+			o.Say = a.sayStep
+			o.Warn = a.Warnf
+			o.Progress = a.Progress
 			o.Login = upstream.Login{User: a.options.User, Password: a.options.Password, TLS: a.options.TLS != nil}
 			status, err := migrate.Run(cmd.Context(), a.client, *o, step)
 			if err != nil {

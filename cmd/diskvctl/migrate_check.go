@@ -66,10 +66,12 @@ func (a *app) checkMove(ctx context.Context, site migrate.Site, skipData bool) (
 	if s := site.Sentinels; s.Master != "" {
 		m.Sentinels = &preflight.Sentinels{Master: s.Master, User: s.Login.User, Password: s.Login.Password}
 	}
-	if m.Source, err = site.Login.Address(site.Primary); err != nil {
+	m.Source, err = site.Login.Address(site.Primary)
+	if err != nil {
 		return nil, err
 	}
-	if m.Target, err = a.remoteAddress(a.addr); err != nil {
+	m.Target, err = a.remoteAddress(a.addr)
+	if err != nil {
 		return nil, err
 	}
 	limited, cancel := a.limited(ctx)
@@ -83,7 +85,9 @@ func (a *app) checkMove(ctx context.Context, site migrate.Site, skipData bool) (
 	}
 	draw, remove := a.CountProgress("key")
 	defer remove()
-	m.Client, m.Timeout, m.Progress = a.client, a.timeout, draw
+	m.Client = a.client
+	m.Timeout = a.timeout
+	m.Progress = draw
 	return preflight.Check(ctx, m)
 }
 

@@ -21,7 +21,8 @@ import (
 // readPassword lets the client try both readings of the password, because a group that
 // release 0.1 formed has the literal one.
 func (a *app) readPassword() (err error) {
-	if a.password, err = cli.Password(a.passwordFile, a.env); err != nil {
+	a.password, err = cli.Password(a.passwordFile, a.env)
+	if err != nil {
 		return err
 	}
 	if a.password.Err != nil {
@@ -71,7 +72,8 @@ Restart a single node with --cluster-secret-file first.`,
 func (a *app) sendAsMember(ctx context.Context, addr string, secret input.Secret, line string) (err error) {
 	var credentials transport.Credentials
 	if a.tls || a.tlsFiles != (certs.Files{}) {
-		if credentials.Certificates, err = a.tlsFiles.Follow(slog.New(slog.DiscardHandler)); err != nil {
+		credentials.Certificates, err = a.tlsFiles.Follow(slog.New(slog.DiscardHandler))
+		if err != nil {
 			return cli.UsageError{Err: err}
 		}
 	}

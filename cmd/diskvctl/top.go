@@ -85,7 +85,8 @@ func (t *topRun) watch(ctx context.Context, s *screen, f *topFrame) error {
 		if err != nil || !t.pause(ctx) {
 			return err
 		}
-		if f, err = t.next(ctx); err != nil {
+		f, err = t.next(ctx)
+		if err != nil {
 			f = &topFrame{Time: time.Now(), Next: "no answer, trying again: " + err.Error()}
 		}
 	}

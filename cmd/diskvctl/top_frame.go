@@ -155,7 +155,8 @@ func (f *topFrame) lines(height int) []string {
 	out := []string{f.Time.Format(time.TimeOnly) + "  next: " + strings.ReplaceAll(f.Next, "\n", "; ")}
 	const headLines = 2
 	table := func(rows [][]string, most int, head ...string) {
-		if most = min(most, len(rows)); most > 0 {
+		most = min(most, len(rows))
+		if most > 0 {
 			var text strings.Builder
 			_ = cli.Table(&text, head, rows[:most]) // a Builder never fails
 			out = append(out, strings.Split("\n"+strings.TrimSuffix(text.String(), "\n"), "\n")...)
@@ -192,7 +193,8 @@ func (m *topMember) row() []string {
 func (c *slowCommand) row(now time.Time) []string {
 	const most = 80
 	text := strconv.QuoteToASCII(strings.Join(c.Args, " ")) // a value must not control the terminal
-	if text = text[1 : len(text)-1]; len(text) > most {
+	text = text[1 : len(text)-1]
+	if len(text) > most {
 		text = text[:most] + "..."
 	}
 	return []string{max(now.Sub(c.Time), 0).Truncate(time.Second).String(), c.Address, latency(c.Seconds), c.Stage, text}

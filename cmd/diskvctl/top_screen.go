@@ -37,7 +37,8 @@ func openScreen(in io.Reader, out io.Writer, quit func()) *screen {
 		return nil
 	}
 	var err error
-	if s.before, err = term.MakeRaw(int(s.in.Fd())); err != nil {
+	s.before, err = term.MakeRaw(int(s.in.Fd()))
+	if err != nil {
 		return nil
 	}
 	go func() {
@@ -63,7 +64,8 @@ func (s *screen) draw(content func(height int) []string) error {
 	width, height = cmp.Or(width, 80), cmp.Or(height, 24)
 	lines, rows := content(height-1), make([]string, height)
 	for i, line := range lines[:min(len(lines), height-1)] {
-		if rows[i] = clip(cli.Escape(line), width); i > 0 && lines[i-1] == "" {
+		rows[i] = clip(cli.Escape(line), width)
+		if i > 0 && lines[i-1] == "" {
 			rows[i] = inverse + rows[i] + plainText
 		}
 	}

@@ -49,7 +49,8 @@ cluster, give the address of a shardmaster: the groups follow.`,
 func (a *app) withGroup(f func(ctx context.Context, best member, members []member) error) func(*cobra.Command, []string) error {
 	return a.connected(func(ctx context.Context, _ []string) (err error) {
 		for _, best := range a.probe(ctx, a.addrs()) {
-			if err = best.err; err != nil {
+			err = best.err
+			if err != nil {
 				continue
 			}
 			members := a.probeGroup(ctx, best)

@@ -24,7 +24,8 @@ func (o *serveOptions) runCheck(cmd *cobra.Command) error {
 	problems.Add(o.readConfig(cmd.Flags()))
 	opts, err := o.completeOptions(cmd)
 	for ; err != nil; opts, err = o.completeOptions(cmd) {
-		if problems.Add(o.locate(err)); !o.resetFlag(cmd.Flags(), err) {
+		problems.Add(o.locate(err))
+		if !o.resetFlag(cmd.Flags(), err) {
 			break
 		}
 	}

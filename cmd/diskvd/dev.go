@@ -52,7 +52,8 @@ func devCommand(w *warnings) *cobra.Command {
 func (o *devOptions) run(cmd *cobra.Command, _ []string) error {
 	ctx, stdout := cmd.Context(), cmd.OutOrStdout()
 	opts, err := o.options(cmd)
-	if err = cmp.Or(o.check(), err); err != nil {
+	err = cmp.Or(o.check(), err)
+	if err != nil {
 		return cli.UsageError{Err: err}
 	}
 	o.warnings.flush(opts.Logger)

@@ -23,7 +23,8 @@ func (o *devOptions) joinGroups(ctx context.Context, members []devMember, stdout
 	num := uint64(0)
 	for g := range o.groups {
 		id := shard.GroupID(g + 1)
-		if num, err = sm.Join(ctx, id, members[g*o.replicas].opts.Peers); err != nil {
+		num, err = sm.Join(ctx, id, members[g*o.replicas].opts.Peers)
+		if err != nil {
 			return fmt.Errorf("group %d cannot join: %w", id, err)
 		}
 	}

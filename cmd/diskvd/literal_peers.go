@@ -118,7 +118,8 @@ func newInquiry(all settings, o server.Options) *inquiry {
 	}
 	if o.TLS.Cert != "" && len(q.owing) > 0 {
 		var err error
-		if q.credentials.Certificates, err = o.TLS.Follow(slog.New(slog.DiscardHandler)); err != nil {
+		q.credentials.Certificates, err = o.TLS.Follow(slog.New(slog.DiscardHandler))
+		if err != nil {
 			clear(q.owing) // server.Open reports the error
 		}
 	}

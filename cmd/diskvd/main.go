@@ -155,7 +155,8 @@ func (o *serveOptions) runInPlace(cmd *cobra.Command) error {
 	}
 	q := newInquiry(shared, opts)
 	q.round(cmd.Context())
-	if err = shared.apply(&opts); err == nil {
+	err = shared.apply(&opts)
+	if err == nil {
 		err = checkOptions(opts)
 	}
 	if err != nil {
@@ -222,7 +223,8 @@ func (o *serveOptions) serve(ctx context.Context, opts server.Options, q *inquir
 	running, stop := context.WithCancelCause(ctx)
 	var asking sync.WaitGroup
 	asking.Go(func() {
-		if again = q.awaitChange(running); again {
+		again = q.awaitChange(running)
+		if again {
 			stop(errors.New("another member takes a setting literally"))
 		}
 	})

@@ -49,7 +49,8 @@ func (o *serveOptions) readPlace(out *server.Options, flags *pflag.FlagSet) erro
 		return o.readMembers(out, flags.Changed("index"))
 	}
 	var err error
-	if out.Shardmasters, err = joinLists("--shardmasters", o.shardmasters, true); err != nil {
+	out.Shardmasters, err = joinLists("--shardmasters", o.shardmasters, true)
+	if err != nil {
 		return err
 	}
 	if !flags.Changed("group") {

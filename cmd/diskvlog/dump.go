@@ -97,7 +97,8 @@ func (a *app) dumpPath(ctx context.Context, path string, d *dumpFlags, keyed boo
 func (d *dumpFlags) filter(keyed bool) (inspect.Filter, error) {
 	f := inspect.Filter{Kinds: d.kinds, ValueBytes: d.bytes}
 	var err error
-	if f.FirstSlot, f.LastSlot, err = slotRange(d.slots); err != nil {
+	f.FirstSlot, f.LastSlot, err = slotRange(d.slots)
+	if err != nil {
 		return f, err
 	}
 	for _, k := range d.kinds {
@@ -109,14 +110,16 @@ func (d *dumpFlags) filter(keyed bool) (inspect.Filter, error) {
 		f.Key = []byte(d.key)
 	}
 	if d.session != "" {
-		if f.Session, err = kv.ParseSessionID([]byte(d.session)); err != nil {
+		f.Session, err = kv.ParseSessionID([]byte(d.session))
+		if err != nil {
 			return f, cli.Usage("--session: %w", err)
 		}
 	}
 	if !slices.Contains([]string{"auto", "always", "never"}, d.colour) {
 		return f, cli.Usage("--colour %q: must be auto, always or never", d.colour)
 	}
-	if f.Since, err = cli.Time("since", d.since); err != nil {
+	f.Since, err = cli.Time("since", d.since)
+	if err != nil {
 		return f, err
 	}
 	f.Until, err = cli.Time("until", d.until)

@@ -128,7 +128,8 @@ func (a *app) repairDirectory(dir string, accept, rebuild, dry bool) (*repaired,
 	if dry {
 		out.Action += " so far: " + end + " would be truncated"
 		out.Next = "run the command again without --dry-run"
-		if out.exit = inspect.Torn; r.Found == datadir.FoundSuspect {
+		out.exit = inspect.Torn
+		if r.Found == datadir.FoundSuspect {
 			out.exit = inspect.Suspect
 		}
 		return out, nil

@@ -166,7 +166,8 @@ func (a *app) writeCommands(state *inspect.Replayed, r *replayFlags) (*inspect.W
 	write := func(to io.Writer) error {
 		out := bufio.NewWriterSize(to, 1<<16)
 		var err error
-		if w, err = state.WriteCommands(out, s); err != nil {
+		w, err = state.WriteCommands(out, s)
+		if err != nil {
 			return err
 		}
 		if w.Keys+len(w.Inconsistent) == 0 && len(r.keys)+len(r.prefixes) > 0 {

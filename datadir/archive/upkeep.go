@@ -15,7 +15,7 @@ import (
 const (
 	logPerSnapshot = 4 // its size, relative to the snapshot
 	minLogBytes    = 256 << 20
-	maxLogSegments = 10_000 // 5.6 hours of flushes; docs/production.md#sizing counts on that
+	maxLogSegments = 10_000 // 5.6 hours of flushes; docs/sizing.md counts on that
 	maxLogAge      = 24 * time.Hour
 )
 

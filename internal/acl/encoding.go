@@ -90,7 +90,8 @@ func (u *User) decodeRules(in *wire.Reader) bool {
 	u.selectors = make([]selector, 1)
 	rules := make([]string, n)
 	for i := range rules {
-		switch rules[i] = string(in.Bytes(maxUserBytes)); {
+		rules[i] = string(in.Bytes(maxUserBytes))
+		switch {
 		case rules[i] == nextSelector:
 			selectors = append(selectors, selector{})
 		case selectors == nil:

@@ -40,7 +40,8 @@ func (all *Users) Adopt(deleted []string, changed []*User) *Users {
 	}
 	for _, theirs := range changed {
 		u, own := theirs.clone(), next.Named(theirs.Name)
-		if u.Born = all.Version; own != nil {
+		u.Born = all.Version
+		if own != nil {
 			u.Born = own.Born
 		}
 		switch {

@@ -92,7 +92,8 @@ func (all *Users) set(name string, words []string, g grammar) (_ *Users, refusal
 		return nil, refusal
 	}
 	next := all.next()
-	if refusal = next.put(u); refusal != "" {
+	refusal = next.put(u)
+	if refusal != "" {
 		return nil, refusal
 	}
 	return next, ""
@@ -100,7 +101,8 @@ func (all *Users) set(name string, words []string, g grammar) (_ *Users, refusal
 
 // edited returns a new user, or a changed copy of one.
 func (all *Users) edited(name string, words []string, g grammar) (_ *User, refusal string) {
-	if refusal = checkName(name); refusal != "" {
+	refusal = checkName(name)
+	if refusal != "" {
 		return nil, refusal
 	}
 	rules, refusal := joinSelectors(words)
@@ -134,7 +136,8 @@ func checkName(name string) (refusal string) {
 func joinSelectors(words []string) (rules []string, refusal string) {
 	count, size := 0, 0
 	for _, word := range words {
-		if size += len(word); size <= maxUserBytes {
+		size += len(word)
+		if size <= maxUserBytes {
 			count += max(len(strings.Fields(word)), 1)
 		}
 	}
@@ -156,7 +159,8 @@ func joinSelectors(words []string) (rules []string, refusal string) {
 
 // put adds or replaces a user in a set that nobody else has yet.
 func (all *Users) put(u *User) (refusal string) {
-	if u.bytes = len(u.append(nil)); u.bytes > maxUserBytes || len(u.rules()) > maxRules {
+	u.bytes = len(u.append(nil))
+	if u.bytes > maxUserBytes || len(u.rules()) > maxRules {
 		return errLargeUser
 	}
 	all.remove(u.Name)

@@ -51,7 +51,8 @@ func (f Files) parse(c contents) (*tls.Config, error) {
 	}
 	if f.CA != "" {
 		config.RootCAs = x509.NewCertPool()
-		if config.ClientCAs = config.RootCAs; !config.RootCAs.AppendCertsFromPEM(input.PEM([]byte(c.ca))) {
+		config.ClientCAs = config.RootCAs
+		if !config.RootCAs.AppendCertsFromPEM(input.PEM([]byte(c.ca))) {
 			return nil, cmp.Or(fault("--tls-ca-file", f.CA, c.ca), errors.New("--tls-ca-file "+f.CA+": no certificate in PEM format"))
 		}
 	}

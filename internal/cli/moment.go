@@ -32,7 +32,8 @@ func Moment(flag, s string) (slot uint64, at time.Time, err error) {
 		}
 		return slot, at, err
 	}
-	if at, err = Time(flag, s); errors.Is(err, input.ErrNoTime) || err == nil && at.IsZero() {
+	at, err = Time(flag, s)
+	if errors.Is(err, input.ErrNoTime) || err == nil && at.IsZero() {
 		err = Usage("--%s %q: must be a slot, a time such as 2006-01-02T15:04:05Z, a duration such as 10m, or end", flag, s)
 	}
 	return 0, at, err

@@ -88,7 +88,8 @@ func (v value) Set(typed string) error {
 	if err != nil {
 		return err
 	}
-	if err = v.Value.Set(text); errors.As(err, new(*strconv.NumError)) {
+	err = v.Value.Set(text)
+	if errors.As(err, new(*strconv.NumError)) {
 		return errors.New("is out of range")
 	}
 	return err
@@ -135,7 +136,8 @@ func (p *Program) readArguments(cmd *cobra.Command, args []string) error {
 		kind, _, _ := strings.Cut(strings.ToLower(name), "|")
 		if read := readings[kind]; read != nil {
 			var err error
-			if args[i], err = read(p, name, typed); err != nil {
+			args[i], err = read(p, name, typed)
+			if err != nil {
 				return Usage("%s %q: %w", name, typed, err)
 			}
 		}

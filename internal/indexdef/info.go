@@ -101,7 +101,8 @@ func (i *Info) readKeys(d table, language string) {
 	i.addOption("SCORE", number(d.take("default_score")), "1")
 	for _, subject := range []string{"language", "score", "payload"} {
 		option, field, usual := strings.ToUpper(subject)+"_FIELD", d.take(subject+"_field"), "__"+subject
-		if i.addOption(option, field, usual); field == usual && kind == "HASH" {
+		i.addOption(option, field, usual)
+		if field == usual && kind == "HASH" {
 			i.addDetail(option, field)
 		}
 	}
@@ -142,7 +143,8 @@ func (i *Info) readOptions(top table) {
 		for at := range words {
 			words[at] = strings.ToLower(words[at])
 		}
-		if slices.Sort(words); own && strings.Join(words, " ") != usualStopWords {
+		slices.Sort(words)
+		if own && strings.Join(words, " ") != usualStopWords {
 			i.add(counted("STOPWORDS", slices.Compact(words))...)
 		}
 	}
@@ -167,7 +169,8 @@ func (t table) flatten(rest []resp.Value) {
 	known := func(name string) bool { return isFlag(name) || slices.Contains(fieldEntries, name) }
 	for len(rest) > 0 {
 		name, value := strings.ToLower(text(rest[0])), resp.Value{Str: []byte("1")}
-		if rest = rest[1:]; len(rest) > 0 {
+		rest = rest[1:]
+		if len(rest) > 0 {
 			next := strings.ToLower(text(rest[0]))
 			if next == "0" || next == "1" || !isFlag(name) && (known(name) || !known(next)) {
 				value, rest = rest[0], rest[1:]
@@ -189,10 +192,12 @@ func (i *Info) readField(attribute resp.Value) {
 	f.flatten(attribute.Elems)
 	path, kind := f.take("identifier"), strings.ToUpper(f.take("type"))
 	name := cmp.Or(f.take("attribute"), path)
-	if i.add(path); name != path {
+	i.add(path)
+	if name != path {
 		i.add("AS", name)
 	}
-	if i.add(kind); kind == "VECTOR" {
+	i.add(kind)
+	if kind == "VECTOR" {
 		i.readVector(name, f)
 	}
 	i.addOption("WEIGHT", number(f.take("weight")), "1")

@@ -75,7 +75,8 @@ func (q *Queue) Add(m *Message) bool {
 	if m.queues.Add(1) == 1 {
 		all.total.Add(m.Size())
 	}
-	if all.total.Add(entryBytes); all.Tight() {
+	all.total.Add(entryBytes)
+	if all.Tight() {
 		select {
 		case all.tight <- struct{}{}:
 		default:
@@ -158,13 +159,6 @@ func (q *Queue) Close() bool {
 	q.mu.Unlock()
 	q.Discard()
 	return open
-}
-
-// IsClosed reports whether the queue takes no more messages.
-func (q *Queue) IsClosed() bool {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	return q.closed
 }
 
 // Sort puts the messages into the order of their causes. None passes a message without a moment.

@@ -205,7 +205,10 @@ func (c *CommandReader) refuse(err error) {
 	}
 	c.skipping = true
 	c.skip = c.bulk + 2
-	c.args, c.arena, c.large, c.spilled = c.args[:0], nil, nil, 0
+	c.args = c.args[:0]
+	c.arena = nil
+	c.large = nil
+	c.spilled = 0
 	c.consume()
 }
 
@@ -221,9 +224,14 @@ func (c *CommandReader) consume() {
 // reset prepares the reader for the next command.
 func (c *CommandReader) reset() {
 	c.consume()
-	c.want, c.bulk, c.size, c.spilled = -1, -1, 0, 0
+	c.want = -1
+	c.bulk = -1
+	c.size = 0
+	c.spilled = 0
 	c.skipping, c.done = false, false
-	c.arena, c.large, c.inline = nil, nil, nil
+	c.arena = nil
+	c.large = nil
+	c.inline = nil
 	if cap(c.args) > 1024 {
 		c.args = nil
 	}
@@ -504,7 +512,8 @@ func (c *CommandReader) fillLarge(src io.Reader) error {
 	}
 	if missing := c.bulk - int64(len(c.growing)); missing > 0 {
 		var err error
-		if c.growing, err = readMore(src, c.growing, c.bulk); err != nil {
+		c.growing, err = readMore(src, c.growing, c.bulk)
+		if err != nil {
 			return err
 		}
 	}

@@ -26,7 +26,8 @@ func AppendRESP2(dst, resp3 []byte) []byte {
 	start := len(dst)
 	d := downgrade{in: resp3}
 	for d.off < len(resp3) {
-		if dst = d.frame(dst); d.bad {
+		dst = d.frame(dst)
+		if d.bad {
 			return AppendError(dst[:start], "ERR internal error: malformed reply")
 		}
 	}

@@ -54,7 +54,10 @@ func (c *CommandReader) scanOrdinary() bool {
 	if size > c.opt.MaxCommand {
 		return false
 	}
-	c.args, c.size, c.pos, c.want = args, size, at, 0
+	c.args = args
+	c.size = size
+	c.pos = at
+	c.want = 0
 	return true
 }
 

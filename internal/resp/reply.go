@@ -114,7 +114,8 @@ func (r *ReplyReader) value(depth int) (Value, error) {
 }
 
 func (r *ReplyReader) frame(depth int) (Value, error) {
-	if r.elems--; r.elems < 0 {
+	r.elems--
+	if r.elems < 0 {
 		return Value{}, &ProtocolError{fmt.Sprintf("more than %d values in a reply", r.opt.MaxElems)}
 	}
 	line, err := r.line()
@@ -167,7 +168,8 @@ func scalar(v Value, text []byte) (Value, error) {
 
 // account adds n bytes of strings and checks the limit.
 func (r *ReplyReader) account(n int64) error {
-	if r.size += n; r.size > r.opt.MaxReply {
+	r.size += n
+	if r.size > r.opt.MaxReply {
 		return &LimitError{"reply", r.size, r.opt.MaxReply}
 	}
 	return nil
@@ -187,7 +189,8 @@ func (r *ReplyReader) bulk(v Value, text []byte) (Value, error) {
 	b := make([]byte, 0, firstSize(n))
 	for int64(len(b)) < n {
 		var err error
-		if b, err = readMore(r.in, b, n); err != nil {
+		b, err = readMore(r.in, b, n)
+		if err != nil {
 			return v, err
 		}
 	}

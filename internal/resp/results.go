@@ -15,7 +15,8 @@ func (d *downgrade) condensed(dst []byte, shape Shape) []byte {
 		line, _, _ := bytes.Cut(d.in[start:d.off], []byte("\r\n"))
 		n, _ := ParseInt(line[1:])
 		done := false
-		if dst, done = c.condense(dst, kind, n, line); !done {
+		dst, done = c.condense(dst, kind, n, line)
+		if !done {
 			dst = append(dst, d.in[start:d.off]...)
 		}
 	}
@@ -34,7 +35,8 @@ type results struct {
 // frame has the results of [Converter.condense].
 func (r *results) frame(dst []byte, kind Kind, n int64, line []byte) (out []byte, done bool) {
 	name := r.name
-	switch r.name = ""; {
+	r.name = ""
+	switch {
 	case r.passing > 0:
 		r.passing += framesIn(kind, n) - 1
 		return dst, false
@@ -84,7 +86,10 @@ func (f *inlineFlags) frame(dst []byte, kind Kind, n int64, line []byte) (out []
 	}
 	switch {
 	case f.opening:
-		f.opening, f.reading, f.before, f.held = false, n, 2*(f.held-1), 0
+		f.opening = false
+		f.reading = n
+		f.before = 2 * (f.held - 1)
+		f.held = 0
 		return appendHead(dst, KindArray, f.before+n), true
 	case f.reading > 0:
 		f.reading, f.flags = f.reading-1, append(append(f.flags, line...), "\r\n"...)

@@ -72,7 +72,8 @@ func (d *downgrade) head() (kind Kind, children int64) {
 		return 0, 0
 	}
 	n, _ := ParseInt(line[1:])
-	switch kind = Kind(line[0]); {
+	kind = Kind(line[0])
+	switch {
 	case n < 0:
 	case kind == KindBulk || kind == KindVerbatim || kind == KindBulkError:
 		d.payload(n)
@@ -92,7 +93,8 @@ func (d *downgrade) copyFrames(dst []byte, n int64, shape Shape) []byte {
 	for ; n > 0 && !d.bad; n-- {
 		start := d.off
 		kind, children := d.head()
-		if n += children; kind == KindNull && (shape&NullArrays != 0 || shape&LastNullArray != 0 && n == 1) {
+		n += children
+		if kind == KindNull && (shape&NullArrays != 0 || shape&LastNullArray != 0 && n == 1) {
 			dst = AppendNullArray(dst)
 		} else {
 			dst = append(dst, d.in[start:d.off]...)

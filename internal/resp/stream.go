@@ -59,7 +59,8 @@ func (c *Converter) frame(dst []byte, d *downgrade) []byte {
 	c.unread = max(c.unread-1, 0) + framesIn(kind, n)
 	if c.Shape&Condensed != 0 {
 		done := false
-		if dst, done = c.condense(dst, kind, n, line); done {
+		dst, done = c.condense(dst, kind, n, line)
+		if done {
 			return dst
 		}
 	}
@@ -113,7 +114,9 @@ func (c *Converter) regroup(dst []byte, kind Kind, n int64) (out []byte, done bo
 		c.pending = 1
 	case c.held > 0 && kind == KindArray:
 		dst = appendHead(dst, KindArray, 2*c.held)
-		c.held, c.pairs, c.pending = 0, FlatPairs, 2
+		c.held = 0
+		c.pairs = FlatPairs
+		c.pending = 2
 		return dst, true
 	case c.held > 0:
 		dst = appendHead(dst, KindArray, c.held)

@@ -137,7 +137,9 @@ func (e *Editor) take(s *Seq, anew bool) (logged bool) {
 		e.id = new(byte)
 	}
 	if !e.Owns(s) || s.taken != turn && anew {
-		s.root.children, s.taken, s.taker = disowned(s.root.children), turn, e.id
+		s.root.children = disowned(s.root.children)
+		s.taken = turn
+		s.taker = e.id
 	}
 	return s.taken != turn
 }

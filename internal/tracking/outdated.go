@@ -69,7 +69,8 @@ func (t *Table) updateContact(cutOff bool, now, interval time.Duration) {
 		t.dropAt = 0
 		return
 	}
-	if t.outdateAll(); len(t.outdated) > 0 {
+	t.outdateAll()
+	if len(t.outdated) > 0 {
 		t.nameOutdated()
 	}
 	if now < t.dropAt {
@@ -98,7 +99,10 @@ func (t *Table) ChangedAll() {
 // Flushed implements kv.CacheObserver.
 func (t *Table) Flushed() {
 	clear(t.keys)
-	t.bytes, t.items, t.outdated, t.flushed = 0, 0, nil, true
+	t.bytes = 0
+	t.items = 0
+	t.outdated = nil
+	t.flushed = true
 }
 
 // Swapped implements kv.CacheObserver. A client with prefixes takes it as a flush.
@@ -112,7 +116,8 @@ func (t *Table) ShardLeft(id shard.ID, keys iter.Seq[[]byte]) {
 	if t.left == nil {
 		t.left = make(map[shard.ID]struct{})
 	}
-	if t.left[id] = (struct{}{}); t.prefixes.entries > 0 {
+	t.left[id] = (struct{}{})
+	if t.prefixes.entries > 0 {
 		for key := range keys {
 			t.prefixes.record(key, nil)
 		}

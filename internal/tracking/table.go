@@ -91,7 +91,9 @@ func (t *Table) Add(store Store, tr *Tracker, o Options) (refusal string) {
 	for _, name := range o.Prefixes {
 		t.prefixes.add(tr, name)
 	}
-	tr.target, tr.targetID, tr.noLoop = o.Target, o.TargetID, o.NoLoop
+	tr.target = o.Target
+	tr.targetID = o.TargetID
+	tr.noLoop = o.NoLoop
 	tr.broken.Store(false)
 	t.clients[tr] = struct{}{}
 	t.observe(store)
@@ -242,7 +244,9 @@ func (t *Table) forget(key string, trackers []*Tracker) {
 
 // Executing implements replica.CommandTracer.
 func (t *Table) Executing(token any) (wanted bool) {
-	t.origin, t.tracked, t.read = nil, false, false
+	t.origin = nil
+	t.tracked = false
+	t.read = false
 	if req, ok := token.(Request); ok {
 		var keys [][]byte
 		t.origin, keys, t.tracked = req.Executing()

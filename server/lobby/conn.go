@@ -56,7 +56,8 @@ func (c *Conn) Read(b []byte) (int, error) {
 		defer func() { <-c.host.beginning }()
 		cost += speakingCost
 	}
-	if c.Charge(cost); !c.awaitTurn() {
+	c.Charge(cost)
+	if !c.awaitTurn() {
 		return 0, net.ErrClosed
 	}
 	return n, err

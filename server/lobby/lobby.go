@@ -67,7 +67,8 @@ func (l *Lobby) Enter(socket net.Conn) *Conn {
 	addr := remote.AddrPort().Addr() // zero for all unix sockets
 	c := &Conn{Conn: socket, lobby: l, closed: make(chan struct{})}
 	l.mu.Lock()
-	if c.host = l.hosts[addr]; c.host != nil {
+	c.host = l.hosts[addr]
+	if c.host != nil {
 		l.ranking.Delete(c.host)
 	} else {
 		c.host = &host{addr: addr, asking: make(chan struct{}, 1), beginning: make(chan struct{}, 1)}
@@ -88,12 +89,15 @@ func (l *Lobby) remove(c *Conn) {
 		return
 	}
 	l.ranking.Delete(c.host)
-	if c.host.conns.Remove(c.place); c.host.conns.Len() > 0 {
+	c.host.conns.Remove(c.place)
+	if c.host.conns.Len() > 0 {
 		l.ranking.ReplaceOrInsert(c.host)
 	} else {
 		delete(l.hosts, c.host.addr)
 	}
-	c.place, l.count, l.cost = nil, l.count-1, l.cost-c.cost
+	c.place = nil
+	l.count = l.count - 1
+	l.cost = l.cost - c.cost
 }
 
 // Displace closes and returns one connection if there are more than keep. It chooses the oldest

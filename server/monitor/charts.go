@@ -57,7 +57,8 @@ func (c *cluster) chart(p period, now time.Time, byAddress map[string][]point, e
 	all := newChart(p, now)
 	for _, g := range c.Groups {
 		for _, m := range g.Members {
-			if all.add(byAddress[m.Address]); !g.own {
+			all.add(byAddress[m.Address])
+			if !g.own {
 				continue
 			}
 			one := newChart(p, now)

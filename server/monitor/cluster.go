@@ -120,7 +120,10 @@ func (s *survey) group(listed roster) *group {
 		case !listed.changed && len(r.Members) != len(listed.members):
 			m.Cause = "the process there has other --peers"
 		default:
-			m.report, m.Version, m.Uptime, m.Usage = r, r.Version, r.Uptime, r.Usage
+			m.report = r
+			m.Version = r.Version
+			m.Uptime = r.Uptime
+			m.Usage = r.Usage
 			m.load, m.reportProcess = r.load, r.Process
 			m.FreeBytes, m.LowDisk = r.Disk.FreeBytes, r.facts().LacksSpace()
 		}
@@ -137,17 +140,23 @@ func (s *survey) group(listed roster) *group {
 		}
 	}
 	g.Needed = paxos.Quorum(g.Voters)
-	if g.Serving = g.leader != nil && g.Voting >= g.Needed; g.Serving {
+	g.Serving = g.leader != nil && g.Voting >= g.Needed
+	if g.Serving {
 		g.CanLose = g.Voting - g.Needed
 	}
 	if g.newest != nil {
-		g.Archive, g.Source, g.Migration = g.newest.Archive, g.newest.Source, g.newest.Migration
+		g.Archive = g.newest.Archive
+		g.Source = g.newest.Source
+		g.Migration = g.newest.Migration
 	}
 	for m := range g.answering {
 		g.Replicas = append(g.Replicas, m.report.Replicas...)
 	}
 	if r := g.newest; r != nil && r.Shards != nil {
-		g.Shards, g.Keys, g.UsedBytes, g.LimitBytes = r.Shards.Served, r.Keys, r.Memory.UsedBytes, r.Memory.LimitBytes
+		g.Shards = r.Shards.Served
+		g.Keys = r.Keys
+		g.UsedBytes = r.Memory.UsedBytes
+		g.LimitBytes = r.Memory.LimitBytes
 	}
 	return g
 }
@@ -196,7 +205,8 @@ func (g *group) findLeader() {
 			continue
 		}
 		if named := g.member(*m.report.Leader); named != nil && (named.report == nil || named.report.Role == "leader") {
-			if followers[named]++; followers[named] > followers[g.leader] {
+			followers[named]++
+			if followers[named] > followers[g.leader] {
 				g.leader = named
 			}
 		}

@@ -43,7 +43,8 @@ func (j *journal) observeReplicas(now time.Time, replicas []reportReplica) {
 		if r.Refused {
 			continue
 		}
-		if addresses = append(addresses, r.Address); !slices.Contains(j.replicas, r.Address) {
+		addresses = append(addresses, r.Address)
+		if !slices.Contains(j.replicas, r.Address) {
 			j.note(fmt.Sprint("replica ", r.Address), "The replica at %s has connected.", r.Address)
 		}
 	}

@@ -188,7 +188,8 @@ func (s *survey) groups() (out []roster) {
 		for _, g := range slices.Concat(s.sources(), c.Groups) {
 			// Drained refers to the settled config, which may precede the leave.
 			drained := g.Leaving && g.Drained != nil && *g.Drained && g.Settled != nil && *g.Settled >= c.Number
-			if all[g.Group] = g; (drained || g.Forfeited) && g.Group != s.own.Group {
+			all[g.Group] = g
+			if (drained || g.Forfeited) && g.Group != s.own.Group {
 				delete(all, g.Group)
 			}
 		}

@@ -19,7 +19,8 @@ func (c *cluster) conclude() {
 	}
 	worst := slices.MaxFunc(c.Groups, func(a, b *group) int { return cmp.Or(cmp.Compare(effect(a), effect(b)), cmp.Compare(a.ID, b.ID)) })
 	weakest := slices.MinFunc(c.Groups, func(a, b *group) int { return cmp.Compare(a.CanLose, b.CanLose) })
-	if c.CanLose = weakest.CanLose; c.Condition == health.Unavailable {
+	c.CanLose = weakest.CanLose
+	if c.Condition == health.Unavailable {
 		c.Summary = "No group serves keys."
 		return
 	}

@@ -121,7 +121,8 @@ func (d *Distribution) Quantile(q float64) float64 {
 func (d *Distribution) Cumulative(yield func(bound, count uint64) bool) {
 	below := uint64(0)
 	for i, n := range d.counts {
-		if below += n; n > 0 && !yield(bound(i), below) {
+		below += n
+		if n > 0 && !yield(bound(i), below) {
 			return
 		}
 	}

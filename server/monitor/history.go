@@ -115,7 +115,9 @@ func (r *reading) since(before *reading) sample {
 // take adds a sample.
 func (h *history) take(now time.Time, s *node.Status) {
 	r := h.metrics.read(now)
-	r.hits, r.misses, r.evicted = s.Hits, s.Misses, h.last.evicted
+	r.hits = s.Hits
+	r.misses = s.Misses
+	r.evicted = h.last.evicted
 	if s.Members != nil { // all members evict the same keys, so only the leader counts them
 		r.evicted += max(s.Evicted-h.evicted, 0)
 	}

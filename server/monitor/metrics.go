@@ -133,7 +133,8 @@ func (s *CommandStats) DoneInside(failed bool) {
 	if s == nil {
 		return
 	}
-	if s.inner.Add(1); failed {
+	s.inner.Add(1)
+	if failed {
 		s.innerFailed.Add(1)
 	}
 }
@@ -148,7 +149,8 @@ func (s *CommandStats) TimedInside(took time.Duration, failed bool) {
 		h = new(histogram)
 		s.innerTime.Store(h)
 	}
-	if h.observeTime(took); failed {
+	h.observeTime(took)
+	if failed {
 		s.innerFailed.Add(1)
 	}
 }

@@ -58,7 +58,8 @@ func (m *Monitor) status(w http.ResponseWriter, r *http.Request) {
 	after := int64(0)
 	if text := r.URL.Query().Get("after"); text != "" {
 		var err error
-		if after, err = strconv.ParseInt(text, 10, 64); err != nil {
+		after, err = strconv.ParseInt(text, 10, 64)
+		if err != nil {
 			http.Error(w, "after: must be a Unix time in milliseconds", http.StatusBadRequest)
 			return
 		}

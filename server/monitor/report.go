@@ -195,7 +195,10 @@ func (m *Monitor) report(after int64) (*report, error) {
 		r.Leader, r.LeaderAddress = &leader, m.router.PeerAddr(s.Leader)
 	}
 	r.Outlook = outlookOf(s, r.LeaderAddress)
-	r.Slots.LogStart, r.Slots.Applied, r.Slots.Commit, r.Slots.Last = uint64(s.LogStart), uint64(s.Applied), uint64(s.Commit), uint64(s.Last)
+	r.Slots.LogStart = uint64(s.LogStart)
+	r.Slots.Applied = uint64(s.Applied)
+	r.Slots.Commit = uint64(s.Commit)
+	r.Slots.Last = uint64(s.Last)
 	d := &r.Disk
 	d.LogBytes, d.SinceSnapshot, d.DataBytes = s.LogSize, s.LogBytes, s.Data
 	d.SnapshotBytes, d.SnapshotSlot = s.Snapshot.Size, uint64(s.Snapshot.Slot)
@@ -203,7 +206,9 @@ func (m *Monitor) report(after int64) (*report, error) {
 	d.Dir, d.SlowSyncs, d.SnapshotFailed = m.node.Options().Dir, m.slow.are.Load(), s.SavingFailed
 	d.Damaged = s.Files.Damaged()
 	r.Memory.UsedBytes, r.Memory.LimitBytes, r.Memory.Full = s.Memory, s.MemoryLimit, m.node.FullMemory()
-	r.Receiving.Bytes, r.Receiving.TotalBytes, r.StateDiffers = s.Received, s.Receiving.Size, s.StateDiffers
+	r.Receiving.Bytes = s.Received
+	r.Receiving.TotalBytes = s.Receiving.Size
+	r.StateDiffers = s.StateDiffers
 	r.Memory.MaxBytes, r.Level = m.node.Options().MaxMemoryBytes, s.Levels.Group.String()
 	if s.Levels.Group < release.RoomForData {
 		r.Memory.MaxBytes = max(r.Memory.MaxBytes, m.node.Options().EarlierMaxMemory())

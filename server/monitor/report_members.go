@@ -68,7 +68,9 @@ func (m *Monitor) reportMembers(s *node.Status) (out []reportMember) {
 		}
 		for _, p := range s.Peers {
 			if paxos.ReplicaID(p.Peer) == id {
-				member.Connected, member.QueuedBytes, member.Problem = new(p.Connected), p.QueuedBytes, p.Problem
+				member.Connected = new(p.Connected)
+				member.QueuedBytes = p.QueuedBytes
+				member.Problem = p.Problem
 			}
 		}
 		out = append(out, member)

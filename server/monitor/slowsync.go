@@ -36,7 +36,9 @@ func (w *slowSyncs) look(now time.Time, all Distribution, slow uint64) {
 	}
 	first, over := w.started.IsZero(), now.Sub(w.started)
 	recent, slowNow := all.since(&w.before), slow-w.slowBefore
-	w.started, w.before, w.slowBefore = now, all, slow
+	w.started = now
+	w.before = all
+	w.slowBefore = slow
 	if first {
 		return
 	}

@@ -58,7 +58,9 @@ func (c *cluster) addCopy(g *group) {
 	}
 	t := task{Title: "The group copies the data of " + s.Address, Done: s.CopiedBytes, Total: s.TotalBytes, Unit: "bytes"}
 	if s.TotalBytes == 0 && s.TotalKeys > 0 {
-		t.Done, t.Total, t.Unit = min(int64(s.StagedKeys), s.TotalKeys), s.TotalKeys, "keys"
+		t.Done = min(int64(s.StagedKeys), s.TotalKeys)
+		t.Total = s.TotalKeys
+		t.Unit = "keys"
 	}
 	if s.CopyCause != "" {
 		t.Title += fmt.Sprintf(", attempt %d", s.Copies)

@@ -20,7 +20,8 @@ type recentSyncs struct {
 func (r *recentSyncs) note(all *histogram) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.count++; r.count == syncWindow {
+	r.count++
+	if r.count == syncWindow {
 		r.count, r.older, r.newer = 0, r.newer, all.read()
 	}
 }

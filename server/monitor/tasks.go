@@ -83,7 +83,8 @@ func (c *cluster) addMigration(from, to *group, move reportMove) {
 		t.Blocked = to.Name + " has no memory left"
 	}
 	for _, g := range []*group{to, from} {
-		if g.Condition = max(g.Condition, health.Migrating); !g.Serving && g.Members != nil {
+		g.Condition = max(g.Condition, health.Migrating)
+		if !g.Serving && g.Members != nil {
 			t.Blocked = g.Name + " is unavailable"
 		}
 	}

@@ -79,7 +79,8 @@ func (d *delivery) attemptBlocking(ctx context.Context, addr string, b *Blocking
 	if err == nil {
 		l, err = rt.forwardLinks.liveLink(setup, addr)
 	}
-	if cancel(); err != nil {
+	cancel()
+	if err != nil {
 		d.last = err.Error()
 		return resp.Value{}, false, false
 	}
@@ -114,7 +115,8 @@ func (d *delivery) attemptBlocking(ctx context.Context, addr string, b *Blocking
 
 // block sends DISKV.BLOCK with its command, and reads their replies.
 func (l *link) block(commands []byte, b *Blocking) (reply resp.Value, blocked bool, err error) {
-	if _, err = l.conn.Write(commands); err == nil {
+	_, err = l.conn.Write(commands)
+	if err == nil {
 		reply, err = l.in.ReadReply()
 	}
 	if err == nil {
@@ -166,7 +168,9 @@ func (rt *Router) cancelWhenMoved(ctx context.Context, p kv.Prepared, l *link) (
 // number. The group then repeats the pop's reply, or never executes the pop.
 func (d *delivery) revoke(pop *forwardedCommand) (reply resp.Value, executed bool) {
 	p, _ := kv.Prepare([][]byte{[]byte("EXISTS"), pop.Key})
-	p.Write, p.Command.Session, p.Command.Seq = true, pop.session.id, pop.session.seq
+	p.Write = true
+	p.Command.Session = pop.session.id
+	p.Command.Seq = pop.session.seq
 	p.Command.User, p.Command.Owner = kv.Member, kv.OwnedByMembers
 	d.progress()
 	reply = d.next([]forwardedCommand{{Prepared: &p, unsure: true}})[0]

@@ -148,7 +148,8 @@ func (rt *Router) convertPlain(ctx context.Context, shardmasters, obstacles []st
 	case err != nil:
 		return "ERR " + err.Error()
 	}
-	if refusal = rt.execute(kv.AppendConvert(nil, first, shardmasters)); refusal == "" {
+	refusal = rt.execute(kv.AppendConvert(nil, first, shardmasters))
+	if refusal == "" {
 		rt.node.Logger().Info("the group is now the first one of a sharded cluster", "shardmasters", strings.Join(shardmasters, ","))
 	}
 	return refusal
@@ -293,7 +294,8 @@ func (rt *Router) checkMastersArchive(ctx context.Context, shardmasters []string
 	}
 	for _, address := range shardmasters {
 		v, err := rt.askPatiently(ctx, []string{address}, [][]byte{[]byte("CONFIG"), []byte("GET"), []byte("archive")})
-		if err = cmp.Or(err, v.Err()); err != nil {
+		err = cmp.Or(err, v.Err())
+		if err != nil {
 			return err
 		}
 		if len(v.Elems) != 2 || !mayBeOneArchive(string(v.Elems[1].Str), archive) {
@@ -333,7 +335,8 @@ func mayBeOneArchive(a, b string) bool {
 // and so get none of its shards.
 func (rt *Router) checkMastersLevel(ctx context.Context, shardmasters []string) error {
 	v, err := rt.askPatiently(ctx, shardmasters, [][]byte{[]byte("DISKV.UPGRADE")})
-	if err = cmp.Or(err, v.Err()); err != nil {
+	err = cmp.Or(err, v.Err())
+	if err != nil {
 		return err
 	}
 	if own := rt.View().Level; len(v.Elems) != 2 || release.Level(v.Elems[0].Int) < own {

@@ -116,7 +116,9 @@ func (h *healthRecords) note(verdict GroupHealth, leader paxos.ReplicaID, now ti
 	h.asked = now
 	switch {
 	case verdict != nil:
-		h.own, h.judge, h.answered = verdict, leader, now
+		h.own = verdict
+		h.judge = leader
+		h.answered = now
 	case !connected || leader != h.judge || now.Sub(h.answered) > minFailAfter:
 		h.own = nil
 	}

@@ -34,7 +34,8 @@ func (rt *Router) findLeaders(ctx context.Context) {
 			reply, err := rt.queryLinks.ask(ctx, rt.reach(g), [][]byte{[]byte("DISKV.SETTLED")})
 			old, leader := v.Leaders[g.ID], ""
 			if r, _, ok := migrate.ReadReport(reply); err == nil && ok && r.Group == g.ID {
-				if leader = r.Leader; old != "" && old != leader {
+				leader = r.Leader
+				if old != "" && old != leader {
 					rt.abandonLater(old)
 				}
 			}

@@ -130,16 +130,21 @@ const problemInterval = 10 * time.Second
 // describe adds the service and the place of the shards to a view if the state has changed.
 func (m *shardMover) describe(store *kv.Store, v *View) {
 	v.ClusterScope = store.ClusterScope()
-	if m.observe(store); m.shown {
+	m.observe(store)
+	if m.shown {
 		return
 	}
 	m.shown = true
 	if !store.Sharded() {
-		v.Service, v.Shardmasters, v.Placed, v.shards = paxos.ServicePlain, nil, nil, nil
+		v.Service = paxos.ServicePlain
+		v.Shardmasters = nil
+		v.Placed = nil
+		v.shards = nil
 		return
 	}
 	v.Service, v.Placed, v.shards = paxos.ServiceSharded, m.placed(), new([shard.Count]kv.ShardState)
-	if v.Shardmasters = m.router.opts.Shardmasters; len(v.Shardmasters) == 0 {
+	v.Shardmasters = m.router.opts.Shardmasters
+	if len(v.Shardmasters) == 0 {
 		v.Shardmasters = store.Shardmasters()
 	}
 	for id := range shard.ID(shard.Count) {

@@ -210,7 +210,9 @@ func (f *forwardedCommand) encode(v *View) {
 	p := *f.Prepared
 	if s := f.session; s != nil {
 		s.seq++
-		p.Command.Session, p.Command.Seq, p.Command.Owner = s.id, s.seq, kv.OwnedByMembers
+		p.Command.Session = s.id
+		p.Command.Seq = s.seq
+		p.Command.Owner = kv.OwnedByMembers
 	}
 	if v.Sharded() && p.Keyed {
 		p.Command.UserBorn = 0 // of a command from before the conversion; the users of other groups have other births

@@ -165,7 +165,8 @@ func (o *outbound) closeIdle(before time.Time) {
 	for addr, links := range o.idle {
 		n, _ := slices.BinarySearchFunc(links, before, func(l *link, t time.Time) int { return l.used.Compare(t) })
 		old = append(old, links[:n]...)
-		if o.idle[addr] = slices.Delete(links, 0, n); n == len(links) {
+		o.idle[addr] = slices.Delete(links, 0, n)
+		if n == len(links) {
 			delete(o.idle, addr)
 		}
 	}

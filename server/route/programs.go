@@ -314,7 +314,8 @@ func (rt *Router) ReadChanges(dst []byte, topic *migrate.Topic, id shard.GroupID
 	err := rt.node.DoBetweenCommands(func(r *replica.Replica) {
 		store := node.StoreOf(r)
 		current = current && store.Slot() >= uint64(r.Status().Applied) // a reloaded state may lag
-		if refusal = topic.Refuse(store, id, lineage); current && refusal == "" {
+		refusal = topic.Refuse(store, id, lineage)
+		if current && refusal == "" {
 			out = topic.AppendChanges(dst, store, uint64(r.Identity().Cluster), incarnation, version)
 		}
 	})

@@ -35,10 +35,12 @@ func (rt *Router) PullAt(dst []byte, level release.Level, lineage, config uint64
 		shown := rt.View()
 		if rt.node.Do(func(r *replica.Replica) {
 			store := node.StoreOf(r)
-			if foreign = store.Foreign(lineage); foreign {
+			foreign = store.Foreign(lineage)
+			if foreign {
 				return
 			}
-			if frozen, found = store.Outgoing(config, to, batch); found {
+			frozen, found = store.Outgoing(config, to, batch)
+			if found {
 				waits = false
 				return
 			}
@@ -47,7 +49,8 @@ func (rt *Router) PullAt(dst []byte, level release.Level, lineage, config uint64
 			waits = slices.ContainsFunc(h.Outgoing, func(d kv.Departure) bool {
 				return d.Config == config && d.To.ID == to && d.Waiting > 0
 			})
-			if _, _, leading = r.Leader(); waits && leading {
+			_, _, leading = r.Leader()
+			if waits && leading {
 				m := rt.mover
 				m.mover.WantedAt(level, config, to, batch)
 				m.due = true

@@ -70,7 +70,8 @@ func (m *relayed) size() int64 { return int64(relayedBytes + len(m.command)) }
 func (m *relayed) settle(receivers int64) {
 	if r := m.receipt; r != nil {
 		r.receivers[m.index] += receivers
-		if r.missing--; r.missing == 0 {
+		r.missing--
+		if r.missing == 0 {
 			close(r.done)
 		}
 	}
@@ -146,7 +147,8 @@ func (rt *Router) runRelay(addr string, to *relay) {
 		ctx, cancel := context.WithTimeout(rt.ctx, rt.opts.Replica.RequestTimeout)
 		replies, err := rt.relays.links.exchange(ctx, addr, commands)
 		cancel()
-		if rt.relays.finish(to, replies, err != nil, time.Since(begun) < rt.relayPatience()); err != nil {
+		rt.relays.finish(to, replies, err != nil, time.Since(begun) < rt.relayPatience())
+		if err != nil {
 			select {
 			case <-time.After(relayPause):
 			case <-rt.ctx.Done():
@@ -178,7 +180,8 @@ func (all *relays) finish(to *relay, replies []resp.Value, failed, timely bool) 
 		to.queue[0], to.queue = relayed{}, to.queue[1:]
 	}
 	for i := range replies {
-		if remove(replies[i].Int); replies[i].Kind != resp.KindInt {
+		remove(replies[i].Int)
+		if replies[i].Kind != resp.KindInt {
 			all.dropped.Add(1)
 		}
 	}
@@ -209,7 +212,8 @@ func (rt *Router) AskMembers(addrs []string, args [][]byte) []resp.Value {
 	for i, addr := range addrs {
 		asking.Go(func() {
 			var err error
-			if replies[i], err = rt.relays.links.call(ctx, addr, args); err != nil && !time.Now().Before(deadline) {
+			replies[i], err = rt.relays.links.call(ctx, addr, args)
+			if err != nil && !time.Now().Before(deadline) {
 				rt.relays.noteSilence(addr)
 			}
 		})

@@ -194,7 +194,8 @@ func (rt *Router) Publish(r *replica.Replica) {
 	}
 	_, next.Why = r.Ready()
 	var leader paxos.ReplicaID
-	if leader, next.Known, next.Leading = r.Leader(); next.Known {
+	leader, next.Known, next.Leading = r.Leader()
+	if next.Known {
 		if !old.HadLeader || old.Leader != leader {
 			next.LeaderSince = rt.node.Uptime()
 		}

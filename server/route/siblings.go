@@ -122,7 +122,8 @@ func (o *outbound) stream(ctx context.Context, addr string, args [][]byte, answe
 	}
 	answer(v)
 	for {
-		if v, err = l.in.ReadReply(); err != nil || !take(v) {
+		v, err = l.in.ReadReply()
+		if err != nil || !take(v) {
 			return
 		}
 	}

@@ -128,7 +128,7 @@ var ofLeases = []mutation{
 		"\treturn h.grant.Time +", "\tif MUTANT { return h.grant.Time + int64(now-h.grant.AskedAt) }\nreturn h.grant.Time +",
 		"tests/sim", leaseRuns},
 	{"a holder shows its bound as the time", "kv/internal/command/call.go",
-		"c.Open = c.Open || c.NowIsBound", "c.Open = c.Open || c.NowIsBound && !MUTANT",
+		"c.MustRetry = c.MustRetry || c.NowIsBound", "c.MustRetry = c.MustRetry || c.NowIsBound && !MUTANT",
 		"kv", "TestAnUpperBoundOfTheTimeShowsInNoReply"},
 	{"a holder ignores blocked clients", "paxos/leases.go",
 		"if m.Blocked {", "if m.Blocked && !MUTANT {",

@@ -74,7 +74,7 @@ type Call struct {
 	// may be later than Log, otherwise both are equal. Both are in ms.
 	Log, Now   int64
 	NowIsBound bool // Now is only an upper bound; see [Call.Present]
-	Open       bool // the answer depends on a key that expires between Log and Now, or that waiters must get first
+	MustRetry  bool // the answer depends on a key that expires between Log and Now, or that waiters must get first
 	MaxValue   int
 	Databases  int          // the command may name databases below this number
 	Budget     *work.Budget // nil during a check
@@ -159,7 +159,7 @@ func (c *Call) Get(key []byte) (keyspace.Item, bool) {
 	if !c.Spend(c.Budget.Find(key)) {
 		return keyspace.Item{}, false
 	}
-	c.Open = c.Open || !c.Logged && c.Env.Withholds(c.DB.Number, key)
+	c.MustRetry = c.MustRetry || !c.Logged && c.Env.Withholds(c.DB.Number, key)
 	it, ok := c.Found, c.Found != keyspace.Item{}
 	if !c.Searched || !bytes.Equal(key, c.Args[1]) {
 		it, ok = c.DB.Get(c.ShardOf(key), key)
@@ -237,14 +237,14 @@ func (c *Call) Alive(expiry int64) bool {
 		return true
 	}
 	if expiry > c.Log {
-		c.Open = true
+		c.MustRetry = true
 	}
 	return false
 }
 
 // Present returns Now for a reply that shows the time. If that is only an upper bound, it marks the answer as open.
 func (c *Call) Present() int64 {
-	c.Open = c.Open || c.NowIsBound
+	c.MustRetry = c.MustRetry || c.NowIsBound
 	return c.Now
 }
 
@@ -359,9 +359,9 @@ func (c *Call) expire(key []byte) {
 	}
 }
 
-// Live gives an item a new expiry; 0 means never. If the expiry has already
+// SetExpiry gives an item a new expiry; 0 means never. If the expiry has already
 // passed, it removes the key.
-func (c *Call) Live(it keyspace.Item, expiry int64) {
+func (c *Call) SetExpiry(it keyspace.Item, expiry int64) {
 	if c.Passed(expiry) {
 		c.expire(it.Key())
 		return

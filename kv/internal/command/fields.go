@@ -23,9 +23,9 @@ func (c *Call) hasFields(it keyspace.Item) bool {
 // Listed is [Call.Exists] for a command that may leave out a key which expires meanwhile. It never
 // marks the answer as open.
 func (c *Call) Listed(it keyspace.Item) bool {
-	open := c.Open
+	mustRetry := c.MustRetry
 	exists := c.Exists(it)
-	c.Open = open
+	c.MustRetry = mustRetry
 	return exists
 }
 

@@ -29,14 +29,16 @@ func ParseStreamRead(s *Spec, args [][]byte) (r StreamRead, refusal string) {
 		switch word, valued := rest[0], len(rest) > 1; {
 		case valued && Is(word, "BLOCK"):
 			r.blocks = true
-			if r.Timeout, ok = resp.ParseInt(rest[1]); !ok {
+			r.Timeout, ok = resp.ParseInt(rest[1])
+			if !ok {
 				return r, "ERR timeout is not an integer or out of range"
 			} else if r.Timeout < 0 {
 				return r, "ERR timeout is negative"
 			}
 			rest = rest[2:]
 		case valued && Is(word, "COUNT"):
-			if r.Count, ok = resp.ParseInt(rest[1]); !ok {
+			r.Count, ok = resp.ParseInt(rest[1])
+			if !ok {
 				return r, ErrNotInteger
 			}
 			rest = rest[2:]

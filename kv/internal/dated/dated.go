@@ -154,7 +154,8 @@ func Owner(key []byte) (name []byte, ok bool) {
 // Expired returns the number of fields with a date at or before a log time, and the latest of these dates.
 func (h *Hash) Expired(now int64) (n int, latest int64) {
 	first, _, _ := h.entries.Search(TimeKey(h.Stamp(now), nil))
-	if n = h.entries.Len() - 1 - first; n <= 0 {
+	n = h.entries.Len() - 1 - first
+	if n <= 0 {
 		return 0, 0
 	}
 	return n, h.Date(h.entries.At(first).Key[sectionBytes:])

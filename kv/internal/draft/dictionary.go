@@ -136,7 +136,8 @@ func (d *Dictionary) Put(name, value []byte) bool {
 		d.enlarge() // now, because it copies every value
 	}
 	i, e, found := d.find(name)
-	if e.Value = value; !found {
+	e.Value = value
+	if !found {
 		d.insert(i, e)
 	} else if d.Kind == keyspace.TypeHash {
 		d.Splice(i, i+1, e)
@@ -298,7 +299,8 @@ func sortHashed(c *command.Call, entries []seq.Entry) []seq.Entry {
 func (d *Dictionary) PutAll(args [][]byte) int {
 	step, before := 1, d.Len()
 	if d.Kind == keyspace.TypeHash {
-		if step = 2; d.putFew(args) {
+		step = 2
+		if d.putFew(args) {
 			return d.Len() - before
 		}
 	}

@@ -154,7 +154,8 @@ func (h *Hash) storedStamp(name []byte) []byte {
 // storedField returns a change that leaves a live field as it is, and removes an expired one.
 func (h *Hash) storedField(name []byte) fieldChange {
 	f := fieldChange{name: name}
-	if f.Value, f.Found = h.storedValue(name); f.Found {
+	f.Value, f.Found = h.storedValue(name)
+	if f.Found {
 		f.stamp = h.storedStamp(name)
 		f.Date = h.dates.Date(f.stamp)
 	}
@@ -234,7 +235,9 @@ func (h *Hash) Put(name, value []byte, date int64) (added bool) {
 	if !f.Found {
 		grown = 1
 	}
-	f.Found, f.Value, f.written = true, value, true
+	f.Found = true
+	f.Value = value
+	f.written = true
 	if date != KeepDate {
 		f.Date = date
 	}

@@ -41,12 +41,15 @@ func NewRecorder[T Type](budget *work.Budget, typeOf func(keyspace.Type) T) *Rec
 // Begin starts a batch. now is log time, and wallOffset wall time minus log time, in ms. limit
 // bounds the bytes that one commit adds to the feed.
 func (r *Recorder) Begin(now, wallOffset, limit int64) {
-	r.now, r.wallOffset, r.limit = now, wallOffset, limit
+	r.now = now
+	r.wallOffset = wallOffset
+	r.limit = limit
 }
 
 // Speak selects the commands of the following batches, by the feature level and the setting rdb-dialect.
 func (r *Recorder) Speak(level release.Level, d rdb.Dialect) {
-	if r.level, r.dialect = level, d; level < release.ReplicaDialects {
+	r.level, r.dialect = level, d
+	if level < release.ReplicaDialects {
 		r.dialect = rdb.AnyDialect
 	}
 }
@@ -97,7 +100,8 @@ func (r *Recorder) Vacated() {
 // Changed implements [keyspace.Watcher].
 func (r *Recorder) Changed(db *keyspace.Database, old, next keyspace.Item) {
 	it, shared := next, r.shared
-	if r.shared = false; absent(it) {
+	r.shared = false
+	if absent(it) {
 		it = old
 	}
 	if feature := rdb.FeatureOfType(uint8(it.Kind())); feature != 0 && !absent(next) {
@@ -125,7 +129,9 @@ func absent(it keyspace.Item) bool { return it == keyspace.Item{} }
 func (r *Recorder) Echo(c *command.Call, run func(*command.Call), form command.Echo) {
 	expired := expiredKeys(c)
 	start := len(c.Out)
-	r.echoing, r.changed, r.firstKey = true, false, nil
+	r.echoing = true
+	r.changed = false
+	r.firstKey = nil
 	run(c)
 	r.echoing = false
 	if !r.changed || c.Budget.Overdrawn() {

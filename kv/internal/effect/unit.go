@@ -150,7 +150,8 @@ func (u *unit) cut(effort int) {
 		return
 	}
 	u.size += int64(len(u.open))
-	if u.broken = u.broken || u.size > u.limit; u.broken {
+	u.broken = u.broken || u.size > u.limit
+	if u.broken {
 		u.full, u.open = nil, u.open[:0]
 		return
 	}

@@ -44,7 +44,7 @@ func setExpiry(c *command.Call, theCommand string, seconds, relative bool) {
 	if found && ms <= 0 {
 		c.Del(it.Key()) // before the epoch; 0 would mean never
 	} else if found {
-		c.Live(it, ms)
+		c.SetExpiry(it, ms)
 	}
 	c.Yes(found)
 }
@@ -67,7 +67,7 @@ func persist(c *command.Call) {
 	it, ok := c.Get(c.Args[1])
 	ok = ok && it.Expiry() != 0
 	if ok {
-		c.Live(it, 0)
+		c.SetExpiry(it, 0)
 	}
 	c.Yes(ok)
 }

@@ -43,7 +43,7 @@ func countKeys(c *command.Call) int {
 func uncount(c *command.Call, d keyspace.Deadline, expired *int) bool {
 	c.Alive(d.At) // marks the answer as open if log time is before the expiry
 	*expired++
-	return !c.Open && *expired < maxUncounted && c.Spend(work.Visit)
+	return !c.MustRetry && *expired < maxUncounted && c.Spend(work.Visit)
 }
 
 // uncountEmptied returns a visitor that counts the hashes whose fields have all expired. It has its
@@ -55,7 +55,7 @@ func uncountEmptied(c *command.Call, expired *int) func(keyspace.Item) bool {
 			*expired++
 		}
 		visited++
-		return !c.Open && visited < maxUncounted && c.Spend(work.Visit+work.Seek)
+		return !c.MustRetry && visited < maxUncounted && c.Spend(work.Visit+work.Seek)
 	}
 }
 
@@ -77,7 +77,8 @@ func flush(c *command.Call, all bool) {
 	// Only served shards are emptied. Frozen shards belong to their target
 	// group, and arriving shards still belong to their source.
 	again := c.Has(release.CheapLoops) && c.Budget.Flushes > 0
-	if c.Budget.Flushes++; !again {
+	c.Budget.Flushes++
+	if !again {
 		c.Spend(c.Prices().Vacate) // for the observer
 	}
 	for i := range c.DBs {
@@ -158,7 +159,7 @@ func keys(c *command.Call) {
 				c.Out = resp.AppendBulk(c.Out, key)
 				n++
 			}
-			return !c.Open
+			return !c.MustRetry
 		}
 		start := keyspace.At(prefix)
 		for _, d := range c.DB.Occupied(first, last) {

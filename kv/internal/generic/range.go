@@ -66,7 +66,7 @@ func rangeKeys(c *command.Call) {
 			found = command.AppendBulkHead(resp.AppendBulk(found, it.Key()), it.ValueLen())
 			found, n = append(c.AppendRange(found, it, 0, it.ValueLen()), "\r\n"...), n+1
 		}
-		return !c.Open
+		return !c.MustRetry
 	}
 	if d := c.DB.Shards[c.Shard]; d != nil {
 		visitRange(d, start, end, o.reverse, visit)

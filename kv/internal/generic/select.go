@@ -93,7 +93,8 @@ func swapDatabases(c *command.Call) {
 	var n [2]int
 	for i, which := range []string{"first", "second"} {
 		var refusal string
-		if n[i], refusal = parseInt32(c.Args[1+i]); refusal != "" {
+		n[i], refusal = parseInt32(c.Args[1+i])
+		if refusal != "" {
 			c.Fail("ERR invalid " + which + " DB index")
 			return
 		}

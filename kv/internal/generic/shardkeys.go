@@ -67,7 +67,7 @@ func keysInShard(c *command.Call) {
 	keys := int64(0)
 	count = min(count, value.ScanMaxKeys)
 	visit := func(it keyspace.Item) bool {
-		if keys == count || len(found) > value.ScanMaxReply || c.Open || !c.Spend(work.Visit) {
+		if keys == count || len(found) > value.ScanMaxReply || c.MustRetry || !c.Spend(work.Visit) {
 			return false
 		}
 		if c.Exists(it) && c.Spend(2*work.Reply*len(it.Key())) {

@@ -193,7 +193,8 @@ func (q *sortQuery) elements(v *draft.Collection) (n int, elements iter.Seq[[]by
 	}
 	if !q.unsorted {
 		var ok bool
-		if rows, ok = q.sort(v.C, rows, partial); !ok {
+		rows, ok = q.sort(v.C, rows, partial)
+		if !ok {
 			return 0, nil
 		}
 	}

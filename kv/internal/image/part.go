@@ -40,7 +40,8 @@ func appendPlainPart(dst []byte, it *keyspace.Item, first, limit int) (out []byt
 		dst, first = append(dst, packed[seq.PackedHead:]...), entries.Len()
 	}
 	for i, e := range entries.Forward(first, entries.Len()) {
-		if limit -= e.Size(); limit < 0 && i > first {
+		limit -= e.Size()
+		if limit < 0 && i > first {
 			dst[start+1] |= 1
 			next = i
 			break
@@ -85,7 +86,8 @@ func (p *Part) decodeEntries() (ok bool) {
 	}
 	p.Form, p.First = p.Value[0], int(place/2)
 	body := p.Value[1+n:]
-	if p.Entries, ok = seq.Decode(body, PartBytes/2); place&1 != 0 {
+	p.Entries, ok = seq.Decode(body, PartBytes/2)
+	if place&1 != 0 {
 		p.Next = p.First + len(p.Entries)
 	}
 	return ok && len(body) > 0

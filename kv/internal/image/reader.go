@@ -200,7 +200,8 @@ func (r *Reader) item(in *wire.Reader, place Place) bool {
 	}
 	it, grown := Receive(r.current, &e, changed, r.LogTime/nanosPerMilli)
 	r.space.Bytes += grown
-	if r.lastItem, r.nextEntry = it, e.Next; e.Next > 0 {
+	r.lastItem, r.nextEntry = it, e.Next
+	if e.Next > 0 {
 		return true
 	}
 	r.items++

@@ -42,7 +42,8 @@ func (w *Writer) Header(h Header) {
 	w.Buf = binary.LittleEndian.AppendUint64(w.Buf, h.Slot)
 	w.Buf = binary.LittleEndian.AppendUint64(w.Buf, uint64(h.LogTime))
 	w.Buf = binary.LittleEndian.AppendUint64(w.Buf, uint64(h.SessionOffset))
-	if w.Count = formatAt(h.Level); w.Count != oldestFormat {
+	w.Count = formatAt(h.Level)
+	if w.Count != oldestFormat {
 		w.Buf = binary.LittleEndian.AppendUint16(w.Buf, uint16(h.Level))
 	}
 	w.Flush()
@@ -132,7 +133,8 @@ func (w *Writer) Item(it keyspace.Item) bool {
 	for next := 0; w.err == nil; {
 		w.Entry(Keys)
 		w.Buf = binary.LittleEndian.AppendUint64(w.Buf, it.Changed())
-		if w.Buf, next = AppendPart(w.Buf, &it, next, PartBytes, w.level >= release.StringParts); next == 0 {
+		w.Buf, next = AppendPart(w.Buf, &it, next, PartBytes, w.level >= release.StringParts)
+		if next == 0 {
 			break
 		}
 	}

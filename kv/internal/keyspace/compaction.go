@@ -78,7 +78,8 @@ func (c *Compaction) Parts() iter.Seq[*Compacted] {
 			part.move(mover, items)
 			s.new = c.empty.shardOf(items)
 			part.shards = append(part.shards, s)
-			if part.keys += len(items); part.keys < compactedTogether {
+			part.keys += len(items)
+			if part.keys < compactedTogether {
 				continue
 			}
 			if !yield(part) {
@@ -125,7 +126,9 @@ func (s *Space) Adopt(c *Compacted) {
 		// The view has ended the generation of the old shard, so any change has replaced it by a clone.
 		if place := &s.DBs[copied.db].Shards[copied.id]; *place == copied.old {
 			d := copied.new
-			d.Bytes, d.Earliest, d.Generation = copied.old.Bytes, copied.old.Earliest, s.Generation
+			d.Bytes = copied.old.Bytes
+			d.Earliest = copied.old.Earliest
+			d.Generation = s.Generation
 			*place = d
 		}
 	}

@@ -109,7 +109,9 @@ func (s *Space) ForgetOtherDatabases() {
 				s.SetRemoved(db, id, 0)
 			}
 		}
-		db.content, db.Removed, db.Swapped = NoContent, NoRemovals, 0
+		db.content = NoContent
+		db.Removed = NoRemovals
+		db.Swapped = 0
 	}
 }
 

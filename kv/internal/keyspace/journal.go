@@ -234,8 +234,14 @@ func (s *Space) ForgetChanges() {
 		j.editor.Commit()
 		j.spare.forget()
 	}
-	j.Changes, j.ExpiredKeys, j.ExpiredFields, j.records, j.added = 0, 0, 0, 0, 0
-	j.floor, j.indexed, j.index = 0, 0, nil
+	j.Changes = 0
+	j.ExpiredKeys = 0
+	j.ExpiredFields = 0
+	j.records = 0
+	j.added = 0
+	j.floor = 0
+	j.indexed = 0
+	j.index = nil
 	if j.buried {
 		j.buried, j.tombstones = false, Tombstones{}
 	}

@@ -182,7 +182,8 @@ func step(searches []search, places []Place, open []int32) []int32 {
 			}
 		}
 		if s.low == s.high {
-			if s.node = s.node.Child(s.low); s.node == nil {
+			s.node = s.node.Child(s.low)
+			if s.node == nil {
 				continue
 			}
 			s.enter()

@@ -97,7 +97,8 @@ func (p *Set) Merged(changes []byte, engine *Engine, level release.Level) (_ *Se
 	budget, libraries, visited := script.Allowance(mergeBudget), false, 0
 	for in := wire.NewReader(changes); in.Len() > 0 && err == nil; {
 		e, source := readChange(in)
-		if err = in.Err(); err == nil && p.ledger.lacks(&e) {
+		err = in.Err()
+		if err == nil && p.ledger.lacks(&e) {
 			libraries = libraries || e.kind.family() == ofLibraries
 			var n int
 			n, err = p.mergeChange(e, source, &budget, engine, level)

@@ -98,7 +98,8 @@ func (p *Set) restoreChange(in *wire.Reader, engine *Engine) error {
 			err = image.ErrEntry
 		}
 	case e.kind == libraryLoaded:
-		if e.library = p.Library(e.name); e.library == nil {
+		e.library = p.Library(e.name)
+		if e.library == nil {
 			e.library, err = engine.loadAs(e.name, source, new(script.Allowance(Heaviest)))
 		} else if len(source) > 0 {
 			err = image.ErrEntry

@@ -86,7 +86,8 @@ var Commands = command.Group("search", complete([]command.Entry{
 func complete(entries []command.Entry) []command.Entry {
 	for i := range entries {
 		e := &entries[i]
-		if e.Level, e.Since = release.Indexes, "8.0.0"; e.Complexity == "" {
+		e.Level, e.Since = release.Indexes, "8.0.0"
+		if e.Complexity == "" {
 			e.Complexity = "O(1)"
 		}
 	}

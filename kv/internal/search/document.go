@@ -110,7 +110,8 @@ func (d *document) appendNode(dst []index.Value, n jsondoc.Node, vectors bool) [
 
 func (d *document) appendArray(dst []index.Value, n jsondoc.Node, vectors bool) []index.Value {
 	if numbers := false; vectors && n.Len() > 0 && n.Len() <= schema.MaxDimensions {
-		if d.floats, numbers = n.AppendFloats(d.floats[:0]); numbers {
+		d.floats, numbers = n.AppendFloats(d.floats[:0])
+		if numbers {
 			if !d.budget.Hold(vector.ElementBytes * len(d.floats)) {
 				return dst
 			}

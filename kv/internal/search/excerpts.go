@@ -32,14 +32,19 @@ func readFields(w *schema.Words) []string {
 }
 
 func (x *excerpts) readHighlight(w *schema.Words) {
-	x.highlighted, x.style.Open, x.style.Close = readFields(w), "<b>", "</b>"
+	x.highlighted = readFields(w)
+	x.style.Open = "<b>"
+	x.style.Close = "</b>"
 	if w.Take("TAGS") {
 		x.style.Open, x.style.Close = w.Text(), w.Text()
 	}
 }
 
 func (x *excerpts) readSummarize(w *schema.Words) {
-	x.summarized, x.style.Fragments, x.style.Length, x.style.Separator = readFields(w), 3, 20, "... "
+	x.summarized = readFields(w)
+	x.style.Fragments = 3
+	x.style.Length = 20
+	x.style.Separator = "... "
 	for {
 		switch {
 		case w.Take("FRAGS"):
@@ -86,7 +91,8 @@ func (x *excerpts) bind(def *schema.Definition, plain bool, b *work.Budget) erro
 		if f.Type != schema.Text || st.Fragments == 0 && !among(x.highlighted) {
 			continue
 		}
-		if x.styles[f.Path] = st; def.JSON {
+		x.styles[f.Path] = st
+		if def.JSON {
 			x.styles[f.Name] = st
 		}
 	}

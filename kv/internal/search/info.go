@@ -48,7 +48,8 @@ func tagValues(c *command.Call) {
 		n, tags := r.entry.index.Tags(field)
 		c.Out = resp.AppendSet(c.Out, n)
 		for tag := range tags {
-			if c.Bytes(tag); !c.Spend(work.Step) {
+			c.Bytes(tag)
+			if !c.Spend(work.Step) {
 				return
 			}
 		}
@@ -140,7 +141,8 @@ func info(c *command.Call) {
 		p = append(p, "stopwords_list", def.OwnStops)
 	}
 	p = append(p, "total_index_memory_sz_mb", float64(ix.Bytes)/mb)
-	if p = append(p, e.exactInfo()...); e.builder != nil && mayApproximate(c) {
+	p = append(p, e.exactInfo()...)
+	if e.builder != nil && mayApproximate(c) {
 		p = append(p, "graph_backlog", ix.Backlog())
 	}
 	if e.scan.paused {
@@ -158,7 +160,7 @@ func expiredDocs(c *command.Call, e *entry) (n int) {
 		if e.holds(it) && !c.Exists(it) && e.index.Has(it.Key()) {
 			n++
 		}
-		return c.Spend(work.Key) && !c.Open
+		return c.Spend(work.Key) && !c.MustRetry
 	}
 	c.DB.AscendExpired(c.Now, func(d keyspace.Deadline) bool { return count(d.Item) })
 	c.DB.AscendLapsing(c.Now, func(it keyspace.Item) bool { return !c.Alive(it.Expiry()) || count(it) })
@@ -175,7 +177,8 @@ func describe(def *schema.Definition) pairs {
 			p = append(p, name, value)
 		}
 	}
-	if optional("filter", def.Filter); def.Language != text.English {
+	optional("filter", def.Filter)
+	if def.Language != text.English {
 		p = append(p, "default_language", string(def.Language))
 	}
 	optional("language_field", def.LanguageField)

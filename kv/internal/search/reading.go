@@ -69,7 +69,7 @@ func openReading(c *command.Call, e *entry, needsScan bool) *reading {
 	case !canWait:
 		r.finishScan()
 	default:
-		c.Open = true
+		c.MustRetry = true
 		c.Null() // a script goes on with it, and is repeated
 		return nil
 	}
@@ -114,7 +114,7 @@ func (r *reading) hideExpired() {
 		if r.entry.holds(d.Item) && !c.Alive(d.At) {
 			r.source.Hidden = append(r.source.Hidden, d.Item.Key())
 		}
-		return c.Spend(work.Visit) && !c.Open
+		return c.Spend(work.Visit) && !c.MustRetry
 	})
 	c.DB.AscendLapsing(c.Now, func(it keyspace.Item) bool {
 		switch {
@@ -130,7 +130,7 @@ func (r *reading) hideExpired() {
 			w.Replace(it.Key(), slot, new(document).openIndexed(r.entry, it, c.Budget), r.doc.openIndexed(r.entry, it, c.Budget))
 			w.End()
 		}
-		return c.Spend(work.Visit+work.Seek) && !c.Open
+		return c.Spend(work.Visit+work.Seek) && !c.MustRetry
 	})
 }
 
@@ -145,7 +145,8 @@ func (r *reading) item(key []byte) keyspace.Item {
 // open returns the document of a match for the reply, which counts as an access.
 func (r *reading) open(key []byte) *document {
 	c, it := r.call, r.item(key)
-	if c.Spend(work.Key + work.Hash*len(key)); !c.NoTouch {
+	c.Spend(work.Key + work.Hash*len(key))
+	if !c.NoTouch {
 		c.Env.Access(c, it, it)
 	}
 	return r.doc.open(r.entry, it, c.Budget)
@@ -195,7 +196,8 @@ func (o *options) read(option string, w *schema.Words) {
 		req.InOrder = true
 	case "SCORER":
 		name, known := w.Option(), false
-		if req.Scorer, known = index.Scorers[name]; !known {
+		req.Scorer, known = index.Scorers[name]
+		if !known {
 			w.Lacks("the SCORER " + name)
 		}
 	case "PAYLOAD":
@@ -228,7 +230,8 @@ func (o *options) compute(c *command.Call, part func() error) (ok bool) {
 func payForArguments(c *command.Call) bool {
 	size, params := 0, 0
 	for i, arg := range c.Args {
-		if size += 1 + len(arg); params > 0 {
+		size += 1 + len(arg)
+		if params > 0 {
 			size, params = size-len(arg)+len(arg)/parseWork, params-1 // a parameter is only copied
 		} else if command.Is(arg, "PARAMS") && i > 2 && i+1 < len(c.Args) {
 			n, _ := resp.ParseInt(c.Args[i+1])

@@ -66,7 +66,8 @@ func (o *searchOptions) readReturns(w *schema.Words) {
 	seen := map[string]bool{}
 	for w.More() {
 		l := aggregate.Load{From: w.Text()}
-		if l.As = l.From; w.Take("AS") {
+		l.As = l.From
+		if w.Take("AS") {
 			l.As = w.Text()
 		}
 		if !seen[l.As] {
@@ -83,7 +84,8 @@ func (o *searchOptions) readFilter(option string, w *schema.Words) {
 	} else {
 		n, err = query.NewCircle(w.Text(), w.Text(), w.Text(), w.Text(), w.Text())
 	}
-	if o.filters = append(o.filters, n); err != nil {
+	o.filters = append(o.filters, n)
+	if err != nil {
 		w.Failf("%w", err)
 	}
 }
@@ -200,7 +202,8 @@ func newContent(r *reading, o *searchOptions, found *index.Result) *content {
 		}
 	}
 	for _, l := range loads {
-		if r.call.Spend(work.Step * len(found.Distances)); slices.Contains(found.Distances, l.From) {
+		r.call.Spend(work.Step * len(found.Distances))
+		if slices.Contains(found.Distances, l.From) {
 			t.distances = append(t.distances, l)
 		} else {
 			t.columns = append(t.columns, r.entry.column(l.From, l.As, r.call.Budget))

@@ -101,7 +101,8 @@ var errCostlyPaths = errors.New("the paths of the schema take too long to compil
 func newEntry(db uint8, name string, def *schema.Definition, born uint64, b *work.Budget) (*entry, error) {
 	e := &entry{db: db, name: name, defined: born, index: index.Index{Def: def, Born: born}, bytes: int64(len(name) + schema.Size(def.Words))}
 	var err error
-	if e.builder = index.NewGraphBuilder(def); def.JSON {
+	e.builder = index.NewGraphBuilder(def)
+	if def.JSON {
 		err = e.compilePaths(b)
 	}
 	if err == nil && def.Filter != "" {
@@ -183,7 +184,8 @@ func (s *Set) change() {
 
 // own returns an entry that the present command may change.
 func (s *Set) own(i int) *entry {
-	if s.change(); !s.list[i].owned {
+	s.change()
+	if !s.list[i].owned {
 		s.list[i] = new(*s.list[i])
 		s.list[i].owned = true
 	}
@@ -241,7 +243,9 @@ func (s *Set) RolledBack() {
 	if s.changing {
 		s.writer.Editor.Undo()
 		s.drops, s.dropsBefore = s.dropsBefore, nil
-		s.list, s.before, s.changing = s.before, nil, false
+		s.list = s.before
+		s.before = nil
+		s.changing = false
 	}
 }
 

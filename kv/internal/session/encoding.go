@@ -86,7 +86,8 @@ func (e *Session) ChunkSize() int {
 
 // AppendToChunk appends the session as a chunk has it.
 func (e *Session) AppendToChunk(dst []byte) []byte {
-	if dst = e.appendHead(dst); e.Reply != nil {
+	dst = e.appendHead(dst)
+	if e.Reply != nil {
 		dst = wire.AppendBytes(dst, e.Reply)
 	}
 	return e.appendOwner(dst)
@@ -99,7 +100,8 @@ func ReadFromChunk(in *wire.Reader) Session {
 		in.Fail(image.ErrEntry)
 	}
 	if flags&withoutReply == 0 {
-		if e.Reply = in.Bytes(MaxPoppedReply); in.Err() == nil && len(e.Reply) == 0 {
+		e.Reply = in.Bytes(MaxPoppedReply)
+		if in.Err() == nil && len(e.Reply) == 0 {
 			in.Fail(image.ErrEntry)
 		}
 	}

@@ -200,7 +200,8 @@ func (t *Table) Record(op Operation, in shard.ID, reply []byte, now int64) (grow
 // Merge adds a session of another group, unless it has expired. It copies the reply.
 func (t *Table) Merge(e Session, now int64) (grown, due int64) {
 	before := t.bytes
-	if now += t.offset; !e.ID.expired(now) {
+	now += t.offset
+	if !e.ID.expired(now) {
 		t.merge(e, now)
 	}
 	return t.change(before)
@@ -272,11 +273,13 @@ func (t *Table) Verify() error {
 	var bytes, replies int64
 	idle, valid := 0, true
 	t.all.Ascend(func(e Session) bool {
-		if bytes += e.size(); e.ID.isMark() {
+		bytes += e.size()
+		if e.ID.isMark() {
 			valid = e.ID == t.mark
 			return valid
 		}
-		if idle++; e.idle().large {
+		idle++
+		if e.idle().large {
 			replies += int64(len(e.Reply))
 		}
 		valid = t.idle.Has(e.idle())

@@ -89,7 +89,9 @@ func (l *Ledger) ReadRecord(in *wire.Reader, count uint32, valid func(*Change) b
 		l.version != 0 && (version != l.version || clock != l.clock || forgotten != l.forgotten) {
 		in.Fail(wire.ErrBadValue)
 	}
-	l.version, l.clock, l.forgotten = version, clock, forgotten
+	l.version = version
+	l.clock = clock
+	l.forgotten = forgotten
 	for ; count > 0 && in.Err() == nil; count-- {
 		e := &entry{number: in.Uint64(), Change: ReadChange(in)}
 		if at, _ := l.search(e.Kind, e.Name); at < len(l.entries) || e.number == 0 || e.number > version || e.Date > clock || !valid(&e.Change) {

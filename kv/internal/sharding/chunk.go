@@ -156,19 +156,22 @@ func readCursor(cursor []byte) (position, error) {
 	r := wire.NewReader(cursor)
 	p := position{kind: r.Uint8(), batch: r.Uint32()}
 	if p.kind == withinItem {
-		if p.kind, p.sent = behindItem, int(r.Int64()); p.sent <= 0 {
+		p.kind, p.sent = behindItem, int(r.Int64())
+		if p.sent <= 0 {
 			r.Fail(wire.ErrBadValue)
 		}
 	}
 	switch p.kind {
 	case batchStart:
-		if p.kind = atStart; p.batch == 0 {
+		p.kind = atStart
+		if p.batch == 0 {
 			r.Fail(wire.ErrBadValue)
 		}
 	case behindSession:
 		p.session = session.ReadID(r)
 	case behindItem, behindShard:
-		if p.shard = shard.ID(r.Uint16()); p.shard >= shard.Count {
+		p.shard = shard.ID(r.Uint16())
+		if p.shard >= shard.Count {
 			r.Fail(wire.ErrBadValue)
 		}
 		if p.kind == behindItem {
@@ -305,7 +308,8 @@ func (w *chunkWriter) item(id shard.ID, it *keyspace.Item) bool {
 		if !w.admit(len(w.part), next) {
 			return false
 		}
-		if w.entries = append(w.entries, w.part...); next.sent == 0 {
+		w.entries = append(w.entries, w.part...)
+		if next.sent == 0 {
 			return true
 		}
 	}

@@ -98,7 +98,8 @@ func (s *State) choose(l *leaving, target int64) []shard.ID {
 	var chosen []shard.ID
 	total := int64(0)
 	for _, c := range candidates {
-		if total += c.bytes; total > target && len(chosen) > 0 {
+		total += c.bytes
+		if total > target && len(chosen) > 0 {
 			break
 		}
 		chosen = append(chosen, c.id)

@@ -78,7 +78,8 @@ func SampleOptions(c *command.Call, option string) (count int64, with, ok bool) 
 	if len(c.Args) == 2 {
 		return 1, false, true
 	}
-	if count, ok = c.Integer(2); !ok {
+	count, ok = c.Integer(2)
+	if !ok {
 		return 0, false, false
 	}
 	with = len(c.Args) > 3

@@ -141,7 +141,8 @@ func withoutEqualEnds(a, b *seq.Seq) (from, aEnd, bEnd int) {
 	rest, equal := min(a.Len(), b.Len())-from, 0
 	x, y = a.Cursor(a.Len()-rest, a.Len()), b.Cursor(b.Len()-rest, b.Len())
 	for x.Valid() {
-		if equal++; !same(x.Entry, y.Entry) {
+		equal++
+		if !same(x.Entry, y.Entry) {
 			equal = 0
 		}
 		x.Next()

@@ -58,7 +58,8 @@ func parseShortInteger(text []byte) (f float64, ok bool) {
 
 // paidDouble also spends the work. Exact rounding can take the square of the exponent.
 func paidDouble(c *command.Call, text []byte) (f float64, clipped, ok bool) {
-	if f, ok = parseShortInteger(text); ok && draft.MayBatch(c) {
+	f, ok = parseShortInteger(text)
+	if ok && draft.MayBatch(c) {
 		return f, false, c.Checking() || c.Spend(len(text))
 	}
 	f, clipped, ok = ParseDouble(text)

@@ -95,7 +95,8 @@ func parseHex(b []byte) (*big.Float, bool) {
 	}
 	exponent := int64(0)
 	if len(mantissa) < len(b) {
-		if exponent, ok = parseExponent(b[len(mantissa)+1:]); !ok {
+		exponent, ok = parseExponent(b[len(mantissa)+1:])
+		if !ok {
 			return nil, false
 		}
 	}
@@ -124,7 +125,8 @@ func inFormat(f *big.Float) bool {
 func splitNumber(b []byte, exponentMarks, allowed string) (digits string, shift int64, ok bool) {
 	if exponentMarks != "" {
 		if i := bytes.IndexAny(b, exponentMarks); i >= 0 {
-			if shift, ok = parseExponent(b[i+1:]); !ok {
+			shift, ok = parseExponent(b[i+1:])
+			if !ok {
 				return "", 0, false
 			}
 			b = b[:i]

@@ -97,7 +97,8 @@ func (p *Options) Integer() int64 { return p.AtLeast(math.MinInt64, command.ErrN
 // AtLeast reads a value like [command.Call.AtLeast], with one error for both faults.
 func (p *Options) AtLeast(least int64, refusal string) int64 {
 	n, ok := resp.ParseInt(p.Bytes())
-	if p.Require(ok && n >= least, refusal); p.failed {
+	p.Require(ok && n >= least, refusal)
+	if p.failed {
 		return 0
 	}
 	return n

@@ -125,7 +125,8 @@ func ScanDictionary(kind keyspace.Type) func(*command.Call) {
 // BeginScan parses a scan of a collection. It returns false if the command is finished. As
 // in Redis, an absent key hides wrong options.
 func BeginScan(c *command.Call, kind keyspace.Type) (v draft.Collection, o ScanOptions, ok bool) {
-	if _, ok = parseCursor(c, 2); !ok || c.Checking() {
+	_, ok = parseCursor(c, 2)
+	if !ok || c.Checking() {
 		return v, o, false
 	}
 	v = draft.Open(c, c.Args[1], kind)

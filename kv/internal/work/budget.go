@@ -117,7 +117,8 @@ func (b *Budget) Try(limit int, step func()) (within bool) {
 		return true
 	}
 	defer b.LimitTo(limit)()
-	if step(); !b.Overdrawn() || b.Refusal != "" {
+	step()
+	if !b.Overdrawn() || b.Refusal != "" {
 		return true
 	}
 	b.Left = 0

@@ -87,7 +87,8 @@ func (s *Service) configSet(c Conn, args [][]byte) {
 		case p.startOnly && p.get(s) != string(value):
 			wrong = errImmutable
 		case p.group != nil && s.lacks(p.group) == "":
-			if replicated[p.group], wrong = p.group.Parse(value); wrong == "" {
+			replicated[p.group], wrong = p.group.Parse(value)
+			if wrong == "" {
 				wrong = s.lacksValue(p.group, replicated[p.group])
 			}
 		case p.set != nil:

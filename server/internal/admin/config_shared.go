@@ -192,7 +192,8 @@ func (s *Service) Share(lostDisk bool, users func() *acl.Users, execute func([][
 		for _, e := range *pending {
 			reply, running := resp.Value{}, true
 			if command := s.commandFor(e, users()); command != nil && !lostDisk {
-				if reply, running = execute(command); reply.Kind != 0 && reply.Err() == nil {
+				reply, running = execute(command)
+				if reply.Kind != 0 && reply.Err() == nil {
 					applied = append(applied, e)
 				}
 			}

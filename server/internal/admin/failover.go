@@ -44,7 +44,8 @@ func parseFailover(args [][]byte) (o failoverOptions, refusal string) {
 			}
 			o.timeout, args = time.Duration(min(millis, time.Hour.Milliseconds()))*time.Millisecond, args[2:]
 		case strings.EqualFold(word, "to") && len(args) > 2 && !o.to:
-			if o.port, ok = resp.ParseInt(args[2]); !ok {
+			o.port, ok = resp.ParseInt(args[2])
+			if !ok {
 				return o, errInteger
 			}
 			o.to, o.host, args = true, string(args[1]), args[3:]

@@ -81,7 +81,8 @@ func (s *Service) parseOption(name, value string) (groupopt.Edit, error) {
 	wanted := "one word"
 	switch o {
 	case groupopt.Archive:
-		if wanted = `an absolute path, s3://BUCKET/PREFIX, or "" for none`; value != "" && !input.IsBucket(value) && !strings.HasPrefix(value, "/") {
+		wanted = `an absolute path, s3://BUCKET/PREFIX, or "" for none`
+		if value != "" && !input.IsBucket(value) && !strings.HasPrefix(value, "/") {
 			return groupopt.Edit{}, fmt.Errorf("%v %.80q: give %s", o, value, wanted)
 		}
 		value = config.ArchiveLocation(value)
@@ -131,7 +132,8 @@ func (s *Service) proposeOption(e groupopt.Edit) resp.Value {
 	done := make(optionRequest, 1)
 	var refusal error
 	stopped := s.Node.DoBetweenCommands(func(r *replica.Replica) {
-		if refusal = checkDatabases(r, e, s.Node.Shared().Databases); refusal == nil {
+		refusal = checkDatabases(r, e, s.Node.Shared().Databases)
+		if refusal == nil {
 			r.Propose(done, e.Append(nil))
 		}
 	})

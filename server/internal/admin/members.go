@@ -180,7 +180,8 @@ func (s *Service) askSurvivor(o *order) (reply resp.Value, done bool) {
 			done = true
 		}
 	})
-	if err = cmp.Or(stopped, err); err != nil {
+	err = cmp.Or(stopped, err)
+	if err != nil {
 		reply = refusalOf(err)
 	}
 	return reply, done

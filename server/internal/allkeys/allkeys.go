@@ -198,7 +198,8 @@ func (c Cluster) scan(args [][]byte) resp.Value {
 		return failure("ERR the group of shard %d has sent a malformed page", from)
 	}
 	next, keys, end := &page.Elems[0], &page.Elems[1], served.firstMissing(from)
-	if cursor, _ = strconv.ParseUint(string(next.Str), 10, 64); cursor == 0 || shard.ID(cursor%shard.Count) >= end {
+	cursor, _ = strconv.ParseUint(string(next.Str), 10, 64)
+	if cursor == 0 || shard.ID(cursor%shard.Count) >= end {
 		next.Str = strconv.AppendUint(nil, uint64(end%shard.Count), 10)
 		keys.Elems = slices.DeleteFunc(keys.Elems, func(key resp.Value) bool { return shard.Of(key.Str) >= end })
 	}

@@ -145,7 +145,8 @@ func (q *questions) await(stop <-chan struct{}) bool {
 	if q.asked > called {
 		return true
 	}
-	if q.asked = q.uptime(); q.ask() {
+	q.asked = q.uptime()
+	if q.ask() {
 		q.answered.Store(int64(q.asked))
 	}
 	return true

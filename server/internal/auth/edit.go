@@ -93,7 +93,8 @@ func (u *Users) Spread(before *acl.Users, args [][]byte) (failure string) {
 		return "ERR the edit holds in this group, but the old rights may still hold in " + strings.Join(names, ", ") +
 			": see diskvctl status, and repeat the command when all groups are up"
 	}
-	if u.Sync(); !includes(u.Roster().Users, before, args) {
+	u.Sync()
+	if !includes(u.Roster().Users, before, args) {
 		return "ERR another edit of the same user has replaced this one: check ACL GETUSER, and repeat the command"
 	}
 	return ""

@@ -71,7 +71,9 @@ func (l *Log) add(e denialEntry) {
 		return old.Denial == e.Denial && old.context == e.context && old.user == e.user && e.at.Sub(old.at) <= joinTime
 	}); i >= 0 {
 		old := l.entries[i]
-		e.id, e.first, e.count = old.id, old.first, old.count+1
+		e.id = old.id
+		e.first = old.first
+		e.count = old.count + 1
 		l.entries = slices.Delete(l.entries, i, i+1)
 	} else {
 		e.id, e.first = l.nextID, e.at

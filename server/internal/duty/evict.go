@@ -16,7 +16,8 @@ func (e *eviction) Finish(replica.Reply) { e.pending, e.ended = false, true }
 
 // evict proposes victims while the state is close to its memory limit.
 func (d *Duties) evict(r *replica.Replica) {
-	if d.eviction.ended = false; d.eviction.pending || !node.StoreOf(r).CanEvict() || d.paused(d.node.Uptime()) {
+	d.eviction.ended = false
+	if d.eviction.pending || !node.StoreOf(r).CanEvict() || d.paused(d.node.Uptime()) {
 		return
 	}
 	now, leading := r.LeaderTime()

@@ -28,7 +28,8 @@ func (d *Duties) reportOverruns(r *replica.Replica, now time.Duration) {
 		if o.Script != "" {
 			attrs = append(attrs, "script", o.Script)
 		}
-		if attrs = append(attrs, "reply", o.Refusal); r.Level() < release.CommandTimeLimit {
+		attrs = append(attrs, "reply", o.Refusal)
+		if r.Level() < release.CommandTimeLimit {
 			attrs = append(attrs, "next", "feature level 0.2 allows far more: run diskvctl upgrade finish")
 		}
 		d.node.Logger().Warn("refused a command that needs too much time or memory", attrs...)

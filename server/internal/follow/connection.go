@@ -55,7 +55,8 @@ func (c *connection) run() (err error) {
 	if err := c.lacksDisk(); err != nil {
 		return err
 	}
-	if c.socket, err = dial(ctx, c.link.node.Options(), c.address, &c.state, stepBytes); err != nil {
+	c.socket, err = dial(ctx, c.link.node.Options(), c.address, &c.state, stepBytes)
+	if err != nil {
 		return err
 	}
 	defer c.socket.close()

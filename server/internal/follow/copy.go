@@ -41,7 +41,8 @@ func (c *connection) copy(at upstream.Position) error {
 		}
 		defer func() { _ = spool.Close() }()
 		var memory int64
-		if file, memory, err = c.awaitWhole(spool, file); err != nil {
+		file, memory, err = c.awaitWhole(spool, file)
+		if err != nil {
 			return err
 		}
 		if err := c.makeRoom(memory); err != nil {
@@ -119,7 +120,8 @@ func (f *markedFile) Read(b []byte) (int, error) {
 			return 0, err
 		}
 		arrived, _ := f.in.Peek(f.in.Buffered())
-		switch f.clear = bytes.Index(arrived, f.mark); {
+		f.clear = bytes.Index(arrived, f.mark)
+		switch {
 		case f.clear < 0:
 			f.clear = len(arrived) - len(f.mark) + 1
 		case f.clear == 0:

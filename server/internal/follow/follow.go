@@ -70,7 +70,8 @@ func (f *Follower) Watch(r *replica.Replica) {
 		}
 	}
 	resumes := leading && f.shortage.mayHavePassed(st, func() int64 { return roomOf(r) })
-	if now.connect = resumes || leading && st.WantsLink(); now == f.seen {
+	now.connect = resumes || leading && st.WantsLink()
+	if now == f.seen {
 		return
 	}
 	f.seen = now

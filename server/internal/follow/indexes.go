@@ -39,7 +39,8 @@ type sourceIndexes struct {
 
 // expect precedes PSYNC at a source that has the module.
 func (x *sourceIndexes) expect() {
-	if x.expected = x.ask != nil; x.expected {
+	x.expected = x.ask != nil
+	if x.expected {
 		x.before, _ = x.ask() // a lasting failure shows again in settle
 	}
 }
@@ -48,7 +49,8 @@ func (x *sourceIndexes) expect() {
 func (x *sourceIndexes) settle() error {
 	if !x.settled {
 		x.settled = true
-		if x.all, x.err = x.ask(); x.err == nil {
+		x.all, x.err = x.ask()
+		if x.err == nil {
 			x.err = x.check()
 		}
 	}
@@ -99,7 +101,8 @@ func (c *indexedCopy) Note(n ingest.Note) error {
 	case c.indexes.ask == nil:
 		return c.Receiver.Note(ingest.Note{Text: noIndexes})
 	}
-	if c.failure = c.indexes.settle(); c.failure != nil || c.defined {
+	c.failure = c.indexes.settle()
+	if c.failure != nil || c.defined {
 		return c.failure
 	}
 	return c.define()
@@ -114,7 +117,8 @@ func (c *indexedCopy) define() (err error) {
 		for _, detail := range i.Lost {
 			err = cmp.Or(err, c.Receiver.Note(ingest.Note{Text: fmt.Sprintf("%v: %s", i, detail)}))
 		}
-		if err = cmp.Or(err, ingest.Define(i.Definition, c.Receiver)); err != nil {
+		err = cmp.Or(err, ingest.Define(i.Definition, c.Receiver))
+		if err != nil {
 			break
 		}
 	}
@@ -174,7 +178,8 @@ const noIndexes = "search indexes are left out, because the group has none befor
 func (s *socket) asServer() indexdef.Server {
 	in, selected := resp.NewReplyReader(s.in, resp.ReplyOptions{MaxReply: 4 * maxReply, MaxElems: maxReply / 4}), 0
 	ask := func(words ...string) (v resp.Value, err error) {
-		if err = s.send(words...); err == nil {
+		err = s.send(words...)
+		if err == nil {
 			v, err = in.ReadReply()
 		}
 		return v, cmp.Or(err, v.Err())

@@ -44,7 +44,8 @@ func ownSlots(nodes string) (n int) {
 		if !strings.Contains(words[flags], "myself") {
 			continue
 		}
-		if owner = words[primary]; owner == "-" {
+		owner = words[primary]
+		if owner == "-" {
 			owner = words[id]
 		}
 	}

@@ -81,7 +81,8 @@ func (w *SentinelWatcher) Run() {
 			clear(sockets)
 		case <-tick:
 		}
-		if tick = nil; present == (watch{}) {
+		tick = nil
+		if present == (watch{}) {
 			continue
 		}
 		named := w.askAll(ctx, present.sentinels, sockets)
@@ -145,7 +146,8 @@ func (w *SentinelWatcher) ask(ctx context.Context, sentinels switchover.Sentinel
 func majority(named []string) string {
 	votes := map[string]int{}
 	for _, address := range named {
-		if votes[address]++; 2*votes[address] > len(named) {
+		votes[address]++
+		if 2*votes[address] > len(named) {
 			return address
 		}
 	}

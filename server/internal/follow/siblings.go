@@ -72,7 +72,8 @@ const maxIdentityWords = 64
 
 // identify makes sure that the server of REPLICAOF may be the source, and remembers its siblings.
 func (c *connection) identify() error {
-	if c.met = c.state.Siblings; c.address != c.state.Address {
+	c.met = c.state.Siblings
+	if c.address != c.state.Address {
 		c.hear(c.info)
 		c.meet()
 		return nil

@@ -74,7 +74,8 @@ func connect(ctx context.Context, o *config.Options, address string, encrypted b
 	settings, err := o.SourceTLSConfig()
 	if err == nil {
 		secure := tls.Client(conn, certs.For(settings, address))
-		if err = secure.HandshakeContext(ctx); err == nil {
+		err = secure.HandshakeContext(ctx)
+		if err == nil {
 			return secure, nil
 		}
 	}

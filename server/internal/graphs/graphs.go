@@ -61,7 +61,8 @@ func (w *Worker) Run() {
 func run(task *kv.GraphTask) (took time.Duration) {
 	begun, offerAt := time.Now(), sliceTime
 	task.Run(func() bool {
-		if took = time.Since(begun); took > offerAt {
+		took = time.Since(begun)
+		if took > offerAt {
 			offerProcessor()
 			offerAt = time.Since(begun) + sliceTime
 		}

@@ -90,7 +90,11 @@ func clusterSubcommands() []subcommand {
 		{name: "set-config-epoch", syntax: "#config-epoch"},
 		{name: "setslot", syntax: "#slot (IMPORTING:importing|MIGRATING:migrating|NODE:node|STABLE) [TIMEOUT:#timeout]"},
 	} {
-		s.arity, s.flags, s.since, s.summary, s.run = -2, kv.Admin, "3.0.0", "Is refused: diskvctl changes the cluster.", clusterRefuse
+		s.arity = -2
+		s.flags = kv.Admin
+		s.since = "3.0.0"
+		s.summary = "Is refused: diskvctl changes the cluster."
+		s.run = clusterRefuse
 		subs = append(subs, s)
 	}
 	slices.SortFunc(subs, func(a, b subcommand) int { return strings.Compare(a.name, b.name) })

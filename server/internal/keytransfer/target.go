@@ -47,7 +47,8 @@ func (t *target) dial(stop <-chan struct{}) (failure string) {
 		_ = tcp.SetLinger(0)
 	}
 	context.AfterFunc(ctx, func() { _ = conn.Close() })
-	if t.conn = conn; t.certificates != nil {
+	t.conn = conn
+	if t.certificates != nil {
 		t.conn = tls.Client(conn, certs.For(t.certificates.Config(), t.addr))
 	}
 	t.replies = resp.NewReplyReader(t.conn, resp.ReplyOptions{MaxReply: 4 << 10, MaxElems: 1})

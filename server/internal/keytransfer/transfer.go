@@ -75,7 +75,8 @@ func (t *Transfer) move(key []byte) (failure string, fatal bool) {
 	if payload.IsNull() {
 		return "", false
 	}
-	if failure = t.connect(); failure != "" {
+	failure = t.connect()
+	if failure != "" {
 		return failure, true
 	}
 	restore := of("RESTORE")
@@ -83,11 +84,13 @@ func (t *Transfer) move(key []byte) (failure string, fatal bool) {
 		restore = of("RESTORE-ASKING")
 	}
 	// PTTL is positive, or -1 without an expiry.
-	if restore = append(restore, strconv.AppendInt(nil, max(ttl, 0), 10), payload.Str); t.Replace {
+	restore = append(restore, strconv.AppendInt(nil, max(ttl, 0), 10), payload.Str)
+	if t.Replace {
 		restore = append(restore, []byte("REPLACE"))
 	}
 	t.sent = true
-	if failure, fatal = t.target.call(restore...); failure != "" || t.Copy {
+	failure, fatal = t.target.call(restore...)
+	if failure != "" || t.Copy {
 		return failure, fatal
 	}
 	removed := t.From.Execute(kv.TransactionArgs(key, []kv.Watched{{Token: token.Str, Key: key}}, [][][]byte{of("DEL")}))
@@ -105,7 +108,8 @@ func (t *Transfer) connect() (failure string) {
 	if t.target.conn != nil {
 		return ""
 	}
-	if failure = t.target.dial(t.Stop); failure == "" && t.Login != nil {
+	failure = t.target.dial(t.Stop)
+	if failure == "" && t.Login != nil {
 		failure, _ = t.target.call(slices.Concat([][]byte{[]byte("AUTH")}, t.Login)...)
 	}
 	if failure == "" {

@@ -206,7 +206,7 @@ func (m *Member) noRoom() string {
 	if member != m.Options.Index {
 		disk = fmt.Sprintf("member %d, %s,", member, m.Router.View().Addr(paxos.ReplicaID(member)))
 	}
-	return fmt.Sprintf("MISCONF the disk of %s has less than %d bytes free (--min-free-bytes): writes that need more are refused until there is room",
+	return fmt.Sprintf("MISCONF the disk of %s has less than %d bytes free (--min-free-bytes): writes that need more are refused until space is free",
 		disk, m.Options.MinFreeBytes)
 }
 

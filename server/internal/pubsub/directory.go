@@ -135,7 +135,9 @@ func (d *Directory) Receive(from uint8, note []byte) {
 func (d *Directory) take(p *peer, u *update) {
 	if u.at.number == 1 && u.at.stream != p.received.stream {
 		d.forget(p)
-		p.received, p.counts, p.complete = position{stream: u.at.stream}, map[audience.Topic]int64{}, false
+		p.received = position{stream: u.at.stream}
+		p.counts = map[audience.Topic]int64{}
+		p.complete = false
 	}
 	if p.counts == nil || u.at != (position{p.received.stream, p.received.number + 1}) {
 		return
@@ -171,7 +173,8 @@ func (d *Directory) acknowledge(p *peer, ack position) (due bool) {
 // set changes a count in the table of one member, and in the totals.
 func (d *Directory) set(table map[audience.Topic]int64, t audience.Topic, count int64) {
 	change := count - table[t]
-	if addTo(table, t, change); t.Kind == audience.Pattern {
+	addTo(table, t, change)
+	if t.Kind == audience.Pattern {
 		addTo(d.patterns, t.ID, change)
 	} else {
 		addTo(d.channels, t, change)
@@ -179,7 +182,8 @@ func (d *Directory) set(table map[audience.Topic]int64, t audience.Topic, count 
 }
 
 func addTo[K comparable](counts map[K]int64, key K, change int64) {
-	if counts[key] += change; counts[key] == 0 {
+	counts[key] += change
+	if counts[key] == 0 {
 		delete(counts, key)
 	}
 }
@@ -212,7 +216,8 @@ func (d *Directory) nextUpdate(p *peer) {
 		p.sent.counts = audience.AppendCount(p.sent.counts, t, d.own[t])
 		delete(p.dirty, t)
 	}
-	if p.sent.last = len(p.dirty) == 0; p.sent.last {
+	p.sent.last = len(p.dirty) == 0
+	if p.sent.last {
 		p.covered, p.dirty = d.changes, map[audience.Topic]struct{}{} // a map that was large stays slow
 	}
 }
@@ -241,7 +246,8 @@ func (d *Directory) setOwn(t audience.Topic, count int64) {
 		if p.gone {
 			continue
 		}
-		if p.dirty[t] = (struct{}{}); !p.unacked {
+		p.dirty[t] = (struct{}{})
+		if !p.unacked {
 			d.nextUpdate(p)
 			d.send(p, true)
 		}

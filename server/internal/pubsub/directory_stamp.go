@@ -70,7 +70,8 @@ func (d *Directory) countArguments(c *kv.Command) {
 		t := audience.TopicOf(audience.Channel, arg)
 		count := d.channels[t]
 		for pattern, n := range d.patterns {
-			if steps += (1 + len(pattern)) * (1 + len(arg)); steps > maxMatching {
+			steps += (1 + len(pattern)) * (1 + len(arg))
+			if steps > maxMatching {
 				return
 			}
 			if kv.Match([]byte(pattern), arg) {
@@ -80,7 +81,8 @@ func (d *Directory) countArguments(c *kv.Command) {
 		if count > 0 {
 			c.Counts = audience.AppendCount(c.Counts, t, count)
 		}
-		if t.Kind = audience.ShardChannel; d.channels[t] > 0 {
+		t.Kind = audience.ShardChannel
+		if d.channels[t] > 0 {
 			c.Counts = audience.AppendCount(c.Counts, t, d.channels[t])
 		}
 	}

@@ -57,14 +57,15 @@ func (r Request) lasting(reason string) string {
 
 // Attach prepares the answer to a request. After an empty refusal the caller must call
 // [Link.Send]. Attach may send line breaks meanwhile, which replicas skip.
-func (h *Hub) Attach(c Conn, w Wishes, req Request) (l *Link, refusal string) {
+func (h *Hub) Attach(c Conn, w Replconf, req Request) (l *Link, refusal string) {
 	if !req.Partial && w.knowsIDs && w.port != 0 { // a fallback after an error such as NOPERM
 		return nil, "ERR a replica that knows PSYNC would have no offset after SYNC: fix the error of its PSYNC"
 	}
-	if refusal = h.catchUp(c, &w); refusal != "" {
+	refusal = h.catchUp(c, &w)
+	if refusal != "" {
 		return nil, refusal
 	}
-	l = &Link{hub: h, conn: c, wishes: w, request: req, grown: make(chan struct{}, 1)}
+	l = &Link{hub: h, conn: c, replconf: w, request: req, grown: make(chan struct{}, 1)}
 	l.ended, l.end = context.WithCancelCause(context.Background())
 	var image *kv.Image
 	var err error
@@ -80,7 +81,8 @@ func (h *Hub) Attach(c Conn, w Wishes, req Request) (l *Link, refusal string) {
 		h.Continued.Add(1)
 		return l, ""
 	}
-	if refusal = l.prepareCopy(image); refusal != "" {
+	refusal = l.prepareCopy(image)
+	if refusal != "" {
 		l.close()
 		return nil, refusal
 	}
@@ -93,7 +95,7 @@ func (h *Hub) Attach(c Conn, w Wishes, req Request) (l *Link, refusal string) {
 
 // catchUp makes sure that the replica misses no acknowledged write. It turns the feed on if the
 // replica wants it.
-func (h *Hub) catchUp(c Conn, w *Wishes) (refusal string) {
+func (h *Hub) catchUp(c Conn, w *Replconf) (refusal string) {
 	switch level := h.router.View().Level; {
 	case w.copyOnly && !c.CatchUp(h.node.Options().Replica.RequestTimeout):
 		return later(errors.New("this member cannot confirm that it has all writes, as the leader can"))
@@ -116,11 +118,11 @@ func (l *Link) join(s *kv.Store) (image *kv.Image, err error) {
 		return nil, upstream.ErrAwaited
 	}
 	l.level = s.Level()
-	l.wishes.settle(s.Dialect(), s.ReplicaModules(), l.level, s.Switchover().Phase != switchover.None)
+	l.replconf.settle(s.Dialect(), s.ReplicaModules(), l.level, s.Switchover().Phase != switchover.None)
 	continues := false
-	if !l.wishes.copyOnly {
+	if !l.replconf.copyOnly {
 		move := s.Switchover()
-		if move.Phase.Follows() && l.wishes.port != 0 {
+		if move.Phase.Follows() && l.replconf.port != 0 {
 			// The server may be the source, whose data a copy of the group must never replace.
 			return nil, errors.New("the group takes no replicas before diskvctl migrate switch has ended")
 		}
@@ -130,7 +132,8 @@ func (l *Link) join(s *kv.Store) (image *kv.Image, err error) {
 			return nil, errors.New("the replication stream has just ended")
 		}
 		l.cursor, continues = b.Seek(l.request.From)
-		if continues = continues && l.obstacleAfter(b, l.request.From.Offset) == nil; !continues {
+		continues = continues && l.obstacleAfter(b, l.request.From.Offset) == nil
+		if !continues {
 			l.cursor, _ = b.Seek(b.End())
 		}
 		l.backlog, l.start = b, backlog.Position{ID: b.End().ID, Offset: l.cursor.Offset()}
@@ -153,11 +156,11 @@ func (l *Link) join(s *kv.Store) (image *kv.Image, err error) {
 
 // obstacleAfter names the commands after an offset that the replica could not execute. It is nil without any.
 func (l *Link) obstacleAfter(b *backlog.Backlog, offset int64) error {
-	use, found := b.UseAfter(l.wishes.lacks(), offset)
+	use, found := b.UseAfter(l.replconf.lacks(), offset)
 	if !found {
 		return nil
 	}
-	if use.Feature == rdb.RedisEdits && l.wishes.copy.Dialect.IsValkey() {
+	if use.Feature == rdb.RedisEdits && l.replconf.copy.Dialect.IsValkey() {
 		remedy := "name its release with CONFIG SET rdb-dialect"
 		if l.level < release.ModuleStreams {
 			remedy = "run diskvctl upgrade finish, and " + remedy
@@ -167,7 +170,7 @@ func (l *Link) obstacleAfter(b *backlog.Backlog, offset int64) error {
 	if use.Feature&rdb.OfModules != 0 {
 		return rdb.ModuleError{By: use.By, Feature: use.Feature}
 	}
-	return fmt.Errorf("%s cannot go to the dialect %v, which lacks %v: %s", use.By, l.wishes.copy.Dialect, use.Feature, dialectAdvice)
+	return fmt.Errorf("%s cannot go to the dialect %v, which lacks %v: %s", use.By, l.replconf.copy.Dialect, use.Feature, dialectAdvice)
 }
 
 const dialectAdvice = "do without that, or use a server that has it; if the replica has it, name its dialect with CONFIG SET rdb-dialect"
@@ -175,8 +178,8 @@ const dialectAdvice = "do without that, or use a server that has it; if the repl
 // prepareCopy checks and measures the full copy. A refusal precedes the first byte, so the
 // replica keeps its data.
 func (l *Link) prepareCopy(image *kv.Image) (refusal string) {
-	options, guessFailed := l.wishes.copy, l.hub.guesses.failed(l.address())
-	if guessFailed && l.wishes.triesBoth {
+	options, guessFailed := l.replconf.copy, l.hub.guesses.failed(l.address())
+	if guessFailed && l.replconf.triesBoth {
 		options.Absent &^= rdb.LongBackSizes
 	}
 	var err error
@@ -186,7 +189,7 @@ func (l *Link) prepareCopy(image *kv.Image) (refusal string) {
 		refusal = err.Error()
 	case err != nil:
 		refusal = err.Error() + ": " + dialectAdvice
-	case !l.guessesRelease() || l.wishes.triesBoth:
+	case !l.guessesRelease() || l.replconf.triesBoth:
 	case l.level < release.ShortBackSizes:
 		refusal = noGuess
 	case guessFailed:
@@ -197,7 +200,7 @@ func (l *Link) prepareCopy(image *kv.Image) (refusal string) {
 		return l.request.lasting(refusal)
 	}
 	l.forgetRefusal()
-	if l.copy.AwaitsIndexes && !l.wishes.copyOnly {
+	if l.copy.AwaitsIndexes && !l.replconf.copyOnly {
 		if _, err := l.hub.renew(indexdef.RepeatSeed); err != nil {
 			return later(fmt.Errorf("the group cannot repeat its indexes: %w", err))
 		}

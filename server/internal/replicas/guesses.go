@@ -43,5 +43,5 @@ func (g *guesses) failed(address string) bool { return g.count(address) >= maxAt
 
 // guessesRelease reports whether the copy needs a later release than the replica is known to have.
 func (l *Link) guessesRelease() bool {
-	return l.wishes.port != 0 && l.copy.Dialect() == rdb.Redis88 && l.wishes.copy.Dialect != rdb.Redis88
+	return l.replconf.port != 0 && l.copy.Dialect() == rdb.Redis88 && l.replconf.copy.Dialect != rdb.Redis88
 }

@@ -1,7 +1,7 @@
 // Package replicas sends full copies and the feed to the replicas of a member: servers and tools
 // that have sent SYNC or PSYNC. They are no members, and no write waits for them.
 //
-// A connection collects its [Wishes], gets a [Link] from [Hub.Attach], and calls [Link.Send]. The
+// A connection collects its [Replconf], gets a [Link] from [Hub.Attach], and calls [Link.Send]. The
 // event loop only tells the links how far the feed has grown.
 package replicas
 
@@ -110,7 +110,7 @@ func (h *Hub) Run(closed <-chan struct{}) {
 		feeds := false
 		for _, l := range h.all() {
 			l.closeIfStalled(h.node.Uptime())
-			feeds = feeds || !l.wishes.copyOnly
+			feeds = feeds || !l.replconf.copyOnly
 		}
 		if feeds {
 			h.wayBack.resolve()
@@ -176,7 +176,7 @@ type Status struct {
 // Links describes all links, the oldest first.
 func (h *Hub) Links() (all []Status) {
 	for _, l := range h.all() {
-		s := Status{IP: l.wishes.ip(l.conn), Port: l.wishes.port, State: phaseNames[l.phase.Load()], Offset: l.acknowledged.Load(), Silence: l.conn.Silence()}
+		s := Status{IP: l.replconf.ip(l.conn), Port: l.replconf.port, State: phaseNames[l.phase.Load()], Offset: l.acknowledged.Load(), Silence: l.conn.Silence()}
 		if s.Offset > 0 {
 			s.Behind = max(l.available.Load()-s.Offset, 0)
 		}

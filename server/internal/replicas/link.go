@@ -40,12 +40,12 @@ var (
 //
 // Invariant: start.Offset <= sent <= available. A link before the phase online counts in Hub.copying.
 type Link struct {
-	hub     *Hub
-	conn    Conn
-	wishes  Wishes
-	request Request
-	level   release.Level    // of the group, at the request
-	start   backlog.Position // after the copy, or where the replica continues
+	hub      *Hub
+	conn     Conn
+	replconf Replconf
+	request  Request
+	level    release.Level    // of the group, at the request
+	start    backlog.Position // after the copy, or where the replica continues
 
 	// Used by the sender only.
 	copy      *kv.RDB // nil: none, or sent
@@ -158,7 +158,7 @@ func (l *Link) Send() {
 		log.Info("a replica gets a full copy", "bytes", l.copyBytes, "dialect", l.copy.Dialect().String())
 		err = l.sendCopy()
 	}
-	if err == nil && l.wishes.copyOnly {
+	if err == nil && l.replconf.copyOnly {
 		return
 	}
 	for err == nil {
@@ -186,7 +186,7 @@ func (l *Link) close() {
 
 func (l *Link) sendContinue() error {
 	status := "+CONTINUE"
-	if l.wishes.knowsIDs {
+	if l.replconf.knowsIDs {
 		status += " " + l.start.ID.String()
 	}
 	_, err := fmt.Fprintf(l, "%s\r\n", status)

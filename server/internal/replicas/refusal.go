@@ -36,7 +36,7 @@ func (l *Link) recordRefusal(reason string) {
 
 // showRefusal keeps the reason for [Hub.Refusal].
 func (l *Link) showRefusal(reason string) {
-	if l.wishes.port != 0 {
+	if l.replconf.port != 0 {
 		l.hub.refused.Store(&Refusal{l.address(), reason, l.hub.node.Uptime()})
 	}
 }
@@ -49,5 +49,5 @@ func (l *Link) forgetRefusal() {
 }
 
 func (l *Link) address() string {
-	return net.JoinHostPort(l.wishes.ip(l.conn), strconv.Itoa(l.wishes.port))
+	return net.JoinHostPort(l.replconf.ip(l.conn), strconv.Itoa(l.replconf.port))
 }

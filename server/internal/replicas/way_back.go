@@ -110,7 +110,7 @@ func (w *wayBack) report(links []*Link) (prefix string) {
 
 // feedsServer reports whether the replica is a living Redis or Valkey that has loaded its copy.
 func (l *Link) feedsServer() bool {
-	return l.wishes.port != 0 && !l.wishes.copyOnly && l.acknowledged.Load() > 0 && l.conn.Silence() < lostAfter
+	return l.replconf.port != 0 && !l.replconf.copyOnly && l.acknowledged.Load() > 0 && l.conn.Silence() < lostAfter
 }
 
 // WayBackClosed returns one line with the reason why the old primary of a move does not follow the group, and the next step. It

@@ -158,7 +158,9 @@ func (r *Reserve) Due(now time.Duration) bool { return now >= r.lookAt }
 func (r *Reserve) Update(now time.Duration, f Facts) {
 	r.mu.Lock()
 	r.freed = r.freed || r.facts.Saving && !f.Saving
-	r.lookAt, r.facts, r.saved = now+interval, f, r.saved || f.Saving || f.Loading
+	r.lookAt = now + interval
+	r.facts = f
+	r.saved = r.saved || f.Saving || f.Loading
 	counted := r.limitAccounts()
 	var ended []*Hold
 	if r.gauge != nil {

@@ -60,7 +60,9 @@ func CutSender(args [][]byte) (by Sender, rest [][]byte) {
 // level allows. Pollers call it, so it must not block.
 func (s *Session) Sign(p *kv.Prepared, by Sender) (refusal string) {
 	cmd := &p.Command
-	cmd.User, cmd.UserBorn, cmd.Purpose = by.user, 0, 0
+	cmd.User = by.user
+	cmd.UserBorn = 0
+	cmd.Purpose = 0
 	if by.born == 0 && by.Purpose == 0 && !cmd.Session.IsValid() {
 		return ""
 	}

@@ -61,7 +61,7 @@ type Session struct {
 	StopsMember  bool   // the client has sent SHUTDOWN
 	StopMonitors func() // ends MONITOR at the other members; nil: none
 	Backup       admin.Backup
-	Replconf     replicas.Wishes
+	Replconf     replicas.Replconf
 	Replica      func() // serves the client after SYNC or PSYNC; nil before
 
 	realm    *Realm

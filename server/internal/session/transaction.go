@@ -144,7 +144,9 @@ func (s *Session) Abort(cmd *command.Command) string {
 // EndTransaction ends the transaction and removes all watched keys.
 func (s *Session) EndTransaction() {
 	s.Tx = Transaction{}
-	s.State.queued, s.State.queuedBytes, s.State.watched = 0, 0, nil
+	s.State.queued = 0
+	s.State.queuedBytes = 0
+	s.State.watched = nil
 }
 
 // Unwatched returns those keys of a WATCH that need a token. A key that is already watched keeps its older one.

@@ -63,7 +63,9 @@ func (m *LoopMeter) Rates(now time.Duration, rounds uint64, worked time.Duration
 	defer m.mu.Unlock()
 	if rounds > m.rounds && (now >= m.at+time.Second || m.at == 0) {
 		m.perSecond, m.each = float64(rounds-m.rounds)/(now-m.at).Seconds(), (worked-m.worked)/time.Duration(rounds-m.rounds)
-		m.at, m.rounds, m.worked = now, rounds, worked
+		m.at = now
+		m.rounds = rounds
+		m.worked = worked
 	}
 	return m.perSecond, m.each
 }

@@ -150,7 +150,8 @@ func (h *history) walk(f *File, record func(*rdb.Record) error, command func(db 
 			open = is(args[0], "MULTI")
 		case is(args[0], "SELECT"):
 			number, ok := resp.ParseInt(args[len(args)-1])
-			if db = int(number); !ok || number < 0 {
+			db = int(number)
+			if !ok || number < 0 {
 				return whole, fmt.Errorf("%s: %w", f.Name, damage(whole, "SELECT has no database"))
 			}
 		default:

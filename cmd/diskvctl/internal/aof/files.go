@@ -68,7 +68,8 @@ func parseManifest(text []byte) (names []string, err error) {
 	number, last := 0, int64(0)
 	for line := range bytes.Lines(bytes.TrimPrefix(text, []byte("\ufeff"))) {
 		number++
-		if line = bytes.TrimSpace(line); len(line) == 0 || line[0] == '#' {
+		line = bytes.TrimSpace(line)
+		if len(line) == 0 || line[0] == '#' {
 			continue
 		}
 		words, _ := resp.SplitInline(line)

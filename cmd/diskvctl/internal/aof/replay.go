@@ -109,7 +109,8 @@ func (r *replay) command(db int, args [][]byte) error {
 		return err
 	}
 	if isSlotSync(args) {
-		if args = r.arrivals.step(args); args == nil {
+		args = r.arrivals.step(args)
+		if args == nil {
 			return nil
 		}
 	}
@@ -229,7 +230,8 @@ func (r *replay) executeAll(p *partition) error {
 	in := commandReader{in: bufio.NewReaderSize(io.NewSectionReader(p.file, 0, size), 64<<10), end: size}
 	for err == nil && in.offset < size {
 		var words [][]byte
-		if words, err = in.next(); err == nil {
+		words, err = in.next()
+		if err == nil {
 			db, _ := resp.ParseInt(words[0])
 			err = cmp.Or(r.execute(int(db), words[1:]), r.ctx.Err())
 		}

@@ -188,7 +188,8 @@ func (c *comparison) settle(db int) error {
 				return err
 			}
 		}
-		if rest -= pause; rest <= 0 {
+		rest -= pause
+		if rest <= 0 {
 			break
 		}
 	}

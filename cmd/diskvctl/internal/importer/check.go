@@ -39,7 +39,8 @@ func (r *run) checkBatch(b *batch) (err error) {
 	items := b.all()
 	exists := make([]bool, len(items))
 	if r.target != nil && !r.Replace {
-		if exists, err = r.target.exist(b.db, b.keys(items)); err != nil {
+		exists, err = r.target.exist(b.db, b.keys(items))
+		if err != nil {
 			return err
 		}
 	}

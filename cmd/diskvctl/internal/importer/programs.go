@@ -21,7 +21,8 @@ func libraryName(source string) string {
 // library loads a library, unless the target has another one of that name.
 func (r *run) library(source []byte) (err error) {
 	if r.libraries == nil && r.target != nil {
-		if r.libraries, err = r.target.libraries(); err != nil {
+		r.libraries, err = r.target.libraries()
+		if err != nil {
 			return err
 		}
 	}

@@ -98,13 +98,15 @@ func FromPath(path string, progress Progress) (Source, error) {
 		return nil, err
 	}
 	if info.IsDir() {
-		if path, err = aof.Manifest(path); err != nil {
+		path, err = aof.Manifest(path)
+		if err != nil {
 			return nil, err
 		}
 	}
 	paths := []string{path}
 	if strings.HasSuffix(path, ".manifest") {
-		if paths, err = aof.Files(path); err != nil {
+		paths, err = aof.Files(path)
+		if err != nil {
 			return nil, err
 		}
 	} else if err := refuseFragment(path); err != nil {

@@ -49,12 +49,14 @@ func NewTarget(ctx context.Context, c *client.Client, reader *remote.Server, tim
 	t.limits.Databases, _ = strconv.Atoi(remote.Pairs(settings)["databases"])
 	level := resp.InfoFields(info.Str)["feature_level"]
 	t.limits.Lacks = func(l release.Level) bool { return release.Lacks(level, l) }
-	if t.sharded = resp.InfoFields(info.Str)["service"] == "sharded"; t.sharded {
+	t.sharded = resp.InfoFields(info.Str)["service"] == "sharded"
+	if t.sharded {
 		t.limits.Databases = 1
 		return t, nil
 	}
 	_, err = c.Do(ctx, client.Command{Args: markCommand, Key: 1})
-	if t.marks = err == nil; verdict.CodeOf(err) == "NOPERM" {
+	t.marks = err == nil
+	if verdict.CodeOf(err) == "NOPERM" {
 		err = nil
 	}
 	return t, err
@@ -89,7 +91,8 @@ func (t *Target) Memory(ctx context.Context) (m Memory, err error) {
 	for _, g := range groups {
 		var info client.Value
 		for _, member := range append([]string{g.Leader}, g.Members...) {
-			if info, err = t.client.Ask(ctx, member, "INFO"); err == nil {
+			info, err = t.client.Ask(ctx, member, "INFO")
+			if err == nil {
 				break
 			}
 		}

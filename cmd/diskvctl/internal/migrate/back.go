@@ -42,7 +42,8 @@ func (m *Move) Back(ctx context.Context) (err error) {
 	case switchover.Switched, switchover.Returning, switchover.Returned:
 	}
 	for attempt := 1; err == nil && !g.Phase.Follows(); attempt++ {
-		if err = m.tryBack(ctx); g.Phase == switchover.Returning && !errors.Is(err, errOvertaken) {
+		err = m.tryBack(ctx)
+		if g.Phase == switchover.Returning && !errors.Is(err, errOvertaken) {
 			if frozen := g.enter(context.WithoutCancel(ctx), switchover.Switched); frozen != nil {
 				return fmt.Errorf("%w; the group may still refuse writes: %w", err, frozen)
 			}
@@ -80,7 +81,8 @@ func (m *Move) tryBack(ctx context.Context) error {
 	last := i.fork()
 	promoted := g.Phase == switchover.Returning && gated && i.isPrimary() && last == own.end()
 	if !promoted {
-		if last, err = m.promote(ctx, old, all); err != nil {
+		last, err = m.promote(ctx, old, all)
+		if err != nil {
 			return err
 		}
 	}

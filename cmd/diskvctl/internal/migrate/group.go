@@ -107,7 +107,8 @@ func (g *group) load(ctx context.Context) error {
 	}
 	in := wire.NewReader(v.Str)
 	g.State, g.notes = switchover.ReadState(in), notes{}
-	if err = in.Close(); err == nil && g.Notes != "" {
+	err = in.Close()
+	if err == nil && g.Notes != "" {
 		err = json.Unmarshal([]byte(g.Notes), &g.notes)
 	}
 	if err != nil {

@@ -66,7 +66,8 @@ func (m *Move) load(ctx context.Context) error {
 		m.group.Guarded = *m.Guarded
 	}
 	n := &m.group.notes
-	if n.Via = cmp.Or(m.Via, n.Via); m.Source != nil {
+	n.Via = cmp.Or(m.Via, n.Via)
+	if m.Source != nil {
 		n.Login, n.SentinelLogin.Files = m.Source.Login, m.Source.Login.Files
 		if m.Source.SentinelLogin.Password != "" {
 			n.SentinelLogin = m.Source.SentinelLogin
@@ -272,7 +273,12 @@ func (m *Move) conclude(ctx context.Context) error {
 		return err
 	}
 	n := &g.notes
-	n.Server, n.Run, n.Settings, n.Member, n.Dialect, n.Modules = "", "", nil, "", "", ""
+	n.Server = ""
+	n.Run = ""
+	n.Settings = nil
+	n.Member = ""
+	n.Dialect = ""
+	n.Modules = ""
 	if g.Phase == switchover.Restoring {
 		return g.enter(ctx, switchover.Returned)
 	}

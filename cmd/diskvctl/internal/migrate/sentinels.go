@@ -68,11 +68,13 @@ func (all *survey) add(one *sentinel) bool {
 
 // open connects, and returns the other Sentinels that this one knows.
 func (s *sentinel) open(ctx context.Context, way Sentinels, out *outside) (others survey) {
-	if s.conn, s.err = out.dial(ctx, s.address, way.Login); s.err != nil {
+	s.conn, s.err = out.dial(ctx, s.address, way.Login)
+	if s.err != nil {
 		return nil
 	}
 	replies, err := s.conn.pipe([]string{"SENTINEL", "MASTER", way.Master}, []string{"SENTINEL", "SENTINELS", way.Master}, []string{"SENTINEL", "MYID"})
-	if s.err = err; err != nil {
+	s.err = err
+	if err != nil {
 		return nil
 	}
 	s.master, s.id = fieldsOf(replies[0]), string(replies[2].Str)
@@ -95,7 +97,8 @@ func fieldsOf(v resp.Value) info {
 func (s *sentinel) refresh() {
 	if s.err == nil {
 		var v resp.Value
-		if v, s.err = s.conn.ask("SENTINEL", "MASTER", s.master["name"]); s.err == nil {
+		v, s.err = s.conn.ask("SENTINEL", "MASTER", s.master["name"])
+		if s.err == nil {
 			s.master = fieldsOf(v)
 		}
 	}
@@ -185,7 +188,8 @@ func (all survey) complete() error {
 // agree returns an error if a Sentinel that answers has another primary, or is about to choose one.
 func (all survey) agree(primary string) error {
 	for _, s := range all {
-		switch s.refresh(); {
+		s.refresh()
+		switch {
 		case s.err != nil:
 		case s.has("failover_in_progress") || s.has("o_down"):
 			return fmt.Errorf("the Sentinel %s is in a failover: try again after it", s.address)

@@ -26,7 +26,8 @@ type Login struct {
 func (l Login) Address(host string) (a remote.Address, err error) {
 	a = remote.Address{Hosts: []string{host}, User: l.User, Password: l.Password, DB: remote.AllDatabases}
 	if l.TLS {
-		if a.TLS, err = l.Files.Load(); err != nil {
+		a.TLS, err = l.Files.Load()
+		if err != nil {
 			return a, fmt.Errorf("%w: give a URL that names the files of this machine", err)
 		}
 	}
@@ -68,7 +69,8 @@ func ParseURL(text string) (s Source, err error) {
 		return s, err
 	}
 	if watched {
-		if scheme = plain; !s.takeMaster(&place) {
+		scheme = plain
+		if !s.takeMaster(&place) {
 			return s, errors.New("the URL must name the master that the Sentinels watch: write " + sentinelForm)
 		}
 	}
@@ -105,12 +107,14 @@ func (s *Source) takeOptions(query string, watched bool) (kept string, err error
 	var others []string
 	for option := range strings.FieldsFuncSeq(query, func(r rune) bool { return r == '&' }) {
 		name, value, _ := strings.Cut(option, "=")
-		switch value = unescape(value); {
+		value = unescape(value)
+		switch {
 		case watched && name == "sentinel-user":
 			s.SentinelLogin.User = value
 			continue
 		case watched && name == "sentinel-password-file":
-			if s.SentinelLogin.Password, err = readPassword(value); err != nil {
+			s.SentinelLogin.Password, err = readPassword(value)
+			if err != nil {
 				return "", fmt.Errorf("%s: %w", name, err)
 			}
 			continue

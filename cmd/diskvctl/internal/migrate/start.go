@@ -120,12 +120,14 @@ func (m *Move) imitate(ctx context.Context, s Sentinels) error {
 	}
 	i, err := m.group.info(ctx)
 	if err == nil && i["option_sentinel_name"] != s.Master {
-		if _, err = m.group.ask(ctx, "DISKV.OPTION", "sentinel-name", s.Master); err == nil {
+		_, err = m.group.ask(ctx, "DISKV.OPTION", "sentinel-name", s.Master)
+		if err == nil {
 			m.Say("the group has sentinel-name %s now", s.Master)
 		}
 	}
 	if err == nil && s.Login.Password == "" && i["option_sentinel_open"] != "yes" {
-		if _, err = m.group.ask(ctx, "DISKV.OPTION", "sentinel-open", "yes"); err == nil {
+		_, err = m.group.ask(ctx, "DISKV.OPTION", "sentinel-open", "yes")
+		if err == nil {
 			m.Say("the group has sentinel-open yes now: like the source's Sentinels, its Sentinel port names the primary without a login")
 		}
 	}

@@ -113,7 +113,8 @@ func (m *Move) prepareSwitch(ctx context.Context, old *server, i info, all surve
 	if watching, err := old.sentinels(); err != nil || watching > len(all) {
 		return cmp.Or(err, fmt.Errorf("%d Sentinels watch %s, and the move knows %d: name all with diskvctl migrate start", watching, old.address, len(all)))
 	}
-	if n.Settings, err = old.settings(changedSettings...); err != nil {
+	n.Settings, err = old.settings(changedSettings...)
+	if err != nil {
 		return err
 	}
 	if err := m.requireDatabases(ctx, old); err != nil {

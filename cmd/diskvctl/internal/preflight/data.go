@@ -31,7 +31,8 @@ func readData(ctx context.Context, m *Move, source, group *remote.Server) (d dat
 		counts := map[Verdict]int{}
 		d.Report, err = importer.Run(ctx, importer.FromServer(source, progress), target, importer.Options{Check: true, Replace: true, Found: func(f importer.Finding) {
 			finding := findingOf(f)
-			if counts[finding.Verdict]++; counts[finding.Verdict] <= maxListed {
+			counts[finding.Verdict]++
+			if counts[finding.Verdict] <= maxListed {
 				d.findings = append(d.findings, finding)
 			}
 		}})
@@ -41,7 +42,8 @@ func readData(ctx context.Context, m *Move, source, group *remote.Server) (d dat
 			}
 		}
 	}
-	if d.whole = err == nil; !d.whole {
+	d.whole = err == nil
+	if !d.whole {
 		d.findings = append(d.findings, unanswered("fix that", "not all keys and function libraries were checked: %v", err))
 	}
 	return d

@@ -59,11 +59,13 @@ func examineCommands(source, target *side) []Finding {
 	var used []string
 	for field, value := range resp.InfoFields(stats.Str) {
 		name, counted := strings.CutPrefix(strings.ToLower(field), "cmdstat_")
-		if name, _, _ = strings.Cut(name, "|"); counted && !strings.HasPrefix(value, "calls=0,") && !slices.Contains(ownCommands, name) {
+		name, _, _ = strings.Cut(name, "|")
+		if counted && !strings.HasPrefix(value, "calls=0,") && !slices.Contains(ownCommands, name) {
 			used = append(used, name)
 		}
 	}
-	if used = slices.Compact(slices.Sorted(slices.Values(used))); len(used) == 0 {
+	used = slices.Compact(slices.Sorted(slices.Values(used)))
+	if len(used) == 0 {
 		return nil
 	}
 	entries, err := target.ask(append([]string{"COMMAND", "INFO"}, used...)...)

@@ -121,7 +121,8 @@ func (a *Address) takeOptions(query, database string, encrypted bool) (err error
 		if options[name] == nil {
 			return errors.New("its options can be db, password-file, ca-file, cert-file and key-file")
 		}
-		if *options[name], err = input.Path(unescape(value)); err != nil {
+		*options[name], err = input.Path(unescape(value))
+		if err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
 	}

@@ -145,7 +145,8 @@ func (s *Server) checkSlots() error {
 					return errMigrating
 				}
 			}
-			if diskv = c.diskv; diskv || err != nil {
+			diskv = c.diskv
+			if diskv || err != nil {
 				return err
 			}
 			nodes, err := c.ask("CLUSTER", "NODES")

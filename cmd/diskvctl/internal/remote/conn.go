@@ -173,7 +173,8 @@ func (c *conn) openBulk() (*bulk, error) {
 func (b *bulk) fill(size int) bool {
 	var err error
 	b.c.part, err = b.parts.Append(b.c.part[:0], size)
-	if b.rest = b.c.part; err != nil {
+	b.rest = b.c.part
+	if err != nil {
 		b.rest, b.err = nil, linkError{err}
 	}
 	return err == nil

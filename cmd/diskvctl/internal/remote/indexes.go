@@ -18,7 +18,8 @@ func (s *Server) Indexes() (all []indexdef.Info, _ error) {
 		only = indexdef.AllDatabases
 	}
 	err := s.retry(s.nodes[0], 0, func(c *conn) (err error) {
-		if all, err = indexdef.Server(c.askIn).Indexes(only); errors.Is(err, indexdef.ErrNoSearch) {
+		all, err = indexdef.Server(c.askIn).Indexes(only)
+		if errors.Is(err, indexdef.ErrNoSearch) {
 			return nil
 		}
 		if !isRefusal(err) {

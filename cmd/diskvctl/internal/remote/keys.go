@@ -32,7 +32,8 @@ func (s *Server) Scan(db int, visit func(keys [][]byte) error) error {
 					"itself instead of a proxy, or use its dump.rdb", db))
 			}
 			found, err := s.scanNode(n, db, visit)
-			if again = false; err == nil && !found {
+			again = false
+			if err == nil && !found {
 				again, err = s.hidesKeys(n, db)
 			}
 			if err != nil {

@@ -51,7 +51,8 @@ func Open(ctx context.Context, a Address, timeout time.Duration) (*Server, error
 	s.nodes = []*node{first}
 	var err error
 	for range a.Hosts { // a wrong address fails at once
-		if err = s.connect(first); err == nil {
+		err = s.connect(first)
+		if err == nil {
 			break
 		}
 		first.rotate()
@@ -59,7 +60,8 @@ func Open(ctx context.Context, a Address, timeout time.Duration) (*Server, error
 	if err != nil {
 		return nil, s.failure(first, err)
 	}
-	if err = s.retry(first, 0, s.discover); s.owner != nil {
+	err = s.retry(first, 0, s.discover)
+	if s.owner != nil {
 		first.disconnect()
 	}
 	if err == nil {
@@ -92,7 +94,8 @@ func (s *Server) connect(n *node) (err error) {
 	if n.conn != nil {
 		return nil
 	}
-	if n.conn, err = dial(s.ctx, n.hosts[0], &s.Address, s.timeout); err != nil {
+	n.conn, err = dial(s.ctx, n.hosts[0], &s.Address, s.timeout)
+	if err != nil {
 		return err
 	}
 	info, err := n.conn.ask("INFO", "server")
@@ -244,7 +247,8 @@ func (s *Server) discover(c *conn) error {
 // Ask sends a command without keys to the server, or to the first node of a cluster. It may repeat it.
 func (s *Server) Ask(words ...string) (reply resp.Value, err error) {
 	failure := s.retry(s.nodes[0], 0, func(c *conn) error {
-		if reply, err = c.ask(words...); isRefusal(err) {
+		reply, err = c.ask(words...)
+		if isRefusal(err) {
 			return nil
 		}
 		return err

@@ -78,7 +78,9 @@ func (p *Pipeline) Read(option string, w *schema.Words) bool {
 	case "FILTER":
 		p.readFilter(w)
 	case "GROUPBY":
-		p.steps, p.grouped, p.sorting = append(p.steps, readGroup(w)), true, nil
+		p.steps = append(p.steps, readGroup(w))
+		p.grouped = true
+		p.sorting = nil
 	case "SORTBY":
 		p.readSort(w)
 	case "LIMIT":
@@ -105,7 +107,8 @@ func (p *Pipeline) readLoad(w *schema.Words) {
 	w.Counted(func(w *schema.Words) {
 		for w.More() {
 			l := Load{From: property(w.Text())}
-			if l.As = l.From; w.Take("AS") {
+			l.As = l.From
+			if w.Take("AS") {
 				l.As = w.Text()
 			}
 			p.Loads = append(p.Loads, l)
@@ -127,7 +130,8 @@ func (p *Pipeline) readApply(w *schema.Words) {
 				row = row.With(name, v)
 				size := v.size()
 				more := e.spend(work.Entry+4*len(row)+size/16) && e.Budget.Hold(size) && yield(row)
-				if e.Budget.Free(size); !more {
+				e.Budget.Free(size)
+				if !more {
 					return
 				}
 			}
@@ -228,13 +232,15 @@ func (s *sorting) run(e *Env, rows iter.Seq[Row]) iter.Seq[Row] {
 			if !e.spend(each*bits.Len(uint(min(n, 2*s.max)))) || !e.Budget.Hold(row.size()) {
 				return
 			}
-			if best = append(best, numbered{row, n}); len(best) > 2*s.max {
+			best = append(best, numbered{row, n})
+			if len(best) > 2*s.max {
 				trim()
 			}
 		}
 		trim()
 		for i := 0; i < len(best) && e.spend(work.Step); i++ {
-			if e.Budget.Free(best[i].size()); !yield(best[i].Row) {
+			e.Budget.Free(best[i].size())
+			if !yield(best[i].Row) {
 				return
 			}
 		}
@@ -255,7 +261,8 @@ func (p *Pipeline) readLimit(w *schema.Words) {
 		return func(yield func(Row) bool) {
 			n := 0
 			for row := range rows {
-				if n++; n > end || !e.spend(work.Step) || n > offset && !yield(row) {
+				n++
+				if n > end || !e.spend(work.Step) || n > offset && !yield(row) {
 					return
 				}
 			}
@@ -275,7 +282,8 @@ func (p *Pipeline) Bind(given []string, loadable func(name string) bool) error {
 	grouped := false
 	for _, s := range p.steps {
 		for _, name := range s.uses {
-			switch longest = max(longest, len(name)); {
+			longest = max(longest, len(name))
+			switch {
 			case has[name]:
 			case !grouped && loadable(name):
 				p.Loads, has[name] = append(p.Loads, Load{name, name}), true

@@ -32,7 +32,8 @@ type compiler struct {
 func compile(s string, w *schema.Words) (expression, []string) {
 	c := &compiler{s: s, words: w}
 	x := c.binary(0)
-	if c.spaces(); c.at < len(s) {
+	c.spaces()
+	if c.at < len(s) {
 		c.fail("expected an operator")
 	}
 	return x, c.uses
@@ -95,7 +96,8 @@ func (c *compiler) binary(level int) expression {
 }
 
 func (c *compiler) unary() expression {
-	if c.operands++; c.operands > maxOperands {
+	c.operands++
+	if c.operands > maxOperands {
 		return c.fail("too many operands")
 	}
 	switch c.take("!", "-", "+") {

@@ -126,7 +126,8 @@ func substring(e *Env, args []Value) Value {
 	if offset < 0 {
 		offset += len(s)
 	}
-	if s = s[offset:]; count >= 0 {
+	s = s[offset:]
+	if count >= 0 {
 		s = s[:min(count, len(s))]
 	}
 	return TextOf(strings.Clone(s)) // or it would keep the whole text in memory
@@ -137,7 +138,8 @@ func format(e *Env, args []Value) Value {
 	for s, args := args[0].String(), args[1:]; ; s = s[1:] {
 		before, after, found := strings.Cut(s, "%")
 		b.WriteString(before)
-		switch s = after; {
+		s = after
+		switch {
 		case !found:
 			return TextOf(b.String())
 		case strings.HasPrefix(s, "%"):
@@ -165,7 +167,8 @@ func split(e *Env, args []Value) Value {
 		return list
 	}
 	for part := range strings.FieldsFuncSeq(s, func(r rune) bool { return strings.ContainsRune(sets[0], r) }) {
-		if part = strings.Trim(part, sets[1]); part != "" && e.spend(work.Entry) && e.Budget.Hold(valueMemory) {
+		part = strings.Trim(part, sets[1])
+		if part != "" && e.spend(work.Entry) && e.Budget.Hold(valueMemory) {
 			list.List = append(list.List, TextOf(strings.Clone(part)))
 		}
 	}
@@ -209,7 +212,8 @@ func eachConversion(e *Env, format string, literal func(byte), convert func(layo
 			literal(format[i])
 			continue
 		}
-		switch i++; {
+		i++
+		switch {
 		case format[i] == '%':
 			literal('%')
 		case layouts[format[i]] != "":

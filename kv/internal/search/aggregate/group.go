@@ -85,7 +85,8 @@ func readReducer(w *schema.Words) reducer {
 	for i := range words {
 		words[i] = property(words[i])
 	}
-	if r.as = text.Lower("__generated_alias" + r.function + strings.Join(words, ",")); w.Take("AS") {
+	r.as = text.Lower("__generated_alias" + r.function + strings.Join(words, ","))
+	if w.Take("AS") {
 		r.as = w.Text()
 	}
 	return r
@@ -155,7 +156,8 @@ func (g *grouping) combine(e *Env, row, values Row, add func(Row) bool) bool {
 			}
 			v := row.Get(name)
 			if list := v.List; len(list) > 0 {
-				if v = list[turns[i]]; carry {
+				v = list[turns[i]]
+				if carry {
 					turns[i] = (turns[i] + 1) % len(list)
 					carry = turns[i] == 0
 				}
@@ -174,7 +176,8 @@ func (r *reducer) add(e *Env, f *fold, row Row, chance *rand.Rand) {
 	case "COUNT":
 		f.n++
 	case "FIRST_VALUE":
-		if f.n++; e.spend(row.size()/16) && (f.n == 1 || compareRows(r.by, row, f.first) < 0) {
+		f.n++
+		if e.spend(row.size()/16) && (f.n == 1 || compareRows(r.by, row, f.first) < 0) {
 			e.Budget.Free(f.first.size())
 			e.Budget.Hold(row.size())
 			f.first = row
@@ -192,7 +195,8 @@ func (r *reducer) add(e *Env, f *fold, row Row, chance *rand.Rand) {
 		if v.Kind == Null || r.sample == 0 || !e.spend(4*len(v.List)) {
 			return
 		}
-		if f.n++; f.n <= r.sample {
+		f.n++
+		if f.n <= r.sample {
 			f.values = append(f.values, v)
 			e.Budget.Hold(v.size())
 		} else if i := chance.IntN(f.n); i < r.sample {
@@ -218,7 +222,8 @@ func (f *fold) addDistinct(e *Env, v Value) {
 }
 
 func (r *reducer) addNumber(e *Env, f *fold, x float64) {
-	switch f.n++; r.function {
+	f.n++
+	switch r.function {
 	case "MIN", "MAX":
 		if f.n == 1 || r.function == "MIN" && x < f.sum || r.function == "MAX" && x > f.sum {
 			f.sum = x

@@ -132,7 +132,8 @@ func (b *Builder) insert(id uint64, v []byte) (n uint32) {
 	*b.edit(n) = node{vector: v, ids: []uint64{id}, upper: make([][]uint32, top)}
 	copy(b.g.codes.edit(n), code)
 	b.setLinks(n, 0, nil)
-	if b.markLive(n); b.g.live > 1 {
+	b.markLive(n)
+	if b.g.live > 1 {
 		b.link(n)
 	}
 	if b.g.live == 1 || top > len(b.g.node(b.g.entry).upper) {
@@ -148,7 +149,8 @@ func (b *Builder) link(n uint32) {
 	start := w.descend(len(own.upper))
 	for level := min(len(own.upper), len(b.g.node(b.g.entry).upper)); level >= 0; level-- {
 		found, _ := w.explore(start, level, max(b.opts.Construction, b.opts.Links), 0)
-		if found = slices.DeleteFunc(found, func(c candidate) bool { return c.node() == n }); len(found) > 0 {
+		found = slices.DeleteFunc(found, func(c candidate) bool { return c.node() == n })
+		if len(found) > 0 {
 			start = found[0]
 		}
 		links := b.choose(found, b.opts.Links)
@@ -207,7 +209,8 @@ func (b *Builder) addLink(from, to uint32, level int) {
 	if slices.Contains(links, to) {
 		return
 	}
-	if links = append(slices.Clip(links), to); len(links) > b.mostLinks(level) {
+	links = append(slices.Clip(links), to)
+	if len(links) > b.mostLinks(level) {
 		links = b.choose(b.sorted(from, links), b.mostLinks(level))
 	}
 	b.setLinks(from, level, links)

@@ -33,7 +33,8 @@ func (h *heap) push(c candidate) {
 
 func (h *heap) pop() candidate {
 	first, last := (*h)[0], (*h)[len(*h)-1]
-	if *h = (*h)[:len(*h)-1]; len(*h) > 0 {
+	*h = (*h)[:len(*h)-1]
+	if len(*h) > 0 {
 		h.replaceFirst(last)
 	}
 	return first
@@ -61,7 +62,8 @@ type nodeSet struct {
 }
 
 func (s *nodeSet) reset() {
-	if clear(s.slots); s.slots == nil {
+	clear(s.slots)
+	if s.slots == nil {
 		s.slots = make([]uint32, 1<<12)
 	}
 	s.n = 0

@@ -78,7 +78,8 @@ func (g *Graph) measureAll(dst []candidate, from *point, nodes []uint32) []candi
 	codes := make([]vector.Code, 0, usual+ahead)
 	for i, n := range nodes {
 		code := g.codes.row(n)
-		if codes = append(codes, code); i >= ahead {
+		codes = append(codes, code)
+		if i >= ahead {
 			code = code[:min(len(code), 1)]
 		}
 		vector.Prefetch(code)
@@ -111,7 +112,8 @@ func (g *Graph) Search(query []byte, width int, radius float64, pace func(n int)
 	ids = make([]uint64, 0, len(found))
 	for i := 0; i < len(found) && ok; i++ {
 		own := g.node(found[i].node()).ids
-		if ok = len(own) == 1 || pace(len(own)); ok {
+		ok = len(own) == 1 || pace(len(own))
+		if ok {
 			ids = append(ids, own...)
 		}
 	}
@@ -162,7 +164,8 @@ func (w *walk) explore(start candidate, level, width int, bound candidate) (foun
 	w.frontier, w.beam = slices.Grow(w.frontier[:0], 4*min(width, w.g.live)), slices.Grow(w.beam[:0], min(width, w.g.live))
 	beyond := func(c candidate) bool { return len(w.beam) == width && c > ^w.beam[0] }
 	take := func(c candidate) {
-		switch w.frontier.push(c); {
+		w.frontier.push(c)
+		switch {
 		case !w.g.isLive(c.node()):
 		case c <= bound:
 			found = append(found, c)

@@ -75,7 +75,8 @@ func (b *Builder) repair(n uint32) {
 				continue
 			}
 			if to, ok := b.substitute(n, links, b.g.linksOf(gone, level)); ok {
-				if links = append(links, to); live && len(b.g.linksOf(to, level)) < b.mostLinks(level) {
+				links = append(links, to)
+				if live && len(b.g.linksOf(to, level)) < b.mostLinks(level) {
 					b.addLink(to, n, level)
 				}
 			}

@@ -69,7 +69,8 @@ func (a *approach) propose(width int, radius, work float64) (hits []hit, ok bool
 	for i, id := range ids {
 		hits[i] = hit{id, float64(-i)}
 	}
-	if hits = a.merged(hits, len(hits), true); a.ix.Graphs.removals != a.ix.removals {
+	hits = a.merged(hits, len(hits), true)
+	if a.ix.Graphs.removals != a.ix.removals {
 		var room [idBytes + spaceBytes]byte
 		hits = slices.DeleteFunc(hits, func(h hit) bool {
 			_, _, found := a.ix.vectors.Search(appendField(appendID(room[:0], h.id), a.clause.field))
@@ -166,7 +167,8 @@ func (s *search) likelyWithin(p *plan, in scope) scope {
 	if !ok {
 		return in
 	}
-	if found = a.withBacklog(found); in.all {
+	found = a.withBacklog(found)
+	if in.all {
 		return scope{hits: found}
 	}
 	var both []hit

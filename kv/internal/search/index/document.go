@@ -137,7 +137,11 @@ func (x *extract) close(b *work.Budget) {
 }
 
 func (x *extract) readFields(def *schema.Definition, d Document, m *Meter) (valid bool) {
-	x.values, x.fields, x.numbers, x.vectors, x.spans = x.values[:0], x.fields[:0], x.numbers[:0], x.vectors[:0], x.spans[:0]
+	x.values = x.values[:0]
+	x.fields = x.fields[:0]
+	x.numbers = x.numbers[:0]
+	x.vectors = x.vectors[:0]
+	x.spans = x.spans[:0]
 	for i := range def.Fields {
 		f, from, vectors := &def.Fields[i], len(x.values), len(x.vectors)
 		x.values = d.AppendValues(x.values, i)
@@ -152,7 +156,8 @@ func (x *extract) readFields(def *schema.Definition, d Document, m *Meter) (vali
 		}
 	}
 	if from := len(x.values); def.ScoreField != "" {
-		if x.values = d.AppendValues(x.values, len(def.Fields)); len(x.values) > from {
+		x.values = d.AppendValues(x.values, len(def.Fields))
+		if len(x.values) > from {
 			if score, ok := x.values[from].AsNumber(); ok && score >= 0 && score <= 1e9 {
 				x.numbers = append(x.numbers, number{len(def.Fields), ordered(score)})
 			}
@@ -204,7 +209,8 @@ func (x *extract) take(i int, f *schema.Field, v Value, m *Meter) (valid bool) {
 
 func appendVector(dst []byte, f *schema.Field, element vector.Element, blob []byte) []byte {
 	start := len(dst)
-	if dst = element.Convert(dst, blob); f.Metric == vector.Cosine {
+	dst = element.Convert(dst, blob)
+	if f.Metric == vector.Cosine {
 		vector.Normalize(dst[start:])
 	}
 	return dst
@@ -215,7 +221,8 @@ func (x *extract) of(field int) []Value { return x.values[x.fields[field].from:x
 
 // nextTag splits off the first tag of a value, which may be empty.
 func nextTag(s []byte, separator string) (tag, rest []byte, more bool) {
-	if tag = s; separator != "" {
+	tag = s
+	if separator != "" {
 		if i := bytes.IndexByte(s, separator[0]); i >= 0 {
 			tag, rest, more = s[:i], s[i+1:], true
 		}

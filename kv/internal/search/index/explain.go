@@ -94,7 +94,8 @@ func (x *explainer) operator(p *plan) {
 	case p.Kind == query.And && p.Slop == 0 && p.InOrder:
 		x.block("EXACT {", p.parts...)
 	default:
-		if x.block(operatorHeads[p.Kind], p.parts...); p.Slop >= 0 || p.InOrder {
+		x.block(operatorHeads[p.Kind], p.parts...)
+		if p.Slop >= 0 || p.InOrder {
 			x.annotate(fmt.Sprintf(" $slop: %d; $inorder: %t; ", p.Slop, p.InOrder))
 		}
 	}

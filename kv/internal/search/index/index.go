@@ -197,10 +197,12 @@ func readRecord(b []byte) (r record) {
 func (r *record) number(field int, fits func(float64) bool) (x float64, found bool) {
 	for b := r.numbers; len(b) > 0; b = b[8:] {
 		var f uint64
-		if f, b = uvarint(b); int(f) != field {
+		f, b = uvarint(b)
+		if int(f) != field {
 			continue
 		}
-		if x = unordered(binary.BigEndian.Uint64(b)); fits == nil || fits(x) {
+		x = unordered(binary.BigEndian.Uint64(b))
+		if fits == nil || fits(x) {
 			return x, true
 		}
 	}
@@ -250,7 +252,8 @@ const nearIDs = 16
 
 func (r *records) get(id uint64) record {
 	key, near := appendID(r.key[:0], id), id-r.last <= nearIDs
-	if r.last = id; near {
+	r.last = id
+	if near {
 		r.cursor.Seek(key)
 		return readRecord(r.cursor.Value)
 	}

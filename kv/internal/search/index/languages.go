@@ -18,7 +18,8 @@ import (
 func (x *extract) readLanguage(def *schema.Definition, d Document, m *Meter) (valid bool) {
 	const longestName = 16
 	from := len(x.values)
-	if x.values = d.AppendValues(x.values, len(def.Fields)+schema.LanguageField); len(x.values) == from {
+	x.values = d.AppendValues(x.values, len(def.Fields)+schema.LanguageField)
+	if len(x.values) == from {
 		return true
 	}
 	name := x.values[from].Bytes

@@ -131,7 +131,10 @@ func join(a, b []hit, both func(a, b *hit)) {
 		if a[0].id == b[0].id {
 			both(&a[0], &b[0])
 			a, b = a[1:], b[1:]
-		} else if a = skipTo(a, b[0].id); len(a) > 0 {
+			continue
+		}
+		a = skipTo(a, b[0].id)
+		if len(a) > 0 {
 			b = skipTo(b, a[0].id)
 		}
 	}
@@ -141,7 +144,8 @@ func join(a, b []hit, both func(a, b *hit)) {
 func without(a, b []hit) []hit {
 	kept := a[:0]
 	for _, h := range a {
-		if b = skipTo(b, h.id); len(b) == 0 || b[0].id != h.id {
+		b = skipTo(b, h.id)
+		if len(b) == 0 || b[0].id != h.id {
 			kept = append(kept, h)
 		}
 	}
@@ -210,7 +214,8 @@ func (s *search) matchLists(p *plan, in scope) (hits []hit) {
 		}
 		hits = s.appendList(slices.Grow(hits, most), p, l, in)
 	}
-	if hits = s.merged(hits, len(p.lists), false); p.Kind == query.Word && s.scoring {
+	hits = s.merged(hits, len(p.lists), false)
+	if p.Kind == query.Word && s.scoring {
 		s.score(hits, s.req.Scorer.rarity(s.ix.Docs(), p.size), func(h *hit) float64 { return h.score })
 	}
 	return hits
@@ -223,7 +228,8 @@ func (s *search) appendList(hits []hit, p *plan, l *list, in scope) []hit {
 	w := s.bounds()
 	for id := w.firstID; ; id = r.id + 1 {
 		if !in.all {
-			if in.hits = skipTo(in.hits, id); len(in.hits) == 0 {
+			in.hits = skipTo(in.hits, id)
+			if len(in.hits) == 0 {
 				return hits
 			}
 			id = in.hits[0].id
@@ -232,7 +238,8 @@ func (s *search) appendList(hits []hit, p *plan, l *list, in scope) []hit {
 			return hits
 		}
 		if !in.all {
-			if in.hits = skipTo(in.hits, r.id); len(in.hits) == 0 || in.hits[0].id != r.id {
+			in.hits = skipTo(in.hits, r.id)
+			if len(in.hits) == 0 || in.hits[0].id != r.id {
 				continue
 			}
 		}
@@ -289,7 +296,8 @@ func (s *search) matchNumbers(p *plan, in scope) (hits []hit) {
 			}
 		}
 	}
-	if hits = s.merged(hits, len(hits), false); in.all {
+	hits = s.merged(hits, len(hits), false)
+	if in.all {
 		return hits
 	}
 	kept := hits[:0]

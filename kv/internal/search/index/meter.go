@@ -73,7 +73,8 @@ func (m *Meter) Pass(work int) bool { return !m.exceeded && m.Budget.Pass(work) 
 // Append appends a value if its memory is granted. A search uses one slice for all documents, so it holds only the longest.
 func (m *Meter) Append(dst []Value, v Value) []Value {
 	if m.capped || len(dst) >= m.mostValues {
-		if m.mostValues = len(dst) + 1; !m.Hold(valueMemory) {
+		m.mostValues = len(dst) + 1
+		if !m.Hold(valueMemory) {
 			return dst
 		}
 	}

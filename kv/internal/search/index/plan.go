@@ -108,7 +108,8 @@ var typeOfKind = map[query.Kind][]schema.Type{query.Tags: {schema.Tag}, query.Ra
 
 // planField plans a clause on one field, and reports whether it can match.
 func (s *search) planField(p *plan) bool {
-	if p.field = s.fieldOf(p.Fields[0], typeOfKind[p.Kind]...); p.field < 0 {
+	p.field = s.fieldOf(p.Fields[0], typeOfKind[p.Kind]...)
+	if p.field < 0 {
 		return false
 	}
 	f := &s.ix.Def.Fields[p.field]

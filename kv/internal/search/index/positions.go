@@ -42,7 +42,8 @@ func (s *search) keepClose(p *plan, hits []hit) []hit {
 		s.readPassage(&doc, s.src.Open(docs.get(h.id).key))
 		var found [][]int
 		for i, part := range p.parts {
-			if places[i] = s.appendPlaces(places[i][:0], part, &doc); len(places[i]) > 0 {
+			places[i] = s.appendPlaces(places[i][:0], part, &doc)
+			if len(places[i]) > 0 {
 				slices.Sort(places[i])
 				found = append(found, places[i])
 				s.budget.Spend(hitWork * len(p.parts) * len(places[i]))
@@ -126,14 +127,16 @@ func within(lists [][]int, slop int, inOrder bool) bool {
 			if len(lists[i]) == 0 {
 				return false
 			}
-			if last = max(last, lists[i][0]); lists[i][0] < lists[first][0] {
+			last = max(last, lists[i][0])
+			if lists[i][0] < lists[first][0] {
 				first = i
 			}
 		}
 		if last-lists[first][0]-(len(lists)-1) <= slop {
 			break
 		}
-		if lists[first] = lists[first][1:]; len(lists[first]) == 0 {
+		lists[first] = lists[first][1:]
+		if len(lists[first]) == 0 {
 			return false
 		}
 	}

@@ -36,9 +36,11 @@ func (p *postings) next() bool {
 	}
 	var distance uint64
 	distance, p.rest = uvarint(p.rest)
-	if p.id += distance; p.words {
+	p.id += distance
+	if p.words {
 		p.field, p.rest = uvarint(p.rest)
-		if p.count = 1; p.field&1 != 0 {
+		p.count = 1
+		if p.field&1 != 0 {
 			p.count, p.rest = uvarint(p.rest)
 		}
 		p.field >>= 1
@@ -91,7 +93,8 @@ func cut(term, block []byte, keepLast bool) (entries []seq.Entry, last []byte) {
 		if end == len(block) && keepLast {
 			return entries, part
 		}
-		if entries = append(entries, seq.Entry{Key: appendBlockKey(nil, term, p.id), Value: part}); end == len(block) {
+		entries = append(entries, seq.Entry{Key: appendBlockKey(nil, term, p.id), Value: part})
+		if end == len(block) {
 			return entries, nil
 		}
 		start, from = end, p.id
@@ -131,7 +134,8 @@ func (l *list) inHead(id uint64) bool {
 // blockOf returns the first block of a list that reaches up to an id, or the place for a new last block. key is scratch memory.
 func (ix *Index) blockOf(l *list, id uint64, key *[]byte) (at int, e seq.Entry, found bool) {
 	*key = appendBlockKey((*key)[:0], l.term, id)
-	if at, _, _ = ix.blocks.Search(*key); at < ix.blocks.Len() {
+	at, _, _ = ix.blocks.Search(*key)
+	if at < ix.blocks.Len() {
 		e = ix.blocks.At(at)
 		return at, e, sameTerm(e.Key, *key)
 	}
@@ -158,11 +162,13 @@ func (r *reader) seek(id uint64) bool {
 			r.valid = true
 			continue
 		}
-		if r.valid = false; r.atHead {
+		r.valid = false
+		if r.atHead {
 			return false
 		}
 		r.postings, r.atHead = postings{rest: r.list.head, words: isWord(r.list.term)}, true
-		if id = max(id, r.bound+1); !r.list.inHead(id) {
+		id = max(id, r.bound+1)
+		if !r.list.inHead(id) {
 			if _, e, found := r.ix.blockOf(r.list, id, &r.key); found {
 				r.rest, r.bound, r.atHead = e.Value, idAtEnd(e.Key), false
 			}

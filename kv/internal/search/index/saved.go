@@ -96,7 +96,8 @@ func (l *Loader) expect(holds bool) bool {
 func (l *Loader) Read(chunk []byte) {
 	in := wire.NewReader(chunk)
 	version, tree := in.Uint8(), in.Uint8()
-	if l.account = in.Int64(); !l.expect(in.Err() == nil && version == savedVersion && tree < savedTrees) {
+	l.account = in.Int64()
+	if !l.expect(in.Err() == nil && version == savedVersion && tree < savedTrees) {
 		return
 	}
 	last := l.last[tree]
@@ -245,10 +246,12 @@ func (l *Loader) checkBlock(block []byte, words bool, above uint64) (docs int, l
 	in, fields := uvarints{rest: block}, uint64(len(l.ix.Def.Fields))
 	for len(in.rest) > 0 {
 		distance := in.next()
-		if last += distance; distance > maxSavedID || last <= above || distance == 0 && !words || !l.ids.has(last) {
+		last += distance
+		if distance > maxSavedID || last <= above || distance == 0 && !words || !l.ids.has(last) {
 			return 0, 0, false
 		}
-		if docs += int(min(distance, 1)); words {
+		docs += int(min(distance, 1))
+		if words {
 			if field := in.next(); field>>1 >= fields || field&1 != 0 && in.next() == 0 {
 				return 0, 0, false
 			}
@@ -283,7 +286,8 @@ func (l *Loader) Find(key []byte, slot uint64, open func() Document) (id uint64)
 		l.expect(len(l.byKey) == l.ix.Docs())
 	}
 	w := &l.writer
-	if id = l.byKey[l.hash(key, slot)]; id != 0 {
+	id = l.byKey[l.hash(key, slot)]
+	if id != 0 {
 		l.found++
 	} else if l.expect(!w.read(open())) {
 		l.ix.Failures += w.x.failures()

@@ -216,12 +216,14 @@ func (s *search) beginning(p *plan, hidden []hit) (hits []hit) {
 	}
 	docs, slot := s.ix.records(), uint64(0)
 	for id := range ids {
-		if hidden = skipTo(hidden, id); len(hidden) > 0 && hidden[0].id == id {
+		hidden = skipTo(hidden, id)
+		if len(hidden) > 0 && hidden[0].id == id {
 			continue
 		}
 		if len(hits) >= s.req.Limit-1 {
 			last := slot
-			if slot = docs.get(id).slot; len(hits) >= s.req.Limit && (len(hits) == 0 || slot != last || slot < s.ix.Born) {
+			slot = docs.get(id).slot
+			if len(hits) >= s.req.Limit && (len(hits) == 0 || slot != last || slot < s.ix.Born) {
 				break
 			}
 		}

@@ -46,7 +46,8 @@ func (s *search) measure(p *plan, hits []hit) (distances []hit) {
 		} else if cursor.Seek(key) {
 			value = cursor.Value
 		}
-		if last = h.id; len(value) == 0 {
+		last = h.id
+		if len(value) == 0 {
 			continue
 		}
 		if !s.budget.Spend(nextWork + len(value)/8) {

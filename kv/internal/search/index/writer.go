@@ -66,7 +66,9 @@ func (w *Writer) End() {
 	w.x.close(w.budget)
 	w.old.close(w.budget)
 	if cap(w.term)+cap(w.room) > 64*maxKept {
-		w.term, w.key, w.room = nil, nil, nil
+		w.term = nil
+		w.key = nil
+		w.room = nil
 	}
 	w.ix, w.budget = nil, nil
 }
@@ -149,7 +151,8 @@ func (w *Writer) Remove(key []byte, d Document) (id uint64) {
 		ix.Failures -= x.failures()
 		return 0
 	}
-	if id = ix.find(key); id == 0 {
+	id = ix.find(key)
+	if id == 0 {
 		panic("index: a key that leaves was never added")
 	}
 	r := record{key: key}
@@ -244,7 +247,8 @@ func (w *Writer) wordTerms(f *schema.Field, s []byte, visit func(term []byte)) {
 func (w *Writer) tagTerms(field int, f *schema.Field, s []byte, visit func(term []byte)) {
 	for more := true; more && w.budget.Pass(nextWork); {
 		var tag []byte
-		if tag, s, more = nextTag(s, f.Separator); len(tag) > 0 || f.IndexEmpty {
+		tag, s, more = nextTag(s, f.Separator)
+		if len(tag) > 0 || f.IndexEmpty {
 			w.term = appendTag(w.term[:0], field, f, tag)
 			visit(w.term)
 		}
@@ -272,7 +276,8 @@ func (w *Writer) touch(term []byte) {
 		w.byTerm[w.runs[i].term] = i
 		w.termBytes += termPeak + len(term)
 	}
-	if w.runs[i].count++; w.runs[i].count == 1 {
+	w.runs[i].count++
+	if w.runs[i].count == 1 {
 		w.touched = append(w.touched, i)
 		w.budget.Spend(editWork)
 		w.budget.Hold(runMemory)
@@ -289,7 +294,9 @@ func (w *Writer) endField(id uint64, field int, words bool, doc *record) (terms 
 			if r.docs == 0 {
 				r.first = id
 			}
-			r.docs, r.last, r.weight = r.docs+1, id, 0
+			r.docs = r.docs + 1
+			r.last = id
+			r.weight = 0
 			terms++
 		}
 		if words {
@@ -314,7 +321,8 @@ func (w *Writer) flush() {
 	}
 	for i := 0; i < len(w.runs) && w.budget.Pass(editWork); i++ {
 		r := &w.runs[i]
-		if w.term = append(w.term[:0], r.term...); terms == nil {
+		w.term = append(w.term[:0], r.term...)
+		if terms == nil {
 			w.splice(w.term, r.first, r.last, r.block, r.docs)
 		} else {
 			w.countTerm(w.term, 1)
@@ -352,7 +360,9 @@ func (w *Writer) flushNumbers(numbers *seq.Builder) {
 
 func (w *Writer) dropBatch() {
 	if cap(w.runs) > 2*maxKept {
-		w.runs, w.byTerm, w.touched = nil, nil, nil
+		w.runs = nil
+		w.byTerm = nil
+		w.touched = nil
 	}
 	for i := range w.runs {
 		delete(w.byTerm, w.runs[i].term) // clear would take the time for the largest batch so far
@@ -361,7 +371,8 @@ func (w *Writer) dropBatch() {
 	w.runs = w.runs[:0]
 	w.termBytes = 0
 	for i, pairs := range w.numbers {
-		if w.numbers[i] = pairs[:0]; cap(pairs) > maxKept {
+		w.numbers[i] = pairs[:0]
+		if cap(pairs) > maxKept {
 			w.numbers[i] = nil
 		}
 	}
@@ -395,14 +406,16 @@ func (w *Writer) splice(term []byte, first, last uint64, add []byte, docs int) {
 	if known && !l.inHead(first) {
 		if i, e, found := ix.blockOf(&l, first, &w.key); found {
 			var parts []seq.Entry
-			if w.room = appendSpliced(w.room[:0], e.Value, isWord(term), first, last, add); len(w.room) > 0 {
+			w.room = appendSpliced(w.room[:0], e.Value, isWord(term), first, last, add)
+			if len(w.room) > 0 {
 				parts, _ = cut(term, w.room, false)
 			}
 			w.Editor.Splice(&ix.blocks, i, i+1, parts...)
 			inHead = false
 		}
 	}
-	if l.docs += docs; l.docs == 0 {
+	l.docs += docs
+	if l.docs == 0 {
 		w.countTerm(term, -1)
 		w.Editor.Splice(&ix.terms, at, end)
 		return
@@ -418,7 +431,8 @@ func (w *Writer) splice(term []byte, first, last uint64, add []byte, docs int) {
 func (w *Writer) headValue(l *list, head []byte) []byte {
 	if len(head) > blockBytes {
 		var parts []seq.Entry
-		if parts, head = cut(l.term, head, true); len(parts) > 0 {
+		parts, head = cut(l.term, head, true)
+		if len(parts) > 0 {
 			at, _, _ := w.ix.blocks.Search(parts[0].Key)
 			w.Editor.Splice(&w.ix.blocks, at, at, parts...)
 		}
@@ -442,7 +456,8 @@ func (w *Writer) countTerm(term []byte, sign int) {
 		return
 	}
 	w.key = append(append(append(w.key[:0], stem...), 0), word...)
-	if ix.Bytes += int64(sign * (termMemory + len(w.key))); sign > 0 {
+	ix.Bytes += int64(sign * (termMemory + len(w.key)))
+	if sign > 0 {
 		w.put(&ix.stems, nil, w.key, nil)
 	} else {
 		w.delete(&ix.stems, w.key)

@@ -215,7 +215,8 @@ func (p *parser) bracket(field string) *Node {
 	const most = 4
 	values := []string{p.value()}
 	for p.take(","); len(values) < most && p.err == nil; p.take(",") {
-		if p.spaces(); p.peek() == ']' {
+		p.spaces()
+		if p.peek() == ']' {
 			break
 		}
 		values = append(values, p.value())

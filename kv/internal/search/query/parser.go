@@ -30,13 +30,16 @@ func Parse(s string, dialect int, level release.Level, params map[string]string,
 	p := &parser{s: s, dialect: dialect, params: params, budget: b}
 	p.strict = dialect > 1 && level >= release.StrictQueries
 	q := &Query{Filter: New(Or), Dialect: dialect} // a query without words finds nothing
-	if p.skip(); p.at < len(s) {
+	p.skip()
+	if p.at < len(s) {
 		q.Filter = p.expression(nil)
 	}
-	if p.skip(); p.take("=>") {
+	p.skip()
+	if p.take("=>") {
 		q.Nearest = p.nearest()
 	}
-	if p.skip(); p.at < len(s) {
+	p.skip()
+	if p.at < len(s) {
 		p.fail("")
 	}
 	if q.Filter.Kind == All && strings.Contains(s, "(") {
@@ -84,7 +87,8 @@ func (p *parser) has(prefix string) bool { return strings.HasPrefix(p.s[p.at:], 
 // take consumes a sign, and the spaces before it.
 func (p *parser) take(sign string) bool {
 	start := p.at
-	if p.spaces(); p.has(sign) {
+	p.spaces()
+	if p.has(sign) {
 		p.at += len(sign)
 		return true
 	}
@@ -236,7 +240,8 @@ func (p *parser) unary(fields []string) *Node {
 		p.fail(fmt.Sprintf("a query has at most %d levels", maxDepth))
 		return New(All)
 	}
-	switch p.skip(); {
+	p.skip()
+	switch {
 	case p.numberEnd() == 0 && p.take("-"):
 		return New(Not, p.operand(fields))
 	case p.take("~"):
@@ -283,7 +288,8 @@ func (p *parser) primary(fields []string) *Node {
 	words := []*Node{newWord(p.term(), fields)}
 	for p.dialect == 1 && words[0].Terms[0].Match == Stemmed { // plain words in a row are one operand
 		start := p.at
-		if p.skip(); !p.atWord() {
+		p.skip()
+		if !p.atWord() {
 			break
 		}
 		t := p.term()

@@ -149,7 +149,8 @@ func (d *Definition) readOption(w *Words) {
 	switch option := w.Option(); option {
 	case "ON":
 		kind := w.Option()
-		if d.JSON = kind == "JSON"; !d.JSON && kind != "HASH" {
+		d.JSON = kind == "JSON"
+		if !d.JSON && kind != "HASH" {
 			w.Failf("Invalid index type %q: ON takes HASH or JSON", kind)
 		}
 	case "PREFIX":
@@ -165,7 +166,8 @@ func (d *Definition) readOption(w *Words) {
 	case "PAYLOAD_FIELD":
 		d.PayloadField = w.Text()
 	case "FILTER":
-		if d.Filter = w.Text(); d.Filter == "" {
+		d.Filter = w.Text()
+		if d.Filter == "" {
 			w.Failf("Bad arguments for FILTER: the expression is empty")
 		}
 	case "STOPWORDS":
@@ -184,13 +186,15 @@ func (d *Definition) readOption(w *Words) {
 
 func (d *Definition) readField(w *Words) Field {
 	f := Field{Path: w.Text(), Weight: 1}
-	if f.Name = f.Path; w.Take("AS") {
+	f.Name = f.Path
+	if w.Take("AS") {
 		f.Name = w.Text()
 	}
 	if !w.More() {
 		w.Failf("Field %.64q does not have a type", f.Name)
 	}
-	switch f.Type = Type(w.Option()); f.Type {
+	f.Type = Type(w.Option())
+	switch f.Type {
 	case Text, Numeric, Geo:
 	case Tag:
 		if !d.JSON {
@@ -234,7 +238,8 @@ func (f *Field) readOption(w *Words) bool {
 	case f.Type == Tag && w.Take("CASESENSITIVE"):
 		f.CaseSensitive = true
 	case f.Type == Tag && w.Take("SEPARATOR"):
-		if f.Separator = w.Text(); len(f.Separator) != 1 {
+		f.Separator = w.Text()
+		if len(f.Separator) != 1 {
 			w.Failf("Tag separator must be a single character. Got %.64q", f.Separator)
 		}
 	default:
@@ -244,7 +249,8 @@ func (f *Field) readOption(w *Words) bool {
 }
 
 func (f *Field) readVector(w *Words) {
-	switch f.Algorithm = w.Option(); f.Algorithm {
+	f.Algorithm = w.Option()
+	switch f.Algorithm {
 	case "FLAT":
 	case "HNSW":
 		f.Graph = Graph{Links: 16, Construction: 200, Runtime: 10, Epsilon: 0.01}
@@ -338,7 +344,8 @@ func (d *Definition) ScanningWords() (words [][]byte) {
 	w, scratch := NewWords(d.Words), new(Definition)
 	for w.Peek() != "SCHEMA" {
 		before, skipped := w.rest, w.Peek() == "SKIPINITIALSCAN"
-		if scratch.readOption(w); !skipped {
+		scratch.readOption(w)
+		if !skipped {
 			words = append(words, before[:len(before)-len(w.rest)]...)
 		}
 	}

@@ -113,7 +113,8 @@ func (w *Words) Counted(read func(part *Words)) {
 	n := w.Int(0, max(len(w.rest)-1, 0))
 	part := &Words{rest: w.rest[:n], option: w.option, level: w.level}
 	w.rest = w.rest[n:]
-	if read(part); part.More() {
+	read(part)
+	if part.More() {
 		part.Failf("Bad arguments for %s: too many arguments", w.option)
 	}
 	if part.err != nil {

@@ -19,7 +19,8 @@ func Places(s []byte, found func(word []byte) bool) (all []Place) {
 			continue
 		}
 		end := len(s)
-		if word, rest = Next(word[:0], s[at:]); rest != nil {
+		word, rest = Next(word[:0], s[at:])
+		if rest != nil {
 			end -= len(rest) + 1
 		}
 		all, at = append(all, Place{at, end, found(word)}), end

@@ -106,7 +106,8 @@ var DefaultStopWords = NewStopWords(strings.Fields(
 func NewStopWords(words []string) *StopWords {
 	s := &StopWords{words: make(map[string]bool, len(words))}
 	for _, w := range words {
-		if w = Lower(w); w != "" {
+		w = Lower(w)
+		if w != "" {
 			s.words[w] = true
 			s.lengths[w[0]] |= 1 << (len(w) % 8)
 		}

@@ -133,7 +133,8 @@ func reserve(c *command.Call) {
 			p.Fail(command.ErrSyntax)
 		}
 	}
-	if p.Require(!s.fixed || !expands, "Nonscaling filters cannot expand"); !p.OK() || c.Checking() {
+	p.Require(!s.fixed || !expands, "Nonscaling filters cannot expand")
+	if !p.OK() || c.Checking() {
 		return
 	}
 	if f := open(c); f.Existed {
@@ -250,7 +251,8 @@ func insert(c *command.Call) {
 			p.Fail("Unknown argument received")
 		}
 	}
-	if p.Require(p.Left() > 0, command.WrongArguments(c.Spec.Name)); !p.OK() || c.Checking() {
+	p.Require(p.Left() > 0, command.WrongArguments(c.Spec.Name))
+	if !p.OK() || c.Checking() {
 		return
 	}
 	if total > 0 && c.Spend(scaleWork) {

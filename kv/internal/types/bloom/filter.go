@@ -60,7 +60,8 @@ func open(c *command.Call) *filter {
 
 func filterOf(v draft.Collection) *filter {
 	f := &filter{Collection: v}
-	if f.InPlace(); f.Existed {
+	f.InPlace()
+	if f.Existed {
 		encoded := f.Entries.At(0).Value
 		f.C.Spend(work.Entry + len(encoded))
 		f.header, _ = parseHeader(encoded)
@@ -159,7 +160,8 @@ func (f *filter) add(item []byte) (added bool, refusal string) {
 		if !f.grow() {
 			return false, errTooLarge
 		}
-		if f.appendPages(&f.layers[len(f.layers)-1], nil); !f.C.Going() {
+		f.appendPages(&f.layers[len(f.layers)-1], nil)
+		if !f.C.Going() {
 			return false, ""
 		}
 	}

@@ -110,7 +110,8 @@ func (h *header) addLayer(capacity uint64, rate float64) bool {
 	l.bits = (max(uint64(bits), 1) + 63) &^ 63
 	l.bytes = l.bits / 8
 	fraction, exponent := math.Frexp(rate)
-	if l.hashes = uint32(1 - exponent); fraction == 0.5 { // ⌊−log₂ rate⌋ + 1
+	l.hashes = uint32(1 - exponent)
+	if fraction == 0.5 { // ⌊−log₂ rate⌋ + 1
 		l.hashes++
 	}
 	if h.bytes()+l.bytes > maxBytes {

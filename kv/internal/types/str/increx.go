@@ -196,7 +196,7 @@ func (o *boundedIncrement) store(c *command.Call, value []byte, before, wanted i
 	c.Notify(command.StringEvents, event, key)
 	if o.persist || o.unit != "" && (before == 0 || !o.onlyIf) {
 		if it, stored := c.Get(key); stored {
-			c.Live(it, wanted)
+			c.SetExpiry(it, wanted)
 		}
 	}
 }

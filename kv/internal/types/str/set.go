@@ -228,7 +228,7 @@ func getEX(c *command.Call) {
 		return
 	}
 	c.Bulk(it, true)
-	c.Live(it, expiry)
+	c.SetExpiry(it, expiry)
 }
 
 // mset implements MSET key value ...

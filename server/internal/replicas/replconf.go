@@ -13,8 +13,8 @@ import (
 	"diskv/kv"
 )
 
-// Wishes are the options that a connection has sent with REPLCONF. The zero value has none.
-type Wishes struct {
+// Replconf has the options that a connection has sent with REPLCONF. The zero value has none.
+type Replconf struct {
 	port     int
 	address  string
 	knowsIDs bool          // it expects an id after +CONTINUE
@@ -31,30 +31,30 @@ const (
 )
 
 // Set takes one option of REPLCONF. The refusal is empty after success.
-func (w *Wishes) Set(option string, value []byte) (refusal string) {
+func (r *Replconf) Set(option string, value []byte) (refusal string) {
 	n, isNumber := resp.ParseInt(value)
 	switch strings.ToLower(option) {
 	case "listening-port":
 		if !isNumber || n < 0 || n > 1<<16-1 {
 			return errNotInteger
 		}
-		w.port = int(n)
+		r.port = int(n)
 	case "ip-address":
 		if len(value) > maxAddress || strings.ContainsFunc(string(value), func(r rune) bool { return r <= ' ' || r > '~' || r == ',' || r == '=' }) {
 			return "ERR REPLCONF ip-address needs an address or a host name of at most 255 bytes"
 		}
-		w.address = string(value)
+		r.address = string(value)
 	case "capa":
-		w.setCapability(strings.ToLower(string(value)))
+		r.setCapability(strings.ToLower(string(value)))
 	case "version":
-		return w.setVersion(string(value))
+		return r.setVersion(string(value))
 	case "rdb-only":
 		if !isNumber || n < 0 || n > 1 {
 			return errNotInteger
 		}
-		w.copyOnly = n == 1
+		r.copyOnly = n == 1
 	case "rdb-filter-only":
-		return w.setFilter(string(value))
+		return r.setFilter(string(value))
 	case "rdb-no-compress", "rdb-no-checksum", "set-cluster-node-id": // they permit what a copy need not do
 	default:
 		return fmt.Sprintf("ERR Unrecognized REPLCONF option: %.*s", shownOption, option)
@@ -63,56 +63,58 @@ func (w *Wishes) Set(option string, value []byte) (refusal string) {
 }
 
 // setCapability ignores unknown ones. A copy always begins with its length, and has no channel of its own.
-func (w *Wishes) setCapability(name string) {
+func (r *Replconf) setCapability(name string) {
 	switch name {
 	case "psync2":
-		w.knowsIDs = true
+		r.knowsIDs = true
 	case "diskv-0.3":
-		w.copy.ForDiskv = true
+		r.copy.ForDiskv = true
 	case "rdb-channel-repl": // only Redis 8 offers it
-		w.copy.Dialect = cmp.Or(w.copy.Dialect, rdb.Redis74)
+		r.copy.Dialect = cmp.Or(r.copy.Dialect, rdb.Redis74)
 	}
 }
 
 // setVersion takes the version of Valkey, which sends it from 8.0 on.
-func (w *Wishes) setVersion(version string) (refusal string) {
+func (r *Replconf) setVersion(version string) (refusal string) {
 	first, _, dotted := strings.Cut(version, ".")
 	major, err := strconv.ParseUint(first, 10, 8)
 	switch {
 	case err != nil || !dotted:
 		return fmt.Sprintf("ERR Unrecognized version format: %.*s", shownOption, version)
 	case major >= 8:
-		w.copy.Dialect, _ = rdb.DialectOf("", version) // a malformed one reveals nothing
+		r.copy.Dialect, _ = rdb.DialectOf("", version) // a malformed one reveals nothing
 	default:
-		w.copy.Dialect = rdb.Redis72
+		r.copy.Dialect = rdb.Redis72
 	}
 	return ""
 }
 
 // setFilter limits the copy to the named parts. It may have none.
-func (w *Wishes) setFilter(parts string) (refusal string) {
+func (r *Replconf) setFilter(parts string) (refusal string) {
 	functions := false
 	for part := range strings.FieldsSeq(parts) {
-		if functions = strings.EqualFold(part, "functions"); !functions {
+		functions = strings.EqualFold(part, "functions")
+		if !functions {
 			return fmt.Sprintf("ERR Unsupported rdb-filter-only option: %.*s", shownOption, part)
 		}
 	}
-	w.copy.WithoutKeys, w.copy.WithoutLibraries = true, !functions
+	r.copy.WithoutKeys, r.copy.WithoutLibraries = true, !functions
 	return ""
 }
 
 // settle completes the options of the copy by the settings rdb-dialect and replica-modules. A server that names no
 // dialect gets the features of Redis 7.0, unless the setting says otherwise. Nor does the handshake tell the releases of Redis 8 apart.
-func (w *Wishes) settle(setting rdb.Dialect, modules rdb.Features, level release.Level, moving bool) {
-	o := &w.copy
+func (r *Replconf) settle(setting rdb.Dialect, modules rdb.Features, level release.Level, moving bool) {
+	o := &r.copy
 	isRedis8, producers := o.Dialect == rdb.Redis74, setting == rdb.Redis86 || setting == rdb.Redis88
 	if o.Dialect == rdb.AnyDialect || isRedis8 && producers {
 		o.Dialect = setting
 	}
-	if w.copyOnly {
+	if r.copyOnly {
 		return
 	}
-	if o.Oldest = o.Dialect == rdb.AnyDialect; o.Oldest {
+	o.Oldest = o.Dialect == rdb.AnyDialect
+	if o.Oldest {
 		o.Dialect = rdb.Redis70
 	}
 	if !o.ForDiskv {
@@ -121,8 +123,8 @@ func (w *Wishes) settle(setting rdb.Dialect, modules rdb.Features, level release
 	// At level 0.3, redis-8.6 also stands for 8.8, and a move may have begun there.
 	early := level < release.ShortBackSizes
 	unnamed := isRedis8 && setting != rdb.Redis74 && !producers || o.Dialect == rdb.Redis86 && early
-	w.triesBoth = w.port != 0 && (o.Oldest || o.Dialect == rdb.Redis86 && moving && !early)
-	if o.Dialect.HasShortBackSizes() || unnamed || w.triesBoth {
+	r.triesBoth = r.port != 0 && (o.Oldest || o.Dialect == rdb.Redis86 && moving && !early)
+	if o.Dialect.HasShortBackSizes() || unnamed || r.triesBoth {
 		o.Absent |= rdb.LongBackSizes
 	}
 	if producers { // the feed has them, and would stop the link after each copy
@@ -131,15 +133,15 @@ func (w *Wishes) settle(setting rdb.Dialect, modules rdb.Features, level release
 }
 
 // lacks returns the features whose commands the replica cannot execute.
-func (w *Wishes) lacks() rdb.Features {
-	if w.copy.ForDiskv {
+func (r *Replconf) lacks() rdb.Features {
+	if r.copy.ForDiskv {
 		return 0
 	}
-	return w.copy.Dialect.Lacks() | w.copy.Absent
+	return r.copy.Dialect.Lacks() | r.copy.Absent
 }
 
 // ip returns the address under which INFO shows the replica.
-func (w *Wishes) ip(c Conn) string {
+func (r *Replconf) ip(c Conn) string {
 	host, _, _ := net.SplitHostPort(c.Addr())
-	return cmp.Or(w.address, host, "?")
+	return cmp.Or(r.address, host, "?")
 }
