@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"diskv/client"
 	"diskv/paxos"
@@ -108,6 +109,23 @@ func checkQuorum(id shard.GroupID, members []member) error {
 		id, readyCount(members), len(members), paxos.Quorum(len(members)), strings.Join(reasons, "; "))
 }
 
+// quorumPatience covers an election, or a repair of small files.
+const quorumPatience = 3 * time.Second
+
+// awaitQuorum is checkQuorum, but waits a moment for a group whose members all answer.
+func (a *app) awaitQuorum(ctx context.Context, g shard.Group) error {
+	deadline := time.Now().Add(quorumPatience)
+	for {
+		members := a.probe(ctx, g.Servers)
+		err := checkQuorum(g.ID, members)
+		silent := slices.ContainsFunc(members, func(m member) bool { return m.err != nil })
+		if err == nil || silent || time.Now().After(deadline) {
+			return err
+		}
+		time.Sleep(pollInterval)
+	}
+}
+
 // checkAffected returns an error if a group that gives or receives shards cannot serve.
 func (a *app) checkAffected(ctx context.Context, before, after *shard.Config) error {
 	affected := make(map[shard.GroupID]bool)
@@ -117,7 +135,7 @@ func (a *app) checkAffected(ctx context.Context, before, after *shard.Config) er
 	for _, g := range slices.Concat(after.Groups, before.Groups) { // the newer addresses first
 		if affected[g.ID] {
 			delete(affected, g.ID)
-			if err := checkQuorum(g.ID, a.probe(ctx, g.Servers)); err != nil {
+			if err := a.awaitQuorum(ctx, g); err != nil {
 				return err
 			}
 		}
