@@ -29,6 +29,9 @@ func (a *app) keygen() *cobra.Command {
 		Long: `Write a new private key to FILE, and print the command that gives its public key to a group.
 The file has the format of age-keygen. An existing file is never overwritten.`,
 		RunE: func(_ *cobra.Command, args []string) error {
+			if err := checkSecretFile(args[0]); err != nil {
+				return err
+			}
 			content, public, err := envelope.NewKey()
 			if err != nil {
 				return err

@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"maps"
+	"net"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -51,6 +52,9 @@ or a secret, the group uses them.
   prometheus.yml, targets.json   a scrape job for Prometheus`,
 		Example: "  diskvctl setup create site 10.0.0.1 10.0.0.2 10.0.0.3 --archive s3://backups/diskv",
 		RunE: func(_ *cobra.Command, args []string) error {
+			if args[0] == "" || net.ParseIP(args[0]) != nil {
+				return cli.Usage("DIRECTORY %q: name a directory before the hosts, such as site", args[0])
+			}
 			plan.Hosts = cli.List(strings.Join(args[1:], ","))
 			if err := plan.Check(); err != nil {
 				return cli.UsageError{Err: err}

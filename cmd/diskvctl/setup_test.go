@@ -22,3 +22,14 @@ func TestSetupReportsItsFilesAndTheNextStep(t *testing.T) {
 	require.Equal(t, []string{"e", "c", "d"}, parse[setupResult](t, setup("remove", "b --json")).Hosts)
 	require.Equal(t, []string{"members/e/member.crt", "members/c/member.crt", "members/d/member.crt"}, parse[setupResult](t, setup("renew", "--json")).Written)
 }
+
+func TestSecretsGoOnlyToANamedPlace(t *testing.T) {
+	for _, args := range [][]string{
+		{"setup", "create", "10.0.0.1", "10.0.0.2", "10.0.0.3"}, {"setup", "create", "", "a"},
+		{"backup", "keygen", ""}, {"backup", "keygen", "-"}, {"user", "add", "app", "-"}, {"user", "add", "app", "new/"},
+	} {
+		got := ctl(t, args...)
+		require.Equal(t, cli.ExitUsage, got.status, args)
+		require.Regexp(t, "name a (file|directory)", got.stderr)
+	}
+}

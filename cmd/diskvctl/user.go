@@ -83,6 +83,17 @@ func (u *newUser) check() error {
 			return cli.Usage("--prefix %q: give the beginning of the keys without * and spaces, such as app:", prefix)
 		}
 	}
+	return checkSecretFile(u.File)
+}
+
+// checkSecretFile refuses an argument FILE that would put a new secret where nobody expects it.
+func checkSecretFile(path string) error {
+	if path == "" || path == "-" {
+		return cli.Usage("FILE %q: name a file, because diskvctl prints no secret", path)
+	}
+	if strings.HasSuffix(path, "/") {
+		return cli.Usage("FILE %q is a directory: name a file in it", path)
+	}
 	return nil
 }
 

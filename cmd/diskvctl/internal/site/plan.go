@@ -11,7 +11,6 @@ import (
 	"strings"
 	"unicode"
 
-	"diskv/internal/input"
 	"diskv/paxos"
 )
 
@@ -26,6 +25,8 @@ type Plan struct {
 
 // hostName demands a letter in the last label, so that a mistyped IP address is no name.
 var hostName = regexp.MustCompile(`^(\w[\w-]*\.)*(\w[\w-]*)?[a-zA-Z][\w-]*$`)
+
+var bucketURL = regexp.MustCompile(`^s3://\w[\w.:-]+\w(/|$)`)
 
 // Check returns the first mistake in the plan.
 func (p Plan) Check() error {
@@ -44,8 +45,8 @@ func (p Plan) Check() error {
 		return fmt.Errorf("the group would have %d machines: it needs 1 to %d", len(p.Hosts), paxos.MaxReplicas)
 	case min(p.Port, p.HTTPPort) < 1 || max(p.Port, p.HTTPPort) > 65535 || p.Port == p.HTTPPort:
 		return errors.New("--port and --http-port must be two different numbers from 1 to 65535")
-	case p.Archive != "" && !input.IsBucket(p.Archive) && !path.IsAbs(p.Archive):
-		return fmt.Errorf("--archive %q: give an absolute path on the members' machines, or s3://BUCKET/PREFIX", p.Archive)
+	case p.Archive != "" && !bucketURL.MatchString(p.Archive) && !path.IsAbs(p.Archive):
+		return errors.New("--archive: give an absolute path on the members' machines, or s3://BUCKET/PREFIX without credentials")
 	case strings.ContainsAny(p.Archive, `'"\`) || strings.ContainsFunc(p.Archive, unicode.IsControl):
 		return fmt.Errorf("--archive %q: choose a location without quotes, backslashes and control characters", p.Archive)
 	}

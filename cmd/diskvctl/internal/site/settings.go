@@ -54,6 +54,14 @@ func (s settings) among(p Plan) settings {
 // take itself for the founder whose position it has.
 func (s settings) joining(p Plan) settings { return s.with("DISKV_JOIN", p.peers()) }
 
+// archiving returns the settings with the archive of the plan, if it has one.
+func (s settings) archiving(p Plan) settings {
+	if p.Archive == "" {
+		return s
+	}
+	return s.with("DISKV_ARCHIVE", p.Archive)
+}
+
 // with returns the settings with a variable set, and all other lines unchanged.
 func (s settings) with(name, value string) settings {
 	line := name + "=" + input.ShellWord(value)

@@ -68,12 +68,9 @@ func Create(dir string, p Plan) (*Site, error) {
 	if err := s.ensureSecrets(); err != nil {
 		return nil, err
 	}
-	common := settings(commonSettings)
-	if p.Archive != "" {
-		common = common.with("DISKV_ARCHIVE", p.Archive)
-	}
 	for _, host := range p.Hosts {
-		if err := s.writeMember(host, common); err != nil {
+		founding := func(own settings) settings { return own.archiving(p).at(p, host) }
+		if err := s.writeMember(host, commonSettings, founding); err != nil {
 			return nil, err
 		}
 	}
@@ -162,7 +159,8 @@ func (s *Site) admit(host, model string) error {
 	if err != nil {
 		return err
 	}
-	if err := s.writeMember(host, settings(common).joining(s.Plan)); err != nil {
+	joining := func(own settings) settings { return own.joining(s.Plan) }
+	if err := s.writeMember(host, settings(common).at(s.Plan, host), joining); err != nil {
 		return err
 	}
 	return s.save()
@@ -225,12 +223,18 @@ func (s *Site) authority() (ca certs.Authority, err error) {
 	return ca, nil
 }
 
-func (s *Site) writeMember(host string, common settings) error {
+// writeMember writes the files of a host. An interrupted command or an earlier membership may have left
+// its settings. They may hold credentials, so they take the place of initial. edit applies to either.
+func (s *Site) writeMember(host string, initial settings, edit func(settings) settings) error {
 	if err := s.issue(host); err != nil {
 		return err
 	}
-	_, err := s.files.ensure(memberFile(host, settingsFile), text(string(common.at(s.Plan, host))))
-	return err
+	name := memberFile(host, settingsFile)
+	own, err := s.files.ensure(name, text(string(initial)))
+	if err != nil {
+		return err
+	}
+	return s.files.update(name, []byte(edit(settings(own))))
 }
 
 // issue writes a new certificate for a host, and a key if it has none.

@@ -151,6 +151,25 @@ func TestCreateContinuesAfterEachFile(t *testing.T) {
 	}
 }
 
+func TestRepeatedCreateFollowsItsNewPlan(t *testing.T) {
+	dir, p := created(t), threeMachines()
+	require.NoError(t, os.Remove(filepath.Join(dir, planFile)))
+	p.Port = 7000
+	p.Archive = "s3://backups/diskv"
+	_, err := Create(dir, p)
+	require.NoError(t, err)
+	env := contents(t, dir)["members/10.0.0.1/diskv.env"]
+	require.Contains(t, env, "DISKV_ARCHIVE=s3://backups/diskv\n")
+	require.NotContains(t, env, ":7379")
+}
+
+func TestFounderThatReturnsAsksForItsPlace(t *testing.T) {
+	dir := created(t)
+	require.NoError(t, open(t, dir).Remove("10.0.0.1"))
+	require.NoError(t, open(t, dir).Add("10.0.0.1"))
+	require.Contains(t, contents(t, dir)["members/10.0.0.1/diskv.env"], "DISKV_JOIN=")
+}
+
 func TestRefusalsChangeNothing(t *testing.T) {
 	dir := created(t)
 	require.NoError(t, os.Remove(filepath.Join(dir, caKeyFile)))
@@ -174,6 +193,8 @@ func TestMistakesInAPlan(t *testing.T) {
 		"8 machines":     func(p *Plan) { p.Hosts = strings.Fields("a b c d e f g h") },
 		"two different":  func(p *Plan) { p.Port = p.HTTPPort },
 		"absolute path":  func(p *Plan) { p.Archive = "backups" },
+		"s3://BUCKET":    func(p *Plan) { p.Archive = "s3://" },
+		"credentials":    func(p *Plan) { p.Archive = "s3://id:secret@bucket/a" },
 		"without quotes": func(p *Plan) { p.Archive = "/a\nb" },
 	} {
 		p := threeMachines()
