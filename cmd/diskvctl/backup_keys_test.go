@@ -95,7 +95,10 @@ func TestEncryptedSingleBackup(t *testing.T) {
 		require.NoError(t, err)
 		g := inproc.Start(t, 1)
 		do := at(t, g.Addrs...)
-		require.Contains(t, do("option", "set", "backup-public-key", strings.Fields(string(private))[4]).stderr, "this is a private key")
+		for _, name := range []string{"backup-public-key", "backup-private-key", "archive"} {
+			require.Contains(t, do("option", "set", name, strings.Fields(string(private))[4]).stderr, "this is a private key")
+		}
+		require.Contains(t, do("option", "set", "backup-public-key", "").stderr, "not encrypted")
 		succeeds(t, do("option", "set", "backup-public-key", key))
 		large := make([]byte, 1<<20)
 		_, _ = rand.Read(large)
@@ -106,6 +109,28 @@ func TestEncryptedSingleBackup(t *testing.T) {
 		require.True(t, parse[backedUp](t, do("backup", "--json", "--to", location)).Encrypted)
 		requireEncrypted(t, location)
 		succeeds(t, do("backup", "verify", location, "--private-key", file))
+	})
+}
+
+func TestRestoreTellsThatItUndoesAChangeOfKey(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		location := t.TempDir()
+		oldFile, oldKey := newBackupKey(t)
+		file, key := newBackupKey(t)
+		do := at(t, inproc.Start(t, 1).Addrs...)
+		var slots []string
+		for _, public := range []string{"", oldKey, key} {
+			succeeds(t, do("option", "set", "backup-public-key", public))
+			slots = append(slots, fmt.Sprint(parse[backedUp](t, do("backup", "--json", "--to", location)).Slot))
+		}
+		notes := func(slot string) string {
+			got := do("restore", "--json", "--from", location, "--at", slot, "--index", "0", "--dir", t.TempDir(), "--private-key", oldFile, "--private-key", file)
+			return strings.Join(parse[restored](t, got).Notes, "\n")
+		}
+		require.Contains(t, notes(slots[0]), "does NOT encrypt")
+		require.Contains(t, notes(slots[1]), oldKey)
+		require.Empty(t, notes(slots[2]))
 	})
 }
 
@@ -126,6 +151,9 @@ func TestNoGroupOfAnEncryptedClusterStaysPlain(t *testing.T) {
 
 		plain := inproc.StartSharded(t, masters, 2, 1, archivingTo(location))
 		require.Contains(t, do("shard", "join", "2", plain.Addrs[0]).stderr, "in plain text")
+		emptied := inproc.StartSharded(t, masters, 3, 1)
+		succeeds(t, at(t, emptied.Addrs...)("option", "set", "backup-public-key", ""))
+		require.Contains(t, do("shard", "join", "3", emptied.Addrs[0]).stderr, "in plain text")
 		succeeds(t, at(t, g.Addrs...)("option", "set", "backup-public-key", ""))
 		require.Contains(t, do("status").stdout, "option set backup-public-key "+key)
 		require.Contains(t, do("backup", "--to", t.TempDir()).stderr, "only some groups encrypt")

@@ -72,15 +72,18 @@ func (a *app) setOption(ctx context.Context, best member, name, value string) er
 		return fmt.Errorf("%s runs a release before 0.3: restart all members with the new flag", best.address)
 	}
 	option, known := groupopt.Find(strings.ToLower(name))
-	if option == groupopt.BackupKey { // a private key must not even reach a member
+	if option == groupopt.BackupKey || envelope.HasPrivateKey(value) { // a private key must not even reach a member
 		if _, err := envelope.ParsePublicKeys(value); err != nil {
-			return cli.Usage("%v: %w", option, err)
+			return cli.Usage("%s: %w", name, err)
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, a.timeout)
 	defer cancel()
 	if _, err := a.client.Ask(ctx, best.address, "DISKV.OPTION", name, value); err != nil {
 		return err
+	}
+	if option == groupopt.BackupKey && value == "" {
+		a.Warnf("the key is empty, so new backups are not encrypted")
 	}
 	if known && option.OfShardmasters() && best.info["service"] != "plain" {
 		_, _ = fmt.Fprintf(cli.TextOnly(a.Err), "warning: a cluster can only be restored as a whole: give the shardmasters and all groups the same %s, and check diskvctl status\n", name)

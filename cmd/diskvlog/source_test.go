@@ -60,6 +60,8 @@ func TestEncryptedArchiveNeedsItsKey(t *testing.T) {
 		require.Equal(t, "OK", do(t, dialed(t, g.Addrs[0]), "SET greeting hello"))
 		g.Stop(0)
 		require.Contains(t, call("", "info", location).stdout, "encrypted")
+		objects, _ := filepath.Glob(location + "/*/log/*" + envelope.Extension)
+		require.Contains(t, call("", "dump", objects[0]).stderr, "pass its whole location")
 		for want, args := range map[string][]string{
 			": ok: ": {"verify"}, "greeting": {"stat"}, "hello": {"dump"}, "$5\r\nhello": {"replay", "--until", "end", "--resp", "--out", "-"},
 		} {

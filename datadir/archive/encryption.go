@@ -10,6 +10,8 @@ import (
 	"slices"
 
 	"diskv/internal/envelope"
+	"diskv/internal/groupopt"
+	"diskv/replica"
 )
 
 // A group with public keys puts each snapshot and segment into an envelope. The name of the object then ends with a
@@ -66,6 +68,25 @@ func (h *History) endsWithKeys(keys envelope.PublicKeys) bool {
 		return false
 	}
 	return !slices.ContainsFunc(log, func(o Object) bool { return o.keyID != id })
+}
+
+// noteFormerKeys adds a note if the group has changed its public keys since this state, because a restore undoes that too.
+func (s *State) noteFormerKeys() {
+	keys, _ := s.Machine.(replica.Configured).GroupOptions().Get(groupopt.BackupKey)
+	var newest Object
+	for _, o := range slices.Concat(s.history.Snapshots, s.history.Segments) {
+		if o.Last.Slot > newest.Last.Slot {
+			newest = o
+		}
+	}
+	if newest.keyID == envelope.PublicKeys(keys).ID() {
+		return
+	}
+	effect := "does NOT encrypt its backups"
+	if keys != "" {
+		effect = fmt.Sprintf("encrypts its backups for the former key %.200q", keys)
+	}
+	s.Notes = append(s.Notes, fmt.Sprintf("the backup key was changed after this moment, so the restored group %s: run diskvctl option set %v KEY before clients write", effect, groupopt.BackupKey))
 }
 
 // openEnvelope reads the label of an encrypted object, and compares it with the name.

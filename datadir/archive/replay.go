@@ -306,6 +306,7 @@ func (s *State) Install(ctx context.Context, dir *datadir.Dir, index int, label 
 	if location := s.Machine.(replica.Configured).GroupOptions().ForgetArchive(); location != "" {
 		s.Notes = append(s.Notes, "the restored group has no archive until a member starts with --archive; the old group had "+groupopt.Show(location))
 	}
+	s.noteFormerKeys()
 	genesis := datadir.DeriveGenesis(s.Identity(s.Members), &replica.SnapshotTask{Header: s.Header, Image: s.Machine.Image()}, label)
 	if s.successor != 0 {
 		genesis.SetCluster(s.successor)

@@ -131,7 +131,7 @@ func classify(path string) (dumpInput, error) {
 		return dumpInput{log: filepath.Clean(path)}, nil
 	case has(segmentData):
 		return dumpInput{segment: filepath.Join(path, segmentData)}, nil
-	case IsArchive(path), strings.HasSuffix(path, ".seg"):
+	case IsArchive(path), strings.HasSuffix(path, ".seg"), strings.HasSuffix(path, ".enc"):
 		return dumpInput{}, fmt.Errorf("%s belongs to a backup: pass its whole location, without --follow", path)
 	case has("."):
 		return dumpInput{}, fmt.Errorf("%s is not a diskv directory: pass a data directory, its wal/, a segment or a snapshot", path)

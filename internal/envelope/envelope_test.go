@@ -118,7 +118,7 @@ func TestKeysAsPeopleGiveThem(t *testing.T) {
 	secret := strings.Fields(string(file))[4]
 	for text, want := range map[string]string{
 		string(file): "this is a private key", string(a + " " + b[:40]): "key 2 is no public key", "#": "key 1 is no public key",
-		string(a) + " " + postQuantum.Recipient().String(): "give keys of one kind",
+		string(a) + " " + postQuantum.Recipient().String(): "give keys of one kind", ",": "has no key", " ": "has no key",
 	} {
 		_, err := ParsePublicKeys(text)
 		require.ErrorContains(t, err, want)
@@ -130,13 +130,17 @@ func TestKeysAsPeopleGiveThem(t *testing.T) {
 	require.Len(t, keys, 2)
 	for text, want := range map[string]string{
 		"": "has no key", string(a): "line 1 is a public key", "#\n" + secret[:50]: "line 2 is no private key", "age-encryption.org/v1\n": "itself encrypted",
+		strings.ReplaceAll(string(file), "\n", " "): "inside a comment",
 	} {
 		_, err := ParsePrivateKeys([]byte(text))
 		require.ErrorContains(t, err, want)
 		require.NotContains(t, err.Error(), secret[:50])
 	}
-	_, err = ReadPrivateKeys([]string{secret})
-	require.ErrorContains(t, err, "not the key itself")
+	for _, key := range []string{secret, strings.ToLower(secret), postQuantum.String()} {
+		_, err = ReadPrivateKeys([]string{key})
+		require.ErrorContains(t, err, "not the key itself")
+	}
+	require.False(t, HasPrivateKey("age-secret-key-1.txt"))
 }
 
 // recorded returns an envelope of version 1, and a key that protects nothing else.

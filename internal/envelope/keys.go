@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"unicode"
@@ -22,13 +23,21 @@ const (
 	maxKeyFile    = 1 << 20
 )
 
+var privateKey = regexp.MustCompile(`(?i)` + privatePrefix + `(PQ-)?1[A-Z0-9]{20,}`)
+
 // PublicKeys are recipients of age, sorted, with commas between them. The private key of any one
 // opens an envelope. The empty value means no encryption.
 type PublicKeys string
 
+// HasPrivateKey reports whether a text contains a private key, in either case. A file name such as age-secret-key-1.txt is none.
+func HasPrivateKey(text string) bool { return privateKey.MatchString(text) }
+
 // ParsePublicKeys reads keys as an operator types them. Its errors never repeat the text, which may be a secret.
 func ParsePublicKeys(text string) (PublicKeys, error) {
-	if strings.Contains(strings.ToUpper(text), privatePrefix) {
+	if text == "" {
+		return "", nil
+	}
+	if HasPrivateKey(text) {
 		return "", errors.New("this is a private key, which members must not have: give the public key, which begins with " + publicPrefix)
 	}
 	words := strings.FieldsFunc(text, func(r rune) bool { return r == ',' || unicode.IsSpace(r) })
@@ -39,8 +48,8 @@ func ParsePublicKeys(text string) (PublicKeys, error) {
 	}
 	slices.Sort(words)
 	keys := PublicKeys(strings.Join(slices.Compact(words), ","))
-	if keys == "" {
-		return "", nil
+	if keys == "" { // as from "$OLD,$NEW" with unset variables
+		return "", errors.New(`the list has no key: give a public key, or "" to turn encryption off`)
 	}
 	if _, err := keys.encrypt(io.Discard); err != nil {
 		return "", fmt.Errorf("%w: give keys of one kind", err)
@@ -99,6 +108,9 @@ func ParsePrivateKeys(content []byte) (keys PrivateKeys, _ error) {
 		}
 		keys = append(keys, key...)
 	}
+	if len(keys) == 0 && HasPrivateKey(string(content)) {
+		return nil, errors.New("the key is inside a comment: begin a new line before " + privatePrefix)
+	}
 	if len(keys) == 0 {
 		return nil, errors.New("the file has no key: give the file that diskvctl backup keygen has written")
 	}
@@ -111,7 +123,7 @@ const FlagUsage = "`file` with the private key of an encrypted backup; repeat th
 // ReadPrivateKeys reads the files of --private-key. They may be pipes.
 func ReadPrivateKeys(paths []string) (all PrivateKeys, _ error) {
 	for _, path := range paths {
-		if strings.Contains(path, privatePrefix) {
+		if HasPrivateKey(path) {
 			return nil, errors.New("--private-key: give the path of the key's file, and not the key itself")
 		}
 		keys, err := readKeyFile(path)

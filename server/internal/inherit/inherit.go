@@ -125,8 +125,9 @@ func (h *Heir) Check(ctx context.Context) error {
 	}
 	shared := h.node.Shared()
 	own := shared.Values[groupopt.Archive]
+	inheritsKeys := own == "" && !shared.Stored.Has(groupopt.BackupKey)
 	switch {
-	case own != "" && cluster.keys != "" && !shared.Stored.Has(groupopt.BackupKey):
+	case cluster.keys != "" && shared.Values[groupopt.BackupKey] == "" && !inheritsKeys:
 		return fmt.Errorf("its group would archive the data of an encrypted cluster in plain text: run diskvctl option set %v %s for that group", groupopt.BackupKey, cluster.keys)
 	case own != "":
 		return h.probe(ctx, cluster, own)
