@@ -152,7 +152,7 @@ func TestNoGroupOfAnEncryptedClusterStaysPlain(t *testing.T) {
 		plain := inproc.StartSharded(t, masters, 2, 1, archivingTo(location))
 		require.Contains(t, do("shard", "join", "2", plain.Addrs[0]).stderr, "in plain text")
 		emptied := inproc.StartSharded(t, masters, 3, 1)
-		succeeds(t, at(t, emptied.Addrs...)("option", "set", "backup-public-key", ""))
+		retried(t, "the group has backup-public-key", at(t, emptied.Addrs...), "option", "set", "backup-public-key", "") // once it has the level of the cluster
 		require.Contains(t, do("shard", "join", "3", emptied.Addrs[0]).stderr, "in plain text")
 		succeeds(t, at(t, g.Addrs...)("option", "set", "backup-public-key", ""))
 		require.Contains(t, do("status").stdout, "option set backup-public-key "+key)
@@ -167,7 +167,7 @@ func TestEncryptedGroupNeedsEncryptedShardmasters(t *testing.T) {
 		masters := inproc.StartShardmasters(t, 1, withSecret).Addrs[0]
 		do := loggedIn(t, inproc.Start(t, 1, withSecret, withForwarding).Addrs[0])
 		succeeds(t, do("option", "set", "backup-public-key", key))
-		require.Contains(t, do("cluster", "create", masters).stderr, "but the shardmasters do not")
+		require.Contains(t, do("cluster", "create", masters).stdout, "but the shardmasters do not")
 		succeeds(t, loggedIn(t, masters)("option", "set", "backup-public-key", key))
 		succeeds(t, do("cluster", "create", masters))
 	})
