@@ -30,6 +30,7 @@ var (
 	_ replica.Evicting      = Store{}
 	_ replica.Leasing       = Store{}
 	_ replica.Levelled      = Store{}
+	_ replica.Levelled      = Configs{}
 	_ replica.Numbering     = Store{}
 	_ replica.Pausing       = Store{}
 	_ replica.Prefetcher    = Store{}

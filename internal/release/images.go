@@ -3,3 +3,6 @@ package release
 // ThirdImages gives images format 5. They may have records that release 0.2 does not know, and would take
 // for damage. It refuses the format instead, and leaves the directory alone.
 const ThirdImages = Third
+
+// FourthImages gives images format 6, and those of shardmasters format 2, so that release 0.3 refuses them in the same way.
+const FourthImages = Fourth

@@ -7,6 +7,7 @@ import (
 
 	"diskv/internal/groupopt"
 	"diskv/internal/record"
+	"diskv/internal/release"
 	"diskv/internal/wire"
 	"diskv/shard"
 )
@@ -17,7 +18,7 @@ import (
 //
 //	0  kind      1 byte
 //	1  reserved  3 bytes, zero
-//	4  count     4 bytes: the format, 1, in a state record; 1 in a config record; the
+//	4  count     4 bytes: the format in a state record; 1 in a config record; the
 //	             number of entries in a groups or retired record; zero in an end record
 //
 // and continues according to its kind:
@@ -41,7 +42,11 @@ const (
 
 	recordRetired = 37
 
-	imageFormat   = 1
+	// The formats have the same records. An older release refuses the newer format, but
+	// would take an unknown option for damage.
+	firstFormat  = 1
+	newestFormat = 2
+
 	groupOverhead = 5*8 + 2 + 4 // bytes of an entry without its servers
 	retiredBytes  = 2 * 8
 	imageOverhead = 4*record.HeadBytes + 2*16
@@ -57,6 +62,7 @@ type Image struct {
 	newest  uint64 // number of the last kept config
 	slot    uint64
 	logTime int64
+	format  uint32
 }
 
 // Config returns the number of the newest config.
@@ -65,7 +71,21 @@ func (i *Image) Config() uint64 { return i.newest }
 // Image returns the current state. It copies a few bytes for each config and
 // group.
 func (m *Machine) Image() *Image {
-	return &Image{kept: slices.Clone(m.kept), groups: slices.Clone(m.groups), retired: m.retired, options: m.options, newest: m.newest.Num, slot: m.slot, logTime: m.logTime}
+	format := uint32(firstFormat)
+	if m.newImages {
+		format = newestFormat
+	}
+	return &Image{
+		kept: slices.Clone(m.kept), groups: slices.Clone(m.groups), retired: m.retired, options: m.options,
+		newest: m.newest.Num, slot: m.slot, logTime: m.logTime, format: format,
+	}
+}
+
+// RaiseLevel gives the following images the format of a feature level. It never lowers the level.
+func (m *Machine) RaiseLevel(l release.Level) {
+	if l >= release.FourthImages {
+		m.newImages = true
+	}
 }
 
 // Bytes returns the approximate size of an image.
@@ -91,7 +111,7 @@ func (m *Machine) LimitMemory(int64) {}
 // Records calls add for each record of the image in order, and returns its
 // first error. add must not keep the record without a copy.
 func (i *Image) Records(add func(record []byte) error) error {
-	buf := record.AppendHead(nil, recordState, imageFormat)
+	buf := record.AppendHead(nil, recordState, i.format)
 	buf = binary.LittleEndian.AppendUint64(buf, i.slot)
 	buf = binary.LittleEndian.AppendUint64(buf, uint64(i.logTime))
 	if err := add(buf); err != nil {

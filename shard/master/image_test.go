@@ -10,6 +10,7 @@ import (
 
 	"diskv/internal/golden"
 	"diskv/internal/record"
+	"diskv/internal/release"
 	"diskv/shard/master"
 )
 
@@ -108,6 +109,15 @@ func TestImagesHaveGoldenBytes(t *testing.T) {
 	require.Equal(t, m.Digest(), back.Digest())
 }
 
+func TestTheFormatOfImagesFollowsTheLevel(t *testing.T) {
+	m := master.New()
+	story(t, m, `JOIN 7 a:1 -> 1`)
+	m.RaiseLevel(release.Third)
+	require.Equal(t, golden.Hex(goldenImage[0]), records(t, m.Image())[0])
+	m.RaiseLevel(release.Fourth)
+	require.Equal(t, golden.Hex("21 000000 02000000 0100000000000000 00002a36fe9c9717"), records(t, restored(t, m).Image())[0])
+}
+
 func TestRestoreRejectsInvalidImage(t *testing.T) {
 	change := func(at int, hex string) [][]byte {
 		var rs [][]byte
@@ -168,7 +178,7 @@ func TestRestoreRejectsInvalidImage(t *testing.T) {
 			append(append([][]byte{}, change(9, "")[0]), change(9, "")[config1:]...)[:3], "the end record is missing",
 		},
 	}
-	_, err := restore(change(0, "21 000000 02000000 0100000000000000 00002a36fe9c9717"))
+	_, err := restore(change(0, "21 000000 03000000 0100000000000000 00002a36fe9c9717"))
 	require.ErrorContains(t, err, "another release wrote it")
 	require.NotErrorIs(t, err, master.ErrRecord, "it is not damaged")
 	for name, tc := range tests {

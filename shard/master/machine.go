@@ -42,6 +42,8 @@ type Machine struct {
 	// one comes back, it must serve nothing. Images share the slice.
 	retired []retired
 	options groupopt.Stored
+	// newImages says that the group has reached [release.FourthImages].
+	newImages bool
 
 	slot    uint64
 	logTime int64 // ns since the Unix epoch

@@ -52,9 +52,10 @@ func (r *restorer) record(b []byte) error {
 	r.kind = kind
 	switch kind {
 	case recordState:
-		if count != imageFormat {
+		if count < firstFormat || count > newestFormat {
 			in.Fail(record.ErrFormat)
 		}
+		r.m.newImages = count == newestFormat
 		r.m.slot, r.m.logTime = in.Uint64(), in.Int64()
 	case recordConfig:
 		if count != 1 {

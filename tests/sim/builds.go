@@ -84,6 +84,9 @@ func (m *machine) RaiseLevel(l release.Level) {
 	if m.store != nil {
 		m.store.RaiseLevel(l)
 	}
+	if m.masters != nil {
+		m.masters.RaiseLevel(l)
+	}
 }
 
 // rollOut restarts the members one after the other with the new build. One in ten gets the

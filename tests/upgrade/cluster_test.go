@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"testing"
 
+	"filippo.io/age"
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/release"
@@ -63,4 +64,21 @@ func moveShards(t *testing.T, b builds) {
 		}
 	}
 	load.Verify()
+}
+
+// The snapshot has an option that no earlier release knows.
+func TestEarlierReleasesRefuseANewShardmaster(t *testing.T) { eachRelease(t, refuseShardmaster) }
+
+func refuseShardmaster(t *testing.T, b builds) {
+	t.Helper()
+	g := process.StartCluster(t, process.Options{Binary: b.present.Server(), Size: 1, Shardmasters: 1, Groups: 1}).Shardmasters
+	m := g.Members[0]
+	require.NoError(t, g.AwaitField(t.Context(), "feature_level", release.Current.String()))
+	key, err := age.GenerateX25519Identity()
+	require.NoError(t, err)
+	_, err = b.present.Run(t.Context(), "diskvctl option set backup-public-key", key.Recipient().String(), "--addr", m.Addr)
+	require.NoError(t, err)
+	send(t, m, "SAVE")
+	require.NoError(t, g.Stop(process.Patiently(t)))
+	requireRefusal(t, m, b.old)
 }

@@ -73,14 +73,7 @@ func (g *group) finish(b builds) {
 	send(t, g.Members[0], "SAVE") // the others may have the level only in their logs
 	g.stop()
 	for _, m := range g.Members {
-		before := golden.Tree(t, m.Dir)
-		m.Binary = old.Server()
-		require.NoError(t, m.Start())
-		status, err := m.Wait(process.Patiently(t))
-		require.NoError(t, err)
-		require.NotZero(t, status)
-		require.Contains(t, m.Tail(), "it is sound and was not changed")
-		require.Equal(t, before, golden.Tree(t, m.Dir))
+		requireRefusal(t, m, old)
 		m.Binary = present.Server()
 	}
 
@@ -88,4 +81,17 @@ func (g *group) finish(b builds) {
 	g.use(g.Members[0])
 	g.stop()
 	g.verify(present)
+}
+
+// requireRefusal starts a stopped member with an earlier release, which must exit and leave the directory unchanged.
+func requireRefusal(t *testing.T, m *process.Member, old process.Programs) {
+	t.Helper()
+	before := golden.Tree(t, m.Dir)
+	m.Binary = old.Server()
+	require.NoError(t, m.Start())
+	status, err := m.Wait(process.Patiently(t))
+	require.NoError(t, err)
+	require.NotZero(t, status)
+	require.Contains(t, m.Tail(), "it is sound and was not changed")
+	require.Equal(t, before, golden.Tree(t, m.Dir))
 }

@@ -29,7 +29,7 @@
 //	1  reserved  3 bytes, zero
 //	4  count     4 bytes: entries of a settings, penalties, programs, changes, keys, removals or sessions record; shards of an
 //	             incoming, leaving or outgoing record; the format of a state record, which is
-//	             3 at feature level 0.1, 4 at 0.2, and then 5; 1 in the group record of a converted group; otherwise zero
+//	             3 at feature level 0.1, 4 at 0.2, 5 at 0.3, and then 6; 1 in the group record of a converted group; otherwise zero
 //
 // The rest depends on the kind:
 //
@@ -146,18 +146,21 @@ type Header struct {
 	Level         release.Level
 }
 
-// The formats of images.
+// The formats of images. Each level has its own, because an older release takes an unknown record or value for damage.
 const (
 	oldestFormat    = 3
 	formatWithLevel = 4
-	newestFormat    = 5
+	thirdFormat     = 5
+	newestFormat    = 6
 )
 
 // formatAt returns the format of the images of a feature level.
 func formatAt(level release.Level) uint32 {
 	switch {
-	case level >= release.ThirdImages:
+	case level >= release.FourthImages:
 		return newestFormat
+	case level >= release.ThirdImages:
+		return thirdFormat
 	case level >= release.LevelInImages:
 		return formatWithLevel
 	}

@@ -68,3 +68,11 @@ func TestOnlyTheWrittenOrderOfRecordsIsRead(t *testing.T) {
 	_, err = read([][]byte{all[0], record.AppendHead(nil, 0xff, 0)})
 	require.ErrorIs(t, err, ErrKind)
 }
+
+func TestEachLevelHasAFormatOfItsOwn(t *testing.T) {
+	var formats []uint32
+	for level := release.First; level <= release.Current; level++ {
+		formats = append(formats, formatAt(level))
+	}
+	require.Equal(t, []uint32{3, 4, 5, 6}, formats, "an older release must refuse an image before it meets a new record")
+}
