@@ -129,3 +129,26 @@ func FuzzUnfinishedWork(f *testing.F) {
 		require.Equal(t, s.Indexes(), kvtest.CopyOf(t, s).Indexes())
 	})
 }
+
+// A loader that runs again writes the values that the keys already have.
+func TestADropSparesWritesOfEqualValues(t *testing.T) {
+	for _, c := range []struct {
+		index, fill string
+		writes      []string
+	}{
+		{"SCHEMA t TAG", "redis.call('HSET', i, 't', 'a', 'n', 1)", []string{"HSET 1 t a", "HMSET 2 t a", "HINCRBY 3 n 0", "HSETEX 4 FIELDS 1 t a", "RENAME 6 5", "COPY 8 7 REPLACE"}},
+		{"SCHEMA t TAG", "for f = 1, 600 do redis.call('HSET', i, f, 1) end", []string{"HSET 1 1 1", "HSET 2 1 2", "HINCRBY 3 1 0"}},
+		{"ON JSON SCHEMA $.n NUMERIC", `redis.call('JSON.SET', i, '$', cjson.encode({n = 1}))`,
+			[]string{`JSON.SET 1 $ '{"n":1}'`, "JSON.SET 2 $.n 1", `JSON.MERGE 3 $ '{"n":1}'`, "JSON.NUMINCRBY 4 $.n 0", "JSON.MSET 5 $.n 1"}},
+	} {
+		m := newMachine(t)
+		m.expect(each(70, c.fill), "nil", "FT.CREATE i "+c.index, "OK")
+		m.beginDrop()
+		m.store.Begin(m.store.Slot()+1, int64(m.now)) // no batch, and so no step
+		for _, line := range c.writes {
+			m.logged(line)
+		}
+		m.finishSteps()
+		require.Equal(t, len(c.writes), m.store.Keys(), "%v leave %s", c.writes, m.do("KEYS *"))
+	}
+}
