@@ -2,7 +2,10 @@ package search_test
 
 import (
 	"fmt"
+	"math/rand/v2"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -94,5 +97,57 @@ func TestCostsDoNotGrowWithTheMatches(t *testing.T) {
 			_, many := large.viewed(line)
 			require.Less(t, many, few*5/4, line)
 		}
+	}
+}
+
+// keysIn returns the keys in a reply about orders.
+func keysIn(reply string) (keys []string) {
+	for word := range strings.FieldsSeq(reply) {
+		if strings.HasPrefix(word, "d:") {
+			keys = append(keys, word)
+		}
+	}
+	return keys
+}
+
+// A search for all matches neither walks nor has windows, so it tells the right order.
+func TestWindowsAndWalksFollowUpdatesAndAlters(t *testing.T) {
+	const docs = 4500
+	writes := []string{
+		"HINCRBY d:%d n %d", "HSET d:%d n -%d", "HSET d:%d n %d00 t t1", "HSET d:%d n bad%d", "HSET d:%d m bad%d", "HSET d:%d w aa%d",
+		"HDEL d:%d n %d", "PEXPIRE d:%d %d", "HPEXPIRE d:%d %d FIELDS 1 n", "RENAME d:%d d:%d",
+	}
+	m, random := orders(t, release.Current, "HASH", docs), rand.New(rand.NewPCG(1, 2))
+	for _, added := range []string{"m NUMERIC", "other TEXT"} {
+		m.expect("FT.ALTER i SCHEMA ADD "+added, "OK")
+		restored := &machine{tb: t, store: kvtest.CopyOf(t, m.store), now: m.now}
+		both := func(line string) []string {
+			want, price := m.logged(line)
+			got, spent := restored.logged(line)
+			require.Equal(t, want, got, line)
+			require.Equal(t, price, spent, line)
+			return keysIn(got)
+		}
+		for range 40 {
+			for _, each := range []*machine{m, restored} {
+				each.now += time.Millisecond
+				each.begin()
+			}
+			for range 20 {
+				both(fmt.Sprintf(writes[random.IntN(len(writes))], random.IntN(docs), random.IntN(7)))
+			}
+		}
+		require.True(t, m.store.IndexStepDue())
+		for _, query := range []string{"*", "@t:{t1}", "-@w:aa1", "'@n:[0 inf]'", "'@m:[-400 inf]'"} {
+			search := "FT.SEARCH i " + query + " NOCONTENT SCORER DOCSCORE"
+			require.Equal(t, both(search+" LIMIT 0 9999"), both("FT.AGGREGATE i "+query+" LOAD 1 __key"), query)
+			for _, order := range []string{"n ASC", "n DESC"} {
+				first := both(search + " SORTBY " + order + " LIMIT 0 9999")[:10]
+				require.Equal(t, first, both(search+" SORTBY "+order), query)
+				require.Equal(t, first, both("FT.AGGREGATE i "+query+" LOAD 1 __key SORTBY 2 @"+order+" MAX 10"), query)
+			}
+		}
+		require.Equal(t, m.store.Memory(), restored.store.Memory())
+		require.Equal(t, m.store.Digest(), restored.store.Digest())
 	}
 }
