@@ -47,7 +47,7 @@ var Commands = command.Group("search", complete([]command.Entry{
 			"[SORTBY:(#count property... [MAX:#num])] [APPLY:(expression AS:name)+] [FILTER:filter+] [LIMIT:(#offset #num)] [ADDSCORES] " +
 			"[WITHCURSOR:([COUNT:#count] [MAXIDLE:#time])]" + querySyntax,
 		Complexity: "O(N) where N is the number of matches.", Summary: "Group, compute and sort the matches of a query"},
-	{Name: "ft.cursor", Arity: -4, Flags: reads, Run: useCursor, Reply: command.ManyValues, ShapeOf: cursorShape, Syntax: "(READ|DEL) index #cursor [COUNT:#count]",
+	{Name: "ft.cursor", Arity: -4, Flags: reads, Run: useCursor, Reply: command.ManyValues, ShapeOf: cursorShape, Syntax: "(READ|DEL|GC) index #cursor [COUNT:#count]",
 		Summary: "Read the next rows of an aggregation, or end it"},
 	{Name: "ft.explain", Arity: -3, Flags: reads, Run: explain, Reply: command.ManyValues, Syntax: "index query" + querySyntax, Summary: "Show the tree of a query"},
 	{Name: "ft.explaincli", Arity: -3, Flags: reads, Run: explainInLines, Reply: command.ManyValues, Syntax: "index query" + querySyntax,

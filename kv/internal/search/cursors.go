@@ -76,10 +76,14 @@ func ownerOf(c *command.Call) string {
 	return string(sum[:])
 }
 
-// useCursor implements FT.CURSOR READ index id [COUNT count] and FT.CURSOR DEL index id.
+// useCursor implements FT.CURSOR READ index id [COUNT count], FT.CURSOR DEL index id and FT.CURSOR GC index id.
 func useCursor(c *command.Call) {
 	if !c.Has(release.SearchCursors) {
 		useThirdCursor(c)
+		return
+	}
+	if command.Is(c.Args[1], "GC") {
+		collectCursors(c)
 		return
 	}
 	req, err := readCursorRequest(c.Args)
@@ -102,11 +106,18 @@ func useCursor(c *command.Call) {
 	}
 }
 
+// collectCursors answers with the number of cursors that have outlived their MAXIDLE. There are none, because each has a timer.
+func collectCursors(c *command.Call) {
+	if begin(c) {
+		c.Number(0)
+	}
+}
+
 func readCursorRequest(args [][]byte) (req paging.Request, _ error) {
 	w := schema.NewWords(args[1:])
 	req.Delete = w.Take("DEL")
 	if !req.Delete && !w.Take("READ") {
-		w.Failf("FT.CURSOR takes READ or DEL")
+		w.Failf("FT.CURSOR takes READ, DEL or GC")
 	}
 	w.Bytes() // the index
 	req.ID = int64(w.Int(0, math.MaxInt))

@@ -117,6 +117,8 @@ func TestTimeoutEndsOnlyItsSearch(t *testing.T) {
 
 func TestNoCursorIsOpen(t *testing.T) {
 	library(t).expect("FT.CURSOR READ i 0 COUNT 5", "Cursor not found...", "FT.CURSOR DEL i 0", "Cursor does not exist...", "FT.CURSOR NEXT i 0", "ERR FT.CURSOR takes...")
+	library(t).expect("FT.CURSOR GC i 0", "0")
+	machineAt(t, release.Third).expect("FT.CURSOR GC i 0", "ERR FT.CURSOR takes READ or DEL")
 }
 
 func TestHammingComparesPayloads(t *testing.T) {
