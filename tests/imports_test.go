@@ -80,7 +80,7 @@ var arrows = map[string][]string{
 	"internal/tracking": {"shard", "internal/push", "internal/resp"},
 
 	"internal/geo":  {"internal/lua/portable"},
-	"shard/master":  {"shard", "internal/groupopt", "internal/record", "internal/wire", "internal/resp"},
+	"shard/master":  {"shard", "internal/groupopt", "internal/record", "internal/release", "internal/wire", "internal/resp"},
 	"shard/mark":    {"kv", "shard", "shard/master", "internal/resp"},
 	"shard/migrate": {"kv", "shard", "shard/master", "internal/release", "internal/verdict", "internal/resp"},
 	"client":        {"shard", "internal/certs", "internal/names", "internal/names", "internal/resp", "internal/verdict"},
