@@ -3,9 +3,11 @@ package cursors
 import (
 	"bytes"
 	"fmt"
+	"runtime"
 	"testing"
 	"testing/synctest"
 	"time"
+	"weak"
 
 	"github.com/stretchr/testify/require"
 
@@ -74,6 +76,19 @@ func TestACursorThatPinsTooMuchEnds(t *testing.T) {
 		synctest.Wait()
 		require.Contains(t, table.read(id, true), paging.NotFound)
 		require.Zero(t, table.env.Readers.Working())
+	})
+}
+
+func TestACursorDoesNotKeepItsClient(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, client := newTable(t).session(), new([1024]bool)
+		held := weak.Make(client)
+		s.wanted = func() bool { return client[0] }
+		s.Open(new(endless), "", time.Minute)
+		require.True(t, s.End(true))
+		runtime.GC()
+		require.Nil(t, held.Value())
+		runtime.KeepAlive(s) // as the cursor's read does
 	})
 }
 

@@ -53,6 +53,7 @@ func (s *Session) End(delivered bool) (kept bool) {
 		c.pages.Close()
 		return false
 	}
+	s.wanted = nil // the cursor keeps its session, but must not keep the client
 	t.park(c)
 	go t.serve(c)
 	return true
