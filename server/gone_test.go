@@ -1,9 +1,11 @@
 package server_test
 
 import (
+	"io"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -43,6 +45,21 @@ func TestEndOfInputCancelsAWaitAndWhatFollows(t *testing.T) {
 	})
 }
 
+func TestEndOfInputCancelsNoWork(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := startGroup(t, 1)
+		socket, begun := rawConn(t, g.nodes[0].Addr()), time.Now()
+		_, err := io.WriteString(socket, "DEBUG SLEEP 1\r\nINCR n\r\nSAVE\r\n")
+		require.NoError(t, err)
+		require.NoError(t, socket.(interface{ CloseWrite() error }).CloseWrite())
+		replies, err := io.ReadAll(socket)
+		require.NoError(t, err)
+		require.Equal(t, "+OK\r\n:1\r\n+OK\r\n", string(replies))
+		require.GreaterOrEqual(t, time.Since(begun), time.Second)
+	})
+}
+
 func TestKilledClientBeginsNoTransaction(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
@@ -70,5 +87,23 @@ func TestQueuedCommandsCountAsInput(t *testing.T) {
 			reply = c.receive()
 		}
 		require.Contains(t, reply, "client-query-buffer-limit")
+	})
+}
+
+func TestKilledClientReturnsTheJobThatItWasTaking(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := steadyGroup(t, 2)
+		c, worker := g.dialLeader(), g.dialLeader()
+		id := worker.do("CLIENT ID")
+		c.do("RPUSH jobs j")
+		resume := g.stall(g.follower())
+		require.NoError(t, worker.Send("BLPOP", "jobs", "0"))
+		time.Sleep(10 * time.Millisecond) // the pop waits for its quorum
+		require.NoError(t, c.Send("CLIENT", "KILL", "ID", id))
+		worker.requireClosed()
+		resume()
+		require.Equal(t, "1", c.receive())
+		c.await("1", "LLEN jobs")
 	})
 }

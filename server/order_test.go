@@ -46,3 +46,16 @@ func TestEvictionPrecedesTheNextRead(t *testing.T) {
 		}
 	})
 }
+
+func TestMonitorShowsClientReplyAtItsPlace(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := startGroup(t, 1)
+		monitor := g.dial(0)
+		monitor.do("MONITOR")
+		g.dial(0).exchangeAll("INCR before, CLIENT REPLY SKIP, INCR behind")
+		for _, word := range []string{"before", "SKIP", "behind"} {
+			require.Contains(t, monitor.next(), word)
+		}
+	})
+}

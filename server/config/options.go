@@ -137,7 +137,7 @@ type Options struct {
 	// tests use smaller segments.
 	SegmentBytes int64
 	// CommandTimeout limits a client's silence in the middle of a command. A client may
-	// be idle between two commands for any time. Default 60 s.
+	// be idle between two commands for any time.
 	// With 0, the limit is a minute before the login, and the setting timeout after it.
 	CommandTimeout time.Duration
 	// ReplyTimeout limits the time in which a client reads nothing of its replies or

@@ -39,6 +39,8 @@ type Conn interface {
 	// Await polls done until it returns true, the timeout passes, or the client or the member
 	// is gone. A timeout of zero means no limit.
 	Await(timeout time.Duration, done func() bool)
+	// AwaitWork is Await, but outlasts the end of the client's input.
+	AwaitWork(timeout time.Duration, done func() bool)
 
 	// Commands returns the commands that the connection can send.
 	Commands() *kv.Table

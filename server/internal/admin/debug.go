@@ -160,6 +160,6 @@ func (s *Service) debugSleep(c Conn, args [][]byte) {
 		return
 	}
 	duration := time.Duration(min(max(seconds, 0), math.MaxInt32) * float64(time.Second))
-	c.Await(duration, func() bool { return duration <= 0 })
+	c.AwaitWork(duration, func() bool { return duration <= 0 })
 	replyOK(c)
 }

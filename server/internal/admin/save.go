@@ -124,12 +124,12 @@ var errNotSaved = errors.New("the snapshot could not be written: see the log of 
 func (s *Service) save(c Conn, _ [][]byte) {
 	var request saving
 	ended, err := false, errSaving
-	c.Await(0, func() bool {
+	c.AwaitWork(0, func() bool {
 		request, err = s.beginSave()
 		return !errors.Is(err, errSaving) || s.Node.Guard().Status().RepairError != ""
 	})
 	if err == nil {
-		c.Await(0, func() bool {
+		c.AwaitWork(0, func() bool {
 			ended, err = s.saved(request)
 			return ended
 		})

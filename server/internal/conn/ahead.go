@@ -69,8 +69,16 @@ func (in *Input) readAhead() (stop func()) {
 }
 
 // WatchEnd calls ended when the client is [Conn.Gone], when the pool stops, or at the latest in stop. A client
-// also counts as gone if it sends more meanwhile than the member can keep.
-func (in *Input) WatchEnd(ended func()) (stop func()) {
+// is disconnected if it sends more meanwhile than the member can keep.
+func (in *Input) WatchEnd(ended func()) (stop func()) { return in.watch(in.admitAhead, ended) }
+
+// WatchEndOrThrottle is WatchEnd for a wait that takes no job. When memory is short, further input stays in the
+// socket, where it may hide the end. So a bulk load outlasts CLIENT PAUSE.
+func (in *Input) WatchEndOrThrottle(ended func()) (stop func()) {
+	return in.watch(func() bool { return in.admitWithinLimit() && in.fitsAhead() }, ended)
+}
+
+func (in *Input) watch(admit func() bool, ended func()) (stop func()) {
 	done, loggedIn := make(chan struct{}), in.conn.loggedIn
 	_ = in.conn.socket.SetReadDeadline(time.Time{})
 	in.timed = true
@@ -81,8 +89,10 @@ func (in *Input) WatchEnd(ended func()) (stop func()) {
 		switch {
 		case in.pool.stopping.Load(): // checked last, as in Read
 		case loggedIn:
-			err := in.collect(in.admitAhead)
-			if !errors.Is(err, os.ErrDeadlineExceeded) {
+			err := in.collect(admit)
+			if err == nil {
+				in.conn.raw.AwaitHangUp()
+			} else if !errors.Is(err, os.ErrDeadlineExceeded) {
 				in.ended.Store(true)
 			}
 		default: // such a client gets no more memory
@@ -96,19 +106,33 @@ func (in *Input) WatchEnd(ended func()) (stop func()) {
 	}
 }
 
-// admitAhead counts and logs a waiting client that has sent too much, and then returns false.
-func (in *Input) admitAhead() bool {
-	ahead, limit := in.aheadBytes.Load(), ""
-	switch {
-	case in.exceedsLimit(ahead):
+// fitsAhead reports whether the member has memory for more input of a waiting client.
+func (in *Input) fitsAhead() bool {
+	return in.aheadBytes.Load() <= countedCommand || in.pool.partial.spare()
+}
+
+// admitWithinLimit disconnects a waiting client above client-query-buffer-limit, and then returns false.
+func (in *Input) admitWithinLimit() bool {
+	if in.exceedsLimit(in.aheadBytes.Load()) {
 		in.pool.Traffic.OversizedInputs.Add(1)
-		limit = "client-query-buffer-limit"
-	case ahead > countedCommand && !in.pool.partial.spare():
-		in.pool.Traffic.Evicted.Add(1)
-		limit = "--max-memory"
-	default:
-		return true
+		in.dropWaiting("client-query-buffer-limit")
+		return false
 	}
-	in.pool.Loop.Logger().Warn("a blocked client has sent too many further commands, and is disconnected", "client", in.conn.addr, "bytes", ahead, "limit", limit)
-	return false
+	return true
+}
+
+// admitAhead is admitWithinLimit, and also disconnects a client for whose input there is no memory.
+func (in *Input) admitAhead() bool {
+	if !in.fitsAhead() {
+		in.pool.Traffic.Evicted.Add(1)
+		in.dropWaiting("--max-memory")
+		return false
+	}
+	return in.admitWithinLimit()
+}
+
+func (in *Input) dropWaiting(limit string) {
+	in.pool.Loop.Logger().Warn("a blocked client has sent too many further commands, and is disconnected",
+		"client", in.conn.addr, "bytes", in.aheadBytes.Load(), "limit", limit)
+	in.conn.HangUp()
 }

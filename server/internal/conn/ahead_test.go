@@ -2,7 +2,9 @@ package conn
 
 import (
 	"fmt"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -36,6 +38,26 @@ func TestInputBehindAWaitKeepsItsOrder(t *testing.T) {
 		for i := range 2000 {
 			require.Equal(t, fmt.Sprintf("%0500d", i), p.next())
 		}
+		require.False(t, p.conn.Gone())
+	})
+}
+
+func TestThrottledClientKeepsItsConnection(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		var ahead int64
+		p := connect(t, func(c *Conn) {
+			defer c.In.WatchEndOrThrottle(func() {})()
+			time.Sleep(time.Second)
+			ahead = c.In.aheadBytes.Load()
+		})
+		line := "word " + strings.Repeat("x", 8000) + "\r\n"
+		lines := testAccount / len(line)
+		p.send("call\r\n" + strings.Repeat(line, lines))
+		require.Equal(t, "call", p.next())
+		for range lines {
+			require.Equal(t, "word", p.next())
+		}
+		require.InDelta(t, testAccount/2, ahead, maxAhead)
 		require.False(t, p.conn.Gone())
 	})
 }

@@ -202,4 +202,4 @@ func (c *Conn) Closed() bool { return c.closed.Load() }
 
 // Gone reports whether either side has closed the connection, even if unread bytes
 // remain.
-func (c *Conn) Gone() bool { return c.In.ended.Load() || c.raw.HungUp() }
+func (c *Conn) Gone() bool { return c.Closed() || c.In.ended.Load() || c.raw.HungUp() }

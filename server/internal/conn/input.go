@@ -74,7 +74,7 @@ type Input struct {
 
 	aheadBytes atomic.Int64 // of ahead
 	watching   bool         // WatchEnd reads the socket
-	ended      atomic.Bool  // it has found the end, or has given up on the client
+	ended      atomic.Bool  // it has found the end
 
 	buffered atomic.Int64 // bytes of further commands while the goroutine waits
 	reading  atomic.Bool  // the goroutine waits for bytes

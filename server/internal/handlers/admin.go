@@ -75,6 +75,10 @@ func (a adminConn) AskLeader(p kv.Purpose, args [][]byte) resp.Value {
 }
 func (a adminConn) EditUsers(p kv.Purpose, args [][]byte) resp.Value { return editUsers(a.c, p, args) }
 
+func (a adminConn) AwaitWork(timeout time.Duration, done func() bool) {
+	a.c.replies.AwaitWork(timeout, done)
+}
+
 func (a adminConn) StopMember() {
 	a.c.session.StopsMember = true
 	a.c.conn.Quit()

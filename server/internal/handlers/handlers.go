@@ -34,6 +34,7 @@ type Replies interface {
 	SkipNext()
 	Reset()
 	Await(timeout time.Duration, done func() bool)
+	AwaitWork(timeout time.Duration, done func() bool)
 	Written(*replica.Status) paxos.Slot
 }
 

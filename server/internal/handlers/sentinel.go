@@ -68,7 +68,8 @@ func asSentinel(answer func(*cluster.Sentinel) []byte) func(*Client, [][]byte) {
 }
 
 // sentinelAddress implements SENTINEL GET-MASTER-ADDR-BY-NAME. A member without a leader
-// may be cut off from the others. Only with the code of Sentinel do all clients ask the next member.
+// may be cut off from the others. After the code of Sentinel most clients ask the next member. redis-rb 4.8 raises an
+// error instead; docs/connecting.md has the workaround.
 func sentinelAddress(c *Client, args [][]byte) {
 	switch view := c.member.Router.View(); {
 	case string(args[2]) != c.member.Cluster.SentinelName():

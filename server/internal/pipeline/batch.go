@@ -86,9 +86,6 @@ func (b *batch) add(req *command.Request, kind batchKind) bool {
 	if n := len(b.reqs); n > 0 && b.endsWith(&b.reqs[n-1]) {
 		return false
 	}
-	if n := len(b.reqs); n > 0 && b.reqs[n-1].Write && indexdef.IsDrop(b.reqs[n-1].Spec.Name) {
-		return false // this request would overtake its deletions
-	}
 	if len(b.reqs) == 0 {
 		b.listens = b.session.Listens()
 		b.ordered = kind == writes && repeatsElsewhere(b.member.Router.View(), b.session.Forwarded)
@@ -128,6 +125,9 @@ func (b *batch) add(req *command.Request, kind batchKind) bool {
 func (b *batch) endsWith(last *request) bool {
 	if last.Command.Counts.Has(audience.Refusable) {
 		return true // it would overtake the next attempt
+	}
+	if last.Write && indexdef.IsDrop(last.Spec.Name) {
+		return true // it would overtake the deletions
 	}
 	// The messages of a forwarded command have no moment among the replies.
 	return b.listens && b.kind == forwards && b.session.Subscribed() && last.MayPublish() && b.member.inOwnGroup(&last.Prepared)

@@ -180,11 +180,14 @@ func (b *blockingCall) waitsHere(d route.Destination) bool {
 	return b.executor.runsHere(&b.req.Request, d)
 }
 
+// lostClient reports whether nobody would read the reply.
+func (b *blockingCall) lostClient() bool { return b.killed() || b.stopWatching != nil && b.conn.Gone() }
+
 // finish gives the client its reply; nil means that the call was cancelled.
 func (b *blockingCall) finish(reply []byte) {
 	req := b.req
 	switch cause := context.Cause(b.ctx); {
-	case reply != nil && b.stopWatching != nil && !b.session.Forwarded && b.conn.Gone():
+	case reply != nil && !b.session.Forwarded && b.lostClient():
 		b.member.Pool.Go(func() { b.refund(reply) })
 		b.conn.Quit()
 		return

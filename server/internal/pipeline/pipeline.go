@@ -161,7 +161,7 @@ func (p *Pipeline) Traits() conn.Traits {
 // runHandler answers a command outside the log, after the commands before it.
 func (p *Pipeline) runHandler(cmd *command.Command) {
 	p.conn.DelayPolling()
-	if !onlyMutes(cmd) {
+	if !onlyMutes(cmd) || p.member.Monitors.Any() { // monitors see the earlier commands first
 		p.executor.settle()
 	}
 	if p.killed() {

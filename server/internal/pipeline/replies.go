@@ -170,6 +170,16 @@ func (w *Replies) letPushesPass() {
 // Await polls done until it returns true, the timeout passes, or the client or the
 // node is gone. A timeout of zero means no limit.
 func (w *Replies) Await(timeout time.Duration, done func() bool) {
+	w.await(timeout, done, true)
+}
+
+// AwaitWork is Await for a command that does not block in Redis. It also completes for a client that has
+// closed its sending side.
+func (w *Replies) AwaitWork(timeout time.Duration, done func() bool) {
+	w.await(timeout, done, false)
+}
+
+func (w *Replies) await(timeout time.Duration, done func() bool, endsWithInput bool) {
 	const often, seldom = time.Millisecond, 20 * time.Millisecond
 	if !w.session.InExec && !w.flush() { // the client may be waiting for earlier replies
 		w.conn.Quit()
@@ -180,7 +190,7 @@ func (w *Replies) Await(timeout time.Duration, done func() bool) {
 	begun, every := time.Now(), often
 	defer func() { w.waited += time.Since(begun) }()
 	var gone chan struct{} // nil during a short wait
-	for !done() && !w.member.Pool.Stopping() {
+	for !done() && !w.member.Pool.Stopping() && !w.killed() {
 		left := every
 		if timeout > 0 {
 			left = min(every, timeout-time.Since(begun))
@@ -196,9 +206,9 @@ func (w *Replies) Await(timeout time.Duration, done func() bool) {
 			return
 		}
 		every = min(every+every/4, seldom)
-		if every == seldom && gone == nil {
+		if endsWithInput && every == seldom && gone == nil {
 			gone = make(chan struct{})
-			defer w.conn.In.WatchEnd(func() { close(gone) })()
+			defer w.conn.In.WatchEndOrThrottle(func() { close(gone) })()
 		}
 	}
 }
