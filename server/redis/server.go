@@ -167,7 +167,7 @@ func (srv *Server) openParts() error {
 	*srv.handlers = handlers.Member{
 		Options: srv.opts, Commands: srv.commands, Node: srv.node, Router: srv.router, Cluster: srv.cluster, Pool: srv.pool, Pipelines: srv.pipelines,
 		Cursors: srv.pipelines.Cursors,
-		Admin: srv.admin, Monitor: monitor.New(srv.node, srv.router, srv.metrics, srv), Replicas: srv.replicas, Users: srv.users, Denials: srv.aclLog,
+		Admin:   srv.admin, Monitor: monitor.New(srv.node, srv.router, srv.metrics, srv), Replicas: srv.replicas, Users: srv.users, Denials: srv.aclLog,
 		Broker: srv.broker, Subscribers: srv.subscribers, Monitors: &srv.monitors, Tracking: tracking.NewTable(&srv.settings.TrackedKeys, &srv.tracked),
 	}
 	return nil
