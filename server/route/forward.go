@@ -93,7 +93,7 @@ type forwardedCommand struct {
 }
 
 // movesCursor reports a read that must not be repeated, because it would then skip a page. It travels alone.
-func (c *forwardedCommand) movesCursor() bool { return c.Spec != nil && c.Spec.Name == "ft.cursor" }
+func (f *forwardedCommand) movesCursor() bool { return f.Spec != nil && f.Spec.Name == "ft.cursor" }
 
 // newForwardLinks returns the connections for forwarded commands. They begin with
 // DISKV.FORWARDED. So a wrong member answers MOVED instead of forwarding the command in
