@@ -72,7 +72,7 @@ func requireWrites(t *testing.T, db *redis.Client, apps []*application) {
 		inTime := process.Sleep(ctx, 100*time.Millisecond)
 		for app, goal := range goals {
 			if !inTime || !app.Running() {
-				t.Errorf("%s has not stored %d numbers:\n%s", app.name, goal, app.Output())
+				t.Errorf("%s has not stored the first %d numbers, but %v:\n%s", app.name, goal, db.SMembers(t.Context(), "numbers:"+app.name).Val(), app.Output())
 				delete(goals, app)
 				continue
 			}

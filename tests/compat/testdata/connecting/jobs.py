@@ -9,7 +9,7 @@ def record(n: int) -> None:
 
 
 if os.fork() == 0:
-    app.worker_main(["worker", "--pool=solo"])
+    app.worker_main(["worker", "--pool=solo", "--without-heartbeat", "--without-gossip", "--without-mingle"])
 else:
     for n in itertools.count():
         record.delay(n)
