@@ -184,10 +184,10 @@ bench-cache: $(VALKEY_DIR) ## compare the hit ratios of each eviction policy wit
 	PATH="$(VALKEY_DIR)/bin:$$PATH" $(PROGRESS) $(GO) test ./tests/bench -run '^$$' -bench HitRatio -benchtime 1x -timeout 30m
 
 bench-memory: $(VALKEY_DIR) ## write the table of memory per key in docs/performance.md: diskv and Valkey
-	$(COMPARE) --memory 3000000
+	$(COMPARE) --memory 1000000
 
 bench-restart: $(VALKEY_DIR) ## write the table of loading and restarting in docs/performance.md: diskv and Valkey
-	$(COMPARE) --restart 10000000
+	$(COMPARE) --restart 5000000
 
 bench-search: $(REDIS8_DIR) ## measure an index of a million documents, a mixed load on it, and HNSW beside the vector sets of Redis
 	REDIS8_DIR=$(REDIS8_DIR) $(PROGRESS) $(GO) test ./tests/bench -run '^$$' -bench 'Documents|Vectors' -benchtime 1x -timeout 30m

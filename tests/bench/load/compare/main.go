@@ -4,8 +4,8 @@
 //
 //	go run ./compare --out ../../../docs                           # make bench-compare
 //	go run ./compare --out ../../../docs --parts valkey,zones      # make bench-compare PARTS=valkey,zones
-//	go run ./compare --out ../../../docs --memory 3000000          # make bench-memory
-//	go run ./compare --out ../../../docs --restart 10000000        # make bench-restart
+//	go run ./compare --out ../../../docs --memory 1000000          # make bench-memory
+//	go run ./compare --out ../../../docs --restart 5000000         # make bench-restart
 //	go run ./compare --out /tmp --rounds 1 --duration 2s           # a short trial
 //	go run ./compare --out ../../../docs --render                  # recreate the page from the numbers
 //	go run ./compare --out /tmp --rounds 1 --profiles /tmp/where   # also write profiles of diskvd
