@@ -126,7 +126,7 @@ func TestMemberWasAwayDuringSeveralChanges(t *testing.T) {
 			away.Kill()
 			added := op.add(2)
 			op.remove(founders[0])
-			require.Zero(t, op.add(1)[0].Index)
+			op.addAt(founders[0].Index)
 			op.remove(founders[1])
 			op.remove(added[0])
 			load.AwaitWrites(100)
@@ -154,8 +154,7 @@ func TestRemovedMemberReturnsToATakenPlace(t *testing.T) {
 	away := leaderOf(t, g)
 	away.Kill()
 	op.remove(away)
-	m := op.add(1)[0]
-	require.Equal(t, away.Index, m.Index)
+	m := op.addAt(away.Index)
 	requireRetired(t, away, m.Public)
 	op.awaitVoters(3)
 	requireNeeded(t, g, load, m)

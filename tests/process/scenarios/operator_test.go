@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/client"
+	"diskv/paxos"
 	"diskv/tests/process"
 	"diskv/tests/process/workload"
 )
@@ -102,6 +103,21 @@ func (o *operator) add(n int) []*process.Member {
 		o.introduce(m)
 	}
 	return added
+}
+
+// addAt adds a member with a free id. A group hands out the id that has been free for the longest time, so
+// other members come and go first.
+func (o *operator) addAt(id int) *process.Member {
+	o.t.Helper()
+	for range paxos.MaxReplicas {
+		m := o.add(1)[0]
+		if m.Index == id {
+			return m
+		}
+		o.remove(m)
+	}
+	require.FailNow(o.t, "no new member gets the free id", "id %d", id)
+	return nil
 }
 
 func (o *operator) replace(dead *process.Member) *process.Member {
