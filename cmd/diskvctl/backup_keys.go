@@ -4,8 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -49,21 +47,11 @@ The file has the format of age-keygen. An existing file is never overwritten.`,
 
 // writeNewKey creates a durable file that only its owner can read.
 func writeNewKey(path string, content []byte) error {
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	err := vfs.Export(path, 0o600, false, vfs.Content(content))
 	if errors.Is(err, fs.ErrExist) {
 		return fmt.Errorf("%s exists, and backups may need its key: name a new file", path)
 	}
-	if err != nil {
-		return err
-	}
-	defer func() { _ = f.Close() }()
-	if _, err := f.Write(content); err != nil {
-		return err
-	}
-	if err := f.Sync(); err != nil {
-		return err
-	}
-	return vfs.OS.SyncDir(filepath.Dir(path))
+	return err
 }
 
 func (c capture) encrypted() bool { return strings.HasSuffix(c.key, envelope.Extension) }
