@@ -1,0 +1,167 @@
+// Package cold has the terms on which a state machine keeps values on disk.
+//
+// With the setting values-on-disk, a value of 128 bytes to 1 MiB may move into an immutable value file. That is a
+// spill. A stub with the value's [Ref] then takes its place in the B-tree. Each member decides alone what it spills, so no reply,
+// price or digest depends on where a value is.
+//
+// Three parties meet here, and none sees the others:
+//
+//   - The [Machine] owns the stubs, the cache and the table of files. It decides what to read and to write.
+//   - The [Disk] owns the bytes of the files.
+//   - The replica decides when that happens. It gives each [Fetch] and [Spill] to a worker, so that its loop never waits for the disk.
+//
+// Invariants:
+//  1. A file is durable before any stub refers to it.
+//  2. No byte of a file reaches a command or another file before it has matched the checksum in its stub.
+//  3. A machine releases a file only after a walk over all its keys has found no stub of it. A copy of the values is
+//     no proof, because EXPIRE or SWAPDB may have moved a stub meanwhile.
+//  4. A disk removes a file only if no machine uses it, and no kept snapshot names it.
+package cold
+
+// The lengths of the values that may spill, in bytes. They belong to the log format.
+const (
+	MinValue = 128
+	MaxValue = 1 << 20
+)
+
+// Defaults of [Config].
+const (
+	DefaultMinData   = 32 << 20
+	DefaultFileBytes = 64 << 20
+)
+
+// Config connects a machine with a disk.
+type Config struct {
+	Disk Disk
+	// Memory is the data limit of this process in bytes. Unspilled and cached values share what the rest of the state
+	// leaves of it. 0 means no limit.
+	Memory int64
+	// MinData is the size of the state below which nothing spills, so that small directories stay small.
+	MinData int64
+	// FileBytes is the size at which a file is full.
+	FileBytes int64
+	// Omit lets a repair leave keys with stubs out of a restore. It may be nil.
+	Omit func(Name) bool
+}
+
+// Machine is the side of a state machine that has to do with value files. Only the owner of the state may call it. All
+// methods except Spill may also be called while a command pauses.
+type Machine interface {
+	// Attach gives a new machine its disk. Without one it keeps all values in memory.
+	Attach(Config)
+	// LimitMemory changes [Config.Memory].
+	LimitMemory(bytes int64)
+	// Active reports whether the setting is on, or files are left. If not, no other method has anything to do.
+	Active() bool
+	// Spared returns the part of the state's size that does not count toward the data limit of the members. It follows
+	// from the state alone, and is 0 without the setting.
+	Spared() int64
+	// SnapshotBytes returns the approximate size of a snapshot with stubs, right after a spill.
+	SnapshotBytes() int64
+	// Stats returns the present figures.
+	Stats() Stats
+
+	// OnMiss sets the function that gets the values which are not in memory. Without one, the machine reads them itself.
+	OnMiss(Await)
+	// Needs appends a new fetch for each value that a command of the log or a query declares, would load, and would miss. It stops after
+	// about limit bytes.
+	Needs(dst []*Fetch, command []byte, limit int) []*Fetch
+	// Supply takes a fetch that has its Value, which it then drops. The value stays in memory at least until Release.
+	Supply(*Fetch)
+	// Release ends a Supply. It ignores a fetch that was not supplied, or is released already.
+	Release(*Fetch)
+	// Find returns a fetch for a value that some member has lost, or nil if its key has changed. It has its Value
+	// already if that is in memory.
+	Find(Name) *Fetch
+	// Failure returns the [*DamageError] for which a logged step has found no value, or nil. The state is useless then.
+	Failure() error
+
+	// Pressure says how urgent a spill is.
+	Pressure() Pressure
+	// Spill begins a spill between two slots, whatever the pressure. It returns nil if there is nothing to do, or one is under way.
+	Spill() Spill
+}
+
+// Await gets fetches in the middle of a query, or of a logged step: a command, or the beginning of a slot. The step
+// needs the first one now, and probably the others later. After a pause, it may call any method of the machine except Spill.
+type Await func(fetches []*Fetch, logged bool) Verdict
+
+// Verdict is the result of an [Await].
+type Verdict uint8
+
+// The verdicts.
+const (
+	// Supplied means that the first fetch was supplied, and is not released yet.
+	Supplied Verdict = iota
+	// Later ends a query without an answer or an effect, so that it can run again.
+	Later
+	// Lost ends the step. A query answers with the Err of the first fetch. After a logged step the state is useless.
+	Lost
+)
+
+// Pressure is the need for a spill.
+type Pressure uint8
+
+// The degrees of pressure.
+const (
+	// Calm needs no spill, except before a snapshot.
+	Calm Pressure = iota
+	// Due means that memory is getting short, or that files have much garbage, are damaged, or must go after the end of the setting.
+	Due
+	// Full means that further writes should wait for a spill.
+	Full
+)
+
+// Spill moves values into new files: from memory, and out of files with much garbage or with damage. After the end of the
+// setting it moves them back into memory. Its user calls Work and Adopt in turns, until Adopt says that it is done.
+type Spill interface {
+	// Work does the disk work for the next step, which is at most one file. Any goroutine may call it.
+	Work()
+	// Adopt changes the machine that has begun the spill, within some milliseconds. Its owner calls it while no
+	// command runs or pauses, also if the machine has dropped its keys.
+	Adopt() (done bool)
+	// Result describes a spill that is done.
+	Result() Result
+}
+
+// Result is the outcome of a [Spill].
+type Result struct {
+	// Err is the failure of a write. The values have stayed where they were.
+	Err error
+	// Damaged has the first values that could not be read. Their files stay until a later spill can read them,
+	// or their keys have changed. They cause no further pressure.
+	Damaged []*Fetch
+	// Released is the size of the files that the state no longer needs. The next snapshot lets the disk remove them.
+	Released int64
+	// ReleasedDamaged says that one of these files is damaged, so that the newest snapshot is unsound.
+	ReleasedDamaged bool
+}
+
+// SpillNow runs a whole spill on the goroutine of the machine's owner, as a replay does.
+func SpillNow(m Machine) Result {
+	s := m.Spill()
+	if s == nil {
+		return Result{}
+	}
+	for done := false; !done; done = s.Adopt() {
+		s.Work()
+	}
+	return s.Result()
+}
+
+// Stats describes the values of one member. Sizes are in bytes, and totals begin with the machine.
+type Stats struct {
+	On           bool // the setting
+	Files        int
+	DamagedFiles int
+	FileBytes    int64
+	ColdBytes    int64 // of the values with stubs; the rest of the files is garbage
+	Spillable    int64 // of all values that may spill, also without the setting
+	CachedBytes  int64
+	HeapBytes    int64 // the share of the state's logical size that is in this process, with the cache
+
+	Reads     int64 // total of the values that commands have opened while the machine was active
+	ColdReads int64 // total of the values that were read from files for them
+	Spilled   int64 // total written from memory
+	Cleaned   int64 // total copied between files
+}

@@ -1,0 +1,54 @@
+package cold
+
+import (
+	"encoding/hex"
+	"io"
+)
+
+// FileID names a value file on all members. Files with the same id were written with the same content.
+type FileID [16]byte
+
+// String returns the id in hexadecimal.
+func (id FileID) String() string { return hex.EncodeToString(id[:]) }
+
+// FileInfo identifies a complete value file.
+type FileInfo struct {
+	ID   FileID
+	Size int64 // in bytes
+}
+
+// Disk holds value files. Any goroutine may use it.
+type Disk interface {
+	// Open begins a use of a file that a snapshot names. It does not read the values.
+	Open(FileInfo) (File, error)
+	// Create begins a new file.
+	Create() (Writer, error)
+}
+
+// Writer fills a new file.
+type Writer interface {
+	// Append copies a value to the end of the file. Its bytes will lie together at the offset.
+	Append(value []byte) (offset int64, err error)
+	// Finish makes the file durable, reads it back, and begins a use of it. After an error the file is gone.
+	Finish() (File, error)
+	// Abort removes the file, in place of Finish.
+	Abort()
+}
+
+// File is one use of a value file. Any goroutine may call it. Views of the state have no end, so it stays readable for as
+// long as it is reachable, even after its release and removal. Only ReadAt, ReadAhead and Patch may wait for the disk.
+type File interface {
+	io.ReaderAt
+	// Info identifies the file.
+	Info() FileInfo
+	// ReadAhead begins to read a range in the background.
+	ReadAhead(offset, length int64)
+	// Patch durably puts the original bytes of a range back.
+	Patch(value []byte, offset int64) error
+	// MarkDamaged records a failed read. The next spill moves the values out of the file.
+	MarkDamaged(error)
+	// Damaged reports whether a read or a scrub has ever found damage.
+	Damaged() bool
+	// Release ends the use.
+	Release()
+}
