@@ -259,6 +259,7 @@ func (s *Store) commit() {
 		s.commitFeed()
 	}
 	s.work += int64(s.indexes.Commit())
+	s.values.Committed(&s.space)
 	s.space.ForgetChanges()
 }
 

@@ -69,6 +69,10 @@ func (s *Store) CheckCollections() (err error) {
 			if it.Kind() == TypeString {
 				return true
 			}
+			it, err = s.space.Files().Whole(it)
+			if err != nil {
+				return false
+			}
 			err = (&Collection{it.Kind(), it.Entries()}).Check()
 			if err != nil {
 				err = fmt.Errorf("%v %.200q in database %d is inconsistent: %w", it.Kind(), it.Key(), db, err)

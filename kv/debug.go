@@ -1,6 +1,7 @@
 package kv
 
 import (
+	"cmp"
 	"crypto/sha1"
 	"crypto/subtle"
 	"errors"
@@ -23,20 +24,22 @@ import (
 // Verify restores a second store from the image, and compares both states. It needs as much
 // memory as the state.
 func (m *Image) Verify() error {
+	ended := io.EOF
 	next, stop := iter.Pull(func(yield func([]byte) bool) {
-		_ = m.Records(func(b []byte) error { // fails only after Restore has failed
+		err := m.Records(func(b []byte) error {
 			if !yield(b) {
 				return io.ErrClosedPipe
 			}
 			return nil
 		})
+		ended = cmp.Or(err, ended)
 	})
 	defer stop()
 	restored, err := Restore(func() ([]byte, error) {
 		if b, ok := next(); ok {
 			return b, nil
 		}
-		return nil, io.EOF
+		return nil, ended
 	})
 	if err == nil && restored.Digest() != record.Digest(m.Records) {
 		return errors.New("the restored state differs from its image")
@@ -50,6 +53,10 @@ func (m *Image) DataDigest() []byte {
 	all := make([]byte, sha1.Size)
 	for _, db := range m.view.Used() {
 		db.Ascend(0, nil, func(_ shard.ID, it keyspace.Item) bool {
+			it, ok := m.whole(it)
+			if !ok {
+				return false
+			}
 			mixDigest(all, append(append(valueDigest(it), db.Number), it.Key()...))
 			return true
 		})
@@ -107,7 +114,11 @@ func (m *Image) get(number uint8, key []byte) (it keyspace.Item, ok bool) {
 	if number >= MaxDatabases || len(key) > MaxKey {
 		return it, false
 	}
-	return m.view.Open()[number].Get(shard.Of(key), key)
+	it, ok = m.view.Open()[number].Get(shard.Of(key), key)
+	if !ok {
+		return it, false
+	}
+	return m.whole(it)
 }
 
 // protocolSamples are the replies of DEBUG PROTOCOL. Tests of clients expect these bytes.

@@ -100,7 +100,7 @@ func evictChosen(c *command.Call) {
 	s, n := storeOf(c), 0
 	s.indexes.Evicting(true)
 	defer s.indexes.Evicting(false)
-	for i := firstVictim; i+1 < len(c.Args) && !s.indexes.OverBudget() && s.excess(s.limit()) > 0; i += 2 {
+	for i := firstVictim; i+1 < len(c.Args) && !s.indexes.OverBudget() && s.excess(s.capacity()) > 0; i += 2 {
 		number, refusal := ParseDatabase(c.Args[i], MaxDatabases, false)
 		db, key := &s.space.DBs[number], c.Args[i+1]
 		if refusal != "" || !c.Spend(2*(work.Key+work.Publish+work.Hash*len(key))) {

@@ -3,6 +3,7 @@ package kv
 import (
 	"crypto/sha256"
 
+	"diskv/internal/cold"
 	"diskv/internal/origin"
 	"diskv/internal/record"
 	"diskv/kv/internal/image"
@@ -17,17 +18,20 @@ import (
 // the image is dropped. Package internal/image has the format of its records.
 type Image struct {
 	state
-	view       *keyspace.View
-	slot       uint64
-	keys       int
-	tombstones keyspace.Tombstones
-	sessions   session.Snapshot
-	shards     sharding.Snapshot
-	replicaOf  replicaOfImage
-	feed       feedImage
-	indexes    search.Image
-	postings   bool
-	bytes      int64
+	view              *keyspace.View
+	slot              uint64
+	keys              int
+	tombstones        keyspace.Tombstones
+	sessions          session.Snapshot
+	shards            sharding.Snapshot
+	replicaOf         replicaOfImage
+	feed              feedImage
+	indexes           search.Image
+	stubs, namesFiles bool  // see KeepStubs; a staged copy has the files of its group
+	inFiles           int64 // the bytes that stubs save
+	failure           error // see Err
+	postings          bool
+	bytes             int64
 }
 
 // Config returns the number of the group's config, or 0 if it has none.
@@ -45,7 +49,7 @@ func (s *Store) Image() *Image {
 	return &Image{
 		state: s.state, view: s.space.View(), slot: s.space.Slot, keys: s.space.Keys, tombstones: s.space.Tombstones,
 		sessions: s.sessions.Snapshot(), shards: s.shards.Snapshot(), replicaOf: s.replicaOf.image(), feed: s.feed.image(),
-		indexes: s.indexes.Image(), bytes: s.Bytes(),
+		indexes: s.indexes.Image(), bytes: s.Bytes(), inFiles: s.space.Spillable.InFiles(keyspace.StubBytes), failure: s.values.Failure(),
 	}
 }
 
@@ -57,11 +61,32 @@ func (m *Image) IncludePostings() {
 	}
 }
 
+// KeepStubs makes the records those of a member's own snapshot. They name its value files, and have stubs in place of cold values.
+func (m *Image) KeepStubs() {
+	m.namesFiles = len(m.view.Files) > 0
+	for part := m; part != nil && !part.stubs; part = part.replicaOf.staged {
+		part.stubs = true
+		m.bytes -= part.inFiles
+	}
+}
+
+// Err returns the first value that the image could not read, for methods without an error of their own.
+func (m *Image) Err() error { return m.failure }
+
+// whole loads the value of an item. It records a failure for [Image.Err].
+func (m *Image) whole(it keyspace.Item) (_ keyspace.Item, ok bool) {
+	it, err := m.view.Files.Whole(it)
+	if err != nil {
+		m.failure = err
+	}
+	return it, err == nil
+}
+
 // Bytes returns the approximate size of the records.
 func (m *Image) Bytes() int64 { return m.bytes }
 
 // Records calls add with every record of the image, in order, and returns the
-// first error of add. add must copy the bytes that it keeps. A record is not
+// first error of add or of a value file. add must copy the bytes that it keeps. A record is not
 // much larger than 64 KiB unless it holds one larger value.
 func (m *Image) Records(add func(record []byte) error) error {
 	return m.write(image.NewWriter(add, false))
@@ -74,7 +99,14 @@ func (m *Image) Drain(add func(record []byte) error) error {
 }
 
 func (m *Image) write(w *image.Writer) error {
+	w.Fail(m.failure)
 	w.Header(image.Header{Slot: m.slot, LogTime: m.logTime, SessionOffset: m.sessions.Offset(), Level: m.level})
+	if m.namesFiles {
+		w.Records(func(add func([]byte) error) error { return add(cold.Table(m.view.Files).AppendRecord(nil)) })
+	}
+	if !m.stubs {
+		w.LoadFrom(m.view.Files)
+	}
 	for i := range parts {
 		parts[i].write(m, w)
 	}
@@ -103,7 +135,7 @@ func writeOrigins(w *image.Writer, t *origin.Table) {
 
 // Digest returns a fingerprint of the whole state: keys, values, expiries,
 // sessions, scripts, slot and log time. Replicas that have applied the same slots have
-// the same digest. It reads the whole state.
+// the same digest. It reads the whole state, and is zero if a value cannot be read.
 func (s *Store) Digest() [sha256.Size]byte {
 	return record.Digest(s.Image().Records)
 }

@@ -95,7 +95,13 @@ func (m *Image) firstDatedHash() string {
 }
 
 func (m *Image) firstStream(wanted func(*seq.Seq) bool) string {
-	return m.firstItem(func(it keyspace.Item) bool { return it.Kind() == TypeStream && wanted(new(it.Entries())) })
+	return m.firstItem(func(it keyspace.Item) bool {
+		if it.Kind() != TypeStream {
+			return false
+		}
+		it, ok := m.whole(it)
+		return ok && wanted(new(it.Entries()))
+	})
 }
 
 func (m *Image) firstItem(wanted func(keyspace.Item) bool) (by string) {

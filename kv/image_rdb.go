@@ -1,6 +1,7 @@
 package kv
 
 import (
+	"cmp"
 	"io"
 	"strconv"
 
@@ -42,6 +43,7 @@ type RDBOptions struct {
 // RDB returns the image as a file. It fails if the dialect cannot hold one. It may read all keys.
 func (m *Image) RDB(o RDBOptions) (_ *RDB, err error) {
 	o.Dialect, err = m.dialectFor(o)
+	err = cmp.Or(m.Err(), err)
 	if err != nil {
 		return nil, err
 	}
@@ -67,7 +69,10 @@ func (f *RDB) Size(progress func() error) (size int64, err error) {
 		}
 		return err == nil
 	}
-	size = rdb.FileSize(f.options.Dialect, func(w *rdb.FileWriter) { f.write(w, going, false) })
+	size = rdb.FileSize(f.options.Dialect, func(w *rdb.FileWriter) {
+		failure := f.write(w, going, false)
+		err = cmp.Or(err, failure)
+	})
 	return size, err
 }
 
@@ -75,7 +80,10 @@ func (f *RDB) Size(progress func() error) (size int64, err error) {
 // keys it drops like [Image.Drain].
 func (f *RDB) WriteTo(out io.Writer) (size int64, err error) {
 	going := func() bool { return err == nil }
-	rdb.WriteFile(f.options.Dialect, func(w *rdb.FileWriter) { f.write(w, going, true) }, func(piece []byte) {
+	rdb.WriteFile(f.options.Dialect, func(w *rdb.FileWriter) {
+		failure := f.write(w, going, true)
+		err = cmp.Or(err, failure) // so the file gets no end
+	}, func(piece []byte) {
 		if err == nil {
 			var n int
 			n, err = out.Write(piece)
@@ -85,8 +93,8 @@ func (f *RDB) WriteTo(out io.Writer) (size int64, err error) {
 	return size, err
 }
 
-// write encodes the content until going returns false.
-func (f *RDB) write(w *rdb.FileWriter, going func() bool, drains bool) {
+// write encodes the content until going returns false, or a value cannot be read.
+func (f *RDB) write(w *rdb.FileWriter, going func() bool, drains bool) error {
 	m := f.image
 	w.Aux("ctime", strconv.FormatInt(max(m.logTime/nanosPerMilli+m.wallOffset, 0)/1000, 10))
 	if !f.options.WithoutLibraries {
@@ -95,7 +103,7 @@ func (f *RDB) write(w *rdb.FileWriter, going func() bool, drains bool) {
 		}
 	}
 	if f.options.WithoutKeys {
-		return
+		return nil
 	}
 	for _, d := range m.Indexes() {
 		w.Aux(indexdef.AuxField, string(d.Encode()))
@@ -120,12 +128,15 @@ func (f *RDB) write(w *rdb.FileWriter, going func() bool, drains bool) {
 				continue
 			}
 			if !going() {
-				return
+				return nil
 			}
-			d.Read(key)
+			if _, err := m.view.Files.Read(d, key); err != nil {
+				return err
+			}
 			if drains {
 				db.Shards[id] = nil
 			}
 		}
 	}
+	return nil
 }

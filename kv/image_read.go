@@ -5,15 +5,18 @@ import (
 	"errors"
 	"fmt"
 
+	"diskv/internal/cold"
 	"diskv/internal/indexdef"
 	"diskv/internal/record"
 	"diskv/internal/seq"
 	"diskv/internal/wire"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/image"
+	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/program"
 	"diskv/kv/internal/search"
 	"diskv/kv/internal/session"
+	"diskv/kv/internal/spill"
 	"diskv/shard"
 )
 
@@ -35,6 +38,8 @@ type ImageRecord struct {
 	// sessions record.
 	Items    []ImageItem
 	Sessions []ImageSession
+	// Damaged has the keys of a keys record whose values cannot be read. Items lacks them.
+	Damaged []*cold.DamageError
 	// Programs are the sources of scripts and libraries. They alias the record.
 	Programs [][]byte
 	// Index is set for the record of a search index.
@@ -79,6 +84,27 @@ type ImageReader struct {
 	unfinished *Collection
 	key        []byte // of unfinished
 	strings    image.StringJoiner
+	disk       cold.Disk
+	files      keyspace.Files
+}
+
+// UseDisk lets the reader load the cold values of a member's snapshot.
+func (r *ImageReader) UseDisk(disk cold.Disk) { r.disk = disk }
+
+// load adds the item of a part with a stub to a record.
+func (r *ImageReader) load(rec *ImageRecord, p *image.Part, changed uint64) {
+	whole, err := r.files.Whole(p.ColdItem().ChangedAt(changed))
+	if damage, ok := errors.AsType[*cold.DamageError](err); ok {
+		rec.Damaged = append(rec.Damaged, damage)
+		return
+	}
+	it := ImageItem{Type: p.Type, Key: p.Key, Changed: changed, Expiry: p.Expiry}
+	if p.Type == TypeString {
+		it.Value = whole.Value()
+	} else {
+		it.Collection = &Collection{p.Type, whole.Entries()}
+	}
+	rec.Items = append(rec.Items, it)
 }
 
 // join adds a part. It returns the collection so far, or nil for a string.
@@ -113,6 +139,16 @@ func (r *ImageReader) Read(b []byte) (ImageRecord, error) {
 	case image.State:
 		h := image.ReadHeader(in, count)
 		rec.Slot, rec.LogTime = h.Slot, h.LogTime
+	case image.Files:
+		list := cold.ReadRecord(in, count)
+		if in.Err() != nil {
+			break
+		}
+		var err error
+		r.files, err = spill.OpenFiles(r.disk, list)
+		if err != nil {
+			return ImageRecord{}, err
+		}
 	case image.Programs:
 		for range rec.Count {
 			_, source := program.ReadEntry(in)
@@ -129,9 +165,16 @@ func (r *ImageReader) Read(b []byte) (ImageRecord, error) {
 	case image.Keys:
 		for range rec.Count {
 			changed := in.Uint64()
-			e := image.ReadPart(in)
+			e := image.ReadPartOrStub(in)
+			if e.Stub != nil && !r.files.Holds(e.Stub.Ref()) {
+				in.Fail(image.ErrEntry)
+			}
 			if in.Err() != nil {
 				break
+			}
+			if e.Stub != nil {
+				r.load(&rec, &e, changed)
+				continue
 			}
 			it := ImageItem{Type: e.Type, Key: e.Key, Changed: changed, Expiry: e.Expiry}
 			var ordered bool

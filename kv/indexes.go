@@ -94,7 +94,7 @@ func (e *storeEnv) IndexLimits() search.Limits {
 	l.Free = s.free(0)
 	l.Reserve = s.free(s.growthReserve())
 	l.Evicting = s.LeaderEvicts()
-	if limit := s.limit(); l.Evicting && limit > 0 { // a busy cache stays near its limit, and must not starve the scan
+	if limit := s.capacity(); l.Evicting && limit > 0 { // a busy cache stays near its limit, and must not starve the scan
 		l.Free = limit - s.Memory() + min(limit/headroomShare, minExcess)
 	}
 	l.Document = int(documentMemory + cmp.Or(s.memoryLimit, unlimitedMemory)/documentShare)

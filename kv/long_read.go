@@ -48,7 +48,7 @@ const (
 // beginRead moves the decoded read to a view. c is the call of its attempt.
 func (s *Store) beginRead(c command.Call, a admission) *LongRead {
 	databases := len(s.Databases())
-	r := &LongRead{of: a, call: c, pin: s.caches.pins.add(&s.space, s.Memory(), databases), budget: work.Of(unlimitedWork), env: s.newViewEnv()}
+	r := &LongRead{of: a, call: c, pin: s.caches.pins.add(&s.space, s.Memory()-s.space.Spillable.Cold, databases), budget: work.Of(unlimitedWork), env: s.newViewEnv()}
 	r.memory = databaseBytes * int64(databases)
 	dbs := s.space.View().Open()
 	v := &r.call

@@ -29,7 +29,7 @@ type pin struct {
 	closing *bool // of the store's pins
 
 	slot uint64
-	data int64 // Store.Memory at the time of the view
+	data int64 // Store.Memory at the time of the view, without the cold values
 
 	bytes int64   // sum of the following
 	nodes portion // of the trees of keys
@@ -90,7 +90,7 @@ func (s *Store) Pinned(oldest *LongRead) (bytes int64) {
 	if oldest.pin.closing != s.caches.pins.closing {
 		return bytes + oldest.pin.data
 	}
-	return max(bytes, oldest.pin.data-s.Memory()) // a shard leaves without an entry in the journal
+	return max(bytes, oldest.pin.data-(s.Memory()-s.space.Spillable.Cold)) // a shard or a spilled value leaves without an entry in the journal
 }
 
 // sweep removes the closed views.
@@ -179,6 +179,8 @@ func (ps *pins) recordChanges(space *keyspace.Space, budget *work.Budget) {
 		}
 		switch {
 		case !c.Existed:
+		case c.Before.Cold():
+			ps.addWhole(p, c.Before.Changed(), int64(keyspace.ItemMemory+keyspace.StubMemory+len(c.Before.Key())))
 		case c.Before.Large() == nil:
 			ps.addWhole(p, c.Before.Changed(), c.Before.Size())
 		default:
@@ -195,7 +197,7 @@ func (ps *pins) recordLarge(p *pin, c *keyspace.Change, effort *int) {
 		return
 	}
 	lost := c.Before.Size()
-	if now, exists := c.DB.Get(shard.Of(key), key); exists && now.Large() != nil {
+	if now, exists := c.DB.Get(shard.Of(key), key); exists && now.Piece.Tree() != nil {
 		lost = int64(seq.Unshared(c.Before.Large(), now.Large(), effort))
 	}
 	own.command = ps.commands

@@ -6,6 +6,7 @@ import (
 	"math"
 
 	"diskv/internal/release"
+	"diskv/internal/sizing"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
 )
@@ -56,7 +57,30 @@ func (s *Store) free(reserve int64) int64 {
 	if limit <= 0 {
 		return unlimitedMemory
 	}
-	return limit + reserve - s.Memory()
+	if s.setup.settings.ValuesOnDisk == 0 {
+		return limit + reserve - s.Memory()
+	}
+	left := cmp.Or(s.memoryLimit, unlimitedMemory) - s.resident()
+	if own := s.MemoryCap(); own != 0 && !s.LeaderEvicts() && !s.IgnoresCap() {
+		left = min(left, own-s.Memory())
+	}
+	return left + reserve
+}
+
+// resident returns the part of [Store.Memory] that counts toward the room of the members. With values-on-disk only
+// maxmemory limits the whole.
+func (s *Store) resident() int64 { return s.Memory() - s.values.Spared() }
+
+// capacity is limit in terms of [Store.Memory].
+func (s *Store) capacity() int64 {
+	if s.setup.settings.ValuesOnDisk == 0 {
+		return s.limit()
+	}
+	room := sizing.Capacity(s.memoryLimit, s.Memory(), s.resident())
+	if own := s.MemoryCap(); own != 0 && !s.IgnoresCap() {
+		return min(own, cmp.Or(room, own))
+	}
+	return room
 }
 
 // From [release.RoomForData] on, little memory is left above the room of the members. So no reserve exceeds this
@@ -113,6 +137,7 @@ func (s *Store) DropKeys() {
 	s.space.Slot, s.space.Budget = slot, &s.budget
 	s.replicaOf.staged, s.call = nil, command.Call{}
 	s.indexes.Free()
+	s.values.Close()
 	s.caches.prefetch = prefetch{}
 	s.caches.eviction = evictor{}
 	s.caches.pins = pins{}

@@ -69,7 +69,7 @@ func (s *Store) Prefetch(commands [][]byte) {
 
 // addElement begins the search for the element of a collection that the arguments after its key name.
 func (p *prefetch) addElement(it keyspace.Item, rest []byte) {
-	if len(rest) > 0 && it.Large() != nil {
+	if len(rest) > 0 && it.Piece.Tree() != nil {
 		first, rest, _ := cutField(rest)
 		second, _, _ := cutField(rest)
 		p.elements.Add(it, first, second)

@@ -74,6 +74,14 @@ func (r *replicaOf) stagedMemory() int64 {
 	return r.staged.Memory()
 }
 
+// stagedResident is [Store.resident] for the copy, which has the settings of its group.
+func (r *replicaOf) stagedResident() int64 {
+	if r.staged == nil || r.staged.setup.settings.ValuesOnDisk == 0 {
+		return r.stagedMemory()
+	}
+	return r.stagedMemory() - r.staged.space.Spillable.Spared()
+}
+
 func (r *replicaOf) dropUnusedCopy() {
 	if r.link.Phase != upstream.Copying {
 		r.staged = nil
@@ -203,12 +211,12 @@ func (m *replicaOfImage) write(w *image.Writer) {
 		w.Record(image.Switchover, m.move.Append)
 	}
 	if m.staged != nil {
-		_ = m.staged.write(w.Staged()) // w keeps the error
+		w.Fail(m.staged.write(w.Staged()))
 	}
 }
 
-// read reads one of these records. It passes those of the copy to *staged, which it sets at the first one.
-func (r *replicaOf) read(in *wire.Reader, kind byte, level release.Level, staged **restorer) {
+// read reads one of these records. It passes those of the copy to the restorer that staged returns.
+func (r *replicaOf) read(in *wire.Reader, kind byte, level release.Level, staged func() *restorer) {
 	valid := true
 	switch kind {
 	case image.Source:
@@ -222,11 +230,7 @@ func (r *replicaOf) read(in *wire.Reader, kind byte, level release.Level, staged
 		valid = valid && (!r.move.Guarded || level >= release.GuardedWayBack)
 	default:
 		expect(in, r.link.Phase == upstream.Copying)
-		if *staged == nil {
-			*staged = newRestorer()
-			(*staged).nested = true
-		}
-		if err := (*staged).record(in.Fixed(in.Len())); err != nil {
+		if err := staged().record(in.Fixed(in.Len())); err != nil {
 			in.Fail(err)
 		}
 	}

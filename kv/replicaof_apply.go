@@ -165,6 +165,7 @@ func refused(args [][]byte, refusal string) *linkError {
 
 func (s *Store) newCopy() *Store {
 	staged := New()
+	staged.useValues(s.values)
 	staged.level = s.level
 	staged.space.Slot = s.space.Slot
 	staged.logTime = s.logTime
@@ -187,7 +188,7 @@ func (s *Store) stage(step *upstream.Step) (refusal string) {
 	into.setup.settings.Events = 0
 	into.indexLimits.group = (*storeEnv)(s)
 	if s.has(release.GrownValues) && s.workingMemory > 0 { // the header of a filter allocates all layers at once
-		into.workingMemory = max(s.workingMemory, s.memoryLimit-s.Memory())
+		into.workingMemory = max(s.workingMemory, s.memoryLimit-s.resident())
 	}
 	into.takeProgress(s)
 	o := s.applyUnits(into, step, &s.replicaOf.link.Copy.DB, new(int64))
@@ -290,7 +291,7 @@ func (s *Store) lacksRoom(into *Store) bool {
 	if into == s || !s.has(release.LenientFollowing) {
 		return s.full(0)
 	}
-	return s.full(s.memoryLimit/5*2) || s.memoryLimit > 0 && into.Memory() > s.memoryLimit
+	return s.full(s.memoryLimit/5*2) || s.memoryLimit > 0 && s.replicaOf.stagedResident() > s.memoryLimit
 }
 
 // lackOfMemory refuses a command for which the group has no room.
@@ -300,7 +301,7 @@ func lackOfMemory(args [][]byte) *linkError {
 
 // oldDataRemedy completes the problem of a full copy that has no room beside the old data.
 func (s *Store) oldDataRemedy(o *linkError) string {
-	if !strings.HasSuffix(o.text, upstream.NoMemory) || s.space.Keys == 0 || s.replicaOf.stagedMemory() > s.memoryLimit {
+	if !strings.HasSuffix(o.text, upstream.NoMemory) || s.space.Keys == 0 || s.replicaOf.stagedResident() > s.memoryLimit {
 		return ""
 	}
 	return upstream.Crowded

@@ -1,15 +1,18 @@
 package kv
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
 
+	"diskv/internal/cold"
 	"diskv/internal/record"
 	"diskv/internal/release"
 	"diskv/internal/wire"
 	"diskv/kv/internal/image"
 	"diskv/kv/internal/session"
+	"diskv/kv/internal/spill"
 )
 
 // ErrRecord means that a record of an image is invalid. [Restore] wraps it in
@@ -20,11 +23,30 @@ var ErrRecord = errors.New("invalid image record")
 // record after the other, and io.EOF after the last. Restore does not use a
 // record after the next call.
 func Restore(next func() ([]byte, error)) (*Store, error) {
-	r := newRestorer()
-	if err := record.Each(next, ErrRecord, r.record); err != nil {
+	return RestoreOn(cold.Config{}, next)
+}
+
+// RestoreOn is [Restore] for a store with a disk. It opens the value files that a member's snapshot names. If the
+// image has whole values and the setting values-on-disk, it spills them as it goes.
+func RestoreOn(c cold.Config, next func() ([]byte, error)) (*Store, error) {
+	s := New()
+	s.values.Attach(c)
+	values := s.values.BeginRestore()
+	r := newRestorer(s, values)
+	err := record.Each(next, ErrRecord, r.record)
+	if err == nil {
+		values.Flush()
+	}
+	err = cmp.Or(values.Err(), err) // a fault of the disk is no damage of the image
+	if err == nil {
+		_, err = r.finish()
+	}
+	err = cmp.Or(s.values.Failure(), err) // an index may have read values
+	if err != nil {
+		values.Abort()
 		return nil, fmt.Errorf("restore: %w", err)
 	}
-	return r.finish()
+	return s, nil
 }
 
 // restorer builds a store from records. It hands each one to the part of the state that owns it.
@@ -33,13 +55,26 @@ type restorer struct {
 	records  *image.Reader
 	kind     byte // of the present record
 	sessions session.Reader
+	values   *spill.Restore
 	staged   *restorer // of the staged copy; nil before its first record
 	nested   bool      // this one reads a staged copy
 }
 
-func newRestorer() *restorer {
-	s := New()
-	return &restorer{store: s, records: image.NewReader(&s.space)}
+func newRestorer(s *Store, values *spill.Restore) *restorer {
+	r := &restorer{store: s, records: image.NewReader(&s.space), values: values}
+	r.records.Values = values
+	return r
+}
+
+// ofCopy returns the restorer of the staged copy, which it creates at the first call.
+func (r *restorer) ofCopy() *restorer {
+	if r.staged == nil {
+		s := New()
+		s.useValues(r.store.values)
+		r.staged = newRestorer(s, r.values)
+		r.staged.nested = true
+	}
+	return r.staged
 }
 
 func (r *restorer) record(b []byte) error {
@@ -59,6 +94,12 @@ func (r *restorer) record(b []byte) error {
 		s.sessions.SetOffset(r.records.SessionOffset)
 		if s.has(release.Tombstones) && !r.nested { // nobody watches a staged copy
 			s.space.Tombstones.Keep()
+		}
+	case image.Files:
+		list := cold.ReadRecord(in, count)
+		expect(in, !r.nested && s.has(release.ValuesOnDisk))
+		if in.Err() == nil {
+			r.values.Open(list)
 		}
 	case image.Database:
 		r.records.ReadDatabase(in)
@@ -84,7 +125,7 @@ func (r *restorer) record(b []byte) error {
 			in.Fail(image.ErrKind)
 		}
 	}
-	return in.Close()
+	return cmp.Or(r.values.Err(), in.Close())
 }
 
 func (r *restorer) addSession(e session.Session) {
@@ -99,13 +140,13 @@ func (r *restorer) addSession(e session.Session) {
 func (r *restorer) finish() (*Store, error) {
 	s := r.store
 	if r.records.Section() != image.AtEnd {
-		return nil, fmt.Errorf("restore: %w: the end record is missing", ErrRecord)
+		return nil, fmt.Errorf("%w: the end record is missing", ErrRecord)
 	}
 	if err := errors.Join(s.shards.FinishRestore(), s.replicaOf.finishRestore(r.staged, s.Sharded(), s.space.Slot)); err != nil {
-		return nil, fmt.Errorf("restore: %w: %w", ErrRecord, err)
+		return nil, fmt.Errorf("%w: %w", ErrRecord, err)
 	}
 	if s.Sharded() && (len(s.indexes.Present()) > 0 || s.indexes.Dropping()) {
-		return nil, fmt.Errorf("restore: %w: a sharded group has an index", ErrRecord)
+		return nil, fmt.Errorf("%w: a sharded group has an index", ErrRecord)
 	}
 	s.indexes.Load(&s.space)
 	s.sharePrograms()

@@ -177,7 +177,7 @@ func (h *scriptHost) Execute(dst []byte, args [][]byte, resp3 bool) []byte {
 		h.outer.Spend(h.outer.Budget.Used() - before) // it has waited for memory as long again
 	}
 	h.recordError(h.inner.Out, len(dst))
-	h.outer.MustRetry = h.inner.MustRetry
+	h.outer.MustRetry = h.outer.MustRetry || h.inner.MustRetry
 	if shape := command.Shape(a.spec, args) & (resp.FlatPairs | resp.NestedPairs | resp.Condensed); shape != 0 && !resp3 && h.outer.Spend(2*prices.Reply(len(h.inner.Out))) {
 		h.inner.Out, _ = resp.Reshape(h.inner.Out[:len(dst)], slices.Clone(h.inner.Out[len(dst):]), shape)
 	}

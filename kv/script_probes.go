@@ -56,7 +56,7 @@ func infoInScript(c *command.Call) {
 	}
 	c.Spend(work.Key * (len(c.Args) - 1))
 	section("Server", "redis_version:%v\r\nserver_name:diskv\r\nredis_mode:%s\r\nserver_mode:%[2]s\r\n", s.RedisVersion(), mode)
-	section("Memory", "used_memory:%d\r\nmaxmemory:%d\r\nmaxmemory_policy:%s\r\n", s.Memory(), s.limit(), policyNames[s.setup.settings.Policy])
+	section("Memory", "used_memory:%d\r\nmaxmemory:%d\r\nmaxmemory_policy:%s\r\n", s.Memory(), s.capacity(), policyNames[s.setup.settings.Policy])
 	section("Replication", "role:%s\r\n", role)
 	section("Cluster", "cluster_enabled:%d\r\n", sharded)
 	if section("Keyspace", "") {

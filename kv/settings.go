@@ -29,11 +29,11 @@ type GroupSetting struct {
 func (g *GroupSetting) Level() release.Level { return g.level }
 
 // Shared reports whether the setting holds for all groups of a cluster. The machines of groups differ in
-// their memory, and standalone-replies concerns only a plain group.
+// their memory and their disks, and standalone-replies concerns only a plain group.
 func (g *GroupSetting) Shared() bool {
 	var all command.Settings
 	field := g.field(&all)
-	return field != &all.MaxMemory && field != &all.StandaloneReplies
+	return field != &all.MaxMemory && field != &all.ValuesOnDisk && field != &all.StandaloneReplies
 }
 
 // groupSettingNamed returns a setting, or nil.
@@ -75,6 +75,7 @@ var GroupSettings = []*GroupSetting{
 	{"stream-idmp-maxsize", "", IntegerSyntax(1, stream.MaxMessages), stream.DefaultMessages, func(g *command.Settings) *int64 { return &g.IdmpMessages }, release.IdempotentProducers},
 	{"stream-node-max-bytes", "", anySize, 4096, func(g *command.Settings) *int64 { return &g.StreamNodeBytes }, release.First},
 	{"stream-node-max-entries", "", anyCount, 100, func(g *command.Settings) *int64 { return &g.StreamNodeEntries }, release.First},
+	{"values-on-disk", "", ChoiceSyntax("no", "yes"), 0, func(g *command.Settings) *int64 { return &g.ValuesOnDisk }, release.ValuesOnDisk},
 	{"zset-max-listpack-entries", "zset-max-ziplist-entries", anyCount, 128, func(g *command.Settings) *int64 { return &g.ZsetEntries }, release.First},
 	{"zset-max-listpack-value", "zset-max-ziplist-value", anySize, 64, func(g *command.Settings) *int64 { return &g.ZsetValue }, release.First},
 }
@@ -154,6 +155,10 @@ func changeSettings(c *command.Call) {
 	}
 	if !c.Checking() {
 		s, fed := storeOf(c), indexFeatures(0, c.Settings)
+		if refusal := refuseEndOfValuesOnDisk(s, &next); refusal != "" {
+			c.Fail(refusal)
+			return
+		}
 		s.replaceSettings(next)
 		if fed != indexFeatures(0, &next) && s.feed.on() && !s.replicaOf.move.Phase.Frozen() {
 			s.feed.repeatIndexes(s.indexes.Present(), s.feedFacts())

@@ -79,7 +79,7 @@ func init() {
 		write: func(m *Image, w *image.Writer) { m.replicaOf.write(w) },
 		read: func(r *restorer, in *wire.Reader, _ uint32) {
 			expect(in, !r.nested)
-			r.store.replicaOf.read(in, r.kind, r.records.Level, &r.staged)
+			r.store.replicaOf.read(in, r.kind, r.records.Level, r.ofCopy)
 		},
 	}, {
 		kinds: []byte{image.Programs, image.Ledger, image.Changes},

@@ -93,8 +93,13 @@ func (s *Store) Lookups() (hits, misses int64) {
 
 // countLookups counts the reads of a command that has run to its end.
 func (s *Store) countLookups(c *command.Call) {
-	if !c.MustRetry && s.stats.lookups.present != (command.Lookups{}) && (!c.Logged || s.counting.countsLookups()) {
-		s.stats.lookups.total.Add(s.stats.lookups.present)
+	l := &s.stats.lookups
+	switch {
+	case c.MustRetry || l.present == command.Lookups{}:
+	case !c.Logged || s.counting.countsLookups():
+		l.total.Add(l.present)
+	default:
+		l.total.Opened += l.present.Opened
 	}
 }
 

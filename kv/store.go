@@ -9,6 +9,7 @@ import (
 	"diskv/kv/internal/search"
 	"diskv/kv/internal/session"
 	"diskv/kv/internal/sharding"
+	"diskv/kv/internal/spill"
 	"diskv/kv/internal/work"
 	"diskv/shard"
 )
@@ -53,6 +54,7 @@ type Store struct {
 	pipeline      pipelineOrder
 
 	// Fields of this process only, no part of the state.
+	values    *spill.Values
 	observers observers
 	publisher publisher
 	counting  counting
@@ -104,10 +106,16 @@ func newStore(group shard.GroupID) *Store {
 		scripting: scripting{commands: scriptCommands},
 	}
 	s.space.Budget, s.feed.space = &s.budget, &s.space
+	s.useValues(spill.New(&valuesHost{store: s}))
 	s.shards = sharding.New(group, &s.space, &s.sessions, shardHost{&s.observers, &s.feed})
 	s.indexes = search.NewSet((*storeEnv)(s))
 	s.caches.scans = cursor.NewScans(&s.scripts.cursors)
 	return s
+}
+
+func (s *Store) useValues(v *spill.Values) {
+	s.values = v
+	s.space.UseValues(v)
 }
 
 // now returns the log time in ms.

@@ -20,7 +20,7 @@ const module = "diskv"
 
 // pure are the packages that decide. They take the time, the disk's answers and
 // chance as inputs, so that the same inputs always give the same outputs.
-var pure = []string{"internal/paging", "paxos", "replica", "kv", "shard", "internal/acl", "internal/audience", "internal/backlog", "internal/datatype", "internal/geo", "internal/lua", "internal/ordered", "internal/hll", "internal/indexdef", "internal/jsondoc", "internal/jsonpath", "internal/valkeyjson", "internal/rdb", "internal/ingest", "internal/script", "internal/seq", "internal/stream", "internal/paged", "internal/bitmap", "internal/origin", "internal/upstream", "internal/switchover", "server/dispatch", "internal/groupopt", "internal/sizing", "internal/health"}
+var pure = []string{"internal/cold", "internal/paging", "paxos", "replica", "kv", "shard", "internal/acl", "internal/audience", "internal/backlog", "internal/datatype", "internal/geo", "internal/lua", "internal/ordered", "internal/hll", "internal/indexdef", "internal/jsondoc", "internal/jsonpath", "internal/valkeyjson", "internal/rdb", "internal/ingest", "internal/script", "internal/seq", "internal/stream", "internal/paged", "internal/bitmap", "internal/origin", "internal/upstream", "internal/switchover", "server/dispatch", "internal/groupopt", "internal/sizing", "internal/health"}
 
 // arrows says which packages of this module each may import. A directory
 // without a line may import none, and everything below a directory has that
@@ -32,7 +32,7 @@ var arrows = map[string][]string{
 	"replica":  {"replica/internal", "paxos", "internal/sizing", "internal/groupopt", "internal/coroutine", "internal/origin", "internal/release", "internal/wire"},
 	"shard":    {"internal/wire"},
 	"kv": {
-		"internal/paging", "internal/ordered", "internal/valkeyjson", "kv/internal", "kv/internal/types/stream", "internal/indexdef", "shard", "internal/datatype", "internal/groupopt", "internal/acl", "internal/audience", "internal/backlog", "internal/origin", "internal/upstream", "internal/switchover", "internal/piece", "internal/rdb", "internal/script", "internal/seq", "internal/stream", "internal/paged",
+		"internal/cold", "internal/sizing", "internal/paging", "internal/ordered", "internal/valkeyjson", "kv/internal", "kv/internal/types/stream", "internal/indexdef", "shard", "internal/datatype", "internal/groupopt", "internal/acl", "internal/audience", "internal/backlog", "internal/origin", "internal/upstream", "internal/switchover", "internal/piece", "internal/rdb", "internal/script", "internal/seq", "internal/stream", "internal/paged",
 		"internal/release", "internal/record", "internal/wire", "internal/resp",
 	},
 	// No package below kv imports kv, so no command can name the store.
@@ -58,7 +58,8 @@ var arrows = map[string][]string{
 	"kv/internal/victims":  {"kv/internal/command", "kv/internal/keyspace", "shard"},
 	"kv/internal/draft":    {"kv/internal/command", "kv/internal/dated", "kv/internal/keyspace", "kv/internal/work", "internal/release", "internal/resp", "internal/seq"},
 	"kv/internal/command":  {"internal/datatype", "kv/internal/keyspace", "kv/internal/work", "shard", "internal/acl", "internal/hll", "internal/paged", "internal/release", "internal/resp", "internal/seq"},
-	"kv/internal/keyspace": {"internal/ordered", "internal/btreenode", "internal/datatype", "kv/internal/dated", "kv/internal/work", "shard", "internal/paged", "internal/piece", "internal/record", "internal/release", "internal/seq", "internal/wire"},
+	"kv/internal/spill":    {"internal/cold", "kv/internal/keyspace", "kv/internal/work"},
+	"kv/internal/keyspace": {"internal/cold", "internal/ordered", "internal/btreenode", "internal/datatype", "kv/internal/dated", "kv/internal/work", "shard", "internal/paged", "internal/piece", "internal/record", "internal/release", "internal/seq", "internal/wire"},
 	"kv/internal/cursor":   {"internal/ordered", "kv/internal/command", "kv/internal/image", "kv/internal/keyspace", "kv/internal/work", "shard", "internal/release", "internal/wire"},
 	"kv/internal/session":  {"internal/ordered", "kv/internal/image", "kv/internal/keyspace", "shard", "internal/acl", "internal/release", "internal/wire"},
 	"kv/internal/program": {
@@ -70,7 +71,7 @@ var arrows = map[string][]string{
 		"internal/release", "internal/wire",
 	},
 	"kv/internal/image": {
-		"kv/internal/command", "kv/internal/keyspace", "kv/internal/setup", "shard",
+		"internal/cold", "kv/internal/command", "kv/internal/keyspace", "kv/internal/setup", "shard",
 		"internal/groupopt", "internal/paged", "internal/record", "internal/release", "internal/seq", "internal/switchover", "internal/wire",
 	},
 	"kv/internal/setup": {"shard", "internal/record", "internal/wire"},

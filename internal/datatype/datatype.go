@@ -21,8 +21,8 @@ const (
 	Bloom  = 8
 )
 
-// Limit is above all numbers, for which an item has five bits.
-const Limit = 32
+// Limit is above all numbers, for which an item has four bits.
+const Limit = 16
 
 // Row describes a type.
 type Row struct {

@@ -79,7 +79,7 @@ func Each(next func() ([]byte, error), invalid error, take func(record []byte) e
 }
 
 // Digest returns the SHA-256 of a sequence of records. The function records passes each of
-// them to add.
+// them to add. If it fails, the digest is zero.
 func Digest(records func(add func(record []byte) error) error) [sha256.Size]byte {
 	h := sha256.New()
 	err := records(func(record []byte) error {
@@ -87,7 +87,7 @@ func Digest(records func(add func(record []byte) error) error) [sha256.Size]byte
 		return err
 	})
 	if err != nil {
-		panic(fmt.Sprintf("record: a hash failed to write: %v", err)) // a hash never returns an error
+		return [sha256.Size]byte{}
 	}
 	return [sha256.Size]byte(h.Sum(nil))
 }

@@ -44,6 +44,25 @@ func (b *Builder) graft() {
 	b.writer.leaves = b.writer.leaves[:0]
 }
 
+// FromEncoded returns a sequence with copies of the entries that [Entry.Append] has written. It trusts its input.
+func FromEncoded(form uint8, entries []byte) Seq {
+	b := Builder{result: Seq{Form: form}}
+	for len(entries) > 0 {
+		end, count := skip(entries, 0, 1), 1
+		for end < len(entries) {
+			next := skip(entries, end, 1)
+			if !fitsLeaf(count+1, next) {
+				break
+			}
+			end = next
+			count++
+		}
+		b.writer.leaves = appendLeaf(b.writer.leaves, bytes.Clone(entries[:end]), count)
+		entries = entries[end:]
+	}
+	return b.Seq()
+}
+
 // leafWriter packs entries into full leaves.
 type leafWriter struct {
 	joiner Joiner

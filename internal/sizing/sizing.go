@@ -4,7 +4,12 @@
 // hold. Otherwise an advice would name a limit that the group then refuses. All amounts are bytes.
 package sizing
 
-import "diskv/internal/release"
+import (
+	"math"
+	"math/bits"
+
+	"diskv/internal/release"
+)
 
 const (
 	// base is the memory of a process without data and clients: the program, the runtime, and the end of the log.
@@ -29,6 +34,21 @@ func Needed(data int64, level release.Level) int64 {
 		return 2 * data
 	}
 	return base + (data+3)/4*5
+}
+
+// Capacity returns the size at which data of the present kind fills some room, if only its resident part counts. It is below
+// the data exactly if the resident part is above the room.
+func Capacity(room, data, resident int64) int64 {
+	if resident <= 0 || resident >= data {
+		return room
+	}
+	const most = math.MaxInt64 / 2
+	high, low := bits.Mul64(uint64(room), uint64(data))
+	if high >= uint64(resident) {
+		return most
+	}
+	capacity, _ := bits.Div64(high, low, uint64(resident))
+	return int64(min(capacity, most))
 }
 
 // Outgrown reports whether a member with some room would run out of memory with the data. Between its room and

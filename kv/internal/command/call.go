@@ -153,9 +153,8 @@ func (c *Call) ShardOf(key []byte) shard.ID {
 	return shard.Of(key)
 }
 
-// Get returns the item of a key, whatever its type, unless the key is absent or
-// expired.
-func (c *Call) Get(key []byte) (keyspace.Item, bool) {
+// Peek is [Call.Get] for a command that does not need the value, so the item may be cold.
+func (c *Call) Peek(key []byte) (keyspace.Item, bool) {
 	if !c.Spend(c.Budget.Find(key)) {
 		return keyspace.Item{}, false
 	}
@@ -185,7 +184,7 @@ func (c *Call) Get(key []byte) (keyspace.Item, bool) {
 
 // scattered reports whether an item is a collection that outgrows the cache, and whose commands do not stay at its ends.
 func scattered(it keyspace.Item) bool {
-	kind, large := it.Kind(), it.Large()
+	kind, large := it.Kind(), it.Piece.Tree()
 	return large != nil && large.Bytes() >= work.ColdBytes && (kind == keyspace.TypeHash || kind == keyspace.TypeSet || kind == keyspace.TypeZSet)
 }
 
@@ -195,12 +194,18 @@ func (c *Call) reads() bool {
 }
 
 // Lookups counts the keys that reads have found, and those that they have not.
-type Lookups struct{ Hits, Misses int64 }
+type Lookups struct {
+	Hits, Misses int64
+	Opened       int64 // values of any command, with values-on-disk
+	Fetched      int64 // those that a view has read from files
+}
 
 // Add adds the counts of other reads.
 func (l *Lookups) Add(more Lookups) {
 	l.Hits += more.Hits
 	l.Misses += more.Misses
+	l.Opened += more.Opened
+	l.Fetched += more.Fetched
 }
 
 // The numbers of keys in one prefetch.
@@ -219,12 +224,15 @@ func (c *Call) Ahead(i, step int) {
 // command with WRONGTYPE. A command reads all keys in this way before its first
 // change.
 func (c *Call) Typed(key []byte, want keyspace.Type) (keyspace.Item, bool) {
-	it, ok := c.Get(key)
+	it, ok := c.Peek(key)
 	if ok && it.Kind() != want {
 		c.WrongType = true
 		return keyspace.Item{}, false
 	}
-	return it, ok
+	if !ok || c.ready(it) {
+		return it, ok
+	}
+	return c.Load(it)
 }
 
 // GetString returns the item of a key that must hold a string.
@@ -372,7 +380,7 @@ func (c *Call) SetExpiry(it keyspace.Item, expiry int64) {
 		c.Notify(GenericEvents, "persist", it.Key())
 	}
 	cost := c.Prices().Again
-	if n := len(it.Flat()); n < SmallString && c.Has(release.CheapLoops) {
+	if n := it.FlatLen(); n < SmallString && c.Has(release.CheapLoops) {
 		cost += c.Prices().Bytes(n) // the value shares its memory with the expiry
 	}
 	if c.Spend(cost) {

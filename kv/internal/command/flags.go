@@ -58,6 +58,8 @@ const (
 	InKeyspace                                        // has @keyspace
 	AllKeys                                           // covers the keys of all served shards
 	NoView                                            // needs more than a view of the keys has, such as the times of access
+	KeysOnly                                          // neither reads nor changes the values of its keys
+	DropsValues                                       // replaces or removes them, normally without reading them
 	endOfPrivateFlags
 )
 

@@ -21,6 +21,15 @@ type Change struct {
 	shared bool // Next has the tree of another key
 }
 
+// load gives the items the values that record needs, and reports whether that has succeeded.
+func (c *Change) load(db *keyspace.Database) (ok bool) {
+	c.Next, ok = db.Load(c.Next, c.budget)
+	if ok && c.Old.Kind() == c.Next.Kind() && c.Old.Kind() != keyspace.TypeString {
+		c.Old, ok = db.Load(c.Old, c.budget)
+	}
+	return ok
+}
+
 // record adds the commands that turn the old item into the next one.
 func (c *Change) record() {
 	switch {

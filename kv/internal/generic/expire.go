@@ -39,7 +39,7 @@ func setExpiry(c *command.Call, theCommand string, seconds, relative bool) {
 	if c.Checking() {
 		return
 	}
-	it, found := c.Get(c.Args[1])
+	it, found := c.Peek(c.Args[1])
 	found = found && o.Allow(it.Expiry(), ms)
 	if found && ms <= 0 {
 		c.Del(it.Key()) // before the epoch; 0 would mean never
@@ -64,7 +64,7 @@ func persist(c *command.Call) {
 	if c.Checking() {
 		return
 	}
-	it, ok := c.Get(c.Args[1])
+	it, ok := c.Peek(c.Args[1])
 	ok = ok && it.Expiry() != 0
 	if ok {
 		c.SetExpiry(it, 0)
@@ -93,7 +93,7 @@ func replyTimeLeft(c *command.Call, unit int64, relative bool) {
 	if c.Checking() {
 		return
 	}
-	it, ok := c.Get(c.Args[1])
+	it, ok := c.Peek(c.Args[1])
 	n := int64(-2)
 	switch {
 	case ok && it.Expiry() == 0:

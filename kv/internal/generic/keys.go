@@ -22,18 +22,18 @@ var keyCommands = command.Group("generic", []command.Entry{
 	{Name: "dbsize", Arity: 1, Flags: command.ReadOnly | command.Fast | command.InKeyspace | command.AllKeys, Run: dbsize,
 		Tips:  "request_policy:all_shards response_policy:agg_sum",
 		Group: "server", Since: "1.0.0", Complexity: "O(N) where N is the number of keys that have expired and are not yet removed.", Summary: "Return the number of keys in the selected database"},
-	{Name: "del", Arity: -2, Flags: command.Write, Keys: command.Keys{First: 1, Last: -1, Step: 1, Use: "RM delete"}, Run: del,
+	{Name: "del", Arity: -2, Flags: command.Write | command.DropsValues, Keys: command.Keys{First: 1, Last: -1, Step: 1, Use: "RM delete"}, Run: del,
 		Syntax: "@key...", Tips: "request_policy:multi_shard response_policy:agg_sum",
 		Since: "1.0.0", Complexity: "O(N) where N is the number of keys that will be removed.", Summary: "Delete a key"},
-	{Name: "exists", Arity: -2, Flags: command.ReadOnly | command.Fast | command.NoTouch, Keys: command.Keys{First: 1, Last: -1, Step: 1, Use: "RO"},
+	{Name: "exists", Arity: -2, Flags: command.ReadOnly | command.Fast | command.NoTouch | command.KeysOnly, Keys: command.Keys{First: 1, Last: -1, Step: 1, Use: "RO"},
 		Run:    exists,
 		Syntax: "@key...", Tips: "request_policy:multi_shard response_policy:agg_sum",
 		Since: "1.0.0", Complexity: "O(N) where N is the number of keys to check.", Summary: "Determine if a key exists"},
-	{Name: "expire", Arity: -3, Flags: command.Write | command.Fast, Keys: command.OneKey("RW update"), Run: expire, Echo: command.AsExpiry,
+	{Name: "expire", Arity: -3, Flags: command.Write | command.Fast | command.KeysOnly, Keys: command.OneKey("RW update"), Run: expire, Echo: command.AsExpiry,
 		Syntax: "@key #seconds [NX|XX|GT|LT]", Since: "1.0.0", Complexity: "O(1)", Summary: "Set a key's time to live in seconds"},
-	{Name: "expireat", Arity: -3, Flags: command.Write | command.Fast, Keys: command.OneKey("RW update"), Run: expireAt, Echo: command.AsExpiry,
+	{Name: "expireat", Arity: -3, Flags: command.Write | command.Fast | command.KeysOnly, Keys: command.OneKey("RW update"), Run: expireAt, Echo: command.AsExpiry,
 		Syntax: "@key ^unix-time-seconds [NX|XX|GT|LT]", Since: "1.2.0", Complexity: "O(1)", Summary: "Set the expiration for a key as a UNIX timestamp"},
-	{Name: "expiretime", Arity: 2, Flags: command.ReadOnly | command.Fast | command.NoTouch, Keys: command.OneKey("RO access"), Run: expireTime,
+	{Name: "expiretime", Arity: 2, Flags: command.ReadOnly | command.Fast | command.NoTouch | command.KeysOnly, Keys: command.OneKey("RO access"), Run: expireTime,
 		Syntax: "@key", Since: "7.0.0", Complexity: "O(1)", Summary: "Get the expiration Unix timestamp for a key"},
 	{Name: "flushall", Arity: -1, Flags: command.Write | command.InKeyspace | command.InDangerous | command.AllKeys,
 		Run: flushAll, Databases: command.AllDatabases, Echo: command.AsGiven,
@@ -49,16 +49,16 @@ var keyCommands = command.Group("generic", []command.Entry{
 	{Name: "move", Arity: 3, Flags: command.Write | command.Fast, Keys: command.OneKey("RW access update"),
 		Run: move, Databases: command.DatabaseLast, Echo: command.AsGiven,
 		Syntax: "@key #db", Since: "1.0.0", Complexity: "O(N) where N is the length of the value.", Summary: "Move a key to another database"},
-	{Name: "persist", Arity: 2, Flags: command.Write | command.Fast, Keys: command.OneKey("RW update"), Run: persist, Echo: command.AsExpiry,
+	{Name: "persist", Arity: 2, Flags: command.Write | command.Fast | command.KeysOnly, Keys: command.OneKey("RW update"), Run: persist, Echo: command.AsExpiry,
 		Syntax: "@key", Since: "2.2.0", Complexity: "O(1)", Summary: "Remove the expiration from a key"},
-	{Name: "pexpire", Arity: -3, Flags: command.Write | command.Fast, Keys: command.OneKey("RW update"), Run: pexpire, Echo: command.AsExpiry,
+	{Name: "pexpire", Arity: -3, Flags: command.Write | command.Fast | command.KeysOnly, Keys: command.OneKey("RW update"), Run: pexpire, Echo: command.AsExpiry,
 		Syntax: "@key #milliseconds [NX|XX|GT|LT]", Since: "2.6.0", Complexity: "O(1)", Summary: "Set a key's time to live in milliseconds"},
-	{Name: "pexpireat", Arity: -3, Flags: command.Write | command.Fast, Keys: command.OneKey("RW update"), Run: pexpireAt, Echo: command.AsExpiry,
+	{Name: "pexpireat", Arity: -3, Flags: command.Write | command.Fast | command.KeysOnly, Keys: command.OneKey("RW update"), Run: pexpireAt, Echo: command.AsExpiry,
 		Syntax: "@key ^unix-time-milliseconds [NX|XX|GT|LT]",
 		Since:  "2.6.0", Complexity: "O(1)", Summary: "Set the expiration for a key as a UNIX timestamp specified in milliseconds"},
-	{Name: "pexpiretime", Arity: 2, Flags: command.ReadOnly | command.Fast | command.NoTouch, Keys: command.OneKey("RO access"), Run: pexpireTime,
+	{Name: "pexpiretime", Arity: 2, Flags: command.ReadOnly | command.Fast | command.NoTouch | command.KeysOnly, Keys: command.OneKey("RO access"), Run: pexpireTime,
 		Syntax: "@key", Since: "7.0.0", Complexity: "O(1)", Summary: "Get the expiration Unix timestamp for a key in milliseconds"},
-	{Name: "pttl", Arity: 2, Flags: command.ReadOnly | command.Fast | command.NoTouch, Keys: command.OneKey("RO access"), Run: pttl,
+	{Name: "pttl", Arity: 2, Flags: command.ReadOnly | command.Fast | command.NoTouch | command.KeysOnly, Keys: command.OneKey("RO access"), Run: pttl,
 		Syntax: "@key", Tips: "nondeterministic_output", Since: "2.6.0", Complexity: "O(1)", Summary: "Get the time to live for a key in milliseconds"},
 	{Name: "randomkey", Arity: 1, Flags: command.ReadOnly | command.QueryOnly | command.AllKeys, Run: randomKey, Reply: command.OneValue,
 		Tips:  "request_policy:all_shards response_policy:special nondeterministic_output",
@@ -78,14 +78,14 @@ var keyCommands = command.Group("generic", []command.Entry{
 	{Name: "swapdb", Arity: 3, Flags: command.Write | command.Fast | command.InKeyspace | command.InDangerous,
 		Run: swapDatabases, Databases: command.SwapsDatabases, Echo: command.AsGiven,
 		Syntax: "#index1 #index2", Group: "server", Since: "4.0.0", Complexity: "O(1)", Summary: "Exchange the keys of two databases"},
-	{Name: "touch", Arity: -2, Flags: command.ReadOnly | command.Fast, Keys: command.Keys{First: 1, Last: -1, Step: 1, Use: "RO"}, Run: touch,
+	{Name: "touch", Arity: -2, Flags: command.ReadOnly | command.Fast | command.KeysOnly, Keys: command.Keys{First: 1, Last: -1, Step: 1, Use: "RO"}, Run: touch,
 		Syntax: "@key...", Tips: "request_policy:multi_shard response_policy:agg_sum",
 		Since: "3.2.1", Complexity: "O(N) where N is the number of keys to check.", Summary: "Set the access time of keys, and count them"},
-	{Name: "ttl", Arity: 2, Flags: command.ReadOnly | command.Fast | command.NoTouch, Keys: command.OneKey("RO access"), Run: ttl,
+	{Name: "ttl", Arity: 2, Flags: command.ReadOnly | command.Fast | command.NoTouch | command.KeysOnly, Keys: command.OneKey("RO access"), Run: ttl,
 		Syntax: "@key", Tips: "nondeterministic_output", Since: "1.0.0", Complexity: "O(1)", Summary: "Get the time to live for a key in seconds"},
-	{Name: "type", Arity: 2, Flags: command.ReadOnly | command.Fast | command.NoTouch, Keys: command.OneKey("RO"), Run: typeOf,
+	{Name: "type", Arity: 2, Flags: command.ReadOnly | command.Fast | command.NoTouch | command.KeysOnly, Keys: command.OneKey("RO"), Run: typeOf,
 		Syntax: "@key", Since: "1.0.0", Complexity: "O(1)", Summary: "Determine the type stored at key"},
-	{Name: "unlink", Arity: -2, Flags: command.Write | command.Fast, Keys: command.Keys{First: 1, Last: -1, Step: 1, Use: "RM delete"},
+	{Name: "unlink", Arity: -2, Flags: command.Write | command.Fast | command.DropsValues, Keys: command.Keys{First: 1, Last: -1, Step: 1, Use: "RM delete"},
 		Run: del, Echo: command.AsGiven,
 		Syntax: "@key...", Tips: "request_policy:multi_shard response_policy:agg_sum",
 		Since: "4.0.0", Complexity: "O(N) where N is the number of keys that will be removed.", Summary: "Delete a key"},
@@ -96,7 +96,7 @@ var keyCommands = command.Group("generic", []command.Entry{
 	{Name: "diskv.served", Arity: 1, Flags: command.ReadOnly | command.Fast | command.NoScript | command.AnyUser | command.NoData,
 		Run: served, Level: release.KeyspaceScope,
 		Since: "0.3.0", Complexity: "O(1)", Summary: "Return a bit for each shard that the group serves"},
-	{Name: "diskv.slot", Arity: 2, Flags: command.ReadOnly | command.Fast | command.NoTouch, Keys: command.OneKey("RO"), Run: lastChange,
+	{Name: "diskv.slot", Arity: 2, Flags: command.ReadOnly | command.Fast | command.NoTouch | command.KeysOnly, Keys: command.OneKey("RO"), Run: lastChange,
 		Syntax: "@key", Since: "0.1.0", Complexity: "O(1)", Summary: "Return the log slot of the last change of a key"},
 	{Name: "cluster", Arity: -2, Subcommands: clusterSubcommands,
 		Group: "cluster", Since: "3.0.0", Complexity: "Depends on subcommand.", Summary: "A container for cluster commands"},
@@ -129,7 +129,7 @@ func exists(c *command.Call) {
 	n := int64(0)
 	for i, key := range c.Args[1:] {
 		c.Ahead(1+i, 1)
-		if _, ok := c.Get(key); ok {
+		if _, ok := c.Peek(key); ok {
 			n++
 		}
 	}
@@ -150,7 +150,7 @@ func typeOf(c *command.Call) {
 		return
 	}
 	name := "none"
-	if it, ok := c.Get(c.Args[1]); ok {
+	if it, ok := c.Peek(c.Args[1]); ok {
 		name = it.Kind().String()
 	}
 	c.Out = resp.AppendSimple(c.Out, name)
@@ -161,7 +161,7 @@ func lastChange(c *command.Call) {
 	if c.Checking() {
 		return
 	}
-	if it, found := c.Get(c.Args[1]); found {
+	if it, found := c.Peek(c.Args[1]); found {
 		c.Out = resp.AppendInt(c.Out, int64(c.DB.LastChange(it)))
 	} else {
 		c.Out = resp.AppendNull(c.Out)

@@ -93,12 +93,7 @@ func flush(c *command.Call, all bool) {
 			removeEach(c, db)
 		case c.Spend(vacateWork(c, db)):
 			c.Budget.Vacated |= 1 << i
-			old, bytes := c.Space.Vacate(db)
-			c.Space.LastChange().Loss = keyspace.Loss{Keys: int64(old.Keys), Bytes: bytes}
-			c.Space.Keys -= old.Keys
-			c.Space.Expires -= old.Expires
-			c.Space.Dated -= old.Dated
-			c.Space.Bytes -= bytes
+			c.Space.Flush(db)
 		}
 	}
 	if c.Space.Journal.Len() == 0 && !again {

@@ -14,12 +14,12 @@ import (
 var objectSubcommands = command.Group("generic", []command.Entry{
 	{Name: "encoding", Arity: 3, Flags: command.ReadOnly | command.NoView | command.NoTouch, Keys: command.Keys{First: 2, Last: 2, Step: 1, Use: "RO"}, Run: objectEncoding,
 		Syntax: "@key", Tips: "nondeterministic_output", Since: "2.2.3", Complexity: "O(1)", Summary: "Inspect the internal encoding of a Redis object"},
-	{Name: "freq", Arity: 3, Flags: command.ReadOnly | command.NoView | command.NoTouch, Keys: command.Keys{First: 2, Last: 2, Step: 1, Use: "RO"}, Run: objectUse,
+	{Name: "freq", Arity: 3, Flags: command.ReadOnly | command.NoView | command.NoTouch | command.KeysOnly, Keys: command.Keys{First: 2, Last: 2, Step: 1, Use: "RO"}, Run: objectUse,
 		Syntax: "@key", Tips: "nondeterministic_output",
 		Since: "4.0.0", Complexity: "O(1)", Summary: "Get the logarithmic access frequency counter of a Redis object"},
 	{Name: "help", Arity: 2, Flags: command.ReadOnly | command.NoView | command.Loading | command.Stale, Run: objectHelp,
 		Since: "6.2.0", Complexity: "O(1)", Summary: "Show helpful text about the different subcommands"},
-	{Name: "idletime", Arity: 3, Flags: command.ReadOnly | command.NoView | command.NoTouch, Keys: command.Keys{First: 2, Last: 2, Step: 1, Use: "RO"}, Run: objectUse,
+	{Name: "idletime", Arity: 3, Flags: command.ReadOnly | command.NoView | command.NoTouch | command.KeysOnly, Keys: command.Keys{First: 2, Last: 2, Step: 1, Use: "RO"}, Run: objectUse,
 		Syntax: "@key", Tips: "nondeterministic_output", Since: "2.2.3", Complexity: "O(1)", Summary: "Get the time since a Redis object was last accessed"},
 	{Name: "refcount", Arity: 3, Flags: command.ReadOnly | command.NoView | command.NoTouch, Keys: command.Keys{First: 2, Last: 2, Step: 1, Use: "RO"}, Run: objectRefCount,
 		Syntax: "@key", Tips: "nondeterministic_output", Since: "2.2.3", Complexity: "O(1)", Summary: "Get the number of references to the value of the key"},
@@ -37,7 +37,10 @@ func describeObject(c *command.Call, say func(it keyspace.Item)) {
 	if c.Checking() {
 		return
 	}
-	it, found := c.Get(c.Args[2])
+	it, found := c.Peek(c.Args[2])
+	if found && command.LoadsValues(c.Spec, c.Args) {
+		it, found = c.Load(it)
+	}
 	if !found {
 		c.Out = resp.AppendNull(c.Out)
 		return
@@ -101,7 +104,7 @@ var objectHelp = command.Help("OBJECT",
 // memorySubcommands are the subcommands of MEMORY that need the state. The
 // server has the others.
 var memorySubcommands = command.Group("server", []command.Entry{
-	{Name: "usage", Arity: -3, Flags: command.ReadOnly | command.NoTouch, Keys: command.Keys{First: 2, Last: 2, Step: 1, Use: "RO"}, Run: memoryUsage,
+	{Name: "usage", Arity: -3, Flags: command.ReadOnly | command.NoTouch | command.KeysOnly, Keys: command.Keys{First: 2, Last: 2, Step: 1, Use: "RO"}, Run: memoryUsage,
 		Syntax: "@key [SAMPLES:#count]", Since: "4.0.0", Complexity: "O(1)", Summary: "Estimate the memory usage of a key"},
 })
 

@@ -63,6 +63,10 @@ func rangeKeys(c *command.Call) {
 				found, n = resp.AppendNull(resp.AppendBulk(found, it.Key())), n+1
 			}
 		case c.Spend(2*work.Reply*it.Length()) && c.Budget.Hold(2*it.Length()): // in found and in the reply
+			it, ok := c.Load(it)
+			if !ok {
+				return false
+			}
 			found = command.AppendBulkHead(resp.AppendBulk(found, it.Key()), it.ValueLen())
 			found, n = append(c.AppendRange(found, it, 0, it.ValueLen()), "\r\n"...), n+1
 		}

@@ -32,7 +32,7 @@ func renameNX(c *command.Call) {
 		c.Fail(command.ErrNoSuchKey)
 		return
 	}
-	_, taken := c.Get(c.Args[2])
+	_, taken := c.Peek(c.Args[2])
 	if !taken {
 		renameItem(c, it)
 	}
@@ -91,7 +91,7 @@ func copyTo(c *command.Call, from []byte, db *keyspace.Database, to []byte, repl
 	defer c.Use(c.DB)
 	c.Use(db)
 	if found && !replace {
-		_, taken := c.Get(to)
+		_, taken := c.Peek(to)
 		found = !taken
 	}
 	// A shared value costs no work, but a restart gives each copy its own memory.

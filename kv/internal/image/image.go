@@ -7,7 +7,7 @@
 //
 // The records of an image have this order:
 //
-//  1. state; options, if the group has any; users, unless nobody has edited them; settings, unless all are initial; penalties and scripting, if any;
+//  1. state; files, in a member's snapshot with value files; options, if the group has any; users, unless nobody has edited them; settings, unless all are initial; penalties and scripting, if any;
 //     source and switchover, if the group has had them; staged, for each record of a full copy that is arriving;
 //     then programs: scripts by kind and age, libraries by name;
 //     then, once the group has shared a program: ledger, and changes by number; then feed, while it is on;
@@ -34,6 +34,7 @@
 // The rest depends on the kind:
 //
 //	state     slot u64, log time i64 (ns), session offset i64 (ms); from format 4 on: level u16
+//	files     see [cold.RecordKind]; from feature level 0.4 on
 //	options   see [groupopt.Stored.AppendRecord]; from feature level 0.3 on
 //	users     see [acl.Users.Append]
 //	settings  count times: name u32 + bytes, text of the value u32 + bytes
@@ -52,7 +53,7 @@
 //	postings  likewise
 //	order, drop, pace  likewise; from feature level 0.4 on
 //	database  number u8, slot u64 of the last SWAPDB (0: never)
-//	keys      count times: changed u64 (slot), a part of an item (part.go)
+//	keys      count times: changed u64 (slot), a part of an item (part.go) or a stub (stub.go)
 //	removals  count times: shard u16, slot u64 of the last removal of a key
 //	sessions  count times: a session (package session)
 //	origin    see [origin.Table.Append]; from format 4 on
@@ -72,6 +73,7 @@ package image
 import (
 	"errors"
 
+	"diskv/internal/cold"
 	"diskv/internal/groupopt"
 	"diskv/internal/record"
 	"diskv/internal/release"
@@ -113,6 +115,7 @@ const (
 	IndexDrop  = 34
 	IndexPace  = 35
 	Options    = groupopt.RecordKind
+	Files      = cold.RecordKind
 )
 
 var names = map[byte]string{
@@ -122,7 +125,7 @@ var names = map[byte]string{
 	Feed: "feed", Group: "group", Incoming: "incoming", Leaving: "leaving", Outgoing: "outgoing",
 	Source: "source", Staged: "staged", Switchover: "switchover", Setup: "setup", Options: "options",
 	Tombstones: "tombstones", Index: "index", Postings: "postings",
-	IndexOrder: "order", IndexDrop: "drop", IndexPace: "pace",
+	IndexOrder: "order", IndexDrop: "drop", IndexPace: "pace", Files: "files",
 }
 
 // Name returns the word that tools print for a kind. It is empty for an unknown kind.

@@ -61,10 +61,20 @@ type Part struct {
 	Form        uint8
 	First, Next int // as in [AppendPart]
 	Entries     []seq.Entry
+	Stub        *keyspace.Stub // replaces the value; see stub.go
 }
 
 // ReadPart is the inverse of [AppendPart].
 func ReadPart(in *wire.Reader) Part {
+	p := ReadPartOrStub(in)
+	if p.Stub != nil {
+		in.Fail(ErrEntry)
+	}
+	return p
+}
+
+// ReadPartOrStub is ReadPart for the keys of a snapshot.
+func ReadPartOrStub(in *wire.Reader) Part {
 	p := Part{Expiry: in.Int64(), Type: keyspace.Type(in.Uint8()), Key: in.Bytes(keyspace.MaxKey), Value: in.Bytes(command.HardMaxValue)}
 	if in.Err() == nil && (p.Expiry < 0 || !p.decode()) {
 		in.Fail(ErrEntry)
@@ -75,6 +85,9 @@ func ReadPart(in *wire.Reader) Part {
 func (p *Part) decode() (ok bool) {
 	if p.Type == typeStringPart {
 		return p.decodeString()
+	}
+	if p.Type&stubMark != 0 {
+		return p.decodeStub()
 	}
 	return p.Type == keyspace.TypeString || p.Type.String() != "" && p.decodeEntries()
 }
@@ -93,32 +106,36 @@ func (p *Part) decodeEntries() (ok bool) {
 	return ok && len(body) > 0
 }
 
-// Receive adds a part to the shard, and returns the item so far and its growth in bytes. The
+// Receive adds a part to a shard of a space, and returns the item so far. The
 // caller has checked the order of the parts, and indexes the deadline.
-func Receive(d *keyspace.ShardData, p *Part, changed uint64, now int64) (it keyspace.Item, grown int64) {
+func Receive(s *keyspace.Space, d *keyspace.ShardData, p *Part, changed uint64, now int64) (it keyspace.Item) {
 	switch {
+	case p.Stub != nil:
+		it = p.ColdItem()
 	case p.Type == keyspace.TypeString && p.First == 0:
 		it = keyspace.NewItem(p.Type, p.Key, p.Value, p.Expiry)
 	case p.Type == keyspace.TypeString:
 		before, _ := d.Items.Max()
-		p.Expiry, grown = before.Expiry(), -before.Size()
+		p.Expiry = before.Expiry()
 		it = keyspace.NewLarge(p.Type, p.Key, p.extend(before.Large()), p.Expiry)
 	default:
 		entries := seq.Seq{Form: p.Form}
 		if p.First > 0 {
 			before, _ := d.Items.Max()
-			entries, p.Type, p.Expiry, grown = before.Entries(), before.Kind(), before.Expiry(), -before.Size()
+			entries = before.Entries()
+			p.Type = before.Kind()
+			p.Expiry = before.Expiry()
 		}
 		it = keyspace.NewCollection(p.Type, p.Key, entries.Splice(p.First, p.First, p.Entries...), p.Expiry)
 	}
 	it = it.ChangedAt(changed)
 	it.Touch(now)
-	if _, replaced := d.SetItem(it); replaced != (p.First > 0) {
+	old, replaced := d.SetItem(it)
+	if replaced != (p.First > 0) {
 		panic("kv: the parts of a shard are out of order")
 	}
-	grown += it.Size()
-	d.Bytes += grown
-	return it, grown
+	s.Recount(d, old, it)
+	return it
 }
 
 // From feature level 0.2 on, images and chunks carry a long string in parts, so that no record

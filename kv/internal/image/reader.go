@@ -36,6 +36,9 @@ const (
 // Reader follows the records of one image, and puts its keys into a space.
 type Reader struct {
 	Header
+	Values Values // nil: the image must have whole values, which stay in memory
+
+	records int // so far
 
 	space    *keyspace.Space
 	db       *keyspace.Database // of the next keys and removals
@@ -63,6 +66,7 @@ func (r *Reader) HasDatabases() bool { return r.db.Number != 0 || r.db.Swapped !
 func (r *Reader) Begin(in *wire.Reader) (kind byte, count uint32) {
 	kind, count = record.ReadHead(in)
 	section, ok := r.sectionOf(kind)
+	r.records++
 	switch {
 	case in.Err() != nil:
 	case Name(kind) == "":
@@ -89,6 +93,8 @@ func (r *Reader) sectionOf(kind byte) (section Section, ok bool) {
 	switch kind {
 	case State:
 		return InKeys, r.section == beforeState
+	case Files:
+		return InKeys, r.records == 1
 	case Keys:
 		if r.section == InOutgoing {
 			return InKept, true
@@ -173,12 +179,19 @@ func (r *Reader) ReadDatabase(in *wire.Reader) {
 // item reads one entry of a keys record. It returns false after an error.
 func (r *Reader) item(in *wire.Reader, place Place) bool {
 	changed := in.Uint64()
-	e := ReadPart(in)
+	e := ReadPartOrStub(in)
+	if e.Stub != nil && (r.Values == nil || !r.Values.Holds(e.Stub.Ref())) {
+		in.Fail(ErrEntry)
+	}
 	if in.Err() == nil && changed > r.space.Slot {
 		in.Fail(ErrEntry)
 	}
 	if in.Err() != nil {
 		return false
+	}
+	if e.Stub != nil && r.Values.Omits(e.name(changed)) {
+		r.items++
+		return true
 	}
 	id := shard.Of(e.Key)
 	switch {
@@ -198,13 +211,15 @@ func (r *Reader) item(in *wire.Reader, place Place) bool {
 		in.Fail(ErrOrder)
 		return false
 	}
-	it, grown := Receive(r.current, &e, changed, r.LogTime/nanosPerMilli)
-	r.space.Bytes += grown
+	it := Receive(r.space, r.current, &e, changed, r.LogTime/nanosPerMilli)
 	r.lastItem, r.nextEntry = it, e.Next
 	if e.Next > 0 {
 		return true
 	}
 	r.items++
+	if r.Values != nil && r.section != InIncoming { // more parts of an arriving item may follow
+		it = r.spill(it)
+	}
 	if e.Expiry != 0 && r.section != InKept {
 		r.deadlines = append(r.deadlines, it.Deadline())
 	}
@@ -212,6 +227,15 @@ func (r *Reader) item(in *wire.Reader, place Place) bool {
 		r.space.IndexFields(r.current, it)
 	}
 	return true
+}
+
+// spill lets the value of the last item go to a file, and returns the item that the shard has then.
+func (r *Reader) spill(it keyspace.Item) keyspace.Item {
+	kept := r.Values.Spill(it)
+	if kept != it {
+		r.space.Exchange(r.current, kept)
+	}
+	return kept
 }
 
 // removal reads one entry of a removals record. It returns false after an

@@ -20,6 +20,7 @@ type Writer struct {
 	add    func([]byte) error
 	level  release.Level
 	drains bool
+	files  keyspace.Files // from which it loads cold values; nil: it writes their stubs
 	err    error
 }
 
@@ -29,10 +30,20 @@ func NewWriter(add func(record []byte) error, drains bool) *Writer {
 	return &Writer{add: add, drains: drains}
 }
 
+// LoadFrom makes the writer replace stubs by their values.
+func (w *Writer) LoadFrom(files keyspace.Files) { w.files = files }
+
+// Fail ends the image with an error, unless that is nil.
+func (w *Writer) Fail(err error) {
+	if w.err == nil {
+		w.err = err
+	}
+}
+
 // Drains reports whether the writer is the last reader of its image.
 func (w *Writer) Drains() bool { return w.drains }
 
-// Err returns the first error of add. The writer passes no record after it.
+// Err returns the first error of add or of a load. The writer passes no record after it.
 func (w *Writer) Err() error { return w.err }
 
 // Header adds the state record. Its level decides the form of later records.
@@ -117,7 +128,7 @@ func (w *Writer) Database(db *keyspace.Database) {
 		if d == nil {
 			continue
 		}
-		if !d.Read(w.Item) {
+		if !w.Shard(d) {
 			return
 		}
 		if w.drains {
@@ -128,11 +139,22 @@ func (w *Writer) Database(db *keyspace.Database) {
 	w.removals(db.Removed)
 }
 
+// Shard adds the items of a shard. It returns false after an error.
+func (w *Writer) Shard(d *keyspace.ShardData) bool {
+	more, err := w.files.Read(d, w.Item)
+	w.Fail(err)
+	return more
+}
+
 // Item adds an item. It returns false after an error.
 func (w *Writer) Item(it keyspace.Item) bool {
 	for next := 0; w.err == nil; {
 		w.Entry(Keys)
 		w.Buf = binary.LittleEndian.AppendUint64(w.Buf, it.Changed())
+		if it.Cold() {
+			w.Buf = appendStub(w.Buf, it)
+			break
+		}
 		w.Buf, next = AppendPart(w.Buf, &it, next, PartBytes, w.level >= release.StringParts)
 		if next == 0 {
 			break

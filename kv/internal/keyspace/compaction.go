@@ -127,6 +127,7 @@ func (s *Space) Adopt(c *Compacted) {
 		if place := &s.DBs[copied.db].Shards[copied.id]; *place == copied.old {
 			d := copied.new
 			d.Bytes = copied.old.Bytes
+			d.Spillable = copied.old.Spillable
 			d.Earliest = copied.old.Earliest
 			d.Generation = s.Generation
 			*place = d

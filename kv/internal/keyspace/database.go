@@ -16,6 +16,7 @@ const (
 // history that WATCH needs stays with the number.
 type Database struct {
 	*content
+	Loader  Loader
 	Removed *Removals
 	Swapped uint64 // slot of the last SWAPDB; 0: never
 	Number  uint8
@@ -75,12 +76,13 @@ type vacated struct {
 	db                   Database
 	keys, expires, dated int
 	bytes                int64
+	spillable            Spillable
 }
 
 // Vacate takes the content out of a database, and returns it with the size of its items.
 // The totals of the space still include it. The time does not depend on the number of keys.
 func (s *Space) Vacate(db *Database) (old *content, bytes int64) {
-	s.Record(Change{DB: db, Vacated: &vacated{*db, s.Keys, s.Expires, s.Dated, s.Bytes}})
+	s.Record(Change{DB: db, Vacated: &vacated{*db, s.Keys, s.Expires, s.Dated, s.Bytes, s.Spillable}})
 	s.AddEffect(uint64(db.Keys)<<8 | uint64(db.Number))
 	for _, w := range s.watchers {
 		w.Vacated()
@@ -96,6 +98,18 @@ func (s *Space) Vacate(db *Database) (old *content, bytes int64) {
 		s.SetRemoved(db, id, s.Slot)
 	}
 	return old, bytes
+}
+
+// Flush removes all keys of a database. The time does not depend on their number.
+func (s *Space) Flush(db *Database) {
+	old, bytes := s.Vacate(db)
+	s.LastChange().Loss = Loss{Keys: int64(old.Keys), Bytes: bytes}
+	s.Keys -= old.Keys
+	s.Expires -= old.Expires
+	s.Dated -= old.Dated
+	for _, d := range old.Occupied(0, shard.Count-1) {
+		s.Discount(d)
+	}
 }
 
 // ForgetOtherDatabases leaves the space as if it had always had only database 0. The others must
@@ -134,16 +148,15 @@ func (s *Space) TakeOver(from *Space) {
 		if db.Keys == 0 && next.Keys == 0 {
 			continue
 		}
-		old, bytes := s.Vacate(db)
-		s.LastChange().Loss = Loss{Keys: int64(old.Keys), Bytes: bytes}
+		s.Flush(db)
 		db.content, db.Swapped = next, s.Slot
-		s.Keys += next.Keys - old.Keys
-		s.Expires += next.Expires - old.Expires
-		s.Dated += next.Dated - old.Dated
-		s.Bytes -= bytes
+		s.Keys += next.Keys
+		s.Expires += next.Expires
+		s.Dated += next.Dated
 		for _, d := range &next.Shards {
 			if d != nil {
 				s.Bytes += d.Bytes
+				s.Spillable.Add(d.Spillable)
 			}
 		}
 	}

@@ -1,6 +1,7 @@
 package keyspace
 
 import (
+	"encoding/binary"
 	"hash/crc32"
 	"math/bits"
 
@@ -28,8 +29,15 @@ const golden = 0x9e3779b97f4a7c15
 
 // addChangeEffect adds a stored or removed key to the digest of the batch.
 func (s *Space) addChangeEffect(db *Database, it Item, removed uint64) {
-	sum := Checksum(it.Key(), it.digestedValue())
-	s.AddEffect(sum ^ uint64(it.Length())<<32 ^ uint64(it.Expiry()) ^ uint64(it.Kind())<<1 ^ uint64(db.Number)<<56 ^ removed)
+	s.AddEffect(it.checksum() ^ uint64(it.Length())<<32 ^ uint64(it.Expiry()) ^ uint64(it.Kind())<<1 ^ uint64(db.Number)<<56 ^ removed)
+}
+
+// checksum returns the 32 bits that stand for key and value in the digest.
+func (it Item) checksum() uint64 {
+	if it.Cold() {
+		return uint64(binary.LittleEndian.Uint32(it.Stub()[stubDigest:]))
+	}
+	return Checksum(it.Key(), it.digestedValue())
 }
 
 // digestedValue returns at least the end of a string, or of the encoding of a short collection:

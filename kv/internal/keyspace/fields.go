@@ -15,6 +15,9 @@ type Deadlines struct {
 }
 
 func (d *Deadlines) clone() *Deadlines {
+	if d == nil { // of a frozen shard
+		return nil
+	}
 	c := &Deadlines{BTreeG: *d.Clone()}
 	if d.Fields != nil {
 		c.Fields = d.Fields.Clone()
@@ -82,8 +85,8 @@ func (s *Space) CountDated(db *Database, n int) {
 	s.Dated += n
 }
 
-// HasDates reports a hash in which some fields expire.
-func (it Item) HasDates() bool { return it.Kind() == TypeHash && it.hasDatedForm() }
+// HasDates reports a hash in which some fields expire. It is never cold.
+func (it Item) HasDates() bool { return Type(it.Piece.Kind()) == TypeHash && it.hasDatedForm() }
 
 func (it Item) hasDatedForm() bool {
 	if large := it.Large(); large != nil {

@@ -113,7 +113,7 @@ func At(key []byte) Item { return Item{piece.At(key)} }
 func (it Item) Key() []byte { return it.Piece.Key() }
 
 // Kind returns the type of the value.
-func (it Item) Kind() Type { return Type(it.Piece.Kind()) }
+func (it Item) Kind() Type { return Type(it.Piece.Kind() &^ coldKind) }
 
 // Expiry is in ms of log time; 0 means never.
 func (it Item) Expiry() int64 { return it.Piece.Expiry() }
@@ -132,10 +132,20 @@ func (it Item) ChangedAt(slot uint64) Item { return Item{it.Piece.Stamp(slot)} }
 func (it Item) Edited() bool { return it.Piece.Edited() }
 
 // Large returns the pages of a long string or the entries of a large collection, or nil.
-func (it Item) Large() *seq.Seq { return it.Piece.Tree() }
+func (it Item) Large() *seq.Seq {
+	if it.Cold() {
+		panic(errCold)
+	}
+	return it.Piece.Tree()
+}
 
 // Flat returns a short string or a packed collection. It is empty for a large value.
-func (it Item) Flat() []byte { return it.Piece.Value() }
+func (it Item) Flat() []byte {
+	if it.Cold() {
+		panic(errCold)
+	}
+	return it.Piece.Value()
+}
 
 // Entries returns the value of an item that is no string.
 func (it Item) Entries() seq.Seq {
@@ -156,9 +166,11 @@ func (it Item) Count() int {
 
 // ValueLen returns the number of bytes of the value.
 func (it Item) ValueLen() int {
-	switch large := it.Large(); {
+	switch large := it.Piece.Tree(); {
+	case it.Cold():
+		return int(binary.LittleEndian.Uint32(it.Stub()[stubLength:]))
 	case large == nil:
-		return len(it.Flat())
+		return len(it.Piece.Value())
 	case it.Kind() == TypeString:
 		return paged.Len(large)
 	default:

@@ -166,10 +166,15 @@ func (s *Space) recordPut(db *Database, id shard.ID, it, old Item, existed bool,
 		record.Before = it
 	}
 	added := itemBytes + it.Length()
-	if it.Large() != nil {
+	if it.IsLarge() && !s.mayHaveLoaded(old, it) {
 		added = min(added, max(record.added, itemBytes+len(it.Key()))+fresh)
 	}
 	s.setAdded(record, added)
+}
+
+// mayHaveLoaded reports whether some member may have loaded the tree of a new item, so that all of it is new memory there.
+func (s *Space) mayHaveLoaded(old, it Item) bool {
+	return s.Values != nil && s.Values.Charges() && !s.keepsValue && (it.MaySpill() || old.MaySpill())
 }
 
 // recordRemove records the removal of an item.
@@ -211,6 +216,7 @@ func (s *Space) RollBack() {
 		case c.Vacated != nil:
 			*c.DB, s.Keys, s.Expires, s.Bytes = c.Vacated.db, c.Vacated.keys, c.Vacated.expires, c.Vacated.bytes
 			s.Dated = c.Vacated.dated
+			s.Spillable = c.Vacated.spillable
 			continue
 		case c.Existed:
 			s.Replace(c.DB, c.shard, c.Before)

@@ -197,7 +197,7 @@ func step(searches []search, places []Place, open []int32) []int32 {
 func loadValues(places []Place) (sum int) {
 	for i := range places {
 		if p := &places[i]; p.Found {
-			if value := p.Below.Flat(); len(value) > 0 {
+			if value := p.Below.Piece.Value(); len(value) > 0 {
 				sum += int(value[len(value)/2]) + int(value[len(value)-1])
 			}
 		}

@@ -23,6 +23,7 @@ type ShardData struct {
 	Earliest   int64 // ms: the first of Deadlines, as in the database's index; 0: not in the index
 	Generation uint64
 	ascending  bool // the last change was at the end of a leaf; see probe
+	Spillable  Spillable
 }
 
 // Read calls visit with all items in order, and reports whether it never returned false. It loads
@@ -133,6 +134,11 @@ func (s *Space) Put(db *Database, id shard.ID, it Item) (old Item, existed bool)
 
 // SetExpiry gives a stored item another expiry.
 func (s *Space) SetExpiry(db *Database, id shard.ID, it Item, expiry int64) {
+	if s.Spillable.Cold > 0 { // the caller may have loaded it, but its value can stay in its file
+		if stored, _ := db.Get(id, it.Key()); stored.Cold() {
+			it = stored
+		}
+	}
 	s.keepsValue = true
 	s.Put(db, id, it.WithExpiry(expiry))
 	s.keepsValue = false
@@ -151,15 +157,17 @@ func (s *Space) put(db *Database, id shard.ID, it Item, fresh int) (old Item, ex
 	for _, w := range s.watchers {
 		w.Changed(db, old, it)
 	}
+	if old.Cold() && !it.Cold() {
+		s.Values.Forget(old)
+	}
 	return old, existed
 }
 
 // Replace stores an item and returns the previous item of its key.
 func (s *Space) Replace(db *Database, id shard.ID, it Item) (old Item, existed bool) {
 	d := s.Mutable(db, id)
-	before := d.Bytes
 	old, existed = d.put(it)
-	s.Bytes += d.Bytes - before
+	s.Recount(d, old, it)
 	if !existed {
 		s.CountIn(db, id, 1, 0)
 	}
@@ -181,13 +189,9 @@ func (s *Space) Replace(db *Database, id shard.ID, it Item) (old Item, existed b
 // put stores an item and returns the previous item of its key.
 func (d *ShardData) put(it Item) (old Item, replaced bool) {
 	old, replaced = d.SetItem(it)
-	if replaced {
-		d.Bytes -= old.Size()
-		if old.Expiry() != 0 && old.Expiry() != it.Expiry() {
-			d.Deadlines.Delete(old.Deadline())
-		}
+	if old.Expiry() != 0 && old.Expiry() != it.Expiry() {
+		d.Deadlines.Delete(old.Deadline())
 	}
-	d.Bytes += it.Size()
 	if it.Expiry() != 0 {
 		// This also replaces an equal deadline, which would keep the memory of
 		// the old item.
@@ -206,6 +210,9 @@ func (s *Space) Remove(db *Database, id shard.ID, key []byte) (old Item, existed
 		s.bury(keyFingerprint(db, id, old.Key()))
 		for _, w := range s.watchers {
 			w.Changed(db, old, Item{})
+		}
+		if old.Cold() {
+			s.Values.Forget(old)
 		}
 	}
 	return old, existed
@@ -227,8 +234,7 @@ func (s *Space) drop(db *Database, id shard.ID, key []byte) (old Item, existed b
 	if !existed {
 		return Item{}, false
 	}
-	d.Bytes -= old.Size()
-	s.Bytes -= old.Size()
+	s.Recount(d, old, Item{})
 	s.CountIn(db, id, -1, 0)
 	if old.Expiry() != 0 {
 		d.Deadlines.Delete(old.Deadline())

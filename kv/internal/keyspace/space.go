@@ -22,6 +22,9 @@ type Space struct {
 	Bytes   int64 // total size of the items and removals, and of the records that the owner adds
 	Due     int64 // ms: nothing expires before it
 
+	Spillable Spillable // of the same items as Bytes
+	Values    Values    // nil: no item is ever cold
+
 	DatesSet int // dates that commands have given to fields; only its growth matters
 
 	Slot    uint64 // of the present batch
@@ -63,15 +66,19 @@ func (s *Space) FirstDue(others int64) int64 {
 
 // View holds the keys of a [Space] at one moment. Any goroutine may read it, because the space
 // clones a shard before it changes it.
-type View struct{ dbs [MaxDatabases]Database }
+type View struct {
+	dbs   [MaxDatabases]Database
+	Files Files
+}
 
 // View returns the present keys. It takes some microseconds for each used database,
 // whatever its size.
 func (s *Space) View() *View {
 	s.Generation++
-	v := &View{s.DBs}
+	v := &View{s.DBs, s.Files()}
 	for i := range v.dbs {
 		db := &v.dbs[i]
+		db.Loader = v.Files
 		if db.content != NoContent {
 			db.content = new(*db.content)
 			db.Deadlines = db.Deadlines.Clone()

@@ -119,9 +119,10 @@ func (e *entry) extend(w *index.Writer, db *keyspace.Database, b *work.Budget, s
 			return false
 		case e.holds(it):
 			b.Spend(coldDocumentWork)
+			it = fetched(db, it, b)
 			w.Update(it.Key(), slot, old.openIndexed(e, it, b), next.open(e, it, b))
 		case e.wants(it): // SKIPINITIALSCAN has left it out
-			w.Add(it.Key(), slot, next.open(e, it, b))
+			w.Add(it.Key(), slot, next.open(e, fetched(db, it, b), b))
 		}
 		return true
 	})

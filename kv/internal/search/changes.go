@@ -117,6 +117,13 @@ func (e *entry) matchWork() int { return work.Step * len(e.index.Def.Prefixes) }
 // update applies a change to one index, and returns its growth in bytes.
 func (s *Set) update(i int, c keyChange, b *work.Budget) (grown int64) {
 	defer s.versions.close()
+	db := &s.space.DBs[c.db]
+	if !isDocument(c.next) { // the command has not opened it
+		payFetch(db, c.old, b)
+	}
+	if !c.load(s.list[i], db, b) {
+		return 0
+	}
 	if e := s.list[i]; s.incremental() && e.holds(c.old) && e.holds(c.next) {
 		return s.updateInPlace(i, c, b)
 	}

@@ -105,7 +105,7 @@ func keysWithoutTrees(c *command.Call, e *entry) (keys []index.Match) {
 	w.Begin(new(e.index), c.Budget)
 	defer w.End()
 	e.walk(c.DB, cursor{}, c.Budget, func(_ shard.ID, it keyspace.Item) bool {
-		if e.wants(it) && c.Exists(it) && w.Accepts(doc.open(e, it, c.Budget)) && c.Budget.Hold(matchMemory) {
+		if e.wants(it) && c.Exists(it) && w.Accepts(doc.open(e, fetched(c.DB, it, c.Budget), c.Budget)) && c.Budget.Hold(matchMemory) {
 			keys = append(keys, index.Match{Key: it.Key()})
 		}
 		return true
@@ -161,6 +161,7 @@ func (s *Set) deletes(d *entry, it keyspace.Item, b *work.Budget) bool {
 	if it.Changed() > d.index.Born || !d.wants(it) {
 		return false
 	}
+	it = fetched(&s.space.DBs[d.db], it, b)
 	s.writer.Begin(&d.index, b)
 	defer s.writer.End()
 	defer s.versions.close()

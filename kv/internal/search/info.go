@@ -61,7 +61,7 @@ func (r *reading) removeHidden() {
 	for _, key := range r.source.Hidden {
 		w := r.copy()
 		w.Begin(&r.entry.index, r.call.Budget)
-		w.Remove(key, new(document).openIndexed(r.entry, r.item(key), r.call.Budget))
+		w.Remove(key, new(document).openIndexed(r.entry, r.value(key), r.call.Budget))
 		w.End()
 	}
 }

@@ -56,13 +56,13 @@ func (e *entry) findEach(l *index.Loader, db *keyspace.Database, b *work.Budget,
 		if !e.holds(it) {
 			return true
 		}
-		if id := l.Find(it.Key(), it.Changed(), func() index.Document { return doc.openIndexed(e, it, b) }); id != 0 && vectors {
+		if id := l.Find(it.Key(), it.Changed(), func() index.Document { return doc.openIndexed(e, loaded(db, it, b), b) }); id != 0 && vectors {
 			byID = append(byID, ranked{id, it})
 		}
 		return true
 	})
 	for id, it := range byRank(byID) {
-		l.AddVectors(id, doc.openIndexed(e, it, b))
+		l.AddVectors(id, doc.openIndexed(e, loaded(db, it, b), b))
 	}
 }
 
@@ -77,14 +77,14 @@ func (e *entry) rebuild(db *keyspace.Database) {
 		switch slot := entered(it); {
 		case !e.holds(it):
 		case slot < e.index.Born:
-			w.Add(it.Key(), slot, doc.openIndexed(e, it, b))
+			w.Add(it.Key(), slot, doc.openIndexed(e, loaded(db, it, b), b))
 		default:
 			later = append(later, ranked{slot, it})
 		}
 		return true
 	})
 	for slot, it := range byRank(later) {
-		w.Add(it.Key(), slot, doc.openIndexed(e, it, b))
+		w.Add(it.Key(), slot, doc.openIndexed(e, loaded(db, it, b), b))
 	}
 	w.End()
 }

@@ -75,7 +75,7 @@ func openReading(c *command.Call, e *entry, needsScan bool) *reading {
 	}
 	r.hideExpired()
 	r.index, r.source.Allowed = &r.entry.index, c.Permits(acl.Read)
-	r.source.Open = func(key []byte) index.Document { return r.doc.open(r.entry, r.item(key), c.Budget) }
+	r.source.Open = func(key []byte) index.Document { return r.doc.open(r.entry, r.value(key), c.Budget) }
 	if !c.Going() {
 		return nil
 	}
@@ -142,6 +142,11 @@ func (r *reading) item(key []byte) keyspace.Item {
 	return it
 }
 
+// value is item with the value.
+func (r *reading) value(key []byte) keyspace.Item {
+	return fetched(r.call.DB, r.item(key), r.call.Budget)
+}
+
 // open returns the document of a match for the reply, which counts as an access.
 func (r *reading) open(key []byte) *document {
 	c, it := r.call, r.item(key)
@@ -149,7 +154,7 @@ func (r *reading) open(key []byte) *document {
 	if !c.NoTouch {
 		c.Env.Access(c, it, it)
 	}
-	return r.doc.open(r.entry, it, c.Budget)
+	return r.doc.open(r.entry, fetched(c.DB, it, c.Budget), c.Budget)
 }
 
 // options are those that FT.SEARCH and FT.AGGREGATE share.

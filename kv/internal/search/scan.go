@@ -133,7 +133,7 @@ func (e *entry) advance(w *index.Writer, db *keyspace.Database, b *work.Budget, 
 			return false
 		}
 		if missing {
-			w.Add(it.Key(), it.Changed(), doc.open(e, it, b))
+			w.Add(it.Key(), it.Changed(), doc.open(e, fetched(db, it, b), b))
 		}
 		return true
 	})

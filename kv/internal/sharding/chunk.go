@@ -272,6 +272,7 @@ func ReadChunk(chunk []byte) (ChunkHead, []byte, error) {
 
 // chunkWriter collects entries, up to a limit.
 type chunkWriter struct {
+	err     error // of a value that cannot be read
 	limit   int
 	at      position // after the last entry
 	entries []byte

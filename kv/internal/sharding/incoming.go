@@ -177,14 +177,13 @@ func (s *State) installEntries(in *incoming, entries []byte, ahead, now int64) (
 		case behindItem:
 			d := s.mutablePartial(in, e.at.shard)
 			e.item.Expiry = shifted(e.item.Expiry, ahead)
-			it, grown := image.Receive(d, &e.item, s.space.Slot, now) // the slots of the source belong to another log
+			it := image.Receive(s.space, d, &e.item, s.space.Slot, now) // the slots of the source belong to another log
 			if e.item.Next == 0 && it.FirstDate() != 0 {
 				it = s.shiftDates(d, it, ahead, now)
 			}
 			if it.Expiry() != 0 {
 				d.Deadlines.ReplaceOrInsert(it.Deadline())
 			}
-			s.space.Bytes += grown
 			cost += work.Entry * int64(len(e.item.Entries))
 		case behindShard:
 			d := in.partial
@@ -237,8 +236,7 @@ func (s *State) shiftDates(d *keyspace.ShardData, old keyspace.Item, ahead, now 
 	it := keyspace.NewCollection(keyspace.TypeHash, old.Key(), h.Shifted(ahead), old.Expiry()).ChangedAt(old.Changed())
 	it.Touch(now)
 	d.Items.ReplaceOrInsert(it)
-	d.Bytes += it.Size() - old.Size()
-	s.space.Bytes += it.Size() - old.Size()
+	s.space.Recount(d, old, it)
 	s.space.IndexFields(d, it)
 	return it
 }
@@ -263,7 +261,7 @@ func (s *State) holdsNothing() bool {
 // dropPartial drops the received keys of an incomplete shard.
 func (s *State) dropPartial(in *incoming) {
 	if in.partial != nil {
-		s.space.Bytes -= in.partial.Bytes
+		s.space.Discount(in.partial)
 		in.partial = nil
 	}
 }

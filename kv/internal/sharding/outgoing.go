@@ -27,6 +27,9 @@ type Outgoing struct {
 	shards   []leavingShard   // in the order of the stream
 	moved    shardSet         // the same shards
 	bytes    int64            // total size of their items
+
+	copiedIn uint64         // the generation of the space in which a spill has made this copy; 0: none has
+	files    keyspace.Files // only in the results of [State.Outgoing]
 }
 
 type leavingShard struct {
@@ -54,6 +57,16 @@ func compareLeaving(a, b leavingShard) int {
 	return cmp.Or(cmp.Compare(a.bytes, b.bytes), cmp.Compare(a.id, b.id))
 }
 
+// discount takes the batch out of the sizes of its space.
+func (o *Outgoing) discount(space *keyspace.Space) {
+	space.Bytes -= o.sessions.Bytes()
+	for _, l := range o.shards {
+		if l.data != nil {
+			space.Discount(l.data)
+		}
+	}
+}
+
 // find returns the index of a shard in the stream.
 func (o *Outgoing) find(id shard.ID) (int, bool) {
 	i := slices.IndexFunc(o.shards, func(l leavingShard) bool { return l.id == id })
@@ -70,7 +83,7 @@ func (s *State) Outgoing(config uint64, to shard.GroupID, batch uint32) (*Outgoi
 	if !ok {
 		return nil, false
 	}
-	return s.outgoing[i], true
+	return s.share(s.outgoing[i]), true
 }
 
 // Kept yields the shards that this group keeps for others, each with its target
@@ -125,7 +138,7 @@ func (s *State) release(config uint64, to shard.GroupID) (refusal string) {
 	}
 	if first, end := s.batches(config, to); first < end {
 		for _, o := range s.outgoing[first:end] {
-			s.space.Bytes -= o.bytes + o.sessions.Bytes()
+			o.discount(s.space)
 		}
 		s.outgoing = append(slices.Clone(s.outgoing[:first]), s.outgoing[end:]...) // images share the slice
 		s.changed()
@@ -142,7 +155,7 @@ func (s *State) release(config uint64, to shard.GroupID) (refusal string) {
 // small ones first. Each shard has its keys in ascending order and then a mark
 // that it is complete. After that comes the next batch.
 //
-// The error means that the cursor is not in this batch.
+// The error means that the cursor is not in this batch, or that a value cannot be read.
 func (o *Outgoing) Chunk(cursor []byte, limit int) ([]byte, error) {
 	return o.ChunkAt(release.Initial, cursor, limit)
 }
@@ -162,6 +175,9 @@ func (o *Outgoing) ChunkAt(level release.Level, cursor []byte, limit int) ([]byt
 	}
 	w := chunkWriter{limit: min(limit, MaxChunk) - chunkFixed - len(cursor), at: at, splitsStrings: level >= release.StringParts}
 	complete := o.write(&w)
+	if w.err != nil {
+		return nil, w.err
+	}
 	if complete && !o.final {
 		w.at = w.at.next()
 	}
@@ -190,7 +206,11 @@ func (o *Outgoing) contains(p position) bool {
 		return false
 	}
 	it, ok := o.shards[i].data.Items.Get(keyspace.At(p.key))
-	return ok && (p.sent == 0 || image.Within(it, p.sent))
+	if !ok || p.sent == 0 {
+		return ok
+	}
+	it, err := o.files.Whole(it)
+	return err == nil && image.Within(it, p.sent)
 }
 
 // write writes the entries from w's position on. It reports whether all of them
@@ -228,12 +248,15 @@ func (o *Outgoing) writeShard(w *chunkWriter, l *leavingShard) bool {
 		if w.at.kind == behindItem && w.at.shard == l.id {
 			after = w.at.key
 		}
+		items := keyspace.Ahead{Files: o.files, Visit: func(it keyspace.Item) bool { return w.item(l.id, &it) }}
 		l.data.Items.AscendGreaterOrEqual(keyspace.At(after), func(it keyspace.Item) bool {
 			if after == nil || w.at.sent > 0 || !bytes.Equal(after, it.Key()) {
-				more = w.item(l.id, &it)
+				more = items.Add(it)
 			}
 			return more
 		})
+		more = items.Flush()
+		w.err = items.Err
 	}
 	return more && w.mark(l.id)
 }

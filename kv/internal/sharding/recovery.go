@@ -95,7 +95,7 @@ func (s *State) jump(encoded []byte) (refusal string) {
 	}
 	s.incoming = nil
 	for _, o := range s.outgoing {
-		s.space.Bytes -= o.bytes + o.sessions.Bytes()
+		o.discount(s.space)
 	}
 	s.outgoing, s.config = nil, config
 	for i, owner := range config.Owner {
@@ -106,7 +106,7 @@ func (s *State) jump(encoded []byte) (refusal string) {
 		case s.states[id] == Held:
 			s.states[id] = Leaving
 			if d := s.takeOut(id); d != nil {
-				s.space.Bytes -= d.Bytes
+				s.space.Discount(d)
 			}
 		}
 	}

@@ -238,7 +238,7 @@ func (s *State) FinishRestore() error {
 			}
 			continue
 		}
-		if last, _ := in.partial.Items.Max(); !bytes.Equal(last.Key(), at.key) || at.sent > 0 && at.sent != image.EndOf(last) {
+		if last, _ := in.partial.Items.Max(); last.Cold() || !bytes.Equal(last.Key(), at.key) || at.sent > 0 && at.sent != image.EndOf(last) {
 			return errPartial
 		}
 	}

@@ -49,7 +49,7 @@ func (m *Snapshot) Write(w *image.Writer) {
 		beginIncoming(w, in)
 		w.Flush()
 		if in.partial != nil {
-			in.partial.Items.Ascend(w.Item)
+			w.Shard(in.partial)
 			w.Flush()
 		}
 	}
@@ -66,7 +66,7 @@ func (m *Snapshot) Write(w *image.Writer) {
 			byNumber[l.id] = l.data
 		}
 		for _, d := range &byNumber {
-			if d != nil && !d.Read(w.Item) {
+			if d != nil && !w.Shard(d) {
 				break
 			}
 		}

@@ -172,6 +172,7 @@ func (s *State) changed() {
 	s.version = max(s.version+1, s.space.Slot*changesPerSlot)
 	s.headBytes = s.countHeads()
 	s.countMoving()
+	s.shared = sharedBatch{}
 }
 
 // ShardState is the state of a shard in one group.

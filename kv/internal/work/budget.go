@@ -40,6 +40,7 @@ type Budget struct {
 	memory  holdings
 	lookups lookups
 	copies  copies
+	opened  *opened // nil until the command opens a value that may spill
 }
 
 // Of returns a budget with the given work.
@@ -90,12 +91,17 @@ func (b *Budget) Pass(work int) bool {
 func (b *Budget) callPause() {
 	b.passed = 0
 	if !b.dropped && !b.pause() {
-		b.dropped = true
-		b.Abandon(errDropped)
+		b.Drop()
 	}
 }
 
-// Dropped reports whether a pause has ended the command.
+// Drop ends the command without an outcome, and without an undo.
+func (b *Budget) Drop() {
+	b.dropped = true
+	b.Abandon(errDropped)
+}
+
+// Dropped reports whether the command has ended in that way.
 func (b *Budget) Dropped() bool { return b.dropped }
 
 // LimitTo withholds all work above a limit until release.

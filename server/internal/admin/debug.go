@@ -84,6 +84,15 @@ func (s *Service) inspect(c Conn, read func(image *kv.Image, memory int64)) {
 	read(image, memory)
 }
 
+// replyFrom sends a reply, unless its image has failed to read a value.
+func replyFrom(c Conn, image *kv.Image, reply []byte) {
+	if err := image.Err(); err != nil {
+		c.Fail("IOERR " + err.Error())
+		return
+	}
+	c.Reply(reply)
+}
+
 // debugReload implements DEBUG RELOAD [NOSAVE] [NOFLUSH] [MERGE]. The disk always has the whole
 // state, so the options cannot change the result.
 func (s *Service) debugReload(c Conn, args [][]byte) {
@@ -113,7 +122,7 @@ func (s *Service) debugReload(c Conn, args [][]byte) {
 
 func (s *Service) debugDigest(c Conn, _ [][]byte) {
 	s.inspect(c, func(image *kv.Image, _ int64) {
-		c.Reply(resp.AppendSimple(nil, hex.EncodeToString(image.DataDigest())))
+		replyFrom(c, image, resp.AppendSimple(nil, hex.EncodeToString(image.DataDigest())))
 	})
 }
 
@@ -127,12 +136,12 @@ func (s *Service) debugDigestValue(c Conn, args [][]byte) {
 				out = resp.AppendSimple(out, hex.EncodeToString(image.ValueDigest(c.DB(), key)))
 			}
 		}
-		c.Reply(out)
+		replyFrom(c, image, out)
 	})
 }
 
 func (s *Service) debugObject(c Conn, args [][]byte) {
-	s.inspect(c, func(image *kv.Image, _ int64) { c.Reply(image.AppendDescription(nil, c.DB(), args[2])) })
+	s.inspect(c, func(image *kv.Image, _ int64) { replyFrom(c, image, image.AppendDescription(nil, c.DB(), args[2])) })
 }
 
 func (s *Service) debugActiveExpire(c Conn, args [][]byte) {

@@ -51,7 +51,7 @@ func set(c *command.Call) {
 	case o.get || o.condition.given:
 		old, found = c.GetString(key)
 	case o.nx || o.xx || o.keep:
-		old, found = c.Get(key)
+		old, found = c.Peek(key)
 	}
 	if found && !o.condition.accepts(c, o.expected) {
 		return
@@ -158,7 +158,7 @@ func setNX(c *command.Call) {
 	if !c.Fits(len(c.Args[2])) || c.Checking() {
 		return
 	}
-	_, found := c.Get(c.Args[1])
+	_, found := c.Peek(c.Args[1])
 	if !found {
 		c.Assign(c.Args[1], c.Args[2], 0)
 	}
@@ -246,7 +246,7 @@ func msetNX(c *command.Call) {
 	}
 	for i := 1; i < len(c.Args); i += 2 {
 		c.Ahead(i, 2)
-		if _, found := c.Get(c.Args[i]); found {
+		if _, found := c.Peek(c.Args[i]); found {
 			c.Yes(false)
 			return
 		}
@@ -285,12 +285,12 @@ func msetEX(c *command.Call) {
 		return
 	}
 	for i := first; ok && i <= last; i += 2 {
-		old, found := c.Get(c.Args[i])
+		old, found := c.Peek(c.Args[i])
 		ok = o.allow(c, old, found)
 	}
 	for i := first; ok && i <= last; i += 2 {
 		if o.keep {
-			old, _ := c.Get(c.Args[i])
+			old, _ := c.Peek(c.Args[i])
 			c.Set(c.Args[i], c.Args[i+1], old.Expiry())
 		} else {
 			c.Assign(c.Args[i], c.Args[i+1], expiry)

@@ -1,0 +1,44 @@
+package command
+
+import "diskv/kv/internal/keyspace"
+
+// Get returns the item of a key with its value, whatever its type, unless the key is absent or expired.
+func (c *Call) Get(key []byte) (keyspace.Item, bool) {
+	it, ok := c.Peek(key)
+	if !ok || c.ready(it) {
+		return it, ok
+	}
+	return c.Load(it)
+}
+
+// ready reports whether [Call.Load] would have nothing to do.
+func (c *Call) ready(it keyspace.Item) bool { return c.Settings.ValuesOnDisk == 0 && !it.Cold() }
+
+// Load returns an item of the selected database with its value. It returns false if the command must stop. The price is
+// the same wherever the value is.
+func (c *Call) Load(it keyspace.Item) (keyspace.Item, bool) {
+	if c.Settings.ValuesOnDisk != 0 {
+		c.Lookups.Opened++
+		if it.MaySpill() && !c.payForValue(it) {
+			return keyspace.Item{}, false
+		}
+	}
+	if it.Cold() && c.Space == nil {
+		c.Lookups.Fetched++
+	}
+	return c.DB.Load(it, c.Budget)
+}
+
+// payForValue charges a value that may spill. A plain read pays no work, because it never waits on the member's loop.
+func (c *Call) payForValue(it keyspace.Item) bool {
+	n := it.ValueLen()
+	if c.Logged || c.InScript {
+		c.Budget.Open(c.DB.Number, it.Key(), n)
+	}
+	return c.Budget.Hold(n)
+}
+
+// LoadsValues reports whether a command is likely to open the values of its keys.
+func LoadsValues(s *Spec, args [][]byte) bool {
+	return s.Flags&(KeysOnly|DropsValues) == 0 || s.Flags&ReturnsOld != 0 && s.reply.values(args) > 0
+}

@@ -1,0 +1,155 @@
+package keyspace
+
+import (
+	"diskv/internal/cold"
+	"diskv/kv/internal/work"
+)
+
+// Loader gives cold items their values.
+type Loader interface {
+	// Load returns a cold item with its value. It never changes the keys. If it fails, it ends the budget with an error reply.
+	Load(it Item, b *work.Budget) (_ Item, ok bool)
+	// Charges reports whether work pays for values that may spill.
+	Charges() bool
+}
+
+// Values is the loader of a space.
+type Values interface {
+	Loader
+	// Forget reports that a cold item has left the space, unless an undo follows.
+	Forget(Item)
+	// Files returns the files of all present stubs.
+	Files() Files
+}
+
+// UseValues connects a new space with its loader.
+func (s *Space) UseValues(v Values) {
+	s.Values = v
+	for i := range s.DBs {
+		s.DBs[i].Loader = v
+	}
+}
+
+// Files returns the files of all present stubs, for any goroutine.
+func (s *Space) Files() Files {
+	if s.Values == nil {
+		return nil
+	}
+	return s.Values.Files()
+}
+
+// Load returns any item of the database with its value, or else ends the budget.
+func (db *Database) Load(it Item, b *work.Budget) (_ Item, ok bool) {
+	if !it.Cold() {
+		return it, true
+	}
+	return db.Loader.Load(it, b)
+}
+
+// Files is the loader of views. It reads on the caller's goroutine, and has no cache.
+type Files cold.Table
+
+// Fetch returns the read for a cold item.
+func (t Files) Fetch(it Item) *cold.Fetch {
+	ref := it.Stub().Ref()
+	return &cold.Fetch{Name: it.Name(), Ref: ref, File: t[ref.File]}
+}
+
+// Name identifies the value of a cold item on all members.
+func (it Item) Name() cold.Name {
+	ref := it.Stub().Ref()
+	return cold.Name{Key: it.Key(), Slot: it.Changed(), Length: ref.Length, Sum: ref.Sum}
+}
+
+// Holds reports whether the files have a place.
+func (t Files) Holds(ref cold.Ref) bool {
+	f := t[ref.File]
+	return f != nil && int64(ref.Offset)+int64(ref.Length) <= f.Info().Size
+}
+
+// Whole returns any item with its value.
+func (t Files) Whole(it Item) (Item, error) {
+	if !it.Cold() {
+		return it, nil
+	}
+	f := t.Fetch(it)
+	f.Run()
+	if f.Err != nil {
+		return Item{}, f.Err
+	}
+	return it.WithValue(f.Value), nil
+}
+
+// Load implements [Loader].
+func (t Files) Load(it Item, b *work.Budget) (Item, bool) {
+	it, err := t.Whole(it)
+	if err != nil {
+		b.Abandon(DamageReply(err))
+	}
+	return it, err == nil
+}
+
+// Charges implements [Loader].
+func (Files) Charges() bool { return false }
+
+// DamageReply returns the error reply for a value that cannot be read.
+func DamageReply(err error) string {
+	return "IOERR " + err.Error() + ": a group repairs it, so try again; at a single node, SET or DEL the key, or restore a backup"
+}
+
+// The limits of the reads that an [Ahead] has begun.
+const (
+	aheadItems = 32
+	aheadBytes = 1 << 20
+)
+
+// Ahead passes a series of items on with their values. Neighbouring keys lie anywhere in the files, so it lets the
+// disk work on several reads at once.
+type Ahead struct {
+	Files Files
+	Visit func(it Item) bool
+	Err   error // of the read that has ended the series
+
+	waiting []Item
+	bytes   int
+	ended   bool
+}
+
+// Add takes the next item, and reports whether the series goes on.
+func (a *Ahead) Add(it Item) bool {
+	a.waiting = append(a.waiting, it)
+	if it.Cold() {
+		ref := it.Stub().Ref()
+		a.Files[ref.File].ReadAhead(int64(ref.Offset), int64(ref.Length))
+		a.bytes += int(ref.Length)
+	}
+	if a.bytes == 0 || a.bytes >= aheadBytes || len(a.waiting) == aheadItems {
+		return a.Flush()
+	}
+	return true
+}
+
+// Flush visits the remaining items, and reports whether the series goes on.
+func (a *Ahead) Flush() bool {
+	for _, it := range a.waiting {
+		if a.ended {
+			break
+		}
+		it, a.Err = a.Files.Whole(it)
+		a.ended = a.Err != nil || !a.Visit(it)
+	}
+	a.waiting = a.waiting[:0]
+	a.bytes = 0
+	return !a.ended
+}
+
+// Read is [ShardData.Read] for items with their values.
+func (t Files) Read(d *ShardData, visit func(it Item) bool) (more bool, err error) {
+	if len(t) == 0 {
+		return d.Read(visit), nil
+	}
+	a := Ahead{Files: t, Visit: visit}
+	d.Read(a.Add)
+	more = a.Flush()
+	return more, a.Err
+}

@@ -1,0 +1,119 @@
+package spill
+
+import (
+	"cmp"
+	"iter"
+	"slices"
+
+	"diskv/internal/cold"
+	"diskv/kv/internal/keyspace"
+)
+
+// goal says what a job does besides cleaning.
+type goal struct {
+	spills bool // it moves the values in memory into files
+	thaws  bool // it moves all values into memory
+}
+
+// move is one value that a job puts elsewhere.
+type move struct {
+	item  keyspace.Item
+	shard *keyspace.Handle // without its data
+}
+
+// census is the result of a walk over all keys.
+type census struct {
+	live        map[uint32]int64 // the bytes with stubs, by file
+	unspillable int64            // the bytes of values that are still arriving
+}
+
+// takeCensus counts the stubs. With spills it also returns the moves of the values in memory.
+func takeCensus(shards iter.Seq[keyspace.Handle], spills bool) (c census, moves []move) {
+	c.live = map[uint32]int64{}
+	moves = collect(shards, func(it keyspace.Item, h *keyspace.Handle) bool {
+		switch {
+		case it.Cold():
+			ref := it.Stub().Ref()
+			c.live[ref.File] += int64(ref.Length)
+			return false
+		case it == h.Unfinished:
+			c.unspillable += it.Spillable().Bytes
+			return false
+		}
+		return spills && it.MaySpill()
+	})
+	return c, moves
+}
+
+// collect returns the moves of some items. It passes shards without values that may spill.
+func collect(shards iter.Seq[keyspace.Handle], wanted func(keyspace.Item, *keyspace.Handle) bool) (moves []move) {
+	var present keyspace.Handle
+	var kept *keyspace.Handle
+	visit := func(it keyspace.Item) bool {
+		if !wanted(it, &present) {
+			return true
+		}
+		if kept == nil {
+			kept = &keyspace.Handle{Home: present.Home, Index: present.Index}
+		}
+		moves = append(moves, move{it, kept})
+		return true
+	}
+	for present = range shards {
+		kept = nil
+		if present.Data.Spillable != (keyspace.Spillable{}) {
+			present.Data.Read(visit)
+		}
+	}
+	return moves
+}
+
+// unused returns the files without a stub.
+func (c *census) unused(f *files) []uint32 {
+	return slices.DeleteFunc(slices.Clone(f.numbers), func(n uint32) bool { return c.live[n] > 0 })
+}
+
+// victims chooses the files to empty: the damaged ones, and then the emptiest until little garbage is left. all asks for each file. It stops after
+// about effort live bytes, because new values wait for the next job.
+func (c *census) victims(f *files, all bool, effort int64) map[uint32]bool {
+	var candidates []uint32
+	var total, garbage int64
+	chosen := map[uint32]bool{}
+	for _, n := range f.numbers {
+		switch {
+		case c.live[n] == 0:
+		case f.stuck[n]: // only its unreadable values are left
+			chosen[n] = true
+		case f.table[n].Damaged() && effort > 0:
+			chosen[n] = true
+			effort -= c.live[n]
+		default:
+			candidates = append(candidates, n)
+			total += f.payload[n]
+			garbage += f.payload[n] - c.live[n]
+		}
+	}
+	slices.SortStableFunc(candidates, func(a, b uint32) int { return cmp.Compare(c.live[a]*f.payload[b], c.live[b]*f.payload[a]) })
+	for _, n := range candidates {
+		if effort <= 0 || !all && 100*garbage <= keptGarbage*total {
+			break
+		}
+		chosen[n] = true
+		effort -= c.live[n]
+		total -= f.payload[n] - c.live[n]
+		garbage -= f.payload[n] - c.live[n]
+	}
+	return chosen
+}
+
+// movesOutOf returns the moves of all values in some files, in the order of their places.
+func movesOutOf(shards iter.Seq[keyspace.Handle], victims map[uint32]bool) []move {
+	if len(victims) == 0 {
+		return nil
+	}
+	moves := collect(shards, func(it keyspace.Item, _ *keyspace.Handle) bool { return it.Cold() && victims[it.Stub().Ref().File] })
+	slices.SortFunc(moves, func(a, b move) int { return cmp.Compare(addressOf(a.ref()), addressOf(b.ref())) })
+	return moves
+}
+
+func (m move) ref() cold.Ref { return m.item.Stub().Ref() }

@@ -1,0 +1,147 @@
+package spill
+
+import (
+	"math"
+
+	"diskv/internal/cold"
+	"diskv/kv/internal/keyspace"
+	"diskv/kv/internal/work"
+)
+
+// This file divides the memory between unspilled and cached values, and decides when a spill is worth its walk over all keys.
+
+const (
+	// Each spill cleans files until this percentage of them is garbage. With random overwrites it then copies about 1.2
+	// bytes for each new one.
+	keptGarbage = 25
+	// dueGarbage is the percentage at which garbage alone starts a spill.
+	dueGarbage = 30
+	// smallestFile is the divisor of FileBytes for the size below which new values rather stay in the snapshot.
+	smallestFile = 64
+	// leastCache is enough for the values that a command may open again without a price.
+	leastCache = 2 * work.OpenedBytes
+)
+
+// budget returns the memory for unspilled and cached values. It leaves a quarter of the free memory to the
+// collector, which would otherwise run all the time.
+func (v *Values) budget(sums keyspace.Spillable) int64 {
+	limit := v.config.Memory
+	if limit == 0 {
+		return math.MaxInt64 / 2
+	}
+	return max((limit-v.withoutValues(sums))/4*3, limit/16)
+}
+
+// withoutValues returns the size of the state with all possible stubs.
+func (v *Values) withoutValues(sums keyspace.Spillable) int64 {
+	return v.host.Memory() - sums.Bytes + keyspace.StubMemory*sums.Values
+}
+
+// trim shrinks the cache to the memory that unspilled values leave.
+func (v *Values) trim() {
+	if v.cache.bytes == 0 {
+		return
+	}
+	sums := v.host.Spillable()
+	budget := v.budget(sums)
+	limit := max(budget-(sums.Bytes-sums.Cold), min(leastCache, budget/4))
+	if sums.Cold == 0 { // a flush does not name its keys
+		limit = 0
+	}
+	v.cache.trim(limit)
+}
+
+// spills reports whether new values go to files.
+func (v *Values) spills() bool {
+	return v.host.Enabled() && v.config.Disk != nil && v.host.Memory() >= v.minData()
+}
+
+func (v *Values) minData() int64 {
+	if v.config.Memory == 0 {
+		return v.config.MinData
+	}
+	return min(v.config.MinData, v.config.Memory/2)
+}
+
+// thaws reports whether all values go back into memory: after the end of the setting, or when little data is left.
+func (v *Values) thaws() bool {
+	return !v.host.Enabled() || v.host.Memory() < v.minData()/2
+}
+
+// Pressure implements [cold.Machine].
+func (v *Values) Pressure() cold.Pressure {
+	v.trim()
+	if v.config.Disk == nil || v.failure != nil {
+		return cold.Calm
+	}
+	sums := v.host.Spillable()
+	unspilled, budget := sums.Bytes-sums.Cold-v.unspillable, v.budget(sums)
+	switch {
+	case unspilled > budget && v.spills():
+		return cold.Full
+	case unspilled > budget/8*5 && v.spills():
+		return cold.Due
+	case v.files.probeDamage() || v.hasGarbage(sums, dueGarbage):
+		return cold.Due
+	case len(v.files.numbers) > len(v.files.stuck) && v.thaws():
+		return cold.Due
+	}
+	return cold.Calm
+}
+
+// hasGarbage reports whether more than a percentage of the files is garbage that a spill can remove.
+func (v *Values) hasGarbage(sums keyspace.Spillable, percent int64) bool {
+	garbage := v.files.bytes - sums.Cold - v.files.stuckGarbage
+	return 100*garbage > percent*v.files.bytes && garbage > v.config.FileBytes/4
+}
+
+// Spill implements [cold.Machine].
+func (v *Values) Spill() cold.Spill {
+	if v.job != nil || v.config.Disk == nil || v.failure != nil {
+		return nil
+	}
+	sums := v.host.Spillable()
+	worthAFile := sums.Bytes-sums.Cold > min(v.config.FileBytes/smallestFile, v.budget(sums)/2)
+	g := goal{spills: v.spills() && worthAFile, thaws: v.thaws()}
+	if !g.spills && v.Pressure() == cold.Calm && v.files.damaged() == 0 {
+		return nil
+	}
+	v.job = newJob(v, g)
+	return v.job
+}
+
+// Spared implements [cold.Machine].
+func (v *Values) Spared() int64 {
+	if !v.host.Enabled() {
+		return 0
+	}
+	return v.host.Spillable().Spared()
+}
+
+// SnapshotBytes implements [cold.Machine].
+func (v *Values) SnapshotBytes() int64 {
+	if !v.spills() {
+		return v.host.Bytes()
+	}
+	sums := v.host.Spillable()
+	return v.host.Bytes() - sums.Bytes + keyspace.StubBytes*sums.Values
+}
+
+// Stats implements [cold.Machine].
+func (v *Values) Stats() cold.Stats {
+	s, sums := v.totals, v.host.Spillable()
+	opened, fetched := v.host.Lookups()
+	s.Reads = opened
+	s.ColdReads += fetched
+	s.On = v.host.Enabled()
+	s.Files = len(v.files.numbers)
+	s.DamagedFiles = v.files.damaged()
+	for _, f := range v.files.table {
+		s.FileBytes += f.Info().Size
+	}
+	s.ColdBytes = sums.Cold
+	s.Spillable = sums.Bytes
+	s.CachedBytes = v.cache.bytes
+	s.HeapBytes = v.host.Memory() - sums.InFiles(keyspace.StubMemory) + v.cache.bytes
+	return s
+}

@@ -1,0 +1,227 @@
+package kv
+
+import (
+	"fmt"
+	"iter"
+
+	"diskv/internal/cold"
+	"diskv/internal/origin"
+	"diskv/internal/release"
+	"diskv/internal/upstream"
+	"diskv/kv/internal/command"
+	"diskv/kv/internal/keyspace"
+	"diskv/kv/internal/spill"
+	"diskv/shard"
+)
+
+// This file connects the store with package spill, which keeps values on disk.
+
+// Values returns the side of the store that has to do with value files.
+func (s *Store) Values() cold.Machine { return s.values }
+
+// valuesHost is the [spill.Host] of a store. A staged copy shares the values of its group.
+type valuesHost struct {
+	store   *Store
+	decoded Command // scratch memory, because the store's own may belong to a paused command
+}
+
+func (h *valuesHost) Enabled() bool { return h.store.setup.settings.ValuesOnDisk != 0 }
+func (h *valuesHost) Memory() int64 { return h.store.Memory() }
+func (h *valuesHost) Bytes() int64  { return h.store.Bytes() }
+func (h *valuesHost) Postpone()     { h.store.call.MustRetry = true }
+
+func (h *valuesHost) Lookups() (opened, fetched int64) {
+	total := &h.store.stats.lookups.total
+	return total.Opened, total.Fetched
+}
+
+func (h *valuesHost) Ruin() {
+	for s := range h.stores {
+		s.pausing.ruined = true
+		s.budget.Drop()
+	}
+}
+
+func (h *valuesHost) Running() spill.Step {
+	switch s := h.store; {
+	case s.call.Args == nil || s.call.Logged:
+		return spill.Logged
+	case s.attempt.running:
+		return spill.Attempt
+	}
+	return spill.Query
+}
+
+// stores yields the store, and its staged copy if it has one.
+func (h *valuesHost) stores(yield func(*Store) bool) {
+	if yield(h.store) && h.store.replicaOf.staged != nil {
+		yield(h.store.replicaOf.staged)
+	}
+}
+
+func (h *valuesHost) Spillable() (sums keyspace.Spillable) {
+	for s := range h.stores {
+		sums.Add(s.space.Spillable)
+	}
+	return sums
+}
+
+func (h *valuesHost) Shards() iter.Seq[keyspace.Handle] {
+	h.store.caches.prefetch.results.forget()
+	var spaces []iter.Seq[keyspace.Handle]
+	for s := range h.stores {
+		spaces = append(spaces, s.space.Handles(func() bool { return s == h.store || s == h.store.replicaOf.staged }))
+	}
+	state := h.store.shards
+	moving := state.Snapshot()
+	return func(yield func(keyspace.Handle) bool) {
+		for _, handles := range spaces {
+			for handle := range handles {
+				if !yield(handle) {
+					return
+				}
+			}
+		}
+		moving.Handles(state, yield)
+	}
+}
+
+func (h *valuesHost) Items(key []byte) iter.Seq[keyspace.Item] {
+	id := shard.Of(key)
+	shards := h.store.shards.Moving(id)
+	for s := range h.stores {
+		for i := range s.space.DBs {
+			if d := s.space.DBs[i].Shards[id]; d != nil {
+				shards = append(shards, d)
+			}
+		}
+	}
+	return func(yield func(keyspace.Item) bool) {
+		for _, d := range shards {
+			if it, ok := d.Lookup(key); ok && !yield(it) {
+				return
+			}
+		}
+	}
+}
+
+func (h *valuesHost) Declared(encoded []byte) iter.Seq[keyspace.Item] {
+	return func(yield func(keyspace.Item) bool) {
+		s := h.store
+		d := declared{store: s, yield: yield, left: maxDeclared}
+		if encoded == nil {
+			d.running()
+			return
+		}
+		head, body, headed := origin.Cut(encoded)
+		if headed && head.Kind != origin.Command && head.Kind != origin.Attempt {
+			return
+		}
+		d.encoded(&h.decoded, body)
+	}
+}
+
+// maxDeclared bounds the keys that one search for declared items looks up. Any further ones are read when they are needed.
+const maxDeclared = 4096
+
+// declared yields the items that commands are likely to load. A wrong guess only costs time.
+type declared struct {
+	store *Store
+	yield func(keyspace.Item) bool
+	left  int // look-ups
+}
+
+// running visits the outermost command that is running.
+func (d *declared) running() {
+	s := d.store
+	if s.call.Args == nil || s.call.Spec == nil {
+		return
+	}
+	if t := s.admitted.transaction; t != nil {
+		d.transaction(s.call.DB, t)
+	} else if len(s.decoded.Args) > 0 && s.admitted.spec != nil {
+		d.command(s.call.DB, s.admitted.spec, s.decoded.Args)
+	}
+}
+
+// encoded visits a command of the log or a query. cmd is scratch memory.
+func (d *declared) encoded(cmd *Command, body []byte) {
+	const longest = 4 << 20 // bounds the time of the decoding
+	if len(body) > longest {
+		return
+	}
+	if upstream.IsStep(body) {
+		d.step(body)
+		return
+	}
+	defer cmd.release()
+	if cmd.decode(body, release.Current) == nil {
+		d.arguments(&d.store.space.DBs[cmd.DB], cmd.Args)
+	}
+}
+
+// step visits the commands in the stream of a source.
+func (d *declared) step(encoded []byte) {
+	link := &d.store.replicaOf.link
+	if link.Phase != upstream.Streaming {
+		return
+	}
+	step, err := upstream.DecodeStep(encoded)
+	if err != nil {
+		return
+	}
+	for _, u := range step.Units {
+		for _, args := range u.Commands {
+			d.arguments(&d.store.space.DBs[link.DB], args)
+		}
+	}
+}
+
+func (d *declared) arguments(db *keyspace.Database, args [][]byte) {
+	r, refusal := commands.Resolve(args)
+	if refusal != "" {
+		return
+	}
+	if !command.IsTransaction(r.Spec) {
+		d.command(db, r.Spec, args)
+		return
+	}
+	var a admission
+	if a.admitAs(r.Spec, args, nil) == "" {
+		d.transaction(db, a.transaction)
+	}
+}
+
+func (d *declared) transaction(db *keyspace.Database, t *transaction) {
+	for i := range t.commands[:min(len(t.commands), maxDeclared)] {
+		d.command(db, t.commands[i].spec, t.commands[i].args)
+	}
+}
+
+func (d *declared) command(db *keyspace.Database, spec *Spec, args [][]byte) {
+	indexes := d.store.indexes.Present()
+	loads := command.LoadsValues(spec, args)
+	if !loads && (len(indexes) == 0 || spec.Flags&command.DropsValues == 0) {
+		return
+	}
+	for i := range command.KeyPositions(spec, args) {
+		if d.left == 0 {
+			return
+		}
+		d.left--
+		it, found := db.Get(shard.Of(args[i]), args[i])
+		if found && (loads || indexes.Hold(db.Number, it)) && !d.yield(it) {
+			d.left = 0
+		}
+	}
+}
+
+// refuseEndOfValuesOnDisk returns the error for new settings under which the data would not fit into memory, or nothing.
+func refuseEndOfValuesOnDisk(s *Store, next *command.Settings) string {
+	ends := s.setup.settings.ValuesOnDisk != 0 && next.ValuesOnDisk == 0
+	if !ends || s.memoryLimit == 0 || s.Memory() <= s.memoryLimit {
+		return ""
+	}
+	return fmt.Sprintf("ERR values-on-disk must stay on, because the data has %d MiB and the data limit without it is %d MiB: delete keys, or raise --max-memory",
+		(s.Memory()+1<<20-1)>>20, s.memoryLimit>>20)
+}
