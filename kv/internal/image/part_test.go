@@ -69,9 +69,10 @@ func FuzzStringPart(f *testing.F) {
 		if in.Err() != nil || p.First != head.Next || !bytes.Equal(p.Key, head.Key) {
 			return
 		}
-		d := new(keyspace.NewSpace()).NewShard()
-		Receive(d, &head, 1, 0)
-		it, _ := Receive(d, &p, 1, 0)
+		s := new(keyspace.NewSpace())
+		d := s.NewShard()
+		Receive(s, d, &head, 1, 0)
+		it := Receive(s, d, &p, 1, 0)
 		require.True(t, it.Paged())
 		require.Equal(t, p.Value, it.Slice(stringPartBytes, it.ValueLen()))
 	})

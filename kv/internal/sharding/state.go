@@ -66,6 +66,7 @@ type State struct {
 	headBytes    int64         // size of the records in an image, without keys and sessions
 	moving       int           // keys in incoming and outgoing
 	version      uint64        // of the result of Migration
+	shared       sharedBatch
 	states       [shard.Count]ShardState
 }
 

@@ -4,9 +4,9 @@ package spill
 
 import (
 	"diskv/internal/cold"
-	"diskv/internal/cold/coldtest"
 	"diskv/kv/internal/keyspace"
 	"diskv/shard"
+	"diskv/tests/coldtest"
 )
 
 // AllCold reports a build for tests in which every value is cold; see make test-cold.
