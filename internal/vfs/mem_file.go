@@ -84,6 +84,8 @@ func (f *memFile) failSync(string) {
 func (f *memFile) SyncData() error           { return f.Sync() }
 func (*memFile) StartFlush(_, _ int64) error { return nil }
 func (*memFile) DropCache()                  {}
+func (*memFile) ExpectRandomReads()          {}
+func (*memFile) ReadAhead(_, _ int64)        {}
 
 func (f *memFile) Lock() error {
 	return f.use("lock", func() error {

@@ -11,6 +11,9 @@ import (
 // OS is the file system of the operating system.
 var OS FS = osFS{mode: 0o640, owned: true}
 
+// Private is [OS] for a directory that other users share. They cannot read its new files.
+var Private FS = osFS{mode: 0o600}
+
 type osFS struct {
 	mode  fs.FileMode // of new files
 	owned bool        // see OpenOwned

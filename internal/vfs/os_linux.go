@@ -32,6 +32,16 @@ func (f osFile) StartFlush(from, to int64) error {
 	return err
 }
 
-func (f osFile) DropCache() {
-	_ = f.control("advise", func(fd int) error { return unix.Fadvise(fd, 0, 0, unix.FADV_DONTNEED) })
+func (f osFile) DropCache()         { f.advise(0, 0, unix.FADV_DONTNEED) }
+func (f osFile) ExpectRandomReads() { f.advise(0, 0, unix.FADV_RANDOM) }
+
+func (f osFile) ReadAhead(offset, length int64) {
+	const step = 128 << 10 // Linux may cut a longer range
+	for end := offset + length; offset < end; offset += step {
+		f.advise(offset, min(step, end-offset), unix.FADV_WILLNEED)
+	}
+}
+
+func (f osFile) advise(offset, length int64, advice int) {
+	_ = f.control("advise", func(fd int) error { return unix.Fadvise(fd, offset, length, advice) })
 }

@@ -52,6 +52,10 @@ type File interface {
 	StartFlush(from, to int64) error
 	// DropCache asks the system to serve later reads from the disk.
 	DropCache()
+	// ExpectRandomReads asks the system to read no more than each call needs.
+	ExpectRandomReads()
+	// ReadAhead asks the system to read a range into its cache.
+	ReadAhead(offset, length int64)
 	// Lock locks the file until Close. The error matches syscall.EWOULDBLOCK if another
 	// open file holds the lock.
 	Lock() error

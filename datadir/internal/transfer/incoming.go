@@ -1,0 +1,225 @@
+package transfer
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+
+	"diskv/datadir/internal/valuefile"
+	"diskv/internal/cold"
+	"diskv/internal/vfs"
+	"diskv/snapshot"
+)
+
+// manifestName is the stored manifest of an unfinished transfer. It keeps the received files through a restart.
+const manifestName = "transfer.part"
+
+// Offer identifies a transfer.
+type Offer struct {
+	Slot   uint64
+	Digest [32]byte // of the snapshot
+	Size   int64    // of the whole string
+}
+
+// Incoming is the receiving side of a transfer. Only one goroutine may use it at a time. After an error it must be closed.
+type Incoming struct {
+	disk     *valuefile.Disk
+	offer    Offer
+	sweep    func() error
+	offset   int64 // without the part in snapshot
+	manifest []byte
+	files    []cold.FileInfo
+	held     []cold.File         // the complete ones, which no sweep removes meanwhile
+	file     *valuefile.Incoming // nil between two files
+	snapshot *snapshot.Incoming  // nil from the manifest until the end of the last file
+}
+
+// Receive starts or resumes a transfer. When a manifest has replaced that of an earlier transfer, it calls sweep.
+func Receive(disk *valuefile.Disk, o Offer, sweep func() error) (*Incoming, error) {
+	in := &Incoming{disk: disk, offer: o, sweep: sweep}
+	if m, err := storedManifest(disk.Folder); err == nil && m.Slot == o.Slot && m.Size() == o.Size {
+		return in, nil // beginSnapshot would take the size for that of another snapshot, and drop the received part
+	}
+	return in, in.beginSnapshot()
+}
+
+// beginSnapshot takes the rest of the string for the snapshot.
+func (in *Incoming) beginSnapshot() (err error) {
+	in.snapshot, err = snapshot.Receive(in.disk.FS, in.disk.Dir, in.offer.Slot, in.offer.Digest, in.offer.Size-in.offset)
+	return err
+}
+
+// Offer identifies the transfer.
+func (in *Incoming) Offer() Offer { return in.offer }
+
+// Files returns the value files of the snapshot, once the manifest has arrived.
+func (in *Incoming) Files() []cold.FileInfo { return in.files }
+
+// Offset returns the offset of the next chunk.
+func (in *Incoming) Offset() int64 {
+	if in.snapshot == nil {
+		return in.offset
+	}
+	return in.offset + in.snapshot.Offset()
+}
+
+// Write takes the result of [Manifest.ReadChunk].
+func (in *Incoming) Write(offset int64, chunk []byte) error {
+	if offset != in.Offset() {
+		return fmt.Errorf("%d bytes at offset %d, expected at %d: %w", len(chunk), offset, in.Offset(), snapshot.ErrNotContiguous)
+	}
+	if offset == 0 {
+		if err := in.begin(bytes.HasPrefix(chunk, []byte(magic))); err != nil {
+			return err
+		}
+	}
+	switch {
+	case in.snapshot != nil:
+		return in.snapshot.Write(offset-in.offset, chunk)
+	case in.files == nil:
+		return in.writeManifest(chunk)
+	}
+	return in.writeFile(chunk)
+}
+
+// begin corrects the guess of Receive about the first part.
+func (in *Incoming) begin(hasManifest bool) error {
+	if hasManifest {
+		in.Close()
+	} else if in.snapshot == nil {
+		return in.beginSnapshot()
+	}
+	return nil
+}
+
+func (in *Incoming) writeManifest(chunk []byte) error {
+	in.manifest = append(in.manifest, chunk...)
+	in.offset += int64(len(chunk))
+	if incomplete(in.manifest) {
+		return nil
+	}
+	m, err := decodeManifest(in.manifest)
+	if err != nil {
+		return err
+	}
+	if m.Slot != in.offer.Slot || m.Size() != in.offer.Size {
+		return errManifest
+	}
+	in.files = m.Files
+	disk := in.disk
+	if err := vfs.WriteFile(disk.FS, filepath.Join(disk.Dir, manifestName), in.manifest); err != nil {
+		return err
+	}
+	if err := in.sweep(); err != nil {
+		return err
+	}
+	var missing int64
+	for _, f := range m.Files {
+		if valuefile.CheckPresent(disk.FS, disk.Dir, f) != nil {
+			missing += f.Size
+		}
+	}
+	if err := disk.CheckSpace(missing); err != nil {
+		return fmt.Errorf("%w; free some space, or empty the directory of this member if the others are healthy", err)
+	}
+	return nil
+}
+
+// writeFile skips at most one file for each chunk. The verification of all would outlast the patience of the leader.
+func (in *Incoming) writeFile(chunk []byte) (err error) {
+	info := in.files[len(in.held)]
+	if in.file == nil {
+		if valuefile.Verify(in.disk.FS, in.disk.Dir, info) == nil {
+			in.offset += info.Size
+			return in.endFile(info)
+		}
+		in.file, err = in.disk.Receive(info)
+		if err != nil {
+			return err
+		}
+	}
+	if int64(len(chunk)) > in.file.Missing() {
+		return fmt.Errorf("%d bytes at offset %d: %w", len(chunk), in.offset, snapshot.ErrTooLarge)
+	}
+	if _, err := in.file.Write(chunk); err != nil {
+		return err
+	}
+	in.offset += int64(len(chunk))
+	if in.file.Missing() > 0 {
+		return nil
+	}
+	err = in.file.Finish()
+	in.file = nil
+	if err != nil {
+		return err
+	}
+	return in.endFile(info)
+}
+
+func (in *Incoming) endFile(info cold.FileInfo) error {
+	f, err := in.disk.Open(info)
+	if err != nil {
+		return err
+	}
+	in.held = append(in.held, f)
+	if len(in.held) < len(in.files) {
+		return nil
+	}
+	if err := in.disk.FS.SyncDir(in.disk.Dir); err != nil {
+		return err
+	}
+	return in.beginSnapshot()
+}
+
+// Finish is [snapshot.Incoming.Finish]. The value files stay in use until Close.
+func (in *Incoming) Finish() (snapshot.Info, error) {
+	if in.snapshot == nil {
+		return snapshot.Info{}, snapshot.ErrIncomplete
+	}
+	for _, f := range in.files {
+		if err := valuefile.CheckPresent(in.disk.FS, in.disk.Dir, f); err != nil {
+			return snapshot.Info{}, err
+		}
+	}
+	return in.snapshot.Finish()
+}
+
+// Close ends the transfer. A later one keeps the complete value files, and the received part of the snapshot.
+func (in *Incoming) Close() {
+	if in.file != nil {
+		in.file.Abort()
+		in.file = nil
+	}
+	if in.snapshot != nil {
+		_ = in.snapshot.Close()
+		in.snapshot = nil
+	}
+	for _, f := range in.held {
+		f.Release()
+	}
+}
+
+func storedManifest(f valuefile.Folder) (Manifest, error) {
+	b, err := vfs.ReadFile(f.FS, filepath.Join(f.Dir, manifestName))
+	if err != nil {
+		return Manifest{}, err
+	}
+	return decodeManifest(b)
+}
+
+// Awaited returns the value files of the last transfer, unless [Forget] has ended it.
+func Awaited(f valuefile.Folder) []cold.FileInfo {
+	m, _ := storedManifest(f) // without it the files arrive again
+	return m.Files
+}
+
+// Forget removes the manifest of the last transfer, unless its slot lies above that of a durable snapshot.
+func Forget(f valuefile.Folder, through uint64) error {
+	m, err := storedManifest(f)
+	if errors.Is(err, fs.ErrNotExist) || m.Slot > through {
+		return nil
+	}
+	return vfs.RemoveAll(f.FS, filepath.Join(f.Dir, manifestName))
+}
