@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"time"
 
+	"diskv/datadir/internal/valuefile"
 	"diskv/internal/release"
 	"diskv/internal/throttle"
 	"diskv/internal/vfs"
@@ -33,6 +34,8 @@ type Options struct {
 	Bootstrap bool
 	// MinFreeBytes is the free disk space below which the node refuses growing writes.
 	MinFreeBytes int64
+	// DataLimit is the memory for the state in bytes, within which it keeps values that may be on disk. 0 means no limit.
+	DataLimit int64
 	// FS is the file system of the directory. Nil means the real one.
 	FS vfs.FS
 
@@ -55,6 +58,7 @@ type Dir struct {
 
 	small     smallFiles
 	newest    newestSnapshot
+	values    *valueFiles
 	receiving receiving // see WriteSnapshot
 	activity  throttle.Activity
 }
@@ -66,8 +70,17 @@ func newDir(o Options) *Dir {
 	d.small.place.path = filepath.Join(o.Path, placeFile)
 	d.small.peers.path = d.peersPath()
 	d.small.shardmasters.path = d.shardmastersPath()
+	d.resetValues()
 	return d
 }
+
+// resetValues forgets the open value files.
+func (d *Dir) resetValues() {
+	d.values = newValueFiles(valuefile.Folder{FS: d.fs, Dir: d.snapshotPath(), Spare: d.logSpare()}, &d.o)
+}
+
+// toolWorkspace returns a workspace that reads the value files of the directory.
+func (d *Dir) toolWorkspace() *Workspace { return NewWorkspace("", d.snapshotPath()) }
 
 // Open locks the directory and checks that it belongs to this member. It formats an empty
 // directory where that is safe.
@@ -159,6 +172,7 @@ func (d *Dir) acquire() error {
 		return err
 	}
 	d.lock, d.fs = f, guarded{d.fs, d}
+	d.resetValues()
 	return nil
 }
 

@@ -8,7 +8,7 @@
 //	RESERVE       disk space for a start on a full disk; exists only while the disk is low
 //	LOCK          locked by the process that uses the directory
 //	wal/          the log
-//	snapshot/     snapshot files
+//	snapshot/     snapshots, and the value files that they name
 //	quarantine/   damaged data, cut ends of the log, and the files from before a conversion
 //
 // A node opens the directory and loads its replica from it:

@@ -9,7 +9,6 @@ import (
 
 	"diskv/datadir/internal/legacy"
 	"diskv/internal/vfs"
-	"diskv/kv"
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/snapshot"
@@ -46,17 +45,33 @@ type Survivor struct {
 
 // OpenSurvivor locks and reads a directory without changing it.
 func OpenSurvivor(dir string) (*Survivor, error) {
-	d, err := lockExisting(dir)
+	lock, from, err := lockSurvivor(dir, "")
 	if err != nil {
 		return nil, err
+	}
+	return survivorOf(lock, from)
+}
+
+// lockSurvivor locks a directory. from has its data, or the quarantined data at a path that is not empty.
+func lockSurvivor(dir, quarantined string) (lock, from *Dir, _ error) {
+	d, err := lockExisting(dir)
+	if err != nil {
+		return nil, nil, err
+	}
+	if quarantined != "" {
+		from = newDir(Options{Path: quarantined})
+		from.id = d.id
+		// Restore the member's phase from before the quarantine. Its vote counts nowhere.
+		from.id.Phase, from.id.LogID = replica.PhaseMember, 1
+		return d, from, nil
 	}
 	if d.id.Phase != replica.PhaseMember {
 		err := fmt.Errorf("data directory %s belongs to a member that is %v: only one that kept its disk can begin a new group%s",
 			dir, d.id.Phase, d.hint())
 		_ = d.Close()
-		return nil, err
+		return nil, nil, err
 	}
-	return survivorOf(d, d)
+	return d, d, nil
 }
 
 // OpenQuarantined is like OpenSurvivor for quarantined data: a directory quarantine/lost-*
@@ -66,15 +81,11 @@ func OpenSurvivor(dir string) (*Survivor, error) {
 // Nothing is moved back. The member no longer votes on any of this data, and the new
 // group begins with everything that is readable.
 func OpenQuarantined(dir, quarantined string) (*Survivor, error) {
-	d, err := lockExisting(dir)
+	lock, from, err := lockSurvivor(dir, quarantined)
 	if err != nil {
 		return nil, err
 	}
-	from := newDir(Options{Path: quarantined})
-	from.id = d.id
-	// Restore the member's phase from before the quarantine. Its vote counts nowhere.
-	from.id.Phase, from.id.LogID = replica.PhaseMember, 1
-	s, err := survivorOf(d, from)
+	s, err := survivorOf(lock, from)
 	if err != nil && from.hasOldFormats() {
 		return nil, legacy.Refusal(quarantined, from.id)
 	}
@@ -115,16 +126,23 @@ func (d *Dir) hint() string {
 // survivorOf reads the log and the snapshots of from. The lock is held until Close.
 func survivorOf(lock, from *Dir) (*Survivor, error) {
 	s := &Survivor{Identity: from.id, lock: lock}
-	if err := s.load(from); err != nil {
+	if err := s.load(from, from.toolWorkspace()); err != nil {
 		_ = lock.Close()
-		return nil, err
+		return nil, suggestSalvage(err)
 	}
 	return s, nil
 }
 
-func (s *Survivor) load(from *Dir) error {
-	r, report, err := from.replay(nil)
-	if report.Unlisted {
+func suggestSalvage(err error) error {
+	if !lacksValues(err) {
+		return err
+	}
+	return fmt.Errorf("%w; to go on without such keys, add --drop-damaged-values", err)
+}
+
+func (s *Survivor) load(from *Dir, w *Workspace) error {
+	r, report, err := from.replay(w, nil)
+	if report.Unlisted && !lacksValues(err) {
 		s.Suspect = "without a sound MANIFEST, nothing proves where the log has ended"
 	} else if err != nil {
 		return from.explain(err)
@@ -133,6 +151,9 @@ func (s *Survivor) load(from *Dir) error {
 		s.Suspect = suspicion(&report)
 	}
 	s.Undecided, err = r.AcceptAll()
+	if err == nil {
+		err = Relieve(r.Machine())
+	}
 	if err != nil {
 		return fmt.Errorf("data directory %s: %w", from.o.Path, err)
 	}
@@ -146,10 +167,10 @@ func (s *Survivor) load(from *Dir) error {
 // replay reads the directory into a replica, as a start does, without changing
 // anything. After each record it calls read, if not nil, with the record's size in
 // bytes.
-func (d *Dir) replay(read func(bytes int)) (*replica.Replica, wal.Report, error) {
-	cfg := replica.Config{Identity: d.id, Machine: NewMachine(d.id.Service, uint64(d.id.Group)), Rand: newRand()}
+func (d *Dir) replay(w *Workspace, read func(bytes int)) (*replica.Replica, wal.Report, error) {
+	cfg := replica.Config{Identity: d.id, Machine: w.NewMachine(d.id.Service, uint64(d.id.Group)), Rand: newRand()}
 	// The quarantine has no snapshot directory if the member never had a snapshot.
-	if err := d.loadSnapshot(&cfg); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := d.loadSnapshot(&cfg, w); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, wal.Report{}, err
 	}
 	r, err := replica.New(cfg)
@@ -191,22 +212,27 @@ func (s *Survivor) Size() int {
 // file holds all data of the survivor, a new cluster id, and the number of members.
 // Members of the old cluster cannot join the new one.
 func (s *Survivor) WriteGenesis(file string) (snapshot.Info, error) {
-	cluster, state := NewGenesis(s.Size(), s.Slot)
-	if keys, ok := s.machine.(Store); ok {
-		keys.BeginAnew() // other groups may own the survivor's shards by now
-	}
-	held := s.machine.Image().(image)
-	info, err := snapshot.CreateAs(file, false, snapshot.Header{
-		Level: s.level, StateDigest: 1, Cluster: cluster, Group: uint64(s.Identity.Group), Slot: uint64(s.Slot), Config: held.Config(),
-		LogTime: s.logTime, WallOffset: s.Time.UnixNano() - s.logTime, State: state,
-	}, held.Records)
+	header := s.beginAnew()
+	info, err := snapshot.CreateAs(file, false, header, s.machine.Image().Records)
 	switch {
 	case errors.Is(err, fs.ErrExist):
 		return info, fmt.Errorf("%s already exists: give the name of a new file", file)
 	case err != nil:
-		return info, fmt.Errorf("write genesis: %w", err)
+		return info, fmt.Errorf("write genesis: %w", suggestSalvage(err))
 	}
 	return info, nil
+}
+
+// beginAnew turns the state into the first one of a new group, and returns the header of its genesis.
+func (s *Survivor) beginAnew() snapshot.Header {
+	cluster, state := NewGenesis(s.Size(), s.Slot)
+	if keys, ok := s.machine.(Store); ok {
+		keys.BeginAnew() // other groups may own the survivor's shards by now
+	}
+	return snapshot.Header{
+		Level: s.level, StateDigest: 1, Cluster: cluster, Group: uint64(s.Identity.Group), Slot: uint64(s.Slot), Config: s.machine.Image().(image).Config(),
+		LogTime: s.logTime, WallOffset: s.Time.UnixNano() - s.logTime, State: state,
+	}
 }
 
 // NewGenesis returns the parts that turn a snapshot into the genesis of a new group: a
@@ -234,23 +260,9 @@ func (s *Survivor) Close() {
 // with a genesis file. It quarantines the directory's old data. The group begins when all
 // its members have met. A directory that is installed after that recovers like a lost disk.
 func InstallGenesis(file, dir string, index int) error {
-	info, err := snapshot.Verify(vfs.OS, file)
-	if err != nil && legacy.IsSnapshot(vfs.OS, file) {
-		return fmt.Errorf("%s has the format of the release before 0.1: install it with the diskvlog of that release, and then convert the directories", file)
-	}
+	genesis, err := readGenesis(file, dir)
 	if err != nil {
-		return fmt.Errorf("genesis: %w", err)
-	}
-	h, err := paxos.DecodeHardState(info.Header.State)
-	if err != nil {
-		return fmt.Errorf("genesis %s: %w", file, err)
-	}
-	if h.Promised.Valid() || h.Members != nil || Members(h) == 0 {
-		return fmt.Errorf("%s is a snapshot, but not the genesis of a new group: make one with diskvlog recover --force-new-group", file)
-	}
-	service, err := serviceOf(info)
-	if err != nil {
-		return fmt.Errorf("genesis %s: %w", file, err)
+		return err
 	}
 	d := newDir(Options{Path: dir})
 	if err := vfs.MkdirAll(d.fs, d.o.Path); err != nil {
@@ -260,7 +272,7 @@ func InstallGenesis(file, dir string, index int) error {
 		return err
 	}
 	defer func() { _ = d.Close() }()
-	return d.install(info.Header, service, index, func() error { return d.copySnapshot(info) })
+	return genesis.install(d, index)
 }
 
 // install replaces the content of a locked directory by a genesis. IDENTITY comes last.
@@ -307,24 +319,77 @@ func (d *Dir) install(header snapshot.Header, service paxos.Service, index int, 
 	return d.store(id)
 }
 
-// serviceOf returns the service of a genesis.
-func serviceOf(info snapshot.Info) (paxos.Service, error) {
-	if info.Header.Group == 0 {
-		return paxos.ServiceShardmaster, nil
+// genesisFile is a verified genesis.
+type genesisFile struct {
+	info    snapshot.Info
+	service paxos.Service
+	spilled *spilledImage // nil: a member gets the file as it is
+}
+
+// readGenesis reads a genesis for a data directory, which need not exist.
+func readGenesis(file, dir string) (*genesisFile, error) {
+	info, err := snapshot.Verify(vfs.OS, file)
+	if err != nil && legacy.IsSnapshot(vfs.OS, file) {
+		return nil, fmt.Errorf("%s has the format of the release before 0.1: install it with the diskvlog of that release, and then convert the directories", file)
 	}
-	rd, err := snapshot.Open(vfs.OS, info.Path)
 	if err != nil {
-		return 0, err
+		return nil, fmt.Errorf("genesis: %w", err)
+	}
+	h, err := paxos.DecodeHardState(info.Header.State)
+	if err != nil {
+		return nil, fmt.Errorf("genesis %s: %w", file, err)
+	}
+	if h.Promised.Valid() || h.Members != nil || Members(h) == 0 {
+		return nil, fmt.Errorf("%s is a snapshot, but not the genesis of a new group: make one with diskvlog recover --force-new-group", file)
+	}
+	g := &genesisFile{info: info, service: paxos.ServiceShardmaster}
+	if info.Header.Group == 0 {
+		return g, nil
+	}
+	if err := g.loadKeys(NewWorkspace(nearestDir(dir), filepath.Dir(file))); err != nil {
+		return nil, fmt.Errorf("genesis %s: %w", file, err)
+	}
+	return g, nil
+}
+
+// nearestDir returns the longest part of a path that exists.
+func nearestDir(path string) string {
+	if _, err := vfs.OS.Stat(path); err == nil || filepath.Dir(path) == path {
+		return path
+	}
+	return nearestDir(filepath.Dir(path))
+}
+
+// loadKeys loads the genesis of a key/value group.
+func (g *genesisFile) loadKeys(w *Workspace) error {
+	if err := w.scratch.VerifyNamed(g.info.Path); err != nil {
+		return err
+	}
+	rd, err := snapshot.Open(vfs.OS, g.info.Path)
+	if err != nil {
+		return err
 	}
 	defer func() { _ = rd.Close() }()
-	store, err := kv.Restore(rd.Next)
+	store, err := w.restore(rd.Next)
 	if err != nil {
-		return 0, err
+		return err
 	}
+	g.service = paxos.ServicePlain
 	if store.Sharded() && !store.Converted() { // the members of a converted group keep their flags
-		return paxos.ServiceSharded, nil
+		g.service = paxos.ServiceSharded
 	}
-	return paxos.ServicePlain, nil
+	g.spilled, err = spillAll(store)
+	return err
+}
+
+// install puts the genesis into a locked directory.
+func (g *genesisFile) install(d *Dir, index int) error {
+	return d.install(g.info.Header, g.service, index, func() error {
+		if g.spilled != nil {
+			return g.spilled.write(d.values.Folder, g.info.Header)
+		}
+		return d.copySnapshot(g.info)
+	})
 }
 
 // forget quarantines everything in a directory. It begins with IDENTITY, so that the

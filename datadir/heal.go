@@ -15,7 +15,7 @@ import (
 // Healing replaces the files of a running member after damage. Its steps have this order:
 //
 //  1. Seal: from now on a start detects each missing record of the old log.
-//  2. Write: the small files, the snapshot, and last the log. The old log fits the new snapshot too.
+//  2. Write: the small files, the removed value files, the snapshot, and last the log. The old log fits the new snapshot too.
 //  3. Tidy: the damaged files go to quarantine, and the other old ones are removed.
 //
 // So a crash leaves a directory with every promise and every accepted entry, or one that a start refuses.
@@ -70,6 +70,9 @@ func (h *Healing) Write(task *replica.HealTask, ended <-chan struct{}) (info rep
 	if err := vfs.MkdirAll(h.dir.fs, h.dir.snapshotPath()); err != nil {
 		return info, nil, err
 	}
+	if err := h.dir.values.Restore(h.quarantineSnapshot); err != nil {
+		return info, nil, err
+	}
 	if task.Snapshot != nil {
 		info, err = h.dir.saveSnapshot(vfs.Hook(h.spareNamesake).FS(h.dir.fs), task.Snapshot, ended)
 		if err != nil {
@@ -94,6 +97,7 @@ func (h *Healing) spareNamesake(op *vfs.Op) error {
 	return h.quarantineSnapshot(op.Path)
 }
 
+// quarantineSnapshot moves a file of snapshot/ to quarantine, if it exists.
 func (h *Healing) quarantineSnapshot(path string) error {
 	return setAside(h.dir.fs, path, filepath.Join(h.quarantine, "snapshot", filepath.Base(path)))
 }
@@ -105,7 +109,9 @@ func (h *Healing) Tidy() (quarantine string, _ error) {
 	errs := []error{err}
 	for _, slot := range slots {
 		path := snapshot.Path(d.snapshotPath(), slot)
-		if slot < h.slot && (h.keepOld || !h.soundSnapshot(path)) {
+		if slot < h.slot && h.keepOld {
+			errs = append(errs, d.values.setAside(path, filepath.Join(h.quarantine, "snapshot")))
+		} else if slot < h.slot && !h.soundSnapshot(path) {
 			errs = append(errs, h.quarantineSnapshot(path))
 		}
 	}

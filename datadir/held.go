@@ -92,7 +92,7 @@ func (d *Dir) setAsideSnapshots(below uint64, to string) error {
 	}
 	for _, slot := range slots {
 		if err == nil && slot < below {
-			err = vfs.Move(d.fs, snapshot.Path(d.snapshotPath(), slot), snapshot.Path(to, slot))
+			err = d.values.setAside(snapshot.Path(d.snapshotPath(), slot), to)
 		}
 	}
 	if err != nil {

@@ -4,8 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"syscall"
 	"time"
 
+	"diskv/datadir/internal/valuefile"
 	"diskv/internal/release"
 	"diskv/internal/vfs"
 	"diskv/kv"
@@ -25,7 +27,8 @@ func (d *Dir) Load() (*replica.Replica, *wal.Log, error) {
 		r, log, err = d.load()
 	}
 	switch {
-	case !errors.As(err, new(damage)) || d.alone():
+	case d.place.Last() && lacksValues(err), !errors.As(err, new(damage)) || d.alone():
+		err = withValueRemedy(err, d.o.Path)
 	case d.place.Last():
 		err = fmt.Errorf("%w; this member knows no other voter that could give the data back: if other members serve, start it with"+
 			" --join and an empty directory; otherwise restore a backup, or go on with the readable part: diskvlog recover --force-new-group --dir %s --out genesis", err, d.o.Path)
@@ -47,7 +50,22 @@ func (d *Dir) Load() (*replica.Replica, *wal.Log, error) {
 	return r, log, nil
 }
 
+// load makes one attempt. Only a success proves that no snapshot is missing, and so which value files are garbage.
 func (d *Dir) load() (*replica.Replica, *wal.Log, error) {
+	r, log, err := d.loadReplica()
+	if err != nil {
+		d.values.Undo()
+		d.resetValues()
+		return nil, nil, err
+	}
+	d.values.Settle()
+	if err := d.values.sweep(); err != nil {
+		d.o.Logger.Warn("unused value files could not be removed; the next snapshot tries again", "error", err)
+	}
+	return r, log, nil
+}
+
+func (d *Dir) loadReplica() (*replica.Replica, *wal.Log, error) {
 	d.newest.file.Store(nil) // that of an earlier attempt may be in quarantine
 	for _, dir := range []string{d.snapshotPath(), d.quarantinePath()} {
 		if err := vfs.MkdirAll(d.fs, dir); err != nil {
@@ -58,7 +76,7 @@ func (d *Dir) load() (*replica.Replica, *wal.Log, error) {
 	if err := d.fs.SyncDir(d.snapshotPath()); err != nil {
 		return nil, nil, err
 	}
-	cfg := replica.Config{Options: d.o.Replica, Identity: d.id, Machine: NewMachine(d.id.Service, uint64(d.id.Group)), Rand: newRand()}
+	cfg := replica.Config{Options: d.o.Replica, Identity: d.id, Machine: d.values.workspace.NewMachine(d.id.Service, uint64(d.id.Group)), Rand: newRand()}
 	cfg.ListenAtStart = d.o.ListenAtStart
 	if d.place != nil {
 		cfg.Joined = d.place.Joined
@@ -77,7 +95,7 @@ func (d *Dir) load() (*replica.Replica, *wal.Log, error) {
 		return r, nil, err
 	}
 	begun := time.Now()
-	if err := d.loadSnapshot(&cfg); err != nil {
+	if err := d.loadSnapshot(&cfg, d.values.workspace); err != nil {
 		return nil, nil, err
 	}
 	r, err := replica.New(cfg)
@@ -121,7 +139,7 @@ func (d *Dir) loadRestored(cfg replica.Config) (*replica.Replica, error) {
 	if err := d.removeContent(d.LogPath()); err != nil { // IDENTITY has never named it, so it holds no vote
 		return nil, fmt.Errorf("remove unused log: %w", err)
 	}
-	if err := d.loadSnapshot(&cfg); err != nil {
+	if err := d.loadSnapshot(&cfg, d.values.workspace); err != nil {
 		return nil, err
 	}
 	if cfg.Header.State == nil {
@@ -131,7 +149,7 @@ func (d *Dir) loadRestored(cfg replica.Config) (*replica.Replica, error) {
 }
 
 // loadSnapshot puts the newest snapshot into cfg, if there is one.
-func (d *Dir) loadSnapshot(cfg *replica.Config) error {
+func (d *Dir) loadSnapshot(cfg *replica.Config, w *Workspace) error {
 	info, ok, err := snapshot.Newest(d.fs, d.snapshotPath())
 	if err != nil {
 		return asDamage(fmt.Errorf("newest snapshot: %w", err))
@@ -144,12 +162,14 @@ func (d *Dir) loadSnapshot(cfg *replica.Config) error {
 		return fmt.Errorf("snapshot %s belongs to group %d of cluster %v, this directory to group %d of cluster %v: put back the file that belongs here",
 			info.Path, info.Header.Group, paxos.ClusterID(info.Header.Cluster), id.Group, id.Cluster)
 	}
-	loaded, err := readSnapshot(d.fs, id.Service, uint64(id.Group), info.Path, func() {})
+	var list valuefile.Lister
+	loaded, err := w.readSnapshot(d.fs, id.Service, uint64(id.Group), info.Path, list.See)
 	if err != nil {
 		return asDamage(err)
 	}
-	cfg.Machine, cfg.Header, cfg.Snapshot = loaded.Machine, loaded.Header, snapshotInfo(info)
-	d.newest.note(d.fs, info)
+	cfg.Machine = loaded.Machine
+	cfg.Header = loaded.Header
+	cfg.Snapshot = d.noteSnapshot(info, list.Files)
 	return nil
 }
 
@@ -223,7 +243,10 @@ func (d *Dir) replayer(r *replica.Replica, loaded paxos.Slot) func(wal.Record) e
 			return err
 		}
 		err = r.Replay(out)
-		if errors.Is(err, release.ErrOther) {
+		if lacksValues(err) {
+			return damage{fmt.Errorf("log record %d: %w", rec.Index, err)}
+		}
+		if errors.Is(err, release.ErrOther) || ofSystem(err) {
 			return fmt.Errorf("log record %d: %w", rec.Index, err)
 		}
 		if err != nil {
@@ -244,12 +267,15 @@ func asDamage(err error) error {
 	if errors.Is(err, release.ErrOther) {
 		return err
 	}
-	if errors.As(err, &inLog) || errors.As(err, &inSnapshot) ||
+	if errors.As(err, &inLog) || errors.As(err, &inSnapshot) || lacksValues(err) ||
 		errors.Is(err, kv.ErrRecord) || errors.Is(err, master.ErrRecord) {
 		return damage{err}
 	}
 	return err
 }
+
+// ofSystem reports whether a system call has failed, such as the write of a value file during a replay.
+func ofSystem(err error) bool { return errors.As(err, new(syscall.Errno)) }
 
 // baseName names the state on which the log is replayed.
 func baseName(loaded paxos.Slot) string {

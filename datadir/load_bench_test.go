@@ -27,7 +27,7 @@ func BenchmarkLoadSnapshot(b *testing.B) {
 	require.NoError(b, err)
 	store = nil
 	for b.Loop() {
-		loaded, err := readSnapshot(vfs.OS, paxos.ServicePlain, 1, info.Path, func() {})
+		loaded, err := NewWorkspace("").readSnapshot(vfs.OS, paxos.ServicePlain, 1, info.Path, func([]byte) {})
 		require.NoError(b, err)
 		require.Equal(b, keys, loaded.Machine.(Store).Keys())
 	}

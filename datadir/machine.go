@@ -44,7 +44,10 @@ var (
 )
 
 // Store is the key/value store as the state machine of a replica.
-type Store struct{ *kv.Store }
+type Store struct {
+	*kv.Store
+	workspace *Workspace // has its disk; nil: none
+}
 
 // Image returns the present state, for a snapshot.
 func (s Store) Image() replica.Image {
@@ -71,7 +74,7 @@ func (s Store) Executing(token any) (wanted bool) {
 }
 
 // Plain implements [replica.Convertible].
-func (Store) Plain() replica.StateMachine { return Store{kv.New()} }
+func (s Store) Plain() replica.StateMachine { return s.workspace.attach(kv.New()) }
 
 // converted reports whether a state belongs to a plain group that has become a sharded one. It may be nil.
 func converted(state replica.StateMachine) bool {
@@ -100,33 +103,12 @@ func ownGroup(service paxos.Service, group uint64) shard.GroupID {
 	return 0
 }
 
-// NewMachine returns the empty state machine of a group.
+// NewMachine is [Workspace.NewMachine] with temporary files.
 func NewMachine(service paxos.Service, group uint64) Machine {
-	switch own := ownGroup(service, group); {
-	case service == paxos.ServiceShardmaster:
-		return Configs{master.New()}
-	case own != 0:
-		return Store{kv.NewSharded(own)}
-	default:
-		return Store{kv.New()}
-	}
+	return NewWorkspace("").NewMachine(service, group)
 }
 
-// RestoreMachine builds the state machine of a group from the records of a snapshot.
+// RestoreMachine is [Workspace.RestoreMachine] with temporary files, for a snapshot with whole values.
 func RestoreMachine(service paxos.Service, group uint64, next func() ([]byte, error)) (Machine, error) {
-	if service == paxos.ServiceShardmaster {
-		m, err := master.Restore(next)
-		if err != nil {
-			return nil, err
-		}
-		return Configs{m}, nil
-	}
-	s, err := kv.Restore(next)
-	if err != nil {
-		return nil, err
-	}
-	if own, found := ownGroup(service, group), s.Migration().Group; found != own && (!s.Converted() || uint64(found) != group) {
-		return nil, fmt.Errorf("it belongs to group %d of a cluster, not to group %d (0: a plain group): put back the file that belongs here", found, own)
-	}
-	return Store{s}, nil
+	return NewWorkspace("").RestoreMachine(service, group, next)
 }

@@ -7,6 +7,7 @@ import (
 	"syscall"
 
 	"diskv/datadir/internal/legacy"
+	"diskv/datadir/internal/valuefile"
 	"diskv/internal/vfs"
 	"diskv/paxos"
 	"diskv/replica"
@@ -41,6 +42,8 @@ type Repair struct {
 	Last bool
 	// Unlisted means that the only damage is that of MANIFEST. Slot, Commit and Holds are then set too.
 	Unlisted bool
+	// Values means that the damage is that of a value file; see [OpenSalvage]. With Starts, only reads of some keys fail.
+	Values, Starts bool
 
 	dir   *Dir
 	state replica.StateMachine // after a replay; nil for the release before 0.1
@@ -94,7 +97,8 @@ func (r *Repair) look(read func(bytes int)) error {
 	switch {
 	case errors.As(err, new(damage)):
 		r.Found, r.Why = FoundDamaged, err
-		r.Unlisted = report.Unlisted && report.LogID == r.dir.id.LogID
+		r.Values = lacksValues(err)
+		r.Unlisted = !r.Values && report.Unlisted && report.LogID == r.dir.id.LogID
 		return nil
 	case err != nil:
 		return r.dir.explain(err)
@@ -108,6 +112,23 @@ func (r *Repair) look(read func(bytes int)) error {
 	case report.Torn:
 		r.Found, r.Why = FoundTorn, fmt.Errorf("the log ends as a crash leaves it: %s", report.Cut)
 	}
+	if report.Suspect || r.Identity.Release == 0 {
+		return nil
+	}
+	return r.lookAtValues()
+}
+
+// lookAtValues verifies the value files, which a start does not read.
+func (r *Repair) lookAtValues() error {
+	err := r.dir.verifyValues(r.dir.toolWorkspace())
+	if !valuefile.IsDamage(err) {
+		return err
+	}
+	r.Found = FoundDamaged
+	r.Why = err
+	r.End = nil
+	r.Values = true
+	r.Starts = true
 	return nil
 }
 
@@ -121,7 +142,7 @@ func (r *Repair) replay(read func(bytes int)) (wal.Report, error) {
 		r.Slot, r.Commit, r.Holds = state.Slot, state.Slot, state.Holds
 		return member.Log, nil
 	}
-	rep, report, err := r.dir.replay(read)
+	rep, report, err := r.dir.replay(r.dir.toolWorkspace(), read)
 	if rep != nil {
 		r.state = rep.Machine()
 	}
@@ -130,7 +151,10 @@ func (r *Repair) replay(read func(bytes int)) (wal.Report, error) {
 	}
 	if r.Identity.Alone() { // a single node has chosen everything in its log
 		if _, err := rep.AcceptAll(); err != nil {
-			return report, err
+			return report, asDamage(err)
+		}
+		if err := Relieve(r.state); err != nil {
+			return report, asDamage(err)
 		}
 	}
 	st := rep.Status()
@@ -143,8 +167,10 @@ func (r *Repair) replay(read func(bytes int)) (wal.Report, error) {
 // else may have acted on the missing records. A member of a larger group has promised
 // them to the others, and must not vote until it is readmitted. A group of a cluster
 // may have moved shards to other groups.
-func (r *Repair) Acceptable() bool {
-	return r.Identity.Alone() && r.Identity.Service == paxos.ServicePlain && !converted(r.state)
+func (r *Repair) Acceptable() bool { return answersToNobody(r.Identity, r.state) }
+
+func answersToNobody(id replica.Identity, state replica.StateMachine) bool {
+	return id.Alone() && id.Service == paxos.ServicePlain && !converted(state)
 }
 
 // Cut cuts a torn end of the log, as a start does, or a suspect end after an operator
@@ -203,4 +229,7 @@ func (d *Dir) own() error {
 }
 
 // Close unlocks the directory.
-func (r *Repair) Close() { _ = r.dir.Close() }
+func (r *Repair) Close() {
+	_ = r.dir.Close()
+	r.state = nil
+}

@@ -15,6 +15,9 @@ const (
 
 func (d *Dir) reserveSize() int64 { return d.o.MinFreeBytes / reserveShare }
 
+// logSpare returns the free space that snapshots and value files leave to the log.
+func (d *Dir) logSpare() int64 { return d.reserveSize() / 4 }
+
 // Free returns the free space on the directory's disk in bytes.
 func (d *Dir) Free() (int64, error) { return d.fs.FreeBytes(d.o.Path) }
 

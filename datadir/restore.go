@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"path/filepath"
 
+	"diskv/datadir/internal/valuefile"
 	"diskv/internal/record"
 	"diskv/internal/vfs"
 	"diskv/paxos"
@@ -20,7 +21,9 @@ type Genesis struct {
 	header  snapshot.Header
 	image   replica.Image
 	service paxos.Service
-	place   *Place // without an index; nil: the flags describe the group
+	place   *Place        // without an index; nil: the flags describe the group
+	spilled *spilledImage // replaces image, unless it is nil
+	err     error         // a value of image was unreadable
 }
 
 // DeriveGenesis returns the genesis of a new group with the given state. old has the cluster,
@@ -30,8 +33,13 @@ type Genesis struct {
 // their genesis separately: unless they have the same one, they refuse each other.
 func DeriveGenesis(old replica.Identity, state *replica.SnapshotTask, label string) *Genesis {
 	h := FileHeader(old, state)
+	var readErr error
+	digest := record.Digest(func(add func([]byte) error) error {
+		readErr = state.Image.Records(add)
+		return nil
+	})
 	seed := fmt.Appendf(nil, "%d %d %d %d %d %d %d %x %q", h.Cluster, h.Group, old.Size, h.Slot, h.LogTime, h.WallOffset, h.Level,
-		record.Digest(state.Image.Records), label)
+		digest, label)
 	cluster, hardState := drawGenesis(old.Size, state.Header.Slot, func() uint64 {
 		sum := sha256.Sum256(seed)
 		seed = sum[:]
@@ -40,7 +48,22 @@ func DeriveGenesis(old replica.Identity, state *replica.SnapshotTask, label stri
 	h.Cluster = cluster
 	h.State = hardState
 	h.StateDigest = 1
-	return &Genesis{header: h, image: state.Image, service: old.Service}
+	return &Genesis{header: h, image: state.Image, service: old.Service, err: readErr}
+}
+
+// KeepValueFiles gives the new member the values of a tool's machine in value files, if the state has that setting.
+// The machine must have the state of the genesis.
+func (g *Genesis) KeepValueFiles(m Machine) (err error) {
+	g.spilled, err = spillAll(m)
+	return err
+}
+
+func (g *Genesis) writeSnapshot(to valuefile.Folder) error {
+	if g.spilled != nil {
+		return g.spilled.write(to, g.header)
+	}
+	_, err := snapshot.Create(to.FS, to.Dir, g.header, g.image.Records)
+	return err
 }
 
 // Cluster returns the id of the new group.
@@ -77,6 +100,9 @@ func Claim(path string) (*Dir, error) {
 // Install is [InstallGenesis] for a genesis in memory. It also refuses the group of a
 // quarantined IDENTITY, in which the member may have voted.
 func (d *Dir) Install(g *Genesis, index int) error {
+	if g.err != nil {
+		return g.err
+	}
 	earlier, _ := d.fs.ReadDir(d.quarantinePath()) // most directories have none
 	for _, e := range earlier {
 		b, _ := vfs.ReadFile(d.fs, filepath.Join(d.quarantinePath(), e.Name(), "IDENTITY"))
@@ -85,7 +111,7 @@ func (d *Dir) Install(g *Genesis, index int) error {
 		}
 	}
 	return d.install(g.header, g.service, index, func() error {
-		_, err := snapshot.Create(d.fs, d.snapshotPath(), g.header, g.image.Records)
+		err := g.writeSnapshot(d.values.Folder)
 		if err != nil || g.place == nil {
 			return err
 		}

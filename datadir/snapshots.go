@@ -6,6 +6,10 @@ import (
 	"io/fs"
 	"time"
 
+	"diskv/datadir/internal/transfer"
+	"diskv/datadir/internal/valuefile"
+	"diskv/internal/cold"
+	"diskv/internal/iolock"
 	"diskv/internal/release"
 	"diskv/internal/throttle"
 	"diskv/internal/vfs"
@@ -27,21 +31,28 @@ func (d *Dir) Activity() *throttle.Activity { return &d.activity }
 // SaveSnapshot writes a snapshot file. It stops early when ended is closed, so that a
 // shutdown does not wait for a large snapshot.
 func (d *Dir) SaveSnapshot(task *replica.SnapshotTask, ended <-chan struct{}) (replica.SnapshotInfo, error) {
-	return d.saveSnapshot(d.activity.FS(d.fs), task, ended)
+	info, err := d.saveSnapshot(d.activity.FS(d.fs), task, ended)
+	if err != nil { // no DropSnapshots follows, and the disk may be full of garbage
+		_ = d.dropValues(0)
+	}
+	return info, err
 }
 
 func (d *Dir) saveSnapshot(fsys vfs.FS, task *replica.SnapshotTask, ended <-chan struct{}) (replica.SnapshotInfo, error) {
+	defer d.values.Settle() // the replica takes no other image for a snapshot before this one has ended
 	if err := d.roomFor(task.Image); err != nil {
 		return replica.SnapshotInfo{}, err
 	}
 	d.newest.saving.Store(true)
 	defer d.newest.saving.Store(false)
+	var list valuefile.Lister
 	info, err := snapshot.Create(fsys, d.snapshotPath(), FileHeader(d.Identity(), task), func(add func([]byte) error) error {
 		return task.Image.Records(func(record []byte) error {
 			select {
 			case <-ended:
 				return errEnded
 			default:
+				list.See(record)
 				return add(record)
 			}
 		})
@@ -49,8 +60,7 @@ func (d *Dir) saveSnapshot(fsys vfs.FS, task *replica.SnapshotTask, ended <-chan
 	if err != nil {
 		return replica.SnapshotInfo{}, err
 	}
-	d.newest.note(d.fs, info)
-	return snapshotInfo(info), nil
+	return d.noteSnapshot(info, list.Files), nil
 }
 
 var errEnded = errors.New("the member has stopped")
@@ -63,15 +73,15 @@ func (d *Dir) roomFor(image replica.Image) error {
 		return nil
 	}
 	free, err := d.Free()
-	if need := sized.Bytes() + d.reserveSize()/4; err == nil && free < need {
+	if need := sized.Bytes() + d.logSpare(); err == nil && free < need {
 		return fmt.Errorf("the disk has %d bytes free and the snapshot needs %d", free, need)
 	}
 	return nil
 }
 
-// ReadSnapshot returns a chunk of a snapshot file for a peer.
+// ReadSnapshot returns a chunk of a snapshot or of its value files for a peer.
 func (d *Dir) ReadSnapshot(task replica.SnapshotReadTask) ([]byte, error) {
-	return snapshot.ReadChunk(d.fs, snapshot.Path(d.snapshotPath(), uint64(task.Slot)), task.Offset, task.Limit)
+	return d.values.manifest(uint64(task.Slot)).ReadChunk(d.values.Disk, task.Offset, task.Limit)
 }
 
 // StatSnapshot describes the snapshot file of a slot.
@@ -98,15 +108,30 @@ func (d *Dir) Holds() ([]replica.Hold, error) {
 	return holds, err
 }
 
-// DropSnapshots removes the snapshots below a slot, except for those with a hold.
+// DropSnapshots removes the snapshots below a slot, except for those with a hold, and the value files that only they name.
 func (d *Dir) DropSnapshots(keep paxos.Slot) error {
-	return snapshot.Clean(d.fs, d.snapshotPath(), uint64(keep))
+	if err := snapshot.Clean(d.fs, d.snapshotPath(), uint64(keep)); err != nil {
+		return err
+	}
+	return d.dropValues(uint64(keep))
+}
+
+// dropValues removes the value files that nothing needs beside the snapshots. The replica gives a transfer up in silence,
+// so one ends here if the snapshot of keep has overtaken it.
+func (d *Dir) dropValues(keep uint64) error {
+	rc := &d.receiving
+	rc.mu.Lock()
+	defer rc.mu.Unlock()
+	if rc.file != nil && rc.file.Offer().Slot <= keep {
+		rc.close()
+	}
+	return d.values.drop(keep)
 }
 
 // receiving is the snapshot that arrives from the leader.
 type receiving struct {
-	info replica.SnapshotInfo
-	file *snapshot.Incoming
+	mu   iolock.Mutex // held during the write of a chunk, and during a sweep of the value files
+	file *transfer.Incoming
 }
 
 // WriteSnapshot is [Dir.ReceiveSnapshot], and [Dir.LoadSnapshot] after the last chunk.
@@ -123,6 +148,8 @@ func (d *Dir) WriteSnapshot(task *replica.SnapshotWriteTask) (int64, *replica.Lo
 // one. After the last chunk it verifies the snapshot, makes it durable and returns its header. Only
 // one goroutine may call it.
 func (d *Dir) ReceiveSnapshot(task *replica.SnapshotWriteTask) (offset int64, verified *replica.SnapshotHeader, err error) {
+	d.receiving.mu.Lock()
+	defer d.receiving.mu.Unlock()
 	offset, verified, err = d.receiveSnapshot(task)
 	if err != nil {
 		d.receiving.close()
@@ -133,18 +160,21 @@ func (d *Dir) ReceiveSnapshot(task *replica.SnapshotWriteTask) (offset int64, ve
 
 // LoadSnapshot returns the state in a received snapshot.
 func (d *Dir) LoadSnapshot(slot paxos.Slot) (*replica.LoadedSnapshot, error) {
-	return readSnapshot(d.fs, d.Identity().Service, d.o.Group, snapshot.Path(d.snapshotPath(), uint64(slot)), d.loadPacer())
+	defer d.values.Settle() // the former state is dropped, and its last snapshot has ended
+	step := d.loadPacer()
+	return d.values.workspace.readSnapshot(d.fs, d.Identity().Service, d.o.Group, snapshot.Path(d.snapshotPath(), uint64(slot)), func([]byte) { step() })
 }
 
 func (d *Dir) receiveSnapshot(task *replica.SnapshotWriteTask) (int64, *replica.SnapshotHeader, error) {
 	s, rc := task.Snapshot, &d.receiving
-	if rc.file == nil || rc.info != s {
+	offer := transfer.Offer{Slot: uint64(s.Slot), Digest: s.Digest, Size: s.Size}
+	if rc.file == nil || rc.file.Offer() != offer {
 		rc.close()
-		file, err := snapshot.Receive(d.fs, d.snapshotPath(), uint64(s.Slot), s.Digest, s.Size)
+		file, err := transfer.Receive(d.values.Disk, offer, d.values.sweep)
 		if err != nil {
 			return 0, nil, err
 		}
-		rc.info, rc.file = s, file
+		rc.file = file
 	}
 	if len(task.Data) > 0 {
 		if err := rc.file.Write(task.Offset, task.Data); err != nil {
@@ -160,11 +190,11 @@ func (d *Dir) receiveSnapshot(task *replica.SnapshotWriteTask) (int64, *replica.
 	if err != nil {
 		return 0, nil, err
 	}
-	rc.file = nil
+	defer rc.close()
 	if info.Header.Cluster != d.Cluster() || info.Header.Group != d.o.Group {
 		return 0, nil, fmt.Errorf("%s belongs to another group", info.Path)
 	}
-	d.newest.note(d.fs, info)
+	d.noteSnapshot(info, rc.file.Files())
 	return s.Size, new(ReplicaHeader(info.Header)), nil
 }
 
@@ -184,21 +214,22 @@ func (d *Dir) loadPacer() (step func()) {
 // close interrupts a transfer. A later one may continue it.
 func (rc *receiving) close() {
 	if rc.file != nil {
-		_ = rc.file.Close()
+		rc.file.Close()
 		rc.file = nil
 	}
 }
 
-// readSnapshot verifies and loads a snapshot file of a group. It calls step before each record.
-func readSnapshot(fsys vfs.FS, service paxos.Service, group uint64, path string, step func()) (*replica.LoadedSnapshot, error) {
+// readSnapshot verifies and loads a snapshot file of a group. It passes each record to see.
+func (w *Workspace) readSnapshot(fsys vfs.FS, service paxos.Service, group uint64, path string, see func(record []byte)) (*replica.LoadedSnapshot, error) {
 	rd, err := snapshot.Open(fsys, path)
 	if err != nil {
 		return nil, fmt.Errorf("open snapshot: %w", err)
 	}
 	defer func() { _ = rd.Close() }()
-	m, err := RestoreMachine(service, group, func() ([]byte, error) {
-		step()
-		return rd.Next()
+	m, err := w.RestoreMachine(service, group, func() ([]byte, error) {
+		record, err := rd.Next()
+		see(record)
+		return record, err
 	})
 	if err != nil {
 		return nil, fmt.Errorf("load snapshot %s: %w", path, err)
@@ -220,6 +251,9 @@ func ReplicaHeader(h snapshot.Header) replica.SnapshotHeader {
 	return replica.SnapshotHeader{Slot: paxos.Slot(h.Slot), LogTime: h.LogTime, WallOffset: h.WallOffset, State: h.State, Level: release.Level(h.Level), Digest: h.StateDigest}
 }
 
-func snapshotInfo(i snapshot.Info) replica.SnapshotInfo {
-	return replica.SnapshotInfo{Slot: paxos.Slot(i.Header.Slot), Digest: i.Digest, Size: i.Size}
+// noteSnapshot records a durable snapshot with its value files. The size in the result is that of their transfer.
+func (d *Dir) noteSnapshot(info snapshot.Info, files []cold.FileInfo) replica.SnapshotInfo {
+	d.newest.note(d.fs, info)
+	size := d.values.note(info, files)
+	return replica.SnapshotInfo{Slot: paxos.Slot(info.Header.Slot), Digest: info.Digest, Size: size}
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"path/filepath"
 
+	"diskv/datadir/internal/valuefile"
 	"diskv/internal/vfs"
 )
 
@@ -12,6 +13,7 @@ import (
 type Spool struct {
 	file          vfs.File
 	size, flushed int64
+	folder        valuefile.Folder
 }
 
 // spoolFlush is the number of written bytes after which they leave the page cache, which counts toward a cgroup.
@@ -27,11 +29,14 @@ func (d *Dir) NewSpool() (*Spool, error) {
 	if err := d.fs.Remove(path); err != nil {
 		return nil, fmt.Errorf("spool: %w", errors.Join(err, f.Close()))
 	}
-	return &Spool{file: f}, nil
+	return &Spool{file: f, folder: d.values.Folder}, nil
 }
 
-// Write appends bytes.
+// Write appends bytes. It leaves the last free space to the log.
 func (s *Spool) Write(b []byte) (int, error) {
+	if err := s.folder.CheckSpace(int64(len(b))); err != nil {
+		return 0, fmt.Errorf("spool: %w", err)
+	}
 	n, err := s.file.WriteAt(b, s.size)
 	s.size += int64(n)
 	if err == nil && s.size-s.flushed >= spoolFlush {

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"syscall"
 
+	"diskv/datadir/internal/valuefile"
 	"diskv/internal/release"
 	"diskv/internal/vfs"
 	"diskv/snapshot"
@@ -42,6 +43,9 @@ func DamageOf(err error) *Damage {
 	}
 	if e, ok := errors.AsType[*snapshot.CorruptionError](err); ok {
 		return &Damage{e.File, fmt.Sprintf("%s (offset %d)", e.Reason, e.Offset)}
+	}
+	if e, ok := errors.AsType[*valuefile.LostError](err); ok {
+		return &Damage{e.File, e.Reason}
 	}
 	if e, ok := errors.AsType[*os.LinkError](err); ok && errors.Is(e, fs.ErrNotExist) {
 		return &Damage{e.Old, reasonMissing}
@@ -158,6 +162,7 @@ func (w *Watch) check(closedSegments bool) (touched bool, _ error) {
 		touched = true
 		return s.checkEnds(d.fs)
 	}))
+	errs = append(errs, d.values.Check(closedSegments))
 	return touched, worst(errs)
 }
 
@@ -189,10 +194,18 @@ func worst(errs []error) error {
 
 // Bytes returns about the number of bytes that a scrub reads.
 func (w *Watch) Bytes() int64 {
+	bytes := w.log.Bytes() + w.dir.values.Status().Bytes
 	if s := w.dir.newest.file.Load(); s != nil {
-		return s.Size + w.log.Bytes()
+		bytes += s.Size
 	}
-	return w.log.Bytes()
+	return bytes
+}
+
+// Values returns the size of the value files, and the damage of one that is not replaced yet. The member keeps its vote
+// meanwhile, so neither Check nor Scrub returns that damage.
+func (w *Watch) Values() (bytes int64, damage error) {
+	s := w.dir.values.Status()
+	return s.Bytes, s.Damage
 }
 
 // Scrub verifies the checksums of everything that a restart needs, past the page cache where the system allows.
@@ -218,7 +231,10 @@ func (w *Watch) Scrub(read func(bytes int) error) error {
 		_, err := snapshot.Verify(fsys, s.Path)
 		return err
 	}))
-	return worst(errs)
+	if err := worst(errs); DamageOf(err) != nil {
+		return err
+	}
+	return worst(append(errs, d.values.Scrub(fsys)))
 }
 
 // Foreign returns the paths among the segments that diskv has not created, without those that every volume may have.

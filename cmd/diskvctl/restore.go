@@ -109,6 +109,7 @@ func (a *app) restoreMember(ctx context.Context, r *restoreFlags, to archive.Tar
 		return nil, err
 	}
 	h.SetPrivateKeys(keys)
+	h.SetScratch(r.dir)
 	return a.install(ctx, r, func(progress archive.Progress) (*archive.State, error) { return h.Replay(ctx, to, progress) })
 }
 

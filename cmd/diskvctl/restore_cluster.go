@@ -43,6 +43,7 @@ func (a *app) restoreClusterMember(ctx context.Context, r *restoreFlags, to arch
 		return nil, err
 	}
 	cluster.SetPrivateKeys(keys)
+	cluster.SetScratch(r.dir)
 	m, notes, err := cluster.Choose(ctx, archive.MarkNumber(to.Slot), to.Time)
 	if err != nil {
 		return nil, err

@@ -53,6 +53,9 @@ func FindCluster(ctx context.Context, location string) (*Cluster, error) {
 	return nil, fmt.Errorf("%s holds %d clusters: name one of %s", location, len(choices), strings.Join(choices, ", "))
 }
 
+// SetScratch is [History.SetScratch] for all groups.
+func (c *Cluster) SetScratch(dir string) { c.masters.scratch = dir }
+
 var errIncomplete = errors.New("is incomplete")
 
 // complete reads a mark, and checks that all its slots can be restored.
@@ -167,6 +170,7 @@ func (c *Cluster) Replay(ctx context.Context, m Mark, group shard.GroupID, to sh
 	}
 	h := c.histories[historyOf(m[i])]
 	h.keys = c.masters.keys
+	h.scratch = c.masters.scratch
 	s, err := h.Replay(ctx, Target{Slot: paxos.Slot(m[i].Slot)}, progress)
 	if err != nil {
 		return nil, err

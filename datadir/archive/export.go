@@ -26,7 +26,7 @@ func Export(id ID, state *replica.SnapshotTask) (key string, content io.ReadClos
 // ExportPaced is [Export], but runs at full speed while hurried returns true.
 func ExportPaced(id ID, state *replica.SnapshotTask, hurried func() bool) (key string, content io.ReadCloser) {
 	return id.key(snapshotObject(state.Header).name()), piped(func(to io.Writer) error {
-		return snapshot.Write(&resting{to: to, begun: time.Now(), hurried: hurried}, datadir.FileHeader(id.Identity(0), state), state.Image.Records)
+		return snapshot.Write(&resting{to: to, begun: time.Now(), hurried: hurried, ratio: restRatioOf(state.Image)}, datadir.FileHeader(id.Identity(0), state), state.Image.Records)
 	})
 }
 
@@ -42,16 +42,27 @@ const (
 	longestRest = 200 * time.Millisecond
 )
 
+// coldRestRatio is restRatio with values on disk. Most of the work is then a wait for reads, and there is far more of it.
+const coldRestRatio = 2
+
+func restRatioOf(image replica.Image) time.Duration {
+	if keys, ok := image.(interface{ ChangedSettings() []string }); ok && slices.Contains(keys.ChangedSettings(), "values-on-disk") {
+		return coldRestRatio
+	}
+	return restRatio
+}
+
 // resting is a writer that sleeps in proportion to the caller's work between two writes.
 type resting struct {
 	to      io.Writer
 	begun   time.Time
 	hurried func() bool
+	ratio   time.Duration
 }
 
 func (r *resting) Write(b []byte) (int, error) {
 	if !r.hurried() {
-		time.Sleep(min(restRatio*time.Since(r.begun), longestRest))
+		time.Sleep(min(r.ratio*time.Since(r.begun), longestRest))
 	}
 	n, err := r.to.Write(b)
 	r.begun = time.Now()

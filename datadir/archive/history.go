@@ -27,7 +27,12 @@ type History struct {
 	gaps    []gap              // that leaders have recorded
 	missing string             // describes slots that the head counts after the last object
 	keys    envelope.PrivateKeys
+	scratch string // see SetScratch
 }
+
+// SetScratch names the directory in which a replay keeps the values of a state with values-on-disk. The default is
+// that for temporary files.
+func (h *History) SetScratch(dir string) { h.scratch = dir }
 
 // Location returns the place of the history, in the form that [Find] takes.
 func (h *History) Location() string { return h.store.Sub(h.String()).String() }

@@ -61,7 +61,7 @@ func (s *State) Location() string { return s.history.Location() }
 // Point returns the moment of the state.
 func (s *State) Point() Point { return pointOf(s.Header.Position()) }
 
-// Replay rebuilds the state at a moment, in memory. It checks each slot against the digest of
+// Replay rebuilds the state at a moment. It checks each slot against the digest of
 // the group's state. If a snapshot is damaged, it starts from an older one.
 func (h *History) Replay(ctx context.Context, to Target, progress Progress) (*State, error) {
 	newest := to.Slot == 0 && to.Time.IsZero()
@@ -160,7 +160,7 @@ func (h *History) chainTo(base Object, to Target) (chain []Object, reached bool)
 func (h *History) load(ctx context.Context, base Object, m *meter) (s *State, err error) {
 	s = &State{ID: h.ID, history: h}
 	if base.Last.Slot == 0 {
-		s.Machine = datadir.NewMachine(h.Service, uint64(h.Group))
+		s.Machine = datadir.NewWorkspace(h.scratch).NewMachine(h.Service, uint64(h.Group))
 	} else if err := s.loadSnapshot(ctx, base, m); errors.As(err, new(*envelope.KeyError)) {
 		return nil, err
 	} else if err != nil {
@@ -183,7 +183,7 @@ func (s *State) loadSnapshot(ctx context.Context, o Object, m *meter) error {
 		return err
 	}
 	s.Members, s.membership = datadir.Members(hard), hard.Members
-	s.Machine, err = datadir.RestoreMachine(s.Service, uint64(s.Group), r.Next)
+	s.Machine, err = datadir.NewWorkspace(s.history.scratch).RestoreMachine(s.Service, uint64(s.Group), r.Next)
 	return err
 }
 
@@ -220,6 +220,9 @@ func (s *State) play(ctx context.Context, chain []Object, m *meter, stop func(En
 				}
 				if err := s.player.Apply(e.Entry); err != nil {
 					return cmp.Or(s.mismatch, fmt.Errorf("%s, slot %d: %w", s.history.file(d.Object), e.Slot, err))
+				}
+				if err := datadir.Relieve(s.Machine); err != nil {
+					return err
 				}
 				s.Header = s.player.Header()
 				s.followMembers(&e.Entry)
@@ -324,6 +327,9 @@ func (s *State) Install(ctx context.Context, dir *datadir.Dir, index int, label 
 	}
 	if successor.Bytes() > 0 {
 		return 0, fmt.Errorf("the restored group has already run, see %s: to join it, start this member with an empty directory; %s", successor.Location(), again)
+	}
+	if err := genesis.KeepValueFiles(s.Machine); err != nil {
+		return 0, err
 	}
 	err = dir.Install(genesis, index)
 	if errors.Is(err, datadir.ErrInstalled) {

@@ -17,6 +17,9 @@ const (
 	minLogBytes    = 256 << 20
 	maxLogSegments = 10_000 // 5.6 hours of flushes; docs/sizing.md counts on that
 	maxLogAge      = 24 * time.Hour
+	// Above largeSnapshot, the last two grow with the snapshot. Its download then takes longer than that of the segments,
+	// and data beyond the memory would fill the archive with terabytes each week.
+	largeSnapshot = 16 << 30
 )
 
 const (
@@ -52,7 +55,7 @@ func (u *upkeep) isDue(urgent bool) bool {
 
 // tend adds a snapshot if one is due, and deletes old objects. Segments continue meanwhile.
 func (w *Writer) tend(ctx context.Context) error {
-	begun, interval := time.Now(), min(tendInterval, w.logAge())
+	begun, interval := time.Now(), min(tendInterval, w.logAge(1))
 	w.mu.Lock()
 	u := &w.upkeep
 	u.due, u.credit = begun.Add(interval), minLogBytes
@@ -169,10 +172,14 @@ func (w *Writer) noteRestorable(end, archived paxos.Slot) {
 }
 
 // logAge returns the longest time between two snapshots. Retention deletes only up to a snapshot.
-func (w *Writer) logAge() time.Duration { return min(maxLogAge, cmp.Or(w.retention()/2, maxLogAge)) }
+func (w *Writer) logAge(stretch float64) time.Duration {
+	longest := time.Duration(stretch * float64(maxLogAge))
+	return min(longest, cmp.Or(w.retention()/2, longest))
+}
 
 func (w *Writer) logTooLong(h *History) bool {
 	base, log := h.newestChain()
-	return len(log) > maxLogSegments || sizeOf(log) > max(minLogBytes, logPerSnapshot*base.Size) ||
-		len(log) > 0 && log[len(log)-1].Last.Time.Sub(firstDate(log)) > w.logAge()
+	stretch := max(float64(base.Size)/largeSnapshot, 1)
+	return len(log) > int(stretch*maxLogSegments) || sizeOf(log) > max(minLogBytes, logPerSnapshot*base.Size) ||
+		len(log) > 0 && log[len(log)-1].Last.Time.Sub(firstDate(log)) > w.logAge(stretch)
 }

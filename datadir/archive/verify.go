@@ -30,6 +30,7 @@ func (h *History) Verify(ctx context.Context, progress Progress) error {
 			return err
 		}
 		now.keys = h.keys
+		now.scratch = h.scratch
 		*h = *now
 	}
 }

@@ -20,6 +20,7 @@
 //     replica and kv). The package also checks the invariants of the protocol.
 //   - Memory does not grow with the log, because the package reads it segment by
 //     segment. Only Verify and Replay load a snapshot and need memory for its data.
+//     With values on disk that is little more than the keys.
 //   - No content of the files causes a panic.
 //
 // Repairs and the formatting for a terminal belong to other packages.

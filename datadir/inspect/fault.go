@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"diskv/datadir"
+	"diskv/datadir/internal/valuefile"
 	"diskv/paxos"
 	"diskv/snapshot"
 	"diskv/wal"
@@ -29,6 +30,8 @@ type Fault struct {
 	// Reason describes the fault, and Remedy the next step for the operator.
 	Reason string `json:"reason"`
 	Remedy string `json:"remedy"`
+	// Keys are those of a snapshot whose values are damaged, in any of its value files.
+	Keys []Key `json:"keys,omitempty"`
 	// Hex is a hex dump of the bytes around Offset, if there are any.
 	Hex string `json:"hex,omitempty"`
 }
@@ -57,11 +60,14 @@ func faultOf(err error) (*Fault, bool) {
 	var stray *fs.PathError
 	var inLog *wal.CorruptionError
 	var inSnapshot *snapshot.CorruptionError
+	var inValues *valuefile.CorruptionError
 	switch {
 	case errors.As(err, &fault):
 		return fault, true
 	case errors.Is(err, wal.ErrStray) && errors.As(err, &stray):
 		return &Fault{File: stray.Path, Reason: "a stray file has a name that is reserved for the log", Remedy: "move it out of the data directory"}, true
+	case errors.As(err, &inValues):
+		return &Fault{File: inValues.File, Offset: inValues.Offset, Reason: inValues.Reason}, true
 	case errors.As(err, &inLog):
 		return &Fault{File: inLog.File, Index: inLog.Index, Offset: inLog.Offset, Reason: inLog.Reason}, true
 	case errors.As(err, &inSnapshot):
@@ -74,6 +80,8 @@ func faultOf(err error) (*Fault, bool) {
 func (d *Directory) explain(f *Fault) *Fault {
 	switch {
 	case f.Remedy != "":
+	case strings.HasSuffix(f.File, valuefile.Suffix):
+		f.Remedy = d.valueRemedy()
 	case d.Path != "" && strings.HasPrefix(f.File, d.file("wal")) && datadir.OnlyUndoDamaged(d.Path):
 		f.Remedy = "start the member normally: this part of the log serves only the undo of a mass deletion, so it is set aside, and no data is lost"
 	case d.Path != "" && f.File == filepath.Join(d.file("wal"), "MANIFEST") && d.Identity.Alone() && d.Identity.Service == paxos.ServicePlain:

@@ -98,6 +98,9 @@ func (d *Directory) Info(progress Progress) (*Info, error) {
 		if s.Problem != "" && info.Problem == "" {
 			info.Problem = s.File + ": " + s.Problem
 		}
+		for _, f := range s.ValueFiles {
+			info.Problem = cmp.Or(info.Problem, f.Problem)
+		}
 	}
 	if _, err := os.Stat(d.walPath()); errors.Is(err, fs.ErrNotExist) {
 		return info, nil

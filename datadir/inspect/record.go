@@ -103,11 +103,12 @@ type Item struct {
 
 // describer converts records to their descriptions.
 type describer struct {
-	show     int   // visible bytes of a value; -1 means all
-	db       uint8 // database of the next keys of an image
-	arriving bool  // they belong to an unfinished shard
-	reader   kv.ImageReader
-	uploads  uploads
+	show      int   // visible bytes of a value; -1 means all
+	db        uint8 // database of the next keys of an image
+	arriving  bool  // they belong to an unfinished shard
+	reader    kv.ImageReader
+	uploads   uploads
+	lostValue error // the first one of the image
 }
 
 // record describes a frame of the log.

@@ -68,7 +68,7 @@ type stateImage interface {
 }
 
 // Replay returns the state at a moment. It loads the newest snapshot up to that moment and
-// applies the log with the code of a replica. It needs memory for all the data.
+// applies the log with the code of a replica. It needs memory for all the data that a member keeps there.
 //
 // If the directory does not cover the moment, the error describes the covered range.
 func (d *Directory) Replay(to Target, progress Progress) (*Replayed, error) {
@@ -220,6 +220,9 @@ func (d *Directory) replayFrom(base snapshot.Info, to Target, progress Progress)
 			r.Undecided = int(m.slot - uint64(decided))
 		}
 	}
+	if err := cmp.Or(m.failure, datadir.Relieve(machine)); err != nil {
+		return nil, valueFault(err, d.snapshotPath())
+	}
 	if last := uint64(rep.Status().Last); err == nil && to.end() && last > m.slot && m.slot > 0 {
 		r.Notes = append(r.Notes, fmt.Sprintf("the member holds slots up to %d, but those after slot %d are not known to be chosen: --accepted applies them too", last, m.slot))
 	}
@@ -320,7 +323,8 @@ type boundedMachine struct {
 	replica.StateMachine
 	to      Target
 	slot    uint64 // the last applied slot
-	stopped bool   // a slot after the moment has arrived
+	stopped bool   // a slot after the moment has arrived, or there is a failure
+	failure error  // of a read or a write of values
 
 	logTime, wallOffset int64 // of slot, in ns
 	nextOffset          int64
@@ -341,7 +345,10 @@ func (m *boundedMachine) LimitWorkingMemory(bytes int64) {
 }
 
 func (m *boundedMachine) Begin(slot uint64, logTime int64) {
-	m.stopped = m.stopped || m.to.excludes(slot, logTime+m.nextOffset)
+	if !m.stopped {
+		m.failure = datadir.Relieve(m.StateMachine)
+	}
+	m.stopped = m.stopped || m.failure != nil || m.to.excludes(slot, logTime+m.nextOffset)
 	if m.stopped {
 		return
 	}

@@ -9,9 +9,11 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"time"
 
 	"diskv/datadir"
+	"diskv/datadir/internal/valuefile"
 	"diskv/internal/release"
 	"diskv/internal/vfs"
 	"diskv/paxos"
@@ -32,6 +34,9 @@ type Snapshot struct {
 	Digest   string    `json:"digest"`
 	State    *State    `json:"state,omitempty"`
 	Problem  string    `json:"problem,omitempty"` // the error, if the file is unreadable
+
+	// ValueFiles are the files that have the cold values of the snapshot.
+	ValueFiles []ValueFile `json:"value_files,omitempty"`
 
 	members *paxos.Membership // nil before the first change
 	config  uint64            // 0: none
@@ -84,7 +89,9 @@ func (d *Directory) snapshots() (all []Snapshot, unfinished int, err error) {
 			all = append(all, Snapshot{File: path, Problem: err.Error()})
 			continue
 		}
-		all = append(all, snapshotOf(r.Info()))
+		s := snapshotOf(r.Info())
+		s.listValueFiles()
+		all = append(all, s)
 		_ = r.Close()
 	}
 	return all, unfinished, nil
@@ -99,6 +106,8 @@ func (d *describer) dumpSnapshot(path string, progress Progress, visit func(*Rec
 	defer func() { _ = r.Close() }()
 	info := r.Info()
 	s := snapshotOf(info)
+	s.listValueFiles()
+	d.reader.UseDisk(&valuefile.Scratch{Sources: []string{filepath.Dir(path)}, Lenient: true})
 	if err := visit(&Record{Kind: KindSnapshot, Slot: s.Slot, Bytes: len(info.Header.State), Snapshot: &s}); err != nil {
 		return err
 	}
@@ -106,7 +115,7 @@ func (d *describer) dumpSnapshot(path string, progress Progress, visit func(*Rec
 	for n := uint64(1); ; n++ {
 		b, err := r.Next()
 		if errors.Is(err, io.EOF) {
-			return nil
+			return valueFault(d.lostValue, filepath.Dir(path))
 		}
 		if err != nil {
 			return err
@@ -135,6 +144,11 @@ func (d *describer) image(n uint64, b []byte, wallOffset int64, visit func(*Reco
 	d.arriving = rec.Kind == "incoming" || d.arriving && rec.Kind == "keys"
 	for _, it := range rec.Items {
 		if err := d.item(n, &it, wallOffset, visit); err != nil {
+			return err
+		}
+	}
+	for _, lost := range rec.Damaged {
+		if err := visit(d.lostKey(n, lost)); err != nil {
 			return err
 		}
 	}
@@ -183,7 +197,7 @@ func (d *Directory) load(r *snapshot.Reader, progress Progress) (datadir.Machine
 	info, h := r.Info(), r.Header()
 	advance := progress.counter(int64(info.RawBytes))
 	var readErr error
-	m, err := datadir.RestoreMachine(d.Identity.Service, uint64(d.Identity.Group), func() (b []byte, _ error) {
+	m, err := datadir.NewWorkspace("", filepath.Dir(info.Path), d.snapshotPath()).RestoreMachine(d.Identity.Service, uint64(d.Identity.Group), func() (b []byte, _ error) {
 		b, readErr = r.Next()
 		advance(len(b))
 		return b, readErr
@@ -194,7 +208,7 @@ func (d *Directory) load(r *snapshot.Reader, progress Progress) (datadir.Machine
 	switch {
 	case err == nil:
 		return m, nil
-	case errors.Is(err, readErr), errors.Is(err, release.ErrOther):
+	case errors.Is(err, readErr), errors.Is(err, release.ErrOther), valuefile.IsDamage(err), errors.As(err, new(syscall.Errno)):
 		return nil, fmt.Errorf("%s: %w", info.Path, err)
 	}
 	return nil, &Fault{File: info.Path, Reason: err.Error()}

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 
 	"diskv/datadir"
+	"diskv/internal/cold"
 	"diskv/internal/release"
 	"diskv/internal/vfs"
 	"diskv/paxos"
@@ -47,6 +48,8 @@ type Check struct {
 	// Records and Snapshots count the items read, up to the fault.
 	Records   uint64 `json:"records"`
 	Snapshots int    `json:"snapshots"`
+	// ValueFiles counts the sound value files.
+	ValueFiles int `json:"value_files,omitempty"`
 	// SnapshotSlot is the slot of the newest snapshot. LastSlot is the last slot in the
 	// log. Everything up to Commit is known as chosen.
 	SnapshotSlot uint64 `json:"snapshot_slot"`
@@ -54,7 +57,8 @@ type Check struct {
 	Commit       uint64 `json:"commit"`
 
 	dir       *Directory
-	firstSlot uint64 // in the log; 0: none
+	firstSlot uint64                // in the log; 0: none
+	verified  map[cold.FileID]error // the results for the value files
 }
 
 // Verify reads and checks everything in a data directory. It reports faults in the Check.
@@ -64,7 +68,7 @@ func Verify(path string, progress Progress) (*Check, error) {
 	dir := filepath.Join(path, "wal")
 	for try := 0; ; try++ {
 		before := fingerprint(dir)
-		c := &Check{Dir: path, Verdict: OK, Notes: []string{}}
+		c := &Check{Dir: path, Verdict: OK, Notes: []string{}, verified: map[cold.FileID]error{}}
 		err := c.run(progress)
 		if f, ok := faultOf(err); ok {
 			c.fail(Damaged, f)
@@ -115,6 +119,7 @@ func (c *Check) run(progress Progress) error {
 		c.note("no log: the member is %v and has no data yet", d.Identity.Phase)
 		return nil
 	}
+	c.readValuesEarly(progress)
 	if err := c.checkSnapshots(progress); err != nil {
 		return err
 	}
@@ -163,7 +168,11 @@ func (c *Check) checkSnapshot(path string, slot uint64, newest bool, progress Pr
 		return err
 	case r.Header().Slot != slot:
 		return &Fault{File: path, Reason: fmt.Sprintf("the name has slot %d, the header has slot %d", slot, r.Header().Slot)}
-	case !newest:
+	}
+	if err := c.checkValues(path, newest, progress); err != nil {
+		return err
+	}
+	if !newest {
 		_, err := snapshot.Verify(vfs.OS, path)
 		return err
 	}

@@ -177,9 +177,10 @@ func readOnce(task replica.SnapshotTask) *replica.SnapshotTask {
 	return &task
 }
 
-// forRestart is readOnce for the member's own snapshot. Unlike a backup, that has the postings of the indexes.
+// forRestart is readOnce for the member's own snapshot. Unlike a backup, that has stubs, and the postings of the indexes.
 func forRestart(task replica.SnapshotTask) *replica.SnapshotTask {
 	if image, ok := task.Image.(*kv.Image); ok {
+		image.KeepStubs()
 		image.IncludePostings()
 	}
 	return readOnce(task)

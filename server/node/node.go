@@ -26,6 +26,7 @@ import (
 	"diskv/datadir"
 	"diskv/internal/collector"
 	"diskv/internal/release"
+	"diskv/internal/sizing"
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/server/config"
@@ -154,6 +155,7 @@ func (n *Node) dirOptions(onSync func(time.Duration, int, int)) datadir.Options 
 	return datadir.Options{
 		Path: o.Dir, Group: o.Group, Service: o.Service, Index: o.Index, Size: o.Founders(), ListenFirst: o.ListenFirst(), ListenAtStart: o.ListenAtStart(),
 		Bootstrap: o.Bootstrap, MinFreeBytes: o.MinFreeBytes, FS: o.FS, Replica: n.replicaOptions(), Logger: n.logger,
+		DataLimit: sizing.Room(o.MaxMemoryBytes, release.Current),
 		Log: wal.Options{
 			SegmentBytes: o.SegmentBytes,
 			OnDurable:    n.onDurable,
