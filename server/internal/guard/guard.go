@@ -32,6 +32,7 @@ type Files interface {
 	Check(closedSegments bool) (touched bool, err error)
 	Scrub(read func(bytes int) error) error
 	Bytes() int64
+	Values() (bytes int64, damage error)
 	Foreign() []string
 }
 
@@ -44,6 +45,9 @@ type Status struct {
 	FailedRepairs     uint64 // attempts
 	Unchecked         string // the error that has kept the last check from a result
 	Foreign           []string
+	// ValueDamage describes a damaged value file until the member has replaced it. Only then do Findings and Repairs count
+	// it, because the member keeps its vote.
+	ValueDamage string
 
 	Scrubs     uint64    // that have ended, with or without ScrubError
 	ScrubError string    // has kept the last scrub from a result
@@ -157,6 +161,7 @@ func (g *Guard) Run(ctx context.Context, tick func() <-chan time.Time) {
 		}
 		closedDue := time.Since(closedAt) >= closedInterval
 		g.check(closedDue)
+		g.noteValues()
 		if closedDue {
 			closedAt = time.Now()
 			g.noteForeign()
@@ -223,6 +228,7 @@ func (g *Guard) Secure(ctx context.Context) error {
 	for {
 		switch s := g.Status(); {
 		case !s.Damaged() && s.Scrubs >= scrub:
+			_ = g.awaitValues(ctx, stopPatience) // a restart loses nothing more
 			return nil
 		case s.Damaged() && s.FailedRepairs > failed:
 			return fmt.Errorf("this member stops with damaged files (%s), because their repair has failed: %s;"+

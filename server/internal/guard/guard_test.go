@@ -21,6 +21,7 @@ type fakeFiles struct {
 
 func (f *fakeFiles) Check(bool) (bool, error) { return f.touched.Swap(false), nil }
 func (*fakeFiles) Bytes() int64               { return 10 * scrubRate }
+func (*fakeFiles) Values() (int64, error)     { return 0, nil }
 func (*fakeFiles) Foreign() []string          { return nil }
 
 func (f *fakeFiles) Scrub(read func(int) error) error {

@@ -63,11 +63,14 @@ func (g *Guard) wakeScrubber() {
 }
 
 func (g *Guard) scrubRegularly(ctx context.Context) {
-	due := time.NewTimer(scrubInterval)
+	due := time.NewTimer(g.firstScrub())
 	defer due.Stop()
 	for ctx.Err() == nil {
 		if files := g.beginScrub(); files != nil {
 			err := files.Scrub(g.meter(ctx, files))
+			if err == nil {
+				err = g.awaitValues(ctx, scrubPatience)
+			}
 			due.Reset(g.endScrub(ctx, files, err))
 			continue
 		}
