@@ -15,8 +15,8 @@ import (
 func (a *app) info() *cobra.Command {
 	return &cobra.Command{
 		Use: "info DIR", Short: "Summarise a data directory", Args: cli.Arguments(1, 1),
-		Long: `Print the identity of the member, the range of its log, its snapshots, its promise and the
-number of records of each kind. Exit status 5: part of the directory is unreadable.`,
+		Long: `Print the identity of the member, the range of its log, its snapshots and value files, its promise
+and the number of records of each kind. Exit status 5: part of the directory is unreadable.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if inspect.IsArchive(args[0]) {
 				return a.archiveInfo(cmd.Context(), args[0])
@@ -88,6 +88,7 @@ func (a *app) printInfo(i *inspect.Info) {
 			continue
 		}
 		a.row("snapshot", "slot %d, %s, %d records, %s", s.Slot, cli.Size(s.Bytes), s.Records, s.Time.Format(screenTime))
+		a.printValueFiles(s.ValueFiles)
 	}
 	if len(i.Snapshots) == 0 {
 		a.row("snapshot", "none")

@@ -12,7 +12,7 @@ import (
 )
 
 func (a *app) recover() *cobra.Command {
-	var force bool
+	var force, dropValues bool
 	var dir, quarantined, out, install, read string
 	var index int
 	cmd := &cobra.Command{
@@ -41,8 +41,10 @@ changed, the new one has as many as it had voters: start all with the same --pee
 				return cli.Usage("recover --force-new-group: --out is required")
 			case install != "" && quarantined != "":
 				return cli.Usage("recover --install: --quarantined requires --force-new-group")
+			case install != "" && dropValues:
+				return cli.Usage("recover --install: --drop-damaged-values requires --force-new-group")
 			case force:
-				return a.forceNewGroup(dir, quarantined, out)
+				return a.forceNewGroup(dir, quarantined, out, dropValues)
 			}
 			if err := datadir.InstallGenesis(install, dir, index); err != nil {
 				return err
@@ -56,6 +58,7 @@ changed, the new one has as many as it had voters: start all with the same --pee
 	f.BoolVar(&force, "force-new-group", false, "write the genesis of a new group")
 	f.StringVar(&dir, "dir", "", "data `directory`")
 	f.StringVar(&quarantined, "quarantined", "", "use the data in this `directory`, DIR/quarantine/lost-..., instead of the current data")
+	f.BoolVar(&dropValues, "drop-damaged-values", false, dropValuesUsage)
 	f.StringVar(&out, "out", "", "`file` to write")
 	f.StringVar(&install, "install", "", "`file` that --force-new-group wrote")
 	f.IntVar(&index, "index", -1, "position of the member in --peers")
@@ -68,12 +71,15 @@ changed, the new one has as many as it had voters: start all with the same --pee
 
 // forceNewGroup describes the state of a survivor and the possible losses. If the operator
 // confirms, it writes the genesis of a new group.
-func (a *app) forceNewGroup(dir, quarantined, out string) error {
+func (a *app) forceNewGroup(dir, quarantined, out string, dropValues bool) error {
 	var s *datadir.Survivor
 	var err error
-	if quarantined == "" {
+	switch {
+	case dropValues:
+		s, err = a.salvageSurvivor(dir, quarantined)
+	case quarantined == "":
 		s, err = datadir.OpenSurvivor(dir)
-	} else {
+	default:
 		s, err = datadir.OpenQuarantined(dir, quarantined)
 	}
 	if err != nil {

@@ -18,13 +18,14 @@ type repaired struct {
 	Cut   *repairedCut `json:"cut,omitempty"` // the truncated end, or the end to truncate
 	Slot  uint64       `json:"slot"`          // the last slot before the cut
 	// Chosen is the last slot known as chosen. Holds describes the state at that slot.
-	Chosen  uint64          `json:"chosen"`
-	Holds   string          `json:"holds,omitempty"`
-	Lost    string          `json:"may_be_lost,omitempty"`
-	Changed bool            `json:"changed"`
-	Action  string          `json:"done"`
-	Next    string          `json:"next"`
-	exit    inspect.Verdict // OK if diskvd can now start on the directory
+	Chosen  uint64 `json:"chosen"`
+	Holds   string `json:"holds,omitempty"`
+	Lost    string `json:"may_be_lost,omitempty"`
+	Changed bool   `json:"changed"`
+	Action  string `json:"done"`
+	Next    string `json:"next"`
+	lostKeys
+	exit inspect.Verdict // OK if diskvd can now start on the directory
 }
 
 type repairedCut struct {
@@ -36,8 +37,11 @@ type repairedCut struct {
 	Kept   string `json:"kept,omitempty"`
 }
 
+// repairFlags has the flags of repair.
+type repairFlags struct{ accept, rebuild, dropValues, dry bool }
+
 func (a *app) repair() *cobra.Command {
-	var accept, rebuild, dry bool
+	var flags repairFlags
 	cmd := &cobra.Command{
 		Use: "repair DIR", Short: "Truncate a torn log tail so that diskvd can start", Args: cli.Arguments(1, 1),
 		Long: `Truncate a torn tail of the log, as diskvd does at startup. The removed bytes are kept in
@@ -45,13 +49,13 @@ DIR/quarantine. Stop diskvd first.
 
 On a single node, --accept-torn-tail also truncates a suspect tail, which may lose
 acknowledged writes. --rebuild-manifest replaces a lost or damaged wal/MANIFEST, but
-cannot prove that the log is complete at its end. For all other damage the command
-only prints the next step.
+cannot prove that the log is complete at its end. --drop-damaged-values gives up the keys
+whose values are damaged on disk. For all other damage the command only prints the next step.
 
 Exit status: 0 diskvd can start, 3 torn (only with --dry-run), 4 suspect, 5 damaged.
 With status 3 to 5 no record was changed.`,
 		RunE: func(_ *cobra.Command, args []string) error {
-			r, err := a.repairDirectory(args[0], accept, rebuild, dry)
+			r, err := a.repairDirectory(args[0], flags)
 			if err != nil {
 				return err
 			}
@@ -60,9 +64,10 @@ With status 3 to 5 no record was changed.`,
 	}
 	f := cmd.Flags()
 	f.SortFlags = false
-	f.BoolVar(&accept, "accept-torn-tail", false, "truncate a suspect tail, even though acknowledged writes may be lost")
-	f.BoolVar(&rebuild, "rebuild-manifest", false, "write wal/MANIFEST again from the segments, even though the newest may be missing")
-	f.BoolVar(&dry, "dry-run", false, "show the repair without applying it")
+	f.BoolVar(&flags.accept, "accept-torn-tail", false, "truncate a suspect tail, even though acknowledged writes may be lost")
+	f.BoolVar(&flags.rebuild, "rebuild-manifest", false, "write wal/MANIFEST again from the segments, even though the newest may be missing")
+	f.BoolVar(&flags.dropValues, "drop-damaged-values", false, dropValuesUsage)
+	f.BoolVar(&flags.dry, "dry-run", false, "show the repair without applying it")
 	return cmd
 }
 
@@ -81,7 +86,7 @@ func (a *app) openRepair(dir string) (*datadir.Repair, error) {
 }
 
 // repairDirectory repairs a directory as far as possible.
-func (a *app) repairDirectory(dir string, accept, rebuild, dry bool) (*repaired, error) {
+func (a *app) repairDirectory(dir string, flags repairFlags) (*repaired, error) {
 	r, err := a.openRepair(dir)
 	if err != nil {
 		return nil, err
@@ -105,8 +110,11 @@ func (a *app) repairDirectory(dir string, accept, rebuild, dry bool) (*repaired,
 		return out, nil
 	case datadir.FoundDamaged:
 		out.exit, out.Next = inspect.Damaged, remedy(r, dir)
+		if r.Values {
+			return out, repairValues(r, out, flags)
+		}
 		if r.Acceptable() && r.Unlisted {
-			return out, rebuildManifest(r, out, rebuild && !dry)
+			return out, rebuildManifest(r, out, flags.rebuild && !flags.dry)
 		}
 		if r.Acceptable() {
 			a.suggestSalvage(out)
@@ -119,13 +127,13 @@ func (a *app) repairDirectory(dir string, accept, rebuild, dry bool) (*repaired,
 			return out, nil
 		}
 		out.Lost = fmt.Sprintf("any writes after slot %d, possibly including acknowledged ones", r.Slot)
-		if !accept {
+		if !flags.accept {
 			out.Action += ": " + end + " must be discarded first"
 			out.exit, out.Next = inspect.Suspect, "restore the whole directory from a backup, or accept the loss: diskvlog repair --accept-torn-tail "+dir
 			return out, nil
 		}
 	}
-	if dry {
+	if flags.dry {
 		out.Action += " so far: " + end + " would be truncated"
 		out.Next = "run the command again without --dry-run"
 		out.exit = inspect.Torn
@@ -134,7 +142,7 @@ func (a *app) repairDirectory(dir string, accept, rebuild, dry bool) (*repaired,
 		}
 		return out, nil
 	}
-	kept, err := r.Cut(accept)
+	kept, err := r.Cut(flags.accept)
 	if err != nil {
 		return nil, err
 	}
@@ -211,6 +219,7 @@ func (a *app) printRepair(r *repaired) {
 		a.field("problem", r.Why)
 	}
 	a.field("lost", r.Lost)
+	a.printLostKeys(r.lostKeys, r.Changed)
 	a.field("done", r.Action)
 	a.field("next", r.Next)
 }

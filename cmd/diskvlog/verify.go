@@ -28,7 +28,8 @@ func (a *app) verify() *cobra.Command {
 		Long: `Check all checksums and the invariants of the protocol: no value accepted below a promise,
 no missing slot, no decreasing epoch, and a log that continues its snapshot. Given several
 members of a group, also check that they agree on every chosen slot. In the newest snapshot,
-check the consistency of each hash, list, set, sorted set and stream.
+check the consistency of each hash, list, set, sorted set and stream. For damaged value files,
+name the keys.
 
 The output shows the first fault, its position, a hex dump and the next step.
 Exit status: 0 OK, 3 torn, 4 suspect, 5 damaged.`,
@@ -91,6 +92,9 @@ func (a *app) printVerified(v *verified) {
 		if c.SnapshotSlot > 0 {
 			a.Printf(", the newest at slot %d", c.SnapshotSlot)
 		}
+		if c.ValueFiles > 0 {
+			a.Printf(", %s", cli.Count(c.ValueFiles, "sound value file"))
+		}
 		a.Printf("\n")
 		for _, n := range c.Notes {
 			a.Printf("  note: %s\n", n)
@@ -118,6 +122,7 @@ func (a *app) printFault(f *inspect.Fault) {
 	a.field("slot", f.Slot)
 	a.field("offset", fmt.Sprint(f.Offset))
 	a.field("problem", f.Reason)
+	a.printKeys("key", f.Keys, shownLines)
 	a.field("next", f.Remedy)
 	for line := range strings.Lines(f.Hex) {
 		a.Printf("  %s", line)
