@@ -126,7 +126,7 @@ var arrows = map[string][]string{
 	"server/internal/clientlist":  {"internal/resp"},
 	"server/internal/duty":        {"paxos", "server/internal/settings", "server/internal/stats", "server/monitor", "server/node", "replica", "kv", "internal/release"},
 	"server/internal/allkeys":     {"kv", "shard", "internal/resp"},
-	"server/internal/follow":      {"internal/valkeyjson", "internal/sockets", "internal/indexdef", "internal/respconn", "server/config", "server/node", "replica", "paxos", "kv", "shard", "internal/certs", "internal/ingest", "internal/rdb", "internal/release", "internal/resp", "internal/switchover", "internal/upstream"},
+	"server/internal/follow":      {"internal/sizing", "internal/valkeyjson", "internal/sockets", "internal/indexdef", "internal/respconn", "server/config", "server/node", "replica", "paxos", "kv", "shard", "internal/certs", "internal/ingest", "internal/rdb", "internal/release", "internal/resp", "internal/switchover", "internal/upstream"},
 	"server/internal/graphs":      {"server/node", "replica", "kv"},
 	"server/internal/guard":       {"datadir", "internal/iolock"},
 	"server/internal/idle":        {"server/node", "replica", "internal/collector"},
@@ -143,7 +143,7 @@ var arrows = map[string][]string{
 		"replica", "paxos", "kv", "shard", "shard/master", "shard/migrate", "internal/groupopt", "internal/host", "internal/input", "internal/names", "internal/release", "internal/resp", "internal/verdict",
 	},
 	"server/node": {
-		"internal/envelope", "internal/indexdef", "server/internal/guard", "internal/sockets", "server/config", "server/transport", "server/internal/reserve", "internal/collector", "internal/sizing",
+		"internal/envelope", "internal/indexdef", "server/internal/guard", "internal/sockets", "server/config", "server/transport", "server/internal/reserve", "internal/collector", "internal/sizing", "internal/cold",
 		"datadir", "replica", "paxos", "kv", "shard", "shard/master", "wal", "internal/groupopt", "internal/blob", "internal/release", "internal/switchover", "internal/upstream",
 	},
 	"server/join":     {"internal/sockets", "internal/respconn", "datadir/archive", "internal/blob", "internal/input", "internal/release", "server/config", "server/transport", "datadir", "paxos", "internal/groupopt", "internal/certs", "internal/resp", "internal/verdict"},

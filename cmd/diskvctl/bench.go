@@ -88,7 +88,8 @@ func (b *benchmark) checkRoom(ctx context.Context) error {
 		const refusal = "%s has too little free %s to run the benchmark safely: lower --keys or --value-bytes, or free some"
 		switch limit := float64(m.number("maxmemory")); {
 		case m.info["service"] == "shardmaster":
-		case limit > 0 && float64(m.number("used_memory"))+needed > health.NearlyFull*limit:
+		case limit > 0 && float64(m.number("used_memory"))+needed > health.NearlyFull*limit,
+			limit > 0 && needed > float64(health.ReadInfo(m.info).FreeFor(1, 0)): // its values may be too small to spill
 			return fmt.Errorf(refusal, m.address, "memory")
 		case float64(health.ReadInfo(m.info).NeededSpace())+float64(m.number("disk_min_free_bytes"))+needed > float64(m.number("disk_free_bytes")):
 			return fmt.Errorf(refusal, m.address, "disk space")

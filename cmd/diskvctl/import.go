@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -16,6 +17,8 @@ import (
 	"diskv/cmd/diskvctl/internal/importer"
 	"diskv/cmd/diskvctl/internal/remote"
 	"diskv/internal/cli"
+	"diskv/internal/cold"
+	"diskv/internal/health"
 	"diskv/internal/input"
 	"diskv/internal/release"
 	"diskv/internal/sizing"
@@ -30,19 +33,21 @@ type importRun struct {
 	importer.Options
 	listed int // most conflicts to show
 
-	draw      func(done, total int64)
-	removeBar func()
-	conflicts int
-	out       imported
+	draw       func(done, total int64)
+	removeBar  func()
+	conflicts  int
+	mayUseDisk bool // the target could turn on values-on-disk
+	out        imported
 }
 
 // imported is the JSON output of import.
 type imported struct {
 	importer.Report
-	Check    bool         `json:"check"`
-	Free     *int64       `json:"free_memory,omitempty"` // of the target, in a check
-	Evicted  int64        `json:"evicted"`               // by the target during the import
-	Findings []keyFinding `json:"findings"`
+	Check       bool         `json:"check"`
+	Free        *int64       `json:"free_memory,omitempty"`  // of the target, in a check
+	LackingDisk int64        `json:"lacking_disk,omitempty"` // in a check of a target with values-on-disk
+	Evicted     int64        `json:"evicted"`                // by the target during the import
+	Findings    []keyFinding `json:"findings"`
 }
 
 func (a *app) importCommand() *cobra.Command {
@@ -155,7 +160,9 @@ func (r *importRun) intoCluster(ctx context.Context, source importer.Source) err
 	case err != nil || errBefore != nil:
 		r.Warnf("the memory of the target is unknown: %v", cmp.Or(errBefore, err))
 	case r.Check:
-		r.out.Free = new(max(after.Limit-after.Used, 0))
+		r.out.Free = new(after.Free(&r.out.Report))
+		r.out.LackingDisk = after.LackingDisk(&r.out.Report)
+		r.mayUseDisk = slices.ContainsFunc(after.Groups, (*health.Facts).MayUseDisk)
 	default:
 		r.out.Evicted = max(after.Evicted-before.Evicted, 0)
 	}
@@ -205,6 +212,8 @@ func (r *importRun) print() error {
 		switch {
 		case tooLarge:
 			r.Printf("the data needs %s, but the target has only %s of free memory: raise its --max-memory\n", cli.Size(o.Memory), cli.Size(*o.Free))
+		case o.LackingDisk > 0:
+			r.Printf("the data needs %s, and the target lacks %s of disk space for it: free some, or enlarge its disks\n", cli.Size(o.Memory), cli.Size(o.LackingDisk))
 		case o.Free != nil:
 			r.Printf("the data needs %s, and the target has %s of free memory\n", cli.Size(o.Memory), cli.Size(*o.Free))
 		case o.Check:
@@ -212,8 +221,11 @@ func (r *importRun) print() error {
 		case o.Evicted > 0:
 			r.Printf("the target has evicted %s meanwhile: raise its --max-memory, and repeat the import\n", cli.Count(int(o.Evicted), "key"))
 		}
+		if (o.Free == nil || tooLarge && r.mayUseDisk) && o.Memory > cold.DefaultMinData && sizing.GainsFromDisk(o.Memory, o.Sparable) {
+			r.Printf("after %s, it needs only %s of memory\n", health.TurnOnValues, cli.Size(o.Memory-o.Sparable))
+		}
 	})
-	if err == nil && (tooLarge || o.Conflicts+o.Omitted+o.Evicted > 0) {
+	if err == nil && (tooLarge || o.LackingDisk > 0 || o.Conflicts+o.Omitted+o.Evicted > 0) {
 		err = cli.ExitError{Status: exitDifferent}
 	}
 	return err

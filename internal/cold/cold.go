@@ -157,6 +157,7 @@ type Stats struct {
 	FileBytes    int64
 	ColdBytes    int64 // of the values with stubs; the rest of the files is garbage
 	Spillable    int64 // of all values that may spill, also without the setting
+	Sparable     int64 // what [Machine.Spared] is with the setting, also without it
 	CachedBytes  int64
 	HeapBytes    int64 // the share of the state's logical size that is in this process, with the cache
 
@@ -165,3 +166,6 @@ type Stats struct {
 	Spilled   int64 // total written from memory
 	Cleaned   int64 // total copied between files
 }
+
+// Garbage returns the bytes of the files that no key needs.
+func (s *Stats) Garbage() int64 { return max(s.FileBytes-s.ColdBytes, 0) }

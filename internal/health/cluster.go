@@ -27,6 +27,9 @@ func (j *judge) placeInCluster(c *Cluster) {
 		j.clusterArchive(c)
 		j.clusterBackupKey(c)
 	}
+	if !j.Forfeited {
+		j.clusterValues(c)
+	}
 	if j.SetupError != "" {
 		j.find(setupUnknown, "the users and settings of "+j.Name+" are unknown", "Check again.").Detail = j.SetupError
 	}

@@ -26,6 +26,7 @@ type Facts struct {
 	Files       Files
 	Disk        Disk
 	Memory      Memory
+	Values      Values
 	Clients     Clients
 	Certificate Certificate
 	Archive     Archive
@@ -177,7 +178,7 @@ func (r *reader) facts() *Facts {
 			Enabled: r.flag("archive_enabled"), Lag: r.duration("archive_lag_ms", time.Millisecond),
 			Failing: r.text("archive_error") != "", Unwritable: r.text("archive_writable") == "0", Error: r.text("archive_error"),
 		},
-		Memory: r.memory(), Source: r.source(), Move: r.move(),
+		Memory: r.memory(), Values: r.values(), Source: r.source(), Move: r.move(),
 	}
 	for o := range groupopt.Count {
 		name := strings.ReplaceAll(o.String(), "-", "_")

@@ -137,6 +137,7 @@ func (j *judge) ownFacts() {
 	}
 	for m := range j.answering {
 		j.files(m)
+		j.values(m)
 		j.agreement(m)
 		j.disk(m)
 		j.memoryOf(m, newest)

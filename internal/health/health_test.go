@@ -36,6 +36,9 @@ func kindsOf(found []*Finding) string {
 
 func judged(g *Group) []*Finding { return Judge(&Cluster{Groups: []*Group{g}}) }
 
+// onDisk is a group whose data has 16 times its room.
+const onDisk = "values_on_disk:1 used_memory:8000 used_memory_dataset:8000 values_sparable_bytes:7600 data_room:500 "
+
 // ownFindings has fields of INFO, and what a member concludes from them alone.
 var ownFindings = [][2]string{
 	{"", ""},
@@ -53,6 +56,12 @@ var ownFindings = [][2]string{
 	{"used_memory:11 maxmemory:10 maxmemory_policy:allkeys-lru", ""},
 	{"member_max_memory:1000 maxmemory:900", "fault member_too_small"},
 	{"member_max_memory:1000 maxmemory:900 member_max_memory_earlier:2000", ""},
+	{onDisk + "member_max_memory:1000 maxmemory:10000 disk_free_bytes:900", ""},
+	{onDisk + "member_max_memory:900 maxmemory:10000 disk_free_bytes:900", "fault member_too_small"},
+	{"values_damage:checksum", "fault values_damaged"},
+	{"values_damage:checksum values_lost_keys:k", "fault values_lost"},
+	{"values_spill_error:EIO", "fault spill_fails"},
+	{"values_hung:1", "fault values_hang"},
 	{"search_indexes_paused:2", "fault indexes_paused"},
 	{"recent_command_over_limit:1", "warning commands_over_limit"},
 	{"certificate_expires_soon:1 certificate_expires:9", "warning certificate_expires"},
@@ -97,6 +106,28 @@ func TestAllGroupsOfAClusterNeedTheBackupKey(t *testing.T) {
 		masters := serving(c[0])
 		require.Equal(t, c[2], kindsOf(Judge(&Cluster{Masters: masters, Groups: []*Group{masters, serving(c[1])}})))
 	}
+}
+
+func TestFullGroupLearnsOfValuesOnDiskIfItGains(t *testing.T) {
+	const full = "memory_full:1 feature_level:0.4 used_memory:1024 data_room:1024 values_sparable_bytes:896 "
+	require.Contains(t, judged(serving(full))[0].Next, "values-on-disk yes, the same memory holds about 8.0 KiB")
+	for _, other := range []string{"values_sparable_bytes:100", "feature_level:0.3", "data_cap:1000", "values_on_disk:1"} {
+		require.NotContains(t, judged(serving(full + other))[0].Next, "values-on-disk", other)
+	}
+}
+
+func TestSmallGroupOfAClusterNeedsValuesOnDiskToo(t *testing.T) {
+	for info, want := range map[string]string{"data_room:500": "warning values_in_memory", "data_room:9000": "", "values_on_disk:1": ""} {
+		masters := serving("feature_level:0.4")
+		groups := []*Group{masters, serving(onDisk + "disk_free_bytes:900"), serving("feature_level:0.4 " + info)}
+		require.Equal(t, want, kindsOf(Judge(&Cluster{Masters: masters, Groups: groups})), info)
+	}
+}
+
+func TestFreeMemoryDependsOnTheKindOfNewData(t *testing.T) {
+	require.EqualValues(t, 100, ReadInfo(fieldsOf(onDisk)).FreeFor(50, 0))
+	require.EqualValues(t, 1000, ReadInfo(fieldsOf(onDisk)).FreeFor(50, 45))
+	require.EqualValues(t, 300, ReadInfo(fieldsOf(onDisk+"data_cap:8300")).FreeFor(50, 45))
 }
 
 func TestMemberWithoutAnAnswerProvesNothing(t *testing.T) {

@@ -49,6 +49,12 @@ var (
 	diskSlow      = Kind{"disk_slow", CheckSyncs, Warning, Degraded}
 	diskUnfit     = Kind{"disk_unfit", CheckSyncs, Advice, Healthy}
 
+	valuesLost     = Kind{"values_lost", CheckMembers, Fault, Degraded}
+	valuesDamaged  = Kind{"values_damaged", CheckMembers, Fault, Degraded}
+	valuesHang     = Kind{"values_hang", CheckSyncs, Fault, Degraded}
+	spillFails     = Kind{"spill_fails", CheckSpace, Fault, Degraded}
+	valuesInMemory = Kind{"values_in_memory", CheckMemory, Warning, Healthy}
+
 	memoryFull       = Kind{"memory_full", CheckMemory, Fault, Refusing}
 	memoryNearlyFull = Kind{"memory_nearly_full", CheckMemory, Warning, Healthy}
 	memberTooSmall   = Kind{"member_too_small", CheckMemory, Fault, Degraded}

@@ -3,6 +3,7 @@ package health
 import (
 	"regexp"
 	"slices"
+	"strings"
 
 	"diskv/internal/switchover"
 	"diskv/internal/upstream"
@@ -32,6 +33,9 @@ func (j *judge) source(newest *Facts) {
 	}
 	switch {
 	case s.State == "":
+	case s.State == upstream.Stopped.String() && strings.Contains(s.Problem, upstream.NoMemory) && newest.MayUseDisk():
+		j.findWithCause(sourceStopped, j.Name+" has stopped following "+s.Address, s.Problem,
+			"Fix the cause, and repeat "+again+". If the values are large, "+TurnOnValues+" makes room for them.")
 	case s.State == upstream.Stopped.String():
 		j.findWithCause(sourceStopped, j.Name+" has stopped following "+s.Address, s.Problem, "Fix the cause, and repeat "+again+".")
 	case s.Problem != "":

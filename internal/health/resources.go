@@ -51,7 +51,7 @@ func count(n int64, one, several string) string {
 }
 
 // NeededSpace returns the free bytes that a member needs for its log and its next snapshot.
-func (f *Facts) NeededSpace() int64 { return f.Disk.MinFree + 2*f.Memory.Dataset }
+func (f *Facts) NeededSpace() int64 { return f.Disk.MinFree + 2*max(f.Memory.Dataset-f.Spared(), 0) }
 
 // LacksSpace reports whether the member's own disk is below --min-free-bytes. No free bytes may also mean unknown.
 func (f *Facts) LacksSpace() bool {
@@ -98,7 +98,7 @@ func (j *judge) lowDisks() {
 
 // memory compares the data of the group with its limit.
 func (j *judge) memory(newest *Facts) {
-	const next = "Delete keys, raise maxmemory, or restart the members one after the other with more --max-memory."
+	next := "Delete keys, raise maxmemory, or restart the members one after the other with more --max-memory." + newest.diskAdvice()
 	m := &newest.Memory
 	switch {
 	case m.Full:
@@ -117,20 +117,22 @@ func (j *judge) memoryOf(m *Member, newest *Facts) {
 	data, level := &newest.Memory, sizing.LevelOf(newest.Level)
 	own := m.Facts.Memory.Own
 	room := sizing.Room(own, level)
-	fitting := j.having(func(f *Facts) bool { return sizing.Room(f.Memory.Own, level) > data.Used })
+	capacity := newest.capacity(room)
+	known := !newest.Values.On || data.Used > capacity/2 // little data says nothing about its kind
+	fitting := j.having(func(f *Facts) bool { return sizing.Room(f.Memory.Own, level) > newest.resident() })
 	switch {
 	case own == 0:
 	case m.Joining && own < data.Needed:
 		j.findAt(m, memberTooSmall, "has too little memory to count", fmt.Sprintf("Restart it with --max-memory %d, or remove it.", data.Needed))
 	case !m.counts() || !m.active():
-	case room < data.Limit:
+	case capacity < data.Limit:
 		j.findAt(m, memberTooSmall, "has too little memory for the data",
-			fmt.Sprintf("Restart it with --max-memory %d or more, or let the group evict with CONFIG SET maxmemory %d.", sizing.Needed(data.Limit, level), room))
-	case room < data.Used && len(fitting) > 0 && !data.Evicts:
+			fmt.Sprintf("Restart it with --max-memory %d or more, or let the group evict with CONFIG SET maxmemory %d.", sizing.Needed(newest.roomFor(data.Limit), level), capacity))
+	case capacity < data.Used && len(fitting) > 0 && !data.Evicts:
 		j.findAt(m, memberTooSmall.worseIf(data.Full, Refusing), "has too little memory for the data, so the group refuses writes", "Restart it with the --max-memory of the others.")
-	case room == data.Room && data.Cap > room:
-		j.findAt(m, memberLimitsData, fmt.Sprintf("limits the data to %d bytes, below maxmemory %d", room, data.Cap),
-			fmt.Sprintf("Restart it with --max-memory %d, or lower maxmemory.", sizing.Needed(data.Cap, level)))
+	case room == data.Room && data.Cap > capacity && known:
+		j.findAt(m, memberLimitsData, fmt.Sprintf("limits the data to %d bytes, below maxmemory %d", capacity, data.Cap),
+			fmt.Sprintf("Restart it with --max-memory %d, or lower maxmemory.", sizing.Needed(newest.roomFor(data.Cap), level)))
 	}
 }
 

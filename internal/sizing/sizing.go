@@ -51,6 +51,21 @@ func Capacity(room, data, resident int64) int64 {
 	return int64(min(capacity, most))
 }
 
+// Resident is the inverse of [Capacity]. It returns the room that some size of such data takes.
+func Resident(size, data, resident int64) int64 {
+	if resident <= 0 || resident >= data {
+		return size
+	}
+	return int64(math.Ceil(float64(size) / float64(data) * float64(resident)))
+}
+
+// GainsFromDisk reports whether values-on-disk at least doubles the capacity for some data, of which it spares a part.
+func GainsFromDisk(data, sparable int64) bool { return sparable > data/2 }
+
+// DiskFor returns the disk space that new data takes, of which some part stays in value files. The rest lies in the log, and
+// in the next snapshot.
+func DiskFor(data, spared int64) int64 { return spared + 2*(data-spared) }
+
 // Outgrown reports whether a member with some room would run out of memory with the data. Between its room and
 // this bound, the group waits for deletions instead.
 func Outgrown(data, room int64, level release.Level) bool {

@@ -30,6 +30,9 @@ func (j *joiner) checkDemands(ctx context.Context, group *datadir.Place, d deman
 		return fmt.Errorf("--max-memory %d would lower the limit of the whole group below its data or its maxmemory:"+
 			" give this member --max-memory %d or more, or lower maxmemory first", j.o.MaxMemoryBytes, needed)
 	}
+	if err := j.checkDisk(d); err != nil {
+		return err
+	}
 	level, err := strconv.ParseUint(d["level"], 10, 16)
 	if err != nil {
 		return nil // an older release
@@ -95,4 +98,18 @@ func (j *joiner) checkArchive(ctx context.Context, location string, id archive.I
 		return waitError{err}
 	}
 	return err
+}
+
+// checkDisk returns an error if the value files of the group do not fit on this member's disk.
+func (j *joiner) checkDisk(d demands) error {
+	needed, _ := strconv.ParseInt(d["disk-needed"], 10, 64)
+	if needed == 0 {
+		return nil
+	}
+	needed += j.o.MinFreeBytes
+	if free, err := j.o.FS.FreeBytes(j.o.Dir); err == nil && free < needed {
+		return fmt.Errorf("the disk of --dir %s has %d MiB free, but the group's values and --min-free-bytes need %d MiB: free some space, or choose a larger disk",
+			j.o.Dir, free>>20, needed>>20+1)
+	}
+	return nil
 }

@@ -202,7 +202,7 @@ func (m *Monitor) report(after int64) (*report, error) {
 	d := &r.Disk
 	d.LogBytes, d.SinceSnapshot, d.DataBytes = s.LogSize, s.LogBytes, s.Data
 	d.SnapshotBytes, d.SnapshotSlot = s.Snapshot.Size, uint64(s.Snapshot.Slot)
-	d.FreeBytes, d.MinFreeBytes, d.Low = s.FreeDisk, m.node.Options().MinFreeBytes, s.LowDisk
+	d.FreeBytes, d.MinFreeBytes, d.Low = s.FreeDisk, s.MinFreeDisk, s.LowDisk
 	d.Dir, d.SlowSyncs, d.SnapshotFailed = m.node.Options().Dir, m.slow.are.Load(), s.SavingFailed
 	d.Damaged = s.Files.Damaged()
 	r.Memory.UsedBytes, r.Memory.LimitBytes, r.Memory.Full = s.Memory, s.MemoryLimit, m.node.FullMemory()

@@ -17,7 +17,11 @@ func (n *Node) followReserve(r *replica.Replica, now time.Duration) {
 	if !n.reserve.Due(now) {
 		return
 	}
-	n.reserve.Update(now, reserve.Facts{Data: r.Machine().Memory(), Saving: r.Saving(), Loading: r.Loading()})
+	heap := HeapBytes(r)
+	n.reserve.Update(now, reserve.Facts{Data: heap, OnDisk: r.Machine().Memory() - heap, Resident: ResidentBytes(r), Saving: r.Saving(), Loading: r.Loading()})
+	if v := activeValues(r); v != nil {
+		v.LimitMemory(n.reserve.ValueRoom(sizing.Room(n.opts.MaxMemoryBytes, release.Current)))
+	}
 	n.dir.Activity().Hurried.Store(n.reserve.Pressed() || r.Loading() && r.Saving())
 	r.SlowWrites(n.reserve.WriteRate())
 	if room := uint64(n.reserve.DataRoom()); room != n.resources.DataRoom {
@@ -26,8 +30,12 @@ func (n *Node) followReserve(r *replica.Replica, now time.Duration) {
 	}
 }
 
-// setResources passes a measurement to the replica.
+// setResources passes a measurement to the replica. The space for cleaning value files does not count as free.
 func (n *Node) setResources(r *replica.Replica, measured replica.Resources) {
+	n.cleaningSpace = spaceForCleaning(r)
+	if measured.FreeDisk != 0 {
+		measured.FreeDisk = uint64(max(int64(measured.FreeDisk)-n.cleaningSpace, 1))
+	}
 	measured.DataRoom = n.resources.DataRoom
 	n.resources = measured
 	r.SetResources(measured)
@@ -53,14 +61,16 @@ func (n *Node) reportMemory(r *replica.Replica) {
 	}
 	used, limit := r.Memory()
 	room, configured := r.MemoryBounds()
-	was, now := n.memoryNotes, memoryNotes{room: room, short: limit > room}
-	if room != 0 && configured > room {
+	capacity := CapacityOf(r, room)
+	known := !ValuesOnDisk(r) || used > capacity/2 // little data says nothing about its kind
+	was, now := n.memoryNotes, memoryNotes{room: room, short: limit > capacity}
+	if room != 0 && configured > capacity && known {
 		now.unreached = configured
 	}
 	n.memoryNotes = now
 	if now.unreached != 0 && (now.unreached != was.unreached || room != was.room) {
 		n.logger.Warn("maxmemory is above the data limit of the members, which follows from the smallest --max-memory: raise that flag, or lower maxmemory",
-			"maxmemory", configured, "room", room, "needed max memory", sizing.Needed(configured, r.Level()))
+			"maxmemory", configured, "room", room, "needed max memory", sizing.Needed(sizing.Resident(configured, used, ResidentBytes(r)), r.Level()))
 	}
 	switch {
 	case now.short && !was.short && !n.dataIsHeavy(r):
@@ -76,7 +86,7 @@ func (n *Node) reportMemory(r *replica.Replica) {
 // warnOfEviction runs before the loop starts. If no voter has room for the data, the group evicts at once.
 func (n *Node) warnOfEviction(r *replica.Replica) {
 	room := max(sizing.Room(n.opts.MaxMemoryBytes, r.Level()), sizing.Room(n.opts.EarlierMaxMemory(), release.Second))
-	if used := r.Machine().Memory(); !n.opts.Shardmaster() && used > room+room/32 && StoreOf(r).CanEvict() {
+	if used := ResidentBytes(r); !n.opts.Shardmaster() && used > room+room/32 && StoreOf(r).CanEvict() {
 		n.logger.Warn("--max-memory is too low for the data: unless another member has more, the group evicts the rest", "used", used, "room", room)
 	}
 }

@@ -58,7 +58,8 @@ func (n *Node) measure() (replica.Resources, error) {
 // judgeDisk decides whether the node refuses growing writes, and logs each change. The
 // loop calls it. free is the space on the member's own disk in bytes, or 0 if unknown.
 func (n *Node) judgeDisk(r *replica.Replica, free int64) {
-	own := free != 0 && free < n.opts.MinFreeBytes
+	least := n.opts.MinFreeBytes + n.cleaningSpace
+	own := free != 0 && free < least
 	id, group := r.LowDisk()
 	_, _, leading := r.Leader()
 	member, low := int64(n.opts.Index), own
@@ -77,7 +78,7 @@ func (n *Node) judgeDisk(r *replica.Replica, free int64) {
 	if n.lowDisk.Swap(low) != low {
 		if low {
 			n.logger.Warn("disk space is low: commands that need more are refused until space is free",
-				"member", member, "dir", n.dir.Path(), "free", free, "min free", n.opts.MinFreeBytes)
+				"member", member, "dir", n.dir.Path(), "free", free, "min free", least)
 		} else {
 			n.logger.Info("disk space is sufficient again", "dir", n.dir.Path(), "free", free)
 		}
@@ -108,16 +109,21 @@ func (n *Node) judgeMemory(r *replica.Replica) {
 	n.excess.observe(n.stopwatch.now, limit != 0 && used > limit)
 	if full := limit != 0 && used > limit && (n.opts.Shardmaster() || !StoreOf(r).CanEvict()); full != n.fullMemory.Swap(full) {
 		if full {
-			n.logger.Warn("memory is full: commands that need more are refused until something is deleted",
-				"used", used, "limit", limit, "max memory", n.opts.MaxMemoryBytes)
+			text := "memory is full: commands that need more are refused until something is deleted"
+			if gainsFromDisk(r) {
+				text += ", or until CONFIG SET values-on-disk yes moves the values to the disk"
+			}
+			n.logger.Warn(text, "used", used, "limit", limit, "max memory", n.opts.MaxMemoryBytes)
 		} else {
 			n.logger.Info("memory is sufficient again", "used", used, "limit", limit)
 		}
 	}
 	n.reportMemory(r)
 	if r.Outgrown() {
+		resident := ResidentBytes(r)
+		needed := sizing.Needed(sizing.Resident(limit, used, resident), r.Level())
 		n.Fail(outgrown{fmt.Errorf("the group's data takes %d bytes of memory and has outgrown --max-memory %d of this member; "+
-			"the other members go on without it: start it with --max-memory %d", used, n.opts.MaxMemoryBytes, sizing.Needed(limit, r.Level()))})
+			"the other members go on without it: start it with --max-memory %d", resident, n.opts.MaxMemoryBytes, needed)})
 	}
 }
 

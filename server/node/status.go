@@ -7,6 +7,7 @@ import (
 
 	"diskv/datadir"
 	"diskv/datadir/archive"
+	"diskv/internal/cold"
 	"diskv/internal/switchover"
 	"diskv/internal/upstream"
 	"diskv/kv"
@@ -61,12 +62,14 @@ type Status struct {
 
 	PausedIndexes int // whose scans wait for free memory
 
-	FreeDisk int64 // bytes
-	LowDisk  bool  // growing writes are refused
-	LogSize  int64 // bytes of the log's files
-	Peers    []transport.PeerStatus
-	Archive  *archive.Status // nil without an archive
-	Shared   *Shared
+	FreeDisk    int64 // bytes
+	MinFreeDisk int64 // --min-free-bytes, and the space for cleaning value files
+	Values      cold.Stats
+	LowDisk     bool  // growing writes are refused
+	LogSize     int64 // bytes of the log's files
+	Peers       []transport.PeerStatus
+	Archive     *archive.Status // nil without an archive
+	Shared      *Shared
 
 	// MemoryRoom is the largest state for which the members have room, and MemoryCap is maxmemory.
 	// MemoryNeeded is the --max-memory that lowers the limit below neither the data nor MemoryCap.
@@ -149,6 +152,7 @@ func (n *Node) Status() (Status, error) {
 		s.Ready, s.Why = r.Ready()
 		s.MemoryRoom, s.MemoryCap = r.MemoryBounds()
 		s.MemoryNeeded, s.HeavyData = r.MemoryNeeded(), n.dataIsHeavy(r)
+		s.MinFreeDisk = n.opts.MinFreeBytes + n.cleaningSpace
 		s.Saves = n.saves
 		s.Rounds = n.stopwatch.rounds
 		s.Worked = n.stopwatch.now - n.stopwatch.waited
@@ -191,6 +195,7 @@ func (s *Status) describeStore(store *kv.Store, shards *shardCounts) {
 	}
 	s.Keys, s.Expires, s.Sessions, s.Data = store.Keys(), store.Expires(), store.Sessions(), store.Bytes()
 	s.Programs, s.Databases, s.Expired = store.Programs(), store.Databases(), store.Expired()
+	s.Values = store.Values().Stats()
 	s.Hits, s.Misses = store.Lookups()
 	s.Evicted, s.Policy = store.Evicted(), store.Policy()
 	s.Unsaved, s.ExpiredFields = store.Unsaved(), store.ExpiredFields()

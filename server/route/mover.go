@@ -79,7 +79,8 @@ func (m *shardMover) step(r *replica.Replica, now time.Duration) {
 		return
 	}
 	used, limit := r.Memory()
-	m.mover.Full(limit != 0 && used > limit)
+	_, lowDisk := m.router.node.LowDisk()
+	m.mover.Full(limit != 0 && used > limit || lowDisk && node.ValuesOnDisk(r))
 	m.mover.SetLevel(r.Level())
 	m.mover.SharePrograms(m.store)
 	m.mover.CopySetups(m.store)

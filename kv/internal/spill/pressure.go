@@ -141,6 +141,7 @@ func (v *Values) Stats() cold.Stats {
 	}
 	s.ColdBytes = sums.Cold
 	s.Spillable = sums.Bytes
+	s.Sparable = sums.Spared()
 	s.CachedBytes = v.cache.bytes
 	s.HeapBytes = v.host.Memory() - sums.InFiles(keyspace.StubMemory) + v.cache.bytes
 	return s

@@ -216,6 +216,9 @@ func (s *Service) demandFacts(st *node.Status) []string {
 			facts = append(facts, "stored-"+o.String(), "yes")
 		}
 	}
+	if st.Values.Files > 0 {
+		facts = append(facts, "disk-needed", fmt.Sprint(st.Values.FileBytes+st.MinFreeDisk-s.opts.MinFreeBytes))
+	}
 	var archived paxos.Slot // stays 0 until a newcomer can find the history
 	if st.Archive != nil && !st.Archive.Headless {
 		archived = st.Archive.Slot

@@ -341,7 +341,7 @@ func (s *Service) infoPersistence(w *strings.Builder, st node.Status) {
 	field(w, "snapshot_bytes", st.Snapshot.Size)
 	field(w, "disk_low", boolInt(st.LowDisk))
 	field(w, "disk_free_bytes", st.FreeDisk)
-	field(w, "disk_min_free_bytes", s.opts.MinFreeBytes)
+	field(w, "disk_min_free_bytes", st.MinFreeDisk)
 	field(w, "disk_in_memory", boolInt(host.InMemory(s.opts.Dir)))
 	syncs := s.Metrics.Syncs()
 	field(w, "wal_syncs", syncs.Count)
@@ -402,6 +402,7 @@ func (s *Service) infoDiskv(w *strings.Builder, st node.Status) {
 	field(w, "wal_syncs_slow", boolInt(slowSyncs))
 	field(w, "recent_command_over_limit", boolInt(overLimit))
 	field(w, "memory_full", boolInt(s.Node.FullMemory()))
+	s.infoValues(w, &st)
 	field(w, "long_command", boolInt(s.Node.BusyWithin(time.Second)))
 	if st.HasLeader {
 		field(w, "leader", st.Leader)

@@ -56,5 +56,5 @@ func scanCanResume(r *replica.Replica) bool {
 	}
 	room, configured := r.MemoryBounds()
 	below := func(limit int64) bool { return limit == 0 || store.Memory() < limit }
-	return below(room) && (below(configured) || store.IgnoresCap())
+	return below(node.CapacityOf(r, room)) && (below(configured) || store.IgnoresCap())
 }

@@ -40,12 +40,12 @@ func (c *connection) copy(at upstream.Position) error {
 			return err
 		}
 		defer func() { _ = spool.Close() }()
-		var memory int64
-		file, memory, err = c.awaitWhole(spool, file)
+		measured := newGauge()
+		file, err = c.awaitWhole(spool, file, measured)
 		if err != nil {
 			return err
 		}
-		if err := c.makeRoom(memory); err != nil {
+		if err := c.makeRoom(measured); err != nil {
 			return err
 		}
 	}

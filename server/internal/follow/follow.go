@@ -66,10 +66,10 @@ func (f *Follower) Watch(r *replica.Replica) {
 		f.node.Logger().Error("the import has stopped: fix the cause, and repeat REPLICAOF", "source", st.Address, "cause", st.Problem)
 		// After a restart the leader may apply the stop of an earlier process, which had less room.
 		if f.seen.connect && f.claimed.Load() == now.link {
-			f.shortage.stopped(roomOf(r))
+			f.shortage.stopped(bestCapacity(r))
 		}
 	}
-	resumes := leading && f.shortage.mayHavePassed(st, func() int64 { return roomOf(r) })
+	resumes := leading && f.shortage.mayHavePassed(st, func() int64 { return bestCapacity(r) })
 	now.connect = resumes || leading && st.WantsLink()
 	if now == f.seen {
 		return

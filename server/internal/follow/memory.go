@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"math"
 
+	"diskv/internal/sizing"
 	"diskv/internal/upstream"
 	"diskv/replica"
+	"diskv/server/node"
 )
 
 // shortage decides when a leader resumes a link that has stopped for lack of memory. Each attempt may cost the
@@ -23,6 +25,17 @@ type shortage struct {
 func roomOf(r *replica.Replica) int64 {
 	room, _ := r.MemoryBounds()
 	return cmp.Or(room, math.MaxInt64)
+}
+
+// bestGain is the factor by which values-on-disk raises the capacity for the largest values.
+const bestGain = 64
+
+// bestCapacity returns a size that grows with the room, and with the setting values-on-disk.
+func bestCapacity(r *replica.Replica) int64 {
+	if node.ValuesOnDisk(r) {
+		return sizing.Capacity(roomOf(r), bestGain, 1)
+	}
+	return roomOf(r)
 }
 
 // stopped records the stop of a link of this process.

@@ -9,6 +9,7 @@ import (
 
 	"diskv/internal/ingest"
 	"diskv/internal/release"
+	"diskv/internal/sizing"
 	"diskv/internal/upstream"
 	"diskv/paxos"
 	"diskv/replica"
@@ -20,51 +21,49 @@ import (
 // So such a copy waits on the leader's disk. The keys go only when the file is whole and readable, when it has room alone but
 // not beside them, and when the disks can take it.
 
-// diskCopies is the number of times that a copy lies on a member's disk: in the log, and in the next snapshot.
-const diskCopies = 2
-
 // looksCrowded reports whether a copy is unlikely to fit beside the old keys. size is that of the RDB, or 0.
 func (c *connection) looksCrowded(size int64) (crowded bool, err error) {
 	used, _ := strconv.ParseInt(c.info["used_memory"], 10, 64)
 	err = c.link.node.Do(func(r *replica.Replica) {
 		s := node.StoreOf(r)
-		crowded = s.Level() >= release.CopyFromDisk && s.Keys() > 0 && (c.state.WasCrowded() || max(used, size) > roomOf(r)-s.Memory())
+		crowded = s.Level() >= release.CopyFromDisk && s.Keys() > 0 && (c.state.WasCrowded() || max(used, size) > node.CapacityOf(r, roomOf(r))-s.Memory())
 	})
 	return crowded, err
 }
 
-// awaitWhole writes a copy to the spool, and checks it. It returns its content, and a bound on the memory of its data.
-func (c *connection) awaitWhole(spool spoolFile, file io.Reader) (content io.Reader, memory int64, err error) {
+// awaitWhole writes a copy to the spool, and checks it. It returns its content, and adds its data to the gauge.
+func (c *connection) awaitWhole(spool spoolFile, file io.Reader, g gauge) (content io.Reader, err error) {
 	c.link.node.Logger().Info("the copy may not fit beside the old keys, and waits on disk until it is whole")
 	c.socket.beforeRead = func() error { return cmp.Or(c.link.ctx.Err(), c.lacksDisk()) }
 	size, err := io.Copy(spool, file)
 	if err != nil {
-		return nil, 0, cmp.Or(c.socket.failure, err)
+		return nil, cmp.Or(c.socket.failure, err)
 	}
-	t := &trial{stager: stager{connection: c}}
+	t := &trial{stager: stager{connection: c}, gauge: g}
 	indexed := &indexedCopy{Receiver: t, indexes: &c.indexes}
 	err = indexed.read(bufio.NewReaderSize(io.NewSectionReader(spool, 0, size), stepBytes), c.link.readOptions())
 	switch {
 	case c.link.ctx.Err() != nil:
-		return nil, 0, errOutdated
+		return nil, errOutdated
 	case indexed.failure != nil:
-		return nil, 0, indexed.failure
+		return nil, indexed.failure
 	case err != nil:
-		return nil, 0, final{fmt.Errorf("in the full copy, %w", err)}
+		return nil, final{fmt.Errorf("in the full copy, %w", err)}
 	}
-	return io.NewSectionReader(spool, 0, size), t.gauge.bound(), nil
+	return io.NewSectionReader(spool, 0, size), nil
 }
 
 // makeRoom discards the old keys if a whole copy needs their memory, and can then be loaded. Sessions and scripts do not
 // count: the store has a reserve for them while it loads.
-func (c *connection) makeRoom(needed int64) error {
+func (c *connection) makeRoom(g gauge) error {
 	n := c.link.node
-	disk := diskCopies * needed
-	var room, used int64
+	var needed, spared, disk, room, used int64
 	var member paxos.ReplicaID
 	var lowDisk bool
 	if err := n.Do(func(r *replica.Replica) {
-		room, used = roomOf(r), node.StoreOf(r).Memory()
+		room, used = roomOf(r), node.ResidentBytes(r)
+		needed, spared = g.bound(node.ValuesOnDisk(r))
+		disk = sizing.DiskFor(needed+spared, spared)
 		member, lowDisk = r.LowDiskAfter(uint64(disk))
 	}); err != nil {
 		return err

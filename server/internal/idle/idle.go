@@ -30,7 +30,7 @@ const (
 type sample struct {
 	collector.Heap
 	activity uint64
-	data     int64 // logical size of the state
+	data     int64 // logical size of the state in this process
 	saving   bool  // a snapshot keeps old values alive
 }
 
@@ -84,7 +84,7 @@ func Watch(n *node.Node) {
 		case <-ticker.C:
 		}
 		s := sample{Heap: collector.ReadHeap(), activity: n.Dir().Activity().Load()}
-		if n.Do(func(r *replica.Replica) { s.data, s.saving = r.Machine().Memory(), r.Saving() }) != nil {
+		if n.Do(func(r *replica.Replica) { s.data, s.saving = node.HeapBytes(r), r.Saving() }) != nil {
 			return
 		}
 		if j.due(s) && release(n) {

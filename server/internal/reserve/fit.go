@@ -20,7 +20,8 @@ const (
 )
 
 // measure takes the bytes of a collection. held means that live may include many old values.
-func (f *fit) measure(limit, data, live, capacity int64, held bool) {
+func (f *fit) measure(limit int64, facts Facts, live, capacity int64, held bool) {
+	data, present := facts.Data, max(facts.Data, facts.Resident)
 	if data < limit/keptShare {
 		*f = fit{}
 		return
@@ -34,7 +35,7 @@ func (f *fit) measure(limit, data, live, capacity int64, held bool) {
 		return
 	}
 	// One collection may meet a large command.
-	if lower := max(room, f.last, data+data/stepShare); f.last != 0 && (f.room == 0 || lower < f.room-step) {
+	if lower := max(room, f.last, present+present/stepShare); f.last != 0 && (f.room == 0 || lower < f.room-step) {
 		f.room = lower
 	}
 	f.last = room

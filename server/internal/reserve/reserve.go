@@ -13,6 +13,7 @@
 package reserve
 
 import (
+	"cmp"
 	"math"
 	"slices"
 	"sync"
@@ -46,12 +47,14 @@ const (
 
 // Facts describe a member.
 type Facts struct {
-	Data    int64 // logical size of the state
-	Saving  bool  // it writes a snapshot
-	Loading bool  // it builds a state that Data does not count yet
+	Data     int64 // logical size of the state in this process
+	OnDisk   int64 // the rest of its size, with values-on-disk
+	Resident int64 // the part of both that counts toward the data limit
+	Saving   bool  // it writes a snapshot
+	Loading  bool  // it builds a state that Data does not count yet
 }
 
-// Reserve is the free memory of one member. Only the event loop calls Update, WriteRate and DataRoom. Any goroutine may
+// Reserve is the free memory of one member. Only the event loop calls Update, WriteRate, DataRoom and ValueRoom. Any goroutine may
 // call the other methods.
 type Reserve struct {
 	limit   int64
@@ -72,6 +75,7 @@ type Reserve struct {
 	free        int64 // at the last collection
 	saved       bool  // a snapshot was written or loaded since the last collection
 	holdSaves   bool  // see [Hold.Saved]
+	heapRoom    int64 // the largest Data that the last collection would not have found pressed; 0: not known
 	fit         fit
 }
 
@@ -145,11 +149,22 @@ func (r *Reserve) WriteRate() int64 {
 	if !r.facts.Saving && !r.holdSaves || !r.Pressed() {
 		return 0
 	}
-	return max(r.free/max(r.facts.Data/snapshotSpeed, 1), leastWriteRate)
+	saved := r.facts.Data
+	if r.holdSaves { // unlike a snapshot, its reader needs whole values
+		saved += r.facts.OnDisk
+	}
+	return max(r.free/max(saved/snapshotSpeed, 1), leastWriteRate)
 }
 
 // DataRoom returns the largest state that the heap has room for, or 0 if that is unknown.
 func (r *Reserve) DataRoom() int64 { return r.fit.room }
+
+// ValueRoom returns the memory for keys and cached values in a member with values-on-disk and some data limit. The
+// cache gives way to heavy data and to old values, before any hold must end. The result follows from the memory beside the
+// data, so a smaller cache does not lower it again.
+func (r *Reserve) ValueRoom(room int64) int64 {
+	return min(room, max(cmp.Or(r.heapRoom, room), room/2))
+}
 
 // Due reports whether it is time for the next Update.
 func (r *Reserve) Due(now time.Duration) bool { return now >= r.lookAt }
@@ -202,7 +217,8 @@ func (r *Reserve) watchHeap(counted int64) (ended []*Hold) {
 		r.pressed.Store(r.free < r.limit/pressedShare)
 		if u.Limit == r.limit && !r.facts.Loading { // otherwise the heap has more than this state
 			held := r.saved || len(r.holds) > 0 && r.holds[0].counted
-			r.fit.measure(r.limit, r.facts.Data, u.Live-counted, u.Capacity, held)
+			r.fit.measure(r.limit, r.facts, u.Live-counted, u.Capacity, held)
+			r.heapRoom = max(u.Capacity-r.excess-r.limit/pressedShare, 1)
 		}
 		r.saved, ended = false, r.takeHolds()
 	}

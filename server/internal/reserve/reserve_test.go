@@ -170,3 +170,18 @@ func TestHeavyDataGetsLessRoom(t *testing.T) {
 	m.collect(932)
 	require.Zero(t, m.DataRoom(), "the process has further members")
 }
+
+func TestCachedValuesGiveWayOnce(t *testing.T) {
+	const room = 720 * mib
+	m := newMember(540)
+	require.EqualValues(t, room, m.ValueRoom(room))
+	for _, data := range []int64{540, 410, 300} { // beside 300 MiB of old values
+		m.Data = data * mib
+		m.collect(data + 300)
+		require.EqualValues(t, 550*mib, m.ValueRoom(room))
+	}
+	m.collect(1300)
+	require.EqualValues(t, room/2, m.ValueRoom(room))
+	m.collect(300)
+	require.EqualValues(t, room, m.ValueRoom(room))
+}

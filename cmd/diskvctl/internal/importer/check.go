@@ -10,29 +10,20 @@ import (
 	"diskv/kv"
 )
 
-// gaugeBytes is the amount of data at which a gauge starts again.
-const gaugeBytes = 8 << 20
-
 // gauge executes commands in a sandbox, to learn their refusals and their memory as diskv counts it.
 type gauge struct {
-	mu      sync.Mutex
-	sandbox *kv.Sandbox
-	earlier int64 // memory in the sandboxes before this one
+	mu sync.Mutex
+	*kv.Gauge
 }
 
-func newGauge() *gauge { return &gauge{sandbox: kv.NewSandbox(time.Now().UnixMilli())} }
+func newGauge() *gauge { return &gauge{Gauge: kv.NewGauge(time.Now().UnixMilli())} }
 
 // add executes a command. If it needs no earlier one, the gauge may forget those first.
 func (g *gauge) add(db int, args [][]byte, independent bool) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if used := g.sandbox.Memory(); independent && used > gaugeBytes {
-		g.sandbox, g.earlier = g.sandbox.Emptied(), g.earlier+used
-	}
-	return g.sandbox.Do(db, args)
+	return g.Add(db, args, independent)
 }
-
-func (g *gauge) total() int64 { return g.earlier + g.sandbox.Memory() }
 
 // checkBatch is writeBatch for a check.
 func (r *run) checkBatch(b *batch) (err error) {

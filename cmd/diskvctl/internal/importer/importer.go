@@ -48,6 +48,8 @@ type Report struct {
 
 	// Memory is the used_memory that the imported keys add. Only a check measures it.
 	Memory int64 `json:"memory,omitempty"`
+	// Sparable is the part of it that does not count toward the data limit with values-on-disk.
+	Sparable int64 `json:"sparable_memory,omitempty"`
 }
 
 // Source passes its records and notes to a sink.
@@ -112,7 +114,8 @@ func Run(ctx context.Context, source Source, target *Target, o Options) (Report,
 	close(r.largeSteps)
 	r.workers.Wait()
 	if o.Check {
-		r.report.Memory = r.gauge.total() + r.largeGauge.total()
+		r.report.Memory = r.gauge.Memory + r.largeGauge.Memory
+		r.report.Sparable = r.gauge.Sparable + r.largeGauge.Sparable
 	}
 	if stopped := context.Cause(r.ctx); stopped != nil {
 		err = stopped

@@ -11,10 +11,12 @@ import (
 	"diskv/client"
 	"diskv/cmd/diskvctl/internal/compare"
 	"diskv/cmd/diskvctl/internal/remote"
+	"diskv/internal/health"
 	"diskv/internal/ingest"
 	"diskv/internal/iolock"
 	"diskv/internal/release"
 	"diskv/internal/resp"
+	"diskv/internal/sizing"
 	"diskv/internal/verdict"
 	"diskv/kv"
 )
@@ -77,10 +79,29 @@ func (t *Target) limited(ctx context.Context) (context.Context, context.CancelFu
 	return context.WithTimeoutCause(ctx, t.timeout, fmt.Errorf("timed out after %v (--timeout)", t.timeout))
 }
 
-// Memory is the sum over the groups of a target, in bytes.
+// Memory describes the groups of a target.
 type Memory struct {
-	Used, Limit int64
-	Evicted     int64 // keys
+	Groups  []*health.Facts
+	Evicted int64 // keys
+}
+
+// Free returns the bytes of such data for which the groups have memory.
+func (m Memory) Free(data *Report) (free int64) {
+	for _, g := range m.Groups {
+		free += g.FreeFor(data.Memory, data.Sparable)
+	}
+	return max(free, 0)
+}
+
+// LackingDisk returns the further disk space that the data needs in the groups with values-on-disk, if each gets an equal share.
+func (m Memory) LackingDisk(data *Report) (lacking int64) {
+	for _, g := range m.Groups {
+		if g.Values.On && g.Disk.Free > 0 {
+			share := sizing.DiskFor(data.Memory, data.Sparable) / int64(len(m.Groups))
+			lacking += max(g.NeededSpace()+share-g.Disk.Free, 0)
+		}
+	}
+	return lacking
 }
 
 // Memory asks a member of each group.
@@ -100,10 +121,9 @@ func (t *Target) Memory(ctx context.Context) (m Memory, err error) {
 			break
 		}
 		fields := resp.InfoFields(info.Str)
-		for name, sum := range map[string]*int64{"used_memory": &m.Used, "maxmemory": &m.Limit, "evicted_keys": &m.Evicted} {
-			n, _ := strconv.ParseInt(fields[name], 10, 64)
-			*sum += n
-		}
+		evicted, _ := strconv.ParseInt(fields["evicted_keys"], 10, 64)
+		m.Evicted += evicted
+		m.Groups = append(m.Groups, health.ReadInfo(fields))
 	}
 	return m, err
 }
@@ -167,7 +187,7 @@ func (t *Target) broadcast(ctx context.Context, args [][]byte) error {
 func advised(err error) error {
 	switch verdict.CodeOf(err) {
 	case "OOM":
-		return fmt.Errorf("the target is full; raise its --max-memory (import --check tells the need): %w", err)
+		return fmt.Errorf("the target is full; raise its --max-memory (import --check tells the need, also with values-on-disk): %w", err)
 	case "READONLY":
 		return fmt.Errorf("the target follows another server; end that with REPLICAOF NO ONE: %w", err)
 	}

@@ -7,6 +7,7 @@ import (
 	"diskv/cmd/diskvctl/internal/importer"
 	"diskv/cmd/diskvctl/internal/remote"
 	"diskv/internal/cli"
+	"diskv/internal/health"
 	"diskv/internal/sizing"
 )
 
@@ -68,18 +69,28 @@ func (d *data) summary() string {
 }
 
 // examineMemory compares the bytes of the source's data in diskv with the room in the group.
-func examineMemory(needed int64, g *side) []Finding {
-	room, limit, own := g.number("data_room"), g.number("data_cap"), g.number("used_memory_dataset")
+func examineMemory(data *importer.Report, g *side) []Finding {
+	facts := health.ReadInfo(g.info)
+	room, limit, own := facts.Memory.Room, facts.Memory.Cap, facts.Memory.Dataset-facts.Spared()
+	needed := data.Memory
+	if facts.Values.On {
+		needed -= data.Sparable
+	}
+	lackingDisk := importer.Memory{Groups: []*health.Facts{facts}}.LackingDisk(data)
 	text := fmt.Sprintf("the data needs %s, and the group's data limit is %s", cli.Size(needed), cli.Size(room))
 	raise := func(bytes int64) string { // the data grows
 		return fmt.Sprintf("start each member with --max-memory %dMiB or more", sizing.Needed(bytes+bytes/8, sizing.LevelOf(g.info["feature_level"]))>>20+1)
 	}
 	switch {
+	case needed > room && facts.MayUseDisk() && data.Memory-data.Sparable <= room:
+		return []Finding{found(Stop, raise(needed)+", or send the group "+health.TurnOnValues, "%s", text)}
 	case needed > room:
 		return []Finding{found(Stop, raise(needed), "%s", text)}
 	case needed+own > room && g.info["source_state"] == "":
 		return []Finding{found(Stop, "delete them, or "+raise(needed+own), "%s, but its own keys take %s until the copy is whole", text, cli.Size(own))}
-	case limit == 0 || needed <= limit:
+	case lackingDisk > 0 && g.info["source_state"] == "":
+		return []Finding{found(Stop, "free some, or enlarge its disks", "the group lacks %s of disk space for the values", cli.Size(lackingDisk))}
+	case limit == 0 || data.Memory <= limit:
 		return []Finding{found(OK, "", "%s", text)}
 	}
 	effect := "evict keys"

@@ -159,7 +159,7 @@ func Check(ctx context.Context, m Move) (r Report, _ error) {
 		data := readData(ctx, &m, from, to)
 		r.add("data", data.summary(), data.findings)
 		if data.whole && target.info["data_room"] != "" { // an older release lacks it
-			r.add("memory", "", examineMemory(data.Memory, target))
+			r.add("memory", "", examineMemory(&data.Report, target))
 		}
 	}
 	r.add("commands", "diskv has all that the source has counted", examineCommands(source, target))

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/cmd/diskvctl/internal/importer"
 	"diskv/internal/acl"
 	"diskv/internal/resp"
 )
@@ -67,8 +68,13 @@ func TestMemory(t *testing.T) {
 		"data_room=200 used_memory_dataset=150 source_state=streaming": "^ok",
 		"data_room=200 data_cap=50 maxmemory_policy=noeviction":        "^WARN .*refuse writes",
 		"data_room=200 data_cap=50 maxmemory_policy=allkeys-lru":       "^WARN .*evict keys",
+		"data_room=10 feature_level=0.4":                               "^STOP .*values-on-disk yes",
+		"data_room=10 values_on_disk=1 disk_free_bytes=110":            "^ok",
+		"data_room=10 values_on_disk=1 disk_free_bytes=100":            "^STOP .*disk space",
+		"data_room=10 values_on_disk=1 data_cap=50":                    "^WARN .*evict keys",
+		"data_room=9 values_on_disk=1":                                 "^STOP .*--max-memory",
 	} {
-		requireFindings(t, examineMemory(100, server(info, nil)), want)
+		requireFindings(t, examineMemory(&importer.Report{Memory: 100, Sparable: 90}, server(info, nil)), want)
 	}
 }
 

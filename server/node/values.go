@@ -1,0 +1,76 @@
+package node
+
+import (
+	"diskv/datadir"
+	"diskv/internal/cold"
+	"diskv/internal/release"
+	"diskv/internal/sizing"
+	"diskv/replica"
+)
+
+// With values-on-disk the data has three sizes: the whole, the part that counts toward the data limit, and the part that
+// is in this process. Without the setting they are equal.
+
+// activeValues returns nil unless the replica has the setting, or value files.
+func activeValues(r *replica.Replica) cold.Machine {
+	if store, ok := r.Machine().(datadir.Store); ok && store.Values().Active() {
+		return store.Values()
+	}
+	return nil
+}
+
+// ResidentBytes returns the part of the state's size that counts toward the data limit of the members.
+func ResidentBytes(r *replica.Replica) int64 {
+	if v := activeValues(r); v != nil {
+		return r.Machine().Memory() - v.Spared()
+	}
+	return r.Machine().Memory()
+}
+
+// HeapBytes returns the part of the state's size that is in this process.
+func HeapBytes(r *replica.Replica) int64 {
+	if v := activeValues(r); v != nil {
+		return v.Stats().HeapBytes
+	}
+	return r.Machine().Memory()
+}
+
+// CapacityOf returns the size at which data of the present kind fills some room.
+func CapacityOf(r *replica.Replica, room int64) int64 {
+	return sizing.Capacity(room, r.Machine().Memory(), ResidentBytes(r))
+}
+
+// ValuesOnDisk returns the setting.
+func ValuesOnDisk(r *replica.Replica) bool {
+	v := activeValues(r)
+	return v != nil && v.Stats().On
+}
+
+// cleanedShare is the divisor of the value files for the bytes that one cleaning may copy.
+const cleanedShare = 64
+
+// spaceForCleaning returns the disk space that a member with value files needs in order to free any. Deleted values
+// leave the disk only after a spill has copied their neighbours, and a further snapshot is whole.
+func spaceForCleaning(r *replica.Replica) int64 {
+	v := activeValues(r)
+	if v == nil {
+		return 0
+	}
+	s := v.Stats()
+	if s.Files == 0 {
+		return 0
+	}
+	copied := min(s.FileBytes, max(cold.DefaultFileBytes, s.FileBytes/cleanedShare))
+	return s.Spillable - s.ColdBytes + copied + v.SnapshotBytes()
+}
+
+// gainsFromDisk reports whether values-on-disk would give a full group room for much more data.
+func gainsFromDisk(r *replica.Replica) bool {
+	store, ok := r.Machine().(datadir.Store)
+	if !ok || r.Level() < release.ValuesOnDisk {
+		return false
+	}
+	room, configured := r.MemoryBounds()
+	s := store.Values().Stats()
+	return !s.On && (configured == 0 || configured > room) && sizing.GainsFromDisk(store.Memory(), s.Sparable)
+}
