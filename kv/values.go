@@ -19,6 +19,18 @@ import (
 // Values returns the side of the store that has to do with value files.
 func (s *Store) Values() cold.Machine { return s.values }
 
+// UseRepair lets the read wait for a checked copy of a damaged value, which may be nil. It must precede [LongRead.Parts].
+func (r *LongRead) UseRepair(repair func(*cold.Fetch) []byte) {
+	files, _ := r.call.DB.Loader.(keyspace.Files)
+	if len(files) == 0 {
+		return
+	}
+	loader := &keyspace.Repairing{Files: files, Repair: repair}
+	for i := range r.call.DBs {
+		r.call.DBs[i].Loader = loader
+	}
+}
+
 // valuesHost is the [spill.Host] of a store. A staged copy shares the values of its group.
 type valuesHost struct {
 	store   *Store

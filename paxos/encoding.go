@@ -46,6 +46,8 @@ func envelopeSize(e Envelope) int {
 		size += len(m.Data)
 	case Receipt:
 		size += len(m.Replies)
+	case ValueReply:
+		size += len(m.Key) + len(m.Value)
 	case Requests:
 		for i := range m.List {
 			size += maxRequestHead + len(m.List[i].Command)
@@ -127,7 +129,7 @@ func DecodeEnvelope(b []byte) (Envelope, error) {
 
 // appendMessage appends the fields of m. A ballot is round u64 and replica u8, and bytes follow
 // their length u32. A message with a star is a vote. The kinds 24 to 30 need feature level 0.2,
-// and the later ones 0.3. A member drops a message of an unknown kind or version.
+// those up to 34 need 0.3, and the later ones 0.4. A member drops a message of an unknown kind or version.
 //
 //	 1 PreVote         ballot, commit u64
 //	 2 PreVoteReply    ballot, granted u8, promised ballot
@@ -165,6 +167,8 @@ func DecodeEnvelope(b []byte) (Envelope, error) {
 //	32 Joined          wall time i64 (ns)
 //	33 Lease           see Lease.append; a confirmation is a vote
 //	34 Accept          as 6, while clients are blocked
+//	35 ValueRequest    see ValueRequest.append
+//	36 ValueReply      see ValueReply.append
 func appendMessage(dst []byte, m Message) []byte {
 	switch m := m.(type) {
 	case PreVote:
@@ -271,6 +275,10 @@ func appendMessage(dst []byte, m Message) []byte {
 		dst = le.AppendUint64(dst, uint64(m.Reload))
 	case Lease:
 		dst = m.append(dst)
+	case ValueRequest:
+		dst = m.append(dst)
+	case ValueReply:
+		dst = m.append(dst)
 	case Joined:
 		dst = le.AppendUint64(dst, uint64(m.Wall))
 	case Profile:
@@ -374,6 +382,10 @@ func readMessage(r *wire.Reader, k messageKind) Message {
 		}
 	case kindLease:
 		return readLease(r)
+	case kindValueRequest:
+		return readValueRequest(r)
+	case kindValueReply:
+		return readValueReply(r)
 	case kindJoined:
 		return Joined{Wall: r.Int64()}
 	case kindProfile:

@@ -21,6 +21,8 @@ type Lending struct {
 	// Settled is a slot up to which no element waits for a blocked client. A holder shows no change of a later one.
 	Settled Slot
 	Time    int64 // the present log time, in ns
+	// EarlyReads releases a confirmed read once its index is chosen. The caller then sees to it that no chosen slot is missed.
+	EarlyReads bool
 }
 
 // Lend sets the facts for the next [Core.Ready].

@@ -282,7 +282,7 @@ const (
 	kindReceipt        messageKind = 23
 	kindMemberNotice   messageKind = 30 // message_origin.go has 24 to 29
 	kindProfile        messageKind = 31
-	kindJoined         messageKind = 32 // message_lease.go has 33 and 34
+	kindJoined         messageKind = 32 // message_lease.go has 33 and 34, and message_value.go 35 and 36
 )
 
 func (PreVote) kind() messageKind        { return kindPreVote }
@@ -322,7 +322,7 @@ func (m Accept) kind() messageKind {
 // ones that renew a leadership. Requests and Notices share their lane to stay in order.
 func Bulk(m Message) bool {
 	switch m.(type) {
-	case Promise, Accept, SnapshotChunk, Receipt, Requests, Notices, Samples:
+	case Promise, Accept, SnapshotChunk, Receipt, Requests, Notices, Samples, ValueRequest, ValueReply:
 		return true
 	}
 	return false

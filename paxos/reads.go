@@ -82,9 +82,13 @@ func (c *Core) releaseReads() {
 	if c.role != Leader {
 		return
 	}
+	reached := c.applied
+	if c.lead.lending.EarlyReads {
+		reached = c.commit
+	}
 	n := 0
 	for _, r := range c.lead.reads {
-		if r.round == 0 || r.round > c.lead.confirmed || r.index > c.applied {
+		if r.round == 0 || r.round > c.lead.confirmed || r.index > reached {
 			break
 		}
 		c.out.Reads = append(c.out.Reads, ReadState{ID: r.id, OK: true})

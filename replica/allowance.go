@@ -23,11 +23,12 @@ type Allowance struct {
 	// AllKeys makes a query under a lease wait for the writes of all keys, so that their invalidations precede its reply.
 	AllKeys bool
 
-	leased bool    // its queries try the lease, so all later ones pass the same queue
-	asks   bool    // a query asks another member, so no later one may overtake it
-	taken  bool    // a reply was given
-	held   bool    // a query waits for a time entry, and all queries after it wait, too
-	parked []query // the first query waits for room in Shared, and the others follow it
+	leased bool         // its queries try the lease, so all later ones pass the same queue
+	asks   bool         // a query asks another member, so no later one may overtake it
+	taken  bool         // a reply was given
+	held   bool         // a query waits for a time entry, and all queries after it wait, too
+	parked []query      // the first query waits for room in Shared, and the others follow it
+	cold   *heldQueries // the same for the disk; nil: none
 }
 
 // smallReply is the largest reply that is allowed although Shared is spent.

@@ -35,7 +35,7 @@ func (b *brake) holds(now time.Duration) bool { return b.rate != 0 && now < b.un
 // SlowWrites limits the writes to about so many bytes a second; 0 ends that. Requests do not time out for it.
 func (r *Replica) SlowWrites(bytesPerSecond int64) { r.brake.rate = bytesPerSecond }
 
-// postponesEntry reports whether the next entry must wait for the brake.
+// postponesEntry reports whether the next entry must wait for the brake, or for the disk.
 func (r *Replica) postponesEntry() bool {
-	return r.brake.holds(r.now.Mono) && !r.leading && !r.exec.open
+	return !r.exec.open && (r.brake.holds(r.now.Mono) && !r.leading || r.values.holdsEntry(r.leading))
 }

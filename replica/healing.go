@@ -70,7 +70,7 @@ func (r *Replica) considerHealing() {
 	h := &r.healing
 	h.fence(&r.out.Output)
 	receiving := r.download.incoming != nil && r.download.incoming.busy
-	if h.task != nil || r.now.Mono < h.retryAt || !r.exec.whole() || r.Saving() || receiving {
+	if h.task != nil || r.now.Mono < h.retryAt || !r.exec.whole() && !r.exec.abandoned || r.Saving() || receiving {
 		return
 	}
 	if r.digests.reload != nil {
@@ -83,7 +83,7 @@ func (r *Replica) considerHealing() {
 	if r.core.Applied() > 0 {
 		h.task.Snapshot = r.snapshotTask()
 	}
-	r.snapshots.covered(r.machine.Bytes()) // an attempt that fails is repeated
+	r.snapshots.covered(r.machine.snapshotBytes()) // an attempt that fails is repeated
 	r.out.Heal = h.task
 }
 

@@ -112,9 +112,10 @@ func NewPlayer(m StateMachine, h SnapshotHeader) (*Player, error) {
 	p := &Player{slot: h.Slot}
 	r := &p.r
 	r.opts.setDefaults()
+	r.machine = resolve(m)
 	r.connectParts()
 	r.SetAddresses(nil)
-	r.machine, r.digests.chain = resolve(m), h.Digest
+	r.digests.chain = h.Digest
 	r.clock.Restore(h.LogTime, h.WallOffset)
 	if h.Slot == 0 {
 		r.digests.chain = firstDigest
@@ -126,6 +127,7 @@ func NewPlayer(m StateMachine, h SnapshotHeader) (*Player, error) {
 // Apply applies the entry of the next slot.
 func (p *Player) Apply(e paxos.Entry) error {
 	p.slot, p.r.exec = e.Slot, execution{left: math.MaxInt64, redo: []paxos.Entry{e}}
+	p.r.values.announce(e)
 	return p.r.apply(e)
 }
 

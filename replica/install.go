@@ -26,17 +26,27 @@ func (r *Replica) SnapshotVerified(h SnapshotHeader) {
 		r.download.incoming = nil
 		r.install(in, &LoadedSnapshot{Header: h}, state)
 	default:
-		r.Close()
-		r.exec.vacant = true
-		if m := r.machine.dropping; m != nil {
-			m.DropKeys()
-		}
+		r.dropState()
+		r.exec.abandoned = false
 		r.out.SnapshotLoad = new(in.info)
 	}
 }
 
+// dropState makes the machine vacant.
+func (r *Replica) dropState() {
+	if r.exec.vacant {
+		return
+	}
+	r.Close()
+	r.exec.vacant = true
+	r.values.use(nil)
+	if m := r.machine.dropping; m != nil {
+		m.DropKeys()
+	}
+}
+
 // Loading reports whether the replica has dropped its state, and waits for a SnapshotLoad.
-func (r *Replica) Loading() bool { return r.exec.vacant }
+func (r *Replica) Loading() bool { return r.exec.vacant && !r.exec.abandoned }
 
 // suspect reports whether the state is about to be replaced, and must serve nobody.
 func (r *Replica) suspect() bool { return r.digests.reload != nil || r.exec.vacant }
@@ -47,7 +57,7 @@ func (r *Replica) suspect() bool { return r.digests.reload != nil || r.exec.vaca
 func (r *Replica) SnapshotWritten(offset int64, loaded *LoadedSnapshot, err error) {
 	if errors.Is(err, release.ErrOther) {
 		r.outdated = err
-	} else if err != nil && r.exec.vacant {
+	} else if err != nil && r.Loading() {
 		r.outdated = fmt.Errorf("%w; this member has dropped its state for that snapshot: start it again", err)
 	}
 	if in := r.download.written(offset, loaded != nil, err); in != nil {
@@ -100,7 +110,7 @@ func (r *Replica) install(in *incoming, loaded *LoadedSnapshot, h paxos.HardStat
 		r.exec, r.receipts = execution{}, receipts{}
 		r.out.event("snapshot installed", "slot", in.info.Slot, "bytes", in.info.Size)
 		r.snapshots.applied(in.info.Slot)
-		r.snapshots.covered(r.machine.Bytes())
+		r.snapshots.covered(r.machine.snapshotBytes())
 		r.undo.interrupt(in.info.Slot, misleading)
 		r.out.Roll = true
 	}

@@ -3,6 +3,7 @@ package replica
 import (
 	"cmp"
 
+	"diskv/internal/cold"
 	"diskv/internal/groupopt"
 	"diskv/internal/origin"
 	"diskv/internal/release"
@@ -205,6 +206,7 @@ type machine struct {
 	tracer      CommandTracer
 	uncapped    Uncapped
 	undoable    Undoable
+	values      cold.Machine
 	viewing     Viewing
 
 	timeIsBound bool // the last value for OverestimateTime
@@ -230,7 +232,18 @@ func resolve(s StateMachine) machine {
 	m.uncapped, _ = s.(Uncapped)
 	m.undoable, _ = s.(Undoable)
 	m.viewing, _ = s.(Viewing)
+	if v, ok := s.(spilling); ok {
+		m.values = v.Values()
+	}
 	return m
+}
+
+// snapshotBytes returns the approximate size of a snapshot, without the value files that it names.
+func (m *machine) snapshotBytes() int64 {
+	if m.values != nil && m.values.Active() {
+		return m.values.SnapshotBytes()
+	}
+	return m.Bytes()
 }
 
 // stalled returns the slot that has stalled the machine, or 0.

@@ -3,6 +3,7 @@ package replica
 import (
 	"time"
 
+	"diskv/internal/cold"
 	"diskv/internal/release"
 	"diskv/paxos"
 )
@@ -72,6 +73,10 @@ type Output struct {
 	// longer needed, unless a stored hold names them.
 	DropSnapshots paxos.Slot
 
+	// Fetches are short jobs on value files, which should run in parallel. Spill is a long one, or nil. JobDone answers each.
+	Fetches []cold.Job
+	Spill   cold.Job
+
 	// Heal requests new files in place of all others, after [Replica.FilesDamaged]. Healed answers.
 	Heal *HealTask
 
@@ -89,8 +94,8 @@ type Output struct {
 	Retired string
 
 	// Outdated, if not nil, means that the group has chosen an entry that only
-	// another release can read, or that a SnapshotLoad has failed. The process must end. The data on its disk
-	// stays sound.
+	// another release can read, that a SnapshotLoad has failed, or that the log needs a lost value. The process must end, and
+	// its files stay as they are.
 	Outdated error
 
 	// Events are for the operator's log, one line each.

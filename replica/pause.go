@@ -80,7 +80,10 @@ func (n *runner) close() (unasked []query) {
 
 // Close drops a paused command, and ends the coroutine of [Options.PauseWork]. The replica takes
 // no input afterwards.
-func (r *Replica) Close() { r.reads.ready.putBack(r.runner.close()) }
+func (r *Replica) Close() {
+	unasked := r.runner.close()
+	r.reads.ready.putBack(append(unasked, r.reads.cold.takeAll()...))
+}
 
 // Paused reports whether the machine is in the middle of a command, or [Replica.Loading]. Its state may then be half
 // changed, and its scratch memory is in use. The driver must not look up keys or take images.
@@ -115,10 +118,14 @@ func (r *Replica) replaceMachine(m StateMachine) {
 	r.Close()
 	r.machine = resolve(m)
 	r.runner.start(r.machine.pausing, r.opts.PauseWork, r.steps)
+	r.values.use(r.machine.values)
+	r.values.start()
 }
 
 // work applies entries and answers queries until the turn ends or nothing is left.
 func (r *Replica) work() error {
+	r.followMachine()
+	defer r.followMachine()
 	if r.runner.next == nil {
 		return r.steps()
 	}
@@ -132,10 +139,19 @@ func (r *Replica) work() error {
 	return err
 }
 
+// followMachine tells the values and the waiting queries how far the machine has come.
+func (r *Replica) followMachine() {
+	r.values.follow(&r.exec, r.core, r.id.Index)
+	applied, commit := r.core.Applied(), r.core.Commit()
+	r.reads.cold.overtaking = applied < commit && r.exec.whole() && r.values.holdsEntry(r.leading)
+	r.reads.release(applied, commit)
+}
+
 // tickBusy keeps requests from timing out behind a long command. A leader tells the followers,
 // which may have finished earlier.
 func (r *Replica) tickBusy() {
-	if !r.RunsLong() && !r.exec.congested && !r.awaitsFollowers() && !r.brake.holds(r.now.Mono) {
+	waits := r.RunsLong() || r.exec.congested || r.awaitsFollowers() || r.brake.holds(r.now.Mono) || r.values.holdsWrites()
+	if !waits || r.values.hung {
 		return
 	}
 	r.extendBusy()

@@ -119,13 +119,16 @@ func (r *Replica) proposeQueue() {
 	if _, backlog := r.nextEntry(); backlog || !r.proposals.resume(r.now.Mono, r.machine.stalled(), r.core.Applied(), r.leading) {
 		return
 	}
-	if r.brake.holds(r.now.Mono) {
+	if r.brake.holds(r.now.Mono) || r.values.holdsWrites() {
 		return
 	}
 	p := &r.proposals
 	p.meter.engage(r.now.Mono, r.cacheOverLimit)
 	for len(p.queue) > 0 && r.core.Unsynced() < r.opts.MaxUnsynced {
 		limit, allowed := p.meter.allows(r.opts.MaxBatchBytes)
+		if allowed {
+			limit, allowed = r.values.admitBatch(p, limit)
+		}
 		if !allowed {
 			return
 		}
@@ -150,6 +153,7 @@ func (r *Replica) proposeQueue() {
 		p.meter.charge(p.queue[:n], size)
 		p.queue = reuse.DropFirst(p.queue, n)
 		r.announce(awaitedBy, slot)
+		r.values.proposed(slot)
 	}
 }
 
@@ -252,7 +256,7 @@ func (p *proposals) expire(limit time.Duration) (dropped bool) {
 
 // expireRequests ends the requests that have waited for too long.
 func (r *Replica) expireRequests(sinceLastTick time.Duration) {
-	if r.core.Backlogged() {
+	if r.core.Backlogged() && !r.values.hung {
 		r.patience.backlogAt = r.now.Mono
 	}
 	if sinceLastTick > r.opts.RequestTimeout/2 {
@@ -264,6 +268,7 @@ func (r *Replica) expireRequests(sinceLastTick time.Duration) {
 	}
 	if r.proposals.expire(limit) {
 		r.intake.endStreams(everyStream) // their numbers may have a gap now
+		r.values.gate.reset(r.values.fetcher)
 	}
 	r.reads.expire(limit)
 }

@@ -66,7 +66,7 @@ func (r *Replica) confirmByLease(q *query) ReadPath {
 // lending returns the facts of a leader about leases.
 func (r *Replica) lending() paxos.Lending {
 	settled := r.reads.leased.settle(r.intake.dispatcher, r.core.Applied(), r.core.Held(r.id.Index))
-	return paxos.Lending{On: r.machine.localReads() && !r.suspect(), Settled: settled, Time: r.time()}
+	return paxos.Lending{On: r.machine.localReads() && !r.suspect(), Settled: settled, Time: r.time(), EarlyReads: r.reads.cold.overtaking}
 }
 
 // RetireLease prepares the end of the process: it gives up its read lease for good, so that no write waits for it.
@@ -156,6 +156,7 @@ func (r *Replica) tickReads() {
 	switch limit, impatient := r.patienceEnd(); {
 	case !r.Serves():
 		r.reads.refuseHeld()
+		r.reads.refuse(r.reads.cold.takeOlder(r.now.Mono - r.opts.electionTimeout()))
 		r.reads.expireAtFollower(r.now.Mono+1, NotLeader)
 	case impatient:
 		r.reads.expireAtFollower(limit, NoLeader)
@@ -166,6 +167,14 @@ func (r *Replica) tickReads() {
 // slot next; 0 means no entry. It reports whether there was such a query.
 func (r *Replica) answerNext(next paxos.Slot) bool {
 	rs := &r.reads
+	if len(rs.cold.due) > 0 {
+		r.answer(rs.cold.resume())
+		rs.cold.endTurn()
+		return true
+	}
+	if rs.cold.overtaking {
+		next = 0
+	}
 	if rs.unparks() {
 		for _, q := range rs.unpark() {
 			r.answer(q)
@@ -201,6 +210,15 @@ func (r *Replica) answer(q query) {
 			return
 		}
 	}
+	held := &r.reads.cold
+	if q.early && q.after > r.core.Applied() {
+		if untouched := held.overtake(&q, r.core, &r.machine, r.clock.Offset()); !untouched {
+			held.hold(q, q.after)
+			return
+		}
+	}
+	held.running = q.allow
+	held.missed = false
 	room, before := r.arena.roomFor(q.allow), r.machine.Work()
 	dst := (*room)[len(*room):]
 	if tracer := r.machine.tracer; tracer != nil {
@@ -209,6 +227,7 @@ func (r *Replica) answer(q query) {
 	r.runner.asking = q.token
 	reply, long, ok := r.machine.query(dst, max(q.at, r.clock.Applied()), &q)
 	r.runner.asking = nil
+	held.running = nil
 	if !r.runner.returned() {
 		r.runner.unasked = append(r.runner.unasked, q)
 		return
@@ -217,6 +236,10 @@ func (r *Replica) answer(q query) {
 	r.exec.charge(work)
 	if work >= leastMetered {
 		reportWork(q.token, work)
+	}
+	if held.missed {
+		held.hold(q, 0)
+		return
 	}
 	if q.atIsBound && !ok {
 		r.reads.ask(q, ReadTimeInDoubt, r.leading)

@@ -2,6 +2,7 @@ package replica
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"time"
 
@@ -19,7 +20,7 @@ import (
 //	leader    waits for a majority's confirmation ---+
 //	follower  waits for the leader's read index -----+--> ready --> machine --> reply
 //	a stale read needs no index ---------------------+      ^          |
-//	a leased one begins at the top if in doubt ------+      +----------+  timeEntry, or parked
+//	a leased one begins at the top if in doubt ------+      +----------+  timeEntry, parked, or cold
 //
 // Each way to a read index is a stage of its own, which sets query.at and query.after, and passes the
 // query on to ready. The stages know neither the machine nor the replica.
@@ -30,6 +31,7 @@ type reads struct {
 	leased    leasedReads
 	ready     readyReads
 	timeEntry timeEntry
+	cold      coldReads
 	parked    []*Allowance // whose queries wait for room in the shared allowance
 }
 
@@ -44,6 +46,7 @@ type query struct {
 	stale     bool       // needs no confirmation
 	leased    bool       // the lease has to confirm it at its turn
 	atIsBound bool       // at is only an upper bound
+	early     bool       // its read index is after, and may not be applied at its turn
 	// request is the first ReadRequest of a follower that was sent after the query arrived.
 	request uint64
 }
@@ -79,8 +82,8 @@ func (rs *reads) ask(q query, why ReadPath, leading bool) {
 	}
 }
 
-// release gives a turn to the queries whose time entry or read index is applied.
-func (rs *reads) release(applied paxos.Slot) {
+// release gives a turn to the queries whose time entry or read index is applied. For overtaking queries it need only be chosen.
+func (rs *reads) release(applied, commit paxos.Slot) {
 	if t := &rs.timeEntry; t.slot != 0 && t.slot <= applied {
 		for _, q := range t.held {
 			q.allow.held = false
@@ -89,7 +92,12 @@ func (rs *reads) release(applied paxos.Slot) {
 		t.held, t.slot = nil, 0
 	}
 	f, n := &rs.follower, 0
-	for n < len(f.indexed) && f.indexed[n].after <= applied {
+	reached := applied
+	if rs.cold.overtaking {
+		reached = commit
+	}
+	for n < len(f.indexed) && f.indexed[n].after <= reached {
+		f.indexed[n].early = rs.cold.overtaking
 		n++
 	}
 	if n > 0 {
@@ -99,7 +107,9 @@ func (rs *reads) release(applied paxos.Slot) {
 }
 
 // runnable reports whether a query waits only for the machine.
-func (rs *reads) runnable() bool { return len(rs.ready.queue) > 0 || rs.unparks() }
+func (rs *reads) runnable() bool {
+	return len(rs.ready.queue) > 0 || len(rs.cold.due) > 0 || rs.unparks()
+}
 
 // needTicks reports whether a query waits for something that no input announces.
 func (rs *reads) needTicks() bool {
@@ -110,6 +120,8 @@ func (rs *reads) needTicks() bool {
 // of its allowance, so that a client gets its replies in order.
 func (rs *reads) mayRun(q *query) bool {
 	switch a := q.allow; {
+	case a.cold != nil && !a.cold.resumed:
+		a.cold.queries = append(a.cold.queries, *q)
 	case a.held:
 		rs.timeEntry.held = append(rs.timeEntry.held, *q)
 	case len(a.parked) > 0:
@@ -196,6 +208,7 @@ func (rs *reads) lead(wantTime bool) {
 // stepDown refuses the linearizable queries, because this replica no longer leads.
 // The outcome of a confirmation under way refuses its own queries.
 func (rs *reads) stepDown() {
+	rs.refuse(rs.cold.takeOlder(math.MaxInt64))
 	rs.refuse(rs.leader.next)
 	rs.refuse(rs.timeEntry.held)
 	refused := func(q query) bool {

@@ -89,6 +89,7 @@ func (rs *reads) endRound(st paxos.ReadState, now int64, commit paxos.Slot) {
 	}
 	for i := range queries {
 		queries[i].at, queries[i].after = now, commit
+		queries[i].early = rs.cold.overtaking
 	}
 	rs.ready.add(queries...)
 	if len(l.spare) < spareLists {
@@ -96,7 +97,7 @@ func (rs *reads) endRound(st paxos.ReadState, now int64, commit paxos.Slot) {
 	}
 }
 
-// expire refuses the queries that arrived before limit, and wait for a round or a time entry. A later
+// expire refuses the queries that arrived before limit, and wait for a round, a time entry or the disk. A later
 // confirmation then finds nothing to do.
 func (rs *reads) expire(limit time.Duration) {
 	keep := func(qs []query) []query {
@@ -122,4 +123,5 @@ func (rs *reads) expire(limit time.Duration) {
 		break // the other queries are younger
 	}
 	rs.timeEntry.held = keep(rs.timeEntry.held)
+	rs.refuse(rs.cold.takeOlder(limit))
 }

@@ -75,6 +75,7 @@ type footprints struct {
 	unnamed paxos.Slot // the last one that may touch any key
 	through paxos.Slot // the last one recorded
 	offset  int64      // of wall time, in that one
+	latest  int64      // the highest log time among them
 
 	commands [][]byte         // memory for a batch
 	record   func(key []byte) // records through for a key
@@ -143,6 +144,7 @@ func (f *footprints) add(e paxos.Entry, m Leasing) (named bool) {
 		named = m.Footprint(b.Commands[i], f.record)
 	}
 	clear(b.Commands)
+	f.latest = max(f.latest, b.Time)
 	f.commands, f.offset = b.Commands, b.WallOffset
 	return named
 }

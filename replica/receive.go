@@ -80,6 +80,10 @@ func (r *Replica) Receive(e paxos.Envelope) {
 		r.onReceiptRequest(e.From, m)
 	case paxos.Receipt:
 		r.onReceipt(m)
+	case paxos.ValueRequest:
+		r.values.fetcher.OnRequest(e.From, m)
+	case paxos.ValueReply:
+		r.values.fetcher.OnReply(e.From, m)
 	case paxos.Requests:
 		r.onRequests(e.From, m)
 	case paxos.Notices:
@@ -95,7 +99,7 @@ func (r *Replica) Receive(e paxos.Envelope) {
 			s.NoteSamples(m.List, r.time())
 		}
 	case paxos.Working:
-		if m.Ballot == r.core.Promised() {
+		if m.Ballot == r.core.Promised() && !r.values.hung {
 			r.extendBusy()
 		}
 	case paxos.FormStored:

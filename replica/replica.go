@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"diskv/internal/cold"
 	"diskv/internal/release"
 	"diskv/paxos"
 	"diskv/replica/internal/logclock"
@@ -96,6 +97,7 @@ type Replica struct {
 	download  download
 	undo      undo
 	healing   healing
+	values    values
 	captures  []capture // by slot
 
 	leading    bool // as of the last input
@@ -124,7 +126,7 @@ func New(cfg Config) (*Replica, error) {
 		oldCopy: oldCopy{listen: cfg.ListenAtStart, grown: cfg.Joined},
 	}
 	r.connectParts()
-	r.snapshots.newest, r.snapshots.data, r.undo.gapless = cfg.Snapshot, cfg.Machine.Bytes(), cfg.Snapshot.Slot
+	r.snapshots.newest, r.snapshots.data, r.undo.gapless = cfg.Snapshot, r.machine.snapshotBytes(), cfg.Snapshot.Slot
 	r.SetAddresses(cfg.Addresses)
 	if err := r.peers.restore(cfg.Peers); err != nil {
 		return nil, err
@@ -170,6 +172,8 @@ func (r *Replica) connectParts() {
 	r.proposals = newProposals(&r.out)
 	r.reads = newReads(&r.out)
 	r.runner.turn = &r.exec
+	r.values.connect(&r.out, &r.runner, &r.reads.cold, &r.reports.resources)
+	r.values.use(r.machine.values)
 	r.peers = peers{self: &r.id, out: &r.out}
 	r.snapshots = snapshots{opts: &r.opts, machine: &r.machine, out: &r.out, index: r.id.Index}
 	r.undo = undo{opts: &r.opts, machine: &r.machine, out: &r.out, disk: &r.reports.resources}
@@ -230,6 +234,9 @@ func (r *Replica) Replay(rec Record) error {
 		if s, ok := lastStamp(e.Entry); ok {
 			r.clock.Replay(s)
 		}
+		if e.Slot > r.core.Applied() {
+			r.values.announce(e.Entry)
+		}
 		if err := r.core.RestoreEntry(e.Entry); err != nil {
 			return err
 		}
@@ -252,6 +259,7 @@ func (r *Replica) Start(now Time) {
 	r.snapshots.activeAt = now.Mono
 	r.group.handled, r.group.startedAt = r.Members(), now.Mono
 	r.runner.start(r.machine.pausing, r.opts.PauseWork, r.steps)
+	r.values.start()
 	if r.core != nil {
 		r.commitKept = r.core.Commit()
 		r.campaign = r.core.Promised() // possibly of an election before the restart
@@ -330,6 +338,7 @@ func (r *Replica) updateRole() {
 		r.clock.StepDown(r.now.Mono, r.id.Index)
 		r.intake.stepDown()
 		r.proposals.stepDown()
+		r.values.gate.reset(r.values.fetcher)
 		r.reads.stepDown()
 		r.dropCaptures()
 		r.endTransfers(r.transfers.receivers())
@@ -346,11 +355,19 @@ func (r *Replica) Output() Output {
 		r.takeIntake() // refuses the commands
 		return r.out.take()
 	}
-	switch err := r.turn(); {
+	err := r.turn()
+	if err == nil {
+		err = r.considerValues()
+	}
+	switch {
+	case err == nil:
+	case errors.As(err, new(*cold.DamageError)):
+		r.outdated = fmt.Errorf("the log needs a lost value: %w; restore a backup, or drop the key with diskvlog repair", err)
+		return Output{Outdated: r.outdated}
 	case errors.Is(err, release.ErrOther):
 		r.outdated = err
 		return Output{Outdated: err}
-	case err != nil:
+	default:
 		// A chosen entry cannot be skipped. It was decoded once before its
 		// proposal.
 		panic(fmt.Sprintf("replica %d: %v", r.id.Index, err))
@@ -377,7 +394,6 @@ func (r *Replica) turn() error {
 	r.answerReadIndexRequests()
 	r.relay()
 	r.takeIntake()
-	r.reads.release(r.core.Applied())
 	if err := r.work(); err != nil {
 		return err
 	}

@@ -14,6 +14,7 @@ import (
 
 	"diskv/internal/release"
 	"diskv/paxos"
+	"diskv/replica/internal/fakecold"
 )
 
 // rig drives a whole group like a driver, in the order of Output's fields. The
@@ -29,10 +30,14 @@ type rig struct {
 	filter func(e paxos.Envelope) bool
 	// numbering gives the machines origins, and leasing also leases.
 	numbering, leasing bool
+	cold               bool // they also have values on disk
 }
 
 // wrap returns the machine of a member.
 func (g *rig) wrap(m *testMachine) StateMachine {
+	if g.cold {
+		return &coldMachine{&leasingMachine{originMachine: withOrigins(m)}, fakecold.New()}
+	}
 	if g.leasing {
 		return &leasingMachine{originMachine: withOrigins(m)}
 	}
@@ -234,6 +239,15 @@ func (m *member) storeIdentity(id *NewIdentity) {
 // queueTasks turns the requests for the log and the snapshots into tasks.
 func (m *member) queueTasks(out Output) {
 	task := func(f func()) { m.tasks = append(m.tasks, f) }
+	if out.Spill != nil {
+		out.Fetches = append(out.Fetches, out.Spill)
+	}
+	for _, job := range out.Fetches {
+		task(func() {
+			job.Work()
+			m.r.JobDone(job)
+		})
+	}
 	if out.Heal != nil {
 		task(func() { m.writeHealed(out.Heal) })
 	}
@@ -488,6 +502,9 @@ func (g *rig) set(command string) {
 func (m *member) outcome(token string) Outcome { return m.replies[token].Outcome }
 
 func (m *member) machine() *testMachine {
+	if c, ok := m.r.Machine().(*coldMachine); ok {
+		return c.testMachine
+	}
 	if n, ok := m.r.Machine().(*originMachine); ok {
 		return n.testMachine
 	}

@@ -36,6 +36,8 @@ type snapshots struct {
 
 	// pinned counts the bytes of the log that the newest snapshot covers, but that share a segment with a later entry.
 	pinned int64
+	// lagging means that the log also has covered entries for another member.
+	lagging bool
 }
 
 // appendedSlot is the size of an entry in the log.
@@ -99,7 +101,7 @@ const (
 // of the snapshot plus a minimum. It differs between the members, so that they
 // do not all write at once. The leader has the highest.
 func (s *snapshots) dueAt(leading bool) int64 {
-	due := s.machine.Bytes() + s.opts.SnapshotMinBytes
+	due := s.machine.snapshotBytes() + s.opts.SnapshotMinBytes
 	place := int64(s.index)
 	if leading {
 		place += paxos.MaxReplicas // after every other member
@@ -107,11 +109,34 @@ func (s *snapshots) dueAt(leading bool) int64 {
 	return due + due/16*place
 }
 
+// pinnedLimit returns the size of the log that ends a transfer. A transfer takes its time for the value files too.
+func (s *snapshots) pinnedLimit(leading bool) int64 {
+	return maxPinnedLog * (s.dueAt(leading) + s.inFiles())
+}
+
+// inFiles returns the size of the values that a snapshot only names.
+func (s *snapshots) inFiles() int64 { return max(s.machine.Bytes()-s.machine.snapshotBytes(), 0) }
+
+// keepForLagging lowers the slot up to which a leader drops its log. With values on disk, snapshots are frequent and
+// transfers are huge. So a member that lags gets the log for as long as that is the smaller of both.
+func (s *snapshots) keepForLagging(covered paxos.Slot, core *paxos.Core, others paxos.Members, u *undo) paxos.Slot {
+	drop := covered
+	if core.Role() == paxos.Leader && !u.lacksRoom() {
+		for id := range others.All() {
+			if held := core.Held(id); held+1 >= core.LogStart() && u.log.after(held) < s.inFiles() {
+				drop = min(drop, held)
+			}
+		}
+	}
+	s.lagging = drop < covered
+	return drop
+}
+
 // idleDue returns the size of the log above which an idle replica takes a
 // snapshot. It is a quarter of the data. So a pause costs at most four times
 // the bytes written before it, and the disk holds little more than the data.
 func (s *snapshots) idleDue() int64 {
-	return max(s.machine.Bytes()/4, min(s.opts.SnapshotMinBytes/4, idleMinBytes))
+	return max(s.machine.snapshotBytes()/4, min(s.opts.SnapshotMinBytes/4, idleMinBytes))
 }
 
 // urgent reports whether even a busy replica needs a snapshot.
@@ -124,7 +149,7 @@ func (s *snapshots) urgent(leading bool) bool {
 func (s *snapshots) grown() bool {
 	due := max(s.data/3, leastGrowth*s.opts.SnapshotMinBytes)
 	due += due / 16 * int64(s.index)
-	return s.logBytes >= due && s.machine.Bytes()-s.data >= due
+	return s.logBytes >= due && s.machine.snapshotBytes()-s.data >= due
 }
 
 // worthWhenIdle reports whether the replica is idle, and a snapshot is worth its cost then.
@@ -142,7 +167,7 @@ func (s *snapshots) mayBegin(now time.Duration, applied paxos.Slot) bool {
 func (s *snapshots) begin(task *SnapshotTask) {
 	s.wanted, s.taking = false, task
 	s.covers, s.saves = s.logBytes, s.work
-	s.covered(s.machine.Bytes())
+	s.covered(s.machine.snapshotBytes())
 	s.covers -= s.logBytes
 	if len(s.unapplied) > 0 {
 		s.pinned = min(s.covers, mostPinned)
@@ -198,6 +223,11 @@ func (r *Replica) considerSnapshot() {
 	if !r.maySnapshot() || !s.urgent(r.leading) && (!s.worthWhenIdle(r.now.Mono) || r.undo.shrinking(r.time())) {
 		return
 	}
+	if ready := r.values.spills.PrepareSnapshot(); !ready {
+		s.wanted = s.urgent(r.leading)
+		return
+	}
+	r.values.spills.SnapshotBegun()
 	h := r.core.HardState()
 	// The new segment begins with this state. If the snapshot disappears, the
 	// commit index shows that the log is incomplete.
@@ -225,6 +255,7 @@ func (r *Replica) Saving() bool { return r.snapshots.taking != nil }
 // changed, and the replica tries again later.
 func (r *Replica) SnapshotSaved(info SnapshotInfo, err error) {
 	r.snapshots.saved(r.now.Mono, info, err)
+	r.values.spills.SnapshotEnded(err == nil)
 	if err == nil {
 		r.dropCovered()
 	}
@@ -234,12 +265,14 @@ func (r *Replica) SnapshotSaved(info SnapshotInfo, err error) {
 // For a running transfer or a hold it keeps the file, and the log above its slot.
 func (r *Replica) dropCovered() {
 	keep := r.transfers.lowestSlot(r.snapshots.newest.Slot)
+	r.out.DropSnapshots = keep
+	keep = r.snapshots.keepForLagging(keep, r.core, r.others(), &r.undo)
 	if keep+1 > r.core.LogStart() {
 		r.core.Truncated(keep)
 	}
 	// After an install the core already starts at the snapshot, but the disk
 	// still has the earlier files.
-	r.out.DropLog, r.out.DropSnapshots = keep, keep
+	r.out.DropLog = keep
 	if holds := r.undo.holds; len(holds) > 0 {
 		r.out.DropLog = min(keep, holds[0].Slot)
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"diskv/internal/cold"
 	"diskv/paxos"
 )
 
@@ -47,6 +48,8 @@ type Status struct {
 	// StateDiffers means that the members' states differ, or that this member's
 	// state is being replaced.
 	StateDiffers bool
+
+	Values cold.Status // on disk
 
 	// Lease is this member's read lease, or zero.
 	Lease paxos.ReadLease
@@ -92,6 +95,7 @@ func (r *Replica) Status() Status {
 		Saving: r.snapshots.taking != nil || r.snapshots.wanted || r.healing.active, SavingFailed: r.snapshots.failed,
 	}
 	s.Memory, s.MemoryLimit = r.Memory()
+	s.Values = r.values.status(r.exec.abandoned)
 	if in := r.download.incoming; in != nil {
 		s.Receiving, s.Received = in.info, max(in.offset, 0)
 	}
@@ -204,6 +208,8 @@ func (r *Replica) Ready() (ok bool, why string) {
 	case !r.hasLeader:
 		return false, fmt.Sprintf("no leader: fewer than %d of %d members can be reached, or an election is under way; %s",
 			m.Voters.Quorum(), m.Voters.Size(), r.missing())
+	case r.exec.abandoned:
+		return false, "this member has dropped a damaged state: it loads the state from the leader"
 	case r.digests.reload != nil:
 		return false, "the state of this member differs from that of the majority: it loads the state from the leader"
 	case r.id.Phase == PhaseRecovering:

@@ -15,6 +15,7 @@ func (r *Replica) Tick(now Time) {
 	}
 	r.core.Tick(now.Mono)
 	r.updateRole()
+	r.tickValues()
 	r.tickBusy()
 	r.expireRequests(passed)
 	r.measurePace()

@@ -24,6 +24,8 @@ const (
 	// maxPinnedLog limits the log during a transfer to a member, as a multiple
 	// of the size at which a snapshot is due.
 	maxPinnedLog = 4
+	// verifiedPerSecond is the least speed, in bytes, at which a member checks a received snapshot.
+	verifiedPerSecond = 32 << 20
 )
 
 // transfers holds the snapshots that a leader sends.
@@ -40,6 +42,14 @@ type transfer struct {
 	sentAt  time.Duration
 	heardAt time.Duration
 	written int64 // snapshots.written at the start of the transfer
+}
+
+// patience returns the time for which the member may be silent. After the last chunk it checks all that it has received.
+func (t *transfer) patience() time.Duration {
+	if t.acked+chunkBytes < t.info.Size {
+		return transferTimeout
+	}
+	return transferTimeout + time.Duration(t.info.Size/verifiedPerSecond)*time.Second
 }
 
 // receivers returns the members with a transfer.
@@ -103,7 +113,7 @@ func (ts *transfers) endRead(task SnapshotReadTask) bool {
 func (ts *transfers) tick(now time.Duration, b paxos.Ballot, pinnedFrom int64) (dead paxos.Members) {
 	for id := range ts.receivers().All() {
 		switch t := ts.to[id]; {
-		case now >= t.heardAt+transferTimeout, t.written < pinnedFrom:
+		case now >= t.heardAt+t.patience(), t.written < pinnedFrom:
 			ts.out.event("transfer of a snapshot given up", "peer", int(id), "slot", t.info.Slot)
 			dead = dead.With(id)
 		case !t.reading && now >= t.sentAt+resendAfter:
@@ -220,9 +230,15 @@ func (r *Replica) tickSnapshots() {
 		r.dropCovered()
 	}
 	if s := &r.snapshots; r.transfers.receivers() != 0 {
-		r.endTransfers(r.transfers.tick(r.now.Mono, r.core.Promised(), s.written-maxPinnedLog*s.dueAt(r.leading)))
+		r.endTransfers(r.transfers.tick(r.now.Mono, r.core.Promised(), s.written-s.pinnedLimit(r.leading)))
 	}
-	if r.exec.vacant && r.leading {
+	if s := &r.snapshots; s.lagging {
+		s.keepForLagging(s.newest.Slot, r.core, r.others(), &r.undo)
+		if !s.lagging {
+			r.dropCovered()
+		}
+	}
+	if r.Loading() && r.leading {
 		r.core.TransferLeadership()
 	}
 	if in := r.download.incoming; in != nil && !in.busy {

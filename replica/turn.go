@@ -29,11 +29,15 @@ type execution struct {
 	paused    bool // within a command or a query; see pause.go
 	congested bool // see [Replica.Congest]
 	vacant    bool // the state is dropped; see install.go
+	abandoned bool // and no snapshot has arrived yet; see values.go
 }
 
 // whole reports whether the machine has exactly the state of the core's applied
 // slot.
 func (x *execution) whole() bool { return !x.open && !x.paused && !x.vacant && len(x.redo) == 0 }
+
+// betweenSlots reports whether no entry and no query is under way.
+func (x *execution) betweenSlots() bool { return !x.open && !x.paused || x.vacant }
 
 // begun returns the last slot whose commands may have replies.
 func (r *Replica) begun() paxos.Slot {
@@ -64,12 +68,18 @@ func (r *Replica) nextEntry() (paxos.Entry, bool) {
 
 // hasWork reports whether an entry or a request waits for a turn.
 func (r *Replica) hasWork() bool {
+	if s := r.values.spills; r.exec.betweenSlots() && (s.Ended() || s.Due()) {
+		return true
+	}
 	return r.machineHasWork() || r.reads.leader.hasWork(r.core.Applied()) || r.sender.RelayDue(new(r.senderFacts())) || r.HasRequests()
 }
 
 func (r *Replica) machineHasWork() bool {
+	if r.exec.paused {
+		return !r.values.blocked()
+	}
 	_, ok := r.nextEntry()
-	return r.exec.paused || !r.exec.congested && !r.exec.vacant && (ok && !r.postponesEntry() || r.reads.runnable())
+	return !r.exec.congested && !r.exec.vacant && (ok && !r.postponesEntry() || r.exec.whole() && r.reads.runnable())
 }
 
 // steps is the body of [Replica.work], on whichever goroutine.
@@ -102,7 +112,7 @@ func (r *Replica) apply(e paxos.Entry) error {
 	tracer, prefetcher, stalling := r.machine.tracer, r.machine.prefetcher, r.machine.stalling
 	traced := tracer != nil && tracer.Executing(nil)
 	if !x.open {
-		if err := r.beginEntry(e); err != nil {
+		if err := r.beginEntry(e); err != nil || r.runner.dropped {
 			return err
 		}
 	}
@@ -125,6 +135,9 @@ func (r *Replica) apply(e paxos.Entry) error {
 		}
 		if r.runner.dropped {
 			return nil
+		}
+		if err := r.values.failure(); err != nil {
+			return err
 		}
 	}
 	r.endEntry(e)
@@ -163,12 +176,15 @@ func (r *Replica) beginEntry(e paxos.Entry) (err error) {
 	}
 	before := r.machine.Work()
 	r.machine.Begin(uint64(e.Slot), r.clock.Applied())
+	if goOn := r.runner.returned(); !goOn {
+		return nil
+	}
 	r.snapshots.work += r.exec.charge(r.machine.Work() - before)
 	r.exec.open = true
 	r.exec.batch = b
 	r.exec.begun = before
 	r.proposals.chosen(e.Slot, b.Origin)
-	return nil
+	return r.values.failure()
 }
 
 // applyCommand executes a command. own is the proposal that waits for the reply,
@@ -218,6 +234,7 @@ func (r *Replica) endEntry(e paxos.Entry) {
 	x.open = false
 	x.batch = Batch{}
 	x.next = 0
+	r.values.endSlot(e.Slot, x)
 	if len(x.redo) > 0 {
 		x.redo[0] = paxos.Entry{} // releases the value
 		x.redo = x.redo[1:]
@@ -226,6 +243,6 @@ func (r *Replica) endEntry(e paxos.Entry) {
 	r.core.MarkApplied()
 	r.runner.appliedAt = r.now.Mono
 	r.finishCapture()
-	r.reads.release(r.core.Applied())
+	r.followMachine()
 	r.yieldToSnapshot()
 }

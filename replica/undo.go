@@ -121,7 +121,7 @@ func (u *undo) consider(now int64, newest paxos.Slot) {
 
 // lacksRoom reports whether the next snapshot could make the disk low.
 func (u *undo) lacksRoom() bool {
-	return u.disk.FreeDisk != 0 && u.disk.FreeDisk < u.disk.LeastDisk+uint64(u.machine.Bytes())+holdReserve
+	return u.disk.FreeDisk != 0 && u.disk.FreeDisk < u.disk.LeastDisk+uint64(u.machine.snapshotBytes())+holdReserve
 }
 
 // expire ends the holds whose time has passed or whose log is too long. A low disk ends all of them.

@@ -29,7 +29,7 @@ var arrows = map[string][]string{
 	"wal":      {"internal/iolock", "internal/release", "internal/vfs", "internal/wire"},
 	"snapshot": {"internal/release", "internal/throttle", "internal/vfs", "internal/wire"},
 	"paxos":    {"paxos/internal", "internal/release", "internal/wire"},
-	"replica":  {"replica/internal", "paxos", "internal/sizing", "internal/groupopt", "internal/coroutine", "internal/origin", "internal/release", "internal/wire"},
+	"replica":  {"internal/resp", "internal/cold", "replica/internal", "paxos", "internal/sizing", "internal/groupopt", "internal/coroutine", "internal/origin", "internal/release", "internal/wire"},
 	"shard":    {"internal/wire"},
 	"kv": {
 		"internal/cold", "internal/sizing", "internal/paging", "internal/ordered", "internal/valkeyjson", "kv/internal", "kv/internal/types/stream", "internal/indexdef", "shard", "internal/datatype", "internal/groupopt", "internal/acl", "internal/audience", "internal/backlog", "internal/origin", "internal/upstream", "internal/switchover", "internal/piece", "internal/rdb", "internal/script", "internal/seq", "internal/stream", "internal/paged",
@@ -104,7 +104,7 @@ var arrows = map[string][]string{
 		"internal/acl", "internal/push", "internal/release", "internal/tracking", "internal/verdict", "kv", "paxos", "server/config", "server/monitor", "server/node", "server/route", "shard",
 	},
 	"server/internal/pipeline": {
-		"internal/indexdef", "server/internal/allkeys", "server/internal/barrier", "server/internal/command", "server/internal/conn", "server/internal/cursors", "server/internal/duty", "server/internal/limits", "server/internal/pubsub", "server/internal/readers", "server/internal/reserve", "server/internal/session", "server/internal/settings", "server/internal/stats", "server/internal/tracer",
+		"internal/cold", "internal/indexdef", "server/internal/allkeys", "server/internal/barrier", "server/internal/command", "server/internal/conn", "server/internal/cursors", "server/internal/duty", "server/internal/limits", "server/internal/pubsub", "server/internal/readers", "server/internal/reserve", "server/internal/session", "server/internal/settings", "server/internal/stats", "server/internal/tracer",
 		"internal/push", "internal/acl", "internal/audience", "internal/release", "internal/resp", "internal/tracking", "internal/verdict", "kv", "paxos", "replica", "server/config", "server/dispatch", "server/monitor", "server/node", "server/route", "shard/master",
 	},
 	"server/internal/handlers": {

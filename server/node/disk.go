@@ -68,6 +68,15 @@ func (w *diskWorker) close() {
 // worker keeps the order of its tasks.
 func (n *Node) carryOutDisk(out replica.Output) {
 	n.noteActivity(len(out.Records) + len(out.Replies))
+	if len(out.Fetches) > 0 {
+		n.fetchers.add(out.Fetches)
+	}
+	if job := out.Spill; job != nil {
+		n.spiller.do(func() {
+			job.Work()
+			n.inbox.put(func(r *replica.Replica) { r.JobDone(job) })
+		})
+	}
 	if out.Heal != nil {
 		n.heal(*out.Heal)
 	}

@@ -24,6 +24,7 @@ import (
 	"time"
 
 	"diskv/datadir"
+	"diskv/internal/cold"
 	"diskv/internal/collector"
 	"diskv/internal/release"
 	"diskv/internal/sizing"
@@ -50,6 +51,8 @@ type Node struct {
 	inbox     *inbox
 	disk      *diskWorker
 	saver     *diskWorker // writes, loads and removes snapshots
+	spiller   *diskWorker // writes value files
+	fetchers  fetchers
 	archiving archiving
 	reserve   *reserve.Reserve
 	guard     *guard.Guard
@@ -188,6 +191,8 @@ func (n *Node) Done() <-chan struct{} { return n.ended }
 func (n *Node) Start(hooks Hooks) {
 	n.hooks = hooks
 	n.disk, n.saver = newDiskWorker(n.holdsDirectory), newDiskWorker(n.holdsDirectory)
+	n.spiller = newDiskWorker(n.holdsDirectory)
+	n.fetchers.notify = func() { n.inbox.put(n.fetchers.deliver) }
 	resources, _ := n.measure()
 	n.setResources(n.replica, resources)
 	n.transport.Start()
@@ -208,6 +213,8 @@ func (n *Node) Stop() {
 	n.watching.Wait()
 	n.disk.close()
 	n.saver.close()
+	n.spiller.close()
+	n.fetchers.close()
 	if w := n.archiving.writer.Load(); w != nil {
 		w.Stop()
 	}
@@ -265,6 +272,8 @@ func (n *Node) Fail(err error) {
 		err = n.dir.Explain(err)
 		n.failure.Store(&err)
 		switch {
+		case errors.As(err, new(*cold.DamageError)):
+			n.logger.Error("stopping: a value on disk is lost", "error", err)
 		case errors.Is(err, release.ErrOther):
 			n.logger.Error("stopping: this release is too old for the group", "error", err)
 		case !errors.As(err, new(*LostDiskError)) && !errors.As(err, new(outgrown)) && !errors.As(err, new(misplaced)) && !errors.As(err, new(forked)):

@@ -92,6 +92,25 @@ func (t Files) Load(it Item, b *work.Budget) (Item, bool) {
 // Charges implements [Loader].
 func (Files) Charges() bool { return false }
 
+// Repairing is the loader of a view whose member can get copies of damaged values.
+type Repairing struct {
+	Files
+	Repair func(*cold.Fetch) []byte // returns a checked copy, or nil
+}
+
+// Load implements [Loader].
+func (r *Repairing) Load(it Item, b *work.Budget) (Item, bool) {
+	whole, err := r.Whole(it)
+	if err == nil {
+		return whole, true
+	}
+	if value := r.Repair(r.Fetch(it)); value != nil {
+		return it.WithValue(value), true
+	}
+	b.Abandon(DamageReply(err))
+	return Item{}, false
+}
+
 // DamageReply returns the error reply for a value that cannot be read.
 func DamageReply(err error) string {
 	return "IOERR " + err.Error() + ": a group repairs it, so try again; at a single node, SET or DEL the key, or restore a backup"

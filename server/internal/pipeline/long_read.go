@@ -74,6 +74,7 @@ func (e *executor) stream() {
 	m := e.member // a cursor must not keep its client in memory
 	paging := m.Cursors.Begin(cursors.Read{Reader: r, Memory: read.Memory, Settle: func() { m.passNotes(read) }}, out.wanted)
 	read.UseCursors(paging)
+	read.UseRepair(m.Node.RepairValue)
 	r.Work()
 	for part := range read.Parts {
 		if !out.add(part) {

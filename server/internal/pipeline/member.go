@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"diskv/internal/cold"
 	"diskv/internal/resp"
 	"diskv/kv"
 	"diskv/paxos"
@@ -48,6 +49,7 @@ type Node interface {
 	LowDisk() (member int, low bool)
 	Shared() *node.Shared
 	Logger() *slog.Logger
+	RepairValue(*cold.Fetch) []byte
 }
 
 // Router locates commands, and carries them to other members. [route.Router] describes the methods.

@@ -1,0 +1,21 @@
+package cold
+
+// Job is disk work that a replica gives to a worker. The worker returns it to the replica afterwards.
+type Job interface {
+	// Work may wait for the disk. Any goroutine may call it.
+	Work()
+}
+
+// Status adds the knowledge of a replica to the figures of its machine. These totals begin with the process.
+type Status struct {
+	Stats
+	FailedReads  int64 // total
+	Repaired     int64 // total of the values that were written back into their files
+	FailedSpills int64 // total
+
+	LostKeys   []string // the first keys whose values no member can read
+	SpillError error    // of the last spill, or nil
+	WritesWait bool     // for a spill
+	Hung       bool     // a read, or a spill for which writes wait, makes no progress
+	Reloading  bool     // the member has dropped its state, and waits for a snapshot of the leader
+}

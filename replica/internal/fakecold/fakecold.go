@@ -1,0 +1,186 @@
+// Package fakecold has a [cold.Machine] for the tests of the replica. It has no cache, so a released value is cold at once.
+package fakecold
+
+import (
+	"cmp"
+	"errors"
+	"strings"
+
+	"diskv/internal/cold"
+	"diskv/internal/origin"
+)
+
+// Machine has stubs for some keys. The commands get and add declare their second word.
+type Machine struct {
+	cold.Machine // nil; for the methods that no replica calls
+
+	Level  cold.Pressure
+	Next   cold.Result // of the next spill, which ends the pressure unless it has an Err
+	Spills int         // begun so far
+	Pinned map[cold.Ref]string
+
+	stubs   map[string]cold.Fetch
+	files   uint32
+	await   cold.Await
+	failure error
+}
+
+// File holds one value.
+type File struct {
+	cold.File // nil
+
+	Bytes      []byte
+	ReadOnly   bool
+	ReadsAhead int
+	damaged    bool
+}
+
+// New returns a machine without stubs.
+func New() *Machine { return &Machine{stubs: map[string]cold.Fetch{}, Pinned: map[cold.Ref]string{}} }
+
+// Put gives a key a stub.
+func (m *Machine) Put(key, value string) *File {
+	m.files++
+	file := &File{Bytes: []byte(value)}
+	ref := cold.Ref{File: m.files, Length: uint32(len(value)), Sum: cold.Sum(file.Bytes)}
+	m.stubs[key] = cold.Fetch{Name: cold.Name{Key: []byte(key), Length: ref.Length, Sum: ref.Sum}, Ref: ref, File: file}
+	return file
+}
+
+// Change drops the stub of a key.
+func (m *Machine) Change(key string) { delete(m.stubs, key) }
+
+// Fetch returns a new fetch for a key with a stub.
+func (m *Machine) Fetch(key string) *cold.Fetch { return new(m.stubs[key]) }
+
+func (m *Machine) misses(key string) bool {
+	stub, ok := m.stubs[key]
+	return ok && m.Pinned[stub.Ref] == ""
+}
+
+// Open loads the value of a key as a command does. The error belongs to the verdict Lost.
+func (m *Machine) Open(key string, logged bool) (cold.Verdict, error) {
+	if !m.misses(key) {
+		return cold.Supplied, nil
+	}
+	f := m.Fetch(key)
+	if m.await == nil {
+		f.Run()
+	} else if verdict := m.await([]*cold.Fetch{f}, logged); verdict == cold.Later {
+		return verdict, nil
+	} else if verdict == cold.Lost {
+		f.Err = cmp.Or(f.Err, errors.New("dropped"))
+	} else if m.misses(key) {
+		panic("the value of " + key + " was not supplied")
+	}
+	if f.Err == nil {
+		return cold.Supplied, nil
+	}
+	if logged {
+		m.failure = f.Err
+	}
+	return cold.Lost, f.Err
+}
+
+// Active is always true.
+func (*Machine) Active() bool { return true }
+
+// SnapshotBytes is always 0.
+func (*Machine) SnapshotBytes() int64 { return 0 }
+
+// Stats counts the damaged files.
+func (m *Machine) Stats() (s cold.Stats) {
+	for _, stub := range m.stubs {
+		if stub.File.(*File).damaged {
+			s.DamagedFiles++
+		}
+	}
+	return s
+}
+
+// OnMiss implements [cold.Machine].
+func (m *Machine) OnMiss(await cold.Await) { m.await = await }
+
+// Needs implements [cold.Machine].
+func (m *Machine) Needs(dst []*cold.Fetch, command []byte, _ int) []*cold.Fetch {
+	_, body, _ := origin.Cut(command)
+	if w := strings.Fields(string(body)); len(w) > 1 && (w[0] == "get" || w[0] == "add") && m.misses(w[1]) {
+		return append(dst, m.Fetch(w[1]))
+	}
+	return dst
+}
+
+// Supply implements [cold.Machine].
+func (m *Machine) Supply(f *cold.Fetch) {
+	m.Pinned[f.Ref] = string(f.Value)
+	f.Value = nil
+}
+
+// Release implements [cold.Machine].
+func (m *Machine) Release(f *cold.Fetch) { delete(m.Pinned, f.Ref) }
+
+// Find implements [cold.Machine].
+func (m *Machine) Find(n cold.Name) *cold.Fetch {
+	f := m.Fetch(string(n.Key))
+	if f.File == nil || f.Sum != n.Sum {
+		return nil
+	}
+	if value, ok := m.Pinned[f.Ref]; ok {
+		f.Value = []byte(value)
+	}
+	return f
+}
+
+// Failure implements [cold.Machine].
+func (m *Machine) Failure() error { return m.failure }
+
+// Pressure returns Level.
+func (m *Machine) Pressure() cold.Pressure { return m.Level }
+
+// Spill begins a spill of two steps.
+func (m *Machine) Spill() cold.Spill {
+	s := &spill{machine: m, result: m.Next}
+	m.Spills++
+	m.Next = cold.Result{Err: m.Next.Err}
+	return s
+}
+
+type spill struct {
+	machine *Machine
+	result  cold.Result
+	steps   int
+}
+
+func (s *spill) Work()               { s.steps++ }
+func (s *spill) Result() cold.Result { return s.result }
+
+func (s *spill) Adopt() bool {
+	if s.steps == 2 && s.result.Err == nil {
+		s.machine.Level = cold.Calm
+	}
+	return s.steps == 2
+}
+
+// Rot changes a bit.
+func (f *File) Rot() { f.Bytes[0] ^= 1 }
+
+// ReadAt implements [cold.File].
+func (f *File) ReadAt(b []byte, _ int64) (int, error) { return copy(b, f.Bytes), nil }
+
+// Info implements [cold.File].
+func (f *File) Info() cold.FileInfo { return cold.FileInfo{Size: int64(len(f.Bytes))} }
+
+// ReadAhead counts its calls.
+func (f *File) ReadAhead(_, _ int64) { f.ReadsAhead++ }
+
+// MarkDamaged implements [cold.File].
+func (f *File) MarkDamaged(error) { f.damaged = true }
+
+// Patch fails if the file is ReadOnly.
+func (f *File) Patch(value []byte, _ int64) error {
+	if f.ReadOnly {
+		return errors.New("read-only file system")
+	}
+	copy(f.Bytes, value)
+	return nil
+}

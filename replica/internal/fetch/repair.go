@@ -1,0 +1,224 @@
+package fetch
+
+import (
+	"bytes"
+	"slices"
+	"time"
+
+	"diskv/internal/cold"
+	"diskv/paxos"
+)
+
+// Each member has its own files, so a value that has rotted here is sound elsewhere. The member asks all peers by the value's
+// name, and trusts none of them: the copy must match its own checksum. A load asks once. Its user decides what follows a failure,
+// because a query can wait for a newer state, and a command of the log cannot.
+
+// Failure is the outcome of a load without a value. With neither Lost nor Newer, another attempt may succeed.
+type Failure struct {
+	Err   error      // a [*cold.DamageError]
+	Lost  bool       // no voter can read the value
+	Newer paxos.Slot // a peer has applied this slot, and no longer has the value; 0: none
+}
+
+// answers collects the replies without a value.
+type answers struct {
+	damaged, ahead paxos.Members
+	newer          paxos.Slot
+}
+
+// repairs is the part of a fetcher that deals with damage.
+type repairs struct {
+	asking       []*load // wait for peers, the oldest first
+	lost         []lostValue
+	servingBytes int // being read for peers
+	warnAt       map[string]time.Duration
+
+	FailedReads, Repaired int64 // totals
+}
+
+type lostValue struct {
+	name cold.Name
+	ref  cold.Ref
+}
+
+const (
+	// maxLost bounds the lost values that a member remembers.
+	maxLost = 256
+	// warnInterval is the time between two equal warnings, because a lost file has thousands of values.
+	warnInterval = time.Second
+)
+
+// repair looks for a copy after a failed read.
+func (f *Fetcher) repair(l *load) {
+	f.FailedReads++
+	if own := f.machine.Find(l.fetch.Name); own != nil && f.patch(l, own.Value) {
+		return
+	}
+	if f.Peers == 0 {
+		f.fail(l)
+		return
+	}
+	f.warn("a value on disk is damaged: this member asks the others for a copy", l.fetch.Err)
+	l.since = f.Now
+	f.asking = append(f.asking, l)
+	for id := range f.Peers.All() {
+		f.out.Send(id, paxos.ValueRequest(l.fetch.Name))
+	}
+}
+
+// Rescue repairs a value that the reader of a view could not read. It calls deliver once, with the value or with nil.
+func (f *Fetcher) Rescue(v *cold.Fetch, deliver func(value []byte)) {
+	f.run(&load{fetch: *v, deliver: deliver}) // any peer without the value counts as ahead, because a view cannot run again
+}
+
+func (f *Fetcher) continueRescue(l *load) {
+	switch {
+	case l.fetch.Value != nil:
+		f.countSuccess(l)
+		l.deliver(l.fetch.Value)
+	case f.machine == nil:
+		f.fail(l)
+	default:
+		f.repair(l)
+	}
+}
+
+// patch begins to write a copy into the file. It returns false for a wrong copy.
+func (f *Fetcher) patch(l *load, value []byte) bool {
+	if !l.fetch.Matches(value) {
+		return false
+	}
+	l.patch = bytes.Clone(value)
+	f.run(l)
+	return true
+}
+
+func (f *Fetcher) countSuccess(l *load) {
+	f.lost = slices.DeleteFunc(f.lost, func(v lostValue) bool { return v.ref == l.fetch.Ref })
+	if l.failed != nil {
+		f.warn("a damaged value could not be written back: replace the disk", l.failed)
+	} else if l.patch != nil {
+		f.Repaired++
+	}
+}
+
+// fail ends a load with the answers that it has.
+func (f *Fetcher) fail(l *load) {
+	if l.deliver != nil {
+		l.deliver(nil)
+		return
+	}
+	ref := l.fetch.Ref
+	failure := Failure{Err: l.fetch.Err, Lost: f.Peers&^l.answers.damaged == 0, Newer: l.answers.newer}
+	delete(f.loads, ref)
+	for _, c := range l.claims {
+		if c.failures == nil {
+			c.failures = map[cold.Ref]Failure{}
+		}
+		c.failures[ref] = failure
+		c.pending--
+	}
+	if failure.Lost && len(f.lost) < maxLost && !f.IsLost(ref) {
+		f.lost = append(f.lost, lostValue{l.fetch.Name, ref})
+		f.warn("a value on disk is lost: delete or overwrite its key, or restore a backup", failure.Err)
+	}
+}
+
+func (f *Fetcher) warn(text string, err error) {
+	if f.Now < f.warnAt[text] {
+		return
+	}
+	if f.warnAt == nil {
+		f.warnAt = map[string]time.Duration{}
+	}
+	f.warnAt[text] = f.Now + warnInterval
+	f.out.Warn(text, "error", err.Error())
+}
+
+// Tick ends the loads whose peers have not answered in time.
+func (f *Fetcher) Tick() {
+	for len(f.asking) > 0 && f.Now >= f.asking[0].since+f.Patience {
+		f.fail(f.asking[0])
+		f.asking[0] = nil
+		f.asking = f.asking[1:]
+	}
+}
+
+// OnReply takes the answer of a peer.
+func (f *Fetcher) OnReply(from paxos.ReplicaID, m paxos.ValueReply) {
+	i := slices.IndexFunc(f.asking, func(l *load) bool {
+		return l.fetch.Sum == m.Sum && l.fetch.Slot == m.Slot && bytes.Equal(l.fetch.Key, m.Key)
+	})
+	if i < 0 {
+		return
+	}
+	l := f.asking[i]
+	if patched := f.patch(l, m.Value); patched {
+		f.asking = slices.Delete(f.asking, i, i+1)
+		return
+	}
+	a := &l.answers
+	if m.Damaged || len(m.Value) > 0 {
+		a.damaged = a.damaged.With(from)
+	} else if m.Applied > l.applied { // a peer that lags may yet get the value
+		a.ahead = a.ahead.With(from)
+		a.newer = max(a.newer, m.Applied)
+	}
+	if f.Peers&^(a.damaged|a.ahead) == 0 {
+		f.asking = slices.Delete(f.asking, i, i+1)
+		f.fail(l)
+	}
+}
+
+// OnRequest answers the question of a peer. During the load of a state, or without room, it stays silent, and the peer asks again.
+func (f *Fetcher) OnRequest(from paxos.ReplicaID, m paxos.ValueRequest) {
+	if f.Abandoned {
+		f.out.Send(from, paxos.ValueReply{ValueRequest: m, Damaged: true})
+		return
+	}
+	if f.machine == nil || f.servingBytes >= Window {
+		return
+	}
+	found := f.machine.Find(cold.Name(m))
+	if found == nil {
+		f.out.Send(from, paxos.ValueReply{ValueRequest: m, Applied: f.Applied})
+		return
+	}
+	l := &load{fetch: *found, asker: paxos.Only(from)}
+	f.servingBytes += Cost(found)
+	if found.Value == nil {
+		f.run(l)
+		return
+	}
+	l.fetch.Value = bytes.Clone(found.Value) // a command may edit it before the message leaves
+	f.answer(l)
+}
+
+func (f *Fetcher) answer(l *load) {
+	v := &l.fetch
+	f.servingBytes -= Cost(v)
+	for id := range l.asker.All() {
+		f.out.Send(id, paxos.ValueReply{ValueRequest: paxos.ValueRequest(v.Name), Applied: f.Applied, Damaged: v.Value == nil, Value: v.Value})
+	}
+}
+
+// HasLost reports whether [Fetcher.IsLost] holds for any value.
+func (f *Fetcher) HasLost() bool { return len(f.lost) > 0 }
+
+// IsLost reports whether no voter could read a value at the last attempt.
+func (f *Fetcher) IsLost(ref cold.Ref) bool {
+	return slices.ContainsFunc(f.lost, func(v lostValue) bool { return v.ref == ref })
+}
+
+// ForgetChanged forgets the lost values whose keys have changed.
+func (f *Fetcher) ForgetChanged() {
+	f.lost = slices.DeleteFunc(f.lost, func(v lostValue) bool { return f.machine.Find(v.name) == nil })
+}
+
+// LostKeys returns the keys of the lost values.
+func (f *Fetcher) LostKeys() (keys []string) {
+	for _, v := range f.lost {
+		keys = append(keys, string(v.name.Key))
+	}
+	return keys
+}

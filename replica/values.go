@@ -1,0 +1,332 @@
+package replica
+
+import (
+	"fmt"
+	"time"
+
+	"diskv/internal/cold"
+	"diskv/paxos"
+	"diskv/replica/internal/fetch"
+	"diskv/replica/internal/spill"
+)
+
+// values is the part of a replica that deals with values on disk; package cold has the terms. It gives all reads and writes of value
+// files to the driver's workers, and makes only those wait who need them:
+//
+//   - A query that misses a value is held, and runs again (reads_cold.go).
+//   - An entry begins when its declared values are there. Until then the state is whole, and other queries go on.
+//   - Any other miss pauses its command on the coroutine.
+//
+// A logged command can neither fail nor be skipped at one member. If its value is damaged here and changed elsewhere,
+// the member therefore drops its state, and takes a snapshot of the leader.
+type values struct {
+	machine cold.Machine // nil if there is no state, or it has no values on disk
+	fetcher *fetch.Fetcher
+	spills  *spill.Scheduler
+	runner  *runner
+	queries *coldReads
+	disk    *Resources
+
+	ahead    fetch.Ahead
+	ballot   paxos.Ballot // of the entries that ahead has seen
+	commands [][]byte     // memory for those of an entry
+	gate     gate
+
+	needed, expected fetch.Claim    // by the paused command: now, and probably later
+	missedAt         time.Duration  // time of its last miss
+	missing          *fetch.Failure // for which that command can never go on
+
+	started   bool // the replay has ended
+	stats     cold.Stats
+	statsAt   time.Duration // time of the next look at them
+	hung      bool          // a read or a spill makes no progress, so requests time out
+	resignAt  time.Duration // earliest time of the next transfer of the leadership
+	askSlotAt time.Duration // earliest time of the next request for an empty slot
+}
+
+// spilling is a state machine that can keep values on disk.
+type spilling interface{ Values() cold.Machine }
+
+const (
+	// statsInterval is the time between two looks at the figures of the files.
+	statsInterval = 50 * time.Millisecond
+	// releasedShare is the divisor of the files' size for the released ones that make a busy member take a snapshot.
+	releasedShare = 8
+)
+
+func (v *values) connect(out *outbox, n *runner, queries *coldReads, disk *Resources) {
+	v.fetcher = fetch.New(fetch.Outbox{Run: func(j cold.Job) { out.Fetches = append(out.Fetches, j) }, Send: out.send, Warn: out.warn})
+	v.spills = spill.New(v.fetcher, func(j cold.Job) { out.Spill = j }, out.warn)
+	v.runner = n
+	v.queries = queries
+	v.disk = disk
+	queries.fetcher = v.fetcher
+}
+
+// use replaces the machine, which may be nil. No command may be paused, and no query held.
+func (v *values) use(m cold.Machine) {
+	v.ahead.Reset(v.fetcher)
+	v.gate.reset(v.fetcher)
+	v.endCommand()
+	v.spills.Use(m)
+	v.fetcher.Use(m)
+	v.machine = m
+	v.missing = nil
+	v.stats = cold.Stats{}
+}
+
+// start ends the replay, in which the machine reads for itself. It goes on doing so if it cannot pause.
+func (v *values) start() {
+	v.started = true
+	if v.machine != nil && v.runner.next != nil {
+		v.machine.OnMiss(v.await)
+	}
+}
+
+func (v *values) active() bool { return v.machine != nil && v.machine.Active() }
+
+// await implements [cold.Await].
+func (v *values) await(fetches []*cold.Fetch, logged bool) cold.Verdict {
+	if !logged {
+		if verdict, ok := v.queries.miss(fetches); ok {
+			return verdict
+		}
+	}
+	if v.needed.Bytes()+v.expected.Bytes() >= fetch.Window {
+		v.endCommand()
+	}
+	first := fetches[0]
+	v.missedAt = v.fetcher.Now
+	for !v.runner.dropped {
+		v.needed.Forget(first.Ref)
+		v.fetcher.Add(&v.needed, first)
+		v.fetcher.Add(&v.expected, fetch.First(fetches[1:], fetch.Portion)...)
+		v.wait()
+		switch failure, failed := v.needed.Failure(first.Ref); {
+		case v.runner.dropped:
+		case !failed:
+			return cold.Supplied
+		case !logged:
+			return v.queries.fail(first, failure)
+		case failure.Lost || failure.Newer > v.fetcher.Applied:
+			v.missing = &failure
+			v.wait() // until the replica drops the command
+		}
+	}
+	return cold.Lost
+}
+
+func (v *values) wait() {
+	for v.blocked() && !v.runner.dropped {
+		v.runner.pause()
+	}
+}
+
+// blocked reports whether the paused command cannot go on.
+func (v *values) blocked() bool { return !v.needed.Ready() || v.missing != nil }
+
+// endCommand releases the values for which commands have paused.
+func (v *values) endCommand() {
+	if v.needed.Bytes() > 0 {
+		v.fetcher.Release(&v.needed)
+		v.fetcher.Release(&v.expected)
+	}
+}
+
+// failure returns the error of a logged step that has found no value, or nil.
+func (v *values) failure() error {
+	if v.machine == nil {
+		return nil
+	}
+	return v.machine.Failure()
+}
+
+// commandsOf returns the commands of an entry. They are valid until the next call.
+func (v *values) commandsOf(e paxos.Entry) [][]byte {
+	if e.Kind != paxos.KindBatch {
+		return nil
+	}
+	clear(v.commands)
+	b, _ := readBatch(e.Value, v.commands) // its turn reports an error
+	v.commands = b.Commands
+	return b.Commands
+}
+
+// announce lets the disk begin to read the values that an entry of a replay declares.
+func (v *values) announce(e paxos.Entry) {
+	if !v.active() {
+		return
+	}
+	for _, command := range v.commandsOf(e) {
+		for _, f := range v.machine.Needs(nil, command, fetch.Window) {
+			f.File.ReadAhead(int64(f.Ref.Offset), int64(f.Length))
+		}
+	}
+}
+
+// follow takes the machine's position. It loads the values of the accepted entries and of the held queries.
+func (v *values) follow(x *execution, core *paxos.Core, self paxos.ReplicaID) {
+	v.fetcher.Applied = core.Applied()
+	if len(x.redo) > 0 {
+		v.fetcher.Applied = x.redo[0].Slot - 1
+	}
+	if !x.paused {
+		v.endCommand()
+	}
+	v.queries.wake(v.machine)
+	if !v.started || !v.active() || len(x.redo) > 0 {
+		v.ahead.Reset(v.fetcher)
+		return
+	}
+	if b := core.Promised(); b != v.ballot {
+		v.ballot = b
+		v.ahead.Reset(v.fetcher)
+	}
+	v.ahead.Advance(v.fetcher, fetch.Position{Slot: core.Applied() + 1, Command: x.next}, core.Held(self), func(s paxos.Slot) [][]byte {
+		e, _ := core.Entry(s)
+		return v.commandsOf(e)
+	})
+}
+
+// endSlot spills during a replay. Later it ends the turn for a spill, because under a backlog each turn might end within a slot.
+func (v *values) endSlot(s paxos.Slot, x *execution) {
+	v.fetcher.Applied = s
+	switch {
+	case !v.active():
+	case !v.started:
+		v.spills.Replayed()
+	case v.spills.Due():
+		x.left = 0
+	}
+}
+
+// holdsWrites reports whether writes wait for a spill. They do not wait for a low disk, because the group refuses growing
+// writes then, and needs the others to get space back.
+func (v *values) holdsWrites() bool {
+	if !v.started || !v.spills.HoldsWrites() {
+		return false
+	}
+	low := v.disk.FreeDisk != 0 && v.disk.FreeDisk < v.disk.LeastDisk
+	return v.spills.Err == nil || !low
+}
+
+// holdsEntry reports whether the next entry must not begin yet. A leader holds its proposals back for a spill instead.
+func (v *values) holdsEntry(leading bool) bool {
+	return v.ahead.Loads(v.fetcher.Applied+1) || !leading && v.holdsWrites()
+}
+
+// wantsSnapshot reports whether the released files are worth a snapshot, which alone lets the disk remove them.
+func (v *values) wantsSnapshot(s *snapshots) bool {
+	switch released := v.spills.Released; {
+	case v.spills.Unsound:
+		return true
+	case released == 0:
+		return false
+	case !v.active():
+		return true
+	case v.fetcher.Now >= s.activeAt+s.opts.IdleTime:
+		return released > s.idleDue()
+	default:
+		return released > v.stats.FileBytes/releasedShare+s.dueAt(false)
+	}
+}
+
+// tick ends overdue questions, and looks at the disk. timeout is that of requests.
+func (v *values) tick(timeout time.Duration) {
+	f := v.fetcher
+	f.Tick()
+	unrepaired := v.runner.turn.paused && (v.blocked() || v.needed.Failed()) && f.Now >= v.missedAt+timeout
+	v.hung = f.LongestWait() >= timeout || unrepaired || v.holdsWrites() && v.spills.Stuck()
+	if v.machine != nil && f.Now >= v.statsAt {
+		v.statsAt = f.Now + statsInterval
+		v.stats = v.machine.Stats()
+		f.ForgetChanged()
+	}
+}
+
+func (v *values) status(reloading bool) cold.Status {
+	s := cold.Status{
+		FailedReads: v.fetcher.FailedReads, Repaired: v.fetcher.Repaired, FailedSpills: v.spills.Failures,
+		LostKeys: v.fetcher.LostKeys(), SpillError: v.spills.Err, WritesWait: v.holdsWrites(), Hung: v.hung, Reloading: reloading,
+	}
+	if v.machine != nil {
+		s.Stats = v.machine.Stats()
+	}
+	return s
+}
+
+// JobDone answers the Spill, or one of the Fetches, of an Output.
+func (r *Replica) JobDone(job cold.Job) {
+	if taken := r.values.spills.Done(job); !taken {
+		r.values.fetcher.Done(job)
+	}
+}
+
+// RepairValue looks for a copy of a value that the reader of a view could not read. The replica calls deliver once, with the
+// value or with nil.
+func (r *Replica) RepairValue(f *cold.Fetch, deliver func(value []byte)) {
+	r.values.fetcher.Rescue(f, deliver)
+}
+
+// tickValues does what the condition of the value files asks of the member.
+func (r *Replica) tickValues() {
+	v, now := &r.values, r.now.Mono
+	v.fetcher.Now = now
+	v.fetcher.Peers = r.Members().Voters.Without(r.id.Index)
+	v.fetcher.Patience = 2 * r.opts.electionTimeout()
+	v.fetcher.Abandoned = r.exec.abandoned
+	v.tick(r.opts.RequestTimeout)
+	if r.exec.abandoned {
+		r.reads.refuseReady()
+	}
+	if !r.leading {
+		v.resignAt = now + r.opts.electionTimeout()
+	} else if v.hung && now >= v.resignAt {
+		v.resignAt = now + r.opts.RequestTimeout
+		r.core.TransferLeadership()
+	}
+	if r.snapshots.taking != nil || !v.wantsSnapshot(&r.snapshots) || !v.spills.Unsound && r.undo.shrinking(r.time()) {
+		return
+	}
+	r.TakeSnapshot()
+	if r.snapshots.wanted || now < v.askSlotAt {
+		return
+	}
+	// A slot has one snapshot, so an idle group needs another slot.
+	v.askSlotAt = now + r.opts.electionTimeout()
+	if r.leading {
+		r.reads.timeEntry.request()
+	} else {
+		r.core.AskRead(0, true)
+	}
+}
+
+// considerValues follows the machine's turn. It returns an error if the log needs a value that no member has.
+func (r *Replica) considerValues() error {
+	v := &r.values
+	switch missing, reload := v.missing, r.digests.reload; {
+	case missing != nil && missing.Lost:
+		return fmt.Errorf("slot %d: %w", v.fetcher.Applied+1, missing.Err)
+	case missing != nil:
+		r.out.warn("a command needs a damaged value that the other members have changed: this member keeps its log and its vote, and loads the state from the leader",
+			"error", missing.Err.Error())
+		r.abandonState()
+	case reload != nil && v.active() && int64(reload.bytes) > r.opts.SnapshotMinBytes:
+		r.abandonState() // the transfer of all files takes longer than the entries fit into memory
+	}
+	if r.exec.betweenSlots() {
+		v.spills.Step()
+	}
+	return nil
+}
+
+// abandonState drops the state before a snapshot is there, and asks the leader for one.
+func (r *Replica) abandonState() {
+	r.dropState()
+	r.exec.abandoned = true
+	if r.digests.reload == nil {
+		r.digests.reload = &reload{from: r.core.Applied()}
+	}
+	r.digests.lookAt = r.now.Mono // hands the leadership over
+	r.reports.sendAt = r.now.Mono
+}

@@ -1,0 +1,129 @@
+package replica
+
+import (
+	"math"
+	"slices"
+
+	"diskv/internal/cold"
+	"diskv/internal/origin"
+	"diskv/internal/resp"
+	"diskv/paxos"
+	"diskv/replica/internal/fetch"
+)
+
+// gate reads the declared values of a batch before its proposal. A command in the log must run, so one that needs a lost value
+// stops every member. Before the log it can still be refused. That puts the reads before the fsync instead of beside it. So only
+// a leader uses the gate that has no peer for a repair, or knows of damage.
+type gate struct {
+	claim   *fetch.Claim // nil: no batch waits
+	bytes   int          // of the commands of that batch
+	covered int          // the claim has all values of so many of them
+}
+
+func (g *gate) reset(f *fetch.Fetcher) {
+	if g.claim != nil {
+		f.Release(g.claim)
+	}
+	*g = gate{}
+}
+
+// admitBatch loads the values for the next batch, and refuses the commands whose values are lost. It lowers the limit on the
+// size of the batch. ok is false if there is nothing to propose yet.
+func (v *values) admitBatch(p *proposals, limit int) (bytes int, ok bool) {
+	g, f := &v.gate, v.fetcher
+	if g.claim == nil && (!v.active() || f.Peers != 0 && v.stats.DamagedFiles == 0 && !f.HasLost()) {
+		return limit, true
+	}
+	for len(p.queue) > 0 {
+		if g.claim == nil {
+			n, _ := p.nextBatch(limit)
+			g.load(f, v.machine, p.queue[:n])
+		}
+		if !g.claim.Ready() {
+			break
+		}
+		if refused := g.refuseLost(v.machine, p); !refused {
+			return min(limit, g.bytes), true
+		}
+		g.reset(f)
+	}
+	return 0, false
+}
+
+// load takes whole pipelines until their values fill a window. Beyond it, it only checks the values that are known as lost.
+func (g *gate) load(f *fetch.Fetcher, m cold.Machine, batch []command) {
+	g.claim = new(fetch.Claim)
+	for _, c := range batch {
+		if g.claim.Bytes() < fetch.Window {
+			f.Add(g.claim, m.Needs(nil, c.bytes, fetch.Window)...)
+			g.covered++
+		} else if !c.follows {
+			return
+		}
+		g.bytes += len(c.bytes)
+		if f.HasLost() {
+			f.Add(g.claim, slices.DeleteFunc(m.Needs(nil, c.bytes, math.MaxInt), func(v *cold.Fetch) bool { return !f.IsLost(v.Ref) })...)
+		}
+	}
+}
+
+// refuseLost refuses the commands of the batch that need a lost value, and reports whether there were any.
+func (g *gate) refuseLost(m cold.Machine, p *proposals) (refused bool) {
+	if !g.claim.Failed() {
+		return false
+	}
+	n, _ := p.nextBatch(g.bytes)
+	for i := 0; i < n; i++ {
+		err := g.lostAmong(m.Needs(nil, p.queue[i].bytes, math.MaxInt))
+		if err == nil {
+			continue
+		}
+		refused = true
+		reply := resp.AppendError(nil, "IOERR not executed: "+err.Error()+": SET or DEL the key, drop it with diskvlog repair, or restore a backup")
+		if removed := p.answerQueued(i, reply); removed {
+			i--
+			n--
+		}
+	}
+	return refused
+}
+
+func (g *gate) lostAmong(needs []*cold.Fetch) error {
+	for _, v := range needs {
+		if failure, _ := g.claim.Failure(v.Ref); failure.Lost {
+			return failure.Err
+		}
+	}
+	return nil
+}
+
+// answerQueued gives a command of the queue an error reply in place of its execution. That of a numbered command goes through the log,
+// because an earlier leader may have proposed the command itself.
+func (p *proposals) answerQueued(i int, reply []byte) (removed bool) {
+	c := &p.queue[i]
+	p.bytes -= len(c.bytes)
+	if h, body, headed := origin.Cut(c.bytes); headed && h.Kind.Numbered() {
+		if h.Kind == origin.Whole {
+			reply = origin.Ending{Upload: origin.ReadEnding(body).Upload, Refusal: reply}.Append(nil)
+		} else {
+			h.Kind = origin.Refusal
+		}
+		c.bytes = h.Append(nil, reply)
+		p.bytes += len(c.bytes)
+		return false
+	}
+	p.out.reply(c.token, Done, reply)
+	if i+1 < len(p.queue) && !c.follows {
+		p.queue[i+1].follows = false
+	}
+	p.queue = slices.Delete(p.queue, i, i+1)
+	return true
+}
+
+// proposed keeps the values of the admitted batch until the machine has passed them.
+func (v *values) proposed(s paxos.Slot) {
+	if g := &v.gate; g.claim != nil {
+		v.ahead.Adopt(g.claim, fetch.Position{Slot: s, Command: g.covered})
+		*g = gate{}
+	}
+}
