@@ -36,13 +36,13 @@ func (n *node) drawOptions() replica.Options {
 // So do all worlds with long or large commands, with changes of members, or with a conversion.
 // Most light worlds begin with it on all members.
 func (w *group) drawBuilds() {
-	mostlyNew := w.long.share > 0 || w.pieces.bytes > 0 || w.steward != nil || w.conversion != nil
+	mostlyNew := w.aboutValues || w.long.share > 0 || w.pieces.bytes > 0 || w.steward != nil || w.conversion != nil
 	if !w.light && !mostlyNew && !newDice(w.seed, 12).chance(0.33) || w.light && !w.follows && !w.changes && newDice(w.seed, 12).chance(0.1) {
 		return
 	}
 	d := w.newDice(60)
 	for _, n := range w.nodes {
-		if w.light || d.chance(0.9) || w.converts() && n.id == 0 {
+		if w.light || w.aboutValues || d.chance(0.9) || w.converts() && n.id == 0 {
 			n.build, n.upgraded = newBuild, true
 		}
 	}

@@ -362,7 +362,7 @@ func (c *checker) status(n *node, st *replica.Status) {
 		c.w.fail("member %d: applied went back from %d to %d", n.id, m.appliedBy, st.Applied)
 	case n.disk.id.HasLog() && st.Last < m.resumeAt:
 		c.w.fail("member %d came back with a log up to slot %d, it had applied slot %d", n.id, st.Last, m.resumeAt)
-	case st.Applied < whole || st.Applied > whole && !c.w.miscomputed: // a reload applies slots again
+	case st.Applied < whole || st.Applied > whole && !c.w.reloads(): // a reload applies slots again
 		c.w.fail("member %d says that it has applied slot %d, its state is of slot %d", n.id, st.Applied, n.machine().slot)
 	}
 	m.commit, m.appliedBy = st.Commit, st.Applied
@@ -474,7 +474,7 @@ func (c *checker) executed(m *machine, command, reply []byte) {
 func (c *checker) executedFirst(m *machine, op *operation, command, reply []byte) {
 	n, s := m.node, paxos.Slot(m.slot)
 	switch {
-	case op == nil && (evicts(command) || renewsFeed(command) || switchesLeases(command) || bytes.Equal(command, addHeirUser)):
+	case op == nil && (evicts(command) || renewsFeed(command) || switchesLeases(command) || switchesValues(command) || bytes.Equal(command, addHeirUser)):
 		return
 	case op == nil && limitsTime(command):
 		if !isError(reply) {
@@ -568,7 +568,7 @@ func (c *checker) event(n *node, e replica.Event) {
 	if strings.HasPrefix(e.Text, "another process has taken the place") && c.w.membership().Places[n.id].Since == 0 {
 		c.w.fail("member %d has lost its origin to an earlier process", n.id)
 	}
-	if n.rep.StateDiffers() && !c.w.miscomputed {
+	if n.rep.StateDiffers() && !c.w.reloads() {
 		c.w.fail("member %d takes equal states for different ones: %s", n.id, e.Text)
 	}
 }

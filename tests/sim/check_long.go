@@ -59,7 +59,7 @@ func (m *machine) measure(call func()) (work int64, dropped bool) {
 	if p.interval > 0 && !p.dropped && onlyClients && work > int64(p.pauses+1)*maxWorkWithoutPause {
 		w.fail("member %d does %d units of work with %d pauses", m.node.id, work, p.pauses)
 	}
-	return work, p.dropped
+	return work, p.dropped || m.store.Values().Failure() != nil
 }
 
 // skipped handles a command that a stalled store has skipped.

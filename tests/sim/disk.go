@@ -33,6 +33,7 @@ type disk struct {
 	partial   partialFile           // the newest partly received file
 	holds     []replica.Hold
 	owed      []deletion // see checkOwed
+	values    valueDisk
 
 	queue   []write // log writes that are not durable yet
 	syncing bool
@@ -69,7 +70,7 @@ type write struct {
 }
 
 func newDisk(w *group, n *node) *disk {
-	return &disk{w: w, node: n, snapshots: make(map[paxos.Slot][]byte)}
+	return &disk{w: w, node: n, values: valueDisk{node: n}, snapshots: make(map[paxos.Slot][]byte)}
 }
 
 // store replaces IDENTITY.

@@ -32,6 +32,7 @@ type group struct {
 	steward  *steward
 	rollback *rollback // nil: the run ends without one
 	genesis  *genesis  // nil: the group was never restored
+	values   valuePlan
 
 	level    release.Level // the highest that a member has had
 	levelAt  paxos.Slot    // it was chosen at this slot or before
@@ -74,6 +75,9 @@ func newGroup(w *world, id shard.GroupID, service paxos.Service) *group {
 		g.steward = &steward{w: g, dice: g.newDice(63), address: g.plan.size}
 	}
 	g.plan.drawLeases(g.newDice(70), w.aboutLeases)
+	if w.aboutValues {
+		g.drawValues()
+	}
 	g.diskDice, g.faultDice = g.newDice(2), g.newDice(3)
 	g.check = newChecker(g)
 	return g

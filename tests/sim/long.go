@@ -162,7 +162,7 @@ func (w *group) congest(d time.Duration) {
 // within ordinary ones.
 func (n *node) drawPauseWork() int {
 	d := n.w.long.dice
-	if n.w.long.share == 0 && d.chance(0.7) {
+	if n.w.long.share == 0 && !n.w.aboutValues && d.chance(0.7) {
 		return 0
 	}
 	return 1 << 10 << d.IntN(4)

@@ -52,6 +52,7 @@ func (d *disk) wipe() {
 	d.queue, d.log, d.partial, d.peers = nil, nil, partialFile{}, nil
 	d.snapshots = make(map[paxos.Slot][]byte)
 	d.holds, d.owed = nil, nil
+	d.values.files = nil
 	d.node.bySnap = false
 	d.node.facts = memberFacts{}
 }

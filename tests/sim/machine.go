@@ -59,6 +59,7 @@ type machine struct {
 	progress progress
 	paused   bool   // within a command or a query
 	vacant   bool   // see DropKeys
+	supplied int    // values that the replica has not released
 	spent    int64  // work of the last command, as the store counts it
 	upload   []byte // see uploadOf
 
@@ -95,6 +96,9 @@ func newMachine(n *node) *machine {
 		m.store = kv.NewSharded(n.w.id)
 	default:
 		m.store = kv.New()
+	}
+	if m.store != nil {
+		m.store.Values().Attach(n.valueConfig())
 	}
 	m.observe()
 	return m
@@ -230,7 +234,7 @@ func (m *machine) mix(v uint64) { m.history = scramble(m.history, v) }
 
 // compare compares the state with those of the other members at the same slot.
 func (m *machine) compare() {
-	m.check.state(m.node, paxos.Slot(m.slot), m.Digest())
+	m.node.disk.values.readAs(observer, func() { m.check.state(m.node, paxos.Slot(m.slot), m.Digest()) })
 }
 
 // image is the image of a machine at one slot.
@@ -279,7 +283,7 @@ func decodeSnapshot(n *node, file []byte) *replica.LoadedSnapshot {
 	if n.w.service == paxos.ServiceShardmaster {
 		m.masters = must(master.Restore(next))
 	} else {
-		m.store = must(kv.Restore(next))
+		m.store = must(kv.RestoreOn(n.valueConfig(), next))
 	}
 	if m.store != nil && m.store.Stalled() != 0 {
 		n.w.mark("members: snapshot of a stalled store loaded")

@@ -14,8 +14,13 @@ func (n *node) writeRate() int64 {
 	return 20 << 10
 }
 
-// DropKeys implements replica.Dropping. The keys stay for the observer, and each use by the replica fails.
-func (m *machine) DropKeys() { m.vacant = true }
+// DropKeys implements replica.Dropping. The keys stay for the observer unless they hold files, and each use by the replica fails.
+func (m *machine) DropKeys() {
+	m.vacant = true
+	if m.store != nil && m.store.Values().Active() {
+		m.store.DropKeys()
+	}
+}
 
 // loadSnapshot takes its time, so that elections and requests meet a member without a state.
 func (n *node) loadSnapshot() {

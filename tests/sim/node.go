@@ -148,7 +148,13 @@ func (n *node) start() {
 
 	n.opts, n.deletions = n.drawOptions(), nil
 	n.opts.UndoTime, n.opts.OnApplied = w.plan.replica.UndoTime, w.check.ballotOf
+	n.disk.values.restart()
+	n.disk.values.reader = replay
 	rep, err := n.load(id)
+	n.disk.values.reader = observer
+	if restarts := n.restartWithoutValue(err); restarts {
+		return
+	}
 	if err != nil {
 		n.refused(err)
 		return
@@ -373,6 +379,7 @@ type finisher interface{ Finish(replica.Reply) }
 
 // observe checks the status of the replica.
 func (n *node) observe(st *replica.Status) {
+	n.observeValues(&st.Values)
 	n.w.check.status(n, st)
 	n.dated = n.dated || (time.Duration(st.WallTime-epoch)-n.w.now).Abs() < dateTolerance/2
 	n.w.checkLevel(st.Levels.Group)

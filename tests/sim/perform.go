@@ -48,6 +48,8 @@ func (n *node) perform(output replica.Output) {
 	add(out.SnapshotLoad != nil, func(n *node) { n.loadSnapshot() })
 	add(out.DropLog != 0, func(n *node) { n.disk.ask(write{drop: n.out.DropLog}) })
 	add(out.DropSnapshots != 0, func(n *node) { n.disk.dropSnapshots(n.out.DropSnapshots) })
+	add(len(out.Fetches) > 0, func(n *node) { each(n.out.Fetches, n.runJob) })
+	add(out.Spill != nil, func(n *node) { n.runJob(n.out.Spill) })
 	add(out.Heal != nil, func(n *node) { n.heal(n.out.Heal) })
 	add(out.Lost != "", func(n *node) { n.toldLost(n.out.Lost) })
 	add(out.Forked != "", func(n *node) { n.toldForked(n.out.Forked) })
@@ -207,6 +209,7 @@ func (n *node) takeSnapshot(task *replica.SnapshotTask) {
 		}
 		if state, ok := task.Image.(*image).Image.(*kv.Image); ok {
 			state.IncludePostings()
+			state.KeepStubs()
 		}
 		file := must(encodeSnapshot(task.Header, task.Image.(*image)))
 		n.later(n.disk.syncTime(), func() {
@@ -266,6 +269,7 @@ func (n *node) writeSnapshot(task replica.SnapshotWriteTask) {
 		if sha256.Sum256(file) != task.Snapshot.Digest {
 			n.w.fail("member %d: the snapshot of slot %d that was received is not the one that was sent", n.id, task.Snapshot.Slot)
 		}
+		d.values.receive(file)
 		loaded := decodeSnapshot(n, file)
 		d.storeSnapshot(loaded.Header, file)
 		n.installed = n.w.now
@@ -277,6 +281,9 @@ func (n *node) writeSnapshot(task replica.SnapshotWriteTask) {
 			n.w.check.installed(n, task.Snapshot.Slot)
 			n.received = loaded
 			r.SnapshotVerified(loaded.Header)
+			if !r.Loading() {
+				machineOf(loaded.Machine).DropKeys()
+			}
 		})
 	})
 }

@@ -21,6 +21,7 @@ type Options struct {
 	Changes bool      // simulates a short run of one group whose members change
 	Leases  bool      // simulates one of these two short runs, with leases and many reads
 	Source  bool      // simulates one group without clients that follows a source
+	Values  bool      // simulates a shorter run of any of these kinds, with values on disk
 	Trace   io.Writer // receives a line for each event, unless nil
 
 	sabotage func(*replica.Output) // breaks the driver, to test the checks
@@ -47,6 +48,7 @@ type world struct {
 	light       bool
 	changes     bool // see Options.Changes
 	aboutLeases bool // see Options.Leases
+	aboutValues bool // see Options.Values
 	load        load
 	long        longPlan
 	pieces      piecePlan
@@ -109,12 +111,15 @@ const (
 
 // Run simulates one group, or several. The Result contains any violation or panic.
 func Run(o Options) (res Result) {
+	if o.Values {
+		o.chooseKind()
+	}
 	if o.Leases {
 		o.Light, o.Changes = o.Seed%2 == 0, o.Seed%2 == 1
 	}
 	w := &world{
-		aboutLeases: o.Leases,
-		seed:        o.Seed, ops: o.Ops, light: o.Light || o.Source || o.Changes, changes: o.Changes, follows: o.Source, marks: marks{},
+		aboutLeases: o.Leases, aboutValues: o.Values,
+		seed: o.Seed, ops: o.Ops, light: o.Light || o.Source || o.Changes, changes: o.Changes, follows: o.Source, marks: marks{},
 		trace:    trace{out: o.Trace},
 		sabotage: o.sabotage,
 	}
@@ -149,6 +154,7 @@ func Run(o Options) (res Result) {
 	}()
 	w.printf("seed %d: %v", o.Seed, w.plans())
 	w.build()
+	each(w.stores, (*group).startValues)
 	if o.Source {
 		w.followSource()
 		return res
@@ -330,6 +336,10 @@ func (w *world) settle() {
 	}
 	each(w.groups, (*group).dismissFormer)
 	each(w.groups, (*group).proveOrders)
+	if w.aboutValues {
+		each(w.stores, (*group).settleValues)
+		w.runUntil(maxFinal, w.whole)
+	}
 	each(w.clients, (*client).forgetFormer)
 }
 

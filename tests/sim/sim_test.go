@@ -29,6 +29,7 @@ var (
 	sourceSeedsFlag = flag.Int("sim.sourceseeds", 0, "how many seeds to run that follow a source; 0: by TEST_SIZE")
 	changeSeedsFlag = flag.Int("sim.changeseeds", 0, "how many short seeds to run whose members change; 0: by TEST_SIZE")
 	leaseSeedsFlag  = flag.Int("sim.leaseseeds", 0, "how many short seeds to run with leases; 0: by TEST_SIZE")
+	valueSeedsFlag  = flag.Int("sim.valueseeds", 0, "how many seeds to run with values on disk; 0: by TEST_SIZE")
 	forFlag         = flag.Duration("sim.for", 0, "run seeds until this time is over, instead of a number of them")
 	firstFlag       = flag.Uint64("sim.first", 1, "the first of them")
 	opsFlag         = flag.Int("sim.ops", defaultOps, "client operations of a run")
@@ -97,6 +98,11 @@ func TestChanges(t *testing.T) {
 // TestLeases does the same with both kinds of short runs, in which all members read under leases.
 func TestLeases(t *testing.T) {
 	run(t, Options{Leases: true}, *leaseSeedsFlag, seedCounts{small: 10, full: 100, marked: 100, markedAnywhere: 10000})
+}
+
+// TestValues does the same with all kinds of runs, in which the members keep values on disk.
+func TestValues(t *testing.T) {
+	run(t, Options{Values: true}, *valueSeedsFlag, seedCounts{small: 6, full: 64, marked: 64, markedAnywhere: 1000})
 }
 
 func run(t *testing.T, o Options, seeds int, counts seedCounts) {
@@ -199,6 +205,9 @@ func missing(t *testing.T, seen marks, o Options) (absent []string) {
 			}
 			if leased := strings.HasPrefix(name, "leases: "); o.Leases || leased {
 				due = o.Leases && leased
+			}
+			if cold := strings.HasPrefix(name, "values: "); o.Values || cold {
+				due = o.Values && cold
 			}
 			if seen[mark(name)] == 0 && name != rare && due {
 				absent = append(absent, name)

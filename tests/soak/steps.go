@@ -108,6 +108,7 @@ var steps = []step{
 	{name: "sim-members", weight: 30, unit: "seeds", run: sim("TestMembers", 500)},
 	{name: "sim-changes", weight: 30, unit: "seeds", run: sim("TestChanges", 500)},
 	{name: "sim-leases", weight: 30, unit: "seeds", run: sim("TestLeases", 500)},
+	{name: "sim-values", weight: 40, unit: "seeds", run: sim("TestValues", 500)},
 }
 
 func moves() []string {

@@ -1,0 +1,168 @@
+package sim
+
+import (
+	"encoding/binary"
+	"io/fs"
+	"slices"
+
+	"diskv/internal/cold"
+	"diskv/internal/wire"
+)
+
+// valueDisk is the [cold.Disk] of a member. The group keeps the contents of all files, so a snapshot that a member
+// receives brings its files along. tests/crashstates covers their bytes on real disks.
+type valueDisk struct {
+	node   *node
+	files  []*valueFile // that this member has opened
+	reader reader
+}
+
+// reader is the party that uses the files at present.
+type reader int
+
+const (
+	// observer sees no faults. It also stands for the readers of views: long reads, the feed's copies, and chunks.
+	observer reader = iota
+	replay          // sees rot
+	worker          // also sees errors
+)
+
+// valueFile is one member's copy of a file.
+type valueFile struct {
+	disk    *valueDisk
+	info    cold.FileInfo
+	rotten  []int64 // offsets of wrong bytes
+	damaged bool    // the process knows of damage
+	uses    int
+}
+
+// readAs runs a function as another party.
+func (d *valueDisk) readAs(r reader, do func()) {
+	before := d.reader
+	d.reader = r
+	do()
+	d.reader = before
+}
+
+func (d *valueDisk) fails() bool {
+	return d.reader == worker && d.node.suffers(d.node.w.values.failing)
+}
+
+// Open implements cold.Disk.
+func (d *valueDisk) Open(info cold.FileInfo) (cold.File, error) {
+	if d.node.w.values.contents[info.ID] == nil {
+		return nil, fs.ErrNotExist
+	}
+	i := slices.IndexFunc(d.files, func(f *valueFile) bool { return f.info == info })
+	if i < 0 {
+		i = len(d.files)
+		d.files = append(d.files, &valueFile{disk: d, info: info})
+	}
+	d.files[i].uses++
+	return d.files[i], nil
+}
+
+// Create implements cold.Disk.
+func (d *valueDisk) Create() (cold.Writer, error) { return &valueWriter{disk: d}, nil }
+
+// restart forgets what the last process knew.
+func (d *valueDisk) restart() {
+	for _, f := range d.files {
+		f.uses = 0
+		f.damaged = false
+	}
+}
+
+// receive replaces the files of a received snapshot by sound ones.
+func (d *valueDisk) receive(snapshot []byte) {
+	for _, named := range namedIn(snapshot) {
+		d.node.w.mark("values: transfer with files")
+		for _, f := range d.files {
+			if f.info == named.FileInfo {
+				f.rotten = nil
+			}
+		}
+	}
+}
+
+// scrub finds all rot.
+func (d *valueDisk) scrub() {
+	for _, f := range d.files {
+		f.damaged = f.damaged || len(f.rotten) > 0
+	}
+}
+
+// namedIn returns the files that a snapshot of a store names, which may be nil; see encodeSnapshot.
+func namedIn(snapshot []byte) []cold.Listed {
+	r := wire.NewReader(snapshot)
+	r.Fixed(6 * 8)
+	r.Bytes(len(snapshot)) // the hard state
+	r.Bytes(len(snapshot)) // the first record
+	return must(cold.NamedBy(r.Bytes(len(snapshot))))
+}
+
+// valueWriter implements cold.Writer.
+type valueWriter struct {
+	disk    *valueDisk
+	content []byte
+}
+
+func (w *valueWriter) Append(value []byte) (int64, error) {
+	w.content = append(w.content, value...)
+	return int64(len(w.content) - len(value)), nil
+}
+
+func (w *valueWriter) Finish() (cold.File, error) {
+	g := w.disk.node.w
+	if w.disk.fails() {
+		g.mark("values: spill fails")
+		return nil, errDisk
+	}
+	if w.disk.reader == replay {
+		g.mark("values: replay spills")
+	}
+	if g.moves != nil && g.moving() {
+		g.mark("values: spill during a shard move")
+	}
+	info := cold.FileInfo{Size: int64(len(w.content))}
+	binary.BigEndian.PutUint32(info.ID[:], uint32(len(g.values.contents)))
+	g.values.contents[info.ID] = w.content
+	return w.disk.Open(info)
+}
+
+func (*valueWriter) Abort() {}
+
+func (f *valueFile) ReadAt(b []byte, offset int64) (int, error) {
+	d, w := f.disk, f.disk.node.w
+	if w.values.victim == d.node && d.fails() {
+		w.mark("values: read fails")
+		return 0, errDisk
+	}
+	content := w.values.contents[f.info.ID]
+	n := copy(b, content[offset:])
+	for _, at := range f.rotten {
+		if d.reader != observer && offset <= at && at < offset+int64(n) {
+			b[at-offset] = ^content[at]
+		}
+	}
+	return n, nil
+}
+
+func (f *valueFile) Patch(value []byte, offset int64) error {
+	w, end := f.disk.node.w, offset+int64(len(value))
+	if !slices.Equal(value, w.values.contents[f.info.ID][offset:end]) {
+		w.fail("member %v writes wrong bytes into a value file", f.disk.node)
+	}
+	if f.disk.fails() {
+		return errDisk
+	}
+	w.mark("values: value repaired")
+	f.rotten = slices.DeleteFunc(f.rotten, func(at int64) bool { return offset <= at && at < end })
+	return nil
+}
+
+func (f *valueFile) Info() cold.FileInfo { return f.info }
+func (*valueFile) ReadAhead(_, _ int64)  {}
+func (f *valueFile) MarkDamaged(error)   { f.damaged = true }
+func (f *valueFile) Damaged() bool       { return f.damaged }
+func (f *valueFile) Release()            { f.uses-- }
