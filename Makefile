@@ -72,7 +72,7 @@ POLLER_TESTS = $(shell sed -n 's/^func \(Test[[:alnum:]_]*\).*/^\1$$/p' server/p
 MODULES := tests/compat tests/bench/load
 
 .DEFAULT_GOAL := help
-.PHONY: help build static deb image packages-test test test-e2e test-lab soak cross macos race race-e2e precompile tools fuzz sim sim-groups sim-members sim-changes sim-leases sim-values mutations explore scenarios crashreplay crashstates nonsense compat load load-test bench bench-compare bench-cache bench-memory bench-restart bench-search baseline apidiff lint fmt tidy clean
+.PHONY: help build static deb image packages-test test test-e2e test-cold test-lab soak cross macos race race-e2e precompile tools fuzz sim sim-groups sim-members sim-changes sim-leases sim-values mutations explore scenarios crashreplay crashstates nonsense compat load load-test bench bench-compare bench-cache bench-memory bench-restart bench-search baseline apidiff lint fmt tidy clean
 
 help: ## print this list
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  make %-13s %s\n", $$1, $$2}'
@@ -96,6 +96,13 @@ test: ## run the default tests, which need only Go
 
 test-e2e: ## run the tests with real sockets, processes and earlier releases
 	GO=$(GO) $(PROGRESS) tests/e2e.sh
+
+# These tests measure how values lie in memory, which only make test can show.
+OF_THE_HEAP = ViewPinsEachLeaf|ViewsPinOnly|LeaveNoGarbage|CloseToTheHeap|Allocates|AppendGrowsInPlace|MemoryUsageApproximates
+COLD ?= ./kv/... ./tests/releases
+
+test-cold: ## run the tests of kv and the recorded logs with every value on disk; COLD=packages
+	$(GO) test -vet=off -tags allcold -skip '$(OF_THE_HEAP)' $(COLD)
 
 test-lab: ## run only the lab's scenarios, with real processes
 	GO=$(GO) $(PROGRESS) tests/lab.sh

@@ -432,7 +432,7 @@ func applyWords(s *Store, args func() [][]byte) string {
 
 func storedEntries(s *Store, key string) (entries seq.Seq) {
 	if it, ok := s.space.DBs[0].Get(shard.Of([]byte(key)), []byte(key)); ok {
-		entries = it.Entries()
+		entries = withValue(s, it).Entries()
 	}
 	return entries
 }

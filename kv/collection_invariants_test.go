@@ -32,6 +32,7 @@ func ApplyWithin(s *Store, cmd Command, limit int, undo bool) (reply string, cos
 func RequireValue(t *testing.T, s *Store, key []byte) {
 	t.Helper()
 	if it, found := s.space.DBs[0].Get(shard.Of(key), key); found && it.Kind() != TypeString {
+		it = withValue(s, it)
 		entries := it.Entries()
 		require.Equal(t, entries.Small(), it.Large() == nil)
 		require.NoError(t, (&Collection{it.Kind(), entries}).Check())

@@ -170,7 +170,7 @@ func TestEntriesStayValidForAWatcher(t *testing.T) {
 	for i := range 20 {
 		applyWords(s, words(fmt.Sprintf("LSET l 50 %0100d", i)))
 		it, _ := s.space.DBs[0].Get(shard.Of(key), key)
-		kept = append(kept, new(it.Entries()).At(50).Key)
+		kept = append(kept, new(withValue(s, it).Entries()).At(50).Key)
 	}
 	for i, entry := range kept {
 		require.Equal(t, fmt.Sprintf("%0100d", i), string(entry))

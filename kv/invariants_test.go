@@ -40,7 +40,31 @@ func RequireInvariants(t *testing.T, s *Store) {
 	require.Equal(t, expires, s.space.Expires)
 	require.Equal(t, bytes+s.sessions.Bytes()+moving, s.space.Bytes)
 	require.LessOrEqual(t, s.space.Due, min(due, s.sessions.NextEnd()))
+	RequireSpillable(t, s)
 	requireRestores(t, s)
+}
+
+// withValue returns any item of a store with its value.
+func withValue(s *Store, it keyspace.Item) keyspace.Item {
+	it, _ = s.space.Files().Whole(it)
+	return it
+}
+
+// RequireSpillable checks the sums of the values that may spill.
+func RequireSpillable(t *testing.T, s *Store) {
+	t.Helper()
+	var total keyspace.Spillable
+	host := valuesHost{store: s}
+	for h := range host.Shards() {
+		var sums keyspace.Spillable
+		h.Data.Read(func(it keyspace.Item) bool {
+			sums.Add(it.Spillable())
+			return true
+		})
+		require.Equal(t, sums, h.Data.Spillable)
+		total.Add(sums)
+	}
+	require.Equal(t, total, host.Spillable())
 }
 
 // requireDatabase checks a database, and returns its size and its first deadline.

@@ -77,6 +77,7 @@ var arrows = map[string][]string{
 	"kv/internal/setup": {"shard", "internal/record", "internal/wire"},
 	"kv/internal/work":  {"internal/paged", "internal/piece", "internal/release"},
 
+	"internal/cold":     {"internal/record", "internal/wire"},
 	"internal/audience": {"internal/wire"},
 	"internal/tracking": {"shard", "internal/push", "internal/resp"},
 

@@ -118,7 +118,7 @@ func (p *Penalties) Limit(c *command.Call, name string, overran *string) (end fu
 	restore := b.LimitTo(limit)
 	return func() {
 		restore()
-		if !b.Overdrawn() {
+		if !b.Overdrawn() || b.Refusal == work.ErrNotInMemory {
 			return
 		}
 		*overran = cmp.Or(*overran, shortName(name))

@@ -9,9 +9,6 @@ import (
 	"diskv/tests/coldtest"
 )
 
-// AllCold reports a build for tests in which every value is cold; see make test-cold.
-const AllCold = true
-
 // Committed spills each value that a command has stored, however short, and empties the cache. The setting stays off, so all
 // tests must get their usual replies, prices and digests. A store with a disk of its own is left alone.
 func (v *Values) Committed(space *keyspace.Space) {

@@ -29,7 +29,9 @@ func (v *Values) budget(sums keyspace.Spillable) int64 {
 	if limit == 0 {
 		return math.MaxInt64 / 2
 	}
-	return max((limit-v.withoutValues(sums))/4*3, limit/16)
+	rest := v.withoutValues(sums)
+	least := min(rest/16, limit) // each spill walks over all keys, so it must not come too often
+	return max((limit-rest)/4*3, least)
 }
 
 // withoutValues returns the size of the state with all possible stubs.

@@ -129,7 +129,7 @@ func (v *Values) Load(it keyspace.Item, b *work.Budget) (keyspace.Item, bool) {
 	}
 	all, declared := v.withDeclared(f)
 	if step == Attempt && !declared { // such as a search, which would start again for each of its documents
-		b.Abandon(errNotInMemory)
+		b.Abandon(work.ErrNotInMemory)
 		return keyspace.Item{}, false
 	}
 	switch v.await(all, step == Logged) {
@@ -140,15 +140,12 @@ func (v *Values) Load(it keyspace.Item, b *work.Budget) (keyspace.Item, bool) {
 		}
 	case cold.Later:
 		v.host.Postpone()
-		b.Abandon(errNotInMemory)
+		b.Abandon(work.ErrNotInMemory)
 	case cold.Lost:
 		v.lose(f, step, b)
 	}
 	return loaded, ok
 }
-
-// errNotInMemory ends a query that runs again. No client sees it.
-const errNotInMemory = "TRYAGAIN a value is not in memory"
 
 // read loads a value on the owner's goroutine.
 func (v *Values) read(it keyspace.Item, f *cold.Fetch, step Step, b *work.Budget) (keyspace.Item, bool) {

@@ -16,6 +16,9 @@ const (
 	OpenedBytes = 4 << 20
 )
 
+// ErrNotInMemory ends a query that runs again when its value has been read. No client sees it.
+const ErrNotInMemory = "TRYAGAIN a value is not in memory"
+
 // opened remembers the values that a command has opened, by checksums of their keys.
 type opened struct {
 	first []uint32
