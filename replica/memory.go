@@ -36,6 +36,16 @@ func limitOf(limits []int64, majority int, used int64, level release.Level) int6
 	return limits[min(max(fit, majority), len(limits))-1]
 }
 
+// resident returns the part of the state that needs room. With values on disk, only a cap limits the whole.
+func (m *memory) resident() int64 { return m.machine.Memory() - m.spared() }
+
+func (m *memory) spared() int64 {
+	if m.machine.values == nil {
+		return 0
+	}
+	return m.machine.values.Spared()
+}
+
 // roomOf returns the largest state for a member's --max-memory.
 func (m *memory) roomOf(maxMemory uint64) int64 { return sizing.Room(int64(maxMemory), *m.level) }
 
@@ -49,7 +59,7 @@ func (m *memory) reported(id paxos.ReplicaID) uint64 { return m.reports.of[id].M
 // roomBy is room for some --max-memory of each member.
 func (m *memory) roomBy(voters paxos.Members, maxMemory func(paxos.ReplicaID) uint64) int64 {
 	limits := m.appendRooms(make([]int64, 0, paxos.MaxReplicas), voters, maxMemory)
-	return limitOf(limits, voters.Quorum(), m.machine.Memory(), *m.level)
+	return limitOf(limits, voters.Quorum(), m.resident(), *m.level)
 }
 
 // appendRooms appends the room of each voter that has a limit.
@@ -70,11 +80,17 @@ func (m *memory) nextBatchLimit(members *paxos.Membership) int64 {
 	case m.machine.leaderEvicts():
 		return lowerLimit(m.sparingData(members), m.cap)
 	}
-	return m.limit(members)
+	return m.capped(m.sparingData(members))
 }
 
 // limit returns the limit on the data of clients.
-func (m *memory) limit(members *paxos.Membership) int64 { return m.capped(m.sparingData(members)) }
+func (m *memory) limit(members *paxos.Membership) int64 {
+	room := m.sparingData(members)
+	if m.spared() > 0 {
+		room = sizing.Capacity(room, m.machine.Memory(), m.resident())
+	}
+	return m.capped(room)
+}
 
 // capped lowers a limit to the cap of the group.
 func (m *memory) capped(limit int64) int64 {
@@ -96,7 +112,7 @@ func (m *memory) sparingData(members *paxos.Membership) int64 {
 	if cache == nil || room == 0 || m.batchLimit != 0 && m.batchLimit <= room || !cache.CanEvict() {
 		return room
 	}
-	used := m.machine.Memory()
+	used := m.resident()
 	if m.batchLimit == 0 && used <= room+room/(4*keptShare) { // after a snapshot, a full cache looks the same
 		return room
 	}
@@ -112,14 +128,18 @@ func (m *memory) sparingData(members *paxos.Membership) int64 {
 
 // needed returns the --max-memory that a new member needs.
 func (m *memory) needed(voters paxos.Members) int64 {
-	used := m.machine.Memory()
-	return sizing.Needed(lowerLimit(max(used, cmp.Or(m.capped(0), used+used/keptShare)), m.room(voters)), *m.level)
+	used := m.resident()
+	wanted := m.capped(0)
+	if m.spared() > 0 {
+		wanted = 0 // the cap counts the values on disk too
+	}
+	return sizing.Needed(lowerLimit(max(used, cmp.Or(wanted, used+used/keptShare)), m.room(voters)), *m.level)
 }
 
 // outgrewSelf reports whether the group has continued with a state that is too large for this member.
 func (m *memory) outgrewSelf(voters paxos.Members) bool {
 	own := m.roomOf(max(m.reports.resources.MemoryLimit, m.ownLimit(true, true)))
-	return own != 0 && min(m.batchLimit, m.capped(m.room(voters))) > own && sizing.Outgrown(m.machine.Memory(), own, *m.level)
+	return own != 0 && min(m.batchLimit, m.capped(m.room(voters))) > own && sizing.Outgrown(m.resident(), own, *m.level)
 }
 
 // ownLimit returns the --max-memory that this member reports. A member that does not vote yet reports the whole
@@ -147,7 +167,7 @@ func (m *memory) inheritedRoom() int64 {
 	if earlier == 0 {
 		return 0
 	}
-	used := m.machine.Memory()
+	used := m.resident()
 	return min(earlier, used+used/keptShare, cmp.Or(m.batchLimit, used))
 }
 

@@ -40,3 +40,12 @@ func TestWorkingMemoryIsWhatTheDataLeavesFree(t *testing.T) {
 	require.Greater(t, Working(room, gib, now), int64(MinWorking))
 	require.EqualValues(t, MinWorking, Working(0, gib, now), "no member has told its limit")
 }
+
+func TestCapacityIsBelowTheDataExactlyAboveTheRoom(t *testing.T) {
+	const room, data = 100 << 30, 3000 << 30
+	require.EqualValues(t, 2*int64(data), Capacity(room, data, room/2))
+	require.EqualValues(t, int64(data), Capacity(room, data, room))
+	require.Less(t, Capacity(room, data, room+1), int64(data))
+	require.EqualValues(t, int64(room), Capacity(room, data, data))
+	require.Zero(t, Capacity(0, data, room), "no limit")
+}
