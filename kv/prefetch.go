@@ -41,6 +41,7 @@ func (s *Store) Prefetch(commands [][]byte) {
 	}
 	p := &s.caches.prefetch
 	p.results.forget()
+	p.finder.OnlyReads = len(commands) > 0 && isQuery(commands[0])
 	var last []byte
 	var it keyspace.Item // of last, if known
 	known := false
@@ -82,6 +83,7 @@ func (p *prefetch) keys(db *keyspace.Database, keys [][]byte, step int) {
 		return
 	}
 	p.results.forget()
+	p.finder.OnlyReads = false
 	for i := 0; i < len(keys); i += step {
 		if len(keys[i]) <= MaxKey {
 			p.finder.Add(&db.Shards[shard.Of(keys[i])], keys[i])
@@ -93,7 +95,7 @@ func (p *prefetch) keys(db *keyspace.Database, keys [][]byte, step int) {
 
 // load runs all searches. There are no results yet.
 func (p *prefetch) load() {
-	if p.finder.Len() > 1 {
+	if p.finder.Len() > 0 {
 		p.results.list = p.finder.Run(p.results.list)
 		for i, rest := range p.rests {
 			if place := &p.results.list[i]; place.Found {
@@ -107,9 +109,15 @@ func (p *prefetch) load() {
 	p.rests = p.rests[:0]
 }
 
-// likelyKey returns the database, the probable first key and the encoded further arguments of a
-// command. That key is the first argument, except in a script.
-func likelyKey(command []byte) (db uint8, key, rest []byte, ok bool) {
+// isQuery reports whether a command is a read without the head of an origin.
+func isQuery(command []byte) bool {
+	_, name, _, _ := cutName(command)
+	spec, known := commands.Lookup(name)
+	return known && !spec.IsWrite()
+}
+
+// cutName returns the database, the name and the encoded arguments of a command.
+func cutName(command []byte) (db uint8, name, rest []byte, ok bool) {
 	command, _ = cutFollowsMark(command)
 	if len(command) < commandHead || command[0] < commandVersion || command[0] > countsVersion {
 		return 0, nil, nil, false
@@ -131,7 +139,14 @@ func likelyKey(command []byte) (db uint8, key, rest []byte, ok bool) {
 	if command[0] >= rightsVersion {
 		skip += commandRightsBytes
 	}
-	name, rest, _ := cutField(rest[min(skip, len(rest)):])
+	name, rest, ok = cutField(rest[min(skip, len(rest)):])
+	return db, name, rest, ok
+}
+
+// likelyKey returns the database, the probable first key and the encoded further arguments of a
+// command. That key is the first argument, except in a script.
+func likelyKey(command []byte) (db uint8, key, rest []byte, ok bool) {
+	db, name, rest, _ := cutName(command)
 	key, rest, ok = cutField(rest)
 	if count, after, _ := cutField(rest); len(count) == 1 && count[0]-'0' <= 9 { // spares most commands the look-up
 		if spec, known := commands.Lookup(name); known && spec.RunsScript() {

@@ -2,7 +2,7 @@
 //
 // The library searches for one key at a time, and calls a function for each comparison. With its nodes, a caller
 // can search for many keys in lockstep, and store an item at the place that it has found. Copies, splits and
-// removals remain the work of the library.
+// merges remain the work of the library.
 //
 // It lives outside kv, whose packages may not use package unsafe. The types repeat private ones.
 // A version of the library with other fields ends the process at its start.
@@ -10,6 +10,7 @@ package btreenode
 
 import (
 	"reflect"
+	"slices"
 	"unsafe"
 
 	"github.com/google/btree"
@@ -65,6 +66,16 @@ func (t *Tree[T]) Insert(leaf *Node[T], i int, item T) (done bool) {
 	copy(leaf.items[i+1:], leaf.items[i:])
 	leaf.items[i] = item
 	t.length++
+	return true
+}
+
+// DeleteFromOnlyNode removes an item of the root. It refuses if the root has children, or if a clone may share it.
+func (t *Tree[T]) DeleteFromOnlyNode(i int) (done bool) {
+	if t.root.cow != t.cow || len(t.root.children) > 0 {
+		return false
+	}
+	t.root.items = slices.Delete(t.root.items, i, i+1)
+	t.length--
 	return true
 }
 

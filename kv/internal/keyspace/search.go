@@ -44,17 +44,29 @@ func (d *ShardData) find(key []byte) (n *node, index int, found bool) {
 
 // get returns the item of a key.
 func (d *ShardData) get(key []byte) (Item, bool) {
-	if n, i, found := d.find(key); found {
+	if n, i, found := d.locate(key); found {
 		return n.Items()[i], true
 	}
 	return Item{}, false
 }
 
+// findForChange is find with a short cut for a key that probably exists.
+func (d *ShardData) findForChange(key []byte) (n *node, index int, found bool) {
+	if len(d.tags) > 0 && !d.ascending {
+		if n, index, found := d.locate(key); found {
+			return n, index, true
+		}
+	}
+	return d.find(key)
+}
+
 // SetItem stores an item in Items alone, and returns the previous item of its key.
 func (d *ShardData) SetItem(it Item) (old Item, replaced bool) {
-	n, i, found := d.find(it.Key())
+	n, i, found := d.findForChange(it.Key())
 	if found {
 		old = n.Items()[i]
+	} else {
+		d.insertTag(i, it.Key())
 	}
 	d.ascending = n != nil && (i == len(n.Items()) || d.ascending && found && i == len(n.Items())-1)
 	if found && d.tree().Replace(n, i, it) || !found && n != nil && d.tree().Insert(n, i, it) {
@@ -66,15 +78,20 @@ func (d *ShardData) SetItem(it Item) (old Item, replaced bool) {
 // Place is the point of a key in a shard, between two neighbours. The zero item stands for an end of
 // the shard. A place is valid until the next change of the shard.
 type Place struct {
-	Shard *ShardData // nil: it has no keys
-	Below Item       // the key's own item, if it exists
-	above Item       // unknown if the key exists
-	Found bool
+	Shard  *ShardData // nil: it has no keys
+	Below  Item       // the key's own item, if it exists
+	above  Item       // unknown if the key exists
+	Found  bool
+	byTags bool // the tags have shown that the key is absent, so the neighbours are unknown
 }
 
 // Get returns the item of a key of the shard, or the zero item for an absent key. known is false if
 // the place proves neither.
 func (p *Place) Get(key []byte) (it Item, known bool) {
+	if p.byTags {
+		it, _ = p.Shard.get(key)
+		return it, true
+	}
 	order := 1
 	if p.Below != (Item{}) {
 		order = piece.Compare(key, p.Below.Piece)
@@ -88,8 +105,12 @@ func (p *Place) Get(key []byte) (it Item, known bool) {
 // Finder searches for keys in lockstep. It leaves the ways to them in the processor's cache, also for
 // a change. The zero value is ready.
 type Finder struct {
+	// OnlyReads spares the way to the place at which an absent key would be inserted.
+	OnlyReads bool
+
 	searches []search
 	open     []int32 // indexes of the unfinished searches
+	tagged   []int32 // memory for those that follow tags
 	sum      int     // keeps the compiler from removing the loads
 	// ascending means that most keys of the last run were after all keys of their shards.
 	ascending bool
@@ -103,6 +124,7 @@ type search struct {
 	items     []Item // of node
 	low, high int    // the key is in items[low:high], or in a child between them
 	middle    int    // the next item to compare
+	tag       byte   // of key
 }
 
 // Add notes a key, with the entry of its shard in a database.
@@ -135,6 +157,7 @@ func (f *Finder) Run(dst []Place) []Place {
 	for _, i := range open {
 		f.searches[i].enter()
 	}
+	open = f.searchTags(places, open)
 	for len(open) > 0 {
 		f.sum += loadMiddles(f.searches, open, f.ascending)
 		open = step(f.searches, places, open)
@@ -142,7 +165,7 @@ func (f *Finder) Run(dst []Place) []Place {
 	f.sum += loadValues(places)
 	last := 0
 	for i := range places {
-		if !places[i].Found && places[i].above == (Item{}) {
+		if p := &places[i]; !p.Found && !p.byTags && p.above == (Item{}) {
 			last++
 		}
 	}

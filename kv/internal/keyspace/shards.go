@@ -1,6 +1,8 @@
 package keyspace
 
 import (
+	"slices"
+
 	"github.com/google/btree"
 
 	"diskv/internal/piece"
@@ -17,7 +19,8 @@ import (
 // share one cache line, because among many keys most of a command is waiting
 // for memory.
 type ShardData struct {
-	Items      btree.BTreeG[Item]
+	Items      btree.BTreeG[Item] // only SetItem and deleteItem may add or remove keys
+	tags       tags
 	Deadlines  *Deadlines
 	Bytes      int64 // total size of the items
 	Earliest   int64 // ms: the first of Deadlines, as in the database's index; 0: not in the index
@@ -111,6 +114,7 @@ func (s *Space) Own(d *ShardData) *ShardData {
 	}
 	clone := *d
 	clone.Items = *d.Items.Clone()
+	clone.tags = slices.Clone(d.tags)
 	clone.Deadlines = d.Deadlines.clone()
 	clone.Generation = s.Generation
 	return &clone
@@ -223,7 +227,7 @@ func (s *Space) drop(db *Database, id shard.ID, key []byte) (old Item, existed b
 		}
 		d = s.Mutable(db, id)
 	}
-	old, existed = d.Items.Delete(Item{s.probe.At(key)})
+	old, existed = d.deleteItem(Item{s.probe.At(key)})
 	if !existed {
 		return Item{}, false
 	}
