@@ -31,6 +31,7 @@ func (s *Store) Begin(slot uint64, logTime int64) {
 	s.stall.work = 0
 	s.pipeline = pipelineOrder{}
 	s.caches.prefetch.results.forget()
+	s.caches.reads.forget()
 	elapsed := time.Duration(max(logTime-s.logTime, 0))
 	s.logTime = max(s.logTime, logTime)
 	if s.feed.on() {
@@ -55,6 +56,7 @@ func (s *Store) Begin(slot uint64, logTime int64) {
 // From feature level 0.2 on, the head of an origin may precede the command. The store skips
 // such a command without a reply if it is not the origin's next one. See also [Store.Stalled].
 func (s *Store) Apply(dst, command []byte) []byte {
+	s.caches.reads.forget()
 	if s.stall.slot != 0 {
 		s.stall.skip(command)
 		return dst

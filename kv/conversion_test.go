@@ -221,3 +221,18 @@ func FuzzConversionAndSetup(f *testing.F) {
 		}
 	})
 }
+
+func TestShortPathLeavesOtherShardsAlone(t *testing.T) {
+	m := convertible(t, "DISKV.SETTINGS standalone-replies no", "SET bar 2")
+	m.apply(convertFirst)
+	m.take(halving[2], nil)
+	second := newGroup(t, 2)
+	second.store.RaiseLevel(release.Second)
+	second.take(halving[2], halving[1])
+	second.pull(m, 1000)
+	require.Contains(t, m.do("GET foo"), kv.CodeWrongShard)
+	for _, line := range []string{"GET bar", "GET foo", "GET bar"} {
+		reply, _, _ := m.store.QueryOrBegin(nil, m.now, (&kv.Command{Args: words(line)}).Append(nil))
+		require.Equal(t, m.do(line), string(reply))
+	}
+}

@@ -58,6 +58,12 @@ func (s *Store) Query(dst []byte, now int64, query []byte) (reply []byte, ok boo
 // returns as a [LongRead], which aliases the query, and dst is unchanged. Scripts, and the few
 // commands that need more than a view, keep their budget.
 func (s *Store) QueryOrBegin(dst []byte, now int64, query []byte) (reply []byte, long *LongRead, ok bool) {
+	s.attempt.accesses = 0
+	if t := s.caches.reads.match(query); t != nil {
+		if reply, done := t.answer(s, dst, now, query); done {
+			return reply, nil, true
+		}
+	}
 	return s.query(dst, now, query, true)
 }
 
@@ -87,7 +93,9 @@ func (s *Store) query(dst []byte, now int64, query []byte, mayBegin bool) (reply
 	tries := mayBegin && a.runsOnView()
 	t.running = tries
 	t.outlasted = false
-	t.accesses = 0
+	if mayBegin && t.accesses > 0 {
+		s.decoded.NoTouch = true // the short path has counted the access
+	}
 	s.counting.deferring = tries && a.transaction != nil
 	c := s.newCall(dst, s.now(), max(s.logTime, now)/nanosPerMilli)
 	c.NowIsBound = s.leased.timeIsBound
@@ -107,6 +115,9 @@ func (s *Store) query(dst []byte, now int64, query []byte, mayBegin bool) (reply
 	}
 	if c.MustRetry || long != nil {
 		return dst, long, !c.MustRetry
+	}
+	if tries && !t.outlasted && isPlainRead(c, &s.decoded, a) {
+		s.caches.reads.add(query, c)
 	}
 	return c.Out, nil, true
 }

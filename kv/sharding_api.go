@@ -181,6 +181,7 @@ func (s *Store) Kept(yield func(shard.ID, shard.Group) bool) { s.shards.Kept(yie
 // exchanged shards with others since. So the new one starts detached.
 func (s *Store) BeginAnew() {
 	s.ForgetOrigins()
+	s.caches.reads.forget()
 	s.shards.BeginAnew(s.logTime)
 }
 

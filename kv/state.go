@@ -169,6 +169,7 @@ func (s *Store) RaiseLevel(l release.Level) {
 		s.space.BeginTombstones()
 	}
 	s.level = l
+	s.caches.reads.forget()
 	s.programs = s.programs.Reloaded(&s.scripting.engine, l)
 	s.sharePrograms()
 }

@@ -77,6 +77,7 @@ type Store struct {
 // command depends on it, so a restored store begins without it.
 type caches struct {
 	prefetch prefetch
+	reads    readTemplates
 	scans    cursor.Scans
 	eviction evictor
 	pins     pins

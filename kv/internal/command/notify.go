@@ -51,6 +51,9 @@ const PublicationBytes = 112
 // depend on the listener, which only some members have.
 func (c *Call) Notify(class Events, event string, key []byte) { c.NotifyIn(c.DB, class, event, key) }
 
+// NotifiesMisses reports whether the read of an absent key publishes an event.
+func (c *Call) NotifiesMisses() bool { return c.Settings.Events&missEvents != 0 }
+
 // NotifyIn is Notify for a key of any database.
 func (c *Call) NotifyIn(db *keyspace.Database, class Events, event string, key []byte) {
 	if c.Settings.Events&class != 0 && c.Spend(2*(work.Publish+len(key))) && c.Budget.Keep(2*(PublicationBytes+len(key))) {
