@@ -58,7 +58,7 @@ func (h *valuesHost) Running() spill.Step {
 	switch s := h.store; {
 	case s.call.Args == nil || s.call.Logged:
 		return spill.Logged
-	case s.attempt.running:
+	case s.attempt.running, len(s.decoded.Args) == 0: // the short path leaves a miss to the full one
 		return spill.Attempt
 	}
 	return spill.Query
