@@ -62,6 +62,7 @@ func Open(o Options) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
+	n.node.OnColdRead(n.metrics.ObserveColdRead)
 	if err := n.connect(); err != nil {
 		n.Close()
 		return nil, err

@@ -221,7 +221,8 @@ func (r *importRun) print() error {
 		case o.Evicted > 0:
 			r.Printf("the target has evicted %s meanwhile: raise its --max-memory, and repeat the import\n", cli.Count(int(o.Evicted), "key"))
 		}
-		if (o.Free == nil || tooLarge && r.mayUseDisk) && o.Memory > cold.DefaultMinData && sizing.GainsFromDisk(o.Memory, o.Sparable) {
+		matters := tooLarge && r.mayUseDisk || o.Free == nil && o.Memory > cold.DefaultMinData
+		if matters && sizing.GainsFromDisk(o.Memory, o.Sparable) {
 			r.Printf("after %s, it needs only %s of memory\n", health.TurnOnValues, cli.Size(o.Memory-o.Sparable))
 		}
 	})

@@ -84,6 +84,26 @@ func update(t *testing.T, c *client.Client, lines ...string) {
 	}
 }
 
+func TestImportCheckKnowsValuesOnDisk(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		sandbox := kv.NewSandbox(1)
+		for i := range 40 {
+			require.NoError(t, sandbox.Do(0, [][]byte{[]byte("SET"), fmt.Append(nil, i), make([]byte, 50_000)}))
+		}
+		var dump bytes.Buffer
+		_, err := sandbox.WriteTo(&dump)
+		require.NoError(t, err)
+		g := inproc.Start(t, 1, func(o *server.Options) { o.MaxMemoryBytes = 1 << 20 })
+		do, file := at(t, g.Addrs...), saved(t, dump.Bytes())
+		require.Contains(t, fmt.Sprint(do("import", file, "--check")), "raise its --max-memory\nafter CONFIG SET values-on-disk yes, it needs only 33")
+		_, err = openClient(t, g).Ask(t.Context(), g.Addrs[0], "CONFIG", "SET", "values-on-disk", "yes")
+		require.NoError(t, err)
+		require.Contains(t, fmt.Sprint(do("import", file, "--check")), "and the target has")
+		require.Equal(t, outcome{cli.ExitOK, "imported 40 keys and 0 function libraries\n", ""}, do("import", file))
+	})
+}
+
 func TestImportCheckRepeatAndCompare(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {

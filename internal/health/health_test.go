@@ -58,7 +58,7 @@ var ownFindings = [][2]string{
 	{"member_max_memory:1000 maxmemory:900 member_max_memory_earlier:2000", ""},
 	{onDisk + "member_max_memory:1000 maxmemory:10000 disk_free_bytes:900", ""},
 	{onDisk + "member_max_memory:900 maxmemory:10000 disk_free_bytes:900", "fault member_too_small"},
-	{"values_damage:checksum", "fault values_damaged"},
+	{"values_damage:checksum files_last_finding:checksum files_last_finding_time:1", "fault values_damaged"},
 	{"values_damage:checksum values_lost_keys:k", "fault values_lost"},
 	{"values_spill_error:EIO", "fault spill_fails"},
 	{"values_hung:1", "fault values_hang"},

@@ -29,7 +29,7 @@ func (j *judge) files(m *Member) {
 		j.findAt(m, damaged, "cannot repair its files", "Do not stop it. Fix the cause, or save its data with diskvctl backup.").Detail = files.RepairError
 	case files.Damaged:
 		j.findAt(m, damaged, "has damaged files", "Do not stop it. It does not vote until it has written them again from memory.").Detail = files.Finding
-	case files.Finding != "" && m.Facts.Now.Sub(files.FoundAt) < repairMemory:
+	case files.Finding != "" && m.Facts.Values.Damage == "" && m.Facts.Now.Sub(files.FoundAt) < repairMemory:
 		j.findAt(m, filesRepaired, "has repaired damaged files", "Nothing is lost, but find the cause. This warning ends after a day.").Detail = files.Finding
 	}
 	switch {

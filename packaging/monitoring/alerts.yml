@@ -49,6 +49,22 @@ groups:
           summary: "{{ $labels.instance }} has damaged files, and has not repaired them yet."
           description: Do not stop it. See docs/troubleshooting.md#damaged-files.
 
+      - alert: DiskvValuesLost
+        expr: diskv_finding{kind="values_lost"}
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has damaged values that no other member has supplied."
+          description: Run diskvctl status, which names the keys. See docs/values-on-disk.md#damage.
+
+      - alert: DiskvSpillFails
+        expr: diskv_finding{kind="spill_fails"}
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot write value files, so its writes stop when its memory is full."
+          description: Check its disk. diskvctl status has the error.
+
       - alert: DiskvDiskFull
         expr: diskv_disk_low == 1
         for: 1m
@@ -239,7 +255,7 @@ groups:
       - alert: DiskvFinding
         expr: |
           diskv_finding{
-            kind!~"state_differs|files_damaged|files_repaired|scrub_overdue|disk_full|disk_slow",
+            kind!~"state_differs|files_damaged|files_repaired|scrub_overdue|disk_full|disk_slow|values_lost|spill_fails",
             kind!~"memory_full|memory_nearly_full|indexes_paused|commands_over_limit|certificate_expires",
             kind!~"archive_lags|archive_fails|source_stopped|source_link_down|way_back_closed"
           }

@@ -1,6 +1,7 @@
 package join
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 	"diskv/internal/groupopt"
 	"diskv/internal/input"
 	"diskv/internal/release"
+	"diskv/internal/vfs"
 	"diskv/paxos"
 )
 
@@ -107,7 +109,7 @@ func (j *joiner) checkDisk(d demands) error {
 		return nil
 	}
 	needed += j.o.MinFreeBytes
-	if free, err := j.o.FS.FreeBytes(j.o.Dir); err == nil && free < needed {
+	if free, err := cmp.Or(j.o.FS, vfs.OS).FreeBytes(j.o.Dir); err == nil && free < needed {
 		return fmt.Errorf("the disk of --dir %s has %d MiB free, but the group's values and --min-free-bytes need %d MiB: free some space, or choose a larger disk",
 			j.o.Dir, free>>20, needed>>20+1)
 	}

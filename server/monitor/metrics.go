@@ -42,6 +42,8 @@ type Metrics struct {
 	overruns     overruns
 	journal      journal
 
+	coldReadTime histogram // of one read from a value file
+
 	commitTime    histogram // time of own batches from proposal to apply
 	batchCommands histogram
 	batchBytes    histogram

@@ -24,6 +24,7 @@ func (m *Monitor) Collect(ch chan<- prometheus.Metric) {
 		info, _ := m.info() // a member that stops has no findings
 		e.findings(m.ownFindings(&s, info))
 		e.status(&s)
+		e.values(&s, m.metrics)
 		e.feed(m.metrics.Replicas())
 		e.gauge("way_back_closed", "1 if the old primary of a move no longer follows the group.", flag(m.metrics.Feed != nil && m.metrics.Feed.WayBackClosed() != ""))
 	}
@@ -63,7 +64,7 @@ func (e exporter) status(s *node.Status) {
 	e.gauge("joining", "1 while this member is new, and does not count yet.", flag(s.Role == "joining"))
 	e.gauge("drained", "1 while this member is drained.", flag(s.Membership.Places[s.Identity.Index].Drained))
 	e.gauge("priority", "Priority of this member for the leadership.", float64(s.Membership.Places[s.Identity.Index].Priority))
-	e.gauge("snapshot_bytes", "Size of the newest snapshot.", float64(s.Snapshot.Size))
+	e.gauge("snapshot_bytes", "Size of the newest snapshot, with its value files.", float64(s.Snapshot.Size))
 	e.gauge("snapshot_slot", "Slot of the newest snapshot.", float64(s.Snapshot.Slot))
 	e.gauge("commands_queued", "Commands that wait for a slot.", float64(s.Queued))
 	e.gauge("slots_undecided", "Slots proposed by this member and not applied.", float64(s.Undecided))

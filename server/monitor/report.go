@@ -83,6 +83,7 @@ type report struct {
 	StateDiffers bool               `json:"state_differs"`
 	OverLimit    bool               `json:"commands_over_limit"` // within the last minutes
 	Archive      *reportArchive     `json:"archive"`             // null without --archive
+	Values       *reportValues      `json:"values"`              // null without values-on-disk
 	Source       *reportSource      `json:"source"`              // null without REPLICAOF
 	Migration    *reportMigration   `json:"migration"`           // null without diskvctl migrate
 	Replicas     []reportReplica    `json:"replicas"`            // that read from this member
@@ -213,6 +214,7 @@ func (m *Monitor) report(after int64) (*report, error) {
 	if s.Levels.Group < release.RoomForData {
 		r.Memory.MaxBytes = max(r.Memory.MaxBytes, m.node.Options().EarlierMaxMemory())
 	}
+	r.Values = valuesOf(s, m.metrics)
 	r.OverLimit = m.metrics.overruns.recent()
 	if a := s.Archive; a != nil {
 		r.Archive = &reportArchive{Lag: a.Lag.Seconds(), Failing: a.Err != nil, Unwritable: a.Unwritable}

@@ -32,9 +32,10 @@ func (n *Node) followReserve(r *replica.Replica, now time.Duration) {
 
 // setResources passes a measurement to the replica. The space for cleaning value files does not count as free.
 func (n *Node) setResources(r *replica.Replica, measured replica.Resources) {
-	n.cleaningSpace = spaceForCleaning(r)
+	kept := spaceForCleaning(r)
+	n.cleaningSpace.Store(kept)
 	if measured.FreeDisk != 0 {
-		measured.FreeDisk = uint64(max(int64(measured.FreeDisk)-n.cleaningSpace, 1))
+		measured.FreeDisk = uint64(max(int64(measured.FreeDisk)-kept, 1))
 	}
 	measured.DataRoom = n.resources.DataRoom
 	n.resources = measured

@@ -59,33 +59,32 @@ type Node struct {
 	watching  sync.WaitGroup
 
 	// Used by the loop only.
-	replica       *replica.Replica
-	log           *wal.Log         // nil until the group has formed
-	healing       *datadir.Healing // replaces log; nil while the files are sound
-	offers        offers
-	drops         heldDrops
-	hooks         Hooks
-	stopwatch     stopwatch
-	alarm         alarm
-	suspends      suspends
-	afterRound    func()          // see AfterRound
-	syncs         []pendingSync   // in order
-	outbox        []heldBack      // in order
-	seen          []chan struct{} // callers of Do that wait for the next output
-	deferred      []Input         // wait for the end of a paused command
-	fullMemory    atomic.Bool     // the state has reached its memory limit
-	leaderCommit  paxos.Slot      // see LeaderCommit
-	saves         Saves
-	excess        Excess
-	loadedKeys    int
-	shardCounts   shardCounts
-	since         uint64            // the claim that the transport has
-	noted         *paxos.Membership // see notePlace
-	lowLeading    int               // see lowLeadingTurns
-	sharedSource  sharedSource
-	cleaningSpace int64 // bytes of the disk that are kept above --min-free-bytes
-	memoryNotes   memoryNotes
-	resources     replica.Resources // as the replica has them
+	replica      *replica.Replica
+	log          *wal.Log         // nil until the group has formed
+	healing      *datadir.Healing // replaces log; nil while the files are sound
+	offers       offers
+	drops        heldDrops
+	hooks        Hooks
+	stopwatch    stopwatch
+	alarm        alarm
+	suspends     suspends
+	afterRound   func()          // see AfterRound
+	syncs        []pendingSync   // in order
+	outbox       []heldBack      // in order
+	seen         []chan struct{} // callers of Do that wait for the next output
+	deferred     []Input         // wait for the end of a paused command
+	fullMemory   atomic.Bool     // the state has reached its memory limit
+	leaderCommit paxos.Slot      // see LeaderCommit
+	saves        Saves
+	excess       Excess
+	loadedKeys   int
+	shardCounts  shardCounts
+	since        uint64            // the claim that the transport has
+	noted        *paxos.Membership // see notePlace
+	lowLeading   int               // see lowLeadingTurns
+	sharedSource sharedSource
+	memoryNotes  memoryNotes
+	resources    replica.Resources // as the replica has them
 
 	members  atomic.Pointer[paxos.Membership]
 	shared   atomic.Pointer[Shared]
@@ -95,10 +94,11 @@ type Node struct {
 	busyAt   atomic.Int64 // uptime of the last busy round
 	runsLong atomic.Bool  // see [replica.Replica.RunsLong]
 
-	lowDisk   atomic.Bool
-	lowMember atomic.Int64                    // the member that is low on disk space
-	freeDisk  atomic.Int64                    // bytes
-	dropped   [paxos.MaxReplicas]atomic.Int64 // minute of the last warning about a member's messages
+	lowDisk       atomic.Bool
+	lowMember     atomic.Int64                    // the member that is low on disk space
+	cleaningSpace atomic.Int64                    // bytes of the disk that are kept above --min-free-bytes
+	freeDisk      atomic.Int64                    // bytes
+	dropped       [paxos.MaxReplicas]atomic.Int64 // minute of the last warning about a member's messages
 
 	retirement atomic.Pointer[string] // the reason
 	retired    chan struct{}

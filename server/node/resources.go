@@ -58,7 +58,7 @@ func (n *Node) measure() (replica.Resources, error) {
 // judgeDisk decides whether the node refuses growing writes, and logs each change. The
 // loop calls it. free is the space on the member's own disk in bytes, or 0 if unknown.
 func (n *Node) judgeDisk(r *replica.Replica, free int64) {
-	least := n.opts.MinFreeBytes + n.cleaningSpace
+	least := n.MinFreeDisk()
 	own := free != 0 && free < least
 	id, group := r.LowDisk()
 	_, _, leading := r.Leader()
@@ -143,3 +143,6 @@ func (n *Node) LowDisk() (member int, low bool) {
 	low = n.lowDisk.Load()
 	return int(n.lowMember.Load()), low
 }
+
+// MinFreeDisk returns the free bytes below which the disk is low: --min-free-bytes, and the space for cleaning value files.
+func (n *Node) MinFreeDisk() int64 { return n.opts.MinFreeBytes + n.cleaningSpace.Load() }

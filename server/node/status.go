@@ -7,7 +7,6 @@ import (
 
 	"diskv/datadir"
 	"diskv/datadir/archive"
-	"diskv/internal/cold"
 	"diskv/internal/switchover"
 	"diskv/internal/upstream"
 	"diskv/kv"
@@ -64,7 +63,6 @@ type Status struct {
 
 	FreeDisk    int64 // bytes
 	MinFreeDisk int64 // --min-free-bytes, and the space for cleaning value files
-	Values      cold.Stats
 	LowDisk     bool  // growing writes are refused
 	LogSize     int64 // bytes of the log's files
 	Peers       []transport.PeerStatus
@@ -152,7 +150,7 @@ func (n *Node) Status() (Status, error) {
 		s.Ready, s.Why = r.Ready()
 		s.MemoryRoom, s.MemoryCap = r.MemoryBounds()
 		s.MemoryNeeded, s.HeavyData = r.MemoryNeeded(), n.dataIsHeavy(r)
-		s.MinFreeDisk = n.opts.MinFreeBytes + n.cleaningSpace
+		s.MinFreeDisk = n.MinFreeDisk()
 		s.Saves = n.saves
 		s.Rounds = n.stopwatch.rounds
 		s.Worked = n.stopwatch.now - n.stopwatch.waited
@@ -195,7 +193,6 @@ func (s *Status) describeStore(store *kv.Store, shards *shardCounts) {
 	}
 	s.Keys, s.Expires, s.Sessions, s.Data = store.Keys(), store.Expires(), store.Sessions(), store.Bytes()
 	s.Programs, s.Databases, s.Expired = store.Programs(), store.Databases(), store.Expired()
-	s.Values = store.Values().Stats()
 	s.Hits, s.Misses = store.Lookups()
 	s.Evicted, s.Policy = store.Evicted(), store.Policy()
 	s.Unsaved, s.ExpiredFields = store.Unsaved(), store.ExpiredFields()

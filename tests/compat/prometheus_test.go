@@ -77,6 +77,8 @@ func TestEachAlertFiresForItsFaultOnly(t *testing.T) {
 		{"", series{"diskv_files_damaged": "0x70", "diskv_file_repairs_total": "1x70", "diskv_scrub_last_timestamp_seconds": "0x70"}},
 		{"FilesDamaged", series{"diskv_files_damaged": "1x70"}},
 		{"FilesRepaired", series{"diskv_file_repairs_total": "0x40 1x30"}},
+		{"ValuesLost", found("values_lost")},
+		{"SpillFails", found("spill_fails")},
 		{"ScrubOverdue", found("scrub_overdue")},
 		{"DiskFull", series{"diskv_disk_low": "1x70"}},
 		{"DiskFillsUp", series{"diskv_disk_free_bytes": "9000-10x70"}},

@@ -1,8 +1,10 @@
 package admin
 
 import (
+	"fmt"
 	"strings"
 
+	"diskv/internal/upstream"
 	"diskv/server/node"
 )
 
@@ -23,5 +25,22 @@ func (s *Service) infoValues(w *strings.Builder, st *node.Status) {
 	field(w, "values_cleaned_bytes", v.Cleaned)
 	field(w, "values_reads", v.Reads)
 	field(w, "values_cold_reads", v.ColdReads)
+	p50, p99 := s.Metrics.ColdReadLatency()
+	field(w, "values_cold_read_p50_usec", p50.Microseconds())
+	field(w, "values_cold_read_p99_usec", p99.Microseconds())
+	field(w, "values_writes_wait", boolInt(v.WritesWait))
+	field(w, "values_hung", boolInt(v.Hung))
 	field(w, "values_damaged_files", v.DamagedFiles)
+	field(w, "values_failed_reads", v.FailedReads)
+	field(w, "values_repaired", v.Repaired)
+	field(w, "values_failed_spills", v.FailedSpills)
+	if st.Files.ValueDamage != "" {
+		field(w, "values_damage", upstream.Line(st.Files.ValueDamage))
+	}
+	if len(v.LostKeys) > 0 {
+		field(w, "values_lost_keys", strings.Trim(fmt.Sprintf("%.200q", v.LostKeys), "[]"))
+	}
+	if v.SpillError != nil {
+		field(w, "values_spill_error", upstream.Line(v.SpillError.Error()))
+	}
 }

@@ -68,7 +68,7 @@ func (c *connection) makeRoom(g gauge) error {
 	}); err != nil {
 		return err
 	}
-	if free, err := n.Dir().Free(); err == nil && free-disk < n.Options().MinFreeBytes { // the last report may precede the spool
+	if free, err := n.Dir().Free(); err == nil && free-disk < n.MinFreeDisk() { // the last report may precede the spool
 		member, lowDisk = paxos.ReplicaID(n.Options().Index), true
 	}
 	switch {

@@ -47,6 +47,7 @@ type Node interface {
 	BusyWithin(time.Duration) bool
 	FullMemory() bool
 	LowDisk() (member int, low bool)
+	MinFreeDisk() int64
 	Shared() *node.Shared
 	Logger() *slog.Logger
 	RepairValue(*cold.Fetch) []byte
@@ -208,8 +209,12 @@ func (m *Member) noRoom() string {
 	if member != m.Options.Index {
 		disk = fmt.Sprintf("member %d, %s,", member, m.Router.View().Addr(paxos.ReplicaID(member)))
 	}
-	return fmt.Sprintf("MISCONF the disk of %s has less than %d bytes free (--min-free-bytes): writes that need more are refused until space is free",
-		disk, m.Options.MinFreeBytes)
+	least, purpose := m.Node.MinFreeDisk(), "--min-free-bytes"
+	if least > m.Options.MinFreeBytes {
+		purpose += ", and space for cleaning value files"
+	}
+	return fmt.Sprintf("MISCONF the disk of %s has less than %d bytes free (%s): writes that need more are refused until space is free",
+		disk, least, purpose)
 }
 
 // noLeader returns the error for a command that has waited for a leader in vain.

@@ -165,6 +165,11 @@ function clients(c) {
 }
 
 const ownOf = s => s.members.find(m => m.member === s.member);
+const shareOf = (part, all) => percent(all > 0 ? Math.min(part / all, 1) : null);
+const valueFacts = v => [
+  { 'value files': bytes(v.file_bytes), 'their garbage': shareOf(v.garbage_bytes, v.file_bytes), 'damaged files': whole(v.damaged_files), 'repaired values': whole(v.repaired) },
+  { 'cached values': bytes(v.cached_bytes), 'cold reads': shareOf(v.cold_reads, v.reads), 'cold read p50': seconds(v.p50 || null), 'cold read p99': seconds(v.p99 || null) },
+];
 const facts = s => [
   { 'chosen slot': whole(s.slots.commit), applied: whole(s.slots.applied), accepted: whole(s.slots.last), 'first in log': whole(s.slots.log_start), undecided: whole(s.slots_undecided) },
   { log: bytes(s.disk.log_bytes), 'since snapshot': bytes(s.disk.log_bytes_since_snapshot), snapshot: s.disk.snapshot_slot ? bytes(s.disk.snapshot_bytes) : 'none', 'disk free': bytes(s.disk.free_bytes) },
@@ -172,6 +177,7 @@ const facts = s => [
   { data: bytes(s.memory.used_bytes), 'limit of data': bytes(s.memory.limit_bytes || null), 'resident memory': bytes(s.process.resident_bytes || null),
     'CPU time': s.process.processor_seconds ? age(s.process.processor_seconds) : '–', 'certificate until': s.certificate ? new Date(s.certificate.expires * 1000).toLocaleDateString('en-GB') : '–' },
   { ballot: s.ballot, 'elections started': whole(s.elections), 'leader changes': whole(s.leader_changes), epoch: whole(ownOf(s).epoch), starts: whole(ownOf(s).boot) },
+  ...(s.values ? valueFacts(s.values) : []),
 ];
 
 function details(c) {
