@@ -166,6 +166,14 @@ func (g *Group) Stop(ctx context.Context) error {
 	return nil
 }
 
+// Configure changes a setting of the group.
+func (g *Group) Configure(ctx context.Context, name, value string) error {
+	return Await(ctx, "the setting "+name, func() error {
+		_, err := g.Members[0].Do("CONFIG", "SET", name, value)
+		return err
+	})
+}
+
 // AwaitField waits until a field of INFO has a value on all members.
 func (g *Group) AwaitField(ctx context.Context, field, value string) error {
 	return Await(ctx, field+":"+value, func() error {

@@ -60,6 +60,11 @@ var steps = []step{
 		find: inFiles(scenarios, "TestMemoryLimitIsTrue", `^\tt\.Run\("(.+?)"`, "memory_test.go"), chunk: 1,
 		command: goTest + ` -tags e2e {dir} -scenarios.memory=384 -scenarios.cgroup="$CGROUP" -run {run}`,
 	}.run},
+	// Commands and bulk paths with ten times the memory limit in data, likewise. A case needs up to 6 GB of disk.
+	{name: "values", weight: 150, least: 60, unit: "cases", run: suite{
+		find: inFiles(scenarios, "TestValuesOnDisk", `^\tt\.Run\("(.+?)"`, "values_test.go"), chunk: 1,
+		command: goTest + ` -tags e2e {dir} -scenarios.memory=128 -scenarios.cgroup="$CGROUP" -run {run}`,
+	}.run},
 	// The race detector, on real sockets and at the full sizes.
 	{name: "race", weight: 110, least: 30, unit: "tests", tools: []string{"make", "gcc"}, run: suite{
 		find: inPackages("Test", "-tags e2e ./wal ./snapshot "+racePackages, ""), chunk: 15,
@@ -102,6 +107,7 @@ var steps = []step{
 	{name: "crashstates", weight: 40, unit: "states", run: crashstates},
 	{name: "nonsense", weight: 35, least: 5, unit: "seconds", run: nonsense},
 	{name: "crashreplay", weight: 115, least: 20, unit: "seconds of faults", run: crashreplay},
+	{name: "crashreplay-values", weight: 80, least: 20, unit: "seconds of faults", run: crashreplayValues},
 	{name: "sim", weight: 50, unit: "seeds", run: sim("TestSim", 1000)},
 	{name: "sim-groups", weight: 50, unit: "seeds", run: sim("TestGroups", 500)},
 	{name: "sim-source", weight: 20, unit: "seeds", run: sim("TestSource", 500)},
@@ -206,6 +212,23 @@ func crashreplay(s *search) error {
 		s.done.Add(int64(d.Seconds()))
 	}
 	return nil
+}
+
+// crashreplayValues runs the scenarios that concern value files with values-on-disk, in a random order.
+func crashreplayValues(s *search) error {
+	if err := buildCrashreplay(s); err != nil {
+		return err
+	}
+	names := []string{"mixed", "files", "power", "disks", "io-errors", "sharded-members"}
+	shuffle(s.seed, names)
+	d := max(s.lasting(time.Minute)/time.Duration(len(names)), 15*time.Second).Round(time.Second)
+	return s.parts(len(names), 1, func(i int) error {
+		_, err := s.shell("bin/crashreplay run --values-on-disk --scenario %s --members 3 --seed %d --duration %v", names[i], s.seed, d)
+		if err == nil {
+			s.done.Add(int64(d.Seconds()))
+		}
+		return err
+	})
 }
 
 // compile compiles tests, so that the time for their search can follow from what is left.

@@ -39,6 +39,9 @@ func flipBit(in *injection, f *os.File, size int64) error {
 func underRunning(do harm) func(*injection) {
 	return func(in *injection) {
 		pattern := pick(in, filePatterns...)
+		if in.o.ValuesOnDisk {
+			pattern = pick(in, pattern, "snapshot/*.values")
+		}
 		in.each(func(m *process.Member) error { return in.harm(m, pattern, do) })
 		in.sleep(in.Lasts)
 		in.each(in.scrub)

@@ -22,6 +22,8 @@ type Result struct {
 	Faults    []*Record
 	NoFUSE    error // the reason why the run omitted power cuts and disk errors
 
+	ValueFiles, ColdReads uint64 // of the processes that run at the end
+
 	tally tally
 	moves int      // number of shard migrations
 	names []string // of all members
@@ -65,6 +67,9 @@ func (r *Result) String() string {
 		}
 		p("  %d later reads found the closed keys intact.\n", r.Rereads)
 		p("  All members recovered from every fault, and applied the same slots. None panicked.\n")
+		if r.ValuesOnDisk {
+			p("  The members have %d value files, and have read %d cold values since their last starts.\n", r.ValueFiles, r.ColdReads)
+		}
 		if r.moves > 0 {
 			p("  All %d shard migrations finished.\n", r.moves)
 		}

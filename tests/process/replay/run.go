@@ -126,14 +126,12 @@ func (r *run) perform(history *lineFile) error {
 		return err
 	}
 	defer c.Close()
-	if r.o.NoLocalReads {
-		if err := r.turnLocalReadsOff(starting); err != nil {
-			return err
-		}
+	if err := r.configure(starting); err != nil {
+		return err
 	}
 	r.load = workload.Start(r.ctx, workload.Options{
 		Client: c, Clients: r.o.Clients, Members: r.cluster.Addrs(), Seed: r.o.Seed,
-		Residents: true, Sharded: r.cluster.Masters != nil,
+		Residents: true, LongMarks: r.o.ValuesOnDisk, Sharded: r.cluster.Masters != nil,
 		Pause: 40 * time.Millisecond, Timeout: opTimeout,
 		Violate: func(v *workload.Violation) { r.abort(v) },
 		Record: func(o workload.Op) {
@@ -160,18 +158,33 @@ func (r *run) perform(history *lineFile) error {
 	r.violate("recovery", r.converge())
 	for _, m := range r.cluster.Members() {
 		r.violate("process", m.Alarm())
+		if r.ctx.Err() == nil {
+			r.countValues(m)
+		}
 	}
 	r.result.Took = r.load.Now()
 	return nil
 }
 
-// turnLocalReadsOff changes the setting at one group, which passes it on to the others.
-func (r *run) turnLocalReadsOff(ctx context.Context) error {
-	m := r.cluster.Groups[0].Members[0]
-	return process.Await(ctx, "the setting local-reads", func() error {
-		_, err := m.Do("CONFIG", "SET", "local-reads", "no")
-		return err
-	})
+// configure gives the groups the settings of the run.
+func (r *run) configure(ctx context.Context) (err error) {
+	if r.o.NoLocalReads { // one group passes it on to the others
+		err = r.cluster.Groups[0].Configure(ctx, "local-reads", "no")
+	}
+	if r.o.ValuesOnDisk {
+		for _, g := range r.cluster.Groups {
+			err = errors.Join(err, g.Configure(ctx, "values-on-disk", "yes"))
+		}
+	}
+	return err
+}
+
+// countValues adds a member's use of value files to the result.
+func (r *run) countValues(m *process.Member) {
+	files, _ := m.Number("values_files") // only members with the setting have these fields
+	reads, _ := m.Number("values_cold_reads")
+	r.result.ValueFiles += files
+	r.result.ColdReads += reads
 }
 
 // over reports whether the time for faults has passed.

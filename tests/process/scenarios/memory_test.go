@@ -16,14 +16,15 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"diskv/tests/process"
 )
 
 var (
-	memoryMiB = flag.Int("scenarios.memory", 0, "run TestMemoryLimitIsTrue with this --max-memory, in MiB")
-	cgroup    = flag.String("scenarios.cgroup", "", "a cgroup below which that test gives each member one of this size")
+	memoryMiB = flag.Int("scenarios.memory", 0, "run TestMemoryLimitIsTrue and TestValuesOnDisk with this --max-memory, in MiB")
+	cgroup    = flag.String("scenarios.cgroup", "", "a cgroup below which these tests give each member one of this size")
 )
 
 // Members that are full of data stay within --max-memory while all keys are overwritten, whatever else they do.
@@ -119,31 +120,50 @@ func keysAt(m *process.Member) (keys int) {
 	return keys
 }
 
+// cgroups has the cgroups that a test has created.
+type cgroups []string
+
+// newCgroups returns an empty list, whose cgroups are removed at the end of the test.
+func newCgroups(t *testing.T) *cgroups {
+	t.Helper()
+	c := new(cgroups)
+	t.Cleanup(func() {
+		for _, dir := range *c {
+			assert.NoError(t, os.Remove(dir))
+		}
+	})
+	return c
+}
+
+// add creates a cgroup if the flags ask for that, and returns the words that run a command in it.
+func (c *cgroups) add() (wrap []string, _ error) {
+	if *cgroup == "" || *memoryMiB == 0 {
+		return nil, nil
+	}
+	dir, err := os.MkdirTemp(*cgroup, "diskv-")
+	if err != nil {
+		return nil, err
+	}
+	*c = append(*c, dir)
+	file := filepath.Join(dir, "memory.max")
+	if _, err := os.Stat(file); err != nil {
+		file = filepath.Join(dir, "memory.limit_in_bytes") // of version 1
+	}
+	wrap = []string{"sh", "-c", `echo $$ > "$0/cgroup.procs" && exec "$@"`, dir}
+	return wrap, os.WriteFile(file, fmt.Append(nil, *memoryMiB<<20), 0o600)
+}
+
 // startLimited starts members that must keep their limit until the end of the test.
 func startLimited(t *testing.T, o process.Options) *process.Cluster {
 	t.Helper()
-	o.Args, o.StoreArgs = []string{"--max-memory", fmt.Sprint(*memoryMiB, "MiB")}, []string{"--forward"}
-	var cgroups []string
-	t.Cleanup(func() {
-		for _, dir := range cgroups {
-			require.NoError(t, os.Remove(dir))
-		}
-	})
-	o.Prepare = func(m *process.Member) error {
-		if *cgroup == "" {
-			return nil
-		}
-		dir, err := os.MkdirTemp(*cgroup, "diskv-")
-		if err != nil {
-			return err
-		}
-		cgroups = append(cgroups, dir)
-		m.Wrap = []string{"sh", "-c", `echo $$ > "$0/cgroup.procs" && exec "$@"`, dir}
-		file := filepath.Join(dir, "memory.max")
-		if _, err := os.Stat(file); err != nil {
-			file = filepath.Join(dir, "memory.limit_in_bytes") // of version 1
-		}
-		return os.WriteFile(file, fmt.Append(nil, *memoryMiB<<20), 0o600)
+	o.StoreArgs = []string{"--forward"}
+	if *memoryMiB != 0 {
+		o.Args = append(o.Args, "--max-memory", fmt.Sprint(*memoryMiB, "MiB"))
+	}
+	limits := newCgroups(t)
+	o.Prepare = func(m *process.Member) (err error) {
+		m.Wrap, err = limits.add()
+		return err
 	}
 	c := process.StartCluster(t, o)
 	t.Cleanup(func() {
@@ -157,6 +177,9 @@ func startLimited(t *testing.T, o process.Options) *process.Cluster {
 func requireWithinLimit(t *testing.T, m *process.Member) {
 	t.Helper()
 	require.True(t, m.Running(), "%s has ended: %s", m.Name, m.Tail())
+	if *memoryMiB == 0 {
+		return
+	}
 	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", m.PID()))
 	require.NoError(t, err)
 	kib, err := strconv.Atoi(string(regexp.MustCompile(`VmHWM:\s*(\d+)`).FindSubmatch(status)[1]))

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"diskv/internal/cold"
 	"diskv/tests/bag"
 	"diskv/tests/process"
 )
@@ -118,7 +119,13 @@ func (a *actor) beginIn(p *pool, readOnly bool) *call {
 }
 
 // newMark returns a value that no other operation writes.
-func (a *actor) newMark() string { return fmt.Sprintf("%d.%d%s", a.id, a.marks.Add(1), markEnd) }
+func (a *actor) newMark() string {
+	digits := 0
+	if a.o.LongMarks {
+		digits = cold.MinValue
+	}
+	return fmt.Sprintf("%d.%0*d%s", a.id, digits, a.marks.Add(1), markEnd)
+}
 
 func (k *key) closed() bool { return k.issued >= k.maxOps || k.unknown >= maxUnknown }
 
