@@ -42,8 +42,10 @@ func (m *Image) Config() uint64 {
 // database, whatever its size. From then on the store copies data once before it changes
 // it.
 func (s *Store) Image() *Image {
+	copied := s.state
+	copied.origins = s.origins.Image()
 	return &Image{
-		state: s.state, view: s.space.View(), slot: s.space.Slot, keys: s.space.Keys, tombstones: s.space.Tombstones,
+		state: copied, view: s.space.View(), slot: s.space.Slot, keys: s.space.Keys, tombstones: s.space.Tombstones,
 		sessions: s.sessions.Snapshot(), shards: s.shards.Snapshot(), replicaOf: s.replicaOf.image(), feed: s.feed.image(),
 		indexes: s.indexes.Image(), bytes: s.Bytes(),
 	}

@@ -28,6 +28,25 @@ func TestOriginsSurviveAnImageButNoNewGroup(t *testing.T) {
 	require.Empty(t, m.numbered(3))
 }
 
+func TestLaterRepliesLeaveThoseOfAnImageIntact(t *testing.T) {
+	m := newMachine(t).raised()
+	m.apply(origin.Head{Kind: origin.Register, Origin: 7}.Append(nil, nil))
+	m.numbered(1)
+	image := m.store.Image()
+	encode := func() (all []byte) {
+		require.NoError(t, image.Records(func(record []byte) error {
+			all = append(all, record...)
+			return nil
+		}))
+		return all
+	}
+	before, incr := encode(), kv.Command{Args: args(t, "INCR n")}
+	for n := range uint64(20) {
+		m.apply(origin.Head{Kind: origin.Command, Origin: 7, Number: 2 + n, Seen: m.store.Slot()}.Append(nil, incr.Append(nil)))
+	}
+	require.Equal(t, before, encode())
+}
+
 // The repetition of a refused write would run after the later writes of its pipeline.
 func TestASessionOfAMemberRemembersARefusal(t *testing.T) {
 	m, id := newMachine(t).raised(), kv.NewSessionID(epoch, 1)

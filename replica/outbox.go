@@ -87,3 +87,22 @@ func (a *arena) roomFor(allow *Allowance) *[]byte {
 	a.reserve()
 	return (*[]byte)(a)
 }
+
+// replyBuffer is a token with reused memory for the reply to its command, as [Allowance.Room] is for queries.
+type replyBuffer interface {
+	// BufferReply returns a copy of the reply, or nil if it does not fit.
+	BufferReply(reply []byte) []byte
+}
+
+// leastMoved is the length from which a reply costs more as garbage in the arena than as a copy.
+const leastMoved = 16
+
+// moveReply copies a reply into the memory of its token, if that has enough.
+func moveReply(t Token, reply []byte) (_ []byte, moved bool) {
+	if b, ok := t.(replyBuffer); ok {
+		if copied := b.BufferReply(reply); copied != nil {
+			return copied, true
+		}
+	}
+	return reply, false
+}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"diskv/internal/origin"
 	"diskv/internal/wire"
 	"diskv/paxos"
 )
@@ -40,7 +41,10 @@ const (
 
 // noteReply adds a reply to the receipt of the present slot. It stops beyond
 // maxRunBytes, because noteSlot drops such a receipt.
-func (rc *receipts) noteReply(reply []byte) {
+func (rc *receipts) noteReply(command, reply []byte) {
+	if h, _, ok := origin.Cut(command); ok && h.Kind.Numbered() {
+		reply = nil // the table of origins keeps it, and no leader waits for it
+	}
 	if room := maxRunBytes - len(rc.replies); room > 0 {
 		rc.replies = wire.AppendBytes(rc.replies, reply[:min(len(reply), room)])
 	}

@@ -19,7 +19,7 @@ func (r *Replica) applyStalled(s paxos.Slot, command []byte, own *proposal) {
 	r.machine.Apply(nil, command)
 	r.exec.left -= workCall
 	r.digests.addReply(nil)
-	r.receipts.noteReply(nil)
+	r.receipts.noteReply(command, nil)
 	if r.machine.stalled() != 0 {
 		leads := r.leading && r.exec.batch.Origin == r.core.Promised()
 		if own == nil && leads {

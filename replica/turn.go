@@ -191,10 +191,14 @@ func (r *Replica) applyCommand(s paxos.Slot, command []byte, own *proposal) {
 	}
 	reply := r.arena[start:len(r.arena):len(r.arena)]
 	r.digests.addReply(reply)
-	r.receipts.noteReply(reply)
+	r.receipts.noteReply(command, reply)
+	moved := false
+	if len(reply) >= leastMoved {
+		reply, moved = moveReply(r.tokenOf(command, own), reply)
+	}
 	proposed := own != nil && r.answerCommand(s, own, r.exec.next, reply)
 	submitted := r.sender.Applied(r.now.Mono, s, command, reply)
-	if !proposed && !submitted {
+	if moved || !proposed && !submitted {
 		r.arena = r.arena[:start]
 	}
 }

@@ -74,13 +74,31 @@ func TestRepliesStayUntilTheOriginConfirmsThem(t *testing.T) {
 	g.apply(origin.Command, 7, 1, 0, "a")
 	g.apply(origin.Attempt, 7, 5, 0, "_\r\n")
 	g.apply(origin.Attempt, 7, 5, 0, "job")
-	image := g.Table
+	image := g.Image()
 	g.apply(origin.Command, 7, 2, 2, string(make([]byte, origin.MaxReplies)))
 	require.Equal(t, []origin.Reply{{Slot: 4, Number: 5, Wait: true, Data: []byte("job")}, {Slot: 5, Number: 2, Data: []byte{}}},
 		slices.Collect(g.Table[1].Replies()), "the last one is too large")
 	g.apply(origin.Void, 7, 3, g.slot, "")
 	require.Zero(t, g.Table[1].Unconfirmed())
 	require.Len(t, slices.Collect(image[1].Replies()), 2)
+}
+
+func TestSteadyRepliesReuseTheirMemory(t *testing.T) {
+	g, reply := registered(t), make([]byte, 100)
+	echo := func(_, command []byte) []byte { return command }
+	run := func() {
+		for range 1000 {
+			g.slot++
+			reply[0] = byte(g.slot)
+			g.Apply(nil, g.slot, origin.Head{Kind: origin.Command, Origin: 7, Number: g.slot - 1, Seen: max(g.slot, 10) - 10}, reply, echo)
+		}
+	}
+	require.Zero(t, testing.AllocsPerRun(1, run))
+	kept := slices.Collect(g.Table[1].Replies())
+	require.Len(t, kept, 10)
+	for _, r := range kept {
+		require.Equal(t, byte(r.Slot), r.Data[0])
+	}
 }
 
 var (
@@ -112,7 +130,7 @@ func TestGoldenBytes(t *testing.T) {
 	in := wire.NewReader(goldenEntry)
 	back.Read(in, g.slot)
 	require.NoError(t, in.Close())
-	require.Equal(t, g.Table, back)
+	require.Equal(t, g.Image(), back)
 }
 
 func FuzzCut(f *testing.F) {

@@ -17,9 +17,16 @@ const (
 	MaxReplies = 9 << 20 // holds one value of feature level 0.1
 )
 
-// Table is the replicated state of all origins. A copy is an image: the original never
-// changes bytes that the copy can read.
+// Table is the replicated state of all origins. Only [Table.Image] may copy it.
 type Table [MaxMembers]Entry
+
+// Image returns a copy. The table gives up its arrays, so it never changes bytes that the copy can read.
+func (t *Table) Image() Table {
+	for i := range t {
+		t[i].array = nil
+	}
+	return *t
+}
 
 // Entry is the state of one member's origin.
 type Entry struct {
@@ -31,6 +38,7 @@ type Entry struct {
 	//
 	//	slot u64 | number u64 | of a wait u8 | reply u32 + bytes
 	kept   []byte
+	array  []byte // the memory of kept, if later replies may overwrite the confirmed ones
 	upload upload
 }
 
@@ -86,6 +94,9 @@ func (t *Table) Apply(dst []byte, slot uint64, h Head, body []byte, execute func
 		e.Fence = h.Number
 		return append(dst, replyOK...)
 	default:
+		if len(e.kept) == 0 { // an idle origin needs no memory
+			e.kept, e.array = nil, nil
+		}
 		return append(dst, replyOK...)
 	}
 	e.keep(Reply{slot, h.Number, false, out[len(dst):]})
@@ -111,11 +122,28 @@ func (e *Entry) keep(r Reply) {
 		r.Data = nil
 	}
 	if size := len(e.kept) + keptHeadBytes + len(r.Data); size > cap(e.kept) {
-		// Large steps leave less garbage than those of append.
-		e.kept = append(make([]byte, 0, size+min(size, MaxReplies/2)), e.kept...)
+		e.makeRoom(size)
 	}
 	e.kept = wire.AppendBool(le.AppendUint64(le.AppendUint64(e.kept, r.Slot), r.Number), r.Wait)
 	e.kept = wire.AppendBytes(e.kept, r.Data)
+}
+
+// maxReused bounds the array that an origin keeps for later replies.
+const maxReused = 1 << 20
+
+// makeRoom moves the kept replies to the front of an array with at least size bytes. Under a steady
+// load that is always the same array, so the replies leave no garbage.
+func (e *Entry) makeRoom(size int) {
+	if 2*size > maxReused {
+		// Large steps leave less garbage than those of append.
+		e.kept = append(make([]byte, 0, size+min(size, MaxReplies/2)), e.kept...)
+		e.array = nil
+		return
+	}
+	if 2*size > cap(e.array) {
+		e.array = make([]byte, 0, min(4*size, maxReused))
+	}
+	e.kept = append(e.array[:0], e.kept...)
 }
 
 // confirm drops the replies up to a slot.
@@ -124,7 +152,7 @@ func (e *Entry) confirm(slot uint64) {
 	for len(e.kept) > 0 && le.Uint64(e.kept) <= slot {
 		e.kept = e.kept[keptHeadBytes+le.Uint32(e.kept[keptHeadBytes-4:]):]
 	}
-	if dropped := before - len(e.kept); dropped > largeDrop && dropped > len(e.kept) {
+	if dropped := before - len(e.kept); e.array == nil && dropped > largeDrop && dropped > len(e.kept) {
 		e.kept = append([]byte(nil), e.kept...) // frees the large array
 	}
 }
@@ -134,7 +162,7 @@ const largeDrop = 64 << 10
 // Unconfirmed returns the bytes of the kept replies.
 func (e *Entry) Unconfirmed() int { return len(e.kept) }
 
-// Replies yields the kept replies, the oldest first. Their data never changes.
+// Replies yields the kept replies, the oldest first. Their data is valid until the next [Table.Apply].
 func (e *Entry) Replies() iter.Seq[Reply] {
 	return func(yield func(Reply) bool) {
 		for in := wire.NewReader(e.kept); in.Len() > 0 && yield(readReply(in)); {

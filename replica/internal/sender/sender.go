@@ -309,7 +309,7 @@ func (s *Sender) Installed(f *Facts) {
 		}
 	}
 	for kept := range s.entry(f).Replies() {
-		r := Result{Done, kept.Data, paxos.Slot(kept.Slot)}
+		r := Result{Done, slices.Clone(kept.Data), paxos.Slot(kept.Slot)}
 		if len(kept.Data) == 0 {
 			r = Result{Outcome: Unknown}
 		}

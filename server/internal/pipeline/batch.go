@@ -43,7 +43,7 @@ type batch struct {
 type batchMemory struct {
 	reqs     []request // must not move while the loop uses it
 	commands []byte    // the encoding of small commands
-	replies  []byte    // room for the replies to reads
+	replies  []byte    // room for the replies of this member
 }
 
 // spareMemory holds each *batchMemory that is too large for an idle client.
@@ -137,8 +137,8 @@ func (b *batch) endsWith(last *request) bool {
 func (b *batch) reset() {
 	b.endLongRead()
 	clear(b.reqs)
-	// The next batch of reads probably needs as much room as this one.
-	if need := b.replyBytes + b.replyBytes/8 + 128; b.kind <= staleReads && need > cap(b.replies) && need <= maxRoom {
+	// The next batch probably needs as much room as this one.
+	if need := b.replyBytes + b.replyBytes/8 + 128; b.kind <= writes && need > cap(b.replies) && need <= maxRoom {
 		b.replies = make([]byte, 0, min(max(need, 2*cap(b.replies)), maxRoom))
 	}
 	b.reqs = b.reqs[:0]

@@ -53,6 +53,19 @@ func (req *request) Executing() (tr *tracking.Tracker, keys [][]byte, cached boo
 	return req.batch.tracker, keys, req.tracked
 }
 
+// BufferReply copies the reply to a write into the memory of the batch, and returns nil if it does not fit.
+// The replica calls it before Finish.
+func (req *request) BufferReply(reply []byte) []byte {
+	room := req.batch.allow.Room
+	start, end := len(room), len(room)+len(reply)
+	if end > cap(room) {
+		return nil
+	}
+	room = append(room, reply...)
+	req.batch.allow.Room = room
+	return room[start:end:end]
+}
+
 // Finish stores the replica's reply. The last reply of a batch resumes the client.
 func (req *request) Finish(reply replica.Reply) {
 	if b := req.batch; b.kind == writes {
