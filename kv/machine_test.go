@@ -92,7 +92,9 @@ func (m *machine) begin() {
 func (m *machine) apply(encoded []byte) string {
 	m.begin()
 	m.log[len(m.log)-1].command = encoded
-	reply := m.store.Apply(nil, encoded)
+	lent := append([]byte{}, encoded...)
+	reply := m.store.Apply(nil, lent)
+	clear(lent) // a replica reuses this memory
 	requireReply(m.t, reply)
 	return string(reply)
 }

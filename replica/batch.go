@@ -6,15 +6,20 @@ import (
 	"fmt"
 	"slices"
 
+	"diskv/internal/origin"
 	"diskv/internal/release"
 	"diskv/internal/wire"
 	"diskv/paxos"
 	"diskv/replica/internal/logclock"
+	"diskv/replica/internal/reuse"
 )
 
-// The first byte of every batch, on disk and on the wire. batchVersion adds the working memory,
-// and needs feature level 0.2.
-const firstBatchVersion, batchVersion = 1, 2
+// The first byte of every batch, on disk and on the wire. A batch has the lowest version that can hold it.
+const (
+	firstBatchVersion  = 1
+	batchVersion       = 2 // adds the working memory, and needs feature level 0.2
+	framedBatchVersion = 3 // may hold an [origin.Pipeline]; see [release.FramedPipelines]
+)
 
 // batchHeaderBytes is the largest length of a batch without its commands.
 const batchHeaderBytes = 1 + 9 + 8 + 8 + 8 + 8 + 4
@@ -31,12 +36,14 @@ type Batch struct {
 	// MemoryLimit limits the state for these commands, in bytes; 0 means no
 	// limit.
 	MemoryLimit int64
-	// WorkingMemory bounds the memory that each command may add while it runs, in bytes. It is 0 in
-	// a batch of the first version, and otherwise positive.
+	// WorkingMemory bounds the memory that each command may add while it runs, in bytes. It is 0 if
+	// the batch has no such bound.
 	WorkingMemory int64
 	// Commands are for the state machine. A batch without commands only
 	// advances time.
 	Commands [][]byte
+
+	framed bool // Commands has frames of pipelines, which are not unpacked yet
 }
 
 // WallTime returns the date of the batch, in ns since the Unix epoch.
@@ -45,10 +52,12 @@ func (b *Batch) WallTime() int64 { return b.Time + b.WallOffset }
 // appendBatch appends the encoding of b:
 //
 //	version u8 | origin ballot | time i64 | wall offset i64 | memory limit i64 |
-//	in version 2: working memory i64 | count u32 | commands: length u32, bytes
+//	from version 2 on: working memory i64 | count u32 | commands: length u32, bytes
 func appendBatch(dst []byte, b Batch) []byte {
 	version := byte(batchVersion)
-	if b.WorkingMemory == 0 {
+	if b.framed {
+		version = framedBatchVersion
+	} else if b.WorkingMemory == 0 {
 		version = firstBatchVersion
 	}
 	dst = append(dst, version)
@@ -56,7 +65,7 @@ func appendBatch(dst []byte, b Batch) []byte {
 	dst = binary.LittleEndian.AppendUint64(dst, uint64(b.Time))
 	dst = binary.LittleEndian.AppendUint64(dst, uint64(b.WallOffset))
 	dst = binary.LittleEndian.AppendUint64(dst, uint64(b.MemoryLimit))
-	if version == batchVersion {
+	if version >= batchVersion {
 		dst = binary.LittleEndian.AppendUint64(dst, uint64(b.WorkingMemory))
 	}
 	dst = binary.LittleEndian.AppendUint32(dst, uint32(len(b.Commands)))
@@ -72,12 +81,65 @@ func readBatchHead(r *wire.Reader) Batch {
 }
 
 // ReadBatch decodes the value of an entry of kind paxos.KindBatch. The commands
-// alias the value. The error describes the damage, or says that a newer release
+// may alias the value. The error describes the damage, or says that a newer release
 // wrote the value.
-func ReadBatch(value []byte) (Batch, error) { return readBatch(value, [][]byte{}) }
+func ReadBatch(value []byte) (Batch, error) {
+	r := batchReader{frames: [][]byte{}}
+	return r.read(value)
+}
 
-// readBatch is ReadBatch with a backing array for the commands.
-func readBatch(value []byte, commands [][]byte) (Batch, error) {
+// batchReader decodes one batch after another into the same memory. It unpacks the frames of pipelines, so
+// whoever reads the log sees single commands.
+type batchReader struct {
+	frames   [][]byte
+	commands [][]byte
+	unpacked []byte // the commands from the frames of pipelines
+}
+
+// maxUnpacked bounds the memory for commands that a batchReader keeps between two batches.
+const maxUnpacked = 1 << 20
+
+// read is ReadBatch. The commands are valid until the next call of a method.
+func (r *batchReader) read(value []byte) (Batch, error) {
+	b, err := readFrames(value, r.frames)
+	r.frames = b.Commands
+	if b.framed {
+		r.unpack()
+		b.Commands, b.framed = r.commands, false
+	}
+	return b, err
+}
+
+func (r *batchReader) unpack() {
+	r.commands = r.commands[:0]
+	free := r.unpacked
+	for _, frame := range r.frames {
+		p, piped := origin.ReadPipeline(frame)
+		if !piped {
+			r.commands = append(r.commands, frame)
+			continue
+		}
+		size := p.UnpackedBytes()
+		if size > len(free) { // the earlier commands stay in the old array
+			r.unpacked = make([]byte, max(size, min(2*len(r.unpacked), maxUnpacked)))
+			free = r.unpacked
+		}
+		r.commands = p.Unpack(r.commands, free)
+		free = free[size:]
+	}
+}
+
+// release drops the references to the last value.
+func (r *batchReader) release() {
+	r.frames = reuse.Emptied(r.frames)
+	r.commands = reuse.Emptied(r.commands)
+	if len(r.unpacked) > maxUnpacked {
+		r.unpacked = nil
+	}
+}
+
+// readFrames is the inverse of appendBatch, with a backing array for the commands.
+func readFrames(value []byte, commands [][]byte) (Batch, error) {
 	r := wire.NewReader(value)
 	b, n, err := openBatch(r)
 	if err != nil {
@@ -106,13 +168,14 @@ func checkBatch(value []byte) error {
 // openBatch reads the fields before the commands, and the number of these. Damage stays in r.
 func openBatch(r *wire.Reader) (Batch, int, error) {
 	version := r.Uint8()
-	if r.Err() == nil && version != firstBatchVersion && version != batchVersion {
-		return Batch{}, 0, release.Unreadable("batch of version", version, batchVersion)
+	if r.Err() == nil && (version < firstBatchVersion || version > framedBatchVersion) {
+		return Batch{}, 0, release.Unreadable("batch of version", version, framedBatchVersion)
 	}
 	b := readBatchHead(r)
-	if version == batchVersion {
+	b.framed = version == framedBatchVersion
+	if version >= batchVersion {
 		b.WorkingMemory = r.Int64()
-		if b.WorkingMemory <= 0 {
+		if b.WorkingMemory < 0 || b.WorkingMemory == 0 && !b.framed {
 			r.Fail(fmt.Errorf("%w: working memory of %d bytes", wire.ErrBadValue, b.WorkingMemory))
 		}
 	}

@@ -54,7 +54,7 @@ func (m *writeMeter) charge(batch []command, bytes int) {
 			m.evicts, bytes = false, bytes-len(batch[i].bytes)-commandGrowth
 		}
 	}
-	m.credit -= int64(bytes + commandGrowth*len(batch))
+	m.credit -= int64(bytes + commandGrowth*countCommands(batch))
 }
 
 // ProposeEviction is like [Replica.Propose] for a command that frees some bytes. It goes before the commands

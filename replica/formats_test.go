@@ -237,9 +237,9 @@ func TestBatchGolden(t *testing.T) {
 	}
 	_, err = ReadBatch(append(want, 0))
 	require.ErrorIs(t, err, wire.ErrTrailing)
-	want[0] = 3
+	want[0] = 4
 	_, err = ReadBatch(want)
-	require.ErrorContains(t, err, "batch of version 3")
+	require.ErrorContains(t, err, "batch of version 4")
 	// A count beyond the input causes no allocation.
 	_, err = ReadBatch(append(appendBatch(nil, Batch{})[:34], 0xff, 0xff, 0xff, 0xff))
 	require.ErrorIs(t, err, wire.ErrShort)
@@ -314,11 +314,16 @@ func FuzzDecodeBatch(f *testing.F) {
 	f.Add(appendBatch(nil, Batch{}))
 	f.Add(appendBatch(nil, Batch{WorkingMemory: 1}))
 	f.Add(appendBatch(nil, Batch{Origin: paxos.Ballot{Round: 1, Replica: 6}, Time: 5, Commands: [][]byte{[]byte("a"), {}, []byte("bcd")}}))
+	f.Add(goldenFramedBatch)
 	f.Fuzz(func(t *testing.T, in []byte) {
-		b, err := ReadBatch(in)
+		unpacked, err := ReadBatch(in)
+		require.Equal(t, err == nil, checkBatch(in) == nil)
 		if err != nil {
 			return
 		}
+		require.LessOrEqual(t, len(unpacked.Commands), len(in)/3, "a command in a frame takes three bytes or more")
+		b, err := readFrames(in, nil)
+		require.NoError(t, err)
 		require.LessOrEqual(t, len(b.Commands), len(in)/4, "memory is bounded by the input")
 		require.Equal(t, in, appendBatch(nil, b))
 	})

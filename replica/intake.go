@@ -16,6 +16,7 @@ type Dispatcher interface {
 	// Holds reports whether new requests must wait.
 	Holds() bool
 	// Screen may replace a command of another member, by another command or by an error reply.
+	// It may see a command more than once.
 	Screen(command []byte) (replacement, refusal []byte)
 	// Proposed follows the proposal of each command. last marks the end of a pipeline.
 	Proposed(command []byte, last bool)
@@ -242,6 +243,10 @@ func (r *Replica) takeIntake() {
 
 // proposeArrival queues a command for the log. last marks the end of its pipeline.
 func (r *Replica) proposeArrival(a *arrival, last bool) {
+	if p, piped := origin.ReadPipeline(a.Command); piped && a.from != nil {
+		r.proposePipeline(a, &p, last)
+		return
+	}
 	d, follows := r.intake.dispatcher, a.Kind == paxos.RequestNext
 	h, body, _ := origin.Cut(a.Command)
 	switch {
@@ -259,6 +264,48 @@ func (r *Replica) proposeArrival(a *arrival, last bool) {
 	if d != nil && r.proposals.refusal == 0 && (a.from == nil || h.Kind == origin.Command) {
 		d.Proposed(body, last)
 	}
+}
+
+// proposePipeline is proposeArrival for a frame with several commands.
+func (r *Replica) proposePipeline(a *arrival, p *origin.Pipeline, last bool) {
+	if r.intake.mustUnpack(a.from, p) {
+		single := *a
+		for i, cmd := range p.Unpack(make([][]byte, 0, p.Len()), make([]byte, p.UnpackedBytes())) {
+			single.Command = cmd
+			r.proposeArrival(&single, last && i == p.Len()-1)
+			single.Kind = paxos.RequestNext
+		}
+		return
+	}
+	r.proposals.addRelayed(command{
+		bytes: a.Command, since: r.now.Mono, follows: a.Kind == paxos.RequestNext, awaitedBy: paxos.Only(a.from.member),
+		further: p.Len() - 1, saved: p.UnpackedBytes() - len(a.Command),
+	})
+	if d := r.intake.dispatcher; d != nil {
+		for i, body := range p.All() {
+			d.Proposed(body, last && i == p.Len()-1)
+		}
+	}
+}
+
+// mustUnpack reports whether the dispatcher may put an attempt between the commands of a frame, or replaces one of them.
+func (in *intake) mustUnpack(from *stream, p *origin.Pipeline) bool {
+	d := in.dispatcher
+	if d == nil {
+		return false
+	}
+	if some, _ := d.Waiting(); some {
+		return true
+	}
+	if from.member == in.self {
+		return false
+	}
+	for _, body := range p.All() {
+		if replacement, refusal := d.Screen(body); replacement != nil || refusal != nil {
+			return true
+		}
+	}
+	return false
 }
 
 // screen lets the dispatcher replace the command of an arrival. A refusal goes through the log

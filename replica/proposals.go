@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"diskv/internal/origin"
 	"diskv/paxos"
 	"diskv/replica/internal/logclock"
 	"diskv/replica/internal/reuse"
@@ -33,6 +34,21 @@ type command struct {
 	follows   bool          // belongs into the slot of the command before it
 	evicts    bool          // see ProposeEviction
 	awaitedBy paxos.Members // whose clients wait for the slot
+
+	// Zero unless bytes is an [origin.Pipeline].
+	further int // commands after the first one
+	saved   int // bytes that heads of their own would add
+}
+
+// size returns the bytes with which a command counts against all limits. A frame counts like its single commands.
+func (c *command) size() int { return len(c.bytes) + c.saved }
+
+// countCommands returns the number of commands that a machine gets for a part of the queue.
+func countCommands(list []command) (n int) {
+	for i := range list {
+		n += 1 + list[i].further
+	}
+	return n
 }
 
 // relayed is the token of an origin's command. The origin finds the reply in the log.
@@ -87,7 +103,7 @@ func (p *proposals) add(c command) {
 		return
 	}
 	p.queue = append(p.queue, c)
-	p.bytes += len(c.bytes)
+	p.bytes += c.size()
 }
 
 // addRelayed queues a command of an origin. Its window has limited it already.
@@ -101,7 +117,7 @@ func (p *proposals) addRelayed(c command) {
 func (p *proposals) nextBatch(limit int) (commands, size int) {
 	sum := 0
 	for i, c := range p.queue {
-		sum += len(c.bytes)
+		sum += c.size()
 		if sum > limit && commands > 0 {
 			break
 		}
@@ -130,10 +146,13 @@ func (r *Replica) proposeQueue() {
 			return
 		}
 		n, size := p.nextBatch(limit)
-		tokens, cmds := make([]Token, n), slices.Grow(p.spare, n)[:n]
+		tokens, cmds := make([]Token, 0, countCommands(p.queue[:n])), slices.Grow(p.spare, n)[:n]
 		var awaitedBy paxos.Members
 		for i, c := range p.queue[:n] {
-			tokens[i], cmds[i] = c.token, c.bytes
+			cmds[i] = c.bytes
+			for range 1 + c.further {
+				tokens = append(tokens, c.token)
+			}
 			awaitedBy |= c.awaitedBy
 		}
 		slot, ok := r.proposeBatch(cmds)
@@ -170,8 +189,14 @@ func (r *Replica) proposeAtOnce(cmds [][]byte) (paxos.Slot, bool) {
 	b := Batch{
 		Origin: r.core.Promised(), Time: r.time(), WallOffset: r.clock.NextOffset(logclock.Reading(r.now)),
 		MemoryLimit: r.memory.nextBatchLimit(r.Members()), WorkingMemory: r.workingMemory(), Commands: cmds,
+		framed: r.machine.numbering != nil && slices.ContainsFunc(cmds, isPipeline),
 	}
 	return r.core.Propose(paxos.KindBatch, appendBatch(make([]byte, 0, size), b))
+}
+
+func isPipeline(frame []byte) bool {
+	_, ok := origin.ReadPipeline(frame)
+	return ok
 }
 
 // chosen refuses the commands that this replica had proposed in a slot, if
@@ -225,7 +250,7 @@ func (p *proposals) stepDown() {
 func (p *proposals) refuse(n int) {
 	for _, c := range p.queue[:n] {
 		p.out.reply(c.token, NotLeader, nil)
-		p.bytes -= len(c.bytes)
+		p.bytes -= c.size()
 	}
 	p.queue = reuse.DropFirst(p.queue, n)
 }

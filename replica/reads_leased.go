@@ -76,10 +76,10 @@ type footprints struct {
 	through paxos.Slot // the last one recorded
 	offset  int64      // of wall time, in that one
 
-	commands [][]byte         // memory for a batch
-	record   func(key []byte) // records through for a key
-	compare  func(key []byte) // raises touched
-	touched  paxos.Slot
+	reader  batchReader
+	record  func(key []byte) // records through for a key
+	compare func(key []byte) // raises touched
+	touched paxos.Slot
 }
 
 const (
@@ -137,13 +137,13 @@ func (f *footprints) add(e paxos.Entry, m Leasing) (named bool) {
 	if e.Kind != paxos.KindBatch {
 		return false
 	}
-	b, err := readBatch(e.Value, f.commands)
+	b, err := f.reader.read(e.Value)
 	named = err == nil && b.WallOffset == f.offset // another offset changes the date of every deadline
 	for i := 0; named && i < len(b.Commands); i++ {
 		named = m.Footprint(b.Commands[i], f.record)
 	}
-	clear(b.Commands)
-	f.commands, f.offset = b.Commands, b.WallOffset
+	f.reader.release()
+	f.offset = b.WallOffset
 	return named
 }
 

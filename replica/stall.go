@@ -42,6 +42,7 @@ func (p *proposals) skip(now time.Duration, own *proposal, bytes []byte, leads b
 		p.out.reply(t, NotLeader, nil)
 		return
 	}
+	bytes = slices.Clone(bytes) // the next batch overwrites a command from a frame
 	p.skipped = append(p.skipped, command{token: t, bytes: bytes, since: now, follows: own.skips, awaitedBy: ^paxos.Members(0)})
 	p.bytes += len(bytes)
 	own.skips = true

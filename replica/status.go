@@ -116,7 +116,7 @@ func (r *Replica) Status() Status {
 	s.Leader, s.HasLeader = r.core.LeaderID()
 	s.Ballot, s.Commit, s.Applied = r.core.Promised(), r.core.Commit(), r.core.Applied()
 	s.Begun, s.Last, s.LogStart = r.begun(), r.core.Last(), r.core.LogStart()
-	s.Queued, s.Undecided = len(r.proposals.queue), len(r.proposals.waiting)
+	s.Queued, s.Undecided = countCommands(r.proposals.queue), len(r.proposals.waiting)
 	if l, ok := r.core.ReadLease(); ok {
 		s.Lease = l
 	}

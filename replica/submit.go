@@ -130,6 +130,7 @@ func (r *Replica) senderFacts() sender.Facts {
 	return sender.Facts{
 		Now: r.now.Mono, Ballot: r.core.Promised(), HasLeader: r.hasLeader, Applied: r.core.Applied(),
 		Origins: r.machine.origins(), MidSlot: !r.exec.whole(), Suspect: r.suspect(),
+		FramesPipelines: r.levels.group >= release.FramedPipelines,
 	}
 }
 

@@ -5,7 +5,6 @@ import (
 	"math"
 
 	"diskv/paxos"
-	"diskv/replica/internal/reuse"
 )
 
 // execution is the progress of the state machine. The machine works in turns, one
@@ -24,7 +23,8 @@ type execution struct {
 	batch Batch      // of that entry
 	next  int        // index of its next command
 	begun int64      // the machine's count of work before that entry
-	spare [][]byte   // backing array for the commands of the next batch
+
+	reader batchReader // owns the commands of batch
 
 	paused    bool // within a command or a query; see pause.go
 	congested bool // see [Replica.Congest]
@@ -150,7 +150,7 @@ func (r *Replica) beginEntry(e paxos.Entry) (err error) {
 			return err
 		}
 	case paxos.KindBatch:
-		b, err = readBatch(e.Value, r.exec.spare)
+		b, err = r.exec.reader.read(e.Value)
 		if err != nil {
 			return err
 		}
@@ -218,7 +218,7 @@ func (r *Replica) endEntry(e paxos.Entry) {
 		r.out.Decided = append(r.out.Decided, Decided{Proposed: p.proposed, Commands: x.next, Bytes: p.bytes})
 		r.proposals.end(e.Slot, Done)
 	}
-	x.spare = reuse.Emptied(x.batch.Commands)
+	x.reader.release()
 	x.open = false
 	x.batch = Batch{}
 	x.next = 0

@@ -82,8 +82,11 @@ func Cut(command []byte) (h Head, body []byte, ok bool) {
 	if len(command) < HeadBytes || command[0] != tag || Kind(command[1]) < Command || Kind(command[1]) > Whole {
 		return Head{}, command, false
 	}
-	h = Head{Kind(command[1]), ID(le.Uint64(command[2:])), le.Uint64(command[10:]), le.Uint64(command[18:])}
-	return h, command[HeadBytes:], true
+	return readHead(Kind(command[1]), command), command[HeadBytes:], true
+}
+
+func readHead(kind Kind, b []byte) Head {
+	return Head{kind, ID(le.Uint64(b[2:])), le.Uint64(b[10:]), le.Uint64(b[18:])}
 }
 
 // Missed reports whether the reply to an Attempt is a null, which leaves the wait open.

@@ -98,7 +98,9 @@ func (m *Machine) Begin() {
 func (m *Machine) Apply(encoded []byte) string {
 	m.Begin()
 	m.Log[len(m.Log)-1].command = encoded
-	reply := m.Store.Apply(nil, encoded)
+	lent := slices.Clone(encoded)
+	reply := m.Store.Apply(nil, lent)
+	clear(lent) // a replica reuses this memory
 	RequireReply(m.T, reply)
 	return string(reply)
 }

@@ -16,8 +16,17 @@ var ofRestores = []mutation{
 		"tests/sim", "TestGroupsMeetRareEvents"},
 }
 
-// ofPipelines breaks the rule of docs/dev/protocol.md, "Forwarding".
+// ofPipelines breaks the rules of docs/dev/protocol.md, "Origins" and "Forwarding".
 var ofPipelines = []mutation{
+	{"the commands of a frame have the same number", "internal/origin/pipeline.go",
+		"h.Number++", "if !MUTANT { h.Number++ }",
+		"tests/sim", "TestMembers"},
+	{"a frame precedes its feature level", "replica/submit.go",
+		"r.levels.group >= release.FramedPipelines", "r.levels.group >= release.FramedPipelines || MUTANT",
+		"replica", "TestSmallCommandsOfAPipelineShareAFrame"},
+	{"the rest of a frame overtakes a blocked client", "replica/intake.go",
+		"d.Waiting(); some {", "d.Waiting(); some && !MUTANT {",
+		"replica", "TestDispatcherActsBetweenTheCommandsOfAFrame"},
 	{"a write overtakes one that has missed its shard", "kv/pipeline.go",
 		"case cmd.Follows:", "case cmd.Follows && !MUTANT:",
 		"tests/sim", "TestGroupsMeetRareEvents"},

@@ -93,6 +93,7 @@ func (c *checker) ballotOf(e paxos.Entry, _ replica.Position) {
 	}
 	b := must(replica.ReadBatch(e.Value))
 	c.lastBatch = e.Slot
+	c.markFrames(e)
 	if !b.Origin.Less(c.creator) {
 		c.creator = b.Origin
 	} else if len(b.Commands) > 0 {

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"diskv/internal/release"
+	"diskv/paxos"
 	"diskv/replica"
 )
 
@@ -46,5 +47,19 @@ func (m *machine) checkOrder(op *operation, earlier []*request) {
 	}
 	if m.store.ShardState(op.shard()).Serves() {
 		m.node.w.mark("cluster: pipeline stopped")
+	}
+}
+
+// framedBatch is the first byte of a batch in which the commands of a pipeline share a frame.
+const framedBatch = 3
+
+// markFrames records that the checks of requests have covered such a batch.
+func (c *checker) markFrames(e paxos.Entry) {
+	if e.Value[0] != framedBatch {
+		return
+	}
+	c.w.mark("members: pipeline in one frame")
+	if c.skippedAt == e.Slot {
+		c.w.mark("members: stall in a slot with frames")
 	}
 }

@@ -66,6 +66,8 @@ type Facts struct {
 	MidSlot bool
 	// Suspect means that the state is wrong, and is about to be replaced.
 	Suspect bool
+	// FramesPipelines means that every member reads an [origin.Pipeline].
+	FramesPipelines bool
 }
 
 // settled reports whether the table shows the effects of exactly the applied slots.
@@ -100,14 +102,21 @@ type Sender struct {
 // Command is a command of a client. Consecutive ones form a pipeline, which gets one slot.
 type Command struct {
 	Token   any    // nil: nobody waits for the reply
-	Bytes   []byte // with its head once it has a number
+	Bytes   []byte // without a head; the client may reuse them after the outcome
 	Since   time.Duration
 	Follows bool // continues the pipeline of the command before it
 	ForGood bool // never times out
 
 	whole   bool // its body is an [origin.Ending]
 	remnant bool // a repeated upload, whose pipeline is executed otherwise
+
+	// The fields of its head, once it has a number.
+	kind origin.Kind
+	seen paxos.Slot
 }
+
+// numberedBytes returns the length of the command with a head of its own.
+func (c *Command) numberedBytes() int { return origin.HeadBytes + len(c.Bytes) }
 
 const (
 	// WindowBytes limits the numbered commands. A new leader gets all of them again.
@@ -168,7 +177,7 @@ func (s *Sender) Register(f *Facts) (displaced bool) {
 	case e.ID == s.id:
 		s.registered, s.register = true, nil
 	case !begun || e.Since > sent.Seen:
-		s.register = s.head(f, origin.Register, uint64(s.cfg.Member)).Append(nil, nil)
+		s.register = origin.Head{Kind: origin.Register, Origin: s.id, Number: uint64(s.cfg.Member), Seen: uint64(f.Applied)}.Append(nil, nil)
 		s.stream.registering = false
 	}
 	return displaced
@@ -189,17 +198,13 @@ func (s *Sender) abandon(now time.Duration) {
 	s.uploads.begun = false
 }
 
-func (s *Sender) head(f *Facts, kind origin.Kind, number uint64) origin.Head {
-	return origin.Head{Kind: kind, Origin: s.id, Number: number, Seen: uint64(f.Applied)}
-}
-
 func (s *Sender) nextNumber() uint64 { return s.answered + uint64(len(s.numbered)) + 1 }
 
 // numberUnsent numbers whole pipelines while the window has room.
 func (s *Sender) numberUnsent(f *Facts) {
 	n, size := 0, 0
 	for ; n < len(s.unsent) && (s.unsent[n].Follows || s.numberedBytes+size < WindowBytes); n++ {
-		size += origin.HeadBytes + len(s.unsent[n].Bytes)
+		size += s.unsent[n].numberedBytes()
 	}
 	if n > 0 {
 		s.number(f, s.unsent[:n])
@@ -209,23 +214,16 @@ func (s *Sender) numberUnsent(f *Facts) {
 
 // number gives the next numbers to whole pipelines.
 func (s *Sender) number(f *Facts, list []Command) {
-	size := 0
-	for i := range list {
-		size += origin.HeadBytes + len(list[i].Bytes)
-	}
 	s.makeRoom(len(list))
-	all := make([]byte, 0, size)
 	for _, c := range list {
-		start, kind := len(all), origin.Command
+		c.kind, c.seen = origin.Command, f.Applied
 		if c.whole {
-			kind = origin.Whole
+			c.kind = origin.Whole
 		}
-		all = s.head(f, kind, s.nextNumber()).Append(all, c.Bytes)
-		c.Bytes = all[start:len(all):len(all)]
 		s.numbered = append(s.numbered, c)
+		s.numberedBytes += c.numberedBytes()
 	}
 	s.bytes += len(list) * origin.HeadBytes
-	s.numberedBytes += size
 	s.numberedAt = f.Now
 }
 
@@ -250,7 +248,7 @@ func (s *Sender) makeRoom(n int) {
 func (s *Sender) numberOwn(f *Facts, kind origin.Kind) uint64 {
 	number := s.nextNumber()
 	s.makeRoom(1)
-	s.numbered = append(s.numbered, Command{Bytes: s.head(f, kind, number).Append(nil, nil), ForGood: true})
+	s.numbered = append(s.numbered, Command{ForGood: true, kind: kind, seen: f.Applied})
 	s.bytes += origin.HeadBytes
 	s.numberedBytes += origin.HeadBytes
 	s.numberedAt = f.Now
@@ -290,8 +288,8 @@ func (s *Sender) answerFirst(now time.Duration, r Result) {
 	if c.Token != nil && !repeats {
 		s.cfg.Clients.Answer(c.Token, r)
 	}
-	s.bytes -= len(c.Bytes)
-	s.numberedBytes -= len(c.Bytes)
+	s.bytes -= c.numberedBytes()
+	s.numberedBytes -= c.numberedBytes()
 	s.numbered, s.progressAt = reuse.DropFirst(s.numbered, 1), now
 	s.answered++
 	s.stream.relayed = max(s.stream.relayed-1, 0)
@@ -360,14 +358,13 @@ func (s *Sender) GiveUpNumbered(limit time.Duration) {
 
 func (s *Sender) void(c *Command) {
 	s.cfg.Clients.Answer(c.Token, Result{Outcome: Unknown})
-	h, body, _ := origin.Cut(c.Bytes)
 	var rest []byte
 	if c.whole {
 		rest, s.uploads.again = s.uploads.givenUp(), nil
 	} else {
-		h.Kind = origin.Void
+		c.kind = origin.Void
 	}
-	s.bytes += len(rest) - len(body)
-	s.numberedBytes += len(rest) - len(body)
-	c.Token, c.Bytes = nil, h.Append(nil, rest)
+	s.bytes += len(rest) - len(c.Bytes)
+	s.numberedBytes += len(rest) - len(c.Bytes)
+	c.Token, c.Bytes = nil, rest
 }

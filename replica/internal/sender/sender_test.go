@@ -143,3 +143,35 @@ func TestFullMessageEndsBetweenPipelines(t *testing.T) {
 	require.Len(t, messages[0].List, 2)
 	require.Equal(t, messages[0].Seq+1, messages[1].Seq)
 }
+
+// unpack returns the commands of a frame as requests.
+func unpack(t *testing.T, frame paxos.Request) (singles []paxos.Request) {
+	t.Helper()
+	p, ok := origin.ReadPipeline(frame.Command)
+	require.True(t, ok)
+	for _, command := range p.Unpack(nil, nil) {
+		singles = append(singles, paxos.Request{Command: command})
+	}
+	return singles
+}
+
+func TestRestOfAFrameRunsOnceAfterAFailover(t *testing.T) {
+	g, commands := newRig(), []string{"a", "b", "c", "d", "other"}
+	g.FramesPipelines = true
+	for _, c := range commands {
+		g.Add(Command{Token: c, Bytes: []byte(c), Follows: c != "a" && c != "other"})
+	}
+	first := g.relay()
+	require.Len(t, first, 2, "a frame for each pipeline")
+	old := unpack(t, first[0])
+	g.choose(old[:1]) // a long command ends the slot
+	g.Ballot.Round++
+	second := g.relay()
+	g.choose(slices.Concat(old[:2], unpack(t, second[0]), old, second[1:]))
+	require.Equal(t, commands, g.executed)
+	for _, c := range commands {
+		require.Len(t, g.results[c], 1)
+		require.Equal(t, c, string(g.results[c][0].Reply))
+	}
+	require.Zero(t, g.Bytes())
+}

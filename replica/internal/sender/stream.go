@@ -44,10 +44,7 @@ func (s *Sender) Relay(dst []paxos.Requests, f *Facts, room int64) []paxos.Reque
 	if s.registered {
 		s.numberUnsent(f)
 		s.relayPieces(f, room)
-		for _, c := range s.numbered[st.relayed:] {
-			st.add(c.Request())
-		}
-		st.relayed = len(s.numbered)
+		s.relayNumbered(f)
 		s.relayWaits()
 	}
 	if len(st.list) > 0 || f.Now >= st.probeAt {
