@@ -34,12 +34,22 @@ func (e *storeEnv) WallOffset() int64       { return e.wallOffset }
 func (e *storeEnv) ChangedAll()             { e.observers.changedAll(CacheObserver.Flushed) }
 
 func (e *storeEnv) Chance(now int64, logged bool) *rand.Rand {
+	return rand.New(new(e.nextSource(now, logged)))
+}
+
+// scriptSeed draws the first Int32 of Chance, without an allocation.
+func (e *storeEnv) scriptSeed(now int64, logged bool) int32 {
+	source := e.nextSource(now, logged)
+	return int32(source.Uint64() >> 33)
+}
+
+func (e *storeEnv) nextSource(now int64, logged bool) rand.PCG {
 	draws := &e.caches.drawn
 	if logged {
 		draws = &e.drawnInBatch
 	}
 	*draws++
-	return rand.New(rand.NewPCG(uint64(now)^e.store().space.Slot<<32, *draws))
+	return *rand.NewPCG(uint64(now)^e.store().space.Slot<<32, *draws)
 }
 
 func (e *storeEnv) Position(c *command.Call, cursor uint64) (shard.ID, []byte) {

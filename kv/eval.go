@@ -54,7 +54,7 @@ func eval(c *command.Call) {
 		return
 	}
 	sha := storeOf(c).scripting.names.Of(c.Args[1], c.Budget.Pass)
-	defer limitScript(c, sha)()
+	defer limitScript(c, sha).End()
 	s, known := compile(c, sha, c.Args[1])
 	if s == nil {
 		return
@@ -73,7 +73,7 @@ func evalSHA(c *command.Call) {
 		return
 	}
 	sha := lowerName(c.Args[1])
-	defer limitScript(c, sha)()
+	defer limitScript(c, sha).End()
 	if s := findScript(c, sha); s != nil {
 		runScript(c, s)
 	} else {
@@ -143,7 +143,7 @@ func scriptLoad(c *command.Call) {
 		return
 	}
 	sha := script.Digest(c.Args[2], c.Budget.Pass)
-	defer limitScript(c, sha)()
+	defer limitScript(c, sha).End()
 	if s, _ := compile(c, sha, c.Args[2]); s != nil && storable(c, s.Source, s.Weight) {
 		keep(c, s, program.Loaded)
 		c.Out = resp.AppendBulkString(c.Out, s.SHA)

@@ -62,7 +62,7 @@ func fcall(c *command.Call) {
 		c.Fail("ERR Function not found")
 		return
 	}
-	defer limitScript(c, name)()
+	defer limitScript(c, name).End()
 	runProgram(c, f.Flags, func(e *script.Engine, r script.Run) ([]byte, error) { return e.Call(c.Out, f, r) })
 }
 
@@ -78,7 +78,7 @@ func functionLoad(c *command.Call) {
 	if c.Checking() {
 		return
 	}
-	defer limitScript(c, script.Digest(source, c.Budget.Pass))()
+	defer limitScript(c, script.Digest(source, c.Budget.Pass)).End()
 	l := loadLibrary(c, source)
 	if l != nil && changePrograms(c, func(e *program.Edit) error { return e.Load(l, len(options) > 0) }) {
 		c.Out = resp.AppendBulkString(c.Out, l.Name)
@@ -92,7 +92,7 @@ func loadLibrary(c *command.Call, source []byte) *script.Library {
 	if !c.Spend(len(source)) {
 		return nil
 	}
-	defer c.Budget.LimitTo(program.Heaviest)() // a heavier library could not be stored
+	defer c.Budget.Restore(c.Budget.LimitTo(program.Heaviest)) // a heavier library could not be stored
 	l, err := storeOf(c).scripting.engine.At(c.Level).Load(string(source), &scriptHost{outer: c}, c.Budget, program.Rules(c.Level))
 	switch {
 	case c.Budget.Overdrawn():
@@ -226,7 +226,7 @@ func functionRestore(c *command.Call) {
 	if !ok || c.Checking() || !c.Spend(work.Visit*len(sources)) {
 		return
 	}
-	defer limitScript(c, script.Digest(c.Args[2], c.Budget.Pass))()
+	defer limitScript(c, script.Digest(c.Args[2], c.Budget.Pass)).End()
 	libraries := make([]*script.Library, len(sources))
 	for i, source := range sources {
 		libraries[i] = loadLibrary(c, source)

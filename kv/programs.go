@@ -37,8 +37,8 @@ func changePrograms(c *command.Call, edit func(*program.Edit) error) bool {
 	return true
 }
 
-// limitScript sets the budget of a script or function until end. name is its hash or name.
-func limitScript(c *command.Call, name string) (end func()) {
+// limitScript sets the budget of a script or function until End. name is its hash or name.
+func limitScript(c *command.Call, name string) program.Limited {
 	s := storeOf(c)
 	if c.Logged {
 		return s.penalties.Limit(c, name, &s.stats.overruns.script)

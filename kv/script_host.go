@@ -100,7 +100,8 @@ func runProgram(c *command.Call, flags script.Flags, run func(*script.Engine, sc
 		engine := scripts.engine.At(c.Level)
 		engine.ReportVersion(c.Settings.RedisVersion)
 		c.Budget.OnTight(scripts.engine.Collector())
-		out, err := run(engine, script.Run{Host: h, Keys: keys, Args: args, Seed: c.Chance().Int32(), Budget: c.Budget, Rules: program.Rules(c.Level)})
+		seed := c.Env.(*storeEnv).scriptSeed(c.Now, c.Logged)
+		out, err := run(engine, script.Run{Host: h, Keys: keys, Args: args, Seed: seed, Budget: c.Budget, Rules: program.Rules(c.Level)})
 		h.end(out, err)
 	}
 }

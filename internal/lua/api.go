@@ -202,7 +202,7 @@ func (c *Call) Try(f func()) *Error { return c.thread.protect(f) }
 // Load returns the main function of a chunk.
 func (c *Call) Load(chunk *Chunk) Value {
 	c.Charge(1, functionBytes)
-	return (&Function{id: c.vm.nextID(), proto: chunk.main}).Value()
+	return c.vm.instantiate(chunk.main).Value()
 }
 
 // UseGlobals makes a sealed table resolve all global names, for the rest of the run.

@@ -12,7 +12,8 @@ type Buffer struct {
 // NewBuffer returns an empty, pinned buffer.
 func (c *Call) NewBuffer() *Buffer {
 	c.Charge(2, 64)
-	b := &Buffer{thread: c.thread}
+	b := c.vm.spares.buffers.one()
+	b.thread = c.thread
 	c.Pin(Value{ref: b})
 	return b
 }

@@ -176,7 +176,8 @@ func (k *compiler) closure(f *function) eval {
 	sources := p.upvalues
 	return func(c *Call) Value {
 		c.vm.charge(3, functionBytes+8*len(sources))
-		fn := &Function{id: c.vm.nextID(), proto: p, up: make([]*Value, len(sources))}
+		fn := c.vm.instantiate(p)
+		fn.up = make([]*Value, len(sources))
 		for i, u := range sources {
 			if u.local != nil {
 				fn.up[i] = c.slots[u.local.slot].ref.(*Value)

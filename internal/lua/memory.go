@@ -114,6 +114,7 @@ type walk struct {
 
 // measure returns the size of all reachable values.
 func (vm *VM) measure() int {
+	vm.spares.drop()
 	vm.epoch = vm.epoch%255 + 1
 	w := walk{vm: vm, texts: map[uint64]uint64{}, chunks: map[*Chunk]bool{}}
 	w.nodes(vm.globals)

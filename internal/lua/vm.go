@@ -22,7 +22,11 @@ type VM struct {
 	epoch   uint8  // marks the values that the last walk has reached
 	recent  recentStrings
 	random  uint64
+	spares  spares
+	idle    Allowance // the budget between runs
 	started []*thread // coroutines of this run
+
+	measurer func() int // measure; made once, because a method value allocates
 }
 
 // New returns a VM with Lua's own libraries.
@@ -37,11 +41,12 @@ func New() *VM {
 	vm.openMath()
 	vm.openCoroutine()
 	vm.main = vm.newThread()
+	vm.measurer = vm.measure
 	return vm
 }
 
 // Globals returns the table of the global variables. After Seal the caller may
-// still change the values of its keys.
+// still change the values of its keys, but must add no keys, tables or functions between runs.
 func (vm *VM) Globals() *Table { return vm.globals }
 
 // Library adds an empty global table.
@@ -58,7 +63,19 @@ func (t *Table) Register(name string, f func(*Call)) {
 
 func (vm *VM) newFunction(name string, f func(*Call)) *Function {
 	vm.charge(4, 2*functionBytes)
-	return &Function{id: vm.nextID(), name: name, run: f}
+	fn := vm.spares.functions.one()
+	fn.id = vm.nextID()
+	fn.name = name
+	fn.run = f
+	return fn
+}
+
+// instantiate returns a function of a script, without its upvalues. The caller has charged it.
+func (vm *VM) instantiate(p *proto) *Function {
+	fn := vm.spares.functions.one()
+	fn.id = vm.nextID()
+	fn.proto = p
+	return fn
 }
 
 // pushClosure adds a Go function to the results. The function refers to the given values.
@@ -84,6 +101,7 @@ func (vm *VM) Seal(others ...*Table) {
 	strict.protect()
 	vm.strings.protect()
 	vm.firstID = vm.ids
+	vm.spares.drop() // the libraries outlive all runs
 }
 
 func (t *Table) protect() {
@@ -117,15 +135,17 @@ func (vm *VM) Run(budget Budget, rules Rules, seed int32, main func(*Call)) erro
 	vm.epoch = 0
 	vm.visible = vm.globals
 	if rules.collects {
-		vm.account.measure = vm.measure
+		vm.account.measure = vm.measurer
 	}
 	vm.seed(seed)
 	r := recovered(func() { vm.main.call(vm.newFunction("", main), 0) })
 	vm.endCoroutines()
 	vm.main.reset()
 	vm.recent.clear()
+	vm.spares.reclaim()
 	err := vm.finish(r)
-	vm.meter = newMeter(new(Allowance(math.MaxInt)), First()) // for the caller's changes of globals
+	vm.idle = math.MaxInt
+	vm.meter = newMeter(&vm.idle, First()) // for the caller's changes of globals
 	return err
 }
 

@@ -52,6 +52,7 @@ type Engine struct {
 
 	job       job
 	lastReply []byte // of a command; the next one reuses the buffer
+	block     []byte // the unused rest of the memory for short arguments
 
 	begin, answering func(*lua.Call) // made once, because closures allocate
 }

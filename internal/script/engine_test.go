@@ -168,6 +168,47 @@ func TestScriptsLeaveNoTrace(t *testing.T) {
 	}
 }
 
+// A run reuses the memory of the previous one, however that has ended.
+func TestNoValueSurvivesARun(t *testing.T) {
+	const fill = `for n = 0, 20 do
+		local t = setmetatable({}, {__index = function() return n end})
+		for i = 1, n do t[i], t['k' .. i], ARGV[i] = 'old', t, t end
+		setmetatable(KEYS, getmetatable(t))
+		pcall(cjson.encode, {'old', type})
+	end `
+	const probe = `local seen = {#ARGV, tostring(KEYS.x)}
+	for n = 0, 20 do
+		local t, keys = {}, 0
+		for i = 1, n do t[i], t[-i] = i, i end
+		for _ in pairs(t) do keys = keys + 1 end
+		seen[#seen + 1] = cjson.encode({keys, #t, tostring(t.k1), tostring(function() return n end)})
+	end
+	return seen`
+	for _, rules := range []script.Rules{script.First(), script.Fourth()} {
+		want := eval(newEngine(rules), probe, fullBudget)
+		require.Contains(t, want.reply, `[40,20,"nil",`)
+		e := newEngine(rules)
+		for _, end := range []string{`return 1`, `error(ARGV)`, `while true do end`, `coroutine.wrap(function() coroutine.yield({}) end)()`} {
+			for _, walks := range []bool{false, true} {
+				evalWithin(new(host), e, fill+end, &budget{work: 4 << 20, memory: fullBudget, tight: walks})
+				require.Equal(t, want, eval(e, probe, fullBudget), end)
+			}
+		}
+	}
+}
+
+func TestASmallScriptAllocatesOnlyItsStrings(t *testing.T) {
+	e := newEngine(script.Fourth())
+	run := script.Run{Host: &host{reply: ":1\r\n"}, Keys: [][]byte{[]byte("key")}, Budget: new(lua.Allowance(math.MaxInt)), Rules: e.rules}
+	s, err := script.Compile(`local t = {1, n = redis.call('incr', KEYS[1])} return t.n`, run.Budget, e.rules)
+	require.NoError(t, err)
+	var reply []byte
+	allocations := testing.AllocsPerRun(100, func() { reply, err = e.Eval(reply[:0], s, run) })
+	require.NoError(t, err)
+	require.Equal(t, ":1\r\n", string(reply))
+	require.LessOrEqual(t, allocations, 2.0)
+}
+
 func TestNaNHasOneForm(t *testing.T) {
 	const source = `local n=struct.unpack('>d',ARGV[1]) local t={[.1]=1,[.2]=2,[.3]=3,[.4]=4}
 		return {n, n..'', ('%f'):format(n), struct.pack('fdl',n,n,n), cmsgpack.pack(n), bit.tobit(n), t[n]}`

@@ -60,7 +60,6 @@ func (e *Engine) commandOf(c *lua.Call) (_ [][]byte, fault string) {
 	if c.Len() > len(args) {
 		args = make([][]byte, c.Len())
 	}
-	var block []byte // for short arguments; never reused, because prices tell keys apart by their addresses
 	for i := range args {
 		s, ok := c.Arg(i + 1).Str()
 		if n, isNumber := c.Arg(i + 1).Number(); isNumber {
@@ -72,12 +71,24 @@ func (e *Engine) commandOf(c *lua.Call) (_ [][]byte, fault string) {
 			return nil, e.dialect.words("Lua redis lib command", "Command") + " arguments must be strings or integers"
 		}
 		c.ChargeFlat(2, len(s))
-		if block == nil || len(s) > len(block) {
-			block = make([]byte, max(len(s), min(16*(len(args)-i), 256)))
-		}
-		args[i], block = appendText(c, block[:0:len(s)], s), block[len(s):]
+		args[i] = appendText(c, e.newArgument(len(s)), s)
 	}
 	return args, ""
+}
+
+// newArgument returns an empty argument with a capacity. Short ones share an allocation. Its bytes are never
+// reused, because prices tell keys apart by their addresses.
+func (e *Engine) newArgument(size int) []byte {
+	const blockBytes = 1 << 10
+	if size == 0 || size > blockBytes/4 {
+		return make([]byte, 0, size)
+	}
+	if size > len(e.block) {
+		e.block = make([]byte, blockBytes)
+	}
+	arg := e.block[:0:size]
+	e.block = e.block[size:]
+	return arg
 }
 
 // appendText appends a text whose copy is paid.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"fmt"
+	"slices"
 
 	"diskv/internal/paged"
 	"diskv/internal/piece"
@@ -68,33 +69,52 @@ func (s *Space) Successor(old Item, kind Type, key []byte, entries *seq.Seq, exp
 	}
 	spare := &s.Journal.spare
 	if s.Editor().Owns(old.Large()) {
-		spare.retired = old.Piece
+		spare.retire(old.Piece)
 	}
 	return Item{old.Piece.WithTree(entries, expiry, spare.take())}.withFirstDate()
 }
 
-// spareItem passes the memory of a large item from the command that has replaced it to the next one that needs
-// such an item. Otherwise the items are a quarter of the garbage of small edits.
-type spareItem struct {
-	retired piece.Piece // by the present command, whose undo needs it
-	free    piece.Piece
+// spareItems passes the memory of large items from the command that has replaced them to the next ones that need
+// such items. Otherwise the items are a quarter of the garbage of small edits.
+type spareItems struct {
+	retired []piece.Piece // by the present command, whose undo needs them
+	free    []piece.Piece
 }
 
-func (s *spareItem) take() (p piece.Piece) {
-	p, s.free = s.free, piece.Piece{}
+// maxSpareItems covers the collections that a typical script or transaction edits.
+const maxSpareItems = 8
+
+func (s *spareItems) retire(p piece.Piece) {
+	if len(s.retired) < maxSpareItems && !slices.Contains(s.retired, p) {
+		s.retired = append(s.retired, p)
+	}
+}
+
+// take removes a free item, or returns the zero piece. Each retire comes with a take, which bounds the free items.
+func (s *spareItems) take() piece.Piece {
+	last := len(s.free) - 1
+	if last < 0 {
+		return piece.Piece{}
+	}
+	p := s.free[last]
+	s.free[last] = piece.Piece{}
+	s.free = s.free[:last]
 	return p
 }
 
-// recycle frees the retired item after a commit.
-func (s *spareItem) recycle() {
-	if s.retired != (piece.Piece{}) {
-		s.free = s.retired.Recycle()
+// recycle frees the retired items after a commit.
+func (s *spareItems) recycle() {
+	for _, p := range s.retired {
+		s.free = append(s.free, p.Recycle())
 	}
 	s.forget()
 }
 
-// forget leaves the retired item as it is.
-func (s *spareItem) forget() { s.retired = piece.Piece{} }
+// forget leaves the retired items as they are.
+func (s *spareItems) forget() {
+	clear(s.retired)
+	s.retired = s.retired[:0]
+}
 
 // NewCollection returns an item with a copy of key.
 func NewCollection(kind Type, key []byte, entries seq.Seq, expiry int64) Item {

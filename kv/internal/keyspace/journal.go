@@ -48,7 +48,7 @@ type Journal struct {
 
 	editor     seq.Editor // has the changes inside the trees of large collections
 	generation uint64     // of the space, at the last call of Editor
-	spare      spareItem
+	spare      spareItems
 }
 
 // Editor returns the editor that changes the trees of large collections in place. Such a change

@@ -110,30 +110,46 @@ func (p *Penalties) add(c *command.Call, name string) {
 	p.scripts, p.until = kept[max(len(kept)-keptStrikes, 0):], until
 }
 
-// Limit sets the budget of a script or function until end. name is its hash or name. If the script has
-// overdrawn its budget, end gives it a strike if it deserves one, and sets an empty *overran to its name.
-func (p *Penalties) Limit(c *command.Call, name string, overran *string) (end func()) {
-	b, before := c.Budget, c.Budget.Used()
+// Limited is a run of a script or function under its own limit of work.
+type Limited struct {
+	penalties *Penalties
+	call      *command.Call
+	name      string
+	overran   *string
+	before    int // work of the command before the run
+	withheld  int
+	penalized bool
+}
+
+// Limit sets the budget of a script or function until [Limited.End]. name is its hash or name.
+func (p *Penalties) Limit(c *command.Call, name string, overran *string) Limited {
+	before := c.Budget.Used()
 	limit, penalized := p.allowance(c, name)
-	restore := b.LimitTo(limit)
-	return func() {
-		restore()
-		if !b.Overdrawn() {
-			return
-		}
-		*overran = cmp.Or(*overran, shortName(name))
-		enough := min(timeLimit(c)/2, work.MinBudget)
-		if c.Has(release.OwnPenalties) && b.Refusal == "" {
-			enough = timeLimit(c) / 2 // else earlier commands of its transaction have used up the time
-		}
-		switch {
-		case penalized && c.Has(release.OwnPenalties):
-			b.Refusal = cmp.Or(b.Refusal, ErrOwnPenalty)
-		case penalized:
-			b.Refusal = cmp.Or(b.Refusal, ErrPenalty)
-		case c.Has(release.ScriptPenalties) && b.Used()-before >= enough:
-			p.add(c, name)
-		}
+	l := Limited{penalties: p, call: c, name: name, overran: overran, before: before, penalized: penalized}
+	l.withheld = c.Budget.LimitTo(limit)
+	return l
+}
+
+// End lifts the limit. If the script has overdrawn its budget, End gives it a strike if it deserves one, and sets an
+// empty *overran to its name.
+func (l Limited) End() {
+	c, b := l.call, l.call.Budget
+	b.Restore(l.withheld)
+	if !b.Overdrawn() {
+		return
+	}
+	*l.overran = cmp.Or(*l.overran, shortName(l.name))
+	enough := min(timeLimit(c)/2, work.MinBudget)
+	if c.Has(release.OwnPenalties) && b.Refusal == "" {
+		enough = timeLimit(c) / 2 // else earlier commands of its transaction have used up the time
+	}
+	switch {
+	case l.penalized && c.Has(release.OwnPenalties):
+		b.Refusal = cmp.Or(b.Refusal, ErrOwnPenalty)
+	case l.penalized:
+		b.Refusal = cmp.Or(b.Refusal, ErrPenalty)
+	case c.Has(release.ScriptPenalties) && b.Used()-l.before >= enough:
+		l.penalties.add(c, l.name)
 	}
 }
 

@@ -107,10 +107,10 @@ func TestAPenaltyCoversTheCallAndThenTheScriptForAMinute(t *testing.T) {
 			Settings: &command.Settings{TimeLimit: 100}, Budget: new(work.Of(math.MaxInt / 2)),
 		}
 		var overran string
-		end := p.Limit(c, name, &overran)
+		limited := p.Limit(c, name, &overran)
 		for c.Spend(work.PerMilli) {
 		}
-		end()
+		limited.End()
 		require.Equal(t, name, overran)
 		return c.Budget.Refusal == ErrOwnPenalty
 	}

@@ -98,14 +98,17 @@ func (b *Budget) callPause() {
 // Dropped reports whether a pause has ended the command.
 func (b *Budget) Dropped() bool { return b.dropped }
 
-// LimitTo withholds all work above a limit until release.
-func (b *Budget) LimitTo(limit int) (release func()) {
-	withheld := max(b.Left-limit, 0)
+// LimitTo withholds all work above a limit until [Budget.Restore].
+func (b *Budget) LimitTo(limit int) (withheld int) {
+	withheld = max(b.Left-limit, 0)
 	b.shift(-withheld)
-	return func() {
-		if !b.Overdrawn() {
-			b.shift(withheld)
-		}
+	return withheld
+}
+
+// Restore gives back the work that LimitTo has withheld, unless the budget is overdrawn.
+func (b *Budget) Restore(withheld int) {
+	if !b.Overdrawn() {
+		b.shift(withheld)
 	}
 }
 
@@ -116,7 +119,7 @@ func (b *Budget) Try(limit int, step func()) (within bool) {
 		step()
 		return true
 	}
-	defer b.LimitTo(limit)()
+	defer b.Restore(b.LimitTo(limit))
 	step()
 	if !b.Overdrawn() || b.Refusal != "" {
 		return true
