@@ -85,6 +85,11 @@ func (t *Txn) Exec(ctx context.Context) (replies []Value, executed bool, err err
 // [token key ...], and for each command numargs name [arg ...].
 func (t *Txn) command() (Command, error) {
 	whole := Command{Key: 1, Args: [][]byte{[]byte("DISKV.EXEC"), nil, strconv.AppendInt(nil, int64(len(t.keys)), 10)}}
+	words := 2 * len(t.keys)
+	for i := range t.commands {
+		words += 1 + len(t.commands[i].Args)
+	}
+	whole.Args = slices.Grow(whole.Args, words)
 	keys := slices.Clone(t.keys)
 	for _, key := range t.keys {
 		whole.Args = append(whole.Args, t.token, []byte(key))

@@ -3,6 +3,7 @@ package kv
 import (
 	"math/rand/v2"
 
+	"diskv/internal/rdb"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
 	"diskv/shard"
@@ -36,6 +37,8 @@ func (e *storeEnv) ChangedAll()             { e.observers.changedAll(CacheObserv
 func (e *storeEnv) Chance(now int64, logged bool) *rand.Rand {
 	return rand.New(new(e.nextSource(now, logged)))
 }
+
+func (e *storeEnv) Decoder() *rdb.Decoder { return &e.caches.decoder }
 
 // scriptSeed draws the first Int32 of Chance, without an allocation.
 func (e *storeEnv) scriptSeed(now int64, logged bool) int32 {

@@ -1,6 +1,7 @@
 package kv
 
 import (
+	"diskv/internal/rdb"
 	"diskv/internal/release"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/cursor"
@@ -76,6 +77,7 @@ type Store struct {
 // caches has the knowledge of this process that makes it faster or wiser than the state alone. No logged
 // command depends on it, so a restored store begins without it.
 type caches struct {
+	decoder  rdb.Decoder // of RESTORE
 	prefetch prefetch
 	reads    readTemplates
 	scans    cursor.Scans

@@ -78,6 +78,7 @@ func (r *importRun) run(ctx context.Context, name string) error {
 		return err
 	}
 	defer release()
+	r.options.Connections = importer.Connections
 	connected := false
 	err = r.withClient(ctx, func(context.Context) error {
 		connected = true

@@ -39,6 +39,10 @@ func appendBackSize(dst []byte, size int, short bool) []byte {
 
 // backSize reads the end of an element with a size.
 func (r *reader) backSize(size int) {
+	if size < 0x80 {
+		r.require(r.byte() == uint64(size))
+		return
+	}
 	short := r.level >= release.Redis88Payloads && len(r.rest) > 0 && r.rest[0] != 0
 	want := appendBackSize(make([]byte, 0, 5), size, short)
 	r.require(bytes.Equal(r.take(uint64(len(want))), want))

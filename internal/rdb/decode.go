@@ -39,15 +39,17 @@ func (d *decoding) unseal(payload []byte) reader {
 		d.fail(ErrFooter)
 		return reader{decoding: d}
 	}
+	stated := binary.LittleEndian.Uint64(payload[end+2:])
+	omitted := stated == 0 && d.level >= release.Redis88Payloads
 	sum := uint64(0)
 	for step := range slices.Chunk(payload[:end+2], stepBytes) {
 		if !d.pass(len(step)) {
 			break
 		}
-		sum = checksum(sum, step)
+		if !omitted {
+			sum = checksum(sum, step)
+		}
 	}
-	stated := binary.LittleEndian.Uint64(payload[end+2:])
-	omitted := stated == 0 && d.level >= release.Redis88Payloads
 	if stated != sum && !omitted {
 		d.fail(ErrFooter)
 	}
@@ -202,7 +204,7 @@ func (r *reader) plain(encoding Kind) Value {
 	v := Value{Kind: r.kind}
 	n := r.number()
 	if n > 0 { // the count is untrusted
-		v.Strings = make([][]byte, 0, 2*min(n, 16))
+		v.Strings = r.newStrings(2 * int(min(n, 16)))
 	}
 	for range r.repeat(n, r.elementWork) {
 		v.Strings = r.gather(v.Strings, r.string())

@@ -11,6 +11,14 @@ func (v *Value) Encode() []byte {
 	for _, s := range v.Strings {
 		size += 5 + len(s)
 	}
+	b := v.AppendUnchecked(make([]byte, 0, size))
+	b = b[:len(b)-8]
+	return binary.LittleEndian.AppendUint64(b, checksum(0, b))
+}
+
+// AppendUnchecked appends the payload of a value with the checksum 0, which stands for none. RESTORE takes that from
+// [release.Redis88Payloads] on.
+func (v *Value) AppendUnchecked(dst []byte) []byte {
 	kind := v.Kind
 	switch {
 	case kind == KindStream:
@@ -18,9 +26,10 @@ func (v *Value) Encode() []byte {
 	case slices.ContainsFunc(v.Dates, func(date int64) bool { return date != 0 }):
 		kind = hashDatedValkey
 	}
-	w := Writer{buffer: append(make([]byte, 0, size), byte(kind)), whole: true}
+	w := Writer{buffer: append(dst, byte(kind)), whole: true}
 	v.write(&w, kind)
-	return seal(w.buffer, firstVersion(kind))
+	dst = binary.LittleEndian.AppendUint16(w.buffer, firstVersion(kind))
+	return binary.LittleEndian.AppendUint64(dst, 0)
 }
 
 func (v *Value) write(w *Writer, kind Kind) {

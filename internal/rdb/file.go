@@ -213,7 +213,7 @@ func (f *fileReader) key(encoding Kind) bool {
 	r := &f.record
 	r.First = true
 	if encoding == KindString && f.more != nil {
-		r.Value.Strings = [][]byte{f.stringInParts()}
+		r.Value.Strings = append(f.newStrings(1), f.stringInParts())
 	} else {
 		r.Value = f.value(encoding)
 	}
@@ -228,6 +228,7 @@ func (f *fileReader) key(encoding Kind) bool {
 	f.lost = nil
 	f.foreign = ""
 	f.gathered = 0
+	f.spare = r.Value.Strings[:0]
 	return f.deliver()
 }
 

@@ -35,10 +35,40 @@ func (r *reader) inflate(size uint64) []byte {
 			r.pass(len(out) - reported)
 			reported = len(out)
 		}
-		out = r.token(out)
+		unread := len(r.rest)
+		out, r.rest = plainTokens(out, r.rest, reported+stepBytes)
+		if len(r.rest) == unread {
+			out = r.token(out)
+		}
 	}
 	r.require(len(out) == cap(out))
 	return out
+}
+
+// plainTokens is a fast path of token, whose copies have a fixed size. It stops when out is longer than a limit, near
+// the end of either slice, and before a long, overlapping or invalid reference.
+func plainTokens(out, in []byte, limit int) (_, rest []byte) {
+	const literal, reference = 32, 8 // the most bytes of a token
+	n := len(out)
+	out = out[:cap(out)]
+	for n <= limit && len(in) > literal && len(out)-n >= literal {
+		token := int(in[0])
+		if token < literal {
+			*(*[literal / 2]byte)(out[n:]) = [literal / 2]byte(in[1:])
+			*(*[literal / 2]byte)(out[n+literal/2:]) = [literal / 2]byte(in[1+literal/2:])
+			n += token + 1
+			in = in[token+2:]
+			continue
+		}
+		length, from := token>>5+2, n-1-(token&31<<8|int(in[1]))
+		if length > reference || from < 0 || from+length > n {
+			break
+		}
+		*(*[reference]byte)(out[n:]) = [reference]byte(out[from:])
+		n += length
+		in = in[2:]
+	}
+	return out[:n], in
 }
 
 // token appends the bytes of one token, which must fit into the capacity of out.

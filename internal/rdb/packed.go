@@ -64,7 +64,7 @@ func (r *reader) packed(dst [][]byte, skipped uint64, element func(*reader) []by
 	p, count := r.openPacked(skipped)
 	n := 0
 	if dst == nil && p.kind != KindStream { // the growth of a stream's node has a price
-		dst = make([][]byte, 0, min(count, len(p.rest)/2, 128))
+		dst = p.newStrings(min(count, len(p.rest)/2, 128))
 	}
 	for ; len(p.rest) > 1 && p.spend(p.elementWork); n++ {
 		dst = p.add(dst, element(&p))
@@ -111,6 +111,12 @@ const (
 
 // listpackElement reads: tag | content | size of both.
 func (r *reader) listpackElement() (element []byte) {
+	if in := r.rest; len(in) > 0 && in[0] >= tagString6 && in[0] < tagInt13 && r.err == nil { // most are short strings
+		if size := 1 + int(in[0]-tagString6); size < len(in) && int(in[size]) == size {
+			r.rest = r.rest[size+1:]
+			return in[1:size:size]
+		}
+	}
 	before := len(r.rest)
 	switch tag := r.byte(); {
 	case tag < tagString6:

@@ -23,8 +23,23 @@ const (
 // Below [release.IdempotentProducers] it drops the producers of a stream, and mends a wrong length only in the
 // encoding of Redis 5.
 func DecodeInParts(payload []byte, level release.Level, budget Budget, receive func(part Value) bool) (rest Value, err error) {
-	return (&decoding{budget: budget, elementWork: workInPart, level: level, receive: receive}).decode(payload)
+	return new(Decoder).InParts(payload, level, budget, receive)
 }
+
+// Decoder has the memory to decode one small payload after the other. The zero value is ready.
+type Decoder struct {
+	state   decoding
+	strings [32][]byte
+}
+
+// InParts is [DecodeInParts]. The slices of its result are valid until the next use of the decoder.
+func (d *Decoder) InParts(payload []byte, level release.Level, budget Budget, receive func(part Value) bool) (rest Value, err error) {
+	d.state = decoding{budget: budget, elementWork: workInPart, level: level, receive: receive, spare: d.strings[:0]}
+	return d.state.decode(payload)
+}
+
+// Reset drops all references to the last payload.
+func (d *Decoder) Reset() { *d = Decoder{} }
 
 // gather appends a string to the next part.
 func (d *decoding) gather(part [][]byte, s []byte) [][]byte {

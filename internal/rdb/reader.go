@@ -31,6 +31,8 @@ type decoding struct {
 
 	templates templates // of the file so far
 
+	spare [][]byte // memory for the strings of the next value
+
 	kind     Kind
 	receive  func(part Value) bool // nil: the value stays whole
 	gathered int                   // bytes of the strings since the last part
@@ -84,6 +86,16 @@ func (d *decoding) repeat(n uint64, work int) iter.Seq[int] {
 			}
 		}
 	}
+}
+
+// newStrings returns an empty slice with a capacity of at least n.
+func (d *decoding) newStrings(n int) [][]byte {
+	spare := d.spare
+	d.spare = nil
+	if spare == nil || cap(spare) < n {
+		return make([][]byte, 0, n)
+	}
+	return spare
 }
 
 // reader reads a payload, a file, or a string inside of them.
@@ -150,7 +162,14 @@ func (r *reader) numberAfter(first uint64) uint64 {
 	return r.big(8)
 }
 
-func (r *reader) string() []byte { return r.stringAfter(r.byte()) }
+func (r *reader) string() []byte {
+	if in := r.rest; len(in) > number14 && in[0] < number14 && r.err == nil { // a short one that has arrived
+		end := 1 + int(in[0])
+		r.rest = r.rest[end:]
+		return in[1:end:end]
+	}
+	return r.stringAfter(r.byte())
+}
 
 func (r *reader) stringAfter(first uint64) []byte {
 	switch {

@@ -68,8 +68,8 @@ func (o Options) withDefaults() Options {
 //
 // Invariants:
 //  1. r <= r+pos <= w <= len(buf)
-//  2. args[:spilled] are in arena or large, args[spilled:] in buf, from r on
-//  3. want < 0 between commands; then bulk < 0, crlf is false and args is empty
+//  2. the arguments so far are those of spilled, and then those of args
+//  3. want < 0 between commands; then bulk < 0, crlf is false and there are no arguments
 type CommandReader struct {
 	src        io.Reader
 	opt        Options
@@ -79,14 +79,12 @@ type CommandReader struct {
 	r, w int // buf[r:w] has arrived and is not consumed
 	pos  int // number of these bytes that are already parsed
 
-	want    int    // missing arguments; negative before the head of the command
-	bulk    int64  // length of the next argument; negative before its head
-	crlf    bool   // the CRLF after a large argument is missing
-	size    int64  // bytes of the arguments so far
-	args    []span // arguments so far
-	spilled int    // number of them outside buf
-	arena   []byte
-	large   [][]byte
+	want    int      // missing arguments; negative before the head of the command
+	bulk    int64    // length of the next argument; negative before its head
+	crlf    bool     // the CRLF after a large argument is missing
+	size    int64    // bytes of the arguments so far
+	args    []span   // arguments in buf
+	spilled [][]byte // arguments outside buf
 	growing []byte   // the large argument in progress
 	inline  [][]byte // the arguments of an inline command
 
@@ -100,8 +98,7 @@ type CommandReader struct {
 	broken   bool  // every further call returns pending
 }
 
-// span locates an argument. Its offsets apply to buf (relative to r), or to arena after a
-// spill. With a negative end the argument is large[start].
+// span locates an argument in buf, relative to r.
 type span struct{ start, end int }
 
 // NewCommandReader returns a reader for the commands in src.
@@ -166,9 +163,9 @@ func (c *CommandReader) Held() int {
 	if !c.Partial() || c.skipping {
 		return 0
 	}
-	const spanBytes = 16
+	const spanBytes, sliceBytes = 16, 24
 	arrived := int(c.size - max(c.bulk, 0))
-	return arrived + cap(c.growing) + spanBytes*len(c.args) + len(c.buf) - c.opt.Buffer
+	return arrived + cap(c.growing) + spanBytes*len(c.args) + sliceBytes*len(c.spilled) + len(c.buf) - c.opt.Buffer
 }
 
 // advance parses the buffered bytes until it finds a command or an error.
@@ -186,7 +183,7 @@ func (c *CommandReader) advance() bool {
 		if !whole {
 			return false
 		}
-		if c.skipping || len(c.args) == 0 && c.inline == nil {
+		if c.skipping || len(c.args)+len(c.spilled) == 0 && c.inline == nil {
 			c.reset()
 			continue
 		}
@@ -206,9 +203,7 @@ func (c *CommandReader) refuse(err error) {
 	c.skipping = true
 	c.skip = c.bulk + 2
 	c.args = c.args[:0]
-	c.arena = nil
-	c.large = nil
-	c.spilled = 0
+	c.spilled = nil
 	c.consume()
 }
 
@@ -227,10 +222,8 @@ func (c *CommandReader) reset() {
 	c.want = -1
 	c.bulk = -1
 	c.size = 0
-	c.spilled = 0
+	c.spilled = nil
 	c.skipping, c.done = false, false
-	c.arena = nil
-	c.large = nil
 	c.inline = nil
 	if cap(c.args) > 1024 {
 		c.args = nil
@@ -248,43 +241,46 @@ func (c *CommandReader) take() [][]byte {
 		c.reset()
 		return args
 	}
-	if c.spilled == 0 && c.lending {
+	if len(c.spilled) == 0 && c.lending {
 		return c.lend()
 	}
-	if c.spilled == 0 {
-		c.arena = make([]byte, 0, c.size)
-	}
 	c.spill()
-	args := make([][]byte, len(c.args))
-	for i, s := range c.args {
-		if s.end < 0 {
-			args[i] = c.large[s.start]
-			continue
-		}
-		args[i] = c.arena[s.start:s.end:s.end]
-	}
+	args := c.spilled
 	c.reset()
 	return args
 }
 
-// spill moves the complete arguments out of the buffer.
+// spill moves the complete arguments out of the buffer, into one allocation.
 func (c *CommandReader) spill() {
-	in := c.buf[c.r:]
-	for i := c.spilled; i < len(c.args); i++ {
-		s := &c.args[i]
-		start := len(c.arena)
-		if start > wire.LongBytes {
-			c.arena = wire.AppendLong(c.arena, in[s.start:s.end])
-		} else {
-			if cap(c.arena)-start < s.end-s.start { // append grows by a quarter, which leaves four times the size as garbage
-				c.arena = slices.Grow(c.arena, start+s.end-s.start)
-			}
-			c.arena = append(c.arena, in[s.start:s.end]...)
-		}
-		*s = span{start, len(c.arena)}
+	size := 0
+	for _, s := range c.args {
+		size += s.end - s.start
 	}
-	c.spilled = len(c.args)
+	c.growSpilled()
+	in, block := c.buf[c.r:], make([]byte, size)
+	for _, s := range c.args {
+		n := copy(block, in[s.start:s.end])
+		c.spilled = append(c.spilled, block[:n:n])
+		block = block[n:]
+	}
+	c.args = c.args[:0]
 	c.consume()
+}
+
+// growSpilled reserves places for the complete arguments and the next one. The announced number is untrusted, so
+// the places grow with the arguments that have arrived.
+func (c *CommandReader) growSpilled() {
+	const mostAhead = 4096 // places beyond a doubling
+	arrived := len(c.spilled) + len(c.args)
+	if arrived+min(c.want, 1) <= cap(c.spilled) {
+		return
+	}
+	ahead := max(arrived+1, min(32*arrived, mostAhead))
+	grown := make([][]byte, 0, arrived+min(c.want, ahead))
+	for part := range slices.Chunk(c.spilled, mostAhead) { // Go cannot preempt one long copy
+		grown = append(grown, part...)
+	}
+	c.spilled = grown
 }
 
 // scan parses the buffered bytes. It returns true at the end of a command.
@@ -452,6 +448,9 @@ func printable(c byte) string {
 // whole line, or 0 if the line is incomplete or invalid. An invalid line is a ProtocolError
 // with the given reason.
 func scanNumber(in []byte, reason string) (n int64, length int, err error) {
+	if short, next := shortHead(in, 0); next > 0 {
+		return int64(short), next, nil
+	}
 	i := bytes.IndexByte(in[:min(len(in), maxHead)], '\n')
 	if i < 0 {
 		if len(in) >= maxHead {
@@ -518,9 +517,7 @@ func (c *CommandReader) fillLarge(src io.Reader) error {
 		}
 	}
 	if int64(len(c.growing)) == c.bulk {
-		c.args = append(c.args, span{len(c.large), -1})
-		c.spilled++
-		c.large = append(c.large, c.growing)
+		c.spilled = append(c.spilled, c.growing)
 		c.growing = nil
 		c.bulk = -1
 		c.want--

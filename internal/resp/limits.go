@@ -21,14 +21,19 @@ func (c *CommandReader) limits() Limits {
 // isPayload reports whether the next argument, of n bytes, is an acceptable payload of RESTORE.
 // Wrappers such as DISKV.ONCE may precede that name.
 func (c *CommandReader) isPayload(n int64) bool {
-	i, most := len(c.args)-3, c.limits()
-	if i < 0 || c.args[i].end < 0 || n > most.Bulk+most.Framing {
+	i, most := len(c.spilled)+len(c.args)-3, c.limits()
+	if i < 0 || n > most.Bulk+most.Framing {
 		return false
 	}
-	memory := c.buf[c.r:]
-	if i < c.spilled {
-		memory = c.arena
-	}
-	name := memory[c.args[i].start:c.args[i].end]
+	name := c.argument(i)
 	return bytes.EqualFold(name, []byte("RESTORE")) || bytes.EqualFold(name, []byte("RESTORE-ASKING"))
+}
+
+// argument returns a complete argument of the present command.
+func (c *CommandReader) argument(i int) []byte {
+	if i < len(c.spilled) {
+		return c.spilled[i]
+	}
+	s := c.args[i-len(c.spilled)]
+	return c.buf[c.r+s.start : c.r+s.end]
 }

@@ -4,6 +4,7 @@ import (
 	"math"
 	"math/rand/v2"
 
+	"diskv/internal/rdb"
 	"diskv/internal/release"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/work"
@@ -37,6 +38,8 @@ type Env interface {
 	// Chance returns a new source of random numbers. For a logged command it follows from
 	// the log alone.
 	Chance(now int64, logged bool) *rand.Rand
+	// Decoder returns a decoder of payloads, which the command may use until it ends.
+	Decoder() *rdb.Decoder
 
 	// Position returns the shard and the key at which a cursor of SCAN continues.
 	Position(c *Call, cursor uint64) (shard.ID, []byte)

@@ -256,12 +256,15 @@ func (d *Dictionary) Fill(entries []seq.Entry) {
 // lastOfEachName gives each name its last value, at its first place. It reuses the slice.
 func lastOfEachName(entries []seq.Entry) []seq.Entry {
 	kept := entries[:0]
-	for _, e := range entries {
-		if i := slices.IndexFunc(kept, func(other seq.Entry) bool { return sameKey(e, other) }); i >= 0 {
-			kept[i].Value = e.Value
-		} else {
-			kept = append(kept, e)
+	for i := range entries {
+		first := 0
+		for first < len(kept) && !bytes.Equal(kept[first].Key, entries[i].Key) {
+			first++
 		}
+		if first == len(kept) {
+			kept = kept[:first+1]
+		}
+		kept[first] = entries[i]
 	}
 	return kept
 }

@@ -154,7 +154,9 @@ func deserialize(c *command.Call, key, payload []byte, expiry int64) (it keyspac
 	var v rdb.Value
 	var err error
 	if draft.MayBatch(c) {
-		v, err = rdb.DecodeInParts(payload, c.Level, c.Budget, add)
+		decoder := c.Env.Decoder()
+		defer decoder.Reset()
+		v, err = decoder.InParts(payload, c.Level, c.Budget, add)
 	} else {
 		v, err = rdb.Decode(payload, c.Budget)
 	}

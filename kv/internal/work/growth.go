@@ -51,14 +51,20 @@ func (b *Budget) Insert(dst []byte, at int, more []byte) []byte {
 // one are full.
 type Pile[T any] [][]T
 
-const chunkLength = 1 << 10
+const (
+	chunkLength = 1 << 10
+	keptChunks  = 4 // by Clear; they wait behind the end of the pile
+)
 
 // Add appends an element.
 func (p *Pile[T]) Add(v T) {
 	switch n := len(*p); {
 	case n == 0:
 		*p = append(*p, nil)
-	case len((*p)[n-1]) == chunkLength:
+	case len((*p)[n-1]) < chunkLength:
+	case n < cap(*p) && (*p)[:n+1][n] != nil:
+		*p = (*p)[:n+1]
+	default:
 		*p = append(*p, make([]T, 0, chunkLength))
 	}
 	last := &(*p)[len(*p)-1]
@@ -91,10 +97,13 @@ func (p *Pile[T]) All() iter.Seq[*T] {
 
 // Clear removes all elements. It keeps the memory of a short list.
 func (p *Pile[T]) Clear() {
-	if len(*p) != 1 {
+	if len(*p) == 0 || len(*p) > keptChunks {
 		*p = nil
 		return
 	}
-	clear((*p)[0])
-	(*p)[0] = (*p)[0][:0]
+	for i, chunk := range *p {
+		clear(chunk)
+		(*p)[i] = chunk[:0]
+	}
+	*p = (*p)[:1]
 }

@@ -27,7 +27,7 @@ func TestLongCopiesPause(t *testing.T) {
 
 func TestAPileKeepsItsOrder(t *testing.T) {
 	var p Pile[int]
-	for _, n := range []int{0, 3, chunkLength, 2*chunkLength + 1, 1} {
+	for _, n := range []int{0, 3, chunkLength, 2*chunkLength + 1, 1, chunkLength + 1, keptChunks*chunkLength + 1, 2} {
 		for i := range n {
 			p.Add(i)
 		}

@@ -2,6 +2,8 @@ package importer
 
 import (
 	"bytes"
+	"slices"
+	"sync"
 
 	"diskv/internal/ingest"
 	"diskv/internal/rdb"
@@ -27,7 +29,13 @@ type batch struct {
 	items []item
 	cost  int
 	limit int // of the cost, unless there is only one key
+
+	spareItems []item   // memory for sort
+	words      [][]byte // memory for the arguments of its commands
 }
+
+// spareBatches has written batches, for their memory.
+var spareBatches = sync.Pool{New: func() any { return new(batch) }}
 
 type item struct {
 	start, middle, end int32 // of the name and the value in the data
@@ -48,12 +56,12 @@ func (b *batch) sort() {
 	for place := range rangeShards {
 		next[place+1] += next[place]
 	}
-	sorted := make([]item, len(b.items))
+	sorted := slices.Grow(b.spareItems[:0], cap(b.items))[:len(b.items)]
 	for _, it := range b.items {
 		sorted[next[it.place]] = it
 		next[it.place]++
 	}
-	b.items = sorted
+	b.items, b.spareItems = sorted, b.items
 }
 
 // visit passes an item to f as it came from the source.
@@ -68,12 +76,14 @@ func (b *batch) visit(it *item, f func(*rdb.Record) error) error {
 
 // batcher gathers small keys, and sends each batch when it is full.
 type batcher struct {
-	sharded bool
-	send    func(*batch) error
+	sharded   bool
+	unchecked bool // the target takes payloads without a checksum
+	send      func(*batch) error
 
 	open    [shard.Count]*batch // by shard or range
 	db      int
-	waiting int // cost of the open batches
+	waiting int    // cost of the open batches
+	payload []byte // of the last key
 }
 
 func (q *batcher) add(r *rdb.Record) error {
@@ -84,7 +94,7 @@ func (q *batcher) add(r *rdb.Record) error {
 		q.db = r.DB
 	}
 	it := item{isString: r.Value.Kind == rdb.KindString, expiry: r.Expiry, offset: r.Offset}
-	value := ingest.Encoded(&r.Value)
+	value := q.encode(&r.Value)
 	cost := len(r.Key) + len(value) + keyOverhead
 	if !it.isString || it.expiry != 0 {
 		cost += 4 * keyOverhead
@@ -104,18 +114,49 @@ func (q *batcher) add(r *rdb.Record) error {
 	return nil
 }
 
+// encode is [ingest.Encoded] with a result that is valid until the next call.
+func (q *batcher) encode(v *rdb.Value) []byte {
+	if v.Kind == rdb.KindString || !q.unchecked {
+		return ingest.Encoded(v)
+	}
+	q.payload = v.AppendUnchecked(q.payload[:0])
+	return q.payload
+}
+
+// newBatch returns an empty batch with memory for some bytes. Those of a sharded target are too many to reserve their memory.
+func (q *batcher) newBatch(size int) *batch {
+	if q.sharded {
+		return &batch{db: q.db, data: []byte{}, limit: batchBytes}
+	}
+	b := spareBatches.Get().(*batch)
+	b.db = q.db
+	b.data = slices.Grow(b.data[:0], max(size, 1)) // never nil, like an empty name
+	b.items = b.items[:0]
+	b.cost = 0
+	b.limit = batchBytes
+	return b
+}
+
+// recycle takes back a batch that nobody uses any more. Any goroutine may call it.
+func (q *batcher) recycle(b *batch) {
+	if !q.sharded && cap(b.data) <= 2*batchBytes {
+		spareBatches.Put(b)
+	}
+}
+
 // room returns the open batch of a shard or range, with room for a key.
 func (q *batcher) room(id shard.ID, cost int) (*batch, error) {
 	last := q.open[id]
 	if last != nil && last.cost+cost <= last.limit {
 		return last, nil
 	}
-	b := &batch{db: q.db, data: []byte{}, limit: batchBytes}
+	size := 0
+	if last != nil {
+		size = min(len(last.data), batchBytes)
+	}
+	b := q.newBatch(size)
 	switch {
 	case last != nil:
-		if !q.sharded {
-			b.data, b.items = make([]byte, 0, len(last.data)*17/16), make([]item, 0, len(last.items)*17/16)
-		}
 		if err := q.close(id); err != nil {
 			return nil, err
 		}

@@ -48,7 +48,7 @@ func (r *run) checkBatch(b *batch) (err error) {
 	for i, it := range items {
 		if exists[i] {
 			taken = append(taken, it)
-		} else if err := r.gauge.add(b.db, b.creation(it, true), true); err != nil {
+		} else if err := r.gauge.add(b.db, b.creation(nil, it, true), true); err != nil {
 			r.refuse(b.db, b.key(it), it.offset, err)
 		} else {
 			r.count(&r.report.Imported, 1)

@@ -5,6 +5,7 @@
 package importer
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 	"diskv/internal/indexdef"
 	"diskv/internal/ingest"
 	"diskv/internal/rdb"
+	"diskv/internal/release"
 )
 
 // Options are the settings of an import.
@@ -97,6 +99,7 @@ func Run(ctx context.Context, source Source, target *Target, o Options) (Report,
 	defer r.stop(nil)
 	if target != nil {
 		r.filter.Options, r.small.sharded = target.limits, target.sharded
+		r.small.unchecked = !target.limits.Lacks(release.Redis88Payloads)
 	}
 	r.small.send, r.targetIndexes = r.sendBatch, sync.OnceValues(target.indexes)
 	if o.Check {
@@ -120,9 +123,13 @@ func Run(ctx context.Context, source Source, target *Target, o Options) (Report,
 	return r.report, err
 }
 
+// Connections is the number of connections that the client of a target should have. A server handles one batch of each
+// connection at a time. With several, it reads, fsyncs and applies different batches at once.
+const Connections = 8
+
 func (r *run) startWorkers() {
 	// A few batches keep a group busy. Those of a sharded cluster are small, and need more company.
-	n := 3
+	n := Connections
 	if r.small.sharded {
 		n = 128
 	}
@@ -166,6 +173,7 @@ func (r *run) found(f Finding) {
 	default:
 		r.report.Notes++
 	}
+	f.Key = bytes.Clone(f.Key) // its batch is reused
 	r.Found(f)
 }
 

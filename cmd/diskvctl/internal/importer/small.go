@@ -24,6 +24,7 @@ func (r *run) sendBatch(b *batch) error {
 		return r.submit(r.jobs, func() error { return r.checkBatch(b) })
 	}
 	return r.submit(r.jobs, func() error {
+		defer r.small.recycle(b)
 		b.sort()
 		for { // a repetition finds the keys present
 			if err := r.writeBatch(b); !errors.Is(err, client.ErrReplyNotKept) {
@@ -33,9 +34,8 @@ func (r *run) sendBatch(b *batch) error {
 	})
 }
 
-// creation returns the command that creates an item.
-func (b *batch) creation(it *item, replace bool) [][]byte {
-	args := make([][]byte, 0, 6)
+// creation returns the command that creates an item. It uses the memory of args, which is empty.
+func (b *batch) creation(args [][]byte, it *item, replace bool) [][]byte {
 	if !it.isString {
 		args = append(args, wordRestore, b.key(it), strconv.AppendInt(nil, it.expiry, 10), b.value(it), wordAbsolute)
 		if replace {
@@ -57,7 +57,8 @@ func (b *batch) creation(it *item, replace bool) [][]byte {
 // of their names is taken, they go singly like the other keys.
 func (r *run) writeBatch(b *batch) error {
 	var single []*item
-	many := append(make([][]byte, 0, 1+2*len(b.items)), []byte("MSETNX"))
+	b.words = slices.Grow(b.words[:0], 1+2*len(b.items))
+	many := append(b.words, []byte("MSETNX"))
 	if r.Replace {
 		many[0] = []byte("MSET")
 	}
@@ -100,8 +101,11 @@ func (b *batch) all() []*item {
 
 func (r *run) writeSingly(b *batch, items []*item) error {
 	commands := make([][][]byte, len(items))
+	const mostWords = 6 // of a creation
+	b.words = slices.Grow(b.words[:0], mostWords*len(items))
 	for i, it := range items {
-		commands[i] = b.creation(it, r.Replace)
+		at := i * mostWords
+		commands[i] = b.creation(b.words[at:at:at+mostWords], it, r.Replace)
 	}
 	replies, err := r.target.write(r.ctx, b.db, commands...)
 	if err != nil {

@@ -86,9 +86,11 @@ func (t Type) Restore(c *command.Call, key []byte, v rdb.Value, expiry int64) (k
 		return value.Build(t.Builder(c, key), v, expiry)
 	}
 	return value.RestoreWhole(draft.Replacement(c, key, keyspace.TypeHash), v, expiry, func(to *draft.Collection) bool {
-		h, entries := draft.Dictionary{Collection: *to}, make([]seq.Entry, len(v.Strings)/2)
-		for i := range entries {
-			entries[i] = seq.Entry{Key: v.Strings[2*i], Value: v.Strings[2*i+1]}
+		h := draft.Dictionary{Collection: *to}
+		var few [16]seq.Entry // spares a small hash the allocation
+		entries := slices.Grow(few[:0], len(v.Strings)/2)
+		for i := range len(v.Strings) / 2 {
+			entries = append(entries, seq.Entry{Key: v.Strings[2*i], Value: v.Strings[2*i+1]})
 		}
 		h.Fill(entries)
 		*to = h.Collection
