@@ -28,6 +28,11 @@ type Options struct {
 	// MaxUnsynced limits the slots of a leader that wait for its own sync. At
 	// the limit, commands gather for the next slot. Default 1.
 	MaxUnsynced int
+	// GatherTime is the longest time for which a leader with many clients keeps a command for a fuller
+	// batch. The driver must heed [Replica.NextTick]. Default: no time.
+	GatherTime time.Duration
+	// GatherClients is the number of concurrent writers from which GatherTime applies. Default 8.
+	GatherClients int
 	// MaxQueueBytes limits the commands that are queued or undecided. Default
 	// 128 MiB.
 	MaxQueueBytes int
@@ -87,6 +92,7 @@ func (o *Options) setDefaults() {
 	o.MaxBatchBytes = cmp.Or(o.MaxBatchBytes, 1<<20)
 	o.PieceBytes = cmp.Or(o.PieceBytes, DefaultPieceBytes)
 	o.MaxUnsynced = cmp.Or(o.MaxUnsynced, 1)
+	o.GatherClients = cmp.Or(o.GatherClients, 8)
 	o.MaxQueueBytes = cmp.Or(o.MaxQueueBytes, 128<<20)
 	o.RequestTimeout = cmp.Or(o.RequestTimeout, DefaultRequestTimeout)
 	o.TurnWork = cmp.Or(o.TurnWork, 8<<20)

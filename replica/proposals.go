@@ -7,6 +7,7 @@ import (
 
 	"diskv/internal/origin"
 	"diskv/paxos"
+	"diskv/replica/internal/gather"
 	"diskv/replica/internal/logclock"
 	"diskv/replica/internal/reuse"
 )
@@ -24,6 +25,7 @@ type proposals struct {
 	spare   [][]byte                 // backing array for the commands of the next batch
 	refusal Outcome                  // of the last call of Propose; 0: queued
 	meter   writeMeter
+	gather  gather.Rule
 }
 
 // command is a command that waits for a slot.
@@ -56,13 +58,14 @@ type relayed struct{}
 
 // proposal is the batch that this replica has proposed in a slot.
 type proposal struct {
-	origin   paxos.Ballot
-	tokens   []Token
-	answered int           // number of commands with a reply
-	skips    bool          // the machine has skipped a command
-	since    time.Duration // arrival of the first command
-	proposed time.Duration
-	bytes    int
+	origin    paxos.Ballot
+	tokens    []Token
+	pipelines int
+	answered  int           // number of commands with a reply
+	skips     bool          // the machine has skipped a command
+	since     time.Duration // arrival of the first command
+	proposed  time.Duration
+	bytes     int
 }
 
 // Propose requests the execution of a command through the log. The caller must
@@ -128,8 +131,29 @@ func (p *proposals) nextBatch(limit int) (commands, size int) {
 	return commands, size
 }
 
-// proposeQueue proposes the queued commands in batches. It needs no timer:
-// during the sync of one batch the commands of the next one gather. They also wait
+// fullBatchBytes is the size from which the bytes of a batch cost more than its fsync, so that it waits for no more.
+const fullBatchBytes = 128 << 10
+
+func countPipelines(commands []command) (n int) {
+	for i := range commands {
+		if !commands[i].follows {
+			n++
+		}
+	}
+	return n
+}
+
+// load describes the proposals and a queue of some pipelines.
+func (p *proposals) load(queued int) gather.Load {
+	l := gather.Load{Queued: queued, Since: p.queue[0].since}
+	for _, own := range p.waiting {
+		l.Proposed += own.pipelines
+	}
+	return l
+}
+
+// proposeQueue proposes the queued commands in batches. The commands of the next batch gather
+// during the fsync of one, and a little longer under load; see package gather. They also wait
 // while this replica has a backlog, so that the log does not run ahead of the state.
 func (r *Replica) proposeQueue() {
 	if _, backlog := r.nextEntry(); backlog || !r.proposals.resume(r.now.Mono, r.machine.stalled(), r.core.Applied(), r.leading) {
@@ -146,6 +170,13 @@ func (r *Replica) proposeQueue() {
 			return
 		}
 		n, size := p.nextBatch(limit)
+		pipelines := countPipelines(p.queue[:n])
+		if n == len(p.queue) && size < fullBatchBytes {
+			held := p.gather.Hold(r.now.Mono, p.load(pipelines))
+			if held {
+				return
+			}
+		}
 		tokens, cmds := make([]Token, 0, countCommands(p.queue[:n])), slices.Grow(p.spare, n)[:n]
 		var awaitedBy paxos.Members
 		for i, c := range p.queue[:n] {
@@ -164,7 +195,7 @@ func (r *Replica) proposeQueue() {
 			panic(fmt.Sprintf("replica %d: slot %d proposed twice", r.id.Index, slot))
 		}
 		p.waiting[slot] = &proposal{
-			origin: r.core.Promised(), tokens: tokens, since: p.queue[0].since, proposed: r.now.Mono, bytes: size,
+			origin: r.core.Promised(), tokens: tokens, pipelines: pipelines, since: p.queue[0].since, proposed: r.now.Mono, bytes: size,
 		}
 		p.meter.charge(p.queue[:n], size)
 		p.queue = reuse.DropFirst(p.queue, n)

@@ -8,6 +8,7 @@ import (
 
 	"diskv/internal/release"
 	"diskv/paxos"
+	"diskv/replica/internal/gather"
 	"diskv/replica/internal/logclock"
 	"diskv/replica/internal/sender"
 )
@@ -168,6 +169,7 @@ func (cfg *Config) snapshotState() (paxos.HardState, error) {
 func (r *Replica) connectParts() {
 	r.out.self = &r.id
 	r.proposals = newProposals(&r.out)
+	r.proposals.gather = gather.Rule{Limit: r.opts.GatherTime, MinCrowd: r.opts.GatherClients}
 	r.reads = newReads(&r.out)
 	r.runner.turn = &r.exec
 	r.peers = peers{self: &r.id, out: &r.out}

@@ -50,6 +50,9 @@ func (r *Replica) NextTick(interval time.Duration) time.Duration {
 	if r.core == nil {
 		return soon
 	}
+	if at, holding := r.proposals.gather.Deadline(r.now.Mono); holding {
+		soon = min(soon, at)
+	}
 	due, rests := r.core.NextTick()
 	switch {
 	case due <= r.now.Mono: // the core waits for its disk

@@ -216,6 +216,7 @@ func (r *Replica) endEntry(e paxos.Entry) {
 	r.receipts.noteSlot(e.Slot, x.batch.Origin)
 	if p := r.proposals.waiting[e.Slot]; p != nil {
 		r.out.Decided = append(r.out.Decided, Decided{Proposed: p.proposed, Commands: x.next, Bytes: p.bytes})
+		r.proposals.gather.Observe(r.now.Mono - p.proposed)
 		r.proposals.end(e.Slot, Done)
 	}
 	x.reader.release()

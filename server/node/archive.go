@@ -171,6 +171,7 @@ func (n *Node) replicaOptions() replica.Options {
 	o := n.opts.Replica
 	o.PauseWork = cmp.Or(o.PauseWork, pauseWork)
 	o.WindowBytes = cmp.Or(o.WindowBytes, int(min(n.opts.MaxMemoryBytes/windowShare, maxWindowBytes)))
+	o.GatherTime = cmp.Or(o.GatherTime, gatherTime)
 	o.ReserveDelay = cmp.Or(o.ReserveDelay, reserveDelay)
 	if o.Heartbeat == 0 {
 		o.IdleHeartbeat = cmp.Or(o.IdleHeartbeat, idleHeartbeat)

@@ -15,9 +15,10 @@ import (
 // rest of its batch, or for a page of entries.
 const peerOverhead = 8 << 20
 
-// The defaults of [replica.Options.ReserveDelay] and [replica.Options.IdleHeartbeat].
+// The defaults of [replica.Options.ReserveDelay], [replica.Options.GatherTime] and [replica.Options.IdleHeartbeat].
 const (
 	reserveDelay  = 3 * time.Millisecond
+	gatherTime    = 2 * time.Millisecond
 	idleHeartbeat = 100 * time.Millisecond
 )
 

@@ -115,6 +115,7 @@ func newPlan(d dice) plan {
 	}
 	if p.asksForTicks = p.tick%4 != 0; p.asksForTicks { // a part of tick is as random as a new draw
 		p.replica.ReserveDelay, p.replica.IdleHeartbeat = p.tick/2, 2*p.replica.Heartbeat
+		p.replica.GatherTime, p.replica.GatherClients = p.tick/2, 3
 	}
 	if d.chance(0.3) {
 		p.replica.MessageBytes = 64 + d.IntN(200)
