@@ -50,6 +50,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
 	f.IntVar(&o.ValueBytes, "value-bytes", 100, "length of a value in `bytes`")
 	f.IntVar(&o.Keys, "keys", 100_000, "`number` of different keys, chosen at random")
 	f.Float64Var(&o.Reads, "reads", 0, "`share` of GET, from 0 to 1; the rest is SET")
+	f.IntVar(&o.Rate, "rate", 0, "`requests` per second, at random intervals; 0: as many as possible")
 	f.DurationVar(&o.Duration, "duration", 10*time.Second, "`duration` of the measurement")
 	f.Int64Var(&o.Requests, "requests", 0, "`number` of requests that are measured, instead of --duration")
 	f.DurationVar(&o.Warmup, "warmup", 2*time.Second, "`duration` of the load before the measurement")

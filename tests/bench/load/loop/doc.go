@@ -11,7 +11,7 @@
 //
 // A closed loop underestimates stalls. The clients send nothing to a stalled server, so a
 // stall counts once for each client and pipeline. It does not count for each request that
-// would have arrived.
+// would have arrived. With [Options.Rate] it does, because a request that is late counts from its planned time.
 //
 //	report, err := loop.Run(ctx, loop.Options{Addrs: addrs, Clients: 50, Pipeline: 16, ...})
 package loop

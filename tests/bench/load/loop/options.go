@@ -17,6 +17,7 @@ type Options struct {
 	ValueBytes int     // size of a value
 	Keys       int     // number of different keys, uniformly distributed
 	Reads      float64 // share of GET, from 0 to 1; the other requests are SET
+	Rate       int     // requests per second of all clients; 0 means as many as possible
 
 	Fill     bool          // set every key once, without random requests and a warm-up
 	Duration time.Duration // duration of the measurement
@@ -44,6 +45,8 @@ func (o Options) Check() error {
 		return fmt.Errorf("share of reads %v: must be from 0 to 1", o.Reads)
 	case o.Conns < 0 || !o.Etcd && o.Conns != 0:
 		return errors.New("connections: can be chosen for etcd only; a client of RESP has one of its own")
+	case o.Rate < 0:
+		return fmt.Errorf("%d requests per second: must not be negative", o.Rate)
 	case o.Requests < 0:
 		return fmt.Errorf("%d requests: must not be negative", o.Requests)
 	case !o.Fill && o.Requests == 0 && o.Duration <= 0:

@@ -107,12 +107,13 @@ func (l *load) client(ctx context.Context, i int, a asker) {
 	c, t := newChoice(l.o, i), l.tallies[i/clientsPerTally]
 	buffers, answers := c.buffers(), make([]answer, l.o.Pipeline)
 	measured := l.measuring.Load()
+	schedule := newPace(l.o, i)
 	for ctx.Err() == nil && !l.stopping.Load() {
 		rs := c.fill(buffers, l.take(measured))
 		if len(rs) == 0 {
 			return
 		}
-		sent := time.Now()
+		sent := schedule.await(ctx)
 		for len(rs) > 0 {
 			as := answers[:len(rs)]
 			clear(as)
