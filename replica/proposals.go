@@ -5,7 +5,9 @@ import (
 	"slices"
 	"time"
 
+	"diskv/internal/origin"
 	"diskv/paxos"
+	"diskv/replica/internal/gather"
 	"diskv/replica/internal/logclock"
 	"diskv/replica/internal/reuse"
 )
@@ -23,6 +25,7 @@ type proposals struct {
 	spare   [][]byte                 // backing array for the commands of the next batch
 	refusal Outcome                  // of the last call of Propose; 0: queued
 	meter   writeMeter
+	gather  gather.Rule
 }
 
 // command is a command that waits for a slot.
@@ -33,6 +36,21 @@ type command struct {
 	follows   bool          // belongs into the slot of the command before it
 	evicts    bool          // see ProposeEviction
 	awaitedBy paxos.Members // whose clients wait for the slot
+
+	// Zero unless bytes is an [origin.Pipeline].
+	further int // commands after the first one
+	saved   int // bytes that heads of their own would add
+}
+
+// size returns the bytes with which a command counts against all limits. A frame counts like its single commands.
+func (c *command) size() int { return len(c.bytes) + c.saved }
+
+// countCommands returns the number of commands that a machine gets for a part of the queue.
+func countCommands(list []command) (n int) {
+	for i := range list {
+		n += 1 + list[i].further
+	}
+	return n
 }
 
 // relayed is the token of an origin's command. The origin finds the reply in the log.
@@ -40,13 +58,14 @@ type relayed struct{}
 
 // proposal is the batch that this replica has proposed in a slot.
 type proposal struct {
-	origin   paxos.Ballot
-	tokens   []Token
-	answered int           // number of commands with a reply
-	skips    bool          // the machine has skipped a command
-	since    time.Duration // arrival of the first command
-	proposed time.Duration
-	bytes    int
+	origin    paxos.Ballot
+	tokens    []Token
+	pipelines int
+	answered  int           // number of commands with a reply
+	skips     bool          // the machine has skipped a command
+	since     time.Duration // arrival of the first command
+	proposed  time.Duration
+	bytes     int
 }
 
 // Propose requests the execution of a command through the log. The caller must
@@ -87,7 +106,7 @@ func (p *proposals) add(c command) {
 		return
 	}
 	p.queue = append(p.queue, c)
-	p.bytes += len(c.bytes)
+	p.bytes += c.size()
 }
 
 // addRelayed queues a command of an origin. Its window has limited it already.
@@ -101,7 +120,7 @@ func (p *proposals) addRelayed(c command) {
 func (p *proposals) nextBatch(limit int) (commands, size int) {
 	sum := 0
 	for i, c := range p.queue {
-		sum += len(c.bytes)
+		sum += c.size()
 		if sum > limit && commands > 0 {
 			break
 		}
@@ -112,8 +131,29 @@ func (p *proposals) nextBatch(limit int) (commands, size int) {
 	return commands, size
 }
 
-// proposeQueue proposes the queued commands in batches. It needs no timer:
-// during the sync of one batch the commands of the next one gather. They also wait
+// fullBatchBytes is the size from which the bytes of a batch cost more than its fsync, so that it waits for no more.
+const fullBatchBytes = 128 << 10
+
+func countPipelines(commands []command) (n int) {
+	for i := range commands {
+		if !commands[i].follows {
+			n++
+		}
+	}
+	return n
+}
+
+// load describes the proposals and a queue of some pipelines.
+func (p *proposals) load(queued int) gather.Load {
+	l := gather.Load{Queued: queued, Since: p.queue[0].since}
+	for _, own := range p.waiting {
+		l.Proposed += own.pipelines
+	}
+	return l
+}
+
+// proposeQueue proposes the queued commands in batches. The commands of the next batch gather
+// during the fsync of one, and a little longer under load; see package gather. They also wait
 // while this replica has a backlog, so that the log does not run ahead of the state.
 func (r *Replica) proposeQueue() {
 	if _, backlog := r.nextEntry(); backlog || !r.proposals.resume(r.now.Mono, r.machine.stalled(), r.core.Applied(), r.leading) {
@@ -133,10 +173,20 @@ func (r *Replica) proposeQueue() {
 			return
 		}
 		n, size := p.nextBatch(limit)
-		tokens, cmds := make([]Token, n), slices.Grow(p.spare, n)[:n]
+		pipelines := countPipelines(p.queue[:n])
+		if n == len(p.queue) && size < fullBatchBytes {
+			held := p.gather.Hold(r.now.Mono, p.load(pipelines))
+			if held {
+				return
+			}
+		}
+		tokens, cmds := make([]Token, 0, countCommands(p.queue[:n])), slices.Grow(p.spare, n)[:n]
 		var awaitedBy paxos.Members
 		for i, c := range p.queue[:n] {
-			tokens[i], cmds[i] = c.token, c.bytes
+			cmds[i] = c.bytes
+			for range 1 + c.further {
+				tokens = append(tokens, c.token)
+			}
 			awaitedBy |= c.awaitedBy
 		}
 		slot, ok := r.proposeBatch(cmds)
@@ -148,7 +198,7 @@ func (r *Replica) proposeQueue() {
 			panic(fmt.Sprintf("replica %d: slot %d proposed twice", r.id.Index, slot))
 		}
 		p.waiting[slot] = &proposal{
-			origin: r.core.Promised(), tokens: tokens, since: p.queue[0].since, proposed: r.now.Mono, bytes: size,
+			origin: r.core.Promised(), tokens: tokens, pipelines: pipelines, since: p.queue[0].since, proposed: r.now.Mono, bytes: size,
 		}
 		p.meter.charge(p.queue[:n], size)
 		p.queue = reuse.DropFirst(p.queue, n)
@@ -174,8 +224,14 @@ func (r *Replica) proposeAtOnce(cmds [][]byte) (paxos.Slot, bool) {
 	b := Batch{
 		Origin: r.core.Promised(), Time: r.time(), WallOffset: r.clock.NextOffset(logclock.Reading(r.now)),
 		MemoryLimit: r.memory.nextBatchLimit(r.Members()), WorkingMemory: r.workingMemory(), Commands: cmds,
+		framed: r.machine.numbering != nil && slices.ContainsFunc(cmds, isPipeline),
 	}
 	return r.core.Propose(paxos.KindBatch, appendBatch(make([]byte, 0, size), b))
+}
+
+func isPipeline(frame []byte) bool {
+	_, ok := origin.ReadPipeline(frame)
+	return ok
 }
 
 // chosen refuses the commands that this replica had proposed in a slot, if
@@ -229,7 +285,7 @@ func (p *proposals) stepDown() {
 func (p *proposals) refuse(n int) {
 	for _, c := range p.queue[:n] {
 		p.out.reply(c.token, NotLeader, nil)
-		p.bytes -= len(c.bytes)
+		p.bytes -= c.size()
 	}
 	p.queue = reuse.DropFirst(p.queue, n)
 }

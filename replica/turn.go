@@ -5,7 +5,6 @@ import (
 	"math"
 
 	"diskv/paxos"
-	"diskv/replica/internal/reuse"
 )
 
 // execution is the progress of the state machine. The machine works in turns, one
@@ -24,7 +23,8 @@ type execution struct {
 	batch Batch      // of that entry
 	next  int        // index of its next command
 	begun int64      // the machine's count of work before that entry
-	spare [][]byte   // backing array for the commands of the next batch
+
+	reader batchReader // owns the commands of batch
 
 	paused    bool // within a command or a query; see pause.go
 	congested bool // see [Replica.Congest]
@@ -163,7 +163,7 @@ func (r *Replica) beginEntry(e paxos.Entry) (err error) {
 			return err
 		}
 	case paxos.KindBatch:
-		b, err = readBatch(e.Value, r.exec.spare)
+		b, err = r.exec.reader.read(e.Value)
 		if err != nil {
 			return err
 		}
@@ -207,10 +207,14 @@ func (r *Replica) applyCommand(s paxos.Slot, command []byte, own *proposal) {
 	}
 	reply := r.arena[start:len(r.arena):len(r.arena)]
 	r.digests.addReply(reply)
-	r.receipts.noteReply(reply)
+	r.receipts.noteReply(command, reply)
+	moved := false
+	if len(reply) >= leastMoved {
+		reply, moved = moveReply(r.tokenOf(command, own), reply)
+	}
 	proposed := own != nil && r.answerCommand(s, own, r.exec.next, reply)
 	submitted := r.sender.Applied(r.now.Mono, s, command, reply)
-	if !proposed && !submitted {
+	if moved || !proposed && !submitted {
 		r.arena = r.arena[:start]
 	}
 }
@@ -228,9 +232,10 @@ func (r *Replica) endEntry(e paxos.Entry) {
 	r.receipts.noteSlot(e.Slot, x.batch.Origin)
 	if p := r.proposals.waiting[e.Slot]; p != nil {
 		r.out.Decided = append(r.out.Decided, Decided{Proposed: p.proposed, Commands: x.next, Bytes: p.bytes})
+		r.proposals.gather.Observe(r.now.Mono - p.proposed)
 		r.proposals.end(e.Slot, Done)
 	}
-	x.spare = reuse.Emptied(x.batch.Commands)
+	x.reader.release()
 	x.open = false
 	x.batch = Batch{}
 	x.next = 0

@@ -27,10 +27,10 @@ type values struct {
 	queries *coldReads
 	disk    *Resources
 
-	ahead    fetch.Ahead
-	ballot   paxos.Ballot // of the entries that ahead has seen
-	commands [][]byte     // memory for those of an entry
-	gate     gate
+	ahead  fetch.Ahead
+	ballot paxos.Ballot // of the entries that ahead has seen
+	reader batchReader  // has the commands of one of them
+	gate   gate
 
 	needed, expected fetch.Claim    // by the paused command: now, and probably later
 	missedAt         time.Duration  // time of its last miss
@@ -146,9 +146,8 @@ func (v *values) commandsOf(e paxos.Entry) [][]byte {
 	if e.Kind != paxos.KindBatch {
 		return nil
 	}
-	clear(v.commands)
-	b, _ := readBatch(e.Value, v.commands) // its turn reports an error
-	v.commands = b.Commands
+	v.reader.release()
+	b, _ := v.reader.read(e.Value) // its turn reports an error
 	return b.Commands
 }
 

@@ -36,6 +36,7 @@ func (v *values) admitBatch(p *proposals, limit int) (bytes int, ok bool) {
 	}
 	for len(p.queue) > 0 {
 		if g.claim == nil {
+			p.unpack()
 			n, _ := p.nextBatch(limit)
 			g.load(f, v.machine, p.queue[:n])
 		}
@@ -48,6 +49,29 @@ func (v *values) admitBatch(p *proposals, limit int) (bytes int, ok bool) {
 		g.reset(f)
 	}
 	return 0, false
+}
+
+// unpack replaces the frames of pipelines in the queue by their commands, each of which the gate may refuse alone.
+func (p *proposals) unpack() {
+	if !slices.ContainsFunc(p.queue, func(c command) bool { return c.further > 0 }) {
+		return
+	}
+	single := make([]command, 0, countCommands(p.queue))
+	for _, c := range p.queue {
+		frame, framed := origin.ReadPipeline(c.bytes)
+		if !framed {
+			single = append(single, c)
+			continue
+		}
+		c.further = 0
+		c.saved = 0
+		for _, bytes := range frame.Unpack(nil, make([]byte, frame.UnpackedBytes())) {
+			c.bytes = bytes
+			single = append(single, c)
+			c.follows = true
+		}
+	}
+	p.queue = single
 }
 
 // load takes whole pipelines until their values fill a window. Beyond it, it only checks the values that are known as lost.
