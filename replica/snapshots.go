@@ -136,7 +136,7 @@ func (s *snapshots) keepForLagging(covered paxos.Slot, core *paxos.Core, others 
 // snapshot. It is a quarter of the data. So a pause costs at most four times
 // the bytes written before it, and the disk holds little more than the data.
 func (s *snapshots) idleDue() int64 {
-	return max(s.machine.snapshotBytes()/4, min(s.opts.SnapshotMinBytes/4, idleMinBytes))
+	return max(s.machine.Bytes()/4, min(s.opts.SnapshotMinBytes/4, idleMinBytes))
 }
 
 // urgent reports whether even a busy replica needs a snapshot.
@@ -150,6 +150,12 @@ func (s *snapshots) grown() bool {
 	due := max(s.data/3, leastGrowth*s.opts.SnapshotMinBytes)
 	due += due / 16 * int64(s.index)
 	return s.logBytes >= due && s.machine.snapshotBytes()-s.data >= due
+}
+
+// worthAfterSpill reports whether a snapshot should follow the spill that has just ended. It has hardly any values then. And the
+// log costs a restart three times its size, because the replay reads old values, and repeats the spill.
+func (s *snapshots) worthAfterSpill() bool {
+	return s.logBytes >= max(s.machine.snapshotBytes(), s.opts.SnapshotMinBytes)
 }
 
 // worthWhenIdle reports whether the replica is idle, and a snapshot is worth its cost then.
@@ -219,6 +225,9 @@ func (r *Replica) considerSnapshot() {
 	r.undo.consider(r.time(), s.newest.Slot)
 	if r.now.Mono >= s.activeAt+idleWindow*r.opts.IdleTime {
 		r.core.ShrinkWindow()
+	}
+	if r.values.spills.Ended() && r.maySnapshot() && s.worthAfterSpill() {
+		s.wanted = true
 	}
 	if !r.maySnapshot() || !s.urgent(r.leading) && (!s.worthWhenIdle(r.now.Mono) || r.undo.shrinking(r.time())) {
 		return

@@ -52,6 +52,8 @@ const (
 	statsInterval = 50 * time.Millisecond
 	// releasedShare is the divisor of the files' size for the released ones that make a busy member take a snapshot.
 	releasedShare = 8
+	// idleReleasedShare is the same for an idle member.
+	idleReleasedShare = 64
 )
 
 func (v *values) connect(out *outbox, n *runner, queries *coldReads, disk *Resources) {
@@ -224,7 +226,7 @@ func (v *values) wantsSnapshot(s *snapshots) bool {
 	case !v.active():
 		return true
 	case v.fetcher.Now >= s.activeAt+s.opts.IdleTime:
-		return released > s.idleDue()
+		return released > max(s.machine.snapshotBytes(), v.stats.FileBytes/idleReleasedShare)
 	default:
 		return released > v.stats.FileBytes/releasedShare+s.dueAt(false)
 	}

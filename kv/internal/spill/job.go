@@ -15,8 +15,9 @@ const (
 	maxDamaged = 4096
 )
 
-// job implements [cold.Spill]. It plans its moves on a view, carries them out file by file, and ends with a second census
-// if it has emptied files. Only newJob and Adopt touch the store.
+// job implements [cold.Spill]. It plans its moves on a view, and carries them out file by file. If files need cleaning, that comes
+// first. A second view then releases them, and has the values in memory. So the job ends with few of those, which suits a snapshot.
+// Only newJob and Adopt touch the store.
 type job struct {
 	values *Values
 	goal   goal
@@ -69,13 +70,14 @@ func (j *job) Work() {
 	}
 }
 
-// plan takes a census, and at the first one chooses all moves. It drops the view, which keeps replaced values alive.
+// plan takes a census, and chooses the next moves. It drops the view, which keeps replaced values alive.
 func (j *job) plan() {
 	view := j.view
 	j.view = nil
-	c, moves := takeCensus(view, j.goal.spills && !j.planned)
+	c, moves := takeCensus(view, j.goal.spills && j.result.Err == nil)
 	j.census = &c
-	if j.planned {
+	j.moves = moves
+	if j.planned || !j.goal.cleans {
 		return
 	}
 	j.planned = true
@@ -86,7 +88,9 @@ func (j *job) plan() {
 	}
 	victims := c.victims(&j.files, j.goal.thaws, effort)
 	j.cleaned = len(victims) > 0
-	j.moves = append(moves, movesOutOf(view, victims)...)
+	if j.cleaned {
+		j.moves = movesOutOf(view, victims)
+	}
 }
 
 // next takes the next move and returns its value, which is valid until the next call. The value is nil if it cannot be read.
@@ -111,10 +115,9 @@ func (j *job) next() (move, []byte) {
 	return m, f.Value
 }
 
-// writeFile carries out the moves that fill one file. New and old values get separate files, because old ones tend to live longer.
+// writeFile carries out the moves that fill one file.
 func (j *job) writeFile() (err error) {
-	old := len(j.moves) > 0 && j.moves[0].item.Cold()
-	for len(j.moves) > 0 && !j.out.full() && j.moves[0].item.Cold() == old {
+	for len(j.moves) > 0 && !j.out.full() {
 		m, value := j.next()
 		if value == nil {
 			continue
@@ -170,6 +173,7 @@ func (j *job) Adopt() (done bool) {
 	case len(j.moved) > 0 || len(j.moves) > 0:
 	case j.cleaned:
 		j.cleaned = false
+		j.goal.spills = !j.goal.thaws && v.worthAFile()
 		j.view = v.host.Shards()
 		j.files = v.files
 	default:

@@ -9,8 +9,9 @@ import (
 	"diskv/kv/internal/keyspace"
 )
 
-// goal says what a job does besides cleaning.
+// goal says what a job does.
 type goal struct {
+	cleans bool // it empties some files
 	spills bool // it moves the values in memory into files
 	thaws  bool // it moves all values into memory
 }
@@ -108,9 +109,6 @@ func (c *census) victims(f *files, all bool, effort int64) map[uint32]bool {
 
 // movesOutOf returns the moves of all values in some files, in the order of their places.
 func movesOutOf(shards iter.Seq[keyspace.Handle], victims map[uint32]bool) []move {
-	if len(victims) == 0 {
-		return nil
-	}
 	moves := collect(shards, func(it keyspace.Item, _ *keyspace.Handle) bool { return it.Cold() && victims[it.Stub().Ref().File] })
 	slices.SortFunc(moves, func(a, b move) int { return cmp.Compare(addressOf(a.ref()), addressOf(b.ref())) })
 	return moves

@@ -83,7 +83,7 @@ func (v *Values) Pressure() cold.Pressure {
 		return cold.Full
 	case unspilled > budget/8*5 && v.spills():
 		return cold.Due
-	case v.files.probeDamage() || v.hasGarbage(sums, dueGarbage):
+	case v.files.probeDamage() || v.hasGarbage(sums):
 		return cold.Due
 	case len(v.files.numbers) > len(v.files.stuck) && v.thaws():
 		return cold.Due
@@ -91,10 +91,16 @@ func (v *Values) Pressure() cold.Pressure {
 	return cold.Calm
 }
 
-// hasGarbage reports whether more than a percentage of the files is garbage that a spill can remove.
-func (v *Values) hasGarbage(sums keyspace.Spillable, percent int64) bool {
+// hasGarbage reports whether the files have much garbage that a spill can remove.
+func (v *Values) hasGarbage(sums keyspace.Spillable) bool {
 	garbage := v.files.bytes - sums.Cold - v.files.stuckGarbage
-	return 100*garbage > percent*v.files.bytes && garbage > v.config.FileBytes/4
+	return 100*garbage > dueGarbage*v.files.bytes && garbage > v.config.FileBytes/4
+}
+
+// worthAFile reports whether a job should spill the values in memory.
+func (v *Values) worthAFile() bool {
+	sums := v.host.Spillable()
+	return v.spills() && sums.Bytes-sums.Cold > min(v.config.FileBytes/smallestFile, v.budget(sums)/2)
 }
 
 // Spill implements [cold.Machine].
@@ -102,12 +108,13 @@ func (v *Values) Spill() cold.Spill {
 	if v.job != nil || v.config.Disk == nil || v.failure != nil {
 		return nil
 	}
-	sums := v.host.Spillable()
-	worthAFile := sums.Bytes-sums.Cold > min(v.config.FileBytes/smallestFile, v.budget(sums)/2)
-	g := goal{spills: v.spills() && worthAFile, thaws: v.thaws()}
-	if !g.spills && v.Pressure() == cold.Calm && v.files.damaged() == 0 {
+	pressure, damaged := v.Pressure(), v.files.damaged() > 0
+	g := goal{spills: v.worthAFile(), thaws: v.thaws()}
+	if !g.spills && pressure == cold.Calm && !damaged {
 		return nil
 	}
+	// Writes and a replay that wait for memory do not also wait for cleaning that could come later.
+	g.cleans = pressure != cold.Full || damaged || v.hasGarbage(v.host.Spillable())
 	v.job = newJob(v, g)
 	return v.job
 }
