@@ -155,7 +155,7 @@ func (s *snapshots) grown() bool {
 // worthAfterSpill reports whether a snapshot should follow the spill that has just ended. It has hardly any values then. And the
 // log costs a restart three times its size, because the replay reads old values, and repeats the spill.
 func (s *snapshots) worthAfterSpill() bool {
-	return s.logBytes >= max(s.machine.snapshotBytes(), s.opts.SnapshotMinBytes)
+	return 3*s.logBytes >= s.dueAt(false)
 }
 
 // worthWhenIdle reports whether the replica is idle, and a snapshot is worth its cost then.

@@ -22,7 +22,7 @@ func (n *Node) followReserve(r *replica.Replica, now time.Duration) {
 	if v := activeValues(r); v != nil {
 		v.LimitMemory(n.reserve.ValueRoom(sizing.Room(n.opts.MaxMemoryBytes, release.Current)))
 	}
-	n.dir.Activity().Hurried.Store(n.reserve.Pressed() || r.Loading() && r.Saving())
+	n.dir.Activity().Hurried.Store(n.reserve.Pressed() || r.Saving() && (r.Loading() || outrunsSnapshot(r)))
 	r.SlowWrites(n.reserve.WriteRate())
 	if room := uint64(n.reserve.DataRoom()); room != n.resources.DataRoom {
 		n.resources.DataRoom = room

@@ -46,6 +46,17 @@ func ValuesOnDisk(r *replica.Replica) bool {
 	return v != nil && v.Stats().On
 }
 
+// outrunsSnapshot reports whether new values arrive so fast that a paced snapshot would miss the next spill. The log
+// would then double, and with it the time of a restart.
+func outrunsSnapshot(r *replica.Replica) bool {
+	v := activeValues(r)
+	if v == nil {
+		return false
+	}
+	s := v.Stats()
+	return s.Files > 0 && s.Spillable-s.ColdBytes > v.SnapshotBytes()/8
+}
+
 // cleanedShare is the divisor of the value files for the bytes that one cleaning may copy.
 const cleanedShare = 64
 
