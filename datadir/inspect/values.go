@@ -95,6 +95,7 @@ func (c *Check) readValuesEarly(progress Progress) {
 // readValues verifies the value files of a snapshot, each only once, and returns the first error.
 func (c *Check) readValues(path string, progress Progress) error {
 	files, first := valuefile.NamedBy(vfs.OS, path)
+	c.ValueFiles = 0 // the newest snapshot comes last
 	advance := progress.counter(valuefile.TotalBytes(files))
 	for _, info := range files {
 		err, known := c.verified[info.ID]
@@ -102,7 +103,7 @@ func (c *Check) readValues(path string, progress Progress) error {
 			err = valuefile.Verify(vfs.OS, filepath.Dir(path), info)
 			c.verified[info.ID] = err
 		}
-		if !known && err == nil {
+		if err == nil {
 			c.ValueFiles++
 		}
 		advance(int(info.Size))

@@ -48,7 +48,7 @@ type Check struct {
 	// Records and Snapshots count the items read, up to the fault.
 	Records   uint64 `json:"records"`
 	Snapshots int    `json:"snapshots"`
-	// ValueFiles counts the sound value files.
+	// ValueFiles counts the sound value files of the newest snapshot.
 	ValueFiles int `json:"value_files,omitempty"`
 	// SnapshotSlot is the slot of the newest snapshot. LastSlot is the last slot in the
 	// log. Everything up to Commit is known as chosen.
@@ -59,17 +59,23 @@ type Check struct {
 	dir       *Directory
 	firstSlot uint64                // in the log; 0: none
 	verified  map[cold.FileID]error // the results for the value files
+	newest    datadir.Machine       // the state in the newest snapshot
 }
 
 // Verify reads and checks everything in a data directory. It reports faults in the Check.
 // The error is an I/O error, or says that a newer release wrote the directory.
 func Verify(path string, progress Progress) (*Check, error) {
 	var last *Check
+	verified := map[cold.FileID]error{}
 	dir := filepath.Join(path, "wal")
 	for try := 0; ; try++ {
 		before := fingerprint(dir)
-		c := &Check{Dir: path, Verdict: OK, Notes: []string{}, verified: map[cold.FileID]error{}}
+		c := &Check{Dir: path, Verdict: OK, Notes: []string{}, verified: verified}
 		err := c.run(progress)
+		if err == nil {
+			err = c.checkCollections()
+		}
+		c.newest = nil
 		if f, ok := faultOf(err); ok {
 			c.fail(Damaged, f)
 			err = nil
@@ -156,7 +162,7 @@ func (c *Check) checkSnapshots(progress Progress) error {
 }
 
 // checkSnapshot reads one file. It also loads the newest one into a state machine, like a
-// starting diskvd, and checks the collections in it.
+// starting diskvd.
 func (c *Check) checkSnapshot(path string, slot uint64, newest bool, progress Progress) error {
 	r, err := openSnapshot(path)
 	if err != nil {
@@ -176,13 +182,28 @@ func (c *Check) checkSnapshot(path string, slot uint64, newest bool, progress Pr
 		_, err := snapshot.Verify(vfs.OS, path)
 		return err
 	}
-	m, err := c.dir.load(r, progress)
-	if s, ok := m.(datadir.Store); ok {
-		if err := s.CheckCollections(); err != nil {
-			return &Fault{File: path, Reason: err.Error(), Remedy: "diskvd does not notice this fault: keep the file for a bug report, and DEL the key or restore it with diskvlog replay"}
-		}
-	}
+	c.newest, err = c.dir.load(r, progress)
 	return err
+}
+
+// checkCollections checks those of the newest snapshot. It comes last, because it reads the cold ones, and a running
+// member would drop the log meanwhile.
+func (c *Check) checkCollections() error {
+	s, ok := c.newest.(datadir.Store)
+	if !ok {
+		return nil
+	}
+	err := s.CheckCollections()
+	if err == nil {
+		return nil
+	}
+	if c.Verdict != Damaged {
+		c.Fault = nil // that of the log's end is the lesser one
+	}
+	return &Fault{
+		File: snapshot.Path(c.dir.snapshotPath(), c.SnapshotSlot), Reason: err.Error(),
+		Remedy: "diskvd does not notice this fault: keep the file for a bug report, and DEL the key or restore it with diskvlog replay",
+	}
 }
 
 // checkLog reads the log, which continues the newest snapshot.
