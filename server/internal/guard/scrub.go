@@ -134,6 +134,9 @@ func (g *Guard) endScrub(ctx context.Context, files Files, err error) time.Durat
 	}
 	s.Scrubs++
 	s.ScrubError = textOf(err)
+	if err != nil && s.ValueDamage != "" {
+		return scrubInterval // noteValues has logged it, and asks for a scrub after the repair
+	}
 	if err != nil {
 		g.logger.Warn("the scrub cannot verify the files, and a restart may fail for the same cause", "error", err)
 		return scrubRetry
