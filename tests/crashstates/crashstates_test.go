@@ -17,8 +17,8 @@ var (
 	seed   = flag.Uint64("crashstates.seed", 1, "of the choice of prefixes and variants")
 )
 
-// enumerate runs a workload and tests a part of the possible states.
-func enumerate(t *testing.T, workload string) {
+// enumerate runs a workload and tests a part of the possible states. It must cause some events.
+func enumerate(t *testing.T, workload string, events ...string) {
 	t.Helper()
 	t.Parallel()
 	o := crashstates.Options{Seed: *seed, Workloads: []string{workload}, Rounds: *rounds, States: *states}
@@ -29,6 +29,9 @@ func enumerate(t *testing.T, workload string) {
 		r, err := crashstates.Run(t.Context(), o, nil)
 		require.NoError(t, err)
 		t.Log(r)
+		for _, event := range events {
+			require.NotZero(t, r[0].Marks[event], event)
+		}
 	})
 }
 
@@ -42,4 +45,8 @@ func TestMemberOfAGroup(t *testing.T) {
 
 func TestHealing(t *testing.T) {
 	enumerate(t, "healing")
+}
+
+func TestValueFiles(t *testing.T) {
+	enumerate(t, "values", "value files", "values cleaned", "value files dropped", "value files received")
 }

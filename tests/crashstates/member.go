@@ -59,6 +59,7 @@ func newMember(r *run) *member {
 	peers := []string{r.socket("n0"), r.socket("n1"), r.socket("n2")}
 	for i := range size {
 		m.opts[i] = options(peers[i])
+		m.opts[i].Forward = r.valuesOnDisk // the resting keys are written through member 0
 		m.opts[i].Index, m.opts[i].Peers, m.opts[i].OnSend = i, peers, func(e paxos.Envelope) { m.see(nil, e) }
 	}
 	return m
@@ -68,6 +69,12 @@ func newMember(r *run) *member {
 func (m *member) form(ctx context.Context) (_ *trace, err error) {
 	first := m.newDisk()
 	if err := m.start(0, 1, 2); err != nil {
+		return nil, err
+	}
+	if err := m.configure(m.opts[0].Listen); err != nil {
+		return nil, err
+	}
+	if err := <-m.resting().load(ctx, first); err != nil {
 		return nil, err
 	}
 	m.client, err = client.Open(ctx, m.opts[0].Peers...)
@@ -251,8 +258,16 @@ func (m *member) recover(o server.Options, messages []sent) (check, error) {
 	if o.Bootstrap && (seen.recovering || slices.ContainsFunc(quarantine, ofLoss)) {
 		return nil, detectedLoss{errors.New("the first disk counts as lost")}
 	}
+	if m.valuesOnDisk && slices.ContainsFunc(quarantine, func(e fs.DirEntry) bool { return lostToValues(o.FS, e.Name()) }) {
+		return nil, errors.New("a snapshot lacks its value files")
+	}
 	if !st.Identity.HasLog() {
 		return seen.check, nil
+	}
+	if m.valuesOnDisk {
+		if err := checkValues(o); err != nil {
+			return nil, err
+		}
 	}
 	_, err = wal.Scan(o.FS, logDir, func(_ uint64, r wal.Record, _ int64) error {
 		if r.Type != wal.TypeData {

@@ -67,6 +67,7 @@ var workloads = map[string]func(context.Context, *run) ([]*trace, error){
 	"single":  runSingle,
 	"member":  runMember,
 	"healing": runHealing,
+	"values":  runValues,
 }
 
 // Names returns the names of the workloads.
@@ -111,9 +112,10 @@ func Run(ctx context.Context, o Options, progress Progress) (Report, error) {
 // run is the test of one workload.
 type run struct {
 	Options
-	progress Progress
-	sockets  string // a real directory
-	report   WorkloadReport
+	progress     Progress
+	sockets      string // a real directory
+	report       WorkloadReport
+	valuesOnDisk bool
 }
 
 func (r *run) socket(name string) string { return "unix:" + filepath.Join(r.sockets, name) }

@@ -28,6 +28,7 @@ type writer struct {
 	appends  bool
 	session  string // empty without a session
 	versions []version
+	limit    int // of the commands in all rounds; 0: none
 	next     func(n int, v version) (command []string, after version)
 }
 
@@ -56,6 +57,7 @@ type single []*writer
 
 func runSingle(ctx context.Context, r *run) ([]*trace, error) {
 	w := single{appends("a0"), appends("list-0"), appends("set-0"), appends("zset-0"), registers("small", 300), registers("large", 4000)}
+	w = append(w, r.resting()...)
 	t := newTrace(options(r.socket("node")))
 	t.recover = w.recover
 	for i := range 2 * r.Rounds { // clean stops and power cuts alternate
@@ -66,9 +68,14 @@ func runSingle(ctx context.Context, r *run) ([]*trace, error) {
 		if err := n.ready(); err != nil {
 			return nil, errors.Join(err, n.stop())
 		}
-		load := parallel(len(w), func(i int) error { return w[i].write(ctx, t.options.Listen, t.Position) })
+		if err := r.configure(t.options.Listen); err != nil {
+			return nil, errors.Join(err, n.stop())
+		}
+		load := w.load(ctx, t)
 		if i%2 == 0 {
-			err = errors.Join(<-load, t.stop(n))
+			err = <-load
+			r.countCleaned(n)
+			err = errors.Join(err, t.stop(n))
 		} else {
 			err = t.cut(n, perRound, r.cutSeed(i/2), load) // after about half of the writes
 			<-load
@@ -81,6 +88,11 @@ func runSingle(ctx context.Context, r *run) ([]*trace, error) {
 		r.report.Acks += len(x.versions) - 1
 	}
 	return []*trace{t}, nil
+}
+
+// load starts a round of all writers.
+func (w single) load(ctx context.Context, t *trace) <-chan error {
+	return parallel(len(w), func(i int) error { return w[i].write(ctx, t.options.Listen, t.Position) })
 }
 
 // write sends the commands of a round until one fails. It first repeats a session command
@@ -112,6 +124,9 @@ func (x *writer) write(ctx context.Context, addr string, position func() int) er
 			return err
 		}
 		n := len(x.versions)
+		if x.limit != 0 && n > x.limit {
+			break
+		}
 		command, after := x.next(n, x.versions[n-1])
 		after.sent, after.acked = position(), -1
 		x.versions = append(x.versions, after)

@@ -1,0 +1,122 @@
+package crashstates
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+	"strings"
+
+	"diskv/datadir"
+	"diskv/internal/vfs"
+	"diskv/paxos"
+	"diskv/server"
+	"diskv/snapshot"
+	"diskv/tests/process"
+)
+
+// runValues runs the other workloads with values-on-disk. The nodes spill, clean, receive and restore value files.
+func runValues(ctx context.Context, r *run) (all []*trace, _ error) {
+	r.valuesOnDisk = true
+	for _, workload := range []func(context.Context, *run) ([]*trace, error){runSingle, runMember, healValues} {
+		traces, err := workload(ctx, r)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, traces...)
+	}
+	return all, nil
+}
+
+// restingKeys is the number of keys that come to rest after a few writes. They do so at different times, so a
+// node must copy values to clean its files.
+const restingKeys = 16
+
+// resting returns the writers of these keys, if the run has values on disk.
+func (r *run) resting() (w single) {
+	for i := 0; r.valuesOnDisk && i < restingKeys; i++ {
+		key := fmt.Sprint("resting", i)
+		w = append(w, &writer{key: key, limit: 1 + i%2*i, next: func(n int, _ version) ([]string, version) {
+			value := fmt.Sprint(key, n, strings.Repeat(".", 900))
+			return []string{"SET", key, value}, version{value: value}
+		}})
+	}
+	return w
+}
+
+// configure gives a group the setting of the run.
+func (r *run) configure(addr string) error {
+	if !r.valuesOnDisk {
+		return nil
+	}
+	c, err := process.Dial(addr)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	_, err = c.Do("CONFIG", "SET", "values-on-disk", "yes")
+	return err
+}
+
+// countCleaned notes whether a node has copied values between files.
+func (r *run) countCleaned(n *running) {
+	if s, err := n.Status(); err == nil && s.Values.Cleaned > 0 {
+		r.report.Marks["values cleaned"]++
+	}
+}
+
+// healValues removes a value file under a single node.
+func healValues(ctx context.Context, r *run) (_ []*trace, err error) {
+	w := r.resting()
+	t := newTrace(options(r.socket("node")))
+	t.recover = w.recover
+	n, err := start(t.options)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, t.stop(n)) }()
+	if err := n.ready(); err != nil {
+		return nil, err
+	}
+	if err := r.configure(t.options.Listen); err != nil {
+		return nil, err
+	}
+	if err := <-w.load(ctx, t); err != nil {
+		return nil, err
+	}
+	return []*trace{t}, t.harm(n, harm{file: someValueFile, damage: remove})
+}
+
+func someValueFile(fsys vfs.FS) string {
+	entries, _ := fsys.ReadDir("data/snapshot")
+	i := slices.IndexFunc(entries, func(e fs.DirEntry) bool { return strings.HasSuffix(e.Name(), ".values") })
+	if i < 0 {
+		return "" // its damage fails
+	}
+	return "data/snapshot/" + entries[i].Name()
+}
+
+// checkValues reads each value that the newest snapshot of a member names, which a start does not.
+func checkValues(o server.Options) error {
+	dir, err := datadir.Open(datadir.Options{Path: o.Dir, FS: o.FS, Group: o.Group, Size: size, Logger: o.Logger})
+	if err != nil {
+		return err
+	}
+	defer dir.Close()
+	info, ok, err := snapshot.Newest(o.FS, "data/snapshot")
+	if !ok {
+		return err
+	}
+	loaded, err := dir.LoadSnapshot(paxos.Slot(info.Header.Slot))
+	if err != nil {
+		return err
+	}
+	return loaded.Machine.Image().Records(func([]byte) error { return nil })
+}
+
+// lostToValues reports whether a value file has caused a quarantine.
+func lostToValues(fsys vfs.FS, name string) bool {
+	why, _ := vfs.ReadFile(fsys, "data/quarantine/"+name+"/WHY")
+	return strings.Contains(string(why), "value file")
+}
