@@ -14,6 +14,7 @@ import (
 
 	"diskv/internal/cold"
 	"diskv/internal/vfs"
+	"diskv/replica"
 	"diskv/server"
 	"diskv/tests/bubble"
 )
@@ -31,6 +32,7 @@ func coldGroup(t *testing.T, size int) (*group, []atomic.Int64) {
 	g := startGroup(t, size, func(o *server.Options) {
 		delay := &delays[o.Index]
 		o.Forward = true
+		o.Replica.RequestTimeout = replica.DefaultRequestTimeout
 		o.Replica.SnapshotMinBytes = 8 << 10
 		o.FS = vfs.Hook(func(op *vfs.Op) error {
 			if op.Kind == vfs.OpRead && strings.HasSuffix(op.Path, valueSuffix) {
@@ -66,7 +68,7 @@ func (g *group) valueFiles(i int) []string {
 
 func (g *group) valueStatus(i int) cold.Status {
 	s, _ := g.nodes[i].Status()
-	return s.Values
+	return s.Status.Values
 }
 
 // rotValue changes a byte of a key's value under a running member, and returns its file.
@@ -121,6 +123,25 @@ func TestSlowValueFilesDelayOnlyTheirReaders(t *testing.T) {
 				require.Eventually(t, func() bool { return len(g.valueFiles(i)) == 0 }, patience, 100*time.Millisecond)
 			}
 			require.Equal(t, coldValue(3), other.text("GET k3"))
+		})
+	}
+}
+
+func TestHungValueFile(t *testing.T) {
+	t.Parallel()
+	for size, want := range map[int]string{1: "-CLUSTERDOWN", 3: coldValue(1)} {
+		bubble.Test(t, func(t *testing.T) {
+			g, delays := coldGroup(t, size)
+			member := g.leader()
+			c := g.dial(member)
+			c.Timeout = time.Minute
+			delays[member].Store(int64(30 * time.Second))
+			require.Contains(t, c.do("GET k1"), want)
+			require.True(t, g.valueStatus(member).Hung)
+			require.Equal(t, "OK", c.do("SET hot new"))
+			delays[member].Store(0)
+			time.Sleep(30 * time.Second)
+			require.Equal(t, coldValue(1), c.text("GET k1"))
 		})
 	}
 }

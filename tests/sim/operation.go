@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"diskv/internal/cold"
 	"diskv/kv"
 	"diskv/shard"
 	"diskv/tests/bag"
@@ -329,6 +330,9 @@ func (w *world) marker(d dice) string {
 	w.markers++
 	b := strconv.AppendInt(nil, int64(w.markers), 36)
 	b = append(b, '.')
+	if w.aboutValues && d.chance(0.8) {
+		b = append(b, strings.Repeat("x", cold.MinValue)...)
+	}
 	if d.chance(0.5) {
 		for range d.IntN(w.load.value) {
 			b = append(b, 'x')

@@ -57,7 +57,7 @@ func (m *machine) checkMemory(op *operation, command []byte) {
 	// One command may pass the limit, by its data and by the costs of a key and a session.
 	const overhead = 1 << 10
 	p, _ := kv.Prepare(words(op.shortArgs(phaseExec)...)) // as in Redis, a script may delete above the limit
-	limit := m.limit
+	limit := m.limit + m.store.Values().Spared()
 	if m.cache { // its writes wait at the leader, and the state refuses them only at a hard limit
 		limit += max(limit/4, 1<<20)
 	}

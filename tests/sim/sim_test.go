@@ -102,7 +102,18 @@ func TestLeases(t *testing.T) {
 
 // TestValues does the same with all kinds of runs, in which the members keep values on disk.
 func TestValues(t *testing.T) {
-	run(t, Options{Values: true}, *valueSeedsFlag, seedCounts{small: 6, full: 64, marked: 64, markedAnywhere: 1000})
+	run(t, Options{Values: true}, *valueSeedsFlag, seedCounts{small: 6, full: 40, marked: 300, markedAnywhere: 1000})
+}
+
+// The few seeds of TestValues may miss the rare ends of a repair.
+func TestValuesMeetRareEvents(t *testing.T) {
+	wanted := []mark{"values: value repaired", "values: state dropped", "values: transfer with files"}
+	for seed := uint64(8); len(wanted) > 0; seed += 8 { // see chooseKind
+		require.Less(t, seed, uint64(800), "no run has met %q", wanted)
+		res := Run(Options{Values: true, Seed: seed, Ops: 300})
+		require.NoError(t, res.Err)
+		wanted = slices.DeleteFunc(wanted, func(m mark) bool { return res.Marks[m] > 0 })
+	}
 }
 
 func run(t *testing.T, o Options, seeds int, counts seedCounts) {

@@ -47,11 +47,10 @@ func (o *Options) chooseKind() {
 	}
 }
 
-// drawValues gives a group with keys values that are long enough to spill.
+// drawValues draws the faults of the value files.
 func (w *group) drawValues() {
 	d := w.newDice(96)
 	w.values = valuePlan{dice: d, slow: max(0, 0.1*d.Float64()-0.02), failing: max(0, 0.4*d.Float64()-0.2), contents: map[cold.FileID][]byte{}}
-	w.plan.value = max(w.plan.value, 4*cold.MinValue)
 }
 
 // valueConfig returns the configuration for a new machine.
@@ -60,7 +59,7 @@ func (n *node) valueConfig() cold.Config {
 		return cold.Config{}
 	}
 	d := n.w.values.dice
-	return cold.Config{Disk: &n.disk.values, Memory: 512 << d.IntN(6), MinData: 1, FileBytes: 512 << d.IntN(5)}
+	return cold.Config{Disk: &n.disk.values, Memory: 512 << d.IntN(1+d.IntN(7)), MinData: 1, FileBytes: 512 << d.IntN(5)}
 }
 
 const valueSetting = "values-on-disk"
@@ -83,9 +82,9 @@ func (w *group) startValues() {
 		return
 	}
 	d, timeout := w.values.dice, w.plan.replica.ElectionTimeout
-	w.sometimes(d, timeout, func() { w.setValues(!d.chance(0.05)) })
+	w.sometimes(d, timeout/2, func() { w.setValues(!d.chance(0.03)) })
 	if w.plan.size > 1 && w.steward == nil && w.plan.doom == 0 && d.chance(0.8) {
-		w.sometimes(d, 2*timeout, w.rot)
+		w.sometimes(d, timeout>>d.IntN(4), w.rot)
 	}
 }
 
