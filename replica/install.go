@@ -25,6 +25,7 @@ func (r *Replica) SnapshotVerified(h SnapshotHeader) {
 	case !r.needsSnapshot(in.info.Slot): // late entries have overtaken it
 		r.download.incoming = nil
 		r.install(in, &LoadedSnapshot{Header: h}, state)
+		r.values.countUnused(in.info)
 	default:
 		r.dropState()
 		r.exec.abandoned = false

@@ -37,6 +37,7 @@ type values struct {
 	missing          *fetch.Failure // for which that command can never go on
 
 	started   bool // the replay has ended
+	wasActive bool // at some slot in this process
 	stats     cold.Stats
 	statsAt   time.Duration // time of the next look at them
 	hung      bool          // a read or a spill makes no progress, so requests time out
@@ -190,8 +191,10 @@ func (v *values) follow(x *execution, core *paxos.Core, self paxos.ReplicaID) {
 // endSlot spills during a replay. Later it ends the turn for a spill, because under a backlog each turn might end within a slot.
 func (v *values) endSlot(s paxos.Slot, x *execution) {
 	v.fetcher.Applied = s
+	active := v.active()
+	v.wasActive = v.wasActive || active
 	switch {
-	case !v.active():
+	case !active:
 	case !v.started:
 		v.spills.Replayed()
 	case v.spills.Due():
@@ -212,6 +215,13 @@ func (v *values) holdsWrites() bool {
 // holdsEntry reports whether the next entry must not begin yet. A leader holds its proposals back for a spill instead.
 func (v *values) holdsEntry(leading bool) bool {
 	return v.ahead.Loads(v.fetcher.Applied+1) || !leading && v.holdsWrites()
+}
+
+// countUnused counts the files of a snapshot that was received, but not loaded. They would double the size of an idle member's directory.
+func (v *values) countUnused(received SnapshotInfo) {
+	if v.wasActive {
+		v.spills.Released += received.Size
+	}
 }
 
 // wantsSnapshot reports whether the released files are worth a snapshot, which alone lets the disk remove them.

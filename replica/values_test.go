@@ -244,6 +244,16 @@ func TestIdleMemberReplacesASnapshotThatNamesADamagedFile(t *testing.T) {
 	})
 }
 
+func TestFilesOfAnOvertakenSnapshotGo(t *testing.T) {
+	g := coldGroup(t, 3)
+	m := g.followers()[0]
+	received := SnapshotInfo{Slot: m.r.Applied(), Size: 1 << 30}
+	m.r.download.incoming = &incoming{info: received, from: g.leader().index}
+	m.r.SnapshotVerified(m.r.snapshotTask().Header)
+	g.run(time.Second)
+	require.Greater(t, m.r.Status().Snapshot.Slot, received.Slot)
+}
+
 func TestLeaderKeepsALogThatIsSmallerThanItsValues(t *testing.T) {
 	for writes, transfers := range map[int]bool{1: false, 8: true} {
 		g := coldGroup(t, 3)

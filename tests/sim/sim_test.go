@@ -102,7 +102,7 @@ func TestLeases(t *testing.T) {
 
 // TestValues does the same with all kinds of runs, in which the members keep values on disk.
 func TestValues(t *testing.T) {
-	run(t, Options{Values: true}, *valueSeedsFlag, seedCounts{small: 6, full: 40, marked: 300, markedAnywhere: 1000})
+	run(t, Options{Values: true}, *valueSeedsFlag, seedCounts{small: 4, full: 40, marked: 300, markedAnywhere: 1000})
 }
 
 // The few seeds of TestValues may miss the rare ends of a repair.

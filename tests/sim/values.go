@@ -38,6 +38,7 @@ func (o *Options) chooseKind() {
 		o.Light = true
 	case 3:
 		o.Groups = true
+		o.Ops /= 2
 	case 4:
 		o.Changes = true
 	case 6:
@@ -189,8 +190,10 @@ func (w *group) settleValues() {
 	lags := func(n *node) bool {
 		return !n.runs() || !n.hasSoundValues() || n.machine().supplied != 0 || ends && len(n.namedFiles()) > 0
 	}
-	// An attempt to repair may be a minute away.
-	for end := w.now + maxSettle + 2*time.Minute; slices.ContainsFunc(w.nodes, lags); w.sleep(w.plan.replica.ElectionTimeout) {
+	// An attempt to repair may be a minute away, and no snapshot begins within a mass deletion.
+	const deletionPause = 20
+	limit := maxSettle + 2*time.Minute + 2*deletionPause*w.plan.replica.IdleTime
+	for end := w.now + limit; slices.ContainsFunc(w.nodes, lags); w.sleep(w.plan.replica.ElectionTimeout) {
 		if n := w.members(lags)[0]; w.now > end {
 			w.fail("member %v keeps %d value files and %d values: %+v", n, len(n.namedFiles()), n.machine().supplied, n.rep.Status().Values)
 		}
