@@ -68,7 +68,7 @@ func (g *group) valueFiles(i int) []string {
 
 func (g *group) valueStatus(i int) cold.Status {
 	s, _ := g.nodes[i].Status()
-	return s.Status.Values
+	return s.Values
 }
 
 // rotValue changes a byte of a key's value under a running member, and returns its file.

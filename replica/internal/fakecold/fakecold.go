@@ -85,6 +85,9 @@ func (m *Machine) Open(key string, logged bool) (cold.Verdict, error) {
 // Active is always true.
 func (*Machine) Active() bool { return true }
 
+// Spared is always 0.
+func (*Machine) Spared() int64 { return 0 }
+
 // SnapshotBytes is always 0.
 func (*Machine) SnapshotBytes() int64 { return 0 }
 
