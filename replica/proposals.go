@@ -166,19 +166,23 @@ func (r *Replica) proposeQueue() {
 	p.meter.engage(r.now.Mono, r.cacheOverLimit)
 	for len(p.queue) > 0 && r.core.Unsynced() < r.opts.MaxUnsynced {
 		limit, allowed := p.meter.allows(r.opts.MaxBatchBytes)
-		if allowed {
-			limit, allowed = r.values.admitBatch(p, limit)
-		}
 		if !allowed {
 			return
 		}
 		n, size := p.nextBatch(limit)
 		pipelines := countPipelines(p.queue[:n])
-		if n == len(p.queue) && size < fullBatchBytes {
+		if n == len(p.queue) && size < fullBatchBytes && !r.values.gate.hasBatch() {
 			held := p.gather.Hold(r.now.Mono, p.load(pipelines))
 			if held {
 				return
 			}
+		}
+		if r.values.usesGate() {
+			n, size = r.values.admitBatch(p, limit)
+			if n == 0 {
+				return
+			}
+			pipelines = countPipelines(p.queue[:n])
 		}
 		tokens, cmds := make([]Token, 0, countCommands(p.queue[:n])), slices.Grow(p.spare, n)[:n]
 		var awaitedBy paxos.Members

@@ -27,13 +27,17 @@ func (g *gate) reset(f *fetch.Fetcher) {
 	*g = gate{}
 }
 
-// admitBatch loads the values for the next batch, and refuses the commands whose values are lost. It lowers the limit on the
-// size of the batch. ok is false if there is nothing to propose yet.
-func (v *values) admitBatch(p *proposals, limit int) (bytes int, ok bool) {
+func (g *gate) hasBatch() bool { return g.claim != nil }
+
+// usesGate reports whether the next batch must pass admitBatch.
+func (v *values) usesGate() bool {
+	return v.gate.hasBatch() || v.active() && (v.fetcher.Peers == 0 || v.stats.DamagedFiles > 0 || v.fetcher.HasLost())
+}
+
+// admitBatch loads the values for the next batch, and refuses the commands whose values are lost. It then measures the batch like
+// [proposals.nextBatch]. That has no commands while values are under way.
+func (v *values) admitBatch(p *proposals, limit int) (commands, size int) {
 	g, f := &v.gate, v.fetcher
-	if g.claim == nil && (!v.active() || f.Peers != 0 && v.stats.DamagedFiles == 0 && !f.HasLost()) {
-		return limit, true
-	}
 	for len(p.queue) > 0 {
 		if g.claim == nil {
 			p.unpack()
@@ -44,11 +48,11 @@ func (v *values) admitBatch(p *proposals, limit int) (bytes int, ok bool) {
 			break
 		}
 		if refused := g.refuseLost(v.machine, p); !refused {
-			return min(limit, g.bytes), true
+			return p.nextBatch(min(limit, g.bytes))
 		}
 		g.reset(f)
 	}
-	return 0, false
+	return 0, 0
 }
 
 // unpack replaces the frames of pipelines in the queue by their commands, each of which the gate may refuse alone.
@@ -126,12 +130,8 @@ func (g *gate) lostAmong(needs []*cold.Fetch) error {
 func (p *proposals) answerQueued(i int, reply []byte) (removed bool) {
 	c := &p.queue[i]
 	p.bytes -= len(c.bytes)
-	if h, body, headed := origin.Cut(c.bytes); headed && h.Kind.Numbered() {
-		if h.Kind == origin.Whole {
-			reply = origin.Ending{Upload: origin.ReadEnding(body).Upload, Refusal: reply}.Append(nil)
-		} else {
-			h.Kind = origin.Refusal
-		}
+	if h, _, headed := origin.Cut(c.bytes); headed && h.Kind == origin.Command {
+		h.Kind = origin.Refusal
 		c.bytes = h.Append(nil, reply)
 		p.bytes += len(c.bytes)
 		return false

@@ -358,10 +358,12 @@ func TestLostValue(t *testing.T) {
 		require.Equal(t, "hot", replies[1])
 		require.Equal(t, []string{"a"}, m.r.Status().Values.LostKeys)
 
-		m.submit("add b new", "set a new")
+		m.submit("set hot new", "add b new", "set a new") // one frame in a group
 		g.run(100 * time.Millisecond)
 		require.Contains(t, string(m.replies["b"].Data), `-IOERR not executed: the value of key "b" is damaged`)
-		require.Equal(t, []string{"new"}, m.ask("get a")())
+		require.Equal(t, []string{"new", "new"}, m.ask("get hot", "get a")())
+		require.Equal(t, Done, m.outcome("a"))
+		require.Zero(t, m.r.proposals.bytes)
 		require.Equal(t, []string{"b"}, m.r.Status().Values.LostKeys)
 
 		m.propose("poke b new")
