@@ -175,6 +175,31 @@ func TestPollerAndGoroutineTakeTurns(t *testing.T) {
 	})
 }
 
+func TestLargeRepliesBorrowTheirBuffer(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		const lines = 200
+		line := strings.Repeat("x", 999)
+		capacities := make(chan int, 2)
+		p := connect(t, func(c *Conn) {
+			capacities <- cap(c.Out.buf)
+			c.Out.Expect(lines * 1000)
+			c.Out.Append([]byte(strings.Repeat(line+"\n", lines)))
+			capacities <- cap(c.Out.buf)
+		})
+		for range 2 {
+			p.send("a\r\ncall\r\n")
+			require.Equal(t, "a", p.next())
+			var rest []string
+			for range lines + 1 {
+				rest = append(rest, p.next())
+			}
+			require.Equal(t, "call", strings.ReplaceAll(strings.Join(rest, ""), line, ""))
+			require.Less(t, <-capacities, FlushBytes, "the last one has gone back")
+			require.Equal(t, 4*FlushBytes, <-capacities)
+		}
+	})
+}
+
 func TestMessageWaitsForTheReplyUnderWay(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		p := connect(t, func(c *Conn) {

@@ -18,6 +18,7 @@ type Output struct {
 	conn        *Conn
 	pool        *Pool
 	buf         []byte
+	loan        loan
 	kept        int // capacity of buf that outlasts a write, if above FlushBytes
 	pushes      pushQueue
 	beforeWrite func() // runs once; guarded by pushes.sending
@@ -87,6 +88,7 @@ func (o *Output) send(kept int) bool {
 	}
 	ok := o.write(o.buf)
 	o.SetUnsent(0)
+	o.endLoan()
 	if cap(o.buf) > kept {
 		o.buf = nil
 	}

@@ -190,6 +190,7 @@ func (e *executor) awaitBatch() bool {
 // caller submits the remaining ones again.
 func (e *executor) outcomes() int {
 	reqs, now := e.batch.reqs, e.member.Node.Uptime()
+	e.out.Expect(e.batch.replyBytes)
 	for i := 0; i < len(reqs); i++ {
 		req := &reqs[i]
 		e.replies.begin(req)
