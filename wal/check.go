@@ -238,15 +238,16 @@ func shortened(path string, info fs.FileInfo, durable int64) error {
 // checkZeros reads the rest of a segment, which begins at off.
 func (c *Checker) checkZeros(path string, off int64) error {
 	for {
-		b, err := c.in.ReadByte()
+		b, err := c.in.Peek(c.in.Size())
 		switch {
+		case bytes.Count(b, []byte{0}) < len(b):
+			return &CorruptionError{File: path, Offset: off, Reason: "bytes follow the last frame"}
 		case errors.Is(err, io.EOF):
 			return nil
 		case err != nil:
 			return err
-		case b != 0:
-			return &CorruptionError{File: path, Offset: off, Reason: "bytes follow the last frame"}
 		}
+		_, _ = c.in.Discard(len(b)) // Peek has buffered them
 	}
 }
 
