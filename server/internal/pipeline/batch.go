@@ -70,7 +70,7 @@ const (
 	keptCommands = 4 << 10
 	keptReplies  = 4 << 10
 	// maxRoom bounds the reused memory for replies.
-	maxRoom = 128 << 10
+	maxRoom = 1 << 20
 )
 
 // add adds a request, and returns false if it needs another batch. An empty batch takes
@@ -79,6 +79,9 @@ func (b *batch) add(req *command.Request, kind batchKind) bool {
 	held, size := 0, req.Command.Size()
 	if kind == writes || kind == forwards {
 		held = min(req.Values*b.member.Options.MaxValueBytes, maxHeld)
+	}
+	if kind == writes && held > 0 && b.member.unsent.coversData.Load() && removesItsReply[req.Spec.Name] {
+		held /= morePops
 	}
 	if len(b.reqs) > 0 && (kind != b.kind || len(b.reqs) >= maxBatch || b.bytes+size > maxBatchBytes || b.held+held > maxHeld) {
 		return false
@@ -161,6 +164,12 @@ const maxReplies = 4 << 20
 // reads. These are writes that return values, and forwarded commands. Each counts with
 // its largest possible reply.
 const maxHeld = 64 << 20
+
+// removesItsReply has the commands whose replies together cannot exceed the data. While that is small, a batch takes
+// morePops times as many of them, and a pipeline of pops needs fewer fsyncs.
+var removesItsReply = map[string]bool{"lpop": true, "rpop": true, "spop": true, "zpopmin": true, "zpopmax": true, "getdel": true}
+
+const morePops = 16
 
 // submit passes the batch to the replica.
 func (b *batch) submit(r *replica.Replica) {

@@ -202,6 +202,26 @@ func TestOrdinaryCommandsAllocateNothing(t *testing.T) {
 	})
 }
 
+func TestMorePopsShareABatchWhileTheDataIsSmall(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		w.view.Leading = true
+		batched := func(words ...string) (n int) {
+			defer w.executor.batch.reset()
+			for ; ; n++ {
+				w.Take(command.Args(words...), nil)
+				if !w.Try() {
+					return n
+				}
+			}
+		}
+		require.Equal(t, 8, batched("RPOP", "list"))
+		w.member.unsent.coversData.Store(true)
+		require.Equal(t, 128, batched("RPOP", "list"))
+		require.Equal(t, 8, batched("RPOPLPUSH", "list", "list"), "it can return one element again and again")
+	})
+}
+
 func TestNothingBeginsAfterAKill(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		w := newWorld(t)

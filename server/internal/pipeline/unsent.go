@@ -6,6 +6,7 @@ import (
 	"diskv/replica"
 	"diskv/server/config"
 	"diskv/server/internal/conn"
+	"sync/atomic"
 )
 
 // unsentReplies bounds the memory of replies that clients have not read yet.
@@ -19,6 +20,8 @@ import (
 type unsentReplies struct {
 	limit func() int64
 	batch int64 // bytes of the values that the writes of one batch may return
+	// coversData is true while all data is far smaller than that. Any goroutine may read it.
+	coversData atomic.Bool
 
 	congested bool
 	allow     replica.Allowance // for the replies of the current turn
@@ -44,6 +47,9 @@ func (u *unsentReplies) turn(r *replica.Replica, pool *conn.Pool) {
 		u.congested = is
 		r.Congest(is)
 		pool.SetCongested(is)
+	}
+	if covers := r.Machine().Memory() < u.batch/4; covers != u.coversData.Load() {
+		u.coversData.Store(covers)
 	}
 	u.granted = u.limit()
 	u.allow, u.grown = replica.Allowance{Bytes: int(u.granted - total)}, false
