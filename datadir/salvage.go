@@ -42,19 +42,24 @@ func omitting(keys []LostKey) func(cold.Name) bool {
 	return func(n cold.Name) bool { return set[lostValueOf(n)] }
 }
 
-// LostKeys reads all values of a member's snapshot, and returns the keys of the damaged ones.
+// LostKeys verifies the value files of a member's snapshot, and returns the keys whose values are damaged.
 func LostKeys(path string) ([]LostKey, error) {
 	r, err := snapshot.Open(vfs.OS, path)
 	if err != nil {
 		return nil, err
 	}
 	defer r.Close()
-	return lostAmong(r.Next, &valuefile.Scratch{Sources: []string{filepath.Dir(path)}, Lenient: true})
+	disk := &valuefile.Scratch{Sources: []string{filepath.Dir(path)}, Lenient: true}
+	if err := disk.VerifyNamed(path); !valuefile.IsDamage(err) {
+		return nil, err
+	}
+	return lostAmong(r.Next, disk)
 }
 
-func lostAmong(next func() ([]byte, error), disk cold.Disk) (lost []LostKey, _ error) {
+// lostAmong returns the lost keys of an image whose files the disk has verified.
+func lostAmong(next func() ([]byte, error), disk *valuefile.Scratch) (lost []LostKey, _ error) {
 	var reader kv.ImageReader
-	reader.UseDisk(disk)
+	reader.UseDisk(disk.OnlyDamaged())
 	var db uint8
 	for {
 		b, err := next()
@@ -72,6 +77,9 @@ func lostAmong(next func() ([]byte, error), disk cold.Disk) (lost []LostKey, _ e
 			db = rec.DB
 		}
 		for _, d := range rec.Damaged {
+			if errors.Is(d, valuefile.ErrSkipped) {
+				continue
+			}
 			lost = append(lost, LostKey{DB: db, Key: string(d.Name.Key), value: lostValueOf(d.Name)})
 		}
 	}

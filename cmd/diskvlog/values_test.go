@@ -108,6 +108,28 @@ func TestValueFilesThatTheLogNeeds(t *testing.T) {
 	})
 }
 
+func TestValueFilesWithIndexedDocuments(t *testing.T) {
+	for _, logged := range []string{"SET other 1", "HDEL doc:1 body"} {
+		bubble.Test(t, func(t *testing.T) {
+			g := inproc.Start(t, 1, inproc.Spilling)
+			g.Do(0, strings.Fields("FT.CREATE ix PREFIX 1 doc: SCHEMA colour TAG")...)
+			for _, key := range []string{"doc:1", "doc:2"} {
+				g.Do(0, "HSET", key, "colour", "red", "body", inproc.ColdValue(key))
+			}
+			g.FillCold()
+			g.Do(0, strings.Fields(logged)...)
+			g.Stop(0)
+			g.RotValue(0, "doc:1")
+			require.Contains(t, output(t, cli.ExitOK, "repair", g.Options[0].Dir, "--drop-damaged-values"), "doc:1\n")
+			runVerified(t, g)
+			v, err := dialed(t, g.Addrs[0]).Do("FT.SEARCH", "ix", "@colour:{red}")
+			require.NoError(t, err)
+			require.EqualValues(t, 1, v.Elems[0].Int, logged)
+			require.Equal(t, "doc:2", string(v.Elems[1].Str))
+		})
+	}
+}
+
 func TestValueFilesThatAreMissingOrShort(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		g, dir := coldNode(t)

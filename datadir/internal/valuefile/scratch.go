@@ -2,6 +2,7 @@ package valuefile
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"os"
 	"sync"
@@ -24,6 +25,8 @@ type Scratch struct {
 
 	mu    sync.Mutex
 	files map[cold.FileID]weak.Pointer[file]
+
+	damaged map[cold.FileID]bool // as VerifyNamed has found them
 }
 
 // scratchSpare is the free space that a tool leaves, because a member may run on the same disk.
@@ -95,6 +98,7 @@ func (s *Scratch) VerifyNamed(snapshotPath string) (first error) {
 	if err != nil {
 		return err
 	}
+	s.damaged = map[cold.FileID]bool{}
 	for _, info := range files {
 		dir, _ := s.find(info.ID)
 		err := Verify(vfs.OS, dir, info)
@@ -104,12 +108,29 @@ func (s *Scratch) VerifyNamed(snapshotPath string) (first error) {
 		if f := s.lookup(info.ID); f != nil && err != nil {
 			f.MarkDamaged(err)
 		}
+		s.damaged[info.ID] = err != nil
 		first = cmp.Or(first, err)
 	}
 	return first
 }
 
-// missing stands for a file that is gone.
+// ErrSkipped is the result of each read that [Scratch.OnlyDamaged] spares.
+var ErrSkipped = errors.New("the file is sound, and was not read")
+
+// OnlyDamaged returns a disk that reads only the files in which VerifyNamed has found damage. A search for lost
+// values would otherwise read all data in the order of the keys, which may take hours.
+func (s *Scratch) OnlyDamaged() cold.Disk { return onlyDamaged{s} }
+
+type onlyDamaged struct{ *Scratch }
+
+func (d onlyDamaged) Open(info cold.FileInfo) (cold.File, error) {
+	if !d.damaged[info.ID] {
+		return missing{info, ErrSkipped}, nil
+	}
+	return d.Scratch.Open(info)
+}
+
+// missing stands for a file that is gone or skipped.
 type missing struct {
 	info cold.FileInfo
 	err  error
