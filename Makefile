@@ -31,6 +31,9 @@ RELEASES := 292a71a f3419843 db33644b
 MINIO_VERSION := 2025.01.20.14.49.07
 MINIO_DIR     ?= $(BIN)/minio-$(MINIO_VERSION)
 
+KVROCKS_VERSION := 2.14.0
+KVROCKS_DIR     ?= $(BIN)/kvrocks-$(KVROCKS_VERSION)
+
 # Valkey is the reference of tests/compat and of the benchmarks. All three are sources and targets of moves.
 VALKEY_VERSION := 9.1.0
 VALKEY_DIR     ?= $(BIN)/valkey-$(VALKEY_VERSION)
@@ -72,7 +75,7 @@ POLLER_TESTS = $(shell sed -n 's/^func \(Test[[:alnum:]_]*\).*/^\1$$/p' server/p
 MODULES := tests/compat tests/bench/load
 
 .DEFAULT_GOAL := help
-.PHONY: help build static deb image packages-test test test-e2e test-cold test-lab soak cross macos race race-e2e precompile tools fuzz sim sim-groups sim-members sim-changes sim-leases sim-values mutations explore scenarios crashreplay crashstates nonsense compat load load-test bench bench-compare bench-cache bench-memory bench-restart bench-search baseline apidiff lint fmt tidy clean
+.PHONY: help build static deb image packages-test test test-e2e test-cold test-lab soak cross macos race race-e2e precompile tools fuzz sim sim-groups sim-members sim-changes sim-leases sim-values mutations explore scenarios crashreplay crashstates nonsense compat load load-test bench bench-compare bench-cache bench-memory bench-restart bench-cold bench-search baseline apidiff lint fmt tidy clean
 
 help: ## print this list
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  make %-13s %s\n", $$1, $$2}'
@@ -185,7 +188,7 @@ tests/compat/node/node_modules: tests/compat/node/package-lock.json
 packages-test: deb ## follow docs/install.md in containers (needs the tools in docs/dev/testing.md); RUN=regexp, SKIP=regexp
 	GO=$(GO) $(PROGRESS) tests/packages/run.sh -run '$(RUN)' -skip '$(SKIP)' -count=$(TIMES)
 
-COMPARE = cd tests/bench/load && PATH="$(VALKEY_DIR)/bin:$$PATH" $(PROGRESS) $(GO) run ./compare --out $(OUT) --dir $(CURDIR)
+COMPARE = cd tests/bench/load && PATH="$(VALKEY_DIR)/bin:$(KVROCKS_DIR)/bin:$$PATH" $(PROGRESS) $(GO) run ./compare --out $(OUT) --dir $(CURDIR)
 
 bench-compare: $(VALKEY_DIR) ## write docs/performance.md: diskv beside Valkey and etcd, ROUNDS (5) times; PARTS=latency,valkey,zones,etcd, PROFILES=dir
 	$(COMPARE) --rounds $(ROUNDS) --duration $(EACH) $(if $(PARTS),--parts $(PARTS)) $(COMPARE_FLAGS) $(if $(PROFILES),--profiles $(abspath $(PROFILES)))
@@ -199,6 +202,9 @@ bench-memory: $(VALKEY_DIR) ## write the table of memory per key in docs/perform
 bench-restart: $(VALKEY_DIR) ## write the table of loading and restarting in docs/performance.md: diskv and Valkey
 	$(COMPARE) --restart 5000000
 
+bench-cold: $(KVROCKS_DIR) ## write the tables of values-on-disk in docs/performance.md: diskv and Kvrocks
+	$(COMPARE) --cold 400000
+
 bench-search: $(REDIS8_DIR) ## measure an index of a million documents, a mixed load on it, and HNSW beside the vector sets of Redis
 	REDIS8_DIR=$(REDIS8_DIR) $(PROGRESS) $(GO) test ./tests/bench -run '^$$' -bench 'Documents|Vectors' -benchtime 1x -timeout 30m
 
@@ -207,6 +213,9 @@ define conda
 @command -v micromamba >/dev/null || { echo "install micromamba, or name a directory that has $(1): $(2)=/usr" >&2; exit 1; }
 micromamba create -qy -p $@ -c conda-forge $(1) || { rm -rf $@; exit 1; }
 endef
+
+$(KVROCKS_DIR):
+	$(call conda,kvrocks=$(KVROCKS_VERSION),KVROCKS_DIR)
 
 $(MINIO_DIR):
 	$(call conda,minio-server=$(MINIO_VERSION),MINIO_DIR)

@@ -57,6 +57,9 @@ func (b *bench) prepare(ctx context.Context, peer string) (o origin, err error) 
 		return o, err
 	}
 	program, before := "valkey-server", "v="
+	if peer == kvrocks {
+		program, before = "kvrocks", "version"
+	}
 	if peer == etcd {
 		program, before = "./etcd", "etcd Version:"
 		for name, pkg := range map[string]string{"etcd": "go.etcd.io/etcd/server/v3", "load": "diskv/tests/bench/load"} {
@@ -66,8 +69,8 @@ func (b *bench) prepare(ctx context.Context, peer string) (o origin, err error) 
 		}
 	}
 	text, err := output(ctx, b.dir, program, "--version")
-	if err != nil && peer == valkey {
-		err = fmt.Errorf("%w (conda-forge has valkey-server)", err)
+	if err != nil && peer != etcd {
+		err = fmt.Errorf("%w (conda-forge has %s)", err, program)
 	}
 	_, after, _ := strings.Cut(text, before)
 	o = b.origin

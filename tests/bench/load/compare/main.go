@@ -6,6 +6,7 @@
 //	go run ./compare --out ../../../docs --parts valkey,zones      # make bench-compare PARTS=valkey,zones
 //	go run ./compare --out ../../../docs --memory 1000000          # make bench-memory
 //	go run ./compare --out ../../../docs --restart 5000000         # make bench-restart
+//	go run ./compare --out ../../../docs --cold 400000             # make bench-cold
 //	go run ./compare --out /tmp --rounds 1 --duration 2s           # a short trial
 //	go run ./compare --out ../../../docs --render                  # recreate the page from the numbers
 //	go run ./compare --out /tmp --rounds 1 --profiles /tmp/where   # also write profiles of diskvd
@@ -60,9 +61,10 @@ func run(ctx context.Context, args []string, say io.Writer) error {
 	f.IntVar(&s.Keys, "keys", 100_000, "`number` of keys")
 	f.IntVar(&s.ValueBytes, "value-bytes", 100, "length of a value in `bytes`")
 	profiles := f.String("profiles", "", "`directory` for processor profiles of diskvd under each load, taken after the rounds; none: no profiles")
-	list := f.String("parts", "", "`list` of the parts to measure, from "+allParts+" (default: all, unless --memory or --restart is given)")
+	list := f.String("parts", "", "`list` of the parts to measure, from "+allParts+" (default: all, unless --memory, --restart or --cold is given)")
 	memory := f.Int("memory", 0, "measure the memory per key, with this `number` of keys")
 	restart := f.Int("restart", 0, "measure the loading of this `number` of keys and a restart")
+	cold := f.Int("cold", 0, "measure values-on-disk beside Kvrocks, with this `number` of keys")
 	render := f.Bool("render", false, "measure nothing: make the page and the chart from performance.json")
 	switch err := f.Parse(args); {
 	case err != nil:
@@ -74,7 +76,7 @@ func run(ctx context.Context, args []string, say io.Writer) error {
 	case s.Rounds < 1 || s.Scale <= 0 || s.Duration <= 0 || s.Warmup < 0:
 		return errors.New("--rounds, --scale and --duration must be above 0, --warmup must not be negative")
 	}
-	if *list == "" && *memory <= 0 && *restart <= 0 {
+	if *list == "" && *memory <= 0 && *restart <= 0 && *cold <= 0 {
 		*list = allParts
 	}
 	parts, err := parseParts(*list)
@@ -105,6 +107,7 @@ func run(ctx context.Context, args []string, say io.Writer) error {
 		{slices.Contains(parts, "etcd"), func() error { return replace(&n.Etcd)(b.compare(ctx, etcd, *profiles)) }},
 		{*memory > 0, func() error { return replace(&n.PerKey)(b.compareMemory(ctx, *memory)) }},
 		{*restart > 0, func() error { return replace(&n.Restart)(b.compareRestarts(ctx, *restart)) }},
+		{*cold > 0, func() error { return replace(&n.Cold)(b.compareCold(ctx, *cold)) }},
 	} {
 		if part.wanted && err == nil {
 			err = errors.Join(part.measure(), n.write(*out))

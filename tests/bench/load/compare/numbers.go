@@ -26,6 +26,7 @@ type numbers struct {
 	Etcd    *results        `json:"etcd,omitempty"`
 	Zones   *zoneResults    `json:"zones,omitempty"`
 	PerKey  *memoryResults  `json:"per_key,omitempty"`
+	Cold    *results        `json:"cold,omitempty"`
 	Restart *restartResults `json:"restart,omitempty"`
 }
 

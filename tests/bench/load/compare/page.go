@@ -26,6 +26,7 @@ var pageTemplate = template.Must(template.New(pageFile).Funcs(template.FuncMap{
 	"failures": (*results).failures,
 	"syncs":    (*results).syncTimes,
 	"steady":   (*latencyResults).rows,
+	"cold":     (*results).coldRows,
 	"places":   (*zoneResults).rows,
 	"zoneMean": func(z *zoneResults) string { return z.ratio().timesWithRange() },
 	"machines": (*numbers).machines,
@@ -47,14 +48,15 @@ type row struct {
 
 type cells struct{ Rate, Cost, LeaderCost, P50, P99 string }
 
+func (r *results) cells(load, system string) cells {
+	median := func(f figure) string { return rounded(r.figure(load, system, f).Median) }
+	return cells{median(throughput), median(cost), median(leaderCost), median(p50), median(p99)}
+}
+
 func (r *results) rows(peer string) []row {
 	var rows []row
 	for _, w := range r.beside(peer) {
-		of := func(system string) cells {
-			median := func(f figure) string { return rounded(r.figure(w.title, system, f).Median) }
-			return cells{median(throughput), median(cost), median(leaderCost), median(p50), median(p99)}
-		}
-		rows = append(rows, row{w.title, r.ratio(w.title, peer, throughput).timesWithRange(), w.clients, w.pipeline, of(diskv), of(peer)})
+		rows = append(rows, row{w.title, r.ratio(w.title, peer, throughput).timesWithRange(), w.clients, w.pipeline, r.cells(w.title, diskv), r.cells(w.title, peer)})
 	}
 	return rows
 }
@@ -92,6 +94,9 @@ func (n *numbers) machines() string {
 	}
 	if n.Etcd != nil {
 		add(etcd, n.Etcd.Machine)
+	}
+	if n.Cold != nil {
+		add(kvrocks, n.Cold.Machine)
 	}
 	if n.PerKey != nil {
 		add("memory", n.PerKey.Machine)

@@ -54,6 +54,21 @@ func TestPageIsMadeFromTheNumbers(t *testing.T) {
 	require.Equal(t, string(page), string(again))
 }
 
+func TestWritesStandBesideBothKindsOfKvrocks(t *testing.T) {
+	r := &results{}
+	for _, l := range coldLoads {
+		for i, name := range l.systems() {
+			m := measured{Workload: l.title, System: name, Processor: 1, Lasted: 1}
+			m.Report.Throughput = []float64{1000, 2000, 500}[i]
+			r.Measured = append(r.Measured, m)
+		}
+	}
+	page, err := (&numbers{Cold: r}).page()
+	require.NoError(t, err)
+	require.Contains(t, string(page), "| GET, all keys | 1,000 | 2,000 | 0.5× |")
+	require.Contains(t, string(page), "| SET, hot keys, beside Kvrocks with fsync | 1,000 | 500 | 2.0× |")
+}
+
 func TestFailuresAreOnThePage(t *testing.T) {
 	r := example()
 	for i := range r.Measured {

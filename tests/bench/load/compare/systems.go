@@ -24,6 +24,9 @@ const (
 	etcd   = "etcd"
 
 	everysec = "Valkey everysec" // it syncs once a second
+
+	kvrocks        = "Kvrocks"
+	syncingKvrocks = "Kvrocks with fsync"
 )
 
 // members is the number of processes of each system.
