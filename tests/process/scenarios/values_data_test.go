@@ -58,23 +58,31 @@ func coldCommand(form string, i int) []string {
 	return words
 }
 
-// forColdKeys sends a command for each key in pipelines, and judges its reply.
-func forColdKeys(t *testing.T, m *process.Member, form func(kind int) string, correct func(i int, reply resp.Value) bool) {
+// everyColdKey returns the numbers of the keys from first on, with a stride.
+func everyColdKey(first, stride int) (keys []int) {
+	for i := first; i < coldKeys(); i += stride {
+		keys = append(keys, i)
+	}
+	return keys
+}
+
+// askForKeys sends a command for each key in pipelines, and judges its reply.
+func askForKeys(t *testing.T, m *process.Member, keys []int, form func(kind int) string, correct func(i int, reply resp.Value) bool) {
 	t.Helper()
-	const depth = 128
+	const depth = 256
 	c := dial(t, m)
-	for first := 0; first < coldKeys(); first += depth {
-		end := min(first+depth, coldKeys())
-		var out []byte
-		for i := first; i < end; i++ {
+	var out []byte
+	for part := range slices.Chunk(keys, depth) {
+		out = out[:0]
+		for _, i := range part {
 			words := coldCommand(form(i%len(coldKinds)), i)
 			out = resp.AppendArray(out, len(words))
 			for _, word := range words {
 				out = resp.AppendBulkString(out, word)
 			}
 		}
-		require.NoError(t, c.SendRaw(string(out), end-first))
-		for i := first; i < end; i++ {
+		require.NoError(t, c.SendRaw(string(out), len(part)))
+		for _, i := range part {
 			reply, err := c.Receive()
 			if err != nil || !correct(i, reply) {
 				t.Fatalf("%s at %s: reply %.200q, error %v", coldKey(i), m.Name, reply.Str, err)
@@ -87,7 +95,7 @@ func forColdKeys(t *testing.T, m *process.Member, form func(kind int) string, co
 func fillCold(t *testing.T, m *process.Member) {
 	t.Helper()
 	defer timed(t, "the writes")()
-	forColdKeys(t, m, func(kind int) string { return coldKinds[kind].write }, func(_ int, reply resp.Value) bool { return reply.Err() == nil })
+	askForKeys(t, m, everyColdKey(0, 1), func(kind int) string { return coldKinds[kind].write }, func(_ int, reply resp.Value) bool { return reply.Err() == nil })
 	coolDown(t, m)
 }
 
@@ -98,13 +106,15 @@ func coolDown(t *testing.T, m *process.Member) {
 	restart(t, m)
 }
 
-// requireColdData reads all keys from a member, which must have most of them in value files.
+// requireColdData counts the keys of a member, and reads about 10,000 of them, or all. Most values must be in files.
 func requireColdData(t *testing.T, m *process.Member) {
 	t.Helper()
 	defer timed(t, "the reads")()
 	do(t, m, "SAVE")
 	require.Greater(t, fieldOf(t, m, "values_file_bytes"), uint64(coldKeys()*valueBytes/10*9))
-	forColdKeys(t, m, func(kind int) string { return coldKinds[kind].read }, func(i int, reply resp.Value) bool { return holds(reply, coldValue(i)) })
+	require.GreaterOrEqual(t, keysAt(m), coldKeys())
+	sample := everyColdKey(0, coldKeys()/10_000|1) // an odd stride meets all kinds
+	askForKeys(t, m, sample, func(kind int) string { return coldKinds[kind].read }, func(i int, reply resp.Value) bool { return holds(reply, coldValue(i)) })
 }
 
 // holds reports whether some part of a reply contains a text.

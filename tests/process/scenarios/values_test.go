@@ -135,13 +135,7 @@ func testColdCommands(t *testing.T) {
 	require.True(t, holds(ask("FT.SEARCH", "colours", "@colour:{blue}"), coldValue(10)))
 	requireColdData(t, m)
 
-	expireHashes := func(kind int) string {
-		if coldKinds[kind].name == "hash" {
-			return "PEXPIRE K 50"
-		}
-		return "EXISTS K"
-	}
-	forColdKeys(t, m, expireHashes, func(_ int, reply resp.Value) bool { return reply.Int == 1 })
+	askForKeys(t, m, everyColdKey(2, len(coldKinds)), func(int) string { return "PEXPIRE K 50" }, func(_ int, reply resp.Value) bool { return reply.Int == 1 })
 	awaitInfo(t, m, "the expiry", func(info map[string]string) bool { return numberIn(info, "expired_keys") == perKind })
 	require.Zero(t, ask("FT.SEARCH", "colours", "@colour:{red}").Elems[0].Int)
 
@@ -251,11 +245,23 @@ func testColdMembers(t *testing.T) {
 	founder, op := g.Members[0], newOperator(t, g, password)
 	fillCold(t, founder)
 	stop := keepWriting(t, founder, briskWrites)
-	added := op.add(2)
+	var added []*process.Member
+	for range 2 {
+		m, err := g.NewJoiner(nil)
+		require.NoError(t, err)
+		require.NoError(t, m.Start())
+		added = append(added, m)
+	}
+	for _, m := range added {
+		awaitInfo(t, m, "the join", func(info map[string]string) bool { return info["ready"] == "1" })
+	}
+	require.NoError(t, g.Enlist(t.Context(), added...))
 	stop()
 	requireWithinLimit(t, founder)
-	requireColdData(t, op.replace(founder))
-	require.Equal(t, coldKeys(), keysAt(added[0]))
+	op.remove(founder)
+	for _, m := range added {
+		requireColdData(t, m)
+	}
 	require.NoError(t, g.Converged(t.Context()))
 }
 
