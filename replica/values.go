@@ -41,6 +41,7 @@ type values struct {
 	stats     cold.Stats
 	statsAt   time.Duration // time of the next look at them
 	hung      bool          // a read or a spill makes no progress, so requests time out
+	tidyAt    time.Duration // last time without released files
 	resignAt  time.Duration // earliest time of the next transfer of the leadership
 	askSlotAt time.Duration // earliest time of the next request for an empty slot
 }
@@ -53,6 +54,9 @@ const (
 	statsInterval = 50 * time.Millisecond
 	// releasedShare is the divisor of the files' size for the released ones that make a busy member take a snapshot.
 	releasedShare = 8
+	// Few released files stay for releasedTime, and a second more for so many bytes of a snapshot. Nobody would
+	// repair them, although a restart or a transfer of the newest snapshot still needs them.
+	releasedTime, snapshotPerSecond = time.Minute, 1 << 20
 )
 
 func (v *values) connect(out *outbox, n *runner, queries *coldReads, disk *Resources) {
@@ -233,6 +237,8 @@ func (v *values) wantsSnapshot(s *snapshots) bool {
 		return false
 	case !v.active():
 		return true
+	case v.fetcher.Now >= v.tidyAt+releasedTime+time.Duration(s.data/snapshotPerSecond)*time.Second:
+		return true
 	case v.fetcher.Now >= s.activeAt+s.opts.IdleTime:
 		return released > s.idleDue()
 	default:
@@ -244,6 +250,9 @@ func (v *values) wantsSnapshot(s *snapshots) bool {
 func (v *values) tick(timeout time.Duration) {
 	f := v.fetcher
 	f.Tick()
+	if v.spills.Released == 0 {
+		v.tidyAt = f.Now
+	}
 	unrepaired := v.runner.turn.paused && (v.blocked() || v.needed.Failed()) && f.Now >= v.missedAt+timeout
 	v.hung = f.LongestWait() >= timeout || unrepaired || v.holdsWrites() && v.spills.Stuck()
 	if v.machine != nil && f.Now >= v.statsAt {

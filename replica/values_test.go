@@ -244,6 +244,17 @@ func TestIdleMemberReplacesASnapshotThatNamesADamagedFile(t *testing.T) {
 	})
 }
 
+func TestFewReleasedFilesGoAfterAWhile(t *testing.T) {
+	g := coldGroup(t, 1)
+	m := g.leader()
+	m.disk().Level = cold.Due
+	m.disk().Next.Released = 1
+	g.run(releasedTime - time.Second)
+	require.Zero(t, m.r.Status().Snapshot.Slot)
+	g.run(2 * time.Second)
+	require.Equal(t, m.r.Applied(), m.r.Status().Snapshot.Slot)
+}
+
 func TestFilesOfAnOvertakenSnapshotGo(t *testing.T) {
 	g := coldGroup(t, 3)
 	m := g.followers()[0]
