@@ -26,6 +26,8 @@ type batch struct {
 	bytes int // size of the commands
 	held  int // largest possible size of the replies; see maxHeld
 
+	onlyPops bool // all its commands are in removesItsReply
+
 	passed bool          // messages may pass it; see Replies.letPushesPass
 	done   chan struct{} // capacity 1
 
@@ -80,7 +82,8 @@ func (b *batch) add(req *command.Request, kind batchKind) bool {
 	if kind == writes || kind == forwards {
 		held = min(req.Values*b.member.Options.MaxValueBytes, maxHeld)
 	}
-	if kind == writes && held > 0 && b.member.unsent.coversData.Load() && removesItsReply[req.Spec.Name] {
+	onlyPops := kind == writes && held > 0 && (len(b.reqs) == 0 || b.onlyPops) && removesItsReply[req.Spec.Name]
+	if onlyPops && b.member.unsent.coversData.Load() {
 		held /= morePops
 	}
 	if len(b.reqs) > 0 && (kind != b.kind || len(b.reqs) >= maxBatch || b.bytes+size > maxBatchBytes || b.held+held > maxHeld) {
@@ -121,6 +124,7 @@ func (b *batch) add(req *command.Request, kind batchKind) bool {
 	b.tracker = b.session.Tracker
 	b.bytes += size
 	b.held += held
+	b.onlyPops = onlyPops
 	return true
 }
 
@@ -166,7 +170,8 @@ const maxReplies = 4 << 20
 const maxHeld = 64 << 20
 
 // removesItsReply has the commands whose replies together cannot exceed the data. While that is small, a batch takes
-// morePops times as many of them, and a pipeline of pops needs fewer fsyncs.
+// morePops times as many of them, and a pipeline of pops needs fewer fsyncs. That ends with any other write: after each
+// COPY, a GETDEL can return the same data again.
 var removesItsReply = map[string]bool{"lpop": true, "rpop": true, "spop": true, "zpopmin": true, "zpopmax": true, "getdel": true}
 
 const morePops = 16

@@ -219,6 +219,11 @@ func TestMorePopsShareABatchWhileTheDataIsSmall(t *testing.T) {
 		w.member.unsent.coversData.Store(true)
 		require.Equal(t, 128, batched("RPOP", "list"))
 		require.Equal(t, 8, batched("RPOPLPUSH", "list", "list"), "it can return one element again and again")
+
+		w.Take(command.Args("COPY", "large", "copy"), nil)
+		require.True(t, w.Try())
+		require.Equal(t, 8, batched("GETDEL", "copy"), "an earlier write of the batch may have grown the data")
+		require.Equal(t, 128, batched("GETDEL", "copy"))
 	})
 }
 

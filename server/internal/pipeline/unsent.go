@@ -1,12 +1,13 @@
 package pipeline
 
 import (
+	"sync/atomic"
+
 	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/replica"
 	"diskv/server/config"
 	"diskv/server/internal/conn"
-	"sync/atomic"
 )
 
 // unsentReplies bounds the memory of replies that clients have not read yet.
