@@ -54,6 +54,7 @@ func (w *world) Members() *paxos.Membership             { return nil }
 func (w *world) Uptime() time.Duration                  { return time.Second }
 func (w *world) TimeOf(time.Duration) time.Time         { return time.Now() }
 func (w *world) LowDisk() (int, bool)                   { return 0, w.lowDisk }
+func (w *world) MinFreeDisk() int64                     { return 0 }
 func (w *world) FullMemory() bool                       { return false }
 func (w *world) Clustered() bool                        { return false }
 func (w *world) HidesCluster() bool                     { return false }
