@@ -51,6 +51,7 @@ func (d *Dir) Load() (*replica.Replica, *wal.Log, error) {
 }
 
 // load makes one attempt. Only a success proves that no snapshot is missing, and so which value files are garbage.
+// A replay on a full disk cannot wait for that proof; see [valueFiles.Create].
 func (d *Dir) load() (*replica.Replica, *wal.Log, error) {
 	r, log, err := d.loadReplica()
 	if err != nil {
@@ -102,6 +103,8 @@ func (d *Dir) loadReplica() (*replica.Replica, *wal.Log, error) {
 	if err != nil {
 		return nil, nil, fmt.Errorf("data directory %s: %w", d.o.Path, err)
 	}
+	d.values.replaying.Store(true)
+	defer d.values.replaying.Store(false)
 	log, err := d.openLog(r, cfg.Snapshot.Slot)
 	if err != nil {
 		return nil, nil, err

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 
 	"diskv/datadir/internal/transfer"
 	"diskv/datadir/internal/valuefile"
@@ -23,19 +24,32 @@ type valueFiles struct {
 	mu        sync.Mutex
 	manifests map[uint64]transfer.Manifest // of the snapshots that the member may send, by slot
 	newest    uint64
+
+	replaying atomic.Bool // a start replays the log
 }
 
 // leastFileBytes keeps the number of files low under a tiny SnapshotMinBytes.
 const leastFileBytes = 16 << 10
 
 func newValueFiles(folder valuefile.Folder, o *Options) *valueFiles {
-	disk := valuefile.NewDisk(folder)
-	c := cold.Config{Disk: disk, Memory: o.DataLimit, MinData: cold.DefaultMinData, FileBytes: cold.DefaultFileBytes}
+	v := &valueFiles{Disk: valuefile.NewDisk(folder), manifests: map[uint64]transfer.Manifest{}}
+	c := cold.Config{Disk: v, Memory: o.DataLimit, MinData: cold.DefaultMinData, FileBytes: cold.DefaultFileBytes}
 	if least := o.Replica.SnapshotMinBytes; 0 < least && least < c.MinData { // the operator wants small files
 		c.MinData = least
 		c.FileBytes = max(2*least, leastFileBytes)
 	}
-	return &valueFiles{Disk: disk, workspace: &Workspace{config: c}, manifests: map[uint64]transfer.Manifest{}}
+	v.workspace = &Workspace{config: c}
+	return v
+}
+
+// Create implements [cold.Disk]. A replay repeats the spills since the snapshot, beside their files from before the restart.
+// If space is short, Create removes those first. Otherwise the values would stay in memory, and each start could run out of it.
+func (v *valueFiles) Create() (cold.Writer, error) {
+	if v.replaying.Load() && v.CheckSpace(2*v.workspace.config.FileBytes+cold.MaxValue) != nil {
+		v.Settle()
+		_ = v.sweep() // the file may still fit, and the end of the start sweeps again
+	}
+	return v.Disk.Create()
 }
 
 // note records the files of a durable snapshot, and returns the size of its transfer.
