@@ -3,6 +3,7 @@ package kv
 import (
 	"fmt"
 	"iter"
+	"strings"
 
 	"diskv/internal/cold"
 	"diskv/internal/origin"
@@ -213,7 +214,9 @@ func (d *declared) transaction(db *keyspace.Database, t *transaction) {
 func (d *declared) command(db *keyspace.Database, spec *Spec, args [][]byte) {
 	indexes := d.store.indexes.Present()
 	loads := command.LoadsValues(spec, args)
-	if !loads && (len(indexes) == 0 || spec.Flags&command.DropsValues == 0) {
+	removes := len(indexes) > 0 && spec.Flags&command.DropsValues != 0
+	compares := d.store.feed.on() && strings.HasPrefix(spec.Name, "restore") // the replication stream gets the difference
+	if !loads && !removes && !compares {
 		return
 	}
 	for i := range command.KeyPositions(spec, args) {
@@ -222,7 +225,11 @@ func (d *declared) command(db *keyspace.Database, spec *Spec, args [][]byte) {
 		}
 		d.left--
 		it, found := db.Get(shard.Of(args[i]), args[i])
-		if found && (loads || indexes.Hold(db.Number, it)) && !d.yield(it) {
+		if !found {
+			continue
+		}
+		needed := loads || compares && it.Kind() != TypeString || indexes.Hold(db.Number, it)
+		if needed && !d.yield(it) {
 			d.left = 0
 		}
 	}

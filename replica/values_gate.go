@@ -107,7 +107,7 @@ func (g *gate) refuseLost(m cold.Machine, p *proposals) (refused bool) {
 			continue
 		}
 		refused = true
-		reply := resp.AppendError(nil, "IOERR not executed: "+err.Error()+": SET or DEL the key, drop it with diskvlog repair, or restore a backup")
+		reply := resp.AppendError(nil, "IOERR not executed: "+err.Error()+": SET or DEL the key (after FT.DROPINDEX, if an index has it), drop it with diskvlog repair, or restore a backup")
 		if removed := p.answerQueued(i, reply); removed {
 			i--
 			n--

@@ -29,6 +29,14 @@ func (c *Call) Load(it keyspace.Item) (keyspace.Item, bool) {
 	return c.DB.Load(it, c.Budget)
 }
 
+// Unload takes a loaded item out of the working memory of a long read, which no longer refers to it. So that read can
+// stream more values than the memory holds. On the store, a member may keep the value until the command ends.
+func (c *Call) Unload(it keyspace.Item) {
+	if c.Space == nil && c.Settings.ValuesOnDisk != 0 && it.MaySpill() {
+		c.Budget.Free(it.ValueLen())
+	}
+}
+
 // payForValue charges a value that may spill. A plain read pays no work, because it never waits on the member's loop.
 func (c *Call) payForValue(it keyspace.Item) bool {
 	n := it.ValueLen()

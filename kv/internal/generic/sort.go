@@ -43,13 +43,13 @@ func parseSortPattern(text []byte) *sortPattern {
 	return p
 }
 
-// follow returns the value that a pattern names. A key of another type counts as absent.
-func follow(c *command.Call, p *sortPattern, element []byte) (value []byte, found bool) {
+// follow returns the value that a pattern names, and the item that it has loaded. A key of another type counts as absent.
+func follow(c *command.Call, p *sortPattern, element []byte) (value []byte, it keyspace.Item, found bool) {
 	if p.itself {
-		return element, true
+		return element, it, true
 	}
 	if size := len(p.before) + len(element) + len(p.after); !p.starred || size > keyspace.MaxKey || !c.Spend(size) {
-		return nil, false
+		return nil, it, false
 	}
 	key := slices.Concat(p.before, element, p.after)
 	if c.InScript && !c.Spec.IsWrite() {
@@ -57,19 +57,20 @@ func follow(c *command.Call, p *sortPattern, element []byte) (value []byte, foun
 	}
 	crossed := c.Crossed
 	c.Crossed = true // the key may be in any shard
-	it, found := c.Get(key)
+	it, found = c.Get(key)
 	c.Crossed = crossed
 	switch {
 	case found && p.field == nil && it.Kind() == keyspace.TypeString && c.Spend(it.ValueLen()):
 		if it.Paged() {
-			return c.AppendRange(nil, it, 0, it.ValueLen()), true
+			return c.AppendRange(nil, it, 0, it.ValueLen()), it, true
 		}
-		return it.Flat(), true
+		return it.Flat(), it, true
 	case found && p.field != nil && it.Kind() == keyspace.TypeHash:
 		h := draft.AsHash(draft.Of(c, it))
-		return h.Get(p.field)
+		value, found = h.Get(p.field)
+		return value, it, found
 	}
-	return nil, false
+	return nil, it, false
 }
 
 // sortQuery has the options of SORT.
@@ -258,7 +259,7 @@ func (q *sortQuery) manyElements(v *draft.Collection) (n int, elements iter.Seq[
 
 // weigh gives a row its weight. It returns false if the call has failed.
 func (q *sortQuery) weigh(c *command.Call, row *sortRow) bool {
-	weight, found := follow(c, q.by, row.element)
+	weight, it, found := follow(c, q.by, row.element)
 	if !q.alpha {
 		number, clipped, ok := value.LenientDouble(c, weight)
 		if !ok || clipped {
@@ -266,6 +267,7 @@ func (q *sortQuery) weigh(c *command.Call, row *sortRow) bool {
 			return false
 		}
 		row.number, row.text = number, row.element
+		c.Unload(it)
 	} else if found {
 		row.number, row.text = 1, weight
 	}
@@ -304,9 +306,14 @@ func (q *sortQuery) results(c *command.Call, elements iter.Seq[[]byte]) iter.Seq
 	return func(yield func([]byte, bool) bool) {
 		for element := range elements {
 			for _, p := range q.get {
-				if !c.Spend(work.Step) || !yield(follow(c, p, element)) {
+				if !c.Spend(work.Step) {
 					return
 				}
+				text, it, found := follow(c, p, element)
+				if !yield(text, found) {
+					return
+				}
+				c.Unload(it)
 			}
 		}
 	}

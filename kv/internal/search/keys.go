@@ -62,5 +62,6 @@ func getKeys(c *command.Call) {
 			c.Bytes(field)
 			c.Bytes(value)
 		}
+		c.Unload(it)
 	}
 }

@@ -75,6 +75,7 @@ func openReading(c *command.Call, e *entry, needsScan bool) *reading {
 	}
 	r.hideExpired()
 	r.index, r.source.Allowed = &r.entry.index, c.Permits(acl.Read)
+	r.source.Loads = c.Settings.ValuesOnDisk != 0
 	r.source.Open = func(key []byte) index.Document { return r.doc.open(r.entry, r.value(key), c.Budget) }
 	if !c.Going() {
 		return nil

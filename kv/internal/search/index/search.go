@@ -42,6 +42,8 @@ type Source struct {
 	Open    func(key []byte) Document
 	Hidden  [][]byte              // keys that have expired
 	Allowed func(key []byte) bool // nil: all
+	// Loads says that Open may read a document from the disk. A reference to any of its bytes would keep it in memory.
+	Loads bool
 }
 
 // Result is the answer to a request.
@@ -269,13 +271,18 @@ func (s *search) sortKey() func(*Match, *record) {
 		values = s.src.Open(m.Key).AppendValues(values[:0], field)
 		if s.budget.Spend(loadWork) && len(values) > 0 && values[0].Kind != None && s.budget.Spend(2*len(values[0].Bytes)) {
 			m.Sort = Value{Kind: String, Bytes: values[0].Bytes}
-			if f.Sortable && !f.Unnormalized && !f.CaseSensitive {
+			switch {
+			case f.Sortable && !f.Unnormalized && !f.CaseSensitive:
 				m.Sort.Bytes = text.AppendLower(nil, m.Sort.Bytes)
-				copied, longest = copied+len(m.Sort.Bytes), max(longest, len(m.Sort.Bytes))
-				needed := min(copied, kept*longest)
-				s.budget.Hold(needed - held)
-				held = needed
+			case s.src.Loads:
+				m.Sort.Bytes = bytes.Clone(m.Sort.Bytes)
+			default:
+				return
 			}
+			copied, longest = copied+len(m.Sort.Bytes), max(longest, len(m.Sort.Bytes))
+			needed := min(copied, kept*longest)
+			s.budget.Hold(needed - held)
+			held = needed
 		}
 	}
 }

@@ -131,6 +131,7 @@ func getMany(c *command.Call) {
 		} else {
 			c.Null()
 		}
+		c.Unload(it)
 	}
 }
 

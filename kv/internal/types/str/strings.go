@@ -122,6 +122,7 @@ func mget(c *command.Call) {
 		c.Ahead(1+i, 1)
 		it, ok := c.Get(key)
 		c.Bulk(it, ok && it.Kind() == keyspace.TypeString)
+		c.Unload(it)
 	}
 }
 
