@@ -30,6 +30,7 @@ const (
 	minPercent     = 4        // sweeping takes time even without pointers
 	fullPercent    = 2        // replaces minPercent in a full heap
 	unseenBytes    = 32 << 20 // of the process, which the runtime does not count: mostly the program
+	unseenShare    = 5        // the divisor of a low limit that replaces unseenBytes
 	smallestHeap   = 4 << 20  // the runtime applies the percentage to at least so many bytes
 )
 
@@ -54,7 +55,7 @@ func Configure(limit int64) {
 }
 
 // softLimit returns the limit for the runtime.
-func softLimit(limit int64) int64 { return limit - min(unseenBytes, limit/limitShare) }
+func softLimit(limit int64) int64 { return limit - min(unseenBytes, limit/unseenShare) }
 
 // cycle describes the heap after a collection.
 type cycle struct {

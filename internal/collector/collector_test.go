@@ -75,3 +75,9 @@ func TestConfigure(t *testing.T) {
 	runtime.KeepAlive(data)
 	await(2400, 2400)
 }
+
+func TestLowLimitLeavesMemoryForTheProgram(t *testing.T) {
+	const programBytes = 25 << 20
+	require.LessOrEqual(t, softLimit(128<<20)+programBytes, int64(128<<20))
+	require.EqualValues(t, 224<<20, softLimit(256<<20))
+}
