@@ -19,6 +19,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/datadir/archive"
 	"diskv/internal/resp"
 	"diskv/tests/process"
 )
@@ -169,11 +170,14 @@ func testColdArchive(t *testing.T) {
 	m := startColdNode(t, "--archive", location)
 	awaitArchive := func() (slot int) {
 		slot = int(fieldOf(t, m, "slot_applied"))
-		awaitInfo(t, m, "the archive", func(info map[string]string) bool { return numberIn(info, "archive_slot") >= slot })
+		require.Eventually(t, func() bool {
+			h, err := archive.Find(t.Context(), location)
+			return err == nil && int(h.End().Slot) >= slot
+		}, bulkPatience, 250*time.Millisecond, "slot %d cannot be restored", slot)
 		return slot
 	}
 	fillCold(t, m)
-	awaitArchive() // so fast a load may leave a gap
+	awaitArchive() // so fast a load may leave a gap, which a snapshot ends
 	do(t, m, "RPUSH", "list:3", "more")
 	moment := awaitArchive()
 	do(t, m, "FLUSHALL")
