@@ -44,10 +44,7 @@ var (
 )
 
 // Store is the key/value store as the state machine of a replica.
-type Store struct {
-	*kv.Store
-	workspace *Workspace // has its disk; nil: none
-}
+type Store struct{ *kv.Store }
 
 // Image returns the present state, for a snapshot.
 func (s Store) Image() replica.Image {
@@ -74,7 +71,7 @@ func (s Store) Executing(token any) (wanted bool) {
 }
 
 // Plain implements [replica.Convertible].
-func (s Store) Plain() replica.StateMachine { return s.workspace.attach(kv.New()) }
+func (s Store) Plain() replica.StateMachine { return attach(kv.New(), s.Values().Attached()) }
 
 // converted reports whether a state belongs to a plain group that has become a sharded one. It may be nil.
 func converted(state replica.StateMachine) bool {

@@ -36,18 +36,16 @@ func (w *Workspace) NewMachine(service paxos.Service, group uint64) Machine {
 	case service == paxos.ServiceShardmaster:
 		return Configs{master.New()}
 	case own != 0:
-		return w.attach(kv.NewSharded(own))
+		return attach(kv.NewSharded(own), w.config)
 	default:
-		return w.attach(kv.New())
+		return attach(kv.New(), w.config)
 	}
 }
 
-// attach gives an empty store its disk. w may be nil.
-func (w *Workspace) attach(s *kv.Store) Store {
-	if w != nil {
-		s.Values().Attach(w.config)
-	}
-	return Store{s, w}
+// attach gives an empty store its disk.
+func attach(s *kv.Store, c cold.Config) Store {
+	s.Values().Attach(c)
+	return Store{s}
 }
 
 // RestoreMachine builds the state machine of a group from the records of a snapshot.
@@ -71,7 +69,7 @@ func (w *Workspace) RestoreMachine(service paxos.Service, group uint64, next fun
 
 func (w *Workspace) restore(next func() ([]byte, error)) (Store, error) {
 	s, err := kv.RestoreOn(w.config, next)
-	return Store{s, w}, err
+	return Store{s}, err
 }
 
 // Relieve spills the values of a tool's machine if its memory is short. The tool calls it between two slots, and after the
@@ -105,7 +103,11 @@ type spilledImage struct {
 // spillAll returns that form of a tool's machine, or nil if it keeps its values in memory.
 func spillAll(m Machine) (*spilledImage, error) {
 	s, ok := m.(Store)
-	if !ok || s.workspace == nil || !s.Values().Active() {
+	var scratch *valuefile.Scratch
+	if ok {
+		scratch, ok = s.Values().Attached().Disk.(*valuefile.Scratch)
+	}
+	if !ok || !s.Values().Active() {
 		return nil, nil //nolint:nilnil // most states have no value files
 	}
 	// One spill empties only some of the damaged files.
@@ -121,7 +123,7 @@ func spillAll(m Machine) (*spilledImage, error) {
 	image := s.Store.Image()
 	image.KeepStubs()
 	image.IncludePostings()
-	return &spilledImage{image, s.workspace.scratch}, nil
+	return &spilledImage{image, scratch}, nil
 }
 
 // write makes the snapshot and its value files durable.

@@ -49,6 +49,8 @@ type Config struct {
 type Machine interface {
 	// Attach gives a new machine its disk. Without one it keeps all values in memory.
 	Attach(Config)
+	// Attached returns the present Config.
+	Attached() Config
 	// LimitMemory changes [Config.Memory].
 	LimitMemory(bytes int64)
 	// Active reports whether the setting is on, or files are left. If not, no other method has anything to do.

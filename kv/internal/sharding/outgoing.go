@@ -210,7 +210,7 @@ func (o *Outgoing) contains(p position) bool {
 		return ok
 	}
 	it, err := o.files.Whole(it)
-	return err == nil && image.Within(it, p.sent)
+	return err == nil && image.Within(it, p.sent) // the failure has marked the file, and the receiver asks again
 }
 
 // write writes the entries from w's position on. It reports whether all of them

@@ -81,6 +81,9 @@ func (v *Values) Attach(c cold.Config) {
 	v.config = c
 }
 
+// Attached implements [cold.Machine].
+func (v *Values) Attached() cold.Config { return v.config }
+
 // Close releases all files, because the store has dropped its keys.
 func (v *Values) Close() {
 	v.files.release(v.files.numbers)
