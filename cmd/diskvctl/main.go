@@ -24,7 +24,9 @@ import (
 	"diskv/client"
 	"diskv/internal/certs"
 	"diskv/internal/cli"
+	"diskv/internal/collector"
 	"diskv/internal/input"
+	"diskv/server/config"
 )
 
 // Exit statuses. They are documented and must not change.
@@ -40,6 +42,7 @@ const (
 var errNotFound = cli.ExitError{Status: exitNotFound, Err: errors.New("not found")}
 
 func main() {
+	collector.Limit(config.DefaultMaxMemory())
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	os.Exit(run(ctx, os.Args[1:], os.LookupEnv, os.Stdin, os.Stdout, os.Stderr))

@@ -24,6 +24,8 @@ import (
 
 	"diskv/datadir/inspect"
 	"diskv/internal/cli"
+	"diskv/internal/collector"
+	"diskv/server/config"
 )
 
 // The exit statuses are documented, so they must not change.
@@ -34,6 +36,7 @@ const (
 )
 
 func main() {
+	collector.Limit(config.DefaultMaxMemory())
 	os.Exit(run(context.Background(), os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
 }
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"iter"
+	"runtime/debug"
 	"sync"
 
 	"diskv/datadir"
@@ -131,8 +132,12 @@ type download struct {
 	done chan struct{}
 }
 
-// prefetched is the number of concurrent downloads. They hide the latency of the store.
-const prefetched = 8
+// downloads returns the number of concurrent downloads under a memory limit. They hide the latency of the store, and
+// may take a quarter of the memory.
+func downloads(memoryLimit int64) int {
+	const most = 8
+	return int(min(max(memoryLimit/4/maxSegmentBytes, 1), most))
+}
 
 // fetch yields verified segments in order.
 func (h *History) fetch(ctx context.Context, segments []Object, m *meter) iter.Seq[*download] {
@@ -141,7 +146,8 @@ func (h *History) fetch(ctx context.Context, segments []Object, m *meter) iter.S
 		defer running.Wait()
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
-		var ring [prefetched]*download
+		prefetched := downloads(debug.SetMemoryLimit(-1)) // -1 only reads it
+		ring := make([]*download, prefetched)
 		for i := range len(segments) + prefetched {
 			if i >= prefetched {
 				d := ring[i%prefetched]

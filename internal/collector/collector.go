@@ -46,11 +46,16 @@ func Configured() bool { return processLimit.Load() != 0 }
 // target from now on. GOMEMLIMIT and GOGC in the environment override one of these each.
 func Configure(limit int64) {
 	processLimit.Store(limit)
-	if os.Getenv("GOMEMLIMIT") == "" {
-		debug.SetMemoryLimit(softLimit(limit))
-	}
+	Limit(limit)
 	if os.Getenv("GOGC") == "" {
 		adapting.Do(func() { adapt(cycle{}) })
+	}
+}
+
+// Limit sets only the memory limit, unless GOMEMLIMIT does. Without one, a tool that holds a state needs twice its size.
+func Limit(limit int64) {
+	if os.Getenv("GOMEMLIMIT") == "" {
+		debug.SetMemoryLimit(softLimit(limit))
 	}
 }
 
