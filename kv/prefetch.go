@@ -111,16 +111,16 @@ func (p *prefetch) load() {
 
 // isQuery reports whether a command is a read without the head of an origin.
 func isQuery(command []byte) bool {
-	_, name, _, _ := cutName(command)
+	_, name, _ := cutName(command)
 	spec, known := commands.Lookup(name)
 	return known && !spec.IsWrite()
 }
 
 // cutName returns the database, the name and the encoded arguments of a command.
-func cutName(command []byte) (db uint8, name, rest []byte, ok bool) {
+func cutName(command []byte) (db uint8, name, rest []byte) {
 	command, _ = cutFollowsMark(command)
 	if len(command) < commandHead || command[0] < commandVersion || command[0] > countsVersion {
-		return 0, nil, nil, false
+		return 0, nil, nil
 	}
 	rest = command[commandHead:]
 	if command[1]&commandDatabase != 0 && len(rest) >= commandDatabaseBytes {
@@ -128,7 +128,7 @@ func cutName(command []byte) (db uint8, name, rest []byte, ok bool) {
 	}
 	if command[1]&commandSession != 0 {
 		if len(rest) < commandSessionBytes {
-			return 0, nil, nil, false
+			return 0, nil, nil
 		}
 		rest = rest[commandSessionBytes:]
 	}
@@ -139,14 +139,14 @@ func cutName(command []byte) (db uint8, name, rest []byte, ok bool) {
 	if command[0] >= rightsVersion {
 		skip += commandRightsBytes
 	}
-	name, rest, ok = cutField(rest[min(skip, len(rest)):])
-	return db, name, rest, ok
+	name, rest, _ = cutField(rest[min(skip, len(rest)):])
+	return db, name, rest
 }
 
 // likelyKey returns the database, the probable first key and the encoded further arguments of a
 // command. That key is the first argument, except in a script.
 func likelyKey(command []byte) (db uint8, key, rest []byte, ok bool) {
-	db, name, rest, _ := cutName(command)
+	db, name, rest := cutName(command)
 	key, rest, ok = cutField(rest)
 	if count, after, _ := cutField(rest); len(count) == 1 && count[0]-'0' <= 9 { // spares most commands the look-up
 		if spec, known := commands.Lookup(name); known && spec.RunsScript() {

@@ -2,6 +2,7 @@ package kv
 
 import (
 	"bytes"
+	"encoding/hex"
 	"fmt"
 	"math/rand/v2"
 	"strings"
@@ -42,7 +43,7 @@ func (w *witness) read(now int64, cmd *Command, query []byte) string {
 	if it, found := w.space.DBs[cmd.DB].Get(shard.Of(cmd.Args[1]), cmd.Args[1]); found {
 		access = it.Piece.Access()
 	}
-	return fmt.Sprintln(ok, long != nil, access, w.stats.lookups.total, w.events, w.Misfits(), w.space.Effects, string(reply))
+	return fmt.Sprintln(ok, long != nil, hex.EncodeToString(access), w.stats.lookups.total, w.events, w.Misfits(), w.space.Effects, string(reply))
 }
 
 func TestShortPathAgreesWithTheFullOne(t *testing.T) {

@@ -43,9 +43,9 @@ func TestWorkingMemoryIsWhatTheDataLeavesFree(t *testing.T) {
 
 func TestCapacityIsBelowTheDataExactlyAboveTheRoom(t *testing.T) {
 	const room, data = 100 << 30, 3000 << 30
-	require.EqualValues(t, 2*int64(data), Capacity(room, data, room/2))
-	require.EqualValues(t, int64(data), Capacity(room, data, room))
+	require.Equal(t, 2*int64(data), Capacity(room, data, room/2))
+	require.Equal(t, int64(data), Capacity(room, data, room))
 	require.Less(t, Capacity(room, data, room+1), int64(data))
-	require.EqualValues(t, int64(room), Capacity(room, data, data))
+	require.Equal(t, int64(room), Capacity(room, data, data))
 	require.Zero(t, Capacity(0, data, room), "no limit")
 }

@@ -95,6 +95,7 @@ func existingMetrics() map[string]string {
 	exporter{ch: exported}.status(&leader)
 	exporter{ch: exported}.findings([]*health.Finding{{}})
 	exporter{ch: exported}.counts(m)
+	exporter{ch: exported}.values(&leader, m)
 	exporter{ch: exported}.feed(0, 0)
 	indexCollector{all: make([]kv.IndexStatus, 1)}.Collect(exported)
 	exporter{ch: exported}.certificate(&certs.Expiry{})

@@ -48,23 +48,17 @@ func takeCensus(shards iter.Seq[keyspace.Handle], spills bool) (c census, moves 
 
 // collect returns the moves of some items. It passes shards without values that may spill.
 func collect(shards iter.Seq[keyspace.Handle], wanted func(keyspace.Item, *keyspace.Handle) bool) (moves []move) {
-	var present keyspace.Handle
-	var kept *keyspace.Handle
-	visit := func(it keyspace.Item) bool {
-		if !wanted(it, &present) {
+	for present := range shards {
+		if present.Data.Spillable == (keyspace.Spillable{}) {
+			continue
+		}
+		present.Data.Read(func(it keyspace.Item) bool {
+			if wanted(it, &present) {
+				moves = append(moves, move{it, &present})
+			}
 			return true
-		}
-		if kept == nil {
-			kept = &keyspace.Handle{Home: present.Home, Index: present.Index}
-		}
-		moves = append(moves, move{it, kept})
-		return true
-	}
-	for present = range shards {
-		kept = nil
-		if present.Data.Spillable != (keyspace.Spillable{}) {
-			present.Data.Read(visit)
-		}
+		})
+		present.Data = nil // the moves must not keep the view alive
 	}
 	return moves
 }

@@ -51,8 +51,8 @@ func coldCommand(form string, i int) []string {
 	words := strings.Fields(form)
 	words[1] = coldKey(i)
 	for n := 2; n < len(words); n++ {
-		if strings.Contains(words[n], "V") {
-			words[n] = strings.Replace(words[n], "V", coldValue(i), 1)
+		if before, after, found := strings.Cut(words[n], "V"); found {
+			words[n] = before + coldValue(i) + after
 		}
 	}
 	return words

@@ -10,7 +10,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strconv"
 	"time"
 
 	"diskv/client"
@@ -88,11 +87,6 @@ type side struct {
 	name string // for messages
 	ask  func(words ...string) (resp.Value, error)
 	info map[string]string
-}
-
-func (s *side) number(field string) int64 {
-	n, _ := strconv.ParseInt(s.info[field], 10, 64)
-	return n
 }
 
 // product returns the name and version of the server.
