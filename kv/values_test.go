@@ -151,6 +151,17 @@ func TestHotValuesOutlastAPassOverColdOnes(t *testing.T) {
 	require.EqualValues(t, 300_000, m.stats().ColdBytes, "neither a read nor a new expiry takes a value out of its file")
 }
 
+func TestUnspilledValuesGiveWayToReads(t *testing.T) {
+	m := coldKeys(t, 200)
+	m.Store.Values().LimitMemory(100 << 10)
+	m.fill("new", 30)
+	require.Equal(t, cold.Calm, m.Store.Values().Pressure())
+	for i := range 200 {
+		m.Do(fmt.Sprint("GET k", i))
+	}
+	require.Equal(t, cold.Due, m.Store.Values().Pressure())
+}
+
 func TestSpillLeavesKeysThatHaveChanged(t *testing.T) {
 	m := withDisk(kvtest.New(t))
 	m.fill("k", 3)

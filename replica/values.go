@@ -42,6 +42,7 @@ type values struct {
 	statsAt   time.Duration // time of the next look at them
 	hung      bool          // a read or a spill makes no progress, so requests time out
 	tidyAt    time.Duration // last time without released files
+	idleSince time.Duration // start of the last pause that spillWhenIdle has seen
 	resignAt  time.Duration // earliest time of the next transfer of the leadership
 	askSlotAt time.Duration // earliest time of the next request for an empty slot
 }
@@ -248,6 +249,18 @@ func (v *values) wantsSnapshot(s *snapshots) bool {
 	}
 }
 
+// spillWhenIdle spills once in each long pause of the writes, if that is worth a walk over the keys. The cache can then give the
+// memory of these values to those that clients read.
+func (v *values) spillWhenIdle(s *snapshots) {
+	if !v.stats.On || v.idleSince == s.activeAt || v.fetcher.Now < s.activeAt+idleWindow*s.opts.IdleTime {
+		return
+	}
+	v.idleSince = s.activeAt
+	if v.stats.Files > 0 && v.stats.Spillable-v.stats.ColdBytes > s.data/4 {
+		v.spills.Request()
+	}
+}
+
 // tick ends overdue questions, and looks at the disk. timeout is that of requests.
 func (v *values) tick(timeout time.Duration) {
 	f := v.fetcher
@@ -296,6 +309,7 @@ func (r *Replica) tickValues() {
 	v.fetcher.Patience = 2 * r.opts.electionTimeout()
 	v.fetcher.Abandoned = r.exec.abandoned
 	v.tick(r.opts.RequestTimeout)
+	v.spillWhenIdle(&r.snapshots)
 	if r.exec.abandoned {
 		r.reads.refuseReady()
 	}

@@ -83,6 +83,8 @@ func (v *Values) Pressure() cold.Pressure {
 		return cold.Full
 	case unspilled > budget/8*5 && v.spills():
 		return cold.Due
+	case unspilled > budget/8 && v.fetched > max(budget, 4*unspilled) && v.spills(): // the cache has more use for that memory
+		return cold.Due
 	case v.files.probeDamage() || v.hasGarbage(sums):
 		return cold.Due
 	case len(v.files.numbers) > len(v.files.stuck) && v.thaws():
@@ -115,6 +117,7 @@ func (v *Values) Spill() cold.Spill {
 	}
 	// Writes and a replay that wait for memory do not also wait for cleaning that could come later.
 	g.cleans = pressure != cold.Full || damaged || v.hasGarbage(v.host.Spillable())
+	v.fetched = 0
 	v.job = newJob(v, g)
 	return v.job
 }

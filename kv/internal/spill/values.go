@@ -64,6 +64,7 @@ type Values struct {
 	totals  cold.Stats
 
 	unspillable int64 // see census
+	fetched     int64 // bytes since the last spill began
 }
 
 var (
@@ -232,6 +233,7 @@ func (v *Values) Supply(f *cold.Fetch) {
 		return
 	}
 	v.totals.ColdReads++
+	v.fetched += int64(f.Length)
 	v.cache.pin(f, value)
 	v.trim()
 }

@@ -222,6 +222,9 @@ func (s *Scheduler) PrepareSnapshot() bool {
 	return !s.wanted
 }
 
+// Request asks for a spill, unless one is under way or the disk fails.
+func (s *Scheduler) Request() { s.wanted = s.wanted || s.job == nil && s.Err == nil }
+
 // SnapshotBegun forgets the released files, which that snapshot does not name.
 func (s *Scheduler) SnapshotBegun() {
 	s.saving = s.Garbage
