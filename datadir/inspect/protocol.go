@@ -33,6 +33,10 @@ type protocol struct {
 	state    paxos.HardState // the newest state
 	recent   map[paxos.Slot]seenValue
 	rejoins  []rejoinAt // accepted Rejoin entries
+
+	// loggedCommit is the commit index by the log alone. The first records may be older than the snapshot, and their slots were
+	// not chosen yet when they were written.
+	loggedCommit paxos.Slot
 }
 
 // rejoinAt is a Rejoin with its slot.
@@ -98,7 +102,7 @@ func (p *protocol) takeEntry(e *replica.AcceptedEntry, j paxos.Rejoin) error {
 	}
 	v := seenValue{ballot: e.Ballot, digest: digestOf(&e.Entry)}
 	if old, ok := p.recent[e.Slot]; ok && old.digest != v.digest {
-		if e.Slot <= p.commit {
+		if e.Slot <= p.loggedCommit {
 			return fmt.Errorf("the slot was chosen with one value (accepted under %v) and then accepted with another under %v", old.ballot, v.ballot)
 		}
 		if old.ballot == v.ballot {
@@ -120,6 +124,7 @@ func (p *protocol) takeCommit(s paxos.Slot) error {
 		return fmt.Errorf("commit index %d is beyond the last slot, %d", s, p.last)
 	}
 	p.commit = max(p.commit, s)
+	p.loggedCommit = max(p.loggedCommit, s)
 	return nil
 }
 
