@@ -165,10 +165,10 @@ function clients(c) {
 }
 
 const ownOf = s => s.members.find(m => m.member === s.member);
-const shareOf = (part, all) => percent(all > 0 ? Math.min(part / all, 1) : null);
+const percentOfAll = (part, all) => percent(all > 0 ? Math.min(part / all, 1) : null);
 const valueFacts = v => [
-  { 'value files': bytes(v.file_bytes), 'their garbage': shareOf(v.garbage_bytes, v.file_bytes), 'damaged files': whole(v.damaged_files), 'repaired values': whole(v.repaired) },
-  { 'cached values': bytes(v.cached_bytes), 'cold reads': shareOf(v.cold_reads, v.reads), 'cold read p50': seconds(v.p50 || null), 'cold read p99': seconds(v.p99 || null) },
+  { 'value files': bytes(v.file_bytes), 'their garbage': percentOfAll(v.garbage_bytes, v.file_bytes), 'damaged files': whole(v.damaged_files), 'repaired values': whole(v.repaired) },
+  { 'cached values': bytes(v.cached_bytes), 'cold reads': percentOfAll(v.cold_reads, v.reads), 'cold read p50': seconds(v.p50 || null), 'cold read p99': seconds(v.p99 || null) },
 ];
 const facts = s => [
   { 'chosen slot': whole(s.slots.commit), applied: whole(s.slots.applied), accepted: whole(s.slots.last), 'first in log': whole(s.slots.log_start), undecided: whole(s.slots_undecided) },
