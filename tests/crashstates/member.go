@@ -60,6 +60,9 @@ func newMember(r *run) *member {
 	for i := range size {
 		m.opts[i] = options(peers[i])
 		m.opts[i].Forward = r.valuesOnDisk // the resting keys are written through member 0
+		if r.valuesOnDisk {
+			m.opts[i].Replica.WindowBytes = 8 << 10 // or the leader could send all entries from its memory, and no files
+		}
 		m.opts[i].Index, m.opts[i].Peers, m.opts[i].OnSend = i, peers, func(e paxos.Envelope) { m.see(nil, e) }
 	}
 	return m
