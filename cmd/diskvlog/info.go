@@ -88,7 +88,7 @@ func (a *app) printInfo(i *inspect.Info) {
 			continue
 		}
 		a.row("snapshot", "slot %d, %s, %d records, %s", s.Slot, cli.Size(s.Bytes), s.Records, s.Time.Format(screenTime))
-		a.printValueFiles(s.ValueFiles)
+		a.printValueFiles(s.ValueFiles.All())
 	}
 	if len(i.Snapshots) == 0 {
 		a.row("snapshot", "none")

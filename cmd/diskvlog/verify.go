@@ -122,7 +122,7 @@ func (a *app) printFault(f *inspect.Fault) {
 	a.field("slot", f.Slot)
 	a.field("offset", fmt.Sprint(f.Offset))
 	a.field("problem", f.Reason)
-	a.printKeys("key", f.Keys, shownLines)
+	a.printKeys("key", f.Keys.All(), shownLines)
 	a.field("next", f.Remedy)
 	for line := range strings.Lines(f.Hex) {
 		a.Printf("  %s", line)

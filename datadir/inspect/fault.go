@@ -31,7 +31,7 @@ type Fault struct {
 	Reason string `json:"reason"`
 	Remedy string `json:"remedy"`
 	// Keys are those of a snapshot whose values are damaged, in any of its value files.
-	Keys []Key `json:"keys,omitempty"`
+	Keys *List[Key] `json:"keys,omitempty"`
 	// Hex is a hex dump of the bytes around Offset, if there are any.
 	Hex string `json:"hex,omitempty"`
 }

@@ -98,7 +98,7 @@ func (d *Directory) Info(progress Progress) (*Info, error) {
 		if s.Problem != "" && info.Problem == "" {
 			info.Problem = s.File + ": " + s.Problem
 		}
-		for _, f := range s.ValueFiles {
+		for _, f := range s.ValueFiles.All() {
 			info.Problem = cmp.Or(info.Problem, f.Problem)
 		}
 	}

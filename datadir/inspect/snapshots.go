@@ -36,7 +36,7 @@ type Snapshot struct {
 	Problem  string    `json:"problem,omitempty"` // the error, if the file is unreadable
 
 	// ValueFiles are the files that have the cold values of the snapshot.
-	ValueFiles []ValueFile `json:"value_files,omitempty"`
+	ValueFiles *List[ValueFile] `json:"value_files,omitempty"`
 
 	members *paxos.Membership // nil before the first change
 	config  uint64            // 0: none

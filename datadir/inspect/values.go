@@ -52,7 +52,7 @@ func (s *Snapshot) listValueFiles() {
 		if err := valuefile.CheckPresent(vfs.OS, dir, info); err != nil && !gone(s.File) {
 			f.Problem = err.Error()
 		}
-		s.ValueFiles = append(s.ValueFiles, f)
+		s.ValueFiles = s.ValueFiles.with(f)
 	}
 }
 
@@ -128,7 +128,7 @@ func (c *Check) checkValues(path string, newest bool, progress Progress) error {
 		return nil
 	}
 	for _, k := range lost {
-		fault.Keys = append(fault.Keys, keyOf(k.DB, []byte(k.Key)))
+		fault.Keys = fault.Keys.with(keyOf(k.DB, []byte(k.Key)))
 	}
 	return fault
 }
@@ -170,3 +170,16 @@ func Losses(dir string, s *datadir.Salvage) (dropped, doubtful []Key, _ error) {
 	}
 	return dropped, doubtful, nil
 }
+
+// List is a slice for a struct that programs may compare, and which therefore holds a pointer to it. nil is the empty list.
+type List[T any] []T
+
+// All returns the elements.
+func (l *List[T]) All() []T {
+	if l == nil {
+		return nil
+	}
+	return *l
+}
+
+func (l *List[T]) with(element T) *List[T] { return new(List[T](append(l.All(), element))) }
