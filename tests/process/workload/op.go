@@ -109,6 +109,13 @@ func (o *Op) command() []string {
 // refusals are the error codes that guarantee that a command was not executed.
 var refusals = []string{"MOVED", "CLUSTERDOWN", "TRYAGAIN", "LOADING", "MISCONF", "OOM"}
 
+// causeOf returns the code of an error, or that of the reason for which EXEC has discarded its transaction.
+func causeOf(reply resp.ErrorReply) string {
+	reason := strings.TrimPrefix(reply.Error(), "EXECABORT Transaction discarded because of: ")
+	code, _, _ := strings.Cut(reason, " ")
+	return code
+}
+
 // errNotSent marks a failure that came before the command of an operation.
 var errNotSent = errors.New("not sent")
 
@@ -130,7 +137,7 @@ func (o *Op) setResult(v resp.Value, broken error) error {
 	o.Outcome = OK
 	reply, failed := errors.AsType[resp.ErrorReply](v.Err())
 	switch {
-	case failed && slices.Contains(refusals, reply.Code()):
+	case failed && slices.Contains(refusals, causeOf(reply)):
 		o.setFailure(Refused, reply)
 	case failed && reply.Code() == "UNKNOWNRESULT":
 		o.setFailure(Unknown, reply)
