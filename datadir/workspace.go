@@ -3,6 +3,7 @@ package datadir
 import (
 	"fmt"
 	"runtime"
+	"runtime/debug"
 
 	"diskv/datadir/internal/valuefile"
 	"diskv/internal/cold"
@@ -20,14 +21,17 @@ type Workspace struct {
 	scratch *valuefile.Scratch // nil for a running member
 }
 
-// toolMemory is the memory of a tool for values, beside the keys. It is small, because a member may run on the same machine.
-const toolMemory = 48 << 20
+// toolMemory returns the memory of a tool for values, beside the keys. It is small, because a member may run on the same machine.
+func toolMemory() int64 {
+	const most, limitShare = 48 << 20, 16
+	return min(most, debug.SetMemoryLimit(-1)/limitShare) // -1 only reads the limit
+}
 
 // NewWorkspace returns the workspace of a tool. It reads the value files of snapshots from the directories sources, and
 // never changes them. It spills into unnamed files in the directory scratch, or in that for temporary files if it is empty.
 func NewWorkspace(scratch string, sources ...string) *Workspace {
 	disk := &valuefile.Scratch{Dir: scratch, Sources: sources}
-	return &Workspace{cold.Config{Disk: disk, Memory: toolMemory, MinData: cold.DefaultMinData, FileBytes: cold.DefaultFileBytes}, disk}
+	return &Workspace{cold.Config{Disk: disk, Memory: toolMemory(), MinData: cold.DefaultMinData, FileBytes: cold.DefaultFileBytes}, disk}
 }
 
 // NewMachine returns the empty state machine of a group.
@@ -86,7 +90,7 @@ func Relieve(m replica.StateMachine) error {
 	if !values.Active() {
 		return nil
 	}
-	values.LimitMemory(s.Memory() - values.Spared() + toolMemory)
+	values.LimitMemory(s.Memory() - values.Spared() + toolMemory())
 	if values.Pressure() != cold.Full {
 		return nil
 	}
