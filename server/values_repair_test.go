@@ -170,7 +170,12 @@ func TestGroupRepairsDamagedValues(t *testing.T) {
 		delays[member].Store(0)
 		require.Equal(t, coldValue(3)+"+", g.dial(member).text("GET k3"))
 		require.Equal(t, fmt.Sprint(len(coldValue(3))+1), c.receive())
-		awaitRemoval(t, path)
+		// The file stays if the new leader has one of the same id, whose sound bytes then replace it.
+		require.Eventually(t, func() bool {
+			content, err := os.ReadFile(path)
+			return os.IsNotExist(err) || bytes.Contains(content, []byte(coldValue(3)))
+		}, patience, 100*time.Millisecond)
+		require.Zero(t, g.valueStatus(member).DamagedFiles)
 		g.awaitReady()
 		for i := 4; i < coldKeys; i++ {
 			require.Equal(t, coldValue(i), c.text(fmt.Sprint("GET k", i)))
