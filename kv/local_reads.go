@@ -4,6 +4,7 @@ import (
 	"diskv/internal/origin"
 	"diskv/internal/release"
 	"diskv/kv/internal/command"
+	"diskv/kv/internal/search"
 )
 
 // A member with a lease knows the commands that a client may have seen executed, but has not applied them all. It may
@@ -53,6 +54,8 @@ func (l *leasedReads) footprint(encoded []byte, visit func(key []byte)) (named b
 			visit(cmd.Args[i])
 		}
 		return true
+	case search.BeginsScan(r.Spec):
+		return true // only the readers of indexes see its effect, and every slot touches those
 	case len(cmd.Args) > maxFootprint:
 		return false
 	case !command.IsTransaction(r.Spec):

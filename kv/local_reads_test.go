@@ -30,6 +30,7 @@ func TestFootprints(t *testing.T) {
 		"GEORADIUS a 0 0 1 km STORE b": "a b", "DISKV.EVICT 1 0 a 3 b": "a b", "PUBLISH news x": "",
 		"JSON.MSET a $ 1 b $ 2": "a b", "JSON.MGET a b $": "a b", "JSON.DEBUG MEMORY a": "a",
 		"DISKV.EXEC a 1 0-1 w 2 INCR a 3 PUBLISH news x 2 DEL b": "w a b",
+		"FT.CREATE i SCHEMA f TAG":                               "", "FT.ALTER i SCHEMA ADD g TAG": "", "FT.GET i a": "*", "FT._LIST": "*", "FT.DROPINDEX i DD": "*",
 
 		"DISKV.EXEC a 0 2 INCR a 1 FLUSHDB": "*", "EVAL x 1 a": "*", "FCALL_RO f 1 a": "*", "SORT_RO a BY w*": "*",
 		"FLUSHALL": "*", "SWAPDB 0 1": "*", "KEYS x": "*", "DBSIZE": "*", "DISKV.ACL x y": "*", "DISKV.SETTINGS a b": "*", "NONSENSE a": "*",

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"iter"
 	"strings"
+	"time"
 
 	"diskv/internal/cold"
 	"diskv/internal/origin"
@@ -11,6 +12,7 @@ import (
 	"diskv/internal/upstream"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
+	"diskv/kv/internal/search"
 	"diskv/kv/internal/spill"
 	"diskv/shard"
 )
@@ -36,6 +38,24 @@ func (r *LongRead) UseRepair(repair func(*cold.Fetch) []byte) {
 type valuesHost struct {
 	store   *Store
 	decoded Command // scratch memory, because the store's own may belong to a paused command
+	walks   walkQuota
+}
+
+// walkQuota bounds the forecasts for FT.CREATE and FT.ALTER between two slots, because each may walk for milliseconds without a pause.
+type walkQuota struct {
+	slot uint64
+	used int
+}
+
+const walksPerSlot = 4
+
+// take counts a walk, and returns false if it must not take place.
+func (q *walkQuota) take(slot uint64) bool {
+	if q.slot != slot {
+		*q = walkQuota{slot: slot}
+	}
+	q.used++
+	return q.used <= walksPerSlot
 }
 
 func (h *valuesHost) Enabled() bool { return h.store.setup.settings.ValuesOnDisk != 0 }
@@ -118,10 +138,29 @@ func (h *valuesHost) Items(key []byte) iter.Seq[keyspace.Item] {
 	}
 }
 
+func (h *valuesHost) Indexed() bool           { return !h.store.indexes.Empty() }
+func (h *valuesHost) MayDrop(key []byte) bool { return h.store.indexes.MayDrop(key) }
+
+func (h *valuesHost) Upkeep(logTime int64, commands int) iter.Seq[keyspace.Item] {
+	s := h.store
+	logTime = max(logTime, s.logTime)
+	now := logTime / nanosPerMilli
+	return func(yield func(keyspace.Item) bool) {
+		if now >= s.space.Due && !s.replicaOf.readOnly() {
+			for db, it := range s.space.Expiring(now, min(reapPerBatch+commands*reapPerCommand, maxDeclared)) {
+				if s.indexes.Present().Hold(db, it) && !yield(it) {
+					return
+				}
+			}
+		}
+		s.indexes.ForecastStep(s.dropsKeys(), time.Duration(logTime-s.logTime), now, yield)
+	}
+}
+
 func (h *valuesHost) Declared(encoded []byte) iter.Seq[keyspace.Item] {
 	return func(yield func(keyspace.Item) bool) {
 		s := h.store
-		d := declared{store: s, yield: yield, left: maxDeclared}
+		d := declared{store: s, yield: yield, left: maxDeclared, walks: &h.walks}
 		if encoded == nil {
 			d.running()
 			return
@@ -142,6 +181,7 @@ type declared struct {
 	store *Store
 	yield func(keyspace.Item) bool
 	left  int // look-ups
+	walks *walkQuota
 }
 
 // running visits the outermost command that is running.
@@ -212,6 +252,54 @@ func (d *declared) transaction(db *keyspace.Database, t *transaction) {
 }
 
 func (d *declared) command(db *keyspace.Database, spec *Spec, args [][]byte) {
+	switch {
+	case d.left == 0:
+	case spec.Name == evictCommand:
+		d.victims(args)
+	case search.BeginsScan(spec):
+		d.firstStep(db, spec, args)
+	default:
+		d.keys(db, spec, args)
+	}
+}
+
+// visit yields an item, and ends the search if no further ones are wanted.
+func (d *declared) visit(it keyspace.Item) (more bool) {
+	more = d.yield(it)
+	if !more {
+		d.left = 0
+	}
+	return more
+}
+
+// victims visits the keys of an eviction that an index holds.
+func (d *declared) victims(args [][]byte) {
+	indexes := d.store.indexes.Present()
+	if len(indexes) == 0 {
+		return
+	}
+	for i := firstVictim; i+1 < len(args) && d.left > 0; i += 2 {
+		d.left--
+		number, refusal := ParseDatabase(args[i], MaxDatabases, false)
+		if refusal != "" {
+			return
+		}
+		db, key := &d.store.space.DBs[number], args[i+1]
+		if it, found := db.Get(shard.Of(key), key); found && indexes.Hold(db.Number, it) {
+			d.visit(it)
+		}
+	}
+}
+
+// firstStep visits the documents that FT.CREATE or FT.ALTER scans at once.
+func (d *declared) firstStep(db *keyspace.Database, spec *Spec, args [][]byte) {
+	if allowed := d.walks.take(d.store.space.Slot); allowed {
+		d.store.indexes.Present().ForecastFirstStep(db, spec, args, d.visit)
+	}
+}
+
+// keys visits the keys that a command names.
+func (d *declared) keys(db *keyspace.Database, spec *Spec, args [][]byte) {
 	indexes := d.store.indexes.Present()
 	loads := command.LoadsValues(spec, args)
 	removes := len(indexes) > 0 && spec.Flags&command.DropsValues != 0
@@ -229,8 +317,8 @@ func (d *declared) command(db *keyspace.Database, spec *Spec, args [][]byte) {
 			continue
 		}
 		needed := loads || compares && it.Kind() != TypeString || indexes.Hold(db.Number, it)
-		if needed && !d.yield(it) {
-			d.left = 0
+		if needed {
+			d.visit(it)
 		}
 	}
 }

@@ -71,6 +71,7 @@ func (r *Replica) ProposeEviction(t Token, cmd []byte, freed int64) {
 	}
 	p.queue, p.bytes = slices.Insert(p.queue, 0, command{token: t, bytes: cmd, since: since, evicts: true}), p.bytes+len(cmd)
 	p.meter.grant(freed, r.now.Mono)
+	r.values.gate.reset(r.values.fetcher) // its batch has another first command now
 }
 
 // cacheOverLimit reports whether a cache waits for evictions.

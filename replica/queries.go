@@ -217,8 +217,7 @@ func (r *Replica) answer(q query) {
 			return
 		}
 	}
-	held.running = q.allow
-	held.missed = false
+	held.beginRun(q.allow)
 	room, before := r.arena.roomFor(q.allow), r.machine.Work()
 	dst := (*room)[len(*room):]
 	if tracer := r.machine.tracer; tracer != nil {

@@ -113,7 +113,7 @@ func (rs *reads) runnable() bool {
 
 // needTicks reports whether a query waits for something that no input announces.
 func (rs *reads) needTicks() bool {
-	return len(rs.follower.waiting) > 0 || len(rs.parked) > 0 || rs.timeEntry.wanted
+	return len(rs.follower.waiting) > 0 || len(rs.parked) > 0 || rs.timeEntry.wanted || rs.cold.awaited != nil
 }
 
 // mayRun reports whether the machine may answer a query now. Otherwise the query follows an earlier one

@@ -16,13 +16,18 @@ import (
 //
 // An entry that waits for the disk must not stop the reads of other keys. So while it waits, confirmed queries get their turn
 // early, before their read index is applied. They run if no chosen slot up to that index touches their keys, and otherwise wait here.
+// That needs neither a lease nor a clock, so it also holds without local reads.
 type coldReads struct {
 	fetcher *fetch.Fetcher
+	runner  *runner
 	waiting []*heldQueries
 	due     []*heldQueries // go before all other queries, which may be later ones of their connections
 
-	running *Allowance // of the query at the machine; nil: none
-	missed  bool       // that query must run again
+	running  *Allowance    // of the query at the machine; nil: none
+	missed   bool          // that query must run again
+	begunAt  time.Duration // start of its run
+	giveUpAt time.Duration // end of its brief pauses; 0: it has had none
+	awaited  *fetch.Claim  // of its brief pause; nil: it is in none
 
 	overtaking bool       // the next entry waits, so queries get their turn early
 	chosen     footprints // of the slots that they overtake
@@ -43,9 +48,24 @@ type heldQueries struct {
 	since  time.Duration
 }
 
-// maxMisses is the number of runs after which a query pauses for its values, like a logged command. A script finds one
-// undeclared key in each run, so its work would grow with their square.
-const maxMisses = 32
+// A script finds one undeclared key in each run, so its work would grow with their square. After some runs it therefore pauses for
+// its values. A pause stops all other commands, so the run still ends if the disk takes long. The next run has the values so far.
+const (
+	// maxMisses is the number of runs after which a query pauses.
+	maxMisses = 32
+	// briefPause is the time for all pauses of a run. One that has computed for longer gets as much again, which bounds the repeated work.
+	briefPause = 5 * time.Millisecond
+	// maxKept bounds the bytes of those values. Beyond it, a query pauses for any time like a logged command, and keeps no further ones.
+	maxKept = 4 * fetch.Window
+)
+
+// beginRun notes that the machine gets a query of an allowance.
+func (c *coldReads) beginRun(a *Allowance) {
+	c.running = a
+	c.missed = false
+	c.begunAt = c.fetcher.Now
+	c.giveUpAt = 0
+}
 
 // heldFor returns the waiting queries of an allowance, which may be none so far.
 func (c *coldReads) heldFor(a *Allowance) *heldQueries {
@@ -66,7 +86,10 @@ func (c *coldReads) miss(fetches []*cold.Fetch) (verdict cold.Verdict, ok bool) 
 		return c.fail(first, failure), true
 	}
 	if h.misses >= maxMisses {
-		return 0, false
+		if h.claim.Bytes() >= maxKept {
+			return 0, false
+		}
+		return c.pauseBriefly(h, fetches), true
 	}
 	if h.misses == 0 {
 		c.fetcher.Release(&h.claim) // the values of earlier queries
@@ -75,6 +98,34 @@ func (c *coldReads) miss(fetches []*cold.Fetch) (verdict cold.Verdict, ok bool) 
 	h.needs = append(h.needs, fetch.First(fetches, fetch.Portion)...)
 	c.missed = true
 	return cold.Later, true
+}
+
+// pauseBriefly waits for values within the running query, and ends its run if they come late or fail.
+func (c *coldReads) pauseBriefly(h *heldQueries, fetches []*cold.Fetch) cold.Verdict {
+	now := c.fetcher.Now
+	if c.giveUpAt == 0 {
+		c.giveUpAt = now + max(briefPause, now-c.begunAt)
+	}
+	h.since = now // the timeout is for one value
+	c.fetcher.Queue(&h.claim, fetches)
+	c.awaited = &h.claim
+	for c.pausesBriefly() && !c.runner.dropped {
+		c.runner.pause()
+	}
+	c.awaited = nil
+	switch _, failed := h.claim.Failure(fetches[0].Ref); {
+	case c.runner.dropped:
+		return cold.Lost
+	case failed || !h.claim.Ready():
+		c.missed = true
+		return cold.Later
+	}
+	return cold.Supplied
+}
+
+// pausesBriefly reports whether the running query is in a brief pause that goes on.
+func (c *coldReads) pausesBriefly() bool {
+	return c.awaited != nil && !c.awaited.Ready() && c.fetcher.Now < c.giveUpAt
 }
 
 // fail ends the running query for a damaged value. Unless that is lost, the query runs again, on the state that the peers have.
@@ -102,12 +153,18 @@ func (c *coldReads) hold(q query, slot paxos.Slot) {
 
 // overtake raises the time of an early query to that of the slots which it overtakes. It returns false if one of these may touch the query.
 func (c *coldReads) overtake(q *query, log heldLog, m *machine, offset int64) bool {
-	if !q.allow.Local || q.allow.AllKeys || !m.localReads() {
+	if !q.allow.Local || q.allow.AllKeys || m.leasing == nil || upkeepTouches(m, q.bytes) {
 		return false
 	}
 	path := c.chosen.path(paxos.ReadLease{Certain: c.fetcher.Applied, Last: q.after}, log, m.leasing, offset, q.bytes)
 	q.at = max(q.at, c.chosen.latest)
 	return path == ReadLocal
+}
+
+// upkeepTouches reports whether a slot may delete a key of a query, although none of its commands names that key.
+func upkeepTouches(m *machine, query []byte) (touches bool) {
+	m.leasing.Footprint(query, func(key []byte) { touches = touches || m.values.UpkeepDeletes(key) })
+	return touches
 }
 
 // wake asks for the values that queries have missed, and gives a turn to those whose wait has ended.

@@ -14,7 +14,7 @@ import (
 // files to the driver's workers, and makes only those wait who need them:
 //
 //   - A query that misses a value is held, and runs again (reads_cold.go).
-//   - An entry begins when its declared values are there. Until then the state is whole, and other queries go on.
+//   - An entry begins when its declared values and those of its upkeep are there. Until then the state is whole, and other queries go on.
 //   - Any other miss pauses its command on the coroutine.
 //
 // A logged command can neither fail nor be skipped at one member. If its value is damaged here and changed elsewhere,
@@ -31,6 +31,8 @@ type values struct {
 	ballot paxos.Ballot // of the entries that ahead has seen
 	reader batchReader  // has the commands of one of them
 	gate   gate
+
+	upkeepReader batchReader // scratch memory
 
 	needed, expected fetch.Claim    // by the paused command: now, and probably later
 	missedAt         time.Duration  // time of its last miss
@@ -69,6 +71,7 @@ func (v *values) connect(out *outbox, n *runner, queries *coldReads, disk *Resou
 	v.queries = queries
 	v.disk = disk
 	queries.fetcher = v.fetcher
+	queries.runner = n
 }
 
 // use replaces the machine, which may be nil. No command may be paused, and no query held.
@@ -131,7 +134,9 @@ func (v *values) wait() {
 }
 
 // blocked reports whether the paused command cannot go on.
-func (v *values) blocked() bool { return !v.needed.Ready() || v.missing != nil }
+func (v *values) blocked() bool {
+	return !v.needed.Ready() || v.missing != nil || v.queries.pausesBriefly()
+}
 
 // endCommand releases the values for which commands have paused.
 func (v *values) endCommand() {
@@ -193,6 +198,22 @@ func (v *values) follow(x *execution, core *paxos.Core, self paxos.ReplicaID) {
 		e, _ := core.Entry(s)
 		return v.commandsOf(e)
 	})
+	if next := core.Applied() + 1; x.whole() && next <= core.Held(self) {
+		v.loadUpkeep(next, core)
+	}
+}
+
+// loadUpkeep loads the values that the machine's next slot needs for expiry and for search indexes.
+func (v *values) loadUpkeep(s paxos.Slot, log heldLog) {
+	if v.ahead.HasUpkeep(s) || !v.machine.HasUpkeep() {
+		return
+	}
+	var b Batch
+	if e, _ := log.Entry(s); e.Kind == paxos.KindBatch {
+		b, _ = v.upkeepReader.read(e.Value) // its turn reports an error
+	}
+	v.ahead.LoadUpkeep(v.fetcher, s, v.machine.UpkeepNeeds(b.Time, len(b.Commands), fetch.Window))
+	v.upkeepReader.release()
 }
 
 // endSlot spills during a replay. Later it ends the turn for a spill, because under a backlog each turn might end within a slot.

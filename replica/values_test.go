@@ -156,6 +156,111 @@ func TestReadsOvertakeAnEntryThatWaitsForOtherKeys(t *testing.T) {
 	})
 }
 
+func TestReadsOvertakeAnEntryThatWaitsForItsUpkeep(t *testing.T) {
+	atEachRole(t, func(t *testing.T, g *rig, m *member) {
+		t.Helper()
+		g.setCold("reaped")
+		m.disk().Doomed = "reaped"
+		m.slowTasks = true
+		g.leader().propose("set c new")
+		g.run(20 * time.Millisecond)
+		require.False(t, m.r.Paused() || m.r.hasWork())
+		require.Equal(t, []string{"hot"}, m.ask("get hot")())
+		m.mend()
+		require.Equal(t, Done, g.leader().outcome("set c new"))
+	})
+}
+
+func TestReadsOvertakeWithoutLocalReads(t *testing.T) {
+	for _, leads := range []bool{false, true} {
+		g := coldGroup(t, 3)
+		m := g.followers()[0]
+		if leads {
+			m = g.leader()
+		}
+		g.set("set leases off")
+		g.set("set other old")
+		g.set("set doomed old")
+		m.disk().Doomed = "doomed"
+		m.slowTasks = true
+		g.leader().propose("add a new", "set other new")
+		g.run(20 * time.Millisecond)
+		m.r.ReadHere("tracked", []byte("get hot"), &Allowance{Bytes: 1, Local: true, AllKeys: true})
+		require.Equal(t, []string{"hot"}, m.ask("get hot")())
+		require.Equal(t, []string{""}, m.ask("get doomed")())
+		touched := m.ask("get other")
+		require.Zero(t, m.outcome("tracked"), "the invalidations of the entry come first")
+		m.mend()
+		require.Equal(t, []string{"new"}, touched())
+		require.Equal(t, Done, m.outcome("tracked"))
+	}
+}
+
+func TestGateLoadsTheValuesOfAnEvictionThatJumpsTheQueue(t *testing.T) {
+	m := coldGroup(t, 1).leader()
+	m.slowTasks = true
+	m.propose("add a new")
+	m.r.ProposeEviction("eviction", []byte("add b new"), 1)
+	m.rig.run(20 * time.Millisecond)
+	require.Len(t, m.tasks, 2)
+	m.mend()
+	require.Equal(t, Done, m.outcome("eviction"))
+	require.Equal(t, Done, m.outcome("add a new"))
+}
+
+// undeclared gives m cold keys, and returns a query that opens them without declaring them.
+func (m *member) undeclared(keys, length int) (query string) {
+	query = "peek hot"
+	for i := range keys {
+		m.disk().Put(fmt.Sprint(i), strings.Repeat("v", length))
+		query += fmt.Sprint(" ", i)
+	}
+	return query
+}
+
+func TestQueryWithManyUndeclaredKeysGivesWayOnASlowDisk(t *testing.T) {
+	atEachRole(t, func(t *testing.T, g *rig, m *member) {
+		t.Helper()
+		m.slowTasks = true
+		replies := m.ask(m.undeclared(maxMisses+5, 1), "get a")
+		for range maxMisses {
+			m.work()
+		}
+		for i := range 4 {
+			m.work()
+			g.run(4 * briefPause)
+			g.set(fmt.Sprint("set hot ", i))
+			require.Equal(t, []string{fmt.Sprint(i)}, m.ask("get hot")())
+			g.run(DefaultRequestTimeout / 3)
+		}
+		require.Equal(t, []string{"", ""}, replies())
+		m.mend()
+		require.Equal(t, []string{"3", "a"}, replies())
+	})
+}
+
+func TestBriefPauseEndsAtALostValue(t *testing.T) {
+	m := coldGroup(t, 1).leader()
+	query := m.undeclared(maxMisses+2, 1)
+	m.rot(fmt.Sprint(maxMisses + 1))
+	replies := m.ask(query)
+	m.mend()
+	require.Contains(t, replies()[0], "is damaged")
+}
+
+func TestQueryKeepsABoundedAmountOfValues(t *testing.T) {
+	const kept, keys = 2 * maxMisses, 3 * maxMisses
+	m := coldGroup(t, 1).leader()
+	m.slowTasks = true
+	replies := m.ask(m.undeclared(keys, maxKept/kept))
+	for range keys {
+		m.work()
+		require.LessOrEqual(t, len(m.disk().Pinned), kept+kept/4)
+	}
+	m.mend()
+	require.Equal(t, []string{"hot"}, replies())
+}
+
 func TestUndeclaredMissPauses(t *testing.T) {
 	for key, command := range map[string]string{"c": "poke c new", "reaped": "set c new"} {
 		g := coldGroup(t, 3)
@@ -175,11 +280,7 @@ func TestUndeclaredMissPauses(t *testing.T) {
 
 func TestQueryWithManyUndeclaredKeysPausesAtLast(t *testing.T) {
 	m := coldGroup(t, 1).leader()
-	query := "peek hot"
-	for i := range 2 * maxMisses {
-		m.disk().Put(fmt.Sprint(i), "v")
-		query += fmt.Sprint(" ", i)
-	}
+	query := m.undeclared(2*maxMisses, 1)
 	m.slowTasks = true
 	replies := m.ask(query, "get a")
 	for range maxMisses {

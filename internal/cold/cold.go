@@ -45,7 +45,7 @@ type Config struct {
 }
 
 // Machine is the side of a state machine that has to do with value files. Only the owner of the state may call it. All
-// methods except Spill may also be called while a command pauses.
+// methods except Spill, UpkeepNeeds and UpkeepDeletes may also be called while a command pauses.
 type Machine interface {
 	// Attach gives a new machine its disk. Without one it keeps all values in memory.
 	Attach(Config)
@@ -68,6 +68,14 @@ type Machine interface {
 	// Needs appends a new fetch for each value that a command of the log or a query declares, would load, and would miss. It stops after
 	// about limit bytes.
 	Needs(dst []*Fetch, command []byte, limit int) []*Fetch
+	// HasUpkeep reports whether the upkeep of a slot may load values. That is its work beside the commands: expiry, and a step in the
+	// scan or the drop of a search index.
+	HasUpkeep() bool
+	// UpkeepNeeds is Needs for the upkeep of the next slot, which has a log time in ns and a number of commands.
+	UpkeepNeeds(logTime int64, commands, limit int) []*Fetch
+	// UpkeepDeletes reports whether the upkeep of later slots may delete a key that has not expired, in any database. Unlike
+	// the needs it is no guess, because reads rely on it.
+	UpkeepDeletes(key []byte) bool
 	// Supply takes a fetch that has its Value, which it then drops. The value stays in memory at least until Release.
 	Supply(*Fetch)
 	// Release ends a Supply. It ignores a fetch that was not supplied, or is released already.
@@ -85,7 +93,7 @@ type Machine interface {
 }
 
 // Await gets fetches in the middle of a query, or of a logged step: a command, or the beginning of a slot. The step
-// needs the first one now, and probably the others later. After a pause, it may call any method of the machine except Spill.
+// needs the first one now, and probably the others later. After a pause, it may call the methods that [Machine] allows then.
 type Await func(fetches []*Fetch, logged bool) Verdict
 
 // Verdict is the result of an [Await].

@@ -182,9 +182,12 @@ func keysOf(command []byte) (keys [][]byte, write bool) {
 	return p.Spec.Keys(p.Command.Args), p.Write
 }
 
+// readsOvertake reports whether a read may run before the writes of other keys: under a lease, or while they wait for the disk.
+func (w *group) readsOvertake() bool { return w.plan.leases || w.aboutValues }
+
 // wrote records the first execution of a client's command.
 func (c *checker) wrote(s paxos.Slot, command []byte) {
-	if !c.w.plan.leases {
+	if !c.w.readsOvertake() {
 		return
 	}
 	keys, write := keysOf(command)
@@ -195,7 +198,7 @@ func (c *checker) wrote(s paxos.Slot, command []byte) {
 
 // stale reports whether the state of a slot is too old for a query. floor had been applied at its arrival.
 func (c *checker) stale(query []byte, state, floor paxos.Slot) bool {
-	if state >= floor || !c.w.plan.leases {
+	if state >= floor || !c.w.readsOvertake() {
 		return state < floor
 	}
 	keys, _ := keysOf(query)

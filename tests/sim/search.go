@@ -24,6 +24,10 @@ const (
 	alterIndex = "#!lua flags=allow-oom\nredis.pcall('FT.ALTER', 'i', 'SCHEMA', 'ADD', 't', 'AS', ARGV[1], 'TAG')"
 	// addCrowd adds enough hashes for FT.ALTER and FT.DROPINDEX to need several steps. No search finds them.
 	addCrowd = "for i = 1, 66 do redis.call('HSET', 'searched:crowd' .. i, 't', 0) end"
+	// addColdCrowd is addCrowd with values that may spill, of which some expire.
+	addColdCrowd = "for i = 1, 66 do redis.call('HSET', 'searched:crowd' .. i, 't', 0, 'pad', ('x'):rep(128)) end redis.call('PEXPIRE', 'searched:crowd1', 2000)"
+	// readCrowd opens many keys that it does not declare.
+	readCrowd = "for i = 1, 66 do redis.call('HGET', 'searched:crowd' .. i, 't') end"
 )
 
 var searchedFields = []string{"t", "t", "u", "v"}
@@ -45,7 +49,7 @@ func (w *group) searcher(d dice, first bool) {
 		}
 		op, key := w.literal(keyFiller, createIndex, "i", "PREFIX", "1", "searched:", "SCHEMA", "t", "TAG"), searchedKey(d.IntN(searchedKeys))
 		ops := []*operation{op}
-		crowd := func() { ops = []*operation{w.literal(keyFiller, "EVAL", addCrowd, "0"), op} }
+		crowd := func() { ops = []*operation{w.literal(keyFiller, "EVAL", w.crowdScript(), "0"), op} }
 		switch n := d.IntN(26); {
 		case first || n < 2:
 		case n >= 22:
@@ -62,6 +66,9 @@ func (w *group) searcher(d dice, first bool) {
 			op.words = []string{"HSET", key, "t", strconv.Itoa(d.IntN(2))}
 		case n < 11:
 			op.words = []string{"PEXPIRE", key, strconv.Itoa(d.IntN(200))}
+		case n < 15 && w.hasColdCrowd():
+			op.verb = verbGet
+			op.words = []string{"EVAL_RO", readCrowd, "0"}
 		default:
 			query := "@" + searchedFields[d.IntN(len(searchedFields))] + ":{1}"
 			op.verb, op.words = verbGet, []string{"DISKV.EXEC", key, "0", "6", "FT.SEARCH", "i", query, "NOCONTENT", "DIALECT", "2"}
@@ -77,9 +84,19 @@ func (w *group) searcher(d dice, first bool) {
 	})
 }
 
+// hasColdCrowd reports whether the crowd may spill. Its price would then exceed the tiny limit of a run with long commands.
+func (w *group) hasColdCrowd() bool { return w.aboutValues && w.long.share == 0 }
+
+func (w *group) crowdScript() string {
+	if w.hasColdCrowd() {
+		return addColdCrowd
+	}
+	return addCrowd
+}
+
 // indexCharge returns the memory of the empty index or the crowd that an operation creates, or 0.
 func indexCharge(op *operation) int64 {
-	if slices.Contains(op.words, addCrowd) {
+	if slices.Contains(op.words, addCrowd) || slices.Contains(op.words, addColdCrowd) {
 		return crowdBytes
 	}
 	if len(op.words) == 0 || op.words[0] != createIndex {

@@ -231,6 +231,16 @@ func (v observedValues) Release(f *cold.Fetch) {
 	v.Machine.Release(f)
 }
 
+// UpkeepNeeds implements cold.Machine.
+func (v observedValues) UpkeepNeeds(logTime int64, commands, limit int) []*cold.Fetch {
+	v.of.requireWhole("names the values of its upkeep")
+	needs := v.Machine.UpkeepNeeds(logTime, commands, limit)
+	if len(needs) > 0 {
+		v.of.node.w.mark("values: upkeep is read ahead")
+	}
+	return needs
+}
+
 // Spill implements cold.Machine.
 func (v observedValues) Spill() cold.Spill {
 	v.of.requireWhole("begins a spill")
@@ -253,7 +263,11 @@ func (v observedValues) OnMiss(await cold.Await) {
 			w.mark("values: query misses")
 		}
 		m.paused = true
+		missedAt := w.now
 		verdict = await(fetches, logged)
+		if verdict == cold.Later && w.now > missedAt {
+			w.mark("values: paused query gives way")
+		}
 		m.paused = false
 		m.progress.dropped = m.progress.dropped || verdict == cold.Lost
 		return verdict

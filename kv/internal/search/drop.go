@@ -158,7 +158,7 @@ func (s *Set) mayDelete(c *command.Call, d *entry) bool {
 
 // deletes reports whether a key has been a document of a dropped index, and has not changed since.
 func (s *Set) deletes(d *entry, it keyspace.Item, b *work.Budget) bool {
-	if it.Changed() > d.index.Born || !d.wants(it) {
+	if !d.wantsUnchanged(it) {
 		return false
 	}
 	it = fetched(&s.space.DBs[d.db], it, b)

@@ -71,6 +71,11 @@ func (e *entry) wants(it keyspace.Item) bool {
 	return it.Kind() == kind && def.Covers(it.Key()) && (it.Changed() >= e.defined || !def.Has("SKIPINITIALSCAN"))
 }
 
+// wantsUnchanged reports whether a wanted key has not changed since the scan or the drop began.
+func (e *entry) wantsUnchanged(it keyspace.Item) bool {
+	return it.Changed() <= e.index.Born && e.wants(it)
+}
+
 // holds reports whether the index has seen a key.
 func (e *entry) holds(it keyspace.Item) bool {
 	if len(e.stages) > 0 {
@@ -126,7 +131,7 @@ func (e *entry) advance(w *index.Writer, db *keyspace.Database, b *work.Budget, 
 	e.scan = cursor{done: true}
 	w.Begin(&e.index, b)
 	e.walk(db, from, b, func(id shard.ID, it keyspace.Item) bool {
-		missing := it.Changed() <= e.index.Born && e.wants(it)
+		missing := e.wantsUnchanged(it)
 		full = missing && e.index.Bytes-size >= step.free
 		if full || b.Spent()-start > step.work && !from.isAt(id, it) {
 			e.scan = cursor{shard: id, key: bytes.Clone(it.Key())}

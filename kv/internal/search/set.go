@@ -226,7 +226,7 @@ func (s *Set) commit() (unpaid int) {
 		s.pace.quietIn = quietTime
 	}
 	s.wrote = false
-	if len(s.list) == 0 && len(s.drops) == 0 {
+	if s.Empty() {
 		s.space.Unwatch(s)
 		s.space = nil
 	}

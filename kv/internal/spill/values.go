@@ -32,6 +32,12 @@ type Host interface {
 	Items(key []byte) iter.Seq[keyspace.Item]
 	// Declared yields the items that an encoded command names and is likely to load. nil stands for the running command.
 	Declared(command []byte) iter.Seq[keyspace.Item]
+	// Indexed reports whether there is a search index, or the unfinished drop of one.
+	Indexed() bool
+	// Upkeep yields the items that the next slot is likely to load beside its commands.
+	Upkeep(logTime int64, commands int) iter.Seq[keyspace.Item]
+	// MayDrop reports whether the unfinished drop of an index may delete a key.
+	MayDrop(key []byte) bool
 	// Running describes the step that needs a value.
 	Running() Step
 	// Lookups returns the totals of the values that commands have opened, and of those that views have read from files.
@@ -203,6 +209,17 @@ func (v *Values) Needs(dst []*cold.Fetch, command []byte, limit int) []*cold.Fet
 	}
 	return v.appendMissing(dst, v.host.Declared(command), limit)
 }
+
+// HasUpkeep implements [cold.Machine].
+func (v *Values) HasUpkeep() bool { return len(v.files.numbers) > 0 && v.host.Indexed() }
+
+// UpkeepNeeds implements [cold.Machine].
+func (v *Values) UpkeepNeeds(logTime int64, commands, limit int) []*cold.Fetch {
+	return v.appendMissing(nil, v.host.Upkeep(logTime, commands), limit)
+}
+
+// UpkeepDeletes implements [cold.Machine].
+func (v *Values) UpkeepDeletes(key []byte) bool { return v.host.MayDrop(key) }
 
 func (v *Values) appendMissing(dst []*cold.Fetch, items iter.Seq[keyspace.Item], limit int) []*cold.Fetch {
 	const repeatsWithin = 16 // such as the commands of a transaction on one key

@@ -18,6 +18,7 @@ type Machine struct {
 	Next   cold.Result // of the next spill, which ends the pressure unless it has an Err
 	Spills int         // begun so far
 	Pinned map[cold.Ref]string
+	Doomed string // the key that the upkeep announces to load and to delete
 
 	stubs   map[string]cold.Fetch
 	files   uint32
@@ -103,6 +104,20 @@ func (m *Machine) Stats() (s cold.Stats) {
 
 // OnMiss implements [cold.Machine].
 func (m *Machine) OnMiss(await cold.Await) { m.await = await }
+
+// HasUpkeep implements [cold.Machine].
+func (m *Machine) HasUpkeep() bool { return m.Doomed != "" }
+
+// UpkeepNeeds implements [cold.Machine].
+func (m *Machine) UpkeepNeeds(int64, int, int) []*cold.Fetch {
+	if !m.misses(m.Doomed) {
+		return nil
+	}
+	return []*cold.Fetch{m.Fetch(m.Doomed)}
+}
+
+// UpkeepDeletes implements [cold.Machine].
+func (m *Machine) UpkeepDeletes(key []byte) bool { return string(key) == m.Doomed }
 
 // Needs implements [cold.Machine].
 func (m *Machine) Needs(dst []*cold.Fetch, command []byte, _ int) []*cold.Fetch {

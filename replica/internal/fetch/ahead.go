@@ -1,6 +1,9 @@
 package fetch
 
-import "diskv/paxos"
+import (
+	"diskv/internal/cold"
+	"diskv/paxos"
+)
 
 // Ahead loads the values that the accepted entries declare. So the reads of an entry run beside each other and beside its fsync,
 // and its commands need not pause. An entry may declare more than a [Window], which then slides over its commands.
@@ -11,6 +14,9 @@ type Ahead struct {
 	commands [][]byte // of that slot; nil: not decoded
 	parts    []part
 	bytes    int // of parts
+
+	upkeep     Claim      // the values that a slot needs beside those of its commands
+	upkeepSlot paxos.Slot // 0: none
 }
 
 // Position names a command of the log.
@@ -37,6 +43,9 @@ func (a *Ahead) Advance(f *Fetcher, at Position, last paxos.Slot, commandsOf fun
 	for len(a.parts) > 0 && !at.before(a.parts[0].end) {
 		a.releaseFirst(f)
 	}
+	if a.upkeepSlot < at.Slot {
+		a.releaseUpkeep(f)
+	}
 	if a.next.before(at) {
 		a.moveTo(at)
 	}
@@ -52,6 +61,22 @@ func (a *Ahead) Advance(f *Fetcher, at Position, last paxos.Slot, commandsOf fun
 		if a.next.Command >= len(a.commands) {
 			a.moveTo(Position{Slot: a.next.Slot + 1})
 		}
+	}
+}
+
+// HasUpkeep reports whether LoadUpkeep was called for a slot.
+func (a *Ahead) HasUpkeep(s paxos.Slot) bool { return a.upkeepSlot == s }
+
+// LoadUpkeep loads the values for the upkeep of the machine's next slot. They follow from its state, so no later slot can name them yet.
+func (a *Ahead) LoadUpkeep(f *Fetcher, s paxos.Slot, values []*cold.Fetch) {
+	a.upkeepSlot = s
+	f.Add(&a.upkeep, values...)
+}
+
+func (a *Ahead) releaseUpkeep(f *Fetcher) {
+	if a.upkeepSlot != 0 {
+		a.upkeepSlot = 0
+		f.Release(&a.upkeep)
 	}
 }
 
@@ -84,7 +109,7 @@ func (a *Ahead) Loads(s paxos.Slot) bool {
 			return true
 		}
 	}
-	return false
+	return !a.upkeep.Ready()
 }
 
 // Reset releases all values, because the slots may get other entries.
@@ -92,5 +117,6 @@ func (a *Ahead) Reset(f *Fetcher) {
 	for len(a.parts) > 0 {
 		a.releaseFirst(f)
 	}
+	a.releaseUpkeep(f)
 	*a = Ahead{}
 }
