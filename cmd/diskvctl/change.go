@@ -21,6 +21,7 @@ import (
 type change struct {
 	*app
 	words   []string // arguments of DISKV.SHARDS
+	joining shard.GroupID
 	leaving shard.GroupID
 	// check tests conditions that the shardmasters do not know. It may be nil.
 	check func(ctx context.Context, c *shard.Config) error
@@ -139,7 +140,10 @@ func (ch *change) preview(ctx context.Context, before *shard.Config) (*shard.Con
 	if err != nil || ch.force {
 		return after, err
 	}
-	return after, ch.checkAffected(ctx, before, after)
+	if err := ch.checkAffected(ctx, before, after); err != nil || ch.joining == 0 {
+		return after, err
+	}
+	return after, ch.checkShare(ctx, ch.joining, before, after)
 }
 
 func (ch *change) print(out changeJSON, after *shard.Config) {

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"diskv/client"
+	"diskv/internal/cli"
+	"diskv/internal/health"
 	"diskv/paxos"
 	"diskv/shard"
 )
@@ -138,6 +140,51 @@ func (a *app) checkAffected(ctx context.Context, before, after *shard.Config) er
 			if err := a.awaitQuorum(ctx, g); err != nil {
 				return err
 			}
+		}
+	}
+	return nil
+}
+
+// shareMargin is the divisor of a data limit for the excess that checkShare lets pass. Arriving shards never get a larger reserve.
+const shareMargin = 4
+
+// checkShare returns an error if a group without values-on-disk cannot hold the shards that it gets from groups with that
+// setting. The move would stop halfway, or evict. It assumes that the shards of a group have about the same size.
+func (a *app) checkShare(ctx context.Context, id shard.GroupID, before, after *shard.Config) error {
+	target := a.groupFacts(ctx, after, id)
+	if target == nil || target.Values.On || target.Memory.Room == 0 {
+		return nil
+	}
+	var share int64
+	for _, m := range movesBetween(before, after) {
+		if m.To != id {
+			continue
+		}
+		if source := a.groupFacts(ctx, before, m.From); source != nil && source.Values.On {
+			share += source.Memory.Dataset * int64(m.Shards) / int64(before.Held(m.From))
+		}
+	}
+	limit := target.Memory.Room
+	if share <= limit+limit/shareMargin {
+		return nil
+	}
+	next := "send " + health.TurnOnValues + " to one of its members"
+	if !target.MayUseDisk() {
+		next = "upgrade it, " + next
+	}
+	return fmt.Errorf("nothing was changed, because group %d would get about %s of data, and holds only %s without values-on-disk: %s, and join it again (--force overrides)",
+		id, cli.Size(share), cli.Size(limit), next)
+}
+
+// groupFacts returns the facts of a group's leader, or nil if none answers.
+func (a *app) groupFacts(ctx context.Context, c *shard.Config, id shard.GroupID) *health.Facts {
+	g, ok := c.Group(id)
+	if !ok {
+		return nil
+	}
+	for _, m := range a.probe(ctx, g.Servers) {
+		if m.ready() && m.role() == "leader" {
+			return health.ReadInfo(m.info)
 		}
 	}
 	return nil

@@ -60,6 +60,7 @@ joined, the command updates its addresses.`,
 			if err := shard.CheckServers(servers); err != nil {
 				return cli.UsageError{Err: err}
 			}
+			ch.joining = id
 			ch.words = append([]string{"JOIN", args[0]}, servers...)
 			ch.apply = func(ctx context.Context, m *client.Shardmaster) (uint64, error) { return m.Join(ctx, id, servers) }
 			ch.check = func(ctx context.Context, c *shard.Config) error {
