@@ -199,16 +199,23 @@ func (g *group) start() {
 	}
 }
 
-// verify checks the files of the stopped group with the tools of a build. The archive must
-// lead to the same keys as the directory of a member.
-func (g *group) verify(p process.Programs) {
+// falseAlarm is what diskvlog verify up to 0.3 also says of a sound log, if a failover has replaced an entry shortly before a snapshot.
+const falseAlarm = "the slot was chosen with one value"
+
+// verify checks the files of the stopped group with the tools of a build. The present build decides about a possible falseAlarm.
+// The archive must lead to the same keys as the directory of a member.
+func (g *group) verify(p, present process.Programs) {
 	g.t.Helper()
 	var dirs []string
 	for _, m := range g.Members {
 		dirs = append(dirs, m.Dir)
 		require.NotContains(g.t, m.Output(), "differ", m.Name)
 	}
-	g.run(p, "diskvlog verify", dirs...)
+	_, err := p.Run(g.t.Context(), "diskvlog verify", dirs...)
+	if err != nil && strings.Contains(err.Error(), falseAlarm) {
+		_, err = present.Run(g.t.Context(), "diskvlog verify", dirs...)
+	}
+	require.NoError(g.t, err)
 	g.run(p, "diskvctl backup verify", g.archive)
 	const export = "diskvlog replay --until end --accepted --resp --prefix {app --prefix once --out -"
 	keys := g.run(p, export, dirs[0])

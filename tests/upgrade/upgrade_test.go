@@ -62,8 +62,8 @@ func (g *group) finish(b builds) {
 	t, old, present := g.t, b.old, b.present
 	require.NoError(t, g.AwaitField(t.Context(), "feature_level", b.level))
 	g.stop()
-	g.verify(old)
-	g.verify(present)
+	g.verify(old, present)
+	g.verify(present, present)
 
 	g.start()
 	require.NoError(t, g.AwaitField(t.Context(), "feature_level_next", release.Current.String()))
@@ -80,7 +80,7 @@ func (g *group) finish(b builds) {
 	g.start()
 	g.use(g.Members[0])
 	g.stop()
-	g.verify(present)
+	g.verify(present, present)
 }
 
 // requireRefusal starts a stopped member with an earlier release, which must exit and leave the directory unchanged.
