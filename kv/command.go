@@ -107,7 +107,8 @@ const (
 // MaxFirstArgs is the largest number of arguments at feature level 0.1.
 const MaxFirstArgs = command.MaxArgs
 
-const maxRetainedArgs = 1024
+// maxRetainedArgs bounds the memory for arguments that the next command reuses. It covers a batch of an import.
+const maxRetainedArgs = 8192
 
 var (
 	errVersion  = errors.New("unknown version")

@@ -216,6 +216,33 @@ func TestImportSurvivesABreakAndAFailover(t *testing.T) {
 	})
 }
 
+func TestImportKeepsATakenNameAmongManyStrings(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := inproc.Start(t, 1)
+		var sets []string
+		for i := range 300 {
+			sets = append(sets, fmt.Sprintf("SET|{one shard}%d|%d", i, i))
+		}
+		path, c := saved(t, sampleDump(t, sets...)), openClient(t, g)
+		do := func(cmd client.Command) client.Value {
+			cmd.DB = 1
+			v, err := c.Do(t.Context(), cmd)
+			require.NoError(t, err)
+			return v
+		}
+		do(client.Update("SET", "{one shard}150", "mine"))
+		require.Contains(t, ctl(t, "--addr", g.Addrs[0], "import", path).stdout, fmt.Sprint("imported ", sampleKeys+299, " keys"))
+		for i := range 300 {
+			want := fmt.Sprint(i)
+			if i == 150 {
+				want = "mine"
+			}
+			require.Equal(t, want, string(do(client.Query("GET", fmt.Sprint("{one shard}", i))).Str))
+		}
+	})
+}
+
 func TestImportIntoShards(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {

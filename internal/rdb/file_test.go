@@ -193,6 +193,10 @@ func TestLongStringsArriveInParts(t *testing.T) {
 func TestChecksumIsThatOfJones(t *testing.T) {
 	require.Equal(t, uint64(0xe9c6d914c4b8d9ca), checksum(0, []byte("123456789")))
 	require.Equal(t, ^crc64.Update(math.MaxUint64, &jones[0], sampleFile), checksum(checksum(0, sampleFile[:13]), sampleFile[13:]))
+	long := bytes.Repeat(sampleFile, 7*laneBytes/len(sampleFile)+1)
+	for _, cut := range []int{0, 13, 3*laneBytes - 1, 3 * laneBytes} {
+		require.Equal(t, ^crc64.Update(math.MaxUint64, &jones[0], long), checksum(checksum(0, long[:cut]), long[cut:]))
+	}
 }
 
 func TestLibraries(t *testing.T) {

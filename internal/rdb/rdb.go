@@ -9,10 +9,8 @@
 package rdb
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
-	"hash/crc64"
 
 	"diskv/internal/datatype"
 	"diskv/internal/stream"
@@ -156,31 +154,6 @@ var (
 type ForeignError string
 
 func (e ForeignError) Error() string { return "diskv has no " + string(e) }
-
-// jones has the tables for the polynomial of David Jones, one for each byte of a word. Package
-// crc64 would build them again in each call.
-var jones = func() (tables [8]crc64.Table) {
-	tables[0] = *crc64.MakeTable(0x95ac9329ac4bc9b5)
-	for i := 1; i < len(tables); i++ {
-		for b, sum := range &tables[i-1] {
-			tables[i][b] = tables[0][byte(sum)] ^ sum>>8
-		}
-	}
-	return tables
-}()
-
-// checksum continues a sum, which begins at 0.
-func checksum(sum uint64, b []byte) uint64 {
-	for ; len(b) >= 8; b = b[8:] {
-		sum ^= binary.LittleEndian.Uint64(b)
-		sum = jones[7][byte(sum)] ^ jones[6][byte(sum>>8)] ^ jones[5][byte(sum>>16)] ^ jones[4][byte(sum>>24)] ^
-			jones[3][byte(sum>>32)] ^ jones[2][byte(sum>>40)] ^ jones[1][byte(sum>>48)] ^ jones[0][sum>>56]
-	}
-	for _, next := range b {
-		sum = jones[0][byte(sum)^next] ^ sum>>8
-	}
-	return sum
-}
 
 // stepBytes is the number of bytes that take less than a millisecond to check, to copy or to
 // decompress.

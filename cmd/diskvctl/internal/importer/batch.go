@@ -30,8 +30,7 @@ type batch struct {
 	cost  int
 	limit int // of the cost, unless there is only one key
 
-	spareItems []item   // memory for sort
-	words      [][]byte // memory for the arguments of its commands
+	spareItems []item // memory for sort
 }
 
 // spareBatches has written batches, for their memory.
@@ -46,6 +45,14 @@ type item struct {
 
 func (b *batch) key(it *item) []byte   { return b.data[it.start:it.middle:it.middle] }
 func (b *batch) value(it *item) []byte { return b.data[it.middle:it.end:it.end] }
+
+func (b *batch) all() []*item {
+	all := make([]*item, len(b.items))
+	for i := range all {
+		all[i] = &b.items[i]
+	}
+	return all
+}
 
 // sort orders the items by their shards.
 func (b *batch) sort() {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"diskv/client"
@@ -53,32 +54,22 @@ func (b *batch) creation(args [][]byte, it *item, replace bool) [][]byte {
 	return args
 }
 
-// writeBatch sends all strings without a date as one command, which is the fastest way. If one
-// of their names is taken, they go singly like the other keys.
+// writeBatch sends the strings without a date together, which is the fastest way, and the other keys singly.
 func (r *run) writeBatch(b *batch) error {
-	var single []*item
-	b.words = slices.Grow(b.words[:0], 1+2*len(b.items))
-	many := append(b.words, []byte("MSETNX"))
-	if r.Replace {
-		many[0] = []byte("MSET")
-	}
+	var plain, single []*item
 	for i := range b.items {
 		if it := &b.items[i]; it.isString && it.expiry == 0 {
-			many = append(many, b.key(it), b.value(it))
+			plain = append(plain, it)
 		} else {
 			single = append(single, it)
 		}
 	}
-	if len(many) > 1 {
-		reply, err := r.target.writeOne(r.ctx, b.db, many)
-		switch {
-		case err == nil && (r.Replace || reply.Int == 1):
-			r.count(&r.report.Imported, len(many)/2)
-		case err == nil || isRefusal(err):
-			single = b.all()
-		default:
+	if len(plain) > 0 {
+		left, err := r.writeTogether(b, plain)
+		if err != nil {
 			return err
 		}
+		single = append(single, left...)
 	}
 	for part := range slices.Chunk(single, maxSingles) {
 		if err := r.writeSingly(b, part); err != nil {
@@ -91,21 +82,61 @@ func (r *run) writeBatch(b *batch) error {
 // maxSingles keeps the commands of a batch within the limit of a transaction.
 const maxSingles = 1024
 
-func (b *batch) all() []*item {
-	all := make([]*item, len(b.items))
-	for i := range all {
-		all[i] = &b.items[i]
+// maxPairs bounds one MSETNX. That command first looks up all its keys, and should then still find them in the CPU's cache.
+const maxPairs = 64
+
+// spareWords has memory for the arguments of one transaction each.
+var spareWords = sync.Pool{New: func() any { return new([][]byte) }}
+
+// borrowWords returns an empty slice with a capacity of at least n. The caller returns it to spareWords.
+func borrowWords(n int) *[][]byte {
+	words := spareWords.Get().(*[][]byte)
+	*words = slices.Grow(*words, n)
+	return words
+}
+
+// writeTogether sends strings in a few commands. It returns the items of the commands that have met a taken name or a refusal.
+func (r *run) writeTogether(b *batch, items []*item) (left []*item, err error) {
+	name := []byte("MSETNX")
+	if r.Replace {
+		name = []byte("MSET")
 	}
-	return all
+	parts := slices.Collect(slices.Chunk(items, maxPairs))
+	memory := borrowWords(len(parts) + 2*len(items))
+	defer spareWords.Put(memory)
+	words, commands := *memory, make([][][]byte, len(parts))
+	for i, part := range parts {
+		start := len(words)
+		words = append(words, name)
+		for _, it := range part {
+			words = append(words, b.key(it), b.value(it))
+		}
+		commands[i] = words[start:]
+	}
+	replies, err := r.target.write(r.ctx, b.db, commands...)
+	if isRefusal(err) {
+		return items, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	for i, part := range parts {
+		if replies[i].Err() != nil || !r.Replace && replies[i].Int != 1 {
+			left = append(left, part...)
+		}
+	}
+	r.count(&r.report.Imported, len(items)-len(left))
+	return left, nil
 }
 
 func (r *run) writeSingly(b *batch, items []*item) error {
 	commands := make([][][]byte, len(items))
 	const mostWords = 6 // of a creation
-	b.words = slices.Grow(b.words[:0], mostWords*len(items))
+	words := borrowWords(mostWords * len(items))
+	defer spareWords.Put(words)
 	for i, it := range items {
 		at := i * mostWords
-		commands[i] = b.creation(b.words[at:at:at+mostWords], it, r.Replace)
+		commands[i] = b.creation((*words)[at:at:at+mostWords], it, r.Replace)
 	}
 	replies, err := r.target.write(r.ctx, b.db, commands...)
 	if err != nil {

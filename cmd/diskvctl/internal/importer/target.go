@@ -155,15 +155,6 @@ func (t *Target) write(ctx context.Context, db int, commands ...[][]byte) ([]cli
 	return replies, advised(err)
 }
 
-// writeOne is write for one command, whose refusal is the error.
-func (t *Target) writeOne(ctx context.Context, db int, args [][]byte) (client.Value, error) {
-	replies, err := t.write(ctx, db, args)
-	if err != nil {
-		return client.Value{}, err
-	}
-	return replies[0], replies[0].Err()
-}
-
 // transactionBytes returns a size of transactions that the target takes.
 func (t *Target) transactionBytes() int { return batchBytes + min(t.limits.MaxValue, 768<<10) }
 
