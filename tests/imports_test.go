@@ -130,7 +130,7 @@ var arrows = map[string][]string{
 	"server/internal/follow":      {"internal/sizing", "internal/valkeyjson", "internal/sockets", "internal/indexdef", "internal/respconn", "server/config", "server/node", "replica", "paxos", "kv", "shard", "internal/certs", "internal/ingest", "internal/rdb", "internal/release", "internal/resp", "internal/switchover", "internal/upstream"},
 	"server/internal/graphs":      {"server/node", "replica", "kv"},
 	"server/internal/guard":       {"datadir", "internal/iolock"},
-	"server/internal/idle":        {"server/node", "replica", "internal/collector"},
+	"server/internal/idle":        {"server/node", "replica", "internal/collector", "server/internal/hugepages"},
 	"server/internal/inherit":     {"server/node", "server/route", "datadir/archive", "replica", "paxos", "internal/blob", "internal/groupopt", "internal/input", "internal/release", "internal/resp"},
 	"server/internal/pubsub":      {"server/node", "replica", "paxos", "kv", "shard", "internal/audience", "internal/push", "internal/release", "internal/resp", "internal/wire"},
 	"server/internal/replicas":    {"internal/sockets", "internal/switchover", "internal/indexdef", "server/internal/reserve", "server/internal/settings", "server/node", "server/route", "replica", "paxos", "kv", "internal/backlog", "internal/rdb", "internal/release", "internal/resp", "internal/upstream"},

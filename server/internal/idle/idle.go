@@ -1,7 +1,7 @@
 // Package idle returns memory to the system once after each period of load.
 //
 // Under load the collector leaves room for garbage, and replaced values leave gaps between the
-// others. A member that stays idle does no further work here.
+// others. A member that stays idle does no further work here. A busy one gets huge pages instead.
 package idle
 
 import (
@@ -10,6 +10,7 @@ import (
 
 	"diskv/internal/collector"
 	"diskv/replica"
+	"diskv/server/internal/hugepages"
 	"diskv/server/node"
 )
 
@@ -24,6 +25,8 @@ const (
 	restIntervals = 60
 	// A release costs time in proportion to the heap. So it must promise a share of the heap, and some bytes.
 	heapShare, leastBytes = 64, 4 << 20
+	// spareBytes stands for the garbage of a small heap.
+	spareBytes = 128 << 20
 )
 
 // sample has the figures that decide on a release.
@@ -64,6 +67,12 @@ func (j *judge) due(s sample) bool {
 	return j.calm >= calmIntervals && j.resting == 0 && !s.saving && worthwhile(j.garbage, s.Heap)
 }
 
+// wantsHugePages reports whether the member is busy and has memory to spare. Near its limit, the runtime returns
+// pages all the time, which would split the huge ones again.
+func (j *judge) wantsHugePages(u collector.Usage) bool {
+	return j.calm == 0 && u.Live+u.Gaps+spareBytes < u.Capacity/4*3
+}
+
 // released notes a complete release, whose own garbage is gone too.
 func (j *judge) released(h collector.Heap) { j.garbage, j.last.Heap, j.resting = 0, h, restIntervals }
 
@@ -77,6 +86,7 @@ func Watch(n *node.Node) {
 	defer ticker.Stop()
 	j := judge{garbage: collector.ReadHeap().Allocated} // of the start
 	j.last.Allocated = j.garbage
+	pages, gauge := hugepages.New(), collector.NewGauge()
 	for {
 		select {
 		case <-n.Done():
@@ -89,6 +99,9 @@ func Watch(n *node.Node) {
 		}
 		if j.due(s) && release(n) {
 			j.released(collector.ReadHeap())
+		}
+		if j.wantsHugePages(gauge.Usage()) {
+			pages.Step()
 		}
 	}
 }

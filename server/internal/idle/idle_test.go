@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"diskv/internal/collector"
 )
 
 func TestOneReleaseFollowsEachLoad(t *testing.T) {
@@ -45,4 +47,14 @@ func TestOneReleaseFollowsEachLoad(t *testing.T) {
 	s.Live = 10_000 * mib
 	require.Empty(t, releases(1, load))
 	require.Empty(t, releases(1000, heartbeats), "little garbage in a large heap")
+}
+
+func TestHugePagesNeedALoadAndSpareMemory(t *testing.T) {
+	roomy, full := collector.Usage{Capacity: 1 << 30, Live: 300 << 20}, collector.Usage{Capacity: 1 << 30, Live: 700 << 20}
+	var j judge
+	j.due(sample{activity: 1000})
+	require.True(t, j.wantsHugePages(roomy))
+	require.False(t, j.wantsHugePages(full))
+	j.due(sample{activity: 1000})
+	require.False(t, j.wantsHugePages(roomy))
 }
