@@ -54,6 +54,12 @@ PROGRESS := $(CURDIR)/tests/progress.sh
 # Compilers allocate much and keep little. Servers must not inherit this.
 ROOMY := GOGC=400 GOMEMLIMIT=2GiB
 
+# A CPU profile guides the compiler, unless you set PGO=off. It is not named default.pgo, because go test would then
+# compile everything twice. It serves only plain amd64: elsewhere, further inlining may fuse a multiplication with an
+# addition, and members of different builds could round differently.
+PROFILE := $(CURDIR)/cmd/diskvd/cpu.pgo
+PGO     ?= $(if $(filter-out amd64 v1 v2,$(shell $(GO) env GOARCH GOAMD64)),off,$(PROFILE))
+
 # Packages that start goroutines. The scenarios drive processes, which have no race detector.
 RACE_PACKAGES := ./server/... ./client/... ./datadir ./datadir/archive ./cmd/diskvd ./cmd/diskvctl ./internal/cli \
 	./internal/piece ./internal/vfs/... ./tests/process ./tests/process/workload ./tests/process/replay
@@ -75,16 +81,16 @@ POLLER_TESTS = $(shell sed -n 's/^func \(Test[[:alnum:]_]*\).*/^\1$$/p' server/p
 MODULES := tests/compat tests/bench/load
 
 .DEFAULT_GOAL := help
-.PHONY: help build static deb image packages-test test test-e2e test-cold test-lab soak cross macos race race-e2e precompile tools fuzz sim sim-groups sim-members sim-changes sim-leases sim-values mutations explore scenarios crashreplay crashstates nonsense compat load load-test bench bench-compare bench-cache bench-memory bench-restart bench-cold bench-search baseline apidiff lint fmt tidy clean
+.PHONY: help build static deb image packages-test test test-e2e test-cold test-lab soak cross macos race race-e2e precompile tools fuzz sim sim-groups sim-members sim-changes sim-leases sim-values mutations explore scenarios crashreplay crashstates nonsense compat load load-test profile bench bench-compare bench-cache bench-memory bench-restart bench-cold bench-search baseline apidiff lint fmt tidy clean
 
 help: ## print this list
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  make %-13s %s\n", $$1, $$2}'
 
-build: ## build the programs into bin/
-	$(ROOMY) $(GO) build -o $(BIN)/ ./cmd/...
+build: ## build the programs into bin/; PGO=off compiles faster
+	$(ROOMY) $(GO) build -pgo=$(PGO) -o $(BIN)/ ./cmd/...
 
 static: ## build static programs, man pages and completions into dist/; GOARCH=arm64
-	$(ROOMY) GO=$(GO) $(PROGRESS) packaging/static.sh $(DIST)
+	$(ROOMY) GO=$(GO) PGO=$(PGO) $(PROGRESS) packaging/static.sh $(DIST)
 
 deb: static ## build the Debian package into dist/
 	packaging/deb/build.sh $(DIST)
@@ -188,21 +194,21 @@ tests/compat/node/node_modules: tests/compat/node/package-lock.json
 packages-test: deb ## follow docs/install.md in containers (needs the tools in docs/dev/testing.md); RUN=regexp, SKIP=regexp
 	GO=$(GO) $(PROGRESS) tests/packages/run.sh -run '$(RUN)' -skip '$(SKIP)' -count=$(TIMES)
 
-COMPARE = cd tests/bench/load && PATH="$(VALKEY_DIR)/bin:$(KVROCKS_DIR)/bin:$$PATH" $(PROGRESS) $(GO) run ./compare --out $(OUT) --dir $(CURDIR)
+COMPARE = cd tests/bench/load && PATH="$(VALKEY_DIR)/bin:$(KVROCKS_DIR)/bin:$$PATH" $(PROGRESS) $(GO) run ./compare --diskvd $(BIN)/diskvd --out $(OUT) --dir $(CURDIR)
 
-bench-compare: $(VALKEY_DIR) ## write docs/performance.md: diskv beside Valkey and etcd, ROUNDS (5) times; PARTS=latency,valkey,zones,etcd, PROFILES=dir
+bench-compare: build $(VALKEY_DIR) ## write docs/performance.md: diskv beside Valkey and etcd, ROUNDS (5) times; PARTS=latency,valkey,zones,etcd, PROFILES=dir
 	$(COMPARE) --rounds $(ROUNDS) --duration $(EACH) $(if $(PARTS),--parts $(PARTS)) $(COMPARE_FLAGS) $(if $(PROFILES),--profiles $(abspath $(PROFILES)))
 
 bench-cache: $(VALKEY_DIR) ## compare the hit ratios of each eviction policy with Valkey's
 	PATH="$(VALKEY_DIR)/bin:$$PATH" $(PROGRESS) $(GO) test ./tests/bench -run '^$$' -bench HitRatio -benchtime 1x -timeout 30m
 
-bench-memory: $(VALKEY_DIR) ## write the table of memory per key in docs/performance.md: diskv and Valkey
+bench-memory: build $(VALKEY_DIR) ## write the table of memory per key in docs/performance.md: diskv and Valkey
 	$(COMPARE) --memory 1000000
 
-bench-restart: $(VALKEY_DIR) ## write the table of loading and restarting in docs/performance.md: diskv and Valkey
+bench-restart: build $(VALKEY_DIR) ## write the table of loading and restarting in docs/performance.md: diskv and Valkey
 	$(COMPARE) --restart 5000000
 
-bench-cold: $(KVROCKS_DIR) ## write the tables of values-on-disk in docs/performance.md: diskv and Kvrocks
+bench-cold: build $(KVROCKS_DIR) ## write the tables of values-on-disk in docs/performance.md: diskv and Kvrocks
 	$(COMPARE) --cold 400000
 
 bench-search: $(REDIS8_DIR) ## measure an index of a million documents, a mixed load on it, and HNSW beside the vector sets of Redis
@@ -231,6 +237,9 @@ $(REDIS6_DIR):
 
 $(REDISVL_DIR):
 	$(call conda,redisvl=$(REDISVL_VERSION) redis-py=7.1.0 python=3.14,REDISVL_DIR)
+
+profile: ## renew the CPU profile that guides make build and the packages (needs redis-benchmark and curl)
+	GO=$(GO) $(PROGRESS) tests/bench/profile.sh $(PROFILE)
 
 bench: ## run the Go benchmarks
 	$(PROGRESS) $(GO) test -tags e2e -run '^$$' -bench . -benchmem ./wal ./snapshot ./kv ./internal/resp ./server/... ./client

@@ -11,7 +11,7 @@ share=$dist/usr/share
 programs=(./cmd/diskvd ./cmd/diskvctl ./cmd/diskvlog)
 export CGO_ENABLED=0 GOOS=linux
 
-build() { "$go" build -trimpath -ldflags='-s -w' -o "$1/" "${programs[@]}"; }
+build() { "$go" build -pgo="${PGO:-off}" -trimpath -ldflags='-s -w' -o "$1/" "${programs[@]}"; }
 
 # describe PROGRAM SUMMARY writes the man page and the completions of a program.
 describe() {

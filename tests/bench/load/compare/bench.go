@@ -23,6 +23,7 @@ type bench struct {
 	origin   origin
 	settings settings
 	say      io.Writer
+	diskvd   string // path of the program; empty: not built yet
 
 	// Of the present part:
 	dir     string // directory for the programs and the data of the systems
@@ -49,11 +50,13 @@ func (b *bench) prepare(ctx context.Context, peer string) (o origin, err error) 
 	if b.dir, err = os.MkdirTemp(b.root, ""); err != nil {
 		return o, err
 	}
-	diskvd, err := process.Binary()
-	if err != nil {
-		return o, err
+	if b.diskvd == "" {
+		b.diskvd, err = process.Binary()
+		if err != nil {
+			return o, err
+		}
 	}
-	if err := os.Symlink(diskvd, filepath.Join(b.dir, "diskvd")); err != nil {
+	if err := os.Symlink(b.diskvd, filepath.Join(b.dir, "diskvd")); err != nil {
 		return o, err
 	}
 	program, before := "valkey-server", "v="

@@ -65,6 +65,7 @@ func run(ctx context.Context, args []string, say io.Writer) error {
 	memory := f.Int("memory", 0, "measure the memory per key, with this `number` of keys")
 	restart := f.Int("restart", 0, "measure the loading of this `number` of keys and a restart")
 	cold := f.Int("cold", 0, "measure values-on-disk beside Kvrocks, with this `number` of keys")
+	diskvd := f.String("diskvd", "", "absolute `path` of the program to measure (default: a plain build of this tree)")
 	render := f.Bool("render", false, "measure nothing: make the page and the chart from performance.json")
 	switch err := f.Parse(args); {
 	case err != nil:
@@ -97,6 +98,7 @@ func run(ctx context.Context, args []string, say io.Writer) error {
 	if err != nil {
 		return err
 	}
+	b.diskvd = *diskvd
 	for _, part := range []struct {
 		wanted  bool
 		measure func() error
