@@ -58,7 +58,7 @@ ROOMY := GOGC=400 GOMEMLIMIT=2GiB
 # compile everything twice. It serves only plain amd64: elsewhere, further inlining may fuse a multiplication with an
 # addition, and members of different builds could round differently.
 PROFILE := $(CURDIR)/cmd/diskvd/cpu.pgo
-PGO     ?= $(if $(filter-out amd64 v1 v2,$(shell $(GO) env GOARCH GOAMD64)),off,$(PROFILE))
+PGO     ?= $(if $(filter-out amd64 v1 v2,$(shell GOARCH=$(GOARCH) GOAMD64=$(GOAMD64) $(GO) env GOARCH GOAMD64)),off,$(PROFILE))
 
 # Packages that start goroutines. The scenarios drive processes, which have no race detector.
 RACE_PACKAGES := ./server/... ./client/... ./datadir ./datadir/archive ./cmd/diskvd ./cmd/diskvctl ./internal/cli \
