@@ -148,7 +148,7 @@ func (h *valuesHost) Upkeep(logTime int64, commands int) iter.Seq[keyspace.Item]
 	return func(yield func(keyspace.Item) bool) {
 		if now >= s.space.Due && !s.replicaOf.readOnly() {
 			for db, it := range s.space.Expiring(now, min(reapPerBatch+commands*reapPerCommand, maxDeclared)) {
-				if s.indexes.Present().Hold(db, it) && !yield(it) {
+				if it.Cold() && s.indexes.Present().Hold(db, it) && !yield(it) {
 					return
 				}
 			}
@@ -291,9 +291,11 @@ func (d *declared) victims(args [][]byte) {
 	}
 }
 
-// firstStep visits the documents that FT.CREATE or FT.ALTER scans at once.
+// firstStep visits the documents that FT.CREATE or FT.ALTER scans at once. With damage it ignores the quota, because a
+// leader must then find and refuse each command that needs a lost value.
 func (d *declared) firstStep(db *keyspace.Database, spec *Spec, args [][]byte) {
-	if allowed := d.walks.take(d.store.space.Slot); allowed {
+	withinQuota := d.walks.take(d.store.space.Slot)
+	if withinQuota || d.store.values.Stats().DamagedFiles > 0 {
 		d.store.indexes.Present().ForecastFirstStep(db, spec, args, d.visit)
 	}
 }

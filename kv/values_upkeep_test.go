@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/cold"
 	"diskv/kv"
 	"diskv/tests/kvtest"
 )
@@ -115,4 +116,10 @@ func TestFirstStepOfAScanNamesFewValues(t *testing.T) {
 		walks += needs(create)
 	}
 	require.Less(t, walks, 10, "a pipeline must not delay the heartbeats")
+
+	m.Begin()
+	m.Store.Values().Needs(nil, new(kv.Command{Args: create}).Append(nil), 1)[0].File.MarkDamaged(cold.ErrChecksum)
+	for range 100 {
+		require.Equal(t, 1, needs(create), "the leader must find each command that needs a lost value")
+	}
 }

@@ -289,7 +289,8 @@ func (v *values) tick(timeout time.Duration) {
 	if v.spills.Released == 0 {
 		v.tidyAt = f.Now
 	}
-	unrepaired := v.runner.turn.paused && (v.blocked() || v.needed.Failed()) && f.Now >= v.missedAt+timeout
+	lacksValue := !v.needed.Ready() || v.needed.Failed() || v.missing != nil // the brief pause of a query ends by itself
+	unrepaired := v.runner.turn.paused && lacksValue && f.Now >= v.missedAt+timeout
 	v.hung = f.LongestWait() >= timeout || unrepaired || v.holdsWrites() && v.spills.Stuck()
 	if v.machine != nil && f.Now >= v.statsAt {
 		v.statsAt = f.Now + statsInterval

@@ -239,6 +239,24 @@ func TestQueryWithManyUndeclaredKeysGivesWayOnASlowDisk(t *testing.T) {
 	})
 }
 
+func TestBriefPauseIsNoHungDisk(t *testing.T) {
+	atEachRole(t, func(t *testing.T, g *rig, m *member) {
+		t.Helper()
+		g.run(DefaultRequestTimeout)
+		m.slowTasks = true
+		replies := m.ask(m.undeclared(maxMisses+1, 1))
+		for range maxMisses {
+			m.work()
+		}
+		g.now += briefPause / 2
+		m.r.Tick(m.time())
+		require.True(t, m.r.Paused())
+		require.False(t, m.r.values.hung)
+		m.mend()
+		require.Equal(t, []string{"hot"}, replies())
+	})
+}
+
 func TestBriefPauseEndsAtALostValue(t *testing.T) {
 	m := coldGroup(t, 1).leader()
 	query := m.undeclared(maxMisses+2, 1)

@@ -179,12 +179,21 @@ func First(values []*cold.Fetch, limit int) []*cold.Fetch {
 	return values[:n]
 }
 
+// windowFull does not count the overdraft, because one script with many values would otherwise stop all other cold reads.
+func (f *Fetcher) windowFull() bool {
+	bytes := f.queuedBytes
+	if f.overdraft != nil {
+		bytes -= f.overdraft.queued
+	}
+	return bytes >= Window
+}
+
 func (f *Fetcher) serveQueue() {
-	for len(f.queue) > 0 && (f.queuedBytes < Window || f.overdraft == nil) {
+	for len(f.queue) > 0 && (!f.windowFull() || f.overdraft == nil) {
 		c := f.queue[0]
 		f.queue[0] = nil
 		f.queue = f.queue[1:]
-		if f.queuedBytes >= Window {
+		if f.windowFull() {
 			f.overdraft = c
 		}
 		f.admit(c)

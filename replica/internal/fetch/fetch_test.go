@@ -98,6 +98,18 @@ func TestQueuedClaimsShareAWindow(t *testing.T) {
 	require.Zero(t, g.queuedBytes)
 }
 
+func TestOneLargeClaimLeavesTheWindowToOthers(t *testing.T) {
+	g := newRig()
+	var large, small Claim
+	for i := range 2 * Window / Portion {
+		g.Queue(&large, g.portion(fmt.Sprint(i)))
+		g.work()
+	}
+	g.Queue(&small, g.portion("small"))
+	g.work()
+	require.True(t, small.Ready())
+}
+
 func TestReadOfAnEarlierMachineIsDropped(t *testing.T) {
 	g, next := newRig(), fakecold.New()
 	g.m.Put("k", "value")
