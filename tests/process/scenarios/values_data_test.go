@@ -99,9 +99,18 @@ func fillCold(t *testing.T, m *process.Member) {
 	coolDown(t, m)
 }
 
-func coolDown(t *testing.T, m *process.Member) {
+// spillAll takes a snapshot after a spill that has seen all writes. One SAVE is not enough: it may accept a snapshot
+// whose spill began earlier, and which has the last values itself.
+func spillAll(t *testing.T, m *process.Member) {
 	t.Helper()
 	do(t, m, "SAVE")
+	do(t, m, "DEL", "absent") // a slot has only one snapshot
+	do(t, m, "SAVE")
+}
+
+func coolDown(t *testing.T, m *process.Member) {
+	t.Helper()
+	spillAll(t, m)
 	requireWithinLimit(t, m)
 	restart(t, m)
 }
@@ -110,7 +119,7 @@ func coolDown(t *testing.T, m *process.Member) {
 func requireColdData(t *testing.T, m *process.Member) {
 	t.Helper()
 	defer timed(t, "the reads")()
-	do(t, m, "SAVE")
+	spillAll(t, m)
 	require.Greater(t, fieldOf(t, m, "values_file_bytes"), uint64(coldKeys()*valueBytes/10*9))
 	require.GreaterOrEqual(t, keysAt(m), coldKeys())
 	sample := everyColdKey(0, coldKeys()/10_000|1) // an odd stride meets all kinds
