@@ -73,7 +73,7 @@ func TestValueFilesGoOnlyAfterASuccessfulStart(t *testing.T) {
 
 		g.Do(0, "CONFIG", "SET", "values-on-disk", "no")
 		g.Save(0)
-		require.Empty(t, g.ValueFiles(0))
+		require.Eventually(t, func() bool { return len(g.ValueFiles(0)) == 0 }, patience, 100*time.Millisecond)
 	})
 }
 
@@ -114,9 +114,9 @@ func TestValueFilesOfALaggingMemberAreReplaced(t *testing.T) {
 		g.FillCold()
 		g.start(f)
 		g.awaitLog(f, "snapshot installed")
-		time.Sleep(time.Second)
-		require.Len(t, g.ValueFiles(f), len(g.ValueFiles(g.leader())))
-		require.NoFileExists(t, filepath.Join(g.opts[f].Dir, "snapshot", "transfer.part"))
+		leader := g.leader()
+		require.Eventually(t, func() bool { return len(g.ValueFiles(f)) == len(g.ValueFiles(leader)) }, patience, time.Second)
+		awaitRemoval(t, filepath.Join(g.opts[f].Dir, "snapshot", "transfer.part"))
 		g.requireSoundDirectory(f)
 	})
 }
@@ -127,7 +127,10 @@ func TestValueFilesAreScrubbed(t *testing.T) {
 		f := g.follower()
 		rotten := g.RotValue(f, "k7")
 		g.Do(f, "DISKV.SCRUB")
-		g.awaitLog(f, "scrub complete")
+		require.Eventually(t, func() bool { // a SAVE may have caused an earlier scrub
+			_, afterRepair, _ := strings.Cut(g.Logs[f].String(), "the damaged value files are replaced")
+			return strings.Contains(afterRepair, "scrub complete")
+		}, patience, 100*time.Millisecond)
 		require.Contains(t, g.files(f).Finding, rotten)
 		require.EqualValues(t, 1, g.files(f).Repairs)
 		g.requireSoundDirectory(f)
