@@ -94,9 +94,10 @@ var steps = []step{
 		find: inFiles(compat, "TestPricesOfLoops", `^([\w-]+).*\t`, "testdata/loops.txt"), chunk: 8,
 		command: "make compat COMPAT_FLAGS=-compat.prices RUN={run}",
 	}.run},
+	// The price of SHA-1 is that of a CPU without instructions for it, because all members must charge the same.
 	{name: "prices-lua", weight: 25, unit: "scripts", run: suite{
 		find: inFiles("./internal/script", "TestPrices", `^(\w.*?)\t`, "testdata/usual.txt", "testdata/hostile.txt"), chunk: 12,
-		command: goTest + " {dir} -prices=300ms -run {run}",
+		command: "GODEBUG=cpu.sha=off " + goTest + " {dir} -prices=300ms -run {run}",
 	}.run},
 	// A bubble fixes the time, but not the order of goroutines.
 	{name: "bubbles", weight: 100, least: 10, unit: "tests, repeated", run: suite{
