@@ -6,3 +6,6 @@ const ThirdImages = Third
 
 // FourthImages gives images format 6, and those of shardmasters format 2, so that release 0.3 refuses them in the same way.
 const FourthImages = Fourth
+
+// FifthImages gives images format 7, which release 0.4 refuses. Those of shardmasters keep their records and format.
+const FifthImages = Fifth

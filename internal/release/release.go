@@ -8,7 +8,7 @@ import (
 )
 
 // Version is the version of this release.
-const Version = "0.4.0"
+const Version = "0.5.0"
 
 // Level is a feature level. A release that adds a command, a record, a message or changed
 // behaviour introduces a new level. The level has the major and minor version of that
@@ -38,8 +38,11 @@ const (
 	// Fourth is release 0.4.
 	Fourth Level = 0<<8 | 4
 
+	// Fifth is release 0.5.
+	Fifth Level = 0<<8 | 5
+
 	// Current is the highest level that this release supports.
-	Current = Fourth
+	Current = Fifth
 )
 
 func (l Level) String() string { return fmt.Sprintf("%d.%d", l>>8, l&0xff) }

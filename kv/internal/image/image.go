@@ -29,7 +29,7 @@
 //	1  reserved  3 bytes, zero
 //	4  count     4 bytes: entries of a settings, penalties, programs, changes, keys, removals or sessions record; shards of an
 //	             incoming, leaving or outgoing record; the format of a state record, which is
-//	             3 at feature level 0.1, 4 at 0.2, 5 at 0.3, and then 6; 1 in the group record of a converted group; otherwise zero
+//	             3 at feature level 0.1, 4 at 0.2, 5 at 0.3, 6 at 0.4, and then 7; 1 in the group record of a converted group; otherwise zero
 //
 // The rest depends on the kind:
 //
@@ -154,14 +154,17 @@ const (
 	oldestFormat    = 3
 	formatWithLevel = 4
 	thirdFormat     = 5
-	newestFormat    = 6
+	fourthFormat    = 6
+	newestFormat    = 7
 )
 
 // formatAt returns the format of the images of a feature level.
 func formatAt(level release.Level) uint32 {
 	switch {
-	case level >= release.FourthImages:
+	case level >= release.FifthImages:
 		return newestFormat
+	case level >= release.FourthImages:
+		return fourthFormat
 	case level >= release.ThirdImages:
 		return thirdFormat
 	case level >= release.LevelInImages:
