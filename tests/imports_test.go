@@ -20,7 +20,7 @@ const module = "diskv"
 
 // pure are the packages that decide. They take the time, the disk's answers and
 // chance as inputs, so that the same inputs always give the same outputs.
-var pure = []string{"internal/cold", "internal/paging", "paxos", "replica", "kv", "shard", "internal/acl", "internal/audience", "internal/backlog", "internal/datatype", "internal/geo", "internal/lua", "internal/ordered", "internal/hll", "internal/indexdef", "internal/jsondoc", "internal/jsonpath", "internal/valkeyjson", "internal/rdb", "internal/ingest", "internal/script", "internal/seq", "internal/stream", "internal/paged", "internal/bitmap", "internal/origin", "internal/upstream", "internal/switchover", "server/dispatch", "internal/groupopt", "internal/sizing", "internal/health"}
+var pure = []string{"internal/cold", "internal/paging", "paxos", "replica", "kv", "shard", "internal/acl", "internal/audience", "internal/backlog", "internal/datatype", "internal/geo", "internal/lua", "internal/ordered", "internal/hll", "internal/indexdef", "internal/jsondoc", "internal/jsonpath", "internal/valkeyjson", "internal/rdb", "internal/ingest", "internal/script", "internal/seq", "internal/stream", "internal/paged", "internal/bitmap", "internal/origin", "internal/upstream", "internal/switchover", "server/dispatch", "server/loop", "internal/groupopt", "internal/sizing", "internal/health"}
 
 // arrows says which packages of this module each may import. A directory
 // without a line may import none, and everything below a directory has that
@@ -106,7 +106,7 @@ var arrows = map[string][]string{
 	},
 	"server/internal/pipeline": {
 		"internal/cold", "internal/indexdef", "server/internal/allkeys", "server/internal/barrier", "server/internal/command", "server/internal/conn", "server/internal/cursors", "server/internal/duty", "server/internal/limits", "server/internal/pubsub", "server/internal/readers", "server/internal/reserve", "server/internal/session", "server/internal/settings", "server/internal/stats", "server/internal/tracer",
-		"internal/push", "internal/acl", "internal/audience", "internal/release", "internal/resp", "internal/tracking", "internal/verdict", "kv", "paxos", "replica", "server/config", "server/dispatch", "server/monitor", "server/node", "server/route", "shard/master",
+		"internal/push", "internal/acl", "internal/audience", "internal/release", "internal/resp", "internal/tracking", "internal/verdict", "kv", "paxos", "replica", "server/config", "server/dispatch", "server/loop", "server/monitor", "server/node", "server/route", "shard/master",
 	},
 	"server/internal/handlers": {
 		"server/internal/admin", "server/internal/auth", "server/internal/barrier", "server/internal/clientlist", "server/internal/cluster", "server/internal/command", "server/internal/conn", "server/internal/cursors", "server/internal/keytransfer", "server/internal/pubsub", "server/internal/replicas", "server/internal/session", "server/internal/stats", "server/internal/tracer",
@@ -125,7 +125,7 @@ var arrows = map[string][]string{
 	"server/internal/limits":      {"server/config", "kv", "internal/release", "internal/resp"},
 	"server/internal/tracer":      {"internal/push"},
 	"server/internal/clientlist":  {"internal/resp"},
-	"server/internal/duty":        {"paxos", "server/internal/settings", "server/internal/stats", "server/monitor", "server/node", "replica", "kv", "internal/release"},
+	"server/internal/duty":        {"server/internal/stats", "server/monitor", "server/node", "replica", "kv", "internal/release"},
 	"server/internal/allkeys":     {"kv", "shard", "internal/resp"},
 	"server/internal/follow":      {"internal/sizing", "internal/valkeyjson", "internal/sockets", "internal/indexdef", "internal/respconn", "server/config", "server/node", "replica", "paxos", "kv", "shard", "internal/certs", "internal/ingest", "internal/rdb", "internal/release", "internal/resp", "internal/switchover", "internal/upstream"},
 	"server/internal/graphs":      {"server/node", "replica", "kv"},
@@ -144,7 +144,7 @@ var arrows = map[string][]string{
 		"replica", "paxos", "kv", "shard", "shard/master", "shard/migrate", "internal/groupopt", "internal/host", "internal/input", "internal/names", "internal/release", "internal/resp", "internal/verdict",
 	},
 	"server/node": {
-		"internal/envelope", "internal/indexdef", "server/internal/guard", "internal/sockets", "server/config", "server/transport", "server/internal/reserve", "internal/collector", "internal/sizing", "internal/cold",
+		"internal/envelope", "server/loop", "shard/migrate", "server/internal/guard", "internal/sockets", "server/config", "server/transport", "server/internal/reserve", "internal/collector", "internal/sizing", "internal/cold",
 		"datadir", "replica", "paxos", "kv", "shard", "shard/master", "wal", "internal/groupopt", "internal/blob", "internal/release", "internal/switchover", "internal/upstream",
 	},
 	"server/join":     {"internal/vfs", "internal/sockets", "internal/respconn", "datadir/archive", "internal/blob", "internal/input", "internal/release", "server/config", "server/transport", "datadir", "paxos", "internal/groupopt", "internal/certs", "internal/resp", "internal/verdict"},
@@ -166,6 +166,7 @@ var arrows = map[string][]string{
 	"internal/health":     {"internal/groupopt", "internal/input", "internal/release", "internal/sizing", "internal/switchover", "internal/upstream"},
 	"internal/names":      {"internal/sockets"},
 	"internal/resp":       {"internal/wire"},
+	"server/loop":         {"server/dispatch", "kv", "replica", "paxos", "shard/master", "shard/migrate", "internal/groupopt", "internal/indexdef", "internal/release", "internal/resp", "internal/sizing"},
 	"server/dispatch":     {"kv", "replica", "internal/resp"},
 	"internal/switchover": {"internal/backlog", "internal/upstream", "internal/wire"},
 

@@ -4,8 +4,6 @@ import (
 	"time"
 
 	"diskv/internal/groupopt"
-	"diskv/paxos"
-	"diskv/replica"
 )
 
 // Shared has the options that the members of a group share, as they hold at this member. It never changes.
@@ -41,27 +39,17 @@ func (s *Shared) retention() time.Duration {
 // Shared returns the shared options. Any goroutine may call it.
 func (n *Node) Shared() *Shared { return n.shared.Load() }
 
-// sharedSource is everything from which Shared follows.
-type sharedSource struct {
-	stored    groupopt.Stored
-	formed    paxos.Service // an empty member learns it from its group
-	onlyVoter bool
-}
-
-// followOptions puts changed options of the group into force. The loop calls it in each round.
-func (n *Node) followOptions(r *replica.Replica) {
-	id, old := r.Identity(), n.Shared()
-	source := sharedSource{*r.GroupOptions(), id.Service, r.Members().Voters == paxos.Only(id.Index)}
-	if old != nil && source == n.sharedSource {
+// followOptions publishes and logs the options in force, if they have changed. The loop calls it in each round.
+func (n *Node) followOptions() {
+	options := n.rules.Options()
+	if options == n.options {
 		return
 	}
-	next := &Shared{Stored: source.stored.Has(), Flags: n.opts.SharedFlags(source.formed)}
-	next.Values = source.stored.InForce(&next.Flags, source.onlyVoter)
+	n.options = options
+	old, next := n.Shared(), &Shared{Values: options.Values, Stored: options.Stored, Flags: options.Flags}
 	next.Databases, next.Forward = next.Values.Databases(), next.Values[groupopt.Forward] == "yes"
 	next.SentinelOpen = next.Values[groupopt.SentinelOpen] == "yes"
-	r.SetFlags(next.Flags)
-	n.sharedSource = source
-	n.archiving.followKeys(&source.stored)
+	n.archiving.followKeys(n.replica.GroupOptions())
 	n.followArchive(next) // first, so that nobody takes the writer of the former location for that of the new one
 	n.shared.Store(next)
 	before := next.Flags.Values

@@ -24,15 +24,9 @@ func (n *Node) DoBetweenCommands(f func(r *replica.Replica)) error {
 }
 
 // BetweenCommands runs an input now, or after the paused command. Only the loop calls it.
-func (n *Node) BetweenCommands(r *replica.Replica, in Input) {
-	if r.Paused() || len(n.deferred) > 0 {
-		n.deferred = append(n.deferred, in)
-	} else {
-		in(r)
-	}
-}
+func (n *Node) BetweenCommands(_ *replica.Replica, in Input) { n.rules.BetweenCommands(in) }
 
-// followPause runs the inputs that have waited for a command, and publishes the replica's state.
+// followPause publishes whether the replica is in a long command.
 func (n *Node) followPause() {
 	r := n.replica
 	n.busy.Store(r.Busy())
@@ -40,14 +34,6 @@ func (n *Node) followPause() {
 		n.busyAt.Store(int64(n.Uptime()))
 	}
 	n.runsLong.Store(r.RunsLong())
-	if len(n.deferred) == 0 || r.Paused() {
-		return
-	}
-	deferred := n.deferred
-	n.deferred = nil
-	for _, in := range deferred {
-		in(r)
-	}
 }
 
 // Busy reports whether requests wait for a long command, however long the loop's round takes.

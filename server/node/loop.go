@@ -82,7 +82,7 @@ func (n *Node) round(inputs []Input) {
 	if n.suspends.happened(now) {
 		n.replica.Suspended()
 	}
-	n.replica.Tick(now)
+	n.rules.Begin(now, n.above.factsAt(now.Mono))
 	n.followReserve(n.replica, now.Mono)
 	n.hooks.BeforeInputs(n.replica)
 	n.followPause()
@@ -90,9 +90,13 @@ func (n *Node) round(inputs []Input) {
 		in(n.replica)
 	}
 	n.hooks.BeforeOutput(n.replica, now.Mono)
-	n.carryOut(n.replica.Output())
+	n.carryOut(n.rules.Output())
 	if n.failure.Load() != nil {
 		return // BeforeSend may not have run, and nothing may leave the node
+	}
+	n.carryOutNext(n.rules.End())
+	if n.failure.Load() != nil {
+		return
 	}
 	n.hooks.AfterOutput(n.replica, now.Mono)
 	if w := n.archiving.writer.Load(); w != nil {
@@ -126,8 +130,9 @@ func (n *Node) carryOut(out replica.Output) {
 		return
 	}
 	n.followMembers()
-	n.followOptions(n.replica)
+	n.followOptions()
 	n.hooks.BeforeSend(n.replica)
+	n.rules.Follow(&out)
 	n.sendAll(out.Messages)
 	n.transport.Dispatch()
 	if len(out.AfterSync) > 0 {
@@ -135,17 +140,9 @@ func (n *Node) carryOut(out replica.Output) {
 	}
 	n.stopwatch.endWork(n.Uptime())
 	for _, reply := range out.Replies {
-		req, ok := reply.Token.(Request)
-		if !ok {
-			continue // the shard mover reads the state instead of replies
-		}
-		held := n.drops.hold(reply, n.stopwatch.now)
-		if !held {
+		if req, ok := reply.Token.(Request); ok {
 			req.Finish(reply)
 		}
-	}
-	if len(n.drops.replies) > 0 && !n.replica.Paused() {
-		n.drops.release(StoreOf(n.replica), n.replica.Applied(), n.stopwatch.now)
 	}
 	n.replica.Recycle(out.Replies)
 	if len(out.Decided) > 0 {
@@ -168,7 +165,11 @@ func (n *Node) carryOut(out replica.Output) {
 	if out.Lost != "" {
 		n.Fail(&LostDiskError{out.Lost})
 	}
-	for _, ev := range out.Events {
+	n.logEvents(out.Events)
+}
+
+func (n *Node) logEvents(events []replica.Event) {
+	for _, ev := range events {
 		if ev.Warn {
 			if ev.Waiting {
 				ev.Text = cmp.Or(n.overlooked(), ev.Text)

@@ -1,7 +1,7 @@
 // Package node is the event loop of a member. It drives a replica with a clock, a data
 // directory and connections to the other members.
 //
-// Package replica makes all decisions, in the rounds of the loop. One goroutine at a time
+// The packages replica and loop make all decisions, in the rounds of the loop. One goroutine at a time
 // runs a round: the loop's own, or a guest that brings an input while the loop is idle. "On the
 // loop" means within a round. Everything else only carries inputs and executes outputs:
 //
@@ -10,7 +10,8 @@
 //
 // The package guarantees two things. A message that depends on a record leaves the
 // process only after the sync of that record. The first failed write or sync ends the
-// node. The loop reaches the packages above it only through [Request] and [Hooks].
+// node. The loop reaches the packages above it only through [Request], [Hooks], and the functions
+// that they register before Start.
 package node
 
 import (
@@ -33,6 +34,7 @@ import (
 	"diskv/server/config"
 	"diskv/server/internal/guard"
 	"diskv/server/internal/reserve"
+	"diskv/server/loop"
 	"diskv/server/transport"
 	"diskv/wal"
 )
@@ -60,10 +62,11 @@ type Node struct {
 
 	// Used by the loop only.
 	replica      *replica.Replica
+	rules        *loop.Loop
+	above        above
 	log          *wal.Log         // nil until the group has formed
 	healing      *datadir.Healing // replaces log; nil while the files are sound
 	offers       offers
-	drops        heldDrops
 	hooks        Hooks
 	stopwatch    stopwatch
 	alarm        alarm
@@ -72,7 +75,6 @@ type Node struct {
 	syncs        []pendingSync   // in order
 	outbox       []heldBack      // in order
 	seen         []chan struct{} // callers of Do that wait for the next output
-	deferred     []Input         // wait for the end of a paused command
 	fullMemory   atomic.Bool     // the state has reached its memory limit
 	leaderCommit paxos.Slot      // see LeaderCommit
 	saves        Saves
@@ -81,8 +83,7 @@ type Node struct {
 	shardCounts  shardCounts
 	since        uint64            // the claim that the transport has
 	noted        *paxos.Membership // see notePlace
-	lowLeading   int               // see lowLeadingTurns
-	sharedSource sharedSource
+	options      *loop.Options     // from which shared follows
 	memoryNotes  memoryNotes
 	resources    replica.Resources // as the replica has them
 
@@ -136,7 +137,8 @@ func Open(o *config.Options, onSync func(took time.Duration, records, bytes int)
 		}
 		n.restoreHolds()
 		n.replica.SetAddresses(o.Peers)
-		n.followOptions(n.replica)
+		n.rules = loop.New(n.replica, n.loopConfig())
+		n.followOptions()
 		n.warnOfEviction(n.replica)
 		err = n.connect()
 	}

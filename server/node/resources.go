@@ -20,7 +20,8 @@ func (n *Node) watchResources() {
 		known = err == nil
 		n.inbox.put(func(r *replica.Replica) {
 			n.setResources(r, resources)
-			n.judgeDisk(r, int64(resources.FreeDisk))
+			n.rules.Measured(int64(resources.FreeDisk), n.MinFreeDisk())
+			n.followDisk(int64(resources.FreeDisk))
 			n.judgeMemory(r)
 		})
 		if known {
@@ -36,11 +37,6 @@ func (n *Node) watchResources() {
 	}
 }
 
-// lowLeadingTurns is the number of measurements in a row before a leader with low disk
-// space transfers the leadership. Enough other members must have space. On a shared
-// disk, all members find it low by then.
-const lowLeadingTurns = 5
-
 // measure measures the disk of the data directory.
 func (n *Node) measure() (replica.Resources, error) {
 	out := replica.Resources{LeastDisk: uint64(n.opts.MinFreeBytes), MemoryLimit: uint64(n.opts.MaxMemoryBytes), EarlierMemoryLimit: uint64(n.opts.EarlierMaxMemory())}
@@ -55,26 +51,12 @@ func (n *Node) measure() (replica.Resources, error) {
 	return out, err
 }
 
-// judgeDisk decides whether the node refuses growing writes, and logs each change. The
+// followDisk publishes whether the node refuses growing writes, and logs each change. The
 // loop calls it. free is the space on the member's own disk in bytes, or 0 if unknown.
-func (n *Node) judgeDisk(r *replica.Replica, free int64) {
-	least := n.MinFreeDisk()
-	own := free != 0 && free < least
-	id, group := r.LowDisk()
-	_, _, leading := r.Leader()
-	member, low := int64(n.opts.Index), own
-	if leading && group && !own {
-		member, low = int64(id), true
-	}
+func (n *Node) followDisk(free int64) {
+	id, low := n.rules.LowDisk()
+	member, least := int64(id), n.MinFreeDisk()
 	n.lowMember.Store(member)
-	if leading && own && !group {
-		n.lowLeading++
-		if n.lowLeading%lowLeadingTurns == 0 && r.TransferLeadership() {
-			n.logger.Info("transferring the leadership to a member with more disk space")
-		}
-	} else {
-		n.lowLeading = 0
-	}
 	if n.lowDisk.Swap(low) != low {
 		if low {
 			n.logger.Warn("disk space is low: commands that need more are refused until space is free",
@@ -88,10 +70,11 @@ func (n *Node) judgeDisk(r *replica.Replica, free int64) {
 // outgrown is the error of a member that is too small for the data of its group.
 type outgrown struct{ error }
 
-// CapMemory lowers the limit of the state while this member leads; 0 ends that.
+// CapMemory lowers the limit of the state while this member leads; 0 ends that. The limit moves into
+// the log as soon as the feature level allows.
 func (n *Node) CapMemory(bytes int64) {
 	_ = n.Do(func(r *replica.Replica) {
-		r.CapMemory(bytes)
+		n.rules.CapMemory(bytes)
 		n.judgeMemory(r)
 	})
 }
@@ -102,8 +85,7 @@ func (n *Node) FullMemory() bool {
 	return n.fullMemory.Load() && n.Do(n.judgeMemory) == nil && n.fullMemory.Load()
 }
 
-// judgeMemory logs when the state reaches its memory limit. It ends a member that is
-// too small for the state. The loop calls it.
+// judgeMemory logs when the state reaches its memory limit. The loop calls it.
 func (n *Node) judgeMemory(r *replica.Replica) {
 	used, limit := r.Memory()
 	n.excess.observe(n.stopwatch.now, limit != 0 && used > limit)
@@ -119,12 +101,15 @@ func (n *Node) judgeMemory(r *replica.Replica) {
 		}
 	}
 	n.reportMemory(r)
-	if r.Outgrown() {
-		resident := ResidentBytes(r)
-		needed := sizing.Needed(sizing.Resident(limit, used, resident), r.Level())
-		n.Fail(outgrown{fmt.Errorf("the group's data takes %d bytes of memory and has outgrown --max-memory %d of this member; "+
-			"the other members go on without it: start it with --max-memory %d", resident, n.opts.MaxMemoryBytes, needed)})
-	}
+}
+
+// failOutgrown ends a member that is too small for the state.
+func (n *Node) failOutgrown(r *replica.Replica) {
+	used, limit := r.Memory()
+	resident := ResidentBytes(r)
+	needed := sizing.Needed(sizing.Resident(limit, used, resident), r.Level())
+	n.Fail(outgrown{fmt.Errorf("the group's data takes %d bytes of memory and has outgrown --max-memory %d of this member; "+
+		"the other members go on without it: start it with --max-memory %d", resident, n.opts.MaxMemoryBytes, needed)})
 }
 
 // holdsDirectory reports whether the directory is still the node's. Without it the node

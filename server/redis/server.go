@@ -107,10 +107,8 @@ func New(n *node.Node, router *route.Router, metrics *monitor.Metrics) (*Server,
 // openServices creates what works without connections.
 func (srv *Server) openServices() {
 	n := srv.node
-	srv.duties = duty.New(n, srv.settings, srv.metrics, &srv.traffic, func(now time.Duration) bool {
-		left, _ := srv.pipelines.PauseLeft(now)
-		return left > 0
-	})
+	srv.duties = duty.New(n, srv.metrics, &srv.traffic)
+	n.OnIndexDropped(srv.metrics.CountOverrun) // to the operator, it is an FT.CREATE that was refused late
 	srv.subscribers = pubsub.NewCounts(n, srv.broker)
 	srv.listener = pubsub.NewListener(n, srv.broker)
 	srv.replicas = replicas.NewHub(n, srv.router, srv.settings)
@@ -159,11 +157,12 @@ func (srv *Server) openParts() error {
 		Options: srv.opts, Settings: srv.settings, Limits: srv.limits, Users: srv.users, Denials: srv.aclLog, Node: srv.node, Router: srv.router,
 	})
 	srv.pipelines = pipeline.NewMember(pipeline.Env{
-		Node: srv.node, Router: srv.router, Cluster: srv.cluster, Pool: srv.pool,
+		Node: srv.node, Router: srv.router, Cluster: srv.cluster, Pool: srv.pool, Dispatcher: srv.node.Loop().Dispatcher(),
 		Options: srv.opts, Settings: srv.settings, Limits: srv.limits, Removed: removed,
 		Broker: srv.broker, Subscribers: srv.subscribers, Monitors: &srv.monitors,
 		Metrics: srv.metrics, Traffic: &srv.traffic, Latency: &srv.latency,
 	}, srv.node.Reserve())
+	srv.node.OnRound(srv.pipelines.Facts)
 	*srv.handlers = handlers.Member{
 		Options: srv.opts, Commands: srv.commands, Node: srv.node, Router: srv.router, Cluster: srv.cluster, Pool: srv.pool, Pipelines: srv.pipelines,
 		Cursors: srv.pipelines.Cursors,
@@ -186,7 +185,6 @@ func (srv *Server) BeforeReplies(r *replica.Replica) {
 	srv.handlers.Invalidate(r)
 	srv.listener.Follow(r)
 	srv.updateUsers(r)
-	srv.pipelines.BeforeReplies(r)
 }
 
 // EndRound runs on the event loop, after it has finished requests.

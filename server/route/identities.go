@@ -329,3 +329,6 @@ func groupName(id shard.GroupID) string {
 	}
 	return fmt.Sprint("group ", id)
 }
+
+// problemInterval is the time between two reports of a lasting problem.
+const problemInterval = 10 * time.Second

@@ -33,9 +33,7 @@ func (rt *Router) followLevel(ctx context.Context) {
 	limit := rt.allowedLevel(ctx, l.Supported)
 	rt.node.Post(func(r *replica.Replica) {
 		r.LimitLevel(max(limit, release.First))
-		if rt.mover != nil {
-			rt.mover.clusterLevel = limit
-		}
+		rt.node.Loop().SetClusterLevel(limit)
 	})
 }
 

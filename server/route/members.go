@@ -51,7 +51,7 @@ func readdresses(m *paxos.Membership) bool {
 	return m.At > 0 || slices.ContainsFunc(m.Places[:], func(p paxos.Place) bool { return p.Since > 0 || p.Moved })
 }
 
-// setMembers puts a membership into the draft of a view.
+// setMembers puts a membership into the draft of a view, and gives changed addresses to the shard mover.
 func (rt *Router) setMembers(v *View, m *paxos.Membership) {
 	v.Members, v.readdressed = m, v.readdressed || readdresses(m)
 	for id, p := range m.Places {
@@ -61,6 +61,9 @@ func (rt *Router) setMembers(v *View, m *paxos.Membership) {
 	}
 	if v.Alone() && m.Number == 0 && rt.opts.Advertise == "" {
 		v.addrs[v.self] = rt.addr // the system may have chosen the port
+	}
+	if v.changedMembers() {
+		rt.node.Loop().SetAddresses(v.Addrs(m.Voters))
 	}
 }
 

@@ -32,14 +32,14 @@ func (rt *Router) await(request func(*replica.Replica, replica.Token)) replica.R
 // slot that was chosen before the call. The refusal is empty, or an error reply.
 func (rt *Router) Position(order mark.Order) (p mark.Position, refusal string) {
 	read := rt.await(func(r *replica.Replica, t replica.Token) {
-		if rt.mover != nil && order != mark.Look {
-			rt.mover.mover.Hold(order == mark.Hold)
+		if !rt.opts.Shardmaster() && order != mark.Look {
+			rt.node.Loop().Mover().Hold(order == mark.Hold)
 		}
 		r.Read(t, nil) // it only waits for all chosen slots
 	})
 	current := read.Outcome == replica.Done
 	err := rt.node.Do(func(r *replica.Replica) {
-		if incarnation := uint64(r.Identity().Cluster); rt.mover != nil {
+		if incarnation := uint64(r.Identity().Cluster); !rt.opts.Shardmaster() {
 			p = mark.OfStore(node.StoreOf(r), incarnation)
 		} else {
 			p = mark.OfMasters(node.ConfigsOf(r), incarnation)

@@ -73,7 +73,7 @@ func (v *View) Awaits(id shard.ID) bool { return v.shards != nil && v.shards[id]
 // HasPrograms reports whether a sharded group has caught up with the programs and the setup of the
 // others since its last absence. It does not block.
 func (rt *Router) HasPrograms() bool {
-	a := &rt.mover.absences
+	a := &rt.absences
 	running := rt.node.Uptime() <= time.Duration(a.stepped.Load())+maxStall // first, because observe writes it last
 	return running && a.made.Load() != 0 && a.made.Load() == a.count.Load()
 }
@@ -84,7 +84,7 @@ func (rt *Router) HasPrograms() bool {
 func (rt *Router) AwaitPrograms() bool {
 	ctx, cancel := context.WithTimeout(rt.ctx, 2*rt.opts.Replica.RequestTimeout)
 	defer cancel()
-	a := &rt.mover.absences
+	a := &rt.absences
 	a.catching.Lock()
 	defer a.catching.Unlock()
 	for !rt.HasPrograms() {
@@ -259,7 +259,7 @@ func (rt *Router) CatchUp(dst []byte, id shard.GroupID, lineage uint64, from *sh
 // of a topic, or with nil all changes of all peers that answer. It appends the group's peers.
 // The refusal is empty, or an error reply.
 func (rt *Router) CatchUpOn(dst []byte, topic *migrate.Topic, id shard.GroupID, lineage uint64, from *shard.Group) (out []byte, refusal string) {
-	m, done := rt.mover, make(chan struct{})
+	m, done := rt.placement, make(chan struct{})
 	var peers []shard.Group
 	rt.node.Post(func(r *replica.Replica) {
 		store := node.StoreOf(r)
@@ -279,8 +279,7 @@ func (rt *Router) CatchUpOn(dst []byte, topic *migrate.Topic, id shard.GroupID, 
 		if from != nil {
 			topics, suppliers = []*migrate.Topic{topic}, []shard.Group{*from}
 		}
-		m.due = true
-		m.mover.CatchUpOn(topics, suppliers, func(complete bool) {
+		rt.node.Loop().Mover().CatchUpOn(topics, suppliers, func(complete bool) {
 			if _, _, leading := r.Leader(); !leading {
 				refusal = errNotLeading
 			} else if !complete && from != nil {

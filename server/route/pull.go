@@ -51,9 +51,7 @@ func (rt *Router) PullAt(dst []byte, level release.Level, lineage, config uint64
 			})
 			_, _, leading = r.Leader()
 			if waits && leading {
-				m := rt.mover
-				m.mover.WantedAt(level, config, to, batch)
-				m.due = true
+				rt.node.Loop().Mover().WantedAt(level, config, to, batch)
 			}
 		}) != nil {
 			return dst, "CLUSTERDOWN " + node.ErrStopped.Error()

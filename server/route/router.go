@@ -45,12 +45,11 @@ type Router struct {
 	identities   *identities
 	masters      masterRecords
 	health       healthRecords
+	absences     absences
 
 	levelAsked time.Time // used by followLevel only
 
-	// Used by the loop only.
-	mover  *shardMover // nil in a shardmaster; it rests while the group is plain
-	census *census     // only in a shardmaster
+	placement *placement // nil in a shardmaster; used by the loop only
 
 	ctx    context.Context // ends with Close
 	cancel context.CancelCauseFunc
@@ -86,12 +85,12 @@ func New(n *node.Node, addr string) *Router {
 	rt.setMembers(first, n.Members())
 	rt.view.Store(first)
 	rt.recallMasters()
+	n.OnRequest(rt.sendRequest)
 	if rt.opts.Shardmaster() {
-		rt.census = newCensus(rt)
 		n.MarkWith(rt.markedCluster)
 	} else {
-		rt.mover = newShardMover(rt)
-		rt.mover.describe(n.RecoveredStore(), first) // nobody has this view yet
+		rt.placement = &placement{router: rt}
+		rt.placement.describe(n.RecoveredStore(), first) // nobody has this view yet
 	}
 	if first.Service != rt.opts.Service && first.Plain() {
 		n.Logger().Warn("--shardmasters has no effect while the group is a plain one: diskvctl cluster create converts it, and a member that has missed that learns it from the others")
@@ -174,13 +173,15 @@ func (rt *Router) Addr() string { return rt.addr }
 // View returns the current view.
 func (rt *Router) View() *View { return rt.view.Load() }
 
-// Step advances the migrations of shards. The event loop calls it.
+// Step notes the changes of the group that concern its migrations. The event loop calls it before each output.
 func (rt *Router) Step(r *replica.Replica, now time.Duration) {
-	if rt.mover != nil && !r.Paused() {
-		rt.mover.step(r, now)
+	if rt.placement == nil || r.Paused() {
+		return
 	}
-	if rt.census != nil {
-		rt.census.step(r, now)
+	store := node.StoreOf(r)
+	rt.placement.observe(store)
+	if store.Sharded() {
+		rt.absences.observe(r, now)
 	}
 }
 
@@ -203,9 +204,9 @@ func (rt *Router) Publish(r *replica.Replica) {
 	}
 	next.Forwards = rt.node.Shared().Forward
 	next.Serving = next.Forwards && !next.Leading && r.Serves()
-	if rt.mover != nil {
+	if rt.placement != nil {
 		store := node.StoreOf(r)
-		rt.mover.describe(store, &next)
+		rt.placement.describe(store, &next)
 		next.Source = store.Switchover().Primary()
 		next.StandaloneReplies = next.Plain() && store.StandaloneReplies()
 		next.RedisVersion = store.RedisVersion()
@@ -216,7 +217,7 @@ func (rt *Router) Publish(r *replica.Replica) {
 			next.RedisVersion = release.NewGroupRedis
 		}
 	}
-	if rt.census != nil {
+	if rt.placement == nil {
 		next.Placed = node.ConfigsOf(r).Newest()
 	}
 	if next.Leadership == old.Leadership && next.Level == old.Level && next.StandaloneReplies == old.StandaloneReplies && next.ClusterScope == old.ClusterScope &&

@@ -19,7 +19,6 @@ func getStateLimit(s *Service) string {
 // capMemory sets maxmemory in this process.
 func (s *Service) capMemory(bytes int64) {
 	s.Node.CapMemory(bytes)
-	s.Settings.UnloggedMemory.Store(bytes)
 	if bytes != 0 && !s.opts.Shardmaster() {
 		s.Node.Logger().Warn("at feature level 0.1 a restart or another leader may forget maxmemory: run diskvctl upgrade finish to keep it")
 	}

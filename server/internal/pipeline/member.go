@@ -25,6 +25,7 @@ import (
 	"diskv/server/internal/settings"
 	"diskv/server/internal/stats"
 	"diskv/server/internal/tracer"
+	"diskv/server/loop"
 	"diskv/server/monitor"
 	"diskv/server/node"
 	"diskv/server/route"
@@ -89,6 +90,8 @@ type Env struct {
 	Router  Router
 	Cluster Cluster
 	Pool    *conn.Pool
+	// Dispatcher has the blocked commands. Only the event loop uses it.
+	Dispatcher *dispatch.Dispatcher
 
 	Options  *config.Options
 	Settings *settings.Values
@@ -117,11 +120,10 @@ type Member struct {
 	fewReplicas atomic.Bool           // this member leads, and lacks the followers of min-replicas-to-write
 
 	// Only the event loop uses these.
-	unsent     unsentReplies
-	dispatcher *dispatch.Dispatcher
-	waiting    *reserve.Account // of the dispatcher
-	heldWaits  []node.Input     // enter when nothing holds them any more
-	heldReads  []heldReads      // the oldest first
+	unsent    unsentReplies
+	waiting   *reserve.Account // of the dispatcher
+	heldWaits []node.Input     // enter when nothing holds them any more
+	heldReads []heldReads      // the oldest first
 }
 
 // The limits of accounts in a full member, in bytes.
@@ -134,8 +136,7 @@ const (
 func NewMember(env Env, r *reserve.Reserve) *Member {
 	m := &Member{Env: env}
 	m.unsent = unsentReplies{limit: env.Pool.UnsentLimit, batch: batchValues(env.Options)}
-	m.waiting = r.Open(func() int64 { return m.dispatcher.Waiters.Bytes() }, min(leastAccount, env.Options.MaxMemoryBytes/8))
-	m.dispatcher = dispatch.New(m.waiting.Limit())
+	m.waiting = r.Open(func() int64 { return m.Dispatcher.Waiters.Bytes() }, min(leastAccount, env.Options.MaxMemoryBytes/8))
 	// Long reads never overdraw their limit, so they may have twice as much.
 	reading := r.Open(func() int64 { return m.readers.Working() }, leastReaders)
 	m.readers = readers.New(func() int64 { return 2 * reading.Limit() }, r)
@@ -150,22 +151,20 @@ func (m *Member) BeginRound(r *replica.Replica) {
 	m.releaseReads(r)
 }
 
-// BeforeReplies keeps the dispatcher with the replica's store and role, and with this member's
-// rules for writes. It runs on the event loop, before that finishes requests.
-func (m *Member) BeforeReplies(r *replica.Replica) {
-	if m.Options.Shardmaster() {
-		return
+// Facts returns what the clients and the settings of this member mean for a round of the event loop.
+func (m *Member) Facts(now time.Duration) loop.Facts {
+	return loop.Facts{
+		ClientsPaused: m.pause.Load().lasts(now),
+		LazyExpiry:    m.Settings.LazyExpiry.Load(),
+		FewReplicas:   m.fewReplicas.Load(),
+		NoRoom:        m.noRoom(),
+		WaiterBytes:   m.waiting.Limit(),
 	}
-	d := m.dispatcher
-	r.SetDispatcher(d)
-	d.Follow(r, node.StoreOf(r))
-	d.Waiters.SetLimit(m.waiting.Limit())
-	d.FewReplicas, d.NoRoom = m.fewReplicas.Load(), m.noRoom()
 }
 
 // EndRound runs on the event loop, after it has finished requests.
 func (m *Member) EndRound(r *replica.Replica, now time.Duration) {
-	m.serveWaiters(r)
+	m.enterHeldWaits(r)
 	if m.releasesReads(r) {
 		m.Node.Post(func(*replica.Replica) {}) // the next round begins at once
 	}

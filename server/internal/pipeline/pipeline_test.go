@@ -16,6 +16,7 @@ import (
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/server/config"
+	"diskv/server/dispatch"
 	"diskv/server/internal/auth"
 	"diskv/server/internal/command"
 	"diskv/server/internal/conn"
@@ -108,6 +109,7 @@ func newWorld(t *testing.T) *world {
 	require.NoError(t, err)
 	t.Cleanup(pool.Close)
 	env.Pool = pool
+	env.Dispatcher = dispatch.New(0)
 
 	_, far := bubble.Connect(t)
 	c := pool.NewConn(far, nil)

@@ -66,7 +66,7 @@ func (w *waiter) enter(r *replica.Replica) {
 		w.ofOrigin = r.Await(w, w.Command.Append(nil), w.Ticket)
 	default:
 		now, _ := r.LeaderTime()
-		w.call.member.dispatcher.Waiters.Enter(&w.Waiter, dispatch.Ticket(now))
+		w.call.member.Dispatcher.Waiters.Enter(&w.Waiter, dispatch.Ticket(now))
 	}
 }
 
@@ -80,9 +80,9 @@ func (w *waiter) leave(r *replica.Replica, expired bool) {
 	case expired && r.Paused():
 		w.call.member.Node.BetweenCommands(r, func(r *replica.Replica) { w.leave(r, true) })
 	case expired:
-		w.call.member.dispatcher.Waiters.Expire(&w.Waiter)
+		w.call.member.Dispatcher.Waiters.Expire(&w.Waiter)
 	default:
-		w.call.member.dispatcher.Waiters.Leave(&w.Waiter)
+		w.call.member.Dispatcher.Waiters.Leave(&w.Waiter)
 	}
 }
 
@@ -114,7 +114,7 @@ func (w *waiter) Finish(reply replica.Reply) {
 	if w.ofOrigin != nil {
 		w.Answer(reply.Data)
 	} else {
-		w.call.member.dispatcher.Waiters.Finish(&w.Waiter, reply.Data)
+		w.call.member.Dispatcher.Waiters.Finish(&w.Waiter, reply.Data)
 	}
 }
 
@@ -298,21 +298,17 @@ func (w *waiter) refundLater() {
 	}
 }
 
-func (m *Member) holdsWaiters() bool { return m.dispatcher.Holds() || m.unsent.overdrawn() }
+func (m *Member) holdsWaiters() bool { return m.Dispatcher.Holds() || m.unsent.overdrawn() }
 
-// serveWaiters proposes the pops for the elements of this round, before any later command.
-func (m *Member) serveWaiters(r *replica.Replica) {
-	if m.Options.Shardmaster() {
+// enterHeldWaits begins the waits that nothing holds any more. It runs on the event loop.
+func (m *Member) enterHeldWaits(r *replica.Replica) {
+	if len(m.heldWaits) == 0 || m.holdsWaiters() {
 		return
 	}
-	busy := m.dispatcher.Step()
-	if held := m.heldWaits; len(held) > 0 && !m.holdsWaiters() {
-		m.heldWaits, busy = nil, true
-		for _, enter := range held {
-			enter(r)
-		}
+	held := m.heldWaits
+	m.heldWaits = nil
+	for _, enter := range held {
+		enter(r)
 	}
-	if busy {
-		m.Node.Post(func(*replica.Replica) {}) // the next round begins at once
-	}
+	m.Node.Post(func(*replica.Replica) {}) // the next round begins at once
 }

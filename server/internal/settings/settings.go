@@ -24,14 +24,11 @@ type Values struct {
 
 	// Output has client-output-buffer-limit for each class. No element is nil.
 	Output [classes]atomic.Pointer[OutputLimit]
-
-	// UnloggedMemory is maxmemory in bytes, while the feature level keeps it out of the state.
-	UnloggedMemory atomic.Int64
 }
 
 // MaxMemory names the setting that lowers the limit of the state. It is part of the state from
 // feature level 0.2 on. Before that, the leader and the member that got the command keep it
-// in [Values.UnloggedMemory].
+// in their event loops.
 const MaxMemory = "maxmemory"
 
 // New returns the defaults of Redis, for the settings that have no flag.

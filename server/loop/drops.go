@@ -1,7 +1,6 @@
-package node
+package loop
 
 import (
-	"slices"
 	"time"
 
 	"diskv/internal/indexdef"
@@ -15,7 +14,7 @@ import (
 type heldDrops struct {
 	replies []replica.Reply
 	applied paxos.Slot    // at the last step
-	stepAt  time.Duration // uptime of that step
+	stepAt  time.Duration // time of that step
 }
 
 // dropState is the part of a store that heldDrops watches.
@@ -27,34 +26,49 @@ type dropState interface {
 // dropPatience is the time without a step after which the outcome is unknown, as in a group without a quorum.
 const dropPatience = 15 * time.Second
 
-// hold keeps a reply that announces steps, and returns false for any other.
-func (h *heldDrops) hold(reply replica.Reply, now time.Duration) bool {
-	_, dropping := indexdef.ParseDropping(reply.Data)
-	if dropping {
-		h.replies = append(h.replies, reply)
-		h.stepAt = now
+// hold keeps the replies that announce steps, and returns the others.
+func (h *heldDrops) hold(replies []replica.Reply, now time.Duration) []replica.Reply {
+	kept := 0
+	for i := range replies {
+		if _, dropping := indexdef.ParseDropping(replies[i].Data); dropping {
+			h.replies = append(h.replies, replies[i])
+			h.stepAt = now
+			continue
+		}
+		if kept != i {
+			replies[kept] = replies[i]
+		}
+		kept++
 	}
-	return dropping
+	clear(replies[kept:])
+	return replies[:kept]
 }
 
-// release finishes the requests whose keys are gone. No command may be running.
-func (h *heldDrops) release(state dropState, applied paxos.Slot, now time.Duration) {
+// release appends the replies whose keys are gone to dst. No command may be running.
+func (h *heldDrops) release(dst []replica.Reply, state dropState, applied paxos.Slot, now time.Duration) []replica.Reply {
+	if len(h.replies) == 0 {
+		return dst
+	}
 	if applied != h.applied && state.IndexStepDue() {
 		h.applied = applied
 		h.stepAt = now
 	}
-	h.replies = slices.DeleteFunc(h.replies, func(reply replica.Reply) bool {
+	waiting := h.replies[:0]
+	for _, reply := range h.replies {
 		switch slot, _ := indexdef.ParseDropping(reply.Data); {
 		case !state.DroppingSince(slot):
 			reply.Data = []byte("+OK\r\n")
 			reply.Slot = max(reply.Slot, applied) // WAIT covers the deletions
+			dst = append(dst, reply)
 		case now-h.stepAt > dropPatience:
 			reply.Outcome = replica.Unknown
 			reply.Data = nil
+			dst = append(dst, reply)
 		default:
-			return false
+			waiting = append(waiting, reply)
 		}
-		reply.Token.(Request).Finish(reply)
-		return true
-	})
+	}
+	clear(h.replies[len(waiting):])
+	h.replies = waiting
+	return dst
 }
