@@ -13,6 +13,7 @@ import (
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/sharding"
+	"diskv/kv/internal/spill"
 	"diskv/kv/internal/work"
 )
 
@@ -25,6 +26,8 @@ import (
 // commands execute. If it is before the time of the last batch, the last time
 // counts. Begin also removes some expired keys and sessions, and takes a step in the scan or the drop of an index.
 func (s *Store) Begin(slot uint64, logTime int64) {
+	outer := s.values.Begin(spill.Logged)
+	defer s.values.Resume(outer)
 	s.space.Slot = slot
 	s.space.Effects = 0
 	s.drawnInBatch = 0
@@ -56,6 +59,8 @@ func (s *Store) Begin(slot uint64, logTime int64) {
 // From feature level 0.2 on, the head of an origin may precede the command. The store skips
 // such a command without a reply if it is not the origin's next one. See also [Store.Stalled].
 func (s *Store) Apply(dst, command []byte) []byte {
+	outer := s.values.Begin(spill.Logged)
+	defer s.values.Resume(outer)
 	s.caches.reads.forget()
 	if s.stall.slot != 0 {
 		s.stall.skip(command)

@@ -128,33 +128,49 @@ func StillWaits(reply []byte) bool {
 	return resp.Kind(reply[0]) == resp.KindNull || resp.Kind(reply[0]) == resp.KindSimple
 }
 
-// inspection returns a call that looks at a database without any effect.
-func (s *Store) inspection(db uint8) *command.Call {
+// inspect shows a database to look, without any effect. It never waits for the disk, because the leader calls it between
+// commands. So it returns an error if look has needed a value that is not in memory, and the findings of look are then void.
+func (s *Store) inspect(db uint8, look func(c *command.Call)) error {
+	step := s.values.Suspend()
+	defer s.values.Resume(step)
 	c := &command.Call{
 		Spec: &inspectionSpec, Crossed: true, Logged: true, NoTouch: true,
 		Log: s.now(), Now: s.now(), Budget: new(work.For(0)),
 	}
 	s.connect(c, db)
-	return c
+	c.Lookups = new(command.Lookups)
+	look(c)
+	return c.Budget.Missing()
 }
 
 var inspectionSpec Spec
 
 // mayWait reports whether only a lack of elements can keep a new waiter from succeeding.
 // Otherwise it needs an ordinary execution, which reports its error or reads a history.
-func (s *Store) mayWait(w *Waiter) bool {
+//
+// A stream on disk may wait. Its first attempt follows at once, and has the reply of an ordinary execution unless it finds nothing.
+func (s *Store) mayWait(w *Waiter) (may bool) {
 	if w.Write && (w.Command.FewReplicas || s.replicaOf.readOnly()) || w.Grows && s.full(0) {
 		return false
 	}
-	c := s.inspection(w.Command.DB)
-	if w.wants.kind != TypeStream {
-		for _, key := range w.keys {
-			c.Typed(key, w.wants.kind)
+	err := s.inspect(w.Command.DB, func(c *command.Call) {
+		may = hasOnly(c, w.keys, w.wants.kind)
+		if may && w.wants.kind == TypeStream {
+			r, _ := command.ParseStreamRead(w.spec, w.Command.Args)
+			may = stream.MayWait(c, &r)
 		}
-		return c.Going()
+	})
+	return may || err != nil
+}
+
+// hasOnly reports whether each of the keys is absent or has a type. It needs no value.
+func hasOnly(c *command.Call, keys [][]byte, kind Type) bool {
+	for _, key := range keys {
+		if it, found := c.Peek(key); found && it.Kind() != kind {
+			return false
+		}
 	}
-	r, _ := command.ParseStreamRead(w.spec, w.Command.Args)
-	return stream.MayWait(c, &r)
+	return c.Going()
 }
 
 // refuses reports whether a waiter fits only a plain group, and this one is sharded.
@@ -162,38 +178,47 @@ func (s *Store) refuses(w *Waiter) bool { return s.Sharded() && (w.Crossed || w.
 
 // announces reports whether a new waiter needs an attempt although it may wait: a read of a
 // consumer group creates its consumer, or shows that the consumer is alive.
-func (s *Store) announces(w *Waiter) bool {
+func (s *Store) announces(w *Waiter) (records bool) {
 	if w.wants.kind != TypeStream || w.wants.shared {
 		return false
 	}
-	c := s.inspection(w.Command.DB)
-	c.Waiting = true
-	r, _ := command.ParseStreamRead(w.spec, w.Command.Args)
-	return stream.RecordsConsumer(c, &r)
+	err := s.inspect(w.Command.DB, func(c *command.Call) {
+		c.Waiting = true
+		r, _ := command.ParseStreamRead(w.spec, w.Command.Args)
+		records = stream.RecordsConsumer(c, &r)
+	})
+	return records || err != nil
 }
 
 // supply returns the number of elements that the waiters of a kind can take from a key. It
-// is plenty if all of them must get an error.
-func (s *Store) supply(db uint8, key []byte, from waitKind) int64 {
-	c := s.inspection(db)
+// is plenty if all of them must get an error. It fails like [Store.inspect].
+func (s *Store) supply(db uint8, key []byte, from waitKind) (n int64, _ error) {
 	switch {
 	case !s.shards.Serves(shard.Of(key)):
-		return 0 // the waiters follow the shard
+		return 0, nil // the waiters follow the shard
 	case s.replicaOf.readOnly():
-		return plenty
-	case from.kind == TypeList:
+		return plenty, nil
+	}
+	err := s.inspect(db, func(c *command.Call) { n = countElements(c, key, from) })
+	return n, err
+}
+
+func countElements(c *command.Call, key []byte, from waitKind) int64 {
+	switch from.kind {
+	case TypeList:
 		l := draft.Open(c, key, TypeList)
 		return int64(l.Len())
-	case from.kind == TypeZSet:
+	case TypeZSet:
 		z := draft.OpenSortedSet(c, key)
 		return int64(z.Len())
-	case from.kind != TypeStream:
+	case TypeStream:
+		if n, exists := stream.Undelivered(c, key, []byte(from.group)); exists {
+			return int64(n)
+		}
+		return plenty
+	default:
 		panic("kv: nobody can wait for a " + from.kind.String())
 	}
-	if n, exists := stream.Undelivered(c, key, []byte(from.group)); exists {
-		return int64(n)
-	}
-	return plenty
 }
 
 // push is a forecast of new elements in a key.

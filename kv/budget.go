@@ -93,7 +93,15 @@ type pausing struct {
 // If pause returns false, the command ends soon without undoing its changes. The store is
 // useless afterwards.
 func (s *Store) PauseEvery(interval int, pause func() bool) {
-	s.pausing = pausing{interval: interval, pause: pause}
+	s.pausing = pausing{interval: interval}
+	if pause == nil {
+		return
+	}
+	s.pausing.pause = func() bool {
+		step := s.values.Suspend()
+		defer s.values.Resume(step)
+		return pause()
+	}
 }
 
 func (p *pausing) enable(b *work.Budget) {

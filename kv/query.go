@@ -9,6 +9,7 @@ import (
 	"diskv/internal/resp"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/sharding"
+	"diskv/kv/internal/spill"
 	"diskv/kv/internal/work"
 )
 
@@ -48,7 +49,7 @@ func (s *Store) SetReadAllowance(units int) { s.attempt.units = units }
 // ok is false, and dst unchanged, if the answer depends on a key that expires
 // between log time and now. A time entry of at least now must then be chosen
 // and applied. After that, the same query with the same now succeeds.
-// ok is also false until the attempts of [Waiters] have settled the keys.
+// ok is also false until the attempts of [Waiters] have settled the keys, and while a value is on its way from the disk.
 func (s *Store) Query(dst []byte, now int64, query []byte) (reply []byte, ok bool) {
 	reply, _, ok = s.query(dst, now, query, false)
 	return reply, ok
@@ -68,6 +69,8 @@ func (s *Store) QueryOrBegin(dst []byte, now int64, query []byte) (reply []byte,
 }
 
 func (s *Store) query(dst []byte, now int64, query []byte, mayBegin bool) (reply []byte, long *LongRead, ok bool) {
+	outer := s.values.Begin(spill.Query)
+	defer s.values.Resume(outer)
 	defer s.endCommand()
 	if err := s.decoded.decode(query, s.level); err != nil {
 		return resp.AppendError(dst, "ERR malformed query: "+err.Error()), nil, true
@@ -93,6 +96,9 @@ func (s *Store) query(dst []byte, now int64, query []byte, mayBegin bool) (reply
 	tries := mayBegin && a.runsOnView()
 	t.running = tries
 	t.outlasted = false
+	if tries {
+		s.values.Resume(spill.Attempt)
+	}
 	if mayBegin && t.accesses > 0 {
 		s.decoded.NoTouch = true // the short path has counted the access
 	}
@@ -103,8 +109,12 @@ func (s *Store) query(dst []byte, now int64, query []byte, mayBegin bool) (reply
 		c.Found, c.Searched = s.caches.prefetch.results.get(s.space.DBs[s.decoded.DB].Shards[a.shard], a.key)
 	}
 	s.start(c, &s.decoded, a)
+	t.running = false
+	if s.values.Postponed() {
+		s.counting.settle(false)
+		return dst, nil, false
+	}
 	if tries {
-		t.running = false
 		c.MustRetry = c.MustRetry || t.outlasted && c.NowIsBound // on a view it is too late to find that the reply shows the time
 		if s.counting.deferring {
 			s.counting.settle(!t.outlasted && !c.MustRetry)

@@ -1,6 +1,11 @@
 package kv
 
-import "diskv/kv/internal/command"
+import (
+	"errors"
+
+	"diskv/internal/cold"
+	"diskv/kv/internal/command"
+)
 
 // Tally counts the commands inside transactions and scripts. It is no part of the state.
 type Tally interface {
@@ -67,7 +72,7 @@ func (n *counting) now() int64 {
 func (n *counting) run(c *command.Call, spec *Spec, begun int64) (ended int64) {
 	start := len(c.Out)
 	c.Run(spec)
-	if !n.on || c.MustRetry {
+	if !n.on || c.MustRetry || errors.Is(c.Budget.Missing(), cold.ErrLater) {
 		return begun
 	}
 	cmd := Inner{spec, c.Args, begun, n.now(), failedAt(c.Out, start), c.InScript}

@@ -13,7 +13,6 @@ import (
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/search"
-	"diskv/kv/internal/spill"
 	"diskv/shard"
 )
 
@@ -61,7 +60,6 @@ func (q *walkQuota) take(slot uint64) bool {
 func (h *valuesHost) Enabled() bool { return h.store.setup.settings.ValuesOnDisk != 0 }
 func (h *valuesHost) Memory() int64 { return h.store.Memory() }
 func (h *valuesHost) Bytes() int64  { return h.store.Bytes() }
-func (h *valuesHost) Postpone()     { h.store.call.MustRetry = true }
 
 func (h *valuesHost) Lookups() (opened, fetched int64) {
 	total := &h.store.stats.lookups.total
@@ -73,16 +71,6 @@ func (h *valuesHost) Ruin() {
 		s.pausing.ruined = true
 		s.budget.Drop()
 	}
-}
-
-func (h *valuesHost) Running() spill.Step {
-	switch s := h.store; {
-	case s.call.Args == nil || s.call.Logged:
-		return spill.Logged
-	case s.attempt.running, len(s.decoded.Args) == 0: // the short path leaves a miss to the full one
-		return spill.Attempt
-	}
-	return spill.Query
 }
 
 // stores yields the store, and its staged copy if it has one.

@@ -51,17 +51,17 @@ func (v *valuesTrial) draw() [][]byte {
 }
 
 // await reads the values. Half of the queries run again.
-func (v *valuesTrial) await(fetches []*cold.Fetch, logged bool) cold.Verdict {
+func (v *valuesTrial) await(fetches []*cold.Fetch, logged bool) error {
 	for _, f := range fetches {
 		f.Run()
 		v.cold.store.Values().Supply(f)
 	}
 	v.supplied = append(v.supplied, fetches...)
 	if logged || v.random.IntN(2) == 0 {
-		return cold.Supplied
+		return nil
 	}
 	v.postponed++
-	return cold.Later
+	return cold.ErrLater
 }
 
 // apply runs a command in a new slot.

@@ -42,6 +42,7 @@ type Waiter struct {
 	queues     []*waitQueue // nil after the answer
 	claim      *waitQueue   // from which the attempt probably takes
 	serial     uint64       // of the arrival; for XREAD, of the last attempt
+	tried      uint64       // serial of the last attempt
 	size       int64
 	attempting bool
 	blocked    bool
@@ -59,7 +60,8 @@ type waitQueue struct {
 	key              *awaitedKey
 	idle             ordered.Tree[*Waiter] // without an attempt, in order
 	members, blocked int
-	claimed          int64 // total demand of the attempts
+	claimed          int64  // total demand of the attempts
+	emptyAt          uint64 // serial of the last attempt that has found nothing
 }
 
 type databaseKey struct {
@@ -83,6 +85,7 @@ type awaitedKey struct {
 //  2. A queue attempts its waiters in the order of their tickets, except in [Waiters.Expire].
 //  3. A key is pending while a queue with idle waiters has more supply than claims.
 //  4. No query reads a key while a blocked waiter is due to take from it, or to add to it.
+//  5. No decision waits for the disk: see [Waiters.supply].
 type Waiters struct {
 	// Lags reports whether the store lacks chosen slots. It may be nil.
 	Lags func() bool
@@ -223,7 +226,7 @@ func (ws *Waiters) Leave(w *Waiter) {
 // may not take the elements that they have claimed, so a last attempt decides in that case. It also
 // decides while the store lags, because a follower may have acknowledged a push already.
 func (ws *Waiters) Expire(w *Waiter) {
-	filled := func(l *waitQueue) bool { return ws.store.supply(l.key.db, []byte(l.key.name), l.waitKind) > 0 }
+	filled := func(l *waitQueue) bool { return ws.supply(l) > 0 }
 	if w.Write && !w.attempting {
 		if i := slices.IndexFunc(w.queues, filled); i >= 0 || w.queues != nil && ws.Lags != nil && ws.Lags() {
 			ws.choose(w, w.queues[max(i, 0)])
@@ -268,11 +271,15 @@ func (ws *Waiters) Finish(w *Waiter, reply []byte) {
 		}
 	}
 	w.attempting, w.late = false, false
+	foundNothing := reply != nil && w.Command.Waiting && StillWaits(reply)
 	for _, l := range w.queues {
 		ws.review(l.key)
+		if foundNothing {
+			l.emptyAt = max(l.emptyAt, w.tried)
+		}
 	}
 	switch {
-	case reply == nil || !w.Command.Waiting || !StillWaits(reply):
+	case !foundNothing:
 		ws.answer(w, reply)
 	case w.leaving:
 		ws.answer(w, nil)
@@ -338,7 +345,7 @@ func (ws *Waiters) Step() (busy bool) {
 			if l.shared {
 				ws.serve(l, plenty)
 			} else if l.idle.Len() > 0 {
-				ws.serve(l, ws.store.supply(k.db, []byte(k.name), l.waitKind)-l.claimed)
+				ws.serve(l, ws.supply(l)-l.claimed)
 			}
 		}
 		ws.effort += placeBytes * int64(len(k.queues))
@@ -374,6 +381,21 @@ func (ws *Waiters) Proposed(p *Prepared, endsPipeline bool) {
 	}
 }
 
+// supply returns the number of elements that the waiters of a queue can take.
+//
+// A value on disk counts as plenty, because only an attempt can read it. Once an attempt has found nothing, it counts as
+// empty until it changes. Otherwise the consumers of an idle stream would fill the log with attempts.
+func (ws *Waiters) supply(l *waitQueue) int64 {
+	n, err := ws.store.supply(l.key.db, []byte(l.key.name), l.waitKind)
+	if err == nil {
+		return n
+	}
+	if l.emptyAt > l.key.changed && !ws.all {
+		return 0
+	}
+	return plenty
+}
+
 // serve chooses the first waiters of a queue, until their demand covers a supply.
 func (ws *Waiters) serve(l *waitQueue, supply int64) {
 	for supply > 0 {
@@ -397,10 +419,11 @@ func (ws *Waiters) choose(w *Waiter, claim *waitQueue) {
 	for _, l := range w.queues {
 		l.idle.Delete(w)
 	}
+	w.tried = ws.nextSerial()
 	if w.Write {
 		ws.writes++
 	} else {
-		w.serial = ws.nextSerial()
+		w.serial = w.tried
 	}
 	w.attempting, w.claim = true, claim
 	claim.claimed += w.demand
@@ -459,7 +482,7 @@ func (ws *Waiters) withholds(db uint8, key []byte) bool {
 		queues := slices.Clone(k.queues) // a waiter may leave during a pause in Spend
 		due = slices.ContainsFunc(queues, func(l *waitQueue) bool {
 			unsettled := k.queued || ws.all || l.idle.Len() < l.members
-			return unsettled && l.blocked > 0 && !l.shared && ws.store.budget.Spend(work.Key) && ws.store.supply(db, key, l.waitKind) > 0
+			return unsettled && l.blocked > 0 && !l.shared && ws.store.budget.Spend(work.Key) && ws.supply(l) > 0
 		})
 	}
 	ws.draining = ws.draining || due

@@ -236,7 +236,7 @@ func (r *Replica) answer(q query) {
 	if work >= leastMetered {
 		reportWork(q.token, work)
 	}
-	if held.missed {
+	if !ok && r.values.postponed() {
 		held.hold(q, 0)
 		return
 	}

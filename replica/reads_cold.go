@@ -24,7 +24,6 @@ type coldReads struct {
 	due     []*heldQueries // go before all other queries, which may be later ones of their connections
 
 	running  *Allowance    // of the query at the machine; nil: none
-	missed   bool          // that query must run again
 	begunAt  time.Duration // start of its run
 	giveUpAt time.Duration // end of its brief pauses; 0: it has had none
 	awaited  *fetch.Claim  // of its brief pause; nil: it is in none
@@ -62,7 +61,6 @@ const (
 // beginRun notes that the machine gets a query of an allowance.
 func (c *coldReads) beginRun(a *Allowance) {
 	c.running = a
-	c.missed = false
 	c.begunAt = c.fetcher.Now
 	c.giveUpAt = 0
 }
@@ -76,32 +74,38 @@ func (c *coldReads) heldFor(a *Allowance) *heldQueries {
 	return a.cold
 }
 
-// miss takes the values that the running query lacks. ok is false if the query should pause for them.
-func (c *coldReads) miss(fetches []*cold.Fetch) (verdict cold.Verdict, ok bool) {
+// mustPause reports whether the running query has kept so many values that it waits for the next one like a logged command.
+func (c *coldReads) mustPause(first *cold.Fetch) bool {
+	h := c.running.cold
+	if h == nil {
+		return false
+	}
+	_, failed := h.claim.Failure(first.Ref)
+	return !failed && h.misses >= maxMisses && h.claim.Bytes() >= maxKept
+}
+
+// miss takes the values that the running query lacks. It implements [cold.Await].
+func (c *coldReads) miss(fetches []*cold.Fetch) error {
 	h, first := c.heldFor(c.running), fetches[0]
 	if failure, failed := h.claim.Failure(first.Ref); failed {
 		if !failure.Lost {
 			h.claim.Forget(first.Ref)
 		}
-		return c.fail(first, failure), true
+		return c.fail(failure)
 	}
 	if h.misses >= maxMisses {
-		if h.claim.Bytes() >= maxKept {
-			return 0, false
-		}
-		return c.pauseBriefly(h, fetches), true
+		return c.pauseBriefly(h, fetches)
 	}
 	if h.misses == 0 {
 		c.fetcher.Release(&h.claim) // the values of earlier queries
 	}
 	h.misses++
 	h.needs = append(h.needs, fetch.First(fetches, fetch.Portion)...)
-	c.missed = true
-	return cold.Later, true
+	return cold.ErrLater
 }
 
 // pauseBriefly waits for values within the running query, and ends its run if they come late or fail.
-func (c *coldReads) pauseBriefly(h *heldQueries, fetches []*cold.Fetch) cold.Verdict {
+func (c *coldReads) pauseBriefly(h *heldQueries, fetches []*cold.Fetch) error {
 	now := c.fetcher.Now
 	if c.giveUpAt == 0 {
 		c.giveUpAt = now + max(briefPause, now-c.begunAt)
@@ -115,12 +119,11 @@ func (c *coldReads) pauseBriefly(h *heldQueries, fetches []*cold.Fetch) cold.Ver
 	c.awaited = nil
 	switch _, failed := h.claim.Failure(fetches[0].Ref); {
 	case c.runner.dropped:
-		return cold.Lost
+		return cold.ErrDropped
 	case failed || !h.claim.Ready():
-		c.missed = true
-		return cold.Later
+		return cold.ErrLater
 	}
-	return cold.Supplied
+	return nil
 }
 
 // pausesBriefly reports whether the running query is in a brief pause that goes on.
@@ -129,14 +132,12 @@ func (c *coldReads) pausesBriefly() bool {
 }
 
 // fail ends the running query for a damaged value. Unless that is lost, the query runs again, on the state that the peers have.
-func (c *coldReads) fail(value *cold.Fetch, failure fetch.Failure) cold.Verdict {
+func (c *coldReads) fail(failure fetch.Failure) error {
 	if failure.Lost {
-		value.Err = failure.Err
-		return cold.Lost
+		return failure.Err
 	}
 	c.heldFor(c.running).slot = failure.Newer
-	c.missed = true
-	return cold.Later
+	return cold.ErrLater
 }
 
 // hold puts a query back that has had its turn. It gets the next one when its values are there, and a slot is applied.

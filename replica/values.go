@@ -97,11 +97,9 @@ func (v *values) start() {
 func (v *values) active() bool { return v.machine != nil && v.machine.Active() }
 
 // await implements [cold.Await].
-func (v *values) await(fetches []*cold.Fetch, logged bool) cold.Verdict {
-	if !logged {
-		if verdict, ok := v.queries.miss(fetches); ok {
-			return verdict
-		}
+func (v *values) await(fetches []*cold.Fetch, logged bool) error {
+	if !logged && !v.queries.mustPause(fetches[0]) {
+		return v.queries.miss(fetches)
 	}
 	if v.needed.Bytes()+v.expected.Bytes() >= fetch.Window {
 		v.endCommand()
@@ -116,15 +114,15 @@ func (v *values) await(fetches []*cold.Fetch, logged bool) cold.Verdict {
 		switch failure, failed := v.needed.Failure(first.Ref); {
 		case v.runner.dropped:
 		case !failed:
-			return cold.Supplied
+			return nil
 		case !logged:
-			return v.queries.fail(first, failure)
+			return v.queries.fail(failure)
 		case failure.Lost || failure.Newer > v.fetcher.Applied:
 			v.missing = &failure
 			v.wait() // until the replica drops the command
 		}
 	}
-	return cold.Lost
+	return cold.ErrDropped
 }
 
 func (v *values) wait() {
@@ -145,6 +143,9 @@ func (v *values) endCommand() {
 		v.fetcher.Release(&v.expected)
 	}
 }
+
+// postponed reports whether the last query has ended for a missing value, and must run again.
+func (v *values) postponed() bool { return v.machine != nil && v.machine.Postponed() }
 
 // failure returns the error of a logged step that has found no value, or nil.
 func (v *values) failure() error {

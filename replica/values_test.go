@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -25,7 +26,7 @@ func (m *coldMachine) Values() cold.Machine        { return m.disk }
 func (m *coldMachine) PauseEvery(int, func() bool) {}
 
 func (m *coldMachine) Begin(slot uint64, logTime int64) {
-	_, _ = m.disk.Open("reaped", true)
+	_ = m.disk.Open("reaped", true)
 	m.disk.Change("reaped")
 	m.leasingMachine.Begin(slot, logTime)
 }
@@ -36,7 +37,7 @@ func (m *coldMachine) Apply(dst, command []byte) []byte {
 		if w[0] == "set" {
 			m.disk.Change(w[1])
 		}
-		if _, err := m.disk.Open(w[1], true); err != nil {
+		if err := m.disk.Open(w[1], true); err != nil {
 			return append(dst, "useless"...)
 		}
 		m.disk.Change(w[1])
@@ -46,8 +47,8 @@ func (m *coldMachine) Apply(dst, command []byte) []byte {
 
 func (m *coldMachine) Query(dst []byte, now int64, query []byte) ([]byte, bool) {
 	for _, key := range strings.Fields(string(query))[1:] {
-		if verdict, err := m.disk.Open(key, false); verdict != cold.Supplied {
-			return fmt.Append(dst, err), verdict == cold.Lost
+		if err := m.disk.Open(key, false); err != nil {
+			return fmt.Append(dst, err), !errors.Is(err, cold.ErrLater)
 		}
 	}
 	return m.leasingMachine.Query(dst, now, query)

@@ -16,7 +16,10 @@
 //  3. A machine releases a file only after a walk over all its keys has found no stub of it. A copy of the values is
 //     no proof, because EXPIRE or SWAPDB may have moved a stub meanwhile.
 //  4. A disk removes a file only if no machine uses it, and no kept snapshot names it.
+//  5. Only a step that the replica runs may wait for a value. Every reader gets a missing value as an error: see [Await].
 package cold
+
+import "errors"
 
 // The lengths of the values that may spill, in bytes. They belong to the log format.
 const (
@@ -83,7 +86,9 @@ type Machine interface {
 	// Find returns a fetch for a value that some member has lost, or nil if its key has changed. It has its Value
 	// already if that is in memory.
 	Find(Name) *Fetch
-	// Failure returns the [*DamageError] for which a logged step has found no value, or nil. The state is useless then.
+	// Postponed reports whether [Await] has ended the last query with [ErrLater].
+	Postponed() bool
+	// Failure returns the error for which a logged step has found no value, or nil. The state is useless then.
 	Failure() error
 
 	// Pressure says how urgent a spill is.
@@ -94,19 +99,17 @@ type Machine interface {
 
 // Await gets fetches in the middle of a query, or of a logged step: a command, or the beginning of a slot. The step
 // needs the first one now, and probably the others later. After a pause, it may call the methods that [Machine] allows then.
-type Await func(fetches []*Fetch, logged bool) Verdict
+//
+// After nil, the first fetch is supplied, and not released yet. Any error ends the step, and reaches the reader of the value
+// unchanged: [ErrLater], [ErrDropped], or a [*DamageError]. After an error in a logged step the state is useless.
+type Await func(fetches []*Fetch, logged bool) error
 
-// Verdict is the result of an [Await].
-type Verdict uint8
-
-// The verdicts.
-const (
-	// Supplied means that the first fetch was supplied, and is not released yet.
-	Supplied Verdict = iota
-	// Later ends a query without an answer or an effect, so that it can run again.
-	Later
-	// Lost ends the step. A query answers with the Err of the first fetch. After a logged step the state is useless.
-	Lost
+var (
+	// ErrLater means that the value is not in memory, and that its reader cannot wait. A query ends without an answer or an
+	// effect, so that it can run again. A logged step never gets this error.
+	ErrLater = errors.New("a value is not in memory")
+	// ErrDropped means that the replica has given up the step that waited.
+	ErrDropped = errors.New("the read of a value was given up")
 )
 
 // Pressure is the need for a spill.

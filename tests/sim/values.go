@@ -250,10 +250,10 @@ func (v observedValues) Spill() cold.Spill {
 	return v.Machine.Spill()
 }
 
-// OnMiss implements cold.Machine. No value is ever lost, so that verdict means that the replica drops the step.
+// OnMiss implements cold.Machine. No value is ever lost, so any error but cold.ErrLater means that the replica drops the step.
 func (v observedValues) OnMiss(await cold.Await) {
 	m, w := v.of, v.of.node.w
-	v.Machine.OnMiss(func(fetches []*cold.Fetch, logged bool) (verdict cold.Verdict) {
+	v.Machine.OnMiss(func(fetches []*cold.Fetch, logged bool) error {
 		if f, ok := fetches[0].File.(*valueFile); !ok || f.uses == 0 {
 			w.fail("member %v has released the file of %q", m.node, fetches[0].Key)
 		}
@@ -264,12 +264,13 @@ func (v observedValues) OnMiss(await cold.Await) {
 		}
 		m.paused = true
 		missedAt := w.now
-		verdict = await(fetches, logged)
-		if verdict == cold.Later && w.now > missedAt {
+		err := await(fetches, logged)
+		later := errors.Is(err, cold.ErrLater)
+		if later && w.now > missedAt {
 			w.mark("values: paused query gives way")
 		}
 		m.paused = false
-		m.progress.dropped = m.progress.dropped || verdict == cold.Lost
-		return verdict
+		m.progress.dropped = m.progress.dropped || err != nil && !later
+		return err
 	})
 }

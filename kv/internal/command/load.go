@@ -26,7 +26,8 @@ func (c *Call) Load(it keyspace.Item) (keyspace.Item, bool) {
 	if it.Cold() && c.Space == nil {
 		c.Lookups.Fetched++
 	}
-	return c.DB.Load(it, c.Budget)
+	whole, err := c.DB.Load(it, c.Budget)
+	return whole, err == nil
 }
 
 // Unload takes a loaded item out of the working memory of a long read, which no longer refers to it. So that read can

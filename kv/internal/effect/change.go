@@ -21,13 +21,13 @@ type Change struct {
 	shared bool // Next has the tree of another key
 }
 
-// load gives the items the values that record needs, and reports whether that has succeeded.
-func (c *Change) load(db *keyspace.Database) (ok bool) {
-	c.Next, ok = db.Load(c.Next, c.budget)
-	if ok && c.Old.Kind() == c.Next.Kind() && c.Old.Kind() != keyspace.TypeString {
-		c.Old, ok = db.Load(c.Old, c.budget)
+// load gives the items the values that record needs.
+func (c *Change) load(db *keyspace.Database) (err error) {
+	c.Next, err = db.Load(c.Next, c.budget)
+	if err == nil && c.Old.Kind() == c.Next.Kind() && c.Old.Kind() != keyspace.TypeString {
+		c.Old, err = db.Load(c.Old, c.budget)
 	}
-	return ok
+	return err
 }
 
 // record adds the commands that turn the old item into the next one.

@@ -118,7 +118,7 @@ func (r *Recorder) Changed(db *keyspace.Database, old, next keyspace.Item) {
 		r.broken = true // the command will be undone, which saves the work
 	default:
 		r.change = Change{unit: &r.unit, of: r.typeOf(it.Kind()), db: db.Number, Key: it.Key(), Old: old, Next: next, shared: shared}
-		if r.change.load(db) {
+		if err := r.change.load(db); err == nil {
 			r.change.record()
 		} else {
 			r.broken = true
@@ -159,7 +159,8 @@ func InEcho(c *command.Call, key []byte) *Change {
 	for _, w := range c.Space.Watchers() {
 		if r, ok := w.(*Recorder); ok {
 			next, _ := c.DB.Get(shard.Of(key), key)
-			next, _ = c.DB.Load(next, c.Budget) // after a failure the state is useless
+			next, err := c.DB.Load(next, c.Budget)
+			r.broken = r.broken || err != nil
 			return &Change{unit: &r.unit, db: c.DB.Number, Key: key, Next: next}
 		}
 	}

@@ -1,14 +1,16 @@
 package keyspace
 
 import (
+	"errors"
+
 	"diskv/internal/cold"
 	"diskv/kv/internal/work"
 )
 
 // Loader gives cold items their values.
 type Loader interface {
-	// Load returns a cold item with its value. It never changes the keys. If it fails, it ends the budget with an error reply.
-	Load(it Item, b *work.Budget) (_ Item, ok bool)
+	// Load returns a cold item with its value, or an error of [cold.Await]. It changes neither the keys nor the reader's budget.
+	Load(it Item, b *work.Budget) (Item, error)
 	// Charges reports whether work pays for values that may spill.
 	Charges() bool
 }
@@ -38,12 +40,21 @@ func (s *Space) Files() Files {
 	return s.Values.Files()
 }
 
-// Load returns any item of the database with its value, or else ends the budget.
-func (db *Database) Load(it Item, b *work.Budget) (_ Item, ok bool) {
+// Load returns any item of the database with its value. An error also ends the budget, so a command stops at its next step,
+// and is undone. A reader outside a command must decide what the error means to it.
+func (db *Database) Load(it Item, b *work.Budget) (Item, error) {
 	if !it.Cold() {
-		return it, true
+		return it, nil
 	}
-	return db.Loader.Load(it, b)
+	whole, err := db.Loader.Load(it, b)
+	switch {
+	case err == nil:
+	case !errors.Is(err, cold.ErrLater):
+		b.Lack(err, DamageReply(err))
+	case !b.Overdrawn():
+		b.Lack(err, "TRYAGAIN a value is not in memory") // no client sees it, because the query runs again
+	}
+	return whole, err
 }
 
 // Files is the loader of views. It reads on the caller's goroutine, and has no cache.
@@ -81,13 +92,7 @@ func (t Files) Whole(it Item) (Item, error) {
 }
 
 // Load implements [Loader].
-func (t Files) Load(it Item, b *work.Budget) (Item, bool) {
-	it, err := t.Whole(it)
-	if err != nil {
-		b.Abandon(DamageReply(err))
-	}
-	return it, err == nil
-}
+func (t Files) Load(it Item, _ *work.Budget) (Item, error) { return t.Whole(it) }
 
 // Charges implements [Loader].
 func (Files) Charges() bool { return false }
@@ -99,16 +104,15 @@ type Repairing struct {
 }
 
 // Load implements [Loader].
-func (r *Repairing) Load(it Item, b *work.Budget) (Item, bool) {
+func (r *Repairing) Load(it Item, _ *work.Budget) (Item, error) {
 	whole, err := r.Whole(it)
 	if err == nil {
-		return whole, true
+		return whole, nil
 	}
 	if value := r.Repair(r.Fetch(it)); value != nil {
-		return it.WithValue(value), true
+		return it.WithValue(value), nil
 	}
-	b.Abandon(DamageReply(err))
-	return Item{}, false
+	return Item{}, err
 }
 
 // DamageReply returns the error reply for a value that cannot be read.

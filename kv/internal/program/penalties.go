@@ -135,7 +135,7 @@ func (p *Penalties) Limit(c *command.Call, name string, overran *string) Limited
 func (l Limited) End() {
 	c, b := l.call, l.call.Budget
 	b.Restore(l.withheld)
-	if !b.Overdrawn() || b.Refusal == work.ErrNotInMemory {
+	if !b.Overdrawn() || b.Missing() != nil {
 		return
 	}
 	*l.overran = cmp.Or(*l.overran, shortName(l.name))

@@ -121,7 +121,7 @@ func (s *Set) update(i int, c keyChange, b *work.Budget) (grown int64) {
 	if !isDocument(c.next) { // the command has not opened it
 		payFetch(db, c.old, b)
 	}
-	if !c.load(s.list[i], db, b) {
+	if err := c.load(s.list[i], db, b); err != nil {
 		return 0
 	}
 	if e := s.list[i]; s.incremental() && e.holds(c.old) && e.holds(c.next) {

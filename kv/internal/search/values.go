@@ -27,8 +27,8 @@ func payFetch(db *keyspace.Database, it keyspace.Item, b *work.Budget) {
 // loaded returns a document with its value. A failure ends the budget, so nobody sees the outcome of the work. That
 // work stops at its next step, and until then reads an empty document.
 func loaded(db *keyspace.Database, it keyspace.Item, b *work.Budget) keyspace.Item {
-	whole, ok := db.Load(it, b)
-	if ok {
+	whole, err := db.Load(it, b)
+	if err == nil {
 		return whole
 	}
 	var entries seq.Seq
@@ -38,16 +38,15 @@ func loaded(db *keyspace.Database, it keyspace.Item, b *work.Budget) keyspace.It
 	return keyspace.NewCollection(it.Kind(), it.Key(), entries, it.Expiry()).ChangedAt(it.Changed())
 }
 
-// load gives the items of a change that an index holds their values, and reports whether that has succeeded.
-func (c *keyChange) load(e *entry, db *keyspace.Database, b *work.Budget) (ok bool) {
-	ok = true
+// load gives the items of a change that an index holds their values.
+func (c *keyChange) load(e *entry, db *keyspace.Database, b *work.Budget) (err error) {
 	if c.old.Cold() && e.holds(c.old) {
-		c.old, ok = db.Load(c.old, b)
+		c.old, err = db.Load(c.old, b)
 	}
-	if ok && c.next.Cold() && e.holds(c.next) {
-		c.next, ok = db.Load(c.next, b)
+	if err == nil && c.next.Cold() && e.holds(c.next) {
+		c.next, err = db.Load(c.next, b)
 	}
-	return ok
+	return err
 }
 
 // Hold reports whether some index has a key, and so needs its value when it changes.

@@ -146,7 +146,7 @@ func (j *job) thaw() {
 // Adopt implements [cold.Spill].
 func (j *job) Adopt() (done bool) {
 	v := j.values
-	if v.job != j || v.failure != nil { // the keys are dropped or useless
+	if v.job != j || v.reader.failure != nil { // the keys are dropped or useless
 		if j.written != nil {
 			j.written.file.Release()
 		}

@@ -73,7 +73,7 @@ func (v *Values) thaws() bool {
 // Pressure implements [cold.Machine].
 func (v *Values) Pressure() cold.Pressure {
 	v.trim()
-	if v.config.Disk == nil || v.failure != nil {
+	if v.config.Disk == nil || v.reader.failure != nil {
 		return cold.Calm
 	}
 	sums := v.host.Spillable()
@@ -107,7 +107,7 @@ func (v *Values) worthAFile() bool {
 
 // Spill implements [cold.Machine].
 func (v *Values) Spill() cold.Spill {
-	if v.job != nil || v.config.Disk == nil || v.failure != nil {
+	if v.job != nil || v.config.Disk == nil || v.reader.failure != nil {
 		return nil
 	}
 	pressure, damaged := v.Pressure(), v.files.damaged() > 0

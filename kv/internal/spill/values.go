@@ -7,13 +7,11 @@ package spill
 
 import (
 	"cmp"
-	"errors"
 	"iter"
 	"slices"
 
 	"diskv/internal/cold"
 	"diskv/kv/internal/keyspace"
-	"diskv/kv/internal/work"
 )
 
 // Host is the store around [Values].
@@ -38,36 +36,22 @@ type Host interface {
 	Upkeep(logTime int64, commands int) iter.Seq[keyspace.Item]
 	// MayDrop reports whether the unfinished drop of an index may delete a key.
 	MayDrop(key []byte) bool
-	// Running describes the step that needs a value.
-	Running() Step
 	// Lookups returns the totals of the values that commands have opened, and of those that views have read from files.
 	Lookups() (opened, fetched int64)
-	// Postpone marks the running query as one that must run again.
-	Postpone()
 	// Ruin marks the state as useless.
 	Ruin()
 }
 
-// Step is a kind of work that may need a value.
-type Step uint8
-
-// The kinds of steps.
-const (
-	Logged  Step = iota
-	Query        // that must end on the store
-	Attempt      // a query that starts again on a view if it overdraws its budget
-)
-
 // Values holds the files and the cache of a store. It implements [cold.Machine] and [keyspace.Values].
 type Values struct {
-	host    Host
-	config  cold.Config
-	files   files
-	cache   cache
-	await   cold.Await // nil: the owner reads
-	job     *job       // nil: none is under way
-	failure error
-	totals  cold.Stats
+	host   Host
+	config cold.Config
+	files  files
+	cache  cache
+	await  cold.Await // nil: the owner reads
+	job    *job       // nil: none is under way
+	reader reader
+	totals cold.Stats
 
 	unspillable int64 // see census
 	fetched     int64 // bytes since the last spill began
@@ -114,93 +98,8 @@ func (v *Values) Files() keyspace.Files { return v.files.table }
 // OnMiss implements [cold.Machine].
 func (v *Values) OnMiss(await cold.Await) { v.await = await }
 
-// Failure implements [cold.Machine].
-func (v *Values) Failure() error { return v.failure }
-
 // Forget implements [keyspace.Values].
 func (v *Values) Forget(it keyspace.Item) { v.cache.forget(it.Stub().Ref()) }
-
-// Load implements [keyspace.Loader].
-func (v *Values) Load(it keyspace.Item, b *work.Budget) (keyspace.Item, bool) {
-	loaded, ok := v.cache.get(it)
-	if ok {
-		return loaded, true
-	}
-	if v.failure != nil {
-		b.Abandon(keyspace.DamageReply(v.failure))
-		return keyspace.Item{}, false
-	}
-	f, step := v.files.table.Fetch(it), v.host.Running()
-	if step != Logged && b.Overdrawn() {
-		return keyspace.Item{}, false
-	}
-	if v.await == nil {
-		return v.read(it, f, step, b)
-	}
-	all, declared := v.withDeclared(f)
-	if step == Attempt && !declared { // such as a search, which would start again for each of its documents
-		b.Abandon(work.ErrNotInMemory)
-		return keyspace.Item{}, false
-	}
-	switch v.await(all, step == Logged) {
-	case cold.Supplied:
-		loaded, ok = v.cache.get(it)
-		if !ok {
-			panic("spill: an awaited value was not supplied")
-		}
-	case cold.Later:
-		v.host.Postpone()
-		b.Abandon(work.ErrNotInMemory)
-	case cold.Lost:
-		v.lose(f, step, b)
-	}
-	return loaded, ok
-}
-
-// read loads a value on the owner's goroutine.
-func (v *Values) read(it keyspace.Item, f *cold.Fetch, step Step, b *work.Budget) (keyspace.Item, bool) {
-	f.Run()
-	if f.Err != nil {
-		v.lose(f, step, b)
-		return keyspace.Item{}, false
-	}
-	v.Supply(f)
-	defer v.Release(f)
-	return v.cache.get(it)
-}
-
-var errAbandoned = errors.New("its read was given up")
-
-// lose ends a step without its value. Other members have run a logged step, so this state can never be right again.
-func (v *Values) lose(f *cold.Fetch, step Step, b *work.Budget) {
-	err := f.Err
-	if err == nil {
-		err = &cold.DamageError{Name: f.Name, File: f.File.Info().ID, Offset: int64(f.Ref.Offset), Cause: errAbandoned}
-	}
-	if step == Logged {
-		v.failure = err
-		v.host.Ruin()
-	}
-	b.Abandon(keyspace.DamageReply(err))
-}
-
-// aheadBytes bounds the values that are read together with a missing one.
-const aheadBytes = 2 << 20
-
-// withDeclared returns a fetch together with those for the following keys of the running command, and whether that names its key.
-func (v *Values) withDeclared(f *cold.Fetch) (all []*cold.Fetch, declared bool) {
-	following := func(yield func(keyspace.Item) bool) {
-		for it := range v.host.Declared(nil) {
-			if it.Cold() && it.Stub().Ref() == f.Ref {
-				declared = true
-			} else if declared && !yield(it) {
-				return
-			}
-		}
-	}
-	all = v.appendMissing([]*cold.Fetch{f}, following, aheadBytes)
-	return all, declared
-}
 
 // Needs implements [cold.Machine].
 func (v *Values) Needs(dst []*cold.Fetch, command []byte, limit int) []*cold.Fetch {

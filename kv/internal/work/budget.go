@@ -41,6 +41,7 @@ type Budget struct {
 	lookups lookups
 	copies  copies
 	opened  *opened // nil until the command opens a value that may spill
+	missing error   // see Lack
 }
 
 // Of returns a budget with the given work.

@@ -16,8 +16,14 @@ const (
 	OpenedBytes = 4 << 20
 )
 
-// ErrNotInMemory ends a query that runs again when its value has been read. No client sees it.
-const ErrNotInMemory = "TRYAGAIN a value is not in memory"
+// Lack ends a reader for the error of a missing value. The refusal is its reply.
+func (b *Budget) Lack(err error, refusal string) {
+	b.missing = err
+	b.Abandon(refusal)
+}
+
+// Missing returns the error of [Budget.Lack], or nil.
+func (b *Budget) Missing() error { return b.missing }
 
 // opened remembers the values that a command has opened, by checksums of their keys.
 type opened struct {

@@ -2,7 +2,6 @@
 package fakecold
 
 import (
-	"cmp"
 	"errors"
 	"strings"
 
@@ -20,10 +19,11 @@ type Machine struct {
 	Pinned map[cold.Ref]string
 	Doomed string // the key that the upkeep announces to load and to delete
 
-	stubs   map[string]cold.Fetch
-	files   uint32
-	await   cold.Await
-	failure error
+	stubs     map[string]cold.Fetch
+	files     uint32
+	await     cold.Await
+	failure   error
+	postponed bool
 }
 
 // File holds one value.
@@ -59,29 +59,35 @@ func (m *Machine) misses(key string) bool {
 	return ok && m.Pinned[stub.Ref] == ""
 }
 
-// Open loads the value of a key as a command does. The error belongs to the verdict Lost.
-func (m *Machine) Open(key string, logged bool) (cold.Verdict, error) {
+// Open loads the value of a key as a command does. It returns the errors of [cold.Await].
+func (m *Machine) Open(key string, logged bool) error {
+	m.postponed = false
 	if !m.misses(key) {
-		return cold.Supplied, nil
+		return nil
 	}
+	err := m.load(key, logged)
+	m.postponed = errors.Is(err, cold.ErrLater)
+	if logged && err != nil {
+		m.failure = err
+	}
+	return err
+}
+
+func (m *Machine) load(key string, logged bool) error {
 	f := m.Fetch(key)
 	if m.await == nil {
 		f.Run()
-	} else if verdict := m.await([]*cold.Fetch{f}, logged); verdict == cold.Later {
-		return verdict, nil
-	} else if verdict == cold.Lost {
-		f.Err = cmp.Or(f.Err, errors.New("dropped"))
-	} else if m.misses(key) {
+		return f.Err
+	}
+	err := m.await([]*cold.Fetch{f}, logged)
+	if err == nil && m.misses(key) {
 		panic("the value of " + key + " was not supplied")
 	}
-	if f.Err == nil {
-		return cold.Supplied, nil
-	}
-	if logged {
-		m.failure = f.Err
-	}
-	return cold.Lost, f.Err
+	return err
 }
+
+// Postponed implements [cold.Machine].
+func (m *Machine) Postponed() bool { return m.postponed }
 
 // Active is always true.
 func (*Machine) Active() bool { return true }
