@@ -6,9 +6,9 @@
 //   - log has batches with every logged command, and the last accepted and first refused sizes at
 //     the limits. A replay must give the same replies, messages, feed and work for each command,
 //     the same digest and memory account for each slot, and the same images.
-//   - sites has the directories, archives and backups of some installations. The tools must rebuild
-//     the same states. The servers must show the same content, commands, settings, routes and
-//     metrics, and accept writes before and after the level rises.
+//   - sites has the directories, archives and backups of some installations, from 0.4 on also with value
+//     files and with encryption. The tools must rebuild the same states. The servers must show the same
+//     content, commands, settings, routes and metrics, and accept writes before and after the level rises.
 //   - programs has the subcommands, flags and variables, which must still exist.
 //
 // The tests of sites and programs start processes, so they have the build tag e2e.

@@ -104,8 +104,20 @@ func TestToolsRebuildTheRecordedStates(t *testing.T) {
 		today, err := o.Offline(o.t.Context(), o.programs)
 		require.NoError(o.t, err)
 		require.Equal(o.t, read(o.t, o.dir, "offline.txt"), strings.Join(today, "\n"))
+		if o.History == site.Encrypted {
+			o.requireEncryption()
+		}
 		require.Equal(o.t, before, golden.Tree(o.t, "."))
 	})
+}
+
+// requireEncryption checks that no tool reads the backups without their key.
+func (o *opened) requireEncryption() {
+	o.t.Helper()
+	for _, location := range []string{site.Archive, site.Backup} {
+		_, err := o.programs.Run(o.t.Context(), "diskvctl restore --index 0 --from", location, "--dir", o.t.TempDir())
+		require.ErrorContains(o.t, err, "--private-key")
+	}
 }
 
 func TestServersContinueTheRecordedDirectories(t *testing.T) {
@@ -113,6 +125,9 @@ func TestServersContinueTheRecordedDirectories(t *testing.T) {
 		t, ctx := o.t, o.t.Context()
 		o.start()
 		o.use()
+		if o.History == site.Spilled {
+			o.requireColdReads()
+		}
 
 		o.finishUpgrade()
 		o.use()
@@ -133,9 +148,9 @@ func TestServersContinueTheRecordedDirectories(t *testing.T) {
 			return
 		}
 		o.restart(func() {
-			o.run("diskvctl backup verify " + site.Archive)
+			o.run("diskvctl backup verify " + site.Archive + o.KeyFlag())
 			for _, m := range o.Members() {
-				o.run(fmt.Sprint("diskvctl restore --from ", site.Archive, " --dir ", m.Dir, " --index ", m.Index))
+				o.run(fmt.Sprint("diskvctl restore --from ", site.Archive, " --dir ", m.Dir, " --index ", m.Index, o.KeyFlag()))
 			}
 		})
 		o.awaitLevel(release.Current.String())
@@ -191,6 +206,16 @@ func (o *opened) awaitWriteOfTheSource() {
 		return err
 	}))
 	o.written++
+}
+
+// requireColdReads checks that every member has read values from its recorded files.
+func (o *opened) requireColdReads() {
+	o.t.Helper()
+	for _, m := range o.Members() {
+		reads, err := m.Number("values_cold_reads")
+		require.NoError(o.t, err)
+		require.NotZero(o.t, reads, m.Name)
+	}
 }
 
 // requireVoters checks that every member has its recorded place.

@@ -13,11 +13,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/release"
 	"diskv/tests/process"
 )
 
 // releases has the commit of each earlier release, by its level. The Makefile names the same commits.
-var releases = map[string]string{"0.1": "292a71a", "0.2": "f3419843", "0.3": "db33644b"}
+var releases = map[string]string{"0.1": "292a71a", "0.2": "f3419843", "0.3": "db33644b", "0.4": "471a3376"}
 
 // root is the directory of the module.
 const root = "../.."
@@ -67,8 +68,17 @@ type builds struct {
 // eachRelease runs a test in parallel for each earlier release.
 func eachRelease(t *testing.T, test func(*testing.T, builds)) {
 	t.Helper()
+	eachReleaseWith(t, release.First, test)
+}
+
+// eachReleaseWith is like eachRelease for the releases that have a behaviour.
+func eachReleaseWith(t *testing.T, behaviour release.Level, test func(*testing.T, builds)) {
+	t.Helper()
 	t.Parallel()
 	for level, commit := range releases {
+		if release.Lacks(level, behaviour) {
+			continue
+		}
 		t.Run(level, func(t *testing.T) {
 			old := buildRelease(t, commit)
 			present, err := buildPresent()

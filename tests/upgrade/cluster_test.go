@@ -66,7 +66,7 @@ func moveShards(t *testing.T, b builds) {
 	load.Verify()
 }
 
-// The snapshot has an option that no earlier release knows.
+// The snapshot has a level that no earlier release supports, and an option that those before 0.4 do not know.
 func TestEarlierReleasesRefuseANewShardmaster(t *testing.T) { eachRelease(t, refuseShardmaster) }
 
 func refuseShardmaster(t *testing.T, b builds) {

@@ -28,6 +28,7 @@ type group struct {
 	session string
 	level   string // of the earlier release
 	steps   int    // calls of use so far
+	spills  bool   // it has values-on-disk
 }
 
 // startGroup starts a group of the earlier release, at the level of that release.
@@ -105,6 +106,9 @@ func (g *group) use(at *process.Member) {
 	}
 	if !release.Lacks(g.level, release.Indexes) {
 		g.useDocuments(at, step)
+	}
+	if g.spills {
+		g.useColdValues(at)
 	}
 }
 

@@ -19,8 +19,12 @@ func TestRollingUpgradeAndRollBack(t *testing.T) { eachRelease(t, rollGroup) }
 
 func rollGroup(t *testing.T, b builds) {
 	t.Helper()
-	old, present := b.old, b.present
-	g := startGroup(t, b, process.Options{})
+	startGroup(t, b, process.Options{}).roll(b)
+}
+
+// roll takes a group to the present build, back, and forward again, under load. Then it raises the level.
+func (g *group) roll(b builds) {
+	t, old, present := g.t, b.old, b.present
 	options := process.ClientOptions
 	options.Password = password
 	c, err := options.Open(process.Patiently(t), g.Public...)
@@ -47,9 +51,12 @@ func TestSingleNodeUpgradesAndRollsBack(t *testing.T) { eachRelease(t, rollSingl
 
 func rollSingleNode(t *testing.T, b builds) {
 	t.Helper()
-	old, present := b.old, b.present
-	g := startGroup(t, b, process.Options{Size: 1, Alone: true})
-	for _, to := range []process.Programs{present, old, present} {
+	startGroup(t, b, process.Options{Size: 1, Alone: true}).rollAlone(b)
+}
+
+// rollAlone is like roll for a single node.
+func (g *group) rollAlone(b builds) {
+	for _, to := range []process.Programs{b.present, b.old, b.present} {
 		g.replace(g.Members[0], to)
 		g.awaitArchive()
 	}

@@ -60,7 +60,10 @@ func recordBudget(r *recorder) {
 	} {
 		r.edge(1<<15, func(n int) [][]byte { return transaction(nil, slices.Repeat([]string{line}, n)...) })
 	}
-	for _, body := range []string{"", "t[i] = {}", "t[1] = ('%d'):format(i):gsub('1', '2')", "cjson.decode(cjson.encode({i / 3}))", "redis.call('incr', 'n')"} {
+	for _, body := range []string{
+		"", "t[i] = {}", "t[1] = ('%d'):format(i):gsub('1', '2')", "cjson.decode(cjson.encode({i / 3}))", "redis.call('incr', 'n')",
+		"repeat until true", "local x = 1e-310 * (i % 3)", "local s = ('x'):rep(999) local less = s < s", "redis.sha1hex(i)",
+	} {
 		r.edge(1<<21, func(n int) [][]byte {
 			return transaction(nil, fmt.Sprintf(`EVAL "local t = {} for i = 1, ARGV[1] + 0 do %s end" 0 %d`, body, n))
 		})

@@ -18,12 +18,15 @@ func recordOptions(r *recorder) {
 		{Cause: groupopt.Operator, Option: groupopt.Databases, Value: "32", Flag: "16"},
 		{Cause: groupopt.Operator, Option: groupopt.SentinelName, Value: "primary", Flag: "mymaster"},
 		{Cause: groupopt.FirstFlags, Option: groupopt.Retention, Value: "-1s"},
+		{Cause: groupopt.Operator, Option: groupopt.BackupKey, Value: "age1rdcaqf5fdu06xxnn5vpatyds4x6jh52eu7wy3n2xd7j6d2ynge7srqz2mg"},
 	} {
 		r.apply(edit.Append(nil))
 		r.image()
 	}
 	r.expect("+OK", "DISKV.SETTINGS local-reads no script-forbidden-commands flushall notify-keyspace-events KEAnocSTIV")
 	r.expect("-", "EVAL", "return redis.call('flushall')", "0")
+	r.expect("+OK", "DISKV.SETTINGS redis-version 8.2")
+	r.do("EVAL", "return {redis.REDIS_VERSION, redis.REDIS_VERSION_NUM}", "0")
 	r.mix(500)
 
 	r.stamp.Audience = kv.FullAudience
@@ -57,6 +60,9 @@ func recordSwitchover(r *recorder) {
 	}
 	enter(switchover.Edit{Phase: switchover.Switching, Source: source})
 	enter(switchover.Edit{Phase: switchover.Switched, At: end})
+	enter(switchover.Edit{Phase: switchover.Switched, Guarded: true})
+	r.expect("-ERR not executed", "JSON.SET guarded $ 1")
+	r.image()
 	enter(switchover.Edit{Phase: switchover.Returning})
 	enter(switchover.Edit{Phase: switchover.Restoring, At: r.machine.Store.Feed().End()})
 	enter(switchover.Edit{Phase: switchover.Returned})

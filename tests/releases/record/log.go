@@ -40,6 +40,11 @@ var chapters = []struct {
 	{"indexes", recordIndexes},
 	{"options", recordOptions},
 	{"switchover", recordSwitchover},
+	{"values", recordValues},
+	{"queries", recordQueries},
+	{"payloads", recordPayloads},
+	{"module-stream", recordModuleStream},
+	{"pipelines", recordPipelines},
 }
 
 // unlogged names the wrappers, which the log stores as fields, the pure queries, and FT.CURSOR, which always fails.

@@ -132,3 +132,19 @@ func recordConversion(one *recorder) {
 	two.mix(100)
 	two.image()
 }
+
+// recordPipelines logs the writes of pipelines in a group that owns half of the shards. A write that misses its shard
+// stops the later ones.
+func recordPipelines(plain *recorder) {
+	c := configs([]shard.GroupID{1, 2})
+	r := newRecorder(plain.chapter, plain.seen, 1)
+	r.migrate(kv.AppendTakeConfig(nil, c[1], c[0]))
+	for i := range 200 {
+		r.stamp.Follows = !r.oneIn(3)
+		r.add(words(r.pick("INCR", "INCR", "LPOP"), fmt.Sprint("key", i%7)))
+		if r.oneIn(10) {
+			r.pass(time.Millisecond)
+		}
+	}
+	r.image()
+}

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"time"
 
@@ -60,6 +61,10 @@ func recordSite(s site.Site, p process.Programs, to string) {
 		source := startSource(p, first)
 		defer source.Close()
 		writes = source.Groups[0]
+	case site.Spilled:
+		spill(first)
+	case site.Encrypted:
+		encrypt(first, p)
 	}
 	for _, g := range c.All() {
 		check(g.Converged(ctx))
@@ -70,6 +75,9 @@ func recordSite(s site.Site, p process.Programs, to string) {
 
 	// The rest is only in the logs.
 	fill(writes, "{b}")
+	if s.History == site.Spilled {
+		editSpilled(first)
+	}
 	if c.Masters != nil {
 		check(c.Settled(ctx, must(c.Masters.Join(ctx, 2, c.Group(2).Public))))
 	}
@@ -133,6 +141,37 @@ func convert(c *process.Cluster, p process.Programs) {
 	check(c.Extend(ctx, 1))
 	must(p.Run(ctx, site.Control(c.Groups[0])+" cluster create --force "+strings.Join(c.Shardmasters.Public, ",")))
 }
+
+// spill turns values-on-disk on, and writes enough data that the next snapshot moves the values into files.
+func spill(g *process.Group) {
+	check(g.Configure(ctx, "values-on-disk", "yes"))
+	check(g.Configure(ctx, "maxmemory", "1gb")) // otherwise it would depend on the data
+	for i := range 12 {
+		must(g.Members[0].Do("SETRANGE", fmt.Sprint("{a}", i, "pages"), "20000", fmt.Sprint("end ", i)))
+	}
+}
+
+// editSpilled changes values that are in files, so that a replay of the log must read them.
+func editSpilled(g *process.Group) {
+	for _, m := range g.Members {
+		if must(m.Number("values_files")) == 0 {
+			log.Panicf("%s has no value file", m.Name)
+		}
+	}
+	for _, line := range []string{"APPEND {a}0pages more", "DEL {a}1pages", "RENAME {a}2pages {a}renamedpages", "HSET {a}bighash 1 edited", "LPOP {a}biglist"} {
+		must(g.Members[0].Do(strings.Fields(line)...))
+	}
+}
+
+// encrypt gives a group a public key. Its archive then has plain objects, and encrypted ones after them.
+func encrypt(g *process.Group, p process.Programs) {
+	awaitArchive(g)
+	must(p.Run(ctx, "diskvctl backup keygen", site.KeyFile))
+	key := publicKey.Find(must(os.ReadFile(site.KeyFile)))
+	must(p.Run(ctx, site.Control(g)+" option set backup-public-key", string(key)))
+}
+
+var publicKey = regexp.MustCompile(`age1\w+`)
 
 // startSource starts a single node with data, and waits until a group has a full copy of it.
 func startSource(p process.Programs, follower *process.Group) *process.Cluster {

@@ -38,6 +38,13 @@ func recordUsers(r *recorder) {
 			r.do(line)
 		}
 	}
+	for _, category := range []string{"write", "read", "slow", "search", "json", "bloom"} {
+		r.as(kv.Member, "DISKV.ACL SETUSER modules reset on ~* +@"+category)
+		for _, line := range []string{"FT.CREATE i SCHEMA t TAG", "FT.INFO i", "FT.DROPINDEX i", "JSON.SET j $ 1", "BF.SCANDUMP b 0"} {
+			r.as("modules", line)
+		}
+		r.image()
+	}
 	r.as(kv.Member, "DISKV.ACL SETUSER user0 db=1,2 (resetdbs +@all ~*)")
 	for _, line := range []string{"SET a 1", "DISKV.DB 1 SET a 1", "DISKV.DB 1 MOVE a 3", "FLUSHALL"} {
 		r.as("user0", line)

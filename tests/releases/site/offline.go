@@ -25,11 +25,11 @@ func (s Site) Offline(ctx context.Context, p process.Programs) (lines []string, 
 	}
 	defer func() { _ = os.RemoveAll(scratch) }()
 	for _, source := range glob("member-?", "joiner-?", "*/member-?", Archive+"/*-*-*", Backup+"/*-*-*") {
-		if _, err := p.Run(ctx, "diskvlog verify", source); err != nil {
+		if _, err := p.Run(ctx, "diskvlog verify"+s.KeyFlag(), source); err != nil {
 			return nil, err
 		}
 		file := filepath.Join(scratch, "snapshot")
-		if _, err := p.Run(ctx, "diskvlog replay --force --until end --accepted --out", file, source); err != nil {
+		if _, err := p.Run(ctx, "diskvlog replay"+s.KeyFlag()+" --force --until end --accepted --out", file, source); err != nil {
 			return nil, err
 		}
 		state, err := describeSnapshot(file, strings.Contains(source, "master"))
@@ -39,11 +39,11 @@ func (s Site) Offline(ctx context.Context, p process.Programs) (lines []string, 
 		lines = append(lines, source+" replays to "+state)
 	}
 	for _, location := range []string{Archive, Backup} {
-		if _, err := p.Run(ctx, "diskvctl backup verify", location); err != nil {
+		if _, err := p.Run(ctx, "diskvctl backup verify"+s.KeyFlag(), location); err != nil {
 			return nil, err
 		}
 		for i, flags := range s.restoreFlags() {
-			out, err := p.Run(ctx, "diskvctl restore --json --index 0"+flags, "--from", location, "--dir", filepath.Join(scratch, fmt.Sprint(location, i)))
+			out, err := p.Run(ctx, "diskvctl restore --json --index 0"+flags+s.KeyFlag(), "--from", location, "--dir", filepath.Join(scratch, fmt.Sprint(location, i)))
 			if err != nil {
 				return nil, err
 			}

@@ -16,9 +16,10 @@ const (
 	Reader   = "reader" // a user who may read the keys with the tag {a}
 	ReaderPW = "the-password-of-the-reader"
 	SourcePW = "the-password-of-the-source"
-	Later    = "{a}later" // a counter at 0, for the writes of the tests
-	Archive  = "archive"  // of diskvd --archive
-	Backup   = "backup"   // of diskvctl backup
+	Later    = "{a}later"   // a counter at 0, for the writes of the tests
+	Archive  = "archive"    // of diskvd --archive
+	Backup   = "backup"     // of diskvctl backup
+	KeyFile  = "backup.key" // the private key of an [Encrypted] site
 )
 
 // Source is the address of the server that a site follows. The state stores it, so it is fixed.
@@ -36,6 +37,8 @@ const (
 	Grown                    // two members have joined a single node
 	Converted                // a single node has become a cluster, which a second group has joined
 	Following                // it follows [Source]
+	Spilled                  // its values have moved into value files
+	Encrypted                // it has got a public key for its backups
 )
 
 // Site is one kind of installation.
@@ -55,6 +58,8 @@ var All = []Site{
 	{"grown", Grown, alone},
 	{"converted", Converted, process.Options{Size: 1, Alone: true, StoreArgs: []string{"--forward"}}},
 	{"following", Following, process.Options{Size: 3}},
+	{"values", Spilled, process.Options{Size: 3, StoreArgs: []string{"--snapshot-min-bytes", "131072"}}}, // little data spills too
+	{"encrypted", Encrypted, alone},
 }
 
 // Resumed returns the options that start the recorded directories, each with its first command line.
@@ -95,6 +100,14 @@ func (s Site) Options(p process.Programs) process.Options {
 		return nil
 	}
 	return o
+}
+
+// KeyFlag returns the flag that a tool needs to read the backups of the site, after a space. Most sites need none.
+func (s Site) KeyFlag() string {
+	if s.History != Encrypted {
+		return ""
+	}
+	return " --private-key " + KeyFile
 }
 
 // Control returns the start of a command line of diskvctl for a group.
