@@ -397,7 +397,7 @@ func (g *genesisFile) install(d *Dir, index int) error {
 func (d *Dir) forget(cluster uint64) error {
 	b, err := vfs.ReadFile(d.fs, d.identityPath())
 	if errors.Is(err, fs.ErrNotExist) {
-		return d.quarantine("replaced by the genesis of a new group")
+		return d.quarantine(replacedByGenesis)
 	}
 	if err != nil {
 		return fmt.Errorf("read identity: %w", err)
@@ -405,15 +405,14 @@ func (d *Dir) forget(cluster uint64) error {
 	if id, err := replica.DecodeIdentity(b); err == nil && uint64(id.Cluster) == cluster {
 		return fmt.Errorf("data directory %s %w: nothing to do; to restore the same data again, make another genesis of it", d.o.Path, ErrInstalled)
 	}
-	why := "replaced by the genesis of a new group"
-	to, err := d.newQuarantine(why)
+	to, err := d.newQuarantine(replacedByGenesis)
 	if err != nil {
 		return err
 	}
 	if err := vfs.Move(d.fs, d.identityPath(), filepath.Join(to, "IDENTITY")); err != nil {
 		return fmt.Errorf("quarantine IDENTITY: %w", err)
 	}
-	return d.quarantine(why)
+	return d.quarantine(replacedByGenesis)
 }
 
 // copySnapshot durably copies a verified snapshot into the directory.

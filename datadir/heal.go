@@ -48,7 +48,7 @@ func (h *Healing) Seal() error {
 	}
 	d := h.dir
 	if h.quarantine == "" {
-		h.quarantine = d.unusedQuarantine("damaged")
+		h.quarantine = d.unusedQuarantine(damagedKind)
 	}
 	if h.found.File == filepath.Join(d.LogPath(), "MANIFEST") {
 		keepCopy(d.fs, h.found.File, filepath.Join(h.quarantine, "wal", "MANIFEST"))

@@ -10,6 +10,15 @@ import (
 	"diskv/replica"
 )
 
+const (
+	// The names of directories in quarantine begin with a kind.
+	lostKind, damagedKind = "lost", "damaged"
+	// whyFile in such a directory has the reason.
+	whyFile = "WHY"
+	// replacedByGenesis is the reason of a restore or a repair. On disk.
+	replacedByGenesis = "replaced by the genesis of a new group"
+)
+
 // damage is the error of a directory that lacks, or may lack, durable data. A single
 // node cannot continue with it. For a member of a larger group it means a lost disk.
 type damage struct{ error }
@@ -82,7 +91,7 @@ func (d *Dir) unusedQuarantine(kind string) string {
 
 // newQuarantine creates a directory in quarantine/ with a note of the reason.
 func (d *Dir) newQuarantine(reason string) (string, error) {
-	to := d.unusedQuarantine("lost")
+	to := d.unusedQuarantine(lostKind)
 	return to, d.explainQuarantine(to, reason)
 }
 
@@ -90,7 +99,7 @@ func (d *Dir) newQuarantine(reason string) (string, error) {
 func (d *Dir) explainQuarantine(to, reason string) error {
 	err := vfs.MkdirAll(d.fs, to)
 	if err == nil {
-		err = vfs.WriteFile(d.fs, filepath.Join(to, "WHY"), []byte(reason+"\n"))
+		err = vfs.WriteFile(d.fs, filepath.Join(to, whyFile), []byte(reason+"\n"))
 	}
 	if err != nil {
 		return fmt.Errorf("make quarantine: %w", err)

@@ -43,7 +43,7 @@ func (d *Dir) HoldsNoVote(path string) bool {
 
 // RestoreSmallFiles writes IDENTITY and the files beside it again, if they are damaged.
 func (d *Dir) RestoreSmallFiles(found *Damage) error {
-	quarantine := d.unusedQuarantine("damaged")
+	quarantine := d.unusedQuarantine(damagedKind)
 	if err := d.small.restore(d.fs, quarantine); err != nil {
 		return err
 	}

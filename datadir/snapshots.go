@@ -1,9 +1,11 @@
 package datadir
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
+	"syscall"
 	"time"
 
 	"diskv/datadir/internal/transfer"
@@ -132,6 +134,10 @@ func (d *Dir) dropValues(keep uint64) error {
 type receiving struct {
 	mu   iolock.Mutex // held during the write of a chunk, and during a sweep of the value files
 	file *transfer.Incoming
+
+	// The last offer that did not fit, and the bytes that it needs. The leader repeats it each second.
+	refused transfer.Offer
+	needed  int64
 }
 
 // WriteSnapshot is [Dir.ReceiveSnapshot], and [Dir.LoadSnapshot] after the last chunk.
@@ -151,11 +157,16 @@ func (d *Dir) ReceiveSnapshot(task *replica.SnapshotWriteTask) (offset int64, ve
 	d.receiving.mu.Lock()
 	defer d.receiving.mu.Unlock()
 	offset, verified, err = d.receiveSnapshot(task)
-	if err != nil {
-		d.receiving.close()
-		return 0, nil, fmt.Errorf("receive snapshot: %w", err)
+	if err == nil {
+		return offset, verified, nil
 	}
-	return offset, verified, nil
+	if rc := &d.receiving; rc.file != nil && errors.Is(err, syscall.ENOSPC) {
+		rc.refused = rc.file.Offer()
+		rc.needed = rc.file.Missing()
+		err = cmp.Or(d.checkRoomForCopy(rc.needed), err)
+	}
+	d.receiving.close()
+	return 0, nil, fmt.Errorf("receive snapshot: %w", err)
 }
 
 // LoadSnapshot returns the state in a received snapshot.
@@ -170,6 +181,11 @@ func (d *Dir) receiveSnapshot(task *replica.SnapshotWriteTask) (int64, *replica.
 	offer := transfer.Offer{Slot: uint64(s.Slot), Digest: s.Digest, Size: s.Size}
 	if rc.file == nil || rc.file.Offer() != offer {
 		rc.close()
+		if offer == rc.refused {
+			if err := d.checkRoomForCopy(rc.needed); err != nil {
+				return 0, nil, err
+			}
+		}
 		file, err := transfer.Receive(d.values.Disk, offer, d.values.sweep)
 		if err != nil {
 			return 0, nil, err

@@ -242,6 +242,7 @@ func (c *Core) InstallState(s Slot, b Ballot, h HardState) bool {
 		c.seen(b)
 	}
 	c.restoreMembers(h.Members)
+	c.permit = h.Permit
 	for id, l := range h.Vector {
 		if l.Epoch == 0 && c.incarnations[id].Nonce != 0 {
 			continue // the first snapshot of a restored group is older than the nonces of its disks
@@ -264,3 +265,6 @@ func (c *Core) Truncated(s Slot) {
 	}
 	c.logStart = max(c.logStart, s+1)
 }
+
+// RestoreLogStart records during a restore that the log on disk has the chosen values from a slot up to the snapshot.
+func (c *Core) RestoreLogStart(s Slot) { c.logStart = min(c.logStart, s) }

@@ -20,6 +20,9 @@ func (c *Core) MarkApplied() {
 	if e.Kind == KindRejoin {
 		c.applyRejoin(e)
 	}
+	if e.Kind == KindPermit {
+		c.applyPermit(e)
+	}
 	if ch := c.changeIn(&e); ch != nil {
 		c.appliedMembers = ch.ApplyTo(c.appliedMembers)
 	}

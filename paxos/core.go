@@ -124,6 +124,7 @@ type Core struct {
 
 	members        *Membership // at the commit index
 	appliedMembers *Membership // at the applied slot
+	permit         Permit      // the same
 
 	incarnations Vector      // newest applied incarnation of every member
 	recovering   bool        // this replica must not vote
@@ -245,6 +246,7 @@ func (c *Core) RestoreSnapshot(s Slot, h HardState) {
 	c.promised, c.vector = h.Promised, h.Vector
 	c.seen(h.Promised)
 	c.restoreMembers(h.Members)
+	c.permit = h.Permit
 	for id, l := range h.Vector {
 		c.applyIncarnation(ReplicaID(id), l)
 	}
@@ -481,7 +483,7 @@ func (c *Core) HardState() HardState {
 // contains only incarnations from chosen entries, because the installing replica
 // treats them as chosen.
 func (c *Core) SnapshotState() HardState {
-	h := HardState{Promised: c.promised, Commit: c.applied, Vector: c.incarnations}
+	h := HardState{Promised: c.promised, Commit: c.applied, Vector: c.incarnations, Permit: c.permit}
 	if c.appliedMembers.Number > 0 {
 		h.Members = c.appliedMembers
 	}

@@ -129,7 +129,8 @@ func DecodeEnvelope(b []byte) (Envelope, error) {
 
 // appendMessage appends the fields of m. A ballot is round u64 and replica u8, and bytes follow
 // their length u32. A message with a star is a vote. The kinds 24 to 30 need feature level 0.2,
-// those up to 34 need 0.3, and the later ones 0.4. A member drops a message of an unknown kind or version.
+// those up to 34 need 0.3, up to 36 need 0.4, and the later ones 0.5.
+// A member drops a message of an unknown kind or version.
 //
 //	 1 PreVote         ballot, commit u64
 //	 2 PreVoteReply    ballot, granted u8, promised ballot
@@ -169,6 +170,8 @@ func DecodeEnvelope(b []byte) (Envelope, error) {
 //	34 Accept          as 6, while clients are blocked
 //	35 ValueRequest    see ValueRequest.append
 //	36 ValueReply      see ValueReply.append
+//	37 Standing        see Standing.append
+//	38 Permission      see Permission.append
 func appendMessage(dst []byte, m Message) []byte {
 	switch m := m.(type) {
 	case PreVote:
@@ -279,6 +282,10 @@ func appendMessage(dst []byte, m Message) []byte {
 		dst = m.append(dst)
 	case ValueReply:
 		dst = m.append(dst)
+	case Standing:
+		dst = m.append(dst)
+	case Permission:
+		dst = m.append(dst)
 	case Joined:
 		dst = le.AppendUint64(dst, uint64(m.Wall))
 	case Profile:
@@ -322,7 +329,7 @@ func readMessage(r *wire.Reader, k messageKind) Message {
 			m.Entries = append(m.Entries, Entry{
 				Slot: m.From + Slot(i), Ballot: ReadBallot(r), Kind: readKind(r), Value: r.Bytes(MaxValueBytes),
 			})
-			checkChange(r, &m.Entries[i])
+			checkValue(r, &m.Entries[i])
 		}
 		return m
 	case kindNack:
@@ -334,7 +341,7 @@ func readMessage(r *wire.Reader, k messageKind) Message {
 			m.Entries = append(m.Entries, Entry{
 				Slot: m.First + Slot(i), Ballot: m.Ballot, Kind: readKind(r), Value: r.Bytes(MaxValueBytes),
 			})
-			checkChange(r, &m.Entries[i])
+			checkValue(r, &m.Entries[i])
 		}
 		return m
 	case kindAccepted:
@@ -386,6 +393,10 @@ func readMessage(r *wire.Reader, k messageKind) Message {
 		return readValueRequest(r)
 	case kindValueReply:
 		return readValueReply(r)
+	case kindStanding:
+		return readStanding(r)
+	case kindPermission:
+		return readPermission(r)
 	case kindJoined:
 		return Joined{Wall: r.Int64()}
 	case kindProfile:
@@ -438,7 +449,7 @@ func readReplica(r *wire.Reader) ReplicaID {
 func readKind(r *wire.Reader) Kind {
 	k := Kind(r.Uint8())
 	switch {
-	case r.Err() == nil && k > KindChange:
+	case r.Err() == nil && k > KindPermit:
 		r.Fail(fmt.Errorf("entry of kind %d: %w", k, release.ErrOther))
 	case !k.valid():
 		r.Fail(fmt.Errorf("%w: entry kind %d", wire.ErrBadValue, k))
@@ -519,7 +530,7 @@ func DecodeEntry(b []byte) (Entry, error) {
 	r := wire.NewReader(b)
 	e := Entry{Slot: Slot(r.Uint64()), Ballot: ReadBallot(r), Kind: readKind(r)}
 	e.Value = r.Fixed(r.Len())
-	checkChange(r, &e)
+	checkValue(r, &e)
 	if r.Err() == nil && (e.Slot == 0 || !e.Ballot.Valid()) {
 		r.Fail(fmt.Errorf("%w: entry of slot %d under ballot %v", wire.ErrBadValue, e.Slot, e.Ballot))
 	}
@@ -529,39 +540,17 @@ func DecodeEntry(b []byte) (Entry, error) {
 	return e, nil
 }
 
-// The first byte of an encoded HardState on disk. hardStateVersion adds the membership.
-const firstHardStateVersion, hardStateVersion = 1, 2
-
-// AppendHardState appends the encoding of h for the log:
-//
-//	version u8 | promised ballot | commit u64 | recovering u8 | vector | in version 2: membership
-func AppendHardState(dst []byte, h HardState) []byte {
-	version := byte(firstHardStateVersion)
-	if h.Members != nil {
-		version = hardStateVersion
+// checkValue fails the reader of an entry whose Change or Permit cannot be decoded.
+func checkValue(r *wire.Reader, e *Entry) {
+	var err error
+	switch {
+	case r.Err() != nil:
+	case e.Kind == KindChange:
+		_, err = DecodeChange(e.Value)
+	case e.Kind == KindPermit:
+		_, err = DecodePermit(e.Value)
 	}
-	dst = AppendBallot(append(dst, version), h.Promised)
-	dst = le.AppendUint64(dst, uint64(h.Commit))
-	dst = appendVector(wire.AppendBool(dst, h.Recovering), h.Vector)
-	if h.Members != nil {
-		dst = appendMembership(dst, h.Members)
+	if err != nil {
+		r.Fail(err)
 	}
-	return dst
-}
-
-// DecodeHardState is the inverse of AppendHardState.
-func DecodeHardState(b []byte) (HardState, error) {
-	r := wire.NewReader(b)
-	v := r.Uint8()
-	if r.Err() == nil && v != firstHardStateVersion && v != hardStateVersion {
-		return HardState{}, release.Unreadable("hard state of version", v, hardStateVersion)
-	}
-	h := HardState{Promised: ReadBallot(r), Commit: Slot(r.Uint64()), Recovering: r.Bool(), Vector: readVector(r)}
-	if v == hardStateVersion {
-		h.Members = new(readMembership(r))
-	}
-	if err := r.Close(); err != nil {
-		return HardState{}, fmt.Errorf("hard state: %w", err)
-	}
-	return h, nil
 }

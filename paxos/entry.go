@@ -16,6 +16,8 @@ const (
 	KindLevel Kind = 4
 	// KindChange changes the members of the group. The value is a Change.
 	KindChange Kind = 5
+	// KindPermit begins or ends a [Permit].
+	KindPermit Kind = 6
 )
 
 func (k Kind) String() string {
@@ -30,12 +32,14 @@ func (k Kind) String() string {
 		return "level"
 	case KindChange:
 		return "change"
+	case KindPermit:
+		return "permit"
 	}
 	return fmt.Sprintf("kind(%d)", uint8(k))
 }
 
 // valid reports whether this version knows the kind.
-func (k Kind) valid() bool { return k >= KindNoop && k <= KindChange }
+func (k Kind) valid() bool { return k >= KindNoop && k <= KindPermit }
 
 // Entry is a value in a slot, with the ballot under which it was accepted.
 // Value is immutable, so anybody may keep it.
@@ -51,13 +55,3 @@ func (e Entry) cost() int { return len(e.Value) + entryOverhead }
 
 // entryOverhead is the charge for the fields besides the value.
 const entryOverhead = 64
-
-// HardState is the durable state of a replica besides its accepted entries.
-type HardState struct {
-	Promised   Ballot // the replica refuses all lower ballots
-	Commit     Slot   // all slots up to here are chosen and held
-	Recovering bool   // the replica lost its disk and may not vote yet
-	Vector     Vector // newest known incarnation of every member
-	// Members is the membership of a snapshot. It is nil before the first Change, and in the log.
-	Members *Membership
-}

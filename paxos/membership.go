@@ -168,13 +168,3 @@ func (m *Membership) valid() error {
 	}
 	return nil
 }
-
-// checkChange fails the reader of an entry whose Change cannot be decoded.
-func checkChange(r *wire.Reader, e *Entry) {
-	if e.Kind != KindChange || r.Err() != nil {
-		return
-	}
-	if _, err := DecodeChange(e.Value); err != nil {
-		r.Fail(err)
-	}
-}

@@ -282,7 +282,7 @@ const (
 	kindReceipt        messageKind = 23
 	kindMemberNotice   messageKind = 30 // message_origin.go has 24 to 29
 	kindProfile        messageKind = 31
-	kindJoined         messageKind = 32 // message_lease.go has 33 and 34, and message_value.go 35 and 36
+	kindJoined         messageKind = 32 // message_lease.go has 33 and 34, message_value.go 35 and 36, and message_standing.go 37 and 38
 )
 
 func (PreVote) kind() messageKind        { return kindPreVote }

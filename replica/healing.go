@@ -114,6 +114,7 @@ func (r *Replica) Healed(info SnapshotInfo, err error) {
 	r.core.Resync() // the new log reports this sync, and with it all earlier ones
 
 	r.snapshots.newest = info
+	r.core.Truncated(info.Slot) // the new log has no entries for absent members
 	r.snapshots.wanted = r.snapshots.wanted && r.begun() > info.Slot
 	r.undo.restart(info.Slot)
 	r.endTransfers(r.transfers.receivers())

@@ -18,6 +18,7 @@ import (
 // SnapshotVerified answers a SnapshotWrite that has completed its file. The file is durable, and has this header.
 func (r *Replica) SnapshotVerified(h SnapshotHeader) {
 	in := r.download.incoming
+	r.download.failure = copyFailure{}
 	state, ok := r.admitSnapshot(in.info, h)
 	switch {
 	case !ok:
@@ -61,7 +62,7 @@ func (r *Replica) SnapshotWritten(offset int64, loaded *LoadedSnapshot, err erro
 	} else if err != nil && r.Loading() {
 		r.outdated = fmt.Errorf("%w; this member has dropped its state for that snapshot: start it again", err)
 	}
-	if in := r.download.written(offset, loaded != nil, err); in != nil {
+	if in := r.download.written(r.now.Mono, r.core.Applied(), offset, loaded != nil, err); in != nil {
 		if state, ok := r.admitSnapshot(in.info, loaded.Header); ok {
 			r.install(in, loaded, state)
 		}

@@ -80,6 +80,9 @@ type Output struct {
 	// Heal requests new files in place of all others, after [Replica.FilesDamaged]. Healed answers.
 	Heal *HealTask
 
+	// DiscardQuarantine requests the removal of the remains of lost disks and damaged files. The group has permitted that.
+	DiscardQuarantine bool
+
 	// Lost, if not empty, is the reason why this replica's disk is not the one
 	// with which it last voted. The driver must quarantine the directory and
 	// restart the replica as one that has lost its disk.

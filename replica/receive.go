@@ -76,6 +76,10 @@ func (r *Replica) Receive(e paxos.Envelope) {
 		r.reports.of[e.From] = heardReport{Report: m, at: r.now.Mono, known: true}
 	case paxos.Profile:
 		r.profiles.hear(r.now.Mono, e.From, m)
+	case paxos.Standing:
+		r.onStanding(e.From, m)
+	case paxos.Permission:
+		r.permission.use(m, r.core)
 	case paxos.ReceiptRequest:
 		r.onReceiptRequest(e.From, m)
 	case paxos.Receipt:

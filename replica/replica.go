@@ -72,12 +72,13 @@ type Replica struct {
 	contradictions contradictions
 
 	// What the members tell each other beside the log.
-	reports  reports
-	profiles profiles
-	levels   levels
-	memory   memory
-	digests  digests
-	clock    logclock.Clock
+	reports   reports
+	profiles  profiles
+	standings standings
+	levels    levels
+	memory    memory
+	digests   digests
+	clock     logclock.Clock
 
 	// The way of a request.
 	pace      pace
@@ -93,13 +94,15 @@ type Replica struct {
 	receipts  receipts
 
 	// The state in files.
-	snapshots snapshots
-	transfers transfers
-	download  download
-	undo      undo
-	healing   healing
-	values    values
-	captures  []capture // by slot
+	snapshots  snapshots
+	transfers  transfers
+	download   download
+	keptLog    keptLog
+	permission permission
+	undo       undo
+	healing    healing
+	values     values
+	captures   []capture // by slot
 
 	leading    bool // as of the last input
 	leader     paxos.ReplicaID
@@ -180,6 +183,8 @@ func (r *Replica) connectParts() {
 	r.snapshots = snapshots{opts: &r.opts, machine: &r.machine, out: &r.out, index: r.id.Index}
 	r.undo = undo{opts: &r.opts, machine: &r.machine, out: &r.out, disk: &r.reports.resources}
 	r.transfers.out, r.download.out = &r.out, &r.out
+	r.keptLog = keptLog{snapshots: &r.snapshots, standings: &r.standings, ruler: &r.undo.log, disk: &r.reports.resources}
+	r.permission = permission{rand: r.rand, out: &r.out}
 	r.memory = memory{machine: &r.machine, reports: &r.reports, level: &r.levels.group}
 	r.levels = levels{opts: &r.opts, self: &r.id, clock: &r.clock, reports: &r.reports, out: &r.out}
 	r.profiles = profiles{self: r.id.Index, resources: &r.reports.resources, out: &r.out}
@@ -225,6 +230,7 @@ func (r *Replica) Replay(rec Record) error {
 		if err != nil {
 			return err
 		}
+		r.keptLog.replayState(&h)
 		if err := r.core.RestoreHardState(h); err != nil {
 			return err
 		}
@@ -233,6 +239,7 @@ func (r *Replica) Replay(rec Record) error {
 		if err != nil {
 			return err
 		}
+		r.keptLog.replayEntry(e.Slot)
 		if s, ok := lastStamp(e.Entry); ok {
 			r.clock.Replay(s)
 		}
@@ -264,6 +271,8 @@ func (r *Replica) Start(now Time) {
 	r.values.start()
 	if r.core != nil {
 		r.commitKept = r.core.Commit()
+		r.standings.kept = r.commitKept
+		r.keptLog.start(r.core)
 		r.campaign = r.core.Promised() // possibly of an election before the restart
 		r.oldCopy.last, r.oldCopy.written = r.core.Last(), r.clock.Start(now.Mono, r.core.Promised())
 		r.core.StartListening(now.Mono, r.oldCopy.listen)
@@ -283,6 +292,7 @@ func (r *Replica) LogDurable(n uint64) {
 		return
 	}
 	r.core.Durable(n)
+	r.standings.synced(n)
 	r.readmitAfter(n)
 	r.updateRole()
 }
@@ -437,6 +447,7 @@ func (r *Replica) takeReady(rd paxos.Ready) {
 			r.record(Record{Kind: RecordState, Payload: paxos.AppendHardState(nil, rd.HardState)})
 		}
 		r.commitKept = rd.HardState.Commit
+		r.standings.logged(r.commitKept, rd.Sync)
 	}
 	r.out.Sync = rd.Sync
 	r.stampPromises(rd.Messages)

@@ -25,6 +25,8 @@ type Resources struct {
 	DataRoom uint64
 	// CannotArchive means that the group has an archive, and this member cannot write it.
 	CannotArchive bool
+	// Quarantined means that the directory has the remains of damaged files; see [Output.DiscardQuarantine].
+	Quarantined bool
 }
 
 // reports holds the newest report of every member. Some decisions need facts that the log does not hold:
@@ -91,6 +93,7 @@ func (r *Replica) tickReports() {
 	r.sendNotice(r.others())
 	r.out.broadcast(r.others(), report)
 	r.profiles.send(r.now.Mono, r.levels.group, r.others())
+	r.sendStanding()
 	if r.leading {
 		// A follower with a low disk gets no entries while the majority does not need it. Its disk
 		// would fill up and end its process.

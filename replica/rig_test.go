@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/diskspace"
 	"diskv/internal/release"
 	"diskv/paxos"
 	"diskv/replica/internal/fakecold"
@@ -72,6 +73,9 @@ type member struct {
 	slowTasks bool
 	failSaves bool // snapshots cannot be written
 	failPeers bool // PEERS cannot be written
+
+	shortage *diskspace.Shortage // fails each copy
+	discards int                 // of the quarantine
 
 	level release.Level // supported by its release; zero: the present level
 
@@ -211,6 +215,10 @@ func (m *member) carryOut() {
 	}
 	m.events = append(m.events, out.Events...)
 	m.lost += out.Lost
+	if out.DiscardQuarantine {
+		m.discards++
+		m.shortage = nil
+	}
 	m.forked += out.Forked
 	m.retired += out.Retired
 	if id := out.Identity; id != nil {
@@ -332,6 +340,10 @@ func (m *member) saveSnapshot(s *SnapshotTask) {
 }
 
 func (m *member) writeSnapshot(w *SnapshotWriteTask) {
+	if m.shortage != nil {
+		m.r.SnapshotWritten(0, nil, m.shortage)
+		return
+	}
 	have := m.partial[w.Snapshot.Digest]
 	if len(w.Data) > 0 && int(w.Offset) == len(have) {
 		have = append(bytes.Clone(have), w.Data...)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"diskv/internal/release"
 	"diskv/paxos"
 )
 
@@ -32,12 +33,10 @@ type snapshots struct {
 	activeAt  time.Duration  // time of the last record
 	work      int64          // of the machine on the entries that the newest requested snapshot does not cover
 
-	replayedInVain int64 // the part of logBytes in entries that the loaded snapshot covers
+	coveredBytes int64 // the part of logBytes in entries that the loaded snapshot covers
 
 	// pinned counts the bytes of the log that the newest snapshot covers, but that share a segment with a later entry.
 	pinned int64
-	// lagging means that the log also has covered entries for another member.
-	lagging bool
 }
 
 // appendedSlot is the size of an entry in the log.
@@ -50,7 +49,7 @@ type appendedSlot struct {
 func (s *snapshots) appended(rec Record) {
 	s.logBytes += recordCost(rec)
 	if rec.Kind == RecordEntry && rec.Slot <= s.newest.Slot {
-		s.replayedInVain += recordCost(rec)
+		s.coveredBytes += recordCost(rec)
 	} else if rec.Kind == RecordEntry {
 		s.unapplied = append(s.unapplied, appendedSlot{slot: rec.Slot, bytes: recordCost(rec)})
 	}
@@ -117,19 +116,24 @@ func (s *snapshots) pinnedLimit(leading bool) int64 {
 // inFiles returns the size of the values that a snapshot only names.
 func (s *snapshots) inFiles() int64 { return max(s.machine.Bytes()-s.machine.snapshotBytes(), 0) }
 
-// keepForLagging lowers the slot up to which a leader drops its log. With values on disk, snapshots are frequent and
-// transfers are huge. So a member that lags gets the log for as long as that is the smaller of both.
-func (s *snapshots) keepForLagging(covered paxos.Slot, core *paxos.Core, others paxos.Members, u *undo) paxos.Slot {
-	drop := covered
-	if core.Role() == paxos.Leader && !u.lacksRoom() {
-		for id := range others.All() {
-			if held := core.Held(id); held+1 >= core.LogStart() && u.log.after(held) < s.inFiles() {
-				drop = min(drop, held)
-			}
-		}
-	}
-	s.lagging = drop < covered
-	return drop
+// The multiples of SnapshotMinBytes that the writes between two measurements of the disk may take.
+const crowdedMargin, roomyMargin = 2, 4
+
+// crowded reports whether the disk is about to be low.
+func (s *snapshots) crowded(disk *Resources) bool {
+	return disk.FreeDisk != 0 && disk.FreeDisk < disk.LeastDisk+uint64(crowdedMargin*s.opts.SnapshotMinBytes)
+}
+
+// roomy reports whether the disk would be far from low even after the next snapshot.
+func (s *snapshots) roomy(disk *Resources) bool {
+	return disk.FreeDisk == 0 || disk.FreeDisk >= disk.LeastDisk+uint64(s.machine.snapshotBytes()+roomyMargin*s.opts.SnapshotMinBytes)
+}
+
+// discountCovered takes the replayed entries that the loaded snapshot covers out of the size of the log, because
+// another snapshot would not remove them.
+func (s *snapshots) discountCovered() {
+	s.logBytes -= s.coveredBytes
+	s.coveredBytes = 0
 }
 
 // idleDue returns the size of the log above which an idle replica takes a
@@ -238,6 +242,9 @@ func (r *Replica) considerSnapshot() {
 	}
 	r.values.spills.SnapshotBegun()
 	h := r.core.HardState()
+	if r.levels.group >= release.Standings && s.inFiles() > 0 && r.others() != 0 {
+		h.LogStart = r.core.LogStart()
+	}
 	// The new segment begins with this state. If the snapshot disappears, the
 	// commit index shows that the log is incomplete.
 	r.record(Record{Kind: RecordState, Payload: paxos.AppendHardState(nil, h)})
@@ -275,7 +282,7 @@ func (r *Replica) SnapshotSaved(info SnapshotInfo, err error) {
 func (r *Replica) dropCovered() {
 	keep := r.transfers.lowestSlot(r.snapshots.newest.Slot)
 	r.out.DropSnapshots = keep
-	keep = r.snapshots.keepForLagging(keep, r.core, r.others(), &r.undo)
+	keep = r.keptLog.lower(keep, r.core, r.others(), r.standings.inUse(r.levels.group))
 	if keep+1 > r.core.LogStart() {
 		r.core.Truncated(keep)
 	}

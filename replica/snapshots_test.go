@@ -362,10 +362,20 @@ func TestTransferContinuesAtTheReceiversOffset(t *testing.T) {
 	require.Equal(t, info.Slot, ts.lowestSlot(9))
 	d.onChunk(0, 0, leader.take().Messages[0].Message.(paxos.SnapshotChunk), true)
 	require.Equal(t, &SnapshotWriteTask{Snapshot: info}, follower.take().SnapshotWrite)
-	require.Nil(t, d.written(60, false, nil))
+	require.Nil(t, d.written(0, 0, 60, false, nil))
 	require.False(t, ts.onAck(0, 1, follower.take().Messages[0].Message.(paxos.SnapshotAck)))
 	require.Equal(t, []SnapshotReadTask{{For: 1, Slot: 5, Offset: 60, Limit: chunkBytes}}, leader.SnapshotReads)
-	require.Zero(t, ts.tick(transferTimeout-1, paxos.Ballot{}, 0))
-	require.Equal(t, paxos.Only(1), ts.tick(transferTimeout, paxos.Ballot{}, 0))
-	require.Equal(t, paxos.Only(1), ts.tick(0, paxos.Ballot{}, 1), "it pins too much of the log")
+	require.Zero(t, ts.tick(transferTimeout-1, paxos.Ballot{}, 0, 5))
+	require.Equal(t, paxos.Only(1), ts.tick(transferTimeout, paxos.Ballot{}, 0, 0))
+	require.Equal(t, paxos.Only(1), ts.tick(0, paxos.Ballot{}, 1, 0), "it pins too much of the log")
+	require.Equal(t, paxos.Only(1), ts.tick(0, paxos.Ballot{}, 0, 6), "it pins files on a crowded disk")
+}
+
+func TestATransferThatBeginsAgainMakesNoProgress(t *testing.T) {
+	ts, info := transfers{out: &outbox{self: new(Identity)}}, SnapshotInfo{Slot: 5, Size: 100 << 20}
+	ts.start(0, paxos.Ballot{}, 1, info, 0)
+	for now := time.Duration(0); now < transferTimeout; now += time.Second {
+		ts.onAck(now, 1, paxos.SnapshotAck{Slot: info.Slot})
+	}
+	require.Equal(t, paxos.Only(1), ts.tick(transferTimeout, paxos.Ballot{}, 0, 0))
 }

@@ -35,6 +35,8 @@ type Status struct {
 	// Receiving is the snapshot that arrives from the leader, if any. Received counts its bytes so far.
 	Receiving SnapshotInfo
 	Received  int64
+	// CopyError is the last error of such a copy, unless the member has made progress since.
+	CopyError error
 	// Membership is the newest known one. The lists by index have an element for each free place
 	// below the highest member, too.
 	Membership *paxos.Membership
@@ -95,6 +97,7 @@ func (r *Replica) Status() Status {
 		Saving: r.snapshots.taking != nil || r.snapshots.wanted || r.healing.active, SavingFailed: r.snapshots.failed,
 	}
 	s.Memory, s.MemoryLimit = r.Memory()
+	s.CopyError = r.download.failure.err
 	s.Values = r.values.status(r.exec.abandoned)
 	if in := r.download.incoming; in != nil {
 		s.Receiving, s.Received = in.info, max(in.offset, 0)

@@ -1,11 +1,9 @@
 package replica
 
 import (
-	"errors"
 	"fmt"
 	"time"
 
-	"diskv/internal/release"
 	"diskv/paxos"
 )
 
@@ -38,10 +36,11 @@ type transfers struct {
 type transfer struct {
 	info    SnapshotInfo
 	acked   int64 // bytes that the member has
+	reached int64 // the highest offset that it has named; -1: none
 	reading bool
 	sentAt  time.Duration
-	heardAt time.Duration
-	written int64 // snapshots.written at the start of the transfer
+	heardAt time.Duration // of the last progress
+	written int64         // snapshots.written at the start of the transfer
 }
 
 // patience returns the time for which the member may be silent. After the last chunk it checks all that it has received.
@@ -67,7 +66,7 @@ func (ts *transfers) lowestSlot(newest paxos.Slot) paxos.Slot {
 
 // start offers a snapshot. written counts the bytes that the log has got so far.
 func (ts *transfers) start(now time.Duration, b paxos.Ballot, to paxos.ReplicaID, info SnapshotInfo, written int64) {
-	ts.to[to] = &transfer{info: info, heardAt: now, written: written}
+	ts.to[to] = &transfer{info: info, reached: -1, heardAt: now, written: written}
 	ts.out.event("sending a snapshot", "peer", to, "slot", info.Slot, "bytes", info.Size)
 	ts.sendChunk(now, b, to, nil)
 }
@@ -86,7 +85,10 @@ func (ts *transfers) onAck(now time.Duration, from paxos.ReplicaID, m paxos.Snap
 	if t == nil || m.Slot != t.info.Slot || m.Digest != t.info.Digest || m.Offset > uint64(t.info.Size) {
 		return false
 	}
-	t.heardAt = now
+	if int64(m.Offset) > t.reached { // a member that begins again and again must not keep the files for ever
+		t.reached = int64(m.Offset)
+		t.heardAt = now
+	}
 	switch {
 	case m.Installed:
 		ts.out.event("snapshot sent", "peer", from, "slot", t.info.Slot)
@@ -108,12 +110,12 @@ func (ts *transfers) endRead(task SnapshotReadTask) bool {
 	return true
 }
 
-// tick repeats lost chunks. It returns the members whose transfers must end, because they are silent, or
-// began before the log had got pinnedFrom bytes.
-func (ts *transfers) tick(now time.Duration, b paxos.Ballot, pinnedFrom int64) (dead paxos.Members) {
+// tick repeats lost chunks. It returns the members whose transfers must end, because they make no progress,
+// began before the log had got pinnedFrom bytes, or keep a snapshot below the slot affordable.
+func (ts *transfers) tick(now time.Duration, b paxos.Ballot, pinnedFrom int64, affordable paxos.Slot) (dead paxos.Members) {
 	for id := range ts.receivers().All() {
 		switch t := ts.to[id]; {
-		case now >= t.heardAt+t.patience(), t.written < pinnedFrom:
+		case now >= t.heardAt+t.patience(), t.written < pinnedFrom, t.info.Slot < affordable:
 			ts.out.event("transfer of a snapshot given up", "peer", int(id), "slot", t.info.Slot)
 			dead = dead.With(id)
 		case !t.reading && now >= t.sentAt+resendAfter:
@@ -121,76 +123,6 @@ func (ts *transfers) tick(now time.Duration, b paxos.Ballot, pinnedFrom int64) (
 		}
 	}
 	return dead
-}
-
-// download is a follower's end of a transfer.
-type download struct {
-	out      *outbox
-	incoming *incoming // nil: none
-}
-
-// incoming is a snapshot that is being received.
-type incoming struct {
-	info   SnapshotInfo
-	from   paxos.ReplicaID
-	ballot paxos.Ballot
-	offset int64
-	busy   bool // a SnapshotWriteTask or the load is under way
-	fedAt  time.Duration
-}
-
-// onChunk requests the write of a piece, or tells the leader which one comes next. A snapshot that is
-// not needed counts as installed.
-func (d *download) onChunk(now time.Duration, from paxos.ReplicaID, m paxos.SnapshotChunk, needed bool) {
-	info := SnapshotInfo{Slot: m.Slot, Digest: m.Digest, Size: int64(m.Size)}
-	switch in := d.incoming; {
-	case !needed:
-		d.ack(&incoming{info: info, from: from, ballot: m.Ballot}, info.Size, true)
-		return
-	case in != nil && in.busy:
-		return
-	case in == nil || in.info != info || in.from != from:
-		d.incoming = &incoming{info: info, from: from, offset: -1}
-		d.out.event("receiving a snapshot", "peer", from, "slot", m.Slot, "bytes", m.Size)
-	}
-	in := d.incoming
-	in.ballot, in.fedAt = m.Ballot, now
-	switch {
-	case in.offset < 0:
-		d.write(0, nil) // asks for the size of the part from an earlier attempt
-	case len(m.Data) == 0 || int64(m.Offset) != in.offset:
-		d.ack(in, in.offset, false)
-	default:
-		d.write(in.offset, m.Data)
-	}
-}
-
-func (d *download) write(offset int64, data []byte) {
-	d.incoming.busy = true
-	d.out.SnapshotWrite = &SnapshotWriteTask{Snapshot: d.incoming.info, Offset: offset, Data: data}
-}
-
-// written takes the outcome of a write. It returns the snapshot if that is complete.
-func (d *download) written(offset int64, complete bool, err error) *incoming {
-	in := d.incoming
-	in.busy = false
-	switch {
-	case errors.Is(err, release.ErrOther): // the process ends
-	case err != nil:
-		d.out.warn("snapshot could not be received", "slot", in.info.Slot, "error", err.Error())
-		d.incoming = nil
-	case complete:
-		d.incoming = nil
-		return in
-	default:
-		in.offset = offset
-		d.ack(in, offset, false)
-	}
-	return nil
-}
-
-func (d *download) ack(in *incoming, offset int64, installed bool) {
-	d.out.send(in.from, paxos.SnapshotAck{Ballot: in.ballot, Slot: in.info.Slot, Digest: in.info.Digest, Offset: uint64(offset), Installed: installed})
 }
 
 // startTransfer offers the newest snapshot to a member that needs slots which
@@ -230,14 +162,19 @@ func (r *Replica) tickSnapshots() {
 		r.dropCovered()
 	}
 	if s := &r.snapshots; r.transfers.receivers() != 0 {
-		r.endTransfers(r.transfers.tick(r.now.Mono, r.core.Promised(), s.written-s.pinnedLimit(r.leading)))
+		var affordable paxos.Slot
+		if s.crowded(&r.reports.resources) { // the member keeps the value files that it has, and gets the newest snapshot
+			affordable = s.newest.Slot
+		}
+		r.endTransfers(r.transfers.tick(r.now.Mono, r.core.Promised(), s.written-s.pinnedLimit(r.leading), affordable))
 	}
-	if s := &r.snapshots; s.lagging {
-		s.keepForLagging(s.newest.Slot, r.core, r.others(), &r.undo)
-		if !s.lagging {
+	if r.keptLog.active {
+		drop := r.keptLog.lower(r.transfers.lowestSlot(r.snapshots.newest.Slot), r.core, r.others(), r.standings.inUse(r.levels.group))
+		if drop >= r.core.LogStart() {
 			r.dropCovered()
 		}
 	}
+	r.download.forgetFailure(r.core.Applied())
 	if r.Loading() && r.leading {
 		r.core.TransferLeadership()
 	}

@@ -66,7 +66,7 @@ func (r *Replica) RestoreHolds(stored []Hold) {
 		r.undo.add(h)
 	}
 	if len(stored) > 0 {
-		s.logBytes -= s.replayedInVain // another snapshot would not remove these records
+		s.discountCovered()
 	}
 }
 

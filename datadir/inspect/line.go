@@ -22,7 +22,7 @@ func (r *Record) Line(colour bool) string {
 	}
 	tint := map[string]string{
 		KindBatch: p.green, KindNoop: p.cyan, KindRejoin: p.yellow, KindLevel: p.yellow, KindState: p.yellow, KindHeader: p.dim, KindMark: p.dim,
-		KindChange: p.yellow, KindKey: p.green, KindSession: p.cyan, KindUnknown: p.red,
+		KindChange: p.yellow, KindPermit: p.yellow, KindKey: p.green, KindSession: p.cyan, KindUnknown: p.red,
 	}[r.Kind]
 	var b strings.Builder
 	fmt.Fprintf(&b, "%8d %s%-8s%s", r.Index, tint, r.Kind, p.off)
@@ -66,6 +66,10 @@ func (r *Record) words(p *palette) []string {
 		return []string{"feature level " + r.Level}
 	case r.Change != nil:
 		return []string{r.Change.String()}
+	case r.Permit != nil && r.Permit.Ends:
+		return []string{fmt.Sprintf("member %d may no longer give up its data", r.Permit.Member)}
+	case r.Permit != nil:
+		return []string{fmt.Sprintf("member %d may give up its data, to make room on its disk", r.Permit.Member)}
 	case r.Rejoin != nil:
 		return []string{fmt.Sprintf("member %d readmitted as incarnation %s", r.Rejoin.Member, r.Rejoin.Incarnation)}
 	}

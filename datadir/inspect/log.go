@@ -140,6 +140,7 @@ type content struct {
 	entry  *replica.AcceptedEntry // its kind selects one of the following fields
 	batch  replica.Batch
 	rejoin paxos.Rejoin
+	permit paxos.Permit
 	level  release.Level
 	change paxos.Change
 }
@@ -169,6 +170,8 @@ func (f *frame) decode() (c content, err error) {
 		c.rejoin, err = paxos.DecodeRejoin(e.Value)
 	case paxos.KindChange:
 		c.change, err = paxos.DecodeChange(e.Value)
+	case paxos.KindPermit:
+		c.permit, err = paxos.DecodePermit(e.Value)
 	case paxos.KindLevel:
 		c.level, err = replica.ReadLevel(e.Value)
 	}

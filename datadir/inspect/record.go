@@ -18,6 +18,7 @@ const (
 	KindRejoin   = "rejoin"   // accepted: the group readmits a member with another disk
 	KindLevel    = "level"    // accepted: the feature level of the group rises
 	KindChange   = "change"   // accepted: the members of the group change
+	KindPermit   = "permit"   // accepted: a member may give up its data, or no longer
 	KindSnapshot = "snapshot" // the header of a snapshot file
 	KindKey      = "key"      // a string, or an element of a collection, in a snapshot
 	KindSession  = "session"  // a session in a snapshot
@@ -28,7 +29,7 @@ const (
 
 // Kinds lists all kinds in the order of their explanations.
 var Kinds = []string{
-	KindHeader, KindState, KindMark, KindBatch, KindNoop, KindRejoin, KindLevel, KindChange,
+	KindHeader, KindState, KindMark, KindBatch, KindNoop, KindRejoin, KindLevel, KindChange, KindPermit,
 	KindSnapshot, KindKey, KindSession, KindScript, KindImage, KindUnknown,
 }
 
@@ -54,6 +55,7 @@ type Record struct {
 	Rejoin   *Rejoin     `json:"rejoin,omitempty"`
 	Level    string      `json:"level,omitempty"`
 	Change   *Membership `json:"change,omitempty"` // the result
+	Permit   *Permit     `json:"permit,omitempty"`
 	Snapshot *Snapshot   `json:"snapshot,omitempty"`
 	Item     *Item       `json:"item,omitempty"`
 	Source   *Text       `json:"source,omitempty"` // of a script or library
@@ -84,6 +86,12 @@ type State struct {
 type Rejoin struct {
 	Member      uint8  `json:"member"`
 	Incarnation string `json:"incarnation"` // epoch/nonce
+}
+
+// Permit describes the beginning or the end of a member's permission to give up its data.
+type Permit struct {
+	Member uint8 `json:"member"`
+	Ends   bool  `json:"ends,omitempty"`
 }
 
 // Item describes a key or a session in a snapshot.
@@ -132,6 +140,8 @@ func (d *describer) record(f *frame) *Record {
 		rec.Kind, rec.State = KindState, stateOf(*c.state)
 	case c.entry.Kind == paxos.KindRejoin:
 		rec.Kind, rec.Rejoin = KindRejoin, &Rejoin{Member: uint8(c.rejoin.Replica), Incarnation: c.rejoin.Incarnation.String()}
+	case c.entry.Kind == paxos.KindPermit:
+		rec.Kind, rec.Permit = KindPermit, &Permit{Member: uint8(c.permit.Member), Ends: c.permit.Slot != 0}
 	case c.entry.Kind == paxos.KindLevel:
 		rec.Kind, rec.Level = KindLevel, c.level.String()
 	case c.entry.Kind == paxos.KindChange:

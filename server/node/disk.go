@@ -123,6 +123,13 @@ func (n *Node) carryOutDisk(out replica.Output) {
 			n.inbox.put(func(r *replica.Replica) { r.SnapshotRead(task, data, err) })
 		})
 	}
+	if out.DiscardQuarantine {
+		n.disk.do(func() {
+			if err := n.dir.DiscardQuarantine(); err != nil {
+				n.logger.Warn("the files in quarantine could not be removed: remove them by hand", "error", err)
+			}
+		})
+	}
 	if task := out.SnapshotWrite; task != nil {
 		n.disk.do(func() {
 			if offset, verified, err := n.dir.ReceiveSnapshot(task); verified != nil {

@@ -43,6 +43,7 @@ func (n *Node) measure() (replica.Resources, error) {
 	if a := n.archiveStatus(); a != nil {
 		out.CannotArchive = a.Unwritable
 	}
+	out.Quarantined = n.dir.Quarantined()
 	free, err := n.dir.Free()
 	n.freeDisk.Store(free)
 	if err == nil {

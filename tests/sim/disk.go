@@ -34,6 +34,7 @@ type disk struct {
 	holds     []replica.Hold
 	owed      []deletion // see checkOwed
 	values    valueDisk
+	room      room
 
 	queue   []write // log writes that are not durable yet
 	syncing bool

@@ -87,7 +87,7 @@ func (n *node) forgetful() bool { return n.joined && !n.intact() }
 // one of two. Members that have not joined, or are not readmitted, count as lost.
 func (w *group) mayLose(n *node) bool {
 	return (w.keepsMajority(n, w.steward.openOrders()) || w.survivorOf(n) != nil) && !w.doomed && !w.calm &&
-		!slices.ContainsFunc(w.nodes, func(n *node) bool { return n.disk.fork })
+		!slices.ContainsFunc(w.nodes, func(n *node) bool { return n.disk.fork || n.makesRoom() })
 }
 
 // mayPutBack reports whether the old copy of a member's disk may be restored. If the disk
@@ -229,6 +229,10 @@ func (n *node) toldLost(why string) {
 	}
 	if w.unchecked() {
 		w.rollback.ended(n, why, false)
+		return
+	}
+	if n.disk.room.refused && !n.disk.stale {
+		n.giveUpLog()
 		return
 	}
 	restoredAgain := n.disk.id.Phase == replica.PhaseRestored && w.genesis.served

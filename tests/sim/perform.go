@@ -51,6 +51,7 @@ func (n *node) perform(output replica.Output) {
 	add(len(out.Fetches) > 0, func(n *node) { each(n.out.Fetches, n.runJob) })
 	add(out.Spill != nil, func(n *node) { n.runJob(n.out.Spill) })
 	add(out.Heal != nil, func(n *node) { n.heal(n.out.Heal) })
+	add(out.DiscardQuarantine, (*node).discardQuarantine)
 	add(out.Lost != "", func(n *node) { n.toldLost(n.out.Lost) })
 	add(out.Forked != "", func(n *node) { n.toldForked(n.out.Forked) })
 	add(out.Retired != "", func(n *node) {
@@ -155,6 +156,7 @@ func (n *node) storeIdentity(id replica.NewIdentity) {
 				n.w.check.restarted(n, n.w.genesis.header.Slot)
 			}
 			if was.HasLog() {
+				n.disk.room = room{cramped: n.disk.room.cramped}
 				n.readmitted()
 			} else {
 				n.w.mark("formed")
@@ -248,6 +250,10 @@ func (n *node) writeSnapshot(task replica.SnapshotWriteTask) {
 			n.put(func(r *replica.Replica) { r.SnapshotWritten(0, nil, errDisk) })
 			return
 		}
+		if err := n.shortage(); err != nil {
+			n.put(func(r *replica.Replica) { r.SnapshotWritten(0, nil, err) })
+			return
+		}
 		if d.partial.info != task.Snapshot {
 			d.partial = partialFile{info: task.Snapshot}
 		}
@@ -273,6 +279,7 @@ func (n *node) writeSnapshot(task replica.SnapshotWriteTask) {
 		loaded := decodeSnapshot(n, file)
 		d.storeSnapshot(loaded.Header, file)
 		n.installed = n.w.now
+		d.room.refused = false
 		n.bySnap = n.bySnap || n.w.check.names(loaded.Header.State, n)
 		n.put(func(r *replica.Replica) {
 			if n.inLongCommand() {

@@ -200,6 +200,7 @@ func (w *world) suffer() {
 		g.startDoom()
 		g.startSteward()
 		g.startRollback()
+		g.startCramping()
 	}
 	each(w.stores, (*group).startTimeLimit)
 	each(w.stores, (*group).startCongestion)
@@ -326,7 +327,7 @@ func (w *world) sleep(d time.Duration) {
 // settle stops the faults and waits until the groups have recovered.
 func (w *world) settle() {
 	w.stopFaults()
-	limit := maxSettle + time.Duration(max(0, w.ops-w.issued))*maxOperation + w.placementDelay()
+	limit := maxSettle + time.Duration(max(0, w.ops-w.issued))*maxOperation + w.placementDelay() + w.roomDelay()
 	end := w.now + limit
 	if w.changesMembers() && w.runUntil(limit, w.whole) {
 		each(w.groups, (*group).dismissFormer) // their clients would wait for ever

@@ -34,6 +34,7 @@ type Incoming struct {
 	held     []cold.File         // the complete ones, which no sweep removes meanwhile
 	file     *valuefile.Incoming // nil between two files
 	snapshot *snapshot.Incoming  // nil from the manifest until the end of the last file
+	fits     bool                // the disk had room for the snapshot
 }
 
 // Receive starts or resumes a transfer. When a manifest has replaced that of an earlier transfer, it calls sweep.
@@ -77,7 +78,7 @@ func (in *Incoming) Write(offset int64, chunk []byte) error {
 	}
 	switch {
 	case in.snapshot != nil:
-		return in.snapshot.Write(offset-in.offset, chunk)
+		return in.writeSnapshot(offset, chunk)
 	case in.files == nil:
 		return in.writeManifest(chunk)
 	}
@@ -92,6 +93,17 @@ func (in *Incoming) begin(hasManifest bool) error {
 		return in.beginSnapshot()
 	}
 	return nil
+}
+
+// writeSnapshot checks the space for the whole rest before its first chunk.
+func (in *Incoming) writeSnapshot(offset int64, chunk []byte) error {
+	if !in.fits {
+		if err := in.disk.CheckSpace(in.Missing()); err != nil {
+			return err
+		}
+		in.fits = true
+	}
+	return in.snapshot.Write(offset-in.offset, chunk)
 }
 
 func (in *Incoming) writeManifest(chunk []byte) error {
@@ -115,16 +127,18 @@ func (in *Incoming) writeManifest(chunk []byte) error {
 	if err := in.sweep(); err != nil {
 		return err
 	}
-	var missing int64
-	for _, f := range m.Files {
-		if valuefile.CheckPresent(disk.FS, disk.Dir, f) != nil {
-			missing += f.Size
+	return disk.CheckSpace(in.Missing())
+}
+
+// Missing returns the bytes that the rest of the transfer adds to the disk. Before the manifest, it may be too high.
+func (in *Incoming) Missing() int64 {
+	missing := in.offer.Size - in.Offset()
+	for _, f := range in.files[len(in.held):] {
+		if valuefile.CheckPresent(in.disk.FS, in.disk.Dir, f) == nil {
+			missing -= f.Size
 		}
 	}
-	if err := disk.CheckSpace(missing); err != nil {
-		return fmt.Errorf("%w; free some space, or empty the directory of this member if the others are healthy", err)
-	}
-	return nil
+	return missing
 }
 
 // writeFile skips at most one file for each chunk. The verification of all would outlast the patience of the leader.

@@ -1,0 +1,97 @@
+package datadir
+
+import (
+	"errors"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"diskv/datadir/internal/transfer"
+	"diskv/datadir/internal/valuefile"
+	"diskv/internal/diskspace"
+	"diskv/internal/vfs"
+)
+
+// This file measures and removes the data that a member may give up with the permission of its group.
+
+// discardable returns the directories in quarantine with the remains of lost disks and of damaged files. It leaves out
+// those of a restore or a repair, and all older ones. They have the data of another cluster, for which this group cannot speak.
+func (d *Dir) discardable() []string {
+	entries, _ := d.fs.ReadDir(d.quarantinePath()) // what cannot be listed stays
+	dates, restoredAt := map[string]string{}, ""
+	for _, e := range entries {
+		kind, date, _ := strings.Cut(e.Name(), "-")
+		path := filepath.Join(d.quarantinePath(), e.Name())
+		if !e.IsDir() || kind != lostKind && kind != damagedKind {
+			continue
+		}
+		why, err := vfs.ReadFile(d.fs, filepath.Join(path, whyFile))
+		switch {
+		case strings.HasPrefix(string(why), replacedByGenesis):
+			restoredAt = max(restoredAt, date)
+		case err == nil:
+			dates[path] = date
+		}
+	}
+	maps.DeleteFunc(dates, func(_, date string) bool { return date <= restoredAt })
+	return slices.Sorted(maps.Keys(dates))
+}
+
+// Quarantined reports whether [Dir.DiscardQuarantine] would remove something.
+func (d *Dir) Quarantined() bool { return len(d.discardable()) > 0 }
+
+// DiscardQuarantine removes the remains of lost disks and of damaged files. See [replica.Output.DiscardQuarantine].
+func (d *Dir) DiscardQuarantine() (err error) {
+	for _, path := range d.discardable() {
+		d.o.Logger.Warn("the disk needs space, and the group has all data: removing old files from quarantine", "dir", path, "bytes", d.bytesBelow(path))
+		err = errors.Join(err, d.discard(path))
+	}
+	return err
+}
+
+// discard removes the note of the reason last, so that a crash leaves the rest discardable.
+func (d *Dir) discard(dir string) error {
+	entries, err := d.fs.ReadDir(dir)
+	for _, e := range entries {
+		if e.Name() != whyFile {
+			err = errors.Join(err, vfs.RemoveAll(d.fs, filepath.Join(dir, e.Name())))
+		}
+	}
+	if err != nil {
+		return err
+	}
+	return vfs.RemoveAll(d.fs, dir)
+}
+
+// checkRoomForCopy returns a [*diskspace.Shortage] if a copy from the leader needs more bytes than are free.
+func (d *Dir) checkRoomForCopy(needed int64) error {
+	free, err := d.Free()
+	lacking := needed + d.values.Spare - free
+	if err != nil || lacking <= 0 {
+		return nil //nolint:nilerr // the writes will tell
+	}
+	short := &diskspace.Shortage{Lacking: lacking, Own: d.bytesBelow(d.LogPath()) + d.bytesBelow(d.snapshotPath())}
+	for _, f := range transfer.Awaited(d.values.Folder) { // the copy would need these again
+		if valuefile.CheckPresent(d.fs, d.snapshotPath(), f) == nil {
+			short.Own -= f.Size
+		}
+	}
+	for _, path := range d.discardable() {
+		short.Quarantined += d.bytesBelow(path)
+	}
+	return short
+}
+
+// bytesBelow returns the size of the files below a directory, as far as it can read them.
+func (d *Dir) bytesBelow(dir string) (bytes int64) {
+	entries, _ := d.fs.ReadDir(dir)
+	for _, e := range entries {
+		if e.IsDir() {
+			bytes += d.bytesBelow(filepath.Join(dir, e.Name()))
+		} else if info, err := e.Info(); err == nil {
+			bytes += info.Size()
+		}
+	}
+	return bytes
+}

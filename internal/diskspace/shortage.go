@@ -1,0 +1,24 @@
+// Package diskspace has the terms in which a data directory and its replica talk about the space on their disk.
+package diskspace
+
+import (
+	"fmt"
+	"syscall"
+)
+
+// Shortage is the error of a copy from the leader that does not fit on the disk. Sizes are in bytes.
+type Shortage struct {
+	Lacking     int64 // beyond the free space
+	Quarantined int64 // of the files in quarantine that the member may give up
+	Own         int64 // of its log, its snapshots and their value files, apart from the copy
+}
+
+func (s *Shortage) Error() string {
+	return fmt.Sprintf("the disk lacks %d bytes for a copy of the data", s.Lacking)
+}
+
+// Unwrap returns the error of a full disk.
+func (*Shortage) Unwrap() error { return syscall.ENOSPC }
+
+// Curable reports whether the copy would fit in place of the member's data.
+func (s *Shortage) Curable() bool { return s.Lacking <= s.Quarantined+s.Own }

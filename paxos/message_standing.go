@@ -1,0 +1,50 @@
+package paxos
+
+import "diskv/internal/wire"
+
+// With these messages the members help one of them to come back. They need feature level 0.5.
+
+// Standing follows each Report. It describes the sender's disk.
+type Standing struct {
+	// Kept is a commit index that the disk holds durably. After a restart, the sender needs the entries above it.
+	Kept Slot
+	// Sound means that the sender has the whole state, and knows of no damage.
+	Sound bool
+	// Ask is not 0 if the sender asks for a [Permit]. Each Standing has another number.
+	Ask uint64
+	// WithVotes means that it would give up its log too, and not only its quarantine.
+	WithVotes bool
+}
+
+// Permission is a leader's answer to the Ask of a Standing, while the sender has the [Permit].
+type Permission struct {
+	Ask  uint64
+	Slot Slot // of the permit
+}
+
+const (
+	kindStanding   messageKind = 37
+	kindPermission messageKind = 38
+)
+
+func (Standing) kind() messageKind   { return kindStanding }
+func (Permission) kind() messageKind { return kindPermission }
+
+// append appends kept u64 | sound u8 | ask u64 | with votes u8.
+func (m Standing) append(dst []byte) []byte {
+	dst = wire.AppendBool(le.AppendUint64(dst, uint64(m.Kept)), m.Sound)
+	return wire.AppendBool(le.AppendUint64(dst, m.Ask), m.WithVotes)
+}
+
+func readStanding(r *wire.Reader) Standing {
+	return Standing{Kept: Slot(r.Uint64()), Sound: r.Bool(), Ask: r.Uint64(), WithVotes: r.Bool()}
+}
+
+// append appends ask u64 | slot u64.
+func (m Permission) append(dst []byte) []byte {
+	return le.AppendUint64(le.AppendUint64(dst, m.Ask), uint64(m.Slot))
+}
+
+func readPermission(r *wire.Reader) Permission {
+	return Permission{Ask: r.Uint64(), Slot: Slot(r.Uint64())}
+}

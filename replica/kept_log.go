@@ -1,0 +1,75 @@
+package replica
+
+import (
+	"diskv/paxos"
+)
+
+// keptLog keeps entries below the newest snapshot for the members that lack them. With values on disk, snapshots are frequent and a
+// copy is huge, so a member that was away for a minute would otherwise copy terabytes. Any member may lead when it returns, so all of
+// them keep that log, also through a restart. They do so for as long as it is smaller than the values, and the disk has room.
+type keptLog struct {
+	snapshots *snapshots
+	standings *standings
+	ruler     *logRuler
+	disk      *Resources
+
+	active bool       // the log has such entries
+	floor  paxos.Slot // stands for the position of a member that this process has not heard
+
+	// During the replay.
+	first  paxos.Slot // of the first entry
+	chosen paxos.Slot // from which on the entries up to the snapshot are chosen; 0: not known
+}
+
+// replayEntry takes the slot of each replayed entry.
+func (k *keptLog) replayEntry(s paxos.Slot) {
+	if k.first == 0 {
+		k.first = s
+	}
+}
+
+// replayState takes each replayed hard state.
+func (k *keptLog) replayState(h *paxos.HardState) {
+	if h.LogStart != 0 && h.Commit >= k.snapshots.newest.Slot && k.chosen == 0 {
+		k.chosen = h.LogStart
+	}
+}
+
+// start ends the replay.
+func (k *keptLog) start(core *paxos.Core) {
+	if k.chosen != 0 && k.first != 0 {
+		core.RestoreLogStart(max(k.chosen, k.first))
+	}
+	k.floor = core.LogStart() - 1
+	k.active = k.floor < k.snapshots.newest.Slot
+	if k.active {
+		k.snapshots.discountCovered()
+	}
+}
+
+// lower returns the slot up to which the log may go, if snapshots cover another one. heard says whether the members send standings.
+func (k *keptLog) lower(covered paxos.Slot, core *paxos.Core, others paxos.Members, heard bool) paxos.Slot {
+	k.active = false
+	limit := k.snapshots.inFiles()
+	if limit == 0 || !k.snapshots.roomy(k.disk) {
+		return covered
+	}
+	drop := covered
+	keepAfter := func(s paxos.Slot) {
+		if s+1 >= core.LogStart() && k.ruler.after(s) < limit {
+			drop = min(drop, s)
+		}
+	}
+	for id := range others.All() {
+		if standing := &k.standings.of[id]; standing.known {
+			keepAfter(standing.Kept)
+		} else if heard {
+			keepAfter(k.floor)
+		}
+		if core.Role() == paxos.Leader {
+			keepAfter(core.Held(id)) // its next standing may not show yet that it has installed a snapshot
+		}
+	}
+	k.active = drop < covered
+	return drop
+}

@@ -1,0 +1,177 @@
+package replica
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/internal/diskspace"
+	"diskv/internal/release"
+	"diskv/paxos"
+)
+
+// leaveBehind stops some members until the log that they need is gone, and starts them with disks that are too small for a copy.
+func (g *rig) leaveBehind(members ...*member) {
+	for _, m := range members {
+		m.crash()
+		m.shortage = &diskspace.Shortage{Lacking: 100, Own: 100}
+	}
+	for i := range 50 {
+		g.set(fmt.Sprintf("set k%d %0100d", i%5, i))
+	}
+	g.run(3 * time.Second)
+	for _, m := range members {
+		m.start()
+	}
+}
+
+// quarantine restarts a member that has declared its disk lost.
+func (m *member) quarantine() {
+	require.Equal(m.rig.t, gaveUp, m.lost)
+	m.lost = ""
+	m.loseDisk()
+	m.shortage = &diskspace.Shortage{Lacking: 100, Quarantined: 100}
+	m.start()
+}
+
+// awaitLoss runs until one of some members gives up its log, and returns it.
+func (g *rig) awaitLoss(among ...*member) *member {
+	for range 1000 {
+		g.run(10 * time.Millisecond)
+		for _, m := range among {
+			if m.lost != "" {
+				return m
+			}
+		}
+	}
+	g.t.Fatal("no member gives up its data")
+	return nil
+}
+
+func smallLogs(t *testing.T, size int) *rig {
+	t.Helper()
+	return formed(t, size, Options{SnapshotMinBytes: 1000, WindowBytes: 1})
+}
+
+func TestAMemberMakesRoomForACopy(t *testing.T) {
+	g := smallLogs(t, 3)
+	m := g.followers()[0]
+	g.leaveBehind(m)
+	g.awaitLoss(m).quarantine()
+	require.Equal(t, m.index, g.leader().r.core.Permit().Member)
+	g.run(10 * time.Second)
+	g.requireConverged()
+	require.Equal(t, 1, m.discards)
+	require.Equal(t, PhaseMember, m.identity.Phase)
+	require.NoError(t, m.r.Status().CopyError)
+	require.Zero(t, g.leader().r.core.Permit())
+}
+
+func TestOneMemberAtATimeGivesUpItsData(t *testing.T) {
+	g := smallLogs(t, 5)
+	a, b := g.followers()[0], g.followers()[1]
+	g.leaveBehind(a, b)
+	if g.awaitLoss(a, b) == b {
+		a, b = b, a
+	}
+	a.crash()
+	g.run(5 * time.Second)
+
+	// The permit outlasts its leader, and the log.
+	for _, m := range g.members {
+		if m != a && m != b {
+			m.r.TakeSnapshot()
+			g.run(time.Second)
+			m.crash()
+			m.start()
+		}
+	}
+	g.run(10 * time.Second)
+	require.Empty(t, b.lost)
+
+	a.quarantine()
+	g.awaitLoss(b)
+	require.Equal(t, PhaseMember, a.identity.Phase)
+	b.quarantine()
+	g.run(10 * time.Second)
+	g.requireConverged()
+}
+
+func TestAMemberKeepsItsDataWithoutPermission(t *testing.T) {
+	for name, obstruct := range map[string]func(g *rig, asking, other *member){
+		"another member is down": func(_ *rig, _, other *member) { other.crash() },
+		"another disk hangs": func(g *rig, _, other *member) {
+			other.slow = true
+			g.leader().propose("set a b")
+		},
+		"another member is unsound": func(g *rig, _, other *member) { other.r.values.stats.DamagedFiles = 1 },
+		"the copy would never fit":  func(_ *rig, asking, _ *member) { asking.shortage.Lacking++ },
+	} {
+		t.Run(name, func(t *testing.T) {
+			g := smallLogs(t, 3)
+			asking, other := g.followers()[0], g.followers()[1]
+			g.leaveBehind(asking)
+			obstruct(g, asking, other)
+			g.run(20 * time.Second)
+			require.Empty(t, asking.lost)
+			require.ErrorAs(t, asking.r.Status().CopyError, new(*diskspace.Shortage))
+		})
+	}
+}
+
+func TestNoPermitBelowItsLevel(t *testing.T) {
+	g := newRig(t, 3, Options{SnapshotMinBytes: 1000, WindowBytes: 1})
+	for _, m := range g.members {
+		m.level = release.Fourth
+	}
+	g.filter = func(e paxos.Envelope) bool {
+		_, standing := e.Message.(paxos.Standing)
+		require.False(t, standing)
+		return true
+	}
+	g.startAll()
+	g.run(2 * time.Second)
+	m := g.followers()[0]
+	g.leaveBehind(m)
+	g.run(10 * time.Second)
+	require.Empty(t, m.lost)
+}
+
+// A permission may arrive after the member has caught up, and has voted on later slots.
+func TestALatePermissionIsVoid(t *testing.T) {
+	g := smallLogs(t, 3)
+	m := g.followers()[0]
+	ask, _ := m.r.permission.ask(&diskspace.Shortage{Lacking: 1, Own: 1}, false)
+	m.r.permission.use(paxos.Permission{Ask: ask + 2, Slot: m.r.core.Last() + 1}, m.r.core)
+	m.r.permission.use(paxos.Permission{Ask: ask, Slot: m.r.core.Last()}, m.r.core)
+	m.carryOut()
+	require.Empty(t, m.lost)
+}
+
+func TestQuarantineGivesWayOnACrowdedDisk(t *testing.T) {
+	for size, discards := range map[int]bool{1: false, 2: false, 3: true} {
+		g := smallLogs(t, size)
+		for _, m := range g.members {
+			m.r.SetResources(Resources{FreeDisk: 1 << 30, LeastDisk: 1 << 20, Quarantined: true})
+		}
+		g.run(5 * time.Second)
+		for _, m := range g.members {
+			require.Zero(t, m.discards, "the disk has room")
+			m.r.SetResources(Resources{FreeDisk: 1<<20 + 1, LeastDisk: 1 << 20, Quarantined: true})
+		}
+		for range 30 {
+			g.run(time.Second)
+			for _, m := range g.members {
+				if m.discards > 0 {
+					m.r.SetResources(Resources{FreeDisk: 1 << 30, LeastDisk: 1 << 20})
+				}
+			}
+		}
+		for _, m := range g.members {
+			require.Equal(t, discards, m.discards > 0, "member %d of %d", m.index, size)
+			require.Empty(t, m.lost)
+		}
+	}
+}

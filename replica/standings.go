@@ -1,0 +1,91 @@
+package replica
+
+import (
+	"time"
+
+	"diskv/internal/release"
+	"diskv/paxos"
+)
+
+// standings holds what the members tell about their disks. Only a leader hears votes, and a new one has not heard
+// a member that is away. So each member tells all others once a second how far its log reaches, and whether its data is sound.
+type standings struct {
+	of [paxos.MaxReplicas]heardStanding
+	// spoken means that some member has sent a standing. That proves the feature level to a member whose own log lacks it.
+	spoken bool
+
+	kept    paxos.Slot // a commit index in this member's durable log
+	pending paxos.Slot // the next one
+	sync    uint64     // makes pending durable
+}
+
+// heardStanding is a standing and the time of its arrival.
+type heardStanding struct {
+	paxos.Standing
+	at    time.Duration
+	known bool
+}
+
+// inUse reports whether the group understands standings. level is the one that this member knows.
+func (s *standings) inUse(level release.Level) bool { return s.spoken || level >= release.Standings }
+
+func (s *standings) hear(now time.Duration, from paxos.ReplicaID, m paxos.Standing) {
+	s.spoken = true
+	s.of[from] = heardStanding{Standing: m, at: now, known: true}
+}
+
+// recent returns the standing of a member, or the zero value without a recent one.
+func (s *standings) recent(now time.Duration, id paxos.ReplicaID) paxos.Standing {
+	if heard := &s.of[id]; heard.known && now < heard.at+levelFresh {
+		return heard.Standing
+	}
+	return paxos.Standing{}
+}
+
+// logged takes the commit index that a sync will make durable. It follows one sync at a time.
+func (s *standings) logged(commit paxos.Slot, sync uint64) {
+	if s.sync == 0 {
+		s.pending = commit
+		s.sync = sync
+	}
+}
+
+// synced takes the end of a sync.
+func (s *standings) synced(sync uint64) {
+	if s.sync != 0 && sync >= s.sync {
+		s.kept = s.pending
+		s.sync = 0
+	}
+}
+
+// sendStanding follows each report.
+func (r *Replica) sendStanding() {
+	if !r.standings.inUse(r.levels.group) || r.others() == 0 {
+		return
+	}
+	now := r.now.Mono
+	m := paxos.Standing{
+		Kept:  max(r.standings.kept, r.snapshots.newest.Slot),
+		Sound: !r.suspect() && !r.healing.active && r.values.stats.DamagedFiles == 0 && r.download.failure.err == nil,
+	}
+	crowded := r.reports.resources.Quarantined && r.snapshots.crowded(&r.reports.resources)
+	m.Ask, m.WithVotes = r.permission.ask(r.download.shortage(now), crowded)
+	r.out.broadcast(r.others(), m)
+	r.onStanding(r.id.Index, m)
+}
+
+// onStanding takes the standing of any member. A leader answers the question in it.
+func (r *Replica) onStanding(from paxos.ReplicaID, m paxos.Standing) {
+	r.standings.hear(r.now.Mono, from, m)
+	if !r.leading {
+		return
+	}
+	answer, given := judgePermit(r.now.Mono, r.core, &r.standings, from)
+	switch {
+	case !given:
+	case from == r.id.Index:
+		r.permission.use(answer, r.core)
+	default:
+		r.out.send(from, answer)
+	}
+}

@@ -1,0 +1,110 @@
+package sim
+
+import (
+	"slices"
+	"time"
+
+	"diskv/internal/diskspace"
+	"diskv/internal/release"
+	"diskv/paxos"
+)
+
+// In some runs the disks have no room for a copy beside the member's own data, so a member that needs a snapshot must
+// ask for the group's permission. These disks stay that small after the faults, if the group can give it. The rules are:
+//
+//  1. A member gives up data only while the others that have their disks are a quorum, and have every slot in its log.
+//  2. No member gives up its log while another one that has done so does not vote yet.
+
+// room is the part of a disk that has to do with copies.
+type room struct {
+	cramped     bool // a copy does not fit beside other data
+	refused     bool // a copy has failed for that reason, and none has arrived since
+	quarantined bool // the member has given up its log, and still has those files
+	gaveUp      bool // and does not vote yet
+}
+
+// maxMakingRoom extends maxSettle for each member that has to give up its data.
+const maxMakingRoom = 8 * time.Second
+
+// startCramping makes disks small, and keeps two members away for so long that both need a copy.
+func (w *group) startCramping() {
+	d := w.newDice(97)
+	if w.plan.size < 3 || w.steward != nil || w.plan.doom != 0 || !d.chance(0.3) {
+		return
+	}
+	for _, n := range w.nodes {
+		n.disk.room.cramped = true
+	}
+	w.sometimes(d, 4*time.Second, func() {
+		for _, i := range d.Perm(len(w.nodes))[:2] {
+			if n := w.nodes[i]; n.rep != nil {
+				n.crash()
+				w.after(d.around(time.Second), func() { w.revive(n) })
+			}
+		}
+	})
+}
+
+// shortage returns the error for a copy that does not fit, or nil. The disk has just enough room while a lost disk, a lack of other
+// members or an old release keeps the group from permitting anything after the faults.
+func (n *node) shortage() error {
+	w, r := n.w, &n.disk.room
+	lostByFault := func(o *node) bool { return !o.intact() && !o.disk.room.gaveUp }
+	helpers := w.places(func(o *node) bool { return o != n && o.intact() && !o.disk.room.refused })
+	switch {
+	case !r.cramped || w.unchecked() || slices.ContainsFunc(w.nodes, lostByFault):
+	case w.calm && (w.level < release.Standings || !w.membership().Voters.Majority(helpers) || !r.refused):
+	case r.quarantined:
+		return &diskspace.Shortage{Lacking: 1, Quarantined: 1}
+	case !r.gaveUp:
+		r.refused = true
+		if len(w.members(func(o *node) bool { return o.disk.room.refused })) > 1 {
+			w.mark("two members lack room for a copy")
+		}
+		return &diskspace.Shortage{Lacking: 1, Own: 1}
+	}
+	return nil
+}
+
+// makesRoom reports whether the member may give up data at any moment, which counts like the loss of its disk.
+func (n *node) makesRoom() bool { return n.disk.room.refused || n.disk.room.gaveUp }
+
+// giveUpLog checks a member that declares its disk lost to make room, and moves its data into quarantine.
+func (n *node) giveUpLog() {
+	w := n.w
+	n.checkOthersHold(n.rep.Status().Last)
+	if other := w.choose(func(o *node) bool { return o != n && o.disk.room.gaveUp }); other != nil {
+		w.fail("member %v gives up its log before member %v votes again", n, other)
+	}
+	w.mark("log given up for a copy")
+	n.crash()
+	w.lost(n)
+	n.disk.damage()
+	n.disk.room.quarantined = true
+	n.disk.room.gaveUp = true
+	w.after(n.dice.between(0, 10*time.Millisecond), func() { w.revive(n) })
+}
+
+// discardQuarantine checks and executes that part of an output.
+func (n *node) discardQuarantine() {
+	n.checkOthersHold(0)
+	n.w.mark("quarantine given up for a copy")
+	n.disk.room.quarantined = false
+}
+
+func (n *node) checkOthersHold(slot paxos.Slot) {
+	holders := n.w.places(func(o *node) bool {
+		return o != n && o.intact() && max(paxos.Slot(len(o.facts.newest)), o.disk.newestSnapshot()+1) > slot
+	})
+	if !n.w.membership().Voters.Majority(holders) {
+		n.w.fail("member %v gives up data, although only the members %v have slot %d", n, holders, slot)
+	}
+}
+
+// roomDelay returns the further time that the members may need after the faults.
+func (w *world) roomDelay() (delay time.Duration) {
+	for _, g := range w.groups {
+		delay = max(delay, time.Duration(len(g.members((*node).makesRoom)))*maxMakingRoom)
+	}
+	return delay
+}
