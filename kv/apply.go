@@ -202,6 +202,9 @@ func (s *Store) start(c *command.Call, cmd *Command, a *admission) {
 	if s.has(release.LookupsByKeyCount) {
 		s.budget.FindAmong(&s.space.Keys)
 	}
+	if s.has(release.DearerPatterns) {
+		s.budget.RaiseMatchPrice()
+	}
 	if s.feed.on() {
 		s.feed.recorder.Charge(!cmd.fromSource)
 	}

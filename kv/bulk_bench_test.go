@@ -75,7 +75,7 @@ func BenchmarkBudgetPrices(b *testing.B) {
 			for range b.N {
 				h.s.penalties, h.s.scripting.readPenalties, h.s.stall = program.Penalties{}, program.Penalties{}, stall{}
 				h.restock()
-				h.s.RaiseLevel(release.Second)
+				h.s.RaiseLevel(release.Current)
 				h.s.setup.settings.TimeLimit = limit.Milliseconds()
 				start, before := processorTime(b), h.s.Work()
 				h.execute(spec, encoded)

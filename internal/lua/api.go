@@ -123,6 +123,9 @@ func (c *Call) Raise(v Value) { c.thread.raise(v) }
 // budget is exhausted.
 func (c *Call) Charge(steps, bytes int) { c.vm.charge(steps, bytes) }
 
+// ChargeCommand charges the list of a command with n arguments.
+func (c *Call) ChargeCommand(n int) { c.vm.chargeAt(n*c.vm.rules.argument, 4, n*valueBytes) }
+
 // ChargeFlat is Charge for bytes of text, which cost less than values.
 func (c *Call) ChargeFlat(steps, bytes int) { c.vm.chargeFlat(steps, bytes) }
 

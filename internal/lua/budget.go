@@ -116,6 +116,12 @@ func (m *meter) charge(steps, bytes int) {
 	m.spend(steps*m.rules.step + bytes)
 }
 
+// chargeAt is charge for bytes with a price of their own.
+func (m *meter) chargeAt(price, steps, bytes int) {
+	m.allocate(bytes)
+	m.spend(steps*m.rules.step + price)
+}
+
 // chargeFlat is charge for bytes without pointers, which the collector does not read.
 func (m *meter) chargeFlat(steps, bytes int) {
 	m.allocate(bytes)
@@ -126,9 +132,12 @@ func (m *meter) chargeFlat(steps, bytes int) {
 func (m *meter) flat(n int) int { return (n - min(n, m.rules.cached)/2) >> m.rules.flatShift }
 
 // chargeText charges a new string of n bytes.
-func (m *meter) chargeText(n int) {
-	m.allocate(n + stringBytes)
-	m.spend(4*m.rules.step + stringBytes + m.flat(n))
+func (m *meter) chargeText(n int) { m.chargeAt(stringBytes+m.flat(n), 4, n+stringBytes) }
+
+// chargeConcat is chargeText for the operator .., which only copies and never looks at a byte.
+func (m *meter) chargeConcat(n int) {
+	rebate := min(n, m.rules.cached) / 16 * m.rules.concatRebate
+	m.chargeAt(stringBytes+m.flat(n)-rebate, 4, n+stringBytes)
 }
 
 // shortCompare is the bytes of a comparison that are presumed to be in the CPU's cache. The number belongs to the log format.

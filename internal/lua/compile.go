@@ -205,6 +205,7 @@ func (k *compiler) local(s *localStatement) execute {
 	}
 	push := k.list(s.values)
 	return func(c *Call) signal {
+		c.vm.spend(len(vars) * c.vm.rules.target)
 		th := c.thread
 		base := th.top
 		push(c)

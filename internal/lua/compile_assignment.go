@@ -23,6 +23,7 @@ func (k *compiler) assign(s *assignment) execute {
 	push := k.list(s.values)
 	line := s.line
 	return func(c *Call) signal {
+		c.vm.spend(len(targets) * c.vm.rules.target)
 		th := c.thread
 		base := th.top
 		for _, t := range targets {

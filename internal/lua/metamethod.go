@@ -202,7 +202,7 @@ func (c *Call) concatenate(values []Value, of []expression, line int) Value {
 				}
 			}
 			c.vm.steps(n - first)
-			c.vm.chargeText(size)
+			c.vm.chargeConcat(size)
 			var b strings.Builder
 			b.Grow(size)
 			for _, v := range values[first:] {

@@ -21,7 +21,7 @@ const (
 )
 
 func (c *Call) matcher(s, p string) *matcher {
-	c.Charge(2, 128)
+	c.vm.chargeAt(c.vm.rules.matcher, 2, matcherBytes)
 	m := &matcher{c: c, s: s, p: p}
 	m.captures = m.space[:0]
 	return m

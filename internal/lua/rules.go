@@ -22,6 +22,10 @@ type Rules struct {
 	digest       int // steps of a hash of 64 bytes
 	subnormal    int // additional price of a product with a subnormal number
 	errorReply   int // steps of an error in a reply, besides its text
+	target       int // additional price of each variable in an assignment to several
+	matcher      int // price of the state of a match, besides two steps
+	argument     int // price of an argument of a command, besides its text
+	concatRebate int // for 16 cached bytes that the operator .. copies
 	// A table is one step colder for each 1<<coldShift nodes. A step passes 1<<runShift neighbours in an array.
 	coldShift, runShift uint8
 	// Copying 1<<flatShift bytes of text costs 1. Comparing 1<<compareShift bytes costs a step.
@@ -44,6 +48,7 @@ func First() Rules {
 	return Rules{
 		node: 64, step: 16, tick: 10, growth: 24, digit: 17, maxCold: 3, compareShift: 6,
 		call: 2, raise: 64, token: 448, table: 144, digest: 8, numeral: 8, coldShift: 13,
+		matcher: matcherBytes, argument: valueBytes,
 		maxSource: 1 << 20, maxNumeral: math.MaxInt, maxNative: 4 << 20, maxStack: 1 << 18,
 	}
 }
@@ -53,6 +58,7 @@ func Second() Rules {
 	return Rules{
 		node: 12, step: 8, tick: 4, growth: 6, digit: 3, maxCold: 7, flatShift: 1, compareShift: 8,
 		call: 2, raise: 64, token: 448, table: 120, digest: 8, numeral: 8, coldShift: 13,
+		matcher: matcherBytes, argument: valueBytes,
 		maxSource: math.MaxInt, maxNumeral: 1 << 20, maxNative: 32 << 20, maxStack: 1 << 19,
 		collects: true,
 	}
@@ -94,6 +100,20 @@ func Fourth() Rules {
 	return r
 }
 
+// Fifth returns the rules of feature level 0.5. They raise the price of assignments to several variables, which took
+// twice the time for which they paid. They lower the prices of the work that took half of that time or less.
+func Fifth() Rules {
+	r := Fourth()
+	r.target = 2
+	r.block = 6
+	r.token = 192
+	r.matcher = 48
+	r.argument = 8
+	r.cached = 256 << 10
+	r.concatRebate = 1
+	return r
+}
+
 // Weighing returns the rules of [First] with the limit on sources of r. Under them the work to
 // load a program is the same at every level, and exceeds the program's memory.
 func (r Rules) Weighing() Rules {
@@ -115,5 +135,6 @@ const (
 	stringBytes   = 32 // without the text
 	threadBytes   = 16 << 10
 	callBytes     = 256
+	matcherBytes  = 128
 	tokenBytes    = 64 // in the syntax tree and in the compiled form
 )

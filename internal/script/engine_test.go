@@ -133,6 +133,7 @@ func TestRepliesAreThoseThatRedisGave(t *testing.T) {
 	require.Equal(t, 13523515, replayRecorded(t, script.Second()), "prices belong to the log format")
 	require.Equal(t, 12266579, replayRecorded(t, script.Third()), "prices belong to the log format")
 	require.Equal(t, 12436923, replayRecorded(t, script.Fourth()), "prices belong to the log format")
+	require.Equal(t, 12316275, replayRecorded(t, script.Fifth()), "prices belong to the log format")
 }
 
 // replayRecorded returns the work of all scripts.
@@ -184,7 +185,7 @@ func TestNoValueSurvivesARun(t *testing.T) {
 		seen[#seen + 1] = cjson.encode({keys, #t, tostring(t.k1), tostring(function() return n end)})
 	end
 	return seen`
-	for _, rules := range []script.Rules{script.First(), script.Fourth()} {
+	for _, rules := range []script.Rules{script.First(), script.Fifth()} {
 		want := eval(newEngine(rules), probe, fullBudget)
 		require.Contains(t, want.reply, `[40,20,"nil",`)
 		e := newEngine(rules)
@@ -198,7 +199,7 @@ func TestNoValueSurvivesARun(t *testing.T) {
 }
 
 func TestASmallScriptAllocatesOnlyItsStrings(t *testing.T) {
-	e := newEngine(script.Fourth())
+	e := newEngine(script.Fifth())
 	run := script.Run{Host: &host{reply: ":1\r\n"}, Keys: [][]byte{[]byte("key")}, Budget: new(lua.Allowance(math.MaxInt)), Rules: e.rules}
 	s, err := script.Compile(`local t = {1, n = redis.call('incr', KEYS[1])} return t.n`, run.Budget, e.rules)
 	require.NoError(t, err)

@@ -55,7 +55,7 @@ func (e *Engine) commandOf(c *lua.Call) (_ [][]byte, fault string) {
 	if c.Len() == 0 {
 		return nil, "Please specify at least one argument for this " + e.dialect.words("redis lib call", "call")
 	}
-	c.Charge(4, 24*c.Len())
+	c.ChargeCommand(c.Len())
 	args := e.fewArgs[:min(c.Len(), len(e.fewArgs))]
 	if c.Len() > len(args) {
 		args = make([][]byte, c.Len())

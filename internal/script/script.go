@@ -31,6 +31,9 @@ func Third() Rules { return lua.Third() }
 // Fourth returns the rules of feature level 0.4.
 func Fourth() Rules { return lua.Fourth() }
 
+// Fifth returns the rules of feature level 0.5.
+func Fifth() Rules { return lua.Fifth() }
+
 // scale is a budget that adds up the work of loading a program.
 type scale struct {
 	Budget

@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/tests/process"
+	"diskv/tests/yardstick"
 )
 
 //go:embed testdata/loops.txt
@@ -79,10 +80,10 @@ func followed(t *testing.T, addr string) string {
 }
 
 // TestPricesOfLoops checks both promises of command-time-limit. A script takes less than twice the time for which it pays,
-// also while the feed is on. And it pays less than five times what Valkey takes.
+// also while the feed is on. And it pays less than five times what Valkey takes. Both hold on the reference CPU.
 func TestPricesOfLoops(t *testing.T) {
 	if !*measuresPrices {
-		t.Skip("depends on the machine; run it with -compat.prices")
+		t.Skip("takes a minute; run it with -compat.prices")
 	}
 	start := func() string {
 		leader, err := process.StartGroup(t, process.Options{Size: 1}).Leader(patiently(t))
@@ -91,6 +92,7 @@ func TestPricesOfLoops(t *testing.T) {
 	}
 	valkey, plain, feeding := dialTimed(t, valkey9.start(t).Addr), dialTimed(t, start()), dialTimed(t, followed(t, start()))
 	require.Eventually(t, func() bool { return strings.Contains(feeding.text("INFO"), "repl_backlog_active:1") }, patience, 10*time.Millisecond)
+	stick := yardstick.New()
 	for line := range strings.Lines(loops) {
 		f := strings.Split(strings.TrimSpace(line), "\t")
 		if len(f) != 4 {
@@ -99,18 +101,21 @@ func TestPricesOfLoops(t *testing.T) {
 		name, exception, _ := strings.Cut(f[0], " ")
 		most := plain.number(cmp.Or(exception, "5"))
 		t.Run(name, func(t *testing.T) {
-			price, alone, fed := math.Inf(1), math.Inf(1), math.Inf(1)
-			for try := 0; try < 5 && (price >= most || max(alone, fed) >= 2); try++ { // other processes disturb the caches
+			ofValkey, alone, fed := 0.0, math.Inf(1), math.Inf(1) // CPU time for each second of the price
+			try := func() {
 				reference, _ := valkey.run(f[1], f[2], f[3])
 				took, clock := plain.run(f[1], f[2], f[3])
-				price, alone = min(price, clock*limitPerClock/reference), min(alone, took/clock/limitPerClock)
+				ofValkey = max(ofValkey, reference/clock/limitPerClock)
+				alone = min(alone, took/clock/limitPerClock)
 				require.Contains(t, feeding.text("INFO", "replication"), "repl_backlog_active:1")
 				took, clock = feeding.run(f[1], f[2], f[3])
 				fed = min(fed, took/clock/limitPerClock)
 			}
-			t.Logf("pays %4.1f times Valkey, takes %.2f times its price, with the feed %.2f: %s", price, alone, fed, name)
-			assert.Less(t, price, most)
-			assert.Less(t, max(alone, fed), 2.0)
+			s := stick.Repeat(try, func(s yardstick.Slowdown) bool { return s.Least/ofValkey < most && max(alone, fed)/s.Most < 2 })
+			t.Logf("pays %4.1f times Valkey, takes %.2f times its price, with the feed %.2f, on a CPU that is %.2f to %.2f times as slow: %s",
+				1/ofValkey, alone, fed, s.Least, s.Most, name)
+			assert.Less(t, s.Least/ofValkey, most)
+			assert.Less(t, max(alone, fed)/s.Most, 2.0)
 		})
 	}
 }

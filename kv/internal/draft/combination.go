@@ -7,6 +7,7 @@ import (
 	"math"
 	"math/bits"
 
+	"diskv/internal/release"
 	"diskv/internal/seq"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
@@ -218,8 +219,12 @@ func (b *Combination) intersect(first *source, others []source, yield func([]byt
 	for i := range others {
 		costs[i] = others[i].probeWork(first.Members())
 	}
+	times := 1
+	if b.C.Has(release.DearerIntersections) {
+		times = 2
+	}
 members:
-	for ; first.Valid() && b.C.Spend(nextWork(first.Cursor.Key, first.Value)); first.Next() {
+	for ; first.Valid() && b.C.Spend(times*nextWork(first.Cursor.Key, first.Value)); first.Next() {
 		key = b.C.Budget.Append(key[:len(IndexPrefix)], first.hashedName())
 		total := ZeroForNaN(first.score())
 		for i := range others {

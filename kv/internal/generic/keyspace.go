@@ -140,9 +140,12 @@ func keys(c *command.Call) {
 		last = first
 	}
 	c.Spend(walkWork(c, work.Shard, int(last-first)))
-	visitWork, searchWork := work.Visit, 0
+	if c.Has(release.PaidSearches) {
+		c.Spend(work.Hash * len(prefix))
+	}
+	visitWork := work.Visit
 	if c.Has(release.CheapLoops) {
-		visitWork, searchWork = work.Visit/2, work.Shard/2
+		visitWork = work.Visit / 2
 	}
 	g := work.Glob{Pattern: pattern, Budget: c.Budget}
 	c.Counted(resp.AppendArray, func() (n int) {
@@ -158,12 +161,23 @@ func keys(c *command.Call) {
 		}
 		start := keyspace.At(prefix)
 		for _, d := range c.DB.Occupied(first, last) {
-			if !c.Spend(searchWork*bits.Len(uint(d.Items.Len()))) || !d.AscendPrefix(start, visit) {
+			if !c.Spend(prefixWork(c, d.Items.Len(), prefix)) || !d.AscendPrefix(start, visit) {
 				break
 			}
 		}
 		return n
 	})
+}
+
+// prefixWork returns the work to find the first key with a prefix among the n keys of a shard.
+func prefixWork(c *command.Call, n int, prefix []byte) int {
+	switch {
+	case c.Has(release.PaidSearches) && len(prefix) > 0: // otherwise the visits pay for the cache misses
+		return work.Search(n, c.DB.Keys, len(prefix))
+	case c.Has(release.CheapLoops):
+		return work.Shard / 2 * bits.Len(uint(n))
+	}
+	return 0
 }
 
 // walkWork returns the work to pass some shards, without that for their keys. each is the price of a shard before
@@ -207,10 +221,8 @@ func randomItem(c *command.Call) (found keyspace.Item, ok bool) {
 		if c.DB.Keys == 0 || !c.Spend(c.Prices().Draw) {
 			return keyspace.Item{}, false
 		}
-		it, steps := c.DB.Random(chance)
-		if c.Has(release.CheapLoops) {
-			c.Spend(steps * work.Sibling)
-		}
+		it, effort := c.DB.Random(chance)
+		c.Spend(drawWork(c, effort))
 		if c.Listed(it) {
 			return it, true
 		}
@@ -220,4 +232,15 @@ func randomItem(c *command.Call) (found keyspace.Item, ok bool) {
 		return !ok && c.Spend(work.Visit)
 	})
 	return found, ok
+}
+
+// drawWork returns the work to draw a key within its shard.
+func drawWork(c *command.Call, e keyspace.Effort) int {
+	switch {
+	case c.Has(release.PaidSearches) && e.Searches > 0:
+		return e.Searches*work.DrawSearch + e.PrefixBytes*work.DrawByte
+	case c.Has(release.CheapLoops):
+		return e.Passed * work.Sibling
+	}
+	return 0
 }

@@ -9,18 +9,26 @@ const (
 	randomExact = 4096
 )
 
+// Effort describes the work of [Database.Random] within a shard. It depends on the keys, but not on the shape of their tree.
+type Effort struct {
+	Passed      int // keys before the drawn rank, up to the size of a small shard
+	Searches    int // in the tree of a large shard; 0 in a small one
+	PrefixBytes int // that it has compared and copied for them
+}
+
 // Random returns one of the keys. There must be at least one. The chance of a
 // shard is proportional to its number of keys.
-// steps is about the number of keys that the search has passed.
-func (db *Database) Random(chance *rand.Rand) (it Item, steps int) {
+func (db *Database) Random(chance *rand.Rand) (Item, Effort) {
 	d, n := db.nth(chance.IntN(db.Keys))
-	return d.random(chance, n), min(n, randomExact)
+	effort := Effort{Passed: min(n, randomExact)}
+	it := d.random(chance, n, &effort)
+	return it, effort
 }
 
 // random returns a key of a shard. In a small shard it is the nth key. In a
 // large one, random draws the bytes of a key one by one: every key is possible,
 // some more often than others.
-func (d *ShardData) random(chance *rand.Rand, n int) (found Item) {
+func (d *ShardData) random(chance *rand.Rand, n int, effort *Effort) (found Item) {
 	if d.Items.Len() <= randomExact {
 		d.Items.Ascend(func(it Item) bool {
 			found = it
@@ -33,8 +41,11 @@ func (d *ShardData) random(chance *rand.Rand, n int) (found Item) {
 	last, _ := d.Items.Max()
 	// The keys from first to last share a prefix. Each turn draws the byte
 	// after it, until one key is left. The limit on the turns is generous.
+	shared := 0
 	for range 256 {
-		shared := commonPrefix(first.Key(), last.Key())
+		shared += commonPrefix(first.Key()[shared:], last.Key()[shared:])
+		effort.Searches += 2 // for first and last
+		effort.PrefixBytes += shared
 		if shared == len(last.Key()) {
 			break // first and last are the same key
 		}

@@ -18,6 +18,8 @@ const (
 // Rules returns the prices and limits of Lua at a feature level.
 func Rules(level release.Level) script.Rules {
 	switch {
+	case level >= release.BalancedScriptPrices:
+		return script.Fifth()
 	case level >= release.TruerScriptPrices:
 		return script.Fourth()
 	case level >= release.CheapLoops:

@@ -37,6 +37,8 @@ type Budget struct {
 	passed   int  // unpaid work since the last pause
 	dropped  bool // pause has returned false
 
+	dearMatches bool // a step of a pattern costs twice [MatchStep]
+
 	memory  holdings
 	lookups lookups
 	copies  copies
@@ -63,6 +65,9 @@ func (b *Budget) Spend(work int) bool {
 	b.Left -= work
 	return b.Left >= b.pauseAt || b.rest()
 }
+
+// credit returns the work that Spend takes without a pause or an overdraft. It is negative after an overdraft.
+func (b *Budget) credit() int { return b.Left - b.pauseAt }
 
 // PauseEvery makes Spend and Pass call pause after each interval of work. Pauses never change
 // the outcome of a command. If pause returns false, the command is dropped.

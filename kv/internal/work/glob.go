@@ -23,30 +23,64 @@ type Glob struct {
 	Budget  *Budget
 }
 
-// Match reports whether s matches the pattern. The answer has no meaning once
+// RaiseMatchPrice makes the patterns of this command pay the price of [release.DearerPatterns].
+func (b *Budget) RaiseMatchPrice() { b.dearMatches = true }
+
+func (b *Budget) matchStep() int {
+	if b.dearMatches {
+		return 2 * MatchStep
+	}
+	return MatchStep
+}
+
+// Match pays for a match, and reports whether s matches the pattern. The answer has no meaning once
 // the budget is overdrawn.
 func (g *Glob) Match(s []byte) bool {
-	pattern := g.Pattern
+	matches, unpaid := g.match(s)
+	g.Budget.Spend(unpaid)
+	return matches
+}
+
+// match is Match, but leaves some work for the caller to pay. A step takes less time than a call of [Budget.Spend],
+// so it pays only when the budget would pause or end. The outcome is that of a payment for each step.
+func (g *Glob) match(s []byte) (matches bool, unpaid int) {
+	pattern, step, credit := g.Pattern, g.Budget.matchStep(), g.Budget.credit()
 	p, i, stars := 0, 0, 0
 	star, from := -1, 0 // position after the last *, and the end of its match in s
-	for i < len(s) && g.Budget.Spend(MatchStep) {
+	for i < len(s) || p < len(pattern) && pattern[p] == '*' {
+		unpaid += step
+		if unpaid > credit {
+			if !g.Budget.Spend(unpaid) {
+				return false, 0
+			}
+			unpaid = 0
+			credit = g.Budget.credit()
+		}
+		if i == len(s) { // only stars can follow
+			p++
+			continue
+		}
 		if p < len(pattern) && pattern[p] == '*' {
 			p++
 			if p == len(pattern) {
-				return true
+				return true, unpaid
 			}
 			if star != p-1 {
 				stars++
 			}
 			if stars > maxStars {
-				return false
+				return false, unpaid
 			}
 			star, from = p, i
 			continue
 		}
 		if p < len(pattern) {
-			ok, next := matchOne(pattern, p, s[i])
-			g.Budget.Spend((next - p) * MatchStep)
+			c := pattern[p]
+			ok, next := c == s[i] || c == '?', p+1 // saves the call for most elements
+			if c == '[' || c == '\\' {
+				ok, next = matchOne(pattern, p, s[i])
+			}
+			unpaid += (next - p) * step
 			if ok {
 				p = next
 				i++
@@ -54,15 +88,12 @@ func (g *Glob) Match(s []byte) bool {
 			}
 		}
 		if star < 0 {
-			return false
+			return false, unpaid
 		}
 		from++
 		p, i = star, from
 	}
-	for p < len(pattern) && pattern[p] == '*' && g.Budget.Spend(MatchStep) {
-		p++
-	}
-	return i == len(s) && p == len(pattern)
+	return p == len(pattern), unpaid
 }
 
 // matchOne matches one byte with the element of the pattern at p, which is not

@@ -72,3 +72,37 @@ func TestPatternWithTooManyStarsMatchesNothing(t *testing.T) {
 	require.True(t, Match([]byte(strings.Repeat("**?", maxStars)), s))
 	require.False(t, Match([]byte(strings.Repeat("*?", maxStars+1)), s))
 }
+
+// A match pays in batches. Its work, its pauses and its end must be those of a payment for each step.
+func TestAMatchPaysForEachStep(t *testing.T) {
+	for _, c := range []struct {
+		pattern, s string
+		matches    bool
+		steps      int
+	}{
+		{"abc", "abc", true, 6},
+		{"abc", "abd", false, 6},
+		{"a*", "abc", true, 3},
+		{"a**", "a", true, 4},
+		{"*b", "aaab", true, 9},
+		{"*b", "aaaa", false, 9},
+		{`[a-c]\*?`, "b*x", true, 11},
+		{`a\`, `a\`, true, 4},
+	} {
+		match := func(b *Budget) bool { return (&Glob{Pattern: []byte(c.pattern), Budget: b}).Match([]byte(c.s)) }
+		exact, short, dear := Of(c.steps), Of(c.steps-1), Of(2*c.steps)
+		pauses := 0
+		exact.PauseEvery(1, func() bool {
+			pauses++
+			return true
+		})
+		dear.RaiseMatchPrice()
+		for _, b := range []*Budget{&exact, &dear} {
+			require.Equal(t, c.matches, match(b), c.pattern)
+			require.Zero(t, b.Left, c.pattern)
+		}
+		require.Positive(t, pauses, c.pattern)
+		match(&short)
+		require.True(t, short.Overdrawn(), c.pattern)
+	}
+}

@@ -157,6 +157,26 @@ const (
 	MoreKeys = 192 // for each doubling of their number
 )
 
+// Work to search the tree of a shard, from the level of [release.PaidSearches] on.
+const (
+	compare     = 32 // to compare with a short key that is in the CPU's cache
+	colderKey   = 12 // for each doubling of the keys above 8,192
+	comparedLen = 8  // bytes of a long key that one unit compares
+)
+
+// Search returns the work to find the place of a key with length bytes among the n keys of a shard. The database
+// has all keys. The more there are, the more comparisons wait for memory.
+func Search(n, all, length int) int {
+	comparisons := bits.Len(uint(n)) + 1
+	return comparisons * (compare + colderKey*bits.Len(uint(all>>13)) + length/comparedLen)
+}
+
+// Work to draw a key from a large shard, from the same level on.
+const (
+	DrawSearch = 512 // to search its tree once
+	DrawByte   = 1   // to compare and to copy a byte of the prefix of such a search
+)
+
 // Work in bulk, from feature level 0.2 on.
 const (
 	Next   = 10 // to pass an entry in a merge or a filter
