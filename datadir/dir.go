@@ -196,6 +196,14 @@ func (d *Dir) Held() error {
 	return nil
 }
 
+// Probe makes one byte durable, to learn whether the disk still takes writes. It needs no new file and hardly any space.
+func (d *Dir) Probe() error {
+	if _, err := d.lock.WriteAt([]byte{'\n'}, 0); err != nil {
+		return err
+	}
+	return d.lock.SyncData()
+}
+
 func (d *Dir) gone() error {
 	return fmt.Errorf("data directory %s, or a file in it, was moved or removed while this process used it, so new writes may be lost:"+
 		" put it back and start again, or see docs/troubleshooting.md#a-lost-disk", d.o.Path)

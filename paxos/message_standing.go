@@ -10,6 +10,8 @@ type Standing struct {
 	Kept Slot
 	// Sound means that the sender has the whole state, and knows of no damage.
 	Sound bool
+	// Stalled means that its disk hangs, or fails.
+	Stalled bool
 	// Ask is not 0 if the sender asks for a [Permit]. Each Standing has another number.
 	Ask uint64
 	// WithVotes means that it would give up its log too, and not only its quarantine.
@@ -30,14 +32,15 @@ const (
 func (Standing) kind() messageKind   { return kindStanding }
 func (Permission) kind() messageKind { return kindPermission }
 
-// append appends kept u64 | sound u8 | ask u64 | with votes u8.
+// append appends kept u64 | sound u8 | stalled u8 | ask u64 | with votes u8.
 func (m Standing) append(dst []byte) []byte {
 	dst = wire.AppendBool(le.AppendUint64(dst, uint64(m.Kept)), m.Sound)
+	dst = wire.AppendBool(dst, m.Stalled)
 	return wire.AppendBool(le.AppendUint64(dst, m.Ask), m.WithVotes)
 }
 
 func readStanding(r *wire.Reader) Standing {
-	return Standing{Kept: Slot(r.Uint64()), Sound: r.Bool(), Ask: r.Uint64(), WithVotes: r.Bool()}
+	return Standing{Kept: Slot(r.Uint64()), Sound: r.Bool(), Stalled: r.Bool(), Ask: r.Uint64(), WithVotes: r.Bool()}
 }
 
 // append appends ask u64 | slot u64.

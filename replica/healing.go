@@ -69,6 +69,7 @@ func (r *Replica) FilesDamaged() {
 func (r *Replica) considerHealing() {
 	h := &r.healing
 	h.fence(&r.out.Output)
+	r.disk.rest(r.now.Mono)
 	receiving := r.download.incoming != nil && r.download.incoming.busy
 	if h.task != nil || r.now.Mono < h.retryAt || !r.exec.whole() && !r.exec.abandoned || r.Saving() || receiving {
 		return

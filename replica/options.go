@@ -63,6 +63,9 @@ type Options struct {
 	// settings by the leader's options, before any client can see their defaults.
 	FirstCommand []byte
 
+	// ProbesDisk says that the driver executes [Output.ProbeDisk].
+	ProbesDisk bool
+
 	// LeaderOnly makes a follower serve no requests, as if it lagged. Tests set it.
 	LeaderOnly bool
 

@@ -80,6 +80,9 @@ type Output struct {
 	// Heal requests new files in place of all others, after [Replica.FilesDamaged]. Healed answers.
 	Heal *HealTask
 
+	// ProbeDisk requests a small write and its fsync, which must not wait behind other work. DiskProbed answers.
+	ProbeDisk bool
+
 	// DiscardQuarantine requests the removal of the remains of lost disks and damaged files. The group has permitted that.
 	DiscardQuarantine bool
 

@@ -93,7 +93,8 @@ func othersHold(now time.Duration, core *paxos.Core, s *standings, member paxos.
 	m := core.Members()
 	holders := core.Current().Without(member).Where(func(id paxos.ReplicaID) bool {
 		voted, _ := core.Match(id)
-		return voted >= slot && s.recent(now, id).Sound
+		standing := s.recent(now, id)
+		return voted >= slot && standing.Sound && !standing.Stalled
 	})
 	return m.Leaving == 0 && m.Voters.Majority(holders)
 }

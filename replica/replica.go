@@ -98,6 +98,7 @@ type Replica struct {
 	transfers  transfers
 	download   download
 	keptLog    keptLog
+	disk       diskWatch
 	permission permission
 	undo       undo
 	healing    healing
@@ -112,6 +113,7 @@ type Replica struct {
 	// For Status.
 	campaign                 paxos.Ballot // of this replica's last election
 	elections, leaderChanges uint64
+	trail                    trail
 
 	out      outbox
 	arena    arena
@@ -266,6 +268,7 @@ func (r *Replica) Replay(rec Record) error {
 func (r *Replica) Start(now Time) {
 	r.now = now
 	r.snapshots.activeAt = now.Mono
+	r.disk.rest(now.Mono)
 	r.group.handled, r.group.startedAt = r.Members(), now.Mono
 	r.runner.start(r.machine.pausing, r.opts.PauseWork, r.steps)
 	r.values.start()
@@ -293,6 +296,7 @@ func (r *Replica) LogDurable(n uint64) {
 	}
 	r.core.Durable(n)
 	r.standings.synced(n)
+	r.disk.durable(r.now.Mono, n)
 	r.readmitAfter(n)
 	r.updateRole()
 }
@@ -448,6 +452,7 @@ func (r *Replica) takeReady(rd paxos.Ready) {
 		}
 		r.commitKept = rd.HardState.Commit
 		r.standings.logged(r.commitKept, rd.Sync)
+		r.disk.logged(r.now.Mono, rd.Sync)
 	}
 	r.out.Sync = rd.Sync
 	r.stampPromises(rd.Messages)

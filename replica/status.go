@@ -37,6 +37,8 @@ type Status struct {
 	Received  int64
 	// CopyError is the last error of such a copy, unless the member has made progress since.
 	CopyError error
+	// DiskError says why the disk takes no writes: it hangs, or a probe has failed.
+	DiskError error
 	// Membership is the newest known one. The lists by index have an element for each free place
 	// below the highest member, too.
 	Membership *paxos.Membership
@@ -86,6 +88,10 @@ type MemberStatus struct {
 	Current bool          // it votes and has caught up
 	// Sending is the size of a snapshot on its way to the member, or 0. Sent counts its bytes so far.
 	Sending, Sent int64
+	// Behind means that it lacks a slot of ten seconds ago, and Stalled that its disk takes no writes.
+	Behind, Stalled bool
+	// CopyProblem says why this leader has given up several copies in a row.
+	CopyProblem string
 }
 
 // Status describes the replica.
@@ -98,6 +104,7 @@ func (r *Replica) Status() Status {
 	}
 	s.Memory, s.MemoryLimit = r.Memory()
 	s.CopyError = r.download.failure.err
+	s.DiskError = r.disk.fault(r.now.Mono)
 	s.Values = r.values.status(r.exec.abandoned)
 	if in := r.download.incoming; in != nil {
 		s.Receiving, s.Received = in.info, max(in.offset, 0)
@@ -140,6 +147,11 @@ func (r *Replica) memberStatuses() []MemberStatus {
 	for id := range all.All() {
 		match, heard := r.core.Match(id)
 		out[id] = MemberStatus{Match: match, Silence: r.now.Mono - heard, Held: r.core.Held(id), Current: current.Has(id)}
+		out[id].Behind = id != r.id.Index && r.trail.lacks(r.core, id)
+		out[id].Stalled = r.standings.recent(r.now.Mono, id).Stalled
+		if out[id].Behind {
+			out[id].CopyProblem = r.transfers.problem(id)
+		}
 		if t := r.transfers.to[id]; t != nil {
 			out[id].Sending, out[id].Sent = t.info.Size, t.acked
 		}
@@ -194,6 +206,8 @@ func (r *Replica) Ready() (ok bool, why string) {
 	switch m := r.Members(); {
 	case r.form.wrong != "":
 		return false, r.form.wrong
+	case r.disk.fault(r.now.Mono) != nil:
+		return false, "the disk of this member takes no writes: " + r.disk.fault(r.now.Mono).Error()
 	case r.id.Phase == PhaseRecovering && !r.hasLeader && m.Number == 0 && r.id.Shared:
 		return false, "this member waits for its group, which has not reached it yet: the others must be able to connect to its address"
 	case r.id.isNewIn(m) && r.hasLeader && r.id.Phase == PhaseRecovering:

@@ -33,6 +33,10 @@ func (r *Replica) Tick(now Time) {
 	r.tickProfiles()
 	r.tickMembers()
 	r.tickDigests()
+	r.trail.tick(now.Mono, r.core.Applied())
+	if r.opts.ProbesDisk && r.disk.beginProbe(now.Mono) {
+		r.out.ProbeDisk = true
+	}
 }
 
 // restAfter is the time without records, replies and applied slots after which a replica may be

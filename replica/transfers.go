@@ -30,6 +30,25 @@ const (
 type transfers struct {
 	out *outbox
 	to  [paxos.MaxReplicas]*transfer
+	// The transfers to each member that have failed since its last success.
+	failures [paxos.MaxReplicas]struct {
+		count  int
+		reason string // of the last one
+	}
+}
+
+// fail records the reason for the end of a transfer.
+func (ts *transfers) fail(to paxos.ReplicaID, reason string) {
+	ts.failures[to].count++
+	ts.failures[to].reason = reason
+}
+
+// problem returns the reason for which transfers to a member keep failing, or nothing.
+func (ts *transfers) problem(to paxos.ReplicaID) string {
+	if ts.failures[to].count < 2 {
+		return ""
+	}
+	return ts.failures[to].reason
 }
 
 // transfer is a snapshot that is being sent to a member.
@@ -49,6 +68,21 @@ func (t *transfer) patience() time.Duration {
 		return transferTimeout
 	}
 	return transferTimeout + time.Duration(t.info.Size/verifiedPerSecond)*time.Second
+}
+
+const silentReceiver = "the member takes no further data"
+
+// obstacle returns the reason why the transfer must end, or nothing; see [transfers.tick].
+func (t *transfer) obstacle(now time.Duration, pinnedFrom int64, affordable paxos.Slot) string {
+	switch {
+	case now >= t.heardAt+t.patience():
+		return silentReceiver
+	case t.written < pinnedFrom:
+		return "the writes are faster than the copy"
+	case t.info.Slot < affordable:
+		return "the disk of the leader has no space for the writes during a copy"
+	}
+	return ""
 }
 
 // receivers returns the members with a transfer.
@@ -89,8 +123,12 @@ func (ts *transfers) onAck(now time.Duration, from paxos.ReplicaID, m paxos.Snap
 		t.reached = int64(m.Offset)
 		t.heardAt = now
 	}
+	if ts.failures[from].reason == silentReceiver { // it was down, or has made room
+		ts.failures[from].count = 0
+	}
 	switch {
 	case m.Installed:
+		ts.failures[from].count = 0
 		ts.out.event("snapshot sent", "peer", from, "slot", t.info.Slot)
 	case t.reading || int64(m.Offset) == t.info.Size: // the piece is being read, or the member is loading the snapshot
 	default:
@@ -114,9 +152,11 @@ func (ts *transfers) endRead(task SnapshotReadTask) bool {
 // began before the log had got pinnedFrom bytes, or keep a snapshot below the slot affordable.
 func (ts *transfers) tick(now time.Duration, b paxos.Ballot, pinnedFrom int64, affordable paxos.Slot) (dead paxos.Members) {
 	for id := range ts.receivers().All() {
-		switch t := ts.to[id]; {
-		case now >= t.heardAt+t.patience(), t.written < pinnedFrom, t.info.Slot < affordable:
-			ts.out.event("transfer of a snapshot given up", "peer", int(id), "slot", t.info.Slot)
+		t := ts.to[id]
+		switch reason := t.obstacle(now, pinnedFrom, affordable); {
+		case reason != "":
+			ts.out.event("transfer of a snapshot given up", "peer", int(id), "slot", t.info.Slot, "because", reason)
+			ts.fail(id, reason)
 			dead = dead.With(id)
 		case !t.reading && now >= t.sentAt+resendAfter:
 			ts.sendChunk(now, b, id, nil)
@@ -141,6 +181,7 @@ func (r *Replica) SnapshotRead(task SnapshotReadTask, data []byte, err error) {
 	case !r.transfers.endRead(task):
 	case err != nil:
 		r.out.warn("snapshot could not be read", "slot", task.Slot, "error", err.Error())
+		r.transfers.fail(task.For, "the leader cannot read its snapshot")
 		r.endTransfers(paxos.Only(task.For))
 	default:
 		r.transfers.sendChunk(r.now.Mono, r.core.Promised(), task.For, data)

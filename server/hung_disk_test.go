@@ -1,6 +1,7 @@
 package server_test
 
 import (
+	"net/http"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -13,6 +14,7 @@ import (
 	"diskv/paxos"
 	"diskv/server"
 	"diskv/tests/bubble"
+	"diskv/tests/inproc"
 )
 
 // The syncs of all members hang for 600 heartbeats, which take 30 s at the default interval.
@@ -58,5 +60,34 @@ func TestHungDisksStopNoHeartbeats(t *testing.T) {
 		writing.Wait()
 		require.Equal(t, "OK", reply)
 		require.Equal(t, leader, g.leader())
+	})
+}
+
+func TestAHungDiskShowsOverHTTP(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		disks, onDisks := inproc.Disks(3)
+		g := steadyGroup(t, 3, onDisks)
+		leader := g.leader()
+		hung := (leader + 1) % 3
+		shows := func(member int, path, text string) {
+			t.Helper()
+			require.Eventually(t, func() bool {
+				_, body := g.get(member, path)
+				return strings.Contains(body, text)
+			}, patience, 200*time.Millisecond, "%s of member %d", path, member)
+		}
+		thaw := disks[hung].Hang()
+		defer thaw()
+
+		shows(hung, "/readyz", "not ready: the disk of this member takes no writes")
+		shows(hung, "/metrics", `kind="disk_hangs"`)
+		shows(leader, "/cluster.json", `"state":"disk hangs"`)
+		shows(leader, "/status.json", "One more failure stops the group. The disk of member")
+		status, _ := g.get(hung, "/livez")
+		require.Equal(t, http.StatusOK, status, "a restart would not help")
+
+		thaw()
+		shows(leader, "/status.json", "The group survives the loss of one member.")
 	})
 }

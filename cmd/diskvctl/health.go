@@ -120,6 +120,8 @@ func (m *memberStatus) state() health.State {
 		return health.Lost
 	case m.Role == "forming":
 		return health.Forming
+	case m.stall != "":
+		return m.stall
 	case !m.Ready:
 		return health.CutOff
 	case m.Role == "leader":

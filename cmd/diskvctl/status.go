@@ -66,9 +66,10 @@ type memberStatus struct {
 	// Concerns are faults of its files, its options, its memory or its access to the archive.
 	Concerns []string `json:"concerns,omitempty"`
 
-	isNew   bool // its machine has yet to vote for the first time
-	answers bool // the numbers are known
-	hidden  bool // diskvctl cannot reach it, but its group can
+	stall   health.State // why it does not count although it runs; empty: none
+	isNew   bool         // its machine has yet to vote for the first time
+	answers bool         // the numbers are known
+	hidden  bool         // diskvctl cannot reach it, but its group can
 }
 
 func (a *app) status() *cobra.Command {
@@ -149,6 +150,10 @@ func statusOf(id shard.GroupID, standing string, members []member) groupStatus {
 	for i := range members {
 		commit = max(commit, members[i].number("slot_commit"))
 	}
+	var leader *health.Facts
+	if i := slices.IndexFunc(members, func(m member) bool { return m.role() == "leader" }); i >= 0 {
+		leader = health.ReadInfo(members[i].info)
+	}
 	leads, ready := false, 0
 	for i, m := range members {
 		ms := memberStatus{
@@ -169,6 +174,11 @@ func statusOf(id shard.GroupID, standing string, members []member) groupStatus {
 			ms.Problem = unheard(members, i)
 			ms.Ready = ms.Problem == ""
 		}
+		if stall := health.Stall(ms.Member, health.ReadInfo(m.info), leader); stall == health.Hung || stall != "" && ms.Ready {
+			ms.stall = stall
+			ms.Ready = false
+			ms.Problem = "" // its finding is the better description
+		}
 		if ms.Ready && ms.State == placeVoter {
 			ready++
 		}
@@ -176,7 +186,7 @@ func statusOf(id shard.GroupID, standing string, members []member) groupStatus {
 		if ms.Role == "recovering" && ms.isNew {
 			ms.Role = "new"
 		}
-		if slices.Contains([]string{"joining", "new", "recovering"}, ms.Role) {
+		if slices.Contains([]string{"joining", "new", "recovering"}, ms.Role) || ms.stall == health.Behind {
 			ms.Progress = catchUpOf(members, ms.Member)
 		}
 		if ms.Progress != "" {

@@ -25,6 +25,7 @@ type Facts struct {
 
 	Files       Files
 	Disk        Disk
+	Progress    Progress
 	Memory      Memory
 	Values      Values
 	Clients     Clients
@@ -158,7 +159,7 @@ func (r *reader) facts() *Facts {
 		Version: r.text("diskv_version"), Level: r.text("feature_level"),
 		Now: time.UnixMicro(r.number("server_time_usec")), Uptime: r.duration("uptime_in_seconds", time.Second),
 		Applied: r.number("slot_applied"), Last: r.number("slot_last"), HasLeader: r.text("leader") != "", Detached: r.flag("shards_detached"),
-		StateDiffers: r.flag("state_differs"), Contradictions: r.contradictions(),
+		StateDiffers: r.flag("state_differs"), Contradictions: r.ofPlaces("_contradiction"),
 		Files: Files{
 			Damaged: r.flag("files_damaged"), Finding: r.text("files_last_finding"), FoundAt: r.date("files_last_finding_time"),
 			ScrubbedAt: r.date("scrub_last_time"), RepairError: r.text("files_repair_error"),
@@ -178,7 +179,7 @@ func (r *reader) facts() *Facts {
 			Enabled: r.flag("archive_enabled"), Lag: r.duration("archive_lag_ms", time.Millisecond),
 			Failing: r.text("archive_error") != "", Unwritable: r.text("archive_writable") == "0", Error: r.text("archive_error"),
 		},
-		Memory: r.memory(), Values: r.values(), Source: r.source(), Move: r.move(),
+		Progress: r.progress(), Memory: r.memory(), Values: r.values(), Source: r.source(), Move: r.move(),
 	}
 	for o := range groupopt.Count {
 		name := strings.ReplaceAll(o.String(), "-", "_")
@@ -188,11 +189,13 @@ func (r *reader) facts() *Facts {
 	return f
 }
 
-func (r *reader) contradictions() map[int]string {
+// ofPlaces returns the fields such as place2_behind, by the ids in their names.
+func (r *reader) ofPlaces(suffix string) map[int]string {
 	all := make(map[int]string)
 	for name := range r.fields {
-		if place, ok := strings.CutSuffix(name, "_contradiction"); ok {
-			id, _ := strconv.Atoi(strings.TrimPrefix(place, "place"))
+		place, ok := strings.CutSuffix(name, suffix)
+		id, err := strconv.Atoi(strings.TrimPrefix(place, "place"))
+		if ok && err == nil {
 			all[id] = r.text(name)
 		}
 	}

@@ -136,6 +136,8 @@ func (j *judge) ownFacts() {
 		return
 	}
 	for m := range j.answering {
+		j.progress(m)
+		j.laggards(m)
 		j.files(m)
 		j.values(m)
 		j.agreement(m)

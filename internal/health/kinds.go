@@ -27,6 +27,8 @@ var (
 	groupDown      = Kind{"group_down", CheckMembers, Fault, Unavailable}
 	memberMissing  = Kind{"member_missing", CheckMembers, Fault, Degraded}
 	memberUnknown  = Kind{"member_unknown", CheckMembers, Fault, Degraded}
+	memberBehind   = Kind{"member_behind", CheckMembers, Fault, Degraded}
+	copyFails      = Kind{"copy_fails", CheckMembers, Fault, Degraded}
 	joinFails      = Kind{"join_fails", CheckMembers, Fault, Degraded}
 	membersChange  = Kind{"members_change", CheckMembers, Note, Changing}
 	memberDrained  = Kind{"member_drained", CheckMembers, Note, Maintenance}
@@ -46,6 +48,7 @@ var (
 	diskFull      = Kind{"disk_full", CheckSpace, Fault, Degraded}
 	snapshotFails = Kind{"snapshot_fails", CheckSpace, Fault, Degraded}
 	diskSmall     = Kind{"disk_small", CheckSpace, Advice, Healthy}
+	diskHangs     = Kind{"disk_hangs", CheckSyncs, Fault, Degraded}
 	diskSlow      = Kind{"disk_slow", CheckSyncs, Warning, Degraded}
 	diskUnfit     = Kind{"disk_unfit", CheckSyncs, Advice, Healthy}
 

@@ -23,19 +23,20 @@ func (j *judge) explain(m *Member, kind Kind, does, next string) *Finding {
 
 // votes explains the missing voters of a group that serves.
 func (j *judge) votes() {
-	missing := memberMissing.worseIf(j.CanLose == 0, AtRisk)
+	missing := j.weigh(memberMissing)
 	for _, m := range j.those((*Member).counts) {
 		copies := cmp.Or(m.Progress, "does not vote until it has copied the data")
 		switch {
 		case m.active():
+		case m.State == Behind, m.obstructed(): // it has its own finding
 		case m.State == Down:
 			j.down(m, missing)
 		case m.State == Hidden:
 			j.hidden(m)
 		case m.State == New:
-			j.explain(m, missing, "has a new machine, which "+copies, "Wait. Do not stop another member meanwhile.")
+			j.explain(m, missing, "has a new machine, which "+copies, "Wait. "+stopNobody)
 		case m.State == Lost:
-			j.explain(m, missing, "lost its disk, and "+copies, "Wait: it recovers by itself. Do not stop another member meanwhile.")
+			j.explain(m, missing, "lost its disk, and "+copies, "Wait: it recovers by itself. "+stopNobody)
 		case m.Facts != nil && m.Facts.Files.Damaged: // it has its own finding
 		default:
 			j.explain(m, missing, "runs, but is not ready", j.checkNetwork(m))
@@ -141,6 +142,7 @@ func (j *judge) outage() {
 	case len(forming) > 0:
 		m := forming[max(restored, 0)]
 		j.find(groupDown, m.Name+" waits: "+m.Why, "If this lasts, check --dir and --peers of the members, and read their logs.")
+	case len(j.inState(Hung)) > 0: // their findings have the cause
 	default:
 		j.find(groupDown, j.Name+" has no leader with a majority",
 			"An election takes a few seconds at most. If this lasts, check the network between the members, and their disks.")

@@ -49,6 +49,8 @@ const (
 	Follower State = "follower"
 	Waiting  State = "waiting" // has its data, and waits for a majority
 	CutOff   State = "cut off" // has its data, but no contact with the leader
+	Behind   State = "behind"  // follows, but lacks the slots of ten seconds ago
+	Hung     State = "disk hangs"
 	Lost     State = "disk lost"
 	Joining  State = "joining" // catches up, and does not count yet
 	New      State = "new"     // catches up in the place of a replaced machine

@@ -33,6 +33,29 @@ groups:
           summary: "Group {{ $labels.group }} of {{ $labels.job }} stops after one more failure."
           description: Run diskvctl status, and repair the members that it names.
 
+      - alert: DiskvDiskHangs
+        expr: diskv_finding{kind="disk_hangs"}
+        labels: {severity: critical}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} hangs or fails, so that member cannot vote."
+          description: Check the disk, and stop no other member meanwhile. See docs/troubleshooting.md#a-member-does-not-count.
+
+      - alert: DiskvCopyFails
+        expr: diskv_finding{kind="copy_fails"}
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} reports that a member cannot copy the data of its group."
+          description: Run diskvctl status, which has the cause. See docs/troubleshooting.md#a-member-does-not-count.
+
+      - alert: DiskvMemberBehind
+        expr: max by (job, group) (diskv_finding{kind="member_behind"})
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A member of group {{ $labels.group }} of {{ $labels.job }} is more than 10 seconds behind."
+          description: Run diskvctl status, which names it. Check its free disk space, its CPU and its network.
+
       - alert: DiskvStateDiffers
         expr: diskv_state_differs == 1
         for: 5m

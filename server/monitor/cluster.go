@@ -69,6 +69,7 @@ type member struct {
 	Usage
 
 	report *memberReport // nil: no answer
+	facts  *health.Facts // of that report
 }
 
 // cluster evaluates the answers.
@@ -121,11 +122,12 @@ func (s *survey) group(listed roster) *group {
 			m.Cause = "the process there has other --peers"
 		default:
 			m.report = r
+			m.facts = r.facts()
 			m.Version = r.Version
 			m.Uptime = r.Uptime
 			m.Usage = r.Usage
 			m.load, m.reportProcess = r.load, r.Process
-			m.FreeBytes, m.LowDisk = r.Disk.FreeBytes, r.facts().LacksSpace()
+			m.FreeBytes, m.LowDisk = r.Disk.FreeBytes, m.facts.LacksSpace()
 		}
 		g.Members = append(g.Members, m)
 	}
@@ -225,7 +227,10 @@ func (g *group) classify(m *member) {
 		seen, _ := g.leader.report.view(m.Index)
 		follows, m.Lag, m.New = seen.Role == "follower", seen.Lag, seen.New
 	}
+	stall := health.Stall(m.Index, m.facts, g.leaderFacts())
 	switch {
+	case stall == health.Hung && m.counts():
+		m.State = stall
 	case m == g.leader:
 		m.State, m.Votes = health.Leader, m.counts()
 	case m.Leaving:
@@ -240,6 +245,8 @@ func (g *group) classify(m *member) {
 		m.State = health.Lost
 	case r != nil && r.Role == "forming":
 		m.State = health.Forming
+	case follows && stall != "":
+		m.State = stall
 	case follows:
 		m.State, m.Votes = health.Follower, true
 	case r == nil:
@@ -249,6 +256,14 @@ func (g *group) classify(m *member) {
 	default:
 		m.State = health.CutOff
 	}
+}
+
+// leaderFacts returns what the leader says, or nil.
+func (g *group) leaderFacts() *health.Facts {
+	if g.leader == nil {
+		return nil
+	}
+	return g.leader.facts
 }
 
 // knowsAsLost reports whether the formed group has told an empty member apart from a founder.

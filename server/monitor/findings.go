@@ -75,7 +75,7 @@ func (g *group) observed() *health.Group {
 			Joining: m.Joining, Leaving: m.Leaving, Drained: m.Drained, New: m.New,
 		}
 		if r := m.report; r != nil {
-			seen.Facts = r.facts()
+			seen.Facts = m.facts
 			seen.Dir = r.Disk.Dir
 			seen.Why = r.Why
 		}

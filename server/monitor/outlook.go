@@ -40,16 +40,23 @@ func outlookOf(s *node.Status, leader string) outlook {
 		return outlook{State: groupStopped, Text: "The group cannot serve requests. " + sentence(s.Why)}
 	case !leads:
 		return outlook{State: groupUnknown, Text: fmt.Sprintf("Member %d leads, at %s. The status page shows the health of the group.", s.Leader, leader)}
+	case size == 1 && s.DiskError != nil:
+		return outlook{State: groupStopped, CanLose: new(int), Text: "Writes fail. " + sentence(s.Why)}
 	case size == 1:
 		return outlook{State: groupAtRisk, CanLose: new(int), Text: "A single node has no failover, and its disk holds the only copy."}
 	}
 	voting := 0
 	var others []string
 	for id := range voters.All() {
-		if d := s.Disks[id]; d.Votes {
-			voting++
-		} else {
+		switch d, m := s.Disks[id], s.Members[id]; {
+		case !d.Votes:
 			others = append(others, absence(int(id), d))
+		case m.Stalled:
+			others = append(others, fmt.Sprintf("The disk of member %d takes no writes.", id))
+		case m.Behind:
+			others = append(others, fmt.Sprintf("Member %d is more than 10 seconds behind.", id))
+		default:
+			voting++
 		}
 	}
 	for id := range s.Membership.Joining.All() {

@@ -169,6 +169,7 @@ func (n *Node) ProbeArchive(ctx context.Context, location string) error {
 // replicaOptions connects the replica to the archive, also for the replay of its log.
 func (n *Node) replicaOptions() replica.Options {
 	o := n.opts.Replica
+	o.ProbesDisk = true
 	o.PauseWork = cmp.Or(o.PauseWork, pauseWork)
 	o.WindowBytes = cmp.Or(o.WindowBytes, int(min(n.opts.MaxMemoryBytes/windowShare, maxWindowBytes)))
 	o.GatherTime = cmp.Or(o.GatherTime, gatherTime)

@@ -123,6 +123,12 @@ func (n *Node) carryOutDisk(out replica.Output) {
 			n.inbox.put(func(r *replica.Replica) { r.SnapshotRead(task, data, err) })
 		})
 	}
+	if out.ProbeDisk {
+		n.prober.do(func() {
+			err := n.dir.Probe()
+			n.inbox.put(func(r *replica.Replica) { r.DiskProbed(err) })
+		})
+	}
 	if out.DiscardQuarantine {
 		n.disk.do(func() {
 			if err := n.dir.DiscardQuarantine(); err != nil {

@@ -54,6 +54,7 @@ type Node struct {
 	disk      *diskWorker
 	saver     *diskWorker // writes, loads and removes snapshots
 	spiller   *diskWorker // writes value files
+	prober    *diskWorker // has only the probes of the disk
 	fetchers  fetchers
 	archiving archiving
 	reserve   *reserve.Reserve
@@ -194,6 +195,7 @@ func (n *Node) Start(hooks Hooks) {
 	n.hooks = hooks
 	n.disk, n.saver = newDiskWorker(n.holdsDirectory), newDiskWorker(n.holdsDirectory)
 	n.spiller = newDiskWorker(n.holdsDirectory)
+	n.prober = newDiskWorker(func() bool { return true })
 	n.fetchers.notify = func() { n.inbox.put(n.fetchers.deliver) }
 	resources, _ := n.measure()
 	n.setResources(n.replica, resources)
@@ -216,6 +218,7 @@ func (n *Node) Stop() {
 	n.disk.close()
 	n.saver.close()
 	n.spiller.close()
+	n.prober.close()
 	n.fetchers.close()
 	if w := n.archiving.writer.Load(); w != nil {
 		w.Stop()

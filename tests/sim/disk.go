@@ -40,6 +40,8 @@ type disk struct {
 	syncing bool
 	boot    int // identifies the process; writes of earlier processes are void
 	stalled time.Duration
+
+	hangsUntil time.Duration // see startHangs
 }
 
 // partialFile is a partly received snapshot file.
@@ -126,6 +128,9 @@ func (d *disk) sync() {
 
 func (d *disk) syncTime() time.Duration {
 	w := d.w
+	if w.now < d.hangsUntil {
+		return d.hangsUntil - w.now
+	}
 	if w.calm {
 		return w.plan.sync
 	}

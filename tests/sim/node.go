@@ -147,6 +147,7 @@ func (n *node) start() {
 	n.disk.store(id)
 
 	n.opts, n.deletions = n.drawOptions(), nil
+	n.opts.ProbesDisk = true
 	n.opts.UndoTime, n.opts.OnApplied = w.plan.replica.UndoTime, w.check.ballotOf
 	n.disk.values.restart()
 	n.disk.values.reader = replay

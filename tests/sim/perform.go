@@ -51,6 +51,7 @@ func (n *node) perform(output replica.Output) {
 	add(len(out.Fetches) > 0, func(n *node) { each(n.out.Fetches, n.runJob) })
 	add(out.Spill != nil, func(n *node) { n.runJob(n.out.Spill) })
 	add(out.Heal != nil, func(n *node) { n.heal(n.out.Heal) })
+	add(out.ProbeDisk, (*node).probeDisk)
 	add(out.DiscardQuarantine, (*node).discardQuarantine)
 	add(out.Lost != "", func(n *node) { n.toldLost(n.out.Lost) })
 	add(out.Forked != "", func(n *node) { n.toldForked(n.out.Forked) })

@@ -166,6 +166,7 @@ func Run(o Options) (res Result) {
 		w.settle()
 		w.finalOperations()
 		if !w.light {
+			w.groups[0].hangWhileIdle()
 			w.tolerate()
 		}
 	}
@@ -201,6 +202,7 @@ func (w *world) suffer() {
 		g.startSteward()
 		g.startRollback()
 		g.startCramping()
+		g.startHangs()
 	}
 	each(w.stores, (*group).startTimeLimit)
 	each(w.stores, (*group).startCongestion)
@@ -327,7 +329,7 @@ func (w *world) sleep(d time.Duration) {
 // settle stops the faults and waits until the groups have recovered.
 func (w *world) settle() {
 	w.stopFaults()
-	limit := maxSettle + time.Duration(max(0, w.ops-w.issued))*maxOperation + w.placementDelay() + w.roomDelay()
+	limit := maxSettle + time.Duration(max(0, w.ops-w.issued))*maxOperation + w.placementDelay() + w.roomDelay() + w.hangDelay()
 	end := w.now + limit
 	if w.changesMembers() && w.runUntil(limit, w.whole) {
 		each(w.groups, (*group).dismissFormer) // their clients would wait for ever

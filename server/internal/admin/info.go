@@ -395,6 +395,7 @@ func (s *Service) infoDiskv(w *strings.Builder, st node.Status) {
 		field(w, "not_ready_because", st.Why)
 	}
 	field(w, "consensus_role", st.Role)
+	infoObstacles(w, &st)
 	infoUpgrade(w, &st.Levels, st.Membership.All())
 	s.infoOptions(w, st)
 	field(w, "state_differs", boolInt(st.StateDiffers))

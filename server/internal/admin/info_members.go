@@ -1,11 +1,15 @@
 package admin
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"time"
 
+	"diskv/internal/diskspace"
+	"diskv/internal/upstream"
 	"diskv/paxos"
+	"diskv/replica"
 	"diskv/server/node"
 )
 
@@ -32,6 +36,7 @@ func (s *Service) infoMembers(w *strings.Builder, st *node.Status) {
 			}
 			fmt.Fprintf(w, "member%d:address=%s,accepted=%d,lag=%d,silent_ms=%d,held=%d,snapshot_sent=%d,snapshot_bytes=%d\r\n",
 				id, p.Address, m.Match, st.Lag(m), m.Silence.Milliseconds(), m.Held, m.Sent, m.Sending)
+			infoProgress(w, id, m, st.Disks[id])
 		}
 	}
 	for _, p := range st.Peers {
@@ -59,5 +64,29 @@ func (s *Service) infoCertificate(w *strings.Builder) {
 		field(w, "certificate_expires", e.At.Unix())
 		field(w, "certificate_expires_soon", boolInt(e.Soon))
 		field(w, "certificate_flag", e.Flag)
+	}
+}
+
+// infoProgress adds a leader's complaints about a member that it hears.
+func infoProgress(w *strings.Builder, id paxos.ReplicaID, m replica.MemberStatus, d replica.DiskStatus) {
+	if m.Behind && d.Votes {
+		field(w, fmt.Sprintf("place%d_behind", id), 1)
+	}
+	if m.CopyProblem != "" && (d.Votes || d.Lost) {
+		field(w, fmt.Sprintf("place%d_copy_problem", id), m.CopyProblem)
+	}
+}
+
+// infoObstacles adds what keeps this member from writing, or from copying the data.
+func infoObstacles(w *strings.Builder, st *node.Status) {
+	if st.DiskError != nil {
+		field(w, "disk_error", upstream.Line(st.DiskError.Error()))
+	}
+	if st.CopyError != nil {
+		field(w, "copy_error", upstream.Line(st.CopyError.Error()))
+	}
+	if short, ok := errors.AsType[*diskspace.Shortage](st.CopyError); ok {
+		field(w, "copy_lacking_bytes", short.Lacking)
+		field(w, "copy_fits_in_place", boolInt(short.Curable()))
 	}
 }

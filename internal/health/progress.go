@@ -1,0 +1,99 @@
+package health
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+)
+
+// A member that answers is not always one that could vote. It counts toward the failures that its group can
+// survive only while its disk takes writes, and it has the slots of ten seconds ago.
+
+// Progress describes what keeps members from voting although they run.
+type Progress struct {
+	DiskError string // why the member's own disk takes no writes
+
+	CopyError   string // of its copy of the data
+	CopyLacks   int64  // bytes of free disk space
+	FitsInPlace bool   // the copy would fit without the member's own data
+
+	// What a leader knows of the others, by their ids.
+	Behind       map[int]string
+	CopyProblems map[int]string
+}
+
+func (r *reader) progress() Progress {
+	return Progress{
+		DiskError: r.text("disk_error"),
+		CopyError: r.text("copy_error"), CopyLacks: r.number("copy_lacking_bytes"), FitsInPlace: r.flag("copy_fits_in_place"),
+		Behind: r.ofPlaces("_behind"), CopyProblems: r.ofPlaces("_copy_problem"),
+	}
+}
+
+// Stall returns Hung or Behind for a member that runs, but does not count, and otherwise nothing. Either facts may be nil.
+func Stall(id int, own, leader *Facts) State {
+	switch {
+	case own != nil && own.Progress.DiskError != "":
+		return Hung
+	case own != nil && own.Progress.CopyError != "", leader != nil && leader.Progress.Behind[id] != "":
+		return Behind
+	}
+	return ""
+}
+
+// obstructed reports whether a member has a finding of this file about itself.
+func (m *Member) obstructed() bool {
+	return m.Facts != nil && (m.Facts.Progress.DiskError != "" || m.Facts.Progress.CopyError != "")
+}
+
+const stopNobody = "Do not stop another member meanwhile."
+
+// progress explains the obstacles that a member reports of itself.
+func (j *judge) progress(m *Member) {
+	p := &m.Facts.Progress
+	lacks := Size(p.CopyLacks)
+	cannotCopy := "cannot copy the data of its group, because its disk lacks " + lacks
+	free := fmt.Sprintf("%s on the disk of %s, or enlarge it. %s", lacks, m.place(), stopNobody)
+	switch {
+	case p.DiskError != "":
+		j.findAt(m, j.weigh(diskHangs), "has a disk that hangs or fails, so it cannot vote",
+			"Check the disk of "+m.place()+": it may be detached, frozen or broken. "+stopNobody).Detail = p.DiskError
+	case p.FitsInPlace:
+		j.findAt(m, j.weigh(copyFails), cannotCopy,
+			"From feature level 0.5 it deletes its outdated data by itself, if the other members are a healthy majority. Otherwise free "+free)
+	case p.CopyLacks > 0:
+		j.findAt(m, j.weigh(copyFails), cannotCopy, "Free "+free)
+	case p.CopyError != "":
+		j.findAt(m, j.weigh(copyFails), "cannot copy the data of its group", "Check the disk of "+m.place()+". It keeps trying. "+stopNobody).Detail = p.CopyError
+	}
+}
+
+// laggards explains the members of which a leader complains, unless they know the cause themselves.
+func (j *judge) laggards(leader *Member) {
+	p := &leader.Facts.Progress
+	for _, id := range slices.Sorted(maps.Keys(p.CopyProblems)) {
+		if m := j.member(id); !m.obstructed() {
+			j.findAt(m, j.weigh(copyFails), "does not get a copy of the data, because "+p.CopyProblems[id],
+				"Check both disks and the network, or slow the writes. The leader keeps trying. "+stopNobody)
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(p.Behind)) {
+		if m := j.member(id); !m.obstructed() && p.CopyProblems[id] == "" && m.counts() {
+			j.findAt(m, j.weigh(memberBehind), "is more than 10 seconds behind, so it cannot stand in for another member",
+				"Wait while its lag shrinks. Otherwise check its free disk space, its CPU and its network. "+stopNobody)
+		}
+	}
+}
+
+// member returns the member with an id. A member that judges alone knows only the id of another.
+func (j *judge) member(id int) *Member {
+	if i := slices.IndexFunc(j.Members, func(m *Member) bool { return m.ID == id }); i >= 0 {
+		return j.Members[i]
+	}
+	return &Member{ID: id, Name: fmt.Sprint("member ", id)}
+}
+
+// weigh gives the absence of a voter the condition that follows for its group.
+func (j *judge) weigh(k Kind) Kind {
+	return k.worseIf(j.CanLose == 0, AtRisk).worseIf(!j.Serving, Unavailable)
+}

@@ -1,0 +1,83 @@
+package inproc
+
+import (
+	"io/fs"
+	"path/filepath"
+	"sync"
+	"sync/atomic"
+	"syscall"
+
+	"diskv/internal/vfs"
+	"diskv/server"
+)
+
+// Disk is the disk of one node. It has a size, and can hang.
+type Disk struct {
+	vfs.FS
+	Size atomic.Int64 // bytes; 0: unlimited
+
+	dir  string
+	mu   sync.Mutex
+	thaw chan struct{} // nil unless it hangs
+}
+
+// Disks returns a disk for each node, and the option that puts the nodes on them.
+func Disks(nodes int) ([]*Disk, func(*server.Options)) {
+	disks := make([]*Disk, nodes)
+	for i := range disks {
+		disks[i] = new(Disk)
+	}
+	return disks, func(o *server.Options) {
+		d := disks[o.Index]
+		d.dir = o.Dir
+		d.FS = vfs.Hook(d.admit).FS(vfs.OS)
+		o.FS = d
+	}
+}
+
+// Used returns the size of all files.
+func (d *Disk) Used() (bytes int64) {
+	_ = filepath.WalkDir(d.dir, func(_ string, e fs.DirEntry, err error) error {
+		if err != nil || e.IsDir() {
+			return nil //nolint:nilerr // the file is gone
+		}
+		if info, err := e.Info(); err == nil {
+			bytes += info.Size()
+		}
+		return nil
+	})
+	return bytes
+}
+
+// FreeBytes implements [vfs.FS].
+func (d *Disk) FreeBytes(path string) (int64, error) {
+	if size := d.Size.Load(); size != 0 {
+		return max(size-d.Used(), 0), nil
+	}
+	return d.FS.FreeBytes(path)
+}
+
+// Hang makes all writes and fsyncs wait until the result is called.
+func (d *Disk) Hang() (thaw func()) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	c := make(chan struct{})
+	d.thaw = c
+	return sync.OnceFunc(func() { close(c) })
+}
+
+func (d *Disk) admit(op *vfs.Op) error {
+	if op.Kind != vfs.OpWrite && op.Kind != vfs.OpSync {
+		return nil
+	}
+	d.mu.Lock()
+	thaw := d.thaw
+	d.mu.Unlock()
+	if thaw != nil {
+		<-thaw
+	}
+	if size := d.Size.Load(); size != 0 && op.Kind == vfs.OpWrite && d.Used()+int64(len(op.Data)) > size {
+		return syscall.ENOSPC
+	}
+	return nil
+}

@@ -1,0 +1,71 @@
+package sim
+
+import (
+	"slices"
+	"time"
+
+	"diskv/replica"
+)
+
+// In some runs the disks of several members hang for a long time, also beyond the other faults. Each member must say so within ten seconds, whether or not the
+// group has work.
+
+const (
+	hangTime   = 12 * time.Second
+	hangNotice = 10 * time.Second
+)
+
+// startHangs lets some disks hang among the other faults.
+func (w *group) startHangs() {
+	d := w.newDice(98)
+	if w.light || !d.chance(0.05) {
+		return
+	}
+	w.after(d.between(0, time.Second), func() {
+		if !w.calm {
+			w.hang(w.drawNode(d), w.drawNode(d))
+		}
+	})
+}
+
+func (w *group) hang(members ...*node) {
+	w.stallEnds = max(w.stallEnds, w.now+hangTime)
+	for _, n := range members {
+		n.disk.hangsUntil = w.now + hangTime
+	}
+}
+
+// hangWhileIdle lets some disks of a whole group hang. Exactly their members must say so, and all must be back afterwards.
+func (w *group) hangWhileIdle() {
+	d := w.newDice(99)
+	if !d.chance(0.1) || !w.runUntil(maxSettle, w.agreed) {
+		return
+	}
+	w.mark("disk hangs")
+	w.hang(w.nodes[d.IntN(len(w.nodes))], w.nodes[d.IntN(len(w.nodes))])
+	w.runUntil(hangNotice, func() bool { return false })
+	for _, n := range w.nodes {
+		if hangs, err := w.now < n.disk.hangsUntil, n.rep.Status().DiskError; hangs != (err != nil) {
+			w.fail("the disk of member %v hangs: %v; after %v it says: %v", n, hangs, hangNotice, err)
+		}
+	}
+	faulty := func(n *node) bool { return n.rep.Status().DiskError != nil }
+	if !w.runUntil(maxSettle, func() bool { return !slices.ContainsFunc(w.nodes, faulty) && w.agreed() }) {
+		w.fail("the members are not back after their disks have hung: %s", w.state())
+	}
+}
+
+// probeDisk executes that part of an output.
+func (n *node) probeDisk() {
+	n.later(n.disk.syncTime(), func() {
+		n.put(func(r *replica.Replica) { r.DiskProbed(nil) })
+	})
+}
+
+// hangDelay returns the time for which a sync that has begun during the faults may still hang.
+func (w *world) hangDelay() (delay time.Duration) {
+	for _, g := range w.groups {
+		delay = max(delay, g.stallEnds-w.now)
+	}
+	return delay
+}
