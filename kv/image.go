@@ -11,6 +11,7 @@ import (
 	"diskv/kv/internal/search"
 	"diskv/kv/internal/session"
 	"diskv/kv/internal/sharding"
+	"diskv/kv/internal/spill"
 )
 
 // Image is the state at one moment. Another goroutine may read it while the
@@ -65,6 +66,9 @@ func (m *Image) IncludePostings() {
 
 // KeepStubs makes the records those of a member's own snapshot. They name its value files, and have stubs in place of cold values.
 func (m *Image) KeepStubs() {
+	if spill.HasShelf(m.view.Files) {
+		return
+	}
 	m.namesFiles = len(m.view.Files) > 0
 	for part := m; part != nil && !part.stubs; part = part.replicaOf.staged {
 		part.stubs = true

@@ -2,7 +2,19 @@
 
 package spill
 
-import "diskv/kv/internal/keyspace"
+import (
+	"diskv/internal/cold"
+	"diskv/kv/internal/keyspace"
+)
 
-// Committed follows the changes of each command. Only the tests of make test-cold need it.
+// Only tests have a shelf, which allcold.go explains. The compiler removes these functions, and the branches that depend on them.
+
+// HasShelf reports whether some stubs may refer to a file that no snapshot can name.
+func HasShelf(keyspace.Files) bool { return false }
+
+// Committed follows the changes of each command.
 func (*Values) Committed(*keyspace.Space) {}
+
+func (*Values) usesShelf() bool                                    { return false }
+func (*Values) shelve(it keyspace.Item) (_ keyspace.Item, ok bool) { return it, false }
+func (*Values) hideShelf(*cold.Stats)                              {}

@@ -47,7 +47,7 @@ func (v *Values) trim() {
 	sums := v.host.Spillable()
 	budget := v.budget(sums)
 	limit := max(budget-(sums.Bytes-sums.Cold), min(leastCache, budget/4))
-	if sums.Cold == 0 { // a flush does not name its keys
+	if sums.Cold == 0 || v.usesShelf() { // a flush does not name its keys
 		limit = 0
 	}
 	v.cache.trim(limit)
@@ -73,7 +73,7 @@ func (v *Values) thaws() bool {
 // Pressure implements [cold.Machine].
 func (v *Values) Pressure() cold.Pressure {
 	v.trim()
-	if v.config.Disk == nil || v.reader.failure != nil {
+	if v.config.Disk == nil || v.reader.failure != nil || v.usesShelf() {
 		return cold.Calm
 	}
 	sums := v.host.Spillable()
@@ -107,7 +107,7 @@ func (v *Values) worthAFile() bool {
 
 // Spill implements [cold.Machine].
 func (v *Values) Spill() cold.Spill {
-	if v.job != nil || v.config.Disk == nil || v.reader.failure != nil {
+	if v.job != nil || v.config.Disk == nil || v.reader.failure != nil || v.usesShelf() {
 		return nil
 	}
 	pressure, damaged := v.Pressure(), v.files.damaged() > 0
@@ -156,5 +156,6 @@ func (v *Values) Stats() cold.Stats {
 	s.Sparable = sums.Spared()
 	s.CachedBytes = v.cache.bytes
 	s.HeapBytes = v.host.Memory() - sums.InFiles(keyspace.StubMemory) + v.cache.bytes
+	v.hideShelf(&s)
 	return s
 }

@@ -71,6 +71,9 @@ func (r *Restore) Omits(name cold.Name) bool {
 // Spill returns a whole item as the store should keep it. Nobody may load it before [Restore.Flush].
 func (r *Restore) Spill(it keyspace.Item) keyspace.Item {
 	v := r.values
+	if stub, ok := v.shelve(it); ok {
+		return stub
+	}
 	if r.hasFiles || r.err != nil || r.out.disk == nil || v.config.Memory == 0 || !v.host.Enabled() || !it.MaySpill() {
 		return it
 	}
