@@ -2,9 +2,11 @@ package server
 
 import (
 	"errors"
+	"math"
 	"slices"
 	"sync"
 
+	"diskv/internal/cold"
 	"diskv/kv"
 	"diskv/replica"
 	"diskv/server/node"
@@ -24,7 +26,15 @@ func (n *Node) ApplyAlone(words ...string) error {
 	for _, w := range words {
 		c.Args = append(c.Args, []byte(w))
 	}
-	return n.node.Do(func(r *replica.Replica) { node.StoreOf(r).Apply(nil, c.Append(nil)) })
+	return n.node.Do(func(r *replica.Replica) {
+		store, encoded := node.StoreOf(r), c.Append(nil)
+		for _, f := range store.Values().Needs(nil, encoded, math.MaxInt) { // only the replica's own commands can wait for a value
+			f.Run()
+			store.Values().Supply(f)
+			defer store.Values().Release(f)
+		}
+		store.Apply(nil, encoded)
+	})
 }
 
 // Stall stops the event loop until resume is called. The member then learns nothing of its
@@ -69,4 +79,39 @@ func (n *Node) Queued() (bytes int64) {
 func (n *Node) Unfinished() (bytes int64) {
 	_ = n.node.Do(func(r *replica.Replica) { bytes = node.StoreOf(r).Origins().Unfinished() })
 	return bytes
+}
+
+// withoutMemory calls f while the member's values have no memory. From then on, they stay in their files however little data there is.
+func (n *Node) withoutMemory(f func(cold.Machine)) error {
+	return n.node.DoBetweenCommands(func(r *replica.Replica) {
+		values := node.StoreOf(r).Values()
+		usual := values.Attached()
+		usual.MinData = 1
+		defer values.Attach(usual)
+		values.Attach(cold.Config{Disk: usual.Disk, Memory: 2, MinData: 1})
+		f(values)
+	})
+}
+
+// Spill moves the values into value files, and reports whether none is left.
+func (n *Node) Spill() (done bool) {
+	_ = n.withoutMemory(func(values cold.Machine) {
+		cold.SpillNow(values)
+		stats := values.Stats()
+		done = stats.ColdBytes == stats.Spillable
+	})
+	return done
+}
+
+// Uncache empties the cache of values. It reports for each key whether a command would have to read it from a value file.
+func (n *Node) Uncache(db uint8, keys []string) (inFile []bool, err error) {
+	err = n.withoutMemory(func(values cold.Machine) {
+		values.Pressure() // trims the cache
+		for _, key := range keys {
+			dump := kv.Command{DB: db, Args: [][]byte{[]byte("DUMP"), []byte(key)}}
+			fetches := values.Needs(nil, dump.Append(nil), math.MaxInt)
+			inFile = append(inFile, len(fetches) == 1 && fetches[0].File.Info().Size > 0)
+		}
+	})
+	return inFile, err
 }

@@ -17,5 +17,5 @@ var parallelTests = "10"
 func TestMain(m *testing.M) {
 	_ = flag.Set("test.parallel", parallelTests)
 	http.DefaultTransport = &http.Transport{DialContext: sockets.DialContext, DisableKeepAlives: true}
-	goleak.VerifyTestMain(m)
+	goleak.VerifyTestMain(m, goleak.IgnoreAnyFunction("runtime.runFinalizers")) // the runtime may still be closing value files
 }
