@@ -35,6 +35,24 @@ func backlogServer(t *testing.T) string {
 	return follower.Addr
 }
 
+// hotAndColdBacklog runs a test with the address of a server, and the size of a backlog. With cold values that is short, because
+// a queue above 1 MiB stays in memory, and each job copies a shorter one.
+func hotAndColdBacklog(t *testing.T, test func(t *testing.T, addr string, backlog int)) {
+	t.Helper()
+	const coldBacklog = 300
+	hotAndCold(t, func(t *testing.T, s storage) {
+		if !s.cold {
+			test(t, backlogServer(t), *backlog)
+			return
+		}
+		g := s.startGroup(t, steady)
+		leader, err := g.Leader(patiently(t))
+		require.NoError(t, err)
+		test(t, g.Members[(leader.Index+1)%len(g.Members)].Addr, coldBacklog)
+		s.prove(t, g.Members...)
+	})
+}
+
 // runScript runs a program whose first arguments are a host and a port, and returns its output.
 func runScript(ctx context.Context, interpreter, script, addr string, args ...string) (string, error) {
 	host, port, err := net.SplitHostPort(addr)
@@ -53,10 +71,12 @@ func runScript(ctx context.Context, interpreter, script, addr string, args ...st
 
 // All jobs must move to the queue. Workers run only the first ones by default, because PHP needs
 // a minute for the whole backlog.
-func TestLaravelMovesABacklogOfDueJobs(t *testing.T) {
+func TestLaravelMovesABacklogOfDueJobs(t *testing.T) { hotAndColdBacklog(t, laravelMovesABacklog) }
+
+func laravelMovesABacklog(t *testing.T, addr string, backlog int) {
 	const workers = 8
-	addr := backlogServer(t)
-	_, err := runScript(t.Context(), "php", "php/laravel.php", addr, "delay", strconv.Itoa(*backlog))
+	jobs := min(*jobsToRun, backlog)
+	_, err := runScript(t.Context(), "php", "php/laravel.php", addr, "delay", strconv.Itoa(backlog))
 	require.NoError(t, err)
 
 	outputs := make([]string, workers)
@@ -64,19 +84,19 @@ func TestLaravelMovesABacklogOfDueJobs(t *testing.T) {
 	for i := range outputs {
 		working.Go(func() {
 			var err error
-			outputs[i], err = runScript(t.Context(), "php", "php/laravel.php", addr, "work", strconv.Itoa((*jobsToRun+i)/workers))
+			outputs[i], err = runScript(t.Context(), "php", "php/laravel.php", addr, "work", strconv.Itoa((jobs+i)/workers))
 			assert.NoError(t, err)
 		})
 	}
 	working.Wait()
 
 	ran := strings.Fields(strings.Join(outputs, ""))
-	require.Len(t, ran, min(*jobsToRun, *backlog))
+	require.Len(t, ran, jobs)
 	times := make(map[string]int)
 	for _, number := range append(ran, queuedJobs(t, addr)...) {
 		times[number]++
 	}
-	for number := range *backlog {
+	for number := range backlog {
 		require.Equal(t, 1, times[strconv.Itoa(number)], "job %d has run or waits in the queue, once", number)
 	}
 	left, err := plainClient(t, addr).Exists(patiently(t), "queues:default:delayed", "queues:default:reserved").Result()
@@ -109,10 +129,12 @@ func TestSymfonyInvalidatesALargeCache(t *testing.T) {
 	require.Zero(t, keys)
 }
 
-func TestBullMQRemovesALongHistory(t *testing.T) {
-	out, err := runScript(t.Context(), "node", "node/history.mjs", backlogServer(t), strconv.Itoa(*backlog))
+func TestBullMQRemovesALongHistory(t *testing.T) { hotAndColdBacklog(t, bullMQRemovesAHistory) }
+
+func bullMQRemovesAHistory(t *testing.T, addr string, backlog int) {
+	out, err := runScript(t.Context(), "node", "node/history.mjs", addr, strconv.Itoa(backlog))
 	require.NoError(t, err)
-	require.Equal(t, fmt.Sprintf("before: %d completed, 0 failed, %[1]d stored\n", *backlog)+
+	require.Equal(t, fmt.Sprintf("before: %d completed, 0 failed, %[1]d stored\n", backlog)+
 		"after: 10 completed, 0 failed, 10 stored\n", out)
 }
 

@@ -180,9 +180,11 @@ func countWhileTheLeaderDies(t *testing.T, b *balancer, tenants []*tenant) (hit 
 //
 // The jobs go on only after the member's restart. So none is on its way while a worker replaces
 // its connections: Sidekiq and Celery lose such a job, as with Redis.
-func TestJobQueuesThroughALoadBalancer(t *testing.T) {
+func TestJobQueuesThroughALoadBalancer(t *testing.T) { hotAndCold(t, jobQueuesThroughALoadBalancer) }
+
+func jobQueuesThroughALoadBalancer(t *testing.T, s storage) {
 	const kills = 2
-	g := process.StartGroup(t, process.Options{Size: 3, Args: []string{steady}})
+	g := s.startGroup(t, steady)
 	libraries := slices.Sorted(maps.Keys(jobQueues))
 	b, gates := startBalancer(t, g, libraries...), t.TempDir()
 	for _, library := range libraries {
@@ -217,6 +219,7 @@ func TestJobQueuesThroughALoadBalancer(t *testing.T) {
 		eachChain(func(key string) { require.NoError(t, os.Remove(gate(key, round))) })
 	}
 	awaitGates(kills + 1)
+	s.prove(t, g.Members...)
 
 	db := redis.NewClient(&redis.Options{Addr: g.Members[0].Addr, ReadTimeout: patience})
 	defer db.Close()

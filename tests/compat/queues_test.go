@@ -35,10 +35,12 @@ var jobQueues = map[string]func(t *testing.T, addr, gates string){
 }
 
 // Workers use a follower, while the leader is killed twice.
-func TestJobQueuesOutliveTheLeader(t *testing.T) {
+func TestJobQueuesOutliveTheLeader(t *testing.T) { hotAndCold(t, jobQueuesOutliveTheLeader) }
+
+func jobQueuesOutliveTheLeader(t *testing.T, s storage) {
 	for library, start := range jobQueues {
 		t.Run(library, func(t *testing.T) {
-			g := process.StartGroup(t, process.Options{Size: 3})
+			g := s.startGroup(t)
 			leader, err := g.Leader(patiently(t))
 			require.NoError(t, err)
 			used := g.Members[(leader.Index+1)%len(g.Members)]
@@ -59,6 +61,7 @@ func TestJobQueuesOutliveTheLeader(t *testing.T) {
 				require.NoError(t, leader.Start())
 				require.NoError(t, g.Ready(patiently(t)))
 			}
+			s.prove(t, used)
 		})
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -14,7 +15,12 @@ import (
 
 // Binary builds diskvd and returns its path. The program stays in Go's build cache, so all
 // test packages share one build. The working directory must be in a module that uses diskv.
-var Binary = sync.OnceValues(func() (string, error) {
+var Binary = sync.OnceValues(func() (string, error) { return build() })
+
+// ColdBinary is [Binary] with the build tag allcold. That program keeps every value cold, without the setting values-on-disk.
+var ColdBinary = sync.OnceValues(func() (string, error) { return build("-tags", "allcold") })
+
+func build(flags ...string) (string, error) {
 	root, err := goCommand("list", "-m", "-f", "{{.Dir}}", "diskv")
 	if err != nil {
 		return "", err
@@ -37,7 +43,7 @@ var Binary = sync.OnceValues(func() (string, error) {
 	}
 	// go run keeps the program in the cache. So does go tool, but that ignores the build flags
 	// in GOFLAGS, and would compile all packages again.
-	locate := []string{"-C", root, "run", "-exec", "echo", "./cmd/diskvd"}
+	locate := slices.Concat([]string{"-C", root, "run"}, flags, []string{"-exec", "echo", "./cmd/diskvd"})
 	path, err := goCommand(locate...)
 	if err != nil {
 		return "", err
@@ -46,7 +52,7 @@ var Binary = sync.OnceValues(func() (string, error) {
 		return goCommand(locate...)
 	}
 	return path, nil
-})
+}
 
 // goCommand runs the Go tool and returns its output.
 func goCommand(args ...string) (string, error) {
