@@ -71,6 +71,7 @@ PORTABLE := -tags portable,e2e -gcflags='diskv/server/...=-l -dwarf=false'
 RACE := CGO_ENABLED=1 $(PROGRESS) $(GO) test -vet=off -race -timeout 60m
 
 # Whole servers are slow under the race detector. With SAMPLE=n, it runs the first and every nth further test of each of their files.
+# Many files have few tests, so that is more than one in n.
 SAMPLE ?= 1
 UNSAMPLED = $(shell awk -F '[^[:alnum:]_]' 'FNR == 1 { n = 0 } /^func Test/ && n++ % $(SAMPLE) { print "^" $$2 "$$" }' server/*_test.go cmd/diskvctl/*_test.go | paste -sd '|' -)
 
@@ -81,7 +82,7 @@ POLLER_TESTS = $(shell sed -n 's/^func \(Test[[:alnum:]_]*\).*/^\1$$/p' server/p
 MODULES := tests/compat tests/bench/load
 
 .DEFAULT_GOAL := help
-.PHONY: help build static deb image packages-test test test-e2e test-cold test-lab soak cross macos race race-e2e precompile tools fuzz sim sim-groups sim-members sim-changes sim-leases sim-values mutations explore scenarios crashreplay crashstates nonsense compat load load-test profile bench bench-compare bench-cache bench-memory bench-restart bench-cold bench-search baseline apidiff lint fmt tidy clean
+.PHONY: help build static deb image packages-test test test-e2e test-cold test-commands test-lab soak cross macos race race-e2e precompile tools fuzz sim sim-groups sim-members sim-changes sim-leases sim-values mutations explore scenarios crashreplay crashstates nonsense compat load load-test profile bench bench-compare bench-cache bench-memory bench-restart bench-cold bench-search baseline apidiff lint fmt tidy clean
 
 help: ## print this list
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  make %-13s %s\n", $$1, $$2}'
@@ -107,11 +108,14 @@ test-e2e: ## run the tests with real sockets, processes and earlier releases
 	GO=$(GO) $(PROGRESS) tests/e2e.sh
 
 # These tests measure how values lie in memory, which only make test can show.
-OF_THE_HEAP = ViewPinsEachLeaf|ViewsPinOnly|LeaveNoGarbage|CloseToTheHeap|Allocates|AppendGrowsInPlace|MemoryUsageApproximates
-COLD ?= ./kv/... ./tests/releases
+OF_THE_HEAP = ViewPinsEachLeaf|ViewsPinOnly|LeaveNoGarbage|CloseToTheHeap|Allocates|AppendGrowsInPlace|MemoryUsageApproximates|BackupMakesLittleGarbage
+COLD ?= ./server ./kv/... ./tests/releases
 
-test-cold: ## run the tests of kv and the recorded logs with every value on disk; COLD=packages
-	$(GO) test -vet=off -tags allcold -skip '$(OF_THE_HEAP)' $(COLD)
+test-cold: ## run the tests of server, kv and the recorded logs with every value on disk; COLD=packages
+	$(PROGRESS) $(GO) test -vet=off -timeout 60m -tags allcold -skip '$(OF_THE_HEAP)' $(COLD)
+
+test-commands: ## run every command on every type, hot and cold, through a group; RUN=regexp selects commands
+	$(ROOMY) $(PROGRESS) $(GO) test -vet=off -timeout 60m ./server -run '^TestEveryCommandMeetsEveryState$$' -v -commands.all -commands.run '$(RUN)'
 
 test-lab: ## run only the lab's scenarios, with real processes
 	GO=$(GO) $(PROGRESS) tests/lab.sh
