@@ -31,3 +31,9 @@ func TestADropIsAnsweredAfterItsLastStep(t *testing.T) {
 	require.Equal(t, []replica.Reply{want}, h.release(nil, unfinishedDrop(7), 9, 4*dropPatience))
 	require.Empty(t, h.replies)
 }
+
+func TestAFollowerHoldsTheReplyOfADrop(t *testing.T) {
+	m := indexedRig(t).follower()
+	require.Equal(t, "+OK", m.do("FT.DROPINDEX", "i", "DD"))
+	require.Zero(t, m.store().Keys())
+}

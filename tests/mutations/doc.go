@@ -1,6 +1,6 @@
 // Package mutations proves that the tests guard the safety rules. Each mutation breaks one rule
-// of docs/dev/protocol.md in the source, and names a test that must then fail. A new safety rule
-// needs a new mutation.
+// of docs/dev/protocol.md, or one decision of server/loop, in the source, and names a test that must
+// then fail. A new safety rule needs a new mutation.
 //
 // The product has no switches. The test edits copies of the files, and compiles them with
 // `go test -overlay`. An edit uses the word MUTANT for a condition that is true only in the

@@ -1,0 +1,87 @@
+package loop
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/replica"
+)
+
+const leastDisk = 1 << 20
+
+// measure gives each member its resources, once a second.
+func (g *rig) measure(times int, of func(*member) replica.Resources) {
+	for range times {
+		for _, m := range g.members {
+			m.put(func(r *replica.Replica) {
+				measured := of(m)
+				measured.LeastDisk = leastDisk
+				r.SetResources(measured)
+				m.Measured(int64(measured.FreeDisk), leastDisk)
+			})
+		}
+		g.run(time.Second)
+	}
+}
+
+func diskOf(low bool) replica.Resources {
+	if low {
+		return replica.Resources{FreeDisk: leastDisk - 1}
+	}
+	return replica.Resources{FreeDisk: leastDisk}
+}
+
+func TestALeaderWithALowDiskHandsOver(t *testing.T) {
+	g := newRig(t, setup{size: 3})
+	first := g.leader()
+	onlyFirst := func(m *member) replica.Resources { return diskOf(m == first) }
+	g.measure(lowLeadingTurns-1, onlyFirst)
+	id, low := first.LowDisk()
+	require.True(t, low)
+	require.Equal(t, first.r.Identity().Index, id)
+	require.True(t, first == g.leader(), "the others may share the disk")
+
+	g.measure(2, onlyFirst)
+	require.False(t, first == g.leader())
+	require.Equal(t, []string{"transferring the leadership to a member with more disk space"}, first.events)
+	_, low = g.leader().LowDisk()
+	require.False(t, low)
+}
+
+func TestALeaderRefusesWritesForTheDisksOfItsMajority(t *testing.T) {
+	g := newRig(t, setup{size: 3})
+	leader := g.leader()
+	g.measure(3, func(m *member) replica.Resources { return diskOf(m != leader) })
+	id, low := leader.LowDisk()
+	require.True(t, low)
+	require.NotEqual(t, leader.r.Identity().Index, id)
+
+	g.measure(3, func(*member) replica.Resources { return replica.Resources{} })
+	_, low = leader.LowDisk()
+	require.False(t, low, "a disk of unknown size has space")
+}
+
+func TestOnlyAMemberThatTheMajorityCanSpareIsOutgrown(t *testing.T) {
+	g := newRig(t, setup{size: 3})
+	g.leader().fill("100", "500")
+	small := g.follower()
+	g.measure(3, func(*member) replica.Resources { return replica.Resources{MemoryLimit: 1 << 10} })
+	g.leader().do("DEL", "1")
+	g.measure(1, func(*member) replica.Resources { return replica.Resources{MemoryLimit: 1 << 10} })
+	require.False(t, small.outgrown)
+
+	oneSmall := func(m *member) replica.Resources {
+		if m == small {
+			return replica.Resources{MemoryLimit: 1 << 10}
+		}
+		return replica.Resources{MemoryLimit: 1 << 30}
+	}
+	g.measure(3, oneSmall)
+	g.leader().do("DEL", "2")
+	g.measure(2, oneSmall)
+	for _, m := range g.members {
+		require.Equal(t, m == small, m.outgrown)
+	}
+}
