@@ -28,6 +28,8 @@ type scene struct {
 	crawling   *node // this member takes very long for long commands
 	lowDisks   bool  // leaders refuse growing commands of other members
 	full       bool  // the state is above its memory limit
+
+	pausedUntil time.Duration // all members have CLIENT PAUSE
 }
 
 var scripts = []func(*scene){
@@ -39,6 +41,7 @@ var scripts = []func(*scene){
 	(*scene).deposedLeaderIsAsked,
 	(*scene).keyExpiresInSilence,
 	(*scene).faultMeetsRequests,
+	(*scene).leaderDiesInIdleGroup,
 }
 
 // ambushClients runs up to n ambushes one after the other, as long as more reports true.
@@ -53,6 +56,8 @@ func (w *group) ambushClients(n int, more func() bool) {
 		switch {
 		case s.leader.rep.Level() < release.Second:
 			s.levelRisesUnderLoad()
+		case s.leader.rep.Level() == release.Third && w.newBuild == release.Third && d.chance(0.5):
+			s.scanOutgrowsMembers()
 		case w.pieces.bytes > 0 && d.chance(0.6):
 			s.faultMeetsPieces()
 		case w.long.share > 0 && d.chance(0.7) && s.runUntil(s.timeout, w.check.limited):
@@ -414,13 +419,13 @@ func (s *scene) loadAll() {
 // group has raised its level.
 func (s *scene) levelRisesUnderLoad() {
 	for _, n := range append(s.followers, s.leader) {
-		n.deploy(newBuild)
+		n.deploy(s.newBuild)
 	}
-	due := func() bool { return s.group.leader() != nil && s.group.leader().rep.Levels().Next == newBuild }
+	due := func() bool { return s.group.leader() != nil && s.group.leader().rep.Levels().Next == s.newBuild }
 	if !s.runUntil(8*s.timeout, due) {
 		return
 	}
-	for i := 0; i < 12 && s.level < newBuild && s.group.leader() != nil; i++ {
+	for i := 0; i < 12 && s.level < s.newBuild && s.group.leader() != nil; i++ {
 		s.run(s.group.leader(), s.writes()...)
 	}
 	s.loadAll()

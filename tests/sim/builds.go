@@ -10,11 +10,18 @@ import (
 	"diskv/replica"
 )
 
-// The feature levels of the two builds that members run.
-const (
-	oldBuild = release.First
-	newBuild = release.Current
-)
+// oldBuild is the feature level of the older of the two builds that members run.
+const oldBuild = release.First
+
+// drawNewBuild returns the level of the other build. A few light runs stay at level 0.3, whose scans cannot pause. Such a
+// scan exceeds the time limit of a run with long commands.
+func (w *world) drawNewBuild() release.Level {
+	plainLight := w.light && !w.changes && !w.follows && !w.aboutValues && w.long.share == 0
+	if plainLight && newDice(w.seed, 17).chance(0.06) {
+		return release.Third
+	}
+	return release.Current
+}
 
 // drawOptions returns the options of a member's next process.
 func (n *node) drawOptions() replica.Options {
@@ -43,7 +50,7 @@ func (w *group) drawBuilds() {
 	d := w.newDice(60)
 	for _, n := range w.nodes {
 		if w.light || w.aboutValues || d.chance(0.9) || w.converts() && n.id == 0 {
-			n.build, n.upgraded = newBuild, true
+			n.build, n.upgraded = w.newBuild, true
 		}
 	}
 }
@@ -58,7 +65,7 @@ func (w *world) finishRollOut() {
 	begun := slices.ContainsFunc(all, func(n *node) bool { return n.upgraded })
 	for _, n := range all {
 		if n.upgraded || begun && w.moves != nil {
-			n.deploy(newBuild)
+			n.deploy(w.newBuild)
 		}
 	}
 }
@@ -97,7 +104,7 @@ func (w *group) rollOut() {
 			if n.suffers(0.1) {
 				n.deploy(oldBuild)
 			} else if !w.calm {
-				n.deploy(newBuild)
+				n.deploy(w.newBuild)
 			}
 		})
 	}
@@ -121,7 +128,7 @@ func (n *node) refused(err error) {
 		n.w.fail("member %d ends: %v", n.id, err)
 	}
 	n.w.mark("roll-back refused")
-	n.deploy(newBuild)
+	n.deploy(n.w.newBuild)
 }
 
 // checkLevel checks that the group has waited for the upgrade of every member.

@@ -10,9 +10,12 @@ import (
 	"strings"
 	"time"
 
+	"diskv/internal/groupopt"
+	"diskv/internal/origin"
 	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/kv"
+	"diskv/paxos"
 	"diskv/replica"
 	"diskv/shard"
 	"diskv/shard/master"
@@ -145,53 +148,37 @@ func (w *world) nodeAt(address string) *node {
 	return nil
 }
 
-// move runs one step of the leader's mover, which migrates shards, and executes its
-// requests.
-func (n *node) move() {
-	m := n.machine()
-	if !m.store.Sharded() {
-		return
-	}
-	_, _, leading := n.rep.Leader()
-	if leading && m.config == nil && !n.rep.BeginAt(max(n.w.masters.level, release.First)) {
-		return
-	}
-	n.mover.SetLevel(n.rep.Level())
-	n.mover.CopySetups(m.store)
-	out := n.mover.Step(n.clock.read(n.w.now).Mono, leading, uint64(n.rep.Identity().Cluster), m.migration)
-	for _, req := range out.Requests {
-		n.carry(req, n.mover.Answered)
-	}
-	for _, command := range out.Propose {
-		n.rep.Propose(nil, command)
-		n.w.proposed = append(n.w.proposed[max(0, len(n.w.proposed)-maxProposed+1):], command)
-	}
-	if leading && n.suffers(n.w.stray) {
-		n.propose()
-	}
-}
-
-// count has the leader of the shardmasters ask the groups how far they are.
-func (n *node) count() {
-	m := n.machine().masters
-	_, _, leading := n.rep.Leader()
-	out := n.census.Step(n.clock.read(n.w.now).Mono, leading, m.Newest().Num, m.Groups())
-	for _, req := range out.Requests {
-		n.carry(req, n.census.Answered)
-	}
-	for _, command := range out.Propose {
-		n.rep.Propose(nil, command)
-	}
-}
-
 // maxProposed bounds the number of remembered proposals.
 const maxProposed = 30
 
-// propose repeats an old proposal of the group's leaders, or proposes a config too early.
+// rememberBatch keeps the commands of migration that a leader has proposed in an entry, chosen or not.
+func (w *group) rememberBatch(e paxos.Entry) {
+	if w.stray == 0 || w.service != paxos.ServiceSharded || e.Kind != paxos.KindBatch {
+		return
+	}
+	for _, command := range must(replica.ReadBatch(e.Value)).Commands {
+		_, _, headed := origin.Cut(command)
+		if !headed && !groupopt.IsEdit(command) && w.check.migrates(command) {
+			w.remember(command)
+		}
+	}
+}
+
+// remember keeps a command of migration for late repetitions.
+func (w *group) remember(command []byte) {
+	if !slices.ContainsFunc(w.proposed, func(known []byte) bool { return bytes.Equal(known, command) }) {
+		w.proposed = append(w.proposed[max(0, len(w.proposed)-maxProposed+1):], bytes.Clone(command))
+	}
+}
+
+// proposeStray sometimes repeats an old proposal of the group's leaders, or proposes a config too early.
 // The state machine must reject both.
-func (n *node) propose() {
-	w := n.w
-	m := n.machine()
+func (n *node) proposeStray() {
+	w, m := n.w, n.machine()
+	_, _, leading := n.rep.Leader()
+	if !leading || w.service != paxos.ServiceSharded || n.rep.Paused() || !m.store.Sharded() || !n.suffers(w.stray) {
+		return
+	}
 	switch {
 	case m.config != nil && n.dice.chance(0.3):
 		if next := m.config.Num + 1 + uint64(n.dice.IntN(2)); next < uint64(len(w.moves.configs)) {
@@ -205,7 +192,12 @@ func (n *node) propose() {
 }
 
 // carry sends a request of the mover or of the census.
-func (n *node) carry(req migrate.Request, answered func(uint64, resp.Value, error)) {
+func (n *node) carry(req migrate.Request) {
+	if n.w.service == paxos.ServiceShardmaster {
+		n.w.mark("cluster: census asks a group")
+	} else {
+		n.w.mark("cluster: mover asks another group")
+	}
 	var to []*node
 	if req.Servers == nil {
 		to = append(to, n.w.masters.nodes...)
@@ -224,7 +216,7 @@ func (n *node) carry(req migrate.Request, answered func(uint64, resp.Value, erro
 	process := n.process
 	n.w.ask(call{from: n.w, dice: n.dice, args: req.Args, queue: to, done: func(v resp.Value, err error) {
 		if n.process == process {
-			n.put(func(*replica.Replica) { answered(req.ID, v, err) })
+			n.put(func(*replica.Replica) { n.loop.Answered(req.ID, v, err) })
 		}
 	}})
 }
@@ -249,6 +241,10 @@ func (n *node) serve(args [][]byte, reply func([]byte)) bool {
 			fail("ERR this group has no shardmasters")
 		case name == "DISKV.PULL":
 			n.pull(m, args, reply, fail)
+		case name == migrate.Programs.Command:
+			n.tellChanges(migrate.Programs, args, reply)
+		case name == migrate.Setup.Command:
+			n.tellChanges(migrate.Setup, args, reply)
 		case name == "DISKV.SETTLED":
 			reply(n.standing(m))
 		default:
@@ -282,7 +278,7 @@ func (n *node) pull(m *machine, args [][]byte, reply func([]byte), fail func(str
 	switch {
 	case !ok && waits && n.led:
 		n.w.mark("cluster: batch wanted")
-		n.mover.WantedAt(level, uint64(config), shard.GroupID(to), batch)
+		n.loop.Mover().WantedAt(level, uint64(config), shard.GroupID(to), batch)
 		fail(migrate.CodeNotYet + " the batch is not frozen yet")
 	case !ok && waits && n.leaderIn(&st) != nil && st.Leader != n.id:
 		fail("MOVED 0 " + n.leaderIn(&st).address(false))
@@ -309,6 +305,23 @@ func (n *node) pull(m *machine, args [][]byte, reply func([]byte), fail func(str
 		n.w.mark("cluster: pulled too early")
 		fail(migrate.CodeNotYet + " the config has not been applied here")
 	}
+}
+
+// tellChanges handles the command of a topic: READ group lineage incarnation version.
+func (n *node) tellChanges(topic *migrate.Topic, args [][]byte, reply func([]byte)) {
+	field := func(i int) uint64 {
+		v, _ := resp.ParseInt(args[i])
+		return uint64(v)
+	}
+	n.loop.BetweenCommands(func(r *replica.Replica) {
+		store := n.machine().store
+		if refusal := topic.Refuse(store, shard.GroupID(field(2)), field(3)); refusal != "" {
+			reply(resp.AppendError(nil, refusal))
+			return
+		}
+		n.w.mark("cluster: changes of programs or settings read")
+		reply(topic.AppendChanges(nil, store, uint64(r.Identity().Cluster), field(4), field(5)))
+	})
 }
 
 // standing returns the reply to DISKV.SETTLED.

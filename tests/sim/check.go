@@ -130,6 +130,7 @@ func (c *checker) proposed(e paxos.Entry) *acceptance {
 	if f.chosen && f.ballot.Less(e.Ballot) && f.value != value {
 		c.w.fail("slot %d is chosen under ballot %v and has another value under ballot %v", e.Slot, f.ballot, e.Ballot)
 	}
+	c.w.rememberBatch(e)
 	f.accepted = append(f.accepted, acceptance{ballot: e.Ballot, value: value, at: c.w.now})
 	return &f.accepted[len(f.accepted)-1]
 }
@@ -447,12 +448,14 @@ func (c *checker) executed(m *machine, command, reply []byte) {
 	}
 	switch {
 	case h.Kind == origin.Whole:
-		if command = c.joined(m, command, reply, first); command == nil {
+		command = c.joined(m, command, reply, first)
+		if command == nil {
 			return
 		}
 	case headed && !runs(h, reply):
 		return
-	case c.migrates(command):
+	}
+	if c.migrates(command) {
 		c.w.moves.migrated(m, reply, first)
 		return
 	}
@@ -475,6 +478,11 @@ func (c *checker) executedFirst(m *machine, op *operation, command, reply []byte
 	n, s := m.node, paxos.Slot(m.slot)
 	switch {
 	case op == nil && (evicts(command) || renewsFeed(command) || switchesLeases(command) || switchesValues(command) || bytes.Equal(command, addHeirUser)):
+		return
+	case op == nil && m.dropsOutgrownIndex(command):
+		return
+	case op == nil && capsMemory(command):
+		m.checkMemoryCap(reply)
 		return
 	case op == nil && limitsTime(command):
 		if !isError(reply) {

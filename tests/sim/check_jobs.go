@@ -3,7 +3,9 @@ package sim
 import (
 	"slices"
 	"strconv"
+	"strings"
 
+	"diskv/internal/cold"
 	"diskv/internal/resp"
 	"diskv/paxos"
 	"diskv/replica"
@@ -41,6 +43,9 @@ func newLedger(w *world) *ledger {
 // add creates a job that is not in its queue yet.
 func (l *ledger) add(queue string) *job {
 	j := &job{name: "j" + strconv.Itoa(len(l.all)), queue: queue}
+	if l.w.aboutValues && len(l.all)%4 != 0 { // long enough for its queue to spill
+		j.name += strings.Repeat(".", cold.MinValue)
+	}
 	l.all = append(l.all, j)
 	return j
 }
@@ -48,7 +53,7 @@ func (l *ledger) add(queue string) *job {
 // in returns the jobs that a reply names.
 func (l *ledger) in(v resp.Value) (jobs []*job) {
 	if len(v.Str) > 0 && v.Str[0] == 'j' {
-		return []*job{l.all[must(strconv.Atoi(string(v.Str[1:])))]}
+		return []*job{l.all[must(strconv.Atoi(strings.TrimRight(string(v.Str[1:]), ".")))]}
 	}
 	for _, e := range v.Elems {
 		jobs = append(jobs, l.in(e)...)

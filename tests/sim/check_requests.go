@@ -207,6 +207,7 @@ func (c *checker) written(q *request, reply []byte) {
 		return
 	case q.slot == 0:
 		w.fail("member %d gives a result of %v, which no member has applied", q.at.id, op)
+	case c.droppedAll(q, reply):
 	case op.outcome != string(reply):
 		w.fail("member %d answers %v with %q; in the log it has %q", q.at.id, op, reply, op.outcome)
 	case isError(reply) && !outOfMemory(reply) && (w.moves == nil || !wrongShard(reply)) && !w.mayOverrun(op, reply):

@@ -38,8 +38,8 @@ func (w *world) disaster(d dice) {
 		w.mark("cluster: group begun anew")
 		victim.beginAnew(state)
 	}
-	if !w.runUntil(maxSettle, w.whole) {
-		w.fail("%v after the loss of group %d: %s", maxSettle, victim.id, w.state())
+	if limit := maxSettle + w.uploadDelay(); !w.runUntil(limit, w.whole) {
+		w.fail("%v after the loss of group %d: %s", limit, victim.id, w.state())
 	}
 	w.moves.checkPlaces()
 	clear(w.clients[0].places)

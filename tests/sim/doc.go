@@ -1,8 +1,8 @@
 // Package sim simulates whole replica groups on a virtual clock, with a simulated network,
 // disks and clocks. It injects faults and checks the guarantees of the groups.
 //
-// Package replica implements a replica as a pure function, so the simulation drives the
-// same code as diskvd. A single number, the seed, decides everything: the size of the
+// The packages replica and server/loop implement a member as a pure function, so the simulation runs the
+// same rounds as diskvd (round.go). A single number, the seed, decides everything: the size of the
 // group, its options, every delay, every loss and every crash.
 //
 //	res := sim.Run(sim.Options{Seed: 42, Ops: 500}) // Groups: true for several groups
@@ -61,6 +61,7 @@
 //   - An old copy returns across a Change only if no machine has missed that Change.
 //   - The shardmasters keep the first addresses of a group, and the address of a free place leads to
 //     another member.
+//   - A group of a cluster raises its feature level without waiting for the shardmasters.
 //
 // The same seed, number of operations and kind of run give the same run, event by event, on
 // every machine. Result.Trace proves it.

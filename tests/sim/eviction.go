@@ -6,7 +6,6 @@ import (
 
 	"diskv/internal/release"
 	"diskv/kv"
-	"diskv/replica"
 )
 
 // eviction makes a group a cache until the faults stop. Its policy evicts only keys with a
@@ -59,23 +58,6 @@ func (w *group) memoryCap() int64 {
 		return 1
 	}
 	return w.eviction.limit
-}
-
-// evicting is the token of a leader's proposal of victims.
-type evicting struct{}
-
-// evict lets a leader propose victims while the state is close to its limit, like diskvd.
-func (n *node) evict() {
-	now, leading := n.rep.LeaderTime()
-	if n.w.eviction.limit == 0 || n.evicting || !leading || n.rep.Paused() {
-		return
-	}
-	_, limit := n.rep.Memory()
-	if command, freed := n.machine().store.SizedEviction(limit, now); command != nil {
-		n.evicting = true
-		n.rep.ProposeEviction(evicting{}, command, freed)
-		n.put(func(*replica.Replica) {})
-	}
 }
 
 // evicts reports whether a command is a leader's proposal of victims.

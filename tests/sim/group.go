@@ -148,7 +148,9 @@ func (w *group) agreed() bool {
 		if n.led {
 			leaders++
 			// A follower may hold entries above this slot that were never chosen.
-			if _, low := n.rep.LowDisk(); low || st.MemoryLimit != 0 || st.Last != st.Applied {
+			_, low := n.rep.LowDisk()
+			_, refuses := n.loop.LowDisk()
+			if low || refuses || st.MemoryLimit != 0 && st.MemoryLimit != unloggedCap || st.Last != st.Applied {
 				return false
 			}
 		}

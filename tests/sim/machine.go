@@ -49,6 +49,7 @@ type machine struct {
 	history  uint64 // hash of everything up to slot
 	open     bool   // the batch at slot may continue
 	commands int    // applied in that batch
+	steps    bool   // that batch takes a step of an index
 
 	work      int64  // see cost
 	limit     int64  // on memory
@@ -73,6 +74,9 @@ type machine struct {
 // result with those of the other members.
 func (m *machine) Effects() uint64 {
 	effects := m.deviation
+	if m.open && m.steps && m.commands == 0 {
+		m.node.w.mark("members: empty batch takes a step of an index")
+	}
 	m.open, m.commands, m.deviation = false, 0, 0
 	if m.store != nil {
 		m.mixFeed()

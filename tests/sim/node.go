@@ -7,12 +7,11 @@ import (
 	"diskv/internal/release"
 	"diskv/paxos"
 	"diskv/replica"
-	"diskv/server/dispatch"
-	"diskv/shard/migrate"
+	"diskv/server/loop"
 )
 
 // node is a member with its disk, its clocks and, while it runs, its process. The process
-// drives a replica like diskvd:
+// drives a replica and its loop like diskvd:
 //
 //   - It takes its inputs first and reads the clock then. No input is later than the
 //     time at which the replica handles it.
@@ -57,17 +56,15 @@ type node struct {
 	actions   []action       // of out
 	led       bool           // was the leader after the last step
 	began     time.Duration
-	mover     *migrate.Mover  // migrates shards; nil without shardmasters
-	census    *migrate.Census // of a shardmaster
+	loop      *loop.Loop // around rep
+	round     roundFacts
 
-	ballot     paxos.Ballot         // promised, after the last step
-	lease      paxos.ReadLease      // the same
-	reads      replica.ReadCounts   // the same
-	dispatcher *dispatch.Dispatcher // nil in a shardmaster
-	numbering  *numbering
-	caches     caches
-	evicting   bool        // a proposal of victims is under way
-	link       *sourceLink // the newest of this process; nil: none
+	ballot    paxos.Ballot       // promised, after the last step
+	lease     paxos.ReadLease    // the same
+	reads     replica.ReadCounts // the same
+	numbering *numbering
+	caches    caches
+	link      *sourceLink // the newest of this process; nil: none
 
 	healing  bool                    // has found damaged files, and not replaced them yet
 	received *replica.LoadedSnapshot // the last verified one
@@ -161,19 +158,8 @@ func (n *node) start() {
 		return
 	}
 	n.rep, n.began = rep, w.now
-	switch w.service {
-	case paxos.ServiceSharded:
-		n.mover = migrate.New(w.mover)
-	case paxos.ServiceShardmaster:
-		n.census = migrate.NewCensus()
-	default:
-	}
-	n.numbering, n.evicting, n.link, n.caches = new(numbering), false, nil, caches{}
-	if w.service != paxos.ServiceShardmaster {
-		n.dispatcher = dispatch.New(1 << 20)
-		rep.SetDispatcher(n.dispatcher)
-	}
-	n.startOptions()
+	n.numbering, n.link, n.caches = new(numbering), nil, caches{}
+	n.loop, n.round = loop.New(rep, n.loopConfig()), roundFacts{}
 	rep.RestoreHolds(n.disk.holds)
 	rep.Start(n.clock.read(w.now))
 	n.observe(new(rep.Status()))
@@ -182,7 +168,7 @@ func (n *node) start() {
 	}
 	n.later(n.dice.between(0, w.plan.tick), n.ticker)
 	out := rep.Output()
-	n.dispatch(out.Replies)
+	n.followOutput(&out)
 	n.forgiveDeletions(false)
 	n.perform(out)
 }
@@ -228,8 +214,8 @@ func (n *node) ticker() {
 	}
 }
 
-// setAlarm schedules the tick that the replica asks for. now is the replica's time.
-func (n *node) setAlarm(now time.Duration) {
+// setAlarm schedules the tick that the replica asks for, or an earlier one that the loop wants. The times are the replica's.
+func (n *node) setAlarm(now, wanted time.Duration) {
 	w := n.w
 	if !w.plan.asksForTicks {
 		return
@@ -238,7 +224,8 @@ func (n *node) setAlarm(now time.Duration) {
 	if wait <= 0 {
 		w.fail("member %d asks for a tick %v in the past", n.id, -wait)
 	}
-	if n.mover != nil || n.census != nil || n.congested > w.now {
+	wait = min(wait, max(wanted-now, 1))
+	if n.congested > w.now {
 		wait = min(wait, w.plan.tick)
 	}
 	if wait > w.plan.tick {
@@ -257,7 +244,7 @@ func (n *node) crash() {
 		return
 	}
 	w.mark("crash")
-	if n.led && n.mover != nil {
+	if n.led && w.service == paxos.ServiceSharded {
 		w.moves.died(n)
 	}
 	if !n.joined {
@@ -270,7 +257,7 @@ func (n *node) crash() {
 	n.rep.Close()
 	w.trace.note(w.now, noteCrash, uint64(n.id), uint64(n.process))
 	n.process++
-	n.rep, n.mover, n.census, n.inbox, n.held = nil, nil, nil, nil, nil
+	n.rep, n.loop, n.inbox, n.held = nil, nil, nil, nil
 	n.awake, n.busy, n.led, n.frozen = false, false, false, false
 	n.paused, n.congested, n.synced, n.alarm = 0, 0, 0, 0
 	n.healing = false
@@ -322,61 +309,35 @@ func (n *node) step() {
 	inputs := n.inbox
 	n.inbox = nil
 	n.resources.LeastDisk = leastDisk
-	n.rep.SetResources(n.measure())
+	resources := n.measure()
+	n.rep.SetResources(resources)
 	n.rep.Congest(n.congested > w.now)
 	n.rep.SlowWrites(n.writeRate())
 	n.rep.CapMemory(w.memoryCap())
 	now := n.clock.read(w.now)
-	n.rep.Tick(now)
+	n.beginRound(now, resources)
 	n.forgiveDeletions(false)
 	for _, in := range inputs {
 		in(n.rep)
 	}
-	if n.census != nil {
-		n.count()
-	}
-	if n.mover != nil && !n.rep.Paused() {
-		n.move()
-	}
+	n.proposeStray()
 	out, st := n.turn()
 	if out.Outdated != nil {
 		n.refused(out.Outdated)
 		return
 	}
 	w.trace.note(w.now, noteStep, uint64(n.id), uint64(len(inputs)))
-	n.setAlarm(now.Mono)
 	n.observe(&st)
 	n.serveCaches(out.Replies, &st, now.Mono)
-	n.dispatch(out.Replies)
+	n.followOutput(&out)
 	n.checkOptions(&out)
-	n.evict()
+	alive := n.endRound(now.Mono)
+	if !alive {
+		return
+	}
 	n.follow()
 	n.perform(out)
 }
-
-// dispatch lets the dispatcher follow an output.
-func (n *node) dispatch(replies []replica.Reply) {
-	d := n.dispatcher
-	if d == nil {
-		return
-	}
-	d.Follow(n.rep, n.machine().store)
-	d.NoRoom = ""
-	if _, low := n.rep.LowDisk(); low || n.w.scene != nil && n.w.scene.lowDisks {
-		d.NoRoom = noRoom
-	}
-	for _, r := range replies {
-		if token, ok := r.Token.(finisher); ok {
-			token.Finish(r)
-		}
-	}
-	if d.Step() {
-		n.put(func(*replica.Replica) {})
-	}
-}
-
-// finisher is a token of the dispatcher.
-type finisher interface{ Finish(replica.Reply) }
 
 // observe checks the status of the replica.
 func (n *node) observe(st *replica.Status) {
@@ -432,7 +393,7 @@ func (n *node) request(a *attempt) bool {
 		}
 		n.track(a)
 		here, command := a.client.stays && r.Serves(), a.op.encode(a.phase)
-		switch _, low := r.LowDisk(); {
+		switch _, low := n.loop.LowDisk(); {
 		case a.reads() && here:
 			r.ReadHere(a, command, &replica.Allowance{Bytes: 1, Local: true})
 		case a.reads():

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"diskv/internal/groupopt"
+	"diskv/paxos"
 	"diskv/replica"
 )
 
@@ -37,13 +38,6 @@ func (n *node) flags() groupopt.Flags {
 		f.Values[groupopt.Archive], f.Named = usualArchive, f.Named.With(groupopt.Archive)
 	}
 	return f
-}
-
-// startOptions gives a new process its flags.
-func (n *node) startOptions() {
-	if n.w.slipsOptions() {
-		n.rep.SetFlags(n.flags())
-	}
 }
 
 // startOptionSlips restarts members with other options until the faults stop.
@@ -124,9 +118,25 @@ func (m *machine) editedOptions(reply []byte) {
 	}
 }
 
+// checkOptionsInForce checks that a stored option overrides the flag of a member, unless that is the only voter.
+func (n *node) checkOptionsInForce() {
+	stored, ok := n.rep.GroupOptions().Get(groupopt.Databases)
+	if !ok || n.rep.Members().Voters == paxos.Only(n.id) {
+		return
+	}
+	o := n.loop.Options()
+	if o.Values[groupopt.Databases] != stored {
+		n.w.fail("member %v has %s databases, and its group has %s", n, o.Values[groupopt.Databases], stored)
+	}
+	if o.Flags.Values[groupopt.Databases] != stored {
+		n.w.mark("group's option is in force against a member's flag")
+	}
+}
+
 // checkOptions checks a leader: it lets no member's lack of memory evict the data while some voter has room.
 func (n *node) checkOptions(out *replica.Output) {
 	w, m := n.w, n.machine()
+	n.checkOptionsInForce()
 	for _, e := range out.Events {
 		if strings.HasPrefix(e.Text, "this member cannot write the archive") {
 			w.mark("members: leader without access to the archive hands over")

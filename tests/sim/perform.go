@@ -118,11 +118,8 @@ func (n *node) answer(r replica.Reply) {
 			token()
 		}
 		return
-	case evicting:
-		n.evicting = false
-		return
 	case nil, finisher, replica.OptionsToken:
-		return // the mover sees the outcome in the state, and the dispatcher has it
+		return // the state shows the outcome, or the loop has it
 	}
 	a := r.Token.(*attempt)
 	if n.w.doomed && r.Outcome == replica.Done {

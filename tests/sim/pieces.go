@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"slices"
 	"strings"
+	"time"
 
 	"diskv/internal/origin"
 	"diskv/paxos"
@@ -30,6 +31,14 @@ func (w *world) drawPieces() {
 	if d.chance(0.15) || w.light && d.chance(0.2) {
 		w.pieces.bytes, w.pieces.share = 16<<d.IntN(3), 0.2*d.Float64()
 	}
+}
+
+// uploadDelay returns the further time that migrations may take. The leader sends a chunk of some KiB in pieces, a few in each slot.
+func (w *world) uploadDelay() time.Duration {
+	if w.moves == nil || w.pieces.bytes == 0 {
+		return 0
+	}
+	return maxSettle * 64 / time.Duration(w.pieces.bytes)
 }
 
 // drawPieceBytes returns the option of a member's next process.
@@ -67,6 +76,10 @@ func (c *checker) joined(m *machine, body, reply []byte, first bool) []byte {
 		w.mark("members: upload lacks a piece")
 	case w.source != nil:
 		w.mark("source: step in pieces")
+		return m.upload
+	case c.migrates(m.upload):
+		w.mark("cluster: command of migration in pieces")
+		w.remember(m.upload)
 		return m.upload
 	default:
 		op := c.commandOf(m.upload)

@@ -28,7 +28,7 @@ func (m *machine) Work() int64 { return m.work }
 func (n *node) turn() (replica.Output, replica.Status) {
 	m := n.machine()
 	before := m.work
-	out := n.rep.Output()
+	out := n.loop.Output()
 	n.forgiveDeletions(false)
 	st := n.rep.Status()
 	n.checkUnsavedWork(&st)
@@ -65,7 +65,7 @@ func (m *machine) checkMemory(op *operation, command []byte) {
 		m.checkScan(limit + overhead)
 		return
 	}
-	if op.altersIndex() {
+	if op.altersIndex() || op.handlesBlanks() {
 		return // its script may run in a full group
 	}
 	if p.Grows && !op.refunds() && m.Memory() > limit+int64(len(command))+overhead+indexCharge(op) {

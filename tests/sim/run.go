@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"diskv/internal/release"
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/shard"
@@ -52,6 +53,7 @@ type world struct {
 	load        load
 	long        longPlan
 	pieces      piecePlan
+	newBuild    release.Level // see drawNewBuild
 	trace       trace
 	marks       marks
 	faults      int
@@ -129,6 +131,7 @@ func Run(o Options) (res Result) {
 	w.jobs = newLedger(w)
 	w.drawLong()
 	w.drawPieces()
+	w.newBuild = w.drawNewBuild()
 	if o.Groups {
 		w.drawGroups(newDice(o.Seed, 6))
 	} else {
@@ -222,6 +225,7 @@ func (w *world) suffer() {
 		w.runUntil(maxFinal, func() bool { return !w.light || g.leader() != nil }) // light runs have few operations to spare
 		g.startPlainClients()
 		w.startEviction()
+		g.startMemoryCap()
 	}
 	switch {
 	case w.changes:
@@ -329,7 +333,7 @@ func (w *world) sleep(d time.Duration) {
 // settle stops the faults and waits until the groups have recovered.
 func (w *world) settle() {
 	w.stopFaults()
-	limit := maxSettle + time.Duration(max(0, w.ops-w.issued))*maxOperation + w.placementDelay() + w.roomDelay() + w.hangDelay()
+	limit := maxSettle + time.Duration(max(0, w.ops-w.issued))*maxOperation + w.placementDelay() + w.roomDelay() + w.hangDelay() + w.uploadDelay()
 	end := w.now + limit
 	if w.changesMembers() && w.runUntil(limit, w.whole) {
 		each(w.groups, (*group).dismissFormer) // their clients would wait for ever

@@ -123,6 +123,7 @@ func (m *machine) markIndexSteps() {
 	case len(m.store.Indexes()) > 0 && m.store.Indexes()[0].Progress < 1:
 		m.node.w.mark("an index scans in steps")
 	}
+	m.steps = m.store != nil && m.store.IndexStepDue()
 }
 
 // checkScan follows the creation of an index. Only its definition may pass the limit.

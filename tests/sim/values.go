@@ -163,6 +163,13 @@ func (n *node) restartWithoutValue(err error) bool {
 	return true
 }
 
+// markColdWait counts a blocking command of a leader's own client whose queue is on disk. The leader inspects it outside any command.
+func (n *node) markColdWait(command []byte) {
+	if n.led && !n.rep.Paused() && len(n.machine().store.Values().Needs(nil, command, 1)) > 0 {
+		n.w.mark("values: worker blocks on a cold queue")
+	}
+}
+
 // observeValues marks the conditions of a member.
 func (n *node) observeValues(st *cold.Status) {
 	w := n.w

@@ -113,7 +113,9 @@ func (t *wait) enter() {
 			t.end()
 			return
 		}
-		t.handle = r.Await(t, op.encode(0), t.ticket)
+		command := op.encode(0)
+		t.at.markColdWait(command)
+		t.handle = r.Await(t, command, t.ticket)
 	})
 }
 

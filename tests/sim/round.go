@@ -1,0 +1,220 @@
+package sim
+
+import (
+	"bytes"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"diskv/internal/groupopt"
+	"diskv/internal/indexdef"
+	"diskv/internal/release"
+	"diskv/kv"
+	"diskv/paxos"
+	"diskv/replica"
+	"diskv/server/loop"
+	"diskv/shard/master"
+)
+
+// A process runs the rounds of package loop, as diskvd does. This file gives them their facts, carries out their
+// results, and checks these rules:
+//
+//   - A leader does not rest while an index has steps to take, or a key has expired.
+//   - The reply to FT.DROPINDEX DD leaves a member only when its keys are gone there.
+//   - Only a member with less memory than the data needs is stopped for that.
+//   - An input that waits for a paused command runs between two commands.
+//   - maxmemory enters the log only at a level that takes it.
+
+// roundFacts is what a process keeps between its rounds.
+type roundFacts struct {
+	measuredAt time.Duration // on the clock of the process
+	restsSince time.Duration // on the same clock; see checkRest
+	rests      int           // rounds since then
+}
+
+// indexSlack replaces 16 MiB.
+const indexSlack = 1 << 10
+
+func (n *node) loopConfig() loop.Config {
+	c := loop.Config{Mover: n.w.mover, Tick: n.w.plan.tick, IndexSlack: indexSlack}
+	if n.w.service == paxos.ServiceShardmaster {
+		c.Masters = func(r *replica.Replica) *master.Machine { return machineOf(r.Machine()).masters }
+	} else {
+		c.Store = func(r *replica.Replica) *kv.Store { return machineOf(r.Machine()).store }
+	}
+	if n.w.slipsOptions() {
+		flags := n.flags()
+		c.Flags = func(paxos.Service) groupopt.Flags { return flags }
+	}
+	return c
+}
+
+// beginRound passes the facts, and the inputs that diskvd has without any client.
+func (n *node) beginRound(now replica.Time, resources replica.Resources) {
+	w := n.w
+	facts := loop.Facts{WaiterBytes: 1 << 20, ClientsPaused: n.clientsPaused()}
+	if _, low := n.loop.LowDisk(); low || w.scene != nil && w.scene.lowDisks {
+		facts.NoRoom = noRoom
+	}
+	n.loop.Begin(now, facts)
+	if now.Mono >= n.round.measuredAt+w.plan.replica.Heartbeat {
+		n.round.measuredAt = now.Mono
+		n.loop.Measured(int64(resources.FreeDisk), leastDisk)
+	}
+	if w.service == paxos.ServiceSharded {
+		// The simulated cluster holds no group back, so their levels differ more often than in diskvd.
+		n.rep.LimitLevel(0)
+		n.loop.SetClusterLevel(max(w.masters.level, release.First))
+	}
+	if n.rep.Paused() && n.suffers(0.1) {
+		n.loop.BetweenCommands(n.afterPause)
+	}
+}
+
+// clientsPaused reports whether CLIENT PAUSE is in force.
+func (n *node) clientsPaused() bool { return n.w.scene != nil && n.w.now < n.w.scene.pausedUntil }
+
+func (n *node) afterPause(r *replica.Replica) {
+	if r.Paused() {
+		n.w.fail("member %v runs an input within the command that it should wait for", n)
+	}
+	n.w.mark("input waits for a paused command")
+}
+
+// finisher is a token of the loop or of its dispatcher.
+type finisher interface{ Finish(replica.Reply) }
+
+// followOutput lets the loop follow an output, and gives its tokens their replies.
+func (n *node) followOutput(out *replica.Output) {
+	if slices.ContainsFunc(out.Replies, announcesSteps) {
+		n.w.mark("members: reply of a drop held")
+	}
+	n.loop.Follow(out)
+	for _, r := range out.Replies {
+		if announcesSteps(r) {
+			n.w.fail("member %v gives a client the reply %q", n, r.Data)
+		}
+		if _, blocked := r.Token.(kv.WaitingClient); blocked {
+			n.w.mark("members: dispatcher attempts a blocked command")
+		}
+		if token, ok := r.Token.(finisher); ok {
+			token.Finish(r)
+		}
+	}
+}
+
+func announcesSteps(r replica.Reply) bool {
+	_, dropping := indexdef.ParseDropping(r.Data)
+	return dropping
+}
+
+// droppedAll checks the reply to a command whose logged reply announces steps. It returns false for any other command.
+func (c *checker) droppedAll(q *request, reply []byte) bool {
+	slot, dropping := indexdef.ParseDropping([]byte(q.op.outcome))
+	if !dropping {
+		return false
+	}
+	if string(reply) != "+OK\r\n" || q.at.machine().store.DroppingSince(slot) {
+		c.w.fail("member %v answers %v with %q, and has not deleted its keys", q.at, q.op, reply)
+	}
+	c.w.mark("members: reply of a drop released")
+	return true
+}
+
+// endRound ends a round, and carries out its results. It returns false if the process has ended.
+func (n *node) endRound(now time.Duration) bool {
+	w := n.w
+	next := n.loop.End()
+	if next.Outgrown {
+		n.stopOutgrown()
+		return false
+	}
+	n.setAlarm(now, next.At)
+	if next.Again {
+		n.put(func(*replica.Replica) {})
+	}
+	for _, req := range next.Requests {
+		n.carry(req)
+	}
+	for _, e := range next.Events {
+		w.check.event(n, e)
+		if strings.HasSuffix(e.Text, "more disk space") {
+			w.mark("leader with a low disk hands over")
+		}
+	}
+	if next.Dropped != nil {
+		w.mark("members: index dropped for its size")
+	}
+	n.checkRest(now)
+	return true
+}
+
+func (n *node) stopOutgrown() {
+	limit, used := n.measure().MemoryLimit, n.machine().Memory()
+	if limit == 0 || used <= int64(limit/2) {
+		n.w.fail("member %v stops with %d bytes of data and --max-memory %d", n, used, limit)
+	}
+	n.w.mark("outgrown member stops")
+	n.w.kill(n)
+}
+
+// hasUpkeep reports whether the next batch would take a step of an index, or remove an expired key.
+func (n *node) hasUpkeep() bool {
+	store := n.machine().store
+	if store == nil || n.rep.Paused() {
+		return false
+	}
+	clock, _ := n.rep.LeaderTime()
+	at, expires := store.NextExpiry()
+	return store.IndexStepDue() || expires && at <= clock
+}
+
+// checkRest fails the run if a leader has had upkeep and no batch for many rounds, and for a long time.
+func (n *node) checkRest(now time.Duration) {
+	const patientRounds = 10
+	if !n.rep.LeadsIdly() || n.clientsPaused() || !n.hasUpkeep() {
+		n.round.rests = 0
+		return
+	}
+	if n.round.rests == 0 {
+		n.round.restsSince = now
+	}
+	n.round.rests++
+	if rested := now - n.round.restsSince; n.round.rests > patientRounds && rested > 3*n.opts.ElectionTimeout {
+		n.w.fail("leader %v has left its upkeep undone for %v", n, rested)
+	}
+}
+
+// unloggedCap is the maxmemory that an operator sets at level 0.1. No state reaches it.
+const unloggedCap = 1 << 40
+
+// startMemoryCap sets maxmemory at the leaders of some groups, as long as their level keeps it out of the log.
+func (w *group) startMemoryCap() {
+	d := w.newDice(92)
+	if !d.chance(0.3) {
+		return
+	}
+	w.sometimes(d, w.plan.replica.ElectionTimeout, func() {
+		n := w.leader()
+		if n != nil && n.rep.Level() < release.SharedMaxMemory {
+			n.put(func(*replica.Replica) { n.loop.CapMemory(unloggedCap) })
+		}
+	})
+}
+
+func capsMemory(command []byte) bool {
+	return bytes.Contains(command, []byte("maxmemory")) && bytes.Contains(command, []byte(strconv.Itoa(unloggedCap)))
+}
+
+func (m *machine) checkMemoryCap(reply []byte) {
+	if m.store.Level() < release.SharedMaxMemory || isError(reply) && !overran(reply) {
+		m.node.w.fail("maxmemory enters the log at level %v, with the reply %q", m.store.Level(), reply)
+	}
+	m.node.w.mark("members: maxmemory moves into the log")
+}
+
+// dropsOutgrownIndex reports whether a command that no client has sent drops an index, at a level that needs that.
+func (m *machine) dropsOutgrownIndex(command []byte) bool {
+	return m.store.Level() == release.Third && bytes.Contains(command, []byte("FT._DROPINDEXIFX"))
+}
