@@ -29,14 +29,14 @@ func TestAnIndexThatOutgrowsTheGroupIsDroppedAtLevelThree(t *testing.T) {
 			g := newRig(t, setup{options: replica.Options{Level: tt.level}, config: func(_ paxos.ReplicaID, c *Config) { c.IndexSlack = tt.slack }})
 			m := g.leader()
 			m.do("EVAL", "for i = 1, 100 do redis.call('HSET', i, 't', (' '):rep(2000)) end", "0")
-			m.r.SetResources(replica.Resources{MemoryLimit: tt.maxMemory})
-			g.run(2 * time.Second)
-			create := []string{"EVAL", "#!lua flags=allow-oom\nreturn redis.call(unpack(ARGV))", "0", "FT.CREATE", "i", "SCHEMA"}
+			m.facts.ClientsPaused = true // the scan rests
+			create := []string{"FT.CREATE", "i", "SCHEMA"}
 			for i := range 32 {
 				create = append(create, "t", "AS", "t"+strconv.Itoa(i), "TEXT", "NOSTEM")
 			}
 			require.Equal(t, "+OK", m.do(create...))
 			require.Less(t, m.store().Indexes()[0].Progress, 1.0)
+			m.r.SetResources(replica.Resources{MemoryLimit: tt.maxMemory})
 			g.run(2 * time.Second)
 			require.Equal(t, tt.dropped, m.dropped)
 			require.Len(t, m.store().Indexes(), 1-len(tt.dropped))

@@ -28,3 +28,15 @@ func TestTheLeadersFactsJudgeTheWritesOfFollowers(t *testing.T) {
 	g.leader().facts = Facts{}
 	require.Equal(t, "+OK", g.follower().do("SET", "k", "v"))
 }
+
+// The element belongs to the blocked client from its push on, but only the leader's dispatcher holds reads back for that.
+func TestTheDispatcherLearnsThatItsMemberLeads(t *testing.T) {
+	g := newRig(t, setup{size: 3})
+	m := g.leader()
+	g.follower().put(func(r *replica.Replica) { r.Await(new(call), encode("BLPOP", "q", "0"), 0) })
+	g.run(time.Second)
+	m.do("EVAL", "redis.call('RPUSH', 'q', 'job')", "0")
+	now, _ := m.r.LeaderTime()
+	reply, answered := m.store().Query(nil, now, encode("LLEN", "q"))
+	require.False(t, answered, "%q", reply)
+}

@@ -49,7 +49,7 @@ var ofRounds = []mutation{
 		"server/loop", "TestTheGroupsOptionOverridesAFlag"},
 	{"the dispatcher misses an election", "server/loop/loop.go",
 		"l.waiters.follow(rd)\n\tout.Replies", "if !MUTANT { l.waiters.follow(rd) }\n\tout.Replies",
-		"server/loop", "TestABlockedCommandGetsTheElementOfAScript"},
+		"server/loop", "TestTheDispatcherLearnsThatItsMemberLeads"},
 	{"a leader with low disks takes the writes of followers", "server/loop/waiters.go",
 		"w.dispatcher.NoRoom = facts.NoRoom", "if !MUTANT { w.dispatcher.NoRoom = facts.NoRoom }",
 		"server/loop", "TestTheLeadersFactsJudgeTheWritesOfFollowers"},

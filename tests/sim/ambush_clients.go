@@ -41,7 +41,6 @@ var scripts = []func(*scene){
 	(*scene).deposedLeaderIsAsked,
 	(*scene).keyExpiresInSilence,
 	(*scene).faultMeetsRequests,
-	(*scene).leaderDiesInIdleGroup,
 }
 
 // ambushClients runs up to n ambushes one after the other, as long as more reports true.
@@ -56,8 +55,9 @@ func (w *group) ambushClients(n int, more func() bool) {
 		switch {
 		case s.leader.rep.Level() < release.Second:
 			s.levelRisesUnderLoad()
-		case s.leader.rep.Level() == release.Third && w.newBuild == release.Third && d.chance(0.5):
-			s.scanOutgrowsMembers()
+		case d.chance(0.2):
+			s.ambushRound()
+			n++ // it takes no turn from those on clients
 		case w.pieces.bytes > 0 && d.chance(0.6):
 			s.faultMeetsPieces()
 		case w.long.share > 0 && d.chance(0.7) && s.runUntil(s.timeout, w.check.limited):

@@ -11,6 +11,18 @@ import (
 // Each write of a client takes a step of an index and removes expired keys, and so hides a leader that would not do
 // that by itself. These ambushes hush the clients. checkRest judges the leaders meanwhile.
 
+// ambushRound runs an ambush on a decision of package loop.
+func (s *scene) ambushRound() {
+	switch {
+	case s.newBuild == release.Third && s.level == release.Third:
+		s.scanOutgrowsMembers()
+	case s.dice.chance(0.5):
+		s.leaderDiesInIdleGroup()
+	default:
+		s.memberRunsShort()
+	}
+}
+
 // upkeep is work that has begun at the leader.
 type upkeep struct {
 	done  func(*node) bool

@@ -17,7 +17,7 @@ const oldBuild = release.First
 // scan exceeds the time limit of a run with long commands.
 func (w *world) drawNewBuild() release.Level {
 	plainLight := w.light && !w.changes && !w.follows && !w.aboutValues && w.long.share == 0
-	if plainLight && newDice(w.seed, 17).chance(0.06) {
+	if plainLight && newDice(w.seed, 17).chance(0.1) {
 		return release.Third
 	}
 	return release.Current

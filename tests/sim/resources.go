@@ -101,3 +101,28 @@ func (w *group) transmit(bytes int) time.Duration {
 	}
 	return t
 }
+
+// memberRunsShort gives only the leader a low disk or no archive, or only one member too little memory, while requests
+// arrive. The leader must hand over, and the small member must stop, unless the majority needs it.
+func (s *scene) memberRunsShort() {
+	switch {
+	case s.slipsOptions() && s.dice.chance(0.5):
+		s.leader.own.cannotArchive = true
+		s.sleep(4 * s.timeout)
+	case s.dice.chance(0.5):
+		s.leader.resources = replica.Resources{FreeDisk: leastDisk - 1}
+	default:
+		for _, n := range s.nodes {
+			n.resources = replica.Resources{MemoryLimit: 1 << 30}
+		}
+		s.anyMember().resources.MemoryLimit = uint64(s.leader.machine().Memory())
+	}
+	for range 3 {
+		s.sleep(time.Second) // the members report so often
+		s.loadAll()
+	}
+	s.leader.own.cannotArchive = false
+	for _, n := range s.nodes {
+		n.resources = replica.Resources{}
+	}
+}

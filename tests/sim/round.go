@@ -140,7 +140,7 @@ func (n *node) endRound(now time.Duration) bool {
 	for _, e := range next.Events {
 		w.check.event(n, e)
 		if strings.HasSuffix(e.Text, "more disk space") {
-			w.mark("leader with a low disk hands over")
+			w.mark("members: leader with a low disk hands over")
 		}
 	}
 	if next.Dropped != nil {
@@ -155,7 +155,7 @@ func (n *node) stopOutgrown() {
 	if limit == 0 || used <= int64(limit/2) {
 		n.w.fail("member %v stops with %d bytes of data and --max-memory %d", n, used, limit)
 	}
-	n.w.mark("outgrown member stops")
+	n.w.mark("members: outgrown member stops")
 	n.w.kill(n)
 }
 
