@@ -33,12 +33,22 @@ func (w *world) drawPieces() {
 	}
 }
 
-// uploadDelay returns the further time that migrations may take. The leader sends a chunk of some KiB in pieces, a few in each slot.
+// uploadDelay returns the further time that the migrations to the newest config may take. A leader sends the chunks of a
+// config, about 16 KiB, in pieces, and only a few of these in each slot.
 func (w *world) uploadDelay() time.Duration {
 	if w.moves == nil || w.pieces.bytes == 0 {
 		return 0
 	}
-	return maxSettle * 64 / time.Duration(w.pieces.bytes)
+	newest := w.moves.newest().Num
+	settled := newest
+	for _, g := range w.stores {
+		for _, n := range g.members((*node).runs) {
+			settled = min(settled, n.machine().migration.Settled)
+		}
+	}
+	const chunkBytes, slotTime = 16 << 10, 20 * time.Millisecond
+	slots := chunkBytes / (replica.WindowPieces * w.pieces.bytes)
+	return time.Duration(int(newest-settled+1)*slots) * slotTime
 }
 
 // drawPieceBytes returns the option of a member's next process.
