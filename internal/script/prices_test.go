@@ -98,7 +98,7 @@ func TestTheFifthRulesChangeOnlyPricesThatWereOff(t *testing.T) {
 	for source, factor := range map[string]float64{
 		"local a for i=1,1e4 do a" + strings.Repeat(",a", 99) + "=1 end": 2,
 		"for i=1,1e4 do local a" + strings.Repeat(",a", 99) + " end":     2,
-		"for i=1,1e5 do end":                                                        0.75,
+		"for i=1,1e5 do end": 0.75,
 		"for i=1,1e4 do redis.call('HGET','key','field') end":                       0.85,
 		"local s=('word '):rep(1e4) for w in s:gmatch('%S+') do end":                0.73,
 		"local s=('x'):rep(1e5) for i=1,100 do local t=s..s end":                    0.55,
