@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	tries    = 5  // of a case
+	tries    = 12 // of a case
 	runs     = 8  // of each load before and after a try; the first one fills the caches
 	warmRuns = 80 // of each load before the first case
 )
