@@ -41,6 +41,7 @@ func hotAndColdBacklog(t *testing.T, test func(t *testing.T, addr string, backlo
 	t.Helper()
 	const coldBacklog = 300
 	hotAndCold(t, func(t *testing.T, s storage) {
+		t.Helper()
 		if !s.cold {
 			test(t, backlogServer(t), *backlog)
 			return
@@ -74,6 +75,7 @@ func runScript(ctx context.Context, interpreter, script, addr string, args ...st
 func TestLaravelMovesABacklogOfDueJobs(t *testing.T) { hotAndColdBacklog(t, laravelMovesABacklog) }
 
 func laravelMovesABacklog(t *testing.T, addr string, backlog int) {
+	t.Helper()
 	const workers = 8
 	jobs := min(*jobsToRun, backlog)
 	_, err := runScript(t.Context(), "php", "php/laravel.php", addr, "delay", strconv.Itoa(backlog))
@@ -132,6 +134,7 @@ func TestSymfonyInvalidatesALargeCache(t *testing.T) {
 func TestBullMQRemovesALongHistory(t *testing.T) { hotAndColdBacklog(t, bullMQRemovesAHistory) }
 
 func bullMQRemovesAHistory(t *testing.T, addr string, backlog int) {
+	t.Helper()
 	out, err := runScript(t.Context(), "node", "node/history.mjs", addr, strconv.Itoa(backlog))
 	require.NoError(t, err)
 	require.Equal(t, fmt.Sprintf("before: %d completed, 0 failed, %[1]d stored\n", backlog)+

@@ -183,6 +183,7 @@ func countWhileTheLeaderDies(t *testing.T, b *balancer, tenants []*tenant) (hit 
 func TestJobQueuesThroughALoadBalancer(t *testing.T) { hotAndCold(t, jobQueuesThroughALoadBalancer) }
 
 func jobQueuesThroughALoadBalancer(t *testing.T, s storage) {
+	t.Helper()
 	const kills = 2
 	g := s.startGroup(t, steady)
 	libraries := slices.Sorted(maps.Keys(jobQueues))

@@ -38,6 +38,7 @@ var jobQueues = map[string]func(t *testing.T, addr, gates string){
 func TestJobQueuesOutliveTheLeader(t *testing.T) { hotAndCold(t, jobQueuesOutliveTheLeader) }
 
 func jobQueuesOutliveTheLeader(t *testing.T, s storage) {
+	t.Helper()
 	for library, start := range jobQueues {
 		t.Run(library, func(t *testing.T) {
 			g := s.startGroup(t)
