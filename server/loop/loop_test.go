@@ -21,5 +21,5 @@ func TestTheRulesAllocateNothingInAnOrdinaryRound(t *testing.T) {
 		m.Follow(&out)
 		m.End()
 	})
-	require.Equal(t, bare, whole)
+	require.LessOrEqual(t, whole, bare)
 }

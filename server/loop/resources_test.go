@@ -41,10 +41,10 @@ func TestALeaderWithALowDiskHandsOver(t *testing.T) {
 	id, low := first.LowDisk()
 	require.True(t, low)
 	require.Equal(t, first.r.Identity().Index, id)
-	require.True(t, first == g.leader(), "the others may share the disk")
+	require.Same(t, first, g.leader(), "the others may share the disk")
 
 	g.measure(2, onlyFirst)
-	require.False(t, first == g.leader())
+	require.NotSame(t, first, g.leader())
 	require.Equal(t, []string{"transferring the leadership to a member with more disk space"}, first.events)
 	_, low = g.leader().LowDisk()
 	require.False(t, low)
