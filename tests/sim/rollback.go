@@ -71,7 +71,13 @@ func (b *rollback) run() {
 		w.sleep(timeout)
 	}
 	lagging := b.cutOffMinority()
-	b.mustWrite(w.members(func(o *node) bool { return !slices.Contains(lagging, o) }))
+	writes := 1
+	if len(lagging) > 0 && d.chance(0.5) {
+		writes = 10 // the lagging members will propose for slots that are chosen
+	}
+	for range writes {
+		b.mustWrite(w.members(func(o *node) bool { return !slices.Contains(lagging, o) }))
+	}
 	if n.led {
 		const announcement = 10 * time.Second // the interval at which a leader announces the growth of its log
 		w.sleep(announcement + timeout)
