@@ -37,6 +37,7 @@ func dialTimed(t *testing.T, addr string) timedServer {
 	c, err := process.Dial(addr)
 	require.NoError(t, err)
 	t.Cleanup(c.Close)
+	c.Timeout = patience // only CPU time counts, and a busy machine needs long for a large preparation
 	return timedServer{t, c}
 }
 
