@@ -36,6 +36,8 @@ type Options struct {
 	MinFreeBytes int64
 	// DataLimit is the memory for the state in bytes, within which it keeps values that may be on disk. 0 means no limit.
 	DataLimit int64
+	// OpenValueFiles limits the value files that stay open. The others are opened for each read. 0 means no limit.
+	OpenValueFiles int
 	// FS is the file system of the directory. Nil means the real one.
 	FS vfs.FS
 

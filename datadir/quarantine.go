@@ -34,6 +34,7 @@ func (d *Dir) Reset(reason string) error {
 	if err := d.store(d.emptyIdentity()); err != nil {
 		return err
 	}
+	d.values.Close() // or their space would outlast the quarantine
 	return d.quarantine(reason)
 }
 

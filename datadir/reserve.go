@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"crypto/rand"
 	"errors"
 
 	"diskv/internal/vfs"
@@ -46,6 +47,7 @@ func (d *Dir) writeReserve(size int64) error {
 	}
 	piece := make([]byte, leastReserve)
 	for off := int64(0); off < size && err == nil; off += leastReserve {
+		_, _ = rand.Read(piece) // never fails; zeros would take no space under compression
 		_, err = f.WriteAt(piece[:min(size-off, leastReserve)], off)
 	}
 	return errors.Join(err, f.Close())

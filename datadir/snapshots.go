@@ -118,6 +118,14 @@ func (d *Dir) DropSnapshots(keep paxos.Slot) error {
 	return d.dropValues(uint64(keep))
 }
 
+// FreeUnread frees the space of the value files that only backups or long reads had kept. A member calls it each second.
+func (d *Dir) FreeUnread() error {
+	if sweepDue := d.values.CloseUnread(); !sweepDue {
+		return nil
+	}
+	return d.dropValues(0)
+}
+
 // dropValues removes the value files that nothing needs beside the snapshots. The replica gives a transfer up in silence,
 // so one ends here if the snapshot of keep has overtaken it.
 func (d *Dir) dropValues(keep uint64) error {

@@ -33,7 +33,8 @@ const leastFileBytes = 16 << 10
 
 func newValueFiles(folder valuefile.Folder, o *Options) *valueFiles {
 	v := &valueFiles{Disk: valuefile.NewDisk(folder), manifests: map[uint64]transfer.Manifest{}}
-	c := cold.Config{Disk: v, Memory: o.DataLimit, MinData: cold.DefaultMinData, FileBytes: cold.DefaultFileBytes}
+	v.MaxOpen = o.OpenValueFiles
+	c := cold.Config{Disk: v, Memory: o.DataLimit, MinData: cold.DefaultMinData, FileBytes: cold.DefaultFileBytes, Starts: true}
 	if least := o.Replica.SnapshotMinBytes; 0 < least && least < c.MinData { // the operator wants small files
 		c.MinData = least
 		c.FileBytes = max(2*least, leastFileBytes)
@@ -118,6 +119,9 @@ func (v *valueFiles) setAside(path, dir string) error {
 	}
 	return setAside(v.FS, path, filepath.Join(dir, filepath.Base(path)))
 }
+
+// HasValueFiles reports whether the member needs some. It does not wait for the disk.
+func (d *Dir) HasValueFiles() bool { return d.values.Status().Bytes > 0 }
 
 // lacksValues reports whether an error comes from a damaged or missing value file.
 func lacksValues(err error) bool {

@@ -20,6 +20,7 @@ import (
 type Image struct {
 	state
 	view              *keyspace.View
+	loan              keyspace.Loan
 	slot              uint64
 	keys              int
 	tombstones        keyspace.Tombstones
@@ -50,7 +51,7 @@ func (s *Store) Image() *Image {
 	copied := s.state
 	copied.origins = s.origins.Image()
 	return &Image{
-		state: copied, view: s.space.View(), slot: s.space.Slot, keys: s.space.Keys, tombstones: s.space.Tombstones,
+		state: copied, view: s.space.View(), loan: s.space.Lend(), slot: s.space.Slot, keys: s.space.Keys, tombstones: s.space.Tombstones,
 		sessions: s.sessions.Snapshot(), shards: s.shards.Snapshot(), replicaOf: s.replicaOf.image(), feed: s.feed.image(),
 		indexes: s.indexes.Image(), bytes: s.Bytes(), inFiles: s.space.Spillable.InFiles(keyspace.StubBytes), failure: s.values.Failure(),
 	}
@@ -73,6 +74,14 @@ func (m *Image) KeepStubs() {
 	for part := m; part != nil && !part.stubs; part = part.replicaOf.staged {
 		part.stubs = true
 		m.bytes -= part.inFiles
+	}
+	m.endLoans()
+}
+
+// endLoans follows the last read of a value.
+func (m *Image) endLoans() {
+	for part := m; part != nil; part = part.replicaOf.staged {
+		part.loan.End()
 	}
 }
 
@@ -101,6 +110,7 @@ func (m *Image) Records(add func(record []byte) error) error {
 // Drain is [Image.Records] for the last reader of an image. It drops the keys as it goes, so that
 // replaced values leave the memory early.
 func (m *Image) Drain(add func(record []byte) error) error {
+	defer m.endLoans()
 	return m.write(image.NewWriter(add, true))
 }
 

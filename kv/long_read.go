@@ -24,6 +24,7 @@ type LongRead struct {
 	budget work.Budget
 	env    viewEnv
 	pin    *pin
+	loan   keyspace.Loan
 
 	yield   func(part []byte) bool
 	stopped bool  // yield has returned false
@@ -50,6 +51,7 @@ func (s *Store) beginRead(c command.Call, a admission) *LongRead {
 	databases := len(s.Databases())
 	r := &LongRead{of: a, call: c, pin: s.caches.pins.add(&s.space, s.Memory()-s.space.Spillable.Cold, databases), budget: work.Of(unlimitedWork), env: s.newViewEnv()}
 	r.memory = databaseBytes * int64(databases)
+	r.loan = s.space.Lend()
 	dbs := s.space.View().Open()
 	v := &r.call
 	v.Env = &r.env
@@ -79,6 +81,7 @@ func (r *LongRead) UseRESP2() {
 // growth of [LongRead.Memory].
 func (r *LongRead) Parts(yield func(part []byte) bool) {
 	r.yield = yield
+	defer r.loan.End()
 	defer r.forgetClient()
 	r.budget.PauseEvery(stepWork, r.pause)
 	r.watchMemory()

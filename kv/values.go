@@ -57,9 +57,10 @@ func (q *walkQuota) take(slot uint64) bool {
 	return q.used <= walksPerSlot
 }
 
-func (h *valuesHost) Enabled() bool { return h.store.setup.settings.ValuesOnDisk != 0 }
-func (h *valuesHost) Memory() int64 { return h.store.Memory() }
-func (h *valuesHost) Bytes() int64  { return h.store.Bytes() }
+func (h *valuesHost) Enabled() bool  { return h.store.setup.settings.ValuesOnDisk != 0 }
+func (h *valuesHost) HasStubs() bool { return h.store.has(release.ValuesOnDisk) }
+func (h *valuesHost) Memory() int64  { return h.store.Memory() }
+func (h *valuesHost) Bytes() int64   { return h.store.Bytes() }
 
 func (h *valuesHost) Lookups() (opened, fetched int64) {
 	total := &h.store.stats.lookups.total

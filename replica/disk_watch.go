@@ -2,8 +2,9 @@ package replica
 
 import (
 	"errors"
-	"syscall"
 	"time"
+
+	"diskv/internal/diskspace"
 )
 
 // diskWatch finds out whether the disk still takes writes. A member whose disk hangs answers each heartbeat, and so looks
@@ -62,7 +63,7 @@ func (w *diskWatch) endProbe(now time.Duration, err error) {
 	w.probing = false
 	w.wroteAt = now
 	w.err = err
-	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
+	if diskspace.Full(err) {
 		w.err = nil
 	}
 }

@@ -11,7 +11,7 @@ type keptLog struct {
 	snapshots *snapshots
 	standings *standings
 	ruler     *logRuler
-	disk      *Resources
+	account   *account
 
 	active bool       // the log has such entries
 	floor  paxos.Slot // stands for the position of a member that this process has not heard
@@ -51,7 +51,7 @@ func (k *keptLog) start(core *paxos.Core) {
 func (k *keptLog) lower(covered paxos.Slot, core *paxos.Core, others paxos.Members, heard bool) paxos.Slot {
 	k.active = false
 	limit := k.snapshots.inFiles()
-	if limit == 0 || !k.snapshots.roomy(k.disk) {
+	if limit == 0 || !k.account.roomy() {
 		return covered
 	}
 	drop := covered

@@ -94,6 +94,7 @@ type Replica struct {
 	receipts  receipts
 
 	// The state in files.
+	account    account
 	snapshots  snapshots
 	transfers  transfers
 	download   download
@@ -179,13 +180,14 @@ func (r *Replica) connectParts() {
 	r.proposals.gather = gather.Rule{Limit: r.opts.GatherTime, MinCrowd: r.opts.GatherClients}
 	r.reads = newReads(&r.out)
 	r.runner.turn = &r.exec
-	r.values.connect(&r.out, &r.runner, &r.reads.cold, &r.reports.resources)
+	r.account = account{opts: &r.opts, machine: &r.machine}
+	r.values.connect(&r.out, &r.runner, &r.reads.cold, &r.account)
 	r.values.use(r.machine.values)
 	r.peers = peers{self: &r.id, out: &r.out}
 	r.snapshots = snapshots{opts: &r.opts, machine: &r.machine, out: &r.out, index: r.id.Index}
-	r.undo = undo{opts: &r.opts, machine: &r.machine, out: &r.out, disk: &r.reports.resources}
+	r.undo = undo{opts: &r.opts, machine: &r.machine, out: &r.out, account: &r.account}
 	r.transfers.out, r.download.out = &r.out, &r.out
-	r.keptLog = keptLog{snapshots: &r.snapshots, standings: &r.standings, ruler: &r.undo.log, disk: &r.reports.resources}
+	r.keptLog = keptLog{snapshots: &r.snapshots, standings: &r.standings, ruler: &r.undo.log, account: &r.account}
 	r.permission = permission{rand: r.rand, out: &r.out}
 	r.memory = memory{machine: &r.machine, reports: &r.reports, level: &r.levels.group}
 	r.levels = levels{opts: &r.opts, self: &r.id, clock: &r.clock, reports: &r.reports, out: &r.out}

@@ -33,7 +33,7 @@ type Resources struct {
 // the other members' releases, clocks, digests, memory and free space. So each member tells them to all others once
 // a second, and whichever member leads next knows them already. A lost report only delays a decision.
 type reports struct {
-	resources Resources // of this member
+	resources Resources // of this member, without the reserved disk space
 	sendAt    time.Duration
 	of        [paxos.MaxReplicas]heardReport
 }
@@ -80,7 +80,10 @@ func (r *Replica) LowDiskAfter(bytes uint64) (member paxos.ReplicaID, low bool) 
 }
 
 // SetResources tells the replica about its machine. The next report carries it.
-func (r *Replica) SetResources(m Resources) { r.reports.resources = m }
+func (r *Replica) SetResources(m Resources) {
+	m.FreeDisk = r.account.measure(m, r.values.machine, r.values.spills.Released)
+	r.reports.resources = m
+}
 
 // tickReports sends this member's report when it is due.
 func (r *Replica) tickReports() {

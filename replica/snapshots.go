@@ -116,19 +116,6 @@ func (s *snapshots) pinnedLimit(leading bool) int64 {
 // inFiles returns the size of the values that a snapshot only names.
 func (s *snapshots) inFiles() int64 { return max(s.machine.Bytes()-s.machine.snapshotBytes(), 0) }
 
-// The multiples of SnapshotMinBytes that the writes between two measurements of the disk may take.
-const crowdedMargin, roomyMargin = 2, 4
-
-// crowded reports whether the disk is about to be low.
-func (s *snapshots) crowded(disk *Resources) bool {
-	return disk.FreeDisk != 0 && disk.FreeDisk < disk.LeastDisk+uint64(crowdedMargin*s.opts.SnapshotMinBytes)
-}
-
-// roomy reports whether the disk would be far from low even after the next snapshot.
-func (s *snapshots) roomy(disk *Resources) bool {
-	return disk.FreeDisk == 0 || disk.FreeDisk >= disk.LeastDisk+uint64(s.machine.snapshotBytes()+roomyMargin*s.opts.SnapshotMinBytes)
-}
-
 // discountCovered takes the replayed entries that the loaded snapshot covers out of the size of the log, because
 // another snapshot would not remove them.
 func (s *snapshots) discountCovered() {
@@ -240,7 +227,7 @@ func (r *Replica) considerSnapshot() {
 		s.wanted = s.urgent(r.leading)
 		return
 	}
-	r.values.spills.SnapshotBegun()
+	r.values.beginSnapshot()
 	h := r.core.HardState()
 	if r.levels.group >= release.Standings && s.inFiles() > 0 && r.others() != 0 {
 		h.LogStart = r.core.LogStart()

@@ -69,7 +69,7 @@ func (r *Replica) sendStanding() {
 		Sound:   !r.suspect() && !r.healing.active && r.values.stats.DamagedFiles == 0 && r.download.failure.err == nil,
 		Stalled: r.disk.fault(now) != nil,
 	}
-	crowded := r.reports.resources.Quarantined && r.snapshots.crowded(&r.reports.resources)
+	crowded := r.reports.resources.Quarantined && r.account.crowded()
 	m.Ask, m.WithVotes = r.permission.ask(r.download.shortage(now), crowded)
 	r.out.broadcast(r.others(), m)
 	r.onStanding(r.id.Index, m)

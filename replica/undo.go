@@ -26,7 +26,7 @@ type Hold struct {
 type undo struct {
 	opts    *Options
 	machine *machine
-	disk    *Resources
+	account *account
 	out     *outbox
 
 	holds   []Hold     // never changed in place, because outputs share them
@@ -45,8 +45,6 @@ const (
 	// A restart reads the held log. So an older hold ends when the log after its deletion exceeds
 	// the sum of these multiples of SnapshotMinBytes and of the data.
 	heldPerMinBytes, heldPerData = 64, 4
-	// holdReserve is the free space that holds leave for the writes between two measurements.
-	holdReserve = 128 << 20
 	// deletionPause is the longest pause within a mass deletion, as a multiple of IdleTime.
 	deletionPause = 20
 )
@@ -110,18 +108,13 @@ func (u *undo) consider(now int64, newest paxos.Slot) {
 	h := Hold{Slot: newest, Deletion: paxos.Slot(slot), Until: (at + span + step - 1) / step * step}
 	switch {
 	case h.Until <= now:
-	case u.lacksRoom():
+	case !u.account.mayHold():
 		u.out.warn("mass deletion: the disk is too low to keep the earlier state", "slot", slot)
 	case u.add(h):
 		u.out.Holds = new(u.holds)
 		u.out.event("mass deletion: the earlier snapshot and log stay; see docs/backups.md#undoing-a-mistake",
 			"slot", slot, "snapshot", h.Slot, "for", time.Duration(h.Until-now).Round(time.Second))
 	}
-}
-
-// lacksRoom reports whether the next snapshot could make the disk low.
-func (u *undo) lacksRoom() bool {
-	return u.disk.FreeDisk != 0 && u.disk.FreeDisk < u.disk.LeastDisk+uint64(u.machine.snapshotBytes())+holdReserve
 }
 
 // expire ends the holds whose time has passed or whose log is too long. A low disk ends all of them.
@@ -131,7 +124,7 @@ func (u *undo) expire(now int64) bool {
 	over := func(h Hold) bool { return h.Until <= now }
 	switch {
 	case len(holds) == 0:
-	case u.lacksRoom():
+	case !u.account.mayHold():
 		u.out.warn("the disk is low: the state before a mass deletion is no longer kept", "snapshot", holds[0].Slot)
 		u.keep(nil)
 	case slices.ContainsFunc(holds, over):

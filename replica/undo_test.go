@@ -222,7 +222,8 @@ func (d *deleted) Shrinking() int64                           { return 0 }
 
 func TestDeletionsWithOneEndShareAHold(t *testing.T) {
 	last, hour := &deleted{slot: 7}, int64(time.Hour)
-	u := undo{opts: &Options{UndoTime: time.Hour}, machine: &machine{StateMachine: newTestMachine(), undoable: last}, disk: new(Resources), out: new(outbox)}
+	m := &machine{StateMachine: newTestMachine(), undoable: last}
+	u := undo{opts: &Options{UndoTime: time.Hour}, machine: m, account: &account{machine: m}, out: new(outbox)}
 	u.consider(0, 5)
 	last.slot = 9
 	u.consider(0, 8)

@@ -25,7 +25,7 @@ type values struct {
 	spills  *spill.Scheduler
 	runner  *runner
 	queries *coldReads
-	disk    *Resources
+	account *account
 
 	ahead  fetch.Ahead
 	ballot paxos.Ballot // of the entries that ahead has seen
@@ -40,6 +40,7 @@ type values struct {
 
 	started   bool // the replay has ended
 	wasActive bool // at some slot in this process
+	savedOn   bool // the newest snapshot has the setting
 	stats     cold.Stats
 	statsAt   time.Duration // time of the next look at them
 	hung      bool          // a read or a spill makes no progress, so requests time out
@@ -64,12 +65,12 @@ const (
 	releasedTime, snapshotPerSecond = time.Minute, 1 << 20
 )
 
-func (v *values) connect(out *outbox, n *runner, queries *coldReads, disk *Resources) {
+func (v *values) connect(out *outbox, n *runner, queries *coldReads, a *account) {
 	v.fetcher = fetch.New(fetch.Outbox{Run: func(j cold.Job) { out.Fetches = append(out.Fetches, j) }, Send: out.send, Warn: out.warn})
 	v.spills = spill.New(v.fetcher, func(j cold.Job) { out.Spill = j }, out.warn)
 	v.runner = n
 	v.queries = queries
-	v.disk = disk
+	v.account = a
 	queries.fetcher = v.fetcher
 	queries.runner = n
 }
@@ -84,6 +85,7 @@ func (v *values) use(m cold.Machine) {
 	v.machine = m
 	v.missing = nil
 	v.stats = cold.Stats{}
+	v.savedOn = m != nil && m.Stats().On
 }
 
 // start ends the replay, in which the machine reads for itself. It goes on doing so if it cannot pause.
@@ -237,8 +239,7 @@ func (v *values) holdsWrites() bool {
 	if !v.started || !v.spills.HoldsWrites() {
 		return false
 	}
-	low := v.disk.FreeDisk != 0 && v.disk.FreeDisk < v.disk.LeastDisk
-	return v.spills.Err == nil || !low
+	return v.spills.Err == nil || !v.account.low()
 }
 
 // holdsEntry reports whether the next entry must not begin yet. A leader holds its proposals back for a spill instead.
@@ -253,10 +254,16 @@ func (v *values) countUnused(received SnapshotInfo) {
 	}
 }
 
-// wantsSnapshot reports whether the released files are worth a snapshot, which alone lets the disk remove them.
+// needsSnapshot reports whether a snapshot must not even wait for the end of a mass deletion.
+func (v *values) needsSnapshot() bool {
+	return v.spills.Unsound || v.account.needsBack(&v.stats, v.spills.Released)
+}
+
+// wantsSnapshot reports whether the released files are worth a snapshot, which alone lets the disk remove them. One also follows the
+// setting, or else a member with less memory would join with all values of the last one.
 func (v *values) wantsSnapshot(s *snapshots) bool {
 	switch released := v.spills.Released; {
-	case v.spills.Unsound:
+	case v.needsSnapshot(), v.stats.On && !v.savedOn && v.stats.Spillable > s.opts.SnapshotMinBytes:
 		return true
 	case released == 0:
 		return false
@@ -295,9 +302,21 @@ func (v *values) tick(timeout time.Duration) {
 	v.hung = f.LongestWait() >= timeout || unrepaired || v.holdsWrites() && v.spills.Stuck()
 	if v.machine != nil && f.Now >= v.statsAt {
 		v.statsAt = f.Now + statsInterval
-		v.stats = v.machine.Stats()
+		v.review()
 		f.ForgetChanged()
 	}
+}
+
+// review takes the figures of the machine, and tells it how much it may clean.
+func (v *values) review() {
+	v.stats = v.machine.Stats()
+	v.machine.LimitDisk(v.account.room(&v.stats, v.spills.Released))
+}
+
+// beginSnapshot notes that a snapshot of the present state begins.
+func (v *values) beginSnapshot() {
+	v.spills.SnapshotBegun()
+	v.savedOn = v.machine != nil && v.machine.Stats().On
 }
 
 func (v *values) status(reloading bool) cold.Status {
@@ -342,7 +361,7 @@ func (r *Replica) tickValues() {
 		v.resignAt = now + r.opts.RequestTimeout
 		r.core.TransferLeadership()
 	}
-	if r.snapshots.taking != nil || !v.wantsSnapshot(&r.snapshots) || !v.spills.Unsound && r.undo.shrinking(r.time()) {
+	if r.snapshots.taking != nil || !v.wantsSnapshot(&r.snapshots) || !v.needsSnapshot() && r.undo.shrinking(r.time()) {
 		return
 	}
 	r.TakeSnapshot()
@@ -373,6 +392,9 @@ func (r *Replica) considerValues() error {
 	}
 	if r.exec.betweenSlots() {
 		v.spills.Step()
+	}
+	if v.spills.Ended() && v.machine != nil {
+		v.review()
 	}
 	return nil
 }

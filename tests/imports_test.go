@@ -29,7 +29,7 @@ var arrows = map[string][]string{
 	"wal":      {"internal/iolock", "internal/release", "internal/vfs", "internal/wire"},
 	"snapshot": {"internal/release", "internal/throttle", "internal/vfs", "internal/wire"},
 	"paxos":    {"paxos/internal", "internal/release", "internal/wire"},
-	"replica":  {"internal/resp", "internal/cold", "replica/internal", "paxos", "internal/sizing", "internal/groupopt", "internal/coroutine", "internal/origin", "internal/release", "internal/wire"},
+	"replica":  {"internal/diskspace", "internal/resp", "internal/cold", "replica/internal", "paxos", "internal/sizing", "internal/groupopt", "internal/coroutine", "internal/origin", "internal/release", "internal/wire"},
 	"shard":    {"internal/wire"},
 	"kv": {
 		"internal/cold", "internal/sizing", "internal/paging", "internal/ordered", "internal/valkeyjson", "kv/internal", "kv/internal/types/stream", "internal/indexdef", "shard", "internal/datatype", "internal/groupopt", "internal/acl", "internal/audience", "internal/backlog", "internal/origin", "internal/upstream", "internal/switchover", "internal/piece", "internal/rdb", "internal/script", "internal/seq", "internal/stream", "internal/paged",
@@ -89,12 +89,12 @@ var arrows = map[string][]string{
 	"server":        {"internal/sockets", "server/config", "server/internal/follow", "server/internal/graphs", "server/internal/idle", "server/internal/inherit", "server/join", "server/lobby", "server/monitor", "server/node", "server/redis", "server/route", "server/transport", "datadir", "replica", "paxos", "internal/release"},
 	"server/redis": {
 		"server/internal", "server/config", "server/monitor", "server/node", "server/route", "server/transport",
-		"replica", "paxos", "kv", "internal/acl", "internal/release", "internal/resp", "internal/tracking",
+		"replica", "paxos", "kv", "internal/acl", "internal/host", "internal/release", "internal/resp", "internal/sizing", "internal/tracking",
 	},
 	// The parts of a connection. conn knows no command, a session executes none, and the pipeline and the handlers see each other through interfaces.
 	"server/internal/conn": {
 		"server/internal/clientlist", "server/internal/epoll", "server/internal/limits", "server/internal/settings", "server/internal/stats",
-		"internal/host", "internal/iolock", "internal/push", "internal/release", "internal/resp", "internal/sockets", "replica", "server/config", "server/lobby", "server/node", "server/transport",
+		"internal/host", "internal/iolock", "internal/push", "internal/release", "internal/resp", "internal/sizing", "internal/sockets", "replica", "server/config", "server/lobby", "server/node", "server/transport",
 	},
 	"server/internal/command": {
 		"server/internal/admin", "server/internal/cluster",
@@ -110,11 +110,11 @@ var arrows = map[string][]string{
 	},
 	"server/internal/handlers": {
 		"server/internal/admin", "server/internal/auth", "server/internal/barrier", "server/internal/clientlist", "server/internal/cluster", "server/internal/command", "server/internal/conn", "server/internal/cursors", "server/internal/keytransfer", "server/internal/pubsub", "server/internal/replicas", "server/internal/session", "server/internal/stats", "server/internal/tracer",
-		"internal/acl", "internal/backlog", "internal/hll", "internal/push", "internal/release", "internal/resp", "internal/tracking", "kv", "paxos", "replica", "server/config", "server/monitor", "server/node", "server/route", "shard", "shard/mark", "shard/migrate",
+		"internal/acl", "internal/backlog", "internal/hll", "internal/host", "internal/push", "internal/release", "internal/resp", "internal/sizing", "internal/tracking", "kv", "paxos", "replica", "server/config", "server/monitor", "server/node", "server/route", "shard", "shard/mark", "shard/migrate",
 	},
 	// The other parts of server/redis know neither its clients nor its Server.
 	"server/internal/admin": {
-		"internal/envelope", "internal/iolock", "internal/sockets", "server/internal", "server/config", "server/join", "server/monitor", "server/node", "server/route",
+		"internal/diskspace", "internal/envelope", "internal/iolock", "internal/sockets", "server/internal", "server/config", "server/join", "server/monitor", "server/node", "server/route",
 		"replica", "paxos", "kv", "internal/groupopt", "internal/acl", "internal/backlog", "internal/datatype", "internal/conf", "internal/input", "internal/vfs", "internal/host", "internal/release", "internal/upstream", "internal/resp",
 		"internal/verdict", "internal/switchover", "internal/tracking", "shard",
 	},
@@ -144,12 +144,12 @@ var arrows = map[string][]string{
 		"replica", "paxos", "kv", "shard", "shard/master", "shard/migrate", "internal/groupopt", "internal/host", "internal/input", "internal/names", "internal/release", "internal/resp", "internal/verdict",
 	},
 	"server/node": {
-		"internal/envelope", "server/loop", "shard/migrate", "server/internal/guard", "internal/sockets", "server/config", "server/transport", "server/internal/reserve", "internal/collector", "internal/sizing", "internal/cold",
+		"internal/envelope", "internal/host", "server/loop", "shard/migrate", "server/internal/guard", "internal/sockets", "server/config", "server/transport", "server/internal/reserve", "internal/collector", "internal/sizing", "internal/cold",
 		"datadir", "replica", "paxos", "kv", "shard", "shard/master", "wal", "internal/groupopt", "internal/blob", "internal/release", "internal/switchover", "internal/upstream",
 	},
 	"server/join":     {"internal/vfs", "internal/sockets", "internal/respconn", "datadir/archive", "internal/blob", "internal/input", "internal/release", "server/config", "server/transport", "datadir", "paxos", "internal/groupopt", "internal/certs", "internal/resp", "internal/verdict"},
 	"server/config":   {"internal/collector", "server/transport", "kv", "replica", "paxos", "internal/groupopt", "internal/certs", "internal/conf", "internal/host", "internal/release", "internal/vfs"},
-	"datadir":         {"internal/iolock", "replica", "paxos", "kv", "shard", "shard/master", "wal", "snapshot", "datadir/internal", "internal/cold", "internal/record", "internal/release", "internal/throttle", "internal/vfs"},
+	"datadir":         {"internal/diskspace", "internal/iolock", "replica", "paxos", "kv", "shard", "shard/master", "wal", "snapshot", "datadir/internal", "internal/cold", "internal/record", "internal/release", "internal/throttle", "internal/vfs"},
 	"datadir/archive": {"internal/envelope", "datadir", "replica", "paxos", "shard", "shard/mark", "snapshot", "internal/groupopt", "internal/blob", "internal/release", "internal/wire"},
 
 	"datadir/internal/valuefile": {"snapshot", "internal/cold", "internal/host", "internal/iolock", "internal/release", "internal/vfs"},

@@ -43,6 +43,9 @@ type Config struct {
 	MinData int64
 	// FileBytes is the size at which a file is full.
 	FileBytes int64
+	// Starts marks the machine of a member until [Machine.OnMiss]. The log that it replays may turn the setting on, after
+	// a snapshot that does not fit into Memory. So such a machine also spills without the setting.
+	Starts bool
 	// Omit lets a repair leave keys with stubs out of a restore. It may be nil.
 	Omit func(Name) bool
 }
@@ -56,6 +59,8 @@ type Machine interface {
 	Attached() Config
 	// LimitMemory changes [Config.Memory].
 	LimitMemory(bytes int64)
+	// LimitDisk sets the terms for the next cleaning.
+	LimitDisk(Room)
 	// Active reports whether the setting is on, or files are left. If not, no other method has anything to do.
 	Active() bool
 	// Spared returns the part of the state's size that does not count toward the data limit of the members. It follows
@@ -112,6 +117,14 @@ var (
 	ErrDropped = errors.New("the read of a value was given up")
 )
 
+// Room is the disk space for the cleaning of files. The zero value sets no limit.
+type Room struct {
+	Known bool
+	Bytes int64 // that a cleaning may copy
+	// The disk is nearly low, or low. Less garbage is then worth a cleaning.
+	Crowded, Low bool
+}
+
 // Pressure is the need for a spill.
 type Pressure uint8
 
@@ -164,15 +177,16 @@ func SpillNow(m Machine) Result {
 
 // Stats describes the values of one member. Sizes are in bytes, and totals begin with the machine.
 type Stats struct {
-	On           bool // the setting
-	Files        int
-	DamagedFiles int
-	FileBytes    int64
-	ColdBytes    int64 // of the values with stubs; the rest of the files is garbage
-	Spillable    int64 // of all values that may spill, also without the setting
-	Sparable     int64 // what [Machine.Spared] is with the setting, also without it
-	CachedBytes  int64
-	HeapBytes    int64 // the share of the state's logical size that is in this process, with the cache
+	On            bool // the setting
+	Files         int
+	DamagedFiles  int
+	FileBytes     int64
+	ColdBytes     int64 // of the values with stubs; the rest of the files is garbage
+	Spillable     int64 // of all values that may spill, also without the setting
+	Sparable      int64 // what [Machine.Spared] is with the setting, also without it
+	CleaningBytes int64 // that one cleaning usually copies
+	CachedBytes   int64
+	HeapBytes     int64 // the share of the state's logical size that is in this process, with the cache
 
 	Reads     int64 // total of the values that commands have opened while the machine was active
 	ColdReads int64 // total of the values that were read from files for them

@@ -25,6 +25,12 @@ type Disk interface {
 	Create() (Writer, error)
 }
 
+// Lender is a [Disk] that closes a released file as soon as no view reads it. An open file keeps its space even after its removal.
+type Lender interface {
+	// Lend keeps the files that are in use now readable, until the loan ends or the files are unreachable.
+	Lend() (end func())
+}
+
 // Writer fills a new file.
 type Writer interface {
 	// Append copies a value to the end of the file. Its bytes will lie together at the offset.
@@ -35,8 +41,8 @@ type Writer interface {
 	Abort()
 }
 
-// File is one use of a value file. Any goroutine may call it. Views of the state have no end, so it stays readable for as
-// long as it is reachable, even after its release and removal. Only ReadAt, ReadAhead and Patch may wait for the disk.
+// File is one use of a value file. Any goroutine may call it. After its release, and even its removal, it stays readable for the
+// views that have a loan; see [Lender]. Only ReadAt, ReadAhead and Patch may wait for the disk.
 type File interface {
 	io.ReaderAt
 	// Info identifies the file.

@@ -2,9 +2,13 @@
 package diskspace
 
 import (
+	"errors"
 	"fmt"
 	"syscall"
 )
+
+// Full reports whether a write has failed for lack of space, on the disk or in a quota.
+func Full(err error) bool { return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) }
 
 // Shortage is the error of a copy from the leader that does not fit on the disk. Sizes are in bytes.
 type Shortage struct {

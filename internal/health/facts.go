@@ -52,6 +52,7 @@ type Files struct {
 type Disk struct {
 	Free, MinFree    int64
 	Low              bool // growing writes are refused, perhaps for the disks of others
+	LacksInodes      bool
 	InMemory         bool
 	SnapshotFailed   bool
 	SlowSyncs        bool // by the member's --slow-sync
@@ -167,6 +168,7 @@ func (r *reader) facts() *Facts {
 		},
 		Disk: Disk{
 			Free: r.number("disk_free_bytes"), MinFree: r.number("disk_min_free_bytes"), Low: r.flag("disk_low"), InMemory: r.flag("disk_in_memory"),
+			LacksInodes:    r.flag("disk_lacks_inodes"),
 			SnapshotFailed: r.text("rdb_last_bgsave_status") == "err", SlowSyncs: r.flag("wal_syncs_slow"),
 			SyncP50: r.duration("wal_recent_sync_p50_usec", time.Microsecond), SyncP99: r.duration("wal_recent_sync_p99_usec", time.Microsecond),
 		},

@@ -48,6 +48,7 @@ var ownFindings = [][2]string{
 	{"files_last_finding:gone files_last_finding_time:1", "warning files_repaired"},
 	{"files_last_finding:gone files_last_finding_time:1 server_time_usec:90000000000", ""},
 	{"scrub_last_time:1 server_time_usec:90000000000", "warning scrub_overdue"},
+	{"disk_lacks_inodes:1", "warning few_inodes"},
 	{"disk_low:1", "fault disk_full"},
 	{"rdb_last_bgsave_status:err wal_syncs_slow:1", "fault snapshot_fails and warning disk_slow"},
 	{"memory_full:1", "fault memory_full"},

@@ -47,6 +47,7 @@ var (
 
 	diskFull      = Kind{"disk_full", CheckSpace, Fault, Degraded}
 	snapshotFails = Kind{"snapshot_fails", CheckSpace, Fault, Degraded}
+	fewInodes     = Kind{"few_inodes", CheckSpace, Warning, Degraded}
 	diskSmall     = Kind{"disk_small", CheckSpace, Advice, Healthy}
 	diskHangs     = Kind{"disk_hangs", CheckSyncs, Fault, Degraded}
 	diskSlow      = Kind{"disk_slow", CheckSyncs, Warning, Degraded}

@@ -62,6 +62,8 @@ func (j *judge) disk(m *Member) {
 	d := &m.Facts.Disk
 	switch {
 	case m.Facts.LacksSpace(): // see lowDisks
+	case d.LacksInodes:
+		j.findAt(m, fewInodes, "has a disk with few free inodes", freeInodes(m))
 	case d.SnapshotFailed:
 		j.findAt(m, snapshotFails, "cannot write a snapshot, so its log grows", "Check the disk of "+m.place()+". The log of the process has the error.")
 	case d.Free < m.Facts.NeededSpace():
@@ -79,6 +81,10 @@ func (j *judge) disk(m *Member) {
 	}
 }
 
+func freeInodes(m *Member) string {
+	return "Free inodes on the disk of " + m.place() + ": remove the files of other programs, and check with df -i."
+}
+
 // lowDisks makes one finding for all full disks.
 func (j *judge) lowDisks() {
 	const outlook = "Writes work while a majority has --min-free-bytes. No restart is needed."
@@ -88,7 +94,11 @@ func (j *judge) lowDisks() {
 	case len(low) > 0:
 		var next strings.Builder
 		for _, m := range low {
-			fmt.Fprintf(&next, "Free at least %s on the disk of %s.\n", Size(m.Facts.Disk.MinFree-m.Facts.Disk.Free), m.place())
+			step := fmt.Sprintf("Free at least %s on the disk of %s.", Size(m.Facts.Disk.MinFree-m.Facts.Disk.Free), m.place())
+			if m.Facts.Disk.LacksInodes {
+				step = freeInodes(m)
+			}
+			next.WriteString(step + "\n")
 		}
 		j.findAtAll(low, kind, "has a disk that is nearly full", "have disks that are nearly full", next.String()+outlook)
 	case len(refusing) > 0:

@@ -70,3 +70,19 @@ func PeakResident() uint64 {
 	}
 	return uint64(usage.Maxrss) * residentUnit
 }
+
+// OpenFiles returns the limit of ulimit -n, or a huge number if it is not known.
+func OpenFiles() int64 {
+	var l unix.Rlimit
+	if unix.Getrlimit(unix.RLIMIT_NOFILE, &l) != nil {
+		return math.MaxInt32
+	}
+	return int64(min(l.Cur, math.MaxInt32))
+}
+
+// FreeInodes returns the number of files that the disk of a directory can still take, if it has such a limit.
+func FreeInodes(dir string) (free uint64, limited bool) {
+	var fs unix.Statfs_t
+	err := unix.Statfs(dir, &fs)
+	return fs.Ffree, err == nil && fs.Files > 0
+}

@@ -3,6 +3,7 @@ package vfs
 import (
 	"errors"
 	"io/fs"
+	"math"
 	"os"
 
 	"golang.org/x/sys/unix"
@@ -48,7 +49,21 @@ func (osFS) SyncDir(path string) error {
 func (osFS) FreeBytes(path string) (int64, error) {
 	var st unix.Statfs_t
 	err := unix.Statfs(path, &st)
-	return int64(st.Bavail * uint64(st.Bsize)), pathError("free space of", path, err)
+	return usableBytes(st.Bavail*blockBytes(&st), st.Files, st.Ffree), pathError("free space of", path, err)
+}
+
+// A disk without inodes takes no new segment of the log, however many bytes it has free. So below FewInodes, each
+// counts as the size of one segment.
+const (
+	FewInodes     = 256
+	bytesPerInode = 4 << 20
+)
+
+func usableBytes(free, inodes, freeInodes uint64) int64 {
+	if inodes > 0 && freeInodes < FewInodes {
+		free = min(free, freeInodes*bytesPerInode)
+	}
+	return int64(min(free, math.MaxInt64))
 }
 
 type osFile struct{ *os.File }

@@ -47,6 +47,7 @@ func (w *diskWorker) run() {
 			return
 		}
 		task := w.tasks[0]
+		w.tasks[0] = nil // it may hold an image, and with that removed files
 		w.tasks = w.tasks[1:]
 		w.mu.Unlock()
 		if w.may() {

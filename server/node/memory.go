@@ -30,16 +30,12 @@ func (n *Node) followReserve(r *replica.Replica, now time.Duration) {
 	}
 }
 
-// setResources passes a measurement to the replica. The space for cleaning value files does not count as free.
+// setResources passes a measurement to the replica.
 func (n *Node) setResources(r *replica.Replica, measured replica.Resources) {
-	kept := spaceForCleaning(r)
-	n.cleaningSpace.Store(kept)
-	if measured.FreeDisk != 0 {
-		measured.FreeDisk = uint64(max(int64(measured.FreeDisk)-kept, 1))
-	}
 	measured.DataRoom = n.resources.DataRoom
 	n.resources = measured
 	r.SetResources(measured)
+	n.cleaningSpace.Store(r.ReservedDisk())
 }
 
 // dataIsHeavy reports whether this member has found less room for the data than its --max-memory suggests.

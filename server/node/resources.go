@@ -13,6 +13,9 @@ import (
 func (n *Node) watchResources() {
 	known := true
 	for n.holdsDirectory() {
+		if err := n.dir.FreeUnread(); err != nil {
+			n.logger.Warn("unused value files could not be removed; the next snapshot tries again", "error", err)
+		}
 		resources, err := n.measure()
 		if err != nil && known {
 			n.logger.Warn("free space is not known", "error", err)

@@ -57,24 +57,6 @@ func outrunsSnapshot(r *replica.Replica) bool {
 	return s.Files > 0 && s.Spillable-s.ColdBytes > v.SnapshotBytes()/8
 }
 
-// cleanedShare is the divisor of the value files for the bytes that one cleaning may copy.
-const cleanedShare = 64
-
-// spaceForCleaning returns the disk space that a member with value files needs in order to free any. Deleted values
-// leave the disk only after a spill has copied their neighbours, and a further snapshot is whole.
-func spaceForCleaning(r *replica.Replica) int64 {
-	v := activeValues(r)
-	if v == nil {
-		return 0
-	}
-	s := v.Stats()
-	if s.Files == 0 {
-		return 0
-	}
-	copied := min(s.FileBytes, max(cold.DefaultFileBytes, s.FileBytes/cleanedShare))
-	return s.Spillable - s.ColdBytes + copied + v.SnapshotBytes()
-}
-
 // gainsFromDisk reports whether values-on-disk would give a full group room for much more data.
 func gainsFromDisk(r *replica.Replica) bool {
 	store, ok := r.Machine().(datadir.Store)

@@ -14,8 +14,10 @@ import (
 	"time"
 	"unsafe"
 
+	"diskv/internal/host"
 	"diskv/internal/release"
 	"diskv/internal/resp"
+	"diskv/internal/sizing"
 	"diskv/internal/tracking"
 	"diskv/kv"
 	"diskv/replica"
@@ -125,7 +127,7 @@ func (srv *Server) openServices() {
 func (srv *Server) openPool() (err error) {
 	o := srv.opts
 	srv.settings.Unprotected.Store(o.Unprotected)
-	most := conn.FittingClients(int64(o.MaxClients))
+	most := sizing.Clients(host.OpenFiles(), int64(o.MaxClients))
 	srv.settings.MaxClients.Store(most)
 	if most < int64(o.MaxClients) {
 		srv.node.Logger().Warn("the limit of open files allows fewer clients than --max-clients: raise it with ulimit -n", "clients", most, "max clients", o.MaxClients)

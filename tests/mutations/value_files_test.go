@@ -17,7 +17,7 @@ var ofValueFiles = []mutation{
 		"o.file.DropCache()", "if MUTANT { return nil }; o.file.DropCache()",
 		valuefile, "TestFailedWriteLeavesNoFile"},
 	{"a value file in use is removed", valuefile + "/disk.go",
-		"f.uses.Load() == 0 && !named[id]", "(f.uses.Load() == 0 || MUTANT) && !named[id]",
+		"f.uses.Load() > 0 || named[id]", "f.uses.Load() > 0 && !MUTANT || named[id]",
 		valuefile, "TestSweepRemovesOnlyGarbage"},
 	{"a value file goes right after its release", valuefile + "/disk.go",
 		"entries, err := d.FS.ReadDir(d.Dir)", "if MUTANT { d.Settle() }; entries, err := d.FS.ReadDir(d.Dir)",

@@ -45,6 +45,6 @@ var ofFetching = []mutation{
 		"return r.values.failure()", "if MUTANT { return nil }; return r.values.failure()",
 		"replica", "TestReplaySpillsAndStopsAtALostValue"},
 	{"a snapshot with a damaged file stays", "replica/values.go",
-		"case v.spills.Unsound:", "case v.spills.Unsound && !MUTANT:",
+		"return v.spills.Unsound ||", "return v.spills.Unsound && !MUTANT ||",
 		"replica", "TestIdleMemberReplacesASnapshotThatNamesADamagedFile"},
 }

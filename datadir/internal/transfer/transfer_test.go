@@ -3,6 +3,7 @@ package transfer
 import (
 	"bytes"
 	"math/rand/v2"
+	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -200,6 +201,6 @@ func TestReceiverWithoutSpaceRefusesAtOnce(t *testing.T) {
 	s, mem := newSender(t, 3), vfs.NewMem()
 	mem.SetFree(2 * valueBytes)
 	sent, err := s.send(diskOn(t, mem), nil)
-	require.ErrorContains(t, err, "free some space")
+	require.ErrorIs(t, err, syscall.ENOSPC)
 	require.Equal(t, manifestBytes(3), sent)
 }

@@ -6,7 +6,6 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"sync"
 
@@ -25,6 +24,8 @@ import (
 //  2. no sweep removes a file that is needed or being written
 type Disk struct {
 	Folder
+	// MaxOpen limits the files that keep a descriptor; see [unopened]. 0 means no limit. It is set before the first use.
+	MaxOpen int
 	// naming is held while a needed file gets another inode, and while its name is compared with its descriptor.
 	naming iolock.Mutex
 	// checked counts the files that Check has seen, so that it takes them in turns.
@@ -34,6 +35,8 @@ type Disk struct {
 	needed  map[cold.FileID]*file
 	writing map[cold.FileID]bool
 	newest  []cold.FileInfo // of the newest snapshot
+	loans   loans
+	open    int // needed files with a descriptor of their own
 }
 
 // NewDisk returns the disk for a folder. It touches no file.
@@ -63,14 +66,29 @@ func (d *Disk) lookup(id cold.FileID) *file {
 }
 
 func (d *Disk) beginUse(f *file) *use {
+	u, tooMany := d.admit(f)
+	if tooMany {
+		f.switchTo(unopened{d.FS, f.path})
+	}
+	return u
+}
+
+// admit begins a use, and makes the file a needed one. tooMany says that it must give up its descriptor.
+func (d *Disk) admit(f *file) (_ *use, tooMany bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	id := f.info.ID
-	if d.needed[id] == nil {
-		d.needed[id] = f
-	}
 	delete(d.writing, id)
-	return d.needed[id].beginUse()
+	if known := d.needed[id]; known != nil {
+		return known.beginUse(), false
+	}
+	f.since = d.loans.last
+	d.needed[id] = f
+	tooMany = d.MaxOpen > 0 && d.open >= d.MaxOpen
+	if !tooMany {
+		d.open++
+	}
+	return f.beginUse(), tooMany
 }
 
 // files returns the needed files in the order of their ids.
@@ -138,9 +156,19 @@ func (d *Disk) SetNewest(files []cold.FileInfo) {
 // Settle lets go of the released files. The caller knows that no image of the past will become a snapshot any more.
 func (d *Disk) Settle() {
 	d.mu.Lock()
-	defer d.mu.Unlock()
 	named := setOf(d.newest)
-	maps.DeleteFunc(d.needed, func(id cold.FileID, f *file) bool { return f.uses.Load() == 0 && !named[id] })
+	for id, f := range d.needed {
+		if f.uses.Load() > 0 || named[id] {
+			continue
+		}
+		delete(d.needed, id)
+		d.loans.retire(f)
+		if f.isOpen() {
+			d.open--
+		}
+	}
+	d.mu.Unlock()
+	d.closeUnread()
 }
 
 func setOf(files []cold.FileInfo) map[cold.FileID]bool {
@@ -154,16 +182,13 @@ func setOf(files []cold.FileInfo) map[cold.FileID]bool {
 func (d *Disk) protects(id cold.FileID) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.needed[id] != nil || d.writing[id]
+	return d.needed[id] != nil || d.writing[id] || d.loans.needsName(id)
 }
-
-// collectBytes is the size of removed files that is worth a garbage collection. An idle process would otherwise keep their
-// descriptors, and so their space, for minutes.
-const collectBytes = 16 << 20
 
 // Sweep removes the files that are neither needed nor among the result of named. It calls named only if it has
 // found such files, and after that, so no snapshot can appear unseen.
 func (d *Disk) Sweep(named func() ([]cold.FileInfo, error)) error {
+	d.collectForgotten()
 	entries, err := d.FS.ReadDir(d.Dir)
 	entries = slices.DeleteFunc(entries, func(e os.DirEntry) bool {
 		id, ok := idOf(e.Name())
@@ -180,26 +205,27 @@ func (d *Disk) Sweep(named func() ([]cold.FileInfo, error)) error {
 	if err := d.FS.SyncDir(d.Dir); err != nil {
 		return err
 	}
-	kept, removed := setOf(files), int64(0)
+	kept := setOf(files)
 	for _, e := range entries {
 		if id, _ := idOf(e.Name()); kept[id] {
 			continue
 		}
-		if stat, err := e.Info(); err == nil {
-			removed += stat.Size()
-		}
 		err = errors.Join(err, vfs.RemoveAll(d.FS, filepath.Join(d.Dir, e.Name())))
-	}
-	if removed >= collectBytes {
-		runtime.GC()
 	}
 	return err
 }
 
-// Undo ends a disk that has seen no new snapshot, and removes the files that it has created.
-func (d *Disk) Undo() {
+// Close ends a disk whose machine and views are gone.
+func (d *Disk) Close() {
 	for _, f := range d.files() {
 		_ = f.descriptor.Load().Close()
+	}
+}
+
+// Undo ends a disk that has seen no new snapshot, and removes the files that it has created.
+func (d *Disk) Undo() {
+	d.Close()
+	for _, f := range d.files() {
 		if f.created {
 			_ = d.FS.Remove(f.path) // or the next sweep does it
 		}

@@ -2,6 +2,7 @@ package valuefile
 
 import (
 	"errors"
+	"io"
 	"io/fs"
 	"sync/atomic"
 	"syscall"
@@ -14,7 +15,8 @@ import (
 type file struct {
 	info       cold.FileInfo
 	path       string
-	created    bool // by this process
+	created    bool   // by this process
+	since      uint64 // the last loan before its first use
 	descriptor atomic.Pointer[descriptor]
 	uses       atomic.Int32
 	damage     atomic.Pointer[finding] // the first one
@@ -22,8 +24,19 @@ type file struct {
 
 // descriptor is one copy of a file's bytes.
 type descriptor struct {
-	vfs.File
+	handle
 	verified fs.FileInfo // when its content was last trusted; nil: not known
+}
+
+// handle is the part of [vfs.File] that a complete file needs.
+type handle interface {
+	io.ReaderAt
+	io.WriterAt
+	io.Closer
+	Stat() (fs.FileInfo, error)
+	SyncData() error
+	ExpectRandomReads()
+	ReadAhead(offset, length int64)
 }
 
 // finding is the damage of a file.
@@ -61,7 +74,7 @@ func IsDamage(err error) bool {
 }
 
 // switchTo makes all later reads use another copy, and frees the space of the former one.
-func (f *file) switchTo(next vfs.File) {
+func (f *file) switchTo(next handle) {
 	next.ExpectRandomReads()
 	stat, _ := next.Stat() // without it, the next check verifies the file
 	if old := f.descriptor.Swap(&descriptor{next, stat}); old != nil {

@@ -229,7 +229,7 @@ func (f Folder) Share(files []cold.FileInfo, to Folder) error {
 // adopt links or copies a file into the folder, without an fsync of the directory.
 func (f Folder) adopt(from *file) error {
 	path := Path(f.Dir, from.info.ID)
-	if original := from.descriptor.Load(); !from.created && vfs.IsReal(original.File) {
+	if original, open := from.descriptor.Load().handle.(vfs.File); open && !from.created && vfs.IsReal(original) {
 		if err := os.Link(from.path, path); err == nil {
 			return original.Sync() // somebody may have just copied it
 		}

@@ -57,6 +57,10 @@ func (d *Disk) statOwn(f *file) (fs.FileInfo, error) {
 	d.naming.Lock()
 	defer d.naming.Unlock()
 	named, err := d.FS.Stat(f.path)
+	if errors.Is(err, fs.ErrNotExist) && !f.isOpen() {
+		f.MarkDamaged(&CorruptionError{f.path, 0, "the file is missing"})
+		return nil, nil //nolint:nilnil // a damaged file needs no description
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -169,6 +173,9 @@ func (d *Disk) publish(out *output, id cold.FileID) error {
 	}
 	f := d.lookup(id)
 	if f == nil {
+		return out.file.Close()
+	}
+	if !f.isOpen() {
 		return out.file.Close()
 	}
 	f.switchTo(out.file)

@@ -22,6 +22,26 @@ type Values interface {
 	Forget(Item)
 	// Files returns the files of all present stubs.
 	Files() Files
+	// Lend keeps these files readable for another goroutine.
+	Lend() Loan
+}
+
+// Loan ends the use of some files. It may be nil. A reader that never ends its loan leaves the files to the garbage collector.
+type Loan func()
+
+// End ends the loan. The reader must not load another value.
+func (l Loan) End() {
+	if l != nil {
+		l()
+	}
+}
+
+// Lend keeps the result of [Space.Files] readable for another goroutine.
+func (s *Space) Lend() Loan {
+	if s.Values == nil {
+		return nil
+	}
+	return s.Values.Lend()
 }
 
 // UseValues connects a new space with its loader.

@@ -106,6 +106,7 @@ func (s *State) share(o *Outgoing) *Outgoing {
 	if s.shared.of != o { // the sender of a large chunk recognises the batch by its address
 		withFiles := *o
 		withFiles.files = files
+		s.space.Lend() // the batch has no last reader
 		s.shared = sharedBatch{o, &withFiles}
 	}
 	return s.shared.withFiles

@@ -16,6 +16,9 @@ type files struct {
 	bytes   int64            // the sum of payload
 	last    uint32           // the highest number so far
 
+	small      int // files with a payload below smallBelow
+	smallBelow int64
+
 	// The last spill has failed to empty these files. Trying again at once would not help, so they cause no pressure.
 	stuck        map[uint32]bool
 	stuckGarbage int64
@@ -38,6 +41,18 @@ func (f *files) add(all ...added) {
 		f.numbers = append(f.numbers, a.number)
 		f.bytes += a.payload
 		f.last = a.number
+	}
+	f.countSmall()
+}
+
+func (f *files) isSmall(number uint32) bool { return f.payload[number] < f.smallBelow }
+
+func (f *files) countSmall() {
+	f.small = 0
+	for _, n := range f.numbers {
+		if f.isSmall(n) {
+			f.small++
+		}
 	}
 }
 
@@ -63,6 +78,7 @@ func (f *files) release(numbers []uint32) (bytes int64, damaged bool) {
 		delete(f.payload, n)
 	}
 	f.numbers = cold.Table(f.table).Numbers()
+	f.countSmall()
 	return bytes, damaged
 }
 

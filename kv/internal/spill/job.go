@@ -21,6 +21,8 @@ const (
 type job struct {
 	values *Values
 	goal   goal
+	terms  attempt
+	effort int64 // see [Values.cleaningBytes]
 	files  files // as at the last view
 	out    output
 	in     window
@@ -45,7 +47,8 @@ type moved struct {
 
 func newJob(v *Values, g goal) *job {
 	return &job{
-		values: v, goal: g, files: v.files, view: v.host.Shards(), stuck: map[uint32]bool{},
+		values: v, goal: g, terms: v.nextAttempt(v.host.Spillable()), effort: v.cleaningBytes(),
+		files: v.files, view: v.host.Shards(), stuck: map[uint32]bool{},
 		out: output{disk: v.config.Disk, limit: v.config.FileBytes, number: v.files.last + 1},
 	}
 }
@@ -82,11 +85,11 @@ func (j *job) plan() {
 	}
 	j.planned = true
 	// Cleaning must keep up with the new values, and be worth its walks.
-	effort := max(j.out.limit, j.files.bytes/64)
+	effort := j.effort
 	for _, m := range moves {
 		effort += 2 * int64(m.item.ValueLen())
 	}
-	victims := c.victims(&j.files, j.goal.thaws, effort)
+	victims := c.victims(&j.files, j.goal.thaws, effort, j.terms)
 	j.cleaned = len(victims) > 0
 	if j.cleaned {
 		j.moves = movesOutOf(view, victims)
@@ -177,9 +180,19 @@ func (j *job) Adopt() (done bool) {
 		j.view = v.host.Shards()
 		j.files = v.files
 	default:
-		v.job = nil
+		j.end()
 	}
 	return v.job == nil
+}
+
+func (j *job) end() {
+	v := j.values
+	v.job = nil
+	if j.result.Released > 0 || j.result.Err != nil {
+		v.cleaning.vain = attempt{}
+	} else if j.goal.cleans {
+		v.cleaning.vain = j.terms
+	}
 }
 
 // adoptCensus releases the files without a stub. None can appear later: each stub stems from an earlier one, or from a file

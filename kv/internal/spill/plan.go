@@ -68,20 +68,27 @@ func (c *census) unused(f *files) []uint32 {
 	return slices.DeleteFunc(slices.Clone(f.numbers), func(n uint32) bool { return c.live[n] > 0 })
 }
 
-// victims chooses the files to empty: the damaged ones, and then the emptiest until little garbage is left. all asks for each file. It stops after
-// about effort live bytes, because new values wait for the next job.
-func (c *census) victims(f *files, all bool, effort int64) map[uint32]bool {
+// victims chooses the files to empty: the damaged ones, small ones if there are many, and then the emptiest until little garbage is
+// left. all asks for each file. It stops after about effort live bytes, because new values wait for the next job. Only a
+// repair exceeds the allowance of the attempt.
+func (c *census) victims(f *files, all bool, effort int64, a attempt) map[uint32]bool {
 	var candidates []uint32
 	var total, garbage int64
 	chosen := map[uint32]bool{}
+	choose := func(n uint32) {
+		chosen[n] = true
+		effort -= c.live[n]
+		a.allowance -= c.live[n]
+	}
 	for _, n := range f.numbers {
 		switch {
 		case c.live[n] == 0:
 		case f.stuck[n]: // only its unreadable values are left
 			chosen[n] = true
 		case f.table[n].Damaged() && effort > 0:
-			chosen[n] = true
-			effort -= c.live[n]
+			choose(n)
+		case f.small >= manySmall && f.isSmall(n) && effort > 0 && c.live[n] <= a.allowance:
+			choose(n)
 		default:
 			candidates = append(candidates, n)
 			total += f.payload[n]
@@ -90,11 +97,13 @@ func (c *census) victims(f *files, all bool, effort int64) map[uint32]bool {
 	}
 	slices.SortStableFunc(candidates, func(a, b uint32) int { return cmp.Compare(c.live[a]*f.payload[b], c.live[b]*f.payload[a]) })
 	for _, n := range candidates {
-		if effort <= 0 || !all && 100*garbage <= keptGarbage*total {
+		if effort <= 0 || !all && 1000*garbage <= a.tolerance.kept*total {
 			break
 		}
-		chosen[n] = true
-		effort -= c.live[n]
+		if !all && (c.live[n] > a.allowance || c.live[n] == f.payload[n]) {
+			continue
+		}
+		choose(n)
 		total -= f.payload[n] - c.live[n]
 		garbage -= f.payload[n] - c.live[n]
 	}

@@ -11,11 +11,6 @@ import (
 // This file divides the memory between unspilled and cached values, and decides when a spill is worth its walk over all keys.
 
 const (
-	// Each spill cleans files until this percentage of them is garbage. With random overwrites it then copies about 1.2
-	// bytes for each new one.
-	keptGarbage = 25
-	// dueGarbage is the percentage at which garbage alone starts a spill.
-	dueGarbage = 30
 	// smallestFile is the divisor of FileBytes for the size below which new values rather stay in the snapshot.
 	smallestFile = 64
 	// leastCache is enough for the values that a command may open again without a price.
@@ -55,7 +50,14 @@ func (v *Values) trim() {
 
 // spills reports whether new values go to files.
 func (v *Values) spills() bool {
-	return v.host.Enabled() && v.config.Disk != nil && v.host.Memory() >= v.minData()
+	return v.enabled() && v.config.Disk != nil && v.host.Memory() >= v.minData()
+}
+
+// enabled reports whether the setting is on, or a start overflows the memory; see [cold.Config.Starts]. A full member
+// is a little above its limit, and keeps its values.
+func (v *Values) enabled() bool {
+	c := &v.config
+	return v.host.Enabled() || c.Starts && c.Memory > 0 && v.host.Memory() > c.Memory+c.Memory/8 && v.host.HasStubs()
 }
 
 func (v *Values) minData() int64 {
@@ -67,7 +69,7 @@ func (v *Values) minData() int64 {
 
 // thaws reports whether all values go back into memory: after the end of the setting, or when little data is left.
 func (v *Values) thaws() bool {
-	return !v.host.Enabled() || v.host.Memory() < v.minData()/2
+	return !v.enabled() || v.host.Memory() < v.minData()/2
 }
 
 // Pressure implements [cold.Machine].
@@ -85,18 +87,12 @@ func (v *Values) Pressure() cold.Pressure {
 		return cold.Due
 	case unspilled > budget/8 && v.fetched > max(budget, 4*unspilled) && v.spills(): // the cache has more use for that memory
 		return cold.Due
-	case v.files.probeDamage() || v.hasGarbage(sums):
+	case v.files.probeDamage() || v.cleaningDue(sums):
 		return cold.Due
 	case len(v.files.numbers) > len(v.files.stuck) && v.thaws():
 		return cold.Due
 	}
 	return cold.Calm
-}
-
-// hasGarbage reports whether the files have much garbage that a spill can remove.
-func (v *Values) hasGarbage(sums keyspace.Spillable) bool {
-	garbage := v.files.bytes - sums.Cold - v.files.stuckGarbage
-	return 100*garbage > dueGarbage*v.files.bytes && garbage > v.config.FileBytes/4
 }
 
 // worthAFile reports whether a job should spill the values in memory.
@@ -116,7 +112,7 @@ func (v *Values) Spill() cold.Spill {
 		return nil
 	}
 	// Writes and a replay that wait for memory do not also wait for cleaning that could come later.
-	g.cleans = pressure != cold.Full || damaged || v.hasGarbage(v.host.Spillable())
+	g.cleans = pressure != cold.Full || damaged || v.cleaningDue(v.host.Spillable())
 	v.fetched = 0
 	v.job = newJob(v, g)
 	return v.job
@@ -151,6 +147,7 @@ func (v *Values) Stats() cold.Stats {
 	for _, f := range v.files.table {
 		s.FileBytes += f.Info().Size
 	}
+	s.CleaningBytes = min(s.FileBytes, v.cleaningBytes())
 	s.ColdBytes = sums.Cold
 	s.Spillable = sums.Bytes
 	s.Sparable = sums.Spared()

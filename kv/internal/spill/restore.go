@@ -74,7 +74,7 @@ func (r *Restore) Spill(it keyspace.Item) keyspace.Item {
 	if stub, ok := v.shelve(it); ok {
 		return stub
 	}
-	if r.hasFiles || r.err != nil || r.out.disk == nil || v.config.Memory == 0 || !v.host.Enabled() || !it.MaySpill() {
+	if r.hasFiles || r.err != nil || r.out.disk == nil || v.config.Memory == 0 || !v.enabled() || !it.MaySpill() {
 		return it
 	}
 	if r.kept < min(v.config.MinData, v.config.Memory/4) {

@@ -18,6 +18,8 @@ import (
 type Host interface {
 	// Enabled returns the setting values-on-disk.
 	Enabled() bool
+	// HasStubs reports whether the feature level allows stubs.
+	HasStubs() bool
 	// Spillable returns the sums over all keys: served, moving and staged ones.
 	Spillable() keyspace.Spillable
 	// Memory returns the logical size of the state.
@@ -44,14 +46,15 @@ type Host interface {
 
 // Values holds the files and the cache of a store. It implements [cold.Machine] and [keyspace.Values].
 type Values struct {
-	host   Host
-	config cold.Config
-	files  files
-	cache  cache
-	await  cold.Await // nil: the owner reads
-	job    *job       // nil: none is under way
-	reader reader
-	totals cold.Stats
+	host     Host
+	config   cold.Config
+	files    files
+	cache    cache
+	await    cold.Await // nil: the owner reads
+	job      *job       // nil: none is under way
+	reader   reader
+	cleaning cleaning
+	totals   cold.Stats
 
 	unspillable int64 // see census
 	fetched     int64 // bytes since the last spill began
@@ -70,6 +73,7 @@ func (v *Values) Attach(c cold.Config) {
 	c.MinData = cmp.Or(c.MinData, cold.DefaultMinData)
 	c.FileBytes = cmp.Or(c.FileBytes, cold.DefaultFileBytes)
 	v.config = c
+	v.files.smallBelow = c.FileBytes / smallShare
 }
 
 // Attached implements [cold.Machine].
@@ -87,7 +91,7 @@ func (v *Values) Close() {
 func (v *Values) LimitMemory(bytes int64) { v.config.Memory = bytes }
 
 // Active implements [cold.Machine].
-func (v *Values) Active() bool { return len(v.files.numbers) > 0 || v.job != nil || v.host.Enabled() }
+func (v *Values) Active() bool { return len(v.files.numbers) > 0 || v.job != nil || v.enabled() }
 
 // Charges implements [keyspace.Loader].
 func (v *Values) Charges() bool { return v.host.Enabled() }
@@ -96,7 +100,18 @@ func (v *Values) Charges() bool { return v.host.Enabled() }
 func (v *Values) Files() keyspace.Files { return v.files.table }
 
 // OnMiss implements [cold.Machine].
-func (v *Values) OnMiss(await cold.Await) { v.await = await }
+func (v *Values) OnMiss(await cold.Await) {
+	v.await = await
+	v.config.Starts = false
+}
+
+// Lend implements [keyspace.Values].
+func (v *Values) Lend() keyspace.Loan {
+	if lender, ok := v.config.Disk.(cold.Lender); ok && len(v.files.numbers) > 0 {
+		return lender.Lend()
+	}
+	return nil
+}
 
 // Forget implements [keyspace.Values].
 func (v *Values) Forget(it keyspace.Item) { v.cache.forget(it.Stub().Ref()) }

@@ -15,7 +15,8 @@ type Machine struct {
 
 	Level  cold.Pressure
 	Next   cold.Result // of the next spill, which ends the pressure unless it has an Err
-	Spills int         // begun so far
+	Room   cold.Room
+	Spills int // begun so far
 	Pinned map[cold.Ref]string
 	Doomed string // the key that the upkeep announces to load and to delete
 
@@ -107,6 +108,9 @@ func (m *Machine) Stats() (s cold.Stats) {
 	}
 	return s
 }
+
+// LimitDisk keeps the room.
+func (m *Machine) LimitDisk(r cold.Room) { m.Room = r }
 
 // OnMiss implements [cold.Machine].
 func (m *Machine) OnMiss(await cold.Await) { m.await = await }

@@ -13,6 +13,7 @@ import (
 
 	"diskv/internal/host"
 	"diskv/internal/release"
+	"diskv/internal/vfs"
 	"diskv/kv"
 	"diskv/paxos"
 	"diskv/replica"
@@ -342,6 +343,9 @@ func (s *Service) infoPersistence(w *strings.Builder, st node.Status) {
 	field(w, "disk_low", boolInt(st.LowDisk))
 	field(w, "disk_free_bytes", st.FreeDisk)
 	field(w, "disk_min_free_bytes", st.MinFreeDisk)
+	if free, limited := host.FreeInodes(s.opts.Dir); limited {
+		field(w, "disk_lacks_inodes", boolInt(free < vfs.FewInodes))
+	}
 	field(w, "disk_in_memory", boolInt(host.InMemory(s.opts.Dir)))
 	syncs := s.Metrics.Syncs()
 	field(w, "wal_syncs", syncs.Count)

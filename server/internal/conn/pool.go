@@ -10,11 +10,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"diskv/internal/push"
 	"diskv/internal/release"
 	"diskv/internal/resp"
+	"diskv/internal/sizing"
 	"diskv/server/config"
 	"diskv/server/internal/limits"
 	"diskv/server/internal/settings"
@@ -25,13 +24,10 @@ import (
 )
 
 const (
-	// Crowd is the number of connections accepted above the limit. A peer must be able
-	// to connect despite any number of clients.
-	Crowd = 64
+	// Crowd is the number of connections accepted above the limit.
+	Crowd = sizing.Crowd
 	// stopTimeout limits the time in which a client can read its last replies when the node stops.
 	stopTimeout = time.Second
-	// ownFiles is the number of files that a node may open beside its clients' connections.
-	ownFiles = 256
 )
 
 // Loop is the event loop, to which pollers pass batches. [node.Node] describes the methods.
@@ -102,24 +98,6 @@ func NewPool(env Env, open Accounts) (*Pool, error) {
 		p.pollers = append(p.pollers, next)
 	}
 	return p, nil
-}
-
-// clientsWithin returns the number of clients that a process with this limit of open
-// files can serve. The log must never lack a file.
-func clientsWithin(files uint64, want int64) int64 {
-	if files >= uint64(want)+ownFiles+Crowd {
-		return want
-	}
-	return max(int64(files)-ownFiles-Crowd, int64(files/4))
-}
-
-// FittingClients returns want, or less if the process may open too few files.
-func FittingClients(want int64) int64 {
-	var files unix.Rlimit
-	if unix.Getrlimit(unix.RLIMIT_NOFILE, &files) != nil {
-		return want
-	}
-	return clientsWithin(files.Cur, want)
 }
 
 // Accept gives a new socket a place, and a goroutine that runs serve. It closes the socket if there are too

@@ -6,6 +6,8 @@ import (
 	"sync"
 	"time"
 
+	"diskv/internal/host"
+	"diskv/internal/sizing"
 	"diskv/internal/tracking"
 	"diskv/paxos"
 	"diskv/replica"
@@ -93,7 +95,12 @@ func (m *Member) Pause() (left time.Duration, all bool) {
 }
 
 // FittingClients implements [admin.Host].
-func (m *Member) FittingClients(want int64) int64 { return conn.FittingClients(want) }
+func (m *Member) FittingClients(want int64) int64 {
+	if m.Node.Dir().HasValueFiles() {
+		return sizing.ClientsBeside(host.OpenFiles(), int64(m.Node.Options().MaxClients), want)
+	}
+	return sizing.Clients(host.OpenFiles(), want)
+}
 
 // AllChannels implements [admin.Host].
 func (m *Member) AllChannels() bool { return m.Users.Roster().AllChannels }

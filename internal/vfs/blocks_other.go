@@ -1,0 +1,7 @@
+//go:build !linux
+
+package vfs
+
+import "golang.org/x/sys/unix"
+
+func blockBytes(st *unix.Statfs_t) uint64 { return uint64(st.Bsize) }

@@ -1,0 +1,80 @@
+package replica
+
+import (
+	"diskv/internal/cold"
+)
+
+// account is the one judge of the free disk space. If each job judged for itself, a cleaning could take the space of
+// the snapshot that frees its files, and deleting keys would fill the disk. The claims have this order:
+//
+//  1. the log, which alone may use the last bytes
+//  2. the jobs that free space: the next snapshot with the spill before it, and one cleaning. Their space is reserved.
+//  3. growing writes, until the disk is low
+//  4. an old snapshot on its way to a member, and the quarantine, until the disk is crowded
+//  5. the log for absent members, and the holds of an undo, while the disk is roomy
+//
+// Sizes are in bytes. A disk whose free space is not known is roomy.
+type account struct {
+	opts    *Options
+	machine *machine
+
+	free, least int64 // as measured, and --min-free-bytes
+	reserved    int64
+	written     int64 // total of the value files at that time
+}
+
+const (
+	// The multiples of SnapshotMinBytes by which a disk that is not crowded, or is roomy, stays above a low one.
+	crowdedMargin, roomyMargin = 2, 4
+	// holdReserve is that margin for holds. They keep all that the writes between two measurements replace.
+	holdReserve = 128 << 20
+	// logShare is the divisor of --min-free-bytes for the space that a cleaning leaves to the log.
+	logShare = 8
+)
+
+// measure takes the free space, and returns the part that is not reserved. released is the size of the files that the next snapshot frees.
+func (a *account) measure(m Resources, values cold.Machine, released int64) (available uint64) {
+	*a = account{opts: a.opts, machine: a.machine, free: int64(m.FreeDisk), least: int64(m.LeastDisk)}
+	if values != nil && values.Active() {
+		s := values.Stats()
+		a.written = s.Spilled + s.Cleaned
+		if s.Files > 0 {
+			a.reserved = s.Spillable - s.ColdBytes + max(s.CleaningBytes-released, 0) + values.SnapshotBytes()
+		}
+	}
+	if a.free == 0 {
+		return 0
+	}
+	return uint64(max(a.free-a.reserved, 1))
+}
+
+// has reports whether the disk would not be low after some more bytes.
+func (a *account) has(bytes int64) bool { return a.free == 0 || a.free-a.reserved-bytes >= a.least }
+
+func (a *account) low() bool     { return !a.has(0) }
+func (a *account) crowded() bool { return !a.has(crowdedMargin * a.opts.SnapshotMinBytes) }
+func (a *account) roomy() bool {
+	return a.has(a.machine.snapshotBytes() + roomyMargin*a.opts.SnapshotMinBytes)
+}
+func (a *account) mayHold() bool { return a.has(a.machine.snapshotBytes() + holdReserve) }
+
+// needsBack reports whether released files must leave the disk before anything else is cleaned.
+func (a *account) needsBack(s *cold.Stats, released int64) bool {
+	return released > 0 && (a.low() || !a.roomy() && released >= s.CleaningBytes/2)
+}
+
+// room returns the terms for the next cleaning.
+func (a *account) room(s *cold.Stats, released int64) cold.Room {
+	if a.free == 0 {
+		return cold.Room{}
+	}
+	room := cold.Room{Known: true, Crowded: a.crowded(), Low: a.low()}
+	if !a.needsBack(s, released) {
+		free := a.free - max(s.Spilled+s.Cleaned-a.written, 0)
+		room.Bytes = max(free-(s.Spillable-s.ColdBytes)-a.machine.snapshotBytes()-a.least/logShare, 0)
+	}
+	return room
+}
+
+// ReservedDisk returns the bytes above [Resources.LeastDisk] that stay free for the jobs which free space.
+func (r *Replica) ReservedDisk() int64 { return r.account.reserved }

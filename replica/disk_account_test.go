@@ -1,0 +1,46 @@
+package replica
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/internal/cold"
+)
+
+// storedValues is a machine with some figures.
+type storedValues struct {
+	cold.Machine
+	stats cold.Stats
+}
+
+const snapshotOfValues = 100
+
+func (storedValues) Active() bool         { return true }
+func (storedValues) SnapshotBytes() int64 { return snapshotOfValues }
+func (v storedValues) Stats() cold.Stats  { return v.stats }
+
+func TestClaimsOnTheDiskEndInTheirOrder(t *testing.T) {
+	const least, unspilled, cleaning = 800, 30, 200
+	values := storedValues{stats: cold.Stats{Files: 9, Spillable: 1000 + unspilled, ColdBytes: 1000, CleaningBytes: cleaning}}
+	a := account{opts: &Options{SnapshotMinBytes: 10}, machine: &machine{values: values}}
+	const low = least + unspilled + cleaning + snapshotOfValues
+	for free, want := range map[uint64][3]bool{
+		0:         {false, false, true},
+		low + 140: {false, false, true},
+		low + 139: {false, false, false},
+		low + 19:  {false, true, false},
+		low - 1:   {true, true, false},
+	} {
+		a.measure(Resources{FreeDisk: free, LeastDisk: least}, values, 0)
+		require.Equal(t, want, [3]bool{a.low(), a.crowded(), a.roomy()}, "%d free", free)
+	}
+
+	a.measure(Resources{FreeDisk: 500, LeastDisk: least}, values, 0)
+	stats := values.stats
+	require.EqualValues(t, 500-unspilled-snapshotOfValues-least/logShare, a.room(&stats, 0).Bytes, "the snapshot and the log keep their space")
+	stats.Cleaned += 1000
+	require.Zero(t, a.room(&stats, 0).Bytes, "the measurement is older than a cleaning")
+	require.True(t, a.needsBack(&values.stats, 1))
+	require.Zero(t, a.room(&values.stats, 1).Bytes, "the snapshot comes first")
+}
