@@ -23,15 +23,15 @@ func (w *group) startHangs() {
 	}
 	w.after(d.between(0, time.Second), func() {
 		if !w.calm {
-			w.hang(w.drawNode(d), w.drawNode(d))
+			w.hang(hangTime, w.drawNode(d), w.drawNode(d))
 		}
 	})
 }
 
-func (w *group) hang(members ...*node) {
-	w.stallEnds = max(w.stallEnds, w.now+hangTime)
+func (w *group) hang(length time.Duration, members ...*node) {
+	w.stallEnds = max(w.stallEnds, w.now+length)
 	for _, n := range members {
-		n.disk.hangsUntil = w.now + hangTime
+		n.disk.hangsUntil = w.now + length
 	}
 }
 
@@ -42,11 +42,14 @@ func (w *group) hangWhileIdle() {
 		return
 	}
 	w.mark("disk hangs")
-	w.hang(w.nodes[d.IntN(len(w.nodes))], w.nodes[d.IntN(len(w.nodes))])
-	w.runUntil(hangNotice, func() bool { return false })
+	first, second := w.nodes[d.IntN(len(w.nodes))], w.nodes[d.IntN(len(w.nodes))]
+	slowest := min(first.clock.rate, second.clock.rate, 1) // a member has only its own clock
+	notice := time.Duration(float64(hangNotice) / slowest)
+	w.hang(notice+hangTime-hangNotice, first, second)
+	w.runUntil(notice, func() bool { return false })
 	for _, n := range w.nodes {
 		if hangs, err := w.now < n.disk.hangsUntil, n.rep.Status().DiskError; hangs != (err != nil) {
-			w.fail("the disk of member %v hangs: %v; after %v it says: %v", n, hangs, hangNotice, err)
+			w.fail("the disk of member %v hangs: %v; after %v it says: %v", n, hangs, notice, err)
 		}
 	}
 	faulty := func(n *node) bool { return n.rep.Status().DiskError != nil }
