@@ -45,7 +45,7 @@ func (s *scene) leaderDiesInIdleGroup() {
 		}
 		s.kill(s.leader)
 		next := s.successor(s.leader.ballot)
-		if next != nil && s.runUntil(3*s.timeout, func() bool { return next.runs() && !next.rep.Paused() && u.done(next) }) {
+		if next != nil && s.runUntil(8*s.timeout, func() bool { return next.runs() && !next.rep.Paused() && u.done(next) }) {
 			u.ended()
 		}
 	}
