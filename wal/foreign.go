@@ -61,6 +61,9 @@ func listSegments(fsys vfs.FS, dir string) (numbers []uint64, _ error) {
 
 // removeSegment removes the files of a segment, and its directory unless that has foreign ones. It does not sync.
 func removeSegment(fsys vfs.FS, dir string, number uint64) error {
+	if err := emptySuccessor(fsys, dir, number); err != nil {
+		return err
+	}
 	sub := segmentDir(dir, number)
 	for _, path := range []string{segmentPath(dir, number), filepath.Join(sub, rewriteTemp), sub} {
 		err := fsys.Remove(path)

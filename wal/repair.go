@@ -26,6 +26,9 @@ func Repair(dir string, o Options, accept bool) (Report, error) {
 	if report.Suspect && !accept {
 		return report, fmt.Errorf("repair log %s: %w", dir, ErrSuspect)
 	}
+	if report.Suspect { // a bad block may be the cause
+		o.FS = &vfs.Rescue{FS: cmp.Or(o.FS, vfs.OS)}
+	}
 	l, report, err := Open(dir, o, func(Record) error { return nil })
 	if err != nil {
 		return report, fmt.Errorf("repair log: %w", err)

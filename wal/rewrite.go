@@ -14,7 +14,7 @@ import (
 
 // A damaged log is replaced in three steps: Seal, Rewrite and Discard. The new log has the same id and directory, and
 // a segment number above all others. One change of MANIFEST switches to it. After Seal, a crash therefore leaves the old
-// log with every durable record, or the whole new one, or a CorruptionError.
+// log with every durable record, or the whole new one. Only a damaged old log gives a CorruptionError.
 
 // Seal closes a log whose files may be damaged. A shortened segment would look like a torn end, and Open
 // would accept it. So Seal records in MANIFEST how far the log was durable. If it cannot, and the last segment
@@ -77,10 +77,14 @@ func (l *Log) rewrite(state []byte, recs []Record) (*Log, error) {
 	if err == nil {
 		err = next.manifest.replace(fsys, l.dir)
 	}
+	named := err == nil || errors.Is(err, vfs.ErrSync) // after ErrSync, MANIFEST may name the segment
+	if err == nil {
+		err = unmarkSuccessor(fsys, l.dir, number)
+	}
 	if err != nil {
 		t.abandon()
 	}
-	if err != nil && !errors.Is(err, vfs.ErrSync) { // after ErrSync, MANIFEST may name the segment
+	if !named {
 		_ = removeSegment(fsys, l.dir, number)
 	}
 	return next, err
@@ -88,6 +92,9 @@ func (l *Log) rewrite(state []byte, recs []Record) (*Log, error) {
 
 // fillSuccessor writes the only segment of the next log. That log has no goroutines and no callbacks yet.
 func (l *Log) fillSuccessor(t *tail, state []byte, recs []Record) (*Log, error) {
+	if err := markSuccessor(l.o.FS, l.dir, t.number); err != nil {
+		return nil, err
+	}
 	o, last := l.o, l.LastIndex()
 	o.OnDurable = func(uint64) {}
 	o.OnSync = func(time.Duration, int, int) {}

@@ -69,10 +69,14 @@ func newWalk(fsys vfs.FS, dir string, visit func(uint64, *frame, int64) error) (
 		if n >= m.first && n <= m.newest {
 			continue
 		}
-		if n > m.newest {
-			// A segment above newest must be empty, because only an interrupted preparation
+		if n > m.newest && !hasSuccessorMark(fsys, dir, n) {
+			// Any other segment above newest must be empty, because only an interrupted preparation
 			// leaves one.
-			if used, err := segmentUsed(fsys, dir, n); err != nil || used {
+			used, err := segmentUsed(fsys, dir, n)
+			if vfs.FromMedium(err) {
+				return nil, err
+			}
+			if err != nil || used {
 				return nil, errors.Join(err, &CorruptionError{
 					File:   segmentDir(dir, n),
 					Reason: fmt.Sprintf("%s names segment %d as the newest, so this one belongs to another log or %s is an old copy", manifestName, m.newest, manifestName),
@@ -440,12 +444,20 @@ func (w *walk) summarize() {
 // TypeHeader with the state as its payload. Payloads alias memory that nobody changes
 // later.
 //
-// If another process has the log open, the log may look torn or damaged.
+// If another process has the log open, the log may look torn or damaged. A block that the disk
+// cannot read counts like one with a wrong checksum.
 //
 // The error is one of visit, ErrNoLog, a CorruptionError, or an I/O error. Before it
 // returns a CorruptionError, Scan visits and counts all frames before the damage. For damage
 // to MANIFEST these are the frames of the segments that chain correctly; see [Report.Unlisted].
 func Scan(fsys vfs.FS, dir string, visit func(segment uint64, r Record, offset int64) error) (Report, error) {
+	rescue := &vfs.Rescue{FS: fsys}
+	report, err := scan(rescue, dir, visit)
+	blameBadBlocks(rescue, &report, err)
+	return report, err
+}
+
+func scan(fsys vfs.FS, dir string, visit func(segment uint64, r Record, offset int64) error) (Report, error) {
 	each := func(n uint64, f *frame, off int64) error {
 		if visit == nil {
 			return nil

@@ -109,7 +109,7 @@ func readLoneSegment(path string) (data []byte, file string, err error) {
 	if info.IsDir() {
 		file = filepath.Join(path, segmentFile)
 	}
-	data, err = readFile(vfs.OS, file, maxSegmentFile)
+	data, err = readFile(&vfs.Rescue{FS: vfs.OS}, file, maxSegmentFile)
 	if info.IsDir() && errors.Is(err, fs.ErrNotExist) {
 		err = &CorruptionError{File: file, Reason: "the segment's file is missing"}
 	}

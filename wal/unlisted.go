@@ -53,7 +53,7 @@ func scanUnlisted(fsys vfs.FS, dir string, visit func(uint64, *frame, int64) err
 // missing at the end.
 func RebuildManifest(fsys vfs.FS, dir string) error {
 	report, _ := Scan(fsys, dir, nil)
-	m, found := inferManifest(fsys, dir)
+	m, found := inferManifest(&vfs.Rescue{FS: fsys}, dir)
 	if !report.Unlisted || !found {
 		return fmt.Errorf("log %s: %s is sound, or is not the only damage", dir, manifestName)
 	}
