@@ -163,6 +163,9 @@ func (d *Dir) makeAndLock() error {
 func (d *Dir) acquire() error {
 	name := filepath.Join(d.o.Path, "LOCK")
 	f, err := d.fs.OpenFile(name, os.O_RDWR|os.O_CREATE)
+	if errors.Is(err, syscall.EROFS) || errors.Is(err, syscall.ENOSPC) || vfs.FromMedium(err) {
+		return fmt.Errorf("data directory: %w", err) // explain knows the remedy
+	}
 	if err != nil {
 		return fmt.Errorf("data directory %s cannot be written to: %w; run diskvd as the owner of the directory, or give a --dir that can", d.o.Path, err)
 	}
@@ -219,11 +222,14 @@ func (d *Dir) Explain(err error) error {
 	return d.explain(err)
 }
 
-// explain adds the remedy to an error about data of another release, or about a full disk.
+// explain adds the remedy to an error about data of another release, or about a full or read-only disk.
 func (d *Dir) explain(err error) error {
 	switch {
 	case errors.Is(err, syscall.ENOSPC):
 		return fmt.Errorf("%w; nothing acknowledged is lost: free some space on the disk of %s and start again", err, d.o.Path)
+	case errors.Is(err, syscall.EROFS):
+		return fmt.Errorf("%w; the file system is mounted read-only, which the kernel does after an error of the disk:"+
+			" see dmesg, check the file system, and mount it for writing", err)
 	case !errors.Is(err, release.ErrOther):
 		return err
 	}

@@ -90,8 +90,12 @@ func (h *Healing) Write(task *replica.HealTask, ended <-chan struct{}) (info rep
 }
 
 // spareNamesake quarantines a damaged snapshot at the last moment before a new one of the same slot takes its name.
+// An unreadable one may be sound, so it keeps the name until the rename. A crash in between would leave no snapshot.
 func (h *Healing) spareNamesake(op *vfs.Op) error {
-	if op.Kind != vfs.OpRename || h.soundSnapshot(op.Path) {
+	if op.Kind != vfs.OpRename {
+		return nil
+	}
+	if _, err := snapshot.Verify(h.dir.fs, op.Path); err == nil || unreadable(err) {
 		return nil
 	}
 	return h.quarantineSnapshot(op.Path)

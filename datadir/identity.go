@@ -25,6 +25,8 @@ func (d *Dir) identify() error {
 		if err := d.format(); err != nil {
 			return err
 		}
+	case unreadable(err):
+		return fmt.Errorf("read identity: %w; nothing was changed: start again when the storage works, or see docs/troubleshooting.md#a-bad-sector", err)
 	case err != nil:
 		return fmt.Errorf("read identity: %w", err)
 	case isOld:

@@ -21,12 +21,15 @@ import (
 // Load builds the replica from the newest snapshot and the log, and counts the start. The
 // log is nil until the group has formed. If the data is damaged, a member of a larger
 // group treats the disk as lost, and recovers everything from the other members.
+// If the disk fails to read it, the replica of such a member has [replica.Config.Unreadable], and no log.
 func (d *Dir) Load() (*replica.Replica, *wal.Log, error) {
-	r, log, err := d.load()
-	if errors.As(err, new(*wal.CorruptionError)) && d.giveUpHeld(err) {
-		r, log, err = d.load()
-	}
+	r, log, err := d.loadPatiently()
 	switch {
+	case unreadable(err) && d.hasPeers() && d.id.HasLog():
+		r, err = d.loadUnreadable(err)
+		return r, nil, err
+	case unreadable(err):
+		err = withReadRemedy(err, d.o.Path)
 	case d.place.Last() && lacksValues(err), !errors.As(err, new(damage)) || d.alone():
 		err = withValueRemedy(err, d.o.Path)
 	case d.place.Last():
@@ -35,7 +38,7 @@ func (d *Dir) Load() (*replica.Replica, *wal.Log, error) {
 	default:
 		err = d.Reset(err.Error())
 		if err == nil {
-			r, log, err = d.load()
+			r, log, err = d.load(0)
 		}
 	}
 	if err == nil {
@@ -52,8 +55,8 @@ func (d *Dir) Load() (*replica.Replica, *wal.Log, error) {
 
 // load makes one attempt. Only a success proves that no snapshot is missing, and so which value files are garbage.
 // A replay on a full disk cannot wait for that proof; see [valueFiles.Create].
-func (d *Dir) load() (*replica.Replica, *wal.Log, error) {
-	r, log, err := d.loadReplica()
+func (d *Dir) load(stopAt paxos.Slot) (*replica.Replica, *wal.Log, error) {
+	r, log, err := d.loadReplica(stopAt)
 	if err != nil {
 		d.values.Undo()
 		d.resetValues()
@@ -66,7 +69,7 @@ func (d *Dir) load() (*replica.Replica, *wal.Log, error) {
 	return r, log, nil
 }
 
-func (d *Dir) loadReplica() (*replica.Replica, *wal.Log, error) {
+func (d *Dir) loadReplica(stopAt paxos.Slot) (*replica.Replica, *wal.Log, error) {
 	d.newest.file.Store(nil) // that of an earlier attempt may be in quarantine
 	for _, dir := range []string{d.snapshotPath(), d.quarantinePath()} {
 		if err := vfs.MkdirAll(d.fs, dir); err != nil {
@@ -79,6 +82,7 @@ func (d *Dir) loadReplica() (*replica.Replica, *wal.Log, error) {
 	}
 	cfg := replica.Config{Options: d.o.Replica, Identity: d.id, Machine: d.values.workspace.NewMachine(d.id.Service, uint64(d.id.Group)), Rand: newRand()}
 	cfg.ListenAtStart = d.o.ListenAtStart
+	cfg.StopReplayAt = stopAt
 	if d.place != nil {
 		cfg.Joined = d.place.Joined
 	}
@@ -247,7 +251,7 @@ func (d *Dir) replayer(r *replica.Replica, loaded paxos.Slot) func(wal.Record) e
 		}
 		err = r.Replay(out)
 		if lacksValues(err) {
-			return damage{fmt.Errorf("log record %d: %w", rec.Index, err)}
+			return damage{failedSlot{fmt.Errorf("log record %d: %w", rec.Index, err), r.Applied() + 1}}
 		}
 		if errors.Is(err, release.ErrOther) || ofSystem(err) {
 			return fmt.Errorf("log record %d: %w", rec.Index, err)
@@ -262,7 +266,15 @@ func (d *Dir) replayer(r *replica.Replica, loaded paxos.Slot) func(wal.Record) e
 	}
 }
 
-// asDamage marks the errors of damaged files. Errors of the system or about other
+// failedSlot is the error of a replay that lacks a value in a slot.
+type failedSlot struct {
+	error
+	slot paxos.Slot
+}
+
+func (f failedSlot) Unwrap() error { return f.error }
+
+// asDamage marks the errors of damaged or unreadable files. Other errors of the system or about other
 // releases are not damage.
 func asDamage(err error) error {
 	var inLog *wal.CorruptionError
@@ -270,7 +282,7 @@ func asDamage(err error) error {
 	if errors.Is(err, release.ErrOther) {
 		return err
 	}
-	if errors.As(err, &inLog) || errors.As(err, &inSnapshot) || lacksValues(err) ||
+	if errors.As(err, &inLog) || errors.As(err, &inSnapshot) || lacksValues(err) || unreadable(err) ||
 		errors.Is(err, kv.ErrRecord) || errors.Is(err, master.ErrRecord) {
 		return damage{err}
 	}

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"sync/atomic"
 	"syscall"
+	"time"
 
 	"diskv/datadir/internal/valuefile"
 	"diskv/internal/release"
@@ -23,11 +24,7 @@ type Damage struct{ File, Reason string }
 
 func (d *Damage) Error() string { return d.File + ": " + d.Reason }
 
-const (
-	reasonMissing = "the file is missing"
-	// errUnclean is EUCLEAN, with which file systems of Linux report their own damage.
-	errUnclean = syscall.Errno(117)
-)
+const reasonMissing = "the file is missing"
 
 // Missing reports whether the file is gone. A start detects that without any further note.
 func (d *Damage) Missing() bool { return d.Reason == reasonMissing }
@@ -54,7 +51,7 @@ func DamageOf(err error) *Damage {
 	switch {
 	case ok && (errors.Is(e, fs.ErrNotExist) || errors.Is(e, syscall.ENOTDIR) || errors.Is(e, syscall.ESTALE)):
 		return &Damage{e.Path, reasonMissing}
-	case ok && (errors.Is(e, syscall.EIO) || errors.Is(e, syscall.EBADMSG) || errors.Is(e, errUnclean)):
+	case ok && vfs.FromMedium(e):
 		return &Damage{e.Path, "the disk cannot read the file"}
 	}
 	return nil
@@ -137,7 +134,8 @@ func (d *Dir) Watch(log *wal.Log) *Watch {
 // that somebody may have written into the snapshot, which only a scrub can tell.
 func (w *Watch) Check(closedSegments bool) (touched bool, err error) {
 	touched, err = w.check(closedSegments)
-	if errors.Is(err, syscall.EIO) { // one failed read is no reason to stop voting
+	if vfs.FromMedium(err) { // one failed read is no reason to stop voting
+		time.Sleep(rereadPause)
 		_, err = w.check(closedSegments)
 	}
 	return touched, err

@@ -120,7 +120,7 @@ func (f *forming) order(voters census) error {
 		return errors.New(f.wrong)
 	case f.lostDisk():
 		return errors.New("this member lost its disk, so the group has run before: see docs/troubleshooting.md#a-lost-disk")
-	case len(voters[intact])+len(voters[recovering])+len(voters[restored]) > 0:
+	case len(voters[intact])+len(voters[recovering])+len(voters[restored])+len(voters[unread]) > 0:
 		return fmt.Errorf("this group has run before: %s", strings.Join(others, "; "))
 	case len(others) > 0:
 		return fmt.Errorf("%w, and %s", ErrUnheard, others[0])
@@ -282,6 +282,10 @@ func (r *Replica) Form() error {
 }
 
 func (r *Replica) tickForming() {
+	if r.unreadable.active() {
+		r.outdated = cmp.Or(r.outdated, r.unreadable.tick(r.now.Mono, r.Members(), &r.out))
+		return
+	}
 	if r.form.pending == nil && r.now.Mono >= r.form.helloAt {
 		r.form.helloAt = r.now.Mono + helloInterval
 		r.form.sayHello(r.others())

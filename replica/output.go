@@ -101,7 +101,7 @@ type Output struct {
 
 	// Outdated, if not nil, means that the group has chosen an entry that only
 	// another release can read, that a SnapshotLoad has failed, or that the log needs a lost value. The process must end, and
-	// its files stay as they are.
+	// its files stay as they are. It is also the end of a replica with [Config.Unreadable].
 	Outdated error
 
 	// Events are for the operator's log, one line each.

@@ -40,6 +40,12 @@ func (r *Replica) Receive(e paxos.Envelope) {
 	if e.Cluster == 0 || r.id.Cluster == 0 || e.Cluster == r.id.Cluster {
 		r.roster.record(r.now.Mono, &e, r.id.Phase == PhaseMember && !r.isDiskOf(e))
 	}
+	if r.unreadable.active() {
+		if e.Cluster == r.id.Cluster {
+			r.unreadable.hear(r.now.Mono, &e)
+		}
+		return
+	}
 	switch m := e.Message.(type) {
 	case paxos.FormHello:
 		r.onFormHello(e, m)

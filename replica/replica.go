@@ -40,6 +40,12 @@ type Config struct {
 	Joined int64
 	// Addresses has the addresses of the members that form the group; see [Replica.SetAddresses].
 	Addresses []string
+	// StopReplayAt is the first slot that Replay leaves for the time after Start; 0: none. A driver sets it when an earlier
+	// replay has failed in that slot for a damaged value, and the member has peers.
+	StopReplayAt paxos.Slot
+	// Unreadable is the error with which the disk has failed to give the log or the snapshot. The replica then has no
+	// data, only asks its group, and ends with an [*UnreadableError] in [Output.Outdated].
+	Unreadable error
 	// Rand is the only source of random numbers.
 	Rand *rand.Rand
 }
@@ -65,6 +71,7 @@ type Replica struct {
 	form           forming
 	group          group
 	recovery       recovery
+	unreadable     unreadable
 	waitLog        waitLog
 	roster         roster
 	peers          peers
@@ -132,7 +139,12 @@ func New(cfg Config) (*Replica, error) {
 		opts: cfg.Options, id: cfg.Identity, rand: cfg.Rand, machine: resolve(cfg.Machine),
 		oldCopy: oldCopy{listen: cfg.ListenAtStart, grown: cfg.Joined},
 	}
+	if cfg.Unreadable != nil {
+		r.id = r.id.withoutData()
+		r.unreadable.cause = cfg.Unreadable
+	}
 	r.connectParts()
+	r.values.stop.at = cfg.StopReplayAt
 	r.snapshots.newest, r.snapshots.data, r.undo.gapless = cfg.Snapshot, r.machine.snapshotBytes(), cfg.Snapshot.Slot
 	r.SetAddresses(cfg.Addresses)
 	if err := r.peers.restore(cfg.Peers); err != nil {
@@ -276,6 +288,7 @@ func (r *Replica) Start(now Time) {
 	r.values.start()
 	if r.core != nil {
 		r.commitKept = r.core.Commit()
+		r.values.stop.start(r.commitKept)
 		r.standings.kept = r.commitKept
 		r.keptLog.start(r.core)
 		r.campaign = r.core.Promised() // possibly of an election before the restart
@@ -286,6 +299,7 @@ func (r *Replica) Start(now Time) {
 		r.updateRole()
 		return
 	}
+	r.unreadable.since = now.Mono
 	r.form.start(now.Mono)
 	r.tickForming()
 }

@@ -28,6 +28,7 @@ const (
 	recovering                    // it lost its disk and does not vote
 	unformed                      // it waits for the group to form
 	restored                      // it has the data of a backup, and waits for the others
+	unread                        // it cannot read its disk, and keeps it for now
 )
 
 // record notes the state of the sender's disk from a message. replaced means that the group knows
@@ -42,6 +43,9 @@ func (ro *roster) record(now time.Duration, e *paxos.Envelope, replaced bool) {
 		}
 		if m.Recovering || replaced {
 			s.state = recovering
+		}
+		if isUnreadable(e, m) && !replaced {
+			s.state = unread
 		}
 	case paxos.Progress, paxos.RejoinRequest:
 		s.state = recovering
@@ -66,7 +70,7 @@ func (ro *roster) present(now time.Duration, self paxos.ReplicaID, own memberSta
 }
 
 // census has the numbers of the voters, by the state of their disks.
-type census [restored + 1][]int
+type census [unread + 1][]int
 
 func (ro *roster) census(voters paxos.Members) (c census) {
 	for id := range voters.All() {
@@ -88,6 +92,7 @@ func (c census) notUnformed() []string {
 	out := c.describe(nil, unheard, "is not heard: start it", "are not heard: start them")
 	out = c.describe(out, intact, "is in a group that has formed", "are in a group that has formed")
 	out = c.describe(out, restored, "was restored from a backup: restore this member too", "were restored from a backup: restore this member too")
+	out = c.describe(out, unread, "cannot read its disk", "cannot read their disks")
 	return c.describe(out, recovering, "lost its disk", "lost their disks")
 }
 
@@ -96,6 +101,7 @@ func (c census) notUnformed() []string {
 func (c census) missing(voters, dispensable paxos.Members) string {
 	out := c.describe(nil, intact, "has its data", "have their data")
 	out = c.describe(out, recovering, "lost its disk", "lost their disks")
+	out = c.describe(out, unread, "cannot read its disk", "cannot read their disks")
 	out = c.describe(out, unheard, "is not heard", "are not heard")
 	out = c.describe(out, unformed, "is empty", "are empty")
 	out = c.describe(out, restored, "was restored and does not vote yet", "were restored and do not vote yet")
@@ -128,6 +134,8 @@ func describeMembers(numbers []int, does, do string) string {
 func (r *Replica) sightings() *roster {
 	own := unformed
 	switch {
+	case r.unreadable.active():
+		own = unread
 	case r.id.Phase == PhaseMember:
 		own = intact
 	case r.HasLostDisk():

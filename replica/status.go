@@ -204,6 +204,8 @@ func (r *Replica) Applied() paxos.Slot {
 // leader. If not, why is the reason in words.
 func (r *Replica) Ready() (ok bool, why string) {
 	switch m := r.Members(); {
+	case r.unreadable.active():
+		return false, r.unreadable.why()
 	case r.form.wrong != "":
 		return false, r.form.wrong
 	case r.disk.fault(r.now.Mono) != nil:

@@ -88,7 +88,7 @@ func (r *Replica) steps() error {
 		e, ok := r.nextEntry()
 		switch {
 		case r.exec.whole() && r.answerNext(e.Slot):
-		case !ok || r.postponesEntry():
+		case !ok || r.postponesEntry() || r.values.stop.holds(e.Slot):
 			return nil
 		default:
 			if err := r.apply(e); err != nil {

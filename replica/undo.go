@@ -58,6 +58,9 @@ const (
 // RestoreHolds takes the holds that the driver has stored, lowest slot first. The driver
 // calls it after the replay and before Start.
 func (r *Replica) RestoreHolds(stored []Hold) {
+	if r.unreadable.active() {
+		return
+	}
 	s := &r.snapshots
 	for _, h := range stored {
 		h.Slot = min(h.Slot, s.newest.Slot)

@@ -37,6 +37,9 @@ type values struct {
 	needed, expected fetch.Claim    // by the paused command: now, and probably later
 	missedAt         time.Duration  // time of its last miss
 	missing          *fetch.Failure // for which that command can never go on
+	rereadAt         time.Duration  // end of its pause after an error of the disk
+	troubled         bool           // it is a logged step, and has failed to get a value
+	stop             replayStop
 
 	started   bool // the replay has ended
 	wasActive bool // at some slot in this process
@@ -56,6 +59,10 @@ type spilling interface{ Values() cold.Machine }
 const (
 	// statsInterval is the time between two looks at the figures of the files.
 	statsInterval = 50 * time.Millisecond
+	// rereadPause is the time after which a logged step reads again, if the error of the disk may pass.
+	rereadPause = 250 * time.Millisecond
+	// rereadTime is the time for which it does so although a peer is ahead, because a snapshot costs far more.
+	rereadTime = 2 * time.Second
 	// releasedShare is the divisor of the files' size for the released ones that make a busy member take a snapshot.
 	releasedShare = 8
 	// idleReleasedShare is the same for an idle member.
@@ -84,6 +91,7 @@ func (v *values) use(m cold.Machine) {
 	v.fetcher.Use(m)
 	v.machine = m
 	v.missing = nil
+	v.rereadAt = 0
 	v.stats = cold.Stats{}
 	v.savedOn = m != nil && m.Stats().On
 }
@@ -108,6 +116,7 @@ func (v *values) await(fetches []*cold.Fetch, logged bool) error {
 	}
 	first := fetches[0]
 	v.missedAt = v.fetcher.Now
+	defer func() { v.troubled = false }()
 	for !v.runner.dropped {
 		v.needed.Forget(first.Ref)
 		v.fetcher.Add(&v.needed, first)
@@ -119,12 +128,29 @@ func (v *values) await(fetches []*cold.Fetch, logged bool) error {
 			return nil
 		case !logged:
 			return v.queries.fail(failure)
-		case failure.Lost || failure.Newer > v.fetcher.Applied:
-			v.missing = &failure
-			v.wait() // until the replica drops the command
+		default:
+			v.troubled = true
+			v.judge(failure)
+			v.wait() // for the next attempt, or until the replica drops the command
 		}
 	}
 	return cold.ErrDropped
+}
+
+// judge decides how a logged step goes on after a failure.
+func (v *values) judge(failure fetch.Failure) {
+	now, patience := v.fetcher.Now, rereadTime
+	if failure.Lost {
+		patience = fetch.PassingTime
+	}
+	switch {
+	case failure.Passing && now < v.missedAt+patience:
+		v.rereadAt = now + rereadPause
+	case failure.Lost || failure.Newer > v.fetcher.Applied:
+		v.missing = &failure
+	case failure.Passing:
+		v.rereadAt = now + rereadPause
+	}
 }
 
 func (v *values) wait() {
@@ -135,7 +161,7 @@ func (v *values) wait() {
 
 // blocked reports whether the paused command cannot go on.
 func (v *values) blocked() bool {
-	return !v.needed.Ready() || v.missing != nil || v.queries.pausesBriefly()
+	return !v.needed.Ready() || v.missing != nil || v.fetcher.Now < v.rereadAt || v.queries.pausesBriefly()
 }
 
 // endCommand releases the values for which commands have paused.
@@ -169,7 +195,7 @@ func (v *values) commandsOf(e paxos.Entry) [][]byte {
 
 // announce lets the disk begin to read the values that an entry of a replay declares.
 func (v *values) announce(e paxos.Entry) {
-	if !v.active() {
+	if !v.active() || v.stop.holds(e.Slot) {
 		return
 	}
 	for _, command := range v.commandsOf(e) {
@@ -350,6 +376,7 @@ func (r *Replica) tickValues() {
 	v.fetcher.Peers = r.Members().Voters.Without(r.id.Index)
 	v.fetcher.Patience = 2 * r.opts.electionTimeout()
 	v.fetcher.Abandoned = r.exec.abandoned
+	v.fetcher.Stuck = v.troubled || v.stop.pending(r.core.Applied())
 	v.tick(r.opts.RequestTimeout)
 	v.spillWhenIdle(&r.snapshots)
 	if r.exec.abandoned {

@@ -118,11 +118,11 @@ func (n *Node) close() error {
 
 // Run serves with an opened node until ctx ends, a client sends SHUTDOWN, or the node fails. If the node loses its
 // disk, Run opens the same directory again, and the next node recovers its data from the
-// other members.
+// other members. Run does the same for as long as a member of a group cannot read its disk.
 func Run(ctx context.Context, n *Node) error {
 	for {
 		err := n.run(ctx)
-		if !errors.As(err, new(*node.LostDiskError)) {
+		if !errors.As(err, new(*node.LostDiskError)) && !errors.As(err, new(*replica.UnreadableError)) {
 			return err
 		}
 		n, err = Open(n.opts)

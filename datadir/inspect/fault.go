@@ -10,6 +10,7 @@ import (
 
 	"diskv/datadir"
 	"diskv/datadir/internal/valuefile"
+	"diskv/internal/vfs"
 	"diskv/paxos"
 	"diskv/snapshot"
 	"diskv/wal"
@@ -72,6 +73,8 @@ func faultOf(err error) (*Fault, bool) {
 		return &Fault{File: inLog.File, Index: inLog.Index, Offset: inLog.Offset, Reason: inLog.Reason}, true
 	case errors.As(err, &inSnapshot):
 		return &Fault{File: inSnapshot.File, Offset: inSnapshot.Offset, Reason: inSnapshot.Reason}, true
+	case vfs.Unreadable(err) != "":
+		return &Fault{File: vfs.Unreadable(err), Reason: "the disk cannot read the file: " + err.Error()}, true
 	}
 	return nil, false
 }

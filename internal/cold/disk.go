@@ -49,7 +49,7 @@ type File interface {
 	Info() FileInfo
 	// ReadAhead begins to read a range in the background.
 	ReadAhead(offset, length int64)
-	// Patch durably puts the original bytes of a range back.
+	// Patch durably puts the original bytes of a range back. Over a bad block it only makes them readable for the next spill.
 	Patch(value []byte, offset int64) error
 	// MarkDamaged records a failed read. The next spill moves the values out of the file.
 	MarkDamaged(error)

@@ -4,12 +4,18 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"io/fs"
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // ErrChecksum is the cause of a [DamageError] for wrong bytes.
 var ErrChecksum = errors.New("wrong checksum")
+
+// MayPass reports whether the system has refused a read, so that the bytes may still be sound.
+func MayPass(err error) bool {
+	return errors.As(err, new(*fs.PathError)) && !errors.Is(err, fs.ErrNotExist)
+}
 
 // Sum returns the checksum of a value.
 func Sum(value []byte) uint32 { return crc32.Checksum(value, castagnoli) }

@@ -252,6 +252,11 @@ func (n *Node) Close() error {
 				return n.dir.Explain(err)
 			}
 		}
+		if unread, ok := errors.AsType[*replica.UnreadableError](*f); ok && unread.Spared {
+			if err := n.dir.ResetIfUnreadable(); err != nil {
+				return n.dir.Explain(err)
+			}
+		}
 		return *f
 	}
 	if err != nil {
@@ -278,6 +283,7 @@ func (n *Node) Fail(err error) {
 		err = n.dir.Explain(err)
 		n.failure.Store(&err)
 		switch {
+		case errors.As(err, new(*replica.UnreadableError)): // the next start logs the cause again
 		case errors.As(err, new(*cold.DamageError)):
 			n.logger.Error("stopping: a value on disk is lost", "error", err)
 		case errors.Is(err, release.ErrOther):

@@ -149,7 +149,7 @@ func (w *group) checkLevel(level release.Level) {
 // miscompute makes a member report other effects for its next slot, like a build with a
 // bug. Its keys stay right, so all checks hold while it reloads its state.
 func (w *group) miscompute(n *node) {
-	if n.rep != nil && w.plan.size >= 3 && w.steward == nil && !w.miscomputed {
+	if n.rep != nil && w.plan.size >= 3 && w.steward == nil && !w.miscomputed && n != w.values.keeper {
 		w.printf("member %d computes another state", n.id)
 		w.miscomputed, n.machine().deviation = true, 1
 	}

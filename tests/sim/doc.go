@@ -37,7 +37,8 @@
 // In some runs a steward changes the members meanwhile (steward.go). Messages travel by address,
 // and former members keep running (hosts.go).
 //
-// In half of the runs the members read under leases (leases.go). A run of any kind may keep values on disk (values.go).
+// In half of the runs the members read under leases (leases.go). A run of any kind may keep values on disk (values.go),
+// whose reads may fail at all members (outages.go).
 //
 // In other runs a group follows a simulated Redis (source.go), or ends with a machine that is rolled
 // back (rollback.go) or with a lost group (disaster.go), which may be restored (restore.go).

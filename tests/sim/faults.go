@@ -156,7 +156,7 @@ func (w *group) restartLater(n *node) {
 // revive starts a member that is down.
 func (w *group) revive(n *node) {
 	switch {
-	case n.rep != nil || w.gone || n.dead || n.retired:
+	case n.rep != nil || n.asks() || w.gone || n.dead || n.retired:
 	case w.halted > w.now && !w.calm:
 		w.after(w.halted-w.now, func() { w.revive(n) })
 	default:

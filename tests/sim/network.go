@@ -158,6 +158,10 @@ func (n *network) lost(p packet) {
 
 func (n *network) deliver(p packet) {
 	w := n.w
+	if p.to.asks() && !n.blocks(p) {
+		p.to.outage.asking.Receive(must(paxos.DecodeEnvelope(p.frame)))
+		return
+	}
 	if !p.to.runs() || p.to.listens != p.address || n.blocks(p) && (!w.calm || w.unchecked()) || n.refuses(p) {
 		w.mark("message lost")
 		n.lost(p)

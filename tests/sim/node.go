@@ -67,6 +67,7 @@ type node struct {
 	link      *sourceLink // the newest of this process; nil: none
 
 	healing  bool                    // has found damaged files, and not replaced them yet
+	outage   outage                  // of its storage
 	received *replica.LoadedSnapshot // the last verified one
 
 	deletions []deletion // executed, and not yet owed by the disk
@@ -146,13 +147,10 @@ func (n *node) start() {
 	n.opts, n.deletions = n.drawOptions(), nil
 	n.opts.ProbesDisk = true
 	n.opts.UndoTime, n.opts.OnApplied = w.plan.replica.UndoTime, w.check.ballotOf
-	n.disk.values.restart()
-	n.disk.values.reader = replay
-	rep, err := n.load(id)
-	n.disk.values.reader = observer
-	if restarts := n.restartWithoutValue(err); restarts {
+	if asks := n.startAsking(id); asks {
 		return
 	}
+	rep, err := n.loadUpToDamage(id)
 	if err != nil {
 		n.refused(err)
 		return
@@ -173,10 +171,11 @@ func (n *node) start() {
 	n.perform(out)
 }
 
-// load returns a replica with the snapshot and the log of the disk.
-func (n *node) load(id replica.Identity) (*replica.Replica, error) {
+// load returns a replica with the snapshot and the log of the disk. It also returns one whose replay has failed.
+func (n *node) load(id replica.Identity, stopAt paxos.Slot) (*replica.Replica, error) {
 	w := n.w
 	cfg := replica.Config{Options: n.opts, Identity: id, Peers: n.disk.peers, Rand: n.dice.Rand, Addresses: n.peers(), Machine: newMachine(n).forReplica()}
+	cfg.StopReplayAt = stopAt
 	if cfg.Joined = n.disk.joined; w.steward != nil {
 		cfg.ListenAtStart = w.plan.replica.ElectionTimeout
 	}
@@ -198,7 +197,7 @@ func (n *node) load(id replica.Identity) (*replica.Replica, error) {
 	for _, s := range n.disk.log.segments {
 		for _, rec := range s.records {
 			if err := rep.Replay(rec); err != nil {
-				return nil, fmt.Errorf("replay: %w", err)
+				return rep, fmt.Errorf("replay: %w", err)
 			}
 		}
 	}

@@ -23,8 +23,8 @@ type reader int
 const (
 	// observer sees no faults. It also stands for the readers of views: long reads, the feed's copies, and chunks.
 	observer reader = iota
-	replay          // sees rot
-	worker          // also sees errors
+	replay          // sees rot and outages
+	worker          // also sees single errors
 )
 
 // valueFile is one member's copy of a file.
@@ -136,7 +136,11 @@ func (f *valueFile) ReadAt(b []byte, offset int64) (int, error) {
 	d, w := f.disk, f.disk.node.w
 	if w.values.victim == d.node && d.fails() {
 		w.mark("values: read fails")
-		return 0, errDisk
+		return 0, errRead
+	}
+	if d.reader != observer && d.node.inOutage() {
+		w.mark("values: read fails in an outage")
+		return 0, errRead
 	}
 	content := w.values.contents[f.info.ID]
 	n := copy(b, content[offset:])

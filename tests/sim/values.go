@@ -9,12 +9,13 @@ import (
 	"diskv/internal/cold"
 	"diskv/internal/release"
 	"diskv/kv"
+	"diskv/paxos"
 	"diskv/replica"
 )
 
 // In a run about values on disk, each process has another tiny memory for values, and an operator turns the setting on
-// and off. Reads are slow or hang, and spills fail. The files of one member at a time rot, so its group always has each value. All other
-// checks hold as before: no client gets an error, and all members have the same replies and states. These rules come on top:
+// and off. Reads are slow or hang, and spills fail. The files of one member rot, or those of all but one, so the group always has each value.
+// All other checks hold as before: no client gets an error, and all members have the same replies and states. These rules come on top:
 //
 //   - A command needs only files that its machine has not released, and gets only the right bytes.
 //   - Soon after the faults, no member keeps a supplied value, and no newest snapshot names a damaged file.
@@ -26,6 +27,7 @@ type valuePlan struct {
 	slow     float64 // probability of a slow job
 	failing  float64 // probability of an error in a write, or in a read of the victim
 	victim   *node   // whose files may be damaged; nil: nobody's
+	keeper   *node   // if not nil, the files of all other members may be damaged, and this one keeps its disk
 	reloaded bool    // a member has dropped its state
 	contents map[cold.FileID][]byte
 }
@@ -84,25 +86,67 @@ func (w *group) startValues() {
 	}
 	d, timeout := w.values.dice, w.plan.replica.ElectionTimeout
 	w.sometimes(d, timeout/2, func() { w.setValues(!d.chance(0.03)) })
-	if w.plan.size > 1 && w.steward == nil && w.plan.doom == 0 && d.chance(0.8) {
+	if w.plan.size == 1 || w.steward != nil || w.plan.doom != 0 {
+		return
+	}
+	if d.chance(0.8) {
 		w.sometimes(d, timeout>>d.IntN(4), w.rot)
+	}
+	if d.chance(0.4) {
+		w.sometimes(d, 20*timeout, w.beginOutage)
 	}
 }
 
-// rot damages files of the victim. Once that has repaired all, another member may become the victim.
+// rot damages files of the victim. Once all are repaired, another member may become the victim.
 func (w *group) rot() {
 	p := &w.values
-	if n := p.victim; n == nil || n.runs() && !n.rep.StateDiffers() && !n.rep.Paused() && n.hasSoundValues() {
+	if !slices.ContainsFunc(w.nodes, p.needsRepair) {
 		p.victim = w.drawNode(p.dice)
+		p.keeper = nil
 	}
-	for _, f := range p.victim.disk.values.files {
-		if f.uses > 0 && p.dice.chance(0.3) {
-			w.printf("value file %v of member %v rots", f.info.ID, p.victim)
-			f.rotten = append(f.rotten, p.dice.Int64N(f.info.Size))
+	if w.hasKeeper() {
+		w.mark("values: several members rot")
+		for _, n := range w.members(func(n *node) bool { return n != p.keeper }) {
+			n.rot()
+		}
+	} else if p.keeper == nil {
+		p.victim.rot()
+	}
+}
+
+// needsRepair reports whether a member may still depend on the values of the others.
+func (p *valuePlan) needsRepair(n *node) bool {
+	exposed := n == p.victim || p.keeper != nil && n != p.keeper
+	return exposed && (!n.runs() || n.rep.StateDiffers() || n.rep.Paused() || !n.hasSoundValues())
+}
+
+// hasKeeper may choose a keeper. It reports whether there is one that has all values of the others, or newer ones.
+func (w *group) hasKeeper() bool {
+	p := &w.values
+	n := p.keeper
+	if n == nil && p.dice.chance(0.2) {
+		n = w.drawNode(p.dice)
+	}
+	if n == nil || n == p.victim || len(w.nodes) < 3 || w.miscomputed {
+		return false
+	}
+	if !n.runs() || !n.intact() || n.makesRoom() || n.rep.StateDiffers() || n.rep.Paused() || n.rep.Applied() < w.check.highest {
+		return false
+	}
+	p.keeper = n
+	return true
+}
+
+func (n *node) rot() {
+	d := n.w.values.dice
+	for _, f := range n.disk.values.files {
+		if f.uses > 0 && d.chance(0.3) {
+			n.w.printf("value file %v of member %v rots", f.info.ID, n)
+			f.rotten = append(f.rotten, d.Int64N(f.info.Size))
 		}
 	}
-	if p.dice.chance(0.2) {
-		p.victim.disk.values.scrub()
+	if d.chance(0.2) {
+		n.disk.values.scrub()
 	}
 }
 
@@ -146,21 +190,17 @@ func (n *node) whenDiskAnswers(after time.Duration, do func()) {
 	})
 }
 
-// restartWithoutValue handles a replay that needs a damaged value, and returns false for any other error. The
-// disk is lost if the group can bear that. Otherwise the files turn out readable.
-func (n *node) restartWithoutValue(err error) bool {
-	w := n.w
-	if !errors.As(err, new(*cold.DamageError)) {
-		return false
+// loadUpToDamage loads as package datadir does. A replay that needs a damaged value is repeated up to that slot.
+func (n *node) loadUpToDamage(id replica.Identity) (rep *replica.Replica, err error) {
+	for stopAt := paxos.Slot(0); ; stopAt = rep.Applied() + 1 {
+		n.disk.values.restart()
+		n.disk.values.readAs(replay, func() { rep, err = n.load(id, stopAt) })
+		if !errors.As(err, new(*cold.DamageError)) {
+			return rep, err
+		}
+		n.w.mark("values: replay needs a damaged value")
+		n.w.printf("the replay of member %v stops at slot %d", n, rep.Applied()+1)
 	}
-	w.mark("values: replay needs a damaged value")
-	if n.intact() && w.mayLose(n) && w.plan.faults[faultDamage] > 0 {
-		w.lost(n)
-		n.disk.damage()
-	}
-	n.disk.values.files = nil
-	w.after(0, func() { w.revive(n) })
-	return true
 }
 
 // markColdWait counts a blocking command of a leader's own client whose queue is on disk. The leader inspects it outside any command.

@@ -30,6 +30,8 @@ type Disk struct {
 	naming iolock.Mutex
 	// checked counts the files that Check has seen, so that it takes them in turns.
 	checked int
+	// standIns has the repaired values that could not be written back.
+	standIns standIns
 
 	mu      sync.Mutex // never held during disk work
 	needed  map[cold.FileID]*file
@@ -81,6 +83,9 @@ func (d *Disk) admit(f *file) (_ *use, tooMany bool) {
 	delete(d.writing, id)
 	if known := d.needed[id]; known != nil {
 		return known.beginUse(), false
+	}
+	if f.standIns == nil { // a file that returns may have readers
+		f.standIns = &d.standIns
 	}
 	f.since = d.loans.last
 	d.needed[id] = f
@@ -162,6 +167,7 @@ func (d *Disk) Settle() {
 			continue
 		}
 		delete(d.needed, id)
+		d.standIns.forget(id)
 		d.loans.retire(f)
 		if f.isOpen() {
 			d.open--

@@ -5,7 +5,6 @@ import (
 	"io"
 	"io/fs"
 	"sync/atomic"
-	"syscall"
 
 	"diskv/internal/cold"
 	"diskv/internal/vfs"
@@ -20,6 +19,7 @@ type file struct {
 	descriptor atomic.Pointer[descriptor]
 	uses       atomic.Int32
 	damage     atomic.Pointer[finding] // the first one
+	standIns   *standIns               // of its disk; nil in a tool
 }
 
 // descriptor is one copy of a file's bytes.
@@ -70,7 +70,7 @@ func openFile(fsys vfs.FS, dir string, info cold.FileInfo, flag int) (*file, err
 
 // IsDamage reports whether an error proves that a file has lost bytes. A lack of descriptors, for example, does not.
 func IsDamage(err error) bool {
-	return errors.As(err, new(*CorruptionError)) || errors.Is(err, syscall.EIO) || errors.Is(err, syscall.EBADMSG)
+	return errors.As(err, new(*CorruptionError)) || vfs.FromMedium(err)
 }
 
 // switchTo makes all later reads use another copy, and frees the space of the former one.
@@ -85,6 +85,9 @@ func (f *file) switchTo(next handle) {
 func (f *file) reader() reader { return reader{f.descriptor.Load(), f.path, f.info} }
 
 func (f *file) ReadAt(b []byte, offset int64) (int, error) {
+	if f.Damaged() && f.standIns.read(f.info.ID, offset, b) {
+		return len(b), nil
+	}
 	for {
 		r := f.reader()
 		err := r.fill(b, offset)
@@ -101,8 +104,22 @@ func (f *file) Info() cold.FileInfo { return f.info }
 
 func (f *file) ReadAhead(offset, length int64) { f.descriptor.Load().ReadAhead(offset, length) }
 
+// Patch leaves a range alone that the disk cannot read or write, and keeps a stand-in for it.
 func (f *file) Patch(value []byte, offset int64) error {
+	err := f.overwrite(value, offset)
+	if !vfs.FromMedium(err) || f.standIns == nil {
+		return err
+	}
+	f.MarkDamaged(err)
+	f.standIns.put(f.info.ID, offset, value)
+	return nil
+}
+
+func (f *file) overwrite(value []byte, offset int64) error {
 	to := f.descriptor.Load()
+	if _, err := to.ReadAt(make([]byte, len(value)), offset); vfs.FromMedium(err) {
+		return err
+	}
 	if _, err := to.WriteAt(value, offset); err != nil {
 		return err
 	}

@@ -3,6 +3,7 @@ package fakecold
 
 import (
 	"errors"
+	"io/fs"
 	"strings"
 
 	"diskv/internal/cold"
@@ -33,6 +34,7 @@ type File struct {
 
 	Bytes      []byte
 	ReadOnly   bool
+	Unreadable bool // each read fails with an error that may pass
 	ReadsAhead int
 	damaged    bool
 }
@@ -193,7 +195,12 @@ func (s *spill) Adopt() bool {
 func (f *File) Rot() { f.Bytes[0] ^= 1 }
 
 // ReadAt implements [cold.File].
-func (f *File) ReadAt(b []byte, _ int64) (int, error) { return copy(b, f.Bytes), nil }
+func (f *File) ReadAt(b []byte, _ int64) (int, error) {
+	if f.Unreadable {
+		return 0, &fs.PathError{Op: "read", Err: errors.New("input/output error")}
+	}
+	return copy(b, f.Bytes), nil
+}
 
 // Info implements [cold.File].
 func (f *File) Info() cold.FileInfo { return cold.FileInfo{Size: int64(len(f.Bytes))} }

@@ -50,6 +50,7 @@ type Facts struct {
 	Peers     paxos.Members // the other voters
 	Patience  time.Duration // for their answers
 	Abandoned bool          // the member has no state, and none is about to be loaded
+	Stuck     bool          // its log waits for a damaged value, or may do so before it has caught up with its last process
 }
 
 // Fetcher has the loads of one member. Its owner keeps the Facts up to date.
@@ -125,7 +126,7 @@ func (c *Claim) Failure(ref cold.Ref) (Failure, bool) {
 func (c *Claim) Forget(ref cold.Ref) { delete(c.failures, ref) }
 
 // New returns a fetcher without a machine.
-func New(out Outbox) *Fetcher { return &Fetcher{out: out} }
+func New(out Outbox) *Fetcher { return &Fetcher{out: out, repairs: repairs{outages: outages{}}} }
 
 // Use replaces the machine, after the release of all claims. It is nil while the member has no state.
 func (f *Fetcher) Use(m cold.Machine) {
@@ -133,6 +134,7 @@ func (f *Fetcher) Use(m cold.Machine) {
 	f.loads = map[cold.Ref]*load{}
 	f.asking = slices.DeleteFunc(f.asking, func(l *load) bool { return l.deliver == nil })
 	f.lost = nil
+	clear(f.outages)
 }
 
 // Add begins to load values at once, except those that have failed for this claim. The caller bounds their size.

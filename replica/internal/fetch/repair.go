@@ -18,6 +18,8 @@ type Failure struct {
 	Err   error      // a [*cold.DamageError]
 	Lost  bool       // no voter can read the value
 	Newer paxos.Slot // a peer has applied this slot, and no longer has the value; 0: none
+	// Passing means that the disk has refused the read, and may yet give the value. With Lost, there is nobody else to wait for.
+	Passing bool
 }
 
 // answers collects the replies without a value.
@@ -30,6 +32,7 @@ type answers struct {
 type repairs struct {
 	asking       []*load // wait for peers, the oldest first
 	lost         []lostValue
+	outages      outages
 	servingBytes int // being read for peers
 	warnAt       map[string]time.Duration
 
@@ -95,6 +98,7 @@ func (f *Fetcher) patch(l *load, value []byte) bool {
 
 func (f *Fetcher) countSuccess(l *load) {
 	f.lost = slices.DeleteFunc(f.lost, func(v lostValue) bool { return v.ref == l.fetch.Ref })
+	delete(f.outages, l.fetch.Ref)
 	if l.failed != nil {
 		f.warn("a damaged value could not be written back: replace the disk", l.failed)
 	} else if l.patch != nil {
@@ -110,6 +114,10 @@ func (f *Fetcher) fail(l *load) {
 	}
 	ref := l.fetch.Ref
 	failure := Failure{Err: l.fetch.Err, Lost: f.Peers&^l.answers.damaged == 0, Newer: l.answers.newer}
+	failure.Passing = f.outages.note(f.Now, &l.fetch)
+	if failure.Passing && f.Peers != 0 {
+		failure.Lost = false
+	}
 	delete(f.loads, ref)
 	for _, c := range l.claims {
 		if c.failures == nil {
@@ -117,6 +125,10 @@ func (f *Fetcher) fail(l *load) {
 		}
 		c.failures[ref] = failure
 		c.pending--
+	}
+	if failure.Passing {
+		f.warn("the disk cannot read a value: this member tries again", failure.Err)
+		return
 	}
 	if failure.Lost && len(f.lost) < maxLost && !f.IsLost(ref) {
 		f.lost = append(f.lost, lostValue{l.fetch.Name, ref})
@@ -137,6 +149,7 @@ func (f *Fetcher) warn(text string, err error) {
 
 // Tick ends the loads whose peers have not answered in time.
 func (f *Fetcher) Tick() {
+	f.outages.expire(f.Now)
 	for len(f.asking) > 0 && f.Now >= f.asking[0].since+f.Patience {
 		f.fail(f.asking[0])
 		f.asking[0] = nil
@@ -181,7 +194,7 @@ func (f *Fetcher) OnRequest(from paxos.ReplicaID, m paxos.ValueRequest) {
 	}
 	found := f.machine.Find(cold.Name(m))
 	if found == nil {
-		f.out.Send(from, paxos.ValueReply{ValueRequest: m, Applied: f.Applied})
+		f.out.Send(from, paxos.ValueReply{ValueRequest: m, Applied: f.offered()})
 		return
 	}
 	l := &load{fetch: *found, asker: paxos.Only(from)}
@@ -194,9 +207,23 @@ func (f *Fetcher) OnRequest(from paxos.ReplicaID, m paxos.ValueRequest) {
 	f.answer(l)
 }
 
+// offered returns the slot for whose state a peer may drop its own. A member that is stuck offers none. It may need
+// a value that only the older state of that peer has.
+func (f *Fetcher) offered() paxos.Slot {
+	if f.Stuck {
+		return 0
+	}
+	return f.Applied
+}
+
 func (f *Fetcher) answer(l *load) {
 	v := &l.fetch
 	f.servingBytes -= Cost(v)
+	if v.Value != nil {
+		delete(f.outages, v.Ref)
+	} else if passing := f.outages.note(f.Now, v); passing {
+		return
+	}
 	for id := range l.asker.All() {
 		f.out.Send(id, paxos.ValueReply{ValueRequest: paxos.ValueRequest(v.Name), Applied: f.Applied, Damaged: v.Value == nil, Value: v.Value})
 	}
@@ -210,9 +237,12 @@ func (f *Fetcher) IsLost(ref cold.Ref) bool {
 	return slices.ContainsFunc(f.lost, func(v lostValue) bool { return v.ref == ref })
 }
 
-// ForgetChanged forgets the lost values whose keys have changed.
+// ForgetChanged forgets the lost values whose keys have changed, or that a spill could read and move after all.
 func (f *Fetcher) ForgetChanged() {
-	f.lost = slices.DeleteFunc(f.lost, func(v lostValue) bool { return f.machine.Find(v.name) == nil })
+	f.lost = slices.DeleteFunc(f.lost, func(v lostValue) bool {
+		found := f.machine.Find(v.name)
+		return found == nil || found.Ref != v.ref
+	})
 }
 
 // LostKeys returns the keys of the lost values.

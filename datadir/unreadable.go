@@ -1,0 +1,82 @@
+package datadir
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"diskv/internal/cold"
+	"diskv/internal/vfs"
+	"diskv/replica"
+	"diskv/wal"
+)
+
+// A failed read is neither damage nor nothing. A start reads again after a pause, and changes no file meanwhile. If the
+// error stays, a member of a group asks the others whether they can spare its disk (replica/unreadable.go).
+
+// rereadPause is the time between a failed read and the next attempt.
+const rereadPause = time.Second
+
+func unreadable(err error) bool { return vfs.Unreadable(err) != "" }
+
+// hasPeers reports whether other voters may have the data.
+func (d *Dir) hasPeers() bool { return !d.alone() && !d.place.Last() }
+
+// loadPatiently repeats a load that has failed for a cause that it can get around.
+func (d *Dir) loadPatiently() (*replica.Replica, *wal.Log, error) {
+	r, log, err := d.loadUpToDamage()
+	if unreadable(err) {
+		d.o.Logger.Warn("the disk cannot read a file: trying again", "error", err)
+		time.Sleep(rereadPause)
+		r, log, err = d.loadUpToDamage()
+	}
+	inLog := errors.As(err, new(*wal.CorruptionError)) || strings.HasPrefix(vfs.Unreadable(err), d.LogPath())
+	if inLog && d.giveUpHeld(err) {
+		return d.loadUpToDamage()
+	}
+	return r, log, err
+}
+
+// loadUpToDamage lets the replay of a member with peers stop before the first slot that needs a damaged value.
+func (d *Dir) loadUpToDamage() (*replica.Replica, *wal.Log, error) {
+	r, log, err := d.load(0)
+	for d.hasPeers() {
+		failed, ok := errors.AsType[failedSlot](err)
+		if !ok || !errors.As(err, new(*cold.DamageError)) {
+			break
+		}
+		d.o.Logger.Warn("the replay needs a damaged value: this member keeps its log and its vote, and asks the others after its start",
+			"slot", failed.slot, "error", err)
+		r, log, err = d.load(failed.slot) // any further failure is in an earlier slot
+	}
+	return r, log, err
+}
+
+// loadUnreadable builds a replica that only asks its group.
+func (d *Dir) loadUnreadable(cause error) (*replica.Replica, error) {
+	d.o.Logger.Error("the disk cannot read a file: this member does not vote, and keeps its files unless the others can give it all data back;"+
+		" see docs/troubleshooting.md#a-bad-sector", "error", cause)
+	machine := d.values.workspace.NewMachine(d.id.Service, uint64(d.id.Group))
+	return replica.New(replica.Config{Options: d.o.Replica, Identity: d.id, Machine: machine, Rand: newRand(), Unreadable: cause})
+}
+
+// ResetIfUnreadable reads the directory once more, and calls [Dir.Reset] if the disk still fails. It follows a
+// [replica.UnreadableError] by which the group can spare the disk. The next start reports any other error.
+func (d *Dir) ResetIfUnreadable() error {
+	_, log, err := d.loadUpToDamage()
+	defer d.values.Close()
+	if unreadable(err) {
+		return d.Reset(err.Error())
+	}
+	if log == nil {
+		return nil
+	}
+	return log.Close()
+}
+
+// withReadRemedy adds the next step to the failed read of a member that can ask nobody.
+func withReadRemedy(err error, dir string) error {
+	return fmt.Errorf("%w; the disk cannot read this file, and nothing was changed: start again when the storage works,"+
+		" or see what is left: diskvlog repair %s", err, dir)
+}

@@ -1,0 +1,230 @@
+package server_test
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/internal/vfs"
+	"diskv/server"
+	"diskv/tests/bubble"
+)
+
+// errUnclean is EUCLEAN.
+const errUnclean = syscall.Errno(117)
+
+// failReads gives a stopped member a disk that cannot read some paths, until the result is set.
+func (g *group) failReads(i int, err error, bad func(path string) bool) (over *atomic.Bool) {
+	over = new(atomic.Bool)
+	g.opts[i].FS = vfs.Hook(func(op *vfs.Op) error {
+		if op.Kind == vfs.OpRead && !over.Load() && bad(op.Path) {
+			return err
+		}
+		return nil
+	}).FS(vfs.OS)
+	return over
+}
+
+// presentFiles selects the files that a member has now, and that match a pattern. A bad sector moves with its file.
+func (g *group) presentFiles(i int, pattern string) func(path string) bool {
+	paths, _ := filepath.Glob(filepath.Join(g.opts[i].Dir, pattern))
+	require.NotEmpty(g.t, paths)
+	var all []os.FileInfo
+	for _, path := range paths {
+		f, err := os.Open(path) // keeps the inode from being used again
+		require.NoError(g.t, err)
+		g.t.Cleanup(func() { _ = f.Close() })
+		info, err := f.Stat()
+		require.NoError(g.t, err)
+		all = append(all, info)
+	}
+	return func(path string) bool {
+		now, err := os.Stat(path)
+		for _, info := range all {
+			if err == nil && os.SameFile(info, now) {
+				return true
+			}
+		}
+		return false
+	}
+}
+
+// requireValues waits until a member serves all values of a coldGroup with a suffix, and has an epoch. It only
+// uses the member's address, because the member may have opened its directory again.
+func (g *group) requireValues(i int, epoch int, edited ...int) {
+	g.t.Helper()
+	time.Sleep(20 * time.Second)
+	c := dial(g.t, g.opts[i].Listen)
+	for key := range coldKeys {
+		want := coldValue(key)
+		for _, e := range edited {
+			if e == key {
+				want += "+"
+			}
+		}
+		require.Equal(g.t, want, c.text(fmt.Sprint("GET k", key)))
+	}
+	info := c.text("INFO diskv")
+	require.Contains(g.t, info, "phase:member\r\n")
+	require.Contains(g.t, info, fmt.Sprintf("epoch:%d\r\n", epoch))
+	require.Contains(g.t, info, "values_damaged_files:0\r\n")
+	require.NotContains(g.t, info, "values_lost_keys")
+}
+
+// editAndStop leaves edits of cold values in the logs of a stopped group. The script does not declare its key.
+func (g *group) editAndStop() {
+	c := g.dialLeader()
+	require.Equal(g.t, fmt.Sprint(len(coldValue(1))+1), c.do("APPEND k1 +"))
+	require.NoError(g.t, c.Send("EVAL", "return redis.call('APPEND', 'k2', '+')", "0"))
+	require.Equal(g.t, fmt.Sprint(len(coldValue(2))+1), c.receive())
+	require.Equal(g.t, "OK", c.do("SET hot w")) // its record has the commit index of the edits
+	g.AwaitEven()
+	for i := range g.nodes {
+		g.stop(i)
+	}
+}
+
+func (g *group) startEach() {
+	for i := range g.nodes {
+		g.start(i)
+	}
+}
+
+var badFiles = map[string]string{"log": "wal/*/*1", "snapshot": "snapshot/*.snap", "values": "snapshot/*" + valueSuffix}
+
+func TestMemberRecoversFromABadSector(t *testing.T) {
+	t.Parallel()
+	for _, tt := range []struct {
+		kind        string
+		err         error
+		size, epoch int
+	}{
+		{"log", syscall.EIO, 3, 1},
+		{"log", syscall.EIO, 2, 1},
+		{"snapshot", syscall.EBADMSG, 3, 1},
+		{"values", syscall.EIO, 3, 0},
+		{"values", errUnclean, 3, 0},
+	} {
+		bubble.Test(t, func(t *testing.T) {
+			g, _ := coldGroup(t, tt.size)
+			member := g.follower()
+			g.stop(member)
+			g.failReads(member, tt.err, g.presentFiles(member, badFiles[tt.kind]))
+			g.start(member)
+			g.requireValues(member, tt.epoch)
+		})
+	}
+}
+
+func TestOutageOfAllDisksAtTheStartLosesNothing(t *testing.T) {
+	t.Parallel()
+	for kind, pattern := range badFiles {
+		t.Run(kind, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
+				g, _ := coldGroup(t, 3)
+				g.editAndStop()
+				var over []*atomic.Bool
+				for i := range g.nodes {
+					over = append(over, g.failReads(i, syscall.EIO, g.presentFiles(i, pattern)))
+				}
+				g.startEach()
+				time.Sleep(20 * time.Second)
+				over[0].Store(true) // one member is no quorum
+				time.Sleep(10 * time.Second)
+				over[1].Store(true)
+				over[2].Store(true)
+				for i := range g.nodes {
+					g.requireValues(i, 0, 1, 2)
+				}
+			})
+		})
+	}
+}
+
+func TestReplayStopsAtADamagedValueOfSeveralMembers(t *testing.T) {
+	t.Parallel()
+	// The keys whose values rot at each member. In the second case, only the first member still has what the last ones need.
+	for _, rotten := range [][]int{{0, 1, 2}, {1, 2, 2}} {
+		bubble.Test(t, func(t *testing.T) {
+			g, _ := coldGroup(t, 3)
+			g.editAndStop()
+			for i, key := range rotten {
+				if key != 0 {
+					g.rotValue(i, key)
+				}
+			}
+			g.startEach()
+			for i, key := range rotten {
+				if key != 0 {
+					g.awaitLog(i, "the replay needs a damaged value")
+				}
+				g.requireValues(i, 0, 1, 2)
+			}
+		})
+	}
+}
+
+func TestSingleNodeOutlastsAnOutage(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g, _ := coldGroup(t, 1)
+		g.stop(0)
+		over := g.failReads(0, syscall.EIO, func(path string) bool { return strings.HasSuffix(path, valueSuffix) })
+		over.Store(true)
+		g.start(0)
+		g.awaitReady()
+		c := g.dial(0)
+		c.Timeout = time.Minute
+		over.Store(false)
+		require.Contains(t, c.do("GET k1"), "-IOERR")
+		require.NoError(t, c.Send("EVAL", "return redis.call('APPEND', 'k2', '+')", "0"))
+		time.Sleep(10 * time.Second)
+		require.Empty(t, g.valueStatus(0).LostKeys)
+		over.Store(true)
+		g.requireValues(0, 0, 2)
+	})
+}
+
+func TestSingleNodeKeepsAnUnreadableLog(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g, _ := coldGroup(t, 1)
+		g.stop(0)
+		segment := g.segment(0, 0)
+		before, _ := os.ReadFile(segment)
+		over := g.failReads(0, syscall.EIO, g.presentFiles(0, badFiles["log"]))
+		require.ErrorContains(t, g.tryStart(0), "diskvlog repair")
+		after, _ := os.ReadFile(segment)
+		require.True(t, bytes.Equal(before, after))
+
+		time.AfterFunc(100*time.Millisecond, func() { over.Store(true) })
+		g.start(0)
+		g.requireValues(0, 0)
+	})
+}
+
+func TestReadOnlyDiskDoesNotBlameTheOwner(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := startGroup(t, 1)
+		g.stop(0)
+		o := g.opts[0]
+		o.FS = vfs.Hook(func(op *vfs.Op) error {
+			if op.Kind == vfs.OpCreate {
+				return syscall.EROFS
+			}
+			return nil
+		}).FS(vfs.OS)
+		_, err := server.Open(o)
+		require.ErrorContains(t, err, "mounted read-only")
+		require.NotContains(t, err.Error(), "owner")
+	})
+}
