@@ -381,6 +381,9 @@ func (c *checker) status(n *node, st *replica.Status) {
 // logTime checks that no single wrong clock has advanced log time.
 func (c *checker) logTime(n *node, st *replica.Status) {
 	if c.w.plan.size < 3 && c.w.steward == nil {
+		if c.w.clockFaults.every != 0 && c.w.firstTime == 0 {
+			c.w.firstTime = st.LogTime // for spreadOfStarts
+		}
 		return
 	}
 	elapsed := int64(c.w.now)
