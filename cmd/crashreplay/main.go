@@ -5,13 +5,14 @@
 //	crashreplay replay crashreplay-mixed-7     inject the same faults again
 //	crashreplay check crashreplay-mixed-7      check the saved history again
 //	crashreplay enumerate                      test every state that a power cut may leave
+//	crashreplay powercut                       cut the power on real file systems, as root
 //	crashreplay list                           list scenarios and kinds of faults
 //
-// Package replay describes the runs and the files of a failure, and package crashstates the
-// enumeration. --help has the flags and the exit statuses.
+// Package replay describes the runs and the files of a failure, package crashstates the
+// enumeration, and package powercut the real file systems. --help has the flags and the exit statuses.
 //
-// SIGINT and SIGTERM end a run cleanly. After SIGKILL its processes end too, but its mounts
-// (member-*-disk), network namespaces and bridge (cr*) stay until somebody removes them.
+// SIGINT and SIGTERM end a run cleanly. After SIGKILL its processes end too, but the mounts
+// of run (member-*-disk), network namespaces and bridge (cr*) stay until somebody removes them.
 package main
 
 import (
@@ -75,6 +76,6 @@ histories of their clients, and prints a report of one page.
 
 Exit status: 0 passed, 1 the run was impossible, 2 wrong usage, 3 a violation.`,
 	})
-	root.AddCommand(a.runCommand(), a.replay(), a.check(), a.enumerate(), a.list())
+	root.AddCommand(a.runCommand(), a.replay(), a.check(), a.enumerate(), a.powercut(), a.list())
 	return root
 }
