@@ -16,6 +16,8 @@ DURATION ?= 2m
 SCENARIO ?= mixed
 ROUNDS  ?= 5
 EACH    ?= 5s
+CUTS    ?= 16
+FILE_SYSTEMS ?= ext4,xfs,btrfs
 OUT     ?= $(CURDIR)/docs
 
 GOLANGCI_VERSION := 2.12.2
@@ -82,7 +84,7 @@ POLLER_TESTS = $(shell sed -n 's/^func \(Test[[:alnum:]_]*\).*/^\1$$/p' server/p
 MODULES := tests/compat tests/bench/load
 
 .DEFAULT_GOAL := help
-.PHONY: help build static deb image packages-test test test-e2e test-cold test-commands test-lab soak cross macos race race-e2e precompile tools fuzz sim sim-groups sim-members sim-changes sim-leases sim-values mutations explore scenarios crashreplay crashstates nonsense compat load load-test profile bench bench-compare bench-cache bench-memory bench-restart bench-cold bench-search baseline apidiff lint fmt tidy clean
+.PHONY: help build static deb image packages-test test test-e2e test-cold test-commands test-lab soak cross macos race race-e2e precompile tools fuzz sim sim-groups sim-members sim-changes sim-leases sim-values mutations explore scenarios crashreplay crashstates powercut nonsense compat load load-test profile bench bench-compare bench-cache bench-memory bench-restart bench-cold bench-search baseline apidiff lint fmt tidy clean
 
 help: ## print this list
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  make %-13s %s\n", $$1, $$2}'
@@ -181,6 +183,16 @@ crashreplay: build ## run five real processes into every kind of fault for DURAT
 
 crashstates: build ## start from every state that a power cut may leave of a disk (12,000 and more)
 	$(BIN)/crashreplay enumerate
+
+POWERCUT = $(BIN)/crashreplay powercut --file-systems $(FILE_SYSTEMS) $(if $(SEED),--seed $(SEED))
+
+# It builds without the CPU profile, so that the control shares most of the compiled packages.
+powercut: ## cut the power on ext4, XFS and btrfs, then prove that a build without fdatasync fails (needs root); FILE_SYSTEMS=xfs, CUTS=n, SEED=n
+	@[ "$$(uname -s)" = Linux ] || { echo "make powercut needs Linux: run it in a virtual machine" >&2; exit 1; }
+	@[ "$$(id -u)" = 0 ] || { echo 'make powercut needs root, to mount file systems: run sudo env "PATH=$$PATH" make powercut' >&2; exit 1; }
+	$(ROOMY) $(GO) build -o $(BIN)/ ./cmd/crashreplay ./cmd/diskvd ./cmd/diskvlog
+	$(POWERCUT) --rounds $(CUTS)
+	$(POWERCUT) --control --quiet
 
 nonsense: ## send random commands and bytes to a group for DURATION (2m), SEED=n for other ones
 	$(PROGRESS) $(GO) test -tags e2e ./tests/process/scenarios -run TestNonsense -count=1 -v -timeout 60m -scenarios.nonsense=$(DURATION)

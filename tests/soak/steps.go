@@ -107,6 +107,7 @@ var steps = []step{
 	{name: "models", weight: 50, unit: "runs", run: models},
 	{name: "crashstates", weight: 40, unit: "states", run: crashstates},
 	{name: "nonsense", weight: 35, least: 5, unit: "seconds", run: nonsense},
+	{name: "powercut", weight: 300, least: 30, unit: "power cuts", tools: []string{"mkfs.ext4", "mkfs.xfs", "mkfs.btrfs"}, run: powercut},
 	{name: "crashreplay", weight: 115, least: 20, unit: "seconds of faults", run: crashreplay},
 	{name: "crashreplay-values", weight: 80, least: 20, unit: "seconds of faults", run: crashreplayValues},
 	{name: "sim", weight: 50, unit: "seeds", run: sim("TestSim", 1000)},
@@ -182,7 +183,7 @@ func models(s *search) error {
 }
 
 func buildCrashreplay(s *search) error {
-	_, err := s.shell("%s build -o bin/ ./cmd/crashreplay ./cmd/diskvd", goTool)
+	_, err := s.shell("%s build -o bin/ ./cmd/crashreplay ./cmd/diskvd ./cmd/diskvlog", goTool)
 	return err
 }
 
@@ -195,6 +196,18 @@ func crashstates(s *search) error {
 		states := perSecond * int(s.lasting(0).Seconds())
 		out, err := s.shell("bin/crashreplay enumerate --quiet --seed %d --states %d", s.seed+uint64(i), states)
 		s.count(out, "states recovered")
+		return err
+	})
+}
+
+// powercut cuts the power on ext4, XFS and btrfs, with ever new seeds. It needs root.
+func powercut(s *search) error {
+	if err := buildCrashreplay(s); err != nil {
+		return err
+	}
+	return s.parts(math.MaxInt, 1, func(i int) error {
+		out, err := s.shell("bin/crashreplay powercut --quiet --rounds 20 --seed %d", s.seed+uint64(i))
+		s.count(out, "power cuts")
 		return err
 	})
 }
