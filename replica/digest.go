@@ -57,6 +57,8 @@ type reload struct {
 	from    paxos.Slot    // the lowest slot of a suitable snapshot
 	entries []paxos.Entry // applied since
 	bytes   int
+	// forValue means that the state was right, but lacked a damaged value.
+	forValue bool
 }
 
 // maxReload limits the entries that a member keeps for a reload, unless the

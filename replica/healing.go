@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"errors"
 	"time"
 
 	"diskv/paxos"
@@ -29,6 +30,8 @@ type healing struct {
 
 // healRetry is the pause after a failed attempt.
 const healRetry = 2 * time.Second
+
+var errNothingToHealFrom = errors.New("the files may be damaged, and the member has dropped its state for a damaged value")
 
 // HealTask has the content of a member's new files. The driver makes the snapshot durable first. Then it replaces the
 // whole log in one step, so that a crash never leaves a part of the records.
@@ -72,6 +75,12 @@ func (r *Replica) considerHealing() {
 	r.disk.rest(r.now.Mono)
 	receiving := r.download.incoming != nil && r.download.incoming.busy
 	if h.task != nil || r.now.Mono < h.retryAt || !r.exec.whole() && !r.exec.abandoned || r.Saving() || receiving {
+		return
+	}
+	if l := r.digests.reload; l != nil && l.forValue {
+		// One outage may have caused both, at all members. So a new start judges the sealed files.
+		r.outdated = &UnreadableError{Cause: errNothingToHealFrom}
+		r.out.Outdated = r.outdated
 		return
 	}
 	if r.digests.reload != nil {

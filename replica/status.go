@@ -105,6 +105,9 @@ func (r *Replica) Status() Status {
 	s.Memory, s.MemoryLimit = r.Memory()
 	s.CopyError = r.download.failure.err
 	s.DiskError = r.disk.fault(r.now.Mono)
+	if r.unreadable.active() {
+		s.DiskError = r.unreadable.cause
+	}
 	s.Values = r.values.status(r.exec.abandoned)
 	if in := r.download.incoming; in != nil {
 		s.Receiving, s.Received = in.info, max(in.offset, 0)

@@ -41,7 +41,7 @@ const (
 	answerSeries, answerPause = 2 * time.Second, 500 * time.Millisecond
 )
 
-// UnreadableError ends a replica with [Config.Unreadable]. The driver reads the disk again.
+// UnreadableError ends a replica with [Config.Unreadable], or one with damaged files and no state to heal them from. The driver reads the disk again.
 type UnreadableError struct {
 	Cause error
 	// Spared means that the disk counts as lost if that fails too. Otherwise the member asks again.

@@ -63,3 +63,12 @@ func TestOnlyASoundQuorumSparesAnUnreadableDisk(t *testing.T) {
 		})
 	}
 }
+
+func TestMemberWithoutAStateStartsAgainFromItsFiles(t *testing.T) {
+	m := coldGroup(t, 3).followers()[0]
+	m.r.abandonState()
+	m.r.FilesDamaged()
+	out := m.r.Output()
+	require.Empty(t, out.Lost)
+	require.Equal(t, &UnreadableError{Cause: errNothingToHealFrom}, out.Outdated)
+}

@@ -431,7 +431,7 @@ func (r *Replica) abandonState() {
 	r.dropState()
 	r.exec.abandoned = true
 	if r.digests.reload == nil {
-		r.digests.reload = &reload{from: r.core.Applied()}
+		r.digests.reload = &reload{from: r.core.Applied(), forValue: true}
 	}
 	r.digests.lookAt = r.now.Mono // hands the leadership over
 	r.reports.sendAt = r.now.Mono

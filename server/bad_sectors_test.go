@@ -149,6 +149,36 @@ func TestOutageOfAllDisksAtTheStartLosesNothing(t *testing.T) {
 	}
 }
 
+// The leader has the value in memory, so it gets ahead of the followers, which drop their states.
+func TestOutageOfAllRunningMembersLosesNothing(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g, _ := coldGroup(t, 3)
+		var over []*atomic.Bool
+		for i := range g.nodes {
+			g.stop(i)
+			over = append(over, g.failReads(i, syscall.EIO, func(path string) bool { return !strings.Contains(path, "IDENTITY") }))
+			over[i].Store(true)
+		}
+		g.startEach()
+		g.awaitReady()
+		time.Sleep(time.Second)
+		c := g.dial(g.leader())
+		require.Equal(t, coldValue(1), c.text("GET k1"))
+		for i := range over {
+			over[i].Store(false)
+		}
+		require.Equal(t, fmt.Sprint(len(coldValue(1))+1), c.do("APPEND k1 +"))
+		time.Sleep(20 * time.Second)
+		for i := range over {
+			over[i].Store(true)
+		}
+		for i := range g.nodes {
+			g.requireValues(i, 0, 1)
+		}
+	})
+}
+
 func TestReplayStopsAtADamagedValueOfSeveralMembers(t *testing.T) {
 	t.Parallel()
 	// The keys whose values rot at each member. In the second case, only the first member still has what the last ones need.

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -49,6 +50,34 @@ func TestAHungDiskShowsInAnIdleGroup(t *testing.T) {
 			require.Equal(t, cli.ExitOK, awaitStatus(t, do, "nothing to do").status)
 		})
 	}
+}
+
+func TestUnreadableDisksAreNoLostMajority(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		var outage atomic.Bool
+		g := inproc.Start(t, 3, func(o *server.Options) {
+			o.FS = vfs.Hook(func(op *vfs.Op) error {
+				if op.Kind == vfs.OpRead && strings.HasPrefix(op.Path, o.Dir+"/wal/") && outage.Load() {
+					return syscall.EIO
+				}
+				return nil
+			}).FS(vfs.OS)
+		})
+		for i := range 3 {
+			g.Stop(i)
+		}
+		outage.Store(true)
+		for i := range 3 {
+			g.Run(i)
+		}
+		do := at(t, g.Addrs...)
+		got := awaitStatus(t, do, "next: member .* has a disk that hangs or fails")
+		require.NotContains(t, got.stdout, "manual recovery")
+
+		outage.Store(false)
+		awaitStatus(t, do, "can lose 1 more")
+	})
 }
 
 // The member has just started, so only the leader can know that it is more than a moment behind.

@@ -116,7 +116,7 @@ func (m *memberStatus) state() health.State {
 		return health.Joining
 	case m.Role == "new":
 		return health.New
-	case m.Role == "recovering":
+	case m.Role == "recovering" && m.stall != health.Hung: // an unreadable disk is not lost yet
 		return health.Lost
 	case m.Role == "forming":
 		return health.Forming

@@ -283,7 +283,8 @@ func (n *Node) Fail(err error) {
 		err = n.dir.Explain(err)
 		n.failure.Store(&err)
 		switch {
-		case errors.As(err, new(*replica.UnreadableError)): // the next start logs the cause again
+		case errors.As(err, new(*replica.UnreadableError)):
+			n.logger.Warn("opening the data directory again", "because", err)
 		case errors.As(err, new(*cold.DamageError)):
 			n.logger.Error("stopping: a value on disk is lost", "error", err)
 		case errors.Is(err, release.ErrOther):

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"errors"
 	"fmt"
 	"time"
 
@@ -321,6 +322,11 @@ func (n *node) step() {
 	}
 	n.proposeStray()
 	out, st := n.turn()
+	if n.healing && errors.As(out.Outdated, new(*replica.UnreadableError)) { // the next start may find the files sound
+		n.crashUnhealed()
+		w.kill(n)
+		return
+	}
 	if out.Outdated != nil {
 		n.refused(out.Outdated)
 		return
