@@ -1,7 +1,6 @@
 package wal
 
 import (
-	"errors"
 	"strings"
 	"syscall"
 	"testing"
@@ -62,7 +61,7 @@ func TestScanReadsAroundABadBlock(t *testing.T) {
 
 	_, _, err := Open("wal", o, func(Record) error { return nil })
 	require.ErrorIs(t, err, syscall.EIO)
-	require.False(t, errors.As(err, new(*CorruptionError)), "the error may pass")
+	require.NotErrorAs(t, err, new(*CorruptionError), "the error may pass")
 
 	report, err := Scan(o.FS, "wal", nil)
 	require.ErrorAs(t, err, new(*CorruptionError))
