@@ -5,17 +5,20 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/vfs"
 	"diskv/server"
 	"diskv/tests/bubble"
+	"diskv/tests/process"
 )
 
 // errUnclean is EUCLEAN.
@@ -57,26 +60,32 @@ func (g *group) presentFiles(i int, pattern string) func(path string) bool {
 	}
 }
 
-// requireValues waits until a member serves all values of a coldGroup with a suffix, and has an epoch. It only
-// uses the member's address, because the member may have opened its directory again.
+// requireValues waits until a member votes in an epoch, and serves all values of a coldGroup, the edited ones with
+// a suffix. It only uses the member's address, because the member may have opened its directory again.
 func (g *group) requireValues(i int, epoch int, edited ...int) {
 	g.t.Helper()
-	time.Sleep(20 * time.Second)
-	c := dial(g.t, g.opts[i].Listen)
-	for key := range coldKeys {
-		want := coldValue(key)
-		for _, e := range edited {
-			if e == key {
+	require.EventuallyWithT(g.t, func(t *assert.CollectT) {
+		c, err := process.Dial(g.opts[i].Listen)
+		require.NoError(t, err)
+		defer c.Close()
+		text := func(args ...string) string {
+			v, err := c.Do(args...)
+			require.NoError(t, err)
+			return string(v.Str)
+		}
+		for key := range coldKeys {
+			want := coldValue(key)
+			if slices.Contains(edited, key) {
 				want += "+"
 			}
+			require.Equal(t, want, text("GET", fmt.Sprint("k", key)))
 		}
-		require.Equal(g.t, want, c.text(fmt.Sprint("GET k", key)))
-	}
-	info := c.text("INFO diskv")
-	require.Contains(g.t, info, "phase:member\r\n")
-	require.Contains(g.t, info, fmt.Sprintf("epoch:%d\r\n", epoch))
-	require.Contains(g.t, info, "values_damaged_files:0\r\n")
-	require.NotContains(g.t, info, "values_lost_keys")
+		info := text("INFO", "diskv")
+		require.Contains(t, info, "phase:member\r\n")
+		require.Contains(t, info, fmt.Sprintf("epoch:%d\r\n", epoch))
+		require.Contains(t, info, "values_damaged_files:0\r\n")
+		require.NotContains(t, info, "values_lost_keys")
+	}, patience, 200*time.Millisecond)
 }
 
 // editAndStop leaves edits of cold values in the logs of a stopped group. The script does not declare its key.
@@ -128,6 +137,7 @@ func TestOutageOfAllDisksAtTheStartLosesNothing(t *testing.T) {
 	t.Parallel()
 	for kind, pattern := range badFiles {
 		t.Run(kind, func(t *testing.T) {
+			t.Parallel()
 			bubble.Test(t, func(t *testing.T) {
 				g, _ := coldGroup(t, 3)
 				g.editAndStop()
@@ -136,7 +146,7 @@ func TestOutageOfAllDisksAtTheStartLosesNothing(t *testing.T) {
 					over = append(over, g.failReads(i, syscall.EIO, g.presentFiles(i, pattern)))
 				}
 				g.startEach()
-				time.Sleep(20 * time.Second)
+				time.Sleep(10 * time.Second)
 				over[0].Store(true) // one member is no quorum
 				time.Sleep(10 * time.Second)
 				over[1].Store(true)
@@ -169,7 +179,7 @@ func TestOutageOfAllRunningMembersLosesNothing(t *testing.T) {
 			over[i].Store(false)
 		}
 		require.Equal(t, fmt.Sprint(len(coldValue(1))+1), c.do("APPEND k1 +"))
-		time.Sleep(20 * time.Second)
+		time.Sleep(10 * time.Second)
 		for i := range over {
 			over[i].Store(true)
 		}
