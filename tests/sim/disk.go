@@ -42,6 +42,7 @@ type disk struct {
 	stalled time.Duration
 
 	hangsUntil time.Duration // see startHangs
+	size       int64         // in bytes; 0: unlimited (filling.go)
 }
 
 // partialFile is a partly received snapshot file.

@@ -13,6 +13,7 @@
 //   - The network loses, duplicates, delays and reorders messages, and isolates members.
 //   - Processes stop, freeze and crash at any point.
 //   - Disks are slow, lose unsynced data, get lost, return as old copies, and lack room for a copy (cramped.go).
+//     They also hang (hangs.go) and fill up (filling.go).
 //   - Clocks are wrong.
 //   - Commands take time, links have little bandwidth, and memory and disks run low.
 //   - Members differ in their builds and options.

@@ -80,6 +80,9 @@ func (w *group) startOptionSlips() {
 func (n *node) measure() replica.Resources {
 	r := n.resources
 	n.own.everSmall = n.own.everSmall || r.MemoryLimit != 0
+	if free := n.disk.free(); free != 0 {
+		r.FreeDisk = uint64(free)
+	}
 	if !n.w.calm {
 		r.CannotArchive = n.own.cannotArchive || n.own.unmounted
 		if n.own.memory != 0 {

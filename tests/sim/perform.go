@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"errors"
 	"slices"
@@ -30,7 +31,7 @@ func (n *node) perform(output replica.Output) {
 			n.actions = append(n.actions, a)
 		}
 	}
-	add(len(out.Records) > 0, func(n *node) { n.disk.ask(write{records: n.out.Records, sync: n.out.Sync}) })
+	add(len(out.Records) > 0, (*node).appendRecords)
 	add(len(out.Messages) > 0, func(n *node) { n.w.net.send(n, n.out.Messages) })
 	add(len(out.AfterSync) > 0, func(n *node) {
 		n.held = append(n.held, heldMessages{sync: n.out.Sync, messages: n.out.AfterSync})
@@ -212,6 +213,11 @@ func (n *node) takeSnapshot(task *replica.SnapshotTask) {
 			state.KeepStubs()
 		}
 		file := must(encodeSnapshot(task.Header, task.Image.(*image)))
+		if err := n.disk.admit(len(file)); err != nil {
+			w.mark("snapshot on a full disk")
+			n.put(func(r *replica.Replica) { r.SnapshotSaved(replica.SnapshotInfo{}, err) })
+			return
+		}
 		n.later(n.disk.syncTime(), func() {
 			info := n.disk.storeSnapshot(task.Header, file)
 			w.mark("snapshot taken")
@@ -248,7 +254,7 @@ func (n *node) writeSnapshot(task replica.SnapshotWriteTask) {
 			n.put(func(r *replica.Replica) { r.SnapshotWritten(0, nil, errDisk) })
 			return
 		}
-		if err := n.shortage(); err != nil {
+		if err := cmp.Or(n.shortage(), d.admit(len(task.Data))); err != nil {
 			n.put(func(r *replica.Replica) { r.SnapshotWritten(0, nil, err) })
 			return
 		}

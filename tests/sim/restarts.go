@@ -52,7 +52,7 @@ func (n *node) storeHolds(holds *[]replica.Hold) {
 func (n *node) forgiveDeletions(all bool) {
 	now, _ := n.rep.LeaderTime()
 	over := func(e deletion) bool {
-		return all || n.resources.FreeDisk != 0 || e.at+int64(n.w.plan.replica.UndoTime) <= now
+		return all || n.resources.FreeDisk != 0 || n.disk.size != 0 || e.at+int64(n.w.plan.replica.UndoTime) <= now
 	}
 	n.disk.owed, n.deletions = slices.DeleteFunc(n.disk.owed, over), slices.DeleteFunc(n.deletions, over)
 }

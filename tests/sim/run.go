@@ -206,6 +206,7 @@ func (w *world) suffer() {
 		g.startRollback()
 		g.startCramping()
 		g.startHangs()
+		g.startFilling()
 	}
 	each(w.stores, (*group).startTimeLimit)
 	each(w.stores, (*group).startCongestion)

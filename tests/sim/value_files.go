@@ -118,6 +118,10 @@ func (w *valueWriter) Finish() (cold.File, error) {
 		g.mark("values: spill fails")
 		return nil, errDisk
 	}
+	if err := w.disk.node.disk.admit(len(w.content)); err != nil && w.disk.reader == worker {
+		g.mark("values: spill on a full disk")
+		return nil, err
+	}
 	if w.disk.reader == replay {
 		g.mark("values: replay spills")
 	}
