@@ -65,6 +65,11 @@ var steps = []step{
 		find: inFiles(scenarios, "TestValuesOnDisk", `^\tt\.Run\("(.+?)"`, "values_test.go"), chunk: 1,
 		command: goTest + ` -tags e2e {dir} -scenarios.memory=128 -scenarios.cgroup="$CGROUP" -run {run}`,
 	}.run},
+	// Members crash and lose their disks in turn, with that much data. Their disks are 7 GB of tmpfs if the user may mount it.
+	{name: "comeback", weight: 200, least: 120, unit: "groups", run: suite{
+		find: named(scenarios, "TestMembersComeBack"), chunk: 1,
+		command: goTest + " -tags e2e {dir} -scenarios.memory=128 -run {run}",
+	}.run},
 	// The race detector, on real sockets and at the full sizes.
 	{name: "race", weight: 110, least: 30, unit: "tests", tools: []string{"make", "gcc"}, run: suite{
 		find: inPackages("Test", "-tags e2e ./wal ./snapshot "+racePackages, ""), chunk: 15,
