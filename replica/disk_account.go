@@ -10,7 +10,7 @@ import (
 //  1. the log, which alone may use the last bytes
 //  2. the jobs that free space: the next snapshot with the spill before it, and one cleaning. Their space is reserved.
 //  3. growing writes, until the disk is low
-//  4. an old snapshot on its way to a member, and the quarantine, until the disk is crowded
+//  4. an old snapshot on its way to a member, and the quarantine, until the disk is crowded or about to be
 //  5. the log for absent members, and the holds of an undo, while the disk is roomy
 //
 // Sizes are in bytes. A disk whose free space is not known is roomy.
@@ -21,6 +21,7 @@ type account struct {
 	free, least int64 // as measured, and --min-free-bytes
 	reserved    int64
 	written     int64 // total of the value files at that time
+	fall        int64 // the largest recent loss of free space between two measurements
 }
 
 const (
@@ -28,13 +29,19 @@ const (
 	crowdedMargin, roomyMargin = 2, 4
 	// holdReserve is that margin for holds. They keep all that the writes between two measurements replace.
 	holdReserve = 128 << 20
+	// pinFalls is the number of measurements that it takes to notice a pinned snapshot, to end its transfer, and to get its files back.
+	pinFalls = 3
 	// logShare is the divisor of --min-free-bytes for the space that a cleaning leaves to the log.
 	logShare = 8
 )
 
 // measure takes the free space, and returns the part that is not reserved. released is the size of the files that the next snapshot frees.
 func (a *account) measure(m Resources, values cold.Machine, released int64) (available uint64) {
-	*a = account{opts: a.opts, machine: a.machine, free: int64(m.FreeDisk), least: int64(m.LeastDisk)}
+	free := int64(m.FreeDisk)
+	if free != a.free && free != 0 {
+		a.fall = max(a.free-free, a.fall/8*7)
+	}
+	*a = account{opts: a.opts, machine: a.machine, free: free, least: int64(m.LeastDisk), fall: a.fall}
 	if values != nil && values.Active() {
 		s := values.Stats()
 		a.written = s.Spilled + s.Cleaned
@@ -56,6 +63,12 @@ func (a *account) crowded() bool { return !a.has(crowdedMargin * a.opts.Snapshot
 func (a *account) roomy() bool {
 	return a.has(a.machine.snapshotBytes() + roomyMargin*a.opts.SnapshotMinBytes)
 }
+
+// mayPin reports whether an old snapshot may stay for a member that copies it. The disk fills fast then, because no cleaning frees a file.
+func (a *account) mayPin() bool {
+	return a.has(crowdedMargin*a.opts.SnapshotMinBytes + pinFalls*a.fall)
+}
+
 func (a *account) mayHold() bool { return a.has(a.machine.snapshotBytes() + holdReserve) }
 
 // needsBack reports whether released files must leave the disk before anything else is cleaned.

@@ -44,3 +44,20 @@ func TestClaimsOnTheDiskEndInTheirOrder(t *testing.T) {
 	require.True(t, a.needsBack(&values.stats, 1))
 	require.Zero(t, a.room(&values.stats, 1).Bytes, "the snapshot comes first")
 }
+
+func TestACopyEndsBeforeFastWritesMakeTheDiskLow(t *testing.T) {
+	const least, perSecond = 1000, 400
+	a := account{opts: &Options{SnapshotMinBytes: 10}, machine: &machine{}}
+	measure := func(free uint64) { a.measure(Resources{FreeDisk: free, LeastDisk: least}, nil, 0) }
+	free := uint64(10 * least)
+	for measure(free); a.mayPin(); measure(free) {
+		free -= perSecond
+	}
+	require.GreaterOrEqual(t, free, uint64(least+2*perSecond))
+
+	for range 20 {
+		free--
+		measure(free)
+	}
+	require.True(t, a.mayPin(), "slow writes need a small margin")
+}

@@ -106,7 +106,7 @@ func TestAMemberKeepsItsDataWithoutPermission(t *testing.T) {
 			other.slow = true
 			g.leader().propose("set a b")
 		},
-		"another member is unsound": func(g *rig, _, other *member) { other.r.values.stats.DamagedFiles = 1 },
+		"another member is unsound": func(_ *rig, _, other *member) { other.r.values.stats.DamagedFiles = 1 },
 		"the copy would never fit":  func(_ *rig, asking, _ *member) { asking.shortage.Lacking++ },
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -204,7 +204,7 @@ func (r *Replica) tickSnapshots() {
 	}
 	if s := &r.snapshots; r.transfers.receivers() != 0 {
 		var affordable paxos.Slot
-		if r.account.crowded() { // the member keeps the value files that it has, and gets the newest snapshot
+		if !r.account.mayPin() { // the member keeps the value files that it has, and gets the newest snapshot
 			affordable = s.newest.Slot
 		}
 		r.endTransfers(r.transfers.tick(r.now.Mono, r.core.Promised(), s.written-s.pinnedLimit(r.leading), affordable))
