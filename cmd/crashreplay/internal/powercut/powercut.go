@@ -149,11 +149,11 @@ func (o *Options) testAll(ctx context.Context) (*Report, error) {
 	}
 	tests.Wait()
 	report.Took = time.Since(begun)
-	if err := errors.Join(errs...); err != nil {
-		return nil, err
-	}
 	if ctx.Err() != nil {
-		return nil, fmt.Errorf("interrupted: %w", context.Cause(ctx))
+		errs = append(errs, fmt.Errorf("interrupted: %w", context.Cause(ctx)))
+	}
+	if err := errors.Join(errs...); err != nil {
+		return nil, errors.Join(err, report.violations())
 	}
 	for _, result := range report.Results {
 		if o.Control && report.expects(result) {

@@ -70,6 +70,13 @@ func TestAControlMustLoseDataOnEachFileSystem(t *testing.T) {
 	}
 }
 
+func TestARunThatBreaksOffKeepsItsViolations(t *testing.T) {
+	report := &Report{Results: []*Result{{FileSystem: "ext4"}}}
+	require.NoError(t, report.violations())
+	report.Results = append(report.Results, &Result{FileSystem: "xfs", Dir: "kept", Violation: &workload.Violation{Kind: lostData, Text: "a key is gone"}})
+	require.ErrorContains(t, report.violations(), "a key is gone (see kept)")
+}
+
 func TestTheControlStillFitsTheSource(t *testing.T) {
 	source, err := os.ReadFile(filepath.Join("../../../..", syncFile))
 	require.NoError(t, err)

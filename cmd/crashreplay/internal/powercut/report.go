@@ -1,6 +1,7 @@
 package powercut
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"text/tabwriter"
@@ -45,6 +46,16 @@ func (r *Report) expects(result *Result) bool {
 		return result.Violation != nil && (result.Violation.Kind == lostData || result.Violation.Kind == damage)
 	}
 	return result.Violation == nil
+}
+
+// violations returns what a run has found before it broke off, or nil.
+func (r *Report) violations() (err error) {
+	for _, x := range r.Results {
+		if x.Violation != nil {
+			err = errors.Join(err, fmt.Errorf("%s: %w (see %s)", x.FileSystem, x.Violation, x.Dir))
+		}
+	}
+	return err
 }
 
 // String returns a table, the violations, and the verdict.

@@ -70,11 +70,23 @@ func (v *Volume) create() error {
 	if err := v.device.serve(v.served()); err != nil {
 		return err
 	}
-	if err := run(append(strings.Fields(v.system.mkfs), v.file())...); err != nil {
+	if err := v.format(); err != nil {
 		return err
 	}
 	v.Drive.Flush()
 	return v.mount()
+}
+
+// format tries several times, because mkfs.btrfs looks at all loop devices, and fails if one disappears meanwhile.
+func (v *Volume) format() (err error) {
+	for range 5 {
+		err = run(append(strings.Fields(v.system.mkfs), v.file())...)
+		if err == nil {
+			return nil
+		}
+		time.Sleep(100 * time.Millisecond)
+	}
+	return err
 }
 
 func (v *Volume) mount() error {
