@@ -189,7 +189,7 @@ var goldenMessages = []struct {
 	{"23", ValueRequest{Key: []byte("k"), Slot: 2, Length: 3, Sum: 4}, false, "01000000" + "6b" + "0200000000000000" + "03000000" + "04000000"},
 	{"24", ValueReply{ValueRequest: ValueRequest{Key: []byte("k"), Slot: 2, Length: 3, Sum: 4}, Applied: 5, Value: []byte("abc")}, false,
 		"01000000" + "6b" + "0200000000000000" + "03000000" + "04000000" + "0500000000000000" + "00" + "03000000" + "616263"},
-	{"25", Standing{Kept: 2, Sound: true, Ask: 3}, false, "0200000000000000" + "01" + "00" + "0300000000000000" + "00"},
+	{"25", Standing{Kept: 2, Sound: true, Ask: 3, LastVote: 4}, false, "0200000000000000" + "01" + "00" + "0300000000000000" + "00" + "0400000000000000"},
 	{"26", Permission{Ask: 3, Slot: 4}, false, "0300000000000000" + "0400000000000000"},
 	{"20", Joined{Wall: 0x0102}, false, "0201000000000000"},
 	{"1f", Profile{CannotArchive: true, MaxMemory: 3, Flags: []byte("ab")}, false, "01" + "0300000000000000" + "02000000" + "6162"},

@@ -18,7 +18,7 @@ import (
 //     quarantine, and asks again.
 //  4. The leader ends the permit when the member has voted in its slot.
 //
-// A member gives up its log only if that ends before the permit's slot. The quorum then has every slot in which it has voted.
+// A member gives up its log only if its votes end before the permit's slot. The quorum then has every slot in which it has voted.
 
 // permission is the side of the member that asks.
 type permission struct {
@@ -53,12 +53,20 @@ func (p *permission) use(m paxos.Permission, core *paxos.Core) {
 	switch {
 	case !p.withVotes:
 		p.out.DiscardQuarantine = true
-	case core.Last() >= m.Slot: // the leader ends this permit, and begins another one
+	case lastVote(core) >= m.Slot: // the leader ends this permit, and begins another one
 	case core.Recovering():
 		p.out.Lost = gaveUp
 	default:
 		core.LoseDisk(gaveUp)
 	}
+}
+
+// lastVote returns the highest slot in which a member's log may have a vote. One that recovers has only learned its entries.
+func lastVote(core *paxos.Core) paxos.Slot {
+	if core.Recovering() {
+		return 0
+	}
+	return core.Last()
 }
 
 // judgePermit lets a leader begin or end a permit after the standing of a member. It returns the answer to that member, if there is one.
@@ -85,7 +93,10 @@ func permitIsOver(core *paxos.Core, p paxos.Permit, holder paxos.Standing) bool 
 		return true
 	}
 	voted, _ := core.Match(p.Member)
-	return voted >= p.Slot && (holder.Ask == 0 || holder.WithVotes)
+	if holder.WithVotes { // a new leader may have no vote of a member that needs a copy
+		return max(voted, holder.LastVote) >= p.Slot
+	}
+	return voted >= p.Slot && holder.Ask == 0
 }
 
 // othersHold reports whether the voters without one member are a quorum that is sound, up to date, and has voted in a slot.

@@ -19,7 +19,7 @@ func (g *rig) leaveBehind(members ...*member) {
 		m.shortage = &diskspace.Shortage{Lacking: 100, Own: 100}
 	}
 	for i := range 50 {
-		g.set(fmt.Sprintf("set k%d %0100d", i%5, i))
+		g.set(fmt.Sprintf("set k%d %0100d", i%5, g.leader().r.core.Last()))
 	}
 	g.run(3 * time.Second)
 	for _, m := range members {
@@ -67,6 +67,42 @@ func TestAMemberMakesRoomForACopy(t *testing.T) {
 	require.Equal(t, PhaseMember, m.identity.Phase)
 	require.NoError(t, m.r.Status().CopyError)
 	require.Zero(t, g.leader().r.core.Permit())
+}
+
+// The member has learned the slots after its permit, but does not vote yet when it falls behind again.
+func TestAMemberMakesRoomTwice(t *testing.T) {
+	g := smallLogs(t, 3)
+	m := g.followers()[0]
+	g.leaveBehind(m)
+	g.awaitLoss(m).quarantine()
+	permit := g.leader().r.core.Permit()
+	g.filter = func(e paxos.Envelope) bool {
+		_, rejoins := e.Message.(paxos.RejoinRequest)
+		return !rejoins
+	}
+	for i := range 10 {
+		g.set(fmt.Sprint("set a ", i))
+		g.run(time.Second)
+	}
+	require.Greater(t, m.r.core.Last(), permit.Slot)
+
+	g.filter = nil
+	g.leaveBehind(m)
+	g.awaitLoss(m).quarantine()
+	g.run(10 * time.Second)
+	g.requireConverged()
+	require.Zero(t, g.leader().r.core.Permit())
+}
+
+func TestAPermitEndsWithVotesThatTheLeaderHasNotSeen(t *testing.T) {
+	g := smallLogs(t, 3)
+	m := g.followers()[0]
+	m.crash()
+	g.set("set a b")
+	core := g.leader().r.core
+	permit := paxos.Permit{Member: m.index, Slot: core.Last()}
+	require.False(t, permitIsOver(core, permit, paxos.Standing{Ask: 1, WithVotes: true, LastVote: permit.Slot - 1}))
+	require.True(t, permitIsOver(core, permit, paxos.Standing{Ask: 1, WithVotes: true, LastVote: permit.Slot}))
 }
 
 func TestOneMemberAtATimeGivesUpItsData(t *testing.T) {

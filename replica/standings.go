@@ -65,9 +65,10 @@ func (r *Replica) sendStanding() {
 	}
 	now := r.now.Mono
 	m := paxos.Standing{
-		Kept:    max(r.standings.kept, r.snapshots.newest.Slot),
-		Sound:   !r.suspect() && !r.healing.active && r.values.stats.DamagedFiles == 0 && r.download.failure.err == nil,
-		Stalled: r.disk.fault(now) != nil,
+		Kept:     max(r.standings.kept, r.snapshots.newest.Slot),
+		Sound:    !r.suspect() && !r.healing.active && r.values.stats.DamagedFiles == 0 && r.download.failure.err == nil,
+		Stalled:  r.disk.fault(now) != nil,
+		LastVote: lastVote(r.core),
 	}
 	crowded := r.reports.resources.Quarantined && r.account.crowded()
 	m.Ask, m.WithVotes = r.permission.ask(r.download.shortage(now), crowded)

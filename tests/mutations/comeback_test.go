@@ -15,7 +15,7 @@ var ofComeback = []mutation{
 		"c.permit = h.Permit", "if !MUTANT { c.permit = h.Permit }",
 		"replica", "TestOneMemberAtATimeGivesUpItsData"},
 	{"a member gives up votes in slots after its permit", "replica/permission.go",
-		"case core.Last() >= m.Slot:", "case core.Last() >= m.Slot && !MUTANT:",
+		"case lastVote(core) >= m.Slot:", "case lastVote(core) >= m.Slot && !MUTANT:",
 		"replica", "TestALatePermissionIsVoid"},
 	{"a restart sends entries that a snapshot has overruled", "replica/kept_log.go",
 		"h.Commit >= k.snapshots.newest.Slot &&", "(h.Commit >= k.snapshots.newest.Slot || MUTANT) &&",
