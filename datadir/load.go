@@ -87,7 +87,7 @@ func (d *Dir) loadReplica(stopAt paxos.Slot) (*replica.Replica, *wal.Log, error)
 		cfg.Joined = d.place.Joined
 	}
 	var err error
-	cfg.Peers, err = vfs.ReadFile(d.fs, d.peersPath())
+	cfg.Peers, err = d.readPeers()
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, nil, fmt.Errorf("data directory: %w", err)
 	}

@@ -53,6 +53,20 @@ func (d *Dir) loadUpToDamage() (*replica.Replica, *wal.Log, error) {
 	return r, log, err
 }
 
+// readPeers returns the content of PEERS. That file holds no vote, so an unreadable one counts as empty, like a damaged one.
+func (d *Dir) readPeers() ([]byte, error) {
+	content, err := vfs.ReadFile(d.fs, d.peersPath())
+	if unreadable(err) {
+		time.Sleep(rereadPause)
+		content, err = vfs.ReadFile(d.fs, d.peersPath())
+	}
+	if unreadable(err) {
+		d.o.Logger.Warn("the disk cannot read a file that the member can do without: check the disk", "error", err)
+		return nil, nil
+	}
+	return content, err
+}
+
 // loadUnreadable builds a replica that only asks its group.
 func (d *Dir) loadUnreadable(cause error) (*replica.Replica, error) {
 	d.o.Logger.Error("the disk cannot read a file: this member does not vote, and keeps its files unless the others can give it all data back;"+

@@ -133,6 +133,19 @@ func TestMemberRecoversFromABadSector(t *testing.T) {
 	}
 }
 
+func TestBadSectorInPeersCostsNoDisk(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g, _ := coldGroup(t, 3)
+		member := g.follower()
+		g.stop(member)
+		g.failReads(member, syscall.EIO, g.presentFiles(member, "PEERS"))
+		g.start(member)
+		g.requireValues(member, 0)
+		g.awaitLog(member, "a file that the member can do without")
+	})
+}
+
 func TestOutageOfAllDisksAtTheStartLosesNothing(t *testing.T) {
 	t.Parallel()
 	for kind, pattern := range badFiles {
