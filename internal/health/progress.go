@@ -19,6 +19,7 @@ type Progress struct {
 
 	// What a leader knows of the others, by their ids.
 	Behind       map[int]string
+	Stalled      map[int]string // their disks take no writes
 	CopyProblems map[int]string
 }
 
@@ -26,14 +27,14 @@ func (r *reader) progress() Progress {
 	return Progress{
 		DiskError: r.text("disk_error"),
 		CopyError: r.text("copy_error"), CopyLacks: r.number("copy_lacking_bytes"), FitsInPlace: r.flag("copy_fits_in_place"),
-		Behind: r.ofPlaces("_behind"), CopyProblems: r.ofPlaces("_copy_problem"),
+		Behind: r.ofPlaces("_behind"), Stalled: r.ofPlaces("_stalled"), CopyProblems: r.ofPlaces("_copy_problem"),
 	}
 }
 
 // Stall returns Hung or Behind for a member that runs, but does not count, and otherwise nothing. Either facts may be nil.
 func Stall(id int, own, leader *Facts) State {
 	switch {
-	case own != nil && own.Progress.DiskError != "":
+	case own != nil && own.Progress.DiskError != "", own == nil && leader != nil && leader.Progress.Stalled[id] != "":
 		return Hung
 	case own != nil && own.Progress.CopyError != "", leader != nil && leader.Progress.Behind[id] != "":
 		return Behind

@@ -72,6 +72,9 @@ func infoProgress(w *strings.Builder, id paxos.ReplicaID, m replica.MemberStatus
 	if m.Behind && d.Votes {
 		field(w, fmt.Sprintf("place%d_behind", id), 1)
 	}
+	if m.Stalled && d.Votes {
+		field(w, fmt.Sprintf("place%d_stalled", id), 1)
+	}
 	if m.CopyProblem != "" && (d.Votes || d.Lost) {
 		field(w, fmt.Sprintf("place%d_copy_problem", id), m.CopyProblem)
 	}
