@@ -134,7 +134,7 @@ func (s *Store) inspect(db uint8, look func(c *command.Call)) error {
 	step := s.values.Suspend()
 	defer s.values.Resume(step)
 	c := &command.Call{
-		Spec: &inspectionSpec, Crossed: true, Logged: true, NoTouch: true,
+		Spec: &inspectionSpec, Crossed: true, Logged: true, NoTouch: true, Inspects: true,
 		Log: s.now(), Now: s.now(), Budget: new(work.For(0)),
 	}
 	s.connect(c, db)

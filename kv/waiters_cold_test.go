@@ -1,6 +1,7 @@
 package kv_test
 
 import (
+	"fmt"
 	"reflect"
 	"strings"
 	"testing"
@@ -144,6 +145,24 @@ func TestIdleConsumersOfAColdStreamMakeNoAttempts(t *testing.T) {
 	require.Equal(t, attempts, l.attempts)
 }
 
+// A logged command could not pay for so many values.
+func TestReaderOfManyStreamsBlocks(t *testing.T) {
+	const streams = 2500
+	l := newWaitingLeader(t)
+	l.store.RaiseLevel(release.Current)
+	l.settle(valuesOnDisk)
+	line := "XREAD BLOCK 0 STREAMS"
+	for i := range streams {
+		l.settle(fmt.Sprintf("XADD s%d 1 f %s", i, longWord))
+		line += fmt.Sprint(" s", i)
+	}
+	c := l.enter(line + strings.Repeat(" $", streams))
+	l.settle()
+	require.Equal(t, "blocked", c.state)
+	l.settle("XADD s2499 2 f v")
+	require.Equal(t, "s2499 2-0 f v", c.state)
+}
+
 func TestAQueryWaitsForTheWaitersOfAColdKey(t *testing.T) {
 	l := newColdLeader(t)
 	l.run(commandLines("DISKV.DB 1 RPUSH k %")...)
@@ -156,7 +175,7 @@ func TestAQueryWaitsForTheWaitersOfAColdKey(t *testing.T) {
 	require.Equal(t, "0", l.query("EXISTS k"))
 }
 
-// The server calls these methods between commands, for INFO, expiry, eviction and so on. A new one is covered by itself.
+// The server calls these methods between commands, for INFO, expiry, eviction and so on. A new one without arguments is covered by itself.
 func TestNoMethodOfTheStoreWaitsOutsideACommand(t *testing.T) {
 	l := newColdLeader(t)
 	l.run(commandLines(`SET string % PX 100000;RPUSH list %;SADD set %;ZADD zset 1 %;HSET hash f %;XADD stream 1 f %;JSON.SET json $ '"%"';BF.ADD bloom x;` +

@@ -66,10 +66,11 @@ type Call struct {
 	User       *acl.User // nil if it was deleted
 	Restricted bool      // commands need a check against User
 	// Logged marks a command of the log. It is false for a query.
-	Logged  bool
-	NoTouch bool    // the command does not count as an access to its keys
-	Waiting bool    // the command is an attempt for a blocked client
-	Wait    *Demand // if set, the check of a blocking command describes it here
+	Logged   bool
+	NoTouch  bool    // the command does not count as an access to its keys
+	Inspects bool    // a leader looks at the keys of a blocked client, which never reads the disk, and so pays for no value
+	Waiting  bool    // the command is an attempt for a blocked client
+	Wait     *Demand // if set, the check of a blocking command describes it here
 	// Log is the log time. Now decides which keys have expired. In a query it
 	// may be later than Log, otherwise both are equal. Both are in ms.
 	Log, Now   int64

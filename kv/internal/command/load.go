@@ -17,7 +17,7 @@ func (c *Call) ready(it keyspace.Item) bool { return c.Settings.ValuesOnDisk == 
 // Load returns an item of the selected database with its value. It returns false if the command must stop. The price is
 // the same wherever the value is.
 func (c *Call) Load(it keyspace.Item) (keyspace.Item, bool) {
-	if c.Settings.ValuesOnDisk != 0 {
+	if c.Settings.ValuesOnDisk != 0 && !c.Inspects {
 		c.Lookups.Opened++
 		if it.MaySpill() && !c.payForValue(it) {
 			return keyspace.Item{}, false
