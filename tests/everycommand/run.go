@@ -57,12 +57,25 @@ func connect(tb testing.TB, addrs []string) *side {
 	return s
 }
 
+// watchChanges turns on the notifications and the replication stream, which open values that a command itself may not need.
+// The stream outlasts its replica.
+func (s *side) watchChanges(leader string) {
+	c := s.clients[atLeader]
+	c.must("CONFIG", "SET", "notify-keyspace-events", "KEA", "replica-modules", "ReJSON bf search")
+	replica := dial(c.t, leader)
+	defer replica.conn.Close()
+	require.Contains(c.t, string(replica.must("PSYNC", "?", "-1").Str), "FULLRESYNC")
+	require.Contains(c.t, string(c.must("INFO", "replication").Str), "repl_backlog_active:1")
+}
+
 // NewRig turns values-on-disk on in a group. reference and target are the addresses of two further servers. MIGRATE sends
 // its keys to the target, which therefore needs a TCP address.
 func NewRig(tb testing.TB, g Group, reference, target string) *Rig {
 	tb.Helper()
 	r := &Rig{t: tb, group: g, reference: connect(tb, []string{reference}), subject: connect(tb, g.Addrs()), target: dial(tb, target)}
 	r.subject.clients[atLeader].must("CONFIG", "SET", "values-on-disk", "yes")
+	r.reference.watchChanges(reference)
+	r.subject.watchChanges(g.Addrs()[0])
 	r.prepareValues(target)
 	r.commands = slices.DeleteFunc(readTable(r.subject.clients[atLeader]), exempt)
 	return r
