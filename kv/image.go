@@ -75,11 +75,11 @@ func (m *Image) KeepStubs() {
 		part.stubs = true
 		m.bytes -= part.inFiles
 	}
-	m.endLoans()
+	m.Close()
 }
 
-// endLoans follows the last read of a value.
-func (m *Image) endLoans() {
+// Close follows the last read of a value, so that removed value files can give their space back. [Image.Drain] and [RDB.WriteTo] call it.
+func (m *Image) Close() {
 	for part := m; part != nil; part = part.replicaOf.staged {
 		part.loan.End()
 	}
@@ -110,7 +110,7 @@ func (m *Image) Records(add func(record []byte) error) error {
 // Drain is [Image.Records] for the last reader of an image. It drops the keys as it goes, so that
 // replaced values leave the memory early.
 func (m *Image) Drain(add func(record []byte) error) error {
-	defer m.endLoans()
+	defer m.Close()
 	return m.write(image.NewWriter(add, true))
 }
 

@@ -79,7 +79,7 @@ func (f *RDB) Size(progress func() error) (size int64, err error) {
 // WriteTo writes the file in pieces of about 64 KiB. It must be the last reader of the image, whose
 // keys it drops like [Image.Drain].
 func (f *RDB) WriteTo(out io.Writer) (size int64, err error) {
-	defer f.image.endLoans()
+	defer f.image.Close()
 	going := func() bool { return err == nil }
 	rdb.WriteFile(f.options.Dialect, func(w *rdb.FileWriter) {
 		failure := f.write(w, going, true)

@@ -47,7 +47,9 @@ func (g *scanGuard) run(rd *round) {
 	if i < 0 || totalBytes(all) <= g.slack {
 		return
 	}
-	d := store.Image().Indexes()[i]
+	image := store.Image()
+	d := image.Indexes()[i]
+	image.Close()
 	g.pending = true
 	g.retryAt = rd.now + time.Second
 	drop := kv.Command{User: kv.Member, DB: uint8(d.DB), Databases: kv.MaxDatabases, Args: [][]byte{[]byte("FT._DROPINDEXIFX"), []byte(d.Name)}}

@@ -14,9 +14,10 @@ import (
 //
 // Some views have no last reader. Their files stay open until the garbage collector finds that nothing refers to them.
 type loans struct {
-	last    uint64   // loans have ascending numbers
-	open    []uint64 // ascending
-	retired []retired
+	last        uint64   // loans have ascending numbers
+	open        []uint64 // ascending
+	retired     []retired
+	collectedAt int64 // bytes of the retired files at the last garbage collection, unless they have shrunk since
 }
 
 // retired is a file that is no longer needed, and that the loans in (since, until] cover.
@@ -109,14 +110,27 @@ const collectBytes = 16 << 20
 
 // collectForgotten frees the files of views that are gone without ending their loans.
 func (d *Disk) collectForgotten() {
-	var lent int64
 	d.mu.Lock()
-	for _, r := range d.loans.retired {
-		lent += r.info.Size
-	}
+	due := d.loans.collectionDue()
 	d.mu.Unlock()
-	if lent >= collectBytes {
+	if due {
 		runtime.GC()
 	}
 	d.closeUnread()
+}
+
+// collectionDue reports whether a garbage collection may free much. Those during a long backup free nothing, so they get rarer.
+func (l *loans) collectionDue() bool {
+	var lent int64
+	for _, r := range l.retired {
+		lent += r.info.Size
+	}
+	if lent < l.collectedAt {
+		l.collectedAt = 0
+	}
+	if lent < max(collectBytes, 2*l.collectedAt) {
+		return false
+	}
+	l.collectedAt = lent
+	return true
 }

@@ -70,3 +70,17 @@ func TestAFileWithoutADescriptorKeepsItsNameForAView(t *testing.T) {
 	require.True(t, d.CloseUnread())
 	require.Equal(t, 1, sweep(t, d))
 }
+
+func TestVainCollectionsGetRarer(t *testing.T) {
+	var l loans
+	var due []int
+	for files := 1; files <= 10; files++ {
+		l.retired = append(l.retired, retired{info: cold.FileInfo{Size: collectBytes}})
+		if l.collectionDue() {
+			due = append(due, files)
+		}
+	}
+	require.Equal(t, []int{1, 2, 4, 8}, due)
+	l.retired = l.retired[:1]
+	require.True(t, l.collectionDue())
+}

@@ -10,7 +10,8 @@ import (
 
 // Waiting for a value pauses the replica's coroutine, which only code on that coroutine can do. Other code reads values too,
 // such as a leader that looks at the key of a blocked client. So the store names each step that may wait, and any other reader gets
-// [cold.ErrLater]. A new reader that nobody has thought about can thus never stop the member.
+// [cold.ErrLater]. So no new reader can stop the member by waiting. One that opens an item without loading it panics, which
+// make test-cold shows.
 
 // Step is the kind of work that is reading values.
 type Step uint8

@@ -81,6 +81,7 @@ func (s *Service) inspect(c Conn, read func(image *kv.Image, memory int64)) {
 		c.Fail("ERR " + err.Error())
 		return
 	}
+	defer image.Close()
 	read(image, memory)
 }
 

@@ -142,6 +142,7 @@ func (c *connection) askIndexes(ctx context.Context) ([]indexdef.Info, error) {
 		return nil, err
 	}
 	known := own.Indexes()
+	own.Close()
 	const buffer = 16 << 10
 	s, err := dial(ctx, c.link.node.Options(), c.address, &c.state, buffer)
 	if err != nil {

@@ -83,6 +83,7 @@ func (h *Hub) Attach(c Conn, w Replconf, req Request) (l *Link, refusal string) 
 	}
 	refusal = l.prepareCopy(image)
 	if refusal != "" {
+		image.Close()
 		l.close()
 		return nil, refusal
 	}
