@@ -10,8 +10,8 @@ import (
 	"diskv/wal"
 )
 
-// After a mass deletion the log keeps segments that a snapshot covers, for an undo. Damage in them
-// costs no data, but a start could not tell: the damage hides which slots they hold. So the directory
+// After a mass deletion the log keeps segments that a snapshot covers, for an undo. It also keeps them for an absent member.
+// Damage in them costs no data, but a start could not tell: the damage hides which slots they hold. So the directory
 // notes the first segment that the state needs, and a start sets the earlier ones aside if it must.
 
 // heldFile has one line, and a checksum. Every release tolerates a name with this prefix.
@@ -80,7 +80,7 @@ func (d *Dir) giveUpHeld(damaged error) bool {
 		d.o.Logger.Warn("the damaged part of the log could not be set aside", "error", err)
 		return false
 	}
-	d.o.Logger.Error("the log before a mass deletion is damaged, and is no longer kept for an undo; no data is lost: check the disk", "quarantine", to)
+	d.o.Logger.Error("old log is damaged, and is no longer kept for an undo or for an absent member; no data is lost: check the disk", "quarantine", to)
 	return true
 }
 

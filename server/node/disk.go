@@ -162,7 +162,7 @@ func (n *Node) carryOutDisk(out replica.Output) {
 	if slot := out.DropSnapshots; slot > out.DropLog {
 		n.disk.do(func() {
 			if err := n.dir.NoteHeld(log, slot); err != nil {
-				n.logger.Warn("damage in the log before a mass deletion may stop the next start", "error", err)
+				n.logger.Warn("damage in the log that is kept for an undo or for an absent member may stop the next start", "error", err)
 			}
 		})
 	}

@@ -50,7 +50,7 @@ func TestMembersComeBack(t *testing.T) {
 	require.NoError(t, err)
 	requireWithinLimit(t, away)
 	away.Kill()
-	w.await(t, largeKeys()*5/4) // no member keeps more log than there is data
+	w.await(t, largeKeys()*3/5) // such a disk has room for half as much log as data
 	comeBack(t, g, away, "the return after the log is gone")
 
 	stop()
