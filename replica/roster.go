@@ -49,7 +49,8 @@ func (ro *roster) record(now time.Duration, e *paxos.Envelope, replaced bool) {
 		}
 	case paxos.Progress, paxos.RejoinRequest:
 		s.state = recovering
-	case paxos.SnapshotAck, paxos.Lease, paxos.FormStored, paxos.Report, paxos.Profile, paxos.Standing, paxos.Receipt, paxos.MemberNotice:
+	case paxos.SnapshotAck, paxos.Lease, paxos.FormStored, paxos.Report, paxos.Profile, paxos.Standing, paxos.Receipt, paxos.MemberNotice,
+		paxos.RejoinNotice, paxos.Remembered, paxos.Joined:
 		return // voters and recovering members send it
 	}
 	ro[e.From] = s
