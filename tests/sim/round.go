@@ -173,7 +173,8 @@ func (n *node) hasUpkeep() bool {
 // checkRest fails the run if a leader has had upkeep and no batch for many rounds, and for a long time.
 func (n *node) checkRest(now time.Duration) {
 	const patientRounds = 10
-	if !n.rep.LeadsIdly() || n.clientsPaused() || !n.hasUpkeep() {
+	changesVoters := func() bool { return n.rep.Status().Last > n.rep.Applied() } // no batch may follow before that is chosen
+	if !n.rep.LeadsIdly() || n.clientsPaused() || !n.hasUpkeep() || changesVoters() {
 		n.round.rests = 0
 		return
 	}
