@@ -135,18 +135,20 @@ func (w *group) agreed() bool {
 	if first.rep == nil {
 		return w.gone
 	}
-	want := first.rep.Status()
+	wantLeader, _, _ := first.rep.Leader()
 	for _, n := range w.nodes {
 		if n.rep == nil || !n.intact() {
 			return false
 		}
-		st := n.rep.Status()
-		if ready, _ := n.rep.Ready(); !ready || n.machine().open || paxos.Slot(n.machine().slot) != st.Applied ||
-			st.Leader != want.Leader || st.Applied != want.Applied {
+		leader, _, _ := n.rep.Leader()
+		applied := n.rep.Applied()
+		if ready, _ := n.rep.Ready(); !ready || n.machine().open || paxos.Slot(n.machine().slot) != applied ||
+			leader != wantLeader || applied != first.rep.Applied() {
 			return false
 		}
 		if n.led {
 			leaders++
+			st := n.rep.Status()
 			// A follower may hold entries above this slot that were never chosen.
 			_, low := n.rep.LowDisk()
 			_, refuses := n.loop.LowDisk()
