@@ -134,7 +134,7 @@ func TestDamageInAHeldLogCostsOnlyTheUndo(t *testing.T) {
 			g.AwaitReady()
 			require.Equal(t, keys, dial(t, g.Addrs[0]).do("DBSIZE"))
 		}
-		require.Contains(t, g.Logs[0].String(), "is no longer kept for an undo; no data is lost")
+		require.Contains(t, g.Logs[0].String(), "is no longer kept for an undo or for an absent member; no data is lost")
 		kept, err := filepath.Glob(filepath.Join(g.Options[0].Dir, "quarantine", "lost-*", "wal", "0*"))
 		require.NoError(t, err)
 		require.NotEmpty(t, kept)
