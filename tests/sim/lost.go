@@ -231,7 +231,7 @@ func (n *node) toldLost(why string) {
 		w.rollback.ended(n, why, false)
 		return
 	}
-	if n.disk.room.refused && !n.disk.stale {
+	if n.disk.room.refused && !n.disk.stale && n.disk.id.Phase != replica.PhaseRestored {
 		n.giveUpLog()
 		return
 	}

@@ -117,6 +117,9 @@ func (w *group) survivorOf(n *node) *node {
 	if !other.intact() || !other.reachable() || !n.reachable() || other.facts.kept < max(m.At, w.levelAt) {
 		return nil
 	}
+	if other == w.values.victim && !other.hasSoundValues() { // the member has the only copy of some value
+		return nil
+	}
 	return other
 }
 

@@ -109,9 +109,15 @@ func (w *group) rot() {
 		for _, n := range w.members(func(n *node) bool { return n != p.keeper }) {
 			n.rot()
 		}
-	} else if p.keeper == nil {
+	} else if p.keeper == nil && w.hasSecondCopy() {
 		p.victim.rot()
 	}
+}
+
+// hasSecondCopy reports whether a voter beside the victim has its disk. Otherwise the group could not have each value.
+func (w *group) hasSecondCopy() bool {
+	others := w.places(func(n *node) bool { return n != w.values.victim && n.intact() })
+	return others&w.membership().Voters != 0
 }
 
 // needsRepair reports whether a member may still depend on the values of the others.
