@@ -46,8 +46,8 @@ func (g *group) spill() {
 		send(g.t, g.Members[0], "SET", fmt.Sprint("{app}string", i), coldValue(i))
 		send(g.t, g.Members[0], "RPUSH", fmt.Sprint("{app}list", i), coldValue(i))
 	}
-	require.NoError(g.t, g.Converged(g.t.Context()))
 	for _, m := range g.Members {
+		require.Equal(g.t, coldValue(coldKeys-1), send(g.t, m, "LINDEX", fmt.Sprint("{app}list", coldKeys-1), "0")) // it has applied them all
 		send(g.t, m, "SAVE")
 	}
 	g.spills = true
