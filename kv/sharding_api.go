@@ -168,6 +168,9 @@ func (s *Store) AwaitedFrom(id shard.ID) shard.GroupID { return s.shards.Awaited
 // WaitingBytes returns the size of a departure's shards that are not frozen yet.
 func (s *Store) WaitingBytes(of Departure) int64 { return s.shards.WaitingBytes(of) }
 
+// ErrUnreadableShards is the error of a chunk that this member cannot read now, although it has the batch.
+var ErrUnreadableShards = sharding.ErrUnreadable
+
 // Outgoing returns a frozen batch for a group with a config, until it is released. Batch 0 is the first one.
 func (s *Store) Outgoing(config uint64, to shard.GroupID, batch uint32) (*Outgoing, bool) {
 	return s.shards.Outgoing(config, to, batch)

@@ -16,6 +16,7 @@ import (
 	"diskv/internal/upstream"
 	"diskv/kv"
 	"diskv/shard"
+	"diskv/shard/migrate"
 	"diskv/tests/coldtest"
 	"diskv/tests/kvtest"
 )
@@ -444,4 +445,27 @@ func FuzzStubs(f *testing.F) {
 		require.NoError(t, err)
 		require.Equal(t, s.Memory(), again.Memory())
 	})
+}
+
+// The receiver of a stream takes GONE for the loss of the shards, and goes on without them.
+func TestUnreadableShardsAreNotGone(t *testing.T) {
+	for name, harm := range map[string]func(diskMachine){
+		"damaged value": func(m diskMachine) { m.disk.Damage([]byte("value0000")) },
+		"dropped state": func(m diskMachine) { m.Store.DropKeys() },
+	} {
+		c := configs(give(1, 0, shard.Count-1), give(2, 0, shard.Count-1))
+		from := withDisk(kvtest.NewGroup(t, 1))
+		from.Take(c[1], c[0])
+		from.fill("{t}", 10)
+		from.spill()
+		from.Take(c[2], c[1])
+		from.Freeze(2, 2, 0)
+		harm(from)
+		batch, found := from.Store.Outgoing(2, 2, 0)
+		require.True(t, found, name)
+		_, err := batch.Chunk(nil, kv.MaxChunk)
+		require.Contains(t, migrate.ChunkRefusal(1, err), "IOERR this member cannot read the shards now", name)
+		_, err = batch.Chunk([]byte("other"), kv.MaxChunk)
+		require.Equal(t, migrate.Gone(1), migrate.ChunkRefusal(1, err), name)
+	}
 }

@@ -75,7 +75,7 @@ func (rt *Router) PullAt(dst []byte, level release.Level, lineage, config uint64
 			out, err = migrate.AppendPart(dst, chunk, offset, maxPart)
 		}
 		if err != nil {
-			return dst, migrate.Gone(v.group) // the cursor belongs to another incarnation of this group
+			return dst, migrate.ChunkRefusal(v.group, err)
 		}
 		rt.Migrated.Out.Add(int64(len(out) - len(dst)))
 		return out, ""

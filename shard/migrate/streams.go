@@ -2,6 +2,7 @@ package migrate
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -186,6 +187,15 @@ func (m *Mover) refusedChunk() string {
 // Gone returns the error text of a group that no longer keeps a batch.
 func Gone(id shard.GroupID) string {
 	return fmt.Sprintf("%s %d no longer has these shards", codeGone, id)
+}
+
+// ChunkRefusal returns the error text of a group that has a batch, but no chunk for a request. [Gone] lets the receiver give the
+// shards up, so it is only for a cursor of another incarnation of the group.
+func ChunkRefusal(id shard.GroupID, err error) string {
+	if errors.Is(err, kv.ErrUnreadableShards) {
+		return "IOERR " + err.Error()
+	}
+	return Gone(id)
 }
 
 // gone reports whether an error is that of [Gone] from the expected group.

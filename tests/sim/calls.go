@@ -290,8 +290,9 @@ func (n *node) pull(m *machine, args [][]byte, reply func([]byte), fail func(str
 		}
 		n.later(n.dice.between(0, 2*time.Millisecond), func() {
 			chunk, err := frozen.Chunk(args[3], int(limit))
-			if err != nil && batch == 0 && n.w.moves.lossy { // a cursor of the lost incarnation
-				fail(migrate.Gone(n.w.id))
+			otherIncarnation := err != nil && batch == 0 && n.w.moves.lossy
+			if otherIncarnation || errors.Is(err, kv.ErrUnreadableShards) {
+				fail(migrate.ChunkRefusal(n.w.id, err))
 				return
 			}
 			offset, _ := resp.ParseInt(args[5])

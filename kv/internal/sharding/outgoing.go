@@ -3,6 +3,7 @@ package sharding
 import (
 	"bytes"
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -155,7 +156,7 @@ func (s *State) release(config uint64, to shard.GroupID) (refusal string) {
 // small ones first. Each shard has its keys in ascending order and then a mark
 // that it is complete. After that comes the next batch.
 //
-// The error means that the cursor is not in this batch, or that a value cannot be read.
+// The error means that the cursor is not in this batch, or it is [ErrUnreadable].
 func (o *Outgoing) Chunk(cursor []byte, limit int) ([]byte, error) {
 	return o.ChunkAt(release.Initial, cursor, limit)
 }
@@ -167,8 +168,8 @@ func (o *Outgoing) ChunkAt(level release.Level, cursor []byte, limit int) ([]byt
 	if len(cursor) == 0 && BatchIndex(o.batch) == 0 {
 		at.batch = o.batch
 	}
-	if err == nil && !o.contains(at) {
-		err = errCursorElsewhere
+	if err == nil {
+		err = o.locate(at)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("batch %d of config %d to group %d: %w", o.batch, o.config, o.to.ID, err)
@@ -176,7 +177,7 @@ func (o *Outgoing) ChunkAt(level release.Level, cursor []byte, limit int) ([]byt
 	w := chunkWriter{limit: min(limit, MaxChunk) - chunkFixed - len(cursor), at: at, splitsStrings: level >= release.StringParts}
 	complete := o.write(&w)
 	if w.err != nil {
-		return nil, w.err
+		return nil, fmt.Errorf("%w: %w", ErrUnreadable, w.err)
 	}
 	if complete && !o.final {
 		w.at = w.at.next()
@@ -188,29 +189,48 @@ func (o *Outgoing) ChunkAt(level release.Level, cursor []byte, limit int) ([]byt
 	return appendChunk(nil, &head, w.entries), nil
 }
 
-// contains reports whether a position is in this batch.
-func (o *Outgoing) contains(p position) bool {
+// ErrUnreadable means that this member has the batch, but cannot read a value of it now. Another member may.
+var ErrUnreadable = errors.New("this member cannot read the shards now")
+
+var errFilesDropped = errors.New("it has dropped its state")
+
+// locate returns an error unless a position is in this batch.
+func (o *Outgoing) locate(p position) error {
+	it, found := o.itemAt(p)
+	if found && p.kind == behindItem && p.sent > 0 {
+		if it.Cold() && len(o.files) == 0 {
+			return fmt.Errorf("%w: %w", ErrUnreadable, errFilesDropped)
+		}
+		whole, err := o.files.Whole(it)
+		if err != nil {
+			return fmt.Errorf("%w: %w", ErrUnreadable, err)
+		}
+		found = image.Within(whole, p.sent)
+	}
+	if !found {
+		return errCursorElsewhere
+	}
+	return nil
+}
+
+// itemAt reports whether the batch has the session, shard or key of a position. It returns the item of such a key.
+func (o *Outgoing) itemAt(p position) (it keyspace.Item, found bool) {
 	switch {
 	case p.batch != o.batch:
-		return false
+		return it, false
 	case p.kind == atStart:
-		return true
+		return it, true
 	case p.kind == behindSession:
-		return o.sessions.Has(p.session)
+		return it, o.sessions.Has(p.session)
 	}
 	i, ok := o.find(p.shard)
 	if !ok || p.kind == behindShard {
-		return ok
+		return it, ok
 	}
 	if o.shards[i].data == nil {
-		return false
+		return it, false
 	}
-	it, ok := o.shards[i].data.Items.Get(keyspace.At(p.key))
-	if !ok || p.sent == 0 {
-		return ok
-	}
-	it, err := o.files.Whole(it)
-	return err == nil && image.Within(it, p.sent) // the failure has marked the file, and the receiver asks again
+	return o.shards[i].data.Items.Get(keyspace.At(p.key))
 }
 
 // write writes the entries from w's position on. It reports whether all of them
@@ -243,6 +263,10 @@ func (o *Outgoing) write(w *chunkWriter) bool {
 
 func (o *Outgoing) writeShard(w *chunkWriter, l *leavingShard) bool {
 	more := true
+	if l.data != nil && l.data.Spillable.Cold > 0 && len(o.files) == 0 {
+		w.err = errFilesDropped
+		return false
+	}
 	if l.data != nil {
 		var after []byte // nil, not empty: the empty key may exist
 		if w.at.kind == behindItem && w.at.shard == l.id {
