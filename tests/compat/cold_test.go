@@ -105,9 +105,12 @@ func restartCold(t *testing.T, g *process.Group) {
 	for page := range pages {
 		require.NoError(t, db.SetRange(patiently(t), fmt.Sprint("page:", page), pageBytes, "end").Err())
 	}
-	require.NoError(t, g.Converged(patiently(t)))
-	for _, m := range g.Members {
-		require.NoError(t, plainClient(t, m.Addr).Save(patiently(t)).Err())
+	for range 2 { // the first SAVE may accept a snapshot whose spill began before the last write
+		require.NoError(t, db.Del(patiently(t), "absent").Err()) // a slot has only one snapshot
+		require.NoError(t, g.Converged(patiently(t)))
+		for _, m := range g.Members {
+			require.NoError(t, plainClient(t, m.Addr).Save(patiently(t)).Err())
+		}
 	}
 	require.NoError(t, g.Stop(patiently(t)))
 	require.NoError(t, g.Start())
