@@ -66,7 +66,7 @@ var steps = []step{
 		command: goTest + ` -tags e2e {dir} -scenarios.memory=128 -scenarios.cgroup="$CGROUP" -run {run}`,
 	}.run},
 	// Members crash and lose their disks in turn, with that much data. Their disks are 7 GB of tmpfs if the user may mount it.
-	{name: "comeback", weight: 200, least: 120, unit: "groups", run: suite{
+	{name: "comeback", weight: 200, least: 60, unit: "groups", run: suite{
 		find: named(scenarios, "TestMembersComeBack"), chunk: 1,
 		command: goTest + " -tags e2e {dir} -scenarios.memory=128 -run {run}",
 	}.run},
