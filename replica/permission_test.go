@@ -69,6 +69,34 @@ func TestAMemberMakesRoomForACopy(t *testing.T) {
 	require.Zero(t, g.leader().r.core.Permit())
 }
 
+// A member with a wrong state keeps voting, also in the slot of its permit.
+func TestAVotingMemberMakesRoomForACopy(t *testing.T) {
+	for _, othersStay := range []bool{true, false} {
+		g, step := digested(t, 3)
+		wrong, other := g.followers()[0], g.followers()[1]
+		wrong.shortage = &diskspace.Shortage{Lacking: 100, Own: 100}
+		wrong.machine().commands += 100
+		for i := 0; !wrong.r.permission.abstains(wrong.r.now.Mono); i++ {
+			require.Less(t, i, 1000)
+			if wrong.r.suspect() {
+				g.run(20 * time.Millisecond)
+			} else {
+				step()
+			}
+		}
+		if othersStay {
+			g.awaitLoss(wrong).quarantine()
+			g.run(10 * time.Second)
+			g.requireConverged()
+			continue
+		}
+		other.crash()
+		g.run(20 * time.Second)
+		require.Empty(t, wrong.lost)
+		g.set("set a b") // needs its vote
+	}
+}
+
 // The member has learned the slots after its permit, but does not vote yet when it falls behind again.
 func TestAMemberMakesRoomTwice(t *testing.T) {
 	g := smallLogs(t, 3)
