@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"diskv/datadir"
@@ -63,8 +64,10 @@ func TestJoinerInheritsTheOptions(t *testing.T) {
 		g.Join(withoutSharedFlags)
 		g = groupOf(t, g.Group)
 		c := g.dial(1)
-		require.Equal(t, fmt.Sprintf(`["archive" %q "archive-retention" "1h0m0s" "databases" "32" "forward" "yes" "sentinel-name" "shop"]`, location),
-			c.do("CONFIG GET archive archive-retention databases forward sentinel-name"))
+		want := fmt.Sprintf(`["archive" %q "archive-retention" "1h0m0s" "databases" "32" "forward" "yes" "sentinel-name" "shop"]`, location)
+		require.EventuallyWithT(t, func(t *assert.CollectT) { // a group that has just formed stores one option after the other
+			assert.Equal(t, want, c.do("CONFIG GET archive archive-retention databases forward sentinel-name"))
+		}, patience, 10*time.Millisecond)
 		g.lead(1)
 		require.Equal(t, []string{"OK", "OK"}, c.pipeline("SELECT 31", "SET after 1"))
 		state := awaitArchived(t, location, 2)

@@ -35,9 +35,6 @@ func TestDeletingValuesFreesAFullDisk(t *testing.T) {
 				g.Do(0, "SET", fmt.Sprint(key), value(key))
 			}
 			g.Save(0)
-			status, err := g.Nodes[0].Status()
-			require.NoError(t, err)
-			disks[0].Size.Store(disks[0].Used() + max(status.MinFreeDisk, 2*least) - 100<<10)
 			c, err := process.Dial(g.Addrs[0])
 			require.NoError(t, err)
 			defer c.Close()
@@ -45,7 +42,19 @@ func TestDeletingValuesFreesAFullDisk(t *testing.T) {
 				_, err := c.Do("SET", "probe", "1")
 				return err == nil
 			}
-			require.Eventually(t, func() bool { return !writes() }, patience, 200*time.Millisecond)
+			// The member measures its needs once a second, and drops its log some time after a snapshot.
+			var former int64
+			require.Eventually(t, func() bool {
+				status, err := g.Nodes[0].Status()
+				size := disks[0].Used() + status.MinFreeDisk - 100<<10
+				steady := err == nil && max(size-former, former-size) < 10<<10
+				former = size
+				if !steady {
+					return false
+				}
+				disks[0].Size.Store(size)
+				return !writes()
+			}, patience, 1100*time.Millisecond)
 
 			for key := range keys {
 				if doomed(key) {

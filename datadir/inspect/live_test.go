@@ -47,6 +47,9 @@ func TestUnderLoad(t *testing.T) {
 				return nil
 			})
 		}()
+		for _, o := range g.Options { // a member logs its commit index with a later record
+			require.Eventually(t, func() bool { return verify(t, o.Dir).Commit > 0 }, time.Minute, time.Millisecond)
+		}
 		for snapshots := 0; snapshots < 20; {
 			time.Sleep(time.Millisecond) // lets the clock of a bubble advance
 			for _, o := range g.Options {
