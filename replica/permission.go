@@ -19,7 +19,7 @@ import (
 //  4. The leader ends the permit when the member has voted in its slot.
 //
 // A member gives up its log only if its votes end before the permit's slot. The quorum then has every slot in which it has voted.
-// A member with a wrong state needs a copy too, but still votes, and so would void each of its permits. It abstains until the next one.
+// A member with a wrong state needs a copy too, but still votes. It abstains from its permit, which its vote would void.
 
 // permission is the side of the member that asks.
 type permission struct {
@@ -29,12 +29,12 @@ type permission struct {
 	asked     uint64 // number of the last question, which alone counts; 0: none
 	withVotes bool
 
-	voided       paxos.Slot // of the last permit in whose slot the member has voted
+	noticed      paxos.Slot // of the last permit for which the member has abstained
 	abstainUntil time.Duration
 }
 
-// abstention lasts for the three standings that end a permit, begin another one, and get its permission.
-const abstention = 4 * memberReportInterval
+// abstention lasts for some standings, because the answer to one may be lost.
+const abstention = 3 * memberReportInterval
 
 // gaveUp is the reason of a member that has given up its log.
 const gaveUp = "it gives up its outdated data with the group's permission, because the disk has no room for a second copy"
@@ -51,13 +51,20 @@ func (p *permission) ask(short *diskspace.Shortage, crowded bool) (number uint64
 	return p.asked, p.withVotes
 }
 
-// followPermit begins an abstention if the member has voided its permit by a vote. It does so once for each permit,
+// notice begins an abstention if some new entries have a permit for this member. It does so once for each permit,
 // because the group may need the member's vote again.
-func (p *permission) followPermit(now time.Duration, self paxos.ReplicaID, core *paxos.Core) {
-	permit := core.Permit()
-	if p.withVotes && permit.Member == self && permit.Slot > p.voided && lastVote(core) >= permit.Slot {
-		p.voided = permit.Slot
-		p.abstainUntil = now + abstention
+func (p *permission) notice(now time.Duration, self paxos.ReplicaID, entries []paxos.Entry) {
+	if !p.withVotes {
+		return
+	}
+	for _, e := range entries {
+		if e.Kind != paxos.KindPermit || e.Slot <= p.noticed {
+			continue
+		}
+		if permit, err := paxos.DecodePermit(e.Value); err == nil && permit == (paxos.Permit{Member: self}) {
+			p.noticed = e.Slot
+			p.abstainUntil = now + abstention
+		}
 	}
 }
 

@@ -74,6 +74,10 @@ func TestAVotingMemberMakesRoomForACopy(t *testing.T) {
 	for _, othersStay := range []bool{true, false} {
 		g, step := digested(t, 3)
 		wrong, other := g.followers()[0], g.followers()[1]
+		other.crash() // its standings now come between those of the wrong member, and can end a permit
+		g.run(memberReportInterval / 2)
+		other.start()
+		g.run(time.Second)
 		wrong.shortage = &diskspace.Shortage{Lacking: 100, Own: 100}
 		wrong.machine().commands += 100
 		for i := 0; !wrong.r.permission.abstains(wrong.r.now.Mono); i++ {

@@ -72,7 +72,6 @@ func (r *Replica) sendStanding() {
 	}
 	crowded := r.reports.resources.Quarantined && r.account.crowded()
 	m.Ask, m.WithVotes = r.permission.ask(r.download.shortage(now), crowded)
-	r.permission.followPermit(now, r.id.Index, r.core)
 	r.out.broadcast(r.others(), m)
 	r.onStanding(r.id.Index, m)
 }
