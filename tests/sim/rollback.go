@@ -144,7 +144,7 @@ func (b *rollback) split(side []*node) {
 func (b *rollback) putBack() {
 	w, n := b.w, b.victim
 	c := b.copies[n]
-	w.mark("machine rolled back")
+	w.mark("one group: machine rolled back")
 	w.printf("member %v is rolled back to %+v", n, *c.members.Membership)
 	if c.members.Voters == paxos.Only(n.id) {
 		w.mark("changes: founder rolled back")
@@ -210,7 +210,7 @@ func (b *rollback) ended(n *node, why string, keeps bool) {
 	case b.copies[n].members.Voters == paxos.Only(n.id):
 		w.mark("changes: old copy of a founder recovers")
 	}
-	w.mark("rolled-back machine found out")
+	w.mark("one group: rolled-back machine found out")
 	w.printf("member %v: %s", n, why)
 	b.found = true
 	n.crash()

@@ -119,9 +119,9 @@ func (m *machine) markIndexSteps() {
 	switch {
 	case m.store == nil || !m.store.IndexStepDue():
 	case m.store.DroppingSince(m.slot - 1):
-		m.node.w.mark("a drop deletes in steps")
+		m.node.w.mark("one group: a drop deletes in steps")
 	case len(m.store.Indexes()) > 0 && m.store.Indexes()[0].Progress < 1:
-		m.node.w.mark("an index scans in steps")
+		m.node.w.mark("one group: an index scans in steps")
 	}
 	m.steps = m.store != nil && m.store.IndexStepDue()
 }
@@ -138,7 +138,7 @@ func (m *machine) checkScan(limit int64) {
 func (w *group) checkSearch(reply []byte) {
 	v := must(resp.NewReplyReader(bytes.NewReader(reply), resp.ReplyOptions{}).ReadReply())
 	if bytes.Contains(reply, []byte("is paused")) {
-		w.mark("search meets a paused index")
+		w.mark("one group: search meets a paused index")
 	}
 	if len(v.Elems) == 0 || v.Elems[0].Kind != resp.KindMap {
 		return // there is no such index or field, or the scan is paused
@@ -157,6 +157,6 @@ func (w *group) checkSearch(reply []byte) {
 		w.fail("a search has found %q, but %q have its tag", got, want)
 	}
 	if len(got) > 0 {
-		w.mark("search finds a key")
+		w.mark("one group: search finds a key")
 	}
 }

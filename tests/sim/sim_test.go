@@ -207,7 +207,11 @@ func missing(t *testing.T, seen marks, o Options) (absent []string) {
 		for _, match := range pattern.FindAllStringSubmatch(string(must(os.ReadFile(file))), -1) {
 			name := match[1]
 			all[mark(name)]++
-			due := o.Light == strings.HasPrefix(name, "members: ") && (o.Groups || !strings.HasPrefix(name, "cluster: "))
+			foreign := "cluster: " // the prefix of events that only the other kind of deployment has
+			if o.Groups {
+				foreign = "one group: "
+			}
+			due := o.Light == strings.HasPrefix(name, "members: ") && !strings.HasPrefix(name, foreign)
 			if sourced := strings.HasPrefix(name, "source: "); o.Source || sourced {
 				due = o.Source && sourced
 			}
