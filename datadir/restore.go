@@ -54,6 +54,9 @@ func DeriveGenesis(old replica.Identity, state *replica.SnapshotTask, label stri
 // KeepValueFiles gives the new member the values of a tool's machine in value files, if the state has that setting.
 // The machine must have the state of the genesis.
 func (g *Genesis) KeepValueFiles(m Machine) (err error) {
+	if s, ok := m.(Store); !ok || !s.Values().Stats().On {
+		return nil
+	}
 	g.spilled, err = spillAll(m)
 	return err
 }

@@ -27,11 +27,20 @@ func toolMemory() int64 {
 	return min(most, debug.SetMemoryLimit(-1)/limitShare) // -1 only reads the limit
 }
 
+// toolOverflow returns the size above which a tool also spills a state without the setting values-on-disk. The rest of
+// its memory is for garbage, downloads and the tool's own results.
+func toolOverflow() int64 {
+	const fixed = 96 << 20
+	limit := debug.SetMemoryLimit(-1)
+	return max(limit/3, (limit-fixed)/3*2)
+}
+
 // NewWorkspace returns the workspace of a tool. It reads the value files of snapshots from the directories sources, and
 // never changes them. It spills into unnamed files in the directory scratch, or in that for temporary files if it is empty.
 func NewWorkspace(scratch string, sources ...string) *Workspace {
 	disk := &valuefile.Scratch{Dir: scratch, Sources: sources}
-	return &Workspace{cold.Config{Disk: disk, Memory: toolMemory(), MinData: cold.DefaultMinData, FileBytes: cold.DefaultFileBytes}, disk}
+	c := cold.Config{Disk: disk, Memory: toolMemory(), Overflow: toolOverflow(), MinData: cold.DefaultMinData, FileBytes: cold.DefaultFileBytes}
+	return &Workspace{c, disk}
 }
 
 // NewMachine returns the empty state machine of a group.
@@ -90,11 +99,19 @@ func Relieve(m replica.StateMachine) error {
 	if !values.Active() {
 		return nil
 	}
-	values.LimitMemory(s.Memory() - values.Spared() + toolMemory())
+	values.LimitMemory(s.Memory() - sparable(values) + toolMemory())
 	if values.Pressure() != cold.Full {
 		return nil
 	}
 	return cold.SpillNow(values).Err
+}
+
+// sparable returns the part of a state that can leave the memory, with or without the setting.
+func sparable(values cold.Machine) int64 {
+	if spared := values.Spared(); spared > 0 {
+		return spared // it costs less than the statistics
+	}
+	return values.Stats().Sparable
 }
 
 // spilledImage is the state of a tool in the form of a member's own snapshot. A snapshot with whole values would make

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"diskv/client"
+	"diskv/cmd/internal/memguard"
 	"diskv/datadir/archive"
 	"diskv/internal/blob"
 	"diskv/internal/cli"
@@ -103,7 +104,7 @@ func (a *app) verifyBackups() *cobra.Command {
 		},
 	}
 	cmd.Flags().StringArrayVar(&keyFiles, "private-key", nil, envelope.FlagUsage)
-	return cmd
+	return memguard.Protect(cmd)
 }
 
 func (a *app) verifyHistories(ctx context.Context, location string, all []*archive.History, keys envelope.PrivateKeys) error {

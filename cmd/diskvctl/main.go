@@ -22,9 +22,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"diskv/client"
+	"diskv/cmd/internal/memguard"
 	"diskv/internal/certs"
 	"diskv/internal/cli"
-	"diskv/internal/collector"
 	"diskv/internal/input"
 	"diskv/server/config"
 )
@@ -42,7 +42,7 @@ const (
 var errNotFound = cli.ExitError{Status: exitNotFound, Err: errors.New("not found")}
 
 func main() {
-	collector.Limit(config.DefaultMaxMemory())
+	memguard.Enable(config.DefaultMaxMemory())
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	os.Exit(run(ctx, os.Args[1:], os.LookupEnv, os.Stdin, os.Stdout, os.Stderr))

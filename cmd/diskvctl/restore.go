@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"diskv/cmd/internal/memguard"
 	"diskv/datadir"
 	"diskv/datadir/archive"
 	"diskv/internal/cli"
@@ -83,7 +84,7 @@ group and of the shardmasters, with its --group, and with equal --at, --addresse
 	f.StringArrayVar(&r.keyFiles, "private-key", nil, envelope.FlagUsage)
 	f.Uint64Var(&r.group, "group", 0, "in a sharded cluster: `number` of the member's group, 0 for the shardmasters")
 	f.StringArrayVar(&r.addresses, "addresses", nil, "in a sharded cluster: same, or once for each group its new --peers as `GROUP=ADDRESS,...`")
-	return cmd
+	return memguard.Protect(cmd)
 }
 
 func (a *app) restoreMember(ctx context.Context, r *restoreFlags, to archive.Target) (*restored, error) {

@@ -22,9 +22,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"diskv/cmd/internal/memguard"
 	"diskv/datadir/inspect"
 	"diskv/internal/cli"
-	"diskv/internal/collector"
 	"diskv/server/config"
 )
 
@@ -36,7 +36,8 @@ const (
 )
 
 func main() {
-	collector.Limit(config.DefaultMaxMemory())
+	memguard.Enable(config.DefaultMaxMemory())
+	memguard.Shrink()
 	os.Exit(run(context.Background(), os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
 }
 
@@ -86,8 +87,8 @@ startup), 4 suspect log tail (acknowledged writes may be lost), 5 other damage.`
 	})
 	root.PersistentFlags().BoolVar(&a.JSON, "json", false, "print JSON")
 	cli.GroupCommands(root, "Look, also while diskvd runs", a.info(),
-		a.readsBackups(a.verify()), a.readsBackups(a.dump()), a.readsBackups(a.stat()), a.readsBackups(a.replay()))
-	cli.GroupCommands(root, "Repair, while diskvd is stopped", a.repair(), a.recover(), a.convert())
+		a.readsBackups(memguard.Protect(a.verify())), a.readsBackups(a.dump()), a.readsBackups(a.stat()), a.readsBackups(memguard.Protect(a.replay())))
+	cli.GroupCommands(root, "Repair, while diskvd is stopped", memguard.Protect(a.repair()), memguard.Protect(a.recover()), memguard.Protect(a.convert()))
 	root.AddCommand(cli.CompletionCommand("diskvlog"), a.VersionCommand())
 	return root
 }

@@ -12,6 +12,7 @@ import (
 	"diskv/datadir"
 	"diskv/internal/envelope"
 	"diskv/internal/groupopt"
+	"diskv/internal/memneed"
 	"diskv/paxos"
 	"diskv/replica"
 )
@@ -172,7 +173,12 @@ func (h *History) load(ctx context.Context, base Object, m *meter) (s *State, er
 }
 
 func (s *State) loadSnapshot(ctx context.Context, o Object, m *meter) error {
-	r, err := s.history.open(ctx, o, m)
+	grow, read := memneed.Step(o.Size), int64(0)
+	r, err := s.history.open(ctx, o, &meter{total: o.Size, progress: func(done, _ int64) {
+		grow(done - read)
+		m.add(int(done - read))
+		read = done
+	}})
 	if err != nil {
 		return err
 	}
@@ -203,10 +209,12 @@ func (s *State) playTo(ctx context.Context, chain []Object, to Target, m *meter)
 
 // play applies a chain, until stop reports true for the next entry.
 func (s *State) play(ctx context.Context, chain []Object, m *meter, stop func(Entry) bool) error {
+	grow := memneed.Step(sizeOf(chain))
 	for d := range s.history.fetch(ctx, chain, m) {
 		if d.err != nil {
 			return d.err
 		}
+		grow(d.Size)
 		if s.membership == nil {
 			s.Members = d.members
 		}

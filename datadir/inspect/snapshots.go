@@ -14,6 +14,7 @@ import (
 
 	"diskv/datadir"
 	"diskv/datadir/internal/valuefile"
+	"diskv/internal/memneed"
 	"diskv/internal/release"
 	"diskv/internal/vfs"
 	"diskv/paxos"
@@ -196,9 +197,11 @@ func (d *Directory) checkHeader(info snapshot.Info) error {
 func (d *Directory) load(r *snapshot.Reader, progress Progress) (datadir.Machine, error) {
 	info, h := r.Info(), r.Header()
 	advance := progress.counter(int64(info.RawBytes))
+	grow := memneed.Step(int64(info.RawBytes))
 	var readErr error
 	m, err := datadir.NewWorkspace("", filepath.Dir(info.Path), d.snapshotPath()).RestoreMachine(d.Identity.Service, uint64(d.Identity.Group), func() (b []byte, _ error) {
 		b, readErr = r.Next()
+		grow(int64(len(b)))
 		advance(len(b))
 		return b, readErr
 	})

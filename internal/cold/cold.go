@@ -46,6 +46,8 @@ type Config struct {
 	// Starts marks the machine of a member until [Machine.OnMiss]. The log that it replays may turn the setting on, after
 	// a snapshot that does not fit into Memory. So such a machine also spills without the setting.
 	Starts bool
+	// Overflow is the size of a tool's state above which it spills without the setting. 0 means never.
+	Overflow int64
 	// Omit lets a repair leave keys with stubs out of a restore. It may be nil.
 	Omit func(Name) bool
 }

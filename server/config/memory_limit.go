@@ -5,12 +5,9 @@ import (
 	"io/fs"
 	"math"
 	"os"
-	"path"
-	"slices"
-	"strconv"
-	"strings"
 	"sync"
 
+	"diskv/internal/cgroup"
 	"diskv/internal/host"
 )
 
@@ -50,15 +47,14 @@ func addressableMemory(limit, used uint64) int64 {
 
 // containerMemory returns the smallest limit that the files of the system show, or else the largest number.
 //
-// A container cannot see the cgroups above its own, where its limit often is. LXC then shows the limit as
-// MemTotal, and cgroup version 1 as hierarchical_memory_limit.
+// A container cannot see the cgroups above its own, where its limit often is. LXC then shows the limit as MemTotal.
 func containerMemory(root fs.FS) int64 {
-	limit := cgroupMemory(root)
-	if kib := readLimit(root, "proc/meminfo", "MemTotal:"); kib < limit>>10 {
+	limit := int64(math.MaxInt64)
+	if kib, ok := cgroup.Number(root, "proc/meminfo", "MemTotal:"); ok && kib > 0 {
 		limit = kib << 10
 	}
-	for _, dir := range cgroupDirs(root, slices.Concat(usualMounts, cgroupMounts(root))) {
-		limit = min(limit, hardLimit(root, dir), readLimit(root, dir+"/memory.high", ""), readLimit(root, dir+"/memory.stat", "hierarchical_memory_limit "))
+	for _, dir := range cgroup.Dirs(root, "self") {
+		limit = min(limit, cgroup.Limit(root, dir))
 	}
 	return limit
 }
@@ -66,83 +62,8 @@ func containerMemory(root fs.FS) int64 {
 // cgroupMemory returns the smallest hard limit of the process's cgroup and its parents, at their usual paths.
 func cgroupMemory(root fs.FS) int64 {
 	limit := int64(math.MaxInt64)
-	for _, dir := range cgroupDirs(root, usualMounts) {
-		limit = min(limit, hardLimit(root, dir))
+	for _, dir := range cgroup.UsualDirs(root) {
+		limit = min(limit, cgroup.HardLimit(root, dir))
 	}
 	return limit
-}
-
-func hardLimit(root fs.FS, dir string) int64 {
-	return min(readLimit(root, dir+"/memory.max", ""), readLimit(root, dir+"/memory.limit_in_bytes", ""))
-}
-
-// readLimit returns the positive number after a prefix in some line of a file, or else the largest number.
-func readLimit(root fs.FS, file, prefix string) int64 {
-	text, _ := fs.ReadFile(root, file) // each system has only some of the files
-	for line := range strings.Lines(string(text)) {
-		rest, found := strings.CutPrefix(line, prefix)
-		number, _, _ := strings.Cut(strings.TrimSpace(rest), " ")
-		if n, err := strconv.ParseInt(number, 10, 64); found && err == nil && n > 0 {
-			return n
-		}
-	}
-	return math.MaxInt64
-}
-
-// cgroupMount is a directory that shows a cgroup with memory limits, and those below it.
-type cgroupMount struct {
-	dir, cgroup string
-	version     int
-}
-
-var usualMounts = []cgroupMount{{"/sys/fs/cgroup/memory", "/", 1}, {"/sys/fs/cgroup", "/", 2}}
-
-// cgroupMounts returns the mounts that the kernel lists.
-func cgroupMounts(root fs.FS) (all []cgroupMount) {
-	text, _ := fs.ReadFile(root, "proc/self/mountinfo")
-	for line := range strings.Lines(string(text)) { // id parent device root directory ... - type source options
-		before, after, _ := strings.Cut(line, " - ")
-		mount, system := strings.Fields(before), strings.Fields(after)
-		switch {
-		case len(mount) < 5 || len(system) < 3:
-		case system[0] == "cgroup" && listsMemory(system[2]):
-			all = append(all, cgroupMount{mount[4], mount[3], 1})
-		case system[0] == "cgroup2":
-			all = append(all, cgroupMount{mount[4], mount[3], 2})
-		}
-	}
-	return all
-}
-
-func listsMemory(controllers string) bool { return strings.Contains(","+controllers+",", ",memory,") }
-
-// cgroupDirs returns the directories in which some mounts would show the process's cgroup and its parents.
-func cgroupDirs(root fs.FS, mounts []cgroupMount) (dirs []string) {
-	text, _ := fs.ReadFile(root, "proc/self/cgroup")
-	for line := range strings.Lines(string(text)) { // number:controllers:path
-		fields := strings.SplitN(strings.TrimSpace(line), ":", 3)
-		if len(fields) != 3 {
-			continue
-		}
-		for _, m := range mounts {
-			if m.version == 1 && listsMemory(fields[1]) || m.version == 2 && fields[1] == "" {
-				dirs = append(dirs, m.dirsOf(fields[2])...)
-			}
-		}
-	}
-	return dirs
-}
-
-// dirsOf returns the directories of a cgroup and its parents, without the leading slash.
-func (m cgroupMount) dirsOf(cgroup string) (dirs []string) {
-	below, shown := strings.CutPrefix(cgroup+"/", strings.TrimSuffix(m.cgroup, "/")+"/")
-	if !shown {
-		return nil
-	}
-	for at := path.Clean("/" + below); ; at = path.Dir(at) {
-		dirs = append(dirs, path.Join(".", m.dir, at))
-		if at == "/" {
-			return dirs
-		}
-	}
 }

@@ -53,11 +53,16 @@ func (v *Values) spills() bool {
 	return v.enabled() && v.config.Disk != nil && v.host.Memory() >= v.minData()
 }
 
-// enabled reports whether the setting is on, or a start overflows the memory; see [cold.Config.Starts]. A full member
-// is a little above its limit, and keeps its values.
-func (v *Values) enabled() bool {
-	c := &v.config
-	return v.host.Enabled() || c.Starts && c.Memory > 0 && v.host.Memory() > c.Memory+c.Memory/8 && v.host.HasStubs()
+// enabled reports whether the setting is on, or the state of a start or of a tool overflows the memory.
+func (v *Values) enabled() bool { return v.host.Enabled() || v.overflows() }
+
+// overflows applies [cold.Config.Starts] and [cold.Config.Overflow]. A full member is a little above its limit, and keeps its values.
+func (v *Values) overflows() bool {
+	most := v.config.Overflow
+	if v.config.Starts {
+		most = v.config.Memory + v.config.Memory/8
+	}
+	return most > 0 && v.host.Memory() > most && v.host.HasStubs()
 }
 
 func (v *Values) minData() int64 {

@@ -1,0 +1,55 @@
+package memguard
+
+import (
+	"io/fs"
+	"strconv"
+	"strings"
+
+	"diskv/internal/cgroup"
+	"diskv/internal/input"
+)
+
+// member is a running diskvd.
+type member struct {
+	pid       string
+	cgroups   []string // the directories of its cgroup and of the parents
+	maxMemory int64
+}
+
+// findMembers returns the members among the visible processes.
+func findMembers(root fs.FS) (all []member) {
+	processes, _ := fs.ReadDir(root, "proc")
+	for _, p := range processes {
+		if _, err := strconv.Atoi(p.Name()); err != nil {
+			continue
+		}
+		name, _ := fs.ReadFile(root, "proc/"+p.Name()+"/comm")
+		if !strings.HasPrefix(string(name), "diskvd") {
+			continue
+		}
+		m := member{pid: p.Name(), cgroups: cgroup.Dirs(root, p.Name())}
+		m.maxMemory = m.readMaxMemory(root)
+		all = append(all, m)
+	}
+	return all
+}
+
+// readMaxMemory returns the member's --max-memory, or else the default of that flag. The setting may also be in the member's
+// environment or configuration file, which a tool leaves alone: they hold secrets.
+func (m *member) readMaxMemory(root fs.FS) int64 {
+	line, _ := fs.ReadFile(root, "proc/"+m.pid+"/cmdline")
+	args := strings.FieldsFunc(string(line), func(r rune) bool { return r == 0 || r == '=' })
+	for i := 1; i < len(args); i++ {
+		if args[i-1] != "--max-memory" {
+			continue
+		}
+		if bytes, err := input.Size(args[i]); err == nil && bytes > 0 {
+			return bytes
+		}
+	}
+	limit, _ := kibibytes(root, "proc/meminfo", "MemTotal:")
+	for _, dir := range m.cgroups {
+		limit = min(limit, cgroup.Limit(root, dir))
+	}
+	return limit / 10 * 9
+}

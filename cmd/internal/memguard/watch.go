@@ -1,0 +1,138 @@
+package memguard
+
+import (
+	"fmt"
+	"io/fs"
+	"math"
+	"slices"
+	"time"
+
+	"diskv/internal/cgroup"
+	"diskv/internal/cli"
+	"diskv/internal/memneed"
+)
+
+// scope is the machine, or a cgroup with a limit around this process.
+type scope struct {
+	dir   string // of the cgroup; empty for the machine
+	limit int64
+}
+
+// watch measures the budget of this process. All amounts are bytes.
+type watch struct {
+	root     fs.FS
+	scopes   []scope // none on a system without /proc
+	members  []member
+	forecast memneed.Forecast
+}
+
+func newWatch(root fs.FS) *watch {
+	w := &watch{root: root}
+	total, _ := kibibytes(root, "proc/meminfo", "MemTotal:")
+	if _, ok := kibibytes(root, "proc/meminfo", "MemAvailable:"); !ok {
+		return w
+	}
+	w.scopes = []scope{{limit: total}}
+	for _, dir := range cgroup.Dirs(root, "self") {
+		if limit := cgroup.Limit(root, dir); limit < total {
+			w.scopes = append(w.scopes, scope{dir, limit})
+		}
+	}
+	w.findMembers()
+	return w
+}
+
+func (w *watch) findMembers() { w.members = findMembers(w.root) }
+
+// measurement describes the tightest scope.
+type measurement struct {
+	own    int64 // of this process
+	budget int64 // the most that it may have
+	scope  scope
+	member string // the process id of a member in the scope, if there is one
+}
+
+// leastBudget is the memory of a tool with a tiny state. Any command takes that much, so a refusal would save nothing.
+const leastBudget = 16 << 20
+
+func (m measurement) short() bool { return m.own > max(m.budget, leastBudget) }
+
+// pause returns the time until the next measurement. It is longer while the budget is far away.
+func (m measurement) pause() time.Duration {
+	const bytesPerInterval, mostIntervals = 32 << 20, 20
+	return interval * time.Duration(min(max((m.budget-m.own)/bytesPerInterval, 1), mostIntervals))
+}
+
+func (w *watch) measure() measurement {
+	own := anonymous(w.root, "self")
+	w.forecast.Observe(own)
+	tightest := measurement{own: own, budget: math.MaxInt64}
+	for _, s := range w.scopes {
+		if m := w.measureScope(s, own); m.budget < tightest.budget {
+			tightest = m
+		}
+	}
+	return tightest
+}
+
+// measureScope divides the memory of a scope that other processes leave.
+//
+// The members get what they may still take, but at most half. By default a member may take nine tenths of its machine, so
+// even an empty one would otherwise shut out every tool. If it does grow, the next measurement finds less for the tool.
+func (w *watch) measureScope(s scope, own int64) measurement {
+	m := measurement{own: own, scope: s}
+	var claims int64
+	for _, other := range w.members {
+		if s.dir != "" && !slices.Contains(other.cgroups, s.dir) {
+			continue
+		}
+		if has := anonymous(w.root, other.pid); has > 0 { // else it has ended
+			claims += max(other.maxMemory-has, 0)
+			m.member = other.pid
+		}
+	}
+	available := max(w.free(s)+own, 0)
+	// The programs' code must stay in the page cache, and the tool grows between two measurements.
+	margin := min(max(24<<20, s.limit/64), available/4)
+	m.budget = available - margin - min(claims, available/2)
+	m.budget -= m.budget % (1 << 20) // each change of Go's limit stops all goroutines
+	return m
+}
+
+func (w *watch) free(s scope) int64 {
+	if s.dir != "" {
+		return s.limit - cgroup.Used(w.root, s.dir)
+	}
+	free, _ := kibibytes(w.root, "proc/meminfo", "MemAvailable:")
+	return free
+}
+
+// refusal returns the error for a measurement that is short.
+func (w *watch) refusal(m measurement) error {
+	need := "more than " + cli.Size(m.own)
+	if peak, ok := w.forecast.Peak(); ok {
+		need = "about " + cli.Size(peak/4*5) // with the collector's share
+	}
+	where, remedy := "this machine", "run it on a machine with more free memory"
+	if m.scope.dir != "" {
+		where = "its cgroup or container"
+	}
+	if m.member != "" {
+		where += " beside the member with process id " + m.member
+		remedy = "run it on a machine or in a container without a member"
+	}
+	return fmt.Errorf("not enough memory: this command needs %s, but can have only %s in %s; %s, or add --%s",
+		need, cli.Size(m.budget), where, remedy, overrideFlag)
+}
+
+// anonymous returns the memory of a process that is not backed by files, or 0 if the process is gone.
+func anonymous(root fs.FS, pid string) int64 {
+	bytes, _ := kibibytes(root, "proc/"+pid+"/status", "RssAnon:")
+	return bytes
+}
+
+// kibibytes returns a figure of /proc in bytes.
+func kibibytes(root fs.FS, file, name string) (bytes int64, ok bool) {
+	n, ok := cgroup.Number(root, file, name)
+	return n << 10, ok
+}
