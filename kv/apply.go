@@ -11,6 +11,7 @@ import (
 	"diskv/internal/switchover"
 	"diskv/internal/upstream"
 	"diskv/kv/internal/command"
+	"diskv/kv/internal/deletions"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/sharding"
 	"diskv/kv/internal/spill"
@@ -31,6 +32,7 @@ func (s *Store) Begin(slot uint64, logTime int64) {
 	s.space.Slot = slot
 	s.space.Effects = 0
 	s.drawnInBatch = 0
+	s.stats.culprits.applied = 0
 	s.stall.work = 0
 	s.pipeline = pipelineOrder{}
 	s.caches.prefetch.results.forget()
@@ -62,6 +64,7 @@ func (s *Store) Apply(dst, command []byte) []byte {
 	outer := s.values.Begin(spill.Logged)
 	defer s.values.Resume(outer)
 	s.caches.reads.forget()
+	s.stats.culprits.applied++
 	if s.stall.slot != 0 {
 		s.stall.skip(command)
 		return dst
@@ -248,6 +251,9 @@ func (s *Store) start(c *command.Call, cmd *Command, a *admission) {
 			s.stall.work += s.indexes.Unpaid()
 		}
 		s.commit()
+		if c.Logged {
+			s.blame(cmd, a.spec)
+		}
 		s.observers.finalReads(a.transaction)
 		s.countLookups(c)
 	}
@@ -262,6 +268,7 @@ func (s *Store) commit() {
 	s.stats.unsaved += int64(journal.Changes)
 	s.stats.expiredKeys += int64(journal.ExpiredKeys)
 	s.stats.expiredFields += int64(journal.ExpiredFields)
+	s.stats.culprits.effect = deletions.Effect{Taken: int64(journal.Taken)}
 	if journal.Len() > 0 || s.publisher.pending != nil { // most reads have neither
 		s.report()
 	}
@@ -281,6 +288,7 @@ func (s *Store) report() {
 			s.stats.expiredKeys++
 		} else {
 			s.stats.deletions.record(c, &s.space, s.sessions.Bytes(), s.logTime)
+			s.stats.culprits.count(c)
 		}
 		s.observers.waiters.recordChange(c)
 		s.budget.Pass(work.Visit + len(c.Before.Key()))

@@ -9,6 +9,7 @@ import (
 
 	"diskv/internal/acl"
 	"diskv/internal/audience"
+	"diskv/internal/clienttag"
 	"diskv/internal/release"
 	"diskv/internal/wire"
 	"diskv/kv/internal/command"
@@ -32,7 +33,7 @@ import (
 //	   args      count times: 4 bytes of length, bytes
 //	   counts    4 bytes of length, an [audience.Stamp]      only in version 3
 //
-// The byte 4 precedes all this if the command [Command.Follows] another.
+// The byte 4 precedes all this if the command [Command.Follows] another. The tag of the [Command.Client] comes even before that.
 type Command struct {
 	// Session and Seq identify an operation that is executed only once. The
 	// zero Session means none.
@@ -71,7 +72,10 @@ type Command struct {
 	// Follows marks a later write of a pipeline. It gets [CodeWrongShard] if an earlier one has got it. It needs
 	// feature level 0.4.
 	Follows bool
-	Args    [][]byte // name and arguments
+	// Client has the address and the name of the client of a write, if they are known. They have no effect on the state.
+	// It needs feature level 0.5.
+	Client clienttag.Tag
+	Args   [][]byte // name and arguments
 
 	fromSource bool // see [command.Call.FromSource]; a step implies it, so it has no encoding
 	fromValkey bool // the same for [command.Call.FromValkey]
@@ -123,7 +127,7 @@ var (
 
 // Size returns the length of the encoding in bytes.
 func (c *Command) Size() int {
-	size := commandHead + 4 + minEncodedArg*len(c.Args)
+	size := len(c.Client) + commandHead + 4 + minEncodedArg*len(c.Args)
 	if c.Follows {
 		size++
 	}
@@ -174,6 +178,9 @@ func (c *Command) Append(dst []byte) []byte {
 	} else if c.hasRights() {
 		version = rightsVersion
 	}
+	if len(c.Client) > 0 {
+		dst = append(dst, c.Client...)
+	}
 	if c.Follows {
 		dst = append(dst, followsMark)
 	}
@@ -206,7 +213,7 @@ func (c *Command) Append(dst []byte) []byte {
 	return dst
 }
 
-// DecodeCommand is the inverse of [Command.Append]. The arguments alias b.
+// DecodeCommand is the inverse of [Command.Append]. The arguments and the client alias b.
 func DecodeCommand(b []byte) (Command, error) {
 	var c Command
 	if err := c.decode(b, release.Current); err != nil {
@@ -219,6 +226,9 @@ func DecodeCommand(b []byte) (Command, error) {
 func (c *Command) decode(b []byte, level release.Level) error {
 	args := c.Args[:0]
 	*c = Command{}
+	if level >= release.LoggedClients {
+		c.Client, b = clienttag.Cut(b)
+	}
 	if level >= release.OrderedPipelines {
 		b, c.Follows = cutFollowsMark(b)
 	}
@@ -332,7 +342,9 @@ func (c *Command) release() {
 	if cap(c.Args) > maxRetainedArgs {
 		c.Args = nil
 	}
-	c.Args, c.Counts = c.Args[:0], nil
+	c.Args = c.Args[:0]
+	c.Counts = nil
+	c.Client = nil
 }
 
 // limit returns the largest size in bytes that the command may give a value.

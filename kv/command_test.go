@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/audience"
+	"diskv/internal/clienttag"
 	"diskv/internal/golden"
 	"diskv/internal/wire"
 	"diskv/kv"
@@ -31,6 +32,10 @@ var goldenCommands = map[string]struct {
 	"in a pipeline": {
 		kv.Command{Follows: true, Args: [][]byte{[]byte("a")}},
 		"04 01 00 00000000 01000000 01000000 61",
+	},
+	"with a client": {
+		kv.Command{Client: clienttag.New("h:1", "n"), Follows: true, Args: [][]byte{[]byte("a")}},
+		"05 03 01 683a31 6e 04 01 00 00000000 01000000 01000000 61",
 	},
 	"with an audience": {
 		kv.Command{Audience: kv.ShardAudience, Args: [][]byte{[]byte("a")}},
@@ -60,6 +65,7 @@ func TestCommandsHaveGoldenBytes(t *testing.T) {
 			require.Equal(t, tc.command.Session, back.Session)
 			require.Equal(t, tc.command.Seq, back.Seq)
 			require.Equal(t, tc.command.Follows, back.Follows)
+			require.Equal(t, tc.command.Client, back.Client)
 			require.Equal(t, tc.command.MaxValue, back.MaxValue)
 			require.Equal(t, tc.command.Audience, back.Audience)
 			require.Equal(t, tc.command.Counts, back.Counts)

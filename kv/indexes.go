@@ -50,6 +50,7 @@ func (s *Store) stepIndexes(elapsed time.Duration) {
 		s.publisher.notify(s.setup.settings.Events, db.Number, command.GenericEvents, "del", key)
 	})
 	s.commit()
+	s.blameDrop()
 	s.reaping = false
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/clienttag"
 	"diskv/internal/resp"
 	"diskv/kv"
 	"diskv/tests/kvtest"
@@ -30,6 +31,7 @@ type machine struct {
 	now      int64
 	maxValue uint32
 	user     string
+	client   clienttag.Tag
 	owner    kv.Owner // of sessions
 	log      []batch  // the applied batches
 }
@@ -64,6 +66,9 @@ func (m *machine) doArgs(a [][]byte) string {
 	p.Command.MaxValue, p.Command.User = m.maxValue, m.user
 	if p.Command.Session.IsValid() {
 		p.Command.Owner = m.owner
+	}
+	if p.Write {
+		p.Command.Client = m.client
 	}
 	encoded := p.Command.Append(nil)
 	if p.Write {

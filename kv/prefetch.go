@@ -3,6 +3,7 @@ package kv
 import (
 	"bytes"
 
+	"diskv/internal/clienttag"
 	"diskv/internal/origin"
 	"diskv/kv/internal/draft"
 	"diskv/kv/internal/keyspace"
@@ -118,6 +119,7 @@ func isQuery(command []byte) bool {
 
 // cutName returns the database, the name and the encoded arguments of a command.
 func cutName(command []byte) (db uint8, name, rest []byte) {
+	_, command = clienttag.Cut(command)
 	command, _ = cutFollowsMark(command)
 	if len(command) < commandHead || command[0] < commandVersion || command[0] > countsVersion {
 		return 0, nil, nil

@@ -58,6 +58,7 @@ var GroupSettings = []*GroupSetting{
 	{"lfu-log-factor", "", IntegerSyntax(0, math.MaxInt32), 10, func(g *command.Settings) *int64 { return &g.LfuLogFactor }, release.First},
 	{"list-max-listpack-size", "list-max-ziplist-size", IntegerSyntax(math.MinInt32, math.MaxInt32), -2, func(g *command.Settings) *int64 { return &g.ListSize }, release.Second},
 	{"local-reads", "", ChoiceSyntax("no", "yes"), 0, func(g *command.Settings) *int64 { return &g.LocalReads }, release.LocalReads},
+	{"log-clients", "", ChoiceSyntax("no", "yes"), 1, func(g *command.Settings) *int64 { return &g.LogClients }, release.LoggedClients},
 	{"maxmemory", "", anySize, 0, func(g *command.Settings) *int64 { return &g.MaxMemory }, release.Second},
 	{"maxmemory-policy", "", policySyntax, int64(command.NoEviction), func(g *command.Settings) *int64 { return (*int64)(&g.Policy) }, release.First},
 	{"notify-keyspace-events", "", eventSyntax, 0, func(g *command.Settings) *int64 { return (*int64)(&g.Events) }, release.First},
@@ -96,6 +97,11 @@ func (s *Store) MemoryCap() int64 { return s.setup.settings.MaxMemory }
 
 // StandaloneReplies reports whether members answer probes as a standalone Redis does.
 func (s *Store) StandaloneReplies() bool { return s.setup.settings.StandaloneReplies != 0 }
+
+// LogsClients reports whether writes should have a [Command.Client], by the feature level and the setting log-clients.
+func (s *Store) LogsClients() bool {
+	return s.has(release.LoggedClients) && s.setup.settings.LogClients != 0
+}
 
 // RedisVersion returns the setting redis-version.
 func (s *Store) RedisVersion() release.RedisVersion { return s.setup.settings.RedisVersion }

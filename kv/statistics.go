@@ -15,6 +15,7 @@ type stats struct {
 	lookups      lookups
 	overruns     overruns
 	deletions    massDeletions
+	culprits     culprits
 	clusterCheck clusterCheck
 }
 

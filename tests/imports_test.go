@@ -20,7 +20,7 @@ const module = "diskv"
 
 // pure are the packages that decide. They take the time, the disk's answers and
 // chance as inputs, so that the same inputs always give the same outputs.
-var pure = []string{"internal/cold", "internal/paging", "paxos", "replica", "kv", "shard", "internal/acl", "internal/audience", "internal/backlog", "internal/datatype", "internal/geo", "internal/lua", "internal/ordered", "internal/hll", "internal/indexdef", "internal/jsondoc", "internal/jsonpath", "internal/valkeyjson", "internal/rdb", "internal/ingest", "internal/script", "internal/seq", "internal/stream", "internal/paged", "internal/bitmap", "internal/origin", "internal/upstream", "internal/switchover", "server/dispatch", "server/loop", "internal/groupopt", "internal/sizing", "internal/health"}
+var pure = []string{"internal/cold", "internal/paging", "paxos", "replica", "kv", "shard", "internal/acl", "internal/audience", "internal/backlog", "internal/datatype", "internal/geo", "internal/lua", "internal/ordered", "internal/hll", "internal/indexdef", "internal/jsondoc", "internal/jsonpath", "internal/valkeyjson", "internal/rdb", "internal/ingest", "internal/script", "internal/seq", "internal/stream", "internal/paged", "internal/bitmap", "internal/clienttag", "internal/origin", "internal/upstream", "internal/switchover", "server/dispatch", "server/loop", "internal/groupopt", "internal/sizing", "internal/health"}
 
 // arrows says which packages of this module each may import. A directory
 // without a line may import none, and everything below a directory has that
@@ -29,10 +29,10 @@ var arrows = map[string][]string{
 	"wal":      {"internal/iolock", "internal/release", "internal/vfs", "internal/wire"},
 	"snapshot": {"internal/release", "internal/throttle", "internal/vfs", "internal/wire"},
 	"paxos":    {"paxos/internal", "internal/release", "internal/wire"},
-	"replica":  {"internal/diskspace", "internal/resp", "internal/cold", "replica/internal", "paxos", "internal/sizing", "internal/groupopt", "internal/coroutine", "internal/origin", "internal/release", "internal/wire"},
+	"replica":  {"internal/diskspace", "internal/resp", "internal/cold", "replica/internal", "paxos", "internal/sizing", "internal/groupopt", "internal/coroutine", "internal/clienttag", "internal/origin", "internal/release", "internal/wire"},
 	"shard":    {"internal/wire"},
 	"kv": {
-		"internal/cold", "internal/sizing", "internal/paging", "internal/ordered", "internal/valkeyjson", "kv/internal", "kv/internal/types/stream", "internal/indexdef", "shard", "internal/datatype", "internal/groupopt", "internal/acl", "internal/audience", "internal/backlog", "internal/origin", "internal/upstream", "internal/switchover", "internal/piece", "internal/rdb", "internal/script", "internal/seq", "internal/stream", "internal/paged",
+		"internal/cold", "internal/sizing", "internal/paging", "internal/ordered", "internal/valkeyjson", "kv/internal", "kv/internal/types/stream", "internal/indexdef", "shard", "internal/datatype", "internal/groupopt", "internal/acl", "internal/audience", "internal/backlog", "internal/clienttag", "internal/origin", "internal/upstream", "internal/switchover", "internal/piece", "internal/rdb", "internal/script", "internal/seq", "internal/stream", "internal/paged",
 		"internal/release", "internal/record", "internal/wire", "internal/resp",
 	},
 	// No package below kv imports kv, so no command can name the store.
@@ -74,8 +74,9 @@ var arrows = map[string][]string{
 		"internal/cold", "kv/internal/command", "kv/internal/keyspace", "kv/internal/setup", "shard",
 		"internal/groupopt", "internal/paged", "internal/record", "internal/release", "internal/seq", "internal/switchover", "internal/wire",
 	},
-	"kv/internal/setup": {"shard", "internal/record", "internal/wire"},
-	"kv/internal/work":  {"internal/paged", "internal/piece", "internal/release"},
+	"kv/internal/deletions": {"internal/clienttag"},
+	"kv/internal/setup":     {"shard", "internal/record", "internal/wire"},
+	"kv/internal/work":      {"internal/paged", "internal/piece", "internal/release"},
 
 	"internal/cold":     {"internal/record", "internal/wire"},
 	"internal/audience": {"internal/wire"},
@@ -102,7 +103,7 @@ var arrows = map[string][]string{
 	},
 	"server/internal/session": {
 		"server/internal/admin", "server/internal/auth", "server/internal/clientlist", "server/internal/command", "server/internal/conn", "server/internal/limits", "server/internal/pubsub", "server/internal/replicas", "server/internal/settings",
-		"internal/acl", "internal/push", "internal/release", "internal/tracking", "internal/verdict", "kv", "paxos", "server/config", "server/monitor", "server/node", "server/route", "shard",
+		"internal/acl", "internal/clienttag", "internal/push", "internal/release", "internal/tracking", "internal/verdict", "kv", "paxos", "server/config", "server/monitor", "server/node", "server/route", "shard",
 	},
 	"server/internal/pipeline": {
 		"internal/cold", "internal/indexdef", "server/internal/allkeys", "server/internal/barrier", "server/internal/command", "server/internal/conn", "server/internal/cursors", "server/internal/duty", "server/internal/limits", "server/internal/pubsub", "server/internal/readers", "server/internal/reserve", "server/internal/session", "server/internal/settings", "server/internal/stats", "server/internal/tracer",
@@ -160,7 +161,7 @@ var arrows = map[string][]string{
 	"internal/envelope":   {"internal/input", "internal/release", "internal/wire"},
 	"internal/groupopt":   {"internal/record", "internal/resp", "internal/wire"},
 	"internal/acl":        {"internal/datatype", "internal/resp", "internal/wire"},
-	"internal/origin":     {"internal/piece", "internal/wire"},
+	"internal/origin":     {"internal/clienttag", "internal/piece", "internal/wire"},
 	"internal/upstream":   {"internal/resp", "internal/wire"},
 	"internal/respconn":   {"internal/sockets", "internal/resp"},
 	"internal/health":     {"internal/groupopt", "internal/input", "internal/release", "internal/sizing", "internal/switchover", "internal/upstream"},

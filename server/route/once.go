@@ -224,11 +224,16 @@ func (f *forwardedCommand) encode(v *View) {
 	if user := p.Command.User; user != "" {
 		words = append([][]byte{[]byte(AsUser), []byte(user)}, words...)
 	}
+	if client := p.Command.Client; len(client) > 0 {
+		words = append([][]byte{[]byte(ByClient), client}, words...)
+	}
 	f.encoded = resp.AppendCommand(nil, words...)
 }
 
 // The prefixes of a forwarded command, in their order.
 const (
+	// ByClient precedes the [kv.Command.Client] of a write. It needs feature level 0.5.
+	ByClient = "DISKV.BY"
 	// AsUser and a name precede each command, except that of the default user.
 	AsUser = "DISKV.AS"
 	// WithRights precedes the purpose of a command and the birth of its user, unless both are

@@ -210,6 +210,7 @@ func (rt *Router) Publish(r *replica.Replica) {
 		next.Source = store.Switchover().Primary()
 		next.StandaloneReplies = next.Plain() && store.StandaloneReplies()
 		next.RedisVersion = store.RedisVersion()
+		next.LogsClients = store.LogsClients()
 		if r.Founding() && !r.HasLostDisk() || r.AwaitsFirstCommand() {
 			next.StandaloneReplies = next.Plain() && rt.opts.SentinelListen == ""
 		}
@@ -221,7 +222,7 @@ func (rt *Router) Publish(r *replica.Replica) {
 		next.Placed = node.ConfigsOf(r).Newest()
 	}
 	if next.Leadership == old.Leadership && next.Level == old.Level && next.StandaloneReplies == old.StandaloneReplies && next.ClusterScope == old.ClusterScope &&
-		next.RedisVersion == old.RedisVersion &&
+		next.RedisVersion == old.RedisVersion && next.LogsClients == old.LogsClients &&
 		next.Source == old.Source && next.Forwards == old.Forwards && next.Serving == old.Serving && next.Placed == old.Placed && next.shards == old.shards && next.Members == old.Members {
 		return
 	}

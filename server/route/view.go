@@ -30,6 +30,8 @@ type View struct {
 	// StandaloneReplies is the setting standalone-replies of a plain group. A new group
 	// has its first value before its first entry.
 	StandaloneReplies bool
+	// LogsClients means that the writes in the log name their clients.
+	LogsClients bool
 	// RedisVersion is the setting redis-version.
 	RedisVersion release.RedisVersion
 	// Source is the primary that the group follows during diskvctl migrate, or empty. Sentinel clients get its address.

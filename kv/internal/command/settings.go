@@ -73,6 +73,7 @@ type Settings struct {
 	MaxMemory         int64 // 0: only --max-memory limits the state
 	StandaloneReplies int64 // 1: yes
 	LocalReads        int64 // 1: yes
+	LogClients        int64 // 1: yes
 	ValuesOnDisk      int64 // 1: yes
 	KeyspaceScope     int64 // 0: group; 1: cluster
 

@@ -29,6 +29,7 @@ type Collection struct {
 	Entries seq.Seq
 
 	stored   keyspace.Item // at the opening; zero: none
+	opened   int           // entries at the opening, or at the last Save
 	inPlace  bool
 	replaces bool // the entries may stem from other keys
 }
@@ -53,7 +54,8 @@ func OpenAmong(c *command.Call, key []byte, kinds ...keyspace.Type) Collection {
 
 // Of returns the value of an item that is no string.
 func Of(c *command.Call, it keyspace.Item) Collection {
-	return Collection{C: c, Key: it.Key(), Kind: it.Kind(), expiry: it.Expiry(), Existed: true, Entries: it.Entries(), stored: it}
+	entries := it.Entries()
+	return Collection{C: c, Key: it.Key(), Kind: it.Kind(), expiry: it.Expiry(), Existed: true, Entries: entries, stored: it, opened: entries.Len()}
 }
 
 // Replacement returns an empty value. Saving it replaces any value and expiry of the key.
@@ -199,6 +201,7 @@ func (v *Collection) Save(events ...string) {
 	if v.replaces && !v.Entries.Small() {
 		c.ShareTrees()
 	}
+	v.countTaken()
 	if v.Len() > 0 {
 		var old command.Replaced
 		if v.replaces {
@@ -217,6 +220,17 @@ func (v *Collection) Save(events ...string) {
 		c.Del(v.Key)
 	}
 	v.Changed, v.Existed = false, v.Len() > 0
+}
+
+// countTaken counts the entries that a possible queue has lost. The key of an emptied queue counts too.
+func (v *Collection) countTaken() {
+	if taken := v.opened - v.Len(); taken > 0 && v.Kind != keyspace.TypeHash && !v.replaces {
+		if v.Len() == 0 {
+			taken++
+		}
+		v.C.Space.Journal.Taken += taken
+	}
+	v.opened = v.Len()
 }
 
 // digestResult adds the draft to the digest from level 0.2 on. It looks at the result, not at the

@@ -38,6 +38,7 @@ type Journal struct {
 	Changes       int // including the repeated changes of a key
 	ExpiredKeys   int // removed by an expiry in the past
 	ExpiredFields int // of hashes, which the changes have removed or replaced
+	Taken         int // about the elements that have left lists, sets, sorted sets and streams; see package deletions
 
 	floor, indexed int
 	index          map[uint64]int32
@@ -243,6 +244,7 @@ func (s *Space) ForgetChanges() {
 	j.Changes = 0
 	j.ExpiredKeys = 0
 	j.ExpiredFields = 0
+	j.Taken = 0
 	j.records = 0
 	j.added = 0
 	j.floor = 0

@@ -1,6 +1,9 @@
 package sender
 
 import (
+	"bytes"
+
+	"diskv/internal/clienttag"
 	"diskv/internal/origin"
 	"diskv/paxos"
 )
@@ -25,9 +28,11 @@ func (s *Sender) relayNumbered(f *Facts) {
 
 // sharingFrame returns the number of commands in the first frame of a list.
 func sharingFrame(list []Command) (count int) {
+	shared, _ := clienttag.Cut(list[0].Bytes)
 	for i := range list {
 		c := &list[i]
-		if i > 0 && !c.Follows || c.kind != origin.Command || !origin.FitsPipeline(c.Bytes) {
+		client, body := clienttag.Cut(c.Bytes)
+		if i > 0 && !c.Follows || c.kind != origin.Command || !origin.FitsPipeline(body) || !bytes.Equal(client, shared) {
 			return max(i, 1)
 		}
 	}
@@ -39,13 +44,14 @@ func encodeFrame(h origin.Head, list []Command) []byte {
 	if len(list) == 1 {
 		return h.Append(make([]byte, 0, list[0].numberedBytes()), list[0].Bytes)
 	}
-	size := origin.HeadBytes
+	client, _ := clienttag.Cut(list[0].Bytes)
+	size := origin.HeadBytes + len(client)
 	for i := range list {
-		size += origin.PipedBytes(list[i].Bytes)
+		size += origin.PipedBytes(list[i].Bytes[len(client):])
 	}
-	frame := origin.BeginPipeline(make([]byte, 0, size), h)
+	frame := origin.BeginPipeline(make([]byte, 0, size), h, client)
 	for i := range list {
-		frame = origin.AppendPiped(frame, list[i].Bytes)
+		frame = origin.AppendPiped(frame, list[i].Bytes[len(client):])
 	}
 	return frame
 }

@@ -125,7 +125,7 @@ func clientSetName(c *Client, args [][]byte) {
 		c.fail(wrong)
 		return
 	}
-	c.session.State.Name = name
+	c.session.SetName(name)
 	c.ok()
 }
 

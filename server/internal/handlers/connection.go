@@ -176,7 +176,7 @@ func applyHello(s *session.Session, args [][]byte) (refusal string) {
 		return session.ErrHelloAuth
 	}
 	s.State.RESP3 = resp3
-	s.State.Name = name
+	s.SetName(name)
 	return ""
 }
 

@@ -39,7 +39,7 @@ func (p *Pipeline) encodeLarge(cmd *command.Command) {
 
 // tooLongToWait returns the refusal of a blocking command above maxWaiting, or "".
 func tooLongToWait(req *command.Request) string {
-	if req.Command.Size() > maxWaiting {
+	if req.Command.Size()-len(req.Command.Client) > maxWaiting {
 		return fmt.Sprintf("ERR a blocking command can have %d bytes at most: name fewer keys", maxWaiting)
 	}
 	return ""

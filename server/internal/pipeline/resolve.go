@@ -10,7 +10,6 @@ import (
 	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/server/internal/command"
-	"diskv/server/internal/session"
 )
 
 // resolver turns the arguments of one client into commands. Pollers use it, so it never blocks.
@@ -32,7 +31,7 @@ func (r *resolver) resolveInput(cmd *command.Command, args [][]byte) {
 func (r *resolver) resolve(cmd *command.Command, table *command.Table, args [][]byte) {
 	by := r.session.Sender()
 	if r.session.Forwarded {
-		by, args = session.CutSender(args)
+		by, args = r.session.CutSender(args)
 	}
 	cmd.Resolved, cmd.Refusal = table.Resolve(args)
 	cmd.Handler = table.Handler(cmd.Spec)

@@ -1,9 +1,11 @@
 package session
 
 import (
+	"bytes"
 	"strconv"
 
 	"diskv/internal/acl"
+	"diskv/internal/clienttag"
 	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/server/route"
@@ -42,7 +44,16 @@ func (s *Session) StepSender() Sender {
 }
 
 // CutSender removes the prefixes with which a member names the sender of a forwarded command.
-func CutSender(args [][]byte) (by Sender, rest [][]byte) {
+// It makes their client that of the session, until the next command.
+func (s *Session) CutSender(args [][]byte) (by Sender, rest [][]byte) {
+	var client clienttag.Tag
+	if len(args) > 2 && string(args[0]) == route.ByClient {
+		client, _ = clienttag.Cut(args[1])
+		args = args[2:]
+	}
+	if !bytes.Equal(client, s.client) {
+		s.client = bytes.Clone(client)
+	}
 	if len(args) > 2 && string(args[0]) == route.AsUser && len(args[1]) <= acl.MaxName {
 		by.user, args = string(args[1]), args[2:]
 	}
@@ -56,13 +67,17 @@ func CutSender(args [][]byte) (by Sender, rest [][]byte) {
 	return by, args
 }
 
-// Sign puts the sender and the owner of the session into a command, as far as the feature
+// Sign puts the sender, the client and the owner of the session into a command, as far as the feature
 // level allows. Pollers call it, so it must not block.
 func (s *Session) Sign(p *kv.Prepared, by Sender) (refusal string) {
 	cmd := &p.Command
 	cmd.User = by.user
 	cmd.UserBorn = 0
 	cmd.Purpose = 0
+	cmd.Client = nil
+	if p.Write && s.realm.Router.View().LogsClients {
+		cmd.Client = s.client
+	}
 	if by.born == 0 && by.Purpose == 0 && !cmd.Session.IsValid() {
 		return ""
 	}

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"diskv/internal/clienttag"
 	"diskv/internal/push"
 	"diskv/internal/tracking"
 	"diskv/kv"
@@ -67,9 +68,10 @@ type Session struct {
 	realm    *Realm
 	conn     Conn
 	login    login
-	purpose  kv.Purpose // of the steps of the running handler
-	seated   bool       // a visitor that has left the lobby
-	expelled bool       // the login has ended, and so must the connection
+	client   clienttag.Tag // for the log; if Forwarded, that of the last command
+	purpose  kv.Purpose    // of the steps of the running handler
+	seated   bool          // a visitor that has left the lobby
+	expelled bool          // the login has ended, and so must the connection
 
 	// Read by other goroutines.
 	Answered    atomic.Int64 // commands
@@ -86,6 +88,7 @@ func (rm *Realm) Open(c Conn, port Port, member bool) *Session {
 	s.Subs.Receiver = c
 	s.login.member = member
 	s.State.Link = member
+	s.SetName("")
 	s.Become(rm.Users.Roster(), nil)
 	return s
 }
@@ -93,8 +96,15 @@ func (rm *Realm) Open(c Conn, port Port, member bool) *Session {
 // Reset gives the session the user and the settings of a new one. It keeps the facts about the client's library.
 func (s *Session) Reset() {
 	s.State = State{LibName: s.State.LibName, LibVersion: s.State.LibVersion, Redirects: s.State.Redirects}
+	s.SetName("")
 	s.Become(s.realm.Users.Roster(), nil)
 	s.EndTransaction()
+}
+
+// SetName sets the name of the client.
+func (s *Session) SetName(name string) {
+	s.State.Name = name
+	s.client = clienttag.New(s.Addr, name)
 }
 
 // Close ends the session.

@@ -1,0 +1,90 @@
+// Package clienttag encodes the client of a logged write: its address and its CLIENT SETNAME.
+//
+// A table of connections in the state would save a few bytes, but it would need a write for each connection, a place in
+// snapshots, and a rule for the connections of a dead member. So each command carries its client, and is readable
+// without the log before it. Only the commands in one frame of a pipeline share a tag; see package origin.
+package clienttag
+
+import "bytes"
+
+// Tag names a client. It is empty for an unknown one, and otherwise comes from [New] or [Cut]. Nobody may change its bytes:
+//
+//	0  mark     1 byte: 5, in the place of a command's version
+//	1  lengths  1 byte for the address, 1 byte for the name
+//	3  address, name
+type Tag []byte
+
+const (
+	mark      = 5
+	headBytes = 3
+	// MaxField is the length at which [New] cuts an address or a name.
+	MaxField = 255
+)
+
+// New returns the tag of a client. The address has the form of CLIENT LIST.
+func New(addr, name string) Tag {
+	addr = addr[:min(len(addr), MaxField)]
+	name = name[:min(len(name), MaxField)]
+	t := make(Tag, 0, headBytes+len(addr)+len(name))
+	t = append(t, mark, byte(len(addr)), byte(len(name)))
+	t = append(t, addr...)
+	return append(t, name...)
+}
+
+// Cut splits the tag off a logged command. Without a whole tag it returns nil and the command. The results alias the command.
+func Cut(command []byte) (t Tag, rest []byte) {
+	if len(command) < headBytes || command[0] != mark {
+		return nil, command
+	}
+	end := headBytes + int(command[1]) + int(command[2])
+	if end > len(command) {
+		return nil, command
+	}
+	return command[:end:end], command[end:]
+}
+
+// fields returns the address and the name.
+func (t Tag) fields() (addr, name []byte) {
+	if len(t) == 0 {
+		return nil, nil
+	}
+	return t[headBytes:][:t[1]], t[headBytes:][t[1]:]
+}
+
+// Addr returns the address, such as 10.0.0.7:51234, in printable ASCII.
+func (t Tag) Addr() string {
+	addr, _ := t.fields()
+	return printable(addr)
+}
+
+// Name returns the name in printable ASCII. It is empty if the client had none.
+func (t Tag) Name() string {
+	_, name := t.fields()
+	return printable(name)
+}
+
+// String returns the address, and the name in parentheses if there is one.
+func (t Tag) String() string {
+	if name := t.Name(); name != "" {
+		return t.Addr() + " (" + name + ")"
+	}
+	return t.Addr()
+}
+
+// AppendProgram appends the host and the name, which the connections of one program have in common.
+func (t Tag) AppendProgram(dst []byte) []byte {
+	addr, name := t.fields()
+	host := addr[:bytes.LastIndexByte(addr, ':')+1]
+	return append(append(dst, host...), name...)
+}
+
+// printable replaces the bytes that CLIENT SETNAME refuses. The path of a socket may have some, and so may a foreign log.
+func printable(field []byte) string {
+	text := bytes.Clone(field)
+	for i, b := range text {
+		if b < '!' || b > '~' {
+			text[i] = '?'
+		}
+	}
+	return string(text)
+}

@@ -1,0 +1,151 @@
+package kv_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/internal/clienttag"
+	"diskv/internal/release"
+	"diskv/kv"
+)
+
+func TestClientChangesNoReplyPriceOrDigest(t *testing.T) {
+	plain, named := machineAt(t, release.LoggedClients), machineAt(t, release.LoggedClients)
+	named.client = clienttag.New("10.0.0.7:51234", strings.Repeat("n", 200))
+	for _, line := range []string{
+		"DISKV.SETTINGS command-time-limit 10", "SET k v EX 10", "RPUSH l a b", "BLPOP l 0", "INCR k", "DISKV.EXEC k 0 2 INCR n 2 DEL k",
+		forEach(100, `'incr', 'n'`), "FLUSHALL", forEach(1e9, `'incr', 'n'`),
+	} {
+		plainWork, namedWork := plain.store.Work(), named.store.Work()
+		require.Equal(t, plain.do(line), named.do(line), line)
+		require.Equal(t, plain.store.Effects(), named.store.Effects(), line)
+		require.Equal(t, plain.store.Memory(), named.store.Memory(), line)
+		require.Equal(t, plain.store.Work()-plainWork+int64(len(named.client)), named.store.Work()-namedWork, "only reading its bytes counts: %s", line)
+	}
+}
+
+func TestClientNeedsItsLevel(t *testing.T) {
+	m := machineAt(t, release.LoggedClients-1)
+	require.False(t, m.store.LogsClients())
+	m.client = clienttag.New("h:1", "")
+	require.Contains(t, m.do("SET k v"), "-ERR malformed command in the log", "as in release 0.4")
+	m.store.RaiseLevel(release.LoggedClients)
+	require.True(t, m.store.LogsClients())
+	m.mustDo("DISKV.SETTINGS log-clients no")
+	require.False(t, m.store.LogsClients())
+}
+
+// withKeys returns a store with the keys k1 to k2000.
+func withKeys(t *testing.T) *machine {
+	t.Helper()
+	m := machineAt(t, release.Current)
+	m.mustDo(forEach(2000, `'set', 'k' .. i, i`))
+	m.client = clienttag.New("10.0.0.7:1", "ops")
+	return m
+}
+
+func TestDeletionsNameTheirWrites(t *testing.T) {
+	for name, tc := range map[string]struct {
+		lines   []string
+		command string
+		keys    int64
+	}{
+		"flush":             {[]string{"FLUSHALL"}, "flushall", 2000},
+		"flush and refill":  {[]string{`EVAL "redis.call('flushdb') for i = 1, 3000 do redis.call('set', i, i) end" 0`}, "eval", 2000},
+		"many keys at once": {[]string{"UNLINK " + strings.Join(repeated(200, "k%d"), " ")}, "unlink", 200},
+		"one by one":        {repeated(250, "DEL k%d"), "del", 250},
+		"dates in the past": {repeated(200, "PEXPIREAT k%d 1"), "pexpireat", 200},
+		"script":            {[]string{forEach(1500, `'del', 'k' .. i`)}, "eval", 1500},
+	} {
+		m := withKeys(t)
+		first := m.slot + 1
+		m.mustDo(tc.lines...)
+		found := m.store.Deletions()
+		require.Len(t, found, 1, name)
+		d := found[0]
+		require.Equal(t, []any{first, 1, m.slot, 1}, []any{d.First.Slot, d.First.N, d.Last.Slot, d.Last.N}, name)
+		require.Equal(t, []any{tc.keys, tc.command, "10.0.0.7:1 (ops)"}, []any{d.Keys, d.Last.Command, d.Last.Client.String()}, name)
+		require.Equal(t, m.now/int64(time.Millisecond), d.Last.Date, name)
+		slot, _ := m.store.MassDeletion()
+		require.GreaterOrEqual(t, slot, first, "the member keeps its files: %s", name)
+	}
+}
+
+func TestDeletionCountsTheCommandsOfItsSlot(t *testing.T) {
+	m := withKeys(t)
+	m.mustDo("SET a b")
+	m.store.Apply(nil, []byte("malformed"))
+	m.store.Apply(nil, (&kv.Command{Args: args(t, "FLUSHDB")}).Append(nil))
+	require.Equal(t, 3, m.store.Deletions()[0].First.N)
+}
+
+func TestDropOfAnIndexIsBlamedForItsLaterSteps(t *testing.T) {
+	m := withKeys(t)
+	m.mustDo("FT.CREATE i PREFIX 1 d: SCHEMA t TAG", forEach(2000, `'hset', 'd:' .. i, 't', 'x'`), "FT.DROPINDEX i DD")
+	slot := m.slot
+	for range 100 {
+		m.sleep(100 * time.Millisecond)
+		m.store.LimitMemory(0) // each batch has a limit, without which no step is taken
+		m.begin()
+	}
+	found := m.store.Deletions()
+	require.Len(t, found, 1)
+	require.Equal(t, []any{slot, slot, int64(2000), "ft.dropindex"}, []any{found[0].First.Slot, found[0].Last.Slot, found[0].Keys, found[0].Last.Command})
+}
+
+func TestRoutineWorkIsNoDeletionToAnnounce(t *testing.T) {
+	// works runs some lines for each of 500 jobs.
+	works := func(m *machine, formats ...string) {
+		for i := range 500 {
+			for _, format := range formats {
+				m.mustDo(repeated(i+1, format)[i])
+			}
+		}
+	}
+	for name, work := range map[string]func(m *machine){
+		"few keys": func(m *machine) { m.mustDo(repeated(199, "DEL k%d")...) },
+		"list of jobs": func(m *machine) {
+			m.mustDo(forEach(500, `'rpush', 'q', i`))
+			works(m, "LREM q 1 %d", "DEL k%d")
+		},
+		"jobs in a script": func(m *machine) {
+			m.mustDo(forEach(500, `'zadd', 'q', i, i`))
+			m.mustDo(`EVAL "for i = 1, 500 do redis.call('zpopmin', 'q') redis.call('del', 'k' .. i, 'k' .. 500 + i, 'k' .. 1000 + i) end" 0`)
+		},
+		"jobs in a batch": func(m *machine) {
+			m.mustDo(forEach(500, `'sadd', 'q', i`), "SPOP q 300", "DEL "+strings.Join(repeated(600, "k%d"), " "))
+		},
+		"stream of jobs": func(m *machine) {
+			m.mustDo(forEach(500, `'xadd', 'q', i .. '-0', 'f', 'v'`), "XGROUP CREATE q g 0", "XREADGROUP GROUP g c STREAMS q >")
+			works(m, "XACK q g %d-0", "DEL k%d")
+		},
+		"many small queues": func(m *machine) {
+			m.mustDo(forEach(500, `'rpush', 'q' .. i, i`))
+			works(m, "LPOP q%d", "DEL k%d")
+		},
+		"locks":          func(m *machine) { works(m, "SET lock%d x", "DEL lock%d") },
+		"moved keys":     func(m *machine) { m.mustDo(forEach(500, `'rename', 'k' .. i, 'n' .. i`), "SWAPDB 0 1", "FLUSHDB") },
+		"undone command": func(m *machine) { m.do(`EVAL "redis.call('flushall') while true do end" 0`) },
+		"expiry": func(m *machine) {
+			m.mustDo(forEach(1000, `'pexpire', 'k' .. i, 1`))
+			m.sleep(time.Second)
+			m.mustDo(forEach(1000, `'del', 'k' .. i`))
+			require.Equal(t, 1000, m.store.Keys())
+		},
+		"eviction": func(m *machine) {
+			m.mustDo("DISKV.SETTINGS maxmemory-policy allkeys-lru")
+			m.store.LimitMemory(10_000)
+			m.apply(m.store.Eviction(10_000, m.now))
+			m.do("SET k v")
+			require.Less(t, m.store.Keys(), 1800)
+		},
+	} {
+		m := withKeys(t)
+		m.mustDo("DISKV.SETTINGS command-time-limit 50")
+		work(m)
+		require.Empty(t, m.store.Deletions(), name)
+	}
+}

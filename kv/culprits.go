@@ -1,0 +1,62 @@
+package kv
+
+import (
+	"bytes"
+	"time"
+
+	"diskv/kv/internal/deletions"
+	"diskv/kv/internal/keyspace"
+)
+
+// Deletion is a mass deletion by a client, which an operator should hear of.
+type Deletion = deletions.Deletion
+
+// culprits passes the writes of clients to package deletions. It is no part of the state, and no command reads it.
+type culprits struct {
+	watch   deletions.Watch
+	applied int              // commands of the present slot
+	effect  deletions.Effect // of the last commit
+	drop    deletions.Write  // the last FT.DROPINDEX DD, whose keys go in later slots
+}
+
+// count adds a committed change to the effect.
+func (c *culprits) count(change *keyspace.Change) {
+	if change.Vacated != nil {
+		c.effect.Flushed += change.Loss.Keys
+		return
+	}
+	c.effect.Keys += change.Loss.Keys
+	if change.Loss.Keys > 0 {
+		c.effect.Bytes += change.Loss.Bytes
+	}
+}
+
+// blame records a logged command after its commit. Keys that leave by MIGRATE or at the source of the group are no loss here.
+func (s *Store) blame(cmd *Command, spec *Spec) {
+	c, now := &s.stats.culprits, time.Duration(s.logTime)
+	drops := s.indexes.DroppingSince(s.space.Slot)
+	if !drops && !c.watch.Needs(c.effect, now) || cmd.fromSource || s.replicaOf.readOnly() || cmd.Purpose == ForMigrate {
+		return
+	}
+	w := deletions.Write{
+		Position: deletions.Position{Slot: s.space.Slot, N: c.applied}, Time: now, Date: s.now() + s.wallOffset,
+		User: cmd.User, Client: cmd.Client, Command: spec.Name,
+	}
+	c.watch.Record(&w, c.effect, deletions.Size{Keys: int64(s.space.Keys), Bytes: s.space.Bytes})
+	if drops {
+		c.drop = w
+		c.drop.Client = bytes.Clone(w.Client)
+	}
+}
+
+// blameDrop records a step of FT.DROPINDEX DD after its commit, unless that command precedes the snapshot of this store.
+func (s *Store) blameDrop() {
+	if c := &s.stats.culprits; c.drop.Slot != 0 {
+		c.drop.Time = time.Duration(s.logTime)
+		c.watch.Record(&c.drop, c.effect, deletions.Size{Keys: int64(s.space.Keys), Bytes: s.space.Bytes})
+	}
+}
+
+// Deletions returns the last few mass deletions by clients that this store has executed, the oldest first. Unlike
+// [Store.MassDeletion], it passes over the work of a queue.
+func (s *Store) Deletions() []Deletion { return s.stats.culprits.watch.Found() }

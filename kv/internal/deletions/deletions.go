@@ -1,0 +1,234 @@
+// Package deletions finds the mass deletions that an operator should hear of, and who has made them.
+//
+// A member keeps its old files after any large loss of data, because that is cheap. An alert must be rarer: a queue
+// that works off its backlog also loses most of its keys. But its workers take a job from a list, set, sorted set or
+// stream for the keys that they delete, and a mistake only deletes. So each taken element earns its program a
+// credit, which pays for a later deletion. Unpaid deletions in quick succession form a run. A run is a mass deletion when it is
+// large, and the group's other writes have not made up for it. A flush always is one.
+//
+// All this is no part of the state. Every member sees the same writes, so a new leader knows the same deletions.
+package deletions
+
+import (
+	"bytes"
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"diskv/internal/clienttag"
+)
+
+const (
+	// A run is large with a tenth of the keys, but needs at least fewKeys and at most manyKeys. One write is
+	// also large if its keys had manyBytes and a tenth of the data.
+	share             = 10
+	fewKeys, manyKeys = 100, 10_000
+	manyBytes         = 64 << 20
+
+	// A run ends at a pause. It begins anew if it is not large after longestRun.
+	pause      = 10 * time.Second
+	longestRun = 5 * time.Minute
+
+	// keysPerJob is the most keys that one taken element pays for.
+	keysPerJob = 8
+	// keysPerBatch is the most keys that a worker deletes with one write which takes nothing.
+	keysPerBatch = 1000
+	// creditLife is the time after its last write at which a program loses its credit.
+	creditLife = time.Minute
+
+	maxPrograms = 1024
+	// maxFound bounds the list of mass deletions. Beyond it, one that is older than relevance leaves, or else the smallest.
+	maxFound  = 4
+	relevance = time.Hour
+)
+
+// Position names a write.
+type Position struct {
+	Slot uint64
+	N    int // counts the commands of the slot from 1
+}
+
+// Write describes a client's logged command.
+type Write struct {
+	Position
+	Time    time.Duration // log time
+	Date    int64         // ms since the Unix epoch
+	User    string        // empty: the default user
+	Client  clienttag.Tag
+	Command string // only its name
+}
+
+// Effect is what a write has done to the keys.
+type Effect struct {
+	Keys    int64 // deleted minus created, without Flushed
+	Bytes   int64 // of the deleted keys
+	Flushed int64 // keys
+	Taken   int64 // elements that have left a queue
+}
+
+// Size is the size of the data.
+type Size struct{ Keys, Bytes int64 }
+
+// Deletion is a mass deletion.
+type Deletion struct {
+	First     Position
+	FirstDate int64 // ms since the Unix epoch
+	Last      Write
+	Keys      int64
+}
+
+// Watch follows the writes of a store. Its zero value is ready.
+type Watch struct {
+	found []Deletion // the oldest first
+
+	lost      int64         // unpaid deletions minus creations, of all programs
+	deletedAt time.Duration // of the last unpaid deletion
+	programs  map[string]*program
+
+	// The program of the last look-up, which serves the rest of a pipeline.
+	last       *program
+	lastUser   string
+	lastClient clienttag.Tag
+	key        []byte // scratch
+}
+
+// program stands for the connections with one user, host and name. A shell loop has a connection for each DEL, and a
+// worker may wait for its jobs on a connection of their own.
+type program struct {
+	wroteAt time.Duration
+	credit  int64
+	run     run
+}
+
+// run is a series of unpaid deletions by one program.
+type run struct {
+	first            Position
+	firstDate        int64
+	begunAt, endedAt time.Duration
+	keys             int64 // deleted minus created; the run is over unless this is positive
+	keysBefore       int64 // of the store
+	lostBefore       int64 // see Watch.lost
+	reported         int64 // the loss at its last report; 0: none
+}
+
+// Found returns a copy of the recent mass deletions, the oldest first.
+func (w *Watch) Found() []Deletion { return slices.Clone(w.found) }
+
+// Needs reports whether [Watch.Record] needs a write with that effect at a log time. Most writes need no description.
+func (w *Watch) Needs(e Effect, now time.Duration) bool {
+	return e.Keys > 0 || e.Flushed > 0 || e.Taken > 0 || e.Keys < 0 && now-w.deletedAt <= pause
+}
+
+// Record counts a write, after which the data has a size. It keeps no reference to the write.
+func (w *Watch) Record(write *Write, e Effect, after Size) {
+	switch {
+	case e.Flushed > 0:
+		w.report(write.Position, write.Date, write, e.Flushed+max(e.Keys, 0))
+	case e.deletesLargeKeys(after):
+		w.report(write.Position, write.Date, write, e.Keys)
+	case e.Keys > 0:
+		p := w.programOf(write)
+		paid := p.pay(e)
+		if !paid {
+			w.continueRun(&p.run, write, e.Keys, after)
+		}
+	default:
+		p := w.programOf(write)
+		p.credit += e.Taken
+		p.run.keys += e.Keys
+		w.lost += e.Keys
+	}
+}
+
+// deletesLargeKeys reports whether a write has deleted much of the data with too few keys for a run.
+func (e Effect) deletesLargeKeys(after Size) bool {
+	return e.Keys > 0 && e.Keys < fewKeys && e.Taken == 0 && e.Bytes >= max(manyBytes, (after.Bytes+e.Bytes)/share)
+}
+
+// pay adds the credit of a write that has deleted keys, and spends credit on them. It returns false if there is too little.
+func (p *program) pay(e Effect) (paid bool) {
+	p.credit += e.Taken
+	paid = e.Keys <= keysPerJob*p.credit && e.Keys <= max(keysPerJob*e.Taken, keysPerBatch)
+	if e.Keys <= keysPerJob {
+		p.credit = max(p.credit-1, 0)
+	} else {
+		p.credit = max(p.credit-e.Keys, 0)
+	}
+	return paid
+}
+
+// continueRun adds an unpaid deletion to a run or begins a new one, and reports the run if it is large.
+func (w *Watch) continueRun(r *run, write *Write, keys int64, after Size) {
+	now := write.Time
+	madeUp := r.keys <= 0 || w.lost <= r.lostBefore
+	slow := now-r.endedAt > pause || r.reported == 0 && now-r.begunAt > longestRun
+	if madeUp || slow {
+		*r = run{first: write.Position, firstDate: write.Date, begunAt: now, keysBefore: after.Keys + keys, lostBefore: w.lost}
+	}
+	r.keys += keys
+	r.endedAt = now
+	w.lost += keys
+	w.deletedAt = now
+	loss := min(r.keys, w.lost-r.lostBefore)
+	if loss > r.reported && loss >= min(max(r.keysBefore/share, fewKeys), manyKeys) {
+		r.reported = loss
+		w.report(r.first, r.firstDate, write, r.keys)
+	}
+}
+
+// report adds a mass deletion, or extends the one with the same first write.
+func (w *Watch) report(first Position, firstDate int64, last *Write, keys int64) {
+	d := Deletion{First: first, FirstDate: firstDate, Last: *last, Keys: keys}
+	d.Last.Client = bytes.Clone(last.Client)
+	if i := slices.IndexFunc(w.found, func(old Deletion) bool { return old.First == first }); i >= 0 {
+		w.found[i] = d
+		return
+	}
+	if len(w.found) == maxFound {
+		weight := func(old Deletion) int64 {
+			if last.Time-old.Last.Time > relevance {
+				return 0
+			}
+			return old.Keys
+		}
+		least := slices.MinFunc(w.found, func(a, b Deletion) int { return cmp.Compare(weight(a), weight(b)) })
+		w.found = slices.DeleteFunc(w.found, func(old Deletion) bool { return old.First == least.First })
+	}
+	w.found = append(w.found, d)
+}
+
+// programOf finds or adds the program of a write.
+func (w *Watch) programOf(write *Write) *program {
+	if w.last == nil || write.User != w.lastUser || !bytes.Equal(write.Client, w.lastClient) {
+		w.key = append(append(w.key[:0], write.User...), ' ')
+		w.key = write.Client.AppendProgram(w.key)
+		w.last = w.programs[string(w.key)]
+		if w.last == nil {
+			w.last = w.addProgram(string(w.key), write.Time)
+		}
+		w.lastUser = write.User
+		w.lastClient = append(w.lastClient[:0], write.Client...)
+	}
+	if write.Time-w.last.wroteAt > creditLife {
+		w.last.credit = 0
+	}
+	w.last.wroteAt = write.Time
+	return w.last
+}
+
+// addProgram adds a program. A full table keeps only the runs that are under way, and none if they are too many.
+func (w *Watch) addProgram(key string, now time.Duration) *program {
+	if len(w.programs) >= maxPrograms {
+		maps.DeleteFunc(w.programs, func(_ string, p *program) bool { return p.run.keys <= keysPerJob || now-p.run.endedAt > pause })
+		if len(w.programs) > maxPrograms/2 {
+			w.programs = nil
+		}
+	}
+	if w.programs == nil {
+		w.programs = make(map[string]*program)
+	}
+	p := new(program)
+	w.programs[key] = p
+	return p
+}

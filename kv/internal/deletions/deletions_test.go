@@ -1,0 +1,118 @@
+package deletions
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/internal/clienttag"
+)
+
+// group feeds a watch as a store does. Each write has a slot and a connection of its own.
+type group struct {
+	Watch
+	size Size
+	slot uint64
+	now  time.Duration
+}
+
+func withKeys(n int64) *group {
+	return &group{size: Size{Keys: n, Bytes: 100 * n}, now: 24 * time.Hour}
+}
+
+func (g *group) write(host string, e Effect) {
+	g.slot++
+	g.size.Keys -= e.Keys + e.Flushed
+	g.size.Bytes -= e.Bytes
+	if g.Needs(e, g.now) {
+		g.Record(&Write{Position: Position{g.slot, 1}, Time: g.now, Client: clienttag.New(fmt.Sprint(host, ":", g.slot), "")}, e, g.size)
+	}
+}
+
+func (g *group) counts() (keys []int64) {
+	for _, d := range g.Found() {
+		keys = append(keys, d.Keys)
+	}
+	return keys
+}
+
+func TestThresholdFollowsTheData(t *testing.T) {
+	for keys, threshold := range map[int64]int64{200: 100, 5000: 500, 1e8: 10_000} {
+		g := withKeys(keys)
+		g.write("a", Effect{Keys: threshold - 1})
+		require.Empty(t, g.counts())
+		g.write("a", Effect{Keys: 1})
+		require.Equal(t, []int64{threshold}, g.counts())
+	}
+}
+
+func TestOneLargeKeyCounts(t *testing.T) {
+	g := withKeys(1e7)
+	g.write("a", Effect{Keys: 1, Bytes: 90e6})
+	require.Empty(t, g.counts())
+	g.write("a", Effect{Keys: 1, Bytes: 100e6})
+	require.Equal(t, []int64{1}, g.counts())
+}
+
+func TestSlowDeletionsAreNone(t *testing.T) {
+	for _, every := range []time.Duration{time.Second, time.Minute} {
+		g := withKeys(1e6)
+		for range 20_000 {
+			g.now += every
+			g.write("a", Effect{Keys: 20})
+		}
+		require.Empty(t, g.counts())
+	}
+}
+
+func TestMistakeAmongOtherWorkIsFoundAlone(t *testing.T) {
+	g := withKeys(10_000)
+	for i := range 6000 {
+		g.now += time.Millisecond
+		g.write("worker", Effect{Taken: 1})
+		g.write("worker", Effect{Keys: 1})
+		g.write("locker", Effect{Keys: -1})
+		g.write("locker", Effect{Keys: 1})
+		g.write(fmt.Sprint("one of many ", i), Effect{Taken: 1})
+		if i >= 4000 {
+			g.write("ops", Effect{Keys: 1})
+		}
+	}
+	found := g.Found()
+	require.Len(t, found, 1)
+	require.Equal(t, fmt.Sprint("ops:", g.slot), found[0].Last.Client.Addr())
+	require.InDelta(t, 2000, found[0].Keys, keysPerJob)
+	require.LessOrEqual(t, len(g.programs), maxPrograms)
+}
+
+func TestTurnoverBetweenProgramsIsNone(t *testing.T) {
+	g := withKeys(1000)
+	for range 1000 {
+		g.write("consumer", Effect{Keys: 50})
+		g.write("producer", Effect{Keys: -50})
+	}
+	require.Empty(t, g.counts())
+}
+
+func TestCreditHasLimits(t *testing.T) {
+	g := withKeys(10_000)
+	g.write("a", Effect{Taken: 1e6})
+	g.write("a", Effect{Keys: 2000})
+	require.Equal(t, []int64{2000}, g.counts(), "no worker deletes so many at once")
+	g.now += creditLife + 1
+	g.write("a", Effect{Keys: 900})
+	require.Equal(t, []int64{2000, 900}, g.counts())
+}
+
+func TestSmallDeletionsDoNotHideALargeOne(t *testing.T) {
+	g := withKeys(1e6)
+	for _, keys := range []int64{5000, 9, 8, 7, 6, 5} {
+		g.write("a", Effect{Flushed: keys})
+	}
+	require.Equal(t, []int64{5000, 9, 8, 5}, g.counts())
+	g.now += relevance + 1
+	g.write("a", Effect{Flushed: 1})
+	require.Equal(t, []int64{9, 8, 5, 1}, g.counts())
+}
