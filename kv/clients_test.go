@@ -68,6 +68,7 @@ func TestDeletionsNameTheirWrites(t *testing.T) {
 		d := found[0]
 		require.Equal(t, []any{first, 1, m.slot, 1}, []any{d.First.Slot, d.First.N, d.Last.Slot, d.Last.N}, name)
 		require.Equal(t, []any{tc.keys, tc.command, "10.0.0.7:1 (ops)"}, []any{d.Keys, d.Last.Command, d.Last.Client.String()}, name)
+		require.True(t, d.OneConnection, name)
 		require.Equal(t, m.now/int64(time.Millisecond), d.Last.Date, name)
 		slot, _ := m.store.MassDeletion()
 		require.GreaterOrEqual(t, slot, first, "the member keeps its files: %s", name)

@@ -55,6 +55,10 @@ type Status struct {
 
 	Values cold.Status // on disk
 
+	// Holds keep the files from before mass deletions, each for about UndoTime. Nobody may change them.
+	Holds    []Hold
+	UndoTime time.Duration
+
 	// Lease is this member's read lease, or zero.
 	Lease paxos.ReadLease
 
@@ -99,7 +103,7 @@ func (r *Replica) Status() Status {
 	s := Status{
 		Identity: r.id, Role: "forming", LogTime: r.clock.Applied(), WallTime: r.clock.Applied() + r.clock.Offset(), LogBytes: r.snapshots.logBytes, Snapshot: r.snapshots.newest,
 		Membership: r.Members(), Disks: r.disks(), Levels: r.Levels(), StateDiffers: r.StateDiffers(), Elections: r.elections, LeaderChanges: r.leaderChanges,
-		Reads:  r.reads.leased.counts,
+		Reads: r.reads.leased.counts, Holds: r.undo.holds, UndoTime: r.opts.UndoTime,
 		Saving: r.snapshots.taking != nil || r.snapshots.wanted || r.healing.active, SavingFailed: r.snapshots.failed,
 	}
 	s.Memory, s.MemoryLimit = r.Memory()

@@ -139,7 +139,7 @@ var arrows = map[string][]string{
 	"server/internal/cursors":     {"server/internal/readers", "paxos", "internal/paging", "internal/resp"},
 	"server/internal/readers":     {"server/internal/reserve"},
 	"server/internal":             {},
-	"server/monitor":              {"server/internal/guard", "internal/iolock", "internal/health", "internal/resp", "server/internal/replicas", "internal/switchover", "server/node", "server/route", "replica", "paxos", "kv", "internal/groupopt", "internal/certs", "internal/host", "internal/release", "internal/upstream"},
+	"server/monitor":              {"server/internal/guard", "internal/acl", "internal/iolock", "internal/health", "internal/resp", "server/internal/replicas", "internal/switchover", "server/node", "server/route", "replica", "paxos", "kv", "internal/groupopt", "internal/certs", "internal/host", "internal/release", "internal/upstream"},
 	"server/route": {
 		"internal/iolock", "server/config", "server/node", "server/transport",
 		"replica", "paxos", "kv", "shard", "shard/master", "shard/migrate", "internal/groupopt", "internal/host", "internal/input", "internal/names", "internal/release", "internal/resp", "internal/verdict",

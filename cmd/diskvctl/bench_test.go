@@ -34,6 +34,7 @@ func TestBenchLeavesTheKeysAsTheyWere(t *testing.T) {
 			require.Positive(t, r.Requests)
 			require.IsNonDecreasing(t, []float64{0, r.P50, r.P99, r.Max})
 		}
+		require.NotContains(t, do("status").stdout, "deleted")
 		requireUnchanged()
 
 		ctx, interrupt := context.WithCancel(t.Context())

@@ -252,7 +252,11 @@ func (a *app) printStatus(s *clusterStatus) {
 		a.Printf("%s\n", s.Differences[i].String())
 	}
 	for i, f := range s.Findings {
-		if i > 0 && f.Severity != health.Note.String() { // the first one is the next step
+		switch {
+		case i == 0: // it is the next step
+		case f.Kind == health.MassDeletion.Name:
+			a.Printf("%s: %s. %s\n", f.Severity, f.Text, f.Remedy)
+		case f.Severity != health.Note.String():
 			a.Printf("%s: %s\n", f.Severity, f.Text)
 		}
 	}

@@ -33,6 +33,7 @@ type Facts struct {
 	Archive     Archive
 	Source      Source
 	Move        Move
+	Deletions   []Deletion // the oldest first
 
 	Options    groupopt.Values // in force, as [groupopt.Show] spells them
 	Overridden groupopt.Values // the flags that the group overrides
@@ -181,7 +182,7 @@ func (r *reader) facts() *Facts {
 			Enabled: r.flag("archive_enabled"), Lag: r.duration("archive_lag_ms", time.Millisecond),
 			Failing: r.text("archive_error") != "", Unwritable: r.text("archive_writable") == "0", Error: r.text("archive_error"),
 		},
-		Progress: r.progress(), Memory: r.memory(), Values: r.values(), Source: r.source(), Move: r.move(),
+		Progress: r.progress(), Memory: r.memory(), Values: r.values(), Source: r.source(), Move: r.move(), Deletions: r.deletions(),
 	}
 	for o := range groupopt.Count {
 		name := strings.ReplaceAll(o.String(), "-", "_")

@@ -39,6 +39,7 @@ const (
 	Migrating
 	Following // after REPLICAOF
 	Degraded  // needs an operator, but survives a failure
+	Deleted   // many keys are gone, and an undo has a deadline
 	AtRisk    // the next failure stops a group
 	Refusing  // a group refuses growing writes
 	Unavailable
@@ -46,7 +47,7 @@ const (
 
 // MarshalText implements [encoding.TextMarshaler].
 func (c Condition) MarshalText() ([]byte, error) {
-	return []byte([...]string{"healthy", "unreplicated", "maintenance", "changing", "migrating", "following", "degraded", "at-risk", "refusing", "unavailable"}[c]), nil
+	return []byte([...]string{"healthy", "unreplicated", "maintenance", "changing", "migrating", "following", "degraded", "mass-deletion", "at-risk", "refusing", "unavailable"}[c]), nil
 }
 
 // Finding is a fault or a change, with the next step of the operator.
@@ -146,6 +147,7 @@ func (j *judge) ownFacts() {
 		j.clients(m)
 		j.archive(m)
 	}
+	j.deletions()
 	j.lowDisks()
 	j.certificates()
 	j.memory(newest)

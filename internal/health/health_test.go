@@ -75,6 +75,7 @@ var ownFindings = [][2]string{
 	{"archive_enabled:1 archive_lag_ms:31000 archive_writable:0", "fault archive_fails and fault archive_lags"},
 	{"source_state:stopped source_problem:full", "fault source_stopped"},
 	{"source_state:connecting source_problem:refused", "fault source_link_down"},
+	{"mass_deletion0:keys=5,first=7.1,last=7.1", "warning mass_deletion"},
 	{"migration_phase:switched way_back_closed:key", "fault way_back_closed"},
 }
 

@@ -93,6 +93,10 @@ var (
 	setupUnknown  = Kind{"setup_unknown", CheckMembers, Warning, Healthy}
 )
 
+// MassDeletion has a deadline, so observers show its command also behind a more urgent finding. It has no line in doctor,
+// which checks the setup.
+var MassDeletion = Kind{"mass_deletion", "", Warning, Deleted}
+
 // worseIf returns the kind with another condition, if a circumstance holds.
 func (k Kind) worseIf(holds bool, c Condition) Kind {
 	if holds {

@@ -96,6 +96,20 @@ groups:
           summary: "{{ $labels.instance }} refuses growing writes for lack of disk space."
           description: Free space on the disk that diskvctl doctor names.
 
+      # It does not wait, because an undo has a deadline.
+      - alert: DiskvMassDeletion
+        expr: max by (job, group) (diskv_mass_deletion_keys) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: >-
+            Clients have deleted {{ $value | printf "%.0f" }} keys of group {{ $labels.group }} of {{ $labels.job }}
+            {{- range printf "max(diskv_mass_deletion_timestamp_seconds{job=%q,group=%q})" $labels.job $labels.group | query }}
+            at {{ .Value | humanizeTimestamp }}{{ end }}.
+          description: >-
+            Run diskvctl status, which names the client and the diskvctl undo that reverts it.
+            {{- range printf "max(diskv_mass_deletion_undo_deadline_seconds{job=%q,group=%q} > 0)" $labels.job $labels.group | query }}
+            Without an archive, that works until {{ .Value | humanizeTimestamp }}.{{ end }}
+
       - alert: DiskvMemberDown
         expr: up{job=~".*diskv.*"} == 0 or (diskv_ready == 0 unless diskv_joining == 1)
         for: 1m
@@ -281,7 +295,7 @@ groups:
             kind!~"state_differs|files_damaged|files_repaired|scrub_overdue|disk_full|disk_slow|values_lost|spill_fails",
             kind!~"memory_full|memory_nearly_full|indexes_paused|commands_over_limit|certificate_expires",
             kind!~"archive_lags|archive_fails|source_stopped|source_link_down|way_back_closed",
-            kind!~"disk_hangs|copy_fails|member_behind"
+            kind!~"disk_hangs|copy_fails|member_behind|mass_deletion"
           }
         for: 5m
         labels: {severity: warning}

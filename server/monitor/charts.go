@@ -54,10 +54,12 @@ func (m *Monitor) gatherCharts(period int) (charts, error) {
 
 // chart combines the points of the members at some addresses with earlier charts.
 func (c *cluster) chart(p period, now time.Time, byAddress map[string][]point, earlier charts) (next charts) {
-	all := newChart(p, now)
+	all, keys := newChart(p, now), newChart(p, now)
 	for _, g := range c.Groups {
+		highest := newChart(p, now)
 		for _, m := range g.Members {
 			all.add(byAddress[m.Address])
+			highest.keep(byAddress[m.Address])
 			if !g.own {
 				continue
 			}
@@ -68,7 +70,9 @@ func (c *cluster) chart(p period, now time.Time, byAddress map[string][]point, e
 			}
 			next.members = append(next.members, memberChart{m.Index, one.points()})
 		}
+		keys.merge(highest.points(), [columns]bool{columnKeys: true}) // the members of a group have the same keys
 	}
+	all.keep(keys.points())
 	all.keep(earlier.all)
 	next.all = all.points()
 	return next

@@ -18,6 +18,8 @@ type finding struct {
 	Text      string           `json:"text"`
 	Next      string           `json:"next"`
 	Commands  []string         `json:"commands,omitempty"`
+
+	ofOwnGroup bool
 }
 
 func shownFinding(f *health.Finding) finding {
@@ -40,7 +42,9 @@ func (c *cluster) judge(config *reportConfig) {
 		}
 		*worst = max(*worst, f.Condition)
 		if f.Severity != health.Advice && f.Next != "" { // the headline and the tasks show what only takes time
-			c.Findings = append(c.Findings, shownFinding(f))
+			shown := shownFinding(f)
+			shown.ofOwnGroup = f.Group != nil && c.group(f.Group.ID).own
+			c.Findings = append(c.Findings, shown)
 		}
 	}
 }

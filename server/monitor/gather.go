@@ -35,6 +35,8 @@ type memberReport struct {
 	Events   []event      `json:"events"`
 	// Info has the fields of INFO that the judge reads. It is nil before release 0.4.
 	Info map[string]string `json:"info,omitempty"`
+	// Culprits has the private fields about the mass deletions in Info.
+	Culprits Culprits `json:"culprits,omitempty"`
 }
 
 // Report returns the JSON for another member's question: the state, or the points of a period.
@@ -65,7 +67,7 @@ func (m *Monitor) ownReport() (*memberReport, error) {
 		if err != nil {
 			return nil, err
 		}
-		r := &memberReport{report: *state, load: m.trends.load(), Events: m.metrics.journal.recent(), Info: state.info}
+		r := &memberReport{report: *state, load: m.trends.load(), Events: m.metrics.journal.recent(), Info: state.info, Culprits: state.culprits}
 		r.Commands = firstRows(slices.DeleteFunc(r.Commands, func(c reportCommand) bool { return c.Name == "diskv.report" }))
 		if r.Group != shardmasters { // their clients are the groups
 			r.addClients(m.clients)

@@ -57,6 +57,7 @@ func (e exporter) status(s *node.Status) {
 	e.gauge("migrations_outgoing", "Outgoing migrations that the target group has not confirmed.", float64(s.Outgoing))
 	e.gauge("state_differs", "1 if the members' states differ, or this member's is being replaced.", flag(s.StateDiffers))
 	e.files(&s.Files)
+	e.deletions(s.Deletions)
 	e.gauge("boot", "Process starts on this disk.", float64(s.Identity.Boot))
 	e.gauge("members", "Members of the group whose votes count.", float64(s.Membership.Voters.Size()))
 	e.gauge("members_joining", "New members that do not count yet.", float64(s.Membership.Joining.Size()))

@@ -101,7 +101,8 @@ type report struct {
 	Commands []reportCommand `json:"commands"` // called commands, the most frequent first
 	History  []sample        `json:"history"`
 
-	info map[string]string // private; see memberReport.Info
+	info     map[string]string // private; see memberReport.Info
+	culprits Culprits          // the same
 }
 
 // reportProcess is zero in the report of release 0.1.
@@ -228,6 +229,7 @@ func (m *Monitor) report(after int64) (*report, error) {
 	if err != nil {
 		return nil, err
 	}
+	r.takeDeletions(s)
 	r.addProblems(m.ownFindings(s, r.info))
 	for c := range m.metrics.Used {
 		r.Commands = append(r.Commands, reportCommand{

@@ -56,6 +56,7 @@ const (
 	columnEvictions
 	columnCores    // processor time, in s a second
 	columnResident // bytes
+	columnKeys     // a cluster has the sum of its groups
 
 	columns
 )
@@ -70,7 +71,7 @@ var summed = [columns]bool{
 var columnNames = [columns]string{
 	"time", "reads", "writes", "errors", "connections", "data",
 	"command_p50", "command_p99", "commit_p50", "commit_p99", "sync_p50", "sync_p99", "lag", "absent",
-	"hits", "misses", "evictions", "cores", "resident",
+	"hits", "misses", "evictions", "cores", "resident", "keys",
 }
 
 // trends keeps the points of one member for each period.
@@ -90,6 +91,7 @@ type trend struct {
 // gaugesOf returns a point with the columns that need no earlier reading.
 func gaugesOf(s *node.Status, metrics *Metrics) (p point) {
 	p[columnConnections] = float64(metrics.Clients.Load())
+	p[columnKeys] = float64(s.Keys)
 	p[columnData], p[columnResident] = float64(s.Memory), float64(host.Resident())
 	for id := range s.Membership.Voters.All() {
 		if lag, known := s.LagOf(int(id)); known {

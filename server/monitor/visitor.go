@@ -33,7 +33,9 @@ type shownCommand struct {
 // shownTo returns the cluster for one visitor. Arguments and identities of clients reach
 // HTTP only through this function.
 func (c *cluster) shownTo(rights rights, selected string) *shownCluster {
-	out := &shownCluster{cluster: c, Rights: rights, Selected: cmp.Or(selected, c.Self)}
+	judged := *c
+	judged.Findings = c.findingsFor(rights)
+	out := &shownCluster{cluster: &judged, Rights: rights, Selected: cmp.Or(selected, c.Self)}
 	programs := make(map[Origin]Usage)
 	for _, g := range c.Groups {
 		for m := range g.answering {

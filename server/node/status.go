@@ -61,6 +61,8 @@ type Status struct {
 
 	PausedIndexes int // whose scans wait for free memory
 
+	Deletions []Deletion // the oldest first
+
 	FreeDisk    int64 // bytes
 	MinFreeDisk int64 // --min-free-bytes, and the space for cleaning value files
 	LowDisk     bool  // growing writes are refused
@@ -165,6 +167,7 @@ func (n *Node) Status() (Status, error) {
 			s.describeConfigs(ConfigsOf(r))
 		} else {
 			s.describeStore(StoreOf(r), &n.shardCounts)
+			s.Deletions = recentDeletions(StoreOf(r).Deletions(), &s.Status, time.Now())
 		}
 		if n.log != nil {
 			s.LogSize = n.log.Bytes()

@@ -80,6 +80,8 @@ func TestEachAlertFiresForItsFaultOnly(t *testing.T) {
 		{"", series{"diskv_files_damaged": "0x70", "diskv_file_repairs_total": "1x70", "diskv_scrub_last_timestamp_seconds": "0x70"}},
 		{"FilesDamaged", series{"diskv_files_damaged": "1x70"}},
 		{"FilesRepaired", series{"diskv_file_repairs_total": "0x40 1x30"}},
+		{"", series{"diskv_mass_deletion_keys": "0x70"}},
+		{"MassDeletion", series{"diskv_mass_deletion_keys": "0x69 5000", `diskv_finding kind="mass_deletion"`: "1x70"}},
 		{"ValuesLost", found("values_lost")},
 		{"SpillFails", found("spill_fails")},
 		{"ScrubOverdue", found("scrub_overdue")},
@@ -145,6 +147,20 @@ func TestEachAlertFiresForItsFaultOnly(t *testing.T) {
 	tests = append(tests, object{"interval": "1m", "promql_expr_test": []object{{ // no target was ever found
 		"expr": `count by (alertname) (ALERTS{alertstate="firing"})`, "eval_time": "10m",
 		"exp_samples": []object{{"labels": `{alertname="DiskvTargetsVanished"}`, "value": 1}},
+	}}})
+	var deletion []object
+	for name, value := range map[string]string{"keys": "1000000", "timestamp_seconds": "60", "undo_deadline_seconds": "3900"} {
+		deletion = append(deletion, object{"series": "diskv_mass_deletion_" + name + `{job="diskv",group="1"}`, "values": value + "x10"})
+	}
+	tests = append(tests, object{"interval": "1m", "input_series": deletion, "alert_rule_test": []object{{
+		"alertname": "DiskvMassDeletion", "eval_time": "5m", "exp_alerts": []object{{
+			"exp_labels": object{"job": "diskv", "group": "1", "severity": "critical"},
+			"exp_annotations": object{
+				"summary": "Clients have deleted 1000000 keys of group 1 of diskv at 1970-01-01 00:01:00 +0000 UTC.",
+				"description": "Run diskvctl status, which names the client and the diskvctl undo that reverts it. " +
+					"Without an archive, that works until 1970-01-01 01:05:00 +0000 UTC.",
+			},
+		}},
 	}}})
 	rules, text := monitoringFile(t, "alerts.yml")
 	for _, alert := range regexp.MustCompile(`alert: Diskv(\w+)`).FindAllStringSubmatch(text, -1) {

@@ -72,10 +72,11 @@ type Size struct{ Keys, Bytes int64 }
 
 // Deletion is a mass deletion.
 type Deletion struct {
-	First     Position
-	FirstDate int64 // ms since the Unix epoch
-	Last      Write
-	Keys      int64
+	First Position
+	Last  Write
+	Keys  int64
+	// OneConnection means that all writes have the client of the last one, and not only its host and name.
+	OneConnection bool
 }
 
 // Watch follows the writes of a store. Its zero value is ready.
@@ -104,7 +105,8 @@ type program struct {
 // run is a series of unpaid deletions by one program.
 type run struct {
 	first            Position
-	firstDate        int64
+	client           clienttag.Tag // of the first write
+	manyConnections  bool
 	begunAt, endedAt time.Duration
 	keys             int64 // deleted minus created; the run is over unless this is positive
 	keysBefore       int64 // of the store
@@ -124,9 +126,9 @@ func (w *Watch) Needs(e Effect, now time.Duration) bool {
 func (w *Watch) Record(write *Write, e Effect, after Size) {
 	switch {
 	case e.Flushed > 0:
-		w.report(write.Position, write.Date, write, e.Flushed+max(e.Keys, 0))
+		w.report(Deletion{First: write.Position, Last: *write, Keys: e.Flushed + max(e.Keys, 0), OneConnection: true})
 	case e.deletesLargeKeys(after):
-		w.report(write.Position, write.Date, write, e.Keys)
+		w.report(Deletion{First: write.Position, Last: *write, Keys: e.Keys, OneConnection: true})
 	case e.Keys > 0:
 		p := w.programOf(write)
 		paid := p.pay(e)
@@ -164,8 +166,9 @@ func (w *Watch) continueRun(r *run, write *Write, keys int64, after Size) {
 	madeUp := r.keys <= 0 || w.lost <= r.lostBefore
 	slow := now-r.endedAt > pause || r.reported == 0 && now-r.begunAt > longestRun
 	if madeUp || slow {
-		*r = run{first: write.Position, firstDate: write.Date, begunAt: now, keysBefore: after.Keys + keys, lostBefore: w.lost}
+		*r = run{first: write.Position, client: append(r.client[:0], write.Client...), begunAt: now, keysBefore: after.Keys + keys, lostBefore: w.lost}
 	}
+	r.manyConnections = r.manyConnections || !bytes.Equal(write.Client, r.client)
 	r.keys += keys
 	r.endedAt = now
 	w.lost += keys
@@ -173,21 +176,20 @@ func (w *Watch) continueRun(r *run, write *Write, keys int64, after Size) {
 	loss := min(r.keys, w.lost-r.lostBefore)
 	if loss > r.reported && loss >= min(max(r.keysBefore/share, fewKeys), manyKeys) {
 		r.reported = loss
-		w.report(r.first, r.firstDate, write, r.keys)
+		w.report(Deletion{First: r.first, Last: *write, Keys: r.keys, OneConnection: !r.manyConnections})
 	}
 }
 
 // report adds a mass deletion, or extends the one with the same first write.
-func (w *Watch) report(first Position, firstDate int64, last *Write, keys int64) {
-	d := Deletion{First: first, FirstDate: firstDate, Last: *last, Keys: keys}
-	d.Last.Client = bytes.Clone(last.Client)
-	if i := slices.IndexFunc(w.found, func(old Deletion) bool { return old.First == first }); i >= 0 {
+func (w *Watch) report(d Deletion) {
+	d.Last.Client = bytes.Clone(d.Last.Client)
+	if i := slices.IndexFunc(w.found, func(old Deletion) bool { return old.First == d.First }); i >= 0 {
 		w.found[i] = d
 		return
 	}
 	if len(w.found) == maxFound {
 		weight := func(old Deletion) int64 {
-			if last.Time-old.Last.Time > relevance {
+			if d.Last.Time-old.Last.Time > relevance {
 				return 0
 			}
 			return old.Keys

@@ -83,6 +83,7 @@ func TestMistakeAmongOtherWorkIsFoundAlone(t *testing.T) {
 	found := g.Found()
 	require.Len(t, found, 1)
 	require.Equal(t, fmt.Sprint("ops:", g.slot), found[0].Last.Client.Addr())
+	require.False(t, found[0].OneConnection)
 	require.InDelta(t, 2000, found[0].Keys, keysPerJob)
 	require.LessOrEqual(t, len(g.programs), maxPrograms)
 }

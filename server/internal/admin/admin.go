@@ -54,6 +54,8 @@ type Conn interface {
 	// StopMember stops the member, and ends the connection without a reply.
 	StopMember()
 
+	// May reports whether the user's rules allow a command.
+	May(words ...string) bool
 	// Confirm makes sure that a leader has confirmed the login.
 	Confirm() (refusal string)
 	// Pursue makes sure that the user's present rules allow a purpose.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"crypto/x509"
 	"fmt"
+	"maps"
 	"os"
 	"runtime"
 	"slices"
@@ -18,6 +19,7 @@ import (
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/server/internal/cluster"
+	"diskv/server/monitor"
 	"diskv/server/node"
 )
 
@@ -59,7 +61,7 @@ func (s *Service) info(c Conn, args [][]byte) {
 	for _, arg := range args[1:] {
 		sections = append(sections, string(arg))
 	}
-	text, err := s.Info(sections...)
+	text, err := s.infoFor(c, sections)
 	if err != nil {
 		c.Fail("ERR " + err.Error())
 		return
@@ -67,8 +69,11 @@ func (s *Service) info(c Conn, args [][]byte) {
 	replyText(c, text)
 }
 
-// Info returns the text of INFO with these arguments.
-func (s *Service) Info(sections ...string) (string, error) {
+// Info returns the text of INFO with these arguments, without the fields that need a further permission.
+func (s *Service) Info(sections ...string) (string, error) { return s.infoFor(nil, sections) }
+
+// infoFor returns the text of INFO for a client, which may be nil.
+func (s *Service) infoFor(c Conn, sections []string) (string, error) {
 	st, err := s.Node.Status()
 	if err != nil {
 		return "", err
@@ -83,8 +88,22 @@ func (s *Service) Info(sections ...string) (string, error) {
 		}
 		w.WriteString("# " + section.name + "\r\n")
 		section.write(s, &w, st)
+		if section.name == "Diskv" {
+			infoDeletions(&w, &st, c)
+		}
 	}
 	return w.String(), nil
+}
+
+// infoDeletions writes the recent mass deletions, and those of their culprits that a client may see. c may be nil.
+func infoDeletions(w *strings.Builder, st *node.Status, c Conn) {
+	fields := maps.Collect(monitor.DeletionFields(st))
+	if len(fields) > 0 && c != nil {
+		maps.Copy(fields, monitor.CulpritsOf(st).Only(c.May("client", "list"), c.May("slowlog", "get")))
+	}
+	for _, name := range slices.Sorted(maps.Keys(fields)) {
+		field(w, name, fields[name])
+	}
 }
 
 // selects reports whether the arguments of INFO ask for a section.

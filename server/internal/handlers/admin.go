@@ -65,6 +65,7 @@ func (a adminConn) Commands() *kv.Table                           { return a.c.s
 func (a adminConn) DB() uint8                                     { return a.c.session.State.DB }
 func (a adminConn) RemoteAddr() net.Addr                          { return a.c.conn.RemoteAddr() }
 func (a adminConn) LocalAddr() net.Addr                           { return a.c.conn.LocalAddr() }
+func (a adminConn) May(words ...string) bool                      { return a.c.session.May(words...) }
 func (a adminConn) Confirm() string                               { return a.c.session.AwaitLogin() }
 func (a adminConn) FromMember() bool                              { return a.c.session.ProvedSecret() }
 func (a adminConn) Backup() *admin.Backup                         { return &a.c.session.Backup }

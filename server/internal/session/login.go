@@ -213,6 +213,13 @@ func (s *Session) forbids(cmd *command.Command) (refusal string) {
 	return ""
 }
 
+// May reports whether the user's rules allow a command that the client has not sent. ACL LOG gets no entry.
+func (s *Session) May(words ...string) bool {
+	args := command.Args(words...)
+	spec, known := s.Table.Find(args)
+	return known && s.login.user != nil && spec.Check(s.login.user, args, kv.NewMatcher(CheckWork)).Reason == acl.Allowed
+}
+
 // Deny checks a command against the newest rules, and records a denial in ACL LOG.
 func (s *Session) Deny(cmd *command.Command) (d acl.Denial) {
 	s.UpdateRights()

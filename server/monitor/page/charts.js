@@ -9,6 +9,7 @@ const p99 = name => p => p[name + '_p99'] / 1e6 || null;
 const quantiles = name => [['p99', 'two'], ['p50', 'one']].map(([key, cls]) => ({ key, cls, of: p => p[name + '_' + key] / 1e6 || null }));
 // A chart with the function each can show the members apart. Its detail then follows its name.
 const charts = [
+  { name: 'Keys', show: whole, lines: [line('', 'one', 'keys')] },
   { name: 'Commands/s', show: rate, lines: [line('writes', 'two', 'writes'), line('reads', 'one', 'reads')], each: p => p.reads + p.writes },
   { name: 'Latency', show: seconds, lines: quantiles('command'), each: p99('command'), detail: 'p99' },
   { name: 'Errors and redirects/s', show: rate, lines: [line('', 'two', 'errors')], each: p => p.errors },

@@ -2,7 +2,8 @@
 const conditions = {
   healthy: ['Healthy', 'good'], unreplicated: ['Not replicated', 'plain'], maintenance: ['Maintenance', 'busy'], changing: ['Shrinking', 'busy'],
   migrating: ['Migrating', 'busy'], following: ['Following', 'busy'],
-  degraded: ['Needs attention', 'warn'], 'at-risk': ['At risk', 'warn'], refusing: ['Writes refused', 'bad'], unavailable: ['Unavailable', 'bad'],
+  degraded: ['Needs attention', 'warn'], 'mass-deletion': ['Mass deletion', 'warn'],
+  'at-risk': ['At risk', 'warn'], refusing: ['Writes refused', 'bad'], unavailable: ['Unavailable', 'bad'],
 };
 const tone = x => conditions[x.condition][1];
 const membersOf = c => c.groups.flatMap(g => g.members);

@@ -1,0 +1,199 @@
+package health
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+	"unicode"
+	"unicode/utf8"
+
+	"diskv/internal/groupopt"
+	"diskv/internal/input"
+)
+
+// Deletion is a recent mass deletion, as one member knows it.
+type Deletion struct {
+	Keys        int64
+	Time        time.Time // of its last write
+	First, Last string    // its writes, as SLOT.N
+	Group       int64     // 0 outside a sharded cluster
+
+	// The member's files can undo the writes from KeptFrom on, until KeptUntil. Both are zero without such files.
+	KeptFrom  string
+	KeptUntil time.Time
+
+	// INFO has these only for a user with the permission for CLIENT LIST. The log may lack the client.
+	User, Client, ClientName string
+	OneConnection            bool // Client has sent all writes; otherwise they have only its host and name
+	// Command is the name of the last command. It needs the permission for SLOWLOG GET.
+	Command string
+}
+
+func (r *reader) deletions() (all []Deletion) {
+	for {
+		name := fmt.Sprint("mass_deletion", len(all))
+		line := r.text(name)
+		if line == "" {
+			return all
+		}
+		parts := reader{fields: make(map[string]string)}
+		for pair := range strings.SplitSeq(line, ",") {
+			key, value, _ := strings.Cut(pair, "=")
+			parts.fields[key] = value
+		}
+		private := func(suffix string) string { return groupopt.Unquote(r.text(name + suffix)) }
+		all = append(all, Deletion{
+			Keys: parts.number("keys"), Time: parts.date("time"), First: parts.text("first"), Last: parts.text("last"), Group: parts.number("group"),
+			KeptFrom: parts.text("kept_from"), KeptUntil: parts.date("kept_until"), OneConnection: parts.flag("one_connection"),
+			User: private("_user"), Client: private("_client"), ClientName: private("_client_name"), Command: private("_command"),
+		})
+	}
+}
+
+// Deletions returns only the findings of [Judge] about the mass deletions of a group, in the same order.
+func Deletions(g *Group) []*Finding {
+	j := judge{Group: g}
+	j.deletions()
+	return j.found
+}
+
+// witness is a member with its account of a mass deletion.
+type witness struct {
+	*Deletion
+	member *Member
+}
+
+// deletions announces each mass deletion once, the newest first. Any member may be the last one that knows it, because a
+// restart forgets what its snapshot covers.
+func (j *judge) deletions() {
+	var best []witness
+	for m := range j.answering {
+		for i := range m.Facts.Deletions {
+			w := witness{&m.Facts.Deletions[i], m}
+			switch same := slices.IndexFunc(best, func(other witness) bool { return other.First == w.First || other.Last == w.Last }); {
+			case same < 0:
+				best = append(best, w)
+			case cmp.Or(cmp.Compare(w.Keys, best[same].Keys), cmp.Compare(j.merit(w), j.merit(best[same]))) > 0:
+				best[same] = w
+			}
+		}
+	}
+	slices.Reverse(best)
+	slices.SortStableFunc(best, func(a, b witness) int { return b.Time.Compare(a.Time) })
+	for _, w := range best {
+		next, command := w.remedy()
+		if w.User == "" {
+			next = "diskvctl status names the client to a user with +client|list.\n" + next
+		}
+		j.find(MassDeletion, w.describe(j.Name), next).Command = command
+	}
+}
+
+// merit ranks a member as the source of an undo.
+func (j *judge) merit(w witness) int {
+	switch {
+	case w.KeptFrom == "":
+		return 0
+	case w.KeptFrom != w.First:
+		return 1
+	case w.member != j.Leader:
+		return 2
+	}
+	return 3
+}
+
+// describe says who has deleted what, as far as the observer may know.
+func (d *Deletion) describe(group string) string {
+	who, how, keys := "a client", "", fmt.Sprint(d.Keys, " keys")
+	if d.User != "" {
+		who = "user " + groupopt.Show(strings.ToValidUTF8(d.User, "?"))
+	}
+	if d.Client != "" {
+		who += " at " + groupopt.Show(d.Client)
+	}
+	if d.ClientName != "" {
+		who += " (" + groupopt.Show(d.ClientName) + ")"
+	}
+	if d.Command != "" {
+		how = " with " + groupopt.Show(d.Command)
+	}
+	if d.Keys == 1 {
+		keys = "1 key"
+	}
+	return fmt.Sprintf("%s deleted %s of %s%s on %s", who, keys, group, how, d.Time.UTC().Format("2006-01-02 at 15:04:05 UTC"))
+}
+
+// remedy returns the next step, and the command that undoes the deletion. It prefers the member's files to the archive, which
+// may have begun later, and may be out of the observer's reach.
+func (w witness) remedy() (next, command string) {
+	const plan = " This shows the plan, and --yes applies it:"
+	facts := w.member.Facts
+	archived := w.Time.Add(facts.Options.Retention())
+	switch {
+	case w.KeptFrom != "":
+		next = "If that was a mistake, it can be undone until " + date(w.KeptUntil)
+		if w.KeptFrom != w.First {
+			next += ", except for its first keys"
+		}
+		if facts.Archive.Enabled {
+			next += ". An archive that was on by then allows all of it until " + date(archived)
+		}
+		return next + "." + plan, w.undo("diskv://"+w.member.Address, w.KeptFrom)
+	case facts.Archive.Enabled:
+		location := "ARCHIVE" // the status page names the store of the archive to no anonymous visitor
+		if w.User != "" {
+			location = groupopt.Unquote(facts.Options[groupopt.Archive])
+		}
+		return "If that was a mistake, the archive can undo it until " + date(archived) + "." + plan, w.undo(location, w.First)
+	}
+	return "If that was a mistake, restore a backup. The group has no archive, and has not kept its earlier files: the log of a member has the reason.", ""
+}
+
+// undo returns the command that reverts the writes from one on. It has a word in capitals for what the observer may not know.
+func (w witness) undo(location, from string) string {
+	words := []string{"diskvctl", "--addr", w.member.Address, "undo", "--from", location}
+	if groupopt.Unquote(w.member.Facts.Options[groupopt.BackupKey]) != "" {
+		words = append(words, "--private-key", "FILE")
+	}
+	if w.Group != 0 {
+		words = append(words, "--group", fmt.Sprint(w.Group))
+	}
+	if from == w.Last {
+		words = append(words, "--slot", from)
+	} else {
+		words = append(words, "--since", from, "--until", w.Last, "--by", cmp.Or(w.User, "USER"))
+		words = append(words, w.clientFlag()...)
+	}
+	for i, word := range words {
+		words[i] = printableWord(word)
+	}
+	return strings.Join(words, " ")
+}
+
+// printableWord quotes a word for a shell. The name of a user may have control characters, which no terminal must get.
+func printableWord(word string) string {
+	if utf8.ValidString(word) && !strings.ContainsFunc(word, func(r rune) bool { return !unicode.IsPrint(r) }) {
+		return input.ShellWord(word)
+	}
+	var escaped []byte
+	for _, b := range []byte(word) {
+		escaped = fmt.Appendf(escaped, `\x%02x`, b)
+	}
+	return "$'" + string(escaped) + "'"
+}
+
+// clientFlag tells the writes of a deletion from other ones of its user, as exactly as it can.
+func (d *Deletion) clientFlag() []string {
+	switch port := strings.LastIndexByte(d.Client, ':'); {
+	case port < 0:
+		return nil
+	case d.OneConnection:
+		return []string{"--client", d.Client}
+	case d.ClientName != "":
+		return []string{"--client", d.ClientName}
+	default:
+		return []string{"--client", strings.Trim(d.Client[:port], "[]")}
+	}
+}

@@ -1,0 +1,36 @@
+package node
+
+import (
+	"time"
+
+	"diskv/kv"
+	"diskv/paxos"
+	"diskv/replica"
+)
+
+// Deletion is a mass deletion that an operator should hear of now.
+type Deletion struct {
+	kv.Deletion
+	// This member keeps the files for an undo of the slots from KeptFrom on, until KeptUntil. Both are zero if it has none
+	// of them. KeptFrom is above the first slot if a snapshot was taken during the deletion.
+	KeptFrom  uint64
+	KeptUntil time.Time
+}
+
+// recentDeletions returns the deletions that are younger than the time for an undo, or whose files are still kept.
+func recentDeletions(found []kv.Deletion, s *replica.Status, now time.Time) (recent []Deletion) {
+	wallOffset := s.WallTime - s.LogTime
+	for _, each := range found {
+		d := Deletion{Deletion: each}
+		for _, h := range s.Holds { // the last one before the first write, or else the first one after it
+			if h.Slot < paxos.Slot(d.First.Slot) || d.KeptFrom == 0 && h.Slot < paxos.Slot(d.Last.Slot) {
+				d.KeptFrom = max(uint64(h.Slot)+1, d.First.Slot)
+				d.KeptUntil = time.Unix(0, h.Until+wallOffset)
+			}
+		}
+		if now.Before(d.KeptUntil) || now.Before(time.Unix(0, int64(d.Last.Time+s.UndoTime)+wallOffset)) {
+			recent = append(recent, d)
+		}
+	}
+	return recent
+}
