@@ -7,6 +7,7 @@ import (
 
 	"diskv/datadir/internal/valuefile"
 	"diskv/internal/cold"
+	"diskv/internal/vfs"
 	"diskv/kv"
 	"diskv/paxos"
 	"diskv/replica"
@@ -42,6 +43,9 @@ func NewWorkspace(scratch string, sources ...string) *Workspace {
 	c := cold.Config{Disk: disk, Memory: toolMemory(), Overflow: toolOverflow(), MinData: cold.DefaultMinData, FileBytes: cold.DefaultFileBytes}
 	return &Workspace{c, disk}
 }
+
+// ReadFrom makes the workspace of a tool find its sources in another file system.
+func (w *Workspace) ReadFrom(fsys vfs.FS) { w.scratch.From = fsys }
 
 // NewMachine returns the empty state machine of a group.
 func (w *Workspace) NewMachine(service paxos.Service, group uint64) Machine {

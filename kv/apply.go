@@ -250,6 +250,7 @@ func (s *Store) start(c *command.Call, cmd *Command, a *admission) {
 		if s.has(release.BoundedIndexes) {
 			s.stall.work += s.indexes.Unpaid()
 		}
+		s.tracer.command(cmd, a)
 		s.commit()
 		if c.Logged {
 			s.blame(cmd, a.spec)

@@ -101,6 +101,7 @@ func (s *Store) evictAtLimit() {
 	}
 	s.work += w.work
 	s.reaping = true
+	s.tracer.removals(ByEviction, 0)
 	s.commit()
 	s.reaping = false
 }

@@ -45,10 +45,12 @@ func (s *Store) stepIndexes(elapsed time.Duration) {
 		return
 	}
 	s.reaping = true
+	dropSlot := s.indexes.NextDrop()
 	s.indexes.StepDrop(allowance, func(db *keyspace.Database, id shard.ID, key []byte) {
 		s.space.Remove(db, id, key)
 		s.publisher.notify(s.setup.settings.Events, db.Number, command.GenericEvents, "del", key)
 	})
+	s.tracer.removals(ByIndexDrop, dropSlot)
 	s.commit()
 	s.blameDrop()
 	s.reaping = false

@@ -21,14 +21,17 @@ import (
 type shardHost struct {
 	observers *observers
 	feed      *feed
+	tracer    *tracer
 }
 
 func (h shardHost) ShardLeft(id shard.ID, d *keyspace.ShardData) {
 	h.observers.shardLeft(id, d)
+	h.tracer.shardMove(movedShard{data: d})
 	h.feed.end()
 }
 
-func (h shardHost) ShardArrived() {
+func (h shardHost) ShardArrived(d *keyspace.ShardData) {
+	h.tracer.shardMove(movedShard{data: d, arrives: true})
 	h.observers.changedAll(func(CacheObserver) {})
 	h.feed.end()
 }
@@ -50,6 +53,7 @@ const arrivalReserve = 4
 func (s *Store) applyMigration(encoded []byte) (refusal string) {
 	s.work += work.Shard * shard.Count
 	defer s.commitFeed() // it may have merged libraries
+	defer s.tracer.copied()
 	c, err := sharding.Decode(encoded, s.level)
 	before := s.shards.ConfigNum()
 	switch {

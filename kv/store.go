@@ -57,6 +57,7 @@ type Store struct {
 	// Fields of this process only, no part of the state.
 	values    *spill.Values
 	observers observers
+	tracer    tracer
 	publisher publisher
 	counting  counting
 	stats     stats
@@ -110,7 +111,7 @@ func newStore(group shard.GroupID) *Store {
 	}
 	s.space.Budget, s.feed.space = &s.budget, &s.space
 	s.useValues(spill.New(&valuesHost{store: s}))
-	s.shards = sharding.New(group, &s.space, &s.sessions, shardHost{&s.observers, &s.feed})
+	s.shards = sharding.New(group, &s.space, &s.sessions, shardHost{&s.observers, &s.feed, &s.tracer})
 	s.indexes = search.NewSet((*storeEnv)(s))
 	s.caches.scans = cursor.NewScans(&s.scripts.cursors)
 	return s

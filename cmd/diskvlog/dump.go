@@ -33,8 +33,10 @@ func (a *app) dump() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "dump DIR|FILE", Short: "Print the records of a log or a snapshot", Args: cli.Arguments(1, 1),
 		Long: `Print one record per line: its index and kind, and for log entries the ballot, slot,
-leader time and commands. The argument is a data directory, its wal/, a segment or a
-snapshot file. A record must match all filters.
+leader time and commands, each with its user and client. The argument is a data directory,
+its wal/, a segment or a snapshot file. A record must match all filters.
+
+dump shows commands, not their effects. For what scripts and expiry did to a key, use history.
 
 Kinds: ` + strings.Join(inspect.Kinds, ", ") + `.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -45,7 +47,7 @@ Kinds: ` + strings.Join(inspect.Kinds, ", ") + `.`,
 	f.SortFlags = false
 	f.StringVar(&d.slots, "slots", "", "only entries in slots `FIRST-LAST`; either end may be omitted")
 	f.StringSliceVar(&d.kinds, "kind", nil, "only these comma-separated `kinds` of records")
-	f.StringVar(&d.key, "key", "", "only commands on this `key`")
+	f.StringVar(&d.key, "key", "", "only commands that name this `key`, and flushes")
 	f.StringVar(&d.session, "session", "", "only commands of this session `id`")
 	f.StringVar(&d.since, "since", "", "only records from this leader `time` on, such as 2006-01-02T15:04:05Z")
 	f.StringVar(&d.until, "until", "", "only records up to this leader `time`")
@@ -87,7 +89,7 @@ func (a *app) dumpPath(ctx context.Context, path string, d *dumpFlags, keyed boo
 		if terminal {
 			draw, remove = nil, func() {}
 		}
-		err = a.dumpHistory(ctx, path, filter, draw, visit)
+		err = a.dumpLocation(ctx, path, filter, draw, visit)
 		remove()
 	}
 	return cmp.Or(err, out.Flush())

@@ -1,86 +1,166 @@
 package main
 
 import (
+	"bufio"
+	"cmp"
 	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
-	"diskv/datadir/inspect"
-	"diskv/internal/envelope"
+	"diskv/cmd/internal/history"
+	"diskv/internal/cli"
 )
 
-// history is a data directory or an archive.
-type history interface {
-	Stat(inspect.Progress) (*inspect.Stats, error)
-	Replay(inspect.Target, inspect.Progress) (*inspect.Replayed, error)
+// historyFlags has the flags of history.
+type historyFlags struct {
+	selection history.Flags
+	access    history.Access
+	login     login
+	limits    changeLimits
 }
 
-func (a *app) openHistory(ctx context.Context, location string) (history, error) {
-	if inspect.IsArchive(location) {
-		return a.openArchive(ctx, location)
+func (a *app) history() *cobra.Command {
+	var h historyFlags
+	cmd := &cobra.Command{
+		Use: "history LOCATION", Short: "Show who has changed a key, with its values before and after", Args: cli.Arguments(1, 1),
+		Long: `Replay the log, and list each change of the selected keys: the write as SLOT.N, its time,
+user, client and command, and the value before and after. That includes the effects of
+scripts, transactions, flushes, SWAPDB, expiry and eviction. For a collection it shows the
+elements that have changed. diskvctl undo reverts such writes.
+
+LOCATION is an archive, the data directory of a member, or diskv://HOST:PORT for the files of
+a running member. The last needs a login with the permissions of diskvctl backup.
+
+The replay begins at the last snapshot before --since or --slot, so these save time.
+--json prints one object for each change, with whole values.`,
+		Example: `  diskvlog history /var/backups/diskv/archive --key user:3
+  diskvlog history diskv://10.0.0.1:7379 --prefix cart: --since 10m --by deploy`,
+		RunE: func(cmd *cobra.Command, args []string) error { return a.showHistory(cmd.Context(), args[0], &h) },
 	}
-	return inspect.Open(location)
-}
-
-// readsBackups gives a command the flag for encrypted backups.
-func (a *app) readsBackups(cmd *cobra.Command) *cobra.Command {
-	cmd.Flags().StringArrayVar(&a.keyFiles, "private-key", nil, envelope.FlagUsage)
+	f := cmd.Flags()
+	f.SortFlags = false
+	h.selection.Add(f)
+	f.IntVar(&h.limits.bytes, "value-bytes", 60, "truncate each value to this many bytes; -1 shows all")
+	f.IntVar(&h.limits.elements, "elements", 10, "show this many removed and added elements of a collection; -1 shows all")
+	h.access.AddFlags(f)
+	h.login.addFlags(f)
 	return cmd
 }
 
-func (a *app) openArchive(ctx context.Context, location string) (*inspect.Archive, error) {
-	keys, err := envelope.ReadPrivateKeys(a.keyFiles)
-	if err != nil {
-		return nil, err
-	}
-	archive, err := inspect.OpenArchive(ctx, location)
-	if err != nil {
-		return nil, err
-	}
-	archive.SetPrivateKeys(keys)
-	return archive, nil
-}
-
-// examine opens a history and calls read with a progress bar.
-func examine[T any](ctx context.Context, a *app, location string, read func(history, inspect.Progress) (T, error)) (result T, err error) {
-	s, err := a.openHistory(ctx, location)
-	if err != nil {
-		return result, err
-	}
-	draw, remove := a.Progress()
-	defer remove()
-	return read(s, draw)
-}
-
-func (a *app) dumpHistory(ctx context.Context, location string, f inspect.Filter, progress inspect.Progress, visit func(*inspect.Record) error) error {
-	if !inspect.IsArchive(location) {
-		return inspect.Dump(location, f, progress, visit)
-	}
-	archive, err := a.openArchive(ctx, location)
+func (a *app) showHistory(ctx context.Context, location string, h *historyFlags) error {
+	sel, err := h.selection.Selection()
 	if err != nil {
 		return err
 	}
-	return archive.Dump(f, progress, visit)
-}
-
-func (a *app) verifyHistory(ctx context.Context, location string, progress inspect.Progress) (*inspect.Check, error) {
-	if !inspect.IsArchive(location) {
-		return inspect.Verify(location, progress)
-	}
-	archive, err := a.openArchive(ctx, location)
-	if err != nil {
-		return nil, err
-	}
-	return archive.Verify(progress)
-}
-
-// examineDirectory is examine for a command that needs a data directory.
-func examineDirectory[T any](a *app, dir string, read func(*inspect.Directory, inspect.Progress) (T, error)) (result T, err error) {
-	d, err := inspect.Open(dir)
-	if err != nil {
-		return result, err
+	if strings.HasPrefix(location, history.MemberScheme) {
+		c, err := h.login.connect(ctx, location)
+		if err != nil {
+			return err
+		}
+		defer c.Close()
+		h.access.Ask = h.login.asker(c)
+	} else if err := h.login.checkUnused(); err != nil {
+		return err
 	}
 	draw, remove := a.Progress()
 	defer remove()
-	return read(d, draw)
+	if _, terminal := cli.TerminalWidth(a.Out); !terminal { // the bar would mix with the lines
+		h.access.Progress = draw
+	}
+	h.access.Unconfirmed = true
+	source, err := history.Open(ctx, location, h.access)
+	if err != nil {
+		return err
+	}
+	groups, err := selectGroups(source, sel)
+	if err != nil {
+		return err
+	}
+	notes := a.Out
+	if a.JSON {
+		notes = a.Err
+	}
+	if _, err := io.WriteString(cli.TextOnly(notes), describeReach(source, groups, sel)); err != nil {
+		return err
+	}
+	p := &changePrinter{selection: sel, limits: h.limits, json: a.JSON, labels: groupLabels(source.Groups), hidesMoves: len(groups) > 1}
+	out := bufio.NewWriter(a.Out)
+	err = p.printGroups(ctx, out, groups, h.access.Scratch)
+	if err == nil && p.writes == 0 && !a.JSON {
+		_, err = out.WriteString("no change matches in these slots\n")
+	}
+	return cmp.Or(err, out.Flush())
+}
+
+// selectGroups returns the groups of a location that a selection concerns.
+func selectGroups(source *history.Source, sel *history.Selection) ([]*history.Group, error) {
+	var ids []uint64
+	for _, g := range source.Groups {
+		ids = append(ids, g.ID)
+	}
+	ids = slices.Compact(ids)
+	if sel.Group == 0 && len(ids) > 1 && sel.HasSlots() {
+		return nil, cli.Usage("each group has its own slots: add --group with one of %v", ids)
+	}
+	if sel.Group != 0 && !slices.Contains(ids, sel.Group) {
+		return nil, fmt.Errorf("%s has no group %d: choose one of %v", source.Location, sel.Group, ids)
+	}
+	groups := slices.DeleteFunc(slices.Clone(source.Groups), func(g *history.Group) bool { return sel.Group != 0 && g.ID != sel.Group })
+	if !slices.ContainsFunc(groups, func(g *history.Group) bool { return len(g.Spans) > 0 }) {
+		return nil, fmt.Errorf("%s has no snapshot that its log continues: run diskvlog info on it", source.Location)
+	}
+	return groups, nil
+}
+
+// groupLabels returns the words that tell the writes of several groups apart, also those from before and after a restore.
+func groupLabels(groups []*history.Group) map[*history.Group]string {
+	labels := map[*history.Group]string{}
+	for _, g := range groups {
+		if slices.ContainsFunc(groups, func(other *history.Group) bool { return other.ID != g.ID }) {
+			labels[g] = fmt.Sprintf("group %d  ", g.ID)
+		}
+		if slices.ContainsFunc(groups, func(other *history.Group) bool { return other != g && other.ID == g.ID }) {
+			labels[g] += fmt.Sprintf("cluster %v  ", g.Cluster)
+		}
+	}
+	return labels
+}
+
+// describeReach says which writes a location has. Otherwise an empty history would read as "nobody has touched this key".
+func describeReach(source *history.Source, groups []*history.Group, sel *history.Selection) string {
+	var b strings.Builder
+	point := func(p history.Point) string {
+		if p.Time.UnixNano() <= 0 { // only a batch has a date
+			return fmt.Sprint("slot ", p.Slot)
+		}
+		return fmt.Sprintf("slot %d (%s)", p.Slot, p.Time.UTC().Format(history.TimeLayout))
+	}
+	for _, g := range groups {
+		for i, s := range g.Spans {
+			if i > 0 {
+				fmt.Fprintf(&b, "%s: GAP, the writes of slots %d to %d are missing\n", g.Location, g.Spans[i-1].To.Slot+1, s.From.Slot-1)
+			}
+			if s.To.Slot < s.From.Slot {
+				fmt.Fprintf(&b, "%s: a snapshot of %s, but no writes after it\n", g.Location, point(s.To))
+			} else {
+				fmt.Fprintf(&b, "%s: history from %s to %s\n", g.Location, point(s.From), point(s.To))
+			}
+		}
+		if len(g.Spans) == 0 {
+			fmt.Fprintf(&b, "%s: no history, because it has no snapshot yet\n", g.Location)
+		} else if hasStart := sel.Slot.Slot != 0 || sel.First.Slot != 0 || !sel.Since.IsZero(); hasStart && !g.Covers(sel) {
+			b.WriteString("note: the selection begins before that, or in a gap, so some changes may be missing\n")
+		}
+		for _, note := range g.Notes {
+			fmt.Fprintf(&b, "note: %s\n", note)
+		}
+	}
+	if !source.Archive {
+		b.WriteString("note: a member keeps only its recent log; for a week of history, use an archive: diskvctl option set archive LOCATION\n")
+	}
+	return b.String()
 }

@@ -112,7 +112,7 @@ func (a *app) replayDirectory(ctx context.Context, dir string, to inspect.Target
 	if _, err := os.Lstat(r.out); err == nil && !r.force && !r.toStdout {
 		return existsError(r.out) // fail before the long replay
 	}
-	state, err := examine(ctx, a, dir, func(d history, p inspect.Progress) (*inspect.Replayed, error) { return d.Replay(to, p) })
+	state, err := examine(ctx, a, dir, func(d replayable, p inspect.Progress) (*inspect.Replayed, error) { return d.Replay(to, p) })
 	if err != nil {
 		return err
 	}

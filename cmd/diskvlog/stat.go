@@ -17,7 +17,7 @@ func (a *app) stat() *cobra.Command {
 		Use: "stat DIR", Short: "Print statistics of the commands in a log", Args: cli.Arguments(1, 1),
 		Long: "Print the sizes of batches and commands, the write throughput, and the most frequent commands and keys.",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			s, err := examine(cmd.Context(), a, args[0], history.Stat)
+			s, err := examine(cmd.Context(), a, args[0], replayable.Stat)
 			if err != nil {
 				return err
 			}

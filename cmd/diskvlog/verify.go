@@ -58,7 +58,7 @@ func (a *app) verifyAll(ctx context.Context, dirs []string) (*verified, error) {
 			compare = false
 			c, err = old.Verify()
 		} else {
-			c, err = a.verifyHistory(ctx, dir, draw)
+			c, err = a.verifyLocation(ctx, dir, draw)
 		}
 		if err != nil {
 			return nil, err

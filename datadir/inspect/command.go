@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf16"
@@ -29,6 +31,9 @@ type Command struct {
 	Commands []Command `json:"commands,omitempty"`
 	// DB is the database in which the command starts.
 	DB uint8 `json:"db,omitempty"`
+	// User and Client have sent the command. Both are empty for a command of a member, and Client also if the log lacks it.
+	User   string `json:"user,omitempty"`
+	Client string `json:"client,omitempty"`
 	// Session and Seq identify an exactly-once operation.
 	Session string `json:"session,omitempty"`
 	Seq     uint64 `json:"seq,omitempty"`
@@ -41,6 +46,7 @@ type Command struct {
 	Problem string `json:"problem,omitempty"`
 
 	keys     [][]byte
+	sweeps   bool // it may remove keys that it does not name
 	converts bool // a plain group into a sharded one
 	session  kv.SessionID
 }
@@ -79,10 +85,17 @@ func (t Text) String() string {
 	} else if s == "" || !utf8.ValidString(s) || strings.ContainsFunc(s, func(r rune) bool { return !strconv.IsPrint(r) || r == ' ' || r == '"' }) {
 		s = strconv.Quote(s)
 	}
+	return s + t.remark()
+}
+
+// Quoted is like String, but quotes any text.
+func (t Text) Quoted() string { return strconv.Quote(string(t.bytes)) + t.remark() }
+
+func (t Text) remark() string {
 	if t.total > len(t.bytes) {
-		s += fmt.Sprintf("...(%d bytes)", t.total)
+		return fmt.Sprintf("...(%d bytes)", t.total)
 	}
-	return s
+	return ""
 }
 
 // printableJSON escapes the characters that a terminal might not show. JSON has them only within strings.
@@ -109,6 +122,9 @@ func (d *describer) text(b []byte) Text {
 	}
 	return Text{bytes: b[:n], total: len(b)}
 }
+
+// TextOf shortens bytes to a visible length. A negative one means no limit.
+func TextOf(b []byte, show int) Text { return (&describer{show: show}).text(b) }
 
 // words converts generated words to arguments, which are never shortened.
 func words(s string) (args []Text) {
@@ -166,7 +182,10 @@ func (d *describer) command(encoded []byte) Command {
 		return c
 	}
 	d.name(&c, cmd.Args)
-	c.DB = cmd.DB
+	c.DB, c.Client = cmd.DB, cmd.Client.String()
+	if cmd.User != kv.Member {
+		c.User = cmp.Or(cmd.User, "default")
+	}
 	if cmd.Session.IsValid() {
 		c.Session, c.Seq, c.session = cmd.Session.String(), cmd.Seq, cmd.Session
 	}
@@ -201,6 +220,7 @@ func (d *describer) name(c *Command, args [][]byte) {
 	c.Name = strings.ToUpper(string(d.text(args[0]).bytes))
 	watched, commands, ok := kv.ReadTransaction(args)
 	if !ok {
+		c.sweeps = sweeps(args)
 		for _, a := range kv.WithoutSecrets(args)[1:] {
 			c.Args = append(c.Args, d.text(a))
 		}
@@ -213,7 +233,50 @@ func (d *describer) name(c *Command, args [][]byte) {
 		part := Command{}
 		d.name(&part, command)
 		c.Commands = append(c.Commands, part)
+		c.sweeps = c.sweeps || part.sweeps
 	}
+}
+
+// CommandText returns a client's command as a dump shows it, without secrets. It shortens each argument
+// to some bytes, and each list of arguments or commands to some elements.
+func CommandText(args [][]byte, bytes, elements int) string {
+	var c Command
+	(&describer{show: bytes}).name(&c, args)
+	c.shorten(elements)
+	if len(c.Commands) > 0 {
+		c.Name = "MULTI" // as its client has sent it
+	}
+	return c.line(&palette{})
+}
+
+func (c *Command) shorten(elements int) {
+	c.Watched = nil
+	if more := len(c.Args) - elements; more > 1 {
+		c.Args = append(c.Args[:elements], words(fmt.Sprintf("...(%d more)", more))...)
+	}
+	if more := len(c.Commands) - elements; more > 1 {
+		c.Commands = append(c.Commands[:elements], Command{Name: fmt.Sprintf("...(%d more)", more)})
+	}
+	for i := range c.Commands {
+		c.Commands[i].shorten(elements)
+	}
+}
+
+// sweepWord matches the commands that replace whole databases, also in the source of a script.
+var sweepWord = regexp.MustCompile(`(?i)flushall|flushdb|swapdb`)
+
+// sweeps reports whether a command may remove keys that it does not name. Only a replay knows what a script does. But
+// one without keys has no other way to change any.
+func sweeps(args [][]byte) bool {
+	switch strings.ToLower(string(args[0])) {
+	case "flushall", "flushdb", "swapdb", "ft.drop":
+		return true
+	case "ft.dropindex":
+		return len(args) > 2
+	case "eval", "evalsha", "fcall":
+		return len(args) > 2 && string(args[2]) == "0" || slices.ContainsFunc(args[1:], sweepWord.Match)
+	}
+	return false
 }
 
 // describeMigration describes a command that moves shards.

@@ -25,7 +25,7 @@ type Filter struct {
 	FirstSlot, LastSlot uint64
 	// Kinds are the selected kinds. Empty means all.
 	Kinds []string
-	// Key selects commands on this key, and the key itself in a snapshot. Nil means all.
+	// Key selects commands on this key, those that may remove it without naming it, and the key itself in a snapshot. Nil means all.
 	Key []byte
 	// Session selects operations of this session, and the session itself in a snapshot.
 	Session kv.SessionID
@@ -125,7 +125,7 @@ func (s *dumper) matches(r *Record) bool {
 	}
 	all := len(r.Commands)
 	r.Commands = slices.DeleteFunc(r.Commands, func(c Command) bool {
-		hasKey := slices.ContainsFunc(c.keys, func(k []byte) bool { return bytes.Equal(k, s.Key) })
+		hasKey := c.sweeps || slices.ContainsFunc(c.keys, func(k []byte) bool { return bytes.Equal(k, s.Key) })
 		return s.Key != nil && !hasKey || s.Session.IsValid() && c.session != s.Session
 	})
 	r.Others = all - len(r.Commands)

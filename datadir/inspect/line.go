@@ -157,6 +157,9 @@ func (c *Command) line(p *palette) string {
 	if c.Session != "" {
 		fmt.Fprintf(&b, " %s[%s #%d]%s", p.dim, c.Session, c.Seq, p.off)
 	}
+	if c.Client != "" || c.User != "" && c.User != "default" { // like database 0, the default user alone needs no word
+		fmt.Fprintf(&b, " %s[by %s]%s", p.dim, strings.TrimSpace(TextOf([]byte(c.User), -1).String()+" "+c.Client), p.off)
+	}
 	if c.Problem != "" {
 		fmt.Fprintf(&b, " %s(%d bytes do not decode: %s)%s", p.red, c.Bytes, c.Problem, p.off)
 	}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -159,32 +158,24 @@ func (m *Target) excludes(slot uint64, date int64) bool {
 
 // replayFrom replays the log on a snapshot, or on an empty state.
 func (d *Directory) replayFrom(base snapshot.Info, to Target, progress Progress) (*Replayed, error) {
-	id := d.Identity
-	id.Phase = replica.PhaseMember // a recovering member holds the same history
-	id.LogID = max(id.LogID, 1)    // a restored one has only its snapshot
 	machine, err := d.restore(base, progress)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w: %w", base.Path, errNoBase, err)
 	}
-	m := &boundedMachine{StateMachine: machine, to: to, slot: base.Header.Slot, logTime: base.Header.LogTime, wallOffset: base.Header.WallOffset, nextOffset: base.Header.WallOffset}
-	m.level = max(release.Level(base.Header.Level), release.First)
-	cfg := replica.Config{Identity: id, Machine: m, Rand: rand.New(rand.NewPCG(0, 0))}
+	p, err := newPlayback(machine, datadir.ReplicaHeader(base.Header), to)
+	if err != nil {
+		return nil, err
+	}
 	r := &Replayed{id: d.Identity, Base: base.Path, BaseSlot: base.Header.Slot}
 	if base.Header.Slot > 0 {
 		r.state, _ = paxos.DecodeHardState(base.Header.State) // bases has checked it
-		cfg.Snapshot = replica.SnapshotInfo{Slot: paxos.Slot(base.Header.Slot), Digest: base.Digest, Size: base.Size}
-		cfg.Header = datadir.ReplicaHeader(base.Header)
-	}
-	rep, err := replica.New(cfg)
-	if err != nil {
-		return nil, err
 	}
 	members, changed := r.state.Members, changes{}
 	report, _, err := scanLog(d.walPath(), progress, func(f frame) error {
 		if f.Type == wal.TypeMark {
 			return nil
 		}
-		if m.done() {
+		if p.done() {
 			return errStopScan
 		}
 		if f.Type != wal.TypeData {
@@ -194,7 +185,7 @@ func (d *Directory) replayFrom(base snapshot.Info, to Target, progress Progress)
 		} else if e, err := replica.ReadEntry(f.toReplica()); err == nil {
 			changed.take(&e.Entry)
 		}
-		if err := rep.Replay(f.toReplica()); errors.Is(err, release.ErrOther) {
+		if err := p.add(f.Record); errors.Is(err, release.ErrOther) {
 			return fmt.Errorf("record %d: %w", f.Index, err)
 		} else if err != nil {
 			return fmt.Errorf("record %d: %w: %w", f.Index, errGap, err)
@@ -211,47 +202,49 @@ func (d *Directory) replayFrom(base snapshot.Info, to Target, progress Progress)
 	if err == nil && report.Suspect {
 		r.Notes = append(r.Notes, "the end of the log is suspect: the last acknowledged writes may be missing")
 	}
-	if !m.done() && (to.Accepted || id.Alone()) && !errors.Is(err, errGap) {
-		decided := rep.Status().Applied
-		if _, err := rep.AcceptAll(); err != nil {
+	if alone := d.Identity.Alone(); !p.done() && (to.Accepted || alone) && !errors.Is(err, errGap) {
+		decided := p.slot()
+		p.log.AcceptAll()
+		if err := p.advance(); err != nil {
 			return nil, err
 		}
-		if !id.Alone() { // a single member has chosen everything that it holds
-			r.Undecided = int(m.slot - uint64(decided))
+		if !alone { // a single member has chosen everything that it holds
+			r.Undecided = int(p.slot() - decided)
 		}
 	}
-	if err := cmp.Or(m.failure, datadir.Relieve(machine)); err != nil {
+	if err := cmp.Or(p.failure, datadir.Relieve(machine)); err != nil {
 		return nil, valueFault(err, d.snapshotPath())
 	}
-	if last := uint64(rep.Status().Last); err == nil && to.end() && last > m.slot && m.slot > 0 {
-		r.Notes = append(r.Notes, fmt.Sprintf("the member holds slots up to %d, but those after slot %d are not known to be chosen: --accepted applies them too", last, m.slot))
+	h := p.player.Header()
+	if last := p.log.Last(); err == nil && to.end() && last > h.Slot && h.Slot > 0 {
+		r.Notes = append(r.Notes, fmt.Sprintf("the member holds slots up to %d, but those after slot %d are not known to be chosen: --accepted applies them too", last, h.Slot))
 	}
-	if f, damaged := faultOf(err); damaged && to.end() && m.slot > 0 && !errors.Is(err, wal.ErrStray) {
+	if f, damaged := faultOf(err); damaged && to.end() && h.Slot > 0 && !errors.Is(err, wal.ErrStray) {
 		r.Damage, err = d.explain(f), nil
 	}
-	if !m.done() && (to.Slot != 0 || err != nil) || m.slot == 0 || !to.Time.IsZero() && m.logTime == 0 { // only a batch has a date
-		return nil, d.outside(m, rep.Status(), to, err)
+	if !p.done() && (to.Slot != 0 || err != nil) || h.Slot == 0 || !to.Time.IsZero() && h.LogTime == 0 { // only a batch has a date
+		return nil, d.outside(p, to, err)
 	}
-	r.level, r.state.Members = m.level, changed.follow(members, paxos.Slot(m.slot))
-	r.take(machine, m.slot, m.logTime, m.wallOffset)
+	r.level, r.state.Members = h.Level, changed.follow(members, h.Slot)
+	r.take(machine, p.slot(), h.LogTime, h.WallOffset)
 	return r, nil
 }
 
 // outside returns the reason why Replay did not reach a moment.
-func (d *Directory) outside(m *boundedMachine, st replica.Status, to Target, err error) error {
+func (d *Directory) outside(p *playback, to Target, err error) error {
 	if err == nil {
 		what, more := fmt.Sprintf("slot %d", to.Slot), ""
 		if to.end() {
 			return fmt.Errorf("%s has no slots that are known to be chosen", d.Path)
 		} else if to.Slot == 0 {
 			what = to.Time.UTC().Format(timeLayout)
-		} else if last := uint64(st.Last); last > m.slot {
+		} else if last := uint64(p.log.Last()); last > p.slot() {
 			more = fmt.Sprintf("; slots up to %d are accepted but not known to be chosen (--accepted)", last)
 		}
-		return fmt.Errorf("%s: %s is out of range: %s%s", d.Path, what, d.covers(m.slot), more)
+		return fmt.Errorf("%s: %s is out of range: %s%s", d.Path, what, d.covers(p.slot()), more)
 	}
 	if f, ok := faultOf(err); ok {
-		f.Remedy = fmt.Sprintf("replay works up to slot %d", m.slot)
+		f.Remedy = fmt.Sprintf("replay works up to slot %d", p.slot())
 		return f
 	}
 	if errors.Is(err, errGap) {
@@ -316,58 +309,4 @@ func (d *Directory) restore(base snapshot.Info, progress Progress) (replica.Stat
 	}
 	defer func() { _ = r.Close() }()
 	return d.load(r, progress)
-}
-
-// boundedMachine wraps a state machine and applies nothing after a moment.
-type boundedMachine struct {
-	replica.StateMachine
-	to      Target
-	slot    uint64 // the last applied slot
-	stopped bool   // a slot after the moment has arrived, or there is a failure
-	failure error  // of a read or a write of values
-
-	logTime, wallOffset int64 // of slot, in ns
-	nextOffset          int64
-	level, nextLevel    release.Level
-}
-
-// done reports whether the replay has reached its moment.
-func (m *boundedMachine) done() bool { return m.stopped || m.to.Slot != 0 && m.slot >= m.to.Slot }
-
-func (m *boundedMachine) SetWallOffset(ns int64) { m.nextOffset = ns }
-
-func (m *boundedMachine) RaiseLevel(l release.Level) { m.nextLevel = l }
-
-func (m *boundedMachine) LimitWorkingMemory(bytes int64) {
-	if bounded, ok := m.StateMachine.(replica.Bounded); ok {
-		bounded.LimitWorkingMemory(bytes)
-	}
-}
-
-func (m *boundedMachine) Begin(slot uint64, logTime int64) {
-	if !m.stopped {
-		m.failure = datadir.Relieve(m.StateMachine)
-	}
-	m.stopped = m.stopped || m.failure != nil || m.to.excludes(slot, logTime+m.nextOffset)
-	if m.stopped {
-		return
-	}
-	m.slot = slot
-	m.logTime = logTime
-	m.wallOffset = m.nextOffset
-	if m.nextLevel > m.level {
-		m.level = m.nextLevel
-		if levelled, ok := m.StateMachine.(replica.Levelled); ok {
-			levelled.RaiseLevel(m.level)
-		}
-	}
-	m.StateMachine.SetWallOffset(m.nextOffset)
-	m.StateMachine.Begin(slot, logTime)
-}
-
-func (m *boundedMachine) Apply(dst, command []byte) []byte {
-	if m.stopped {
-		return dst
-	}
-	return m.StateMachine.Apply(dst, command)
 }

@@ -16,6 +16,7 @@ func (d *describer) step(c *Command, encoded []byte) {
 		return
 	}
 	c.Args = words(fmt.Sprintf("%v link %d step %d", step.Kind, step.Link, step.Number))
+	c.sweeps = step.Kind == upstream.Switch || step.Kind == upstream.Discard
 	if step.Text != "" {
 		c.Args = append(c.Args, d.text([]byte(step.Text)))
 	}
@@ -27,6 +28,7 @@ func (d *describer) step(c *Command, encoded []byte) {
 			var part Command
 			d.name(&part, args)
 			c.Commands = append(c.Commands, part)
+			c.sweeps = c.sweeps || part.sweeps
 			if r, refusal := kv.Commands().Resolve(args); refusal == "" {
 				c.keys = append(c.keys, r.Spec.Keys(args)...)
 			}

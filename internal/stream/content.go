@@ -175,3 +175,10 @@ func (g *GroupContent) read(table Prefix, row seq.Entry) {
 		g.Pending = append(g.Pending, ReadPending(table, row))
 	}
 }
+
+// HeadAndGroups yields the rows that [Read] needs to understand any other ones.
+func HeadAndGroups(rows *seq.Seq) iter.Seq2[int, seq.Entry] {
+	from, _, _ := rows.Search([]byte{headRow})
+	to, _, _ := rows.Search([]byte{consumerRow})
+	return rows.Forward(from, to)
+}

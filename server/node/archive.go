@@ -238,3 +238,6 @@ func (n *Node) Export(ctx context.Context) (key string, content io.ReadCloser, e
 	key, content = archive.Encrypt(n.archiving.publicKeys(), key, content)
 	return key, content, nil
 }
+
+// BackupKeys returns the public keys for which the group encrypts its backups, if any.
+func (n *Node) BackupKeys() envelope.PublicKeys { return n.archiving.publicKeys() }

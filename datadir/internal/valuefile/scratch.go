@@ -18,6 +18,8 @@ import (
 type Scratch struct {
 	// Sources are the directories in which Open looks for a file.
 	Sources []string
+	// From has the sources. nil means the real file system.
+	From vfs.FS
 	// Dir takes the new files. Empty means the directory for temporary files.
 	Dir string
 	// Lenient opens a missing or shortened file as a damaged one, so that the tool can tell which values are lost.
@@ -65,14 +67,14 @@ func (s *Scratch) Open(info cold.FileInfo) (cold.File, error) {
 		return nil, &CorruptionError{Path("", info.ID), 0, "the file is missing: a member's snapshot needs the value files of its directory"}
 	}
 	dir, exists := s.find(info.ID)
-	fault := CheckPresent(vfs.OS, dir, info)
+	fault := CheckPresent(s.from(), dir, info)
 	if fault != nil && (!s.Lenient || !IsDamage(fault)) {
 		return nil, fault
 	}
 	if !exists {
 		return missing{info, fault}, nil
 	}
-	f, err := openFile(vfs.OS, dir, info, os.O_RDONLY)
+	f, err := openFile(s.from(), dir, info, os.O_RDONLY)
 	if err != nil {
 		return nil, err
 	}
@@ -82,10 +84,12 @@ func (s *Scratch) Open(info cold.FileInfo) (cold.File, error) {
 	return s.beginUse(f), nil
 }
 
+func (s *Scratch) from() vfs.FS { return cmp.Or(s.From, vfs.OS) }
+
 // find returns the source with a file, or else the first one.
 func (s *Scratch) find(id cold.FileID) (dir string, exists bool) {
 	for _, dir := range s.Sources {
-		if stat, err := os.Stat(Path(dir, id)); err == nil && stat.Mode().IsRegular() {
+		if stat, err := s.from().Stat(Path(dir, id)); err == nil && stat.Mode().IsRegular() {
 			return dir, true
 		}
 	}

@@ -108,7 +108,7 @@ func (s *State) serve(id shard.ID, d *keyspace.ShardData) {
 		panic(fmt.Sprintf("sharding: shard %d of group %d is %s and has been installed", id, s.group, s.states[id]))
 	}
 	s.states[id] = s.owned()
-	s.host.ShardArrived()
+	s.host.ShardArrived(d)
 	s.space.MarkInstalled(db, id) // invalidates watches from an earlier time of the shard in this group
 	if d == nil {
 		return

@@ -28,8 +28,8 @@ const nanosPerMilli = 1_000_000
 type Host interface {
 	// ShardLeft reports that the group no longer serves a shard. d has its keys, and may be nil.
 	ShardLeft(id shard.ID, d *keyspace.ShardData)
-	// ShardArrived reports that a shard is installed.
-	ShardArrived()
+	// ShardArrived reports that a shard is installed. d has its keys, and may be nil.
+	ShardArrived(d *keyspace.ShardData)
 	// ServiceChanged reports that the group has begun or ended to serve all its shards.
 	ServiceChanged()
 	// CheckValues checks the values in the entries of a chunk (see [EachPart]), and returns the work for

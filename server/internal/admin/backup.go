@@ -12,7 +12,7 @@ import (
 	"diskv/server/node"
 )
 
-// backupCommands send a snapshot to diskvctl backup.
+// backupCommands send a snapshot to diskvctl backup, and the files of a member to diskvlog history and diskvctl undo.
 var backupCommands = container(
 	&kv.Spec{Name: "diskv.backup", Arity: -2, Flags: kv.Admin | kv.NoScript | kv.NoMulti, Group: "diskv", Since: "0.1.0", Complexity: "O(1)",
 		Summary: "Reads a snapshot of the group."}, nil,
@@ -20,6 +20,10 @@ var backupCommands = container(
 		Usage: []string{"BEGIN", "    Capture the state at the leader, and return its name in an archive."}},
 	Subcommand{Name: "read", Arity: 2, Since: "0.1.0", Summary: "Returns the next bytes of the backup.", Run: (*Service).readBackup,
 		Usage: []string{"READ", "    Return the next bytes of the snapshot, or an empty string at its end."}},
+	Subcommand{Name: "list", Arity: 2, Since: "0.5.0", Summary: "Lists the snapshots of this member.", Run: caughtUp(briefly, (*Service).listFiles),
+		Usage: []string{"LIST", "    Return the applied slot of this member, and the names of its snapshots."}},
+	Subcommand{Name: "file", Arity: 5, Since: "0.5.0", Summary: "Returns a part of a file of this member.", Run: (*Service).readFile,
+		Usage: []string{"FILE <name> <offset> <count>", "    Return the size of a snapshot, a value file or a file of the log, whether the bytes", "    are encrypted with the backup key, and up to <count> bytes."}},
 )
 
 const (

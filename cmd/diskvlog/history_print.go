@@ -1,0 +1,277 @@
+package main
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"iter"
+	"slices"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"diskv/cmd/internal/history"
+	"diskv/datadir/inspect"
+	"diskv/internal/cli"
+	"diskv/kv"
+)
+
+// changeLimits shorten the text of a change. A negative number means no limit.
+type changeLimits struct{ bytes, elements int }
+
+// changePrinter prints the selected changes.
+type changePrinter struct {
+	selection  *history.Selection
+	limits     changeLimits
+	json       bool
+	labels     map[*history.Group]string
+	hidesMoves bool // with the giver and the taker in view, a shard move changes nothing
+	writes     int  // printed so far
+}
+
+// emitter takes some output, with the time of its write.
+type emitter func(at time.Time, text []byte) error
+
+// printGroups replays one group after the other, so that only one state is in memory. It orders their writes by time.
+func (p *changePrinter) printGroups(ctx context.Context, out io.Writer, groups []*history.Group, scratch string) error {
+	out = cli.TextOnly(out)
+	if len(groups) == 1 {
+		return p.printGroup(ctx, groups[0], func(_ time.Time, text []byte) error {
+			_, err := out.Write(text)
+			return err
+		})
+	}
+	var spools []*spool
+	for _, g := range groups {
+		s, err := newSpool(scratch)
+		if err != nil {
+			return err
+		}
+		defer s.close()
+		if err := p.printGroup(ctx, g, s.add); err != nil {
+			return err
+		}
+		spools = append(spools, s)
+	}
+	return mergeSpools(out, spools)
+}
+
+func (p *changePrinter) printGroup(ctx context.Context, g *history.Group, emit emitter) error {
+	return g.Replay(ctx, p.selection, func(w *history.Write) error {
+		switch {
+		case p.selection.EndsBefore(w):
+			return history.Stop
+		case !p.selection.HasWrite(w), p.hidesMoves && w.Cause == history.ShardMove:
+			return nil
+		case p.json:
+			return p.printJSON(w, emit)
+		}
+		return p.printText(w, emit)
+	})
+}
+
+func (p *changePrinter) printText(w *history.Write, emit emitter) error {
+	headed := false
+	show := func(lines string) error {
+		if !headed {
+			headed = true
+			p.writes++
+			lines = p.heading(w) + lines
+		}
+		return emit(w.Time, []byte(lines))
+	}
+	for c := range w.Selected(p.selection) {
+		d, err := history.Compare(c)
+		if err != nil {
+			return err
+		}
+		if err := show(p.describe(c, &d)); err != nil {
+			return err
+		}
+	}
+	if rest := p.describeRest(w); rest != "" {
+		return show(rest)
+	}
+	return nil
+}
+
+func (p *changePrinter) heading(w *history.Write) string {
+	words := []string{p.labels[w.Group] + w.Position.String(), w.Time.Format(history.TimeLayout)}
+	if w.User != "" {
+		words = append(words, history.Quote([]byte(w.User)))
+	}
+	words = append(words, w.Client.String(), w.Command())
+	if w.Cause == history.Upstream {
+		words = append(words, "(from the source)")
+	}
+	if w.Cause == history.IndexDrop {
+		words = append(words, fmt.Sprintf("(begun in slot %d)", w.Origin.Slot))
+	}
+	if w.Unconfirmed {
+		words = append(words, "(not yet recorded as committed)")
+	}
+	return strings.Join(slices.DeleteFunc(words, func(word string) bool { return word == "" }), "  ") + "\n"
+}
+
+// describe returns the lines of a key.
+func (p *changePrinter) describe(c history.Change, d *history.Difference) string {
+	var b strings.Builder
+	b.WriteString("    " + history.Quote(c.Key))
+	if c.DB != 0 {
+		fmt.Fprintf(&b, " [db %d]", c.DB)
+	}
+	fmt.Fprintf(&b, ": %s -> %s\n", p.value(c.Before, &d.Before), p.value(c.After, &d.After))
+	p.listElements(&b, "-", d.Before.Elements)
+	p.listElements(&b, "+", d.After.Elements)
+	return b.String()
+}
+
+func (p *changePrinter) value(v kv.Value, side *history.Side) string {
+	if !v.Exists() {
+		return "(absent)"
+	}
+	text := "(" + v.Type().String() + ")"
+	if v.Type() == kv.TypeString {
+		text = inspect.TextOf(side.String, p.limits.bytes).Quoted() // without quotes it could pass for a type
+	}
+	if at := v.Deadline(); at != 0 {
+		text += " until " + time.UnixMilli(at).UTC().Format(history.TimeLayout)
+	}
+	return text
+}
+
+func (p *changePrinter) listElements(b *strings.Builder, sign string, elements iter.Seq[[][]byte]) {
+	shown, more := 0, 0
+	for element := range elements {
+		if shown == p.limits.elements {
+			more++
+			continue
+		}
+		shown++
+		b.WriteString("      " + sign)
+		for _, word := range element {
+			b.WriteString(" " + inspect.TextOf(word, p.limits.bytes).String())
+		}
+		b.WriteByte('\n')
+	}
+	if more > 0 {
+		fmt.Fprintf(b, "      %s ...(%d more)\n", sign, more)
+	}
+}
+
+// describeRest returns the lines of the changes that concern no key, unless the selection names keys.
+func (p *changePrinter) describeRest(w *history.Write) string {
+	if len(p.selection.Keys)+len(p.selection.Prefixes) > 0 {
+		return ""
+	}
+	var b strings.Builder
+	for _, c := range w.Indexes {
+		if d := cmp.Or(c.Before, c.After); p.selection.HasKey(d.DB, nil) {
+			fmt.Fprintf(&b, "    %v: %s\n", d, outcome(c.Before != nil, c.After != nil))
+		}
+	}
+	if len(p.selection.DBs) > 0 {
+		return b.String()
+	}
+	for _, c := range w.Libraries {
+		fmt.Fprintf(&b, "    function library %q: %s\n", c.Name, outcome(c.Before != "", c.After != ""))
+	}
+	for _, part := range w.Others {
+		fmt.Fprintf(&b, "    the %s: changed\n", part)
+	}
+	return b.String()
+}
+
+func outcome(existed, exists bool) string {
+	switch {
+	case !existed:
+		return "created"
+	case !exists:
+		return "dropped"
+	}
+	return "changed"
+}
+
+// changeJSON is the JSON output of history. A string is its text or its base64, and an absent key is null.
+type changeJSON struct {
+	Slot         uint64 `json:"slot"`
+	Write        string `json:"write"` // SLOT.N
+	Time         string `json:"time"`
+	Group        uint64 `json:"group"`
+	Cluster      string `json:"cluster"`
+	DB           int    `json:"db"`
+	Key          any    `json:"key"`
+	User         string `json:"user"`
+	Client       string `json:"client"`
+	Command      string `json:"command"`
+	Cause        string `json:"cause"`
+	Before       any    `json:"before"`
+	After        any    `json:"after"`
+	BeforeExpiry int64  `json:"before_expires_ms,omitempty"`
+	AfterExpiry  int64  `json:"after_expires_ms,omitempty"`
+	Unconfirmed  bool   `json:"unconfirmed,omitempty"`
+}
+
+// collectionJSON has the elements that only one version of a collection has.
+type collectionJSON struct {
+	Type     string  `json:"type"`
+	Elements [][]any `json:"elements"`
+}
+
+func (p *changePrinter) printJSON(w *history.Write, emit emitter) error {
+	var out *changeJSON
+	var line bytes.Buffer
+	encoder := json.NewEncoder(&line)
+	encoder.SetEscapeHTML(false)
+	for c := range w.Selected(p.selection) {
+		d, err := history.Compare(c)
+		if err != nil {
+			return err
+		}
+		if out == nil {
+			out = &changeJSON{
+				Slot: w.Slot, Write: w.Position.String(), Time: w.Time.Format(history.TimeLayout), Group: w.Group.ID, Cluster: w.Group.Cluster.String(),
+				User: w.User, Client: w.Client.String(), Command: w.Command(), Cause: w.CauseName(), Unconfirmed: w.Unconfirmed,
+			}
+		}
+		out.DB, out.Key = c.DB, bytesJSON(c.Key)
+		out.Before, out.BeforeExpiry = valueJSON(c.Before, &d.Before), c.Before.Deadline()
+		out.After, out.AfterExpiry = valueJSON(c.After, &d.After), c.After.Deadline()
+		line.Reset()
+		if err := encoder.Encode(out); err != nil {
+			return err
+		}
+		if err := emit(w.Time, line.Bytes()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func valueJSON(v kv.Value, side *history.Side) any {
+	if !v.Exists() {
+		return nil
+	}
+	if v.Type() == kv.TypeString {
+		return bytesJSON(side.String)
+	}
+	c := collectionJSON{Type: v.Type().String(), Elements: [][]any{}}
+	for element := range side.Elements {
+		words := make([]any, len(element))
+		for i, word := range element {
+			words[i] = bytesJSON(word)
+		}
+		c.Elements = append(c.Elements, words)
+	}
+	return c
+}
+
+func bytesJSON(b []byte) any {
+	if utf8.Valid(b) {
+		return string(b)
+	}
+	return map[string][]byte{"base64": b}
+}

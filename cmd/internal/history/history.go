@@ -1,0 +1,203 @@
+// Package history tells who has changed which key, and when. It serves diskvlog history and diskvctl undo.
+//
+// The arguments in the log cannot tell that: a flush names no key, a script may change any, and expiry has no command. So the
+// package loads a snapshot, replays the log with the code of a member, and takes the effects from the journal of the store.
+//
+//	source, err := history.Open(ctx, location, access) // a directory, an archive, or diskv://HOST:PORT
+//	for _, g := range source.Groups {
+//		err = g.Replay(ctx, selection, func(w *history.Write) error {
+//			for c := range w.Selected(selection) { ... }
+//		})
+//	}
+//
+// A replay needs memory for all keys of its group. It never changes the location.
+package history
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"diskv/client"
+	"diskv/datadir/archive"
+	"diskv/datadir/inspect"
+	"diskv/internal/envelope"
+	"diskv/kv"
+	"diskv/paxos"
+)
+
+// MemberScheme begins the location of a running member, whose address follows.
+const MemberScheme = "diskv://"
+
+// ErrGap reports that a location lacks the next slot, but has later ones.
+var ErrGap = archive.ErrGap
+
+// Access has the means to read a location.
+type Access struct {
+	KeyFiles []string // with the private keys of encrypted backups
+	Scratch  string   // the directory for values that do not fit into memory; empty: that for temporary files
+	// Ask sends a command to a running member. Only a location with [MemberScheme] needs it.
+	Ask func(ctx context.Context, addr string, args ...string) (client.Value, error)
+	// Progress receives the bytes that a step has read so far, and their total. It may be nil.
+	Progress func(done, total int64)
+	// Unconfirmed adds the last entries of a directory, which its member has accepted but not recorded as chosen. An
+	// idle group has such entries. A [Reader] cannot continue after them.
+	Unconfirmed bool
+}
+
+// AddFlags adds the flags for the access.
+func (a *Access) AddFlags(f *pflag.FlagSet) {
+	f.StringArrayVar(&a.KeyFiles, "private-key", nil, envelope.FlagUsage)
+	f.StringVar(&a.Scratch, "scratch", "", "`directory` for values that do not fit into memory (default: TMPDIR)")
+}
+
+// Source is an open location.
+type Source struct {
+	Location string
+	Archive  bool
+	// Groups has each history with keys, by group and age. After a restore, an archive has several cluster ids.
+	Groups []*Group
+}
+
+// Open lists a location.
+func Open(ctx context.Context, location string, a Access) (*Source, error) {
+	keys, err := envelope.ReadPrivateKeys(a.KeyFiles)
+	if err != nil {
+		return nil, err
+	}
+	s := &Source{Location: location}
+	switch addr, remote := strings.CutPrefix(location, MemberScheme); {
+	case remote:
+		s.Groups, err = openRemote(ctx, addr, keys, a)
+	case inspect.IsArchive(location):
+		s.Archive = true
+		s.Groups, err = openArchive(ctx, location, keys, a)
+	default:
+		s.Groups, err = openDirectory(ctx, location, a)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if len(s.Groups) == 0 {
+		return nil, fmt.Errorf("%s belongs to the shardmasters, who hold no keys: name a member of a group, or the whole archive", location)
+	}
+	return s, nil
+}
+
+// Point is a slot with its date.
+type Point struct {
+	Slot uint64    `json:"slot"`
+	Time time.Time `json:"time"`
+}
+
+// Span has the first and the last slot of a range whose writes a location has. From has the date of the state before
+// it. A span without writes ends before its first slot.
+type Span struct {
+	From Point `json:"from"`
+	To   Point `json:"to"`
+}
+
+// Group is the history of one group.
+type Group struct {
+	Cluster  paxos.ClusterID
+	ID       uint64
+	Sharded  bool // from its beginning
+	Location string
+	// Spans are those at the time of [Open], oldest first. Slots are missing between them.
+	Spans []Span
+	// Notes are remarks for the operator, such as damage that limits the spans.
+	Notes []string
+
+	bases []Point // of the snapshots, ascending; the zero Point is the empty state
+	load  func(ctx context.Context, base Point) (replay, error)
+}
+
+// replay is a state that follows the log of a location.
+type replay interface {
+	store() *kv.Store
+	last() Point
+	// advance applies the further entries. It calls next before each one, and ends with its first error.
+	advance(ctx context.Context, next func(entry) error) error
+}
+
+// entry describes the next slot of a replay.
+type entry struct {
+	date        time.Time
+	unconfirmed bool
+}
+
+// Last returns the newest slot at the time of [Open], or zero.
+func (g *Group) Last() Point {
+	if len(g.Spans) == 0 {
+		return Point{}
+	}
+	return g.Spans[len(g.Spans)-1].To
+}
+
+// Covers reports whether the start of a selection lies within a span, or after the last one.
+func (g *Group) Covers(sel *Selection) bool {
+	i := g.firstSpan(sel)
+	return i >= 0 && (g.Spans[i].From.Slot == 1 || sel.startsAfter(g, Point{g.Spans[i].From.Slot - 1, g.Spans[i].From.Time}))
+}
+
+// firstSpan returns the first span that may have selected writes, or else the last one.
+func (g *Group) firstSpan(sel *Selection) int {
+	i := slices.IndexFunc(g.Spans, func(s Span) bool { return !sel.startsAfter(g, s.To) })
+	if i < 0 {
+		return len(g.Spans) - 1
+	}
+	return i
+}
+
+// Begin loads the newest snapshot before the start of a selection, or else the oldest one after it.
+func (g *Group) Begin(ctx context.Context, sel *Selection) (*Reader, error) {
+	if len(g.Spans) == 0 {
+		return nil, fmt.Errorf("%s has no snapshot that its log continues: run diskvlog info on it", g.Location)
+	}
+	return g.begin(ctx, sel, g.Spans[g.firstSpan(sel)])
+}
+
+// begin passes over a snapshot that cannot be read if the span has an older one.
+func (g *Group) begin(ctx context.Context, sel *Selection, span Span) (r *Reader, first error) {
+	for _, base := range slices.Backward(g.bases) {
+		within := base.Slot+1 > span.From.Slot && base.Slot <= span.To.Slot && sel.startsAfter(g, base)
+		if !within && base.Slot+1 != span.From.Slot {
+			continue
+		}
+		state, err := g.load(ctx, base)
+		if err == nil {
+			return newReader(g, state), nil
+		}
+		if first == nil {
+			first = err
+		}
+	}
+	return nil, first
+}
+
+// Replay visits all writes from the start of a selection to the end of the location, and some earlier ones. It passes over
+// gaps. visit may return [Stop].
+func (g *Group) Replay(ctx context.Context, sel *Selection, visit func(*Write) error) error {
+	var read uint64
+	for _, span := range g.Spans[max(g.firstSpan(sel), 0):] {
+		if span.To.Slot <= read || span.To.Slot < span.From.Slot && span.To != g.Last() {
+			continue
+		}
+		r, err := g.begin(ctx, sel, span)
+		if err != nil {
+			return err
+		}
+		err = r.Read(ctx, visit)
+		read = r.Last().Slot
+		expected := errors.Is(err, ErrGap) && read >= span.To.Slot
+		if err != nil && !expected || r.stopped() {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,282 @@
+package kv
+
+import (
+	"iter"
+
+	"diskv/internal/acl"
+	"diskv/kv/internal/command"
+	"diskv/kv/internal/keyspace"
+	"diskv/kv/internal/program"
+	"diskv/kv/internal/search"
+	"diskv/kv/internal/sharding"
+	"diskv/shard"
+)
+
+// The log has commands, but an operator asks what has happened to a key. Arguments cannot tell: a flush names no key, a script
+// may change any, and expiry has no command. So a tool replays the log, and the store reports the effects of each commit.
+
+// Cause is the reason for an [Effect].
+type Cause uint8
+
+// The causes.
+const (
+	ByClient Cause = iota
+	ByExpiry
+	ByEviction
+	ByShardMove // the old group loses the keys, and the new one gains them
+	ByIndexDrop // a later step of FT.DROPINDEX DD
+	BySource    // the server that the group follows after REPLICAOF
+)
+
+// Effect is one change of the state. It is valid only during its report, but the keys and values of its changes stay valid.
+type Effect struct {
+	Slot uint64
+	// N is the place of the command in its batch, from 1. It is 0 before the first command.
+	N     int
+	Cause Cause
+	// Command is nil unless the cause is a client or a source.
+	Command *Command
+	// DropSlot is the slot of the command that has begun a drop.
+	DropSlot  uint64
+	Indexes   []IndexChange
+	Libraries []LibraryChange
+	// Others names the further parts that have changed: "users", "settings", and "scripts" if some were removed.
+	Others []string
+
+	store *Store
+	net   *keyspace.Net // nil for a shard move
+	moved movedShard
+	part  effectPart
+}
+
+// Change is the result of an effect for one key.
+type Change struct {
+	DB            int
+	Key           []byte
+	Before, After Value
+}
+
+// IndexChange is a change of an index's definition. nil stands for an absent index.
+type IndexChange = search.Change
+
+// LibraryChange has the sources of a function library. An absent one is empty.
+type LibraryChange struct{ Name, Before, After string }
+
+// effectPart divides a command that meets keys which have expired, but are still in memory. For clients they were gone
+// before it, so their removal is an effect of its own.
+type effectPart uint8
+
+const (
+	wholeEffect effectPart = iota
+	onlyExpired
+	afterExpired
+)
+
+// movedShard has the keys that leave or arrive.
+type movedShard struct {
+	data    *keyspace.ShardData
+	arrives bool
+}
+
+// Changes yields the change of each key. Its memory does not depend on the number of keys in a flush.
+func (e *Effect) Changes() iter.Seq[Change] {
+	if e.net == nil {
+		return e.convert(e.moved.all)
+	}
+	return e.convert(e.net.All)
+}
+
+// ChangesOf yields the changes of one key, in all databases. It walks no flushed database.
+func (e *Effect) ChangesOf(key []byte) iter.Seq[Change] {
+	if e.net != nil {
+		return e.convert(e.net.Of(key))
+	}
+	return e.convert(func(yield func(keyspace.NetChange) bool) {
+		if it, found := e.moved.data.Lookup(key); found {
+			yield(e.moved.change(it))
+		}
+	})
+}
+
+// Tenure orders the changes of a key in a sharded cluster without clocks. It never falls within a group, and
+// is higher at each later owner of the key's shard.
+func (e *Effect) Tenure(key []byte) uint64 {
+	shards := e.store.shards
+	if shards.ShardState(shard.Of(key)) == sharding.Leaving {
+		return shards.ConfigNum() - 1
+	}
+	return shards.ConfigNum()
+}
+
+func (e *Effect) convert(all iter.Seq[keyspace.NetChange]) iter.Seq[Change] {
+	s := e.store
+	return func(yield func(Change) bool) {
+		for c := range all {
+			expired := e.part != wholeEffect && hasExpired(c.Before, s.now())
+			switch {
+			case e.part == onlyExpired && !expired:
+				continue
+			case e.part == onlyExpired:
+				c.After = keyspace.Item{}
+			case expired:
+				c.Before = keyspace.Item{}
+			}
+			if c.Before != c.After && !yield(Change{int(c.DB), c.Key, s.valueOf(c.Before), s.valueOf(c.After)}) {
+				return
+			}
+		}
+	}
+}
+
+// hasExpired reports whether clients no longer see an item at a log time in ms.
+func hasExpired(it keyspace.Item, now int64) bool {
+	if at := it.Expiry(); at != 0 && at <= now {
+		return true
+	}
+	if !it.HasDates() {
+		return false
+	}
+	h := it.Dates()
+	expired, _ := h.Expired(now)
+	return expired == h.Fields
+}
+
+func (e *Effect) isEmpty() bool {
+	for range e.Changes() {
+		return false
+	}
+	return len(e.Indexes)+len(e.Libraries)+len(e.Others) == 0
+}
+
+func (m movedShard) all(yield func(keyspace.NetChange) bool) {
+	m.data.Read(func(it keyspace.Item) bool { return yield(m.change(it)) })
+}
+
+func (m movedShard) change(it keyspace.Item) keyspace.NetChange {
+	if m.arrives {
+		return keyspace.NetChange{Key: it.Key(), After: it}
+	}
+	return keyspace.NetChange{Key: it.Key(), Before: it}
+}
+
+// Trace makes the store report each further effect of its log. It is for tools, and slows down writes. It changes no reply and no digest.
+func (s *Store) Trace(report func(*Effect)) {
+	if s.tracer.store == nil {
+		s.space.Watch(oldEntries{})
+	}
+	s.tracer = tracer{store: s, report: report, indexes: s.indexes.Present(), programs: s.programs, users: s.setup.users, settings: s.setup.settings}
+}
+
+// oldEntries is a watcher that only keeps commands from reusing the memory of replaced values.
+type oldEntries struct{}
+
+func (oldEntries) Changed(_ *keyspace.Database, _, _ keyspace.Item) {}
+func (oldEntries) Vacated()                                         {}
+func (oldEntries) RolledBack()                                      {}
+func (oldEntries) Compares(keyspace.Type) bool                      { return true }
+
+// tracer reports the effects of a store. The zero value reports nothing.
+type tracer struct {
+	store    *Store
+	report   func(*Effect)
+
+	// The parts outside the journal, as of the last report.
+	indexes  search.Snapshot
+	programs *program.Set
+	users    *acl.Users
+	settings command.Settings
+}
+
+// command reports the changes of a command before their commit.
+func (t *tracer) command(cmd *Command, a *admission) {
+	if t.store != nil {
+		t.attribute(*cmd, a)
+	}
+}
+
+// attribute takes a copy of the command, so that the original can stay on the stack of a member.
+func (t *tracer) attribute(copied Command, a *admission) {
+	switch cmd := &copied; {
+	case cmd.fromSource:
+		t.emit(t.journaled(Effect{Cause: BySource, Command: cmd}))
+	case a.spec.Name == evictCommand:
+		t.removals(ByEviction, 0)
+	default:
+		e := Effect{Cause: ByClient, Command: cmd}
+		if t.store.now() >= t.store.space.Due {
+			t.emit(Effect{Cause: ByExpiry, net: t.store.space.Net(), part: onlyExpired})
+			e.part = afterExpired
+		}
+		t.emit(t.journaled(e))
+	}
+}
+
+// removals reports changes that no command has asked for, before their commit.
+func (t *tracer) removals(cause Cause, dropSlot uint64) {
+	if t.store != nil {
+		t.emit(Effect{Cause: cause, DropSlot: dropSlot, net: t.store.space.Net()})
+	}
+}
+
+// shardMove reports the keys of a shard, which may be nil.
+func (t *tracer) shardMove(m movedShard) {
+	if t.store != nil && m.data != nil {
+		t.emit(Effect{Cause: ByShardMove, moved: m})
+	}
+}
+
+// copied takes note of the programs, users and settings that the group has copied from another one. That group reports their change.
+func (t *tracer) copied() {
+	if t.store != nil {
+		t.journaled(Effect{})
+	}
+}
+
+// journaled completes the effect of a command, and takes note of the present state.
+func (t *tracer) journaled(e Effect) Effect {
+	s := t.store
+	e.net = s.space.Net()
+	e.Indexes = t.indexes.ChangesTo(s.indexes.Present())
+	if t.users != s.setup.users {
+		e.Others = append(e.Others, "users")
+	}
+	if t.settings != s.setup.settings {
+		e.Others = append(e.Others, "settings")
+	}
+	if t.programs != s.programs {
+		e.Libraries = libraryChanges(t.programs, s.programs)
+		if s.programs.Counts().Scripts < t.programs.Counts().Scripts {
+			e.Others = append(e.Others, "scripts")
+		}
+	}
+	t.indexes = s.indexes.Present()
+	t.programs = s.programs
+	t.users = s.setup.users
+	t.settings = s.setup.settings
+	return e
+}
+
+func (t *tracer) emit(e Effect) {
+	e.store = t.store
+	e.Slot = t.store.space.Slot
+	e.N = int(t.store.stats.culprits.applied)
+	if !e.isEmpty() {
+		t.report(&e)
+	}
+}
+
+func libraryChanges(before, after *program.Set) (changes []LibraryChange) {
+	for old := range before.Libraries {
+		if l := after.Library(old.Name); l == nil {
+			changes = append(changes, LibraryChange{Name: old.Name, Before: old.Source})
+		} else if l.Source != old.Source {
+			changes = append(changes, LibraryChange{old.Name, old.Source, l.Source})
+		}
+	}
+	for l := range after.Libraries {
+		if before.Library(l.Name) == nil {
+			changes = append(changes, LibraryChange{Name: l.Name, After: l.Source})
+		}
+	}
+	return changes
+}
