@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"syscall"
 
 	"diskv/datadir/internal/valuefile"
 	"diskv/internal/record"
@@ -75,6 +76,10 @@ func (g *Genesis) Cluster() paxos.ClusterID { return paxos.ClusterID(g.header.Cl
 // SetCluster replaces the id of the new group by one that also determines its state.
 func (g *Genesis) SetCluster(id paxos.ClusterID) { g.header.Cluster = uint64(id) }
 
+// DigestState puts the hash of the state into its digest, before [Genesis.SetCluster] gives the group an id that does not
+// cover the whole state. Restored members with different digests form no group.
+func (g *Genesis) DigestState() { g.header.StateDigest = g.header.Cluster }
+
 // KeepAddresses gives the new group the addresses of the old one's voters, in the order of their ids, and
 // returns them. The flags of a group whose members have changed do not tell them.
 func (g *Genesis) KeepAddresses(old *paxos.Membership, shardmasters []string) []string {
@@ -98,6 +103,26 @@ var ErrInstalled = errors.New("already belongs to the group of this genesis")
 func Claim(path string) (*Dir, error) {
 	d := newDir(Options{Path: path})
 	return d, d.makeAndLock()
+}
+
+// CheckClaim returns the error that [Claim] would return once the member has stopped, and the free disk space.
+// It changes nothing, and takes no lock.
+func CheckClaim(path string) (free int64, err error) {
+	d := newDir(Options{Path: path})
+	existing := nearestDir(d.o.Path)
+	if info, err := d.fs.Stat(existing); err != nil || !info.IsDir() {
+		return 0, fmt.Errorf("data directory %s: %s is no directory: give another --dir", path, existing)
+	}
+	const writeAndSearch = 2 | 1
+	if err := syscall.Access(existing, writeAndSearch); err != nil {
+		return 0, fmt.Errorf("data directory %s cannot be written to: %w; run the restore as the user of diskvd", path, err)
+	}
+	if _, err := d.fs.Stat(d.identityPath()); err != nil && existing == d.o.Path {
+		if _, err := d.remains(); err != nil {
+			return 0, err
+		}
+	}
+	return d.fs.FreeBytes(existing)
 }
 
 // Install is [InstallGenesis] for a genesis in memory. It also refuses the group of a

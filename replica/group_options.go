@@ -156,7 +156,11 @@ func (r *Replica) tickProfiles() {
 	if len(voters) == 0 || !r.exec.whole() {
 		return
 	}
-	if edit, due := p.poll.Next(r.GroupOptions(), voters); due && r.leading {
+	edit, due := p.poll.Next(r.GroupOptions(), voters)
+	if first, lacking := p.own.FirstKey(r.GroupOptions()); lacking && r.levels.group >= release.EncryptedBackups {
+		edit, due = first, true // before the archive, which a member without this flag would otherwise write in plain text
+	}
+	if due && r.leading {
 		r.Propose(OptionsToken{}, edit.Append(nil)) // a repetition has no effect
 		if r.core.Applied() < r.core.Last() {
 			p.pollAt = r.now.Mono + memberReportInterval/4

@@ -60,9 +60,16 @@ func (d *restoredDisk) echo() uint64 {
 	for _, disk := range d.disks() {
 		nonces = binary.LittleEndian.AppendUint64(nonces, disk.Nonce)
 	}
+	if d.hasOwnDigest() {
+		nonces = binary.LittleEndian.AppendUint64(nonces, d.header.Digest)
+	}
 	sum := sha256.Sum256(nonces)
 	return binary.LittleEndian.Uint64(sum[:])
 }
+
+// hasOwnDigest reports whether the digest tells this state from others with the same cluster id. That id does not cover the
+// users that the restore of a sharded group keeps. The echo then has the digest, so members with other users never all meet.
+func (d *restoredDisk) hasOwnDigest() bool { return d.header.Digest > firstDigest }
 
 // allMet reports whether the group may begin with the known disks.
 func (d *restoredDisk) allMet() bool {
@@ -88,6 +95,9 @@ func whyRestoredWaits(voters census) string {
 		"are not heard: restore them with the same --at and --label, and start them")
 	why = voters.describe(why, unformed, "is empty: restore it too, unless a majority is restored", "are empty: restore them too, unless a majority is restored")
 	why = voters.describe(why, recovering, "lost its disk: empty its directory, and restore it again", "lost their disks: empty their directories, and restore them again")
+	if len(why) == 1 {
+		why = append(why, "if this lasts, restore all members with the same --users-at")
+	}
 	return strings.Join(why, "; ")
 }
 

@@ -55,6 +55,24 @@ func TestRestoredGroupWaitsForAllMembers(t *testing.T) {
 	g.requireConverged()
 }
 
+func TestRestoredMembersWithOtherUsersFormNoGroup(t *testing.T) {
+	for _, last := range []uint64{7, 8, firstDigest} {
+		g := restoredRig(t)
+		for i, digest := range []uint64{7, 7, last} {
+			for slot, file := range g.members[i].snapshots {
+				file.header.Digest = digest
+				g.members[i].snapshots[slot] = file
+			}
+			g.members[i].start()
+		}
+		g.run(3 * time.Second)
+		require.Equal(t, last == 7, g.leader() != nil)
+		if _, why := g.members[0].r.Ready(); last != 7 {
+			require.Contains(t, why, "the same --users-at")
+		}
+	}
+}
+
 func TestEmptyMemberOfARestoredGroupRecovers(t *testing.T) {
 	for empty := range 3 {
 		g := restoredRig(t)

@@ -17,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/datadir/archive"
+	"diskv/server"
 	"diskv/tests/bubble"
 	"diskv/tests/inproc"
 )
@@ -85,6 +86,25 @@ func TestEncryptedArchiveThroughFailoverRetentionAndANewKey(t *testing.T) {
 	})
 }
 
+func TestFirstKeyLeavesNoObjectPlain(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		location := t.TempDir()
+		file, key := newBackupKey(t)
+		g := inproc.Start(t, 3, withForwarding, archivingTo(location), func(o *server.Options) { o.BackupPublicKey = key })
+		do := at(t, g.Addrs...)
+		repeatable(t, g.Addrs[0], "SET k v")
+		retried(t, "verified", do, "backup", "verify", location, "--private-key", file)
+		requireEncrypted(t, location)
+		retried(t, "archive .*, backups encrypted\n", do, "status")
+		retried(t, `"backup-public-key",\s*"value": "`+key+`",\s*"stored": true`, do, "option", "list", "--json")
+
+		succeeds(t, do("option", "set", "backup-public-key", ""))
+		time.Sleep(time.Second) // the flag must not bring the key back
+		retried(t, "archive .*, backups not encrypted\n", do, "status")
+	})
+}
+
 func TestEncryptedSingleBackup(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
@@ -112,7 +132,7 @@ func TestEncryptedSingleBackup(t *testing.T) {
 	})
 }
 
-func TestRestoreTellsThatItUndoesAChangeOfKey(t *testing.T) {
+func TestRestoreKeepsTheNewestKeyThatItCanRead(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		location := t.TempDir()
@@ -124,13 +144,20 @@ func TestRestoreTellsThatItUndoesAChangeOfKey(t *testing.T) {
 			succeeds(t, do("option", "set", "backup-public-key", public))
 			slots = append(slots, fmt.Sprint(parse[backedUp](t, do("backup", "--json", "--to", location)).Slot))
 		}
-		notes := func(slot string) string {
-			got := do("restore", "--json", "--from", location, "--at", slot, "--index", "0", "--dir", t.TempDir(), "--private-key", oldFile, "--private-key", file)
-			return strings.Join(parse[restored](t, got).Notes, "\n")
+		restore := func(slot string, flags ...string) restored {
+			return parse[restored](t, do(append([]string{"restore", "--json", "--from", location, "--at", slot, "--index", "0", "--dir", t.TempDir(), "--private-key", oldFile}, flags...)...))
 		}
-		require.Contains(t, notes(slots[0]), "does NOT encrypt")
-		require.Contains(t, notes(slots[1]), oldKey)
-		require.Empty(t, notes(slots[2]))
+		for i, slot := range slots {
+			got := restore(slot, "--private-key", file)
+			require.Equal(t, key, got.Kept.Key)
+			require.Equal(t, i < 2, got.Kept.KeyChanged)
+			require.Empty(t, got.Notes)
+		}
+		for i, want := range []string{"does NOT encrypt", oldKey} {
+			got := restore(slots[i])
+			require.Contains(t, strings.Join(got.Notes, "\n"), want)
+			require.Regexp(t, "brings back the users and passwords.*the private key is wrong", got.Kept.Warnings)
+		}
 	})
 }
 

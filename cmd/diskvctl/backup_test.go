@@ -132,8 +132,8 @@ func TestBackupUnderLoadRestoresToASecond(t *testing.T) {
 		history := parse[[]archive.Summary](t, ctl(t, "backup", "verify", "--json", location))[0]
 		require.Len(t, history.Spans, 1)
 
-		moment := "--at=" + second.Format(time.RFC3339)
-		require.Equal(t, parse[restored](t, restoreInto(t, g, 0, location, moment)).Cluster, parse[restored](t, restoreInto(t, g, 1, location, moment)).Cluster)
+		moment := []string{"--at=" + second.Format(time.RFC3339), "--old-users"}
+		require.Equal(t, parse[restored](t, restoreInto(t, g, 0, location, moment...)).Cluster, parse[restored](t, restoreInto(t, g, 1, location, moment...)).Cluster)
 		parse[restored](t, restoreInto(t, g, 2, location)) // another moment
 		for i := range g.Nodes {
 			g.Run(i)
@@ -143,7 +143,7 @@ func TestBackupUnderLoadRestoresToASecond(t *testing.T) {
 			return err == nil && !s.Ready && strings.Contains(s.Why, "cluster")
 		}, patience, 10*time.Millisecond, "the member with another state is refused")
 		g.Stop(2)
-		parse[restored](t, restoreInto(t, g, 2, location, moment))
+		parse[restored](t, restoreInto(t, g, 2, location, moment...))
 		g.Run(2)
 		keys := len(repeatable(t, g.Addrs[0], "KEYS load:*").Elems)
 		require.Equal(t, fmt.Sprint(keys), string(repeatable(t, g.Addrs[0], "GET loaded").Str))
@@ -158,8 +158,8 @@ func TestBackupUnderLoadRestoresToASecond(t *testing.T) {
 			return strings.Count(ctl(t, "backup", "list", location).stdout, "restorable") >= 2
 		}, patience, 10*time.Millisecond, "the new group has its own history")
 		g.Stop(2)
-		require.Contains(t, restoreInto(t, g, 2, location, moment).stderr, "holds 2 histories")
-		require.Contains(t, restoreInto(t, g, 2, history.Location, moment).stderr, "has already run")
+		require.Contains(t, restoreInto(t, g, 2, location, moment...).stderr, "holds 2 histories")
+		require.Contains(t, restoreInto(t, g, 2, history.Location, moment...).stderr, "has already run")
 	})
 }
 

@@ -86,7 +86,7 @@ func (g *groupStatus) observed(config *uint64) *health.Group {
 			ID: m.Member, Name: fmt.Sprintf("member %d of %s at %s", m.Member, g.name(), m.Address), Address: m.Address,
 			State: m.state(), Why: m.Problem, Silent: probed.timedOut(), Progress: m.Progress,
 			Joining: m.State == placeJoining, Leaving: m.State == placeLeaving, Drained: m.Drained, New: m.isNew,
-			Asked: probed.asked, Answered: probed.answered,
+			CertificateFault: health.CertificateFault(probed.err), Asked: probed.asked, Answered: probed.answered,
 		}
 		if m.answers {
 			seen.Facts = health.ReadInfo(probed.info)

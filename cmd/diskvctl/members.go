@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"diskv/client"
+	"diskv/internal/health"
 	"diskv/internal/resp"
 	"diskv/paxos"
 )
@@ -69,11 +70,14 @@ func (m *member) timedOut() bool { return m.err != nil && m.answered.Sub(m.asked
 // mayRun reports whether the probe leaves it possible that a process serves the address.
 func (m *member) mayRun() bool {
 	_, refuses := errors.AsType[client.ErrorReply](m.err)
-	return m.err == nil || refuses || m.timedOut()
+	return m.err == nil || refuses || m.timedOut() || health.CertificateFault(m.err) != ""
 }
 
 // failure returns the error of the probe without the address, for a line that has it already.
 func (m *member) failure() string {
+	if fault := health.CertificateFault(m.err); fault != "" {
+		return "runs with a wrong certificate: " + fault
+	}
 	text := strings.TrimPrefix(m.err.Error(), m.address+": ")
 	if op, ok := errors.AsType[*net.OpError](m.err); ok {
 		text = strings.Replace(text, op.Error(), op.Err.Error(), 1)
@@ -142,6 +146,7 @@ func (m *member) silence(other int) time.Duration {
 func hidden(members []member, i int) bool {
 	_, answers := errors.AsType[client.ErrorReply](members[i].err)
 	silent := members[i].role() == "unreachable" && !answers && readyCount(voters(members)) < paxos.Quorum(len(voters(members)))
+	silent = silent && health.CertificateFault(members[i].err) == ""
 	return (silent || errors.Is(members[i].err, client.ErrOtherCluster)) && slices.ContainsFunc(members, func(m member) bool {
 		peer := fmt.Sprint("peer", members[i].place.id)
 		return m.ready() && m.attribute(peer, "connected") == "1" && m.attribute(peer, "receiving") == "1"

@@ -21,7 +21,8 @@ import (
 type restoreFlags struct {
 	from, at, dir, label string
 	index, members       int
-	group                uint64
+	group, usersAt       uint64
+	oldUsers, check      bool
 	addresses, keyFiles  []string
 }
 
@@ -29,12 +30,13 @@ type restoreFlags struct {
 type restored struct {
 	Location string `json:"location"`
 	archive.Point
-	Holds   string   `json:"holds"`
-	Cluster string   `json:"cluster"`
-	Group   uint64   `json:"group"`
-	Member  int      `json:"member"`
-	Members int      `json:"members"`
-	Notes   []string `json:"notes,omitempty"`
+	Holds   string       `json:"holds"`
+	Cluster string       `json:"cluster"`
+	Group   uint64       `json:"group"`
+	Member  int          `json:"member"`
+	Members int          `json:"members"`
+	Notes   []string     `json:"notes,omitempty"`
+	Kept    archive.Kept `json:"kept"`
 	// Addresses are those of the members, if the backup tells them.
 	Addresses []string `json:"addresses,omitempty"`
 	// Only in a sharded cluster:
@@ -48,6 +50,9 @@ func (a *app) restore() *cobra.Command {
 		Use: "restore --from LOCATION --dir DIR --index I", Short: "Build a member of a new group from a backup", Args: cli.Arguments(0, 0),
 		Long: `Build the data directory of one member of a new group from a backup. Run it for every member,
 as the user of diskvd, and then start them all. Old data in DIR moves to DIR/quarantine.
+Run it with --check first, while the group still serves.
+
+The group keeps its present users, passwords and backup key, as far as the backup knows them.
 
 The new cluster id is a hash of the restored state and --label. Members with different
 states refuse each other, and so do members of the old group.
@@ -66,9 +71,19 @@ group and of the shardmasters, with its --group, and with equal --at, --addresse
 			case r.members < 0 || r.members > paxos.MaxReplicas:
 				return cli.Usage("--members %d: must be between 1 and %d", r.members, paxos.MaxReplicas)
 			}
-			done, err := a.restoreMember(cmd.Context(), &r, archive.Target{Slot: paxos.Slot(slot), Time: at})
+			source, err := r.find(cmd.Context(), archive.Target{Slot: paxos.Slot(slot), Time: at})
 			if err != nil {
 				return err
+			}
+			if r.check {
+				return a.checkRestore(cmd.Context(), &r, source)
+			}
+			done, err := a.install(cmd.Context(), &r, source)
+			if err != nil {
+				return err
+			}
+			for _, warning := range done.Kept.Warnings {
+				a.Warnf("%s", warning)
 			}
 			return a.Result(done, func() { a.printRestored(&r, done) })
 		},
@@ -81,19 +96,36 @@ group and of the shardmasters, with its --group, and with equal --at, --addresse
 	f.IntVar(&r.index, "index", 0, "the member's `position` in --peers, from 0")
 	f.IntVar(&r.members, "members", 0, "`number` of members of the new group (default: as in the old one)")
 	f.StringVar(&r.label, "label", "", "any `text` that tells this restore from others of the same moment")
+	f.BoolVar(&r.check, "check", false, "only check the key, the moment and the disk space; the member may keep running")
+	f.BoolVar(&r.oldUsers, "old-users", false, "bring back the users and passwords of the moment")
+	f.Uint64Var(&r.usersAt, "users-at", 0, "`slot` of the group whose users and backup key to keep (default: the newest)")
 	f.StringArrayVar(&r.keyFiles, "private-key", nil, envelope.FlagUsage)
 	f.Uint64Var(&r.group, "group", 0, "in a sharded cluster: `number` of the member's group, 0 for the shardmasters")
 	f.StringArrayVar(&r.addresses, "addresses", nil, "in a sharded cluster: same, or once for each group its new --peers as `GROUP=ADDRESS,...`")
-	return memguard.Protect(cmd)
+	return memguard.ProtectUnless(cmd, &r.check)
 }
 
-func (a *app) restoreMember(ctx context.Context, r *restoreFlags, to archive.Target) (*restored, error) {
+// restoreSource is the moment of one group in a backup.
+type restoreSource struct {
+	history *archive.History
+	moment  archive.Target
+	replay  func(archive.Progress) (*archive.State, error)
+
+	// Only in a sharded cluster:
+	mark    archive.MarkNumber
+	lineage string
+	members int // 0: as in the old group
+	notes   []string
+}
+
+// find returns the source that the flags name.
+func (r *restoreFlags) find(ctx context.Context, to archive.Target) (*restoreSource, error) {
 	keys, err := envelope.ReadPrivateKeys(r.keyFiles)
 	if err != nil {
 		return nil, err
 	}
 	if len(r.addresses) > 0 {
-		return a.restoreClusterMember(ctx, r, to, keys)
+		return r.findInCluster(ctx, to, keys)
 	}
 	all, err := archive.FindAll(ctx, r.from)
 	if err != nil {
@@ -111,11 +143,12 @@ func (a *app) restoreMember(ctx context.Context, r *restoreFlags, to archive.Tar
 	}
 	h.SetPrivateKeys(keys)
 	h.SetScratch(r.dir)
-	return a.install(ctx, r, func(progress archive.Progress) (*archive.State, error) { return h.Replay(ctx, to, progress) })
+	replay := func(progress archive.Progress) (*archive.State, error) { return h.Replay(ctx, to, progress) }
+	return &restoreSource{history: h, moment: to, replay: replay}, nil
 }
 
-// install fills the member's directory with the result of replay.
-func (a *app) install(ctx context.Context, r *restoreFlags, replay func(archive.Progress) (*archive.State, error)) (*restored, error) {
+// install fills the member's directory with the state of a source.
+func (a *app) install(ctx context.Context, r *restoreFlags, source *restoreSource) (*restored, error) {
 	dir, err := datadir.Claim(r.dir) // before the long download
 	if err != nil {
 		return nil, err
@@ -123,20 +156,30 @@ func (a *app) install(ctx context.Context, r *restoreFlags, replay func(archive.
 	defer func() { _ = dir.Close() }()
 	draw, remove := a.Progress()
 	defer remove()
-	state, err := replay(draw)
+	present, err := source.history.Present(ctx, source.moment, paxos.Slot(r.usersAt), draw)
+	if err != nil {
+		return nil, err
+	}
+	state, err := source.replay(draw)
+	if err != nil {
+		return nil, err
+	}
+	kept, err := state.Keep(present, r.oldUsers)
 	if err != nil {
 		return nil, err
 	}
 	state.Members = cmp.Or(r.members, state.Members)
 	cluster, err := state.Install(ctx, dir, r.index, r.label)
 	return &restored{
-		Location: state.Location(), Point: state.Point(), Holds: state.Machine.Summary(), Notes: state.Notes,
+		Location: state.Location(), Point: state.Point(), Holds: state.Machine.Summary(), Notes: append(source.notes, state.Notes...),
+		Kept: kept, Mark: source.mark, Lineage: source.lineage,
 		Cluster: cluster.String(), Group: uint64(state.Group), Member: r.index, Members: state.Members, Addresses: state.Addresses,
 	}, err
 }
 
 func (a *app) printRestored(r *restoreFlags, done *restored) {
 	a.Printf("restored %v: %s\n", done.Point, done.Holds)
+	a.printKept(&done.Kept, done.Group != 0)
 	for _, note := range done.Notes {
 		a.Printf("note: %s\n", note)
 	}
@@ -149,5 +192,8 @@ func (a *app) printRestored(r *restoreFlags, done *restored) {
 		a.Printf("Every member of every group must show this lineage; --at %d selects the same mark. Then start them all.\n", done.Mark)
 	} else if done.Members > 1 {
 		a.Printf("Every member must show this cluster; --at %d selects the same state. Then start them all.\n", done.Slot)
+	}
+	if done.Members > 1 {
+		a.Printf("If the archive still grows, give the other members of this group --users-at %d.\n", done.Kept.Slot)
 	}
 }

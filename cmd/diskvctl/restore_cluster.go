@@ -31,9 +31,9 @@ func parseAddresses(values []string) (map[shard.GroupID][]string, error) {
 	return servers, nil
 }
 
-// restoreClusterMember is restoreMember for a sharded cluster. The slot of the target is the
+// findInCluster is find for a sharded cluster. The slot of the target is the
 // number of a mark.
-func (a *app) restoreClusterMember(ctx context.Context, r *restoreFlags, to archive.Target, keys envelope.PrivateKeys) (*restored, error) {
+func (r *restoreFlags) findInCluster(ctx context.Context, to archive.Target, keys envelope.PrivateKeys) (*restoreSource, error) {
 	servers, err := parseAddresses(r.addresses)
 	if err != nil {
 		return nil, err
@@ -55,12 +55,14 @@ func (a *app) restoreClusterMember(ctx context.Context, r *restoreFlags, to arch
 	if err != nil {
 		return nil, cli.Usage("--addresses: %w", err)
 	}
-	done, err := a.install(ctx, r, func(progress archive.Progress) (*archive.State, error) {
-		return cluster.Replay(ctx, m, shard.GroupID(r.group), relocation, progress)
-	})
-	if err != nil {
-		return nil, err
+	group := shard.GroupID(r.group)
+	source := &restoreSource{mark: m.Number(), lineage: fmt.Sprintf("%016x", relocation.Lineage), notes: notes}
+	if !slices.Equal(servers[group], m.Addresses()[group]) {
+		source.members = len(servers[group])
 	}
-	done.Mark, done.Lineage, done.Notes = m.Number(), fmt.Sprintf("%016x", relocation.Lineage), append(notes, done.Notes...)
-	return done, nil
+	source.replay = func(progress archive.Progress) (*archive.State, error) {
+		return cluster.Replay(ctx, m, group, relocation, progress)
+	}
+	source.history, source.moment, err = cluster.HistoryOf(m, group)
+	return source, err
 }

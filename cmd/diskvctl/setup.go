@@ -13,6 +13,7 @@ import (
 
 	"diskv/cmd/diskvctl/internal/site"
 	"diskv/internal/cli"
+	"diskv/internal/envelope"
 )
 
 const aliasUsage = "further `host` for every certificate, such as a load balancer; may be repeated"
@@ -39,6 +40,7 @@ directory, and never overwrite or delete a secret. docs/production.md has all st
 
 func (c setupCommands) create() *cobra.Command {
 	var plan site.Plan
+	var backupKey string
 	cmd := &cobra.Command{
 		Use: "create DIRECTORY HOST...", Short: "Write the files of a new group", Args: cli.Arguments(2, -1),
 		Long: `Write the files of a group with one member on each HOST, which is a name or an IP address.
@@ -51,9 +53,16 @@ or a secret, the group uses them.
   admin.env                      points diskvctl at the group; load it into your shell
   prometheus.yml, targets.json   a scrape job for Prometheus`,
 		Example: "  diskvctl setup create site 10.0.0.1 10.0.0.2 10.0.0.3 --archive s3://backups/diskv",
-		RunE: func(_ *cobra.Command, args []string) error {
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if args[0] == "" || net.ParseIP(args[0]) != nil {
 				return cli.Usage("DIRECTORY %q: name a directory before the hosts, such as site", args[0])
+			}
+			plan.BackupKey, err = envelope.ParsePublicKeys(backupKey)
+			if err != nil {
+				return cli.Usage("--backup-public-key: %w", err)
+			}
+			if backupKey == "" && cmd.Flags().Changed("backup-public-key") { // as from an unset variable
+				return cli.Usage("--backup-public-key is empty: give the key that diskvctl backup keygen has printed, or omit the flag")
 			}
 			plan.Hosts = cli.List(strings.Join(args[1:], ","))
 			if err := plan.Check(); err != nil {
@@ -68,6 +77,7 @@ or a secret, the group uses them.
 	}
 	f := cmd.Flags()
 	f.StringVar(&plan.Archive, "archive", "", "`location` of the continuous backup: a shared directory or s3://BUCKET/PREFIX (default: none)")
+	f.StringVar(&backupKey, "backup-public-key", "", "`key` from diskvctl backup keygen, for which all backups are encrypted (default: none)")
 	f.IntVar(&plan.Port, "port", 7379, "`port` for clients and members")
 	f.IntVar(&plan.HTTPPort, "http-port", 8379, "`port` for metrics and the status page")
 	f.StringSliceVar(&plan.Aliases, "alias", nil, aliasUsage)

@@ -1,12 +1,15 @@
 package main
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/cli"
+	"diskv/internal/envelope"
 )
 
 func TestSetupReportsItsFilesAndTheNextStep(t *testing.T) {
@@ -21,6 +24,22 @@ func TestSetupReportsItsFilesAndTheNextStep(t *testing.T) {
 	require.Contains(t, setup("add", "e --replace a").stdout, "diskvctl member replace ID e:7000")
 	require.Equal(t, []string{"e", "c", "d"}, parse[setupResult](t, setup("remove", "b --json")).Hosts)
 	require.Equal(t, []string{"members/e/member.crt", "members/c/member.crt", "members/d/member.crt"}, parse[setupResult](t, setup("renew", "--json")).Written)
+}
+
+func TestSetupGivesEachMemberTheBackupKey(t *testing.T) {
+	private, key, err := envelope.NewKey()
+	require.NoError(t, err)
+	dir := t.TempDir()
+	for wrong, want := range map[string]string{"": "is empty", "age1typo": "has a typo", strings.Fields(string(private))[4]: "this is a private key"} {
+		fails(t, cli.ExitUsage, want, ctl(t, "setup", "create", dir, "a", "--backup-public-key", wrong))
+	}
+	succeeds(t, ctl(t, "setup", "create", dir, "a", "b", "--backup-public-key", string(key)))
+	succeeds(t, ctl(t, "setup", "add", dir, "c"))
+	for _, host := range []string{"a", "b", "c"} {
+		settings, err := os.ReadFile(filepath.Join(dir, "members", host, "diskv.env"))
+		require.NoError(t, err)
+		require.Contains(t, string(settings), "\nDISKV_BACKUP_PUBLIC_KEY="+string(key)+"\n")
+	}
 }
 
 func TestSecretsGoOnlyToANamedPlace(t *testing.T) {

@@ -39,6 +39,8 @@ type groupStatus struct {
 	Archive  *archiveStatus `json:"archive,omitempty"`
 	Members  []memberStatus `json:"members"`
 
+	BackupsEncrypted bool `json:"backups_encrypted"`
+
 	Source    *sourceStatus    `json:"source,omitempty"`
 	Migration *migrationStatus `json:"migration,omitempty"`
 	Replicas  []replicaStatus  `json:"replicas,omitempty"`
@@ -197,6 +199,7 @@ func statusOf(id shard.GroupID, standing string, members []member) groupStatus {
 	needed := paxos.Quorum(len(voters(members)))
 	g.Serves, g.CanLose = leads && ready >= needed, max(ready-needed, 0)
 	g.examineArchive()
+	g.examineEncryption()
 	g.examineReplication()
 	return g
 }
@@ -295,8 +298,6 @@ func (g *groupStatus) headline(config *uint64) string {
 	default:
 		parts = append(parts, "DOWN")
 	}
-	if g.Archive != nil {
-		parts = append(parts, g.Archive.summary())
-	}
+	parts = append(parts, g.backupSummary()...)
 	return g.name() + ": " + strings.Join(parts, ", ")
 }

@@ -3,6 +3,8 @@ package main
 import (
 	"fmt"
 	"time"
+
+	"diskv/internal/groupopt"
 )
 
 // archiveStatus describes the continuous backup of a group.
@@ -36,6 +38,31 @@ func (g *groupStatus) examineArchive() {
 	if g.Archive != nil {
 		g.Archive.Lag = lag.Seconds()
 	}
+}
+
+// examineEncryption adds whether the group has a backup key. The leader knows best.
+func (g *groupStatus) examineEncryption() {
+	for _, m := range g.probed {
+		if key, tells := m.info[optionField("option", groupopt.BackupKey)]; tells {
+			g.BackupsEncrypted = groupopt.Unquote(key) != ""
+		}
+		if m.role() == "leader" {
+			return
+		}
+	}
+}
+
+// backupSummary returns the parts of the group's headline about its backups.
+func (g *groupStatus) backupSummary() (parts []string) {
+	if g.Archive != nil {
+		parts = append(parts, g.Archive.summary())
+	}
+	if g.BackupsEncrypted {
+		parts = append(parts, "backups encrypted")
+	} else if g.Archive != nil {
+		parts = append(parts, "backups not encrypted")
+	}
+	return parts
 }
 
 // summary returns the archive's part of the group's headline.

@@ -66,7 +66,7 @@ a user who has another password. Use the ACL commands for all other changes.`,
 	}
 	add.Flags().BoolVar(&u.Monitor, "monitor", false, "allow only INFO, the metrics and the status page")
 	add.Flags().StringArrayVar(&u.Prefixes, "prefix", nil, "allow only keys and channels with this `prefix`; may be repeated (default: all)")
-	return cli.Parent(&cobra.Command{Use: "user", Short: "Create users for applications and for monitoring"}, add)
+	return cli.Parent(&cobra.Command{Use: "user", Short: "Create users, and rotate their passwords"}, add, a.rotatePassword())
 }
 
 func (u *newUser) check() error {

@@ -22,6 +22,7 @@ import (
 func (o *serveOptions) runCheck(cmd *cobra.Command) error {
 	var problems conf.Problems
 	problems.Add(o.readConfig(cmd.Flags()))
+	o.ignoreAdminShell()
 	opts, err := o.completeOptions(cmd)
 	for ; err != nil; opts, err = o.completeOptions(cmd) {
 		problems.Add(o.locate(err))

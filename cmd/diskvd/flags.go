@@ -49,7 +49,7 @@ var flagGroups = []cli.FlagGroup{
 	{Heading: "Common flags", Flags: "dir listen max-memory http config check"},
 	{Heading: "Members of a group", Flags: "peers join replace advertise index await-place bootstrap election-timeout upgrade-delay"},
 	{Heading: "Passwords and TLS", Flags: "password-file cluster-secret-file protected-mode tls-cert-file tls-key-file tls-ca-file tls-auth-clients"},
-	{Heading: "Backups", Flags: "archive archive-retention"},
+	{Heading: "Backups", Flags: "archive archive-retention backup-public-key"},
 	{Heading: "Limits", Flags: "max-clients max-value-bytes databases min-free-bytes snapshot-min-bytes"},
 	{Heading: "Clients of Sentinel", Flags: "sentinel-listen sentinel-name sentinel-open"},
 	{Heading: "Following a Redis", Flags: "source-ca-file source-cert-file source-key-file"},
@@ -99,6 +99,7 @@ func (o *serveOptions) storeFlags(f *pflag.FlagSet) {
 func (o *serveOptions) tuningFlags(f *pflag.FlagSet) {
 	f.StringVar(&o.opts.Archive, "archive", "", "`location` of a continuous backup, which the group keeps for all members: a shared directory or s3://BUCKET/PREFIX")
 	f.DurationVar(&o.opts.ArchiveRetention, "archive-retention", 7*24*time.Hour, "age up to which --archive keeps every moment; 0 keeps everything")
+	f.StringVar(&o.opts.BackupPublicKey, "backup-public-key", "", "first `key` of age for which the group encrypts its backups; diskvctl option set changes it")
 	f.Int64Var(&o.snapshot, "snapshot-min-bytes", 32<<20, "minimum log size in `bytes` before a snapshot is taken")
 	f.Int64Var(&o.opts.MaxMemoryBytes, "max-memory", 0, "memory limit of the process in `bytes`; data may use up to 80% (default: 90% of RAM, the cgroup or ulimit -v)")
 	f.IntVar(&o.opts.MaxClients, "max-clients", 10_000, "maximum `number` of client connections")

@@ -133,6 +133,7 @@ func (o *serveOptions) run(cmd *cobra.Command, _ []string) error {
 	if err := o.readConfig(cmd.Flags()); err != nil {
 		return cli.UsageError{Err: err}
 	}
+	o.ignoreAdminShell()
 	for {
 		err := o.runInPlace(cmd)
 		o.latecomer = errors.Is(err, errLatecomer)

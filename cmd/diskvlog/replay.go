@@ -20,6 +20,7 @@ import (
 	"diskv/internal/cli"
 	"diskv/internal/rdb"
 	"diskv/internal/vfs"
+	"diskv/kv"
 )
 
 // replayFlags has the flags of replay.
@@ -28,7 +29,8 @@ type replayFlags struct {
 	snapshots, keys, prefixes []string
 	resp, missing, accepted   bool
 	newGroup, force, toStdout bool
-	rdb                       bool
+	rdb, oneDB                bool
+	db                        int
 }
 
 // replayed is the JSON output of replay.
@@ -55,6 +57,7 @@ for all readable records, even of a damaged log. The point must not precede the 
 snapshot in DIR or in --snapshot.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			r.toStdout, r.dialect = r.out == "-", strings.ToLower(r.dialect)
+			r.oneDB = cmd.Flags().Changed("db")
 			to, err := r.check()
 			if err != nil {
 				return err
@@ -69,6 +72,7 @@ snapshot in DIR or in --snapshot.`,
 	f.BoolVar(&r.resp, "resp", false, "write commands instead of a snapshot")
 	f.StringArrayVar(&r.keys, "key", nil, "with --resp: only this `key` (repeatable)")
 	f.StringArrayVar(&r.prefixes, "prefix", nil, "with --resp: only keys with this `prefix` (repeatable)")
+	f.IntVar(&r.db, "db", 0, "with --resp: only the database with this `number` (default: all)")
 	f.BoolVar(&r.missing, "nx", false, "with --resp: keep the keys, function libraries and indexes that exist in the target")
 	f.BoolVar(&r.rdb, "rdb", false, "write an RDB file of Redis instead of a snapshot")
 	f.StringVar(&r.dialect, "dialect", rdb.AnyDialect.String(), "with --rdb: `name` of the oldest server that must load it: "+strings.Join(rdb.DialectNames[1:], ", "))
@@ -97,6 +101,10 @@ func (r *replayFlags) check() (inspect.Target, error) {
 		return to, cli.Usage("--out - requires --resp or --rdb: a snapshot needs a file")
 	case !r.resp && (len(r.keys)+len(r.prefixes) > 0 || r.missing):
 		return to, cli.Usage("--key, --prefix and --nx require --resp: a snapshot holds everything")
+	case r.oneDB && !r.resp:
+		return to, cli.Usage("--db requires --resp: a snapshot holds everything")
+	case r.db < 0 || r.db >= kv.MaxDatabases:
+		return to, cli.Usage("--db %d: must be between 0 and %d", r.db, kv.MaxDatabases-1)
 	case r.resp && r.newGroup:
 		return to, cli.Usage("--new-group and --resp are mutually exclusive")
 	}
@@ -162,6 +170,9 @@ func existsError(file string) error {
 // writeCommands writes the keys as commands to the output file, or to standard output.
 func (a *app) writeCommands(state *inspect.Replayed, r *replayFlags) (*inspect.Written, error) {
 	s := inspect.Selection{Keys: r.keys, Prefixes: r.prefixes, Missing: r.missing, Now: time.Now().UnixMilli()}
+	if r.oneDB {
+		s.DB = new(uint8(r.db))
+	}
 	var w inspect.Written
 	write := func(to io.Writer) error {
 		out := bufio.NewWriterSize(to, 1<<16)
@@ -170,7 +181,7 @@ func (a *app) writeCommands(state *inspect.Replayed, r *replayFlags) (*inspect.W
 		if err != nil {
 			return err
 		}
-		if w.Keys+len(w.Inconsistent) == 0 && len(r.keys)+len(r.prefixes) > 0 {
+		if w.Keys+len(w.Inconsistent) == 0 && (len(r.keys)+len(r.prefixes) > 0 || r.oneDB) {
 			return fmt.Errorf("at slot %d no key matched%s: nothing was written", state.Slot, w.ExpiredNote())
 		}
 		return out.Flush()

@@ -161,17 +161,31 @@ func derive(format string, args ...any) uint64 {
 	return max(binary.LittleEndian.Uint64(sum[:]), 1)
 }
 
-// Replay rebuilds the state of one group at a mark from Choose, for a copy of the cluster.
-// Group 0 is the shardmasters.
-func (c *Cluster) Replay(ctx context.Context, m Mark, group shard.GroupID, to shard.Relocation, progress Progress) (*State, error) {
-	i := slices.IndexFunc(m, func(p mark.Position) bool { return p.ID == group })
+// HistoryOf returns the history of one group, and its moment at a mark from Choose. Group 0 is the shardmasters.
+func (c *Cluster) HistoryOf(m Mark, group shard.GroupID) (*History, Target, error) {
+	i := m.index(group)
 	if i < 0 {
-		return nil, fmt.Errorf("%v has no group %d: start that group empty, and let it join", m.Number(), group)
+		return nil, Target{}, fmt.Errorf("%v has no group %d: start that group empty, and let it join", m.Number(), group)
 	}
 	h := c.histories[historyOf(m[i])]
 	h.keys = c.masters.keys
 	h.scratch = c.masters.scratch
-	s, err := h.Replay(ctx, Target{Slot: paxos.Slot(m[i].Slot)}, progress)
+	return h, Target{Slot: paxos.Slot(m[i].Slot)}, nil
+}
+
+func (m Mark) index(group shard.GroupID) int {
+	return slices.IndexFunc(m, func(p mark.Position) bool { return p.ID == group })
+}
+
+// Replay rebuilds the state of one group at a mark from Choose, for a copy of the cluster.
+// Group 0 is the shardmasters.
+func (c *Cluster) Replay(ctx context.Context, m Mark, group shard.GroupID, to shard.Relocation, progress Progress) (*State, error) {
+	h, moment, err := c.HistoryOf(m, group)
+	if err != nil {
+		return nil, err
+	}
+	i := m.index(group)
+	s, err := h.Replay(ctx, moment, progress)
 	if err != nil {
 		return nil, err
 	}

@@ -11,7 +11,6 @@ import (
 
 	"diskv/internal/envelope"
 	"diskv/internal/groupopt"
-	"diskv/replica"
 )
 
 // A group with public keys puts each snapshot and segment into an envelope. The name of the object then ends with a
@@ -70,9 +69,9 @@ func (h *History) endsWithKeys(keys envelope.PublicKeys) bool {
 	return !slices.ContainsFunc(log, func(o Object) bool { return o.keyID != id })
 }
 
-// noteFormerKeys adds a note if the group has changed its public keys since this state, because a restore undoes that too.
+// noteFormerKeys adds a note if the group has changed its public keys since this state, and [State.Keep] has not taken the new ones.
 func (s *State) noteFormerKeys() {
-	keys, _ := s.Machine.(replica.Configured).GroupOptions().Get(groupopt.BackupKey)
+	keys := s.backupKey()
 	var newest Object
 	for _, o := range slices.Concat(s.history.Snapshots, s.history.Segments) {
 		if o.Last.Slot > newest.Last.Slot {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"slices"
 	"strings"
 	"time"
@@ -51,6 +52,7 @@ type State struct {
 	shardmasters []string          // of a restored group of a cluster
 	player       *replica.Player
 	successor    paxos.ClusterID           // of the restored group; 0: a hash of the state
+	edited       bool                      // by Keep
 	mismatch     error                     // the first contradiction since the archive last confirmed the state
 	confirmed    Point                     // the last moment without a mismatch
 	named        map[replica.Position]bool // built at the first mismatch
@@ -65,14 +67,7 @@ func (s *State) Point() Point { return pointOf(s.Header.Position()) }
 // Replay rebuilds the state at a moment. It checks each slot against the digest of
 // the group's state. If a snapshot is damaged, it starts from an older one.
 func (h *History) Replay(ctx context.Context, to Target, progress Progress) (*State, error) {
-	newest := to.Slot == 0 && to.Time.IsZero()
-	if err := h.checkNewest(); err != nil && (newest || to.after(h.End())) {
-		return nil, err
-	}
-	if newest {
-		to.Slot = h.End().Slot
-	}
-	span, err := h.spanOf(to)
+	span, err := h.resolve(&to)
 	if err != nil {
 		return nil, err
 	}
@@ -81,14 +76,7 @@ func (h *History) Replay(ctx context.Context, to Target, progress Progress) (*St
 		notes = append(notes, h.missing)
 	}
 	var damage error
-	for _, base := range slices.Backward(h.bases()) {
-		if base.Last.Slot > span.To.Slot || to.excludes(base.Last.Slot, base.Last.Time) {
-			continue
-		}
-		chain, reached := h.chainTo(base, to)
-		if !reached {
-			break
-		}
+	for base, chain := range h.ways(span, to) {
 		m := &meter{total: base.Size + sizeOf(chain), progress: progress}
 		s, err := h.load(ctx, base, m)
 		if d, ok := errors.AsType[*Damage](err); ok {
@@ -114,7 +102,38 @@ func (h *History) Replay(ctx context.Context, to Target, progress Progress) (*St
 		s.Notes = notes
 		return s, nil
 	}
-	return nil, cmp.Or(damage, fmt.Errorf("%s: the dates of the group went back: give a slot", h.Location()))
+	return nil, cmp.Or(damage, h.datesWentBack())
+}
+
+// resolve gives the zero target the newest slot, and returns the span of a target.
+func (h *History) resolve(to *Target) (Span, error) {
+	newest := to.Slot == 0 && to.Time.IsZero()
+	if err := h.checkNewest(); err != nil && (newest || to.after(h.End())) {
+		return Span{}, err
+	}
+	if newest {
+		to.Slot = h.End().Slot
+	}
+	return h.spanOf(*to)
+}
+
+// ways yields the bases from which a target can be reached, the newest first, each with its chain.
+func (h *History) ways(span Span, to Target) iter.Seq2[Object, []Object] {
+	return func(yield func(Object, []Object) bool) {
+		for _, base := range slices.Backward(h.bases()) {
+			if base.Last.Slot > span.To.Slot || to.excludes(base.Last.Slot, base.Last.Time) {
+				continue
+			}
+			chain, reached := h.chainTo(base, to)
+			if !reached || !yield(base, chain) {
+				return
+			}
+		}
+	}
+}
+
+func (h *History) datesWentBack() error {
+	return fmt.Errorf("%s: the dates of the group went back: give a slot", h.Location())
 }
 
 // withWayOut adds the last moment before a damage to its error.
@@ -314,11 +333,14 @@ func (s *State) Install(ctx context.Context, dir *datadir.Dir, index int, label 
 		keys.ForgetOrigins()
 		keys.ForgetSource()
 	}
-	if location := s.Machine.(replica.Configured).GroupOptions().ForgetArchive(); location != "" {
+	if location := s.options().ForgetArchive(); location != "" {
 		s.Notes = append(s.Notes, "the restored group has no archive until a member starts with --archive; the old group had "+groupopt.Show(location))
 	}
 	s.noteFormerKeys()
 	genesis := datadir.DeriveGenesis(s.Identity(s.Members), &replica.SnapshotTask{Header: s.Header, Image: s.Machine.Image()}, label)
+	if s.successor != 0 && s.edited {
+		genesis.DigestState()
+	}
 	if s.successor != 0 {
 		genesis.SetCluster(s.successor)
 	}

@@ -1,6 +1,7 @@
 package inspect
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -52,6 +53,8 @@ type Selection struct {
 	// Keys selects exact keys, and Prefixes the keys that begin with a prefix. If both are
 	// empty, all keys, libraries of functions and indexes are selected.
 	Keys, Prefixes []string
+	// DB selects one database. Without it, each of Keys must exist in only one.
+	DB *uint8
 	// Missing keeps existing keys, libraries and indexes of the target.
 	Missing bool
 	// Now excludes keys that have expired by then. It is in milliseconds since the Unix
@@ -59,10 +62,13 @@ type Selection struct {
 	Now int64
 }
 
-func (s *Selection) all() bool { return len(s.Keys)+len(s.Prefixes) == 0 }
+func (s *Selection) all() bool { return len(s.Keys)+len(s.Prefixes) == 0 && s.DB == nil }
 
-func (s *Selection) has(key string) bool {
-	return s.all() || slices.Contains(s.Keys, key) ||
+func (s *Selection) has(db uint8, key string) bool {
+	if s.DB != nil && *s.DB != db {
+		return false
+	}
+	return len(s.Keys)+len(s.Prefixes) == 0 || slices.Contains(s.Keys, key) ||
 		slices.ContainsFunc(s.Prefixes, func(p string) bool { return strings.HasPrefix(key, p) })
 }
 
@@ -91,8 +97,9 @@ func (r *Replayed) WriteCommands(w io.Writer, s Selection) (Written, error) {
 	if r.id.Service == paxos.ServiceShardmaster {
 		return out, errNoKeys
 	}
-	at := time.Unix(0, r.logTime).UnixMilli()
-	own := true // the records so far are the group's own, not shards that move in or out
+	if err := r.checkDatabases(&s); err != nil {
+		return out, err
+	}
 	commands := rebuilder{out: w, missing: s.Missing}
 	if image, ok := r.image.(*kv.Image); ok {
 		out.Omitted = omitted(image, &s)
@@ -101,9 +108,61 @@ func (r *Replayed) WriteCommands(w io.Writer, s Selection) (Written, error) {
 			out.Indexes = commands.indexes(image.Indexes())
 		}
 	}
+	var selected uint8
+	err := r.readableKeys(func(db uint8, it *kv.ImageItem) error {
+		switch {
+		case !s.has(db, string(it.Key)):
+			return nil
+		case r.expiredBy(it, s.Now):
+			out.Expired++
+			return nil
+		}
+		if db != selected {
+			commands.command("SELECT ?", db)
+			selected = db
+		}
+		if it.Collection == nil {
+			commands.string(it, it.ExpiryDate(r.wallOffset()))
+		} else if err := it.Collection.Check(); err == nil {
+			commands.collection(it, r.wallOffset())
+		} else {
+			out.Inconsistent = append(out.Inconsistent, fmt.Sprintf("%v %.200q in database %d: %v", it.Type, it.Key, db, err))
+			return commands.err
+		}
+		out.Keys++
+		return commands.err
+	})
+	return out, cmp.Or(err, commands.err)
+}
+
+// checkDatabases refuses a key whose name exists in several databases. Those usually belong to different applications, and
+// the commands would overwrite the keys of all.
+func (r *Replayed) checkDatabases(s *Selection) error {
+	if s.DB != nil || len(s.Keys) == 0 {
+		return nil
+	}
+	databases := make(map[string][]uint8)
+	err := r.readableKeys(func(db uint8, it *kv.ImageItem) error {
+		if slices.Contains(s.Keys, string(it.Key)) && !r.expiredBy(it, s.Now) {
+			databases[string(it.Key)] = append(databases[string(it.Key)], db)
+		}
+		return nil
+	})
+	for _, key := range s.Keys {
+		if found := databases[key]; len(found) > 1 && err == nil {
+			return fmt.Errorf("at slot %d the key %.200q exists in the databases %v, so nothing was written: choose one with --db", r.Slot, key, found)
+		}
+	}
+	return err
+}
+
+// readableKeys visits the keys that clients could read at the moment, by database.
+func (r *Replayed) readableKeys(visit func(db uint8, it *kv.ImageItem) error) error {
+	at := time.Unix(0, r.logTime).UnixMilli()
+	own := true // the records so far are the group's own, not shards that move in or out
 	var reader kv.ImageReader
-	var db, selected uint8
-	err := r.image.Records(func(b []byte) error {
+	var db uint8
+	return r.image.Records(func(b []byte) error {
 		rec, err := reader.Read(b)
 		if err != nil {
 			return err
@@ -115,31 +174,22 @@ func (r *Replayed) WriteCommands(w io.Writer, s Selection) (Written, error) {
 		if rec.Kind == "database" {
 			db = rec.DB
 		}
-		for _, it := range rec.Items {
-			switch {
-			case !s.has(string(it.Key)), it.Expiry != 0 && it.Expiry <= at:
-				continue
-			case it.Expiry != 0 && it.ExpiryDate(r.wallOffset()) <= s.Now:
-				out.Expired++
+		for i := range rec.Items {
+			it := &rec.Items[i]
+			if it.Expiry != 0 && it.Expiry <= at {
 				continue
 			}
-			if db != selected {
-				commands.command("SELECT ?", db)
-				selected = db
+			if err := visit(db, it); err != nil {
+				return err
 			}
-			if it.Collection == nil {
-				commands.string(&it, it.ExpiryDate(r.wallOffset()))
-			} else if err := it.Collection.Check(); err == nil {
-				commands.collection(&it, r.wallOffset())
-			} else {
-				out.Inconsistent = append(out.Inconsistent, fmt.Sprintf("%v %.200q in database %d: %v", it.Type, it.Key, db, err))
-				continue
-			}
-			out.Keys++
 		}
-		return commands.err
+		return nil
 	})
-	return out, err
+}
+
+// expiredBy reports whether a key has expired by a date, in ms.
+func (r *Replayed) expiredBy(it *kv.ImageItem, date int64) bool {
+	return it.Expiry != 0 && it.ExpiryDate(r.wallOffset()) <= date
 }
 
 // WrittenRDB describes the output of WriteRDB.
@@ -175,11 +225,15 @@ func (r *Replayed) WriteRDB(w io.Writer, dialect string) (WrittenRDB, error) {
 
 // omitted names the parts of a state that WriteCommands does not write, apart from sessions.
 func omitted(image *kv.Image, s *Selection) (parts []string) {
+	condition := " (only without --key and --prefix)"
+	if s.DB != nil {
+		condition = " (only without --db, --key and --prefix)"
+	}
 	if !s.all() && len(image.Libraries()) > 0 {
-		parts = append(parts, "function libraries (only without --key and --prefix)")
+		parts = append(parts, "function libraries"+condition)
 	}
 	if !s.all() && len(image.Indexes()) > 0 {
-		parts = append(parts, "indexes (only without --key and --prefix)")
+		parts = append(parts, "indexes"+condition)
 	}
 	if image.Scripts() > 0 {
 		parts = append(parts, "cached scripts")

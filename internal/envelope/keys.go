@@ -140,11 +140,14 @@ func readKeyFile(path string) (PrivateKeys, error) {
 	if err != nil {
 		return nil, err
 	}
-	f, err := os.Open(path)
-	if err != nil {
-		return nil, errors.Unwrap(err) // the caller names the path
+	f := os.Stdin // after runuser, the pipe of ssh belongs to root and cannot be opened again
+	if path != "/dev/stdin" {
+		f, err = os.Open(path)
+		if err != nil {
+			return nil, errors.Unwrap(err) // the caller names the path
+		}
+		defer func() { _ = f.Close() }()
 	}
-	defer func() { _ = f.Close() }()
 	content, err := io.ReadAll(io.LimitReader(f, maxKeyFile))
 	if err != nil {
 		return nil, err

@@ -29,11 +29,11 @@ const (
 	Forward                    // yes or no
 	SentinelName               // one word
 	SentinelOpen               // yes or no
-	BackupKey                  // public keys of age; empty for none. From level 0.4 on, and without a flag.
+	BackupKey                  // public keys of age; empty for none. From level 0.4 on. Its flag sets only the first value.
 	Count
 )
 
-// flagged is the number of options that have flags. They come first.
+// flagged is the number of options whose flags the members compare. They come first.
 const flagged = BackupKey
 
 // OfShardmasters reports whether the option has an effect on shardmasters.

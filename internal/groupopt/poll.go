@@ -26,6 +26,12 @@ func (p *Poll) Next(s *Stored, voters []Flags) (e Edit, due bool) {
 	return e, due
 }
 
+// FirstKey returns the edit that gives a group the backup key of its leader's flags, unless it has that option.
+func (f *Flags) FirstKey(s *Stored) (e Edit, due bool) {
+	key := f.Values[BackupKey]
+	return Edit{Cause: FirstFlags, Option: BackupKey, Value: key}, key != "" && !s.has.Has(BackupKey)
+}
+
 // decide returns the new value of an option. The cause is zero without one.
 func (p *Poll) decide(o Option, s *Stored, voters []Flags) (string, Cause) {
 	first, unanimous := voters[0].Values[o], true

@@ -20,6 +20,9 @@ type Facts struct {
 	HasLeader     bool
 	Detached      bool // the shardmasters have yet to confirm the group's shards
 
+	Shardmaster         bool
+	PasswordFileIgnored bool // the default user lacks its password
+
 	StateDiffers   bool
 	Contradictions map[int]string // what this member knows against others, by their ids
 
@@ -161,6 +164,7 @@ func (r *reader) facts() *Facts {
 		Version: r.text("diskv_version"), Level: r.text("feature_level"),
 		Now: time.UnixMicro(r.number("server_time_usec")), Uptime: r.duration("uptime_in_seconds", time.Second),
 		Applied: r.number("slot_applied"), Last: r.number("slot_last"), HasLeader: r.text("leader") != "", Detached: r.flag("shards_detached"),
+		Shardmaster: r.text("service") == "shardmaster", PasswordFileIgnored: r.flag("password_file_ignored"),
 		StateDiffers: r.flag("state_differs"), Contradictions: r.ofPlaces("_contradiction"),
 		Files: Files{
 			Damaged: r.flag("files_damaged"), Finding: r.text("files_last_finding"), FoundAt: r.date("files_last_finding_time"),

@@ -150,6 +150,7 @@ func (j *judge) ownFacts() {
 	j.deletions()
 	j.lowDisks()
 	j.certificates()
+	j.passwordFiles()
 	j.memory(newest)
 	j.wayBack()
 	j.replicas()

@@ -69,6 +69,7 @@ var ownFindings = [][2]string{
 	{"place1_behind:1 place1_copy_problem:slow", "fault copy_fails"},
 	{"values_hung:1", "fault values_hang"},
 	{"search_indexes_paused:2", "fault indexes_paused"},
+	{"password_file_ignored:1", "warning password_file_ignored"},
 	{"recent_command_over_limit:1", "warning commands_over_limit"},
 	{"certificate_expires_soon:1 certificate_expires:9", "warning certificate_expires"},
 	{"certificate_expires_soon:1 certificate_expires:9 server_time_usec:9000000", "fault certificate_expired"},

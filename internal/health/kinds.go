@@ -24,20 +24,21 @@ const (
 )
 
 var (
-	groupDown      = Kind{"group_down", CheckMembers, Fault, Unavailable}
-	memberMissing  = Kind{"member_missing", CheckMembers, Fault, Degraded}
-	memberUnknown  = Kind{"member_unknown", CheckMembers, Fault, Degraded}
-	memberBehind   = Kind{"member_behind", CheckMembers, Fault, Degraded}
-	copyFails      = Kind{"copy_fails", CheckMembers, Fault, Degraded}
-	joinFails      = Kind{"join_fails", CheckMembers, Fault, Degraded}
-	membersChange  = Kind{"members_change", CheckMembers, Note, Changing}
-	memberDrained  = Kind{"member_drained", CheckMembers, Note, Maintenance}
-	stateDiffers   = Kind{"state_differs", CheckMembers, Fault, Degraded}
-	oldCopy        = Kind{"old_copy", CheckMembers, Fault, AtRisk}
-	optionsDiffer  = Kind{"options_differ", CheckMembers, Note, Healthy}
-	diskLost       = Kind{"disk_lost", CheckLosses, Warning, Healthy}
-	clocksDiffer   = Kind{"clocks_differ", CheckClock, Advice, Healthy}
-	versionsDiffer = Kind{"versions_differ", CheckVersions, Advice, Healthy}
+	groupDown           = Kind{"group_down", CheckMembers, Fault, Unavailable}
+	memberMissing       = Kind{"member_missing", CheckMembers, Fault, Degraded}
+	memberUnknown       = Kind{"member_unknown", CheckMembers, Fault, Degraded}
+	memberBehind        = Kind{"member_behind", CheckMembers, Fault, Degraded}
+	copyFails           = Kind{"copy_fails", CheckMembers, Fault, Degraded}
+	joinFails           = Kind{"join_fails", CheckMembers, Fault, Degraded}
+	membersChange       = Kind{"members_change", CheckMembers, Note, Changing}
+	memberDrained       = Kind{"member_drained", CheckMembers, Note, Maintenance}
+	stateDiffers        = Kind{"state_differs", CheckMembers, Fault, Degraded}
+	oldCopy             = Kind{"old_copy", CheckMembers, Fault, AtRisk}
+	optionsDiffer       = Kind{"options_differ", CheckMembers, Note, Healthy}
+	passwordFileIgnored = Kind{"password_file_ignored", CheckMembers, Warning, Healthy}
+	diskLost            = Kind{"disk_lost", CheckLosses, Warning, Healthy}
+	clocksDiffer        = Kind{"clocks_differ", CheckClock, Advice, Healthy}
+	versionsDiffer      = Kind{"versions_differ", CheckVersions, Advice, Healthy}
 
 	filesDamaged    = Kind{"files_damaged", CheckMembers, Fault, AtRisk}
 	filesUnverified = Kind{"files_unverified", CheckMembers, Fault, Degraded}

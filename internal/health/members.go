@@ -57,6 +57,8 @@ func (j *judge) down(m *Member, kind Kind) {
 	const startEmpty = "Start it with diskvd --join and an empty directory. If it runs, check the network."
 	join := "diskvd --join " + input.ShellWord(j.Leader.Address) + " --listen " + input.ShellWord(m.Address) + " --dir DIR --cluster-secret-file FILE"
 	switch {
+	case m.untrusted():
+		j.wrongCertificates(kind, []*Member{m})
 	case m.Joining:
 		f := j.explain(m, kind, "cannot join, because nothing answers at "+m.Address, startEmpty+" To give the change up:")
 		f.Command = j.ctl("member remove %d", m.ID)
@@ -124,6 +126,8 @@ func (j *judge) outage() {
 	voters := len(j.those((*Member).counts))
 	restored := slices.IndexFunc(forming, func(m *Member) bool { return strings.Contains(m.Why, "restore") })
 	switch {
+	case len(j.untrustedVoters()) > 0:
+		j.wrongCertificates(groupDown, j.untrustedVoters())
 	case len(hidden) > 0:
 		j.hidden(hidden[0])
 	case len(forming) > 0 && len(forming) == voters && restored < 0:
@@ -208,7 +212,7 @@ func (j *judge) sharedOption(m *Member, o groupopt.Option) {
 		}
 		f.Command = j.ctl("option set %v %s", o, value)
 	case own == led || own == "" || led == "" || !m.active():
-	case o == groupopt.BackupKey: // it has no flag, so the member only lags
+	case o == groupopt.BackupKey: // its flag sets only the first value, so the member only lags
 	case o <= groupopt.Retention && (!m.Facts.Archive.Enabled || !j.Leader.Facts.Archive.Enabled):
 	default:
 		f := j.findAt(m, optionsDiffer, fmt.Sprintf("has another --%v than its leader", o), "Give all members the same flag, or from feature level 0.3 on run:")

@@ -70,6 +70,8 @@ type Member struct {
 	Why     string // the reason why it gives no answer, or is not ready
 	Silent  bool   // the question has timed out, so the member may still run
 
+	CertificateFault string // why the observer does not trust a member that it takes for Down
+
 	Joining, Leaving, Drained bool
 	New                       bool      // its machine has yet to vote for the first time
 	Progress                  string    // of its copy of the data, as in "copies the log"

@@ -295,7 +295,7 @@ groups:
             kind!~"state_differs|files_damaged|files_repaired|scrub_overdue|disk_full|disk_slow|values_lost|spill_fails",
             kind!~"memory_full|memory_nearly_full|indexes_paused|commands_over_limit|certificate_expires",
             kind!~"archive_lags|archive_fails|source_stopped|source_link_down|way_back_closed",
-            kind!~"disk_hangs|copy_fails|member_behind|mass_deletion"
+            kind!~"disk_hangs|copy_fails|member_behind|mass_deletion|password_file_ignored"
           }
         for: 5m
         labels: {severity: warning}

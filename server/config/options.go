@@ -94,6 +94,8 @@ type Options struct {
 	Archive string
 	// ArchiveRetention is the age up to which its moments stay restorable. 0 keeps everything.
 	ArchiveRetention time.Duration
+	// BackupPublicKey has the keys of age for a group that stores none yet, so that even its first backup is encrypted.
+	BackupPublicKey string
 
 	// Named lists the flags among archive-retention, databases, forward, sentinel-name and sentinel-open that the
 	// operator has given. For the others the member follows its group without a warning; see

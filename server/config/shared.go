@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"diskv/internal/envelope"
 	"diskv/internal/groupopt"
 	"diskv/paxos"
 )
@@ -33,6 +34,8 @@ func (o *Options) SharedFlags(formed paxos.Service) groupopt.Flags {
 		groupopt.Archive: ArchiveLocation(o.Archive), groupopt.Retention: o.ArchiveRetention.String(),
 		groupopt.Databases: strconv.Itoa(o.Databases), groupopt.Forward: "no", groupopt.SentinelName: o.SentinelName, groupopt.SentinelOpen: "no",
 	}}
+	keys, _ := envelope.ParsePublicKeys(o.BackupPublicKey) // checkShared reports the error
+	f.Values[groupopt.BackupKey] = string(keys)
 	if o.SentinelOpen {
 		f.Values[groupopt.SentinelOpen] = "yes"
 	}
@@ -63,6 +66,9 @@ func ArchiveLocation(location string) string {
 
 // checkShared reports a value that a group could not store.
 func (o *Options) checkShared() error {
+	if _, err := envelope.ParsePublicKeys(o.BackupPublicKey); err != nil {
+		return fmt.Errorf("--%v: %w", groupopt.BackupKey, err)
+	}
 	for option, value := range o.SharedFlags(o.Service).Values {
 		if option := groupopt.Option(option); option.Check(value) != nil {
 			return fmt.Errorf("--%v: a value of %d bytes is too long", option, len(value))

@@ -68,6 +68,8 @@ type member struct {
 	load
 	Usage
 
+	CertificateFault string `json:"certificate_fault,omitempty"` // of a member that runs, but gives no answer
+
 	report *memberReport // nil: no answer
 	facts  *health.Facts // of that report
 }
@@ -118,6 +120,7 @@ func (s *survey) group(listed roster) *group {
 		switch r := a.report; {
 		case r == nil:
 			m.Cause = cause(a.err)
+			m.CertificateFault = shorten(health.CertificateFault(a.err))
 		case !listed.changed && len(r.Members) != len(listed.members):
 			m.Cause = "the process there has other --peers"
 		default:

@@ -75,7 +75,7 @@ func (g *group) observed() *health.Group {
 	out := &health.Group{ID: g.ID, Name: g.Name, Serving: g.Serving, CanLose: g.CanLose, Leaving: g.Leaving}
 	for _, m := range g.Members {
 		seen := &health.Member{
-			ID: m.Index, Name: m.Name, Address: m.Address, State: m.State,
+			ID: m.Index, Name: m.Name, Address: m.Address, State: m.State, CertificateFault: m.CertificateFault,
 			Joining: m.Joining, Leaving: m.Leaving, Drained: m.Drained, New: m.New,
 		}
 		if r := m.report; r != nil {

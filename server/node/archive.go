@@ -59,8 +59,9 @@ func (a *archiving) followKeys(s *groupopt.Stored) {
 	}
 }
 
-// openArchive checks --archive, without contacting the store.
+// openArchive checks --archive, without contacting the store. Until the group stores its public keys, those of the flag hold.
 func (n *Node) openArchive() error {
+	n.archiving.keys.Store(envelope.PublicKeys(n.opts.SharedFlags(n.opts.Service).Values[groupopt.BackupKey]))
 	if n.opts.Archive == "" {
 		return nil
 	}

@@ -77,6 +77,8 @@ type Host interface {
 	FittingClients(want int64) int64
 	// AllChannels reports whether a new user may use all channels.
 	AllChannels() bool
+	// PasswordFileIgnored reports whether the default user lacks the password of --password-file.
+	PasswordFileIgnored() bool
 	// EnforceLimits applies changed settings to the next commands.
 	EnforceLimits()
 	// CatchUp waits until this member has applied all acknowledged writes, or for the limit.

@@ -463,5 +463,8 @@ func (s *Service) infoDiskv(w *strings.Builder, st node.Status) {
 		field(w, "sessions", st.Sessions)
 	}
 	s.infoCertificate(w)
+	if s.Host.PasswordFileIgnored() {
+		field(w, "password_file_ignored", 1)
+	}
 	s.infoMembers(w, &st)
 }

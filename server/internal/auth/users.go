@@ -88,8 +88,12 @@ func (u *Users) publish(applied *acl.Users, loaded bool) {
 	} else if u.opts.Password != "" {
 		next.Users = next.WithFirstPassword(acl.Hash(u.opts.Password))
 	}
-	if old := u.roster.Swap(next); old != nil {
+	old := u.roster.Swap(next)
+	if old != nil {
 		close(old.replaced)
+	}
+	if loaded && (old == nil || !old.Loaded) {
+		u.warnOfIgnoredPassword(next)
 	}
 }
 

@@ -105,6 +105,9 @@ func (m *Member) FittingClients(want int64) int64 {
 // AllChannels implements [admin.Host].
 func (m *Member) AllChannels() bool { return m.Users.Roster().AllChannels }
 
+// PasswordFileIgnored implements [admin.Host].
+func (m *Member) PasswordFileIgnored() bool { return m.Users.PasswordFileIgnored() }
+
 // Stopping implements [admin.Host].
 func (m *Member) Stopping() bool { return m.Pool.Stopping() }
 

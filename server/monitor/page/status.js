@@ -60,6 +60,7 @@ function totals(c) {
 
 // look returns the word for the state of a member, and its colour.
 function look(g, m) {
+  if (m.state === 'down' && m.certificate_fault) return ['wrong certificate', 'bad'];
   if (m.state === 'down' && m.new && !m.joining) return ['not started', 'bad'];
   if (m.state === 'down') return m.joining ? ['joining, no answer', 'warn'] : [m.drained ? 'drained, down' : 'down', 'bad'];
   if (m.low_disk) return [m.votes ? 'disk full' : m.state, 'bad'];

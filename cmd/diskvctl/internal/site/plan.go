@@ -11,6 +11,7 @@ import (
 	"strings"
 	"unicode"
 
+	"diskv/internal/envelope"
 	"diskv/paxos"
 )
 
@@ -21,6 +22,8 @@ type Plan struct {
 	HTTPPort int      `json:"http_port"`
 	Aliases  []string `json:"aliases,omitempty"` // further hosts in every certificate
 	Archive  string   `json:"archive,omitempty"`
+	// BackupKey has the first public keys of the group's backups.
+	BackupKey envelope.PublicKeys `json:"backup_public_key,omitempty"`
 }
 
 // hostName demands a letter in the last label, so that a mistyped IP address is no name.

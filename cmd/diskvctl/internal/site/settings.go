@@ -54,12 +54,15 @@ func (s settings) among(p Plan) settings {
 // take itself for the founder whose position it has.
 func (s settings) joining(p Plan) settings { return s.with("DISKV_JOIN", p.peers()) }
 
-// archiving returns the settings with the archive of the plan, if it has one.
+// archiving returns the settings with the archive and the backup key of the plan, if it has them.
 func (s settings) archiving(p Plan) settings {
-	if p.Archive == "" {
-		return s
+	if p.BackupKey != "" {
+		s = s.with("DISKV_BACKUP_PUBLIC_KEY", string(p.BackupKey))
 	}
-	return s.with("DISKV_ARCHIVE", p.Archive)
+	if p.Archive != "" {
+		s = s.with("DISKV_ARCHIVE", p.Archive)
+	}
+	return s
 }
 
 // with returns the settings with a variable set, and all other lines unchanged.

@@ -1,0 +1,156 @@
+//go:build !e2e
+
+// These tests wait for the timers of the archive, so they run only in virtual time.
+
+package main
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/datadir/archive"
+	"diskv/internal/cli"
+	"diskv/kv"
+	"diskv/server"
+	"diskv/tests/bubble"
+	"diskv/tests/inproc"
+)
+
+func TestRestoreKeepsThePresentUsers(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		location := t.TempDir()
+		g := inproc.Start(t, 3, withSecret, withForwarding)
+		do, c := loggedIn(t, g.Addrs...), dialPlain(t, g.Addrs[0], clusterPassword)
+		backUp := func() string { return fmt.Sprint(parse[backedUp](t, do("backup", "--json", "--to", location)).Slot) }
+		c.expect("OK", "ACL", "SETUSER", "shop", "on", ">leaked", "~*", "+@all")
+		c.expect("OK", "SET", "k", "v")
+		moment := backUp()
+		c.expect("OK", "ACL", "SETUSER", "shop", "resetpass", ">fresh")
+		c.expect("OK", "FLUSHALL")
+		present := backUp()
+		try := func(flags ...string) outcome {
+			return ctl(t, append([]string{"restore", "--from", location, "--at", moment, "--index", "0", "--dir", t.TempDir()}, flags...)...)
+		}
+		require.Regexp(t, `keeps the present users.* slot `+present+`\n.*--old-users.*\n  user "shop" has got other passwords\n(?s:.*)--users-at `+present, succeeds(t, try()))
+		require.Contains(t, succeeds(t, try("--old-users")), "the OLD users and passwords")
+		first := parse[restored](t, try("--json"))
+		require.Equal(t, parse[restored](t, try("--json", "--users-at", moment)).Cluster, parse[restored](t, try("--json", "--old-users")).Cluster)
+		require.NotEqual(t, first.Cluster, parse[restored](t, try("--json", "--old-users")).Cluster)
+
+		c.expect("OK", "ACL", "SETUSER", "late", "on")
+		last := backUp()
+		require.NotEqual(t, first.Cluster, parse[restored](t, try("--json")).Cluster)
+		fails(t, cli.ExitFailure, "--users-at 99999", try("--users-at", "99999"))
+		fails(t, cli.ExitFailure, "is before the restored slot", try("--at", last, "--users-at", moment))
+		for i := range g.Nodes {
+			g.Stop(i)
+		}
+		for i := range g.Nodes {
+			require.Equal(t, first.Cluster, parse[restored](t, restoreInto(t, g, i, location, "--at", moment, "--users-at", present)).Cluster)
+			g.Run(i)
+		}
+		g.AwaitReady()
+		dialPlain(t, g.Addrs[0], "shop", "fresh").expect("v", "GET", "k")
+		require.Contains(t, dialPlain(t, g.Addrs[0]).do("AUTH", "shop", "leaked"), "WRONGPASS")
+
+		damageNewestSnapshot(t, location)
+		got := try()
+		require.Contains(t, succeeds(t, got), "the OLD users and passwords")
+		require.Regexp(t, "warning: the restore brings back the users and passwords.* is damaged", got.stderr)
+	})
+}
+
+func damageNewestSnapshot(t *testing.T, location string) {
+	t.Helper()
+	files, _ := filepath.Glob(location + "/*/s*/0*")
+	require.NotEmpty(t, files)
+	content, err := os.ReadFile(files[len(files)-1])
+	require.NoError(t, err)
+	content[len(content)/2]++
+	require.NoError(t, os.WriteFile(files[len(files)-1], content, 0o600))
+}
+
+func TestRestoredClusterKeepsThePresentUsers(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		location := t.TempDir()
+		masters := inproc.StartShardmasters(t, 1, withSecret)
+		groups := []*inproc.Group{masters, inproc.StartSharded(t, masters, 1, 1, withSecret), inproc.StartSharded(t, masters, 2, 1, withSecret)}
+		do := loggedIn(t, masters.Addrs...)
+		for id, g := range groups[1:] {
+			succeeds(t, do("shard", "join", fmt.Sprint(id+1), g.Addrs[0]))
+		}
+		c := dialPlain(t, groups[1].Addrs[0], clusterPassword)
+		c.expect("OK", "ACL", "SETUSER", "shop", "on", ">leaked")
+		succeeds(t, do("backup", "--to", location))
+		m, err := findMark(t.Context(), location, 0)
+		require.NoError(t, err)
+		time.Sleep(time.Second)
+		c.expect("OK", "ACL", "SETUSER", "shop", "resetpass", ">fresh")
+		succeeds(t, do("backup", "--to", location))
+		flags := []string{"--at", fmt.Sprint(int64(m.Number())), "--addresses", "same", "--group"}
+		for id, g := range groups {
+			require.Equal(t, m.Number(), parse[checkedRestore](t, restoreInto(t, g, 0, location, append(flags, fmt.Sprint(id), "--check")...)).Mark)
+			g.Stop(0)
+		}
+
+		require.Empty(t, parse[restored](t, restoreInto(t, masters, 0, location, append(flags, "0")...)).Kept.Changes)
+		require.Equal(t, []kv.UserChange{{Name: "shop", Change: "passwords"}}, parse[restored](t, restoreInto(t, groups[1], 0, location, append(flags, "1")...)).Kept.Changes)
+		succeeds(t, restoreInto(t, groups[2], 0, location, append(flags, "2", "--old-users")...)) // the ledger must settle it for the newer password
+		for _, g := range groups {
+			g.Run(0)
+		}
+		for _, g := range groups[1:] {
+			require.Contains(t, dialPlain(t, g.Addrs[0], "shop", "fresh").do("AUTH", "shop", "leaked"), "WRONGPASS")
+		}
+	})
+}
+
+func TestRestoreChecksWhileTheMemberRuns(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		location, foreign := t.TempDir(), t.TempDir()
+		file, key := newBackupKey(t)
+		wrong, _ := newBackupKey(t)
+		g := inproc.Start(t, 1, archivingTo(location), func(o *server.Options) { o.BackupPublicKey = key })
+		repeatable(t, g.Addrs[0], "SET k v")
+		moment := string(fmt.Append(nil, repeatable(t, g.Addrs[0], "DISKV.SLOT k").Int))
+		repeatable(t, g.Addrs[0], "DEL k")
+		check := func(flags ...string) outcome { return restoreInto(t, g, 0, location, append(flags, "--check")...) }
+		got := parse[checkedRestore](t, retried(t, "needed_bytes", check, "--private-key", file, "--at", moment))
+		require.Equal(t, moment, fmt.Sprint(got.Slot))
+		require.Positive(t, got.NeededBytes)
+
+		require.NoError(t, os.WriteFile(filepath.Join(foreign, "notes"), nil, 0o600))
+		fails(t, cli.ExitFailure, "give the file of its private key", check())
+		fails(t, cli.ExitFailure, "the private key is wrong", check("--private-key", wrong))
+		for want, flag := range map[string]string{
+			"choose that moment or an earlier one": "--at=99999", "choose that moment or a later one": "--at=1990-01-01T00:00:00Z",
+			"has members 0 to 0": "--index=1", "holds notes": "--dir=" + foreign, "is no directory": "--dir=" + foreign + "/notes/data",
+		} {
+			fails(t, cli.ExitFailure, want, check("--private-key", file, flag))
+		}
+		succeeds(t, check("--private-key", file, "--dir", foreign+"/new/data"))
+		require.NoDirExists(t, foreign+"/new")
+		repeatable(t, g.Addrs[0], "SET still serving")
+	})
+}
+
+func TestRestoreRefusesADiskThatIsTooSmall(t *testing.T) {
+	const gib = 1 << 30
+	p := &archive.Preview{SnapshotBytes: 4 * gib, LogBytes: 8 * gib}
+	_, err := checkSpace(p, "D", 4*gib)
+	require.ErrorContains(t, err, "needs about 4352 MiB of disk space, but D has only 4096 MiB free")
+	_, err = checkSpace(p, "D", 100*gib)
+	require.NoError(t, err)
+	require.Empty(t, p.Warnings)
+	_, err = checkSpace(p, "D", 5*gib)
+	require.NoError(t, err)
+	require.Regexp(t, "may get short", p.Warnings)
+}
