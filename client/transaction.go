@@ -26,7 +26,9 @@ import (
 // A Txn is for one goroutine at a time and for one call of Exec.
 type Txn struct {
 	c        *Client
+	name     string   // see [Since]
 	keys     []string // watched keys
+	db       int      // of the watched keys
 	token    []byte   // the group and slot at which Watch read them
 	commands []Command
 }
@@ -53,6 +55,26 @@ func (c *Client) Watch(ctx context.Context, keys ...string) (*Txn, error) {
 	}
 	t.token = v.Str
 	return t, nil
+}
+
+// Since describes a transaction for a program that has read the log of a group up to a slot.
+type Since struct {
+	Group shard.GroupID // 0 for a plain group
+	Slot  uint64
+	DB    int      // of the keys and the commands
+	Keys  []string // to watch
+	// Name is optional. It stands in the log with the transaction, and routes it like a key.
+	Name string
+}
+
+// WatchSince is [Client.Watch] for an earlier moment. The transaction executes only if the group
+// serves the keys, and none of them has changed after the slot.
+func (c *Client) WatchSince(s Since) *Txn {
+	token := fmt.Appendf(nil, "%d-%d", s.Group, s.Slot)
+	if s.DB != 0 {
+		token = fmt.Appendf(token, "-%d", s.DB)
+	}
+	return &Txn{c: c, name: s.Name, keys: s.Keys, db: s.DB, token: token}
 }
 
 // Do adds a command.
@@ -84,13 +106,16 @@ func (t *Txn) Exec(ctx context.Context) (replies []Value, executed bool, err err
 // command encodes the transaction as one command: DISKV.EXEC key numwatched
 // [token key ...], and for each command numargs name [arg ...].
 func (t *Txn) command() (Command, error) {
-	whole := Command{Key: 1, Args: [][]byte{[]byte("DISKV.EXEC"), nil, strconv.AppendInt(nil, int64(len(t.keys)), 10)}}
+	whole := Command{Key: 1, DB: t.db, Args: [][]byte{[]byte("DISKV.EXEC"), nil, strconv.AppendInt(nil, int64(len(t.keys)), 10)}}
 	words := 2 * len(t.keys)
 	for i := range t.commands {
 		words += 1 + len(t.commands[i].Args)
 	}
 	whole.Args = slices.Grow(whole.Args, words)
 	keys := slices.Clone(t.keys)
+	if t.name != "" {
+		keys = []string{t.name}
+	}
 	for _, key := range t.keys {
 		whole.Args = append(whole.Args, t.token, []byte(key))
 	}

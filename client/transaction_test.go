@@ -118,3 +118,25 @@ func TestTransactionRepliesAndErrors(t *testing.T) {
 		require.True(t, executed, "a plain group takes any keys")
 	})
 }
+
+func TestWatchSinceSeesEarlierChanges(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := inproc.Start(t, 1)
+		c := open(t, g.Addrs...)
+		ctx := patiently(t)
+		set, slot := client.Update("SET", "k", "v"), client.Query("DISKV.SLOT", "k")
+		set.DB, slot.DB = 3, 3
+		_, err := c.Do(ctx, set)
+		require.NoError(t, err)
+		changed, err := c.Do(ctx, slot)
+		require.NoError(t, err)
+		for age, want := range []bool{false, true} {
+			txn := c.WatchSince(client.Since{Slot: uint64(changed.Int) - 1 + uint64(age), DB: 3, Keys: []string{"k"}, Name: "repair"})
+			txn.Do(set)
+			_, executed, err := txn.Exec(ctx)
+			require.NoError(t, err)
+			require.Equal(t, want, executed)
+		}
+	})
+}
