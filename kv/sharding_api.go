@@ -162,6 +162,12 @@ func (s *Store) MigrationVersion() uint64 { return s.shards.Version() }
 // ShardState returns the state of a shard in this group.
 func (s *Store) ShardState(id shard.ID) ShardState { return s.shards.ShardState(id) }
 
+// Untouched returns a function that reports whether it is certain that no command in this group has ever changed a key. It is
+// for tools that lack the first log of a young group, and is valid until the next command.
+func (s *Store) Untouched() func(key []byte) bool {
+	return s.space.Untouched(func(id shard.ID) bool { return s.ShardState(id) >= Held })
+}
+
 // AwaitedFrom returns the group from which an awaited shard comes, or 0.
 func (s *Store) AwaitedFrom(id shard.ID) shard.GroupID { return s.shards.AwaitedFrom(id) }
 

@@ -127,6 +127,31 @@ func (t *Tombstones) Clear(suspects map[Fingerprint]uint64) (proven bool, read i
 	return true, read
 }
 
+// Untouched returns a function that reports whether the tombstones prove that no command has changed a key of database 0.
+// Then its shard has never been installed, or is present after its only installation, and has the key as it came.
+func (s *Space) Untouched(present func(shard.ID) bool) func(key []byte) bool {
+	latest, count := make(map[Fingerprint]uint64), make(map[Fingerprint]int)
+	for _, e := range s.Tombstones.list {
+		latest[e.of] = e.slot
+		count[e.of]++
+	}
+	db := &s.DBs[0]
+	return func(key []byte) bool {
+		id := shard.Of(key)
+		installed, installations := latest[shardFingerprint(db, id)], count[shardFingerprint(db, id)]
+		it, found := db.Get(id, key)
+		switch {
+		case s.Tombstones.floor != 0 || installations > 1:
+			return false
+		case installations == 0 || !present(id):
+			return installations == 0 && !present(id)
+		case found:
+			return it.Changed() <= installed
+		}
+		return latest[keyFingerprint(db, id, key)] < installed && latest[databaseFingerprint(db)] < installed
+	}
+}
+
 // The records of tombstones in an image, omitted while the floor is 0 and the list is empty:
 //
 //	head   kind, count: see package record
