@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"diskv/internal/resp"
+	"diskv/shard"
 )
 
 // Txn executes commands together if the watched keys have not

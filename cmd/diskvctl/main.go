@@ -35,7 +35,7 @@ const (
 	exitUnknown   = 4 // a write may or may not have been executed
 	exitUnsettled = 5 // the change was made, but data was still moving at the timeout
 	exitUnhealthy = 6 // status: something needs attention
-	exitDifferent = 7 // compare: the servers differ; import: some keys were left out
+	exitDifferent = 7 // compare: the servers differ; import, undo: some keys were left out
 	exitChanging  = 8 // compare: no difference, but some keys never stopped changing
 )
 
@@ -99,7 +99,7 @@ still catches up, 6 cluster unhealthy, 7 data differs or was left out, 8 data ke
 	f.BoolVar(&a.JSON, "json", false, "print JSON (DISKV_JSON)")
 	cli.GroupCommands(root, "Check a cluster", a.status(), a.top(), a.doctor(), a.scrub(), a.bench())
 	cli.GroupCommands(root, "Set up and change a group", setupCommands{&a.Program}.root(), a.init(), a.member(), a.leader(), a.option(), a.upgrade())
-	cli.GroupCommands(root, "Back up and restore", a.backup(), a.restore())
+	cli.GroupCommands(root, "Back up and restore", a.backup(), a.restore(), a.undoCommand())
 	cli.GroupCommands(root, "Move from Redis", a.migrate(), a.importCommand(), a.compare())
 	cli.GroupCommands(root, "Read and write keys", a.get(), a.set(), a.append(), a.del(), a.scan(), a.changes())
 	cli.GroupCommands(root, "Users, passwords and TLS", a.user(), a.resetPassword(), a.cert())

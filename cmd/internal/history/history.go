@@ -29,6 +29,7 @@ import (
 	"diskv/internal/envelope"
 	"diskv/kv"
 	"diskv/paxos"
+	"diskv/replica"
 )
 
 // MemberScheme begins the location of a running member, whose address follows.
@@ -43,6 +44,8 @@ type Access struct {
 	Scratch  string   // the directory for values that do not fit into memory; empty: that for temporary files
 	// Ask sends a command to a running member. Only a location with [MemberScheme] needs it.
 	Ask func(ctx context.Context, addr string, args ...string) (client.Value, error)
+	// Applied returns the slot that the running member of a directory has applied, or 0 if that is unknown. It may be nil.
+	Applied func(ctx context.Context, id replica.Identity) paxos.Slot
 	// Progress receives the bytes that a step has read so far, and their total. It may be nil.
 	Progress func(done, total int64)
 	// Unconfirmed adds the last entries of a directory, which its member has accepted but not recorded as chosen. An

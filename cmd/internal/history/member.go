@@ -41,6 +41,9 @@ func openDirectory(ctx context.Context, dir string, a Access) ([]*Group, error) 
 		return nil, err
 	}
 	m := &member{Access: a, location: dir, fsys: vfs.OS, dir: dir, running: d.InUse(), applied: func() (paxos.Slot, error) { return 0, nil }}
+	if m.running && a.Applied != nil {
+		m.applied = func() (paxos.Slot, error) { return a.Applied(ctx, m.id), nil }
+	}
 	return m.open(ctx)
 }
 
@@ -83,7 +86,9 @@ func (m *member) readIdentity() error {
 
 func (m *member) snapshotDir() string { return filepath.Join(m.dir, "snapshot") }
 
-func (m *member) cursor() *wal.Cursor { return &wal.Cursor{FS: m.fsys, Dir: filepath.Join(m.dir, "wal")} }
+func (m *member) cursor() *wal.Cursor {
+	return &wal.Cursor{FS: m.fsys, Dir: filepath.Join(m.dir, "wal")}
+}
 
 // listBases adds the empty state and the readable snapshots to a group.
 func (m *member) listBases(g *Group) error {

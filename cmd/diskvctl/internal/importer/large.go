@@ -25,6 +25,9 @@ var lengthCommands = map[rdb.Kind]string{
 	rdb.KindModule: "EXISTS",
 }
 
+// LengthCommand returns the command that counts a value of a kind like [ingest.Length].
+func LengthCommand(kind rdb.Kind) string { return lengthCommands[kind] }
+
 // largeKey is a key that arrives in pieces. They build a draft under another name, so that
 // nobody sees a part of the value, and a broken import leaves no part under the name.
 type largeKey struct {
@@ -130,7 +133,7 @@ func (r *run) compareLarge(k *largeKey) error {
 // sendPieces has the worker add the gathered commands to the draft, and publish it after the last ones.
 func (r *run) sendPieces(k *largeKey, last bool) error {
 	commands := append([][][]byte{k.onDraft("EXISTS")}, k.commands...) // the first one selects the shard
-	commands = append(commands, k.onDraft("PEXPIRE", fmt.Sprint(draftLife.Milliseconds())), k.onDraft(lengthCommands[k.kind]))
+	commands = append(commands, k.onDraft("PEXPIRE", fmt.Sprint(draftLife.Milliseconds())), k.onDraft(LengthCommand(k.kind)))
 	k.commands, k.cost = nil, 0
 	return r.submit(r.largeSteps, func() error {
 		var length int64

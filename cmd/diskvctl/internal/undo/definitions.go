@@ -1,0 +1,189 @@
+package undo
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"diskv/client"
+	"diskv/internal/indexdef"
+	"diskv/internal/resp"
+	"diskv/kv"
+	"diskv/shard"
+)
+
+// Indexes and function libraries have no guard. But the commands that create them fail if the name is taken, which is as
+// good for one that was dropped. One that exists in another form is a conflict.
+
+// definition is an index or a function library that the selected writes have dropped or replaced.
+type definition struct {
+	name   string               // for messages, and unique
+	index  *indexdef.Definition // the former one; nil for a library
+	source string               // of the former library
+	memory int64                // of the former index
+	first  *Write
+
+	exists, equal bool // at the end of the log
+	undone        bool
+	conflict      *Write
+	replaces      bool // the present one must go
+}
+
+func (d *definition) counter(r *Report) *int64 {
+	if d.index != nil {
+		return &r.Indexes
+	}
+	return &r.Libraries
+}
+
+// transaction returns the commands that bring the definition back. An alias that names another index by now stays there.
+func (d *definition) transaction() (since client.Since, commands [][][]byte) {
+	since.Name = markOf(0, []string{d.first.Slot})
+	switch {
+	case d.index == nil && d.replaces:
+		return since, [][][]byte{resp.Words("FUNCTION LOAD REPLACE ?", d.source)}
+	case d.index == nil:
+		return since, [][][]byte{resp.Words("FUNCTION LOAD ?", d.source)}
+	case d.replaces:
+		commands = append(commands, indexdef.Command(indexdef.Drop, d.index.Name))
+	}
+	since.DB = d.index.DB
+	commands = append(commands, indexdef.Command("FT.CREATE", slices.Concat([]string{d.index.Name}, d.index.Words)...))
+	for _, alias := range d.index.Aliases {
+		commands = append(commands, indexdef.Command("FT._ALIASADDIFNX", alias, d.index.Name))
+	}
+	return since, commands
+}
+
+// definitions is the part of a plan for indexes and libraries.
+type definitions struct {
+	all     []*definition
+	pending []*definition
+	created map[string]bool  // by the selected writes
+	drops []uint64 // the slots of those that have dropped an index
+	sizes   []kv.IndexStatus // before the present write
+}
+
+// visit takes the next write, and reports whether it has selected a definition.
+func (ds *definitions) visit(v *visit, p *plan, selecting bool) (selects bool) {
+	if selecting && v.selected && len(v.Indexes) > 0 {
+		ds.drops = append(ds.drops, v.Slot)
+	}
+	selecting = selecting && v.selected && !p.namesKeys()
+	for _, c := range v.Indexes {
+		index := c.Before
+		if index == nil {
+			index = c.After
+		}
+		name := index.String()
+		if selecting && (len(p.selection.DBs) == 0 || slices.Contains(p.selection.DBs, index.DB)) {
+			former := &definition{name: name, index: c.Before, memory: ds.sizeOf(index)}
+			selects = ds.add(v, p, former, c.Before != nil) || selects
+		}
+		if d := ds.find(name); d != nil {
+			d.observe(v, p, c.After != nil, c.After != nil && slices.Equal(c.After.Words, d.index.Words) && slices.Equal(c.After.Aliases, d.index.Aliases))
+		}
+	}
+	for _, c := range v.Libraries {
+		name := fmt.Sprintf("function library %.100q", c.Name)
+		if selecting && len(p.selection.DBs) == 0 {
+			selects = ds.add(v, p, &definition{name: name, source: c.Before}, c.Before != "") || selects
+		}
+		if d := ds.find(name); d != nil && d.first.Group == v.group { // the other groups copy each change
+			d.observe(v, p, c.After != "", c.After == d.source)
+		}
+	}
+	return selects
+}
+
+// dropping reports whether a selected FT.DROPINDEX DD has keys left to delete in the state of a group.
+func (ds *definitions) dropping(group shard.GroupID, s *kv.Store) bool {
+	return group == 0 && slices.ContainsFunc(ds.drops, s.DroppingSince) // only a plain group has indexes
+}
+
+func (ds *definitions) find(name string) *definition {
+	if i := slices.IndexFunc(ds.all, func(d *definition) bool { return d.name == name }); i >= 0 {
+		return ds.all[i]
+	}
+	return nil
+}
+
+func (ds *definitions) sizeOf(index *indexdef.Definition) int64 {
+	for _, s := range ds.sizes {
+		if s.Database == index.DB && s.Name == index.Name {
+			return s.Bytes
+		}
+	}
+	return 0
+}
+
+// add records the change of a selected write, and reports whether the undo takes it back.
+func (ds *definitions) add(v *visit, p *plan, former *definition, existed bool) bool {
+	if d := ds.find(former.name); d != nil {
+		return !p.undoes(v, d.first)
+	}
+	switch {
+	case ds.created[former.name]:
+		return false
+	case !existed:
+		if ds.created == nil {
+			ds.created = map[string]bool{}
+		}
+		ds.created[former.name] = true
+		p.note(NeverUndone, "the creation of %s in %v", former.name, v.described())
+		return false
+	}
+	former.first = v.described()
+	ds.all = append(ds.all, former)
+	return true
+}
+
+// observe records a change of the definition.
+func (d *definition) observe(v *visit, p *plan, exists, equal bool) {
+	if v.Origin.Compare(d.first.origin) < 0 {
+		return
+	}
+	d.exists, d.equal = exists, equal
+	switch {
+	case p.undoes(v, d.first):
+		d.undone = true
+	case !v.selected && d.conflict == nil:
+		d.conflict = v.described()
+	}
+}
+
+// decide reports the conflicts, and keeps the other definitions that need a write.
+func (ds *definitions) decide(overwrite bool, t *tally) {
+	for _, d := range ds.all {
+		switch {
+		case d.undone || d.equal:
+		case overwrite || d.conflict == nil && !d.exists:
+			d.replaces = overwrite
+			ds.pending = append(ds.pending, d)
+		case d.conflict != nil:
+			t.find(Finding{Kind: Conflict, Text: d.name + ": " + d.conflict.asConflict()})
+		default:
+			t.find(Finding{Kind: Conflict, Text: d.name + ": it exists in another form, which only --overwrite replaces"})
+		}
+	}
+}
+
+// restore writes the pending definitions.
+func (ds *definitions) restore(ctx context.Context, to *target, t *tally) error {
+	for _, d := range ds.pending {
+		since, commands := d.transaction()
+		replies, _, err := to.transact(ctx, since, commands)
+		if err != nil && !isRefusal(err) {
+			return err
+		}
+		if err == nil {
+			err = firstError(replies)
+		}
+		if err != nil {
+			t.find(Finding{Kind: Refused, Text: fmt.Sprintf("%s: %v", d.name, err)})
+		} else {
+			t.add(d.counter(&t.report))
+		}
+	}
+	return nil
+}

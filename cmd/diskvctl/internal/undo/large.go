@@ -1,0 +1,167 @@
+package undo
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"time"
+
+	"diskv/client"
+	"diskv/cmd/diskvctl/internal/importer"
+	"diskv/internal/ingest"
+	"diskv/internal/rdb"
+	"diskv/internal/resp"
+	"diskv/kv"
+)
+
+// A large collection fits into no command. So it grows as a draft under another name, and a guarded RENAME makes it
+// appear at once. If that guard fails, the draft waits for the next round.
+
+// draftLife is the time after its last piece at which the draft of a killed undo expires.
+const draftLife = time.Hour
+
+// draft describes the pieces of a large value.
+type draft struct {
+	kind          rdb.Kind
+	length, dated int64 // elements, and those that may expire meanwhile
+}
+
+// pieces passes the commands that build the former value of an entry under the name of its draft.
+func pieces(e *entry, limits ingest.Options, send func(args [][]byte) error) (d draft, _ error) {
+	item, err := e.before.Load()
+	if err != nil {
+		return d, e.unreadable(err)
+	}
+	name, payload := []byte(draftOf(e)), item.Collection.Payload(e.before.WallOffset())
+	err = rdb.ReadPayload(bytes.NewReader(payload), int64(len(payload)), rdb.Record{DB: int(e.db), Key: name}, func(r *rdb.Record) error {
+		d.kind = r.Value.Kind
+		d.length += int64(ingest.Length(&r.Value))
+		for _, date := range r.Value.Dates {
+			d.dated += min(date, 1)
+		}
+		for args := range limits.Piece(name, r) {
+			if err := send(args); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	return d, err
+}
+
+// drafts builds and publishes large values, one at a time.
+type drafts struct {
+	target *target
+	limits ingest.Options
+	begun  map[*entry]bool // true: complete
+}
+
+// refusedError is the reason why the group does not take one value.
+type refusedError struct{ error }
+
+// send executes commands on the draft of an entry, and returns the last reply.
+func (d *drafts) send(ctx context.Context, e *entry, commands ...[][]byte) (client.Value, error) {
+	replies, _, err := d.target.transact(ctx, client.Since{DB: int(e.db), Name: e.mark()}, commands)
+	if isRefusal(err) {
+		return client.Value{}, refusedError{err}
+	}
+	if err != nil {
+		return client.Value{}, err
+	}
+	if err := firstError(replies); err != nil {
+		return client.Value{}, refusedError{err}
+	}
+	return replies[len(replies)-1], nil
+}
+
+// build writes the draft of an entry, and returns its length.
+func (d *drafts) build(ctx context.Context, e *entry) (int64, error) {
+	name := draftOf(e)
+	keep := resp.Words("PEXPIRE ? ?", name, draftLife.Milliseconds())
+	commands, cost := [][][]byte{resp.Words("DEL ?", name)}, 0
+	d.begun[e] = false
+	whole, err := pieces(e, d.limits, func(args [][]byte) (err error) {
+		if cost > 0 && cost+costOf(args) > batchBytes {
+			_, err = d.send(ctx, e, append(commands, keep)...)
+			commands, cost = nil, 0
+		}
+		commands = append(commands, args)
+		cost += costOf(args)
+		return err
+	})
+	if err != nil {
+		return 0, err
+	}
+	length, err := d.send(ctx, e, append(commands, keep, resp.Words("? ?", importer.LengthCommand(whole.kind), name))...)
+	if err != nil {
+		return 0, err
+	}
+	if length.Int > whole.length || length.Int < whole.length-whole.dated {
+		return 0, refusedError{fmt.Errorf("%d elements became %d: eviction or another undo has changed the draft", whole.length, length.Int)}
+	}
+	d.begun[e] = true
+	return length.Int, nil
+}
+
+// publication returns the commands that give the draft of an entry its deadline and its name.
+func publication(e *entry) [][][]byte {
+	name := draftOf(e)
+	date := resp.Words("PERSIST ?", name)
+	if deadline := e.before.Deadline(); deadline != 0 {
+		date = resp.Words("PEXPIREAT ? ?", name, deadline)
+	}
+	return [][][]byte{date, resp.Words("RENAME ? ?", name, e.key)}
+}
+
+// restore builds the draft of an entry unless it is complete, and publishes it under a guard.
+func (d *drafts) restore(ctx context.Context, e *entry, guard client.Since) (executed bool, _ error) {
+	commands := publication(e)
+	if !d.begun[e] {
+		length, err := d.build(ctx, e)
+		if err != nil {
+			return false, err
+		}
+		if length == 0 && e.before.Type() == kv.TypeHash { // all fields have expired
+			commands = [][][]byte{resp.Words("DEL ?", e.key)}
+			d.begun[e] = false
+		}
+	}
+	replies, executed, err := d.target.transact(ctx, guard, commands)
+	if err != nil || !executed {
+		return false, err
+	}
+	delete(d.begun, e)
+	return firstError(replies) == nil, nil // otherwise the draft has expired, and the next round decides anew
+}
+
+// discardTimeout limits the cleaning up, which also follows an interrupt.
+const discardTimeout = 5 * time.Second
+
+// discard deletes the unpublished drafts. Those that it misses expire.
+func (d *drafts) discard(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), discardTimeout)
+	defer cancel()
+	for e := range d.begun {
+		_, _ = d.send(ctx, e, resp.Words("DEL ?", draftOf(e)))
+	}
+	clear(d.begun)
+}
+
+// draftCommands returns one of each kind of the commands that restore a large value, with short arguments.
+func draftCommands(e *entry, limits ingest.Options) ([][][]byte, error) {
+	const shortWord = 128
+	name, seen := draftOf(e), map[string]bool{}
+	commands := append(publication(e), resp.Words("DEL ?", name), resp.Words("PEXPIRE ? 1", name))
+	whole, err := pieces(e, limits, func(args [][]byte) error {
+		if kind := string(args[0]); !seen[kind] {
+			seen[kind] = true
+			var short [][]byte
+			for _, arg := range args[:min(len(args), shortWord)] {
+				short = append(short, bytes.Clone(arg[:min(len(arg), shortWord)]))
+			}
+			commands = append(commands, short)
+		}
+		return nil
+	})
+	return append(commands, resp.Words("? ?", importer.LengthCommand(whole.kind), name)), err
+}

@@ -1,0 +1,341 @@
+package undo
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"diskv/cmd/internal/history"
+	"diskv/internal/cli"
+	"diskv/kv"
+	"diskv/shard"
+)
+
+// logs feeds a plan with the logs of the groups that have held its keys.
+type logs struct {
+	source  *history.Source
+	target  *target
+	plan    *plan
+	readers map[shard.GroupID]*history.Reader
+}
+
+// view is the result of reading all logs up to the present.
+type view struct {
+	*survey
+	// seen has, for each group, a slot up to which the plan knows all changes of the keys that the group serves.
+	seen map[shard.GroupID]uint64
+	// unsure has the shards whose changes may continue in a group that the survey lacks.
+	unsure [shard.Count]bool
+}
+
+// selectWrites reads the logs for the first time, which fixes the selected writes.
+func (l *logs) selectWrites(ctx context.Context) (*view, error) {
+	live, err := l.target.survey(ctx)
+	if err != nil {
+		return nil, err
+	}
+	groups, err := l.candidates(live)
+	if err != nil {
+		return nil, err
+	}
+	l.readers = map[shard.GroupID]*history.Reader{}
+	ends := map[shard.GroupID]uint64{}
+	covered := slices.ContainsFunc(groups, func(g *history.Group) bool { return g.Covers(l.plan.selection) })
+	for _, g := range groups {
+		id := live.idOf(g)
+		l.readers[id], err = l.begin(ctx, g, covered)
+		if err != nil {
+			return nil, err
+		}
+		if err := l.selectIn(ctx, id, live.group(id)); err != nil {
+			return nil, err
+		}
+		ends[id] = l.readers[id].Last().Slot
+	}
+	l.plan.ends = ends
+	if l.plan.writes.count == 0 {
+		return nil, l.nothingSelected(groups)
+	}
+	if err := l.plan.writes.checkBareSlot(); err != nil {
+		return nil, err
+	}
+	if !live.sharded() {
+		return &view{survey: live, seen: ends}, nil
+	}
+	live, err = l.target.survey(ctx)
+	if err != nil {
+		return nil, err
+	}
+	// A group that was read first may have had a key later, and the plan has ignored those changes.
+	if len(groups) > 1 && l.moved(live) {
+		l.plan.forgetObservations()
+		clear(l.readers)
+	}
+	return l.catchUp(ctx)
+}
+
+// idOf returns the id of a history's group, which is 0 unless the cluster is sharded.
+func (s *survey) idOf(g *history.Group) shard.GroupID {
+	if !s.sharded() {
+		return 0
+	}
+	return shard.GroupID(g.ID)
+}
+
+// candidates returns the histories that can have selected writes.
+func (l *logs) candidates(live *survey) (groups []*history.Group, _ error) {
+	s := l.plan.selection
+	var ids []shard.GroupID
+	switch {
+	case s.Group != 0 && !live.sharded():
+		return nil, cli.Usage("--group %d: this is no sharded cluster", s.Group)
+	case s.Group != 0:
+		ids = append(ids, shard.GroupID(s.Group))
+	case s.HasSlots() && len(live.groups) > 1:
+		return nil, cli.Usage("each group of a sharded cluster has its own slots: add --group")
+	case s.HasSlots():
+		ids = append(ids, live.groups[0].id)
+	default:
+		ids = l.groupsSince(s.Since, live)
+	}
+	for _, id := range ids {
+		g, err := l.historyOf(id, live)
+		if err != nil {
+			return nil, err
+		}
+		groups = append(groups, g)
+	}
+	return groups, nil
+}
+
+// historyOf returns the newest history of a group. It refuses that of another cluster, or of the time before a restore.
+func (l *logs) historyOf(id shard.GroupID, live *survey) (*history.Group, error) {
+	running, other := live.group(id), ""
+	for _, g := range slices.Backward(l.source.Groups) {
+		switch {
+		case live.idOf(g) != id:
+		case running == nil || g.Cluster.String() == running.cluster:
+			return g, nil
+		default:
+			other = g.Cluster.String()
+		}
+	}
+	if other != "" {
+		return nil, fmt.Errorf("%s has the cluster id %s, but the group at --addr has %s: the location belongs to another group, or to the time before a restore",
+			l.source.Location, other, running.cluster)
+	}
+	if id == 0 {
+		return nil, fmt.Errorf("%s has no history of the group at --addr, whose cluster id is %s", l.source.Location, live.groups[0].cluster)
+	}
+	return nil, fmt.Errorf("%s has no history of group %d, which may have changed the selected keys: use the archive of the cluster, or add --group if no shard has moved since",
+		l.source.Location, id)
+}
+
+// begin loads the state before the selection, and refuses a history that begins too late. It excuses a group without keys, and a
+// new group of a cluster whose history covers the selection otherwise.
+func (l *logs) begin(ctx context.Context, g *history.Group, covered bool) (*history.Reader, error) {
+	r, err := g.Begin(ctx, l.plan.selection)
+	if err != nil || g.Covers(l.plan.selection) {
+		return r, err
+	}
+	if excused := len(g.Spans) == 1 && (covered || r.Store().Keys() == 0); !excused {
+		return nil, fmt.Errorf("the selection begins before %s: %s", l.visible(g), l.earlier())
+	}
+	l.plan.note(Note, "the selection begins before %s; earlier writes there stay", l.visible(g))
+	return r, nil
+}
+
+// selectIn reads the log of one group. running is nil if the group has left the cluster.
+func (l *logs) selectIn(ctx context.Context, id shard.GroupID, running *liveGroup) error {
+	r := l.readers[id]
+	ds := &l.plan.definitions
+	ds.sizes = r.Store().Indexes()
+	visit := func(w *history.Write) {
+		l.plan.visit(id, w)
+		ds.sizes = r.Store().Indexes()
+	}
+	return l.read(ctx, r, visit, func() string {
+		if ds.dropping(id, r.Store()) {
+			return "FT.DROPINDEX still deletes keys"
+		}
+		return lag(r, running)
+	})
+}
+
+// visible names the beginning of the last part of a history that has no gap.
+func (l *logs) visible(g *history.Group) string {
+	if len(g.Spans) == 0 {
+		return "the history in " + g.Location
+	}
+	from := g.Spans[len(g.Spans)-1].From
+	return fmt.Sprintf("the history in %s, which reaches back to slot %d at %s", g.Location, from.Slot, Date(from.Time))
+}
+
+// earlier returns the advice for writes that the location no longer has.
+func (l *logs) earlier() string {
+	if l.source.Archive {
+		return "select later writes, or see docs/backups.md#restore"
+	}
+	return "select later writes, or try another member; diskvctl option set archive LOCATION keeps a week"
+}
+
+func (l *logs) nothingSelected(groups []*history.Group) error {
+	for _, f := range l.plan.notes {
+		if f.Kind == NeverUndone {
+			return fmt.Errorf("the selection changed no key, and %s is never undone", f.Text)
+		}
+	}
+	return fmt.Errorf("the selection matches no write that changed something in %s; diskvlog history lists the writes", l.visible(groups[0]))
+}
+
+// lag describes the slots of a running group that a reader lacks, or returns "".
+func lag(r *history.Reader, running *liveGroup) string {
+	if running == nil || r.Last().Slot >= running.chosen {
+		return ""
+	}
+	return fmt.Sprintf("it ends at slot %d, and the group is at slot %d", r.Last().Slot, running.chosen)
+}
+
+// read reads a log until it lacks nothing. An archive lags by seconds.
+func (l *logs) read(ctx context.Context, r *history.Reader, visit func(*history.Write), lacks func() string) error {
+	for advanced := time.Now(); ; {
+		before := r.Last().Slot
+		err := r.Read(ctx, func(w *history.Write) error {
+			visit(w)
+			return nil
+		})
+		if errors.Is(err, history.ErrGap) {
+			return fmt.Errorf("%w, which may hide a later write of the selected keys: %s", err, l.earlier())
+		}
+		if err != nil || lacks() == "" {
+			return err
+		}
+		if r.Last().Slot > before {
+			advanced = time.Now()
+		} else if time.Since(advanced) > l.target.timeout {
+			return fmt.Errorf("%s has not reached the present within %v (--timeout): %s; see diskvctl status", l.source.Location, l.target.timeout, lacks())
+		}
+		if err := pause(ctx); err != nil {
+			return err
+		}
+	}
+}
+
+// catchUp reads on to the present, in every group that has held a key of the plan.
+func (l *logs) catchUp(ctx context.Context) (*view, error) {
+	// A shard that has reached its group before the first survey has left its former group before the second one.
+	earlier, err := l.target.survey(ctx)
+	if err != nil {
+		return nil, err
+	}
+	live := earlier
+	if live.sharded() {
+		live, err = l.target.survey(ctx)
+	}
+	if err != nil {
+		return nil, err
+	}
+	holders := l.holders(live)
+	maps.DeleteFunc(l.readers, func(id shard.GroupID, _ *history.Reader) bool { return !slices.Contains(holders, id) })
+	v := &view{survey: live, seen: map[shard.GroupID]uint64{}}
+	for _, id := range holders {
+		r, err := l.reader(ctx, id, live)
+		if err != nil {
+			return nil, err
+		}
+		err = l.read(ctx, r, func(w *history.Write) { l.plan.visit(id, w) }, func() string { return lag(r, live.group(id)) })
+		if err != nil {
+			return nil, err
+		}
+		switch g := earlier.group(id); {
+		case live.group(id) == nil: // it joins or leaves, so nobody has told its present slot
+			for s := range shard.ID(shard.Count) {
+				v.unsure[s] = v.unsure[s] || r.Store().ShardState(s) != kv.Elsewhere
+			}
+		case g == nil:
+		case configOf(r.Store()) == g.settled: // no shard has arrived since
+			v.seen[id] = r.Last().Slot
+		default:
+			v.seen[id] = g.applied
+		}
+	}
+	return v, nil
+}
+
+// configOf returns the number of the config of a state, or 0.
+func configOf(s *kv.Store) uint64 {
+	if c := s.Migration().Config; c != nil {
+		return c.Num
+	}
+	return 0
+}
+
+// moved reports whether any shard may have moved since the first selected write.
+func (l *logs) moved(live *survey) bool {
+	return live.sharded() && slices.ContainsFunc(live.groups, func(g *liveGroup) bool { return g.config > l.plan.writes.tenure })
+}
+
+// holders returns the groups that may have held a key of the plan since the first selected write. The shardmasters forget
+// old configs, so after a move that is every group.
+func (l *logs) holders(live *survey) []shard.GroupID {
+	if l.moved(live) {
+		return l.groupsSince(l.plan.writes.earliest.Add(-clockSkew), live)
+	}
+	owners := map[shard.GroupID]bool{}
+	for id, selected := range &l.plan.shards {
+		if owner := live.owners[id]; selected && owner != nil {
+			owners[owner.id] = true
+		}
+	}
+	return slices.Sorted(maps.Keys(owners))
+}
+
+// groupsSince returns the running groups, and those that have left the cluster after a time.
+func (l *logs) groupsSince(since time.Time, live *survey) (ids []shard.GroupID) {
+	for _, g := range live.groups {
+		ids = append(ids, g.id)
+	}
+	for _, g := range l.source.Groups {
+		if g.Sharded && !g.Last().Time.Before(since) {
+			ids = append(ids, live.idOf(g))
+		}
+	}
+	return slices.Compact(slices.Sorted(slices.Values(ids)))
+}
+
+// clockSkew is the time before the first selected write from which the log of another group is read.
+const clockSkew = time.Minute
+
+// reader returns the reader of a group, and begins one if necessary.
+func (l *logs) reader(ctx context.Context, id shard.GroupID, live *survey) (*history.Reader, error) {
+	if r := l.readers[id]; r != nil {
+		return r, nil
+	}
+	g, err := l.historyOf(id, live)
+	if err != nil {
+		return nil, err
+	}
+	r, err := g.Begin(ctx, &history.Selection{Since: l.plan.writes.earliest.Add(-clockSkew)})
+	if err != nil {
+		return nil, err
+	}
+	l.readers[id] = r
+	if id != 0 {
+		l.distrustUnseen(id, r.Store())
+	}
+	return r, nil
+}
+
+// distrustUnseen makes a conflict of each key that may have changed in a group before the first state of its history. A new
+// group takes the archive of its cluster only seconds after its first shards.
+func (l *logs) distrustUnseen(id shard.GroupID, first *kv.Store) {
+	unseen, untouched, begun := &Write{Group: id}, first.Untouched(), configOf(first)
+	for e := range l.plan.each {
+		if begun > e.first.tenure && e.conflict == nil && !untouched([]byte(e.key)) {
+			e.conflict = unseen
+		}
+	}
+}

@@ -1,0 +1,334 @@
+package undo
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"strconv"
+	"sync"
+
+	"diskv/client"
+	"diskv/internal/ingest"
+	"diskv/kv"
+)
+
+const (
+	// A transaction ends at one of these limits. So it fits every group, and delays other clients by about a millisecond.
+	batchBytes, batchKeys = 256 << 10, 512
+	// wordOverhead is the cost of an argument beside its bytes.
+	wordOverhead = 16
+
+	// Connections is the number of connections that the client of an undo should have, and of the transactions in flight.
+	Connections = 4
+	// shardedWorkers replaces that number for a sharded cluster, whose transactions are small.
+	shardedWorkers = 64
+	// staleGuards is the number of failed guards in a row, for each worker, after which a round ends early.
+	staleGuards = 8
+)
+
+var (
+	wordSet, wordDate, wordDelete          = []byte("SET"), []byte("PXAT"), []byte("DEL")
+	wordRestore, wordAbsolute, wordReplace = []byte("RESTORE"), []byte("ABSTTL"), []byte("REPLACE")
+)
+
+func costOf(args [][]byte) (cost int) {
+	for _, arg := range args {
+		cost += len(arg) + wordOverhead
+	}
+	return cost
+}
+
+// isLarge reports whether the former value needs a draft. A string fits into a command as it did before.
+func (e *entry) isLarge(limits ingest.Options) bool {
+	const growth = 4 // bounds a payload in terms of the stored bytes
+	limit := batchBytes
+	if limits.MaxValue > 0 {
+		limit = min(limit, limits.MaxValue/growth)
+	}
+	return !e.deletes() && e.before.Type() != kv.TypeString && e.before.Bytes() > limit
+}
+
+// command returns the write of a key that is not large.
+func (e *entry) command() ([][]byte, error) {
+	if e.deletes() {
+		return e.commandWith(nil), nil
+	}
+	item, err := e.before.Load()
+	if err != nil {
+		return nil, e.unreadable(err)
+	}
+	if item.Collection != nil {
+		return e.commandWith(item.Collection.Payload(e.before.WallOffset())), nil
+	}
+	return e.commandWith(item.Value), nil
+}
+
+// commandWith is command for a string or a payload.
+func (e *entry) commandWith(value []byte) [][]byte {
+	key := []byte(e.key)
+	switch {
+	case e.deletes():
+		return [][]byte{wordDelete, key}
+	case e.before.Type() != kv.TypeString:
+		return [][]byte{wordRestore, key, strconv.AppendInt(nil, e.deadline(), 10), value, wordAbsolute, wordReplace}
+	case e.deadline() != 0:
+		return [][]byte{wordSet, key, value, wordDate, strconv.AppendInt(nil, e.deadline(), 10)}
+	}
+	return [][]byte{wordSet, key, value}
+}
+
+// batch is one transaction, with one command for each entry.
+type batch struct {
+	entries  []*entry
+	commands [][][]byte
+	cost     int
+}
+
+// since returns the transaction's mark and database, without a guard.
+func (b *batch) since() client.Since {
+	var writes []string
+	for i, e := range b.entries {
+		if i == 0 || e.first != b.entries[i-1].first {
+			writes = append(writes, e.first.Slot)
+		}
+	}
+	return client.Since{DB: int(b.entries[0].db), Name: markOf(b.entries[0].shard, writes)}
+}
+
+// batcher divides entries into transactions.
+type batcher struct {
+	sharded bool
+	keys    int // at most
+	command func(*entry) ([][]byte, error)
+}
+
+// batches yields the transactions for the entries that include accepts.
+func (q batcher) batches(entries []*entry, include func(*entry) bool) iter.Seq2[*batch, error] {
+	return func(yield func(*batch, error) bool) {
+		b := new(batch)
+		for _, e := range entries {
+			if !include(e) {
+				continue
+			}
+			args, err := q.command(e)
+			if err != nil {
+				yield(nil, err)
+				return
+			}
+			cost := costOf(args) + len(e.key) + 4*wordOverhead // with its watch
+			if !q.fits(b, e, cost) {
+				if !yield(b, nil) {
+					return
+				}
+				b = new(batch)
+			}
+			b.entries = append(b.entries, e)
+			b.commands = append(b.commands, args)
+			b.cost += cost
+		}
+		if len(b.entries) > 0 {
+			yield(b, nil)
+		}
+	}
+}
+
+func (q batcher) fits(b *batch, e *entry, cost int) bool {
+	if len(b.entries) == 0 {
+		return true
+	}
+	neighbours := e.db == b.entries[0].db && (!q.sharded || e.shard == b.entries[0].shard)
+	return neighbours && len(b.entries) < q.keys && b.cost+cost <= batchBytes
+}
+
+func (q batcher) workers() int {
+	if q.sharded {
+		return shardedWorkers
+	}
+	return Connections
+}
+
+// send passes the batches to several goroutines, until the first error. The batches in flight then still finish.
+func (q batcher) send(ctx context.Context, batches iter.Seq2[*batch, error], do func(*batch) error) error {
+	going, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	queue := make(chan *batch)
+	var workers sync.WaitGroup
+	for range q.workers() {
+		workers.Go(func() {
+			for b := range queue {
+				if err := do(b); err != nil {
+					stop(err)
+				}
+			}
+		})
+	}
+	for b, err := range batches {
+		if err != nil {
+			stop(err)
+		}
+		if going.Err() != nil {
+			break
+		}
+		queue <- b
+	}
+	close(queue)
+	workers.Wait()
+	return context.Cause(going)
+}
+
+// writer sends the rounds of an undo.
+type writer struct {
+	target  *target
+	tally   *tally
+	drafts  drafts
+	guarded bool
+	keys    int // of a transaction. One changed key fails all of them, so the number follows the failures.
+
+	// The present round:
+	view     *view
+	progress func(written int64)
+	mu       sync.Mutex
+	written  int64 // keys, with the refused ones
+	failed   int64 // keys
+	streak   int   // failed transactions in a row
+}
+
+func newWriter(t *target, limits ingest.Options, tally *tally, guarded bool) *writer {
+	return &writer{target: t, tally: tally, guarded: guarded, keys: batchKeys, drafts: drafts{target: t, limits: limits, begun: map[*entry]bool{}}}
+}
+
+// errStale ends a round whose guards keep failing.
+var errStale = errors.New("the guards are stale")
+
+// round tries to write each entry once, and marks those that are settled.
+func (w *writer) round(ctx context.Context, v *view, pending []*entry, progress func(written int64)) error {
+	w.view, w.progress = v, progress
+	w.written, w.failed, w.streak = 0, 0, 0
+	shrinking := 0
+	for shrinking < len(pending) && pending[shrinking].shrinks() {
+		shrinking++
+	}
+	err := w.write(ctx, pending[:shrinking])
+	if err == nil {
+		err = w.write(ctx, pending[shrinking:])
+	}
+	if w.failed > w.written {
+		w.keys = max(min(w.keys, len(pending))/4, 1)
+	} else if w.failed < w.written/8 {
+		w.keys = min(2*w.keys, batchKeys)
+	}
+	if errors.Is(err, errStale) {
+		return nil
+	}
+	return err
+}
+
+// write sends the large values one by one, and then the others in batches.
+func (w *writer) write(ctx context.Context, entries []*entry) error {
+	for _, e := range entries {
+		if e.isLarge(w.drafts.limits) {
+			if err := w.writeLarge(ctx, e); err != nil {
+				return err
+			}
+		}
+	}
+	q := batcher{sharded: w.view.sharded(), keys: w.keys, command: (*entry).command}
+	small := func(e *entry) bool { return !e.isLarge(w.drafts.limits) }
+	return q.send(ctx, q.batches(entries, small), func(b *batch) error {
+		if err := w.writeBatch(ctx, b); err != nil {
+			return err
+		}
+		if w.failures() > staleGuards*q.workers() {
+			return errStale
+		}
+		return nil
+	})
+}
+
+// guard returns the guard of a batch. ok is false if the plan has not seen the log of the group that serves its keys now.
+func (w *writer) guard(b *batch) (since client.Since, ok bool) {
+	since = b.since()
+	if !w.guarded {
+		return since, true
+	}
+	owner := w.view.owners[b.entries[0].shard]
+	if owner == nil || w.view.unsure[b.entries[0].shard] {
+		return since, false
+	}
+	for _, e := range b.entries {
+		since.Keys = append(since.Keys, e.key)
+	}
+	since.Group = owner.id
+	since.Slot, ok = w.view.seen[owner.id]
+	return since, ok
+}
+
+func (w *writer) writeLarge(ctx context.Context, e *entry) error {
+	b := &batch{entries: []*entry{e}}
+	defer w.record(b)
+	guard, ok := w.guard(b)
+	if !ok {
+		return nil
+	}
+	executed, err := w.drafts.restore(ctx, e, guard)
+	if refusal, ok := errors.AsType[refusedError](err); ok {
+		w.settle(e, refusal)
+		return nil
+	}
+	if executed {
+		w.settle(e, nil)
+	}
+	return err
+}
+
+func (w *writer) writeBatch(ctx context.Context, b *batch) error {
+	defer w.record(b)
+	guard, ok := w.guard(b)
+	if !ok {
+		return nil
+	}
+	replies, _, err := w.target.transact(ctx, guard, b.commands)
+	switch {
+	case isRefusal(err) && len(b.entries) == 1:
+		w.settle(b.entries[0], err)
+	case isRefusal(err): // too much work for one command; smaller ones follow
+	case errors.Is(err, client.ErrReplyNotKept): // the log tells
+	case err != nil:
+		return err
+	}
+	for i, reply := range replies {
+		w.settle(b.entries[i], reply.Err())
+	}
+	return nil
+}
+
+// settle records that the group has taken or refused a key.
+func (w *writer) settle(e *entry, refusal error) {
+	e.settled = true
+	if refusal != nil {
+		w.tally.find(e.finding(Refused, fmt.Sprint("the group does not take its former value: ", refusal)))
+	} else {
+		w.tally.written(e)
+	}
+}
+
+// record counts the outcome of a batch, and shows the progress.
+func (w *writer) record(b *batch) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if !b.entries[0].settled {
+		w.failed += int64(len(b.entries))
+		w.streak++
+		return
+	}
+	w.written += int64(len(b.entries))
+	w.streak = 0
+	w.progress(w.written)
+}
+
+func (w *writer) failures() int {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.streak
+}

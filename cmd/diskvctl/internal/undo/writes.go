@@ -1,0 +1,132 @@
+package undo
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"diskv/cmd/internal/history"
+	"diskv/internal/cli"
+	"diskv/shard"
+)
+
+// Write describes a write of the log.
+type Write struct {
+	Group   shard.GroupID `json:"group,omitempty"`
+	Slot    string        `json:"slot"` // SLOT.N
+	Time    time.Time     `json:"time"`
+	User    string        `json:"user"`
+	Client  string        `json:"client"`
+	Command string        `json:"command"`
+
+	origin history.Position
+}
+
+func describe(w *history.Write, group shard.GroupID) *Write {
+	return &Write{
+		Group: group, Slot: w.Origin.String(), Time: w.Time.UTC(),
+		User: w.User, Client: w.Client.String(), Command: w.Command(), origin: w.Origin,
+	}
+}
+
+// Place names the slot of the write, and its group in a sharded cluster.
+func (w *Write) Place() string {
+	if w.Group == 0 {
+		return w.Slot
+	}
+	return fmt.Sprintf("%s of group %d", w.Slot, w.Group)
+}
+
+// Author names the user and the client, as far as the log has them.
+func (w *Write) Author() string { return strings.TrimSpace(w.User + " " + w.Client) }
+
+func (w *Write) String() string {
+	if w.Author() == "" {
+		return fmt.Sprintf("%s (%s)", w.Place(), w.Command)
+	}
+	return fmt.Sprintf("%s by %s (%s)", w.Place(), w.Author(), w.Command)
+}
+
+// asConflict returns the text of a conflict with this write. The zero write stands for those that no log shows.
+func (w *Write) asConflict() string {
+	if w.Slot == "" {
+		return fmt.Sprintf("it may have changed, because its shard moved to group %d before the history of that group begins", w.Group)
+	}
+	return "changed since, in " + w.String()
+}
+
+// shownWrites is the number of the selected writes that a plan or an error lists.
+const shownWrites = 10
+
+// selected sums up the selected writes.
+type selected struct {
+	selection *history.Selection
+	count     int
+	first     []*Write
+	last      *Write
+
+	earliest, latest time.Time
+	tenure           uint64 // the lowest one of their keys
+	severalGroups    bool
+	severalClients   bool
+	session          string // of the last one
+}
+
+// add counts a write. The later steps of FT.DROPINDEX count as that command.
+func (s *selected) add(w *Write, session string) {
+	if w.Time.After(s.latest) {
+		s.latest = w.Time
+	}
+	if s.last == nil || w.Time.Before(s.earliest) {
+		s.earliest = w.Time
+	}
+	if s.last != nil {
+		if s.last.Group == w.Group && w.origin.Compare(s.last.origin) <= 0 {
+			return
+		}
+		oneClient := w.Author() == s.last.Author() && (w.Client != "" || session != "" && session == s.session)
+		s.severalClients = s.severalClients || !oneClient
+		s.severalGroups = s.severalGroups || w.Group != s.last.Group
+	}
+	s.count++
+	s.last = w
+	s.session = session
+	if len(s.first) < shownWrites {
+		s.first = append(s.first, w)
+	}
+}
+
+// checkBareSlot refuses a whole slot that may have the writes of several clients. Group commit has put them together by chance.
+func (s *selected) checkBareSlot() error {
+	slot := s.selection.Slot
+	if slot.Slot == 0 || slot.N != 0 || !s.severalClients {
+		return nil
+	}
+	var list []string
+	for _, w := range s.first {
+		list = append(list, w.String())
+	}
+	if more := s.count - len(s.first); more > 0 {
+		list = append(list, "and "+cli.Count(more, "other"))
+	}
+	return fmt.Errorf("slot %d has the writes of several clients: %s; select one with --slot SLOT.N, or several with --since SLOT.N --until SLOT.N",
+		slot.Slot, strings.Join(list, ", "))
+}
+
+// exact returns the selection with both its ends at selected writes.
+func (s *selected) exact() *history.Selection {
+	exact := *s.selection
+	exact.Slot, exact.First, exact.Last = history.Position{}, history.Position{}, history.Position{}
+	exact.Since, exact.Until = time.Time{}, time.Time{}
+	switch {
+	case s.severalGroups: // slots belong to a group
+		exact.Since, exact.Until = s.earliest, s.latest
+		return &exact
+	case s.count == 1:
+		exact.Slot = s.last.origin
+	default:
+		exact.First, exact.Last = s.first[0].origin, s.last.origin
+	}
+	exact.Group = uint64(s.last.Group)
+	return &exact
+}

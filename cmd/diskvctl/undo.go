@@ -1,0 +1,272 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"diskv/client"
+	"diskv/cmd/diskvctl/internal/undo"
+	"diskv/cmd/internal/history"
+	"diskv/cmd/internal/memguard"
+	"diskv/internal/cli"
+)
+
+const (
+	// undoTimeout replaces the default of --timeout, because an undo keeps its group busy, and waits for the archive.
+	undoTimeout = time.Minute
+	// shownSteps is the number of keys that a plan names.
+	shownSteps = 10
+)
+
+// undoRun is one run of undo.
+type undoRun struct {
+	*app
+	from      string
+	access    history.Access
+	selection history.Flags
+	overwrite bool
+	yes       bool
+	listed    int      // most findings of a kind to show
+	repeated  []string // the given flags that the exact command needs too
+
+	mu        sync.Mutex // guards the terminal
+	removeBar func()
+	findings  map[undo.Kind]int
+	out       undone
+}
+
+// undone is the JSON output of undo. Without --yes, the report tells what an undo would do.
+type undone struct {
+	undo.Report
+	Applied     bool          `json:"applied"`
+	Command     string        `json:"command"`
+	Writes      int           `json:"writes"`
+	FirstWrites []*undo.Write `json:"first_writes"`
+	Findings    []keyFinding  `json:"findings"`
+}
+
+func (a *app) undoCommand() *cobra.Command {
+	r := &undoRun{app: a, removeBar: func() {}, findings: map[undo.Kind]int{}}
+	selecting := pflag.NewFlagSet("selection", pflag.ContinueOnError)
+	r.selection.Add(selecting)
+	cmd := &cobra.Command{
+		Use: "undo --from LOCATION", Short: "Take writes back in the running cluster", Args: cli.Arguments(0, 0),
+		Long: `Return keys to their values and deadlines from before some writes, while clients go on. Dropped indexes and
+function libraries return too. Select the writes with --slot, or with --since and --until. diskvlog history lists
+them. LOCATION is the archive, the directory of a member, or diskv://HOST:PORT for a running member.
+
+Without --yes, undo only prints its plan. A key that a client has changed since is a conflict: it is listed and
+left alone, and the exit status is 7. After a break, run the command that the plan has printed. It skips the keys
+that are done.`,
+		Example: `  diskvctl undo --from /var/backups/diskv/archive --slot 18.1
+  diskvctl undo --from diskv://10.0.0.1:7379 --since '10m ago' --by cron --prefix user: --yes`,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if !cmd.Flags().Changed("timeout") {
+				a.timeout = max(a.timeout, undoTimeout)
+			}
+			r.repeated = repeatedFlags(cmd.Flags(), selecting)
+			return r.run(cmd.Context())
+		},
+	}
+	f := cmd.Flags()
+	f.StringVar(&r.from, "from", "", "`location` of the log")
+	f.AddFlagSet(selecting)
+	r.access.AddFlags(f)
+	f.BoolVar(&r.overwrite, "overwrite", false, "take the former value also of a key that a client has changed since")
+	f.BoolVar(&r.yes, "yes", false, "carry the plan out")
+	f.IntVar(&r.listed, "list", 100, "most conflicts and expired keys to print; all are counted")
+	return memguard.Protect(cmd)
+}
+
+// repeatedFlags returns the given flags as words for a shell, except those that select writes, and --yes.
+func repeatedFlags(given, selecting *pflag.FlagSet) (words []string) {
+	given.Visit(func(f *pflag.Flag) {
+		if selecting.Lookup(f.Name) != nil || f.Name == "yes" {
+			return
+		}
+		values := []string{f.Value.String()}
+		if list, ok := f.Value.(pflag.SliceValue); ok {
+			values = list.GetSlice()
+		}
+		for _, value := range values {
+			if f.Value.Type() != "bool" {
+				words = append(words, "--"+f.Name, history.ShellWord(value))
+			} else if value == "true" {
+				words = append(words, "--"+f.Name)
+			}
+		}
+	})
+	return words
+}
+
+func (r *undoRun) run(ctx context.Context) error {
+	selection, err := r.selection.Selection()
+	switch {
+	case err != nil:
+		return err
+	case r.from == "":
+		return cli.Usage("--from is missing: name the archive, the directory of a member, or diskv://HOST:PORT")
+	case selection.Slot.Slot == 0 && selection.First.Slot == 0 && selection.Since.IsZero():
+		return cli.Usage("select the writes with --slot or --since; diskvlog history lists them")
+	case r.listed < 0:
+		return cli.Usage("--list %d: must not be negative", r.listed)
+	}
+	r.options.Connections = undo.Connections
+	return r.withClient(ctx, func(context.Context) error {
+		r.access.Ask = func(ctx context.Context, addr string, args ...string) (client.Value, error) {
+			ctx, cancel := r.limited(ctx)
+			defer cancel()
+			return r.client.Ask(ctx, addr, args...)
+		}
+		r.access.Applied = undo.AppliedSlots(r.client)
+		r.access.Progress, r.removeBar = r.Progress()
+		defer func() { r.removeBar() }()
+		source, err := history.Open(ctx, r.from, r.access)
+		if err != nil {
+			return err
+		}
+		return r.undo(ctx, source, selection)
+	})
+}
+
+func (r *undoRun) undo(ctx context.Context, source *history.Source, selection *history.Selection) error {
+	var draw func(done, total int64)
+	progress := func(done, total int64) {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		draw(done, total)
+	}
+	u, err := undo.Select(ctx, r.client, source, undo.Options{Selection: selection, Overwrite: r.overwrite, Timeout: r.timeout, Found: r.found, Progress: progress})
+	r.removeBar()
+	if err != nil {
+		return err
+	}
+	if err := r.plan(u); err != nil {
+		return fmt.Errorf("%w; nothing has changed", err)
+	}
+	if !r.yes {
+		return r.conclude()
+	}
+	draw, r.removeBar = r.CountProgress("key")
+	r.out.Applied = true
+	r.out.Report, err = u.Apply(ctx)
+	r.removeBar()
+	if written := r.out.Restored + r.out.Deleted; err != nil {
+		return fmt.Errorf("%w (%s written so far; to continue, run %s)", err, cli.Count(int(written), "key"), r.out.Command)
+	}
+	return r.conclude()
+}
+
+// plan prints the selected writes and what becomes of their keys.
+func (r *undoRun) plan(u *undo.Undo) (err error) {
+	o := &r.out
+	o.Findings = []keyFinding{}
+	o.Writes, o.FirstWrites = u.Writes()
+	o.Command = strings.Join(slices.Concat([]string{"diskvctl undo"}, r.repeated, u.Exact().Args(), []string{"--yes"}), " ")
+	for _, w := range o.FirstWrites {
+		r.say("undo %s  %s  %s  %s", w.Place(), undo.Date(w.Time), w.Author(), w.Command)
+	}
+	if more := o.Writes - len(o.FirstWrites); more > 0 {
+		r.say("and %s", cli.Count(more, "more write"))
+	}
+	o.Report, err = u.Plan()
+	if err != nil {
+		return err
+	}
+	steps := u.Steps(shownSteps + 1)
+	for _, s := range steps[:min(len(steps), shownSteps)] {
+		action := "restore"
+		if s.Deletes {
+			action = "delete"
+		}
+		r.say("  %v", findingOf(s.DB, s.Key, action))
+	}
+	if len(steps) > shownSteps {
+		r.say("  ...")
+	}
+	if r.yes {
+		r.say("plan: %s; the exact command is: %s", o.actions("restore", "delete"), o.Command)
+	}
+	return nil
+}
+
+// say prints a line of the output for people.
+func (r *undoRun) say(format string, args ...any) {
+	if !r.JSON {
+		r.Printf("%s\n", cli.Escape(fmt.Sprintf(format, args...)))
+	}
+}
+
+// found prints a finding at once, so that no number of them fills the memory.
+func (r *undoRun) found(f undo.Finding) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.findings[f.Kind]++
+	if r.findings[f.Kind] > r.listed {
+		return
+	}
+	finding := findingOf(f.DB, f.Key, f.Text)
+	finding.Kind = string(f.Kind)
+	r.out.Findings = append(r.out.Findings, finding)
+	r.removeBar()
+	r.say("%s: %v", f.Kind, finding)
+}
+
+// conclude prints the result, and returns the exit status.
+func (r *undoRun) conclude() error {
+	o := &r.out
+	err := r.Result(o, func() {
+		unlisted := 0
+		for _, n := range r.findings {
+			unlisted += max(n-r.listed, 0)
+		}
+		if unlisted > 0 {
+			r.say("and %s, which a larger --list shows", cli.Count(unlisted, "more finding"))
+		}
+		if o.Applied {
+			r.say("%s", o.actions("restored", "deleted")+o.exceptions())
+			return
+		}
+		r.say("would %s", o.actions("restore", "delete")+o.exceptions())
+		r.say("nothing has changed; to do it, run: %s", o.Command)
+	})
+	if err == nil && o.Conflicts+o.Refused+o.Evicted > 0 {
+		err = cli.ExitError{Status: exitDifferent}
+	}
+	return err
+}
+
+// actions describes the writes of the report with two verbs.
+func (o *undone) actions(restore, remove string) string {
+	text := restore + " " + cli.Count(int(o.Restored), "key")
+	if o.Libraries > 0 {
+		text += " and " + libraries(int(o.Libraries))
+	}
+	text += andIndexes(int(o.Indexes))
+	if o.Deleted > 0 {
+		text += fmt.Sprintf(", and %s %s", remove, cli.Count(int(o.Deleted), "key"))
+	}
+	return text
+}
+
+// exceptions describes the rest of the report.
+func (o *undone) exceptions() (text string) {
+	add := func(n int64, noun, rest string) {
+		if n > 0 {
+			text += "; " + cli.Count(int(n), noun) + rest
+		}
+	}
+	add(o.Done, "key", " already done")
+	add(o.Expired, "key", " expired")
+	add(o.Refused, "item", " refused")
+	add(o.Conflicts, "conflict", " left alone (--overwrite takes the former value)")
+	add(o.Evicted, "key", " evicted meanwhile, so raise the memory limit")
+	return text
+}
