@@ -188,7 +188,7 @@ func (g *Group) begin(ctx context.Context, sel *Selection, span Span) (r *Reader
 func (g *Group) Replay(ctx context.Context, sel *Selection, visit func(*Write) error) error {
 	var read uint64
 	for _, span := range g.Spans[max(g.firstSpan(sel), 0):] {
-		if span.To.Slot <= read || span.To.Slot < span.From.Slot && span.To != g.Last() {
+		if span.To.Slot <= read || span.To.Slot < span.From.Slot {
 			continue
 		}
 		r, err := g.begin(ctx, sel, span)
