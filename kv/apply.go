@@ -51,6 +51,7 @@ func (s *Store) Begin(slot uint64, logTime int64) {
 		s.stepIndexes(elapsed)
 	}
 	s.indexLimits = indexLimits{}
+	s.tracer.catchUp()
 }
 
 // Apply executes one command in log order and appends its reply to dst, in

@@ -53,7 +53,7 @@ const arrivalReserve = 4
 func (s *Store) applyMigration(encoded []byte) (refusal string) {
 	s.work += work.Shard * shard.Count
 	defer s.commitFeed() // it may have merged libraries
-	defer s.tracer.copied()
+	defer s.tracer.catchUp()
 	c, err := sharding.Decode(encoded, s.level)
 	before := s.shards.ConfigNum()
 	switch {

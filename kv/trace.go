@@ -177,8 +177,8 @@ func (oldEntries) Compares(keyspace.Type) bool                      { return tru
 
 // tracer reports the effects of a store. The zero value reports nothing.
 type tracer struct {
-	store    *Store
-	report   func(*Effect)
+	store  *Store
+	report func(*Effect)
 
 	// The parts outside the journal, as of the last report.
 	indexes  search.Snapshot
@@ -225,8 +225,8 @@ func (t *tracer) shardMove(m movedShard) {
 	}
 }
 
-// copied takes note of the programs, users and settings that the group has copied from another one. That group reports their change.
-func (t *tracer) copied() {
+// catchUp takes note of changes that no client of this group has made, such as copied users, so that the next command is not blamed for them.
+func (t *tracer) catchUp() {
 	if t.store != nil {
 		t.journaled(Effect{})
 	}
@@ -259,7 +259,7 @@ func (t *tracer) journaled(e Effect) Effect {
 func (t *tracer) emit(e Effect) {
 	e.store = t.store
 	e.Slot = t.store.space.Slot
-	e.N = int(t.store.stats.culprits.applied)
+	e.N = t.store.stats.culprits.applied
 	if !e.isEmpty() {
 		t.report(&e)
 	}

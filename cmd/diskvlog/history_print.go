@@ -99,7 +99,7 @@ func (p *changePrinter) printText(w *history.Write, emit emitter) error {
 }
 
 func (p *changePrinter) heading(w *history.Write) string {
-	words := []string{p.labels[w.Group] + w.Position.String(), w.Time.Format(history.TimeLayout)}
+	words := []string{p.labels[w.Group] + w.String(), w.Time.Format(history.TimeLayout)}
 	if w.User != "" {
 		words = append(words, history.Quote([]byte(w.User)))
 	}
@@ -233,7 +233,7 @@ func (p *changePrinter) printJSON(w *history.Write, emit emitter) error {
 		}
 		if out == nil {
 			out = &changeJSON{
-				Slot: w.Slot, Write: w.Position.String(), Time: w.Time.Format(history.TimeLayout), Group: w.Group.ID, Cluster: w.Group.Cluster.String(),
+				Slot: w.Slot, Write: w.String(), Time: w.Time.Format(history.TimeLayout), Group: w.Group.ID, Cluster: w.Group.Cluster.String(),
 				User: w.User, Client: w.Client.String(), Command: w.Command(), Cause: w.CauseName(), Unconfirmed: w.Unconfirmed,
 			}
 		}

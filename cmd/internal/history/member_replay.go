@@ -23,7 +23,7 @@ type memberReplay struct {
 	date    time.Time // of the last entry
 	// forecast counts the applied slots for the memory guard.
 	forecast func(slots int64)
-	err     error     // that has ended the replay for good
+	err      error // that has ended the replay for good
 }
 
 func (r *memberReplay) store() *kv.Store { return r.machine.(datadir.Store).Store }
@@ -51,7 +51,7 @@ func (r *memberReplay) advance(_ context.Context, next func(entry) error) error 
 	if err != nil {
 		return err
 	}
-	_ = r.log.Commit(applied) // a member that has just installed a snapshot is ahead of its log
+	_ = r.log.Commit(applied)                // a member that has just installed a snapshot is ahead of its log
 	if err := m.readIdentity(); err != nil { // a single node may have got peers
 		return err
 	}

@@ -95,10 +95,10 @@ func (n *Net) visit(number uint8, key []byte, yield func(NetChange) bool) bool {
 	} else if first.Existed {
 		c.Before = first.Before
 	}
-	switch {
-	case c.Before == c.After:
+	switch c.Before {
+	case c.After:
 		return true
-	case c.Before == Item{}:
+	case Item{}:
 		c.Key = c.After.Key()
 	default:
 		c.Key = c.Before.Key()
