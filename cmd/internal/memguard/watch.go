@@ -92,8 +92,10 @@ func (w *watch) measureScope(s scope, own int64) measurement {
 		}
 	}
 	available := max(w.free(s)+own, 0)
-	// The programs' code must stay in the page cache, and the tool grows between two measurements.
-	margin := min(max(24<<20, s.limit/64), available/4)
+	// The code of other programs must stay in the page cache, and the tool grows between two measurements. A tool that is
+	// alone can harm nobody, so it may use nearly all.
+	others := max(s.limit-available, 0)
+	margin := min(max(24<<20, s.limit/64), available/4, others+4<<20)
 	m.budget = available - margin - min(claims, available/2)
 	m.budget -= m.budget % (1 << 20) // each change of Go's limit stops all goroutines
 	return m

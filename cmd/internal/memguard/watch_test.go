@@ -49,11 +49,11 @@ func TestBudget(t *testing.T) {
 		system system
 		want   int64
 	}{
-		"alone":                       {machine(8000, 7000).pod(1000, 10, 10), 1000 - 24},
+		"alone":                       {machine(8000, 7000).pod(1000, 10, 10), 1000 - 4},
 		"a full member":               {machine(8000, 7000).pod(1000, 860, 10).process("7", "0::/pod/member", 850, "diskvd"), 150 - 50 - 24},
 		"an empty member leaves half": {machine(8000, 7000).pod(1000, 50, 10).process("7", "0::/pod/member", 40, "diskvd"), 960/2 - 24},
 		"a member with a low limit":   {machine(8000, 7000).pod(1000, 50, 10).process("7", "0::/pod", 40, "diskvd", "--max-memory=200MiB"), 960 - 160 - 24},
-		"a member in another cgroup":  {machine(8000, 7000).pod(1000, 10, 10).process("7", "0::/other", 40, "diskvd"), 1000 - 24},
+		"a member in another cgroup":  {machine(8000, 7000).pod(1000, 10, 10).process("7", "0::/other", 40, "diskvd"), 1000 - 4},
 		"another program":             {machine(8000, 7000).pod(1000, 50, 10).process("7", "0::/pod", 40, "bash"), 960 - 24},
 		"the machine is tighter":      {machine(1280, 290).pod(1000, 10, 10).process("7", "0::/other", 900, "diskvd", "--max-memory", "1000MiB"), 300 - 100 - 24},
 		"cgroups of version 1":        {first, 200 - 100 - 24},
