@@ -34,8 +34,9 @@ func (s system) process(pid, cgroup string, has int, args ...string) system {
 	return s
 }
 
-// pod adds a cgroup of version 2 with the tool in it.
-func (s system) pod(limit, used, tool int) system {
+// pod adds a cgroup of version 2, of 1000 MiB, with the tool in it.
+func (s system) pod(used, tool int) system {
+	const limit = 1000
 	s.put("sys/fs/cgroup/pod/memory.max", "%d\n", limit*mib)
 	s.put("sys/fs/cgroup/pod/memory.stat", "anon %d\nfile %d\nshmem %d\nanon_thp 7\n", (used-1)*mib, (limit-used)*mib, mib)
 	return s.process("self", "0::/pod/tool", tool, "diskvctl")
@@ -49,13 +50,13 @@ func TestBudget(t *testing.T) {
 		system system
 		want   int64
 	}{
-		"alone":                       {machine(8000, 7000).pod(1000, 10, 10), 1000 - 4},
-		"a full member":               {machine(8000, 7000).pod(1000, 860, 10).process("7", "0::/pod/member", 850, "diskvd"), 150 - 50 - 24},
-		"an empty member leaves half": {machine(8000, 7000).pod(1000, 50, 10).process("7", "0::/pod/member", 40, "diskvd"), 960/2 - 24},
-		"a member with a low limit":   {machine(8000, 7000).pod(1000, 50, 10).process("7", "0::/pod", 40, "diskvd", "--max-memory=200MiB"), 960 - 160 - 24},
-		"a member in another cgroup":  {machine(8000, 7000).pod(1000, 10, 10).process("7", "0::/other", 40, "diskvd"), 1000 - 4},
-		"another program":             {machine(8000, 7000).pod(1000, 50, 10).process("7", "0::/pod", 40, "bash"), 960 - 24},
-		"the machine is tighter":      {machine(1280, 290).pod(1000, 10, 10).process("7", "0::/other", 900, "diskvd", "--max-memory", "1000MiB"), 300 - 100 - 24},
+		"alone":                       {machine(8000, 7000).pod(10, 10), 1000 - 4},
+		"a full member":               {machine(8000, 7000).pod(860, 10).process("7", "0::/pod/member", 850, "diskvd"), 150 - 50 - 24},
+		"an empty member leaves half": {machine(8000, 7000).pod(50, 10).process("7", "0::/pod/member", 40, "diskvd"), 960/2 - 24},
+		"a member with a low limit":   {machine(8000, 7000).pod(50, 10).process("7", "0::/pod", 40, "diskvd", "--max-memory=200MiB"), 960 - 160 - 24},
+		"a member in another cgroup":  {machine(8000, 7000).pod(10, 10).process("7", "0::/other", 40, "diskvd"), 1000 - 4},
+		"another program":             {machine(8000, 7000).pod(50, 10).process("7", "0::/pod", 40, "bash"), 960 - 24},
+		"the machine is tighter":      {machine(1280, 290).pod(10, 10).process("7", "0::/other", 900, "diskvd", "--max-memory", "1000MiB"), 300 - 100 - 24},
 		"cgroups of version 1":        {first, 200 - 100 - 24},
 	} {
 		m := newWatch(tt.system).measure()
@@ -65,26 +66,26 @@ func TestBudget(t *testing.T) {
 }
 
 func TestToolGivesWayToAGrowingMember(t *testing.T) {
-	s := machine(8000, 7000).pod(1000, 50, 10).process("7", "0::/pod/member", 40, "diskvd")
+	s := machine(8000, 7000).pod(50, 10).process("7", "0::/pod/member", 40, "diskvd")
 	w := newWatch(s)
 	w.measure()
 	memneed.Step(100)(50)
-	s.pod(1000, 240, 200)
+	s.pod(240, 200)
 	require.False(t, w.measure().short())
 
-	s.pod(1000, 800, 200).process("7", "0::/pod/member", 600, "diskvd")
+	s.pod(800, 200).process("7", "0::/pod/member", 600, "diskvd")
 	m := w.measure()
 	require.True(t, m.short())
 	require.EqualError(t, w.refusal(m), "not enough memory: this command needs about 487 MiB, but can have only 176 MiB in its cgroup or container "+
 		"beside the member with process id 7; run it on a machine or in a container without a member, or add --ignore-memory")
 
 	delete(s.MapFS, "proc/7/status")
-	s.pod(1000, 200, 200)
+	s.pod(200, 200)
 	require.False(t, w.measure().short(), "the member has stopped")
 }
 
 func TestTinyToolsAndOtherSystemsAreNeverRefused(t *testing.T) {
-	full := machine(8000, 7000).pod(1000, 995, 12).process("7", "0::/pod", 980, "diskvd")
+	full := machine(8000, 7000).pod(995, 12).process("7", "0::/pod", 980, "diskvd")
 	require.False(t, newWatch(full).measure().short())
 	require.False(t, newWatch(fstest.MapFS{}).measure().short())
 }
