@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"diskv/internal/cold"
+	"diskv/internal/clienttag"
 	"diskv/kv"
 	"diskv/shard"
 	"diskv/tests/bag"
@@ -60,6 +61,8 @@ type operation struct {
 	adds    []*job   // of a push or a refund
 	wait    *wait    // of a blocking pop or its refund
 	follows bool     // has the mark of a later write in a pipeline
+
+	clientTag clienttag.Tag // see pipeline.nameClient
 
 	once    bool // belongs to a session
 	session kv.SessionID
@@ -161,7 +164,7 @@ const minLimit = 1 << 20
 
 // encode encodes a phase of the operation as a command or a query.
 func (o *operation) encode(phase int) []byte {
-	cmd := kv.Command{MaxValue: minLimit + uint32(o.number), Follows: o.follows}
+	cmd := kv.Command{MaxValue: minLimit + uint32(o.number), Follows: o.follows, Client: o.clientTag}
 	if o.once && !o.phaseReads(phase) {
 		cmd.Session, cmd.Seq, cmd.Owner = o.session, o.seq, o.owner
 	}

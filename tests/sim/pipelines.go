@@ -3,6 +3,7 @@ package sim
 import (
 	"slices"
 
+	"diskv/internal/clienttag"
 	"diskv/internal/release"
 	"diskv/paxos"
 	"diskv/replica"
@@ -23,6 +24,15 @@ func (w *world) pipelineClient(d dice) {
 			w.after(d.around(w.load.change/4), func() { w.pipelineClient(d) })
 		})
 	})
+}
+
+// nameClient gives the writes of a pipeline their client as diskvd does. In some pipelines it changes, as after CONFIG SET log-clients.
+func (p *pipeline) nameClient(r *replica.Replica) {
+	for _, q := range p.requests {
+		if r.Level() >= release.LoggedClients && q.op.number%16 != 0 {
+			q.op.clientTag = clienttag.New("h:1", "sim")
+		}
+	}
 }
 
 // markOrder marks the later writes of a pipeline as diskvd does, which sends a command in pieces alone.

@@ -188,6 +188,7 @@ func (w *group) newRequest(n *node, op *operation) *request {
 // write passes a pipeline of writes to the replica. A member that cannot serve refuses it,
 // unless it leads.
 func (n *node) write(r *replica.Replica, p *pipeline) {
+	p.nameClient(r)
 	p.markOrder(r)
 	first, next := r.Propose, r.ProposeNext
 	if r.Serves() {
