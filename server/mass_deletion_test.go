@@ -59,3 +59,23 @@ func TestAnnouncementOfAMassDeletionEnds(t *testing.T) {
 		awaitPage(t, nil, "http://"+g.nodes[0].HTTPAddr()+"/metrics", "diskv_mass_deletion_keys 0\n")
 	})
 }
+
+func TestShardMoveIsNoMassDeletionButAFlushOfTheClusterIs(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		first := securedGroup(t, 1)
+		one := first.dial(0)
+		require.Equal(t, "OK", one.args("EVAL", "for i = 1, 2000 do redis.call('SET', 'k' .. i, 'v') end return redis.status_reply('OK')", "0"))
+		two := first.convert().grow(1).dial(0)
+		for _, c := range []*conn{one, two} {
+			c.await("cluster", "CONFIG GET keyspace-scope")
+			require.NotContains(t, c.text("INFO diskv"), "mass_deletion")
+		}
+		require.Equal(t, []string{"OK", "OK"}, one.pipeline("CLIENT SETNAME everywhere", "FLUSHALL"))
+		for group, c := range map[string]*conn{",group=1,": one, ",group=2,": two} {
+			info := c.text("INFO diskv")
+			require.Contains(t, info, group)
+			require.Contains(t, info, "mass_deletion0_client:"+one.ownAddr()+"\r\nmass_deletion0_client_name:everywhere\r\n")
+		}
+	})
+}
