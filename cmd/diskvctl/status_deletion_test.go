@@ -1,12 +1,17 @@
 package main
 
 import (
+	"regexp"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/server"
 	"diskv/tests/bubble"
 	"diskv/tests/inproc"
+	"diskv/tests/process"
 )
 
 func TestStatusAnnouncesAMassDeletionAlsoAfterAFailover(t *testing.T) {
@@ -32,4 +37,31 @@ func TestDoctorLeavesOutAMassDeletion(t *testing.T) {
 	require.True(t, s.Healthy)
 	require.Contains(t, s.Next, "a client deleted 5 keys")
 	require.Empty(t, warnings(s))
+}
+
+func TestAnnouncedCommandUndoesOnlyTheMassDeletion(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		// No snapshot falls between the deletions, however slow the machine is.
+		g := inproc.Start(t, 1, func(o *server.Options) { o.Replica.IdleTime, o.Replica.RequestTimeout = time.Hour, patience })
+		do := at(t, g.Addrs...)
+		g.Do(0, "EVAL", "for i = 1, 300 do redis.call('SET', i, 'v') end", "0")
+		culprit, err := process.Dial(g.Addrs[0])
+		require.NoError(t, err)
+		defer culprit.Close()
+		_, err = culprit.Do("CLIENT", "SETNAME", "cleanup")
+		require.NoError(t, err)
+		for _, first := range []string{"1", "61", "121"} {
+			_, err := culprit.Do("EVAL", "for i = ARGV[1], ARGV[1] + 59 do redis.call('DEL', i) end", "0", first)
+			require.NoError(t, err)
+			g.Do(0, "SET", "300", "innocent "+first)
+		}
+		status := retried(t, "deleted 180 keys of group 1 with EVAL", do, "status").stdout
+		command := regexp.MustCompile(`applies it: diskvctl (.* --client .*)`).FindStringSubmatch(status)
+		require.NotNil(t, command, status)
+		undone := ctl(t, append(strings.Fields(command[1]), "--yes")...)
+		require.Zero(t, undone.status, undone.stdout+undone.stderr)
+		require.EqualValues(t, 300, repeatable(t, g.Addrs[0], "DBSIZE").Int)
+		require.Equal(t, "innocent 121", string(repeatable(t, g.Addrs[0], "GET 300").Str))
+	})
 }

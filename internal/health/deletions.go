@@ -189,7 +189,7 @@ func (d *Deletion) clientFlag() []string {
 	switch port := strings.LastIndexByte(d.Client, ':'); {
 	case port < 0:
 		return nil
-	case d.OneConnection:
+	case d.OneConnection && (d.Client[port:] != ":0" || d.ClientName == ""): // all clients of a Unix socket have one address
 		return []string{"--client", d.Client}
 	case d.ClientName != "":
 		return []string{"--client", d.ClientName}
