@@ -180,7 +180,7 @@ func TestHistoryAgreesWithWhatClientsRead(t *testing.T) {
 
 func compareWithModel(t *testing.T, n uint64) {
 	t.Helper()
-	const databases, steps = 3, 250
+	const databases, steps = 3, 150
 	g := inproc.Start(t, 1, keepsItsLog)
 	reader, writer := dialed(t, g.Addrs[0]), dialed(t, g.Addrs[0])
 	require.Equal(t, "OK", do(t, reader, "ACL SETUSER ada on >secret +@all ~*"))

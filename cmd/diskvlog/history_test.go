@@ -254,12 +254,13 @@ func TestHistoryOfAnEncryptedArchiveWithAGap(t *testing.T) {
 			}
 		}
 		// A new key makes the leader archive a snapshot.
-		snapshots, _ := filepath.Glob(location + "/*/snapshot/*")
+		third, err := g.Nodes[0].Status()
+		require.NoError(t, err)
 		secondFile, second := backupKey(t)
 		send(t, c, "DISKV.OPTION backup-public-key "+second)
 		require.Eventually(t, func() bool {
 			now, _ := filepath.Glob(location + "/*/snapshot/0*.enc")
-			return len(now) > 0 && !slices.Contains(snapshots, now[len(now)-1])
+			return len(now) > 0 && filepath.Base(now[len(now)-1]) > fmt.Sprintf("%020d", third.Applied)
 		}, patience, 50*time.Millisecond)
 		send(t, c, "DEL k")
 		awaitArchive(t, g)
