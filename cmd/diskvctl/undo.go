@@ -154,7 +154,7 @@ func (r *undoRun) undo(ctx context.Context, source *history.Source, selection *h
 	if !r.yes {
 		return r.conclude()
 	}
-	draw, r.removeBar = r.CountProgress("key")
+	draw, r.removeBar = r.WriteProgress("key")
 	r.out.Applied = true
 	r.out.Report, err = u.Apply(ctx)
 	r.removeBar()

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/cmd/diskvctl/internal/undo"
+	"diskv/cmd/internal/history"
 	"diskv/internal/cli"
 	"diskv/internal/release"
 	"diskv/internal/resp"
@@ -232,6 +233,8 @@ func TestUndoNarrowsItsSelection(t *testing.T) {
 		require.Regexp(t, `--slot \d+\.1 --by cron --yes$`, got.Command)
 		s.expect("0", "EXISTS", "mine")
 
+		require.Contains(t, s.undo(s.during(func() { s.expect("OK", "SET", "it's\x1b", "v") }), "--key", "it's\x1b").stdout, `--key $'it\x27s\x1b' --yes`)
+
 		fails(t, cli.ExitFailure, "the selection matches no write", s.undo(selection, "--by", "nobody", "--yes"))
 		fails(t, cli.ExitFailure, "the change of users in", s.undo(s.mistake("ACL DELUSER cron"), "--yes"))
 		fails(t, cli.ExitUsage, "select the writes with --slot or --since", s.undo(nil, "--key", "a"))
@@ -378,9 +381,12 @@ func TestUndoBuildsLargeValuesUnderAnotherName(t *testing.T) {
 func TestUndoRefusesBeforeItsFirstWrite(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
-		s := newScene(t)
+		s := newScene(t, smallValues)
+		for range 10 {
+			s.send("RPUSH app:list " + strings.Repeat("v", 1000))
+		}
 		s.fill("app:", 600, strings.Repeat("v", 1000))
-		s.send("SET secret old", "ACL SETUSER app on nopass ~app:* +@all")
+		s.send("SET secret old", "ACL SETUSER app on nopass ~app:* +@all", "FT.CREATE i PREFIX 1 app: SCHEMA f TAG")
 		full := s.info("used_memory")
 		selection := s.mistake("FLUSHALL")
 		s.send(fmt.Sprint("CONFIG SET maxmemory ", full/2))
@@ -393,9 +399,14 @@ func TestUndoRefusesBeforeItsFirstWrite(t *testing.T) {
 			env := func(name string) (string, bool) { return "any", name == "DISKV_PASSWORD" }
 			return ctlWith(t, env, "", s.args(selection, append(flags, "--user", "app", "--yes")...)...)
 		}
-		fails(t, cli.ExitFailure, "the login may not write", asApp())
-		s.expect("0", "DBSIZE")
-		require.Contains(t, succeeds(t, asApp("--prefix", "app:")), "restored 600 keys\n")
+		for _, rules := range []string{"~diskv-import:*", "resetkeys ~app:* ~secret", "~diskv-import:* -rpush", "+rpush -ft.create"} {
+			s.send("ACL SETUSER app " + rules)
+			fails(t, cli.ExitFailure, "the login may not write", asApp())
+			s.expect("0", "DBSIZE")
+			require.Empty(t, s.value("FT._LIST").Elems)
+		}
+		s.send("ACL SETUSER app resetkeys ~app:* ~diskv-import:*")
+		require.Contains(t, succeeds(t, asApp("--prefix", "app:")), "restored 601 keys\n")
 	})
 }
 
@@ -422,16 +433,36 @@ func TestUndoContinuesAfterAnInterrupt(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		s := newScene(t)
-		s.fill("k", 2000, "old")
+		s.fill("k", 4000, "old")
 		selection := s.mistake("FLUSHALL")
 		ctx, interrupt := context.WithCancel(t.Context())
 		defer interrupt()
 		got := undoAround(ctx, s.args(selection), interrupt)
 		fails(t, cli.ExitFailure, "to continue, run diskvctl undo", got)
 
-		succeeds(t, s.undo(selection, "--prefix", "k1", "--yes")) // as much as a later interrupt could have left
-		s.undone(undo.Report{Restored: 889, Done: 1111}, selection)
-		s.expect("2000", "DBSIZE")
+		source, err := history.Open(t.Context(), s.from, history.Access{})
+		require.NoError(t, err)
+		first, err := strconv.ParseUint(selection[1], 10, 64)
+		require.NoError(t, err)
+		ctx, interrupt = context.WithCancel(t.Context())
+		defer interrupt()
+		u, err := undo.Select(ctx, openClient(t, s.Group), source, undo.Options{
+			Selection: &history.Selection{First: history.Position{Slot: first}}, Timeout: patience, Progress: func(_, _ int64) { interrupt() },
+		})
+		require.NoError(t, err)
+		_, err = u.Plan()
+		require.NoError(t, err)
+		part, err := u.Apply(ctx)
+		require.ErrorContains(t, err, context.Canceled.Error())
+		require.Positive(t, part.Restored)
+
+		o := s.undo(selection, "--yes", "--json")
+		succeeds(t, o)
+		rest := parse[undone](t, o)
+		require.GreaterOrEqual(t, rest.Done, part.Restored, "some transactions were in flight")
+		require.Positive(t, rest.Restored)
+		require.EqualValues(t, 4000, rest.Done+rest.Restored)
+		s.expect("4000", "DBSIZE")
 	})
 }
 

@@ -18,15 +18,22 @@ const (
 
 // Progress returns a function that shows progress on standard error, and one that removes
 // the progress bar. A negative total is unknown.
-func (p *Program) Progress() (draw func(done, total int64), remove func()) { return p.progress(Size) }
+func (p *Program) Progress() (draw func(done, total int64), remove func()) {
+	return p.progress("read", Size)
+}
 
 // CountProgress is Progress for things other than bytes.
 func (p *Program) CountProgress(noun string) (draw func(done, total int64), remove func()) {
-	return p.progress(func(n int64) string { return Count(int(n), noun) })
+	return p.progress("read", func(n int64) string { return Count(int(n), noun) })
 }
 
-func (p *Program) progress(amount func(int64) string) (draw func(done, total int64), remove func()) {
-	b := &bar{out: p.Err, amount: amount, begun: time.Now()}
+// WriteProgress is CountProgress for things that a program writes.
+func (p *Program) WriteProgress(noun string) (draw func(done, total int64), remove func()) {
+	return p.progress("wrote", func(n int64) string { return Count(int(n), noun) })
+}
+
+func (p *Program) progress(verb string, amount func(int64) string) (draw func(done, total int64), remove func()) {
+	b := &bar{out: p.Err, verb: verb, amount: amount, begun: time.Now()}
 	width, ok := TerminalWidth(p.Err)
 	if !ok {
 		return b.line, func() {}
@@ -37,6 +44,7 @@ func (p *Program) progress(amount func(int64) string) (draw func(done, total int
 
 type bar struct {
 	out    io.Writer
+	verb   string
 	amount func(int64) string
 	width  int
 	begun  time.Time
@@ -50,7 +58,7 @@ func (b *bar) draw(done, total int64) {
 	}
 	b.drawn = now
 	if total < 0 {
-		_, _ = fmt.Fprintf(b.out, "\rread %s\x1b[K", b.amount(done))
+		_, _ = fmt.Fprintf(b.out, "\r%s %s\x1b[K", b.verb, b.amount(done))
 		return
 	}
 	done = min(done, total)
@@ -64,10 +72,10 @@ func (b *bar) line(done, total int64) {
 	}
 	b.drawn = time.Now()
 	if total < 0 {
-		_, _ = fmt.Fprintf(b.out, "read %s\n", b.amount(done))
+		_, _ = fmt.Fprintf(b.out, "%s %s\n", b.verb, b.amount(done))
 		return
 	}
-	_, _ = fmt.Fprintf(b.out, "read %d%% of %s\n", 100*min(done, total)/total, b.amount(total))
+	_, _ = fmt.Fprintf(b.out, "%s %d%% of %s\n", b.verb, 100*min(done, total)/total, b.amount(total))
 }
 
 func (b *bar) remove() {

@@ -121,7 +121,7 @@ func unrestricted(ctx context.Context, t *target) (bool, error) {
 	if verdict.CodeOf(err) == "NOPERM" {
 		return false, nil
 	}
-	return rules["commands"] == "+@all" && rules["keys"] == "~*" && (rules["databases"] == "" || rules["databases"] == "alldbs"), err
+	return rules["commands"] == "+@all" && rules["keys"] == "~*" && rules["databases"] == "alldbs", err
 }
 
 // checkPermissions refuses a login that may not send every command of the undo. The group judges that itself: it gets the

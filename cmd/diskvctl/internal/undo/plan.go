@@ -3,6 +3,7 @@ package undo
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -113,7 +114,7 @@ func newPlan(s *history.Selection) *plan {
 // visit is one write on its way through the plan.
 type visit struct {
 	*history.Write
-	group shard.GroupID // 0: a plain one
+	group       shard.GroupID // 0: a plain one
 	selected    bool
 	takesBack   []string // see readMark
 	description *Write
@@ -207,7 +208,7 @@ func (p *plan) add(v *visit, c *history.Change) {
 // observe records a change of a key of the plan.
 func (p *plan) observe(v *visit, e *entry, c *history.Change) {
 	at := v.eventOf(c.Key)
-	if e.settled || at.before(e.first.moment) {
+	if at.before(e.first.moment) {
 		return
 	}
 	if e.last == nil || !at.before(e.last.moment) {
@@ -268,21 +269,37 @@ func (p *plan) forgetObservations() {
 // sorted returns the entries in the order of their writes. Keys that free memory come first, so that a full group has
 // room for the others. Neighbours share a database and a shard, and so a transaction.
 func (p *plan) sorted() []*entry {
-	var shrinking, growing []*entry
+	type bucket struct {
+		grows bool
+		db    uint8
+		shard shard.ID
+	}
+	buckets, total := map[bucket][]*entry{}, 0 // one sort of all entries would mostly wait for memory
 	for e := range p.each {
-		if e.shrinks() {
-			shrinking = append(shrinking, e)
-		} else {
-			growing = append(growing, e)
+		b := bucket{!e.shrinks(), e.db, e.shard}
+		buckets[b] = append(buckets[b], e)
+		total++
+	}
+	order := slices.SortedFunc(maps.Keys(buckets), func(a, b bucket) int { return cmp.Or(cmp.Compare(a.db, b.db), cmp.Compare(a.shard, b.shard)) })
+	all := make([]*entry, 0, total)
+	for _, grows := range []bool{false, true} {
+		for _, b := range order {
+			if b.grows == grows {
+				slices.SortFunc(buckets[b], func(x, y *entry) int { return strings.Compare(x.key, y.key) })
+				all = append(all, buckets[b]...)
+			}
 		}
 	}
-	for _, entries := range [][]*entry{shrinking, growing} {
-		slices.SortFunc(entries, func(a, b *entry) int {
-			if order := cmp.Or(cmp.Compare(a.db, b.db), cmp.Compare(a.shard, b.shard)); order != 0 {
-				return order
-			}
-			return strings.Compare(a.key, b.key)
-		})
-	}
-	return append(shrinking, growing...)
+	return all
+}
+
+// dropSettled forgets the entries that this run has written, and returns the others. So their former values make room for
+// the copies that a further reading of the log brings.
+func (p *plan) dropSettled(entries []*entry) []*entry {
+	return slices.DeleteFunc(entries, func(e *entry) bool {
+		if e.settled {
+			delete(p.keys[e.db], e.key)
+		}
+		return e.settled
+	})
 }

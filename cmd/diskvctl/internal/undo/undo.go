@@ -144,8 +144,6 @@ func (u *Undo) sift(entries []*entry) (pending []*entry) {
 	pending, now := entries[:0], u.view.now()
 	for _, e := range entries {
 		switch {
-		case e.settled:
-			continue
 		case e.undone:
 			u.tally.add(&u.tally.report.Done)
 			continue
@@ -166,6 +164,7 @@ func (u *Undo) sift(entries []*entry) (pending []*entry) {
 			u.tally.add(&u.tally.report.Done)
 		}
 	}
+	clear(entries[len(pending):])
 	return pending
 }
 
@@ -197,6 +196,7 @@ func (u *Undo) restoreKeys(ctx context.Context) error {
 		if err != nil || w.written == int64(left) {
 			return err
 		}
+		u.pending = u.plan.dropSettled(u.pending)
 		u.view, err = u.logs.catchUp(ctx)
 		if err != nil {
 			return err
