@@ -45,7 +45,7 @@ func newScene(t *testing.T, changes ...func(*server.Options)) *scene {
 func (c plainConn) send(lines ...string) {
 	c.t.Helper()
 	for _, line := range lines {
-		v, err := c.Conn.Do(strings.Fields(line)...)
+		v, err := c.Do(strings.Fields(line)...)
 		require.NoError(c.t, err, "%.80s", line)
 		require.NoError(c.t, v.Err(), "%.80s", line)
 	}
@@ -85,13 +85,13 @@ func (s *scene) args(selection []string, flags ...string) []string {
 }
 
 func (s *scene) undo(selection []string, flags ...string) outcome {
-	s.plainConn.t.Helper()
-	return ctl(s.plainConn.t, s.args(selection, flags...)...)
+	s.t.Helper()
+	return ctl(s.t, s.args(selection, flags...)...)
 }
 
 // undone carries an undo out, and requires its report.
 func (s *scene) undone(want undo.Report, selection []string, flags ...string) undone {
-	t := s.plainConn.t
+	t := s.t
 	t.Helper()
 	o := s.undo(selection, append(flags, "--yes", "--json")...)
 	got := parse[undone](t, o)
@@ -138,7 +138,7 @@ func flat(v resp.Value) string {
 
 func (c plainConn) value(args ...string) resp.Value {
 	c.t.Helper()
-	v, err := c.Conn.Do(args...)
+	v, err := c.Do(args...)
 	require.NoError(c.t, err, args)
 	return v
 }
@@ -298,7 +298,7 @@ func TestUndoTellsTheClientsOfOneSlotApart(t *testing.T) {
 			require.NoError(t, clients[i].Send(strings.Fields(line)...))
 			require.Eventually(t, func() bool {
 				st, err := s.Nodes[0].Status()
-				return err == nil && st.Last > st.Applied && int(st.Queued) == i
+				return err == nil && st.Last > st.Applied && st.Queued == i
 			}, patience, time.Millisecond)
 		}
 		thaw()

@@ -60,7 +60,7 @@ type definitions struct {
 	all     []*definition
 	pending []*definition
 	created map[string]bool  // by the selected writes
-	drops []uint64 // the slots of those that have dropped an index
+	drops   []uint64         // the slots of those that have dropped an index
 	sizes   []kv.IndexStatus // before the present write
 }
 
