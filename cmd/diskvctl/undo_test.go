@@ -410,25 +410,6 @@ func TestUndoRefusesBeforeItsFirstWrite(t *testing.T) {
 	})
 }
 
-func TestUndoRefusesALocationThatMayMissWrites(t *testing.T) {
-	t.Parallel()
-	bubble.Test(t, func(t *testing.T) {
-		s, other := newScene(t), newScene(t)
-		other.send("SET k old", "DEL k")
-		s.send("MSET k old stays 1")
-		selection := s.mistake("DEL k")
-		s.from = other.from
-		fails(t, cli.ExitFailure, "the location belongs to another group, or to the time before a restore", s.undo(selection, "--yes"))
-
-		s.from = t.TempDir()
-		succeeds(t, at(t, s.Addrs...)("backup", "--to", s.from))
-		later := s.mistake("SET k new")
-		fails(t, cli.ExitFailure, "has not reached the present within 3s", s.undo(later, "--yes", "--timeout", "3s"))
-		fails(t, cli.ExitFailure, "the selection begins before the history", s.undo(selection, "--yes"))
-		s.expect("new", "GET", "k")
-	})
-}
-
 func TestUndoContinuesAfterAnInterrupt(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
@@ -491,6 +472,7 @@ func TestDrillUndoesTheFlushOfANearlyFullGroup(t *testing.T) {
 		selection := c.mistake("FLUSHALL")
 		c.send("SET k1 new")
 		c.do("SAVE") // a snapshot does not end the hour; one may be under way already
+		g.AwaitEven()
 
 		writer, done := dialPlain(t, g.Addrs[0], clusterPassword), make(chan struct{})
 		var writing sync.WaitGroup

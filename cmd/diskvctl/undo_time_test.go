@@ -73,6 +73,25 @@ func TestUndoWaitsForTheArchive(t *testing.T) {
 	})
 }
 
+func TestUndoRefusesALocationThatMayMissWrites(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		s, other := newScene(t), newScene(t)
+		other.send("SET k old", "DEL k")
+		s.send("MSET k old stays 1")
+		selection := s.mistake("DEL k")
+		s.from = other.from
+		fails(t, cli.ExitFailure, "the location belongs to another group, or to the time before a restore", s.undo(selection, "--yes"))
+
+		s.from = t.TempDir()
+		succeeds(t, at(t, s.Addrs...)("backup", "--to", s.from))
+		later := s.mistake("SET k new")
+		fails(t, cli.ExitFailure, "has not reached the present within 3s", s.undo(later, "--yes", "--timeout", "3s"))
+		fails(t, cli.ExitFailure, "the selection begins before the history", s.undo(selection, "--yes"))
+		s.expect("new", "GET", "k")
+	})
+}
+
 func TestUndoRestoresValuesOnDisk(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
