@@ -37,8 +37,20 @@ func keepingItsLog(o *server.Options) {
 
 func newScene(t *testing.T, changes ...func(*server.Options)) *scene {
 	t.Helper()
-	g := inproc.Start(t, 1, append([]func(*server.Options){keepingItsLog}, changes...)...)
-	return &scene{dialPlain(t, g.Addrs[0]), g, g.Options[0].Dir}
+	return newSceneAt(t, release.Current, changes...)
+}
+
+func newSceneAt(t *testing.T, level release.Level, changes ...func(*server.Options)) *scene {
+	t.Helper()
+	g := inproc.Start(t, 1, append([]func(*server.Options){keepingItsLog, inproc.Supporting(level)}, changes...)...)
+	s := &scene{dialPlain(t, g.Addrs[0]), g, g.Options[0].Dir}
+	s.awaitLevel(level)
+	return s
+}
+
+func (c plainConn) awaitLevel(level release.Level) {
+	c.t.Helper()
+	require.Eventually(c.t, func() bool { return resp.InfoFields([]byte(c.do("INFO")))["feature_level"] == level.String() }, patience, time.Millisecond)
 }
 
 // send runs commands, which must succeed.
@@ -320,7 +332,7 @@ func TestUndoLosesNoWriteThatFollowsItsPlan(t *testing.T) {
 	t.Parallel()
 	for _, level := range []release.Level{release.First, release.Current} {
 		bubble.Test(t, func(t *testing.T) {
-			s := newScene(t, inproc.Supporting(level))
+			s := newSceneAt(t, level)
 			s.fill("k", 600, "old")
 			selection := s.mistake("FLUSHALL", "MSET k1 wrong k2 wrong created wrong")
 			got := undoAround(t.Context(), s.args(selection), func() {
@@ -465,6 +477,7 @@ func TestDrillUndoesTheFlushOfANearlyFullGroup(t *testing.T) {
 		const keys, limit = 3800, 4 << 20
 		g := inproc.StartSteady(t, 3, withSecret, withForwarding, func(o *server.Options) { o.Replica.SnapshotMinBytes = 256 << 10 })
 		c, do := dialPlain(t, g.Addrs[g.Leader()], clusterPassword), loggedIn(t, g.Addrs...)
+		c.awaitLevel(release.Current)
 		value := strings.Repeat("v", 1000)
 		c.send(fmt.Sprint("CONFIG SET maxmemory ", limit))
 		c.fill("k", keys, value)

@@ -23,7 +23,7 @@ func TestProgressBar(t *testing.T) {
 		b.remove()
 		require.Equal(t, "\r[##........]  25% of 4096 KiB\r\x1b[K", out.String(), "not more often than can be seen")
 		out.Reset()
-		b = &bar{out: &out, amount: Size, begun: time.Now().Add(-progressLineEvery)}
+		b = &bar{out: &out, verb: "read", amount: Size, begun: time.Now().Add(-progressLineEvery)}
 		b.line(1, 4)
 		b.line(2, 4)
 		require.Equal(t, "read 25% of 4 bytes\n", out.String(), "plain lines without a terminal")
