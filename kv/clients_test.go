@@ -75,6 +75,13 @@ func TestDeletionsNameTheirWrites(t *testing.T) {
 	}
 }
 
+func TestOldJobsDoNotPayForAMassDeletion(t *testing.T) {
+	m := withKeys(t)
+	m.mustDo(forEach(5000, `'rpush', 'q', i`), "LPOP q 5000")
+	m.mustDo(repeated(2000, "DEL k%d")...)
+	require.Len(t, m.store.Deletions(), 1)
+}
+
 func TestDeletionCountsTheCommandsOfItsSlot(t *testing.T) {
 	m := withKeys(t)
 	m.mustDo("SET a b")

@@ -144,7 +144,7 @@ func (ws *Waiters) Follow(s *Store, leading bool) {
 func (ws *Waiters) Enter(w *Waiter, now int64) {
 	w.size = int64(waiterBytes + placeBytes*len(w.keys) + 2*w.Command.Size())
 	switch {
-	case w.size > maxWaiterBytes:
+	case w.size-int64(2*len(w.Command.Client)) > maxWaiterBytes: // no reply depends on a client's name
 		w.Client.Answer(resp.AppendError(nil, work.ErrBudget))
 		return
 	case ws.bytes+w.size > ws.limit:

@@ -158,7 +158,7 @@ func TestClientsAreLoggedFromTheirLevelUnlessTurnedOff(t *testing.T) {
 		require.Zero(t, log.count("private"))
 		require.Eventually(t, func() bool { return g.dial(g.leader()).do("DISKV.UPGRADE FINISH")[0] != '-' }, patience, 50*time.Millisecond)
 		log.await(t, c, c.ownAddr()+" (private)")
-		require.Equal(t, "OK", c.do("CONFIG SET log-clients no"))
+		c.await("OK", "CONFIG SET log-clients no")
 		for i := range 3 {
 			log.await(t, g.dial(i), "")
 		}

@@ -56,7 +56,11 @@ func TestAnnouncementOfAMassDeletionEnds(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		g := groupOf(t, inproc.Start(t, 1, func(o *server.Options) { o.HTTP, o.Replica.UndoTime = "127.0.0.1:0", time.Second }))
 		require.Equal(t, []string{"OK", "OK"}, g.dial(0).pipeline("SET k v", "FLUSHALL"))
-		awaitPage(t, nil, "http://"+g.nodes[0].HTTPAddr()+"/metrics", "diskv_mass_deletion_keys 0\n")
+		metrics := "http://" + g.nodes[0].HTTPAddr() + "/metrics"
+		if !bubble.Real { // a slow machine may miss that second
+			awaitPage(t, nil, metrics, "diskv_mass_deletion_keys 1\n")
+		}
+		awaitPage(t, nil, metrics, "diskv_mass_deletion_keys 0\n")
 	})
 }
 

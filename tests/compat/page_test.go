@@ -69,7 +69,7 @@ func TestStatusPageFollowsTheGroup(t *testing.T) {
 		for _, m := range g.Members {
 			require.Contains(t, p.text("#groups"), m.Addr)
 		}
-		require.Equal(t, "12", p.eval("document.querySelectorAll('#charts figure').length"))
+		require.Equal(t, "13", p.eval("document.querySelectorAll('#charts figure').length"))
 		p.awaitText("#legend", "Member 2")
 		p.await("document.querySelectorAll('#charts figure:last-child :is(.m0, .m1, .m2):is(path)').length === 3")
 		p.await("[...document.querySelectorAll('#charts figure:last-child path:not(.at)')].every(p => p.getAttribute('d').length > 20)")

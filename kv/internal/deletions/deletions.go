@@ -34,6 +34,8 @@ const (
 	keysPerJob = 8
 	// keysPerBatch is the most keys that a worker deletes with one write which takes nothing.
 	keysPerBatch = 1000
+	// maxCredit keeps workers that never delete a key from paying for the mistake of a console on their host.
+	maxCredit = keysPerBatch
 	// creditLife is the time after its last write at which a program loses its credit.
 	creditLife = time.Minute
 
@@ -137,7 +139,7 @@ func (w *Watch) Record(write *Write, e Effect, after Size) {
 		}
 	default:
 		p := w.programOf(write)
-		p.credit += e.Taken
+		p.credit = min(p.credit+e.Taken, maxCredit)
 		p.run.keys += e.Keys
 		w.lost += e.Keys
 	}
@@ -157,6 +159,7 @@ func (p *program) pay(e Effect) (paid bool) {
 	} else {
 		p.credit = max(p.credit-e.Keys, 0)
 	}
+	p.credit = min(p.credit, maxCredit)
 	return paid
 }
 

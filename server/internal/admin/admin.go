@@ -115,7 +115,8 @@ type Service struct {
 	speed    speedometer
 	arrivals arrivals
 
-	backups    atomic.Int64 // running
+	backups    atomic.Int64  // running
+	lending    chan struct{} // has an element for each DISKV.BACKUP FILE at work
 	confirmed  confirmation
 	failing    atomic.Pointer[atomic.Bool] // set during a FAILOVER, and true after its ABORT
 	inspecting iolock.Mutex                // held while DEBUG reads an image
@@ -124,7 +125,9 @@ type Service struct {
 }
 
 // New returns the service of a member.
-func New(m Member) *Service { return &Service{Member: m, opts: m.Node.Options()} }
+func New(m Member) *Service {
+	return &Service{Member: m, opts: m.Node.Options(), lending: make(chan struct{}, maxBackups)}
+}
 
 // Handler answers a command exactly once. args begin with the command's name.
 type Handler func(s *Service, c Conn, args [][]byte)

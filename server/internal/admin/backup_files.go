@@ -56,12 +56,14 @@ func (s *Service) readFile(c Conn, args [][]byte) {
 		c.Fail(fmt.Sprintf("ERR the offset must not be negative, and the count must be from 0 to %d", BackupChunkBytes))
 		return
 	}
+	s.lending <- struct{}{}
 	size, data, err := readPart(filepath.Join(s.opts.Dir, name), offset, count)
 	keys := s.Node.BackupKeys()
 	sealed := keys != "" && len(data) > 0
 	if err == nil && sealed {
 		data, err = io.ReadAll(envelope.Seal(envelope.Label{Name: name, Keys: keys}, bytes.NewReader(data)))
 	}
+	<-s.lending
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		c.Reply(resp.AppendArray(nil, 0))

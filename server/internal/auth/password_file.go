@@ -4,6 +4,8 @@ import (
 	"io/fs"
 	"os"
 	"slices"
+	"sync"
+	"time"
 
 	"diskv/internal/acl"
 	"diskv/internal/input"
@@ -21,7 +23,46 @@ func (u *Users) PasswordFileIgnored() bool {
 	if u.opts.PasswordFile == "" || !roster.Loaded {
 		return false
 	}
-	return !slices.ContainsFunc(u.passwordsInFile(), roster.hasPassword)
+	passwords := u.passwordFile.get(u.passwordsInFile)
+	return passwords != nil && !slices.ContainsFunc(passwords, roster.hasPassword)
+}
+
+// fileReading keeps a disk that hangs from blocking INFO, which must report that very disk.
+type fileReading struct {
+	mu      sync.Mutex
+	running bool
+	last    []string
+}
+
+// readPatience is the longest wait for the file.
+const readPatience = 500 * time.Millisecond
+
+// get calls read, unless an earlier call still runs. It returns the newest result, or nil without one.
+func (f *fileReading) get(read func() []string) []string {
+	f.mu.Lock()
+	running := f.running
+	f.running = true
+	f.mu.Unlock()
+	if !running {
+		done := make(chan struct{})
+		go f.run(read, done)
+		select {
+		case <-done:
+		case <-time.After(readPatience):
+		}
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.last
+}
+
+func (f *fileReading) run(read func() []string, done chan<- struct{}) {
+	defer close(done)
+	passwords := read()
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.last = passwords
+	f.running = false
 }
 
 // passwordsInFile returns the readings of the file. A pipe or an unreadable file counts with its content at the start.

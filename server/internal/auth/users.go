@@ -63,7 +63,8 @@ type Users struct {
 	sharing bool                   // the edits of the member's files are on their way; used by the loop
 	seeded  time.Duration          // uptime of the next proposal of the first password; used by the loop
 
-	questions questions
+	questions    questions
+	passwordFile fileReading
 }
 
 var errNoSecret = errors.New("the default user of this group is restricted, but without a cluster secret any process could pose as a member: " +
