@@ -103,6 +103,7 @@ func (s *Store) apply(dst, command []byte) []byte {
 	if err := cmd.decode(command, s.level); err != nil {
 		return resp.AppendError(dst, "ERR malformed command in the log: "+err.Error())
 	}
+	s.work -= int64(len(cmd.Client)) // nobody reads it, and the work paces the snapshots
 	a, refusal := s.admit(cmd)
 	if a.crossed || cmd.DB != 0 {
 		s.stats.clusterCheck.recordAdmitted(cmd, a, s.now()+s.wallOffset)

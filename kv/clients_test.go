@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/clienttag"
+	"diskv/internal/origin"
 	"diskv/internal/release"
 	"diskv/kv"
 )
@@ -19,11 +20,10 @@ func TestClientChangesNoReplyPriceOrDigest(t *testing.T) {
 		"DISKV.SETTINGS command-time-limit 10", "SET k v EX 10", "RPUSH l a b", "BLPOP l 0", "INCR k", "DISKV.EXEC k 0 2 INCR n 2 DEL k",
 		forEach(100, `'incr', 'n'`), "FLUSHALL", forEach(1e9, `'incr', 'n'`),
 	} {
-		plainWork, namedWork := plain.store.Work(), named.store.Work()
 		require.Equal(t, plain.do(line), named.do(line), line)
 		require.Equal(t, plain.store.Effects(), named.store.Effects(), line)
 		require.Equal(t, plain.store.Memory(), named.store.Memory(), line)
-		require.Equal(t, plain.store.Work()-plainWork+int64(len(named.client)), named.store.Work()-namedWork, "only reading its bytes counts: %s", line)
+		require.Equal(t, plain.store.Work(), named.store.Work(), line)
 	}
 }
 
@@ -36,6 +36,37 @@ func TestClientNeedsItsLevel(t *testing.T) {
 	require.True(t, m.store.LogsClients())
 	m.mustDo("DISKV.SETTINGS log-clients no")
 	require.False(t, m.store.LogsClients())
+}
+
+// BenchmarkClientOfAPipeline measures the steps that handle the client of a piped SET: its encoding, its frame, and the
+// execution at three members. One operation is a pipeline of 16 commands.
+func BenchmarkClientOfAPipeline(b *testing.B) {
+	for name, client := range map[string]clienttag.Tag{"without": nil, "with": clienttag.New("10.0.0.7:51234", "billing-worker-7f9c6d5b8-x2k4q")} {
+		b.Run(name, func(b *testing.B) {
+			s := kv.New()
+			s.RaiseLevel(release.Current)
+			cmd := kv.Command{Client: client, Args: [][]byte{[]byte("SET"), []byte("key"), make([]byte, 100)}}
+			var encoded, frame, reply []byte
+			var commands [][]byte
+			memory := make([]byte, 8<<10)
+			for b.Loop() {
+				frame = origin.BeginPipeline(frame[:0], origin.Head{Kind: origin.Command}, client)
+				for range 16 {
+					encoded = cmd.Append(encoded[:0])
+					_, body := clienttag.Cut(encoded)
+					frame = origin.AppendPiped(frame, body)
+				}
+				for range 3 {
+					p, _ := origin.ReadPipeline(frame)
+					commands = p.Unpack(commands[:0], memory)
+					for _, command := range commands {
+						reply = s.Apply(reply[:0], command[origin.HeadBytes:])
+					}
+				}
+			}
+			require.Equal(b, "+OK\r\n", string(reply))
+		})
+	}
 }
 
 // withKeys returns a store with the keys k1 to k2000.
