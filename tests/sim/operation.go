@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"diskv/internal/cold"
 	"diskv/internal/clienttag"
+	"diskv/internal/cold"
 	"diskv/kv"
 	"diskv/shard"
 	"diskv/tests/bag"
