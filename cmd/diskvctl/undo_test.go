@@ -132,7 +132,7 @@ func undoAround(ctx context.Context, args []string, f func()) outcome {
 	return outcome{status, stdout.String(), stderr.String()}
 }
 
-// keyState is the content of a key. Deadlines are in Unix ms, and negative if there is none.
+// keyState is the content of a key. Deadlines are in Unix ms, -1 for none, and -2 after an expiry.
 type keyState struct {
 	Type     string
 	Deadline int64
@@ -170,7 +170,7 @@ func (c plainConn) state(databases int) map[string]keyState {
 
 func (c plainConn) stateOf(key string) keyState {
 	c.t.Helper()
-	s := keyState{Type: c.do("TYPE", key), Deadline: c.value("PEXPIRETIME", key).Int}
+	s := keyState{Type: c.do("TYPE", key)}
 	switch s.Type {
 	case "hash":
 		s.Fields = map[string]keyState{}
@@ -189,6 +189,7 @@ func (c plainConn) stateOf(key string) keyState {
 	default:
 		s.Content = c.do("DUMP", key)
 	}
+	s.Deadline = c.value("PEXPIRETIME", key).Int // last, so that it tells of an expiry meanwhile
 	return s
 }
 

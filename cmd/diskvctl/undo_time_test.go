@@ -184,7 +184,7 @@ func TestUndoFollowsShardsToANewGroupAndFromAFormerOne(t *testing.T) {
 // withoutExpired removes the keys and fields whose deadlines have passed.
 func withoutExpired(state map[string]keyState, now int64) map[string]keyState {
 	maps.DeleteFunc(state, func(_ string, s keyState) bool {
-		return s.Deadline > 0 && s.Deadline <= now || s.Fields != nil && len(withoutExpired(s.Fields, now)) == 0
+		return s.Deadline != -1 && s.Deadline <= now || s.Fields != nil && len(withoutExpired(s.Fields, now)) == 0
 	})
 	return state
 }
