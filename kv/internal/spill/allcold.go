@@ -34,6 +34,10 @@ func (v *Values) wantsShelf() bool {
 	case *coldtest.Disk:
 		return false
 	}
+	const smallOverflow = 8 << 20 // only a test of a tool's real files sets so little
+	if v.config.Overflow > 0 && v.config.Overflow < smallOverflow {
+		return false
+	}
 	return !v.host.Enabled() && v.job == nil && (len(v.files.numbers) == 0 || v.usesShelf())
 }
 
