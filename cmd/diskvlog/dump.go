@@ -62,6 +62,8 @@ func (a *app) dumpPath(ctx context.Context, path string, d *dumpFlags, keyed boo
 	if err != nil {
 		return err
 	}
+	hidesScripts := false
+	filter.OnHiddenScript = func() { hidesScripts = true }
 	_, terminal := cli.TerminalWidth(a.Out)
 	colour := d.colour == "always" || d.colour == "auto" && terminal && os.Getenv("NO_COLOR") == ""
 	out := bufio.NewWriter(a.Out)
@@ -92,7 +94,11 @@ func (a *app) dumpPath(ctx context.Context, path string, d *dumpFlags, keyed boo
 		err = a.dumpLocation(ctx, path, filter, draw, visit)
 		remove()
 	}
-	return cmp.Or(err, out.Flush())
+	err = cmp.Or(err, out.Flush())
+	if hidesScripts {
+		a.Warnf("--key has left out scripts that name other keys, but a script can also flush or change this one: diskvlog history --key shows their effects")
+	}
+	return err
 }
 
 // filter converts the flags to a filter.

@@ -114,6 +114,21 @@ func TestHistoryOfAKey(t *testing.T) {
 	})
 }
 
+func TestDumpAdmitsThatAScriptMayHideAFlush(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := inproc.Start(t, 1, keepsItsLog)
+		c, dir := dialed(t, g.Addrs[0]), g.Options[0].Dir
+		send(t, c, "SET k v", "SET other v")
+		require.Empty(t, call("", "dump", dir, "--key", "k").stderr)
+		sha := do(t, c, "SCRIPT LOAD redis.call('FLUSHALL');return(1)")
+		send(t, c, "EVALSHA "+sha+" 1 other")
+		g.Stop(0)
+		require.Contains(t, call("", "dump", dir, "--key", "k").stderr, "diskvlog history --key shows their effects")
+		require.Empty(t, call("", "dump", dir, "--key", "other").stderr)
+	})
+}
+
 func TestHistoryRefusesBadInput(t *testing.T) {
 	for _, tt := range []struct{ args, want string }{
 		{"d --slot 1.0", "both count from 1"},
@@ -286,12 +301,16 @@ func TestHistoryFollowsAKeyAcrossGroups(t *testing.T) {
 		masters := inproc.StartShardmasters(t, 1, archived)
 		first, second := inproc.StartSharded(t, masters, 1, 1, archived, keepsItsLog), inproc.StartSharded(t, masters, 2, 1, archived, keepsItsLog)
 		admin := dialed(t, masters.Addrs[0])
+		// An attempt that fails may have written all the same.
+		const setOnce = `if redis.call("GET", KEYS[1]) ~= ARGV[1] then redis.call("SET", KEYS[1], ARGV[1]) end return 1`
 		write := func(g *inproc.Group, value string) {
 			c := dialed(t, g.Addrs[0])
-			require.Eventually(t, func() bool {
-				_, err := c.Do("SET", "k", value)
-				return err == nil
-			}, patience, tick)
+			for range 2 { // as after a lost reply
+				require.Eventually(t, func() bool {
+					_, err := c.Do("EVAL", setOnce, "1", "k", value)
+					return err == nil
+				}, patience, tick)
+			}
 			time.Sleep(2 * time.Millisecond)
 		}
 		send(t, admin, "DISKV.SHARDS JOIN 2 "+second.Addrs[0])

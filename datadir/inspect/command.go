@@ -47,6 +47,7 @@ type Command struct {
 
 	keys     [][]byte
 	sweeps   bool // it may remove keys that it does not name
+	scripted bool // it runs a script, whose effects only a replay knows
 	converts bool // a plain group into a sharded one
 	session  kv.SessionID
 }
@@ -221,6 +222,7 @@ func (d *describer) name(c *Command, args [][]byte) {
 	watched, commands, ok := kv.ReadTransaction(args)
 	if !ok {
 		c.sweeps = sweeps(args)
+		c.scripted = runsScript(args)
 		for _, a := range kv.WithoutSecrets(args)[1:] {
 			c.Args = append(c.Args, d.text(a))
 		}
@@ -234,6 +236,7 @@ func (d *describer) name(c *Command, args [][]byte) {
 		d.name(&part, command)
 		c.Commands = append(c.Commands, part)
 		c.sweeps = c.sweeps || part.sweeps
+		c.scripted = c.scripted || part.scripted
 	}
 }
 
@@ -273,10 +276,12 @@ func sweeps(args [][]byte) bool {
 		return true
 	case "ft.dropindex":
 		return len(args) > 2
-	case "eval", "evalsha", "fcall":
-		return len(args) > 2 && string(args[2]) == "0" || slices.ContainsFunc(args[1:], sweepWord.Match)
 	}
-	return false
+	return runsScript(args) && (len(args) > 2 && string(args[2]) == "0" || slices.ContainsFunc(args[1:], sweepWord.Match))
+}
+
+func runsScript(args [][]byte) bool {
+	return slices.Contains([]string{"eval", "evalsha", "fcall"}, strings.ToLower(string(args[0])))
 }
 
 // describeMigration describes a command that moves shards.

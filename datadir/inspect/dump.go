@@ -27,6 +27,8 @@ type Filter struct {
 	Kinds []string
 	// Key selects commands on this key, those that may remove it without naming it, and the key itself in a snapshot. Nil means all.
 	Key []byte
+	// OnHiddenScript, if not nil, is called for each script that only Key excludes. It may have changed the key all the same.
+	OnHiddenScript func()
 	// Session selects operations of this session, and the session itself in a snapshot.
 	Session kv.SessionID
 	// Since and Until bound the time that the leader gave to a batch. A record without a
@@ -125,8 +127,14 @@ func (s *dumper) matches(r *Record) bool {
 	}
 	all := len(r.Commands)
 	r.Commands = slices.DeleteFunc(r.Commands, func(c Command) bool {
-		hasKey := c.sweeps || slices.ContainsFunc(c.keys, func(k []byte) bool { return bytes.Equal(k, s.Key) })
-		return s.Key != nil && !hasKey || s.Session.IsValid() && c.session != s.Session
+		if s.Session.IsValid() && c.session != s.Session {
+			return true
+		}
+		hidden := s.Key != nil && !c.sweeps && !slices.ContainsFunc(c.keys, func(k []byte) bool { return bytes.Equal(k, s.Key) })
+		if hidden && c.scripted && s.OnHiddenScript != nil {
+			s.OnHiddenScript()
+		}
+		return hidden
 	})
 	r.Others = all - len(r.Commands)
 	return len(r.Commands) > 0 || s.Key != nil && r.key != nil && bytes.Equal(r.key, s.Key) ||

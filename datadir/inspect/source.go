@@ -29,6 +29,7 @@ func (d *describer) step(c *Command, encoded []byte) {
 			d.name(&part, args)
 			c.Commands = append(c.Commands, part)
 			c.sweeps = c.sweeps || part.sweeps
+			c.scripted = c.scripted || part.scripted
 			if r, refusal := kv.Commands().Resolve(args); refusal == "" {
 				c.keys = append(c.keys, r.Spec.Keys(args)...)
 			}
