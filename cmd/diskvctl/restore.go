@@ -147,6 +147,17 @@ func (r *restoreFlags) find(ctx context.Context, to archive.Target) (*restoreSou
 	return &restoreSource{history: h, moment: to, replay: replay}, nil
 }
 
+// present reads the users and the backup key to keep. The newest state may be far larger than the moment, so a restore
+// does without it if memory gets short. It needs a given slot, from which other members have their users.
+func (s *restoreSource) present(ctx context.Context, usersAt paxos.Slot, progress archive.Progress) (*archive.Present, error) {
+	if usersAt != 0 {
+		return s.history.Present(ctx, s.moment, usersAt, progress)
+	}
+	ctx, end := memguard.Optional(ctx)
+	defer end()
+	return s.history.Present(ctx, s.moment, 0, progress)
+}
+
 // install fills the member's directory with the state of a source.
 func (a *app) install(ctx context.Context, r *restoreFlags, source *restoreSource) (*restored, error) {
 	dir, err := datadir.Claim(r.dir) // before the long download
@@ -156,7 +167,7 @@ func (a *app) install(ctx context.Context, r *restoreFlags, source *restoreSourc
 	defer func() { _ = dir.Close() }()
 	draw, remove := a.Progress()
 	defer remove()
-	present, err := source.history.Present(ctx, source.moment, paxos.Slot(r.usersAt), draw)
+	present, err := source.present(ctx, paxos.Slot(r.usersAt), draw)
 	if err != nil {
 		return nil, err
 	}

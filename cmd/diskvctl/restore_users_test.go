@@ -5,6 +5,7 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -15,7 +16,9 @@ import (
 
 	"diskv/datadir/archive"
 	"diskv/internal/cli"
+	"diskv/internal/memneed"
 	"diskv/kv"
+	"diskv/paxos"
 	"diskv/server"
 	"diskv/tests/bubble"
 	"diskv/tests/inproc"
@@ -63,6 +66,39 @@ func TestRestoreKeepsThePresentUsers(t *testing.T) {
 		got := try()
 		require.Contains(t, succeeds(t, got), "the OLD users and passwords")
 		require.Regexp(t, "warning: the restore brings back the users and passwords.* is damaged", got.stderr)
+	})
+}
+
+func TestRestoreDoesWithoutANewestStateThatDoesNotFit(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		r := restoreFlags{from: t.TempDir(), dir: t.TempDir()}
+		g := inproc.Start(t, 1, withSecret)
+		do, c := loggedIn(t, g.Addrs...), dialPlain(t, g.Addrs[0], clusterPassword)
+		c.expect("OK", "SET", "k", "v")
+		moment := paxos.Slot(parse[backedUp](t, do("backup", "--json", "--to", r.from)).Slot)
+		c.expect("OK", "SET", "flood", "v")
+		succeeds(t, do("backup", "--to", r.from))
+		source, err := r.find(t.Context(), archive.Target{Slot: moment})
+		require.NoError(t, err)
+		endedBy := func(cause error, usersAt paxos.Slot) (*archive.Present, error) {
+			ctx, cancel := context.WithCancelCause(t.Context())
+			defer cancel(nil)
+			return source.present(ctx, usersAt, func(_, _ int64) { cancel(cause) })
+		}
+		_, err = endedBy(context.Canceled, 0)
+		require.Error(t, err, "an interrupt")
+		_, err = endedBy(memneed.ErrShort, source.history.End().Slot)
+		require.ErrorContains(t, err, "--users-at")
+
+		present, err := endedBy(memneed.ErrShort, 0)
+		require.NoError(t, err)
+		state, err := source.replay(nil)
+		require.NoError(t, err)
+		kept, err := state.Keep(present, false)
+		require.NoError(t, err)
+		require.Equal(t, moment, kept.Slot)
+		require.Regexp(t, "brings back the users.*not enough memory for the newest state.*--users-at", kept.Warnings)
 	})
 }
 

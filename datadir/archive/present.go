@@ -2,11 +2,13 @@ package archive
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"runtime"
 
 	"diskv/datadir"
 	"diskv/internal/groupopt"
+	"diskv/internal/memneed"
 	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/paxos"
@@ -26,7 +28,8 @@ type Present struct {
 }
 
 // Present reads the users and the backup key at a slot after a moment, or for slot 0 at the end of the history. Only a
-// given slot must be readable, because other members have taken their users from it.
+// given slot must be readable, because other members have taken their users from it. Without one, a context that
+// ends for lack of memory is no error either: after a flood of keys, only the moment may fit.
 func (h *History) Present(ctx context.Context, moment Target, slot paxos.Slot, progress Progress) (*Present, error) {
 	if _, err := h.resolve(&moment); err != nil {
 		return nil, err
@@ -46,6 +49,8 @@ func (h *History) Present(ctx context.Context, moment Target, slot paxos.Slot, p
 	case err == nil:
 	case slot != 0:
 		return nil, fmt.Errorf("--users-at %d: %w", slot, err)
+	case errors.Is(context.Cause(ctx), memneed.ErrShort):
+		p = &Present{unreadable: fmt.Errorf("%w for the newest state: restore with more free memory, or give --users-at with a slot before the data grew", memneed.ErrShort)}
 	case ctx.Err() != nil:
 		return nil, err
 	default:

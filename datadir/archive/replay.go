@@ -208,7 +208,12 @@ func (s *State) loadSnapshot(ctx context.Context, o Object, m *meter) error {
 		return err
 	}
 	s.Members, s.membership = datadir.Members(hard), hard.Members
-	s.Machine, err = datadir.NewWorkspace(s.history.scratch).RestoreMachine(s.Service, uint64(s.Group), r.Next)
+	s.Machine, err = datadir.NewWorkspace(s.history.scratch).RestoreMachine(s.Service, uint64(s.Group), func() ([]byte, error) {
+		if err := ctx.Err(); err != nil {
+			return nil, err
+		}
+		return r.Next()
+	})
 	return err
 }
 
@@ -241,6 +246,9 @@ func (s *State) play(ctx context.Context, chain []Object, m *meter, stop func(En
 			if e.Slot > s.Header.Slot {
 				if stop(e) {
 					return nil
+				}
+				if err := ctx.Err(); err != nil {
+					return err
 				}
 				if s.mismatch != nil && e.Kind == paxos.KindLevel { // the digest starts again, so no later one can confirm the state
 					return s.mismatch

@@ -4,7 +4,13 @@
 // of the file needs about 200 MiB. The memory belongs to the process, so the forecast does too.
 package memneed
 
-import "sync/atomic"
+import (
+	"errors"
+	"sync/atomic"
+)
+
+// ErrShort is the cause of a context that has been canceled for lack of memory.
+var ErrShort = errors.New("not enough memory")
 
 // step is a part of a tool's work during which its memory grows.
 type step struct {

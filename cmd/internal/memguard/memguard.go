@@ -6,7 +6,8 @@
 //
 //  1. It sets Go's memory limit to the tool's budget. The collector and the workspace of datadir follow that limit, and
 //     the workspace moves values to the disk.
-//  2. If the process outgrows its budget all the same, the guard ends it with an error.
+//  2. If the process outgrows its budget all the same, the guard cancels its [Optional] work.
+//  3. If that does not help and a member shares the memory, the guard ends the process with an error.
 //
 // It exits instead of returning an error. That covers each allocation, and no repair can mistake a lack of memory for damage.
 // The tools survive a crash at any point, so they survive this too.
@@ -88,7 +89,7 @@ func guard(w *watch, program string) {
 		if round%roundsPerSearch == 0 {
 			w.findMembers()
 		}
-		m := w.measure()
+		m := w.relieve()
 		if m.short() {
 			refuse(program, w.refusal(m))
 		}

@@ -23,6 +23,7 @@ type watch struct {
 	root     fs.FS
 	scopes   []scope // none on a system without /proc
 	members  []member
+	hasSwap  bool
 	forecast memneed.Forecast
 }
 
@@ -32,6 +33,8 @@ func newWatch(root fs.FS) *watch {
 	if _, ok := kibibytes(root, "proc/meminfo", "MemAvailable:"); !ok {
 		return w
 	}
+	swap, _ := kibibytes(root, "proc/meminfo", "SwapTotal:")
+	w.hasSwap = swap > 0
 	w.scopes = []scope{{limit: total}}
 	for _, dir := range cgroup.Dirs(root, "self") {
 		if limit := cgroup.Limit(root, dir); limit < total {
@@ -44,18 +47,22 @@ func newWatch(root fs.FS) *watch {
 
 func (w *watch) findMembers() { w.members = findMembers(w.root) }
 
-// measurement describes the tightest scope.
+// measurement describes a scope.
 type measurement struct {
 	own    int64 // of this process
 	budget int64 // the most that it may have
 	scope  scope
 	member string // the process id of a member in the scope, if there is one
+	doomed bool   // the process fills the scope all by itself, so the kernel is about to kill it
 }
 
 // leastBudget is the memory of a tool with a tiny state. Any command takes that much, so a refusal would save nothing.
 const leastBudget = 16 << 20
 
-func (m measurement) short() bool { return m.own > max(m.budget, leastBudget) }
+func (m measurement) overBudget() bool { return m.own > max(m.budget, leastBudget) }
+
+// short reports whether the tool must stop. Other programs than members are no reason: their load may pass.
+func (m measurement) short() bool { return m.overBudget() && (m.member != "" || m.doomed) }
 
 // pause returns the time until the next measurement. It is longer while the budget is far away.
 func (m measurement) pause() time.Duration {
@@ -63,12 +70,17 @@ func (m measurement) pause() time.Duration {
 	return interval * time.Duration(min(max((m.budget-m.own)/bytesPerInterval, 1), mostIntervals))
 }
 
+// measure returns a scope that is short, or else the tightest one.
 func (w *watch) measure() measurement {
 	own := anonymous(w.root, "self")
 	w.forecast.Observe(own)
 	tightest := measurement{own: own, budget: math.MaxInt64}
 	for _, s := range w.scopes {
-		if m := w.measureScope(s, own); m.budget < tightest.budget {
+		m := w.measureScope(s, own)
+		if m.short() {
+			return m
+		}
+		if m.budget < tightest.budget {
 			tightest = m
 		}
 	}
@@ -77,17 +89,18 @@ func (w *watch) measure() measurement {
 
 // measureScope divides the memory of a scope that other processes leave.
 //
-// The members get what they may still take, but at most half. By default a member may take nine tenths of its machine, so
-// even an empty one would otherwise shut out every tool. If it does grow, the next measurement finds less for the tool.
+// The members get their claims, but at most half. Otherwise an empty one with a high limit would shut out every tool.
+// If it does grow, the next measurement finds less for the tool.
 func (w *watch) measureScope(s scope, own int64) measurement {
-	m := measurement{own: own, scope: s}
+	const leastFree = 8 << 20
+	m := measurement{own: own, scope: s, doomed: !w.hasSwap && own > s.limit-leastFree}
 	var claims int64
 	for _, other := range w.members {
 		if s.dir != "" && !slices.Contains(other.cgroups, s.dir) {
 			continue
 		}
 		if has := anonymous(w.root, other.pid); has > 0 { // else it has ended
-			claims += max(other.maxMemory-has, 0)
+			claims += other.claim(has)
 			m.member = other.pid
 		}
 	}
@@ -115,15 +128,15 @@ func (w *watch) refusal(m measurement) error {
 	if peak, ok := w.forecast.Peak(); ok {
 		need = "about " + cli.Size(peak/4*5) // with the collector's share
 	}
-	where, remedy := "this machine", "run it on a machine with more free memory"
+	where, remedy := "this machine", "on a machine with more free memory"
 	if m.scope.dir != "" {
 		where = "its cgroup or container"
 	}
 	if m.member != "" {
 		where += " beside the member with process id " + m.member
-		remedy = "run it on a machine or in a container without a member"
+		remedy = "on a machine or in a container without a member"
 	}
-	return fmt.Errorf("not enough memory: this command needs %s, but can have only %s in %s; %s, or add --%s",
+	return fmt.Errorf("not enough memory: this command needs %s, but can have only %s in %s; it has not finished, so run it again %s, or add --%s",
 		need, cli.Size(m.budget), where, remedy, overrideFlag)
 }
 
