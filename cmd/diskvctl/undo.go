@@ -91,11 +91,7 @@ func repeatedFlags(given, selecting *pflag.FlagSet) (words []string) {
 		if selecting.Lookup(f.Name) != nil || f.Name == "yes" {
 			return
 		}
-		values := []string{f.Value.String()}
-		if list, ok := f.Value.(pflag.SliceValue); ok {
-			values = list.GetSlice()
-		}
-		for _, value := range values {
+		for _, value := range cli.Values(f) {
 			if f.Value.Type() != "bool" {
 				words = append(words, "--"+f.Name, history.ShellWord(value))
 			} else if value == "true" {

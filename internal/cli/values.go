@@ -95,6 +95,18 @@ func (v value) Set(typed string) error {
 	return err
 }
 
+// Values returns the value of a flag, or each value of a flag that can be repeated.
+func Values(f *pflag.Flag) []string {
+	inner := f.Value
+	if v, ok := inner.(value); ok {
+		inner = v.Value
+	}
+	if list, ok := inner.(pflag.SliceValue); ok {
+		return list.GetSlice()
+	}
+	return []string{inner.String()}
+}
+
 // readInput installs the readings in a command and its subcommands.
 func (p *Program) readInput(cmd *cobra.Command) {
 	install := func(f *pflag.Flag) {
