@@ -54,6 +54,7 @@ func manualSteps(t *testing.T) map[string][]string {
 
 func TestManualFromPackageToReplacement(t *testing.T) {
 	s, steps := newShell(t), manualSteps(t)
+	delete(steps, "Undoing a mistake") // TestDrillWithEverythingOn follows it
 	require.Len(t, steps, 11, "this test follows each section with commands")
 	step := func(heading string) string {
 		require.Contains(t, steps, heading)
