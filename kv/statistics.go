@@ -31,6 +31,16 @@ func (n *stats) reset() {
 // that are not removed yet.
 func (s *Store) Keys() int { return s.space.Keys }
 
+// HasRemovals reports whether the state records the removal of any key. So it tells a flushed store from a new one.
+func (s *Store) HasRemovals() bool {
+	for i := range s.space.DBs {
+		if r := s.space.DBs[i].Removed; r != keyspace.NoRemovals && *r != *keyspace.NoRemovals {
+			return true
+		}
+	}
+	return false
+}
+
 // Expires returns the number of keys with a time to live.
 func (s *Store) Expires() int { return s.space.Expires }
 

@@ -190,6 +190,9 @@ func (r *undoRun) plan(u *undo.Undo) (err error) {
 	if r.yes {
 		r.say("plan: %s; the exact command is: %s", o.actions("restore", "delete"), o.Command)
 	}
+	if r.yes && r.JSON { // a killed undo prints no result
+		_, _ = fmt.Fprintf(cli.TextOnly(r.Err), "the exact command is: %s\n", o.Command)
+	}
 	return nil
 }
 

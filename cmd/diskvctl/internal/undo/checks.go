@@ -44,7 +44,7 @@ func checkMemory(live *survey, pending []*entry, p *plan, limits ingest.Options)
 	for _, e := range pending {
 		n := needs[live.owners[e.shard]]
 		bytes, sparable := e.growth()
-		n.Memory += bytes
+		n.Memory += bytes + max(e.unindexed, 0)
 		n.Sparable += sparable
 		if e.isLarge(limits) {
 			n.Memory -= memoryOf(p.drafts[draftKey{e.db, draftOf(e)}])

@@ -22,9 +22,10 @@ type definition struct {
 	source string               // of the former library
 	memory int64                // of the former index
 	first  *Write
+	shard  shard.ID // routes its transaction to the group of first, in whose log a repeated undo looks for the mark
 
 	exists, equal bool // at the end of the log
-	undone        bool
+	earlier       earlierUndo
 	conflict      *Write
 	replaces      bool // the present one must go
 }
@@ -38,7 +39,7 @@ func (d *definition) counter(r *Report) *int64 {
 
 // transaction returns the commands that bring the definition back. An alias that names another index by now stays there.
 func (d *definition) transaction() (since client.Since, commands [][][]byte) {
-	since.Name = markOf(0, []string{d.first.Slot})
+	since.Name = markOf(d.shard, []string{d.first.Slot})
 	switch {
 	case d.index == nil && d.replaces:
 		return since, [][][]byte{resp.Words("FUNCTION LOAD REPLACE ?", d.source)}
@@ -78,19 +79,23 @@ func (ds *definitions) visit(v *visit, p *plan, selecting bool) (selects bool) {
 		name := index.String()
 		if selecting && (len(p.selection.DBs) == 0 || slices.Contains(p.selection.DBs, index.DB)) {
 			former := &definition{name: name, index: c.Before, memory: ds.sizeOf(index)}
-			selects = ds.add(v, p, former, c.Before != nil) || selects
+			ds.add(v, p, former, c.Before != nil)
 		}
 		if d := ds.find(name); d != nil {
 			d.observe(v, p, c.After != nil, c.After != nil && slices.Equal(c.After.Words, d.index.Words) && slices.Equal(c.After.Aliases, d.index.Aliases))
+			selects = selects || selecting && !d.earlier.holds()
 		}
 	}
 	for _, c := range v.Libraries {
 		name := fmt.Sprintf("function library %.100q", c.Name)
 		if selecting && len(p.selection.DBs) == 0 {
-			selects = ds.add(v, p, &definition{name: name, source: c.Before}, c.Before != "") || selects
+			ds.add(v, p, &definition{name: name, source: c.Before}, c.Before != "")
 		}
 		if d := ds.find(name); d != nil && d.first.Group == v.group { // the other groups copy each change
 			d.observe(v, p, c.After != "", c.After == d.source)
+		}
+		if d := ds.find(name); d != nil && selecting && !d.earlier.holds() {
+			selects = true
 		}
 	}
 	return selects
@@ -117,25 +122,30 @@ func (ds *definitions) sizeOf(index *indexdef.Definition) int64 {
 	return 0
 }
 
-// add records the change of a selected write, and reports whether the undo takes it back.
-func (ds *definitions) add(v *visit, p *plan, former *definition, existed bool) bool {
-	if d := ds.find(former.name); d != nil {
-		return !p.undoes(v, d.first)
+// shrinkage returns the memory that the indexes have freed, without those that were dropped or created.
+func shrinkage(before, after []kv.IndexStatus) (bytes int64) {
+	for _, b := range before {
+		if i := slices.IndexFunc(after, func(a kv.IndexStatus) bool { return a.Database == b.Database && a.Name == b.Name }); i >= 0 {
+			bytes += b.Bytes - after[i].Bytes
+		}
 	}
+	return bytes
+}
+
+// add records the change of a selected write, unless its definition has an earlier one.
+func (ds *definitions) add(v *visit, p *plan, former *definition, existed bool) {
 	switch {
-	case ds.created[former.name]:
-		return false
+	case ds.find(former.name) != nil || ds.created[former.name]:
 	case !existed:
 		if ds.created == nil {
 			ds.created = map[string]bool{}
 		}
 		ds.created[former.name] = true
 		p.note(NeverUndone, "the creation of %s in %v", former.name, v.described())
-		return false
+	default:
+		former.first = v.described()
+		ds.all = append(ds.all, former)
 	}
-	former.first = v.described()
-	ds.all = append(ds.all, former)
-	return true
 }
 
 // observe records a change of the definition.
@@ -144,21 +154,20 @@ func (d *definition) observe(v *visit, p *plan, exists, equal bool) {
 		return
 	}
 	d.exists, d.equal = exists, equal
-	switch {
-	case p.undoes(v, d.first):
-		d.undone = true
-	case !v.selected && d.conflict == nil:
+	d.earlier.observe(v, &event{moment: moment{Position: v.Position}}, d.first, p.selection)
+	if !v.selected && !v.undoes(d.first.Slot) && d.conflict == nil {
 		d.conflict = v.described()
 	}
 }
 
 // decide reports the conflicts, and keeps the other definitions that need a write.
-func (ds *definitions) decide(overwrite bool, t *tally) {
+func (ds *definitions) decide(live *survey, overwrite bool, t *tally) {
 	for _, d := range ds.all {
 		switch {
-		case d.undone || d.equal:
+		case d.earlier.holds() || d.equal:
 		case overwrite || d.conflict == nil && !d.exists:
 			d.replaces = overwrite
+			d.shard = live.shardOf(d.first.Group)
 			ds.pending = append(ds.pending, d)
 		case d.conflict != nil:
 			t.find(Finding{Kind: Conflict, Text: d.name + ": " + d.conflict.asConflict()})

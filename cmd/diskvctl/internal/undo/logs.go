@@ -41,6 +41,12 @@ func (l *logs) selectWrites(ctx context.Context) (*view, error) {
 	if err != nil {
 		return nil, err
 	}
+	if len(groups) > 1 {
+		live, err = l.endSelection(ctx, live)
+	}
+	if err != nil {
+		return nil, err
+	}
 	l.readers = map[shard.GroupID]*history.Reader{}
 	ends := map[shard.GroupID]uint64{}
 	covered := slices.ContainsFunc(groups, func(g *history.Group) bool { return g.Covers(l.plan.selection) })
@@ -75,6 +81,20 @@ func (l *logs) selectWrites(ctx context.Context) (*view, error) {
 		clear(l.readers)
 	}
 	return l.catchUp(ctx)
+}
+
+// endSelection ends the selection at the time of a survey, unless it ends earlier. The logs are read one after the other, so
+// otherwise the time range of the exact command could include writes that the first log did not have yet. It returns a
+// later survey, whose slots include the writes that were in flight.
+func (l *logs) endSelection(ctx context.Context, live *survey) (*survey, error) {
+	s, now := l.plan.selection, time.UnixMilli(live.now())
+	if s.Until.IsZero() || s.Until.After(now) {
+		s.Until = now
+	}
+	if err := pause(ctx); err != nil {
+		return nil, err
+	}
+	return l.target.survey(ctx)
 }
 
 // idOf returns the id of a history's group, which is 0 unless the cluster is sharded.
@@ -134,14 +154,15 @@ func (l *logs) historyOf(id shard.GroupID, live *survey) (*history.Group, error)
 		l.source.Location, id)
 }
 
-// begin loads the state before the selection, and refuses a history that begins too late. It excuses a group without keys, and a
-// new group of a cluster whose history covers the selection otherwise.
+// begin loads the state before the selection, and refuses a history that begins too late. It excuses a group that has never
+// had a key, and a new group of a cluster whose history covers the selection otherwise.
 func (l *logs) begin(ctx context.Context, g *history.Group, covered bool) (*history.Reader, error) {
 	r, err := g.Begin(ctx, l.plan.selection)
 	if err != nil || g.Covers(l.plan.selection) {
 		return r, err
 	}
-	if excused := len(g.Spans) == 1 && (covered || r.Store().Keys() == 0); !excused {
+	unused := r.Store().Keys() == 0 && !r.Store().HasRemovals()
+	if excused := len(g.Spans) == 1 && (covered || unused); !excused {
 		return nil, fmt.Errorf("the selection begins before %s: %s", l.visible(g), l.earlier())
 	}
 	l.plan.note(Note, "the selection begins before %s; earlier writes there stay", l.visible(g))
@@ -155,7 +176,9 @@ func (l *logs) selectIn(ctx context.Context, id shard.GroupID, running *liveGrou
 	ds.sizes = r.Store().Indexes()
 	visit := func(w *history.Write) {
 		l.plan.visit(id, w)
-		ds.sizes = r.Store().Indexes()
+		sizes := r.Store().Indexes()
+		l.plan.chargeIndexes(w, shrinkage(ds.sizes, sizes))
+		ds.sizes = sizes
 	}
 	return l.read(ctx, r, visit, func() string {
 		if ds.dropping(id, r.Store()) {

@@ -6,9 +6,9 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"diskv/cmd/internal/history"
+	"diskv/internal/cli"
 	"diskv/kv"
 	"diskv/shard"
 )
@@ -35,10 +35,11 @@ type entry struct {
 	before, now kv.Value // before the first selected write, and at the end of the log
 	first, last *event   // the first selected write, and the last change
 	conflict    *Write   // the first later write of a client outside the selection
+	earlier     earlierUndo
+	unindexed   int64 // the memory that the indexes have freed with its changes
 	shard       shard.ID
 	db          uint8
 
-	undone  bool // the log shows that an undo has written it
 	expired bool // its former deadline has passed
 	listed  bool // as overwritten
 	settled bool // this run has written it, or got a refusal
@@ -87,8 +88,6 @@ func (e *entry) shrinks() bool {
 // plan learns from the writes of the log what an undo has to do.
 type plan struct {
 	selection *history.Selection
-	// open means that the selection has no end, so that it includes the writes of an earlier run.
-	open bool
 	// ends has the last slot of each group that can have selected writes. It is nil during the first reading.
 	ends map[shard.GroupID]uint64
 
@@ -106,9 +105,8 @@ type draftKey struct {
 	name string
 }
 
-func newPlan(s *history.Selection) *plan {
-	closed := s.Slot.Slot != 0 || s.Last.Slot != 0 || !s.Until.IsZero() && s.Until.Before(time.Now())
-	return &plan{selection: s, open: !closed, writes: selected{selection: s, tenure: ^uint64(0)}, drafts: map[draftKey]kv.Value{}}
+func newPlan(s history.Selection) *plan {
+	return &plan{selection: &s, writes: selected{selection: &s, tenure: ^uint64(0)}, drafts: map[draftKey]kv.Value{}}
 }
 
 // visit is one write on its way through the plan.
@@ -140,11 +138,10 @@ func (v *visit) eventOf(key []byte) *event {
 // byClient reports whether somebody has asked for the write. Expiry and eviction are neither selected nor a conflict.
 func (v *visit) byClient() bool { return v.Cause != history.Expiry && v.Cause != history.Eviction }
 
-// undoes reports whether an earlier run has made this write, to take another one back. If the selection has an end and
-// includes this write, the user wants to go back past that run.
-func (p *plan) undoes(v *visit, first *Write) bool {
-	_, listed := slices.BinarySearch(v.takesBack, first.Slot)
-	return listed && (p.open || !v.selected)
+// undoes reports whether an undo has made this write, to take back the one at SLOT.N.
+func (v *visit) undoes(slot string) bool {
+	_, listed := slices.BinarySearch(v.takesBack, slot)
+	return listed
 }
 
 // visit takes the next write of a group. The groups may come in any order.
@@ -171,7 +168,7 @@ func (p *plan) visit(group shard.GroupID, w *history.Write) {
 		}
 		if e := p.keys[c.DB][string(c.Key)]; e != nil {
 			p.observe(v, e, &c)
-			matters = matters || !p.undoes(v, e.first.Write)
+			matters = matters || !e.earlier.covers(v.eventOf(c.Key))
 		}
 	}
 	if v.takesBack != nil {
@@ -215,11 +212,44 @@ func (p *plan) observe(v *visit, e *entry, c *history.Change) {
 		e.last = at
 		e.now = c.After
 	}
-	switch {
-	case p.undoes(v, e.first.Write):
-		e.undone = true
-	case v.byClient() && !v.selected && e.conflict == nil:
+	e.earlier.observe(v, at, e.first.Write, p.selection)
+	if v.byClient() && !v.selected && !v.undoes(e.first.Slot) && e.conflict == nil {
 		e.conflict = v.described()
+	}
+}
+
+// chargeIndexes divides the memory that the indexes have freed in a write among its keys. The undo of a key needs it again.
+func (p *plan) chargeIndexes(w *history.Write, freed int64) {
+	if freed == 0 || p.writes.count == 0 {
+		return
+	}
+	var documents int64
+	for c := range w.Changes() {
+		if mayBeIndexed(&c) {
+			documents++
+		}
+	}
+	for c := range w.Changes() {
+		if e := p.keys[c.DB][string(c.Key)]; e != nil && mayBeIndexed(&c) {
+			e.unindexed += freed / documents
+		}
+	}
+}
+
+func mayBeIndexed(c *history.Change) bool {
+	return c.Before.Exists() && c.Before.Type() != kv.TypeString || c.After.Exists() && c.After.Type() != kv.TypeString
+}
+
+// noteKept tells of the keys that stay as they are, although the selection has later writes of them.
+func (p *plan) noteKept() {
+	kept := 0
+	for e := range p.each {
+		if e.earlier.holds() && e.earlier.followed {
+			kept++
+		}
+	}
+	if kept > 0 {
+		p.note(Note, "an earlier undo has written %s, whose later writes stay; to take those back, begin the selection after that undo", cli.Count(kept, "key"))
 	}
 }
 
@@ -262,7 +292,7 @@ func (p *plan) forgetObservations() {
 	for e := range p.each {
 		e.last = nil
 		e.conflict = nil
-		e.undone = false
+		e.earlier = earlierUndo{}
 	}
 }
 

@@ -52,6 +52,12 @@ func (s *survey) group(id shard.GroupID) *liveGroup {
 	return nil
 }
 
+// shardOf returns a shard of a group, or 0 if it has none.
+func (s *survey) shardOf(id shard.GroupID) shard.ID {
+	i := slices.IndexFunc(s.owners[:], func(g *liveGroup) bool { return g != nil && g.id == id })
+	return shard.ID(max(i, 0))
+}
+
 // now returns the time of the slowest clock, in Unix ms. A deadline before it has passed in every group.
 func (s *survey) now() int64 {
 	now := s.groups[0].facts.Now

@@ -84,7 +84,7 @@ type Undo struct {
 
 // Select reads the log of a location up to the present, and finds the selected writes. It changes nothing.
 func Select(ctx context.Context, c *client.Client, from *history.Source, o Options) (*Undo, error) {
-	u := &Undo{Options: o, target: &target{client: c, timeout: o.Timeout}, plan: newPlan(o.Selection), tally: &tally{found: o.Found}}
+	u := &Undo{Options: o, target: &target{client: c, timeout: o.Timeout}, plan: newPlan(*o.Selection), tally: &tally{found: o.Found}}
 	u.logs = &logs{source: from, target: u.target, plan: u.plan}
 	var err error
 	u.limits.MaxValue, err = u.target.maxValue(ctx)
@@ -106,11 +106,12 @@ func (u *Undo) Exact() *history.Selection { return u.plan.writes.exact() }
 
 // Plan passes on the findings, and returns what Apply would do now. It fails if the data does not fit.
 func (u *Undo) Plan() (Report, error) {
+	u.plan.noteKept()
 	for _, f := range u.plan.notes {
 		u.tally.find(f)
 	}
 	u.pending = u.sift(u.plan.sorted())
-	u.plan.definitions.decide(u.Overwrite, u.tally)
+	u.plan.definitions.decide(u.view.survey, u.Overwrite, u.tally)
 	planned := u.tally.report
 	for _, e := range u.pending {
 		planned.count(e)
@@ -144,7 +145,7 @@ func (u *Undo) sift(entries []*entry) (pending []*entry) {
 	pending, now := entries[:0], u.view.now()
 	for _, e := range entries {
 		switch {
-		case e.undone:
+		case e.earlier.holds():
 			u.tally.add(&u.tally.report.Done)
 			continue
 		case e.conflict != nil && !u.Overwrite:

@@ -19,13 +19,15 @@ type Write struct {
 	Client  string        `json:"client"`
 	Command string        `json:"command"`
 
-	origin history.Position
+	origin     history.Position
+	identified bool // Client names one connection
 }
 
 func describe(w *history.Write, group shard.GroupID) *Write {
 	return &Write{
 		Group: group, Slot: w.Origin.String(), Time: w.Time.UTC(),
 		User: w.User, Client: w.Client.String(), Command: w.Command(), origin: w.Origin,
+		identified: w.Client.Addr != "" && !strings.HasSuffix(w.Client.Addr, ":0"), // all clients of a Unix socket have one address
 	}
 }
 
@@ -84,7 +86,7 @@ func (s *selected) add(w *Write, session string) {
 		if s.last.Group == w.Group && w.origin.Compare(s.last.origin) <= 0 {
 			return
 		}
-		oneClient := w.Author() == s.last.Author() && (w.Client != "" || session != "" && session == s.session)
+		oneClient := w.Author() == s.last.Author() && (w.identified || session != "" && session == s.session)
 		s.severalClients = s.severalClients || !oneClient
 		s.severalGroups = s.severalGroups || w.Group != s.last.Group
 	}

@@ -1,0 +1,46 @@
+package undo
+
+import "diskv/cmd/internal/history"
+
+// A repeated undo must not overwrite what clients have written since its first run, even if its selection includes those
+// writes, as --since without --until does. So a key or a definition stays done once an undo has written it. That ends
+// when somebody undoes that undo, or when the user or client that the selection names makes the mistake again.
+
+// earlierUndo is what the log shows of the undos of one key or definition. The groups may come in any order.
+type earlierUndo struct {
+	last     *event // the last write of an undo
+	revoked  *event // the last write that ends the effect of the undos before it
+	followed bool   // by a selected write of a client
+}
+
+// holds reports whether the key or definition is done.
+func (u *earlierUndo) holds() bool {
+	return u.last != nil && (u.revoked == nil || u.revoked.before(u.last.moment))
+}
+
+// covers reports whether a write needs no undo, because it belongs to an undo that holds, or follows it.
+func (u *earlierUndo) covers(at *event) bool { return u.holds() && !at.before(u.last.moment) }
+
+// observe records a change. first is the first selected write of the key or definition.
+func (u *earlierUndo) observe(v *visit, at *event, first *Write, s *history.Selection) {
+	ordinary := v.selected && v.takesBack == nil
+	namesAuthor := len(s.By)+len(s.Clients) > 0
+	switch {
+	case v.undoes(first.Slot):
+		u.last = later(u.last, at)
+	case ordinary && namesAuthor:
+		u.revoked = later(u.revoked, at)
+	case u.last != nil && v.takesBack != nil && v.undoes(u.last.Position.String()):
+		u.revoked = later(u.revoked, at)
+	case ordinary && u.covers(at):
+		u.followed = true
+	}
+}
+
+// later returns the later one of two events. known may be nil.
+func later(known, next *event) *event {
+	if known != nil && next.before(known.moment) {
+		return known
+	}
+	return next
+}
