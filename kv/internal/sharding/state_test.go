@@ -27,7 +27,7 @@ type group struct {
 }
 
 func (g *group) ShardLeft(shard.ID, *keyspace.ShardData) { g.left++ }
-func (g *group) ShardArrived(*keyspace.ShardData)                       { g.arrived++ }
+func (g *group) ShardArrived(*keyspace.ShardData)        { g.arrived++ }
 func (*group) ServiceChanged()                           {}
 
 func (*group) CheckValues(release.Level, *keyspace.ShardData, []byte) (int64, error) { return 0, nil }
