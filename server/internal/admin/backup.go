@@ -22,7 +22,7 @@ var backupCommands = container(
 		Usage: []string{"READ", "    Return the next bytes of the snapshot, or an empty string at its end."}},
 	Subcommand{Name: "list", Arity: 2, Since: "0.5.0", Summary: "Lists the snapshots of this member.", Run: caughtUp(briefly, (*Service).listFiles),
 		Usage: []string{"LIST", "    Return the applied slot of this member, and the names of its snapshots."}},
-	Subcommand{Name: "file", Arity: 5, Since: "0.5.0", Summary: "Returns a part of a file of this member.", Run: (*Service).readFile,
+	Subcommand{Name: "file", Arity: 5, Since: "0.5.0", Syntax: "name #offset #count", Summary: "Returns a part of a file of this member.", Run: (*Service).readFile,
 		Usage: []string{"FILE <name> <offset> <count>", "    Return the size of a snapshot, a value file or a file of the log, whether the bytes", "    are encrypted with the backup key, and up to <count> bytes."}},
 )
 
