@@ -90,6 +90,10 @@ func (g *group) requireValues(i int, epoch int, edited ...int) {
 
 // editAndStop leaves edits of cold values in the logs of a stopped group. The script does not declare its key.
 func (g *group) editAndStop() {
+	g.AwaitEven()
+	for i := range g.nodes {
+		g.Do(i, "SAVE") // or else the edits may make a snapshot due, which covers them
+	}
 	c := g.dialLeader()
 	require.Equal(g.t, fmt.Sprint(len(coldValue(1))+1), c.do("APPEND k1 +"))
 	require.NoError(g.t, c.Send("EVAL", "return redis.call('APPEND', 'k2', '+')", "0"))

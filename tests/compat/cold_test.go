@@ -100,7 +100,7 @@ func TestJobQueuesWorkOffAColdBacklog(t *testing.T) {
 // restartCold adds enough data for value files, and restarts all members. Each then has all its values only in files.
 func restartCold(t *testing.T, g *process.Group) {
 	t.Helper()
-	const pages, pageBytes = 40, 1_000_000
+	const pages, pageBytes = 40, 1 << 20 // a smaller last page would not be worth a file of its own
 	db := plainClient(t, g.Members[0].Addr)
 	for page := range pages {
 		require.NoError(t, db.SetRange(patiently(t), fmt.Sprint("page:", page), pageBytes, "end").Err())
