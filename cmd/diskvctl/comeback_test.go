@@ -137,7 +137,7 @@ func crampedGroup(t *testing.T) (g *inproc.Group, disks []*inproc.Disk, away int
 	away = (g.Leader() + 1) % 3
 	g.Save(away)
 	g.Stop(away)
-	disks[away].Size.Store(disks[away].Used() + crampedKeys*crampedBytes*8/10)
+	disks[away].Size.Store(2*crampedKeys*crampedBytes - crampedBytes) // also too small without its log, whose size varies
 	return g, disks, away
 }
 
