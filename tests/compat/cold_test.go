@@ -100,10 +100,14 @@ func TestJobQueuesWorkOffAColdBacklog(t *testing.T) {
 // restartCold adds enough data for value files, and restarts all members. Each then has all its values only in files.
 func restartCold(t *testing.T, g *process.Group) {
 	t.Helper()
-	const pages, pageBytes = 40, 1 << 20 // a smaller last page would not be worth a file of its own
+	const pages, pageBytes = 40, 1_000_000
 	db := plainClient(t, g.Members[0].Addr)
-	for page := range pages {
-		require.NoError(t, db.SetRange(patiently(t), fmt.Sprint("page:", page), pageBytes, "end").Err())
+	for page := 0; page < pages; page += 2 { // a single last page would not be worth a file
+		pair := db.TxPipeline()
+		pair.SetRange(t.Context(), fmt.Sprint("page:", page), pageBytes, "end")
+		pair.SetRange(t.Context(), fmt.Sprint("page:", page+1), pageBytes, "end")
+		_, err := pair.Exec(patiently(t))
+		require.NoError(t, err)
 	}
 	for range 2 { // the first SAVE may accept a snapshot whose spill began before the last write
 		require.NoError(t, db.Del(patiently(t), "absent").Err()) // a slot has only one snapshot
