@@ -1,6 +1,8 @@
 package replica
 
 import (
+	"time"
+
 	"diskv/paxos"
 )
 
@@ -48,7 +50,7 @@ func (k *keptLog) start(core *paxos.Core) {
 }
 
 // lower returns the slot up to which the log may go, if snapshots cover another one. heard says whether the members send standings.
-func (k *keptLog) lower(covered paxos.Slot, core *paxos.Core, others paxos.Members, heard bool) paxos.Slot {
+func (k *keptLog) lower(now time.Duration, covered paxos.Slot, core *paxos.Core, others paxos.Members, heard bool) paxos.Slot {
 	k.active = false
 	limit := k.snapshots.inFiles()
 	if limit == 0 || !k.account.roomy() {
@@ -66,8 +68,11 @@ func (k *keptLog) lower(covered paxos.Slot, core *paxos.Core, others paxos.Membe
 		} else if heard {
 			keepAfter(k.floor)
 		}
-		if core.Role() == paxos.Leader {
+		dropped := core.LogStart() - 1
+		if core.Role() == paxos.Leader && core.Held(id) >= dropped {
 			keepAfter(core.Held(id)) // its next standing may not show yet that it has installed a snapshot
+		} else if k.standings.runsBelow(now, id, dropped) {
+			keepAfter(dropped) // it takes a copy, and then needs the rest from whoever leads by then
 		}
 	}
 	k.active = drop < covered

@@ -73,6 +73,29 @@ func TestAShortAbsenceNeedsNoCopy(t *testing.T) {
 	}
 }
 
+// The leader may fail right after it has sent a copy.
+func TestAFollowerKeepsLogForAMemberThatCopies(t *testing.T) {
+	g := spilledGroup(t)
+	copying, other := g.followers()[0], g.followers()[1]
+	g.filter = func(e paxos.Envelope) bool {
+		_, chunk := e.Message.(paxos.SnapshotChunk)
+		return !chunk
+	}
+	copying.loseDisk()
+	copying.start()
+	g.run(3 * time.Second)
+	start, snapshot := other.r.core.LogStart(), other.r.snapshots.newest.Slot
+	require.Greater(t, start, paxos.Slot(1))
+	g.overwrite(20)
+	require.Greater(t, other.r.snapshots.newest.Slot, snapshot)
+	require.Equal(t, start, other.r.core.LogStart())
+
+	g.filter = nil
+	g.run(10 * time.Second)
+	g.requireConverged()
+	require.Greater(t, other.r.core.LogStart(), start)
+}
+
 func TestTheKeptLogHasBounds(t *testing.T) {
 	for name, exceed := range map[string]func(g *rig){
 		"the values": func(g *rig) {

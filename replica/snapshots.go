@@ -269,7 +269,7 @@ func (r *Replica) SnapshotSaved(info SnapshotInfo, err error) {
 func (r *Replica) dropCovered() {
 	keep := r.transfers.lowestSlot(r.snapshots.newest.Slot)
 	r.out.DropSnapshots = keep
-	keep = r.keptLog.lower(keep, r.core, r.others(), r.standings.inUse(r.levels.group))
+	keep = r.keptLog.lower(r.now.Mono, keep, r.core, r.others(), r.standings.inUse(r.levels.group))
 	if keep+1 > r.core.LogStart() {
 		r.core.Truncated(keep)
 	}

@@ -42,6 +42,12 @@ func (s *standings) recent(now time.Duration, id paxos.ReplicaID) paxos.Standing
 	return paxos.Standing{}
 }
 
+// runsBelow reports whether a member has recently said that its disk ends before a slot.
+func (s *standings) runsBelow(now time.Duration, id paxos.ReplicaID, slot paxos.Slot) bool {
+	heard := &s.of[id]
+	return heard.known && now < heard.at+levelFresh && heard.Kept < slot
+}
+
 // logged takes the commit index that a sync will make durable. It follows one sync at a time.
 func (s *standings) logged(commit paxos.Slot, sync uint64) {
 	if s.sync == 0 {

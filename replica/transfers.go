@@ -210,7 +210,7 @@ func (r *Replica) tickSnapshots() {
 		r.endTransfers(r.transfers.tick(r.now.Mono, r.core.Promised(), s.written-s.pinnedLimit(r.leading), affordable))
 	}
 	if r.keptLog.active {
-		drop := r.keptLog.lower(r.transfers.lowestSlot(r.snapshots.newest.Slot), r.core, r.others(), r.standings.inUse(r.levels.group))
+		drop := r.keptLog.lower(r.now.Mono, r.transfers.lowestSlot(r.snapshots.newest.Slot), r.core, r.others(), r.standings.inUse(r.levels.group))
 		if drop >= r.core.LogStart() {
 			r.dropCovered()
 		}
