@@ -285,6 +285,7 @@ func (r *Replica) Start(now Time) {
 	r.disk.rest(now.Mono)
 	r.group.handled, r.group.startedAt = r.Members(), now.Mono
 	r.runner.start(r.machine.pausing, r.opts.PauseWork, r.steps)
+	r.values.fetcher.Now = now.Mono // the backlog may miss a value before the first tick
 	r.values.start()
 	if r.core != nil {
 		r.commitKept = r.core.Commit()
