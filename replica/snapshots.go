@@ -25,7 +25,7 @@ type snapshots struct {
 	data     int64         // size of the state in the newest snapshot
 	wanted   bool          // take a snapshot, whatever the size of the log
 	failedAt time.Duration // time of the last failed write
-	failed   bool
+	pause    time.Duration // before the next write; 0: the last one has succeeded
 
 	written   int64          // total bytes appended to the log
 	logBytes  int64          // size of the records that the newest requested snapshot does not cover
@@ -78,8 +78,8 @@ func (s *snapshots) covered(data int64) {
 }
 
 const (
-	// snapshotRetry is the pause after a failed write of a snapshot.
-	snapshotRetry = 10 * time.Second
+	// The pause after a failed write of a snapshot doubles from firstSnapshotRetry to snapshotRetry. Another member may wait for it.
+	firstSnapshotRetry, snapshotRetry = time.Second, 10 * time.Second
 	// idleWindow is the multiple of IdleTime after which most applied entries leave the memory.
 	idleWindow = 6
 	// workPerByte is the work that counts like a byte of the log. It is about ten times the
@@ -157,7 +157,7 @@ func (s *snapshots) worthWhenIdle(now time.Duration) bool {
 
 // mayBegin reports whether no write is under way or has just failed, and a snapshot would cover something new.
 func (s *snapshots) mayBegin(now time.Duration, applied paxos.Slot) bool {
-	return s.taking == nil && applied > s.newest.Slot && (!s.failed || now >= s.failedAt+snapshotRetry)
+	return s.taking == nil && applied > s.newest.Slot && (s.pause == 0 || now >= s.failedAt+s.pause)
 }
 
 // begin requests the write of the present state.
@@ -175,14 +175,16 @@ func (s *snapshots) begin(task *SnapshotTask) {
 // saved takes the outcome of that write. After an error the log counts again.
 func (s *snapshots) saved(now time.Duration, info SnapshotInfo, err error) {
 	task := s.taking
-	s.taking, s.failed = nil, err != nil
+	s.taking = nil
 	if err != nil {
 		s.failedAt = now
+		s.pause = min(max(2*s.pause, firstSnapshotRetry), snapshotRetry)
 		s.logBytes += s.covers
 		s.work += s.saves
 		s.out.warn("snapshot could not be written", "slot", task.Header.Slot, "error", err.Error())
 		return
 	}
+	s.pause = 0
 	if info.Slot != task.Header.Slot {
 		panic(fmt.Sprintf("replica %d: snapshot of slot %d saved, slot %d was asked for", s.index, info.Slot, task.Header.Slot))
 	}

@@ -347,12 +347,14 @@ func TestLogCountsAgainAfterAFailedSnapshot(t *testing.T) {
 	s.appended(Record{Kind: RecordEntry, Slot: 1, Payload: make([]byte, 2000)})
 	s.applied(1)
 	require.True(t, s.urgent(false))
-	s.begin(&SnapshotTask{Header: SnapshotHeader{Slot: 1}})
-	require.False(t, s.urgent(false))
-	s.saved(0, SnapshotInfo{}, errDiskFull)
-	require.True(t, s.urgent(false))
-	require.False(t, s.mayBegin(snapshotRetry-1, 1))
-	require.True(t, s.mayBegin(snapshotRetry, 1))
+	for _, seconds := range []time.Duration{1, 2, 4, 8, 10, 10} {
+		s.begin(&SnapshotTask{Header: SnapshotHeader{Slot: 1}})
+		require.False(t, s.urgent(false))
+		s.saved(0, SnapshotInfo{}, errDiskFull)
+		require.True(t, s.urgent(false))
+		require.False(t, s.mayBegin(seconds*time.Second-1, 1))
+		require.True(t, s.mayBegin(seconds*time.Second, 1))
+	}
 }
 
 func TestTransferContinuesAtTheReceiversOffset(t *testing.T) {

@@ -104,7 +104,7 @@ func (r *Replica) Status() Status {
 		Identity: r.id, Role: "forming", LogTime: r.clock.Applied(), WallTime: r.clock.Applied() + r.clock.Offset(), LogBytes: r.snapshots.logBytes, Snapshot: r.snapshots.newest,
 		Membership: r.Members(), Disks: r.disks(), Levels: r.Levels(), StateDiffers: r.StateDiffers(), Elections: r.elections, LeaderChanges: r.leaderChanges,
 		Reads: r.reads.leased.counts, Holds: r.undo.holds, UndoTime: r.opts.UndoTime,
-		Saving: r.snapshots.taking != nil || r.snapshots.wanted || r.healing.active, SavingFailed: r.snapshots.failed,
+		Saving: r.snapshots.taking != nil || r.snapshots.wanted || r.healing.active, SavingFailed: r.snapshots.pause != 0,
 	}
 	s.Memory, s.MemoryLimit = r.Memory()
 	s.CopyError = r.download.failure.err
