@@ -2,9 +2,10 @@
 // Start it with make soak, or with tests/soak.sh [STEP...].
 //
 // The steps share MINUTES (30) by their weights, compiling included. Each takes its share of the time
-// that is left, so the later steps inherit what an earlier one saves or overdraws. No search is
-// killed at its deadline, because that would hide a hang. It stops by itself: it tries no further
-// seed, or begins no further part of its list. SEED orders these lists, so other runs cover other parts.
+// that is left, so the later steps inherit what an earlier one saves or overdraws. But each keeps half of
+// its planned time, so a slow machine makes the run longer, and drops no step. No search is killed at its deadline,
+// because that would hide a hang. It stops by itself: it tries no further seed, or begins no further part
+// of its list. SEED orders these lists, so other runs cover other parts.
 //
 // The table at the end has a result for each step:
 //
@@ -92,7 +93,7 @@ func (p plan) run(ctx context.Context, out io.Writer) int {
 	rows := []string{"STEP\tRESULT\tBUDGET\tTIME\tSEARCHED"}
 	results := map[string]int{}
 	for i, s := range p.steps {
-		budget := share(p.budget-time.Since(begun), p.steps[i:])
+		budget := p.allot(i, time.Since(begun))
 		_, _ = fmt.Fprintf(out, "\n== %s for %s (after %s, SEED=%d)\n", s.name, clock(budget), clock(time.Since(begun)), p.seed)
 		start := time.Now()
 		result, note := s.judge(&search{ctx: ctx, out: out, seed: p.seed, deadline: start.Add(budget)})
@@ -114,14 +115,24 @@ func (p plan) run(ctx context.Context, out io.Writer) int {
 	return status
 }
 
-// share returns the budget for the first of the remaining steps.
-func share(left time.Duration, remaining []step) time.Duration {
+// allot returns the budget of step i: its share of the time that is left, but at least half of its share of the whole.
+func (p plan) allot(i int, spent time.Duration) time.Duration {
+	s := p.steps[i]
+	planned := s.share(p.budget, p.steps)
+	floor := min(max(planned/2, s.leastBudget()+time.Second), planned)
+	return max(s.share(p.budget-spent, p.steps[i:]), floor)
+}
+
+// share returns the part of some time that the step gets among others, which include it.
+func (st step) share(d time.Duration, among []step) time.Duration {
 	weights := 0
-	for _, s := range remaining {
+	for _, s := range among {
 		weights += s.weight
 	}
-	return max(left, 0) / time.Duration(weights) * time.Duration(remaining[0].weight)
+	return d / time.Duration(weights) * time.Duration(st.weight)
 }
+
+func (st step) leastBudget() time.Duration { return time.Duration(max(st.least, 1)) * time.Second }
 
 // judge runs a step if it can, and returns its result with a note for the table.
 func (st step) judge(s *search) (result, note string) {
@@ -133,7 +144,7 @@ func (st step) judge(s *search) (result, note string) {
 	if s.ctx.Err() != nil {
 		return notRun, "interrupted"
 	}
-	if least := time.Duration(max(st.least, 1)) * time.Second; s.left() < least {
+	if least := st.leastBudget(); s.left() < least {
 		return notRun, "needs a budget of " + clock(least) + ": raise MINUTES, or name fewer STEPS"
 	}
 	err := st.run(s)

@@ -59,6 +59,17 @@ total   FAILED   10m00s  10m00s  2 of 5 steps are ok, SEED=7
 	})
 }
 
+func TestAStepThatOverdrawsStarvesNoOther(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		picky := sleeping("picky", 1, time.Second, nil)
+		picky.least = 50
+		p := plan{budget: 3 * time.Minute, steps: []step{sleeping("slow", 1, 9*time.Minute, nil), picky, sleeping("many", 999, time.Second, nil)}}
+		var out strings.Builder
+		require.Zero(t, p.run(t.Context(), &out))
+		require.Contains(t, out.String(), "30 of 999 parts")
+	})
+}
+
 func TestOnlyPassedTestsCount(t *testing.T) {
 	const out = "--- PASS: TestAB (0s)\n--- SKIP: TestC (0s)\n"
 	s := &search{out: io.Discard, total: 3}

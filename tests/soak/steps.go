@@ -66,7 +66,7 @@ var steps = []step{
 		command: goTest + ` -tags e2e {dir} -scenarios.memory=128 -scenarios.cgroup="$CGROUP" -run {run}`,
 	}.run},
 	// Members crash and lose their disks in turn, with that much data. Their disks are 7 GB of tmpfs if the user may mount it.
-	{name: "comeback", weight: 200, least: 60, unit: "groups", run: suite{
+	{name: "comeback", weight: 300, least: 60, unit: "groups", run: suite{
 		find: named(scenarios, "TestMembersComeBack"), chunk: 1,
 		command: goTest + " -tags e2e {dir} -scenarios.memory=128 -run {run}",
 	}.run},
@@ -112,7 +112,7 @@ var steps = []step{
 	{name: "models", weight: 50, unit: "runs", run: models},
 	{name: "crashstates", weight: 40, unit: "states", run: crashstates},
 	{name: "nonsense", weight: 35, least: 5, unit: "seconds", run: nonsense},
-	{name: "powercut", weight: 300, least: 30, unit: "power cuts", tools: []string{"mkfs.ext4", "mkfs.xfs", "mkfs.btrfs"}, run: powercut},
+	{name: "powercut", weight: 240, least: 30, unit: "power cuts", tools: []string{"mkfs.ext4", "mkfs.xfs", "mkfs.btrfs"}, run: powercut},
 	{name: "crashreplay", weight: 115, least: 20, unit: "seconds of faults", run: crashreplay},
 	{name: "crashreplay-values", weight: 80, least: 20, unit: "seconds of faults", run: crashreplayValues},
 	{name: "sim", weight: 50, unit: "seeds", run: sim("TestSim", 1000)},
