@@ -50,7 +50,7 @@ var flagGroups = []cli.FlagGroup{
 	{Heading: "Members of a group", Flags: "peers join replace advertise index await-place bootstrap election-timeout upgrade-delay"},
 	{Heading: "Passwords and TLS", Flags: "password-file cluster-secret-file protected-mode tls-cert-file tls-key-file tls-ca-file tls-auth-clients"},
 	{Heading: "Backups", Flags: "archive archive-retention backup-public-key"},
-	{Heading: "Limits", Flags: "max-clients max-value-bytes databases min-free-bytes snapshot-min-bytes"},
+	{Heading: "Limits", Flags: "max-clients max-value-bytes max-copy-throughput databases min-free-bytes snapshot-min-bytes"},
 	{Heading: "Clients of Sentinel", Flags: "sentinel-listen sentinel-name sentinel-open"},
 	{Heading: "Following a Redis", Flags: "source-ca-file source-cert-file source-key-file"},
 	{Heading: "Sharding", Flags: "shardmasters group forward"},
@@ -103,6 +103,7 @@ func (o *serveOptions) tuningFlags(f *pflag.FlagSet) {
 	f.Int64Var(&o.snapshot, "snapshot-min-bytes", 32<<20, "minimum log size in `bytes` before a snapshot is taken")
 	f.Int64Var(&o.opts.MaxMemoryBytes, "max-memory", 0, "memory limit of the process in `bytes`; data may use up to 80% (default: 90% of RAM, the cgroup or ulimit -v)")
 	f.IntVar(&o.opts.MaxClients, "max-clients", 10_000, "maximum `number` of client connections")
+	f.Int64Var(&o.opts.MaxCopyThroughput, "max-copy-throughput", 0, "cap in `bytes` per second for full copies and shard moves (default: none)")
 	f.Int64Var(&o.opts.MinFreeBytes, "min-free-bytes", 256<<20, "refuse writes when the disk has fewer free `bytes`")
 	f.DurationVar(&o.opts.Replica.ElectionTimeout, "election-timeout", 0,
 		"silence of the leader before an election; at least ten round trips between the members (default 300ms)")

@@ -78,6 +78,7 @@ func TestUsageErrorsAreOneLine(t *testing.T) {
 		{"--max-clients 0", "--max-clients 0: must be above 0"},
 		{"--max-value-bytes 10", "--max-value-bytes 10: must be between 1024 and 536870912"},
 		{"--pprof", "--pprof: profiles are served at the address of --http: give it as well"},
+		{"--max-copy-throughput -1", "--max-copy-throughput -1: must be 0, for no cap, or above"},
 		{"--slow-sync -1s", "--slow-sync -1s: must be 0, for never, or above"},
 		{"--slow-sync 5", `--slow-sync "5": must be a duration such as 100ms or 5s`},
 		{"--listen here", `--listen: address "here" is neither host:port nor unix:/path`},

@@ -134,6 +134,9 @@ type Options struct {
 	// MinFreeBytes is the minimum of free disk space for commands that need more of it.
 	// Below it, the node refuses them. Default 256 MiB.
 	MinFreeBytes int64
+	// MaxCopyThroughput caps the bytes per second of the full copies and the shard moves that the
+	// member sends or receives. 0 means no cap.
+	MaxCopyThroughput int64
 	// SegmentBytes is the size in bytes at which the log starts a new segment. Its
 	// files have this size in advance during writes. Default 3 MiB, as in package wal;
 	// tests use smaller segments.
@@ -257,6 +260,8 @@ func (o *Options) check() error {
 		return fmt.Errorf("--enable-debug-command %q: must be no, local or yes", o.DebugCommand)
 	case o.ArchiveRetention < 0:
 		return fmt.Errorf("--archive-retention %v: must be 0, for no limit, or above", o.ArchiveRetention)
+	case o.MaxCopyThroughput < 0:
+		return fmt.Errorf("--max-copy-throughput %d: must be 0, for no cap, or above", o.MaxCopyThroughput)
 	case o.SlowSync < 0:
 		return fmt.Errorf("--slow-sync %v: must be 0, for never, or above", o.SlowSync)
 	}

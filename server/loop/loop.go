@@ -58,6 +58,7 @@ type Facts struct {
 	FewReplicas   bool   // the member leads, and lacks the followers of min-replicas-to-write
 	NoRoom        string // the error for growing writes after [Loop.LowDisk]; empty: none
 	WaiterBytes   int64  // the memory for blocked commands
+	CopyLimit     int64  // max-copy-throughput in bytes per second; 0: none
 }
 
 // Next is the work that a round leaves to the driver.

@@ -82,7 +82,7 @@ func (n *Node) round(inputs []Input) {
 	if n.suspends.happened(now) {
 		n.replica.Suspended()
 	}
-	n.rules.Begin(now, n.above.factsAt(now.Mono))
+	n.rules.Begin(now, n.factsAt(now.Mono))
 	n.followReserve(n.replica, now.Mono)
 	n.hooks.BeforeInputs(n.replica)
 	n.followPause()

@@ -97,6 +97,8 @@ type Node struct {
 	busyAt   atomic.Int64 // uptime of the last busy round
 	runsLong atomic.Bool  // see [replica.Replica.RunsLong]
 
+	copyLimit atomic.Int64 // max-copy-throughput in bytes per second; 0: none
+
 	lowDisk       atomic.Bool
 	lowMember     atomic.Int64                    // the member that is low on disk space
 	cleaningSpace atomic.Int64                    // bytes of the disk that are kept above --min-free-bytes
@@ -139,6 +141,7 @@ func Open(o *config.Options, onSync func(took time.Duration, records, bytes int)
 		}
 		n.restoreHolds()
 		n.replica.SetAddresses(o.Peers)
+		n.copyLimit.Store(o.MaxCopyThroughput)
 		n.rules = loop.New(n.replica, n.loopConfig())
 		n.followOptions()
 		n.warnOfEviction(n.replica)

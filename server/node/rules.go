@@ -1,6 +1,7 @@
 package node
 
 import (
+	"sync/atomic"
 	"time"
 
 	"diskv/replica"
@@ -16,12 +17,16 @@ type above struct {
 	indexDropped func()
 }
 
-func (a *above) factsAt(uptime time.Duration) loop.Facts {
-	if a.facts == nil {
-		return loop.Facts{}
+func (n *Node) factsAt(uptime time.Duration) (facts loop.Facts) {
+	if n.above.facts != nil {
+		facts = n.above.facts(uptime)
 	}
-	return a.facts(uptime)
+	facts.CopyLimit = n.copyLimit.Load()
+	return facts
 }
+
+// CopyLimit returns the setting max-copy-throughput, in bytes per second. Any goroutine may change it.
+func (n *Node) CopyLimit() *atomic.Int64 { return &n.copyLimit }
 
 // Loop returns the rules of the rounds, for an input. Only the loop may use them after Start.
 func (n *Node) Loop() *loop.Loop { return n.rules }

@@ -29,6 +29,7 @@ var memberSettings = []setting{
 	variable("commandlog-request-larger-than", logThreshold, func(s *Service) *atomic.Int64 { return &s.Metrics.LargeRequests.Threshold }),
 	variable("latency-monitor-threshold", anyCount, func(s *Service) *atomic.Int64 { return &s.Latency.Threshold }),
 	{name: "loglevel", get: getLogLevel, set: parsed(logLevelNames, func(s *Service, v int64) { s.opts.LogLevel.Set(logLevels[v]) })},
+	variable("max-copy-throughput", anySize, func(s *Service) *atomic.Int64 { return s.Node.CopyLimit() }),
 	{name: "maxclients", alias: "max-clients", fits: fitClients,
 		get: func(s *Service) string { return anyCount.Format(s.Settings.MaxClients.Load()) },
 		set: number(1, math.MaxUint32, func(s *Service, v int64) { s.Settings.MaxClients.Store(v) })},
