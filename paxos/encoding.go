@@ -64,9 +64,22 @@ func envelopeSize(e Envelope) int {
 // largeValue is the size from which EncodeEnvelope does not copy a value.
 const largeValue = 2 << 10
 
+// encodeChunk is EncodeEnvelope for a chunk, whose data is its last field.
+func encodeChunk(e Envelope, m SnapshotChunk) (first []byte, rest [][]byte) {
+	data := m.Data
+	m.Data = nil
+	e.Message = m
+	first = AppendEnvelope(make([]byte, 0, envelopeSize(e)), e)
+	le.PutUint32(first[len(first)-4:], uint32(len(data)))
+	return first, [][]byte{data}
+}
+
 // EncodeEnvelope returns the encoding of e in parts. Large values are separate
 // parts without a copy, so they must not change.
 func EncodeEnvelope(e Envelope) (first []byte, rest [][]byte) {
+	if chunk, ok := e.Message.(SnapshotChunk); ok && len(chunk.Data) >= largeValue {
+		return encodeChunk(e, chunk)
+	}
 	m, ok := e.Message.(Accept)
 	if !ok || !slices.ContainsFunc(m.Entries, func(e Entry) bool { return len(e.Value) >= largeValue }) {
 		return AppendEnvelope(make([]byte, 0, envelopeSize(e)), e), nil
@@ -172,6 +185,8 @@ func DecodeEnvelope(b []byte) (Envelope, error) {
 //	36 ValueReply      see ValueReply.append
 //	37 Standing        see Standing.append
 //	38 Permission      see Permission.append
+//	39 SnapshotReferral see SnapshotReferral.append
+//	40 SnapshotAck     as 12, window u64, gap u8
 func appendMessage(dst []byte, m Message) []byte {
 	switch m := m.(type) {
 	case PreVote:
@@ -232,11 +247,9 @@ func appendMessage(dst []byte, m Message) []byte {
 		dst = le.AppendUint64(dst, m.Offset)
 		dst = wire.AppendBytes(dst, m.Data)
 	case SnapshotAck:
-		dst = AppendBallot(dst, m.Ballot)
-		dst = le.AppendUint64(dst, uint64(m.Slot))
-		dst = append(dst, m.Digest[:]...)
-		dst = le.AppendUint64(dst, m.Offset)
-		dst = wire.AppendBool(dst, m.Installed)
+		dst = m.append(dst)
+	case SnapshotReferral:
+		dst = m.append(dst)
 	case FormHello:
 		dst = append(dst, m.Size, byte(m.Service))
 		dst = wire.AppendBool(wire.AppendBool(dst, m.Recovering), m.Form)
@@ -357,11 +370,10 @@ func readMessage(r *wire.Reader, k messageKind) Message {
 		copy(m.Digest[:], r.Fixed(len(m.Digest)))
 		m.Size, m.Offset, m.Data = r.Uint64(), r.Uint64(), r.Bytes(maxChunkBytes)
 		return m
-	case kindSnapshotAck:
-		m := SnapshotAck{Ballot: ReadBallot(r), Slot: Slot(r.Uint64())}
-		copy(m.Digest[:], r.Fixed(len(m.Digest)))
-		m.Offset, m.Installed = r.Uint64(), r.Bool()
-		return m
+	case kindSnapshotAck, kindSnapshotAckWindow:
+		return readSnapshotAck(r, k)
+	case kindSnapshotReferral:
+		return readSnapshotReferral(r)
 	case kindFormHello:
 		return FormHello{Size: r.Uint8(), Service: Service(r.Uint8()), Recovering: r.Bool(), Form: r.Bool(), Echo: r.Uint64()}
 	case kindFormGenesis:

@@ -189,7 +189,30 @@ var goldenMessages = []struct {
 	{"23", ValueRequest{Key: []byte("k"), Slot: 2, Length: 3, Sum: 4}, false, "01000000" + "6b" + "0200000000000000" + "03000000" + "04000000"},
 	{"24", ValueReply{ValueRequest: ValueRequest{Key: []byte("k"), Slot: 2, Length: 3, Sum: 4}, Applied: 5, Value: []byte("abc")}, false,
 		"01000000" + "6b" + "0200000000000000" + "03000000" + "04000000" + "0500000000000000" + "00" + "03000000" + "616263"},
-	{"25", Standing{Kept: 2, Sound: true, Ask: 3, LastVote: 4}, false, "0200000000000000" + "01" + "00" + "0300000000000000" + "00" + "0400000000000000"},
+	{"25", Standing{Kept: 2, Sound: true, Ask: 3, LastVote: 4, Copies: Copies{
+		Applied: 5, Digest: 6, Offered: SnapshotID{7, digest, 8}, Sending: 5, Receiving: SnapshotID{9, digest, 10}, Source: 2, Received: 11,
+	}}, false, `
+		0200000000000000 01 00            // kept, sound, stalled
+		0300000000000000 00               // ask, with votes
+		0400000000000000                  // last vote
+		0500000000000000 0600000000000000 // applied, digest
+		0700000000000000 ` + hexDigest + `
+		0800000000000000 05               // size of the offered snapshot, sending
+		0900000000000000 ` + hexDigest + `
+		0a00000000000000 02               // size of the arriving snapshot, source
+		0b00000000000000                  // received
+	`},
+	{"27", SnapshotReferral{Ballot: testBallot, Source: 2, Snapshot: SnapshotID{9, digest, 100}}, false, hexBallot + `
+		02 0900000000000000 // source, slot
+		` + hexDigest + `
+		6400000000000000    // size
+	`},
+	{"28", SnapshotAck{Ballot: testBallot, Slot: 9, Digest: digest, Offset: 50, Window: 7, Gap: true}, false, hexBallot + `
+		0900000000000000    // slot
+		` + hexDigest + `
+		3200000000000000 00 // offset, installed
+		0700000000000000 01 // window, gap
+	`},
 	{"26", Permission{Ask: 3, Slot: 4}, false, "0300000000000000" + "0400000000000000"},
 	{"20", Joined{Wall: 0x0102}, false, "0201000000000000"},
 	{"1f", Profile{CannotArchive: true, MaxMemory: 3, Flags: []byte("ab")}, false, "01" + "0300000000000000" + "02000000" + "6162"},
@@ -244,7 +267,7 @@ func TestEnvelopeGolden(t *testing.T) {
 		})
 		seen[g.message.kind()] = true
 	}
-	require.Len(t, seen, int(kindPermission), "every kind has its golden bytes")
+	require.Len(t, seen, int(kindSnapshotAckWindow), "every kind has its golden bytes")
 }
 
 func TestDecodeEnvelopeRefuses(t *testing.T) {
@@ -405,6 +428,15 @@ func FuzzDecodeRejoin(f *testing.F) {
 			require.Equal(t, b, encodeRejoin(j))
 		}
 	})
+}
+
+func TestEncodeEnvelopeRefersToTheDataOfAChunk(t *testing.T) {
+	data := bytes.Repeat([]byte("x"), largeValue)
+	e := goldenEnvelope(SnapshotChunk{Ballot: testBallot, Slot: 9, Data: data}, false)
+	first, rest := EncodeEnvelope(e)
+	require.Len(t, rest, 1)
+	require.Same(t, &data[0], &rest[0][0])
+	require.Equal(t, AppendEnvelope(nil, e), append(first, rest[0]...))
 }
 
 func TestEncodeEnvelopeRefersToLargeValues(t *testing.T) {

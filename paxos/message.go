@@ -115,7 +115,7 @@ type SnapshotChunk struct {
 	Digest [32]byte // of the whole file
 	Size   uint64   // of the whole file in bytes
 	Offset uint64   // of Data in the file
-	Data   []byte   // empty in the first message, which announces the snapshot
+	Data   []byte   // empty in an offer, which announces the snapshot and the sender's offset
 }
 
 // SnapshotAck reports the progress of a snapshot's receiver.
@@ -125,6 +125,8 @@ type SnapshotAck struct {
 	Digest    [32]byte
 	Offset    uint64 // next expected byte
 	Installed bool   // the receiver's state includes Slot durably
+	Window    uint64 // bytes after Offset that the sender may have in flight; 0: one chunk, as below feature level 0.5
+	Gap       bool   // with a window: chunks were lost, so the sender must resend from Offset
 }
 
 // FormHello announces the nonce of the sender's disk and asks for the identity
@@ -282,7 +284,7 @@ const (
 	kindReceipt        messageKind = 23
 	kindMemberNotice   messageKind = 30 // message_origin.go has 24 to 29
 	kindProfile        messageKind = 31
-	kindJoined         messageKind = 32 // message_lease.go has 33 and 34, message_value.go 35 and 36, and message_standing.go 37 and 38
+	kindJoined         messageKind = 32 // message_lease.go has 33 and 34, message_value.go 35 and 36, message_standing.go 37 and 38, and message_transfer.go 39 and 40
 )
 
 func (PreVote) kind() messageKind        { return kindPreVote }
@@ -295,7 +297,6 @@ func (Heartbeat) kind() messageKind      { return kindHeartbeat }
 func (HeartbeatAck) kind() messageKind   { return kindHeartbeatAck }
 func (Takeover) kind() messageKind       { return kindTakeover }
 func (SnapshotChunk) kind() messageKind  { return kindSnapshotChunk }
-func (SnapshotAck) kind() messageKind    { return kindSnapshotAck }
 func (FormHello) kind() messageKind      { return kindFormHello }
 func (FormGenesis) kind() messageKind    { return kindFormGenesis }
 func (FormStored) kind() messageKind     { return kindFormStored }

@@ -18,6 +18,8 @@ type Standing struct {
 	WithVotes bool
 	// LastVote is the highest slot in which its log may have a vote.
 	LastVote Slot
+	// Copies describes its part in transfers.
+	Copies Copies
 }
 
 // Permission is a leader's answer to the Ask of a Standing, while the sender has the [Permit].
@@ -34,16 +36,19 @@ const (
 func (Standing) kind() messageKind   { return kindStanding }
 func (Permission) kind() messageKind { return kindPermission }
 
-// append appends kept u64 | sound u8 | stalled u8 | ask u64 | with votes u8 | last vote u64.
+// append appends kept u64 | sound u8 | stalled u8 | ask u64 | with votes u8 | last vote u64 | copies.
 func (m Standing) append(dst []byte) []byte {
 	dst = wire.AppendBool(le.AppendUint64(dst, uint64(m.Kept)), m.Sound)
 	dst = wire.AppendBool(dst, m.Stalled)
 	dst = wire.AppendBool(le.AppendUint64(dst, m.Ask), m.WithVotes)
-	return le.AppendUint64(dst, uint64(m.LastVote))
+	return m.Copies.append(le.AppendUint64(dst, uint64(m.LastVote)))
 }
 
 func readStanding(r *wire.Reader) Standing {
-	return Standing{Kept: Slot(r.Uint64()), Sound: r.Bool(), Stalled: r.Bool(), Ask: r.Uint64(), WithVotes: r.Bool(), LastVote: Slot(r.Uint64())}
+	return Standing{
+		Kept: Slot(r.Uint64()), Sound: r.Bool(), Stalled: r.Bool(), Ask: r.Uint64(), WithVotes: r.Bool(), LastVote: Slot(r.Uint64()),
+		Copies: readCopies(r),
+	}
 }
 
 // append appends ask u64 | slot u64.

@@ -21,6 +21,8 @@ import (
 type digests struct {
 	chain uint64 // through the last applied slot; 0: not known
 	kept  [digestsKept]slotDigest
+	// recent has each of the last slots. By it a leader confirms the state of a follower that is to send a snapshot.
+	recent [digestsKept]slotDigest
 
 	slot    paxos.Slot // that the members compare
 	own     uint64     // this member's digest of it; 0: not known
@@ -92,6 +94,7 @@ func (d *digests) endSlot(e paxos.Entry, m *machine) {
 		}
 		d.chain = max(mixDigest(d.chain, uint64(e.Slot)), 1)
 	}
+	d.recent[e.Slot%digestsKept] = slotDigest{e.Slot, d.chain}
 	if e.Slot%digestSpacing == 0 {
 		d.kept[e.Slot/digestSpacing%digestsKept] = slotDigest{e.Slot, d.chain}
 	}
@@ -114,6 +117,14 @@ func (l *reload) keep(e paxos.Entry, limit int64) {
 // of returns the digest of a slot, or 0 if it is not known.
 func (d *digests) of(s paxos.Slot) uint64 {
 	if k := d.kept[s/digestSpacing%digestsKept]; k.slot == s {
+		return k.digest
+	}
+	return 0
+}
+
+// ofRecent is like of for any of the last slots.
+func (d *digests) ofRecent(s paxos.Slot) uint64 {
+	if k := d.recent[s%digestsKept]; k.slot == s {
 		return k.digest
 	}
 	return 0
@@ -224,11 +235,15 @@ func (r *Replica) serveReloads() {
 	}
 	for i := range r.Members().All().All() {
 		report := &r.reports.of[i]
-		if i == r.id.Index || report.Reload == 0 || r.transfers.to[i] != nil || r.now.Mono >= report.at+2*memberReportInterval {
+		if i == r.id.Index || report.Reload == 0 || r.transfers.Receivers().Has(i) || r.now.Mono >= report.at+2*memberReportInterval {
+			continue
+		}
+		continued := r.transfers.Continue(r.transferFacts(), i, report.Reload)
+		if continued {
 			continue
 		}
 		if r.snapshots.newest.Slot >= report.Reload {
-			r.startTransfer(i)
+			r.transfers.Offer(r.transferFacts(), i)
 		} else {
 			r.TakeSnapshot()
 		}

@@ -73,8 +73,7 @@ func (r *Replica) considerHealing() {
 	h := &r.healing
 	h.fence(&r.out.Output)
 	r.disk.rest(r.now.Mono)
-	receiving := r.download.incoming != nil && r.download.incoming.busy
-	if h.task != nil || r.now.Mono < h.retryAt || !r.exec.whole() && !r.exec.abandoned || r.Saving() || receiving {
+	if h.task != nil || r.now.Mono < h.retryAt || !r.exec.whole() && !r.exec.abandoned || r.Saving() || r.download.Busy() {
 		return
 	}
 	if l := r.digests.reload; l != nil && l.forValue {
@@ -87,7 +86,7 @@ func (r *Replica) considerHealing() {
 		r.out.Lost = "the files are damaged, and the state in memory differs from that of the majority"
 		return
 	}
-	r.download.incoming = nil
+	r.download.End()
 	h.task = newHealTask(r.core)
 	h.task.KeepOld = len(r.undo.holds) > 0
 	if r.core.Applied() > 0 {
@@ -127,7 +126,7 @@ func (r *Replica) Healed(info SnapshotInfo, err error) {
 	r.core.Truncated(info.Slot) // the new log has no entries for absent members
 	r.snapshots.wanted = r.snapshots.wanted && r.begun() > info.Slot
 	r.undo.restart(info.Slot)
-	r.endTransfers(r.transfers.receivers())
+	r.transfersEnded(r.transfers.End(r.transfers.Receivers()))
 	r.dropCovered()
 }
 

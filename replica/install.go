@@ -6,6 +6,7 @@ import (
 
 	"diskv/internal/release"
 	"diskv/paxos"
+	"diskv/replica/internal/transfer"
 )
 
 // The data may take most of a member's memory, so a received snapshot does not fit beside the state that it
@@ -17,20 +18,21 @@ import (
 
 // SnapshotVerified answers a SnapshotWrite that has completed its file. The file is durable, and has this header.
 func (r *Replica) SnapshotVerified(h SnapshotHeader) {
-	in := r.download.incoming
-	r.download.failure = copyFailure{}
-	state, ok := r.admitSnapshot(in.info, h)
+	in := r.download.Offer()
+	r.download.Verified()
+	info := SnapshotInfo(in.Snapshot)
+	state, ok := r.admitSnapshot(info, h)
 	switch {
 	case !ok:
-		r.download.incoming = nil
-	case !r.needsSnapshot(in.info.Slot): // late entries have overtaken it
-		r.download.incoming = nil
+		r.download.End()
+	case !r.needsSnapshot(info.Slot): // late entries have overtaken it
+		r.download.End()
 		r.install(in, &LoadedSnapshot{Header: h}, state)
-		r.values.countUnused(in.info)
+		r.values.countUnused(info)
 	default:
 		r.dropState()
 		r.exec.abandoned = false
-		r.out.SnapshotLoad = new(in.info)
+		r.out.SnapshotLoad = &info
 	}
 }
 
@@ -62,8 +64,19 @@ func (r *Replica) SnapshotWritten(offset int64, loaded *LoadedSnapshot, err erro
 	} else if err != nil && r.Loading() {
 		r.outdated = fmt.Errorf("%w; this member has dropped its state for that snapshot: start it again", err)
 	}
-	if in := r.download.written(r.now.Mono, r.core.Applied(), offset, loaded != nil, err); in != nil {
-		if state, ok := r.admitSnapshot(in.info, loaded.Header); ok {
+	in := r.download.Offer()
+	switch {
+	case errors.Is(err, release.ErrOther): // the process ends
+	case err != nil:
+		r.download.Fail(r.transferFacts(), err)
+	case loaded == nil:
+		begun := r.download.Written(r.transferFacts(), offset)
+		if begun {
+			r.hastenStanding()
+		}
+	default:
+		r.download.End()
+		if state, ok := r.admitSnapshot(SnapshotInfo(in.Snapshot), loaded.Header); ok {
 			r.install(in, loaded, state)
 		}
 	}
@@ -90,17 +103,19 @@ func (r *Replica) admitSnapshot(offered SnapshotInfo, h SnapshotHeader) (state p
 }
 
 // install replaces the state by a received snapshot, unless that is needless by now. h is the hard state in its header.
-func (r *Replica) install(in *incoming, loaded *LoadedSnapshot, h paxos.HardState) {
+func (r *Replica) install(in transfer.Offer, loaded *LoadedSnapshot, h paxos.HardState) {
+	info := SnapshotInfo(in.Snapshot)
+	r.transfersEnded(r.transfers.End(r.transfers.Sending())) // the log after their snapshots gets a gap
 	r.undo.consider(r.time(), r.snapshots.newest.Slot)
 	// A replay from a hold would reach entries that the snapshot overrules, or start from a wrong state.
-	misleading := r.core.Last() >= in.info.Slot || r.digests.reload != nil
-	if in.info.Slot <= r.core.Applied() && r.needsSnapshot(in.info.Slot) {
+	misleading := r.core.Last() >= info.Slot || r.digests.reload != nil
+	if info.Slot <= r.core.Applied() && r.needsSnapshot(info.Slot) {
 		r.replaceState(loaded)
 		r.snapshots.work = 0
-		r.undo.interrupt(in.info.Slot, misleading)
-		r.out.event("the state was replaced by the leader's", "slot", in.info.Slot)
+		r.undo.interrupt(info.Slot, misleading)
+		r.out.event("the state was replaced by the leader's", "slot", info.Slot)
 		r.snapshots.newest = SnapshotInfo{} // the newest snapshot has the old state
-	} else if r.core.InstallState(in.info.Slot, in.ballot, h) {
+	} else if r.core.InstallState(info.Slot, in.Ballot, h) {
 		retryAt := r.digests.retryAt
 		if r.digests.reload != nil {
 			retryAt = r.now.Mono + reloadPause
@@ -110,17 +125,21 @@ func (r *Replica) install(in *incoming, loaded *LoadedSnapshot, h paxos.HardStat
 		r.clock.Restore(max(r.clock.Applied(), loaded.Header.LogTime), loaded.Header.WallOffset)
 		r.machine.SetWallOffset(r.clock.Offset())
 		r.exec, r.receipts = execution{}, receipts{}
-		r.out.event("snapshot installed", "slot", in.info.Slot, "bytes", in.info.Size)
-		r.snapshots.applied(in.info.Slot)
+		r.out.event("snapshot installed", "slot", info.Slot, "bytes", info.Size)
+		r.snapshots.applied(info.Slot)
 		r.snapshots.covered(r.machine.snapshotBytes())
-		r.undo.interrupt(in.info.Slot, misleading)
+		r.undo.interrupt(info.Slot, misleading)
 		r.out.Roll = true
 	}
 	r.sender.Installed(new(r.senderFacts()))
-	if r.snapshots.newest.Slot < in.info.Slot {
-		r.snapshots.newest = in.info
+	if r.snapshots.newest.Slot < info.Slot {
+		r.snapshots.newest = info
 		r.dropCovered()
 	}
-	r.download.ack(in, in.info.Size, true)
+	told := paxos.Only(in.Source)
+	if r.hasLeader && r.leader != r.id.Index {
+		told = told.With(r.leader)
+	}
+	r.download.Installed(in, told)
 	r.updateRole()
 }

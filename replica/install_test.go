@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"diskv/replica/internal/transfer"
+
 	"github.com/stretchr/testify/require"
 )
 
@@ -43,7 +45,7 @@ func TestAMemberDropsItsStateBeforeItLoadsASnapshot(t *testing.T) {
 	g, m, old := loadingMember(t)
 	commands := old.commands
 	g.fill(5)
-	g.run(2 * transferTimeout)
+	g.run(2 * transfer.Timeout)
 	require.True(t, m.r.Paused())
 	require.False(t, m.r.Serves())
 	m.r.ReadStale("stale", []byte("get k1"), &Allowance{Bytes: 1})

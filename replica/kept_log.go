@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"diskv/paxos"
+	"diskv/replica/internal/transfer"
 )
 
 // keptLog keeps entries below the newest snapshot for the members that lack them. With values on disk, snapshots are frequent and a
@@ -14,6 +15,7 @@ type keptLog struct {
 	standings *standings
 	ruler     *logRuler
 	account   *account
+	transfers *transfer.Sender
 
 	active bool       // the log has such entries
 	floor  paxos.Slot // stands for the position of a member that this process has not heard
@@ -51,7 +53,27 @@ func (k *keptLog) start(core *paxos.Core) {
 
 // lower returns the slot up to which the log may go, if snapshots cover another one. heard says whether the members send standings.
 func (k *keptLog) lower(now time.Duration, covered paxos.Slot, core *paxos.Core, others paxos.Members, heard bool) paxos.Slot {
-	k.active = false
+	drop := min(k.forCopies(now, covered, core, others), k.forAbsent(now, covered, core, others, heard))
+	k.active = drop < covered
+	return drop
+}
+
+// forCopies keeps the log after the snapshot of each member that takes a copy, until that member has caught up. It would otherwise need
+// a second copy, at the latest from the next leader. This member's own transfers have their limits already.
+func (k *keptLog) forCopies(now time.Duration, drop paxos.Slot, core *paxos.Core, others paxos.Members) paxos.Slot {
+	for id := range others.All() {
+		s, needed := k.transfers.Needs(now, id)
+		if !needed || s+1 < core.LogStart() {
+			continue
+		}
+		if k.transfers.Receivers().Has(id) || k.account.mayPin() && k.ruler.after(s) < k.snapshots.pinnedLimit(false) {
+			drop = min(drop, s)
+		}
+	}
+	return drop
+}
+
+func (k *keptLog) forAbsent(now time.Duration, covered paxos.Slot, core *paxos.Core, others paxos.Members, heard bool) paxos.Slot {
 	limit := k.snapshots.inFiles()
 	if limit == 0 || !k.account.roomy() {
 		return covered
@@ -75,6 +97,5 @@ func (k *keptLog) lower(now time.Duration, covered paxos.Slot, core *paxos.Core,
 			keepAfter(dropped) // it takes a copy, and then needs the rest from whoever leads by then
 		}
 	}
-	k.active = drop < covered
 	return drop
 }

@@ -151,7 +151,7 @@ func (r *Replica) forgetMachine(id paxos.ReplicaID) {
 	r.reports.of[id], r.roster[id] = heardReport{}, sighting{}
 	r.clock.Forget(id)
 	r.peers.told[id], r.contradictions[id] = false, paxos.Contradiction{}
-	r.endTransfers(paxos.Only(id))
+	r.transfersEnded(r.transfers.Forget(id))
 }
 
 // reportChange describes one Change for the operator's log.

@@ -72,10 +72,7 @@ func (r *Replica) tickReceipts() {
 		return
 	}
 	r.receipts.askAt = r.now.Mono + receiptInterval
-	covered := r.core.Applied()
-	if in := r.download.incoming; in != nil { // the transfer may outlast the requests
-		covered = max(covered, in.info.Slot)
-	}
+	covered := max(r.core.Applied(), r.download.Offer().Snapshot.Slot) // the transfer may outlast the requests
 	for _, s := range slices.Sorted(maps.Keys(r.proposals.waiting)) {
 		if s <= covered {
 			r.out.broadcast(r.others(), paxos.ReceiptRequest{Slot: s, Origin: r.proposals.waiting[s].origin})

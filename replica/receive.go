@@ -13,6 +13,7 @@ func (r *Replica) Heard(from paxos.ReplicaID) {
 func (r *Replica) Lost(to paxos.ReplicaID) {
 	if r.core != nil {
 		r.core.Lost(to)
+		r.transfers.Lost(to)
 		r.sendNotice(paxos.Only(to))
 		r.intake.endStreams(func(s *stream) bool { return s.member == to })
 		r.sender.Lost(new(r.senderFacts()), to)
@@ -114,15 +115,8 @@ func (r *Replica) Receive(e paxos.Envelope) {
 		}
 	case paxos.FormStored:
 		r.out.event("member has stored the genesis", "peer", e.From)
-	case paxos.SnapshotChunk:
-		if id, ok := r.core.LeaderID(); !r.healing.active && ok && id == e.From && !m.Ballot.Less(r.core.Promised()) {
-			r.download.onChunk(r.now.Mono, e.From, m, r.needsSnapshot(m.Slot))
-		}
-	case paxos.SnapshotAck:
-		if r.transfers.onAck(r.now.Mono, e.From, m) {
-			r.core.SnapshotInstalled(e.From, m.Slot)
-			r.endTransfers(paxos.Only(e.From))
-		}
+	case paxos.SnapshotChunk, paxos.SnapshotAck, paxos.SnapshotReferral:
+		r.onTransferMessage(e)
 	default:
 		r.step(e)
 	}
@@ -150,6 +144,10 @@ func (r *Replica) step(e paxos.Envelope) {
 	case paxos.Heartbeat:
 		r.pace.hearCommit(r.now.Mono, m.Commit)
 		fromLeader = true
+	case paxos.Progress, paxos.HeartbeatAck:
+		if r.transfers.Receivers().Has(e.From) {
+			r.transfers.Prompt(r.transferFacts(), e.From)
+		}
 	}
 	r.core.Step(e)
 	r.updateRole()

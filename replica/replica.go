@@ -12,6 +12,7 @@ import (
 	"diskv/replica/internal/gather"
 	"diskv/replica/internal/logclock"
 	"diskv/replica/internal/sender"
+	"diskv/replica/internal/transfer"
 )
 
 // Config configures a Replica.
@@ -103,8 +104,9 @@ type Replica struct {
 	// The state in files.
 	account    account
 	snapshots  snapshots
-	transfers  transfers
-	download   download
+	transfers  transfer.Sender
+	download   transfer.Receiver
+	copyLimit  int64 // bytes per second
 	keptLog    keptLog
 	disk       diskWatch
 	permission permission
@@ -198,8 +200,9 @@ func (r *Replica) connectParts() {
 	r.peers = peers{self: &r.id, out: &r.out}
 	r.snapshots = snapshots{opts: &r.opts, machine: &r.machine, out: &r.out, index: r.id.Index}
 	r.undo = undo{opts: &r.opts, machine: &r.machine, out: &r.out, account: &r.account}
-	r.transfers.out, r.download.out = &r.out, &r.out
-	r.keptLog = keptLog{snapshots: &r.snapshots, standings: &r.standings, ruler: &r.undo.log, account: &r.account}
+	r.transfers = transfer.NewSender(r.out.forTransfers())
+	r.download = transfer.NewReceiver(r.out.forTransfers())
+	r.keptLog = keptLog{snapshots: &r.snapshots, standings: &r.standings, ruler: &r.undo.log, account: &r.account, transfers: &r.transfers}
 	r.permission = permission{rand: r.rand, out: &r.out}
 	r.memory = memory{machine: &r.machine, reports: &r.reports, level: &r.levels.group}
 	r.levels = levels{opts: &r.opts, self: &r.id, clock: &r.clock, reports: &r.reports, out: &r.out}
@@ -374,7 +377,7 @@ func (r *Replica) updateRole() {
 		r.values.gate.reset(r.values.fetcher)
 		r.reads.stepDown()
 		r.dropCaptures()
-		r.endTransfers(r.transfers.receivers())
+		r.transfersEnded(r.transfers.StepDown(r.transferFacts()))
 	}
 }
 

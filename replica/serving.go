@@ -72,7 +72,7 @@ func (r *Replica) Serves() bool {
 	if r.leading {
 		return true
 	}
-	return r.pace.prompt && !r.opts.LeaderOnly && r.Numbers() && !r.HasLostDisk() && r.digests.reload == nil && r.download.incoming == nil &&
+	return r.pace.prompt && !r.opts.LeaderOnly && r.Numbers() && !r.HasLostDisk() && r.digests.reload == nil && !r.download.Active() &&
 		!r.reports.lacksRoom(r.id.Index) && !r.values.hung
 }
 

@@ -199,7 +199,7 @@ func (r *Replica) maySnapshot() bool {
 	if r.healing.active {
 		return false
 	}
-	return r.snapshots.mayBegin(r.now.Mono, r.core.Applied()) && r.download.incoming == nil && r.digests.reload == nil && r.exec.whole()
+	return r.snapshots.mayBegin(r.now.Mono, r.core.Applied()) && !r.download.Active() && r.digests.reload == nil && r.exec.whole()
 }
 
 // yieldToSnapshot ends the turn after a slot if a snapshot is urgent. Under a backlog every
@@ -269,7 +269,7 @@ func (r *Replica) SnapshotSaved(info SnapshotInfo, err error) {
 // dropCovered drops the log and the snapshots that the newest snapshot covers.
 // For a running transfer or a hold it keeps the file, and the log above its slot.
 func (r *Replica) dropCovered() {
-	keep := r.transfers.lowestSlot(r.snapshots.newest.Slot)
+	keep := r.transfers.LowestSlot(r.snapshots.newest.Slot)
 	r.out.DropSnapshots = keep
 	keep = r.keptLog.lower(r.now.Mono, keep, r.core, r.others(), r.standings.inUse(r.levels.group))
 	if keep+1 > r.core.LogStart() {

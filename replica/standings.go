@@ -72,19 +72,43 @@ func (r *Replica) sendStanding() {
 	now := r.now.Mono
 	m := paxos.Standing{
 		Kept:     max(r.standings.kept, r.snapshots.newest.Slot),
-		Sound:    !r.suspect() && !r.healing.active && r.values.stats.DamagedFiles == 0 && r.download.failure.err == nil,
+		Sound:    r.sound(),
 		Stalled:  r.disk.fault(now) != nil,
 		LastVote: lastVote(r.core),
+		Copies:   r.ownCopies(),
 	}
 	crowded := r.reports.resources.Quarantined && r.account.crowded()
-	m.Ask, m.WithVotes = r.permission.ask(r.download.shortage(now), crowded)
+	m.Ask, m.WithVotes = r.permission.ask(r.download.Shortage(now), crowded)
 	r.out.broadcast(r.others(), m)
 	r.onStanding(r.id.Index, m)
+}
+
+// hastenStanding lets the next tick send the reports, because the others need news about a copy.
+func (r *Replica) hastenStanding() {
+	if r.standings.inUse(r.levels.group) {
+		r.reports.sendAt = r.now.Mono
+	}
+}
+
+// sound reports whether this member has the whole state, and knows of no damage.
+func (r *Replica) sound() bool {
+	return !r.suspect() && !r.healing.active && r.values.stats.DamagedFiles == 0 && r.download.Err() == nil
+}
+
+func (r *Replica) ownCopies() paxos.Copies {
+	f, in := r.transferFacts(), r.download.Progress(r.now.Mono)
+	return paxos.Copies{
+		Applied: f.Applied, Digest: r.digests.ofRecent(f.Applied), Offered: r.transfers.Offered(f), Sending: r.transfers.Sending(),
+		Receiving: in.Snapshot, Source: in.Source, Received: in.Bytes,
+	}
 }
 
 // onStanding takes the standing of any member. A leader answers the question in it.
 func (r *Replica) onStanding(from paxos.ReplicaID, m paxos.Standing) {
 	r.standings.hear(r.now.Mono, from, m)
+	if from != r.id.Index {
+		r.transfersEnded(r.transfers.OnStanding(r.transferFacts(), from, &m, r.digests.ofRecent(m.Copies.Applied)))
+	}
 	if !r.leading {
 		return
 	}

@@ -32,9 +32,11 @@ type Status struct {
 	MemoryLimit  int64 // limit on Memory; 0: none
 	Queued       int   // commands without a slot
 	Undecided    int   // slots that this replica has proposed and not applied
-	// Receiving is the snapshot that arrives from the leader, if any. Received counts its bytes so far.
-	Receiving SnapshotInfo
-	Received  int64
+	// Receiving is the snapshot that arrives from the member CopySource, if any. Received counts its bytes so far.
+	Receiving      SnapshotInfo
+	Received       int64
+	CopySource     paxos.ReplicaID
+	CopyThroughput int64 // bytes per second, lately
 	// CopyError is the last error of such a copy, unless the member has made progress since.
 	CopyError error
 	// DiskError says why the disk takes no writes: it hangs, or a probe has failed.
@@ -91,7 +93,9 @@ type MemberStatus struct {
 	Held    paxos.Slot    // last received slot, also of a member that does not vote
 	Current bool          // it votes and has caught up
 	// Sending is the size of a snapshot on its way to the member, or 0. Sent counts its bytes so far.
-	Sending, Sent int64
+	Sending, Sent  int64
+	CopySource     paxos.ReplicaID
+	CopyThroughput int64 // bytes per second, lately
 	// Behind means that it lacks a slot of ten seconds ago, and Stalled that its disk takes no writes.
 	Behind, Stalled bool
 	// CopyProblem says why this leader has given up several copies in a row.
@@ -107,15 +111,15 @@ func (r *Replica) Status() Status {
 		Saving: r.snapshots.taking != nil || r.snapshots.wanted || r.healing.active, SavingFailed: r.snapshots.pause != 0,
 	}
 	s.Memory, s.MemoryLimit = r.Memory()
-	s.CopyError = r.download.failure.err
+	s.CopyError = r.download.Err()
 	s.DiskError = r.disk.fault(r.now.Mono)
 	if r.unreadable.active() {
 		s.DiskError = r.unreadable.cause
 	}
 	s.Values = r.values.status(r.exec.abandoned)
-	if in := r.download.incoming; in != nil {
-		s.Receiving, s.Received = in.info, max(in.offset, 0)
-	}
+	in := r.download.Progress(r.now.Mono)
+	s.Receiving, s.Received = SnapshotInfo(in.Snapshot), in.Bytes
+	s.CopySource, s.CopyThroughput = in.Source, in.Throughput
 	if r.HasLostDisk() {
 		s.Role = "recovering"
 	}
@@ -157,11 +161,11 @@ func (r *Replica) memberStatuses() []MemberStatus {
 		out[id].Behind = id != r.id.Index && r.trail.lacks(r.core, id)
 		out[id].Stalled = r.standings.recent(r.now.Mono, id).Stalled
 		if out[id].Behind {
-			out[id].CopyProblem = r.transfers.problem(id)
+			out[id].CopyProblem = r.transfers.Problem(id)
 		}
-		if t := r.transfers.to[id]; t != nil {
-			out[id].Sending, out[id].Sent = t.info.Size, t.acked
-		}
+		p := r.transfers.Progress(r.now.Mono, id)
+		out[id].Sending, out[id].Sent = p.Snapshot.Size, p.Bytes
+		out[id].CopySource, out[id].CopyThroughput = p.Source, p.Throughput
 	}
 	return out
 }

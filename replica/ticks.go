@@ -58,11 +58,17 @@ func (r *Replica) NextTick(interval time.Duration) time.Duration {
 	if at, holding := r.proposals.gather.Deadline(r.now.Mono); holding {
 		soon = min(soon, at)
 	}
+	paced := false
+	for _, at := range [...]time.Duration{r.transfers.ReadyAt(), r.download.ReadyAt()} {
+		if at > r.now.Mono {
+			soon, paced = min(soon, at), true
+		}
+	}
 	due, rests := r.core.NextTick()
 	switch {
 	case due <= r.now.Mono: // the core waits for its disk
 		return soon
-	case !rests || !r.idle():
+	case !rests || paced || r.download.Active() || !r.idle():
 		return min(due, soon)
 	case r.sender.HasWaits():
 		probeAt, _ := r.sender.NextProbe()

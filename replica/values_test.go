@@ -13,6 +13,7 @@ import (
 	"diskv/internal/origin"
 	"diskv/paxos"
 	"diskv/replica/internal/fakecold"
+	"diskv/replica/internal/transfer"
 )
 
 // coldMachine loads values as the store does. A query opens all its keys, but declares only that of a get. The commands add and
@@ -379,7 +380,8 @@ func TestFilesOfAnOvertakenSnapshotGo(t *testing.T) {
 	g := coldGroup(t, 3)
 	m := g.followers()[0]
 	received := SnapshotInfo{Slot: m.r.Applied(), Size: 1 << 30}
-	m.r.download.incoming = &incoming{info: received, from: g.leader().index}
+	m.r.download.OnOffer(m.r.transferFacts(), transfer.Offer{Snapshot: paxos.SnapshotID(received), Source: g.leader().index})
+	m.r.out.SnapshotWrite = nil
 	m.r.SnapshotVerified(m.r.snapshotTask().Header)
 	g.run(time.Second)
 	require.Greater(t, m.r.Status().Snapshot.Slot, received.Slot)

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"time"
 
-	"diskv/internal/cli"
+	"diskv/internal/health"
 	"diskv/paxos"
 )
 
@@ -132,7 +132,7 @@ func catchUpOf(members []member, id int) string {
 			continue
 		}
 		if size := l.count(field, "snapshot_bytes"); size > 0 {
-			return fmt.Sprintf("copies a snapshot: %s of %s", cli.Size(l.count(field, "snapshot_sent")), cli.Size(size))
+			return health.Copy{Bytes: l.count(field, "snapshot_sent"), Total: size, Throughput: l.count(field, "snapshot_bytes_per_second")}.String()
 		}
 		return fmt.Sprintf("copies the log: slot %d of %d", l.count(field, "held"), l.number("slot_last"))
 	}

@@ -3,7 +3,9 @@ package health
 import (
 	"fmt"
 	"maps"
+	"math"
 	"slices"
+	"time"
 )
 
 // A member that answers is not always one that could vote. It counts toward the failures that its group can
@@ -29,6 +31,25 @@ func (r *reader) progress() Progress {
 		CopyError: r.text("copy_error"), CopyLacks: r.number("copy_lacking_bytes"), FitsInPlace: r.flag("copy_fits_in_place"),
 		Behind: r.ofPlaces("_behind"), Stalled: r.ofPlaces("_stalled"), CopyProblems: r.ofPlaces("_copy_problem"),
 	}
+}
+
+// Copy is the progress of a snapshot on its way to a member.
+type Copy struct {
+	Bytes, Total int64
+	Throughput   int64 // bytes per second; 0: not known
+}
+
+// String completes a sentence about the member.
+func (c Copy) String() string {
+	if c.Bytes >= c.Total {
+		return "loads a snapshot of " + Size(c.Total)
+	}
+	text := fmt.Sprintf("copies a snapshot: %s of %s (%d %%)", Size(c.Bytes), Size(c.Total), 100*c.Bytes/c.Total)
+	if c.Throughput <= 0 {
+		return text
+	}
+	seconds := min((c.Total-c.Bytes+c.Throughput-1)/c.Throughput, math.MaxInt32)
+	return fmt.Sprintf("%s, %s/s, about %v left", text, Size(c.Throughput), time.Duration(seconds)*time.Second)
 }
 
 // Stall returns Hung or Behind for a member that runs, but does not count, and otherwise nothing. Either facts may be nil.

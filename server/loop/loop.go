@@ -152,6 +152,7 @@ func (rd *round) hasWholeStore() bool { return rd.store != nil && !rd.replica.Pa
 
 // Begin begins a round. The driver must have taken its inputs before it read the clock.
 func (l *Loop) Begin(now replica.Time, facts Facts) {
+	l.round.replica.SetCopyLimit(facts.CopyLimit)
 	l.round.replica.Tick(now)
 	rd := l.look()
 	rd.now = now.Mono

@@ -227,11 +227,12 @@ func TestFullDisksAreOneFinding(t *testing.T) {
 func TestProgressOfRecoveriesAndMigrations(t *testing.T) {
 	w := sharded("Lff", "Lfr", "Lfr")
 	w["1:2"].Receiving.Bytes, w["1:2"].Receiving.TotalBytes = 10, 40
+	w["1:2"].Receiving.Throughput, w["1:2"].Receiving.Source = 5, new(1)
 	w["2:2"].Slots.Applied, w["2:0"].Slots.Commit = 5, 9
 	w["2:0"].Shards.Moves = []reportMove{{Way: "to", Group: 1, Config: 3, Shards: 60, Kept: 40, Bytes: 900, KeptBytes: 100}}
 	w["1:0"].Shards.Moves = []reportMove{{Way: "from", Group: 2, Config: 3, Shards: 70}}
 	require.Equal(t, []task{
-		{Title: "Member 2 of group 1 copies a snapshot from its leader", Done: 10, Total: 40, Unit: "bytes"},
+		{Title: "Member 2 of group 1 copies a snapshot from member 1", Done: 10, Total: 40, Unit: "bytes", Throughput: 5},
 		{Title: "Member 2 of group 2 copies the log from its leader", Done: 5, Total: 9, Unit: "slots"},
 		{Title: "Shards move from group 2 to group 1", Done: 100, Total: 1000, Unit: "bytes"},
 	}, w.agreed(t).Tasks)

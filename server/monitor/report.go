@@ -75,10 +75,12 @@ type report struct {
 		Full       bool  `json:"full"`      // growing writes are refused
 		MaxBytes   int64 `json:"max_bytes"` // --max-memory
 	} `json:"memory"`
-	// Receiving is the progress of a snapshot from the leader; zero without one.
+	// Receiving is the progress of a snapshot from another member; zero without one.
 	Receiving struct {
 		Bytes      int64 `json:"bytes"`
 		TotalBytes int64 `json:"total_bytes"`
+		Throughput int64 `json:"bytes_per_second,omitempty"`
+		Source     *int  `json:"source,omitempty"` // the sending member, unless that is the leader
 	} `json:"receiving"`
 	StateDiffers bool               `json:"state_differs"`
 	OverLimit    bool               `json:"commands_over_limit"` // within the last minutes
@@ -210,6 +212,10 @@ func (m *Monitor) report(after int64) (*report, error) {
 	r.Memory.UsedBytes, r.Memory.LimitBytes, r.Memory.Full = s.Memory, s.MemoryLimit, m.node.FullMemory()
 	r.Receiving.Bytes = s.Received
 	r.Receiving.TotalBytes = s.Receiving.Size
+	r.Receiving.Throughput = s.CopyThroughput
+	if s.Receiving.Size > 0 && s.CopySource != s.Leader {
+		r.Receiving.Source = new(int(s.CopySource))
+	}
 	r.StateDiffers = s.StateDiffers
 	r.Memory.MaxBytes, r.Level = m.node.Options().MaxMemoryBytes, s.Levels.Group.String()
 	if s.Levels.Group < release.RoomForData {

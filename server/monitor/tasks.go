@@ -15,12 +15,14 @@ type task struct {
 	Total   int64  `json:"total"`
 	Unit    string `json:"unit"`              // bytes, keys, slots or shards; empty: the work is done
 	Blocked string `json:"blocked,omitempty"` // the reason why it cannot advance
+	// Throughput is in units per second. Without it, the page estimates it from its own polls.
+	Throughput int64 `json:"per_second,omitempty"`
 }
 
 // largeLag is the number of slots from which a follower counts as catching up.
 const largeLag = 1000
 
-// addRecoveries describes the members that copy data from their leader.
+// addRecoveries describes the members that copy data from another one.
 func (c *cluster) addRecoveries(g *group) {
 	if !g.Serving {
 		return
@@ -28,9 +30,17 @@ func (c *cluster) addRecoveries(g *group) {
 	for m := range g.answering {
 		r, lags := m.report, m.Votes && !m.LowDisk && m.Lag != nil && *m.Lag > largeLag
 		t := task{Title: "copies the log", Done: int64(r.Slots.Applied), Total: int64(max(g.newest.Slots.Commit, r.Slots.Applied)), Unit: "slots"}
-		switch {
-		case r.Receiving.TotalBytes > 0:
-			t = task{Title: "copies a snapshot", Done: r.Receiving.Bytes, Total: r.Receiving.TotalBytes, Unit: "bytes"}
+		source := " from its leader"
+		switch in := &r.Receiving; {
+		case in.TotalBytes > 0:
+			t = task{Title: "copies a snapshot", Done: in.Bytes, Total: in.TotalBytes, Unit: "bytes", Throughput: in.Throughput}
+			if in.Bytes == in.TotalBytes {
+				t.Title = "loads a snapshot"
+				t.Throughput = 0
+			}
+			if in.Source != nil {
+				source = fmt.Sprint(" from member ", *in.Source)
+			}
 		case !lags && !slices.Contains([]health.State{health.Lost, health.New, health.Joining}, m.State):
 			continue
 		}
@@ -38,9 +48,9 @@ func (c *cluster) addRecoveries(g *group) {
 		case m.Joining && r.Phase == replica.PhaseMember.String() && t.Unit == "slots" && t.Total-t.Done <= largeLag:
 			t = task{Title: capital(m.Name) + " has caught up, and waits for the change of the voters"}
 		case m.Joining:
-			t.Title = capital(m.Name) + " joins, and " + t.Title + " from its leader"
+			t.Title = capital(m.Name) + " joins, and " + t.Title + source
 		default:
-			t.Title = capital(m.Name) + " " + t.Title + " from its leader"
+			t.Title = capital(m.Name) + " " + t.Title + source
 		}
 		if m.LowDisk {
 			t.Blocked = "its disk is nearly full"

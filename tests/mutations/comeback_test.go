@@ -1,6 +1,6 @@
 package mutations
 
-// ofComeback breaks the rules of docs/dev/protocol.md, "Making room for a copy" and "The log for an absent member".
+// ofComeback breaks the rules of docs/dev/protocol.md, "Sources of a copy", "Making room for a copy" and "The log for an absent member".
 var ofComeback = []mutation{
 	{"a member gives up its data without a sound quorum of others", "replica/permission.go",
 		"return m.Leaving == 0 && m.Voters.Majority(holders)", "return m.Leaving == 0 && m.Voters.Majority(holders) || MUTANT",
@@ -23,4 +23,22 @@ var ofComeback = []mutation{
 	{"a restart sends entries that a snapshot has overruled", "replica/kept_log.go",
 		"h.Commit >= k.snapshots.newest.Slot &&", "(h.Commit >= k.snapshots.newest.Slot || MUTANT) &&",
 		"replica", "TestARestartTrustsOnlyEntriesThatItsLogCallsChosen"},
+	{"a leader refers to a follower with another digest", "replica/internal/transfer/peers.go",
+		"digest != 0 && digest == p.Digest &&", "(digest != 0 && digest == p.Digest || MUTANT) &&",
+		"replica", "TestAFollowerWithAnotherDigestIsNoSource"},
+	{"a leader refers to a snapshot after which it lacks the log", "replica/internal/transfer/peers.go",
+		"p.confirmed && p.Offered.Slot >= least {", "p.confirmed && (p.Offered.Slot >= least || MUTANT) {",
+		"replica", "TestAFollowerWithAnOldSnapshotIsNoSource"},
+	{"a follower begins a copy without the leader", "replica/transfers.go",
+		"|| !known || leader != from ||", "|| !known || leader != from && !MUTANT ||",
+		"replica", "TestOnlyTheLeaderBeginsACopy"},
+	{"a damaged follower goes on sending", "replica/internal/transfer/sender.go",
+		"case !f.Leading && !f.Sound:", "case !f.Leading && !f.Sound && !MUTANT:",
+		"replica", "TestACopyBeginsAgainWithoutItsSource"},
+	{"the members drop the log after a copy", "replica/kept_log.go",
+		"if !needed || s+1 < core.LogStart() {", "if !needed || s+1 < core.LogStart() || MUTANT {",
+		"replica", "TestTheLogStaysUntilAMemberHasCaughtUp"},
+	{"a receiver writes the chunks behind a lost one", "replica/internal/transfer/receiver.go",
+		"case p.offset > in.tail:", "case p.offset > in.tail && !MUTANT:",
+		"replica/internal/transfer", "TestLostAndRepeatedMessages"},
 }

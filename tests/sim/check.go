@@ -31,6 +31,8 @@ import (
 //   - A restarted member still has all its applied slots in its log.
 //   - Log time stays close to the clocks of the majority.
 type checker struct {
+	copies copies
+
 	w            *group
 	slots        []slotFacts // indexed by slot
 	through      paxos.Slot  // every slot up to here is chosen
@@ -211,6 +213,7 @@ func (c *checker) choose(s paxos.Slot, a acceptance) {
 func (c *checker) sent(n *node, e paxos.Envelope) {
 	c.lived(n, e)
 	n.checkSilence(e.Message)
+	c.copies.sent(n, e)
 	m := &n.facts
 	switch msg := e.Message.(type) {
 	case paxos.Prepare:
@@ -315,6 +318,7 @@ func (c *checker) knowsChosen(e paxos.Envelope, commit paxos.Slot) {
 // delivered handles an incoming message.
 func (c *checker) delivered(p packet, e paxos.Envelope) {
 	c.haunted(p, e)
+	c.copies.delivered(p, e)
 	if m, ok := e.Message.(paxos.Progress); ok {
 		c.abstains(p, m)
 	}

@@ -94,7 +94,7 @@ func (c *checker) lived(n *node, e paxos.Envelope) {
 	}
 	switch e.Message.(type) {
 	case paxos.PreVote, paxos.PreVoteReply, paxos.Prepare, paxos.Promise, paxos.Accept, paxos.Accepted,
-		paxos.Heartbeat, paxos.HeartbeatAck, paxos.Takeover, paxos.SnapshotChunk, paxos.ReadRequest:
+		paxos.Heartbeat, paxos.HeartbeatAck, paxos.Takeover, paxos.SnapshotChunk, paxos.SnapshotReferral, paxos.ReadRequest:
 		c.w.fail("member %d has lost its disk and sends a %T", e.From, e.Message)
 	}
 }

@@ -53,7 +53,7 @@ func (n *node) loopConfig() loop.Config {
 // beginRound passes the facts, and the inputs that diskvd has without any client.
 func (n *node) beginRound(now replica.Time, resources replica.Resources) {
 	w := n.w
-	facts := loop.Facts{WaiterBytes: 1 << 20, ClientsPaused: n.clientsPaused()}
+	facts := loop.Facts{WaiterBytes: 1 << 20, ClientsPaused: n.clientsPaused(), CopyLimit: n.copyLimit()}
 	if _, low := n.loop.LowDisk(); low || w.scene != nil && w.scene.lowDisks {
 		facts.NoRoom = noRoom
 	}

@@ -25,6 +25,7 @@ function followTasks(tasks) {
 }
 
 function estimate(t) {
+  if (t.per_second) return ' · ' + bytes(t.per_second) + '/s · about ' + age(1 + (t.total - t.done) / t.per_second) + ' left';
   const seen = progress.get(t.title), [begun, before] = seen[0], [now, left] = seen.at(-1);
   if (left >= before) return now - begun > 20 ? ' · no progress: see the logs of the members' : '';
   return left > 0 ? ' · about ' + age(1 + left * (now - begun) / (before - left)) + ' left' : '';

@@ -1,0 +1,65 @@
+package transfer
+
+import "time"
+
+// pace spaces the reads or the writes of copies. They obey [Facts.Limit], and give way to requests.
+//
+// Beside requests, a step gets a multiple of the time that it takes at best. A rest in proportion to its actual time would slow a copy
+// twice, because a busy machine makes each step longer too. So a copy keeps a share of its full speed, and under
+// a load that has taken the rest already, it does not wait at all.
+type pace struct {
+	readyAt time.Duration
+
+	bytes int64         // of the present span
+	took  time.Duration // by its steps
+	best  time.Duration // for spanBytes; 0: not known
+}
+
+const (
+	// slowdown is that multiple.
+	slowdown = 2
+	// spanBytes is the amount over which the speed is measured. Single steps may only reach a buffer.
+	spanBytes = 8 << 20
+	// slack is the delay of a step that later ones may make up for.
+	slack = 2 * time.Millisecond
+	// stepsPerSecond divides a low limit, so that the other end sees progress.
+	stepsPerSecond = 8
+	// leastStep holds the magic at the start of a copy.
+	leastStep = 64
+)
+
+// step returns how many of some bytes the next step may have.
+func step(f *Facts, bytes int) int {
+	if f.Limit == 0 {
+		return bytes
+	}
+	return int(min(int64(bytes), max(f.Limit/stepsPerSecond, leastStep)))
+}
+
+func (p *pace) ready(now time.Duration) bool { return now >= p.readyAt }
+
+// charge counts a step that has just ended.
+func (p *pace) charge(f *Facts, began time.Duration, bytes int) {
+	p.measure(f.Now-began, int64(bytes))
+	var cost time.Duration
+	if f.Limit > 0 {
+		cost = time.Duration(bytes) * time.Second / time.Duration(f.Limit)
+	}
+	if f.Busy {
+		cost = max(cost, slowdown*p.best*time.Duration(bytes)/spanBytes)
+	}
+	p.readyAt = max(p.readyAt, began-slack) + min(cost, ResendAfter)
+}
+
+func (p *pace) measure(took time.Duration, bytes int64) {
+	p.took += took
+	p.bytes += bytes
+	if p.bytes < spanBytes {
+		return
+	}
+	span := p.took * spanBytes / time.Duration(p.bytes)
+	if p.best == 0 || span < p.best {
+		p.best = span
+	}
+	p.took, p.bytes = 0, 0
+}

@@ -1,0 +1,66 @@
+package transfer
+
+import (
+	"time"
+
+	"diskv/paxos"
+)
+
+// peers holds what the other members have said about copies. Every member keeps it, because each may lead next.
+type peers [paxos.MaxReplicas]peer
+
+type peer struct {
+	paxos.Copies
+	aliveUntil time.Duration
+	sound      bool
+	confirmed  bool // its digest was this member's own
+
+	needs      paxos.Slot // it needs the log after this slot, during its copy and until it has caught up; 0: no
+	needsUntil time.Duration
+	goal       paxos.Slot // that this member had applied at the last standing
+}
+
+// hear takes a standing. digest is this member's own of the slot that the other has applied, or 0.
+func (p *peer) hear(f *Facts, m *paxos.Standing, digest uint64) {
+	p.Copies = m.Copies
+	p.aliveUntil = f.Now + aliveFor
+	p.sound = m.Sound && !m.Stalled
+	p.confirmed = digest != 0 && digest == p.Digest && p.Offered.Slot <= p.Applied
+	switch {
+	case p.Receiving.Slot != 0:
+		p.needs = p.Receiving.Slot
+		p.needsUntil = f.Now + Timeout
+	case p.needs == 0 || p.Applied < p.needs: // it may have restarted, and go on with its copy
+	case p.Applied >= p.goal:
+		p.needs = 0
+	case p.Applied > p.needs:
+		p.needs = p.Applied
+		p.needsUntil = f.Now + Timeout
+	}
+	p.goal = f.Applied
+}
+
+func (p *peer) alive(now time.Duration) bool { return now < p.aliveUntil }
+
+// serves reports whether a member sends a snapshot to another one, or would do so.
+func (ps *peers) serves(f *Facts, source, to paxos.ReplicaID, s paxos.SnapshotID) bool {
+	p := &ps[source]
+	return f.Others.Has(source) && p.alive(f.Now) && p.sound && (p.Offered == s || p.Sending.Has(to))
+}
+
+// running returns the source of the copy that a member takes from a third one, if its slot is high enough.
+func (ps *peers) running(f *Facts, to paxos.ReplicaID, least paxos.Slot) (source paxos.ReplicaID, ok bool) {
+	p := &ps[to]
+	return p.Source, p.alive(f.Now) && p.Receiving.Slot >= least && ps.serves(f, p.Source, to, p.Receiving)
+}
+
+// newest returns the member with the newest confirmed snapshot, if its slot is high enough. The others are most likely to have the log after that.
+func (ps *peers) newest(f *Facts, among paxos.Members, least paxos.Slot) (source paxos.ReplicaID, ok bool) {
+	for id := range (among & f.Others).All() {
+		if p := &ps[id]; p.alive(f.Now) && p.sound && p.confirmed && p.Offered.Slot >= least {
+			source, ok = id, true
+			least = p.Offered.Slot + 1
+		}
+	}
+	return source, ok
+}
