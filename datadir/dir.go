@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -58,11 +59,13 @@ type Dir struct {
 	made     bool             // this start created the directory
 	reserved bool             // RESERVE exists
 
-	small     smallFiles
-	newest    newestSnapshot
-	values    *valueFiles
-	receiving receiving // see WriteSnapshot
-	activity  throttle.Activity
+	small       smallFiles
+	newest      newestSnapshot
+	values      *valueFiles
+	receiving   receiving                              // see WriteSnapshot
+	received    atomic.Pointer[replica.LoadedSnapshot] // the state in a verified snapshot, until its load
+	stateMemory atomic.Int64                           // see NoteMemory
+	activity    throttle.Activity
 }
 
 func newDir(o Options) *Dir {
@@ -247,5 +250,6 @@ func (d *Dir) explain(err error) error {
 // Close unlocks the directory.
 func (d *Dir) Close() error {
 	d.receiving.close()
+	d.SkipLoad()
 	return d.lock.Close()
 }

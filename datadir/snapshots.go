@@ -1,17 +1,12 @@
 package datadir
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
-	"syscall"
-	"time"
 
-	"diskv/datadir/internal/transfer"
 	"diskv/datadir/internal/valuefile"
 	"diskv/internal/cold"
-	"diskv/internal/iolock"
 	"diskv/internal/release"
 	"diskv/internal/throttle"
 	"diskv/internal/vfs"
@@ -83,7 +78,12 @@ func (d *Dir) roomFor(image replica.Image) error {
 
 // ReadSnapshot returns a chunk of a snapshot or of its value files for a peer.
 func (d *Dir) ReadSnapshot(task replica.SnapshotReadTask) ([]byte, error) {
-	return d.values.manifest(uint64(task.Slot)).ReadChunk(d.values.Disk, task.Offset, task.Limit)
+	return d.ReadSnapshotInto(nil, task)
+}
+
+// ReadSnapshotInto is [Dir.ReadSnapshot] with a result somewhere in buffer, if that has 128 KiB more than the chunk.
+func (d *Dir) ReadSnapshotInto(buffer []byte, task replica.SnapshotReadTask) ([]byte, error) {
+	return d.values.manifest(uint64(task.Slot)).ReadChunk(buffer, d.values.Disk, task.Offset, task.Limit)
 }
 
 // StatSnapshot describes the snapshot file of a slot.
@@ -119,7 +119,9 @@ func (d *Dir) DropSnapshots(keep paxos.Slot) error {
 }
 
 // FreeUnread frees the space of the value files that only backups or long reads had kept. A member calls it each second.
+// It also frees the memory of a transfer that has ceased.
 func (d *Dir) FreeUnread() error {
+	d.receiving.closeIfForsaken()
 	if sweepDue := d.values.CloseUnread(); !sweepDue {
 		return nil
 	}
@@ -136,129 +138,6 @@ func (d *Dir) dropValues(keep uint64) error {
 		rc.close()
 	}
 	return d.values.drop(keep)
-}
-
-// receiving is the snapshot that arrives from the leader.
-type receiving struct {
-	mu   iolock.Mutex // held during the write of a chunk, and during a sweep of the value files
-	file *transfer.Incoming
-
-	// The last offer that did not fit, and the bytes that it needs. The leader repeats it each second.
-	refused transfer.Offer
-	needed  int64
-}
-
-// WriteSnapshot is [Dir.ReceiveSnapshot], and [Dir.LoadSnapshot] after the last chunk.
-func (d *Dir) WriteSnapshot(task *replica.SnapshotWriteTask) (int64, *replica.LoadedSnapshot, error) {
-	offset, verified, err := d.ReceiveSnapshot(task)
-	if verified == nil {
-		return offset, nil, err
-	}
-	loaded, err := d.LoadSnapshot(task.Snapshot.Slot)
-	return offset, loaded, err
-}
-
-// ReceiveSnapshot adds a chunk to an incoming snapshot, and returns the offset of the next
-// one. After the last chunk it verifies the snapshot, makes it durable and returns its header. Only
-// one goroutine may call it.
-func (d *Dir) ReceiveSnapshot(task *replica.SnapshotWriteTask) (offset int64, verified *replica.SnapshotHeader, err error) {
-	d.receiving.mu.Lock()
-	defer d.receiving.mu.Unlock()
-	offset, verified, err = d.receiveSnapshot(task)
-	if err == nil {
-		return offset, verified, nil
-	}
-	if rc := &d.receiving; rc.file != nil && errors.Is(err, syscall.ENOSPC) {
-		rc.refused = rc.file.Offer()
-		rc.needed = rc.file.Missing()
-		err = cmp.Or(d.checkRoomForCopy(rc.needed), err)
-	}
-	d.receiving.close()
-	return 0, nil, fmt.Errorf("receive snapshot: %w", err)
-}
-
-// LoadSnapshot returns the state in a received snapshot.
-func (d *Dir) LoadSnapshot(slot paxos.Slot) (*replica.LoadedSnapshot, error) {
-	defer d.values.Settle() // the former state is dropped, and its last snapshot has ended
-	step := d.loadPacer()
-	return d.values.workspace.readSnapshot(d.fs, d.Identity().Service, d.o.Group, snapshot.Path(d.snapshotPath(), uint64(slot)), func([]byte) { step() })
-}
-
-func (d *Dir) receiveSnapshot(task *replica.SnapshotWriteTask) (int64, *replica.SnapshotHeader, error) {
-	s, rc := task.Snapshot, &d.receiving
-	offer := transfer.Offer{Slot: uint64(s.Slot), Digest: s.Digest, Size: s.Size}
-	if rc.file == nil || rc.file.Offer() != offer {
-		rc.close()
-		if offer == rc.refused {
-			if err := d.checkRoomForCopy(rc.needed); err != nil {
-				return 0, nil, err
-			}
-		}
-		file, err := transfer.Receive(d.values.Disk, offer, d.values.sweep)
-		if err != nil {
-			return 0, nil, err
-		}
-		rc.file = file
-	}
-	if len(task.Data) > 0 {
-		if err := rc.file.Write(task.Offset, task.Data); err != nil {
-			return 0, nil, err
-		}
-	}
-	if rc.file.Offset() < s.Size {
-		return rc.file.Offset(), nil, nil
-	}
-	d.newest.arriving.Store(true)
-	defer d.newest.arriving.Store(false)
-	info, err := rc.file.Finish()
-	if err != nil {
-		return 0, nil, err
-	}
-	defer rc.close()
-	if info.Header.Cluster != d.Cluster() || info.Header.Group != d.o.Group {
-		return 0, nil, fmt.Errorf("%s belongs to another group", info.Path)
-	}
-	d.noteSnapshot(info, rc.file.Files())
-	return s.Size, new(ReplicaHeader(info.Header)), nil
-}
-
-// pacedLoad is the time for which the load of a received snapshot gives way to a busy group, whose
-// voters may need the same processors. It is well below the time for which the leader waits.
-const pacedLoad = 6 * time.Second
-
-func (d *Dir) loadPacer() (step func()) {
-	paced, begun := d.activity.Pacer(), time.Now()
-	return func() {
-		if time.Since(begun) < pacedLoad {
-			paced()
-		}
-	}
-}
-
-// close interrupts a transfer. A later one may continue it.
-func (rc *receiving) close() {
-	if rc.file != nil {
-		rc.file.Close()
-		rc.file = nil
-	}
-}
-
-// readSnapshot verifies and loads a snapshot file of a group. It passes each record to see.
-func (w *Workspace) readSnapshot(fsys vfs.FS, service paxos.Service, group uint64, path string, see func(record []byte)) (*replica.LoadedSnapshot, error) {
-	rd, err := snapshot.Open(fsys, path)
-	if err != nil {
-		return nil, fmt.Errorf("open snapshot: %w", err)
-	}
-	defer func() { _ = rd.Close() }()
-	m, err := w.RestoreMachine(service, group, func() ([]byte, error) {
-		record, err := rd.Next()
-		see(record)
-		return record, err
-	})
-	if err != nil {
-		return nil, fmt.Errorf("load snapshot %s: %w", path, err)
-	}
-	return &replica.LoadedSnapshot{Header: ReplicaHeader(rd.Header()), Machine: m}, nil
 }
 
 // FileHeader returns the header of the snapshot file for a member's state.

@@ -2,11 +2,13 @@ package datadir
 
 import (
 	"fmt"
+	"math"
 	"runtime"
 	"runtime/debug"
 
 	"diskv/datadir/internal/valuefile"
 	"diskv/internal/cold"
+	"diskv/internal/record"
 	"diskv/internal/vfs"
 	"diskv/kv"
 	"diskv/paxos"
@@ -67,21 +69,26 @@ func attach(s *kv.Store, c cold.Config) Store {
 
 // RestoreMachine builds the state machine of a group from the records of a snapshot.
 func (w *Workspace) RestoreMachine(service paxos.Service, group uint64, next func() ([]byte, error)) (Machine, error) {
+	return w.restoreMachine(service, group, record.Source{Next: next}, math.MaxInt64)
+}
+
+func (w *Workspace) restoreMachine(service paxos.Service, group uint64, source record.Source, limit int64) (Machine, error) {
 	if service == paxos.ServiceShardmaster {
-		m, err := master.Restore(next)
+		m, err := master.Restore(source.Next)
 		if err != nil {
 			return nil, err
 		}
 		return Configs{m}, nil
 	}
-	s, err := w.restore(next)
+	s, err := kv.RestoreFrom(w.config, source, limit)
 	if err != nil {
 		return nil, err
 	}
 	if own, found := ownGroup(service, group), s.Migration().Group; found != own && (!s.Converted() || uint64(found) != group) {
+		s.DropKeys()
 		return nil, fmt.Errorf("it belongs to group %d of a cluster, not to group %d (0: a plain group): put back the file that belongs here", found, own)
 	}
-	return s, nil
+	return Store{s}, nil
 }
 
 func (w *Workspace) restore(next func() ([]byte, error)) (Store, error) {

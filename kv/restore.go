@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 
 	"diskv/internal/cold"
@@ -29,10 +30,26 @@ func Restore(next func() ([]byte, error)) (*Store, error) {
 // RestoreOn is [Restore] for a store with a disk. It opens the value files that a member's snapshot names. If the
 // image has whole values and the setting values-on-disk, it spills them as it goes.
 func RestoreOn(c cold.Config, next func() ([]byte, error)) (*Store, error) {
+	return RestoreFrom(c, record.Source{Next: next}, math.MaxInt64)
+}
+
+var errRestoreLimit = errors.New("the state outgrows the memory for it")
+
+// RestoreFrom is [RestoreOn] with the goroutines of a source, which change neither the result nor the error.
+// It fails soon after [Store.Memory] exceeds limit bytes.
+func RestoreFrom(c cold.Config, source record.Source, limit int64) (*Store, error) {
 	s := New()
 	s.values.Attach(c)
 	values := s.values.BeginRestore()
 	r := newRestorer(s, values)
+	r.ahead = image.NewAhead(source, r.records)
+	defer r.ahead.Close()
+	next := func() ([]byte, error) {
+		if s.Memory() > limit {
+			return nil, errRestoreLimit
+		}
+		return r.ahead.Next()
+	}
 	err := record.Each(next, ErrRecord, r.record)
 	if err == nil {
 		values.Flush()
@@ -53,7 +70,8 @@ func RestoreOn(c cold.Config, next func() ([]byte, error)) (*Store, error) {
 type restorer struct {
 	store    *Store
 	records  *image.Reader
-	kind     byte // of the present record
+	ahead    *image.Ahead // nil in a staged copy
+	kind     byte         // of the present record
 	sessions session.Reader
 	values   *spill.Restore
 	staged   *restorer // of the staged copy; nil before its first record
@@ -104,7 +122,7 @@ func (r *restorer) record(b []byte) error {
 	case image.Database:
 		r.records.ReadDatabase(in)
 	case image.Keys:
-		r.records.ReadKeys(in, count, s.shards.Place)
+		r.keys(in, count)
 	case image.Removals:
 		r.records.ReadRemovals(in, count)
 	case image.Sessions:
@@ -126,6 +144,14 @@ func (r *restorer) record(b []byte) error {
 		}
 	}
 	return cmp.Or(r.values.Err(), in.Close())
+}
+
+func (r *restorer) keys(in *wire.Reader, count uint32) {
+	if r.ahead != nil && r.ahead.Keys() != nil {
+		r.records.AddKeys(in, r.ahead.Keys(), r.store.shards.Place)
+	} else {
+		r.records.ReadKeys(in, count, r.store.shards.Place)
+	}
 }
 
 func (r *restorer) addSession(e session.Session) {

@@ -1,12 +1,9 @@
 package snapshot
 
 import (
-	"crypto/sha256"
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"hash"
-	"hash/crc32"
 	"io"
 
 	"github.com/klauspost/compress/s2"
@@ -62,7 +59,7 @@ func fill(f vfs.File, path string, h Header, write func(add func(record []byte) 
 	if err != nil {
 		return Info{}, err
 	}
-	return readBack(path, f, digest)
+	return readBack(path, f, digest, nil)
 }
 
 // encode writes a complete snapshot.
@@ -70,7 +67,8 @@ func encode(to io.Writer, h Header, write func(add func(record []byte) error) er
 	if len(h.State) > MaxState {
 		return digest, fmt.Errorf("state of %d bytes, at most %d: %w", len(h.State), MaxState, ErrTooLarge)
 	}
-	w := &writer{to: to, sum: sha256.New()}
+	v := versionAt(h.Level)
+	w := &writer{to: to, version: v, sum: newDigester(v)}
 	if err := w.write(appendHeader(nil, h)); err != nil {
 		return digest, err
 	}
@@ -88,31 +86,18 @@ func encode(to io.Writer, h Header, write func(add func(record []byte) error) er
 	return w.foot.digest, err
 }
 
-// readBack verifies a synced file before it gets its final name.
-func readBack(path string, f vfs.File, digest [32]byte) (Info, error) {
-	f.DropCache()
-	s, err := newScanner(path, f)
-	if err != nil {
-		return Info{}, err
-	}
-	if s.info.Digest != digest {
-		return Info{}, &CorruptionError{File: path, Offset: s.info.Size - footerSize + digestOffset,
-			Reason: fmt.Sprintf("the file has digest %x, but %x was announced", s.info.Digest, digest)}
-	}
-	return s.info, s.all()
-}
-
 var errAddLate = errors.New("add was called after write returned")
 
 // writer packs records into blocks.
 type writer struct {
-	to   io.Writer
-	sum  hash.Hash // of all bytes written
-	off  int64     // bytes written
-	raw  []byte    // whole records for the next block, uncompressed
-	out  []byte    // buffer for an encoded block
-	foot footer
-	err  error // the first error; nothing is written after it
+	to      io.Writer
+	version version
+	sum     digester // of all bytes written
+	off     int64    // bytes written
+	raw     []byte   // whole records for the next block, uncompressed
+	out     []byte   // buffer for an encoded block
+	foot    footer
+	err     error // the first error; nothing is written after it
 }
 
 func (w *writer) add(record []byte) error {
@@ -168,12 +153,13 @@ func (w *writer) block(kind blockType, raw []byte) error {
 	if w.out == nil {
 		w.out = make([]byte, blockHeadSize+s2.MaxEncodedLen(maxBlock))
 	}
-	h := blockHead{kind: kind, codec: codecS2, raw: len(raw), rawSum: crc32.Checksum(raw, castagnoli)}
+	h := blockHead{kind: kind, codec: codecS2, raw: len(raw)}
 	body := w.out[blockHeadSize:]
 	h.stored = len(s2.Encode(body, raw))
-	if h.stored >= h.raw {
+	if !w.version.worthCompressing(h.raw, h.stored) {
 		h.codec, h.stored = codecStored, copy(body, raw)
 	}
+	h.rawSum = w.version.rawSum(h.codec, raw)
 	appendBlockHead(w.out[:0], h)
 	block := w.out[:blockHeadSize+h.stored]
 	sealBlock(block, w.off)
@@ -185,13 +171,13 @@ func (w *writer) block(kind blockType, raw []byte) error {
 func (w *writer) end() error {
 	w.foot.size = uint64(w.off) + footerSize
 	counts := appendFooterCounts(nil, w.foot)
-	w.sum.Write(counts)
-	w.sum.Sum(w.foot.digest[:0])
+	w.sum.add(counts)
+	w.foot.digest = w.sum.sum()
 	return w.write(appendFooterEnd(counts, w.foot.digest))
 }
 
 func (w *writer) write(b []byte) error {
-	w.sum.Write(b)
+	w.sum.add(b)
 	w.off += int64(len(b))
 	_, err := w.to.Write(b)
 	return err

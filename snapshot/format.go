@@ -30,15 +30,17 @@ import (
 //	                                        16  8  number of records
 //	                                        24  8  sum of the lengths of the records
 //	                                        32  8  length of the file
-//	                                        40 32  SHA-256 of the file up to here
+//	                                        40 32  digest of the file up to here
 //	                                        72  4  CRC of bytes 0 to 72
+//
+// Version 1 has SHA-256 as its digest. Version 2 has xxh3-128 and 16 zero bytes, and its stored
+// blocks have 0 in place of the CRC of the raw bytes, which their other CRC covers.
 //
 // The first 16 bytes of the header are the same in every version. They distinguish a newer
 // format from a damaged file.
 const (
 	headerMagic = "diskvsnp" // on disk
 	footerMagic = "diskvend" // on disk
-	version     = 1          // on disk
 
 	prefixSize      = 16 // on disk: magic, version and their CRC
 	headerFixedSize = 76 // on disk: the header without state and CRC
@@ -54,6 +56,44 @@ const (
 	minFile = headerFixedSize + crcSize + footerSize
 )
 
+// version is the version of a file's format. On disk; 0 is invalid.
+type version uint16
+
+const (
+	versionSHA256 version = 1
+	versionXXH3   version = 2
+)
+
+// versionAt returns the version that all members of a group with a feature level can read.
+func versionAt(level uint16) version {
+	if release.Level(level) >= release.FastDigests {
+		return versionXXH3
+	}
+	return versionSHA256
+}
+
+// versionOf returns the version in a valid header.
+func versionOf(header []byte) version {
+	return version(binary.LittleEndian.Uint16(header[len(headerMagic):]))
+}
+
+// rawSum returns the field of a block's head that checks its raw bytes.
+func (v version) rawSum(c codec, raw []byte) uint32 {
+	if c == codecStored && v != versionSHA256 {
+		return 0
+	}
+	return crc32.Checksum(raw, castagnoli)
+}
+
+// worthCompressing reports whether a writer keeps the compressed form of a block. Each load would pay a copy for a tiny gain.
+func (v version) worthCompressing(raw, compressed int) bool {
+	const leastGainShare = 32
+	if v == versionSHA256 {
+		return compressed < raw
+	}
+	return compressed < raw-raw/leastGainShare
+}
+
 // blockType is the type of a block's raw bytes. On disk; 0 is invalid.
 type blockType uint8
 
@@ -67,7 +107,7 @@ const (
 type codec uint8
 
 const (
-	codecStored codec = 1 // the raw bytes, where S2 would not shorten them
+	codecStored codec = 1 // the raw bytes, where S2 would gain too little
 	codecS2     codec = 2 // one S2 block, shorter than the raw bytes
 )
 
@@ -78,7 +118,7 @@ var errChecksum = errors.New("checksum does not match")
 func appendHeader(dst []byte, h Header) []byte {
 	start := len(dst)
 	dst = append(dst, headerMagic...)
-	dst = binary.LittleEndian.AppendUint16(dst, version)
+	dst = binary.LittleEndian.AppendUint16(dst, uint16(versionAt(h.Level)))
 	dst = binary.LittleEndian.AppendUint16(dst, h.Level)
 	dst = binary.LittleEndian.AppendUint32(dst, crc32.Checksum(dst[start:], castagnoli))
 	dst = binary.LittleEndian.AppendUint32(dst, uint32(len(h.State)))
@@ -98,7 +138,7 @@ func appendHeader(dst []byte, h Header) []byte {
 func headerSize(b []byte) (int, error) {
 	r := wire.NewReader(b)
 	magic := r.Fixed(len(headerMagic))
-	v := r.Uint16()
+	v := version(r.Uint16())
 	r.Uint16() // the level
 	sum := r.Uint32()
 	n := r.Uint32()
@@ -110,8 +150,8 @@ func headerSize(b []byte) (int, error) {
 		return 0, fmt.Errorf("header starts with %q, not with %q: not a snapshot", magic, headerMagic)
 	case sum != crc32.Checksum(b[:prefixSize-crcSize], castagnoli):
 		return 0, fmt.Errorf("magic and version: %w", errChecksum)
-	case v != version && v != 0:
-		return 0, release.Unreadable("snapshot of version", v, version)
+	case v > versionXXH3:
+		return 0, release.Unreadable("snapshot of version", v, versionXXH3)
 	case v == 0:
 		return 0, fmt.Errorf("version 0: %w", wire.ErrBadValue)
 	case n > MaxState:

@@ -2,7 +2,6 @@ package snapshot
 
 import (
 	"bytes"
-	"crypto/sha256"
 	"encoding/binary"
 	"encoding/hex"
 	"errors"
@@ -13,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/golden"
+	"diskv/internal/release"
 	"diskv/internal/vfs"
 )
 
@@ -34,6 +34,20 @@ const (
 		39440500000068656c6c6f0000000028000000619a0100
 		6469736b76656e64 0100000000000000 0300000000000000 2d00000000000000 ca00000000000000
 		d2e245718dfb48cc73e7848ee36f2dbb03f03e7dcd55018962badd87ab2e4503 fcadc081`
+
+	// The records of goldenStored at the levels 0.4 and 0.5.
+	goldenFields = `
+		03000000 1100000000000000 0200000000000000 2a00000000000000 0700000000000000 15cd5b0700000000
+		1211000000000000 0201000000000000 010203 d9d114aa`
+	goldenRecords = `
+		0500000068656c6c6f00000000
+		6469736b76656e64 0100000000000000 0200000000000000 0500000000000000 c000000000000000`
+	goldenFourth = `6469736b76736e70 0100 0400 2f9e8bd6` + goldenFields + `
+		01 01 0000 0d000000 0d000000 37c58c07 0224eaa9` + goldenRecords + `
+		474e7df671301783059abd57263333406343f7e2df239de7e5494a8c98a790d7 df3bafcd`
+	goldenFifth = `6469736b76736e70 0200 0500 618f0ba7` + goldenFields + `
+		01 01 0000 0d000000 0d000000 00000000 af49aaf5` + goldenRecords + `
+		0bfd3dcf849e77c657760a65faf4085d 00000000000000000000000000000000 9e407710`
 )
 
 var goldenHeader = Header{Cluster: 0x11, Group: 2, Slot: 42, Config: 7, LogTime: 123456789, Level: 0x0102, StateDigest: 0x1112, WallOffset: 258, State: []byte{1, 2, 3}}
@@ -41,12 +55,18 @@ var goldenHeader = Header{Cluster: 0x11, Group: 2, Slot: 42, Config: 7, LogTime:
 func TestGoldenBytes(t *testing.T) {
 	hello, empty, as := []byte("hello"), []byte{}, bytes.Repeat([]byte("a"), 40)
 
-	d := vfs.NewMem()
-	info, err := Create(d, memDir, goldenHeader, func(add func([]byte) error) error {
-		return errors.Join(add(hello), add(empty))
-	})
-	require.NoError(t, err)
-	require.Equal(t, hex.EncodeToString(golden.Hex(goldenStored)), hex.EncodeToString(bytesOf(t, d, info)))
+	for level, text := range map[release.Level]string{release.Fourth: goldenFourth, release.Fifth: goldenFifth} {
+		d, h := vfs.NewMem(), goldenHeader
+		h.Level = uint16(level)
+		info, err := Create(d, memDir, h, func(add func([]byte) error) error {
+			return errors.Join(add(hello), add(empty))
+		})
+		require.NoError(t, err)
+		require.Equal(t, hex.EncodeToString(golden.Hex(text)), hex.EncodeToString(bytesOf(t, d, info)))
+		records, err := readAll(golden.Hex(text))
+		require.NoError(t, err)
+		require.Equal(t, [][]byte{hello, empty}, records)
+	}
 
 	// The output of S2 may change between versions, but old output must remain readable.
 	for name, file := range map[string]struct {
@@ -62,6 +82,22 @@ func TestGoldenBytes(t *testing.T) {
 		s, err := scan("mem", bytes.NewReader(golden.Hex(file.text)), int64(len(golden.Hex(file.text))))
 		require.NoError(t, err, name)
 		require.Equal(t, goldenHeader, s.info.Header, name)
+	}
+}
+
+func TestBothVersionsCheckEachByteAndTheirDigest(t *testing.T) {
+	for _, text := range []string{goldenFourth, goldenFifth} {
+		file := golden.Hex(text)
+		foot := len(file) - footerSize
+		for at := range file {
+			b := bytes.Clone(file)
+			b[at] ^= 4
+			if foot+digestOffset <= at && at < len(b)-crcSize {
+				binary.LittleEndian.PutUint32(b[len(b)-crcSize:], crc32.Checksum(b[foot:len(b)-crcSize], castagnoli))
+			}
+			_, err := readAll(b)
+			require.ErrorAs(t, err, new(*CorruptionError), "offset %d", at)
+		}
 	}
 }
 
@@ -122,7 +158,7 @@ func reseal(b []byte) []byte {
 		}
 		body := b[at+blockHeadSize : at+blockHeadSize+stored]
 		if codec(head[1]) == codecStored {
-			le.PutUint32(head[12:], crc32.Checksum(body, castagnoli))
+			le.PutUint32(head[12:], versionOf(b).rawSum(codecStored, body))
 		} else {
 			out := make([]byte, raw)
 			if expand(out, body) == nil {
@@ -134,7 +170,9 @@ func reseal(b []byte) []byte {
 	}
 	foot := b[end:]
 	le.PutUint64(foot[32:], uint64(len(b)))
-	sum := sha256.Sum256(b[:end+digestOffset])
+	digest := newDigester(versionOf(b))
+	digest.add(b[:end+digestOffset])
+	sum := digest.sum()
 	copy(foot[digestOffset:], sum[:])
 	le.PutUint32(foot[footerSize-crcSize:], crc32.Checksum(foot[:footerSize-crcSize], castagnoli))
 	return b

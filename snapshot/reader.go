@@ -12,12 +12,13 @@ import (
 // Reader reads the records of one snapshot. Only one goroutine may use it at a time. An
 // internal goroutine reads, checks and decompresses ahead.
 type Reader struct {
-	f    io.Closer
+	f    io.Closer // nil: somebody else closes the file
 	scan *scanner
 	info Info
 
 	ahead *lookAhead // nil until the first Next
-	block block      // the block that contains rest
+	keeps int        // see Keep
+	held  [][]byte   // the buffers of the last blocks with records; the newest one contains rest
 	rest  wire.Reader
 	err   error // returned by every further Next
 }
@@ -46,8 +47,27 @@ func Verify(fsys vfs.FS, path string) (Info, error) {
 		return Info{}, err
 	}
 	defer r.Close()
-	return r.info, r.scan.all()
+	return r.info, r.verifyRest()
 }
+
+// verifyRest verifies all blocks that Next has not reached.
+func (r *Reader) verifyRest() error {
+	if r.ahead == nil {
+		return r.scan.all()
+	}
+	for r.err == nil {
+		b := <-r.ahead.ready
+		r.err = b.err
+		r.ahead.recycle(b.raw)
+	}
+	if r.err == io.EOF { //nolint:errorlint // an error of the file may wrap it
+		return nil
+	}
+	return r.err
+}
+
+// Keep lets each record stay valid during n further calls of Next. It must precede the first one, and costs up to 256 KiB for each.
+func (r *Reader) Keep(n int) { r.keeps = n }
 
 // Header returns the header of the snapshot. The Reader owns its State.
 func (r *Reader) Header() Header { return r.info.Header }
@@ -55,7 +75,7 @@ func (r *Reader) Header() Header { return r.info.Header }
 // Info describes the snapshot according to its header and footer.
 func (r *Reader) Info() Info { return r.info }
 
-// Next returns the next record, which is valid until the next call of Next or Close. It
+// Next returns the next record, which is valid until the next call of Next or Close; see [Reader.Keep]. It
 // returns io.EOF only after it has verified the whole file. Before io.EOF the caller must
 // not rely on any record.
 //
@@ -67,13 +87,14 @@ func (r *Reader) Next() ([]byte, error) {
 			return r.rest.Bytes(MaxRecord), r.rest.Err()
 		}
 		if r.ahead == nil {
-			r.ahead = startLookAhead(r.scan)
+			r.ahead = startLookAhead(r.scan, r.keeps+blocksAhead)
 		}
-		b := r.take()
+		b := <-r.ahead.ready
 		switch {
 		case b.err != nil:
 			r.err = b.err
 		case b.kind == blockRecords:
+			r.hold(b.raw)
 			r.rest = *wire.NewReader(b.raw)
 		case b.kind == blockLong:
 			return r.long(b.raw)
@@ -82,13 +103,13 @@ func (r *Reader) Next() ([]byte, error) {
 	return nil, r.err
 }
 
-// take releases the current block and returns the next one.
-func (r *Reader) take() block {
-	if r.block.raw != nil {
-		r.ahead.free <- r.block.raw[:maxBlock]
+// hold keeps the buffer of a new block, and recycles the oldest one. Each block has at least one record.
+func (r *Reader) hold(raw []byte) {
+	r.held = append(r.held, raw)
+	if len(r.held) > r.keeps+1 {
+		r.ahead.recycle(r.held[0])
+		r.held = r.held[1:]
 	}
-	r.block = <-r.ahead.ready
-	return r.block
 }
 
 // long assembles a record that spans blocks. Its buffer doubles as bytes arrive, because
@@ -98,8 +119,9 @@ func (r *Reader) long(first []byte) ([]byte, error) {
 	total := int(head.Uint32())
 	record := make([]byte, 0, min(total, 4*maxBlock))
 	record = append(record, head.Fixed(head.Len())...)
+	r.ahead.recycle(first)
 	for len(record) < total {
-		b := r.take()
+		b := <-r.ahead.ready
 		if b.err != nil {
 			r.err = b.err
 			return nil, r.err
@@ -110,6 +132,7 @@ func (r *Reader) long(first []byte) ([]byte, error) {
 			record = grown
 		}
 		record = append(record, b.raw...)
+		r.ahead.recycle(b.raw)
 	}
 	return record, nil
 }
@@ -123,6 +146,9 @@ func (r *Reader) Close() error {
 	r.rest = wire.Reader{}
 	if r.ahead != nil {
 		r.ahead.close()
+	}
+	if r.f == nil {
+		return nil
 	}
 	return r.f.Close()
 }
@@ -142,13 +168,13 @@ type lookAhead struct {
 	done  chan struct{}
 }
 
-// blocksAhead is the number of reused buffers.
+// blocksAhead is the number of reused buffers, besides those for [Reader.Keep].
 const blocksAhead = 6
 
-func startLookAhead(s *scanner) *lookAhead {
+func startLookAhead(s *scanner, buffers int) *lookAhead {
 	a := &lookAhead{
-		ready: make(chan block, blocksAhead),
-		free:  make(chan []byte, blocksAhead),
+		ready: make(chan block, buffers),
+		free:  make(chan []byte, buffers),
 		stop:  make(chan struct{}),
 		done:  make(chan struct{}),
 	}
@@ -161,7 +187,7 @@ func (a *lookAhead) run(s *scanner) {
 	made := 0 // number of buffers allocated: a small file needs few
 	for {
 		var buf []byte
-		if made < blocksAhead && len(a.free) == 0 {
+		if made < cap(a.free) && len(a.free) == 0 {
 			buf = make([]byte, maxBlock)
 			made++
 		}
@@ -179,6 +205,13 @@ func (a *lookAhead) run(s *scanner) {
 		if b.err != nil {
 			return
 		}
+	}
+}
+
+// recycle takes the buffer of a block back. It is nil at the end of the file.
+func (a *lookAhead) recycle(raw []byte) {
+	if raw != nil {
+		a.free <- raw[:maxBlock]
 	}
 }
 

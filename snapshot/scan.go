@@ -2,11 +2,8 @@ package snapshot
 
 import (
 	"bufio"
-	"crypto/sha256"
 	"errors"
 	"fmt"
-	"hash"
-	"hash/crc32"
 	"io"
 
 	"github.com/klauspost/compress/s2"
@@ -19,11 +16,12 @@ import (
 // scanner verifies a file: first the header and the footer, then each block, and finally
 // the counts and the digest. It never holds more than one block.
 type scanner struct {
-	info Info
-	foot footer
-	src  blockSource
-	sum  hash.Hash
-	body []byte // buffer for the stored bytes of a compressed block
+	info    Info
+	foot    footer
+	src     blockSource
+	version version
+	sum     digester
+	body    []byte // buffer for the stored bytes of a compressed block
 
 	streamed bool // foot is unknown until finish
 
@@ -73,10 +71,16 @@ func scan(path string, r io.ReaderAt, size int64) (*scanner, error) {
 		info: Info{Path: path, Header: h, Size: size, Records: foot.records, RawBytes: foot.rawBytes, Digest: foot.digest},
 		foot: foot,
 		src:  newBlockSource(path, r, int64(len(head)), end),
-		sum:  sha256.New(),
 	}
-	s.sum.Write(head)
+	s.begin(head)
 	return s, nil
+}
+
+// begin takes the bytes of the header.
+func (s *scanner) begin(head []byte) {
+	s.version = versionOf(head)
+	s.sum = newDigester(s.version)
+	s.sum.add(head)
 }
 
 // readHeader reads and decodes the header of a file. It also returns the raw bytes.
@@ -140,14 +144,14 @@ func (s *scanner) next(buf []byte) (blockType, []byte, error) {
 	if err := s.src.body(at, h, head, stored); err != nil {
 		return 0, nil, err
 	}
-	s.sum.Write(head)
-	s.sum.Write(stored)
+	s.sum.add(head)
+	s.sum.add(stored)
 	if h.codec == codecS2 {
 		if err := expand(raw, stored); err != nil {
 			return 0, nil, s.src.corrupt(at, err)
 		}
 	}
-	if crc32.Checksum(raw, castagnoli) != h.rawSum {
+	if s.version.rawSum(h.codec, raw) != h.rawSum {
 		return 0, nil, s.src.corrupt(at, fmt.Errorf("block's raw bytes: %w", errChecksum))
 	}
 	if err := s.count(h.kind, raw); err != nil {
@@ -218,16 +222,14 @@ func (s *scanner) finish() error {
 			return err
 		}
 	}
-	s.sum.Write(appendFooterCounts(nil, s.foot))
-	var digest [32]byte
-	s.sum.Sum(digest[:0])
+	s.sum.add(appendFooterCounts(nil, s.foot))
 	switch {
 	case s.missing > 0:
 		return s.src.corrupt(s.src.end, fmt.Errorf("the last record lacks %d bytes", s.missing))
 	case s.blocks != s.foot.blocks || s.records != s.foot.records || s.rawBytes != s.foot.rawBytes:
 		return s.src.corrupt(s.src.end, fmt.Errorf("%d blocks, %d records, %d bytes where the footer counts %d, %d, %d",
 			s.blocks, s.records, s.rawBytes, s.foot.blocks, s.foot.records, s.foot.rawBytes))
-	case digest != s.foot.digest:
+	case s.sum.sum() != s.foot.digest:
 		return s.src.corrupt(s.src.end, errors.New("the digest of the file does not match"))
 	}
 	return io.EOF
@@ -255,8 +257,11 @@ type blockSource struct {
 	headBuf  [blockHeadSize]byte
 }
 
+// headBuffer is small, so that nearly all bytes of a block go from the file to their place without a further copy.
+const headBuffer = 4 << 10
+
 func newBlockSource(path string, r io.ReaderAt, off, end int64) blockSource {
-	return blockSource{path: path, in: bufio.NewReaderSize(io.NewSectionReader(r, off, end-off), 64<<10), off: off, end: end}
+	return blockSource{path: path, in: bufio.NewReaderSize(io.NewSectionReader(r, off, end-off), headBuffer), off: off, end: end}
 }
 
 // head reads the head of the next block. It returns io.EOF after the last one.

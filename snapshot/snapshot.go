@@ -102,7 +102,7 @@ type Info struct {
 	Size     int64    // length of the file, in bytes
 	Records  uint64   // number of records
 	RawBytes uint64   // sum of the lengths of the records, uncompressed
-	Digest   [32]byte // SHA-256 of the file up to the digest itself; identifies the file in transfers
+	Digest   [32]byte // of the file up to the digest itself; identifies the file in transfers
 }
 
 // CorruptionError reports a damaged snapshot file.

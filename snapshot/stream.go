@@ -3,7 +3,6 @@ package snapshot
 import (
 	"bufio"
 	"bytes"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
@@ -39,13 +38,13 @@ func scanStream(name string, stream io.Reader, size int64) (*scanner, error) {
 		return nil, err
 	}
 	_, _ = in.Discard(len(head)) // they are buffered
+	in = bufio.NewReaderSize(io.MultiReader(io.LimitReader(in, int64(in.Buffered())), stream), headBuffer)
 	s := &scanner{
 		info: Info{Path: name, Header: h, Size: size},
 		foot: footer{records: math.MaxUint64, rawBytes: math.MaxUint64}, streamed: true,
 		src: blockSource{path: name, in: in, off: int64(len(head)), end: size - footerSize},
-		sum: sha256.New(),
 	}
-	s.sum.Write(head)
+	s.begin(head)
 	return s, nil
 }
 

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 
-	"diskv/internal/release"
 	"diskv/internal/vfs"
 )
 
@@ -16,6 +16,11 @@ import (
 // The sender of a transfer calls it with increasing offsets. ReadChunk keeps no file open
 // between calls, so the error for a removed file matches fs.ErrNotExist.
 func ReadChunk(fsys vfs.FS, path string, off int64, limit int) ([]byte, error) {
+	return ReadChunkInto(nil, fsys, path, off, limit)
+}
+
+// ReadChunkInto is [ReadChunk] with the memory of buffer, if that is large enough.
+func ReadChunkInto(buffer []byte, fsys vfs.FS, path string, off int64, limit int) ([]byte, error) {
 	f, err := vfs.Open(fsys, path)
 	if err != nil {
 		return nil, fmt.Errorf("snapshot chunk: %w", err)
@@ -29,7 +34,8 @@ func ReadChunk(fsys vfs.FS, path string, off int64, limit int) ([]byte, error) {
 	if off < 0 || off > size || limit < 0 {
 		return nil, fmt.Errorf("snapshot chunk: offset %d, limit %d: not in %s, which has %d bytes", off, limit, path, size)
 	}
-	b := make([]byte, min(int64(limit), size-off))
+	n := int(min(int64(limit), size-off))
+	b := slices.Grow(buffer[:0], n)[:n]
 	if err := readAt(path, f, b, off); err != nil {
 		return nil, err
 	}
@@ -49,6 +55,9 @@ type Incoming struct {
 	digest [32]byte
 	size   int64
 	off    int64
+
+	load     func(*Reader) // see LoadWith
+	follower *follower     // nil until the file is large
 }
 
 // Receive starts or resumes the transfer of the snapshot at slot, identified by its digest
@@ -96,12 +105,18 @@ func (in *Incoming) resume() error {
 	return in.f.Truncate(in.off)
 }
 
+// LoadWith makes the read-back of the file call load, at most once and perhaps on another goroutine, so that one read both checks
+// and loads. load may stop early, and must not close the Reader. It has returned when Finish or Close returns, and its result
+// counts only if Finish succeeds. The call must precede the first Write.
+func (in *Incoming) LoadWith(load func(*Reader)) { in.load = load }
+
 // Offset returns the number of bytes received. The next Write must start there.
 func (in *Incoming) Offset() int64 { return in.off }
 
 // Write appends b and does not retain it. It refuses bytes that do not start at
 // [Incoming.Offset], such as a repeated chunk, with [ErrNotContiguous] and changes nothing.
-// After any other error, such as a full disk, the caller can write the same bytes again.
+// After any other error, such as a full disk, the caller can write the same bytes again,
+// unless the Incoming has closed itself: the read-back of a large file follows the writes, and may fail as in [Incoming.Finish].
 func (in *Incoming) Write(off int64, b []byte) error {
 	switch {
 	case in.f == nil:
@@ -110,6 +125,8 @@ func (in *Incoming) Write(off int64, b []byte) error {
 		return in.fail(fmt.Errorf("%d bytes at offset %d, expected at %d: %w", len(b), off, in.off, ErrNotContiguous))
 	case int64(len(b)) > in.size-off:
 		return in.fail(fmt.Errorf("%d bytes at offset %d of %d: %w", len(b), off, in.size, ErrTooLarge))
+	case in.follower != nil && in.follower.failed():
+		return in.giveUp(in.follower.wait())
 	}
 	if _, err := in.f.WriteAt(b, off); err != nil {
 		return in.fail(err)
@@ -120,6 +137,12 @@ func (in *Incoming) Write(off int64, b []byte) error {
 		return in.fail(errors.Join(err, in.discard()))
 	}
 	in.off += int64(len(b))
+	if in.follower == nil && in.off >= tailStep {
+		in.follower = follow(in.part, in.f, in.size, in.digest, in.load)
+	}
+	if in.follower != nil {
+		in.follower.wrote(in.off)
+	}
 	return nil
 }
 
@@ -136,26 +159,40 @@ func (in *Incoming) Finish() (Info, error) {
 	if in.off != in.size {
 		return Info{}, in.fail(fmt.Errorf("%d of %d bytes are here: %w", in.off, in.size, ErrIncomplete))
 	}
-	if err := in.f.Sync(); err != nil {
-		return Info{}, in.fail(errors.Join(err, in.discard()))
+	v := in.verify()
+	if v.err == nil {
+		v.err = checkSlot(in.part, v.info, in.slot)
 	}
-	info, err := readBack(in.part, in.f, in.digest)
-	if err == nil {
-		err = checkSlot(in.part, info, in.slot)
+	if v.err != nil {
+		return Info{}, in.giveUp(v)
 	}
-	var damaged *CorruptionError
-	if errors.As(err, &damaged) || errors.Is(err, release.ErrOther) {
-		return Info{}, in.fail(errors.Join(err, in.discard()))
-	}
-	if err == nil {
-		info.Path = Path(in.dir, in.slot)
-		err = vfs.Move(in.fsys, in.part, info.Path)
-	}
+	v.info.Path = Path(in.dir, in.slot)
+	err := vfs.Move(in.fsys, in.part, v.info.Path)
 	err = errors.Join(err, in.Close())
 	if err != nil {
 		return Info{}, in.fail(err)
 	}
-	return info, nil
+	return v.info, nil
+}
+
+// verify makes the complete file durable, and reads it back.
+func (in *Incoming) verify() verdict {
+	if in.follower != nil {
+		return in.follower.wait()
+	}
+	if err := in.f.Sync(); err != nil {
+		return verdict{err: err, unsynced: true}
+	}
+	info, err := readBack(in.part, in.f, in.digest, in.load)
+	return verdict{info: info, err: err}
+}
+
+// giveUp ends the transfer after a failed read-back.
+func (in *Incoming) giveUp(v verdict) error {
+	if v.useless() {
+		return in.fail(errors.Join(v.err, in.discard()))
+	}
+	return in.fail(errors.Join(v.err, in.Close()))
 }
 
 // Close ends the transfer and keeps the received bytes, so that it can resume later.
@@ -164,13 +201,30 @@ func (in *Incoming) Close() error {
 	if in.f == nil {
 		return nil
 	}
+	if v := in.stopFollower(); v.useless() {
+		return in.discard()
+	}
+	return in.closeFile()
+}
+
+// stopFollower ends the read-back, if there is one.
+func (in *Incoming) stopFollower() verdict {
+	if in.follower == nil {
+		return verdict{}
+	}
+	in.follower.stop()
+	return in.follower.wait()
+}
+
+func (in *Incoming) closeFile() error {
 	err := in.f.Close()
 	in.f = nil
 	return err
 }
 
 func (in *Incoming) discard() error {
-	return errors.Join(in.Close(), in.fsys.Remove(in.part))
+	in.stopFollower()
+	return errors.Join(in.closeFile(), in.fsys.Remove(in.part))
 }
 
 func (in *Incoming) fail(err error) error {

@@ -9,6 +9,7 @@
 package btreenode
 
 import (
+	"math/bits"
 	"reflect"
 	"slices"
 	"unsafe"
@@ -77,6 +78,39 @@ func (t *Tree[T]) DeleteFromOnlyNode(i int) (done bool) {
 	t.root.items = slices.Delete(t.root.items, i, i+1)
 	t.length--
 	return true
+}
+
+// Build fills an empty tree with copies of ascending items. It compares none of them.
+func (t *Tree[T]) Build(items []T) {
+	t.length = len(items)
+	var children []*Node[T] // one more than items, or none for the leaves
+	for len(items) >= 2*t.degree {
+		items, children = t.buildLevel(items, children)
+	}
+	if len(items) > 0 {
+		t.root = t.newNode(items, children)
+	}
+}
+
+// buildLevel spreads items and children evenly over as few nodes as possible. It also returns the items between these nodes.
+func (t *Tree[T]) buildLevel(items []T, children []*Node[T]) (between []T, nodes []*Node[T]) {
+	for left := len(items)/(2*t.degree) + 1; left > 1; left-- {
+		n := (len(items)+1)/left - 1
+		below := min(n+1, len(children))
+		nodes = append(nodes, t.newNode(items[:n], children[:below]))
+		between = append(between, items[n])
+		items = items[n+1:]
+		children = children[below:]
+	}
+	return between, append(nodes, t.newNode(items, children))
+}
+
+// newNode returns a node with about the capacity that insertions would have given it.
+func (t *Tree[T]) newNode(items []T, children []*Node[T]) *Node[T] {
+	capacity := min(1<<bits.Len(uint(len(items)-1)), 2*t.degree-1)
+	n := &Node[T]{items: append(slices.Grow([]T(nil), capacity), items...), cow: t.cow}
+	n.children = append(n.children, children...)
+	return n
 }
 
 func init() {

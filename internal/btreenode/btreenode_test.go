@@ -65,3 +65,42 @@ func TestOtherFieldsAreNoticed(t *testing.T) {
 	require.False(t, sameFields(reflect.TypeFor[Tree[int]](), reflect.TypeFor[Node[int]]()))
 	require.False(t, sameFields(reflect.TypeFor[pair](), reflect.TypeFor[struct{ value, key int }]()))
 }
+
+// height checks the sizes of the nodes, and that all leaves have one depth.
+func height(t *testing.T, n *Node[pair], least, most int) int {
+	t.Helper()
+	require.True(t, least <= len(n.items) && len(n.items) <= most, "%d items", len(n.items))
+	if len(n.children) == 0 {
+		return 1
+	}
+	require.Len(t, n.children, len(n.items)+1)
+	below := height(t, n.children[0], most/2, most)
+	for _, child := range n.children[1:] {
+		require.Equal(t, below, height(t, child, most/2, most))
+	}
+	return below + 1
+}
+
+func TestBuiltTreeServesTheLibrary(t *testing.T) {
+	const degree = 3
+	var items []pair
+	for n := range 250 {
+		items = append(items, pair{2 * n, n})
+		lib := newTree(degree)
+		Of(lib).Build(items)
+		height(t, Of(lib).Root(), 1, 2*degree-1)
+		clone := lib.Clone()
+		for _, p := range items {
+			lib.ReplaceOrInsert(pair{key: p.key + 1})
+			found, _ := lib.Delete(p)
+			require.True(t, found == p)
+		}
+		require.Equal(t, len(items), lib.Len())
+		var all []pair
+		clone.Ascend(func(p pair) bool {
+			all = append(all, p)
+			return true
+		})
+		require.True(t, slices.Equal(items, all))
+	}
+}

@@ -57,6 +57,17 @@ func ReadHead(r *wire.Reader) (kind byte, count uint32) {
 // damaged.
 var ErrFormat = fmt.Errorf("the image has another format: %w", release.ErrOther)
 
+// Source gives the records of an image to a reader that may work on several of them at once. The deciding packages
+// start no goroutines, so their driver lends them its own.
+type Source struct {
+	// Next returns one record after the other, and io.EOF after the last.
+	Next func() ([]byte, error)
+	// Keeps is the number of further calls of Next that leave a record valid.
+	Keeps int
+	// Start runs a job at any time before wait returns, on any goroutine. The reader calls wait once. Start may be nil.
+	Start func(job func()) (wait func())
+}
+
 // Each calls take with every record until next returns io.EOF. take must not retain the
 // record. The error contains the number of the record, and wraps the error of next or take.
 // It also wraps invalid for every error of take except ErrFormat.

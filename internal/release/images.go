@@ -9,3 +9,6 @@ const FourthImages = Fourth
 
 // FifthImages gives images format 7, which release 0.4 refuses. Those of shardmasters keep their records and format.
 const FifthImages = Fifth
+
+// FastDigests gives snapshot files version 2, whose digest is xxh3-128.
+const FastDigests = Fifth

@@ -46,7 +46,22 @@ func (b *Builder) graft() {
 
 // FromEncoded returns a sequence with copies of the entries that [Entry.Append] has written. It trusts its input.
 func FromEncoded(form uint8, entries []byte) Seq {
-	b := Builder{result: Seq{Form: form}}
+	empty := Seq{Form: form}
+	return empty.Append(Cut(entries))
+}
+
+// Leaves are entries that are ready to join a sequence.
+type Leaves struct{ leaves []child }
+
+// Append returns the sequence with some leaves at its end. It takes no time for each of their entries.
+func (s *Seq) Append(l Leaves) Seq {
+	b := Builder{result: *s, at: s.Len(), writer: leafWriter{leaves: l.leaves}}
+	b.graft()
+	return b.result
+}
+
+// Cut returns copies of the entries that [Entry.Append] has written. It trusts its input.
+func Cut(entries []byte) (l Leaves) {
 	for len(entries) > 0 {
 		end, count := skip(entries, 0, 1), 1
 		for end < len(entries) {
@@ -57,10 +72,10 @@ func FromEncoded(form uint8, entries []byte) Seq {
 			end = next
 			count++
 		}
-		b.writer.leaves = appendLeaf(b.writer.leaves, bytes.Clone(entries[:end]), count)
+		l.leaves = appendLeaf(l.leaves, bytes.Clone(entries[:end]), count)
 		entries = entries[end:]
 	}
-	return b.Seq()
+	return l
 }
 
 // leafWriter packs entries into full leaves.

@@ -88,18 +88,30 @@ func skip(b []byte, at, n int) int {
 // Decode returns the entries of b, which they alias. It returns false unless [Entry.Append]
 // can have written b with at most limit calls.
 func Decode(b []byte, limit int) ([]Entry, bool) {
-	dst := make([]Entry, 0, min(len(b)/2, 16))
-	for len(b) > 0 {
+	count, ok := Count(b, limit)
+	if !ok {
+		return nil, false
+	}
+	entries, at := make([]Entry, count), 0
+	for i := range entries {
+		entries[i], at = entryAt(b, at)
+	}
+	return entries, true
+}
+
+// Count is [Decode] for only the number of entries.
+func Count(b []byte, limit int) (count int, ok bool) {
+	for ; len(b) > 0; count++ {
 		keyLen, n := binary.Uvarint(b)
 		valueLen, m := binary.Uvarint(b[max(n, 0):])
 		if rest := uint64(len(b) - n - m); n <= 0 || m <= 0 || keyLen > rest || valueLen > rest-keyLen {
-			return nil, false
+			return 0, false
 		}
-		e, end := entryAt(b, 0)
-		if e.Size() != end || len(dst) == limit {
-			return nil, false
+		end := n + m + int(keyLen+valueLen)
+		if SizeOf(int(keyLen), int(valueLen)) != end || count == limit {
+			return 0, false
 		}
-		dst, b = append(dst, e), b[end:]
+		b = b[end:]
 	}
-	return dst, true
+	return count, true
 }

@@ -182,6 +182,14 @@ func (n *node) pack(dst []byte) []byte {
 	return dst
 }
 
+// Borrow returns the sequence of count entries that [Entry.Append] has written, if it is small. It trusts and aliases its input.
+func Borrow(form uint8, entries []byte, count int) (_ Seq, small bool) {
+	if !fitsLeaf(count, len(entries)) {
+		return Seq{}, false
+	}
+	return Seq{Form: form, root: node{leaf: entries, count: count, bytes: len(entries)}}, true
+}
+
 // Unpack is the inverse of Pack. It trusts and aliases its input.
 func Unpack(b []byte) Seq {
 	return Seq{Form: b[0], root: node{leaf: b[PackedHead:], count: int(b[1]), bytes: len(b) - PackedHead}}

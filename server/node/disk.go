@@ -119,10 +119,7 @@ func (n *Node) carryOutDisk(out replica.Output) {
 		if again := n.offers.note(task); again {
 			_, _ = n.guard.Scrub() // a member with a snapshot has files
 		}
-		n.disk.do(func() {
-			data, err := n.dir.ReadSnapshot(task)
-			n.inbox.put(func(r *replica.Replica) { r.SnapshotRead(task, data, err) })
-		})
+		n.disk.do(func() { n.readChunk(task) })
 	}
 	if out.ProbeDisk {
 		n.prober.do(func() {
@@ -138,13 +135,8 @@ func (n *Node) carryOutDisk(out replica.Output) {
 		})
 	}
 	if task := out.SnapshotWrite; task != nil {
-		n.disk.do(func() {
-			if offset, verified, err := n.dir.ReceiveSnapshot(task); verified != nil {
-				n.inbox.put(func(r *replica.Replica) { r.SnapshotVerified(*verified) })
-			} else {
-				n.inbox.put(func(r *replica.Replica) { r.SnapshotWritten(offset, nil, err) })
-			}
-		})
+		n.dir.NoteMemory(n.replica.Machine().Memory())
+		n.disk.do(func() { n.writeChunk(task) })
 	}
 	if info := out.SnapshotLoad; info != nil {
 		n.saver.do(func() { // after a running snapshot, whose image keeps the dropped keys
@@ -174,6 +166,34 @@ func (n *Node) carryOutDisk(out replica.Output) {
 			}
 		})
 	}
+}
+
+// readChunk reads a part of a snapshot for a peer, on a disk worker.
+func (n *Node) readChunk(task replica.SnapshotReadTask) {
+	buffer := readBuffers.Get().(*readBuffer)
+	data, err := n.dir.ReadSnapshotInto(buffer[:], task)
+	n.inbox.put(func(r *replica.Replica) {
+		n.chunks.read(task.For, buffer, data)
+		r.SnapshotRead(task, data, err)
+	})
+}
+
+// writeChunk writes a part of a peer's snapshot, on a disk worker.
+func (n *Node) writeChunk(task *replica.SnapshotWriteTask) {
+	offset, verified, err := n.dir.ReceiveSnapshot(task)
+	n.inbox.put(func(r *replica.Replica) {
+		if verified == nil {
+			r.SnapshotWritten(offset, nil, err)
+		} else {
+			r.SnapshotVerified(*verified)
+		}
+		if verified != nil && !r.Loading() {
+			n.dir.SkipLoad()
+		}
+		if buffer := n.chunks.written(task.Data); buffer != nil {
+			buffer.Recycle()
+		}
+	})
 }
 
 // noteActivity tells the disk workers about the foreground work of a round, to which they give way.

@@ -79,6 +79,7 @@ type Node struct {
 	seen         []chan struct{} // callers of Do that wait for the next output
 	fullMemory   atomic.Bool     // the state has reached its memory limit
 	leaderCommit paxos.Slot      // see LeaderCommit
+	chunks       chunkMemory     // of the transfers of snapshots
 	saves        Saves
 	excess       Excess
 	loadedKeys   int

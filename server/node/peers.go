@@ -70,6 +70,8 @@ func (n *Node) receive(from uint8, payload []byte) {
 			n.leaderCommit = m.Commit
 		case paxos.Heartbeat:
 			n.leaderCommit = m.Commit
+		case paxos.SnapshotChunk:
+			n.chunks.received(payload, m.Data)
 		}
 		r.Receive(e)
 	})
@@ -111,7 +113,8 @@ func (n *Node) sendAll(messages []paxos.Envelope) {
 			lane = transport.LaneBulk
 		}
 		first, rest := paxos.EncodeEnvelope(e)
-		if err := n.transport.Queue(uint8(e.To), lane, first, rest...); err != nil {
+		release := n.chunks.sending(e)
+		if err := n.transport.Lend(uint8(e.To), lane, release, first, rest...); err != nil {
 			n.logger.Error("message for a peer could not be sent", "to", e.To, "error", err)
 		}
 	}

@@ -198,6 +198,9 @@ func (p *payloads) extend(part []byte, h frameHead) ([]byte, error) {
 	case h.length == 0 && !h.last:
 		return nil, fmt.Errorf("empty frame in the middle of a payload: %w", errProtocol)
 	}
+	if have == 0 && h.last && h.length >= leastBuffered {
+		part = buffers.Get().(*Buffer)[:0]
+	}
 	if cap(part)-have < h.length {
 		room := have + h.length
 		if have > 0 {

@@ -34,10 +34,11 @@ const perPayload = 64
 // outgoing is a payload in one or more parts. Only a single part may be empty. The
 // first cut bytes of part are already in frames.
 type outgoing struct {
-	part  []byte
-	rest  [][]byte
-	cut   int
-	begun bool // some bytes are already in frames
+	part    []byte
+	rest    [][]byte
+	cut     int
+	begun   bool   // some bytes are already in frames
+	release func() // see [Transport.Lend]
 }
 
 // size returns the number of bytes that are not yet in frames.
@@ -51,9 +52,10 @@ func (o *outgoing) size() int {
 
 // piece is a part of a payload that fits into one frame.
 type piece struct {
-	lane Lane
-	body []byte
-	last bool
+	lane    Lane
+	body    []byte
+	last    bool
+	release func() // of the payload, if last
 }
 
 func newQueue(controlBytes, bulkBytes int) *queue {
@@ -67,8 +69,8 @@ func newQueue(controlBytes, bulkBytes int) *queue {
 // add appends a payload, and [queue.dispatch] sends it. If the lane is full, add drops
 // the payload and all others that wait in the lane. Payloads after a gap are worth less
 // than the free space.
-func (q *queue) add(to Lane, payload []byte, rest ...[]byte) {
-	o := outgoing{part: payload, rest: rest}
+func (q *queue) add(to Lane, release func(), payload []byte, rest ...[]byte) {
+	o := outgoing{part: payload, rest: rest, release: release}
 	size := o.size()
 	q.mu.Lock()
 	l := &q.lanes[to-LaneControl]
@@ -157,6 +159,9 @@ func (q *queue) take(pieces []piece) []piece {
 			o := &l.waiting[0]
 			end := min(o.cut+maxBody, len(o.part))
 			p := piece{lane: LaneControl + Lane(i), body: o.part[o.cut:end], last: end == len(o.part) && len(o.rest) == 0}
+			if p.last {
+				p.release = o.release
+			}
 			pieces = append(pieces, p)
 			size += frameHeadSize + len(p.body)
 			l.bytes -= len(p.body)
@@ -188,6 +193,9 @@ func appendFrames(dst []byte, pieces []piece) []byte {
 			dst = append(dst, p.body...)
 		}
 		sealFrame(dst[start:], kindOf(p.lane), p.last)
+		if p.release != nil {
+			p.release()
+		}
 	}
 	return dst
 }

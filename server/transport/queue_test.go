@@ -2,6 +2,7 @@ package transport
 
 import (
 	"bytes"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -21,7 +22,7 @@ func TestQueueWritesAtOnce(t *testing.T) {
 	})
 	idle := func() bool { return !q.busy() }
 	send := func(to Lane, payload []byte) {
-		q.add(to, payload)
+		q.add(to, nil, payload)
 		q.dispatch()
 	}
 	write := func() { // as the writer does
@@ -33,8 +34,8 @@ func TestQueueWritesAtOnce(t *testing.T) {
 		q.wrote()
 	}
 
-	q.add(LaneBulk, []byte("behind it"))
-	q.add(LaneControl, []byte("first"))
+	q.add(LaneBulk, nil, []byte("behind it"))
+	q.add(LaneControl, nil, []byte("first"))
 	require.False(t, idle())
 	require.Zero(t, writes)
 	q.dispatch()
@@ -83,9 +84,9 @@ func TestQueueWritesAtOnce(t *testing.T) {
 func TestQueueSendsPartsAsOnePayload(t *testing.T) {
 	q := newQueue(1<<20, 10<<20)
 	parts := [][]byte{[]byte("head"), bytes.Repeat([]byte("v"), 2*maxBody+5), []byte("tail")}
-	q.add(LaneBulk, parts[0], parts[1:]...)
+	q.add(LaneBulk, nil, parts[0], parts[1:]...)
 	require.Equal(t, 4+2*maxBody+5+4+perPayload, q.bytes())
-	q.add(LaneBulk, []byte("next"))
+	q.add(LaneBulk, nil, []byte("next"))
 	var got []byte
 	for ended := 0; ended < 2; {
 		_, pieces := q.next(nil, nil)
@@ -104,10 +105,10 @@ func TestQueueSendsPartsAsOnePayload(t *testing.T) {
 	require.Equal(t, bytes.Join(parts, nil), got)
 	require.Zero(t, q.bytes())
 
-	q.add(LaneBulk, parts[0], parts[1:]...)
+	q.add(LaneBulk, nil, parts[0], parts[1:]...)
 	_, pieces := q.next(nil, nil)
 	require.NotEmpty(t, pieces)
-	q.add(LaneBulk, make([]byte, 10<<20))
+	q.add(LaneBulk, nil, make([]byte, 10<<20))
 	require.True(t, q.takeDropped())
 	require.NotZero(t, q.bytes(), "the queue keeps the payload that it has begun to send")
 }
@@ -115,9 +116,9 @@ func TestQueueSendsPartsAsOnePayload(t *testing.T) {
 func TestFramesJoinThePartsOfAPayload(t *testing.T) {
 	q := newQueue(1<<20, 1<<20)
 	long := bytes.Repeat([]byte("x"), maxBody)
-	q.add(LaneBulk, []byte("a"), []byte("b"), []byte("c"))
-	q.add(LaneBulk, []byte("d"), long)
-	q.add(LaneControl, []byte("e"))
+	q.add(LaneBulk, nil, []byte("a"), []byte("b"), []byte("c"))
+	q.add(LaneBulk, nil, []byte("d"), long)
+	q.add(LaneControl, nil, []byte("e"))
 	in := bytes.NewReader(appendFrames(q.next(nil, nil)))
 	for _, want := range []Frame{
 		{Bytes: []byte("e"), Lane: LaneControl, Last: true}, {Bytes: []byte("abc"), Lane: LaneBulk, Last: true},
@@ -128,4 +129,27 @@ func TestFramesJoinThePartsOfAPayload(t *testing.T) {
 		require.Equal(t, appendFrame(nil, kindOf(want.Lane), want.Last, want.Bytes), got.Bytes)
 	}
 	require.Zero(t, in.Len())
+}
+
+func TestLentPayloadIsReleasedAfterItsLastByteIsCopied(t *testing.T) {
+	q, lent, released := newQueue(1<<20, 1<<20), bytes.Repeat([]byte("x"), 2*maxFrame), 0
+	q.add(LaneBulk, func() {
+		released++
+		clear(lent)
+	}, []byte("head"), lent)
+	q.add(LaneBulk, nil, lent[:0:0])
+	q.add(LaneBulk, nil, make([]byte, leastBuffered))
+	var stream []byte
+	for q.bytes() > 0 {
+		_, pieces := q.next(nil, nil)
+		stream = appendFrames(stream, pieces)
+	}
+	require.Equal(t, 1, released)
+	in := newPayloads(bytes.NewReader(stream), 1<<20, func() {})
+	for _, want := range []string{"head" + strings.Repeat("x", 2*maxFrame), "", string(make([]byte, leastBuffered))} {
+		got, err := in.next()
+		require.NoError(t, err)
+		require.True(t, want == string(got))
+		require.Equal(t, len(want) == leastBuffered, BufferOf(got) != nil)
+	}
 }

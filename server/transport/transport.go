@@ -236,6 +236,12 @@ func (t *Transport) Start() {
 // A payload may consist of several parts, which saves copying a large value. Only a
 // single part may be empty.
 func (t *Transport) Queue(to uint8, lane Lane, payload []byte, rest ...[]byte) error {
+	return t.Lend(to, lane, nil, payload, rest...)
+}
+
+// Lend is [Transport.Queue] for memory that the caller wants back. Any goroutine calls release, unless that is nil, when the transport needs
+// neither this payload nor an earlier one of the lane. A dropped payload is never released. release must not block.
+func (t *Transport) Lend(to uint8, lane Lane, release func(), payload []byte, rest ...[]byte) error {
 	if to >= MaxPlaces || to == t.o.Self {
 		return fmt.Errorf("send to peer %d: %w", to, ErrNoPeer)
 	}
@@ -253,7 +259,7 @@ func (t *Transport) Queue(to uint8, lane Lane, payload []byte, rest ...[]byte) e
 		return fmt.Errorf("send to peer %d: %w", to, ErrClosed)
 	}
 	if p := t.peers[to].Load(); p != nil {
-		p.queue.add(lane, payload, rest...)
+		p.queue.add(lane, release, payload, rest...)
 	}
 	return nil
 }

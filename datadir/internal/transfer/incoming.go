@@ -31,7 +31,10 @@ type Incoming struct {
 	offset   int64 // without the part in snapshot
 	manifest []byte
 	files    []cold.FileInfo
-	held     []cold.File         // the complete ones, which no sweep removes meanwhile
+	arrived  int         // the number of files without missing bytes
+	held     []cold.File // the verified ones, which no sweep removes meanwhile
+	verdict  chan error  // of the file between these two; nil: there is none
+	load     func(*snapshot.Reader)
 	file     *valuefile.Incoming // nil between two files
 	snapshot *snapshot.Incoming  // nil from the manifest until the end of the last file
 	fits     bool                // the disk had room for the snapshot
@@ -49,7 +52,16 @@ func Receive(disk *valuefile.Disk, o Offer, sweep func() error) (*Incoming, erro
 // beginSnapshot takes the rest of the string for the snapshot.
 func (in *Incoming) beginSnapshot() (err error) {
 	in.snapshot, err = snapshot.Receive(in.disk.FS, in.disk.Dir, in.offer.Slot, in.offer.Digest, in.offer.Size-in.offset)
+	in.LoadWith(in.load)
 	return err
+}
+
+// LoadWith is [snapshot.Incoming.LoadWith]. All value files are in place before load is called.
+func (in *Incoming) LoadWith(load func(*snapshot.Reader)) {
+	in.load = load
+	if in.snapshot != nil {
+		in.snapshot.LoadWith(load)
+	}
 }
 
 // Offer identifies the transfer.
@@ -133,7 +145,7 @@ func (in *Incoming) writeManifest(chunk []byte) error {
 // Missing returns the bytes that the rest of the transfer adds to the disk. Before the manifest, it may be too high.
 func (in *Incoming) Missing() int64 {
 	missing := in.offer.Size - in.Offset()
-	for _, f := range in.files[len(in.held):] {
+	for _, f := range in.files[in.arrived:] {
 		if valuefile.CheckPresent(in.disk.FS, in.disk.Dir, f) == nil {
 			missing -= f.Size
 		}
@@ -143,11 +155,11 @@ func (in *Incoming) Missing() int64 {
 
 // writeFile skips at most one file for each chunk. The verification of all would outlast the patience of the leader.
 func (in *Incoming) writeFile(chunk []byte) (err error) {
-	info := in.files[len(in.held)]
+	info := in.files[in.arrived]
 	if in.file == nil {
 		if valuefile.Verify(in.disk.FS, in.disk.Dir, info) == nil {
 			in.offset += info.Size
-			return in.endFile(info)
+			return in.endFile(info, func() error { return nil })
 		}
 		in.file, err = in.disk.Receive(info)
 		if err != nil {
@@ -164,22 +176,52 @@ func (in *Incoming) writeFile(chunk []byte) (err error) {
 	if in.file.Missing() > 0 {
 		return nil
 	}
-	err = in.file.Finish()
+	file := in.file
 	in.file = nil
+	if err := in.awaitVerdict(); err != nil {
+		file.Abort()
+		return err
+	}
+	return in.endFile(info, file.Finish)
+}
+
+// overlapBytes is the size from which a value file is fsynced and read back while the next one arrives.
+const overlapBytes = 1 << 20
+
+// awaitVerdict waits until all files that have arrived are verified.
+func (in *Incoming) awaitVerdict() error {
+	if in.verdict == nil {
+		return nil
+	}
+	err := <-in.verdict
+	in.verdict = nil
 	if err != nil {
 		return err
 	}
-	return in.endFile(info)
-}
-
-func (in *Incoming) endFile(info cold.FileInfo) error {
-	f, err := in.disk.Open(info)
+	f, err := in.disk.Open(in.files[len(in.held)])
 	if err != nil {
 		return err
 	}
 	in.held = append(in.held, f)
-	if len(in.held) < len(in.files) {
+	return nil
+}
+
+// endFile calls finish for a file whose bytes have all arrived. After the last file it begins the snapshot.
+func (in *Incoming) endFile(info cold.FileInfo, finish func() error) error {
+	if err := in.awaitVerdict(); err != nil {
+		return err
+	}
+	verdict := make(chan error, 1)
+	in.verdict = verdict
+	in.arrived++
+	more := in.arrived < len(in.files)
+	if more && info.Size >= overlapBytes {
+		go func() { verdict <- finish() }()
 		return nil
+	}
+	verdict <- finish()
+	if err := in.awaitVerdict(); err != nil || more {
+		return err
 	}
 	if err := in.disk.FS.SyncDir(in.disk.Dir); err != nil {
 		return err
@@ -202,6 +244,7 @@ func (in *Incoming) Finish() (snapshot.Info, error) {
 
 // Close ends the transfer. A later one keeps the complete value files, and the received part of the snapshot.
 func (in *Incoming) Close() {
+	_ = in.awaitVerdict() // a file that has failed arrives again
 	if in.file != nil {
 		in.file.Abort()
 		in.file = nil

@@ -117,7 +117,8 @@ func decodeManifest(b []byte) (Manifest, error) {
 }
 
 // ReadChunk returns up to limit bytes of the string, from one part only. The first chunk must have room for the magic.
-func (m Manifest) ReadChunk(disk *valuefile.Disk, offset int64, limit int) ([]byte, error) {
+// The result may use the memory of buffer.
+func (m Manifest) ReadChunk(buffer []byte, disk *valuefile.Disk, offset int64, limit int) ([]byte, error) {
 	head := manifestBytes(len(m.Files))
 	if 0 <= offset && offset < head {
 		return m.encode()[offset:min(offset+int64(limit), head)], nil
@@ -125,9 +126,9 @@ func (m Manifest) ReadChunk(disk *valuefile.Disk, offset int64, limit int) ([]by
 	offset -= head
 	for _, f := range m.Files {
 		if 0 <= offset && offset < f.Size {
-			return disk.ReadChunk(f, offset, limit)
+			return disk.ReadChunk(buffer, f, offset, limit)
 		}
 		offset -= f.Size
 	}
-	return snapshot.ReadChunk(disk.FS, snapshot.Path(disk.Dir, m.Slot), offset, limit)
+	return snapshot.ReadChunkInto(buffer, disk.FS, snapshot.Path(disk.Dir, m.Slot), offset, limit)
 }

@@ -51,6 +51,7 @@ type sender struct {
 	disk  *valuefile.Disk
 	offer Offer
 	open  []cold.File
+	chunk int
 }
 
 func diskOn(t *testing.T, fsys vfs.FS) *valuefile.Disk {
@@ -61,7 +62,12 @@ func diskOn(t *testing.T, fsys vfs.FS) *valuefile.Disk {
 
 func newSender(t *testing.T, files int) *sender {
 	t.Helper()
-	s := &sender{disk: diskOn(t, vfs.NewMem())}
+	return newSenderOf(t, files, valueBytes, chunkBytes)
+}
+
+func newSenderOf(t *testing.T, files, valueBytes, chunk int) *sender {
+	t.Helper()
+	s := &sender{disk: diskOn(t, vfs.NewMem()), chunk: chunk}
 	for range files {
 		w, err := s.disk.Create()
 		require.NoError(t, err)
@@ -95,7 +101,7 @@ func (s *sender) send(to *valuefile.Disk, onTheWay func(offset int64, chunk []by
 	}
 	defer in.Close()
 	for in.Offset() < s.offer.Size {
-		chunk, err := s.ReadChunk(s.disk, in.Offset(), chunkBytes)
+		chunk, err := s.ReadChunk(nil, s.disk, in.Offset(), s.chunk)
 		if err != nil {
 			return sent, err
 		}
@@ -186,6 +192,24 @@ func TestReceiverRefusesEachWrongChunk(t *testing.T) {
 		require.False(t, hasSnapshot(to.FS))
 		_, err = s.send(to, nil)
 		require.NoError(t, err)
+	}
+}
+
+func TestLargeFilesAreVerifiedBesideTheNextOne(t *testing.T) {
+	s := newSenderOf(t, 3, overlapBytes, overlapBytes/2)
+	for file := range int64(3) {
+		to, wrong := diskOn(t, vfs.NewMem()), manifestBytes(3)+file*s.Files[0].Size
+		_, err := s.send(to, func(offset int64, chunk []byte) {
+			if offset == wrong {
+				chunk[1000]++
+			}
+		})
+		require.ErrorAs(t, err, new(*valuefile.CorruptionError))
+		require.False(t, hasSnapshot(to.FS))
+		require.Equal(t, file, s.soundFiles(to.FS))
+		_, err = s.send(to, nil)
+		require.NoError(t, err)
+		require.EqualValues(t, 3, s.soundFiles(to.FS))
 	}
 }
 

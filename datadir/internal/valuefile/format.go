@@ -10,6 +10,7 @@ import (
 	"io"
 	"io/fs"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"diskv/internal/cold"
@@ -154,13 +155,14 @@ func (r reader) readBlocks(b []byte, offset int64) error {
 }
 
 // readRange returns the bytes [from, to), after it has verified the blocks among them.
-func (r reader) readRange(from, to int64) ([]byte, error) {
+func (r reader) readRange(buffer []byte, from, to int64) ([]byte, error) {
 	if err := r.checkHeader(); err != nil {
 		return nil, err
 	}
 	first := min(from, r.bodyBytes()) / blockBytes * blockBytes
 	end := min((to+blockBytes-1)/blockBytes*blockBytes, r.bodyBytes())
-	b := make([]byte, max(end, to)-first)
+	size := int(max(end, to) - first)
+	b := slices.Grow(buffer[:0], size)[:size]
 	if err := r.readBlocks(b[:end-first], first); err != nil {
 		return nil, err
 	}

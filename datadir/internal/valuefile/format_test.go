@@ -77,9 +77,9 @@ func TestBodiesAroundTheEndOfABlock(t *testing.T) {
 		require.EqualValues(t, body, r.bodyBytes())
 		require.NoError(t, r.verify())
 		for _, at := range []int{1, blockBytes, body - 1, body, len(b) - 1} {
-			front, err := r.readRange(0, int64(at))
+			front, err := r.readRange(nil, 0, int64(at))
 			require.NoError(t, err)
-			back, err := r.readRange(int64(at), r.info.Size)
+			back, err := r.readRange(nil, int64(at), r.info.Size)
 			require.NoError(t, err)
 			require.True(t, bytes.Equal(b, append(front, back...)), "body %d, cut at %d", body, at)
 		}
@@ -92,7 +92,7 @@ func FuzzVerify(f *testing.F) {
 	f.Add(goldenFile)
 	f.Fuzz(func(t *testing.T, b []byte) {
 		r := readerOf(b)
-		_, inRange := r.readRange(0, r.info.Size)
+		_, inRange := r.readRange(nil, 0, r.info.Size)
 		require.Equal(t, r.verify(), inRange)
 		if inRange == nil {
 			require.True(t, bytes.HasPrefix(b, encode(t, b[headerBytes:r.bodyBytes()])))

@@ -6,15 +6,15 @@ import (
 )
 
 // ReadChunk returns up to limit bytes of a file for a peer. It verifies them and marks a damaged file, because the peer
-// would otherwise refuse the same bytes for ever.
-func (d *Disk) ReadChunk(info cold.FileInfo, offset int64, limit int) ([]byte, error) {
+// would otherwise refuse the same bytes for ever. The result may use the memory of buffer.
+func (d *Disk) ReadChunk(buffer []byte, info cold.FileInfo, offset int64, limit int) ([]byte, error) {
 	path := Path(d.Dir, info.ID)
 	from, err := vfs.Open(d.FS, path) // with read-ahead
 	if err != nil {
 		return nil, err
 	}
 	defer from.Close()
-	chunk, err := reader{from, path, info}.readRange(offset, min(offset+int64(limit), info.Size))
+	chunk, err := reader{from, path, info}.readRange(buffer, offset, min(offset+int64(limit), info.Size))
 	if f := d.lookup(info.ID); f != nil && IsDamage(err) {
 		f.MarkDamaged(err)
 	}

@@ -62,6 +62,10 @@ type Part struct {
 	First, Next int // as in [AppendPart]
 	Entries     []seq.Entry
 	Stub        *keyspace.Stub // replaces the value; see stub.go
+
+	encoded    []byte // the entries
+	count      int    // their number
+	onlyCounts bool   // the decoder leaves Entries empty
 }
 
 // ReadPart is the inverse of [AppendPart].
@@ -74,12 +78,19 @@ func ReadPart(in *wire.Reader) Part {
 }
 
 // ReadPartOrStub is ReadPart for the keys of a snapshot.
-func ReadPartOrStub(in *wire.Reader) Part {
-	p := Part{Expiry: in.Int64(), Type: keyspace.Type(in.Uint8()), Key: in.Bytes(keyspace.MaxKey), Value: in.Bytes(command.HardMaxValue)}
+func ReadPartOrStub(in *wire.Reader) (p Part) {
+	p.read(in)
+	return p
+}
+
+func (p *Part) read(in *wire.Reader) {
+	p.Expiry = in.Int64()
+	p.Type = keyspace.Type(in.Uint8())
+	p.Key = in.Bytes(keyspace.MaxKey)
+	p.Value = in.Bytes(command.HardMaxValue)
 	if in.Err() == nil && (p.Expiry < 0 || !p.decode()) {
 		in.Fail(ErrEntry)
 	}
-	return p
 }
 
 func (p *Part) decode() (ok bool) {
@@ -98,36 +109,40 @@ func (p *Part) decodeEntries() (ok bool) {
 		return false
 	}
 	p.Form, p.First = p.Value[0], int(place/2)
-	body := p.Value[1+n:]
-	p.Entries, ok = seq.Decode(body, PartBytes/2)
-	if place&1 != 0 {
-		p.Next = p.First + len(p.Entries)
+	p.encoded = p.Value[1+n:]
+	if p.onlyCounts {
+		p.count, ok = seq.Count(p.encoded, PartBytes/2)
+	} else {
+		p.Entries, ok = seq.Decode(p.encoded, PartBytes/2)
+		p.count = len(p.Entries)
 	}
-	return ok && len(body) > 0
+	if place&1 != 0 {
+		p.Next = p.First + p.count
+	}
+	return ok && len(p.encoded) > 0
+}
+
+// after returns the item with a part, given the item of its earlier parts. extend adds the entries of the part to a sequence.
+func (p *Part) after(before keyspace.Item, extend func(*seq.Seq) seq.Seq) keyspace.Item {
+	switch {
+	case p.First == 0 && (p.Stub != nil || p.Type == keyspace.TypeString):
+		return p.wholeItem()
+	case p.First == 0:
+		return keyspace.NewCollection(p.Type, p.Key, extend(&seq.Seq{Form: p.Form}), p.Expiry)
+	case p.Type == keyspace.TypeString:
+		return keyspace.NewLarge(p.Type, p.Key, p.extend(before.Large()), before.Expiry())
+	}
+	return keyspace.NewCollection(before.Kind(), p.Key, extend(new(before.Entries())), before.Expiry())
 }
 
 // Receive adds a part to a shard of a space, and returns the item so far. The
 // caller has checked the order of the parts, and indexes the deadline.
-func Receive(s *keyspace.Space, d *keyspace.ShardData, p *Part, changed uint64, now int64) (it keyspace.Item) {
-	switch {
-	case p.Stub != nil:
-		it = p.ColdItem()
-	case p.Type == keyspace.TypeString && p.First == 0:
-		it = keyspace.NewItem(p.Type, p.Key, p.Value, p.Expiry)
-	case p.Type == keyspace.TypeString:
-		before, _ := d.Items.Max()
-		p.Expiry = before.Expiry()
-		it = keyspace.NewLarge(p.Type, p.Key, p.extend(before.Large()), p.Expiry)
-	default:
-		entries := seq.Seq{Form: p.Form}
-		if p.First > 0 {
-			before, _ := d.Items.Max()
-			entries = before.Entries()
-			p.Type = before.Kind()
-			p.Expiry = before.Expiry()
-		}
-		it = keyspace.NewCollection(p.Type, p.Key, entries.Splice(p.First, p.First, p.Entries...), p.Expiry)
+func Receive(s *keyspace.Space, d *keyspace.ShardData, p *Part, changed uint64, now int64) keyspace.Item {
+	var before keyspace.Item
+	if p.First > 0 {
+		before, _ = d.Items.Max()
 	}
+	it := p.after(before, func(entries *seq.Seq) seq.Seq { return entries.Splice(p.First, p.First, p.Entries...) })
 	it = it.ChangedAt(changed)
 	it.Touch(now)
 	old, replaced := d.SetItem(it)

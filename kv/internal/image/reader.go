@@ -1,7 +1,6 @@
 package image
 
 import (
-	"bytes"
 	"errors"
 	"slices"
 
@@ -46,11 +45,12 @@ type Reader struct {
 	items    int // in all sections
 	removals int // the number after the shard of the last removal
 
-	current   *keyspace.ShardData // shard of the last item; nil at the start of a section
-	shard     shard.ID            // of current
-	lastItem  keyspace.Item
-	nextEntry int                 // of lastItem, if a part follows
-	deadlines []keyspace.Deadline // of current
+	filler     keyspace.Filler // has the shard of lastItem, but none at the start of a section
+	shard      shard.ID        // of lastItem
+	lastItem   keyspace.Item   // the last complete one
+	unfinished keyspace.Item   // the earlier parts of the next item
+	nextEntry  int             // of unfinished; 0: there is none
+	decoded    Decoded         // memory for ReadKeys
 }
 
 // NewReader returns a reader for an empty space.
@@ -138,26 +138,10 @@ func (r *Reader) ReadEnd(in *wire.Reader, sessions int) {
 	}
 }
 
-// Place returns the data that takes the keys of a migrating shard in a section.
-type Place func(Section, shard.ID) (*keyspace.ShardData, error)
-
-// ReadKeys reads a keys record.
-func (r *Reader) ReadKeys(in *wire.Reader, count uint32, place Place) {
-	for ; count > 0 && r.item(in, place); count-- {
-	}
-}
-
 // ReadRemovals reads a removals record.
 func (r *Reader) ReadRemovals(in *wire.Reader, count uint32) {
 	for ; count > 0 && r.removal(in); count-- {
 	}
-}
-
-func (r *Reader) shardFor(id shard.ID, place Place) (*keyspace.ShardData, error) {
-	if r.section == InKeys {
-		return r.space.Mutable(r.db, id), nil
-	}
-	return place(r.section, id)
 }
 
 // ReadDatabase reads the record that precedes the keys and removals of a database.
@@ -176,68 +160,6 @@ func (r *Reader) ReadDatabase(in *wire.Reader) {
 	}
 }
 
-// item reads one entry of a keys record. It returns false after an error.
-func (r *Reader) item(in *wire.Reader, place Place) bool {
-	changed := in.Uint64()
-	e := ReadPartOrStub(in)
-	if e.Stub != nil && (r.Values == nil || !r.Values.Holds(e.Stub.Ref())) {
-		in.Fail(ErrEntry)
-	}
-	if in.Err() == nil && changed > r.space.Slot {
-		in.Fail(ErrEntry)
-	}
-	if in.Err() != nil {
-		return false
-	}
-	if e.Stub != nil && r.Values.Omits(e.name(changed)) {
-		r.items++
-		return true
-	}
-	id := shard.Of(e.Key)
-	switch {
-	case e.First != r.nextEntry || e.First > 0 && !bytes.Equal(e.Key, r.lastItem.Key()):
-		in.Fail(ErrOrder)
-		return false
-	case e.First > 0:
-	case r.current == nil || id > r.shard:
-		r.finishShard()
-		d, err := r.shardFor(id, place)
-		if err != nil {
-			in.Fail(err)
-			return false
-		}
-		r.current, r.shard = d, id
-	case id < r.shard || bytes.Compare(r.lastItem.Key(), e.Key) >= 0:
-		in.Fail(ErrOrder)
-		return false
-	}
-	it := Receive(r.space, r.current, &e, changed, r.LogTime/nanosPerMilli)
-	r.lastItem, r.nextEntry = it, e.Next
-	if e.Next > 0 {
-		return true
-	}
-	r.items++
-	if r.Values != nil && r.section != InIncoming { // more parts of an arriving item may follow
-		it = r.spill(it)
-	}
-	if e.Expiry != 0 && r.section != InKept {
-		r.deadlines = append(r.deadlines, it.Deadline())
-	}
-	if r.section != InKept {
-		r.space.IndexFields(r.current, it)
-	}
-	return true
-}
-
-// spill lets the value of the last item go to a file, and returns the item that the shard has then.
-func (r *Reader) spill(it keyspace.Item) keyspace.Item {
-	kept := r.Values.Spill(it)
-	if kept != it {
-		r.space.Exchange(r.current, kept)
-	}
-	return kept
-}
-
 // removal reads one entry of a removals record. It returns false after an
 // error.
 func (r *Reader) removal(in *wire.Reader) bool {
@@ -254,23 +176,4 @@ func (r *Reader) removal(in *wire.Reader) bool {
 	r.removals = int(id) + 1
 	r.space.SetRemoved(r.db, id, slot)
 	return true
-}
-
-// finishShard completes the shard of the last items. It sorts the deadlines
-// first, because a tree grows much faster in order.
-func (r *Reader) finishShard() {
-	if r.current == nil {
-		return
-	}
-	slices.SortFunc(r.deadlines, keyspace.CompareDeadlines)
-	for _, at := range r.deadlines {
-		r.current.Deadlines.ReplaceOrInsert(at)
-	}
-	if r.section == InKeys {
-		r.space.CountIn(r.db, r.shard, r.current.Items.Len(), len(r.deadlines))
-		r.space.CountDated(r.db, r.current.Deadlines.Dated())
-		r.db.Index(r.shard, r.current)
-	}
-	clear(r.deadlines)
-	r.deadlines, r.current = r.deadlines[:0], nil
 }

@@ -16,10 +16,9 @@ const stubMark = 0x40
 type Values interface {
 	// Holds reports whether the image has named the file of a place.
 	Holds(cold.Ref) bool
-	// Omits reports whether a key with a stub stays out of the state.
-	Omits(cold.Name) bool
-	// Spill returns a whole item as the state should keep it.
-	Spill(keyspace.Item) keyspace.Item
+	// Omit returns the test for keys with a stub that stay out of the state, or nil.
+	Omit() func(cold.Name) bool
+	keyspace.Spiller
 }
 
 func appendStub(dst []byte, it keyspace.Item) []byte {
@@ -41,9 +40,3 @@ func (p *Part) decodeStub() (ok bool) {
 
 // ColdItem returns the item of a part with a stub.
 func (p *Part) ColdItem() keyspace.Item { return keyspace.NewCold(p.Type, p.Key, p.Stub, p.Expiry) }
-
-// name identifies the value of a part with a stub.
-func (p *Part) name(changed uint64) cold.Name {
-	ref := p.Stub.Ref()
-	return cold.Name{Key: p.Key, Slot: changed, Length: ref.Length, Sum: ref.Sum}
-}

@@ -126,6 +126,15 @@ func NewCollection(kind Type, key []byte, entries seq.Seq, expiry int64) Item {
 	return it
 }
 
+// NewEncoded is [NewCollection] for count entries that [seq.Entry.Append] has written. It copies them once, and trusts them.
+func NewEncoded(kind Type, key []byte, form uint8, encoded []byte, count int, expiry int64) Item {
+	entries, small := seq.Borrow(form, encoded, count)
+	if !small {
+		entries = seq.FromEncoded(form, encoded)
+	}
+	return NewCollection(kind, key, entries, expiry)
+}
+
 // At returns an item for look-ups of a key. It aliases key.
 func At(key []byte) Item { return Item{piece.At(key)} }
 

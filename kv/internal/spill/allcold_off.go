@@ -15,6 +15,7 @@ func HasShelf(keyspace.Files) bool { return false }
 // Committed follows the changes of each command.
 func (*Values) Committed(*keyspace.Space) {}
 
+func (*Values) wantsShelf() bool                                   { return false }
 func (*Values) usesShelf() bool                                    { return false }
 func (*Values) shelve(it keyspace.Item) (_ keyspace.Item, ok bool) { return it, false }
 func (*Values) hideShelf(*cold.Stats)                              {}

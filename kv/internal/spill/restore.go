@@ -62,10 +62,14 @@ func OpenFiles(disk cold.Disk, list []cold.Listed) (keyspace.Files, error) {
 // Holds reports whether the snapshot has named the file of a place.
 func (r *Restore) Holds(ref cold.Ref) bool { return r.hasFiles && r.values.files.table.Holds(ref) }
 
-// Omits reports whether a repair leaves a value out.
-func (r *Restore) Omits(name cold.Name) bool {
-	omit := r.values.config.Omit
-	return omit != nil && omit(name)
+// Omit returns the test for the values that a repair leaves out, or nil.
+func (r *Restore) Omit() func(cold.Name) bool { return r.values.config.Omit }
+
+// Spills reports whether [Restore.Spill] may return another item now.
+func (r *Restore) Spills() bool { return r.values.wantsShelf() || r.writesFiles() }
+
+func (r *Restore) writesFiles() bool {
+	return !r.hasFiles && r.err == nil && r.out.disk != nil && r.values.config.Memory != 0 && r.values.enabled()
 }
 
 // Spill returns a whole item as the store should keep it. Nobody may load it before [Restore.Flush].
@@ -74,7 +78,7 @@ func (r *Restore) Spill(it keyspace.Item) keyspace.Item {
 	if stub, ok := v.shelve(it); ok {
 		return stub
 	}
-	if r.hasFiles || r.err != nil || r.out.disk == nil || v.config.Memory == 0 || !v.enabled() || !it.MaySpill() {
+	if !r.writesFiles() || !it.MaySpill() {
 		return it
 	}
 	if r.kept < min(v.config.MinData, v.config.Memory/4) {
