@@ -43,14 +43,18 @@ func RestoreFrom(c cold.Config, source record.Source, limit int64) (*Store, erro
 	values := s.values.BeginRestore()
 	r := newRestorer(s, values)
 	r.ahead = image.NewAhead(source, r.records)
-	defer r.ahead.Close()
+	checkPostings := s.indexes.CheckPostings
 	next := func() ([]byte, error) {
 		if s.Memory() > limit {
 			return nil, errRestoreLimit
 		}
+		if r.records.HasItems() {
+			r.ahead.Beside(checkPostings)
+		}
 		return r.ahead.Next()
 	}
 	err := record.Each(next, ErrRecord, r.record)
+	r.ahead.Close()
 	if err == nil {
 		values.Flush()
 	}

@@ -18,6 +18,7 @@ type Ahead struct {
 	bytes        int // their size
 	ended        bool
 	current      *waiting // the result of Next
+	side         func()   // waits for the job of Beside; nil: there is none
 }
 
 // waiting is a result of the source.
@@ -81,8 +82,18 @@ func (a *Ahead) Keys() *Decoded {
 	return &a.current.keys
 }
 
-// Close waits until no goroutine uses a record.
+// Beside starts a job that runs beside the further records, unless there already is one, or the source has no goroutines.
+func (a *Ahead) Beside(job func()) {
+	if a.side == nil && a.source.Start != nil {
+		a.side = a.source.Start(job)
+	}
+}
+
+// Close waits until all jobs have ended.
 func (a *Ahead) Close() {
+	if a.side != nil {
+		a.side()
+	}
 	for i := range a.count {
 		if wait := a.ring[(a.first+i)%len(a.ring)].wait; wait != nil {
 			wait()

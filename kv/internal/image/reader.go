@@ -62,6 +62,9 @@ func (r *Reader) Section() Section { return r.section }
 // HasDatabases reports whether the image has had a database record so far.
 func (r *Reader) HasDatabases() bool { return r.db.Number != 0 || r.db.Swapped != 0 }
 
+// HasItems reports whether the image has had a whole item. All other parts of the state precede it.
+func (r *Reader) HasItems() bool { return r.items > 0 }
+
 // Begin reads the head of the next record. in fails if that record is not allowed now.
 func (r *Reader) Begin(in *wire.Reader) (kind byte, count uint32) {
 	kind, count = record.ReadHead(in)

@@ -13,8 +13,18 @@ import (
 	"diskv/shard"
 )
 
+// CheckPostings does the part of [Set.Load] that needs no keys. It may run on another goroutine while they arrive, after the last record of an index.
+func (s *Set) CheckPostings() {
+	for _, e := range s.list {
+		if e.loader != nil && !e.loader.Begun() {
+			e.loader.Begin(unlimited(), e.order)
+		}
+	}
+}
+
 // Load completes the indexes that [Set.ReadRecord] has read, for the restored keys.
 func (s *Set) Load(space *keyspace.Space) {
+	s.CheckPostings()
 	for _, e := range s.list {
 		s.watch(space)
 		if db := &space.DBs[e.db]; e.loader == nil || !e.loadSaved(db) {
@@ -37,7 +47,6 @@ func (e *entry) loadSaved(db *keyspace.Database) bool {
 	keys := func(yield func([]byte, uint64) bool) {
 		e.walk(db, cursor{}, b, func(_ shard.ID, it keyspace.Item) bool { return !e.holds(it) || yield(it.Key(), it.Changed()) })
 	}
-	l.Begin(b, e.order)
 	if vectors || !l.HasExactly(keys) {
 		e.findEach(l, db, b, vectors)
 	}

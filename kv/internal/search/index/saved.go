@@ -130,6 +130,9 @@ func (l *Loader) Begin(b *work.Budget, order *Order) {
 	ix.numbers = numbers.Seq()
 }
 
+// Begun reports whether [Loader.Begin] was called.
+func (l *Loader) Begun() bool { return l.writer.ix != nil }
+
 // maxSavedID leaves half of the ids to the writes. An index that has used more gets new ones.
 const maxSavedID = 1 << (8*idBytes - 1)
 
