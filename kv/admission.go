@@ -24,8 +24,10 @@ type admission struct {
 	grows   bool // the command may need more memory or disk
 	mayGrow bool // the same for a script, which checks the memory itself
 	long    bool // the command has more arguments or parts than feature level 0.1 allows it
+	longKey bool // an argument in the place of a key is larger than any key
 
 	atFirst       bool         // set before the checks: the group has feature level 0.1
+	shortKeys     bool         // set before the checks: the group lacks [release.LongKeyArguments]
 	needsReplicas bool         // min-replicas-to-write applies
 	transaction   *transaction // nil for other commands
 }
@@ -36,6 +38,9 @@ func (a *admission) level() release.Level {
 	l := a.spec.Level()
 	if a.long {
 		l = max(l, release.UnboundedArguments)
+	}
+	if a.longKey {
+		l = max(l, release.LongKeyArguments)
 	}
 	if a.transaction != nil {
 		for i := range a.transaction.commands {
@@ -49,6 +54,17 @@ func (a *admission) level() release.Level {
 func (a *admission) take(key []byte) (refusal string) {
 	if len(key) > MaxKey {
 		return command.ErrKeyTooLarge
+	}
+	return a.route(key)
+}
+
+// route adds an argument that selects a shard like a key, but need not name one. Rspamd passes all tokens of a mail among KEYS.
+func (a *admission) route(key []byte) (refusal string) {
+	if len(key) > MaxKey {
+		if a.shortKeys {
+			return command.ErrKeyTooLarge
+		}
+		a.longKey = true
 	}
 	id := shard.Of(key)
 	if a.keyed && id != a.shard {
@@ -103,12 +119,18 @@ func (a *admission) takeKeys(args [][]byte, pace *pacer) (refusal string) {
 	s := a.spec
 	a.write, a.grows, a.values = s.IsWrite(), s.Flags&DenyOOM != 0, command.Values(s, args)
 	a.needsReplicas, a.mayGrow = command.NeedsReplicas(s), a.write && s.Flags&command.RunsScript != 0
-	if command.HasOneKey(s) && len(args) > 1 {
+	if command.HasOneKey(s) && len(args) > 1 && command.Runs(s) {
 		return a.take(args[1])
 	}
+	routes := s.RunsScript() || s.Name == onceName
 	for i := range command.KeyPositions(s, args) {
 		pace.step()
-		if refusal := a.take(args[i]); refusal != "" {
+		if routes {
+			refusal = a.route(args[i])
+		} else {
+			refusal = a.take(args[i])
+		}
+		if refusal != "" {
 			return refusal
 		}
 	}
@@ -118,10 +140,11 @@ func (a *admission) takeKeys(args [][]byte, pace *pacer) (refusal string) {
 // include adds a command to the admission of its transaction.
 func (a *admission) include(part *admission) {
 	if part.keyed {
-		a.take(part.key)
+		a.route(part.key)
 	}
 	a.values = min(a.values+part.values, command.MaxArgs)
 	a.crossed = a.crossed || part.crossed
+	a.longKey = a.longKey || part.longKey
 	a.write = a.write || part.write
 	a.grows = a.grows || part.grows
 	a.mayGrow = a.mayGrow || part.mayGrow
@@ -131,6 +154,7 @@ func (a *admission) include(part *admission) {
 // conditions are the facts about the state that can prevent a valid command.
 type conditions struct {
 	full        bool // the command gets no more memory
+	lowDisk     bool // the command gets no more disk space
 	fewReplicas bool // see [Command.FewReplicas]
 	inScript    bool
 	readOnly    bool // the group follows a source
@@ -146,6 +170,8 @@ func (a *admission) refusal(c conditions) string {
 		return "EXECABORT Transaction discarded because of: " + errReadOnly
 	case c.readOnly && a.changesData():
 		return errReadOnly
+	case a.grows && c.lowDisk:
+		return errLowDisk
 	case lacksReplicas && c.inScript: // as in Redis, only a script checks the replicas first
 		return errNoReplicas
 	case lacksMemory:
@@ -162,7 +188,7 @@ func (a *admission) refusal(c conditions) string {
 // group: one database, and one shard for all keys. The result is valid until the next call.
 func (s *Store) admit(cmd *Command) (a *admission, refusal string) {
 	a = &s.admitted
-	*a = admission{atFirst: !s.has(release.RelaxedArity)}
+	*a = admission{atFirst: !s.has(release.RelaxedArity), shortKeys: !s.has(release.LongKeyArguments)}
 	if cmd.DB != 0 && s.Sharded() {
 		return a, command.ErrSelectSharded
 	}

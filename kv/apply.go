@@ -150,8 +150,7 @@ func (s *Store) execute(dst []byte, cmd *Command, a *admission, refusal string) 
 	case s.replicaOf.withholds(a):
 		refusal = errLoading
 	default:
-		limited := a.grows && !cmd.Waiting && cmd.Purpose != ForRefund
-		refusal = a.refusal(conditions{full: limited && s.full(0), fewReplicas: cmd.FewReplicas, readOnly: s.replicaOf.readOnly()})
+		refusal = a.refusal(s.shortages(cmd, a))
 	}
 	if refusal != "" {
 		return resp.AppendError(dst, refusal), false
@@ -169,7 +168,7 @@ func (s *Store) execute(dst []byte, cmd *Command, a *admission, refusal string) 
 	if a.grows || a.mayGrow {
 		s.evictAtLimit() // as in Redis, before the next read
 	}
-	return c.Out, true
+	return c.Out, !cmd.LowDisk || !refusedForDisk(c.Out[len(dst):])
 }
 
 // newCall returns the call of the next command, in memory that all calls reuse. The times are in ms.
@@ -214,6 +213,7 @@ func (s *Store) start(c *command.Call, cmd *Command, a *admission) {
 		s.feed.recorder.Charge(!cmd.fromSource)
 	}
 	c.Budget, c.FewReplicas = &s.budget, cmd.FewReplicas
+	c.LowDisk = cmd.LowDisk
 	c.User = userAmong(s.setup.users, cmd)
 	c.Restricted = cmd.restricts(c.User)
 	before, programs := len(c.Out), s.programs
@@ -238,16 +238,19 @@ func (s *Store) start(c *command.Call, cmd *Command, a *admission) {
 	}
 	if c.MustRetry {
 		s.publisher.pending = nil // the query will be repeated
+		s.observers.reads.clear()
 	}
 	if s.budget.Dropped() {
 		s.pausing.ruined = true
 		c.Out = resp.AppendError(c.Out[:before], s.overdraft())
 	} else if s.budget.Overdrawn() {
 		s.attempt.outlasted = true
+		s.trial.declined = !lacksValue(&s.budget)
+		s.observers.reads.clear()
 		s.space.RollBack()
 		s.publisher.pending = nil
 		c.Out = resp.AppendError(c.Out[:before], s.overdraft())
-		s.stats.overruns.record(a.spec.Name, s.overdraft(), c.Logged, s.attempt.running)
+		s.stats.overruns.record(a.spec.Name, s.overdraft(), c.Logged, s.attempt.running || s.trial.running)
 	} else {
 		if s.has(release.BoundedIndexes) {
 			s.stall.work += s.indexes.Unpaid()
@@ -272,9 +275,11 @@ func (s *Store) commit() {
 	s.stats.expiredKeys += int64(journal.ExpiredKeys)
 	s.stats.expiredFields += int64(journal.ExpiredFields)
 	s.stats.culprits.effect = deletions.Effect{Taken: int64(journal.Taken)}
+	s.observers.reads.reportOutdated(s.observers.cache, journal)
 	if journal.Len() > 0 || s.publisher.pending != nil { // most reads have neither
 		s.report()
 	}
+	s.observers.reads.reportRest(s.observers.cache)
 	if s.feed.on() {
 		s.commitFeed()
 	}

@@ -68,7 +68,7 @@ func (s *Store) TakeOverruns() (list []Overrun) {
 }
 
 // record takes a command that has overdrawn its budget, if a limit has ended it. Other errors also overdraw
-// the budget, so that the command is undone. goesOn marks a read that starts again on a view.
+// the budget, so that the command is undone. goesOn marks a query that starts again, on a view or in the log.
 func (o *overruns) record(command, refusal string, logged, goesOn bool) {
 	switch refusal {
 	case work.ErrBudget, work.ErrTimeLimit, work.ErrMemory, program.ErrPenalty, program.ErrOwnPenalty:

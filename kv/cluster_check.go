@@ -93,6 +93,21 @@ func (*storeEnv) CountClusterRefusal(c *command.Call, reason string, arg []byte)
 func recordForCluster(c *command.Call, reason string, example func() [][]byte) {
 	s := storeOf(c)
 	s.stats.clusterCheck.record(c.Spec, reason, c.Now+s.wallOffset, example)
+	if s.trial.holding {
+		s.trial.misfits = append(s.trial.misfits, callKind{c.Spec, reason})
+	}
+}
+
+// takeBack undoes the count of a call that will run again.
+func (k *clusterCheck) takeBack(kind callKind) {
+	m := k.byKind[kind]
+	if m == nil {
+		return // the counts were reset during a pause
+	}
+	m.Calls--
+	if m.Calls == 0 {
+		delete(k.byKind, kind)
+	}
 }
 
 // record counts a call. It calls example only now and then.

@@ -33,7 +33,8 @@ import (
 //	   args      count times: 4 bytes of length, bytes
 //	   counts    4 bytes of length, an [audience.Stamp]      only in version 3
 //
-// The byte 4 precedes all this if the command [Command.Follows] another. The tag of the [Command.Client] comes even before that.
+// Up to three things precede all this, in this order: the tag of the [Command.Client], the byte 4 if the command
+// [Command.Follows] another, and the byte 6 for [Command.LowDisk].
 type Command struct {
 	// Session and Seq identify an operation that is executed only once. The
 	// zero Session means none.
@@ -51,6 +52,9 @@ type Command struct {
 	// FewReplicas refuses changes of data. The leader stamps it while min-replicas-to-write
 	// is not met.
 	FewReplicas bool
+	// LowDisk refuses what needs more space. The client's member or the leader stamps it, if [Prepared.MayNeedNoSpace].
+	// It needs feature level 0.5.
+	LowDisk bool
 	// NoTouch keeps the access times of the keys that the command reads.
 	NoTouch bool
 	// Audience decides the replies to PUBLISH and SPUBLISH for the channels that Counts lacks. The member
@@ -99,6 +103,7 @@ const (
 	rightsVersion  = 2
 	countsVersion  = 3
 	followsMark    = 4                            // in the place of a version, which comes next
+	lowDiskMark    = 6                            // the same
 	maxCommandArg  = command.HardMaxValue + 1<<20 // the payload of RESTORE exceeds its value
 	minEncodedArg  = 4
 
@@ -129,6 +134,9 @@ var (
 func (c *Command) Size() int {
 	size := len(c.Client) + commandHead + 4 + minEncodedArg*len(c.Args)
 	if c.Follows {
+		size++
+	}
+	if c.LowDisk {
 		size++
 	}
 	if c.hasDatabase() {
@@ -184,6 +192,9 @@ func (c *Command) Append(dst []byte) []byte {
 	if c.Follows {
 		dst = append(dst, followsMark)
 	}
+	if c.LowDisk {
+		dst = append(dst, lowDiskMark)
+	}
 	dst = append(dst, version, flags)
 	dst = binary.LittleEndian.AppendUint32(dst, c.MaxValue)
 	if flags&commandDatabase != 0 {
@@ -230,7 +241,10 @@ func (c *Command) decode(b []byte, level release.Level) error {
 		c.Client, b = clienttag.Cut(b)
 	}
 	if level >= release.OrderedPipelines {
-		b, c.Follows = cutFollowsMark(b)
+		b, c.Follows = cutMark(b, followsMark)
+	}
+	if level >= release.StampedLowDisk {
+		b, c.LowDisk = cutMark(b, lowDiskMark)
 	}
 	if c.decodePlain(b, args) {
 		return nil
@@ -297,8 +311,8 @@ func (c *Command) decode(b []byte, level release.Level) error {
 	return r.Close()
 }
 
-func cutFollowsMark(b []byte) (rest []byte, follows bool) {
-	if len(b) > 0 && b[0] == followsMark {
+func cutMark(b []byte, mark byte) (rest []byte, found bool) {
+	if len(b) > 0 && b[0] == mark {
 		return b[1:], true
 	}
 	return b, false

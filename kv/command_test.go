@@ -37,6 +37,10 @@ var goldenCommands = map[string]struct {
 		kv.Command{Client: clienttag.New("h:1", "n"), Follows: true, Args: [][]byte{[]byte("a")}},
 		"05 03 01 683a31 6e 04 01 00 00000000 01000000 01000000 61",
 	},
+	"on a low disk": {
+		kv.Command{Client: clienttag.New("h:1", "n"), Follows: true, LowDisk: true, Args: [][]byte{[]byte("a")}},
+		"05 03 01 683a31 6e 04 06 01 00 00000000 01000000 01000000 61",
+	},
 	"with an audience": {
 		kv.Command{Audience: kv.ShardAudience, Args: [][]byte{[]byte("a")}},
 		"01 10 00000000 01000000 01000000 61",
@@ -65,6 +69,7 @@ func TestCommandsHaveGoldenBytes(t *testing.T) {
 			require.Equal(t, tc.command.Session, back.Session)
 			require.Equal(t, tc.command.Seq, back.Seq)
 			require.Equal(t, tc.command.Follows, back.Follows)
+			require.Equal(t, tc.command.LowDisk, back.LowDisk)
 			require.Equal(t, tc.command.Client, back.Client)
 			require.Equal(t, tc.command.MaxValue, back.MaxValue)
 			require.Equal(t, tc.command.Audience, back.Audience)

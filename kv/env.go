@@ -67,7 +67,13 @@ func (e *storeEnv) Prefetch(db *keyspace.Database, keys [][]byte, step int) {
 	e.caches.prefetch.keys(db, keys, step)
 }
 
-func (e *storeEnv) Access(c *command.Call, it, before keyspace.Item) { e.store().access(c, it, before) }
+func (e *storeEnv) Access(c *command.Call, it, before keyspace.Item) {
+	if e.trial.holding {
+		e.trial.accessed = append(e.trial.accessed, deferredAccess{c.DB.Number, it})
+		return
+	}
+	e.store().access(c, it, before)
+}
 
 func (e *storeEnv) Use(it keyspace.Item, now int64) (idle, counter int64) {
 	return it.Idle(now), frequency(&e.setup.settings, it, now)
@@ -86,7 +92,7 @@ func (e *storeEnv) Withholds(db uint8, key []byte) bool {
 }
 
 func (e *storeEnv) Read(key []byte) {
-	if e.observers.cache != nil {
-		e.observers.cache.Read(key)
+	if e.observers.wantsReads() {
+		e.observers.reads.add(e.observers.cache, key, e.space.Journal.Changes)
 	}
 }

@@ -54,12 +54,16 @@ func eval(c *command.Call) {
 		return
 	}
 	sha := storeOf(c).scripting.names.Of(c.Args[1], c.Budget.Pass)
+	if store := storeOf(c); store.trial.running && store.programs.Script(sha) == nil {
+		c.Budget.Abandon(errNeedsLog) // which stores it
+		return
+	}
 	defer limitScript(c, sha).End()
 	s, known := compile(c, sha, c.Args[1])
 	if s == nil {
 		return
 	}
-	if !known && c.Spec.IsWrite() && !c.Env.Full(0) {
+	if !known && c.Spec.IsWrite() && !c.Env.Full(0) && !c.LowDisk {
 		keep(c, s, program.Evaluated)
 	} else if !known && !c.Logged && c.Has(release.CachedReadScripts) {
 		storeOf(c).scripting.read.Add(storeOf(c).programs, s)
@@ -81,10 +85,10 @@ func evalSHA(c *command.Call) {
 	}
 }
 
-// findScript returns a script of the group, for a query also one of this member, or nil.
+// findScript returns a script of the group, for a read-only command outside the log also one of this member, or nil.
 func findScript(c *command.Call, sha string) *script.Script {
 	s := storeOf(c)
-	if known := s.programs.Script(sha); known != nil || c.Logged {
+	if known := s.programs.Script(sha); known != nil || c.Logged || s.trial.running {
 		return known
 	}
 	return s.scripting.read.Get(s.programs, sha)

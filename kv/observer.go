@@ -20,8 +20,8 @@ type Observer interface {
 	// ChangedAll replaces Changed when any keys may have changed, because a
 	// shard was emptied, or has left or arrived.
 	ChangedAll()
-	// Read reports a key on which the reply of a script may depend. It precedes the
-	// changes of the script. It also reports [Prepared.FinalReads], after the changes.
+	// Read reports a key on which the reply of a script may depend. It precedes the changes of the command
+	// if one of them has outdated the read, and otherwise follows them. So do the [Prepared.FinalReads].
 	Read(key []byte)
 }
 
@@ -46,8 +46,23 @@ func (s *Store) Observed() Observer { return s.observers.cache }
 
 // observers are those who must hear of changed keys: the clients that cache keys, and the blocked ones.
 type observers struct {
-	cache   Observer // nil: none
-	waiters *Waiters // nil: none
+	cache   Observer    // nil: none
+	waiters *Waiters    // nil: none
+	reads   scriptReads // for cache
+}
+
+// selective is an [Observer] that needs the reads of only some commands.
+type selective interface {
+	// WantsReads reports whether the present command is among them.
+	WantsReads() bool
+}
+
+// wantsReads reports whether the reads of the present command must be reported.
+func (o *observers) wantsReads() bool {
+	if s, ok := o.cache.(selective); ok {
+		return s.WantsReads()
+	}
+	return o.cache != nil
 }
 
 // changedAll reports that any keys may have changed. A [CacheObserver] gets a call of cause instead, unless that is nil.
@@ -91,6 +106,27 @@ func (p *Prepared) FinalReads() int {
 		return 0
 	}
 	return len(p.transaction.finalReads())
+}
+
+// EarlyReads returns those [Prepared.Reads] of a transaction that the store does not report: all but its [Prepared.FinalReads]
+// and the keys of its scripts.
+func (p *Prepared) EarlyReads() (keys [][]byte) {
+	if p.transaction == nil {
+		return nil
+	}
+	commands := p.transaction.commands
+	for i, c := range slices.Backward(commands) {
+		if c.write {
+			commands = commands[:i]
+			break
+		}
+	}
+	for _, c := range commands {
+		if command.Cacheable(c.spec) && !c.spec.RunsScript() {
+			keys = append(keys, c.spec.Keys(c.args)...)
+		}
+	}
+	return keys
 }
 
 func (t *transaction) finalReads() (keys [][]byte) {

@@ -91,6 +91,9 @@ func (h *scriptHost) permit(spec *Spec, args [][]byte) (refusal string) {
 	if d.Reason == acl.Allowed {
 		return ""
 	}
+	if !h.needLog() { // the ACL LOG of every member shows it
+		return d.InScript()
+	}
 	if s := &storeOf(h.outer).scripting; h.outer.Spend(len(d.Object)) && len(s.denials) < maxMessages {
 		s.denials = append(s.denials, ScriptDenial{d, h.outer.User.Name, h.outer.Spec.Name})
 	}

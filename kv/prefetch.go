@@ -120,7 +120,8 @@ func isQuery(command []byte) bool {
 // cutName returns the database, the name and the encoded arguments of a command.
 func cutName(command []byte) (db uint8, name, rest []byte) {
 	_, command = clienttag.Cut(command)
-	command, _ = cutFollowsMark(command)
+	command, _ = cutMark(command, followsMark)
+	command, _ = cutMark(command, lowDiskMark)
 	if len(command) < commandHead || command[0] < commandVersion || command[0] > countsVersion {
 		return 0, nil, nil
 	}

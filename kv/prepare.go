@@ -38,8 +38,9 @@ type Prepared struct {
 	// Values is the largest number of values in the reply.
 	Values int
 
-	spec        *Spec        // of the subcommand, if there is one
-	transaction *transaction // nil for other commands
+	mayNeedNoSpace bool
+	spec           *Spec        // of the subcommand, if there is one
+	transaction    *transaction // nil for other commands
 }
 
 // Words returns the command as a client sends it. An operation of a session is
@@ -190,6 +191,7 @@ func (s *Scratch) Prepare(p *Prepared, r *Resolved, db uint8) (refusal []byte) {
 	p.transaction = a.transaction
 	p.Command.DB, p.Command.Args = db, args
 	p.Write, p.Grows, p.Level, p.Values = a.write, a.grows || a.mayGrow, max(p.Level, a.level()), a.values
+	p.mayNeedNoSpace = a.mayGrow && !a.grows || loadsProgram(a.spec)
 	p.Keyed = a.keyed
 	p.Shard = a.shard
 	p.Crossed = a.crossed

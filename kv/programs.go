@@ -43,6 +43,9 @@ func limitScript(c *command.Call, name string) program.Limited {
 	if c.Logged {
 		return s.penalties.Limit(c, name, &s.stats.overruns.script)
 	}
+	if s.trial.running {
+		return s.penalties.LimitTrial(c, name)
+	}
 	return s.scripting.readPenalties.Limit(c, name, &s.stats.overruns.script)
 }
 

@@ -50,6 +50,8 @@ func (s *Store) SetReadAllowance(units int) { s.attempt.units = units }
 // between log time and now. A time entry of at least now must then be chosen
 // and applied. After that, the same query with the same now succeeds.
 // ok is also false until the attempts of [Waiters] have settled the keys, and while a value is on its way from the disk.
+//
+// The query may also be an EVAL, EVALSHA or FCALL. If its script needs the log, it has no effect, and its reply is empty.
 func (s *Store) Query(dst []byte, now int64, query []byte) (reply []byte, ok bool) {
 	reply, _, ok = s.query(dst, now, query, false)
 	return reply, ok
@@ -76,10 +78,10 @@ func (s *Store) query(dst []byte, now int64, query []byte, mayBegin bool) (reply
 		return resp.AppendError(dst, "ERR malformed query: "+err.Error()), nil, true
 	}
 	a, refusal := s.admit(&s.decoded)
-	if a.crossed || s.decoded.DB != 0 {
+	if !a.write && (a.crossed || s.decoded.DB != 0) {
 		s.stats.clusterCheck.recordAdmitted(&s.decoded, a, now/nanosPerMilli+s.wallOffset)
 	}
-	if refusal == "" && (!command.Runs(a.spec) && a.transaction == nil || a.write) {
+	if refusal == "" && (!command.Runs(a.spec) && a.transaction == nil || a.write && !a.spec.RunsScript()) {
 		refusal = command.ErrNotARead
 	}
 	switch {
@@ -91,6 +93,9 @@ func (s *Store) query(dst []byte, now int64, query []byte, mayBegin bool) (reply
 		return resp.AppendError(dst, errLoading), nil, true
 	case s.shards.Detached():
 		return resp.AppendError(dst, sharding.ErrDetached), nil, true
+	case a.write:
+		reply, ok = s.try(dst, now, a)
+		return reply, nil, ok
 	}
 	t := &s.attempt
 	tries := mayBegin && a.runsOnView()

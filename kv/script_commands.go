@@ -12,7 +12,7 @@ var scriptCommands = commands.With(
 	&Spec{Name: "debug", Arity: -2, Subcommands: []*Spec{command.WithRun(Spec{Name: "protocol", Arity: 3, Flags: Admin}, debugProtocol)}},
 	command.WithRun(Spec{Name: "echo", Arity: 2, Flags: Fast | InConnection}, ping),
 	command.WithRun(Spec{Name: "ping", Arity: -1, Flags: Fast | InConnection}, ping),
-	command.WithRun(Spec{Name: "time", Arity: 1, Flags: Fast}, logDate),
+	command.WithRun(Spec{Name: "time", Arity: 1, Flags: Fast | command.ByLog}, logDate),
 	command.New(command.Entry{Name: "wait", Arity: 3, Flags: InConnection, Run: waitInScript, Level: release.ValkeyScripting,
 		Group: "generic", Since: "3.0.0", Complexity: "O(1)"}),
 	command.New(command.Entry{Name: "waitaof", Arity: 4, Flags: InConnection, Run: waitInScript, Level: release.ValkeyScripting,

@@ -41,7 +41,8 @@ type scripting struct {
 	messages []ScriptMessage
 	denials  []ScriptDenial
 	trace    func(db uint8, args [][]byte)
-	logged   bool // see TracesLogged
+	logged   bool                              // see TracesLogged
+	observe  func(name []byte, neededLog bool) // see ObserveScripts
 }
 
 // TraceScripts shows each command of a script to trace, before its execution; nil ends
@@ -56,6 +57,8 @@ func (s *Store) TracesLogged() bool { return s.scripting.logged }
 type ScriptMessage struct {
 	Level int // from 0 (debug) to 3 (warning)
 	Text  string
+	// Unlogged marks the message of a query. No other member has it.
+	Unlogged bool
 }
 
 // maxMessages is the number of messages that a store keeps.
@@ -79,6 +82,8 @@ func runProgram(c *command.Call, flags script.Flags, run func(*script.Engine, sc
 		full: c.Env.Full(0), overfull: c.Env.Overfull(),
 	}
 	h.inner.InScript = true
+	h.screens = storeOf(c).trial.running || scripts.observe != nil && c.Spec.IsWrite()
+	defer h.endScreening(c.Budget.Used())
 	if flags&script.NoCluster != 0 && !c.Env.Sharded() {
 		recordForCluster(c, noClusterFlag, func() [][]byte { return c.Args[1:2] })
 	}
@@ -88,11 +93,11 @@ func runProgram(c *command.Call, flags script.Flags, run func(*script.Engine, sc
 	case writes && !c.Spec.IsWrite():
 		c.Fail("ERR Can not execute a script with write flag using *_ro command.")
 	case writes && refusesWrites(c):
-		c.Fail(errReadOnlyScript)
+		h.refuse(errReadOnlyScript)
 	case writes && c.FewReplicas:
-		c.Fail(errNoReplicas)
+		h.refuse(errNoReplicas)
 	case writes && h.full && flags&script.AllowOOM == 0:
-		c.Fail(OutOfMemory)
+		h.refuse(OutOfMemory)
 	default:
 		scripts.runTime = 0
 		storeOf(c).caches.scans.BeginScript()
@@ -103,6 +108,13 @@ func runProgram(c *command.Call, flags script.Flags, run func(*script.Engine, sc
 		seed := c.Env.(*storeEnv).scriptSeed(c.Now, c.Logged)
 		out, err := run(engine, script.Run{Host: h, Keys: keys, Args: args, Seed: seed, Budget: c.Budget, Rules: program.Rules(c.Level)})
 		h.end(out, err)
+	}
+}
+
+// refuse refuses a script that may write. A trial leaves that to the log, which has the present limits and stamps.
+func (h *scriptHost) refuse(refusal string) {
+	if h.needLog() {
+		h.outer.Fail(refusal)
 	}
 }
 
@@ -118,6 +130,8 @@ func (h *scriptHost) end(out []byte, err error) {
 	case c.Budget.Overdrawn() && c.Has(release.CommandTimeLimit): // the store names the limit
 	case err != nil:
 		c.Budget.Abandon(cmp.Or(c.Budget.Refusal, "ERR not executed: "+err.Error()+"; nothing has changed"))
+	case h.failsForDisk(out[len(c.Out):]):
+		c.Budget.Abandon(errLowDisk)
 	case c.FromSource && failedAtSourceToo(c, errorText(out[len(c.Out):])):
 		c.OK()
 	default:
@@ -142,7 +156,11 @@ type scriptHost struct {
 	keyed bool // the script has declared or used a key, of shard
 	shard shard.ID
 
+	screens   bool // somebody wants to know whether the run needs the log
+	neededLog bool // see needLog
+
 	lastError []byte // see recordError
+	messages  int    // of redis.log
 }
 
 // Execute implements [script.Host].
@@ -151,26 +169,32 @@ func (h *scriptHost) Execute(dst []byte, args [][]byte, resp3 bool) []byte {
 	if !h.outer.Spend(h.admissionWork(args)) {
 		return dst
 	}
+	s := storeOf(h.outer)
+	if s.trial.holding {
+		s.holdCommand(args, h.outer.Now)
+	}
 	a, refusal := h.admit(args)
+	if !h.screen(&a, args, refusal) {
+		return dst
+	}
 	if refusal != "" {
 		out := resp.AppendError(dst, refusal)
 		h.countRejected(args)
 		h.recordError(out, len(dst))
 		return out
 	}
-	if trace := storeOf(h.outer).scripting.trace; trace != nil {
-		storeOf(h.outer).scripting.logged = h.outer.Logged
-		trace(h.inner.DB.Number, args)
+	if s.scripting.trace != nil {
+		h.traceCommand(args)
 	}
 	h.wrote = h.wrote || a.write
-	if o := storeOf(h.outer).observers.cache; o != nil && a.spec.Flags&ReadOnly != 0 {
-		h.reportRead(o, a.spec.Keys(args))
+	if a.spec.Flags&ReadOnly != 0 && s.observers.wantsReads() {
+		h.reportRead(a.spec.Keys(args))
 	}
 	h.inner.Args = args
 	h.inner.Out = dst
 	h.inner.Shard = a.shard
 	h.inner.Crossed = a.crossed
-	counting := &storeOf(h.outer).counting
+	counting := &s.counting
 	before := h.outer.Budget.Used()
 	h.inner.Cold = false
 	counting.run(&h.inner, a.spec, counting.now())
@@ -179,10 +203,23 @@ func (h *scriptHost) Execute(dst []byte, args [][]byte, resp3 bool) []byte {
 	}
 	h.recordError(h.inner.Out, len(dst))
 	h.outer.MustRetry = h.outer.MustRetry || h.inner.MustRetry
+	if h.inner.MustRetry && a.spec.Group == "search" {
+		h.needLog() // a query waits for the scan of an index, and the log does not
+	}
 	if shape := command.Shape(a.spec, args) & (resp.FlatPairs | resp.NestedPairs | resp.Condensed); shape != 0 && !resp3 && h.outer.Spend(2*prices.Reply(len(h.inner.Out))) {
 		h.inner.Out, _ = resp.Reshape(h.inner.Out[:len(dst)], slices.Clone(h.inner.Out[len(dst):]), shape)
 	}
 	return h.inner.Out
+}
+
+// traceCommand shows a command to the trace.
+func (h *scriptHost) traceCommand(args [][]byte) {
+	s, db, logged := storeOf(h.outer), h.inner.DB.Number, h.outer.Logged
+	trace, words := s.scripting.trace, slices.Clone(args)
+	s.trial.effect(effectBytes*len(words), func() {
+		s.scripting.logged = logged
+		trace(db, words)
+	})
 }
 
 // admissionWork returns the work to check a command, and to hash its keys. A short argument counts as a key.
@@ -210,12 +247,12 @@ func (h *scriptHost) admissionWork(args [][]byte) int {
 
 // reportRead reports the keys of a read. At feature level 0.1, as in Redis 7.0, the first read also
 // counts for all declared keys.
-func (h *scriptHost) reportRead(o Observer, keys [][]byte) {
+func (h *scriptHost) reportRead(keys [][]byte) {
 	if !h.read && !h.outer.Has(release.ValkeyScripting) {
 		h.read, keys = true, append(keys, h.outer.Spec.Keys(h.outer.Args)...)
 	}
 	for _, key := range keys {
-		o.Read(key)
+		h.outer.Env.Read(key)
 	}
 }
 
@@ -252,7 +289,8 @@ func (h *scriptHost) admit(args [][]byte) (a admission, refusal string) {
 		return a, refusal
 	}
 	full := h.overfull || h.full && !h.wrote && h.flags&script.AllowOOM == 0
-	refusal = a.refusal(conditions{full: full, fewReplicas: h.outer.FewReplicas, inScript: true, readOnly: refusesWrites(h.outer)})
+	lowDisk := c.LowDisk && !h.wrote // as with memory, a script does not stop halfway
+	refusal = a.refusal(conditions{full: full, lowDisk: lowDisk, fewReplicas: h.outer.FewReplicas, inScript: true, readOnly: refusesWrites(h.outer)})
 	switch {
 	case a.write && (h.flags&script.NoWrites != 0 || !h.outer.Spec.IsWrite()):
 		refusal = "ERR Write commands are not allowed from read-only scripts."
@@ -296,7 +334,16 @@ func (h *scriptHost) Work() int { return h.outer.Budget.Used() }
 
 // Log implements [script.Host].
 func (h *scriptHost) Log(level int, text string) {
-	if s := &storeOf(h.outer).scripting; len(s.messages) < maxMessages {
-		s.messages = append(s.messages, ScriptMessage{level, text})
+	s, m := storeOf(h.outer), ScriptMessage{level, text, !h.outer.Logged}
+	if len(s.scripting.messages) >= maxMessages || s.trial.holding && h.messages >= maxMessages {
+		return
+	}
+	h.messages++
+	s.trial.effect(len(text), func() { s.scripting.keep(m) })
+}
+
+func (s *scripting) keep(m ScriptMessage) {
+	if len(s.messages) < maxMessages {
+		s.messages = append(s.messages, m)
 	}
 }

@@ -19,9 +19,9 @@ var scriptProbes = []*Spec{
 		Group: "server", Since: "1.0.0", Complexity: "O(1)"}),
 	command.New(command.Entry{Name: "pubsub", Arity: -2,
 		Subcommands: []*Spec{
-			command.New(command.Entry{Name: "numsub", Arity: -2, Run: subscribersOf(audience.Channel), Level: release.ScriptProbes,
+			command.New(command.Entry{Name: "numsub", Arity: -2, Flags: command.ByLog, Run: subscribersOf(audience.Channel), Level: release.ScriptProbes,
 				Group: "subscribers", Since: "2.8.0", Complexity: "O(N)"}),
-			command.New(command.Entry{Name: "shardnumsub", Arity: -2, Run: subscribersOf(audience.ShardChannel), Level: release.ScriptProbes,
+			command.New(command.Entry{Name: "shardnumsub", Arity: -2, Flags: command.ByLog, Run: subscribersOf(audience.ShardChannel), Level: release.ScriptProbes,
 				Group: "subscribers", Since: "7.0.0", Complexity: "O(N)"}),
 		}, Level: release.ScriptProbes,
 		Group: "pubsub", Since: "2.8.0", Complexity: "O(1)"}),

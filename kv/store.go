@@ -65,6 +65,7 @@ type Store struct {
 	scripting scripting
 	pausing   pausing
 	attempt   attempt
+	trial     trial
 	leased    leasedReads
 	reaping   bool // the present removals are expiries, evictions or the step of a drop
 

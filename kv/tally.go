@@ -1,6 +1,7 @@
 package kv
 
 import (
+	"bytes"
 	"errors"
 
 	"diskv/internal/cold"
@@ -45,8 +46,9 @@ type counting struct {
 	profiler Profiler // the tally, if it is one
 	on       bool     // for the present transaction or script
 
-	deferring bool    // the transaction may start again as a long read
-	deferred  []Inner // its commands so far
+	deferring bool     // the transaction may start again as a long read, or the script in the log
+	deferred  []Inner  // its commands so far
+	words     [][]byte // their arguments, which a script would overwrite
 }
 
 // CountIn sets the tally of all further commands; nil removes it.
@@ -76,6 +78,10 @@ func (n *counting) run(c *command.Call, spec *Spec, begun int64) (ended int64) {
 		return begun
 	}
 	cmd := Inner{spec, c.Args, begun, n.now(), failedAt(c.Out, start), c.InScript}
+	if n.deferring && c.InScript {
+		n.words = append(n.words, c.Args...)
+		cmd.Args = n.words[len(n.words)-len(c.Args):]
+	}
 	if n.deferring {
 		n.deferred = append(n.deferred, cmd)
 	} else {
@@ -97,8 +103,9 @@ func (n *counting) settle(stand bool) {
 	for i := 0; i < len(n.deferred) && stand; i++ {
 		n.report(n.deferred[i])
 	}
-	clear(n.deferred)
-	n.deferring, n.deferred = false, n.deferred[:0]
+	n.deferring = false
+	n.deferred = emptied(n.deferred)
+	n.words = emptied(n.words)
 }
 
 // countsLookups reports whether the look-ups of logged commands count.
@@ -119,7 +126,8 @@ func (h *scriptHost) recordError(out []byte, start int) {
 
 func (h *scriptHost) countCaught() {
 	if len(h.lastError) > 0 {
-		storeOf(h.outer).counting.tally.Caught(h.lastError)
+		tally, text := storeOf(h.outer).counting.tally, bytes.Clone(h.lastError)
+		storeOf(h.outer).trial.effect(len(text), func() { tally.Caught(text) })
 	}
 }
 
@@ -127,6 +135,7 @@ func (h *scriptHost) countCaught() {
 func (h *scriptHost) countRejected(args [][]byte) {
 	s := storeOf(h.outer)
 	if spec, ok := s.scripting.commands.Find(args); ok && s.counting.on {
-		s.counting.tally.Rejected(spec)
+		tally := s.counting.tally
+		s.trial.effect(0, func() { tally.Rejected(spec) })
 	}
 }

@@ -158,7 +158,7 @@ func admitTransaction(a *admission, args [][]byte, pace *pacer) (refusal string)
 	t := &transaction{}
 	a.transaction = t
 	if key := args[1]; len(key) > 0 {
-		refusal = a.take(key)
+		refusal = a.route(key)
 		if refusal != "" {
 			return refusal
 		}
@@ -199,6 +199,7 @@ func admitTransaction(a *admission, args [][]byte, pace *pacer) (refusal string)
 		t.commands = append(t.commands, admitted{args: words})
 		part := &t.commands[len(t.commands)-1].admission
 		part.atFirst = a.atFirst
+		part.shortKeys = a.shortKeys
 		if refusal := part.admit(words, pace); refusal != "" {
 			return refusal
 		}

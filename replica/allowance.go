@@ -22,6 +22,8 @@ type Allowance struct {
 	Local bool
 	// AllKeys makes a query under a lease wait for the writes of all keys, so that their invalidations precede its reply.
 	AllKeys bool
+	// Tentative lets the machine decline a query with an empty reply. That query is Declined, and all later ones are Deferred.
+	Tentative bool
 
 	leased bool         // its queries try the lease, so all later ones pass the same queue
 	asks   bool         // a query asks another member, so no later one may overtake it

@@ -167,6 +167,8 @@ const (
 	// Blocked means that a [Wait] has reached the leader and found nothing. Its
 	// final outcome follows.
 	Blocked
+	// Declined means that a query has had no effect, and needs the log. See [Allowance.Tentative].
+	Declined
 )
 
 // Reply answers a request.

@@ -144,6 +144,9 @@ func (rs *reads) finish(q *query, reply []byte, long LongRead, ok bool) (used bo
 		a.Bytes, a.Begun = 0, long
 		rs.out.reply(q.token, Done, nil)
 		return false
+	case long == nil && len(reply) == 0 && a.Tentative:
+		a.Bytes = 0
+		rs.out.reply(q.token, Declined, nil)
 	case long == nil && a.take(len(reply)):
 		rs.out.reply(q.token, Done, reply[:len(reply):len(reply)])
 		return true

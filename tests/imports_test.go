@@ -106,7 +106,7 @@ var arrows = map[string][]string{
 		"internal/acl", "internal/clienttag", "internal/push", "internal/release", "internal/tracking", "internal/verdict", "kv", "paxos", "server/config", "server/monitor", "server/node", "server/route", "shard",
 	},
 	"server/internal/pipeline": {
-		"internal/cold", "internal/indexdef", "server/internal/allkeys", "server/internal/barrier", "server/internal/command", "server/internal/conn", "server/internal/cursors", "server/internal/duty", "server/internal/limits", "server/internal/pubsub", "server/internal/readers", "server/internal/reserve", "server/internal/session", "server/internal/settings", "server/internal/stats", "server/internal/tracer",
+		"internal/cold", "internal/indexdef", "server/internal/allkeys", "server/internal/barrier", "server/internal/command", "server/internal/conn", "server/internal/cursors", "server/internal/duty", "server/internal/limits", "server/internal/pipeline/internal/forecast", "server/internal/pubsub", "server/internal/readers", "server/internal/reserve", "server/internal/session", "server/internal/settings", "server/internal/stats", "server/internal/tracer",
 		"internal/push", "internal/acl", "internal/audience", "internal/release", "internal/resp", "internal/tracking", "internal/verdict", "kv", "paxos", "replica", "server/config", "server/dispatch", "server/loop", "server/monitor", "server/node", "server/route", "shard/master",
 	},
 	"server/internal/handlers": {
@@ -168,7 +168,7 @@ var arrows = map[string][]string{
 	"internal/names":      {"internal/sockets"},
 	"internal/resp":       {"internal/wire"},
 	"server/loop":         {"server/dispatch", "kv", "replica", "paxos", "shard/master", "shard/migrate", "internal/groupopt", "internal/indexdef", "internal/release", "internal/resp", "internal/sizing"},
-	"server/dispatch":     {"kv", "replica", "internal/resp"},
+	"server/dispatch":     {"kv", "replica", "internal/release", "internal/resp"},
 	"internal/switchover": {"internal/backlog", "internal/upstream", "internal/wire"},
 
 	"internal/lua":            {"internal/lua"},

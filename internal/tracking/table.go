@@ -198,6 +198,9 @@ func (t *Table) evict(n int) {
 	}
 }
 
+// WantsReads reports whether [Table.Read] would record a key. The store then spares itself the reads of other clients.
+func (t *Table) WantsReads() bool { return t.tracked }
+
 // Read implements kv.Observer.
 func (t *Table) Read(key []byte) {
 	if t.tracked {

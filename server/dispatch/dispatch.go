@@ -9,6 +9,7 @@
 package dispatch
 
 import (
+	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/kv"
 	"diskv/replica"
@@ -72,15 +73,20 @@ func (d *Dispatcher) Screen(command []byte) (replacement, refusal []byte) {
 	if !d.FewReplicas && d.NoRoom == "" {
 		return nil, nil
 	}
-	switch p, ok := kv.PrepareEncoded(command); {
-	case !ok || p.Command.Purpose == kv.ForRefund:
-	case p.Grows && d.NoRoom != "":
-		refusal = resp.AppendError(nil, d.NoRoom)
-	case d.FewReplicas:
-		p.Command.FewReplicas = true
-		replacement = p.Command.Append(nil)
+	p, ok := kv.PrepareEncoded(command)
+	if !ok || p.Command.Purpose == kv.ForRefund {
+		return nil, nil
 	}
-	return replacement, refusal
+	lowDisk := p.Grows && d.NoRoom != ""
+	if lowDisk && (!p.MayNeedNoSpace() || d.replica.Level() < release.StampedLowDisk) {
+		return nil, resp.AppendError(nil, d.NoRoom)
+	}
+	if !lowDisk && !d.FewReplicas {
+		return nil, nil
+	}
+	p.Command.LowDisk = p.Command.LowDisk || lowDisk
+	p.Command.FewReplicas = p.Command.FewReplicas || d.FewReplicas
+	return p.Command.Append(nil), nil
 }
 
 // ScreenUpload implements [replica.UploadScreen]. It takes every large command for a growing write.

@@ -258,6 +258,9 @@ func (d *delivery) attempt(addr string, cmds []forwardedCommand) []resp.Value {
 			whole = i + 1
 		}
 	}
+	if mayBeTried(cmds, d.router.View()) {
+		encoded[0] = withPrefix(Fresh, encoded[0])
+	}
 	replies, long, err := d.router.forwardLinks.exchangeInParts(ctx, addr, encoded, whole)
 	if err != nil {
 		d.last = err.Error()

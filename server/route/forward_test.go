@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/internal/sockets"
 	"diskv/kv"
@@ -175,4 +176,20 @@ func TestErrorsHideTheSessionOfAMember(t *testing.T) {
 			require.NotContains(t, reply, id)
 		}
 	})
+}
+
+func TestOnlyAFreshScriptThatTravelsAloneMayBeTried(t *testing.T) {
+	command := func(line string, unsure bool) forwardedCommand {
+		p, refusal := kv.Prepare(bytes.Fields([]byte(line)))
+		require.Nil(t, refusal)
+		return forwardedCommand{Prepared: &p, session: new(onceSession), unsure: unsure}
+	}
+	script, write, view := command("EVAL return 0", false), command("SET k v", false), &View{Level: release.FreshCopies}
+	require.True(t, mayBeTried([]forwardedCommand{script}, view))
+	require.False(t, mayBeTried([]forwardedCommand{script}, &View{Level: release.Fourth}))
+	require.False(t, mayBeTried([]forwardedCommand{script, write}, view))
+	require.False(t, mayBeTried([]forwardedCommand{write}, view))
+	require.False(t, mayBeTried([]forwardedCommand{command("EVAL return 0", true)}, view))
+	script.session = nil // it has the session of a client
+	require.False(t, mayBeTried([]forwardedCommand{script}, view))
 }

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/internal/verdict"
 	"diskv/kv"
@@ -230,8 +231,26 @@ func (f *forwardedCommand) encode(v *View) {
 	f.encoded = resp.AppendCommand(nil, words...)
 }
 
+// mayBeTried reports whether the other member may try a script as a read, which its session would not remember. That is safe
+// while no other copy can run, and if no later write travels with it: a repetition would run after that one.
+func mayBeTried(cmds []forwardedCommand, v *View) bool {
+	f := &cmds[0]
+	return len(cmds) == 1 && f.session != nil && !f.unsure && f.Spec != nil && f.Spec.RunsScript() && v.Level >= release.FreshCopies
+}
+
+// withPrefix returns an encoded command with a further word before its others.
+func withPrefix(word string, encoded []byte) []byte {
+	head, words, _ := bytes.Cut(encoded, []byte("\r\n"))
+	count, _ := resp.ParseInt(head[1:])
+	const frames = 32 // bytes
+	out := resp.AppendArray(make([]byte, 0, frames+len(word)+len(words)), int(count)+1)
+	return append(resp.AppendBulkString(out, word), words...)
+}
+
 // The prefixes of a forwarded command, in their order.
 const (
+	// Fresh precedes a script of which no other copy has run, or will run. It needs feature level 0.5.
+	Fresh = "DISKV.FRESH"
 	// ByClient precedes the [kv.Command.Client] of a write. It needs feature level 0.5.
 	ByClient = "DISKV.BY"
 	// AsUser and a name precede each command, except that of the default user.

@@ -46,7 +46,10 @@ type numbering struct {
 // noRoom is the error with which a leader refuses writes while disks are low.
 const noRoom = "NOROOM the disks are low"
 
-func refusedForRoom(reply []byte) bool { return string(reply) == "-"+noRoom+"\r\n" }
+// refusedForRoom reports whether a reply is that error, or the one of the state for a script with the leader's stamp.
+func refusedForRoom(reply []byte) bool {
+	return string(reply) == "-"+noRoom+"\r\n" || strings.HasPrefix(string(reply), "-MISCONF ")
+}
 
 // notExecuted reports whether an outcome promises that a command will never be executed.
 func notExecuted(o replica.Outcome) bool {
@@ -160,6 +163,8 @@ func (c *checker) outcome(q *request, r replica.Reply) {
 	switch {
 	case r.Outcome == replica.Done && w.doomed:
 		w.fail("member %d answers %v, though a majority has lost its disks", q.at.id, op)
+	case q.pipe != nil && q.pipe.tentative:
+		c.tried(q, r)
 	case r.Outcome == replica.Done && op.reads():
 		c.inOrder(q)
 		c.read(q, r.Data)
@@ -210,7 +215,7 @@ func (c *checker) written(q *request, reply []byte) {
 	case c.droppedAll(q, reply):
 	case op.outcome != string(reply):
 		w.fail("member %d answers %v with %q; in the log it has %q", q.at.id, op, reply, op.outcome)
-	case isError(reply) && !outOfMemory(reply) && (w.moves == nil || !wrongShard(reply)) && !w.mayOverrun(op, reply):
+	case isError(reply) && !outOfMemory(reply) && !refusedForRoom(reply) && (w.moves == nil || !wrongShard(reply)) && !w.mayOverrun(op, reply):
 		w.fail("member %d answers %v with %q", q.at.id, op, reply)
 	case q.place == 0:
 		return

@@ -74,7 +74,7 @@ func (o *operation) canBeLong() bool {
 }
 
 // scripted reports whether the operation runs a script.
-func (o *operation) scripted() bool { return o.work > 0 || o.bag == bag.ScriptedHash }
+func (o *operation) scripted() bool { return o.work > 0 || o.tried || o.bag == bag.ScriptedHash }
 
 const (
 	// callAndSpin runs a command, and then spins. An empty loop would pause too seldom for tiny limits.

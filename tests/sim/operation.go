@@ -52,6 +52,7 @@ type operation struct {
 	phase  int           // for verbTransact
 	work   int           // additional, of a long command
 	script int           // its variant of callAndSpin
+	tried  bool          // runs in a script that a member first tries as a read
 	words  []string      // replace the command of the verb, unless nil
 
 	transfer transfer // for verbTransfer
@@ -107,6 +108,9 @@ const (
 
 // args returns the Redis command for a phase of the operation.
 func (o *operation) args(phase int) []string {
+	if o.tried {
+		return o.triedArgs(o.shortArgs(phase))
+	}
 	if o.work > 0 {
 		return o.longArgs(o.shortArgs(phase))
 	}

@@ -45,10 +45,11 @@ func (q *request) alive() bool { return q.at.process == q.process }
 
 // pipeline is a series of writes, or of reads, that a client sends at once.
 type pipeline struct {
-	requests []*request
-	left     int    // requests without an outcome
-	split    bool   // has a command in pieces
-	then     func() // nil once the client has stopped waiting
+	requests  []*request
+	left      int    // requests without an outcome
+	split     bool   // has a command in pieces
+	tentative bool   // of trials; see trials.go
+	then      func() // nil once the client has stopped waiting
 
 	answered func(replica.Reply) // sees each outcome, unless nil
 }
@@ -88,6 +89,10 @@ func (w *world) whenDue(d dice, do func()) {
 // plainClient sends one pipeline after the other, each to a random member.
 func (w *group) plainClient(d dice) {
 	w.whenDue(d, func() {
+		if w.aboutScripts && d.chance(0.7) {
+			w.tryPipeline(d, func() { w.plainClient(d) })
+			return
+		}
 		ops := w.drawPipeline(d)
 		w.issued += len(ops)
 		w.pipeline(w.drawNode(d), ops, func() { w.plainClient(d) })
@@ -149,6 +154,12 @@ func (w *group) anyMember() *node { return w.nodes[w.faultDice.IntN(len(w.nodes)
 // them have an outcome or the client has lost its patience.
 func (w *group) pipeline(n *node, ops []*operation, then func()) *pipeline {
 	p := &pipeline{then: then}
+	w.sendPipeline(n, p, ops)
+	return p
+}
+
+// sendPipeline fills an empty pipeline with operations, and sends it to a member.
+func (w *group) sendPipeline(n *node, p *pipeline, ops []*operation) {
 	for _, op := range ops {
 		op.request = w.newRequest(n, op)
 		op.request.pipe = p
@@ -156,19 +167,18 @@ func (w *group) pipeline(n *node, ops []*operation, then func()) *pipeline {
 	}
 	if !n.runs() {
 		w.after(w.net.clientDelay(), p.end)
-		return p
+		return
 	}
 	p.left = len(ops)
 	w.open = append(w.open, p.requests...)
 	w.after(w.load.timeout, p.end)
 	n.put(func(r *replica.Replica) {
-		if ops[0].reads() {
+		if ops[0].reads() || p.tentative {
 			n.read(r, p)
 		} else {
 			n.write(r, p)
 		}
 	})
-	return p
 }
 
 // newRequest notes the call of an operation. The operation has no result until a member
@@ -212,7 +222,7 @@ func (n *node) read(r *replica.Replica, p *pipeline) {
 	if r.Serves() {
 		read = r.ReadHere
 	}
-	allow := &replica.Allowance{Bytes: 1 << 20, Long: len(p.requests) == 1, Local: true}
+	allow := &replica.Allowance{Bytes: 1 << 20, Long: len(p.requests) == 1, Local: true, Tentative: p.tentative}
 	for _, q := range p.requests {
 		q.allow = allow
 		read(q, q.op.encode(0), allow)

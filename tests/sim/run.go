@@ -23,6 +23,7 @@ type Options struct {
 	Leases  bool      // simulates one of these two short runs, with leases and many reads
 	Source  bool      // simulates one group without clients that follows a source
 	Values  bool      // simulates a shorter run of any of these kinds, with values on disk
+	Scripts bool      // simulates a short run whose plain clients send scripts, which members first try as reads
 	Trace   io.Writer // receives a line for each event, unless nil
 
 	sabotage func(*replica.Output) // breaks the driver, to test the checks
@@ -44,19 +45,20 @@ type Result struct {
 // world is the whole simulation.
 type world struct {
 	schedule
-	seed        uint64
-	ops         int
-	light       bool
-	changes     bool // see Options.Changes
-	aboutLeases bool // see Options.Leases
-	aboutValues bool // see Options.Values
-	load        load
-	long        longPlan
-	pieces      piecePlan
-	newBuild    release.Level // see drawNewBuild
-	trace       trace
-	marks       marks
-	faults      int
+	seed         uint64
+	ops          int
+	light        bool
+	changes      bool // see Options.Changes
+	aboutLeases  bool // see Options.Leases
+	aboutValues  bool // see Options.Values
+	aboutScripts bool // see Options.Scripts
+	load         load
+	long         longPlan
+	pieces       piecePlan
+	newBuild     release.Level // see drawNewBuild
+	trace        trace
+	marks        marks
+	faults       int
 
 	calm     bool // the faults have stopped
 	calmAt   time.Duration
@@ -116,11 +118,14 @@ func Run(o Options) (res Result) {
 	if o.Values {
 		o.chooseKind()
 	}
+	if o.Scripts {
+		o.chooseScriptedKind()
+	}
 	if o.Leases {
 		o.Light, o.Changes = o.Seed%2 == 0, o.Seed%2 == 1
 	}
 	w := &world{
-		aboutLeases: o.Leases, aboutValues: o.Values,
+		aboutLeases: o.Leases, aboutValues: o.Values, aboutScripts: o.Scripts,
 		seed: o.Seed, ops: o.Ops, light: o.Light || o.Source || o.Changes, changes: o.Changes, follows: o.Source, marks: marks{},
 		trace:    trace{out: o.Trace},
 		sabotage: o.sabotage,

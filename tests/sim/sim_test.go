@@ -30,6 +30,7 @@ var (
 	changeSeedsFlag = flag.Int("sim.changeseeds", 0, "how many short seeds to run whose members change; 0: by TEST_SIZE")
 	leaseSeedsFlag  = flag.Int("sim.leaseseeds", 0, "how many short seeds to run with leases; 0: by TEST_SIZE")
 	valueSeedsFlag  = flag.Int("sim.valueseeds", 0, "how many seeds to run with values on disk; 0: by TEST_SIZE")
+	scriptSeedsFlag = flag.Int("sim.scriptseeds", 0, "how many short seeds to run with scripts that are tried as reads; 0: by TEST_SIZE")
 	forFlag         = flag.Duration("sim.for", 0, "run seeds until this time is over, instead of a number of them")
 	firstFlag       = flag.Uint64("sim.first", 1, "the first of them")
 	opsFlag         = flag.Int("sim.ops", defaultOps, "client operations of a run")
@@ -103,6 +104,11 @@ func TestLeases(t *testing.T) {
 // TestValues does the same with all kinds of runs, in which the members keep values on disk.
 func TestValues(t *testing.T) {
 	run(t, Options{Values: true}, *valueSeedsFlag, seedCounts{small: 4, full: 40, marked: 300, markedAnywhere: 1000})
+}
+
+// TestScripts does the same with short runs, in which members try scripts as reads.
+func TestScripts(t *testing.T) {
+	run(t, Options{Scripts: true}, *scriptSeedsFlag, seedCounts{small: 6, full: 60, marked: 60, markedAnywhere: 300})
 }
 
 // The few seeds of TestValues may miss the rare ends of a repair.
@@ -223,6 +229,9 @@ func missing(t *testing.T, seen marks, o Options) (absent []string) {
 			}
 			if cold := strings.HasPrefix(name, "values: "); o.Values || cold {
 				due = o.Values && cold
+			}
+			if scripted := strings.HasPrefix(name, "scripts: "); o.Scripts || scripted {
+				due = o.Scripts && scripted
 			}
 			if seen[mark(name)] == 0 && name != rare && due {
 				absent = append(absent, name)

@@ -60,6 +60,7 @@ const (
 	NoView                                            // needs more than a view of the keys has, such as the times of access
 	KeysOnly                                          // neither reads nor changes the values of its keys
 	DropsValues                                       // replaces or removes them, normally without reading them
+	ByLog                                             // a script gets its true reply only in the log
 	endOfPrivateFlags
 )
 

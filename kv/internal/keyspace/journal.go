@@ -24,6 +24,7 @@ type Change struct {
 	Vacated *vacated // if set, the database has lost all keys together
 	Undo    func()   // if set, the change concerns no key, and Undo takes it back
 	Loss    Loss     // counts toward a mass deletion
+	Latest  int      // [Journal.Changes] after the last change that the record stands for
 }
 
 // Journal holds the changes of the present command. A key has one record however often it changes,
@@ -112,8 +113,9 @@ func (j *Journal) find(db *Database, key []byte) *Change {
 // Record adds a record to the journal of the present command.
 func (s *Space) Record(c Change) {
 	j, size := &s.Journal, recordBytes
-	j.Add(c)
 	j.Changes++
+	c.Latest = j.Changes
+	j.Add(c)
 	switch n := j.Len(); {
 	case c.Vacated != nil:
 		j.floor, j.indexed, j.index, size = n, n, nil, vacatedBytes
@@ -147,6 +149,7 @@ func (s *Space) recordKey(c Change) *Change {
 	if changedAt == s.Slot { // otherwise the command cannot have changed the key before
 		if first := s.Journal.find(c.DB, c.Before.Key()); first != nil {
 			s.Journal.Changes++
+			first.Latest = s.Journal.Changes
 			s.LastChange().Loss.add(c.Loss) // keeps the losses in their order
 			return first
 		}

@@ -112,7 +112,7 @@ func (p *Penalties) add(c *command.Call, name string) {
 
 // Limited is a run of a script or function under its own limit of work.
 type Limited struct {
-	penalties *Penalties
+	penalties *Penalties // nil: the run gets no strike
 	call      *command.Call
 	name      string
 	overran   *string
@@ -130,12 +130,21 @@ func (p *Penalties) Limit(c *command.Call, name string, overran *string) Limited
 	return l
 }
 
+// TrialWork returns the most work of a script that a member tries as a read. That work is lost if the script then needs the log.
+func TrialWork(c *command.Call) int { return timeLimit(c) / 4 }
+
+// LimitTrial is Limit for such a run. It changes no penalty, because the log repeats a run that exceeds its limit.
+func (p *Penalties) LimitTrial(c *command.Call, name string) Limited {
+	limit, _ := p.allowance(c, name)
+	return Limited{call: c, withheld: c.Budget.LimitTo(min(limit, TrialWork(c)))}
+}
+
 // End lifts the limit. If the script has overdrawn its budget, End gives it a strike if it deserves one, and sets an
 // empty *overran to its name.
 func (l Limited) End() {
 	c, b := l.call, l.call.Budget
 	b.Restore(l.withheld)
-	if !b.Overdrawn() || b.Missing() != nil {
+	if !b.Overdrawn() || b.Missing() != nil || l.penalties == nil {
 		return
 	}
 	*l.overran = cmp.Or(*l.overran, shortName(l.name))

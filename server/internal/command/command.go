@@ -30,13 +30,14 @@ type Request struct {
 	Encoded []byte // as a log entry or as a query; nil: not yet
 	// Fixed marks a query whose answer never changes once a member has it. A member
 	// that does not lead may answer it.
-	Fixed    bool
-	Native   bool // the client has sent one of diskv's own commands
-	Step     bool // of a handler, which counts itself
-	Untraced bool // MONITOR shows the command once it has been executed
-	Silent   bool // the client expects no reply
-	Stats    *monitor.CommandStats
-	Begun    time.Duration // uptime
+	Fixed     bool
+	Tentative bool // a script that is first tried as a read
+	Native    bool // the client has sent one of diskv's own commands
+	Step      bool // of a handler, which counts itself
+	Untraced  bool // MONITOR shows the command once it has been executed
+	Silent    bool // the client expects no reply
+	Stats     *monitor.CommandStats
+	Begun     time.Duration // uptime
 }
 
 // Internal reports whether only members may send a command of the store. It would be a way

@@ -6,6 +6,7 @@ import (
 	"diskv/internal/audience"
 	"diskv/internal/indexdef"
 	"diskv/internal/tracking"
+	"diskv/kv"
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/server/internal/command"
@@ -108,13 +109,15 @@ func (b *batch) add(req *command.Request, kind batchKind) bool {
 	added := &b.reqs[len(b.reqs)-1]
 	added.Request = *req
 	added.batch = b
-	switch start := len(b.commands); {
-	case kind >= forwards || req.Encoded != nil:
-	case size <= keptCommands:
-		b.commands = req.Command.Append(b.commands)
-		added.Encoded = b.commands[start:]
-	default:
-		added.Encoded = req.Command.Append(make([]byte, 0, req.Command.Size()))
+	added.given = req.Encoded
+	added.trial = req.Write && kind == reads
+	switch {
+	case added.trial && b.member.mayLackReplicas():
+		doubted := req.Command
+		doubted.FewReplicas = true
+		added.Encoded = b.encode(&doubted, size)
+	case kind < forwards && req.Encoded == nil:
+		added.Encoded = b.encode(&req.Command, size)
 	}
 	added.tracked = b.session.Tracks(&req.Prepared)
 	if added.tracked {
@@ -126,6 +129,16 @@ func (b *batch) add(req *command.Request, kind batchKind) bool {
 	b.held += held
 	b.onlyPops = onlyPops
 	return true
+}
+
+// encode returns the encoding of a command with about that size. A small one is valid until the batch is reset.
+func (b *batch) encode(cmd *kv.Command, size int) []byte {
+	if size > keptCommands {
+		return cmd.Append(make([]byte, 0, cmd.Size()))
+	}
+	start := len(b.commands)
+	b.commands = cmd.Append(b.commands)
+	return b.commands[start:]
 }
 
 // endsWith reports whether no request may follow one in the batch.
@@ -196,7 +209,7 @@ func (b *batch) submit(r *replica.Replica) {
 		b.member.holdReads(r, b)
 		return
 	}
-	b.allow = replica.Allowance{Bytes: maxReplies, Shared: &unsent.allow, Long: true, Room: b.replies, Local: true, AllKeys: b.tracker != nil}
+	b.allow = replica.Allowance{Bytes: maxReplies, Shared: &unsent.allow, Long: true, Room: b.replies, Local: true, AllKeys: b.tracker != nil, Tentative: true}
 	b.timing, b.awaited = b.member.Node.BeginTiming(), r.Commit()
 	if b.kind == writes {
 		b.awaited++

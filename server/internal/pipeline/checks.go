@@ -83,7 +83,7 @@ func (e *executor) check(req *command.Request, d route.Destination, passed obsta
 	case !e.runsHere(req, d):
 		return otherMember, ""
 	}
-	if refusal := e.refuseWrite(req); refusal != "" {
+	if refusal := e.refuseWrite(req); refusal != "" && !e.tries(req) {
 		return refusedWrite, refusal
 	}
 	if e.replies.halts(req) {
@@ -154,14 +154,14 @@ func (e *executor) execute(req *command.Request, passed obstacle) {
 	case halted:
 		e.reject(req, refusal)
 	default:
-		e.enqueue(req, kindHere(req))
+		e.enqueue(req, e.kindHere(req))
 	}
 }
 
 // tryExecute is execute for a request that meets no obstacle and fits into the batch. Otherwise it returns false.
 func (e *executor) tryExecute(req *command.Request) bool {
 	found, _ := e.check(req, e.member.Router.View().Locate(&req.Prepared), none)
-	return found == none && e.batch.add(req, kindHere(req))
+	return found == none && e.batch.add(req, e.kindHere(req))
 }
 
 // isHTTP reports whether a command is a line of an HTTP request. The server then stops

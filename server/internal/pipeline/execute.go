@@ -40,8 +40,8 @@ func (e *executor) readsStale(req *command.Request, d route.Destination) bool {
 }
 
 // kindHere returns the kind of the batch for a request that runs here.
-func kindHere(req *command.Request) batchKind {
-	if req.Write {
+func (e *executor) kindHere(req *command.Request) batchKind {
+	if req.Write && !e.tries(req) {
 		return writes
 	}
 	return reads
@@ -89,29 +89,37 @@ func (e *executor) settle() {
 
 // finishBatch executes the requests of the batch and answers them.
 func (e *executor) finishBatch() {
-	b := &e.batch
-	if len(b.reqs) == 0 {
+	if len(e.batch.reqs) == 0 {
 		return
 	}
+	rest := e.runBatch()
+	if rest != nil {
+		e.executeAgain(rest)
+	}
+}
+
+// runBatch is finishBatch up to the first declined trial. It returns the requests from that one on.
+func (e *executor) runBatch() []command.Request {
+	b := &e.batch
 	defer b.reset()
 	defer e.replies.resume(e.replies.mute)
 	submitted := e.conn.TakeSubmitted()
 	if e.killed() {
-		return
+		return nil
 	}
 	e.out.LockWriter()
 	e.replies.takePushes() // a poller has submitted no batch of a listener
 	if b.kind == forwards {
 		e.replies.letPushesPass()
 		e.forward(b.reqs, false)
-		return
+		return nil
 	}
 	if e.conn.Quitting() && e.session.Forwarded {
-		return // see endForwarded
+		return nil // see endForwarded
 	}
 	if b.kind == publications || b.kind == shardPublications {
 		e.publish(b)
-		return
+		return nil
 	}
 	for ; !e.conn.Quitting() && !e.killed(); submitted = false {
 		if !submitted && !e.awaitBatch() {
@@ -121,7 +129,7 @@ func (e *executor) finishBatch() {
 				e.replies.Fail("CLUSTERDOWN " + node.ErrStopped.Error() + "; the command was not executed")
 			}
 			e.replies.endForwarded()
-			return
+			return nil
 		}
 		if b.listens {
 			e.replies.orderPushes(b.reqs)
@@ -130,7 +138,10 @@ func (e *executor) finishBatch() {
 		b.endLongRead() // one that has not run begins again with its request
 		b.reqs = slices.Delete(b.reqs, 0, answered)
 		if len(b.reqs) == 0 {
-			return
+			return nil
+		}
+		if rest := b.declined(); rest != nil {
+			return rest
 		}
 		// These replies reach the memory limit of a batch. Send them before the rest is
 		// executed.
@@ -138,6 +149,7 @@ func (e *executor) finishBatch() {
 			e.conn.Quit()
 		}
 	}
+	return nil
 }
 
 // tryFinishBatch answers an executed batch, unless a reply is large or a request needs more work. It never blocks.
@@ -195,7 +207,7 @@ func (e *executor) outcomes() int {
 		req := &reqs[i]
 		e.replies.begin(req)
 		switch {
-		case req.outcome == replica.Deferred, req.outcome == replica.NotLeader && e.runsAtFollower(req):
+		case req.outcome == replica.Deferred, req.outcome == replica.Declined, req.outcome == replica.NotLeader && e.runsAtFollower(req):
 			return i
 		case req == e.batch.long.req:
 			e.stream()

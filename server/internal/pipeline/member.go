@@ -19,6 +19,7 @@ import (
 	"diskv/server/internal/conn"
 	"diskv/server/internal/cursors"
 	"diskv/server/internal/limits"
+	"diskv/server/internal/pipeline/internal/forecast"
 	"diskv/server/internal/pubsub"
 	"diskv/server/internal/readers"
 	"diskv/server/internal/reserve"
@@ -113,6 +114,8 @@ type Member struct {
 	Cursors *cursors.Table
 
 	readers     *readers.Pool
+	forecast    *forecast.Table
+	noteScript  func(name []byte, neededLog bool) // of forecast; made once, because a method value allocates
 	stalls      stalls
 	pause       atomic.Pointer[pause] // nil: none
 	blocked     atomic.Int64          // clients
@@ -134,7 +137,8 @@ const (
 
 // NewMember returns a member without pipelines. Its waits and long reads take their memory from r.
 func NewMember(env Env, r *reserve.Reserve) *Member {
-	m := &Member{Env: env}
+	m := &Member{Env: env, forecast: forecast.New()}
+	m.noteScript = m.forecast.Note
 	m.unsent = unsentReplies{limit: env.Pool.UnsentLimit, batch: batchValues(env.Options)}
 	m.waiting = r.Open(func() int64 { return m.Dispatcher.Waiters.Bytes() }, min(leastAccount, env.Options.MaxMemoryBytes/8))
 	// Long reads never overdraw their limit, so they may have twice as much.
@@ -146,6 +150,7 @@ func NewMember(env Env, r *reserve.Reserve) *Member {
 
 // BeginRound runs on the event loop, before it takes new batches.
 func (m *Member) BeginRound(r *replica.Replica) {
+	m.observeScripts(r)
 	m.trimReaders(r)
 	m.unsent.turn(r, m.Pool)
 	m.releaseReads(r)
@@ -190,9 +195,9 @@ func (m *Member) CountReplicas(r *replica.Replica) {
 }
 
 // tooFull returns the error for a growing write while disk space is low, and otherwise an
-// empty string.
+// empty string. The state judges a command with the stamp.
 func (m *Member) tooFull(req *command.Request) string {
-	if !req.Grows || !req.Write || req.Command.Purpose == kv.ForRefund {
+	if !req.Grows || !req.Write || req.Command.LowDisk || req.Command.Purpose == kv.ForRefund {
 		return ""
 	}
 	return m.noRoom()

@@ -21,6 +21,8 @@ type request struct {
 	batch    *batch
 	timing   *node.Timing  // nil unless the event loop has finished the request
 	ran      time.Duration // upper estimate of its own execution; 0: short
+	given    []byte        // the encoding with which it has joined the batch; nil: none
+	trial    bool          // a write in a batch of reads
 	away     bool          // the reply is from another member
 	recounts uint8         // repetitions with further counts of subscribers
 
@@ -47,8 +49,12 @@ func (req *request) Executing() (tr *tracking.Tracker, keys [][]byte, cached boo
 		req.follows = push.Now()
 	}
 	req.recorded = req.tracked && !req.loose
-	if req.recorded && !req.Spec.RunsScript() { // the store reports the other reads
-		keys = req.keys[:len(req.keys)-req.FinalReads()]
+	switch {
+	case !req.recorded || req.Spec.RunsScript(): // the store reports the reads of a script
+	case req.Spec == command.Transaction:
+		keys = req.EarlyReads()
+	default:
+		keys = req.keys
 	}
 	return req.batch.tracker, keys, req.tracked
 }
@@ -104,7 +110,7 @@ func (req *request) undone() bool {
 	case replica.NotLeader, replica.Overloaded, replica.NoLeader:
 		return true
 	default:
-		return req.outcome == 0 && !req.Write
+		return req.outcome == 0 && (!req.Write || req.trial)
 	}
 }
 

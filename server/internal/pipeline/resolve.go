@@ -51,6 +51,7 @@ func (r *resolver) resolve(cmd *command.Command, table *command.Table, args [][]
 	refusal := r.session.Sign(&req.Prepared, by)
 	cmd.Refusal = cmp.Or(cmd.Refusal, refusal, r.refuseKill(cmd.Spec))
 	req.Command.FewReplicas = req.Command.FewReplicas && by.Purpose != kv.ForRefund
+	req.Tentative = cmd.Refusal == "" && r.member.wantsTrial(req, by.Fresh)
 	counted := cmp.Or(cmd.Spec, cmd.Named)
 	if req.Spec != nil && req.Spec != cmd.Named {
 		counted = req.Spec // the command inside DISKV.ONCE or DISKV.DB
@@ -71,6 +72,9 @@ func (r *resolver) prepare(cmd *command.Command) string {
 	req.Command.FewReplicas = r.member.fewReplicas.Load()
 	req.Command.MaxValue, req.Command.Databases = uint32(r.member.Settings.ValueLimit(r.member.Options.ValueLimit(level))), uint8(r.member.Node.Shared().Databases)
 	req.Command.NoTouch = r.session.State.NoTouch
+	if req.MayNeedNoSpace() && level >= release.StampedLowDisk {
+		_, req.Command.LowDisk = r.member.Node.LowDisk()
+	}
 	if refusal == nil && req.Spec.MayPublish() {
 		r.stampAudience(req)
 	}
@@ -88,8 +92,13 @@ func (r *resolver) prepare(cmd *command.Command) string {
 	if req.Level > level && len(req.Command.Args) > kv.MaxFirstArgs {
 		return release.TooNew(fmt.Sprintf("a command with more than %d arguments", kv.MaxFirstArgs), req.Level, level)
 	}
+	if req.Level > level && req.Spec.RunsScript() && slices.ContainsFunc(req.Spec.Keys(req.Command.Args), exceedsKey) {
+		return release.TooNew(fmt.Sprintf("an argument of more than %d bytes in KEYS", kv.MaxKey), req.Level, level)
+	}
 	return tooNew(req.Spec.Name, req.Level, level)
 }
+
+func exceedsKey(arg []byte) bool { return len(arg) > kv.MaxKey }
 
 // isNative reports whether a command is one of diskv's own. Pollers call it.
 func isNative(s *kv.Spec) bool { return s != nil && strings.HasPrefix(s.Name, "diskv.") }

@@ -17,6 +17,8 @@ type Sender struct {
 	user    string // see kv.Command
 	born    uint64
 	Purpose kv.Purpose
+	// Fresh means that no other copy of the forwarded command has run, or will run.
+	Fresh bool
 }
 
 // byMember is the sender of a command that needs no permission.
@@ -46,6 +48,9 @@ func (s *Session) StepSender() Sender {
 // CutSender removes the prefixes with which a member names the sender of a forwarded command.
 // It makes their client that of the session, until the next command.
 func (s *Session) CutSender(args [][]byte) (by Sender, rest [][]byte) {
+	if len(args) > 1 && string(args[0]) == route.Fresh {
+		by.Fresh, args = true, args[1:]
+	}
 	var client clienttag.Tag
 	if len(args) > 2 && string(args[0]) == route.ByClient {
 		client, _ = clienttag.Cut(args[1])

@@ -1,0 +1,227 @@
+package kv
+
+import (
+	"errors"
+	"slices"
+
+	"diskv/internal/cold"
+	"diskv/internal/release"
+	"diskv/kv/internal/command"
+	"diskv/kv/internal/program"
+	"diskv/kv/internal/work"
+	"diskv/shard"
+)
+
+// Applications call their reading scripts with EVALSHA, like all others, and a slot for each call would cost an fsync. So a
+// member may try such a call as a linearizable query. The trial ends at the first step that needs the log, such as a write,
+// and the member then submits the same command. Otherwise its reply is the one that a slot would have given.
+//
+// A trial ends like an overdrawn budget, which pcall cannot catch. A script could otherwise swallow the refusal, and report a
+// write that has never happened. The script then runs again, so the side effects of a trial wait for its success.
+
+// trial is the run of a script in a query, although its command may write.
+type trial struct {
+	running  bool
+	declined bool // it has ended, and needs the log
+
+	// The side effects that wait. Those on the tally are in [counting.deferred].
+	holding  bool
+	bytes    int
+	accessed []deferredAccess
+	effects  []func()
+	misfits  []callKind // counted already; see recordForCluster
+}
+
+const (
+	// maxHeldEffects bounds the bytes of side effects that wait. A trial with more lets them happen, so it may be counted twice.
+	maxHeldEffects = 8 << 20
+	// effectBytes is the size of one effect or argument, besides its text.
+	effectBytes = 32
+	// keptEffects is the number of effects whose memory the next trial reuses.
+	keptEffects = 1 << 15
+	// maxIdleArgs bounds the arguments of an idle write, because nobody pays for the look at its keys.
+	maxIdleArgs = 16
+)
+
+// errNeedsLog ends a trial. No client gets it.
+const errNeedsLog = "ERR the script needs the log"
+
+// ObserveScripts makes the store report whether a run of EVAL, EVALSHA or FCALL has needed the log; nil ends that. It reports
+// logged runs, and trials that succeed. name is the first argument, and is valid only during the call.
+func (s *Store) ObserveScripts(observe func(name []byte, neededLog bool)) {
+	s.scripting.observe = observe
+}
+
+// try runs the decoded script as a trial. The results are those of [Store.Query].
+func (s *Store) try(dst []byte, now int64, a *admission) (reply []byte, ok bool) {
+	if !s.has(release.ScriptTrials) {
+		return dst, true
+	}
+	t := &s.trial
+	t.running = true
+	t.declined = false
+	t.holding = true
+	s.counting.deferring = true
+	c := s.newCall(dst, s.now(), max(s.logTime, now)/nanosPerMilli)
+	c.NowIsBound = s.leased.timeIsBound
+	s.start(c, &s.decoded, a)
+	t.running = false
+	postponed := s.values.Postponed()
+	if postponed || t.declined || c.MustRetry {
+		s.dropEffects()
+		return dst, t.declined && !postponed
+	}
+	s.releaseEffects(c.Now)
+	if a.crossed || s.decoded.DB != 0 {
+		s.stats.clusterCheck.recordAdmitted(&s.decoded, a, c.Now+s.wallOffset)
+	}
+	return c.Out, true
+}
+
+// lacksValue reports whether a command has ended for a value that nobody can read. A trial then fails like any read.
+func lacksValue(b *work.Budget) bool {
+	return b.Missing() != nil && !errors.Is(b.Missing(), cold.ErrLater)
+}
+
+// effect runs a side effect of a script, in a trial only after its success. bytes is the memory that it keeps until then.
+func (t *trial) effect(bytes int, run func()) {
+	if !t.holding {
+		run()
+		return
+	}
+	t.effects = append(t.effects, run)
+	t.bytes += effectBytes + bytes
+}
+
+// holdCommand counts the memory that a trial keeps for one command of its script.
+func (s *Store) holdCommand(args [][]byte, now int64) {
+	t := &s.trial
+	for _, arg := range args {
+		t.bytes += 2*effectBytes + len(arg) // it may also be the key of an access
+	}
+	if t.bytes+effectBytes*len(t.accessed) > maxHeldEffects {
+		s.releaseEffects(now)
+	}
+}
+
+// releaseEffects lets the side effects of a trial happen, and all further ones at once. now is in ms.
+func (s *Store) releaseEffects(now int64) {
+	t := &s.trial
+	c := command.Call{Now: now, Budget: &s.budget}
+	for _, a := range t.accessed {
+		s.work++ // varies the draws of LFU
+		c.DB = &s.space.DBs[a.db]
+		s.access(&c, a.item, a.item)
+	}
+	s.counting.settle(true)
+	for _, run := range t.effects {
+		run()
+	}
+	t.forget()
+}
+
+// dropEffects removes the traces of a trial.
+func (s *Store) dropEffects() {
+	s.counting.settle(false)
+	for _, kind := range s.trial.misfits {
+		s.stats.clusterCheck.takeBack(kind)
+	}
+	s.trial.forget()
+}
+
+func (t *trial) forget() {
+	t.holding = false
+	t.bytes = 0
+	t.accessed = emptied(t.accessed)
+	t.effects = emptied(t.effects)
+	t.misfits = emptied(t.misfits)
+}
+
+// emptied returns an empty list, in the same memory unless that is large.
+func emptied[T any](list []T) []T {
+	if cap(list) > keptEffects {
+		return nil
+	}
+	clear(list)
+	return list[:0]
+}
+
+// needLog notes that the run needs the log, and ends it if it is a trial. It returns false in that case.
+func (h *scriptHost) needLog() (goesOn bool) {
+	h.neededLog = true
+	if storeOf(h.outer).trial.running {
+		h.outer.Budget.Abandon(errNeedsLog)
+		return false
+	}
+	return true
+}
+
+// screen looks at the next command of a script, which admit has judged. It returns false if that ends a trial.
+// Logged runs make the same checks, so that the member knows whether the next trial will pay.
+func (h *scriptHost) screen(a *admission, args [][]byte, refusal string) (goesOn bool) {
+	if !h.screens || h.neededLog || a.spec == nil {
+		return true
+	}
+	switch {
+	case a.write && (refusal != "" || !h.isIdle(a.spec, args)): // the log has the present limits and stamps
+		return h.needLog()
+	case a.spec.Flags&(command.ByLog|command.KeepsCursors|command.NoView) != 0:
+		return h.needLog()
+	}
+	return true
+}
+
+// The writes that change nothing while all their keys are absent, and those for which the first key is enough. With them
+// a worker polls an empty queue.
+var (
+	idleWithoutKeys = specsOf("del", "unlink", "getdel", "expire", "pexpire", "expireat", "pexpireat", "persist", "hdel",
+		"lpop", "rpop", "lmpop", "blpop", "brpop", "blmpop", "lrem", "ltrim", "spop", "srem",
+		"zpopmin", "zpopmax", "zmpop", "bzpopmin", "bzpopmax", "bzmpop", "zrem", "zremrangebyscore", "zremrangebyrank", "zremrangebylex")
+	idleWithoutSource = specsOf("rpoplpush", "brpoplpush", "lmove", "blmove", "smove")
+)
+
+func specsOf(names ...string) map[*Spec]bool {
+	specs := make(map[*Spec]bool)
+	for _, s := range keyCommands {
+		if slices.Contains(names, s.Name) {
+			specs[s] = true
+		}
+	}
+	return specs
+}
+
+// isIdle reports whether a write will certainly change nothing. An expired key counts as present, because the write removes it.
+func (h *scriptHost) isIdle(spec *Spec, args [][]byte) bool {
+	needsSource := idleWithoutSource[spec]
+	if !needsSource && !idleWithoutKeys[spec] || len(args) > maxIdleArgs {
+		return false
+	}
+	for i := range command.KeyPositions(spec, args) {
+		if _, present := h.inner.DB.Get(shard.Of(args[i]), args[i]); present {
+			return false
+		}
+		if !h.outer.Logged && h.outer.Env.Withholds(h.inner.DB.Number, args[i]) {
+			return false // a blocked client is about to fill it
+		}
+		if needsSource {
+			break
+		}
+	}
+	return true
+}
+
+// endScreening makes the last checks of a run that has begun after some work of its command, and tells the observer.
+func (h *scriptHost) endScreening(workBefore int) {
+	c, s := h.outer, storeOf(h.outer)
+	if !h.screens || c.Budget.Missing() != nil {
+		return
+	}
+	// Only the log brings an event, such as keymiss, to the subscribers of all members.
+	hasEffects := s.publisher.pending != nil || s.trial.running && s.space.Journal.Len() > 0
+	if hasEffects || c.Budget.Overdrawn() || c.Budget.Used()-workBefore > program.TrialWork(c) {
+		h.needLog()
+	}
+	if observe := s.scripting.observe; observe != nil && (c.Logged || !h.neededLog && !c.MustRetry) {
+		observe(c.Args[1], h.neededLog)
+	}
+}

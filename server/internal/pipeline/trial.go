@@ -1,0 +1,72 @@
+package pipeline
+
+import (
+	"diskv/kv"
+	"diskv/replica"
+	"diskv/server/internal/command"
+	"diskv/server/node"
+)
+
+// A script that writes nothing needs no slot. So EVAL, EVALSHA and FCALL may join a batch of reads, as a trial. If the store
+// declines it, the later commands of the batch have not run either. They all take their way again, and the script is now a write.
+
+// observeScripts lets the present store tell the forecast about its scripts. It runs on the event loop.
+func (m *Member) observeScripts(r *replica.Replica) {
+	if !m.Options.Shardmaster() && !r.Paused() {
+		node.StoreOf(r).ObserveScripts(m.noteScript)
+	}
+}
+
+// wantsTrial reports whether a request is a script that may have a trial, and is likely to gain by it. A session must remember
+// the reply to its operation, unless that is fresh: another copy could write after the trial has answered. Pollers call it.
+func (m *Member) wantsTrial(req *command.Request, fresh bool) bool {
+	if !req.Write || req.Spec == nil || !req.Spec.RunsScript() || req.Command.Session.IsValid() && !fresh {
+		return false
+	}
+	if m.tooFull(req) != "" {
+		return true // its only chance
+	}
+	pays, known := m.forecast.Pays(req.Command.Args[1])
+	if !known {
+		return req.Spec != evalSpec // a new source needs the log, and some programs make one for each call
+	}
+	return pays
+}
+
+var evalSpec, _ = kv.Lookup([]byte("eval"))
+
+// tries reports whether a request that runs here gets its trial. Behind an unanswered write it shares the fsync of that one instead.
+func (e *executor) tries(req *command.Request) bool {
+	b := &e.batch
+	return req.Tentative && !e.replies.refusing && (len(b.reqs) == 0 || b.kind != writes)
+}
+
+// mayLackReplicas reports whether the leader may refuse writes for min-replicas-to-write without the knowledge of this member. A trial
+// then assumes so, and leaves each script to the log that would get this refusal.
+func (m *Member) mayLackReplicas() bool {
+	return m.Settings.MinReplicas.Load() > 0 && !m.Router.View().Leading
+}
+
+// declined returns the requests of the batch if the first one is a declined trial, and otherwise nil. They outlast the batch.
+func (b *batch) declined() []command.Request {
+	if b.reqs[0].outcome != replica.Declined {
+		return nil
+	}
+	rest := make([]command.Request, len(b.reqs))
+	for i := range b.reqs {
+		rest[i] = b.reqs[i].Request
+		rest[i].Encoded = b.reqs[i].given
+		rest[i].Tentative = false
+	}
+	return rest
+}
+
+// executeAgain executes and answers the result of [batch.declined].
+func (e *executor) executeAgain(reqs []command.Request) {
+	defer e.replies.resume(e.replies.mute)
+	for i := range reqs {
+		e.replies.mute.silent = reqs[i].Silent
+		e.execute(&reqs[i], sharedPrograms)
+	}
+	e.finishBatch()
+}
