@@ -28,6 +28,7 @@ type scripted struct {
 }
 
 func newScripted(t *testing.T, level release.Level, lines ...string) *scripted {
+	t.Helper()
 	m := &scripted{Machine: kvtest.New(t)}
 	m.Store.RaiseLevel(level)
 	for _, line := range lines {
