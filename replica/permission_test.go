@@ -69,6 +69,27 @@ func TestAMemberMakesRoomForACopy(t *testing.T) {
 	require.Zero(t, g.leader().r.core.Permit())
 }
 
+// An operator has made room, while the member still asks.
+func TestAMemberKeepsItsDataWhileItsCopyFits(t *testing.T) {
+	g := smallLogs(t, 3)
+	m := g.followers()[0]
+	g.filter = func(e paxos.Envelope) bool { _, permission := e.Message.(paxos.Permission); return !permission }
+	g.leaveBehind(m)
+	g.run(3 * time.Second)
+	g.filter = func(e paxos.Envelope) bool {
+		c, chunk := e.Message.(paxos.SnapshotChunk)
+		_, permission := e.Message.(paxos.Permission)
+		return (!chunk || len(c.Data) == 0) && (!permission || m.r.download.Flows())
+	}
+	m.shortage = nil
+	g.run(5 * time.Second)
+	require.Equal(t, m.index, g.leader().r.core.Permit().Member)
+	require.Empty(t, m.lost)
+	g.filter = nil
+	g.run(5 * time.Second)
+	g.requireConverged()
+}
+
 // A member with a wrong state keeps voting, also in the slot of its permit.
 func TestAVotingMemberMakesRoomForACopy(t *testing.T) {
 	for _, othersStay := range []bool{true, false} {

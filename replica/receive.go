@@ -86,7 +86,9 @@ func (r *Replica) Receive(e paxos.Envelope) {
 	case paxos.Standing:
 		r.onStanding(e.From, m)
 	case paxos.Permission:
-		r.permission.use(m, r.core)
+		if !r.download.Flows() { // the disk may have room by now
+			r.permission.use(m, r.core)
+		}
 	case paxos.ReceiptRequest:
 		r.onReceiptRequest(e.From, m)
 	case paxos.Receipt:

@@ -26,7 +26,7 @@ func (n *node) copyLimit() int64 {
 	return 256 << 10
 }
 
-// sent checks a message. A member of an older release knows neither windows nor other sources.
+// sent checks a message. A group that may have members of an older release knows neither windows nor other sources.
 func (c *copies) sent(n *node, e paxos.Envelope) {
 	w := n.w
 	switch m := e.Message.(type) {
@@ -41,8 +41,8 @@ func (c *copies) sent(n *node, e paxos.Envelope) {
 }
 
 func (c *copies) requireLevel(n *node, m paxos.Message) {
-	if n.build < release.Standings {
-		n.w.fail("member %v of release %v sends a %T: %+v", n, n.build, m, m)
+	if n.w.level < release.Standings && !n.w.unchecked() {
+		n.w.fail("member %v sends a %T at level %v: %+v", n, m, n.w.level, m)
 	}
 }
 

@@ -70,6 +70,9 @@ func (r *Receiver) Active() bool { return r.in != nil }
 // Busy reports whether the disk works on the copy.
 func (r *Receiver) Busy() bool { return r.in != nil && r.in.busy }
 
+// Flows reports whether the disk has accepted the copy under way, so far.
+func (r *Receiver) Flows() bool { return r.in != nil && r.in.offset >= 0 }
+
 // Offer returns the offer of the copy under way, or zero.
 func (r *Receiver) Offer() Offer {
 	if r.in == nil {
