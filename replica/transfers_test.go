@@ -89,6 +89,22 @@ func TestTransferResumes(t *testing.T) {
 	}
 }
 
+func TestALostChunkIsSentAgainAtOnce(t *testing.T) {
+	g, lagging := farBehind(t, 3, release.Current)
+	chunks := 0
+	g.filter = func(e paxos.Envelope) bool {
+		if c, ok := e.Message.(paxos.SnapshotChunk); ok && len(c.Data) > 0 {
+			chunks++
+			return chunks != 2
+		}
+		return true
+	}
+	g.heal()
+	g.run(transfer.ResendAfter / 2)
+	require.True(t, lagging.said("snapshot installed"))
+	g.requireConverged()
+}
+
 // farBehind returns a group with an isolated follower that needs a snapshot of several reads. All others have the same one.
 func farBehind(t *testing.T, size int, level release.Level) (g *rig, lagging *member) {
 	t.Helper()

@@ -43,5 +43,5 @@ var ofComeback = []mutation{
 		"replica", "TestTheLogStaysUntilAMemberHasCaughtUp"},
 	{"a receiver writes the chunks behind a lost one", "replica/internal/transfer/receiver.go",
 		"case p.offset > in.tail:", "case p.offset > in.tail && !MUTANT:",
-		"replica/internal/transfer", "TestLostAndRepeatedMessages"},
+		"replica", "TestALostChunkIsSentAgainAtOnce"},
 }
