@@ -108,6 +108,9 @@ func (s *Store) apply(dst, command []byte) []byte {
 	if a.crossed || cmd.DB != 0 {
 		s.stats.clusterCheck.recordAdmitted(cmd, a, s.now()+s.wallOffset)
 	}
+	if a.keyed {
+		s.stats.requests++
+	}
 	runs := !a.keyed || s.shards.Serves(a.shard)
 	if s.has(release.OrderedPipelines) {
 		runs = s.pipeline.admit(cmd, a.spec, runs)

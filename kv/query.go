@@ -64,6 +64,7 @@ func (s *Store) QueryOrBegin(dst []byte, now int64, query []byte) (reply []byte,
 	s.attempt.accesses = 0
 	if t := s.caches.reads.match(query); t != nil {
 		if reply, done := t.answer(s, dst, now, query); done {
+			s.stats.requests++
 			return reply, nil, true
 		}
 	}
@@ -80,6 +81,9 @@ func (s *Store) query(dst []byte, now int64, query []byte, mayBegin bool) (reply
 	a, refusal := s.admit(&s.decoded)
 	if !a.write && (a.crossed || s.decoded.DB != 0) {
 		s.stats.clusterCheck.recordAdmitted(&s.decoded, a, now/nanosPerMilli+s.wallOffset)
+	}
+	if a.keyed {
+		s.stats.requests++
 	}
 	if refusal == "" && (!command.Runs(a.spec) && a.transaction == nil || a.write && !a.spec.RunsScript()) {
 		refusal = command.ErrNotARead

@@ -10,7 +10,8 @@ import (
 // state, and no command reads them.
 type stats struct {
 	expiredKeys, expiredFields, evicted int64
-	unsaved                             int64 // see Unsaved
+	unsaved                             int64  // see Unsaved
+	requests                            uint64 // commands on keys, of any outcome
 
 	lookups      lookups
 	overruns     overruns
@@ -30,6 +31,9 @@ func (n *stats) reset() {
 // Keys returns the number of keys in the served shards, including expired keys
 // that are not removed yet.
 func (s *Store) Keys() int { return s.space.Keys }
+
+// Requests returns a number that changes with each command on keys that this store runs. Background work yields to them.
+func (s *Store) Requests() uint64 { return s.stats.requests }
 
 // HasRemovals reports whether the state records the removal of any key. So it tells a flushed store from a new one.
 func (s *Store) HasRemovals() bool {

@@ -288,10 +288,12 @@ func TestLargeMigrationFreezesOneBatchAtATime(t *testing.T) {
 		c.change("MOVE 0-16383 1")
 		c.settle()
 		one, two := c.groups[0].dial(0), c.groups[1].dial(0)
+		require.Equal(t, "OK", one.do("CONFIG SET max-copy-throughput 8mb"))
 		const tags = 40
 		for i := range tags {
 			require.Equal(t, "OK", one.do(fmt.Sprintf("SET {%d}data %s", i, strings.Repeat("x", 400_000))))
 		}
+		started := time.Now()
 		num := int64(c.change("MOVE 0-16383 2"))
 		standing := func(m *conn) (config, settled int64) {
 			v, err := m.Do("DISKV.SETTLED")
@@ -334,6 +336,7 @@ func TestLargeMigrationFreezesOneBatchAtATime(t *testing.T) {
 		}
 		t.Logf("%d writes by the giver after it took the config, %d redirects to it, longest write %v", left, sentBack, longest)
 		require.Positive(t, left)
+		require.Greater(t, time.Since(started), time.Second, "15 MiB under the cap, of which the first 5 do not wait")
 		c.settle()
 	})
 }

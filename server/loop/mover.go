@@ -82,6 +82,7 @@ func (m *shardMover) step(rd *round, lowDisk bool) {
 	used, limit := r.Memory()
 	values := m.store.Values()
 	m.mover.Full(limit != 0 && used > limit || lowDisk && values.Active() && values.Stats().On)
+	m.mover.SetLoad(migrate.Load{Requests: m.store.Requests(), Memory: limit, Limit: rd.facts.CopyLimit})
 	m.mover.SetLevel(r.Level())
 	m.mover.SharePrograms(m.store)
 	m.mover.CopySetups(m.store)

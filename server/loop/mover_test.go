@@ -101,3 +101,18 @@ func TestTheMoverAnnouncesNewAddresses(t *testing.T) {
 	c.run(5 * time.Second)
 	require.Equal(t, []shard.Group{{ID: 1, Servers: []string{"z:1"}}}, c.masters.config.Masters(c.masters.r).Newest().Groups)
 }
+
+func TestOnlyCommandsOnKeysMakeAMoveYield(t *testing.T) {
+	c := newCluster(t)
+	c.group.input(func() { c.group.SetClusterLevel(release.Current) })
+	c.run(3 * time.Second)
+	store := c.group.store()
+	require.NotNil(t, store.Migration().Config)
+	require.Zero(t, store.Requests(), "the mover's own commands")
+	require.Equal(t, "+OK", c.group.do("SET", "k", "v"))
+	for reads := range 3 { // the later ones take the short path
+		require.EqualValues(t, 1+reads, store.Requests())
+		_, _, ok := store.QueryOrBegin(nil, c.group.rig.clock().Wall, encode("GET", "k"))
+		require.True(t, ok)
+	}
+}

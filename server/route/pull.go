@@ -29,6 +29,7 @@ func (rt *Router) PullAt(dst []byte, level release.Level, lineage, config uint64
 	if err != nil {
 		return dst, "ERR " + err.Error()
 	}
+	chunkBytes := int(min(limit, kv.MaxChunk))
 	var frozen *kv.Outgoing
 	var foreign, found, waits, leading, applied bool
 	for deadline := time.Now().Add(pullWait); ; {
@@ -51,7 +52,7 @@ func (rt *Router) PullAt(dst []byte, level release.Level, lineage, config uint64
 			})
 			_, _, leading = r.Leader()
 			if waits && leading {
-				rt.node.Loop().Mover().WantedAt(level, config, to, batch)
+				rt.node.Loop().Mover().WantedInChunks(level, config, to, batch, chunkBytes)
 			}
 		}) != nil {
 			return dst, "CLUSTERDOWN " + node.ErrStopped.Error()
@@ -70,7 +71,7 @@ func (rt *Router) PullAt(dst []byte, level release.Level, lineage, config uint64
 	case waits:
 		return dst, migrate.CodeNotYet + " the batch is not frozen here yet"
 	case found:
-		chunk, err := rt.chunk(frozen, min(level, v.Level), cursor, int(min(limit, kv.MaxChunk)))
+		chunk, err := rt.chunk(frozen, min(level, v.Level), cursor, chunkBytes)
 		if err == nil {
 			out, err = migrate.AppendPart(dst, chunk, offset, maxPart)
 		}

@@ -20,6 +20,8 @@
 // It copies the other groups' changes of programs, users and settings ([Mover.SharePrograms]), and
 // before its first shards the users and settings from before any shared change ([Mover.CopySetups]).
 //
+// A move takes all that an idle group has, and yields to the requests of a busy one ([Mover.SetLoad]).
+//
 // A [Conversion] makes a plain group the first group of a cluster.
 //
 // Safety never depends on this package. The group's log judges every proposal (package kv), so

@@ -1,6 +1,7 @@
 package migrate
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -17,6 +18,17 @@ type freeze struct {
 	batch  uint32
 	at     time.Duration // earliest time of the next proposal
 	level  release.Level // of the asking group
+	chunk  int           // the bytes that it asks for at a time; 0: unknown
+
+	proposal *freezeProposal // the last one, until its effect shows
+	latency  latency         // of the proposals
+}
+
+// freezeProposal is what the pace needs to know of a proposal when it has had its effect.
+type freezeProposal struct {
+	at     time.Duration
+	bytes  int64        // the size that it names
+	before kv.Departure // the state at that time
 }
 
 // Wanted is [Mover.WantedAt] for a group of the first feature level.
@@ -29,6 +41,12 @@ func (m *Mover) Wanted(config uint64, to shard.GroupID, batch uint32) {
 // may be frozen, unless the level is too low to install it. The asking group differs from
 // the target if that was forfeited.
 func (m *Mover) WantedAt(level release.Level, config uint64, to shard.GroupID, batch uint32) {
+	m.WantedInChunks(level, config, to, batch, 0)
+}
+
+// WantedInChunks is [Mover.WantedAt] for a group that asks for chunks of a number of bytes. A busy group, or one with
+// little memory, asks for small chunks, and gets small batches.
+func (m *Mover) WantedInChunks(level release.Level, config uint64, to shard.GroupID, batch uint32, chunkBytes int) {
 	i := slices.IndexFunc(m.freezes, func(f *freeze) bool { return f.config == config && f.to == to })
 	if i < 0 {
 		i = len(m.freezes)
@@ -36,9 +54,8 @@ func (m *Mover) WantedAt(level release.Level, config uint64, to shard.GroupID, b
 	}
 	f := m.freezes[i]
 	f.level = level
-	if f.batch != batch {
-		f.batch, f.at = batch, 0
-	}
+	f.chunk = chunkBytes
+	f.batch = batch
 }
 
 // maxHold limits a hold whose end is lost.
@@ -63,13 +80,34 @@ func (m *Mover) stepFreezes() {
 		if i < 0 {
 			return true
 		}
-		if f.level >= m.level && kv.BatchIndex(f.batch) == m.state.Outgoing[i].Batches && m.now >= max(f.at, m.nextFreeze, m.heldUntil) {
-			m.pace()
-			m.propose(kv.AppendFreeze(nil, f.config, f.to, f.batch, m.opts.BatchBytes))
-			f.at = m.now + effectTimeout
+		d := m.state.Outgoing[i]
+		if f.proposal != nil && d.Batches > f.proposal.before.Batches {
+			m.frozen(f, d)
+		}
+		wanted := f.level >= m.level && kv.BatchIndex(f.batch) == d.Batches
+		if wanted && m.now >= max(f.at, m.heldUntil) && !m.pace.sent.overdrawn() {
+			m.proposeFreeze(f, d)
 		}
 		return false
 	})
+}
+
+func (m *Mover) proposeFreeze(f *freeze, d kv.Departure) {
+	bytes := m.pace.batchBytes(m.opts.BatchBytes, f.chunk, f.latency)
+	m.propose(kv.AppendFreeze(nil, f.config, f.to, f.batch, bytes))
+	m.pace.sent.spend(bytes)
+	f.proposal = &freezeProposal{at: m.now, bytes: bytes, before: d}
+	f.at = m.now + effectTimeout
+}
+
+// frozen charges the real size of a batch, and schedules the next one.
+func (m *Mover) frozen(f *freeze, d kv.Departure) {
+	p := f.proposal
+	f.proposal = nil
+	bytes := cmp.Or(d.Bytes-p.before.Bytes, p.bytes) // empty shards are work too
+	m.pace.sent.spend(bytes - p.bytes)
+	f.latency.add(m.now - p.at)
+	f.at = m.pace.restUntil(m.now, p.at, m.now-p.at, bytes)
 }
 
 // SetLevel records the feature level of the group.
@@ -84,16 +122,4 @@ func (m *Mover) lowTarget() string {
 		}
 	}
 	return ""
-}
-
-// burst is the time of unused rate that remains available after a pause: 4 MiB
-// at the default rate.
-const burst = 500 * time.Millisecond
-
-// pace charges one batch of the usual size to the rate. A large shard or many
-// sessions can make a batch larger. The excess does not count, because those
-// shards are frozen already.
-func (m *Mover) pace() {
-	took := time.Duration(float64(m.opts.BatchBytes) / float64(m.opts.Rate) * float64(time.Second))
-	m.nextFreeze = max(m.nextFreeze, m.now-burst) + took
 }

@@ -13,16 +13,15 @@ import (
 // Options are the settings of a [Mover]. A zero value selects the default.
 type Options struct {
 	Group shard.GroupID
-	// ChunkBytes is the usual size of a chunk. The receiving group logs each
-	// chunk as one command. Default 256 KiB.
+	// ChunkBytes is the size of a chunk in an idle group. The receiving group
+	// logs each chunk as one command. Default 512 KiB.
 	ChunkBytes int
-	// BatchBytes is the approximate size of the shards that are frozen
-	// together. Larger batches leave each shard unavailable for longer. Smaller
-	// batches prolong the whole migration. Default 1 MiB.
+	// BatchBytes is the approximate size of the shards that an idle group
+	// freezes together. Larger batches leave each shard unavailable for longer.
+	// Smaller batches prolong the whole migration. Default 2 MiB.
 	BatchBytes int64
-	// Rate limits the bytes of shards that are frozen in a second. So a large
-	// migration leaves disks and processors to the clients of other shards. The
-	// first batches do not wait. Default 8 MiB.
+	// Rate caps the bytes of shards that move in a second, like [Load.Limit].
+	// The first batches do not wait. By default there is no cap.
 	Rate int64
 	// Window limits the chunks of a stream that are proposed and not yet
 	// applied. Default 4.
@@ -68,21 +67,21 @@ type Mover struct {
 	state       kv.Migration
 	level       release.Level // see SetLevel
 
-	standing   standing // of the group, from the shardmasters' last answer
-	standAsk   ask
-	config     ask           // the next config
-	missed     uint64        // a requested config that is no longer kept
-	own        uint64        // the last config of the group that the shardmasters have confirmed
-	differs    bool          // their config of that number differs or does not exist
-	previous   *shard.Config // the config before the group's first one
-	blocked    bool          // the next config returns shards that have not left yet
-	problem    string
-	full       bool // see Full
-	streams    []*stream
-	nextFreeze time.Duration // the earliest time for the next batch at the configured rate
-	heldUntil  time.Duration // see Hold
-	freezes    []*freeze
-	releases   []*pendingRelease
+	standing  standing // of the group, from the shardmasters' last answer
+	standAsk  ask
+	config    ask           // the next config
+	missed    uint64        // a requested config that is no longer kept
+	own       uint64        // the last config of the group that the shardmasters have confirmed
+	differs   bool          // their config of that number differs or does not exist
+	previous  *shard.Config // the config before the group's first one
+	blocked   bool          // the next config returns shards that have not left yet
+	problem   string
+	full      bool // see Full
+	streams   []*stream
+	pace      pace
+	heldUntil time.Duration // see Hold
+	freezes   []*freeze
+	releases  []*pendingRelease
 
 	announcement announcement
 	book         addressBook
@@ -95,9 +94,8 @@ type Mover struct {
 
 // New returns a mover without any questions.
 func New(o Options) *Mover {
-	o.ChunkBytes = cmp.Or(o.ChunkBytes, 256<<10)
-	o.BatchBytes = cmp.Or(o.BatchBytes, 1<<20)
-	o.Rate = cmp.Or(o.Rate, 8<<20)
+	o.ChunkBytes = cmp.Or(o.ChunkBytes, 512<<10)
+	o.BatchBytes = cmp.Or(o.BatchBytes, 2<<20)
 	o.Window = cmp.Or(o.Window, 4)
 	o.PollInterval = cmp.Or(o.PollInterval, 100*time.Millisecond)
 	return &Mover{asker: newAsker(), opts: o}
@@ -116,6 +114,7 @@ func (m *Mover) Step(now time.Duration, leading bool, incarnation uint64, state 
 	m.now = now
 	m.incarnation = incarnation
 	m.state = state
+	m.pace.step(now, m.opts.Rate)
 	m.stepStanding()
 	if m.standing.state == standingRetired {
 		m.abandonCatchUps()

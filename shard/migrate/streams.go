@@ -31,10 +31,27 @@ type stream struct {
 	plain    bool          // the next question omits the feature level, which release 0.1 refuses
 	held     bool          // the first chunk of a batch waits for the programs of its source
 	ended    bool          // the last chunk has been proposed
-	proposed [][]byte      // end cursors of the chunks that are proposed and not yet applied
+	proposed []proposal    // the chunks that are proposed and not yet applied
+
+	chunkBytes int           // the size of the next chunk; all its parts need the same
+	askedAt    time.Duration // time of the last question for a new chunk
+	batch      batchProgress
+	latency    latency // from the question for a chunk to its effect
 
 	checker kv.ChunkChecker
 	refusal error // of the last chunk
+}
+
+// proposal is a chunk on its way through the log.
+type proposal struct {
+	end   []byte        // cursor
+	begun time.Duration // time of its question, or of its arrival if it had to be frozen first
+}
+
+// batchProgress describes the batch that arrives now.
+type batchProgress struct {
+	askedAt, arrivedAt time.Duration // of its first chunk
+	bytes              int64         // so far
 }
 
 // Limits of the pause between two questions for a missing chunk. The first
@@ -65,18 +82,25 @@ func (m *Mover) stepStreams() {
 		s := m.streams[i]
 		s.observe(m.now, in.Cursor)
 		servers := m.addressesOf(in.From)
-		if m.hasSetup(s, servers) && !s.ended && !s.held && len(s.proposed) < m.opts.Window && !m.waitsForRoom(s) && m.due(&s.ask) {
+		if m.hasSetup(s, servers) && m.mayPull(s) {
 			m.pull(s, servers)
 		}
 		m.stepSearch(s, &in)
 	}
 }
 
-// waitsForRoom reports whether a stream is between two batches while the group
-// has no memory for the next one. The other group serves those shards until
-// they are wanted.
-func (m *Mover) waitsForRoom(s *stream) bool {
-	return m.full && len(s.parts) == 0 && kv.StartsBatch(s.next)
+// mayPull reports whether a stream may ask for more now.
+func (m *Mover) mayPull(s *stream) bool {
+	window := m.opts.Window
+	if m.pace.yields(s.batch.bytes) {
+		window = 1
+	}
+	if s.ended || s.held || len(s.proposed) >= window || !m.due(&s.ask) {
+		return false
+	}
+	// The other group serves the shards of the next batch until they are wanted. So only they can wait.
+	betweenBatches := len(s.parts) == 0 && kv.StartsBatch(s.next)
+	return !betweenBatches || !m.full && !m.pace.received.overdrawn()
 }
 
 // is reports whether s belongs to an entry of the group's state.
@@ -91,9 +115,10 @@ func (s *stream) observe(now time.Duration, cursor []byte) {
 	if moved {
 		s.applied, s.movedAt = cursor, now
 	}
-	at := slices.IndexFunc(s.proposed, func(end []byte) bool { return bytes.Equal(end, cursor) })
+	at := slices.IndexFunc(s.proposed, func(p proposal) bool { return bytes.Equal(p.end, cursor) })
 	switch {
 	case moved && at >= 0:
+		s.latency.add(now - s.proposed[at].begun)
 		s.proposed = s.proposed[at+1:]
 	case moved, len(s.proposed) > 0 && now >= s.movedAt+effectTimeout:
 		s.next = cursor
@@ -108,7 +133,11 @@ func (s *stream) observe(now time.Duration, cursor []byte) {
 // members.
 func (m *Mover) pull(s *stream, servers []string) {
 	start, offset := s.next, len(s.parts)
-	args := [][]byte{word("DISKV.PULL"), number(s.config), number(s.to), start, number(m.opts.ChunkBytes), number(offset), number(m.state.Config.Lineage)}
+	if offset == 0 {
+		s.chunkBytes = m.pace.chunkBytes(m.opts.ChunkBytes, s.batch.bytes, s.latency)
+		s.askedAt = m.now
+	}
+	args := [][]byte{word("DISKV.PULL"), number(s.config), number(s.to), start, number(s.chunkBytes), number(offset), number(m.state.Config.Lineage)}
 	if m.level >= release.LevelInPull && !s.plain {
 		args = append(args, number(int(m.level)))
 	}
@@ -144,6 +173,9 @@ func (m *Mover) pull(s *stream, servers []string) {
 			return
 		}
 		m.repeatAfter(&s.ask, 0)
+		if kv.StartsBatch(start) {
+			s.batch = batchProgress{askedAt: s.askedAt, arrivedAt: m.now}
+		}
 		if !m.sharing() || !kv.StartsBatch(start) {
 			m.install(s, chunk, &head)
 			return
@@ -166,8 +198,14 @@ func (m *Mover) install(s *stream, chunk []byte, head *kv.ChunkHead) {
 	if len(s.proposed) == 0 {
 		s.movedAt = m.now
 	}
-	s.proposed = append(s.proposed, head.Next)
+	s.proposed = append(s.proposed, proposal{end: head.Next, begun: max(s.askedAt, s.batch.arrivedAt)})
 	s.next, s.ended = head.Next, head.Last
+	s.batch.bytes += int64(len(chunk))
+	m.pace.received.spend(int64(len(chunk)))
+	if kv.StartsBatch(s.next) {
+		s.ask.at = m.pace.restUntil(m.now, s.batch.askedAt, m.now-s.batch.arrivedAt, s.batch.bytes)
+		s.batch = batchProgress{}
+	}
 }
 
 // BadPull begins the error of every release for wrong arguments of DISKV.PULL.

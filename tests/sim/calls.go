@@ -278,7 +278,7 @@ func (n *node) pull(m *machine, args [][]byte, reply func([]byte), fail func(str
 	switch {
 	case !ok && waits && n.led:
 		n.w.mark("cluster: batch wanted")
-		n.loop.Mover().WantedAt(level, uint64(config), shard.GroupID(to), batch)
+		n.loop.Mover().WantedInChunks(level, uint64(config), shard.GroupID(to), batch, int(limit))
 		fail(migrate.CodeNotYet + " the batch is not frozen yet")
 	case !ok && waits && n.leaderIn(&st) != nil && st.Leader != n.id:
 		fail("MOVED 0 " + n.leaderIn(&st).address(false))

@@ -2,6 +2,7 @@ package sharding
 
 import (
 	"cmp"
+	"container/heap"
 	"fmt"
 	"slices"
 
@@ -80,11 +81,7 @@ func (s *State) nextBatch(config uint64, to shard.GroupID) uint32 {
 // choose returns the smallest shards for the next batch. Together they have at
 // most target bytes, but there is always at least one.
 func (s *State) choose(l *leaving, target int64) []shard.ID {
-	type candidate struct {
-		bytes int64
-		id    shard.ID
-	}
-	candidates := make([]candidate, 0, l.waiting.len())
+	candidates := make(smallestFirst, 0, l.waiting.len())
 	for id := range l.waiting.all {
 		c := candidate{id: id}
 		if d := s.space.DBs[0].Shards[id]; d != nil {
@@ -92,12 +89,10 @@ func (s *State) choose(l *leaving, target int64) []shard.ID {
 		}
 		candidates = append(candidates, c)
 	}
-	slices.SortFunc(candidates, func(a, b candidate) int {
-		return cmp.Or(cmp.Compare(a.bytes, b.bytes), cmp.Compare(a.id, b.id))
-	})
+	heap.Init(&candidates)
 	var chosen []shard.ID
-	total := int64(0)
-	for _, c := range candidates {
+	for total := int64(0); len(candidates) > 0; {
+		c := heap.Pop(&candidates).(candidate)
 		total += c.bytes
 		if total > target && len(chosen) > 0 {
 			break
@@ -105,6 +100,33 @@ func (s *State) choose(l *leaving, target int64) []shard.ID {
 		chosen = append(chosen, c.id)
 	}
 	return chosen
+}
+
+type candidate struct {
+	bytes int64
+	id    shard.ID
+}
+
+// smallestFirst is a heap by size, and then by number. A batch takes a few of thousands of shards, and sorting them
+// all would stall every member for a millisecond.
+type smallestFirst []candidate
+
+func (h *smallestFirst) Len() int { return len(*h) }
+
+func (h *smallestFirst) Less(i, j int) bool {
+	a, b := (*h)[i], (*h)[j]
+	return a.bytes < b.bytes || a.bytes == b.bytes && a.id < b.id
+}
+
+func (h *smallestFirst) Swap(i, j int) { (*h)[i], (*h)[j] = (*h)[j], (*h)[i] }
+
+func (h *smallestFirst) Push(c any) { *h = append(*h, c.(candidate)) }
+
+func (h *smallestFirst) Pop() any {
+	last := len(*h) - 1
+	c := (*h)[last]
+	*h = (*h)[:last]
+	return c
 }
 
 // freezeAll freezes all leaving shards, in one last batch for each target

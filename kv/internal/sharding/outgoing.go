@@ -175,6 +175,7 @@ func (o *Outgoing) ChunkAt(level release.Level, cursor []byte, limit int) ([]byt
 		return nil, fmt.Errorf("batch %d of config %d to group %d: %w", o.batch, o.config, o.to.ID, err)
 	}
 	w := chunkWriter{limit: min(limit, MaxChunk) - chunkFixed - len(cursor), at: at, splitsStrings: level >= release.StringParts}
+	w.entries = make([]byte, 0, max(min(int64(w.limit), o.bytes), 0))
 	complete := o.write(&w)
 	if w.err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrUnreadable, w.err)
@@ -186,7 +187,8 @@ func (o *Outgoing) ChunkAt(level release.Level, cursor []byte, limit int) ([]byt
 		Config: o.config, From: o.from, To: o.to.ID, LogTime: o.logTime, SessionTime: o.logTime + o.sessions.Offset()*nanosPerMilli,
 		Start: cursor, Next: w.at.encode(), Last: complete && o.final, owners: w.owners,
 	}
-	return appendChunk(nil, &head, w.entries), nil
+	size := chunkFixed + len(head.Start) + len(head.Next) + len(w.entries)
+	return appendChunk(make([]byte, 0, size), &head, w.entries), nil
 }
 
 // ErrUnreadable means that this member has the batch, but cannot read a value of it now. Another member may.
