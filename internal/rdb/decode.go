@@ -9,6 +9,7 @@ import (
 	"strconv"
 
 	"diskv/internal/release"
+	"diskv/internal/seq"
 )
 
 // Budget bounds a decoding. A result of false stops it.
@@ -177,8 +178,10 @@ func (d *decoding) distinct(strings [][]byte, width int) {
 		return
 	}
 	if n <= fewStrings && !slices.ContainsFunc(strings, func(s []byte) bool { return len(s) > shortString }) {
+		var seen seq.Sieve
 		for i := 0; i < len(strings) && d.spend(len(strings[i])); i += width {
-			for k := 0; k < i; k += width {
+			suspect := seen.Add(strings[i])
+			for k := 0; k < i && suspect; k += width {
 				repeated = repeated || bytes.Equal(strings[k], strings[i])
 			}
 		}

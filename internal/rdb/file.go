@@ -104,8 +104,17 @@ func newFileReader(visit func(*Record) error) *fileReader {
 //
 // Memory holds one part, one packed encoding, the templates of hashes, and the consumer groups of one stream.
 func ReadFile(in *bufio.Reader, visit func(*Record) error) error {
+	return readFile(&streamInput{in: in}, visit)
+}
+
+// ReadIntactFile is [ReadFile] for a file that [Intact] has confirmed. It does not compute the checksum again.
+func ReadIntactFile(in *bufio.Reader, visit func(*Record) error) error {
+	return readFile(&streamInput{in: in, verified: true}, visit)
+}
+
+func readFile(in *streamInput, visit func(*Record) error) error {
 	f := newFileReader(visit)
-	f.more = &streamInput{in: in}
+	f.more = in
 	var ok bool
 	f.version, ok = Version(f.take(uint64(headSize)))
 	if !ok {
@@ -136,7 +145,7 @@ func (f *fileReader) verify() {
 	}
 	f.more.settle(len(f.rest))
 	want := f.more.sum
-	if got := f.little(8); got != want && got != 0 {
+	if got := f.little(8); got != want && got != 0 && !f.more.verified {
 		f.fail(ErrChecksum)
 	}
 }

@@ -150,6 +150,14 @@ func TestDamageIsFoundWithItsOffset(t *testing.T) {
 		require.NoError(t, err)
 		require.False(t, intact)
 	}
+	offsets := func(read func(*bufio.Reader, func(*Record) error) error) (all []int64) {
+		require.NoError(t, read(bufio.NewReader(bytes.NewReader(sampleFile)), func(r *Record) error {
+			all = append(all, r.Offset)
+			return nil
+		}))
+		return all
+	}
+	require.Equal(t, offsets(ReadFile), offsets(ReadIntactFile))
 	intact, err := Intact(bytes.NewReader(sampleFile), int64(len(sampleFile)))
 	require.NoError(t, err)
 	require.True(t, intact)

@@ -23,6 +23,8 @@ type streamInput struct {
 	peeked []byte // a copy of the next bytes of in; the end of the reader's rest
 	taken  int64  // bytes removed from in
 	sum    uint64 // their checksum
+
+	verified bool // the caller has checked the whole stream, so sum stays 0
 }
 
 // settle removes the peeked bytes from the stream, except for the last ones.
@@ -33,7 +35,12 @@ func (s *streamInput) settle(unread int) {
 	_, _ = s.in.Discard(len(used)) // they are buffered
 }
 
-func (s *streamInput) count(b []byte) { s.taken, s.sum = s.taken+int64(len(b)), checksum(s.sum, b) }
+func (s *streamInput) count(b []byte) {
+	s.taken += int64(len(b))
+	if !s.verified {
+		s.sum = checksum(s.sum, b)
+	}
+}
 
 // extend returns rest with at least n bytes. Its memory grows only as bytes arrive.
 func (s *streamInput) extend(rest []byte, n uint64) ([]byte, error) {

@@ -256,8 +256,13 @@ func (d *Dictionary) Fill(entries []seq.Entry) {
 // lastOfEachName gives each name its last value, at its first place. It reuses the slice.
 func lastOfEachName(entries []seq.Entry) []seq.Entry {
 	kept := entries[:0]
+	var seen seq.Sieve
 	for i := range entries {
-		first := 0
+		first := len(kept)
+		suspect := seen.Add(entries[i].Key)
+		if suspect {
+			first = 0
+		}
 		for first < len(kept) && !bytes.Equal(kept[first].Key, entries[i].Key) {
 			first++
 		}

@@ -146,12 +146,12 @@ func (r *run) writeSingly(b *batch, items []*item) error {
 	imported := 0
 	for i, it := range items {
 		switch err := replies[i].Err(); {
-		case replies[i].IsNull() || verdict.CodeOf(err) == codeBusy:
-			taken = append(taken, it)
-		case err != nil:
-			r.refuse(b.db, b.key(it), it.offset, err)
-		default:
+		case err == nil && !replies[i].IsNull():
 			imported++
+		case err == nil || verdict.CodeOf(err) == codeBusy:
+			taken = append(taken, it)
+		default:
+			r.refuse(b.db, b.key(it), it.offset, err)
 		}
 	}
 	r.count(&r.report.Imported, imported)

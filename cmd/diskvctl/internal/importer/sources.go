@@ -251,10 +251,15 @@ func (s *input) readHistory(ctx context.Context, to Sink) error {
 
 // readRDB passes on no key of a file that is damaged. For a pipe, that shows only at the end.
 func (s *input) readRDB(ctx context.Context, to Sink) error {
-	if err := s.verify(ctx); err != nil {
+	intact, err := s.verify(ctx)
+	if err != nil {
 		return fmt.Errorf("%s: %w; nothing was imported", s.name, err)
 	}
-	err := rdb.ReadFile(s.in, to.Visit)
+	read := rdb.ReadFile
+	if intact {
+		read = rdb.ReadIntactFile
+	}
+	err = read(s.in, to.Visit)
 	if errors.Is(err, rdb.ErrChecksum) {
 		return fmt.Errorf("%s: %w, so an imported key may be wrong: import a sound copy with --replace", s.name, err)
 	} else if errors.As(err, new(*rdb.FileError)) {
@@ -274,16 +279,16 @@ func (s *input) readRDB(ctx context.Context, to Sink) error {
 }
 
 // verify checks a file by its checksum. Only if that fails does it read the records, for the
-// offset of the damage, or because the file has no checksum.
-func (s *input) verify(ctx context.Context) error {
+// offset of the damage, or because the file has no checksum. intact means that the checksum covers the whole file.
+func (s *input) verify(ctx context.Context) (intact bool, _ error) {
 	if s.file == nil {
-		return nil
+		return false, nil
 	}
 	again := func() io.Reader {
 		return &counted{Reader: io.NewSectionReader(s.file, 0, s.size), ctx: ctx, progress: func(_, _ int64) {}}
 	}
 	if intact, err := rdb.Intact(again(), s.size); intact || err != nil {
-		return err
+		return intact, err
 	}
-	return rdb.ReadFile(bufio.NewReaderSize(again(), 64<<10), func(*rdb.Record) error { return nil })
+	return false, rdb.ReadFile(bufio.NewReaderSize(again(), 64<<10), func(*rdb.Record) error { return nil })
 }

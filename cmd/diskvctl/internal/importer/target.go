@@ -148,8 +148,8 @@ func (t *Target) write(ctx context.Context, db int, commands ...[][]byte) ([]cli
 		replies = replies[1:]
 	}
 	for _, reply := range replies {
-		if !isRefusal(reply.Err()) && verdict.CodeOf(reply.Err()) != codeBusy {
-			err = cmp.Or(err, reply.Err())
+		if failure := reply.Err(); failure != nil && !isRefusal(failure) && verdict.CodeOf(failure) != codeBusy {
+			err = cmp.Or(err, failure)
 		}
 	}
 	return replies, advised(err)
