@@ -215,8 +215,11 @@ packages-test: deb ## follow docs/install.md in containers (needs the tools in d
 
 COMPARE = cd tests/bench/load && PATH="$(VALKEY_DIR)/bin:$(KVROCKS_DIR)/bin:$$PATH" $(PROGRESS) $(GO) run ./compare --diskvd $(BIN)/diskvd --out $(OUT) --dir $(CURDIR)
 
-bench-compare: build $(VALKEY_DIR) ## write docs/performance.md: diskv beside Valkey and etcd, ROUNDS (5) times; PARTS=latency,valkey,zones,etcd, PROFILES=dir
-	$(COMPARE) --rounds $(ROUNDS) --duration $(EACH) $(if $(PARTS),--parts $(PARTS)) $(COMPARE_FLAGS) $(if $(PROFILES),--profiles $(abspath $(PROFILES)))
+BASELINE ?= $(BIN)/release-$(lastword $(RELEASES))
+MOVES = $(if $(PARTS),$(findstring move,$(PARTS))$(findstring bulk,$(PARTS)),all)
+
+bench-compare: build $(VALKEY_DIR) $(if $(MOVES),$(BASELINE)) ## write docs/performance.md: diskv beside Valkey and etcd, ROUNDS (5) times; PARTS=latency,valkey,zones,etcd,bulk, PROFILES=dir
+	$(COMPARE) --baseline $(abspath $(BASELINE)) --rounds $(ROUNDS) --duration $(EACH) $(if $(PARTS),--parts $(PARTS)) $(COMPARE_FLAGS) $(if $(PROFILES),--profiles $(abspath $(PROFILES)))
 
 bench-cache: $(VALKEY_DIR) ## compare the hit ratios of each eviction policy with Valkey's
 	PATH="$(VALKEY_DIR)/bin:$$PATH" $(PROGRESS) $(GO) test ./tests/bench -run '^$$' -bench HitRatio -benchtime 1x -timeout 30m

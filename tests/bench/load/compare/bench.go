@@ -24,6 +24,7 @@ type bench struct {
 	settings settings
 	say      io.Writer
 	diskvd   string // path of the program; empty: not built yet
+	baseline string // directory with the programs of the previous release
 
 	// Of the present part:
 	dir     string // directory for the programs and the data of the systems

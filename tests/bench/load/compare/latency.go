@@ -109,6 +109,11 @@ func (b *bench) measureSteady(ctx context.Context, s *system, load steadyLoad) (
 // atRate makes n requests, one in each interval, through whichever sender is free. It returns their latencies in
 // milliseconds, in ascending order.
 func atRate(n int, interval time.Duration, sleep func(time.Duration), senders []func(request int) error) ([]float64, error) {
+	return atRateUntil(func() bool { return false }, n, interval, sleep, senders)
+}
+
+// atRateUntil is [atRate], but makes no request after the first one for which ended returns true.
+func atRateUntil(ended func() bool, n int, interval time.Duration, sleep func(time.Duration), senders []func(request int) error) ([]float64, error) {
 	begun := time.Now()
 	dueAt := func(i int) time.Time { return begun.Add(time.Duration(i) * interval) }
 	due := make(chan int, n)
@@ -131,9 +136,14 @@ func atRate(n int, interval time.Duration, sleep func(time.Duration), senders []
 			sleep(time.Until(dueAt(i)))
 		}
 		due <- i
+		if ended() {
+			n = i + 1
+			break
+		}
 	}
 	close(due)
 	running.Wait()
+	ms = ms[:n]
 	slices.Sort(ms)
 	return ms, errors.Join(errs...)
 }

@@ -4,6 +4,7 @@
 //
 //	go run ./compare --out ../../../docs                           # make bench-compare
 //	go run ./compare --out ../../../docs --parts valkey,zones      # make bench-compare PARTS=valkey,zones
+//	go run ./compare --out /tmp --parts rejoin-small --scale 0.1   # one row of recovery, with a tenth of its data
 //	go run ./compare --out ../../../docs --memory 1000000          # make bench-memory
 //	go run ./compare --out ../../../docs --restart 5000000         # make bench-restart
 //	go run ./compare --out ../../../docs --cold 400000             # make bench-cold
@@ -55,17 +56,18 @@ func run(ctx context.Context, args []string, say io.Writer) error {
 	out := f.String("out", "", "`directory` of performance.json, .md and .svg")
 	dir := f.String("dir", ".", "`directory` below which the systems keep their data; on a disk")
 	f.IntVar(&s.Rounds, "rounds", 5, "`number` of rounds")
-	f.Float64Var(&s.Scale, "scale", 1, "`factor` for the number of requests of each load beside Valkey, and in the zones")
+	f.Float64Var(&s.Scale, "scale", 1, "`factor` for the number of requests of each load beside Valkey, and in the zones; and for the data of bulk")
 	f.DurationVar(&s.Duration, "duration", 5*time.Second, "`duration` of each measurement of latency, and beside etcd")
 	f.DurationVar(&s.Warmup, "warmup", 2*time.Second, "`duration` of the load before each measurement")
 	f.IntVar(&s.Keys, "keys", 100_000, "`number` of keys")
 	f.IntVar(&s.ValueBytes, "value-bytes", 100, "length of a value in `bytes`")
 	profiles := f.String("profiles", "", "`directory` for processor profiles of diskvd under each load, taken after the rounds; none: no profiles")
-	list := f.String("parts", "", "`list` of the parts to measure, from "+allParts+" (default: all, unless --memory, --restart or --cold is given)")
+	list := f.String("parts", "", "`list` of the parts to measure, from "+partNames()+" (default: all, unless --memory, --restart or --cold is given)")
 	memory := f.Int("memory", 0, "measure the memory per key, with this `number` of keys")
 	restart := f.Int("restart", 0, "measure the loading of this `number` of keys and a restart")
 	cold := f.Int("cold", 0, "measure values-on-disk beside Kvrocks, with this `number` of keys")
 	diskvd := f.String("diskvd", "", "absolute `path` of the program to measure (default: a plain build of this tree)")
+	baseline := f.String("baseline", "", "absolute path of the `directory` with the programs of the previous release, for moves")
 	render := f.Bool("render", false, "measure nothing: make the page and the chart from performance.json")
 	switch err := f.Parse(args); {
 	case err != nil:
@@ -99,6 +101,7 @@ func run(ctx context.Context, args []string, say io.Writer) error {
 		return err
 	}
 	b.diskvd = *diskvd
+	b.baseline = *baseline
 	for _, part := range []struct {
 		wanted  bool
 		measure func() error
@@ -115,17 +118,35 @@ func run(ctx context.Context, args []string, say io.Writer) error {
 			err = errors.Join(part.measure(), n.write(*out))
 		}
 	}
+	for _, p := range bulkParts {
+		if slices.Contains(parts, p.name) && err == nil {
+			err = errors.Join(b.compareBulk(ctx, p, n), n.write(*out))
+		}
+	}
 	return errors.Join(err, os.RemoveAll(b.root))
 }
 
-// allParts lists the parts that run in rounds.
-const allParts = "latency,valkey,zones,etcd"
+// allParts lists the parts that run in rounds. The last one stands for all of bulkParts.
+const allParts = "latency,valkey,zones,etcd,bulk"
 
-func parseParts(list string) ([]string, error) {
-	parts := strings.FieldsFunc(strings.ToLower(list), func(r rune) bool { return r == ',' || r == ' ' })
-	for _, p := range parts {
-		if !slices.Contains(strings.Split(allParts, ","), p) {
-			return nil, fmt.Errorf("--parts: there is no part %q: choose from %s", p, allParts)
+func bulkNames() (names []string) {
+	for _, p := range bulkParts {
+		names = append(names, p.name)
+	}
+	return names
+}
+
+func partNames() string { return allParts + "," + strings.Join(bulkNames(), ",") }
+
+func parseParts(list string) (parts []string, _ error) {
+	for _, p := range strings.FieldsFunc(strings.ToLower(list), func(r rune) bool { return r == ',' || r == ' ' }) {
+		switch {
+		case p == "bulk":
+			parts = append(parts, bulkNames()...)
+		case slices.Contains(strings.Split(partNames(), ","), p):
+			parts = append(parts, p)
+		default:
+			return nil, fmt.Errorf("--parts: there is no part %q: choose from %s", p, partNames())
 		}
 	}
 	return parts, nil

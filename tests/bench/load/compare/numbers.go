@@ -28,6 +28,8 @@ type numbers struct {
 	PerKey  *memoryResults  `json:"per_key,omitempty"`
 	Cold    *results        `json:"cold,omitempty"`
 	Restart *restartResults `json:"restart,omitempty"`
+
+	Bulk map[string]*bulkResults `json:"bulk,omitempty"` // by the name of the part
 }
 
 // origin says when, of which code and where a part was measured.

@@ -29,6 +29,8 @@ var pageTemplate = template.Must(template.New(pageFile).Funcs(template.FuncMap{
 	"cold":     (*results).coldRows,
 	"places":   (*zoneResults).rows,
 	"zoneMean": func(z *zoneResults) string { return z.ratio().timesWithRange() },
+	"bulk":     (*numbers).bulkRows,
+	"stamps":   (*numbers).bulkStamps,
 	"machines": (*numbers).machines,
 }).Parse(pageText))
 
@@ -103,6 +105,11 @@ func (n *numbers) machines() string {
 	}
 	if n.Restart != nil {
 		add("restart", n.Restart.Machine)
+	}
+	for _, p := range bulkParts {
+		if r := n.Bulk[p.name]; r != nil {
+			add(p.name, r.Machine)
+		}
 	}
 	for i := 0; i < len(texts) && len(texts) > 1; i++ {
 		texts[i] += " for " + strings.Join(parts[texts[i]], ", ")

@@ -6,6 +6,7 @@ import (
 	"net"
 	"os"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -16,6 +17,7 @@ import (
 // Their delays are random, spare forwarded commands and other servers, and use Go's timers.
 type proxy struct {
 	addr    string
+	delay   atomic.Int64 // ns
 	stop    context.CancelFunc
 	running sync.WaitGroup
 }
@@ -29,13 +31,17 @@ func newProxy(server string, delay time.Duration) (*proxy, error) {
 	ctx, stop := context.WithCancel(context.Background())
 	context.AfterFunc(ctx, func() { _ = l.Close() })
 	p := &proxy{addr: l.Addr().String(), stop: stop}
+	p.setDelay(delay)
 	p.running.Go(func() {
 		for near, err := l.Accept(); err == nil; near, err = l.Accept() {
-			p.running.Go(func() { connect(ctx, near, server, delay) })
+			p.running.Go(func() { p.connect(ctx, near, server) })
 		}
 	})
 	return p, nil
 }
+
+// setDelay also applies to the open connections.
+func (p *proxy) setDelay(d time.Duration) { p.delay.Store(int64(d)) }
 
 func (p *proxy) close() {
 	p.stop()
@@ -43,7 +49,7 @@ func (p *proxy) close() {
 }
 
 // connect carries both directions of a connection, until one of them ends.
-func connect(ctx context.Context, near net.Conn, server string, delay time.Duration) {
+func (p *proxy) connect(ctx context.Context, near net.Conn, server string) {
 	far, err := net.Dial("tcp", server)
 	if err != nil {
 		_ = near.Close()
@@ -55,7 +61,7 @@ func connect(ctx context.Context, near net.Conn, server string, delay time.Durat
 	var directions sync.WaitGroup
 	for _, ends := range [][2]net.Conn{{near, far}, {far, near}} {
 		queue := make(chan chunk, 1024)
-		directions.Go(func() { receive(ends[0], queue, delay) })
+		directions.Go(func() { p.receive(ends[0], queue) })
 		directions.Go(func() {
 			deliver(ends[1], queue)
 			hangUp()
@@ -73,11 +79,11 @@ type chunk struct {
 	due   time.Time
 }
 
-func receive(from net.Conn, queue chan<- chunk, delay time.Duration) {
+func (p *proxy) receive(from net.Conn, queue chan<- chunk) {
 	defer close(queue)
 	buffer := make([]byte, 64<<10)
 	for n, err := from.Read(buffer); err == nil; n, err = from.Read(buffer) {
-		queue <- chunk{bytes.Clone(buffer[:n]), time.Now().Add(delay)}
+		queue <- chunk{bytes.Clone(buffer[:n]), time.Now().Add(time.Duration(p.delay.Load()))}
 	}
 }
 

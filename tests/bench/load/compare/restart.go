@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"time"
 
 	"diskv/tests/process"
@@ -39,7 +38,7 @@ func (b *bench) compareRestarts(ctx context.Context, keys int) (*restartResults,
 	r := &restartResults{origin: o, Keys: keys}
 	for _, s := range []*system{
 		single(diskv, a[0], diskvd, "--dir", "data", "--listen", a[0]),
-		single(valkey, a[1], slices.Concat(valkeyLine("data", a[1]), appendOnly("always"))...),
+		single(valkey, a[1], durableValkeyLine("data", a[1])...),
 	} {
 		row, err := s.loadAndRestart(ctx, keys, b.dir)
 		if err != nil {

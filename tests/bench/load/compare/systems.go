@@ -170,18 +170,23 @@ func plainCommand(ctx context.Context, dir string, line []string) *exec.Cmd {
 }
 
 // start starts the processes and waits until they are ready.
-func (s *system) start(ctx context.Context, dir string) (err error) {
+func (s *system) start(ctx context.Context, dir string) error {
 	for _, p := range s.servers {
 		if s.name == valkey || s.name == everysec { // diskvd forms a group only in a directory that it has created
 			if err := os.MkdirAll(filepath.Join(dir, p.name), 0o700); err != nil {
 				return err
 			}
 		}
-		if p.Child, err = process.Spawn(plainCommand(ctx, dir, p.line), filepath.Join(dir, p.name+".log")); err != nil {
+		if err := p.spawn(ctx, dir); err != nil {
 			return err
 		}
 	}
 	return process.Await(ctx, s.name, s.check)
+}
+
+func (p *server) spawn(ctx context.Context, dir string) (err error) {
+	p.Child, err = process.Spawn(plainCommand(ctx, dir, p.line), filepath.Join(dir, p.name+".log"))
+	return err
 }
 
 // check returns an error if a process has ended or is not ready.
@@ -214,12 +219,14 @@ func accepts(addr string) func() error {
 	}
 }
 
-// reports returns a function that fails until the INFO of a server contains a text.
-func reports(addr, text string) func() error {
+// reports returns a function that fails until the INFO of a server contains some texts.
+func reports(addr string, texts ...string) func() error {
 	return func() error {
 		info, err := ask(addr, "INFO")
-		if err == nil && !strings.Contains(string(info.Str), text) {
-			err = fmt.Errorf("%s does not report %s", addr, text)
+		for _, text := range texts {
+			if err == nil && !strings.Contains(string(info.Str), text) {
+				err = fmt.Errorf("%s does not report %s", addr, text)
+			}
 		}
 		return err
 	}
