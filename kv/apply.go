@@ -199,6 +199,7 @@ func (s *Store) start(c *command.Call, cmd *Command, a *admission) {
 	c.Args, c.MaxValue, c.Shard, c.Crossed = cmd.Args, cmd.limit(), a.shard, a.crossed
 	c.Waiting, c.FromSource = cmd.Waiting, cmd.fromSource
 	c.FromValkey = cmd.fromValkey
+	c.DeepPaths = cmd.deepPaths
 	s.stats.lookups.present = command.Lookups{}
 	if s.attempt.running {
 		s.attempt.limit(&s.budget)

@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"diskv/internal/datatype"
+	"diskv/internal/quoted"
 	"diskv/internal/release"
 	"diskv/internal/seq"
 	"diskv/kv/internal/image"
@@ -61,7 +62,7 @@ func (c *ChunkChecker) entries(entries []byte) (cost int64, err error) {
 		}
 		cost += work.Seek * int64(len(p.Entries))
 		if err := c.part(p); err != nil {
-			return fmt.Errorf("%v %.200q: %w", p.Type, p.Key, err)
+			return quoted.Errorf("%v %.200q: %w", p.Type, p.Key, err)
 		}
 		return nil
 	})

@@ -1,9 +1,9 @@
 package kv
 
 import (
-	"fmt"
 	"iter"
 
+	"diskv/internal/quoted"
 	"diskv/internal/rdb"
 
 	"diskv/internal/release"
@@ -75,7 +75,7 @@ func (s *Store) CheckCollections() (err error) {
 			}
 			err = (&Collection{it.Kind(), it.Entries()}).Check()
 			if err != nil {
-				err = fmt.Errorf("%v %.200q in database %d is inconsistent: %w", it.Kind(), it.Key(), db, err)
+				err = quoted.Errorf("%v %.200q in database %d is inconsistent: %w", it.Kind(), it.Key(), db, err)
 			}
 			return err == nil
 		})

@@ -10,6 +10,7 @@ import (
 	"diskv/internal/acl"
 	"diskv/internal/audience"
 	"diskv/internal/clienttag"
+	"diskv/internal/deeppaths"
 	"diskv/internal/release"
 	"diskv/internal/wire"
 	"diskv/kv/internal/command"
@@ -81,8 +82,9 @@ type Command struct {
 	Client clienttag.Tag
 	Args   [][]byte // name and arguments
 
-	fromSource bool // see [command.Call.FromSource]; a step implies it, so it has no encoding
-	fromValkey bool // the same for [command.Call.FromValkey]
+	fromSource bool              // see [command.Call.FromSource]; a step implies it, so it has no encoding
+	fromValkey bool              // the same for [command.Call.FromValkey]
+	deepPaths  deeppaths.Setting // and for [command.Call.DeepPaths]
 }
 
 // The flags of an encoded command, in the order of their bits in the log.

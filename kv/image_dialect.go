@@ -3,6 +3,7 @@ package kv
 import (
 	"fmt"
 
+	"diskv/internal/quoted"
 	"diskv/internal/rdb"
 	"diskv/internal/release"
 	"diskv/internal/script"
@@ -80,7 +81,7 @@ func featuresOf(l *script.Library) rdb.Features {
 	return f
 }
 
-func nameOfLibrary(l *script.Library) string { return fmt.Sprintf("library %.200q", l.Name) }
+func nameOfLibrary(l *script.Library) string { return quoted.Sprintf("library %.200q", l.Name) }
 
 func (m *Image) firstDatedHash() string {
 	for _, d := range m.view.Used() {

@@ -1,12 +1,12 @@
 package kv
 
 import (
-	"fmt"
 	"math"
 	"slices"
 	"strings"
 
 	"diskv/internal/acl"
+	"diskv/internal/quoted"
 	"diskv/internal/release"
 	"diskv/internal/wire"
 	"diskv/kv/internal/setup"
@@ -70,7 +70,7 @@ func (s *Store) AdoptLogins(later Logins) error {
 		case u == nil:
 			deleted = append(deleted, c.Name)
 		case !userFits(u, s.level), s.level < release.UserFiles && limitsDatabases(u):
-			return fmt.Errorf("feature level %v of this moment cannot hold the rules of user %q", s.level, c.Name)
+			return quoted.Errorf("feature level %v of this moment cannot hold the rules of user %q", s.level, c.Name)
 		default:
 			changed = append(changed, u)
 		}

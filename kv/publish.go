@@ -2,11 +2,11 @@ package kv
 
 import (
 	"bytes"
-	"fmt"
 	"slices"
 	"strings"
 
 	"diskv/internal/audience"
+	"diskv/internal/quoted"
 	"diskv/internal/rdb"
 	"diskv/internal/resp"
 	"diskv/kv/internal/command"
@@ -73,7 +73,7 @@ func publish(c *command.Call) {
 		s.publisher.pending.Add(Publication{scope, bytes.Clone(channel), c.Budget.Append([]byte{}, payload)})
 	}
 	if f := &s.feed; f.on() && c.Logged && !s.replicaOf.move.Phase.Frozen() && c.Going() {
-		if scope == ToCluster || f.recorder.Offer(rdb.ShardMessages, func() string { return fmt.Sprintf("channel %.200q", channel) }) {
+		if scope == ToCluster || f.recorder.Offer(rdb.ShardMessages, func() string { return quoted.Sprintf("channel %.200q", channel) }) {
 			f.recorder.Add(strings.ToUpper(c.Spec.Name), channel, payload)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"strings"
 
+	"diskv/internal/deeppaths"
 	"diskv/internal/release"
 	"diskv/internal/script"
 	"diskv/internal/upstream"
@@ -86,6 +87,9 @@ func (s *Store) executeFromSource(cmd *Command, commands [][][]byte, full bool) 
 	if s.has(release.ModuleStreams) {
 		cmd.fromValkey = valkeyjson.Unmark(commands)
 	}
+	if s.has(release.DeepPaths) {
+		cmd.deepPaths = deeppaths.Unmark(commands)
+	}
 	a := &s.admitted
 	*a = admission{}
 	if len(commands) == 1 {
@@ -160,6 +164,9 @@ var limitRemedies = map[string]string{
 // refused describes the refusal of a source's command.
 func refused(args [][]byte, refusal string) *linkError {
 	remedy, mendable := limitRemedies[refusal]
+	if strings.HasSuffix(refusal, deeppaths.ErrDoubt) {
+		remedy = ": give the user +info +config|get"
+	}
 	return &linkError{upstream.Describe(args) + " was refused: " + strings.TrimPrefix(refusal, "ERR ") + remedy, !mendable}
 }
 

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"diskv/internal/quoted"
 	"diskv/internal/release"
 	"diskv/internal/switchover"
 	"diskv/kv/internal/command"
@@ -123,7 +124,7 @@ func (s *Store) Obstacles() (obstacles []string) {
 		}
 	}
 	for _, index := range s.Indexes() {
-		obstacles = append(obstacles, fmt.Sprintf("database %d has the index %.200q, and a sharded cluster has no search: remove it with FT.DROPINDEX", index.Database, index.Name))
+		obstacles = append(obstacles, quoted.At(s.level, quoted.Errorf("database %d has the index %.200q, and a sharded cluster has no search: remove it with FT.DROPINDEX", index.Database, index.Name)))
 	}
 	if s.indexes.Dropping() {
 		obstacles = append(obstacles, "FT.DROPINDEX is still deleting the keys of an index: wait for its reply")

@@ -53,7 +53,7 @@ func changedKeyWith(c *command.Call, features rdb.Features) (by string, feature 
 			feature = rdb.FieldDates
 		}
 		if feature&features != 0 {
-			return it.Describe(change.DB.Number), feature
+			return it.DescribeAt(c.Level, change.DB.Number), feature
 		}
 	}
 	return "", 0

@@ -27,9 +27,22 @@ func (g *group) divert(i int) (l net.Listener, moved string) {
 // intercept passes all new connections to a member through the test. cut breaks the open ones.
 func (g *group) intercept(i int) (cut func()) {
 	g.t.Helper()
+	return g.interceptAfter(i, nil)
+}
+
+// interceptAfter is intercept, but passes nothing until a channel is closed, if there is one.
+func (g *group) interceptAfter(i int, begin <-chan struct{}) (cut func()) {
+	g.t.Helper()
 	l, moved := g.divert(i)
 	var open sync.Map
+	ended := g.t.Context().Done()
 	pass := func(to, from net.Conn) {
+		if begin != nil {
+			select {
+			case <-begin:
+			case <-ended:
+			}
+		}
 		_, _ = io.Copy(to, from)
 		_ = to.Close()
 	}

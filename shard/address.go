@@ -36,21 +36,21 @@ func CheckAddress(address string) error {
 	}
 	for _, b := range []byte(address) {
 		if b <= ' ' || b >= 0x7f || b == ',' { // addresses appear in lines and comma-separated lists
-			return fmt.Errorf("address %q contains the character %q", address, b)
+			return fmt.Errorf("address %+q contains the character %+q", address, b)
 		}
 	}
 	if path, ok := strings.CutPrefix(address, "unix:"); ok {
 		if !strings.HasPrefix(path, "/") || path == "/" {
-			return fmt.Errorf("address %q needs an absolute path; write unix:/path", address)
+			return fmt.Errorf("address %+q needs an absolute path; write unix:/path", address)
 		}
 		return nil
 	}
 	i := strings.LastIndexByte(address, ':')
 	if i <= 0 || !validHost(address[:i]) {
-		return fmt.Errorf("address %q is neither host:port nor unix:/path", address)
+		return fmt.Errorf("address %+q is neither host:port nor unix:/path", address)
 	}
 	if port, err := strconv.ParseUint(address[i+1:], 10, 16); err != nil || port == 0 {
-		return fmt.Errorf("address %q: its port is not a number from 1 to 65535", address)
+		return fmt.Errorf("address %+q: its port is not a number from 1 to 65535", address)
 	}
 	return nil
 }

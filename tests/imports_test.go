@@ -20,7 +20,7 @@ const module = "diskv"
 
 // pure are the packages that decide. They take the time, the disk's answers and
 // chance as inputs, so that the same inputs always give the same outputs.
-var pure = []string{"internal/cold", "internal/paging", "paxos", "replica", "kv", "shard", "internal/acl", "internal/audience", "internal/backlog", "internal/datatype", "internal/geo", "internal/lua", "internal/ordered", "internal/hll", "internal/indexdef", "internal/jsondoc", "internal/jsonpath", "internal/valkeyjson", "internal/rdb", "internal/ingest", "internal/script", "internal/seq", "internal/stream", "internal/paged", "internal/bitmap", "internal/clienttag", "internal/origin", "internal/upstream", "internal/switchover", "server/dispatch", "server/loop", "internal/groupopt", "internal/sizing", "internal/health"}
+var pure = []string{"internal/cold", "internal/paging", "paxos", "replica", "kv", "shard", "internal/acl", "internal/audience", "internal/backlog", "internal/datatype", "internal/geo", "internal/lua", "internal/ordered", "internal/hll", "internal/indexdef", "internal/jsondoc", "internal/jsonpath", "internal/valkeyjson", "internal/deeppaths", "internal/quoted", "internal/rdb", "internal/ingest", "internal/script", "internal/seq", "internal/stream", "internal/paged", "internal/bitmap", "internal/clienttag", "internal/origin", "internal/upstream", "internal/switchover", "server/dispatch", "server/loop", "internal/groupopt", "internal/sizing", "internal/health"}
 
 // arrows says which packages of this module each may import. A directory
 // without a line may import none, and everything below a directory has that
@@ -32,7 +32,7 @@ var arrows = map[string][]string{
 	"replica":  {"internal/diskspace", "internal/resp", "internal/cold", "replica/internal", "paxos", "internal/sizing", "internal/groupopt", "internal/coroutine", "internal/clienttag", "internal/origin", "internal/release", "internal/wire"},
 	"shard":    {"internal/wire"},
 	"kv": {
-		"internal/cold", "internal/sizing", "internal/paging", "internal/ordered", "internal/valkeyjson", "kv/internal", "kv/internal/types/stream", "internal/indexdef", "shard", "internal/datatype", "internal/groupopt", "internal/acl", "internal/audience", "internal/backlog", "internal/clienttag", "internal/origin", "internal/upstream", "internal/switchover", "internal/piece", "internal/rdb", "internal/script", "internal/seq", "internal/stream", "internal/paged",
+		"internal/cold", "internal/sizing", "internal/paging", "internal/ordered", "internal/valkeyjson", "internal/deeppaths", "internal/quoted", "kv/internal", "kv/internal/types/stream", "internal/indexdef", "shard", "internal/datatype", "internal/groupopt", "internal/acl", "internal/audience", "internal/backlog", "internal/clienttag", "internal/origin", "internal/upstream", "internal/switchover", "internal/piece", "internal/rdb", "internal/script", "internal/seq", "internal/stream", "internal/paged",
 		"internal/release", "internal/record", "internal/wire", "internal/resp",
 	},
 	// No package below kv imports kv, so no command can name the store.
@@ -42,11 +42,11 @@ var arrows = map[string][]string{
 	},
 	"kv/internal/types": {
 		"kv/internal/types", "kv/internal/value", "kv/internal/dated", "kv/internal/draft", "kv/internal/command", "kv/internal/effect", "kv/internal/keyspace", "kv/internal/work",
-		"shard", "internal/bitmap", "internal/datatype", "internal/geo", "internal/hll", "internal/jsondoc", "internal/jsonpath", "internal/valkeyjson", "internal/lua/portable", "internal/rdb", "internal/release", "internal/resp", "internal/seq", "internal/stream",
+		"shard", "internal/bitmap", "internal/datatype", "internal/geo", "internal/hll", "internal/jsondoc", "internal/jsonpath", "internal/valkeyjson", "internal/deeppaths", "internal/quoted", "internal/lua/portable", "internal/rdb", "internal/release", "internal/resp", "internal/seq", "internal/stream",
 	},
 	"kv/internal/search": {
 		"kv/internal/search", "internal/coroutine", "internal/paging", "internal/indexdef", "kv/internal/command", "kv/internal/dated", "kv/internal/draft", "kv/internal/image", "kv/internal/keyspace", "kv/internal/work", "shard",
-		"internal/acl", "internal/geo", "internal/jsondoc", "internal/jsonpath", "internal/lua/portable", "internal/piece", "internal/release", "internal/resp", "internal/seq", "internal/vector", "internal/wire",
+		"internal/acl", "internal/geo", "internal/jsondoc", "internal/jsonpath", "internal/lua/portable", "internal/piece", "internal/quoted", "internal/release", "internal/resp", "internal/seq", "internal/vector", "internal/wire",
 	},
 	"kv/internal/value": {
 		"kv/internal/draft", "kv/internal/command", "kv/internal/effect", "kv/internal/keyspace", "kv/internal/work",
@@ -57,9 +57,9 @@ var arrows = map[string][]string{
 	"kv/internal/dated":    {"internal/seq"},
 	"kv/internal/victims":  {"kv/internal/command", "kv/internal/keyspace", "shard"},
 	"kv/internal/draft":    {"kv/internal/command", "kv/internal/dated", "kv/internal/keyspace", "kv/internal/work", "internal/release", "internal/resp", "internal/seq"},
-	"kv/internal/command":  {"internal/rdb", "internal/datatype", "kv/internal/keyspace", "kv/internal/work", "shard", "internal/acl", "internal/hll", "internal/paged", "internal/release", "internal/resp", "internal/seq"},
+	"kv/internal/command":  {"internal/deeppaths", "internal/rdb", "internal/datatype", "kv/internal/keyspace", "kv/internal/work", "shard", "internal/acl", "internal/hll", "internal/paged", "internal/release", "internal/resp", "internal/seq"},
 	"kv/internal/spill":    {"shard", "tests/coldtest", "internal/cold", "kv/internal/keyspace", "kv/internal/work"},
-	"kv/internal/keyspace": {"internal/cold", "internal/ordered", "internal/btreenode", "internal/datatype", "kv/internal/dated", "kv/internal/work", "shard", "internal/paged", "internal/piece", "internal/record", "internal/release", "internal/seq", "internal/wire"},
+	"kv/internal/keyspace": {"internal/quoted", "internal/cold", "internal/ordered", "internal/btreenode", "internal/datatype", "kv/internal/dated", "kv/internal/work", "shard", "internal/paged", "internal/piece", "internal/record", "internal/release", "internal/seq", "internal/wire"},
 	"kv/internal/cursor":   {"internal/ordered", "kv/internal/command", "kv/internal/image", "kv/internal/keyspace", "kv/internal/work", "shard", "internal/release", "internal/wire"},
 	"kv/internal/session":  {"internal/ordered", "kv/internal/image", "kv/internal/keyspace", "shard", "internal/acl", "internal/release", "internal/wire"},
 	"kv/internal/program": {
@@ -128,7 +128,7 @@ var arrows = map[string][]string{
 	"server/internal/clientlist":  {"internal/resp"},
 	"server/internal/duty":        {"server/internal/stats", "server/monitor", "server/node", "replica", "kv", "internal/release"},
 	"server/internal/allkeys":     {"kv", "shard", "internal/resp"},
-	"server/internal/follow":      {"internal/sizing", "internal/valkeyjson", "internal/sockets", "internal/indexdef", "internal/respconn", "server/config", "server/node", "replica", "paxos", "kv", "shard", "internal/certs", "internal/ingest", "internal/rdb", "internal/release", "internal/resp", "internal/switchover", "internal/upstream"},
+	"server/internal/follow":      {"internal/deeppaths", "internal/sizing", "internal/valkeyjson", "internal/sockets", "internal/indexdef", "internal/respconn", "server/config", "server/node", "replica", "paxos", "kv", "shard", "internal/certs", "internal/ingest", "internal/rdb", "internal/release", "internal/resp", "internal/switchover", "internal/upstream"},
 	"server/internal/graphs":      {"server/node", "replica", "kv"},
 	"server/internal/guard":       {"datadir", "internal/iolock"},
 	"server/internal/idle":        {"server/node", "replica", "internal/collector", "server/internal/hugepages"},
@@ -159,7 +159,7 @@ var arrows = map[string][]string{
 	// Tools read directories with the code of those who write them, and run nothing.
 	"datadir/inspect":     {"internal/memneed", "internal/indexdef", "internal/datatype", "internal/ingest", "datadir", "replica", "paxos", "kv", "shard", "shard/master", "wal", "snapshot", "internal/groupopt", "internal/host", "datadir/internal", "internal/cold", "internal/origin", "internal/upstream", "internal/rdb", "internal/release", "internal/vfs", "internal/resp", "internal/stream"},
 	"internal/envelope":   {"internal/input", "internal/release", "internal/wire"},
-	"internal/groupopt":   {"internal/record", "internal/resp", "internal/wire"},
+	"internal/groupopt":   {"internal/quoted", "internal/record", "internal/resp", "internal/wire"},
 	"internal/acl":        {"internal/datatype", "internal/resp", "internal/wire"},
 	"internal/origin":     {"internal/clienttag", "internal/piece", "internal/wire"},
 	"internal/upstream":   {"internal/resp", "internal/wire"},
@@ -190,7 +190,8 @@ var arrows = map[string][]string{
 	"internal/paging":         {},
 	"internal/script":         {"internal/lua", "internal/release", "internal/resp", "internal/verdict"},
 	"internal/record":         {"internal/release", "internal/wire"},
-	"internal/stream":         {"internal/seq"},
+	"internal/stream":         {"internal/quoted", "internal/seq"},
+	"internal/quoted":         {"internal/release"},
 	"internal/throttle":       {"internal/vfs"},
 	"internal/verdict":        {"internal/resp"},
 	// What carries bytes between peers knows nothing of what they mean.

@@ -176,7 +176,7 @@ func (a *app) checkPlain(ctx context.Context, leader member) error {
 // copyCapture stores the snapshot that a leader has captured, and verifies it.
 func (a *app) copyCapture(ctx context.Context, c capture, store blob.Store, draw archive.Progress) (*archive.History, archive.Object, error) {
 	var received int64
-	return archive.Import(ctx, store, c.key, &chunks{next: func() ([]byte, error) {
+	content := &chunks{next: func() ([]byte, error) {
 		ctx, cancel := context.WithTimeout(ctx, a.timeout)
 		defer cancel()
 		v, err := a.client.Ask(ctx, c.leader.address, "DISKV.BACKUP", "READ")
@@ -186,7 +186,9 @@ func (a *app) copyCapture(ctx context.Context, c capture, store blob.Store, draw
 		received += int64(len(v.Str))
 		draw(received, max(received, int64(c.leader.number("snapshot_bytes")))) // an estimate
 		return v.Str, nil
-	}}, draw)
+	}}
+	size := c.leader.number("used_memory_dataset") + c.leader.number("values_file_bytes")
+	return archive.Import(ctx, store, c.key, blob.Estimated(content, int64(size)), draw)
 }
 
 // beginBackup finds the leader of a group, which captures its state.

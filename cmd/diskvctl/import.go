@@ -56,7 +56,7 @@ func (a *app) importCommand() *cobra.Command {
 		Use: "import SOURCE", Short: "Copy the data of a Redis or Valkey into the cluster", Args: cli.Arguments(1, 1),
 		Long: `Copy all keys, functions and indexes of a Redis or Valkey into the cluster. SOURCE is one of these:
 
-  dump.rdb           an RDB file, also gzipped; - reads standard input
+  dump.rdb           an RDB file, also compressed; - reads standard input
   appendonlydir      an append-only directory, or a single append-only file
   redis://HOST:PORT  a running server or cluster; compare --help has the whole form of the URL
 

@@ -148,6 +148,9 @@ func (c setupCommands) report(dir string, s *site.Site, next string) error {
 	if s.CAEnds {
 		c.Warnf("the CA expires on %s, and all certificates with it: see docs/security.md#certificates", s.Expires.Format(time.DateOnly))
 	}
+	if len(s.CALacks) > 0 {
+		c.Warnf("strict clients, such as Python 3.13, refuse these certificates, because the CA lacks %s: see docs/security.md#certificates", strings.Join(s.CALacks, ", and "))
+	}
 	folders := make(map[string][]string)
 	for _, name := range s.Written() {
 		folder := filepath.Join(dir, filepath.Dir(name))

@@ -30,6 +30,14 @@ func ExportPaced(id ID, state *replica.SnapshotTask, hurried func() bool) (key s
 	})
 }
 
+// bytesOf returns the approximate size of an image, or 0 if it does not know it.
+func bytesOf(image replica.Image) int64 {
+	if sized, ok := image.(interface{ Bytes() int64 }); ok {
+		return sized.Bytes()
+	}
+	return 0
+}
+
 // piped returns the output of a function. After Close its next write fails.
 func piped(write func(io.Writer) error) io.ReadCloser {
 	r, w := io.Pipe()

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"time"
 
+	"diskv/internal/blob"
 	"diskv/paxos"
 	"diskv/replica"
 )
@@ -126,10 +127,11 @@ func (w *Writer) cover(ctx context.Context, h *History, archived paxos.Slot) err
 	if export == nil {
 		export = Export
 	}
+	size := bytesOf(state.Image) // an export may take the image
 	key, content := export(h.ID, state)
 	key, content = Encrypt(w.publicKeys(), key, content)
 	defer func() { _ = content.Close() }()
-	if err := w.o.Store.Put(ctx, key, content); err != nil {
+	if err := w.o.Store.Put(ctx, key, blob.Estimated(content, size)); err != nil {
 		return err
 	}
 	w.noteRestorable(state.Header.Slot, archived)

@@ -15,7 +15,8 @@ import (
 // starts with a dot. Several goroutines and processes may use a store at once.
 type Store interface {
 	// Put durably creates or replaces an object. Readers see a complete object or none, even
-	// after a crash. Any error of content other than io.EOF leaves the store unchanged.
+	// after a crash. Any error of content other than io.EOF leaves the store unchanged. Content that may be
+	// large must be [Estimated].
 	Put(ctx context.Context, name string, content io.Reader) error
 	// Get opens an object. The error for a missing one matches fs.ErrNotExist.
 	Get(ctx context.Context, name string) (io.ReadCloser, error)

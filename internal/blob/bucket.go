@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"crypto/md5"
-	"encoding/base64"
 	"fmt"
 	"io"
 	"slices"
@@ -18,11 +16,6 @@ import (
 
 const (
 	s3Scheme = "s3://"
-
-	// An upload holds one part in memory. S3 takes 10,000 parts, so they grow after 73 GiB.
-	smallParts     = 5000
-	smallPartBytes = 15 << 20
-	largePartBytes = 255 << 20
 
 	abortTimeout = 5 * time.Second
 )
@@ -64,11 +57,15 @@ func (b bucket) Put(ctx context.Context, name string, content io.Reader) error {
 	if err := checkName(name); err != nil {
 		return err
 	}
-	p := &parts{content: cancelable{ctx, content}}
+	expected, _ := content.(estimated)
+	size, err := partBytes(expected.bytes)
+	if err != nil {
+		return b.explain("write", name, err)
+	}
+	p := &parts{content: cancelable{ctx, content}, size: size}
 	if err := p.next(); err != nil {
 		return err
 	}
-	var err error
 	if p.last {
 		_, err = b.client.PutObject(ctx, b.name, b.prefix+name, bytes.NewReader(p.Bytes()), int64(p.Len()), p.checksum(), "",
 			minio.PutObjectOptions{DisableContentSha256: true})
@@ -111,43 +108,15 @@ func (b bucket) putParts(ctx context.Context, key string, p *parts) (err error) 
 	return err
 }
 
-// parts splits the content of an upload. The buffer holds the current part.
-type parts struct {
-	bytes.Buffer
-	content io.Reader
-	number  int
-	total   int64 // bytes of all parts so far
-	last    bool
-}
-
-// next reads a part. The buffer is empty after the end of the content.
-func (p *parts) next() error {
-	p.Reset()
-	if p.last {
-		return nil
-	}
-	size := int64(smallPartBytes)
-	p.number++
-	if p.number > smallParts {
-		size = largePartBytes
-	}
-	n, err := p.ReadFrom(io.LimitReader(p.content, size))
-	p.last, p.total = n < size, p.total+n
-	return err
-}
-
-// checksum returns Content-MD5, the one checksum that all S3 servers verify.
-func (p *parts) checksum() string {
-	sum := md5.Sum(p.Bytes())
-	return base64.StdEncoding.EncodeToString(sum[:])
-}
-
 func (b bucket) Get(ctx context.Context, name string) (io.ReadCloser, error) {
 	if err := checkName(name); err != nil {
 		return nil, err
 	}
-	body, _, _, err := b.client.GetObject(ctx, b.name, b.prefix+name, minio.GetObjectOptions{})
-	return body, b.explain("read", name, err)
+	body, object, _, err := b.client.GetObject(ctx, b.name, b.prefix+name, minio.GetObjectOptions{})
+	if err != nil {
+		return nil, b.explain("read", name, err)
+	}
+	return &download{ctx: ctx, bucket: b, name: name, object: object, body: body}, nil
 }
 
 func (b bucket) List(ctx context.Context, prefix string) ([]Object, error) {

@@ -1,16 +1,21 @@
 package certs
 
 import (
+	"bytes"
 	"crypto"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
+	"crypto/rsa"
 	"crypto/tls"
 	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/asn1"
 	"encoding/pem"
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"time"
 
 	"diskv/internal/input"
@@ -71,6 +76,8 @@ func ParseAuthority(certPEM, keyPEM []byte) (Authority, error) {
 		return Authority{}, err
 	case !pair.Leaf.IsCA:
 		return Authority{}, errors.New("the certificate is not that of a CA")
+	case pair.Leaf.KeyUsage != 0 && pair.Leaf.KeyUsage&x509.KeyUsageCertSign == 0:
+		return Authority{}, errors.New("the key usage of the CA lacks keyCertSign, so no client would accept its certificates")
 	case time.Now().After(pair.Leaf.NotAfter):
 		return Authority{}, fmt.Errorf("the CA expired on %s", pair.Leaf.NotAfter.Format(time.DateOnly))
 	}
@@ -79,6 +86,28 @@ func ParseAuthority(certPEM, keyPEM []byte) (Authority, error) {
 
 // Expires returns the time from which nobody accepts the certificates of this CA.
 func (a Authority) Expires() time.Time { return a.cert.NotAfter }
+
+// Flaws returns what strict clients, such as Python from 3.13 on, miss in the certificate of this CA. Go accepts it anyway.
+func (a Authority) Flaws() (lacks []string) {
+	const minRSABits = 2048
+	basicConstraints := asn1.ObjectIdentifier{2, 5, 29, 19}
+	if a.cert.KeyUsage == 0 {
+		lacks = append(lacks, "a key usage with keyCertSign")
+	}
+	if !slices.ContainsFunc(a.cert.Extensions, func(e pkix.Extension) bool { return e.Id.Equal(basicConstraints) && e.Critical }) {
+		lacks = append(lacks, "critical basic constraints")
+	}
+	if len(a.cert.SubjectKeyId) == 0 {
+		lacks = append(lacks, "a subject key identifier")
+	}
+	if len(a.cert.AuthorityKeyId) == 0 && !bytes.Equal(a.cert.RawIssuer, a.cert.RawSubject) {
+		lacks = append(lacks, "an authority key identifier")
+	}
+	if key, ok := a.cert.PublicKey.(*rsa.PublicKey); ok && key.N.BitLen() < minRSABits {
+		lacks = append(lacks, "an RSA key of at least 2048 bits")
+	}
+	return lacks
+}
 
 // Issue returns a client certificate for a key. With hosts, it is also the certificate of a server at
 // these names or IP addresses.

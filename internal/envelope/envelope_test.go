@@ -175,3 +175,19 @@ func FuzzOpen(f *testing.F) {
 		}
 	})
 }
+
+func TestOtherKindsOfKeysAreNoTypos(t *testing.T) {
+	plugin := "age1yubikey1" + strings.Repeat("q", 59)
+	for text, kind := range map[string]string{plugin: "plugin", "ssh-ed25519 AAAAC3Nza me@here": "SSH", "AGE-PLUGIN-YUBIKEY-1QQQQQQ": "plugin"} {
+		_, public := ParsePublicKeys(text)
+		_, private := ParsePrivateKeys([]byte("# a comment\n" + text))
+		for _, err := range []error{public, private} {
+			require.ErrorContains(t, err, kind)
+			require.NotContains(t, err.Error(), "typo")
+		}
+	}
+	_, err := ParsePrivateKeys([]byte("-----BEGIN OPENSSH PRIVATE KEY-----\r\nb3Blbg=="))
+	require.ErrorContains(t, err, "an SSH key")
+	_, err = ParsePublicKeys("age1rdcaq1" + strings.Repeat("q", 52))
+	require.ErrorContains(t, err, "typo")
+}

@@ -25,6 +25,23 @@ const (
 
 var privateKey = regexp.MustCompile(`(?i)` + privatePrefix + `(PQ-)?1[A-Z0-9]{20,}`)
 
+// pluginKey matches a public key of a plugin, whose name ends with a further 1. A native key has none, unless by a typo.
+var pluginKey = regexp.MustCompile(`^` + publicPrefix + `[a-z][a-z0-9+._-]{1,31}1[a-z0-9]{6,}$`)
+
+// otherKind names the kind of a public or private key that age takes, and diskv does not. It is empty for any other text.
+func otherKind(text string) string {
+	const nativeLength = 62
+	mayBeNative := strings.HasPrefix(text, publicPrefix+"pq1") || max(len(text)-nativeLength, nativeLength-len(text)) <= 2
+	switch {
+	case strings.HasPrefix(text, "AGE-PLUGIN-"), pluginKey.MatchString(text) && !mayBeNative:
+		return "a key of an age plugin or a hardware token"
+	case strings.HasPrefix(text, "ssh-"), strings.HasPrefix(text, "sk-ssh-"), strings.HasPrefix(text, "ecdsa-sha2-"),
+		strings.HasPrefix(text, "-----BEGIN") && strings.HasSuffix(text, "PRIVATE KEY-----"):
+		return "an SSH key"
+	}
+	return ""
+}
+
 // PublicKeys are recipients of age, sorted, with commas between them. The private key of any one
 // opens an envelope. The empty value means no encryption.
 type PublicKeys string
@@ -42,7 +59,11 @@ func ParsePublicKeys(text string) (PublicKeys, error) {
 	}
 	words := strings.FieldsFunc(text, func(r rune) bool { return r == ',' || unicode.IsSpace(r) })
 	for i, word := range words {
-		if _, err := PublicKeys(word).recipients(); err != nil {
+		_, err := PublicKeys(word).recipients()
+		if kind := otherKind(input.Clean(word)); err != nil && kind != "" {
+			return "", fmt.Errorf("key %d is %s, which diskv does not support: give a public key of diskvctl backup keygen or age-keygen", i+1, kind)
+		}
+		if err != nil {
 			return "", fmt.Errorf("key %d is no public key of age, or has a typo: give the word beginning with %s that diskvctl backup keygen has printed", i+1, publicPrefix)
 		}
 	}
@@ -97,6 +118,8 @@ func ParsePrivateKeys(content []byte) (keys PrivateKeys, _ error) {
 		switch {
 		case line == "" || line[0] == '#':
 			continue
+		case otherKind(line) != "":
+			return nil, fmt.Errorf("line %d is %s, which diskv does not support: give the file that diskvctl backup keygen has written", i+1, otherKind(line))
 		case strings.HasPrefix(line, publicPrefix):
 			return nil, fmt.Errorf("line %d is a public key: give the file with the line that begins with %s", i+1, privatePrefix)
 		case strings.HasPrefix(line, "age-encryption.org/") || strings.Contains(line, "AGE ENCRYPTED FILE"):

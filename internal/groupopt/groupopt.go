@@ -15,6 +15,7 @@ import (
 	"time"
 	"unicode"
 
+	"diskv/internal/quoted"
 	"diskv/internal/wire"
 )
 
@@ -79,7 +80,7 @@ func (o Option) Check(value string) error {
 		return fmt.Errorf("%w: option %d", wire.ErrBadValue, uint8(o))
 	}
 	if !valid {
-		return fmt.Errorf("%w: %.80q for %v", wire.ErrBadValue, value, o)
+		return quoted.Errorf("%w: %.80q for %v", wire.ErrBadValue, value, o)
 	}
 	return nil
 }

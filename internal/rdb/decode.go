@@ -99,6 +99,10 @@ func (r *reader) encoding(first uint64) Kind {
 		r.require(first <= streamRedis72 && !slices.Contains([]uint64{zsetText, moduleOpaque, uint64(KindModule), 8, hashZipmap, listZiplist}, first))
 		return Kind(first)
 	}
+	if first == opNoEvict && !r.fromValkey() && r.level >= release.Redis812Payloads {
+		r.lose(lostProtection)
+		first = r.byte()
+	}
 	if first == opKeyMeta && !r.fromValkey() {
 		r.skipKeyMeta()
 		first = r.byte()
@@ -116,6 +120,8 @@ func (d *decoding) lastEncoding() uint64 {
 		return pathHashValkey
 	case d.fromValkey():
 		return hashDatedValkey
+	case d.level >= release.Redis812Payloads:
+		return rateLimiter
 	case recent:
 		return hashTemplateStrings
 	}
@@ -164,6 +170,13 @@ func (r *reader) value(encoding Kind) Value {
 		return Value{Kind: KindStream, Stream: r.stream(encoding)}
 	case arrayValue:
 		r.skipArray()
+	case roaringBitmap:
+		r.skipBitmap()
+	case setListpackDated, setDated:
+		r.skipDatedSet(encoding)
+	case rateLimiter:
+		r.foreign = "rate limiters (GCRA) of Redis 8.12"
+		r.number()
 	default:
 		return r.module(encoding)
 	}

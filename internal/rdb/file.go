@@ -199,6 +199,8 @@ func (f *fileReader) skipHint(op uint64) bool {
 	switch {
 	case op == opFrequency:
 		f.byte()
+	case op == opNoEvict && !f.fromValkey():
+		f.lose(lostProtection)
 	case op == opIdle, op == opFlashIdle, op == opSlotNumber:
 		numbers = 1
 	case op == opResize:

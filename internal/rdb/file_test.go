@@ -238,3 +238,24 @@ func FuzzReadFile(f *testing.F) {
 		_, _ = DecodeLibraries(Seal(slices.Clone(file)), new(allowance(1<<20)), release.Current)
 	})
 }
+
+func TestRecordsOfRedis812(t *testing.T) {
+	const protected = "f1 00 0170 0176 "
+	all, err := readRecords(bytes.NewReader(fileOf("REDIS0017", golden.Hex("fc e803000000000000 "+protected+
+		"21 0161 09 03616263  22 0162"+noDate+"03616263  23 0163"+noDate+"02 00 0178 43e8 0179  24 0164 43e8  00 016b 0176"))))
+	require.NoError(t, err)
+	require.Len(t, all, 6)
+	require.Equal(t, []string{lostProtection}, all[0].Lost)
+	require.EqualValues(t, 1000, all[0].Expiry)
+	for i, name := range []string{"bitmaps", "members expire", "members expire", "rate limiters"} {
+		require.Contains(t, all[1+i].Foreign, name)
+	}
+	require.Equal(t, words("v"), all[5].Value.Strings)
+	require.Empty(t, all[5].Lost)
+
+	payload := append(golden.Hex("f1 00 0176 1100"), make([]byte, 8)...)
+	for level, want := range map[release.Level]error{release.Fourth: ErrFormat, release.Redis812Payloads: nil} {
+		_, err := (&decoding{budget: unlimited{}, level: level}).decode(payload)
+		require.ErrorIs(t, err, want)
+	}
+}

@@ -7,6 +7,8 @@ import (
 
 // This file skips the data that diskv cannot hold, and names it.
 
+const lostProtection = "its protection from eviction (BLESS) is left out"
+
 // lose records a skipped detail of the present value.
 func (d *decoding) lose(detail string) {
 	if !slices.Contains(d.lost, detail) {
@@ -78,6 +80,27 @@ func (r *reader) skipArray() {
 		default:
 			r.require(false)
 		}
+	}
+}
+
+// skipBitmap reads a length, and the bitmap as one string.
+func (r *reader) skipBitmap() {
+	r.foreign = "roaring bitmaps of Redis 8.12"
+	r.number()
+	r.skipString()
+}
+
+// skipDatedSet reads the smallest date, and then a listpack, or a count and for each member a date and a string.
+func (r *reader) skipDatedSet(encoding Kind) {
+	r.foreign = "sets of Redis 8.12 whose members expire"
+	r.take(8)
+	if encoding == setListpackDated {
+		r.skipString()
+		return
+	}
+	for range r.repeat(r.number(), workElement) {
+		r.number()
+		r.skipString()
 	}
 }
 

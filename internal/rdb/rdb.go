@@ -3,7 +3,7 @@
 //
 //	encoding (1) | value | version (2) | CRC-64 (8)
 //
-// It writes the plainest encoding of each type, and reads those of Redis 2.0 to 8.10 and of
+// It writes the plainest encoding of each type, and reads those of Redis 2.0 to 8.12 and of
 // Valkey 9. Decoding trusts nothing. A payload pays for memory and time from a budget, and a
 // file is read as a stream.
 package rdb
@@ -62,6 +62,11 @@ const (
 	hashNamesStrings     = 31
 	hashTemplateStrings  = 32
 
+	roaringBitmap    = 33 // these four are of Redis 8.12
+	setListpackDated = 34
+	setDated         = 35
+	rateLimiter      = 36
+
 	pathHashValkey = 23
 )
 
@@ -80,6 +85,7 @@ const (
 const (
 	opFlashIdle  = 107 // in Redis Enterprise
 	opSlotNumber = 121 // the same
+	opNoEvict    = 241 // in Redis; it has no operand
 	opTemplate   = 242 // in Redis
 	opKeyMeta    = 243 // in Redis
 	opSlotImport = 243 // in Valkey

@@ -7,6 +7,7 @@ import (
 	"iter"
 	"slices"
 
+	"diskv/internal/quoted"
 	"diskv/internal/seq"
 )
 
@@ -105,7 +106,7 @@ func (c *Content) OtherRows(last ID, length int, add func(seq.Entry) bool) error
 	}
 	for _, g := range c.Groups {
 		if err := g.rows(add); err != nil {
-			return fmt.Errorf("consumer group %.64q: %w", g.Name, err)
+			return quoted.Errorf("consumer group %.64q: %w", g.Name, err)
 		}
 	}
 	return c.producerRows(add)

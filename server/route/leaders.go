@@ -99,6 +99,25 @@ func (rt *Router) AskLeader(ctx context.Context, leader paxos.ReplicaID) (commit
 	return paxos.Slot(slot), err
 }
 
+// electionPatience is the number of election timeouts after which a member without a leader expects none soon.
+const electionPatience = 4
+
+// AwaitElection returns the view after an ordinary election. It does not wait at a member that has had no leader for longer,
+// because that one may be cut off from the others.
+func (rt *Router) AwaitElection() *View {
+	for {
+		v := rt.View()
+		left := v.leaderless + electionPatience*rt.opts.Replica.ElectionTimeout - rt.node.Uptime()
+		if v.Known || left <= 0 {
+			return v
+		}
+		changed := rt.awaitChange(v, time.Now().Add(left))
+		if !changed {
+			return rt.View()
+		}
+	}
+}
+
 // QueryLeader sends a question of a follower to its leader, once. Without an answer in time
 // the reply is zero.
 func (rt *Router) QueryLeader(limit time.Duration, args [][]byte) (reply resp.Value) {

@@ -32,8 +32,7 @@ type relay struct {
 	bytes   int64
 	running bool // a goroutine empties the queue
 	late    bool // publishers do not wait for this member
-
-	unanswered time.Time // end of the last question that it has not answered in time
+	silent  bool // nobody waits for it; see [Router.noteSilence]
 }
 
 // relayed is one encoded command. Without a receipt nobody waits for its reply.
@@ -60,8 +59,6 @@ const (
 	relayWindow = 256 << 10
 	// relayPause is the time between two attempts to reach a member.
 	relayPause = 50 * time.Millisecond
-	// askPause is the time for which [Router.Answering] omits a silent member.
-	askPause = 5 * time.Second
 )
 
 func (m *relayed) size() int64 { return int64(relayedBytes + len(m.command)) }
@@ -123,7 +120,7 @@ func (rt *Router) queueRelayed(addrs []string, commands [][]byte, r *receipt) bo
 		to := all.byAddr[addr]
 		for i, command := range commands {
 			m := relayed{command: command, index: i}
-			if r != nil && !to.late {
+			if r != nil && !to.late && !to.silent {
 				m.receipt = r
 				r.missing++
 			} else if to.bytes >= rt.opts.MaxMemoryBytes/relayShare {
@@ -202,7 +199,7 @@ func (all *relays) close() {
 func (rt *Router) AskSiblings(args [][]byte) []resp.Value { return rt.AskMembers(rt.Siblings(), args) }
 
 // AskMembers sends a PUBSUB command to other members, about their own subscribers. A member that does not
-// answer in time has a zero reply.
+// answer in time, or is silent already, has a zero reply.
 func (rt *Router) AskMembers(addrs []string, args [][]byte) []resp.Value {
 	deadline := time.Now().Add(rt.relayPatience())
 	ctx, cancel := context.WithDeadline(rt.ctx, deadline)
@@ -210,34 +207,17 @@ func (rt *Router) AskMembers(addrs []string, args [][]byte) []resp.Value {
 	replies := make([]resp.Value, len(addrs))
 	var asking sync.WaitGroup
 	for i, addr := range addrs {
+		if rt.relays.isSilent(addr) {
+			continue
+		}
 		asking.Go(func() {
 			var err error
 			replies[i], err = rt.relays.links.call(ctx, addr, args)
 			if err != nil && !time.Now().Before(deadline) {
-				rt.relays.noteSilence(addr)
+				rt.noteSilence(addr)
 			}
 		})
 	}
 	asking.Wait()
 	return replies
-}
-
-func (all *relays) noteSilence(addr string) {
-	all.mu.Lock()
-	defer all.mu.Unlock()
-	if all.byAddr[addr] == nil {
-		all.byAddr[addr] = &relay{}
-	}
-	all.byAddr[addr].unanswered = time.Now()
-}
-
-// Answering removes the members that have lately kept [Router.AskMembers] waiting in vain. So a silent
-// member delays frequent questions only now and then.
-func (rt *Router) Answering(addrs []string) []string {
-	rt.relays.mu.Lock()
-	defer rt.relays.mu.Unlock()
-	return slices.DeleteFunc(addrs, func(addr string) bool {
-		to := rt.relays.byAddr[addr]
-		return to != nil && time.Since(to.unanswered) < askPause
-	})
 }

@@ -202,6 +202,9 @@ func (rt *Router) Publish(r *replica.Replica) {
 		}
 		next.Leader, next.HadLeader = leader, true
 	}
+	if old.Known && !next.Known {
+		next.leaderless = rt.node.Uptime()
+	}
 	next.Forwards = rt.node.Shared().Forward
 	next.Serving = next.Forwards && !next.Leading && r.Serves()
 	if rt.placement != nil {

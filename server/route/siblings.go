@@ -28,7 +28,8 @@ func (rt *Router) AskGroup(args [][]byte) []resp.Value {
 	ctx, cancel := context.WithCancel(rt.ctx)
 	defer cancel() // closes the connections with late replies, so that a member can drop the command
 	v := rt.View()
-	return rt.gather(v, rt.siblings(v), func(addr string, answer func(resp.Value)) {
+	answering := rt.siblings(v).Where(func(id paxos.ReplicaID) bool { return !rt.relays.isSilent(v.Addr(id)) })
+	return rt.gather(v, answering, func(addr string, answer func(resp.Value)) {
 		reply, _ := rt.relays.links.call(ctx, addr, args)
 		answer(reply)
 	})
@@ -130,7 +131,7 @@ func (o *outbound) stream(ctx context.Context, addr string, args [][]byte, answe
 }
 
 // gather runs talk for some members, each on a goroutine of its own, and returns the first
-// answer of each. A failed member gets a tenth of the usual time, so it stalls no client.
+// answer of each. A failed member gets a tenth of the usual time, and a silent one none.
 func (rt *Router) gather(v *View, members paxos.Members, talk func(addr string, answer func(resp.Value))) []resp.Value {
 	replies := make([]resp.Value, members.Span())
 	arrived := make(chan siblingReply, len(replies))
@@ -143,12 +144,20 @@ func (rt *Router) gather(v *View, members paxos.Members, talk func(addr string, 
 				arrived <- siblingReply{id, v}
 			}
 		}
-		if addr := v.Addr(id); addr != "" && rt.spawn(func() { talk(addr, answer) }) {
+		addr := v.Addr(id)
+		asked := addr != "" && rt.spawn(func() { talk(addr, answer) })
+		if asked && !rt.relays.isSilent(addr) {
 			missing = missing.With(id)
 		}
 	}
 	soon, late := time.After(rt.relayPatience()/10), time.After(rt.relayPatience())
 	judged := make(chan GroupHealth, 1)
+	giveUp := func(silent paxos.Members) {
+		missing &^= silent
+		for _, addr := range v.Addrs(silent) {
+			rt.noteSilence(addr)
+		}
+	}
 	for missing != 0 || len(arrived) > 0 {
 		select {
 		case r := <-arrived:
@@ -157,9 +166,9 @@ func (rt *Router) gather(v *View, members paxos.Members, talk func(addr string, 
 		case <-soon:
 			rt.spawn(func() { judged <- rt.Health(v.group) }) // it may wait for a stalled loop
 		case health := <-judged:
-			missing = missing.Where(func(id paxos.ReplicaID) bool { return health.Of(int(id)) != Failed })
+			giveUp(missing.Where(func(id paxos.ReplicaID) bool { return health.Of(int(id)) == Failed }))
 		case <-late:
-			missing = 0
+			giveUp(missing)
 		case <-rt.ctx.Done():
 			return replies
 		}

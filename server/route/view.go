@@ -53,6 +53,7 @@ type View struct {
 	self        paxos.ReplicaID
 	addrs       [paxos.MaxReplicas]string   // see Addr
 	readdressed bool                        // see changedMembers
+	leaderless  time.Duration               // uptime at which this member lost its last leader
 	following   bool                        // another member is known to lead
 	shards      *[shard.Count]kv.ShardState // only in a sharded group
 	changed     chan struct{}               // closed when a newer view replaces this one

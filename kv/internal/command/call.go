@@ -4,6 +4,7 @@ import (
 	"bytes"
 
 	"diskv/internal/acl"
+	"diskv/internal/deeppaths"
 	"diskv/internal/hll"
 	"diskv/internal/release"
 	"diskv/internal/resp"
@@ -96,6 +97,9 @@ type Call struct {
 	FromSource bool
 	// FromValkey gives the JSON edits of such a command the meaning of Valkey.
 	FromValkey bool
+	// DeepPaths says whether such edits create the missing objects of their paths. CreatedPaths means that one has.
+	DeepPaths    deeppaths.Setting
+	CreatedPaths bool
 	// Searched marks a query whose only key has been looked up. Found is its item, or zero.
 	Searched bool
 	Found    keyspace.Item

@@ -62,7 +62,7 @@ func (p *syntaxParser) take(prefix string) bool {
 }
 
 func (p *syntaxParser) fail() {
-	panic(fmt.Sprintf("command: mistake at byte %d of the syntax %q", p.at, p.text))
+	panic(fmt.Sprintf("command: mistake at byte %d of the syntax %+q", p.at, p.text))
 }
 
 func (p *syntaxParser) parameter() parameter {

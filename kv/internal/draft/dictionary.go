@@ -37,11 +37,14 @@ const (
 // HashBytes is the size of the hash before a hashed name.
 const HashBytes = 4
 
+// HashOf returns the hash of a name.
+func HashOf(name []byte) uint32 { return crc32.Checksum(name, castagnoli) }
+
 // AppendHashed appends the hash of a name, and the name. In the order of such keys a hash
 // is a cursor that every member understands without any memory.
 func AppendHashed(dst, name []byte) []byte {
 	dst = slices.Grow(dst, HashBytes+len(name))
-	return append(binary.BigEndian.AppendUint32(dst, crc32.Checksum(name, castagnoli)), name...)
+	return append(binary.BigEndian.AppendUint32(dst, HashOf(name)), name...)
 }
 
 // appendHashed is [AppendHashed] with pauses in a long name.

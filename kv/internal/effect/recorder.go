@@ -80,7 +80,7 @@ func (r *Recorder) FirstStored(features rdb.Features) (by string, feature rdb.Fe
 		}
 	}
 	if features&rdb.FieldDates != 0 && !absent(r.dated.item) {
-		return r.dated.item.Describe(r.dated.db), rdb.FieldDates
+		return r.dated.item.DescribeAt(r.level, r.dated.db), rdb.FieldDates
 	}
 	return "", 0
 }
@@ -105,7 +105,7 @@ func (r *Recorder) Changed(db *keyspace.Database, old, next keyspace.Item) {
 		it = old
 	}
 	if feature := rdb.FeatureOfType(uint8(it.Kind())); feature != 0 && !absent(next) {
-		r.Use(feature, func() string { return it.Describe(db.Number) })
+		r.Use(feature, func() string { return it.DescribeAt(r.level, db.Number) })
 	}
 	if absent(r.dated.item) && !absent(next) && next.HasDates() {
 		r.dated = datedHash{next, db.Number}

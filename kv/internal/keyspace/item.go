@@ -3,11 +3,12 @@ package keyspace
 import (
 	"bytes"
 	"encoding/binary"
-	"fmt"
 	"slices"
 
 	"diskv/internal/paged"
 	"diskv/internal/piece"
+	"diskv/internal/quoted"
+	"diskv/internal/release"
 	"diskv/internal/seq"
 	"diskv/kv/internal/dated"
 )
@@ -241,8 +242,11 @@ const (
 )
 
 // Describe names the item of a database in a message.
-func (it Item) Describe(db uint8) string {
-	return fmt.Sprintf("%v %.200q in database %d", it.Kind(), it.Key(), db)
+func (it Item) Describe(db uint8) string { return it.DescribeAt(release.Current, db) }
+
+// DescribeAt is Describe for the reply of a logged command.
+func (it Item) DescribeAt(l release.Level, db uint8) string {
+	return quoted.At(l, quoted.Errorf("%v %.200q in database %d", it.Kind(), it.Key(), db))
 }
 
 // An item has 4 bytes about its use: the second of its last access in 24 bits, and a

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"diskv/internal/indexdef"
+	"diskv/internal/quoted"
 	"diskv/internal/release"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
@@ -117,7 +118,7 @@ func begin(c *command.Call) bool {
 
 func failed(c *command.Call, err error) bool {
 	if err != nil {
-		c.Fail("ERR " + err.Error())
+		c.Fail("ERR " + quoted.At(c.Level, err))
 	}
 	return err != nil
 }
@@ -214,7 +215,7 @@ func alter(c *command.Call) {
 	}
 	def, err := old.index.Def.Extend(c.Args[4:])
 	if err != nil && strings.HasPrefix(err.Error(), "Duplicate") {
-		already(c, "ERR "+err.Error())
+		already(c, "ERR "+quoted.At(c.Level, err))
 		return
 	}
 	if failed(c, err) {

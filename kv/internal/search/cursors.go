@@ -72,7 +72,7 @@ func ownerOf(c *command.Call) string {
 	if c.User == nil {
 		return ""
 	}
-	sum := sha256.Sum256(fmt.Appendf(nil, "%d %q %d %q", c.DB.Number, c.User.Name, c.User.Born, c.User.KeyRules()))
+	sum := sha256.Sum256(fmt.Appendf(nil, "%d %+q %d %+q", c.DB.Number, c.User.Name, c.User.Born, c.User.KeyRules()))
 	return string(sum[:])
 }
 

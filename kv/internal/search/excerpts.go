@@ -2,10 +2,10 @@ package search
 
 import (
 	"errors"
-	"fmt"
 	"math"
 	"slices"
 
+	"diskv/internal/quoted"
 	"diskv/kv/internal/search/schema"
 	"diskv/kv/internal/search/text"
 	"diskv/kv/internal/work"
@@ -75,7 +75,7 @@ func (x *excerpts) bind(def *schema.Definition, plain bool, b *work.Budget) erro
 	names := slices.Concat(x.highlighted, x.summarized)
 	for _, name := range names {
 		if def.Find(name) < 0 {
-			return fmt.Errorf("the property %.64q is not in the schema: FT.INFO lists the attributes of the index", name)
+			return quoted.Errorf("the property %.64q is not in the schema: FT.INFO lists the attributes of the index", name)
 		}
 	}
 	x.styles = map[string]text.Style{}

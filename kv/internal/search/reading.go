@@ -2,10 +2,10 @@ package search
 
 import (
 	"cmp"
-	"fmt"
 	"math"
 
 	"diskv/internal/acl"
+	"diskv/internal/quoted"
 	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/kv/internal/command"
@@ -64,7 +64,7 @@ func openReading(c *command.Call, e *entry, needsScan bool) *reading {
 	switch {
 	case !needsScan:
 	case e.scan.paused && (!canWait || c.Now <= c.Log): // a read first waits for a new slot, in which the scan may resume
-		c.Fail(fmt.Sprintf(errPaused, e.name))
+		c.Fail(quoted.At(c.Level, quoted.Errorf(errPaused, e.name)))
 		return nil
 	case !canWait:
 		r.finishScan()

@@ -3,11 +3,11 @@ package search
 import (
 	"bytes"
 	"encoding/binary"
-	"fmt"
 	"iter"
 	"slices"
 	"time"
 
+	"diskv/internal/quoted"
 	"diskv/internal/release"
 	"diskv/internal/wire"
 	"diskv/kv/internal/image"
@@ -235,7 +235,7 @@ func (s *Set) readOrder(in *wire.Reader, slot uint64) {
 	}
 	e := s.list[len(s.list)-1]
 	if err := e.order.Read(in.Fixed(in.Len()), e.index.Born, slot); err != nil {
-		in.Fail(fmt.Errorf("%w: index %.64q: %w", image.ErrEntry, e.name, err))
+		in.Fail(quoted.Errorf("%w: index %.64q: %w", image.ErrEntry, e.name, err))
 	}
 }
 
@@ -279,7 +279,7 @@ func readEntry(in *wire.Reader, slot uint64, level release.Level) *entry {
 	}
 	e, err := define(level, db, name, words, born, unlimited())
 	if err != nil {
-		in.Fail(fmt.Errorf("%w: index %.64q: %w", image.ErrEntry, name, err))
+		in.Fail(quoted.Errorf("%w: index %.64q: %w", image.ErrEntry, name, err))
 		return nil
 	}
 	e.scan, e.aliases = scan, aliases

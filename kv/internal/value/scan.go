@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/binary"
 	"fmt"
+	"iter"
 	"math"
 	"slices"
 	"strconv"
@@ -96,8 +97,8 @@ func bareOption(word []byte) (kind keyspace.Type, misplaced string) {
 }
 
 // ScanDictionary returns HSCAN or SSCAN key cursor [MATCH pattern] [COUNT n] [NOVALUES]. A
-// small dictionary arrives in one reply.
-func ScanDictionary(kind keyspace.Type) func(*command.Call) {
+// compact dictionary arrives in one reply.
+func ScanDictionary(kind keyspace.Type, compact Compact) func(*command.Call) {
 	return func(c *command.Call) {
 		v, o, ok := BeginScan(c, kind)
 		if !ok {
@@ -105,12 +106,15 @@ func ScanDictionary(kind keyspace.Type) func(*command.Call) {
 		}
 		h := draft.AsHash(v) // a set is like a hash without dates
 		d := h.Stored()
-		from, to, next := 0, d.Len(), uint64(0)
+		var page iter.Seq2[int, seq.Entry]
+		var next uint64
 		if d.Hashed() {
-			from, to, next = Page(&d.Collection, nil, d.Len(), o)
+			page, next = Page(&d.Collection, nil, d.Len(), o)
+		} else {
+			page, next = SmallPage(&d.Collection, compact, d.Name, o)
 		}
 		var found [][]byte
-		for _, e := range d.Forward(from, to) {
+		for _, e := range page {
 			if Scanned(c, o, d.Name(e)) && !h.Expired(d.Name(e)) {
 				found = append(found, d.Name(e))
 				if kind == keyspace.TypeHash && !o.Bare {
@@ -138,23 +142,23 @@ func BeginScan(c *command.Call, kind keyspace.Type) (v draft.Collection, o ScanO
 	return v, o, ok
 }
 
-// Page returns the range of entries for one reply, and the next cursor. The scanned keys
+// Page returns the entries for one reply, and the next cursor. The scanned keys
 // consist of a prefix and a hashed name, and end at an index. Names with equal hashes stay
 // together.
-func Page(v *draft.Collection, prefix []byte, end int, o ScanOptions) (from, to int, next uint64) {
+func Page(v *draft.Collection, prefix []byte, end int, o ScanOptions) (page iter.Seq2[int, seq.Entry], next uint64) {
 	if o.Cursor > math.MaxUint32 {
-		return 0, 0, 0
+		return v.Forward(0, 0), 0
 	}
 	hash := func(e seq.Entry) uint32 { return binary.BigEndian.Uint32(e.Key[len(prefix):]) }
-	from, _, _ = v.Search(binary.BigEndian.AppendUint32(slices.Clip(prefix), uint32(o.Cursor)))
+	from, _, _ := v.Search(binary.BigEndian.AppendUint32(slices.Clip(prefix), uint32(o.Cursor)))
 	last, size := uint32(0), 0
 	for i, e := range v.Forward(from, end) {
 		if (int64(i-from) >= o.Count || size > o.MaxBytes) && hash(e) != last {
-			return from, i, uint64(hash(e))
+			return v.Forward(from, i), uint64(hash(e))
 		}
 		last, size = hash(e), size+e.Size()
 	}
-	return from, end, 0
+	return v.Forward(from, end), 0
 }
 
 // Scanned reports whether a name belongs into the reply of a scan.

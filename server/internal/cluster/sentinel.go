@@ -133,12 +133,13 @@ func (s *Sentinel) describe(dst []byte, member paxos.ReplicaID, addr, name, role
 	return dst
 }
 
-// Master describes the leader. Without one, it describes the last leader as down.
+// Master describes the leader. Without one, it describes the last leader as down. A leader that has just failed is not
+// down yet, because clients retry a refused connection, but not the lack of a master.
 func (s *Sentinel) Master() []byte {
 	leader := s.view.Leader
 	if !s.view.Known {
 		s.down = s.down.With(leader)
-	} else if s.view.Source != "" {
+	} else {
 		s.down = s.down.Without(leader)
 	}
 	return s.describe(nil, leader, MasterAddr(s.view), s.member.SentinelName(), "master", "config-epoch", s.status.Ballot.Round,

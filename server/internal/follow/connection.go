@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"diskv/internal/deeppaths"
 	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/internal/upstream"
@@ -38,6 +39,7 @@ type connection struct {
 	met      string // the siblings that the log has
 	indexes  sourceIndexes
 	edits    edits
+	deep     deeppaths.Setting
 
 	// The goroutines beside the reader use these.
 	loading atomic.Bool            // a full copy is under way
@@ -129,7 +131,8 @@ func (c *connection) introduce() (err error) {
 		return err
 	}
 	c.edits = editsOf(c.info, err == nil)
-	return nil
+	c.deep, err = c.askDeepPaths()
+	return err
 }
 
 // psync asks for the stream. full means that a copy of all data at that position comes first.
@@ -183,6 +186,9 @@ func (c *connection) stream(from upstream.Position) error {
 		u, asks, err := units.Next()
 		if err == nil {
 			err = c.edits.mark(u, l.has)
+		}
+		if err == nil {
+			err = markDeepPaths(u, c.deep, l.has)
 		}
 		if errors.Is(err, upstream.ErrTooLarge) && c.info["cluster_id"] != "" { // diskv sends the effects of a script, however large
 			l.impassable = upstream.Position{ID: from.ID, Offset: after.offset}

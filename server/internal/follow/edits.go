@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"diskv/internal/deeppaths"
 	"diskv/internal/release"
 	"diskv/internal/upstream"
 	"diskv/internal/valkeyjson"
@@ -55,4 +56,37 @@ func persists(edit [][]byte) (commands [][][]byte) {
 		commands = append(commands, [][]byte{[]byte("PERSIST"), key})
 	}
 	return commands
+}
+
+// askDeepPaths learns whether the edits of the source create missing objects. That cannot change while it runs.
+func (c *connection) askDeepPaths() (deeppaths.Setting, error) {
+	anonymous := len(c.info) == 0
+	if c.edits != editsOfRedis || !anonymous && !deeppaths.InVersion(c.info["redis_version"]) || c.info["cluster_id"] != "" {
+		return deeppaths.Off, nil
+	}
+	value, err := c.socket.setting(deeppaths.Parameter)
+	switch {
+	case refused(err) && anonymous:
+		return deeppaths.Unknown, nil
+	case refused(err):
+		return deeppaths.Hidden, nil
+	case value == "yes":
+		c.link.node.Logger().Warn("the source has " + deeppaths.Parameter + " yes: the group follows its writes, but creates no such paths for its own clients")
+		return deeppaths.On, err
+	}
+	return deeppaths.Off, err
+}
+
+// markDeepPaths gives the edits of a unit the setting of their source. It fails at one that the group might drop.
+func markDeepPaths(u *upstream.Unit, setting deeppaths.Setting, has func(release.Level) bool) error {
+	for i, args := range u.Commands {
+		switch {
+		case setting == deeppaths.Off || !deeppaths.Concerns(args):
+		case has(release.DeepPaths):
+			u.Commands[i] = setting.Mark(args)
+		case setting != deeppaths.Unknown: // a link to an older Redis must outlast the upgrade of the group
+			return final{fmt.Errorf("%s may create objects by %s, which the group lacks until diskvctl upgrade finish", upstream.Describe(args), deeppaths.Parameter)}
+		}
+	}
+	return nil
 }

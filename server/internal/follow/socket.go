@@ -157,6 +157,21 @@ func (s *socket) ask(words ...string) (string, error) {
 	return s.text()
 }
 
+// setting returns the value of a parameter, which is empty if the server lacks it.
+func (s *socket) setting(name string) (string, error) {
+	if err := s.send("CONFIG", "GET", name); err != nil {
+		return "", err
+	}
+	line, err := s.line()
+	if err != nil || line != "*2" {
+		return "", err
+	}
+	if _, err := s.text(); err != nil {
+		return "", err
+	}
+	return s.text()
+}
+
 // text reads a status or a string.
 func (s *socket) text() (string, error) {
 	line, err := s.line()

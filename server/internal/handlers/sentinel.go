@@ -23,13 +23,13 @@ var sentinelHandlers = container(&kv.Spec{Name: "sentinel", Arity: -2, Flags: kv
 			"FAILOVER <name>", "    Move the leadership to another member."}},
 	unsupported("flushconfig"),
 	subcommand{name: "get-master-addr-by-name", arity: 3, since: "2.8.4",
-		syntax: "name", summary: "Returns the address of the leader.", run: sentinelAddress, usage: []string{
+		syntax: "name", summary: "Returns the address of the leader.", run: afterElection(sentinelAddress), usage: []string{
 			"GET-MASTER-ADDR-BY-NAME <name>", "    Return the host and the port of the leader."}},
 	unsupported("info-cache"), unsupported("is-master-down-by-addr"),
 	subcommand{name: "master", arity: 3, since: "2.8.4",
-		syntax: "name", summary: "Describes the leader.", run: asSentinel((*cluster.Sentinel).Master), usage: []string{
+		syntax: "name", summary: "Describes the leader.", run: afterElection(asSentinel((*cluster.Sentinel).Master)), usage: []string{
 			"MASTER <name>", "    Describe the leader."}},
-	subcommand{name: "masters", arity: 2, since: "2.8.4", summary: "Describes the leader in a list.", run: asSentinel((*cluster.Sentinel).Masters), usage: []string{
+	subcommand{name: "masters", arity: 2, since: "2.8.4", summary: "Describes the leader in a list.", run: afterElection(asSentinel((*cluster.Sentinel).Masters)), usage: []string{
 		"MASTERS", "    Describe the leader, in a list of one."}},
 	unsupported("monitor"),
 	subcommand{name: "myid", arity: 2, since: "6.2.0", summary: "Returns the id of this member.", run: asSentinel((*cluster.Sentinel).MyID), usage: []string{
@@ -67,7 +67,18 @@ func asSentinel(answer func(*cluster.Sentinel) []byte) func(*Client, [][]byte) {
 	}
 }
 
-// sentinelAddress implements SENTINEL GET-MASTER-ADDR-BY-NAME. A member without a leader
+// afterElection makes a question for the master wait for an election. A Redis Sentinel always names one, so clients give up
+// if all sentinels answer with an error, or with a master that is down.
+func afterElection(run func(*Client, [][]byte)) func(*Client, [][]byte) {
+	return func(c *Client, args [][]byte) {
+		if len(args) == 2 || string(args[2]) == c.member.Cluster.SentinelName() {
+			c.member.Router.AwaitElection()
+		}
+		run(c, args)
+	}
+}
+
+// sentinelAddress implements SENTINEL GET-MASTER-ADDR-BY-NAME. A member that is still without a leader
 // may be cut off from the others. After the code of Sentinel most clients ask the next member. redis-rb 4.8 raises an
 // error instead; docs/connecting.md has the workaround.
 func sentinelAddress(c *Client, args [][]byte) {

@@ -1,8 +1,8 @@
 // Carries out what the scenarios want with a client of Node.js, as
 //
-//   node driver.mjs ioredis|node-redis|redlock|rate-limit-redis|connect-redis cluster|plain|sentinel HOST:PORT...
+//   node driver.mjs ioredis|node-redis|redlock|rate-limit-redis|connect-redis|socket.io cluster|plain|sentinel HOST:PORT...
 //
-// Any other name is an export of documents.mjs, which takes long to load.
+// Any other name is an export of documents.mjs. That takes long to load, as does Socket.IO.
 //
 // One request in JSON a line comes on standard input, and a reply goes to standard
 // output for each, in the order in which they are done:
@@ -28,7 +28,8 @@ for (const variable of Object.keys(process.env)) {
   if (/^LANG(CHAIN|SMITH)_/.test(variable)) delete process.env[variable];
 }
 
-const store = await (open ?? (await import('./documents.mjs'))[name])(nodes, mode === 'cluster', mode === 'sentinel');
+const load = async () => (name === 'socket.io' ? (await import('./socket-io.mjs')).socketIo : (await import('./documents.mjs'))[name]);
+const store = await (open ?? (await load()))(nodes, mode === 'cluster', mode === 'sentinel');
 const operations = {
   set: ({ key, value }) => store.set(key, value),
   get: ({ key }) => store.get(key),

@@ -49,6 +49,14 @@ func Read(ctx context.Context, files []File, o Options) error {
 			return err
 		}
 		f.size = info.Size()
+		plain, err := decompressed(f)
+		if err != nil {
+			return err
+		}
+		if plain != nil {
+			defer plain.Close()
+			f = *plain
+		}
 		h.files, h.size = append(h.files, &f), h.size+f.size
 	}
 	plan := newPlan()

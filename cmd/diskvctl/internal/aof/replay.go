@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 
+	"diskv/internal/deeppaths"
 	"diskv/internal/ingest"
 	"diskv/internal/rdb"
 	"diskv/internal/resp"
@@ -34,9 +35,10 @@ type replay struct {
 	partitions  []*partition    // nil: all commands run at once, in one sandbox
 	refused     map[string]bool // commands and keys that have a note already
 	arrivals    arrivals
-	bypassed    bool // the last key of an RDB has needed no sandbox
-	fromValkey  bool // it has written the RDB, and so the commands after it
-	mayBeValkey bool // no RDB has named the writer, and no note says so yet
+	bypassed    bool              // the last key of an RDB has needed no sandbox
+	fromValkey  bool              // it has written the RDB, and so the commands after it
+	mayBeValkey bool              // no RDB has named the writer, and no note says so yet
+	deep        deeppaths.Setting // of the writer; no file tells it
 }
 
 // partition is a temporary file of commands, each with its database as the first word.
@@ -46,7 +48,7 @@ type partition struct {
 }
 
 func newReplay(h *history, p *plan) (*replay, error) {
-	r := &replay{history: h, plan: p, sandbox: kv.NewSandbox(h.Now), refused: map[string]bool{}, arrivals: arrivals{}, mayBeValkey: true}
+	r := &replay{history: h, plan: p, sandbox: kv.NewSandbox(h.Now), refused: map[string]bool{}, arrivals: arrivals{}, mayBeValkey: true, deep: deeppaths.Unknown}
 	r.base = ingest.NewConverter(ingest.Options{Databases: kv.MaxDatabases}, baseReceiver{r})
 	n := min(1+h.size/cmp.Or(h.PartitionBytes, defaultPartitionBytes), maxPartitions)
 	if n == 1 || p.reach == anyKeys {
@@ -91,8 +93,14 @@ func (b baseReceiver) Note(n ingest.Note) error            { return b.r.Note(n) 
 
 func (r *replay) record(record *rdb.Record) error {
 	r.mayBeValkey = false
+	if r.deep == deeppaths.Unknown {
+		r.deep = deeppaths.Off
+	}
 	if record.Type == rdb.RecordAux && string(record.Key) == "valkey-ver" {
 		r.fromValkey = true
+	}
+	if record.Type == rdb.RecordAux && string(record.Key) == "redis-ver" && deeppaths.InVersion(string(record.Text)) {
+		r.deep = deeppaths.Hidden
 	}
 	isKey := record.Type == rdb.RecordValue || record.Type == rdb.RecordForeign
 	if isKey {
@@ -125,6 +133,9 @@ func (r *replay) command(db int, args [][]byte) error {
 
 const unknownWriter = "without an RDB preamble, JSON edits get the meaning of Redis: if Valkey wrote the files, " +
 	"documents and their expiries may differ, so import its dump.rdb or its URL instead"
+
+const doubtfulEdit = " has a path with missing objects, which were not created: if the source has " + deeppaths.Parameter +
+	" yes, import its dump.rdb or its URL instead"
 
 // route passes a command to the sandboxes of its keys.
 func (r *replay) route(db int, args [][]byte) error {
@@ -170,16 +181,25 @@ func (r *replay) execute(db int, args [][]byte) error {
 		}
 		return nil
 	}
-	meant := args
+	meant := r.deep.Mark(args)
 	if r.fromValkey {
 		meant = valkeyjson.Mark(args)
 	}
 	err := r.sandbox.Do(db, meant)
-	if err == nil {
+	doubtful := err != nil && strings.Contains(err.Error(), deeppaths.ErrDoubt)
+	if doubtful {
+		err = r.sandbox.Do(db, args)
+	}
+	if err == nil && !doubtful {
 		return nil
 	}
 	name := strings.ToUpper(string(args[0][:min(len(args[0]), 64)]))
-	note := ingest.Note{DB: db, Omitted: true, Text: "a command is left out: " + err.Error()}
+	// With an older Redis, a path with several targets often lacks some.
+	note := ingest.Note{DB: db, Omitted: r.deep == deeppaths.Hidden || valkeyjson.Agree(args), Text: name + doubtfulEdit}
+	if err != nil {
+		note.Omitted = true
+		note.Text = "a command is left out: " + err.Error()
+	}
 	if _, known := kv.Lookup(args[0]); !known {
 		note.Text = fmt.Sprintf("diskv lacks the command %q, so its changes are left out", name)
 	}

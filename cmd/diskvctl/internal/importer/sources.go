@@ -172,7 +172,7 @@ type input struct {
 	progress Progress
 }
 
-// FromStream reads an RDB file or a single append-only file. Either may be gzipped.
+// FromStream reads an RDB file or a single append-only file. Either may be gzipped, or compressed by Valkey.
 func FromStream(name string, in io.Reader, progress Progress) Source {
 	return func(ctx context.Context, to Sink) error {
 		s := &input{name: name, size: -1, progress: progress}
@@ -190,8 +190,33 @@ func FromStream(name string, in io.Reader, progress Progress) Source {
 			}
 			s.name, s.in, s.file = name+" (after gunzip)", bufio.NewReaderSize(unzipped, 64<<10), nil
 		}
+		if aof.IsCompressed(s.in) {
+			if err := s.decompress(ctx); err != nil {
+				return fmt.Errorf("%s: %w; nothing was imported", s.name, err)
+			}
+		}
 		return s.read(ctx, to)
 	}
+}
+
+// decompress replaces the bytes of a file that Valkey has compressed by their content. It first checks a file that can
+// be read twice.
+func (s *input) decompress(ctx context.Context) error {
+	if s.file != nil {
+		again := &counted{Reader: io.NewSectionReader(s.file, 0, s.size), ctx: ctx, progress: func(_, _ int64) {}}
+		content, err := aof.Decompress(bufio.NewReaderSize(again, 64<<10))
+		if err == nil {
+			_, err = io.Copy(io.Discard, content)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	content, err := aof.Decompress(s.in)
+	if err == nil {
+		s.name, s.in, s.file = s.name+" (decompressed)", bufio.NewReaderSize(content, 64<<10), nil
+	}
+	return err
 }
 
 // otherFormats has the first bytes of files that people may take for a dump, and their remedies.

@@ -93,6 +93,10 @@ func TestSettings(t *testing.T) {
 	requireFindings(t, examineSettings(with("databases 4"), with("databases 16")), "option set databases 4$")
 	requireFindings(t, examineSettings(with("databases 32 maxmemory 9 notify-keyspace-events AE"), with("databases 16 maxmemory 0 notify-keyspace-events gEt")),
 		"option set databases 32$", "CONFIG SET maxmemory 9$", "CONFIG SET notify-keyspace-events AE$")
+	deep, old := with("json-auto-create-deep-paths yes"), with("a b")
+	requireFindings(t, examineSettings(deep, old), "^WARN .*json-auto-create-deep-paths yes.*after the switch")
+	old.info["feature_level"] = "0.4"
+	requireFindings(t, examineSettings(deep, old), "^STOP .*json-auto-create-deep-paths yes.*upgrade finish")
 	requireFindings(t, examineSettings(server("", nil), with("a b")), "^STOP it does not answer CONFIG GET")
 }
 

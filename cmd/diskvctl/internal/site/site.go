@@ -46,6 +46,7 @@ type Site struct {
 	Plan
 	Expires time.Time // of the certificates that it has issued; zero without any
 	CAEnds  bool      // they expire early, with the CA
+	CALacks []string  // what strict clients miss in the CA
 
 	files files
 }
@@ -248,6 +249,7 @@ func (s *Site) issue(host string) error {
 		return err
 	}
 	s.Expires = time.Now().UTC().AddDate(0, 0, certDays).Truncate(time.Second)
+	s.CALacks = ca.Flaws()
 	s.CAEnds = ca.Expires().Before(s.Expires)
 	if s.CAEnds {
 		s.Expires = ca.Expires()

@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 
+	"diskv/internal/quoted"
 	"diskv/internal/release"
 	"diskv/kv/internal/search/schema"
 	"diskv/kv/internal/work"
@@ -54,7 +55,7 @@ type Env struct {
 
 func (e *Env) failf(format string, args ...any) Value {
 	if e.err == nil {
-		e.err = fmt.Errorf(format, args...)
+		e.err = quoted.Errorf(format, args...)
 	}
 	return Value{}
 }
@@ -288,7 +289,7 @@ func (p *Pipeline) Bind(given []string, loadable func(name string) bool) error {
 			case !grouped && loadable(name):
 				p.Loads, has[name] = append(p.Loads, Load{name, name}), true
 			case grouped || !p.LoadAll:
-				return fmt.Errorf("the property %.64q is not loaded nor in the schema; LOAD it, or keep it in GROUPBY", name)
+				return quoted.Errorf("the property %.64q is not loaded nor in the schema; LOAD it, or keep it in GROUPBY", name)
 			}
 		}
 		if s.groups {

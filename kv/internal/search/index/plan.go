@@ -2,12 +2,12 @@ package index
 
 import (
 	"bytes"
-	"fmt"
 	"slices"
 	"strings"
 	"unicode/utf8"
 
 	"diskv/internal/geo"
+	"diskv/internal/quoted"
 	"diskv/kv/internal/search/query"
 	"diskv/kv/internal/search/schema"
 	"diskv/kv/internal/search/text"
@@ -298,6 +298,6 @@ func (ix *Index) Tags(field int) (n int, all func(yield func([]byte) bool)) {
 
 func (s *search) failf(format string, args ...any) {
 	if s.err == nil {
-		s.err = fmt.Errorf(format, args...)
+		s.err = quoted.Errorf(format, args...)
 	}
 }

@@ -1,9 +1,9 @@
 package query
 
 import (
-	"fmt"
 	"slices"
 
+	"diskv/internal/quoted"
 	"diskv/kv/internal/search/text"
 	"diskv/kv/internal/work"
 )
@@ -51,7 +51,7 @@ func (s *splitter) node(n *Node) *Node {
 func (s *splitter) parts(n *Node, inPhrase bool) (nodes []*Node) {
 	t := n.Terms[0]
 	if t.Match == Wildcard || t.Match == Fuzzy {
-		s.err = fmt.Errorf("diskv does not support wildcards or fuzzy matching in the Chinese text %.32q; search for a part of it", t.Text)
+		s.err = quoted.Errorf("diskv does not support wildcards or fuzzy matching in the Chinese text %.32q; search for a part of it", t.Text)
 		return nil
 	}
 	if !s.budget.Spend(chineseWork*len(t.Text)) || !s.budget.Hold(chineseMemory*len(t.Text)) {

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"diskv/internal/quoted"
 	"diskv/kv/internal/search/schema"
 	"diskv/kv/internal/search/text"
 )
@@ -87,7 +88,7 @@ func (p *parser) refuseExclusion(number string) {
 
 func (p *parser) checked(n *Node, err error) *Node {
 	if err != nil {
-		p.fail(err.Error())
+		p.failBecause(err)
 		return New(All)
 	}
 	return n
@@ -247,7 +248,7 @@ func (p *parser) bracket(field string) *Node {
 func (p *parser) number(value string) float64 {
 	x, ok := schema.ParseNumber(value)
 	if !ok || x < 0 {
-		p.fail(fmt.Sprintf("%.32q is no number from 0 on", value))
+		p.failBecause(quoted.Errorf("%.32q is no number from 0 on", value))
 	}
 	return x
 }
@@ -255,7 +256,7 @@ func (p *parser) number(value string) float64 {
 func (p *parser) count(value string) int {
 	n, err := strconv.Atoi(value)
 	if err != nil || n < 0 {
-		p.fail(fmt.Sprintf("%.32q is no integer from 0 on", value))
+		p.failBecause(quoted.Errorf("%.32q is no integer from 0 on", value))
 	}
 	return min(n, math.MaxInt32)
 }
@@ -328,6 +329,6 @@ func (p *parser) attribute(n *Node, name, value string) {
 	case near && name == "shard_k_ratio": // there is one shard
 		p.number(value)
 	default:
-		p.failWith(fmt.Errorf("diskv does not support the attribute %.64s with the value %.64q here; leave it out", name, value))
+		p.failWith(quoted.Errorf("diskv does not support the attribute %.64s with the value %.64q here; leave it out", name, value))
 	}
 }

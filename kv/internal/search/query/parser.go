@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"diskv/internal/quoted"
 	"diskv/internal/release"
 	"diskv/kv/internal/search/text"
 	"diskv/kv/internal/work"
@@ -52,14 +53,18 @@ func Parse(s string, dialect int, level release.Level, params map[string]string,
 }
 
 // fail ends the parsing with a syntax error, and an optional hint.
-func (p *parser) fail(hint string) {
+func (p *parser) fail(hint string) { p.failBecause(errors.New(hint)) }
+
+// failBecause is fail with the text of an error as the hint.
+func (p *parser) failBecause(hint error) {
 	if p.err != nil {
 		return
 	}
-	if hint != "" {
-		hint = ": " + hint
+	colon := ""
+	if hint.Error() != "" {
+		colon = ": "
 	}
-	p.failWith(fmt.Errorf("Syntax error at offset %d near %.24q%s", p.at, p.s[p.at:], hint)) //nolint:staticcheck,revive // the words of Redis
+	p.failWith(quoted.Errorf("Syntax error at offset %d near %.24q%s%v", p.at, p.s[p.at:], colon, hint))
 }
 
 func (p *parser) failWith(err error) {
@@ -172,7 +177,7 @@ func (p *parser) param(name string) string {
 	p.modern("a parameter")
 	value, ok := p.params[name]
 	if !ok {
-		p.failWith(fmt.Errorf("no such parameter %.64q: give it after PARAMS", name))
+		p.failWith(quoted.Errorf("no such parameter %.64q: give it after PARAMS", name))
 	}
 	if !p.budget.Spend(paramWork*len(value)) || !p.budget.Hold(paramMemory*len(value)) {
 		p.failWith(errOverdrawn)

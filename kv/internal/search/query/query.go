@@ -10,11 +10,11 @@
 package query
 
 import (
-	"fmt"
 	"math"
 	"strings"
 
 	"diskv/internal/geo"
+	"diskv/internal/quoted"
 	"diskv/kv/internal/search/schema"
 	"diskv/kv/internal/search/text"
 )
@@ -111,7 +111,7 @@ func NewRange(field, low, high string) (*Node, error) {
 		number, excluded := strings.CutPrefix(bound, "(")
 		x, ok := schema.ParseNumber(number)
 		if !ok {
-			return nil, fmt.Errorf("the bound %.64q of a range is no number", bound)
+			return nil, quoted.Errorf("the bound %.64q of a range is no number", bound)
 		}
 		if inward := math.Inf(-i); excluded {
 			x, empty = math.Nextafter(x, inward), empty || x == inward
@@ -134,7 +134,7 @@ func NewCircle(field, longitude, latitude, radius, unit string) (*Node, error) {
 	r, okR := schema.ParseNumber(radius)
 	n.Fields, n.Centre, n.Radius = []string{field}, geo.Point{Longitude: x, Latitude: y}, r*metres[text.Lower(unit)]
 	if !okX || !okY || !okR || !n.Centre.Valid() || !(n.Radius > 0) || math.IsInf(n.Radius, 0) {
-		return nil, fmt.Errorf("a geo filter needs a longitude, a latitude, a positive radius and m, km, mi or ft, not %.32q %.32q %.32q %.32q", longitude, latitude, radius, unit)
+		return nil, quoted.Errorf("a geo filter needs a longitude, a latitude, a positive radius and m, km, mi or ft, not %.32q %.32q %.32q %.32q", longitude, latitude, radius, unit)
 	}
 	return n, nil
 }

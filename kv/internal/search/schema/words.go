@@ -1,11 +1,11 @@
 package schema
 
 import (
-	"fmt"
 	"math"
 	"strconv"
 	"strings"
 
+	"diskv/internal/quoted"
 	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/kv/internal/search/text"
@@ -31,7 +31,7 @@ func (w *Words) Err() error { return w.err }
 // Failf ends the reading with an error.
 func (w *Words) Failf(format string, args ...any) {
 	if w.err == nil {
-		w.rest, w.err = nil, fmt.Errorf(format, args...)
+		w.rest, w.err = nil, quoted.Errorf(format, args...)
 	}
 }
 

@@ -37,7 +37,7 @@ var hashCommands = command.Group("hash", []command.Entry{
 		Run: hrandField, Reply: command.ManyValues, Shape: command.FlatPairs,
 		Syntax: "@key [#count [WITHVALUES]]", Tips: "nondeterministic_output",
 		Since: "6.2.0", Complexity: "O(log(N)) for each field.", Summary: "Return random fields"},
-	{Name: "hscan", Arity: -3, Flags: command.ReadOnly, Keys: command.OneKey("RO access"), Run: value.ScanDictionary(keyspace.TypeHash), Reply: command.ManyValues,
+	{Name: "hscan", Arity: -3, Flags: command.ReadOnly, Keys: command.OneKey("RO access"), Run: value.ScanDictionary(keyspace.TypeHash, compact), Reply: command.ManyValues,
 		Syntax: "@key #cursor [MATCH:/pattern] [COUNT:#count] [NOVALUES]", Tips: "nondeterministic_output",
 		Since: "2.8.0", Complexity: "O(log(N)+M) for M visited fields.", Summary: "Return the next fields after a cursor"},
 	{Name: "hset", Arity: -4, Flags: command.Write | command.DenyOOM | command.Fast, Keys: command.OneKey("RW update"), Run: hset,

@@ -167,11 +167,15 @@ func (Type) Digest(entries *seq.Seq, _, inAnyOrder func([]byte)) {
 // Encoding implements [value.Type].
 func (Type) Encoding(it keyspace.Item, by value.EncodingRules) string {
 	entries := it.Entries()
-	short := func(e seq.Entry) bool {
-		return int64(max(len(draft.NameIn(&entries, e)), len(e.Value))) <= by.HashValue
-	}
-	if !it.HasDates() && value.AllCompact(entries, entries.Len(), by.HashEntries, short) {
+	if !it.HasDates() && compact(entries, entries.Len(), by) {
 		return "listpack"
 	}
 	return "hashtable"
+}
+
+// compact is the [value.Compact] of hashes.
+func compact(entries seq.Seq, n int, by value.EncodingRules) bool {
+	return value.AllCompact(entries, n, by.HashEntries, func(e seq.Entry) bool {
+		return int64(max(len(draft.NameIn(&entries, e)), len(e.Value))) <= by.HashValue
+	})
 }

@@ -2,12 +2,12 @@ package json
 
 import (
 	"bytes"
-	"fmt"
 	"slices"
 	"strings"
 
 	"diskv/internal/jsondoc"
 	"diskv/internal/jsonpath"
+	"diskv/internal/quoted"
 	"diskv/internal/rdb"
 	"diskv/internal/release"
 	"diskv/internal/valkeyjson"
@@ -20,10 +20,18 @@ import (
 // something else at the other end. Then the feed has its effect: a JSON.SET of a value that contains all changes.
 func echo(c *command.Call, key []byte) [][]byte {
 	to := effect.InEcho(c, key)
+	if c.CreatedPaths && c.Spec.Name == "json.mset" { // a replica would not create them
+		recordDocuments(c)
+		return nil
+	}
+	if c.CreatedPaths {
+		recordEffect(c, to, new(jsonpath.Path))
+		return nil
+	}
 	if !c.FromValkey && (!to.Dialect().IsValkey() || !to.Has(release.ModuleStreams)) {
 		if !valkeyjson.Agree(c.Args) || keepsExpiry(c) { // a Valkey takes a full copy instead
 			to.Use(rdb.RedisEdits, func() string {
-				return fmt.Sprintf("%s of key %.200q in database %d", strings.ToUpper(c.Spec.Name), key, c.DB.Number)
+				return quoted.At(c.Level, quoted.Errorf("%s of key %.200q in database %d", strings.ToUpper(c.Spec.Name), key, c.DB.Number))
 			})
 		}
 		return c.Args

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 
+	"diskv/internal/deeppaths"
 	"diskv/internal/jsondoc"
 	"diskv/internal/lua/portable"
 	"diskv/internal/resp"
@@ -30,6 +31,8 @@ type change[R any] struct {
 	edit   func(match) R
 	reply  func(R)
 	listed bool // a legacy path gets all results too, and not only the last one
+	// seed returns the value with which a missing match begins; see [request.withSeeds]. nil: none is created.
+	seed func() jsondoc.Value
 }
 
 // resultBytes bounds the memory for the result of a match.
@@ -41,12 +44,19 @@ func (ch change[R]) run(r request) {
 		return
 	}
 	all, count := r.matches(r.path, ch.wants)
+	if ch.seed != nil && c.DeepPaths != deeppaths.Off {
+		all, count = r.withSeeds(ch.seed(), all, count)
+	}
 	if len(all) == 0 && r.path.Legacy() {
 		c.Fail(errNoPath(r.pathText, ch.complaint))
 		return
 	}
 	for i := 0; ch.refuse != nil && i < len(all) && c.Spend(work.Step); i++ {
-		if refusal := ch.refuse(all[i]); refusal != "" {
+		switch refusal := ch.refuse(all[i]); {
+		case refusal != "" && r.Changed: // by its seeds
+			c.Budget.Abandon(refusal)
+			return
+		case refusal != "":
 			c.Fail(refusal)
 			return
 		}
@@ -91,7 +101,7 @@ const printerBytes = 192
 
 // insert runs JSON.ARRAPPEND or JSON.ARRINSERT with the values from argument i on. position gives the index
 // for a length.
-func insert(c *command.Call, i int, position func(length int) int) {
+func insert(c *command.Call, i int, seed func() jsondoc.Value, position func(length int) int) {
 	const valueBytes = 32
 	r, ok := begin(c, 2)
 	var values []jsondoc.Value
@@ -105,7 +115,7 @@ func insert(c *command.Call, i int, position func(length int) int) {
 		return
 	}
 	change[int]{
-		wants: is(jsondoc.Array), complaint: notAnArray, reply: c.Number,
+		wants: is(jsondoc.Array), complaint: notAnArray, reply: c.Number, seed: seed,
 		refuse: func(m match) string {
 			if length := m.Len(); position(length) < 0 || position(length) > length {
 				return errBounds
@@ -123,20 +133,24 @@ func insert(c *command.Call, i int, position func(length int) int) {
 	}.run(r)
 }
 
+func emptyArray() jsondoc.Value { return jsondoc.Empty(jsondoc.Array) }
+
 // arrayAppend implements JSON.ARRAPPEND key path value [value ...].
-func arrayAppend(c *command.Call) { insert(c, 3, func(length int) int { return length }) }
+func arrayAppend(c *command.Call) { insert(c, 3, emptyArray, func(length int) int { return length }) }
 
 // arrayInsert implements JSON.ARRINSERT key path index value [value ...].
 func arrayInsert(c *command.Call) {
 	if index, ok := integer(c, 3, 0); ok && index < 0 {
-		insert(c, 4, func(length int) int {
+		insert(c, 4, nil, func(length int) int {
 			if length == 0 && c.FromValkey {
 				return 0
 			}
 			return length + index
 		})
+	} else if ok && index == 0 {
+		insert(c, 4, emptyArray, func(int) int { return 0 })
 	} else if ok {
-		insert(c, 4, func(int) int { return index })
+		insert(c, 4, nil, func(int) int { return index })
 	}
 }
 
@@ -223,6 +237,7 @@ func stringAppend(c *command.Call) {
 	text := v.Node(c.Budget).Text()
 	change[int]{
 		wants: is(jsondoc.String), complaint: " or not a string", reply: c.Number,
+		seed: func() jsondoc.Value { return jsondoc.StringValue(nil) },
 		refuse: func(m match) string {
 			if c.FromValkey && (slices.Contains(text, 0) || slices.Contains(m.Text(), 0)) { // Valkey cuts both there
 				return errValkeyMeaning
@@ -291,8 +306,12 @@ func compute(c *command.Call, apply func(a, b jsondoc.Node) (result jsondoc.Valu
 		return
 	}
 	operand := v.Node(c.Budget)
+	var seed func() jsondoc.Value
+	if c.Spec.Name == "json.numincrby" {
+		seed = func() jsondoc.Value { return jsondoc.IntValue(0) }
+	}
 	change[jsondoc.Value]{
-		wants: jsondoc.Node.IsNumber, complaint: " or does not contains a number", listed: true,
+		wants: jsondoc.Node.IsNumber, complaint: " or does not contains a number", listed: true, seed: seed,
 		refuse: func(m match) string {
 			if !operand.IsNumber() {
 				return "bad input number"

@@ -1,6 +1,7 @@
 package json
 
 import (
+	"diskv/internal/deeppaths"
 	"diskv/internal/jsondoc"
 	"diskv/internal/jsonpath"
 	"diskv/kv/internal/command"
@@ -88,6 +89,10 @@ func put(c *command.Call, when condition, replace func(*jsondoc.Editor, jsondoc.
 	if !ok {
 		return
 	}
+	if r.putDeep(r.path, v, when, replace) {
+		c.OK()
+		return
+	}
 	switch a, refusal := r.plan(r.path, v, when); {
 	case refusal != "":
 		c.Fail(refusal)
@@ -150,6 +155,9 @@ func setMany(c *command.Call) {
 		if d == nil {
 			return
 		}
+		if d.putDeep(t.path, t.value, always, (*jsondoc.Editor).Set) {
+			continue
+		}
 		a, refusal := d.plan(t.path, t.value, always)
 		if refusal != "" { // it follows from an earlier triple of the same key
 			c.Budget.Abandon(refusal)
@@ -185,7 +193,7 @@ func readTriples(c *command.Call) (all work.Pile[triple], ok bool) {
 		if !ok {
 			return nil, false
 		}
-		if !seen[string(t.key)] {
+		if !seen[string(t.key)] && c.DeepPaths == deeppaths.Off {
 			if _, refusal := d.plan(t.path, t.value, always); refusal != "" {
 				c.Fail(refusal)
 				return nil, false

@@ -51,7 +51,7 @@ var setCommands = command.Group("set", []command.Entry{
 		Syntax: "@key [#count]", Tips: "nondeterministic_output", Since: "1.0.0", Complexity: "O(log(N)) for each member.", Summary: "Return random members"},
 	{Name: "srem", Arity: -3, Flags: command.Write | command.Fast, Keys: command.OneKey("RW delete"), Run: srem,
 		Syntax: "@key member...", Since: "1.0.0", Complexity: "O(log(N)) for each member.", Summary: "Remove members"},
-	{Name: "sscan", Arity: -3, Flags: command.ReadOnly, Keys: command.OneKey("RO access"), Run: value.ScanDictionary(keyspace.TypeSet), Reply: command.ManyValues,
+	{Name: "sscan", Arity: -3, Flags: command.ReadOnly, Keys: command.OneKey("RO access"), Run: value.ScanDictionary(keyspace.TypeSet, compact), Reply: command.ManyValues,
 		Syntax: "@key #cursor [MATCH:/pattern] [COUNT:#count]", Tips: "nondeterministic_output",
 		Since: "2.8.0", Complexity: "O(log(N)+M) for M visited members.", Summary: "Return the next members after a cursor"},
 	{Name: "sunion", Arity: -2, Flags: command.ReadOnly, Keys: command.Keys{First: 1, Last: -1, Step: 1, Use: "RO access"},

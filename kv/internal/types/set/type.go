@@ -129,12 +129,21 @@ func (Type) Digest(entries *seq.Seq, _, inAnyOrder func([]byte)) {
 // Encoding implements [value.Type].
 func (Type) Encoding(it keyspace.Item, by value.EncodingRules) string {
 	entries := it.Entries()
+	return encoding(entries, entries.Len(), by)
+}
+
+// compact is the [value.Compact] of sets.
+func compact(entries seq.Seq, n int, by value.EncodingRules) bool {
+	return encoding(entries, n, by) != "hashtable"
+}
+
+func encoding(entries seq.Seq, n int, by value.EncodingRules) string {
 	integer := func(e seq.Entry) bool { _, ok := resp.ParseInt(draft.NameIn(&entries, e)); return ok }
 	short := func(e seq.Entry) bool { return int64(len(draft.NameIn(&entries, e))) <= by.SetValue }
 	switch {
-	case value.AllCompact(entries, entries.Len(), by.IntsetEntries, integer):
+	case value.AllCompact(entries, n, by.IntsetEntries, integer):
 		return "intset"
-	case by.Level >= release.ValkeyEncodings && value.AllCompact(entries, entries.Len(), by.SetEntries, short):
+	case by.Level >= release.ValkeyEncodings && value.AllCompact(entries, n, by.SetEntries, short):
 		return "listpack"
 	}
 	return "hashtable"

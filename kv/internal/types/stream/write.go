@@ -3,7 +3,6 @@ package stream
 import (
 	"bytes"
 	"cmp"
-	"math"
 
 	"diskv/internal/release"
 	"diskv/internal/seq"
@@ -84,17 +83,6 @@ func (o *trimOptions) conflict(adding bool) string {
 	return ""
 }
 
-// nodes divides a stream like Redis, because approximate trimming removes whole nodes. It
-// returns the number of entries in a full node, and the number already removed from the first
-// node. The stream must have entries. The size of the oldest entry is taken for all.
-func (s *streamDraft) nodes() (size, lost int64) {
-	size = min(cmp.Or(s.C.Settings.StreamNodeEntries, math.MaxInt32), math.MaxInt32)
-	if limit := s.C.Settings.StreamNodeBytes; limit > 0 {
-		size = min(size, max(limit/int64(s.At(0).Size()), 1))
-	}
-	return size, (s.head.Added - int64(s.length)) % size
-}
-
 // trim removes the oldest entries, and returns their number.
 func (s *streamDraft) trim(o *trimOptions) int {
 	n := 0
@@ -111,8 +99,7 @@ func (s *streamDraft) trim(o *trimOptions) int {
 		}
 		n = (rowRange{0, n}).first(limit).Len()
 		if n > 0 && n < s.length && (o.policy <= keepReferences || n < excess) { // other policies split nodes
-			size, lost := s.nodes()
-			n = max(n-int((lost+int64(n))%size), 0)
+			n = s.wholeNodes(n)
 		}
 	}
 	switch {

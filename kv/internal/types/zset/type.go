@@ -183,9 +183,13 @@ func (Type) Digest(entries *seq.Seq, inOrder, _ func([]byte)) {
 // Encoding implements [value.Type].
 func (Type) Encoding(it keyspace.Item, by value.EncodingRules) string {
 	entries := it.Entries()
-	short := func(e seq.Entry) bool { return int64(len(draft.ScoredOf(e).Member)) <= by.ZsetValue }
-	if value.AllCompact(entries, entries.Len()-draft.FirstRank(&entries), by.ZsetEntries, short) {
+	if compact(entries, entries.Len()-draft.FirstRank(&entries), by) {
 		return "listpack"
 	}
 	return "skiplist"
+}
+
+// compact is the [value.Compact] of sorted sets.
+func compact(entries seq.Seq, n int, by value.EncodingRules) bool {
+	return value.AllCompact(entries, n, by.ZsetEntries, func(e seq.Entry) bool { return int64(len(draft.ScoredOf(e).Member)) <= by.ZsetValue })
 }

@@ -1,11 +1,13 @@
 package zset
 
 import (
+	"iter"
 	"math"
 	"slices"
 
 	"diskv/internal/release"
 	"diskv/internal/resp"
+	"diskv/internal/seq"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/draft"
 	"diskv/kv/internal/keyspace"
@@ -405,7 +407,7 @@ func zrandMember(c *command.Call) {
 	}
 }
 
-// zscan implements ZSCAN key cursor [MATCH pattern] [COUNT n] [NOSCORES]. A small sorted set arrives
+// zscan implements ZSCAN key cursor [MATCH pattern] [COUNT n] [NOSCORES]. A compact sorted set arrives
 // in one reply.
 func zscan(c *command.Call) {
 	v, o, ok := value.BeginScan(c, keyspace.TypeZSet)
@@ -413,12 +415,15 @@ func zscan(c *command.Call) {
 		return
 	}
 	z := draft.SortedSet{Collection: v}
-	from, to, next := 0, z.Len(), uint64(0)
+	var page iter.Seq2[int, seq.Entry]
+	var next uint64
 	if z.Hashed() {
-		from, to, next = value.Page(&z.Collection, []byte(draft.IndexPrefix), z.Len(), o)
+		page, next = value.Page(&z.Collection, []byte(draft.IndexPrefix), z.Len(), o)
+	} else {
+		page, next = value.SmallPage(&z.Collection, compact, func(e seq.Entry) []byte { return draft.ScoredOf(e).Member }, o)
 	}
 	var found [][]byte
-	for _, e := range z.Forward(from, to) {
+	for _, e := range page {
 		if m := draft.ScoredOf(e); value.Scanned(c, o, m.Member) && c.Spend(work.Score+work.Entry) && c.Budget.Hold(4*scoredBytes) {
 			found = append(found, m.Member)
 			if !o.Bare {

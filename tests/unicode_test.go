@@ -1,0 +1,112 @@
+package tests
+
+import (
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// tableUsers are the files below the state machines that may use the Unicode tables of Go, each with its reason.
+var tableUsers = map[string]string{
+	"internal/acl/load.go":          "reads the file of a member",
+	"internal/cold/fetch.go":        "describes the damage of one member",
+	"internal/groupopt/groupopt.go": "shows values in INFO and in tools",
+	"internal/indexdef/ask.go":      "asks another server",
+	"internal/indexdef/indexdef.go": "describes the index of another server",
+	"internal/indexdef/info.go":     "reads the replies of another server",
+	"internal/jsonpath/pattern.go":  "refuses the expressions that need a table",
+	"internal/rdb/dialect.go":       "reads the version of another server",
+	"internal/rdb/file.go":          "reads files, and the log has only payloads",
+	"internal/upstream/stream.go":   "reads the stream before it is logged",
+}
+
+// Each release of Go knows more characters, so members of different builds would differ. Package quoted has a %q
+// without tables, and kv/internal/search/text its own classes and cases of characters.
+func TestLoggedCodeUsesNoUnicodeTables(t *testing.T) {
+	all := goFiles(t)
+	logged := []string{"kv", "shard/master"}
+	for i := 0; i < len(logged); i++ {
+		for name, f := range all[logged[i]] {
+			for _, imported := range importPaths(t, f) {
+				if dir, own := strings.CutPrefix(imported, module+"/"); own && !slices.Contains(logged, dir) {
+					logged = append(logged, dir)
+				}
+			}
+			if uses := tableUses(f); tableUsers[name] == "" && len(uses) > 0 {
+				t.Errorf("%s uses %s, which follows the Unicode tables of Go: use internal/quoted, or %%+q", name, strings.Join(uses, " and "))
+			}
+		}
+	}
+	require.Contains(t, logged, "kv/internal/search/query")
+	for name := range tableUsers {
+		require.Contains(t, all[path.Dir(name)], name)
+	}
+}
+
+func TestUsesOfTablesAreSeen(t *testing.T) {
+	for call, want := range map[string]int{
+		`fmt.Errorf("near %.24q", s)`: 1, `fmt.Appendf(nil, "a" + "%[1]q", s)`: 1, `fmt.Sprintf(format, s)`: 1, `fmt.Sprintf("%#U", r)`: 1, `fmt.Sprintf("%#v", s)`: 1,
+		`strconv.Quote(s)`: 1, `strconv.AppendQuoteRune(b, r)`: 1, `unicode.IsLetter(r)`: 1, `strings.ToTitle(s)`: 1, `regexp.MustCompile(s)`: 1,
+		`fmt.Sprintf("%+q %s %%q", s, s)`: 0, `fmt.Sprintf(plain, s)`: 0, `quoted.Errorf("%q", s)`: 0, `strconv.QuoteToASCII(s)`: 0, `unicode.IsControl(r)`: 0,
+	} {
+		f, err := parser.ParseFile(token.NewFileSet(), "x.go", `package x; const format, plain = "%q", "%s"; var _ = `+call, 0)
+		require.NoError(t, err)
+		require.Len(t, tableUses(f), want, call)
+	}
+}
+
+var (
+	tableVerb = regexp.MustCompile(`%[-# 0-9.*\[\]]*q|%#[Uv]`)
+	tableName = regexp.MustCompile(`^(unicode\..*|regexp\..*|strconv\.((Append)?Quote(Rune)?(ToGraphic)?|IsPrint|IsGraphic)|(strings|bytes)\.(Title|ToTitle|To.*Special))$`)
+	// fixedNames concern only Latin-1, or are constants.
+	fixedNames = []string{"unicode.IsControl", "unicode.ReplacementChar", "unicode.MaxRune", "unicode.MaxASCII"}
+)
+
+// tableUses lists the names and verbs in a file whose results may change with the tables.
+func tableUses(f *ast.File) (uses []string) {
+	constants := map[string]ast.Expr{}
+	nameOf := func(e ast.Node) string {
+		if s, ok := e.(*ast.SelectorExpr); ok {
+			if from, ok := s.X.(*ast.Ident); ok {
+				return from.Name + "." + s.Sel.Name
+			}
+		}
+		return ""
+	}
+	for n := range ast.Preorder(f) {
+		if spec, ok := n.(*ast.ValueSpec); ok && len(spec.Values) == len(spec.Names) {
+			for i, name := range spec.Names {
+				constants[name.Name] = spec.Values[i]
+			}
+		}
+	}
+	for n := range ast.Preorder(f) {
+		if name := nameOf(n); tableName.MatchString(name) && !slices.Contains(fixedNames, name) {
+			uses = append(uses, name)
+		}
+		call, ok := n.(*ast.CallExpr)
+		if !ok || !strings.HasPrefix(nameOf(call.Fun), "fmt.") {
+			continue
+		}
+		for _, arg := range call.Args {
+			if name, ok := arg.(*ast.Ident); ok && constants[name.Name] != nil {
+				arg = constants[name.Name]
+			}
+			ast.Inspect(arg, func(part ast.Node) bool {
+				if text, ok := part.(*ast.BasicLit); ok {
+					uses = append(uses, tableVerb.FindAllString(strings.ReplaceAll(text.Value, "%%", ""), -1)...)
+				}
+				_, joins := part.(*ast.BinaryExpr)
+				return joins
+			})
+		}
+	}
+	return uses
+}
