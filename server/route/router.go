@@ -46,6 +46,7 @@ type Router struct {
 	masters      masterRecords
 	health       healthRecords
 	absences     absences
+	longMove     longMove
 
 	levelAsked time.Time // used by followLevel only
 

@@ -3,6 +3,7 @@ package route
 import (
 	"cmp"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"diskv/internal/release"
@@ -158,12 +159,26 @@ const shardWait = time.Second
 // each further question.
 const askGiverAfter = 20 * time.Millisecond
 
+// longMove remembers that a giver has just been found to serve an awaited shard. The move is then a long one, and the
+// next awaited shard is most likely there too. Without it, each command that comes here first would wait for askGiverAfter.
+type longMove struct{ seen atomic.Pointer[time.Time] }
+
+// firstDelay returns the time before the first question to a giver.
+func (m *longMove) firstDelay(now time.Time) time.Duration {
+	if seen := m.seen.Load(); seen != nil && now.Sub(*seen) < shardWait {
+		return 0
+	}
+	return askGiverAfter
+}
+
+func (m *longMove) confirm(now time.Time) { m.seen.Store(&now) }
+
 // Await is like [View.Locate], but waits for a limited time for an arriving shard. Most
 // shards of a large migration arrive late. So the destination is the group that gives the
 // shard, as long as that group still serves it.
 func (rt *Router) Await(p *kv.Prepared) Destination {
 	begun := time.Now()
-	for ask := askGiverAfter; ; {
+	for ask := rt.longMove.firstDelay(begun); ; {
 		v := rt.View()
 		d := v.Locate(p)
 		switch {
@@ -175,6 +190,7 @@ func (rt *Router) Await(p *kv.Prepared) Destination {
 			return d
 		}
 		if giver := v.Placed.Owner[p.Shard]; rt.serves(v.Leaders[giver], giver, p.Shard) {
+			rt.longMove.confirm(time.Now())
 			return Destination{Addr: v.Leaders[giver]}
 		}
 		ask = 2*ask + askGiverAfter
