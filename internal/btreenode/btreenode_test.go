@@ -93,7 +93,7 @@ func TestBuiltTreeServesTheLibrary(t *testing.T) {
 		for _, p := range items {
 			lib.ReplaceOrInsert(pair{key: p.key + 1})
 			found, _ := lib.Delete(p)
-			require.True(t, found == p)
+			require.Equal(t, p, found)
 		}
 		require.Equal(t, len(items), lib.Len())
 		var all []pair

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"bytes"
 	"sync"
 	"weak"
 
@@ -12,6 +13,18 @@ import (
 type readBuffer [1<<20 + 128<<10]byte
 
 var readBuffers = sync.Pool{New: func() any { return new(readBuffer) }}
+
+// readPooled calls read with a buffer. A short result gets memory of its own and no buffer, because a window counts only the bytes of its chunks.
+func readPooled(read func(buffer []byte) ([]byte, error)) (_ *readBuffer, data []byte, _ error) {
+	buffer := readBuffers.Get().(*readBuffer)
+	data, err := read(buffer[:])
+	if len(data) >= len(buffer)*3/4 {
+		return buffer, data, err
+	}
+	data = bytes.Clone(data)
+	readBuffers.Put(buffer)
+	return nil, data, err
+}
 
 // maxArrived covers the largest window of a transfer.
 const maxArrived = 256
@@ -41,9 +54,9 @@ func (l lent[B]) endsWith(data []byte) *B {
 	return l.buffer.Value()
 }
 
-// read notes the result of a read for a member.
+// read notes the result of [readPooled] for a member.
 func (c *chunkMemory) read(to paxos.ReplicaID, buffer *readBuffer, data []byte) {
-	if len(data) > 0 {
+	if buffer != nil {
 		c.reads[to] = lend(buffer, data)
 	}
 }

@@ -32,3 +32,17 @@ func TestOnlyTheLastBytesOfAChunkFreeItsMemory(t *testing.T) {
 	require.Nil(t, c.written(used[50:100]), "only once")
 	require.Empty(t, c.arrived)
 }
+
+func TestShortReadKeepsNoBuffer(t *testing.T) {
+	for _, size := range []int{100, 1 << 20} {
+		var given []byte
+		buffer, data, err := readPooled(func(b []byte) ([]byte, error) {
+			given = b
+			return b[:size], nil
+		})
+		require.NoError(t, err)
+		require.Len(t, data, size)
+		require.Equal(t, size > 100, buffer != nil)
+		require.Equal(t, size > 100, &data[0] == &given[0])
+	}
+}

@@ -170,8 +170,7 @@ func (n *Node) carryOutDisk(out replica.Output) {
 
 // readChunk reads a part of a snapshot for a peer, on a disk worker.
 func (n *Node) readChunk(task replica.SnapshotReadTask) {
-	buffer := readBuffers.Get().(*readBuffer)
-	data, err := n.dir.ReadSnapshotInto(buffer[:], task)
+	buffer, data, err := readPooled(func(b []byte) ([]byte, error) { return n.dir.ReadSnapshotInto(b, task) })
 	n.inbox.put(func(r *replica.Replica) {
 		n.chunks.read(task.For, buffer, data)
 		r.SnapshotRead(task, data, err)

@@ -149,7 +149,7 @@ func TestLentPayloadIsReleasedAfterItsLastByteIsCopied(t *testing.T) {
 	for _, want := range []string{"head" + strings.Repeat("x", 2*maxFrame), "", string(make([]byte, leastBuffered))} {
 		got, err := in.next()
 		require.NoError(t, err)
-		require.True(t, want == string(got))
+		require.Equal(t, want, string(got))
 		require.Equal(t, len(want) == leastBuffered, BufferOf(got) != nil)
 	}
 }
