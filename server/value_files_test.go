@@ -81,6 +81,11 @@ func TestValueFilesOfALostDiskComeFromTheLeader(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		g := groupWithValueFiles(t, 3)
 		leader, f := g.leader(), g.follower()
+		other := 3 - leader - f
+		g.stop(other)
+		g.opts[other].Replica.SnapshotMinBytes = 1 << 50 // its disk then lacks the space to be a source
+		g.start(other)
+		g.awaitReady()
 		g.stop(f)
 		g.opts[f].FS = vfs.Hook(func(op *vfs.Op) error {
 			if strings.HasSuffix(op.Path, ".values") {
@@ -114,8 +119,8 @@ func TestValueFilesOfALaggingMemberAreReplaced(t *testing.T) {
 		g.FillCold()
 		g.start(f)
 		g.awaitLog(f, "snapshot installed")
-		leader := g.leader()
-		require.Eventually(t, func() bool { return len(g.ValueFiles(f)) == len(g.ValueFiles(leader)) }, patience, time.Second)
+		like := func(source int) bool { return len(g.ValueFiles(f)) == len(g.ValueFiles(source)) }
+		require.Eventually(t, func() bool { return like((f+1)%3) || like((f+2)%3) }, patience, time.Second)
 		awaitRemoval(t, filepath.Join(g.opts[f].Dir, "snapshot", "transfer.part"))
 		g.requireSoundDirectory(f)
 	})
