@@ -4,12 +4,13 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"math"
+	"sync/atomic"
 	"syscall"
 	"time"
 
 	"diskv/datadir/internal/transfer"
 	"diskv/internal/iolock"
+	"diskv/kv"
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/snapshot"
@@ -19,19 +20,15 @@ import (
 // while later chunks still arrive. The state then waits here, and nobody sees it before the replica asks for the load.
 // Otherwise the read only verifies, and the load reads the file again after the replica has dropped its old state.
 
-const (
-	// negligibleShare is the divisor of the data limit that gives the size of a state beside which any other one fits.
-	negligibleShare = 32
-	// forsakenAfter is the time without a chunk after which a transfer gives its memory back. The replica gives up earlier, in silence.
-	forsakenAfter = time.Minute
-)
+// negligibleShare is the divisor of the data limit that gives the size of a state beside which any other one fits.
+const negligibleShare = 32
 
 // receiving is the snapshot that arrives from a peer.
 type receiving struct {
-	mu     iolock.Mutex // held during the write of a chunk, and during a sweep of the value files
-	file   *transfer.Incoming
-	fedAt  time.Time
-	loaded *replica.LoadedSnapshot // by the read-back of file, which may write it until file has finished or is closed
+	mu       iolock.Mutex // held during the write of a chunk, and during a sweep of the value files
+	file     *transfer.Incoming
+	sweepDue atomic.Bool             // see FreeUnread
+	loaded   *replica.LoadedSnapshot // by the read-back of file, which may write it until file has finished or is closed
 
 	// The last offer that did not fit, and the bytes that it needs. The leader repeats it each second.
 	refused transfer.Offer
@@ -48,28 +45,25 @@ func (rc *receiving) close() {
 	rc.loaded = nil
 }
 
-// closeIfForsaken ends a transfer whose chunks have ceased.
-func (rc *receiving) closeIfForsaken() {
-	locked := rc.mu.TryLock()
-	if !locked {
-		return
-	}
-	defer rc.mu.Unlock()
-	if rc.file != nil && time.Since(rc.fedAt) >= forsakenAfter {
-		rc.close()
-	}
+// StopReceiving frees the memory of a transfer that the replica has given up. A later one may continue with its files.
+func (d *Dir) StopReceiving() {
+	d.receiving.mu.Lock()
+	defer d.receiving.mu.Unlock()
+	d.receiving.close()
 }
 
 // NoteMemory takes the size of the replica's state in bytes. It decides whether the next received snapshot loads beside that state.
 func (d *Dir) NoteMemory(bytes int64) { d.stateMemory.Store(bytes) }
 
-// spareMemory returns the size up to which a received state may grow beside the present one.
-func (d *Dir) spareMemory() int64 {
+// earlyBounds returns the bounds of a load beside the present state, for a snapshot of some size. That load writes no
+// value file: it would take the space of the remaining chunks, and each interruption would leave garbage.
+func (d *Dir) earlyBounds(size int64) (_ kv.RestoreBounds, fits bool) {
 	present, limit := d.stateMemory.Load(), d.o.DataLimit
 	if limit == 0 || present <= limit/negligibleShare {
-		return math.MaxInt64
+		return kv.RestoreBounds{NoFiles: true}, true
 	}
-	return limit/2 - present // the image of a running snapshot may keep as much again
+	spare := limit/2 - present // the image of a running snapshot may keep as much again
+	return kv.RestoreBounds{Memory: spare, NoFiles: true}, spare >= size
 }
 
 // WriteSnapshot is [Dir.ReceiveSnapshot], and [Dir.LoadSnapshot] after the last chunk.
@@ -89,7 +83,6 @@ func (d *Dir) ReceiveSnapshot(task *replica.SnapshotWriteTask) (offset int64, ve
 	d.receiving.mu.Lock()
 	defer d.receiving.mu.Unlock()
 	offset, verified, err = d.receiveSnapshot(task)
-	d.receiving.fedAt = time.Now()
 	if err == nil {
 		return offset, verified, nil
 	}
@@ -143,12 +136,12 @@ func (d *Dir) beginReceiving(offer transfer.Offer) error {
 // loadEarly returns the state in a snapshot that is being read back, or nil. The read-back reports a damaged file, and
 // [Dir.LoadSnapshot] meets any other error again.
 func (d *Dir) loadEarly(rd *snapshot.Reader) *replica.LoadedSnapshot {
-	spare, h := d.spareMemory(), rd.Header()
-	if spare < rd.Info().Size || h.Cluster != d.Cluster() || h.Group != d.o.Group {
+	bounds, fits := d.earlyBounds(rd.Info().Size)
+	if h := rd.Header(); !fits || h.Cluster != d.Cluster() || h.Group != d.o.Group {
 		return nil
 	}
-	step := d.loadPacer()
-	loaded, _ := d.values.workspace.load(rd, d.Identity().Service, d.o.Group, spare, func([]byte) { step() })
+	step := d.loadPacer(d.newest.arriving.Load)
+	loaded, _ := d.values.workspace.load(rd, d.Identity().Service, d.o.Group, bounds, func([]byte) { step() })
 	return loaded
 }
 
@@ -178,7 +171,7 @@ func (d *Dir) LoadSnapshot(slot paxos.Slot) (*replica.LoadedSnapshot, error) {
 		return loaded, nil
 	}
 	discardState(loaded)
-	step := d.loadPacer()
+	step := d.loadPacer(func() bool { return true })
 	return d.values.workspace.readSnapshot(d.fs, d.Identity().Service, d.o.Group, snapshot.Path(d.snapshotPath(), uint64(slot)), func([]byte) { step() })
 }
 
@@ -199,10 +192,11 @@ func discardState(loaded *replica.LoadedSnapshot) {
 // voters may need the same processors. It is well below the time for which the leader waits.
 const pacedLoad = 6 * time.Second
 
-func (d *Dir) loadPacer() (step func()) {
+// loadPacer returns the step of a load. While chunks are missing, the load gives way for any time.
+func (d *Dir) loadPacer(complete func() bool) (step func()) {
 	paced, begun := d.activity.Pacer(), time.Now()
 	return func() {
-		if time.Since(begun) < pacedLoad {
+		if time.Since(begun) < pacedLoad || !complete() {
 			paced()
 		}
 	}

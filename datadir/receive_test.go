@@ -7,7 +7,6 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -73,10 +72,14 @@ func TestReceivedSnapshotIsReadOnceIfTheMemoryAllows(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { // it fails if a goroutine stays
 		d := begin(t)
 		require.Nil(t, send(t, d, info.Size-1))
+		d.receiving.sweepDue.Store(true)
+		d.receiving.mu.Lock()
+		require.NoError(t, d.FreeUnread(), "it does not wait for a chunk")
+		d.receiving.mu.Unlock()
+		require.True(t, d.receiving.sweepDue.Load())
 		require.NoError(t, d.FreeUnread())
-		require.NotNil(t, d.receiving.file)
-		time.Sleep(forsakenAfter)
-		require.NoError(t, d.FreeUnread())
+		require.False(t, d.receiving.sweepDue.Load())
+		d.StopReceiving()
 		require.Nil(t, d.receiving.file)
 
 		require.NotNil(t, send(t, d, info.Size))

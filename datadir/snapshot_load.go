@@ -2,11 +2,11 @@ package datadir
 
 import (
 	"fmt"
-	"math"
 	"runtime"
 
 	"diskv/internal/record"
 	"diskv/internal/vfs"
+	"diskv/kv"
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/snapshot"
@@ -26,11 +26,11 @@ func (w *Workspace) readSnapshot(fsys vfs.FS, service paxos.Service, group uint6
 		return nil, fmt.Errorf("open snapshot: %w", err)
 	}
 	defer func() { _ = rd.Close() }()
-	return w.load(rd, service, group, math.MaxInt64, see)
+	return w.load(rd, service, group, kv.RestoreBounds{}, see)
 }
 
-// load builds the state in a snapshot on all cores. It fails if that state outgrows limit bytes.
-func (w *Workspace) load(rd *snapshot.Reader, service paxos.Service, group uint64, limit int64, see func(record []byte)) (*replica.LoadedSnapshot, error) {
+// load builds the state in a snapshot on all cores.
+func (w *Workspace) load(rd *snapshot.Reader, service paxos.Service, group uint64, bounds kv.RestoreBounds, see func(record []byte)) (*replica.LoadedSnapshot, error) {
 	source := record.Source{Keeps: w.recordsAhead(), Start: startJob}
 	source.Next = func() ([]byte, error) {
 		b, err := rd.Next()
@@ -38,7 +38,7 @@ func (w *Workspace) load(rd *snapshot.Reader, service paxos.Service, group uint6
 		return b, err
 	}
 	rd.Keep(source.Keeps)
-	m, err := w.restoreMachine(service, group, source, limit)
+	m, err := w.restoreMachine(service, group, source, bounds)
 	if err != nil {
 		return nil, fmt.Errorf("load snapshot %s: %w", rd.Info().Path, err)
 	}

@@ -119,13 +119,22 @@ func (d *Dir) DropSnapshots(keep paxos.Slot) error {
 }
 
 // FreeUnread frees the space of the value files that only backups or long reads had kept. A member calls it each second.
-// It also frees the memory of a transfer that has ceased.
+// It leaves the sweep to a later call while a transfer is busy, because the last chunk waits for the whole load.
 func (d *Dir) FreeUnread() error {
-	d.receiving.closeIfForsaken()
-	if sweepDue := d.values.CloseUnread(); !sweepDue {
+	rc := &d.receiving
+	if due := d.values.CloseUnread(); due {
+		rc.sweepDue.Store(true)
+	}
+	if !rc.sweepDue.Load() {
 		return nil
 	}
-	return d.dropValues(0)
+	locked := rc.mu.TryLock()
+	if !locked {
+		return nil
+	}
+	defer rc.mu.Unlock()
+	rc.sweepDue.Store(false)
+	return d.values.drop(0)
 }
 
 // dropValues removes the value files that nothing needs beside the snapshots. The replica gives a transfer up in silence,

@@ -2,7 +2,6 @@ package datadir
 
 import (
 	"fmt"
-	"math"
 	"runtime"
 	"runtime/debug"
 
@@ -69,10 +68,10 @@ func attach(s *kv.Store, c cold.Config) Store {
 
 // RestoreMachine builds the state machine of a group from the records of a snapshot.
 func (w *Workspace) RestoreMachine(service paxos.Service, group uint64, next func() ([]byte, error)) (Machine, error) {
-	return w.restoreMachine(service, group, record.Source{Next: next}, math.MaxInt64)
+	return w.restoreMachine(service, group, record.Source{Next: next}, kv.RestoreBounds{})
 }
 
-func (w *Workspace) restoreMachine(service paxos.Service, group uint64, source record.Source, limit int64) (Machine, error) {
+func (w *Workspace) restoreMachine(service paxos.Service, group uint64, source record.Source, bounds kv.RestoreBounds) (Machine, error) {
 	if service == paxos.ServiceShardmaster {
 		m, err := master.Restore(source.Next)
 		if err != nil {
@@ -80,7 +79,7 @@ func (w *Workspace) restoreMachine(service paxos.Service, group uint64, source r
 		}
 		return Configs{m}, nil
 	}
-	s, err := kv.RestoreFrom(w.config, source, limit)
+	s, err := kv.RestoreFrom(w.config, source, bounds)
 	if err != nil {
 		return nil, err
 	}

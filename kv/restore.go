@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 
 	"diskv/internal/cold"
@@ -30,22 +29,34 @@ func Restore(next func() ([]byte, error)) (*Store, error) {
 // RestoreOn is [Restore] for a store with a disk. It opens the value files that a member's snapshot names. If the
 // image has whole values and the setting values-on-disk, it spills them as it goes.
 func RestoreOn(c cold.Config, next func() ([]byte, error)) (*Store, error) {
-	return RestoreFrom(c, record.Source{Next: next}, math.MaxInt64)
+	return RestoreFrom(c, record.Source{Next: next}, RestoreBounds{})
 }
 
-var errRestoreLimit = errors.New("the state outgrows the memory for it")
+// RestoreBounds make a restore fail before it takes what another store needs. The zero value has no bound.
+type RestoreBounds struct {
+	// Memory bounds [Store.Memory], unless it is 0. It also rules out search indexes, whose size is known only at the end.
+	Memory int64
+	// NoFiles rules out new value files.
+	NoFiles bool
+}
 
-// RestoreFrom is [RestoreOn] with the goroutines of a source, which change neither the result nor the error.
-// It fails soon after [Store.Memory] exceeds limit bytes.
-func RestoreFrom(c cold.Config, source record.Source, limit int64) (*Store, error) {
+var errRestoreLimit = errors.New("the state may outgrow the memory for it")
+
+func (b RestoreBounds) exceededBy(s *Store) bool {
+	return b.Memory > 0 && (s.Memory() > b.Memory || s.indexes.Memory() > 0)
+}
+
+// RestoreFrom is [RestoreOn] within bounds, and with the goroutines of a source. These change neither the result nor the error.
+func RestoreFrom(c cold.Config, source record.Source, bounds RestoreBounds) (*Store, error) {
 	s := New()
 	s.values.Attach(c)
 	values := s.values.BeginRestore()
+	values.NoFiles = bounds.NoFiles
 	r := newRestorer(s, values)
 	r.ahead = image.NewAhead(source, r.records)
 	checkPostings := s.indexes.CheckPostings
 	next := func() ([]byte, error) {
-		if s.Memory() > limit {
+		if bounds.exceededBy(s) {
 			return nil, errRestoreLimit
 		}
 		if r.records.HasItems() {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -90,7 +89,7 @@ func TestRestoreDoesNotDependOnTheOrderOfItsJobs(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 1))
 	var restored []*Store
 	for _, keeps := range []int{0, 1, 7} {
-		got, err := RestoreFrom(cold.Config{}, shuffled(records, keeps, rng), s.Memory())
+		got, err := RestoreFrom(cold.Config{}, shuffled(records, keeps, rng), RestoreBounds{})
 		require.NoError(t, err)
 		require.Equal(t, s.Digest(), got.Digest())
 		require.Equal(t, s.Memory(), got.Memory())
@@ -112,7 +111,7 @@ func TestRestoreDoesNotDependOnTheOrderOfItsJobs(t *testing.T) {
 		wrong[i] = wrong[i][:len(wrong[i])-i%2]
 		wrong = slices.Delete(wrong, i+1, i+2)
 		_, alone := Restore(shuffled(wrong, 0, rng).Next)
-		_, err := RestoreFrom(cold.Config{}, shuffled(wrong, 7, rng), math.MaxInt64)
+		_, err := RestoreFrom(cold.Config{}, shuffled(wrong, 7, rng), RestoreBounds{})
 		require.Equal(t, fmt.Sprint(alone), fmt.Sprint(err))
 		if errors.Is(err, ErrRecord) {
 			refused++
@@ -120,6 +119,6 @@ func TestRestoreDoesNotDependOnTheOrderOfItsJobs(t *testing.T) {
 	}
 	require.Greater(t, refused, len(records)/2)
 
-	_, err := RestoreFrom(cold.Config{}, shuffled(records, 7, rng), s.Memory()/2)
-	require.ErrorIs(t, err, errRestoreLimit)
+	_, err := RestoreFrom(cold.Config{}, shuffled(records, 7, rng), RestoreBounds{Memory: 100 * s.Memory()})
+	require.ErrorIs(t, err, errRestoreLimit, "it has an index")
 }

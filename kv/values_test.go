@@ -12,6 +12,7 @@ import (
 
 	"diskv/internal/cold"
 	"diskv/internal/golden"
+	"diskv/internal/record"
 	"diskv/internal/release"
 	"diskv/internal/upstream"
 	"diskv/kv"
@@ -335,6 +336,15 @@ func TestRestoreOfABackupSpillsAsItGoes(t *testing.T) {
 	require.EqualValues(t, 100_000, s.Values().Stats().ColdBytes)
 	require.Equal(t, m.Store.Digest(), s.Digest())
 	kv.RequireInvariants(t, s)
+
+	left := records(t, m.Store.Image())
+	source := record.Source{Next: func() ([]byte, error) {
+		next := left[0]
+		left = left[1:]
+		return next, nil
+	}}
+	_, err = kv.RestoreFrom(tightConfig(new(coldtest.Disk)), source, kv.RestoreBounds{NoFiles: true})
+	require.ErrorContains(t, err, "need new value files")
 }
 
 func TestRepairOmitsAKeyFromItsIndexToo(t *testing.T) {

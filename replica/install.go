@@ -49,6 +49,9 @@ func (r *Replica) dropState() {
 	}
 }
 
+// Receiving reports whether a copy of a snapshot is under way. When it ends without a load, the driver may free its memory.
+func (r *Replica) Receiving() bool { return r.download.Active() }
+
 // Loading reports whether the replica has dropped its state, and waits for a SnapshotLoad.
 func (r *Replica) Loading() bool { return r.exec.vacant && !r.exec.abandoned }
 

@@ -128,7 +128,7 @@ func (n *Node) carryOutDisk(out replica.Output) {
 		})
 	}
 	if out.DiscardQuarantine {
-		n.disk.do(func() {
+		n.receiver.do(func() { // before the next chunk, which needs the space
 			if err := n.dir.DiscardQuarantine(); err != nil {
 				n.logger.Warn("the files in quarantine could not be removed: remove them by hand", "error", err)
 			}
@@ -136,7 +136,11 @@ func (n *Node) carryOutDisk(out replica.Output) {
 	}
 	if task := out.SnapshotWrite; task != nil {
 		n.dir.NoteMemory(n.replica.Machine().Memory())
-		n.disk.do(func() { n.writeChunk(task) })
+		n.receiving = true
+		n.receiver.do(func() { n.writeChunk(task) })
+	} else if n.receiving && !n.replica.Receiving() {
+		n.receiving = false
+		n.receiver.do(n.dir.StopReceiving)
 	}
 	if info := out.SnapshotLoad; info != nil {
 		n.saver.do(func() { // after a running snapshot, whose image keeps the dropped keys

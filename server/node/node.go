@@ -55,6 +55,8 @@ type Node struct {
 	disk      *diskWorker
 	saver     *diskWorker // writes, loads and removes snapshots
 	spiller   *diskWorker // writes value files
+	receiver  *diskWorker // writes the chunks of a copy; the last one waits for the load
+	receiving bool        // the directory may have an open transfer
 	prober    *diskWorker // has only the probes of the disk
 	fetchers  fetchers
 	archiving archiving
@@ -200,6 +202,7 @@ func (n *Node) Start(hooks Hooks) {
 	n.hooks = hooks
 	n.disk, n.saver = newDiskWorker(n.holdsDirectory), newDiskWorker(n.holdsDirectory)
 	n.spiller = newDiskWorker(n.holdsDirectory)
+	n.receiver = newDiskWorker(n.holdsDirectory)
 	n.prober = newDiskWorker(func() bool { return true })
 	n.fetchers.notify = func() { n.inbox.put(n.fetchers.deliver) }
 	resources, _ := n.measure()
@@ -221,6 +224,7 @@ func (n *Node) Stop() {
 	n.transport.Close()
 	n.watching.Wait()
 	n.disk.close()
+	n.receiver.close()
 	n.saver.close()
 	n.spiller.close()
 	n.prober.close()

@@ -10,9 +10,13 @@ import (
 // ErrNoDisk reports a snapshot with stubs, for a reader without their files.
 var ErrNoDisk = errors.New("the snapshot keeps values in the value files of its member: use the whole data directory, or a backup")
 
+var errNoFiles = errors.New("the values need new value files")
+
 // Restore accompanies the restore of a store. It opens the files of a member's snapshot. Any other image has whole
 // values, and may be far larger than the memory. Restore then spills them as they arrive.
 type Restore struct {
+	NoFiles bool // it fails where it would write a file
+
 	values   *Values
 	out      output
 	hasFiles bool
@@ -83,6 +87,10 @@ func (r *Restore) Spill(it keyspace.Item) keyspace.Item {
 	}
 	if r.kept < min(v.config.MinData, v.config.Memory/4) {
 		r.kept += int64(it.ValueLen())
+		return it
+	}
+	if r.NoFiles {
+		r.err = errNoFiles
 		return it
 	}
 	var ref cold.Ref
