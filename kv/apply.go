@@ -249,7 +249,7 @@ func (s *Store) start(c *command.Call, cmd *Command, a *admission) {
 		c.Out = resp.AppendError(c.Out[:before], s.overdraft())
 	} else if s.budget.Overdrawn() {
 		s.attempt.outlasted = true
-		s.trial.declined = !lacksValue(&s.budget)
+		s.trial.declined = lacksReply(&s.budget) && !lacksValue(&s.budget)
 		s.observers.reads.clear()
 		s.space.RollBack()
 		s.publisher.pending = nil

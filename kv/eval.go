@@ -54,7 +54,7 @@ func eval(c *command.Call) {
 		return
 	}
 	sha := storeOf(c).scripting.names.Of(c.Args[1], c.Budget.Pass)
-	if store := storeOf(c); store.trial.running && store.programs.Script(sha) == nil {
+	if store := storeOf(c); store.trial.running && !c.LowDisk && store.programs.Script(sha) == nil {
 		c.Budget.Abandon(errNeedsLog) // which stores it
 		return
 	}
@@ -65,7 +65,7 @@ func eval(c *command.Call) {
 	}
 	if !known && c.Spec.IsWrite() && !c.Env.Full(0) && !c.LowDisk {
 		keep(c, s, program.Evaluated)
-	} else if !known && !c.Logged && c.Has(release.CachedReadScripts) {
+	} else if !known && !c.Logged && !c.Spec.IsWrite() && c.Has(release.CachedReadScripts) {
 		storeOf(c).scripting.read.Add(storeOf(c).programs, s)
 	}
 	runScript(c, s)

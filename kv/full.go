@@ -18,6 +18,10 @@ import (
 // errLowDisk belongs to the log format.
 const errLowDisk = "MISCONF a disk of the group has less than --min-free-bytes free: writes that need more are refused until space is free; diskvctl status names the member"
 
+// lowDiskGrowth is the number of bytes that a script may add to the state on a low disk, after it has deleted something. That
+// is enough to record a finished job. It belongs to the log format.
+const lowDiskGrowth = 16 << 10
+
 // MayNeedNoSpace reports whether only the state can tell if a command that [Prepared.Grows] needs more disk space. From
 // feature level 0.5 on, such a command gets the stamp [Command.LowDisk] in place of a refusal.
 func (p *Prepared) MayNeedNoSpace() bool { return p.mayNeedNoSpace }
@@ -59,10 +63,17 @@ func (s *Store) reloads(spec *Spec, args [][]byte) bool {
 	return false
 }
 
-// failsForDisk reports whether a script has written nothing, and passes on the refusal of a low disk. Its client then gets
-// the code MISCONF, which promises that nothing has changed. A script cannot return that code itself.
+// failsForDisk reports whether a low disk refuses a script as a whole: it has added too much, or it has changed nothing and passes on
+// the refusal of a command. Its client then gets the code MISCONF, which promises that nothing has changed. A script cannot
+// return that code itself.
 func (h *scriptHost) failsForDisk(reply []byte) bool {
-	return h.outer.LowDisk && !h.wrote && failedAt(reply, 0) && bytes.Contains(reply, []byte(errLowDisk))
+	switch {
+	case !h.outer.LowDisk:
+		return false
+	case h.changed:
+		return h.outer.Space.Bytes-h.bytesBefore > lowDiskGrowth
+	}
+	return failedAt(reply, 0) && bytes.Contains(reply, []byte(errLowDisk))
 }
 
 // refusedForDisk reports whether a reply is the refusal of a low disk.

@@ -44,7 +44,7 @@ func limitScript(c *command.Call, name string) program.Limited {
 		return s.penalties.Limit(c, name, &s.stats.overruns.script)
 	}
 	if s.trial.running {
-		return s.penalties.LimitTrial(c, name)
+		return s.penalties.LimitTrial(c, name, &s.scripting.trialPenalties)
 	}
 	return s.scripting.readPenalties.Limit(c, name, &s.stats.overruns.script)
 }

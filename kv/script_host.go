@@ -38,6 +38,8 @@ type scripting struct {
 	readTime      int64 // their last TIME
 	readPenalties program.Penalties
 
+	trialPenalties program.Penalties // of scripts whose trials have wasted much work
+
 	messages []ScriptMessage
 	denials  []ScriptDenial
 	trace    func(db uint8, args [][]byte)
@@ -79,7 +81,7 @@ func runProgram(c *command.Call, flags script.Flags, run func(*script.Engine, sc
 	defer func() { *h = scriptHost{} }()
 	*h = scriptHost{
 		outer: c, inner: *c, flags: flags, keyed: len(keys) > 0, shard: c.Shard,
-		full: c.Env.Full(0), overfull: c.Env.Overfull(),
+		full: c.Env.Full(0), overfull: c.Env.Overfull(), bytesBefore: c.Space.Bytes,
 	}
 	h.inner.InScript = true
 	h.screens = storeOf(c).trial.running || scripts.observe != nil && c.Spec.IsWrite()
@@ -153,6 +155,10 @@ type scriptHost struct {
 	full, overfull bool
 	read, wrote    bool
 
+	// These decide on a low disk.
+	changed     bool  // a write has had an effect, unlike DEL of an absent key
+	bytesBefore int64 // of the keys, at the start
+
 	keyed bool // the script has declared or used a key, of shard
 	shard shard.ID
 
@@ -197,7 +203,9 @@ func (h *scriptHost) Execute(dst []byte, args [][]byte, resp3 bool) []byte {
 	counting := &s.counting
 	before := h.outer.Budget.Used()
 	h.inner.Cold = false
+	changes := s.space.Journal.Changes
 	counting.run(&h.inner, a.spec, counting.now())
+	h.changed = h.changed || a.write && s.space.Journal.Changes > changes
 	if h.inner.Cold && h.outer.Has(release.CheapLoops) {
 		h.outer.Spend(h.outer.Budget.Used() - before) // it has waited for memory as long again
 	}
@@ -289,7 +297,7 @@ func (h *scriptHost) admit(args [][]byte) (a admission, refusal string) {
 		return a, refusal
 	}
 	full := h.overfull || h.full && !h.wrote && h.flags&script.AllowOOM == 0
-	lowDisk := c.LowDisk && !h.wrote // as with memory, a script does not stop halfway
+	lowDisk := c.LowDisk && !h.changed // as with memory, a script does not stop halfway
 	refusal = a.refusal(conditions{full: full, lowDisk: lowDisk, fewReplicas: h.outer.FewReplicas, inScript: true, readOnly: refusesWrites(h.outer)})
 	switch {
 	case a.write && (h.flags&script.NoWrites != 0 || !h.outer.Spec.IsWrite()):

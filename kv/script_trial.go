@@ -78,6 +78,9 @@ func (s *Store) try(dst []byte, now int64, a *admission) (reply []byte, ok bool)
 	return c.Out, true
 }
 
+// lacksReply reports whether a run has been ended, and only the log can tell its reply. The refusal of a low disk is final.
+func lacksReply(b *work.Budget) bool { return b.Overdrawn() && b.Refusal != errLowDisk }
+
 // lacksValue reports whether a command has ended for a value that nobody can read. A trial then fails like any read.
 func lacksValue(b *work.Budget) bool {
 	return b.Missing() != nil && !errors.Is(b.Missing(), cold.ErrLater)
@@ -163,6 +166,8 @@ func (h *scriptHost) screen(a *admission, args [][]byte, refusal string) (goesOn
 		return true
 	}
 	switch {
+	case refusal == errLowDisk: // the log would have the same stamp
+		return true
 	case a.write && (refusal != "" || !h.isIdle(a.spec, args)): // the log has the present limits and stamps
 		return h.needLog()
 	case a.spec.Flags&(command.ByLog|command.KeepsCursors|command.NoView) != 0:
@@ -218,7 +223,7 @@ func (h *scriptHost) endScreening(workBefore int) {
 	}
 	// Only the log brings an event, such as keymiss, to the subscribers of all members.
 	hasEffects := s.publisher.pending != nil || s.trial.running && s.space.Journal.Len() > 0
-	if hasEffects || c.Budget.Overdrawn() || c.Budget.Used()-workBefore > program.TrialWork(c) {
+	if hasEffects || lacksReply(c.Budget) || c.Budget.Used()-workBefore > program.TrialWork(c) {
 		h.needLog()
 	}
 	if observe := s.scripting.observe; observe != nil && (c.Logged || !h.neededLog && !c.MustRetry) {

@@ -278,7 +278,7 @@ func TestReadsOfAScriptPrecedeOnlyLaterChanges(t *testing.T) {
 
 func TestALowDiskRefusesOnlyWhatNeedsMore(t *testing.T) {
 	const library = "#!lua name=l\nredis.register_function('f', function(_, args) return redis.call(unpack(args)) end)"
-	m := newScripted(t, release.Current, "MSET a 1 b 2 c 3", "RPUSH jobs 1")
+	m := newScripted(t, release.Current, "MSET a 1 b 2 c 3", "RPUSH jobs 1", "SETRANGE large 20000 x")
 	m.load(callArgs)
 	m.log("FUNCTION", "LOAD", library)
 	m.stamps.LowDisk = true
@@ -293,6 +293,10 @@ func TestALowDiskRefusesOnlyWhatNeedsMore(t *testing.T) {
 		{[]string{"FCALL", "f", "0", "DEL", "b"}, ":1"},
 		{[]string{"FCALL", "f", "0", "SET", "b", "1"}, "-MISCONF a disk"},
 		{evalWords("return redis.call('RPUSH','active',redis.call('LPOP','jobs'))", ""), ":1"},
+		{evalWords("redis.call('DEL','absent') return redis.call('SET','a',1)", ""), "-MISCONF a disk"},
+		{evalWords("redis.call('LREM','active',0,'absent') return redis.call('SET','a',1)", ""), "-MISCONF a disk"},
+		{evalWords("redis.call('DEL','c') return redis.call('RPUSH','active',string.rep('x',20000))", ""), "-MISCONF a disk"},
+		{evalWords("return redis.call('SET','moved',redis.call('GETDEL','large'))", ""), "+OK"},
 		{evalWords("redis.pcall('SET','a',1) return redis.call('EXISTS','a')", ""), ":0"},
 		{evalWords("local refusal = redis.pcall('SET','a',1) redis.call('DEL','active') return refusal", ""), "-ERR script returned"},
 		{[]string{"DISKV.EXEC", "c", "0", "2", "DEL", "c", "6", "EVAL", callArgs, "0", "SET", "a", "1"}, "-MISCONF a disk"},
@@ -316,6 +320,41 @@ func TestALowDiskRefusesOnlyWhatNeedsMore(t *testing.T) {
 	old := newScripted(t, release.Fourth)
 	old.stamps.LowDisk = true
 	require.Contains(t, old.log("DEL", "a"), "-ERR malformed command")
+}
+
+func TestATrialGivesTheRefusalOfALowDisk(t *testing.T) {
+	m := newScripted(t, release.Current, "SET k 1")
+	m.load(callArgs)
+	m.stamps.LowDisk = true
+	for source, want := range map[string]string{
+		callArgs:  "-MISCONF a disk",
+		pcallArgs: "-MISCONF a disk", // the group does not have this source
+		"redis.call('DEL','absent') return redis.call(unpack(ARGV))": "-MISCONF a disk",
+		"redis.pcall(unpack(ARGV)) return 7":                         ":7",
+	} {
+		reply := m.try(evalWords(source, "SET a 1")...)
+		require.Contains(t, reply, want, source)
+		require.Equal(t, m.log(evalWords(source, "SET a 1")...), reply, source)
+	}
+	require.Empty(t, m.try(evalWords("redis.pcall('SET','a',1) return redis.call('DEL','k')", "")...))
+}
+
+// The trials of many clients can precede the first logged run, which would give the script a strike.
+func TestEndlessTrialsGetATinyBudget(t *testing.T) {
+	m := newScripted(t, release.Current, "DISKV.SETTINGS command-time-limit 100")
+	sha := m.load("while os.clock() < tonumber(ARGV[1]) do end return 1")
+	require.Equal(t, ":1\r\n", m.try("EVALSHA", sha, "0", "0.005"))
+	digest := m.Store.Digest()
+	for _, seconds := range []string{"1", "2", "3"} {
+		require.Empty(t, m.try("EVALSHA", sha, "0", seconds))
+	}
+	require.Equal(t, digest, m.Store.Digest())
+	require.Empty(t, m.try("EVALSHA", sha, "0", "0.005"))
+	require.Equal(t, ":1\r\n", m.try("EVALSHA", sha, "0", "0"))
+	require.Equal(t, ":1\r\n", m.log("EVALSHA", sha, "0", "0.005"), "the log knows nothing of that")
+
+	m.Sleep(2 * time.Minute)
+	require.Equal(t, ":1\r\n", m.try("EVALSHA", sha, "0", "0.005"))
 }
 
 func TestAFullGroupLoadsThePrograms(t *testing.T) {

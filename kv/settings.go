@@ -179,6 +179,7 @@ func changeSettings(c *command.Call) {
 func (s *Store) replaceSettings(next command.Settings) {
 	if next.TimeLimit != s.setup.settings.TimeLimit {
 		s.penalties, s.scripting.readPenalties = program.Penalties{}, program.Penalties{}
+		s.scripting.trialPenalties = program.Penalties{}
 	}
 	s.setup.settings = next
 }

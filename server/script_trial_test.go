@@ -207,3 +207,36 @@ func TestAScriptTracksTheKeyThatItHasWritten(t *testing.T) {
 		require.Equal(t, `>invalidate ["d"]`, c.next())
 	})
 }
+
+func TestALowDiskRefusesAScriptBeforeTheLog(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		var free atomic.Int64
+		free.Store(1 << 40)
+		c := startGroup(t, 1, func(o *server.Options) {
+			o.MinFreeBytes = 1 << 30
+			o.FS = freeSpace{vfs.OS, func() (int64, error) { return free.Load(), nil }}
+		}).dial(0)
+		push := callAny(c) + "RPUSH jobs a"
+		for i := range 10 { // the member learns that it always writes
+			require.Equal(t, fmt.Sprint(i+1), c.do(push))
+		}
+		free.Store(1<<30 - 1)
+		require.Eventually(t, func() bool { return strings.HasPrefix(c.do("SET k v"), "-MISCONF") }, patience, 50*time.Millisecond)
+		refusal := c.do(push)
+		require.Regexp(t, "^-MISCONF ", refusal)
+		requireNoSlots(t, c, c, push, refusal)
+	})
+}
+
+func TestClientCachingOutlastsADeclinedTrial(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := startGroup(t, 1)
+		c, other := g.tracked(0, "OPTIN"), g.dial(0)
+		sha := other.text("SCRIPT LOAD redis.call('set','k',1);redis.call('get','k')")
+		require.Equal(t, []string{"OK", "nil"}, c.pipeline("CLIENT CACHING YES", "EVALSHA "+sha+" 0"))
+		require.Equal(t, "1", other.do("DEL k"))
+		require.Equal(t, `>invalidate ["k"]`, c.next())
+	})
+}

@@ -112,13 +112,14 @@ func (p *Penalties) add(c *command.Call, name string) {
 
 // Limited is a run of a script or function under its own limit of work.
 type Limited struct {
-	penalties *Penalties // nil: the run gets no strike
+	penalties *Penalties // takes the strike
 	call      *command.Call
 	name      string
 	overran   *string
 	before    int // work of the command before the run
 	withheld  int
 	penalized bool
+	trial     bool
 }
 
 // Limit sets the budget of a script or function until [Limited.End]. name is its hash or name.
@@ -133,10 +134,14 @@ func (p *Penalties) Limit(c *command.Call, name string, overran *string) Limited
 // TrialWork returns the most work of a script that a member tries as a read. That work is lost if the script then needs the log.
 func TrialWork(c *command.Call) int { return timeLimit(c) / 4 }
 
-// LimitTrial is Limit for such a run. It changes no penalty, because the log repeats a run that exceeds its limit.
-func (p *Penalties) LimitTrial(c *command.Call, name string) Limited {
+// LimitTrial is Limit for such a run. It leaves p unchanged, because the log repeats a run that exceeds its limit. But the
+// trials of many clients may come before that, so a trial that wastes much work gets a strike in the member's own penalties.
+func (p *Penalties) LimitTrial(c *command.Call, name string, own *Penalties) Limited {
 	limit, _ := p.allowance(c, name)
-	return Limited{call: c, withheld: c.Budget.LimitTo(min(limit, TrialWork(c)))}
+	ownLimit, penalized := own.allowance(c, name)
+	l := Limited{penalties: own, call: c, name: name, before: c.Budget.Used(), penalized: penalized, trial: true}
+	l.withheld = c.Budget.LimitTo(min(limit, ownLimit, TrialWork(c)))
+	return l
 }
 
 // End lifts the limit. If the script has overdrawn its budget, End gives it a strike if it deserves one, and sets an
@@ -144,7 +149,13 @@ func (p *Penalties) LimitTrial(c *command.Call, name string) Limited {
 func (l Limited) End() {
 	c, b := l.call, l.call.Budget
 	b.Restore(l.withheld)
-	if !b.Overdrawn() || b.Missing() != nil || l.penalties == nil {
+	if !b.Overdrawn() || b.Missing() != nil {
+		return
+	}
+	if l.trial {
+		if !l.penalized && b.Used()-l.before >= TrialWork(c)/2 {
+			l.penalties.add(c, l.name)
+		}
 		return
 	}
 	*l.overran = cmp.Or(*l.overran, shortName(l.name))

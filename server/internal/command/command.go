@@ -36,6 +36,7 @@ type Request struct {
 	Step      bool // of a handler, which counts itself
 	Untraced  bool // MONITOR shows the command once it has been executed
 	Silent    bool // the client expects no reply
+	Caching   bool // CLIENT CACHING applies to it
 	Stats     *monitor.CommandStats
 	Begun     time.Duration // uptime
 }

@@ -119,7 +119,7 @@ func (b *batch) add(req *command.Request, kind batchKind) bool {
 	case kind < forwards && req.Encoded == nil:
 		added.Encoded = b.encode(&req.Command, size)
 	}
-	added.tracked = b.session.Tracks(&req.Prepared)
+	added.tracked = b.session.Tracks(&req.Prepared, req.Caching)
 	if added.tracked {
 		added.keys, added.loose = req.Reads()
 	}

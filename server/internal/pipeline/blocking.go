@@ -208,7 +208,7 @@ func (b *blockingCall) finish(reply []byte) {
 	}
 	req.reply, req.Command.Args = reply, b.words
 	b.replies.complete(req, b.member.Node.Uptime())
-	if b.session.Tracks(b.Prepared) {
+	if b.session.Tracks(b.Prepared, b.session.State.Tracking.Caching) {
 		keys, _ := b.Reads()
 		b.session.Invalidate(keys)
 	}

@@ -22,6 +22,7 @@ const (
 	// Those of the connection.
 	badInput
 	httpRequest
+	earlierReads // a pause may begin while they run
 	paused
 	unchecked // the user's rights need a closer look
 	onlyListening
@@ -48,6 +49,8 @@ func (p *Pipeline) check(cmd *command.Command, passed obstacle) obstacle {
 		return badInput
 	case cmd.Named == nil && isHTTP(cmd.Args):
 		return httpRequest
+	case passed < earlierReads && p.executor.followsReads(&cmd.Request):
+		return earlierReads
 	case passed < paused && p.paused(cmd):
 		return paused
 	case passed < unchecked && !s.Permits(cmd):
@@ -99,8 +102,11 @@ func (p *Pipeline) handle(cmd *command.Command, passed obstacle) {
 		p.refuseInput(p.err)
 	case httpRequest:
 		p.quitWith("ERR this port speaks the Redis protocol and not HTTP: the status page and /metrics are at the address of --http")
+	case earlierReads:
+		p.executor.finishBatch()
+		p.handle(cmd, earlierReads)
 	case paused:
-		resumed := p.awaitUnpause(cmd)
+		resumed := p.executor.awaitUnpause(cmd)
 		if resumed {
 			p.handle(cmd, paused)
 		}

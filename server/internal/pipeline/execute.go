@@ -89,11 +89,8 @@ func (e *executor) settle() {
 
 // finishBatch executes the requests of the batch and answers them.
 func (e *executor) finishBatch() {
-	if len(e.batch.reqs) == 0 {
-		return
-	}
-	rest := e.runBatch()
-	if rest != nil {
+	for len(e.batch.reqs) > 0 {
+		rest := e.runBatch()
 		e.executeAgain(rest)
 	}
 }

@@ -50,35 +50,35 @@ func (m *Member) Unpause() (wide bool) {
 
 // paused reports whether a command may have to wait. Commands of operators and of other members
 // never wait, so that a pause can always be ended and stops no migration.
-func (p *Pipeline) paused(cmd *command.Command) bool {
-	present := p.member.pause.Load()
+func (c *client) paused(cmd *command.Command) bool {
+	present := c.member.pause.Load()
 	switch {
-	case present == nil || cmd.Refusal != "" || p.member.Node.Uptime() >= present.until:
+	case present == nil || cmd.Refusal != "" || c.member.Node.Uptime() >= present.until:
 		return false
-	case p.session.Sentinel || p.session.Greets(cmd):
+	case c.session.Sentinel || c.session.Greets(cmd):
 		return false
-	case p.session.Forwarded && cmd.Handler == "" && cmd.Request.Publishes():
+	case c.session.Forwarded && cmd.Handler == "" && cmd.Request.Publishes():
 		return false // another member has published it
 	case present.all:
 		return cmd.Spec.Flags&kv.Admin == 0 && (cmd.Handler == "" || cmd.Spec.Group != "server")
 	case cmd.Spec == command.Exec:
-		return slices.ContainsFunc(p.session.Tx.Queue, func(q *command.Command) bool { return q.Request.Write || q.ReadsToWrite() })
+		return slices.ContainsFunc(c.session.Tx.Queue, func(q *command.Command) bool { return q.Request.Write || q.ReadsToWrite() })
 	default:
-		return (cmd.Request.Write || cmd.Spec == command.Migrate || cmd.ReadsToWrite()) && !p.session.Queues(cmd)
+		return (cmd.Request.Write || cmd.Spec == command.Migrate || cmd.ReadsToWrite()) && !c.session.Queues(cmd)
 	}
 }
 
 // passesPause reports whether a command goes through the log without being a write. Only the
 // state knows the flags of a stored script.
-func (p *Pipeline) passesPause(cmd *command.Command) (passes bool) {
-	if present := p.member.pause.Load(); present != nil && present.all || p.member.Options.Shardmaster() {
+func (c *client) passesPause(cmd *command.Command) (passes bool) {
+	if present := c.member.pause.Load(); present != nil && present.all || c.member.Options.Shardmaster() {
 		return false
 	}
 	all := []*command.Command{new(*cmd)}
 	if cmd.Spec == command.Exec {
-		all = p.session.Tx.Queue
+		all = c.session.Tx.Queue
 	}
-	_ = p.member.Node.Do(func(r *replica.Replica) {
+	_ = c.member.Node.Do(func(r *replica.Replica) {
 		passes = !slices.ContainsFunc(all, func(q *command.Command) bool {
 			return q.Spec == command.Migrate || q.ReadsToWrite() || q.Request.Write && (q.Handler != "" || node.StoreOf(r).MayWrite(&q.Request.Prepared))
 		})
@@ -88,22 +88,22 @@ func (p *Pipeline) passesPause(cmd *command.Command) (passes bool) {
 
 // awaitUnpause waits while a command is paused. It returns false if the client or the
 // member is gone before the pause ends.
-func (p *Pipeline) awaitUnpause(cmd *command.Command) bool {
-	p.executor.finishBatch()
-	if p.passesPause(cmd) {
-		return !p.conn.Quitting()
+func (e *executor) awaitUnpause(cmd *command.Command) bool {
+	e.finishBatch()
+	if e.passesPause(cmd) {
+		return !e.conn.Quitting()
 	}
 	resumed := false
-	p.executor.resuming.Store(true)
-	p.replies.Await(0, func() bool {
-		resumed = !p.paused(cmd)
+	e.resuming.Store(true)
+	e.replies.Await(0, func() bool {
+		resumed = !e.paused(cmd)
 		return resumed
 	})
-	p.out.LockWriter()
-	if !resumed || p.conn.Gone() {
-		p.conn.Quit()
+	e.out.LockWriter()
+	if !resumed || e.conn.Gone() {
+		e.conn.Quit()
 	}
-	return !p.conn.Quitting()
+	return !e.conn.Quitting()
 }
 
 // awaitResumption waits until a client has taken up its command after a pause. It has looked

@@ -26,6 +26,9 @@ func (m *Member) wantsTrial(req *command.Request, fresh bool) bool {
 	if m.tooFull(req) != "" {
 		return true // its only chance
 	}
+	if req.Command.LowDisk {
+		return true // a refusal in the log would fill the disk further
+	}
 	pays, known := m.forecast.Pays(req.Command.Args[1])
 	if !known {
 		return req.Spec != evalSpec // a new source needs the log, and some programs make one for each call
@@ -56,17 +59,40 @@ func (b *batch) declined() []command.Request {
 	for i := range b.reqs {
 		rest[i] = b.reqs[i].Request
 		rest[i].Encoded = b.reqs[i].given
-		rest[i].Tentative = false
+		rest[i].Tentative = i > 0 && rest[i].Tentative && b.member.wantsTrial(&rest[i], true) // the forecast may have changed
 	}
 	return rest
 }
 
-// executeAgain executes and answers the result of [batch.declined].
+// executeAgain executes the result of [batch.declined], and leaves the last batch open. A pause that has begun
+// during the trial holds these requests like new ones.
 func (e *executor) executeAgain(reqs []command.Request) {
 	defer e.replies.resume(e.replies.mute)
 	for i := range reqs {
-		e.replies.mute.silent = reqs[i].Silent
-		e.execute(&reqs[i], sharedPrograms)
+		req := &reqs[i]
+		e.replies.mute.silent = req.Silent
+		resumed := e.awaitTurn(req)
+		if !resumed {
+			return
+		}
+		e.execute(req, sharedPrograms)
 	}
-	e.finishBatch()
+}
+
+// awaitTurn is [executor.awaitUnpause] for a request that has passed the checks of its connection before.
+func (e *executor) awaitTurn(req *command.Request) (resumed bool) {
+	if e.member.pause.Load() == nil {
+		return true
+	}
+	cmd := &command.Command{Resolved: kv.Resolved{Named: req.Spec, Spec: req.Spec, Args: req.Command.Args}, Request: *req}
+	if !e.paused(cmd) {
+		return true
+	}
+	defer e.resuming.Store(false)
+	return e.awaitUnpause(cmd)
+}
+
+// followsReads reports whether a write has to wait for a batch of reads. A trial in that batch may take long.
+func (e *executor) followsReads(req *command.Request) bool {
+	return req.Write && len(e.batch.reqs) > 0 && e.batch.kind == reads && !e.tries(req)
 }

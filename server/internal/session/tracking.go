@@ -20,13 +20,13 @@ func (m TrackingMode) Redirect() int64 {
 }
 
 // Tracks reports whether the client may cache the reply to a command, and needs its keys
-// to be tracked.
-func (s *Session) Tracks(p *kv.Prepared) bool {
+// to be tracked. caching means that CLIENT CACHING has preceded the command.
+func (s *Session) Tracks(p *kv.Prepared, caching bool) bool {
 	m := &s.State.Tracking
 	if m.Broadcast { // every member sees all changes in its own group
 		return p.Keyed && !s.realm.Router.View().Serves(p.Shard)
 	}
-	return m.On && (!m.OptIn || m.Caching) && (!m.OptOut || !m.Caching)
+	return m.On && (!m.OptIn || caching) && (!m.OptOut || !caching)
 }
 
 // Invalidate invalidates keys directly after a reply that is ready to be sent. The table has no record
