@@ -28,22 +28,21 @@ const (
 	leastStep = 64
 )
 
-// step returns how many of some bytes the next step may have.
-func step(f *Facts, bytes int) int {
-	if f.Limit == 0 {
+// step returns how many of some bytes the next step may have under a cap.
+func step(limit int64, bytes int) int {
+	if limit == 0 {
 		return bytes
 	}
-	return int(min(int64(bytes), max(f.Limit/stepsPerSecond, leastStep)))
+	return int(min(int64(bytes), max(limit/stepsPerSecond, leastStep)))
 }
 
 func (p *pace) ready(now time.Duration) bool { return now >= p.readyAt }
 
 // charge counts a step that has just ended.
-func (p *pace) charge(f *Facts, began time.Duration, bytes int) {
-	p.measure(f.Now-began, int64(bytes))
+func (p *pace) charge(f *Facts, limit int64, began time.Duration, bytes int) {
 	var cost time.Duration
-	if f.Limit > 0 {
-		cost = time.Duration(bytes) * time.Second / time.Duration(f.Limit)
+	if limit > 0 {
+		cost = time.Duration(bytes) * time.Second / time.Duration(limit)
 	}
 	if f.Busy {
 		cost = max(cost, slowdown*p.best*time.Duration(bytes)/spanBytes)
@@ -51,9 +50,10 @@ func (p *pace) charge(f *Facts, began time.Duration, bytes int) {
 	p.readyAt = max(p.readyAt, began-slack) + min(cost, ResendAfter)
 }
 
-func (p *pace) measure(took time.Duration, bytes int64) {
+// measure learns the best speed from a step.
+func (p *pace) measure(took time.Duration, bytes int) {
 	p.took += took
-	p.bytes += bytes
+	p.bytes += int64(bytes)
 	if p.bytes < spanBytes {
 		return
 	}

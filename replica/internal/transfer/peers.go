@@ -42,22 +42,30 @@ func (p *peer) hear(f *Facts, m *paxos.Standing, digest uint64) {
 
 func (p *peer) alive(now time.Duration) bool { return now < p.aliveUntil }
 
-// serves reports whether a member sends a snapshot to another one, or would do so.
-func (ps *peers) serves(f *Facts, source, to paxos.ReplicaID, s paxos.SnapshotID) bool {
+func (p *peer) healthy(now time.Duration) bool { return p.alive(now) && p.sound }
+
+// hasAll reports whether the member has every byte of a snapshot, and is checking or loading it.
+func (p *peer) hasAll(now time.Duration, s paxos.SnapshotID) bool {
+	return p.alive(now) && p.Receiving == s && p.Received == s.Size
+}
+
+// canFinish reports whether a member sends a snapshot to another one, or would do so, or is no longer needed for it.
+func (ps *peers) canFinish(f *Facts, source, to paxos.ReplicaID, s paxos.SnapshotID) bool {
 	p := &ps[source]
-	return f.Others.Has(source) && p.alive(f.Now) && p.sound && (p.Offered == s || p.Sending.Has(to))
+	serves := p.healthy(f.Now) && (p.Offered == s || p.Sending.Has(to))
+	return f.Others.Has(source) && (serves || ps[to].hasAll(f.Now, s))
 }
 
 // running returns the source of the copy that a member takes from a third one, if its slot is high enough.
 func (ps *peers) running(f *Facts, to paxos.ReplicaID, least paxos.Slot) (source paxos.ReplicaID, ok bool) {
 	p := &ps[to]
-	return p.Source, p.alive(f.Now) && p.Receiving.Slot >= least && ps.serves(f, p.Source, to, p.Receiving)
+	return p.Source, p.alive(f.Now) && p.Receiving.Slot >= least && ps.canFinish(f, p.Source, to, p.Receiving)
 }
 
 // newest returns the member with the newest confirmed snapshot, if its slot is high enough. The others are most likely to have the log after that.
 func (ps *peers) newest(f *Facts, among paxos.Members, least paxos.Slot) (source paxos.ReplicaID, ok bool) {
 	for id := range (among & f.Others).All() {
-		if p := &ps[id]; p.alive(f.Now) && p.sound && p.confirmed && p.Offered.Slot >= least {
+		if p := &ps[id]; p.healthy(f.Now) && p.confirmed && p.Offered.Slot >= least {
 			source, ok = id, true
 			least = p.Offered.Slot + 1
 		}

@@ -81,13 +81,17 @@ func (r *Receiver) Offer() Offer {
 	return r.in.Offer
 }
 
-// Progress describes the copy under way.
+// Progress describes the copy under way. The last write counts from its start, because it includes the check of the whole copy.
 func (r *Receiver) Progress(now time.Duration) Progress {
 	in := r.in
 	if in == nil {
 		return Progress{}
 	}
-	return Progress{Snapshot: in.Snapshot, Source: in.Source, Bytes: max(in.offset, 0), Throughput: in.meter.throughput(now)}
+	bytes := max(in.offset, 0)
+	if in.busy && bytes+int64(in.writing) == in.Snapshot.Size {
+		bytes = in.Snapshot.Size
+	}
+	return Progress{Snapshot: in.Snapshot, Source: in.Source, Bytes: bytes, Throughput: in.meter.throughput(now)}
 }
 
 // Err returns the last error of a copy, unless the member has made progress since.
@@ -181,7 +185,18 @@ func (r *Receiver) writeNext(f *Facts) {
 		return
 	}
 	data := in.queue[0].data[in.offset-in.queue[0].offset:]
-	r.write(f, in.offset, data[:step(f, len(data))])
+	r.write(f, in.offset, data[:step(writeLimit(f), len(data))])
+}
+
+// leastWithoutWindow is the lowest cap, in bytes per second, at which a whole read is written well within [Timeout].
+const leastWithoutWindow = 64 << 10
+
+// writeLimit returns the cap of a receiver. Without a window it answers only whole chunks, and would look dead under a low one.
+func writeLimit(f *Facts) int64 {
+	if f.Limit > 0 && f.Window == 0 {
+		return max(f.Limit, leastWithoutWindow)
+	}
+	return f.Limit
 }
 
 func (r *Receiver) write(f *Facts, offset int64, data []byte) {
@@ -197,7 +212,10 @@ func (r *Receiver) Written(f *Facts, offset int64) (begun bool) {
 	in := r.in
 	begun = in.offset < 0
 	in.busy = false
-	r.pace.charge(f, in.began, in.writing)
+	if offset == in.offset+int64(in.writing) { // otherwise the time went into the check of a file that the disk has already
+		r.pace.measure(f.Now-in.began, in.writing)
+	}
+	r.pace.charge(f, writeLimit(f), in.began, in.writing)
 	if offset > r.failure.offset {
 		r.failure = failure{}
 	}

@@ -28,7 +28,7 @@ type history struct {
 
 	// The member has a part of a copy from this source. Another source has other value files, and would begin at zero.
 	partial paxos.Members
-	// stalled means that a follower has made no progress, so the leader tries next.
+	// stalled means that a follower has made no progress, or keeps giving up, so the leader tries next.
 	stalled bool
 }
 
@@ -96,7 +96,7 @@ func (s *Sender) Supply(f *Facts, to paxos.ReplicaID, least paxos.Slot) {
 	if !found {
 		source, found = s.peers.newest(f, f.Others.Without(to), least)
 	}
-	if own || !found {
+	if own && f.Newest != s.unreadable || !found {
 		s.Offer(f, to)
 		return
 	}
@@ -169,6 +169,9 @@ func (s *Sender) OnStanding(f *Facts, from paxos.ReplicaID, m *paxos.Standing, d
 		if t.referred && p.Received >= 0 && p.Received <= t.snapshot.Size {
 			t.reach(f.Now, p.Received)
 			s.answered(from)
+		} else if p.hasAll(f.Now, t.snapshot) { // no acknowledgement follows the last chunk
+			t.next = p.Received
+			t.reach(f.Now, p.Received)
 		}
 	case f.Leading:
 	case copying && p.Source == f.Self && p.Receiving == s.Offered(f):
@@ -214,7 +217,8 @@ func (s *Sender) OnRead(f *Facts, to paxos.ReplicaID, slot paxos.Slot, offset in
 	if t == nil || t.snapshot.Slot != slot || t.read == nil || t.read.offset != offset {
 		return 0
 	}
-	s.pace.charge(f, t.read.began, len(data))
+	s.pace.measure(f.Now-t.read.began, len(data))
+	s.pace.charge(f, f.Limit, t.read.began, len(data))
 	t.read = nil
 	switch {
 	case err != nil:
@@ -245,7 +249,7 @@ func (s *Sender) readAhead(f *Facts) {
 		}
 		t.read = &read{offset: t.next, began: f.Now}
 		s.lastRead = to
-		s.out.Read(to, t.snapshot.Slot, t.next, step(f, ReadBytes))
+		s.out.Read(to, t.snapshot.Slot, t.next, step(f.Limit, ReadBytes))
 	}
 }
 
@@ -257,9 +261,9 @@ func (s *Sender) Tick(f *Facts) (ended paxos.Members) {
 		case !f.Leading && !f.Sound:
 			s.out.Event(eventGivenUp, "peer", int(id), "slot", t.snapshot.Slot, "because", "the data of this member may be damaged")
 			ended = ended.With(id)
-		case t.referred && !s.peers.serves(f, t.source, id, t.snapshot):
+		case t.referred && !s.peers.canFinish(f, t.source, id, t.snapshot):
 			s.out.Event(eventGivenUp, "peer", int(id), "slot", t.snapshot.Slot, "because", "its source no longer sends it")
-			s.history[id].stalled = t.acked == 0 && s.peers[id].alive(f.Now) // its snapshots may follow each other too fast
+			s.sourceStopped(f, id)
 			ended = ended.With(id)
 		case reason != "":
 			s.out.Event(eventGivenUp, "peer", int(id), "slot", t.snapshot.Slot, "because", reason)
@@ -273,6 +277,20 @@ func (s *Sender) Tick(f *Facts) (ended paxos.Members) {
 	s.End(ended)
 	s.readAhead(f)
 	return ended
+}
+
+// sourceStopped records that a follower no longer sends its snapshot to a member. If that follower is healthy, it has met one of its
+// own limits, which are lower than the leader's. It gets a second try, because the member keeps its value files.
+func (s *Sender) sourceStopped(f *Facts, to paxos.ReplicaID) {
+	h, t := &s.history[to], s.to[to]
+	switch {
+	case !s.peers[to].alive(f.Now):
+	case t.acked == 0: // its snapshots may follow each other too fast
+		h.stalled = true
+	case s.peers[t.source].healthy(f.Now):
+		s.fail(to, "its source gives the copy up")
+		h.stalled = h.failures > 1
+	}
 }
 
 const eventGivenUp = "transfer of a snapshot given up"

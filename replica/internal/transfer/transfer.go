@@ -17,6 +17,7 @@
 // Invariants:
 //  1. A copy begins only with an offer or a referral of the receiver's leader.
 //  2. A leader refers only to a snapshot whose member has had the leader's own digest at that slot or a later one.
+//     A new leader also refers to a running copy, which an earlier leader has confirmed in that way, or has sent itself.
 //  3. The disk gets the bytes of a copy in order, one write at a time.
 //  4. Neither end holds much more than [Facts.Window] bytes.
 package transfer

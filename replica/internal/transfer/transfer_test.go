@@ -223,6 +223,37 @@ func TestACopyYieldsToRequestsAndKeepsItsShare(t *testing.T) {
 	}
 }
 
+func TestSkippedFilesDoNotSetThePace(t *testing.T) {
+	const fileBytes, skipped = 2 << 20, 80 << 20
+	l := newLink(t, skipped+16<<20)
+	l.facts[1].Busy = true
+	l.present = func(offset int64) int64 {
+		if offset >= skipped {
+			return offset
+		}
+		return offset + fileBytes
+	}
+	l.writeTime = time.Second // the check of a whole file for each chunk
+	began := l.copyUntil(skipped)
+	l.writeTime = 4 * time.Millisecond
+	require.Less(t, l.copyAll()-began, time.Second)
+}
+
+func TestALowCapWithoutAWindowDoesNotLookDead(t *testing.T) {
+	l := newLink(t, 2*ReadBytes)
+	l.facts[1].Window = 0
+	l.facts[1].Limit = 10 << 10
+	require.InEpsilon(t, l.size/leastWithoutWindow, l.copyAll().Seconds(), 0.1)
+}
+
+func TestTheLastWriteCountsWhileTheCopyIsChecked(t *testing.T) {
+	l := newLink(t, 2*ReadBytes)
+	l.copyUntil(l.size - 2*chunkBytes)
+	require.EqualValues(t, l.size-2*chunkBytes, l.receiver.Progress(l.now).Bytes)
+	l.copyAll()
+	require.EqualValues(t, l.size, l.receiver.Progress(l.now).Bytes)
+}
+
 func TestObstacles(t *testing.T) {
 	for name, change := range map[string]func(f *Facts){
 		"no answer":          func(f *Facts) { f.Now = Timeout },
