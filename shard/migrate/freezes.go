@@ -20,6 +20,9 @@ type freeze struct {
 	level  release.Level // of the asking group
 	chunk  int           // the bytes that it asks for at a time; 0: unknown
 
+	renewed  bool          // the group has asked since the last step
+	wantedAt time.Duration // time of the step after its last question
+
 	proposal *freezeProposal // the last one, until its effect shows
 	latency  latency         // of the proposals
 }
@@ -56,6 +59,7 @@ func (m *Mover) WantedInChunks(level release.Level, config uint64, to shard.Grou
 	f.level = level
 	f.chunk = chunkBytes
 	f.batch = batch
+	f.renewed = true
 }
 
 // maxHold limits a hold whose end is lost.
@@ -70,12 +74,16 @@ func (m *Mover) Hold(hold bool) {
 	}
 }
 
+// wantTimeout ends the effect of a question for a batch. A target repeats it much sooner, unless it has died or filled
+// up while the cap delayed the freeze. Nobody would serve that batch.
+const wantTimeout = 3 * time.Second
+
 // stepFreezes proposes to freeze each wanted batch. It repeats a proposal
 // without effect.
 func (m *Mover) stepFreezes() {
 	m.freezes = slices.DeleteFunc(m.freezes, func(f *freeze) bool {
 		i := slices.IndexFunc(m.state.Outgoing, func(d kv.Departure) bool {
-			return d.Config == f.config && d.To.ID == f.to && d.Waiting > 0
+			return d.Config == f.config && d.To.ID == f.to
 		})
 		if i < 0 {
 			return true
@@ -84,7 +92,14 @@ func (m *Mover) stepFreezes() {
 		if f.proposal != nil && d.Batches > f.proposal.before.Batches {
 			m.frozen(f, d)
 		}
-		wanted := f.level >= m.level && kv.BatchIndex(f.batch) == d.Batches
+		if d.Waiting == 0 {
+			return true
+		}
+		if f.renewed {
+			f.renewed = false
+			f.wantedAt = m.now
+		}
+		wanted := f.level >= m.level && kv.BatchIndex(f.batch) == d.Batches && m.now < f.wantedAt+wantTimeout
 		if wanted && m.now >= max(f.at, m.heldUntil) && !m.pace.sent.overdrawn() {
 			m.proposeFreeze(f, d)
 		}

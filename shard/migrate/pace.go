@@ -36,7 +36,7 @@ const (
 	chunkThroughput = 16 << 20
 	// batchChunks is the number of chunks in a batch. So the size of a chunk tells a source what its target can take.
 	batchChunks = 4
-	// mostBusyBatch is exceeded only by one large shard, whose clients wait. Its remainder moves at full speed.
+	// mostBusyBatch is exceeded only by one large shard, whose clients wait. Its remainder moves with a full window.
 	mostBusyBatch = batchChunks * mostBusyChunk
 
 	// restFor is the ratio of rest to work beside requests.
@@ -83,6 +83,9 @@ func (p *pace) chunkBytes(most int, received int64, l latency) int {
 	if p.load.Memory != 0 {
 		size = min(size, max(p.load.Memory/memoryShare, mostBusyChunk))
 	}
+	if p.busy {
+		size = min(size, mostBusyChunk)
+	}
 	if p.yields(received) {
 		size = min(size, l.busyChunk())
 	}
@@ -112,7 +115,7 @@ func (p *pace) restUntil(now, due, work time.Duration, bytes int64) time.Duratio
 	if !p.busy {
 		return now
 	}
-	latest := due + time.Duration(min(bytes, mostBusyBatch))*time.Second/leastThroughput
+	latest := due + time.Duration(float64(bytes)/leastThroughput*float64(time.Second))
 	return min(now+restFor*work, latest)
 }
 

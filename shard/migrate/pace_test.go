@@ -162,8 +162,73 @@ func TestDistantMembersTakeLargerStepsBesideRequests(t *testing.T) {
 
 func TestAFrozenShardDoesNotWaitForRequestsOrTheCap(t *testing.T) {
 	r := pacedMove{shards: 1, shardBytes: 8 * mib, target: demands{busy: true, limit: mib}}.run(t)
-	require.Equal(t, 512*kib, r.chunks[len(r.chunks)-1])
+	require.Equal(t, 256*kib, r.chunks[len(r.chunks)-1])
+	require.Greater(t, r.inFlight, 1)
 	require.Less(t, r.took, 100*time.Millisecond)
+}
+
+func TestABusyTargetRestsAfterALargeShard(t *testing.T) {
+	p := pacedMove{shards: 1, shardBytes: 6 * mib, target: demands{busy: true}, delay: 4 * time.Millisecond}
+	one := p.run(t).took
+	require.Greater(t, one, 125*time.Millisecond, "longer than a small batch may take with its rest")
+	p.shards = 2
+	require.Greater(t, p.run(t).took, 3*one)
+}
+
+// leaving returns the state of a group that gives ten shards to each of some groups.
+func leaving(targets ...shard.GroupID) kv.Migration {
+	state := kv.Migration{Group: 1, Config: &shard.Config{Num: 5}, Settled: 5}
+	for _, id := range targets {
+		state.Outgoing = append(state.Outgoing, kv.Departure{Config: 5, To: shard.Group{ID: id}, Waiting: 10})
+	}
+	return state
+}
+
+func TestTheLastBatchCountsAndAWantExpiresDuringItsDebt(t *testing.T) {
+	m, state := migrate.New(migrate.Options{Group: 1, Rate: mib}), leaving(2, 3)
+	m.Wanted(5, 2, 0)
+	require.Len(t, m.Step(0, true, 1, state).Propose, 1)
+	state.Outgoing[0] = kv.Departure{Config: 5, To: shard.Group{ID: 2}, Batches: 1, Shards: 10, Bytes: 10 * mib}
+	m.Step(time.Second, true, 1, state)
+	m.Wanted(5, 3, 0)
+	require.Empty(t, m.Step(2*time.Second, true, 1, state).Propose, "the cap")
+	require.Empty(t, m.Step(11*time.Second, true, 1, state).Propose, "group 3 has stopped asking")
+	m.Wanted(5, 3, 0)
+	require.Len(t, m.Step(12*time.Second, true, 1, state).Propose, 1)
+}
+
+// Group 3 may freeze the batch at any time after the question, so the debt for the chunk of group 1 must not end the questions.
+func TestAWantedBatchIsPulledDespiteTheDebtOfAnotherStream(t *testing.T) {
+	w := newWorld(t, 1, 2)
+	w.faults = false
+	w.give(1)
+	for !w.settled() {
+		w.step()
+	}
+	source := w.groups[0]
+	require.Equal(t, "+OK\r\n", source.command("SET", "key", strings.Repeat("x", 32*kib)))
+	w.give(2)
+	config := w.configs[len(w.configs)-1]
+	source.apply(kv.AppendTakeConfig(nil, config, nil))
+	source.apply(kv.AppendFreeze(nil, config.Num, 2, 0, mib))
+	frozen, _ := source.store.Outgoing(config.Num, 2, 0)
+	chunk, err := frozen.Chunk(nil, mib)
+	require.NoError(t, err)
+	reply, err := migrate.AppendPart(nil, chunk, 0, mib)
+	require.NoError(t, err)
+
+	m := migrate.New(migrate.Options{Group: 2, Rate: kib})
+	state := kv.Migration{Group: 2, Config: config, Incoming: []kv.Incoming{
+		{Config: config.Num, From: shard.Group{ID: 1}, To: 2}, {Config: config.Num, From: shard.Group{ID: 3}, To: 2},
+	}}
+	pulls := func(now time.Duration) []migrate.Request {
+		return slices.DeleteFunc(m.Step(now, true, 1, state).Requests, func(r migrate.Request) bool { return string(r.Args[0]) != "DISKV.PULL" })
+	}
+	first := pulls(0)
+	require.Len(t, first, 2)
+	m.Answered(first[0].ID, read(t, reply), nil)
+	m.Answered(first[1].ID, fail(migrate.CodeNotYet), nil)
+	require.Len(t, pulls(time.Second), 1)
 }
 
 func TestLittleMemoryMeansSmallerSteps(t *testing.T) {

@@ -35,6 +35,7 @@ type stream struct {
 
 	chunkBytes int           // the size of the next chunk; all its parts need the same
 	askedAt    time.Duration // time of the last question for a new chunk
+	wanting    bool          // the stream has asked for a batch, and has none of it yet
 	batch      batchProgress
 	latency    latency // from the question for a chunk to its effect
 
@@ -100,7 +101,8 @@ func (m *Mover) mayPull(s *stream) bool {
 	}
 	// The other group serves the shards of the next batch until they are wanted. So only they can wait.
 	betweenBatches := len(s.parts) == 0 && kv.StartsBatch(s.next)
-	return !betweenBatches || !m.full && !m.pace.received.overdrawn()
+	capped := m.pace.received.overdrawn() && !s.wanting // a wanted batch may be frozen by now
+	return !betweenBatches || !m.full && !capped
 }
 
 // is reports whether s belongs to an entry of the group's state.
@@ -136,6 +138,7 @@ func (m *Mover) pull(s *stream, servers []string) {
 	if offset == 0 {
 		s.chunkBytes = m.pace.chunkBytes(m.opts.ChunkBytes, s.batch.bytes, s.latency)
 		s.askedAt = m.now
+		s.wanting = kv.StartsBatch(start)
 	}
 	args := [][]byte{word("DISKV.PULL"), number(s.config), number(s.to), start, number(s.chunkBytes), number(offset), number(m.state.Config.Lineage)}
 	if m.level >= release.LevelInPull && !s.plain {
@@ -174,6 +177,7 @@ func (m *Mover) pull(s *stream, servers []string) {
 		}
 		m.repeatAfter(&s.ask, 0)
 		if kv.StartsBatch(start) {
+			s.wanting = false
 			s.batch = batchProgress{askedAt: s.askedAt, arrivedAt: m.now}
 		}
 		if !m.sharing() || !kv.StartsBatch(start) {

@@ -169,6 +169,7 @@ type input struct {
 	in       *bufio.Reader
 	file     *os.File // has the same bytes, and can be read again; otherwise nil
 	size     int64
+	modified time.Time // of file, at the start
 	progress Progress
 }
 
@@ -180,6 +181,7 @@ func FromStream(name string, in io.Reader, progress Progress) Source {
 			position, _ := f.Seek(0, io.SeekCurrent)
 			if info, err := f.Stat(); err == nil && info.Mode().IsRegular() && position == 0 {
 				s.file, s.size = f, info.Size()
+				s.modified = info.ModTime()
 			}
 		}
 		s.in = bufio.NewReaderSize(&counted{Reader: in, ctx: ctx, total: s.size, progress: progress}, 64<<10)
@@ -285,6 +287,9 @@ func (s *input) readRDB(ctx context.Context, to Sink) error {
 		read = rdb.ReadIntactFile
 	}
 	err = read(s.in, to.Visit)
+	if err == nil && intact && s.changed() {
+		return fmt.Errorf("%s has changed during the import, so an imported key may be wrong: import a copy of it with --replace", s.name)
+	}
 	if errors.Is(err, rdb.ErrChecksum) {
 		return fmt.Errorf("%s: %w, so an imported key may be wrong: import a sound copy with --replace", s.name, err)
 	} else if errors.As(err, new(*rdb.FileError)) {
@@ -301,6 +306,12 @@ func (s *input) readRDB(ctx context.Context, to Sink) error {
 		return to.Note(ingest.Note{Omitted: true, Text: fmt.Sprintf("%s has %d more bytes after the end of its data, which are left out", s.name, rest)})
 	}
 	return nil
+}
+
+// changed reports whether somebody has written to the file since the start.
+func (s *input) changed() bool {
+	info, err := s.file.Stat()
+	return err != nil || info.Size() != s.size || !info.ModTime().Equal(s.modified)
 }
 
 // verify checks a file by its checksum. Only if that fails does it read the records, for the

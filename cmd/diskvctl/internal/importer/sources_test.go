@@ -1,6 +1,10 @@
 package importer
 
 import (
+	"encoding/binary"
+	"hash/crc64"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -57,4 +61,20 @@ func TestFewerKeysThanTheServerCounts(t *testing.T) {
 			require.Equal(t, strings.Contains(want, "gave 0"), findings[0].Omitted)
 		}
 	})
+}
+
+func TestAFileThatChangesAfterItsCheckIsReported(t *testing.T) {
+	dump := []byte("REDIS0009\x00\x01k\x01v\xff")
+	dump = binary.LittleEndian.AppendUint64(dump, ^crc64.Update(^uint64(0), crc64.MakeTable(0x95ac9329ac4bc9b5), dump))
+	path := filepath.Join(t.TempDir(), "dump.rdb")
+	require.NoError(t, os.WriteFile(path, dump, 0o600))
+	read := func(visit func(*rdb.Record) error) error {
+		f, err := os.Open(path)
+		require.NoError(t, err)
+		defer f.Close()
+		return FromStream("dump.rdb", f, func(_, _ int64) {})(t.Context(), Sink{Visit: visit})
+	}
+	require.NoError(t, read(func(*rdb.Record) error { return nil }))
+	touch := func(*rdb.Record) error { return os.Chtimes(path, time.Time{}, time.Unix(1e9, 0)) }
+	require.ErrorContains(t, read(touch), "dump.rdb has changed during the import")
 }

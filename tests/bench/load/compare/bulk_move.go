@@ -22,9 +22,10 @@ type shardData struct {
 }
 
 var (
-	smallShards = shardData{shards: shard.Count / 2, mib: 1024, baselineShare: 8}
-	largeShards = shardData{shards: 4, mib: 256, baselineShare: 1}
-	tinyShards  = shardData{shards: shard.Count / 2, mib: 64}
+	smallShards  = shardData{shards: shard.Count / 2, mib: 1024, baselineShare: 8}
+	largeShards  = shardData{shards: 4, mib: 256, baselineShare: 1}
+	mediumShards = shardData{shards: 32, mib: 128}
+	tinyShards   = shardData{shards: shard.Count / 2, mib: 64}
 )
 
 const movedValueBytes = 1000
