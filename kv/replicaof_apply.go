@@ -166,6 +166,7 @@ func refused(args [][]byte, refusal string) *linkError {
 	remedy, mendable := limitRemedies[refusal]
 	if strings.HasSuffix(refusal, deeppaths.ErrDoubt) {
 		remedy = ": give the user +info +config|get"
+		mendable = true // the next connection marks the edit anew
 	}
 	return &linkError{upstream.Describe(args) + " was refused: " + strings.TrimPrefix(refusal, "ERR ") + remedy, !mendable}
 }

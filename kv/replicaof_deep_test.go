@@ -76,3 +76,16 @@ func TestADeepPathThatCannotBeFollowedStopsTheLink(t *testing.T) {
 	f := streamingAt(t, release.Fourth)
 	require.Contains(t, f.apply(f.next(upstream.Step{Kind: upstream.Apply}, "DEEP.JSON.SET k $ 1")), "lacks the command")
 }
+
+func TestALinkGoesOnWithoutACopyWhenTheSourceTellsItsSetting(t *testing.T) {
+	const edit = "JSON.NUMINCRBY k $.*.n 1"
+	f, _, reply := editedAtSource(t, `{"a":{"n":1},"b":{}}`, "DEEP-UNKNOWN."+edit)
+	require.Contains(t, reply, "give the user +info")
+	require.NotEmpty(t, f.store.Source().ID, "the group keeps its place in the stream")
+
+	require.Equal(t, stepDone, f.do("DISKV.FOLLOW source:6379"))
+	f.claim()
+	f.must(upstream.Step{Kind: upstream.Continue, Text: "next"})
+	f.stream(edit)
+	require.Contains(t, f.do("JSON.GET k"), `{"a":{"n":2},"b":{}}`)
+}

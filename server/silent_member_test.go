@@ -1,12 +1,16 @@
 package server_test
 
 import (
+	"context"
+	"net"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/sockets"
 	"diskv/server"
 	"diskv/tests/bubble"
 )
@@ -14,8 +18,7 @@ import (
 func TestASilentMemberDelaysCommandsOnce(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
-		const wait = time.Second // for the answer of another member
-		g := steadyGroup(t, 3, forwarding, func(o *server.Options) { o.Replica.RequestTimeout = 10 * wait })
+		g := waitingGroup(t)
 		silent, c := g.follower(), g.dial(g.leader())
 		g.subscriber(silent, "SUBSCRIBE a")
 		thawed := make(chan struct{})
@@ -24,21 +27,137 @@ func TestASilentMemberDelaysCommandsOnce(t *testing.T) {
 		require.Equal(t, "0", c.do("PUBSUB NUMPAT"))
 		questions := []string{"PUBSUB NUMSUB a", "PUBSUB CHANNELS", "PUBSUB SHARDNUMSUB a", "CLIENT LIST", "CLIENT KILL ID 999999", "CLIENT UNPAUSE", "PUBLISH b hello"}
 		for _, question := range questions {
-			fastest := patience
-			for i := 0; i < 5 && (bubble.Real || i == 0); i++ { // a busy machine needs several tries
-				begun := time.Now()
-				require.False(t, strings.HasPrefix(c.do(question), "-"), question)
-				fastest = min(fastest, time.Since(begun))
-			}
-			require.Less(t, fastest, wait, question)
+			requireQuick(t, c, answerWait, question)
 			if !bubble.Real {
-				time.Sleep(6 * wait) // nor does it delay them later
+				time.Sleep(6 * answerWait) // nor does it delay them later
 			}
 		}
 
 		close(thawed)
 		require.Eventually(t, func() bool { return c.do("PUBLISH a hello") == "1" }, patience, 10*time.Millisecond)
 		require.Eventually(t, func() bool { return strings.Contains(c.do("PUBSUB CHANNELS"), "a") }, patience, 10*time.Millisecond)
+	})
+}
+
+// answerWait is the time that a group of waitingGroup gives another member for an answer.
+const answerWait = time.Second
+
+func waitingGroup(t *testing.T) *group {
+	t.Helper()
+	return steadyGroup(t, 3, forwarding, func(o *server.Options) { o.Replica.RequestTimeout = 10 * answerWait })
+}
+
+// requireQuick requires that a command takes less than a limit. A busy machine gets several tries.
+func requireQuick(t *testing.T, c *conn, limit time.Duration, line string) {
+	t.Helper()
+	fastest := patience
+	for i := 0; i < 5 && fastest >= limit && (bubble.Real || i == 0); i++ {
+		begun := time.Now()
+		require.False(t, strings.HasPrefix(c.do(line), "-"), line)
+		fastest = min(fastest, time.Since(begun))
+	}
+	require.Less(t, fastest, limit, line)
+}
+
+// mute accepts connections, and never answers.
+type mute struct {
+	accepted atomic.Int64
+	hangUp   context.CancelFunc // closes the open connections, and each later one at once
+}
+
+func newMute(t *testing.T, l net.Listener) *mute {
+	t.Helper()
+	ctx, cancel := context.WithCancel(t.Context())
+	m := &mute{hangUp: cancel}
+	go func() {
+		for c, err := l.Accept(); err == nil; c, err = l.Accept() {
+			m.accepted.Add(1)
+			context.AfterFunc(ctx, func() { _ = c.Close() })
+		}
+	}()
+	return m
+}
+
+func TestASilentMemberThatDelayedAMessageDelaysNoQuestion(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := waitingGroup(t)
+		c := g.dial(g.leader())
+		g.interceptAfter(g.follower(), make(chan struct{}))
+		require.Equal(t, "0", c.do("PUBLISH a hello"))
+		requireQuick(t, c, answerWait, "PUBSUB NUMSUB a")
+	})
+}
+
+func TestASilentMemberStillGetsTheEndOfAPause(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := waitingGroup(t)
+		silent := g.follower()
+		c, paused := g.dial(g.leader()), g.dial(silent)
+		require.Equal(t, "OK", paused.do("CLIENT PAUSE 600000 WRITE"))
+		thawed := make(chan struct{})
+		g.interceptAfter(silent, thawed)
+		require.Equal(t, "0", c.do("PUBSUB NUMPAT"))
+		require.Equal(t, "OK", c.do("CLIENT UNPAUSE"))
+		close(thawed)
+		require.Equal(t, "OK", paused.do("SET k v"))
+	})
+}
+
+func TestASilentMemberGetsFewConnections(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := waitingGroup(t)
+		c := g.dial(g.leader())
+		l, _ := g.divert(g.follower())
+		m := newMute(t, l)
+		require.Equal(t, "0", c.do("PUBSUB NUMPAT"))
+		span := 20 * time.Second
+		if bubble.Real {
+			span = time.Second
+		}
+		requireFew := func(atFirst int64, thenEvery time.Duration) {
+			begun, before := time.Now(), m.accepted.Load()
+			time.Sleep(span)
+			require.LessOrEqual(t, m.accepted.Load()-before, atFirst+int64(time.Since(begun)/thenEvery))
+		}
+		requireFew(3, 10*answerWait)
+		m.hangUp()
+		requireFew(8, time.Second)
+	})
+}
+
+func TestASilentGroupDelaysChangesOnce(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		c := startCluster(t, 2)
+		one, silent, key := c.groups[0].dial(0), c.groups[1], c.keyOf(2)
+		require.Equal(t, `"l"`, one.args("FUNCTION", "LOAD", libraryReturning(1)))
+		path := strings.TrimPrefix(silent.nodes[0].Addr(), "unix:")
+		silent.stop(0)
+		l, err := sockets.Listen("unix", path)
+		require.NoError(t, err)
+		t.Cleanup(func() { _ = l.Close() })
+		m := newMute(t, l)
+
+		require.Equal(t, `"l"`, one.args("FUNCTION", "LOAD", "REPLACE", libraryReturning(2)))
+		for _, change := range []string{"SCRIPT LOAD return", "ACL SETUSER hired on >pw", "CONFIG SET lfu-log-factor 3"} {
+			requireQuick(t, one, 2*time.Second, change)
+		}
+		require.Contains(t, one.do("ACL DELUSER hired"), "the old rights may still hold in group 2")
+
+		m.hangUp()
+		require.NoError(t, l.Close())
+		silent.start(0)
+		silent.awaitReady()
+		two := silent.dial(0)
+		two.await("2", "FCALL f 1 "+key)
+		require.Equal(t, `"l"`, one.args("FUNCTION", "LOAD", "REPLACE", libraryReturning(3)))
+		if !bubble.Real { // a busy machine may make the group silent again
+			require.Equal(t, "3", two.do("FCALL f 1 "+key), "a change waits for the group again")
+		}
+		two.await("3", "FCALL f 1 "+key)
 	})
 }
 

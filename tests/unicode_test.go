@@ -27,6 +27,41 @@ var tableUsers = map[string]string{
 	"internal/upstream/stream.go":   "reads the stream before it is logged",
 }
 
+// caseUsers has the number of calls of ToLower, ToUpper and EqualFold in each other file. New releases of Unicode add pairs
+// of letters, but none with an ASCII letter. So a call is safe if its text is ASCII, or is only compared with ASCII words.
+var caseUsers = map[string]int{
+	"internal/acl/categories.go":        2,
+	"internal/datatype/datatype.go":     1,
+	"internal/deeppaths/deeppaths.go":   1,
+	"internal/indexdef/stream.go":       2,
+	"internal/indexdef/valkey.go":       1,
+	"internal/jsonpath/compile.go":      1,
+	"internal/lua/format.go":            2,
+	"internal/lua/number.go":            3,
+	"internal/resp/limits.go":           2,
+	"internal/script/library.go":        5,
+	"internal/upstream/state.go":        1,
+	"internal/valkeyjson/valkeyjson.go": 6,
+	"kv/admission.go":                   1,
+	"kv/debug.go":                       1,
+	"kv/internal/command/permission.go": 2,
+	"kv/internal/command/spec.go":       1,
+	"kv/internal/command/syntax.go":     2,
+	"kv/internal/effect/recorder.go":    1,
+	"kv/internal/program/ledger.go":     1,
+	"kv/internal/program/set.go":        2,
+	"kv/internal/search/config.go":      1,
+	"kv/internal/types/json/echo.go":    1,
+	"kv/internal/types/stream/group.go": 1,
+	"kv/internal/types/zset/geo.go":     1,
+	"kv/publish.go":                     1,
+	"kv/replica_modules.go":             1,
+	"kv/settings.go":                    2,
+	"kv/table.go":                       1,
+	"kv/transaction.go":                 1,
+	"shard/master/prepare.go":           5,
+}
+
 // Each release of Go knows more characters, so members of different builds would differ. Package quoted has a %q
 // without tables, and kv/internal/search/text its own classes and cases of characters.
 func TestLoggedCodeUsesNoUnicodeTables(t *testing.T) {
@@ -42,10 +77,16 @@ func TestLoggedCodeUsesNoUnicodeTables(t *testing.T) {
 			if uses := tableUses(f); tableUsers[name] == "" && len(uses) > 0 {
 				t.Errorf("%s uses %s, which follows the Unicode tables of Go: use internal/quoted, or %%+q", name, strings.Join(uses, " and "))
 			}
+			if n := caseUses(f); tableUsers[name] == "" && n > caseUsers[name] {
+				t.Errorf("%s has %d calls that follow the cases of Go's Unicode tables: convert only ASCII, or see caseUsers", name, n)
+			}
 		}
 	}
 	require.Contains(t, logged, "kv/internal/search/query")
 	for name := range tableUsers {
+		require.Contains(t, all[path.Dir(name)], name)
+	}
+	for name := range caseUsers {
 		require.Contains(t, all[path.Dir(name)], name)
 	}
 }
@@ -62,7 +103,14 @@ func TestUsesOfTablesAreSeen(t *testing.T) {
 	}
 }
 
+func TestUsesOfCasesAreSeen(t *testing.T) {
+	f, err := parser.ParseFile(token.NewFileSet(), "x.go", `package x; var _ = f(strings.ToLower(s), bytes.ToUpper, strings.EqualFold(s, s), text.Lower(s))`, 0)
+	require.NoError(t, err)
+	require.Equal(t, 3, caseUses(f))
+}
+
 var (
+	caseName  = regexp.MustCompile(`^(strings|bytes)\.(ToLower|ToUpper|EqualFold)$`)
 	tableVerb = regexp.MustCompile(`%[-# 0-9.*\[\]]*q|%#[Uv]`)
 	tableName = regexp.MustCompile(`^(unicode\..*|regexp\..*|strconv\.((Append)?Quote(Rune)?(ToGraphic)?|IsPrint|IsGraphic)|(strings|bytes)\.(Title|ToTitle|To.*Special))$`)
 	// fixedNames concern only Latin-1, or are constants.
@@ -72,14 +120,6 @@ var (
 // tableUses lists the names and verbs in a file whose results may change with the tables.
 func tableUses(f *ast.File) (uses []string) {
 	constants := map[string]ast.Expr{}
-	nameOf := func(e ast.Node) string {
-		if s, ok := e.(*ast.SelectorExpr); ok {
-			if from, ok := s.X.(*ast.Ident); ok {
-				return from.Name + "." + s.Sel.Name
-			}
-		}
-		return ""
-	}
 	for n := range ast.Preorder(f) {
 		if spec, ok := n.(*ast.ValueSpec); ok && len(spec.Values) == len(spec.Names) {
 			for i, name := range spec.Names {
@@ -88,11 +128,11 @@ func tableUses(f *ast.File) (uses []string) {
 		}
 	}
 	for n := range ast.Preorder(f) {
-		if name := nameOf(n); tableName.MatchString(name) && !slices.Contains(fixedNames, name) {
+		if name := qualifiedName(n); tableName.MatchString(name) && !slices.Contains(fixedNames, name) {
 			uses = append(uses, name)
 		}
 		call, ok := n.(*ast.CallExpr)
-		if !ok || !strings.HasPrefix(nameOf(call.Fun), "fmt.") {
+		if !ok || !strings.HasPrefix(qualifiedName(call.Fun), "fmt.") {
 			continue
 		}
 		for _, arg := range call.Args {
@@ -109,4 +149,24 @@ func tableUses(f *ast.File) (uses []string) {
 		}
 	}
 	return uses
+}
+
+// caseUses counts the uses of functions that convert or ignore the case of letters.
+func caseUses(f *ast.File) (uses int) {
+	for n := range ast.Preorder(f) {
+		if caseName.MatchString(qualifiedName(n)) {
+			uses++
+		}
+	}
+	return uses
+}
+
+// qualifiedName returns a name such as strings.Cut, or nothing for another node.
+func qualifiedName(n ast.Node) string {
+	if s, ok := n.(*ast.SelectorExpr); ok {
+		if from, ok := s.X.(*ast.Ident); ok {
+			return from.Name + "." + s.Sel.Name
+		}
+	}
+	return ""
 }

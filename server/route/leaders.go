@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/paxos"
 	"diskv/replica"
@@ -32,6 +33,9 @@ func (rt *Router) findLeaders(ctx context.Context) {
 		}
 		asking.Go(func() {
 			reply, err := rt.queryLinks.ask(ctx, rt.reach(g), [][]byte{[]byte("DISKV.SETTLED")})
+			if err == nil {
+				rt.silentGroups.Delete(g.ID)
+			}
 			old, leader := v.Leaders[g.ID], ""
 			if r, _, ok := migrate.ReadReport(reply); err == nil && ok && r.Group == g.ID {
 				leader = r.Leader
@@ -102,12 +106,20 @@ func (rt *Router) AskLeader(ctx context.Context, leader paxos.ReplicaID) (commit
 // electionPatience is the number of election timeouts after which a member without a leader expects none soon.
 const electionPatience = 4
 
+// electionWait returns the time that an ordinary election may take at a feature level.
+func electionWait(o *replica.Options, level release.Level) time.Duration {
+	if level == release.Initial && o.FirstElectionTimeout != 0 {
+		return electionPatience * o.FirstElectionTimeout
+	}
+	return electionPatience * o.ElectionTimeout
+}
+
 // AwaitElection returns the view after an ordinary election. It does not wait at a member that has had no leader for longer,
 // because that one may be cut off from the others.
 func (rt *Router) AwaitElection() *View {
 	for {
 		v := rt.View()
-		left := v.leaderless + electionPatience*rt.opts.Replica.ElectionTimeout - rt.node.Uptime()
+		left := v.leaderless + electionWait(&rt.opts.Replica, v.Level) - rt.node.Uptime()
 		if v.Known || left <= 0 {
 			return v
 		}

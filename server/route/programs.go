@@ -29,6 +29,8 @@ const (
 	// spreadPatience is the time that a change waits for a silent group. It is below the
 	// usual timeouts of client libraries.
 	spreadPatience = 2 * time.Second
+	// silentGroupPatience is the time in which a group that was silent at the last change must show that it is back.
+	silentGroupPatience = spreadPatience / 20
 	// maxStall is the longest pause of the event loop that cannot hide a change. It is well
 	// below spreadPatience.
 	maxStall = spreadPatience / 2
@@ -198,6 +200,10 @@ func (rt *Router) Spread(topic *migrate.Topic) (missing []shard.GroupID, _ error
 // members at once, so that a silent one delays nothing.
 func (rt *Router) urge(ctx context.Context, g shard.Group, args [][]byte) (peers []shard.Group, ok bool) {
 	g.Servers = rt.reach(g)
+	if _, silent := rt.silentGroups.Load(g.ID); silent && !rt.anyAnswers(ctx, g.Servers) {
+		return nil, false
+	}
+	rt.silentGroups.Delete(g.ID)
 	confirmed, replies := make(chan struct{}), make(chan resp.Value, len(g.Servers))
 	defer close(confirmed)
 	for _, addr := range g.Servers {
@@ -221,8 +227,32 @@ func (rt *Router) urge(ctx context.Context, g shard.Group, args [][]byte) (peers
 			return readPeers(v), true
 		}
 	}
+	if ctx.Err() != nil {
+		rt.silentGroups.Store(g.ID, nil)
+	}
 	rt.node.Logger().Debug("a group has not confirmed a change, and copies it later", "group", g.ID, "command", string(args[0]))
 	return nil, false
+}
+
+// anyAnswers reports whether one of some members answers at once. A group that is back may have caught up already, so
+// the next change must wait for it again.
+func (rt *Router) anyAnswers(ctx context.Context, addrs []string) bool {
+	ctx, cancel := context.WithTimeout(ctx, silentGroupPatience)
+	defer cancel()
+	failures := make(chan error, len(addrs))
+	for _, addr := range addrs {
+		go func() {
+			_, err := rt.queryLinks.call(ctx, addr, askHealth)
+			failures <- err
+		}()
+	}
+	for range addrs {
+		err := <-failures
+		if err == nil {
+			return true
+		}
+	}
+	return false
 }
 
 func appendPeers(dst []byte, peers []shard.Group) []byte {

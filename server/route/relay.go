@@ -87,14 +87,24 @@ func (rt *Router) Relay(addrs []string, commands [][]byte) []int64 {
 		case <-time.After(rt.relayPatience()):
 		}
 	}
-	rt.relays.mu.Lock()
-	defer rt.relays.mu.Unlock()
+	receivers, late := rt.relays.endWait(addrs, r)
+	for _, addr := range late {
+		rt.noteSilence(addr)
+	}
+	return receivers
+}
+
+// endWait marks the members that still owe a reply as late. It returns the receivers so far, and those members.
+func (all *relays) endWait(addrs []string, r *receipt) (receivers []int64, late []string) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
 	for _, addr := range addrs {
-		if to := rt.relays.byAddr[addr]; r.missing > 0 && slices.ContainsFunc(to.queue, func(m relayed) bool { return m.receipt == r }) {
+		if to := all.byAddr[addr]; r.missing > 0 && slices.ContainsFunc(to.queue, func(m relayed) bool { return m.receipt == r }) {
 			to.late = true
+			late = append(late, addr)
 		}
 	}
-	return slices.Clone(r.receivers)
+	return slices.Clone(r.receivers), late
 }
 
 // RelayLater is like [Router.Relay] for one command, but does not wait.

@@ -35,6 +35,19 @@ func (rt *Router) AskGroup(args [][]byte) []resp.Value {
 	})
 }
 
+// TellGroup is [Router.AskGroup] for a command that does no harm if it comes late. Silent members get it too, but
+// nobody waits for them.
+func (rt *Router) TellGroup(args [][]byte) {
+	command := [][]byte{resp.AppendCommand(nil, args...)} // the caller may reuse args
+	v := rt.View()
+	rt.gather(v, rt.siblings(v), func(addr string, answer func(resp.Value)) {
+		ctx, cancel := context.WithTimeout(rt.ctx, rt.opts.Replica.RequestTimeout)
+		defer cancel()
+		_, _ = rt.relays.links.exchange(ctx, addr, command)
+		answer(resp.Value{})
+	})
+}
+
 // AskOnce sends a command to one member of the group, and never repeats it.
 func (rt *Router) AskOnce(member paxos.ReplicaID, args [][]byte) (resp.Value, error) {
 	addr := rt.PeerAddr(member)

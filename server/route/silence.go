@@ -21,19 +21,31 @@ func (rt *Router) noteSilence(addr string) {
 	}
 }
 
-// awaitAnswer returns when a member has answered in time, or is no member any more.
+// maxProbePause is the longest time between two questions to a silent member that refuses them.
+const maxProbePause = time.Second
+
+// awaitAnswer returns when a member has answered in time, or is no member any more. Each question may stay open for
+// long, because a frozen member must accept all their connections when it thaws.
 func (rt *Router) awaitAnswer(addr string) {
+	pause := relayPause
 	for slices.Contains(rt.Siblings(), addr) || slices.Contains(rt.OtherGroups(), addr) {
-		ctx, cancel := context.WithTimeout(rt.ctx, rt.relayPatience())
+		begun := time.Now()
+		ctx, cancel := context.WithTimeout(rt.ctx, rt.opts.Replica.RequestTimeout)
 		_, err := rt.relays.links.call(ctx, addr, askHealth)
-		waited := ctx.Err() != nil
 		cancel()
-		if err == nil || rt.ctx.Err() != nil {
+		took := time.Since(begun)
+		switch {
+		case err == nil && took < rt.relayPatience():
+			return
+		case err == nil:
+			continue // it has thawed, or is slow
+		}
+		select {
+		case <-time.After(pause - took):
+		case <-rt.ctx.Done():
 			return
 		}
-		if !waited {
-			time.Sleep(relayPause)
-		}
+		pause = min(2*pause, maxProbePause)
 	}
 }
 

@@ -79,7 +79,7 @@ func clientPause(c *Client, args [][]byte) {
 func clientUnpause(c *Client, args [][]byte) {
 	wide := c.member.Pipelines.Unpause()
 	if c.session.MayAskGroup() && (c.member.speaksForGroup() || wide) {
-		c.member.Router.AskGroup(delegated(c, args))
+		c.member.Router.TellGroup(delegated(c, args))
 	}
 	c.ok()
 }

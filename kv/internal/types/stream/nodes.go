@@ -17,6 +17,11 @@ import (
 // maxMeasuredNode is the largest stream-node-max-bytes for which each trim can afford to pass a node.
 const maxMeasuredNode = 64 << 10
 
+const (
+	smallNumberBytes = 2                      // of a number below 128 in a listpack
+	emptyNodeBytes   = 7 + 3*smallNumberBytes // the frame of a listpack, and the counters of a node
+)
+
 // nodes estimates the nodes, by taking the size of the oldest entry for all. It returns the number of entries in a full
 // node, and the number already removed from the first node. The stream must have entries.
 func (s *streamDraft) nodes() (size, lost int64) {
@@ -40,10 +45,13 @@ func (s *streamDraft) wholeNodes(n int) (whole int) {
 	}
 	// An exact trim leaves a part of the first node. The counters tell which, if the entries are too small to fill it earlier.
 	lost := (s.head.Added - int64(s.length)) % maxEntries
+	if int64(n)+lost < maxEntries && s.surelyBelow(n+1, maxBytes) {
+		return 0
+	}
 	var last node
 	for i, row := range s.Forward(0, n+1) {
 		e := stream.ReadEntry(row)
-		full := last.entries >= maxEntries || last.bytes+textBytes(e.Fields, maxBytes) >= maxBytes
+		full := last.entries >= maxEntries || last.lacksSpace(e.Fields, maxBytes)
 		restOfFull := whole == 0 && last.entries+lost == maxEntries && last.bytes*maxEntries < maxBytes*last.entries
 		if i > 0 && (full || restOfFull) {
 			whole = i
@@ -55,6 +63,37 @@ func (s *streamDraft) wholeNodes(n int) (whole int) {
 	return whole
 }
 
+// surelyBelow reports whether the n oldest entries take less than maxBytes in a node. Most additions to a capped stream
+// trim nothing, and this spares them a pass over all fields.
+func (s *streamDraft) surelyBelow(n int, maxBytes int64) bool {
+	var first stream.ID
+	most := int64(emptyNodeBytes)
+	for i, row := range s.Forward(0, n) {
+		e := stream.ReadEntry(row)
+		if i == 0 {
+			first = e.ID
+		}
+		most += mostBytes(e, first)
+		hopeless := i == 0 && (most-emptyNodeBytes)*int64(n) >= maxBytes // if the others are like the first
+		if most >= maxBytes || hopeless {
+			return false
+		}
+	}
+	return true
+}
+
+// mostBytes is an upper bound of what an entry adds to a node, without a look at its strings. In a listpack, a string takes
+// at most 1 + length/32 bytes more than in [stream.Fields].
+func mostBytes(e stream.Entry, first stream.ID) int64 {
+	count, size := int64(e.Fields.Len()), int64(len(e.Fields))
+	return headBytes(e.ID, first) + 2*packedNumber(count+4) + size + count + size/32
+}
+
+// headBytes returns the bytes of an entry's flags and ID, in a node that begins with first.
+func headBytes(id, first stream.ID) int64 {
+	return smallNumberBytes + packedNumber(int64(id.Millis-first.Millis)) + packedNumber(int64(id.Seq-first.Seq))
+}
+
 // node measures a listpack of Redis. Its entries omit their names if these are those of the first one.
 type node struct {
 	first          stream.ID
@@ -64,9 +103,13 @@ type node struct {
 
 func (n *node) clear() { *n = node{names: n.names[:0]} }
 
+// lacksSpace reports whether Redis begins a new node for some fields. Their encoding is longer than their text.
+func (n *node) lacksSpace(fields stream.Fields, maxBytes int64) bool {
+	return n.bytes+int64(len(fields)) >= maxBytes && n.bytes+textBytes(fields, maxBytes) >= maxBytes
+}
+
 // add adds an entry. It stops measuring one that fills the node anyway.
 func (n *node) add(e stream.Entry, maxBytes int64) {
-	const frame, small = 7, 2 // the bytes around a listpack, and those of a small number
 	begins, pairs := n.entries == 0, int64(e.Fields.Len()/2)
 	same := begins || pairs == int64(len(n.names))
 	var names, values int64
@@ -89,10 +132,10 @@ func (n *node) add(e stream.Entry, maxBytes int64) {
 	}
 	if begins {
 		n.first = e.ID
-		n.bytes = frame + 3*small + packedNumber(pairs) + names
+		n.bytes = emptyNodeBytes + packedNumber(pairs) + names
 	}
 	n.entries++
-	n.bytes += small + packedNumber(int64(e.ID.Millis-n.first.Millis)) + packedNumber(int64(e.ID.Seq-n.first.Seq)) + values
+	n.bytes += headBytes(e.ID, n.first) + values
 	if same {
 		n.bytes += packedNumber(pairs + 3)
 	} else {

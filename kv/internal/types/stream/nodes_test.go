@@ -4,10 +4,12 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/release"
+	"diskv/kv"
 	"diskv/tests/kvtest"
 )
 
@@ -49,4 +51,50 @@ func TestApproximateTrimmingKeepsAsManyEntriesAsRedis(t *testing.T) {
 	}
 	longest, _ := lengths(release.Fourth, growing)
 	require.EqualValues(t, 119, longest, "an old log takes the size of the oldest entry for all")
+}
+
+func TestATrimThatRemovesNothingDoesNotPayForEachField(t *testing.T) {
+	price := func(fields string) int64 {
+		m := kvtest.New(t)
+		m.Store.RaiseLevel(release.MeasuredNodes)
+		for range 60 {
+			m.Do("XADD s * " + fields)
+		}
+		before := m.Store.Work()
+		m.Expect("XTRIM s MAXLEN ~ 10", ":0")
+		return m.Store.Work() - before
+	}
+	require.Equal(t, price("f "+strings.Repeat("v", 13)), price("a 1 b 2 c 3 d 4"))
+}
+
+// BenchmarkCappedXADD adds to a full stream, as BullMQ does with its events.
+func BenchmarkCappedXADD(b *testing.B) {
+	for _, entry := range [][2]string{
+		{"tiny", "f v"}, {"event", "event completed jobId 123456 returnvalue null prev active"}, {"large", "data " + strings.Repeat("x", 300)},
+	} {
+		for _, level := range []release.Level{release.Fourth, release.MeasuredNodes} {
+			b.Run(fmt.Sprint(entry[0], "/", level), func(b *testing.B) {
+				s := kv.New()
+				s.RaiseLevel(level)
+				r, _ := kv.Commands().Resolve(kvtest.Args(b, "XADD s MAXLEN ~ 1000 * "+entry[1]))
+				p, _ := r.Prepare(0, &kv.Scratch{Level: level})
+				p.Command.MaxValue = 8 << 20
+				encoded := p.Command.Append(nil)
+				var slot uint64
+				var reply []byte
+				add := func() {
+					slot++
+					s.Begin(slot, kvtest.Epoch+int64(slot)*int64(time.Millisecond))
+					reply = s.Apply(reply[:0], encoded)
+				}
+				for range 1000 {
+					add()
+				}
+				for b.Loop() {
+					add()
+				}
+				require.EqualValues(b, '$', reply[0], string(reply))
+			})
+		}
+	}
 }
