@@ -16,7 +16,7 @@ import (
 // The sender of a transfer calls it with increasing offsets. ReadChunk keeps no file open
 // between calls, so the error for a removed file matches fs.ErrNotExist.
 func ReadChunk(fsys vfs.FS, path string, off int64, limit int) ([]byte, error) {
-	return ReadChunkInto(nil, fsys, path, off, limit)
+	return ReadChunkInto([]byte{}, fsys, path, off, limit)
 }
 
 // ReadChunkInto is [ReadChunk] with the memory of buffer, if that is large enough.
