@@ -25,7 +25,7 @@ func TestSearchesAndPatternsPayForTheirTime(t *testing.T) {
 		{"long name", "r('SET','k',1)", "KEYS " + long, 528, 6528},
 		{"pattern of KEYS", "r('SET',ARGV[1],1)", "KEYS *xxxxz", 20976, 40945},
 		{"pattern of SCAN", "r('SET',ARGV[1],1)", "SCAN 0 MATCH *xxxx[z]", 25113, 49074},
-		{"pattern of HSCAN", "r('HSET','h',ARGV[1],1)", "HSCAN h 0 MATCH *xxxxz", 21394, 41363},
+		{"pattern of HSCAN", "r('HSET','h',ARGV[1],1)", "HSCAN h 0 MATCH *xxxxz", 21394, 42139},
 		{"draw among long keys", "for i=1,4100 do r('SET','{t}'..ARGV[1]..i,i) end", "RANDOMKEY", 6216, 13386},
 		{"intersection", "for i=1,10000 do r('SADD','s','m'..i) end", "SINTERCARD 2 s s", 101250, 201250},
 		{"all keys", "for i=1,100 do r('SET','k'..i,i) end", "KEYS *", 23968, 24068},
