@@ -135,9 +135,20 @@ func crampedGroup(t *testing.T) (g *inproc.Group, disks []*inproc.Disk, away int
 	g.Do(g.Leader(), "CONFIG", "SET", "values-on-disk", "yes")
 	overwrite(g, "a")
 	away = (g.Leader() + 1) % 3
-	g.Save(away)
-	g.Stop(away)
-	disks[away].Size.Store(2*crampedKeys*crampedBytes - crampedBytes) // also too small without its log, whose size varies
+	const size = 2*crampedKeys*crampedBytes - crampedBytes // also too small without its log, whose size varies
+	for tries := 0; ; tries++ {
+		g.Save(away)
+		g.Stop(away)
+		if disks[away].Used() < size-crampedBytes {
+			break
+		}
+		// It still keeps log for the others, or a spill has followed the snapshot.
+		require.Less(t, tries, 20, "its files do not shrink")
+		g.Run(away)
+		g.AwaitReady()
+		time.Sleep(2 * time.Second)
+	}
+	disks[away].Size.Store(size)
 	return g, disks, away
 }
 
