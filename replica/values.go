@@ -374,6 +374,7 @@ func (r *Replica) tickValues() {
 	v, now := &r.values, r.now.Mono
 	v.fetcher.Now = now
 	v.fetcher.Peers = r.Members().Voters.Without(r.id.Index)
+	v.fetcher.Learners = r.others() &^ v.fetcher.Peers
 	v.fetcher.Patience = 2 * r.opts.electionTimeout()
 	v.fetcher.Abandoned = r.exec.abandoned
 	v.fetcher.Stuck = v.troubled || v.stop.pending(r.core.Applied())

@@ -48,7 +48,8 @@ type Facts struct {
 	Now       time.Duration
 	Applied   paxos.Slot    // the last whole slot in the machine
 	Peers     paxos.Members // the other voters
-	Patience  time.Duration // for their answers
+	Learners  paxos.Members // the other members, which do not vote yet
+	Patience  time.Duration // for the answers of peers
 	Abandoned bool          // the member has no state, and none is about to be loaded
 	Stuck     bool          // its log waits for a damaged value, or may do so before it has caught up with its last process
 }

@@ -45,3 +45,21 @@ func TestStuckMemberOffersNoState(t *testing.T) {
 	g.OnRequest(1, request)
 	require.Equal(t, []paxos.Message{paxos.ValueReply{ValueRequest: request}}, g.sent)
 }
+
+// The partner in a group of two has lost its disk, and does not vote yet.
+func TestOnlyVoterWaitsForAnErrorToPass(t *testing.T) {
+	g := newRig()
+	g.Peers = 0
+	g.Learners = paxos.Only(1)
+	g.m.Put("k", "value").Unreadable = true
+	v := g.m.Fetch("k")
+	var c Claim
+	g.Add(&c, v)
+	g.work()
+	require.False(t, c.Ready(), "it does not read again at once")
+	g.Now += g.Patience
+	g.Tick()
+	failure, _ := c.Failure(v.Ref)
+	require.True(t, failure.Passing)
+	require.False(t, failure.Lost)
+}

@@ -57,7 +57,7 @@ func (f *Fetcher) repair(l *load) {
 	if own := f.machine.Find(l.fetch.Name); own != nil && f.patch(l, own.Value) {
 		return
 	}
-	if f.Peers == 0 {
+	if f.Peers == 0 && (f.Learners == 0 || !cold.MayPass(l.fetch.Err)) {
 		f.fail(l)
 		return
 	}
@@ -115,7 +115,7 @@ func (f *Fetcher) fail(l *load) {
 	ref := l.fetch.Ref
 	failure := Failure{Err: l.fetch.Err, Lost: f.Peers&^l.answers.damaged == 0, Newer: l.answers.newer}
 	failure.Passing = f.outages.note(f.Now, &l.fetch)
-	if failure.Passing && f.Peers != 0 {
+	if failure.Passing && f.Peers|f.Learners != 0 {
 		failure.Lost = false
 	}
 	delete(f.loads, ref)
