@@ -14,6 +14,7 @@ import (
 type Machine struct {
 	cold.Machine // nil; for the methods that no replica calls
 
+	Off    bool // the machine has neither the setting nor a file
 	Level  cold.Pressure
 	Next   cold.Result // of the next spill, which ends the pressure unless it has an Err
 	Room   cold.Room
@@ -92,8 +93,8 @@ func (m *Machine) load(key string, logged bool) error {
 // Postponed implements [cold.Machine].
 func (m *Machine) Postponed() bool { return m.postponed }
 
-// Active is always true.
-func (*Machine) Active() bool { return true }
+// Active is the opposite of Off.
+func (m *Machine) Active() bool { return !m.Off }
 
 // Spared is always 0.
 func (*Machine) Spared() int64 { return 0 }

@@ -126,6 +126,9 @@ func (s *Scheduler) repairDue() bool {
 // Step begins or continues a spill, if that is due. The machine must be between two slots.
 func (s *Scheduler) Step() {
 	s.ended = false
+	if s.damaged.Bytes() > 0 && !s.machine.Active() { // no further spill would release them
+		s.fetcher.Release(&s.damaged)
+	}
 	switch {
 	case !s.Due():
 	case s.job == nil:

@@ -118,6 +118,18 @@ func TestSpillFollowsARepair(t *testing.T) {
 	require.Empty(t, g.fetcher.LostKeys())
 }
 
+func TestRepairsEndWithTheLastFile(t *testing.T) {
+	g := newRig()
+	g.m.Put("k", "value")
+	g.m.Level = cold.Due
+	g.m.Next.Damaged = []*cold.Fetch{g.m.Fetch("k")}
+	g.turn(time.Second)
+	require.NotEmpty(t, g.m.Pinned)
+	g.m.Off = true
+	g.turn(time.Second)
+	require.Empty(t, g.m.Pinned)
+}
+
 func TestSpillOfAnEarlierMachineEndsWithoutAResult(t *testing.T) {
 	g := newRig()
 	g.m.Level = cold.Due
