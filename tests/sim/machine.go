@@ -3,11 +3,13 @@ package sim
 import (
 	"crypto/sha256"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"io"
 	"math/bits"
 
 	"diskv/internal/backlog"
+	"diskv/internal/cold"
 	"diskv/internal/origin"
 	"diskv/internal/release"
 	"diskv/internal/wire"
@@ -271,7 +273,8 @@ func encodeSnapshot(h replica.SnapshotHeader, img *image) ([]byte, error) {
 
 // decodeSnapshot is the inverse of encodeSnapshot. It compares the state with those of the
 // other members.
-func decodeSnapshot(n *node, file []byte) *replica.LoadedSnapshot {
+// It fails only if a search index needs a value that the disk does not give.
+func decodeSnapshot(n *node, file []byte) (*replica.LoadedSnapshot, error) {
 	r := wire.NewReader(file)
 	h := replica.SnapshotHeader{
 		Slot: paxos.Slot(r.Uint64()), LogTime: r.Int64(), Digest: r.Uint64(), WallOffset: r.Int64(), Level: release.Level(r.Uint64()),
@@ -287,7 +290,11 @@ func decodeSnapshot(n *node, file []byte) *replica.LoadedSnapshot {
 	if n.w.service == paxos.ServiceShardmaster {
 		m.masters = must(master.Restore(next))
 	} else {
-		m.store = must(kv.RestoreOn(n.valueConfig(), next))
+		store, err := kv.RestoreOn(n.valueConfig(), next)
+		if errors.As(err, new(*cold.DamageError)) {
+			return nil, err
+		}
+		m.store = must(store, err)
 	}
 	if m.store != nil && m.store.Stalled() != 0 {
 		n.w.mark("members: snapshot of a stalled store loaded")
@@ -300,7 +307,7 @@ func decodeSnapshot(n *node, file []byte) *replica.LoadedSnapshot {
 	}
 	m.observe()
 	m.compare()
-	return &replica.LoadedSnapshot{Header: h, Machine: m.forReplica()}
+	return &replica.LoadedSnapshot{Header: h, Machine: m.forReplica()}, nil
 }
 
 // hash returns a hash of b that is the same in every process. It becomes part of snapshots,

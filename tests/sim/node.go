@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"diskv/internal/cold"
 	"diskv/internal/release"
 	"diskv/paxos"
 	"diskv/replica"
@@ -152,6 +153,10 @@ func (n *node) start() {
 		return
 	}
 	rep, err := n.loadUpToDamage(id)
+	if errors.As(err, new(*cold.DamageError)) {
+		n.startWithoutSnapshot(id, err)
+		return
+	}
 	if err != nil {
 		n.refused(err)
 		return
@@ -182,7 +187,10 @@ func (n *node) load(id replica.Identity, stopAt paxos.Slot) (*replica.Replica, e
 	}
 	if slot := n.disk.newestSnapshot(); id.HasData() && slot != 0 {
 		file := n.disk.snapshots[slot]
-		loaded := decodeSnapshot(n, file)
+		loaded, err := decodeSnapshot(n, file)
+		if err != nil {
+			return nil, err
+		}
 		cfg.Snapshot, cfg.Header, cfg.Machine = n.disk.storeSnapshot(loaded.Header, file), loaded.Header, loaded.Machine
 		w.mark("replay from snapshot")
 	}

@@ -280,7 +280,7 @@ func (n *node) writeSnapshot(task replica.SnapshotWriteTask) {
 			n.w.fail("member %d: the snapshot of slot %d that was received is not the one that was sent", n.id, task.Snapshot.Slot)
 		}
 		d.values.receive(file)
-		loaded := decodeSnapshot(n, file)
+		loaded := must(decodeSnapshot(n, file))
 		d.storeSnapshot(loaded.Header, file)
 		n.installed = n.w.now
 		d.room.refused = false

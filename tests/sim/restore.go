@@ -24,7 +24,7 @@ func (w *group) beginAnew(state *image) {
 		hard.Vector[i].Nonce = n.nonce()
 	}
 	h := replica.SnapshotHeader{Slot: hard.Commit, LogTime: state.logTime, Level: state.level, Digest: 1, State: paxos.AppendHardState(nil, hard)}
-	m := machineOf(decodeSnapshot(w.nodes[0], must(encodeSnapshot(h, state))).Machine)
+	m := machineOf(must(decodeSnapshot(w.nodes[0], must(encodeSnapshot(h, state)))).Machine)
 	m.store.BeginAnew()
 	w.genesis = &genesis{cluster: paxos.ClusterID(w.nodes[0].nonce()), header: h, file: must(encodeSnapshot(h, m.Image().(*image)))}
 	each(w.nodes, w.genesis.install)

@@ -201,7 +201,7 @@ func (n *node) loadUpToDamage(id replica.Identity) (rep *replica.Replica, err er
 	for stopAt := paxos.Slot(0); ; stopAt = rep.Applied() + 1 {
 		n.disk.values.restart()
 		n.disk.values.readAs(replay, func() { rep, err = n.load(id, stopAt) })
-		if !errors.As(err, new(*cold.DamageError)) {
+		if rep == nil || !errors.As(err, new(*cold.DamageError)) {
 			return rep, err
 		}
 		n.w.mark("values: replay needs a damaged value")
