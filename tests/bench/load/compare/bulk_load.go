@@ -9,14 +9,24 @@ import (
 	"diskv/tests/process"
 )
 
-// restart compares the times from kill -9 to the first write. Each node is dead between its rounds,
-// so every round finds the same snapshot and log.
+// restart kills the nodes right after their last write, so they replay much of their logs.
 func (d dataset) restart(ctx context.Context, b *bench) (trial, error) {
-	ours, err := d.killedNode(ctx, b, diskv, diskvLine)
+	return d.compareStarts(ctx, b, false)
+}
+
+// restartSaved kills them when their snapshots have all keys.
+func (d dataset) restartSaved(ctx context.Context, b *bench) (trial, error) {
+	return d.compareStarts(ctx, b, true)
+}
+
+// compareStarts compares the times from kill -9 to the first write. Each node is dead between its rounds,
+// so every round finds the same snapshot and log.
+func (d dataset) compareStarts(ctx context.Context, b *bench, saved bool) (trial, error) {
+	ours, err := d.killedNode(ctx, b, diskv, diskvLine, saved)
 	if err != nil {
 		return nil, err
 	}
-	theirs, err := d.killedNode(ctx, b, valkey, durableValkeyLine)
+	theirs, err := d.killedNode(ctx, b, valkey, durableValkeyLine, saved)
 	return inTurn(
 		func() (float64, error) { return d.timeStart(ctx, b, ours) },
 		func() (float64, error) { return d.timeStart(ctx, b, theirs) },
@@ -24,17 +34,31 @@ func (d dataset) restart(ctx context.Context, b *bench) (trial, error) {
 }
 
 // killedNode returns a single node that has got the data, and was then killed.
-func (d dataset) killedNode(ctx context.Context, b *bench, name string, line func(dir, addr string) []string) (*system, error) {
+func (d dataset) killedNode(ctx context.Context, b *bench, name string, line func(dir, addr string) []string, saved bool) (*system, error) {
 	s, err := d.filledNode(ctx, b, name, line)
 	if err != nil {
 		return nil, err
 	}
 	defer s.kill()
-	if name != valkey {
-		return s, nil
+	switch {
+	case name == valkey:
+		return s, endRewrites(ctx, s.addrs[0], saved)
+	case saved:
+		return s, save(s.addrs[0])
 	}
-	// The child that rewrites its file would outlive the kill.
-	return s, process.Await(ctx, "the end of the rewrite", reports(s.addrs[0], "aof_rewrite_in_progress:0"))
+	return s, nil
+}
+
+// endRewrites waits for the child that rewrites Valkey's file, which would outlive a kill. It can then run one more rewrite.
+func endRewrites(ctx context.Context, addr string, again bool) error {
+	err := process.Await(ctx, "the end of the rewrite", reports(addr, "aof_rewrite_in_progress:0", "aof_rewrite_scheduled:0"))
+	if err != nil || !again {
+		return err
+	}
+	if _, err := ask(addr, "BGREWRITEAOF"); err != nil {
+		return err
+	}
+	return endRewrites(ctx, addr, false)
 }
 
 func (d dataset) filledNode(ctx context.Context, b *bench, name string, line func(dir, addr string) []string) (*system, error) {
