@@ -83,7 +83,7 @@ func TestGroupsMeetRareEvents(t *testing.T) {
 
 // TestMembers does the same with light runs, which ambush the clients of all members.
 func TestMembers(t *testing.T) {
-	run(t, Options{Light: true}, *lightSeedsFlag, seedCounts{small: 10, full: 600, marked: 600, markedAnywhere: 10000})
+	run(t, Options{Light: true}, *lightSeedsFlag, seedCounts{small: 10, full: 1000, marked: 1000, markedAnywhere: 10000})
 }
 
 // TestSource does the same with a group that follows a source.
