@@ -56,8 +56,8 @@ type Incoming struct {
 	size   int64
 	off    int64
 
-	load     func(*Reader) // see LoadWith
-	follower *follower     // nil until the file is large
+	load     *func(*Reader) // of LoadWith, or nil; a pointer keeps this type comparable
+	follower *follower      // nil until the file is large
 }
 
 // Receive starts or resumes the transfer of the snapshot at slot, identified by its digest
@@ -108,7 +108,15 @@ func (in *Incoming) resume() error {
 // LoadWith makes the read-back of the file call load, at most once and perhaps on another goroutine, so that one read both checks
 // and loads. load may stop early, and must not close the Reader. It has returned when Finish or Close returns, and its result
 // counts only if Finish succeeds. The call must precede the first Write.
-func (in *Incoming) LoadWith(load func(*Reader)) { in.load = load }
+func (in *Incoming) LoadWith(load func(*Reader)) { in.load = &load }
+
+// loader returns the function of LoadWith, or nil.
+func (in *Incoming) loader() func(*Reader) {
+	if in.load == nil {
+		return nil
+	}
+	return *in.load
+}
 
 // Offset returns the number of bytes received. The next Write must start there.
 func (in *Incoming) Offset() int64 { return in.off }
@@ -138,7 +146,7 @@ func (in *Incoming) Write(off int64, b []byte) error {
 	}
 	in.off += int64(len(b))
 	if in.follower == nil && in.off >= tailStep {
-		in.follower = follow(in.part, in.f, in.size, in.digest, in.load)
+		in.follower = follow(in.part, in.f, in.size, in.digest, in.loader())
 	}
 	if in.follower != nil {
 		in.follower.wrote(in.off)
@@ -183,7 +191,7 @@ func (in *Incoming) verify() verdict {
 	if err := in.f.Sync(); err != nil {
 		return verdict{err: err, unsynced: true}
 	}
-	info, err := readBack(in.part, in.f, in.digest, in.load)
+	info, err := readBack(in.part, in.f, in.digest, in.loader())
 	return verdict{info: info, err: err}
 }
 
