@@ -19,8 +19,11 @@ type deletion struct {
 // noteDeletion takes some commands for mass deletions, the same on every member.
 func (m *machine) noteDeletion(command []byte) {
 	if n := m.node; n.w.plan.massive > 0 && hash(command)>>8%n.w.plan.massive == 0 {
+		again := m.deletion.slot == paxos.Slot(m.slot) // a member decides once for each slot, and may have had a low disk then
 		m.deletion = deletion{paxos.Slot(m.slot), m.logTime}
-		n.deletions = append(n.deletions, m.deletion)
+		if !again {
+			n.deletions = append(n.deletions, m.deletion)
+		}
 	}
 }
 
