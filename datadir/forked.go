@@ -15,7 +15,7 @@ type ForkedError struct {
 func (e *ForkedError) Error() string {
 	return fmt.Sprintf("%s. Data directory %s may have writes that the group lacks, so it stays as it is (diskvlog dump shows them)."+
 		" To go on with the group, move the directory away, and start with --join. To go on with this copy, switch the others off,"+
-		" and run diskvlog recover --force-new-group --dir %s --out genesis", e.Reason, e.Dir, e.Dir)
+		" and run diskvlog recover --force-new-group --dir %s --out new-group.snap", e.Reason, e.Dir, e.Dir)
 }
 
 // MarkForked keeps an old copy from serving again, also while its group is out of reach. It returns the

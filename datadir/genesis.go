@@ -218,7 +218,7 @@ func (s *Survivor) WriteGenesis(file string) (snapshot.Info, error) {
 	case errors.Is(err, fs.ErrExist):
 		return info, fmt.Errorf("%s already exists: give the name of a new file", file)
 	case err != nil:
-		return info, fmt.Errorf("write genesis: %w", suggestSalvage(err))
+		return info, fmt.Errorf("write the initial snapshot: %w", suggestSalvage(err))
 	}
 	return info, nil
 }
@@ -283,7 +283,7 @@ func (d *Dir) install(header snapshot.Header, service paxos.Service, index int, 
 	}
 	size := Members(h)
 	if index < 0 || index >= size {
-		return fmt.Errorf("--index %d: the genesis has members 0 to %d", index, size-1)
+		return fmt.Errorf("--index %d: the new group has members 0 to %d", index, size-1)
 	}
 	if err := d.forget(header.Cluster); err != nil {
 		return err
@@ -295,7 +295,7 @@ func (d *Dir) install(header snapshot.Header, service paxos.Service, index int, 
 		return err
 	}
 	if err := writeSnapshot(); err != nil {
-		return fmt.Errorf("install genesis: %w", err)
+		return fmt.Errorf("install the initial snapshot: %w", err)
 	}
 	id := replica.Identity{
 		Cluster: paxos.ClusterID(header.Cluster), Group: paxos.GroupID(header.Group),
@@ -333,21 +333,21 @@ func readGenesis(file, dir string) (*genesisFile, error) {
 		return nil, fmt.Errorf("%s has the format of the release before 0.1: install it with the diskvlog of that release, and then convert the directories", file)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("genesis: %w", err)
+		return nil, fmt.Errorf("initial snapshot: %w", err)
 	}
 	h, err := paxos.DecodeHardState(info.Header.State)
 	if err != nil {
-		return nil, fmt.Errorf("genesis %s: %w", file, err)
+		return nil, fmt.Errorf("initial snapshot %s: %w", file, err)
 	}
 	if h.Promised.Valid() || h.Members != nil || Members(h) == 0 {
-		return nil, fmt.Errorf("%s is a snapshot, but not the genesis of a new group: make one with diskvlog recover --force-new-group", file)
+		return nil, fmt.Errorf("%s is a snapshot, but not the initial one of a new group: make one with diskvlog recover --force-new-group", file)
 	}
 	g := &genesisFile{info: info, service: paxos.ServiceShardmaster}
 	if info.Header.Group == 0 {
 		return g, nil
 	}
 	if err := g.loadKeys(NewWorkspace(nearestDir(dir), filepath.Dir(file))); err != nil {
-		return nil, fmt.Errorf("genesis %s: %w", file, err)
+		return nil, fmt.Errorf("initial snapshot %s: %w", file, err)
 	}
 	return g, nil
 }
@@ -403,7 +403,7 @@ func (d *Dir) forget(cluster uint64) error {
 		return fmt.Errorf("read identity: %w", err)
 	}
 	if id, err := replica.DecodeIdentity(b); err == nil && uint64(id.Cluster) == cluster {
-		return fmt.Errorf("data directory %s %w: nothing to do; to restore the same data again, make another genesis of it", d.o.Path, ErrInstalled)
+		return fmt.Errorf("data directory %s %w: nothing to do; to restore the same data again, make another initial snapshot of it", d.o.Path, ErrInstalled)
 	}
 	to, err := d.newQuarantine(replacedByGenesis)
 	if err != nil {

@@ -34,7 +34,7 @@ func (d *Dir) Load() (*replica.Replica, *wal.Log, error) {
 		err = withValueRemedy(err, d.o.Path)
 	case d.place.Last():
 		err = fmt.Errorf("%w; this member knows no other voter that could give the data back: if other members serve, start it with"+
-			" --join and an empty directory; otherwise restore a backup, or go on with the readable part: diskvlog recover --force-new-group --dir %s --out genesis", err, d.o.Path)
+			" --join and an empty directory; otherwise restore a backup, or go on with the readable part: diskvlog recover --force-new-group --dir %s --out new-group.snap", err, d.o.Path)
 	default:
 		err = d.Reset(err.Error())
 		if err == nil {
@@ -227,7 +227,7 @@ func (d *Dir) suspect(report *wal.Report, state replica.StateMachine) error {
 		return damage{fmt.Errorf("%s, so this member must not vote", may)}
 	case d.id.Service != paxos.ServicePlain || converted(state):
 		// Other groups may have acted on the missing records.
-		return damage{fmt.Errorf("%s%s; restore a complete wal/; the last resort is: diskvlog recover --force-new-group --dir %s --out genesis", may, kept, d.o.Path)}
+		return damage{fmt.Errorf("%s%s; restore a complete wal/; the last resort is: diskvlog recover --force-new-group --dir %s --out new-group.snap", may, kept, d.o.Path)}
 	default:
 		return damage{fmt.Errorf("%s%s; restore a complete wal/, or accept the loss: diskvlog repair --accept-torn-tail %s", may, kept, d.o.Path)}
 	}

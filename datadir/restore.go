@@ -97,7 +97,7 @@ func (g *Genesis) KeepAddresses(old *paxos.Membership, shardmasters []string) []
 }
 
 // ErrInstalled reports a genesis that a directory has received before.
-var ErrInstalled = errors.New("already belongs to the group of this genesis")
+var ErrInstalled = errors.New("already belongs to the group of this snapshot")
 
 // Claim creates and locks a directory for [Dir.Install]. It refuses one with unknown files.
 func Claim(path string) (*Dir, error) {

@@ -116,7 +116,7 @@ func (r *Replica) Receive(e paxos.Envelope) {
 			r.extendBusy()
 		}
 	case paxos.FormStored:
-		r.out.event("member has stored the genesis", "peer", e.From)
+		r.out.event("member has stored the initial state of the group", "peer", e.From)
 	case paxos.SnapshotChunk, paxos.SnapshotAck, paxos.SnapshotReferral:
 		r.onTransferMessage(e)
 	default:

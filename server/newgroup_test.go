@@ -80,7 +80,7 @@ func TestInvalidGenesisIsNotInstalled(t *testing.T) {
 		require.NoError(t, err)
 		require.NotEmpty(t, files)
 		dir := filepath.Join(t.TempDir(), "new")
-		require.ErrorContains(t, datadir.InstallGenesis(files[0], dir, 0), "not the genesis of a new group")
+		require.ErrorContains(t, datadir.InstallGenesis(files[0], dir, 0), "not the initial one of a new group")
 		require.NoDirExists(t, dir)
 		_, err = datadir.OpenSurvivor(t.TempDir())
 		require.ErrorContains(t, err, "IDENTITY")

@@ -29,8 +29,12 @@ its majority is refused. Every command may be repeated.`,
 		},
 	}, g.waiting(&cobra.Command{
 		Use: "add ADDRESS", Short: "Add a member", Args: cli.Arguments(1, 1), RunE: g.changing(g.add),
-		Long: `Reserve a place for a new member, print the command that starts it, and wait until it has
-caught up and counts. diskvd --join alone does the same.`,
+		Long: `Reserve a place for a new member, and wait until it has caught up and counts. If diskvd does
+not wait there yet with --await-place, print the command that starts it.
+
+diskvd --join adds itself without this command. After any change of members, give each member
+without --await-place a --join with several current addresses, in place of --peers and --index.
+It needs them to find its group after a lost disk. A former single node would start empty.`,
 		Example: "  diskvctl member add 10.0.0.4:7379",
 	}), g.forcing(g.waiting(&cobra.Command{
 		Use: "remove ID [ADDRESS]", Short: "Remove a member", Args: cli.Arguments(1, 2), RunE: g.changing(g.remove),
@@ -42,9 +46,15 @@ machine of the removed member must stay off: if it only was cut off, and the sam
 there, both take writes.`,
 	})), g.waiting(&cobra.Command{
 		Use: "replace ID ADDRESS", Short: "Give the place of a member to a new machine", Args: cli.Arguments(2, 2), RunE: g.changing(g.replace),
-		Long: `Give the place of a member to a machine with an empty directory, print the command that
-starts it, and wait until it has caught up. If ADDRESS is a member already, ID is removed
-as soon as that one counts.`,
+		Long: `Give the place of a member to a machine with an empty directory, and wait until it has caught
+up. If diskvd does not wait there yet with --await-place, print the command that starts it.
+
+To replace a machine that still runs, add the new one first. ID is then removed as soon as
+the member at ADDRESS counts.
+
+diskvd --join ADDRESSES --replace ID takes the place of a dead member without this command.
+Remove --replace once the member counts. If the old member still responds, that diskvd exits
+with status 3, and must not be restarted: it would oust the old machine at its next reboot.`,
 		Example: "  diskvctl member replace 2 10.0.0.4:7379",
 	}), g.waiting(&cobra.Command{
 		Use: "set ADDRESS...", Short: "Add and remove members until the group has exactly these", Args: cli.Arguments(1, paxos.MaxReplicas), RunE: g.set,
@@ -54,7 +64,10 @@ nobody unless every named member is up to date and not drained.`,
 	}), g.waiting(&cobra.Command{
 		Use: "move ID ADDRESS", Short: "Change the address of a member that keeps its disk", Args: cli.Arguments(2, 2), RunE: g.changing(g.move),
 		Long: `Change the address of a member that keeps its disk. Until it answers there, it counts as down.
-So the group must have a majority without it, or the member must answer at ADDRESS already.`,
+So the group must have a majority without it, or the member must answer at ADDRESS already.
+
+If a majority has new addresses, start the moved members with all current addresses in --peers,
+in the order of the ids. Then run this command for each of them at the leader.`,
 	}), g.waiting(&cobra.Command{
 		Use: "priority ID N", Short: "Set the priority of a member as the leader", Args: cli.Arguments(2, 2), RunE: g.changing(g.prioritize),
 		Long: "Set the priority of a member, from 0 (the default) to 255. A leader hands over to a member with\na higher one that has caught up.",
@@ -166,16 +179,23 @@ func (g *chosenGroup) replace(ctx context.Context, a memberArguments) error {
 	return g.removeMember(ctx, &old)
 }
 
-// welcome tells the operator how to start a new member, and waits until it counts.
+// welcome tells the operator how to start a new member that does not run yet, and waits until it counts.
 func (g *chosenGroup) welcome(ctx context.Context, id int) error {
 	out := memberChange{Member: id}
-	if m, _ := g.list.member(id); m.Health != healthCurrent {
+	m, _ := g.list.member(id)
+	if m.Health != healthCurrent {
 		out.Start = g.startCommand(ctx, &m)
+	}
+	running := m.Health == healthCurrent
+	if !running {
+		running = g.awaitArrival(ctx, id)
+	}
+	if !running {
 		to := g.Out
 		if g.JSON {
 			to = g.Err
 		}
-		_, _ = fmt.Fprintf(cli.TextOnly(to), "%s is member %d. Start it on its machine, with an empty directory, and the files and further options of the others:\n\n    %s\n\n", m.Address, id, out.Start)
+		_, _ = fmt.Fprintf(cli.TextOnly(to), "%s is member %d. Unless it runs already, start it on its machine, with an empty directory, and the files and further options of the others:\n\n    %s\n\n", m.Address, id, out.Start)
 	}
 	if g.wait > 0 {
 		if err := g.awaitVoter(ctx, id, g.wait); err != nil {
@@ -187,6 +207,22 @@ func (g *chosenGroup) welcome(ctx context.Context, id int) error {
 		return g.Line(out, "member %d counts when it has caught up: see diskvctl member list", id)
 	}
 	return g.Line(out, "member %d counts: %s", id, g.list.summary())
+}
+
+// arrivalTime is enough for a diskvd with --await-place to get in touch, because it asks for its place every two seconds.
+const arrivalTime = 4 * time.Second
+
+// awaitArrival waits a moment for a new member that runs already, and reports whether the leader has heard from it.
+func (g *chosenGroup) awaitArrival(ctx context.Context, id int) bool {
+	end := time.Now().Add(min(g.wait, arrivalTime))
+	for time.Now().Before(end) && ctx.Err() == nil {
+		time.Sleep(pollInterval)
+		g.awaitLeader(ctx)
+		if m, _ := g.list.member(id); m.Health == healthCurrent || m.Health == healthBehind {
+			return true
+		}
+	}
+	return false
 }
 
 // awaitVoter waits until a member has caught up and counts.

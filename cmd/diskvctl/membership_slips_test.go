@@ -2,11 +2,13 @@ package main
 
 import (
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/cli"
+	"diskv/server"
 	"diskv/tests/bubble"
 	"diskv/tests/inproc"
 )
@@ -51,5 +53,26 @@ func TestReplacementThatAJoinOvertakes(t *testing.T) {
 		do := at(t, startProxy(t, g.Addrs[0], 0, strings.NewReplacer(successor, successor[:len(successor)-1]+"x")))
 		require.Contains(t, succeeds(t, do("member", "replace", "2", successor)), "member 3 counts: group 1 has 3 voters")
 		require.Error(t, g.AwaitEnd(2))
+	})
+}
+
+func TestMemberThatAwaitsItsPlaceGetsNoCommandLine(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := inproc.Start(t, 3, inproc.Joinable)
+		do := at(t, g.Addrs[0])
+		g.Stop(2)
+		retried(t, `survives no failure`, do, "member", "list")
+		spare := g.Spare(func(o *server.Options) { o.AwaitPlace = true })
+
+		var got outcome
+		var replacing sync.WaitGroup
+		replacing.Go(func() { got = do("member", "replace", "2", g.Addrs[spare]) })
+		g.Run(spare)
+		replacing.Wait()
+		require.Contains(t, succeeds(t, got), "member 2 counts: group 1 has 3 voters")
+		if !bubble.Real { // on a busy machine, the member may take longer than arrivalTime
+			require.NotContains(t, got.stdout, "diskvd --join")
+		}
 	})
 }

@@ -239,7 +239,7 @@ func (a *app) printStatus(s *clusterStatus) {
 			} else {
 				first[problem] = m.Member
 			}
-			row := []string{"  " + strconv.Itoa(m.Member), m.Address, m.Role, "-", "-", "-", m.remarks(problem)}
+			row := []string{"  " + strconv.Itoa(m.Member), m.Address, roleInWords(m.Role), "-", "-", "-", m.remarks(problem)}
 			if m.answers {
 				row[3], row[4], row[5] = fmt.Sprint(m.Epoch), fmt.Sprint(m.Slot), fmt.Sprint(m.Lag)
 			}
@@ -266,6 +266,14 @@ func (a *app) printStatus(s *clusterStatus) {
 	a.Printf("next: %s\n", s.Next)
 }
 
+// roleInWords returns a role for a table. To an operator, both phases of an election are the same.
+func roleInWords(role string) string {
+	if role == paxos.PreCandidate.String() {
+		return paxos.Candidate.String()
+	}
+	return role
+}
+
 // remarks returns the last column of a member's row.
 func (m *memberStatus) remarks(problem string) string {
 	var parts []string
@@ -284,7 +292,7 @@ func (g *groupStatus) headline(config *uint64) string {
 	if g.Standing == "leaving" {
 		parts = append(parts, "leaving")
 	}
-	if g.Standing != "shardmasters" {
+	if g.Standing != "shardmasters" && g.Standing != "plain" {
 		parts = append(parts, cli.Count(g.Shards, "shard"))
 	}
 	if g.Settled != nil && config != nil && *g.Settled < *config {

@@ -35,7 +35,7 @@ func TestStatusOfAPlainGroup(t *testing.T) {
 		do := at(t, g.Addrs[leader])
 		require.Equal(t, cli.ExitOK, do("set", "k", "v").status)
 		got := healthy(t, do)
-		require.Contains(t, got.stdout, "group 1: 16384 shards, up, can lose 1 more\n")
+		require.Contains(t, got.stdout, "group 1: up, can lose 1 more\n")
 		require.Contains(t, got.stdout, "next: nothing to do\n")
 		s := parse[clusterStatus](t, do("status", "--json"))
 		require.True(t, s.Healthy)
@@ -193,4 +193,10 @@ func TestRowOfADeadMemberHasItsAddressOnce(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestBothPhasesOfAnElectionHaveOneWord(t *testing.T) {
+	for role, want := range map[string]string{"pre-candidate": "candidate", "candidate": "candidate", "leader": "leader"} {
+		require.Contains(t, (&topMember{Role: role}).row(), want)
+	}
 }

@@ -187,7 +187,7 @@ func (m *topMember) row() []string {
 	if !slices.Contains([]string{"unreachable", "recovering", "new", "joining"}, m.Role) {
 		state = []string{fmt.Sprint(m.Lag), fmt.Sprint(m.Clients), fmt.Sprint(m.Keys), cli.Size(m.Memory)}
 	}
-	return slices.Concat([]string{fmt.Sprint(m.Group), m.Address, m.Role}, load, state)
+	return slices.Concat([]string{fmt.Sprint(m.Group), m.Address, roleInWords(m.Role)}, load, state)
 }
 
 func (c *slowCommand) row(now time.Time) []string {

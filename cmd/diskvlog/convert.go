@@ -34,7 +34,7 @@ func (a *app) convert() *cobra.Command {
   1. Stop all members. In a sharded cluster, stop all groups and the shardmasters.
   2. diskvlog convert --out FILE DIR...
         Give the directories of a majority, or copies of them. They are not changed.
-        FILE gets every acknowledged write, and becomes the genesis of a new group.
+        FILE gets every acknowledged write, and becomes the initial snapshot of a new group.
   3. diskvlog recover --install FILE --dir DIR --index I
         Run on every member. Moves the old files to DIR/quarantine.
   4. Start the members with their usual command lines.
@@ -78,7 +78,7 @@ func convertGroup(dirs []string, out string, acceptLoss bool) (*converted, error
 }
 
 func (a *app) printConverted(c *converted) {
-	a.Printf("%s is the genesis of group %d with %s, in the new cluster %s.\n", c.File, c.Group, cli.Count(c.Members, "member"), c.Cluster)
+	a.Printf("%s is the initial snapshot of group %d with %s, in the new cluster %s.\n", c.File, c.Group, cli.Count(c.Members, "member"), c.Cluster)
 	a.Printf("It holds all slots up to %d, last written at %s: %s.\n", c.Slot, c.Time.Format(time.RFC3339), c.Holds)
 	if c.Lost != "" {
 		a.Printf("Accepted loss: %s.\n", c.Lost)

@@ -145,7 +145,7 @@ func TestConvertNeedsAMajorityOfOneGroup(t *testing.T) {
 		spoilOld(t, "copy")
 		expect(t, "convert --out g plain-0 copy", exitSuspect, "the log in copy is suspect")
 		require.NoFileExists(t, "g")
-		expect(t, "convert --out g plain-0 copy plain-2", cli.ExitOK, "is the genesis of group 1")
+		expect(t, "convert --out g plain-0 copy plain-2", cli.ExitOK, "is the initial snapshot of group 1")
 		expect(t, "convert --out g plain-0 plain-2", cli.ExitFailure, "already exists")
 		expect(t, "convert --out h --accept-loss plain-0", cli.ExitOK, "Accepted loss")
 	})

@@ -109,7 +109,7 @@ func TestForceNewGroupAsksAndThenWrites(t *testing.T) {
 		require.Equal(t, cli.ExitOK, call("", "recover", "--install", genesis, "--dir", target, "--index", "0").status)
 		wrong := call("", "recover", "--install", genesis, "--dir", filepath.Join(t.TempDir(), "x"), "--index", "5")
 		require.Equal(t, cli.ExitFailure, wrong.status)
-		require.Contains(t, wrong.stderr, "--index 5: the genesis has members 0 to 0")
+		require.Contains(t, wrong.stderr, "--index 5: the new group has members 0 to 0")
 		again, err := datadir.OpenSurvivor(target)
 		require.NoError(t, err)
 		defer again.Close()

@@ -22,13 +22,18 @@ This is the last resort: writes that were acknowledged without that member are l
 
   diskvlog recover --force-new-group --dir DIR --out FILE
         Run on the survivor. Shows its data and the possible loss, asks for confirmation,
-        and writes the initial state of the new group (its genesis) to FILE.
+        and writes the initial snapshot of the new group to FILE.
   diskvlog recover --install FILE --dir DIR --index I
         Run on every member, including the survivor. Initialises DIR as member I of the
         new group, and moves its old content to DIR/quarantine.
 
 Then start all members with their usual command lines. If the members of the old group had
-changed, the new one has as many as it had voters: start all with the same --peers.`,
+changed, the new one has as many as it had voters: start all with the same --peers.
+
+If a power cut has damaged the logs of all members, their quarantined directories are still
+almost complete: name one with --quarantined. In a sharded cluster, report new addresses with
+diskvctl shard join. Shards that arrived after the survivor's last slot are copied again from
+their previous groups, or are empty.`,
 		RunE: func(*cobra.Command, []string) error {
 			switch {
 			case force == (install != ""):
@@ -55,7 +60,7 @@ changed, the new one has as many as it had voters: start all with the same --pee
 	}
 	f := cmd.Flags()
 	f.SortFlags = false
-	f.BoolVar(&force, "force-new-group", false, "write the genesis of a new group")
+	f.BoolVar(&force, "force-new-group", false, "write the initial snapshot of a new group")
 	f.StringVar(&dir, "dir", "", "data `directory`")
 	f.StringVar(&quarantined, "quarantined", "", "use the data in this `directory`, DIR/quarantine/lost-..., instead of the current data")
 	f.BoolVar(&dropValues, "drop-damaged-values", false, dropValuesUsage)
@@ -120,7 +125,7 @@ not be started again. To continue, type the old cluster id (%v): `,
 	if err != nil {
 		return err
 	}
-	a.Printf("\n%s is the genesis of cluster %016x, %d bytes. Copy it to every member and run:\n\n"+
+	a.Printf("\n%s is the initial snapshot of cluster %016x, %d bytes. Copy it to every member and run:\n\n"+
 		"  diskvlog recover --install %s --dir DIR --index I\n\nThen start all members %s.\n",
 		out, info.Header.Cluster, info.Size, out, start)
 	return nil

@@ -76,7 +76,7 @@ snapshot in DIR or in --snapshot.`,
 	f.BoolVar(&r.missing, "nx", false, "with --resp: keep the keys, function libraries and indexes that exist in the target")
 	f.BoolVar(&r.rdb, "rdb", false, "write an RDB file of Redis instead of a snapshot")
 	f.StringVar(&r.dialect, "dialect", rdb.AnyDialect.String(), "with --rdb: `name` of the oldest server that must load it: "+strings.Join(rdb.DialectNames[1:], ", "))
-	f.BoolVar(&r.newGroup, "new-group", false, "write the genesis of a new group, for diskvlog recover --install")
+	f.BoolVar(&r.newGroup, "new-group", false, "write the initial snapshot of a new group, for diskvlog recover --install")
 	f.StringArrayVar(&r.snapshots, "snapshot", nil, "additional snapshot `file` of the group to start from (repeatable)")
 	f.BoolVar(&r.accepted, "accepted", false, "also apply accepted entries that are not known to be chosen")
 	f.BoolVar(&r.force, "force", false, "overwrite an existing file")
@@ -225,7 +225,7 @@ func (a *app) printReplay(dir string, d *replayed) {
 			cli.Count(d.Keys, "key"), librariesNote(d.RDB.Libraries)+indexesNote(d.RDB.Indexes, " that only diskv reads"),
 			strings.Join(append([]string{"sessions"}, d.RDB.Omitted...), ", "))
 	case "genesis":
-		a.Printf("%s: the genesis of cluster %s, %d bytes. On every member, with diskvd stopped:\n\n  diskvlog recover --install %s --dir DIR --index I\n",
+		a.Printf("%s: the initial snapshot of cluster %s, %d bytes. On every member, with diskvd stopped:\n\n  diskvlog recover --install %s --dir DIR --index I\n",
 			name, d.Snapshot.Cluster, d.Snapshot.Bytes, name)
 	default:
 		a.Printf("%s: a snapshot, %d bytes, digest %s\n", name, d.Snapshot.Bytes, d.Snapshot.Digest)

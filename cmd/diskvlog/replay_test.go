@@ -182,7 +182,7 @@ func TestBackup(t *testing.T) {
 			}
 			refused := call("", "recover", "--install", genesis, "--dir", g.Options[0].Dir, "--index", "0")
 			require.Equal(t, cli.ExitFailure, refused.status)
-			require.Contains(t, refused.stderr, "make another genesis of it")
+			require.Contains(t, refused.stderr, "make another initial snapshot of it")
 			for i := range g.Nodes {
 				g.Run(i)
 			}

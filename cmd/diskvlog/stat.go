@@ -55,12 +55,23 @@ func (a *app) printStats(s *inspect.Stats) {
 		rows = append(rows, row{at.Format("2006-01-02 15:04:05"), n, fmt.Sprintf("%.1f", float64(n)/s.Timeline.Width.Seconds())})
 	}
 	a.chart(fmt.Sprintf("commands per second, in intervals of %s (UTC)", s.Timeline.Width), rows)
-	a.chart("commands by name", counted(s.Names))
+	a.chart("commands by name", commandRows(s.Names))
 	title := "most written keys"
 	if !s.Exact {
 		title += fmt.Sprintf(" (counts may be up to %d too low)", s.Missed)
 	}
 	a.chart(title, counted(s.Keys))
+}
+
+// commandRows gives the bookkeeping of the members the label that it has in a dump.
+func commandRows(names []inspect.Counted) []row {
+	rows := counted(names)
+	for i := range rows {
+		if rows[i].label == "ORIGIN" {
+			rows[i].label = "(internal)"
+		}
+	}
+	return rows
 }
 
 func counted(all []inspect.Counted) []row {

@@ -45,6 +45,7 @@ type Command struct {
 	// Problem is the decoding error, if any.
 	Problem string `json:"problem,omitempty"`
 
+	meaning  string // of the bookkeeping of an origin, for people
 	keys     [][]byte
 	sweeps   bool // it may remove keys that it does not name
 	scripted bool // it runs a script, whose effects only a replay knows
@@ -148,6 +149,7 @@ func (d *describer) command(encoded []byte) Command {
 	}
 	if word != "" {
 		c.Name, c.Args = "ORIGIN", words(word)
+		c.meaning = explainOrigin(h, word)
 		return c
 	}
 	if kv.IsMigration(encoded) {
@@ -199,6 +201,24 @@ func (d *describer) command(encoded []byte) Command {
 // originWords name the kinds of an origin's commands that hold no client's command.
 var originWords = map[origin.Kind]string{
 	origin.Refusal: "refusal", origin.Void: "void", origin.Fence: "fence", origin.Register: "register", origin.Mark: "mark",
+}
+
+// explainOrigin says what a command of an origin does, if it holds no client's command. step describes a step of an upload.
+func explainOrigin(h origin.Head, step string) string {
+	switch h.Kind {
+	case origin.Register:
+		return fmt.Sprintf("member %d begins to send commands", h.Number)
+	case origin.Refusal:
+		return "the leader has refused a command"
+	case origin.Void:
+		return "a member confirms replies, or withdraws a command"
+	case origin.Fence:
+		return "a member ends the waits of its blocked clients"
+	case origin.Mark:
+		return "a follower waits for this slot to answer reads"
+	default:
+		return "a large command in pieces: " + step
+	}
 }
 
 func describeOrigin(h origin.Head) string {

@@ -134,6 +134,9 @@ func (i *Item) words() []string {
 }
 
 func (c *Command) line(p *palette) string {
+	if c.meaning != "" {
+		return p.dim + "(internal: " + c.meaning + ")" + p.off
+	}
 	var b strings.Builder
 	b.WriteString(p.bold + c.Name + p.off)
 	for _, a := range c.Args {

@@ -25,3 +25,12 @@ func TestAWholeShowsTheCommandOfItsPieces(t *testing.T) {
 	describe(origin.Piece, 2, 20, set[20:])
 	require.Equal(t, `SET [k value]  #5 ["k"]`, describe(origin.Whole, 5, 0, ending))
 }
+
+func TestBookkeepingIsExplainedInWords(t *testing.T) {
+	d := describer{show: -1}
+	c := d.command(origin.Head{Kind: origin.Register, Origin: 7, Number: 2}.Append(nil, nil))
+	require.Equal(t, "(internal: member 2 begins to send commands)", c.line(&palette{}))
+	require.Equal(t, "ORIGIN [register]", fmt.Sprint(c.Name, " ", c.Args), "JSON keeps its names")
+	c = d.command(origin.Head{Kind: origin.Upload, Origin: 7, Number: 2, Seen: 31}.Append(nil, nil))
+	require.Equal(t, "(internal: a large command in pieces: upload 31-bytes)", c.line(&palette{}))
+}

@@ -167,10 +167,10 @@ func (j *judge) lostMajority(lost []*Member) {
 	best := slices.MaxFunc(survivors, func(a, b *Member) int { return cmp.Compare(a.Facts.Last, b.Facts.Last) })
 	f.Next += fmt.Sprintf("As the last resort, stop the group, and begin a new one with the data of member %d. That can lose the newest writes: see %s.", best.ID, lostMajorityPage)
 	f.Steps = []string{
-		"# at " + best.Address + "; then copy the file genesis to the others",
-		"diskvlog recover --force-new-group --dir " + input.ShellWord(best.Dir) + " --out genesis",
+		"# at " + best.Address + "; then copy the file new-group.snap to the others",
+		"diskvlog recover --force-new-group --dir " + input.ShellWord(best.Dir) + " --out new-group.snap",
 		"# at each voter, numbered from 0; then start them all with the same --peers, without --join",
-		"diskvlog recover --install genesis --dir DIR --index NUMBER",
+		"diskvlog recover --install new-group.snap --dir DIR --index NUMBER",
 	}
 }
 
