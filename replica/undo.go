@@ -115,7 +115,7 @@ func (u *undo) consider(now int64, newest paxos.Slot) {
 		u.out.warn("mass deletion: the disk is too low to keep the earlier state", "slot", slot)
 	case u.add(h):
 		u.out.Holds = new(u.holds)
-		u.out.event("mass deletion: the earlier snapshot and log stay; see docs/backups.md#undoing-a-mistake",
+		u.out.event("mass deletion: the earlier snapshot and log stay; see docs/undo.md",
 			"slot", slot, "snapshot", h.Slot, "for", time.Duration(h.Until-now).Round(time.Second))
 	}
 }

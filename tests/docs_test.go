@@ -94,7 +94,7 @@ func TestLinksOfTheManualLeadSomewhere(t *testing.T) {
 
 // Error messages, alerts, help texts, packages and comments name pages by their paths from the root.
 func TestReferencesToPagesLeadSomewhere(t *testing.T) {
-	reference := regexp.MustCompile(`(docs/[\w/-]+\.md)(?:#([\w-]+))?`)
+	reference := regexp.MustCompile(`(docs/[\w/-]+\.md|CHANGELOG\.md)(?:#([\w-]+))?`)
 	texts, anchors := projectTexts(t), 0
 	for path, text := range texts {
 		for _, m := range reference.FindAllStringSubmatch(text, -1) {

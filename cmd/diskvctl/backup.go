@@ -39,6 +39,10 @@ has every write that was acknowledged before the command, with all sessions and 
 In a sharded cluster it has all groups and the shardmasters, at one mark.
 
 S3 needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and outside AWS also AWS_ENDPOINT_URL.
+Without those keys, it tries ~/.aws and the role of the pod or machine.
+AWS_EC2_METADATA_DISABLED=true skips the machine's role, and AWS_EC2_METADATA_SERVICE_ENDPOINT
+sets another address for its metadata service.
+
 For a continuous backup, see diskvd --archive. For encryption, see diskvctl backup keygen.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			store, err := blob.Open(to)

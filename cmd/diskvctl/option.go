@@ -21,7 +21,12 @@ type groupOption struct {
 }
 
 func (a *app) option() *cobra.Command {
-	return cli.Parent(&cobra.Command{Use: "option", Short: "Show or change the options that the members of a group share"},
+	return cli.Parent(&cobra.Command{
+		Use: "option", Short: "Show or change the options that the members of a group share",
+		Long: `Show or change the options that the members of a group share. A group stores an option when
+its members agree on the flag. If all members restart with the same new value, it adopts that.
+In a sharded cluster, each group has its own options.`,
+	},
 		&cobra.Command{
 			Use: "list", Short: "Print the options of a group", Args: cli.Arguments(0, 0), RunE: a.withGroup(a.listOptions),
 		},

@@ -57,6 +57,9 @@ The group keeps its present users, passwords and backup key, as far as the backu
 The new cluster id is a hash of the restored state and --label. Members with different
 states refuse each other, and so do members of the old group.
 
+Never reuse a label after the restored group has grown. If you restored its original members
+again while the added ones were down, the two sets could each serve as the group.
+
 A sharded cluster returns to one mark as a whole. Run the command for every member of every
 group and of the shardmasters, with its --group, and with equal --at, --addresses and --label.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {

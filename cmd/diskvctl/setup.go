@@ -119,7 +119,13 @@ func (c setupCommands) renew() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "renew DIRECTORY", Short: "Renew the certificates of all machines", Args: cli.Arguments(1, 1),
 		Long: `Issue a new certificate for each machine, which is valid for 13 months. The keys stay.
-To replace a machine's key too, delete its member.key first.`,
+To replace a machine's key too, delete its member.key first.
+
+The CA lasts ten years. To change it:
+  1. Get a new CA, for example from diskvctl setup create in another directory.
+  2. Put its certificate above the old one in ca.crt. Copy that file to all machines and clients.
+  3. Replace ca.key with the new key, run this command, and copy the new certificates.
+  4. Remove the old certificate from ca.crt everywhere.`,
 		RunE: c.change(func(s *site.Site, _ []string) (string, error) {
 			return "copy the new files to /etc/diskv on each machine; no member needs a restart", s.Renew(aliases...)
 		}),

@@ -64,7 +64,9 @@ them. LOCATION is the archive, the directory of a member, or diskv://HOST:PORT f
 
 Without --yes, undo only prints its plan. A key that a client has changed since is a conflict: it is listed and
 left alone, and the exit status is 7. After a break, run the command that the plan has printed. It skips the keys
-that are done.`,
+that are done.
+
+The user needs INFO, @transaction and the right to write the keys. Large collections are built under diskv-import:*.`,
 		Example: `  diskvctl undo --from /var/backups/diskv/archive --slot 18.1
   diskvctl undo --from diskv://10.0.0.1:7379 --since '10m ago' --by cron --prefix user: --yes`,
 		RunE: func(cmd *cobra.Command, _ []string) error {

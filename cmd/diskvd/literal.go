@@ -114,7 +114,7 @@ func (all settings) warn(logger *slog.Logger) {
 	for _, s := range all {
 		if s.kept {
 			logger.Warn("this group keeps the reading of release 0.1, in which quotes, spaces, comments, ~ and byte order marks are part of a value: "+
-				"see docs/upgrading.md#groups-formed-by-release-01", "setting", s.name, "source", s.source)
+				"see CHANGELOG.md#groups-formed-by-release-01", "setting", s.name, "source", s.source)
 		}
 	}
 }

@@ -36,7 +36,16 @@ LOCATION is an archive, the data directory of a member, or diskv://HOST:PORT for
 a running member. The last needs a login with the permissions of diskvctl backup.
 
 The replay begins at the last snapshot before --since or --slot, so these save time.
---json prints one object for each change, with whole values.`,
+
+--json prints one object for each change, with whole values:
+
+  slot, write, time, group, cluster   18, "18.2", the time of the slot, and its group
+  user, client, command               the writer and its command, shortened and without passwords
+  cause                               client, expiry, eviction, index drop, shard move, or source
+  db, key                             bytes that are not UTF-8 appear everywhere as {"base64": ...}
+  before, after                       null, a string, or {"type": "hash", "elements": [["tea", "1"]]}
+                                      with the elements that the other version lacks
+  before_expires_ms, after_expires_ms the deadlines in Unix time, if any`,
 		Example: `  diskvlog history /var/backups/diskv/archive --key user:3
   diskvlog history diskv://10.0.0.1:7379 --prefix cart: --since 10m --by deploy`,
 		RunE: func(cmd *cobra.Command, args []string) error { return a.showHistory(cmd.Context(), args[0], &h) },

@@ -52,6 +52,15 @@ acknowledged writes. --rebuild-manifest replaces a lost or damaged wal/MANIFEST,
 cannot prove that the log is complete at its end. --drop-damaged-values gives up the keys
 whose values are damaged on disk. For all other damage the command only prints the next step.
 
+After --drop-damaged-values:
+  - Check or delete each key on a line that begins with "check". The log was replayed without
+    its lost value, so a hash may have only its newest fields. The list lacks keys that a
+    script uses without declaring them.
+  - Make a new backup, because the node has a new cluster id.
+  - Delete the files in DIR/quarantine once the node runs, or their space never returns.
+  - If the command was interrupted, run it again. If it then finds no IDENTITY, complete it with
+    diskvlog recover --install DIR/quarantine/salvage/*.snap --dir DIR --index 0
+
 Exit status: 0 diskvd can start, 3 torn (only with --dry-run), 4 suspect, 5 damaged.
 With status 3 to 5 no record was changed.`,
 		RunE: func(_ *cobra.Command, args []string) error {

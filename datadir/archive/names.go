@@ -80,7 +80,9 @@ type Object struct {
 	Last  Point
 	Size  int64
 
-	digest uint64 // of the state at Last
+	// digest is that of the state at Last. It is part of the name even if the object is encrypted. So somebody who
+	// can list the archive, and guesses all writes of an object exactly, can confirm that guess.
+	digest uint64
 	keyID  uint64 // of the public keys; 0 for a plain object
 }
 

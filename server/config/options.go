@@ -135,7 +135,9 @@ type Options struct {
 	// Below it, the node refuses them. Default 256 MiB.
 	MinFreeBytes int64
 	// MaxCopyThroughput caps the bytes per second of the full copies and the shard moves that the
-	// member sends or receives. 0 means no cap.
+	// member sends or receives. 0 means no cap. A copy and a move at the same time each get the
+	// whole cap. A move obeys the caps of its two leaders, and only on average, because it pauses
+	// between shards. Below feature level 0.5, a member receives a copy at 64 KiB/s or more.
 	MaxCopyThroughput int64
 	// SegmentBytes is the size in bytes at which the log starts a new segment. Its
 	// files have this size in advance during writes. Default 3 MiB, as in package wal;

@@ -13,7 +13,7 @@ type rights struct {
 	Keys      bool `json:"keys"` // names of the largest ones
 }
 
-// shownCluster is the content of /cluster.json.
+// shownCluster is the content of /cluster.json. Like /charts.json, it serves only the page, and may change in any release.
 type shownCluster struct {
 	*cluster
 	Rights   rights         `json:"rights"`

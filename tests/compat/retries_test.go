@@ -145,7 +145,7 @@ func openCluster(t *testing.T, library, addr string) store {
 	return goRedis{db}
 }
 
-// The libraries react to errors as the table in docs/compatibility.md says. Each cell has the reaction
+// The libraries react to errors as this table says, which docs/compatibility.md summarises. Each cell has the reaction
 // for one INCR, and for a pipeline whose first INCR fails.
 func TestRetriesOfTheLibraries(t *testing.T) {
 	t.Parallel()

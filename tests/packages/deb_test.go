@@ -68,13 +68,29 @@ func bootMachine(s shell, i int, flags ...string) shell {
 	return m
 }
 
+// The manual sets a group up with diskvctl setup. This test edits diskv.env by hand, as the comments in that file describe.
 func TestDebFromInstallationToPurge(t *testing.T) {
-	s, page := newShell(t), blocks(t, "Debian and Ubuntu", 5)
-	secrets, install, form, upgrade, join := page[0], page[1], page[2], page[3], page[4]
+	const (
+		secrets = "(umask 077; openssl rand -hex 32 > password; openssl rand -hex 32 > secret)\n"
+		install = `dpkg -i diskv_*.deb
+			install -g diskv -m 640 password secret /etc/diskv/
+			echo "DISKV_LISTEN=$ADDRESS:7379" >> /etc/diskv/diskv.env
+			echo "DISKV_PEERS=10.0.0.1:7379,10.0.0.2:7379,10.0.0.3:7379" >> /etc/diskv/diskv.env
+			systemctl enable --now diskv`
+		variables = "export DISKV_PASSWORD_FILE=/etc/diskv/password DISKV_ADDR=10.0.0.1:7379"
+		form      = `diskvctl --timeout 1m init 10.0.0.1:7379
+			until diskvctl set greeting hello; do sleep 1; done`
+		upgrade = `dpkg -i --force-confold diskv_*.deb
+			systemctl restart diskv
+			until diskvctl status; do sleep 1; done`
+		join = `echo "DISKV_LISTEN=$ADDRESS:7379" >> /etc/diskv/diskv.env
+			echo "DISKV_JOIN=10.0.0.1:7379,10.0.0.2:7379" >> /etc/diskv/diskv.env
+			systemctl enable --now diskv`
+	)
+	s := newShell(t)
 	s.needContainers()
 	s.run(secrets + "cp " + debFile + " .")
 	machines := boot(s)
-	variables, _, _ := strings.Cut(form, "\n")
 	first := machines[0].with(variables).with("pid() { systemctl show -P MainPID diskv; }")
 
 	first.run("dpkg -i diskv_*.deb")
