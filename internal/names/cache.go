@@ -33,6 +33,7 @@ type Cache struct {
 	ctx      context.Context // ends with Close
 	cancel   context.CancelFunc
 	patience time.Duration
+	pins     pins
 
 	mu      sync.Mutex
 	lookup  Lookup
@@ -70,6 +71,8 @@ func Shared() *Cache {
 // New returns an empty cache over the resolver of the system.
 func New() *Cache {
 	c := &Cache{patience: patience, lookup: sockets.LookupIPAddr, hosts: make(map[string]*host)}
+	c.pins.held = make(map[string][]*netip.AddrPort)
+	c.pins.tracked = make(map[net.Conn]string)
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	return c
 }
@@ -91,7 +94,9 @@ func (c *Cache) Close() {
 }
 
 // Dial is like [net.Dialer.DialContext]. The dialer's timeout includes the wait for a name.
+// A pinned address needs no lookup.
 func (c *Cache) Dial(ctx context.Context, d *net.Dialer, network, address string) (net.Conn, error) {
+	address = c.pins.target(address)
 	name, port, _ := net.SplitHostPort(address)
 	if _, err := netip.ParseAddr(name); err == nil || name == "" || network != "tcp" {
 		return sockets.DialWith(ctx, d, network, address)

@@ -43,6 +43,7 @@ type outbound struct {
 type link struct {
 	addr    string
 	conn    net.Conn
+	untrack func() // see [names.Cache.Track]
 	in      *resp.ReplyReader
 	silence time.Duration   // see outbound
 	used    time.Time       // end of its last command
@@ -104,13 +105,16 @@ func (o *outbound) link(ctx context.Context, addr string) (*link, error) {
 	}
 	o.mu.Unlock()
 	conn, err := o.dial(ctx, addr)
-	if err == nil {
-		conn, err = o.present(ctx, conn, addr)
-	}
 	if err != nil {
 		return nil, err
 	}
-	l := &link{addr: addr, conn: conn, silence: o.silence}
+	untrack := names.Shared().Track(addr, conn)
+	conn, err = o.present(ctx, conn, addr)
+	if err != nil {
+		untrack()
+		return nil, err
+	}
+	l := &link{addr: addr, conn: conn, untrack: untrack, silence: o.silence}
 	l.in = resp.NewReplyReader(l, resp.ReplyOptions{MaxReply: o.maxReply, MaxElems: o.maxElems})
 	o.mu.Lock()
 	o.open[l] = struct{}{}
@@ -195,6 +199,7 @@ func (o *outbound) drop(l *link) {
 	o.mu.Lock()
 	delete(o.open, l)
 	o.mu.Unlock()
+	l.untrack()
 	_ = l.conn.Close()
 }
 
@@ -215,6 +220,7 @@ func (o *outbound) close() {
 	defer o.mu.Unlock()
 	o.closed = true
 	for l := range o.open {
+		l.untrack()
 		_ = l.conn.Close()
 	}
 	o.idle = nil

@@ -14,7 +14,7 @@ import (
 //
 //	 0  4  length n of the body
 //	 4  1  version of the frame
-//	 5  1  kind: 1 hello, 2 reply, 3 alive, 4 control, 5 bulk, 6 note
+//	 5  1  kind: 1 hello, 2 reply, 3 alive, 4 control, 5 bulk, 6 note, 7 addresses
 //	 6  1  flags: bit 0 set on the last frame of a payload
 //	 7  1  reserved, zero
 //	 8  4  CRC32C of bytes 0 to 8 and of the body
@@ -24,8 +24,12 @@ const (
 	// sends its first byte, which is neither text nor TLS.
 	Magic = "\xffdiskv"
 
-	// Version is the highest frame version that this package supports. On the wire.
+	// Version is the version in the head of each frame. On the wire.
 	Version = 1
+
+	// Versions of a connection, on which its hello and the reply agree. On the wire.
+	versionAddresses = 2 // adds kindAddresses; releases up to 0.4 have version 1
+	highestVersion   = versionAddresses
 
 	frameHeadSize = 12        // on the wire
 	maxFrame      = 256 << 10 // on the wire: the longest frame, its head included
@@ -46,6 +50,7 @@ const (
 	kindControl   kind = 4 // a payload of LaneControl, or a part of one
 	kindBulk      kind = 5 // a payload of LaneBulk, or a part of one
 	kindNote      kind = 6 // see Transport.SendNote
+	kindAddresses kind = 7 // an addressTable
 )
 
 func kindOf(lane Lane) kind {
@@ -109,7 +114,7 @@ func decodeFrameHead(b []byte) (frameHead, error) {
 		return frameHead{}, fmt.Errorf("frame of version %d, expected %d: %w", version, Version, errProtocol)
 	case length > maxBody:
 		return frameHead{}, fmt.Errorf("frame of %d bytes, at most %d: %w", length, maxBody, wire.ErrTooLong)
-	case h.kind < kindHello || h.kind > kindNote:
+	case h.kind < kindHello || h.kind > kindAddresses:
 		return frameHead{}, fmt.Errorf("frame of kind %d: %w", h.kind, wire.ErrBadValue)
 	case flags > flagLast || reserved != 0:
 		return frameHead{}, fmt.Errorf("frame with flags %#x, reserved byte %#x: %w", flags, reserved, wire.ErrBadValue)
@@ -126,13 +131,14 @@ type payloads struct {
 	// body.
 	arrived func()
 	noted   func(note []byte)
+	learned func(addressTable)
 
 	head  [frameHeadSize]byte
 	parts [2][]byte // unfinished payload of each lane; nil between payloads
 }
 
 func newPayloads(in io.Reader, limit int, arrived func()) *payloads {
-	return &payloads{in: in, limit: limit, arrived: arrived, noted: func([]byte) {}}
+	return &payloads{in: in, limit: limit, arrived: arrived, noted: func([]byte) {}, learned: func(addressTable) {}}
 }
 
 // Read reads the body of a frame, and calls arrived after every read that returned bytes.
@@ -162,6 +168,12 @@ func (p *payloads) next() ([]byte, error) {
 				return nil, err
 			}
 			p.noted(note)
+		case kindAddresses:
+			table, err := p.readAddresses(h)
+			if err != nil {
+				return nil, err
+			}
+			p.learned(table)
 		case kindControl, kindBulk:
 			p.arrived()
 			part := &p.parts[h.kind-kindControl]

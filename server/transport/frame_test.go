@@ -172,6 +172,7 @@ func FuzzPayloads(f *testing.F) {
 	f.Add(appendFrame(appendFrame(nil, kindBulk, false, make([]byte, 300)), kindBulk, true, make([]byte, 300)))
 	f.Add(appendFrame(nil, kindBulk, true, make([]byte, 1001)))
 	f.Add(appendFrame(nil, kindNote, true, []byte("note")))
+	f.Add(golden.Hex(goldenAddresses + goldenControl))
 	f.Add([]byte{0xff, 0xff, 0xff, 0xff, 1, 4, 1, 0, 0, 0, 0, 0})
 	f.Fuzz(func(t *testing.T, b []byte) {
 		const limit = 1000

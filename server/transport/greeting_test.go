@@ -43,7 +43,7 @@ func TestHelloIsRefused(t *testing.T) {
 					conn.closedByPeer()
 					return
 				}
-				require.EqualValues(t, 1, reply.Version)
+				require.Equal(t, min(h.Version, 2), reply.Version)
 				before := a.received()
 				conn.send(appendFrame(nil, kindControl, true, []byte("x")))
 				require.Eventually(t, func() bool { return a.received() == before+1 }, patience, often)

@@ -9,8 +9,8 @@ import (
 )
 
 // The greeting. The dialler sends Magic and a hello, and the acceptor answers with a
-// reply. Both frames always have version 1. The reply names the version of the later
-// frames.
+// reply. Both frames always have version 1. The reply names the version of the connection,
+// which decides the kinds of the later frames.
 //
 //	hello                                   reply
 //	 0  8  cluster, 0 while forming          0  1  status: 1 accepted, 2 refused, 3 index in use, 4 retired
@@ -18,7 +18,7 @@ import (
 //	16  1  index of the dialler              2  2  reserved, zero
 //	17  1  index of the acceptor             4  8  cluster of the acceptor
 //	18  1  size of the group as it formed   12  4  length n of the reason, at most 512
-//	19  1  highest version of frames        16  n  reason, UTF-8; empty if accepted
+//	19  1  highest version of the dialler   16  n  reason, UTF-8; empty if accepted
 //	20  4  since of the dialler's place
 //	24  8  boot id of the dialler
 const (
@@ -42,7 +42,7 @@ type Hello struct {
 	From    uint8  // index of the dialler
 	To      uint8  // index of the expected acceptor
 	Size    uint8  // number of members with which the group formed
-	Version uint8  // highest frame version of the dialler
+	Version uint8  // highest version of a connection that the dialler supports
 	Since   uint32 // see [Place]
 	BootID  uint64
 }
@@ -77,7 +77,7 @@ type helloReply struct {
 	Accepted bool
 	InUse    bool   // refused: another process with this index is connected
 	Retired  bool   // refused: the place of the dialler has a higher Since
-	Version  uint8  // version of the later frames; 0 if refused
+	Version  uint8  // version of the connection; 0 if refused
 	Cluster  uint64 // cluster of the acceptor; 0 while the group is forming
 	Reason   string // reason for a refusal, at most 512 bytes; empty if accepted
 }
@@ -139,7 +139,7 @@ func readGreeting(in io.Reader, want kind, limit int) ([]byte, error) {
 func (t *Transport) hello(to uint8, since uint32) Hello {
 	return Hello{
 		Cluster: t.o.Cluster(), Group: t.o.Group,
-		From: t.o.Self, To: to, Size: uint8(t.o.Size), Version: Version, Since: since, BootID: t.o.BootID,
+		From: t.o.Self, To: to, Size: uint8(t.o.Size), Version: highestVersion, Since: since, BootID: t.o.BootID,
 	}
 }
 
@@ -159,12 +159,16 @@ func (t *Transport) refusal(h Hello, cluster uint64) string {
 }
 
 // inUse names the other process that is connected with the index of h, or nothing. The
-// connection of a dead process ends at once, or after a PeerTimeout if its machine is gone.
+// connection of a dead process ends at once, unless its machine is gone. It then counts
+// for a PeerTimeout, or for half of that if the new process has proved the secret.
 func (t *Transport) inUse(h Hello) string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	r := t.receivers[h.From]
 	if r == nil || r.bootID == h.BootID || r.since < h.Since {
+		return ""
+	}
+	if t.hasSecret() && r.silence() >= t.o.PeerTimeout/2 {
 		return ""
 	}
 	return fmt.Sprintf("another process with index %d is connected from %s", h.From, remote(r.conn))

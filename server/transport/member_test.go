@@ -165,7 +165,11 @@ func start(t *testing.T, peers []string, self uint8, with func(o *Options)) *mem
 // hand checks the first byte of a connection, as a server does.
 func (m *member) hand(conn net.Conn) {
 	first := make([]byte, 1)
-	if _, err := io.ReadFull(conn, first); err != nil || !IsPeer(first[0]) {
+	_, err := io.ReadFull(conn, first)
+	if err == nil && IsChallenge(first[0]) && m.o.Credentials.Secret.Verify(conn, m.o.Peers[m.o.Self]) {
+		_, err = io.ReadFull(conn, first)
+	}
+	if err != nil || !IsPeer(first[0]) {
 		_ = conn.Close()
 		return
 	}

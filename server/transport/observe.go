@@ -9,7 +9,7 @@ import (
 // Frame is one frame on the wire. It is for test proxies between two members.
 type Frame struct {
 	Bytes   []byte // the whole frame; it belongs to the caller
-	Payload bool   // part of a payload; otherwise a greeting, a keepalive or a note
+	Payload bool   // part of a payload; otherwise a greeting, a keepalive, a note or addresses
 	Lane    Lane   // lane of the payload
 	Last    bool   // last part of the payload
 }
@@ -31,7 +31,7 @@ func ReadFrame(in io.Reader) (Frame, error) {
 		f.Payload, f.Lane = true, LaneControl
 	case kindBulk:
 		f.Payload, f.Lane = true, LaneBulk
-	case kindHello, kindReply, kindKeepalive, kindNote:
+	case kindHello, kindReply, kindKeepalive, kindNote, kindAddresses:
 	}
 	return f, nil
 }

@@ -7,6 +7,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"net"
+	"net/netip"
 	"os"
 	"sync"
 	"sync/atomic"
@@ -18,6 +19,7 @@ const (
 	firstDelay   = 25 * time.Millisecond
 	longestDelay = time.Second
 	refusedDelay = 3 * time.Second
+	inUseDelay   = 100 * time.Millisecond // the other process is most likely dead, and is about to be given up
 	// A connection must last this long to reset the delay.
 	steadyAfter = time.Second
 )
@@ -42,10 +44,17 @@ type peer struct {
 	ctx     context.Context // ends with the transport, or when the place changes
 	cancel  context.CancelFunc
 
+	version   uint8        // of the present connection
+	announced addressTable // the last one sent on that connection
+	found     netip.Addr   // where that connection has found the peer, if it has a host name; Transport.mu protects it
+
 	connected atomic.Bool
 	cluster   atomic.Uint64
 	problem   atomic.Pointer[string]
 }
+
+// errRestarted ends a connection to a process whose machine has closed nothing.
+var errRestarted = errors.New("the peer has restarted")
 
 // refusedError is a peer's refusal of our hello.
 type refusedError struct {
@@ -72,8 +81,9 @@ func (p *peer) run() {
 	away := false // Lost was called since the peer was last reached
 	var streak refusals
 	for {
-		conn, err := p.connect(p.address)
-		if err != nil && p.detour != "" {
+		conn, err := p.find()
+		detoured := err != nil && p.detour != ""
+		if detoured {
 			conn, err = p.connect(p.detour)
 		}
 		if p.ctx.Err() != nil {
@@ -99,12 +109,13 @@ func (p *peer) run() {
 			default:
 				p.t.log.warn(fmt.Sprint("refused by ", p.index), "peer refused the connection", "peer", p.index, "address", p.address, "reason", refused.reason)
 				if !refused.inUse {
-					p.wait(refusedDelay, nil)
+					p.wait(refusedDelay, p.news)
 					continue
 				}
 				if persistent && !p.t.admitted.Load() {
 					p.t.o.InUse(p.index, refused.reason)
 				}
+				delay = min(delay, inUseDelay)
 			}
 			p.wait(delay, p.kick)
 			delay = min(2*delay, longestDelay)
@@ -113,7 +124,12 @@ func (p *peer) run() {
 
 		streak = refusals{}
 		began := time.Now()
+		withdraw := func() {}
+		if !detoured {
+			withdraw = p.publish(conn)
+		}
 		err = p.serve(conn)
+		withdraw()
 		p.queue.clear()
 		if p.ctx.Err() != nil {
 			return
@@ -172,13 +188,19 @@ func (p *peer) connect(address string) (net.Conn, error) {
 	if err == nil {
 		conn, err = p.t.o.Credentials.Present(ctx, conn, address)
 	}
+	if err == nil {
+		err = p.greetWithin(ctx, conn)
+	}
 	if err != nil {
 		return nil, err
 	}
-	// Closing the connection ends a greeting that takes too long or that Close
-	// interrupts.
+	return conn, nil
+}
+
+// greetWithin greets the peer before ctx ends. It closes the connection after an error.
+func (p *peer) greetWithin(ctx context.Context, conn net.Conn) error {
 	stop := context.AfterFunc(ctx, func() { _ = conn.Close() })
-	err = p.greet(conn)
+	err := p.greet(conn)
 	if !stop() && err == nil {
 		err = ctx.Err()
 	}
@@ -187,9 +209,8 @@ func (p *peer) connect(address string) (net.Conn, error) {
 		if ctx.Err() != nil && p.ctx.Err() == nil {
 			err = fmt.Errorf("no answer to the hello in %v: %w", p.t.o.PeerTimeout, err)
 		}
-		return nil, err
 	}
-	return conn, nil
+	return err
 }
 
 func (p *peer) greet(conn net.Conn) error {
@@ -209,17 +230,19 @@ func (p *peer) greet(conn net.Conn) error {
 		return &refusedError{reason: "a peer that does not know this cluster says that this member was " + reply.Reason}
 	case !reply.Accepted:
 		return &refusedError{reply.Reason, reply.InUse, reply.Retired}
-	case reply.Version > Version:
-		return fmt.Errorf("peer requires protocol version %d, this release supports %d: %w", reply.Version, Version, errProtocol)
+	case reply.Version > highestVersion:
+		return fmt.Errorf("peer requires protocol version %d, this release supports %d: %w", reply.Version, highestVersion, errProtocol)
 	case !sameCluster(reply.Cluster, cluster):
 		return &refusedError{reason: fmt.Sprintf("the peer belongs to cluster %016x, this member to cluster %016x", reply.Cluster, cluster)}
 	}
 	p.cluster.Store(reply.Cluster)
+	p.version = reply.Version
 	return nil
 }
 
 // serve sends queued payloads until the connection breaks or the context ends.
 func (p *peer) serve(conn net.Conn) error {
+	began := p.t.clock()
 	p.problem.Store(nil)
 	p.connected.Store(true)
 	p.t.admitted.Store(true)
@@ -237,6 +260,8 @@ func (p *peer) serve(conn net.Conn) error {
 	}
 	p.queue.setDirect(p.directWriter(conn))
 	defer p.queue.setDirect(nil)
+	p.announced = addressTable{}
+	p.announce(conn)
 	var err error
 	for running := true; running; {
 		select {
@@ -244,6 +269,12 @@ func (p *peer) serve(conn net.Conn) error {
 			if p.queue.takeDropped() {
 				p.t.log.warn(fmt.Sprint("overflow ", p.index), "queue to peer is full and was dropped", "peer", p.index, "address", p.address)
 				p.reportLost()
+			}
+		case <-p.news:
+			p.announce(conn)
+			if began < p.formerRead.Load() {
+				err = errRestarted
+				running = false
 			}
 		case err = <-ended:
 			running = false

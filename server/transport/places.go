@@ -20,9 +20,14 @@ type Place struct {
 // traffic belongs to an index, and outlasts its machines.
 type traffic struct {
 	kick     chan struct{} // signals that the peer has just dialled us and is reachable; capacity 1
+	news     chan struct{} // signals a restart of the peer, a hint, or a change of the addresses to announce; capacity 1
 	sent     atomic.Uint64
 	received atomic.Uint64
 	lost     atomic.Uint64
+
+	bootID     uint64       // of the process that was accepted last; only the current receiver uses it
+	lastRead   atomic.Int64 // [Transport.clock] at the last bytes from that process
+	formerRead atomic.Int64 // the same for the process before it; a connection that is older leads to that one
 }
 
 // SetPlaces replaces the places by index. The entry of Self has the Since that this process claims.

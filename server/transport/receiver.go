@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"sync/atomic"
 	"time"
 )
 
@@ -32,8 +33,11 @@ type receiver struct {
 	conn    net.Conn
 	bootID  uint64        // of the process that dialled
 	since   uint32        // that it claims
-	version uint8         // highest frame version that both sides support
+	version uint8         // highest version of a connection that both sides support
 	done    chan struct{} // closed after the last delivery
+
+	addresses addressTable // the last that the peer has sent; Transport.mu protects it
+	reading   atomic.Bool  // the receiver waits for bytes, and not for its user
 
 	in            io.Reader // of conn
 	deadline      time.Time // for reads
@@ -80,7 +84,7 @@ func (t *Transport) receive(conn net.Conn) {
 
 	r := &receiver{
 		t: t, from: h.From, traffic: &t.traffic[h.From], conn: conn, bootID: h.BootID, since: h.Since,
-		version: min(h.Version, Version), done: make(chan struct{}),
+		version: min(h.Version, highestVersion), done: make(chan struct{}),
 	}
 	if !r.takeOver() {
 		return
@@ -173,11 +177,12 @@ func (r *receiver) run() error {
 	if err := writeAll(r.conn, encodeReply(reply), r.t.o.PeerTimeout); err != nil {
 		return err
 	}
-	notify(r.traffic.kick) // a peer that dials can be dialled
+	r.noteArrival()
 	r.in, r.lastKeepalive = readerOf(r.conn), time.Now()
 	in := newPayloads(bufio.NewReaderSize(r, readBuffer), r.t.o.MaxPayload, r.heard)
 	defer r.t.o.Drained(r.from)
 	in.noted = func(note []byte) { r.t.o.Note(r.from, note) }
+	in.learned = r.learn
 	for {
 		payload, err := in.next()
 		if err != nil {
@@ -185,6 +190,27 @@ func (r *receiver) run() error {
 		}
 		r.t.o.Receive(r.from, payload)
 	}
+}
+
+// noteArrival wakes the dialler of the peer, because a peer that dials can be dialled.
+func (r *receiver) noteArrival() {
+	before := r.traffic.lastRead.Swap(r.t.clock())
+	if r.t.hasSecret() {
+		if r.traffic.bootID != r.bootID {
+			r.traffic.formerRead.Store(before)
+		}
+		r.traffic.bootID = r.bootID
+		notify(r.traffic.news)
+	}
+	notify(r.traffic.kick)
+}
+
+// silence returns the time for which the peer has sent nothing. A live peer sends at least every second keepalive.
+func (r *receiver) silence() time.Duration {
+	if !r.reading.Load() {
+		return 0
+	}
+	return time.Duration(r.t.clock() - r.traffic.lastRead.Load())
 }
 
 // Read reads from the connection, and fails if nothing arrives within PeerTimeout. It
@@ -199,7 +225,9 @@ func (r *receiver) Read(b []byte) (int, error) {
 			return 0, err
 		}
 	}
+	r.reading.Store(true)
 	n, err := r.in.Read(b)
+	r.reading.Store(false)
 	if n == 0 {
 		if errors.Is(err, os.ErrDeadlineExceeded) {
 			err = fmt.Errorf("no keepalive for %v: %w", timeout, err)
@@ -207,7 +235,9 @@ func (r *receiver) Read(b []byte) (int, error) {
 		return n, err
 	}
 	r.traffic.received.Add(uint64(n))
-	if now := time.Now(); now.Sub(r.lastKeepalive) >= timeout/keepalivesPerTimeout {
+	now := time.Now()
+	r.traffic.lastRead.Store(int64(now.Sub(r.t.created)))
+	if now.Sub(r.lastKeepalive) >= timeout/keepalivesPerTimeout {
 		r.lastKeepalive = now
 		if err := writeAll(r.conn, appendFrame(nil, kindKeepalive, true, nil), timeout); err != nil {
 			return n, err

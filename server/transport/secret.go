@@ -75,13 +75,21 @@ func exchange(conn net.Conn, out []byte, n int) ([]byte, error) {
 // Prove is the dialler's part of the challenge on a new connection to address. It closes
 // the connection after an error. Without a secret it does nothing.
 func (s Secret) Prove(ctx context.Context, conn net.Conn, address string) error {
+	return s.proveFor(ctx, conn, address, socketAddress(conn))
+}
+
+// socketAddress returns the remote address of a connection as its acceptor prints it.
+func socketAddress(conn net.Conn) string { return fmt.Sprint(conn.RemoteAddr()) }
+
+// proveFor is [Secret.Prove] with the text of the second proof, which is normally the remote address of the socket.
+func (s Secret) proveFor(ctx context.Context, conn net.Conn, address, socket string) error {
 	if s == "" {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
 	stop := context.AfterFunc(ctx, func() { _ = conn.Close() })
-	err := s.Lines()[0].prove(conn, address)
+	err := s.Lines()[0].prove(conn, address, socket)
 	if !stop() {
 		return fmt.Errorf("authentication at %s: %w", address, context.Cause(ctx))
 	}
@@ -92,13 +100,13 @@ func (s Secret) Prove(ctx context.Context, conn net.Conn, address string) error 
 	return nil
 }
 
-func (s Secret) prove(conn net.Conn, address string) error {
+func (s Secret) prove(conn net.Conn, address, socket string) error {
 	own := newChallenge()
 	other, err := exchange(conn, own, challengeSize)
 	if err != nil {
 		return err
 	}
-	proofs := append(s.proof(own, other, "D"+address), s.proof(own, other, "D"+conn.RemoteAddr().String())...)
+	proofs := append(s.proof(own, other, "D"+address), s.proof(own, other, "D"+socket)...)
 	answer, err := exchange(conn, proofs, sha256.Size)
 	if err == nil && !hmac.Equal(answer, s.proof(own, other, "A")) {
 		return errProof

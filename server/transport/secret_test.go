@@ -51,7 +51,7 @@ func TestChallengeAdmitsOnlyMembers(t *testing.T) {
 		require.True(t, verifies(s, func(c *tapped) { require.NoError(t, s.Prove(t.Context(), c.Conn, "alias")) }), "the same socket")
 		require.False(t, verifies(s, func(c *tapped) { require.Error(t, s.Prove(t.Context(), c, "there")) }), "a relayed challenge")
 		require.False(t, verifies(s, func(c *tapped) { require.Error(t, Secret("guess").Prove(t.Context(), c, "here")) }))
-		require.False(t, verifies("", func(c *tapped) { require.Error(t, Secret("").prove(c, "here")) }))
+		require.False(t, verifies("", func(c *tapped) { require.Error(t, Secret("").prove(c, "here", socketAddress(c))) }))
 		require.False(t, verifies(s, func(c *tapped) {
 			_, _ = exchange(c, recorded[:challengeSize], challengeSize)
 			_, err := exchange(c, recorded[challengeSize:], 1)

@@ -68,12 +68,17 @@ type Credentials struct {
 
 // Present encrypts a new connection to address, and proves the secret. It closes the
 // connection after an error.
-func (c Credentials) Present(ctx context.Context, conn net.Conn, address string) (_ net.Conn, err error) {
+func (c Credentials) Present(ctx context.Context, conn net.Conn, address string) (net.Conn, error) {
+	return c.present(ctx, conn, address, socketAddress(conn))
+}
+
+// present is [Credentials.Present] with the last argument of [Secret.proveFor].
+func (c Credentials) present(ctx context.Context, conn net.Conn, address, socket string) (_ net.Conn, err error) {
 	if c.Certificates != nil {
 		conn, err = (&encrypted{tls.Client(conn, certs.For(c.Certificates.Config(), address)), conn, nil}).handshake(ctx)
 		if err != nil {
 			return nil, err
 		}
 	}
-	return conn, c.Secret.Prove(ctx, conn, address)
+	return conn, c.Secret.proveFor(ctx, conn, address, socket)
 }

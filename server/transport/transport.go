@@ -17,6 +17,8 @@
 //   - The transport gives up a silent peer after [Options.PeerTimeout]. This detects a
 //     pulled cable, a stopped process and a one-way partition, not only a closed
 //     connection.
+//   - With a [Secret], a peer that restarts at another IP address is reached as soon as it
+//     has dialled this process or a connected one, whatever DNS says about its name.
 //   - Memory stays bounded and nothing panics, whatever bytes arrive on the port. One
 //     log line names the fault, and the connection is closed.
 //
@@ -35,7 +37,7 @@
 //	t.Dispatch()
 //
 // A connection begins with [Magic] and a hello. Frames follow after the reply. The byte
-// diagrams are in frame.go, hello.go and secret.go. With TLS, all of this is inside it.
+// diagrams are in frame.go, hello.go, hints.go and secret.go. With TLS, all of this is inside it.
 package transport
 
 import (
@@ -122,7 +124,7 @@ type Options struct {
 	MaxPayload    int           // longest payload in bytes, sent or received; should be the same on all members
 	PeerTimeout   time.Duration // silence after which the Transport gives up a connection; at least 50 ms
 
-	// Dial connects to an address of Peers. Default: [Dial].
+	// Dial connects to an address of Peers, or to an IP address in place of its host name. Default: [Dial].
 	Dial func(ctx context.Context, address string) (net.Conn, error)
 }
 
@@ -178,6 +180,7 @@ type Transport struct {
 	peers   [MaxPlaces]atomic.Pointer[peer] // by index; nil at Self and without an address
 	traffic [MaxPlaces]traffic
 	log     *logLimiter
+	created time.Time
 
 	ctx    context.Context
 	cancel context.CancelFunc
@@ -200,10 +203,11 @@ func New(o Options) (*Transport, error) {
 	if err := o.complete(); err != nil {
 		return nil, fmt.Errorf("transport: %w", err)
 	}
-	t := &Transport{o: o, log: newLogLimiter(o.Logger), accepted: map[net.Conn]struct{}{}}
+	t := &Transport{o: o, log: newLogLimiter(o.Logger), created: time.Now(), accepted: map[net.Conn]struct{}{}}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	for i := range t.traffic {
 		t.traffic[i].kick = make(chan struct{}, 1)
+		t.traffic[i].news = make(chan struct{}, 1)
 	}
 	var places [MaxPlaces]Place
 	for i, address := range o.Peers {
@@ -212,6 +216,9 @@ func New(o Options) (*Transport, error) {
 	t.SetPlaces(places)
 	return t, nil
 }
+
+// clock returns the nanoseconds since New.
+func (t *Transport) clock() int64 { return int64(time.Since(t.created)) }
 
 // Start begins to dial the peers. A second call does nothing.
 func (t *Transport) Start() {
