@@ -84,7 +84,7 @@ POLLER_TESTS = $(shell sed -n 's/^func \(Test[[:alnum:]_]*\).*/^\1$$/p' server/p
 MODULES := tests/compat tests/bench/load
 
 .DEFAULT_GOAL := help
-.PHONY: help build static deb image packages-test test test-e2e test-cold test-commands test-lab soak cross macos race race-e2e precompile tools fuzz sim sim-groups sim-members sim-changes sim-leases sim-scripts sim-values mutations explore scenarios crashreplay crashstates powercut nonsense compat load load-test profile bench bench-compare bench-cache bench-memory bench-restart bench-cold bench-search baseline apidiff lint fmt tidy clean
+.PHONY: help build static deb image packages-test test test-e2e test-cold test-commands test-lab soak cross macos race race-e2e precompile tools fuzz sim sim-groups sim-members sim-changes sim-leases sim-scripts sim-values mutations explore scenarios crashreplay crashstates powercut nonsense compat load load-test profile bench bench-compare bench-cache bench-search baseline apidiff lint fmt tidy clean
 
 help: ## print this list
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  make %-13s %s\n", $$1, $$2}'
@@ -216,22 +216,14 @@ packages-test: deb ## follow docs/install.md in containers (needs the tools in d
 COMPARE = cd tests/bench/load && PATH="$(VALKEY_DIR)/bin:$(KVROCKS_DIR)/bin:$$PATH" $(PROGRESS) $(GO) run ./compare --diskvd $(BIN)/diskvd --out $(OUT) --dir $(CURDIR)
 
 BASELINE ?= $(BIN)/release-$(lastword $(RELEASES))
-MOVES = $(if $(PARTS),$(findstring move,$(PARTS))$(findstring bulk,$(PARTS)),all)
+# $(call measures,WORDS) is not empty if PARTS selects all parts, or contains one of the words.
+measures = $(if $(PARTS),$(strip $(foreach word,$(1),$(findstring $(word),$(PARTS)))),all)
 
-bench-compare: build $(VALKEY_DIR) $(if $(MOVES),$(BASELINE)) ## write docs/performance.md: diskv beside Valkey and etcd, ROUNDS (5) times; PARTS=latency,valkey,zones,etcd,bulk, PROFILES=dir
+bench-compare: build $(VALKEY_DIR) $(if $(call measures,cold developers),$(KVROCKS_DIR)) $(if $(call measures,move bulk developers),$(BASELINE)) ## measure all tables of docs/performance.md and docs/dev/measurements.md, ROUNDS (5) times; PARTS=operators or valkey,rejoin; PROFILES=dir
 	$(COMPARE) --baseline $(abspath $(BASELINE)) --rounds $(ROUNDS) --duration $(EACH) $(if $(PARTS),--parts $(PARTS)) $(COMPARE_FLAGS) $(if $(PROFILES),--profiles $(abspath $(PROFILES)))
 
 bench-cache: $(VALKEY_DIR) ## compare the hit ratios of each eviction policy with Valkey's
 	PATH="$(VALKEY_DIR)/bin:$$PATH" $(PROGRESS) $(GO) test ./tests/bench -run '^$$' -bench HitRatio -benchtime 1x -timeout 30m
-
-bench-memory: build $(VALKEY_DIR) ## write the table of memory per key in docs/performance.md: diskv and Valkey
-	$(COMPARE) --memory 1000000
-
-bench-restart: build $(VALKEY_DIR) ## write the table of loading and restarting in docs/performance.md: diskv and Valkey
-	$(COMPARE) --restart 5000000
-
-bench-cold: build $(KVROCKS_DIR) ## write the tables of values-on-disk in docs/performance.md: diskv and Kvrocks
-	$(COMPARE) --cold 400000
 
 bench-search: $(REDIS8_DIR) ## measure an index of a million documents, a mixed load on it, and HNSW beside the vector sets of Redis
 	REDIS8_DIR=$(REDIS8_DIR) $(PROGRESS) $(GO) test ./tests/bench -run '^$$' -bench 'Documents|Vectors' -benchtime 1x -timeout 30m

@@ -90,7 +90,7 @@ func (c *counting) First(ctx context.Context, dir string, n int) ([]string, erro
 
 func (c *counting) Delete(context.Context, string) error { return fs.ErrPermission }
 
-// docs/performance.md#requests-to-a-bucket follows from these numbers. The clock of this test is simulated.
+// docs/dev/measurements.md#requests-to-a-bucket follows from these numbers. The clock of this test is simulated.
 func TestListingsOfBusyAndIdleMembers(t *testing.T) {
 	for as, busy := range map[role]int{leading: 60, following: 30} {
 		synctest.Test(t, func(t *testing.T) {

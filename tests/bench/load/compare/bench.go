@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 
 	"diskv/tests/bench/load/loop"
 	"diskv/tests/process"
@@ -20,11 +19,13 @@ import (
 // bench is a run in progress.
 type bench struct {
 	root     string // temporary directory of the run
-	origin   origin
+	origin   origin // its peer is that of the present part
 	settings settings
 	say      io.Writer
 	diskvd   string // path of the program; empty: not built yet
 	baseline string // directory with the programs of the previous release
+
+	profileDir string // for CPU profiles of diskvd; empty: none
 
 	// Of the present part:
 	dir     string // directory for the programs and the data of the systems
@@ -45,20 +46,16 @@ func newBench(ctx context.Context, s settings, parent string, say io.Writer) (_ 
 	return b, err
 }
 
-// prepare begins a part: it builds the programs into a new directory, and reads the peer's version.
-func (b *bench) prepare(ctx context.Context, peer string) (o origin, err error) {
-	b.printf("building the programs for diskv beside %s\n", peer)
-	if b.dir, err = os.MkdirTemp(b.root, ""); err != nil {
-		return o, err
-	}
+// prepare puts the programs of a part into its directory, and reads the peer's version.
+func (b *bench) prepare(ctx context.Context, peer string) (err error) {
 	if b.diskvd == "" {
 		b.diskvd, err = process.Binary()
 		if err != nil {
-			return o, err
+			return err
 		}
 	}
 	if err := os.Symlink(b.diskvd, filepath.Join(b.dir, "diskvd")); err != nil {
-		return o, err
+		return err
 	}
 	program, before := "valkey-server", "v="
 	if peer == kvrocks {
@@ -68,7 +65,7 @@ func (b *bench) prepare(ctx context.Context, peer string) (o origin, err error) 
 		program, before = "./etcd", "etcd Version:"
 		for name, pkg := range map[string]string{"etcd": "go.etcd.io/etcd/server/v3", "load": "diskv/tests/bench/load"} {
 			if _, err := output(ctx, "", "go", "build", "-o", filepath.Join(b.dir, name), pkg); err != nil {
-				return o, err
+				return err
 			}
 		}
 	}
@@ -77,16 +74,14 @@ func (b *bench) prepare(ctx context.Context, peer string) (o origin, err error) 
 		err = fmt.Errorf("%w (conda-forge has %s)", err, program)
 	}
 	_, after, _ := strings.Cut(text, before)
-	o = b.origin
-	o.Peer = peer + " " + append(strings.Fields(after), "unknown")[0]
-	return o, err
+	b.origin.Peer = peer + " " + append(strings.Fields(after), "unknown")[0]
+	return err
 }
 
-// start starts the systems of a part, and returns their command lines. The caller calls stop, also after an error.
+// start starts systems that end with the part, and returns their command lines.
 func (b *bench) start(ctx context.Context, systems ...*system) (lines []command, _ error) {
-	b.systems = systems
 	for _, s := range systems {
-		if err := s.start(ctx, b.dir); err != nil {
+		if err := b.launch(ctx, s); err != nil {
 			return nil, err
 		}
 		for _, p := range s.servers {
@@ -96,25 +91,33 @@ func (b *bench) start(ctx context.Context, systems ...*system) (lines []command,
 	return lines, nil
 }
 
+// launch starts a system that ends with the part.
+func (b *bench) launch(ctx context.Context, s *system) error {
+	if !slices.Contains(b.systems, s) {
+		b.systems = append(b.systems, s)
+	}
+	return s.start(ctx, b.dir)
+}
+
+// stop kills the systems.
 func (b *bench) stop() {
 	for _, s := range b.systems {
 		s.kill()
 	}
+	b.systems = nil
 }
 
-// compare puts diskv and a peer under the loads of that peer. If profiles is not empty, diskvd's
-// profiles go to that directory. compare may return complete results together with an error.
-func (b *bench) compare(ctx context.Context, peer, profiles string) (_ *results, err error) {
-	b.results = &results{Settings: b.settings}
-	if b.results.origin, err = b.prepare(ctx, peer); err != nil {
-		return nil, err
-	}
-	systems, err := newSystems(peer, profiles != "")
+// compare puts diskv and a peer under the loads of that peer. It may return complete results together with an error of the profiles.
+func (b *bench) compare(ctx context.Context, peer string) (*results, error) {
+	b.results = &results{origin: b.origin, Settings: b.settings}
+	systems, err := newSystems(peer, b.profileDir != "")
 	if err != nil {
 		return nil, err
 	}
-	defer b.stop()
 	if b.results.Servers, err = b.start(ctx, systems...); err != nil {
+		return nil, err
+	}
+	if err := b.keepAwake(ctx); err != nil {
 		return nil, err
 	}
 	if peer == etcd { // the loads beside Valkey write their own keys
@@ -127,13 +130,8 @@ func (b *bench) compare(ctx context.Context, peer, profiles string) (_ *results,
 			return nil, fmt.Errorf("round %d: %w", round+1, err)
 		}
 	}
-	if peer == valkey {
-		if err := b.rest(ctx); err != nil {
-			return nil, err
-		}
-	}
-	if profiles != "" {
-		err = b.profiles(ctx, profiles, loadsOf(peer))
+	if b.profileDir != "" {
+		err = b.profiles(ctx, b.profileDir, loadsOf(peer))
 	}
 	return b.results, err
 }
@@ -190,6 +188,9 @@ func rotated[T any](names []T, turn int) []T {
 
 // round runs every load on every system.
 func (b *bench) round(ctx context.Context, round int, loads []workload) error {
+	if err := b.settle(ctx); err != nil {
+		return err
+	}
 	s, err := probe(b.dir)
 	if err != nil {
 		return err
@@ -205,13 +206,6 @@ func (b *bench) round(ctx context.Context, round int, loads []workload) error {
 	return nil
 }
 
-// settle lets the systems finish the work of the previous load.
-func (b *bench) settle(ctx context.Context) error {
-	syscall.Sync() // no system pays for the writes of another
-	process.Sleep(ctx, b.settings.Duration/10)
-	return ctx.Err()
-}
-
 func (b *bench) system(name string) *system {
 	return b.systems[slices.IndexFunc(b.systems, func(s *system) bool { return s.name == name })]
 }
@@ -225,14 +219,11 @@ func (b *bench) run(ctx context.Context, w workload, s *system) (loop.Report, er
 	if err != nil {
 		return loop.Report{}, err
 	}
-	return b.benchmark(ctx, w, addr)
+	return b.benchmark(ctx, w.on(s.name), addr)
 }
 
-// measure runs a load on one system while the others are idle.
+// measure runs a load on one system while the others are idle. Its CPU time includes the background work that follows.
 func (b *bench) measure(ctx context.Context, round int, w workload, name string) error {
-	if err := b.settle(ctx); err != nil {
-		return err
-	}
 	s := b.system(name)
 	before, err := s.processorTime()
 	if err != nil {
@@ -246,6 +237,9 @@ func (b *bench) measure(ctx context.Context, round int, w workload, name string)
 	if err != nil {
 		return err
 	}
+	if err := b.settle(ctx); err != nil {
+		return err
+	}
 	leaderAfter, err := s.leaderTime()
 	if err != nil {
 		return err
@@ -256,35 +250,12 @@ func (b *bench) measure(ctx context.Context, round int, w workload, name string)
 		m.Lasted += b.settings.Warmup.Seconds()
 	}
 	b.results.Measured = append(b.results.Measured, m)
-	b.printf("round %d  %-24s %-15s %9.0f/s  p50 %7.0f  p99 %7.0f  processor %7.1f us  failed %d\n",
-		round+1, w.title, name, r.Throughput, r.Latency.P50, r.Latency.P99, cost(m), r.Failed())
+	b.printf("round %d  %-24s %-19s %9.0f/s  CPU %7.1f us  failed %d\n", round+1, w.title, name, r.Throughput, cost(m), r.Failed())
+	if name == valkey && w.onlyReads() { // a read waits for no replica, so it counts for both comparisons
+		m.System = waitingValkey
+		b.results.Measured = append(b.results.Measured, m)
+	}
 	return err
-}
-
-// rest measures the systems without a load. It first gives them time to return memory.
-func (b *bench) rest(ctx context.Context) error {
-	span := 2 * b.settings.Duration
-	b.results.Idle = make(map[string]float64)
-	for _, sign := range []float64{-1, 1} { // subtract the first reading from the second
-		if !process.Sleep(ctx, span) {
-			return ctx.Err()
-		}
-		for _, s := range b.systems {
-			t, err := s.processorTime()
-			if err != nil {
-				return err
-			}
-			b.results.Idle[s.name] += sign * t / span.Seconds()
-		}
-	}
-	for _, name := range []string{diskv, valkey} { // the other Valkey has less data
-		f, err := b.system(name).footprint(b.dir)
-		if err != nil {
-			return err
-		}
-		b.results.Footprints = append(b.results.Footprints, f)
-	}
-	return nil
 }
 
 func (b *bench) printf(format string, args ...any) { _, _ = fmt.Fprintf(b.say, format, args...) }

@@ -16,13 +16,28 @@ func (w workload) scaled(s settings) int {
 	return max(int(float64(w.requests)*s.Scale)/w.pipeline, w.clients) * w.pipeline
 }
 
+// commands returns the number of commands that valkey-benchmark sends and counts. It includes the waits.
+func (w workload) commands(s settings) int {
+	if w.waits {
+		return w.scaled(s) / w.pipeline * (w.pipeline + len(durableWaits))
+	}
+	return w.scaled(s)
+}
+
 // benchmarkLine returns the command line of valkey-benchmark for a server.
 func (w workload) benchmarkLine(s settings, addr string) []string {
 	host, port, _ := net.SplitHostPort(addr)
+	repeats, sequence := w.pipeline, w.command
+	if w.waits { // one sequence is the whole pipeline
+		repeats, sequence = 1, slices.Concat([]string{strconv.Itoa(w.pipeline)}, w.command)
+		for _, wait := range durableWaits {
+			sequence = slices.Concat(sequence, []string{";"}, wait)
+		}
+	}
 	return slices.Concat([]string{
-		"valkey-benchmark", "-h", host, "-p", port, "-c", strconv.Itoa(w.clients), "-P", strconv.Itoa(w.pipeline),
-		"-n", strconv.Itoa(w.scaled(s)), "-r", strconv.Itoa(randomRange), "--csv",
-	}, w.command)
+		"valkey-benchmark", "-h", host, "-p", port, "-c", strconv.Itoa(w.clients), "-P", strconv.Itoa(repeats),
+		"-n", strconv.Itoa(w.commands(s)), "-r", strconv.Itoa(randomRange), "--csv",
+	}, sequence)
 }
 
 // benchmark runs valkey-benchmark, which fails at the first error reply.
@@ -31,7 +46,15 @@ func (b *bench) benchmark(ctx context.Context, w workload, addr string) (loop.Re
 	if err != nil {
 		return loop.Report{}, err
 	}
-	return parseBenchmark(out, w.scaled(b.settings))
+	return w.report(out, b.settings)
+}
+
+// report returns the results in the output of valkey-benchmark. A wait is no request.
+func (w workload) report(out string, s settings) (loop.Report, error) {
+	r, err := parseBenchmark(out, w.commands(s))
+	r.Requests = int64(w.scaled(s))
+	r.Throughput *= float64(w.scaled(s)) / float64(w.commands(s))
+	return r, err
 }
 
 // parseBenchmark reads the last line of valkey-benchmark's table. Its first column repeats the

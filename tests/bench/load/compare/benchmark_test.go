@@ -17,6 +17,18 @@ func TestCommandLinesOfLoads(t *testing.T) {
 	require.Equal(t, 800, w.scaled(settings{Scale: 1e-9}), "a pipeline for each client")
 }
 
+func TestEachPipelineWaitsOnceAndWaitsAreNoRequests(t *testing.T) {
+	s := settings{Scale: 1}
+	w := repeat("RPOP", 50, 16, 1600, "RPOP", "list").on(waitingValkey)
+	require.Equal(t, "valkey-benchmark -h 127.0.0.1 -p 1 -c 50 -P 1 -n 1800 -r 1000000 --csv 16 RPOP list ';' WAIT 1 0 ';' WAITAOF 1 1 0",
+		commandLine(w.benchmarkLine(s, "127.0.0.1:1")))
+	r, err := w.report(`"RPOP","900","0","0","0","0","0","0"`, s)
+	require.NoError(t, err)
+	require.EqualValues(t, 1600, r.Requests)
+	require.InDelta(t, 800, r.Throughput, 1e-9)
+	require.InDelta(t, 2, r.Seconds, 1e-9)
+}
+
 func TestOutputOfTheBenchmark(t *testing.T) {
 	const head = `"test","rps","avg_latency_ms","min_latency_ms","p50_latency_ms","p95_latency_ms","p99_latency_ms","max_latency_ms"` + "\n"
 	r, err := parseBenchmark(head+`"EVAL x 0 ["a","b"]","500.00","2.000","0.100","1.500","3.000","4.000","9.000"`, 1000)

@@ -8,30 +8,10 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
-	"strings"
-	"syscall"
 	"time"
 
 	"diskv/tests/process"
 )
-
-// bulkPart is one row of the table of recovery, moves and imports. Each has its own systems and data,
-// so that it can run alone.
-type bulkPart struct {
-	name             string // for --parts
-	title, reference string
-	unit             string // of both figures
-	// prepare starts the systems and loads their data. The function that it returns measures one round.
-	prepare func(context.Context, *bench) (trial, error)
-}
-
-// trial measures diskv and its reference once.
-type trial func(round int) (pair, error)
-
-type pair struct {
-	Diskv     float64 `json:"diskv"`
-	Reference float64 `json:"reference"`
-}
 
 // The data at scale 1. No value compresses.
 var (
@@ -43,86 +23,49 @@ var (
 	manyHashes   = dataset{shape: shape{fields: 10, valueBytes: 32, random: true}, keys: 200_000}
 )
 
-var bulkParts = []bulkPart{
-	{"rejoin-small", "lost disk, three million values of 200 bytes", "Valkey's full copy", "s", smallValues.rejoinBesideValkey},
-	{"rejoin-large", "lost disk, 950 MiB in values of 4,000 bytes", "Valkey's full copy", "s", largeValues.rejoinBesideValkey},
-	{"rejoin-cold", "the same with values on disk", "Valkey's full copy", "s", valuesOnDisk.rejoinBesideValkey},
-	{"rejoin-copy", "lost disk with values on disk", "a plain copy of the files", "s", valuesOnDisk.rejoinBesideCopy},
-	{"rejoin-distant", "the same with 20 ms between members", "no delay", "s", valuesOnDisk.rejoinAtDistance},
-	{"rejoin-loaded", "lost disk of 950 MiB under the highest write load", "an idle group", "s", largeValues.rejoinUnderLoad},
-	{"rejoin-latency", "p99 of `SET` at 200/s during that recovery", "the usual p99", "ms", largeValues.latencyOfRejoin},
-	{"restart-saved", "restart with five million keys in a snapshot", "Valkey", "s", restartKeys.restartSaved},
-	{"restart", "the same after `kill -9` at the end of loading them", "Valkey", "s", restartKeys.restart},
-	{"move", "move of 1 GiB in shards of 128 KiB", "the previous release", "MiB/s", smallShards.besideBaseline},
-	{"move-large", "move of four shards of 64 MiB", "the previous release", "MiB/s", largeShards.besideBaseline},
-	{"move-latency", "p99 of `SET` at 200/s during a move of shards of 8 KiB", "the usual p99", "ms", tinyShards.latencyOfMove},
-	{"move-latency-large", "the same with shards of 4 MiB", "the usual p99", "ms", mediumShards.latencyOfMove},
-	{"import-hashes", "import of 200,000 hashes of 10 fields", "Valkey's load", "s", manyHashes.importBesideValkey},
-	{"import-strings", "import of ten million strings of 100 bytes", "Valkey's load", "s", manyStrings.importBesideValkey},
-	{"scripts", "`EVALSHA` of a script that only reads", "`EVALSHA_RO`", "µs", readingScripts},
+// side is one way to measure a figure, such as diskv's or that of its reference.
+type side struct {
+	name    string
+	measure func() (float64, error)
+	figures []float64 // by round
 }
 
-// bulkResults has the rounds of one [bulkPart].
-type bulkResults struct {
-	origin
-	Scale  float64 `json:"scale"`
-	Rounds []pair  `json:"rounds"`
-}
-
-// compareBulk measures a part, and stores its results if all rounds succeed.
-func (b *bench) compareBulk(ctx context.Context, p bulkPart, n *numbers) (err error) {
-	r := &bulkResults{Scale: b.settings.Scale}
-	r.origin, err = b.prepare(ctx, valkey)
-	if err != nil {
-		return err
-	}
-	b.systems = nil
-	defer func() {
-		b.stop()
-		err = errors.Join(err, os.RemoveAll(b.dir)) // the next part needs the disk and its cache
-	}()
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	measure, err := p.prepare(ctx, b)
-	if err != nil {
-		return fmt.Errorf("%s: %w", p.name, err)
-	}
+// inTurn measures some sides in each round. Every other round reverses their order, so that no side always follows another.
+func (b *bench) inTurn(ctx context.Context, sides ...*side) error {
+	sides = slices.Clone(sides)
 	for round := range b.settings.Rounds {
-		m, err := measure(round)
-		if err != nil {
-			return fmt.Errorf("%s, round %d: %w", p.name, round+1, err)
+		for _, s := range sides {
+			if err := b.settle(ctx); err != nil {
+				return err
+			}
+			x, err := s.measure()
+			if err != nil {
+				return fmt.Errorf("round %d, %s: %w", round+1, s.name, err)
+			}
+			s.figures = append(s.figures, x)
+			b.printf("round %d  %-28s %8.2f\n", round+1, s.name, x)
 		}
-		r.Rounds = append(r.Rounds, m)
-		b.printf("round %d  %-15s %8.2f %s, and %8.2f for %s: %.2f×\n", round+1, p.name, m.Diskv, p.unit, m.Reference, p.reference, m.Diskv/m.Reference)
+		slices.Reverse(sides)
 	}
-	if n.Bulk == nil {
-		n.Bulk = make(map[string]*bulkResults)
-	}
-	n.Bulk[p.name] = r
 	return nil
 }
 
-// inTurn returns a trial that measures each side first equally often.
-func inTurn(ours, reference func() (float64, error)) trial {
-	return func(round int) (m pair, err error) {
-		sides, figures := []func() (float64, error){ours, reference}, []*float64{&m.Diskv, &m.Reference}
-		for _, side := range rotated([]int{0, 1}, round) {
-			syscall.Sync() // no side pays for the writes of the other
-			*figures[side], err = sides[side]()
-			if err != nil {
-				return m, err
-			}
-		}
-		return m, nil
+// beside returns the row that compares a side with its reference.
+func (s *side) beside(reference *side, a amount) *bulkResults {
+	r := &bulkResults{amount: a}
+	for round, x := range s.figures {
+		r.Rounds = append(r.Rounds, pair{x, reference.figures[round]})
 	}
+	return r
 }
 
-// launch starts a system that ends with the part.
-func (b *bench) launch(ctx context.Context, s *system) error {
-	if !slices.Contains(b.systems, s) {
-		b.systems = append(b.systems, s)
+// compareTwo measures diskv and its reference in turn.
+func (b *bench) compareTwo(ctx context.Context, a amount, ours, reference func() (float64, error)) (*bulkResults, error) {
+	first, second := &side{name: diskv, measure: ours}, &side{name: "reference", measure: reference}
+	if err := b.inTurn(ctx, first, second); err != nil {
+		return nil, err
 	}
-	return s.start(ctx, b.dir)
+	return first.beside(second, a), nil
 }
 
 // wipe kills a process, and removes its data.
@@ -131,15 +74,15 @@ func (b *bench) wipe(p *server) error {
 	return os.RemoveAll(filepath.Join(b.dir, p.name))
 }
 
-// alone returns a system of one process with a directory of its own. It starts nothing.
-func alone(name, dir string, line func(dir, addr string) []string) (*system, error) {
+// launchAlone starts a system of one process with a directory of its own.
+func (b *bench) launchAlone(ctx context.Context, name, dir string, line func(dir, addr string) []string) (*system, error) {
 	a, err := process.FreePorts(1)
 	if err != nil {
 		return nil, err
 	}
 	s := &system{name: name, addrs: a}
 	s.add(dir, accepts(a[0]), func(dir string) []string { return line(dir, a[0]) })
-	return s, nil
+	return s, b.launch(ctx, s)
 }
 
 func diskvLine(dir, addr string) []string {
@@ -177,16 +120,24 @@ type dataset struct {
 	onDisk bool // a group keeps the values on disk
 }
 
-func (d dataset) scaledKeys(s settings) int { return max(int(float64(d.keys)*s.Scale), 1) }
+func (d dataset) amount(s settings) amount {
+	keys, v := s.scaled(d.keys), d.shape.valueBytes
+	a := amount{Keys: keys, Bytes: keys * v * max(d.shape.fields, 1)}
+	a.Data = fmt.Sprintf("%s values of %s bytes", count(float64(keys)), count(float64(v)))
+	if d.shape.fields > 0 {
+		a.Data = fmt.Sprintf("%s hashes of %d fields", count(float64(keys)), d.shape.fields)
+	}
+	return a
+}
 
 func (d dataset) fill(b *bench, addr string) error {
-	return d.shape.write(addr, d.scaledKeys(b.settings), func(i int) int { return i })
+	return d.shape.write(addr, b.settings.scaled(d.keys), func(i int) int { return i })
 }
 
 // check returns an error unless a server has at least the keys of the dataset.
 func (d dataset) check(b *bench, addr string) error {
 	size, err := ask(addr, "DBSIZE")
-	if want := int64(d.scaledKeys(b.settings)); err == nil && size.Int < want {
+	if want := int64(b.settings.scaled(d.keys)); err == nil && size.Int < want {
 		err = fmt.Errorf("%s has %d of %d keys", addr, size.Int, want)
 	}
 	return err
@@ -211,64 +162,17 @@ func save(addrs ...string) error {
 
 // p99During returns the p99 in ms of 200 writes a second at a member, while an event lasts.
 func p99During(addr string, event func() error) (float64, error) {
-	const interval = time.Second / 200
-	var senders []func(int) error
-	for range latencyConnections {
-		c, err := process.Dial(addr)
-		if err != nil {
-			return 0, err
-		}
-		defer c.Close()
-		senders = append(senders, func(i int) error {
-			_, err := c.Do("SET", "steady:"+strconv.Itoa(i), value)
-			return err
-		})
+	ms, err := latenciesDuring(addr, 200, event, func(c *process.Conn, i int) error {
+		_, err := c.Do("SET", "steady:"+strconv.Itoa(i), value)
+		return err
+	})
+	if err != nil {
+		return 0, err
 	}
-	outcome := make(chan error, 1)
-	go func() { outcome <- event() }()
-	ms, err := atRateUntil(func() bool { return len(outcome) > 0 }, int(longestEvent/interval), interval, sleepExactly, senders)
-	return ms[len(ms)*99/100], errors.Join(err, <-outcome)
+	return ms[len(ms)*99/100], nil
 }
 
 // usualP99 is [p99During] without an event.
 func (b *bench) usualP99(ctx context.Context, addr string) (float64, error) {
-	return p99During(addr, func() error {
-		process.Sleep(ctx, b.settings.Duration)
-		return ctx.Err()
-	})
-}
-
-// bulkRow is a row of the page.
-type bulkRow struct{ Title, Diskv, Reference, Theirs, Ratio string }
-
-func (n *numbers) bulkRows() (rows []bulkRow) {
-	for _, p := range bulkParts {
-		r := n.Bulk[p.name]
-		if r == nil {
-			continue
-		}
-		var ours, theirs, ratios []float64
-		for _, m := range r.Rounds {
-			ours = append(ours, m.Diskv)
-			theirs = append(theirs, m.Reference)
-			ratios = append(ratios, m.Diskv/m.Reference)
-		}
-		title := p.title
-		if r.Scale != 1 {
-			title += fmt.Sprintf(" (`--scale %v`)", r.Scale)
-		}
-		median := func(xs []float64) string { return rounded(spreadOf(xs).Median) + " " + p.unit }
-		rows = append(rows, bulkRow{title, median(ours), p.reference, median(theirs), spreadOf(ratios).timesWithRange()})
-	}
-	return rows
-}
-
-// bulkStamps returns the dates and versions of those rows.
-func (n *numbers) bulkStamps() string {
-	var stamps []string
-	for _, r := range n.Bulk {
-		stamps = append(stamps, r.Stamp())
-	}
-	slices.Sort(stamps)
-	return strings.Join(slices.Compact(stamps), "; ")
+	return p99During(addr, func() error { return b.pause(ctx) })
 }

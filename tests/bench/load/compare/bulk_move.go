@@ -16,19 +16,29 @@ import (
 
 // shardData fills the last shards of a cluster, which then move back and forth between two groups.
 type shardData struct {
-	shards, mib int // at scale 1
+	shards, mib int // at scale 1; another scale changes both, so the shards keep their size
 	// baselineShare divides both for the previous release, whose fixed pace would take minutes.
 	baselineShare int
 }
 
 var (
-	smallShards  = shardData{shards: shard.Count / 2, mib: 1024, baselineShare: 8}
+	smallShards  = shardData{shards: shard.Count / 4, mib: 512, baselineShare: 8}
 	largeShards  = shardData{shards: 4, mib: 256, baselineShare: 1}
 	mediumShards = shardData{shards: 32, mib: 128}
 	tinyShards   = shardData{shards: shard.Count / 2, mib: 64}
 )
 
 const movedValueBytes = 1000
+
+// scaled returns the number of shards and their MiB, for a share of the data. Group 2 has only half of all shards.
+func (d shardData) scaled(s settings, share int) (shards int, mib float64) {
+	return min(max(s.scaled(d.shards)/share, 1), shard.Count/2), float64(d.mib) * s.Scale / float64(share)
+}
+
+func (d shardData) amount(s settings) amount {
+	shards, mib := d.scaled(s, 1)
+	return amount{Data: fmt.Sprintf("%s MiB in %s shards", count(mib), count(float64(shards)))}
+}
 
 // cluster has a shardmaster and two groups of three. Group 1 always has the first half of the shards.
 type cluster struct {
@@ -70,7 +80,11 @@ func (d shardData) cluster(ctx context.Context, b *bench, name, programs string,
 			return nil, err
 		}
 	}
-	return c, c.fill(ctx, d.shards/share, float64(d.mib)*b.settings.Scale/float64(share))
+	shards, mib := d.scaled(b.settings, share)
+	if err := c.fill(ctx, shards, mib); err != nil {
+		return nil, err
+	}
+	return c, c.settle()
 }
 
 func listens(addr string) func() error {
@@ -148,7 +162,7 @@ func (c *cluster) throughput(ctx context.Context) (float64, error) {
 	return float64(c.keys) * movedValueBytes / (1 << 20) / took, errors.Join(err, c.settle())
 }
 
-func (d shardData) besideBaseline(ctx context.Context, b *bench) (trial, error) {
+func (d shardData) besideBaseline(ctx context.Context, b *bench) (*bulkResults, error) {
 	if b.baseline == "" {
 		return nil, errors.New("no --baseline: name the directory with diskvd and diskvctl of the previous release")
 	}
@@ -160,22 +174,25 @@ func (d shardData) besideBaseline(ctx context.Context, b *bench) (trial, error) 
 	if err != nil {
 		return nil, err
 	}
-	return inTurn(
+	return b.compareTwo(ctx, d.amount(b.settings),
 		func() (float64, error) { return ours.throughput(ctx) },
 		func() (float64, error) { return theirs.throughput(ctx) },
-	), errors.Join(ours.settle(), theirs.settle())
+	)
 }
 
 // latencyOfMove writes to all shards through group 2, which forwards at least half of the writes at any time.
-func (d shardData) latencyOfMove(ctx context.Context, b *bench) (trial, error) {
+func (d shardData) latencyOfMove(ctx context.Context, b *bench) (*bulkResults, error) {
 	c, err := d.cluster(ctx, b, "new", filepath.Dir(b.diskvd), 1)
 	if err != nil {
 		return nil, err
 	}
 	member, err := c.groups[1].target(false)
+	if err != nil {
+		return nil, err
+	}
 	during := func() (float64, error) {
 		ms, err := p99During(member, func() error { return c.move(ctx) })
 		return ms, errors.Join(err, c.settle())
 	}
-	return inTurn(during, func() (float64, error) { return b.usualP99(ctx, member) }), errors.Join(err, c.settle())
+	return b.compareTwo(ctx, d.amount(b.settings), during, func() (float64, error) { return b.usualP99(ctx, member) })
 }

@@ -43,7 +43,11 @@ func (d dataset) group(ctx context.Context, b *bench, proxied bool) (*filledGrou
 		g.proxies = append(g.proxies, p)
 		public[i] = p.addr
 	}
-	g.system = newDiskv(a[:members], public, a[members:], false)
+	prefix := "diskv"
+	if d.onDisk {
+		prefix = "diskv-on-disk"
+	}
+	g.system = newDiskv(prefix, a[:members], public, a[members:], false)
 	if d.onDisk { // about a quarter of the data
 		memory := max(int(256*b.settings.Scale), 96)
 		for _, p := range g.servers {
@@ -126,33 +130,68 @@ func votes(addr string) error {
 	return nil
 }
 
-func (d dataset) rejoinBesideValkey(ctx context.Context, b *bench) (trial, error) {
+// compareSmallRejoins measures a lost disk with many keys.
+func compareSmallRejoins(ctx context.Context, b *bench) (*bulkResults, error) {
+	d := smallValues
 	g, err := d.group(ctx, b, false)
 	if err != nil {
 		return nil, err
 	}
-	primary, err := alone(valkey, "primary", func(dir, addr string) []string {
-		return append(valkeyLine(dir, addr), "--repl-diskless-sync-delay", "0")
-	})
+	primary, err := d.filledNode(ctx, b, valkey, primaryLine)
 	if err != nil {
 		return nil, err
 	}
-	if err := b.launch(ctx, primary); err != nil {
-		return nil, err
-	}
-	return inTurn(
+	return b.compareTwo(ctx, d.amount(b.settings),
 		func() (float64, error) { return g.rejoin(ctx) },
 		func() (float64, error) { return d.fullCopy(ctx, b, primary.addrs[0]) },
-	), d.fill(b, primary.addrs[0])
+	)
+}
+
+// compareRejoins measures all cases of a lost disk with large values, which share their data and their references.
+func compareRejoins(ctx context.Context, b *bench) (map[string]*bulkResults, error) {
+	d := largeValues
+	inMemory, err := d.group(ctx, b, false)
+	if err != nil {
+		return nil, err
+	}
+	onDisk, err := valuesOnDisk.group(ctx, b, false)
+	if err != nil {
+		return nil, err
+	}
+	primary, err := d.filledNode(ctx, b, valkey, primaryLine)
+	if err != nil {
+		return nil, err
+	}
+	var (
+		idle     = &side{name: "an idle group, s", measure: func() (float64, error) { return inMemory.rejoin(ctx) }}
+		fullCopy = &side{name: "Valkey's full copy, s", measure: func() (float64, error) { return d.fullCopy(ctx, b, primary.addrs[0]) }}
+		cold     = &side{name: "values on disk, s", measure: func() (float64, error) { return onDisk.rejoin(ctx) }}
+		files    = &side{name: "a plain copy, s", measure: onDisk.plainCopy}
+		loaded   = &side{name: "under load, s", measure: func() (float64, error) { return inMemory.rejoinUnderLoad(ctx) }}
+		p99      = &side{name: "p99 during a recovery, ms", measure: func() (float64, error) { return inMemory.p99OfRejoin(ctx) }}
+		usual    = &side{name: "the usual p99, ms", measure: func() (float64, error) { return inMemory.usualP99(ctx) }}
+	)
+	if err := b.inTurn(ctx, usual, p99, loaded, idle, fullCopy, cold, files); err != nil {
+		return nil, err
+	}
+	a := d.amount(b.settings)
+	return map[string]*bulkResults{
+		"rejoin-large":   idle.beside(fullCopy, a),
+		"rejoin-cold":    cold.beside(fullCopy, a),
+		"rejoin-copy":    cold.beside(files, a),
+		"rejoin-loaded":  loaded.beside(idle, a),
+		"rejoin-latency": p99.beside(usual, a),
+	}, nil
+}
+
+func primaryLine(dir, addr string) []string {
+	return append(valkeyLine(dir, addr), "--repl-diskless-sync-delay", "0")
 }
 
 // fullCopy returns the seconds until a new replica of Valkey has the data, also in its append-only file.
 func (d dataset) fullCopy(ctx context.Context, b *bench, primary string) (float64, error) {
-	replica, err := alone(valkey, "replica", durableValkeyLine)
+	replica, err := b.launchAlone(ctx, valkey, "replica", durableValkeyLine)
 	if err != nil {
-		return 0, err
-	}
-	if err := b.launch(ctx, replica); err != nil {
 		return 0, err
 	}
 	addr, begun := replica.addrs[0], time.Now()
@@ -169,11 +208,6 @@ func (d dataset) fullCopy(ctx context.Context, b *bench, primary string) (float6
 		return 0, err
 	}
 	return took, b.wipe(replica.servers[0])
-}
-
-func (d dataset) rejoinBesideCopy(ctx context.Context, b *bench) (trial, error) {
-	g, err := d.group(ctx, b, false)
-	return inTurn(func() (float64, error) { return g.rejoin(ctx) }, g.plainCopy), err
 }
 
 // plainCopy returns the seconds that it takes to send the leader's snapshot and value files over loopback, and to fsync them.
@@ -230,8 +264,11 @@ func receiveFile(l net.Listener, path string) error {
 }
 
 // rejoinAtDistance sends both sides through the proxies, so that both pay for their CPU time.
-func (d dataset) rejoinAtDistance(ctx context.Context, b *bench) (trial, error) {
+func (d dataset) rejoinAtDistance(ctx context.Context, b *bench) (*bulkResults, error) {
 	g, err := d.group(ctx, b, true)
+	if err != nil {
+		return nil, err
+	}
 	with := func(roundTrip time.Duration) func() (float64, error) {
 		return func() (float64, error) {
 			for _, p := range g.proxies {
@@ -240,57 +277,56 @@ func (d dataset) rejoinAtDistance(ctx context.Context, b *bench) (trial, error) 
 			return g.rejoin(ctx)
 		}
 	}
-	return inTurn(with(20*time.Millisecond), with(0)), err
+	return b.compareTwo(ctx, d.amount(b.settings), with(20*time.Millisecond), with(0))
 }
 
-func (d dataset) rejoinUnderLoad(ctx context.Context, b *bench) (trial, error) {
-	g, err := d.group(ctx, b, false)
-	loaded := func() (float64, error) {
-		leader, err := g.target(false)
-		if err != nil {
-			return 0, err
-		}
-		// Its few keys add little to the data.
-		host, port, _ := net.SplitHostPort(leader)
-		line := slices.Concat([]string{"valkey-benchmark", "-h", host, "-p", port, "-c", "50", "-P", "16", "-r", "10000", "-q", "-l"}, setCommand)
-		load, err := process.Spawn(plainCommand(ctx, b.dir, line), filepath.Join(b.dir, "load.log"))
-		if err != nil {
-			return 0, err
-		}
-		took, err := g.rejoin(ctx)
-		err = errors.Join(err, load.Err())
-		load.Kill()
-		if err != nil {
-			return 0, err
-		}
-		return took, save(g.addrs...) // an idle group has no such log to send
-	}
-	return inTurn(loaded, func() (float64, error) { return g.rejoin(ctx) }), err
-}
-
-func (d dataset) latencyOfRejoin(ctx context.Context, b *bench) (trial, error) {
-	g, err := d.group(ctx, b, false)
-	if err != nil {
-		return nil, err
-	}
+// rejoinUnderLoad is rejoin while clients write as fast as they can.
+func (g *filledGroup) rejoinUnderLoad(ctx context.Context) (float64, error) {
 	leader, err := g.target(false)
-	recovering := func() (float64, error) {
-		i, err := g.wipeFollower()
-		if err != nil {
-			return 0, err
-		}
-		// The first write after a crash waits for the lease of the lost member. That belongs to the crash, not to the recovery.
-		if _, err := ask(leader, "SET", "steady:0", value); err != nil {
-			return 0, err
-		}
-		syscall.Sync()
-		return p99During(leader, func() error {
-			_, err := g.bringBack(ctx, i)
-			return err
-		})
+	if err != nil {
+		return 0, err
 	}
-	return inTurn(
-		recovering,
-		func() (float64, error) { return b.usualP99(ctx, leader) },
-	), err
+	// Its few keys add little to the data.
+	host, port, _ := net.SplitHostPort(leader)
+	line := slices.Concat([]string{"valkey-benchmark", "-h", host, "-p", port, "-c", "50", "-P", "16", "-r", "10000", "-q", "-l"}, setCommand)
+	load, err := process.Spawn(plainCommand(ctx, g.bench.dir, line), filepath.Join(g.bench.dir, "load.log"))
+	if err != nil {
+		return 0, err
+	}
+	took, err := g.rejoin(ctx)
+	err = errors.Join(err, load.Err())
+	load.Kill()
+	if err != nil {
+		return 0, err
+	}
+	return took, save(g.addrs...) // an idle group has no such log to send
+}
+
+// p99OfRejoin returns the result of [p99During] for a recovery.
+func (g *filledGroup) p99OfRejoin(ctx context.Context) (float64, error) {
+	leader, err := g.target(false)
+	if err != nil {
+		return 0, err
+	}
+	i, err := g.wipeFollower()
+	if err != nil {
+		return 0, err
+	}
+	// The first write after a crash waits for the lease of the lost member. That belongs to the crash, not to the recovery.
+	if _, err := ask(leader, "SET", "steady:0", value); err != nil {
+		return 0, err
+	}
+	syscall.Sync()
+	return p99During(leader, func() error {
+		_, err := g.bringBack(ctx, i)
+		return err
+	})
+}
+
+func (g *filledGroup) usualP99(ctx context.Context) (float64, error) {
+	leader, err := g.target(false)
+	if err != nil {
+		return 0, err
+	}
+	return g.bench.usualP99(ctx, leader)
 }

@@ -7,17 +7,20 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestBulkRowsHaveMediansAndRatiosByRound(t *testing.T) {
+func TestBulkRowsShowTheRoundWithTheMedianRatio(t *testing.T) {
 	n := &numbers{Bulk: map[string]*bulkResults{
-		"move":          {origin: origin{Date: "2026-01-02"}, Scale: 0.5, Rounds: []pair{{40, 8}, {63, 9}, {60, 10}}},
-		"restart-saved": {origin: origin{Date: "2026-01-02"}, Scale: 1, Rounds: []pair{{2, 4}}},
+		"move":         {amount: smallShards.amount(settings{Scale: 0.5}), Rounds: []pair{{40, 8}, {63, 9}, {30, 5}}},
+		"rejoin-large": {amount: largeValues.amount(settings{Scale: 0.5}), Rounds: []pair{{2, 4}}},
+		"rejoin-small": {amount: smallValues.amount(settings{Scale: 0.5}), Rounds: []pair{{3, 4}}},
 	}}
-	page, err := n.page()
-	require.NoError(t, err)
-	require.Contains(t, string(page), "2026-01-02:")
-	require.Contains(t, string(page), "| restart with five million keys in a snapshot | 2.0 s | Valkey | 4.0 s | 0.5× |\n"+
-		"| move of 1 GiB in shards of 128 KiB (`--scale 0.5`) | 60 MiB/s | the previous release | 9.0 MiB/s | 6.0× (5.0–7.0) |\n")
-	require.NotContains(t, string(page), "| import of")
+	details := rendered(t, n, detailsFile)
+	require.Contains(t, details, "| move of 256 MiB in 2,048 shards | 30 MiB/s | the previous release | 5.0 MiB/s | 6.0× (5.0–7.0) |\n")
+	require.NotContains(t, details, "| import of")
+	page := rendered(t, n, pageFile)
+	require.Contains(t, page, "| lost disk, 125,000 values of 4,000 bytes | 2.0 s | Valkey's full copy | 4.0 s | 0.5× |\n")
+	require.Contains(t, page, "**4.3 s for each GiB**")
+	require.Contains(t, page, "**2.0 s for each million keys**")
+	require.NotContains(t, page, "| move of")
 }
 
 func TestEachSideIsFirstInTurn(t *testing.T) {
@@ -26,22 +29,10 @@ func TestEachSideIsFirstInTurn(t *testing.T) {
 		calls++
 		return calls, nil
 	}
-	for round, want := range []pair{{1, 2}, {4, 3}} {
-		got, err := inTurn(next, next)(round)
-		require.NoError(t, err)
-		require.Equal(t, want, got)
-	}
-	_, err := inTurn(next, func() (float64, error) { return 0, io.EOF })(0)
+	b := &bench{settings: settings{Rounds: 2}, say: io.Discard}
+	r, err := b.compareTwo(t.Context(), amount{}, next, next)
+	require.NoError(t, err)
+	require.Equal(t, []pair{{1, 2}, {4, 3}}, r.Rounds)
+	_, err = b.compareTwo(t.Context(), amount{}, func() (float64, error) { return 0, io.EOF }, next)
 	require.ErrorIs(t, err, io.EOF)
-}
-
-func TestBulkPartsAreSelectedAloneOrTogether(t *testing.T) {
-	parts, err := parseParts("Move,zones")
-	require.NoError(t, err)
-	require.Equal(t, []string{"move", "zones"}, parts)
-	parts, err = parseParts("bulk")
-	require.NoError(t, err)
-	require.Len(t, parts, len(bulkParts))
-	_, err = parseParts("rejoin")
-	require.ErrorContains(t, err, "rejoin-small")
 }

@@ -21,6 +21,7 @@ import (
 // files, so they leave the page cache before each load.
 
 const (
+	coldKeys       = 400_000 // at scale 1
 	coldValueBytes = 4000
 	coldClients    = 32
 	hotShare       = 100 // the divisor of the keys for the hot ones
@@ -55,17 +56,12 @@ func newKvrocks(name, dir, addr, sync string) *system {
 }
 
 // compareCold measures diskv with values-on-disk beside Kvrocks.
-func (b *bench) compareCold(ctx context.Context, keys int) (_ *results, err error) {
+func (b *bench) compareCold(ctx context.Context) (*results, error) {
 	set := b.settings
-	r := &results{Settings: settings{
+	r := &results{origin: b.origin, Settings: settings{
 		Rounds: min(set.Rounds, maxColdRounds), Duration: min(set.Duration, maxColdDuration), Warmup: min(set.Warmup, maxColdDuration/2),
-		Keys: keys, ValueBytes: coldValueBytes,
+		Keys: set.scaled(coldKeys), ValueBytes: coldValueBytes,
 	}}
-	r.origin, err = b.prepare(ctx, kvrocks)
-	if err != nil {
-		return nil, err
-	}
-	defer b.stop()
 	if err := b.startCold(ctx, r); err != nil {
 		return nil, err
 	}
@@ -119,7 +115,7 @@ func (b *bench) startCold(ctx context.Context, r *results) error {
 			return fmt.Errorf("fill %s: %w", s.name, err)
 		}
 		b.printf("%s has taken %d keys in %.1f s\n", s.name, filled.Requests, filled.Seconds)
-		if err := s.awaitIdle(ctx); err != nil {
+		if err := awaitIdle(ctx, s); err != nil {
 			return err
 		}
 	}
@@ -129,20 +125,6 @@ func (b *bench) startCold(ctx context.Context, r *results) error {
 	}
 	r.Servers, err = b.start(ctx, ours, theirs, newKvrocks(syncingKvrocks, "kvrocks-copy", a[2], "yes"))
 	return err
-}
-
-// awaitIdle waits for the end of the background work, such as a compaction.
-func (s *system) awaitIdle(ctx context.Context) error {
-	const interval, idleShare = 300 * time.Millisecond, 0.1
-	return process.Await(ctx, s.name+" to be idle", func() error {
-		before, errBefore := s.processorTime()
-		process.Sleep(ctx, interval)
-		after, err := s.processorTime()
-		if after-before > idleShare*interval.Seconds() {
-			return errors.New("it is working")
-		}
-		return errors.Join(errBefore, err)
-	})
 }
 
 // measureCold runs a load. Its CPU time includes the background work that follows.
@@ -173,7 +155,7 @@ func (b *bench) measureCold(ctx context.Context, s *system, l coldLoad, set sett
 	if report.Failed()+report.Missing > 0 {
 		return m, fmt.Errorf("%d keys were missing; errors: %v", report.Missing, report.Errors)
 	}
-	if err := s.awaitIdle(ctx); err != nil {
+	if err := awaitIdle(ctx, s); err != nil {
 		return m, err
 	}
 	after, err := s.processorTime()
@@ -203,7 +185,7 @@ func (r *results) coldRows() (rows []row) {
 			if peer == syncingKvrocks {
 				title += ", beside " + peer
 			}
-			rows = append(rows, row{Load: title, Ratio: r.ratio(l.title, peer, throughput).timesWithRange(), Diskv: r.cells(l.title, diskv), Peer: r.cells(l.title, peer)})
+			rows = append(rows, r.compared(l.title, peer).row(title))
 		}
 	}
 	return rows

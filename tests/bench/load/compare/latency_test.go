@@ -17,21 +17,30 @@ func TestStallCountsForEachRequestThatItDelays(t *testing.T) {
 			}
 			return nil
 		}
-		ms, err := atRate(5, time.Second, time.Sleep, []func(int) error{stalling})
+		never := func() bool { return false }
+		ms, err := atRate(never, 5, time.Second, time.Sleep, []func(int) error{stalling})
 		require.NoError(t, err)
 		require.Equal(t, []float64{0, 0, 1000, 2000, 3000}, ms)
 
-		_, err = atRate(5, time.Second, time.Sleep, []func(int) error{func(int) error { return io.EOF }})
+		_, err = atRate(never, 5, time.Second, time.Sleep, []func(int) error{func(int) error { return io.EOF }})
 		require.ErrorIs(t, err, io.EOF)
 	})
 }
 
-func TestLatenciesAreMediansOfTheRounds(t *testing.T) {
+// exampleLatencies returns three rounds of the first load, and of a load during snapshots.
+func exampleLatencies() *latencyResults {
 	r := &latencyResults{origin: exampleOrigin}
 	for round, ms := range []float64{9, 1, 2} {
-		r.Measured = append(r.Measured, latencies{steadyLoads[0], round, diskv, ms, 2 * ms}, latencies{steadyLoads[0], round, valkey, 3 * ms, 4 * ms})
+		for i, name := range []string{diskv, waitingValkey, valkey} {
+			p50 := ms * float64(i+1)
+			r.Measured = append(r.Measured, latencies{steadyLoads[0], round, name, p50, 2 * p50}, latencies{steadyLoads[3], round, name, p50, 10 * p50})
+		}
 	}
-	page, err := (&numbers{Latency: r}).page()
-	require.NoError(t, err)
-	require.Contains(t, string(page), "| SET | 1,000 | 2.0 | 4.0 | 6.0 | 8.0 |\n")
+	return r
+}
+
+func TestLatenciesAreMediansOfTheRounds(t *testing.T) {
+	require.Contains(t, rendered(t, &numbers{Latency: exampleLatencies()}, pageFile), "| load | diskv | Valkey with WAITAOF | Valkey |\n|---|---|---|---|\n"+
+		"| `SET`, 1,000/s | 2.0 / 4.0 | 4.0 / 8.0 | 6.0 / 12 |\n"+
+		"| `SET`, 1,000/s, during snapshots | 2.0 / 20 | 4.0 / 40 | 6.0 / 60 |\n")
 }

@@ -2,21 +2,19 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"math/rand/v2"
-	"os"
-	"path/filepath"
 	"time"
 
 	"diskv/tests/process"
 )
 
-// memoryResults are the results of --memory.
+// memoryResults are the results of the part "memory".
 type memoryResults struct {
 	origin
-	Keys int         `json:"keys"`
-	Rows []memoryRow `json:"rows"`
+	Keys int           `json:"keys"`
+	Rest time.Duration `json:"rest_ns"` // the least idle time before each reading
+	Rows []memoryRow   `json:"rows"`
 }
 
 type memoryRow struct {
@@ -32,60 +30,73 @@ type residents struct {
 	Highest     int64 `json:"highest"`
 }
 
-// restAfterWrites is the idle time before a measurement of memory.
-const restAfterWrites = 10 * time.Second
+const (
+	memoryKeys = 2_000_000 // at scale 1
+	// restAfterWrites is the idle time before a reading, in which diskv returns memory. Only a short trial rests less.
+	restAfterWrites = 10 * time.Second
+)
 
-// compareMemory loads each shape into a new diskvd and a new Valkey.
-func (b *bench) compareMemory(ctx context.Context, keys int) (*memoryResults, error) {
-	o, err := b.prepare(ctx, valkey)
-	if err != nil {
-		return nil, err
-	}
-	diskvd := filepath.Join(b.dir, "diskvd")
-	addrs, err := process.FreePorts(1)
-	if err != nil {
-		return nil, err
-	}
-	addr, r := addrs[0], &memoryResults{origin: o, Keys: keys}
-	for _, s := range shapes { // one at a time, because returning memory needs a free processor
-		row := memoryRow{Shape: s.title}
-		if row.Diskv, err = s.measure(ctx, keys, b.dir, single(diskv, addr, diskvd, "--dir", "data", "--listen", addr)); err != nil {
+// memoryNode is a single node with one shape of values.
+type memoryNode struct {
+	*system
+	shape shape
+	bytes *residents
+}
+
+// compareMemory loads each shape into its own diskvd and its own Valkey. Then it overwrites as many random keys, which is
+// enough log for a snapshot. The nodes are written one after the other, and rest together.
+func (b *bench) compareMemory(ctx context.Context) (*memoryResults, error) {
+	r := &memoryResults{origin: b.origin, Keys: b.settings.scaled(memoryKeys), Rest: min(restAfterWrites, 4*b.settings.Duration), Rows: make([]memoryRow, len(shapes))}
+	var nodes []memoryNode
+	for i, s := range shapes {
+		row := &r.Rows[i]
+		row.Shape = s.title
+		ours, err := b.launchAlone(ctx, diskv, fmt.Sprint("diskv-", i), diskvLine)
+		if err != nil {
 			return nil, err
 		}
-		if row.Valkey, err = s.measure(ctx, keys, b.dir, single(valkey, addr, valkeyLine("data", addr)...)); err != nil {
+		theirs, err := b.launchAlone(ctx, valkey, fmt.Sprint("valkey-", i), valkeyLine)
+		if err != nil {
 			return nil, err
 		}
-		b.printf("%+v\n", row)
-		r.Rows = append(r.Rows, row)
+		nodes = append(nodes, memoryNode{ours, s, &row.Diskv}, memoryNode{theirs, s, &row.Valkey})
 	}
+	for _, overwrite := range []bool{false, true} {
+		for _, n := range nodes {
+			if err := n.write(r.Keys, overwrite); err != nil {
+				return nil, fmt.Errorf("%s, %s: %w", n.name, n.shape.title, err)
+			}
+		}
+		if !process.Sleep(ctx, r.Rest) {
+			return nil, ctx.Err()
+		}
+		for _, n := range nodes {
+			if err := n.read(b.dir, r.Keys, overwrite); err != nil {
+				return nil, err
+			}
+		}
+	}
+	b.printf("%+v\n", r.Rows)
 	return r, nil
 }
 
-// measure starts a server, writes every key, and then overwrites as many random keys.
-// That is enough log for a snapshot.
-func (s shape) measure(ctx context.Context, keys int, parent string, sys *system) (p residents, err error) {
-	dir, err := os.MkdirTemp(parent, "bench-compare-")
-	if err != nil {
-		return p, err
+// write writes each key once, or overwrites as many random ones.
+func (n memoryNode) write(keys int, overwrite bool) error {
+	if overwrite {
+		draws := rand.New(rand.NewPCG(1, 1))
+		return n.shape.write(n.addrs[0], keys, func(int) int { return draws.IntN(keys) })
 	}
-	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	defer sys.kill()
-	if err := sys.start(ctx, dir); err != nil {
-		return p, err
+	return n.shape.write(n.addrs[0], keys, func(i int) int { return i })
+}
+
+// read stores the resident bytes per key.
+func (n memoryNode) read(dir string, keys int, overwritten bool) error {
+	f, err := n.footprint(dir)
+	n.bytes.Highest = f.Highest / int64(keys)
+	if overwritten {
+		n.bytes.Overwritten = f.Memory / int64(keys)
+	} else {
+		n.bytes.Loaded = f.Memory / int64(keys)
 	}
-	resident := func(writes int, key func(int) int) (int64, error) {
-		if err := s.write(sys.addrs[0], writes, key); err != nil {
-			return 0, fmt.Errorf("%s, %s: %w", sys.name, s.title, err)
-		}
-		process.Sleep(ctx, restAfterWrites)
-		f, err := sys.footprint(dir)
-		p.Highest = f.Highest / int64(keys)
-		return f.Memory / int64(keys), errors.Join(err, ctx.Err())
-	}
-	if p.Loaded, err = resident(keys, func(i int) int { return i }); err != nil {
-		return p, err
-	}
-	draws := rand.New(rand.NewPCG(1, 1))
-	p.Overwritten, err = resident(keys, func(int) int { return draws.IntN(keys) })
-	return p, err
+	return err
 }

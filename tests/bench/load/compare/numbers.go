@@ -2,13 +2,10 @@ package main
 
 import (
 	"bytes"
-	"context"
 	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
-	"time"
 )
 
 // The names of the output files.
@@ -16,9 +13,11 @@ const (
 	numbersFile = "performance.json"
 	pageFile    = "performance.md"
 	chartFile   = "performance.svg"
+	detailsFile = "dev/measurements.md"
+	readmeFile  = "../README.md"
 )
 
-// numbers is the content of performance.json, from which the page and the chart come.
+// numbers is the content of performance.json, from which the pages and the chart come.
 // Each part may come from another run, and is nil until one has measured it.
 type numbers struct {
 	Latency *latencyResults `json:"latency,omitempty"`
@@ -27,45 +26,8 @@ type numbers struct {
 	Zones   *zoneResults    `json:"zones,omitempty"`
 	PerKey  *memoryResults  `json:"per_key,omitempty"`
 	Cold    *results        `json:"cold,omitempty"`
-	Restart *restartResults `json:"restart,omitempty"`
 
-	Bulk map[string]*bulkResults `json:"bulk,omitempty"` // by the name of the part
-}
-
-// origin says when, of which code and where a part was measured.
-type origin struct {
-	Date    string  `json:"date"`
-	Commit  string  `json:"commit,omitempty"`
-	Go      string  `json:"go,omitempty"`   // the compiler of diskv and etcd
-	Peer    string  `json:"peer,omitempty"` // the other system and its version
-	Machine machine `json:"machine,omitzero"`
-}
-
-// thisOrigin returns the origin of a run below a directory, without a peer.
-func thisOrigin(ctx context.Context, dir string) (o origin, err error) {
-	o.Date = time.Now().UTC().Format(time.DateOnly)
-	if o.Machine, err = thisMachine(dir); err != nil {
-		return o, err
-	}
-	o.Commit, _ = output(ctx, "", "git", "rev-parse", "--short", "HEAD") // a tree without git has none
-	// The page that an earlier run has written does not change the programs.
-	if changes, _ := output(ctx, "", "git", "status", "--porcelain", "-uno", "--", ":/", ":(top,exclude)docs"); changes != "" {
-		o.Commit += "-dirty"
-	}
-	o.Go, err = output(ctx, "", "go", "env", "GOVERSION")
-	return o, err
-}
-
-// Stamp returns the date and the versions, as far as they are known.
-func (o origin) Stamp() string {
-	words := []string{o.Date}
-	if o.Commit != "" {
-		words = append(words, "commit "+o.Commit)
-	}
-	if o.Peer != "" {
-		words = append(words, o.Peer)
-	}
-	return strings.Join(words, ", ")
+	Bulk map[string]*bulkResults `json:"bulk,omitempty"` // by the name of the row
 }
 
 func readNumbers(dir string) (*numbers, error) {
@@ -82,19 +44,37 @@ func readNumbers(dir string) (*numbers, error) {
 	return n, nil
 }
 
-// write writes the numbers, the page and the chart.
-func (n *numbers) write(dir string) error {
+// files returns the contents of the output files, by their paths from a directory.
+func (n *numbers) files(dir string) (map[string][]byte, error) {
 	text, err := json.Marshal(n)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	// Put each load on its own line, for readable diffs. No string contains these bytes.
 	text = bytes.ReplaceAll(text, []byte(`},{`), []byte("},\n{"))
-	page, err := n.page()
+	files := map[string][]byte{numbersFile: append(text, '\n'), chartFile: n.chart()}
+	for _, name := range []string{pageFile, detailsFile} {
+		files[name], err = n.render(name)
+		if err != nil {
+			return nil, err
+		}
+	}
+	if filepath.Base(dir) == "docs" { // a trial in another directory leaves the README alone
+		files[readmeFile], err = n.readme(filepath.Join(dir, readmeFile))
+	}
+	return files, err
+}
+
+// write writes the numbers, the pages and the chart.
+func (n *numbers) write(dir string) error {
+	files, err := n.files(dir)
 	if err != nil {
 		return err
 	}
-	for name, b := range map[string][]byte{numbersFile: append(text, '\n'), pageFile: page, chartFile: n.chart()} {
+	if err := os.MkdirAll(filepath.Dir(filepath.Join(dir, detailsFile)), 0o755); err != nil {
+		return err
+	}
+	for name, b := range files {
 		if err := os.WriteFile(filepath.Join(dir, name), b, 0o644); err != nil {
 			return err
 		}

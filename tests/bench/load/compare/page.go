@@ -2,66 +2,142 @@ package main
 
 import (
 	"bytes"
-	_ "embed"
+	"embed"
 	"fmt"
 	"maps"
+	"os"
+	"path"
 	"slices"
 	"strings"
 	"text/template"
 )
 
-//go:embed performance.md.tmpl
-var pageText string
+//go:embed *.tmpl
+var templateFiles embed.FS
 
-var pageTemplate = template.Must(template.New(pageFile).Funcs(template.FuncMap{
-	"count":    func(n int) string { return count(float64(n)) },
-	"rate":     func(n int) string { return rounded(float64(n)) },
-	"bytes":    func(n int64) string { return rounded(float64(n)) },
-	"rounded":  rounded,
-	"mib":      mib,
-	"percent":  func(share float64) string { return rounded(100*share) + "%" },
-	"rows":     (*results).rows,
-	"everysec": func(r *results) []row { return r.rows(everysec) },
-	"mean":     func(r *results) string { return r.meanRatio(valkey).times() },
-	"failures": (*results).failures,
-	"syncs":    (*results).syncTimes,
-	"steady":   (*latencyResults).rows,
-	"cold":     (*results).coldRows,
-	"places":   (*zoneResults).rows,
-	"zoneMean": func(z *zoneResults) string { return z.ratio().timesWithRange() },
-	"bulk":     (*numbers).bulkRows,
-	"stamps":   (*numbers).bulkStamps,
+// No template states a figure or a verdict that a run can outdate. Those come from these functions.
+var templates = template.Must(template.New("").Funcs(template.FuncMap{
+	"count":   func(n int) string { return count(float64(n)) },
+	"bytes":   func(n int64) string { return rounded(float64(n)) },
+	"rounded": rounded,
+	"mib":     mib,
+
+	"origin":   (*numbers).mainOrigin,
+	"mixed":    func(n *numbers) bool { return len(n.staleParts(n.mainOrigin().Commit)) > 0 },
+	"other":    (*numbers).otherCommit,
 	"machines": (*numbers).machines,
-}).Parse(pageText))
+	"rivals":   (*numbers).rivals,
+	"bulk":     (*numbers).bulkTable,
 
-// page returns the page.
-func (n *numbers) page() ([]byte, error) {
+	"valkeys":    (*results).valkeys,
+	"rows":       (*results).rows,
+	"mean":       (*results).mean,
+	"failures":   (*results).failures,
+	"syncs":      (*results).syncTimes,
+	"cold":       (*results).coldRows,
+	"columns":    (*latencyResults).systems,
+	"steady":     (*latencyResults).rows,
+	"places":     (*zoneResults).rows,
+	"zoneMean":   func(z *zoneResults) string { return z.ratio().timesWithRange() },
+	"perGiB":     (*bulkResults).perGiB,
+	"perMillion": (*bulkResults).perMillionKeys,
+}).ParseFS(templateFiles, "*.tmpl"))
+
+// render returns the text of a file, from the template of its name.
+func (n *numbers) render(file string) ([]byte, error) {
 	var b bytes.Buffer
-	err := pageTemplate.Execute(&b, n)
+	err := templates.ExecuteTemplate(&b, path.Base(file)+".tmpl", n)
 	return b.Bytes(), err
+}
+
+// The generated section of the README lies between these lines.
+const (
+	readmeBegin = "<!-- Generated: edit tests/bench/load/compare/README.md.tmpl -->\n"
+	readmeEnd   = "<!-- End of the generated text -->\n"
+)
+
+// readme returns the text of a README with a new generated section.
+func (n *numbers) readme(file string) ([]byte, error) {
+	text, err := os.ReadFile(file)
+	if err != nil {
+		return nil, err
+	}
+	before, rest, _ := bytes.Cut(text, []byte(readmeBegin))
+	_, after, found := bytes.Cut(rest, []byte(readmeEnd))
+	if !found {
+		return nil, fmt.Errorf("%s has no place for the figures: add the lines %q and %q", file, readmeBegin, readmeEnd)
+	}
+	section, err := n.render(readmeFile)
+	return slices.Concat(before, []byte(readmeBegin), section, []byte(readmeEnd), after), err
+}
+
+// rival is a column of the README's table. A figure that was not measured is empty.
+type rival struct {
+	Name                          string
+	Disks, LosesWrites, NewReads  string
+	Redis, Throughput, SetLatency string
+}
+
+// rivals returns diskv and the measured systems.
+func (n *numbers) rivals() (columns []rival) {
+	for _, c := range []rival{
+		{Name: diskv, Disks: "2", LosesWrites: "no", NewReads: "yes", Redis: "yes"},
+		{Name: waitingValkey, Disks: "2", LosesWrites: "if it promotes the other replica", NewReads: "no", Redis: "yes"},
+		{Name: valkey, Disks: "1", LosesWrites: "yes", NewReads: "no", Redis: "yes"},
+		{Name: etcd, Disks: "2", LosesWrites: "no", NewReads: "yes", Redis: "no"},
+	} {
+		for _, r := range []*results{n.Valkey, n.Etcd} {
+			if r != nil && c.Name != diskv && len(r.beside(c.Name)) > 0 {
+				c.Throughput = r.mean(c.Name) + n.otherCommit(r.Commit)
+			}
+		}
+		if n.Latency != nil && slices.Contains(n.Latency.systems(), c.Name) {
+			l := n.Latency.medians(steadyLoads[0], c.Name)
+			c.SetLatency = rounded(l.P50) + " and " + rounded(l.P99) + " ms"
+		}
+		if c.Name == diskv || c.Throughput+c.SetLatency != "" {
+			columns = append(columns, c)
+		}
+	}
+	return columns
 }
 
 // row compares diskv with its peer under one load.
 type row struct {
 	Load, Ratio       string
 	Clients, Pipeline int
+	Headline          bool
 	Diskv, Peer       cells
 }
 
-type cells struct{ Rate, Cost, LeaderCost, P50, P99 string }
+type cells struct{ Rate, Cost, LeaderCost, P99 string }
 
-func (r *results) cells(load, system string) cells {
-	median := func(f figure) string { return rounded(r.figure(load, system, f).Median) }
-	return cells{median(throughput), median(cost), median(leaderCost), median(p50), median(p99)}
+func cellsOf(m measured) cells {
+	return cells{rounded(throughput(m)), rounded(cost(m)), rounded(leaderCost(m)), rounded(p99(m))}
 }
 
-func (r *results) rows(peer string) []row {
-	var rows []row
+func (c comparison) row(load string) row {
+	return row{Load: load, Ratio: c.ratio.timesWithRange(), Diskv: cellsOf(c.ours), Peer: cellsOf(c.theirs)}
+}
+
+func (r *results) rows(peer string) (rows []row) {
 	for _, w := range r.beside(peer) {
-		rows = append(rows, row{w.title, r.ratio(w.title, peer, throughput).timesWithRange(), w.clients, w.pipeline, r.cells(w.title, diskv), r.cells(w.title, peer)})
+		row := r.compared(w.title, peer).row(w.title)
+		row.Clients = w.clients
+		row.Pipeline = w.pipeline
+		row.Headline = w.headline
+		rows = append(rows, row)
 	}
 	return rows
 }
+
+// valkeys returns the measured kinds of Valkey that fsync every write. The one with diskv's promise is first.
+func (r *results) valkeys() []string {
+	return slices.DeleteFunc([]string{waitingValkey, valkey}, func(peer string) bool { return len(r.beside(peer)) == 0 })
+}
+
+// mean formats the mean ratio. The noise of the single loads averages out, so it has two digits.
+func (r *results) mean(peer string) string { return rounded(r.meanRatio(peer)) + "×" }
 
 // syncTimes describes the latency of the disk before the rounds.
 func (r *results) syncTimes() string {
@@ -70,51 +146,6 @@ func (r *results) syncTimes() string {
 		middles, tails = append(middles, s.P50), append(tails, s.P99)
 	}
 	return fmt.Sprintf("%s µs (p99: %s)", rounded(spreadOf(middles).Median), rounded(spreadOf(tails).Median))
-}
-
-// machines describes the machine of the parts. If they differ, it names the parts of each.
-func (n *numbers) machines() string {
-	var texts []string
-	parts := make(map[string][]string)
-	add := func(part string, m machine) {
-		if m == (machine{}) {
-			return
-		}
-		text := fmt.Sprintf("%d cores (%s), %s GiB, Linux %s, %s", m.Cores, m.Processor, rounded(float64(m.Memory)/(1<<30)), m.Kernel, m.FileSystem)
-		if parts[text] = append(parts[text], part); len(parts[text]) == 1 {
-			texts = append(texts, text)
-		}
-	}
-	if n.Latency != nil {
-		add("latency", n.Latency.Machine)
-	}
-	if n.Valkey != nil {
-		add(valkey, n.Valkey.Machine)
-	}
-	if n.Zones != nil {
-		add("zones", n.Zones.Machine)
-	}
-	if n.Etcd != nil {
-		add(etcd, n.Etcd.Machine)
-	}
-	if n.Cold != nil {
-		add(kvrocks, n.Cold.Machine)
-	}
-	if n.PerKey != nil {
-		add("memory", n.PerKey.Machine)
-	}
-	if n.Restart != nil {
-		add("restart", n.Restart.Machine)
-	}
-	for _, p := range bulkParts {
-		if r := n.Bulk[p.name]; r != nil {
-			add(p.name, r.Machine)
-		}
-	}
-	for i := 0; i < len(texts) && len(texts) > 1; i++ {
-		texts[i] += " for " + strings.Join(parts[texts[i]], ", ")
-	}
-	return strings.Join(texts, "; ")
 }
 
 // failures lists the failed requests and the missing keys.

@@ -9,49 +9,90 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 )
 
-func TestPageIsMadeFromTheNumbers(t *testing.T) {
-	dir := t.TempDir()
-	r := exampleNumbers()
-	require.NoError(t, r.write(dir))
-	page, err := os.ReadFile(filepath.Join(dir, pageFile))
+func rendered(t *testing.T, n *numbers, file string) string {
+	t.Helper()
+	text, err := n.render(file)
 	require.NoError(t, err)
-	for _, want := range []string{
-		"# Performance\n",
-		"2026-01-02, commit abc, Valkey 9.1.0",
-		"2025-03-04:",
-		"diskv reaches **0.7×** of Valkey's throughput",
-		"| SET, 1 client | 1×1 | 40,000 | 60,000 | 0.7× | 25 | 17 |\n",
-		"`appendfsync everysec` | 64×1 | 40,000 | 100,000 | 0.4× | 25 | 10 |\n",
-		"| write, 1 client | 40,000 | 8,000 | 5.0× | 25 | 120 |\n",
-		"| diskv | 300 | 310 | 50 | 1.5% |\n| Valkey |",
-		"| diskv, at a follower | 4.0 | 2.0 |\n",
-		"**0.10× (0.09–0.11)**",
-		"| string | 11 | 44 | 22 | 55 | 330 | 670 |\n",
-		"| diskv | 5,000 | 1.2 s |\n",
-		"2 cores (Example), 8.0 GiB, Linux 6.1, ext4.",
-		"110 µs (p99: 210)",
-		"warms up for 2s and measures for 10s",
-		"| SET, 1 client | 0.025 | 0.075 | 0.017 | 0.050 |\n",
-		"No request failed.",
+	require.NotContains(t, string(text), "<no value>")
+	require.NotContains(t, string(text), "NaN")
+	return string(text)
+}
+
+func TestPagesAreMadeFromTheNumbers(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "docs")
+	n := exampleNumbers()
+	require.NoError(t, os.WriteFile(filepath.Join(dir, readmeFile), []byte("before\n"+readmeBegin+"old\n"+readmeEnd+"after\n"), 0o600))
+	require.NoError(t, n.write(dir))
+	for file, wants := range map[string][]string{
+		pageFile: {
+			"All figures are of commit abc, measured on 2026-01-02 beside Valkey 9.1.0.",
+			"Beside **Valkey with WAITAOF**, diskv reaches **1.2×**",
+			"Beside **Valkey**, diskv reaches **0.67×**",
+			"| SET, 1 client | 1×1 | 40,000 | 60,000 | 0.7× |\n",
+			"| string | 11 | 44 | 22 | 55 | 330 | 670 |\n",
+			"| `SET`, 1,000/s | 2.0 / 4.0 | 4.0 / 8.0 | 6.0 / 12 |\n",
+		},
+		readmeFile: {
+			"before\n" + readmeBegin + "\n| | diskv | Valkey with WAITAOF | Valkey | etcd |\n",
+			"| diskv's throughput relative to it |  | 1.2× | 0.67× | 5.0× |\n",
+			"| 2.0 and 4.0 ms | 4.0 and 8.0 ms | 6.0 and 12 ms |  |\n",
+			readmeEnd + "after\n",
+		},
+		detailsFile: {
+			"| SET, 1 client | 1×1 | 40,000 | 60,000 | 0.7× | 25 | 17 |",
+			"serves 100,000 requests per second, and diskv 40,000: 0.4×.",
+			"| write, 1 client | 40,000 | 8,000 | 5.0× | 25 | 120 |\n",
+			"| diskv, at a follower | 4.0 | 2.0 |\n",
+			"**0.10× (0.09–0.11)**",
+			"2 cores (Example), 8.0 GiB, Linux 6.1, ext4.",
+			"110 µs (p99: 210)",
+			"warms up for 2s and measures for 10s",
+			"No request failed.",
+		},
 	} {
-		require.Contains(t, string(page), want)
+		text, err := os.ReadFile(filepath.Join(dir, file))
+		require.NoError(t, err)
+		for _, want := range wants {
+			require.Contains(t, string(text), want, file)
+		}
 	}
-	require.NotContains(t, string(page), "<no value>")
 
 	// The numbers alone suffice to recreate the page.
 	read, err := readNumbers(dir)
 	require.NoError(t, err)
-	require.Equal(t, r, read)
+	require.Equal(t, n, read)
 	require.NoError(t, os.Remove(filepath.Join(dir, pageFile)))
 	require.NoError(t, run(t.Context(), []string{"--render", "--out", dir}, io.Discard))
 	again, err := os.ReadFile(filepath.Join(dir, pageFile))
 	require.NoError(t, err)
-	require.Equal(t, string(page), string(again))
+	require.Equal(t, rendered(t, n, pageFile), string(again))
+
+	require.NoError(t, os.WriteFile(filepath.Join(dir, readmeFile), []byte(readmeBegin), 0o600))
+	require.ErrorContains(t, n.write(dir), "has no place for the figures")
+	require.NoError(t, n.write(filepath.Join(dir, "../trial")), "it leaves the README alone")
+}
+
+func TestFiguresOfAnotherCommitSaySo(t *testing.T) {
+	n := exampleNumbers()
+	n.Zones.Commit = "old"
+	page := rendered(t, n, pageFile)
+	require.Equal(t, 1, strings.Count(page, "commit"), page)
+	require.Contains(t, rendered(t, n, detailsFile), "medians of 3 rounds (of commit old):")
+
+	n.Latency.Commit = "old"
+	n.Bulk = map[string]*bulkResults{"restart": {origin: origin{Commit: "older"}, Rounds: []pair{{1, 2}}}}
+	page = rendered(t, n, pageFile)
+	require.Contains(t, page, "**This page mixes commits.**")
+	require.Contains(t, page, "rounds (of commit old).")
+	require.Contains(t, page, "loading them (of commit older) |")
+	require.Contains(t, rendered(t, n, readmeFile), "per second (of commit old) |")
+	require.Equal(t, []string{"latency", "restart"}, n.staleParts("abc"))
 }
 
 func TestWritesStandBesideBothKindsOfKvrocks(t *testing.T) {
@@ -63,10 +104,9 @@ func TestWritesStandBesideBothKindsOfKvrocks(t *testing.T) {
 			r.Measured = append(r.Measured, m)
 		}
 	}
-	page, err := (&numbers{Cold: r}).page()
-	require.NoError(t, err)
-	require.Contains(t, string(page), "| GET, all keys | 1,000 | 2,000 | 0.5× |")
-	require.Contains(t, string(page), "| SET, hot keys, beside Kvrocks with fsync | 1,000 | 500 | 2.0× |")
+	page := rendered(t, &numbers{Cold: r}, detailsFile)
+	require.Contains(t, page, "| GET, all keys | 1,000 | 2,000 | 0.5× |")
+	require.Contains(t, page, "| SET, hot keys, beside Kvrocks with fsync | 1,000 | 500 | 2.0× |")
 }
 
 func TestFailuresAreOnThePage(t *testing.T) {
@@ -77,48 +117,40 @@ func TestFailuresAreOnThePage(t *testing.T) {
 			m.Report.Missing = 1
 		}
 	}
-	page, err := (&numbers{Etcd: r}).page()
-	require.NoError(t, err)
-	require.Contains(t, string(page), "read, 256 clients, etcd: Unavailable 6 times; read, 256 clients, etcd: 3 keys were not there.")
-	require.NotContains(t, string(page), "No request failed")
+	page := rendered(t, &numbers{Etcd: r}, detailsFile)
+	require.Contains(t, page, "read, 256 clients, etcd: Unavailable 6 times; read, 256 clients, etcd: 3 keys were not there.")
+	require.NotContains(t, page, "No request failed")
 }
 
 func TestPageOfOneRoundOfSomeLoads(t *testing.T) {
 	r := example()
 	r.Measured, r.Syncs = r.Measured[:2], r.Syncs[:1]
-	page, err := (&numbers{Valkey: r}).page()
-	require.NoError(t, err)
-	require.Contains(t, string(page), "| 40,000 | 60,000 | 0.7× |", "one number has no ends")
-	require.NotContains(t, string(page), "| HSET |")
-	require.NotContains(t, string(page), "NaN")
-	for _, unmeasured := range []string{"everysec", "## Three zones", "## Beside etcd", "## Memory per key"} {
-		require.NotContains(t, string(page), unmeasured)
+	n := &numbers{Valkey: r}
+	page := rendered(t, n, pageFile) + rendered(t, n, detailsFile) + rendered(t, n, readmeFile)
+	require.Contains(t, page, "| 40,000 | 60,000 | 0.7× |", "one number has no ends")
+	require.NotContains(t, page, "| HSET |")
+	for _, unmeasured := range []string{"everysec", "## Three zones", "## Beside etcd", "## Memory", "## Latency", "## Recovery", "| Valkey with WAITAOF"} {
+		require.NotContains(t, page, unmeasured)
 	}
 }
 
-func TestPageOfTheManualIsUpToDate(t *testing.T) {
+func TestPagesAndReadmeAreUpToDate(t *testing.T) {
 	const docs = "../../../../docs"
 	n, err := readNumbers(docs)
 	require.NoError(t, err)
-	want, err := n.page()
+	files, err := n.files(docs)
 	require.NoError(t, err)
-	got, err := os.ReadFile(filepath.Join(docs, pageFile))
-	require.NoError(t, err)
-	require.Equal(t, string(want), string(got), "edit the template, and run compare with --render")
+	for _, name := range []string{pageFile, detailsFile, readmeFile} {
+		got, err := os.ReadFile(filepath.Join(docs, name))
+		require.NoError(t, err)
+		require.Equal(t, string(files[name]), string(got), "%s: edit its template, and run compare with --render", name)
+	}
 }
 
 func TestPartsOfOtherMachinesAreNamed(t *testing.T) {
 	n := exampleNumbers()
 	n.Etcd.Machine.Cores = 4
-	require.Equal(t, "2 cores (Example), 8.0 GiB, Linux 6.1, ext4 for Valkey, zones, restart; 4 cores (Example), 8.0 GiB, Linux 6.1, ext4 for etcd", n.machines())
-}
-
-func TestFailedPartKeepsItsNumbers(t *testing.T) {
-	n := exampleNumbers()
-	require.ErrorIs(t, replace(&n.Zones)(nil, io.EOF), io.EOF)
-	require.Equal(t, exampleNumbers(), n)
-	require.NoError(t, replace(&n.Zones)(&zoneResults{Rounds: 9}, nil))
-	require.Equal(t, 9, n.Zones.Rounds)
+	require.Equal(t, "2 cores (Example), 8.0 GiB, Linux 6.1, ext4 for valkey, latency, memory, zones; 4 cores (Example), 8.0 GiB, Linux 6.1, ext4 for etcd", n.machines())
 }
 
 func TestUnknownNumbersAreNotOverwritten(t *testing.T) {
@@ -140,11 +172,11 @@ func TestChartHasABarForEachFigure(t *testing.T) {
 			bars++
 		}
 	}
-	require.Equal(t, 1+len(workloads), bars, "and the background")
+	require.Equal(t, 3+2*len(loadsOf(valkey)), bars, "with the background and the legend")
 	chart := string(exampleNumbers().chart())
-	require.Contains(t, chart, `width="340.0"`, "two thirds of Valkey's line, which ends its panel")
-	require.Contains(t, chart, `width="510.0"`, "the longest bar fills the panel of etcd")
-	require.Contains(t, chart, ">5.0×<")
+	require.Contains(t, chart, `width="510.0"`, "the longest bar, of 1.25, fills the chart")
+	require.Contains(t, chart, `width="272.0"`, "two thirds")
+	require.Contains(t, chart, ">0.7×<")
 }
 
 func TestNumbersForPeople(t *testing.T) {

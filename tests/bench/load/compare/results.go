@@ -1,7 +1,6 @@
 package main
 
 import (
-	"maps"
 	"math"
 	"slices"
 	"time"
@@ -18,19 +17,20 @@ type results struct {
 	Syncs      []syncs     `json:"syncs"` // latencies of the disk before each round
 	Measured   []measured  `json:"measured"`
 	Footprints []footprint `json:"footprints,omitempty"`
-
-	Idle map[string]float64 `json:"idle_cores,omitempty"` // by system, after the last round
 }
 
 // settings are the parameters of all rounds.
 type settings struct {
 	Rounds     int           `json:"rounds"`
-	Scale      float64       `json:"scale"`       // factor for the requests of each load beside Valkey
+	Scale      float64       `json:"scale"`       // factor for requests and data
 	Duration   time.Duration `json:"duration_ns"` // of each load beside etcd
 	Warmup     time.Duration `json:"warmup_ns"`
 	Keys       int           `json:"keys"`
 	ValueBytes int           `json:"value_bytes"`
 }
+
+// scaled returns an amount at the scale of the run.
+func (s settings) scaled(n int) int { return max(int(float64(n)*s.Scale), 1) }
 
 // command is a command line in the directory of the bench.
 type command struct {
@@ -49,13 +49,9 @@ type measured struct {
 	Lasted    float64     `json:"lasted_seconds"`                     // duration of the load, including the warm-up
 }
 
-// figure extracts a number from a measurement.
-type figure func(m measured) float64
-
 func throughput(m measured) float64 { return m.Report.Throughput }
 
-// p50 and p99 are percentiles of the latency, in milliseconds.
-func p50(m measured) float64 { return m.Report.Latency.P50 / 1000 }
+// p99 is a percentile of the latency, in milliseconds.
 func p99(m measured) float64 { return m.Report.Latency.P99 / 1000 }
 
 // cost is the CPU time of all processes of the system for a request, in microseconds.
@@ -89,52 +85,64 @@ func (r *results) of(workload, system string) []measured {
 	return ms
 }
 
-// figure returns the spread of a figure over all rounds.
-func (r *results) figure(workload, system string, f figure) spread {
-	var xs []float64
-	for _, m := range r.of(workload, system) {
-		xs = append(xs, f(m))
-	}
-	return spreadOf(xs)
+// pair has a figure of diskv and that of its reference. Both are of one round, so a slow machine affects both.
+type pair struct {
+	Diskv     float64 `json:"diskv"`
+	Reference float64 `json:"reference"`
 }
 
-// ratios returns, by round, a figure of diskv as a multiple of that of another system.
-// Each ratio compares the same round, so a slow machine affects both systems.
-func (r *results) ratios(workload, other string, f figure) map[int]float64 {
-	xs := make(map[int]float64)
-	others := r.of(workload, other)
+// medianRound returns the index of the round with the median ratio, and the spread of the ratios. Of two middle rounds
+// it takes the lower one. A table shows the figures of that round, so that its columns give its ratio.
+func medianRound(rounds []pair) (int, spread) {
+	var ratios []float64
+	for _, p := range rounds {
+		ratios = append(ratios, p.Diskv/p.Reference)
+	}
+	sorted := slices.Sorted(slices.Values(ratios))
+	s := spread{Median: sorted[(len(sorted)-1)/2], Low: sorted[0], High: sorted[len(sorted)-1]}
+	return slices.Index(ratios, s.Median), s
+}
+
+// comparison has the measurements of a load in the round with the median ratio of the throughputs.
+type comparison struct {
+	ours, theirs measured
+	ratio        spread
+}
+
+// compared returns the comparison of diskv with a peer under a load. It is zero if no round has both.
+func (r *results) compared(workload, peer string) comparison {
+	var rounds []comparison
+	var pairs []pair
+	others := r.of(workload, peer)
 	for _, m := range r.of(workload, diskv) {
 		i := slices.IndexFunc(others, func(o measured) bool { return o.Round == m.Round })
-		if i >= 0 && f(others[i]) > 0 {
-			xs[m.Round] = f(m) / f(others[i])
+		if i >= 0 && throughput(others[i]) > 0 {
+			rounds = append(rounds, comparison{ours: m, theirs: others[i]})
+			pairs = append(pairs, pair{throughput(m), throughput(others[i])})
 		}
 	}
-	return xs
+	if len(rounds) == 0 {
+		return comparison{}
+	}
+	i, ratio := medianRound(pairs)
+	rounds[i].ratio = ratio
+	return rounds[i]
 }
 
-// ratio returns the spread of those ratios.
-func (r *results) ratio(workload, other string, f figure) spread {
-	return spreadOf(slices.Collect(maps.Values(r.ratios(workload, other, f))))
-}
-
-// meanRatio returns the spread over the rounds of the geometric mean of diskv's rates, as
-// multiples of those of a peer.
-func (r *results) meanRatio(peer string) spread {
-	sums, loads := make(map[int]float64), make(map[int]float64)
-	for _, w := range r.beside(peer) {
-		for round, x := range r.ratios(w.title, peer, throughput) {
-			sums[round] += math.Log(x)
-			loads[round]++
-		}
+// meanRatio returns the geometric mean of the median ratios of the loads, or 0 without any.
+func (r *results) meanRatio(peer string) float64 {
+	loads := r.beside(peer)
+	if len(loads) == 0 {
+		return 0
 	}
-	var means []float64
-	for round, sum := range sums {
-		means = append(means, math.Exp(sum/loads[round]))
+	sum := 0.0
+	for _, w := range loads {
+		sum += math.Log(r.compared(w.title, peer).ratio.Median)
 	}
-	return spreadOf(means)
+	return math.Exp(sum / float64(len(loads)))
 }
 
 // beside returns the workloads that were measured on diskv and on a peer.
 func (r *results) beside(peer string) []workload {
-	return slices.DeleteFunc(slices.Clone(workloads), func(w workload) bool { return r.ratio(w.title, peer, throughput).Median == 0 })
+	return slices.DeleteFunc(slices.Clone(workloads), func(w workload) bool { return r.compared(w.title, peer).ratio.Median == 0 })
 }

@@ -17,8 +17,8 @@ var exampleOrigin = origin{
 func exampleNumbers() *numbers {
 	return &numbers{
 		Valkey: example(), Etcd: example(), Zones: exampleZones(),
-		PerKey:  &memoryResults{origin{Date: "2025-03-04"}, 10, []memoryRow{{"string", residents{11, 22, 333}, residents{44, 55, 666}}}},
-		Restart: &restartResults{exampleOrigin, 10, []restartRow{{diskv, 5040, 1.24}}},
+		Latency: exampleLatencies(),
+		PerKey:  &memoryResults{exampleOrigin, 10, 10e9, []memoryRow{{"string", residents{11, 22, 333}, residents{44, 55, 666}}}},
 	}
 }
 
@@ -29,16 +29,19 @@ func example() *results {
 		origin:   exampleOrigin,
 		Settings: settings{Rounds: 3, Duration: 10e9, Warmup: 2e9, Keys: 100_000, ValueBytes: 100},
 		Servers:  []command{{"valkey-0", "valkey-server --port 1 --save ''"}},
-		Idle:     map[string]float64{diskv: 0.015, valkey: 0.006},
 		Syncs:    []syncs{{100, 200}, {200, 400}, {110, 210}},
-		Footprints: []footprint{
-			{diskv, 300 << 20, 310 << 20, 50 << 20}, {valkey, 20 << 20, 21 << 20, 30 << 20},
-		},
 	}
-	speed := map[string]float64{diskv: 40_000, etcd: 8_000, valkey: 60_000, everysec: 100_000}
+	speed := map[string]float64{diskv: 40_000, etcd: 8_000, valkey: 60_000, waitingValkey: 32_000, everysec: 100_000}
 	for round, slow := range []float64{1, 2, 1} {
 		for _, w := range workloads {
-			for _, name := range w.systems() {
+			names := []string{diskv, w.peer}
+			if w.peer == valkey {
+				names = append(names, waitingValkey)
+			}
+			if w.everysec {
+				names = append(names, everysec)
+			}
+			for _, name := range names {
 				rate := speed[name] * float64(w.pipeline) / slow
 				us := 1e6 * float64(w.clients*w.pipeline) / rate
 				r.Measured = append(r.Measured, measured{
@@ -65,29 +68,41 @@ func TestSpread(t *testing.T) {
 
 func TestRatiosAreOfOneRound(t *testing.T) {
 	r := example()
-	require.Equal(t, spread{40_000, 20_000, 40_000}, r.figure("write, 256 clients", diskv, throughput))
 	// The slow round affected both systems.
-	require.Equal(t, spread{5, 5, 5}, r.ratio("write, 256 clients", etcd, throughput))
-	require.InDelta(t, 0.2, r.ratio("write, 256 clients", etcd, cost).High, 1e-9)
+	require.Equal(t, spread{5, 5, 5}, r.compared("write, 256 clients", etcd).ratio)
 
-	require.Equal(t, spread{}, r.ratio("SET piped", etcd, throughput), "etcd has none")
+	require.Equal(t, comparison{}, r.compared("SET piped", etcd), "etcd has none")
 	for i := range r.Measured {
 		if m := &r.Measured[i]; m.Round == 1 && m.System == etcd {
 			m.Report.Throughput = 0
 		}
 	}
-	require.Equal(t, spread{5, 5, 5}, r.ratio("write, 256 clients", etcd, throughput), "a round without one of them has no ratio")
+	require.Equal(t, spread{5, 5, 5}, r.compared("write, 256 clients", etcd).ratio, "a round without one of them has no ratio")
+}
+
+func TestColumnsGiveTheRatio(t *testing.T) {
+	r := &results{}
+	for round, p := range []pair{{2941, 3861}, {2417, 1807}, {1624, 2333}} { // the medians of the columns are 2,417 and 2,333
+		r.Measured = append(r.Measured,
+			measured{Round: round, Workload: "HSET", System: diskv, Report: loop.Report{Throughput: p.Diskv}, Lasted: 1},
+			measured{Round: round, Workload: "HSET", System: valkey, Report: loop.Report{Throughput: p.Reference}, Lasted: 1})
+	}
+	require.Contains(t, rendered(t, &numbers{Valkey: r}, detailsFile), "| HSET | 50×16 | 2,900 | 3,900 | 0.8× (0.7–1.3) |")
+
+	round, ratio := medianRound([]pair{{4, 1}, {1, 1}, {3, 1}, {2, 1}})
+	require.Equal(t, 3, round, "a mean of two rounds would have no columns")
+	require.Equal(t, spread{2, 1, 4}, ratio)
 }
 
 func TestMeanIsGeometric(t *testing.T) {
 	r := example()
-	require.InDelta(t, 5, r.meanRatio(etcd).Median, 1e-9)
+	require.InDelta(t, 5, r.meanRatio(etcd), 1e-9)
 	for i := range r.Measured {
 		if m := &r.Measured[i]; m.Workload == "write, 1 client" && m.System == diskv {
 			m.Report.Throughput *= 8
 		}
 	}
-	require.InDelta(t, 10, r.meanRatio(etcd).Median, 1e-9, "one of three loads is eight times as fast")
+	require.InDelta(t, 10, r.meanRatio(etcd), 1e-9, "one of three loads is eight times as fast")
 	require.Zero(t, new(results).meanRatio(etcd))
 }
 

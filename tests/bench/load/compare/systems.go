@@ -23,7 +23,8 @@ const (
 	valkey = "Valkey"
 	etcd   = "etcd"
 
-	everysec = "Valkey everysec" // it syncs once a second
+	waitingValkey = "Valkey with WAITAOF" // its clients add [durableWaits] to their writes
+	everysec      = "Valkey everysec"     // it fsyncs once a second
 
 	kvrocks        = "Kvrocks"
 	syncingKvrocks = "Kvrocks with fsync"
@@ -52,24 +53,24 @@ type server struct {
 // newSystems chooses the addresses of diskv and of a peer. It starts no process. profiles
 // enables the profiles of diskv.
 func newSystems(peer string, profiles bool) ([]*system, error) {
-	ports, err := process.FreePorts(4 * members)
+	ports, err := process.FreePorts(5 * members)
 	if err != nil {
 		return nil, err
 	}
 	a := slices.Collect(slices.Chunk(ports, members))
-	ours := newDiskv(a[0], a[0], a[1], profiles)
+	ours := newDiskv("diskv", a[0], a[0], a[1], profiles)
 	if peer == etcd {
 		return []*system{ours, newEtcd(a[2], a[3])}, nil
 	}
-	return []*system{ours, newValkey(valkey, "always", a[2]), newValkey(everysec, "everysec", a[3])}, nil
+	return []*system{ours, newValkey(valkey, "always", a[2]), newValkey(waitingValkey, "always", a[3]), newValkey(everysec, "everysec", a[4])}, nil
 }
 
-// newDiskv returns a group whose members listen at addrs, and reach each other at public.
-func newDiskv(addrs, public, web []string, profiles bool) *system {
+// newDiskv returns a group whose members listen at addrs, and reach each other at public. Their directories begin with prefix.
+func newDiskv(prefix string, addrs, public, web []string, profiles bool) *system {
 	peers := strings.Join(public, ",")
 	s := &system{name: diskv, addrs: addrs, loadArgs: []string{"--addr", peers}}
 	for i := range addrs {
-		s.add(fmt.Sprintf("diskv-%d", i), answers("http://"+web[i]+"/readyz"), func(dir string) []string {
+		s.add(fmt.Sprintf("%s-%d", prefix, i), answers("http://"+web[i]+"/readyz"), func(dir string) []string {
 			line := []string{
 				"./diskvd", "--dir", dir, "--listen", addrs[i], "--peers", peers, "--index", strconv.Itoa(i),
 				"--http", web[i], "--bootstrap",
@@ -116,7 +117,7 @@ func newValkey(name, appendfsync string, addrs []string) *system {
 		if i > 0 {
 			ready, follow = reports(addr, "master_link_status:up"), []string{"--replicaof", host, primary}
 		}
-		s.add(fmt.Sprintf("valkey-%s-%d", appendfsync, i), ready, func(dir string) []string {
+		s.add(fmt.Sprintf("%s-%d", strings.ToLower(strings.ReplaceAll(name, " ", "-")), i), ready, func(dir string) []string {
 			return slices.Concat(valkeyLine(dir, addr), appendOnly(appendfsync), follow)
 		})
 	}
@@ -172,7 +173,7 @@ func plainCommand(ctx context.Context, dir string, line []string) *exec.Cmd {
 // start starts the processes and waits until they are ready.
 func (s *system) start(ctx context.Context, dir string) error {
 	for _, p := range s.servers {
-		if s.name == valkey || s.name == everysec { // diskvd forms a group only in a directory that it has created
+		if strings.HasPrefix(s.name, valkey) { // diskvd forms a group only in a directory that it has created
 			if err := os.MkdirAll(filepath.Join(dir, p.name), 0o700); err != nil {
 				return err
 			}

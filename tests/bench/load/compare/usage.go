@@ -31,16 +31,23 @@ func (s *system) footprint(dir string) (footprint, error) {
 	return f, nil
 }
 
-// processorTime returns the processor time of the system, in seconds.
+// processorTime returns the CPU time of the system, in seconds.
 func (s *system) processorTime() (sum float64, _ error) {
 	for _, p := range s.servers {
-		stat, err := inspect(p, procfs.Proc.Stat)
+		seconds, err := p.processorTime()
 		if err != nil {
 			return 0, err
 		}
-		sum += stat.CPUTime()
+		sum += seconds
 	}
 	return sum, nil
+}
+
+// processorTime includes the children that have ended, in which Valkey rewrites its append-only file.
+func (p *server) processorTime() (float64, error) {
+	const ticksPerSecond = 100
+	stat, err := inspect(p, procfs.Proc.Stat)
+	return stat.CPUTime() + float64(stat.CUTime+stat.CSTime)/ticksPerSecond, err
 }
 
 // leaderTime returns the CPU time of the leader or primary, in seconds. It is 0 for etcd.
@@ -52,8 +59,7 @@ func (s *system) leaderTime() (float64, error) {
 	if err != nil {
 		return 0, err
 	}
-	stat, err := inspect(s.servers[slices.Index(s.addrs, addr)], procfs.Proc.Stat)
-	return stat.CPUTime(), err
+	return s.servers[slices.Index(s.addrs, addr)].processorTime()
 }
 
 // inspect reads a file of a running process in /proc.

@@ -14,6 +14,8 @@ type workload struct {
 	pipeline int
 	follower bool // diskv's clients use a follower; Valkey's replicas take no writes
 	everysec bool // a Valkey that syncs once a second gets the load too
+	waits    bool // [durableWaits] follow each pipeline
+	headline bool // the page for operators shows it
 
 	// Beside Valkey, valkey-benchmark sends a command a number of times.
 	requests int
@@ -45,14 +47,14 @@ var (
 
 // workloads are in the order of a round. A read follows the write that fills its keys.
 var workloads = []workload{
-	repeat("SET, 1 client", 1, 1, 4000, setCommand...),
+	repeat("SET, 1 client", 1, 1, 4000, setCommand...).asHeadline(),
 	repeat("GET, 1 client", 1, 1, 8000, getCommand...),
-	repeat("SET, 64 clients", 64, 1, 60_000, setCommand...).alsoEverysec(),
-	repeat("GET, 64 clients", 64, 1, 80_000, getCommand...),
+	repeat("SET, 64 clients", 64, 1, 60_000, setCommand...).alsoEverysec().asHeadline(),
+	repeat("GET, 64 clients", 64, 1, 80_000, getCommand...).asHeadline(),
 	repeat("SET at a follower", 64, 1, 40_000, setCommand...).atFollower(),
 	repeat("GET at a follower", 64, 1, 60_000, getCommand...).atFollower(),
-	repeat("SET piped", 50, 16, 300_000, setCommand...),
-	repeat("GET piped", 50, 16, 500_000, getCommand...),
+	repeat("SET piped", 50, 16, 300_000, setCommand...).asHeadline(),
+	repeat("GET piped", 50, 16, 500_000, getCommand...).asHeadline(),
 	repeat("SET piped at a follower", 50, 16, 100_000, setCommand...).atFollower(),
 	repeat("SET of 16 KiB", 16, 1, 6000, "SET", "big", strings.Repeat("v", 16<<10)),
 	repeat("LPUSH", 50, 16, 200_000, "LPUSH", "list", value),
@@ -84,11 +86,32 @@ func (w workload) alsoEverysec() workload {
 	return w
 }
 
+func (w workload) asHeadline() workload {
+	w.headline = true
+	return w
+}
+
+// on returns the load as a system gets it.
+func (w workload) on(system string) workload {
+	w.waits = system == waitingValkey
+	return w
+}
+
+// onlyReads reports whether a load beside Valkey writes nothing.
+func (w workload) onlyReads() bool {
+	return slices.Contains([]string{"GET", "HGET", "LRANGE"}, w.command[0])
+}
+
+// systems returns the systems that run the load.
 func (w workload) systems() []string {
-	if w.everysec {
-		return []string{diskv, w.peer, everysec}
+	names := []string{diskv, w.peer}
+	if w.peer == valkey && !w.onlyReads() {
+		names = append(names, waitingValkey)
 	}
-	return []string{diskv, w.peer}
+	if w.everysec {
+		names = append(names, everysec)
+	}
+	return names
 }
 
 // loadsOf returns the workloads beside a peer.

@@ -65,11 +65,8 @@ type waits struct {
 }
 
 // compareZones measures every place in every round.
-func (b *bench) compareZones(ctx context.Context) (_ *zoneResults, err error) {
-	z := &zoneResults{Rounds: b.settings.Rounds}
-	if z.origin, err = b.prepare(ctx, valkey); err != nil {
-		return nil, err
-	}
+func (b *bench) compareZones(ctx context.Context) (*zoneResults, error) {
+	z := &zoneResults{origin: b.origin, Rounds: b.settings.Rounds}
 	a, err := process.FreePorts(2*members + 1)
 	if err != nil {
 		return nil, err
@@ -84,8 +81,7 @@ func (b *bench) compareZones(ctx context.Context) (_ *zoneResults, err error) {
 		defer p.close()
 		public = append(public, p.addr)
 	}
-	group := newDiskv(a[:members], public[:members], web, false)
-	defer b.stop()
+	group := newDiskv("diskv", a[:members], public[:members], web, false)
 	z.Servers, err = b.start(ctx, group, single(valkey, primary, slices.Concat(valkeyLine("data", primary), appendOnly("always"))...))
 	if err != nil {
 		return nil, err
