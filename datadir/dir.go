@@ -33,6 +33,8 @@ type Options struct {
 	ListenFirst, ListenAtStart time.Duration
 	// Bootstrap forms a group without diskvctl init, if diskvd created the directory.
 	Bootstrap bool
+	// AwaitInit makes an empty single node wait for diskvctl init, like the member of a larger group.
+	AwaitInit bool
 	// MinFreeBytes is the free disk space below which the node refuses growing writes.
 	MinFreeBytes int64
 	// DataLimit is the memory for the state in bytes, within which it keeps values that may be on disk. 0 means no limit.

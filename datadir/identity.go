@@ -128,11 +128,11 @@ func (d *Dir) format() error {
 }
 
 // awaitsInit reports whether an empty member waits for diskvctl init to form its group.
-// A plain single node forms by itself. --bootstrap works only in a directory that
+// A plain single node forms by itself, unless it has --await-init. --bootstrap works only in a directory that
 // diskvd created. Otherwise the flag in a unit file could begin a new group while the
 // disks are not mounted.
 func (d *Dir) awaitsInit() bool {
-	formsItself := d.alone() && d.o.Service == paxos.ServicePlain
+	formsItself := d.alone() && d.o.Service == paxos.ServicePlain && !d.o.AwaitInit
 	return !formsItself && (!d.o.Bootstrap || !d.id.Made)
 }
 

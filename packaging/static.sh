@@ -50,7 +50,7 @@ describe diskvd "replicated, persistent server for the Redis protocol"
 describe diskvctl "inspect and manage a running diskv cluster"
 describe diskvlog "inspect and repair the data directories of diskv"
 cp -R LICENSE ./*.md docs "$share/doc/diskv/"
-cp -R packaging/monitoring "$share/diskv/"
+cp -RL packaging/monitoring "$share/diskv/"
 {
   echo "The programs of diskv contain the following works."
   notices Go "$("$go" env GOROOT)"

@@ -164,7 +164,7 @@ var arrows = map[string][]string{
 	"internal/origin":     {"internal/clienttag", "internal/piece", "internal/wire"},
 	"internal/upstream":   {"internal/resp", "internal/wire"},
 	"internal/respconn":   {"internal/sockets", "internal/resp"},
-	"internal/health":     {"internal/groupopt", "internal/input", "internal/release", "internal/sizing", "internal/switchover", "internal/upstream"},
+	"internal/health":     {"internal/groupopt", "internal/input", "internal/pod", "internal/release", "internal/sizing", "internal/switchover", "internal/upstream"},
 	"internal/names":      {"internal/sockets"},
 	"internal/resp":       {"internal/wire"},
 	"server/loop":         {"server/dispatch", "kv", "replica", "paxos", "shard/master", "shard/migrate", "internal/groupopt", "internal/indexdef", "internal/release", "internal/resp", "internal/sizing"},

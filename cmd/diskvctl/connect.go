@@ -36,6 +36,9 @@ func (a *app) withClient(ctx context.Context, f func(context.Context) error) (er
 	}
 	a.options.FailFast = !a.retryConnect
 	a.client, err = a.options.Open(ctx, a.addrs()...)
+	if errors.Is(err, client.ErrLogin) && a.usesSecretOfPods() {
+		a.client, err = a.openAsMember(ctx)
+	}
 	if err != nil {
 		if errors.Is(err, client.ErrLogin) {
 			return fmt.Errorf("%w (check --tls, --user, and --password-file or DISKV_PASSWORD)", err)

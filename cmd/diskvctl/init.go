@@ -10,6 +10,7 @@ import (
 
 	"diskv/client"
 	"diskv/internal/cli"
+	"diskv/internal/pod"
 )
 
 func (a *app) init() *cobra.Command {
@@ -25,30 +26,46 @@ mounted also looks empty.`,
 	}
 }
 
-// form tells a member to form its group, and waits until all members are ready.
-func (a *app) form(ctx context.Context, addrs []string) (err error) {
+// form implements init.
+func (a *app) form(ctx context.Context, addrs []string) error {
+	m, err := a.orderForming(ctx, addrs[0])
+	if err != nil {
+		return err
+	}
+	return a.Line(map[string]any{"cluster": m.info["cluster_id"], "members": len(m.peers())},
+		"the group has formed: %s, cluster %s", cli.Count(len(m.peers()), "member"), m.info["cluster_id"])
+}
+
+// orderForming tells a member to form its group, waits until all members are ready, and returns that member.
+func (a *app) orderForming(ctx context.Context, address string) (m member, err error) {
 	a.poll(ctx, "waiting", func() string {
-		_, err = a.client.Ask(ctx, addrs[0], "DISKV.INIT")
+		_, err = a.client.Ask(ctx, address, "DISKV.INIT")
 		if reply, ok := errors.AsType[client.ErrorReply](err); ok && reply.Code() == "TRYAGAIN" {
 			return strings.TrimPrefix(reply.Error(), "TRYAGAIN ")
 		}
 		return ""
 	})
-	if err != nil {
-		return err
+	if err != nil && !formedByChart(address, err) {
+		return m, err
 	}
 	for {
-		m := a.probe(ctx, addrs)[0]
-		if peers := m.peers(); m.ready() && allUp(voters(a.probeGroup(ctx, m))) {
-			return a.Line(map[string]any{"cluster": m.info["cluster_id"], "members": len(peers)},
-				"the group has formed: %s, cluster %s", cli.Count(len(peers), "member"), m.info["cluster_id"])
+		m = a.probe(ctx, []string{address})[0]
+		if m.ready() && allUp(voters(a.probeGroup(ctx, m))) {
+			return m, nil
 		}
 		select {
 		case <-ctx.Done():
-			return errors.Join(errors.New("the group is forming but not ready yet: see diskvctl status"), m.err)
+			return m, errors.Join(errors.New("the group is forming but not ready yet: see diskvctl status"), m.err)
 		case <-time.After(pollInterval):
 		}
 	}
+}
+
+// formedByChart reports whether an error of DISKV.INIT means that the Helm chart was quicker. Scripts for
+// the chart of release 0.4 still call init.
+func formedByChart(address string, err error) bool {
+	_, inPod := pod.At(address)
+	return inPod && strings.Contains(err.Error(), "the group has formed already")
 }
 
 // allUp reports whether each member is ready, as far as diskvctl can see it.

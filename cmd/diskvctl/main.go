@@ -104,6 +104,7 @@ still catches up, 6 cluster unhealthy, 7 data differs or was left out, 8 data ke
 	cli.GroupCommands(root, "Read and write keys", a.get(), a.set(), a.append(), a.del(), a.scan(), a.changes())
 	cli.GroupCommands(root, "Users, passwords and TLS", a.user(), a.resetPassword(), a.cert())
 	cli.GroupCommands(root, "Sharding", a.cluster(), a.shard())
+	cli.GroupCommands(root, "Kubernetes", a.kubernetes())
 	root.AddCommand(cli.CompletionCommand("diskvctl"), a.VersionCommand())
 	return root
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"net"
 	"slices"
 	"strings"
 
@@ -14,7 +15,8 @@ import (
 	"diskv/internal/certs"
 	"diskv/internal/cli"
 	"diskv/internal/input"
-	"diskv/server/join"
+	"diskv/internal/resp"
+	"diskv/internal/respconn"
 	"diskv/server/transport"
 )
 
@@ -69,19 +71,44 @@ Restart a single node with --cluster-secret-file first.`,
 }
 
 // sendAsMember proves the secret to a member, and sends one command, whose words have no spaces.
-func (a *app) sendAsMember(ctx context.Context, addr string, secret input.Secret, line string) (err error) {
+func (a *app) sendAsMember(ctx context.Context, addr string, secret input.Secret, line string) error {
+	ctx, cancel := context.WithTimeout(ctx, a.timeout)
+	defer cancel()
+	conn, err := a.dialAsMember(ctx, addr, secret)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	context.AfterFunc(ctx, func() { _ = conn.Close() })
+	var reply resp.Value
+	err = respconn.Send(conn, strings.Fields(line))
+	if err == nil {
+		reply, err = resp.NewReplyReader(conn, resp.ReplyOptions{}).ReadReply()
+	}
+	if err != nil {
+		return cli.ExitError{Status: exitUnknown, Err: fmt.Errorf("no reply from %s, so repeat the command: %w", addr, err)}
+	}
+	return reply.Err()
+}
+
+// dialAsMember connects to a member, and proves the secret.
+func (a *app) dialAsMember(ctx context.Context, addr string, secret input.Secret) (_ net.Conn, err error) {
 	var credentials transport.Credentials
 	if a.tls || a.tlsFiles != (certs.Files{}) {
 		credentials.Certificates, err = a.tlsFiles.Follow(slog.New(slog.DiscardHandler))
 		if err != nil {
-			return cli.UsageError{Err: err}
+			return nil, cli.UsageError{Err: err}
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, a.timeout)
-	defer cancel()
-	present := func(reading string) (*join.Conn, error) {
+	present := func(reading string) (net.Conn, error) {
+		socket, err := transport.Dial(ctx, addr)
+		if err != nil {
+			return nil, err
+		}
+		stop := context.AfterFunc(ctx, func() { _ = socket.Close() })
+		defer stop()
 		credentials.Secret = transport.Secret(reading)
-		return join.Dial(ctx, credentials, addr)
+		return credentials.Present(ctx, socket, addr)
 	}
 	first := cmp.Or(secret.Meant, secret.Literal)
 	conn, err := present(first)
@@ -89,13 +116,7 @@ func (a *app) sendAsMember(ctx context.Context, addr string, secret input.Secret
 		conn, err = present(secret.Literal) // of a group that release 0.1 formed
 	}
 	if err != nil && secret.Err != nil {
-		return fmt.Errorf("%w; %w", err, secret.Err)
-	} else if err != nil {
-		return err
+		return nil, fmt.Errorf("%w; %w", err, secret.Err)
 	}
-	reply, err := conn.Do(strings.Fields(line)...)
-	if err != nil {
-		return cli.ExitError{Status: exitUnknown, Err: fmt.Errorf("no reply from %s, so repeat the command: %w", addr, err)}
-	}
-	return reply.Err()
+	return conn, err
 }

@@ -47,7 +47,7 @@ type serveOptions struct {
 // flagGroups orders the help.
 var flagGroups = []cli.FlagGroup{
 	{Heading: "Common flags", Flags: "dir listen max-memory http config check"},
-	{Heading: "Members of a group", Flags: "peers join replace advertise index await-place bootstrap election-timeout upgrade-delay"},
+	{Heading: "Members of a group", Flags: "peers join replace advertise index await-place await-init bootstrap election-timeout upgrade-delay"},
 	{Heading: "Passwords and TLS", Flags: "password-file cluster-secret-file protected-mode tls-cert-file tls-key-file tls-ca-file tls-auth-clients"},
 	{Heading: "Backups", Flags: "archive archive-retention backup-public-key"},
 	{Heading: "Limits", Flags: "max-clients max-value-bytes max-copy-throughput databases min-free-bytes snapshot-min-bytes"},
@@ -69,6 +69,7 @@ func (o *serveOptions) memberFlags(f *pflag.FlagSet, dir, listen string) {
 	f.StringArrayVar(&o.join, "join", nil, "comma-separated `addresses` of members of a running group, which an empty member joins")
 	f.StringVar(&o.replace, "replace", "", "`id` of a dead member whose place --join takes")
 	f.BoolVar(&o.opts.AwaitPlace, "await-place", false, "without a place in the group, or after a removal, wait until diskvctl member adds this address")
+	f.BoolVar(&o.opts.AwaitInit, "await-init", false, "with an empty directory, wait for diskvctl init even as a single node")
 	f.BoolVar(&o.opts.Bootstrap, "bootstrap", false, "form the group without diskvctl init; only on one machine and in new directories")
 	o.tuningFlags(f)
 	cli.Verbatim(f, "archive") // see sharedSettings

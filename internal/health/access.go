@@ -37,6 +37,9 @@ func (j *judge) passwordFiles() {
 	}
 	const what = " a password file without effect, because the default user has another password"
 	next := "To change the password to that of the file, run diskvctl user rotate default FILE. Otherwise put the present password into the file."
+	if members[0].inPod() {
+		next = secretDiffers(members[0])
+	}
 	if members[0].Facts.Shardmaster {
 		next = "Restart the shardmasters one at a time, because they read that file only at their start."
 	}

@@ -59,6 +59,8 @@ func (j *judge) down(m *Member, kind Kind) {
 	switch {
 	case m.untrusted():
 		j.wrongCertificates(kind, []*Member{m})
+	case m.inPod() && !m.Drained:
+		j.podDown(m, kind)
 	case m.Joining:
 		f := j.explain(m, kind, "cannot join, because nothing answers at "+m.Address, startEmpty+" To give the change up:")
 		f.Command = j.ctl("member remove %d", m.ID)
@@ -133,14 +135,21 @@ func (j *judge) outage() {
 	case len(forming) > 0 && len(forming) == voters && restored < 0:
 		f := j.find(groupDown, j.Name+" has not formed, and all its members are empty", "If it had data, mount the disks and restart the members. Form it only if it is new:")
 		f.Command = "diskvctl init " + input.ShellWord(forming[0].Address)
+		if forming[0].inPod() {
+			f.Next = podsUnformed(forming[0]) + f.Next
+		}
 	case len(down) > 0: // they may have the newest data, so they come before the last resort
 		does, do := absence(down...)
 		text := j.subject(down, does, do)
 		if len(lost) > 0 {
 			text += ", and " + j.subject(lost, "lost its disk", "lost their disks")
 		}
-		j.find(groupDown, text, "Start diskvd at "+List(down, func(m *Member) string { return m.Address })+
-			". If it runs there, check the network.\nIf a majority is gone for good, see "+lostMajorityPage+".").Detail = down[0].Why
+		next := "Start diskvd at " + List(down, func(m *Member) string { return m.Address }) +
+			". If it runs there, check the network.\nIf a majority is gone for good, see " + lostMajorityPage + "."
+		if down[0].inPod() {
+			next = podsDown(down)
+		}
+		j.find(groupDown, text, next).Detail = down[0].Why
 	case len(lost) > 0 && voters-len(lost) <= voters/2:
 		j.lostMajority(lost)
 	case len(forming) > 0:
@@ -160,6 +169,10 @@ func (j *judge) lostMajority(lost []*Member) {
 	f := j.find(groupDown, j.subject(lost, "lost its disk", "lost their disks")+", and the others are not a majority, so the group needs manual recovery",
 		"First try to bring a lost disk back, and restart its member.\n")
 	survivors := j.those(func(m *Member) bool { return m.Facts != nil && m.counts() && m.State != Lost && m.State != Forming })
+	if lost[0].inPod() {
+		recoverPods(f, lost[0], len(survivors) > 0)
+		return
+	}
 	if len(survivors) == 0 {
 		f.Next += "Otherwise use the quarantined files or a backup: see " + lostMajorityPage + "."
 		return

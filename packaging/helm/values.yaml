@@ -1,4 +1,5 @@
 # NAME is the name of the release, followed by -diskv unless it contains diskv.
+# docs/kubernetes.md has the procedures.
 
 image:
   repository: localhost/diskv
@@ -6,15 +7,25 @@ image:
   pullPolicy: IfNotPresent
   pullSecrets: [] # such as [{name: registry}]
 
-# 3, 5 or 7. helm upgrade and helm rollback change the number while the group serves.
+# 3, 5 or 7, or 1 for staging. helm upgrade and helm rollback change the number while the group serves.
 members: 3
+# A job forms the group, unless it has ever existed. With false it never does, as you want before a restore.
+form: true
 # A pod is not ready for so long after its start, and a rollout or drain waits for it. DNS caches
 # may have its old address for 30 seconds.
 settleSeconds: 30
 # Run the shardmasters of a sharded cluster instead of a group with keys.
 shardmaster: false
+
 # More flags of diskvd, such as ["--max-clients=20000"].
 flags: []
+# The text of a redis.conf, such as "maxmemory-policy allkeys-lru".
+diskvConfig: ""
+auth:
+  # The text of an ACL file, such as "user shop on #HASH ~shop:* +@all". The default user belongs to the Secret.
+  aclConfig: ""
+# More variables for the members and the jobs, such as {AWS_REGION: eu-west-1}.
+env: {}
 # More sources of variables, such as [{secretRef: {name: s3-credentials}}].
 envFrom: []
 
@@ -23,6 +34,8 @@ secret: ""
 # An existing Secret with tls.crt, tls.key and ca.crt turns on TLS. The certificate must name
 # *.NAME-members.NAMESPACE.svc.CLUSTER_DOMAIN, and the name that clients dial.
 tlsSecret: ""
+# enable or disable permits the stop that a running group needs to turn TLS on or off.
+switchTLS: ""
 clusterDomain: cluster.local
 
 storage:
@@ -31,18 +44,65 @@ storage:
 
 # An existing ReadWriteMany claim, which all members mount at /backups. S3 needs none.
 backupClaim: ""
-# Flags of diskvctl restore, only for helm template: see docs/install.md.
+# A CronJob that runs diskvctl backup verify.
+verify:
+  schedule: "" # such as "0 3 * * *"; default: no CronJob
+  location: "" # that of --archive
+  keySecret: "" # an existing Secret with the key backup.key, for an encrypted archive
+# Flags of diskvctl restore, for helm template -s templates/restore.yaml. diskvctl kubernetes restore replaces that.
 restore: []
 
 # The data may take about two thirds of the memory limit.
 resources:
   requests: {cpu: 500m, memory: 2Gi}
   limits: {memory: 2Gi}
+tools:
+  resources: {} # of the jobs that verify, undo, restore or recover; default: those of a member
+
+checks:
+  # Before an upgrade adds members or changes their nodes, the scheduler gets so long to find nodes for all.
+  # Raise it for a slow autoscaler, together with Helm's --timeout. 0 skips that check.
+  placementSeconds: 60
 
 # Members need nodes with different values of this label. With "", they may share a node.
 spreadBy: kubernetes.io/hostname
+affinity: {} # in addition to spreadBy
+topologySpreadConstraints: []
 nodeSelector: {}
 tolerations: []
 priorityClassName: ""
+# The members get no token of this account. The job that forms the group uses it to read the archive.
 serviceAccountName: ""
+podLabels: {} # also for the jobs
 podAnnotations: {}
+extraVolumes: [] # also for the jobs
+extraVolumeMounts: []
+
+# The Service for clients. It also offers the status page, at port 8379.
+service:
+  type: ClusterIP
+  port: 7379
+  nodePort: 0 # default: any
+  clusterIP: ""
+  annotations: {}
+  loadBalancerClass: ""
+  loadBalancerSourceRanges: []
+  externalTrafficPolicy: ""
+
+# Admits only the pods of diskv in this namespace, and these peers of a NetworkPolicy.
+networkPolicy:
+  enabled: false
+  clients: [{podSelector: {}}] # for port 7379; default: the whole namespace
+  monitoring: [] # for port 8379, such as [{namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: monitoring}}}]
+
+# Objects for the Prometheus Operator.
+metrics:
+  serviceMonitor:
+    enabled: false
+    interval: 15s
+    extraLabels: {}
+    user: default # any user with +info
+    passwordSecret: "" # an existing Secret with that user's password as the key password; default: secret
+  prometheusRule:
+    enabled: false # the rules cover all groups, so one release is enough
+    extraLabels: {}

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"errors"
 	"fmt"
 	"net"
 	"strings"
@@ -12,6 +13,9 @@ import (
 // checkBootstrap refuses --bootstrap for a group on several machines. There the flag
 // could stay in a unit file, and begin a new group when the disks are not mounted.
 func (o *Options) checkBootstrap() error {
+	if o.Bootstrap && o.AwaitInit {
+		return errors.New("--bootstrap forms the group, and --await-init leaves that to diskvctl init: give only one of them")
+	}
 	if !o.Bootstrap || o.Resumed() || o.Single() && o.Service == paxos.ServicePlain {
 		return nil
 	}

@@ -45,6 +45,8 @@ type Options struct {
 	// AwaitPlace makes Join wait until an operator has added the member's address, instead of adding
 	// it. Join then also applies to the directory of a removed member, whose data it discards.
 	AwaitPlace bool
+	// AwaitInit makes an empty single node wait for diskvctl init, like the member of a larger group.
+	AwaitInit bool
 	// Replace is the id of a dead member whose place Join takes, or nil.
 	Replace   *int
 	founders  int               // see Resume

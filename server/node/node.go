@@ -168,7 +168,7 @@ func (n *Node) dirOptions(onSync func(time.Duration, int, int)) datadir.Options 
 	o := n.opts
 	return datadir.Options{
 		Path: o.Dir, Group: o.Group, Service: o.Service, Index: o.Index, Size: o.Founders(), ListenFirst: o.ListenFirst(), ListenAtStart: o.ListenAtStart(),
-		Bootstrap: o.Bootstrap, MinFreeBytes: o.MinFreeBytes, FS: o.FS, Replica: n.replicaOptions(), Logger: n.logger,
+		Bootstrap: o.Bootstrap, AwaitInit: o.AwaitInit, MinFreeBytes: o.MinFreeBytes, FS: o.FS, Replica: n.replicaOptions(), Logger: n.logger,
 		DataLimit: sizing.Room(o.MaxMemoryBytes, release.Current), OpenValueFiles: int(sizing.ValueFiles(host.OpenFiles(), int64(o.MaxClients))),
 		Log: wal.Options{
 			SegmentBytes: o.SegmentBytes,

@@ -187,9 +187,9 @@ func (srv *Server) refuseWithoutSecret(socket net.Conn, first byte) string {
 }
 
 // electsItself reports whether the member is a whole group, and leads a moment after its
-// start. In a sharded cluster, a new one first needs a connection from diskvctl init.
+// start. In a sharded cluster or with --await-init, a new one first needs a connection from diskvctl init.
 func (srv *Server) electsItself() bool {
-	if o, alone := srv.opts, srv.router.View().Alone(); !alone || srv.router.View().Plain() || o.Bootstrap {
+	if o, alone := srv.opts, srv.router.View().Alone(); !alone || srv.router.View().Plain() && !o.AwaitInit || o.Bootstrap {
 		return alone
 	}
 	s, err := srv.node.Status()

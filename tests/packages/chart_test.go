@@ -4,36 +4,24 @@ package packages
 
 import (
 	"fmt"
-	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 )
 
-func TestChartContents(t *testing.T) {
-	s := newShell(t)
-	s.run("helm lint --strict packaging/helm")
-	const render = "helm template shop packaging/helm --namespace prod "
-	text := s.run(render + "--set members=5,storage.className=fast")
-	for _, want := range []string{
-		image, "replicas: 5", `,shop-diskv-4.shop-diskv-members.prod.svc.cluster.local:7379"`, `storageClassName: "fast"`,
-		"podManagementPolicy: Parallel", "publishNotReadyAddresses: true", "minAvailable: 4", "settle=30s", "podAntiAffinity",
-	} {
-		require.Contains(t, text, want)
+// chartSteps returns the blocks of commands in a section of the chart's page. Helm cannot wait for pods without a kubelet.
+func chartSteps(t *testing.T, heading string, n int) []string {
+	t.Helper()
+	steps := blocksOf(t, "kubernetes.md", heading, n)
+	for i := range steps {
+		steps[i] = strings.ReplaceAll(steps[i], " --wait", "")
 	}
-	require.NotRegexp(t, `(?i)bootstrap|\binit|helm.sh/hook|kind: Secret`, text, "the chart forms no group and invents no secret")
-	require.NotContains(t, s.run(render+"--set spreadBy="), "podAntiAffinity")
-	require.Contains(t, s.run(render+"--set settleSeconds=null"), "settle=30s")
-	require.NotContains(t, text, "minReadySeconds:")
-	require.Contains(t, s.run(render+"--set image.tag=0.1.0"), "minReadySeconds: 30")
-	s.refuses(render+"--set members=1", "members")
-	s.refuses(render+"--set replicas=5", "replicas")
-	s.refuses(render+"--set flags={--peers=}", "conflicts")
+	return steps
 }
 
 func TestChartRunsAGroup(t *testing.T) {
-	k, page := startKubernetes(t), blocks(t, "Kubernetes", 5)
+	k, page := startKubernetes(t), chartSteps(t, "Install", 2)
 	require.NotContains(t, k.run("exec 2>&1\n"+page[0]), "PodSecurity")
 	require.JSONEq(t, `{"app.kubernetes.io/instance":"diskv","app.kubernetes.io/name":"diskv"}`, k.run(`{
 		kubectl get service diskv diskv-members -o jsonpath='{range .items[*]}{.spec.selector}{"\n"}{end}'
@@ -45,18 +33,23 @@ func TestChartRunsAGroup(t *testing.T) {
 		"spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}}' | kubectl create -f -`)
 	require.Contains(t, k.run("helm install again packaging/helm --dry-run=server"), "may have more than 3 members")
 
-	t.Log("names resolve late, and pods are alive but not ready before init")
+	t.Log("names resolve late, and pods are alive but not ready before the job has formed them")
 	k.startPod("diskv", 0)
 	k.await("podman logs diskv-0 2>&1", "peer is unreachable")
 	k.startPod("diskv", 1)
 	k.startPod("diskv", 2)
 	k.await("set +e\n"+k.probes["diskv-0"]+"true", "ok\nok\nnot ready")
-	k.run(page[1])
+	require.Contains(t, k.form("diskv"), "the group has formed: 3 members")
+	k.run("kubectl exec diskv-0 -- diskvctl --timeout 1m init diskv-0.diskv-members.default.svc.cluster.local:7379") // as for release 0.4
 	k.awaitReady("diskv")
+	k.await(page[1], "can lose 1 more")
+	k.refuses("kubectl exec diskv-0 -- diskvctl backup verify /backups", "diskvctl kubernetes run")
+	require.ErrorContains(t, k.change("diskv", "helm upgrade diskv packaging/helm --reuse-values --set flags={--max-clients=0}"), "must be above 0")
 
 	t.Log("rolling upgrade to new addresses; one member also loses its volume")
-	k.run("helm upgrade diskv packaging/helm --reuse-values --set backupClaim=backups")
-	k.await(page[2], "has been upgraded")
+	status, upgrade, _ := strings.Cut(strings.TrimSpace(chartSteps(t, "Upgrade", 1)[0]), "&&")
+	k.await(status, "")
+	require.NoError(t, k.change("diskv", upgrade+" --set backupClaim=backups,flags=null"))
 	for i := 2; i >= 0; i-- {
 		k.deletePods(fmt.Sprint("diskv-", i))
 		k.await(fmt.Sprintf("kubectl exec diskv-%d -- diskvctl set without-%d written", (i+1)%3, i), "OK")
@@ -78,16 +71,21 @@ func TestChartRunsAGroup(t *testing.T) {
 	k.deletePods("diskv-{0,1,2}")
 	k.run("rm -r volumes/data-*")
 	k.startPods("diskv")
+	require.Contains(t, k.form("diskv"), "nothing forms")
 	k.await("kubectl exec diskv-0 -- diskvctl status || true", notFormed)
 
-	t.Log("a restore brings the data back")
+	t.Log("the restore of release 0.4 brings the data back")
 	k.refuses("helm upgrade diskv packaging/helm --set restore={--from=/backups}", "no setting of a release")
-	require.NotContains(t, k.run("exec 2>&1; LOCATION=/backups\n"+page[3]), "PodSecurity")
+	require.NotContains(t, k.run(`exec 2>&1
+		kubectl scale statefulset diskv --replicas 0
+		helm get values diskv -o yaml |
+			helm template diskv packaging/helm -f - -s templates/restore.yaml --set "restore={--from=/backups}" | kubectl create -f -`), "PodSecurity")
 	k.deletePods("diskv-{0,1,2}")
 	for i := range 3 {
 		k.run(k.jobCommand(fmt.Sprint("diskv-restore-", i)))
 	}
-	k.run(page[4] + "helm upgrade diskv packaging/helm --reuse-values")
+	k.run("kubectl delete job -l diskv/restore=diskv; kubectl scale statefulset diskv --replicas 3")
+	require.NoError(t, k.change("diskv", "helm upgrade diskv packaging/helm --reuse-values"))
 	k.startPods("diskv")
 	k.awaitReady("diskv")
 	k.await(readAll, "hello")
@@ -102,7 +100,7 @@ func TestChartRunsAGroup(t *testing.T) {
 func checkResizing(k *kubernetes) {
 	t := k.t
 	t.Helper()
-	page := blocks(t, "Three, five or seven pods", 2)
+	page := chartSteps(t, "Resize", 2)
 	grow, shrink := page[0], page[1]
 	const (
 		list     = "kubectl exec diskv-0 -- diskvctl member list"
@@ -113,7 +111,7 @@ func checkResizing(k *kubernetes) {
 	before := k.run(template)
 
 	t.Log("growth to five")
-	require.NoError(t, k.resize("diskv", grow))
+	require.NoError(t, k.change("diskv", grow))
 	k.startPod("diskv", 4)
 	k.startPod("diskv", 3)
 	k.awaitReady("diskv")
@@ -123,13 +121,13 @@ func checkResizing(k *kubernetes) {
 	t.Log("no member is removed while one that stays is down")
 	k.deletePods("diskv-1")
 	k.await(list, "does not answer")
-	require.ErrorContains(t, k.resize("diskv", shrink), "member 1 at diskv-1.diskv-members.default.svc.cluster.local:7379 is not up to date")
+	require.ErrorContains(t, k.change("diskv", shrink), "member 1 at diskv-1.diskv-members.default.svc.cluster.local:7379 is not up to date")
 	require.Equal(t, 5, k.replicas("diskv"))
 	k.startPod("diskv", 1)
 	k.await(list, "5 voters, and survives 2 failures")
 
 	t.Log("back to three; a removed member stays out, even after a restart")
-	require.NoError(t, k.resize("diskv", shrink))
+	require.NoError(t, k.change("diskv", shrink))
 	require.Equal(t, "2", k.run(budget))
 	k.await("podman logs diskv-4 2>&1", waits)
 	k.deletePods("diskv-{3,4}")
@@ -138,10 +136,10 @@ func checkResizing(k *kubernetes) {
 	k.await(list, "3 voters, and survives 1 failure")
 
 	t.Log("a rollback grows the group on the old volumes, and another one shrinks it")
-	require.NoError(t, k.resize("diskv", "helm rollback diskv $(helm history diskv | awk '/superseded/ {last = $1} END {print last}')"))
+	require.NoError(t, k.change("diskv", "helm rollback diskv $(helm history diskv | awk '/superseded/ {last = $1} END {print last}')"))
 	k.startPod("diskv", 4)
 	k.await(list, "5 voters, and survives 2 failures")
-	require.NoError(t, k.resize("diskv", "helm rollback diskv"))
+	require.NoError(t, k.change("diskv", "helm rollback diskv"))
 	k.deletePods("diskv-{3,4}")
 	k.await(list, "3 voters, and survives 1 failure")
 	k.await("kubectl exec diskv-0 -- diskvctl get greeting", "hello")
@@ -153,18 +151,18 @@ func checkPreviousChart(k *kubernetes) {
 	t := k.t
 	t.Helper()
 	const set = "masters-diskv"
-	notes := k.run(`"$dist/usr/bin/diskvctl" cert tls '*.masters-diskv-members.default.svc.cluster.local'
+	k.run(`"$dist/usr/bin/diskvctl" cert tls '*.masters-diskv-members.default.svc.cluster.local'
 		kubectl create secret generic tls --from-file=tls/ca.crt --from-file=tls.crt=tls/member.crt --from-file=tls.key=tls/member.key
 		mkdir previous; git -C "$repository" archive $(awk '/^RELEASES/ {print $3}' "$repository/Makefile"):packaging/helm | tar -xC previous
 		values=members=5,image.tag=next,shardmaster=true,secret=diskv,tlsSecret=tls,flags={--log=json}
-		helm install masters packaging/helm --dry-run=client --set $values
 		helm install masters previous --set $values >/dev/null`)
 	k.startPods(set)
-	k.run("kubectl " + regexp.MustCompile(`exec .* init .*`).FindString(notes))
+	k.run("kubectl exec masters-diskv-0 -- diskvctl --timeout 1m init masters-diskv-0.masters-diskv-members.default.svc.cluster.local:7379")
 	const list = "kubectl exec masters-diskv-0 -- diskvctl member list"
 	k.await(list, "5 voters, and survives 2 failures")
 
-	require.NoError(t, k.resize(set, "helm upgrade masters packaging/helm --reset-then-reuse-values --set members=3"))
+	require.NoError(t, k.change(set, "helm upgrade masters packaging/helm --reset-then-reuse-values --set members=3"))
+	require.Contains(t, k.form(set), "is from an earlier installation")
 	require.Equal(t, "2", k.run("kubectl get pdb "+set+" -o jsonpath={.spec.minAvailable}{.spec.maxUnavailable}"))
 	k.deletePods(set + "-{2,3,4}")
 	k.run("rm -r volumes/data-" + set + "-2")

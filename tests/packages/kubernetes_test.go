@@ -29,8 +29,8 @@ func startKubernetes(t *testing.T) *kubernetes {
 	t.Helper()
 	s := withImage(t).with(`export KUBECONFIG=$PWD/kubeconfig KUBECACHEDIR=$PWD/cache REGISTRY=localhost VERSION=next
 		kubectl() { if [ $1 = exec ]; then podman exec $2 "${@:4}"; else command kubectl "$@"; fi; }`)
-	s.run(`"$dist/usr/bin/diskvctl" cert api
-		sed -i 's/^settleSeconds: .*/settleSeconds: 1/' packaging/helm/values.yaml
+	s.run(`"$dist/usr/bin/diskvctl" cert api 10.1.0.1
+		sed -i 's/^settleSeconds: .*/settleSeconds: 1/; s/placementSeconds: .*/placementSeconds: 0/' packaging/helm/values.yaml
 		podman network create --subnet 10.1.0.0/24 pods
 		kubectl config set-cluster test --server https://127.0.0.1:6443 --certificate-authority api/ca.crt
 		kubectl config set-credentials test --client-certificate api/client.crt --client-key api/client.key
@@ -38,7 +38,8 @@ func startKubernetes(t *testing.T) *kubernetes {
 		kubectl config use-context test`)
 	s.background("etcd")
 	s.await("curl -fsS --noproxy '*' 127.0.0.1:2379/health", "true")
-	s.background(`kube-apiserver --etcd-servers http://127.0.0.1:2379 --bind-address 127.0.0.1 --advertise-address 10.1.0.1 \
+	// The pods need the API server too. All addresses belong to the private network namespace of the test.
+	s.background(`kube-apiserver --etcd-servers http://127.0.0.1:2379 --bind-address 0.0.0.0 --advertise-address 10.1.0.1 \
 		--tls-cert-file api/member.crt --tls-private-key-file api/member.key --client-ca-file api/ca.crt \
 		--service-account-issuer test --service-account-key-file api/member.crt --service-account-signing-key-file api/member.key \
 		--service-cluster-ip-range 10.2.0.0/24 --watch-cache=false`)
@@ -71,7 +72,11 @@ type container struct {
 type podSpec struct {
 	SecurityContext struct{ RunAsUser, RunAsGroup, FSGroup int }
 	Containers      [1]container
-	Volumes         []struct {
+
+	ServiceAccountName           string
+	AutomountServiceAccountToken *bool
+
+	Volumes []struct {
 		Name                  string
 		PersistentVolumeClaim struct{ ClaimName string }
 		Secret                struct {
@@ -145,6 +150,11 @@ func (k *kubernetes) podCommand(pod string, spec podSpec, flags string) string {
 			require.NoError(k.t, os.WriteFile(filepath.Join(dir(v.Name), name), content, v.Secret.DefaultMode))
 		}
 	}
+	if mounts := spec.AutomountServiceAccountToken; mounts == nil || *mounts {
+		k.run(fmt.Sprintf("mkdir -p %s; cp api/ca.crt %[1]s; echo default > %[1]s/namespace; kubectl create token %s > %[1]s/token; chmod -R a+rX %[1]s",
+			dir("account"), spec.ServiceAccountName))
+		flags += " -e KUBERNETES_SERVICE_HOST=10.1.0.1 -e KUBERNETES_SERVICE_PORT=6443 -v " + dir("account") + ":/var/run/secrets/kubernetes.io/serviceaccount"
+	}
 	return fmt.Sprintf("podman run --name %s --network pods --user %d:%d --read-only --read-only-tmpfs=false --cap-drop ALL %s %s '%s'",
 		pod, user.RunAsUser, user.RunAsGroup, flags, c.Image, expand(strings.Join(append(c.Command, c.Args...), "' '")))
 }
@@ -157,16 +167,23 @@ func (k *kubernetes) jobCommand(job string) string {
 	return k.podCommand(job, spec, "--rm --ip 10.1.0.250")
 }
 
-// resize runs a command of Helm, and the job for which it waits. The error has the output of both.
-func (k *kubernetes) resize(set, helm string) error {
+// form runs the job that forms a group, and returns its output.
+func (k *kubernetes) form(set string) string {
+	k.t.Helper()
+	return k.run(k.jobCommand(k.run("kubectl get job -l diskv/form=" + set + " -o jsonpath={.items[*].metadata.name}")))
+}
+
+// change runs a command of Helm, and the hook for which it waits. The error has the output of both.
+func (k *kubernetes) change(set, helm string) error {
 	k.t.Helper()
 	ended := make(chan error, 1)
 	go func() {
 		_, err := k.try(helm)
 		ended <- err
 	}()
-	job := set + "-resize"
-	k.await(fmt.Sprintf(`kubectl get job %s -o jsonpath='begun:{.status.startTime}.'`, job), "begun:.")
+	unstarted := "kubectl get job -l diskv/check=" + set + ` -o go-template='{{range .items}}{{if not .status.startTime}}{{.metadata.name}}{{end}}{{end}}'`
+	k.await(unstarted, set)
+	job := k.run(unstarted)
 	_, failure := k.try(k.jobCommand(job))
 	now := time.Now().UTC().Format(time.RFC3339)
 	status := `"succeeded": 1, "completionTime": "NOW", "conditions": [{"type": "SuccessCriteriaMet", "status": "True"}, {"type": "Complete", "status": "True"}]`

@@ -28,11 +28,17 @@ const patience = 2 * time.Minute
 
 var repository, _ = filepath.Abs("../..")
 
-// blocks returns the n blocks of commands in a section of the page. They repeat a failed
-// `diskvctl set`, which may time out on a busy machine.
+// blocks returns the n blocks of commands in a section of docs/install.md.
 func blocks(t *testing.T, heading string, n int) []string {
 	t.Helper()
-	page, err := os.ReadFile(repository + "/docs/install.md")
+	return blocksOf(t, "install.md", heading, n)
+}
+
+// blocksOf returns the n blocks of commands in a section of a page. They repeat a failed
+// `diskvctl set`, which may time out on a busy machine.
+func blocksOf(t *testing.T, name, heading string, n int) []string {
+	t.Helper()
+	page, err := os.ReadFile(repository + "/docs/" + name)
 	require.NoError(t, err)
 	_, section, _ := strings.Cut(string(page), "\n## "+heading+"\n")
 	section, _, _ = strings.Cut(section, "\n## ")

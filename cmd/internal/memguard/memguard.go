@@ -9,6 +9,9 @@
 //  2. If the process outgrows its budget all the same, the guard cancels its [Optional] work.
 //  3. If that does not help and a member shares the memory, the guard ends the process with an error.
 //
+// In the pod of a member the tool does not begin at all. Kubernetes may kill the whole container for one allocation
+// between two measurements, and a job with its own memory is one command away.
+//
 // It exits instead of returning an error. That covers each allocation, and no repair can mistake a lack of memory for damage.
 // The tools survive a crash at any point, so they survive this too.
 package memguard
@@ -72,6 +75,9 @@ func ProtectUnless(cmd *cobra.Command, stateless *bool) *cobra.Command {
 			return run(cmd, args)
 		}
 		w := newWatch(os.DirFS("/"))
+		if err := w.refuseInPod(os.Getenv("DISKV_ADVERTISE"), cmd.CommandPath()); err != nil {
+			return err
+		}
 		limitTo(w.measure().budget)
 		go guard(w, cmd.Root().Name())
 		return run(cmd, args)

@@ -10,6 +10,7 @@ import (
 	"diskv/internal/cgroup"
 	"diskv/internal/cli"
 	"diskv/internal/memneed"
+	"diskv/internal/pod"
 )
 
 // scope is the machine, or a cgroup with a limit around this process.
@@ -138,6 +139,16 @@ func (w *watch) refusal(m measurement) error {
 	}
 	return fmt.Errorf("not enough memory: this command needs %s, but can have only %s in %s; it has not finished, so run it again %s, or add --%s",
 		need, cli.Size(m.budget), where, remedy, overrideFlag)
+}
+
+// refuseInPod returns an error if the tool runs beside a member whose address is that of a pod.
+func (w *watch) refuseInPod(address, command string) error {
+	p, ok := pod.At(address)
+	if !ok || len(w.members) == 0 {
+		return nil
+	}
+	return fmt.Errorf("this command shares the memory limit of the member in %s, and could get it killed: run it in a job of its own, with %s -- %s ...",
+		p.Name, p.Command("run"), command)
 }
 
 // anonymous returns the memory of a process that is not backed by files, or 0 if the process is gone.

@@ -132,3 +132,12 @@ func TestTinyToolsAndOtherSystemsAreNeverRefused(t *testing.T) {
 	require.False(t, newWatch(full).measure().short())
 	require.False(t, newWatch(fstest.MapFS{}).measure().short())
 }
+
+func TestToolRefusesInThePodOfAMember(t *testing.T) {
+	const address = "diskv-1.diskv-members.shop.svc.cluster.local:7379"
+	alone := machine(8000, 7000).pod(10, 10)
+	require.NoError(t, newWatch(alone).refuseInPod(address, "diskvctl undo"))
+	beside := newWatch(alone.process("1", "0::/pod", 40, "diskvd"))
+	require.NoError(t, beside.refuseInPod("10.0.0.1:7379", "diskvctl undo"))
+	require.ErrorContains(t, beside.refuseInPod(address, "diskvctl undo"), "with diskvctl kubernetes run -n shop -- diskvctl undo ...")
+}

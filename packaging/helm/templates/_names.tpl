@@ -21,3 +21,22 @@
 {{- define "diskv.firstRelease" -}}
 {{ regexFind "^v?0\\.1([.@-]|$)" (toString .Values.image.tag) }}
 {{- end }}
+
+{{- /* Not empty if the image is of release 0.5 or later, and so has the commands of the chart's jobs. */}}
+{{- define "diskv.hasJobs" -}}
+{{ if not (regexMatch "^v?0\\.[1-4]([.@-]|$)" (toString .Values.image.tag)) }}true{{ end }}
+{{- end }}
+
+{{- define "diskv.secret" -}}
+{{ .Values.secret | default (include "diskv.name" .) }}
+{{- end }}
+
+{{- /* A map whose values are strings, as labels and annotations need. --set makes numbers and booleans. */}}
+{{- define "diskv.texts" -}}
+{{ $texts := dict }}{{ range $name, $value := . }}{{ $_ := set $texts $name (kindIs "string" $value | ternary $value (toJson $value)) }}{{ end }}{{ toJson $texts }}
+{{- end }}
+
+{{- /* The names of the first pods, or of their claims, as a list. The argument is the prefix. */}}
+{{- define "diskv.ordinals" -}}
+[{{ range $i := until 7 }}{{ if $i }}, {{ end }}{{ $ }}-{{ $i }}{{ end }}]
+{{- end }}

@@ -1,6 +1,12 @@
-{{- /* Members and jobs share these fields. */}}
+{{- /* The fields of a pod that does not call the API server. */}}
 {{- define "diskv.pod" -}}
 automountServiceAccountToken: false
+serviceAccountName: {{ quote .Values.serviceAccountName }}
+{{ include "diskv.anyPod" . }}
+{{- end }}
+
+{{- /* Members and jobs share these fields. */}}
+{{- define "diskv.anyPod" -}}
 # The variables of services would begin with DISKV_, like those of flags.
 enableServiceLinks: false
 # Resolve the full names of members without the search domains.
@@ -10,7 +16,6 @@ imagePullSecrets: {{ toJson .Values.image.pullSecrets }}
 nodeSelector: {{ toJson .Values.nodeSelector }}
 tolerations: {{ toJson .Values.tolerations }}
 priorityClassName: {{ quote .Values.priorityClassName }}
-serviceAccountName: {{ quote .Values.serviceAccountName }}
 securityContext:
   runAsNonRoot: true
   runAsUser: 65532
@@ -23,7 +28,6 @@ securityContext:
 {{- define "diskv.container" -}}
 image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
 imagePullPolicy: {{ .Values.image.pullPolicy }}
-envFrom: {{ toJson .Values.envFrom }}
 terminationMessagePolicy: FallbackToLogsOnError
 securityContext:
   allowPrivilegeEscalation: false
@@ -36,11 +40,13 @@ securityContext:
 # For diskvctl. The first three pods exist in a group of any size.
 - {name: DISKV_ADDR, value: "{{ include "diskv.addresses" (list . 3) }}"}
 - {name: DISKV_PASSWORD_FILE, value: /etc/diskv/access/password}
+- {name: DISKV_CLUSTER_SECRET_FILE, value: /etc/diskv/access/secret}
 {{- if .Values.tlsSecret }}
 - {name: DISKV_TLS_CA_FILE, value: /etc/diskv/tls/ca.crt}
 - {name: DISKV_TLS_CERT_FILE, value: /etc/diskv/tls/tls.crt}
 - {name: DISKV_TLS_KEY_FILE, value: /etc/diskv/tls/tls.key}
 {{- end }}
+{{- include "diskv.extraEnv" . }}
 {{- end }}
 
 {{- define "diskv.accessMounts" -}}
@@ -52,9 +58,63 @@ securityContext:
 
 {{- define "diskv.accessVolumes" -}}
 - name: access
-  secret: {secretName: {{ .Values.secret | default (include "diskv.name" .) | quote }}, defaultMode: 0440}
+  secret: {secretName: {{ include "diskv.secret" . | quote }}, defaultMode: 0440}
 {{- with .Values.tlsSecret }}
 - name: tls
   secret: {secretName: {{ quote . }}, defaultMode: 0440}
 {{- end }}
+{{- end }}
+
+{{- define "diskv.extraEnv" -}}
+{{- range $name, $value := include "diskv.texts" .Values.env | fromJson }}
+- {name: {{ quote $name }}, value: {{ quote $value }}}
+{{- end }}
+{{- end }}
+
+{{- /* The mounts and volumes for the archive, and those of the user. */}}
+{{- define "diskv.extraMounts" -}}
+{{- if .Values.backupClaim }}
+- {name: backups, mountPath: /backups}
+{{- end }}
+{{- range .Values.extraVolumeMounts }}
+- {{ toJson . }}
+{{- end }}
+{{- end }}
+
+{{- define "diskv.extraVolumes" -}}
+{{- with .Values.backupClaim }}
+- {name: backups, persistentVolumeClaim: {claimName: {{ quote . }}}}
+{{- end }}
+{{- range .Values.extraVolumes }}
+- {{ toJson . }}
+{{- end }}
+{{- end }}
+
+{{- /* The variables of diskvd that the check of an upgrade needs too. */}}
+{{- define "diskv.memberEnv" -}}
+- {name: DISKV_AWAIT_PLACE, value: "true"}
+{{- if include "diskv.hasJobs" . }}
+- {name: DISKV_AWAIT_INIT, value: "true"}
+{{- end }}
+{{- if include "diskv.files" . }}
+- {name: DISKV_CONFIG, value: /etc/diskv/config/diskv.conf}
+{{- end }}
+{{ include "diskv.accessEnv" . }}
+{{- end }}
+
+{{- /* The config file and the ACL file as the data of a Secret, or nothing. */}}
+{{- define "diskv.files" -}}
+{{- $config := .Values.diskvConfig | default "" }}
+{{- with (.Values.auth).aclConfig }}
+{{- $config = print $config "\naclfile /etc/diskv/config/users.acl" }}
+users.acl: {{ b64enc . | quote }}
+{{- end }}
+{{- with $config }}
+diskv.conf: {{ print . "\n" | b64enc | quote }}
+{{- end }}
+{{- end }}
+
+{{- /* The rule that keeps pods apart. The argument is a list of the context and the labels of those pods. */}}
+{{- define "diskv.apart" -}}
+{{ dict "topologyKey" (first .).Values.spreadBy "labelSelector" (dict "matchLabels" (last .)) | toJson }}
 {{- end }}

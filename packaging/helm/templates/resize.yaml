@@ -1,5 +1,6 @@
 {{- /*
-This job changes the members before Helm changes the pods, and its failure stops Helm. Pods never add
+With an image before 0.5, this job replaces that of check.yaml.
+It changes the members before Helm changes the pods, and its failure stops Helm. Pods never add
 or remove themselves. A rollback always runs it, because the size that it will meet is unknown now.
 */}}
 {{- $name := include "diskv.name" . }}
@@ -10,6 +11,7 @@ or remove themselves. A rollback always runs it, because the size that it will m
 {{- if $changes }}
 {{- fail (printf "the members of diskv 0.1 are fixed: set members to %s, and upgrade the image first" $before) }}
 {{- end }}
+{{- else if include "diskv.hasJobs" . }}
 {{- /* helm template sees no cluster. Its users would run the job at the installation too. */}}
 {{- else if lookup "v1" "Service" .Release.Namespace "" }}
 {{- /* An upgrade that has failed may have changed members, but not the StatefulSet. */}}
@@ -32,13 +34,14 @@ spec:
   ttlSecondsAfterFinished: 604800
   template:
     metadata:
-      labels: {diskv/resize: {{ $name }}}
+      labels: {diskv/resize: {{ $name }}, diskv/job: {{ $name }}}
     spec:
       {{- include "diskv.pod" . | nindent 6 }}
       restartPolicy: Never
       containers:
         - name: resize
           {{- include "diskv.container" . | nindent 10 }}
+          envFrom: {{ toJson .Values.envFrom }}
           resources:
             requests: {cpu: 50m, memory: 128Mi}
             limits: {memory: 128Mi}

@@ -1,8 +1,9 @@
+{{- /* The restore of release 0.4, for the scripts that use it. */}}
 {{- if .Values.restore }}
 {{- $name := include "diskv.name" . }}
 {{- /* Only helm template sees no cluster. A release must not have these jobs, because a rollback would repeat them. */}}
 {{- if lookup "v1" "Service" .Release.Namespace "" }}
-{{- fail "restore is no setting of a release: use helm template, as docs/install.md shows" }}
+{{- fail "restore is no setting of a release: use diskvctl kubernetes restore, as docs/kubernetes.md#restore shows" }}
 {{- end }}
 {{- range $i := until (int .Values.members) }}
 ---
@@ -23,6 +24,7 @@ spec:
       containers:
         - name: restore
           {{- include "diskv.container" $ | nindent 10 }}
+          envFrom: {{ toJson $.Values.envFrom }}
           resources: {{ toJson $.Values.resources }}
           command: [diskvctl, restore, --dir=/data, --index={{ $i }}, --members={{ $.Values.members }}]
           args: {{ toJson $.Values.restore }}

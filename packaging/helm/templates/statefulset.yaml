@@ -3,14 +3,19 @@
 {{- $members := toString .Values.members }}
 {{- /* With --reuse-values, a release of 0.1 lacks this value. */}}
 {{- $settle := hasKey .Values "settleSeconds" | ternary .Values.settleSeconds 30 | int }}
-{{- if gt (len $name) 52 }}
-{{- fail "the name of the release is too long for a StatefulSet: use at most 46 characters" }}
+{{- $labels := include "diskv.labels" . | fromYaml }}
+{{- $annotations := include "diskv.texts" .Values.podAnnotations | fromJson }}
+{{- with include "diskv.files" . }}
+{{- $_ := set $annotations "diskv/files" (sha256sum .) }}
 {{- end }}
-{{- range .Values.flags }}
-{{- if regexMatch "^--(advertise|await-place|bootstrap|dir|http|index|join|listen|peers|replace|tls-auth-clients)(=|$)" . }}
-{{- fail (printf "flags: %s conflicts with the addresses, volumes or probes of the chart: remove it" .) }}
+{{- $affinity := .Values.affinity | default dict | deepCopy }}
+{{- if .Values.spreadBy }}
+{{- $required := "requiredDuringSchedulingIgnoredDuringExecution" }}
+{{- $anti := $affinity.podAntiAffinity | default dict }}
+{{- $_ := set $anti $required (prepend (get $anti $required | default list) (include "diskv.apart" (list . $labels) | fromJson)) }}
+{{- $_ := set $affinity "podAntiAffinity" $anti }}
 {{- end }}
-{{- end -}}
+{{- include "diskv.checkValues" . -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -18,6 +23,7 @@ metadata:
   labels: {{ include "diskv.labels" . }}
   annotations:
     diskv/members: {{ quote $members }}
+    diskv/spread-by: {{ .Values.spreadBy | default "" | quote }}
 spec:
   replicas: {{ $members }}
   serviceName: {{ $name }}-members
@@ -30,17 +36,15 @@ spec:
     matchLabels: {{ include "diskv.labels" . }}
   template:
     metadata:
-      labels: {{ include "diskv.labels" . }}
-      annotations: {{ toJson .Values.podAnnotations }}
+      labels: {{ merge (deepCopy $labels) (include "diskv.texts" .Values.podLabels | fromJson) | toJson }}
+      annotations: {{ toJson $annotations }}
     spec:
       {{- include "diskv.pod" . | nindent 6 }}
-      {{- if .Values.spreadBy }}
-      affinity:
-        podAntiAffinity:
-          requiredDuringSchedulingIgnoredDuringExecution:
-            - topologyKey: {{ quote .Values.spreadBy }}
-              labelSelector:
-                matchLabels: {{ include "diskv.labels" . }}
+      {{- with $affinity }}
+      affinity: {{ toJson . }}
+      {{- end }}
+      {{- with .Values.topologySpreadConstraints }}
+      topologySpreadConstraints: {{ toJson . }}
       {{- end }}
       containers:
         - name: diskv
@@ -53,9 +57,8 @@ spec:
             - {name: DISKV_ADVERTISE, value: "$(POD){{ include "diskv.suffix" . }}"}
             # The list is no part of the template, so a change of the size restarts no member.
             - {name: DISKV_PEERS, valueFrom: {configMapKeyRef: {name: {{ $name }}-peers, key: peers}}}
-            - {name: DISKV_AWAIT_PLACE, value: "true"}
-            - {name: DISKV_CLUSTER_SECRET_FILE, value: /etc/diskv/access/secret}
-            {{- include "diskv.accessEnv" . | nindent 12 }}
+            {{- include "diskv.memberEnv" . | nindent 12 }}
+          envFrom: {{ toJson .Values.envFrom }}
           ports:
             - {name: redis, containerPort: 7379}
             - {name: http, containerPort: 8379}
@@ -78,17 +81,18 @@ spec:
             failureThreshold: 3
           volumeMounts:
             - {name: data, mountPath: /data}
-            - {name: tmp, mountPath: /tmp}
-            {{- if .Values.backupClaim }}
-            - {name: backups, mountPath: /backups}
+            {{- if include "diskv.files" . }}
+            - {name: config, mountPath: /etc/diskv/config, readOnly: true}
             {{- end }}
             {{- include "diskv.accessMounts" . | nindent 12 }}
+            {{- include "diskv.extraMounts" . | nindent 12 }}
+      # A member needs no emptyDir, which kubectl drain would refuse to delete.
       volumes:
-        - {name: tmp, emptyDir: {}}
-        {{- with .Values.backupClaim }}
-        - {name: backups, persistentVolumeClaim: {claimName: {{ quote . }}}}
+        {{- if include "diskv.files" . }}
+        - {name: config, secret: {secretName: {{ $name }}-config, defaultMode: 0440}}
         {{- end }}
         {{- include "diskv.accessVolumes" . | nindent 8 }}
+        {{- include "diskv.extraVolumes" . | nindent 8 }}
   volumeClaimTemplates:
     - metadata:
         name: data

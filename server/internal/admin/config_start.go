@@ -18,6 +18,7 @@ var startSettings = []setting{
 	sharedSetting(groupopt.BackupKey),
 	{name: "bind", get: func(s *Service) string { host, _ := cluster.HostPort(s.Router.Addr()); return host }},
 	{name: "bootstrap", get: func(s *Service) string { return yesNo(s.opts.Bootstrap) }},
+	{name: "await-init", get: func(s *Service) string { return yesNo(s.opts.AwaitInit) }},
 	{name: "await-place", get: func(s *Service) string { return yesNo(s.opts.AwaitPlace) }},
 	{name: "check", get: fixed("no")}, // with it no member runs
 	{name: "cluster-enabled", get: func(s *Service) string { return yesNo(s.Cluster.Clustered()) }},

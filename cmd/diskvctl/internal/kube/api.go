@@ -1,0 +1,156 @@
+// Package kube operates a group that the Helm chart runs on Kubernetes.
+//
+// One part runs in the chart's jobs, with the few rights of their service accounts: [Forming], [Change] and
+// [Release.SwitchTLS]. The other part runs on the operator's workstation, with the operator's rights: [Tools], and
+// [Release.Replace]. So nothing in the cluster may start a pod or delete a volume. docs/dev/kubernetes.md has the arguments.
+//
+// The package sends a few plain requests to the API server, because client-go would double the time of the build.
+package kube
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"time"
+)
+
+const (
+	requestTimeout = 30 * time.Second
+	pollInterval   = 500 * time.Millisecond
+)
+
+// The content types of patches.
+const (
+	mergePatch = "application/merge-patch+json"
+	applyPatch = "application/apply-patch+yaml"
+)
+
+// API is an API server, as seen from one namespace.
+type API struct {
+	Client    *http.Client
+	URL       string
+	Namespace string
+	tokenFile string // empty behind kubectl proxy
+}
+
+// statusError is a refusal of the API server.
+type statusError struct {
+	code    int
+	message string
+}
+
+func (e *statusError) Error() string { return e.message }
+
+func hasCode(err error, code int) bool {
+	status, ok := errors.AsType[*statusError](err)
+	return ok && status.code == code
+}
+
+func notFound(err error) bool { return hasCode(err, http.StatusNotFound) }
+
+// kind is a collection of objects.
+type kind struct{ group, plural string }
+
+var (
+	pods         = kind{"/api/v1", "pods"}
+	claims       = kind{"/api/v1", "persistentvolumeclaims"}
+	configMaps   = kind{"/api/v1", "configmaps"}
+	secrets      = kind{"/api/v1", "secrets"}
+	statefulSets = kind{"/apis/apps/v1", "statefulsets"}
+	replicaSets  = kind{"/apis/apps/v1", "replicasets"}
+	jobs         = kind{"/apis/batch/v1", "jobs"}
+	roles        = kind{"/apis/rbac.authorization.k8s.io/v1", "roles"}
+)
+
+// path returns the path of the collection, followed by a name or a query.
+func (a *API) path(k kind, rest string) string {
+	return k.group + "/namespaces/" + a.Namespace + "/" + k.plural + rest
+}
+
+// open sends a request, and returns the body of a successful answer.
+func (a *API) open(ctx context.Context, method, path, contentType string, body any) (io.ReadCloser, error) {
+	var content bytes.Buffer
+	if body != nil {
+		if err := json.NewEncoder(&content).Encode(body); err != nil {
+			return nil, err
+		}
+	}
+	request, err := http.NewRequestWithContext(ctx, method, a.URL+path, &content)
+	if err != nil {
+		return nil, err
+	}
+	request.Header.Set("Content-Type", contentType)
+	if err := a.authorize(request); err != nil {
+		return nil, err
+	}
+	response, err := a.Client.Do(request)
+	if err != nil {
+		return nil, fmt.Errorf("the API server of Kubernetes does not answer: %w", err)
+	}
+	if response.StatusCode < http.StatusMultipleChoices {
+		return response.Body, nil
+	}
+	defer response.Body.Close()
+	status := struct{ Message string }{method + " " + path + ": " + response.Status}
+	_ = json.NewDecoder(response.Body).Decode(&status) // a proxy may answer without JSON
+	return nil, &statusError{response.StatusCode, status.Message}
+}
+
+// do sends a request, and decodes the answer into out, unless that is nil.
+func (a *API) do(ctx context.Context, method, path, contentType string, body, out any) error {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	answer, err := a.open(ctx, method, path, contentType, body)
+	if err != nil {
+		return err
+	}
+	defer answer.Close()
+	if out == nil {
+		out = new(any)
+	}
+	return json.NewDecoder(answer).Decode(out)
+}
+
+func (a *API) get(ctx context.Context, k kind, name string, out any) error {
+	return a.do(ctx, http.MethodGet, a.path(k, "/"+name), "", nil, out)
+}
+
+func (a *API) listPods(ctx context.Context, selector string) ([]pod, error) {
+	var list struct{ Items []pod }
+	err := a.do(ctx, http.MethodGet, a.path(pods, "?labelSelector="+selector), "", nil, &list)
+	return list.Items, err
+}
+
+// fieldManager is the owner of the fields that this package changes.
+const fieldManager = "diskvctl"
+
+func (a *API) patch(ctx context.Context, k kind, name string, change object) error {
+	return a.do(ctx, http.MethodPatch, a.path(k, "/"+name+"?fieldManager="+fieldManager), mergePatch, change, nil)
+}
+
+// remove deletes an object, but no successor with the same name. One that is gone is no error.
+func (a *API) remove(ctx context.Context, k kind, m metadata, options object) error {
+	body := object{"preconditions": object{"uid": m.UID}, "propagationPolicy": "Background"}
+	for name, value := range options {
+		body[name] = value
+	}
+	err := a.do(ctx, http.MethodDelete, a.path(k, "/"+m.Name), "application/json", body, nil)
+	if notFound(err) || hasCode(err, http.StatusConflict) {
+		return nil
+	}
+	return err
+}
+
+// pause waits, unless ctx ends first.
+func pause(ctx context.Context, d time.Duration) error {
+	select {
+	case <-time.After(d):
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}

@@ -1,0 +1,195 @@
+package kube
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"reflect"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// Installed is a release before a change.
+type Installed struct {
+	Members int
+
+	set      *statefulSet // nil if it was deleted to grow the volumes
+	template *podSpec
+	pods     map[int]*pod
+}
+
+// Installed returns the present state of the release, or nil if it has neither a StatefulSet nor pods.
+func (r *Release) Installed(ctx context.Context) (*Installed, error) {
+	all, err := r.memberPods(ctx)
+	if err != nil {
+		return nil, err
+	}
+	set, err := r.statefulSet(ctx)
+	if err == nil {
+		return &Installed{Members: set.members(), set: set, template: &set.Spec.Template.Spec, pods: all}, nil
+	}
+	if !notFound(err) {
+		return nil, err
+	}
+	if len(all) == 0 {
+		return nil, nil
+	}
+	now := &Installed{pods: all}
+	for i, p := range all {
+		if i >= now.Members {
+			now.Members = i + 1
+			now.template = &p.Spec
+		}
+	}
+	return now, nil
+}
+
+// Change is the state that an upgrade or a rollback wants.
+type Change struct {
+	Members                   int
+	Suffix                    string // of the members' addresses, after the name of the pod
+	Shardmaster, TLS          bool
+	MaySwitchTLS              bool
+	StorageSize, StorageClass string
+	SpreadBy                  string
+	// PlacementWait is the time that the scheduler gets to find nodes. With 0 it is not asked.
+	PlacementWait time.Duration
+}
+
+// SwitchesTLS reports whether most members must begin or cease to use TLS.
+func (c *Change) SwitchesTLS(now *Installed) bool {
+	if len(now.pods) == 0 {
+		return now.template.hasTLS() != c.TLS
+	}
+	others := 0
+	for _, p := range now.pods {
+		if p.Spec.hasTLS() != c.TLS {
+			others++
+		}
+	}
+	return others > len(now.pods)/2
+}
+
+// Check returns the reason why the change cannot work, as far as the objects tell.
+func (c *Change) Check(now *Installed) error {
+	grows := c.Members > now.Members
+	switch {
+	case now.template.isShardmaster() != c.Shardmaster:
+		return errors.New("shardmaster cannot change, because the volumes have the data of the other kind: install another release")
+	case !strings.HasSuffix(now.template.variable("DISKV_ADVERTISE"), c.Suffix):
+		return errors.New("clusterDomain cannot change, because the group knows its members by their names: keep the former value")
+	case c.SwitchesTLS(now) && !c.MaySwitchTLS:
+		return fmt.Errorf("members with and without TLS cannot talk to each other, so all must restart together: permit that stop with switchTLS=%s,"+
+			" as docs/kubernetes.md#turn-on-tls shows", map[bool]string{true: "enable", false: "disable"}[c.TLS])
+	case c.SwitchesTLS(now) && c.Members != now.Members:
+		return errors.New("TLS and members cannot change together: change one of them first")
+	case now.set == nil:
+		return nil
+	case grows && now.spreadBy() != c.SpreadBy:
+		return errors.New("the rule of the running pods would also apply to the new ones: change spreadBy first, and members after that rollout")
+	case grows && now.set.Status.UpdatedReplicas < now.set.Status.Replicas:
+		return errors.New("a rollout is under way: let it end first, and then change members")
+	}
+	return c.checkStorage(now.set)
+}
+
+func (c *Change) checkStorage(set *statefulSet) error {
+	for _, volume := range set.Spec.VolumeClaimTemplates {
+		if size := volume.Spec.Resources.Requests.Storage; !sameQuantity(size, c.StorageSize) {
+			return fmt.Errorf("storage.size is %s, and a StatefulSet cannot change it: follow \"Grow a volume\" in docs/kubernetes.md#grow-a-volume", size)
+		}
+		if class := volume.Spec.StorageClassName; class != c.StorageClass {
+			return fmt.Errorf("storage.className is %q, and volumes cannot change it: keep that value, or restore a backup into another release", class)
+		}
+	}
+	return nil
+}
+
+// sameQuantity compares two sizes. The API server shortens 1024Mi to 1Gi.
+func sameQuantity(a, b string) bool { return a == b || math.Abs(quantity(a)-quantity(b)) < 1 }
+
+// quantity returns the bytes of a size, or NaN.
+func quantity(size string) float64 {
+	base, unit := 1000.0, 1.0
+	if decimal, binary := strings.CutSuffix(size, "i"); binary {
+		size = decimal
+		base = 1024
+	}
+	if i := strings.IndexAny(size, "kKMGTP"); i >= 0 && i == len(size)-1 {
+		unit = math.Pow(base, float64(1+strings.Index("KMGTP", strings.ToUpper(size[i:]))))
+		size = size[:i]
+	}
+	n, err := strconv.ParseFloat(size, 64)
+	if err != nil {
+		return math.NaN()
+	}
+	return n * unit
+}
+
+// spreadBy returns that value of the installed chart.
+func (now *Installed) spreadBy() string {
+	if now.set != nil {
+		if label, noted := now.set.Metadata.Annotations["diskv/spread-by"]; noted {
+			return label
+		}
+	}
+	if terms := now.template.Affinity.PodAntiAffinity.Required; len(terms) > 0 { // the chart's own comes first
+		return terms[0].TopologyKey
+	}
+	return ""
+}
+
+// CheckPlacement returns an error if the cluster lacks nodes for more members, or for their new rules. It lets the scheduler place
+// a small pod for each member. That needs no right to read nodes, heeds taints, and gives an autoscaler its chance.
+func (c *Change) CheckPlacement(ctx context.Context, r *Release, now *Installed) error {
+	if c.PlacementWait == 0 {
+		return nil
+	}
+	name := r.Name + "-place"
+	var trial struct {
+		Spec struct{ Template struct{ Spec podSpec } }
+	}
+	if err := r.API.get(ctx, replicaSets, name, &trial); err != nil {
+		return err
+	}
+	if c.Members <= now.Members && c.SpreadBy == now.spreadBy() && sameNodes(&trial.Spec.Template.Spec, now.template) {
+		return nil
+	}
+	scale := func(ctx context.Context, n int) error {
+		return r.API.patch(ctx, replicaSets, name+"/scale", object{"spec": object{"replicas": n}})
+	}
+	if err := scale(ctx, c.Members); err != nil {
+		return err
+	}
+	defer func() { _ = scale(context.WithoutCancel(ctx), 0) }() // Helm deletes the pods too
+	return r.await(ctx, c.PlacementWait, func() (string, error) {
+		all, err := r.API.listPods(ctx, "diskv/place%3D"+r.Name)
+		return c.unplaced(all), err
+	})
+}
+
+// sameNodes reports whether two pods may run on the same nodes.
+func sameNodes(a, b *podSpec) bool {
+	return reflect.DeepEqual(a.NodeSelector, b.NodeSelector) && reflect.DeepEqual(a.Tolerations, b.Tolerations) &&
+		reflect.DeepEqual(a.Affinity.NodeAffinity, b.Affinity.NodeAffinity)
+}
+
+// unplaced describes the lack of nodes for the trial's pods, or returns an empty string.
+func (c *Change) unplaced(trial []pod) string {
+	placed, why := 0, "see kubectl get events"
+	for _, p := range trial {
+		switch {
+		case p.Metadata.DeletionTimestamp != nil:
+		case p.Spec.NodeName != "":
+			placed++
+		case p.condition("PodScheduled").Message != "":
+			why, _, _ = strings.Cut(p.condition("PodScheduled").Message, ". ")
+		}
+	}
+	if placed >= c.Members {
+		return ""
+	}
+	return fmt.Sprintf("the scheduler can place only %d of %d members (%s): add nodes, or let members share nodes with spreadBy= first", placed, c.Members, why)
+}

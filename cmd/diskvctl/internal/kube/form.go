@@ -1,0 +1,160 @@
+package kube
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"net/http"
+	"time"
+
+	"diskv/paxos"
+)
+
+// Empty volumes look like those of a new group, also if they only are not mounted. So a ConfigMap records that the group
+// has existed, and the job orders the members to form only after it has itself changed that record from new to formed.
+// That change succeeds once.
+
+// The states of the record.
+const (
+	stateNew    = "new"
+	stateFormed = "formed"
+)
+
+// Sighting is what the members tell about their group.
+type Sighting struct {
+	Exists   bool   // some member has data, or knows that the group has run
+	Obstacle string // why the members cannot form a group now; empty if they can
+}
+
+// Group is the members, as the job that forms them sees them.
+type Group interface {
+	Look(ctx context.Context) Sighting
+	// History returns the location of a history of this group in the archive of its members, or an empty string.
+	History(ctx context.Context) (string, error)
+	// Form orders the members to form the group, and returns its description.
+	Form(ctx context.Context) (string, error)
+}
+
+// Forming is one run of the job that forms a group.
+type Forming struct {
+	*Release
+	Group   Group
+	Allowed bool // the chart's value form
+
+	attempt string // marks the record that this run writes, because the answer to that write can get lost
+}
+
+// archivePause is the time between two looks at an archive that prevents the forming. Requests to S3 cost money.
+const archivePause = 15 * time.Second
+
+func (f *Forming) recordName() string { return f.Name + "-formed" }
+
+// Run forms the group if it has never existed. It returns when the record says formed, and outlasts all other faults.
+func (f *Forming) Run(ctx context.Context) error {
+	f.attempt = rand.Text()
+	var record configMap
+	err := f.await(ctx, 0, func() (string, error) {
+		record = configMap{}
+		obstacle, err := f.advance(ctx, &record)
+		if err != nil {
+			return "the record " + f.recordName() + " cannot be read or written: " + err.Error(), nil
+		}
+		return obstacle, nil
+	})
+	if err != nil {
+		return err
+	}
+	if record.Data["attempt"] != f.attempt {
+		f.Printf("nothing forms: the ConfigMap %s records that %s\n", f.recordName(), record.Data["reason"])
+		return nil
+	}
+	group, err := f.Group.Form(ctx)
+	if err != nil {
+		return fmt.Errorf("%w; the record forbids a second attempt, so see diskvctl status", err)
+	}
+	f.Printf("the group has formed: %s\n", group)
+	return nil
+}
+
+// advance reads the record, and takes the next step. It returns no obstacle once the record has its last state.
+func (f *Forming) advance(ctx context.Context, record *configMap) (obstacle string, _ error) {
+	err := f.API.get(ctx, configMaps, f.recordName(), record)
+	switch {
+	case notFound(err):
+		return "the record is new", f.createRecord(ctx)
+	case err != nil || record.Data["state"] != stateNew:
+		return "", err
+	case !f.Allowed:
+		return f.closeRecord(ctx, record, "the chart was installed with form=false", "")
+	}
+	seen := f.Group.Look(ctx)
+	if seen.Exists {
+		return f.closeRecord(ctx, record, "the members had a group already", "")
+	}
+	if seen.Obstacle != "" {
+		return seen.Obstacle, nil
+	}
+	history, err := f.Group.History(ctx)
+	switch {
+	case err != nil:
+		obstacle = "the archive cannot be read, and may have a history: " + err.Error()
+	case history != "":
+		obstacle = "the archive has a history, " + history + ": restore it, or give a new group another archive"
+	default:
+		return f.closeRecord(ctx, record, "the chart has formed the group", f.attempt)
+	}
+	_ = pause(ctx, archivePause) // the caller notices the end of ctx
+	return obstacle, nil
+}
+
+// createRecord writes the first record, unless another job has written a different one.
+func (f *Forming) createRecord(ctx context.Context) error {
+	older, err := f.olderObject(ctx)
+	if err != nil {
+		return err
+	}
+	data := object{"state": stateNew}
+	if older != "" {
+		data = object{"state": stateFormed, "reason": older + " is from an earlier installation"}
+	}
+	// The record has no label and no owner, so that no tool prunes it. Unlike a POST, an apply needs only the right to this one
+	// name. It cannot change a field of another manager.
+	record := object{"apiVersion": "v1", "kind": "ConfigMap", "metadata": object{"name": f.recordName()}, "data": data}
+	path := f.API.path(configMaps, fmt.Sprintf("/%s?fieldManager=%s-%s", f.recordName(), fieldManager, data["state"]))
+	return f.API.do(ctx, http.MethodPatch, path, applyPatch, record, nil)
+}
+
+// olderObject names the StatefulSet or a claim, if that is older than the role of this job. Each tool creates roles first,
+// so such an object is from a chart that kept no record, and its group may have formed.
+func (f *Forming) olderObject(ctx context.Context) (string, error) {
+	var role, set struct{ Metadata metadata }
+	if err := f.API.get(ctx, roles, f.Name+"-form", &role); err != nil {
+		return "", err
+	}
+	if err := f.API.get(ctx, statefulSets, f.Name, &set); err != nil {
+		return "", err
+	}
+	began := role.Metadata.CreationTimestamp
+	if set.Metadata.CreationTimestamp.Before(began) {
+		return "the StatefulSet " + f.Name, nil
+	}
+	for i := range paxos.MaxReplicas {
+		var c claim
+		err := f.API.get(ctx, claims, f.claimName(i), &c)
+		if err != nil && !notFound(err) {
+			return "", err
+		}
+		if err == nil && c.Metadata.CreationTimestamp.Before(began) {
+			return "the claim " + f.claimName(i), nil
+		}
+	}
+	return "", nil
+}
+
+// closeRecord changes the record to formed, unless it has changed since it was read.
+func (f *Forming) closeRecord(ctx context.Context, record *configMap, reason, attempt string) (obstacle string, _ error) {
+	return "the record changes", f.API.patch(ctx, configMaps, f.recordName(), object{
+		"metadata": object{"resourceVersion": record.Metadata.ResourceVersion},
+		"data":     object{"state": stateFormed, "reason": reason, "attempt": attempt},
+	})
+}

@@ -1,0 +1,172 @@
+package kube
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+const theRecord = "configmaps/diskv-formed"
+
+// emptyGroup is members that look empty even after they have formed, as if their volumes were lost each time.
+type emptyGroup struct {
+	*cluster
+	sighting   Sighting
+	history    string
+	unreadable error
+	orders     atomic.Int32
+}
+
+func newGroup(t *testing.T) *emptyGroup {
+	t.Helper()
+	c := newCluster(t)
+	c.put("roles/diskv-form", "{}")
+	return &emptyGroup{cluster: c.install(3)}
+}
+
+func (g *emptyGroup) Look(context.Context) Sighting {
+	time.Sleep(time.Millisecond) // lets another job read the same record
+	return g.sighting
+}
+
+func (g *emptyGroup) History(context.Context) (string, error) { return g.history, g.unreadable }
+
+func (g *emptyGroup) Form(context.Context) (string, error) {
+	assert.Equal(g.t, stateFormed, g.state(), "the record precedes the first write")
+	g.orders.Add(1)
+	return "3 members", nil
+}
+
+func (g *emptyGroup) state() string {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return field(g.objects[theRecord], "data.state")
+}
+
+func (g *emptyGroup) job(allowed bool) error {
+	return (&Forming{Release: g.Release, Group: g, Allowed: allowed}).Run(aWhile(g.t))
+}
+
+func TestGroupFormsOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := newGroup(t)
+		var jobs sync.WaitGroup
+		for range 3 {
+			jobs.Go(func() { assert.NoError(t, g.job(true)) })
+		}
+		jobs.Wait()
+		require.EqualValues(t, 1, g.orders.Load())
+		require.Contains(t, g.printed.String(), "the group has formed: 3 members")
+		require.Equal(t, "<nil>", field(g.objects[theRecord], "metadata.labels"), "Argo CD prunes by labels")
+
+		t.Log("a new installation, without the claims")
+		time.Sleep(time.Hour)
+		g.objects = map[string]object{theRecord: g.objects[theRecord]}
+		g.put("roles/diskv-form", "{}")
+		g.install(3)
+		require.NoError(t, g.job(true))
+		require.EqualValues(t, 1, g.orders.Load())
+		require.True(t, strings.HasSuffix(g.printed.String(), "nothing forms: the ConfigMap diskv-formed records that the chart has formed the group\n"))
+	})
+}
+
+func TestRecordClosesWithoutForming(t *testing.T) {
+	upgrade := func(g *emptyGroup, gone ...string) {
+		time.Sleep(time.Second)
+		for _, key := range append(gone, "roles/diskv-form") {
+			delete(g.objects, key)
+		}
+		g.put("roles/diskv-form", "{}")
+		g.install(3)
+	}
+	for reason, prepare := range map[string]func(*emptyGroup){
+		"the StatefulSet diskv is from an earlier installation":  func(g *emptyGroup) { upgrade(g, g.keys("persistent")...) },
+		"the claim data-diskv-0 is from an earlier installation": func(g *emptyGroup) { upgrade(g, theSet) },
+		"the members had a group already":                        func(g *emptyGroup) { g.sighting = Sighting{Exists: true, Obstacle: "one is down"} },
+		"the chart was installed with form=false":                func(*emptyGroup) {},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			g := newGroup(t)
+			prepare(g)
+			require.NoError(t, g.job(!strings.Contains(reason, "form=false")))
+			require.Contains(t, g.printed.String(), reason)
+			g.sighting = Sighting{}
+			require.NoError(t, g.job(true))
+			require.Zero(t, g.orders.Load(), reason)
+		})
+	}
+}
+
+func TestFormingWaits(t *testing.T) {
+	refuse := func(prefix string) func(*emptyGroup) {
+		return func(g *emptyGroup) {
+			g.fail = func(request string) (int, bool) {
+				if strings.HasPrefix(request, prefix) {
+					return http.StatusForbidden, false
+				}
+				return 0, false
+			}
+		}
+	}
+	for _, c := range []struct {
+		obstacle string
+		prepare  func(*emptyGroup)
+	}{
+		{"cannot be read or written: " + theRecord, refuse("GET configmaps")},
+		{"cannot be read or written: " + theRecord, refuse("PATCH configmaps")},
+		{"data-diskv-0: Forbidden", refuse("GET persistentvolumeclaims")},
+		{"diskv-2 is down", func(g *emptyGroup) { g.sighting.Obstacle = "diskv-2 is down" }},
+		{"the archive has a history, /backups/plain-1", func(g *emptyGroup) { g.history = "/backups/plain-1" }},
+		{"the archive cannot be read", func(g *emptyGroup) { g.unreadable = errors.New("no credentials") }},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			g := newGroup(t)
+			c.prepare(g)
+			require.ErrorIs(t, g.job(true), context.DeadlineExceeded)
+			require.Zero(t, g.orders.Load(), c.obstacle)
+			require.Contains(t, g.printed.String(), c.obstacle)
+
+			t.Log("without the obstacle the group forms")
+			g = &emptyGroup{cluster: g.cluster}
+			refuse("nothing")(g)
+			require.NoError(t, g.job(true))
+			require.EqualValues(t, 1, g.orders.Load(), c.obstacle)
+		})
+	}
+}
+
+func TestFormingSurvivesLostAnswers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := newGroup(t)
+		g.fail = func(request string) (int, bool) {
+			if strings.HasPrefix(request, "PATCH") {
+				return http.StatusGatewayTimeout, true
+			}
+			return 0, false
+		}
+		require.NoError(t, g.job(true))
+		require.EqualValues(t, 1, g.orders.Load())
+	})
+}
+
+func TestInstallationThatNeverFormedCanBeRepeated(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := newGroup(t)
+		g.sighting.Obstacle = "diskv-2 has no node"
+		require.Error(t, g.job(true))
+		delete(g.objects, "roles/diskv-form") // Flux uninstalls, which keeps the claims
+		g.put("roles/diskv-form", "{}")
+		g.sighting = Sighting{}
+		require.NoError(t, g.job(true))
+		require.EqualValues(t, 1, g.orders.Load())
+	})
+}

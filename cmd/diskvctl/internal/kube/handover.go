@@ -1,0 +1,131 @@
+package kube
+
+import (
+	"cmp"
+	"context"
+	"crypto/hmac"
+	"crypto/sha256"
+	"crypto/tls"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"log"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+
+	"diskv/datadir"
+	"diskv/internal/sockets"
+)
+
+// HandoverPort is the port at which a job offers the data of a survivor.
+const HandoverPort = 7379
+
+// Handover carries the data of a survivor to the other volumes. No pod can mount two of them, and a group need not have
+// shared storage, so the data crosses the network: only to a job with the cluster secret, and with the TLS of the members.
+type Handover struct {
+	Dir    string // the data directory of this job
+	Secret string
+	Nonce  string      // tells this recovery from others
+	TLS    *tls.Config // nil: none
+}
+
+// file returns the path of the new group's first snapshot. An installation leaves the quarantine alone.
+func (h *Handover) file() string { return filepath.Join(h.Dir, "quarantine", "handover") }
+
+// clear makes the directory of the file, and removes the file of an earlier attempt.
+func (h *Handover) clear() error {
+	if err := os.Remove(h.file()); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return os.MkdirAll(filepath.Dir(h.file()), 0o700)
+}
+
+func (h *Handover) token() string {
+	mac := hmac.New(sha256.New, []byte(h.Secret))
+	mac.Write([]byte("diskv handover " + h.Nonce))
+	return "Bearer " + hex.EncodeToString(mac.Sum(nil))
+}
+
+// Prepare writes the first snapshot of a new group, from the data of the survivor.
+func (h *Handover) Prepare(members int) error {
+	s, err := datadir.OpenSurvivor(h.Dir)
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	if s.Size() != members {
+		return fmt.Errorf("the survivor's group has %d voters, but the chart has %d members: upgrade with members=%[1]d and --no-hooks", s.Size(), members)
+	}
+	if err := h.clear(); err != nil {
+		return err
+	}
+	_, err = s.WriteGenesis(h.file())
+	return err
+}
+
+// Serve offers the snapshot until ctx ends.
+func (h *Handover) Serve(ctx context.Context, listener net.Listener) error {
+	if h.TLS != nil {
+		listener = tls.NewListener(listener, h.TLS)
+	}
+	server := &http.Server{
+		ReadHeaderTimeout: requestTimeout,
+		ErrorLog:          log.New(io.Discard, "", 0), // each probe is a failed handshake
+		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if !hmac.Equal([]byte(r.Header.Get("Authorization")), []byte(h.token())) {
+				w.WriteHeader(http.StatusForbidden)
+				return
+			}
+			http.ServeFile(w, r, h.file())
+		}),
+	}
+	stop := context.AfterFunc(ctx, func() { _ = server.Close() })
+	defer stop()
+	if err := server.Serve(listener); ctx.Err() == nil {
+		return err
+	}
+	return nil
+}
+
+// Fetch downloads the snapshot.
+func (h *Handover) Fetch(ctx context.Context, address string) error {
+	url := "http://" + address
+	if h.TLS != nil {
+		url = "https://" + address
+	}
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+	if err != nil {
+		return err
+	}
+	request.Header.Set("Authorization", h.token())
+	response, err := (&http.Transport{TLSClientConfig: h.TLS, DialContext: sockets.DialContext, DisableKeepAlives: true}).RoundTrip(request)
+	if err != nil {
+		return fmt.Errorf("fetch the survivor's data: %w", err)
+	}
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusOK {
+		return fmt.Errorf("fetch the survivor's data: %s answers %s", address, response.Status)
+	}
+	if err := h.clear(); err != nil {
+		return err
+	}
+	file, err := os.OpenFile(h.file(), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = io.Copy(file, response.Body)
+	closed := file.Close()
+	return cmp.Or(err, closed)
+}
+
+// Install verifies the snapshot, makes the directory that of a member of the new group, and removes the snapshot.
+func (h *Handover) Install(index int) error {
+	if err := datadir.InstallGenesis(h.file(), h.Dir, index); err != nil {
+		return err
+	}
+	return os.Remove(h.file())
+}

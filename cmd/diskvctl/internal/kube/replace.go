@@ -1,0 +1,84 @@
+package kube
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"diskv/paxos"
+)
+
+// Replace gives pods new, empty volumes. Without force, the other members must be a ready majority.
+func (r *Release) Replace(ctx context.Context, names []string, force bool, limit time.Duration) error {
+	set, err := r.statefulSet(ctx)
+	if err != nil {
+		return err
+	}
+	all, err := r.memberPods(ctx)
+	if err != nil {
+		return err
+	}
+	var lost []int
+	for _, name := range names {
+		i, err := r.ordinal(name, set.members())
+		if err != nil {
+			return err
+		}
+		lost = append(lost, i)
+	}
+	ready := 0
+	for i, p := range all {
+		if p.ready() && slices.Contains(lost, i) && !force {
+			return fmt.Errorf("%s is ready, so nothing was changed: if its node has just died, repeat the command in a minute", r.podName(i))
+		}
+		if p.ready() && i < set.members() {
+			ready++
+		}
+	}
+	if ready < paxos.Quorum(set.members()) && !force {
+		return fmt.Errorf("only %d of %d members are ready, so this volume may have the only copy of some writes, and nothing was changed:"+
+			" if it is gone for good, see docs/kubernetes.md#a-majority-is-lost", ready, set.members())
+	}
+	if set.Spec.Replicas < set.members() {
+		return fmt.Errorf("the StatefulSet has %d of %d pods, and only a pod gets a new claim: run diskvctl kubernetes start first", set.Spec.Replicas, set.members())
+	}
+	for _, i := range lost {
+		if err := r.replace(ctx, i, limit); err != nil {
+			return err
+		}
+		r.Printf("%s has a new claim\n", r.podName(i))
+	}
+	return nil
+}
+
+// replace deletes a claim and its pod, and waits until the StatefulSet has made both again.
+func (r *Release) replace(ctx context.Context, i int, limit time.Duration) error {
+	var old claim
+	err := r.API.get(ctx, claims, r.claimName(i), &old)
+	if err == nil {
+		err = r.API.remove(ctx, claims, old.Metadata, nil)
+	}
+	if err != nil && !notFound(err) {
+		return err
+	}
+	return r.await(ctx, limit, func() (string, error) {
+		// The pod is read first. If the claim is not the new one afterwards, that pod cannot have a new volume.
+		var p pod
+		podErr := r.API.get(ctx, pods, r.podName(i), &p)
+		var now claim
+		err := r.API.get(ctx, claims, r.claimName(i), &now)
+		switch {
+		case err == nil && now.Metadata.UID != old.Metadata.UID:
+			return "", nil
+		case err != nil && !notFound(err):
+			return "", err
+		case notFound(podErr):
+			return "the StatefulSet has not made " + r.podName(i) + " again", nil
+		case podErr != nil:
+			return "", podErr
+		}
+		// A dead node never confirms the end of its pod. If it does come back, the group ignores its old disk.
+		return "the old claim " + r.claimName(i) + " is still in use", r.API.remove(ctx, pods, p.Metadata, object{"gracePeriodSeconds": 0})
+	})
+}

@@ -1,0 +1,154 @@
+package kube
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strconv"
+	"time"
+)
+
+// Restore is a return of the whole group to a moment of a backup.
+type Restore struct {
+	From, At, Label string
+	Flags           []string // more flags of diskvctl restore
+	Apply           bool     // false: only check
+}
+
+// restored is the JSON output of diskvctl restore, with or without --check.
+type restored struct {
+	Slot, Mark     uint64
+	Time           time.Time
+	Holds, Cluster string
+	Notes          []string
+}
+
+func (r *restored) moment() string {
+	return fmt.Sprintf("slot %d (%s)", r.Slot, r.Time.UTC().Format(time.RFC3339))
+}
+
+// Restore checks a restore while the group serves. Then it stops the members, restores their volumes, and starts them.
+func (t *Tools) Restore(ctx context.Context, r Restore) error {
+	volumes, err := t.volumes(ctx)
+	if err != nil {
+		return err
+	}
+	checked, err := t.restoreAll(ctx, r, volumes, true)
+	if err != nil {
+		return fmt.Errorf("nothing was changed, because the check has failed: %w", err)
+	}
+	t.Printf("%s can be restored to all volumes\n", checked[0].moment())
+	if !r.Apply {
+		t.Printf("nothing was changed; to stop the group and drop all later writes, add --yes\n")
+		return nil
+	}
+	switch { // each job would read "1h ago" as another moment
+	case checked[0].Mark != 0:
+		r.At = strconv.FormatUint(checked[0].Mark, 10)
+	case r.At != "end": // the archive grows until the stop
+		r.At = strconv.FormatUint(checked[0].Slot, 10)
+	}
+	if err := t.freeVolumes(ctx); err != nil {
+		return fmt.Errorf("%w; no volume was changed, and diskvctl kubernetes start resumes the group", err)
+	}
+	done, err := t.restoreAll(ctx, r, volumes, false)
+	if err == nil && slices.ContainsFunc(done, func(other restored) bool { return other.Cluster != done[0].Cluster }) {
+		err = errors.New("the volumes have got different states: give an exact --at, and --users-at")
+	}
+	if err != nil {
+		return fmt.Errorf("%w\nthe members stay stopped: repeat the command with another --label; if no volume has changed, diskvctl kubernetes start resumes the old group", err)
+	}
+	t.Printf("restored %s: %s, as the new cluster %s\n", done[0].moment(), done[0].Holds, done[0].Cluster)
+	for _, note := range done[0].Notes {
+		t.Printf("note: %s\n", note)
+	}
+	return t.Start(ctx)
+}
+
+// restoreAll runs diskvctl restore on each volume.
+func (t *Tools) restoreAll(ctx context.Context, r Restore, volumes []volume, check bool) ([]restored, error) {
+	var all []task
+	for i, v := range volumes {
+		work := task{claim: v.claim, command: append([]string{
+			"diskvctl", "restore", "--json", "--dir=" + dataDir, "--index=" + strconv.Itoa(i), "--members=" + strconv.Itoa(len(volumes)),
+			"--from=" + r.From, "--at=" + r.At, "--label=" + r.Label,
+		}, r.Flags...)}
+		if check {
+			work.command = append(work.command, "--check")
+			work.node = v.node
+			work.small = true
+		}
+		all = append(all, work)
+	}
+	outputs, err := t.runAll(ctx, all)
+	if err != nil {
+		return nil, err
+	}
+	results := make([]restored, len(outputs))
+	for i, output := range outputs {
+		if err := t.decodeOutput(output, &results[i]); err != nil {
+			return nil, err
+		}
+	}
+	return results, nil
+}
+
+// volume is the claim of a member, and the node that has mounted it, if any.
+type volume struct{ claim, node string }
+
+// volumes returns those of all members. Each must be bound: jobs do not spread, so they could bind two on one node.
+func (t *Tools) volumes(ctx context.Context) ([]volume, error) {
+	set, err := t.statefulSet(ctx)
+	if err != nil {
+		return nil, err
+	}
+	all := make([]volume, set.members())
+	err = t.await(ctx, t.Wait, func() (string, error) {
+		running, err := t.memberPods(ctx)
+		if err != nil {
+			return "", err
+		}
+		for i := range all {
+			var c claim
+			err := t.API.get(ctx, claims, t.claimName(i), &c)
+			if err != nil && !notFound(err) {
+				return "", err
+			}
+			if c.Spec.VolumeName == "" {
+				return fmt.Sprintf("the claim %s has no volume: see kubectl describe pod %s", t.claimName(i), t.podName(i)), nil
+			}
+			all[i] = volume{claim: t.claimName(i)}
+			if p := running[i]; p != nil {
+				all[i].node = p.Spec.NodeName
+			}
+		}
+		return "", nil
+	})
+	return all, err
+}
+
+// freeVolumes stops the members, and the jobs that an interrupted command has left on their volumes.
+func (t *Tools) freeVolumes(ctx context.Context) error {
+	if err := t.stop(ctx, t.Wait); err != nil {
+		return err
+	}
+	return t.endVolumeJobs(ctx)
+}
+
+// endVolumeJobs deletes the jobs that mount the volume of a member, and waits until their pods are gone.
+func (t *Tools) endVolumeJobs(ctx context.Context) error {
+	selector := volumeLabel + "%3D" + t.Name
+	err := t.API.do(ctx, http.MethodDelete, t.API.path(jobs, "?propagationPolicy=Background&labelSelector="+selector), "", nil, nil)
+	if err != nil {
+		return err
+	}
+	return t.await(ctx, t.Wait, func() (string, error) {
+		all, err := t.API.listPods(ctx, selector)
+		if i := slices.IndexFunc(all, func(p pod) bool { return p.tool().Terminated == nil && p.Status.Phase != "Failed" }); i >= 0 {
+			return "the pod " + all[i].Metadata.Name + " still has the volume of a member", nil
+		}
+		return "", err
+	})
+}

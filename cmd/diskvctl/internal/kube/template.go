@@ -1,0 +1,70 @@
+package kube
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"strings"
+)
+
+// podTemplate is the pod of a tool. It keeps the fields that this package does not know.
+type podTemplate struct {
+	Metadata struct {
+		Labels map[string]string `json:"labels"`
+	} `json:"metadata"`
+	Spec object `json:"spec"`
+
+	container object // the only one in Spec
+}
+
+// template reads the chart's template for tools.
+func (t *Tools) template(ctx context.Context) (*podTemplate, error) {
+	var stored configMap
+	if err := t.API.get(ctx, configMaps, t.Name+"-tools", &stored); err != nil {
+		return nil, fmt.Errorf("namespace %s: %w: check --namespace and --name; the chart and the image must be of release 0.5 or later", t.API.Namespace, err)
+	}
+	template := new(podTemplate)
+	err := json.Unmarshal([]byte(stored.Data["pod"]), template)
+	if containers, _ := template.Spec["containers"].([]any); len(containers) == 1 {
+		template.container, _ = containers[0].(object)
+	}
+	if err != nil || template.container == nil || template.Metadata.Labels == nil {
+		return nil, fmt.Errorf("the ConfigMap %s-tools is damaged: helm upgrade writes it again", t.Name)
+	}
+	return template, nil
+}
+
+func appendTo(o object, field string, item object) {
+	list, _ := o[field].([]any)
+	o[field] = append(list, item)
+}
+
+func (p *podTemplate) mount(name, path string, source object) {
+	volume := object{"name": name}
+	maps.Copy(volume, source)
+	appendTo(p.Spec, "volumes", volume)
+	appendTo(p.container, "volumeMounts", object{"name": name, "mountPath": path})
+}
+
+// assign completes the template for a task of a release.
+func (p *podTemplate) assign(work task, release string) {
+	var command []string
+	for _, word := range work.command {
+		command = append(command, strings.ReplaceAll(word, "$", "$$")) // Kubernetes would expand $(NAME)
+	}
+	p.container["command"] = command
+	if work.claim != "" {
+		p.mount("data", dataDir, object{"persistentVolumeClaim": object{"claimName": work.claim}})
+		p.Metadata.Labels[volumeLabel] = release
+	}
+	if work.node != "" {
+		p.Spec["nodeName"] = work.node
+	}
+	if work.small {
+		p.container["resources"] = object{"requests": object{"cpu": "10m", "memory": "64Mi"}, "limits": object{"memory": "512Mi"}}
+	}
+	if work.port != 0 {
+		p.container["readinessProbe"] = object{"tcpSocket": object{"port": work.port}, "periodSeconds": 1}
+	}
+}

@@ -1,0 +1,150 @@
+package main
+
+import (
+	"context"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net"
+	"os/exec"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"diskv/cmd/diskvctl/internal/kube"
+	"diskv/internal/certs"
+)
+
+// checkCommand returns the command of the hook that precedes an upgrade or a rollback. The job has the
+// settings and files that the members will have. Its failure stops Helm before any pod stops.
+func (j *chartJobs) checkCommand() *cobra.Command {
+	var c kube.Change
+	cmd := &cobra.Command{
+		Use: "check -- WORD...", Short: "Refuse a change that cannot work, and change the members", Args: cobra.MinimumNArgs(1),
+		// Argo CD also runs the hook before the first installation, when the Secret may not exist yet.
+		PersistentPreRunE: func(*cobra.Command, []string) error { return nil },
+		RunE: func(cmd *cobra.Command, diskvd []string) error {
+			r, err := j.inCluster()
+			if err != nil {
+				return err
+			}
+			now, err := r.Installed(cmd.Context())
+			if err != nil || now == nil {
+				return err
+			}
+			if err := j.checkChange(cmd, &c, r, now, diskvd); err != nil {
+				return fmt.Errorf("refused, and no pod has stopped: %v", err) //nolint:errorlint // it is no error in the usage of this command
+			}
+			j.Printf("the change can work\n")
+			return nil
+		},
+	}
+	f := cmd.Flags()
+	f.IntVar(&c.Members, "members", 3, "the value `members`")
+	f.BoolVar(&c.MaySwitchTLS, "switch-tls", false, "the value switchTLS permits a stop")
+	f.StringVar(&c.StorageSize, "storage-size", "", "the value storage.size")
+	f.StringVar(&c.StorageClass, "storage-class", "", "the value storage.className")
+	f.StringVar(&c.SpreadBy, "spread-by", "", "the value spreadBy")
+	f.DurationVar(&c.PlacementWait, "placement-wait", 0, "the value checks.placementSeconds")
+	return cmd
+}
+
+// checkChange runs all checks. The change of the members comes last, because it alone has an effect.
+func (j *chartJobs) checkChange(cmd *cobra.Command, c *kube.Change, r *kube.Release, now *kube.Installed, diskvd []string) error {
+	ctx := cmd.Context()
+	if err := j.environment(cmd); err != nil {
+		return fmt.Errorf("%w: the Secret must exist, with the keys password and secret", err)
+	}
+	wanted := j.addressesOfPods(c.Members)
+	c.Suffix = strings.TrimPrefix(wanted[0], j.name+"-0")
+	c.TLS = j.tlsFiles.Cert != ""
+	c.Shardmaster = slices.Contains(diskvd, "shardmaster")
+	if err := c.Check(now); err != nil {
+		return err
+	}
+	if c.TLS {
+		if err := checkCertificate(j.tlsFiles, wanted); err != nil {
+			return fmt.Errorf("tlsSecret: %w", err)
+		}
+	}
+	if out, err := exec.CommandContext(ctx, diskvd[0], append(diskvd[1:], "--check")...).CombinedOutput(); err != nil {
+		return fmt.Errorf("diskvd would not start with these values (%w):\n%s", err, strings.TrimSpace(string(out)))
+	}
+	if c.SwitchesTLS(now) { // this job cannot talk to the members
+		return c.CheckPlacement(ctx, r, now)
+	}
+	if err := j.checkAdmission(ctx); err != nil {
+		return err
+	}
+	resizes, err := j.needsResize(ctx, wanted, now.Members)
+	if err != nil {
+		return err
+	}
+	if err := c.CheckPlacement(ctx, r, now); err != nil || !resizes {
+		return err
+	}
+	// New members get their pods only after this job, so it does not wait for them.
+	return (&chosenGroup{app: j.app}).set(cmd, wanted)
+}
+
+// checkCertificate returns an error unless members with these files would trust each other at all addresses.
+func checkCertificate(files certs.Files, addresses []string) error {
+	config, err := files.Load()
+	if err != nil {
+		return fmt.Errorf("%w: the Secret must exist, with the keys tls.crt, tls.key and ca.crt", err)
+	}
+	chain, err := x509.ParseCertificates(slices.Concat(config.Certificates[0].Certificate...))
+	if err != nil {
+		return err
+	}
+	intermediates := x509.NewCertPool()
+	for _, c := range chain[1:] {
+		intermediates.AddCert(c)
+	}
+	for _, address := range addresses {
+		host, _, _ := net.SplitHostPort(address)
+		if _, err := chain[0].Verify(x509.VerifyOptions{DNSName: host, Roots: config.RootCAs, Intermediates: intermediates}); err != nil {
+			_, domain, _ := strings.Cut(host, ".")
+			return fmt.Errorf("%w: the members need a valid certificate for *.%s from the CA in ca.crt", err, domain)
+		}
+	}
+	return nil
+}
+
+// checkAdmission returns an error if the running members would not talk to one with the new cluster secret and CA.
+// Members that are down prove nothing, and the change may be their repair.
+func (a *app) checkAdmission(ctx context.Context) (refusal error) {
+	secret, err := a.secretOfPods()
+	if err != nil {
+		return err
+	}
+	for _, address := range a.addrs() {
+		attempt, cancel := context.WithTimeout(ctx, probeTimeout)
+		conn, err := a.dialAsMember(attempt, address, secret)
+		silent := attempt.Err() != nil || errors.As(err, new(net.Error))
+		cancel()
+		if err == nil {
+			return conn.Close()
+		}
+		if !silent {
+			refusal = fmt.Errorf("a restarted member could not talk to %s (%w): change the cluster secret or the CA in the steps of docs/security.md#rotation", address, err)
+		}
+	}
+	return refusal
+}
+
+// needsResize reports whether the group must get other members. It asks the group, because an upgrade that
+// has failed may have changed the members, but not the StatefulSet.
+func (a *app) needsResize(ctx context.Context, wanted []string, installed int) (bool, error) {
+	g := &chosenGroup{app: a}
+	differs, voters := len(wanted) != installed, installed
+	if g.open(ctx, func(context.Context) error { return nil }) == nil {
+		differs = differs || len(g.list.Members) != len(wanted)
+		voters = len(slices.DeleteFunc(g.list.Members, func(m listedMember) bool { return m.State == placeJoining }))
+	}
+	if len(wanted) == 1 && voters > 1 {
+		return false, fmt.Errorf("a group of %d cannot shrink to one member, whose volume would be the only copy: keep members=%[1]d, or restore a backup into another release", voters)
+	}
+	return differs, nil
+}

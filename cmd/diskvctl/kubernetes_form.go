@@ -1,0 +1,71 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"diskv/cmd/diskvctl/internal/kube"
+	"diskv/datadir/archive"
+	"diskv/internal/blob"
+	"diskv/internal/cli"
+	"diskv/internal/groupopt"
+)
+
+// foundingGroup implements [kube.Group] for the members at --addr.
+type foundingGroup struct {
+	*app
+	seen []member // by the last look
+}
+
+func (g *foundingGroup) Look(ctx context.Context) (s kube.Sighting) {
+	err := g.withClient(ctx, func(ctx context.Context) error {
+		g.seen = g.probe(ctx, g.addrs())
+		return nil
+	})
+	if err != nil {
+		return kube.Sighting{Obstacle: err.Error()}
+	}
+	for _, m := range g.seen {
+		why := m.info["not_ready_because"]
+		switch {
+		case m.role() == "unreachable":
+			s.Obstacle = m.address + ": " + m.failure()
+		case m.role() != "forming":
+			s.Exists = true
+		case !strings.Contains(why, "all its members are empty"): // only then does the member take an order at once
+			s.Obstacle = m.address + ": " + why
+		}
+	}
+	return s
+}
+
+func (g *foundingGroup) History(ctx context.Context) (string, error) {
+	first := &g.seen[0]
+	location := groupopt.Unquote(first.info["option_archive"])
+	if location == "" {
+		return "", nil
+	}
+	store, err := blob.Open(location)
+	if err != nil {
+		return "", err
+	}
+	all, err := archive.List(ctx, store, "")
+	for _, h := range all {
+		if uint64(h.Group) == first.number("group") { // the groups of a cluster share their archive
+			return h.Location(), nil
+		}
+	}
+	return "", err
+}
+
+func (g *foundingGroup) Form(ctx context.Context) (description string, err error) {
+	first := g.addrs()[0]
+	g.retryConnect = true
+	err = g.withClient(ctx, func(ctx context.Context) error {
+		m, err := g.orderForming(ctx, first)
+		description = fmt.Sprintf("%s, cluster %s", cli.Count(len(m.peers()), "member"), m.info["cluster_id"])
+		return err
+	})
+	return description, err
+}

@@ -1,0 +1,312 @@
+package main
+
+import (
+	"context"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"diskv/client"
+	"diskv/cmd/diskvctl/internal/kube"
+	"diskv/internal/certs"
+	"diskv/internal/cli"
+	"diskv/internal/sockets"
+	"diskv/server"
+	"diskv/tests/bubble"
+	"diskv/tests/inproc"
+)
+
+const (
+	firstPod      = "diskv-0.diskv-members.shop.svc.cluster.local:7379"
+	podsSecret    = "the-secret-of-the-pods"
+	firstPassword = "the-first-password"
+)
+
+// asPods gives members the settings of the chart.
+func asPods(o *server.Options) { o.ClusterSecret, o.Password = podsSecret, firstPassword }
+
+// chartJob has the environment of a job of the chart.
+type chartJob struct {
+	t         *testing.T
+	dir       string
+	variables map[string]string
+}
+
+func newChartJob(t *testing.T, g *inproc.Group) *chartJob {
+	t.Helper()
+	j := &chartJob{t: t, dir: t.TempDir()}
+	j.variables = map[string]string{
+		"DISKV_ADDR": strings.Join(g.Addrs, ","), "DISKV_TIMEOUT": patience.String(),
+		"DISKV_PASSWORD_FILE": j.write("password", firstPassword), "DISKV_CLUSTER_SECRET_FILE": j.write("secret", podsSecret),
+	}
+	return j
+}
+
+// write changes a key of the Secret.
+func (j *chartJob) write(key, value string) (path string) {
+	path = filepath.Join(j.dir, key)
+	require.NoError(j.t, os.WriteFile(path, []byte(value), 0o600))
+	return path
+}
+
+func (j *chartJob) env(name string) (string, bool) {
+	value, ok := j.variables[name]
+	return value, ok
+}
+
+func (j *chartJob) app() *app {
+	a := &app{env: j.env, Program: cli.Program{Out: io.Discard, Err: io.Discard}}
+	root := a.root()
+	require.NoError(j.t, a.environment(root))
+	return a
+}
+
+func eventually(t *testing.T, check func(*assert.CollectT)) {
+	t.Helper()
+	require.EventuallyWithT(t, check, patience, 20*time.Millisecond)
+}
+
+func TestChartFormsEvenASingleNodeOnlyOnOrder(t *testing.T) {
+	t.Parallel()
+	for _, size := range []int{1, 3} {
+		bubble.Test(t, func(t *testing.T) {
+			location := t.TempDir()
+			g := inproc.New(t, size, asPods, func(o *server.Options) { o.Bootstrap, o.AwaitInit, o.Archive = false, true, location })
+			group := &foundingGroup{app: newChartJob(t, g).app()}
+			startEmpty := func() {
+				for i := range size {
+					seen := group.Look(t.Context())
+					require.False(t, seen.Exists)
+					require.NotEmpty(t, seen.Obstacle)
+					g.Run(i)
+				}
+				eventually(t, func(c *assert.CollectT) { assert.Zero(c, group.Look(t.Context())) })
+			}
+			history := func() string {
+				found, err := group.History(t.Context())
+				require.NoError(t, err)
+				return found
+			}
+			startEmpty()
+			require.Empty(t, history())
+			description, err := group.Form(t.Context())
+			require.NoError(t, err)
+			require.Contains(t, description, cli.Count(size, "member")+", cluster ")
+			eventually(t, func(c *assert.CollectT) { assert.True(c, group.Look(t.Context()).Exists) })
+			require.Eventually(t, func() bool { return history() != "" }, patience, 20*time.Millisecond)
+
+			t.Log("without its volumes, only the archive knows of the group")
+			for i := range size {
+				g.Stop(i)
+				require.NoError(t, os.RemoveAll(g.Options[i].Dir))
+			}
+			group.retryConnect = false
+			startEmpty()
+			require.Contains(t, history(), "plain-1-")
+		})
+	}
+}
+
+func TestChartRotatesThePasswordToThatOfTheSecret(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := inproc.Start(t, 3, asPods)
+		j := newChartJob(t, g)
+		accepts := func(password string, want bool) {
+			t.Helper()
+			eventually(t, func(c *assert.CollectT) {
+				opened, err := client.Options{Password: password, FailFast: true}.Open(t.Context(), g.Addrs...)
+				if err == nil {
+					opened.Close()
+				}
+				if want {
+					assert.NoError(c, err)
+				} else {
+					assert.ErrorIs(c, err, client.ErrLogin)
+				}
+			})
+		}
+		rotate := func(args ...string) outcome {
+			return ctlWith(t, j.env, "", append([]string{"kubernetes", "job", "rotate"}, args...)...)
+		}
+		j.write("password", "the-second-password")
+		accepts("the-second-password", false)
+
+		t.Log("the cluster secret replaces the login")
+		a := j.app()
+		a.retryConnect = true
+		opened, err := a.openAsMember(t.Context())
+		require.NoError(t, err)
+		_, err = opened.Ask(t.Context(), g.Addrs[0], "ACL", "LIST")
+		require.NoError(t, err)
+		opened.Close()
+
+		t.Log("both passwords work during the grace period")
+		ctx, interrupt := context.WithCancel(t.Context())
+		ended := make(chan int)
+		go func() {
+			ended <- run(ctx, []string{"kubernetes", "job", "rotate", "--grace=1h"}, j.env, nil, io.Discard, io.Discard)
+		}()
+		accepts("the-second-password", true)
+		accepts(firstPassword, true)
+		interrupt()
+		require.NotZero(t, <-ended)
+
+		j.write("next-password", "the-third-password")
+		retried(t, "accepts only the password of the Secret", rotate)
+		accepts(firstPassword, false)
+		accepts("the-second-password", true)
+		accepts("the-third-password", true)
+	})
+}
+
+func TestOnlyTheLoginOfTheChartFallsBackOnTheClusterSecret(t *testing.T) {
+	j := newChartJob(t, new(inproc.Group))
+	j.variables["DISKV_ADDR"] = firstPod
+	require.True(t, j.app().usesSecretOfPods())
+	require.Equal(t, []string{firstPod, strings.Replace(firstPod, "-0.", "-1.", 1)}, j.app().addressesOfPods(2))
+	for _, edit := range []func(*app){
+		func(a *app) { a.addr = "10.0.0.1:7379" },
+		func(a *app) { a.passwordFile = "other" },
+		func(a *app) { a.options.User = "shop" },
+	} {
+		a := j.app()
+		edit(a)
+		require.False(t, a.usesSecretOfPods())
+	}
+}
+
+func TestChartRefusesWhatTheGroupCannotTake(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := inproc.Start(t, 3, asPods)
+		j := newChartJob(t, g)
+		eventually(t, func(c *assert.CollectT) {
+			_, err := j.app().needsResize(t.Context(), g.Addrs[:1], 1)
+			assert.ErrorContains(c, err, "a group of 3 cannot shrink to one member")
+			resizes, err := j.app().needsResize(t.Context(), g.Addrs, 3)
+			assert.NoError(c, err)
+			assert.False(c, resizes)
+			resizes, _ = j.app().needsResize(t.Context(), append(g.Addrs[:3:3], "a:1", "b:1"), 5)
+			assert.True(c, resizes, "the group counts, whatever the StatefulSet says")
+		})
+
+		require.NoError(t, j.app().checkAdmission(t.Context()))
+		j.write("secret", "another-secret-of-the-pods")
+		eventually(t, func(c *assert.CollectT) {
+			assert.ErrorContains(c, j.app().checkAdmission(t.Context()), "a restarted member could not talk to")
+		})
+		for i := range 3 {
+			g.Stop(i)
+		}
+		require.NoError(t, j.app().checkAdmission(t.Context()), "the change may be the repair")
+	})
+}
+
+func TestChartChecksTheCertificate(t *testing.T) {
+	own, other := filepath.Join(t.TempDir(), "own"), filepath.Join(t.TempDir(), "other")
+	require.NoError(t, certs.Generate(own, "*.diskv-members.shop.svc.cluster.local"))
+	require.NoError(t, certs.Generate(other, "diskv"))
+	files, addresses := certs.In(own, "member"), []string{firstPod}
+	require.NoError(t, checkCertificate(files, addresses))
+	require.ErrorContains(t, checkCertificate(certs.In(other, "member"), addresses), "certificate for *.diskv-members.shop.svc.cluster.local")
+	files.CA = certs.In(other, "member").CA
+	require.ErrorContains(t, checkCertificate(files, addresses), "unknown authority")
+	require.ErrorContains(t, checkCertificate(certs.In(t.TempDir(), "member"), addresses), "the Secret must exist")
+}
+
+func TestChartRecoversFromALostMajority(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := inproc.Start(t, 3, asPods)
+		j := newChartJob(t, g)
+		do := func(args ...string) outcome { return ctlWith(t, j.env, "", args...) }
+		survey := func() (s kube.Survivor, err error) {
+			a := j.app()
+			failure := a.withClient(t.Context(), func(ctx context.Context) error {
+				s, err = bestSurvivor(a.probe(ctx, g.Addrs))
+				return err
+			})
+			return s, failure
+		}
+		refuses := func(reason string) {
+			t.Helper()
+			eventually(t, func(c *assert.CollectT) {
+				_, err := survey()
+				assert.ErrorContains(c, err, reason)
+			})
+		}
+		retried(t, "^OK", do, "set", "greeting", "hello")
+		g.AwaitEven()
+		refuses("the group serves")
+		for _, i := range []int{0, 2} {
+			g.Stop(i)
+			require.NoError(t, os.RemoveAll(g.Options[i].Dir))
+		}
+		refuses("may have the newest writes")
+		g.Run(0)
+		g.Run(2)
+		eventually(t, func(c *assert.CollectT) {
+			s, err := survey()
+			assert.NoError(c, err)
+			assert.Equal(c, 1, s.Index)
+		})
+
+		handover := func(i int, secret string) *kube.Handover {
+			return &kube.Handover{Dir: g.Options[i].Dir, Secret: secret, Nonce: "n"}
+		}
+		for i := range 3 {
+			g.Stop(i)
+		}
+		require.ErrorContains(t, handover(1, podsSecret).Prepare(5), "has 3 voters")
+		require.NoError(t, handover(1, podsSecret).Prepare(3))
+		require.NoError(t, handover(1, podsSecret).Prepare(3), "after an interruption")
+		listener, err := sockets.Listen("tcp", "127.0.0.1:0")
+		require.NoError(t, err)
+		ctx, stop := context.WithCancel(t.Context())
+		defer stop()
+		ended := make(chan error, 1)
+		go func() { ended <- handover(1, podsSecret).Serve(ctx, listener) }()
+		require.ErrorContains(t, handover(0, "another").Fetch(ctx, listener.Addr().String()), "403")
+		for _, i := range []int{0, 2} {
+			require.NoError(t, handover(i, podsSecret).Fetch(ctx, listener.Addr().String()))
+			require.NoError(t, handover(i, podsSecret).Install(i))
+		}
+		stop()
+		require.NoError(t, <-ended)
+		require.NoError(t, handover(1, podsSecret).Install(1))
+		for i := range 3 {
+			g.Run(i)
+		}
+		retried(t, "^hello", do, "get", "greeting")
+	})
+}
+
+func TestInitSucceedsOnAGroupOfTheChart(t *testing.T) {
+	formed := client.ErrorReply("ERR the group has formed already: there is nothing to do")
+	require.True(t, formedByChart(firstPod, formed))
+	require.False(t, formedByChart("10.0.0.1:7379", formed))
+	require.False(t, formedByChart(firstPod, client.ErrorReply("ERR this group has run before")))
+}
+
+func TestKubernetesCommandsCheckTheirInputFirst(t *testing.T) {
+	for line, want := range map[string]string{
+		"run -- sh":                     "must begin with diskvctl or diskvlog",
+		"restore":                       "give the location as --from",
+		"restore --from /b monday":      "further flags after --",
+		"restore --from /b --at monday": "--at",
+		"start --name a/b":              `"a/b" is no name in Kubernetes`,
+		"start --wait=-1s":              "must not be negative",
+		"rotate --grace=-1s":            "must not be negative",
+	} {
+		got := ctl(t, append([]string{"kubernetes"}, strings.Fields(line)...)...)
+		require.Equal(t, cli.ExitUsage, got.status, line)
+		require.Contains(t, got.stderr, want)
+	}
+}
