@@ -308,7 +308,7 @@ func (s *Store) report() {
 	if len(s.caches.pins.open) > 0 {
 		s.caches.pins.recordChanges(&s.space, &s.budget)
 	}
-	for p := range s.publisher.pending.All() {
+	for p := range work.PileOf(&s.publisher.pending).All() {
 		s.publisher.listener(*p)
 		s.budget.Pass(work.Key + len(p.Channel) + len(p.Payload))
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/ordered"
 	"diskv/kv/internal/image"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/session"
@@ -106,7 +107,7 @@ func requireDatabase(t *testing.T, s *Store, db *keyspace.Database) (bytes, due 
 		require.LessOrEqual(t, d.Generation, s.space.Generation)
 		if first != 0 {
 			indexed++
-			require.True(t, db.Deadlines.Has(keyspace.ShardDeadline{At: first, Shard: id}))
+			require.True(t, ordered.Of(db.Deadlines).Has(keyspace.ShardDeadline{At: first, Shard: id}))
 		}
 	}
 	for id, slot := range db.Removed {
@@ -118,7 +119,7 @@ func requireDatabase(t *testing.T, s *Store, db *keyspace.Database) (bytes, due 
 			require.Fail(t, "removed", "shard %d at slot %d", id, slot)
 		}
 	}
-	require.Equal(t, indexed, db.Deadlines.Len())
+	require.Equal(t, indexed, ordered.Of(db.Deadlines).Len())
 	require.Equal(t, []int{keys, expires, dated}, []int{db.Keys, db.Expires, db.Dated})
 	return bytes, due
 }

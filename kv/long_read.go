@@ -286,7 +286,7 @@ func (s *Store) Settle(notes *ReadNotes) {
 	for _, e := range notes.events {
 		s.publisher.notify(s.setup.settings.Events, e.db, e.class, e.name, e.key)
 	}
-	for p := range s.publisher.pending.All() {
+	for p := range work.PileOf(&s.publisher.pending).All() {
 		s.publisher.listener(*p)
 	}
 	s.publisher.pending = pending

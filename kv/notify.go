@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"diskv/kv/internal/command"
+	"diskv/kv/internal/work"
 )
 
 var eventSyntax = Syntax{eventParser(command.EventLetters, "Ag$lshzxeKEtmdnocaSTIV"), formatEvents}
@@ -54,7 +55,7 @@ func (p *publisher) notify(wanted Events, db uint8, class Events, event string, 
 	add := func(space string, subject, payload []byte) {
 		b := append(make([]byte, 0, 24+len(subject)+len(payload)), space...)
 		b = append(append(strconv.AppendInt(b, int64(db), 10), "__:"...), subject...)
-		p.pending.Add(Publication{ToGroup, b[:len(b):len(b)], append(b[len(b):], payload...)})
+		work.PileOf(&p.pending).Add(Publication{ToGroup, b[:len(b):len(b)], append(b[len(b):], payload...)})
 	}
 	if wanted&command.ByKey != 0 {
 		add("__keyspace@", key, []byte(event))
@@ -76,7 +77,7 @@ func (p *publisher) notifyFields(wanted Events, db uint8, event string, key []by
 	list = list[1:]
 	add := func(kind Events, space, subject, payload string) {
 		if wanted&kind != 0 {
-			p.pending.Add(Publication{ToGroup, fmt.Appendf(nil, "__%s@%d__:%s", space, db, subject), []byte(payload)})
+			work.PileOf(&p.pending).Add(Publication{ToGroup, fmt.Appendf(nil, "__%s@%d__:%s", space, db, subject), []byte(payload)})
 		}
 	}
 	add(command.FieldsByKey, "subkeyspace", string(key), event+"|"+string(list))

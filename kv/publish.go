@@ -20,7 +20,7 @@ import (
 // publisher holds the messages of the present command.
 type publisher struct {
 	listener func(Publication) // nil: none
-	pending  work.Pile[Publication]
+	pending  work.Chunks[Publication]
 	counter  *audience.Counter // from its first PUBLISH on
 }
 
@@ -70,7 +70,7 @@ func publish(c *command.Call) {
 	}
 	s, size := storeOf(c), len(channel)+len(payload)
 	if c.Spend(work.Publish+size) && c.Budget.Keep(command.PublicationBytes+size) && s.publisher.listener != nil {
-		s.publisher.pending.Add(Publication{scope, bytes.Clone(channel), c.Budget.Append([]byte{}, payload)})
+		work.PileOf(&s.publisher.pending).Add(Publication{scope, bytes.Clone(channel), c.Budget.Append([]byte{}, payload)})
 	}
 	if f := &s.feed; f.on() && c.Logged && !s.replicaOf.move.Phase.Frozen() && c.Going() {
 		if scope == ToCluster || f.recorder.Offer(rdb.ShardMessages, func() string { return quoted.Sprintf("channel %.200q", channel) }) {

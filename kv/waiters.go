@@ -164,7 +164,7 @@ func (ws *Waiters) Enter(w *Waiter, now int64) {
 	ws.ticket = max(ws.ticket, w.Ticket)
 	for _, key := range w.keys {
 		l := ws.queue(databaseKey{w.Command.DB, string(key)}, w.wants)
-		if _, repeated := l.idle.ReplaceOrInsert(w); !repeated {
+		if _, repeated := ordered.Of(l.idle).ReplaceOrInsert(w); !repeated {
 			l.members++
 			w.queues = append(w.queues, l)
 			ws.review(l.key)
@@ -238,7 +238,7 @@ func (ws *Waiters) Expire(w *Waiter) {
 
 func (ws *Waiters) answer(w *Waiter, reply []byte) {
 	for _, l := range w.queues {
-		l.idle.Delete(w)
+		ordered.Of(l.idle).Delete(w)
 		if w.blocked {
 			l.blocked--
 		}
@@ -285,7 +285,7 @@ func (ws *Waiters) Finish(w *Waiter, reply []byte) {
 		ws.answer(w, nil)
 	default:
 		for _, l := range w.queues {
-			l.idle.ReplaceOrInsert(w)
+			ordered.Of(l.idle).ReplaceOrInsert(w)
 		}
 		w.block(bytes.TrimSpace(reply[1:]))
 	}
@@ -344,7 +344,7 @@ func (ws *Waiters) Step() (busy bool) {
 		for _, l := range slices.Clone(k.queues) {
 			if l.shared {
 				ws.serve(l, plenty)
-			} else if l.idle.Len() > 0 {
+			} else if ordered.Of(l.idle).Len() > 0 {
 				ws.serve(l, ws.supply(l)-l.claimed)
 			}
 		}
@@ -360,7 +360,7 @@ func (ws *Waiters) Step() (busy bool) {
 // error, instead of waiting for elements that cannot reach them.
 func (ws *Waiters) chooseRefused(k *awaitedKey) {
 	for _, l := range k.queues {
-		l.idle.Clone().Ascend(func(w *Waiter) bool {
+		ordered.Of(l.idle).Clone().Ascend(func(w *Waiter) bool {
 			if ws.store.refuses(w) {
 				ws.choose(w, l)
 			}
@@ -399,7 +399,7 @@ func (ws *Waiters) supply(l *waitQueue) int64 {
 // serve chooses the first waiters of a queue, until their demand covers a supply.
 func (ws *Waiters) serve(l *waitQueue, supply int64) {
 	for supply > 0 {
-		switch w, ok := l.idle.Min(); {
+		switch w, ok := ordered.Of(l.idle).Min(); {
 		case !ok || l.shared && w.serial > l.key.changed:
 			return
 		case ws.effort >= stepBytes:
@@ -417,7 +417,7 @@ func (ws *Waiters) serve(l *waitQueue, supply int64) {
 
 func (ws *Waiters) choose(w *Waiter, claim *waitQueue) {
 	for _, l := range w.queues {
-		l.idle.Delete(w)
+		ordered.Of(l.idle).Delete(w)
 	}
 	w.tried = ws.nextSerial()
 	if w.Write {
@@ -481,7 +481,7 @@ func (ws *Waiters) withholds(db uint8, key []byte) bool {
 	if k := ws.keys[databaseKey{db, string(key)}]; k != nil && !due {
 		queues := slices.Clone(k.queues) // a waiter may leave during a pause in Spend
 		due = slices.ContainsFunc(queues, func(l *waitQueue) bool {
-			unsettled := k.queued || ws.all || l.idle.Len() < l.members
+			unsettled := k.queued || ws.all || ordered.Of(l.idle).Len() < l.members
 			return unsettled && l.blocked > 0 && !l.shared && ws.store.budget.Spend(work.Key) && ws.supply(l) > 0
 		})
 	}

@@ -20,12 +20,12 @@ func newTree(degree int) *btree.BTreeG[pair] {
 // put stores a pair, and reports whether it has needed the library.
 func put(lib *btree.BTreeG[pair], p pair) (refused bool) {
 	t := Of(lib)
-	for n := t.Root(); n != nil; {
-		i, found := slices.BinarySearchFunc(n.Items(), p, func(a, b pair) int { return a.key - b.key })
-		if found && t.Replace(n, i, p) || !found && n.Child(i) == nil && t.Insert(n, i, p) {
+	for n := t.Root; n != nil; {
+		i, found := slices.BinarySearchFunc(n.Items, p, func(a, b pair) int { return a.key - b.key })
+		if found && Replace(t, n, i, p) || !found && Child(n, i) == nil && Insert(t, n, i, p) {
 			return false
 		}
-		if n = n.Child(i); found {
+		if n = Child(n, i); found {
 			break
 		}
 	}
@@ -69,11 +69,11 @@ func TestOtherFieldsAreNoticed(t *testing.T) {
 // height checks the sizes of the nodes, and that all leaves have one depth.
 func height(t *testing.T, n *Node[pair], least, most int) int {
 	t.Helper()
-	require.True(t, least <= len(n.items) && len(n.items) <= most, "%d items", len(n.items))
+	require.True(t, least <= len(n.Items) && len(n.Items) <= most, "%d items", len(n.Items))
 	if len(n.children) == 0 {
 		return 1
 	}
-	require.Len(t, n.children, len(n.items)+1)
+	require.Len(t, n.children, len(n.Items)+1)
 	below := height(t, n.children[0], most/2, most)
 	for _, child := range n.children[1:] {
 		require.Equal(t, below, height(t, child, most/2, most))
@@ -87,8 +87,8 @@ func TestBuiltTreeServesTheLibrary(t *testing.T) {
 	for n := range 250 {
 		items = append(items, pair{2 * n, n})
 		lib := newTree(degree)
-		Of(lib).Build(items)
-		height(t, Of(lib).Root(), 1, 2*degree-1)
+		Build(Of(lib), items)
+		height(t, Of(lib).Root, 1, 2*degree-1)
 		clone := lib.Clone()
 		for _, p := range items {
 			lib.ReplaceOrInsert(pair{key: p.key + 1})

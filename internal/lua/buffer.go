@@ -12,7 +12,7 @@ type Buffer struct {
 // NewBuffer returns an empty, pinned buffer.
 func (c *Call) NewBuffer() *Buffer {
 	c.Charge(2, 64)
-	b := c.vm.spares.buffers.one()
+	b := oneSpare(&c.vm.spares.buffers)
 	b.thread = c.thread
 	c.Pin(Value{ref: b})
 	return b

@@ -230,7 +230,7 @@ func (th *thread) callScript(f *Function, start int) []Value {
 // cell moves a variable to a place of its own, which functions can share.
 func (c *Call) cell(v Value) Value {
 	c.vm.charge(1, cellBytes)
-	p := c.vm.spares.values.one()
+	p := oneSpare(&c.vm.spares.values)
 	*p = v
 	return Value{ref: p}
 }

@@ -24,24 +24,24 @@ type spares struct {
 
 // reclaim zeroes the objects of a run that has ended.
 func (s *spares) reclaim() {
-	s.tables.reclaim()
-	s.functions.reclaim()
-	s.buffers.reclaim()
-	s.values.reclaim()
-	s.nodes.reclaim()
+	reclaimSpares(&s.tables)
+	reclaimSpares(&s.functions)
+	reclaimSpares(&s.buffers)
+	reclaimSpares(&s.values)
+	reclaimSpares(&s.nodes)
 }
 
 // drop leaves all objects to their users and to Go's collector.
 func (s *spares) drop() { *s = spares{} }
 
-// pool lends short slices. Class i has those of 1<<i elements.
+// pool lends short slices. Class i has those of 1<<i elements. It has no methods, which each importer would compile again.
 type pool[T any] struct {
 	lent    [spareClasses]uint8 // so many of the first slices are in use
 	classes [spareClasses][][]T
 }
 
-// take returns n zero elements, which are valid until reclaim.
-func (p *pool[T]) take(n int) []T {
+// takeSpares returns n zero elements, which are valid until reclaim.
+func takeSpares[T any](p *pool[T], n int) []T {
 	class := bits.Len(uint(n - 1))
 	if class >= spareClasses || p.lent[class] == maxSpares {
 		return make([]T, n)
@@ -54,10 +54,10 @@ func (p *pool[T]) take(n int) []T {
 	return p.classes[class][next][:n:n]
 }
 
-// one is take for a single object.
-func (p *pool[T]) one() *T { return &p.take(1)[0] }
+// oneSpare is takeSpares for a single object.
+func oneSpare[T any](p *pool[T]) *T { return &takeSpares(p, 1)[0] }
 
-func (p *pool[T]) reclaim() {
+func reclaimSpares[T any](p *pool[T]) {
 	for class, n := range p.lent {
 		for i := range n {
 			clear(p.classes[class][i])

@@ -32,7 +32,7 @@ const maxBits = 26 // of the size of each part
 func (vm *VM) NewTable(array, other int) *Table {
 	vm.allocate(tableBytes)
 	vm.spend(vm.rules.table)
-	t := vm.spares.tables.one()
+	t := oneSpare(&vm.spares.tables)
 	t.vm = vm
 	t.id = vm.nextID()
 	if array > 0 || other > 0 {
@@ -321,7 +321,7 @@ func (t *Table) resize(array, other int) {
 	if array > len(t.array) && array <= cap(t.array) {
 		t.array = t.array[:array]
 	} else if array != len(t.array) {
-		next := t.vm.spares.values.take(max(array, min(2*array, 4)))[:array] // a short array seldom stays so
+		next := takeSpares(&t.vm.spares.values, max(array, min(2*array, 4)))[:array] // a short array seldom stays so
 		for at := 0; at < kept; {
 			n := copy(next[at:], t.array[at:min(kept, at+pieceBytes/valueBytes)])
 			t.vm.pass(n * valueBytes)
@@ -332,7 +332,7 @@ func (t *Table) resize(array, other int) {
 	old := t.nodes
 	t.nodes, t.lastFree = nil, size
 	if size > 0 {
-		t.nodes = t.vm.spares.nodes.take(size)
+		t.nodes = takeSpares(&t.vm.spares.nodes, size)
 	}
 	for i, v := range lost {
 		if !v.IsNil() {

@@ -63,7 +63,7 @@ func (t *Table) Register(name string, f func(*Call)) {
 
 func (vm *VM) newFunction(name string, f func(*Call)) *Function {
 	vm.charge(4, 2*functionBytes)
-	fn := vm.spares.functions.one()
+	fn := oneSpare(&vm.spares.functions)
 	fn.id = vm.nextID()
 	fn.name = name
 	fn.run = f
@@ -72,7 +72,7 @@ func (vm *VM) newFunction(name string, f func(*Call)) *Function {
 
 // instantiate returns a function of a script, without its upvalues. The caller has charged it.
 func (vm *VM) instantiate(p *proto) *Function {
-	fn := vm.spares.functions.one()
+	fn := oneSpare(&vm.spares.functions)
 	fn.id = vm.nextID()
 	fn.proto = p
 	return fn

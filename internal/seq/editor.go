@@ -62,16 +62,16 @@ func (e *Editor) Recycle() {
 	for _, children := range e.children.retired {
 		clear(children)
 	}
-	e.children.recycle(childClasses)
-	e.leaves.recycle(leafClasses)
+	recycle(&e.children, childClasses)
+	recycle(&e.leaves, leafClasses)
 	e.Commit()
 }
 
 // Commit ends a turn and keeps its changes.
 func (e *Editor) Commit() {
 	e.ended++
-	e.children.forget()
-	e.leaves.forget()
+	forgetRetired(&e.children)
+	forgetRetired(&e.leaves)
 	clear(e.steps)
 	e.steps, e.kept = e.steps[:0], 0
 	if len(e.patches) > 0 {
@@ -228,8 +228,8 @@ func (e *Editor) replaced(children []child, k int, parts []child) []child {
 	from, to := max(k-1, 0), min(k+2, len(children))
 	var room [5]child
 	near := merge(append(append(append(room[:0], children[from:k]...), parts...), children[k+1:to]...), &e.leaves)
-	all := e.children.take(childClasses, len(children)-(to-from)+len(near))
-	e.children.retire(children)
+	all := takeArray(&e.children, childClasses, len(children)-(to-from)+len(near))
+	retire(&e.children, children)
 	return append(append(append(all, children[:from]...), near...), children[to:]...)
 }
 
@@ -257,7 +257,7 @@ func (e *Editor) editLeaf(n *node, mark uint64, c *change) (newMark uint64, fits
 		n.leaf, mark = tail, owned
 	default:
 		if mark&private != 0 {
-			e.leaves.retire(n.leaf)
+			retire(&e.leaves, n.leaf)
 		}
 		n.leaf, mark = encode(&e.leaves, size, head, c.add, tail), owned|private
 	}
@@ -277,7 +277,7 @@ func (e *Editor) splitLeaf(dst []child, n *node, mark uint64, c *change) []child
 		}
 	}
 	if unused {
-		e.leaves.retire(n.leaf)
+		retire(&e.leaves, n.leaf)
 	}
 	return parts
 }

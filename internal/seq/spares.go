@@ -7,6 +7,7 @@ import "slices"
 // arrays that it has replaced, and a later turn fills them again.
 
 // spares holds unused arrays, by the size classes of the allocator. The zero value is ready.
+// It has no methods, which each importer would compile again.
 type spares[T any] struct {
 	free    [classSteps + 1][][]T // by capacity, in steps
 	retired [][]T                 // in the present turn, which may still read them or return to them
@@ -37,8 +38,8 @@ func classesOf[T any](shift uint) *classes {
 	return c
 }
 
-// take returns an empty array with room for n elements. A nil s allocates it.
-func (s *spares[T]) take(c *classes, n int) []T {
+// takeArray returns an empty array with room for n elements. A nil s allocates it.
+func takeArray[T any](s *spares[T], c *classes, n int) []T {
 	steps := (n + 1<<c.shift - 1) >> c.shift
 	if s == nil || steps > classSteps {
 		return make([]T, 0, n)
@@ -54,24 +55,24 @@ func (s *spares[T]) take(c *classes, n int) []T {
 }
 
 // retire notes an array that only earlier versions of a sequence have.
-func (s *spares[T]) retire(array []T) {
+func retire[T any](s *spares[T], array []T) {
 	if len(s.retired) < maxRetired {
 		s.retired = append(s.retired, array)
 	}
 }
 
 // recycle frees the retired arrays.
-func (s *spares[T]) recycle(c *classes) {
+func recycle[T any](s *spares[T], c *classes) {
 	for _, array := range s.retired {
 		if steps := cap(array) >> c.shift; steps <= classSteps && c.capacity[steps] == cap(array) && len(s.free[steps]) < maxFree {
 			s.free[steps] = append(s.free[steps], array[:0])
 		}
 	}
-	s.forget()
+	forgetRetired(s)
 }
 
-// forget leaves the retired arrays as they are.
-func (s *spares[T]) forget() {
+// forgetRetired leaves the retired arrays as they are.
+func forgetRetired[T any](s *spares[T]) {
 	if len(s.retired) > 0 {
 		clear(s.retired)
 		s.retired = s.retired[:0]

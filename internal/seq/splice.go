@@ -106,7 +106,7 @@ func (n *node) detach(spare *spares[byte], b []byte) []byte {
 }
 
 func encode(spare *spares[byte], size int, head []byte, entries []Entry, tail []byte) []byte {
-	b := append(spare.take(leafClasses, size), head...)
+	b := append(takeArray(spare, leafClasses, size), head...)
 	for i := range entries {
 		b = appendEntry(b, entries[i].Key, entries[i].Value)
 	}
@@ -172,7 +172,7 @@ func joinLeaves(a, b child, spare *spares[byte]) child {
 	}
 	for _, old := range [...]child{a, b} {
 		if old.head&private != 0 {
-			spare.retire(old.node.leaf)
+			retire(spare, old.node.leaf)
 		}
 	}
 	joined.head |= owned | private

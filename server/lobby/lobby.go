@@ -69,7 +69,7 @@ func (l *Lobby) Enter(socket net.Conn) *Conn {
 	l.mu.Lock()
 	c.host = l.hosts[addr]
 	if c.host != nil {
-		l.ranking.Delete(c.host)
+		ordered.Of(l.ranking).Delete(c.host)
 	} else {
 		c.host = &host{addr: addr, asking: make(chan struct{}, 1), beginning: make(chan struct{}, 1)}
 		l.hosts[addr] = c.host
@@ -77,7 +77,7 @@ func (l *Lobby) Enter(socket net.Conn) *Conn {
 	l.count++
 	l.arrivals++
 	c.arrival, c.place = l.arrivals, c.host.conns.PushBack(c)
-	l.ranking.ReplaceOrInsert(c.host)
+	ordered.Of(l.ranking).ReplaceOrInsert(c.host)
 	l.mu.Unlock()
 	c.Charge(silentCost)
 	return c
@@ -88,10 +88,10 @@ func (l *Lobby) remove(c *Conn) {
 	if c.place == nil {
 		return
 	}
-	l.ranking.Delete(c.host)
+	ordered.Of(l.ranking).Delete(c.host)
 	c.host.conns.Remove(c.place)
 	if c.host.conns.Len() > 0 {
-		l.ranking.ReplaceOrInsert(c.host)
+		ordered.Of(l.ranking).ReplaceOrInsert(c.host)
 	} else {
 		delete(l.hosts, c.host.addr)
 	}
@@ -108,7 +108,7 @@ func (l *Lobby) Displace(keep int) *Conn {
 
 func (l *Lobby) displaceIf(full func() bool) (c *Conn) {
 	l.mu.Lock()
-	if h, ok := l.ranking.Min(); ok && full() {
+	if h, ok := ordered.Of(l.ranking).Min(); ok && full() {
 		c = h.oldest()
 		l.remove(c)
 	}

@@ -46,8 +46,8 @@ func lend[B any](buffer *B, data []byte) lent[B] {
 	return lent[B]{weak.Make(buffer), weak.Make(&data[len(data)-1])}
 }
 
-// endsWith returns the buffer if its data has the same end as some bytes, or nil.
-func (l lent[B]) endsWith(data []byte) *B {
+// endingWith returns the buffer if its data has the same end as some bytes, or nil.
+func endingWith[B any](l lent[B], data []byte) *B {
 	if len(data) == 0 || l.last.Value() != &data[len(data)-1] {
 		return nil
 	}
@@ -67,7 +67,7 @@ func (c *chunkMemory) sending(e paxos.Envelope) (release func()) {
 	if !ok {
 		return nil
 	}
-	buffer := c.reads[e.To].endsWith(chunk.Data)
+	buffer := endingWith(c.reads[e.To], chunk.Data)
 	if buffer == nil {
 		return nil
 	}
@@ -90,7 +90,7 @@ func (c *chunkMemory) received(payload, data []byte) {
 // written forgets the chunk that ends with the bytes of a write, and the earlier ones. It returns the buffer of that chunk, or nil.
 func (c *chunkMemory) written(data []byte) *transport.Buffer {
 	for i, l := range c.arrived {
-		if buffer := l.endsWith(data); buffer != nil {
+		if buffer := endingWith(l, data); buffer != nil {
 			c.arrived = c.arrived[i+1:]
 			return buffer
 		}

@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 
+	"diskv/internal/ordered"
 	"diskv/internal/record"
 	"diskv/internal/wire"
 	"diskv/shard"
@@ -33,7 +34,7 @@ func (s *store) records(add func([]byte) error) error {
 	w.begin(recordState)
 	w.count = newFormat
 	w.numbers(s.slot, uint64(s.logTime), 0) // session time is log time
-	s.deadlines.Clear(false)
+	ordered.Of(s.deadlines).Clear(false)
 	for id := range s.shards {
 		w.items(s.shards[id])
 		s.shards[id] = nil
@@ -109,7 +110,7 @@ func (w *imageWriter) items(k *keys) {
 
 // table adds sessions, which count as used at now.
 func (w *imageWriter) table(t sessions, now int64) {
-	t.tree.Ascend(func(e session) bool {
+	ordered.Of(t.tree).Ascend(func(e session) bool {
 		if e.id.random == math.MaxUint64 { // 0.1 reserves this id, and refuses it from clients
 			return true
 		}

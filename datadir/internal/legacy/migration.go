@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"diskv/internal/ordered"
 	"diskv/internal/wire"
 	"diskv/shard"
 )
@@ -181,7 +182,7 @@ func (s *store) freezeBatch(config uint64, to shard.GroupID, batch uint32, bytes
 func (s *store) freeze(to shard.GroupID, ids []shard.ID) {
 	o := &outgoing{
 		config: s.config.Num, batch: s.nextBatch(to), logTime: s.logTime,
-		sessions: sessions{tree: s.sessions.tree.Clone()}, shards: map[shard.ID]*keys{},
+		sessions: sessions{tree: ordered.Clone(s.sessions.tree)}, shards: map[shard.ID]*keys{},
 	}
 	o.to, _ = s.config.Group(to)
 	for _, id := range ids {

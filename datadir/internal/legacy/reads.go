@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"diskv/internal/ordered"
 	"diskv/internal/resp"
 	"diskv/shard"
 )
@@ -143,7 +144,7 @@ HELP
 
 func dbsize(c *call) {
 	n := int64(c.s.count())
-	c.s.deadlines.Ascend(func(d deadline) bool {
+	ordered.Of(c.s.deadlines).Ascend(func(d deadline) bool {
 		if d.at <= c.now {
 			n--
 		}
@@ -263,9 +264,9 @@ func rangeKeys(c *call) {
 	switch k := c.s.shards[c.shard]; {
 	case k == nil:
 	case reverse:
-		k.tree.DescendLessOrEqual(end, func(it *item) bool { return it.key >= start.key && (it.key == end.key || visit(it)) })
+		ordered.Of(k.tree).DescendLessOrEqual(end, func(it *item) bool { return it.key >= start.key && (it.key == end.key || visit(it)) })
 	default:
-		k.tree.AscendRange(start, end, visit)
+		ordered.Of(k.tree).AscendRange(start, end, visit)
 	}
 	c.array(2)
 	if next == nil {

@@ -69,7 +69,7 @@ func newSessions() sessions {
 // remember stores a session with a copy of its reply.
 func (t *sessions) remember(e session) {
 	e.reply = bytes.Clone(e.reply)
-	if old, replaced := t.tree.ReplaceOrInsert(e); replaced {
+	if old, replaced := ordered.Of(t.tree).ReplaceOrInsert(e); replaced {
 		t.bytes -= old.size()
 	}
 	t.bytes += e.size()
@@ -77,11 +77,11 @@ func (t *sessions) remember(e session) {
 
 // dropExpired removes the oldest session if it has expired.
 func (t *sessions) dropExpired(now int64) (dropped bool) {
-	oldest, ok := t.tree.Min()
+	oldest, ok := ordered.Of(t.tree).Min()
 	if !ok || !oldest.id.expired(now) {
 		return false
 	}
-	t.tree.DeleteMin()
+	ordered.Of(t.tree).DeleteMin()
 	t.bytes -= oldest.size()
 	return true
 }
@@ -91,15 +91,15 @@ func (t *sessions) admits(op session, now int64) bool {
 	if op.id.expired(now) || op.id.birth > now+sessionAhead {
 		return false
 	}
-	if last, known := t.tree.Get(op); known {
+	if last, known := ordered.Of(t.tree).Get(op); known {
 		return op.seq > last.seq
 	}
-	return t.tree.Len() < maxSessions
+	return ordered.Of(t.tree).Len() < maxSessions
 }
 
 // merge adds a session of another group. The later operation wins, and then a kept reply.
 func (t *sessions) merge(e session) {
-	own, known := t.tree.Get(e)
+	own, known := ordered.Of(t.tree).Get(e)
 	if !known || e.seq > own.seq || e.seq == own.seq && own.reply == nil && e.reply != nil {
 		t.remember(e)
 	}

@@ -44,7 +44,7 @@ func (k *keys) get(key string) *item {
 	if k == nil {
 		return nil
 	}
-	it, _ := k.tree.Get(&item{key: key})
+	it, _ := ordered.Of(k.tree).Get(&item{key: key})
 	return it
 }
 
@@ -52,7 +52,7 @@ func (k *keys) get(key string) *item {
 func (k *keys) from(key string) func(yield func(*item) bool) {
 	return func(yield func(*item) bool) {
 		if k != nil {
-			k.tree.AscendGreaterOrEqual(&item{key: key}, yield)
+			ordered.Of(k.tree).AscendGreaterOrEqual(&item{key: key}, yield)
 		}
 	}
 }
@@ -69,7 +69,7 @@ func (k *keys) add(it *item) *keys {
 	if k == nil {
 		k = &keys{tree: ordered.New(degree, func(a, b *item) bool { return a.key < b.key })}
 	}
-	k.tree.ReplaceOrInsert(it)
+	ordered.Of(k.tree).ReplaceOrInsert(it)
 	k.bytes += it.size()
 	return k
 }
@@ -121,14 +121,14 @@ func (s *store) time() int64 { return s.logTime }
 func (s *store) now() int64 { return s.logTime / nanosPerMilli }
 
 func (s *store) summary() string {
-	return fmt.Sprintf("%d keys, %d sessions", s.count(), s.sessions.tree.Len())
+	return fmt.Sprintf("%d keys, %d sessions", s.count(), ordered.Of(s.sessions.tree).Len())
 }
 
 // count returns the number of served keys, including expired ones.
 func (s *store) count() (n int) {
 	for _, k := range &s.shards {
 		if k != nil {
-			n += k.tree.Len()
+			n += ordered.Of(k.tree).Len()
 		}
 	}
 	return n
@@ -140,7 +140,7 @@ func (s *store) reap(n int) {
 		if s.sessions.dropExpired(s.now()) {
 			continue
 		}
-		first, ok := s.deadlines.Min()
+		first, ok := ordered.Of(s.deadlines).Min()
 		if !ok || first.at > s.now() {
 			return
 		}
@@ -157,7 +157,7 @@ func (s *store) put(id shard.ID, it *item) {
 
 func (s *store) index(id shard.ID, it *item) {
 	if it.expiry != 0 {
-		s.deadlines.ReplaceOrInsert(deadline{it.expiry, id, it.key})
+		ordered.Of(s.deadlines).ReplaceOrInsert(deadline{it.expiry, id, it.key})
 	}
 }
 
@@ -173,10 +173,10 @@ func (s *store) unlink(id shard.ID, key string) (existed bool) {
 	if k == nil {
 		return false
 	}
-	old, existed := k.tree.Delete(&item{key: key})
+	old, existed := ordered.Of(k.tree).Delete(&item{key: key})
 	if existed {
 		k.bytes -= old.size()
-		s.deadlines.Delete(deadline{old.expiry, id, key})
+		ordered.Of(s.deadlines).Delete(deadline{old.expiry, id, key})
 	}
 	return existed
 }
@@ -185,7 +185,7 @@ func (s *store) unlink(id shard.ID, key string) (existed bool) {
 func (s *store) takeOut(id shard.ID) *keys {
 	k := s.shards[id]
 	for it := range k.from("") {
-		s.deadlines.Delete(deadline{it.expiry, id, it.key})
+		ordered.Of(s.deadlines).Delete(deadline{it.expiry, id, it.key})
 	}
 	s.shards[id] = nil
 	return k

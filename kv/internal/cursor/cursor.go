@@ -85,25 +85,25 @@ type Table struct {
 
 // clone returns a table that can change apart from t.
 func (t Table) clone() Table {
-	if t.entries != nil {
-		t.entries, t.used, t.awaited = t.entries.Clone(), t.used.Clone(), t.awaited.Clone()
+	if ordered.Exists(t.entries) {
+		t.entries, t.used, t.awaited = ordered.Clone(t.entries), ordered.Clone(t.used), ordered.Clone(t.awaited)
 	}
 	return t
 }
 
 // Len returns the number of cursors.
 func (t *Table) Len() int {
-	if t.entries == nil {
+	if !ordered.Exists(t.entries) {
 		return 0
 	}
-	return t.entries.Len()
+	return ordered.Of(t.entries).Len()
 }
 
 func (t *Table) find(cursor uint64) (entry, bool) {
-	if t.entries == nil {
+	if !ordered.Exists(t.entries) {
 		return entry{}, false
 	}
-	return t.entries.Get(entry{cursor: cursor})
+	return ordered.Of(t.entries).Get(entry{cursor: cursor})
 }
 
 // take returns the key of a cursor with which a scan has come back. It is empty for an unknown cursor.
@@ -138,7 +138,7 @@ func (t *Table) give(names nameRange, id shard.ID, key []byte) uint64 {
 
 // add makes an entry the newest one.
 func (t *Table) add(e entry) {
-	if t.entries == nil {
+	if !ordered.Exists(t.entries) {
 		const degree = 8
 		older := func(a, b entry) bool { return a.age < b.age }
 		t.entries = ordered.New(degree, func(a, b entry) bool { return a.cursor < b.cursor })
@@ -146,14 +146,14 @@ func (t *Table) add(e entry) {
 	}
 	t.age++
 	e.age = t.age
-	t.entries.ReplaceOrInsert(e)
-	t.queueOf(e).ReplaceOrInsert(e)
+	ordered.Of(t.entries).ReplaceOrInsert(e)
+	ordered.Of(t.queueOf(e)).ReplaceOrInsert(e)
 	t.bytes += len(e.key)
 }
 
 func (t *Table) remove(e entry) {
-	t.entries.Delete(e)
-	t.queueOf(e).Delete(e)
+	ordered.Of(t.entries).Delete(e)
+	ordered.Of(t.queueOf(e)).Delete(e)
 	t.bytes -= len(e.key)
 }
 
@@ -164,28 +164,28 @@ func (t *Table) queueOf(e entry) ordered.Tree[entry] {
 	return t.awaited
 }
 
-// excess returns the queue whose oldest entry must go, or nil if the table is within its limits.
+// excess returns the queue whose oldest entry must go, or none if the table is within its limits.
 func (t *Table) excess() ordered.Tree[entry] {
 	switch {
-	case t.used.Len() > maxUsed || t.used.Len() > 0 && t.bytes > maxBytes:
+	case ordered.Of(t.used).Len() > maxUsed || ordered.Of(t.used).Len() > 0 && t.bytes > maxBytes:
 		return t.used
-	case t.awaited.Len() > maxAwaited || t.bytes > maxBytes:
+	case ordered.Of(t.awaited).Len() > maxAwaited || t.bytes > maxBytes:
 		return t.awaited
 	}
-	return nil
+	return ordered.Tree[entry]{}
 }
 
 func (t *Table) trim() {
-	for q := t.excess(); q != nil; q = t.excess() {
-		oldest, _ := q.Min()
+	for q := t.excess(); ordered.Exists(q); q = t.excess() {
+		oldest, _ := ordered.Of(q).Min()
 		t.remove(oldest)
 	}
 }
 
 // latest returns the keys of the newest awaited cursors in a shard.
 func (t *Table) latest(id shard.ID, n int) (keys []string) {
-	if t.entries != nil {
-		t.awaited.Descend(func(e entry) bool {
+	if ordered.Exists(t.entries) {
+		ordered.Of(t.awaited).Descend(func(e entry) bool {
 			if shard.ID(e.cursor%shard.Count) == id {
 				keys = append(keys, e.key)
 			}
@@ -239,8 +239,8 @@ func (t *Table) Append(dst []byte) []byte {
 		return true
 	}
 	if t.Len() > 0 {
-		t.used.Ascend(add)
-		t.awaited.Ascend(add)
+		ordered.Of(t.used).Ascend(add)
+		ordered.Of(t.awaited).Ascend(add)
 	}
 	return dst
 }
@@ -252,7 +252,7 @@ func (t *Table) Read(in *wire.Reader, count uint32) {
 		_, repeated := t.find(e.cursor)
 		t.add(e)
 		name := e.cursor >> shardBits
-		if repeated || name-loggedNames.first >= loggedNames.count || t.excess() != nil || e.awaited == 0 && t.awaited.Len() > 0 {
+		if repeated || name-loggedNames.first >= loggedNames.count || ordered.Exists(t.excess()) || e.awaited == 0 && ordered.Of(t.awaited).Len() > 0 {
 			in.Fail(image.ErrEntry)
 		}
 	}

@@ -105,7 +105,7 @@ func (c *Compacted) move(mover *piece.Mover, items []Item) {
 
 // shardOf returns the trees for some items. In descending order they leave the least spare room in the nodes.
 func (e *empty) shardOf(items []Item) *ShardData {
-	d := &ShardData{Items: e.items, Deadlines: &Deadlines{BTreeG: e.deadlines}}
+	d := &ShardData{Items: e.items, Deadlines: &Deadlines{DeadlineTree: e.deadlines}}
 	for _, it := range items {
 		d.SetItem(it)
 		if it.Expiry() != 0 {

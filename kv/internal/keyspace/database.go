@@ -64,7 +64,7 @@ func (s *Space) FirstDeadline() (in *Database, first ShardDeadline) {
 	for i, left := 0, s.Expires+s.Dated; left > 0; i++ {
 		db := &s.DBs[i]
 		left -= db.Expires + db.Dated
-		if next, ok := db.Deadlines.Min(); ok && (in == nil || next.At < first.At) {
+		if next, ok := ordered.Of(db.Deadlines).Min(); ok && (in == nil || next.At < first.At) {
 			in, first = db, next
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"container/heap"
 	"iter"
 
+	"diskv/internal/ordered"
 	"diskv/shard"
 )
 
@@ -36,7 +37,7 @@ func (s *Space) expiringHeads(now int64, n int) (heads expiryHeap) {
 		if db.Expires == 0 {
 			continue
 		}
-		db.Deadlines.Ascend(func(d ShardDeadline) bool {
+		ordered.Of(db.Deadlines).Ascend(func(d ShardDeadline) bool {
 			if first, ok := db.Shards[d.Shard].Deadlines.Min(); ok && first.At <= now {
 				heads = append(heads, expiryHead{first, db.Number, d.Shard})
 			}

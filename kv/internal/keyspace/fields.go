@@ -1,26 +1,25 @@
 package keyspace
 
 import (
-	"github.com/google/btree"
-
+	"diskv/internal/ordered"
 	"diskv/kv/internal/dated"
 	"diskv/shard"
 )
 
 // Deadlines is the expiry index of a shard. The embedded tree has the keys with an expiry.
 type Deadlines struct {
-	btree.BTreeG[Deadline]
+	DeadlineTree
 	// Fields has each hash with dates at its first date. It is nil until the shard has one.
-	Fields *btree.BTreeG[Deadline]
+	Fields *DeadlineTree
 }
 
 func (d *Deadlines) clone() *Deadlines {
 	if d == nil { // of a frozen shard
 		return nil
 	}
-	c := &Deadlines{BTreeG: *d.Clone()}
+	c := &Deadlines{DeadlineTree: d.DeadlineTree.clone()}
 	if d.Fields != nil {
-		c.Fields = d.Fields.Clone()
+		c.Fields = new(d.Fields.clone())
 	}
 	return c
 }
@@ -132,7 +131,7 @@ func (d *ShardData) AscendLapsing(now int64, visit func(it Item) bool) bool {
 
 // AscendLapsing is [ShardData.AscendLapsing] for all shards.
 func (db *Database) AscendLapsing(now int64, visit func(it Item) bool) {
-	db.Deadlines.Ascend(func(first ShardDeadline) bool {
+	ordered.Of(db.Deadlines).Ascend(func(first ShardDeadline) bool {
 		return first.At <= now && db.Shards[first.Shard].AscendLapsing(now, visit)
 	})
 }

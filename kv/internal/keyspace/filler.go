@@ -120,7 +120,7 @@ func (f *Filler) spill(r *Run, spiller Spiller) {
 // End builds the trees of the shard, and returns the number of its keys with an expiry.
 func (f *Filler) End() (expires int) {
 	d := f.Shard
-	d.tree().Build(f.items)
+	btreenode.Build(d.tree(), f.items)
 	if len(f.items) <= maxTagged {
 		d.tags = slices.Clone(f.tags)
 	}
@@ -131,7 +131,7 @@ func (f *Filler) End() (expires int) {
 	}
 	if len(f.deadlines) == 1 {
 		expires = len(f.deadlines[0])
-		btreenode.Of(&d.Deadlines.BTreeG).Build(f.deadlines[0])
+		btreenode.Build(&d.Deadlines.tree, f.deadlines[0])
 	}
 	*f = Filler{items: f.items[:0], tags: f.tags[:0]}
 	return expires

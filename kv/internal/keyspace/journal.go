@@ -3,6 +3,7 @@ package keyspace
 import (
 	"bytes"
 	"hash/fnv"
+	"iter"
 
 	"diskv/internal/seq"
 	"diskv/kv/internal/work"
@@ -35,7 +36,8 @@ type Change struct {
 //  2. index has the newest of the records from floor up to indexed for each hash.
 //  3. The budget keeps records + added bytes for the journal.
 type Journal struct {
-	work.Pile[Change]
+	list work.Chunks[Change] // the records
+
 	Changes       int // including the repeated changes of a key
 	ExpiredKeys   int // removed by an expiry in the past
 	ExpiredFields int // of hashes, which the changes have removed or replaced
@@ -52,6 +54,15 @@ type Journal struct {
 	generation uint64     // of the space, at the last call of Editor
 	spare      spareItems
 }
+
+// Len returns the number of records.
+func (j *Journal) Len() int { return work.PileOf(&j.list).Len() }
+
+// At returns a record. The pointer is valid until the next change.
+func (j *Journal) At(i int) *Change { return work.PileOf(&j.list).At(i) }
+
+// All yields the records, the oldest first.
+func (j *Journal) All() iter.Seq[*Change] { return work.PileOf(&j.list).All() }
 
 // Editor returns the editor that changes the trees of large collections in place. Such a change
 // leaves only the sizes of the previous item valid, until [Space.RollBack].
@@ -115,7 +126,7 @@ func (s *Space) Record(c Change) {
 	j, size := &s.Journal, recordBytes
 	j.Changes++
 	c.Latest = j.Changes
-	j.Add(c)
+	work.PileOf(&j.list).Add(c)
 	switch n := j.Len(); {
 	case c.Vacated != nil:
 		j.floor, j.indexed, j.index, size = n, n, nil, vacatedBytes
@@ -236,7 +247,7 @@ func (s *Space) RollBack() {
 func (s *Space) ForgetChanges() {
 	j := &s.Journal
 	s.Budget.Keep(-j.records - j.added)
-	j.Clear()
+	work.PileOf(&j.list).Clear()
 	if len(s.watchers) == 0 { // nobody else keeps entries beyond a command
 		j.editor.Recycle()
 		j.spare.recycle()

@@ -11,7 +11,7 @@ import (
 
 type node = btreenode.Node[Item]
 
-func (d *ShardData) tree() *btreenode.Tree[Item] { return btreenode.Of(&d.Items) }
+func (d *ShardData) tree() *btreenode.Tree[Item] { return &d.Items.tree }
 
 // probe returns the next item to compare among those from low to high, in a node of n items. Keys with
 // counters or times arrive in ascending order, and so do those of an image. The last item settles their search.
@@ -24,9 +24,9 @@ func probe(low, high, n int, ascending bool) int {
 
 // find returns the node and the index of a key, or of its insertion into a leaf. The node is nil in a new tree.
 func (d *ShardData) find(key []byte) (n *node, index int, found bool) {
-	for next := d.tree().Root(); next != nil; next = n.Child(index) {
+	for next := d.tree().Root; next != nil; next = btreenode.Child(n, index) {
 		n, index = next, 0
-		items := n.Items()
+		items := n.Items
 		for high := len(items); index < high; {
 			middle := probe(index, high, len(items), d.ascending)
 			switch order := piece.Compare(key, items[middle].Piece); {
@@ -45,7 +45,7 @@ func (d *ShardData) find(key []byte) (n *node, index int, found bool) {
 // get returns the item of a key.
 func (d *ShardData) get(key []byte) (Item, bool) {
 	if n, i, found := d.locate(key); found {
-		return n.Items()[i], true
+		return n.Items[i], true
 	}
 	return Item{}, false
 }
@@ -64,12 +64,12 @@ func (d *ShardData) findForChange(key []byte) (n *node, index int, found bool) {
 func (d *ShardData) SetItem(it Item) (old Item, replaced bool) {
 	n, i, found := d.findForChange(it.Key())
 	if found {
-		old = n.Items()[i]
+		old = n.Items[i]
 	} else {
 		d.insertTag(i, it.Key())
 	}
-	d.ascending = n != nil && (i == len(n.Items()) || d.ascending && found && i == len(n.Items())-1)
-	if found && d.tree().Replace(n, i, it) || !found && n != nil && d.tree().Insert(n, i, it) {
+	d.ascending = n != nil && (i == len(n.Items) || d.ascending && found && i == len(n.Items)-1)
+	if found && btreenode.Replace(d.tree(), n, i, it) || !found && n != nil && btreenode.Insert(d.tree(), n, i, it) {
 		return old, found
 	}
 	return d.Items.ReplaceOrInsert(it)
@@ -149,8 +149,8 @@ func (f *Finder) Run(dst []Place) []Place {
 	}
 	places := dst[first:]
 	for i := range places {
-		if d := places[i].Shard; d != nil && d.tree().Root() != nil {
-			f.searches[i].node, open = d.tree().Root(), append(open, int32(i))
+		if d := places[i].Shard; d != nil && d.tree().Root != nil {
+			f.searches[i].node, open = d.tree().Root, append(open, int32(i))
 		}
 	}
 	f.open = open
@@ -174,7 +174,7 @@ func (f *Finder) Run(dst []Place) []Place {
 	return dst
 }
 
-func (s *search) enter() { s.items, s.low, s.high = s.node.Items(), 0, len(s.node.Items()) }
+func (s *search) enter() { s.items, s.low, s.high = s.node.Items, 0, len(s.node.Items) }
 
 // loadMiddles chooses and loads the items that the next step compares.
 func loadMiddles(searches []search, open []int32, ascending bool) (sum int) {
@@ -205,7 +205,7 @@ func step(searches []search, places []Place, open []int32) []int32 {
 			}
 		}
 		if s.low == s.high {
-			s.node = s.node.Child(s.low)
+			s.node = btreenode.Child(s.node, s.low)
 			if s.node == nil {
 				continue
 			}

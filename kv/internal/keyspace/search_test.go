@@ -20,7 +20,7 @@ func TestSearchesAgreeWithTheLibrary(t *testing.T) {
 	}
 	emptied := s.NewShard()
 	emptied.Items.ReplaceOrInsert(NewItem(TypeString, nil, nil, 0))
-	emptied.Items.DeleteMin()
+	emptied.Items.Delete(At(nil))
 	shards = append(shards, emptied)
 
 	var f Finder

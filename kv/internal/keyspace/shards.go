@@ -3,8 +3,7 @@ package keyspace
 import (
 	"slices"
 
-	"github.com/google/btree"
-
+	"diskv/internal/ordered"
 	"diskv/internal/piece"
 	"diskv/shard"
 )
@@ -19,7 +18,7 @@ import (
 // share one cache line, because among many keys most of a command is waiting
 // for memory.
 type ShardData struct {
-	Items      btree.BTreeG[Item] // only SetItem and deleteItem may add or remove keys
+	Items      ItemTree // only SetItem and deleteItem may add or remove keys
 	tags       tags
 	Deadlines  *Deadlines
 	Bytes      int64 // total size of the items
@@ -81,17 +80,17 @@ func shardDeadlineLess(a, b ShardDeadline) bool {
 // That is safe: only Clone makes two trees share nodes, and it gives both new
 // marks.
 type empty struct {
-	items     btree.BTreeG[Item]
-	deadlines btree.BTreeG[Deadline]
+	items     ItemTree
+	deadlines DeadlineTree
 }
 
 func newEmpty() empty {
-	return empty{items: *btree.NewG(itemDegree, itemLess), deadlines: *btree.NewG(Degree, deadlineLess)}
+	return empty{items: newItemTree(), deadlines: newDeadlineTree()}
 }
 
 // NewShard returns an empty shard that the store may change.
 func (s *Space) NewShard() *ShardData {
-	return &ShardData{Items: s.empty.items, Deadlines: &Deadlines{BTreeG: s.empty.deadlines}, Generation: s.Generation}
+	return &ShardData{Items: s.empty.items, Deadlines: &Deadlines{DeadlineTree: s.empty.deadlines}, Generation: s.Generation}
 }
 
 // Mutable returns a shard for a change. The first change after an image costs a
@@ -114,7 +113,7 @@ func (s *Space) Own(d *ShardData) *ShardData {
 		return d
 	}
 	clone := *d
-	clone.Items = *d.Items.Clone()
+	clone.Items = d.Items.clone()
 	clone.tags = slices.Clone(d.tags)
 	clone.Deadlines = d.Deadlines.clone()
 	clone.Generation = s.Generation
@@ -279,18 +278,25 @@ func (db *Database) Index(id shard.ID, d *ShardData) {
 		return
 	}
 	if d.Earliest != 0 {
-		db.Deadlines.Delete(ShardDeadline{d.Earliest, id})
+		ordered.Of(db.Deadlines).Delete(ShardDeadline{d.Earliest, id})
 	}
 	if first != 0 {
-		db.Deadlines.ReplaceOrInsert(ShardDeadline{first, id})
+		ordered.Of(db.Deadlines).ReplaceOrInsert(ShardDeadline{first, id})
 	}
 	d.Earliest = first
+}
+
+// Unindex removes a shard that leaves the database from its index. It does not change the shard.
+//
+//go:noinline
+func (db *Database) Unindex(id shard.ID, d *ShardData) {
+	ordered.Of(db.Deadlines).Delete(ShardDeadline{d.Earliest, id})
 }
 
 // AscendExpired calls visit with every deadline at or before now, shard by
 // shard, until visit returns false.
 func (db *Database) AscendExpired(now int64, visit func(d Deadline) bool) {
-	db.Deadlines.Ascend(func(first ShardDeadline) bool {
+	ordered.Of(db.Deadlines).Ascend(func(first ShardDeadline) bool {
 		return first.At <= now && db.Shards[first.Shard].AscendExpired(now, visit)
 	})
 }

@@ -8,6 +8,7 @@ package keyspace
 import (
 	"math"
 
+	"diskv/internal/ordered"
 	"diskv/internal/piece"
 	"diskv/kv/internal/work"
 )
@@ -81,7 +82,7 @@ func (s *Space) View() *View {
 		db.Loader = v.Files
 		if db.content != NoContent {
 			db.content = new(*db.content)
-			db.Deadlines = db.Deadlines.Clone()
+			db.Deadlines = ordered.Clone(db.Deadlines)
 		}
 		if db.Removed != NoRemovals {
 			db.Removed = new(*db.Removed)

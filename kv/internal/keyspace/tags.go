@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"slices"
 
+	"diskv/internal/btreenode"
+
 	"github.com/zeebo/xxh3"
 )
 
@@ -41,8 +43,8 @@ func (d *ShardData) locate(key []byte) (n *node, index int, found bool) {
 	if len(d.tags) == 0 {
 		return d.find(key)
 	}
-	n, index = d.tree().Root(), -1
-	items, tag := n.Items(), tagOf(key)
+	n, index = d.tree().Root, -1
+	items, tag := n.Items, tagOf(key)
 	for range maxCandidates {
 		index = d.tags.next(tag, index+1)
 		if index < 0 {
@@ -67,7 +69,7 @@ func (d *ShardData) insertTag(index int, key []byte) {
 // deleteItem removes the item with the key of probe from Items, and returns it.
 func (d *ShardData) deleteItem(probe Item) (old Item, existed bool) {
 	if len(d.tags) == 0 && d.Items.Len() == retagAt {
-		for _, it := range d.tree().Root().Items() {
+		for _, it := range d.tree().Root.Items {
 			d.tags = append(d.tags, tagOf(it.Key()))
 		}
 	}
@@ -78,9 +80,9 @@ func (d *ShardData) deleteItem(probe Item) (old Item, existed bool) {
 	if !found {
 		return Item{}, false
 	}
-	old = n.Items()[index]
+	old = n.Items[index]
 	d.tags = slices.Delete(d.tags, index, index+1)
-	done := d.tree().DeleteFromOnlyNode(index)
+	done := btreenode.DeleteFromOnlyNode(d.tree(), index)
 	if !done {
 		d.Items.Delete(probe)
 	}

@@ -1,6 +1,7 @@
 package program
 
 import (
+	"diskv/internal/ordered"
 	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/internal/script"
@@ -136,7 +137,7 @@ func (e *Edit) record(changes ...ledgerEntry) {
 		visited += p.ledger.add(c)
 	}
 	visited += p.ledger.trim()
-	if p.ledger.count[libraryLoaded] != p.libraries.Len() {
+	if p.ledger.count[libraryLoaded] != ordered.Of(p.libraries).Len() {
 		visited += p.installLibraries() // a dormant library may fit now
 	}
 	e.budget.Spend(work.Again * visited)

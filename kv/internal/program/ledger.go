@@ -107,13 +107,13 @@ func newLedger() ledger {
 // find returns the entry with a name in the family of a kind, or nil. The empty name finds
 // the flush.
 func (l *ledger) find(kind entryKind, name string) *ledgerEntry {
-	e, _ := l.entries.Get(&ledgerEntry{kind: kind, name: name})
+	e, _ := ordered.Of(l.entries).Get(&ledgerEntry{kind: kind, name: name})
 	return e
 }
 
 // all returns the entries in the family of a kind, by name.
 func (l *ledger) all(kind entryKind) (found []*ledgerEntry) {
-	l.entries.AscendGreaterOrEqual(&ledgerEntry{kind: kind}, func(e *ledgerEntry) bool {
+	ordered.Of(l.entries).AscendGreaterOrEqual(&ledgerEntry{kind: kind}, func(e *ledgerEntry) bool {
 		if e.kind.family() != kind.family() {
 			return false
 		}
@@ -124,15 +124,15 @@ func (l *ledger) all(kind entryKind) (found []*ledgerEntry) {
 }
 
 func (l *ledger) insert(e *ledgerEntry) {
-	l.entries.ReplaceOrInsert(e)
-	l.history.ReplaceOrInsert(e)
+	ordered.Of(l.entries).ReplaceOrInsert(e)
+	ordered.Of(l.history).ReplaceOrInsert(e)
 	l.count[e.kind]++
 	l.bytes += e.size()
 }
 
 func (l *ledger) remove(e *ledgerEntry) {
-	l.entries.Delete(e)
-	l.history.Delete(e)
+	ordered.Of(l.entries).Delete(e)
+	ordered.Of(l.history).Delete(e)
 	l.count[e.kind]--
 	l.bytes -= e.size()
 }
@@ -219,7 +219,7 @@ func (p *Set) installLibraries() (visited int) {
 // admits reports whether a library with a new name fits beside the others.
 func (p *Set) admits(l *script.Library) bool {
 	return p.weight[library]+int64(l.Weight) <= maxWeight(release.SharedPrograms, library) && !slices.ContainsFunc(l.Functions, func(f *script.Function) bool {
-		return p.functions.Has(named[*script.Function]{name: strings.ToLower(f.Name)})
+		return ordered.Of(p.functions).Has(named[*script.Function]{name: strings.ToLower(f.Name)})
 	})
 }
 
@@ -230,11 +230,11 @@ func (p *Set) Shared() *Set {
 		return p
 	}
 	p = p.clone()
-	p.libraries.Ascend(func(l named[*script.Library]) bool {
+	ordered.Of(p.libraries).Ascend(func(l named[*script.Library]) bool {
 		p.ledger.add(ledgerEntry{kind: libraryLoaded, name: l.name, stamp: inherited, library: l.value})
 		return true
 	})
-	p.ages.AscendGreaterOrEqual(keptScript{kind: Loaded}, func(k keptScript) bool {
+	ordered.Of(p.ages).AscendGreaterOrEqual(keptScript{kind: Loaded}, func(k keptScript) bool {
 		p.ledger.add(ledgerEntry{kind: scriptLoaded, name: k.name, stamp: inherited})
 		return true
 	})

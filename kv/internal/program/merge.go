@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 
+	"diskv/internal/ordered"
 	"diskv/internal/release"
 	"diskv/internal/script"
 	"diskv/internal/wire"
@@ -58,7 +59,7 @@ func (p *Set) Version() uint64 { return p.ledger.number }
 // After returns the first changes after a version that are still in force. last is the version that they reach.
 func (p *Set) After(version uint64) (encoded []byte, last uint64, more bool) {
 	last, weight := p.ledger.number, 0
-	p.ledger.history.AscendGreaterOrEqual(&ledgerEntry{number: version + 1}, func(e *ledgerEntry) bool {
+	ordered.Of(p.ledger.history).AscendGreaterOrEqual(&ledgerEntry{number: version + 1}, func(e *ledgerEntry) bool {
 		if len(encoded) >= MaxChangesBytes || weight >= maxChangesWeight {
 			last, more = e.number-1, true
 			return false
@@ -139,8 +140,8 @@ func (p *Set) mergeChange(e ledgerEntry, source []byte, budget script.Budget, en
 		}
 	case scriptsFlushed:
 		p.flushes++
-		visited += p.scripts.Len()
-		p.ages.Clone().Ascend(func(k keptScript) bool {
+		visited += ordered.Of(p.scripts).Len()
+		ordered.Of(p.ages).Clone().Ascend(func(k keptScript) bool {
 			if p.ledger.find(scriptLoaded, k.name) == nil {
 				p.removeScript(k)
 			}

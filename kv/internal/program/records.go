@@ -3,6 +3,7 @@ package program
 import (
 	"encoding/binary"
 
+	"diskv/internal/ordered"
 	"diskv/internal/record"
 	"diskv/internal/release"
 	"diskv/internal/script"
@@ -18,8 +19,8 @@ func (p *Set) Write(w *image.Writer) {
 		w.Buf = wire.AppendBytes(append(w.Buf, byte(kind)), []byte(source))
 		return w.Err() == nil
 	}
-	p.ages.Ascend(func(k keptScript) bool { return add(k.kind, k.value.Source) })
-	p.libraries.Ascend(func(l named[*script.Library]) bool { return add(library, l.value.Source) })
+	ordered.Of(p.ages).Ascend(func(k keptScript) bool { return add(k.kind, k.value.Source) })
+	ordered.Of(p.libraries).Ascend(func(l named[*script.Library]) bool { return add(library, l.value.Source) })
 	w.Flush()
 	p.writeLedger(w)
 }
@@ -51,7 +52,7 @@ func (p *Set) Bytes() int64 {
 		return total(p.bytes)
 	}
 	const heads = 2*record.HeadBytes + 32
-	installed := p.bytes[library] - int64(programOverhead*p.libraries.Len())
+	installed := p.bytes[library] - int64(programOverhead*ordered.Of(p.libraries).Len())
 	return total(p.bytes) + heads + p.ledger.bytes - installed
 }
 
@@ -68,7 +69,7 @@ func (p *Set) writeLedger(w *image.Writer) {
 		w.Buf = binary.LittleEndian.AppendUint64(w.Buf, uint64(date))
 	}
 	w.Flush()
-	l.history.Ascend(func(e *ledgerEntry) bool {
+	ordered.Of(l.history).Ascend(func(e *ledgerEntry) bool {
 		dormant := ""
 		if e.library != nil && p.Library(e.name) == nil {
 			dormant = e.library.Source
@@ -87,7 +88,7 @@ func (p *Set) restoreChange(in *wire.Reader, engine *Engine) error {
 	number, learned := in.Uint64(), in.Bool()
 	e, source := readChange(in)
 	e.number, e.learned = number, learned
-	if last, ok := l.history.Max(); number == 0 || number > l.number || ok && number <= last.number || l.find(e.kind, e.name) != nil {
+	if last, ok := ordered.Of(l.history).Max(); number == 0 || number > l.number || ok && number <= last.number || l.find(e.kind, e.name) != nil {
 		in.Fail(image.ErrOrder)
 	}
 	err := in.Err()

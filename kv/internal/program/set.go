@@ -81,8 +81,8 @@ func NewSet() *Set {
 
 func (p *Set) clone() *Set {
 	q := *p
-	q.scripts, q.ages, q.libraries, q.functions = p.scripts.Clone(), p.ages.Clone(), p.libraries.Clone(), p.functions.Clone()
-	q.ledger.entries, q.ledger.history = p.ledger.entries.Clone(), p.ledger.history.Clone()
+	q.scripts, q.ages, q.libraries, q.functions = ordered.Clone(p.scripts), ordered.Clone(p.ages), ordered.Clone(p.libraries), ordered.Clone(p.functions)
+	q.ledger.entries, q.ledger.history = ordered.Clone(p.ledger.entries), ordered.Clone(p.ledger.history)
 	return &q
 }
 
@@ -95,7 +95,7 @@ func (p *Set) count(sign int64, kind Kind, source string, weight int) {
 }
 
 func (p *Set) script(sha string) (keptScript, bool) {
-	return p.scripts.Get(keptScript{named: named[*script.Script]{name: sha}})
+	return ordered.Of(p.scripts).Get(keptScript{named: named[*script.Script]{name: sha}})
 }
 
 // addScript makes a script the newest of a kind.
@@ -105,21 +105,21 @@ func (p *Set) addScript(s *script.Script, kind Kind) {
 	}
 	p.added++
 	k := keptScript{named[*script.Script]{s.SHA, s}, kind, p.added}
-	p.scripts.ReplaceOrInsert(k)
-	p.ages.ReplaceOrInsert(k)
+	ordered.Of(p.scripts).ReplaceOrInsert(k)
+	ordered.Of(p.ages).ReplaceOrInsert(k)
 	p.count(1, kind, s.Source, s.Weight)
 }
 
 func (p *Set) removeScript(k keptScript) {
-	p.scripts.Delete(k)
-	p.ages.Delete(k)
+	ordered.Of(p.scripts).Delete(k)
+	ordered.Of(p.ages).Delete(k)
 	p.count(-1, k.kind, k.value.Source, k.value.Weight)
 }
 
 // evictScript removes the oldest script of a kind. There must be one.
 func (p *Set) evictScript(kind Kind) {
 	var first keptScript
-	p.ages.AscendGreaterOrEqual(keptScript{kind: kind}, func(k keptScript) bool {
+	ordered.Of(p.ages).AscendGreaterOrEqual(keptScript{kind: kind}, func(k keptScript) bool {
 		first = k
 		return false
 	})
@@ -130,25 +130,25 @@ func (p *Set) evictScript(kind Kind) {
 
 func (p *Set) flushScripts() {
 	p.flushes++
-	p.scripts.Clear(false)
-	p.ages.Clear(false)
+	ordered.Of(p.scripts).Clear(false)
+	ordered.Of(p.ages).Clear(false)
 	clear(p.weight[:library])
 	clear(p.bytes[:library])
 }
 
 // Library returns the library with a name, or nil.
 func (p *Set) Library(name string) *script.Library {
-	l, _ := p.libraries.Get(named[*script.Library]{name: name})
+	l, _ := ordered.Of(p.libraries).Get(named[*script.Library]{name: name})
 	return l.value
 }
 
 // addLibrary adds a library with a new name. After an error p is useless.
 func (p *Set) addLibrary(l *script.Library, level release.Level) error {
-	if _, taken := p.libraries.ReplaceOrInsert(named[*script.Library]{l.Name, l}); taken {
+	if _, taken := ordered.Of(p.libraries).ReplaceOrInsert(named[*script.Library]{l.Name, l}); taken {
 		return resp.ErrorReply("ERR Library " + l.Name + " already exists")
 	}
 	for _, f := range l.Functions {
-		if _, taken := p.functions.ReplaceOrInsert(named[*script.Function]{strings.ToLower(f.Name), f}); taken {
+		if _, taken := ordered.Of(p.functions).ReplaceOrInsert(named[*script.Function]{strings.ToLower(f.Name), f}); taken {
 			return resp.ErrorReply("ERR Function " + f.Name + " already exists")
 		}
 	}
@@ -160,16 +160,16 @@ func (p *Set) addLibrary(l *script.Library, level release.Level) error {
 }
 
 func (p *Set) removeLibrary(l *script.Library) {
-	p.libraries.Delete(named[*script.Library]{name: l.Name})
+	ordered.Of(p.libraries).Delete(named[*script.Library]{name: l.Name})
 	for _, f := range l.Functions {
-		p.functions.Delete(named[*script.Function]{name: strings.ToLower(f.Name)})
+		ordered.Of(p.functions).Delete(named[*script.Function]{name: strings.ToLower(f.Name)})
 	}
 	p.count(-1, library, l.Source, l.Weight)
 }
 
 func (p *Set) flushLibraries() {
-	p.libraries.Clear(false)
-	p.functions.Clear(false)
+	ordered.Of(p.libraries).Clear(false)
+	ordered.Of(p.functions).Clear(false)
 	p.weight[library], p.bytes[library] = 0, 0
 }
 
@@ -179,7 +179,7 @@ func (p *Set) Reloaded(engine *Engine, level release.Level) *Set {
 	before := p
 	p = p.clone()
 	p.flushLibraries()
-	before.libraries.Ascend(func(old named[*script.Library]) bool {
+	ordered.Of(before.libraries).Ascend(func(old named[*script.Library]) bool {
 		budget, next := script.Allowance(Heaviest), p.clone()
 		l, err := engine.At(level).Load(old.value.Source, nil, &budget, Rules(level))
 		if err == nil && next.addLibrary(l, level) == nil {
@@ -198,18 +198,18 @@ func (p *Set) Script(sha string) *script.Script {
 
 // Function returns the function with a name in lower case, or nil.
 func (p *Set) Function(name string) *script.Function {
-	f, _ := p.functions.Get(named[*script.Function]{name: name})
+	f, _ := ordered.Of(p.functions).Get(named[*script.Function]{name: name})
 	return f.value
 }
 
 // Scripts yields the scripts of EVAL and then the loaded ones, each by age.
 func (p *Set) Scripts(yield func(*script.Script, Kind) bool) {
-	p.ages.Ascend(func(k keptScript) bool { return yield(k.value, k.kind) })
+	ordered.Of(p.ages).Ascend(func(k keptScript) bool { return yield(k.value, k.kind) })
 }
 
 // Libraries yields the libraries by name.
 func (p *Set) Libraries(yield func(*script.Library) bool) {
-	p.libraries.Ascend(func(l named[*script.Library]) bool { return yield(l.value) })
+	ordered.Of(p.libraries).Ascend(func(l named[*script.Library]) bool { return yield(l.value) })
 }
 
 // Memory returns the weight of all programs, which counts as logical bytes.
@@ -223,7 +223,7 @@ type Counts struct {
 
 // Counts counts the scripts and functions.
 func (p *Set) Counts() Counts {
-	return Counts{p.scripts.Len(), p.libraries.Len(), p.functions.Len(), p.Memory(), p.weight[library], p.evicted}
+	return Counts{ordered.Of(p.scripts).Len(), ordered.Of(p.libraries).Len(), ordered.Of(p.functions).Len(), p.Memory(), p.weight[library], p.evicted}
 }
 
 // LibraryBytes returns the size of the libraries in an image.

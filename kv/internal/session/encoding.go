@@ -168,20 +168,20 @@ type Snapshot struct {
 }
 
 // Snapshot returns the present sessions. It takes constant time.
-func (t *Table) Snapshot() Snapshot { return Snapshot{t.all.Clone(), t.bytes, t.offset} }
+func (t *Table) Snapshot() Snapshot { return Snapshot{ordered.Clone(t.all), t.bytes, t.offset} }
 
 // NewSnapshot returns an empty snapshot, for [Snapshot.Restore].
 func NewSnapshot(offset int64) Snapshot { return Snapshot{all: newTree(), offset: offset} }
 
 // Restore adds a session of an image, and returns its size. Nobody may read the snapshot yet.
 func (s *Snapshot) Restore(e Session) (grown int64) {
-	s.all.ReplaceOrInsert(e)
+	ordered.Of(s.all).ReplaceOrInsert(e)
 	s.bytes += e.size()
 	return e.size()
 }
 
 // Len returns the number of entries in the records, which includes a mark.
-func (s *Snapshot) Len() int { return s.all.Len() }
+func (s *Snapshot) Len() int { return ordered.Of(s.all).Len() }
 
 // Bytes is like [Table.Bytes].
 func (s *Snapshot) Bytes() int64 { return s.bytes }
@@ -190,18 +190,18 @@ func (s *Snapshot) Bytes() int64 { return s.bytes }
 func (s *Snapshot) Offset() int64 { return s.offset }
 
 // Has reports whether the snapshot has a session.
-func (s *Snapshot) Has(id ID) bool { return s.all.Has(Session{ID: id}) }
+func (s *Snapshot) Has(id ID) bool { return ordered.Of(s.all).Has(Session{ID: id}) }
 
 // After yields the sessions with a later id, in order.
 func (s *Snapshot) After(id ID) iter.Seq[Session] {
 	return func(yield func(Session) bool) {
-		s.all.AscendGreaterOrEqual(Session{ID: id}, func(e Session) bool { return e.ID == id || yield(e) })
+		ordered.Of(s.all).AscendGreaterOrEqual(Session{ID: id}, func(e Session) bool { return e.ID == id || yield(e) })
 	}
 }
 
 // Write adds the sessions records to an image.
 func (s *Snapshot) Write(w *image.Writer) {
-	s.all.Ascend(func(e Session) bool {
+	ordered.Of(s.all).Ascend(func(e Session) bool {
 		w.Entry(image.Sessions)
 		w.Buf = binary.LittleEndian.AppendUint64(append(e.appendHead(w.Buf), 0), uint64(e.Used))
 		w.Buf = e.appendOwner(wire.AppendBytes(w.Buf, e.Reply))

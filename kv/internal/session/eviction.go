@@ -57,7 +57,7 @@ const (
 
 // oldestReply returns the session with the oldest reply that counts toward MaxReplies.
 func (t *Table) oldestReply() (oldest idleSession) {
-	t.idle.AscendGreaterOrEqual(idleSession{large: true, used: math.MinInt64}, func(i idleSession) bool {
+	ordered.Of(t.idle).AscendGreaterOrEqual(idleSession{large: true, used: math.MinInt64}, func(i idleSession) bool {
 		oldest = i
 		return false
 	})
@@ -66,15 +66,15 @@ func (t *Table) oldestReply() (oldest idleSession) {
 
 // dropReply forgets the oldest reply.
 func (t *Table) dropReply() {
-	e, _ := t.all.Get(Session{ID: t.oldestReply().id})
+	e, _ := ordered.Of(t.all).Get(Session{ID: t.oldestReply().id})
 	e.Reply = nil
 	t.remember(e)
 }
 
 // longestIdle returns the least recently used session. There must be one.
 func (t *Table) longestIdle() ID {
-	first, _ := t.idle.Min()
-	t.idle.AscendGreaterOrEqual(idleSession{large: true, used: math.MinInt64}, func(i idleSession) bool {
+	first, _ := ordered.Of(t.idle).Min()
+	ordered.Of(t.idle).AscendGreaterOrEqual(idleSession{large: true, used: math.MinInt64}, func(i idleSession) bool {
 		if i.used < first.used || first.large {
 			first = i
 		}
@@ -86,12 +86,12 @@ func (t *Table) longestIdle() ID {
 // refuseSession returns the reason why the group cannot remember an unknown
 // session, or nothing.
 func (t *Table) refuseSession(id ID, now int64) (refusal string) {
-	full := t.idle.Len() >= MaxSessions
+	full := ordered.Of(t.idle).Len() >= MaxSessions
 	switch {
 	case t.mark.IsValid() && id.birth <= t.mark.birth, full && id.birth <= t.longestIdle().birth:
 		return fmt.Sprintf("%s session %s was evicted: the group keeps the %d most recently used sessions; start a new session",
 			CodeExpired, id, MaxSessions)
-	case int64(id.birth) > now && t.idle.Len() >= MaxSessions/2:
+	case int64(id.birth) > now && ordered.Of(t.idle).Len() >= MaxSessions/2:
 		// So at least half of the sessions were born by now, and the mark never
 		// gets ahead of the time. A client that sends births from the future
 		// cannot keep others out.
@@ -104,7 +104,7 @@ func (t *Table) refuseSession(id ID, now int64) (refusal string) {
 // makeRoom forgets the least recently used session if there is no room for
 // another.
 func (t *Table) makeRoom() {
-	if t.idle.Len() < MaxSessions {
+	if ordered.Of(t.idle).Len() < MaxSessions {
 		return
 	}
 	t.Evict(t.longestIdle())

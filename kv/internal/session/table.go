@@ -104,16 +104,16 @@ type Table struct {
 func NewTable() Table { return Table{all: newTree(), idle: newIdle()} }
 
 // Len returns the number of remembered sessions.
-func (t *Table) Len() int { return t.idle.Len() }
+func (t *Table) Len() int { return ordered.Of(t.idle).Len() }
 
 // Empty reports whether the table has neither a session nor a mark.
-func (t *Table) Empty() bool { return t.all.Len() == 0 }
+func (t *Table) Empty() bool { return ordered.Of(t.all).Len() == 0 }
 
 // Bytes returns the size of the sessions in an image.
 func (t *Table) Bytes() int64 { return t.bytes }
 
 // Overhead returns the logical memory of the sessions besides [Table.Bytes].
-func (t *Table) Overhead() int64 { return sessionMemory * int64(t.all.Len()) }
+func (t *Table) Overhead() int64 { return sessionMemory * int64(ordered.Of(t.all).Len()) }
 
 // Offset returns session time minus log time, in ms.
 func (t *Table) Offset() int64 { return t.offset }
@@ -123,7 +123,7 @@ func (t *Table) SetOffset(ms int64) { t.offset = ms }
 
 // NextEnd returns the ms of log time at which the next session expires.
 func (t *Table) NextEnd() int64 {
-	if oldest, ok := t.all.Min(); ok {
+	if oldest, ok := ordered.Of(t.all).Min(); ok {
 		return oldest.ID.end() - t.offset
 	}
 	return math.MaxInt64
@@ -132,7 +132,7 @@ func (t *Table) NextEnd() int64 {
 // ExpireOldest removes the session that ends at [Table.NextEnd].
 func (t *Table) ExpireOldest() (grown, due int64) {
 	before := t.bytes
-	oldest, _ := t.all.Min()
+	oldest, _ := ordered.Of(t.all).Min()
 	t.forget(oldest.ID)
 	return t.change(before)
 }
@@ -164,7 +164,7 @@ func (t *Table) Admit(id ID, seq uint64, owner string, now int64) (op Operation,
 	if int64(id.birth) > now+maxAhead.Milliseconds() {
 		return op, nil, fmt.Sprintf("%s session %s was created more than %s ahead of the group's time", CodeInvalid, id, maxAhead)
 	}
-	last, known := t.all.Get(Session{ID: id})
+	last, known := ordered.Of(t.all).Get(Session{ID: id})
 	owner = cmp.Or(owner, last.Owner)
 	switch {
 	case !known:
@@ -209,7 +209,7 @@ func (t *Table) Merge(e Session, now int64) (grown, due int64) {
 
 // remember stores a session and replaces its previous state.
 func (t *Table) remember(e Session) {
-	if old, replaced := t.all.ReplaceOrInsert(e); replaced {
+	if old, replaced := ordered.Of(t.all).ReplaceOrInsert(e); replaced {
 		t.uncountSession(&old)
 	}
 	t.bytes += e.size()
@@ -217,7 +217,7 @@ func (t *Table) remember(e Session) {
 		t.mark, t.closed = e.ID, e.Used
 		return
 	}
-	t.idle.ReplaceOrInsert(e.idle())
+	ordered.Of(t.idle).ReplaceOrInsert(e.idle())
 	if e.idle().large {
 		t.replyBytes += int64(len(e.Reply))
 	}
@@ -230,7 +230,7 @@ func (t *Table) forget(id ID) {
 	if id == t.mark {
 		t.mark, t.closed = ID{}, 0
 	}
-	if old, known := t.all.Delete(Session{ID: id}); known {
+	if old, known := ordered.Of(t.all).Delete(Session{ID: id}); known {
 		t.uncountSession(&old)
 	}
 }
@@ -240,7 +240,7 @@ func (t *Table) uncountSession(old *Session) {
 	if old.ID.isMark() {
 		return
 	}
-	t.idle.Delete(old.idle())
+	ordered.Of(t.idle).Delete(old.idle())
 	if old.idle().large {
 		t.replyBytes -= int64(len(old.Reply))
 	}
@@ -253,7 +253,7 @@ func (t *Table) merge(e Session, now int64) {
 		t.markForgotten(e.ID, int64(e.ID.birth))
 		return
 	}
-	own, known := t.all.Get(e)
+	own, known := ordered.Of(t.all).Get(e)
 	if known && (own.Seq > e.Seq || own.Seq == e.Seq && (own.Reply != nil || e.Reply == nil)) {
 		return
 	}
@@ -272,7 +272,7 @@ func (t *Table) merge(e Session, now int64) {
 func (t *Table) Verify() error {
 	var bytes, replies int64
 	idle, valid := 0, true
-	t.all.Ascend(func(e Session) bool {
+	ordered.Of(t.all).Ascend(func(e Session) bool {
 		bytes += e.size()
 		if e.ID.isMark() {
 			valid = e.ID == t.mark
@@ -282,11 +282,11 @@ func (t *Table) Verify() error {
 		if e.idle().large {
 			replies += int64(len(e.Reply))
 		}
-		valid = t.idle.Has(e.idle())
+		valid = ordered.Of(t.idle).Has(e.idle())
 		return valid
 	})
 	switch {
-	case !valid || idle != t.idle.Len():
+	case !valid || idle != ordered.Of(t.idle).Len():
 		return errors.New("the order of eviction or the mark disagrees with the sessions")
 	case bytes != t.bytes || replies != t.replyBytes || replies > MaxReplies:
 		return fmt.Errorf("sessions have %d bytes and %d in replies, counted as %d and %d", bytes, replies, t.bytes, t.replyBytes)

@@ -90,7 +90,7 @@ func (s *State) takeOut(id shard.ID) *keyspace.ShardData {
 	s.space.CountIn(db, id, -d.Items.Len(), -d.Deadlines.Len())
 	s.space.CountDated(db, -d.Deadlines.Dated())
 	if d.Earliest != 0 {
-		db.Deadlines.Delete(keyspace.ShardDeadline{At: d.Earliest, Shard: id})
+		db.Unindex(id, d)
 	}
 	if d.Items.Len() == 0 {
 		return nil

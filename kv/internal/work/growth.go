@@ -51,6 +51,12 @@ func (b *Budget) Insert(dst []byte, at int, more []byte) []byte {
 // one are full.
 type Pile[T any] [][]T
 
+// Chunks is a [Pile] without its methods, for the fields of structs. Each importer of such a struct would compile them again.
+type Chunks[T any] [][]T
+
+// PileOf returns the pile that consists of the chunks.
+func PileOf[T any](c *Chunks[T]) *Pile[T] { return (*Pile[T])(c) }
+
 const (
 	chunkLength = 1 << 10
 	keptChunks  = 4 // by Clear; they wait behind the end of the pile

@@ -55,17 +55,17 @@ func NewBuilder(o Options) *Builder {
 
 // Graph returns the present version.
 func (b *Builder) Graph() *Graph {
-	b.g.nodes.share()
-	b.g.links.share()
-	b.g.codes.share()
-	b.g.hasIDs.share()
+	shareRows(&b.g.nodes)
+	shareRows(&b.g.links)
+	shareRows(&b.g.codes)
+	shareRows(&b.g.hasIDs)
 	return new(b.g)
 }
 
-func (b *Builder) edit(n uint32) *node { return &b.g.nodes.edit(n)[0] }
+func (b *Builder) edit(n uint32) *node { return &editRow(&b.g.nodes, n)[0] }
 
 func (b *Builder) markLive(n uint32) {
-	b.g.hasIDs.edit(n / 64)[0] |= 1 << (n % 64)
+	editRow(&b.g.hasIDs, n/64)[0] |= 1 << (n % 64)
 	b.g.live++
 }
 
@@ -103,7 +103,7 @@ func (b *Builder) Remove(id uint64, v []byte) {
 	case !found:
 	case len(ids) == 1:
 		b.edit(n).ids = nil
-		b.g.hasIDs.edit(n / 64)[0] &^= 1 << (n % 64)
+		editRow(&b.g.hasIDs, n/64)[0] &^= 1 << (n % 64)
 		b.g.live--
 	case at == 0:
 		b.edit(n).ids = ids[1:]
@@ -130,7 +130,7 @@ func (b *Builder) insert(id uint64, v []byte) (n uint32) {
 		top++
 	}
 	*b.edit(n) = node{vector: v, ids: []uint64{id}, upper: make([][]uint32, top)}
-	copy(b.g.codes.edit(n), code)
+	copy(editRow(&b.g.codes, n), code)
 	b.setLinks(n, 0, nil)
 	b.markLive(n)
 	if b.g.live > 1 {
@@ -219,7 +219,7 @@ func (b *Builder) addLink(from, to uint32, level int) {
 // setLinks may keep the slice.
 func (b *Builder) setLinks(n uint32, level int, links []uint32) {
 	if level == 0 {
-		row := b.g.links.edit(n)
+		row := editRow(&b.g.links, n)
 		row[0] = uint32(copy(row[1:], links))
 		return
 	}

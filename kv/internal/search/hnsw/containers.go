@@ -105,12 +105,13 @@ func (s *nodeSet) grow() {
 	}
 }
 
-// table has numbered rows. A copy of it is a snapshot once share has followed.
+// table has numbered rows. A copy of it is a snapshot once shareRows has followed.
+// It has no methods, which each importer would compile again.
 type table[T any] struct {
 	width  int // of a row
 	shift  int // a page has 1<<shift rows
 	chunks []*chunk[T]
-	owned  []uint64 // for each chunk, a bit for each page that no snapshot has; empty after share
+	owned  []uint64 // for each chunk, a bit for each page that no snapshot has; empty after shareRows
 }
 
 // newTable returns a table whose pages have at most some rows, and at least one.
@@ -123,19 +124,19 @@ const chunkPages = 64
 type chunk[T any] [chunkPages][]T
 
 // locate returns the page of a row, and its offset there.
-func (t *table[T]) locate(n uint32) (page uint32, from int) {
+func locate[T any](t *table[T], n uint32) (page uint32, from int) {
 	page = n >> (t.shift & 31)
 	return page, int(n-page<<(t.shift&31)) * t.width
 }
 
-func (t *table[T]) row(n uint32) []T {
-	page, from := t.locate(n)
+func rowOf[T any](t *table[T], n uint32) []T {
+	page, from := locate(t, n)
 	return t.chunks[page/chunkPages][page%chunkPages][from : from+t.width]
 }
 
-// edit returns a row for a change. That may be the row after the last one.
-func (t *table[T]) edit(n uint32) []T {
-	number, from := t.locate(n)
+// editRow returns a row for a change. That may be the row after the last one.
+func editRow[T any](t *table[T], n uint32) []T {
+	number, from := locate(t, n)
 	c, p := int(number/chunkPages), number%chunkPages
 	if len(t.owned) == 0 {
 		t.chunks, t.owned = slices.Clone(t.chunks), make([]uint64, len(t.chunks))
@@ -151,7 +152,7 @@ func (t *table[T]) edit(n uint32) []T {
 		t.chunks[c][p] = page
 		t.owned[c] |= 1 << p
 	}
-	return t.row(n)
+	return rowOf(t, n)
 }
 
-func (t *table[T]) share() { t.owned = nil }
+func shareRows[T any](t *table[T]) { t.owned = nil }

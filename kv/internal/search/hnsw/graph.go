@@ -44,23 +44,23 @@ type node struct {
 // Len returns the number of different vectors.
 func (g *Graph) Len() int { return g.live }
 
-func (g *Graph) node(n uint32) *node { return &g.nodes.row(n)[0] }
+func (g *Graph) node(n uint32) *node { return &rowOf(&g.nodes, n)[0] }
 
 func (g *Graph) linksOf(n uint32, level int) []uint32 {
 	if level > 0 {
 		return g.node(n).upper[level-1]
 	}
-	row := g.links.row(n)
+	row := rowOf(&g.links, n)
 	return row[1 : 1+row[0]]
 }
 
-func (g *Graph) isLive(n uint32) bool { return g.hasIDs.row(n / 64)[0]>>(n%64)&1 != 0 }
+func (g *Graph) isLive(n uint32) bool { return rowOf(&g.hasIDs, n/64)[0]>>(n%64)&1 != 0 }
 
-func (g *Graph) point(n uint32) point { return point{g.codes.row(n), g.node(n).vector} }
+func (g *Graph) point(n uint32) point { return point{rowOf(&g.codes, n), g.node(n).vector} }
 
 // measure returns a node with its distance from a point.
 func (g *Graph) measure(from *point, n uint32) candidate {
-	return g.measureCode(from, n, g.codes.row(n), from.code)
+	return g.measureCode(from, n, rowOf(&g.codes, n), from.code)
 }
 
 // measureCode is measure for a node whose code is at hand. It prefetches a later code.
@@ -77,7 +77,7 @@ func (g *Graph) measureAll(dst []candidate, from *point, nodes []uint32) []candi
 	const ahead, usual = 2, 32
 	codes := make([]vector.Code, 0, usual+ahead)
 	for i, n := range nodes {
-		code := g.codes.row(n)
+		code := rowOf(&g.codes, n)
 		codes = append(codes, code)
 		if i >= ahead {
 			code = code[:min(len(code), 1)]
@@ -107,7 +107,7 @@ func (g *Graph) Search(query []byte, width int, radius float64, pace func(n int)
 	bound := candidateOf(float32(max(radius*(1+margin), radius*(1-margin))), math.MaxUint32)
 	found, ok := w.explore(w.descend(0), 0, max(width, 1), bound)
 	for _, c := range found {
-		vector.Prefetch(g.nodes.row(c.node()))
+		vector.Prefetch(rowOf(&g.nodes, c.node()))
 	}
 	ids = make([]uint64, 0, len(found))
 	for i := 0; i < len(found) && ok; i++ {
@@ -181,7 +181,7 @@ func (w *walk) explore(start candidate, level, width int, bound candidate) (foun
 			return nil, false
 		}
 		if len(w.frontier) > 0 {
-			vector.Prefetch(w.g.links.row(w.frontier[0].node())) // it is likely to be next
+			vector.Prefetch(rowOf(&w.g.links, w.frontier[0].node())) // it is likely to be next
 		}
 		for _, c := range w.measure(fresh) {
 			if !beyond(c) {
