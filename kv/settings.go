@@ -217,6 +217,9 @@ func SizeSyntax(low, high int64) Syntax {
 	return rangeSyntax(low, high, parseSize, "argument must be a memory value")
 }
 
+// rangeSyntax is not inlined, because tables of settings call it a hundred times.
+//
+//go:noinline
 func rangeSyntax(low, high int64, parse func([]byte) (int64, bool), malformed string) Syntax {
 	return Syntax{func(text []byte) (int64, string) {
 		switch value, ok := parse(command.Cut(text, maxSettingText)); {
@@ -240,6 +243,8 @@ func parseSize(text []byte) (int64, bool) {
 }
 
 // ChoiceSyntax accepts one of the words in any case. The value is the index of the word.
+//
+//go:noinline
 func ChoiceSyntax(words ...string) Syntax {
 	return Syntax{func(text []byte) (int64, string) {
 		for i, word := range words {

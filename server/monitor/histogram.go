@@ -133,8 +133,9 @@ func (d *Distribution) time(q float64) time.Duration {
 	return time.Duration(d.Quantile(q) * float64(time.Microsecond))
 }
 
-// metric returns the distribution for Prometheus, with the buckets and units of r.
-func (d *Distribution) metric(desc *prometheus.Desc, r bucketRange) prometheus.Metric {
+// histogramMetric returns a distribution for Prometheus, with the buckets and units of r. As a method, it would
+// make each user of [Metrics] read the types of protobuf.
+func histogramMetric(d *Distribution, desc *prometheus.Desc, r bucketRange) prometheus.Metric {
 	cumulative := make(map[float64]uint64)
 	i, below := 0, uint64(0)
 	for exp := r.first; exp <= r.last; exp += r.step {

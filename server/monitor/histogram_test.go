@@ -93,7 +93,7 @@ func (s shown) Describe(ch chan<- *prometheus.Desc) { ch <- shownDesc }
 
 func (s shown) Collect(ch chan<- prometheus.Metric) {
 	d := s.read()
-	ch <- d.metric(shownDesc, fineTimes)
+	ch <- histogramMetric(&d, shownDesc, fineTimes)
 }
 
 func BenchmarkHistogram(b *testing.B) {

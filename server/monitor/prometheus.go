@@ -179,7 +179,7 @@ func (e exporter) counter(name, help string, v uint64) {
 }
 
 func (e exporter) histogram(name, help string, d Distribution, r bucketRange) {
-	e.ch <- d.metric(e.desc(name, help), r)
+	e.ch <- histogramMetric(&d, e.desc(name, help), r)
 }
 
 func flag(b bool) float64 {

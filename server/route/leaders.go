@@ -34,7 +34,7 @@ func (rt *Router) findLeaders(ctx context.Context) {
 		asking.Go(func() {
 			reply, err := rt.queryLinks.ask(ctx, rt.reach(g), [][]byte{[]byte("DISKV.SETTLED")})
 			if err == nil {
-				rt.silentGroups.Delete(g.ID)
+				rt.silentGroups.remove(g.ID)
 			}
 			old, leader := v.Leaders[g.ID], ""
 			if r, _, ok := migrate.ReadReport(reply); err == nil && ok && r.Group == g.ID {

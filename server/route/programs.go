@@ -200,10 +200,10 @@ func (rt *Router) Spread(topic *migrate.Topic) (missing []shard.GroupID, _ error
 // members at once, so that a silent one delays nothing.
 func (rt *Router) urge(ctx context.Context, g shard.Group, args [][]byte) (peers []shard.Group, ok bool) {
 	g.Servers = rt.reach(g)
-	if _, silent := rt.silentGroups.Load(g.ID); silent && !rt.anyAnswers(ctx, g.Servers) {
+	if rt.silentGroups.has(g.ID) && !rt.anyAnswers(ctx, g.Servers) {
 		return nil, false
 	}
-	rt.silentGroups.Delete(g.ID)
+	rt.silentGroups.remove(g.ID)
 	confirmed, replies := make(chan struct{}), make(chan resp.Value, len(g.Servers))
 	defer close(confirmed)
 	for _, addr := range g.Servers {
@@ -228,7 +228,7 @@ func (rt *Router) urge(ctx context.Context, g shard.Group, args [][]byte) (peers
 		}
 	}
 	if ctx.Err() != nil {
-		rt.silentGroups.Store(g.ID, nil)
+		rt.silentGroups.add(g.ID)
 	}
 	rt.node.Logger().Debug("a group has not confirmed a change, and copies it later", "group", g.ID, "command", string(args[0]))
 	return nil, false

@@ -47,7 +47,7 @@ type Router struct {
 	health       healthRecords
 	absences     absences
 	longMove     longMove
-	silentGroups sync.Map // has the ids of groups that let a change wait in vain, and have not answered since
+	silentGroups groupSet // the groups that let a change wait in vain, and have not answered since
 
 	levelAsked time.Time // used by followLevel only
 

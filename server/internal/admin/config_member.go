@@ -19,36 +19,40 @@ import (
 
 // memberSettings take effect at one member, until it stops. A new number needs a field in
 // [settings.Values], and one line here.
-var memberSettings = []setting{
-	remembered(zoneSetting, "", oneLine),
-	{name: "client-output-buffer-limit", list: true, get: getOutputLimits, set: setOutputLimits},
-	variable("client-query-buffer-limit", kv.SizeSyntax(1<<20, math.MaxInt64), func(s *Service) *atomic.Int64 { return &s.Settings.QueryBuffer }),
-	logLength("commandlog-large-reply-max-len", func(s *Service) *monitor.SlowLog { return &s.Metrics.LargeReplies }),
-	logLength("commandlog-large-request-max-len", func(s *Service) *monitor.SlowLog { return &s.Metrics.LargeRequests }),
-	variable("commandlog-reply-larger-than", logThreshold, func(s *Service) *atomic.Int64 { return &s.Metrics.LargeReplies.Threshold }),
-	variable("commandlog-request-larger-than", logThreshold, func(s *Service) *atomic.Int64 { return &s.Metrics.LargeRequests.Threshold }),
-	variable("latency-monitor-threshold", anyCount, func(s *Service) *atomic.Int64 { return &s.Latency.Threshold }),
-	{name: "loglevel", get: getLogLevel, set: parsed(logLevelNames, func(s *Service, v int64) { s.opts.LogLevel.Set(logLevels[v]) })},
-	variable("max-copy-throughput", anySize, func(s *Service) *atomic.Int64 { return s.Node.CopyLimit() }),
-	{name: "maxclients", alias: "max-clients", fits: fitClients,
-		get: func(s *Service) string { return anyCount.Format(s.Settings.MaxClients.Load()) },
-		set: number(1, math.MaxUint32, func(s *Service, v int64) { s.Settings.MaxClients.Store(v) })},
-	{name: clientMemory, get: func(s *Service) string { return s.recall(clientMemory, "0") }, set: setClientMemory},
-	variable("min-replicas-max-lag", anyCount, func(s *Service) *atomic.Int64 { return &s.Settings.MaxLag }).or("min-slaves-max-lag"),
-	variable("min-replicas-to-write", anyCount, func(s *Service) *atomic.Int64 { return &s.Settings.MinReplicas }).or("min-slaves-to-write"),
-	{name: "proto-max-bulk-len", get: getMaxBulk, set: parsed(kv.SizeSyntax(1<<20, math.MaxInt64), setMaxBulk)},
-	variable("slowlog-log-slower-than", logThreshold, func(s *Service) *atomic.Int64 { return &s.Metrics.SlowLog.Threshold }).
-		or("commandlog-execution-slower-than"),
-	logLength("slowlog-max-len", func(s *Service) *monitor.SlowLog { return &s.Metrics.SlowLog }).or("commandlog-slow-execution-max-len"),
-	variable("tcp-keepalive", anySeconds, func(s *Service) *atomic.Int64 { return &s.Settings.KeepAlive }),
-	variable("timeout", anySeconds, func(s *Service) *atomic.Int64 { return &s.Settings.IdleTimeout }),
-	variable("tracking-table-max-keys", anyCount, func(s *Service) *atomic.Int64 { return &s.Settings.TrackedKeys }),
+func memberSettings() []setting {
+	return []setting{
+		remembered(zoneSetting, "", oneLine),
+		{name: "client-output-buffer-limit", list: true, get: getOutputLimits, set: setOutputLimits},
+		variable("client-query-buffer-limit", kv.SizeSyntax(1<<20, math.MaxInt64), func(s *Service) *atomic.Int64 { return &s.Settings.QueryBuffer }),
+		logLength("commandlog-large-reply-max-len", func(s *Service) *monitor.SlowLog { return &s.Metrics.LargeReplies }),
+		logLength("commandlog-large-request-max-len", func(s *Service) *monitor.SlowLog { return &s.Metrics.LargeRequests }),
+		variable("commandlog-reply-larger-than", logThreshold, func(s *Service) *atomic.Int64 { return &s.Metrics.LargeReplies.Threshold }),
+		variable("commandlog-request-larger-than", logThreshold, func(s *Service) *atomic.Int64 { return &s.Metrics.LargeRequests.Threshold }),
+		variable("latency-monitor-threshold", anyCount, func(s *Service) *atomic.Int64 { return &s.Latency.Threshold }),
+		{name: "loglevel", get: getLogLevel, set: parsed(logLevelNames, func(s *Service, v int64) { s.opts.LogLevel.Set(logLevels[v]) })},
+		variable("max-copy-throughput", anySize, func(s *Service) *atomic.Int64 { return s.Node.CopyLimit() }),
+		{name: "maxclients", alias: "max-clients", fits: fitClients,
+			get: func(s *Service) string { return anyCount.Format(s.Settings.MaxClients.Load()) },
+			set: number(1, math.MaxUint32, func(s *Service, v int64) { s.Settings.MaxClients.Store(v) })},
+		{name: clientMemory, get: func(s *Service) string { return s.recall(clientMemory, "0") }, set: setClientMemory},
+		variable("min-replicas-max-lag", anyCount, func(s *Service) *atomic.Int64 { return &s.Settings.MaxLag }).or("min-slaves-max-lag"),
+		variable("min-replicas-to-write", anyCount, func(s *Service) *atomic.Int64 { return &s.Settings.MinReplicas }).or("min-slaves-to-write"),
+		{name: "proto-max-bulk-len", get: getMaxBulk, set: parsed(kv.SizeSyntax(1<<20, math.MaxInt64), setMaxBulk)},
+		variable("slowlog-log-slower-than", logThreshold, func(s *Service) *atomic.Int64 { return &s.Metrics.SlowLog.Threshold }).
+			or("commandlog-execution-slower-than"),
+		logLength("slowlog-max-len", func(s *Service) *monitor.SlowLog { return &s.Metrics.SlowLog }).or("commandlog-slow-execution-max-len"),
+		variable("tcp-keepalive", anySeconds, func(s *Service) *atomic.Int64 { return &s.Settings.KeepAlive }),
+		variable("timeout", anySeconds, func(s *Service) *atomic.Int64 { return &s.Settings.IdleTimeout }),
+		variable("tracking-table-max-keys", anyCount, func(s *Service) *atomic.Int64 { return &s.Settings.TrackedKeys }),
+	}
 }
 
 // logThreshold is the syntax of the time or size from which a command enters a log.
 var logThreshold = kv.IntegerSyntax(-1, math.MaxInt64)
 
 // logLength returns the setting for the entries of a log of commands. A long log keeps as many as fit into its memory.
+//
+//go:noinline
 func logLength(name string, of func(*Service) *monitor.SlowLog) setting {
 	return setting{name: name,
 		get: func(s *Service) string { _, limit := of(s).Size(); return s.recall(name, strconv.Itoa(limit)) },

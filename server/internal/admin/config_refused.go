@@ -7,22 +7,24 @@ import (
 
 // refusedSettings ask for something that diskv does not do. To ignore them would weaken
 // security, or mislead.
-var refusedSettings = []setting{
-	only("bind-source-addr", "", "diskv cannot choose the source address of its connections: use a route of the system, and remove the setting"),
-	only("cluster-databases", "1", "a sharded cluster of diskv has one database: use a plain group for more"),
-	only("import-mode", "no", "diskv always expires and evicts keys: use diskvctl import or REPLICAOF"),
-	only("rdma-port", "0", "diskv has no RDMA: use port"),
-	only("replicaof", "", "send the command REPLICAOF").or("slaveof").words().showing(getSource),
-	only("socket-mark-id", "0", "diskv does not mark its sockets: let the firewall match its user or port, and remove the setting"),
-	only("tls-auth-clients-user", "off", "diskv does not log clients in by their certificates: give the users passwords, and remove the setting"),
-	only("tls-ca-cert-dir", "", "diskv reads CA certificates from one file: join them in tls-ca-cert-file"),
-	only("tls-ciphers", "", fixedCiphers),
-	only("tls-ciphersuites", "", fixedCiphers),
-	only("tls-client-cert-file", "", oneCertificate),
-	only("tls-client-key-file", "", oneCertificate),
-	only("tls-client-key-file-pass", "", oneCertificate).conceal(),
-	only("tls-key-file-pass", "", "diskv reads no encrypted keys: decrypt the key with openssl pkey, and remove the setting").conceal(),
-	remembered("tls-protocols", "", spellProtocols).words(),
+func refusedSettings() []setting {
+	return []setting{
+		only("bind-source-addr", "", "diskv cannot choose the source address of its connections: use a route of the system, and remove the setting"),
+		only("cluster-databases", "1", "a sharded cluster of diskv has one database: use a plain group for more"),
+		only("import-mode", "no", "diskv always expires and evicts keys: use diskvctl import or REPLICAOF"),
+		only("rdma-port", "0", "diskv has no RDMA: use port"),
+		only("replicaof", "", "send the command REPLICAOF").or("slaveof").words().showing(getSource),
+		only("socket-mark-id", "0", "diskv does not mark its sockets: let the firewall match its user or port, and remove the setting"),
+		only("tls-auth-clients-user", "off", "diskv does not log clients in by their certificates: give the users passwords, and remove the setting"),
+		only("tls-ca-cert-dir", "", "diskv reads CA certificates from one file: join them in tls-ca-cert-file"),
+		only("tls-ciphers", "", fixedCiphers),
+		only("tls-ciphersuites", "", fixedCiphers),
+		only("tls-client-cert-file", "", oneCertificate),
+		only("tls-client-key-file", "", oneCertificate),
+		only("tls-client-key-file-pass", "", oneCertificate).conceal(),
+		only("tls-key-file-pass", "", "diskv reads no encrypted keys: decrypt the key with openssl pkey, and remove the setting").conceal(),
+		remembered("tls-protocols", "", spellProtocols).words(),
+	}
 }
 
 // refusedDirectives have the reason against the lines of a config file that are no settings.
@@ -40,6 +42,8 @@ const (
 )
 
 // only returns a setting that accepts one value, which describes diskv.
+//
+//go:noinline
 func only(name, value, reason string) setting {
 	return remembered(name, value, func(given string) (string, string) {
 		if !strings.EqualFold(given, value) {

@@ -15,6 +15,9 @@ import (
 //	takes effect    memberSettings, accessSettings, sourceSettings, kv.GroupSettings; startSettings only at the start
 //	without effect  inertSettings
 //	refused         refusedSettings
+//
+// The tables are functions, and the functions that make their entries are not inlined. Otherwise they would all join
+// in one huge initializer, which takes seconds to compile.
 type setting struct {
 	name, alias string
 	get         func(s *Service) string
@@ -40,7 +43,7 @@ type setting struct {
 }
 
 // allSettings joins the tables.
-var allSettings = slices.Concat(startSettings, memberSettings, accessSettings, sourceSettings, groupSettings(), inertSettings, refusedSettings)
+var allSettings = slices.Concat(startSettings(), memberSettings(), accessSettings(), sourceSettings(), groupSettings(), inertSettings(), refusedSettings())
 
 // findSetting returns the setting with a name or alias in lower case, or nil.
 func findSetting(name string) *setting {
@@ -81,9 +84,12 @@ func yesNo(b bool) string {
 	return "no"
 }
 
+//go:noinline
 func fixed(value string) func(*Service) string { return func(*Service) string { return value } }
 
 // parsed returns the set function of a setting with a syntax.
+//
+//go:noinline
 func parsed(syntax kv.Syntax, apply func(s *Service, v int64)) func(*Service, []byte) (func(), string) {
 	return func(s *Service, value []byte) (func(), string) {
 		v, wrong := syntax.Parse(value)
@@ -92,11 +98,15 @@ func parsed(syntax kv.Syntax, apply func(s *Service, v int64)) func(*Service, []
 }
 
 // number returns the set function of an integer setting with bounds.
+//
+//go:noinline
 func number(low, high int64, apply func(s *Service, v int64)) func(*Service, []byte) (func(), string) {
 	return parsed(kv.IntegerSyntax(low, high), apply)
 }
 
 // variable returns a setting that is one number of the server.
+//
+//go:noinline
 func variable(name string, syntax kv.Syntax, of func(*Service) *atomic.Int64) setting {
 	return setting{name: name, get: func(s *Service) string { return syntax.Format(of(s).Load()) },
 		set: parsed(syntax, func(s *Service, v int64) { of(s).Store(v) })}
@@ -105,6 +115,7 @@ func variable(name string, syntax kv.Syntax, of func(*Service) *atomic.Int64) se
 // spelling returns the form of a value that CONFIG GET shows, or the reason against the value.
 type spelling func(value string) (shown, wrong string)
 
+//go:noinline
 func spellingOf(syntax kv.Syntax) spelling {
 	return func(value string) (string, string) {
 		v, wrong := syntax.Parse([]byte(value))
@@ -115,6 +126,8 @@ func spellingOf(syntax kv.Syntax) spelling {
 func anyText(value string) (shown, wrong string) { return value, "" }
 
 // remembered returns a setting whose value the service keeps as text; see [Service.Text].
+//
+//go:noinline
 func remembered(name, initial string, spell spelling) setting {
 	return setting{name: name, get: func(s *Service) string { return s.recall(name, initial) },
 		set: func(s *Service, value []byte) (func(), string) {
@@ -136,31 +149,37 @@ func (s *Service) recall(name, initial string) string {
 // Text returns the value of a setting as CONFIG GET shows it. The setting must exist.
 func (s *Service) Text(name string) string { return findSetting(name).get(s) }
 
+//go:noinline
 func (p setting) or(alias string) setting {
 	p.alias = alias
 	return p
 }
 
+//go:noinline
 func (p setting) showing(get func(*Service) string) setting {
 	p.get = get
 	return p
 }
 
+//go:noinline
 func (p setting) hide() setting {
 	p.hidden = true
 	return p
 }
 
+//go:noinline
 func (p setting) conceal() setting {
 	p.secret = true
 	return p
 }
 
+//go:noinline
 func (p setting) atStart() setting {
 	p.startOnly = true
 	return p
 }
 
+//go:noinline
 func (p setting) words() setting {
 	p.list = true
 	return p

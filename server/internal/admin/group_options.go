@@ -169,6 +169,8 @@ func checkDatabases(r *replica.Replica, e groupopt.Edit, present int) error {
 }
 
 // sharedSetting returns the setting of CONFIG GET for an option of the group.
+//
+//go:noinline
 func sharedSetting(o groupopt.Option) setting {
 	return setting{name: o.String(), get: func(s *Service) string {
 		shared := s.Node.Shared()

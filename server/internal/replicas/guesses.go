@@ -12,7 +12,8 @@ import (
 // needs the exact release; see [rdb.HasDisputedSize]. An earlier one refuses the file for 8.8, while 8.8 loads theirs and
 // aborts later. So the file for 8.8 comes first. After a refusal the replica gets the other file, or the remedy.
 type guesses struct {
-	attempts sync.Map // an int for each address
+	mu       sync.Mutex
+	attempts map[string]int // by address
 }
 
 // maxAttempts is the number of broken transfers that count as a refusal. A replica without a disk hangs up after the header.
@@ -26,19 +27,35 @@ const (
 )
 
 func (g *guesses) count(address string) int {
-	stored, _ := g.attempts.Load(address)
-	n, _ := stored.(int)
-	return n
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.attempts[address]
 }
 
 // begin notes a transfer. After a call of sent, it counts as refused until the replica acknowledges it.
 func (g *guesses) begin(address string) (sent func()) {
-	n := g.count(address) + 1
-	g.attempts.Store(address, n)
-	return func() { g.attempts.CompareAndSwap(address, n, maxAttempts) }
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.attempts == nil {
+		g.attempts = map[string]int{}
+	}
+	n := g.attempts[address] + 1
+	g.attempts[address] = n
+	return func() {
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		if g.attempts[address] == n {
+			g.attempts[address] = maxAttempts
+		}
+	}
 }
 
-func (g *guesses) confirm(address string)     { g.attempts.Delete(address) }
+func (g *guesses) confirm(address string) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	delete(g.attempts, address)
+}
+
 func (g *guesses) failed(address string) bool { return g.count(address) >= maxAttempts }
 
 // guessesRelease reports whether the copy needs a later release than the replica is known to have.
