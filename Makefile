@@ -84,7 +84,7 @@ POLLER_TESTS = $(shell sed -n 's/^func \(Test[[:alnum:]_]*\).*/^\1$$/p' server/p
 MODULES := tests/compat tests/bench/load
 
 .DEFAULT_GOAL := help
-.PHONY: help build static deb image packages-test test test-e2e test-cold test-commands test-lab soak cross macos race race-e2e precompile tools fuzz sim sim-groups sim-members sim-changes sim-leases sim-scripts sim-values mutations explore scenarios crashreplay crashstates powercut nonsense compat load load-test profile bench bench-compare bench-cache bench-search baseline apidiff lint fmt tidy clean
+.PHONY: help build static deb image packages-test test test-e2e test-cold test-commands test-lab soak cross macos race race-e2e precompile tools fuzz sim sim-groups sim-members sim-changes sim-leases sim-scripts sim-values mutations explore scenarios crashreplay crashstates powercut nonsense compat load load-test profile bench bench-compare bench-cache bench-search bench-build baseline apidiff lint fmt tidy clean
 
 help: ## print this list
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  make %-13s %s\n", $$1, $$2}'
@@ -227,6 +227,9 @@ bench-cache: $(VALKEY_DIR) ## compare the hit ratios of each eviction policy wit
 
 bench-search: $(REDIS8_DIR) ## measure an index of a million documents, a mixed load on it, and HNSW beside the vector sets of Redis
 	REDIS8_DIR=$(REDIS8_DIR) $(PROGRESS) $(GO) test ./tests/bench -run '^$$' -bench 'Documents|Vectors' -benchtime 1x -timeout 30m
+
+bench-build: ## compare the CPU time of a cold build, and of the default tests, with the last release; PARTS=build omits the tests
+	GO=$(GO) $(PROGRESS) tests/bench/build.sh $(lastword $(RELEASES)) $(PARTS)
 
 # $(call conda,PACKAGE,VARIABLE) installs a package into the target directory.
 define conda
