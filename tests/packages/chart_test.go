@@ -49,7 +49,7 @@ func TestChartRunsAGroup(t *testing.T) {
 	t.Log("rolling upgrade to new addresses; one member also loses its volume")
 	status, upgrade, _ := strings.Cut(strings.TrimSpace(chartSteps(t, "Upgrade", 1)[0]), "&&")
 	k.await(status, "")
-	require.NoError(t, k.change("diskv", upgrade+" --set backupClaim=backups,flags=null"))
+	require.NoError(t, k.change("diskv", upgrade+" --set backupClaim=backups"))
 	for i := 2; i >= 0; i-- {
 		k.deletePods(fmt.Sprint("diskv-", i))
 		k.await(fmt.Sprintf("kubectl exec diskv-%d -- diskvctl set without-%d written", (i+1)%3, i), "OK")

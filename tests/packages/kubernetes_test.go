@@ -182,8 +182,14 @@ func (k *kubernetes) change(set, helm string) error {
 		ended <- err
 	}()
 	unstarted := "kubectl get job -l diskv/check=" + set + ` -o go-template='{{range .items}}{{if not .status.startTime}}{{.metadata.name}}{{end}}{{end}}'`
-	k.await(unstarted, set)
-	job := k.run(unstarted)
+	job := ""
+	for ; job == ""; job = k.run(unstarted) { // the command of Helm has a time limit
+		select {
+		case err := <-ended:
+			require.FailNow(k.t, "Helm has ended without its hook", "%s: %v", helm, err)
+		case <-time.After(200 * time.Millisecond):
+		}
+	}
 	_, failure := k.try(k.jobCommand(job))
 	now := time.Now().UTC().Format(time.RFC3339)
 	status := `"succeeded": 1, "completionTime": "NOW", "conditions": [{"type": "SuccessCriteriaMet", "status": "True"}, {"type": "Complete", "status": "True"}]`
