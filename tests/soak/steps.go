@@ -49,6 +49,7 @@ var steps = []step{
 		find: named("./tests/packages", "TestChartRunsAGroup"), chunk: 1,
 		command: "make packages-test RUN={run}",
 	}.run},
+	{name: "kubernetes", weight: 400, least: 200, unit: "run", tools: []string{"make", "buildah", "nft", "micromamba"}, run: kubernetes},
 	{name: "bench", weight: 100, least: 45, unit: "comparison", tools: []string{"make", "micromamba"}, run: bench},
 	// diskvctl migrate from each release of Redis, with each kind of failure at each of its steps.
 	{name: "moves", weight: 120, least: 45, unit: "moves", tools: compatTools, run: suite{
@@ -133,6 +134,15 @@ func moves() []string {
 		}
 	}
 	return names
+}
+
+// kubernetes runs all tests on one cluster of real kubelets, because they mostly wait, and do so side by side.
+func kubernetes(s *search) error {
+	_, err := s.shell("make test-kubernetes")
+	if err == nil {
+		s.done.Add(1)
+	}
+	return err
 }
 
 // bench shows that the comparison with Valkey and etcd still runs. Its numbers mean nothing.

@@ -1,0 +1,73 @@
+//go:build packages
+
+package kubernetes
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestResizing(t *testing.T) {
+	t.Parallel()
+	g := newGroup(t, "resizing")
+	w := g.install("--set storage.size=5Gi")
+	grow := g.block("Resize", 1)
+
+	g.step("changes that cannot work stop no pod")
+	g.refusesChange(upgrade+"--set storage.storageClass=local", "className")
+	g.refusesChange(grow, "can place only 3 of 5")
+	g.refusesChange(upgrade+"--set members=1", "cannot shrink to one member")
+	g.refusesChange(upgrade+"--set storage.size=20Gi", "Grow a volume")
+
+	g.step("volumes grow, and the pods keep running")
+	before := g.run(containers)
+	g.follow("Grow a volume", 1)
+	require.Equal(t, "20Gi 20Gi 20Gi", g.field("pvc", ".items[*].spec.resources.requests.storage"))
+	require.Equal(t, before, g.run(containers))
+	w.checkUninterrupted()
+
+	g.step("five members share the nodes")
+	g.run(upgrade + "--set spreadBy=")
+	g.run(grow)
+	g.awaitHealthy(5)
+	w.checkUninterrupted()
+
+	g.step("back to three")
+	g.follow("Resize", 2)
+	g.awaitHealthy(3)
+	g.await("kubectl exec diskv-0 -- diskvctl member list", "3 voters")
+	w.checkUninterrupted()
+}
+
+func TestTLS(t *testing.T) {
+	t.Parallel()
+	g := newGroup(t, "tls")
+	w := g.install("")
+	g.follow("Turn on TLS", 1)
+	enable := g.block("Turn on TLS", 2)
+
+	g.step("without the permission to stop, or with a wrong certificate, no pod stops")
+	g.refusesChange(g.edited(enable, " --set switchTLS=enable", ""), "switchTLS=enable")
+	g.run("mkdir wrong; cd wrong\n" + g.edited(g.edited(g.block("Turn on TLS", 1), "diskv-members", "others"), "diskv-tls", "wrong"))
+	g.refusesChange(g.edited(enable, "diskv-tls", "wrong"), "need a valid certificate")
+	w.checkUninterrupted()
+
+	g.step("TLS begins after one stop")
+	plain := w.server()
+	g.run(enable)
+	authority := x509.NewCertPool()
+	require.True(t, authority.AppendCertsFromPEM([]byte(g.run("cat tls/ca.crt"))))
+	w.reconfigure(func(e *endpoint) { e.tls = &tls.Config{RootCAs: authority, ServerName: "diskv"} })
+	w.check()
+	g.awaitHealthy(3)
+	_, err := plain.do("PING")
+	require.Error(t, err)
+
+	g.step("the way back")
+	g.run(upgrade + "--set tlsSecret= --set switchTLS=disable")
+	w.reconfigure(func(e *endpoint) { e.tls = nil })
+	w.check()
+}
