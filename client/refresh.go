@@ -116,8 +116,10 @@ func (l *refresher) refresh(ctx context.Context, each time.Duration) error {
 	if answered {
 		return nil
 	}
-	if ctx.Err() == nil && l.net.startOver() {
-		return l.refresh(ctx, each)
+	if ctx.Err() == nil {
+		if l.net.startOver() {
+			return l.refresh(ctx, each)
+		}
 	}
 	return multiError(failures)
 }

@@ -185,10 +185,16 @@ func scriptFlush(c *command.Call) {
 func flushPrograms(c *command.Call, wrongOption string, flush func(*program.Edit)) {
 	if len(c.Args) > 3 || len(c.Args) == 3 && !command.Is(c.Args[2], "ASYNC") && !command.Is(c.Args[2], "SYNC") {
 		c.Fail(wrongOption)
-	} else if !c.Checking() && changePrograms(c, func(e *program.Edit) error {
+		return
+	}
+	if c.Checking() {
+		return
+	}
+	flushed := changePrograms(c, func(e *program.Edit) error {
 		flush(e)
 		return nil
-	}) {
+	})
+	if flushed {
 		c.OK()
 	}
 }

@@ -80,7 +80,10 @@ func functionLoad(c *command.Call) {
 	}
 	defer limitScript(c, script.Digest(source, c.Budget.Pass)).End()
 	l := loadLibrary(c, source)
-	if l != nil && changePrograms(c, func(e *program.Edit) error { return e.Load(l, len(options) > 0) }) {
+	if l == nil {
+		return
+	}
+	if changePrograms(c, func(e *program.Edit) error { return e.Load(l, len(options) > 0) }) {
 		c.Out = resp.AppendBulkString(c.Out, l.Name)
 	}
 }
@@ -107,7 +110,10 @@ func loadLibrary(c *command.Call, source []byte) *script.Library {
 
 // functionDelete implements FUNCTION DELETE library.
 func functionDelete(c *command.Call) {
-	if !c.Checking() && changePrograms(c, func(e *program.Edit) error { return e.Delete(string(c.Args[2])) }) {
+	if c.Checking() {
+		return
+	}
+	if changePrograms(c, func(e *program.Edit) error { return e.Delete(string(c.Args[2])) }) {
 		c.OK()
 	}
 }

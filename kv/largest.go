@@ -36,7 +36,13 @@ func (s *Store) SearchKeys(k *KeySearch, effort int) (ended bool) {
 				continue
 			}
 			effort--
-			if effort < 0 || k.mayImprove(d) && !k.searchShard(d, &effort) {
+			if effort < 0 {
+				return false
+			}
+			if !k.mayImprove(d) {
+				continue
+			}
+			if !k.searchShard(d, &effort) {
 				return false
 			}
 		}

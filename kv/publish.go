@@ -73,7 +73,11 @@ func publish(c *command.Call) {
 		work.PileOf(&s.publisher.pending).Add(Publication{scope, bytes.Clone(channel), c.Budget.Append([]byte{}, payload)})
 	}
 	if f := &s.feed; f.on() && c.Logged && !s.replicaOf.move.Phase.Frozen() && c.Going() {
-		if scope == ToCluster || f.recorder.Offer(rdb.ShardMessages, func() string { return quoted.Sprintf("channel %.200q", channel) }) {
+		passesOn := scope == ToCluster
+		if !passesOn {
+			passesOn = f.recorder.Offer(rdb.ShardMessages, func() string { return quoted.Sprintf("channel %.200q", channel) })
+		}
+		if passesOn {
 			f.recorder.Add(strings.ToUpper(c.Spec.Name), channel, payload)
 		}
 	}

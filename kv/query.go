@@ -187,7 +187,9 @@ func (s *Store) examine(c *command.Call, a *admission) (refused bool) {
 	if !s.observers.waiters.empty() {
 		for _, db := range append(s.Databases(), DatabaseSize{Number: int(s.decoded.DB)}) { // it may select any of them
 			for _, inner := range a.transaction.commands {
-				c.MustRetry = c.MustRetry || s.withholdsAny(uint8(db.Number), inner.spec.Keys(inner.args))
+				if !c.MustRetry {
+					c.MustRetry = s.withholdsAny(uint8(db.Number), inner.spec.Keys(inner.args))
+				}
 			}
 		}
 	}

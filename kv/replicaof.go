@@ -333,7 +333,8 @@ func follow(c *command.Call) {
 		c.Fail(errMoveUnderWay)
 		return
 	}
-	if !s.replicaOf.link.Follow(string(c.Args[1])) && s.replicaOf.following() {
+	changed := s.replicaOf.link.Follow(string(c.Args[1]))
+	if !changed && s.replicaOf.following() {
 		c.Out = resp.AppendSimple(c.Out, "OK Already connected to specified master")
 		return
 	}

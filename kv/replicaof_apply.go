@@ -263,7 +263,10 @@ func takeCopy(c *command.Call) {
 			break
 		}
 	}
-	if len(c.Out) == 0 && changePrograms(c, func(e *program.Edit) error { return e.Restore(libraries, program.Flush) }) {
+	if len(c.Out) > 0 {
+		return
+	}
+	if changePrograms(c, func(e *program.Edit) error { return e.Restore(libraries, program.Flush) }) {
 		s.feed.end() // the replicas of this group need a full copy too
 		c.Space.TakeOver(&s.replicaOf.staged.space)
 		s.indexes.TakeOver(&s.replicaOf.staged.indexes, c.Space)

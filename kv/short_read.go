@@ -89,7 +89,9 @@ func (t *readTemplate) answer(s *Store, dst []byte, now int64, query []byte) (re
 	c := &s.call
 	*c = t.call
 	c.Args, c.Out = s.caches.reads.args[:t.args], dst
-	done = t.split(c.Args, query) && runPlainRead(s, c, now)
+	if t.split(c.Args, query) {
+		done = runPlainRead(s, c, now)
+	}
 	reply = c.Out
 	clear(c.Args)
 	c.Args, c.Out = nil, nil

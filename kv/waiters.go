@@ -350,7 +350,8 @@ func (ws *Waiters) Step() (busy bool) {
 		}
 		ws.effort += placeBytes * int64(len(k.queues))
 	}
-	busy = ws.start(false) || len(ws.pending) > 0
+	started := ws.start(false)
+	busy = started || len(ws.pending) > 0
 	ws.effort = 0
 	ws.draining = ws.draining && ws.leading && (busy || ws.writes > 0)
 	return busy

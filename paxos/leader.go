@@ -151,7 +151,10 @@ func (c *Core) advanceCommit() {
 
 func (c *Core) onAccepted(env Envelope, m Accepted) {
 	from := env.From
-	if c.role != Leader || m.Ballot != c.term || !c.countable(env) {
+	if c.role != Leader || m.Ballot != c.term {
+		return
+	}
+	if !c.countable(env) {
 		return
 	}
 	m.Through = min(m.Through, c.held) // above a barrier the member may know slots that later voters have chosen
@@ -183,7 +186,10 @@ func (c *Core) progressed(p *progress, held Slot) {
 }
 
 func (c *Core) onHeartbeatAck(env Envelope, m HeartbeatAck) {
-	if c.role != Leader || m.Ballot != c.term || !c.countable(env) {
+	if c.role != Leader || m.Ballot != c.term {
+		return
+	}
+	if !c.countable(env) {
 		return
 	}
 	p := &c.lead.peers[env.From]
@@ -342,7 +348,10 @@ func (c *Core) flush() {
 // nextRound returns the round for a message to a member, and records it as sent. The member
 // confirms each round once, so all further messages have round 0.
 func (c *Core) nextRound(p *progress) uint64 {
-	if p.sentRound == c.lead.round || c.postpones(&p.rounds) {
+	if p.sentRound == c.lead.round {
+		return 0
+	}
+	if c.postpones(&p.rounds) {
 		return 0
 	}
 	p.sentRound, p.rounds.sentAt = c.lead.round, c.now
@@ -385,7 +394,10 @@ func (c *Core) catchUpTime(bytes int) time.Duration {
 const maxStall = 3
 
 func (c *Core) sendEntries(id ReplicaID, p *progress) {
-	if p.busy || c.spares(id) || c.postponesEntries(p) {
+	if p.busy || c.spares(id) {
+		return
+	}
+	if c.postponesEntries(p) {
 		return
 	}
 	end, room := c.held, c.cfg.InflightBytes
@@ -432,9 +444,10 @@ func (c *Core) sendAccept(id ReplicaID, p *progress, entries []Entry) {
 		p.paid = c.paidSince(p) + c.catchUpTime(bytes)
 	}
 	p.entries.sentAt, p.told = c.now, max(p.told, min(c.commit, last))
-	c.send(id, Accept{
-		Ballot: c.term, Commit: c.commit, Round: c.nextRound(p),
-		First: entries[0].Slot, Entries: entries,
-		Blocked: last > c.lead.lending.Settled && c.lead.grantor.Unsettle(uint8(id), uint64(last)),
-	})
+	accept := Accept{Ballot: c.term, Commit: c.commit, First: entries[0].Slot, Entries: entries}
+	accept.Round = c.nextRound(p)
+	if last > c.lead.lending.Settled {
+		accept.Blocked = c.lead.grantor.Unsettle(uint8(id), uint64(last))
+	}
+	c.send(id, accept)
 }

@@ -146,7 +146,8 @@ func (c *Core) mayHold() bool {
 func (c *Core) onLease(env Envelope, m Lease) {
 	switch {
 	case m.Step == LeaseRound:
-		if c.follow(env.From, m.Ballot) && c.mayHold() {
+		follows := c.follow(env.From, m.Ballot)
+		if follows && c.mayHold() {
 			c.voter.Confirm(c.now, m.Round, m.Length)
 			c.confirmLease(m.Round, c.holder.Ask(c.now, 0))
 		}
@@ -179,7 +180,10 @@ func (c *Core) confirmLease(round time.Duration, asks bool) {
 
 // askForLease sends a follower's request while no rounds arrive, whose confirmations would carry it.
 func (c *Core) askForLease() {
-	if c.hasLeader && c.mayHold() && c.holder.Ask(c.now, lease.Longest/2) {
+	if !c.hasLeader || !c.mayHold() {
+		return
+	}
+	if c.holder.Ask(c.now, lease.Longest/2) {
 		c.confirmLease(0, true)
 	}
 }
@@ -240,8 +244,10 @@ func (c *Core) countConfirmation(from ReplicaID, m Lease) {
 // withhold nothing can elect a leader. So all leases must have ended before.
 func (c *Core) visible(chosen Slot) Slot {
 	l := &c.lead
-	if l.barrier != 0 && !c.releaseVoters(false) {
-		chosen = min(chosen, l.barrier-1)
+	if l.barrier != 0 {
+		if !c.releaseVoters(false) {
+			chosen = min(chosen, l.barrier-1)
+		}
 	}
 	return Slot(l.grantor.Visible(c.now, uint64(chosen)))
 }
@@ -266,7 +272,11 @@ func (c *Core) flushLeases() {
 		return
 	}
 	lends := c.lends()
-	if lends && g.BeginRound(c.now) {
+	begun := false
+	if lends {
+		begun = g.BeginRound(c.now)
+	}
+	if begun {
 		c.voter.Confirm(c.now, g.Round(), g.Length)
 		c.voters(func(id ReplicaID) {
 			c.send(id, Lease{Step: LeaseRound, Ballot: c.term, Round: g.Round(), Length: g.Length})

@@ -32,7 +32,9 @@ func (c *Core) AskRead(id uint64, settle bool) bool {
 // Below a barrier the index may lack the writes of later voters, and only a round finds that out.
 func (c *Core) ConfirmedRead(env Envelope, m ReadRequest) (index Slot, ok bool) {
 	pair := Only(c.cfg.ID).With(env.From)
-	ok = c.members.Voters.Majority(pair) && c.role == Leader && c.lead.barrier == 0 && m.Ballot == c.term && c.countable(env)
+	if c.members.Voters.Majority(pair) && c.role == Leader && c.lead.barrier == 0 && m.Ballot == c.term {
+		ok = c.countable(env)
+	}
 	return c.readIndex(), ok
 }
 

@@ -35,7 +35,10 @@ func (c *Core) postpones(s *supply) bool {
 // with clients never do, and neither do those of a member that catches up.
 func (c *Core) postponesEntries(p *progress) bool {
 	wanted := c.now < p.servesUntil || p.next <= p.awaited || p.learner || p.next < c.window.first || c.lead.transfer.asked
-	return p.next <= c.held && !wanted && c.postpones(&p.entries)
+	if p.next > c.held || wanted {
+		return false
+	}
+	return c.postpones(&p.entries)
 }
 
 // Serving tells a leader that the clients of a member wait for its log. For two heartbeat

@@ -62,7 +62,10 @@ func (c *Core) TransferLeadership(except ...ReplicaID) bool {
 		return false
 	}
 	to, rank := c.successor(except...)
-	return rank > rankRemoved && c.TransferLeadershipTo(to)
+	if rank <= rankRemoved {
+		return false
+	}
+	return c.TransferLeadershipTo(to)
 }
 
 // TransferLeadershipTo is like TransferLeadership for a given voter.
@@ -109,7 +112,10 @@ func (c *Core) tickTransfer() {
 		h.asked = false
 		return
 	}
-	if c.now >= h.sendAt && c.lead.peers[h.to].match == c.held && c.releaseVoters(true) {
+	if c.now < h.sendAt || c.lead.peers[h.to].match != c.held {
+		return
+	}
+	if c.releaseVoters(true) {
 		h.sendAt = c.now + c.cfg.Heartbeat
 		c.send(h.to, Takeover{Ballot: c.term})
 	}

@@ -38,16 +38,18 @@ const smallReply = 64 << 10
 
 func (a *Allowance) spent() bool { return a.Bytes <= 0 }
 
-// take deducts the bytes of a reply. It returns false if Shared has no room for it.
-func (a *Allowance) take(bytes int) bool {
+// hasRoom reports whether Shared has room for a reply.
+func (a *Allowance) hasRoom(bytes int) bool {
+	return a.Shared == nil || !a.Shared.spent() || bytes <= smallReply
+}
+
+// take deducts the bytes of a reply.
+func (a *Allowance) take(bytes int) {
 	if a.Shared != nil {
-		if a.Shared.spent() && bytes > smallReply {
-			return false
-		}
 		a.Shared.Bytes -= bytes
 	}
-	a.Bytes, a.taken = a.Bytes-bytes, true
-	return true
+	a.Bytes -= bytes
+	a.taken = true
 }
 
 // due orders the allowances with parked queries. A client that does not read may block

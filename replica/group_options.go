@@ -181,7 +181,10 @@ func (r *Replica) yieldArchive() {
 	for id := range (m.Voters &^ able).All() {
 		except = append(except, id)
 	}
-	if able != 0 && r.core.TransferLeadership(except...) {
+	if able == 0 {
+		return
+	}
+	if r.core.TransferLeadership(except...) {
 		r.profiles.yielded(r.now.Mono)
 	}
 }

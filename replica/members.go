@@ -115,7 +115,10 @@ func (r *Replica) onMemberNotice(cluster paxos.ClusterID, m paxos.MemberNotice) 
 		return
 	}
 	r.group.dropNoticeUnless(cluster)
-	if m.Number <= r.Members().Number || r.outgrownBy(&m.Membership) {
+	if m.Number <= r.Members().Number {
+		return
+	}
+	if r.outgrownBy(&m.Membership) {
 		return
 	}
 	r.group.notice, r.group.noticeCluster = &m.Membership, cluster

@@ -204,10 +204,10 @@ func (r *Replica) HandOver() error {
 		return err
 	}
 	lagging := r.Members().Voters &^ r.core.Current()
-	switch {
-	case r.core.TransferLeadership(slices.Collect(lagging.All())...):
+	if r.core.TransferLeadership(slices.Collect(lagging.All())...) {
 		return pending("the leader hands over")
-	case lagging&r.planner().recent != 0:
+	}
+	if lagging&r.planner().recent != 0 {
 		return pending("the leader waits for a member that is behind")
 	}
 	return errors.New("no other member is up and has caught up, so none can lead")

@@ -156,7 +156,10 @@ func (p *proposals) load(queued int) gather.Load {
 // during the fsync of one, and a little longer under load; see package gather. They also wait
 // while this replica has a backlog, so that the log does not run ahead of the state.
 func (r *Replica) proposeQueue() {
-	if _, backlog := r.nextEntry(); backlog || !r.proposals.resume(r.now.Mono, r.machine.stalled(), r.core.Applied(), r.leading) {
+	if _, backlog := r.nextEntry(); backlog {
+		return
+	}
+	if !r.proposals.resume(r.now.Mono, r.machine.stalled(), r.core.Applied(), r.leading) {
 		return
 	}
 	if r.brake.holds(r.now.Mono) || r.values.holdsWrites() {

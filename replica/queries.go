@@ -42,7 +42,9 @@ func (r *Replica) admitRead(q query) {
 			return
 		}
 	}
-	a.leased, q.leased, q.after = true, true, r.core.Commit()
+	a.leased = true
+	q.leased = true
+	q.after = r.core.Commit()
 	r.reads.ready.add(q)
 }
 
@@ -190,46 +192,53 @@ func (r *Replica) answerNext(next paxos.Slot) bool {
 	return answered
 }
 
-// answer gives a query to the machine, unless it has to wait for an earlier one.
+// answer gives a query its turn. The query gets its reply, or goes to where its first obstacle is removed.
 func (r *Replica) answer(q query) {
 	q.since = r.now.Mono // the wait for a turn does not count toward the timeout
-	if r.runner.dropped {
+	found := r.checkQuery(&q)
+	if found.kind == noObstacle {
+		found = r.runQuery(&q)
+	}
+	switch found.kind {
+	case noObstacle:
+	case machineDropped:
 		r.runner.unasked = append(r.runner.unasked, q)
-		return
+	default:
+		r.reads.divert(&q, found, r.leading)
+	}
+}
+
+// checkQuery sets the time of a leased or an early query, and returns the first obstacle to its run.
+func (r *Replica) checkQuery(q *query) obstacle {
+	if r.runner.dropped {
+		return obstacle{kind: machineDropped}
 	}
 	if q.leased && q.allow.asks {
-		r.reads.ask(q, ReadBehindAnother, r.leading)
-		return
+		return obstacle{needsReadIndex, ReadBehindAnother}
 	}
-	if !r.reads.mayRun(&q) {
-		return
+	if kind := q.allow.queueObstacle(); kind != noObstacle {
+		return obstacle{kind: kind}
 	}
 	if q.leased {
-		if path := r.confirmByLease(&q); path != ReadLocal {
-			r.reads.ask(q, path, r.leading)
-			return
+		if path := r.confirmByLease(q); path != ReadLocal {
+			return obstacle{needsReadIndex, path}
 		}
 	}
-	held := &r.reads.cold
 	if q.early && q.after > r.core.Applied() {
-		if untouched := held.overtake(&q, r.core, &r.machine, r.clock.Offset()); !untouched {
-			held.hold(q, q.after)
-			return
+		if untouched := r.reads.cold.overtake(q, r.core, &r.machine, r.clock.Offset()); !untouched {
+			return obstacle{kind: needsSlots}
 		}
 	}
-	held.beginRun(q.allow)
+	return obstacle{}
+}
+
+// runQuery runs a query on the machine, and passes the results on, unless the run meets an obstacle.
+func (r *Replica) runQuery(q *query) obstacle {
 	room, before := r.arena.roomFor(q.allow), r.machine.Work()
 	dst := (*room)[len(*room):]
-	if tracer := r.machine.tracer; tracer != nil {
-		tracer.Executing(q.token)
-	}
-	r.runner.asking = q.token
-	reply, long, ok := r.machine.query(dst, max(q.at, r.clock.Applied()), &q)
-	r.runner.asking = nil
-	held.running = nil
-	if !r.runner.returned() {
-		r.runner.unasked = append(r.runner.unasked, q)
-		return
+	reply, long, ok := r.askMachine(dst, q)
+	if goOn := r.runner.returned(); !goOn {
+		return obstacle{kind: machineDropped}
 	}
 	work := r.machine.Work() - before
 	r.exec.charge(work)
@@ -237,20 +246,33 @@ func (r *Replica) answer(q query) {
 		reportWork(q.token, work)
 	}
 	if !ok && r.values.postponed() {
-		held.hold(q, 0)
-		return
+		return obstacle{kind: needsValue}
 	}
 	if q.atIsBound && !ok {
-		r.reads.ask(q, ReadTimeInDoubt, r.leading)
-		return
+		return obstacle{needsReadIndex, ReadTimeInDoubt}
 	}
 	if q.leased {
 		q.leased = false
 		r.reads.leased.counts[ReadLocal]++
 	}
-	if r.reads.finish(&q, reply, long, ok) && cap(reply) == cap(dst) { // otherwise the reply has its own memory
+	used := r.reads.finish(q, reply, long, ok)
+	if used && cap(reply) == cap(dst) { // otherwise the reply has its own memory
 		*room = reply[len(reply):]
 	}
+	return obstacle{}
+}
+
+// askMachine calls the machine. Meanwhile the query is on record as running, because the call may pause or miss a value.
+func (r *Replica) askMachine(dst []byte, q *query) (reply []byte, long LongRead, ok bool) {
+	r.reads.cold.beginRun(q.allow)
+	if tracer := r.machine.tracer; tracer != nil {
+		tracer.Executing(q.token)
+	}
+	r.runner.asking = q.token
+	reply, long, ok = r.machine.query(dst, max(q.at, r.clock.Applied()), q)
+	r.runner.asking = nil
+	r.reads.cold.running = nil
+	return reply, long, ok
 }
 
 // proposeTime proposes an empty batch if one is needed, so that log time

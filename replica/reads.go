@@ -62,6 +62,13 @@ type timeEntry struct {
 // request asks for a time entry, unless one is under way.
 func (t *timeEntry) request() { t.wanted = t.wanted || t.slot == 0 }
 
+// hold keeps a query until the next time entry, and asks for one unless it is under way.
+func (t *timeEntry) hold(q *query) {
+	q.allow.held = true
+	t.held = append(t.held, *q)
+	t.wanted = t.slot == 0
+}
+
 func newReads(out *outbox) reads {
 	return reads{out: out, leader: leaderReads{rounds: make(map[uint64][]query), requests: make(map[uint64]readIndexRequest)}}
 }
@@ -116,45 +123,31 @@ func (rs *reads) needTicks() bool {
 	return len(rs.follower.waiting) > 0 || len(rs.parked) > 0 || rs.timeEntry.wanted || rs.cold.awaited != nil
 }
 
-// mayRun reports whether the machine may answer a query now. Otherwise the query follows an earlier one
-// of its allowance, so that a client gets its replies in order.
-func (rs *reads) mayRun(q *query) bool {
-	switch a := q.allow; {
-	case a.cold != nil && !a.cold.resumed:
-		a.cold.queries = append(a.cold.queries, *q)
-	case a.held:
-		rs.timeEntry.held = append(rs.timeEntry.held, *q)
-	case len(a.parked) > 0:
-		a.parked = append(a.parked, *q)
-	case a.spent():
-		rs.out.reply(q.token, Deferred, nil)
-	default:
-		return true
-	}
-	return false
-}
-
 // finish takes the machine's results for a query. It keeps a query that needs a time entry or room for
 // its reply. used reports whether the reply has left.
 func (rs *reads) finish(q *query, reply []byte, long LongRead, ok bool) (used bool) {
-	switch a, t := q.allow, &rs.timeEntry; {
+	switch a := q.allow; {
 	case !ok:
-		a.held, t.held, t.wanted = true, append(t.held, *q), t.slot == 0
-	case long != nil && a.take(LongReadBytes):
-		a.Bytes, a.Begun = 0, long
+		rs.timeEntry.hold(q)
+	case long != nil && a.hasRoom(LongReadBytes):
+		a.take(LongReadBytes)
+		a.Bytes = 0
+		a.Begun = long
 		rs.out.reply(q.token, Done, nil)
 		return false
 	case long == nil && len(reply) == 0 && a.Tentative:
 		a.Bytes = 0
 		rs.out.reply(q.token, Declined, nil)
-	case long == nil && a.take(len(reply)):
+	case long == nil && a.hasRoom(len(reply)):
+		a.take(len(reply))
 		rs.out.reply(q.token, Done, reply[:len(reply):len(reply)])
 		return true
 	case a.taken: // the earlier replies must leave to make room
 		a.Bytes = 0
 		rs.out.reply(q.token, Deferred, nil)
 	default:
-		a.parked, rs.parked = []query{*q}, append(rs.parked, a)
+		a.parked = []query{*q}
+		rs.parked = append(rs.parked, a)
 	}
 	if long != nil { // it begins again when there is room
 		long.Close()
@@ -170,7 +163,9 @@ func (rs *reads) unparks() bool { return len(rs.parked) > 0 && !rs.parked[0].Sha
 func (rs *reads) unpark() []query {
 	a := slices.MinFunc(rs.parked, func(a, b *Allowance) int { return cmp.Compare(a.due(), b.due()) })
 	i, queries := slices.Index(rs.parked, a), a.parked
-	rs.parked, a.parked, a.Bytes = slices.Delete(rs.parked, i, i+1), nil, 1
+	rs.parked = slices.Delete(rs.parked, i, i+1)
+	a.parked = nil
+	a.Bytes = 1
 	return queries
 }
 

@@ -119,7 +119,10 @@ func (f *footprints) path(l paxos.ReadLease, log heldLog, m Leasing, offset int6
 		f.through++
 		e, ok := log.Entry(f.through)
 		room -= len(e.Value)
-		if !ok || !f.add(e, m) {
+		if ok {
+			ok = f.add(e, m)
+		}
+		if !ok {
 			f.unnamed = max(f.unnamed, f.through)
 		}
 	}

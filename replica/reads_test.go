@@ -184,11 +184,14 @@ func TestReadStale(t *testing.T) {
 func TestSharedAllowanceRefusesLargeReplies(t *testing.T) {
 	shared := Allowance{Bytes: 1}
 	first := Allowance{Bytes: 1 << 20, Shared: &shared}
-	require.True(t, first.take(smallReply+1), "the reply that exceeds it")
-	require.True(t, first.take(smallReply))
-	require.False(t, first.take(smallReply+1))
+	require.True(t, first.hasRoom(smallReply+1), "the reply that exceeds it")
+	first.take(smallReply+1)
+	require.True(t, first.hasRoom(smallReply))
+	first.take(smallReply)
+	require.False(t, first.hasRoom(smallReply+1))
 	second := Allowance{Bytes: 1 << 20, Shared: &shared}
-	require.True(t, second.take(5))
+	require.True(t, second.hasRoom(5))
+	second.take(5)
 }
 
 func TestLargeRepliesWaitForTheSharedAllowance(t *testing.T) {
@@ -258,7 +261,8 @@ func TestReadsOfAnAllowanceWaitBehindOneThatNeedsATimeEntry(t *testing.T) {
 	require.True(t, rs.ready.precedes(4))
 
 	rs.finish(new(rs.ready.take()), nil, nil, false)
-	require.False(t, rs.mayRun(new(rs.ready.take())))
+	require.Equal(t, behindTimeEntry, allow.queueObstacle())
+	rs.divert(new(rs.ready.take()), obstacle{kind: behindTimeEntry}, true)
 	require.True(t, rs.timeEntry.wanted)
 	rs.timeProposed(4, true)
 	rs.release(4, 9)

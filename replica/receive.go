@@ -135,7 +135,10 @@ func (r *Replica) step(e paxos.Envelope) {
 		r.clock.Hear(r.now.Mono, e.From, m.Clock, r.leading)
 	case paxos.Accept:
 		r.permission.notice(r.now.Mono, r.id.Index, m.Entries)
-		if r.permission.abstains(r.now.Mono) || !r.readable(e, m.Entries) {
+		if r.permission.abstains(r.now.Mono) {
+			return
+		}
+		if !r.readable(e, m.Entries) {
 			return
 		}
 		if s, ok := lastStamp(m.Entries...); ok {

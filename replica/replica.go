@@ -330,7 +330,12 @@ func (r *Replica) LogRead(to paxos.ReplicaID, entries []paxos.Entry) {
 
 // TransferLeadership transfers the leadership to another member, if this replica leads
 // and another member answers. It reports whether the transfer has begun.
-func (r *Replica) TransferLeadership() bool { return r.core != nil && r.core.TransferLeadership() }
+func (r *Replica) TransferLeadership() bool {
+	if r.core == nil {
+		return false
+	}
+	return r.core.TransferLeadership()
+}
 
 // updateRole detects a change of the leadership or of the members, and reacts to it.
 func (r *Replica) updateRole() {
@@ -449,8 +454,11 @@ func (r *Replica) turn() error {
 		r.takeReady(r.core.Ready())
 		// The core may have confirmed queries, and these may need a time entry.
 		// Nothing else changes the core here.
-		if err := r.work(); err != nil || !r.proposeTime() {
+		if err := r.work(); err != nil {
 			return err
+		}
+		if !r.proposeTime() {
+			return nil
 		}
 	}
 }

@@ -18,26 +18,33 @@ type snapshots struct {
 	out     *outbox
 	index   paxos.ReplicaID
 
-	newest   SnapshotInfo // durable
-	taking   *SnapshotTask
-	covers   int64         // the part of logBytes that taking will cover
-	saves    int64         // the same for work
-	data     int64         // size of the state in the newest snapshot
+	newest   SnapshotInfo  // durable
+	taking   *SnapshotTask // being written; nil: none
 	wanted   bool          // take a snapshot, whatever the size of the log
 	failedAt time.Duration // time of the last failed write
 	pause    time.Duration // before the next write; 0: the last one has succeeded
 
-	written   int64          // total bytes appended to the log
-	logBytes  int64          // size of the records that the newest requested snapshot does not cover
-	unapplied []appendedSlot // their entries that are not applied, in the order of the log
-	activeAt  time.Duration  // time of the last record
-	work      int64          // of the machine on the entries that the newest requested snapshot does not cover
+	restartCost             // beyond the newest requested snapshot
+	saving      restartCost // the part that taking removes; it counts again if the write fails
 
-	coveredBytes int64 // the part of logBytes in entries that the loaded snapshot covers
+	data         int64          // size of the state in the newest snapshot
+	written      int64          // total bytes appended to the log
+	activeAt     time.Duration  // time of the last record
+	unapplied    []appendedSlot // the entries in logBytes that are not applied, in the order of the log
+	coveredBytes int64          // the part of logBytes in entries that the loaded snapshot covers
 
 	// pinned counts the bytes of the log that the newest snapshot covers, but that share a segment with a later entry.
 	pinned int64
 }
+
+// restartCost is what a restart has to do after it has loaded a snapshot.
+type restartCost struct {
+	logBytes int64 // size of the records to read
+	work     int64 // of the machine on their entries
+}
+
+// asBytes returns the larger of the two costs, in bytes of the log.
+func (c restartCost) asBytes() int64 { return max(c.logBytes, c.work/workPerByte) }
 
 // appendedSlot is the size of an entry in the log.
 type appendedSlot struct {
@@ -47,11 +54,15 @@ type appendedSlot struct {
 
 // appended counts a record of the log.
 func (s *snapshots) appended(rec Record) {
-	s.logBytes += recordCost(rec)
-	if rec.Kind == RecordEntry && rec.Slot <= s.newest.Slot {
-		s.coveredBytes += recordCost(rec)
-	} else if rec.Kind == RecordEntry {
-		s.unapplied = append(s.unapplied, appendedSlot{slot: rec.Slot, bytes: recordCost(rec)})
+	bytes := recordCost(rec)
+	s.logBytes += bytes
+	if rec.Kind != RecordEntry {
+		return
+	}
+	if rec.Slot <= s.newest.Slot {
+		s.coveredBytes += bytes
+	} else {
+		s.unapplied = append(s.unapplied, appendedSlot{slot: rec.Slot, bytes: bytes})
 	}
 }
 
@@ -68,8 +79,7 @@ func (s *snapshots) applied(through paxos.Slot) {
 // covered records that a snapshot covers all applied entries. From now on only
 // later entries count.
 func (s *snapshots) covered(data int64) {
-	s.logBytes = 0
-	s.work = 0
+	s.restartCost = restartCost{}
 	s.data = data
 	s.pinned = 0
 	for _, e := range s.unapplied {
@@ -96,16 +106,16 @@ const (
 	mostPinned = 3 << 20
 )
 
-// dueAt returns the size of the log at which a snapshot is due: the size
-// of the snapshot plus a minimum. It differs between the members, so that they
-// do not all write at once. The leader has the highest.
+// staggered raises a limit by a sixteenth for each place in a queue, so that the members do not all write at once.
+func staggered(limit, place int64) int64 { return limit + limit/16*place }
+
+// dueAt returns the size of the log at which a snapshot is due: the size of the snapshot plus a minimum.
 func (s *snapshots) dueAt(leading bool) int64 {
-	due := s.machine.snapshotBytes() + s.opts.SnapshotMinBytes
 	place := int64(s.index)
 	if leading {
 		place += paxos.MaxReplicas // after every other member
 	}
-	return due + due/16*place
+	return staggered(s.machine.snapshotBytes()+s.opts.SnapshotMinBytes, place)
 }
 
 // pinnedLimit returns the size of the log that ends a transfer. A transfer takes its time for the value files too.
@@ -132,15 +142,15 @@ func (s *snapshots) idleDue() int64 {
 
 // urgent reports whether even a busy replica needs a snapshot.
 func (s *snapshots) urgent(leading bool) bool {
-	return s.wanted || max(s.logBytes, s.work/workPerByte) >= s.dueAt(leading) || s.grown()
+	return s.wanted || s.asBytes() >= s.dueAt(leading) || s.grown()
 }
 
 // grown reports whether the data has grown by a third since the last snapshot. A log of new keys never
 // outgrows the data, but it replays several times slower than a snapshot loads.
 func (s *snapshots) grown() bool {
-	due := max(s.data/3, leastGrowth*s.opts.SnapshotMinBytes)
-	due += due / 16 * int64(s.index)
-	return s.logBytes >= due && s.machine.snapshotBytes()-s.data >= due
+	due := staggered(max(s.data/3, leastGrowth*s.opts.SnapshotMinBytes), int64(s.index))
+	growth := s.machine.snapshotBytes() - s.data
+	return s.logBytes >= due && growth >= due
 }
 
 // worthAfterSpill reports whether a snapshot should follow the spill that has just ended. It has hardly any values then. And the
@@ -151,25 +161,32 @@ func (s *snapshots) worthAfterSpill() bool {
 
 // worthWhenIdle reports whether the replica is idle, and a snapshot is worth its cost then.
 func (s *snapshots) worthWhenIdle(now time.Duration) bool {
-	return now >= s.activeAt+s.opts.IdleTime &&
-		(s.logBytes+s.pinned > s.idleDue() || s.work/workPerByte > max(s.idleDue(), s.opts.SnapshotMinBytes/idleWorkShare))
+	if now < s.activeAt+s.opts.IdleTime {
+		return false
+	}
+	freesDisk := s.logBytes+s.pinned > s.idleDue()
+	speedsRestart := s.work/workPerByte > max(s.idleDue(), s.opts.SnapshotMinBytes/idleWorkShare)
+	return freesDisk || speedsRestart
 }
 
 // mayBegin reports whether no write is under way or has just failed, and a snapshot would cover something new.
 func (s *snapshots) mayBegin(now time.Duration, applied paxos.Slot) bool {
-	return s.taking == nil && applied > s.newest.Slot && (s.pause == 0 || now >= s.failedAt+s.pause)
+	pausing := s.pause != 0 && now < s.failedAt+s.pause
+	return s.taking == nil && !pausing && applied > s.newest.Slot
 }
 
 // begin requests the write of the present state.
 func (s *snapshots) begin(task *SnapshotTask) {
-	s.wanted, s.taking = false, task
-	s.covers, s.saves = s.logBytes, s.work
+	s.wanted = false
+	s.taking = task
+	before := s.restartCost
 	s.covered(s.machine.snapshotBytes())
-	s.covers -= s.logBytes
+	s.saving = restartCost{logBytes: before.logBytes - s.logBytes, work: before.work}
 	if len(s.unapplied) > 0 {
-		s.pinned = min(s.covers, mostPinned)
+		s.pinned = min(s.saving.logBytes, mostPinned)
 	}
-	s.out.Snapshot, s.out.Roll = task, true
+	s.out.Snapshot = task
+	s.out.Roll = true
 }
 
 // saved takes the outcome of that write. After an error the log counts again.
@@ -179,8 +196,8 @@ func (s *snapshots) saved(now time.Duration, info SnapshotInfo, err error) {
 	if err != nil {
 		s.failedAt = now
 		s.pause = min(max(2*s.pause, firstSnapshotRetry), snapshotRetry)
-		s.logBytes += s.covers
-		s.work += s.saves
+		s.logBytes += s.saving.logBytes
+		s.work += s.saving.work
 		s.out.warn("snapshot could not be written", "slot", task.Header.Slot, "error", err.Error())
 		return
 	}
@@ -197,9 +214,13 @@ func (s *snapshots) saved(now time.Duration, info SnapshotInfo, err error) {
 // maySnapshot reports whether a snapshot can begin now, and would cover something new.
 func (r *Replica) maySnapshot() bool {
 	if r.healing.active {
+		return false // the repair writes its own
+	}
+	if !r.snapshots.mayBegin(r.now.Mono, r.core.Applied()) {
 		return false
 	}
-	return r.snapshots.mayBegin(r.now.Mono, r.core.Applied()) && !r.download.Active() && r.digests.reload == nil && r.exec.whole()
+	replacingState := r.download.Active() || r.digests.reload != nil
+	return !replacingState && r.exec.whole()
 }
 
 // yieldToSnapshot ends the turn after a slot if a snapshot is urgent. Under a backlog every
@@ -219,26 +240,44 @@ func (r *Replica) considerSnapshot() {
 	if r.now.Mono >= s.activeAt+idleWindow*r.opts.IdleTime {
 		r.core.ShrinkWindow()
 	}
-	if r.values.spills.Ended() && r.maySnapshot() && s.worthAfterSpill() {
+	spilled := r.values.spills.Ended()
+	if !r.maySnapshot() {
+		return
+	}
+	if spilled && s.worthAfterSpill() {
 		s.wanted = true
 	}
-	if !r.maySnapshot() || !s.urgent(r.leading) && (!s.worthWhenIdle(r.now.Mono) || r.undo.shrinking(r.time())) {
+	if !r.snapshotDue() {
 		return
 	}
 	if ready := r.values.spills.PrepareSnapshot(); !ready {
 		s.wanted = s.urgent(r.leading)
 		return
 	}
+	r.beginSnapshot()
+}
+
+// snapshotDue reports whether a snapshot is urgent, or a good use of idle time.
+func (r *Replica) snapshotDue() bool {
+	if r.snapshots.urgent(r.leading) {
+		return true
+	}
+	return r.snapshots.worthWhenIdle(r.now.Mono) && !r.undo.shrinking(r.time())
+}
+
+// beginSnapshot requests a snapshot of the present state, and a new segment of the log.
+func (r *Replica) beginSnapshot() {
 	r.values.beginSnapshot()
 	h := r.core.HardState()
-	if r.levels.group >= release.Standings && s.inFiles() > 0 && r.others() != 0 {
+	keepsLogForOthers := r.levels.group >= release.Standings && r.snapshots.inFiles() > 0 && r.others() != 0
+	if keepsLogForOthers {
 		h.LogStart = r.core.LogStart()
 	}
 	// The new segment begins with this state. If the snapshot disappears, the
 	// commit index shows that the log is incomplete.
 	r.record(Record{Kind: RecordState, Payload: paxos.AppendHardState(nil, h)})
 	r.commitKept = h.Commit
-	s.begin(r.snapshotTask())
+	r.snapshots.begin(r.snapshotTask())
 }
 
 // TakeSnapshot requests a snapshot whatever the size of the log. It returns
@@ -269,17 +308,17 @@ func (r *Replica) SnapshotSaved(info SnapshotInfo, err error) {
 // dropCovered drops the log and the snapshots that the newest snapshot covers.
 // For a running transfer or a hold it keeps the file, and the log above its slot.
 func (r *Replica) dropCovered() {
-	keep := r.transfers.LowestSlot(r.snapshots.newest.Slot)
-	r.out.DropSnapshots = keep
-	keep = r.keptLog.lower(r.now.Mono, keep, r.core, r.others(), r.standings.inUse(r.levels.group))
-	if keep+1 > r.core.LogStart() {
-		r.core.Truncated(keep)
+	oldestSnapshot := r.transfers.LowestSlot(r.snapshots.newest.Slot)
+	r.out.DropSnapshots = oldestSnapshot
+	through := r.keptLog.lower(r.now.Mono, oldestSnapshot, r.core, r.others(), r.standings.inUse(r.levels.group))
+	if through >= r.core.LogStart() {
+		r.core.Truncated(through)
 	}
 	// After an install the core already starts at the snapshot, but the disk
 	// still has the earlier files.
-	r.out.DropLog = keep
+	r.out.DropLog = through
 	if holds := r.undo.holds; len(holds) > 0 {
-		r.out.DropLog = min(keep, holds[0].Slot)
+		r.out.DropLog = min(through, holds[0].Slot)
 	}
 	r.undo.log.drop(r.out.DropLog)
 }

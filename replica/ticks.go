@@ -34,8 +34,10 @@ func (r *Replica) Tick(now Time) {
 	r.tickMembers()
 	r.tickDigests()
 	r.trail.tick(now.Mono, r.core.Applied())
-	if r.opts.ProbesDisk && r.disk.beginProbe(now.Mono) {
-		r.out.ProbeDisk = true
+	if r.opts.ProbesDisk {
+		if r.disk.beginProbe(now.Mono) {
+			r.out.ProbeDisk = true
+		}
 	}
 }
 

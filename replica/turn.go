@@ -86,14 +86,16 @@ func (r *Replica) machineHasWork() bool {
 func (r *Replica) steps() error {
 	for r.exec.left > 0 && !r.exec.congested && !r.exec.vacant {
 		e, ok := r.nextEntry()
-		switch {
-		case r.exec.whole() && r.answerNext(e.Slot):
-		case !ok || r.postponesEntry() || r.values.stop.holds(e.Slot):
-			return nil
-		default:
-			if err := r.apply(e); err != nil {
-				return fmt.Errorf("slot %d: %w", e.Slot, err)
+		if r.exec.whole() {
+			if answered := r.answerNext(e.Slot); answered {
+				continue
 			}
+		}
+		if !ok || r.postponesEntry() || r.values.stop.holds(e.Slot) {
+			return nil
+		}
+		if err := r.apply(e); err != nil {
+			return fmt.Errorf("slot %d: %w", e.Slot, err)
 		}
 	}
 	return nil
@@ -212,7 +214,10 @@ func (r *Replica) applyCommand(s paxos.Slot, command []byte, own *proposal) {
 	if len(reply) >= leastMoved {
 		reply, moved = moveReply(r.tokenOf(command, own), reply)
 	}
-	proposed := own != nil && r.answerCommand(s, own, r.exec.next, reply)
+	proposed := false
+	if own != nil {
+		proposed = r.answerCommand(s, own, r.exec.next, reply)
+	}
 	submitted := r.sender.Applied(r.now.Mono, s, command, reply)
 	if moved || !proposed && !submitted {
 		r.arena = r.arena[:start]

@@ -109,11 +109,14 @@ func (u *undo) consider(now int64, newest paxos.Slot) {
 	span := int64(u.opts.UndoTime)
 	step := max(span/holdsPerUndoTime, 1)
 	h := Hold{Slot: newest, Deletion: paxos.Slot(slot), Until: (at + span + step - 1) / step * step}
-	switch {
-	case h.Until <= now:
-	case !u.account.mayHold():
+	if h.Until <= now {
+		return
+	}
+	if !u.account.mayHold() {
 		u.out.warn("mass deletion: the disk is too low to keep the earlier state", "slot", slot)
-	case u.add(h):
+		return
+	}
+	if u.add(h) {
 		u.out.Holds = new(u.holds)
 		u.out.event("mass deletion: the earlier snapshot and log stay; see docs/undo.md",
 			"slot", slot, "snapshot", h.Slot, "for", time.Duration(h.Until-now).Round(time.Second))

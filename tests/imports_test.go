@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -369,9 +370,18 @@ func importPaths(t *testing.T, f *ast.File) []string {
 	return out
 }
 
-// goFiles parses the module's Go files, but for tests, by directory and path.
+// goFiles returns the module's Go files, but for tests, by directory and path. All tests share them.
 func goFiles(t *testing.T) map[string]map[string]*ast.File {
 	t.Helper()
+	files, err := parseModule()
+	require.NoError(t, err)
+	return files
+}
+
+// positions has the lines of all parsed files.
+var positions = token.NewFileSet()
+
+var parseModule = sync.OnceValues(func() (map[string]map[string]*ast.File, error) {
 	root := ".."
 	out := map[string]map[string]*ast.File{}
 	err := filepath.WalkDir(root, func(p string, d fs.DirEntry, err error) error {
@@ -379,7 +389,7 @@ func goFiles(t *testing.T) map[string]map[string]*ast.File {
 			return err
 		}
 		if d.IsDir() {
-			if name := d.Name(); p != root && (strings.HasPrefix(name, ".") || name == "testdata") {
+			if name := d.Name(); p != root && (strings.HasPrefix(name, ".") || name == "testdata" || p == "../bin") {
 				return filepath.SkipDir
 			}
 			return nil
@@ -387,7 +397,7 @@ func goFiles(t *testing.T) map[string]map[string]*ast.File {
 		if !strings.HasSuffix(p, ".go") || strings.HasSuffix(p, "_test.go") {
 			return nil
 		}
-		f, err := parser.ParseFile(token.NewFileSet(), p, nil, 0)
+		f, err := parser.ParseFile(positions, p, nil, parser.SkipObjectResolution)
 		if err != nil {
 			return err
 		}
@@ -403,6 +413,5 @@ func goFiles(t *testing.T) map[string]map[string]*ast.File {
 		out[dir][rel] = f
 		return nil
 	})
-	require.NoError(t, err)
-	return out
-}
+	return out, err
+})

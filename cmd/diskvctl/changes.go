@@ -127,8 +127,12 @@ func (w *changeWatcher) members(ctx context.Context) (addrs, silent []string) {
 		answers := w.probe(ctx, w.known[asked:])
 		asked = len(w.known)
 		for _, m := range answers {
+			admitted := false
+			if m.err == nil {
+				admitted = w.admit(m)
+			}
 			switch {
-			case m.err == nil && w.admit(m), isRefusal(m.err) && slices.Contains(w.addrs(), m.address): // the user may lack INFO
+			case admitted, isRefusal(m.err) && slices.Contains(w.addrs(), m.address): // the user may lack INFO
 				addrs = append(addrs, m.address)
 			case m.err != nil, !m.ready():
 				silent = append(silent, m.address)

@@ -14,7 +14,10 @@ import (
 func (a *app) groupNumbers(position int) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, args []string, _ string) ([]cobra.Completion, cobra.ShellCompDirective) {
 		const none = cobra.ShellCompDirectiveNoFileComp
-		if len(args) != position || a.environment(cmd) != nil {
+		if len(args) != position {
+			return nil, none
+		}
+		if err := a.environment(cmd); err != nil {
 			return nil, none
 		}
 		ctx, cancel := context.WithTimeout(cmd.Context(), time.Second)

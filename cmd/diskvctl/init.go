@@ -50,8 +50,10 @@ func (a *app) orderForming(ctx context.Context, address string) (m member, err e
 	}
 	for {
 		m = a.probe(ctx, []string{address})[0]
-		if m.ready() && allUp(voters(a.probeGroup(ctx, m))) {
-			return m, nil
+		if m.ready() {
+			if group := a.probeGroup(ctx, m); allUp(voters(group)) {
+				return m, nil
+			}
 		}
 		select {
 		case <-ctx.Done():

@@ -127,8 +127,10 @@ func (g *chosenGroup) changing(change func(context.Context, memberArguments) err
 			return err
 		}
 		return g.open(cmd.Context(), func(ctx context.Context) error {
-			if g.list.Leader == nil && !g.force && !g.awaitLeader(ctx) {
-				return fmt.Errorf("%s has no leader that answers, so nothing has changed: %s", g.list.name(), g.list.leaderlessAdvice(cmd.Name(), parsed.id))
+			if g.list.Leader == nil && !g.force {
+				if !g.awaitLeader(ctx) {
+					return fmt.Errorf("%s has no leader that answers, so nothing has changed: %s", g.list.name(), g.list.leaderlessAdvice(cmd.Name(), parsed.id))
+				}
 			}
 			absent := g.list.require(parsed.id)
 			succeeded := slices.ContainsFunc(g.list.Members, func(m listedMember) bool { return m.Address == parsed.address })

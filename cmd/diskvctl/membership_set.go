@@ -33,7 +33,10 @@ func (g *chosenGroup) set(cmd *cobra.Command, args []string) error {
 		}
 	}
 	err := g.open(cmd.Context(), func(ctx context.Context) error { return g.reach(ctx, wanted) })
-	if errors.As(err, new(refusedError)) && g.list.Members == nil && g.fixedAt(cmd.Context(), wanted) {
+	if !errors.As(err, new(refusedError)) || g.list.Members != nil {
+		return err
+	}
+	if g.fixedAt(cmd.Context(), wanted) {
 		return g.Line(g.list, "the group has these members")
 	}
 	return err

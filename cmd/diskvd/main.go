@@ -173,8 +173,10 @@ func (o *serveOptions) runInPlace(cmd *cobra.Command) error {
 	if !used {
 		o.warnOfRedisData(opts, cmd.ErrOrStderr())
 	}
-	if !used && !q.awaitStored(cmd.Context(), opts.Logger) {
-		return nil
+	if !used {
+		if !q.awaitStored(cmd.Context(), opts.Logger) {
+			return nil
+		}
 	}
 	collector.Configure(opts.MaxMemoryBytes)
 	ctx, stop := whileFounder(cmd.Context(), opts)

@@ -99,10 +99,10 @@ var shardTags = sync.OnceValue(func() map[shard.ID]int {
 func (b *rebuilder) collection(it *kv.ImageItem, wallOffset int64) {
 	draft := fmt.Sprintf("diskvlog:{%d}:%08x", shardTags()[shard.Of(it.Key)], crc32.ChecksumIEEE(it.Key))
 	b.command("DEL ?", draft)
-	switch build := b.builder([]byte(draft)); {
-	case it.Type == kv.TypeStream:
+	build := b.builder([]byte(draft))
+	if it.Type == kv.TypeStream {
 		build.Stream(it.Collection.Stream(), true)
-	case !build.Elements(it.Type.String(), it.Collection.Elements()):
+	} else if !build.Elements(it.Type.String(), it.Collection.Elements()) {
 		build.Restore(it.Collection.Payload(wallOffset))
 	}
 	if !b.missing {

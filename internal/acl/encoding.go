@@ -69,7 +69,9 @@ func Decode(in *wire.Reader) *Users {
 	all := &Users{Version: version, AllChannels: channels == 1}
 	for n, last := in.Count(16), ""; n > 0 && in.Err() == nil; n-- {
 		u := &User{Name: string(in.Bytes(MaxName)), Born: in.Uint64()}
-		if u.Name <= last || checkName(u.Name) != "" || !u.decodeRules(in) || all.put(u) != "" {
+		if u.Name <= last || checkName(u.Name) != "" || !u.decodeRules(in) {
+			in.Fail(wire.ErrBadValue)
+		} else if refusal := all.put(u); refusal != "" {
 			in.Fail(wire.ErrBadValue)
 		}
 		last = u.Name

@@ -22,7 +22,10 @@ func (u *User) Definition() string {
 // Defined is the inverse of [User.Definition]. It returns nil unless a set can hold the user.
 func Defined(name, definition string) *User {
 	u, in := &User{Name: name}, wire.NewReader([]byte(definition))
-	if !ValidName(name) || !u.decodeRules(in) || in.Close() != nil || new(Users).put(u) != "" {
+	if !ValidName(name) || !u.decodeRules(in) || in.Close() != nil {
+		return nil
+	}
+	if refusal := new(Users).put(u); refusal != "" {
 		return nil
 	}
 	return u
@@ -44,8 +47,9 @@ func (all *Users) Adopt(deleted []string, changed []*User) *Users {
 		if own != nil {
 			u.Born = own.Born
 		}
+		refusal := next.put(u)
 		switch {
-		case next.put(u) == "":
+		case refusal == "":
 		case u.Name == Default:
 			next.put(own.clone())
 		default:

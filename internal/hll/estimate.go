@@ -90,7 +90,8 @@ func SelfTest() error {
 		}
 		for _, sparseLimit := range []int{0, MaxSize} {
 			var got Registers
-			if !got.Merge(want.Encode(New(), sparseLimit)) || got != want {
+			merged := got.Merge(want.Encode(New(), sparseLimit))
+			if !merged || got != want {
 				return fmt.Errorf("encoding changes the registers of %d elements", n)
 			}
 		}

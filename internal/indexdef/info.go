@@ -204,8 +204,8 @@ func (i *Info) readField(attribute resp.Value) {
 	i.addOption("SEPARATOR", f.take("separator"), "\x00")
 	i.addOption("PHONETIC", f.take("phonetic"), "")
 	for _, flag := range fieldFlags {
-		switch {
-		case f.take(flag) != "1":
+		switch value := f.take(flag); {
+		case value != "1":
 		case flag == "unf":
 			i.addDetail("UNF")
 		default:

@@ -73,7 +73,10 @@ func (e *Editor) locate(p Place) (s site, found bool) {
 	for found && len(p) > 0 {
 		var next step
 		next, p = p.cut()
-		found = e.d.budget.Spend(stepWork) && e.descend(&s, next)
+		if !e.d.budget.Spend(stepWork) {
+			return s, false
+		}
+		found = e.descend(&s, next)
 	}
 	return s, found
 }

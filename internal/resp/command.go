@@ -171,9 +171,11 @@ func (c *CommandReader) Held() int {
 // advance parses the buffered bytes until it finds a command or an error.
 func (c *CommandReader) advance() bool {
 	for c.pending == nil && !c.done {
-		if c.want < 0 && c.scanOrdinary() {
-			c.done = true
-			break
+		if c.want < 0 {
+			if c.scanOrdinary() {
+				c.done = true
+				break
+			}
 		}
 		whole, err := c.scan()
 		if err != nil {

@@ -60,8 +60,10 @@ func (w *replyWriter) value(v lua.Value, depth int) {
 		w.out = resp.AppendNull(w.out)
 	case depth == maxReplyDepth:
 		w.failure("ERR reached lua stack limit")
-	case !w.scalar(v.Table()):
-		w.aggregate(v.Table(), depth+1)
+	default:
+		if !w.scalar(v.Table()) {
+			w.aggregate(v.Table(), depth+1)
+		}
 	}
 }
 

@@ -185,7 +185,10 @@ func scriptFlags(words []string) (flags Flags, err error) {
 			return 0, refusal("Unknown lua shebang option: %s", word)
 		}
 		for name := range strings.SplitSeq(names, ",") {
-			if names != "" && !flags.add(name) {
+			if names == "" {
+				break
+			}
+			if !flags.add(name) {
 				return 0, refusal("Unexpected flag in script shebang: %s", name)
 			}
 		}

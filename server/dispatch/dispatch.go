@@ -51,7 +51,10 @@ func (d *Dispatcher) Follow(r *replica.Replica, store *kv.Store) {
 // Step attempts the waiters whose elements are in the state. busy means that the driver should
 // call Output again at once.
 func (d *Dispatcher) Step() (busy bool) {
-	return !d.replica.Paused() && d.Waiters.Step() || d.replica.HasRequests()
+	if !d.replica.Paused() {
+		busy = d.Waiters.Step()
+	}
+	return busy || d.replica.HasRequests()
 }
 
 // TakeBlocked returns by how many the blocked clients of other members have grown since the last call.

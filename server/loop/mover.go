@@ -55,7 +55,10 @@ func (m *shardMover) run(rd *round, lowDisk bool) {
 		return
 	}
 	if rd.leading() && m.state.Config == nil {
-		ready := m.clusterLevel != 0 && r.BeginAt(m.clusterLevel)
+		if m.clusterLevel == 0 {
+			return
+		}
+		ready := r.BeginAt(m.clusterLevel)
 		if !ready {
 			return
 		}

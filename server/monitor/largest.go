@@ -78,7 +78,10 @@ func (f *keyFinder) run(n *node.Node) {
 func (f *keyFinder) search(n *node.Node) {
 	search, ended := kv.KeySearch{Wanted: largestKeys}, false
 	step := func(r *replica.Replica) { ended = node.StoreOf(r).SearchKeys(&search, searchStep) }
-	for !f.abandoned() && n.DoBetweenCommands(step) == nil {
+	for !f.abandoned() {
+		if err := n.DoBetweenCommands(step); err != nil {
+			return
+		}
 		if ended {
 			f.mu.Lock()
 			defer f.mu.Unlock()

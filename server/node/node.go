@@ -314,10 +314,12 @@ func (n *Node) TransferLeadership(deadline context.Context) {
 		return
 	}
 	begun := false
-	if n.Do(func(r *replica.Replica) {
-		_, _, leading := r.Leader()
-		begun = leading && r.TransferLeadership()
-	}) != nil || !begun {
+	err := n.Do(func(r *replica.Replica) {
+		if _, _, leading := r.Leader(); leading {
+			begun = r.TransferLeadership()
+		}
+	})
+	if err != nil || !begun {
 		return
 	}
 	poll := time.NewTicker(5 * time.Millisecond)

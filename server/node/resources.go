@@ -86,7 +86,11 @@ func (n *Node) CapMemory(bytes int64) {
 // FullMemory reports whether the state is above its limit. It may notice that late, but
 // never reports an outdated true.
 func (n *Node) FullMemory() bool {
-	return n.fullMemory.Load() && n.Do(n.judgeMemory) == nil && n.fullMemory.Load()
+	if !n.fullMemory.Load() {
+		return false
+	}
+	err := n.Do(n.judgeMemory)
+	return err == nil && n.fullMemory.Load()
 }
 
 // judgeMemory logs when the state reaches its memory limit. The loop calls it.

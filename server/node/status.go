@@ -236,7 +236,10 @@ func StoreOf(r *replica.Replica) *kv.Store { return r.Machine().(datadir.Store).
 // Indexes describes the search indexes. A shardmaster has none, and neither has a node that has ended.
 func (n *Node) Indexes() []kv.IndexStatus {
 	var all []kv.IndexStatus
-	if n.Options().Shardmaster() || n.Do(func(r *replica.Replica) { all = StoreOf(r).Indexes() }) != nil {
+	if n.Options().Shardmaster() {
+		return nil
+	}
+	if err := n.Do(func(r *replica.Replica) { all = StoreOf(r).Indexes() }); err != nil {
 		return nil
 	}
 	return all

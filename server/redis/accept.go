@@ -180,8 +180,10 @@ func (srv *Server) refuseWithoutSecret(socket net.Conn, first byte) string {
 	if transport.IsPeer(first) && srv.opts.ClusterSecret != "" {
 		return "this node accepts only members with its secret; check --cluster-secret-file and --peers"
 	}
-	if !srv.users.Roster().Loaded && srv.electsItself() {
-		srv.users.AwaitLoaded(srv.opts.Replica.RequestTimeout)
+	if !srv.users.Roster().Loaded {
+		if srv.electsItself() {
+			srv.users.AwaitLoaded(srv.opts.Replica.RequestTimeout)
+		}
 	}
 	return srv.realm.ShutsOut(socket.RemoteAddr())
 }

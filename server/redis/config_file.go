@@ -94,7 +94,11 @@ func (srv *Server) executeAsMember(args [][]byte) (reply resp.Value, running boo
 		}
 		p.Command.User = kv.Member
 		srv.router.Forward([]*kv.Prepared{&p}, func(_ int, v resp.Value) { reply = v })
-		if reply.Err() == nil && srv.users.CaughtUp() || reply.Err() != nil && bytes.HasPrefix(reply.Str, []byte("ERR ")) {
+		final := bytes.HasPrefix(reply.Str, []byte("ERR "))
+		if reply.Err() == nil {
+			final = srv.users.CaughtUp()
+		}
+		if final {
 			srv.handlers.CatchUp(srv.users.Patience())
 			return reply, !srv.pool.Stopping()
 		}

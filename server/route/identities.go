@@ -137,9 +137,10 @@ func (p *identities) judge(ctx context.Context, l *link, id identity, use linkUs
 	case id.shardmaster():
 		lasting, wrong = p.judgeShardmaster(ctx, l.addr, id)
 		return lasting, wrong, nil
-	case !id.sharded() && p.mayBeConverting(ctx, id):
-		return false, "", p.postpone(l.addr, id)
 	case !id.sharded():
+		if p.mayBeConverting(ctx, id) {
+			return false, "", p.postpone(l.addr, id)
+		}
 		return false, "and not of this sharded cluster", nil
 	case id.incarnation == p.of(id.group).current:
 		return true, "", nil
@@ -165,16 +166,18 @@ func (p *identities) mayBeConverting(ctx context.Context, id identity) bool {
 // judgeShardmaster admits any shardmasters until some have known this group. The mover takes no config
 // from the others, and tells the operator about them.
 func (p *identities) judgeShardmaster(ctx context.Context, addr string, id identity) (lasting bool, wrong string) {
-	switch known := p.of(0).current; {
-	case id.incarnation == known:
-	case p.knowUs(ctx, []string{addr}):
-		p.record(0, id.incarnation, migrate.Bound)
-	case known != 0:
-		return false, fmt.Sprintf("which does not know this group; its shardmasters have %v", known)
-	default:
-		return false, ""
+	known := p.of(0).current
+	if id.incarnation == known {
+		return true, ""
 	}
-	return true, ""
+	if p.knowUs(ctx, []string{addr}) {
+		p.record(0, id.incarnation, migrate.Bound)
+		return true, ""
+	}
+	if known != 0 {
+		return false, fmt.Sprintf("which does not know this group; its shardmasters have %v", known)
+	}
+	return false, ""
 }
 
 // mayBeOurs reports whether judgeShardmaster admits the shardmaster with a cluster id.

@@ -27,7 +27,8 @@ func (rt *Router) followLevel(ctx context.Context) {
 	}
 	rt.levelAsked = time.Now()
 	var l replica.Levels
-	if rt.node.Do(func(r *replica.Replica) { l = r.Levels() }) != nil || !beginning && l.Supported <= l.Group {
+	err := rt.node.Do(func(r *replica.Replica) { l = r.Levels() })
+	if err != nil || !beginning && l.Supported <= l.Group {
 		return
 	}
 	limit := rt.allowedLevel(ctx, l.Supported)

@@ -87,7 +87,11 @@ func (rt *Router) followMasters(ctx context.Context) {
 		unchanged := func(a *masterAnswer) bool { return a == nil || a.Number == 0 }
 		best = bestAnswer(slices.DeleteFunc(rt.askMasters(rt.ctx, rt.mastersOfSiblings()), unchanged), known)
 	}
-	if best == nil || !rt.identities.mayBeOurs(ctx, best.from, best.Cluster) {
+	ours := false
+	if best != nil {
+		ours = rt.identities.mayBeOurs(ctx, best.from, best.Cluster)
+	}
+	if !ours {
 		rt.masters.asked = ""
 		return // a failure keeps the last id
 	}

@@ -258,8 +258,12 @@ func (o *outbound) exchangeInParts(ctx context.Context, addr string, cmds [][]by
 		return replies, nil, fmt.Errorf("%s: %w", addr, err)
 	case long != nil:
 		long.links, long.reusable = o, !stopped && len(replies)+1 == len(cmds)
-	case stopped && o.greet(ctx, l) != nil:
-		o.drop(l)
+	case stopped:
+		if err := o.greet(ctx, l); err != nil {
+			o.drop(l)
+		} else {
+			o.put(addr, l)
+		}
 	default:
 		o.put(addr, l)
 	}

@@ -90,7 +90,10 @@ func (rt *Router) AwaitPrograms() bool {
 	a.catching.Lock()
 	defer a.catching.Unlock()
 	for !rt.HasPrograms() {
-		if ctx.Err() != nil || rt.node.Do(func(*replica.Replica) {}) != nil { // a turn of the loop counts a stall
+		if ctx.Err() != nil {
+			return false
+		}
+		if err := rt.node.Do(func(*replica.Replica) {}); err != nil { // a turn of the loop counts a stall
 			return false
 		}
 		count := a.count.Load()
@@ -111,7 +114,10 @@ func (rt *Router) CopyChanges() bool {
 	ctx, cancel := context.WithTimeout(rt.ctx, 2*rt.opts.Replica.RequestTimeout)
 	defer cancel()
 	v := rt.View()
-	return v.Known && rt.askLeaderToCatchUp(ctx, v)
+	if !v.Known {
+		return false
+	}
+	return rt.askLeaderToCatchUp(ctx, v)
 }
 
 // askLeaderToCatchUp reports whether the leader of a view has caught up with all its peers.
@@ -200,8 +206,10 @@ func (rt *Router) Spread(topic *migrate.Topic) (missing []shard.GroupID, _ error
 // members at once, so that a silent one delays nothing.
 func (rt *Router) urge(ctx context.Context, g shard.Group, args [][]byte) (peers []shard.Group, ok bool) {
 	g.Servers = rt.reach(g)
-	if rt.silentGroups.has(g.ID) && !rt.anyAnswers(ctx, g.Servers) {
-		return nil, false
+	if rt.silentGroups.has(g.ID) {
+		if !rt.anyAnswers(ctx, g.Servers) {
+			return nil, false
+		}
 	}
 	rt.silentGroups.remove(g.ID)
 	confirmed, replies := make(chan struct{}), make(chan resp.Value, len(g.Servers))

@@ -95,8 +95,10 @@ func (p *peer) run() {
 		if err != nil {
 			p.queue.clear()
 			p.setProblem(err)
-			if !away && p.queue.takeDropped() {
-				p.reportLost()
+			if !away {
+				if p.queue.takeDropped() {
+					p.reportLost()
+				}
 			}
 			away = true
 			refused, isRefused := errors.AsType[*refusedError](err)
@@ -308,7 +310,11 @@ func (p *peer) write(conn net.Conn, stop <-chan struct{}) error {
 			case <-stop:
 				return nil
 			case <-timer.C:
-				if sent := p.sent.Load(); sent != seen || !p.queue.claim() {
+				sent, claimed := p.sent.Load(), false
+				if sent == seen {
+					claimed = p.queue.claim()
+				}
+				if !claimed {
 					seen = sent
 					timer.Reset(quiet)
 					continue

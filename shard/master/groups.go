@@ -93,7 +93,11 @@ func (m *Machine) passed(c command) (refusal string) {
 		return fmt.Sprintf("ERR config %d cannot have been passed: the newest is %d", c.num, m.newest.Num)
 	}
 	at, known := m.find(c.group)
-	if !known || !m.recognise(&m.groups[at], c) || c.num < m.groups[at].joined {
+	if !known {
+		return ""
+	}
+	recognised := m.recognise(&m.groups[at], c)
+	if !recognised || c.num < m.groups[at].joined {
 		return ""
 	}
 	g := &m.groups[at]

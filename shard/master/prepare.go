@@ -101,8 +101,10 @@ func (c *command) arguments(args [][]byte) (text string) {
 		}
 		args = args[1:]
 	case opQuery:
-		if len(args) > 0 && !c.number(args[0]) {
-			return errNumber
+		if len(args) > 0 {
+			if !c.number(args[0]) {
+				return errNumber
+			}
 		}
 		return ""
 	case opBalance, opGroups:

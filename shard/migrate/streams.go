@@ -83,7 +83,8 @@ func (m *Mover) stepStreams() {
 		s := m.streams[i]
 		s.observe(m.now, in.Cursor)
 		servers := m.addressesOf(in.From)
-		if m.hasSetup(s, servers) && m.mayPull(s) {
+		hasSetup := m.hasSetup(s, servers)
+		if hasSetup && m.mayPull(s) {
 			m.pull(s, servers)
 		}
 		m.stepSearch(s, &in)

@@ -142,7 +142,7 @@ var ofLeases = []mutation{
 		"\tif g.Lent() {", "\tif g.Lent() && !MUTANT {",
 		"paxos", "TestAHandOverWaitsForASilentHolder"},
 	{"a barrier is committed beside a holder", "paxos/leases.go",
-		"&& !c.releaseVoters(false) {", "&& !c.releaseVoters(false) && !MUTANT {",
+		"if !c.releaseVoters(false) {", "if !c.releaseVoters(false) && !MUTANT {",
 		"paxos", "TestAHandOverWaitsForASilentHolder"},
 	{"a leader keeps its lease after a release", leasePackage + "/grantor.go",
 		"\tg.Void()\n", "\tif !MUTANT { g.Void() }\n",

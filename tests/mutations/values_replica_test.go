@@ -2,7 +2,7 @@ package mutations
 
 // ofFetching breaks the rules of docs/dev/protocol.md, "Values on disk".
 var ofFetching = []mutation{
-	{"a query overtakes a cold one of its connection", "replica/reads.go",
+	{"a query overtakes a cold one of its connection", "replica/reads_obstacles.go",
 		"case a.cold != nil && !a.cold.resumed:", "case a.cold != nil && !a.cold.resumed && !MUTANT:",
 		"replica", "TestColdQueryDelaysOnlyItsConnection"},
 	{"a read overtakes a write of its key", "replica/reads_cold.go",

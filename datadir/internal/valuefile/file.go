@@ -85,8 +85,10 @@ func (f *file) switchTo(next handle) {
 func (f *file) reader() reader { return reader{f.descriptor.Load(), f.path, f.info} }
 
 func (f *file) ReadAt(b []byte, offset int64) (int, error) {
-	if f.Damaged() && f.standIns.read(f.info.ID, offset, b) {
-		return len(b), nil
+	if f.Damaged() {
+		if f.standIns.read(f.info.ID, offset, b) {
+			return len(b), nil
+		}
 	}
 	for {
 		r := f.reader()

@@ -102,7 +102,10 @@ func (d *Disk) CloseUnread() (sweepDue bool) {
 	d.mu.Lock()
 	waiting := len(d.loans.retired) > 0
 	d.mu.Unlock()
-	return waiting && d.closeUnread()
+	if !waiting {
+		return false
+	}
+	return d.closeUnread()
 }
 
 // collectBytes is the size of lent files that is worth a garbage collection. An idle process would otherwise keep them for minutes.

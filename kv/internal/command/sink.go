@@ -43,7 +43,10 @@ func (c *Call) Counted(head func(dst []byte, n int) []byte, elements func() int)
 
 // streamBytes appends a bulk string in parts.
 func (c *Call) streamBytes(b []byte) {
-	if c.beginBulk(len(b)) && c.payload(b) {
+	if !c.beginBulk(len(b)) {
+		return
+	}
+	if c.payload(b) {
 		c.Out = append(c.Out, "\r\n"...)
 	}
 }

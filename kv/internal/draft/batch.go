@@ -57,7 +57,10 @@ func (b *Batch) Add(key, value []byte) bool {
 // returns false if the command must stop.
 func (b *Batch) Sort(from, to int) bool {
 	c, n := b.c, b.Len()
-	return c.Spend(n*work.Rank(to-from)) && b.sorter.Sort(from, to, c.Budget.Pass)
+	if !c.Spend(n * work.Rank(to-from)) {
+		return false
+	}
+	return b.sorter.Sort(from, to, c.Budget.Pass)
 }
 
 // At returns the entry with a rank that Sort has found.

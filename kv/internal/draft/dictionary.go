@@ -249,8 +249,10 @@ func (d *Dictionary) Fill(entries []seq.Entry) {
 		for _, e := range entries {
 			d.Put(e.Key, e.Value)
 		}
-	case d.fillListed(entries):
 	default:
+		if d.fillListed(entries) {
+			return
+		}
 		slices.SortFunc(entries, func(a, b seq.Entry) int { return CompareAsNumbers(a.Key, b.Key) })
 		d.Splice(0, 0, slices.CompactFunc(entries, sameKey)...)
 	}

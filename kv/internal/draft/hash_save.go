@@ -181,7 +181,10 @@ func (b *Dates) Add(c *command.Call, name []byte, date int64) bool {
 	}
 	c.Space.DatesSet++
 	stamp := new(dated.Hash).Stamp(date)
-	return b.rows.Add(dated.NameKey(name), stamp) && b.rows.Add(dated.TimeKey(stamp, name), nil)
+	if !b.rows.Add(dated.NameKey(name), stamp) {
+		return false
+	}
+	return b.rows.Add(dated.TimeKey(stamp, name), nil)
 }
 
 // PutDates gives dates to a hash without any. Each name in the batch must be a different field of it.

@@ -143,7 +143,10 @@ func (r *Reader) ReadEnd(in *wire.Reader, sessions int) {
 
 // ReadRemovals reads a removals record.
 func (r *Reader) ReadRemovals(in *wire.Reader, count uint32) {
-	for ; count > 0 && r.removal(in); count-- {
+	for range count {
+		if !r.removal(in) {
+			return
+		}
 	}
 }
 

@@ -69,7 +69,13 @@ func (d *ShardData) SetItem(it Item) (old Item, replaced bool) {
 		d.insertTag(i, it.Key())
 	}
 	d.ascending = n != nil && (i == len(n.Items) || d.ascending && found && i == len(n.Items)-1)
-	if found && btreenode.Replace(d.tree(), n, i, it) || !found && n != nil && btreenode.Insert(d.tree(), n, i, it) {
+	inPlace := false
+	if found {
+		inPlace = btreenode.Replace(d.tree(), n, i, it)
+	} else if n != nil {
+		inPlace = btreenode.Insert(d.tree(), n, i, it)
+	}
+	if inPlace {
 		return old, found
 	}
 	return d.Items.ReplaceOrInsert(it)

@@ -76,7 +76,8 @@ func (e *Edit) Load(l *script.Library, replace bool) error {
 func (e *Edit) Delete(name string) error {
 	deletion := ledgerEntry{kind: libraryDeleted, name: name}
 	known := e.set.ledger.find(libraryLoaded, name) // it may be dormant
-	if !e.remove(name) && (known == nil || known.library == nil) && !e.set.repeats(deletion) {
+	removed := e.remove(name)
+	if !removed && (known == nil || known.library == nil) && !e.set.repeats(deletion) {
 		return resp.ErrorReply("ERR Library not found")
 	}
 	e.record(deletion)

@@ -182,7 +182,10 @@ func (p *Set) Reloaded(engine *Engine, level release.Level) *Set {
 	ordered.Of(before.libraries).Ascend(func(old named[*script.Library]) bool {
 		budget, next := script.Allowance(Heaviest), p.clone()
 		l, err := engine.At(level).Load(old.value.Source, nil, &budget, Rules(level))
-		if err == nil && next.addLibrary(l, level) == nil {
+		if err != nil {
+			return true
+		}
+		if err := next.addLibrary(l, level); err == nil {
 			p = next
 		}
 		return true

@@ -35,7 +35,10 @@ type aggregator struct {
 // aggregation implements FT.AGGREGATE index query ...
 func aggregation(c *command.Call) {
 	a := &aggregator{options: newOptions(), call: c}
-	if !begin(c) || !payForArguments(c) || failed(c, a.readOptions()) {
+	if !begin(c) || !payForArguments(c) {
+		return
+	}
+	if err := a.readOptions(); failed(c, err) {
 		return
 	}
 	a.reading = read(c)
@@ -65,13 +68,15 @@ func aggregation(c *command.Call) {
 func (a *aggregator) readOptions() error {
 	w := schema.WordsAt(a.call.Level, a.call.Args[3:])
 	for w.More() {
-		switch option := w.Option(); {
-		case option == "ADDSCORES":
+		switch option := w.Option(); option {
+		case "ADDSCORES":
 			a.request.Scores = true
-		case option == "WITHCURSOR":
+		case "WITHCURSOR":
 			a.cursor = readCursor(a.call, w)
-		case !a.steps.Read(option, w):
-			a.read(option, w)
+		default:
+			if !a.steps.Read(option, w) {
+				a.read(option, w)
+			}
 		}
 	}
 	return w.Err()

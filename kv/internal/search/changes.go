@@ -152,7 +152,10 @@ func (s *Set) updateInPlace(i int, c keyChange, b *work.Budget) (grown int64) {
 	e := s.own(i)
 	before := e.index.Bytes
 	s.writer.Begin(&e.index, b)
-	done := onlyCounters && s.writer.SetCounters(c.next.Key(), v.counters)
+	done := false
+	if onlyCounters {
+		done = s.writer.SetCounters(c.next.Key(), v.counters)
+	}
 	if !done {
 		s.writer.Update(c.next.Key(), c.next.Changed(), &v.old, &v.next)
 	}

@@ -56,7 +56,10 @@ func (c *comparison) compareField(field int) (complete bool) {
 	if had != has || !c.count(len(next), false) {
 		return false
 	}
-	return bytes.Equal(old, next) || c.addCounter(field, index.Value{Kind: index.Raw, Bytes: next})
+	if bytes.Equal(old, next) {
+		return true
+	}
+	return c.addCounter(field, index.Value{Kind: index.Raw, Bytes: next})
 }
 
 func (c *comparison) compareMatches(field int) (complete bool) {
@@ -73,9 +76,13 @@ func (c *comparison) compareMatches(field int) (complete bool) {
 		if !c.count(size, n.Kind() == jsondoc.Array) {
 			return false
 		}
-		if !same {
-			return len(next) == 1 && old[0].IsNumber() && n.IsNumber() && c.addCounter(field, index.Value{Kind: index.Number, Number: n.Float()})
+		if same {
+			continue
 		}
+		if len(next) != 1 || !old[0].IsNumber() || !n.IsNumber() {
+			return false
+		}
+		return c.addCounter(field, index.Value{Kind: index.Number, Number: n.Float()})
 	}
 	return true
 }

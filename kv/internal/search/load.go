@@ -27,7 +27,11 @@ func (s *Set) Load(space *keyspace.Space) {
 	s.CheckPostings()
 	for _, e := range s.list {
 		s.watch(space)
-		if db := &space.DBs[e.db]; e.loader == nil || !e.loadSaved(db) {
+		db, loaded := &space.DBs[e.db], false
+		if e.loader != nil {
+			loaded = e.loadSaved(db)
+		}
+		if !loaded {
 			e.rebuild(db)
 		}
 		e.order = nil
@@ -47,7 +51,11 @@ func (e *entry) loadSaved(db *keyspace.Database) bool {
 	keys := func(yield func([]byte, uint64) bool) {
 		e.walk(db, cursor{}, b, func(_ shard.ID, it keyspace.Item) bool { return !e.holds(it) || yield(it.Key(), it.Changed()) })
 	}
-	if vectors || !l.HasExactly(keys) {
+	complete := false
+	if !vectors {
+		complete = l.HasExactly(keys)
+	}
+	if !complete {
 		e.findEach(l, db, b, vectors)
 	}
 	ix, ok := l.End()

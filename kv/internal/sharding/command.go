@@ -290,7 +290,9 @@ var levels = map[byte]release.Level{
 func Decode(command []byte, level release.Level) (*Command, error) {
 	r := wire.NewReader(command)
 	c := &Command{Kind: readKind(r)}
-	if level < levels[c.Kind] || !c.readFields(r) {
+	if level < levels[c.Kind] {
+		r.Fail(image.ErrKind)
+	} else if !c.readFields(r) {
 		r.Fail(image.ErrKind)
 	}
 	return c, r.Close()

@@ -284,5 +284,8 @@ func (o *Outgoing) writeShard(w *chunkWriter, l *leavingShard) bool {
 		more = items.Flush()
 		w.err = items.Err
 	}
-	return more && w.mark(l.id)
+	if !more {
+		return false
+	}
+	return w.mark(l.id)
 }

@@ -66,7 +66,10 @@ func (m *Snapshot) Write(w *image.Writer) {
 			byNumber[l.id] = l.data
 		}
 		for _, d := range &byNumber {
-			if d != nil && !w.Shard(d) {
+			if d == nil {
+				continue
+			}
+			if !w.Shard(d) {
 				break
 			}
 		}

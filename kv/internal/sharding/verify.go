@@ -17,7 +17,9 @@ func (s *State) Verify() (bytes int64, _ error) {
 	var awaited, leaves shardSet
 	for i := range s.incoming {
 		in := &s.incoming[i]
-		if !s.collect(&awaited, &in.awaited, true) || i > 0 && compareWays(s.incoming[i-1].way, in.way) >= 0 || !in.validPartial() {
+		collected := s.collect(&awaited, &in.awaited, true)
+		ordered := i == 0 || compareWays(s.incoming[i-1].way, in.way) < 0
+		if !collected || !ordered || !in.validPartial() {
 			return 0, fmt.Errorf("the stream of config %d from group %d is inconsistent", in.config, in.from)
 		}
 		if in.partial != nil {
@@ -26,7 +28,9 @@ func (s *State) Verify() (bytes int64, _ error) {
 	}
 	for i := range s.leaving {
 		l := &s.leaving[i]
-		if at, found := s.findLeaving(l.config, l.to.ID); !s.collect(&leaves, &l.waiting, false) || l.to.ID == s.group || !found || at != i {
+		at, found := s.findLeaving(l.config, l.to.ID)
+		collected := s.collect(&leaves, &l.waiting, false)
+		if !collected || l.to.ID == s.group || !found || at != i {
 			return 0, fmt.Errorf("the shards that config %d gives to group %d are inconsistent", l.config, l.to.ID)
 		}
 	}

@@ -92,7 +92,9 @@ func (v *Values) Pressure() cold.Pressure {
 		return cold.Due
 	case unspilled > budget/8 && v.fetched > max(budget, 4*unspilled) && v.spills(): // the cache has more use for that memory
 		return cold.Due
-	case v.files.probeDamage() || v.cleaningDue(sums):
+	}
+	switch damaged := v.files.probeDamage(); {
+	case damaged || v.cleaningDue(sums):
 		return cold.Due
 	case len(v.files.numbers) > len(v.files.stuck) && v.thaws():
 		return cold.Due

@@ -147,7 +147,8 @@ func (v *Values) appendMissing(dst []*cold.Fetch, items iter.Seq[keyspace.Item],
 		}
 		ref := it.Stub().Ref()
 		recent := dst[max(first, len(dst)-repeatsWithin):]
-		if v.cache.expect(ref) || slices.ContainsFunc(recent, func(f *cold.Fetch) bool { return f.Ref == ref }) {
+		cached := v.cache.expect(ref)
+		if cached || slices.ContainsFunc(recent, func(f *cold.Fetch) bool { return f.Ref == ref }) {
 			continue
 		}
 		dst = append(dst, v.files.table.Fetch(it))

@@ -54,8 +54,10 @@ const (
 // repair looks for a copy after a failed read.
 func (f *Fetcher) repair(l *load) {
 	f.FailedReads++
-	if own := f.machine.Find(l.fetch.Name); own != nil && f.patch(l, own.Value) {
-		return
+	if own := f.machine.Find(l.fetch.Name); own != nil {
+		if f.patch(l, own.Value) {
+			return
+		}
 	}
 	if f.Peers == 0 && (f.Learners == 0 || !cold.MayPass(l.fetch.Err)) {
 		f.fail(l)

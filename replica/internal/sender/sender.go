@@ -271,8 +271,10 @@ func (s *Sender) Applied(now time.Duration, slot paxos.Slot, command, reply []by
 	switch {
 	case !ok || h.Origin != s.id || len(reply) == 0:
 		return false
+	case h.Kind == origin.Attempt && origin.Missed(reply):
+		return false
 	case h.Kind == origin.Attempt:
-		return !origin.Missed(reply) && s.endWait(h.Number, Result{Done, reply, slot})
+		return s.endWait(h.Number, Result{Done, reply, slot})
 	case !h.Kind.Numbered() || h.Number != s.answered+1 || len(s.numbered) == 0:
 		return false // a replaced state applies slots again
 	}
@@ -284,7 +286,10 @@ func (s *Sender) Applied(now time.Duration, slot paxos.Slot, command, reply []by
 // answerFirst ends the first numbered command.
 func (s *Sender) answerFirst(now time.Duration, r Result) {
 	c := s.numbered[0]
-	repeats := c.whole && s.uploads.finish(c, r.Reply)
+	repeats := false
+	if c.whole {
+		repeats = s.uploads.finish(c, r.Reply)
+	}
 	if c.Token != nil && !repeats {
 		s.cfg.Clients.Answer(c.Token, r)
 	}

@@ -34,7 +34,10 @@ const requestsBytes = 1 << 20
 // members have room, or 0 without a limit; it matters only while the sender is [Sender.Uploading].
 func (s *Sender) Relay(dst []paxos.Requests, f *Facts, room int64) []paxos.Requests {
 	st := &s.stream
-	if s.id == 0 || !s.openRound(f) {
+	if s.id == 0 {
+		return dst
+	}
+	if !s.openRound(f) {
 		return dst
 	}
 	if s.register != nil && !st.registering {

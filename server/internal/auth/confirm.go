@@ -49,7 +49,10 @@ func (u *Users) Sync() {
 // Confirm is Sync for any member, because a leader may be deposed without knowing
 // it. It returns false if stop closes before the question.
 func (u *Users) Confirm(stop <-chan struct{}) bool {
-	return u.opts.Shardmaster() || u.questions.await(stop)
+	if u.opts.Shardmaster() {
+		return true
+	}
+	return u.questions.await(stop)
 }
 
 // ConfirmedSince reports whether the roster has all edits that were acknowledged before an uptime.
@@ -102,7 +105,10 @@ func (u *Users) CaughtUp() bool {
 		return true
 	}
 	v := u.router.View()
-	return !v.Leading && v.LeaderAddr != "" && u.catchUpWithLeader()
+	if v.Leading || v.LeaderAddr == "" {
+		return false
+	}
+	return u.catchUpWithLeader()
 }
 
 // AwaitLoaded waits for a limited time until the roster is loaded.

@@ -38,13 +38,13 @@ func (u *Users) Newest() *acl.Users {
 // AwaitCluster lets the group learn the edits that it has missed, because an edit replaces the whole
 // user at all groups.
 func (u *Users) AwaitCluster() (refusal string) {
-	switch {
-	case !u.router.View().SharesSetup() || u.router.HasPrograms():
-	case u.router.AwaitPrograms():
-		u.Sync()
-	default:
+	if !u.router.View().SharesSetup() || u.router.HasPrograms() {
+		return ""
+	}
+	if !u.router.AwaitPrograms() {
 		return "CLUSTERDOWN the command was not executed: the group has no leader that knows the users of the cluster"
 	}
+	u.Sync()
 	return ""
 }
 
@@ -86,7 +86,11 @@ func (u *Users) Spread(before *acl.Users, args [][]byte) (failure string) {
 		names = append(names, fmt.Sprint("group ", id))
 	}
 	// A group that has edited the same user meanwhile confirms too, although its version may have won.
-	if err != nil || names == nil && !u.router.CopyChanges() {
+	unconfirmed := err != nil
+	if err == nil && names == nil {
+		unconfirmed = !u.router.CopyChanges()
+	}
+	if unconfirmed {
 		names = []string{"the other groups"}
 	}
 	if names != nil {

@@ -123,14 +123,17 @@ func (c *Conn) Serve() {
 	c.pool.register(c)
 	for !c.quitting && !c.Closed() {
 		if !c.peek() {
-			if c.service.WantsMore() && c.In.gather() {
-				continue
+			if c.service.WantsMore() {
+				if c.In.gather() {
+					continue
+				}
 			}
 			c.service.Finish()
 			if c.service.AwaitMore() {
 				continue
 			}
-			if !c.Out.Flush() || c.quitting {
+			flushed := c.Out.Flush()
+			if !flushed || c.quitting {
 				return
 			}
 			c.pollableRounds++
@@ -144,12 +147,15 @@ func (c *Conn) Serve() {
 		c.Out.TakePushes()
 		c.service.Do()
 		c.taken = false
-		if c.Out.Len() >= FlushBytes && !c.Out.Flush() {
-			return
+		if c.Out.Len() >= FlushBytes {
+			if !c.Out.Flush() {
+				return
+			}
 		}
 	}
 	c.service.Quit()
-	if c.Out.Flush() && c.garbled {
+	flushed := c.Out.Flush()
+	if flushed && c.garbled {
 		c.In.drain()
 	}
 }
@@ -168,7 +174,10 @@ func (c *Conn) Released() <-chan struct{} { return c.released }
 
 // peek gives the service a command from the arrived bytes, unless it has one. It returns false without any, and never blocks.
 func (c *Conn) peek() bool {
-	if !c.taken && c.In.reader.Ready() {
+	if c.taken {
+		return true
+	}
+	if c.In.reader.Ready() {
 		c.read()
 	}
 	return c.taken

@@ -159,7 +159,10 @@ func (in *Input) Arrives(within time.Duration) bool {
 		return in.reader.Fill(in) == nil
 	}
 	in.timed = true
-	return in.conn.socket.SetReadDeadline(time.Now().Add(within)) == nil && in.reader.Fill(countedReader{in.conn}) == nil
+	if err := in.conn.socket.SetReadDeadline(time.Now().Add(within)); err != nil {
+		return false
+	}
+	return in.reader.Fill(countedReader{in.conn}) == nil
 }
 
 // drain drops input for a short time after the last reply. Closing a socket with unread bytes

@@ -80,7 +80,11 @@ func (o *Output) send(kept int) bool {
 	if s := c.unauthenticated(); s != nil {
 		s.Charge(len(o.buf))
 	}
-	if len(o.buf) >= FlushBytes || !o.trySend() {
+	sent := false
+	if len(o.buf) < FlushBytes {
+		sent = o.trySend()
+	}
+	if !sent {
 		c.DelayPolling()
 		if c.loggedIn { // an unauthenticated client gets no more memory
 			defer c.In.readAhead()()

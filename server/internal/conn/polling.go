@@ -118,7 +118,9 @@ func (c *Conn) hasBatch() bool {
 func (l *polling) handOver() {
 	l.conn.In.reader.Lend(true)
 	l.state.Store(idle)
-	if l.recalled.Load() || l.conn.pool.stopping.Load() || l.poller.add(l) != nil {
+	if l.recalled.Load() || l.conn.pool.stopping.Load() {
+		l.recall()
+	} else if err := l.poller.add(l); err != nil {
 		l.recall()
 	}
 	select {
@@ -149,22 +151,34 @@ func (l *polling) recall() {
 // advance fills the next batch. Without a command it sends the replies and reads more.
 func (l *polling) advance() owner {
 	for {
-		for l.conn.peek() && l.conn.service.Try() {
+		for l.conn.peek() {
+			if !l.conn.service.Try() {
+				break
+			}
 			l.conn.taken = false
 		}
 		switch {
 		case l.conn.hasBatch():
 			return eventLoop
-		case l.conn.taken || l.conn.In.reader.Partial() || !l.conn.Out.trySend():
+		case l.conn.taken || l.conn.In.reader.Partial():
 			return ownGoroutine
-		case l.drained && l.state.CompareAndSwap(owned, idle):
-			return nobody
+		}
+		if !l.conn.Out.trySend() {
+			return ownGoroutine
+		}
+		if l.drained {
+			if l.state.CompareAndSwap(owned, idle) {
+				return nobody
+			}
 		}
 		l.state.Store(owned)
 		if l.recalled.Load() {
 			return ownGoroutine
 		}
-		if err := l.conn.In.reader.Fill(l); !errors.Is(err, unix.EAGAIN) && !l.conn.In.reader.Ready() {
+		if err := l.conn.In.reader.Fill(l); errors.Is(err, unix.EAGAIN) {
+			continue
+		}
+		if !l.conn.In.reader.Ready() {
 			return ownGoroutine
 		}
 	}

@@ -156,7 +156,10 @@ func (o *Output) writePushes(out []byte) []byte {
 // LockWriter keeps other goroutines from sending until the next flush.
 func (o *Output) LockWriter() {
 	q := &o.pushes
-	if !q.held && !q.sending.TryLock() {
+	if q.held {
+		return
+	}
+	if !q.sending.TryLock() {
 		defer o.conn.In.readAhead()() // drain may wait for the client
 		q.sending.Lock()
 	}

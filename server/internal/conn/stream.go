@@ -7,7 +7,8 @@ type Stream struct{ conn *Conn }
 
 // Stream sends the replies so far, and returns the bare connection. It returns nil if the client is gone.
 func (c *Conn) Stream() *Stream {
-	if !c.Out.Send() || c.quitting {
+	sent := c.Out.Send()
+	if !sent || c.quitting {
 		c.Quit()
 		return nil
 	}

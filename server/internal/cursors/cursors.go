@@ -165,7 +165,8 @@ func (c *cursor) nextPage(o order) (reply []byte, more bool) {
 	reply, more = c.pages.Next(o.count, func() bool {
 		c.Reader.Rest()
 		c.Settle()
-		if c.Reader.Reserve(c.Memory()-parked, o.wanted) != nil || c.hasEnded() || !o.wanted() {
+		err := c.Reader.Reserve(c.Memory()-parked, o.wanted)
+		if err != nil || c.hasEnded() || !o.wanted() {
 			return false
 		}
 		c.Reader.Work()

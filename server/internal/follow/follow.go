@@ -69,7 +69,10 @@ func (f *Follower) Watch(r *replica.Replica) {
 			f.shortage.stopped(bestCapacity(r))
 		}
 	}
-	resumes := leading && f.shortage.mayHavePassed(st, func() int64 { return bestCapacity(r) })
+	resumes := false
+	if leading {
+		resumes = f.shortage.mayHavePassed(st, func() int64 { return bestCapacity(r) })
+	}
 	now.connect = resumes || leading && st.WantsLink()
 	if now == f.seen {
 		return
@@ -158,7 +161,10 @@ func (f *Follower) runLink(ctx context.Context) {
 		if c.streamed {
 			pause, attempt = firstPause, -1 // the address of REPLICAOF comes first again
 		}
-		if l.report(c, failure) != nil || !sleep(l.ctx, pause) {
+		if err := l.report(c, failure); err != nil {
+			return
+		}
+		if !sleep(l.ctx, pause) {
 			return
 		}
 		pause = min(2*pause, lastPause)

@@ -115,7 +115,10 @@ func (l *link) submit(command []byte, after progress) {
 		l.drain()
 		defer l.drain()
 	}
-	if l.reserve() && !l.node.Post(func(r *replica.Replica) { r.SubmitForGood(&proposal{l, after}, command) }) {
+	if !l.reserve() {
+		return
+	}
+	if !l.node.Post(func(r *replica.Replica) { r.SubmitForGood(&proposal{l, after}, command) }) {
 		l.end(node.ErrStopped)
 	}
 }

@@ -206,9 +206,11 @@ func clientImportSource(c *Client, args [][]byte) {
 // unblockInGroup implements CLIENT UNBLOCK for a client of any member.
 func unblockInGroup(c *Client, args [][]byte) {
 	id, ok := resp.ParseInt(args[2])
-	if ok && c.member.addressed(id) == nil && slices.ContainsFunc(askOthers(c, args), func(v resp.Value) bool { return v.Int == 1 }) {
-		c.integer(1)
-		return
+	if ok && c.member.addressed(id) == nil {
+		if answers := askOthers(c, args); slices.ContainsFunc(answers, func(v resp.Value) bool { return v.Int == 1 }) {
+			c.integer(1)
+			return
+		}
 	}
 	clientUnblock(c, args)
 }

@@ -172,8 +172,10 @@ func applyHello(s *session.Session, args [][]byte) (refusal string) {
 			return refusal
 		}
 	}
-	if !s.LoggedIn() && !s.Visits() {
-		return session.ErrHelloAuth
+	if !s.LoggedIn() {
+		if !s.Visits() {
+			return session.ErrHelloAuth
+		}
 	}
 	s.State.RESP3 = resp3
 	s.SetName(name)

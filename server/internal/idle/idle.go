@@ -97,8 +97,10 @@ func Watch(n *node.Node) {
 		if n.Do(func(r *replica.Replica) { s.data, s.saving = node.HeapBytes(r), r.Saving() }) != nil {
 			return
 		}
-		if j.due(s) && release(n) {
-			j.released(collector.ReadHeap())
+		if j.due(s) {
+			if release(n) {
+				j.released(collector.ReadHeap())
+			}
 		}
 		if j.wantsHugePages(gauge.Usage()) {
 			pages.Step()
@@ -131,7 +133,10 @@ func compact(n *node.Node) (complete bool) {
 	}
 	for step := range steps {
 		calm := calmActivity * uint64(1+time.Since(begun)/interval)
-		if activity.Load()-before > calm || n.DoBetweenCommands(func(*replica.Replica) { step() }) != nil {
+		if activity.Load()-before > calm {
+			return false
+		}
+		if err := n.DoBetweenCommands(func(*replica.Replica) { step() }); err != nil {
 			return false
 		}
 	}

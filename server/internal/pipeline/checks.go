@@ -167,7 +167,10 @@ func (e *executor) execute(req *command.Request, passed obstacle) {
 // tryExecute is execute for a request that meets no obstacle and fits into the batch. Otherwise it returns false.
 func (e *executor) tryExecute(req *command.Request) bool {
 	found, _ := e.check(req, e.member.Router.View().Locate(&req.Prepared), none)
-	return found == none && e.batch.add(req, e.kindHere(req))
+	if found != none {
+		return false
+	}
+	return e.batch.add(req, e.kindHere(req))
 }
 
 // isHTTP reports whether a command is a line of an HTTP request. The server then stops

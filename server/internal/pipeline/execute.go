@@ -50,16 +50,21 @@ func (e *executor) kindHere(req *command.Request) batchKind {
 // elsewhere handles a request that belongs to another member or group.
 func (e *executor) elsewhere(req *command.Request, d route.Destination) {
 	e.conn.DelayPolling()
-	switch {
-	case e.readsStale(req, d):
+	if e.readsStale(req, d) {
 		e.enqueue(req, staleReads)
-	case req.Fixed && e.answerFixed(req):
-	case e.forwardsTo(d):
-		e.enqueue(req, forwards)
-	default:
-		e.reject(req, req.Redirect(d))
-		e.replies.endForwarded()
+		return
 	}
+	if req.Fixed {
+		if e.answerFixed(req) {
+			return
+		}
+	}
+	if e.forwardsTo(d) {
+		e.enqueue(req, forwards)
+		return
+	}
+	e.reject(req, req.Redirect(d))
+	e.replies.endForwarded()
 }
 
 // reject answers a request with an error, after the requests before it.
@@ -119,7 +124,10 @@ func (e *executor) runBatch() []command.Request {
 		return nil
 	}
 	for ; !e.conn.Quitting() && !e.killed(); submitted = false {
-		if !submitted && !e.awaitBatch() {
+		if !submitted {
+			submitted = e.awaitBatch()
+		}
+		if !submitted {
 			for i := range b.reqs {
 				e.replies.begin(&b.reqs[i])
 				b.reqs[i].Stats.Reject()
@@ -142,8 +150,10 @@ func (e *executor) runBatch() []command.Request {
 		}
 		// These replies reach the memory limit of a batch. Send them before the rest is
 		// executed.
-		if !e.replies.capturing && !e.replies.flush() {
-			e.conn.Quit()
+		if !e.replies.capturing {
+			if !e.replies.flush() {
+				e.conn.Quit()
+			}
 		}
 	}
 	return nil

@@ -56,12 +56,14 @@ func (w *Replies) halts(req *command.Request) bool {
 // awaitPipeline reports whether more of a halted pipeline has arrived. Otherwise it ends the halt.
 // The client has no whole command left.
 func (w *Replies) awaitPipeline() (more bool) {
-	switch {
-	case w.halt.refusal == "" || w.conn.Quitting():
+	if w.halt.refusal == "" || w.conn.Quitting() {
 		return false
-	case !w.conn.In.Partial() && !w.conn.In.Arrives(pipelineGap):
-		w.halt = halt{}
-		return false
+	}
+	if !w.conn.In.Partial() {
+		if !w.conn.In.Arrives(pipelineGap) {
+			w.halt = halt{}
+			return false
+		}
 	}
 	if time.Since(w.halt.since) > maxHalt {
 		w.conn.Quit()

@@ -113,7 +113,10 @@ func (w *Replies) relay(req *request, reply *route.LongReply) {
 			converted, _ = converter.Append(converted[:0], part) // the link has checked the frames
 			part = converted
 		}
-		return !out.add(part) || out.step(0)
+		if !out.add(part) {
+			return true
+		}
+		return out.step(0)
 	})
 	if err != nil && out.refusal == "" {
 		out.refusal = "CLUSTERDOWN the read was forwarded, but its reply broke off; try again: " + err.Error()

@@ -44,23 +44,31 @@ func (o *outflow) add(part []byte) (due bool) {
 // step sends the reply so far if it is large enough, and reserves the working memory of its
 // source. It reports whether the reply goes on.
 func (o *outflow) step(memory int64) bool {
-	switch {
-	case !o.replies.capturing && o.out.DropOversized(o.size):
-		o.refusal = errReadEnded
-		o.conn.Quit()
-		return false
-	case o.whole || o.out.Withholds():
+	if !o.replies.capturing {
+		if o.out.DropOversized(o.size) {
+			o.refusal = errReadEnded
+			o.conn.Quit()
+			return false
+		}
+	}
+	if o.whole || o.out.Withholds() {
 		memory += 2 * int64(o.out.Len()-o.start)
-	case o.out.Len() >= conn.FlushBytes && !o.send():
-		o.refusal = errReadEnded
-		return false
+	} else if o.out.Len() >= conn.FlushBytes {
+		if !o.send() {
+			o.refusal = errReadEnded
+			return false
+		}
 	}
 	err := o.reader.Reserve(memory, o.wanted)
 	switch {
 	case errors.Is(err, readers.ErrTooLarge):
 		o.refusal = fmt.Sprintf("OOM the read needs more than %d bytes of working memory: ask for less at once, or raise --max-memory", o.member.readers.Most())
-	case err != nil || !o.wanted():
+	case err != nil:
 		o.refusal = errReadEnded
+	default:
+		if !o.wanted() {
+			o.refusal = errReadEnded
+		}
 	}
 	return o.refusal == ""
 }

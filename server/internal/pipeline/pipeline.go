@@ -89,7 +89,10 @@ func (p *Pipeline) Take(args [][]byte, err error) {
 
 // Try implements [conn.Polled].
 func (p *Pipeline) Try() bool {
-	if p.check(&p.next, none) != none || !p.executor.tryExecute(&p.next.Request) {
+	if p.check(&p.next, none) != none {
+		return false
+	}
+	if !p.executor.tryExecute(&p.next.Request) {
 		return false
 	}
 	p.next = command.Command{}
@@ -198,7 +201,10 @@ func (p *Pipeline) answer(cmd *command.Command) {
 	if !p.session.State.Member {
 		p.log.logSizes(cmd.Args, max(p.out.Len()-start, 0), cmd.Shown)
 	}
-	if cmd.Spec != command.Exec && cmd.Spec != command.Report && p.log.recordLatency(took) { // the commands of EXEC have their own entries
+	if cmd.Spec == command.Exec || cmd.Spec == command.Report {
+		return // the commands of EXEC have their own entries
+	}
+	if late := p.log.recordLatency(took); late {
 		p.log.logLateHandler(cmd, begun, took)
 	}
 }

@@ -118,7 +118,8 @@ func (w *Replies) count(req *request, now time.Duration, replyBytes int, failed 
 	if req.Spec == command.Users { // an ACL command has its own entries, without hashes
 		return
 	}
-	if w.log.recordLatency(now-req.Begun) && w.log.hasOwnEntry(req) {
+	late := w.log.recordLatency(now - req.Begun)
+	if late && w.log.hasOwnEntry(req) {
 		w.log.logLate(req, now)
 	}
 	switch large := &w.member.Metrics.LargeReplies; {
@@ -181,9 +182,11 @@ func (w *Replies) AwaitWork(timeout time.Duration, done func() bool) {
 
 func (w *Replies) await(timeout time.Duration, done func() bool, endsWithInput bool) {
 	const often, seldom = time.Millisecond, 20 * time.Millisecond
-	if !w.session.InExec && !w.flush() { // the client may be waiting for earlier replies
-		w.conn.Quit()
-		return
+	if !w.session.InExec {
+		if !w.flush() { // the client may be waiting for earlier replies
+			w.conn.Quit()
+			return
+		}
 	}
 	w.setBlocked(true)
 	defer w.setBlocked(false)

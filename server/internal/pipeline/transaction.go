@@ -54,8 +54,10 @@ func (p *Pipeline) admit(cmd *command.Command) (refusal string) {
 	if !d.Here && !p.executor.forwardsTo(d) {
 		return req.Redirect(d)
 	}
-	if req.Keyed && !p.session.Tx.InShard(req.Shard, p.member.Router.View().Sharded()) {
-		return command.ErrCrossSlot
+	if req.Keyed {
+		if !p.session.Tx.InShard(req.Shard, p.member.Router.View().Sharded()) {
+			return command.ErrCrossSlot
+		}
 	}
 	if p.lacksMemory(&p.session.Tx, cmd.Spec.Flags) {
 		return kv.OutOfMemory

@@ -79,10 +79,12 @@ func (l *Link) follow(b *backlog.Backlog, now time.Duration) {
 		reason = errEnded
 	case reason != nil:
 		l.showRefusal(reason.Error()) // before the replica asks again
-	case l.tooFarBehind(b, now):
-		reason = errSlow
-	case l.available.Swap(b.End().Offset) != b.End().Offset:
-		signal(l.grown)
+	default:
+		if l.tooFarBehind(b, now) {
+			reason = errSlow
+		} else if before := l.available.Swap(b.End().Offset); before != b.End().Offset {
+			signal(l.grown)
+		}
 	}
 	if reason != nil {
 		l.backlog = nil

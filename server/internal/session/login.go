@@ -177,11 +177,13 @@ func (s *Session) checkLogin(cmd *command.Command) (refusal string) {
 // forbids returns the error for a command that the client may not send.
 func (s *Session) forbids(cmd *command.Command) (refusal string) {
 	l := &s.login
-	switch {
-	case cmd.Named != nil && cmp.Or(cmd.Spec, cmd.Named).Flags&kv.NoAuth != 0:
+	if cmd.Named != nil && cmp.Or(cmd.Spec, cmd.Named).Flags&kv.NoAuth != 0 {
 		return ""
-	case s.Visits():
+	}
+	if s.Visits() {
 		return s.forbidsVisitor(cmd)
+	}
+	switch {
 	case cmd.Spec == nil && l.user == nil && !l.roster.Lost:
 		return errNoAuth // as in Valkey, an unauthenticated client learns nothing about the commands
 	case cmd.Spec == nil && !s.realm.Options.Shardmaster():

@@ -170,7 +170,10 @@ func (s *Session) Unwatched(named [][]byte) (keys [][]byte, refusal string) {
 // Watch makes the next EXEC depend on keys from Unwatched. token is their reply to DISKV.WATCH.
 func (s *Session) Watch(keys [][]byte, token []byte) (refusal string) {
 	tx, room := &s.Tx, s.realm.Limits.Now().Room()
-	if !tx.takes(keys, room) || !tx.takes(make([][]byte, 2*len(keys)), room) {
+	if !tx.takes(keys, room) {
+		return s.realm.Limits.NoRoom()
+	}
+	if !tx.takes(make([][]byte, 2*len(keys)), room) {
 		return s.realm.Limits.NoRoom()
 	}
 	tx.InShard(shard.Of(keys[0]), s.realm.Router.View().Sharded())

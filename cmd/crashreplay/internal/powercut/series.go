@@ -159,8 +159,10 @@ func (s *series) checkMembers() error {
 			return err
 		}
 	}
-	if s.spoiled != nil && s.spoiled.volume.Drive.Repair() > 0 {
-		s.result.BadSectors++
+	if s.spoiled != nil {
+		if repaired := s.spoiled.volume.Drive.Repair(); repaired > 0 {
+			s.result.BadSectors++
+		}
 	}
 	s.spoiled = nil
 	return nil

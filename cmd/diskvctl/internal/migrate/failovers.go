@@ -193,13 +193,15 @@ func (m *Move) resume(ctx context.Context, all survey, alive bool) error {
 		delete(priorities, address)
 	}
 	for _, s := range all {
-		switch quorum, noted := quorums[s.address]; {
-		case !noted:
-		case s.setQuorum(quorum) == nil:
-			delete(quorums, s.address)
-		default:
-			m.Warn("%v: when it is back, repeat diskvctl migrate back, or send it SENTINEL SET %s quorum %s", s.err, m.group.Sentinels.Master, quorum)
+		quorum, noted := quorums[s.address]
+		if !noted {
+			continue
 		}
+		if err := s.setQuorum(quorum); err != nil {
+			m.Warn("%v: when it is back, repeat diskvctl migrate back, or send it SENTINEL SET %s quorum %s", s.err, m.group.Sentinels.Master, quorum)
+			continue
+		}
+		delete(quorums, s.address)
 	}
 	m.Say("the Sentinels have their quorum again")
 	return nil

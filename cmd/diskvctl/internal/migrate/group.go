@@ -49,7 +49,11 @@ func (g *group) ask(ctx context.Context, words ...string) (v resp.Value, err err
 		if reply, refused := errors.AsType[resp.ErrorReply](err); err == nil || refused && !slices.Contains(passingCodes, reply.Code()) {
 			return v, err
 		}
-		if g.out.now() > end || g.out.sleep(ctx, 20*time.Millisecond) != nil {
+		givesUp := g.out.now() > end
+		if !givesUp {
+			givesUp = g.out.sleep(ctx, 20*time.Millisecond) != nil
+		}
+		if givesUp {
 			return v, fmt.Errorf("the group does not answer: %w; see diskvctl status, and repeat the command", err)
 		}
 	}

@@ -47,7 +47,8 @@ func (s Sentinels) survey(ctx context.Context, out *outside) (all survey) {
 			others[i] = one.open(ctx, s, out)
 		}
 		for _, one := range next {
-			if !all.add(one) && one.conn != nil {
+			added := all.add(one)
+			if !added && one.conn != nil {
 				one.conn.close()
 			}
 		}

@@ -185,8 +185,13 @@ func (b *bulk) Read(p []byte) (int, error) {
 	if len(b.rest) == 0 && b.parts.Done() {
 		return 0, io.EOF
 	}
-	if len(b.rest) == 0 && (b.err != nil || !b.fill(32<<10)) {
-		return 0, b.err
+	if len(b.rest) == 0 {
+		if b.err != nil {
+			return 0, b.err
+		}
+		if !b.fill(32 << 10) {
+			return 0, b.err
+		}
 	}
 	n := copy(p, b.rest)
 	b.rest = b.rest[n:]

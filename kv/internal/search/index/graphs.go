@@ -167,8 +167,13 @@ func (b *GraphBuilder) Follow(ix *Index, more func() bool) Graphs {
 		if own.graph == nil || own.graph.Wasted() {
 			*own = fieldBuilder{graph: hnsw.NewBuilder(hnsw.Options{Metric: f.Metric, Links: linksOf(f), Construction: min(f.Graph.Construction, maxConstruction)})}
 		}
-		done = done && own.add(ix, i, more)
-		for done && own.graph.Tidy() {
+		if done {
+			done = own.add(ix, i, more)
+		}
+		for done {
+			if !own.graph.Tidy() {
+				break
+			}
 			done = more()
 		}
 		fields[i] = graph{own.graph.Graph(), own.through, own.revised}
@@ -202,7 +207,10 @@ func (b *fieldBuilder) add(ix *Index, field int, more func() bool) (done bool) {
 	f := &ix.Def.Fields[field]
 	for ; len(b.revised) > 0; b.revised = b.revised[1:] {
 		_, vectors, found := ix.vectors.Search(appendField(appendID(nil, b.revised[0]), field))
-		if found && !b.addDocument(b.revised[0], vectors, f, more) {
+		if !found {
+			continue
+		}
+		if !b.addDocument(b.revised[0], vectors, f, more) {
 			return false
 		}
 	}

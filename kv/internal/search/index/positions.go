@@ -49,7 +49,10 @@ func (s *search) keepClose(p *plan, hits []hit) []hit {
 				s.budget.Spend(hitWork * len(p.parts) * len(places[i]))
 			}
 		}
-		return s.budget.Overdrawn() || !within(found, p.Slop, p.InOrder)
+		if s.budget.Overdrawn() {
+			return true
+		}
+		return !within(found, p.Slop, p.InOrder)
 	})
 }
 

@@ -121,7 +121,16 @@ func (l *Loader) Begin(b *work.Budget, order *Order) {
 	}
 	l.writer.Begin(ix, b)
 	l.writer.vectors = ix.vectors.Insert(0, nil)
-	if l.refused || !l.expect(l.takeDocs() && l.hasOrder() && l.takeTerms()) {
+	if l.refused {
+		return
+	}
+	if !l.expect(l.takeDocs()) {
+		return
+	}
+	if !l.expect(l.hasOrder()) {
+		return
+	}
+	if !l.expect(l.takeTerms()) {
 		return
 	}
 	numbers := ix.numbers.Insert(0, nil)
@@ -300,7 +309,10 @@ func (l *Loader) Find(key []byte, slot uint64, open func() Document) (id uint64)
 
 // AddVectors takes the vectors of a document, which would double the size of a snapshot. The ids must ascend.
 func (l *Loader) AddVectors(id uint64, d Document) {
-	if w := &l.writer; !l.refused && l.expect(w.x.read(d, w.budget)) {
+	if l.refused {
+		return
+	}
+	if w := &l.writer; l.expect(w.x.read(d, w.budget)) {
 		w.addVectors(id)
 	}
 }

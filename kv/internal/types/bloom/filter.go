@@ -215,7 +215,10 @@ func (f *filter) save(event string) {
 
 func (f *filter) saveHeader() {
 	encoded := f.append(make([]byte, 0, headerBytes+len(f.layers)*layerBytes))
-	stored := f.bitsSet > 0 && f.overwriteHeader(encoded)
+	stored := false
+	if f.bitsSet > 0 {
+		stored = f.overwriteHeader(encoded)
+	}
 	if !stored {
 		f.Splice(0, 1, seq.Entry{Value: encoded})
 	}

@@ -124,7 +124,10 @@ func (h *header) addLayer(capacity uint64, rate float64) bool {
 // grow is addLayer for the successor of the last layer.
 func (h *header) grow() bool {
 	last := &h.layers[len(h.layers)-1]
-	return h.options == scaling && h.addLayer(last.capacity*uint64(h.expansion), last.error*tightening)
+	if h.options != scaling {
+		return false
+	}
+	return h.addLayer(last.capacity*uint64(h.expansion), last.error*tightening)
 }
 
 // largestCapacity returns the number of items that the filter can ever take.

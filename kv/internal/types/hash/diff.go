@@ -22,8 +22,10 @@ func (Type) Diff(c *effect.Change) bool {
 		return false // equal entries stand for different dates
 	case large && (from.isDated() || to.isDated()):
 		compareDated(&e, from, to)
-	case !e.Compare():
-		return false
+	default:
+		if !e.Compare() {
+			return false
+		}
 	}
 	recordDates(&e)
 	e.Remove("HDEL")

@@ -75,7 +75,11 @@ func hsetNX(c *command.Call) {
 	if !c.Checking() {
 		h := draft.OpenHash(c, c.Args[1])
 		h.InPlace()
-		c.Yes(!h.Has(c.Args[2]) && h.Put(c.Args[2], c.Args[3], 0))
+		added := false
+		if !h.Has(c.Args[2]) {
+			added = h.Put(c.Args[2], c.Args[3], 0)
+		}
+		c.Yes(added)
 		h.Save("hset")
 	}
 }

@@ -126,7 +126,11 @@ func getMany(c *command.Call) {
 	for i := 0; i < len(keys) && c.Spend(openWork); i++ {
 		it, found := c.Get(keys[i])
 		p := jsondoc.NewPrinter(jsondoc.Style{}, c.Budget)
-		if found && it.Kind() == keyspace.TypeJSON && printMatches(p, path, jsondoc.Root(it.Entries(), c.Budget), path.Legacy()) {
+		printed := false
+		if found && it.Kind() == keyspace.TypeJSON {
+			printed = printMatches(p, path, jsondoc.Root(it.Entries(), c.Budget), path.Legacy())
+		}
+		if printed {
 			replyText(c, p)
 		} else {
 			c.Null()

@@ -82,7 +82,11 @@ func digest(c *command.Call) {
 func delIfEqual(c *command.Call) {
 	if !c.Checking() {
 		old, found := c.GetString(c.Args[1])
-		c.Yes(found && c.Equals(old, c.Args[2]) && c.Del(c.Args[1]))
+		deleted := false
+		if found && c.Equals(old, c.Args[2]) {
+			deleted = c.Del(c.Args[1])
+		}
+		c.Yes(deleted)
 	}
 }
 
@@ -110,6 +114,10 @@ func delEx(c *command.Call) {
 	case !k.given:
 		c.Fail("ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE")
 	case k.accepts(c, c.Args[3]):
-		c.Yes(k.holds(c, it, c.Args[3]) && c.Del(key))
+		deleted := false
+		if k.holds(c, it, c.Args[3]) {
+			deleted = c.Del(key)
+		}
+		c.Yes(deleted)
 	}
 }

@@ -73,7 +73,10 @@ func intact(c *command.Call, decoded bool) bool {
 }
 
 func mergeSketch(c *command.Call, into *hll.Registers, s sketch) bool {
-	return c.Spend(sketchWork(c, s.Sketch)) && intact(c, into.Merge(s.Sketch))
+	if !c.Spend(sketchWork(c, s.Sketch)) {
+		return false
+	}
+	return intact(c, into.Merge(s.Sketch))
 }
 
 func replaceSketch(c *command.Call, old sketch, next hll.Sketch) bool {
@@ -100,7 +103,12 @@ func pfAdd(c *command.Call) {
 			return
 		}
 	}
-	if len(c.Args)-2 <= fewElements && c.Has(release.CheapLoops) && addEach(c, s) || !s.Dense() && !c.Spend(sketchWork(c, s.Sketch)) {
+	if len(c.Args)-2 <= fewElements && c.Has(release.CheapLoops) {
+		if addEach(c, s) {
+			return
+		}
+	}
+	if !s.Dense() && !c.Spend(sketchWork(c, s.Sketch)) {
 		return
 	}
 	next, ok := s.Add(func(yield func([]byte) bool) {
@@ -118,9 +126,11 @@ func pfAdd(c *command.Call) {
 	case !intact(c, ok):
 	case next == nil:
 		c.Yes(false)
-	case replaceSketch(c, s, next):
-		c.Notify(command.StringEvents, "pfadd", s.key)
-		c.Yes(true)
+	default:
+		if replaceSketch(c, s, next) {
+			c.Notify(command.StringEvents, "pfadd", s.key)
+			c.Yes(true)
+		}
 	}
 }
 
@@ -187,7 +197,11 @@ func pfCount(c *command.Call) {
 	}
 	var union hll.Registers
 	for _, key := range c.Args[1:] {
-		if s, ok := openSketch(c, key); !ok || !mergeSketch(c, &union, s) {
+		s, ok := openSketch(c, key)
+		if !ok {
+			return
+		}
+		if !mergeSketch(c, &union, s) {
 			return
 		}
 	}
@@ -206,7 +220,10 @@ func countOne(c *command.Call, s sketch) {
 	}
 	if !known {
 		var registers hll.Registers
-		if !mergeSketch(c, &registers, s) || !c.Spend(countWork(c)) {
+		if !mergeSketch(c, &registers, s) {
+			return
+		}
+		if !c.Spend(countWork(c)) {
 			return
 		}
 		count = registers.Count()
@@ -230,7 +247,10 @@ func pfMerge(c *command.Call) {
 	sparseLimit := sparseLimit(c)
 	for i, key := range c.Args[1:] {
 		s, ok := openSketch(c, key)
-		if !ok || !mergeSketch(c, &union, s) {
+		if !ok {
+			return
+		}
+		if !mergeSketch(c, &union, s) {
 			return
 		}
 		if i == 0 {
@@ -262,7 +282,13 @@ func pfDebug(c *command.Call) {
 	s, ok := openSketch(c, c.Args[2])
 	var registers hll.Registers
 	toDense := func() bool {
-		return mergeSketch(c, &registers, s) && (s.Dense() || replaceSketch(c, s, registers.Encode(s.Sketch, 0)))
+		if !mergeSketch(c, &registers, s) {
+			return false
+		}
+		if s.Dense() {
+			return true
+		}
+		return replaceSketch(c, s, registers.Encode(s.Sketch, 0))
 	}
 	switch word := c.Args[1]; {
 	case !ok || !c.Spend(work.Describe):

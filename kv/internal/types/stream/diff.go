@@ -27,7 +27,11 @@ func (Type) Diff(to *effect.Change) bool {
 	}
 	c.PayRestore()
 	dialect := rdb.Redis62
-	if produced && c.Offer(rdb.Producers, c.Describe) {
+	withProducers := false
+	if produced {
+		withProducers = c.Offer(rdb.Producers, c.Describe)
+	}
+	if withProducers {
 		dialect = rdb.Redis86
 	} else if c.Offer(rdb.StreamCounters, c.Describe) {
 		dialect = rdb.Redis70
@@ -94,11 +98,12 @@ func (c change) editStream() bool {
 
 // setHead records the way from the head that a replica has reached to another one.
 func (c change) setHead(h, reached stream.Head) {
-	switch {
-	case h == reached:
-	case c.Offer(rdb.StreamCounters, c.Describe):
+	if h == reached {
+		return
+	}
+	if c.Offer(rdb.StreamCounters, c.Describe) {
 		c.Command("XSETID", c.Key, idText(h.Last), []byte("ENTRIESADDED"), effect.Decimal(h.Added), []byte("MAXDELETEDID"), idText(h.MaxDeleted))
-	case h.Last != reached.Last:
+	} else if h.Last != reached.Last {
 		c.Command("XSETID", c.Key, idText(h.Last))
 	}
 }
@@ -110,7 +115,11 @@ func (c change) place(g stream.Group, subcommand string, options ...[]byte) {
 		c.Command("XGROUP", slices.Concat([][]byte{[]byte(subcommand), c.Key, g.Name, idText(g.Last)}, options, counter)...)
 	}
 	revised := c.Has(release.ReplicaDialects)
-	if revised && g.Read == stream.Unknown || !c.Offer(rdb.StreamCounters, c.Describe) {
+	if revised && g.Read == stream.Unknown {
+		send()
+		return
+	}
+	if !c.Offer(rdb.StreamCounters, c.Describe) {
 		send()
 		return
 	}
@@ -142,7 +151,10 @@ func hasEntry(rows *seq.Seq, id stream.ID) bool {
 func (c change) editProducers(e *stream.Edits, next *seq.Seq) {
 	old, w := e.OldWindow, e.Window
 	resized := w != stream.Window{} && (w.Duration != old.Duration || w.Messages != old.Messages)
-	if !resized && len(e.Produced) == 0 || !c.Offer(rdb.Producers, c.Describe) {
+	if !resized && len(e.Produced) == 0 {
+		return
+	}
+	if !c.Offer(rdb.Producers, c.Describe) {
 		return
 	}
 	if resized {

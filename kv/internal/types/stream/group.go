@@ -228,15 +228,16 @@ func xgroupCreate(c *command.Call) {
 		return
 	}
 	g.Last, ok = s.groupPosition(streamID)
-	switch {
-	case !ok:
-	case !s.putRow(g.Row()):
-		c.Fail("BUSYGROUP Consumer Group name already exists")
-	default:
-		s.putRow(s.head.Row())
-		s.Save("xgroup-create")
-		c.OK()
+	if !ok {
+		return
 	}
+	if !s.putRow(g.Row()) {
+		c.Fail("BUSYGROUP Consumer Group name already exists")
+		return
+	}
+	s.putRow(s.head.Row())
+	s.Save("xgroup-create")
+	c.OK()
 }
 
 // xgroupSetID implements XGROUP SETID key group id [ENTRIESREAD count].

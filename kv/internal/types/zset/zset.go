@@ -168,8 +168,10 @@ func (o *addOptions) allow(exists bool, old, score float64) bool {
 func zadd(preset addOptions) func(*command.Call) {
 	return func(c *command.Call) {
 		o, i := preset, 2
-		for i < len(c.Args) && o.take(c.Args[i]) {
-			i++
+		for ; i < len(c.Args); i++ {
+			if !o.take(c.Args[i]) {
+				break
+			}
 		}
 		switch left := len(c.Args) - i; {
 		case left == 0 || left%2 != 0:
