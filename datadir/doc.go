@@ -25,4 +25,6 @@
 // of that release becomes a new one with [OpenOldGroup].
 //
 // Nothing in this package deletes data that was ever durable.
+//
+// The exported names stay compatible, but this package is not meant for embedding. Use [diskv/server] for that.
 package datadir

@@ -55,4 +55,6 @@
 // internal/setup. Each has its rules and its records, in the format of internal/image.
 // To read this package, begin with apply.go, the path of a command, and state.go, the
 // list of the parts.
+//
+// The exported names stay compatible, but this package is not meant for embedding. Use [diskv/server] for that.
 package kv

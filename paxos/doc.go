@@ -23,7 +23,7 @@
 //
 // The caller does not acknowledge a Ready, because Durable reports completed
 // syncs. Decisions take effect in memory at once; only outgoing messages wait
-// for a sync.
+// for a sync. The example runs three cores in this way, and fails their leader.
 //
 // docs/dev/protocol.md describes the protocol and argues for its safety. Its sources
 // are:

@@ -34,4 +34,6 @@
 //
 // A Replica is not safe for concurrent use. It starts no goroutine, except for the coroutine
 // of [Options.PauseWork].
+//
+// The exported names stay compatible, but this package is not meant for embedding. Use [diskv/server] for that.
 package replica

@@ -185,7 +185,7 @@ func TestSharedAllowanceRefusesLargeReplies(t *testing.T) {
 	shared := Allowance{Bytes: 1}
 	first := Allowance{Bytes: 1 << 20, Shared: &shared}
 	require.True(t, first.hasRoom(smallReply+1), "the reply that exceeds it")
-	first.take(smallReply+1)
+	first.take(smallReply + 1)
 	require.True(t, first.hasRoom(smallReply))
 	first.take(smallReply)
 	require.False(t, first.hasRoom(smallReply+1))

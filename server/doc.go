@@ -15,4 +15,6 @@
 //		return err // invalid options, a directory of another replica, or damage
 //	}
 //	err = server.Run(ctx, n) // until ctx ends, or the disk fails
+//
+// The example runs a single node with a client. Of the packages below this one, only config is meant for embedding.
 package server

@@ -10,6 +10,8 @@
 // groups own whole shards. A decoded Config is always valid. Package
 // master decides the order of configs, and package kv how a group adopts
 // one.
+//
+// The exported names stay compatible, but this package is not meant for embedding. Use [diskv/server] for that.
 package shard
 
 import (

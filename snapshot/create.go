@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -25,6 +26,7 @@ import (
 // Create replaces an existing snapshot of the same slot. Snapshots of other slots stay
 // until [Clean].
 func Create(fsys vfs.FS, dir string, h Header, write func(add func(record []byte) error) error) (info Info, err error) {
+	fsys = cmp.Or(fsys, vfs.OS)
 	temp, path := tempPath(dir, h.Slot), Path(dir, h.Slot)
 	err = vfs.Replace(fsys, temp, path, func(f vfs.File) (err error) {
 		info, err = fill(f, temp, h, write)

@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -37,6 +38,7 @@ func holdOf(name string) (Hold, bool) {
 
 // Holds returns the holds in dir, lowest slot first. After a crash a slot may have two.
 func Holds(fsys vfs.FS, dir string) ([]Hold, error) {
+	fsys = cmp.Or(fsys, vfs.OS)
 	entries, err := fsys.ReadDir(dir)
 	if err != nil {
 		return nil, fmt.Errorf("snapshot directory: %w", err)
@@ -53,6 +55,7 @@ func Holds(fsys vfs.FS, dir string) ([]Hold, error) {
 // SetHolds replaces the holds in dir. The new ones are durable before it removes the others,
 // which a crash may restore.
 func SetHolds(fsys vfs.FS, dir string, holds []Hold) error {
+	fsys = cmp.Or(fsys, vfs.OS)
 	old, err := Holds(fsys, dir)
 	if err != nil {
 		return err

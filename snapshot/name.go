@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"cmp"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -65,6 +66,7 @@ func isPart(name string, through uint64) bool {
 // names; [Path] returns the file of each. The error for a missing directory matches
 // fs.ErrNotExist.
 func List(fsys vfs.FS, dir string) ([]uint64, error) {
+	fsys = cmp.Or(fsys, vfs.OS)
 	entries, err := fsys.ReadDir(dir)
 	if err != nil {
 		return nil, fmt.Errorf("snapshot directory: %w", err)
@@ -116,6 +118,7 @@ func checkSlot(path string, info Info, slot uint64) error {
 // matches fs.ErrNotExist. Clean does not sync the directory: if a crash restores a file,
 // the next Clean removes it.
 func Clean(fsys vfs.FS, dir string, keep uint64) error {
+	fsys = cmp.Or(fsys, vfs.OS)
 	slots, err := List(fsys, dir)
 	if err != nil {
 		return err

@@ -1,6 +1,8 @@
 package snapshot
 
 import (
+	"cmp"
+
 	"diskv/internal/throttle"
 	"diskv/internal/vfs"
 )
@@ -43,4 +45,4 @@ func (p *pacedFile) Write(b []byte) (int, error) {
 // Throttled returns a file system for one call of [Create] in a process with more urgent
 // work. The call sleeps twice as long as it works, and so takes at most a third of one core
 // and of the disk's time.
-func Throttled(fsys vfs.FS) vfs.FS { return (*throttle.Activity)(nil).FS(fsys) }
+func Throttled(fsys vfs.FS) vfs.FS { return (*throttle.Activity)(nil).FS(cmp.Or(fsys, vfs.OS)) }

@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -27,6 +28,7 @@ type Reader struct {
 // file is a [*CorruptionError]. The error for a newer format matches [release.ErrOther].
 // The caller must close the Reader.
 func Open(fsys vfs.FS, path string) (*Reader, error) {
+	fsys = cmp.Or(fsys, vfs.OS)
 	f, err := vfs.Open(fsys, path)
 	if err != nil {
 		return nil, fmt.Errorf("snapshot: %w", err)

@@ -19,29 +19,8 @@
 // exist. Calls of Create, Receive and Clean must not work on the same slot of a directory
 // at the same time.
 //
-// Write a snapshot and read it back:
-//
-//	info, err := snapshot.Create(vfs.OS, dir, header, func(add func([]byte) error) error {
-//		for _, record := range state {
-//			if err := add(record); err != nil {
-//				return err
-//			}
-//		}
-//		return nil
-//	})
-//
-//	r, err := snapshot.Open(vfs.OS, info.Path)
-//	defer r.Close()
-//	for {
-//		record, err := r.Next()
-//		if errors.Is(err, io.EOF) {
-//			break // all records were present and correct
-//		}
-//		if err != nil {
-//			return err // discard all records read so far
-//		}
-//		use(record)
-//	}
+// Pass nil as the file system fsys, which means the real one. Other values are for the tests of diskv.
+// The example writes a snapshot and reads it back, and package wal has one that adds a log.
 //
 // A file has a header, blocks and a footer. format.go describes the bytes, and
 // docs/dev/format.md the reasons:

@@ -1,11 +1,12 @@
 package snapshot
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
-	"slices"
 
 	"diskv/internal/vfs"
 )
@@ -16,30 +17,14 @@ import (
 // The sender of a transfer calls it with increasing offsets. ReadChunk keeps no file open
 // between calls, so the error for a removed file matches fs.ErrNotExist.
 func ReadChunk(fsys vfs.FS, path string, off int64, limit int) ([]byte, error) {
-	return ReadChunkInto([]byte{}, fsys, path, off, limit)
-}
-
-// ReadChunkInto is [ReadChunk] with the memory of buffer, if that is large enough.
-func ReadChunkInto(buffer []byte, fsys vfs.FS, path string, off int64, limit int) ([]byte, error) {
-	f, err := vfs.Open(fsys, path)
+	chunk, err := vfs.ReadChunk([]byte{}, cmp.Or(fsys, vfs.OS), path, off, limit)
+	if errors.Is(err, io.EOF) {
+		return nil, &CorruptionError{File: path, Offset: off + int64(len(chunk)), Reason: "the file became shorter while it was read"}
+	}
 	if err != nil {
 		return nil, fmt.Errorf("snapshot chunk: %w", err)
 	}
-	defer f.Close()
-	info, err := f.Stat()
-	if err != nil {
-		return nil, fmt.Errorf("snapshot chunk: %w", err)
-	}
-	size := info.Size()
-	if off < 0 || off > size || limit < 0 {
-		return nil, fmt.Errorf("snapshot chunk: offset %d, limit %d: not in %s, which has %d bytes", off, limit, path, size)
-	}
-	n := int(min(int64(limit), size-off))
-	b := slices.Grow(buffer[:0], n)[:n]
-	if err := readAt(path, f, b, off); err != nil {
-		return nil, err
-	}
-	return b, nil
+	return chunk, nil
 }
 
 // Incoming is the receiving side of a transfer. Its file has slot, digest and size in its
@@ -64,6 +49,7 @@ type Incoming struct {
 // and its size in bytes. It keeps the valid blocks of an earlier attempt. It removes
 // transfers of other snapshots at or below slot, because this one supersedes them.
 func Receive(fsys vfs.FS, dir string, slot uint64, digest [32]byte, size int64) (*Incoming, error) {
+	fsys = cmp.Or(fsys, vfs.OS)
 	in := &Incoming{fsys: fsys, dir: dir, part: partPath(dir, slot, digest, size), slot: slot, digest: digest, size: size}
 	if size < minFile {
 		return nil, in.fail(fmt.Errorf("a size of %d bytes was announced; the shortest snapshot has %d", size, minFile))

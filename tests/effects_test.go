@@ -44,22 +44,43 @@ func shortName(f *types.Func) string {
 // operands is a set of the things that a function got from its caller: bit 0 is the receiver, and bit i+1 is parameter i.
 type operands uint64
 
+// resolver resolves the names in packages from their sources, without a compiler.
+type resolver struct {
+	sources          map[string][]*ast.File // by import path
+	onlyDeclarations bool
+	packages         map[string]*types.Package
+	info             types.Info
+}
+
+func newResolver(sources map[string][]*ast.File) *resolver {
+	return &resolver{
+		sources:  sources,
+		packages: make(map[string]*types.Package),
+		info:     types.Info{Defs: make(map[*ast.Ident]types.Object), Uses: make(map[*ast.Ident]types.Object)},
+	}
+}
+
+// Import resolves the names of a package. Those of other modules stay unknown, so errors are expected.
+func (r *resolver) Import(name string) (*types.Package, error) {
+	if r.sources[name] == nil {
+		return nil, errors.New("not in this module")
+	}
+	if r.packages[name] == nil {
+		config := types.Config{Importer: r, IgnoreFuncBodies: r.onlyDeclarations, Error: func(error) {}}
+		r.packages[name], _ = config.Check(name, positions, r.sources[name], &r.info)
+	}
+	return r.packages[name], nil
+}
+
 // effects knows which functions change what their callers gave them.
 type effects struct {
-	sources  map[string][]*ast.File // by import path
-	packages map[string]*types.Package
-	info     types.Info
-	changes  map[*types.Func]operands
+	*resolver
+	changes map[*types.Func]operands
 }
 
 // findEffects analyses packages, which it gets by their import paths.
 func findEffects(sources map[string][]*ast.File) *effects {
-	e := &effects{
-		sources:  sources,
-		packages: make(map[string]*types.Package),
-		info:     types.Info{Defs: make(map[*ast.Ident]types.Object), Uses: make(map[*ast.Ident]types.Object)},
-		changes:  make(map[*types.Func]operands),
-	}
+	e := &effects{newResolver(sources), make(map[*types.Func]operands)}
 	var bodies []*body
 	for _, name := range slices.Sorted(maps.Keys(sources)) {
 		_, _ = e.Import(name) // it is among the sources
@@ -80,18 +101,6 @@ func findEffects(sources map[string][]*ast.File) *effects {
 		}
 	}
 	return e
-}
-
-// Import resolves the names of a package. Those of other modules stay unknown, so errors are expected.
-func (e *effects) Import(name string) (*types.Package, error) {
-	if e.sources[name] == nil {
-		return nil, errors.New("not in this module")
-	}
-	if e.packages[name] == nil {
-		config := types.Config{Importer: e, Error: func(error) {}}
-		e.packages[name], _ = config.Check(name, positions, e.sources[name], &e.info)
-	}
-	return e.packages[name], nil
 }
 
 // changedBy returns the receiver and the arguments that a call changes.

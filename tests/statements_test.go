@@ -59,8 +59,9 @@ func (e *effects) hiddenEffects(file *ast.File) (found []hiddenEffect) {
 	return slices.Compact(found)
 }
 
-// make lint runs this test too, because golangci-lint has no such rule.
-func TestOneEffectToAStatement(t *testing.T) {
+// productSources returns the files of all packages outside this folder, by import path.
+func productSources(t *testing.T) map[string][]*ast.File {
+	t.Helper()
 	sources := make(map[string][]*ast.File)
 	for dir, files := range goFiles(t) {
 		if top, _, _ := strings.Cut(dir, "/"); top == "tests" {
@@ -70,6 +71,12 @@ func TestOneEffectToAStatement(t *testing.T) {
 			sources[path.Join(module, dir)] = append(sources[path.Join(module, dir)], files[name])
 		}
 	}
+	return sources
+}
+
+// make lint runs this test too, because golangci-lint has no such rule.
+func TestOneEffectToAStatement(t *testing.T) {
+	sources := productSources(t)
 	e := findEffects(sources)
 	for _, name := range slices.Sorted(maps.Keys(sources)) {
 		for _, file := range sources[name] {

@@ -3,6 +3,7 @@ package wal
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"hash/crc32"
@@ -31,6 +32,7 @@ type Checker struct {
 
 // NewChecker returns a checker that reads through fsys.
 func NewChecker(l *Log, fsys vfs.FS) *Checker {
+	fsys = cmp.Or(fsys, vfs.OS)
 	_, open := l.view()
 	return &Checker{log: l, fsys: fsys, segment: open[0].number, in: bufio.NewReaderSize(nil, 32<<10)}
 }

@@ -1,6 +1,7 @@
 package wal
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -18,7 +19,7 @@ const firstChunk, largestChunk = 64 << 10, 1 << 20
 // Cursor reads a log that another process may be writing, and can continue later. Unlike [Scan] it reads
 // each byte about once, and needs memory only for one record.
 type Cursor struct {
-	FS  vfs.FS
+	FS  vfs.FS // nil means the real one
 	Dir string
 
 	logID, segment uint64
@@ -33,6 +34,7 @@ func (c *Cursor) Torn() bool { return c.torn }
 
 // Read visits the frames since the last call, as [Scan] does. The error is one of visit, ErrDropped, a CorruptionError, or an I/O error.
 func (c *Cursor) Read(visit func(Record) error) error {
+	c.FS = cmp.Or(c.FS, vfs.OS)
 	m, err := readManifest(c.FS, c.Dir)
 	if err != nil {
 		return err

@@ -18,6 +18,9 @@
 //	l.Roll()               // a snapshot begins: later records go to a new segment
 //	l.DropThrough(slot)    // the snapshot is durable: the log may drop the segments that it covers
 //
+// The examples show these calls, and a durable map that combines a log with package snapshot. Where a
+// function takes a file system, nil means the real one.
+//
 // # Guarantees
 //
 //   - Records that were reported durable survive any crash of the process or the

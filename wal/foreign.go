@@ -1,6 +1,7 @@
 package wal
 
 import (
+	"cmp"
 	"errors"
 	"io/fs"
 	"path/filepath"
@@ -17,6 +18,7 @@ var ErrStray = errors.New("its name is reserved for the log, so no start is poss
 
 // Foreign returns the paths in a log's directory that the log has not created. It leaves out what it cannot list.
 func Foreign(fsys vfs.FS, dir string) (paths []string) {
+	fsys = cmp.Or(fsys, vfs.OS)
 	entries, _ := fsys.ReadDir(dir)
 	for _, e := range entries {
 		path := filepath.Join(dir, e.Name())

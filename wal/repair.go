@@ -19,7 +19,7 @@ var ErrSuspect = errors.New("the end of the log is suspect: records that were ac
 // The log stays suspect until everything else is durable. An interrupted Repair therefore
 // leaves either a suspect log or a completely repaired one.
 func Repair(dir string, o Options, accept bool) (Report, error) {
-	report, err := Scan(cmp.Or(o.FS, vfs.OS), dir, nil)
+	report, err := Scan(o.FS, dir, nil)
 	if err != nil {
 		return report, fmt.Errorf("repair log: %w", err)
 	}

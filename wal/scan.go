@@ -2,6 +2,7 @@ package wal
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -451,6 +452,7 @@ func (w *walk) summarize() {
 // returns a CorruptionError, Scan visits and counts all frames before the damage. For damage
 // to MANIFEST these are the frames of the segments that chain correctly; see [Report.Unlisted].
 func Scan(fsys vfs.FS, dir string, visit func(segment uint64, r Record, offset int64) error) (Report, error) {
+	fsys = cmp.Or(fsys, vfs.OS)
 	rescue := &vfs.Rescue{FS: fsys}
 	report, err := scan(rescue, dir, visit)
 	blameBadBlocks(rescue, &report, err)

@@ -1,6 +1,7 @@
 package wal
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -25,6 +26,7 @@ func (l *Log) covered(tag uint64) (n int) {
 
 // WholeFrom reports whether a closed log has segments before the given one, and no damage from it on.
 func WholeFrom(fsys vfs.FS, dir string, first uint64) bool {
+	fsys = cmp.Or(fsys, vfs.OS)
 	w, err := newWalk(fsys, dir, func(uint64, *frame, int64) error { return nil })
 	if err != nil || first <= w.manifest.first || first > w.manifest.newest {
 		return false
@@ -36,6 +38,7 @@ func WholeFrom(fsys vfs.FS, dir string, first uint64) bool {
 // SetAside moves the segments before the given one out of a closed log, into the directory to. The
 // caller must need none of their records. An interrupted call leaves a damaged log, and may be repeated.
 func SetAside(fsys vfs.FS, dir string, first uint64, to string) error {
+	fsys = cmp.Or(fsys, vfs.OS)
 	m, err := readManifest(fsys, dir)
 	if err == nil {
 		err = vfs.MkdirAll(fsys, to)

@@ -1,6 +1,7 @@
 package wal
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -52,6 +53,7 @@ func scanUnlisted(fsys vfs.FS, dir string, visit func(uint64, *frame, int64) err
 // RebuildManifest gives a log that is [Report.Unlisted] a new MANIFEST. The caller accepts that durable records may be
 // missing at the end.
 func RebuildManifest(fsys vfs.FS, dir string) error {
+	fsys = cmp.Or(fsys, vfs.OS)
 	report, _ := Scan(fsys, dir, nil)
 	m, found := inferManifest(&vfs.Rescue{FS: fsys}, dir)
 	if !report.Unlisted || !found {

@@ -20,4 +20,6 @@
 // state, to writers and readers.
 //
 // A [Writer] archives a running member. [Find], [History.Replay] and [State.Install] restore one.
+//
+// The exported names stay compatible, but this package is not meant for embedding. Use [diskv/server] for that.
 package archive

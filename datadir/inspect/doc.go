@@ -24,4 +24,6 @@
 //   - No content of the files causes a panic.
 //
 // Repairs and the formatting for a terminal belong to other packages.
+//
+// The exported names stay compatible, but this package is not meant for embedding. Use [diskv/server] for that.
 package inspect

@@ -6,6 +6,8 @@
 //
 // The replica knows no commands, and [kv.Waiters] knows no log: this package is their only connection. It is as
 // deterministic as both, and is exported so that the server and the simulation can share it.
+//
+// The exported names stay compatible, but this package is not meant for embedding. Use [diskv/server] for that.
 package dispatch
 
 import (

@@ -3,6 +3,8 @@
 //
 //	err := join.Run(ctx, options) // does nothing without Options.Join, or in a used directory
 //	join.Resume(&options)
+//
+// The exported names stay compatible, but this package is not meant for embedding. Use [diskv/server] for that.
 package join
 
 import (

@@ -3,6 +3,8 @@
 //
 // Both bounds are fair between hosts. So a flood from some hosts cannot keep the clients and
 // members of other hosts from logging in.
+//
+// The exported names stay compatible, but this package is not meant for embedding. Use [diskv/server] for that.
 package lobby
 
 import (

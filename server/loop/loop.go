@@ -16,6 +16,8 @@
 //
 // Each rule is a type with its own fields. It sees the present round, and never the [Loop].
 // The package is exported only so that both drivers can import it.
+//
+// The exported names stay compatible, but this package is not meant for embedding. Use [diskv/server] for that.
 package loop
 
 import (

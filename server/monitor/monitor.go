@@ -1,5 +1,7 @@
 // Package monitor shows a member and its cluster to its operator: counters, Prometheus metrics, health
 // checks and the status page. It changes nothing in the member.
+//
+// The exported names stay compatible, but this package is not meant for embedding. Use [diskv/server] for that.
 package monitor
 
 import (

@@ -12,6 +12,8 @@
 // process only after the sync of that record. The first failed write or sync ends the
 // node. The loop reaches the packages above it only through [Request], [Hooks], and the functions
 // that they register before Start.
+//
+// The exported names stay compatible, but this package is not meant for embedding. Use [diskv/server] for that.
 package node
 
 import (

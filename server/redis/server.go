@@ -5,6 +5,8 @@
 //   - session owns the user, the database and the transaction.
 //   - pipeline owns the order of replies, retries and forwarding.
 //   - handlers answer the commands outside the log.
+//
+// The exported names stay compatible, but this package is not meant for embedding. Use [diskv/server] for that.
 package redis
 
 import (

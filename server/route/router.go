@@ -4,6 +4,8 @@
 // The event loop publishes an immutable [View] of the leaders and the shards. Every
 // decision about a command reads one view, once. The [Router] also forwards commands, and
 // carries the requests of shard migrations and of upgrades between groups.
+//
+// The exported names stay compatible, but this package is not meant for embedding. Use [diskv/server] for that.
 package route
 
 import (

@@ -38,6 +38,8 @@
 //
 // A connection begins with [Magic] and a hello. Frames follow after the reply. The byte
 // diagrams are in frame.go, hello.go, hints.go and secret.go. With TLS, all of this is inside it.
+//
+// The exported names stay compatible, but this package is not meant for embedding. Use [diskv/server] for that.
 package transport
 
 import (

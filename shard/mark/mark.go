@@ -3,6 +3,8 @@
 // states at these slots, also during migrations. docs/dev/protocol.md has the argument.
 //
 // The package has no clock, socket or goroutine: its caller carries the questions.
+//
+// The exported names stay compatible, but this package is not meant for embedding. Use [diskv/server] for that.
 package mark
 
 import (

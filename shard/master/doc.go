@@ -40,4 +40,6 @@
 // unless num is the newest config. A change without an effect creates no config,
 // so it can be repeated. Clients cannot send PASSED: the shardmasters ask the
 // groups themselves, so that nobody can speak for a group.
+//
+// The exported names stay compatible, but this package is not meant for embedding. Use [diskv/server] for that.
 package master

@@ -27,4 +27,6 @@
 // Safety never depends on this package. The group's log judges every proposal (package kv), so
 // requests and proposals may be lost, doubled, late, and made by two leaders at once. The
 // driver owns the connections, and chooses among the servers of a group.
+//
+// The exported names stay compatible, but this package is not meant for embedding. Use [diskv/server] for that.
 package migrate

@@ -18,6 +18,7 @@ import (
 	"diskv/datadir/internal/valuefile"
 	"diskv/internal/cold"
 	"diskv/internal/release"
+	"diskv/internal/vfs"
 	"diskv/internal/wire"
 	"diskv/snapshot"
 )
@@ -130,5 +131,5 @@ func (m Manifest) ReadChunk(buffer []byte, disk *valuefile.Disk, offset int64, l
 		}
 		offset -= f.Size
 	}
-	return snapshot.ReadChunkInto(buffer, disk.FS, snapshot.Path(disk.Dir, m.Slot), offset, limit)
+	return vfs.ReadChunk(buffer, disk.FS, snapshot.Path(disk.Dir, m.Slot), offset, limit)
 }
