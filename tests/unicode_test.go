@@ -31,6 +31,7 @@ var tableUsers = map[string]string{
 // of letters, but none with an ASCII letter. So a call is safe if its text is ASCII, or is only compared with ASCII words.
 var caseUsers = map[string]int{
 	"internal/acl/categories.go":        2,
+	"internal/btreenode/btreenode.go":   1,
 	"internal/datatype/datatype.go":     1,
 	"internal/deeppaths/deeppaths.go":   1,
 	"internal/indexdef/stream.go":       2,
