@@ -189,9 +189,9 @@ func TestChartRefusesWhatTheGroupCannotTake(t *testing.T) {
 		j := newChartJob(t, g)
 		eventually(t, func(c *assert.CollectT) {
 			_, err := j.app().needsResize(t.Context(), g.Addrs[:1], 1)
-			assert.ErrorContains(c, err, "a group of 3 cannot shrink to one member")
+			require.ErrorContains(c, err, "a group of 3 cannot shrink to one member")
 			resizes, err := j.app().needsResize(t.Context(), g.Addrs, 3)
-			assert.NoError(c, err)
+			require.NoError(c, err)
 			assert.False(c, resizes)
 			resizes, _ = j.app().needsResize(t.Context(), append(g.Addrs[:3:3], "a:1", "b:1"), 5)
 			assert.True(c, resizes, "the group counts, whatever the StatefulSet says")
@@ -254,7 +254,7 @@ func TestChartRecoversFromALostMajority(t *testing.T) {
 		g.Run(2)
 		eventually(t, func(c *assert.CollectT) {
 			s, err := survey()
-			assert.NoError(c, err)
+			require.NoError(c, err)
 			assert.Equal(c, 1, s.Index)
 		})
 

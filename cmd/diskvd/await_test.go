@@ -86,6 +86,7 @@ func TestRetiredDataOfAnotherClusterIsKept(t *testing.T) {
 		require.Len(t, s.quarantinedLogs("c"), 1)
 
 		s.fails("y", "--await-place", cli.ExitUsage, "give --peers or --join")
+		s.fails("y", "--await-init --bootstrap", cli.ExitUsage, "give only one of them")
 		s.fails("y", "--await-place --peers @x,@y --index 1", cli.ExitUsage, "the group chooses the id")
 		s.fails("y", "--await-place --join @x --replace 1", cli.ExitUsage, "give only one of them")
 	})

@@ -147,7 +147,7 @@ func (w *watch) refuseInPod(address, command string) error {
 	if !ok || len(w.members) == 0 {
 		return nil
 	}
-	return fmt.Errorf("this command shares the memory limit of the member in %s, and could get it killed: run it in a job of its own, with %s -- %s ...",
+	return fmt.Errorf("this command shares the memory limit of the member in %s, and could get it killed: run it in a job of its own, with %s -- %s ARGUMENTS",
 		p.Name, p.Command("run"), command)
 }
 

@@ -139,5 +139,5 @@ func TestToolRefusesInThePodOfAMember(t *testing.T) {
 	require.NoError(t, newWatch(alone).refuseInPod(address, "diskvctl undo"))
 	beside := newWatch(alone.process("1", "0::/pod", 40, "diskvd"))
 	require.NoError(t, beside.refuseInPod("10.0.0.1:7379", "diskvctl undo"))
-	require.ErrorContains(t, beside.refuseInPod(address, "diskvctl undo"), "with diskvctl kubernetes run -n shop -- diskvctl undo ...")
+	require.ErrorContains(t, beside.refuseInPod(address, "diskvctl undo"), "with diskvctl kubernetes run -n shop -- diskvctl undo ARGUMENTS")
 }

@@ -50,7 +50,7 @@ func TestChangesThatCannotWorkAreRefused(t *testing.T) {
 		{"Grow a volume", func(w *Change, _ *cluster) { w.StorageSize = "1G" }},
 		{"storage.className", func(w *Change, _ *cluster) { w.StorageClass = "fast" }},
 	} {
-		c, wanted := newCluster(t).install(3), noChange()
+		c, wanted := newCluster(t).install(), noChange()
 		test.edit(wanted, c)
 		err := wanted.Check(c.installed())
 		if test.refusal == "" {
@@ -65,7 +65,7 @@ func TestChangesThatCannotWorkAreRefused(t *testing.T) {
 func TestSchedulerDecidesWhetherMembersFit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const trial = "replicasets/diskv-place"
-		c, nodes := newCluster(t).install(3), 3
+		c, nodes := newCluster(t).install(), 3
 		c.put(trial, "{'spec': {'replicas': 0}}")
 		c.control = func() {
 			replicas, _ := strconv.Atoi(field(c.objects[trial], "spec.replicas"))
@@ -97,7 +97,7 @@ func TestSchedulerDecidesWhetherMembersFit(t *testing.T) {
 
 func TestSwitchOfTLSRestartsOnlyOutdatedPods(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).install(3)
+		c := newCluster(t).install()
 		require.ErrorIs(t, c.SwitchTLS(aWhile(t), true), context.DeadlineExceeded)
 		c.put(theSet, "{'metadata': {'generation': 2}, 'spec': {'template': {'spec': %s}}, 'status': {'observedGeneration': 1}}", securePod)
 		require.ErrorIs(t, c.SwitchTLS(aWhile(t), true), context.DeadlineExceeded)
@@ -113,7 +113,7 @@ func TestSwitchOfTLSRestartsOnlyOutdatedPods(t *testing.T) {
 func TestReplaceWorksOnADeadNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const pod, claim = "pods/diskv-2", "persistentvolumeclaims/data-diskv-2"
-		c := newCluster(t).install(3)
+		c := newCluster(t).install()
 		c.put(pod, "{'metadata': {'finalizers': ['the kubelet']}}")
 		c.put(claim, "{'metadata': {'finalizers': ['its pod']}}")
 		c.control = func() {

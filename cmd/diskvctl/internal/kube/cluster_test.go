@@ -169,7 +169,8 @@ const (
 )
 
 // install adds a StatefulSet with ready pods and bound claims.
-func (c *cluster) install(members int) *cluster {
+func (c *cluster) install() *cluster {
+	const members = 3
 	c.put(theSet, `{'metadata': {'annotations': {'diskv/members': '%d', 'diskv/spread-by': 'host'}}, 'spec': {'replicas': %[1]d, 'template': {'spec': %s},
 		'volumeClaimTemplates': [{'spec': {'resources': {'requests': {'storage': '1Gi'}}}}]}}`, members, plainPod)
 	for i := range members {

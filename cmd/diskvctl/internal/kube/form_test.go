@@ -30,7 +30,7 @@ func newGroup(t *testing.T) *emptyGroup {
 	t.Helper()
 	c := newCluster(t)
 	c.put("roles/diskv-form", "{}")
-	return &emptyGroup{cluster: c.install(3)}
+	return &emptyGroup{cluster: c.install()}
 }
 
 func (g *emptyGroup) Look(context.Context) Sighting {
@@ -72,7 +72,7 @@ func TestGroupFormsOnce(t *testing.T) {
 		time.Sleep(time.Hour)
 		g.objects = map[string]object{theRecord: g.objects[theRecord]}
 		g.put("roles/diskv-form", "{}")
-		g.install(3)
+		g.install()
 		require.NoError(t, g.job(true))
 		require.EqualValues(t, 1, g.orders.Load())
 		require.True(t, strings.HasSuffix(g.printed.String(), "nothing forms: the ConfigMap diskv-formed records that the chart has formed the group\n"))
@@ -86,7 +86,7 @@ func TestRecordClosesWithoutForming(t *testing.T) {
 			delete(g.objects, key)
 		}
 		g.put("roles/diskv-form", "{}")
-		g.install(3)
+		g.install()
 	}
 	for reason, prepare := range map[string]func(*emptyGroup){
 		"the StatefulSet diskv is from an earlier installation":  func(g *emptyGroup) { upgrade(g, g.keys("persistent")...) },

@@ -25,7 +25,7 @@ type site struct {
 
 func newSite(t *testing.T) *site {
 	t.Helper()
-	s := &site{cluster: newCluster(t).install(3)}
+	s := &site{cluster: newCluster(t).install()}
 	s.tools = &Tools{Release: s.Release, Wait: time.Minute}
 	s.store("configmaps/diskv-tools", object{"data": object{"pod": `{"metadata": {"labels": {}}, "spec": {"containers": [{"name": "tool"}]}}`}})
 	s.put("secrets/key", "{'data': {'backup.key': 'a2V5'}}")
