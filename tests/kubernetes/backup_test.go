@@ -165,7 +165,7 @@ func TestRestoreInANewCluster(t *testing.T) {
 
 	g.step("form=false ends the job, and the restore brings the data")
 	g.run("helm upgrade diskv packaging/helm -f values.yaml --set form=false")
-	g.await(formingLog, "nothing forms")
+	g.await(formingLog, "form=false")
 	g.requireUnformed()
 	g.run("MOMENT=end\n" + g.block("Restore", 1))
 	g.findService(w)

@@ -78,6 +78,13 @@ func formOnlyOnce(g *group, pods []string) {
 	g.remountVolumes(pods...)
 	g.findService(w)
 	w.check()
+
+	if len(pods) == 1 {
+		g.step("it grows from one member")
+		g.follow("Resize", 2)
+		g.awaitHealthy(3)
+		w.checkUninterrupted()
+	}
 }
 
 func TestFormsFromRenderedTemplates(t *testing.T) {

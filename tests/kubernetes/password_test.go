@@ -13,7 +13,8 @@ import (
 func TestPassword(t *testing.T) {
 	t.Parallel()
 	g := newGroup(t, "password")
-	w := g.install("")
+	// An ACL file and a redis.conf are further places from which a start might take passwords.
+	w := g.install(`--set diskvConfig='slowlog-max-len 77' --set auth.aclConfig="user shop on #$(printf secret | sha256sum | head -c 64) ~* +@all"`)
 	old := w.server()
 	changeSecret, rotate, _ := strings.Cut(g.block("Rotate the password", 1), "\n")
 
@@ -49,6 +50,8 @@ func TestPassword(t *testing.T) {
 	w.check()
 	requireRefusal(t, old)
 	g.await(status, "nothing to do")
+	w.ask("AUTH", "shop", "secret")
+	require.Equal(t, "77", string(w.ask("CONFIG", "GET", "slowlog-max-len").Elems[1].Str))
 }
 
 // requireRefusal requires that the first member that answers refuses a password.

@@ -138,6 +138,7 @@ func moves() []string {
 
 // kubernetes runs all tests on one cluster of real kubelets, because they mostly wait, and do so side by side.
 func kubernetes(s *search) error {
+	s.deadline = time.Now().Add(15 * time.Minute) // a run cannot be shortened, and may have to build two releases first
 	_, err := s.shell("make test-kubernetes")
 	if err == nil {
 		s.done.Add(1)
