@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"bytes"
 	"fmt"
 	"maps"
 	"slices"
@@ -139,12 +140,12 @@ func (i testImage) Records(add func([]byte) error) error {
 
 // imageBytes is the content of a snapshot file of the tests.
 func imageBytes(i Image) []byte {
-	var out []byte
+	var lines [][]byte
 	_ = i.Records(func(r []byte) error {
-		out = append(append(out, r...), '\n')
+		lines = append(lines, r)
 		return nil
 	})
-	return out
+	return bytes.Join(append(lines, nil), []byte("\n"))
 }
 
 func loadImage(data []byte) *testMachine {
