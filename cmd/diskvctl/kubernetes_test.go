@@ -258,8 +258,12 @@ func TestChartRecoversFromALostMajority(t *testing.T) {
 			assert.Equal(c, 1, s.Index)
 		})
 
+		certificates := filepath.Join(t.TempDir(), "tls")
+		require.NoError(t, certs.Generate(certificates, "*.diskv-members.shop.svc.cluster.local"))
+		config, err := certs.In(certificates, "member").Load()
+		require.NoError(t, err)
 		handover := func(i int, secret string) *kube.Handover {
-			return &kube.Handover{Dir: g.Options[i].Dir, Secret: secret, Nonce: "n"}
+			return &kube.Handover{Dir: g.Options[i].Dir, Secret: secret, Nonce: "n", TLS: certs.For(config, firstPod)}
 		}
 		for i := range 3 {
 			g.Stop(i)
