@@ -156,9 +156,9 @@ func TestRestoreInANewCluster(t *testing.T) {
 	w.stop()
 
 	g.step("only the archive is left, and its history prevents a new group")
-	g.run(`helm get values diskv -o yaml >values.yaml
-		helm uninstall diskv --wait --cascade foreground
-		kubectl delete configmap/diskv-formed pvc/data-diskv-0
+	g.run("helm get values diskv -o yaml >values.yaml")
+	g.uninstall()
+	g.run(`kubectl delete configmap/diskv-formed pvc/data-diskv-0
 		helm install diskv packaging/helm -f values.yaml`)
 	g.await(formingLog, "the archive has a history")
 	g.requireUnformed()

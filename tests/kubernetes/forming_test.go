@@ -64,8 +64,8 @@ func formOnlyOnce(g *group, pods []string) {
 	g.step("nor at a new installation, even with new claims")
 	g.remountVolumes(pods...)
 	w.check()
-	g.run(faults + `helm uninstall diskv --wait --cascade foreground
-		for claim in $(kubectl get pvc -o name); do volume ${claim#*/data-} >${claim#*/data-}; done
+	g.uninstall()
+	g.run(faults + `for claim in $(kubectl get pvc -o name); do volume ${claim#*/data-} >${claim#*/data-}; done
 		kubectl delete pvc --all`)
 	_, chart := g.installation()
 	g.requireNoForming(g.edited(chart, "--wait", size))

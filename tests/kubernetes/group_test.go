@@ -101,6 +101,13 @@ func (g *group) install(flags string) *writer {
 	return g.startWriter()
 }
 
+// uninstall removes the release, and waits for its pods to end. Helm's own --wait can give up after a few seconds.
+func (g *group) uninstall() {
+	g.t.Helper()
+	g.run("helm uninstall diskv")
+	g.await("kubectl get pods 2>&1", "No resources found")
+}
+
 // refusesChange checks that an upgrade fails with a message, and that no member has stopped.
 func (g *group) refusesChange(script, message string) {
 	g.t.Helper()
