@@ -104,6 +104,7 @@ func (d *Dir) receiveSnapshot(task *replica.SnapshotWriteTask) (int64, *replica.
 		}
 	}
 	if len(task.Data) > 0 {
+		rc.file.WriteThrough(task.Paced)
 		if err := rc.file.Write(task.Offset, task.Data); err != nil {
 			return 0, nil, err
 		}

@@ -16,9 +16,6 @@ type Spool struct {
 	folder        valuefile.Folder
 }
 
-// spoolFlush is the number of written bytes after which they leave the page cache, which counts toward a cgroup.
-const spoolFlush = 4 << 20
-
 // NewSpool returns an empty spool. Only one goroutine at a time may call it.
 func (d *Dir) NewSpool() (*Spool, error) {
 	path := filepath.Join(d.snapshotPath(), "spool")
@@ -39,7 +36,7 @@ func (s *Spool) Write(b []byte) (int, error) {
 	}
 	n, err := s.file.WriteAt(b, s.size)
 	s.size += int64(n)
-	if err == nil && s.size-s.flushed >= spoolFlush {
+	if err == nil && s.size-s.flushed >= vfs.FlushStep { // unwritten pages count toward a cgroup
 		err = s.file.StartFlush(s.flushed, s.size)
 		s.flushed = s.size
 	}

@@ -231,6 +231,8 @@ type SnapshotWriteTask struct {
 	Snapshot SnapshotInfo
 	Offset   int64
 	Data     []byte
+	// Paced means that the replica spaces the pieces by the time of their writes. That time must then include the disk's.
+	Paced bool
 }
 
 // LoadedSnapshot is a snapshot that is durable, verified and loaded.

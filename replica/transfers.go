@@ -25,8 +25,8 @@ func (o *outbox) forTransfers() transfer.Outbox {
 		Read: func(to paxos.ReplicaID, slot paxos.Slot, offset int64, limit int) {
 			o.SnapshotReads = append(o.SnapshotReads, SnapshotReadTask{For: to, Slot: slot, Offset: offset, Limit: limit})
 		},
-		Write: func(s paxos.SnapshotID, offset int64, data []byte) {
-			o.SnapshotWrite = &SnapshotWriteTask{Snapshot: SnapshotInfo(s), Offset: offset, Data: data}
+		Write: func(s paxos.SnapshotID, offset int64, data []byte, paced bool) {
+			o.SnapshotWrite = &SnapshotWriteTask{Snapshot: SnapshotInfo(s), Offset: offset, Data: data, Paced: paced}
 		},
 	}
 }

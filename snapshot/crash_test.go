@@ -147,7 +147,7 @@ func TestFailedCreateChangesNothing(t *testing.T) {
 	d := vfs.NewMem()
 	_, err := createOf(d, 10, old...)
 	require.NoError(t, err)
-	_, err = createOf(failing(d, vfs.OpFlush, 1), 20, noise(2, flushEvery+1))
+	_, err = createOf(failing(d, vfs.OpFlush, 1), 20, noise(2, vfs.FlushStep+1))
 	for step := 1; err != nil || step < 10; step++ {
 		require.ErrorIs(t, err, errInjected)
 		require.Len(t, filesOf(t, d), 1, "step %d", step)

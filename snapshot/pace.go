@@ -7,10 +7,6 @@ import (
 	"diskv/internal/vfs"
 )
 
-// flushEvery is the number of bytes between two calls of StartFlush. About twice as many
-// are on their way to the disk at any time.
-const flushEvery = 4 << 20
-
 // pacer writes a growing file to the disk in regular steps.
 type pacer struct {
 	f       vfs.File
@@ -20,7 +16,7 @@ type pacer struct {
 // wrote notes the new length of the file.
 func (p *pacer) wrote(end int64) error {
 	from := p.started
-	if end-from < flushEvery {
+	if end-from < vfs.FlushStep {
 		return nil
 	}
 	p.started = end

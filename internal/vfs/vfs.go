@@ -33,6 +33,10 @@ type FS interface {
 	FreeBytes(path string) (int64, error)
 }
 
+// FlushStep is the number of bytes after which a growing file calls [File.StartFlush]. An fsync of the log waits for
+// all bytes on their way to the disk, which are up to two steps. Smaller steps cost throughput.
+const FlushStep = 1 << 20
+
 // File is an open file.
 type File interface {
 	io.ReaderAt

@@ -26,6 +26,7 @@ type Offer struct {
 // Incoming is the receiving side of a transfer. Only one goroutine may use it at a time. After an error it must be closed.
 type Incoming struct {
 	disk     *valuefile.Disk
+	fs       *writeThroughFS // for the arriving files
 	offer    Offer
 	sweep    func() error
 	offset   int64 // without the part in snapshot
@@ -42,7 +43,7 @@ type Incoming struct {
 
 // Receive starts or resumes a transfer. When a manifest has replaced that of an earlier transfer, it calls sweep.
 func Receive(disk *valuefile.Disk, o Offer, sweep func() error) (*Incoming, error) {
-	in := &Incoming{disk: disk, offer: o, sweep: sweep}
+	in := &Incoming{disk: disk, fs: &writeThroughFS{FS: disk.FS}, offer: o, sweep: sweep}
 	if m, err := storedManifest(disk.Folder); err == nil && m.Slot == o.Slot && m.Size() == o.Size {
 		return in, nil // beginSnapshot would take the size for that of another snapshot, and drop the received part
 	}
@@ -51,7 +52,7 @@ func Receive(disk *valuefile.Disk, o Offer, sweep func() error) (*Incoming, erro
 
 // beginSnapshot takes the rest of the string for the snapshot.
 func (in *Incoming) beginSnapshot() (err error) {
-	in.snapshot, err = snapshot.Receive(in.disk.FS, in.disk.Dir, in.offer.Slot, in.offer.Digest, in.offer.Size-in.offset)
+	in.snapshot, err = snapshot.Receive(in.fs, in.disk.Dir, in.offer.Slot, in.offer.Digest, in.offer.Size-in.offset)
 	in.LoadWith(in.load)
 	return err
 }
@@ -63,6 +64,9 @@ func (in *Incoming) LoadWith(load func(*snapshot.Reader)) {
 		in.snapshot.LoadWith(load)
 	}
 }
+
+// WriteThrough sets whether later writes wait for the disk; see [writeThroughFS].
+func (in *Incoming) WriteThrough(on bool) { in.fs.on = on }
 
 // Offer identifies the transfer.
 func (in *Incoming) Offer() Offer { return in.offer }
@@ -161,7 +165,7 @@ func (in *Incoming) writeFile(chunk []byte) (err error) {
 			in.offset += info.Size
 			return in.endFile(info, func() error { return nil })
 		}
-		in.file, err = in.disk.Receive(info)
+		in.file, err = in.disk.Receive(in.fs, info)
 		if err != nil {
 			return err
 		}

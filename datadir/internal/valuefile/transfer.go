@@ -28,9 +28,12 @@ type Incoming struct {
 	out  *output
 }
 
-// Receive begins a file that will replace any other copy. The caller must keep it from sweeps.
-func (d *Disk) Receive(info cold.FileInfo) (*Incoming, error) {
-	out, err := d.create(info.ID.String() + Suffix + suffixPart)
+// Receive begins a file that will replace any other copy, and writes it through a wrapper of the disk's file system.
+// The caller must keep it from sweeps.
+func (d *Disk) Receive(fsys vfs.FS, info cold.FileInfo) (*Incoming, error) {
+	folder := d.Folder
+	folder.FS = fsys
+	out, err := folder.create(info.ID.String() + Suffix + suffixPart)
 	if err != nil {
 		return nil, err
 	}

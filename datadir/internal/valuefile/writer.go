@@ -12,9 +12,6 @@ import (
 	"diskv/internal/vfs"
 )
 
-// flushBytes is the number of bytes between two calls of StartFlush. Without them the final fsync would delay those of the log.
-const flushBytes = 4 << 20
-
 // Folder is a directory for value files.
 type Folder struct {
 	FS  vfs.FS
@@ -55,7 +52,7 @@ func (o *output) Write(b []byte) (int, error) {
 	}
 	n, err := o.file.WriteAt(b, o.size)
 	o.size += int64(n)
-	if err == nil && o.size-o.flushed >= flushBytes {
+	if err == nil && o.size-o.flushed >= vfs.FlushStep {
 		err = o.file.StartFlush(o.flushed, o.size)
 		o.flushed = o.size
 	}

@@ -17,7 +17,7 @@ type pace struct {
 
 const (
 	// slowdown is that multiple.
-	slowdown = 2
+	slowdown = 3
 	// spanBytes is the amount over which the speed is measured. Single steps may only reach a buffer.
 	spanBytes = 8 << 20
 	// slack is the delay of a step that later ones may make up for.

@@ -204,7 +204,7 @@ func (r *Receiver) write(f *Facts, offset int64, data []byte) {
 	in.busy = true
 	in.writing = len(data)
 	in.began = f.Now
-	r.out.Write(in.Snapshot, offset, data)
+	r.out.Write(in.Snapshot, offset, data, f.Busy || f.Limit > 0)
 }
 
 // Written takes the offset after a write that has not completed the copy. It returns true for the first one of a copy.

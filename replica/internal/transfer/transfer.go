@@ -57,7 +57,7 @@ func Window(memoryLimit uint64) int64 {
 type Outbox struct {
 	Send  func(paxos.ReplicaID, paxos.Message)
 	Read  func(to paxos.ReplicaID, slot paxos.Slot, offset int64, limit int) // [Sender.OnRead] answers
-	Write func(s paxos.SnapshotID, offset int64, data []byte)                // [Receiver.Written] answers
+	Write func(s paxos.SnapshotID, offset int64, data []byte, paced bool)    // [Receiver.Written] answers
 	Event func(text string, attrs ...any)
 	Warn  func(text string, attrs ...any)
 }

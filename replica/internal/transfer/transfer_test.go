@@ -101,7 +101,8 @@ func (l *link) read(to paxos.ReplicaID, slot paxos.Slot, offset int64, limit int
 	l.after(200*time.Microsecond, func() { l.sender.OnRead(l.at(0), to, slot, offset, data, nil) })
 }
 
-func (l *link) write(_ paxos.SnapshotID, offset int64, data []byte) {
+func (l *link) write(_ paxos.SnapshotID, offset int64, data []byte, paced bool) {
+	require.Equal(l.t, l.facts[1].Busy || l.facts[1].Limit > 0, paced)
 	if len(data) > 0 {
 		require.Equal(l.t, l.offset, offset)
 		require.EqualValues(l.t, offset%251, data[0])
