@@ -39,7 +39,8 @@ It needs them to find its group after a lost disk. A former single node would st
 	}), g.forcing(g.waiting(&cobra.Command{
 		Use: "remove ID [ADDRESS]", Short: "Remove a member", Args: cli.Arguments(1, 2), RunE: g.changing(g.remove),
 		Long: `Remove a member. If it leads, it hands over first. Its process ends, and its directory cannot
-be used again. With ADDRESS, a member that has the id at another address stays.
+be used again. Under --await-place the process waits for a new place instead.
+With ADDRESS, a member that has the id at another address stays.
 
 A group of two stops when one member dies. --force then lets the other one go on alone. The
 machine of the removed member must stay off: if it only was cut off, and the same is done

@@ -40,7 +40,7 @@ func TestPagesAreMadeFromTheNumbers(t *testing.T) {
 		},
 		readmeFile: {
 			"before\n" + readmeBegin + "\n| | diskv | Valkey with WAITAOF | Valkey | etcd |\n",
-			"| diskv's throughput relative to it |  | 1.2× | 0.67× | 5.0× |\n",
+			"| diskv's throughput, as a multiple of this system's |  | 1.2× | 0.67× | 5.0× |\n",
 			"| 2.0 and 4.0 ms | 4.0 and 8.0 ms | 6.0 and 12 ms |  |\n",
 			readmeEnd + "after\n",
 		},
