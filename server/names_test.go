@@ -70,59 +70,75 @@ func TestGroupOutlastsASilentNameServer(t *testing.T) {
 // Connections on loopback come from 127.0.0.1, so the member moves there. Its old address accepts, and stays silent.
 func TestMemberAtANewAddressIsBackAtOnce(t *testing.T) {
 	bubble.Parallel(t)
-	bubble.Test(t, func(t *testing.T) {
-		previous := names.Shared().Use(func(context.Context, string) ([]net.IPAddr, error) {
-			return []net.IPAddr{{IP: net.IPv4(127, 0, 0, 2)}}, nil
-		})
-		t.Cleanup(func() { names.Shared().Use(previous) })
-		free, err := process.FreePorts(3)
-		require.NoError(t, err)
-		var hosts, peers, ports []string
-		for i, addr := range free {
-			_, port, _ := net.SplitHostPort(addr)
-			hosts = append(hosts, fmt.Sprintf("pod%d.test", i))
-			peers = append(peers, hosts[i]+":"+port)
-			ports = append(ports, port)
-		}
-		dir := filepath.Join(t.TempDir(), "tls")
-		require.NoError(t, certs.Generate(dir, hosts...))
-		config, err := certs.In(dir, "client").Load()
-		require.NoError(t, err)
-		config.ServerName = hosts[0]
-		g := newGroup(t, 3, withTLS(dir), func(o *server.Options) { o.Peers, o.Listen, o.Bootstrap = peers, "127.0.0.2:"+ports[o.Index], false })
-		for i := range peers {
-			g.start(i)
-		}
-		ask := func(i int, request string) string { return overTLS(g.opts[i].Listen, config, request+"\r\n") }
-		require.Eventually(t, func() bool { return ask(0, "DISKV.INIT") == "+OK\r\n" }, patience, 10*time.Millisecond)
-		g.awaitReady()
+	bubble.Run(t, "with TLS", func(t *testing.T) { moveMember(t, true) })
+	bubble.Run(t, "without TLS", func(t *testing.T) { moveMember(t, false) })
+}
 
-		moved := g.follower()
-		g.stop(moved)
-		stranger, err := sockets.Listen("tcp", g.opts[moved].Listen)
-		require.NoError(t, err)
-		defer stranger.Close()
-		time.Sleep(300 * time.Millisecond) // the others dial the stranger
-		g.opts[moved].Listen = "127.0.0.1:" + ports[moved]
-		g.start(moved)
-		began := time.Now()
-		require.Eventually(t, func() bool { return ask(moved, "SET k v") == "+OK\r\n" }, patience, 10*time.Millisecond)
-
-		subscriber, err := dialTLS(g.opts[moved].Listen, config)
-		require.NoError(t, err)
-		defer subscriber.Close()
-		require.NoError(t, subscriber.SetDeadline(time.Now().Add(patience)))
-		_, err = io.WriteString(subscriber, "CLIENT SETNAME moved\r\nSUBSCRIBE news\r\n")
-		require.NoError(t, err)
-		for _, other := range []int{(moved + 1) % 3, (moved + 2) % 3} {
-			require.Eventually(t, func() bool { return strings.Contains(ask(other, "CLIENT LIST"), "name=moved") }, patience, 50*time.Millisecond)
-			require.Eventually(t, func() bool { return ask(other, "PUBLISH news hello") == ":1\r\n" }, patience, 50*time.Millisecond)
-		}
-		for lines := bufio.NewScanner(subscriber); lines.Text() != "hello"; {
-			require.True(t, lines.Scan(), "no message arrives")
-		}
-		if !bubble.Real {
-			require.Less(t, time.Since(began), 3*time.Second)
-		}
+func moveMember(t *testing.T, encrypted bool) {
+	t.Helper()
+	previous := names.Shared().Use(func(context.Context, string) ([]net.IPAddr, error) {
+		return []net.IPAddr{{IP: net.IPv4(127, 0, 0, 2)}}, nil
 	})
+	t.Cleanup(func() { names.Shared().Use(previous) })
+	free, err := process.FreePorts(3)
+	require.NoError(t, err)
+	var hosts, peers, ports []string
+	for i, addr := range free {
+		_, port, _ := net.SplitHostPort(addr)
+		hosts = append(hosts, fmt.Sprintf("pod%d.test", i))
+		peers = append(peers, hosts[i]+":"+port)
+		ports = append(ports, port)
+	}
+	dir := filepath.Join(t.TempDir(), "tls")
+	require.NoError(t, certs.Generate(dir, hosts...))
+	config, err := certs.In(dir, "client").Load()
+	require.NoError(t, err)
+	config.ServerName = hosts[0]
+	secure := withTLS(dir)
+	dial := func(addr string) (net.Conn, error) { return dialTLS(addr, config) }
+	if !encrypted {
+		secure = func(o *server.Options) { o.ClusterSecret, o.Forward = clusterSecret, true }
+		dial = func(addr string) (net.Conn, error) { return sockets.Dial("tcp", addr) }
+	}
+	g := newGroup(t, 3, secure, func(o *server.Options) { o.Peers, o.Listen, o.Bootstrap = peers, "127.0.0.2:"+ports[o.Index], false })
+	for i := range peers {
+		g.start(i)
+	}
+	ask := func(i int, request string) string {
+		c, err := dial(g.opts[i].Listen)
+		if err != nil {
+			return err.Error()
+		}
+		return askAndQuit(c, request+"\r\n")
+	}
+	require.Eventually(t, func() bool { return ask(0, "DISKV.INIT") == "+OK\r\n" }, patience, 10*time.Millisecond)
+	g.awaitReady()
+
+	moved := g.follower()
+	g.stop(moved)
+	stranger, err := sockets.Listen("tcp", g.opts[moved].Listen)
+	require.NoError(t, err)
+	defer stranger.Close()
+	time.Sleep(300 * time.Millisecond) // the others dial the stranger
+	g.opts[moved].Listen = "127.0.0.1:" + ports[moved]
+	g.start(moved)
+	began := time.Now()
+	require.Eventually(t, func() bool { return ask(moved, "SET k v") == "+OK\r\n" }, patience, 10*time.Millisecond)
+
+	subscriber, err := dial(g.opts[moved].Listen)
+	require.NoError(t, err)
+	defer subscriber.Close()
+	require.NoError(t, subscriber.SetDeadline(time.Now().Add(patience)))
+	_, err = io.WriteString(subscriber, "CLIENT SETNAME moved\r\nSUBSCRIBE news\r\n")
+	require.NoError(t, err)
+	for _, other := range []int{(moved + 1) % 3, (moved + 2) % 3} {
+		require.Eventually(t, func() bool { return strings.Contains(ask(other, "CLIENT LIST"), "name=moved") }, patience, 50*time.Millisecond)
+		require.Eventually(t, func() bool { return ask(other, "PUBLISH news hello") == ":1\r\n" }, patience, 50*time.Millisecond)
+	}
+	for lines := bufio.NewScanner(subscriber); lines.Text() != "hello"; {
+		require.True(t, lines.Scan(), "no message arrives")
+	}
+	if !bubble.Real {
+		require.Less(t, time.Since(began), 3*time.Second)
+	}
 }

@@ -58,6 +58,11 @@ func overTLS(addr string, config *tls.Config, request string) string {
 	if err != nil {
 		return err.Error()
 	}
+	return askAndQuit(c, request)
+}
+
+// askAndQuit sends a request, and closes the connection. It returns the replies, or the error.
+func askAndQuit(c net.Conn, request string) string {
 	defer c.Close()
 	_ = c.SetDeadline(time.Now().Add(patience))
 	_, _ = io.WriteString(c, request+"QUIT\r\n")

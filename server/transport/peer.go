@@ -117,7 +117,9 @@ func (p *peer) run() {
 				if persistent && !p.t.admitted.Load() {
 					p.t.o.InUse(p.index, refused.reason)
 				}
-				delay = min(delay, inUseDelay)
+				if !persistent {
+					delay = min(delay, inUseDelay)
+				}
 			}
 			p.wait(delay, p.kick)
 			delay = min(2*delay, longestDelay)

@@ -109,9 +109,7 @@ func (s *search) open(ctx context.Context, target string) (net.Conn, error) {
 		return nil, err
 	}
 	if target != address {
-		// Without a proof for the IP address, only the owner of the name accepts. Another member there gets no
-		// hello, which it would take for a sign that it is misplaced.
-		return o.Credentials.present(ctx, conn, address, address)
+		return o.Credentials.presentAtHint(ctx, conn, address)
 	}
 	s.resolved.Store(new(names.Endpoint(conn.RemoteAddr()).String()))
 	defer s.resolved.Store(nil)

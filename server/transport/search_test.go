@@ -1,6 +1,9 @@
 package transport
 
 import (
+	"crypto/sha256"
+	"io"
+	"net"
 	"strings"
 	"testing"
 	"time"
@@ -85,6 +88,44 @@ func TestHintAtAnotherMemberGetsNoHello(t *testing.T) {
 		w.point(1, second.ip)
 		w.requireWhole(first, second)
 	})
+}
+
+// A stranger listens at the address from which the connections of member 1 come.
+func TestStrangerAtAHintCannotRelayTheChallenge(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		w := newWorld(t, 2)
+		listener := w.stranger(1)
+		hint, _, _ := net.SplitHostPort(listener.Addr().String())
+		w.point(1, "")
+		w.boot(0, inDNS)
+		second := w.boot(1, func(_ *world, _ int, m *machine) { m.source, m.local = hint, hint })
+		for proofs := []byte(nil); proofs == nil; { // on an overloaded machine, either side may give up
+			dialler, err := listener.Accept()
+			require.NoError(t, err)
+			acceptor := dialRaw(t, second.member, nil)
+			proofs = relayChallenges(dialler, acceptor)
+			_, err = exchange(acceptor, proofs, sha256.Size)
+			require.NoError(t, dialler.Close())
+			require.Error(t, err, "the stranger is admitted as a member")
+		}
+	})
+}
+
+// relayChallenges passes each side's challenge to the other. It returns the dialler's proofs, or nil.
+func relayChallenges(dialler, acceptor net.Conn) []byte {
+	challenge := make([]byte, challengeSize)
+	if _, err := io.ReadFull(dialler, challenge); err != nil {
+		return nil
+	}
+	challenge, err := exchange(acceptor, challenge, challengeSize)
+	if err != nil {
+		return nil
+	}
+	proofs, err := exchange(dialler, challenge, 2*sha256.Size)
+	if err != nil {
+		return nil
+	}
+	return proofs
 }
 
 func TestOnlyTheSecretGivesHints(t *testing.T) {

@@ -27,6 +27,8 @@ import (
 // A proof is the HMAC-SHA256 of both challenges and its text. The acceptor proves nothing
 // to an unauthenticated peer, which could otherwise test guesses offline. It must have one of the two
 // addresses. So another process at the address of a stopped member cannot relay a challenge.
+//
+// At a hint without TLS, both proofs are for a [boundAddress]. The acceptor must then have both of its parts.
 type Secret string
 
 const (
@@ -81,6 +83,9 @@ func (s Secret) Prove(ctx context.Context, conn net.Conn, address string) error 
 // socketAddress returns the remote address of a connection as its acceptor prints it.
 func socketAddress(conn net.Conn) string { return fmt.Sprint(conn.RemoteAddr()) }
 
+// boundAddress returns the text of a proof that is valid only for the owner of an address, and only at one socket.
+func boundAddress(address, socket string) string { return address + "@" + socket }
+
 // proveFor is [Secret.Prove] with the text of the second proof, which is normally the remote address of the socket.
 func (s Secret) proveFor(ctx context.Context, conn net.Conn, address, socket string) error {
 	if s == "" {
@@ -132,12 +137,13 @@ func (s Secret) VerifyAny(conn net.Conn, addresses ...string) bool {
 	if err != nil {
 		return false
 	}
+	first, second, socket := proofs[:sha256.Size], proofs[sha256.Size:], conn.LocalAddr().String()
 	for _, line := range s.Lines() {
+		proves := func(proof []byte, text string) bool { return hmac.Equal(proof, line.proof(other, own, "D"+text)) }
 		dialled := func(address string) bool {
-			return hmac.Equal(proofs[:sha256.Size], line.proof(other, own, "D"+address))
+			return proves(first, address) || proves(first, boundAddress(address, socket))
 		}
-		if slices.ContainsFunc(addresses, dialled) ||
-			hmac.Equal(proofs[sha256.Size:], line.proof(other, own, "D"+conn.LocalAddr().String())) {
+		if slices.ContainsFunc(addresses, dialled) || proves(second, socket) {
 			_, err = conn.Write(line.proof(other, own, "A"))
 			return err == nil
 		}

@@ -72,6 +72,19 @@ func (c Credentials) Present(ctx context.Context, conn net.Conn, address string)
 	return c.present(ctx, conn, address, socketAddress(conn))
 }
 
+// presentAtHint is [Credentials.Present] on a connection to a hint, where anyone may listen.
+//
+// It gives no proof for the socket address alone, so only the owner of the name accepts. Another member there gets no
+// hello, which it would take for a sign that it is misplaced. It gives a proof for the name alone only after a
+// certificate for that name, because a stranger could relay that proof to the owner.
+func (c Credentials) presentAtHint(ctx context.Context, conn net.Conn, address string) (net.Conn, error) {
+	if c.Certificates != nil {
+		return c.present(ctx, conn, address, address)
+	}
+	bound := boundAddress(address, socketAddress(conn))
+	return conn, c.Secret.proveFor(ctx, conn, bound, bound)
+}
+
 // present is [Credentials.Present] with the last argument of [Secret.proveFor].
 func (c Credentials) present(ctx context.Context, conn net.Conn, address, socket string) (_ net.Conn, err error) {
 	if c.Certificates != nil {

@@ -9,6 +9,7 @@ import (
 	"net"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -374,6 +375,27 @@ func TestSecondProcessWithAnIndexIsRefused(t *testing.T) {
 		require.NoError(t, b.Send(0, LaneBulk, []byte("as before")))
 		require.Eventually(t, func() bool { return a.received() == 1 }, patience, often)
 		require.Zero(t, a.losses()+b.losses(), "a healthy connection was broken")
+	})
+}
+
+// A process that was admitted once does not stop when its index is in use.
+func TestProcessWhoseIndexStaysInUseBacksOff(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		a, _ := pair(t, "tcp", func(o *Options) { o.PeerTimeout = 2 * patience })
+		var last time.Time
+		var backedOff atomic.Bool
+		second := start(t, []string{a.o.Peers[0], addresses(t, "tcp", 1)[0]}, 1, func(o *Options) {
+			o.PeerTimeout = 300 * time.Millisecond
+			o.Dial = func(ctx context.Context, address string) (net.Conn, error) {
+				if !last.IsZero() && time.Since(last) >= longestDelay/2 {
+					backedOff.Store(true)
+				}
+				last = time.Now()
+				return Dial(ctx, address)
+			}
+		})
+		second.admitted.Store(true)
+		require.Eventually(t, backedOff.Load, patience, often)
 	})
 }
 
