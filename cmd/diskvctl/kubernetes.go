@@ -180,6 +180,6 @@ acknowledged without the survivor are lost.`,
 func (k *kubernetesCommands) startCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "start", Short: "Start the members after a restore that was given up", Args: cli.Arguments(0, 0),
-		RunE: k.withTools(func(ctx context.Context, t *kube.Tools, _ []string) error { return t.Start(ctx) }),
+		RunE: k.withTools(func(ctx context.Context, t *kube.Tools, _ []string) error { return t.Resume(ctx) }),
 	}
 }

@@ -137,6 +137,15 @@ func (t *Tools) freeVolumes(ctx context.Context) error {
 	return t.endVolumeJobs(ctx)
 }
 
+// Resume starts the members after a restore that was given up. It first ends the jobs of that restore: they outlive an
+// interrupted command, and would replace the data that the operator now wants to keep.
+func (t *Tools) Resume(ctx context.Context) error {
+	if err := t.endVolumeJobs(ctx); err != nil {
+		return fmt.Errorf("no member was started: %w; if its node is dead, delete that pod with --force", err)
+	}
+	return t.Start(ctx)
+}
+
 // endVolumeJobs deletes the jobs that mount the volume of a member, and waits until their pods are gone.
 func (t *Tools) endVolumeJobs(ctx context.Context) error {
 	selector := volumeLabel + "%3D" + t.Name

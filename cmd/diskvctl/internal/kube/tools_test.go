@@ -152,6 +152,26 @@ func TestRestoreChecksBeforeItStops(t *testing.T) {
 	})
 }
 
+func TestResumeEndsTheJobsOfAnInterruptedRestore(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSite(t)
+		s.outcome = func(command string) (string, int) {
+			if strings.HasSuffix(command, "--check") {
+				return `{"slot": 42}`, 0
+			}
+			return "", -1
+		}
+		require.ErrorContains(t, s.tools.Restore(aWhile(t), Restore{From: "/b", At: "end", Apply: true}), "the members stay stopped")
+		require.Len(t, s.keys("jobs/"), 3)
+
+		s.changes = nil
+		require.NoError(t, s.tools.Resume(t.Context()))
+		require.Equal(t, []string{"DELETE jobs", "PATCH " + theSet}, s.changes[:2])
+		require.Empty(t, s.keys("jobs/"))
+		require.Equal(t, "3", s.replicas())
+	})
+}
+
 func TestRecoveryChangesTheSurvivorLast(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, failing := newSite(t), "nothing"
