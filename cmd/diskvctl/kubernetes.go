@@ -127,7 +127,7 @@ The new pod copies the data from the other members.`,
 			return t.Replace(ctx, args, force, k.wait)
 		}),
 	}
-	cmd.Flags().BoolVar(&force, "force", false, "also if the pod is ready, or the other members are no majority")
+	cmd.Flags().BoolVar(&force, "force", false, "also if the pod is ready, or the other members are no majority, but not both")
 	return cmd
 }
 

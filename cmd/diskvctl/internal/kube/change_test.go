@@ -126,7 +126,9 @@ func TestReplaceWorksOnADeadNode(t *testing.T) {
 		replace := func(force bool, names ...string) error { return c.Replace(t.Context(), names, force, time.Minute) }
 		require.ErrorContains(t, replace(true, "diskv-2", "diskv-3"), `"diskv-3" is no member`)
 		require.ErrorContains(t, replace(false, "diskv-2"), "diskv-2 is ready")
+		require.ErrorContains(t, replace(true, "diskv-1", "diskv-2"), "the other members are no majority")
 		c.setReady(1, "False")
+		require.ErrorContains(t, replace(true, "diskv-1", "diskv-2"), "diskv-2 is ready, and the other members are no majority")
 		c.setReady(2, "False")
 		require.ErrorContains(t, replace(false, "diskv-2"), "only 1 of 3 members are ready")
 		require.Empty(t, c.changes)

@@ -10,6 +10,7 @@ import (
 )
 
 // Replace gives pods new, empty volumes. Without force, the other members must be a ready majority.
+// Even with force, it never takes the majority from a group that serves.
 func (r *Release) Replace(ctx context.Context, names []string, force bool, limit time.Duration) error {
 	set, err := r.statefulSet(ctx)
 	if err != nil {
@@ -27,14 +28,21 @@ func (r *Release) Replace(ctx context.Context, names []string, force bool, limit
 		}
 		lost = append(lost, i)
 	}
-	ready := 0
+	ready, serving := 0, "" // the ready members that stay, and a ready one that would lose its volume
 	for i, p := range all {
-		if p.ready() && slices.Contains(lost, i) && !force {
-			return fmt.Errorf("%s is ready, so nothing was changed: if its node has just died, repeat the command in a minute", r.podName(i))
-		}
-		if p.ready() && i < set.members() {
+		switch {
+		case !p.ready():
+		case slices.Contains(lost, i):
+			serving = r.podName(i)
+		case i < set.members():
 			ready++
 		}
+	}
+	if serving != "" && !force {
+		return fmt.Errorf("%s is ready, so nothing was changed: if its node has just died, repeat the command in a minute", serving)
+	}
+	if serving != "" && ready < paxos.Quorum(set.members()) {
+		return fmt.Errorf("%s is ready, and the other members are no majority, so nothing was changed: if its node has just died, repeat the command in a minute", serving)
 	}
 	if ready < paxos.Quorum(set.members()) && !force {
 		return fmt.Errorf("only %d of %d members are ready, so this volume may have the only copy of some writes, and nothing was changed:"+
