@@ -188,8 +188,9 @@ func bestSurvivor(all []member) (best kube.Survivor, _ error) {
 		return best, errors.New("the group serves, and needs no recovery")
 	}
 	if i := slices.IndexFunc(all, isUnreachable); i >= 0 {
-		return best, fmt.Errorf("%s does not answer, and may have the newest writes (%s): if its volume is gone for good, run diskvctl kubernetes replace --force first",
-			all[i].address, all[i].failure())
+		// In a group that has changed its members, an empty pod listens only after a leader has given it a place.
+		return best, fmt.Errorf("%s does not answer, and may have the newest writes (%s): if its volume is gone for good, run diskvctl kubernetes replace --force first;"+
+			" if you have done that, give --survivor with a pod that has kept its volume", all[i].address, all[i].failure())
 	}
 	intact := 0
 	for i, m := range all {

@@ -250,6 +250,7 @@ func TestChartRecoversFromALostMajority(t *testing.T) {
 			require.NoError(t, os.RemoveAll(g.Options[i].Dir))
 		}
 		refuses("may have the newest writes")
+		refuses("give --survivor")
 		g.Run(0)
 		g.Run(2)
 		eventually(t, func(c *assert.CollectT) {
