@@ -16,6 +16,9 @@ import (
 	"diskv/internal/certs"
 )
 
+// repairHint ends the refusals that a broken group gives to its own repair. Only the hook changes the members.
+const repairHint = "; if this change repairs a broken group, keep the value members and add --no-hooks"
+
 // checkCommand returns the command of the hook that precedes an upgrade or a rollback. The job has the
 // settings and files that the members will have. Its failure stops Helm before any pod stops.
 func (j *chartJobs) checkCommand() *cobra.Command {
@@ -65,7 +68,7 @@ func (j *chartJobs) checkChange(cmd *cobra.Command, c *kube.Change, r *kube.Rele
 	}
 	if c.TLS {
 		if err := checkCertificate(j.tlsFiles, wanted); err != nil {
-			return fmt.Errorf("tlsSecret: %w", err)
+			return fmt.Errorf("tlsSecret: %w%s", err, repairHint)
 		}
 	}
 	if out, err := exec.CommandContext(ctx, diskvd[0], append(diskvd[1:], "--check")...).CombinedOutput(); err != nil {
@@ -85,7 +88,10 @@ func (j *chartJobs) checkChange(cmd *cobra.Command, c *kube.Change, r *kube.Rele
 		return err
 	}
 	// New members get their pods only after this job, so it does not wait for them.
-	return (&chosenGroup{app: j.app}).set(cmd, wanted)
+	if err := (&chosenGroup{app: j.app}).set(cmd, wanted); err != nil {
+		return fmt.Errorf("%w%s", err, repairHint)
+	}
+	return nil
 }
 
 // checkCertificate returns an error unless members with these files would trust each other at all addresses.
@@ -128,7 +134,7 @@ func (a *app) checkAdmission(ctx context.Context) (refusal error) {
 			return conn.Close()
 		}
 		if !silent {
-			refusal = fmt.Errorf("a restarted member could not talk to %s (%w): change the cluster secret or the CA in the steps of docs/security.md#rotation", address, err)
+			refusal = fmt.Errorf("a restarted member could not talk to %s (%w): change the cluster secret or the CA in the steps of docs/security.md#rotation%s", address, err, repairHint)
 		}
 	}
 	return refusal

@@ -19,7 +19,6 @@ import (
 	"diskv/internal/acl"
 	"diskv/internal/certs"
 	"diskv/internal/cli"
-	"diskv/internal/health"
 	"diskv/internal/sockets"
 	"diskv/paxos"
 )
@@ -182,7 +181,7 @@ func (a *app) probeUntilAllAnswer(ctx context.Context) []member {
 	}
 }
 
-// bestSurvivor returns the member with the highest slot. It refuses as long as there is a way without a loss.
+// bestSurvivor returns the member whose data begins the new group. It refuses as long as there is a way without a loss.
 func bestSurvivor(all []member) (best kube.Survivor, _ error) {
 	if readyCount(all) > 0 {
 		return best, errors.New("the group serves, and needs no recovery")
@@ -192,23 +191,45 @@ func bestSurvivor(all []member) (best kube.Survivor, _ error) {
 		return best, fmt.Errorf("%s does not answer, and may have the newest writes (%s): if its volume is gone for good, run diskvctl kubernetes replace --force first;"+
 			" if you have done that, give --survivor with a pod that has kept its volume", all[i].address, all[i].failure())
 	}
-	intact := 0
+	var intact []survivorLog
 	for i, m := range all {
 		if m.err != nil || m.role() == "recovering" || m.role() == "forming" {
 			continue
 		}
-		if last := health.ReadInfo(m.info).Last; intact == 0 || last > best.Slot {
-			best = kube.Survivor{Index: i, Slot: last}
-		}
-		intact++
+		intact = append(intact, survivorLog{index: i, commit: m.number("slot_commit"), last: m.number("slot_last"), promised: m.info["ballot"]})
 	}
 	switch {
-	case intact == 0:
+	case len(intact) == 0:
 		return best, errors.New("no member has its data: use diskvctl kubernetes restore")
-	case intact >= paxos.Quorum(len(all)):
+	case len(intact) >= paxos.Quorum(len(all)):
 		return best, errors.New("a majority has its data, so the group needs no recovery: see diskvctl status")
 	}
-	return best, nil
+	return coveringSurvivor(intact)
+}
+
+// survivorLog is what INFO says about the log of a member that has kept its volume.
+type survivorLog struct {
+	index        int
+	commit, last uint64
+	promised     string // a ballot
+}
+
+// covers reports whether l knows all slots of other as chosen, or INFO shows no difference between the two.
+func (l survivorLog) covers(other survivorLog) bool {
+	return l.commit >= other.last || l.commit == other.commit && l.last == other.last && l.promised == other.promised
+}
+
+// coveringSurvivor returns a survivor that covers all others. The longest log is not enough: it may end with the stale
+// entries of a deposed leader, where a shorter one has acknowledged writes. INFO lacks the ballots that would tell.
+func coveringSurvivor(all []survivorLog) (kube.Survivor, error) {
+	var logs []string
+	for _, l := range all {
+		if !slices.ContainsFunc(all, func(other survivorLog) bool { return !l.covers(other) }) {
+			return kube.Survivor{Index: l.index, Slot: int64(l.last)}, nil
+		}
+		logs = append(logs, fmt.Sprintf("pod %d has slot_commit %d, slot_last %d, ballot %s", l.index, l.commit, l.last, l.promised))
+	}
+	return kube.Survivor{}, fmt.Errorf("the logs of the survivors differ (%s): choose one with --survivor, as in docs/kubernetes.md#a-majority-is-lost", strings.Join(logs, "; "))
 }
 
 // handover adds the flags of a handover to a command, and returns the function that completes it.
@@ -246,7 +267,7 @@ func (j *chartJobs) offerCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if err := h.Prepare(*members); err != nil {
+		if err := h.Prepare(*members, j.Out); err != nil {
 			return err
 		}
 		listener, err := sockets.Listen("tcp", net.JoinHostPort("", strconv.Itoa(kube.HandoverPort)))

@@ -201,6 +201,7 @@ func TestChartRefusesWhatTheGroupCannotTake(t *testing.T) {
 		j.write("secret", "another-secret-of-the-pods")
 		eventually(t, func(c *assert.CollectT) {
 			assert.ErrorContains(c, j.app().checkAdmission(t.Context()), "a restarted member could not talk to")
+			assert.ErrorContains(c, j.app().checkAdmission(t.Context()), "--no-hooks")
 		})
 		for i := range 3 {
 			g.Stop(i)
@@ -269,9 +270,18 @@ func TestChartRecoversFromALostMajority(t *testing.T) {
 		for i := range 3 {
 			g.Stop(i)
 		}
-		require.ErrorContains(t, handover(1, podsSecret).Prepare(5), "has 3 voters")
-		require.NoError(t, handover(1, podsSecret).Prepare(3))
-		require.NoError(t, handover(1, podsSecret).Prepare(3), "after an interruption")
+		require.ErrorContains(t, handover(1, podsSecret).Prepare(5, io.Discard), "has 3 voters")
+		var warnings strings.Builder
+		require.NoError(t, handover(1, podsSecret).Prepare(3, &warnings))
+		require.Empty(t, warnings.String())
+		require.NoError(t, handover(1, podsSecret).Prepare(3, &warnings), "after an interruption")
+		suspect := &kube.Handover{Dir: t.TempDir()}
+		require.NoError(t, os.CopyFS(suspect.Dir, os.DirFS(g.Options[1].Dir)))
+		manifests, _ := filepath.Glob(filepath.Join(suspect.Dir, "*", "MANIFEST"))
+		require.Len(t, manifests, 1)
+		require.NoError(t, os.Remove(manifests[0]))
+		require.NoError(t, suspect.Prepare(3, &warnings))
+		require.Contains(t, warnings.String(), "log is suspect")
 		listener, err := sockets.Listen("tcp", "127.0.0.1:0")
 		require.NoError(t, err)
 		ctx, stop := context.WithCancel(t.Context())
@@ -291,6 +301,23 @@ func TestChartRecoversFromALostMajority(t *testing.T) {
 		}
 		retried(t, "^hello", do, "get", "greeting")
 	})
+}
+
+func TestChartPrefersNoStaleTail(t *testing.T) {
+	deposed := survivorLog{index: 0, commit: 10, last: 30, promised: "1.0"}
+	newer := survivorLog{index: 3, commit: 20, last: 20, promised: "2.1"}
+	_, err := coveringSurvivor([]survivorLog{deposed, newer})
+	require.ErrorContains(t, err, "pod 3 has slot_commit 20, slot_last 20, ballot 2.1): choose one with --survivor")
+
+	newer.commit = 30
+	newer.last = 31
+	twin := newer
+	twin.index = 4
+	for _, all := range [][]survivorLog{{newer}, {deposed, newer}, {newer, twin}} {
+		best, err := coveringSurvivor(all)
+		require.NoError(t, err)
+		require.Equal(t, kube.Survivor{Index: 3, Slot: 31}, best)
+	}
 }
 
 func TestInitSucceedsOnAGroupOfTheChart(t *testing.T) {

@@ -23,6 +23,7 @@ func TestRestartsAndLostMajority(t *testing.T) {
 	w.awaitWrite()
 	g.destroyVolumes("diskv-1", "diskv-2")
 	g.await(status, "#a-majority-is-lost")
+	g.run("kubectl wait --for condition=Ready=false --timeout 5m pod/diskv-1 pod/diskv-2")
 	g.follow("A majority is lost", 1)
 	g.await(status, "diskvctl kubernetes recover")
 

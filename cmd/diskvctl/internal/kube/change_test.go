@@ -138,3 +138,29 @@ func TestReplaceWorksOnADeadNode(t *testing.T) {
 		require.Equal(t, []string{"DELETE " + claim, "DELETE " + pod}, c.changes)
 	})
 }
+
+func TestReplaceSparesTheLastSurvivor(t *testing.T) {
+	const running = "'started': true, 'state': {'running': {}}"
+	for why, lost := range map[string]string{
+		"it cannot start":  "'state': {'waiting': {}}",
+		"it crashes again": "'state': {'running': {}}",
+		"its node is dead": running + ", 'ready': true",
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			c := newCluster(t).install()
+			for i, status := range []string{running, lost, lost} {
+				c.setReady(i, "False")
+				c.put("pods/"+c.podName(i), "{'status': {'containerStatuses': [{'name': '%s', %s}]}}", memberContainer, status)
+			}
+			require.ErrorContains(t, c.Replace(t.Context(), []string{"diskv-0", "diskv-1"}, true, time.Minute), "diskv-0 runs, and no member", why)
+			require.Empty(t, c.changes)
+
+			c.control = func() {
+				for i := range 3 {
+					c.put("persistentvolumeclaims/"+c.claimName(i), "{}")
+				}
+			}
+			require.NoError(t, c.Replace(t.Context(), []string{"diskv-1", "diskv-2"}, true, time.Minute), why)
+		})
+	}
+}

@@ -50,8 +50,8 @@ func (h *Handover) token() string {
 	return "Bearer " + hex.EncodeToString(mac.Sum(nil))
 }
 
-// Prepare writes the first snapshot of a new group, from the data of the survivor.
-func (h *Handover) Prepare(members int) error {
+// Prepare writes the first snapshot of a new group, from the data of the survivor. It warns of a suspect log.
+func (h *Handover) Prepare(members int, warnings io.Writer) error {
 	s, err := datadir.OpenSurvivor(h.Dir)
 	if err != nil {
 		return err
@@ -59,6 +59,9 @@ func (h *Handover) Prepare(members int) error {
 	defer s.Close()
 	if s.Size() != members {
 		return fmt.Errorf("the survivor's group has %d voters, but the chart has %d members: upgrade with members=%[1]d and --no-hooks", s.Size(), members)
+	}
+	if s.Suspect != "" {
+		fmt.Fprintf(warnings, "warning: the end of the survivor's log is suspect, so writes that it acknowledged may be missing too (%s)\n", s.Suspect)
 	}
 	if err := h.clear(); err != nil {
 		return err

@@ -67,8 +67,9 @@ type containerState struct {
 }
 
 type containerStatus struct {
-	Name  string
-	State containerState
+	Name           string
+	State          containerState
+	Started, Ready bool // the results of the startup probe and the readiness probe
 }
 
 type pod struct {

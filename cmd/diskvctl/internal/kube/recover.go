@@ -5,7 +5,9 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
+	"io"
 	"net"
+	"net/http"
 	"strconv"
 	"strings"
 )
@@ -133,5 +135,17 @@ func (t *Tools) awaitOffer(ctx context.Context, offer *job) (string, error) {
 		_ = t.finish(ctx, offer, &out) // the output has the reason
 		return "", fmt.Errorf("%s: the job has ended (%s): %s", offer.claim, p.tool().Terminated.Reason, strings.TrimSpace(out.String()))
 	}
-	return net.JoinHostPort(p.Status.PodIP, strconv.Itoa(HandoverPort)), nil
+	return net.JoinHostPort(p.Status.PodIP, strconv.Itoa(HandoverPort)), t.printWarnings(ctx, p)
+}
+
+// printWarnings prints what a job has written so far. Only the job on the survivor's volume can tell a suspect log.
+func (t *Tools) printWarnings(ctx context.Context, p *pod) error {
+	stream, err := t.API.open(ctx, http.MethodGet, t.API.path(pods, "/"+p.Metadata.Name+"/log?container="+toolContainer), "", nil)
+	if err != nil {
+		return err
+	}
+	defer stream.Close()
+	warnings, err := io.ReadAll(stream)
+	t.Printf("%s", warnings)
+	return err
 }

@@ -9,8 +9,11 @@ import (
 	"diskv/paxos"
 )
 
+// memberContainer is the name of the container of diskvd in the StatefulSet.
+const memberContainer = "diskv"
+
 // Replace gives pods new, empty volumes. Without force, the other members must be a ready majority.
-// Even with force, it never takes the majority from a group that serves.
+// Even with force, it never takes the majority from a group that serves, nor the volumes of all members that still run.
 func (r *Release) Replace(ctx context.Context, names []string, force bool, limit time.Duration) error {
 	set, err := r.statefulSet(ctx)
 	if err != nil {
@@ -48,6 +51,10 @@ func (r *Release) Replace(ctx context.Context, names []string, force bool, limit
 		return fmt.Errorf("only %d of %d members are ready, so this volume may have the only copy of some writes, and nothing was changed:"+
 			" if it is gone for good, see docs/kubernetes.md#a-majority-is-lost", ready, set.members())
 	}
+	if i, found := lastSurvivor(all, lost, set.members()); found && ready < paxos.Quorum(set.members()) {
+		return fmt.Errorf("%s runs, and no member that would keep its volume does, so it may have the only copy of the data, and nothing was changed:"+
+			" check the names with kubectl get pods; if they are right, delete the claim and the pod with kubectl", r.podName(i))
+	}
 	if set.Spec.Replicas < set.members() {
 		return fmt.Errorf("the StatefulSet has %d of %d pods, and only a pod gets a new claim: run diskvctl kubernetes start first", set.Spec.Replicas, set.members())
 	}
@@ -58,6 +65,33 @@ func (r *Release) Replace(ctx context.Context, names []string, force bool, limit
 		r.Printf("%s has a new claim\n", r.podName(i))
 	}
 	return nil
+}
+
+// lastSurvivor returns a running member among the lost ones, if no other member runs. Without a majority no pod is
+// ready, so only this tells a survivor from a member whose volume is gone.
+func lastSurvivor(all map[int]*pod, lost []int, members int) (survivor int, found bool) {
+	for i := range members {
+		if all[i] == nil || !all[i].runsMember() {
+			continue
+		}
+		if !slices.Contains(lost, i) {
+			return 0, false
+		}
+		survivor = i
+		found = true
+	}
+	return survivor, found
+}
+
+// runsMember reports whether diskvd has started in the pod and still runs, as far as the pod's status shows.
+func (p *pod) runsMember() bool {
+	i := slices.IndexFunc(p.Status.ContainerStatuses, func(c containerStatus) bool { return c.Name == memberContainer })
+	if i < 0 || p.Metadata.DeletionTimestamp != nil {
+		return false
+	}
+	c := p.Status.ContainerStatuses[i]
+	nodeIsDead := c.Ready && !p.ready() // Kubernetes then changes the pod's condition, but nobody updates its containers
+	return c.State.Running != nil && c.Started && !nodeIsDead
 }
 
 // replace deletes a claim and its pod, and waits until the StatefulSet has made both again.

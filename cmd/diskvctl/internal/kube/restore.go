@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 )
 
@@ -47,7 +48,7 @@ func (t *Tools) Restore(ctx context.Context, r Restore) error {
 	switch { // each job would read "1h ago" as another moment
 	case checked[0].Mark != 0:
 		r.At = strconv.FormatUint(checked[0].Mark, 10)
-	case r.At != "end": // the archive grows until the stop
+	case !strings.EqualFold(r.At, "end"): // the archive grows until the stop
 		r.At = strconv.FormatUint(checked[0].Slot, 10)
 	}
 	if err := t.freeVolumes(ctx); err != nil {

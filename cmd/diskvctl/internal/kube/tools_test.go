@@ -147,6 +147,10 @@ func TestRestoreChecksBeforeItStops(t *testing.T) {
 		require.Contains(t, s.printed.String(), "warning: little space")
 		require.Empty(t, s.keys("jobs/"))
 
+		r.At = "END"
+		require.NoError(t, restore())
+		require.Contains(t, s.ran[5], "--at=END", "the writes between the check and the stop stay")
+
 		s.put("persistentvolumeclaims/data-diskv-1", "{'spec': {'volumeName': ''}}")
 		require.ErrorContains(t, restore(), "data-diskv-1 has no volume")
 	})
@@ -180,7 +184,7 @@ func TestRecoveryChangesTheSurvivorLast(t *testing.T) {
 			case strings.Contains(command, failing):
 				return "diskvctl: damaged\n", 1
 			case strings.Contains(command, "offer"):
-				return "", -1
+				return "warning: suspect\n", -1
 			}
 			return `{"index": 1, "slot": 9}`, 0
 		}
@@ -194,6 +198,8 @@ func TestRecoveryChangesTheSurvivorLast(t *testing.T) {
 			require.NotContains(t, strings.Join(s.ran, "\n"), "--index=1")
 			require.Empty(t, s.keys("jobs/"))
 		}
+
+		require.Contains(t, s.printed.String(), "warning: suspect\n")
 
 		failing, s.ran = "nothing", nil
 		require.NoError(t, s.tools.Recover(t.Context(), "diskv-1", true))
