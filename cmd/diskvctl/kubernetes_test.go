@@ -200,7 +200,7 @@ func TestChartRefusesWhatTheGroupCannotTake(t *testing.T) {
 		require.NoError(t, j.app().checkAdmission(t.Context()))
 		j.write("secret", "another-secret-of-the-pods")
 		eventually(t, func(c *assert.CollectT) {
-			assert.ErrorContains(c, j.app().checkAdmission(t.Context()), "a restarted member could not talk to")
+			require.ErrorContains(c, j.app().checkAdmission(t.Context()), "a restarted member could not talk to")
 			assert.ErrorContains(c, j.app().checkAdmission(t.Context()), "--no-hooks")
 		})
 		for i := range 3 {
