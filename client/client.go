@@ -9,6 +9,7 @@ import (
 	"net"
 	"time"
 
+	"diskv/internal/atomicptr"
 	"diskv/internal/resp"
 	"diskv/shard"
 )
@@ -153,7 +154,7 @@ func (c *Client) call(what string, lane int, encoded []byte, id shard.ID) *call 
 // group can answer.
 func (c *Client) anyShard() shard.ID {
 	for i := range c.routes.of {
-		if c.routes.of[i].Load() != nil {
+		if atomicptr.Load(&c.routes.of[i]) != nil {
 			return shard.ID(i)
 		}
 	}

@@ -5,9 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync/atomic"
 	"time"
 
+	"diskv/internal/anysort"
+	"diskv/internal/atomicptr"
 	"diskv/internal/resp"
 )
 
@@ -30,7 +31,7 @@ type refresher struct {
 	net    *network
 	routes *routes
 	kick   chan struct{} // capacity 1
-	about  atomic.Pointer[group]
+	about  atomicptr.To[group]
 
 	turn int // rotates the first member to ask; belongs to the goroutine
 }
@@ -39,7 +40,7 @@ type refresher struct {
 // best, so the refresher asks them first. g may be nil.
 func (l *refresher) learn(g *group) {
 	if g != nil {
-		l.about.Store(g)
+		atomicptr.Store(&l.about, g)
 	}
 	select {
 	case l.kick <- struct{}{}:
@@ -80,7 +81,7 @@ func (l *refresher) describe(ctx context.Context) error {
 // none of them knows a group that serves.
 func (l *refresher) refresh(ctx context.Context, each time.Duration) error {
 	var ask []string
-	if g := l.about.Swap(nil); g != nil {
+	if g := atomicptr.Swap(&l.about, nil); g != nil {
 		ask = rotated(g.members, l.turn)
 	}
 	for _, addr := range rotated(l.addresses(), l.turn) {
@@ -127,7 +128,7 @@ func (l *refresher) refresh(ctx context.Context, each time.Duration) error {
 // addresses returns the given addresses in their order, and then the other members.
 func (l *refresher) addresses() []string {
 	others := slices.DeleteFunc(l.routes.members(), l.net.trust.isGiven)
-	slices.Sort(others)
+	anysort.Values(others)
 	return slices.Concat(l.net.trust.given, slices.Compact(others))
 }
 

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"diskv/datadir/internal/valuefile"
+	"diskv/internal/atomicptr"
 	"diskv/internal/release"
 	"diskv/internal/throttle"
 	"diskv/internal/vfs"
@@ -64,9 +65,9 @@ type Dir struct {
 	small       smallFiles
 	newest      newestSnapshot
 	values      *valueFiles
-	receiving   receiving                              // see WriteSnapshot
-	received    atomic.Pointer[replica.LoadedSnapshot] // the state in a verified snapshot, until its load
-	stateMemory atomic.Int64                           // see NoteMemory
+	receiving   receiving                            // see WriteSnapshot
+	received    atomicptr.To[replica.LoadedSnapshot] // the state in a verified snapshot, until its load
+	stateMemory atomic.Int64                         // see NoteMemory
 	activity    throttle.Activity
 }
 

@@ -4,11 +4,11 @@ import (
 	"errors"
 	"maps"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"diskv/datadir/internal/transfer"
 	"diskv/datadir/internal/valuefile"
+	"diskv/internal/anysort"
 	"diskv/internal/diskspace"
 	"diskv/internal/vfs"
 )
@@ -35,7 +35,7 @@ func (d *Dir) discardable() []string {
 		}
 	}
 	maps.DeleteFunc(dates, func(_, date string) bool { return date <= restoredAt })
-	return slices.Sorted(maps.Keys(dates))
+	return anysort.Keys(dates)
 }
 
 // Quarantined reports whether [Dir.DiscardQuarantine] would remove something.

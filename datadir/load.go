@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"diskv/datadir/internal/valuefile"
+	"diskv/internal/atomicptr"
 	"diskv/internal/release"
 	"diskv/internal/vfs"
 	"diskv/kv"
@@ -70,7 +71,7 @@ func (d *Dir) load(stopAt paxos.Slot) (*replica.Replica, *wal.Log, error) {
 }
 
 func (d *Dir) loadReplica(stopAt paxos.Slot) (*replica.Replica, *wal.Log, error) {
-	d.newest.file.Store(nil) // that of an earlier attempt may be in quarantine
+	atomicptr.Store(&d.newest.file, nil) // that of an earlier attempt may be in quarantine
 	for _, dir := range []string{d.snapshotPath(), d.quarantinePath()} {
 		if err := vfs.MkdirAll(d.fs, dir); err != nil {
 			return nil, nil, fmt.Errorf("data directory: %w", err)

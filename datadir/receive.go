@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"diskv/datadir/internal/transfer"
+	"diskv/internal/atomicptr"
 	"diskv/internal/iolock"
 	"diskv/kv"
 	"diskv/paxos"
@@ -159,7 +160,7 @@ func (d *Dir) finishReceiving() (*replica.SnapshotHeader, error) {
 		return nil, fmt.Errorf("%s belongs to another group", info.Path)
 	}
 	d.noteSnapshot(info, rc.file.Files())
-	d.received.Store(rc.loaded)
+	atomicptr.Store(&d.received, rc.loaded)
 	rc.loaded = nil
 	return new(ReplicaHeader(info.Header)), nil
 }
@@ -167,7 +168,7 @@ func (d *Dir) finishReceiving() (*replica.SnapshotHeader, error) {
 // LoadSnapshot returns the state in a received snapshot.
 func (d *Dir) LoadSnapshot(slot paxos.Slot) (*replica.LoadedSnapshot, error) {
 	defer d.values.Settle() // the former state is dropped, and its last snapshot has ended
-	loaded := d.received.Swap(nil)
+	loaded := atomicptr.Swap(&d.received, nil)
 	if loaded != nil && loaded.Header.Slot == slot {
 		return loaded, nil
 	}
@@ -177,7 +178,7 @@ func (d *Dir) LoadSnapshot(slot paxos.Slot) (*replica.LoadedSnapshot, error) {
 }
 
 // SkipLoad frees the state of a received snapshot that the replica does not need. It does not wait.
-func (d *Dir) SkipLoad() { discardState(d.received.Swap(nil)) }
+func (d *Dir) SkipLoad() { discardState(atomicptr.Swap(&d.received, nil)) }
 
 // discardState lets go of the value files of a state that nobody has used. The state may be nil.
 func discardState(loaded *replica.LoadedSnapshot) {

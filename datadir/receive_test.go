@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/atomicptr"
 	"diskv/internal/release"
 	"diskv/internal/vfs"
 	"diskv/kv"
@@ -83,8 +84,8 @@ func TestReceivedSnapshotIsReadOnceIfTheMemoryAllows(t *testing.T) {
 		require.Nil(t, d.receiving.file)
 
 		require.NotNil(t, send(t, d, info.Size))
-		require.NotNil(t, d.received.Load())
+		require.NotNil(t, atomicptr.Load(&d.received))
 		d.SkipLoad()
-		require.Nil(t, d.received.Load())
+		require.Nil(t, atomicptr.Load(&d.received))
 	})
 }

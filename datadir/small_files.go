@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"fmt"
 	"path/filepath"
-	"sync/atomic"
 
+	"diskv/internal/atomicptr"
 	"diskv/internal/iolock"
 	"diskv/internal/vfs"
 )
@@ -15,7 +15,7 @@ import (
 type smallFile struct {
 	path    string
 	writing iolock.Mutex
-	content atomic.Pointer[[]byte] // nil: there is no such file, or a write is under way or has failed
+	content atomicptr.To[[]byte] // nil: there is no such file, or a write is under way or has failed
 }
 
 // smallFiles are the small files that a start reads.
@@ -53,7 +53,7 @@ func (d *Dir) RestoreSmallFiles(found *Damage) error {
 // adopt takes the present content of the file as the right one.
 func (f *smallFile) adopt(fsys vfs.FS) {
 	if content, err := vfs.ReadFile(fsys, f.path); err == nil {
-		f.content.Store(&content)
+		atomicptr.Store(&f.content, &content)
 	}
 }
 
@@ -61,17 +61,17 @@ func (f *smallFile) adopt(fsys vfs.FS) {
 func (f *smallFile) write(fsys vfs.FS, content []byte) error {
 	f.writing.Lock()
 	defer f.writing.Unlock()
-	f.content.Store(nil)
+	atomicptr.Store(&f.content, nil)
 	if err := vfs.WriteFile(fsys, f.path, content); err != nil {
 		return err
 	}
-	f.content.Store(new(bytes.Clone(content)))
+	atomicptr.Store(&f.content, new(bytes.Clone(content)))
 	return nil
 }
 
 // check compares the file with its content. It takes no lock, so a slow read delays no write.
 func (f *smallFile) check(fsys vfs.FS) error {
-	want := f.content.Load()
+	want := atomicptr.Load(&f.content)
 	if want == nil {
 		return nil
 	}
@@ -81,7 +81,7 @@ func (f *smallFile) check(fsys vfs.FS) error {
 		got, err = vfs.ReadFile(fsys, f.path)
 	}
 	switch {
-	case f.content.Load() != want: // a write has overtaken the read
+	case atomicptr.Load(&f.content) != want: // a write has overtaken the read
 		return nil
 	case err == nil && !bytes.Equal(got, *want):
 		return &Damage{File: f.path, Reason: "the file was changed or replaced"}
@@ -98,5 +98,5 @@ func (f *smallFile) restore(fsys vfs.FS, quarantine string) error {
 		return err
 	}
 	keepCopy(fsys, f.path, filepath.Join(quarantine, filepath.Base(f.path)))
-	return vfs.WriteFile(fsys, f.path, *f.content.Load())
+	return vfs.WriteFile(fsys, f.path, *atomicptr.Load(&f.content))
 }

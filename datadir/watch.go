@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"diskv/datadir/internal/valuefile"
+	"diskv/internal/atomicptr"
 	"diskv/internal/release"
 	"diskv/internal/vfs"
 	"diskv/snapshot"
@@ -59,9 +60,9 @@ func DamageOf(err error) *Damage {
 
 // newestSnapshot is the snapshot with which a restart must begin.
 type newestSnapshot struct {
-	file     atomic.Pointer[snapshotFile] // nil: none
-	arriving atomic.Bool                  // a received file may be replacing one of the same slot
-	saving   atomic.Bool                  // a new file may have its name, and not be noted yet
+	file     atomicptr.To[snapshotFile] // nil: none
+	arriving atomic.Bool                // a received file may be replacing one of the same slot
+	saving   atomic.Bool                // a new file may have its name, and not be noted yet
 }
 
 type snapshotFile struct {
@@ -74,8 +75,8 @@ func (n *newestSnapshot) note(fsys vfs.FS, info snapshot.Info) {
 	file := &snapshotFile{Info: info}
 	file.written, _ = fsys.Stat(info.Path) // the next check meets the error again
 	for {
-		old := n.file.Load()
-		if old != nil && old.Header.Slot > info.Header.Slot || n.file.CompareAndSwap(old, file) {
+		old := atomicptr.Load(&n.file)
+		if old != nil && old.Header.Slot > info.Header.Slot || atomicptr.CompareAndSwap(&n.file, old, file) {
 			return
 		}
 	}
@@ -83,11 +84,11 @@ func (n *newestSnapshot) note(fsys vfs.FS, info snapshot.Info) {
 
 // check returns the error of a test of the newest snapshot, unless another one has taken its place meanwhile.
 func (n *newestSnapshot) check(test func(*snapshotFile) error) error {
-	file := n.file.Load()
+	file := atomicptr.Load(&n.file)
 	if file == nil {
 		return nil
 	}
-	if err := test(file); err != nil && !n.arriving.Load() && n.file.Load() == file {
+	if err := test(file); err != nil && !n.arriving.Load() && atomicptr.Load(&n.file) == file {
 		return err
 	}
 	return nil
@@ -171,7 +172,7 @@ func (w *Watch) checkNoNewerSnapshot() error {
 	if err != nil || len(slots) == 0 || newest.saving.Load() || newest.arriving.Load() {
 		return err
 	}
-	if own := newest.file.Load(); own != nil && own.Header.Slot >= slices.Max(slots) {
+	if own := atomicptr.Load(&newest.file); own != nil && own.Header.Slot >= slices.Max(slots) {
 		return nil
 	}
 	return fmt.Errorf("the next start would load %s, which is not this member's newest snapshot: move it out of the data directory",
@@ -193,7 +194,7 @@ func worst(errs []error) error {
 // Bytes returns about the number of bytes that a scrub reads.
 func (w *Watch) Bytes() int64 {
 	bytes := w.log.Bytes() + w.dir.values.Status().Bytes
-	if s := w.dir.newest.file.Load(); s != nil {
+	if s := atomicptr.Load(&w.dir.newest.file); s != nil {
 		bytes += s.Size
 	}
 	return bytes

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"diskv/internal/acl"
+	"diskv/internal/anysort"
 	"diskv/internal/quoted"
 	"diskv/internal/release"
 	"diskv/internal/wire"
@@ -40,7 +41,7 @@ func (l Logins) ChangesSince(earlier Logins) (all []UserChange) {
 			all = append(all, UserChange{old.Name, "deleted"})
 		}
 	}
-	slices.SortFunc(all, func(a, b UserChange) int { return strings.Compare(a.Name, b.Name) })
+	anysort.Func(all, func(a, b UserChange) int { return strings.Compare(a.Name, b.Name) })
 	return all
 }
 

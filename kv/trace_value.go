@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"slices"
 
+	"diskv/internal/anysort"
 	"diskv/internal/seq"
 	"diskv/internal/stream"
 	"diskv/kv/internal/command"
@@ -111,7 +112,7 @@ func (v *Collection) only(entries []seq.Entry) *Collection {
 		for _, row := range stream.HeadAndGroups(&v.entries) {
 			entries = append(entries, row)
 		}
-		slices.SortFunc(entries, func(a, b seq.Entry) int { return bytes.Compare(a.Key, b.Key) })
+		anysort.Func(entries, func(a, b seq.Entry) int { return bytes.Compare(a.Key, b.Key) })
 		entries = slices.CompactFunc(entries, func(a, b seq.Entry) bool { return bytes.Equal(a.Key, b.Key) })
 	}
 	empty := seq.Seq{Form: v.entries.Form}

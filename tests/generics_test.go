@@ -15,8 +15,8 @@ import (
 // Go compiles all methods of a generic type again in each package that can reach it through fields and the signatures of methods,
 // even private ones. One btree.BTreeG in the store thus costs several CPU seconds in each build; see docs/dev/testing.md.
 
-// libraryGenerics are the generic types of libraries that have many methods.
-var libraryGenerics = []string{"btree.BTreeG", "btree.FreeListG"}
+// libraryGenerics are the generic types of libraries that have many methods, or many uses.
+var libraryGenerics = []string{"atomic.Pointer", "btree.BTreeG", "btree.FreeListG"}
 
 // cheapGenerics have few methods, and few packages reach them.
 var cheapGenerics = []string{"inspect.List", "json.change", "monitor.cached"}
@@ -31,7 +31,7 @@ func TestNoTypeCarriesGenericMethodsToItsImporters(t *testing.T) {
 			files = append(files, f)
 		}
 	}
-	require.Empty(t, carriedGenerics(files), "give the generic type functions instead of methods, or hide it as internal/ordered does")
+	require.Empty(t, carriedGenerics(files), "give the generic type functions instead of methods, or see internal/ordered and internal/atomicptr")
 }
 
 func TestCarriedGenericsAreFound(t *testing.T) {

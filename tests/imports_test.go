@@ -21,7 +21,10 @@ const module = "diskv"
 
 // pure are the packages that decide. They take the time, the disk's answers and
 // chance as inputs, so that the same inputs always give the same outputs.
-var pure = []string{"internal/cold", "internal/paging", "paxos", "replica", "kv", "shard", "internal/acl", "internal/audience", "internal/backlog", "internal/datatype", "internal/geo", "internal/lua", "internal/ordered", "internal/hll", "internal/indexdef", "internal/jsondoc", "internal/jsonpath", "internal/valkeyjson", "internal/deeppaths", "internal/quoted", "internal/rdb", "internal/ingest", "internal/script", "internal/seq", "internal/stream", "internal/paged", "internal/bitmap", "internal/clienttag", "internal/origin", "internal/upstream", "internal/switchover", "server/dispatch", "server/loop", "internal/groupopt", "internal/sizing", "internal/health"}
+var pure = []string{"internal/anysort", "internal/cold", "internal/paging", "paxos", "replica", "kv", "shard", "internal/acl", "internal/audience", "internal/backlog", "internal/datatype", "internal/geo", "internal/lua", "internal/ordered", "internal/hll", "internal/indexdef", "internal/jsondoc", "internal/jsonpath", "internal/valkeyjson", "internal/deeppaths", "internal/quoted", "internal/rdb", "internal/ingest", "internal/script", "internal/seq", "internal/stream", "internal/paged", "internal/bitmap", "internal/clienttag", "internal/origin", "internal/upstream", "internal/switchover", "server/dispatch", "server/loop", "internal/groupopt", "internal/sizing", "internal/health"}
+
+// standIns replace parts of the standard library that compile slowly. Every package may import them.
+var standIns = []string{"internal/anysort", "internal/atomicptr"}
 
 // arrows says which packages of this module each may import. A directory
 // without a line may import none, and everything below a directory has that
@@ -204,7 +207,7 @@ var arrows = map[string][]string{
 // import: the clock is covered apart, since durations are welcome.
 var impure = []string{
 	"crypto/rand", "io/ioutil", "log", "math/rand", "net", "os", "runtime", "sync", "syscall", "unsafe",
-	"context", "testing", "golang.org/x/sys",
+	"context", "testing", "golang.org/x/sys", module + "/internal/atomicptr",
 }
 
 // clock are the functions of package time that read the clock or wait for it.
@@ -216,7 +219,7 @@ func TestArrows(t *testing.T) {
 		if top == "cmd" || top == "tests" {
 			continue
 		}
-		allowed := rule(dir)
+		allowed := slices.Concat(rule(dir), standIns)
 		for name, f := range files {
 			for _, imp := range importPaths(t, f) {
 				inner, ok := strings.CutPrefix(imp, module+"/")

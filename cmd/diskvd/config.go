@@ -3,13 +3,13 @@ package main
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"os"
 	"slices"
 	"strings"
 
 	"github.com/spf13/pflag"
 
+	"diskv/internal/anysort"
 	"diskv/internal/cli"
 	"diskv/internal/conf"
 	"diskv/internal/input"
@@ -124,7 +124,7 @@ func (f *configFile) given(flag string) bool { return f.flags.Changed(flag) || f
 
 func (o *serveOptions) setFlags(f *configFile) error {
 	var problems conf.Problems
-	for _, name := range slices.Sorted(maps.Keys(f.last)) {
+	for _, name := range anysort.Keys(f.last) {
 		d, flag := f.last[name], f.flags.Lookup(name)
 		if flag == nil || flag.Changed {
 			continue

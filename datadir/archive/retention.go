@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"diskv/internal/anysort"
 	"diskv/paxos"
 )
 
@@ -21,7 +22,7 @@ const minJump = time.Hour
 // between two backups. The own clock can only make the result earlier.
 func retainedSince(dates []time.Time, newest time.Time, retention time.Duration) time.Time {
 	since := newest.Add(-retention)
-	slices.SortFunc(dates, time.Time.Compare)
+	anysort.Func(dates, time.Time.Compare)
 	var longest time.Duration
 	for i := 1; i < len(dates) && !dates[i].After(newest); i++ {
 		if dates[i].After(since) {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"diskv/datadir"
+	"diskv/internal/anysort"
 	"diskv/internal/release"
 	"diskv/internal/vfs"
 	"diskv/paxos"
@@ -141,7 +142,7 @@ func (d *Directory) bases(to Target) (all []snapshot.Info, broken, err error) {
 			all = append(all, info)
 		}
 	}
-	slices.SortStableFunc(all, func(a, b snapshot.Info) int { return cmp.Compare(b.Header.Slot, a.Header.Slot) })
+	anysort.Stable(all, func(a, b snapshot.Info) int { return cmp.Compare(b.Header.Slot, a.Header.Slot) })
 	return append(all, snapshot.Info{}), broken, nil
 }
 

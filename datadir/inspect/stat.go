@@ -4,9 +4,10 @@ import (
 	"cmp"
 	"encoding/json"
 	"math/bits"
-	"slices"
 	"strings"
 	"time"
+
+	"diskv/internal/anysort"
 )
 
 // Stats summarises the load that produced a log.
@@ -149,7 +150,7 @@ func (t *tally) top(n int) []Counted {
 	for name, count := range t.counts {
 		out = append(out, Counted{Name: d.text([]byte(name)), Count: count})
 	}
-	slices.SortFunc(out, func(a, b Counted) int {
+	anysort.Func(out, func(a, b Counted) int {
 		return cmp.Or(cmp.Compare(b.Count, a.Count), strings.Compare(string(a.Name.bytes), string(b.Name.bytes)))
 	})
 	return out[:min(n, len(out))]

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"diskv/internal/anysort"
 )
 
 // databases are the databases of a selector, as in Valkey 9.1. The zero value allows all.
@@ -40,7 +42,7 @@ func (d *databases) apply(rule string) string {
 		}
 		numbers = append(numbers, int(n))
 	}
-	slices.Sort(numbers)
+	anysort.Values(numbers)
 	*d = databases{limited: true, numbers: slices.Compact(numbers)}
 	return ""
 }

@@ -3,6 +3,8 @@ package acl
 import (
 	"slices"
 	"strings"
+
+	"diskv/internal/anysort"
 )
 
 // Grants describes the calls of a command that a user may make, without regard to the wording of its rules. Each text has the keys,
@@ -11,7 +13,7 @@ func (u *User) Grants(c *Command) (all []string) {
 	for i := range u.selectors {
 		s := &u.selectors[i]
 		scope := slices.Concat(s.keyRules("~"), s.channelRules(), s.databases.rules())
-		slices.Sort(scope)
+		anysort.Values(scope)
 		text := strings.Join(scope, " ")
 		if s.runs(c, nil) {
 			all = append(all, text)
@@ -23,7 +25,7 @@ func (u *User) Grants(c *Command) (all []string) {
 			}
 		}
 	}
-	slices.Sort(all)
+	anysort.Values(all)
 	return slices.Compact(all)
 }
 

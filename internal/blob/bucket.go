@@ -12,6 +12,8 @@ import (
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/s3utils"
+
+	"diskv/internal/anysort"
 )
 
 const (
@@ -167,7 +169,7 @@ func (b bucket) list(ctx context.Context, prefix string, options minio.ListObjec
 	}
 	if !slices.IsSortedFunc(objects, byName) {
 		b.listings.unsorted.Store(true)
-		slices.SortFunc(objects, byName)
+		anysort.Func(objects, byName)
 	}
 	return objects, nil
 }

@@ -9,10 +9,10 @@ import (
 	"io/fs"
 	"math"
 	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 
+	"diskv/internal/anysort"
 	"diskv/internal/vfs"
 )
 
@@ -91,7 +91,7 @@ func (d directory) Get(ctx context.Context, name string) (io.ReadCloser, error) 
 
 func (d directory) List(ctx context.Context, prefix string) ([]Object, error) {
 	objects, err := d.appendObjects(ctx, nil, "", prefix)
-	slices.SortFunc(objects, byName)
+	anysort.Func(objects, byName)
 	return objects, err
 }
 

@@ -10,6 +10,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"diskv/internal/anysort"
 )
 
 // Not every store behind the protocol of S3 lists as S3 does. Some list in another order than that of
@@ -76,7 +78,7 @@ func (l *listings) lacking(root, prefix string, listed []Object) (objects []Obje
 // objects directly in a directory. Somebody may have deleted an object, so a read must confirm it.
 func (b bucket) complete(ctx context.Context, prefix string, listed []Object, n int) ([]Object, error) {
 	recent := b.listings.lacking(b.prefix, prefix, listed)
-	slices.SortFunc(recent, byName)
+	anysort.Func(recent, byName)
 	for _, o := range recent {
 		at, _ := slices.BinarySearchFunc(listed, o, byName)
 		if n > 0 && (at >= n || strings.Contains(o.Name[len(prefix):], "/")) {

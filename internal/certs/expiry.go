@@ -4,9 +4,9 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
-	"slices"
 	"time"
 
+	"diskv/internal/anysort"
 	"diskv/internal/input"
 )
 
@@ -51,7 +51,7 @@ func lifetimesOf(config *tls.Config, c contents) (all []lifetime) {
 	if authority != nil {
 		all = append(all, lifetime{authority.NotBefore, authority.NotAfter, "--tls-ca-file", authority})
 	}
-	slices.SortStableFunc(all, func(a, b lifetime) int { return a.until.Compare(b.until) })
+	anysort.Stable(all, func(a, b lifetime) int { return a.until.Compare(b.until) })
 	return all
 }
 

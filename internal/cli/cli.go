@@ -8,12 +8,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 	"text/tabwriter"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"diskv/internal/anysort"
 )
 
 // UsageError is an error in the command line.
@@ -57,7 +58,7 @@ func unknownCommand(cmd *cobra.Command, args []string) error {
 			names = append(names, c.Name())
 		}
 	}
-	slices.Sort(names)
+	anysort.Values(names)
 	return Usage("unknown command %q for %s: must be one of %s", args[0], cmd.CommandPath(), strings.Join(names, ", "))
 }
 

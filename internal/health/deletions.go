@@ -9,6 +9,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"diskv/internal/anysort"
 	"diskv/internal/groupopt"
 	"diskv/internal/input"
 )
@@ -81,7 +82,7 @@ func (j *judge) deletions() {
 		}
 	}
 	slices.Reverse(best)
-	slices.SortStableFunc(best, func(a, b witness) int { return b.Time.Compare(a.Time) })
+	anysort.Stable(best, func(a, b witness) int { return b.Time.Compare(a.Time) })
 	for _, w := range best {
 		next, command := w.remedy()
 		if w.User == "" {

@@ -133,6 +133,9 @@ type reader struct {
 	read   map[string]string // collects the fields that were used; may be nil
 }
 
+// text returns a field, and notes its use.
+//
+//go:noinline
 func (r *reader) text(name string) string {
 	value := r.fields[name]
 	if r.read != nil && value != "" {

@@ -10,8 +10,9 @@ package health
 
 import (
 	"cmp"
-	"slices"
 	"strings"
+
+	"diskv/internal/anysort"
 )
 
 // Severity says who has to react to a finding.
@@ -118,7 +119,7 @@ func JudgeAlone(m *Member) []*Finding {
 }
 
 func byUrgency(all []*Finding) []*Finding {
-	slices.SortStableFunc(all, func(a, b *Finding) int {
+	anysort.Stable(all, func(a, b *Finding) int {
 		return cmp.Or(cmp.Compare(b.Severity, a.Severity), cmp.Compare(b.Condition, a.Condition))
 	})
 	return all
@@ -158,6 +159,8 @@ func (j *judge) ownFacts() {
 }
 
 // find adds a finding about the group. The caller may complete it.
+//
+//go:noinline
 func (j *judge) find(kind Kind, text, next string) *Finding {
 	f := &Finding{Kind: kind, Group: j.Group, Text: text, Next: next}
 	j.found = append(j.found, f)
@@ -165,6 +168,8 @@ func (j *judge) find(kind Kind, text, next string) *Finding {
 }
 
 // findAt adds a finding about one member.
+//
+//go:noinline
 func (j *judge) findAt(m *Member, kind Kind, does, next string) *Finding {
 	return j.findAtAll([]*Member{m}, kind, does, does, next)
 }

@@ -2,10 +2,11 @@ package health
 
 import (
 	"fmt"
-	"maps"
 	"math"
 	"slices"
 	"time"
+
+	"diskv/internal/anysort"
 )
 
 // A member that answers is not always one that could vote. It counts toward the failures that its group can
@@ -93,13 +94,13 @@ func (j *judge) progress(m *Member) {
 // laggards explains the members of which a leader complains, unless they know the cause themselves.
 func (j *judge) laggards(leader *Member) {
 	p := &leader.Facts.Progress
-	for _, id := range slices.Sorted(maps.Keys(p.CopyProblems)) {
+	for _, id := range anysort.Keys(p.CopyProblems) {
 		if m := j.member(id); !m.obstructed() {
 			j.findAt(m, j.weigh(copyFails), "does not get a copy of the data, because "+p.CopyProblems[id],
 				"Check both disks and the network, or slow the writes. The leader keeps trying. "+stopNobody)
 		}
 	}
-	for _, id := range slices.Sorted(maps.Keys(p.Behind)) {
+	for _, id := range anysort.Keys(p.Behind) {
 		if m := j.member(id); !m.obstructed() && p.CopyProblems[id] == "" && m.counts() {
 			j.findAt(m, j.weigh(memberBehind), "is more than 10 seconds behind, so it cannot stand in for another member",
 				"Wait while its lag shrinks. Otherwise check its free disk space, its CPU and its network. "+stopNobody)

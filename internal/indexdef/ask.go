@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"diskv/internal/anysort"
 	"diskv/internal/resp"
 )
 
@@ -121,7 +122,7 @@ func (ask Server) FindAliases(all []Info, known []Definition) error {
 			name := text(entries(reply)["index_name"])
 			if at := slices.IndexFunc(all, func(i Info) bool { return hides(i) && i.Name == name }); at >= 0 && name != alias {
 				all[at].Aliases = append(all[at].Aliases, alias)
-				slices.Sort(all[at].Aliases)
+				anysort.Values(all[at].Aliases)
 			}
 		}
 	}

@@ -55,17 +55,21 @@ type attempt struct {
 }
 
 // shared has the *Cache of each [sockets.Network]. Only tests have more than one.
-var shared sync.Map
+var (
+	shared   = make(map[sockets.Network]*Cache)
+	sharedMu sync.Mutex
+)
 
 // Shared returns the cache for all connections between members. A name that one kind of
 // connection has resolved is therefore known to the others.
 func Shared() *Cache {
 	network := sockets.Current()
-	c, ok := shared.Load(network)
-	if !ok {
-		c, _ = shared.LoadOrStore(network, New())
+	sharedMu.Lock()
+	defer sharedMu.Unlock()
+	if shared[network] == nil {
+		shared[network] = New()
 	}
-	return c.(*Cache)
+	return shared[network]
 }
 
 // New returns an empty cache over the resolver of the system.

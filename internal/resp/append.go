@@ -14,6 +14,9 @@ func AppendSimple(dst []byte, s string) []byte {
 
 // AppendError appends an error such as "ERR syntax error". Clients branch on its first
 // word, the code. A line break in it becomes a space.
+// It is not inlined, because hundreds of places report an error.
+//
+//go:noinline
 func AppendError(dst []byte, s string) []byte {
 	return appendLine(append(dst, '-'), s)
 }

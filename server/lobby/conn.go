@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"time"
+
+	"diskv/internal/atomicptr"
 )
 
 const (
@@ -28,7 +30,7 @@ type Conn struct {
 
 	spoke    atomic.Bool
 	admitted atomic.Bool
-	turn     atomic.Pointer[time.Timer] // ends the latest turn
+	turn     atomicptr.To[time.Timer] // ends the latest turn
 	closing  sync.Once
 	closed   chan struct{}
 
@@ -72,7 +74,7 @@ func (c *Conn) awaitTurn() bool {
 	if !c.take(c.lobby.turns) {
 		return false
 	}
-	c.turn.Store(time.AfterFunc(turnTime, func() { <-c.lobby.turns }))
+	atomicptr.Store(&c.turn, time.AfterFunc(turnTime, func() { <-c.lobby.turns }))
 	return true
 }
 
@@ -87,7 +89,7 @@ func (c *Conn) take(semaphore chan<- struct{}) bool {
 
 // EndTurn lets the next connection compute at once. Call it before a long wait.
 func (c *Conn) EndTurn() {
-	if timer := c.turn.Swap(nil); timer != nil && timer.Stop() {
+	if timer := atomicptr.Swap(&c.turn, nil); timer != nil && timer.Stop() {
 		<-c.lobby.turns
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+
+	"diskv/internal/anysort"
 )
 
 // groupEvent is an event on the page.
@@ -19,7 +21,7 @@ func (c *cluster) addEvents() {
 		for m := range g.answering {
 			all = append(all, m.report.Events...)
 		}
-		slices.SortStableFunc(all, func(a, b event) int { return cmp.Compare(a.Time, b.Time) })
+		anysort.Stable(all, func(a, b event) int { return cmp.Compare(a.Time, b.Time) })
 		previous := make(map[string]string) // text by topic
 		for _, e := range all {
 			if previous[e.Topic] != e.Text {
@@ -28,7 +30,7 @@ func (c *cluster) addEvents() {
 			previous[e.Topic] = e.Text
 		}
 	}
-	slices.SortStableFunc(c.Events, func(a, b groupEvent) int { return cmp.Compare(a.Time, b.Time) })
+	anysort.Stable(c.Events, func(a, b groupEvent) int { return cmp.Compare(a.Time, b.Time) })
 	slices.Reverse(c.Events)
 	c.Events = c.Events[:min(len(c.Events), eventsKept)]
 }

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"diskv/internal/anysort"
 	"diskv/paxos"
 )
 
@@ -164,7 +165,7 @@ func (s *survey) config() *reportConfig {
 	if newest == nil {
 		return nil
 	}
-	for _, addr := range slices.Sorted(maps.Keys(s.answers)) {
+	for _, addr := range anysort.Keys(s.answers) {
 		if r := s.answers[addr].report; r != nil && r.Group == shardmasters && r.Config != nil &&
 			(r.Config.Number > newest.Number || r.Config.Number == newest.Number && r.Ready) {
 			newest = r.Config
@@ -196,7 +197,7 @@ func (s *survey) groups() (out []roster) {
 			}
 		}
 	}
-	for _, id := range slices.Sorted(maps.Keys(all)) {
+	for _, id := range anysort.Keys(all) {
 		if g := s.rosterOf(all[id]); len(g.members) > 0 {
 			out = append(out, g)
 		}
@@ -229,7 +230,7 @@ func (s *survey) rosterOf(g reportGroup) roster {
 		}
 	}
 	consider(s.own)
-	for _, addr := range slices.Sorted(maps.Keys(s.answers)) {
+	for _, addr := range anysort.Keys(s.answers) {
 		consider(s.answers[addr].report)
 	}
 	if own, _ := s.own.view(s.own.Member); newest == nil && g.Group == s.own.Group && own.Joining {

@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"diskv/internal/atomicptr"
 	"diskv/kv"
 	"diskv/replica"
 	"diskv/server/internal/replicas"
@@ -59,11 +60,11 @@ type CommandStats struct {
 	forwarded atomic.Uint64 // executed commands that another member has counted too
 
 	// Counts inside transactions and scripts, since the last reset.
-	inner, innerFailed, innerRejected atomic.Uint64             // inner has those without a time
-	innerTime                         atomic.Pointer[histogram] // nil: none
-	steps                             atomic.Uint64             // executions on behalf of another command, since the last reset
+	inner, innerFailed, innerRejected atomic.Uint64           // inner has those without a time
+	innerTime                         atomicptr.To[histogram] // nil: none
+	steps                             atomic.Uint64           // executions on behalf of another command, since the last reset
 
-	zero atomic.Pointer[CommandReading] // INFO subtracts these counts
+	zero atomicptr.To[CommandReading] // INFO subtracts these counts
 }
 
 // NewMetrics returns the counters for a table of commands. A sync that takes longer than
@@ -146,10 +147,10 @@ func (s *CommandStats) TimedInside(took time.Duration, failed bool) {
 	if s == nil {
 		return
 	}
-	h := s.innerTime.Load()
+	h := atomicptr.Load(&s.innerTime)
 	if h == nil {
 		h = new(histogram)
-		s.innerTime.Store(h)
+		atomicptr.Store(&s.innerTime, h)
 	}
 	h.observeTime(took)
 	if failed {
@@ -195,9 +196,9 @@ func (m *Metrics) Reset() {
 	m.SourceBytes.Store(0)
 	for _, s := range m.commands {
 		r := s.read()
-		s.zero.Store(&r)
+		atomicptr.Store(&s.zero, &r)
 		s.inner.Store(0)
-		s.innerTime.Store(nil)
+		atomicptr.Store(&s.innerTime, nil)
 		s.steps.Store(0)
 		s.innerFailed.Store(0)
 		s.innerRejected.Store(0)
@@ -209,13 +210,13 @@ func (m *Metrics) Reset() {
 func (m *Metrics) Used(yield func(r CommandReading) bool) {
 	for _, s := range m.ordered {
 		r := s.read()
-		if zero := s.zero.Load(); zero != nil {
+		if zero := atomicptr.Load(&s.zero); zero != nil {
 			r.Latency = r.Latency.since(&zero.Latency)
 			r.Failed -= zero.Failed
 			r.Rejected -= zero.Rejected
 			r.Forwarded -= zero.Forwarded
 		}
-		if h := s.innerTime.Load(); h != nil {
+		if h := atomicptr.Load(&s.innerTime); h != nil {
 			r.Latency.add(new(h.read()))
 		}
 		r.Inner = s.inner.Load()
@@ -231,14 +232,14 @@ func (m *Metrics) Used(yield func(r CommandReading) bool) {
 func (m *Metrics) Processed() (n uint64) {
 	for _, s := range m.ordered {
 		n += s.inner.Load()
-		if h := s.innerTime.Load(); h != nil {
+		if h := atomicptr.Load(&s.innerTime); h != nil {
 			n += h.read().count
 		}
 		if s.latency.empty() {
 			continue
 		}
 		steps, calls := s.steps.Load(), s.latency.read().count
-		if zero := s.zero.Load(); zero != nil {
+		if zero := atomicptr.Load(&s.zero); zero != nil {
 			calls -= zero.Calls()
 		}
 		n += calls - min(steps, calls)

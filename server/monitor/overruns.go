@@ -4,23 +4,24 @@ import (
 	"sync/atomic"
 	"time"
 
+	"diskv/internal/atomicptr"
 	"diskv/internal/health"
 )
 
 // overruns counts the commands that were refused for their time or their working memory.
 type overruns struct {
 	total atomic.Uint64
-	last  atomic.Pointer[time.Time]
+	last  atomicptr.To[time.Time]
 }
 
 // CountOverrun counts such a command.
 func (m *Metrics) CountOverrun() {
 	m.overruns.total.Add(1)
-	m.overruns.last.Store(new(time.Now()))
+	atomicptr.Store(&m.overruns.last, new(time.Now()))
 }
 
 func (o *overruns) recent() bool {
-	last := o.last.Load()
+	last := atomicptr.Load(&o.last)
 	return last != nil && time.Since(*last) < health.OverrunMemory
 }
 

@@ -2,7 +2,8 @@ package monitor
 
 import (
 	"cmp"
-	"slices"
+
+	"diskv/internal/anysort"
 )
 
 // rights name the private data that a visitor may see. They hold only for the group of the
@@ -55,7 +56,7 @@ func (c *cluster) shownTo(rights rights, selected string) *shownCluster {
 			}
 		}
 	}
-	slices.SortStableFunc(out.Slow, func(a, b shownCommand) int {
+	anysort.Stable(out.Slow, func(a, b shownCommand) int {
 		return cmp.Or(cmp.Compare(b.Time, a.Time), cmp.Compare(b.Seconds, a.Seconds))
 	})
 	out.Slow, out.Programs = firstRows(out.Slow), largest(programs)

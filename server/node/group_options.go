@@ -3,6 +3,7 @@ package node
 import (
 	"time"
 
+	"diskv/internal/atomicptr"
 	"diskv/internal/groupopt"
 )
 
@@ -37,7 +38,7 @@ func (s *Shared) retention() time.Duration {
 }
 
 // Shared returns the shared options. Any goroutine may call it.
-func (n *Node) Shared() *Shared { return n.shared.Load() }
+func (n *Node) Shared() *Shared { return atomicptr.Load(&n.shared) }
 
 // followOptions publishes and logs the options in force, if they have changed. The loop calls it in each round.
 func (n *Node) followOptions() {
@@ -51,7 +52,7 @@ func (n *Node) followOptions() {
 	next.SentinelOpen = next.Values[groupopt.SentinelOpen] == "yes"
 	n.archiving.followKeys(n.replica.GroupOptions())
 	n.followArchive(next) // first, so that nobody takes the writer of the former location for that of the new one
-	n.shared.Store(next)
+	atomicptr.Store(&n.shared, next)
 	before := next.Flags.Values
 	if old != nil && old.Flags == next.Flags {
 		before = old.Values

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"diskv/internal/atomicptr"
 	"diskv/replica"
 )
 
@@ -39,7 +40,7 @@ func (n *Node) loop() {
 	n.setAlarm()
 	n.inbox.admitGuests()
 	ringing.Go(n.ring)
-	for n.failure.Load() == nil {
+	for atomicptr.Load(&n.failure) == nil {
 		select {
 		case <-n.running.Done():
 			return
@@ -53,7 +54,7 @@ func (n *Node) loop() {
 
 // runRound runs a round that the inbox has begun, and then the task of [Node.AfterRound].
 func (n *Node) runRound(inputs []Input) {
-	if n.failure.Load() == nil {
+	if atomicptr.Load(&n.failure) == nil {
 		n.round(inputs)
 	}
 	task := n.afterRound
@@ -91,15 +92,15 @@ func (n *Node) round(inputs []Input) {
 	}
 	n.hooks.BeforeOutput(n.replica, now.Mono)
 	n.carryOut(n.rules.Output())
-	if n.failure.Load() != nil {
+	if atomicptr.Load(&n.failure) != nil {
 		return // BeforeSend may not have run, and nothing may leave the node
 	}
 	n.carryOutNext(n.rules.End())
-	if n.failure.Load() != nil {
+	if atomicptr.Load(&n.failure) != nil {
 		return
 	}
 	n.hooks.AfterOutput(n.replica, now.Mono)
-	if w := n.archiving.writer.Load(); w != nil {
+	if w := atomicptr.Load(&n.archiving.writer); w != nil {
 		w.Follow(n.replica)
 	}
 	for _, done := range n.seen {
@@ -126,7 +127,7 @@ func (n *Node) carryOut(out replica.Output) {
 		index, bytes := n.appendRecords(out.Records)
 		n.syncs = append(n.syncs, pendingSync{index: index, sync: out.Sync, slots: slotsOf(out.Records), bytes: bytes, begun: n.stopwatch.now})
 	}
-	if n.failure.Load() != nil {
+	if atomicptr.Load(&n.failure) != nil {
 		return
 	}
 	n.followMembers()

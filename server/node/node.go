@@ -27,6 +27,7 @@ import (
 	"time"
 
 	"diskv/datadir"
+	"diskv/internal/atomicptr"
 	"diskv/internal/cold"
 	"diskv/internal/collector"
 	"diskv/internal/host"
@@ -94,8 +95,8 @@ type Node struct {
 	memoryNotes  memoryNotes
 	resources    replica.Resources // as the replica has them
 
-	members  atomic.Pointer[paxos.Membership]
-	shared   atomic.Pointer[Shared]
+	members  atomicptr.To[paxos.Membership]
+	shared   atomicptr.To[Shared]
 	appended atomic.Uint64 // index of the last record passed to the log
 
 	busy     atomic.Bool  // see [replica.Replica.Busy]
@@ -110,10 +111,10 @@ type Node struct {
 	freeDisk      atomic.Int64                    // bytes
 	dropped       [paxos.MaxReplicas]atomic.Int64 // minute of the last warning about a member's messages
 
-	retirement atomic.Pointer[string] // the reason
+	retirement atomicptr.To[string] // the reason
 	retired    chan struct{}
 
-	failure atomic.Pointer[error]
+	failure atomicptr.To[error]
 	failing sync.Once
 	running context.Context //nolint:containedctx // ends with stop
 	stop    context.CancelFunc
@@ -231,7 +232,7 @@ func (n *Node) Stop() {
 	n.spiller.close()
 	n.prober.close()
 	n.fetchers.close()
-	if w := n.archiving.writer.Load(); w != nil {
+	if w := atomicptr.Load(&n.archiving.writer); w != nil {
 		w.Stop()
 	}
 }
@@ -248,15 +249,15 @@ func (n *Node) Close() error {
 	} else if n.log != nil {
 		err = n.log.Close()
 	}
-	if f := n.failure.Load(); f != nil {
+	if f := atomicptr.Load(&n.failure); f != nil {
 		if copied, ok := errors.AsType[forked](*f); ok {
 			return n.dir.MarkForked(string(copied))
 		}
 	}
-	if reason := n.retirement.Load(); reason != nil {
+	if reason := atomicptr.Load(&n.retirement); reason != nil {
 		return n.dir.Retire(*reason)
 	}
-	if f := n.failure.Load(); f != nil {
+	if f := atomicptr.Load(&n.failure); f != nil {
 		if lost, ok := errors.AsType[*LostDiskError](*f); ok {
 			if err := n.dir.Reset(lost.Reason); err != nil {
 				return n.dir.Explain(err)
@@ -291,7 +292,7 @@ func (f forked) Error() string { return string(f) }
 func (n *Node) Fail(err error) {
 	n.failing.Do(func() {
 		err = n.dir.Explain(err)
-		n.failure.Store(&err)
+		atomicptr.Store(&n.failure, &err)
 		switch {
 		case errors.As(err, new(*replica.UnreadableError)):
 			n.logger.Warn("opening the data directory again", "because", err)

@@ -24,9 +24,11 @@ func (srv *Server) watchUsers() {
 			srv.handlers.CloseRevoked()
 		}
 		added, again := srv.realm.Unsettled(), (<-chan time.Time)(nil)
-		if srv.realm.SettleLogins() || !r.Loaded {
+		pending := srv.realm.SettleLogins()
+		if pending || !r.Loaded {
 			srv.users.Confirm(nil)
-			if srv.realm.SettleLogins() || !r.Loaded {
+			pending = srv.realm.SettleLogins()
+			if pending || !r.Loaded {
 				added, again = nil, time.After(auth.Interval)
 			}
 		}

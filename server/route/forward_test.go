@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/atomicptr"
 	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/internal/sockets"
@@ -82,7 +83,7 @@ func forwardTo(t *testing.T, leader string, lines ...string) (replies []string) 
 		sessions: newOnceSessions(), forwardLinks: newForwardLinks(LinkPrefix),
 	}
 	defer rt.forwardLinks.close()
-	rt.view.Store(&View{following: true, LeaderAddr: leader})
+	atomicptr.Store(&rt.view, &View{following: true, LeaderAddr: leader})
 	commands := make([]*kv.Prepared, len(lines))
 	for i, line := range lines {
 		p, refusal := kv.Prepare(bytes.Fields([]byte(line)))

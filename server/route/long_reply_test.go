@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/atomicptr"
 	"diskv/internal/resp"
 	"diskv/kv"
 	"diskv/replica"
@@ -29,7 +30,7 @@ func TestLongRepliesPassInPartsAndInOrder(t *testing.T) {
 			sessions: newOnceSessions(), forwardLinks: newForwardLinks(LinkPrefix),
 		}
 		defer rt.forwardLinks.close()
-		rt.view.Store(&View{following: true, LeaderAddr: fakeLeader(t, func(name string) string { return replies[name] })})
+		atomicptr.Store(&rt.view, &View{following: true, LeaderAddr: fakeLeader(t, func(name string) string { return replies[name] })})
 		var commands []*kv.Prepared
 		for _, line := range []string{"SET k v", "GET k", "KEYS *", "MGET k", "GET k", "SMEMBERS k", "GET k"} {
 			p, _ := kv.Prepare(bytes.Fields([]byte(line)))

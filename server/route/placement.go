@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"diskv/internal/atomicptr"
 	"diskv/kv"
 	"diskv/paxos"
 	"diskv/replica"
@@ -28,7 +29,7 @@ func (m *placement) observe(store *kv.Store) {
 		m.version = v
 		m.state = store.Migration()
 		m.shown = false
-		m.router.cut.Store(nil)
+		atomicptr.Store(&m.router.cut, nil)
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"diskv/internal/anysort"
 	"diskv/internal/iolock"
 	"diskv/internal/release"
 	"diskv/internal/resp"
@@ -199,7 +200,7 @@ func (rt *Router) Spread(topic *migrate.Topic) (missing []shard.GroupID, _ error
 	confirm(h.Group, migrate.Peers(&h))
 	telling.Wait()
 	maps.DeleteFunc(confirmed, func(_ shard.GroupID, ok bool) bool { return ok })
-	return slices.Sorted(maps.Keys(confirmed)), nil
+	return anysort.Keys(confirmed), nil
 }
 
 // urge has the leader of another group catch up, and returns that group's peers. It asks all

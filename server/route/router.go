@@ -15,6 +15,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"diskv/internal/atomicptr"
 	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/kv"
@@ -33,7 +34,7 @@ type Router struct {
 	node *node.Node
 	opts *config.Options
 	addr string
-	view atomic.Pointer[View]
+	view atomicptr.To[View]
 
 	forwardLinks *outbound
 	groupLinks   *outbound     // for migrations
@@ -43,7 +44,7 @@ type Router struct {
 	reporting    chan struct{} // has a token for each request on reportLinks
 	relays       relays
 	sessions     *onceSessions
-	cut          atomic.Pointer[cutChunk] // large chunk on its way to another group; nil: none
+	cut          atomicptr.To[cutChunk] // large chunk on its way to another group; nil: none
 	identities   *identities
 	masters      masterRecords
 	health       healthRecords
@@ -87,7 +88,7 @@ func New(n *node.Node, addr string) *Router {
 		group: shard.GroupID(rt.opts.Group), self: paxos.ReplicaID(rt.opts.Index), changed: make(chan struct{}),
 	}
 	rt.setMembers(first, n.Members())
-	rt.view.Store(first)
+	atomicptr.Store(&rt.view, first)
 	rt.recallMasters()
 	n.OnRequest(rt.sendRequest)
 	if rt.opts.Shardmaster() {
@@ -175,7 +176,7 @@ func (rt *Router) Close() {
 func (rt *Router) Addr() string { return rt.addr }
 
 // View returns the current view.
-func (rt *Router) View() *View { return rt.view.Load() }
+func (rt *Router) View() *View { return atomicptr.Load(&rt.view) }
 
 // Step notes the changes of the group that concern its migrations. The event loop calls it before each output.
 func (rt *Router) Step(r *replica.Replica, now time.Duration) {
@@ -244,7 +245,7 @@ func (rt *Router) Publish(r *replica.Replica) {
 // replace publishes a view. Only the event loop calls it.
 func (rt *Router) replace(next View) {
 	next.changed = make(chan struct{})
-	close(rt.view.Swap(&next).changed)
+	close(atomicptr.Swap(&rt.view, &next).changed)
 }
 
 // awaitChange waits for the view after v, until the deadline. It returns false after the

@@ -3,9 +3,9 @@ package route
 import (
 	"cmp"
 	"fmt"
-	"sync/atomic"
 	"time"
 
+	"diskv/internal/atomicptr"
 	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/paxos"
@@ -161,17 +161,17 @@ const askGiverAfter = 20 * time.Millisecond
 
 // longMove remembers that a giver has just been found to serve an awaited shard. The move is then a long one, and the
 // next awaited shard is most likely there too. Without it, each command that comes here first would wait for askGiverAfter.
-type longMove struct{ seen atomic.Pointer[time.Time] }
+type longMove struct{ seen atomicptr.To[time.Time] }
 
 // firstDelay returns the time before the first question to a giver.
 func (m *longMove) firstDelay(now time.Time) time.Duration {
-	if seen := m.seen.Load(); seen != nil && now.Sub(*seen) < shardWait {
+	if seen := atomicptr.Load(&m.seen); seen != nil && now.Sub(*seen) < shardWait {
 		return 0
 	}
 	return askGiverAfter
 }
 
-func (m *longMove) confirm(now time.Time) { m.seen.Store(&now) }
+func (m *longMove) confirm(now time.Time) { atomicptr.Store(&m.seen, &now) }
 
 // Await is like [View.Locate], but waits for a limited time for an arriving shard. Most
 // shards of a large migration arrive late. So the destination is the group that gives the

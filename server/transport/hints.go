@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"diskv/internal/atomicptr"
 	"diskv/internal/names"
 )
 
@@ -136,7 +137,7 @@ func (t *Transport) addresses(conn net.Conn) (table addressTable) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for i := range t.peers {
-		if p := t.peers[i].Load(); p != nil {
+		if p := atomicptr.Load(&t.peers[i]); p != nil {
 			table[i] = p.found
 		}
 	}

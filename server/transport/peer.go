@@ -12,6 +12,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"diskv/internal/atomicptr"
 )
 
 // Delays before the next attempt to dial a peer.
@@ -50,7 +52,7 @@ type peer struct {
 
 	connected atomic.Bool
 	cluster   atomic.Uint64
-	problem   atomic.Pointer[string]
+	problem   atomicptr.To[string]
 }
 
 // errRestarted ends a connection to a process whose machine has closed nothing.
@@ -247,7 +249,7 @@ func (p *peer) greet(conn net.Conn) error {
 // serve sends queued payloads until the connection breaks or the context ends.
 func (p *peer) serve(conn net.Conn) error {
 	began := p.t.clock()
-	p.problem.Store(nil)
+	atomicptr.Store(&p.problem, nil)
 	p.connected.Store(true)
 	p.t.admitted.Store(true)
 	p.t.log.info(fmt.Sprint("connected ", p.index), "connected to peer", "peer", p.index, "address", p.address)
@@ -376,7 +378,7 @@ func (p *peer) watch(conn net.Conn) error {
 
 func (p *peer) setProblem(err error) {
 	text := err.Error()
-	p.problem.Store(&text)
+	atomicptr.Store(&p.problem, &text)
 }
 
 func (p *peer) status() PeerStatus {
@@ -390,7 +392,7 @@ func (p *peer) status() PeerStatus {
 		ReceivedBytes: p.received.Load(),
 		Lost:          p.lost.Load(),
 	}
-	if text := p.problem.Load(); text != nil {
+	if text := atomicptr.Load(&p.problem); text != nil {
 		s.Problem = *text
 	}
 	return s

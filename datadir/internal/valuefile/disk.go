@@ -9,6 +9,8 @@ import (
 	"slices"
 	"sync"
 
+	"diskv/internal/anysort"
+	"diskv/internal/atomicptr"
 	"diskv/internal/cold"
 	"diskv/internal/iolock"
 	"diskv/internal/vfs"
@@ -100,7 +102,9 @@ func (d *Disk) admit(f *file) (_ *use, tooMany bool) {
 func (d *Disk) files() []*file {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return slices.SortedFunc(maps.Values(d.needed), func(a, b *file) int { return bytes.Compare(a.info.ID[:], b.info.ID[:]) })
+	files := slices.Collect(maps.Values(d.needed))
+	anysort.Func(files, func(a, b *file) int { return bytes.Compare(a.info.ID[:], b.info.ID[:]) })
+	return files
 }
 
 // Create implements [cold.Disk]. The file has its final name at once, because only a snapshot can make it count.
@@ -224,7 +228,7 @@ func (d *Disk) Sweep(named func() ([]cold.FileInfo, error)) error {
 // Close ends a disk whose machine and views are gone.
 func (d *Disk) Close() {
 	for _, f := range d.files() {
-		_ = f.descriptor.Load().Close()
+		_ = atomicptr.Load(&f.descriptor).Close()
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"weak"
 
+	"diskv/internal/atomicptr"
 	"diskv/internal/cold"
 )
 
@@ -79,7 +80,7 @@ func (d *Disk) closeUnread() bool {
 	d.forgetOldLoans()
 	d.mu.Unlock()
 	for _, f := range unread {
-		_ = f.descriptor.Load().Close()
+		_ = atomicptr.Load(&f.descriptor).Close()
 	}
 	return ended
 }

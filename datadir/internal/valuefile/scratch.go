@@ -8,6 +8,7 @@ import (
 	"sync"
 	"weak"
 
+	"diskv/internal/atomicptr"
 	"diskv/internal/cold"
 	"diskv/internal/host"
 	"diskv/internal/vfs"
@@ -204,7 +205,7 @@ func (s *Scratch) Export(files []cold.FileInfo, to Folder) error {
 		if err := to.adopt(f); err != nil {
 			return err
 		}
-		if found := f.damage.Load(); found != nil {
+		if found := atomicptr.Load(&f.damage); found != nil {
 			return found.cause
 		}
 	}
@@ -222,7 +223,7 @@ func (f Folder) Share(files []cold.FileInfo, to Folder) error {
 			return err
 		}
 		err = to.adopt(from)
-		_ = from.descriptor.Load().Close()
+		_ = atomicptr.Load(&from.descriptor).Close()
 		if err != nil {
 			return err
 		}
@@ -233,7 +234,7 @@ func (f Folder) Share(files []cold.FileInfo, to Folder) error {
 // adopt links or copies a file into the folder, without an fsync of the directory.
 func (f Folder) adopt(from *file) error {
 	path := Path(f.Dir, from.info.ID)
-	if original, open := from.descriptor.Load().handle.(vfs.File); open && !from.created && vfs.IsReal(original) {
+	if original, open := atomicptr.Load(&from.descriptor).handle.(vfs.File); open && !from.created && vfs.IsReal(original) {
 		if err := os.Link(from.path, path); err == nil {
 			return original.Sync() // somebody may have just copied it
 		}

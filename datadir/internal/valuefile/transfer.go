@@ -1,6 +1,7 @@
 package valuefile
 
 import (
+	"diskv/internal/atomicptr"
 	"diskv/internal/cold"
 	"diskv/internal/vfs"
 )
@@ -56,7 +57,7 @@ func (in *Incoming) Finish() error {
 		return err
 	}
 	if f := in.disk.lookup(in.info.ID); f != nil {
-		f.damage.Store(nil)
+		atomicptr.Store(&f.damage, nil)
 	}
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 
+	"diskv/internal/atomicptr"
 	"diskv/internal/vfs"
 )
 
@@ -65,6 +66,6 @@ func (unopened) Close() error                 { return nil }
 
 // isOpen reports whether the file has a descriptor of its own.
 func (f *file) isOpen() bool {
-	_, byName := f.descriptor.Load().handle.(unopened)
+	_, byName := atomicptr.Load(&f.descriptor).handle.(unopened)
 	return !byName
 }

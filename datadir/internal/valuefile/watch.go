@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"syscall"
 
+	"diskv/internal/atomicptr"
 	"diskv/internal/cold"
 	"diskv/internal/release"
 	"diskv/internal/vfs"
@@ -43,7 +44,7 @@ func (d *Disk) Check(all bool) error {
 		if err == nil && mayVerify > 0 && f.touched(stat) {
 			mayVerify--
 			err = d.verify(d.FS, f)
-			f.descriptor.Load().verified = stat
+			atomicptr.Load(&f.descriptor).verified = stat
 		}
 		if err := cmp.Or(err, f.abandoned()); err != nil && d.lookup(f.info.ID) == f {
 			return err
@@ -64,7 +65,7 @@ func (d *Disk) statOwn(f *file) (fs.FileInfo, error) {
 	if err != nil {
 		return nil, err
 	}
-	own, err := f.descriptor.Load().Stat()
+	own, err := atomicptr.Load(&f.descriptor).Stat()
 	if err == nil && !vfs.SameFile(own, named) {
 		return nil, &LostError{f.path, "another file has replaced it"}
 	}
@@ -73,13 +74,13 @@ func (d *Disk) statOwn(f *file) (fs.FileInfo, error) {
 
 // touched reports whether somebody may have changed a file that counts as sound.
 func (f *file) touched(now fs.FileInfo) bool {
-	before := f.descriptor.Load().verified
+	before := atomicptr.Load(&f.descriptor).verified
 	return !f.Damaged() && (before == nil || now.Size() != before.Size() || !now.ModTime().Equal(before.ModTime()))
 }
 
 // abandoned returns the damage of a file that only a snapshot needs. A new snapshot repairs it.
 func (f *file) abandoned() error {
-	if found := f.damage.Load(); found != nil && !found.inUse && f.uses.Load() == 0 {
+	if found := atomicptr.Load(&f.damage); found != nil && !found.inUse && f.uses.Load() == 0 {
 		return &LostError{f.path, found.cause.Error()}
 	}
 	return nil
@@ -126,7 +127,7 @@ type Status struct {
 func (d *Disk) Status() (s Status) {
 	for _, f := range d.files() {
 		s.Bytes += f.info.Size
-		if found := f.damage.Load(); found != nil && s.Damage == nil {
+		if found := atomicptr.Load(&f.damage); found != nil && s.Damage == nil {
 			s.Damage = found.cause
 		}
 	}

@@ -9,6 +9,9 @@ import (
 )
 
 // Fail appends an error reply.
+// It is not inlined, because it has hundreds of callers.
+//
+//go:noinline
 func (c *Call) Fail(text string) { c.Out = resp.AppendError(c.Out, text) }
 
 // replyCopies is the working memory for each byte of a reply, because a growing buffer exists twice

@@ -183,6 +183,8 @@ func (s *Set) change() {
 }
 
 // own returns an entry that the present command may change.
+//
+//go:noinline
 func (s *Set) own(i int) *entry {
 	s.change()
 	if !s.list[i].owned {

@@ -8,10 +8,10 @@ package admin
 import (
 	"net"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
+	"diskv/internal/atomicptr"
 	"diskv/internal/iolock"
 	"diskv/internal/resp"
 	"diskv/internal/tracking"
@@ -108,8 +108,8 @@ type Service struct {
 
 	file    *File
 	note    note
-	texts   sync.Map // values of remembered settings, by name
-	changed sync.Map // its keys are the settings that CONFIG SET has changed
+	texts   byName // values of remembered settings
+	changed byName // has an empty text for each setting that CONFIG SET has changed
 
 	loop     stats.LoopMeter
 	speed    speedometer
@@ -118,8 +118,8 @@ type Service struct {
 	backups    atomic.Int64  // running
 	lending    chan struct{} // has an element for each DISKV.BACKUP FILE at work
 	confirmed  confirmation
-	failing    atomic.Pointer[atomic.Bool] // set during a FAILOVER, and true after its ABORT
-	inspecting iolock.Mutex                // held while DEBUG reads an image
+	failing    atomicptr.To[atomic.Bool] // set during a FAILOVER, and true after its ABORT
+	inspecting iolock.Mutex              // held while DEBUG reads an image
 
 	claimed [paxos.MaxReplicas]time.Time // when a starting member first asked for each place; the event loop owns it
 }

@@ -2,10 +2,9 @@ package admin
 
 import (
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 
+	"diskv/internal/anysort"
 	"diskv/internal/resp"
 	"diskv/kv"
 	"diskv/replica"
@@ -42,7 +41,7 @@ func (s *Service) configGet(c Conn, args [][]byte) {
 		}
 	}
 	out := resp.AppendMap(nil, len(found))
-	for _, name := range slices.Sorted(maps.Keys(found)) {
+	for _, name := range anysort.Keys(found) {
 		out = resp.AppendStrings(out, name, found[name].get(s))
 	}
 	c.Reply(out)
@@ -148,7 +147,7 @@ func (s *Service) configSet(c Conn, args [][]byte) {
 		apply()
 	}
 	for p := range seen {
-		s.changed.Store(p, true)
+		s.changed.set(p.name, "")
 	}
 	s.Host.EnforceLimits()
 	replyOK(c)

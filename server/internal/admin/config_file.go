@@ -219,7 +219,7 @@ func (s *Service) configRewrite(c Conn, _ [][]byte) {
 
 // rewritten returns the value of a setting, and whether CONFIG REWRITE must write it.
 func (s *Service) rewritten(p *setting) (value string, changed bool) {
-	_, changed = s.changed.Load(p)
+	_, changed = s.changed.get(p.name)
 	switch {
 	case p.secret || p.startOnly || p.logged != nil || p.set == nil && p.group == nil:
 		return "", false

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"unicode"
 
+	"diskv/internal/atomicptr"
 	"diskv/internal/resp"
 	"diskv/kv"
 	"diskv/server/internal/settings"
@@ -58,7 +59,7 @@ func logLength(name string, of func(*Service) *monitor.SlowLog) setting {
 		get: func(s *Service) string { _, limit := of(s).Size(); return s.recall(name, strconv.Itoa(limit)) },
 		set: number(0, math.MaxInt64, func(s *Service, v int64) {
 			of(s).Resize(int(min(v, max(minSlowlog, s.opts.MaxMemoryBytes/memoryPerEntry))))
-			s.texts.Store(name, anyCount.Format(v))
+			s.texts.set(name, anyCount.Format(v))
 		})}
 }
 
@@ -112,7 +113,7 @@ func setClientMemory(s *Service, value []byte) (apply func(), wrong string) {
 
 func (s *Service) limitClientMemory(bytes int64, shown string) {
 	s.Settings.ClientMemory.Store(bytes)
-	s.texts.Store(clientMemory, shown)
+	s.texts.set(clientMemory, shown)
 }
 
 // getMaxBulk returns the limit on values that is in force.
@@ -133,7 +134,7 @@ var outputClasses = [...][]string{settings.Normal: {"normal"}, settings.Replica:
 func getOutputLimits(s *Service) string {
 	var classes []string
 	for class, names := range outputClasses {
-		l := s.Settings.Output[class].Load()
+		l := atomicptr.Load(&s.Settings.Output[class])
 		classes = append(classes, fmt.Sprintf("%s %d %d %d", names[0], l.Hard, l.Soft, l.Seconds))
 	}
 	return strings.Join(classes, " ")
@@ -162,7 +163,7 @@ func setOutputLimits(s *Service, value []byte) (apply func(), wrong string) {
 	}
 	return func() {
 		for class, l := range limits {
-			s.Settings.Output[class].Store(l)
+			atomicptr.Store(&s.Settings.Output[class], l)
 		}
 	}, ""
 }

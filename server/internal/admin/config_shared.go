@@ -5,14 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 
 	"diskv/internal/acl"
+	"diskv/internal/anysort"
+	"diskv/internal/atomicptr"
 	"diskv/internal/resp"
 	"diskv/internal/vfs"
 	"diskv/kv"
@@ -56,9 +56,9 @@ func hasDefault(p *setting) bool { return p.name != standaloneReplies && p.name 
 // note is the state of noteFile.
 type note struct {
 	mu      sync.Mutex
-	digests map[string]string       // by key
-	spared  []string                // noted users that files without any user do not delete
-	pending atomic.Pointer[[]entry] // not yet applied; nil: none
+	digests map[string]string     // by key
+	spared  []string              // noted users that files without any user do not delete
+	pending atomicptr.To[[]entry] // not yet applied; nil: none
 }
 
 var initialStore = sync.OnceValue(kv.New)
@@ -108,7 +108,7 @@ func (s *Service) readNote() {
 		n.digests[key] = digest
 	}
 	var pending []entry
-	for _, key := range slices.Sorted(maps.Keys(n.digests)) {
+	for _, key := range anysort.Keys(n.digests) {
 		if name, isUser := strings.CutPrefix(key, userKey); isUser && !s.file.namesUsers() {
 			if name != acl.Default {
 				n.spared = append(n.spared, name)
@@ -123,7 +123,7 @@ func (s *Service) readNote() {
 		}
 	}
 	if len(pending) > 0 {
-		n.pending.Store(&pending)
+		atomicptr.Store(&n.pending, &pending)
 	}
 }
 
@@ -153,7 +153,7 @@ func (s *Service) disk() vfs.FS {
 // writeNote stores the note. The caller holds its mutex.
 func (s *Service) writeNote() {
 	var content []byte
-	for _, key := range slices.Sorted(maps.Keys(s.note.digests)) {
+	for _, key := range anysort.Keys(s.note.digests) {
 		content = fmt.Appendf(content, "%s %s\n", key, s.note.digests[key])
 	}
 	if err := vfs.WriteFile(s.disk(), s.notePath(), content); err != nil {
@@ -162,11 +162,11 @@ func (s *Service) writeNote() {
 }
 
 // Pending reports whether the group has yet to get anything from the member's files.
-func (s *Service) Pending() bool { return s.note.pending.Load() != nil }
+func (s *Service) Pending() bool { return atomicptr.Load(&s.note.pending) != nil }
 
 // Foresee returns the users as they will be after that. Any goroutine may call it.
 func (s *Service) Foresee(users *acl.Users) *acl.Users {
-	if entries := s.note.pending.Load(); entries != nil {
+	if entries := atomicptr.Load(&s.note.pending); entries != nil {
 		return edited(users, *entries)
 	}
 	return users
@@ -186,7 +186,7 @@ func (s *Service) Share(lostDisk bool, users func() *acl.Users, execute func([][
 	n := &s.note
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if pending := n.pending.Load(); pending != nil {
+	if pending := atomicptr.Load(&n.pending); pending != nil {
 		var applied []entry
 		defer func() { s.reportChanges(applied) }()
 		for _, e := range *pending {
@@ -211,7 +211,7 @@ func (s *Service) Share(lostDisk bool, users func() *acl.Users, execute func([][
 			}
 		}
 		s.writeNote()
-		n.pending.Store(nil)
+		atomicptr.Store(&n.pending, nil)
 	}
 	s.warnOfSpared(users())
 	var differing []string

@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 
 	"diskv/kv"
@@ -135,13 +136,35 @@ func remembered(name, initial string, spell spelling) setting {
 				return nil, "argument is too long"
 			}
 			shown, wrong := spell(string(value))
-			return func() { s.texts.Store(name, shown) }, wrong
+			return func() { s.texts.set(name, shown) }, wrong
 		}}
 }
 
+// byName holds texts by the name of a setting. The zero value is empty. Any goroutine may use it.
+type byName struct {
+	mu    sync.Mutex
+	texts map[string]string
+}
+
+func (b *byName) set(name, text string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.texts == nil {
+		b.texts = make(map[string]string)
+	}
+	b.texts[name] = text
+}
+
+func (b *byName) get(name string) (text string, ok bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	text, ok = b.texts[name]
+	return text, ok
+}
+
 func (s *Service) recall(name, initial string) string {
-	if value, ok := s.texts.Load(name); ok {
-		return value.(string)
+	if value, ok := s.texts.get(name); ok {
+		return value
 	}
 	return initial
 }

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"diskv/internal/atomicptr"
 	"diskv/internal/resp"
 	"diskv/internal/verdict"
 	"diskv/kv"
@@ -93,7 +94,7 @@ func (s *Service) failover(c Conn, args [][]byte) {
 }
 
 func (s *Service) abortFailover(c Conn) {
-	aborted := s.failing.Load()
+	aborted := atomicptr.Load(&s.failing)
 	if aborted == nil {
 		c.Fail("ERR No failover in progress.")
 		return
@@ -112,10 +113,10 @@ func (s *Service) MoveLeader(c Conn, v *route.View, target paxos.Members, timeou
 		return refusal
 	}
 	aborted := new(atomic.Bool)
-	if !s.failing.CompareAndSwap(nil, aborted) {
+	if !atomicptr.CompareAndSwap(&s.failing, nil, aborted) {
 		return "ERR FAILOVER already in progress."
 	}
-	defer s.failing.Store(nil)
+	defer atomicptr.Store(&s.failing, nil)
 	words := arguments("LEADER", "FROM", fmt.Sprint(v.Leader))
 	for id := range target.All() {
 		words = arguments("LEADER", "TO", fmt.Sprint(id))

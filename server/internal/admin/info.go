@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"diskv/internal/anysort"
 	"diskv/internal/host"
 	"diskv/internal/release"
 	"diskv/internal/vfs"
@@ -101,7 +102,7 @@ func infoDeletions(w *strings.Builder, st *node.Status, c Conn) {
 	if len(fields) > 0 && c != nil {
 		maps.Copy(fields, monitor.CulpritsOf(st).Only(c.May("client", "list"), c.May("slowlog", "get")))
 	}
-	for _, name := range slices.Sorted(maps.Keys(fields)) {
+	for _, name := range anysort.Keys(fields) {
 		field(w, name, fields[name])
 	}
 }
@@ -121,6 +122,9 @@ func selects(args []string, name string) bool {
 	return len(args) == 0 && usual
 }
 
+// field writes a line of INFO. It is not inlined, because it has hundreds of callers.
+//
+//go:noinline
 func field(w *strings.Builder, name string, value any) { fmt.Fprintf(w, "%s:%v\r\n", name, value) }
 
 func (s *Service) infoServer(w *strings.Builder, _ node.Status) {

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"diskv/internal/atomicptr"
 	"diskv/internal/backlog"
 	"diskv/internal/resp"
 	"diskv/kv"
@@ -58,7 +59,7 @@ func (s *Service) infoFeed(w *strings.Builder, st node.Status) {
 	}
 	lacking(w, "replicas_waiting_psync") // of a copy over a second connection
 	state := "no-failover"
-	if s.failing.Load() != nil {
+	if atomicptr.Load(&s.failing) != nil {
 		state = "failover-in-progress"
 	}
 	field(w, "master_failover_state", state)

@@ -43,6 +43,9 @@ func (s *Service) addressAtLeader(c Conn, id paxos.ReplicaID) (address, refusal 
 // record is an array of names and values.
 type record struct{ fields []resp.Value }
 
+// add appends a name and its value.
+//
+//go:noinline
 func (r *record) add(name string, v resp.Value) { r.fields = append(r.fields, textValue(name), v) }
 
 func (r *record) value() resp.Value { return resp.Value{Kind: resp.KindArray, Elems: r.fields} }

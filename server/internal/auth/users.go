@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"diskv/internal/acl"
+	"diskv/internal/atomicptr"
 	"diskv/kv"
 	"diskv/paxos"
 	"diskv/replica"
@@ -57,11 +58,11 @@ type Users struct {
 	ended    <-chan struct{} // the event loop
 	ready    func() bool     // the member leads, or follows a leader
 
-	roster  atomic.Pointer[Roster] // replaced by the loop
-	leading atomic.Bool            // this member leads, and has applied all edits of earlier leaders
-	lost    bool                   // the member has been without its disk since its start; used by the loop
-	sharing bool                   // the edits of the member's files are on their way; used by the loop
-	seeded  time.Duration          // uptime of the next proposal of the first password; used by the loop
+	roster  atomicptr.To[Roster] // replaced by the loop
+	leading atomic.Bool          // this member leads, and has applied all edits of earlier leaders
+	lost    bool                 // the member has been without its disk since its start; used by the loop
+	sharing bool                 // the edits of the member's files are on their way; used by the loop
+	seeded  time.Duration        // uptime of the next proposal of the first password; used by the loop
 
 	questions    questions
 	passwordFile fileReading
@@ -71,7 +72,7 @@ var errNoSecret = errors.New("the default user of this group is restricted, but 
 	"start all members with the same --cluster-secret-file")
 
 // Roster returns the present users. It never blocks.
-func (u *Users) Roster() *Roster { return u.roster.Load() }
+func (u *Users) Roster() *Roster { return atomicptr.Load(&u.roster) }
 
 // publish replaces the roster.
 func (u *Users) publish(applied *acl.Users, loaded bool) {
@@ -89,7 +90,7 @@ func (u *Users) publish(applied *acl.Users, loaded bool) {
 	} else if u.opts.Password != "" {
 		next.Users = next.WithFirstPassword(acl.Hash(u.opts.Password))
 	}
-	old := u.roster.Swap(next)
+	old := atomicptr.Swap(&u.roster, next)
 	if old != nil {
 		close(old.replaced)
 	}

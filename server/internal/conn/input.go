@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"diskv/internal/atomicptr"
 	"diskv/internal/resp"
 	"diskv/replica"
 	"diskv/server/internal/settings"
@@ -29,8 +30,8 @@ type partialCommands struct {
 	total     atomic.Int64  // bytes, of all clients
 	overdraft chan struct{} // holds an element while a client reads above the limit
 
-	progress  atomic.Pointer[time.Time] // of a long command with the overdraft; nil: none yet
-	executing atomic.Bool               // that command is complete, and waits for its reply
+	progress  atomicptr.To[time.Time] // of a long command with the overdraft; nil: none yet
+	executing atomic.Bool             // that command is complete, and waits for its reply
 }
 
 // movedAt returns the last time at which the client with the overdraft has made progress.
@@ -38,7 +39,7 @@ func (p *partialCommands) movedAt() time.Time {
 	if p.executing.Load() {
 		return time.Now()
 	}
-	return *cmp.Or(p.progress.Load(), new(time.Time))
+	return *cmp.Or(atomicptr.Load(&p.progress), new(time.Time))
 }
 
 const (
@@ -149,7 +150,7 @@ func (in *Input) recordProgress(n int) {
 	}
 	in.fresh, in.since = 0, time.Now()
 	if in.overdrawn {
-		in.pool.partial.progress.Store(new(in.since))
+		atomicptr.Store(&in.pool.partial.progress, new(in.since))
 	}
 }
 
@@ -229,7 +230,7 @@ func (in *Input) EndTurn() {
 	}
 	all := &in.pool.partial
 	if all.executing.Load() {
-		all.progress.Store(new(time.Now()))
+		atomicptr.Store(&all.progress, new(time.Now()))
 		all.executing.Store(false)
 	}
 	in.overdrawn = false

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"diskv/internal/atomicptr"
 	"diskv/internal/resp"
 	"diskv/server/internal/settings"
 	"diskv/server/transport"
@@ -182,7 +183,7 @@ func (o *Output) Pin(bytes int64) { o.pinned.Store(bytes) }
 // DropOversized disconnects the client if replies of this size reach the hard limit of normal
 // clients, and reports whether it did.
 func (o *Output) DropOversized(bytes int) bool {
-	if !o.pool.Settings.Output[settings.Normal].Load().Exceeded(int64(bytes)) || o.conn.service.Traits().Subscribed || o.conn.service.Traits().Member {
+	if !atomicptr.Load(&o.pool.Settings.Output[settings.Normal]).Exceeded(int64(bytes)) || o.conn.service.Traits().Subscribed || o.conn.service.Traits().Member {
 		return false
 	}
 	o.conn.dropSlow()

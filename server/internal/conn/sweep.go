@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"diskv/internal/atomicptr"
 	"diskv/server/internal/settings"
 	"diskv/server/lobby"
 	"diskv/server/node"
@@ -167,9 +168,9 @@ func (c *Conn) outputLimit() *settings.OutputLimit {
 	case t.Member:
 		return noOutputLimit
 	case t.Subscribed:
-		return c.pool.Settings.Output[settings.PubSub].Load()
+		return atomicptr.Load(&c.pool.Settings.Output[settings.PubSub])
 	}
-	return c.pool.Settings.Output[settings.Normal].Load()
+	return atomicptr.Load(&c.pool.Settings.Output[settings.Normal])
 }
 
 // KeepAlive applies tcp-keepalive to a new client. As in Redis, a dead one is gone after twice

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"diskv/internal/atomicptr"
 	"diskv/internal/deeppaths"
 	"diskv/internal/release"
 	"diskv/internal/resp"
@@ -42,10 +43,10 @@ type connection struct {
 	deep     deeppaths.Setting
 
 	// The goroutines beside the reader use these.
-	loading atomic.Bool            // a full copy is under way
-	flowing atomic.Bool            // a unit of the stream has arrived
-	ahead   atomic.Int64           // see [upstream.State.Ahead]
-	heard   atomic.Pointer[string] // see [upstream.State.Siblings]
+	loading atomic.Bool          // a full copy is under way
+	flowing atomic.Bool          // a unit of the stream has arrived
+	ahead   atomic.Int64         // see [upstream.State.Ahead]
+	heard   atomicptr.To[string] // see [upstream.State.Siblings]
 }
 
 // run follows the source until the connection fails.

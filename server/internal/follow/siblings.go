@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"diskv/internal/atomicptr"
 	"diskv/internal/resp"
 	"diskv/internal/upstream"
 	"diskv/paxos"
@@ -85,7 +86,7 @@ func (c *connection) identify() error {
 	if c.info["cluster_id"] == own {
 		return final{errors.New("the server is a member of this group: name another one with REPLICAOF")}
 	}
-	c.heard.Store(new(c.info.siblings()))
+	atomicptr.Store(&c.heard, new(c.info.siblings()))
 	c.meet()
 	return nil
 }
@@ -95,15 +96,15 @@ func (c *connection) hear(i info) {
 	switch siblings := i.siblings(); {
 	case siblings == "":
 	case c.address == c.state.Address:
-		c.heard.Store(&siblings)
+		atomicptr.Store(&c.heard, &siblings)
 	default: // a member does not name itself
-		c.heard.Store(new(siblings + " " + c.address))
+		atomicptr.Store(&c.heard, new(siblings+" "+c.address))
 	}
 }
 
 // meet logs the siblings that were heard last, if they are new. The link must have no gathered units.
 func (c *connection) meet() {
-	if heard := c.heard.Load(); heard != nil && *heard != c.met {
+	if heard := atomicptr.Load(&c.heard); heard != nil && *heard != c.met {
 		c.link.log(upstream.Step{Kind: upstream.Meet, Text: *heard}, progress{})
 		c.met = *heard
 	}

@@ -2,9 +2,9 @@ package handlers
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
+	"diskv/internal/anysort"
 	"diskv/internal/resp"
 	"diskv/kv"
 	"diskv/paxos"
@@ -97,7 +97,7 @@ func clusterSubcommands() []subcommand {
 		s.run = clusterRefuse
 		subs = append(subs, s)
 	}
-	slices.SortFunc(subs, func(a, b subcommand) int { return strings.Compare(a.name, b.name) })
+	anysort.Func(subs, func(a, b subcommand) int { return strings.Compare(a.name, b.name) })
 	return subs
 }
 

@@ -85,7 +85,7 @@ type Client struct {
 // Open returns the client of a new connection. Other clients see it until Close.
 func (m *Member) Open(t *Table, s *session.Session, socket Conn, p Pipeline, r Replies) *Client {
 	c := &Client{member: m, table: t, session: s, conn: socket, pipeline: p, replies: r}
-	m.clients.Store(s.ID, c)
+	m.clients.add(c)
 	return c
 }
 
@@ -101,7 +101,7 @@ func (c *Client) EndPushes() {
 // Close ends all that handlers have begun for the client.
 func (c *Client) Close() {
 	c.EndPushes()
-	c.member.clients.Delete(c.session.ID)
+	c.member.clients.remove(c)
 }
 
 // stopListening ends MONITOR, tracking and all subscriptions, without confirmations.

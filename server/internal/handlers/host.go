@@ -1,9 +1,6 @@
 package handlers
 
 import (
-	"cmp"
-	"slices"
-	"sync"
 	"time"
 
 	"diskv/internal/host"
@@ -60,24 +57,11 @@ type Member struct {
 	clients registry
 }
 
-// registry holds each *Client by its id.
-type registry struct{ sync.Map }
-
-// all returns the clients, the oldest first.
-func (r *registry) all() (all []*Client) {
-	for _, c := range r.Range {
-		all = append(all, c.(*Client))
-	}
-	slices.SortFunc(all, func(a, b *Client) int { return cmp.Compare(a.session.ID, b.session.ID) })
-	return all
-}
-
 // addressed returns the connection with an id, or nil. No client can address the link of a
 // member, which carries the commands of all its clients.
 func (m *Member) addressed(id int64) *Client {
-	found, _ := m.clients.Load(uint64(id))
-	c, ok := found.(*Client)
-	if !ok || c.session.Sentinel || c.session.FromMember() {
+	c := m.clients.find(uint64(id))
+	if c == nil || c.session.Sentinel || c.session.FromMember() {
 		return nil
 	}
 	return c

@@ -3,6 +3,7 @@ package handlers
 import (
 	"slices"
 
+	"diskv/internal/anysort"
 	"diskv/internal/resp"
 	"diskv/kv"
 	"diskv/server/internal/pubsub"
@@ -46,7 +47,7 @@ func topicsOf(c *Client, kind pubsub.Kind, args [][]byte) []string {
 			names = append(names, string(name.Str))
 		}
 	}
-	slices.Sort(names)
+	anysort.Values(names)
 	return slices.Compact(names)
 }
 

@@ -83,8 +83,8 @@ func (m *Member) Clients() stats.Clients {
 
 // ClientMemory implements [admin.Host].
 func (m *Member) ClientMemory() (bytes int64) {
-	for _, c := range m.clients.Range {
-		input, output := c.(*Client).conn.Buffers()
+	for _, c := range m.clients.unsorted() {
+		input, output := c.conn.Buffers()
 		bytes += input + output
 	}
 	return bytes

@@ -19,13 +19,15 @@ import (
 // the users and the limits of the main port, but has its own commands and channels.
 type sentinelPort struct {
 	member *Member
-	known  sync.Map // the last address of each other member's port, by its main address
 	warned sync.Once
+
+	mu    sync.Mutex
+	known map[string]string // the last address of each other member's port, by its main address
 }
 
 // SentinelTable returns the commands of --sentinel-listen.
 func (m *Member) SentinelTable() *Table {
-	p := &sentinelPort{member: m}
+	p := &sentinelPort{member: m, known: make(map[string]string)}
 	return newTable(kv.NewTable(), p.handlers())
 }
 
@@ -134,13 +136,15 @@ func (p *sentinelPort) replicas(s *cluster.Sentinel) []byte {
 func (p *sentinelPort) others(s *cluster.Sentinel) []byte {
 	for id, reply := range p.member.Router.AskGroup(command.Args("DISKV.MEMBER", "SENTINEL")) {
 		if reply.Kind == resp.KindBulk {
-			p.known.Store(s.Address(paxos.ReplicaID(id)), string(reply.Str))
+			p.mu.Lock()
+			p.known[s.Address(paxos.ReplicaID(id))] = string(reply.Str)
+			p.mu.Unlock()
 		}
 	}
 	return s.Sentinels(func(id paxos.ReplicaID) string {
-		addr, _ := p.known.Load(s.Address(id))
-		text, _ := addr.(string)
-		return text
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		return p.known[s.Address(id)]
 	})
 }
 

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"diskv/internal/atomicptr"
 	"diskv/internal/resp"
 	"diskv/kv"
 	"diskv/replica"
@@ -91,7 +92,7 @@ func (e *executor) block(req *command.Request) {
 		b.stopWatching()
 	}
 	if b.shown {
-		defer e.blocking.Store(nil)
+		defer atomicptr.Store(&e.blocking, nil)
 		e.replies.setBlocked(false)
 		b.req.Begun = e.member.Node.Uptime() // waiting is no latency
 	}
@@ -157,7 +158,7 @@ func (b *blockingCall) blocked(ticket int64, ids []byte) {
 	if b.executor.nextWait.timeout > 0 {
 		b.out.Append(resp.AppendBulk(resp.AppendInt(resp.AppendPush(b.out.Spare(), 2), ticket), ids))
 	}
-	b.executor.blocking.Store(b)
+	atomicptr.Store(&b.executor.blocking, b)
 	b.executor.resuming.Store(false)
 	if !b.replies.flush() {
 		b.cancel(errClientGone)
@@ -217,7 +218,7 @@ func (b *blockingCall) finish(reply []byte) {
 // YieldToReply delays the messages to a blocked client whose reply is ready. As in Redis,
 // the invalidations of a pop follow its reply.
 func (p *Pipeline) YieldToReply() {
-	if b := p.executor.blocking.Load(); b != nil && p.member.Node.Do(func(*replica.Replica) {}) == nil && b.served.Load() {
+	if b := atomicptr.Load(&p.executor.blocking); b != nil && p.member.Node.Do(func(*replica.Replica) {}) == nil && b.served.Load() {
 		<-b.done
 	}
 }
@@ -240,7 +241,7 @@ func (p *Pipeline) BlockNext(millis, ticket int64) {
 // was under way and has succeeded. Any other goroutine may call it.
 func (p *Pipeline) Unblock(withError bool) bool {
 	p.awaitResumption()
-	b := p.executor.blocking.Load()
+	b := atomicptr.Load(&p.executor.blocking)
 	if b == nil {
 		return false
 	}
@@ -255,7 +256,7 @@ func (p *Pipeline) Unblock(withError bool) bool {
 
 // Awaited returns the client's wait for keys or nil, its database, and whether it has a timeout. Any goroutine may call it.
 func (p *Pipeline) Awaited() (_ *kv.Wait, db uint8, timed bool) {
-	b := p.executor.blocking.Load()
+	b := atomicptr.Load(&p.executor.blocking)
 	if b == nil {
 		return nil, 0, false
 	}

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"diskv/internal/atomicptr"
 	"diskv/internal/resp"
 	"diskv/replica"
 	"diskv/server/internal/command"
@@ -22,8 +23,8 @@ type executor struct {
 	nextWait forwardedWait
 
 	// Read by other goroutines.
-	blocking atomic.Pointer[blockingCall] // nil unless the client waits for keys
-	resuming atomic.Bool                  // a pause has delayed the present command, which has neither ended nor blocked yet
+	blocking atomicptr.To[blockingCall] // nil unless the client waits for keys
+	resuming atomic.Bool                // a pause has delayed the present command, which has neither ended nor blocked yet
 }
 
 // pushPatience is the time for which invalidations wait behind commands that are not executed.

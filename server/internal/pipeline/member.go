@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"diskv/internal/atomicptr"
 	"diskv/internal/cold"
 	"diskv/internal/resp"
 	"diskv/kv"
@@ -117,10 +118,10 @@ type Member struct {
 	forecast    *forecast.Table
 	noteScript  func(name []byte, neededLog bool) // of forecast; made once, because a method value allocates
 	stalls      stalls
-	pause       atomic.Pointer[pause] // nil: none
-	blocked     atomic.Int64          // clients
-	lagsUntil   atomic.Int64          // uptime before which no client waits for this member to catch up
-	fewReplicas atomic.Bool           // this member leads, and lacks the followers of min-replicas-to-write
+	pause       atomicptr.To[pause] // nil: none
+	blocked     atomic.Int64        // clients
+	lagsUntil   atomic.Int64        // uptime before which no client waits for this member to catch up
+	fewReplicas atomic.Bool         // this member leads, and lacks the followers of min-replicas-to-write
 
 	// Only the event loop uses these.
 	unsent    unsentReplies
@@ -159,7 +160,7 @@ func (m *Member) BeginRound(r *replica.Replica) {
 // Facts returns what the clients and the settings of this member mean for a round of the event loop.
 func (m *Member) Facts(now time.Duration) loop.Facts {
 	return loop.Facts{
-		ClientsPaused: m.pause.Load().lasts(now),
+		ClientsPaused: atomicptr.Load(&m.pause).lasts(now),
 		LazyExpiry:    m.Settings.LazyExpiry.Load(),
 		FewReplicas:   m.fewReplicas.Load(),
 		NoRoom:        m.noRoom(),

@@ -1,6 +1,7 @@
 package pipeline
 
 import (
+	"diskv/internal/atomicptr"
 	"diskv/kv"
 	"diskv/replica"
 	"diskv/server/internal/command"
@@ -81,7 +82,7 @@ func (e *executor) executeAgain(reqs []command.Request) {
 
 // awaitTurn is [executor.awaitUnpause] for a request that has passed the checks of its connection before.
 func (e *executor) awaitTurn(req *command.Request) (resumed bool) {
-	if e.member.pause.Load() == nil {
+	if atomicptr.Load(&e.member.pause) == nil {
 		return true
 	}
 	cmd := &command.Command{Resolved: kv.Resolved{Named: req.Spec, Spec: req.Spec, Args: req.Command.Args}, Request: *req}

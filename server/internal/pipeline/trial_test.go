@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/atomicptr"
 	"diskv/replica"
 	"diskv/server/node"
 	"diskv/tests/bubble"
@@ -36,7 +37,7 @@ func (l *trialLoop) Post(...node.Input) bool {
 		req := &b.reqs[i]
 		req.outcome, req.reply = outcome, []byte("+OK\r\n")
 		switch name := string(req.Command.Args[1]); {
-		case b.kind == writes && l.member.pause.Load() != nil:
+		case b.kind == writes && atomicptr.Load(&l.member.pause) != nil:
 			l.logged = append(l.logged, name+" in a pause")
 		case b.kind == writes:
 			l.logged = append(l.logged, name)

@@ -5,9 +5,9 @@ import (
 	"math/rand/v2"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
+	"diskv/internal/atomicptr"
 	"diskv/internal/audience"
 	"diskv/paxos"
 )
@@ -22,7 +22,7 @@ import (
 // The subscribers of a member that is gone do not count, as for a plain PUBLISH.
 type Directory struct {
 	link    Link
-	summary atomic.Pointer[summary] // nil before the first renewal
+	summary atomicptr.To[summary] // nil before the first renewal
 
 	mu       sync.RWMutex
 	own      map[audience.Topic]int64
@@ -70,7 +70,7 @@ func NewDirectory(b *Broker, link Link) *Directory {
 }
 
 // Active reports whether the directory has had a renewal. It never blocks.
-func (d *Directory) Active() bool { return d != nil && d.summary.Load() != nil }
+func (d *Directory) Active() bool { return d != nil && atomicptr.Load(&d.summary) != nil }
 
 // Renew names the other members and those with a connection, and sends each a sign of life. The group needs
 // feature level 0.3.

@@ -3,6 +3,7 @@ package pubsub
 import (
 	"slices"
 
+	"diskv/internal/atomicptr"
 	"diskv/internal/audience"
 	"diskv/kv"
 )
@@ -38,13 +39,13 @@ func (d *Directory) summarize() {
 		}
 		s.few = len(s.all) <= fewBytes
 	}
-	d.summary.Store(s)
+	atomicptr.Store(&d.summary, s)
 }
 
 // Stamp stamps a command of an active directory. refusable allows the store to undo the command for a missing
 // count; otherwise it guesses 1. Stamp waits for nobody, and its work is bounded.
 func (d *Directory) Stamp(c *kv.Command, refusable bool) {
-	s := d.summary.Load()
+	s := atomicptr.Load(&d.summary)
 	if s.few {
 		c.Counts = s.all
 		return

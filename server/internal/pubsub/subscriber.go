@@ -2,10 +2,9 @@ package pubsub
 
 import (
 	"fmt"
-	"maps"
-	"slices"
 	"sync/atomic"
 
+	"diskv/internal/anysort"
 	"diskv/internal/audience"
 	"diskv/internal/push"
 	"diskv/internal/resp"
@@ -108,7 +107,7 @@ func (b *Broker) Unsubscribe(s *Subscriber, kind Kind, names [][]byte, confirm f
 	case len(s.names[kind]) == 0:
 		confirm(s.confirmation(kind, "unsubscribe", resp.AppendNull(nil)))
 	default:
-		for _, name := range slices.Sorted(maps.Keys(s.names[kind])) {
+		for _, name := range anysort.Keys(s.names[kind]) {
 			end(name)
 		}
 	}

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"net"
 	"slices"
-	"sync/atomic"
 	"time"
 
+	"diskv/internal/atomicptr"
 	"diskv/internal/release"
 	"diskv/internal/sockets"
 	"diskv/internal/switchover"
@@ -26,8 +26,8 @@ const lostAfter = 3 * pingInterval
 
 // wayBack watches these reports.
 type wayBack struct {
-	last      atomic.Pointer[sighting] // nil unless the move is in the phase Switched
-	addresses atomic.Pointer[[]string] // of the source, with IP addresses for its host name
+	last      atomicptr.To[sighting] // nil unless the move is in the phase Switched
+	addresses atomicptr.To[[]string] // of the source, with IP addresses for its host name
 }
 
 // sighting is the last report, or the beginning of the watch.
@@ -41,10 +41,10 @@ type sighting struct {
 
 // observe notes a new report. It runs on the loop.
 func (w *wayBack) observe(s *kv.Store, now time.Duration) {
-	move, last := s.Switchover(), w.last.Load()
+	move, last := s.Switchover(), atomicptr.Load(&w.last)
 	if move.Phase != switchover.Switched {
 		if last != nil {
-			w.last.Store(nil)
+			atomicptr.Store(&w.last, nil)
 		}
 		return
 	}
@@ -54,7 +54,7 @@ func (w *wayBack) observe(s *kv.Store, now time.Duration) {
 		seen.bySource = feed.FollowedBySource
 	}
 	if last == nil || seen.renews(last) {
-		w.last.Store(new(seen))
+		atomicptr.Store(&w.last, new(seen))
 	}
 }
 
@@ -71,7 +71,7 @@ func (s *sighting) renews(last *sighting) bool {
 
 // resolve looks the source up. After a failure it keeps the last addresses.
 func (w *wayBack) resolve() {
-	last := w.last.Load()
+	last := atomicptr.Load(&w.last)
 	if last == nil {
 		return
 	}
@@ -86,11 +86,11 @@ func (w *wayBack) resolve() {
 	for _, ip := range ips {
 		addresses = append(addresses, net.JoinHostPort(ip.String(), port))
 	}
-	w.addresses.Store(&addresses)
+	atomicptr.Store(&w.addresses, &addresses)
 }
 
 func (w *wayBack) isSource(address string) bool {
-	last, resolved := w.last.Load(), w.addresses.Load()
+	last, resolved := atomicptr.Load(&w.last), atomicptr.Load(&w.addresses)
 	return last != nil && (address == last.source || resolved != nil && slices.Contains(*resolved, address))
 }
 
@@ -116,7 +116,7 @@ func (l *Link) feedsServer() bool {
 // WayBackClosed returns one line with the reason why the old primary of a move does not follow the group, and the next step. It
 // is empty if it does, and without a switch. Only the member that refuses the old primary knows the key.
 func (h *Hub) WayBackClosed() string {
-	last := h.wayBack.last.Load()
+	last := atomicptr.Load(&h.wayBack.last)
 	if last == nil {
 		return ""
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"diskv/internal/acl"
+	"diskv/internal/atomicptr"
 	"diskv/kv"
 	"diskv/server/internal/admin"
 	"diskv/server/internal/auth"
@@ -88,7 +89,7 @@ func (s *Session) Become(r *auth.Roster, u *acl.User) {
 		s.State.User, s.State.UserBorn = u.Name, kv.BirthOf(u)
 	}
 	if anonymous {
-		s.unconfirmed.Store(nil)
+		atomicptr.Store(&s.unconfirmed, nil)
 	}
 	if anonymous && u != nil {
 		s.recordLogin(s.realm.Node.Uptime(), "")
@@ -118,7 +119,7 @@ func (s *Session) UpdateRights() {
 func (s *Session) Permits(cmd *command.Command) bool {
 	l := &s.login
 	switch {
-	case l.roster != s.realm.Users.Roster() || s.unconfirmed.Load() != nil || cmd.Internal():
+	case l.roster != s.realm.Users.Roster() || atomicptr.Load(&s.unconfirmed) != nil || cmd.Internal():
 		return false
 	case l.free:
 		return true
@@ -157,13 +158,14 @@ func (s *Session) checkLogin(cmd *command.Command) (refusal string) {
 		if !s.login.free {
 			refusal = s.forbids(cmd)
 		}
-		if refusal != "" || s.unconfirmed.Load() == nil {
+		if refusal != "" || atomicptr.Load(&s.unconfirmed) == nil {
 			return refusal
 		}
 		if s.settle() != nil {
 			refusal = s.confirmLogin(cmd)
 		}
-		if s.awaitsConfirmation() || s.expelled {
+		unconfirmed := s.awaitsConfirmation()
+		if unconfirmed || s.expelled {
 			return refusal
 		}
 		refusal = ""

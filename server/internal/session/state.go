@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"diskv/internal/acl"
+	"diskv/internal/atomicptr"
 	"diskv/kv"
 	"diskv/server/internal/clientlist"
 	"diskv/server/internal/command"
@@ -57,19 +58,19 @@ func (s *State) Protocol() int {
 func (s *Session) Show() {
 	if p := s.Shown(); p == nil || *p != s.State {
 		state := s.State
-		s.shown.Store(&state)
+		atomicptr.Store(&s.shown, &state)
 	}
 }
 
 // ShowCommand shows a command as the client's last one. Pollers call it, so it must not block.
 func (s *Session) ShowCommand(cmd *command.Command) {
-	if s.last.Load() != cmd.Request.Stats {
-		s.last.Store(cmd.Request.Stats)
+	if atomicptr.Load(&s.last) != cmd.Request.Stats {
+		atomicptr.Store(&s.last, cmd.Request.Stats)
 	}
 }
 
 // Shown returns the state at the last Show. Any goroutine may call it.
-func (s *Session) Shown() *State { return s.shown.Load() }
+func (s *Session) Shown() *State { return atomicptr.Load(&s.shown) }
 
 // Info describes the connection. Any goroutine may call it.
 func (s *Session) Info() *clientlist.Info {
@@ -82,7 +83,7 @@ func (s *Session) Info() *clientlist.Info {
 		Queued: st.queued - 1, Watched: len(st.Watches()), QueuedBytes: int64(st.queuedBytes), Commands: s.Answered.Load(),
 	}
 	s.conn.Describe(i)
-	if last := s.last.Load(); last != nil {
+	if last := atomicptr.Load(&s.last); last != nil {
 		i.LastCommand = last.Name()
 	}
 	return i

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"diskv/internal/atomicptr"
 	"diskv/kv"
 	"diskv/server/internal/command"
 )
@@ -22,8 +23,28 @@ type unconfirmedLogin struct {
 
 // unconfirmedClients are the clients whose logins await their confirmation.
 type unconfirmedClients struct {
-	all   sync.Map      // its keys are the clients
 	added chan struct{} // announces a new one; capacity 1
+
+	mu  sync.Mutex
+	all map[*Session]bool
+}
+
+func (u *unconfirmedClients) add(s *Session) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if u.all == nil {
+		u.all = make(map[*Session]bool)
+	}
+	u.all[s] = true
+}
+
+// take removes and returns all clients.
+func (u *unconfirmedClients) take() map[*Session]bool {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	all := u.all
+	u.all = nil
+	return all
 }
 
 // refuted replaces an unconfirmed login that the confirmed users do not admit.
@@ -38,20 +59,20 @@ func (s *Session) recordLogin(since time.Duration, hash string) {
 	if !s.IsMember() && !s.realm.Options.Shardmaster() && (!s.realm.Router.View().Alone() || !s.login.roster.Loaded) {
 		d = &unconfirmedLogin{since, s.State.User, hash}
 	}
-	s.unconfirmed.Store(d)
+	atomicptr.Store(&s.unconfirmed, d)
 }
 
 // settle decides a login if the users are confirmed by now. It returns what remains: nil
 // for a valid login. Any goroutine may call it.
 func (s *Session) settle() *unconfirmedLogin {
-	if d := s.unconfirmed.Load(); d != nil && d != refuted && s.realm.Users.ConfirmedSince(d.since) {
+	if d := atomicptr.Load(&s.unconfirmed); d != nil && d != refuted && s.realm.Users.ConfirmedSince(d.since) {
 		outcome := refuted
 		if s.realm.Users.Roster().Get(d.user).Accepts(d.hash) {
 			outcome = nil
 		}
-		s.unconfirmed.CompareAndSwap(d, outcome)
+		atomicptr.CompareAndSwap(&s.unconfirmed, d, outcome)
 	}
-	return s.unconfirmed.Load()
+	return atomicptr.Load(&s.unconfirmed)
 }
 
 // awaitsConfirmation reports whether the login still awaits its confirmation. The server then goes on
@@ -60,7 +81,7 @@ func (s *Session) awaitsConfirmation() bool {
 	if d := s.settle(); d == nil || d == refuted {
 		return false
 	}
-	s.realm.unconfirmed.all.Store(s, nil)
+	s.realm.unconfirmed.add(s)
 	select {
 	case s.realm.unconfirmed.added <- struct{}{}:
 	default:
@@ -71,14 +92,12 @@ func (s *Session) awaitsConfirmation() bool {
 // SettleLogins closes the listeners whose logins were refuted. It reports whether a
 // connection still awaits its confirmation.
 func (rm *Realm) SettleLogins() (pending bool) {
-	for key := range rm.unconfirmed.all.Range {
-		s := key.(*Session)
-		rm.unconfirmed.all.Delete(s)
+	for s := range rm.unconfirmed.take() {
 		switch d := s.settle(); {
 		case d == refuted && s.revoked():
 			s.conn.HangUp()
 		case d != nil && d != refuted && !s.closed.Load():
-			rm.unconfirmed.all.Store(s, nil)
+			rm.unconfirmed.add(s)
 			pending = true
 		}
 	}

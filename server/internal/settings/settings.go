@@ -5,6 +5,8 @@ package settings
 import (
 	"sync/atomic"
 	"time"
+
+	"diskv/internal/atomicptr"
 )
 
 // Values are the settings of one member. Any goroutine may use them.
@@ -23,7 +25,7 @@ type Values struct {
 	LazyExpiry   atomic.Bool  // DEBUG SET-ACTIVE-EXPIRE 0
 
 	// Output has client-output-buffer-limit for each class. No element is nil.
-	Output [classes]atomic.Pointer[OutputLimit]
+	Output [classes]atomicptr.To[OutputLimit]
 }
 
 // MaxMemory names the setting that lowers the limit of the state. It is part of the state from
@@ -40,9 +42,9 @@ func New() *Values {
 	v.Denials.Store(128)
 	v.KeepAlive.Store(DefaultKeepAlive)
 	v.MaxBulk.Store(512 << 20)
-	v.Output[Normal].Store(&OutputLimit{})
-	v.Output[Replica].Store(&OutputLimit{Hard: 256 << 20, Soft: 64 << 20, Seconds: 60})
-	v.Output[PubSub].Store(&OutputLimit{Hard: 32 << 20, Soft: 8 << 20, Seconds: 60})
+	atomicptr.Store(&v.Output[Normal], &OutputLimit{})
+	atomicptr.Store(&v.Output[Replica], &OutputLimit{Hard: 256 << 20, Soft: 64 << 20, Seconds: 60})
+	atomicptr.Store(&v.Output[PubSub], &OutputLimit{Hard: 32 << 20, Soft: 8 << 20, Seconds: 60})
 	return v
 }
 
