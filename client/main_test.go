@@ -6,9 +6,14 @@ import (
 	"time"
 
 	"go.uber.org/goleak"
+
+	"diskv/tests/bubble"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	bubble.SaveCPU()
+	goleak.VerifyTestMain(m)
+}
 
 // patience limits the wait for an event that must happen.
 const patience = time.Minute

@@ -155,9 +155,10 @@ func loadImage(data []byte) *testMachine {
 			_, _ = fmt.Sscan(line, &m.slot, &m.logTime, &m.commands)
 			continue
 		}
-		var key string
-		var it testItem
-		_, _ = fmt.Sscan(line, &key, &it.value, &it.deadline)
+		key, rest, _ := strings.Cut(line, " ")
+		value, deadline, _ := strings.Cut(rest, " ")
+		it := testItem{value: value}
+		it.deadline, _ = strconv.ParseInt(deadline, 10, 64)
 		m.items[key] = it
 	}
 	return m

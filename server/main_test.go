@@ -8,6 +8,7 @@ import (
 	"go.uber.org/goleak"
 
 	"diskv/internal/sockets"
+	"diskv/tests/bubble"
 )
 
 // parallelTests is high, because most tests wait for timers or for fsync. The command line overrides it.
@@ -17,5 +18,6 @@ var parallelTests = "10"
 func TestMain(m *testing.M) {
 	_ = flag.Set("test.parallel", parallelTests)
 	http.DefaultTransport = &http.Transport{DialContext: sockets.DialContext, DisableKeepAlives: true}
+	bubble.SaveCPU()
 	goleak.VerifyTestMain(m, goleak.IgnoreAnyFunction("runtime.runFinalizers")) // the runtime may still be closing value files
 }

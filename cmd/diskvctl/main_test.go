@@ -24,7 +24,10 @@ import (
 
 var rewrite = flag.Bool("rewrite", false, "write the expected help instead of comparing")
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	bubble.SaveCPU()
+	goleak.VerifyTestMain(m)
+}
 
 // patience limits the wait for an event that must happen.
 const patience = time.Minute

@@ -21,6 +21,11 @@ import (
 	"diskv/tests/process"
 )
 
+func TestMain(m *testing.M) {
+	bubble.SaveCPU()
+	m.Run()
+}
+
 // result is the output of one call.
 type result struct {
 	status         int

@@ -204,8 +204,10 @@ func (r *reader) ofPlaces(suffix string) map[int]string {
 	all := make(map[int]string)
 	for name := range r.fields {
 		place, ok := strings.CutSuffix(name, suffix)
-		id, err := strconv.Atoi(strings.TrimPrefix(place, "place"))
-		if ok && err == nil {
+		if !ok {
+			continue
+		}
+		if id, err := strconv.Atoi(strings.TrimPrefix(place, "place")); err == nil {
 			all[id] = r.text(name)
 		}
 	}

@@ -2,6 +2,7 @@
 package kvtest
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"io"
@@ -153,7 +154,7 @@ func Args(tb testing.TB, line string) [][]byte {
 // RequireReply checks that a reply is one complete frame.
 func RequireReply(tb testing.TB, reply []byte) {
 	tb.Helper()
-	r := resp.NewReplyReader(strings.NewReader(string(reply)), resp.ReplyOptions{})
+	r := resp.NewReplyReader(bytes.NewReader(reply), resp.ReplyOptions{Buffer: min(len(reply)+16, 16<<10)})
 	_, err := r.ReadReply()
 	require.NoError(tb, err, "%q", reply)
 	_, err = r.ReadReply()
