@@ -87,7 +87,7 @@ Exit status: 0 success, 1 failure, 2 usage error, 3 torn log tail (diskvd repair
 startup), 4 suspect log tail (acknowledged writes may be lost), 5 other damage.`,
 	})
 	root.PersistentFlags().BoolVar(&a.JSON, "json", false, "print JSON")
-	cli.GroupCommands(root, "Look, also while diskvd runs", a.info(), memguard.Protect(a.history()),
+	cli.GroupCommands(root, "Look, also while diskvd runs", a.info(), a.survivor(), memguard.Protect(a.history()),
 		a.readsBackups(memguard.Protect(a.verify())), a.readsBackups(a.dump()), a.readsBackups(a.stat()), a.readsBackups(memguard.Protect(a.replay())))
 	cli.GroupCommands(root, "Repair, while diskvd is stopped", memguard.Protect(a.repair()), memguard.Protect(a.recover()), memguard.Protect(a.convert()))
 	root.AddCommand(cli.CompletionCommand("diskvlog"), a.VersionCommand())

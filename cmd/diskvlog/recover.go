@@ -21,8 +21,8 @@ func (a *app) recover() *cobra.Command {
 This is the last resort: writes that were acknowledged without that member are lost.
 
   diskvlog recover --force-new-group --dir DIR --out FILE
-        Run on the survivor. Shows its data and the possible loss, asks for confirmation,
-        and writes the initial snapshot of the new group to FILE.
+        Run on the survivor; diskvlog survivor chooses among several. Shows its data and the
+        possible loss, asks for confirmation, and writes the new group's initial snapshot to FILE.
   diskvlog recover --install FILE --dir DIR --index I
         Run on every member, including the survivor. Initialises DIR as member I of the
         new group, and moves its old content to DIR/quarantine.

@@ -1,0 +1,82 @@
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+
+	"github.com/spf13/cobra"
+
+	"diskv/cmd/internal/survivor"
+	"diskv/internal/cli"
+	"diskv/paxos"
+)
+
+func (a *app) survivor() *cobra.Command {
+	var out string
+	cmd := &cobra.Command{
+		Use: "survivor DIR|FILE...", Short: "Tell which member should begin a new group", Args: cli.Arguments(1, paxos.MaxReplicas),
+		Long: `After a majority has lost its disks, name the survivor with the most writes that may have been
+acknowledged. That need not be the one with the longest log. Give the directories of all
+survivors. For one on another machine, give the file that --out has written there.`,
+		RunE: func(_ *cobra.Command, args []string) error {
+			if out != "" && len(args) > 1 {
+				return cli.Usage("survivor --out: give only one directory")
+			}
+			var all []survivor.Log
+			for _, path := range args {
+				l, err := readSurvivor(path)
+				if err != nil {
+					return err
+				}
+				if l.Unfit != "" {
+					a.Warnf("%s cannot begin a new group: %s", path, cli.Escape(l.Unfit))
+				}
+				all = append(all, l)
+			}
+			best, err := survivor.Choose(all)
+			if err != nil {
+				return err
+			}
+			if out != "" {
+				return saveSurvivor(all[0], out)
+			}
+			path := args[best.Index]
+			if suspect := all[best.Index].Suspect; suspect != "" {
+				a.Warnf("the log of %s is suspect, so writes that it acknowledged may be missing too (%s)", path, cli.Escape(suspect))
+			}
+			return a.Line(map[string]any{"survivor": path, "slot": best.Slot}, "take %s, which has all slots up to %d", path, best.Slot)
+		},
+	}
+	cmd.Flags().StringVar(&out, "out", "", "only describe the log in this new `file`, without keys or values")
+	return cmd
+}
+
+// readSurvivor reads a data directory, or its description.
+func readSurvivor(path string) (l survivor.Log, _ error) {
+	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
+		return survivor.Read(path)
+	}
+	file, err := os.Open(path)
+	if err != nil {
+		return l, err
+	}
+	defer func() { _ = file.Close() }()
+	err = json.NewDecoder(file).Decode(&l)
+	if err != nil || l.Tail == nil {
+		return l, fmt.Errorf("%s describes no log: give a data directory, or a file from diskvlog survivor --out", path)
+	}
+	return l, nil
+}
+
+func saveSurvivor(l survivor.Log, path string) error {
+	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return fmt.Errorf("--out: %w", err)
+	}
+	if err := json.NewEncoder(file).Encode(l); err != nil {
+		_ = file.Close()
+		return err
+	}
+	return file.Close()
+}

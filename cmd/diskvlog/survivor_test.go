@@ -1,0 +1,44 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/cmd/internal/survivor"
+	"diskv/datadir"
+	"diskv/internal/cli"
+	"diskv/tests/bubble"
+)
+
+func TestSurvivorIsChosenAcrossMachines(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		dir, files := formatted(t), t.TempDir()
+		s, err := datadir.OpenSurvivor(dir)
+		require.NoError(t, err)
+		s.Close()
+		saved, shorter := filepath.Join(files, "saved"), filepath.Join(files, "shorter")
+		require.Equal(t, result{status: cli.ExitOK}, call("", "survivor", dir, "--out", saved))
+		require.Contains(t, call("", "survivor", dir, "--out", saved).stderr, "exists")
+
+		l, err := survivor.Read(dir)
+		require.NoError(t, err)
+		require.True(t, l.Promised.Valid())
+		require.Contains(t, l.Tail, s.Slot)
+		delete(l.Tail, s.Slot)
+		l.Commit = s.Slot - 1
+		require.NoError(t, saveSurvivor(l, shorter))
+		for _, best := range []string{dir, saved} {
+			got := call("", "survivor", shorter, t.TempDir(), best)
+			require.Equal(t, fmt.Sprintf("take %s, which has all slots up to %d\n", best, s.Slot), got.stdout)
+			require.Contains(t, got.stderr, "cannot begin a new group")
+		}
+
+		require.NoError(t, os.WriteFile(saved, []byte("{}"), 0o600))
+		require.Contains(t, call("", "survivor", saved).stderr, "describes no log")
+		require.Contains(t, call("", "survivor", dir, formatted(t)).stderr, "different groups")
+	})
+}
