@@ -16,15 +16,16 @@ type pins struct {
 }
 
 // Pin sends all dials of address, a "host:port", to at until the call of release. It closes the tracked
-// connections that lead elsewhere.
+// connections that lead to another machine.
 func (c *Cache) Pin(address string, at netip.AddrPort) (release func()) {
+	known := c.known(address)
 	p := &c.pins
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.held[address] = append(p.held[address], &at)
 	for conn, dialled := range p.tracked {
 		if dialled == address {
-			closeUnlessAt(conn, at)
+			closeUnlessAt(conn, at, known)
 		}
 	}
 	return func() {
@@ -40,12 +41,13 @@ func (c *Cache) Pin(address string, at netip.AddrPort) (release func()) {
 // Track closes a connection from [Cache.Dial] as soon as its address is pinned elsewhere, until the call of
 // untrack. A machine that is gone closes nothing itself.
 func (c *Cache) Track(address string, conn net.Conn) (untrack func()) {
+	known := c.known(address)
 	p := &c.pins
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.tracked[conn] = address
 	if held := p.held[address]; len(held) > 0 {
-		closeUnlessAt(conn, *held[len(held)-1])
+		closeUnlessAt(conn, *held[len(held)-1], known)
 	}
 	return func() {
 		p.mu.Lock()
@@ -64,8 +66,26 @@ func (p *pins) target(address string) string {
 	return address
 }
 
-func closeUnlessAt(conn net.Conn, at netip.AddrPort) {
-	if Endpoint(conn.RemoteAddr()) != at {
+// known returns the last addresses of the host in a "host:port".
+func (c *Cache) known(address string) (all []netip.Addr) {
+	name, _, _ := net.SplitHostPort(address)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if h := c.hosts[name]; h != nil {
+		for _, a := range h.addrs {
+			ip, _ := netip.AddrFromSlice(a.IP)
+			all = append(all, ip.Unmap().WithZone(a.Zone))
+		}
+	}
+	return all
+}
+
+// closeUnlessAt closes a connection to another machine than at. The known addresses of one name count as one machine,
+// such as its IPv4 and its IPv6 address.
+func closeUnlessAt(conn net.Conn, at netip.AddrPort, known []netip.Addr) {
+	reached := Endpoint(conn.RemoteAddr())
+	sameMachine := slices.Contains(known, at.Addr()) && slices.Contains(known, reached.Addr())
+	if reached != at && !sameMachine {
 		_ = conn.Close()
 	}
 }

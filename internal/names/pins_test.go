@@ -2,6 +2,7 @@ package names
 
 import (
 	"net"
+	"net/netip"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -39,5 +40,27 @@ func TestPinOverrulesDNSAndClosesStaleConnections(t *testing.T) {
 
 		release()
 		require.Equal(t, "127.0.0.1", w.reach(t.Context()))
+	})
+}
+
+func TestPinSparesAnotherAddressOfTheSameName(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		w.Use(answer("127.0.0.1", "127.0.0.2"))
+		address := "member.test:" + w.port
+		conn, err := w.Dial(t.Context(), new(net.Dialer), "tcp", address)
+		require.NoError(t, err)
+		defer conn.Close()
+		w.Track(address, conn)
+		for _, l := range w.listeners {
+			w.Pin(address, Endpoint(l.Addr()))
+			w.Track(address, conn)
+		}
+		_, err = conn.Write([]byte("x"))
+		require.NoError(t, err)
+
+		w.Pin(address, netip.MustParseAddrPort("127.0.0.3:"+w.port))
+		_, err = conn.Write([]byte("x"))
+		require.ErrorIs(t, err, net.ErrClosed)
 	})
 }
