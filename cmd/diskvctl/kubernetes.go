@@ -17,8 +17,9 @@ import (
 // kubernetesCommands has the common flags of the commands for a group of the Helm chart.
 type kubernetesCommands struct {
 	*app
-	name, namespace, context, keySecret string
-	wait                                time.Duration
+	name, namespace, context string
+	keySecret, memory        string
+	wait                     time.Duration
 }
 
 func (a *app) kubernetes() *cobra.Command {
@@ -27,7 +28,8 @@ func (a *app) kubernetes() *cobra.Command {
 		Use: "kubernetes", Short: "Operate a group of the Helm chart, through kubectl",
 		Long: `Operate a group of the Helm chart. Run these commands on your workstation: they reach the
 cluster through kubectl, with your rights. docs/kubernetes.md has the procedures.`,
-	}, k.runCommand(), k.rotateCommand(), k.replaceCommand(), k.restoreCommand(), k.recoverCommand(), k.startCommand(), (&chartJobs{k}).root())
+	}, k.withMemoryFlag(k.runCommand()), k.rotateCommand(), k.replaceCommand(), k.withMemoryFlag(k.restoreCommand()), k.recoverCommand(),
+		k.startCommand(), (&chartJobs{k}).root())
 	f := cmd.PersistentFlags()
 	f.StringVar(&k.name, "name", "diskv", "`name` of the StatefulSet")
 	f.StringVarP(&k.namespace, "namespace", "n", "", "its `namespace` (default: that of the context)")
@@ -38,6 +40,9 @@ cluster through kubectl, with your rights. docs/kubernetes.md has the procedures
 
 // objectName matches the names that Kubernetes allows, and an empty one.
 var objectName = regexp.MustCompile(`^([a-z0-9]([a-z0-9.-]*[a-z0-9])?)?$`)
+
+// memoryQuantity matches a size of memory, and an empty string.
+var memoryQuantity = regexp.MustCompile(`^([1-9][0-9]*[MGT]i?)?$`)
 
 // withTools returns the action of a command that needs the cluster.
 func (k *kubernetesCommands) withTools(f func(context.Context, *kube.Tools, []string) error) func(*cobra.Command, []string) error {
@@ -52,6 +57,8 @@ func (k *kubernetesCommands) withTools(f func(context.Context, *kube.Tools, []st
 			return cli.Usage("--name: give the name of the StatefulSet")
 		case k.wait < 0:
 			return cli.Usage("--wait %v: must not be negative", k.wait)
+		case !memoryQuantity.MatchString(k.memory):
+			return cli.Usage("--memory %q: give a whole number with a unit of Kubernetes, such as 512Mi or 8Gi", k.memory)
 		case k.JSON:
 			return cli.Usage("--json: this command prints only text; for a tool in a job, give the flag after --")
 		}
@@ -60,7 +67,7 @@ func (k *kubernetesCommands) withTools(f func(context.Context, *kube.Tools, []st
 			return err
 		}
 		defer stop()
-		return f(cmd.Context(), &kube.Tools{Release: k.release(api), KeySecret: k.keySecret, Wait: k.wait}, args)
+		return f(cmd.Context(), &kube.Tools{Release: k.release(api), KeySecret: k.keySecret, Memory: k.memory, Wait: k.wait}, args)
 	}
 }
 
@@ -75,6 +82,11 @@ func (k *kubernetesCommands) progressToStderr(t *kube.Tools) {
 
 func (k *kubernetesCommands) withKeyFlag(cmd *cobra.Command) *cobra.Command {
 	cmd.Flags().StringVar(&k.keySecret, "key-secret", "", "`name` of a Secret whose backup.key the job gets as --private-key")
+	return cmd
+}
+
+func (k *kubernetesCommands) withMemoryFlag(cmd *cobra.Command) *cobra.Command {
+	cmd.Flags().StringVar(&k.memory, "memory", "", "memory limit of each job, a `size` such as 8Gi (default: the chart's tools.resources)")
 	return cmd
 }
 
@@ -163,18 +175,18 @@ The flags after -- go to diskvctl restore.`,
 }
 
 func (k *kubernetesCommands) recoverCommand() *cobra.Command {
-	var survivor string
-	var yes bool
+	var r kube.Recovery
 	cmd := &cobra.Command{
 		Use: "recover", Short: "Start a new group from a surviving member (last resort)", Args: cli.Arguments(0, 0),
-		Long: `After a majority has lost its volumes, find the survivor with the most data. With --yes, then stop
-the members, copy that data to all volumes, and start them as a new group. Writes that were
-acknowledged without the survivor are lost.`,
-		RunE: k.withTools(func(ctx context.Context, t *kube.Tools, _ []string) error { return t.Recover(ctx, survivor, yes) }),
+		Long: `After a majority has lost its volumes, read all logs, and name the best survivor. With --yes, then
+stop the members, copy its data to all volumes, and start them as a new group. Writes that were
+acknowledged without the survivor are lost. After a failure, repeat the command.`,
+		RunE: k.withTools(func(ctx context.Context, t *kube.Tools, _ []string) error { return t.Recover(ctx, r) }),
 	}
-	cmd.Flags().StringVar(&survivor, "survivor", "", "`pod` whose data to take, if the members cannot be asked")
-	cmd.Flags().BoolVar(&yes, "yes", false, "carry the recovery out")
-	return cmd
+	cmd.Flags().StringVar(&r.Survivor, "survivor", "", "`pod` whose data to take (default: the best one)")
+	cmd.Flags().BoolVar(&r.AcceptSuspect, "accept-suspect", false, "go on if the survivor's log may lack writes that it acknowledged")
+	cmd.Flags().BoolVar(&r.Apply, "yes", false, "carry the recovery out")
+	return k.withMemoryFlag(cmd)
 }
 
 func (k *kubernetesCommands) startCommand() *cobra.Command {

@@ -19,10 +19,15 @@ import (
 // repairHint ends the refusals that a broken group gives to its own repair. Only the hook changes the members.
 const repairHint = "; if this change repairs a broken group, keep the value members and add --no-hooks"
 
+// rollbackHint ends each refusal. The job cannot tell a rollback from an upgrade, and Helm leaves a refused rollback pending.
+const rollbackHint = "after a refused rollback, also that of --atomic, Helm says that another operation is in progress: end it with" +
+	" kubectl delete secret -n %s -l owner=helm,name=%s,status=pending-rollback"
+
 // checkCommand returns the command of the hook that precedes an upgrade or a rollback. The job has the
 // settings and files that the members will have. Its failure stops Helm before any pod stops.
 func (j *chartJobs) checkCommand() *cobra.Command {
 	var c kube.Change
+	var helmRelease string
 	cmd := &cobra.Command{
 		Use: "check -- WORD...", Short: "Refuse a change that cannot work, and change the members", Args: cobra.MinimumNArgs(1),
 		// Argo CD also runs the hook before the first installation, when the Secret may not exist yet.
@@ -37,7 +42,7 @@ func (j *chartJobs) checkCommand() *cobra.Command {
 				return err
 			}
 			if err := j.checkChange(cmd, &c, r, now, diskvd); err != nil {
-				return fmt.Errorf("refused, and no pod has stopped: %v", err) //nolint:errorlint // it is no error in the usage of this command
+				return fmt.Errorf("refused, and no pod has stopped: %v\n"+rollbackHint, err, r.API.Namespace, helmRelease) //nolint:errorlint // it is no error in the usage of this command
 			}
 			j.Printf("the change can work\n")
 			return nil
@@ -49,6 +54,9 @@ func (j *chartJobs) checkCommand() *cobra.Command {
 	f.StringVar(&c.StorageSize, "storage-size", "", "the value storage.size")
 	f.StringVar(&c.StorageClass, "storage-class", "", "the value storage.className")
 	f.StringVar(&c.SpreadBy, "spread-by", "", "the value spreadBy")
+	f.StringVar(&c.MemoryLimit, "memory-limit", "", "the value resources.limits.memory")
+	f.StringVar(&c.MemoryRequest, "memory-request", "", "the value resources.requests.memory")
+	f.StringVar(&helmRelease, "release", "diskv", "`name` of the Helm release")
 	f.DurationVar(&c.PlacementWait, "placement-wait", 0, "the value checks.placementSeconds")
 	return cmd
 }
@@ -79,6 +87,11 @@ func (j *chartJobs) checkChange(cmd *cobra.Command, c *kube.Change, r *kube.Rele
 	}
 	if err := j.checkAdmission(ctx); err != nil {
 		return err
+	}
+	if c.LowersMemory(now) {
+		if err := c.CheckData(j.dataInMemory(ctx)); err != nil {
+			return err
+		}
 	}
 	resizes, err := j.needsResize(ctx, wanted, now.Members)
 	if err != nil {
@@ -138,6 +151,20 @@ func (a *app) checkAdmission(ctx context.Context) (refusal error) {
 		}
 	}
 	return refusal
+}
+
+// dataInMemory returns the bytes of data that a member must hold in memory. It returns 0 if no member answers, and with
+// values-on-disk, where a smaller member moves more values there.
+func (a *app) dataInMemory(ctx context.Context) (bytes int64) {
+	_ = a.withClient(ctx, func(ctx context.Context) error {
+		for _, m := range a.probe(ctx, a.addrs()) {
+			if m.ready() && m.number("values_on_disk") == 0 {
+				bytes = max(bytes, int64(m.number("used_memory_dataset")))
+			}
+		}
+		return nil
+	})
+	return bytes
 }
 
 // needsResize reports whether the group must get other members. It asks the group, because an upgrade that

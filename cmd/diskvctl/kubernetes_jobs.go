@@ -7,7 +7,6 @@ import (
 	"io/fs"
 	"net"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -20,7 +19,6 @@ import (
 	"diskv/internal/certs"
 	"diskv/internal/cli"
 	"diskv/internal/sockets"
-	"diskv/paxos"
 )
 
 // chartJobs has the commands that run in the jobs of the Helm chart. They are hidden, because no person types them.
@@ -28,7 +26,7 @@ type chartJobs struct{ *kubernetesCommands }
 
 func (j *chartJobs) root() *cobra.Command {
 	return cli.Parent(&cobra.Command{Use: "job", Short: "Do the work of a job of the Helm chart", Hidden: true},
-		j.formCommand(), j.checkCommand(), j.switchCommand(), j.rotateCommand(), j.survivorCommand(), j.offerCommand(), j.installCommand())
+		j.formCommand(), j.checkCommand(), j.switchCommand(), j.rotateCommand(), j.surveyCommand(), j.offerCommand(), j.installCommand())
 }
 
 // inCluster returns the release, with the rights of the job's service account.
@@ -142,94 +140,20 @@ func (j *chartJobs) editDefaultUser(ctx context.Context, rules string) error {
 	return errors.Join(failures...)
 }
 
-func (j *chartJobs) survivorCommand() *cobra.Command {
-	var members int
+func (j *chartJobs) surveyCommand() *cobra.Command {
+	var h kube.Handover
 	cmd := &cobra.Command{
-		Use: "survivor", Short: "Find the member with the most data, after the loss of a majority", Args: cli.Arguments(0, 0),
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			const dnsCaches = time.Minute // may still have the addresses of pods that were replaced
-			j.addr = strings.Join(j.addressesOfPods(members), ",")
-			j.timeout = dnsCaches
-			j.retryConnect = true
-			return j.withClient(cmd.Context(), func(ctx context.Context) error {
-				s, err := bestSurvivor(j.probeUntilAllAnswer(ctx))
-				if err != nil {
-					return err
-				}
-				return cli.PrintJSON(j.Out, s)
-			})
+		Use: "survey", Short: "Describe the log on a volume, after the loss of a majority", Args: cli.Arguments(0, 0),
+		RunE: func(*cobra.Command, []string) error {
+			content, err := h.Survey()
+			if err != nil {
+				return err
+			}
+			return cli.PrintJSON(j.Out, content)
 		},
 	}
-	cmd.Flags().IntVar(&members, "members", 3, "`number` of members")
+	cmd.Flags().StringVar(&h.Dir, "dir", "", "data `directory`")
 	return cmd
-}
-
-func isUnreachable(m member) bool { return m.role() == "unreachable" }
-
-// probeUntilAllAnswer returns the last complete probe of --addr before ctx ends, or the first one in which each member answers.
-func (a *app) probeUntilAllAnswer(ctx context.Context) []member {
-	for {
-		all := a.probe(context.WithoutCancel(ctx), a.addrs())
-		if !slices.ContainsFunc(all, isUnreachable) || slices.ContainsFunc(all, func(m member) bool { return m.ready() }) {
-			return all
-		}
-		select {
-		case <-ctx.Done():
-			return all
-		case <-time.After(pollInterval):
-		}
-	}
-}
-
-// bestSurvivor returns the member whose data begins the new group. It refuses as long as there is a way without a loss.
-func bestSurvivor(all []member) (best kube.Survivor, _ error) {
-	if readyCount(all) > 0 {
-		return best, errors.New("the group serves, and needs no recovery")
-	}
-	if i := slices.IndexFunc(all, isUnreachable); i >= 0 {
-		// In a group that has changed its members, an empty pod listens only after a leader has given it a place.
-		return best, fmt.Errorf("%s does not answer, and may have the newest writes (%s): if its volume is gone for good, run diskvctl kubernetes replace --force first;"+
-			" if you have done that, give --survivor with a pod that has kept its volume", all[i].address, all[i].failure())
-	}
-	var intact []survivorLog
-	for i, m := range all {
-		if m.err != nil || m.role() == "recovering" || m.role() == "forming" {
-			continue
-		}
-		intact = append(intact, survivorLog{index: i, commit: m.number("slot_commit"), last: m.number("slot_last"), promised: m.info["ballot"]})
-	}
-	switch {
-	case len(intact) == 0:
-		return best, errors.New("no member has its data: use diskvctl kubernetes restore")
-	case len(intact) >= paxos.Quorum(len(all)):
-		return best, errors.New("a majority has its data, so the group needs no recovery: see diskvctl status")
-	}
-	return coveringSurvivor(intact)
-}
-
-// survivorLog is what INFO says about the log of a member that has kept its volume.
-type survivorLog struct {
-	index        int
-	commit, last uint64
-	promised     string // a ballot
-}
-
-// covers reports whether l knows all slots of other as chosen, or INFO shows no difference between the two.
-func (l survivorLog) covers(other survivorLog) bool {
-	return l.commit >= other.last || l.commit == other.commit && l.last == other.last && l.promised == other.promised
-}
-
-// coveringSurvivor returns a survivor that covers all others. The longest log is not enough: it may end with the stale
-// entries of a deposed leader, where a shorter one has acknowledged writes. INFO lacks the ballots that would tell.
-func coveringSurvivor(all []survivorLog) (kube.Survivor, error) {
-	var logs []string
-	for _, l := range all {
-		if !slices.ContainsFunc(all, func(other survivorLog) bool { return !l.covers(other) }) {
-			return kube.Survivor{Index: l.index, Slot: int64(l.last)}, nil
-		}
-		logs = append(logs, fmt.Sprintf("pod %d has slot_commit %d, slot_last %d, ballot %s", l.index, l.commit, l.last, l.promised))
-	}
-	return kube.Survivor{}, fmt.Errorf("the logs of the survivors differ (%s): choose one with --survivor, as in docs/kubernetes.md#a-majority-is-lost", strings.Join(logs, "; "))
 }
 
 // handover adds the flags of a handover to a command, and returns the function that completes it.
@@ -261,13 +185,14 @@ func (j *chartJobs) handover(cmd *cobra.Command) func() (*kube.Handover, error) 
 func (j *chartJobs) offerCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "offer", Short: "Offer the data of a survivor to the other volumes", Args: cli.Arguments(0, 0)}
 	members := cmd.Flags().Int("members", 3, "`number` of members")
+	acceptSuspect := cmd.Flags().Bool("accept-suspect", false, "go on if the log is suspect")
 	open := j.handover(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		h, err := open()
 		if err != nil {
 			return err
 		}
-		if err := h.Prepare(*members, j.Out); err != nil {
+		if err := h.Prepare(*members, *acceptSuspect); err != nil {
 			return err
 		}
 		listener, err := sockets.Listen("tcp", net.JoinHostPort("", strconv.Itoa(kube.HandoverPort)))

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"io"
 	"os"
 	"path/filepath"
@@ -197,6 +198,10 @@ func TestChartRefusesWhatTheGroupCannotTake(t *testing.T) {
 			assert.True(c, resizes, "the group counts, whatever the StatefulSet says")
 		})
 
+		do := func(args ...string) outcome { return ctlWith(t, j.env, "", args...) }
+		retried(t, "^OK", do, "set", "large", strings.Repeat("x", 10_000))
+		eventually(t, func(c *assert.CollectT) { assert.Greater(c, j.app().dataInMemory(t.Context()), int64(10_000)) })
+
 		require.NoError(t, j.app().checkAdmission(t.Context()))
 		j.write("secret", "another-secret-of-the-pods")
 		eventually(t, func(c *assert.CollectT) {
@@ -228,36 +233,26 @@ func TestChartRecoversFromALostMajority(t *testing.T) {
 		g := inproc.Start(t, 3, asPods)
 		j := newChartJob(t, g)
 		do := func(args ...string) outcome { return ctlWith(t, j.env, "", args...) }
-		survey := func() (s kube.Survivor, err error) {
-			a := j.app()
-			failure := a.withClient(t.Context(), func(ctx context.Context) error {
-				s, err = bestSurvivor(a.probe(ctx, g.Addrs))
-				return err
-			})
-			return s, failure
-		}
-		refuses := func(reason string) {
+		survey := func(dir string) (c kube.Content) {
 			t.Helper()
-			eventually(t, func(c *assert.CollectT) {
-				_, err := survey()
-				assert.ErrorContains(c, err, reason)
-			})
+			got := do("kubernetes", "job", "survey", "--dir", dir)
+			require.NoError(t, json.Unmarshal([]byte(got.stdout), &c), got.stderr)
+			return c
 		}
 		retried(t, "^OK", do, "set", "greeting", "hello")
 		g.AwaitEven()
-		refuses("the group serves")
 		for _, i := range []int{0, 2} {
 			g.Stop(i)
 			require.NoError(t, os.RemoveAll(g.Options[i].Dir))
 		}
-		refuses("may have the newest writes")
-		refuses("give --survivor")
 		g.Run(0)
 		g.Run(2)
 		eventually(t, func(c *assert.CollectT) {
-			s, err := survey()
-			require.NoError(c, err)
-			assert.Equal(c, 1, s.Index)
+			for i := range 3 {
+				content, err := (&kube.Handover{Dir: g.Options[i].Dir}).Survey()
+				require.NoError(c, err)
+				assert.Equal(c, i == 1, content.Unfit == "", content.Unfit)
+			}
 		})
 
 		certificates := filepath.Join(t.TempDir(), "tls")
@@ -270,18 +265,20 @@ func TestChartRecoversFromALostMajority(t *testing.T) {
 		for i := range 3 {
 			g.Stop(i)
 		}
-		require.ErrorContains(t, handover(1, podsSecret).Prepare(5, io.Discard), "has 3 voters")
-		var warnings strings.Builder
-		require.NoError(t, handover(1, podsSecret).Prepare(3, &warnings))
-		require.Empty(t, warnings.String())
-		require.NoError(t, handover(1, podsSecret).Prepare(3, &warnings), "after an interruption")
+		kept := survey(g.Options[1].Dir)
+		require.NotEmpty(t, kept.Tail)
+		require.Empty(t, kept.Suspect+kept.Pending)
+		require.ErrorContains(t, handover(1, podsSecret).Prepare(5, false), "has 3 voters")
+		require.NoError(t, handover(1, podsSecret).Prepare(3, false))
+		require.NoError(t, handover(1, podsSecret).Prepare(3, false), "after an interruption")
 		suspect := &kube.Handover{Dir: t.TempDir()}
 		require.NoError(t, os.CopyFS(suspect.Dir, os.DirFS(g.Options[1].Dir)))
 		manifests, _ := filepath.Glob(filepath.Join(suspect.Dir, "*", "MANIFEST"))
 		require.Len(t, manifests, 1)
 		require.NoError(t, os.Remove(manifests[0]))
-		require.NoError(t, suspect.Prepare(3, &warnings))
-		require.Contains(t, warnings.String(), "log is suspect")
+		require.NotEmpty(t, survey(suspect.Dir).Suspect)
+		require.ErrorContains(t, suspect.Prepare(3, false), "--accept-suspect")
+		require.NoError(t, suspect.Prepare(3, true))
 		listener, err := sockets.Listen("tcp", "127.0.0.1:0")
 		require.NoError(t, err)
 		ctx, stop := context.WithCancel(t.Context())
@@ -295,29 +292,19 @@ func TestChartRecoversFromALostMajority(t *testing.T) {
 		}
 		stop()
 		require.NoError(t, <-ended)
+
+		t.Log("the survivor's installation fails after its first step, and is repeated")
+		require.NoError(t, os.Remove(filepath.Join(g.Options[1].Dir, "IDENTITY")))
+		installed, waiting := survey(g.Options[0].Dir), survey(g.Options[1].Dir)
+		require.True(t, installed.Restored)
+		require.NotEmpty(t, waiting.Unfit)
+		require.Equal(t, installed.Cluster, waiting.Pending)
 		require.NoError(t, handover(1, podsSecret).Install(1))
 		for i := range 3 {
 			g.Run(i)
 		}
 		retried(t, "^hello", do, "get", "greeting")
 	})
-}
-
-func TestChartPrefersNoStaleTail(t *testing.T) {
-	deposed := survivorLog{index: 0, commit: 10, last: 30, promised: "1.0"}
-	newer := survivorLog{index: 3, commit: 20, last: 20, promised: "2.1"}
-	_, err := coveringSurvivor([]survivorLog{deposed, newer})
-	require.ErrorContains(t, err, "pod 3 has slot_commit 20, slot_last 20, ballot 2.1): choose one with --survivor")
-
-	newer.commit = 30
-	newer.last = 31
-	twin := newer
-	twin.index = 4
-	for _, all := range [][]survivorLog{{newer}, {deposed, newer}, {newer, twin}} {
-		best, err := coveringSurvivor(all)
-		require.NoError(t, err)
-		require.Equal(t, kube.Survivor{Index: 3, Slot: 31}, best)
-	}
 }
 
 func TestInitSucceedsOnAGroupOfTheChart(t *testing.T) {
@@ -335,6 +322,7 @@ func TestKubernetesCommandsCheckTheirInputFirst(t *testing.T) {
 		"restore --from /b --at monday": "--at",
 		"start --name a/b":              `"a/b" is no name in Kubernetes`,
 		"start --wait=-1s":              "must not be negative",
+		"recover --memory 8GB":          "such as 512Mi or 8Gi",
 		"rotate --grace=-1s":            "must not be negative",
 	} {
 		got := ctl(t, append([]string{"kubernetes"}, strings.Fields(line)...)...)

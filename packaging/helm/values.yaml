@@ -4,6 +4,7 @@
 image:
   repository: localhost/diskv
   tag: "" # default: the version of the chart's application
+  release: "" # such as "0.4", for an image before 0.5 whose tag does not begin with its release
   pullPolicy: IfNotPresent
   pullSecrets: [] # such as [{name: registry}]
 

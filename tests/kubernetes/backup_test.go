@@ -98,11 +98,22 @@ func checkTools(g *group, w *writer) {
 	before := g.run(containers)
 
 	g.step("tools refuse to share the memory of a member")
-	for _, tool := range []string{"diskvctl backup verify /backups", "diskvlog history /backups --key greeting", "diskvctl undo --from /backups --slot 5"} {
+	for _, tool := range []string{
+		"diskvctl backup verify /backups", "diskvlog history /backups --key greeting", "diskvctl undo --from /backups --slot 5",
+		"diskvctl import -", "diskvctl compare diskv:7379 diskv:7379",
+	} {
 		g.refuses("kubectl exec diskv-0 -- "+tool, "diskvctl kubernetes run")
 	}
 
-	g.step("they run in jobs, with the key")
+	g.step("those that stream fit beside a full member")
+	g.run(faults + `kubectl exec diskv-0 -- diskvlog dump /data >/dev/null
+		kubectl exec diskv-0 -- diskvctl backup --to /data/copy
+		rm -r "$(volume diskv-0)/copy"`)
+
+	g.step("a memory limit below the data stops no pod")
+	g.refusesChange(upgrade+"--set resources.requests.memory=128Mi,resources.limits.memory=128Mi", "set resources.limits.memory to at least")
+
+	g.step("tools run in jobs, with the key")
 	out := g.follow("Run a tool", 1)
 	require.Contains(t, out, "verified")
 	mistake := regexp.MustCompile(`(?m)^(\d+\.\d+) .* DEL greeting$`).FindStringSubmatch(out)

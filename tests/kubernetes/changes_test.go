@@ -19,6 +19,7 @@ func TestResizing(t *testing.T) {
 	g.step("changes that cannot work stop no pod")
 	g.refusesChange(upgrade+"--set storage.storageClass=local", "className")
 	g.refusesChange(grow, "can place only 3 of 5")
+	g.refusesChange(upgrade+"--set resources.requests.memory=1.5Ti,resources.limits.memory=1.5Ti", "Insufficient memory")
 	g.refusesChange(upgrade+"--set members=1", "cannot shrink to one member")
 	g.refusesChange(upgrade+"--set storage.size=20Gi", "Grow a volume")
 
@@ -66,7 +67,10 @@ func TestTLS(t *testing.T) {
 	_, err := plain.do("PING")
 	require.Error(t, err)
 
-	g.step("the way back")
+	g.step("a rollback is refused, and names the way back")
+	g.refusesChange("helm rollback diskv 1", "helm upgrade --set tlsSecret= --set switchTLS=disable")
+	g.refuses(upgrade, "another operation")
+	g.follow("Upgrade", 2)
 	g.run(upgrade + "--set tlsSecret= --set switchTLS=disable")
 	w.reconfigure(func(e *endpoint) { e.tls = nil })
 	w.check()

@@ -28,7 +28,7 @@ func TestRestartsAndLostMajority(t *testing.T) {
 	g.await(status, "diskvctl kubernetes recover")
 
 	g.step("the recovery")
-	require.Contains(t, g.run(g.edited(recovery, " --yes", "")), "diskv-0")
+	require.Contains(t, g.run(g.edited(recovery, " --yes", "")), "the survivor diskv-0")
 	g.run(recovery)
 	w.check()
 	g.awaitHealthy(3)

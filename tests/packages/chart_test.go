@@ -47,7 +47,7 @@ func TestChartRunsAGroup(t *testing.T) {
 	require.ErrorContains(t, k.change("diskv", "helm upgrade diskv packaging/helm --reuse-values --set flags={--max-clients=0}"), "must be above 0")
 
 	t.Log("rolling upgrade to new addresses; one member also loses its volume")
-	status, upgrade, _ := strings.Cut(strings.TrimSpace(chartSteps(t, "Upgrade", 1)[0]), "&&")
+	status, upgrade, _ := strings.Cut(strings.TrimSpace(chartSteps(t, "Upgrade", 2)[0]), "&&")
 	k.await(status, "")
 	require.NoError(t, k.change("diskv", upgrade+" --set backupClaim=backups"))
 	for i := 2; i >= 0; i-- {

@@ -85,6 +85,21 @@ func ProtectUnless(cmd *cobra.Command, stateless *bool) *cobra.Command {
 	return cmd
 }
 
+// KeepOutOfPods lets a command refuse to run in the pod of a member. It is for those that build no state, but hold whole keys.
+func KeepOutOfPods(cmd *cobra.Command) *cobra.Command {
+	run := cmd.RunE
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if usualLimit == 0 {
+			return run(cmd, args)
+		}
+		if err := newWatch(os.DirFS("/")).refuseInPod(os.Getenv("DISKV_ADVERTISE"), cmd.CommandPath()); err != nil {
+			return err
+		}
+		return run(cmd, args)
+	}
+	return cmd
+}
+
 // volunteer asks the kernel to kill this process first if the memory runs out. Other systems than Linux lack the file.
 func volunteer() { _ = os.WriteFile("/proc/self/oom_score_adj", []byte("1000"), 0o600) }
 

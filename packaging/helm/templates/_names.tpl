@@ -17,14 +17,18 @@
 {{ $top := first . }}{{ range $i := until (int (last .)) }}{{ if $i }},{{ end }}{{ include "diskv.name" $top }}-{{ $i }}{{ include "diskv.suffix" $top }}{{ end }}
 {{- end }}
 
+{{- define "diskv.release" -}}
+{{ .Values.image.release | default .Values.image.tag }}
+{{- end }}
+
 {{- /* Not empty if the image is diskv 0.1, whose members are fixed and whose probes cannot wait. */}}
 {{- define "diskv.firstRelease" -}}
-{{ regexFind "^v?0\\.1([.@-]|$)" (toString .Values.image.tag) }}
+{{ regexFind "^v?0\\.1([.@-]|$)" (include "diskv.release" .) }}
 {{- end }}
 
 {{- /* Not empty if the image is of release 0.5 or later, and so has the commands of the chart's jobs. */}}
 {{- define "diskv.hasJobs" -}}
-{{ if not (regexMatch "^v?0\\.[1-4]([.@-]|$)" (toString .Values.image.tag)) }}true{{ end }}
+{{ if not (regexMatch "^v?0\\.[1-4]([.@-]|$)" (include "diskv.release" .)) }}true{{ end }}
 {{- end }}
 
 {{- define "diskv.secret" -}}

@@ -7,8 +7,8 @@ add or remove themselves. It compares with the cluster when it runs, because a r
 - {apiGroups: [apps], resources: [statefulsets], resourceNames: [{{ $name }}], verbs: [get]}
 - {apiGroups: [""], resources: [pods], resourceNames: {{ include "diskv.ordinals" $name }}, verbs: [get]}
 {{- if include "diskv.placementSeconds" . | int }}
-- {apiGroups: [apps], resources: [replicasets], resourceNames: [{{ $name }}-place], verbs: [get]}
-- {apiGroups: [apps], resources: [replicasets/scale], resourceNames: [{{ $name }}-place], verbs: [patch]}
+- {apiGroups: [apps], resources: [replicasets], resourceNames: [{{ $name }}-place, {{ $name }}-memory], verbs: [get]}
+- {apiGroups: [apps], resources: [replicasets/scale], resourceNames: [{{ $name }}-place, {{ $name }}-memory], verbs: [patch]}
 - {apiGroups: [""], resources: [pods], verbs: [list]}
 {{- end }}
 {{- end }}
@@ -63,6 +63,9 @@ spec:
         - --storage-size={{ .Values.storage.size }}
         - --storage-class={{ .Values.storage.className }}
         - --spread-by={{ .Values.spreadBy }}
+        - --memory-limit={{ ((.Values.resources).limits).memory }}
+        - --memory-request={{ ((.Values.resources).requests).memory }}
+        - --release={{ .Release.Name }}
         - --placement-wait={{ include "diskv.placementSeconds" . }}s
         - --
         - diskvd
@@ -86,6 +89,50 @@ spec:
   volumes: {{ toJson $volumes }}
 {{- end }}
 
+{{- /* The whole MiB of a size with a unit, or 0. */}}
+{{- define "diskv.mebibytes" -}}
+{{- $size := regexFind "^[0-9.]+[MGT]i?$" (toString .) }}
+{{- $units := dict "M" 1e6 "G" 1e9 "T" 1e12 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776 }}
+{{- divf (mulf (regexFind "[0-9.]+" $size | default 0) (get $units (regexFind "[MGT]i?" $size) | default 0)) 1048576 | int64 }}
+{{- end }}
+
+{{- /*
+The job scales a trial up for a moment, to see whether each member would get a node. The argument has the context as
+root, the kind of the trial, its annotations, and the resources of a pod.
+*/}}
+{{- define "diskv.trial" }}
+{{- $root := .root }}
+{{- $name := print (include "diskv.name" $root) "-" .kind }}
+{{- $labels := dict "diskv/place" $name }}
+{{- $affinity := include "diskv.nodeAffinity" $root | fromJson }}
+{{- if $root.Values.spreadBy }}
+{{- $_ := set $affinity "podAntiAffinity" (dict "requiredDuringSchedulingIgnoredDuringExecution" (include "diskv.apart" (list $root $labels) | fromJson | list)) }}
+{{- end }}
+---
+apiVersion: apps/v1
+kind: ReplicaSet
+metadata:
+  name: {{ $name }}
+  annotations: {{ toJson .annotations }}
+spec:
+  replicas: 0
+  selector:
+    matchLabels: {{ toJson $labels }}
+  template:
+    metadata:
+      labels: {{ merge (deepCopy $labels) (include "diskv.texts" $root.Values.podLabels | fromJson) | toJson }}
+    spec:
+      {{- include "diskv.anyPod" $root | nindent 6 }}
+      automountServiceAccountToken: false
+      affinity: {{ toJson $affinity }}
+      terminationGracePeriodSeconds: 0
+      containers:
+        - name: place
+          {{- include "diskv.container" $root | nindent 10 }}
+          resources: {{ .resources }}
+          command: [diskvctl, version]
+{{- end }}
+
 {{- if include "diskv.hasJobs" . }}
 {{- $name := include "diskv.name" . }}
 {{- $hook := dict "helm.sh/hook" "pre-upgrade,pre-rollback" "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded" }}
@@ -103,35 +150,18 @@ data:
   {{- . | trim | nindent 2 }}
 {{- end }}
 {{- if $seconds }}
-{{- $labels := dict "diskv/place" $name }}
-{{- $affinity := include "diskv.nodeAffinity" . | fromJson }}
-{{- if .Values.spreadBy }}
-{{- $_ := set $affinity "podAntiAffinity" (dict "requiredDuringSchedulingIgnoredDuringExecution" (include "diskv.apart" (list . $labels) | fromJson | list)) }}
+{{- include "diskv.trial" (dict "root" . "kind" "place" "annotations" $before "resources" (include "diskv.smallResources" .)) }}
+{{- /* The running members hold their present request, so this trial asks for the rest. */}}
+{{- $to := ((.Values.resources).requests).memory }}
+{{- range (dig "spec" "template" "spec" "containers" list (lookup "apps/v1" "StatefulSet" .Release.Namespace $name)) }}
+{{- $from := ((.resources).requests).memory }}
+{{- $more := sub (include "diskv.mebibytes" $to) (include "diskv.mebibytes" $from) }}
+{{- if and (eq .name "diskv") (int (include "diskv.mebibytes" $from)) (ge $more 64) }}
+{{- $notes := merge (dict "diskv/from" $from "diskv/to" (toString $to)) $before }}
+{{- $resources := printf "{requests: {cpu: 10m, memory: %dMi}, limits: {memory: %dMi}}" $more $more }}
+{{- include "diskv.trial" (dict "root" $ "kind" "memory" "annotations" $notes "resources" $resources) }}
 {{- end }}
----
-# The job scales this up for a moment, to see whether each member would get a node.
-apiVersion: apps/v1
-kind: ReplicaSet
-metadata:
-  name: {{ $name }}-place
-  annotations: {{ toJson $before }}
-spec:
-  replicas: 0
-  selector:
-    matchLabels: {{ toJson $labels }}
-  template:
-    metadata:
-      labels: {{ merge (deepCopy $labels) (include "diskv.texts" .Values.podLabels | fromJson) | toJson }}
-    spec:
-      {{- include "diskv.anyPod" . | nindent 6 }}
-      automountServiceAccountToken: false
-      affinity: {{ toJson $affinity }}
-      terminationGracePeriodSeconds: 0
-      containers:
-        - name: place
-          {{- include "diskv.container" . | nindent 10 }}
-          resources: {{ include "diskv.smallResources" . }}
-          command: [diskvctl, version]
+{{- end }}
 {{- end }}
 {{- $pod := include "diskv.checkPod" . }}
 ---

@@ -48,12 +48,13 @@ func (r *Release) Installed(ctx context.Context) (*Installed, error) {
 
 // Change is the state that an upgrade or a rollback wants.
 type Change struct {
-	Members                   int
-	Suffix                    string // of the members' addresses, after the name of the pod
-	Shardmaster, TLS          bool
-	MaySwitchTLS              bool
-	StorageSize, StorageClass string
-	SpreadBy                  string
+	Members                    int
+	Suffix                     string // of the members' addresses, after the name of the pod
+	Shardmaster, TLS           bool
+	MaySwitchTLS               bool
+	StorageSize, StorageClass  string
+	SpreadBy                   string
+	MemoryLimit, MemoryRequest string // of a member; empty: none
 	// PlacementWait is the time that the scheduler gets to find nodes. With 0 it is not asked.
 	PlacementWait time.Duration
 }
@@ -81,8 +82,7 @@ func (c *Change) Check(now *Installed) error {
 	case !strings.HasSuffix(now.template.variable("DISKV_ADVERTISE"), c.Suffix):
 		return errors.New("clusterDomain cannot change, because the group knows its members by their names: keep the former value")
 	case c.SwitchesTLS(now) && !c.MaySwitchTLS:
-		return fmt.Errorf("members with and without TLS cannot talk to each other, so all must restart together: permit that stop with switchTLS=%s,"+
-			" as docs/kubernetes.md#turn-on-tls shows", map[bool]string{true: "enable", false: "disable"}[c.TLS])
+		return c.switchRefusal()
 	case c.SwitchesTLS(now) && c.Members != now.Members:
 		return errors.New("TLS and members cannot change together: change one of them first")
 	case now.set == nil:
@@ -93,6 +93,16 @@ func (c *Change) Check(now *Installed) error {
 		return errors.New("a rollout is under way: let it end first, and then change members")
 	}
 	return c.checkStorage(now.set)
+}
+
+// switchRefusal names the upgrade that may switch TLS. A rollback cannot, because its values are those of the past.
+func (c *Change) switchRefusal() error {
+	values := "--set tlsSecret= --set switchTLS=disable"
+	if c.TLS {
+		values = "--set tlsSecret=NAME --set switchTLS=enable"
+	}
+	return fmt.Errorf("members with and without TLS cannot talk to each other, so all must restart together: permit that stop with helm upgrade %s,"+
+		" also instead of a rollback (docs/kubernetes.md#turn-on-tls)", values)
 }
 
 func (c *Change) checkStorage(set *statefulSet) error {
@@ -147,26 +157,31 @@ func (c *Change) CheckPlacement(ctx context.Context, r *Release, now *Installed)
 	if c.PlacementWait == 0 {
 		return nil
 	}
-	name := r.Name + "-place"
-	var trial struct {
-		Spec struct{ Template struct{ Spec podSpec } }
+	if err := c.checkMemoryRequest(ctx, r, now); err != nil {
+		return err
 	}
-	if err := r.API.get(ctx, replicaSets, name, &trial); err != nil {
+	var trial replicaSet
+	if err := r.API.get(ctx, replicaSets, r.Name+"-place", &trial); err != nil {
 		return err
 	}
 	if c.Members <= now.Members && c.SpreadBy == now.spreadBy() && sameNodes(&trial.Spec.Template.Spec, now.template) {
 		return nil
 	}
+	return c.place(ctx, r, r.Name+"-place", c.Members, "add nodes, or let members share nodes with spreadBy= first")
+}
+
+// place scales a trial up, and waits until each of its pods has a node.
+func (c *Change) place(ctx context.Context, r *Release, trial string, members int, remedy string) error {
 	scale := func(ctx context.Context, n int) error {
-		return r.API.patch(ctx, replicaSets, name+"/scale", object{"spec": object{"replicas": n}})
+		return r.API.patch(ctx, replicaSets, trial+"/scale", object{"spec": object{"replicas": n}})
 	}
-	if err := scale(ctx, c.Members); err != nil {
+	if err := scale(ctx, members); err != nil {
 		return err
 	}
 	defer func() { _ = scale(context.WithoutCancel(ctx), 0) }() // Helm deletes the pods too
 	return r.await(ctx, c.PlacementWait, func() (string, error) {
-		all, err := r.API.listPods(ctx, "diskv/place%3D"+r.Name)
-		return c.unplaced(all), err
+		all, err := r.API.listPods(ctx, "diskv/place%3D"+trial)
+		return unplaced(all, members, remedy), err
 	})
 }
 
@@ -177,7 +192,7 @@ func sameNodes(a, b *podSpec) bool {
 }
 
 // unplaced describes the lack of nodes for the trial's pods, or returns an empty string.
-func (c *Change) unplaced(trial []pod) string {
+func unplaced(trial []pod, members int, remedy string) string {
 	placed, why := 0, "see kubectl get events"
 	for _, p := range trial {
 		switch {
@@ -188,8 +203,8 @@ func (c *Change) unplaced(trial []pod) string {
 			why, _, _ = strings.Cut(p.condition("PodScheduled").Message, ". ")
 		}
 	}
-	if placed >= c.Members {
+	if placed >= members {
 		return ""
 	}
-	return fmt.Sprintf("the scheduler can place only %d of %d members (%s): add nodes, or let members share nodes with spreadBy= first", placed, c.Members, why)
+	return fmt.Sprintf("the scheduler can place only %d of %d members (%s): %s", placed, members, why, remedy)
 }

@@ -35,7 +35,7 @@ func TestChangesThatCannotWorkAreRefused(t *testing.T) {
 		{"", func(w *Change, c *cluster) { delete(c.objects, theSet); w.StorageSize = "2Gi" }},
 		{"switchTLS=enable", func(w *Change, _ *cluster) { w.TLS = true }},
 		{"switchTLS=enable", func(w *Change, c *cluster) { delete(c.objects, theSet); w.TLS = true }},
-		{"switchTLS=disable", func(_ *Change, c *cluster) {
+		{"helm upgrade --set tlsSecret= --set switchTLS=disable, also instead of a rollback", func(_ *Change, c *cluster) {
 			c.put("pods/diskv-1", "{'spec': %s}", securePod)
 			c.put("pods/diskv-2", "{'spec': %s}", securePod)
 		}},
@@ -71,7 +71,7 @@ func TestSchedulerDecidesWhetherMembersFit(t *testing.T) {
 			replicas, _ := strconv.Atoi(field(c.objects[trial], "spec.replicas"))
 			for i := range replicas {
 				key := fmt.Sprint("pods/place-", i)
-				c.put(key, "{'metadata': {'labels': {'diskv/place': 'diskv'}}, 'status': {'conditions': [{'type': 'PodScheduled', 'message': 'no node is free. And so on'}]}}")
+				c.put(key, "{'metadata': {'labels': {'diskv/place': 'diskv-place'}}, 'status': {'conditions': [{'type': 'PodScheduled', 'message': 'no node is free. And so on'}]}}")
 				if i < nodes {
 					c.put(key, "{'spec': {'nodeName': 'n'}}")
 				}

@@ -17,8 +17,12 @@ import (
 	"os"
 	"path/filepath"
 
+	"diskv/cmd/internal/survivor"
 	"diskv/datadir"
 	"diskv/internal/sockets"
+	"diskv/internal/vfs"
+	"diskv/paxos"
+	"diskv/snapshot"
 )
 
 // HandoverPort is the port at which a job offers the data of a survivor.
@@ -50,8 +54,19 @@ func (h *Handover) token() string {
 	return "Bearer " + hex.EncodeToString(mac.Sum(nil))
 }
 
-// Prepare writes the first snapshot of a new group, from the data of the survivor. It warns of a suspect log.
-func (h *Handover) Prepare(members int, warnings io.Writer) error {
+// Survey describes the directory. Its member may run.
+func (h *Handover) Survey() (Content, error) {
+	l, err := survivor.Read(h.Dir)
+	c := Content{Log: l}
+	if waiting, err := snapshot.Open(vfs.OS, h.file()); err == nil {
+		c.Pending = paxos.ClusterID(waiting.Header().Cluster).String()
+		_ = waiting.Close()
+	}
+	return c, err
+}
+
+// Prepare writes the first snapshot of a new group, from the data of the survivor.
+func (h *Handover) Prepare(members int, acceptSuspect bool) error {
 	s, err := datadir.OpenSurvivor(h.Dir)
 	if err != nil {
 		return err
@@ -60,8 +75,8 @@ func (h *Handover) Prepare(members int, warnings io.Writer) error {
 	if s.Size() != members {
 		return fmt.Errorf("the survivor's group has %d voters, but the chart has %d members: upgrade with members=%[1]d and --no-hooks", s.Size(), members)
 	}
-	if s.Suspect != "" {
-		fmt.Fprintf(warnings, "warning: the end of the survivor's log is suspect, so writes that it acknowledged may be missing too (%s)\n", s.Suspect)
+	if s.Suspect != "" && !acceptSuspect {
+		return suspectError(s.Suspect)
 	}
 	if err := h.clear(); err != nil {
 		return err

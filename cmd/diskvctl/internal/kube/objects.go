@@ -22,8 +22,10 @@ type metadata struct {
 type variable struct{ Name, Value string }
 
 type container struct {
-	Command []string
-	Env     []variable
+	Name      string
+	Command   []string
+	Env       []variable
+	Resources struct{ Limits, Requests struct{ Memory string } }
 }
 
 type podSpec struct {
@@ -47,6 +49,14 @@ func (s *podSpec) variable(name string) string {
 		}
 	}
 	return ""
+}
+
+// member returns the container of diskvd, or the zero value.
+func (s *podSpec) member() container {
+	if i := slices.IndexFunc(s.Containers, func(c container) bool { return c.Name == memberContainer }); i >= 0 {
+		return s.Containers[i]
+	}
+	return container{}
 }
 
 func (s *podSpec) hasTLS() bool { return s.variable("DISKV_TLS_CERT_FILE") != "" }
@@ -101,6 +111,11 @@ type statefulSet struct {
 		VolumeClaimTemplates []claim
 	}
 	Status struct{ ObservedGeneration, Replicas, UpdatedReplicas int }
+}
+
+type replicaSet struct {
+	Metadata metadata
+	Spec     struct{ Template struct{ Spec podSpec } }
 }
 
 type claim struct {

@@ -5,77 +5,89 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
-	"io"
 	"net"
-	"net/http"
 	"strconv"
 	"strings"
 )
 
-// Survivor is the member whose data begins a new group. It is the JSON output of the job that asks the members.
-type Survivor struct {
-	Index int   `json:"index"`
-	Slot  int64 `json:"slot"`
+// Recovery is the start of a new group with the data of one member, after a majority has lost its volumes.
+type Recovery struct {
+	Survivor      string // a pod; empty: the best one
+	AcceptSuspect bool   // go on if the survivor's log is suspect
+	Apply         bool   // false: only name the survivor
 }
 
-// Recover begins a new group with the data of one member, after a majority has lost its volumes. With an empty name it
-// asks the members for the best one. The survivor's volume changes last, so an interrupted recovery can be repeated.
-func (t *Tools) Recover(ctx context.Context, name string, apply bool) error {
+// Recover reads the logs of all volumes, and begins a new group with the best one. The survivor's volume changes last,
+// and has the initial snapshot by then. So an interrupted recovery can be repeated.
+func (t *Tools) Recover(ctx context.Context, r Recovery) error {
+	if err := t.checkDown(ctx); err != nil {
+		return err
+	}
 	volumes, err := t.volumes(ctx)
 	if err != nil {
 		return err
 	}
-	survivor, err := t.chooseSurvivor(ctx, name, len(volumes))
+	contents, err := t.survey(ctx, volumes)
+	if err != nil {
+		return fmt.Errorf("nothing was changed: %w\nthat volume may have the newest writes: if it is gone for good, run diskvctl kubernetes replace --force first", err)
+	}
+	if interrupted(contents) {
+		return t.resumeRecovery(ctx, volumes, contents, r.Apply)
+	}
+	chosen, err := t.chooseSurvivor(contents, r)
 	if err != nil {
 		return fmt.Errorf("nothing was changed: %w", err)
 	}
-	if !apply {
-		t.Printf("nothing was changed; to begin a new group with the data of %s, add --yes\n", t.podName(survivor))
+	if !r.Apply {
+		t.Printf("nothing was changed; to begin a new group with the data of %s, add --yes\n", t.podName(chosen))
 		return nil
 	}
 	err = t.freeVolumes(ctx)
 	if err == nil {
-		err = t.copySurvivor(ctx, volumes, survivor)
+		err = t.copySurvivor(ctx, volumes, chosen, r.AcceptSuspect)
+	}
+	if err == nil {
+		_, err = t.runAll(ctx, []task{installTask(volumes, chosen)})
 	}
 	if err != nil {
-		return fmt.Errorf("%w\nthe members stay stopped: repeat the command with --survivor %s", err, t.podName(survivor))
+		return fmt.Errorf("%w\nthe members stay stopped: repeat the command with --survivor %s", err, t.podName(chosen))
 	}
-	_, err = t.runAll(ctx, []task{installTask(volumes, survivor)})
-	if err != nil {
-		return fmt.Errorf("%w\nthe members stay stopped, and only the volume of %s lacks the new group: repeat the command with --survivor %[2]s", err, t.podName(survivor))
-	}
-	t.Printf("all volumes have the data of %s, as a new group\n", t.podName(survivor))
+	t.Printf("all volumes have the data of %s, as a new group\n", t.podName(chosen))
 	return t.Start(ctx)
 }
 
-func (t *Tools) chooseSurvivor(ctx context.Context, name string, members int) (int, error) {
-	if name != "" {
-		return t.namedSurvivor(ctx, name, members)
-	}
-	outputs, err := t.runAll(ctx, []task{{command: jobCommand("survivor", "--members="+strconv.Itoa(members)), small: true}})
-	if err != nil {
-		return 0, err
-	}
-	var s Survivor
-	if err := t.decodeOutput(outputs[0], &s); err != nil {
-		return 0, err
-	}
-	t.Printf("the survivor %s has all slots up to %d; later writes are lost\n", t.podName(s.Index), s.Slot)
-	return s.Index, nil
-}
-
-// namedSurvivor returns the ordinal of the operator's choice, unless the group serves.
-func (t *Tools) namedSurvivor(ctx context.Context, name string, members int) (int, error) {
+// checkDown returns an error if the group serves.
+func (t *Tools) checkDown(ctx context.Context) error {
 	all, err := t.memberPods(ctx)
-	if err != nil {
-		return 0, err
-	}
 	for _, p := range all {
 		if p.ready() {
-			return 0, fmt.Errorf("%s is ready, so the group serves, and needs no recovery", p.Metadata.Name)
+			return fmt.Errorf("%s is ready, so the group serves, and needs no recovery", p.Metadata.Name)
 		}
 	}
-	return t.ordinal(name, members)
+	return err
+}
+
+// resumeRecovery lets the volumes that lack the new group install the snapshot that they have.
+func (t *Tools) resumeRecovery(ctx context.Context, volumes []volume, contents []Content, apply bool) error {
+	t.Printf("an earlier run has given all volumes the data of a new group\n")
+	if !apply {
+		t.Printf("nothing was changed; to finish that run, add --yes\n")
+		return nil
+	}
+	var rest []task
+	for i := range contents {
+		if !contents[i].Restored {
+			rest = append(rest, installTask(volumes, i))
+		}
+	}
+	err := t.freeVolumes(ctx)
+	if err == nil {
+		_, err = t.runAll(ctx, rest)
+	}
+	if err != nil {
+		return fmt.Errorf("%w\nthe members stay stopped: repeat the command", err)
+	}
+	return t.Start(ctx)
 }
 
 // jobCommand returns the command line of one of the commands that are only for jobs.
@@ -88,11 +100,11 @@ func installTask(volumes []volume, i int, flags ...string) task {
 }
 
 // copySurvivor lets one job offer the survivor's data, and one for each other volume install it.
-func (t *Tools) copySurvivor(ctx context.Context, volumes []volume, survivor int) error {
+func (t *Tools) copySurvivor(ctx context.Context, volumes []volume, survivor int, acceptSuspect bool) error {
 	nonce := "--nonce=" + rand.Text()
 	offer, err := t.submit(ctx, task{
 		claim: volumes[survivor].claim, port: HandoverPort,
-		command: jobCommand("offer", "--dir="+dataDir, "--members="+strconv.Itoa(len(volumes)), nonce),
+		command: jobCommand("offer", "--dir="+dataDir, "--members="+strconv.Itoa(len(volumes)), "--accept-suspect="+strconv.FormatBool(acceptSuspect), nonce),
 	})
 	if err != nil {
 		return err
@@ -135,17 +147,5 @@ func (t *Tools) awaitOffer(ctx context.Context, offer *job) (string, error) {
 		_ = t.finish(ctx, offer, &out) // the output has the reason
 		return "", fmt.Errorf("%s: the job has ended (%s): %s", offer.claim, p.tool().Terminated.Reason, strings.TrimSpace(out.String()))
 	}
-	return net.JoinHostPort(p.Status.PodIP, strconv.Itoa(HandoverPort)), t.printWarnings(ctx, p)
-}
-
-// printWarnings prints what a job has written so far. Only the job on the survivor's volume can tell a suspect log.
-func (t *Tools) printWarnings(ctx context.Context, p *pod) error {
-	stream, err := t.API.open(ctx, http.MethodGet, t.API.path(pods, "/"+p.Metadata.Name+"/log?container="+toolContainer), "", nil)
-	if err != nil {
-		return err
-	}
-	defer stream.Close()
-	warnings, err := io.ReadAll(stream)
-	t.Printf("%s", warnings)
-	return err
+	return net.JoinHostPort(p.Status.PodIP, strconv.Itoa(HandoverPort)), nil
 }

@@ -68,3 +68,22 @@ func (p *podTemplate) assign(work task, release string) {
 		p.container["readinessProbe"] = object{"tcpSocket": object{"port": work.port}, "periodSeconds": 1}
 	}
 }
+
+// limitMemory sets the memory limit. With reserve, the pod also requests that much.
+func (p *podTemplate) limitMemory(size string, reserve bool) {
+	resources := child(p.container, "resources")
+	child(resources, "limits")["memory"] = size
+	if reserve {
+		child(resources, "requests")["memory"] = size
+	}
+}
+
+// child adds a field to an object unless it is there, and returns it.
+func child(o object, field string) object {
+	inner, ok := o[field].(object)
+	if !ok {
+		inner = object{}
+		o[field] = inner
+	}
+	return inner
+}

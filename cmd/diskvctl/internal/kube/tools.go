@@ -20,6 +20,7 @@ import (
 type Tools struct {
 	*Release
 	KeySecret string        // the Secret with the private key of the backups, or empty
+	Memory    string        // the memory limit of a job, or empty for that of the chart
 	Wait      time.Duration // for the start or the end of a pod
 }
 
@@ -129,6 +130,9 @@ func (t *Tools) submit(ctx context.Context, work task) (*job, error) {
 		work.command = append(slices.Clone(work.command), "--private-key="+keyDir+"/"+keyName)
 	}
 	template.assign(work, t.Name)
+	if t.Memory != "" {
+		template.limitMemory(t.Memory, !work.small)
+	}
 	const day = 24 * 60 * 60
 	request := object{
 		"metadata": object{"generateName": t.Name + "-tool-", "labels": template.Metadata.Labels},
@@ -226,7 +230,7 @@ func (t *Tools) finish(ctx context.Context, j *job, out io.Writer) error {
 func exitError(status int, reason string) error {
 	switch {
 	case reason == "OOMKilled":
-		return errors.New("the job has run out of memory: raise tools.resources in the values of the chart")
+		return errors.New("the job has run out of memory: give it more with --memory, such as --memory 8Gi")
 	case status != 0:
 		return cli.ExitError{Status: status}
 	}

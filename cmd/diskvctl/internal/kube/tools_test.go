@@ -176,37 +176,19 @@ func TestResumeEndsTheJobsOfAnInterruptedRestore(t *testing.T) {
 	})
 }
 
-func TestRecoveryChangesTheSurvivorLast(t *testing.T) {
+func TestToolGetsMoreMemoryWithoutAnUpgrade(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, failing := newSite(t), "nothing"
-		s.outcome = func(command string) (string, int) {
-			switch {
-			case strings.Contains(command, failing):
-				return "diskvctl: damaged\n", 1
-			case strings.Contains(command, "offer"):
-				return "warning: suspect\n", -1
+		s := newSite(t)
+		s.tools.Memory = "8Gi"
+		for small, want := range map[bool]string{false: "map[memory:8Gi]", true: "map[cpu:10m memory:64Mi]"} {
+			s.outcome = func(string) (string, int) {
+				tool := lookUp(s.objects[s.keys("jobs/")[0]], "spec", "template", "spec", "containers").([]any)[0].(object)
+				return field(tool, "resources.limits.memory") + " " + field(tool, "resources.requests"), 0
 			}
-			return `{"index": 1, "slot": 9}`, 0
+			outputs, err := s.tools.runAll(t.Context(), []task{{small: small}})
+			require.NoError(t, err)
+			require.Equal(t, []string{"8Gi " + want}, outputs)
 		}
-		require.ErrorContains(t, s.tools.Recover(t.Context(), "diskv-1", true), "the group serves")
-		require.NoError(t, s.tools.Recover(t.Context(), "", false))
-		require.Contains(t, s.printed.String(), "the survivor diskv-1 has all slots up to 9")
-		require.Equal(t, "3", s.replicas())
-
-		for _, failing = range []string{"offer", "--index=2"} {
-			require.Regexp(t, `damaged\nthe members stay stopped: repeat the command with --survivor diskv-1`, s.tools.Recover(t.Context(), "", true))
-			require.NotContains(t, strings.Join(s.ran, "\n"), "--index=1")
-			require.Empty(t, s.keys("jobs/"))
-		}
-
-		require.Contains(t, s.printed.String(), "warning: suspect\n")
-
-		failing, s.ran = "nothing", nil
-		require.NoError(t, s.tools.Recover(t.Context(), "diskv-1", true))
-		require.Regexp(t, `^0 <nil> data-diskv-1 diskvctl kubernetes job offer --dir=/data --members=3 --nonce=\w+
-0 <nil> data-diskv-0 .* install --dir=/data --index=0 --from=10.0.0.9:7379 --nonce=\w+
-0 <nil> data-diskv-2 .* install --dir=/data --index=2 --from=10.0.0.9:7379 --nonce=\w+
-0 <nil> data-diskv-1 .* install --dir=/data --index=1$`, strings.Join(s.ran, "\n"))
-		require.Equal(t, "3", s.replicas())
+		require.ErrorContains(t, exitError(137, "OOMKilled"), "--memory")
 	})
 }

@@ -1,0 +1,48 @@
+package kube
+
+import (
+	"context"
+	"fmt"
+
+	"diskv/internal/cli"
+	"diskv/internal/release"
+	"diskv/internal/sizing"
+)
+
+// LowersMemory reports whether the members get a lower memory limit.
+func (c *Change) LowersMemory(now *Installed) bool {
+	before := now.template.member().Resources.Limits.Memory
+	return c.MemoryLimit != "" && (before == "" || quantity(c.MemoryLimit) < quantity(before))
+}
+
+// CheckData returns an error if a member with the new limit could not hold some bytes of data.
+func (c *Change) CheckData(data int64) error {
+	limit := quantity(c.MemoryLimit)
+	if limit > 0 && sizing.Outgrown(data, sizing.Room(int64(limit), release.Current), release.Current) {
+		const mebibyte = 1 << 20
+		needed := sizing.Needed(data, release.Current) / 9 * 10 // --max-memory is nine tenths of the limit
+		return fmt.Errorf("the data takes %s, so a member with a memory limit of %s could not start: set resources.limits.memory to at least %dMi, or delete data first",
+			cli.Size(data), c.MemoryLimit, needed/mebibyte+1)
+	}
+	return nil
+}
+
+// checkMemoryRequest returns an error if the nodes cannot give the members a larger request. The running members hold
+// their present one, so each pod of the trial requests only the difference.
+//
+// Only Helm's lookup can render that trial. A rollback brings back an old one, so it counts only for the request that it has seen.
+func (c *Change) checkMemoryRequest(ctx context.Context, r *Release, now *Installed) error {
+	var trial replicaSet
+	err := r.API.get(ctx, replicaSets, r.Name+"-memory", &trial)
+	if notFound(err) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	notes := trial.Metadata.Annotations
+	if !sameQuantity(notes["diskv/from"], now.template.member().Resources.Requests.Memory) || !sameQuantity(notes["diskv/to"], c.MemoryRequest) {
+		return nil
+	}
+	return c.place(ctx, r, r.Name+"-memory", min(c.Members, now.Members), "add nodes with more free memory, or lower resources.requests.memory")
+}

@@ -1,0 +1,47 @@
+package kube
+
+import (
+	"fmt"
+	"testing"
+	"testing/synctest"
+
+	"github.com/stretchr/testify/require"
+)
+
+func (c *cluster) setMemory(size string) *cluster {
+	c.put(theSet, `{'spec': {'template': {'spec': {'containers': [{'name': '%s', 'resources': {'limits': {'memory': '%s'}, 'requests': {'memory': '%[2]s'}}}]}}}}`,
+		memberContainer, size)
+	return c
+}
+
+func TestLimitBelowTheDataIsRefused(t *testing.T) {
+	now := newCluster(t).install().setMemory("2Gi").installed()
+	for limit, lowers := range map[string]bool{"": false, "2048Mi": false, "3G": false, "2G": true} {
+		require.Equal(t, lowers, (&Change{MemoryLimit: limit}).LowersMemory(now), limit)
+	}
+	wanted := &Change{MemoryLimit: "1Gi"}
+	require.True(t, wanted.LowersMemory(newCluster(t).install().installed()), "from no limit")
+	require.NoError(t, wanted.CheckData(700<<20))
+	require.ErrorContains(t, wanted.CheckData(1<<30), "set resources.limits.memory to at least 1529Mi")
+}
+
+func TestRequestThatNoNodeFitsIsRefused(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const trial = "replicasets/diskv-memory"
+		c, wanted := newCluster(t).install().setMemory("2Gi"), noChange()
+		wanted.MemoryRequest = "64Gi"
+		check := func() error { return wanted.CheckPlacement(t.Context(), c.Release, c.installed()) }
+		c.put("replicasets/diskv-place", "{}")
+		for _, notes := range [][2]string{{"1Gi", "64Gi"}, {"2Gi", "32Gi"}} {
+			c.put(trial, "{'metadata': {'annotations': {'diskv/from': '%s', 'diskv/to': '%s'}}}", notes[0], notes[1])
+			require.NoError(t, check(), "the trial is left from another change")
+		}
+		c.put(trial, "{'metadata': {'annotations': {'diskv/to': '64Gi'}}}")
+		for i := range 3 {
+			require.ErrorContains(t, check(), fmt.Sprintf("only %d of 3 members (see kubectl get events): add nodes with more free memory", i))
+			c.put(fmt.Sprint("pods/memory-", i), "{'metadata': {'labels': {'diskv/place': 'diskv-memory'}}, 'spec': {'nodeName': 'n'}}")
+		}
+		require.NoError(t, check())
+		require.Equal(t, "0", field(c.objects[trial], "spec.replicas"))
+	})
+}
