@@ -190,7 +190,7 @@ func remedy(r *datadir.Repair, dir string) string {
 		return "restore the whole directory from a backup: the group has no other member. Last resort: " + last
 	case !id.Alone() && r.Found == datadir.FoundSuspect:
 		return fmt.Sprintf("start member %d of group %d normally: it votes again once the others have readmitted it, as after a lost disk."+
-			" If fewer than %d of its %d members are intact, start a new group from the member with the highest slot: %s",
+			" If fewer than %d of its %d members are intact, start a new group from the member that diskvlog survivor names: %s",
 			id.Index, id.Group, r.Voters.Quorum(), r.Voters.Size(), last)
 	case !id.Alone():
 		return fmt.Sprintf("start member %d of group %d normally: it recovers from the other members, as after a lost disk", id.Index, id.Group)

@@ -164,7 +164,7 @@ func (j *judge) outage() {
 
 const lostMajorityPage = "docs/troubleshooting.md#a-lost-majority"
 
-// lostMajority names the survivor with the highest slot. All voters run.
+// lostMajority names the way to a new group. All voters run.
 func (j *judge) lostMajority(lost []*Member) {
 	f := j.find(groupDown, j.subject(lost, "lost its disk", "lost their disks")+", and the others are not a majority, so the group needs manual recovery",
 		"First try to bring a lost disk back, and restart its member.\n")
@@ -177,14 +177,30 @@ func (j *judge) lostMajority(lost []*Member) {
 		f.Next += "Otherwise use the quarantined files or a backup: see " + lostMajorityPage + "."
 		return
 	}
-	best := slices.MaxFunc(survivors, func(a, b *Member) int { return cmp.Compare(a.Facts.Last, b.Facts.Last) })
-	f.Next += fmt.Sprintf("As the last resort, stop the group, and begin a new one with the data of member %d. That can lose the newest writes: see %s.", best.ID, lostMajorityPage)
-	f.Steps = []string{
-		"# at " + best.Address + "; then copy the file new-group.snap to the others",
-		"diskvlog recover --force-new-group --dir " + input.ShellWord(best.Dir) + " --out new-group.snap",
+	first := survivors[0]
+	whose, where, dir := fmt.Sprint("member ", first.ID), first.Address, input.ShellWord(first.Dir)
+	if len(survivors) > 1 {
+		whose, where, dir = "the member that diskvlog survivor names", "the member that it names", "DIR"
+		f.Steps = survivorSteps(survivors)
+	}
+	f.Next += fmt.Sprintf("As the last resort, stop the group, and begin a new one with the data of %s. That can lose the newest writes: see %s.", whose, lostMajorityPage)
+	f.Steps = append(f.Steps,
+		"# at "+where+"; then copy the file new-group.snap to the others",
+		"diskvlog recover --force-new-group --dir "+dir+" --out new-group.snap",
 		"# at each voter, numbered from 0; then start them all with the same --peers, without --join",
 		"diskvlog recover --install new-group.snap --dir DIR --index NUMBER",
+	)
+}
+
+// survivorSteps returns the commands that choose among survivors. Their reports cannot, because the longest log may be stale.
+func survivorSteps(survivors []*Member) (steps []string) {
+	choose := "diskvlog survivor"
+	for _, m := range survivors {
+		file := fmt.Sprintf("member-%d.json", m.ID)
+		steps = append(steps, "# at "+m.Address, "diskvlog survivor "+input.ShellWord(m.Dir)+" --out "+file)
+		choose += " " + file
 	}
+	return append(steps, "# on any machine, with copies of those files", choose)
 }
 
 // agreement finds states that differ, and members that a witness ignores. Either of the two may run on an old

@@ -140,7 +140,8 @@ func TestEveryMemberNamesTheStateAndTheNextStep(t *testing.T) {
 		{plain("www"), health.Unavailable, 0, "An election"},
 		{plain("wr-"), health.Unavailable, 0, "member 1 lost its disk. Start diskvd at 1:2"},
 		{plain("w-rrr"), health.Unavailable, 0, "Start diskvd at 1:1"},
-		{plain("wrrwr"), health.Unavailable, 0, "--force-new-group --dir '/my data/3'"},
+		{plain("wrrwr"), health.Unavailable, 0, "diskvlog survivor member-0.json member-3.json # at the member that it names; " +
+			"then copy the file new-group.snap to the others diskvlog recover --force-new-group --dir DIR"},
 		{plain("rrr"), health.Unavailable, 0, "backup"},
 		{plain("eee"), health.Unavailable, 0, "diskvctl init 1:0"},
 		{plain("ee-"), health.Unavailable, 0, "Start diskvd at 1:2"},
