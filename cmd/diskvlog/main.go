@@ -7,6 +7,7 @@
 //	diskvlog stat DIR
 //	diskvlog replay DIR --until 10m --resp --out FILE
 //	diskvlog repair DIR
+//	diskvlog survivor DIR DIR...
 //	diskvlog recover --force-new-group --dir DIR --out FILE
 //	diskvlog convert --out FILE DIR...
 //
@@ -81,7 +82,7 @@ func (a *app) root() *cobra.Command {
 		Long: `diskvlog inspects and repairs the data directories of diskv, without a server.
 
 Only repair and recover modify a directory. They and convert need a stopped diskvd. The other
-commands take no lock. They also read backups: DIR may be an archive or s3://BUCKET/PREFIX.
+commands take no lock. Most also read backups: DIR may be an archive or s3://BUCKET/PREFIX.
 
 Exit status: 0 success, 1 failure, 2 usage error, 3 torn log tail (diskvd repairs it at
 startup), 4 suspect log tail (acknowledged writes may be lost), 5 other damage.`,

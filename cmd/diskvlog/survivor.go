@@ -45,6 +45,9 @@ survivors. For one on another machine, give the file that --out has written ther
 			if suspect := all[best.Index].Suspect; suspect != "" {
 				a.Warnf("the log of %s is suspect, so writes that it acknowledged may be missing too (%s)", path, cli.Escape(suspect))
 			}
+			if i, ok := survivor.Doubtful(all, best); ok {
+				a.Warnf("%s %s", args[i], survivor.Doubt)
+			}
 			return a.Line(map[string]any{"survivor": path, "slot": best.Slot}, "take %s, which has all slots up to %d", path, best.Slot)
 		},
 	}

@@ -48,6 +48,24 @@ func Choose(all []Log) (Choice, error) {
 	return best, nil
 }
 
+// Doubt is the warning about a log that [Doubtful] names.
+const Doubt = "has later slots; they are probably stale, but a snapshot has replaced the proof: read them with diskvlog dump"
+
+// Doubtful returns the index of a log that goes on after the choice, and has lost only to a value that nobody can compare any more.
+func Doubtful(all []Log, best Choice) (int, bool) {
+	for i := range all {
+		l := &all[i]
+		if _, longer := l.Tail[best.Slot+1]; !longer || l.Unfit != "" {
+			continue
+		}
+		slot := l.reach(all) + 1
+		if own, ok := l.Tail[slot]; ok && winner(all, slot, own) == unknown {
+			return i, true
+		}
+	}
+	return 0, false
+}
+
 // reach returns the last slot up to which no other log overrules l.
 func (l *Log) reach(all []Log) paxos.Slot {
 	for slot := l.Commit + 1; ; slot++ {

@@ -50,3 +50,13 @@ func TestBestSurvivorHasWhatALeaderWouldKeep(t *testing.T) {
 	_, err = Choose([]Log{{Cluster: "a"}, {Cluster: "b"}})
 	require.ErrorContains(t, err, "different groups")
 }
+
+func TestLaterSlotsBehindASnapshotAreDoubtful(t *testing.T) {
+	for other, doubtful := range map[string]bool{"- -": true, "1a 5x": false, "1a 1b": false} {
+		all := []Log{logOf(2, 5, other), logOf(1, 1, "1a 1b 1c")}
+		best, err := Choose(all)
+		require.NoError(t, err)
+		i, ok := Doubtful(all, best)
+		require.Equal(t, doubtful, ok && i == 1, other)
+	}
+}

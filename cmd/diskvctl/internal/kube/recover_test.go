@@ -71,6 +71,7 @@ func TestRecoveryRefusesBeforeItStops(t *testing.T) {
 func TestRecoveryHeedsTheOperator(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o := newOutage(t, `{"cluster": "old", "commit": 8, "suspect": "cut"}`, intactVolume, emptyVolume)
+		require.NoError(t, o.recover(Recovery{}), "a suspect log makes no majority")
 		require.NoError(t, o.recover(Recovery{Survivor: "diskv-1"}))
 		require.NotContains(t, o.printed.String(), "warning")
 		require.NoError(t, o.recover(Recovery{Survivor: "diskv-0", AcceptSuspect: true, Apply: true}))

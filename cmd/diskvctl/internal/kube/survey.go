@@ -51,10 +51,14 @@ func interrupted(all []Content) bool {
 // chooseSurvivor returns the ordinal of the survivor, and prints what it has.
 func (t *Tools) chooseSurvivor(contents []Content, r Recovery) (int, error) {
 	logs, intact := make([]survivor.Log, len(contents)), 0
+	sound := 0 // a member with a suspect log does not vote
 	for i := range contents {
 		logs[i] = contents[i].Log
 		if logs[i].Unfit == "" {
 			intact++
+		}
+		if logs[i].Unfit == "" && logs[i].Suspect == "" {
+			sound++
 		}
 	}
 	best, err := survivor.Choose(logs)
@@ -65,13 +69,16 @@ func (t *Tools) chooseSurvivor(contents []Content, r Recovery) (int, error) {
 		best, err = t.namedSurvivor(logs, r.Survivor)
 	case err != nil:
 		err = fmt.Errorf("%w: name one with --survivor", err)
-	case intact >= paxos.Quorum(len(logs)):
-		err = fmt.Errorf("%d of %d members have their data, so the group needs no recovery: see diskvctl status", intact, len(logs))
+	case sound >= paxos.Quorum(len(logs)):
+		err = fmt.Errorf("%d of %d members have their data, so the group needs no recovery: see diskvctl status", sound, len(logs))
 	}
 	if err != nil {
 		return 0, err
 	}
 	t.Printf("the survivor %s has all slots up to %d; later writes are lost\n", t.podName(best.Index), best.Slot)
+	if i, ok := survivor.Doubtful(logs, best); ok {
+		t.Printf("warning: %s %s\n", t.podName(i), survivor.Doubt)
+	}
 	if suspect := logs[best.Index].Suspect; suspect != "" && !r.AcceptSuspect {
 		return 0, suspectError(suspect)
 	}
