@@ -37,6 +37,7 @@ func TestChartContents(t *testing.T) {
 	require.Contains(t, s.run(render+"--set image.tag=0.1.0"), "minReadySeconds: 30")
 	require.NotRegexp(t, "kind: (Job|Role)|AWAIT_INIT", s.run(render+"--set image.tag=0.4.0"), "that image lacks the commands")
 	require.NotRegexp(t, "kind: (Job|Role)|AWAIT_INIT", s.run(render+"--set image.tag=custom,image.release=0.4"))
+	require.Contains(t, s.run(render+"--set image.tag=0.5.0,image.release=0.4"), "AWAIT_INIT", "an upgrade reuses the old value")
 
 	for _, rule := range regexp.MustCompile(`.*apiGroups.*`).FindAllString(s.run(render+"--set switchTLS=disable"), -1) {
 		require.Regexp(t, `resourceNames|\[pods\], verbs: \[list\]`, rule)

@@ -17,8 +17,9 @@
 {{ $top := first . }}{{ range $i := until (int (last .)) }}{{ if $i }},{{ end }}{{ include "diskv.name" $top }}-{{ $i }}{{ include "diskv.suffix" $top }}{{ end }}
 {{- end }}
 
+{{- /* A tag that names a release wins, because --reuse-values keeps the image.release of the image before. */}}
 {{- define "diskv.release" -}}
-{{ .Values.image.release | default .Values.image.tag }}
+{{ regexFind "^v?0\\.[0-9]+" (toString .Values.image.tag) | default .Values.image.release }}
 {{- end }}
 
 {{- /* Not empty if the image is diskv 0.1, whose members are fixed and whose probes cannot wait. */}}

@@ -17,10 +17,10 @@ func (c *Change) LowersMemory(now *Installed) bool {
 
 // CheckData returns an error if a member with the new limit could not hold some bytes of data.
 func (c *Change) CheckData(data int64) error {
-	limit := quantity(c.MemoryLimit)
-	if limit > 0 && sizing.Outgrown(data, sizing.Room(int64(limit), release.Current), release.Current) {
+	maxMemory := int64(quantity(c.MemoryLimit)) / 10 * 9 // the default of a member in a container
+	if maxMemory > 0 && sizing.Outgrown(data, sizing.Room(maxMemory, release.Current), release.Current) {
 		const mebibyte = 1 << 20
-		needed := sizing.Needed(data, release.Current) / 9 * 10 // --max-memory is nine tenths of the limit
+		needed := sizing.Needed(data, release.Current) / 9 * 10
 		return fmt.Errorf("the data takes %s, so a member with a memory limit of %s could not start: set resources.limits.memory to at least %dMi, or delete data first",
 			cli.Size(data), c.MemoryLimit, needed/mebibyte+1)
 	}
@@ -43,6 +43,11 @@ func (c *Change) checkMemoryRequest(ctx context.Context, r *Release, now *Instal
 	notes := trial.Metadata.Annotations
 	if !sameQuantity(notes["diskv/from"], now.template.member().Resources.Requests.Memory) || !sameQuantity(notes["diskv/to"], c.MemoryRequest) {
 		return nil
+	}
+	for _, p := range now.pods {
+		if !sameQuantity(notes["diskv/from"], p.Spec.member().Resources.Requests.Memory) {
+			return nil // a rollout has stalled, so the difference is not the same for all
+		}
 	}
 	return c.place(ctx, r, r.Name+"-memory", min(c.Members, now.Members), "add nodes with more free memory, or lower resources.requests.memory")
 }

@@ -11,7 +11,14 @@ import (
 func (c *cluster) setMemory(size string) *cluster {
 	c.put(theSet, `{'spec': {'template': {'spec': {'containers': [{'name': '%s', 'resources': {'limits': {'memory': '%s'}, 'requests': {'memory': '%[2]s'}}}]}}}}`,
 		memberContainer, size)
+	for i := range 3 {
+		c.setRequest(i, size)
+	}
 	return c
+}
+
+func (c *cluster) setRequest(ordinal int, size string) {
+	c.put("pods/"+c.podName(ordinal), `{'spec': {'containers': [{'name': '%s', 'resources': {'requests': {'memory': '%s'}}}]}}`, memberContainer, size)
 }
 
 func TestLimitBelowTheDataIsRefused(t *testing.T) {
@@ -22,6 +29,7 @@ func TestLimitBelowTheDataIsRefused(t *testing.T) {
 	wanted := &Change{MemoryLimit: "1Gi"}
 	require.True(t, wanted.LowersMemory(newCluster(t).install().installed()), "from no limit")
 	require.NoError(t, wanted.CheckData(700<<20))
+	require.Error(t, wanted.CheckData(800<<20), "a member uses only nine tenths of its limit")
 	require.ErrorContains(t, wanted.CheckData(1<<30), "set resources.limits.memory to at least 1529Mi")
 }
 
@@ -37,6 +45,9 @@ func TestRequestThatNoNodeFitsIsRefused(t *testing.T) {
 			require.NoError(t, check(), "the trial is left from another change")
 		}
 		c.put(trial, "{'metadata': {'annotations': {'diskv/to': '64Gi'}}}")
+		c.setRequest(0, "64Gi")
+		require.NoError(t, check(), "the way back from a stalled rollout")
+		c.setRequest(0, "2Gi")
 		for i := range 3 {
 			require.ErrorContains(t, check(), fmt.Sprintf("only %d of 3 members (see kubectl get events): add nodes with more free memory", i))
 			c.put(fmt.Sprint("pods/memory-", i), "{'metadata': {'labels': {'diskv/place': 'diskv-memory'}}, 'spec': {'nodeName': 'n'}}")
