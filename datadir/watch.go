@@ -76,7 +76,10 @@ func (n *newestSnapshot) note(fsys vfs.FS, info snapshot.Info) {
 	file.written, _ = fsys.Stat(info.Path) // the next check meets the error again
 	for {
 		old := atomicptr.Load(&n.file)
-		if old != nil && old.Header.Slot > info.Header.Slot || atomicptr.CompareAndSwap(&n.file, old, file) {
+		if old != nil && old.Header.Slot > info.Header.Slot {
+			return
+		}
+		if atomicptr.CompareAndSwap(&n.file, old, file) {
 			return
 		}
 	}

@@ -31,10 +31,13 @@ var bookkeeping = regexp.MustCompile(`^(` + strings.Join([]string{
 	// A question uses a cache or a scratch buffer, or restores what it has changed.
 	`client\.network\.node|piece\.Mover\.pageOf|index\.idSet\.page|undo\.visit\.eventOf|migrate\.outside\.now`,
 	`index\.Writer\.(Accepts|termsFit)|search\.document\.open|search\.Set\.(deletes|AwaitsDeletion)|command\.AsAtFirst`,
-	`kv\.Store\.(Digest|mustRemember|reloads)|spill\.Values\.(Suspend|Resume)|archive\.State\.isNamed`,
+	`kv\.Store\.(Digest|mustRemember|reloads)|spill\.Values\.(Suspend|Resume)|archive\.State\.isNamed|session\.Session\.settle`,
 	// A question waits for the event loop, or for the messages in a queue.
 	`admin\.Service\.(holds|applied)|session\.Session\.revoked`,
 }, "|") + `)$`)
+
+// exchanges are the atomic operations that act, and have a result that a condition can test. Only their names tell that.
+var exchanges = []string{"CompareAndSwap", "Swap", "TryLock"}
 
 // shortName returns package.Type.method or package.function.
 func shortName(f *types.Func) string {
@@ -112,6 +115,9 @@ func (e *effects) changedBy(call *ast.CallExpr) (changed []ast.Expr) {
 		name = f
 	case *ast.SelectorExpr:
 		name, receiver = f.Sel, f.X
+	}
+	if name != nil && slices.Contains(exchanges, name.Name) {
+		return append([]ast.Expr{receiver}, call.Args...)
 	}
 	switch f := e.info.Uses[name].(type) {
 	case *types.Builtin:

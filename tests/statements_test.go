@@ -119,6 +119,7 @@ func TestHiddenEffectsAreSeen(t *testing.T) {
 		`if q.Pop() || ok {}`:                           1,
 		`for ok && (ok || q.Forget()) {}`:               1,
 		`ok = q.Pop() && ok && g(q.Count())`:            2,
+		`ok = ok || flag.CompareAndSwap(false, true)`:   1,
 		`ok = ok && q.Early()`:                          1,
 		`ok = ok && q.Alias()`:                          1,
 		`ok = ok && queue.Move(nil, q)`:                 1,

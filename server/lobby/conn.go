@@ -89,7 +89,11 @@ func (c *Conn) take(semaphore chan<- struct{}) bool {
 
 // EndTurn lets the next connection compute at once. Call it before a long wait.
 func (c *Conn) EndTurn() {
-	if timer := atomicptr.Swap(&c.turn, nil); timer != nil && timer.Stop() {
+	timer := atomicptr.Swap(&c.turn, nil)
+	if timer == nil {
+		return
+	}
+	if timer.Stop() {
 		<-c.lobby.turns
 	}
 }

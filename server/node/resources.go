@@ -97,7 +97,9 @@ func (n *Node) FullMemory() bool {
 func (n *Node) judgeMemory(r *replica.Replica) {
 	used, limit := r.Memory()
 	n.excess.observe(n.stopwatch.now, limit != 0 && used > limit)
-	if full := limit != 0 && used > limit && (n.opts.Shardmaster() || !StoreOf(r).CanEvict()); full != n.fullMemory.Swap(full) {
+	full := limit != 0 && used > limit && (n.opts.Shardmaster() || !StoreOf(r).CanEvict())
+	wasFull := n.fullMemory.Swap(full)
+	if full != wasFull {
 		if full {
 			text := "memory is full: commands that need more are refused until something is deleted"
 			if gainsFromDisk(r) {

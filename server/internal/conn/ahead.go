@@ -75,7 +75,10 @@ func (in *Input) WatchEnd(ended func()) (stop func()) { return in.watch(in.admit
 // WatchEndOrThrottle is WatchEnd for a wait that takes no job. When memory is short, further input stays in the
 // socket, where it may hide the end. So a bulk load outlasts CLIENT PAUSE.
 func (in *Input) WatchEndOrThrottle(ended func()) (stop func()) {
-	return in.watch(func() bool { return in.admitWithinLimit() && in.fitsAhead() }, ended)
+	return in.watch(func() bool {
+		admitted := in.admitWithinLimit()
+		return admitted && in.fitsAhead()
+	}, ended)
 }
 
 func (in *Input) watch(admit func() bool, ended func()) (stop func()) {

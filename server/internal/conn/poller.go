@@ -104,8 +104,10 @@ func (p *poller) readAll() {
 			case l == nil:
 			case a.Odd:
 				l.recall()
-			case l.claim():
-				polled = append(polled, l)
+			default:
+				if l.claim() {
+					polled = append(polled, l)
+				}
 			}
 		}
 		p.mu.Unlock()

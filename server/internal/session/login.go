@@ -102,8 +102,10 @@ func (s *Session) Become(r *auth.Roster, u *acl.User) {
 // UpdateRights applies the newest rules to the connection.
 func (s *Session) UpdateRights() {
 	l, r := &s.login, s.realm.Users.Roster()
+	if r == l.roster && s.settle() != refuted {
+		return
+	}
 	switch {
-	case r == l.roster && s.settle() != refuted:
 	case s.revoked():
 		l.user = nil
 		l.free = false
