@@ -153,14 +153,18 @@ func (a *app) checkAdmission(ctx context.Context) (refusal error) {
 	return refusal
 }
 
-// dataInMemory returns the bytes of data that a member must hold in memory. It returns 0 if no member answers, and with
-// values-on-disk, where a smaller member moves more values there.
+// dataInMemory returns the bytes of data that a member must hold in memory. It returns 0 if no member answers.
 func (a *app) dataInMemory(ctx context.Context) (bytes int64) {
 	_ = a.withClient(ctx, func(ctx context.Context) error {
 		for _, m := range a.probe(ctx, a.addrs()) {
-			if m.ready() && m.number("values_on_disk") == 0 {
-				bytes = max(bytes, int64(m.number("used_memory_dataset")))
+			if !m.ready() {
+				continue
 			}
+			resident := int64(m.number("used_memory_dataset"))
+			if m.number("values_on_disk") != 0 {
+				resident -= int64(m.number("values_sparable_bytes"))
+			}
+			bytes = max(bytes, resident)
 		}
 		return nil
 	})

@@ -19,7 +19,7 @@
 
 {{- /* A tag that names a release wins, because --reuse-values keeps the image.release of the image before. */}}
 {{- define "diskv.release" -}}
-{{ regexFind "^v?0\\.[0-9]+" (toString .Values.image.tag) | default .Values.image.release }}
+{{ regexFind "^v?0\\.[0-9]+" (.Values.image.tag | default .Chart.AppVersion | toString) | default .Values.image.release }}
 {{- end }}
 
 {{- /* Not empty if the image is diskv 0.1, whose members are fixed and whose probes cannot wait. */}}

@@ -7,8 +7,8 @@ add or remove themselves. It compares with the cluster when it runs, because a r
 - {apiGroups: [apps], resources: [statefulsets], resourceNames: [{{ $name }}], verbs: [get]}
 - {apiGroups: [""], resources: [pods], resourceNames: {{ include "diskv.ordinals" $name }}, verbs: [get]}
 {{- if include "diskv.placementSeconds" . | int }}
-- {apiGroups: [apps], resources: [replicasets], resourceNames: [{{ $name }}-place, {{ $name }}-memory], verbs: [get]}
-- {apiGroups: [apps], resources: [replicasets/scale], resourceNames: [{{ $name }}-place, {{ $name }}-memory], verbs: [patch]}
+- {apiGroups: [apps], resources: [replicasets], resourceNames: [{{ $name }}-place, {{ $name }}-added, {{ $name }}-memory], verbs: [get]}
+- {apiGroups: [apps], resources: [replicasets/scale], resourceNames: [{{ $name }}-place, {{ $name }}-added, {{ $name }}-memory], verbs: [patch]}
 - {apiGroups: [""], resources: [pods], verbs: [list]}
 {{- end }}
 {{- end }}
@@ -106,8 +106,16 @@ root, the kind of the trial, its annotations, and the resources of a pod.
 {{- $labels := dict "diskv/place" $name }}
 {{- $affinity := include "diskv.nodeAffinity" $root | fromJson }}
 {{- if $root.Values.spreadBy }}
-{{- $_ := set $affinity "podAntiAffinity" (dict "requiredDuringSchedulingIgnoredDuringExecution" (include "diskv.apart" (list $root $labels) | fromJson | list)) }}
+{{- $apart := include "diskv.apart" (list $root $labels) | fromJson | list }}
+{{- if eq .kind "added" }}
+{{- $apart = append $apart (include "diskv.apart" (list $root (include "diskv.labels" $root | fromYaml)) | fromJson) }}
 {{- end }}
+{{- $_ := set $affinity "podAntiAffinity" (dict "requiredDuringSchedulingIgnoredDuringExecution" $apart) }}
+{{- end }}
+{{- /* With a higher priority than the running members, a trial could evict them all. */}}
+{{- $pod := include "diskv.anyPod" $root | fromYaml }}
+{{- $running := lookup "apps/v1" "StatefulSet" $root.Release.Namespace (include "diskv.name" $root) }}
+{{- $_ := set $pod "priorityClassName" (dig "spec" "template" "spec" "priorityClassName" "" $running) }}
 ---
 apiVersion: apps/v1
 kind: ReplicaSet
@@ -122,7 +130,7 @@ spec:
     metadata:
       labels: {{ merge (deepCopy $labels) (include "diskv.texts" $root.Values.podLabels | fromJson) | toJson }}
     spec:
-      {{- include "diskv.anyPod" $root | nindent 6 }}
+      {{- toYaml $pod | nindent 6 }}
       automountServiceAccountToken: false
       affinity: {{ toJson $affinity }}
       terminationGracePeriodSeconds: 0
@@ -151,6 +159,7 @@ data:
 {{- end }}
 {{- if $seconds }}
 {{- include "diskv.trial" (dict "root" . "kind" "place" "annotations" $before "resources" (include "diskv.smallResources" .)) }}
+{{- include "diskv.trial" (dict "root" . "kind" "added" "annotations" $before "resources" (toJson .Values.resources)) }}
 {{- /* The running members hold their present request, so this trial asks for the rest. */}}
 {{- $to := ((.Values.resources).requests).memory }}
 {{- range (dig "spec" "template" "spec" "containers" list (lookup "apps/v1" "StatefulSet" .Release.Namespace $name)) }}

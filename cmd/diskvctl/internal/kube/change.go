@@ -85,6 +85,8 @@ func (c *Change) Check(now *Installed) error {
 		return c.switchRefusal()
 	case c.SwitchesTLS(now) && c.Members != now.Members:
 		return errors.New("TLS and members cannot change together: change one of them first")
+	case c.SwitchesTLS(now) && c.LowersMemory(now):
+		return errors.New("TLS cannot change together with a lower memory limit, because this check cannot ask the members for the size of their data then: change one of them first")
 	case now.set == nil:
 		return nil
 	case grows && now.spreadBy() != c.SpreadBy:
@@ -153,6 +155,7 @@ func (now *Installed) spreadBy() string {
 
 // CheckPlacement returns an error if the cluster lacks nodes for more members, or for their new rules. It lets the scheduler place
 // a small pod for each member. That needs no right to read nodes, heeds taints, and gives an autoscaler its chance.
+// For each new member it then places a pod of the full size.
 func (c *Change) CheckPlacement(ctx context.Context, r *Release, now *Installed) error {
 	if c.PlacementWait == 0 {
 		return nil
@@ -167,7 +170,11 @@ func (c *Change) CheckPlacement(ctx context.Context, r *Release, now *Installed)
 	if c.Members <= now.Members && c.SpreadBy == now.spreadBy() && sameNodes(&trial.Spec.Template.Spec, now.template) {
 		return nil
 	}
-	return c.place(ctx, r, r.Name+"-place", c.Members, "add nodes, or let members share nodes with spreadBy= first")
+	err := c.place(ctx, r, r.Name+"-place", c.Members, "add nodes, or let members share nodes with spreadBy= first")
+	if err != nil || c.Members <= now.Members {
+		return err
+	}
+	return c.place(ctx, r, r.Name+"-added", c.Members-now.Members, "add nodes with enough free CPU and memory for the new members, or lower resources.requests first")
 }
 
 // place scales a trial up, and waits until each of its pods has a node.

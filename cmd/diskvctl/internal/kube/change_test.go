@@ -40,6 +40,7 @@ func TestChangesThatCannotWorkAreRefused(t *testing.T) {
 			c.put("pods/diskv-2", "{'spec': %s}", securePod)
 		}},
 		{"cannot change together", func(w *Change, _ *cluster) { w.TLS, w.MaySwitchTLS, w.Members = true, true, 5 }},
+		{"with a lower memory limit", func(w *Change, _ *cluster) { w.TLS, w.MaySwitchTLS, w.MemoryLimit = true, true, "1Gi" }},
 		{"shardmaster cannot change", func(w *Change, _ *cluster) { w.Shardmaster = true }},
 		{"clusterDomain cannot change", func(w *Change, _ *cluster) { w.Suffix = ".svc.other:7379" }},
 		{"change spreadBy first", func(w *Change, _ *cluster) { w.Members, w.SpreadBy = 5, "" }},
@@ -86,6 +87,11 @@ func TestSchedulerDecidesWhetherMembersFit(t *testing.T) {
 		require.ErrorContains(t, check(), "can place only 3 of 5 members (no node is free): add nodes")
 		require.Equal(t, "0", field(c.objects[trial], "spec.replicas"))
 		nodes = 5
+		c.put("replicasets/diskv-added", "{}")
+		for i := range 2 {
+			require.ErrorContains(t, check(), "enough free CPU and memory for the new members")
+			c.put(fmt.Sprint("pods/added-", i), "{'metadata': {'labels': {'diskv/place': 'diskv-added'}}, 'spec': {'nodeName': 'n'}}")
+		}
 		require.NoError(t, check())
 
 		wanted.Members, c.changes = 3, nil
