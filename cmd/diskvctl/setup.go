@@ -34,7 +34,8 @@ func (c setupCommands) root() *cobra.Command {
 		Use: "setup", Short: "Write the certificates, secrets and settings of a group",
 		Long: `Keep the certificate authority (CA), certificates, secrets and settings of a group in a
 directory, from which you copy them to the machines. These commands change only that
-directory, and never overwrite or delete a secret. docs/production.md has all steps.`,
+directory, and never overwrite or delete a secret. docs/production.md has all steps.
+To set a group up by hand instead, follow the comments in /etc/diskv/diskv.env.`,
 	}, c.create(), c.add(), c.remove(), c.renew())
 }
 
