@@ -2,40 +2,23 @@ package datadir
 
 import (
 	"errors"
-	"maps"
 	"path/filepath"
-	"strings"
 
 	"diskv/datadir/internal/transfer"
 	"diskv/datadir/internal/valuefile"
-	"diskv/internal/anysort"
 	"diskv/internal/diskspace"
+	"diskv/internal/quarantine"
 	"diskv/internal/vfs"
 )
 
 // This file measures and removes the data that a member may give up with the permission of its group.
 
-// discardable returns the directories in quarantine with the remains of lost disks and of damaged files. It leaves out
-// those of a restore or a repair, and all older ones. They have the data of another cluster, for which this group cannot speak.
-func (d *Dir) discardable() []string {
-	entries, _ := d.fs.ReadDir(d.quarantinePath()) // what cannot be listed stays
-	dates, restoredAt := map[string]string{}, ""
-	for _, e := range entries {
-		kind, date, _ := strings.Cut(e.Name(), "-")
-		path := filepath.Join(d.quarantinePath(), e.Name())
-		if !e.IsDir() || kind != lostKind && kind != damagedKind {
-			continue
-		}
-		why, err := vfs.ReadFile(d.fs, filepath.Join(path, whyFile))
-		switch {
-		case strings.HasPrefix(string(why), replacedByGenesis):
-			restoredAt = max(restoredAt, date)
-		case err == nil:
-			dates[path] = date
-		}
+// discardable returns the directories in quarantine for which this group can speak.
+func (d *Dir) discardable() (paths []string) {
+	for _, r := range quarantine.OfPresentCluster(d.fs, d.quarantinePath()) {
+		paths = append(paths, r.Path)
 	}
-	maps.DeleteFunc(dates, func(_, date string) bool { return date <= restoredAt })
-	return anysort.Keys(dates)
+	return paths
 }
 
 // Quarantined reports whether [Dir.DiscardQuarantine] would remove something.
@@ -54,7 +37,7 @@ func (d *Dir) DiscardQuarantine() (err error) {
 func (d *Dir) discard(dir string) error {
 	entries, err := d.fs.ReadDir(dir)
 	for _, e := range entries {
-		if e.Name() != whyFile {
+		if e.Name() != quarantine.WhyFile {
 			err = errors.Join(err, vfs.RemoveAll(d.fs, filepath.Join(dir, e.Name())))
 		}
 	}

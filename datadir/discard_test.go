@@ -7,13 +7,15 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"diskv/internal/quarantine"
 )
 
 func TestDiscardLeavesTheDataOfOtherClusters(t *testing.T) {
 	d := newDir(Options{Path: t.TempDir(), Logger: slog.New(slog.DiscardHandler)})
 	kept := map[string]string{
 		"lost-20260101T000000.000-boot-1": "damaged before the restore",
-		"lost-20260102T000000.000-boot-2": replacedByGenesis,
+		"lost-20260102T000000.000-boot-2": quarantine.ReplacedByGenesis,
 		"before-0.1-boot-1":               "converted",
 		"mine":                            "an operator's",
 	}

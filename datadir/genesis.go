@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"diskv/datadir/internal/legacy"
+	"diskv/internal/quarantine"
 	"diskv/internal/vfs"
 	"diskv/paxos"
 	"diskv/replica"
@@ -32,6 +33,7 @@ type Survivor struct {
 	Time      time.Time  // date of the last batch
 	Holds     string     // summary of the contents in numbers
 	// Members is the membership after Slot. The new group has a founder for each of its voters.
+	// If it is nil, the new group has Identity.Size founders.
 	Members *paxos.Membership
 	// Suspect explains why acknowledged records may be missing at the end of the log.
 	// It is empty for a sound log.
@@ -397,7 +399,7 @@ func (g *genesisFile) install(d *Dir, index int) error {
 func (d *Dir) forget(cluster uint64) error {
 	b, err := vfs.ReadFile(d.fs, d.identityPath())
 	if errors.Is(err, fs.ErrNotExist) {
-		return d.quarantine(replacedByGenesis)
+		return d.quarantine(quarantine.ReplacedByGenesis)
 	}
 	if err != nil {
 		return fmt.Errorf("read identity: %w", err)
@@ -405,14 +407,14 @@ func (d *Dir) forget(cluster uint64) error {
 	if id, err := replica.DecodeIdentity(b); err == nil && uint64(id.Cluster) == cluster {
 		return fmt.Errorf("data directory %s %w: nothing to do; to restore the same data again, make another initial snapshot of it", d.o.Path, ErrInstalled)
 	}
-	to, err := d.newQuarantine(replacedByGenesis)
+	to, err := d.newQuarantine(quarantine.ReplacedByGenesis)
 	if err != nil {
 		return err
 	}
 	if err := vfs.Move(d.fs, d.identityPath(), filepath.Join(to, "IDENTITY")); err != nil {
 		return fmt.Errorf("quarantine IDENTITY: %w", err)
 	}
-	return d.quarantine(replacedByGenesis)
+	return d.quarantine(quarantine.ReplacedByGenesis)
 }
 
 // copySnapshot durably copies a verified snapshot into the directory.

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 
 	"diskv/internal/iolock"
+	"diskv/internal/quarantine"
 	"diskv/internal/vfs"
 	"diskv/replica"
 	"diskv/snapshot"
@@ -48,7 +49,7 @@ func (h *Healing) Seal() error {
 	}
 	d := h.dir
 	if h.quarantine == "" {
-		h.quarantine = d.unusedQuarantine(damagedKind)
+		h.quarantine = d.unusedQuarantine(quarantine.Damaged)
 	}
 	if h.found.File == filepath.Join(d.LogPath(), "MANIFEST") {
 		keepCopy(d.fs, h.found.File, filepath.Join(h.quarantine, "wal", "MANIFEST"))

@@ -5,18 +5,10 @@ import (
 	"path/filepath"
 	"time"
 
+	"diskv/internal/quarantine"
 	"diskv/internal/vfs"
 	"diskv/paxos"
 	"diskv/replica"
-)
-
-const (
-	// The names of directories in quarantine begin with a kind.
-	lostKind, damagedKind = "lost", "damaged"
-	// whyFile in such a directory has the reason.
-	whyFile = "WHY"
-	// replacedByGenesis is the reason of a restore or a repair. On disk.
-	replacedByGenesis = "replaced by the genesis of a new group"
 )
 
 // damage is the error of a directory that lacks, or may lack, durable data. A single
@@ -92,7 +84,7 @@ func (d *Dir) unusedQuarantine(kind string) string {
 
 // newQuarantine creates a directory in quarantine/ with a note of the reason.
 func (d *Dir) newQuarantine(reason string) (string, error) {
-	to := d.unusedQuarantine(lostKind)
+	to := d.unusedQuarantine(quarantine.Lost)
 	return to, d.explainQuarantine(to, reason)
 }
 
@@ -100,7 +92,7 @@ func (d *Dir) newQuarantine(reason string) (string, error) {
 func (d *Dir) explainQuarantine(to, reason string) error {
 	err := vfs.MkdirAll(d.fs, to)
 	if err == nil {
-		err = vfs.WriteFile(d.fs, filepath.Join(to, whyFile), []byte(reason+"\n"))
+		err = vfs.WriteFile(d.fs, filepath.Join(to, quarantine.WhyFile), []byte(reason+"\n"))
 	}
 	if err != nil {
 		return fmt.Errorf("make quarantine: %w", err)

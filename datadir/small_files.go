@@ -7,6 +7,7 @@ import (
 
 	"diskv/internal/atomicptr"
 	"diskv/internal/iolock"
+	"diskv/internal/quarantine"
 	"diskv/internal/vfs"
 )
 
@@ -26,9 +27,9 @@ func (s *smallFiles) all() []*smallFile {
 }
 
 // restore writes the damaged files again.
-func (s *smallFiles) restore(fsys vfs.FS, quarantine string) error {
+func (s *smallFiles) restore(fsys vfs.FS, aside string) error {
 	for _, f := range s.all() {
-		if err := f.restore(fsys, quarantine); err != nil {
+		if err := f.restore(fsys, aside); err != nil {
 			return fmt.Errorf("restore %s: %w", f.path, err)
 		}
 	}
@@ -43,11 +44,11 @@ func (d *Dir) HoldsNoVote(path string) bool {
 
 // RestoreSmallFiles writes IDENTITY and the files beside it again, if they are damaged.
 func (d *Dir) RestoreSmallFiles(found *Damage) error {
-	quarantine := d.unusedQuarantine(damagedKind)
-	if err := d.small.restore(d.fs, quarantine); err != nil {
+	aside := d.unusedQuarantine(quarantine.Damaged)
+	if err := d.small.restore(d.fs, aside); err != nil {
 		return err
 	}
-	return d.explainQuarantine(quarantine, found.Error())
+	return d.explainQuarantine(aside, found.Error())
 }
 
 // adopt takes the present content of the file as the right one.
@@ -89,14 +90,14 @@ func (f *smallFile) check(fsys vfs.FS) error {
 	return err
 }
 
-// restore writes the file again if it is damaged, and copies the damaged one to the directory quarantine.
-func (f *smallFile) restore(fsys vfs.FS, quarantine string) error {
+// restore writes the file again if it is damaged, and copies the damaged one to the directory aside.
+func (f *smallFile) restore(fsys vfs.FS, aside string) error {
 	f.writing.Lock()
 	defer f.writing.Unlock()
 	err := f.check(fsys)
 	if DamageOf(err) == nil {
 		return err
 	}
-	keepCopy(fsys, f.path, filepath.Join(quarantine, filepath.Base(f.path)))
+	keepCopy(fsys, f.path, filepath.Join(aside, filepath.Base(f.path)))
 	return vfs.WriteFile(fsys, f.path, *atomicptr.Load(&f.content))
 }

@@ -154,7 +154,7 @@ var arrows = map[string][]string{
 	},
 	"server/join":     {"internal/vfs", "internal/sockets", "internal/respconn", "datadir/archive", "internal/blob", "internal/input", "internal/release", "server/config", "server/transport", "datadir", "paxos", "internal/groupopt", "internal/certs", "internal/resp", "internal/verdict"},
 	"server/config":   {"internal/envelope", "internal/cgroup", "internal/collector", "server/transport", "kv", "replica", "paxos", "internal/groupopt", "internal/certs", "internal/conf", "internal/host", "internal/release", "internal/vfs"},
-	"datadir":         {"internal/diskspace", "internal/iolock", "replica", "paxos", "kv", "shard", "shard/master", "wal", "snapshot", "datadir/internal", "internal/cold", "internal/record", "internal/release", "internal/throttle", "internal/vfs"},
+	"datadir":         {"internal/diskspace", "internal/iolock", "internal/quarantine", "replica", "paxos", "kv", "shard", "shard/master", "wal", "snapshot", "datadir/internal", "internal/cold", "internal/record", "internal/release", "internal/throttle", "internal/vfs"},
 	"datadir/archive": {"kv", "internal/memneed", "internal/envelope", "datadir", "replica", "paxos", "shard", "shard/mark", "snapshot", "internal/groupopt", "internal/blob", "internal/release", "internal/wire"},
 
 	"datadir/internal/valuefile": {"snapshot", "internal/cold", "internal/host", "internal/iolock", "internal/release", "internal/vfs"},
@@ -162,6 +162,7 @@ var arrows = map[string][]string{
 
 	// Tools read directories with the code of those who write them, and run nothing.
 	"datadir/inspect":     {"internal/memneed", "internal/indexdef", "internal/datatype", "internal/ingest", "datadir", "replica", "paxos", "kv", "shard", "shard/master", "wal", "snapshot", "internal/groupopt", "internal/host", "datadir/internal", "internal/cold", "internal/origin", "internal/upstream", "internal/rdb", "internal/release", "internal/vfs", "internal/resp", "internal/stream"},
+	"internal/quarantine": {"internal/vfs"},
 	"internal/envelope":   {"internal/input", "internal/release", "internal/wire"},
 	"internal/groupopt":   {"internal/quoted", "internal/record", "internal/resp", "internal/wire"},
 	"internal/acl":        {"internal/datatype", "internal/resp", "internal/wire"},

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"diskv/cmd/diskvctl/internal/kube"
+	"diskv/cmd/internal/survivor"
 	"diskv/internal/cli"
 	"diskv/paxos"
 )
@@ -184,9 +185,14 @@ acknowledged without the survivor are lost. After a failure, repeat the command.
 		RunE: k.withTools(func(ctx context.Context, t *kube.Tools, _ []string) error { return t.Recover(ctx, r) }),
 	}
 	cmd.Flags().StringVar(&r.Survivor, "survivor", "", "`pod` whose data to take (default: the best one)")
-	cmd.Flags().BoolVar(&r.AcceptSuspect, "accept-suspect", false, "go on if the survivor's log may lack writes that it acknowledged")
+	addLossFlags(cmd, &r.Losses)
 	cmd.Flags().BoolVar(&r.Apply, "yes", false, "carry the recovery out")
 	return k.withMemoryFlag(cmd)
+}
+
+func addLossFlags(cmd *cobra.Command, l *kube.Losses) {
+	cmd.Flags().BoolVar(&l.AcceptSuspect, "accept-suspect", false, "go on if the survivor's log may lack writes that it acknowledged")
+	cmd.Flags().BoolVar(&l.DropDamagedValues, "drop-damaged-values", false, survivor.DropValuesUsage)
 }
 
 func (k *kubernetesCommands) startCommand() *cobra.Command {

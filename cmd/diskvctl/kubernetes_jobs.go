@@ -15,6 +15,7 @@ import (
 
 	"diskv/cmd/diskvctl/internal/kube"
 	"diskv/cmd/internal/memguard"
+	"diskv/cmd/internal/survivor"
 	"diskv/internal/acl"
 	"diskv/internal/certs"
 	"diskv/internal/cli"
@@ -185,15 +186,20 @@ func (j *chartJobs) handover(cmd *cobra.Command) func() (*kube.Handover, error) 
 func (j *chartJobs) offerCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "offer", Short: "Offer the data of a survivor to the other volumes", Args: cli.Arguments(0, 0)}
 	members := cmd.Flags().Int("members", 3, "`number` of members")
-	acceptSuspect := cmd.Flags().Bool("accept-suspect", false, "go on if the log is suspect")
+	var accepted kube.Losses
+	addLossFlags(cmd, &accepted)
 	open := j.handover(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		h, err := open()
 		if err != nil {
 			return err
 		}
-		if err := h.Prepare(*members, *acceptSuspect); err != nil {
+		lost, err := h.Prepare(*members, accepted)
+		if err != nil {
 			return err
+		}
+		if accepted.DropDamagedValues {
+			j.printLostKeys(lost)
 		}
 		listener, err := sockets.Listen("tcp", net.JoinHostPort("", strconv.Itoa(kube.HandoverPort)))
 		if err != nil {
@@ -202,6 +208,16 @@ func (j *chartJobs) offerCommand() *cobra.Command {
 		return h.Serve(cmd.Context(), listener)
 	}
 	return memguard.Protect(cmd)
+}
+
+func (j *chartJobs) printLostKeys(lost survivor.LostKeys) {
+	j.Printf("damaged value files cost %s\n", lost.Summary())
+	for _, key := range lost.Dropped {
+		j.Printf("  dropped %s\n", key)
+	}
+	for _, key := range lost.Doubtful {
+		j.Printf("  check   %s\n", key)
+	}
 }
 
 func (j *chartJobs) installCommand() *cobra.Command {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"diskv/cmd/internal/survivor"
 	"diskv/datadir"
 	"diskv/internal/cli"
 )
@@ -63,7 +64,7 @@ their previous groups, or are empty.`,
 	f.BoolVar(&force, "force-new-group", false, "write the initial snapshot of a new group")
 	f.StringVar(&dir, "dir", "", "data `directory`")
 	f.StringVar(&quarantined, "quarantined", "", "use the data in this `directory`, DIR/quarantine/lost-..., instead of the current data")
-	f.BoolVar(&dropValues, "drop-damaged-values", false, dropValuesUsage)
+	f.BoolVar(&dropValues, "drop-damaged-values", false, survivor.DropValuesUsage)
 	f.StringVar(&out, "out", "", "`file` to write")
 	f.StringVar(&install, "install", "", "`file` that --force-new-group wrote")
 	f.IntVar(&index, "index", -1, "position of the member in --peers")
@@ -77,20 +78,15 @@ their previous groups, or are empty.`,
 // forceNewGroup describes the state of a survivor and the possible losses. If the operator
 // confirms, it writes the genesis of a new group.
 func (a *app) forceNewGroup(dir, quarantined, out string, dropValues bool) error {
-	var s *datadir.Survivor
-	var err error
-	switch {
-	case dropValues:
-		s, err = a.salvageSurvivor(dir, quarantined)
-	case quarantined == "":
-		s, err = datadir.OpenSurvivor(dir)
-	default:
-		s, err = datadir.OpenQuarantined(dir, quarantined)
-	}
+	s, lost, err := survivor.Open(dir, quarantined, dropValues)
 	if err != nil {
 		return err
 	}
 	defer s.Close()
+	if dropValues {
+		a.Printf("Damaged value files cost %s.\n", lost.Summary())
+		a.printLostKeys(lost, true)
+	}
 	id := s.Identity
 	member, suspect := fmt.Sprintf("%d of %d", id.Index, id.Size), ""
 	start := "as before"

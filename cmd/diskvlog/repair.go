@@ -5,6 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"diskv/cmd/internal/survivor"
 	"diskv/datadir"
 	"diskv/datadir/inspect"
 	"diskv/internal/cli"
@@ -24,7 +25,7 @@ type repaired struct {
 	Changed bool   `json:"changed"`
 	Action  string `json:"done"`
 	Next    string `json:"next"`
-	lostKeys
+	survivor.LostKeys
 	exit inspect.Verdict // OK if diskvd can now start on the directory
 }
 
@@ -75,7 +76,7 @@ With status 3 to 5 no record was changed.`,
 	f.SortFlags = false
 	f.BoolVar(&flags.accept, "accept-torn-tail", false, "truncate a suspect tail, even though acknowledged writes may be lost")
 	f.BoolVar(&flags.rebuild, "rebuild-manifest", false, "write wal/MANIFEST again from the segments, even though the newest may be missing")
-	f.BoolVar(&flags.dropValues, "drop-damaged-values", false, dropValuesUsage)
+	f.BoolVar(&flags.dropValues, "drop-damaged-values", false, survivor.DropValuesUsage)
 	f.BoolVar(&flags.dry, "dry-run", false, "show the repair without applying it")
 	return cmd
 }
@@ -228,7 +229,7 @@ func (a *app) printRepair(r *repaired) {
 		a.field("problem", r.Why)
 	}
 	a.field("lost", r.Lost)
-	a.printLostKeys(r.lostKeys, r.Changed)
+	a.printLostKeys(r.LostKeys, r.Changed)
 	a.field("done", r.Action)
 	a.field("next", r.Next)
 }

@@ -323,6 +323,7 @@ func TestNoMajorityIsIntact(t *testing.T) {
 		require.Equal(t, cli.ExitFailure, refused.status)
 		named := regexp.MustCompile(`--quarantined (\S+)`).FindStringSubmatch(refused.stderr)
 		require.NotNil(t, named, refused.stderr)
+		require.Contains(t, call("", "survivor", dir).stdout, "take "+dir+" with --quarantined "+named[1])
 		args := []string{"recover", "--force-new-group", "--dir", dir, "--quarantined", named[1], "--out", genesis}
 		asked := call("no\n", args...)
 		require.Contains(t, asked.stderr, "not confirmed")

@@ -41,18 +41,31 @@ survivors. For one on another machine, give the file that --out has written ther
 			if out != "" {
 				return saveSurvivor(all[0], out)
 			}
-			path := args[best.Index]
-			if suspect := all[best.Index].Suspect; suspect != "" {
-				a.Warnf("the log of %s is suspect, so writes that it acknowledged may be missing too (%s)", path, cli.Escape(suspect))
-			}
-			if i, ok := survivor.Doubtful(all, best); ok {
-				a.Warnf("%s %s", args[i], survivor.Doubt)
-			}
-			return a.Line(map[string]any{"survivor": path, "slot": best.Slot}, "take %s, which has all slots up to %d", path, best.Slot)
+			return a.nameSurvivor(args, all, best)
 		},
 	}
 	cmd.Flags().StringVar(&out, "out", "", "only describe the log in this new `file`, without keys or values")
 	return cmd
+}
+
+// nameSurvivor prints the choice among the logs at some paths, and what speaks against it.
+func (a *app) nameSurvivor(paths []string, all []survivor.Log, best survivor.Choice) error {
+	path, l := paths[best.Index], &all[best.Index]
+	if l.Suspect != "" {
+		a.Warnf("the log of %s is suspect, so writes that it acknowledged may be missing too (%s)", path, cli.Escape(l.Suspect))
+	}
+	if l.LacksValues != "" {
+		a.Warnf("%s lacks values, so it needs --drop-damaged-values (%s)", path, cli.Escape(l.LacksValues))
+	}
+	if i, ok := survivor.Doubtful(all, best); ok {
+		a.Warnf("%s %s: read them with diskvlog dump", paths[i], survivor.Doubt)
+	}
+	fields := map[string]any{"survivor": path, "slot": best.Slot}
+	if l.Quarantined != "" {
+		fields["quarantined"] = l.Quarantined
+		path += " with --quarantined " + cli.Escape(l.Quarantined)
+	}
+	return a.Line(fields, "take %s, which has all slots up to %d", path, best.Slot)
 }
 
 // readSurvivor reads a data directory, or its description.

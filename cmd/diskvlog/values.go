@@ -6,57 +6,14 @@ import (
 	"math"
 	"path/filepath"
 
+	"diskv/cmd/internal/survivor"
 	"diskv/datadir"
 	"diskv/datadir/inspect"
 	"diskv/internal/cli"
 )
 
-const (
-	dropValuesUsage = "leave out the keys whose values are damaged or missing on disk"
-	// shownLines is the length of a list of files or keys without --json.
-	shownLines = 20
-)
-
-// lostKeys are the keys that damaged value files cost.
-type lostKeys struct {
-	Dropped  []inspect.Key `json:"dropped_keys,omitempty"`
-	Doubtful []inspect.Key `json:"doubtful_keys,omitempty"`
-	inexact  bool
-}
-
-func (l lostKeys) summary() string {
-	text := cli.Count(len(l.Dropped), "key")
-	if l.inexact {
-		text += fmt.Sprintf("; the log needs a lost value, so %s may be incomplete: check or delete each,"+
-			" and also keys that scripts or SORT derive from them without naming them", cli.Count(len(l.Doubtful), "further key"))
-	}
-	return text
-}
-
-// openSalvage reads a directory without its damaged values.
-func openSalvage(dir, quarantined string) (*datadir.Salvage, lostKeys, error) {
-	s, err := datadir.OpenSalvage(dir, quarantined)
-	if err != nil {
-		return nil, lostKeys{}, err
-	}
-	dropped, doubtful, err := inspect.Losses(cmp.Or(quarantined, dir), s)
-	if err != nil {
-		s.Close()
-		return nil, lostKeys{}, err
-	}
-	return s, lostKeys{dropped, doubtful, s.InexactFrom != 0}, nil
-}
-
-// salvageSurvivor opens a survivor without its damaged values, and prints their keys.
-func (a *app) salvageSurvivor(dir, quarantined string) (*datadir.Survivor, error) {
-	s, lost, err := openSalvage(dir, quarantined)
-	if err != nil {
-		return nil, err
-	}
-	a.Printf("Damaged value files cost %s.\n", lost.summary())
-	a.printLostKeys(lost, true)
-	return &s.Survivor, nil
-}
+// shownLines is the length of a list of files or keys without --json.
+const shownLines = 20
 
 // repairValues names the keys that a directory has lost, and drops them on request. It closes r.
 func repairValues(r *datadir.Repair, out *repaired, flags repairFlags) error {
@@ -67,7 +24,7 @@ func repairValues(r *datadir.Repair, out *repaired, flags repairFlags) error {
 		return nil
 	}
 	r.Close()
-	s, lost, err := openSalvage(out.Dir, "")
+	s, lost, err := survivor.OpenSalvage(out.Dir, "")
 	if err != nil {
 		return err
 	}
@@ -75,8 +32,8 @@ func repairValues(r *datadir.Repair, out *repaired, flags repairFlags) error {
 	out.Slot = uint64(s.Slot)
 	out.Chosen = out.Slot
 	out.Holds = s.Holds
-	out.lostKeys = lost
-	out.Lost = lost.summary()
+	out.LostKeys = lost
+	out.Lost = lost.Summary()
 	command := "diskvlog repair --drop-damaged-values " + out.Dir
 	if s.Suspect != "" {
 		out.Lost += fmt.Sprintf("; also any writes after slot %d (%s)", s.Slot, s.Suspect)
@@ -105,7 +62,7 @@ func repairValues(r *datadir.Repair, out *repaired, flags repairFlags) error {
 }
 
 // printLostKeys prints the first keys, or all of them if no later command can.
-func (a *app) printLostKeys(l lostKeys, all bool) {
+func (a *app) printLostKeys(l survivor.LostKeys, all bool) {
 	limit := shownLines
 	if all {
 		limit = math.MaxInt

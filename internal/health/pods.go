@@ -42,7 +42,8 @@ func podsUnformed(m *Member) string {
 // recoverPods completes the remedy for a lost majority of pods.
 func recoverPods(f *Finding, lost *Member, hasSurvivor bool) {
 	if !hasSurvivor {
-		f.Next += "Otherwise restore a backup: see " + podsPage + "#restore."
+		f.Next += "If a power cut has only damaged their logs, " + lost.pod().Command("recover") + " finds them in quarantine.\n" +
+			"Otherwise restore a backup: see " + podsPage + "#restore."
 		return
 	}
 	f.Next += "As the last resort, begin a new group with the data of a survivor. That can lose the newest writes. This shows the plan:"

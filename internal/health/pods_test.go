@@ -17,6 +17,7 @@ func TestPodsGetTheRemediesOfTheChart(t *testing.T) {
 		{"", []State{Down, Down}, "what holds up diskv-1 and diskv-2"},
 		{"", []State{Lost, Lost}, "diskvctl kubernetes recover -n shop"},
 		{"", []State{Lost, Lost, Lost}, "docs/kubernetes.md#restore"},
+		{"", []State{Lost, Lost, Lost}, "recover -n shop finds them in quarantine"},
 		{"", []State{Forming, Forming, Forming}, "kubectl logs -n shop -l diskv/form=diskv"},
 		{"password_file_ignored:1", nil, "diskvctl kubernetes rotate -n shop"},
 	} {

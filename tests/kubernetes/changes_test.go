@@ -31,10 +31,19 @@ func TestResizing(t *testing.T) {
 	w.checkUninterrupted()
 
 	g.step("five members share the nodes")
-	g.run(upgrade + "--set spreadBy=")
+	g.run(upgrade + "--set spreadBy=,resources.requests.memory=320Mi,resources.limits.memory=320Mi")
+	g.refusesChange(upgrade+"--set members=5,resources.requests.cpu=500", "for the new members")
 	g.run(grow)
 	g.awaitHealthy(5)
 	w.checkUninterrupted()
+
+	g.step("the resized group loses its majority, and has two survivors")
+	g.loseMajority(w, "diskv-1", "diskv-2", "diskv-4")
+	g.run(g.edited(g.block("A majority is lost", 1), "diskv-2", "diskv-2 diskv-4"))
+	g.run("kubectl wait --for condition=Ready=false --timeout 5m pod/diskv-0 pod/diskv-3")
+	g.follow("A majority is lost", 2)
+	w.check()
+	g.awaitHealthy(5)
 
 	g.step("back to three")
 	g.follow("Resize", 2)

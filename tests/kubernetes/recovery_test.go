@@ -3,6 +3,7 @@
 package kubernetes
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -18,12 +19,8 @@ func TestRestartsAndLostMajority(t *testing.T) {
 	recovery := g.block("A majority is lost", 2)
 	g.refusesChange(recovery, "needs no recovery")
 
-	g.step("two volumes die; the survivor has led, so it has every write")
-	g.await("kubectl exec diskv-0 -- diskvctl leader move 0", "")
-	w.awaitWrite()
-	g.destroyVolumes("diskv-1", "diskv-2")
-	g.await(status, "#a-majority-is-lost")
-	g.run("kubectl wait --for condition=Ready=false --timeout 5m pod/diskv-1 pod/diskv-2")
+	g.step("two volumes die")
+	g.loseMajority(w, "diskv-1", "diskv-2")
 	g.follow("A majority is lost", 1)
 	g.await(status, "diskvctl kubernetes recover")
 
@@ -33,4 +30,25 @@ func TestRestartsAndLostMajority(t *testing.T) {
 	w.check()
 	g.awaitHealthy(3)
 	require.NotEmpty(t, g.run(faults+"ls $(volume diskv-0)/quarantine"))
+
+	g.step("all logs become suspect, and the restarted members put them into quarantine")
+	g.run(faults + "unlist() { rm $1/wal/MANIFEST; }; crash unlist diskv-0 diskv-1 diskv-2")
+	for _, pod := range []string{"diskv-0", "diskv-1", "diskv-2"} {
+		g.await("kubectl logs "+pod, "this member has lost its disk")
+	}
+	g.run("kubectl wait --for condition=Ready=false --timeout 5m pod/diskv-{0,1,2}")
+	g.refuses(recovery, "add --accept-suspect")
+	g.run(g.edited(recovery, " --yes", " --yes --accept-suspect"))
+	w.check()
+	g.awaitHealthy(3)
+}
+
+// loseMajority destroys the volumes of some pods. diskv-0 leads at that moment, so it has every write.
+func (g *group) loseMajority(w *writer, pods ...string) {
+	g.t.Helper()
+	g.await("kubectl exec diskv-0 -- diskvctl leader move 0", "")
+	w.awaitWrite()
+	g.destroyVolumes(pods...)
+	g.await(status, "#a-majority-is-lost")
+	g.run("kubectl wait --for condition=Ready=false --timeout 5m pod " + strings.Join(pods, " "))
 }

@@ -38,7 +38,7 @@ func Choose(all []Log) (Choice, error) {
 		if l.Cluster != rival.Cluster || l.Group != rival.Group {
 			return best, fmt.Errorf("the survivors belong to different groups, %d of cluster %s and %d of cluster %s", rival.Group, rival.Cluster, l.Group, l.Cluster)
 		}
-		if next.Slot > best.Slot || next.Slot == best.Slot && rival.Suspect != "" && l.Suspect == "" {
+		if next.Slot > best.Slot || next.Slot == best.Slot && l.Sound() && !rival.Sound() {
 			best = next
 		}
 	}
@@ -49,7 +49,7 @@ func Choose(all []Log) (Choice, error) {
 }
 
 // Doubt is the warning about a log that [Doubtful] names.
-const Doubt = "has later slots; they are probably stale, but a snapshot has replaced the proof: read them with diskvlog dump"
+const Doubt = "has later slots; they are probably stale, but a snapshot has replaced the proof"
 
 // Doubtful returns the index of a log that goes on after the choice, and has lost only to a value that nobody can compare any more.
 func Doubtful(all []Log, best Choice) (int, bool) {

@@ -5,11 +5,14 @@ import (
 	"errors"
 	"hash/crc32"
 	"path/filepath"
+	"slices"
 
 	"diskv/datadir/inspect"
+	"diskv/internal/quarantine"
 	"diskv/internal/vfs"
 	"diskv/paxos"
 	"diskv/replica"
+	"diskv/snapshot"
 	"diskv/wal"
 )
 
@@ -20,11 +23,18 @@ type Log struct {
 	Unfit    string `json:"unfit,omitempty"`    // why the directory cannot begin a new group
 	Restored bool   `json:"restored,omitempty"` // it has the initial snapshot of Cluster, and has not run with it
 	Suspect  string `json:"suspect,omitempty"`  // why acknowledged writes may be missing at the end
+	Voters   int    `json:"voters,omitempty"`
+
+	LacksValues string `json:"lacks_values,omitempty"` // the fault of a value file
+	Quarantined string `json:"quarantined,omitempty"`  // the directory with this log, if the member has given it up
 
 	Commit   paxos.Slot           `json:"commit"`
 	Promised paxos.Ballot         `json:"promised"`
 	Tail     map[paxos.Slot]Entry `json:"tail"` // all slots above Commit, and the last ones up to it
 }
+
+// Sound reports whether the member can vote with this log.
+func (l *Log) Sound() bool { return l.Unfit == "" && l.Suspect == "" && l.LacksValues == "" }
 
 // Entry is an accepted value.
 type Entry struct {
@@ -44,6 +54,43 @@ func Read(dir string) (Log, error) {
 	if err != nil {
 		return Log{}, err
 	}
+	l, err := describe(d)
+	if err != nil || l.Unfit != recovering || d.Identity.Cluster == 0 {
+		return l, err
+	}
+	return newestQuarantined(d, l), nil
+}
+
+// Two values of [Log.Unfit].
+const (
+	recovering = "its member is recovering"
+	noLog      = "it has no log"
+)
+
+// newestQuarantined returns the last log with which a recovering member has voted, or else present. A start puts a suspect
+// log aside, and members restart by themselves. So after a power cut the newest writes of a group may be only there.
+func newestQuarantined(d *inspect.Directory, present Log) Log {
+	before := d.Identity
+	before.Phase = replica.PhaseMember
+	for _, r := range slices.Backward(quarantine.OfPresentCluster(vfs.OS, filepath.Join(d.Path, "quarantine"))) {
+		if r.Kind != quarantine.Lost {
+			continue
+		}
+		l, err := describe(&inspect.Directory{Path: r.Path, Identity: before})
+		if err != nil { // a bad sector may be the reason for the quarantine
+			l.Unfit = "its quarantined data is unreadable: " + err.Error()
+		}
+		if l.Unfit != recovering && l.Unfit != noLog {
+			l.Quarantined = r.Path
+			l.Suspect = "the member has moved it to " + r.Path + ": " + r.Why
+			return l
+		}
+	}
+	return present
+}
+
+// describe reads the log and the snapshots of a directory.
+func describe(d *inspect.Directory) (Log, error) {
 	id := d.Identity
 	l := Log{Cluster: id.Cluster.String(), Group: uint64(id.Group), Restored: id.Phase == replica.PhaseRestored}
 	if id.Phase != replica.PhaseMember {
@@ -58,35 +105,53 @@ func Read(dir string) (Log, error) {
 	if l.Unfit != "" {
 		return l, nil
 	}
-	l.Suspect = info.Problem
+	l.Voters = info.Members
 	if info.Log.Suspect {
 		l.Suspect = cmp.Or(info.Log.Cut, "diskvd has truncated it")
 	}
 	l.Commit = paxos.Slot(info.Log.Commit)
 	after := l.Commit - min(l.Commit, chosenSlots)
-	for _, s := range info.Snapshots { // one from the leader may have replaced stale entries, which the log still has
-		after = max(after, paxos.Slot(s.Slot))
+	if n := len(info.Snapshots); n > 0 {
+		newest := &info.Snapshots[n-1]
+		after = max(after, paxos.Slot(newest.Slot)) // one from the leader may have replaced stale entries, which the log still has
+		l.judgeSnapshot(newest)
 	}
-	if err := l.readTail(dir, after); err != nil && l.Suspect == "" {
+	report, err := l.readTail(d.Path, after)
+	switch {
+	case report.Unlisted:
+		l.Suspect = err.Error()
+	case errors.As(err, new(*wal.CorruptionError)):
+		l.Unfit = "its log is damaged: " + err.Error()
+	case err != nil:
 		return l, err
 	}
 	return l, nil
 }
 
+// judgeSnapshot notes the faults of a snapshot. It does not read the values in value files.
+func (l *Log) judgeSnapshot(s *inspect.Snapshot) {
+	if _, err := snapshot.Verify(vfs.OS, s.File); errors.As(err, new(*snapshot.CorruptionError)) {
+		l.Unfit = "its snapshot is damaged: " + err.Error()
+	}
+	for _, f := range s.ValueFiles.All() {
+		l.LacksValues = cmp.Or(l.LacksValues, f.Problem)
+	}
+}
+
 func unfit(info *inspect.Info) string {
 	switch {
 	case info.Log == nil:
-		return "it has no log"
+		return noLog
 	case info.Log.State != nil && info.Log.State.Recovering:
-		return "its member is recovering"
+		return recovering
 	}
 	return cmp.Or(info.Retired, info.Forked)
 }
 
 // readTail reads the promise, and the entries after a slot. A later record of a slot replaces the earlier one.
-func (l *Log) readTail(dir string, after paxos.Slot) error {
+func (l *Log) readTail(dir string, after paxos.Slot) (wal.Report, error) {
 	l.Tail = make(map[paxos.Slot]Entry)
-	_, err := wal.Scan(vfs.OS, filepath.Join(dir, "wal"), func(_ uint64, r wal.Record, _ int64) error {
+	return wal.Scan(vfs.OS, filepath.Join(dir, "wal"), func(_ uint64, r wal.Record, _ int64) error {
 		if r.Type == wal.TypeMark {
 			return nil
 		}
@@ -105,7 +170,6 @@ func (l *Log) readTail(dir string, after paxos.Slot) error {
 		}
 		return nil
 	})
-	return err
 }
 
 func (l *Log) promise(b paxos.Ballot) {

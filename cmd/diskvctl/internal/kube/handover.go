@@ -65,24 +65,29 @@ func (h *Handover) Survey() (Content, error) {
 	return c, err
 }
 
-// Prepare writes the first snapshot of a new group, from the data of the survivor.
-func (h *Handover) Prepare(members int, acceptSuspect bool) error {
-	s, err := datadir.OpenSurvivor(h.Dir)
+// Prepare writes the first snapshot of a new group, from the data of the survivor. It reads the log once more, because
+// the member has run since the survey.
+func (h *Handover) Prepare(members int, accepted Losses) (lost survivor.LostKeys, _ error) {
+	l, err := survivor.Read(h.Dir)
 	if err != nil {
-		return err
+		return lost, err
+	}
+	if err := accepted.check(&l, members); err != nil {
+		return lost, err
+	}
+	s, lost, err := survivor.Open(h.Dir, l.Quarantined, accepted.DropDamagedValues)
+	if err != nil {
+		return lost, err
 	}
 	defer s.Close()
-	if s.Size() != members {
-		return fmt.Errorf("the survivor's group has %d voters, but the chart has %d members: upgrade with members=%[1]d and --no-hooks", s.Size(), members)
-	}
-	if s.Suspect != "" && !acceptSuspect {
-		return suspectError(s.Suspect)
-	}
+	// Each pod founds the new group, also one that had no vote yet when the old one stopped.
+	s.Members = nil
+	s.Identity.Size = members
 	if err := h.clear(); err != nil {
-		return err
+		return lost, err
 	}
 	_, err = s.WriteGenesis(h.file())
-	return err
+	return lost, err
 }
 
 // Serve offers the snapshot until ctx ends.

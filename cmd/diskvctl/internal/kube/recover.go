@@ -12,9 +12,15 @@ import (
 
 // Recovery is the start of a new group with the data of one member, after a majority has lost its volumes.
 type Recovery struct {
-	Survivor      string // a pod; empty: the best one
-	AcceptSuspect bool   // go on if the survivor's log is suspect
-	Apply         bool   // false: only name the survivor
+	Survivor string // a pod; empty: the best one
+	Apply    bool   // false: only name the survivor
+	Losses
+}
+
+// Losses are those that the operator accepts, beyond the writes that the survivor has never received.
+type Losses struct {
+	AcceptSuspect     bool // go on if the survivor's log is suspect
+	DropDamagedValues bool // leave out the keys whose values it cannot read
 }
 
 // Recover reads the logs of all volumes, and begins a new group with the best one. The survivor's volume changes last,
@@ -44,7 +50,7 @@ func (t *Tools) Recover(ctx context.Context, r Recovery) error {
 	}
 	err = t.freeVolumes(ctx)
 	if err == nil {
-		err = t.copySurvivor(ctx, volumes, chosen, r.AcceptSuspect)
+		err = t.copySurvivor(ctx, volumes, chosen, r.Losses)
 	}
 	if err == nil {
 		_, err = t.runAll(ctx, []task{installTask(volumes, chosen)})
@@ -100,11 +106,12 @@ func installTask(volumes []volume, i int, flags ...string) task {
 }
 
 // copySurvivor lets one job offer the survivor's data, and one for each other volume install it.
-func (t *Tools) copySurvivor(ctx context.Context, volumes []volume, survivor int, acceptSuspect bool) error {
+func (t *Tools) copySurvivor(ctx context.Context, volumes []volume, survivor int, accepted Losses) error {
 	nonce := "--nonce=" + rand.Text()
 	offer, err := t.submit(ctx, task{
 		claim: volumes[survivor].claim, port: HandoverPort,
-		command: jobCommand("offer", "--dir="+dataDir, "--members="+strconv.Itoa(len(volumes)), "--accept-suspect="+strconv.FormatBool(acceptSuspect), nonce),
+		command: jobCommand("offer", "--dir="+dataDir, "--members="+strconv.Itoa(len(volumes)),
+			"--accept-suspect="+strconv.FormatBool(accepted.AcceptSuspect), "--drop-damaged-values="+strconv.FormatBool(accepted.DropDamagedValues), nonce),
 	})
 	if err != nil {
 		return err
@@ -128,7 +135,7 @@ func (t *Tools) copySurvivor(ctx context.Context, volumes []volume, survivor int
 	return t.endVolumeJobs(ctx)
 }
 
-// awaitOffer returns the address of a job, once it listens.
+// awaitOffer returns the address of a job, once it listens. It prints the output of the job, which names any dropped keys.
 func (t *Tools) awaitOffer(ctx context.Context, offer *job) (string, error) {
 	if _, err := t.awaitPod(ctx, offer, t.Wait, notStarted); err != nil {
 		return "", err
@@ -142,10 +149,14 @@ func (t *Tools) awaitOffer(ctx context.Context, offer *job) (string, error) {
 	if err != nil {
 		return "", err
 	}
+	var out bytes.Buffer
 	if p.tool().Terminated != nil {
-		var out bytes.Buffer
 		_ = t.finish(ctx, offer, &out) // the output has the reason
 		return "", fmt.Errorf("%s: the job has ended (%s): %s", offer.claim, p.tool().Terminated.Reason, strings.TrimSpace(out.String()))
 	}
+	if err := t.copyLog(ctx, p, &resumed{out: &out}, false); err != nil {
+		return "", err
+	}
+	t.Printf("%s", out.String())
 	return net.JoinHostPort(p.Status.PodIP, strconv.Itoa(HandoverPort)), nil
 }

@@ -6,12 +6,18 @@ import (
 	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
+
+	"diskv/cmd/internal/survivor"
 )
 
 const (
 	emptyVolume    = `{"unfit": "it has no log"}`
 	intactVolume   = `{"cluster": "old", "commit": 9}`
 	restoredVolume = `{"cluster": "new", "unfit": "restored", "restored": true}`
+
+	// Nothing tells whether the second one has the chosen value in slot 9.
+	snapshotVolume = `{"commit": 9, "promised": {"Round": 2}}`
+	longerVolume   = `{"commit": 8, "suspect": "cut", "tail": {"9": {"ballot": {"Round": 1}}, "10": {"ballot": {"Round": 1}}}}`
 )
 
 // outage is a site whose members are not ready.
@@ -32,7 +38,7 @@ func newOutage(t *testing.T, volumes ...string) *outage {
 		case strings.Contains(command, o.failing):
 			return "diskvctl: damaged\n", 1
 		case strings.Contains(command, "offer"):
-			return "", -1
+			return "the output of the offer\n", -1
 		}
 		_, claim, _ := strings.Cut(o.ran[len(o.ran)-1], "data-diskv-")
 		return o.volumes[claim[0]-'0'], 0
@@ -52,6 +58,10 @@ func TestRecoveryRefusesBeforeItStops(t *testing.T) {
 	}{
 		"use diskvctl kubernetes restore":   {"", []string{emptyVolume, restoredVolume, emptyVolume}},
 		"2 of 3 members have their data":    {"", []string{intactVolume, intactVolume, emptyVolume}},
+		"after diskvctl kubernetes start":   {"diskv-0", []string{intactVolume, intactVolume, emptyVolume}},
+		"upgrade with members=5":            {"", []string{emptyVolume, `{"voters": 4}`, emptyVolume}},
+		"or add --drop-damaged-values":      {"", []string{emptyVolume, `{"lacks_values": "gone"}`, emptyVolume}},
+		"diskv-1 has later slots":           {"", []string{snapshotVolume, longerVolume, emptyVolume}},
 		"different groups":                  {"", []string{intactVolume, `{"cluster": "other"}`, emptyVolume}},
 		"(cut): restore a backup, or add":   {"", []string{emptyVolume, `{"suspect": "cut"}`, emptyVolume}},
 		"diskv-0 cannot begin a new group":  {"diskv-0", []string{emptyVolume, intactVolume, emptyVolume}},
@@ -74,9 +84,10 @@ func TestRecoveryHeedsTheOperator(t *testing.T) {
 		require.NoError(t, o.recover(Recovery{}), "a suspect log makes no majority")
 		require.NoError(t, o.recover(Recovery{Survivor: "diskv-1"}))
 		require.NotContains(t, o.printed.String(), "warning")
-		require.NoError(t, o.recover(Recovery{Survivor: "diskv-0", AcceptSuspect: true, Apply: true}))
+		require.NoError(t, o.recover(Recovery{Survivor: "diskv-0", Losses: Losses{AcceptSuspect: true, DropDamagedValues: true}, Apply: true}))
 		require.Contains(t, o.printed.String(), "warning: diskv-1 may have acknowledged writes that diskv-0 lacks")
-		require.Regexp(t, "data-diskv-0 .* offer .* --accept-suspect=true", o.ran[3])
+		require.Regexp(t, "data-diskv-0 .* offer .* --accept-suspect=true --drop-damaged-values=true", o.ran[3])
+		require.Contains(t, o.printed.String(), "the output of the offer")
 	})
 }
 
@@ -97,7 +108,7 @@ func TestRecoveryChangesTheSurvivorLast(t *testing.T) {
 		o.failing = "nothing"
 		o.volumes = [3]string{restoredVolume, `{"cluster": "old", "pending": "new"}`, restoredVolume}
 		require.NoError(t, o.recover(Recovery{Survivor: "diskv-1", Apply: true}))
-		require.Regexp(t, `^0 <nil> data-diskv-1 diskvctl kubernetes job offer --dir=/data --members=3 --accept-suspect=false --nonce=\w+
+		require.Regexp(t, `^0 <nil> data-diskv-1 diskvctl kubernetes job offer --dir=/data --members=3 --accept-suspect=false --drop-damaged-values=false --nonce=\w+
 0 <nil> data-diskv-0 .* install --dir=/data --index=0 --from=10.0.0.9:7379 --nonce=\w+
 0 <nil> data-diskv-2 .* install --dir=/data --index=2 --from=10.0.0.9:7379 --nonce=\w+
 0 <nil> data-diskv-1 .* install --dir=/data --index=1$`, strings.Join(o.ran[3:], "\n"))
@@ -119,4 +130,11 @@ func TestRecoveryResumesAfterTheSurvivorHasLostItsOldData(t *testing.T) {
 		require.Equal(t, []string{"0 <nil> data-diskv-1 diskvctl kubernetes job install --dir=/data --index=1"}, o.ran[3:])
 		require.Equal(t, "3", o.replicas())
 	})
+}
+
+func TestRecoveryOfASingleNodeResumes(t *testing.T) {
+	withoutIdentity := survivor.Log{Unfit: "no IDENTITY"}
+	require.True(t, interrupted([]Content{{Log: withoutIdentity, Pending: "new"}}))
+	require.False(t, interrupted([]Content{{Log: withoutIdentity}}))
+	require.False(t, interrupted([]Content{{Log: survivor.Log{Cluster: "old"}, Pending: "new"}}))
 }

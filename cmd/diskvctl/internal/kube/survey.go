@@ -1,11 +1,13 @@
 package kube
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 
 	"diskv/cmd/internal/survivor"
+	"diskv/internal/cli"
 	"diskv/paxos"
 )
 
@@ -36,6 +38,9 @@ func (t *Tools) survey(ctx context.Context, volumes []volume) ([]Content, error)
 
 // interrupted reports whether the old group is gone from all volumes, and each has the initial snapshot of the same new one.
 func interrupted(all []Content) bool {
+	if len(all) == 1 { // its installation removes IDENTITY first, and writes it last
+		return all[0].Cluster == "" && all[0].Pending != ""
+	}
 	first := slices.IndexFunc(all, func(c Content) bool { return c.Restored })
 	if first < 0 {
 		return false
@@ -50,39 +55,64 @@ func interrupted(all []Content) bool {
 
 // chooseSurvivor returns the ordinal of the survivor, and prints what it has.
 func (t *Tools) chooseSurvivor(contents []Content, r Recovery) (int, error) {
-	logs, intact := make([]survivor.Log, len(contents)), 0
-	sound := 0 // a member with a suspect log does not vote
+	logs := make([]survivor.Log, len(contents))
 	for i := range contents {
 		logs[i] = contents[i].Log
-		if logs[i].Unfit == "" {
-			intact++
-		}
-		if logs[i].Unfit == "" && logs[i].Suspect == "" {
-			sound++
+		if logs[i].Unfit != "" {
+			t.Printf("%s cannot begin a new group: %s\n", t.podName(i), cli.Escape(logs[i].Unfit))
 		}
 	}
 	best, err := survivor.Choose(logs)
 	switch {
-	case intact == 0:
-		return 0, fmt.Errorf("%w: use diskvctl kubernetes restore", err)
+	case best.Index < 0:
+		err = fmt.Errorf("%w: use diskvctl kubernetes restore", err)
 	case r.Survivor != "":
 		best, err = t.namedSurvivor(logs, r.Survivor)
 	case err != nil:
 		err = fmt.Errorf("%w: name one with --survivor", err)
-	case sound >= paxos.Quorum(len(logs)):
-		err = fmt.Errorf("%d of %d members have their data, so the group needs no recovery: see diskvctl status", sound, len(logs))
 	}
 	if err != nil {
 		return 0, err
 	}
+	chosen := &logs[best.Index]
+	if err := r.checkNeed(logs, chosen.Cluster); err != nil {
+		return 0, err
+	}
 	t.Printf("the survivor %s has all slots up to %d; later writes are lost\n", t.podName(best.Index), best.Slot)
-	if i, ok := survivor.Doubtful(logs, best); ok {
-		t.Printf("warning: %s %s\n", t.podName(i), survivor.Doubt)
+	if i, ok := survivor.Doubtful(logs, best); ok && r.Survivor == "" {
+		return 0, fmt.Errorf("%s %s: read them with kubectl exec %[1]s -- diskvlog dump %[3]s, and name one of the two with --survivor",
+			t.podName(i), survivor.Doubt, cmp.Or(logs[i].Quarantined, dataDir))
 	}
-	if suspect := logs[best.Index].Suspect; suspect != "" && !r.AcceptSuspect {
-		return 0, suspectError(suspect)
+	return best.Index, r.check(chosen, len(logs))
+}
+
+// checkNeed returns an error if a majority of the members has the data of a cluster.
+func (l Losses) checkNeed(logs []survivor.Log, cluster string) error {
+	sound := 0
+	for i := range logs {
+		if logs[i].Sound() && logs[i].Cluster == cluster {
+			sound++
+		}
 	}
-	return best.Index, nil
+	repairsSingleNode := len(logs) == 1 && l.DropDamagedValues // a survey reads no values
+	if sound < paxos.Quorum(len(logs)) || repairsSingleNode {
+		return nil
+	}
+	return fmt.Errorf("%d of %d members have their data, so the group needs no recovery: see diskvctl status, after diskvctl kubernetes start if they are stopped", sound, len(logs))
+}
+
+// check returns the reason why a log cannot begin a group of some members.
+func (l Losses) check(log *survivor.Log, members int) error {
+	switch {
+	case log.Voters > members:
+		return fmt.Errorf("the survivor's group has %d voters, but the chart has %d members, so another volume may have later writes: upgrade with members=%d and --no-hooks",
+			log.Voters, members, log.Voters|1)
+	case log.Suspect != "" && !l.AcceptSuspect:
+		return fmt.Errorf("the survivor's log is suspect, so writes that it acknowledged may be missing too (%s): restore a backup, or add --accept-suspect", log.Suspect)
+	case log.LacksValues != "" && !l.DropDamagedValues:
+		return fmt.Errorf("the survivor lacks values (%s): restore a backup, or add --drop-damaged-values", log.LacksValues)
+	}
+	return nil
 }
 
 // namedSurvivor returns the operator's choice, and warns if there is a better one.
@@ -100,8 +130,4 @@ func (t *Tools) namedSurvivor(logs []survivor.Log, name string) (survivor.Choice
 		t.Printf("warning: %s may have acknowledged writes that %s lacks\n", t.podName(best.Index-1), name)
 	}
 	return named, nil
-}
-
-func suspectError(why string) error {
-	return fmt.Errorf("the survivor's log is suspect, so writes that it acknowledged may be missing too (%s): restore a backup, or add --accept-suspect", why)
 }

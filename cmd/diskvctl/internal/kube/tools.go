@@ -213,7 +213,7 @@ func (t *Tools) finish(ctx context.Context, j *job, out io.Writer) error {
 	log := &resumed{out: out}
 	for {
 		ended := p.tool().Terminated
-		err := t.copyLog(ctx, p, log)
+		err := t.copyLog(ctx, p, log, true)
 		if ended != nil {
 			return cmp.Or(err, exitError(ended.ExitCode, ended.Reason))
 		}
@@ -237,9 +237,10 @@ func exitError(status int, reason string) error {
 	return nil
 }
 
-// copyLog follows the log of a pod. Proxies end an idle stream, so a long job takes several calls.
-func (t *Tools) copyLog(ctx context.Context, p *pod, log *resumed) error {
-	stream, err := t.API.open(ctx, http.MethodGet, t.API.path(pods, "/"+p.Metadata.Name+"/log?follow=true&container="+toolContainer), "", nil)
+// copyLog copies the log of a pod. Proxies end an idle stream, so following a long job takes several calls.
+func (t *Tools) copyLog(ctx context.Context, p *pod, log *resumed, follow bool) error {
+	query := fmt.Sprintf("/%s/log?follow=%t&container=%s", p.Metadata.Name, follow, toolContainer)
+	stream, err := t.API.open(ctx, http.MethodGet, t.API.path(pods, query), "", nil)
 	if err != nil {
 		return err
 	}

@@ -1,0 +1,104 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"diskv/cmd/diskvctl/internal/kube"
+	"diskv/cmd/internal/survivor"
+	"diskv/datadir"
+	"diskv/server"
+	"diskv/tests/bubble"
+	"diskv/tests/inproc"
+)
+
+func prepare(h *kube.Handover, members int, accepted kube.Losses) error {
+	_, err := h.Prepare(members, accepted)
+	return err
+}
+
+func forwarding(o *server.Options) { o.Forward = true }
+
+func surveyOf(t *testing.T, dir string) kube.Content {
+	t.Helper()
+	content, err := (&kube.Handover{Dir: dir}).Survey()
+	require.NoError(t, err)
+	return content
+}
+
+// foundFrom starts a new group with the snapshot that a handover has prepared.
+func foundFrom(t *testing.T, h *kube.Handover, members int) *inproc.Group {
+	t.Helper()
+	g := inproc.New(t, members, forwarding)
+	for i := range members {
+		require.NoError(t, datadir.InstallGenesis(filepath.Join(h.Dir, "quarantine", "handover"), g.Options[i].Dir, i))
+		g.Run(i)
+	}
+	g.AwaitReady()
+	return g
+}
+
+func TestChartRecoversWritesThatOnlyAQuarantineHas(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := inproc.Start(t, 3, forwarding)
+		g.AwaitEven()
+		g.Stop(0)
+		g.Leader()
+		g.Do(1, "SET", "greeting", "hello")
+		g.Stop(1)
+		g.Stop(2)
+		h := &kube.Handover{Dir: g.Options[1].Dir}
+		require.NoError(t, os.Remove(filepath.Join(h.Dir, "wal", "MANIFEST")))
+		g.Run(1) // as the kubelet would
+		g.Stop(1)
+
+		content := surveyOf(t, h.Dir)
+		require.Empty(t, content.Unfit)
+		require.Contains(t, content.Quarantined, "lost-")
+		best, err := survivor.Choose([]survivor.Log{surveyOf(t, g.Options[0].Dir).Log, content.Log})
+		require.NoError(t, err)
+		require.Equal(t, 1, best.Index, "the sound log lacks the write")
+		require.ErrorContains(t, prepare(h, 3, kube.Losses{}), "--accept-suspect")
+
+		t.Log("the new group has all pods, although the old one had not finished growing")
+		require.NoError(t, prepare(h, 5, kube.Losses{AcceptSuspect: true}))
+		require.Contains(t, foundFrom(t, h, 5).Do(4, "GET", "greeting"), "hello")
+	})
+}
+
+func TestChartTellsDamageFromASuspectLog(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := inproc.Start(t, 1, inproc.Spilling)
+		g.FillCold()
+		g.Do(0, "SET", "greeting", "hello")
+		eventually(t, func(c *assert.CollectT) {
+			assert.Positive(c, newChartJob(t, g).app().dataInMemory(t.Context()), "keys stay in memory")
+		})
+		g.Stop(0)
+		h := &kube.Handover{Dir: g.Options[0].Dir}
+		for pattern, want := range map[string]string{"snapshot/*.snap": "its snapshot is damaged", "wal/*/0*": "its log is damaged"} {
+			dir := t.TempDir()
+			require.NoError(t, os.CopyFS(dir, os.DirFS(h.Dir)))
+			files, _ := filepath.Glob(filepath.Join(dir, pattern))
+			require.NotEmpty(t, files, pattern)
+			data, err := os.ReadFile(files[0])
+			require.NoError(t, err)
+			data[len(data)/2] ^= 1
+			require.NoError(t, os.WriteFile(files[0], data, 0o600))
+			require.Contains(t, surveyOf(t, dir).Unfit, want)
+		}
+
+		require.NoError(t, os.Remove(g.ValueFiles(0)[0]))
+		require.ErrorContains(t, prepare(h, 1, kube.Losses{AcceptSuspect: true}), "the survivor lacks values")
+		lost, err := h.Prepare(1, kube.Losses{DropDamagedValues: true})
+		require.NoError(t, err)
+		require.NotEmpty(t, lost.Dropped)
+		require.Contains(t, foundFrom(t, h, 1).Do(0, "GET", "greeting"), "hello")
+	})
+}

@@ -1,0 +1,52 @@
+// Package quarantine reads the directory in which a member keeps the files that it no longer trusts.
+package quarantine
+
+import (
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"diskv/internal/vfs"
+)
+
+// These texts are on disk.
+const (
+	// Lost begins the name of a directory with the log and the snapshots of a lost disk.
+	Lost = "lost"
+	// Damaged begins the name of one with files that a running member has replaced.
+	Damaged = "damaged"
+	// WhyFile in such a directory has the reason.
+	WhyFile = "WHY"
+	// ReplacedByGenesis is the reason of a restore or a repair.
+	ReplacedByGenesis = "replaced by the genesis of a new group"
+)
+
+// Remains is a directory in quarantine.
+type Remains struct {
+	Path, Kind, Why string
+
+	date string
+}
+
+// OfPresentCluster lists the remains below dir, each kind from the oldest. It leaves out those of a restore or
+// a repair, and all older ones, which have the data of another cluster. It also leaves out what it cannot read.
+func OfPresentCluster(fsys vfs.FS, dir string) (all []Remains) {
+	entries, _ := fsys.ReadDir(dir)
+	restoredAt := ""
+	for _, e := range entries {
+		r := Remains{Path: filepath.Join(dir, e.Name())}
+		r.Kind, r.date, _ = strings.Cut(e.Name(), "-")
+		if !e.IsDir() || r.Kind != Lost && r.Kind != Damaged {
+			continue
+		}
+		why, err := vfs.ReadFile(fsys, filepath.Join(r.Path, WhyFile))
+		r.Why = strings.TrimSpace(string(why))
+		switch {
+		case strings.HasPrefix(r.Why, ReplacedByGenesis):
+			restoredAt = max(restoredAt, r.date)
+		case err == nil:
+			all = append(all, r)
+		}
+	}
+	return slices.DeleteFunc(all, func(r Remains) bool { return r.date <= restoredAt })
+}
