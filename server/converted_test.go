@@ -20,9 +20,22 @@ func securedGroup(tb testing.TB, size int, changes ...func(*server.Options)) *gr
 // convert makes a group of securedGroup the first one of new shardmasters.
 func (g *group) convert() *cluster {
 	g.t.Helper()
+	c := g.newShardmasters()
+	c.create()
+	return c
+}
+
+// newShardmasters starts the shardmasters for a group of securedGroup, which stays plain.
+func (g *group) newShardmasters() *cluster {
+	g.t.Helper()
 	masters := securedGroup(g.t, 1, func(o *server.Options) { o.Service, o.Group, o.Forward = paxos.ServiceShardmaster, 0, false })
-	g.dialLeader().await("OK", "DISKV.CLUSTER CREATE "+masters.opts[0].Listen)
 	return &cluster{t: g.t, masters: masters, groups: []*group{g}}
+}
+
+// create converts that group.
+func (c *cluster) create() {
+	c.t.Helper()
+	c.groups[0].dialLeader().await("OK", "DISKV.CLUSTER CREATE "+c.masters.opts[0].Listen)
 }
 
 // grow adds a group to a converted cluster, and waits until it has its shards.

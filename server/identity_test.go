@@ -2,6 +2,7 @@ package server_test
 
 import (
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -138,11 +139,12 @@ func TestShardmastersWaitForAGroupThatIsConverting(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		g := securedGroup(t, 3)
-		c := g.convert()
+		c := g.newShardmasters()
+		// This is the first step of a conversion. A whole one may end before the first question of the shardmasters.
+		c.change("JOIN 1 " + strings.Join(c.addrs(g), " ") + " IF 0")
+		c.masters.awaitLog(0, "waiting for a plain group")
+		c.create()
 		time.Sleep(time.Second)
-		if !bubble.Real { // in real time the conversion may end before their first question
-			c.masters.awaitLog(0, "waiting for a plain group")
-		}
 		require.NotContains(t, c.masters.logs[0].String(), "stop that process")
 		for i := range 3 {
 			require.NotContains(t, g.logs[i].String(), "stop that process")
