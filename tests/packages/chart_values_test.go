@@ -39,11 +39,6 @@ func TestChartContents(t *testing.T) {
 	require.NotRegexp(t, "kind: (Job|Role)|AWAIT_INIT", s.run(render+"--set image.tag=custom,image.release=0.4"))
 	require.Contains(t, s.run(render+"--set image.tag=0.5.0,image.release=0.4"), "AWAIT_INIT", "an upgrade reuses the old value")
 	require.Contains(t, s.run(render+"--set image.tag=,image.release=0.4"), "AWAIT_INIT", "also with the chart's own tag")
-	trials := regexp.MustCompile(`(?s)kind: ReplicaSet.*?priorityClassName: (\S+)`).FindAllStringSubmatch(s.run(render+"--set priorityClassName=urgent"), -1)
-	require.Len(t, trials, 2)
-	for _, trial := range trials {
-		require.Equal(t, `""`, trial[1], "a trial must not evict the members")
-	}
 
 	for _, rule := range regexp.MustCompile(`.*apiGroups.*`).FindAllString(s.run(render+"--set switchTLS=disable"), -1) {
 		require.Regexp(t, `resourceNames|\[pods\], verbs: \[list\]`, rule)

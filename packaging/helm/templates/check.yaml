@@ -112,10 +112,6 @@ root, the kind of the trial, its annotations, and the resources of a pod.
 {{- end }}
 {{- $_ := set $affinity "podAntiAffinity" (dict "requiredDuringSchedulingIgnoredDuringExecution" $apart) }}
 {{- end }}
-{{- /* With a higher priority than the running members, a trial could evict them all. */}}
-{{- $pod := include "diskv.anyPod" $root | fromYaml }}
-{{- $running := lookup "apps/v1" "StatefulSet" $root.Release.Namespace (include "diskv.name" $root) }}
-{{- $_ := set $pod "priorityClassName" (dig "spec" "template" "spec" "priorityClassName" "" $running) }}
 ---
 apiVersion: apps/v1
 kind: ReplicaSet
@@ -130,7 +126,7 @@ spec:
     metadata:
       labels: {{ merge (deepCopy $labels) (include "diskv.texts" $root.Values.podLabels | fromJson) | toJson }}
     spec:
-      {{- toYaml $pod | nindent 6 }}
+      {{- include "diskv.anyPod" $root | nindent 6 }}
       automountServiceAccountToken: false
       affinity: {{ toJson $affinity }}
       terminationGracePeriodSeconds: 0

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"reflect"
 	"strconv"
 	"strings"
 	"time"
@@ -151,67 +150,4 @@ func (now *Installed) spreadBy() string {
 		return terms[0].TopologyKey
 	}
 	return ""
-}
-
-// CheckPlacement returns an error if the cluster lacks nodes for more members, or for their new rules. It lets the scheduler place
-// a small pod for each member. That needs no right to read nodes, heeds taints, and gives an autoscaler its chance.
-// For each new member it then places a pod of the full size.
-func (c *Change) CheckPlacement(ctx context.Context, r *Release, now *Installed) error {
-	if c.PlacementWait == 0 {
-		return nil
-	}
-	if err := c.checkMemoryRequest(ctx, r, now); err != nil {
-		return err
-	}
-	var trial replicaSet
-	if err := r.API.get(ctx, replicaSets, r.Name+"-place", &trial); err != nil {
-		return err
-	}
-	if c.Members <= now.Members && c.SpreadBy == now.spreadBy() && sameNodes(&trial.Spec.Template.Spec, now.template) {
-		return nil
-	}
-	err := c.place(ctx, r, r.Name+"-place", c.Members, "add nodes, or let members share nodes with spreadBy= first")
-	if err != nil || c.Members <= now.Members {
-		return err
-	}
-	return c.place(ctx, r, r.Name+"-added", c.Members-now.Members, "add nodes with enough free CPU and memory for the new members, or lower resources.requests first")
-}
-
-// place scales a trial up, and waits until each of its pods has a node.
-func (c *Change) place(ctx context.Context, r *Release, trial string, members int, remedy string) error {
-	scale := func(ctx context.Context, n int) error {
-		return r.API.patch(ctx, replicaSets, trial+"/scale", object{"spec": object{"replicas": n}})
-	}
-	if err := scale(ctx, members); err != nil {
-		return err
-	}
-	defer func() { _ = scale(context.WithoutCancel(ctx), 0) }() // Helm deletes the pods too
-	return r.await(ctx, c.PlacementWait, func() (string, error) {
-		all, err := r.API.listPods(ctx, "diskv/place%3D"+trial)
-		return unplaced(all, members, remedy), err
-	})
-}
-
-// sameNodes reports whether two pods may run on the same nodes.
-func sameNodes(a, b *podSpec) bool {
-	return reflect.DeepEqual(a.NodeSelector, b.NodeSelector) && reflect.DeepEqual(a.Tolerations, b.Tolerations) &&
-		reflect.DeepEqual(a.Affinity.NodeAffinity, b.Affinity.NodeAffinity)
-}
-
-// unplaced describes the lack of nodes for the trial's pods, or returns an empty string.
-func unplaced(trial []pod, members int, remedy string) string {
-	placed, why := 0, "see kubectl get events"
-	for _, p := range trial {
-		switch {
-		case p.Metadata.DeletionTimestamp != nil:
-		case p.Spec.NodeName != "":
-			placed++
-		case p.condition("PodScheduled").Message != "":
-			why, _, _ = strings.Cut(p.condition("PodScheduled").Message, ". ")
-		}
-	}
-	if placed >= members {
-		return ""
-	}
-	return fmt.Sprintf("the scheduler can place only %d of %d members (%s): %s", placed, members, why, remedy)
 }

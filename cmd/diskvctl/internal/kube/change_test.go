@@ -98,6 +98,12 @@ func TestSchedulerDecidesWhetherMembersFit(t *testing.T) {
 		c.put(trial, "{'spec': {'template': {'spec': {'nodeSelector': {'disk': 'ssd'}}}}}")
 		require.NoError(t, check())
 		require.Len(t, c.changes, 2)
+
+		c.put(trial, "{'spec': {'template': {'spec': {'priorityClassName': 'urgent'}}}}")
+		require.NoError(t, check())
+		wanted.Members = 5
+		require.ErrorContains(t, check(), "priorityClassName and members cannot change together")
+		require.Len(t, c.changes, 2, "such a trial could evict the members")
 	})
 }
 

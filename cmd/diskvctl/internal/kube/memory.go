@@ -31,9 +31,9 @@ func (c *Change) CheckData(data int64) error {
 // their present one, so each pod of the trial requests only the difference.
 //
 // Only Helm's lookup can render that trial. A rollback brings back an old one, so it counts only for the request that it has seen.
-func (c *Change) checkMemoryRequest(ctx context.Context, r *Release, now *Installed) error {
+func (c *Change) checkMemoryRequest(ctx context.Context, t *trials, now *Installed) error {
 	var trial replicaSet
-	err := r.API.get(ctx, replicaSets, r.Name+"-memory", &trial)
+	err := t.API.get(ctx, replicaSets, t.Name+"-memory", &trial)
 	if notFound(err) {
 		return nil
 	}
@@ -49,5 +49,5 @@ func (c *Change) checkMemoryRequest(ctx context.Context, r *Release, now *Instal
 			return nil // a rollout has stalled, so the difference is not the same for all
 		}
 	}
-	return c.place(ctx, r, r.Name+"-memory", min(c.Members, now.Members), "add nodes with more free memory, or lower resources.requests.memory")
+	return t.place(ctx, t.Name+"-memory", min(c.Members, now.Members), "add nodes with more free memory, or lower resources.requests.memory")
 }

@@ -29,11 +29,12 @@ type container struct {
 }
 
 type podSpec struct {
-	NodeName     string
-	Containers   []container
-	NodeSelector map[string]string
-	Tolerations  []object
-	Affinity     struct {
+	NodeName          string
+	PriorityClassName string
+	Containers        []container
+	NodeSelector      map[string]string
+	Tolerations       []object
+	Affinity          struct {
 		NodeAffinity    object
 		PodAntiAffinity struct {
 			Required []struct{ TopologyKey string } `json:"requiredDuringSchedulingIgnoredDuringExecution"`
