@@ -24,6 +24,7 @@ func TestRetakePlaceDeletesOnlyOutdatedData(t *testing.T) {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, "wal", "segment"), nil, 0o600))
 
 		require.NoError(t, RetakePlace(nil, dir, func() (*Place, error) { return &c.next, nil }), name)
+		require.False(t, newDir(Options{Path: dir}).Quarantined(), "%s: the new group cannot speak for the old data", name)
 		require.Equal(t, &c.next, ReadPlace(nil, dir), name)
 		require.NoDirExists(t, filepath.Join(dir, "wal"), name)
 		kept, err := filepath.Glob(filepath.Join(dir, "quarantine", "*", "wal", "segment"))

@@ -19,6 +19,8 @@ const (
 	WhyFile = "WHY"
 	// ReplacedByGenesis is the reason of a restore or a repair.
 	ReplacedByGenesis = "replaced by the genesis of a new group"
+	// JoinedOtherGroup begins the reason of a retired member that has got a place in a group with another history.
+	JoinedOtherGroup = "joined a group that may lack this data"
 )
 
 // Remains is a directory in quarantine.
@@ -28,11 +30,11 @@ type Remains struct {
 	date string
 }
 
-// OfPresentCluster lists the remains below dir, each kind from the oldest. It leaves out those of a restore or
-// a repair, and all older ones, which have the data of another cluster. It also leaves out what it cannot read.
+// OfPresentCluster lists the remains below dir, each kind from the oldest. It leaves out those of a restore, a repair
+// or another group, and all older ones, which have the data of another cluster. It also leaves out what it cannot read.
 func OfPresentCluster(fsys vfs.FS, dir string) (all []Remains) {
 	entries, _ := fsys.ReadDir(dir)
-	restoredAt := ""
+	beganAt := ""
 	for _, e := range entries {
 		r := Remains{Path: filepath.Join(dir, e.Name())}
 		r.Kind, r.date, _ = strings.Cut(e.Name(), "-")
@@ -42,11 +44,11 @@ func OfPresentCluster(fsys vfs.FS, dir string) (all []Remains) {
 		why, err := vfs.ReadFile(fsys, filepath.Join(r.Path, WhyFile))
 		r.Why = strings.TrimSpace(string(why))
 		switch {
-		case strings.HasPrefix(r.Why, ReplacedByGenesis):
-			restoredAt = max(restoredAt, r.date)
+		case strings.HasPrefix(r.Why, ReplacedByGenesis), strings.HasPrefix(r.Why, JoinedOtherGroup):
+			beganAt = max(beganAt, r.date)
 		case err == nil:
 			all = append(all, r)
 		}
 	}
-	return slices.DeleteFunc(all, func(r Remains) bool { return r.date <= restoredAt })
+	return slices.DeleteFunc(all, func(r Remains) bool { return r.date <= beganAt })
 }
