@@ -11,7 +11,6 @@ import (
 	"diskv/cmd/diskvctl/internal/kube"
 	"diskv/cmd/internal/survivor"
 	"diskv/datadir"
-	"diskv/server"
 	"diskv/tests/bubble"
 	"diskv/tests/inproc"
 )
@@ -20,8 +19,6 @@ func prepare(h *kube.Handover, members int, accepted kube.Losses) error {
 	_, err := h.Prepare(members, accepted)
 	return err
 }
-
-func forwarding(o *server.Options) { o.Forward = true }
 
 func surveyOf(t *testing.T, dir string) kube.Content {
 	t.Helper()
@@ -33,7 +30,7 @@ func surveyOf(t *testing.T, dir string) kube.Content {
 // foundFrom starts a new group with the snapshot that a handover has prepared.
 func foundFrom(t *testing.T, h *kube.Handover, members int) *inproc.Group {
 	t.Helper()
-	g := inproc.New(t, members, forwarding)
+	g := inproc.New(t, members)
 	for i := range members {
 		require.NoError(t, datadir.InstallGenesis(filepath.Join(h.Dir, "quarantine", "handover"), g.Options[i].Dir, i))
 		g.Run(i)
@@ -45,11 +42,10 @@ func foundFrom(t *testing.T, h *kube.Handover, members int) *inproc.Group {
 func TestChartRecoversWritesThatOnlyAQuarantineHas(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
-		g := inproc.Start(t, 3, forwarding)
+		g := inproc.Start(t, 3)
 		g.AwaitEven()
 		g.Stop(0)
-		g.Leader()
-		g.Do(1, "SET", "greeting", "hello")
+		retried(t, "^OK", at(t, g.Addrs[1:]...), "set", "greeting", "hello")
 		g.Stop(1)
 		g.Stop(2)
 		h := &kube.Handover{Dir: g.Options[1].Dir}
@@ -67,8 +63,22 @@ func TestChartRecoversWritesThatOnlyAQuarantineHas(t *testing.T) {
 
 		t.Log("the new group has all pods, although the old one had not finished growing")
 		require.NoError(t, prepare(h, 5, kube.Losses{AcceptSuspect: true}))
-		require.Contains(t, foundFrom(t, h, 5).Do(4, "GET", "greeting"), "hello")
+		retried(t, "^hello", at(t, foundFrom(t, h, 5).Addrs...), "get", "greeting")
 	})
+}
+
+// flipMiddleBits damages each file that matches a pattern.
+func flipMiddleBits(t *testing.T, pattern string) {
+	t.Helper()
+	files, _ := filepath.Glob(pattern)
+	for _, file := range files {
+		data, err := os.ReadFile(file)
+		require.NoError(t, err)
+		if len(data) > 0 {
+			data[len(data)/2] ^= 1
+			require.NoError(t, os.WriteFile(file, data, 0o600))
+		}
+	}
 }
 
 func TestChartTellsDamageFromASuspectLog(t *testing.T) {
@@ -85,16 +95,17 @@ func TestChartTellsDamageFromASuspectLog(t *testing.T) {
 		for pattern, want := range map[string]string{"snapshot/*.snap": "its snapshot is damaged", "wal/*/0*": "its log is damaged"} {
 			dir := t.TempDir()
 			require.NoError(t, os.CopyFS(dir, os.DirFS(h.Dir)))
-			files, _ := filepath.Glob(filepath.Join(dir, pattern))
-			require.NotEmpty(t, files, pattern)
-			data, err := os.ReadFile(files[0])
-			require.NoError(t, err)
-			data[len(data)/2] ^= 1
-			require.NoError(t, os.WriteFile(files[0], data, 0o600))
+			flipMiddleBits(t, filepath.Join(dir, pattern))
 			require.Contains(t, surveyOf(t, dir).Unfit, want)
 		}
+		withoutSnapshot := t.TempDir()
+		require.NoError(t, os.CopyFS(withoutSnapshot, os.DirFS(h.Dir)))
+		require.NoError(t, os.RemoveAll(filepath.Join(withoutSnapshot, "snapshot")))
+		require.True(t, surveyOf(t, withoutSnapshot).Damaged)
 
-		require.NoError(t, os.Remove(g.ValueFiles(0)[0]))
+		for _, file := range g.ValueFiles(0) {
+			require.NoError(t, os.Remove(file))
+		}
 		require.ErrorContains(t, prepare(h, 1, kube.Losses{AcceptSuspect: true}), "the survivor lacks values")
 		lost, err := h.Prepare(1, kube.Losses{DropDamagedValues: true})
 		require.NoError(t, err)

@@ -25,6 +25,7 @@ type Log struct {
 	Suspect  string `json:"suspect,omitempty"`  // why acknowledged writes may be missing at the end
 	Voters   int    `json:"voters,omitempty"`
 
+	Damaged     bool   `json:"damaged,omitempty"`      // it is unfit, although it may have the newest writes
 	LacksValues string `json:"lacks_values,omitempty"` // the fault of a value file
 	Quarantined string `json:"quarantined,omitempty"`  // the directory with this log, if the member has given it up
 
@@ -78,7 +79,7 @@ func newestQuarantined(d *inspect.Directory, present Log) Log {
 		}
 		l, err := describe(&inspect.Directory{Path: r.Path, Identity: before})
 		if err != nil { // a bad sector may be the reason for the quarantine
-			l.Unfit = "its quarantined data is unreadable: " + err.Error()
+			l.noteDamage("its quarantined data is unreadable: " + err.Error())
 		}
 		if l.Unfit != recovering && l.Unfit != noLog {
 			l.Quarantined = r.Path
@@ -110,32 +111,48 @@ func describe(d *inspect.Directory) (Log, error) {
 		l.Suspect = cmp.Or(info.Log.Cut, "diskvd has truncated it")
 	}
 	l.Commit = paxos.Slot(info.Log.Commit)
-	after := l.Commit - min(l.Commit, chosenSlots)
-	if n := len(info.Snapshots); n > 0 {
-		newest := &info.Snapshots[n-1]
-		after = max(after, paxos.Slot(newest.Slot)) // one from the leader may have replaced stale entries, which the log still has
-		l.judgeSnapshot(newest)
-	}
+	covered := l.judgeSnapshot(info)
+	// A snapshot from the leader may have replaced stale entries, which the log still has.
+	after := max(l.Commit-min(l.Commit, chosenSlots), covered)
 	report, err := l.readTail(d.Path, after)
 	switch {
 	case report.Unlisted:
 		l.Suspect = err.Error()
-	case errors.As(err, new(*wal.CorruptionError)):
-		l.Unfit = "its log is damaged: " + err.Error()
+	case errors.As(err, new(*wal.CorruptionError)) && info.Problem != "": // one scan beside a running member proves nothing
+		l.noteDamage("its log is damaged: " + err.Error())
 	case err != nil:
 		return l, err
 	}
 	return l, nil
 }
 
-// judgeSnapshot notes the faults of a snapshot. It does not read the values in value files.
-func (l *Log) judgeSnapshot(s *inspect.Snapshot) {
-	if _, err := snapshot.Verify(vfs.OS, s.File); errors.As(err, new(*snapshot.CorruptionError)) {
-		l.Unfit = "its snapshot is damaged: " + err.Error()
+// judgeSnapshot notes the faults of the newest snapshot, and returns its slot. It does not read the values in value files.
+func (l *Log) judgeSnapshot(info *inspect.Info) paxos.Slot {
+	newest := inspect.Snapshot{Cluster: l.Cluster}
+	var err error
+	if n := len(info.Snapshots); n > 0 {
+		newest = info.Snapshots[n-1]
+		_, err = snapshot.Verify(vfs.OS, newest.File)
 	}
-	for _, f := range s.ValueFiles.All() {
+	switch {
+	case errors.As(err, new(*snapshot.CorruptionError)), vfs.Unreadable(err) != "":
+		l.noteDamage("its snapshot is damaged: " + err.Error())
+	case newest.Problem != "":
+		l.noteDamage("its snapshot is unreadable: " + newest.Problem)
+	case newest.Cluster != l.Cluster:
+		l.Unfit = "its snapshot is of another cluster, " + newest.Cluster
+	case info.Log.FirstSlot > newest.Slot+1, info.Log.FirstSlot == 0 && info.Log.Commit > newest.Slot:
+		l.noteDamage("the snapshot before its log is missing")
+	}
+	for _, f := range newest.ValueFiles.All() {
 		l.LacksValues = cmp.Or(l.LacksValues, f.Problem)
 	}
+	return paxos.Slot(newest.Slot)
+}
+
+func (l *Log) noteDamage(why string) {
+	l.Unfit = why
+	l.Damaged = true
 }
 
 func unfit(info *inspect.Info) string {

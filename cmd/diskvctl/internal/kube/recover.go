@@ -56,7 +56,7 @@ func (t *Tools) Recover(ctx context.Context, r Recovery) error {
 		_, err = t.runAll(ctx, []task{installTask(volumes, chosen)})
 	}
 	if err != nil {
-		return fmt.Errorf("%w\nthe members stay stopped: repeat the command with --survivor %s", err, t.podName(chosen))
+		return fmt.Errorf("%w\nthe members stay stopped: repeat the command with --survivor %s, or with another survivor if its data does not load", err, t.podName(chosen))
 	}
 	t.Printf("all volumes have the data of %s, as a new group\n", t.podName(chosen))
 	return t.Start(ctx)

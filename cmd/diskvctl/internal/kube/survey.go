@@ -75,30 +75,45 @@ func (t *Tools) chooseSurvivor(contents []Content, r Recovery) (int, error) {
 		return 0, err
 	}
 	chosen := &logs[best.Index]
-	if err := r.checkNeed(logs, chosen.Cluster); err != nil {
+	if err := r.checkNeed(logs, chosen); err != nil {
 		return 0, err
 	}
 	t.Printf("the survivor %s has all slots up to %d; later writes are lost\n", t.podName(best.Index), best.Slot)
-	if i, ok := survivor.Doubtful(logs, best); ok && r.Survivor == "" {
-		return 0, fmt.Errorf("%s %s: read them with kubectl exec %[1]s -- diskvlog dump %[3]s, and name one of the two with --survivor",
-			t.podName(i), survivor.Doubt, cmp.Or(logs[i].Quarantined, dataDir))
+	if r.Survivor == "" {
+		err = t.checkChoice(logs, best)
+	}
+	if err != nil {
+		return 0, err
 	}
 	return best.Index, r.check(chosen, len(logs))
 }
 
-// checkNeed returns an error if a majority of the members has the data of a cluster.
-func (l Losses) checkNeed(logs []survivor.Log, cluster string) error {
+// checkChoice returns an error if the operator has to choose, because another volume may have later writes than the best one.
+func (t *Tools) checkChoice(logs []survivor.Log, best survivor.Choice) error {
+	if i, ok := survivor.Doubtful(logs, best); ok {
+		return fmt.Errorf("%s %s: read them with kubectl exec %[1]s -- diskvlog dump %[3]s, and name one of the two with --survivor",
+			t.podName(i), survivor.Doubt, cmp.Or(logs[i].Quarantined, dataDir))
+	}
+	if i := slices.IndexFunc(logs, func(l survivor.Log) bool { return l.Damaged }); i >= 0 {
+		return fmt.Errorf("the damaged volume of %s may have later writes: repair its storage, restore a backup, or go on with --survivor %s", t.podName(i), t.podName(best.Index))
+	}
+	return nil
+}
+
+// checkNeed returns an error if a majority of the members has the data of the chosen log's cluster.
+func (l Losses) checkNeed(logs []survivor.Log, chosen *survivor.Log) error {
 	sound := 0
 	for i := range logs {
-		if logs[i].Sound() && logs[i].Cluster == cluster {
+		if logs[i].Sound() && logs[i].Cluster == chosen.Cluster {
 			sound++
 		}
 	}
 	repairsSingleNode := len(logs) == 1 && l.DropDamagedValues // a survey reads no values
-	if sound < paxos.Quorum(len(logs)) || repairsSingleNode {
+	if sound < paxos.Quorum(max(len(logs), chosen.Voters)) || repairsSingleNode {
 		return nil
 	}
-	return fmt.Errorf("%d of %d members have their data, so the group needs no recovery: see diskvctl status, after diskvctl kubernetes start if they are stopped", sound, len(logs))
+	return fmt.Errorf("%d of %d members have their data, so the group needs no recovery: see diskvctl status, after diskvctl kubernetes start if they are stopped;"+
+		" if one of them cannot vote all the same, give it a new volume with diskvctl kubernetes replace --force", sound, len(logs))
 }
 
 // check returns the reason why a log cannot begin a group of some members.
