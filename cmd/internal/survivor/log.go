@@ -141,7 +141,7 @@ func (l *Log) judgeSnapshot(info *inspect.Info) paxos.Slot {
 		l.noteDamage("its snapshot is unreadable: " + newest.Problem)
 	case newest.Cluster != l.Cluster:
 		l.Unfit = "its snapshot is of another cluster, " + newest.Cluster
-	case info.Log.FirstSlot > newest.Slot+1, info.Log.FirstSlot == 0 && info.Log.Commit > newest.Slot:
+	case info.Log.Commit > newest.Slot && (info.Log.FirstSlot == 0 || info.Log.FirstSlot > newest.Slot+1):
 		l.noteDamage("the snapshot before its log is missing")
 	}
 	for _, f := range newest.ValueFiles.All() {
