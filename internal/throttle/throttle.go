@@ -27,7 +27,7 @@ type Activity struct {
 	Commit atomic.Uint64
 	// Syncing is true while records wait for the disk. The counts then stand still, but not for lack of requests.
 	Syncing atomic.Bool
-	// Hurried is true while memory is short. The work then runs at full speed, because it keeps old values.
+	// Hurried is true while the work must run at full speed: memory is short, or new data outruns a snapshot.
 	Hurried atomic.Bool
 }
 

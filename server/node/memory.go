@@ -22,7 +22,8 @@ func (n *Node) followReserve(r *replica.Replica, now time.Duration) {
 	if v := activeValues(r); v != nil {
 		v.LimitMemory(n.reserve.ValueRoom(sizing.Room(n.opts.MaxMemoryBytes, release.Current)))
 	}
-	n.dir.Activity().Hurried.Store(n.reserve.Pressed() || r.Saving() && (r.Loading() || outrunsSnapshot(r)))
+	n.snapshotPace.follow(r.Saving(), heap)
+	n.dir.Activity().Hurried.Store(n.reserve.Pressed() || n.snapshotPace.hurried(r, heap))
 	r.SlowWrites(n.reserve.WriteRate())
 	if room := uint64(n.reserve.DataRoom()); room != n.resources.DataRoom {
 		n.resources.DataRoom = room

@@ -93,6 +93,7 @@ type Node struct {
 	noted        *paxos.Membership // see notePlace
 	options      *loop.Options     // from which shared follows
 	memoryNotes  memoryNotes
+	snapshotPace snapshotPace
 	resources    replica.Resources // as the replica has them
 
 	members  atomicptr.To[paxos.Membership]

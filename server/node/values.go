@@ -46,17 +46,6 @@ func ValuesOnDisk(r *replica.Replica) bool {
 	return v != nil && v.Stats().On
 }
 
-// outrunsSnapshot reports whether new values arrive so fast that a paced snapshot would miss the next spill. The log
-// would then double, and with it the time of a restart.
-func outrunsSnapshot(r *replica.Replica) bool {
-	v := activeValues(r)
-	if v == nil {
-		return false
-	}
-	s := v.Stats()
-	return s.Files > 0 && s.Spillable-s.ColdBytes > v.SnapshotBytes()/8
-}
-
 // gainsFromDisk reports whether values-on-disk would give a full group room for much more data.
 func gainsFromDisk(r *replica.Replica) bool {
 	store, ok := r.Machine().(datadir.Store)
