@@ -14,11 +14,11 @@ import (
 type Options struct {
 	Group shard.GroupID
 	// ChunkBytes is the size of a chunk in an idle group. The receiving group
-	// logs each chunk as one command. Default 512 KiB.
+	// logs each chunk as one command. Default 1 MiB.
 	ChunkBytes int
 	// BatchBytes is the approximate size of the shards that an idle group
 	// freezes together. Larger batches leave each shard unavailable for longer.
-	// Smaller batches prolong the whole migration. Default 2 MiB.
+	// Smaller batches prolong the whole migration. Default 4 MiB.
 	BatchBytes int64
 	// Rate caps the bytes of shards that move in a second, like [Load.Limit].
 	// The first batches do not wait. By default there is no cap.
@@ -94,8 +94,8 @@ type Mover struct {
 
 // New returns a mover without any questions.
 func New(o Options) *Mover {
-	o.ChunkBytes = cmp.Or(o.ChunkBytes, 512<<10)
-	o.BatchBytes = cmp.Or(o.BatchBytes, 2<<20)
+	o.ChunkBytes = cmp.Or(o.ChunkBytes, 1<<20)
+	o.BatchBytes = cmp.Or(o.BatchBytes, 4<<20)
 	o.Window = cmp.Or(o.Window, 4)
 	o.PollInterval = cmp.Or(o.PollInterval, 100*time.Millisecond)
 	return &Mover{asker: newAsker(), opts: o}

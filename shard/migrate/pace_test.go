@@ -133,9 +133,9 @@ func (d demands) step(g *group, now time.Duration) migrate.Output {
 
 func TestAnIdleClusterMovesInLargeStepsWithoutRests(t *testing.T) {
 	r := pacedMove{shards: 64, shardBytes: 128 * kib}.run(t)
-	require.Equal(t, 512*kib, slices.Min(r.chunks))
+	require.Equal(t, mib, slices.Min(r.chunks))
 	require.Greater(t, r.inFlight, 1)
-	require.InDelta(t, 2*mib, r.frozen, 200*kib)
+	require.InDelta(t, 4*mib, r.frozen, 200*kib)
 	require.Less(t, r.took, 30*time.Millisecond)
 }
 

@@ -22,7 +22,7 @@ type shardData struct {
 }
 
 var (
-	smallShards  = shardData{shards: shard.Count / 4, mib: 512, baselineShare: 8}
+	smallShards  = shardData{shards: shard.Count / 2, mib: 1024, baselineShare: 16}
 	largeShards  = shardData{shards: 4, mib: 256, baselineShare: 1}
 	mediumShards = shardData{shards: 32, mib: 128}
 	tinyShards   = shardData{shards: shard.Count / 2, mib: 64}

@@ -14,7 +14,7 @@ func TestBulkRowsShowTheRoundWithTheMedianRatio(t *testing.T) {
 		"rejoin-small": {amount: smallValues.amount(settings{Scale: 0.5}), Rounds: []pair{{3, 4}}},
 	}}
 	details := rendered(t, n, detailsFile)
-	require.Contains(t, details, "| move of 256 MiB in 2,048 shards | 30 MiB/s | the previous release | 5.0 MiB/s | 6.0× (5.0–7.0) |\n")
+	require.Contains(t, details, "| move of 512 MiB in 4,096 shards | 30 MiB/s | the previous release | 5.0 MiB/s | 6.0× (5.0–7.0) |\n")
 	require.NotContains(t, details, "| import of")
 	page := rendered(t, n, pageFile)
 	require.Contains(t, page, "| lost disk, 125,000 values of 4,000 bytes | 2.0 s | Valkey's full copy | 4.0 s | 0.5× |\n")
