@@ -399,7 +399,7 @@ func (g *genesisFile) install(d *Dir, index int) error {
 func (d *Dir) forget(cluster uint64) error {
 	b, err := vfs.ReadFile(d.fs, d.identityPath())
 	if errors.Is(err, fs.ErrNotExist) {
-		return d.quarantine(quarantine.ReplacedByGenesis)
+		return d.quarantineCluster(quarantine.ReplacedByGenesis)
 	}
 	if err != nil {
 		return fmt.Errorf("read identity: %w", err)

@@ -33,7 +33,7 @@ func RetakePlace(fsys vfs.FS, dir string, ask func() (*Place, error)) error {
 		return err
 	}
 	if p.Cluster != old.Cluster || p.Since <= max(old.Since, old.Number) {
-		err = d.quarantine(quarantine.JoinedOtherGroup + ": " + old.Retired)
+		err = d.quarantineCluster(quarantine.JoinedOtherGroup + ": " + old.Retired)
 	}
 	if err == nil {
 		err = d.forgetMember()

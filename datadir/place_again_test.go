@@ -33,6 +33,39 @@ func TestRetakePlaceDeletesOnlyOutdatedData(t *testing.T) {
 	}
 }
 
+// quarantinedEarlier returns a directory whose only data is in quarantine.
+func quarantinedEarlier(t *testing.T, why string) *Dir {
+	t.Helper()
+	d := newDir(Options{Path: t.TempDir()})
+	lost := filepath.Join(d.quarantinePath(), "lost-20250101T000000.000-boot-1")
+	require.NoError(t, d.explainQuarantine(lost, why))
+	require.NoError(t, os.Mkdir(filepath.Join(lost, "wal"), 0o700))
+	require.NoError(t, os.WriteFile(filepath.Join(lost, "wal", "segment"), []byte("records"), 0o600))
+	return d
+}
+
+func TestNextClusterCannotSpeakForAnEarlierQuarantine(t *testing.T) {
+	joins := quarantinedEarlier(t, "the log is suspect")
+	require.True(t, joins.Quarantined())
+	old := Place{Cluster: 7, Group: 1, Size: 3, Index: 1, Retired: "member 1 was removed from its group"}
+	require.NoError(t, os.WriteFile(filepath.Join(joins.Path(), placeFile), old.encode(), 0o600))
+	require.NoError(t, RetakePlace(nil, joins.Path(), func() (*Place, error) { return &Place{Cluster: 8, Group: 1, Size: 3}, nil }))
+	require.False(t, joins.Quarantined())
+
+	restored := quarantinedEarlier(t, "the log is suspect")
+	require.NoError(t, restored.forget(8))
+	require.False(t, restored.Quarantined())
+
+	for _, ofRelease4 := range []string{
+		"member 1 was removed from its group",
+		"member 1 was replaced by a:1",
+		"the place of member 1 was given to a new member at a:1",
+		"group 1 of cluster 7 expects its member 1 at this address, and this node has formed a separate store instead (is its disk mounted?)",
+	} {
+		require.False(t, quarantinedEarlier(t, ofRelease4).Quarantined(), ofRelease4)
+	}
+}
+
 func TestRetakePlaceForgetsTheOldShardmasters(t *testing.T) {
 	old := Place{Cluster: 7, Group: 1, Size: 3, Index: 1, Number: 2, Retired: "member 1 was removed from its group"}
 	for _, masters := range [][]string{nil, {"new:1"}} {

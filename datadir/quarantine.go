@@ -72,6 +72,19 @@ func (d *Dir) quarantine(reason string) error {
 	return nil
 }
 
+// quarantineCluster quarantines the data of a member that leaves its cluster. The note of the reason also protects all
+// earlier remains from the next cluster. So they get that note even if there is no data to move.
+func (d *Dir) quarantineCluster(reason string) error {
+	if err := d.quarantine(reason); err != nil {
+		return err
+	}
+	if len(quarantine.OfPresentCluster(d.fs, d.quarantinePath())) == 0 {
+		return nil
+	}
+	_, err := d.newQuarantine(reason)
+	return err
+}
+
 // unusedQuarantine returns a path with the present time, or a later one if the clock has shown that time before.
 func (d *Dir) unusedQuarantine(kind string) string {
 	for at := time.Now().UTC(); ; at = at.Add(time.Millisecond) {

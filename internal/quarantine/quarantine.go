@@ -3,6 +3,7 @@ package quarantine
 
 import (
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -22,6 +23,9 @@ const (
 	// JoinedOtherGroup begins the reason of a retired member that has got a place in a group with another history.
 	JoinedOtherGroup = "joined a group that may lack this data"
 )
+
+// retirement matches the reasons that releases up to 0.4 wrote in place of [JoinedOtherGroup].
+var retirement = regexp.MustCompile(`^member \d+ was (removed|replaced)|^the place of member \d+ was given|has formed a separate store`)
 
 // Remains is a directory in quarantine.
 type Remains struct {
@@ -44,7 +48,7 @@ func OfPresentCluster(fsys vfs.FS, dir string) (all []Remains) {
 		why, err := vfs.ReadFile(fsys, filepath.Join(r.Path, WhyFile))
 		r.Why = strings.TrimSpace(string(why))
 		switch {
-		case strings.HasPrefix(r.Why, ReplacedByGenesis), strings.HasPrefix(r.Why, JoinedOtherGroup):
+		case strings.HasPrefix(r.Why, ReplacedByGenesis), strings.HasPrefix(r.Why, JoinedOtherGroup), retirement.MatchString(r.Why):
 			beganAt = max(beganAt, r.date)
 		case err == nil:
 			all = append(all, r)
