@@ -186,6 +186,7 @@ acknowledged without the survivor are lost. After a failure, repeat the command.
 	}
 	cmd.Flags().StringVar(&r.Survivor, "survivor", "", "`pod` whose data to take (default: the best one)")
 	addLossFlags(cmd, &r.Losses)
+	cmd.Flags().BoolVar(&r.Force, "force", false, "go on although a majority of the volumes seems intact")
 	cmd.Flags().BoolVar(&r.Apply, "yes", false, "carry the recovery out")
 	return k.withMemoryFlag(cmd)
 }

@@ -67,6 +67,28 @@ func TestChartRecoversWritesThatOnlyAQuarantineHas(t *testing.T) {
 	})
 }
 
+func TestChartOverlooksNoDataWithoutAnIdentityOrALog(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := inproc.Start(t, 3)
+		retried(t, "^OK", at(t, g.Addrs...), "set", "greeting", "hello")
+		g.AwaitEven()
+		require.Contains(t, g.Do(1, "SAVE"), "OK")
+		for i := range 3 {
+			g.Stop(i)
+		}
+		for i, lost := range []string{"IDENTITY", "wal", ""} {
+			dir, keepsData := g.Options[i].Dir, lost != ""
+			require.NoError(t, os.RemoveAll(filepath.Join(dir, lost)))
+			require.NoError(t, os.MkdirAll(dir, 0o700))
+			require.Equal(t, keepsData, surveyOf(t, dir).Damaged, "without %q", lost)
+			g.Run(i) // as the kubelet would
+			g.Stop(i)
+			require.Equal(t, keepsData, surveyOf(t, dir).Damaged, "after a start without %q", lost)
+		}
+	})
+}
+
 // flipMiddleBits damages each file that matches a pattern.
 func flipMiddleBits(t *testing.T, pattern string) {
 	t.Helper()

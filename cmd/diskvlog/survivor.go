@@ -34,12 +34,12 @@ survivors. For one on another machine, give the file that --out has written ther
 				}
 				all = append(all, l)
 			}
+			if out != "" && (all[0].Unfit == "" || all[0].Damaged) {
+				return saveSurvivor(all[0], out)
+			}
 			best, err := survivor.Choose(all)
 			if err != nil {
 				return err
-			}
-			if out != "" {
-				return saveSurvivor(all[0], out)
 			}
 			return a.nameSurvivor(args, all, best)
 		},
@@ -60,6 +60,11 @@ func (a *app) nameSurvivor(paths []string, all []survivor.Log, best survivor.Cho
 	if i, ok := survivor.Doubtful(all, best); ok {
 		a.Warnf("%s %s: read them with diskvlog dump", paths[i], survivor.Doubt)
 	}
+	for i := range all {
+		if all[i].Damaged {
+			a.Warnf("the damaged data of %s may have later writes: try to repair it first, and keep it", paths[i])
+		}
+	}
 	fields := map[string]any{"survivor": path, "slot": best.Slot}
 	if l.Quarantined != "" {
 		fields["quarantined"] = l.Quarantined
@@ -79,7 +84,7 @@ func readSurvivor(path string) (l survivor.Log, _ error) {
 	}
 	defer func() { _ = file.Close() }()
 	err = json.NewDecoder(file).Decode(&l)
-	if err != nil || l.Tail == nil {
+	if err != nil || l.Tail == nil && !l.Damaged {
 		return l, fmt.Errorf("%s describes no log: give a data directory, or a file from diskvlog survivor --out", path)
 	}
 	return l, nil

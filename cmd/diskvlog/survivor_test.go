@@ -42,3 +42,13 @@ func TestSurvivorIsChosenAcrossMachines(t *testing.T) {
 		require.Contains(t, call("", "survivor", dir, formatted(t)).stderr, "different groups")
 	})
 }
+
+func TestDamagedDataOfAnotherMachineGetsAWarning(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		damaged, saved := formatted(t), filepath.Join(t.TempDir(), "saved")
+		require.NoError(t, os.Remove(filepath.Join(damaged, "IDENTITY")))
+		require.Equal(t, cli.ExitFailure, call("", "survivor", t.TempDir(), "--out", saved).status)
+		require.Equal(t, cli.ExitOK, call("", "survivor", damaged, "--out", saved).status)
+		require.Contains(t, call("", "survivor", formatted(t), saved).stderr, "the damaged data of "+saved+" may have later writes")
+	})
+}

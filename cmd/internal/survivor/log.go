@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"hash/crc32"
+	"os"
 	"path/filepath"
 	"slices"
 
@@ -32,6 +33,9 @@ type Log struct {
 	Commit   paxos.Slot           `json:"commit"`
 	Promised paxos.Ballot         `json:"promised"`
 	Tail     map[paxos.Slot]Entry `json:"tail"` // all slots above Commit, and the last ones up to it
+
+	recovering bool // its member has lost its data, and does not vote yet
+	missing    bool // the directory has no log
 }
 
 // Sound reports whether the member can vote with this log.
@@ -50,40 +54,49 @@ const chosenSlots = 1024
 func Read(dir string) (Log, error) {
 	d, err := inspect.Open(dir)
 	if errors.As(err, new(*inspect.Fault)) {
-		return Log{Unfit: "it has no sound IDENTITY file"}, nil
+		return Log{Unfit: "it has no sound IDENTITY file", Damaged: hasData(dir) || len(lostData(dir)) > 0}, nil
 	}
 	if err != nil {
 		return Log{}, err
 	}
 	l, err := describe(d)
-	if err != nil || l.Unfit != recovering || d.Identity.Cluster == 0 {
+	if err != nil || !l.recovering {
 		return l, err
 	}
 	return newestQuarantined(d, l), nil
 }
 
-// Two values of [Log.Unfit].
-const (
-	recovering = "its member is recovering"
-	noLog      = "it has no log"
-)
+// hasData reports whether a directory has files of a log or of a snapshot.
+func hasData(dir string) bool {
+	segments, _ := os.ReadDir(filepath.Join(dir, "wal"))
+	snapshots, _ := os.ReadDir(filepath.Join(dir, "snapshot"))
+	return len(segments)+len(snapshots) > 0
+}
+
+// lostData lists the data of its present cluster that a member has given up, from the oldest.
+func lostData(dir string) []quarantine.Remains {
+	all := quarantine.OfPresentCluster(vfs.OS, filepath.Join(dir, "quarantine"))
+	return slices.DeleteFunc(all, func(r quarantine.Remains) bool { return r.Kind != quarantine.Lost || !hasData(r.Path) })
+}
 
 // newestQuarantined returns the last log with which a recovering member has voted, or else present. A start puts a suspect
 // log aside, and members restart by themselves. So after a power cut the newest writes of a group may be only there.
 func newestQuarantined(d *inspect.Directory, present Log) Log {
 	before := d.Identity
 	before.Phase = replica.PhaseMember
-	for _, r := range slices.Backward(quarantine.OfPresentCluster(vfs.OS, filepath.Join(d.Path, "quarantine"))) {
-		if r.Kind != quarantine.Lost {
-			continue
+	for _, r := range slices.Backward(lostData(d.Path)) {
+		moved := "the member has moved it to " + r.Path + ": " + r.Why
+		present.noteDamage("its data is incomplete, and " + moved)
+		if before.Cluster == 0 { // the member has lost its IDENTITY, so nothing tells whose log this is
+			break
 		}
 		l, err := describe(&inspect.Directory{Path: r.Path, Identity: before})
 		if err != nil { // a bad sector may be the reason for the quarantine
 			l.noteDamage("its quarantined data is unreadable: " + err.Error())
 		}
-		if l.Unfit != recovering && l.Unfit != noLog {
+		if !l.recovering && !l.missing {
 			l.Quarantined = r.Path
-			l.Suspect = "the member has moved it to " + r.Path + ": " + r.Why
+			l.Suspect = moved
 			return l
 		}
 	}
@@ -95,6 +108,7 @@ func describe(d *inspect.Directory) (Log, error) {
 	id := d.Identity
 	l := Log{Cluster: id.Cluster.String(), Group: uint64(id.Group), Restored: id.Phase == replica.PhaseRestored}
 	if id.Phase != replica.PhaseMember {
+		l.recovering = id.Phase == replica.PhaseRecovering
 		l.Unfit = "its member is " + id.Phase.String()
 		return l, nil
 	}
@@ -102,7 +116,7 @@ func describe(d *inspect.Directory) (Log, error) {
 	if err != nil {
 		return l, err
 	}
-	l.Unfit = unfit(info)
+	l.judgeState(info)
 	if l.Unfit != "" {
 		return l, nil
 	}
@@ -115,15 +129,26 @@ func describe(d *inspect.Directory) (Log, error) {
 	// A snapshot from the leader may have replaced stale entries, which the log still has.
 	after := max(l.Commit-min(l.Commit, chosenSlots), covered)
 	report, err := l.readTail(d.Path, after)
-	switch {
-	case report.Unlisted:
+	if report.Unlisted {
 		l.Suspect = err.Error()
-	case errors.As(err, new(*wal.CorruptionError)) && info.Problem != "": // one scan beside a running member proves nothing
-		l.noteDamage("its log is damaged: " + err.Error())
-	case err != nil:
-		return l, err
+		return l, nil
 	}
-	return l, nil
+	err = l.judgeScan(err, info.Problem != "")
+	return l, err
+}
+
+// judgeScan notes the error of a scan if it shows damage, and returns any other. One scan beside a running member proves
+// no corruption, so an earlier one must have failed too.
+func (l *Log) judgeScan(err error, failedBefore bool) error {
+	switch {
+	case errors.As(err, new(*wal.CorruptionError)) && failedBefore:
+		l.noteDamage("its log is damaged: " + err.Error())
+	case vfs.Unreadable(err) != "":
+		l.noteDamage("its log is unreadable: " + err.Error())
+	default:
+		return err
+	}
+	return nil
 }
 
 // judgeSnapshot notes the faults of the newest snapshot, and returns its slot. It does not read the values in value files.
@@ -155,14 +180,19 @@ func (l *Log) noteDamage(why string) {
 	l.Damaged = true
 }
 
-func unfit(info *inspect.Info) string {
+// judgeState notes why a member's directory cannot begin a new group, whatever its records are.
+func (l *Log) judgeState(info *inspect.Info) {
 	switch {
 	case info.Log == nil:
-		return noLog
+		l.missing = true
+		l.Damaged = len(info.Snapshots) > 0
+		l.Unfit = "it has no log"
 	case info.Log.State != nil && info.Log.State.Recovering:
-		return recovering
+		l.recovering = true
+		l.Unfit = "its member is recovering"
+	default:
+		l.Unfit = cmp.Or(info.Retired, info.Forked)
 	}
-	return cmp.Or(info.Retired, info.Forked)
 }
 
 // readTail reads the promise, and the entries after a slot. A later record of a slot replaces the earlier one.

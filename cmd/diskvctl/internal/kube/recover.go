@@ -14,6 +14,7 @@ import (
 type Recovery struct {
 	Survivor string // a pod; empty: the best one
 	Apply    bool   // false: only name the survivor
+	Force    bool   // go on although a majority has its data
 	Losses
 }
 

@@ -92,6 +92,16 @@ func TestRecoveryHeedsTheOperator(t *testing.T) {
 	})
 }
 
+// A member that cannot start may have the only copy of some writes, so the way out must keep its volume.
+func TestForcedRecoveryTakesTheBestOfAMajority(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := newOutage(t, `{"cluster": "old", "commit": 8}`, intactVolume, emptyVolume)
+		require.ErrorContains(t, o.recover(Recovery{}), "keep its volume, and add --force")
+		require.NoError(t, o.recover(Recovery{Force: true, Apply: true}))
+		require.Regexp(t, "data-diskv-1 .* offer", o.ran[3])
+	})
+}
+
 func TestRecoveryChangesTheSurvivorLast(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o := newOutage(t, emptyVolume, intactVolume, emptyVolume)

@@ -101,19 +101,19 @@ func (t *Tools) checkChoice(logs []survivor.Log, best survivor.Choice) error {
 }
 
 // checkNeed returns an error if a majority of the members has the data of the chosen log's cluster.
-func (l Losses) checkNeed(logs []survivor.Log, chosen *survivor.Log) error {
+func (r Recovery) checkNeed(logs []survivor.Log, chosen *survivor.Log) error {
 	sound := 0
 	for i := range logs {
 		if logs[i].Sound() && logs[i].Cluster == chosen.Cluster {
 			sound++
 		}
 	}
-	repairsSingleNode := len(logs) == 1 && l.DropDamagedValues // a survey reads no values
-	if sound < paxos.Quorum(max(len(logs), chosen.Voters)) || repairsSingleNode {
+	repairsSingleNode := len(logs) == 1 && r.DropDamagedValues // a survey reads no values
+	if sound < paxos.Quorum(max(len(logs), chosen.Voters)) || repairsSingleNode || r.Force {
 		return nil
 	}
 	return fmt.Errorf("%d of %d members have their data, so the group needs no recovery: see diskvctl status, after diskvctl kubernetes start if they are stopped;"+
-		" if one of them cannot vote all the same, give it a new volume with diskvctl kubernetes replace --force", sound, len(logs))
+		" if one of them cannot be repaired, keep its volume, and add --force", sound, len(logs))
 }
 
 // check returns the reason why a log cannot begin a group of some members.

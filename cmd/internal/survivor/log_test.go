@@ -1,0 +1,17 @@
+package survivor
+
+import (
+	"io/fs"
+	"syscall"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestBadSectorDamagesALogButEndsNoSurvey(t *testing.T) {
+	var l Log
+	require.Error(t, l.judgeScan(&fs.PathError{Op: "open", Path: "segment", Err: syscall.EACCES}, false))
+	require.False(t, l.Damaged)
+	require.NoError(t, l.judgeScan(&fs.PathError{Op: "read", Path: "segment", Err: syscall.EIO}, false))
+	require.True(t, l.Damaged)
+}
