@@ -55,7 +55,9 @@ func (j *chartJobs) checkCommand() *cobra.Command {
 	f.StringVar(&c.StorageClass, "storage-class", "", "the value storage.className")
 	f.StringVar(&c.SpreadBy, "spread-by", "", "the value spreadBy")
 	f.StringVar(&c.MemoryLimit, "memory-limit", "", "the value resources.limits.memory")
-	f.StringVar(&c.MemoryRequest, "memory-request", "", "the value resources.requests.memory")
+	f.StringVar(&c.Requests.Memory, "memory-request", "", "the value resources.requests.memory")
+	f.StringVar(&c.Requests.CPU, "cpu-request", "", "the value resources.requests.cpu")
+	f.StringVar(&c.PodRules, "pod-rules", "", "a hash of the rules of placement that refer to other pods")
 	f.StringVar(&helmRelease, "release", "diskv", "`name` of the Helm release")
 	f.DurationVar(&c.PlacementWait, "placement-wait", 0, "the value checks.placementSeconds")
 	return cmd

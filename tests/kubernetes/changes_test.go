@@ -63,6 +63,10 @@ func TestTLS(t *testing.T) {
 	g.refusesChange(g.edited(enable, " --set switchTLS=enable", ""), "switchTLS=enable")
 	g.run("mkdir wrong; cd wrong\n" + g.edited(g.edited(g.block("Turn on TLS", 1), "diskv-members", "others"), "diskv-tls", "wrong"))
 	g.refusesChange(g.edited(enable, "diskv-tls", "wrong"), "need a valid certificate")
+	with := func(values string) string { return g.edited(enable, "switchTLS=enable", "switchTLS=enable,"+values) }
+	g.refusesChange(with("resources.requests.cpu=500"), "Insufficient cpu")
+	g.refusesChange(with("serviceAccountName=typo"), "error looking up service account")
+	g.refusesChange(with("affinity.podAffinity.requiredDuringSchedulingIgnoredDuringExecution[0].topologyKey=none"), "together with podAffinity")
 	w.checkUninterrupted()
 
 	g.step("TLS begins after one stop")

@@ -7,8 +7,8 @@ add or remove themselves. It compares with the cluster when it runs, because a r
 - {apiGroups: [apps], resources: [statefulsets], resourceNames: [{{ $name }}], verbs: [get]}
 - {apiGroups: [""], resources: [pods], resourceNames: {{ include "diskv.ordinals" $name }}, verbs: [get]}
 {{- if include "diskv.placementSeconds" . | int }}
-- {apiGroups: [apps], resources: [replicasets], resourceNames: [{{ $name }}-place, {{ $name }}-added, {{ $name }}-memory], verbs: [get]}
-- {apiGroups: [apps], resources: [replicasets/scale], resourceNames: [{{ $name }}-place, {{ $name }}-added, {{ $name }}-memory], verbs: [patch]}
+- {apiGroups: [apps], resources: [replicasets], resourceNames: [{{ $name }}-place, {{ $name }}-added, {{ $name }}-larger], verbs: [get]}
+- {apiGroups: [apps], resources: [replicasets/scale], resourceNames: [{{ $name }}-place, {{ $name }}-added, {{ $name }}-larger], verbs: [patch]}
 - {apiGroups: [""], resources: [pods], verbs: [list]}
 {{- end }}
 {{- end }}
@@ -65,6 +65,8 @@ spec:
         - --spread-by={{ .Values.spreadBy }}
         - --memory-limit={{ ((.Values.resources).limits).memory }}
         - --memory-request={{ ((.Values.resources).requests).memory }}
+        - --cpu-request={{ ((.Values.resources).requests).cpu }}
+        - --pod-rules={{ include "diskv.podRules" . }}
         - --release={{ .Release.Name }}
         - --placement-wait={{ include "diskv.placementSeconds" . }}s
         - --
@@ -94,6 +96,19 @@ spec:
 {{- $size := regexFind "^[0-9.]+[MGT]i?$" (toString .) }}
 {{- $units := dict "M" 1e6 "G" 1e9 "T" 1e12 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776 }}
 {{- divf (mulf (regexFind "[0-9.]+" $size | default 0) (get $units (regexFind "[MGT]i?" $size) | default 0)) 1048576 | int64 }}
+{{- end }}
+
+{{- /* The whole thousandths of a number of CPUs, or 0. */}}
+{{- define "diskv.millicores" -}}
+{{- $cpus := regexFind "^[0-9.]+m?$" (toString .) }}
+{{- mulf (trimSuffix "m" $cpus | default 0) (hasSuffix "m" $cpus | ternary 1 1000) | int64 }}
+{{- end }}
+
+{{- /* A hash of the rules of placement that refer to other pods, or nothing without any. */}}
+{{- define "diskv.podRules" -}}
+{{- with list (.Values.affinity).podAffinity (.Values.affinity).podAntiAffinity .Values.topologySpreadConstraints | compact }}
+{{- toJson . | sha256sum | trunc 16 }}
+{{- end }}
 {{- end }}
 
 {{- /*
@@ -126,8 +141,7 @@ spec:
     metadata:
       labels: {{ merge (deepCopy $labels) (include "diskv.texts" $root.Values.podLabels | fromJson) | toJson }}
     spec:
-      {{- include "diskv.anyPod" $root | nindent 6 }}
-      automountServiceAccountToken: false
+      {{- include "diskv.pod" $root | nindent 6 }}
       affinity: {{ toJson $affinity }}
       terminationGracePeriodSeconds: 0
       containers:
@@ -156,15 +170,17 @@ data:
 {{- if $seconds }}
 {{- include "diskv.trial" (dict "root" . "kind" "place" "annotations" $before "resources" (include "diskv.smallResources" .)) }}
 {{- include "diskv.trial" (dict "root" . "kind" "added" "annotations" $before "resources" (toJson .Values.resources)) }}
-{{- /* The running members hold their present request, so this trial asks for the rest. */}}
-{{- $to := ((.Values.resources).requests).memory }}
+{{- /* The running members hold their present requests, so this trial asks for the rest. */}}
+{{- $to := include "diskv.texts" (.Values.resources).requests | fromJson }}
 {{- range (dig "spec" "template" "spec" "containers" list (lookup "apps/v1" "StatefulSet" .Release.Namespace $name)) }}
-{{- $from := ((.resources).requests).memory }}
-{{- $more := sub (include "diskv.mebibytes" $to) (include "diskv.mebibytes" $from) }}
-{{- if and (eq .name "diskv") (int (include "diskv.mebibytes" $from)) (ge $more 64) }}
-{{- $notes := merge (dict "diskv/from" $from "diskv/to" (toString $to)) $before }}
-{{- $resources := printf "{requests: {cpu: 10m, memory: %dMi}, limits: {memory: %dMi}}" $more $more }}
-{{- include "diskv.trial" (dict "root" $ "kind" "memory" "annotations" $notes "resources" $resources) }}
+{{- $from := (.resources).requests | default dict }}
+{{- $held := include "diskv.mebibytes" $from.memory | int }}
+{{- $memory := sub (include "diskv.mebibytes" $to.memory) $held }}
+{{- $cpu := sub (include "diskv.millicores" $to.cpu) (include "diskv.millicores" $from.cpu) }}
+{{- if and (eq .name "diskv") $held (or (ge $memory 64) (ge $cpu 10)) }}
+{{- $notes := dict "diskv/memory-from" $from.memory "diskv/memory-to" (get $to "memory") "diskv/cpu-from" (get $from "cpu") "diskv/cpu-to" (get $to "cpu") }}
+{{- $resources := printf "{requests: {cpu: %dm, memory: %dMi}, limits: {memory: %[2]dMi}}" (max $cpu 10) (max $memory 64) }}
+{{- include "diskv.trial" (dict "root" $ "kind" "larger" "annotations" (merge $notes $before) "resources" $resources) }}
 {{- end }}
 {{- end }}
 {{- end }}

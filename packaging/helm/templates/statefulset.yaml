@@ -24,6 +24,7 @@ metadata:
   annotations:
     diskv/members: {{ quote $members }}
     diskv/spread-by: {{ .Values.spreadBy | default "" | quote }}
+    diskv/pod-rules: {{ include "diskv.podRules" . | quote }}
 spec:
   replicas: {{ $members }}
   serviceName: {{ $name }}-members

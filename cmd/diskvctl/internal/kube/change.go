@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
-	"strconv"
 	"strings"
 	"time"
 )
@@ -47,13 +45,17 @@ func (r *Release) Installed(ctx context.Context) (*Installed, error) {
 
 // Change is the state that an upgrade or a rollback wants.
 type Change struct {
-	Members                    int
-	Suffix                     string // of the members' addresses, after the name of the pod
-	Shardmaster, TLS           bool
-	MaySwitchTLS               bool
-	StorageSize, StorageClass  string
-	SpreadBy                   string
-	MemoryLimit, MemoryRequest string // of a member; empty: none
+	Members                   int
+	Suffix                    string // of the members' addresses, after the name of the pod
+	Shardmaster, TLS          bool
+	MaySwitchTLS              bool
+	StorageSize, StorageClass string
+	SpreadBy                  string
+	MemoryLimit               string    // of a member; empty: none
+	Requests                  Resources // of a member
+	// PodRules is a hash of the rules of placement that refer to other pods, or empty without any. No trial can test them,
+	// because it runs beside the members.
+	PodRules string
 	// PlacementWait is the time that the scheduler gets to find nodes. With 0 it is not asked.
 	PlacementWait time.Duration
 }
@@ -88,6 +90,8 @@ func (c *Change) Check(now *Installed) error {
 		return errors.New("TLS cannot change together with a lower memory limit, because this check cannot ask the members for the size of their data then: change one of them first")
 	case now.set == nil:
 		return nil
+	case c.SwitchesTLS(now) && c.PodRules != now.set.Metadata.Annotations["diskv/pod-rules"]:
+		return errors.New("TLS cannot change together with podAffinity, podAntiAffinity or topologySpreadConstraints, because all members would stop, and might find no node: change one of them first")
 	case grows && now.spreadBy() != c.SpreadBy:
 		return errors.New("the rule of the running pods would also apply to the new ones: change spreadBy first, and members after that rollout")
 	case grows && now.set.Status.UpdatedReplicas < now.set.Status.Replicas:
@@ -116,27 +120,6 @@ func (c *Change) checkStorage(set *statefulSet) error {
 		}
 	}
 	return nil
-}
-
-// sameQuantity compares two sizes. The API server shortens 1024Mi to 1Gi.
-func sameQuantity(a, b string) bool { return a == b || math.Abs(quantity(a)-quantity(b)) < 1 }
-
-// quantity returns the bytes of a size, or NaN.
-func quantity(size string) float64 {
-	base, unit := 1000.0, 1.0
-	if decimal, binary := strings.CutSuffix(size, "i"); binary {
-		size = decimal
-		base = 1024
-	}
-	if i := strings.IndexAny(size, "kKMGTP"); i >= 0 && i == len(size)-1 {
-		unit = math.Pow(base, float64(1+strings.Index("KMGTP", strings.ToUpper(size[i:]))))
-		size = size[:i]
-	}
-	n, err := strconv.ParseFloat(size, 64)
-	if err != nil {
-		return math.NaN()
-	}
-	return n * unit
 }
 
 // spreadBy returns that value of the installed chart.

@@ -41,6 +41,7 @@ func TestChangesThatCannotWorkAreRefused(t *testing.T) {
 		}},
 		{"cannot change together", func(w *Change, _ *cluster) { w.TLS, w.MaySwitchTLS, w.Members = true, true, 5 }},
 		{"with a lower memory limit", func(w *Change, _ *cluster) { w.TLS, w.MaySwitchTLS, w.MemoryLimit = true, true, "1Gi" }},
+		{"with podAffinity", func(w *Change, _ *cluster) { w.TLS, w.MaySwitchTLS, w.PodRules = true, true, "new" }},
 		{"shardmaster cannot change", func(w *Change, _ *cluster) { w.Shardmaster = true }},
 		{"clusterDomain cannot change", func(w *Change, _ *cluster) { w.Suffix = ".svc.other:7379" }},
 		{"change spreadBy first", func(w *Change, _ *cluster) { w.Members, w.SpreadBy = 5, "" }},
@@ -103,7 +104,21 @@ func TestSchedulerDecidesWhetherMembersFit(t *testing.T) {
 		require.NoError(t, check())
 		wanted.Members = 5
 		require.ErrorContains(t, check(), "priorityClassName and members cannot change together")
+		wanted.Members, wanted.TLS = 3, true
+		require.ErrorContains(t, check(), "priorityClassName and TLS cannot change together")
+		wanted.TLS = false
+		c.put(theSet, "{'spec': {'template': {'spec': {'priorityClassName': 'urgent'}}}}")
+		require.NoError(t, check(), "the rollout of that class has stalled")
 		require.Len(t, c.changes, 2, "such a trial could evict the members")
+	})
+}
+
+func TestMissingServiceAccountIsRefused(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t).install()
+		c.put("replicasets/diskv-place", `{'spec': {'template': {'spec': {'serviceAccountName': 'typo'}}},
+			'status': {'conditions': [{'type': 'ReplicaFailure', 'message': 'typo not found'}]}}`)
+		require.ErrorContains(t, noChange().CheckPlacement(t.Context(), c.Release, c.installed()), "Kubernetes refuses such a pod (typo not found)")
 	})
 }
 

@@ -25,16 +25,17 @@ type container struct {
 	Name      string
 	Command   []string
 	Env       []variable
-	Resources struct{ Limits, Requests struct{ Memory string } }
+	Resources struct{ Limits, Requests Resources }
 }
 
 type podSpec struct {
-	NodeName          string
-	PriorityClassName string
-	Containers        []container
-	NodeSelector      map[string]string
-	Tolerations       []object
-	Affinity          struct {
+	NodeName           string
+	PriorityClassName  string
+	ServiceAccountName string
+	Containers         []container
+	NodeSelector       map[string]string
+	Tolerations        []object
+	Affinity           struct {
 		NodeAffinity    object
 		PodAntiAffinity struct {
 			Required []struct{ TopologyKey string } `json:"requiredDuringSchedulingIgnoredDuringExecution"`
@@ -117,6 +118,7 @@ type statefulSet struct {
 type replicaSet struct {
 	Metadata metadata
 	Spec     struct{ Template struct{ Spec podSpec } }
+	Status   struct{ Conditions []condition }
 }
 
 type claim struct {

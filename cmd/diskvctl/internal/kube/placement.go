@@ -20,25 +20,48 @@ func (c *Change) CheckPlacement(ctx context.Context, r *Release, now *Installed)
 	if err := r.API.get(ctx, replicaSets, r.Name+"-place", &trial); err != nil {
 		return err
 	}
-	wanted, grows := &trial.Spec.Template.Spec, c.Members > now.Members
-	if wanted.PriorityClassName != now.template.PriorityClassName { // with a higher one, a trial could evict all members
-		if grows {
+	wanted := &trial.Spec.Template.Spec
+	if !now.hasPriority(wanted.PriorityClassName) { // with a higher one, a trial could evict all members
+		switch {
+		case c.Members > now.Members:
 			return errors.New("priorityClassName and members cannot change together: change one of them first")
+		case c.SwitchesTLS(now):
+			return errors.New("priorityClassName and TLS cannot change together: change one of them first")
 		}
 		return nil
 	}
 	t := &trials{Release: r, deadline: time.Now().Add(c.PlacementWait)}
-	if err := c.checkMemoryRequest(ctx, t, now); err != nil {
+	if err := c.checkNodes(ctx, t, wanted, now); err != nil {
 		return err
 	}
+	return c.checkRequests(ctx, t, now)
+}
+
+// checkNodes runs the trials for more members, other nodes or another service account.
+func (c *Change) checkNodes(ctx context.Context, t *trials, wanted *podSpec, now *Installed) error {
+	grows := c.Members > now.Members
 	if !grows && c.SpreadBy == now.spreadBy() && sameNodes(wanted, now.template) {
-		return nil
+		if wanted.ServiceAccountName == now.template.ServiceAccountName {
+			return nil
+		}
+		return t.place(ctx, t.Name+"-place", 1, "check serviceAccountName")
 	}
-	err := t.place(ctx, r.Name+"-place", c.Members, "add nodes, or let members share nodes with spreadBy= first")
+	err := t.place(ctx, t.Name+"-place", c.Members, "add nodes, or let members share nodes with spreadBy= first")
 	if err != nil || !grows {
 		return err
 	}
-	return t.place(ctx, r.Name+"-added", c.Members-now.Members, "add nodes with enough free CPU and memory for the new members, or lower resources.requests first")
+	return t.place(ctx, t.Name+"-added", c.Members-now.Members, "add nodes with enough free CPU and memory for the new members, or lower resources.requests first")
+}
+
+// hasPriority reports whether the members have a priority class. After a stalled rollout, pods differ from their template.
+// For an empty name, Kubernetes fills in the default class of the cluster.
+func (now *Installed) hasPriority(class string) bool {
+	for _, p := range now.pods {
+		if class != "" && p.Spec.PriorityClassName != class {
+			return false
+		}
+	}
+	return now.template.PriorityClassName == class
 }
 
 // trials are the questions of one check to the scheduler. They share their time, because the job has a deadline too.
@@ -61,6 +84,15 @@ func (t *trials) place(ctx context.Context, trial string, members int, remedy st
 	defer func() { _ = scale(context.WithoutCancel(ctx), 0) }() // Helm deletes the pods too
 	limit := max(time.Until(t.deadline).Round(time.Second), shortestTrial)
 	return t.await(ctx, limit, func() (string, error) {
+		var set replicaSet
+		if err := t.API.get(ctx, replicaSets, trial, &set); err != nil {
+			return "", err
+		}
+		for _, c := range set.Status.Conditions {
+			if c.Type == "ReplicaFailure" {
+				return "Kubernetes refuses such a pod (" + c.Message + "): correct the values, or the namespace", nil
+			}
+		}
 		all, err := t.API.listPods(ctx, "diskv/place%3D"+trial)
 		return unplaced(all, members, remedy), err
 	})

@@ -35,22 +35,26 @@ func TestLimitBelowTheDataIsRefused(t *testing.T) {
 
 func TestRequestThatNoNodeFitsIsRefused(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const trial = "replicasets/diskv-memory"
+		const trial = "replicasets/diskv-larger"
 		c, wanted := newCluster(t).install().setMemory("2Gi"), noChange()
-		wanted.MemoryRequest = "64Gi"
+		wanted.Requests.Memory = "64Gi"
 		check := func() error { return wanted.CheckPlacement(t.Context(), c.Release, c.installed()) }
 		c.put("replicasets/diskv-place", "{}")
 		for _, notes := range [][2]string{{"1Gi", "64Gi"}, {"2Gi", "32Gi"}} {
-			c.put(trial, "{'metadata': {'annotations': {'diskv/from': '%s', 'diskv/to': '%s'}}}", notes[0], notes[1])
+			c.put(trial, "{'metadata': {'annotations': {'diskv/memory-from': '%s', 'diskv/memory-to': '%s'}}}", notes[0], notes[1])
 			require.NoError(t, check(), "the trial is left from another change")
 		}
-		c.put(trial, "{'metadata': {'annotations': {'diskv/to': '64Gi'}}}")
+		c.put(trial, "{'metadata': {'annotations': {'diskv/memory-to': '64Gi'}}}")
 		c.setRequest(0, "64Gi")
 		require.NoError(t, check(), "the way back from a stalled rollout")
 		c.setRequest(0, "2Gi")
+		wanted.Requests.CPU = "0.6"
+		c.put(trial, "{'metadata': {'annotations': {'diskv/cpu-to': '700m'}}}")
+		require.NoError(t, check(), "the trial is of another request for CPU")
+		c.put(trial, "{'metadata': {'annotations': {'diskv/cpu-to': '600m'}}}")
 		for i := range 3 {
 			require.ErrorContains(t, check(), fmt.Sprintf("only %d of 3 members (see kubectl get events): add nodes with more free memory", i))
-			c.put(fmt.Sprint("pods/memory-", i), "{'metadata': {'labels': {'diskv/place': 'diskv-memory'}}, 'spec': {'nodeName': 'n'}}")
+			c.put(fmt.Sprint("pods/memory-", i), "{'metadata': {'labels': {'diskv/place': 'diskv-larger'}}, 'spec': {'nodeName': 'n'}}")
 		}
 		require.NoError(t, check())
 		require.Equal(t, "0", field(c.objects[trial], "spec.replicas"))
