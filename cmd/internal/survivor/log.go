@@ -66,11 +66,12 @@ func Read(dir string) (Log, error) {
 	return newestQuarantined(d, l), nil
 }
 
-// hasData reports whether a directory has files of a log or of a snapshot.
+// hasData reports whether a directory has files of a log or of a snapshot. One that is unreadable may have them.
 func hasData(dir string) bool {
-	segments, _ := os.ReadDir(filepath.Join(dir, "wal"))
-	snapshots, _ := os.ReadDir(filepath.Join(dir, "snapshot"))
-	return len(segments)+len(snapshots) > 0
+	return slices.ContainsFunc([]string{"wal", "snapshot"}, func(name string) bool {
+		files, err := os.ReadDir(filepath.Join(dir, name))
+		return len(files) > 0 || err != nil && !errors.Is(err, os.ErrNotExist)
+	})
 }
 
 // lostData lists the data of its present cluster that a member has given up, from the oldest.

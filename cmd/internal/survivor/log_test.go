@@ -2,6 +2,8 @@ package survivor
 
 import (
 	"io/fs"
+	"os"
+	"path/filepath"
 	"syscall"
 	"testing"
 
@@ -14,4 +16,11 @@ func TestBadSectorDamagesALogButEndsNoSurvey(t *testing.T) {
 	require.False(t, l.Damaged)
 	require.NoError(t, l.judgeScan(&fs.PathError{Op: "read", Path: "segment", Err: syscall.EIO}, false))
 	require.True(t, l.Damaged)
+}
+
+func TestUnreadableDirectoryIsNotEmpty(t *testing.T) {
+	dir := t.TempDir()
+	require.False(t, hasData(dir))
+	require.NoError(t, os.Symlink("wal", filepath.Join(dir, "wal")))
+	require.True(t, hasData(dir))
 }

@@ -50,9 +50,13 @@ func (t *Tools) Recover(ctx context.Context, r Recovery) error {
 		return nil
 	}
 	err = t.freeVolumes(ctx)
-	if err == nil {
-		err = t.copySurvivor(ctx, volumes, chosen, r.Losses)
+	if err == nil && r.Force {
+		chosen, err = t.chooseAgain(ctx, volumes, r)
 	}
+	if err != nil {
+		return fmt.Errorf("%w\nthe members stay stopped: repeat the command", err)
+	}
+	err = t.copySurvivor(ctx, volumes, chosen, r.Losses)
 	if err == nil {
 		_, err = t.runAll(ctx, []task{installTask(volumes, chosen)})
 	}
@@ -61,6 +65,15 @@ func (t *Tools) Recover(ctx context.Context, r Recovery) error {
 	}
 	t.Printf("all volumes have the data of %s, as a new group\n", t.podName(chosen))
 	return t.Start(ctx)
+}
+
+// chooseAgain chooses the survivor among stopped members. An intact majority may have acknowledged writes since the first survey.
+func (t *Tools) chooseAgain(ctx context.Context, volumes []volume, r Recovery) (int, error) {
+	contents, err := t.survey(ctx, volumes)
+	if err != nil {
+		return 0, err
+	}
+	return t.chooseSurvivor(contents, r)
 }
 
 // checkDown returns an error if the group serves.

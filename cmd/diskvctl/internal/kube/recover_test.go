@@ -97,8 +97,18 @@ func TestForcedRecoveryTakesTheBestOfAMajority(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o := newOutage(t, `{"cluster": "old", "commit": 8}`, intactVolume, emptyVolume)
 		require.ErrorContains(t, o.recover(Recovery{}), "keep its volume, and add --force")
+		require.NoError(t, o.recover(Recovery{Force: true}))
+		require.Contains(t, o.printed.String(), "the survivor diskv-1")
+
+		outcome := o.outcome
+		o.outcome = func(command string) (string, int) {
+			if len(o.ran) > 3 { // the group has served between the first survey and its stop
+				o.volumes[0] = `{"cluster": "old", "commit": 12}`
+			}
+			return outcome(command)
+		}
 		require.NoError(t, o.recover(Recovery{Force: true, Apply: true}))
-		require.Regexp(t, "data-diskv-1 .* offer", o.ran[3])
+		require.Regexp(t, "data-diskv-0 .* offer", o.ran[6])
 	})
 }
 
