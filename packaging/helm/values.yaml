@@ -72,7 +72,7 @@ topologySpreadConstraints: []
 nodeSelector: {}
 tolerations: []
 priorityClassName: ""
-# The members get no token of this account. The job that forms the group uses it to read the archive.
+# An existing account. The members get no token of it. The job that forms the group uses it to read the archive.
 serviceAccountName: ""
 podLabels: {} # also for the jobs
 podAnnotations: {}

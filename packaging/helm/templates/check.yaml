@@ -179,7 +179,10 @@ data:
 {{- $cpu := sub (include "diskv.millicores" $to.cpu) (include "diskv.millicores" $from.cpu) }}
 {{- if and (eq .name "diskv") $held (or (ge $memory 64) (ge $cpu 10)) }}
 {{- $notes := dict "diskv/memory-from" $from.memory "diskv/memory-to" (get $to "memory") "diskv/cpu-from" (get $from "cpu") "diskv/cpu-to" (get $to "cpu") }}
-{{- $resources := printf "{requests: {cpu: %dm, memory: %dMi}, limits: {memory: %[2]dMi}}" (max $cpu 10) (max $memory 64) }}
+{{- $requests := dict "cpu" (printf "%dm" (max $cpu 10)) "memory" (printf "%dMi" (max $memory 64)) }}
+{{- /* Without the members' CPU limit, the default of a LimitRange could be below the request. */}}
+{{- $limits := merge (pick $requests "memory") (pick (($.Values.resources).limits | default dict) "cpu") }}
+{{- $resources := dict "requests" $requests "limits" $limits | toJson }}
 {{- include "diskv.trial" (dict "root" $ "kind" "larger" "annotations" (merge $notes $before) "resources" $resources) }}
 {{- end }}
 {{- end }}

@@ -90,7 +90,7 @@ func (c *Change) Check(now *Installed) error {
 		return errors.New("TLS cannot change together with a lower memory limit, because this check cannot ask the members for the size of their data then: change one of them first")
 	case now.set == nil:
 		return nil
-	case c.SwitchesTLS(now) && c.PodRules != now.set.Metadata.Annotations["diskv/pod-rules"]:
+	case c.SwitchesTLS(now) && c.PodRules != "" && c.PodRules != now.set.Metadata.Annotations["diskv/pod-rules"]:
 		return errors.New("TLS cannot change together with podAffinity, podAntiAffinity or topologySpreadConstraints, because all members would stop, and might find no node: change one of them first")
 	case grows && now.spreadBy() != c.SpreadBy:
 		return errors.New("the rule of the running pods would also apply to the new ones: change spreadBy first, and members after that rollout")

@@ -1,6 +1,7 @@
 package kube
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -41,7 +42,7 @@ func (c *Change) CheckPlacement(ctx context.Context, r *Release, now *Installed)
 func (c *Change) checkNodes(ctx context.Context, t *trials, wanted *podSpec, now *Installed) error {
 	grows := c.Members > now.Members
 	if !grows && c.SpreadBy == now.spreadBy() && sameNodes(wanted, now.template) {
-		if wanted.ServiceAccountName == now.template.ServiceAccountName {
+		if cmp.Or(wanted.ServiceAccountName, "default") == cmp.Or(now.template.ServiceAccountName, "default") {
 			return nil
 		}
 		return t.place(ctx, t.Name+"-place", 1, "check serviceAccountName")
@@ -90,7 +91,7 @@ func (t *trials) place(ctx context.Context, trial string, members int, remedy st
 		}
 		for _, c := range set.Status.Conditions {
 			if c.Type == "ReplicaFailure" {
-				return "Kubernetes refuses such a pod (" + c.Message + "): correct the values, or the namespace", nil
+				return "Kubernetes refuses such a pod (" + c.Message + "): correct the values, or create what is missing before the upgrade", nil
 			}
 		}
 		all, err := t.API.listPods(ctx, "diskv/place%3D"+trial)
