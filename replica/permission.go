@@ -39,16 +39,31 @@ const abstention = 3 * memberReportInterval
 // gaveUp is the reason of a member that has given up its log.
 const gaveUp = "it gives up its outdated data with the group's permission, because the disk has no room for a second copy"
 
-// ask draws the question for the next standing. short is the failure of a copy, or nil. crowded means that the
-// quarantine takes space that the member needs for its daily work.
+// needsPermission reports whether a member should give up data, and whether that includes its votes. short is the failure of a
+// copy, or nil. crowded means that the quarantine takes space that the member needs for its daily work.
+func needsPermission(short *diskspace.Shortage, crowded bool) (needed, withVotes bool) {
+	if short == nil {
+		return crowded, false
+	}
+	return short.Curable(), short.Curable() && short.Quarantined == 0
+}
+
+// ask draws the question for the next standing.
 func (p *permission) ask(short *diskspace.Shortage, crowded bool) (number uint64, withVotes bool) {
-	curable := short != nil && short.Curable()
+	needed, withVotes := needsPermission(short, crowded)
 	p.asked = 0
-	p.withVotes = curable && short.Quarantined == 0
-	if curable || crowded && short == nil {
+	p.withVotes = withVotes
+	if needed {
 		p.asked = p.rand.Uint64() | 1
 	}
 	return p.asked, p.withVotes
+}
+
+// review withdraws the last question if its reason has passed. A copy may arrive before the answer.
+func (p *permission) review(short *diskspace.Shortage, crowded bool) {
+	if needed, withVotes := needsPermission(short, crowded); !needed || withVotes != p.withVotes {
+		p.asked = 0
+	}
 }
 
 // notice begins an abstention if some new entries have a permit for this member. It does so once for each permit,

@@ -90,6 +90,37 @@ func TestAMemberKeepsItsDataWhileItsCopyFits(t *testing.T) {
 	g.requireConverged()
 }
 
+func TestAPermissionAfterTheCopyHasNoEffect(t *testing.T) {
+	for _, short := range []diskspace.Shortage{{Lacking: 100, Own: 100}, {Lacking: 100, Quarantined: 100}} {
+		g := smallLogs(t, 3)
+		m := g.followers()[0]
+		var late paxos.Envelope
+		g.filter = func(e paxos.Envelope) bool {
+			_, permission := e.Message.(paxos.Permission)
+			_, accept := e.Message.(paxos.Accept)
+			if permission {
+				late = e
+			}
+			return !permission && (!accept || e.To != m.index)
+		}
+		g.leaveBehind(m)
+		m.shortage = &short
+		g.run(3 * time.Second)
+		m.shortage = nil
+		for i := 0; m.r.Status().CopyError != nil || m.r.Receiving(); i++ {
+			require.Less(t, i, 5000)
+			g.run(time.Millisecond)
+		}
+		require.Equal(t, m.r.permission.asked, late.Message.(paxos.Permission).Ask, "it answers the last question")
+		m.r.Receive(late)
+		g.filter = nil
+		g.run(5 * time.Second)
+		require.Empty(t, m.lost)
+		require.Zero(t, m.discards)
+		g.requireConverged()
+	}
+}
+
 // A member with a wrong state keeps voting, also in the slot of its permit.
 func TestAVotingMemberMakesRoomForACopy(t *testing.T) {
 	for _, othersStay := range []bool{true, false} {

@@ -86,6 +86,7 @@ func (r *Replica) Receive(e paxos.Envelope) {
 	case paxos.Standing:
 		r.onStanding(e.From, m)
 	case paxos.Permission:
+		r.permission.review(r.spaceProblems())
 		if !r.download.Flows() { // the disk may have room by now
 			r.permission.use(m, r.core)
 		}

@@ -3,6 +3,7 @@ package replica
 import (
 	"time"
 
+	"diskv/internal/diskspace"
 	"diskv/internal/release"
 	"diskv/paxos"
 )
@@ -77,10 +78,14 @@ func (r *Replica) sendStanding() {
 		LastVote: lastVote(r.core),
 		Copies:   r.ownCopies(),
 	}
-	crowded := r.reports.resources.Quarantined && r.account.crowded()
-	m.Ask, m.WithVotes = r.permission.ask(r.download.Shortage(now), crowded)
+	m.Ask, m.WithVotes = r.permission.ask(r.spaceProblems())
 	r.out.broadcast(r.others(), m)
 	r.onStanding(r.id.Index, m)
+}
+
+// spaceProblems returns the arguments of [needsPermission].
+func (r *Replica) spaceProblems() (short *diskspace.Shortage, crowded bool) {
+	return r.download.Shortage(r.now.Mono), r.reports.resources.Quarantined && r.account.crowded()
 }
 
 // hastenStanding lets the next tick send the reports, because the others need news about a copy.
