@@ -82,6 +82,7 @@ func (n *node) giveUpLog() {
 	n.disk.damage()
 	n.disk.room.quarantined = true
 	n.disk.room.gaveUp = true
+	n.madeRoom = w.now
 	w.after(n.dice.between(0, 10*time.Millisecond), func() { w.revive(n) })
 }
 

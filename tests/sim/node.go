@@ -52,6 +52,7 @@ type node struct {
 	paused    time.Duration // the process stands still until this time
 	congested time.Duration // clients read no replies until this time
 	installed time.Duration // when it last got a snapshot from a leader
+	madeRoom  time.Duration // when it last gave up its log for one
 	synced    uint64        // the newest completed sync
 	held      []heldMessages
 	out       replica.Output // the newest
