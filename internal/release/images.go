@@ -10,5 +10,8 @@ const FourthImages = Fourth
 // FifthImages gives images format 7, which release 0.4 refuses. Those of shardmasters keep their records and format.
 const FifthImages = Fifth
 
+// SixthImages gives images format 8, which release 0.5 refuses. Those of shardmasters keep their records and format.
+const SixthImages = Sixth
+
 // FastDigests gives snapshot files version 2, whose digest is xxh3-128.
 const FastDigests = Fifth

@@ -29,7 +29,7 @@
 //	1  reserved  3 bytes, zero
 //	4  count     4 bytes: entries of a settings, penalties, programs, changes, keys, removals or sessions record; shards of an
 //	             incoming, leaving or outgoing record; the format of a state record, which is
-//	             3 at feature level 0.1, 4 at 0.2, 5 at 0.3, 6 at 0.4, and then 7; 1 in the group record of a converted group; otherwise zero
+//	             3 at feature level 0.1, 4 at 0.2, 5 at 0.3, 6 at 0.4, 7 at 0.5, and then 8; 1 in the group record of a converted group; otherwise zero
 //
 // The rest depends on the kind:
 //
@@ -155,14 +155,17 @@ const (
 	formatWithLevel = 4
 	thirdFormat     = 5
 	fourthFormat    = 6
-	newestFormat    = 7
+	fifthFormat     = 7
+	newestFormat    = 8
 )
 
 // formatAt returns the format of the images of a feature level.
 func formatAt(level release.Level) uint32 {
 	switch {
-	case level >= release.FifthImages:
+	case level >= release.SixthImages:
 		return newestFormat
+	case level >= release.FifthImages:
+		return fifthFormat
 	case level >= release.FourthImages:
 		return fourthFormat
 	case level >= release.ThirdImages:
