@@ -15,12 +15,30 @@ func (c *encrypted) Read(b []byte) (int, error) {
 	if err != nil || c.records == nil {
 		return n, err
 	}
+	return n + c.readArrived(b[n:]), nil
+}
+
+// ReadNow is Read without waiting. It times out if no record has arrived.
+func (c *encrypted) ReadNow(b []byte) (int, error) {
+	if c.records == nil {
+		return 0, os.ErrDeadlineExceeded
+	}
+	c.records.drained = false
+	if n := c.readArrived(b); n > 0 {
+		return n, nil
+	}
+	return 0, os.ErrDeadlineExceeded
+}
+
+// readArrived fills b from the records that have arrived. The next read meets a lasting error again.
+func (c *encrypted) readArrived(b []byte) (n int) {
 	c.records.onlyArrived = true
+	var err error
 	for more := 0; n < len(b) && err == nil; n += more {
-		more, err = c.Conn.Read(b[n:]) // the next read meets a lasting error again
+		more, err = c.Conn.Read(b[n:])
 	}
 	c.records.onlyArrived = false
-	return n, nil
+	return n
 }
 
 // recordSource is the connection below TLS.

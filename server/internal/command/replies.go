@@ -1,7 +1,9 @@
 package command
 
 import (
+	"strconv"
 	"strings"
+	"time"
 
 	"diskv/internal/resp"
 )
@@ -18,6 +20,12 @@ func IsError(replies []byte) bool { return len(replies) > 0 && replies[0] == '-'
 // ErrorText returns the text of an error reply.
 func ErrorText(reply []byte) string {
 	return strings.TrimSuffix(strings.TrimPrefix(string(reply), "-"), "\r\n")
+}
+
+// AppendTime appends the reply to TIME.
+func AppendTime(dst []byte, now time.Time) []byte {
+	micros := now.UnixMicro()
+	return resp.AppendStrings(resp.AppendArray(dst, 2), strconv.FormatInt(micros/1e6, 10), strconv.FormatInt(micros%1e6, 10))
 }
 
 // ErrorValue returns the error reply with a text.

@@ -24,8 +24,6 @@ type Service interface {
 	Take(args [][]byte, err error)
 	// Do answers that command, or adds it to the batch.
 	Do()
-	// WantsMore reports whether the batch would gain from commands that have already arrived.
-	WantsMore() bool
 	// Finish answers the batch.
 	Finish()
 	// AwaitMore follows the last whole command. It may wait for another one, and reports whether that has come.
@@ -47,6 +45,8 @@ type Polled interface {
 	Pollable() bool
 	// Try is Do if that only adds the command to the batch. Otherwise it returns false.
 	Try() bool
+	// WantsMore reports whether the batch would gain from commands that have already arrived.
+	WantsMore() bool
 	// Batch returns the size of the batch, and the input with which the event loop executes it.
 	Batch() (commands int, submit node.Input)
 	// TryFinish is Finish for an executed batch with small replies. Otherwise it returns false. now is the uptime.

@@ -15,7 +15,6 @@ import (
 	"diskv/replica"
 	"diskv/server/internal/settings"
 	"diskv/server/node"
-	"diskv/server/transport"
 )
 
 // partialCommands bounds the memory of commands and transactions that have arrived only
@@ -47,6 +46,8 @@ const (
 	// A command counts above countedCommand bytes, and may wait above largeCommand.
 	countedCommand = 16 << 10
 	largeCommand   = 80 << 10
+	// gatheredCommand is the size up to which a command that has arrived joins a batch without being counted.
+	gatheredCommand = 256 << 10
 	// progressBytes of a command above splitBytes count as progress.
 	progressBytes = 1 << 20
 )
@@ -70,6 +71,7 @@ type Input struct {
 	held               atomic.Int64 // this client's part of partialCommands.total
 	since              time.Time    // start of the current command's part in held; zero: none
 	fresh              int          // bytes of a long command since its last progress
+	filled             bool         // the last read has got all the bytes that it could take
 	overdrawn          bool         // this client has the overdraft
 	ahead              net.Buffers  // see readAhead; it counts in partialCommands.total
 
@@ -113,6 +115,7 @@ func (in *Input) Read(b []byte) (int, error) {
 			n, _ := in.ahead.Read(b)
 			in.pool.partial.total.Add(-int64(n))
 			in.aheadBytes.Add(-int64(n))
+			in.filled = true // the socket is unknown
 			return n, nil
 		}
 		in.buffered.Store(int64(in.reader.Buffered()))
@@ -121,6 +124,7 @@ func (in *Input) Read(b []byte) (int, error) {
 		in.reading.Store(false)
 		in.buffered.Store(0)
 		if deadline.Equal(due) || !errors.Is(err, os.ErrDeadlineExceeded) {
+			in.filled = n == len(b)
 			in.conn.countRead(n)
 			in.recordProgress(n)
 			return n, err
@@ -298,32 +302,46 @@ func (in *Input) Farewell(err error) string {
 // share one fsync. It takes only bytes that have arrived, and reports whether there were any.
 func (in *Input) gather() bool {
 	// Only [Input.Read] counts large commands, and keeps the order of bytes that were read ahead.
-	if !in.reader.Partial() || in.reader.Held() > countedCommand || len(in.ahead) > 0 {
+	if !in.mayHaveMore() || in.reader.Held()+in.queued > gatheredCommand || len(in.ahead) > 0 {
 		return false
 	}
-	if transport.IsEncrypted(in.conn.socket) || in.pool.stopping.Load() {
+	if in.exceedsLimit(0) || in.pool.stopping.Load() {
 		return false
 	}
+	in.conn.DelayPolling()
 	return in.reader.Fill(arrivedReader{in.conn}) == nil
 }
+
+// mayHaveMore reports whether the last read has probably left a part of the pipeline in the socket.
+func (in *Input) mayHaveMore() bool { return in.filled || in.reader.Partial() }
 
 // countedReader reads the connection without a deadline of its own.
 type countedReader struct{ *Conn }
 
 func (r countedReader) Read(b []byte) (int, error) {
 	n, err := r.socket.Read(b)
+	r.In.filled = n == len(b)
 	if n > 0 {
 		r.countRead(n)
 	}
 	return n, err
 }
 
-// arrivedReader reads an unencrypted connection without waiting. The next ordinary read meets an error
-// or the end again.
+// arrivedReader reads the connection without waiting. The next ordinary read meets an error or the end again.
 type arrivedReader struct{ *Conn }
 
+// nowReader is a socket, or TLS on top of it.
+type nowReader interface {
+	ReadNow(b []byte) (int, error)
+}
+
 func (r arrivedReader) Read(b []byte) (int, error) {
-	n, err := r.raw.ReadNow(b)
+	source, ok := r.socket.(nowReader)
+	if !ok {
+		source = r.raw
+	}
+	n, err := source.ReadNow(b)
+	r.In.filled = n == len(b)
 	if err != nil {
 		return 0, err
 	}

@@ -158,6 +158,8 @@ func (l *polling) advance() owner {
 			l.conn.taken = false
 		}
 		switch {
+		case l.conn.hasBatch() && (l.conn.taken || l.conn.In.mayHaveMore()) && l.conn.service.WantsMore():
+			return ownGoroutine // it can add the rest of the pipeline to this batch
 		case l.conn.hasBatch():
 			return eventLoop
 		case l.conn.taken || l.conn.In.reader.Partial():
@@ -197,6 +199,7 @@ func (l *polling) answer() owner {
 // Read returns the arrived bytes, or fails with EAGAIN.
 func (l *polling) Read(b []byte) (int, error) {
 	n, err := l.conn.raw.ReadNow(b)
+	l.conn.In.filled = n == len(b)
 	l.drained = n == 0 || l.tcp && n < len(b)
 	if n > 0 {
 		l.conn.countRead(n)

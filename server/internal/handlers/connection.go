@@ -3,7 +3,6 @@ package handlers
 import (
 	"bytes"
 	"fmt"
-	"strconv"
 	"strings"
 	"time"
 
@@ -74,12 +73,7 @@ func selectDB(c *Client, args [][]byte) {
 }
 
 // timeCommand implements TIME. It returns the clock of this member, not the log's time.
-func timeCommand(c *Client, _ [][]byte) {
-	now := time.Now().UnixMicro()
-	c.array(2)
-	c.text(strconv.FormatInt(now/1e6, 10))
-	c.text(strconv.FormatInt(now%1e6, 10))
-}
+func timeCommand(c *Client, _ [][]byte) { c.replies.Raw(command.AppendTime(nil, time.Now())) }
 
 func reset(c *Client, _ [][]byte) {
 	stopListening(c)

@@ -170,7 +170,7 @@ func (e *executor) tryExecute(req *command.Request) bool {
 	if found != none {
 		return false
 	}
-	return e.batch.add(req, e.kindHere(req))
+	return e.add(req, e.kindHere(req))
 }
 
 // isHTTP reports whether a command is a line of an HTTP request. The server then stops

@@ -79,12 +79,18 @@ func (e *executor) reject(req *command.Request, refusal string) {
 // enqueue adds a request to this batch or to the next one, unless its pipeline has halted.
 func (e *executor) enqueue(req *command.Request, kind batchKind) {
 	for !e.replies.halts(req) {
-		if e.batch.add(req, kind) {
+		if e.add(req, kind) {
 			return
 		}
 		e.finishBatch()
 	}
 	e.reject(req, e.replies.halt.refusal)
+}
+
+// add is [batch.add] for a request that follows all early replies so far.
+func (e *executor) add(req *command.Request, kind batchKind) bool {
+	req.Behind = e.replies.early.due
+	return e.batch.add(req, kind)
 }
 
 // settle appends all replies and messages that precede the reply to the current command.
@@ -99,6 +105,7 @@ func (e *executor) finishBatch() {
 		rest := e.runBatch()
 		e.executeAgain(rest)
 	}
+	e.replies.writeDue()
 }
 
 // runBatch is finishBatch up to the first declined trial. It returns the requests from that one on.

@@ -8,7 +8,7 @@
 //  3. The executor adds it to the batch for the event loop or for another member (execute.go), or lets it block (blocking.go).
 //  4. [Replies] appends its reply to the output, and the recorder counts it.
 //
-// A command outside the log goes to [Handlers] in place of step 3, after the replies to all earlier commands.
+// A command outside the log goes to [Handlers] in place of step 3. Most of these wait for the replies to all earlier commands (early.go).
 package pipeline
 
 import (
@@ -120,10 +120,10 @@ func (p *Pipeline) Do() {
 	*cmd = command.Command{}
 }
 
-// WantsMore implements [conn.Service]. Writes gain, because a batch shares one fsync.
+// WantsMore implements [conn.Polled]. Writes gain, because a batch shares one fsync.
 func (p *Pipeline) WantsMore() bool {
 	b := &p.executor.batch
-	return len(b.reqs) > 0 && len(b.reqs) < maxBatch && (b.kind == writes || b.kind == forwards) && !p.session.Tx.Open
+	return len(b.reqs) > 0 && len(b.reqs) < maxBatch && (b.kind == writes || b.kind == forwards)
 }
 
 // Batch implements [conn.Polled].
@@ -161,16 +161,21 @@ func (p *Pipeline) Traits() conn.Traits {
 	}
 }
 
-// runHandler answers a command outside the log, after the commands before it.
+// runHandler answers a command outside the log.
 func (p *Pipeline) runHandler(cmd *command.Command) {
 	p.conn.DelayPolling()
-	if !onlyMutes(cmd) || p.member.Monitors.Any() { // monitors see the earlier commands first
+	passes := p.passesBatch(cmd)
+	if !passes && (!onlyMutes(cmd) || p.member.Monitors.Any()) { // monitors see the earlier commands first
 		p.executor.settle()
 	}
 	if p.killed() {
 		return
 	}
+	start := p.out.Len()
 	p.answer(cmd)
+	if passes && cmd.Spec != command.Exec { // EXEC has joined the batch
+		p.executor.postpone(start, cmd.Handler == "time" && !command.IsError(p.out.Since(start)))
+	}
 	p.log.trace(cmd)
 	p.session.Show()
 	p.session.UpdateRights() // an edit of the users may have missed a new login or subscription
@@ -184,6 +189,7 @@ func (p *Pipeline) answer(cmd *command.Command) {
 		p.replies.ahead = false // a pipeline of changes waits once
 	}
 	start, begun := p.out.Len(), p.member.Node.Uptime()
+	joins := cmd.Spec == command.Exec && len(p.executor.batch.reqs) > 0
 	p.replies.droppedError = false
 	p.replies.waited = 0
 	if cmd.Failure != "" {
@@ -192,6 +198,9 @@ func (p *Pipeline) answer(cmd *command.Command) {
 		p.handlers.Run(cmd.Spec, cmd.Args)
 	}
 	p.session.EndPurpose()
+	if joins {
+		start = p.out.Len() // the output may have got the replies of the earlier batch
+	}
 	took := p.member.Node.Uptime() - begun
 	if cmd.Spec.Flags&kv.Blocking != 0 {
 		took -= p.replies.waited // waiting is no latency

@@ -145,14 +145,28 @@ func TestRepliesKeepTheOrderOfTheirCommands(t *testing.T) {
 		w := newWorld(t)
 		w.send("SET k 1", "GET 2", "PING", "SET k 3", "SET k v WHAT", "GET 4")
 		require.Equal(t, "+1 +2 +PONG +3 -ERR syntax error +4", w.received())
-		require.Equal(t, []int{2, 1, 1}, w.batches)
+		require.Equal(t, []int{3, 1}, w.batches)
+	})
+}
+
+func TestEarlyRepliesAreBounded(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		w.send("SET k 1")
+		for range maxEarlyReplies + 1 {
+			w.send("PING")
+		}
+		require.Equal(t, []int{1}, w.batches)
+		require.Equal(t, "+1"+strings.Repeat(" +PONG", maxEarlyReplies+1), w.received())
 	})
 }
 
 func TestNoWriteFollowsAnInvitationToRetry(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		w := newWorld(t)
-		w.send("SET k -TRYAGAIN", "PING", "SET k 1", "GET 2")
+		w.send("SET k -TRYAGAIN", "PING")
+		w.Finish()
+		w.send("SET k 1", "GET 2")
 		require.Equal(t, "-TRYAGAIN x +PONG -TRYAGAIN x +2", w.received())
 		require.False(t, w.AwaitMore(), "the client has fallen silent")
 		w.send("SET k 3")
@@ -233,7 +247,7 @@ func TestMorePopsShareABatchWhileTheDataIsSmall(t *testing.T) {
 func TestNothingBeginsAfterAKill(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		w := newWorld(t)
-		w.send("SET k 1")
+		w.send("SET k 1", "PING")
 		w.conn.HangUp()
 		w.send("PING", "BLPOP k 0", "SET k 2")
 		require.Empty(t, w.received())

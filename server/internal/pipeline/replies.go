@@ -15,6 +15,7 @@ type Replies struct {
 	client
 	log *recorder
 
+	early        earlyReplies
 	mute         mute
 	droppedError bool          // the running handler has failed without a reply
 	waited       time.Duration // by the running handler, in Await
@@ -76,12 +77,13 @@ func (w *Replies) Nothing(v resp.Value) {
 	w.Reply(resp.AppendValue(nil, v))
 }
 
-// begin precedes the reply to a request of the batch.
+// begin precedes the reply to a request of the batch. All earlier requests have theirs.
 func (w *Replies) begin(req *request) {
 	w.mute.silent = req.Silent
 	if req.follows != 0 && !w.withinReply() {
 		w.out.TakePushesBefore(req.follows)
 	}
+	w.writeEarly(req.Behind)
 }
 
 // resume returns to the current command after the replies of a batch.

@@ -21,6 +21,9 @@ var errReplyDropped = fmt.Sprintf("ERR executed; its reply was dropped, since th
 
 // queue queues a command after MULTI. If it answers with an error instead, EXEC will execute nothing.
 func (p *Pipeline) queue(cmd *command.Command) {
+	if len(p.executor.batch.reqs) > 0 && (!p.executor.mayPass(0) || p.member.Node.FullMemory()) { // the batch may free memory
+		p.executor.settle()
+	}
 	refusal := p.admit(cmd)
 	if refusal == "" {
 		refusal = p.session.Enqueue(cmd, p.selectedAfter(cmd, p.session.Tx.DB))
@@ -33,7 +36,9 @@ func (p *Pipeline) queue(cmd *command.Command) {
 	if cmd.Handler == "" {
 		p.log.logSizes(cmd.Args, noReply, cmd.Shown)
 	}
+	start := p.out.Len()
 	p.replies.Raw(resp.AppendSimple(p.out.Spare(), "QUEUED"))
+	p.executor.postpone(start, false)
 }
 
 // admit checks a command before it is queued, and returns the error if there is one.
@@ -95,19 +100,29 @@ func (p *Pipeline) Exec() {
 		}
 	}
 	p.quitIfExpelled()
+	full := p.lacksMemory(&tx, tx.Flags)
+	if p.isOneRequest(&tx) && !full {
+		p.executeArgs(tx.Args())
+		return
+	}
+	p.executor.finishBatch() // a monitor may have come, or the memory may have filled, since EXEC has passed the batch
 	switch {
 	case tx.Failed:
 		p.replies.Fail(errAborted)
-	case p.lacksMemory(&tx, tx.Flags):
+	case full:
 		p.replies.Fail(session.ErrDiscarded + kv.OutOfMemory)
 	case tx.Count == 0 && len(tx.Watched) == 0:
 		p.log.traceQueue(&tx)
 		p.assemble(&tx, nil)
-	case onlyForStore(&tx) && len(tx.Watched) == 0 && !p.member.Monitors.Any():
-		p.executeArgs(tx.Args()) // nothing here depends on its reply
 	default:
 		p.executeAndAssemble(&tx)
 	}
+}
+
+// isOneRequest reports whether EXEC only adds a request to the batch, because nothing here depends on its reply.
+func (p *Pipeline) isOneRequest(tx *session.Transaction) bool {
+	plain := tx.Open && !tx.Failed && tx.Count > 0 && len(tx.Watched) == 0
+	return plain && onlyForStore(tx) && !p.member.Monitors.Any()
 }
 
 // executeAndAssemble has the store execute its commands of a transaction, and then runs the others.

@@ -69,8 +69,11 @@ func (b *batch) declined() []command.Request {
 // during the trial holds these requests like new ones.
 func (e *executor) executeAgain(reqs []command.Request) {
 	defer e.replies.resume(e.replies.mute)
+	early := &e.replies.early
+	defer func(all int) { early.due = all }(early.due)
 	for i := range reqs {
 		req := &reqs[i]
+		early.due = req.Behind
 		e.replies.mute.silent = req.Silent
 		resumed := e.awaitTurn(req)
 		if !resumed {
