@@ -18,7 +18,8 @@ func (a *app) survivor() *cobra.Command {
 		Use: "survivor DIR|FILE...", Short: "Tell which member should begin a new group", Args: cli.Arguments(1, paxos.MaxReplicas),
 		Long: `After a majority has lost its disks, name the survivor with the most writes that may have been
 acknowledged. That need not be the one with the longest log. Give the directories of all
-survivors. For one on another machine, give the file that --out has written there.`,
+members, because one that has lost its disk may have those writes in its quarantine. For a member
+on another machine, give the file that --out has written there.`,
 		RunE: func(_ *cobra.Command, args []string) error {
 			if out != "" && len(args) > 1 {
 				return cli.Usage("survivor --out: give only one directory")
@@ -34,7 +35,7 @@ survivors. For one on another machine, give the file that --out has written ther
 				}
 				all = append(all, l)
 			}
-			if out != "" && (all[0].Unfit == "" || all[0].Damaged) {
+			if out != "" && describesMember(&all[0]) {
 				return saveSurvivor(all[0], out)
 			}
 			best, err := survivor.Choose(all)
@@ -73,6 +74,11 @@ func (a *app) nameSurvivor(paths []string, all []survivor.Log, best survivor.Cho
 	return a.Line(fields, "take %s, which has all slots up to %d", path, best.Slot)
 }
 
+// describesMember reports whether a log comes from the directory of a member, which may have no data left.
+func describesMember(l *survivor.Log) bool {
+	return l.Tail != nil || l.Damaged || l.Cluster != "" && l.Unfit != ""
+}
+
 // readSurvivor reads a data directory, or its description.
 func readSurvivor(path string) (l survivor.Log, _ error) {
 	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
@@ -84,7 +90,7 @@ func readSurvivor(path string) (l survivor.Log, _ error) {
 	}
 	defer func() { _ = file.Close() }()
 	err = json.NewDecoder(file).Decode(&l)
-	if err != nil || l.Tail == nil && !l.Damaged {
+	if err != nil || !describesMember(&l) {
 		return l, fmt.Errorf("%s describes no log: give a data directory, or a file from diskvlog survivor --out", path)
 	}
 	return l, nil

@@ -11,6 +11,9 @@ import (
 	"diskv/cmd/internal/survivor"
 	"diskv/datadir"
 	"diskv/internal/cli"
+	"diskv/internal/release"
+	"diskv/paxos"
+	"diskv/replica"
 	"diskv/tests/bubble"
 )
 
@@ -50,5 +53,18 @@ func TestDamagedDataOfAnotherMachineGetsAWarning(t *testing.T) {
 		require.Equal(t, cli.ExitFailure, call("", "survivor", t.TempDir(), "--out", saved).status)
 		require.Equal(t, cli.ExitOK, call("", "survivor", damaged, "--out", saved).status)
 		require.Contains(t, call("", "survivor", formatted(t), saved).stderr, "the damaged data of "+saved+" may have later writes")
+	})
+}
+
+// diskvctl status prints these commands for every member.
+func TestAMemberWithoutDataTakesPartInTheChoice(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		empty, saved := t.TempDir(), filepath.Join(t.TempDir(), "saved")
+		id := replica.Identity{Size: 3, Phase: replica.PhaseRecovering, Incarnation: paxos.Incarnation{Nonce: 1}, Release: release.Current}
+		require.NoError(t, os.WriteFile(filepath.Join(empty, "IDENTITY"), replica.AppendIdentity(nil, id), 0o600))
+		got := call("", "survivor", empty, "--out", saved)
+		require.Equal(t, cli.ExitOK, got.status, got.stderr)
+		best := formatted(t)
+		require.Contains(t, call("", "survivor", saved, best).stdout, "take "+best)
 	})
 }

@@ -137,6 +137,7 @@ func (j *judge) ownFacts() {
 	if newest == nil {
 		return
 	}
+	j.permits()
 	for m := range j.answering {
 		j.progress(m)
 		j.laggards(m)

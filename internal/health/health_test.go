@@ -67,6 +67,7 @@ var ownFindings = [][2]string{
 	{"copy_error:full copy_lacking_bytes:9 copy_fits_in_place:1", "fault copy_fails"},
 	{"place1_behind:1 place2_behind:1", "fault member_behind and fault member_behind"},
 	{"place1_behind:1 place1_copy_problem:slow", "fault copy_fails"},
+	{"place1_awaits_permit_of:2", "fault copy_fails"},
 	{"values_hung:1", "fault values_hang"},
 	{"search_indexes_paused:2", "fault indexes_paused"},
 	{"password_file_ignored:1", "warning password_file_ignored"},
@@ -151,6 +152,34 @@ func TestRestoredMembersNeedNoInit(t *testing.T) {
 	g.Members[1].Why = "this restored member waits for the others"
 	require.NotContains(t, judged(g)[0].String(), "diskvctl init")
 	require.Contains(t, judged(g)[0].String(), g.Members[1].Why)
+}
+
+func TestTheHolderOfABlockingPermitIsNamedFirst(t *testing.T) {
+	for _, own := range []string{"copy_error:full copy_lacking_bytes:9 copy_fits_in_place:1", "disk_error:EIO"} {
+		g := serving("place1_awaits_permit_of:2", own, "", "", "")
+		waiting, holder := g.Members[1], g.Members[2]
+		waiting.State = Behind
+		holder.State = Lost
+		require.Regexp(t, "^member 1 waits for the permit .* member 2 holds .*Wait while member 2 copies", judged(g)[0].String())
+
+		holder.State = Down
+		holder.Facts = nil
+		holder.Address = "host:2"
+		require.Regexp(t, "member 2 holds .*Start diskvd at host:2.* member replace 2 NEW_ADDRESS$", judged(g)[0].String())
+	}
+}
+
+func TestALostMajorityAsksEveryMemberForItsData(t *testing.T) {
+	g := serving("", "", "")
+	g.Serving = false
+	g.Leader = nil
+	for id, state := range []State{Waiting, Lost, Lost} {
+		g.Members[id].State = state
+	}
+	f := judged(g)[0]
+	require.Regexp(t, "diskvlog survivor names. Run it at every member.*quarantine", f.Next)
+	require.NotContains(t, f.Next, "member 0")
+	require.Contains(t, f.Steps, "diskvlog survivor member-0.json member-1.json member-2.json")
 }
 
 func FuzzInfo(f *testing.F) {

@@ -168,36 +168,32 @@ const lostMajorityPage = "docs/troubleshooting.md#a-lost-majority"
 func (j *judge) lostMajority(lost []*Member) {
 	f := j.find(groupDown, j.subject(lost, "lost its disk", "lost their disks")+", and the others are not a majority, so the group needs manual recovery",
 		"First try to bring a lost disk back, and restart its member.\n")
-	survivors := j.those(func(m *Member) bool { return m.Facts != nil && m.counts() && m.State != Lost && m.State != Forming })
+	hasSurvivor := len(j.those(func(m *Member) bool { return m.Facts != nil && m.counts() && m.State != Lost && m.State != Forming })) > 0
 	if lost[0].inPod() {
-		recoverPods(f, lost[0], len(survivors) > 0)
+		recoverPods(f, lost[0], hasSurvivor)
 		return
 	}
-	if len(survivors) == 0 {
-		f.Next += "Otherwise use the quarantined files or a backup: see " + lostMajorityPage + "."
+	if !hasSurvivor {
+		f.Next += "Otherwise use a backup, or the quarantined files that diskvlog survivor finds at the members: see " + lostMajorityPage + "."
 		return
 	}
-	first := survivors[0]
-	whose, where, dir := fmt.Sprint("member ", first.ID), first.Address, input.ShellWord(first.Dir)
-	if len(survivors) > 1 {
-		whose, where, dir = "the member that diskvlog survivor names", "the member that it names", "DIR"
-		f.Steps = survivorSteps(survivors)
-	}
-	f.Next += fmt.Sprintf("As the last resort, stop the group, and begin a new one with the data of %s. That can lose the newest writes: see %s.", whose, lostMajorityPage)
-	f.Steps = append(f.Steps,
-		"# at "+where+"; then copy the file new-group.snap to the others",
-		"diskvlog recover --force-new-group --dir "+dir+" --out new-group.snap",
+	f.Next += "As the last resort, stop the group, and begin a new one with the data that diskvlog survivor names. Run it at every member," +
+		" because one that lost its disk may have the newest writes in its quarantine. That can still lose writes: see " + lostMajorityPage + "."
+	f.Steps = append(survivorSteps(j.those(func(m *Member) bool { return m.Facts != nil })),
+		"# at the member that it names, with --quarantined if it says so; then copy the file new-group.snap to the others",
+		"diskvlog recover --force-new-group --dir DIR --out new-group.snap",
 		"# at each voter, numbered from 0; then start them all with the same --peers, without --join",
 		"diskvlog recover --install new-group.snap --dir DIR --index NUMBER",
 	)
 }
 
-// survivorSteps returns the commands that choose among survivors. Their reports cannot, because the longest log may be stale.
-func survivorSteps(survivors []*Member) (steps []string) {
+// survivorSteps returns the commands that choose the best data of some members. Their reports cannot, because
+// the longest log may be stale, and a quarantine may have more than any log.
+func survivorSteps(members []*Member) (steps []string) {
 	choose := "diskvlog survivor"
-	for _, m := range survivors {
+	for _, m := range members {
 		file := fmt.Sprintf("member-%d.json", m.ID)
-		steps = append(steps, "# at "+m.Address, "diskvlog survivor "+input.ShellWord(m.Dir)+" --out "+file)
+		steps = append(steps, "# at "+m.Address, "diskvlog survivor "+input.ShellWord(cmp.Or(m.Dir, "DIR"))+" --out "+file)
 		choose += " " + file
 	}
 	return append(steps, "# on any machine, with copies of those files", choose)

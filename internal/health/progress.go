@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strconv"
 	"time"
 
 	"diskv/internal/anysort"
@@ -24,6 +25,7 @@ type Progress struct {
 	Behind       map[int]string
 	Stalled      map[int]string // their disks take no writes
 	CopyProblems map[int]string
+	AwaitsPermit map[int]string // the id of the member that has the permit
 }
 
 func (r *reader) progress() Progress {
@@ -31,6 +33,7 @@ func (r *reader) progress() Progress {
 		DiskError: r.text("disk_error"),
 		CopyError: r.text("copy_error"), CopyLacks: r.number("copy_lacking_bytes"), FitsInPlace: r.flag("copy_fits_in_place"),
 		Behind: r.ofPlaces("_behind"), Stalled: r.ofPlaces("_stalled"), CopyProblems: r.ofPlaces("_copy_problem"),
+		AwaitsPermit: r.ofPlaces("_awaits_permit_of"),
 	}
 }
 
@@ -88,6 +91,35 @@ func (j *judge) progress(m *Member) {
 		j.findAt(m, j.weigh(copyFails), cannotCopy, "Free "+free)
 	case p.CopyError != "":
 		j.findAt(m, j.weigh(copyFails), "cannot copy the data of its group", "Check the disk of "+m.place()+". It keeps trying. "+stopNobody).Detail = p.CopyError
+	}
+}
+
+// permits explains the members that cannot give up their data, because another one has the only permit.
+func (j *judge) permits() {
+	if j.Leader == nil || j.Leader.Facts == nil {
+		return
+	}
+	waiting := j.Leader.Facts.Progress.AwaitsPermit
+	for _, id := range anysort.Keys(waiting) {
+		holderID, err := strconv.Atoi(waiting[id])
+		if err != nil {
+			continue
+		}
+		m, holder := j.member(id), j.member(holderID)
+		if m.active() { // it only wants to delete its quarantine, and a low disk has its own finding
+			continue
+		}
+		does := fmt.Sprintf("waits for the permit to give up its data, which member %d holds until it votes again", holderID)
+		f := j.findAt(m, j.weigh(copyFails), does, fmt.Sprintf("Wait while member %d copies the data, or fix what keeps it from that. %s", holderID, stopNobody))
+		if holder.State != Down {
+			continue
+		}
+		f.Next = "Start diskvd at " + holder.Address + ". If that machine is gone for good, give its place to a new one:"
+		f.Command = j.ctl("member replace %d NEW_ADDRESS", holderID)
+		if holder.inPod() {
+			f.Next = "Bring the pod " + holder.pod().Name + " back. If its node or its volume is gone for good, give it a new volume:"
+			f.Command = holder.pod().Command("replace " + holder.pod().Name)
+		}
 	}
 }
 

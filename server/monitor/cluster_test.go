@@ -133,14 +133,16 @@ func TestEveryMemberNamesTheStateAndTheNextStep(t *testing.T) {
 		{plain("Lf!"), health.AtRisk, 0, "diskvd --join 1:0 --listen 1:2"},
 		{plain("Lfd"), health.Maintenance, 1, "member undrain 2"},
 		{plain("w--jj"), health.Unavailable, 0, "Start diskvd at 1:1 and 1:2."},
-		{plain("wrrj"), health.Unavailable, 0, "--force-new-group --dir '/my data/0'"},
+		{plain("wrrj"), health.Unavailable, 0, "member-2.json member-3.json # at the member that it names, with --quarantined if it says so; " +
+			"then copy the file new-group.snap to the others diskvlog recover --force-new-group --dir DIR"},
 		{with(plain("Lff"), "1:1", func(r *memberReport) { r.Members[2].DiskLostAt = 60 }), health.Healthy, 1, "Member 2 lost its disk on 1970-01-01 at 00:01"},
 		{sharded("Lff", "fLf", "f  Lfj"), health.Changing, 1, "Group 2 grows from 3 to 4"},
 		{plain("L--"), health.Unavailable, 0, "Start diskvd at 1:1 and 1:2"},
 		{plain("www"), health.Unavailable, 0, "An election"},
 		{plain("wr-"), health.Unavailable, 0, "member 1 lost its disk. Start diskvd at 1:2"},
 		{plain("w-rrr"), health.Unavailable, 0, "Start diskvd at 1:1"},
-		{plain("wrrwr"), health.Unavailable, 0, "diskvlog survivor member-0.json member-3.json # at the member that it names; " +
+		{plain("wrrwr"), health.Unavailable, 0, "diskvlog survivor member-0.json member-1.json member-2.json member-3.json member-4.json" +
+			" # at the member that it names, with --quarantined if it says so; " +
 			"then copy the file new-group.snap to the others diskvlog recover --force-new-group --dir DIR"},
 		{plain("rrr"), health.Unavailable, 0, "backup"},
 		{plain("eee"), health.Unavailable, 0, "diskvctl init 1:0"},

@@ -135,7 +135,7 @@ func TestStatusPageOfAGroupThatHasStopped(t *testing.T) {
 	for _, p := range pages {
 		p.awaitText("#summary", "The group cannot serve requests.")
 		p.awaitText("#findings", "Members 1 and 2 of the group lost their disks")
-		p.awaitText("#findings", "--force-new-group --dir "+g.Members[0].Dir)
+		p.awaitText("#findings", "diskvlog survivor "+g.Members[0].Dir)
 		p.awaitText("#groups", "disk lost")
 		p.await("document.title === 'Unavailable · diskv'")
 		p.requireFit()
