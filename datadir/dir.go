@@ -61,6 +61,7 @@ type Dir struct {
 	place    *Place           // see ReadPlace
 	made     bool             // this start created the directory
 	reserved bool             // RESERVE exists
+	unreadID error            // of the read of IDENTITY, if id is only a guess
 
 	small       smallFiles
 	newest      newestSnapshot

@@ -47,6 +47,15 @@ func (d *Dir) discard(dir string) error {
 	return vfs.RemoveAll(d.fs, dir)
 }
 
+// Replaceable returns the size of all files that a copy from the group can replace, with those of an unfinished copy.
+func (d *Dir) Replaceable() int64 {
+	bytes := d.bytesBelow(d.LogPath()) + d.bytesBelow(d.snapshotPath())
+	for _, path := range d.discardable() {
+		bytes += d.bytesBelow(path)
+	}
+	return bytes
+}
+
 // checkRoomForCopy returns a [*diskspace.Shortage] if a copy from the leader needs more bytes than are free.
 func (d *Dir) checkRoomForCopy(needed int64) error {
 	free, err := d.Free()

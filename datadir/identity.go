@@ -16,15 +16,18 @@ import (
 )
 
 // identify reads IDENTITY, or formats the directory. A member of a larger group with a
-// missing or damaged IDENTITY has lost its disk.
+// missing or damaged IDENTITY has lost its disk. With an unreadable one it asks its group first.
 func (d *Dir) identify() error {
-	b, err := vfs.ReadFile(d.fs, d.identityPath())
+	b, err := d.readPatiently(d.identityPath())
 	old, isOld := legacy.DecodeIdentity(b)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		if err := d.format(); err != nil {
 			return err
 		}
+	case unreadable(err) && d.hasPeers():
+		d.guessIdentity(err)
+		return nil
 	case unreadable(err):
 		return fmt.Errorf("read identity: %w; nothing was changed: start again when the storage works, or see docs/troubleshooting.md#a-bad-sector", err)
 	case err != nil:

@@ -24,6 +24,10 @@ import (
 // group treats the disk as lost, and recovers everything from the other members.
 // If the disk fails to read it, the replica of such a member has [replica.Config.Unreadable], and no log.
 func (d *Dir) Load() (*replica.Replica, *wal.Log, error) {
+	if d.unreadID != nil {
+		r, err := d.loadUnreadable(d.unreadID)
+		return r, nil, err
+	}
 	r, log, err := d.loadPatiently()
 	switch {
 	case unreadable(err) && d.hasPeers() && d.id.HasLog():

@@ -8,7 +8,9 @@ import (
 
 	"diskv/internal/cold"
 	"diskv/internal/vfs"
+	"diskv/paxos"
 	"diskv/replica"
+	"diskv/snapshot"
 	"diskv/wal"
 )
 
@@ -53,13 +55,31 @@ func (d *Dir) loadUpToDamage() (*replica.Replica, *wal.Log, error) {
 	return r, log, err
 }
 
-// readPeers returns the content of PEERS. That file holds no vote, so an unreadable one counts as empty, like a damaged one.
-func (d *Dir) readPeers() ([]byte, error) {
-	content, err := vfs.ReadFile(d.fs, d.peersPath())
+// readPatiently returns the content of a small file. It repeats a failed read once.
+func (d *Dir) readPatiently(path string) ([]byte, error) {
+	content, err := vfs.ReadFile(d.fs, path)
 	if unreadable(err) {
 		time.Sleep(rereadPause)
-		content, err = vfs.ReadFile(d.fs, d.peersPath())
+		return vfs.ReadFile(d.fs, path)
 	}
+	return content, err
+}
+
+// guessIdentity takes the identity from the options and the other files, because IDENTITY is unreadable. The guess has no
+// nonce, and never reaches the disk. The cluster of a snapshot keeps a wrong --peers from asking another group.
+func (d *Dir) guessIdentity(cause error) {
+	d.unreadID = fmt.Errorf("read identity: %w", cause)
+	d.id = d.emptyIdentity()
+	d.id.Incarnation = paxos.Incarnation{}
+	d.id.Boot = 1 // the number of earlier starts is unknown
+	if newest, ok, _ := snapshot.Newest(d.fs, d.snapshotPath()); ok && d.id.Cluster == 0 {
+		d.id.Cluster = paxos.ClusterID(newest.Header.Cluster)
+	}
+}
+
+// readPeers returns the content of PEERS. That file holds no vote, so an unreadable one counts as empty, like a damaged one.
+func (d *Dir) readPeers() ([]byte, error) {
+	content, err := d.readPatiently(d.peersPath())
 	if unreadable(err) {
 		d.o.Logger.Warn("the disk cannot read a file that the member can do without: check the disk", "error", err)
 		return nil, nil
@@ -78,6 +98,12 @@ func (d *Dir) loadUnreadable(cause error) (*replica.Replica, error) {
 // ResetIfUnreadable reads the directory once more, and calls [Dir.Reset] if the disk still fails. It follows a
 // [replica.UnreadableError] by which the group can spare the disk. The next start reports any other error.
 func (d *Dir) ResetIfUnreadable() error {
+	if d.unreadID != nil {
+		if _, err := vfs.ReadFile(d.fs, d.identityPath()); !unreadable(err) {
+			return nil
+		}
+		return d.Reset(d.unreadID.Error())
+	}
 	_, log, err := d.loadUpToDamage()
 	defer d.values.Close()
 	if unreadable(err) {

@@ -394,7 +394,13 @@ func (c *Core) catchUpTime(bytes int) time.Duration {
 const maxStall = 3
 
 func (c *Core) sendEntries(id ReplicaID, p *progress) {
-	if p.busy || c.spares(id) {
+	if p.busy {
+		return
+	}
+	if c.spares(id) || c.startsAnew(id) {
+		if p.next < c.logStart {
+			c.needSnapshot(id, p)
+		}
 		return
 	}
 	if c.postponesEntries(p) {
@@ -419,9 +425,16 @@ func (c *Core) sendEntries(id ReplicaID, p *progress) {
 			c.reading[id] = LogRead{For: id, From: p.next, Through: c.window.first - 1, Limit: c.cfg.MessageBytes}
 			c.out.LogReads = append(c.out.LogReads, c.reading[id])
 		default:
-			p.snapshot = true
-			c.out.NeedSnapshot = append(c.out.NeedSnapshot, id)
+			c.needSnapshot(id, p)
 		}
+	}
+}
+
+// needSnapshot requests a snapshot for a member, unless one is on its way.
+func (c *Core) needSnapshot(id ReplicaID, p *progress) {
+	if !p.snapshot {
+		p.snapshot = true
+		c.out.NeedSnapshot = append(c.out.NeedSnapshot, id)
 	}
 }
 

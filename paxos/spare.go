@@ -1,8 +1,9 @@
 package paxos
 
 // Spare tells a leader whether to spare the disk of a member. A spared member
-// gets entries only while too few other members answer for a quorum. It remains
-// a voter, receives heartbeats, and catches up later.
+// gets entries only while too few other members can vote for a quorum. It remains
+// a voter, and receives heartbeats. It gets a snapshot when the log that it lacks
+// is gone, because a snapshot replaces its files, and may free its disk.
 func (c *Core) Spare(id ReplicaID, spare bool) { c.lead.peers[id].spared = spare }
 
 // spares reports whether a member currently gets no entries.
@@ -11,6 +12,15 @@ func (c *Core) spares(id ReplicaID) bool {
 		return false
 	}
 	return c.majority(true, func(_ ReplicaID, p *progress) bool {
-		return !p.spared && !p.learner && c.now-p.votedAt < c.cfg.ElectionTimeout
+		takesEntries := !p.spared && !p.learner && !p.snapshot
+		return takesEntries && c.now-p.votedAt < c.cfg.ElectionTimeout
 	})
+}
+
+// startsAnew reports whether a member has given up its data with the permit, and lacks the newest dropped slots. It gets a
+// snapshot even if those are still in memory. They would repeat the growth for which its disk may have been too small.
+func (c *Core) startsAnew(id ReplicaID) bool {
+	p := &c.lead.peers[id]
+	hasPermit := c.permit.Slot != 0 && c.permit.Member == id
+	return hasPermit && p.learner && p.next < c.logStart
 }

@@ -19,6 +19,7 @@ type account struct {
 	machine *machine
 
 	free, least int64 // as measured, and --min-free-bytes
+	used        int64 // by this member's files; known only while the disk is low
 	reserved    int64
 	written     int64 // total of the value files at that time
 	fall        int64 // the largest recent loss of free space between two measurements
@@ -41,7 +42,7 @@ func (a *account) measure(m Resources, values cold.Machine, released int64) (ava
 	if free != a.free && free != 0 {
 		a.fall = max(a.free-free, a.fall/8*7)
 	}
-	*a = account{opts: a.opts, machine: a.machine, free: free, least: int64(m.LeastDisk), fall: a.fall}
+	*a = account{opts: a.opts, machine: a.machine, free: free, least: int64(m.LeastDisk), used: int64(m.UsedDisk), fall: a.fall}
 	if values != nil && values.Active() {
 		s := values.Stats()
 		a.written = s.Spilled + s.Cleaned
@@ -57,6 +58,12 @@ func (a *account) measure(m Resources, values cold.Machine, released int64) (ava
 
 // has reports whether the disk would not be low after some more bytes.
 func (a *account) has(bytes int64) bool { return a.free == 0 || a.free-a.reserved-bytes >= a.least }
+
+// hasInPlace reports whether the disk would not be low with a copy of some size in place of this member's files.
+// The jobs that free space need no more than the size of the data.
+func (a *account) hasInPlace(bytes int64) bool {
+	return a.free+a.used-bytes-min(a.reserved, bytes) >= a.least
+}
 
 func (a *account) low() bool     { return !a.has(0) }
 func (a *account) crowded() bool { return !a.has(crowdedMargin * a.opts.SnapshotMinBytes) }

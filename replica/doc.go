@@ -32,6 +32,32 @@
 // outbox. No part sees the Replica. A write passes the sender (submit.go), the leader's intake, its
 // proposals and the core, and every member applies it in turns (turn.go). A read passes the stages in reads.go.
 //
+// # The ways to lose a disk
+//
+// A member that loses its disk moves its files into quarantine, and votes again only as a new incarnation. So a loss never
+// overrules a chosen slot, but too many losses stop the group. Data that may be sound therefore goes only with the group's
+// permit. A damaged value is no lost disk, and neither are damaged files that a running member can write again.
+//
+//	cause                              decided in       why that is safe
+//	---------------------------------  ---------------  ----------------------------------------------------------------
+//	the directory is empty             forming.go       nothing is left to give up; only a member with a leader says so
+//	IDENTITY, the log or the snapshot  package datadir  the member cannot know its votes, so it has no choice
+//	  is missing or has wrong bytes
+//	damaged files, and a state that    healing.go       neither the files nor the memory are a copy of the data
+//	  a majority contradicts
+//	an old copy of the disk            peers.go, paxos  a peer or a chosen Rejoin proves that it has forgotten votes
+//	an old copy of a single node       old_copy.go      its log ends before the group grew; otherwise it keeps its files
+//	restored again after a start       forming.go       its group has run with another disk, and the backup still exists
+//	no space for a copy                permission.go    the permit: a quorum of other holders has each slot with its vote
+//	the disk cannot read IDENTITY,     unreadable.go    the permit, which begins after the member's last vote
+//	  the log or the snapshot
+//	the same, with two voters          unreadable.go    the partner was in every quorum, and neither lags nor copies
+//	the same, below level 0.5          unreadable.go    a quorum of others has a leader, and neither lags nor copies
+//
+// A member deletes its quarantine only with a permit too.
+//
+// # Use
+//
 // A Replica is not safe for concurrent use. It starts no goroutine, except for the coroutine
 // of [Options.PauseWork].
 //

@@ -311,17 +311,24 @@ func (r *Replica) onFormHello(e paxos.Envelope, m paxos.FormHello) {
 	}
 	r.core.NotLeading(e.From)
 	r.updateRole()
-	r.hearEmptyPartner(e)
+	unread := isUnreadable(&e, m)
+	if !unread {
+		r.hearEmptyPartner(e)
+	}
 	// The reply has the incarnations of all disks. A member that finds its
 	// nonce there is only late. Otherwise it has lost its disk. A
 	// recovering member does not reply, because it only knows reports of
 	// others.
-	if r.id.Phase == PhaseMember {
-		r.sendNotice(paxos.Only(e.From))
-		r.out.send(e.From, paxos.FormGenesis{
-			Size: uint8(r.id.Size), Service: r.id.Service, Led: r.hasLeader, Vector: r.core.Incarnations(),
-		})
+	if r.id.Phase != PhaseMember {
+		return
 	}
+	r.sendNotice(paxos.Only(e.From))
+	if unread && !vouches(r.ownStanding(), r.core, r.pace.leaderCommit) {
+		return
+	}
+	r.out.send(e.From, paxos.FormGenesis{
+		Size: uint8(r.id.Size), Service: r.id.Service, Led: r.hasLeader, Vector: r.core.Incarnations(),
+	})
 }
 
 // IdentityStored reports that the Identity of an Output is durable.

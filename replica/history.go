@@ -45,7 +45,11 @@ func (r *Replica) Doubted() (s paxos.Slot) {
 		s = r.core.Applied()
 	}
 	for i := range r.Members().All().All() {
-		s = max(s, r.reports.of[i].Reload)
+		asked := r.reports.of[i].Reload
+		onlyBehind := r.reports.lacksRoom(i) && r.standings.of[i].known && r.standings.of[i].Copies.Applied < asked // see lowDisk
+		if !onlyBehind {
+			s = max(s, asked)
+		}
 	}
 	return s
 }

@@ -71,7 +71,7 @@ func (r *Replica) SnapshotWritten(offset int64, loaded *LoadedSnapshot, err erro
 	switch {
 	case errors.Is(err, release.ErrOther): // the process ends
 	case err != nil:
-		r.download.Fail(r.transferFacts(), err)
+		r.download.Fail(r.transferFacts(), r.lowDisk.withoutFutileDiscard(r.now.Mono, err, r.Members().Voters))
 	case loaded == nil:
 		begun := r.download.Written(r.transferFacts(), offset)
 		if begun {

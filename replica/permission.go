@@ -8,11 +8,11 @@ import (
 	"diskv/paxos"
 )
 
-// The documented disk has no room for two copies of the data. So a member that needs a copy may have to give up its own
-// first, or the remains of a lost disk in its quarantine. Either may be the last copy of an acknowledged write, and no member can judge
-// that alone. It asks in each of its standings:
+// A member may have to give up data that can be sound: its log and snapshot to make room for a copy, the remains of a lost
+// disk in its quarantine, or files that its disk fails to read (unreadable.go). Each may be the last copy of an acknowledged
+// write, and no member can judge that alone. It asks in each of its standings:
 //
-//  1. The leader proposes a [paxos.Permit], if there is none, and the other sound voters are a quorum of all voters.
+//  1. The leader proposes a [paxos.Permit], if there is none, and the other holders are a quorum of all voters; see [othersHold].
 //  2. Once that is chosen, it answers each question with a permission, for as long as such a quorum holds the permit's slot.
 //  3. The member deletes its quarantine. If that is not enough, it declares its disk lost, which moves its data into
 //     quarantine, and asks again.
@@ -26,8 +26,8 @@ type permission struct {
 	rand *rand.Rand
 	out  *outbox
 
-	asked     uint64 // number of the last question, which alone counts; 0: none
-	withVotes bool
+	asked   uint64  // number of the last question, which alone counts; 0: none
+	subject discard // of that question
 
 	noticed      paxos.Slot // of the last permit for which the member has abstained
 	abstainUntil time.Duration
@@ -39,37 +39,59 @@ const abstention = 3 * memberReportInterval
 // gaveUp is the reason of a member that has given up its log.
 const gaveUp = "it gives up its outdated data with the group's permission, because the disk has no room for a second copy"
 
-// needsPermission reports whether a member should give up data, and whether that includes its votes. short is the failure of a
-// copy, or nil. crowded means that the quarantine takes space that the member needs for its daily work.
-func needsPermission(short *diskspace.Shortage, crowded bool) (needed, withVotes bool) {
-	if short == nil {
-		return crowded, false
+// discard is the data that a member needs to give up.
+type discard uint8
+
+const (
+	discardNothing discard = iota
+	discardQuarantine
+	discardLog // with its votes, and the snapshots
+)
+
+// discardForSpace returns what a member must give up for free disk space. short is the failure of its last copy, or nil.
+// flows means that the disk has accepted a later copy, and crowded that the quarantine takes space needed for daily work.
+func discardForSpace(short *diskspace.Shortage, flows, crowded bool) discard {
+	if short == nil || flows {
+		if crowded {
+			return discardQuarantine
+		}
+		return discardNothing
 	}
-	return short.Curable(), short.Curable() && short.Quarantined == 0
+	switch {
+	case !short.Curable():
+		return discardNothing
+	case short.Quarantined > 0:
+		return discardQuarantine
+	}
+	return discardLog
 }
 
 // ask draws the question for the next standing.
-func (p *permission) ask(short *diskspace.Shortage, crowded bool) (number uint64, withVotes bool) {
-	needed, withVotes := needsPermission(short, crowded)
+func (p *permission) ask(needed discard) (number uint64, withVotes bool) {
 	p.asked = 0
-	p.withVotes = withVotes
-	if needed {
+	p.subject = needed
+	if needed != discardNothing {
 		p.asked = p.rand.Uint64() | 1
 	}
-	return p.asked, p.withVotes
+	return p.asked, needed == discardLog
 }
 
-// review withdraws the last question if its reason has passed. A copy may arrive before the answer.
-func (p *permission) review(short *diskspace.Shortage, crowded bool) {
-	if needed, withVotes := needsPermission(short, crowded); !needed || withVotes != p.withVotes {
-		p.asked = 0
+// grants reports whether a permission lets the member give up what it needs to now. It must answer the last question, whose
+// reason must not have passed: a copy may begin or arrive before the answer. And a log must have no vote from the permit's slot on.
+func (p *permission) grants(m paxos.Permission, needed discard, lastVote paxos.Slot) bool {
+	if m.Ask == 0 || m.Ask != p.asked {
+		return false
 	}
+	if needed != p.subject {
+		return false
+	}
+	return needed != discardLog || lastVote < m.Slot // otherwise the leader ends this permit, and begins another one
 }
 
 // notice begins an abstention if some new entries have a permit for this member. It does so once for each permit,
 // because the group may need the member's vote again.
 func (p *permission) notice(now time.Duration, self paxos.ReplicaID, entries []paxos.Entry) {
-	if !p.withVotes {
+	if p.subject != discardLog {
 		return
 	}
 	for _, e := range entries {
@@ -84,18 +106,19 @@ func (p *permission) notice(now time.Duration, self paxos.ReplicaID, entries []p
 }
 
 // abstains reports whether the member ignores new entries, as if the network had lost them.
-func (p *permission) abstains(now time.Duration) bool { return p.withVotes && now < p.abstainUntil }
+func (p *permission) abstains(now time.Duration) bool {
+	return p.subject == discardLog && now < p.abstainUntil
+}
 
-// use gives up the data that the last question has named.
-func (p *permission) use(m paxos.Permission, core *paxos.Core) {
-	if m.Ask != p.asked || m.Ask == 0 {
+// use gives up data for free disk space, if a permission grants that.
+func (p *permission) use(m paxos.Permission, needed discard, core *paxos.Core) {
+	if !p.grants(m, needed, lastVote(core)) {
 		return
 	}
 	p.asked = 0
 	switch {
-	case !p.withVotes:
+	case needed == discardQuarantine:
 		p.out.DiscardQuarantine = true
-	case lastVote(core) >= m.Slot: // the leader ends this permit, and begins another one
 	case core.Recovering():
 		p.out.Lost = gaveUp
 	default:
@@ -141,13 +164,19 @@ func permitIsOver(core *paxos.Core, p paxos.Permit, holder paxos.Standing) bool 
 	return voted >= p.Slot && holder.Ask == 0
 }
 
-// othersHold reports whether the voters without one member are a quorum that is sound, up to date, and has voted in a slot.
+// othersHold reports whether the voters without one member have a quorum of holders. A holder is up to date, has voted in
+// a slot, and has a standing that passes [holdsData].
 func othersHold(now time.Duration, core *paxos.Core, s *standings, member paxos.ReplicaID, slot paxos.Slot) bool {
 	m := core.Members()
 	holders := core.Current().Without(member).Where(func(id paxos.ReplicaID) bool {
 		voted, _ := core.Match(id)
-		standing := s.recent(now, id)
-		return voted >= slot && standing.Sound && !standing.Stalled
+		return voted >= slot && holdsData(s.recent(now, id))
 	})
 	return m.Leaving == 0 && m.Voters.Majority(holders)
+}
+
+// holdsData reports whether the sender of a standing has sound data on a working disk, and takes no copy.
+func holdsData(m paxos.Standing) bool {
+	copies := m.Copies.Receiving.Slot != 0
+	return m.Sound && !m.Stalled && !copies
 }

@@ -107,12 +107,14 @@ func TestAPermissionAfterTheCopyHasNoEffect(t *testing.T) {
 		m.shortage = &short
 		g.run(3 * time.Second)
 		m.shortage = nil
+		question, answer := m.r.permission, late
 		for i := 0; m.r.Status().CopyError != nil || m.r.Receiving(); i++ {
 			require.Less(t, i, 5000)
 			g.run(time.Millisecond)
 		}
-		require.Equal(t, m.r.permission.asked, late.Message.(paxos.Permission).Ask, "it answers the last question")
-		m.r.Receive(late)
+		m.r.permission = question // as if the copy had ended before the next standing
+		require.Equal(t, m.r.permission.asked, answer.Message.(paxos.Permission).Ask, "it answers the last question")
+		m.r.Receive(answer)
 		g.filter = nil
 		g.run(5 * time.Second)
 		require.Empty(t, m.lost)
@@ -241,6 +243,15 @@ func TestAMemberKeepsItsDataWithoutPermission(t *testing.T) {
 	}
 }
 
+func TestAMemberThatCopiesIsNoHolder(t *testing.T) {
+	g := smallLogs(t, 3)
+	leader, asking, other := g.leader().r, g.followers()[0], g.followers()[1]
+	g.run(2 * time.Second)
+	require.True(t, othersHold(leader.now.Mono, leader.core, &leader.standings, asking.index, 0))
+	leader.standings.of[other.index].Copies.Receiving.Slot = 9
+	require.False(t, othersHold(leader.now.Mono, leader.core, &leader.standings, asking.index, 0))
+}
+
 func TestNoPermitBelowItsLevel(t *testing.T) {
 	g := newRig(t, 3, Options{SnapshotMinBytes: 1000, WindowBytes: 1})
 	for _, m := range g.members {
@@ -263,9 +274,9 @@ func TestNoPermitBelowItsLevel(t *testing.T) {
 func TestALatePermissionIsVoid(t *testing.T) {
 	g := smallLogs(t, 3)
 	m := g.followers()[0]
-	ask, _ := m.r.permission.ask(&diskspace.Shortage{Lacking: 1, Own: 1}, false)
-	m.r.permission.use(paxos.Permission{Ask: ask + 2, Slot: m.r.core.Last() + 1}, m.r.core)
-	m.r.permission.use(paxos.Permission{Ask: ask, Slot: m.r.core.Last()}, m.r.core)
+	ask, _ := m.r.permission.ask(discardLog)
+	m.r.permission.use(paxos.Permission{Ask: ask + 2, Slot: m.r.core.Last() + 1}, discardLog, m.r.core)
+	m.r.permission.use(paxos.Permission{Ask: ask, Slot: m.r.core.Last()}, discardLog, m.r.core)
 	m.carryOut()
 	require.Empty(t, m.lost)
 }

@@ -42,9 +42,7 @@ func (r *Replica) Receive(e paxos.Envelope) {
 		r.roster.record(r.now.Mono, &e, r.id.Phase == PhaseMember && !r.isDiskOf(e))
 	}
 	if r.unreadable.active() {
-		if e.Cluster == r.id.Cluster {
-			r.unreadable.hear(r.now.Mono, &e)
-		}
+		r.unreadable.hear(r.now.Mono, &e)
 		return
 	}
 	switch m := e.Message.(type) {
@@ -86,10 +84,7 @@ func (r *Replica) Receive(e paxos.Envelope) {
 	case paxos.Standing:
 		r.onStanding(e.From, m)
 	case paxos.Permission:
-		r.permission.review(r.spaceProblems())
-		if !r.download.Flows() { // the disk may have room by now
-			r.permission.use(m, r.core)
-		}
+		r.permission.use(m, r.neededDiscard(), r.core)
 	case paxos.ReceiptRequest:
 		r.onReceiptRequest(e.From, m)
 	case paxos.Receipt:

@@ -44,8 +44,8 @@ type Config struct {
 	// StopReplayAt is the first slot that Replay leaves for the time after Start; 0: none. A driver sets it when an earlier
 	// replay has failed in that slot for a damaged value, and the member has peers.
 	StopReplayAt paxos.Slot
-	// Unreadable is the error with which the disk has failed to give the log or the snapshot. The replica then has no
-	// data, only asks its group, and ends with an [*UnreadableError] in [Output.Outdated].
+	// Unreadable is the error with which the disk has failed to give IDENTITY, the log or the snapshot. The replica then has no
+	// data, only asks its group, and ends with an [*UnreadableError] in [Output.Outdated]. Its Identity may lack the nonce and the cluster.
 	Unreadable error
 	// Rand is the only source of random numbers.
 	Rand *rand.Rand
@@ -110,6 +110,7 @@ type Replica struct {
 	keptLog    keptLog
 	disk       diskWatch
 	permission permission
+	lowDisk    lowDisk
 	undo       undo
 	healing    healing
 	values     values
@@ -134,6 +135,9 @@ type Replica struct {
 // log.
 func New(cfg Config) (*Replica, error) {
 	cfg.setDefaults()
+	if cfg.Unreadable != nil {
+		cfg.Identity = cfg.Identity.withoutData()
+	}
 	if err := cfg.Identity.valid(); err != nil {
 		return nil, fmt.Errorf("identity: %w", err)
 	}
@@ -141,10 +145,7 @@ func New(cfg Config) (*Replica, error) {
 		opts: cfg.Options, id: cfg.Identity, rand: cfg.Rand, machine: resolve(cfg.Machine),
 		oldCopy: oldCopy{listen: cfg.ListenAtStart, grown: cfg.Joined},
 	}
-	if cfg.Unreadable != nil {
-		r.id = r.id.withoutData()
-		r.unreadable.cause = cfg.Unreadable
-	}
+	r.unreadable = unreadable{cause: cfg.Unreadable, cluster: r.id.Cluster, permission: &r.permission}
 	r.connectParts()
 	r.values.stop.at = cfg.StopReplayAt
 	r.snapshots.newest, r.snapshots.data, r.undo.gapless = cfg.Snapshot, r.machine.snapshotBytes(), cfg.Snapshot.Slot
@@ -204,6 +205,7 @@ func (r *Replica) connectParts() {
 	r.download = transfer.NewReceiver(r.out.forTransfers())
 	r.keptLog = keptLog{snapshots: &r.snapshots, standings: &r.standings, ruler: &r.undo.log, account: &r.account, transfers: &r.transfers}
 	r.permission = permission{rand: r.rand, out: &r.out}
+	r.lowDisk = lowDisk{account: &r.account, reports: &r.reports, snapshots: &r.snapshots}
 	r.memory = memory{machine: &r.machine, reports: &r.reports, level: &r.levels.group}
 	r.levels = levels{opts: &r.opts, self: &r.id, clock: &r.clock, reports: &r.reports, out: &r.out}
 	r.profiles = profiles{self: r.id.Index, resources: &r.reports.resources, out: &r.out}
@@ -303,7 +305,7 @@ func (r *Replica) Start(now Time) {
 		r.updateRole()
 		return
 	}
-	r.unreadable.since = now.Mono
+	r.unreadable.start(now.Mono)
 	r.form.start(now.Mono)
 	r.tickForming()
 }

@@ -16,6 +16,7 @@ const memberReportTimeout = 5 * memberReportInterval
 type Resources struct {
 	FreeDisk    uint64 // bytes that the data directory can still take; 0: not known
 	LeastDisk   uint64 // --min-free-bytes: a disk with less is low
+	UsedDisk    uint64 // bytes of the log, the snapshots, the value files and the quarantine; needed only while the disk is low
 	MemoryLimit uint64 // --max-memory in bytes
 	// EarlierMemoryLimit replaces MemoryLimit below feature level 0.3, so that the data stays small enough
 	// for a roll-back; 0: no difference. If it is the larger one, the data that it has admitted keeps its room afterwards.
@@ -83,6 +84,7 @@ func (r *Replica) LowDiskAfter(bytes uint64) (member paxos.ReplicaID, low bool) 
 func (r *Replica) SetResources(m Resources) {
 	m.FreeDisk = r.account.measure(m, r.values.machine, r.values.spills.Released)
 	r.reports.resources = m
+	r.lowDisk.measured(r.now.Mono)
 }
 
 // tickReports sends this member's report when it is due.
@@ -104,6 +106,7 @@ func (r *Replica) tickReports() {
 			r.core.Spare(id, r.reports.lacksRoom(id))
 		}
 	}
+	r.lowDisk.saveForOthers(r.now.Mono, r.others(), r.core.Applied(), r.values.spills.Released)
 	r.core.Unfit(r.unfit())
 	if r.exec.whole() { // for queries, which may see no batch after a snapshot
 		r.machine.limitWorkingMemory(r.workingMemory())
@@ -115,6 +118,9 @@ func (r *Replica) ownReport() paxos.Report {
 	var reloadFrom paxos.Slot
 	if l := r.digests.reload; l != nil {
 		reloadFrom = max(l.from, 1)
+	} else if r.hasLeader {
+		offered := r.standings.recent(r.now.Mono, r.leader).Copies.Offered
+		reloadFrom = r.lowDisk.wantedCopy(r.now.Mono, offered, r.core.Applied())
 	}
 	limit := r.memory.ownLimit(r.Members().Voters.Has(r.id.Index), r.clock.Applied() != 0)
 	return paxos.Report{Level: uint32(r.opts.Level), Clock: r.ownClock(), FreeDisk: m.FreeDisk, MemoryLimit: limit,

@@ -3,6 +3,7 @@ package replica
 import (
 	"bytes"
 	"crypto/sha256"
+	"errors"
 	"maps"
 	"math/rand/v2"
 	"slices"
@@ -76,6 +77,9 @@ type member struct {
 
 	shortage *diskspace.Shortage // fails each copy
 	discards int                 // of the quarantine
+
+	unreadable bool             // the next start cannot read the disk
+	unread     *UnreadableError // has ended such a start
 
 	level release.Level // supported by its release; zero: the present level
 
@@ -168,9 +172,14 @@ func (m *member) start() {
 	}
 	cfg.Machine.(*testMachine).cost = m.cost
 	cfg.Machine = m.rig.wrap(cfg.Machine.(*testMachine))
+	log := m.log
+	if m.unreadable {
+		cfg.Unreadable = errorString("input/output error")
+		log = nil
+	}
 	r, err := New(cfg)
 	require.NoError(t, err)
-	for _, rec := range m.log {
+	for _, rec := range log {
 		require.NoError(t, r.Replay(rec))
 	}
 	r.RestoreHolds(m.holds)
@@ -219,6 +228,7 @@ func (m *member) carryOut() {
 		m.discards++
 		m.shortage = nil
 	}
+	m.unread, _ = errors.AsType[*UnreadableError](out.Outdated)
 	m.forked += out.Forked
 	m.retired += out.Retired
 	if id := out.Identity; id != nil {

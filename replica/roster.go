@@ -44,7 +44,7 @@ func (ro *roster) record(now time.Duration, e *paxos.Envelope, replaced bool) {
 		if m.Recovering || replaced {
 			s.state = recovering
 		}
-		if isUnreadable(e, m) && !replaced {
+		if isUnreadable(e, m) && (!replaced || e.Incarnation.Nonce == unknownNonce) {
 			s.state = unread
 		}
 	case paxos.Progress, paxos.RejoinRequest:

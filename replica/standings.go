@@ -3,7 +3,6 @@ package replica
 import (
 	"time"
 
-	"diskv/internal/diskspace"
 	"diskv/internal/release"
 	"diskv/paxos"
 )
@@ -70,22 +69,16 @@ func (r *Replica) sendStanding() {
 	if !r.standings.inUse(r.levels.group) || r.others() == 0 {
 		return
 	}
-	now := r.now.Mono
-	m := paxos.Standing{
-		Kept:     max(r.standings.kept, r.snapshots.newest.Slot),
-		Sound:    r.sound(),
-		Stalled:  r.disk.fault(now) != nil,
-		LastVote: lastVote(r.core),
-		Copies:   r.ownCopies(),
-	}
-	m.Ask, m.WithVotes = r.permission.ask(r.spaceProblems())
+	m := r.ownStanding()
+	m.Ask, m.WithVotes = r.permission.ask(r.neededDiscard())
 	r.out.broadcast(r.others(), m)
 	r.onStanding(r.id.Index, m)
 }
 
-// spaceProblems returns the arguments of [needsPermission].
-func (r *Replica) spaceProblems() (short *diskspace.Shortage, crowded bool) {
-	return r.download.Shortage(r.now.Mono), r.reports.resources.Quarantined && r.account.crowded()
+// neededDiscard returns what this member must give up at present.
+func (r *Replica) neededDiscard() discard {
+	crowded := r.reports.resources.Quarantined && r.account.crowded()
+	return discardForSpace(r.download.Shortage(r.now.Mono), r.download.Flows(), crowded)
 }
 
 // hastenStanding lets the next tick send the reports, because the others need news about a copy.
@@ -100,11 +93,18 @@ func (r *Replica) sound() bool {
 	return !r.suspect() && !r.healing.active && r.values.stats.DamagedFiles == 0 && r.download.Err() == nil
 }
 
-func (r *Replica) ownCopies() paxos.Copies {
+// ownStanding returns the standing of this member, without a question.
+func (r *Replica) ownStanding() paxos.Standing {
 	f, in := r.transferFacts(), r.download.Progress(r.now.Mono)
-	return paxos.Copies{
-		Applied: f.Applied, Digest: r.digests.ofRecent(f.Applied), Offered: r.transfers.Offered(f), Sending: r.transfers.Sending(),
-		Receiving: in.Snapshot, Source: in.Source, Received: in.Bytes,
+	return paxos.Standing{
+		Kept:     max(r.standings.kept, r.snapshots.newest.Slot),
+		Sound:    r.sound(),
+		Stalled:  r.disk.fault(r.now.Mono) != nil,
+		LastVote: lastVote(r.core),
+		Copies: paxos.Copies{
+			Applied: f.Applied, Digest: r.digests.ofRecent(f.Applied), Offered: r.transfers.Offered(f), Sending: r.transfers.Sending(),
+			Receiving: in.Snapshot, Source: in.Source, Received: in.Bytes,
+		},
 	}
 }
 
@@ -121,7 +121,7 @@ func (r *Replica) onStanding(from paxos.ReplicaID, m paxos.Standing) {
 	switch {
 	case !given:
 	case from == r.id.Index:
-		r.permission.use(answer, r.core)
+		r.permission.use(answer, r.neededDiscard(), r.core)
 	default:
 		r.out.send(from, answer)
 	}

@@ -39,6 +39,8 @@ type Status struct {
 	CopyThroughput int64 // bytes per second, lately
 	// CopyError is the last error of such a copy, unless the member has made progress since.
 	CopyError error
+	// Permit names the one member that may give up its data.
+	Permit paxos.Permit
 	// DiskError says why the disk takes no writes: it hangs, or a probe has failed.
 	DiskError error
 	// Membership is the newest known one. The lists by index have an element for each free place
@@ -100,6 +102,8 @@ type MemberStatus struct {
 	Behind, Stalled bool
 	// CopyProblem says why this leader has given up several copies in a row.
 	CopyProblem string
+	// AsksForPermit means that it needs to give up data.
+	AsksForPermit bool
 }
 
 // Status describes the replica.
@@ -141,6 +145,7 @@ func (r *Replica) Status() Status {
 	s.Leader, s.HasLeader = r.core.LeaderID()
 	s.Ballot, s.Commit, s.Applied = r.core.Promised(), r.core.Commit(), r.core.Applied()
 	s.Begun, s.Last, s.LogStart = r.begun(), r.core.Last(), r.core.LogStart()
+	s.Permit = r.core.Permit()
 	s.Queued, s.Undecided = countCommands(r.proposals.queue), len(r.proposals.waiting)
 	if l, ok := r.core.ReadLease(); ok {
 		s.Lease = l
@@ -159,7 +164,9 @@ func (r *Replica) memberStatuses() []MemberStatus {
 		match, heard := r.core.Match(id)
 		out[id] = MemberStatus{Match: match, Silence: r.now.Mono - heard, Held: r.core.Held(id), Current: current.Has(id)}
 		out[id].Behind = id != r.id.Index && r.trail.lacks(r.core, id)
-		out[id].Stalled = r.standings.recent(r.now.Mono, id).Stalled
+		standing := r.standings.recent(r.now.Mono, id)
+		out[id].Stalled = standing.Stalled
+		out[id].AsksForPermit = standing.Ask != 0
 		if out[id].Behind {
 			out[id].CopyProblem = r.transfers.Problem(id)
 		}

@@ -2,25 +2,46 @@ package replica
 
 import (
 	"fmt"
+	"math"
 	"time"
 
 	"diskv/paxos"
 )
 
-// unreadable is the state of a member whose disk has failed to give its log or its snapshot at the start. That may be
-// a bad sector, which only a copy from the group cures. It may also be an outage of the storage of all members, and if
-// each one then gave its disk up, the group would end. So the member changes no file and casts no vote. It asks
-// the others with hellos, which only a voter with a loaded log answers, and then ends with an [*UnreadableError].
+// unreadable is the state of a member whose disk has failed to give its IDENTITY, its log or its snapshot at the start. That
+// may be a bad sector, which only a copy from the group cures. It may also be an outage of the storage, and the disk may have
+// one of the last two copies of a write. So the member changes no file and casts no vote. It asks whether the group can
+// spare its disk, and then ends with an [*UnreadableError].
 //
-// The group can spare the disk if a quorum of all voters without it answers. Of several such members, the last
-// to begin has thus heard a quorum that includes none of them. One of two needs only its partner, which was in every quorum.
+// It asks for a permit, like any member that gives up data (permission.go). It cannot read its last vote, and a permit
+// from an earlier process may be older than that. So it claims a vote in the slot of the first permit that it hears of.
+// The leader ends that one, and the next one is later than all its votes.
+//
+// A group of two and a group below level 0.5 have no permits. There the member counts the answers to its hellos, which only
+// a voter gives that neither lags nor copies; see [vouches]. It needs a quorum of all voters without itself. Of several such members,
+// the last to begin has thus heard a quorum that includes none of them. One of two needs only its partner, which was in every quorum.
 type unreadable struct {
-	cause   error // nil: the disk was readable
-	since   time.Duration
-	helloAt time.Duration
+	cause   error           // nil: the disk was readable
+	cluster paxos.ClusterID // 0: IDENTITY is unreadable, and no member has spoken yet
+
+	sparedFrom time.Duration // the end of the least wait
+	rereadAt   time.Duration
+	helloAt    time.Duration
+
+	// With permits.
+	hasStandings bool // the group has level 0.5
+	permission   *permission
+	question     paxos.Standing
+	askAt        time.Duration // of the next new question
+	permitted    bool
+
+	// Without them.
 	answers [paxos.MaxReplicas]heardGenesis
-	unsound paxos.Members // by their last standings
+	unfit   paxos.Members // by their last standings
 }
+
+// unknownNonce stands for the nonce in an unreadable IDENTITY. Any other one would tell the group that the disk is lost.
+const unknownNonce = math.MaxUint64
 
 // heardGenesis is a series of answers from a voter. A single one may be a late message of a disk that is lost by now.
 type heardGenesis struct {
@@ -35,7 +56,7 @@ func (h heardGenesis) counts(now time.Duration) bool {
 const (
 	// sparedAfter is the least wait. It lets a short outage pass, and the standings of all members arrive.
 	sparedAfter = 3 * time.Second
-	// rereadAfter is the wait in a group that cannot spare the disk.
+	// rereadAfter is the wait in a group that cannot spare the disk. The first permit renews it.
 	rereadAfter = 5 * time.Second
 	// A series of answers counts when it has lasted for answerSeries, and ends with a pause of answerPause.
 	answerSeries, answerPause = 2 * time.Second, 500 * time.Millisecond
@@ -55,6 +76,9 @@ func (e *UnreadableError) Error() string { return "unreadable disk: " + e.Cause.
 func (id Identity) withoutData() Identity {
 	id.Phase = PhaseRecovering
 	id.LogID = 0
+	if id.Incarnation.Nonce == 0 {
+		id.Incarnation.Nonce = unknownNonce
+	}
 	return id
 }
 
@@ -65,8 +89,28 @@ func isUnreadable(e *paxos.Envelope, m paxos.FormHello) bool {
 
 func (u *unreadable) active() bool { return u.cause != nil }
 
-// hear takes a message of the member's own cluster.
+// vouches reports whether a voter may answer the hello of such a member, and so count as a holder of its data. own is its
+// standing, and leaderCommit the highest commit index that it has heard of.
+func vouches(own paxos.Standing, core *paxos.Core, leaderCommit paxos.Slot) bool {
+	if core.Role() == paxos.Leader {
+		return holdsData(own) && core.MayChange() == nil // its commit index has passed the slots of earlier leaders
+	}
+	return holdsData(own) && core.Commit() >= leaderCommit
+}
+
+func (u *unreadable) start(now time.Duration) {
+	u.sparedFrom = now + sparedAfter
+	u.rereadAt = now + rereadAfter
+}
+
+// hear takes a message of another member.
 func (u *unreadable) hear(now time.Duration, e *paxos.Envelope) {
+	if u.cluster == 0 {
+		u.cluster = e.Cluster
+	}
+	if e.Cluster == 0 || e.Cluster != u.cluster {
+		return
+	}
 	switch m := e.Message.(type) {
 	case paxos.FormGenesis:
 		heard := &u.answers[e.From]
@@ -76,17 +120,41 @@ func (u *unreadable) hear(now time.Duration, e *paxos.Envelope) {
 		heard.until = now + answerPause
 		heard.led = m.Led
 	case paxos.Standing:
-		u.unsound = u.unsound.Without(e.From)
-		if !m.Sound || m.Stalled {
-			u.unsound = u.unsound.With(e.From)
+		u.hasStandings = true
+		u.unfit = u.unfit.Without(e.From)
+		if !holdsData(m) || m.Copies.Applied < m.Kept {
+			u.unfit = u.unfit.With(e.From)
 		}
+	case paxos.Permission:
+		u.onPermission(now, m)
 	}
+}
+
+func (u *unreadable) onPermission(now time.Duration, m paxos.Permission) {
+	if !u.permission.grants(m, discardLog, u.question.LastVote) {
+		return
+	}
+	if u.question.LastVote == 0 {
+		u.question.LastVote = m.Slot
+		u.rereadAt = now + rereadAfter
+		return
+	}
+	u.permitted = now >= u.sparedFrom // the leader answers again, if the quorum is still there
+}
+
+// usesPermit reports whether the group has permits.
+func (u *unreadable) usesPermit(m *paxos.Membership, self paxos.ReplicaID) bool {
+	_, ofTwo := m.Partner(self)
+	return u.hasStandings && !ofTwo
 }
 
 // spared reports whether the other voters can go on without this disk, and give it all data back.
 func (u *unreadable) spared(now time.Duration, m *paxos.Membership, self paxos.ReplicaID) bool {
-	sound := m.Voters.Without(self) &^ u.unsound
-	answering := sound.Where(func(id paxos.ReplicaID) bool { return u.answers[id].counts(now) })
+	if u.usesPermit(m, self) {
+		return u.permitted
+	}
+	fit := m.Voters.Without(self) &^ u.unfit
+	answering := fit.Where(func(id paxos.ReplicaID) bool { return u.answers[id].counts(now) })
 	if partner, ofTwo := m.Partner(self); ofTwo {
 		return answering.Has(partner)
 	}
@@ -96,19 +164,32 @@ func (u *unreadable) spared(now time.Duration, m *paxos.Membership, self paxos.R
 
 // tick asks the other members. It returns an error when the wait is over.
 func (u *unreadable) tick(now time.Duration, m *paxos.Membership, out *outbox) error {
-	self := out.self
 	if now >= u.helloAt {
 		u.helloAt = now + helloInterval
-		hello := paxos.FormHello{Size: uint8(self.Size), Service: self.Service, Recovering: true, Echo: self.Incarnation.Nonce}
-		for id := range m.All().Without(self.Index).All() {
-			out.sendAs(0, id, hello)
-		}
+		u.ask(now, m, out)
 	}
-	spared := now >= u.since+sparedAfter && u.spared(now, m, self.Index)
-	if !spared && now < u.since+rereadAfter {
+	spared := now >= u.sparedFrom && u.spared(now, m, out.self.Index)
+	if !spared && now < u.rereadAt {
 		return nil
 	}
 	return &UnreadableError{Cause: u.cause, Spared: spared}
+}
+
+// ask sends a hello, and the question for a permit if the group has them. The hello also tells everybody the state of this disk.
+func (u *unreadable) ask(now time.Duration, m *paxos.Membership, out *outbox) {
+	self := out.self
+	usesPermit := u.usesPermit(m, self.Index)
+	if usesPermit && now >= u.askAt {
+		u.askAt = now + memberReportInterval
+		u.question.Ask, u.question.WithVotes = u.permission.ask(discardLog)
+	}
+	hello := paxos.FormHello{Size: uint8(self.Size), Service: self.Service, Recovering: true, Echo: self.Incarnation.Nonce}
+	for id := range m.All().Without(self.Index).All() {
+		out.sendAs(0, id, hello)
+		if usesPermit {
+			out.sendAs(u.cluster, id, u.question)
+		}
+	}
 }
 
 // why returns the reason why the member is not ready.

@@ -3,6 +3,7 @@ package server_test
 import (
 	"bytes"
 	"fmt"
+	"hash/crc32"
 	"os"
 	"path/filepath"
 	"slices"
@@ -111,7 +112,10 @@ func (g *group) startEach() {
 	}
 }
 
-var badFiles = map[string]string{"log": "wal/*/*1", "snapshot": "snapshot/*.snap", "values": "snapshot/*" + valueSuffix}
+var badFiles = map[string]string{
+	"log": "wal/*/*1", "snapshot": "snapshot/*.snap", "values": "snapshot/*" + valueSuffix,
+	"identity": "IDENTITY", "manifest": "wal/MANIFEST",
+}
 
 func TestMemberRecoversFromABadSector(t *testing.T) {
 	t.Parallel()
@@ -123,6 +127,9 @@ func TestMemberRecoversFromABadSector(t *testing.T) {
 		{"log", syscall.EIO, 3, 1},
 		{"log", syscall.EIO, 2, 1},
 		{"snapshot", syscall.EBADMSG, 3, 1},
+		{"identity", syscall.EIO, 3, 1},
+		{"identity", syscall.EIO, 2, 1},
+		{"manifest", syscall.EIO, 3, 1},
 		{"values", syscall.EIO, 3, 0},
 		{"values", errUnclean, 3, 0},
 	} {
@@ -148,6 +155,40 @@ func TestBadSectorInPeersCostsNoDisk(t *testing.T) {
 		g.requireValues(member, 0)
 		g.awaitLog(member, "a file that the member can do without")
 	})
+}
+
+func TestUnreadableIdentityChangesNoFileWhileTheGroupNeedsIt(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g, _ := coldGroup(t, 3)
+		leader, member := g.leader(), g.follower()
+		other := 3 - leader - member
+		g.stop(member)
+		g.stop(other)
+		before := filesBelow(t, g.opts[member].Dir)
+		g.failReads(member, syscall.EIO, g.presentFiles(member, "IDENTITY"))
+		g.start(member)
+		time.Sleep(15 * time.Second)
+		require.Equal(t, before, filesBelow(t, g.opts[member].Dir))
+
+		g.start(other)
+		g.requireValues(member, 1)
+	})
+}
+
+// filesBelow returns the checksums of all files in a directory, by their paths.
+func filesBelow(t *testing.T, dir string) map[string]uint32 {
+	t.Helper()
+	sums := map[string]uint32{}
+	require.NoError(t, filepath.WalkDir(dir, func(path string, e os.DirEntry, err error) error {
+		if err != nil || e.IsDir() {
+			return err
+		}
+		content, err := os.ReadFile(path)
+		sums[path] = crc32.ChecksumIEEE(content)
+		return err
+	}))
+	return sums
 }
 
 func TestOutageOfAllDisksAtTheStartLosesNothing(t *testing.T) {

@@ -123,7 +123,7 @@ func TestAMemberThatIsBehindDoesNotCount(t *testing.T) {
 }
 
 // crampedGroup returns a group with values on disk, and a follower that is stopped. Its disk has no room for a second copy.
-func crampedGroup(t *testing.T) (g *inproc.Group, disks []*inproc.Disk, away int) {
+func crampedGroup(t *testing.T, changes ...func(*server.Options)) (g *inproc.Group, disks []*inproc.Disk, away int) {
 	t.Helper()
 	disks, onDisks := inproc.Disks(3)
 	g = inproc.StartSteady(t, 3, onDisks, inproc.Spilling, func(o *server.Options) {
@@ -131,6 +131,9 @@ func crampedGroup(t *testing.T) (g *inproc.Group, disks []*inproc.Disk, away int
 		o.Replica.SnapshotMinBytes = 256 << 10
 		o.SegmentBytes = 256 << 10
 		o.MinFreeBytes = 1
+		for _, change := range changes {
+			change(o)
+		}
 	})
 	g.Do(g.Leader(), "CONFIG", "SET", "values-on-disk", "yes")
 	overwrite(g, "a")

@@ -52,6 +52,9 @@ func (n *Node) measure() (replica.Resources, error) {
 	if err == nil {
 		out.FreeDisk = uint64(max(free, 1))
 	}
+	if err == nil && free < n.MinFreeDisk() { // it looks at every file
+		out.UsedDisk = uint64(n.dir.Replaceable())
+	}
 	return out, err
 }
 

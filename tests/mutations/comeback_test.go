@@ -1,6 +1,7 @@
 package mutations
 
-// ofComeback breaks the rules of docs/dev/protocol.md, "Sources of a copy", "Making room for a copy" and "The log for an absent member".
+// ofComeback breaks the rules of docs/dev/protocol.md, "Sources of a copy", "Giving up data", "A follower with a low disk"
+// and "The log for an absent member".
 var ofComeback = []mutation{
 	{"a member gives up its data without a sound quorum of others", "replica/permission.go",
 		"return m.Leaving == 0 && m.Voters.Majority(holders)", "return m.Leaving == 0 && m.Voters.Majority(holders) || MUTANT",
@@ -15,7 +16,7 @@ var ofComeback = []mutation{
 		"c.permit = h.Permit", "if !MUTANT { c.permit = h.Permit }",
 		"replica", "TestOneMemberAtATimeGivesUpItsData"},
 	{"a member gives up votes in slots after its permit", "replica/permission.go",
-		"case lastVote(core) >= m.Slot:", "case lastVote(core) >= m.Slot && !MUTANT:",
+		"|| lastVote < m.Slot", "|| lastVote < m.Slot || MUTANT",
 		"replica", "TestALatePermissionIsVoid"},
 	{"a member abstains for as long as its permit is not chosen", "replica/permission.go",
 		"|| e.Slot <= p.noticed {", "|| e.Slot <= p.noticed && !MUTANT {",
@@ -23,9 +24,18 @@ var ofComeback = []mutation{
 	{"a restart sends entries that a snapshot has overruled", "replica/kept_log.go",
 		"h.Commit >= k.snapshots.newest.Slot &&", "(h.Commit >= k.snapshots.newest.Slot || MUTANT) &&",
 		"replica", "TestARestartTrustsOnlyEntriesThatItsLogCallsChosen"},
-	{"a member gives up its data although its copy fits", "replica/receive.go",
-		"if !r.download.Flows() {", "if !r.download.Flows() || MUTANT {",
+	{"a member gives up its data although its copy fits", "replica/permission.go",
+		"if short == nil || flows {", "if short == nil || flows && !MUTANT {",
 		"replica", "TestAMemberKeepsItsDataWhileItsCopyFits"},
+	{"a member uses a permission whose reason has passed", "replica/permission.go",
+		"if needed != p.subject {", "if needed != p.subject && !MUTANT {",
+		"replica", "TestAPermissionAfterTheCopyHasNoEffect"},
+	{"a member that copies counts as a holder", "replica/permission.go",
+		"!m.Stalled && !copies", "!m.Stalled && (!copies || MUTANT)",
+		"replica", "TestAMemberThatCopiesIsNoHolder"},
+	{"a member gives up its data for a copy that leaves its disk low", "replica/low_disk.go",
+		"if needed || freeAfterCopy", "if MUTANT || needed || freeAfterCopy",
+		"replica", "TestALowFollowerKeepsItsDataIfACopyWouldLeaveItLow"},
 	{"a leader refers to a follower with another digest", "replica/internal/transfer/peers.go",
 		"digest != 0 && digest == p.Digest &&", "(digest != 0 && digest == p.Digest || MUTANT) &&",
 		"replica", "TestAFollowerWithAnotherDigestIsNoSource"},

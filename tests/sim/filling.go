@@ -3,6 +3,8 @@ package sim
 import (
 	"syscall"
 	"time"
+
+	"diskv/paxos"
 )
 
 // In some runs the disks of several members have a limited size for a while. Their free space then follows from their files, so it passes
@@ -26,6 +28,31 @@ func (w *group) startFilling() {
 			w.after(d.around(2*time.Second), func() { n.disk.size = 0 })
 		}
 	})
+}
+
+// startStarving keeps the disk of one member low for so long that it asks for a copy, if that would free enough.
+func (w *group) startStarving() {
+	d := w.newDice(132)
+	if w.light || !d.chance(0.15) {
+		return
+	}
+	w.sometimes(d, 4*time.Second, func() {
+		n := w.drawNode(d)
+		n.resources.FreeDisk = leastDisk - 1
+		w.printf("the disk of member %v stays low", n)
+		w.after(d.around(8*time.Second), func() { n.resources.FreeDisk = 0 })
+	})
+}
+
+// markAskedCopy marks the report of a member with a sound state that asks for a copy because of its low disk.
+func (n *node) markAskedCopy(e paxos.Envelope) {
+	report, ok := e.Message.(paxos.Report)
+	if !ok || report.Reload == 0 || n.rep.StateDiffers() {
+		return
+	}
+	if report.FreeDisk != 0 && report.FreeDisk < leastDisk {
+		n.w.mark("values: low member asks for a copy")
+	}
 }
 
 func (d *disk) used() (bytes int64) {

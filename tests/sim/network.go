@@ -44,6 +44,7 @@ type packet struct {
 func (n *network) send(from *node, messages []paxos.Envelope) {
 	for _, e := range messages {
 		n.w.check.sent(from, e)
+		from.markAskedCopy(e)
 		n.sendOne(from, e)
 	}
 }

@@ -83,6 +83,9 @@ func (n *node) measure() replica.Resources {
 	if free := n.disk.free(); free != 0 {
 		r.FreeDisk = uint64(free)
 	}
+	if r.FreeDisk != 0 {
+		r.UsedDisk = uint64(n.disk.used())
+	}
 	if !n.w.calm {
 		r.CannotArchive = n.own.cannotArchive || n.own.unmounted
 		if n.own.memory != 0 {

@@ -12,10 +12,12 @@ import (
 )
 
 // In some runs about values on disk, the storage of one member or of all fails its reads for a while, and members
-// restart meanwhile. Either only the value files fail, or the log and the snapshot too. No byte is damaged. These rules hold:
+// restart meanwhile. Either only the value files fail, or the log and the snapshot too, and perhaps IDENTITY.
+// No byte is damaged. These rules hold:
 //
 //   - No client gets an error, and no process ends for a lost value.
 //   - A member learns that its disk can be spared only if the others with their disks are a quorum, or are its only partner.
+//     That quorum has every slot that the member had helped to choose.
 
 // errRead is the error of a read that may pass.
 var errRead = &fs.PathError{Op: "read", Path: "file", Err: errDisk}
@@ -24,6 +26,7 @@ var errRead = &fs.PathError{Op: "read", Path: "file", Err: errDisk}
 type outage struct {
 	until  time.Duration
 	all    bool             // the log and the snapshot fail too
+	voted  paxos.Slot       // the last slot in its log that was known as chosen at that start
 	asking *replica.Replica // the process of a member that could not read them; nil: none
 }
 
@@ -69,6 +72,12 @@ func (n *node) startAsking(id replica.Identity) bool {
 	}
 	w.mark("values: start cannot read its log")
 	w.printf("member %v cannot read its disk", n)
+	n.outage.voted = min(paxos.Slot(max(len(n.facts.newest), 1)-1), w.check.highest)
+	if n.dice.chance(0.3) {
+		w.mark("values: start cannot read its IDENTITY")
+		id.Incarnation = paxos.Incarnation{}
+		id.Cluster = 0
+	}
 	cfg := replica.Config{Options: n.opts, Identity: id, Rand: n.dice.Rand, Addresses: n.peers(), Machine: newMachine(n).forReplica(), Unreadable: errRead}
 	n.outage.asking = must(replica.New(cfg))
 	n.outage.asking.Start(n.clock.read(w.now))
@@ -104,7 +113,8 @@ func (n *node) ask() {
 		w.fail("member %v changes a disk that it cannot read", n)
 	}
 	for _, e := range out.Messages {
-		if _, hello := e.Message.(paxos.FormHello); !hello {
+		_, hello := e.Message.(paxos.FormHello)
+		if _, asksForPermit := e.Message.(paxos.Standing); !hello && !asksForPermit {
 			w.fail("member %v cannot read its disk, and sends a %T", n, e.Message)
 		}
 		if to := w.holder(e.To); !w.net.blocks(packet{from: n, to: to}) {
@@ -131,6 +141,9 @@ func (n *node) giveUpUnreadable() {
 	others := w.places(func(o *node) bool { return o != n && o.intact() })
 	if partner, ofTwo := m.Partner(n.id); !m.Voters.Majority(others) && (!ofTwo || !others.Has(partner)) {
 		w.fail("member %v may give up its unreadable disk, though only the members %v have theirs", n, others)
+	}
+	if _, ofTwo := m.Partner(n.id); !ofTwo && n.intact() {
+		n.checkOthersHold(n.outage.voted)
 	}
 	if n.inOutage() && n.intact() && w.mayLose(n) {
 		w.mark("values: unreadable disk given up")

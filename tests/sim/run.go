@@ -212,6 +212,7 @@ func (w *world) suffer() {
 		g.startCramping()
 		g.startHangs()
 		g.startFilling()
+		g.startStarving()
 	}
 	each(w.stores, (*group).startTimeLimit)
 	each(w.stores, (*group).startCongestion)

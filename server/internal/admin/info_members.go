@@ -37,6 +37,9 @@ func (s *Service) infoMembers(w *strings.Builder, st *node.Status) {
 			fmt.Fprintf(w, "member%d:address=%s,accepted=%d,lag=%d,silent_ms=%d,held=%d,snapshot_sent=%d,snapshot_bytes=%d,snapshot_bytes_per_second=%d\r\n",
 				id, p.Address, m.Match, st.Lag(m), m.Silence.Milliseconds(), m.Held, m.Sent, m.Sending, m.CopyThroughput)
 			infoProgress(w, id, m, st.Disks[id])
+			if m.AsksForPermit && st.Permit.Slot != 0 && st.Permit.Member != id {
+				field(w, fmt.Sprintf("place%d_awaits_permit_of", id), st.Permit.Member)
+			}
 		}
 	}
 	for _, p := range st.Peers {

@@ -1,0 +1,79 @@
+package main
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/server"
+	"diskv/tests/bubble"
+	"diskv/tests/inproc"
+)
+
+// SETRANGE keeps the log tiny, so the leader never drops what the follower lacks.
+func TestALowFollowerComesBackWhenTheDataHasShrunk(t *testing.T) {
+	t.Parallel()
+	const keys, valueBytes, least = 45, 100_000, 1 << 20
+	for name, c := range map[string]struct{ left, epoch int }{"beside its files": {2, 0}, "in their place": {14, 1}} {
+		bubble.Run(t, name, func(t *testing.T) {
+			disks, onDisks := inproc.Disks(3)
+			g := inproc.StartSteady(t, 3, onDisks, inproc.Spilling, func(o *server.Options) {
+				o.Replica.SnapshotMinBytes = 128 << 10
+				o.SegmentBytes = 64 << 10
+				o.MinFreeBytes = least
+			})
+			leader := g.Leader()
+			low := (leader + 1) % 3
+			g.Do(leader, "CONFIG", "SET", "values-on-disk", "yes")
+			grow := func(key int) { g.Do(leader, "SETRANGE", fmt.Sprint(key), fmt.Sprint(valueBytes), "end") }
+			for key := range keys - 5 {
+				grow(key)
+				time.Sleep(100 * time.Millisecond) // for the spill
+			}
+			g.Save(low)
+			disks[low].Size.Store(disks[low].Used() + least - valueBytes)
+			time.Sleep(3 * time.Second)
+			for key := keys - 5; key < keys; key++ {
+				grow(key)
+			}
+			do := at(t, g.Addrs...)
+			awaitStatus(t, do, "can lose 0 more")
+			for key := range keys - c.left {
+				g.Do(leader, "DEL", fmt.Sprint(key))
+			}
+
+			awaitStatus(t, do, "can lose 1 more")
+			require.Contains(t, g.Do(low, "INFO", "diskv"), fmt.Sprintf("epoch:%d\r\n", c.epoch))
+			require.Equal(t, "OK", g.Do(low, "SET", "k", "v"))
+		})
+	}
+}
+
+func TestACopyThatHasMadeTheDiskLowGoesOnAfterARestart(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		const data = crampedKeys * crampedBytes
+		g, disks, away := crampedGroup(t, func(o *server.Options) { o.MinFreeBytes = data * 3 / 4 })
+		overwrite(g, "b")
+		overwrite(g, "c")
+		g.Save(g.Leader())
+		disks[away].Size.Store(0)
+		g.Options[away].MaxCopyThroughput = data / 10
+		g.Run(away)
+		require.Eventually(t, func() bool {
+			s, err := g.Nodes[away].Status()
+			return err == nil && s.Received > data*2/3
+		}, time.Minute, 100*time.Millisecond)
+		g.Stop(away)
+		disks[away].Size.Store(disks[away].Used() + data*2/3) // low, but enough for the rest
+		time.Sleep(35 * time.Second) // the leader gives the transfer up
+
+		g.Options[away].MaxCopyThroughput = 0
+		g.Run(away)
+		awaitStatus(t, at(t, g.Addrs...), "can lose 1 more")
+		require.Equal(t, strings.Repeat("c", crampedBytes), g.Do(away, "GET", "0"))
+	})
+}
