@@ -43,8 +43,8 @@
 //	the directory is empty             forming.go       nothing is left to give up; only a member with a leader says so
 //	IDENTITY, the log or the snapshot  package datadir  the member cannot know its votes, so it has no choice
 //	  is missing or has wrong bytes
-//	damaged files, and a state that    healing.go       neither the files nor the memory are a copy of the data
-//	  a majority contradicts
+//	damaged files, and a state that    healing.go       a majority has the right state, and the member has nothing to
+//	  a majority contradicts                            repair its files from
 //	an old copy of the disk            peers.go, paxos  a peer or a chosen Rejoin proves that it has forgotten votes
 //	an old copy of a single node       old_copy.go      its log ends before the group grew; otherwise it keeps its files
 //	restored again after a start       forming.go       its group has run with another disk, and the backup still exists

@@ -151,11 +151,15 @@ func TestAnUnreadableDiskNeedsAPermitAfterItsLastVote(t *testing.T) {
 	require.True(t, m.awaitSpared())
 	old := g.leader().r.core.Permit()
 
-	g.filter = func(e paxos.Envelope) bool { return e.From != m.index }
+	g.filter = func(e paxos.Envelope) bool {
+		_, vote := e.Message.(paxos.Accepted)
+		return !vote || e.From != m.index
+	}
 	m.start()
 	g.set("set a b")
 	g.run(time.Second)
 	voted := m.r.core.Last()
+	require.Greater(t, voted, old.Slot)
 	require.Equal(t, old, g.leader().r.core.Permit())
 
 	m.startUnreadable()

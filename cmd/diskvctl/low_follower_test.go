@@ -69,7 +69,7 @@ func TestACopyThatHasMadeTheDiskLowGoesOnAfterARestart(t *testing.T) {
 		}, time.Minute, 100*time.Millisecond)
 		g.Stop(away)
 		disks[away].Size.Store(disks[away].Used() + data*2/3) // low, but enough for the rest
-		time.Sleep(35 * time.Second) // the leader gives the transfer up
+		time.Sleep(35 * time.Second)                          // the leader gives the transfer up
 
 		g.Options[away].MaxCopyThroughput = 0
 		g.Run(away)
