@@ -22,7 +22,8 @@ import (
 // Load builds the replica from the newest snapshot and the log, and counts the start. The
 // log is nil until the group has formed. If the data is damaged, a member of a larger
 // group treats the disk as lost, and recovers everything from the other members.
-// If the disk fails to read it, the replica of such a member has [replica.Config.Unreadable], and no log.
+// Damaged values are no such damage: the member keeps its log and its vote, and gets them after its start.
+// If the disk fails to read the data, the replica of such a member has [replica.Config.Unreadable], and no log.
 func (d *Dir) Load() (*replica.Replica, *wal.Log, error) {
 	if d.unreadID != nil {
 		r, err := d.loadUnreadable(d.unreadID)
@@ -35,7 +36,7 @@ func (d *Dir) Load() (*replica.Replica, *wal.Log, error) {
 		return r, nil, err
 	case unreadable(err):
 		err = withReadRemedy(err, d.o.Path)
-	case d.place.Last() && lacksValues(err), !errors.As(err, new(damage)) || d.alone():
+	case lacksValues(err) && (d.place.Last() || d.id.HasLog()), !errors.As(err, new(damage)) || d.alone():
 		err = withValueRemedy(err, d.o.Path)
 	case d.place.Last():
 		err = fmt.Errorf("%w; this member knows no other voter that could give the data back: if other members serve, start it with"+
@@ -43,7 +44,7 @@ func (d *Dir) Load() (*replica.Replica, *wal.Log, error) {
 	default:
 		err = d.Reset(err.Error())
 		if err == nil {
-			r, log, err = d.load(0)
+			r, log, err = d.load(postponed{})
 		}
 	}
 	if err == nil {
@@ -58,10 +59,16 @@ func (d *Dir) Load() (*replica.Replica, *wal.Log, error) {
 	return r, log, nil
 }
 
+// postponed is the part of a load that needs a damaged value, and so has to wait until the member has peers.
+type postponed struct {
+	indexes bool       // of the snapshot, and with them the whole replay
+	from    paxos.Slot // the replay from this slot on; 0: none
+}
+
 // load makes one attempt. Only a success proves that no snapshot is missing, and so which value files are garbage.
 // A replay on a full disk cannot wait for that proof; see [valueFiles.Create].
-func (d *Dir) load(stopAt paxos.Slot) (*replica.Replica, *wal.Log, error) {
-	r, log, err := d.loadReplica(stopAt)
+func (d *Dir) load(later postponed) (*replica.Replica, *wal.Log, error) {
+	r, log, err := d.loadReplica(later)
 	if err != nil {
 		d.values.Undo()
 		d.resetValues()
@@ -74,7 +81,7 @@ func (d *Dir) load(stopAt paxos.Slot) (*replica.Replica, *wal.Log, error) {
 	return r, log, nil
 }
 
-func (d *Dir) loadReplica(stopAt paxos.Slot) (*replica.Replica, *wal.Log, error) {
+func (d *Dir) loadReplica(later postponed) (*replica.Replica, *wal.Log, error) {
 	atomicptr.Store(&d.newest.file, nil) // that of an earlier attempt may be in quarantine
 	for _, dir := range []string{d.snapshotPath(), d.quarantinePath()} {
 		if err := vfs.MkdirAll(d.fs, dir); err != nil {
@@ -87,7 +94,8 @@ func (d *Dir) loadReplica(stopAt paxos.Slot) (*replica.Replica, *wal.Log, error)
 	}
 	cfg := replica.Config{Options: d.o.Replica, Identity: d.id, Machine: d.values.workspace.NewMachine(d.id.Service, uint64(d.id.Group)), Rand: newRand()}
 	cfg.ListenAtStart = d.o.ListenAtStart
-	cfg.StopReplayAt = stopAt
+	cfg.StopReplayAt = later.from
+	d.values.OnlyCopy = !d.hasPeers() || d.id.Phase == replica.PhaseRestored
 	if d.place != nil {
 		cfg.Joined = d.place.Joined
 	}
@@ -105,7 +113,9 @@ func (d *Dir) loadReplica(stopAt paxos.Slot) (*replica.Replica, *wal.Log, error)
 		return r, nil, err
 	}
 	begun := time.Now()
-	if err := d.loadSnapshot(&cfg, d.values.workspace); err != nil {
+	workspace := *d.values.workspace
+	workspace.config.LateIndexes = later.indexes
+	if err := d.loadSnapshot(&cfg, &workspace); err != nil {
 		return nil, nil, err
 	}
 	r, err := replica.New(cfg)

@@ -40,19 +40,23 @@ func (d *Dir) loadPatiently() (*replica.Replica, *wal.Log, error) {
 	return r, log, err
 }
 
-// loadUpToDamage lets the replay of a member with peers stop before the first slot that needs a damaged value.
+// loadUpToDamage lets a member with peers postpone all from the first step that needs a damaged value.
 func (d *Dir) loadUpToDamage() (*replica.Replica, *wal.Log, error) {
-	r, log, err := d.load(0)
-	for d.hasPeers() {
-		failed, ok := errors.AsType[failedSlot](err)
-		if !ok || !errors.As(err, new(*cold.DamageError)) {
-			break
+	var later postponed
+	for {
+		r, log, err := d.load(later)
+		if !d.hasPeers() || !d.id.HasLog() || later.indexes || !errors.As(err, new(*cold.DamageError)) {
+			return r, log, err
 		}
-		d.o.Logger.Warn("the replay needs a damaged value: this member keeps its log and its vote, and asks the others after its start",
-			"slot", failed.slot, "error", err)
-		r, log, err = d.load(failed.slot) // any further failure is in an earlier slot
+		const remedy = " needs a damaged value: this member keeps its log and its vote, and asks the others after its start"
+		if failed, inReplay := errors.AsType[failedSlot](err); inReplay {
+			d.o.Logger.Warn("the replay"+remedy, "slot", failed.slot, "error", err)
+			later.from = failed.slot // any further failure is in an earlier step
+		} else {
+			d.o.Logger.Warn("a search index"+remedy, "error", err)
+			later.indexes = true
+		}
 	}
-	return r, log, err
 }
 
 // readPatiently returns the content of a small file. It repeats a failed read once.

@@ -34,7 +34,7 @@ const leastFileBytes = 16 << 10
 func newValueFiles(folder valuefile.Folder, o *Options) *valueFiles {
 	v := &valueFiles{Disk: valuefile.NewDisk(folder), manifests: map[uint64]transfer.Manifest{}}
 	v.MaxOpen = o.OpenValueFiles
-	c := cold.Config{Disk: v, Memory: o.DataLimit, MinData: cold.DefaultMinData, FileBytes: cold.DefaultFileBytes, Starts: true}
+	c := cold.Config{Disk: v, Snapshots: v, Memory: o.DataLimit, MinData: cold.DefaultMinData, FileBytes: cold.DefaultFileBytes, Starts: true}
 	if least := o.Replica.SnapshotMinBytes; 0 < least && least < c.MinData { // the operator wants small files
 		c.MinData = least
 		c.FileBytes = max(2*least, leastFileBytes)
@@ -51,6 +51,27 @@ func (v *valueFiles) Create() (cold.Writer, error) {
 		_ = v.sweep() // the file may still fit, and the end of the start sweeps again
 	}
 	return v.Disk.Create()
+}
+
+// Slots implements [cold.Snapshots].
+func (v *valueFiles) Slots() []uint64 {
+	slots, _ := snapshot.List(v.FS, v.Dir)
+	return slots
+}
+
+// Records implements [cold.Snapshots].
+func (v *valueFiles) Records(slot uint64, see func(record []byte) (more bool)) {
+	r, err := snapshot.Open(v.FS, snapshot.Path(v.Dir, slot))
+	if err != nil {
+		return
+	}
+	defer r.Close()
+	for {
+		record, err := r.Next()
+		if err != nil || !see(record) {
+			return
+		}
+	}
 }
 
 // note records the files of a durable snapshot, and returns the size of its transfer.

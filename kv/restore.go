@@ -189,9 +189,7 @@ func (r *restorer) finish() (*Store, error) {
 	if s.Sharded() && (len(s.indexes.Present()) > 0 || s.indexes.Dropping()) {
 		return nil, fmt.Errorf("%w: a sharded group has an index", ErrRecord)
 	}
-	outer := s.values.Begin(spill.Logged) // an index without one of its documents would differ from the others
-	s.indexes.Load(&s.space)
-	s.values.Resume(outer)
+	r.values.LoadIndexes(func() { s.indexes.Load(&s.space) })
 	s.sharePrograms()
 	s.space.ResetDue(s.sessions.NextEnd())
 	return s, nil

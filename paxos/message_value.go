@@ -18,7 +18,7 @@ type ValueRequest struct {
 // ValueReply answers a ValueRequest. With neither Damaged nor a Value, the sender's state has no such value.
 type ValueReply struct {
 	ValueRequest
-	Applied Slot // the last whole slot in the sender's state
+	Applied Slot // the last whole slot in the sender's state; 0 if it offers none, or has the Value from a snapshot
 	Damaged bool // the sender cannot read the value either
 	Value   []byte
 }

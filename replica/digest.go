@@ -63,6 +63,9 @@ type reload struct {
 	forValue bool
 }
 
+// lacksValue reports whether the member waits for a snapshot because of a damaged value.
+func (d *digests) lacksValue() bool { return d.reload != nil && d.reload.forValue }
+
 // maxReload limits the entries that a member keeps for a reload, unless the
 // state is larger. Above the limit the member requests a newer snapshot.
 const maxReload = 256 << 20

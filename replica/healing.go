@@ -76,7 +76,7 @@ func (r *Replica) considerHealing() {
 	if h.task != nil || r.now.Mono < h.retryAt || !r.exec.whole() && !r.exec.abandoned || r.Saving() || r.download.Busy() {
 		return
 	}
-	if l := r.digests.reload; l != nil && l.forValue {
+	if r.digests.lacksValue() {
 		// One outage may have caused both, at all members. So a new start judges the sealed files.
 		r.outdated = &UnreadableError{Cause: errNothingToHealFrom}
 		r.out.Outdated = r.outdated

@@ -54,6 +54,9 @@ func (k *keptLog) start(core *paxos.Core) {
 // lower returns the slot up to which the log may go, if snapshots cover another one. heard says whether the members send standings.
 func (k *keptLog) lower(now time.Duration, covered paxos.Slot, core *paxos.Core, others paxos.Members, heard bool) paxos.Slot {
 	drop := min(k.forCopies(now, covered, core, others), k.forAbsent(now, covered, core, others, heard))
+	if heard {
+		drop = min(drop, k.forQuorum(covered, core, others))
+	}
 	k.active = drop < covered
 	return drop
 }
@@ -72,6 +75,34 @@ func (k *keptLog) forCopies(now time.Duration, drop paxos.Slot, core *paxos.Core
 	}
 	return drop
 }
+
+// forQuorum keeps the log that a quorum would need after a restart of all members. A commit index reaches the disk only with the next
+// entry, so the others may start just below this member's snapshot. They would all need a copy then, which does not fit on their
+// disks, and no quorum could permit one. That log is short, so it stays on a tight disk too.
+func (k *keptLog) forQuorum(covered paxos.Slot, core *paxos.Core, others paxos.Members) paxos.Slot {
+	voters := core.Members().Voters
+	if k.snapshots.inFiles() == 0 || voters&others == 0 {
+		return covered
+	}
+	needed := core.LogStart() - 1
+	for id := range others.All() {
+		s := k.standings.of[id].Kept
+		lacking := others.Where(func(peer paxos.ReplicaID) bool { return k.standings.of[peer].Kept < s })
+		if voters.Majority(voters &^ lacking) {
+			needed = max(needed, s)
+		}
+	}
+	return min(covered, max(needed, k.ruler.before(covered, k.snapshots.opts.SnapshotMinBytes/quorumShare)))
+}
+
+// lacksProof reports whether the log has no entry left, as after a healing. In place of forQuorum, one more slot must then bring the
+// commit index to the disks of the others.
+func (k *keptLog) lacksProof(core *paxos.Core, others paxos.Members) bool {
+	return core.Last() < core.LogStart() && others != 0 && k.standings.spoken && k.snapshots.inFiles() > 0
+}
+
+// quorumShare is the divisor of SnapshotMinBytes for the most log of forQuorum, because a standing may be a second old.
+const quorumShare = 4
 
 func (k *keptLog) forAbsent(now time.Duration, covered paxos.Slot, core *paxos.Core, others paxos.Members, heard bool) paxos.Slot {
 	limit := k.snapshots.inFiles()

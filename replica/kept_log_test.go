@@ -156,3 +156,47 @@ func TestHealingForgetsTheKeptLog(t *testing.T) {
 	absent.start()
 	g.requireConverged()
 }
+
+// Only the snapshot proves that its last slot is chosen. The others could not permit each other a copy.
+func TestRestartOfAllMembersOnTightDisksNeedsNoCopy(t *testing.T) {
+	g := spilledGroup(t)
+	for _, m := range g.members {
+		m.r.SetResources(Resources{FreeDisk: 1001, LeastDisk: 1000})
+	}
+	g.set("set last value")
+	ahead := g.leader()
+	ahead.r.TakeSnapshot()
+	g.run(3 * time.Second)
+	require.Equal(t, ahead.r.Applied(), ahead.r.snapshots.newest.Slot)
+	g.requireRestartWithoutCopy(ahead)
+}
+
+// requireRestartWithoutCopy restarts all members. The log of one must suffice for the others, in case it leads.
+func (g *rig) requireRestartWithoutCopy(ahead *member) {
+	for _, m := range g.members {
+		m.crash()
+	}
+	for _, m := range g.members {
+		m.start()
+	}
+	for _, m := range g.members {
+		require.GreaterOrEqual(g.t, m.r.Applied()+1, ahead.r.core.LogStart())
+	}
+	g.run(3 * time.Second)
+	g.requireConverged()
+	for _, m := range g.members {
+		require.False(g.t, m.said("receiving a snapshot"))
+	}
+}
+
+func TestRestartOfAllMembersAfterAHealingNeedsNoCopy(t *testing.T) {
+	for _, leads := range []bool{false, true} {
+		g := spilledGroup(t)
+		g.set("set last value")
+		g.run(time.Second)
+		healed := map[bool]*member{false: g.followers()[0], true: g.leader()}[leads]
+		healed.r.FilesDamaged()
+		g.run(3 * time.Second)
+		g.requireRestartWithoutCopy(healed)
+	}
+}

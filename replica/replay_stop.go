@@ -23,3 +23,30 @@ func (s *replayStop) start(commit paxos.Slot) {
 
 // pending reports whether slots of the stopped replay are left.
 func (s *replayStop) pending(applied paxos.Slot) bool { return applied < s.through }
+
+// The load of a snapshot reads values too: the documents of its search indexes. If one is damaged, the driver loads once more with
+// [cold.Config.LateIndexes]. The replay then executes no slot. The machine has its keys, from which it serves the peers, and counts
+// as paused in a logged step, which completes it after the start.
+
+// stopReplay sets the first slot that the replay leaves out; 0: none. loaded is the slot of the machine.
+func (v *values) stopReplay(at, loaded paxos.Slot) {
+	v.stop.at = at
+	if v.incomplete() {
+		v.stop.at = loaded + 1
+		v.runner.turn.paused = true
+	}
+}
+
+func (v *values) incomplete() bool { return v.machine != nil && v.machine.Incomplete() }
+
+// complete runs that step, if the replay has ended. It takes the rest of the turn.
+func (v *values) complete() error {
+	if !v.started {
+		return nil
+	}
+	v.machine.Complete()
+	if goOn := v.runner.returned(); !goOn {
+		return nil
+	}
+	return v.failure()
+}

@@ -147,7 +147,8 @@ func New(cfg Config) (*Replica, error) {
 	}
 	r.unreadable = unreadable{cause: cfg.Unreadable, cluster: r.id.Cluster, permission: &r.permission}
 	r.connectParts()
-	r.values.stop.at = cfg.StopReplayAt
+	r.values.kept.oldest = cfg.Snapshot.Slot
+	r.values.stopReplay(cfg.StopReplayAt, cfg.Snapshot.Slot)
 	r.snapshots.newest, r.snapshots.data, r.undo.gapless = cfg.Snapshot, r.machine.snapshotBytes(), cfg.Snapshot.Slot
 	r.SetAddresses(cfg.Addresses)
 	if err := r.peers.restore(cfg.Peers); err != nil {

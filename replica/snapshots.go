@@ -309,7 +309,7 @@ func (r *Replica) SnapshotSaved(info SnapshotInfo, err error) {
 // For a running transfer or a hold it keeps the file, and the log above its slot.
 func (r *Replica) dropCovered() {
 	oldestSnapshot := r.transfers.LowestSlot(r.snapshots.newest.Slot)
-	r.out.DropSnapshots = oldestSnapshot
+	r.out.DropSnapshots = r.values.kept.lower(oldestSnapshot, r.values.keepsForPeer())
 	through := r.keptLog.lower(r.now.Mono, oldestSnapshot, r.core, r.others(), r.standings.inUse(r.levels.group))
 	if through >= r.core.LogStart() {
 		r.core.Truncated(through)

@@ -120,7 +120,7 @@ func (r *Replica) Status() Status {
 	if r.unreadable.active() {
 		s.DiskError = r.unreadable.cause
 	}
-	s.Values = r.values.status(r.exec.abandoned)
+	s.Values = r.values.status(r.exec.abandoned || r.digests.lacksValue())
 	in := r.download.Progress(r.now.Mono)
 	s.Receiving, s.Received = SnapshotInfo(in.Snapshot), in.Bytes
 	s.CopySource, s.CopyThroughput = in.Source, in.Throughput
@@ -245,8 +245,8 @@ func (r *Replica) Ready() (ok bool, why string) {
 	case !r.hasLeader:
 		return false, fmt.Sprintf("no leader: fewer than %d of %d members can be reached, or an election is under way; %s",
 			m.Voters.Quorum(), m.Voters.Size(), r.missing())
-	case r.exec.abandoned:
-		return false, "this member has dropped a damaged state: it loads the state from the leader"
+	case r.digests.lacksValue():
+		return false, "this member needs a damaged value that the others have changed: it loads the state from the leader"
 	case r.digests.reload != nil:
 		return false, "the state of this member differs from that of the majority: it loads the state from the leader"
 	case r.id.Phase == PhaseRecovering:

@@ -84,6 +84,9 @@ func (r *Replica) machineHasWork() bool {
 
 // steps is the body of [Replica.work], on whichever goroutine.
 func (r *Replica) steps() error {
+	if r.values.incomplete() {
+		return r.values.complete()
+	}
 	for r.exec.left > 0 && !r.exec.congested && !r.exec.vacant {
 		e, ok := r.nextEntry()
 		if r.exec.whole() {

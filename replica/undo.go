@@ -223,6 +223,17 @@ func (l *logRuler) after(s paxos.Slot) int64 {
 	return 0
 }
 
+// before returns a slot after which the log has about so many bytes before the entry of another slot, or 0 if it has fewer.
+func (l *logRuler) before(s paxos.Slot, bytes int64) paxos.Slot {
+	earlier := l.ticks[:len(l.ticks)-len(l.ticksAfter(s))]
+	if len(earlier) == 0 {
+		return 0
+	}
+	from := earlier[len(earlier)-1].offset - bytes
+	i, _ := slices.BinarySearchFunc(earlier, from, func(t logTick, offset int64) int { return cmp.Compare(t.offset, offset) })
+	return earlier[i].slot - 1
+}
+
 // drop forgets the slots up to through.
 func (l *logRuler) drop(through paxos.Slot) { l.ticks = l.ticksAfter(through) }
 

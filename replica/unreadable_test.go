@@ -208,8 +208,9 @@ func TestAnUnreadableIdentityIsNoLostDisk(t *testing.T) {
 }
 
 func TestMemberWithoutAStateStartsAgainFromItsFiles(t *testing.T) {
-	m := coldGroup(t, 3).followers()[0]
-	m.r.abandonState()
+	g := coldGroup(t, 3)
+	m := g.followers()[0]
+	g.outrun(m, "a")
 	m.r.FilesDamaged()
 	out := m.r.Output()
 	require.Empty(t, out.Lost)

@@ -18,7 +18,8 @@ import (
 //   - Any other miss pauses its command on the coroutine.
 //
 // A logged command can neither fail nor be skipped at one member. If its value is damaged here and changed elsewhere,
-// the member therefore drops its state, and takes a snapshot of the leader.
+// the member therefore asks for a snapshot of the leader. It keeps its state until that has arrived, and goes on asking for the value.
+// The snapshot may not fit on its disk, and a peer that was away may bring the value, or need one.
 type values struct {
 	machine cold.Machine // nil if there is no state, or it has no values on disk
 	fetcher *fetch.Fetcher
@@ -31,14 +32,16 @@ type values struct {
 	ballot paxos.Ballot // of the entries that ahead has seen
 	reader batchReader  // has the commands of one of them
 	gate   gate
+	kept   keptSnapshots
 
 	upkeepReader batchReader // scratch memory
 
-	needed, expected fetch.Claim    // by the paused command: now, and probably later
-	missedAt         time.Duration  // time of its last miss
-	missing          *fetch.Failure // for which that command can never go on
-	rereadAt         time.Duration  // end of its pause after an error of the disk
-	troubled         bool           // it is a logged step, and has failed to get a value
+	needed, expected fetch.Claim   // by the paused command: now, and probably later
+	missedAt         time.Duration // time of its last miss
+	lost             error         // of a value that it needs, and that no member has
+	outrun           error         // of a value that it needs, and that a member with a newer state no longer has
+	rereadAt         time.Duration // end of its pause after a failure
+	troubled         bool          // it is a logged step, and has failed to get a value
 	stop             replayStop
 
 	started   bool // the replay has ended
@@ -63,6 +66,8 @@ const (
 	rereadPause = 250 * time.Millisecond
 	// rereadTime is the time for which it does so although a peer is ahead, because a snapshot costs far more.
 	rereadTime = 2 * time.Second
+	// outrunPause is the time between its attempts while the member waits for that snapshot.
+	outrunPause = time.Second
 	// releasedShare is the divisor of the files' size for the released ones that make a busy member take a snapshot.
 	releasedShare = 8
 	// idleReleasedShare is the same for an idle member.
@@ -90,7 +95,8 @@ func (v *values) use(m cold.Machine) {
 	v.spills.Use(m)
 	v.fetcher.Use(m)
 	v.machine = m
-	v.missing = nil
+	v.lost = nil
+	v.outrun = nil
 	v.rereadAt = 0
 	v.stats = cold.Stats{}
 	v.savedOn = m != nil && m.Stats().On
@@ -116,7 +122,10 @@ func (v *values) await(fetches []*cold.Fetch, logged bool) error {
 	}
 	first := fetches[0]
 	v.missedAt = v.fetcher.Now
-	defer func() { v.troubled = false }()
+	defer func() {
+		v.troubled = false
+		v.outrun = nil
+	}()
 	for !v.runner.dropped {
 		v.needed.Forget(first.Ref)
 		v.fetcher.Add(&v.needed, first)
@@ -146,8 +155,11 @@ func (v *values) judge(failure fetch.Failure) {
 	switch {
 	case failure.Passing && now < v.missedAt+patience:
 		v.rereadAt = now + rereadPause
-	case failure.Lost || failure.Newer > v.fetcher.Applied:
-		v.missing = &failure
+	case failure.Lost:
+		v.lost = failure.Err
+	case failure.Newer > v.fetcher.Applied:
+		v.outrun = failure.Err
+		v.rereadAt = now + outrunPause
 	case failure.Passing:
 		v.rereadAt = now + rereadPause
 	}
@@ -161,7 +173,7 @@ func (v *values) wait() {
 
 // blocked reports whether the paused command cannot go on.
 func (v *values) blocked() bool {
-	return !v.needed.Ready() || v.missing != nil || v.fetcher.Now < v.rereadAt || v.queries.pausesBriefly()
+	return !v.needed.Ready() || v.lost != nil || v.fetcher.Now < v.rereadAt || v.queries.pausesBriefly()
 }
 
 // endCommand releases the values for which commands have paused.
@@ -323,7 +335,7 @@ func (v *values) tick(timeout time.Duration) {
 	if v.spills.Released == 0 {
 		v.tidyAt = f.Now
 	}
-	lacksValue := !v.needed.Ready() || v.needed.Failed() || v.missing != nil // the brief pause of a query ends by itself
+	lacksValue := !v.needed.Ready() || v.needed.Failed() // the brief pause of a query ends by itself
 	unrepaired := v.runner.turn.paused && lacksValue && f.Now >= v.missedAt+timeout
 	v.hung = f.LongestWait() >= timeout || unrepaired || v.holdsWrites() && v.spills.Stuck()
 	if v.machine != nil && f.Now >= v.statsAt {
@@ -348,7 +360,7 @@ func (v *values) beginSnapshot() {
 func (v *values) status(reloading bool) cold.Status {
 	s := cold.Status{
 		FailedReads: v.fetcher.FailedReads, Repaired: v.fetcher.Repaired, FailedSpills: v.spills.Failures,
-		LostKeys: v.fetcher.LostKeys(), SpillError: v.spills.Err, WritesWait: v.holdsWrites(), Hung: v.hung, Reloading: reloading,
+		LostKeys: v.fetcher.LostKeys(), SpillError: v.spills.Err, WritesWait: v.holdsWrites(), Hung: v.hung && !reloading, Reloading: reloading,
 	}
 	if v.machine != nil {
 		s.Stats = v.machine.Stats()
@@ -377,10 +389,10 @@ func (r *Replica) tickValues() {
 	v.fetcher.Learners = r.others() &^ v.fetcher.Peers
 	v.fetcher.Patience = 2 * r.opts.electionTimeout()
 	v.fetcher.Abandoned = r.exec.abandoned
-	v.fetcher.Stuck = v.troubled || v.stop.pending(r.core.Applied())
+	v.fetcher.Stuck = v.troubled || v.incomplete() || v.stop.pending(r.core.Applied())
 	v.tick(r.opts.RequestTimeout)
 	v.spillWhenIdle(&r.snapshots)
-	if r.exec.abandoned {
+	if r.exec.abandoned || v.outrun != nil {
 		r.reads.refuseReady()
 	}
 	if !r.leading {
@@ -389,14 +401,17 @@ func (r *Replica) tickValues() {
 		v.resignAt = now + r.opts.RequestTimeout
 		r.core.TransferLeadership()
 	}
-	if r.snapshots.taking != nil || !v.wantsSnapshot(&r.snapshots) || !v.needsSnapshot() && r.undo.shrinking(r.time()) {
+	if v.kept.active && !v.keepsForPeer() {
+		r.dropCovered()
+	}
+	needsSlot := r.keptLog.lacksProof(r.core, r.others())
+	if r.snapshots.taking == nil && v.wantsSnapshot(&r.snapshots) && (v.needsSnapshot() || !r.undo.shrinking(r.time())) {
+		r.TakeSnapshot()
+		needsSlot = needsSlot || !r.snapshots.wanted // a slot has one snapshot, so an idle group needs another slot
+	}
+	if !needsSlot || now < v.askSlotAt {
 		return
 	}
-	r.TakeSnapshot()
-	if r.snapshots.wanted || now < v.askSlotAt {
-		return
-	}
-	// A slot has one snapshot, so an idle group needs another slot.
 	v.askSlotAt = now + r.opts.electionTimeout()
 	if r.leading {
 		r.reads.timeEntry.request()
@@ -408,14 +423,24 @@ func (r *Replica) tickValues() {
 // considerValues follows the machine's turn. It returns an error if the log needs a value that no member has.
 func (r *Replica) considerValues() error {
 	v := &r.values
-	switch missing, reload := v.missing, r.digests.reload; {
-	case missing != nil && missing.Lost:
-		return fmt.Errorf("slot %d: %w", v.fetcher.Applied+1, missing.Err)
-	case missing != nil:
+	switch l := r.digests.reload; {
+	case v.lost != nil:
+		return fmt.Errorf("slot %d: %w", v.fetcher.Applied+1, v.lost)
+	case l == nil && v.outrun != nil:
 		r.out.warn("a command needs a damaged value that the other members have changed: this member keeps its log and its vote, and loads the state from the leader",
-			"error", missing.Err.Error())
-		r.abandonState()
-	case reload != nil && v.active() && int64(reload.bytes) > r.opts.SnapshotMinBytes:
+			"error", v.outrun.Error())
+		r.reads.ready.putBack(r.reads.cold.takeAll())
+		r.digests.reload = &reload{from: r.core.Applied(), forValue: true}
+		r.digests.lookAt = r.now.Mono // hands the leadership over
+		r.reports.sendAt = r.now.Mono
+	case l == nil || r.exec.vacant:
+	case v.outrun != nil && (!l.forValue || r.healing.active):
+		r.abandonState() // it is wrong, or keeps the repair of the files waiting
+	case v.outrun == nil && l.forValue && !r.download.Busy(): // a last chunk may be replacing the newest snapshot
+		r.out.event("the damaged value has arrived after all: this member keeps its state")
+		r.digests.reload = nil
+		r.reports.sendAt = r.now.Mono
+	case v.active() && int64(l.bytes) > r.opts.SnapshotMinBytes:
 		r.abandonState() // the transfer of all files takes longer than the entries fit into memory
 	}
 	if r.exec.betweenSlots() {
@@ -427,13 +452,8 @@ func (r *Replica) considerValues() error {
 	return nil
 }
 
-// abandonState drops the state before a snapshot is there, and asks the leader for one.
+// abandonState drops the state of a member that has asked for a snapshot, before that is there.
 func (r *Replica) abandonState() {
 	r.dropState()
 	r.exec.abandoned = true
-	if r.digests.reload == nil {
-		r.digests.reload = &reload{from: r.core.Applied(), forValue: true}
-	}
-	r.digests.lookAt = r.now.Mono // hands the leadership over
-	r.reports.sendAt = r.now.Mono
 }

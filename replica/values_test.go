@@ -397,6 +397,8 @@ func TestLeaderKeepsALogThatIsSmallerThanItsValues(t *testing.T) {
 		}
 		lead.r.TakeSnapshot()
 		g.run(100 * time.Millisecond)
+		g.set("set next slot") // its record has the commit index of the snapshot
+		g.run(2 * memberReportInterval)
 		require.Equal(t, transfers, lead.r.core.LogStart() > m.r.Applied()+1)
 		g.heal()
 		g.requireConverged()

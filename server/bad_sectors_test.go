@@ -270,6 +270,42 @@ func TestReplayStopsAtADamagedValueOfSeveralMembers(t *testing.T) {
 	}
 }
 
+func TestIndexNeedsADamagedValueAtEachMember(t *testing.T) {
+	t.Parallel()
+	for _, size := range []int{1, 3} {
+		bubble.Test(t, func(t *testing.T) {
+			g, _ := coldGroup(t, size)
+			c := g.dialLeader()
+			require.Equal(t, "OK", c.do("FT.CREATE docs ON JSON PREFIX 1 doc SCHEMA $.text AS text TEXT $.v AS v VECTOR HNSW 6 TYPE FLOAT32 DIM 1 DISTANCE_METRIC L2"))
+			for i := range 3 {
+				require.Equal(t, "OK", c.args("JSON.SET", fmt.Sprint("doc", i), "$", fmt.Sprintf(`{"v":[%d],"text":"%s word"}`, i, coldValue(100+i))))
+			}
+			g.AwaitEven()
+			for i := range size {
+				g.Do(i, "SAVE")
+			}
+			for i := range size {
+				g.stop(i)
+				g.rotValue(i, 100+i)
+			}
+			if size == 1 {
+				require.ErrorContains(t, g.tryStart(0), "diskvlog repair")
+				return
+			}
+			g.start(0)
+			time.Sleep(time.Minute) // nobody can give it the value so far
+			require.Contains(t, g.Do(0, "INFO", "everything"), "phase:member")
+			g.start(1)
+			g.start(2)
+			for i := range size {
+				g.awaitLog(i, "a search index needs a damaged value")
+				g.requireValues(i, 0)
+				require.Regexp(t, "doc0.*doc1.*doc2", g.dial(i).do("FT.SEARCH docs word NOCONTENT"))
+			}
+		})
+	}
+}
+
 func TestSingleNodeOutlastsAnOutage(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {

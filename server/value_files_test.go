@@ -96,7 +96,7 @@ func TestValueFilesOfALostDiskComeFromTheLeader(t *testing.T) {
 		require.ErrorIs(t, g.tryStart(f), syscall.EMFILE, "that is no damage")
 		g.opts[f].FS = nil
 
-		require.NoError(t, os.Remove(g.ValueFiles(f)[0]))
+		require.NoError(t, os.Remove(g.file(f, "snapshot/*.snap")))
 		rotten := g.RotValue(leader, "k7")
 		g.start(f)
 		g.awaitLog(f, "lost its disk")

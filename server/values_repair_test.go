@@ -160,12 +160,16 @@ func TestGroupRepairsDamagedValues(t *testing.T) {
 		}
 		require.GreaterOrEqual(t, g.valueStatus(member).Repaired, int64(2))
 
-		// The others change the key before the leader has found its damage.
+		// The others change the key, and replace their snapshots, before the leader has found its damage.
+		time.Sleep(15 * time.Second) // they keep old snapshots for a while after a repair
 		member = g.leader()
 		c = g.dial(member)
 		path := g.rotValue(member, 3)
-		delays[member].Store(int64(200 * time.Millisecond))
+		delays[member].Store(int64(time.Second))
 		require.NoError(t, c.Send("APPEND", "k3", "+"))
+		time.Sleep(200 * time.Millisecond)
+		g.Do((member+1)%3, "SAVE")
+		g.Do((member+2)%3, "SAVE")
 		g.awaitLog(member, "loads the state from the leader")
 		delays[member].Store(0)
 		require.Equal(t, coldValue(3)+"+", g.dial(member).text("GET k3"))

@@ -50,6 +50,11 @@ type Config struct {
 	Overflow int64
 	// Omit lets a repair leave keys with stubs out of a restore. It may be nil.
 	Omit func(Name) bool
+	// LateIndexes makes a restore leave the search indexes to [Machine.Complete]. They read documents, and a member can get
+	// a damaged one only after its start.
+	LateIndexes bool
+	// Snapshots has the values that the keys had earlier. It may be nil.
+	Snapshots Snapshots
 }
 
 // Machine is the side of a state machine that has to do with value files. Only the owner of the state may call it. All
@@ -93,6 +98,12 @@ type Machine interface {
 	// Find returns a fetch for a value that some member has lost, or nil if its key has changed. It has its Value
 	// already if that is in memory.
 	Find(Name) *Fetch
+	// Saved returns the search in [Config.Snapshots], or nil. It outlives the machine.
+	Saved() Search
+	// Incomplete reports whether [Config.LateIndexes] has left work. The machine must run nothing else before Complete.
+	Incomplete() bool
+	// Complete does that work as a logged step.
+	Complete()
 	// Postponed reports whether [Await] has ended the last query with [ErrLater].
 	Postponed() bool
 	// Failure returns the error for which a logged step has found no value, or nil. The state is useless then.

@@ -19,7 +19,8 @@ type FileInfo struct {
 
 // Disk holds value files. Any goroutine may use it.
 type Disk interface {
-	// Open begins a use of a file that a snapshot names. It does not read the values.
+	// Open begins a use of a file that a snapshot names. It does not read the values. A file that is missing or too short is
+	// either an error, or [File.Damaged].
 	Open(FileInfo) (File, error)
 	// Create begins a new file.
 	Create() (Writer, error)
@@ -30,6 +31,20 @@ type Lender interface {
 	// Lend keeps the files that are in use now readable, until the loan ends or the files are unreachable.
 	Lend() (end func())
 }
+
+// Snapshots reads the snapshots of a member, and changes nothing. Any goroutine may use it. Its user can do without, so errors only
+// shorten the results.
+type Snapshots interface {
+	// Slots returns their slots in ascending order.
+	Slots() []uint64
+	// Records passes the records of one to a function, until that returns false. A record is valid during that call.
+	Records(slot uint64, see func(record []byte) (more bool))
+	// Peek fills b with unchecked bytes of a value file, and returns false if it cannot.
+	Peek(file FileInfo, b []byte, offset int64) bool
+}
+
+// Search returns the checked value for each name, or nil in its place. It may read whole snapshots. Any goroutine may call it.
+type Search func(names []Name) (values [][]byte)
 
 // Writer fills a new file.
 type Writer interface {

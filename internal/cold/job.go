@@ -17,5 +17,5 @@ type Status struct {
 	SpillError error    // of the last spill, or nil
 	WritesWait bool     // for a spill
 	Hung       bool     // a read, or a spill for which writes wait, makes no progress
-	Reloading  bool     // the member has dropped its state, and waits for a snapshot of the leader
+	Reloading  bool     // the log needs a value that the others no longer have, so the member waits for a snapshot of the leader
 }

@@ -240,6 +240,9 @@ func (m *machine) mix(v uint64) { m.history = scramble(m.history, v) }
 
 // compare compares the state with those of the other members at the same slot.
 func (m *machine) compare() {
+	if m.store != nil && m.store.Values().Incomplete() {
+		return
+	}
 	m.node.disk.values.readAs(observer, func() { m.check.state(m.node, paxos.Slot(m.slot), m.Digest()) })
 }
 

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"time"
 
-	"diskv/internal/cold"
 	"diskv/internal/release"
 	"diskv/paxos"
 	"diskv/replica"
@@ -154,10 +153,6 @@ func (n *node) start() {
 		return
 	}
 	rep, err := n.loadUpToDamage(id)
-	if errors.As(err, new(*cold.DamageError)) {
-		n.startWithoutSnapshot(id, err)
-		return
-	}
 	if err != nil {
 		n.refused(err)
 		return

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"diskv/internal/cold"
 	"diskv/paxos"
 	"diskv/replica"
 )
@@ -83,25 +82,6 @@ func (n *node) startAsking(id replica.Identity) bool {
 	n.outage.asking.Start(n.clock.read(w.now))
 	n.ask()
 	return true
-}
-
-// startWithoutSnapshot follows a restore that has lacked a value, as package datadir does. A failed read makes the disk
-// unreadable, and a wrong checksum costs it.
-func (n *node) startWithoutSnapshot(id replica.Identity, cause error) {
-	w := n.w
-	switch {
-	case cold.MayPass(cause):
-		n.outage.all = true
-		if asks := n.startAsking(id); asks {
-			return
-		}
-	case w.mayLose(n):
-		w.lost(n)
-		n.disk.damage()
-	default:
-		w.fail("member %v gives up a disk that its group cannot spare: %v", n, cause)
-	}
-	w.after(50*time.Millisecond, func() { w.revive(n) })
 }
 
 // ask runs a round of that process. Its messages take no detours.

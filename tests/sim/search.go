@@ -32,6 +32,9 @@ const (
 
 var searchedFields = []string{"t", "t", "u", "v"}
 
+// vectorField makes a start read all documents, although none has a vector.
+var vectorField = []string{"w", "VECTOR", "FLAT", "6", "TYPE", "FLOAT32", "DIM", "1", "DISTANCE_METRIC", "L2"}
+
 func searchedKey(i int) string { return "searched:" + strconv.Itoa(i) }
 
 // startSearcher starts one in some of the groups that stay plain and take writes.
@@ -48,6 +51,9 @@ func (w *group) searcher(d dice, first bool) {
 			return
 		}
 		op, key := w.literal(keyFiller, createIndex, "i", "PREFIX", "1", "searched:", "SCHEMA", "t", "TAG"), searchedKey(d.IntN(searchedKeys))
+		if w.hasColdCrowd() && w.level >= release.ValuesOnDisk {
+			op.words = append(op.words, vectorField...)
+		}
 		ops := []*operation{op}
 		crowd := func() { ops = []*operation{w.literal(keyFiller, "EVAL", w.crowdScript(), "0"), op} }
 		switch n := d.IntN(26); {

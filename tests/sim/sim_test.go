@@ -113,7 +113,10 @@ func TestScripts(t *testing.T) {
 
 // The few seeds of TestValues may miss the rare ends of a repair.
 func TestValuesMeetRareEvents(t *testing.T) {
-	wanted := []mark{"values: value repaired", "values: state dropped", "values: transfer with files"}
+	wanted := []mark{
+		"values: value repaired", "values: changed value needs a snapshot", "values: file is missing", "values: snapshot serves a peer",
+		"values: transfer with files",
+	}
 	for seed := uint64(8); len(wanted) > 0; seed += 8 { // see chooseKind
 		require.Less(t, seed, uint64(800), "no run has met %q", wanted)
 		res := Run(Options{Values: true, Seed: seed, Ops: 300})

@@ -7,6 +7,7 @@ import (
 
 	"diskv/internal/cold"
 	"diskv/internal/wire"
+	"diskv/paxos"
 )
 
 // valueDisk is the [cold.Disk] of a member. The group keeps the contents of all files, so a snapshot that a member
@@ -15,6 +16,8 @@ type valueDisk struct {
 	node   *node
 	files  []*valueFile // that this member has opened
 	reader reader
+
+	lateIndexes bool // for the machine that a start is loading
 }
 
 // reader is the party that uses the files at present.
@@ -32,9 +35,37 @@ type valueFile struct {
 	disk    *valueDisk
 	info    cold.FileInfo
 	rotten  []int64 // offsets of wrong bytes
+	absent  []bool  // by offset: the file has lost that byte; nil: none
 	damaged bool    // the process knows of damage
 	uses    int
 }
+
+// harm changes a byte, cuts the end off, or removes the file.
+func (f *valueFile) harm(d dice) {
+	at, w := d.Int64N(f.info.Size), f.disk.node.w
+	switch d.IntN(8) {
+	case 0:
+		w.mark("values: file is missing")
+		f.cut(0)
+	case 1:
+		w.mark("values: file is short")
+		f.cut(at)
+	default:
+		f.rotten = append(f.rotten, at)
+	}
+}
+
+func (f *valueFile) cut(size int64) {
+	if f.absent == nil {
+		f.absent = make([]bool, f.info.Size)
+	}
+	for i := range f.absent[size:] {
+		f.absent[size+int64(i)] = true
+	}
+}
+
+// harmed stays true for a file that was cut, because no repair writes its trailer.
+func (f *valueFile) harmed() bool { return len(f.rotten) > 0 || f.absent != nil }
 
 // readAs runs a function as another party.
 func (d *valueDisk) readAs(r reader, do func()) {
@@ -58,8 +89,39 @@ func (d *valueDisk) Open(info cold.FileInfo) (cold.File, error) {
 		i = len(d.files)
 		d.files = append(d.files, &valueFile{disk: d, info: info})
 	}
-	d.files[i].uses++
-	return d.files[i], nil
+	f := d.files[i]
+	f.uses++
+	f.damaged = f.damaged || f.absent != nil
+	return f, nil
+}
+
+// Slots implements cold.Snapshots.
+func (d *valueDisk) Slots() (slots []uint64) {
+	for slot := range d.node.disk.snapshots {
+		slots = append(slots, uint64(slot))
+	}
+	slices.Sort(slots)
+	return slots
+}
+
+// Records implements cold.Snapshots.
+func (d *valueDisk) Records(slot uint64, see func(record []byte) (more bool)) {
+	if d.node.inOutage() && d.node.outage.all {
+		return
+	}
+	snapshot := d.node.disk.snapshots[paxos.Slot(slot)]
+	for r := recordsOf(snapshot); r.Len() > 0 && see(r.Bytes(len(snapshot))); {
+	}
+}
+
+// Peek implements cold.Snapshots.
+func (d *valueDisk) Peek(info cold.FileInfo, b []byte, offset int64) bool {
+	i := slices.IndexFunc(d.files, func(f *valueFile) bool { return f.info == info })
+	if i < 0 {
+		return false
+	}
+	_, err := d.files[i].ReadAt(b, offset)
+	return err == nil
 }
 
 // Create implements cold.Disk.
@@ -80,6 +142,7 @@ func (d *valueDisk) receive(snapshot []byte) {
 		for _, f := range d.files {
 			if f.info == named.FileInfo {
 				f.rotten = nil
+				f.absent = nil
 			}
 		}
 	}
@@ -88,15 +151,21 @@ func (d *valueDisk) receive(snapshot []byte) {
 // scrub finds all rot.
 func (d *valueDisk) scrub() {
 	for _, f := range d.files {
-		f.damaged = f.damaged || len(f.rotten) > 0
+		f.damaged = f.damaged || f.harmed()
 	}
 }
 
-// namedIn returns the files that a snapshot of a store names, which may be nil; see encodeSnapshot.
-func namedIn(snapshot []byte) []cold.Listed {
+// recordsOf returns a reader at the first record of a snapshot; see encodeSnapshot.
+func recordsOf(snapshot []byte) *wire.Reader {
 	r := wire.NewReader(snapshot)
 	r.Fixed(6 * 8)
 	r.Bytes(len(snapshot)) // the hard state
+	return r
+}
+
+// namedIn returns the files that a snapshot of a store names, which may be nil.
+func namedIn(snapshot []byte) []cold.Listed {
+	r := recordsOf(snapshot)
 	r.Bytes(len(snapshot)) // the first record
 	return must(cold.NamedBy(r.Bytes(len(snapshot))))
 }
@@ -146,6 +215,9 @@ func (f *valueFile) ReadAt(b []byte, offset int64) (int, error) {
 		w.mark("values: read fails in an outage")
 		return 0, errRead
 	}
+	if d.reader != observer && f.absent != nil && slices.Contains(f.absent[offset:offset+int64(len(b))], true) {
+		return 0, fs.ErrNotExist
+	}
 	content := w.values.contents[f.info.ID]
 	n := copy(b, content[offset:])
 	for _, at := range f.rotten {
@@ -165,6 +237,9 @@ func (f *valueFile) Patch(value []byte, offset int64) error {
 		return errDisk
 	}
 	w.mark("values: value repaired")
+	if f.absent != nil {
+		clear(f.absent[offset:end])
+	}
 	f.rotten = slices.DeleteFunc(f.rotten, func(at int64) bool { return offset <= at && at < end })
 	return nil
 }

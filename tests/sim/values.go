@@ -14,7 +14,8 @@ import (
 )
 
 // In a run about values on disk, each process has another tiny memory for values, and an operator turns the setting on
-// and off. Reads are slow or hang, and spills fail. The files of one member rot, or those of all but one, so the group always has each value.
+// and off. Reads are slow or hang, and spills fail. The files of one member are damaged, or those of all but one, so the group always has each value.
+// A damaged file has wrong bytes, lacks its end, or is missing.
 // All other checks hold as before: no client gets an error, and all members have the same replies and states. These rules come on top:
 //
 //   - A command needs only files that its machine has not released, and gets only the right bytes.
@@ -28,7 +29,7 @@ type valuePlan struct {
 	failing  float64 // probability of an error in a write, or in a read of the victim
 	victim   *node   // whose files may be damaged; nil: nobody's
 	keeper   *node   // if not nil, the files of all other members may be damaged, and this one keeps its disk
-	reloaded bool    // a member has dropped its state
+	reloaded bool    // a member has asked for a snapshot in place of a value
 	contents map[cold.FileID][]byte
 }
 
@@ -62,7 +63,7 @@ func (n *node) valueConfig() cold.Config {
 		return cold.Config{}
 	}
 	d := n.w.values.dice
-	return cold.Config{Disk: &n.disk.values, Memory: 512 << d.IntN(1+d.IntN(7)), MinData: 1, FileBytes: 512 << d.IntN(5)}
+	return cold.Config{Disk: &n.disk.values, Snapshots: &n.disk.values, LateIndexes: n.disk.values.lateIndexes, Memory: 512 << d.IntN(1+d.IntN(7)), MinData: 1, FileBytes: 512 << d.IntN(5)}
 }
 
 const valueSetting = "values-on-disk"
@@ -148,12 +149,23 @@ func (n *node) rot() {
 	for _, f := range n.disk.values.files {
 		if f.uses > 0 && d.chance(0.3) {
 			n.w.printf("value file %v of member %v rots", f.info.ID, n)
-			f.rotten = append(f.rotten, d.Int64N(f.info.Size))
+			f.harm(d)
 		}
 	}
 	if d.chance(0.2) {
 		n.disk.values.scrub()
 	}
+	if n.hasIndexedCrowd() && d.chance(0.3) { // the start reads these documents
+		n.w.kill(n)
+	}
+}
+
+func (n *node) hasIndexedCrowd() bool {
+	if !n.runs() || n.rep.Paused() || n.machine().store == nil {
+		return false
+	}
+	indexes := n.machine().store.Indexes()
+	return len(indexes) > 0 && indexes[0].Docs > searchedKeys
 }
 
 // namedFiles returns the value files that the process uses, or that a restart would.
@@ -165,7 +177,7 @@ func (n *node) namedFiles() []*valueFile {
 }
 
 func (n *node) hasSoundValues() bool {
-	return !slices.ContainsFunc(n.namedFiles(), func(f *valueFile) bool { return f.damaged || len(f.rotten) > 0 })
+	return !slices.ContainsFunc(n.namedFiles(), func(f *valueFile) bool { return f.damaged || f.harmed() })
 }
 
 // runJob does the work of a worker, after a while.
@@ -196,16 +208,25 @@ func (n *node) whenDiskAnswers(after time.Duration, do func()) {
 	})
 }
 
-// loadUpToDamage loads as package datadir does. A replay that needs a damaged value is repeated up to that slot.
+// loadUpToDamage loads as package datadir does. A load that needs a damaged value is repeated up to that step.
 func (n *node) loadUpToDamage(id replica.Identity) (rep *replica.Replica, err error) {
-	for stopAt := paxos.Slot(0); ; stopAt = rep.Applied() + 1 {
-		n.disk.values.restart()
-		n.disk.values.readAs(replay, func() { rep, err = n.load(id, stopAt) })
-		if rep == nil || !errors.As(err, new(*cold.DamageError)) {
+	d := &n.disk.values
+	defer func() { d.lateIndexes = false }()
+	for stopAt := paxos.Slot(0); ; {
+		d.restart()
+		d.readAs(replay, func() { rep, err = n.load(id, stopAt) })
+		if d.lateIndexes || !errors.As(err, new(*cold.DamageError)) {
 			return rep, err
 		}
+		if rep == nil {
+			n.w.mark("values: index needs a damaged value")
+			n.w.printf("member %v leaves its indexes for later", n)
+			d.lateIndexes = true
+			continue
+		}
+		stopAt = rep.Applied() + 1
 		n.w.mark("values: replay needs a damaged value")
-		n.w.printf("the replay of member %v stops at slot %d", n, rep.Applied()+1)
+		n.w.printf("the replay of member %v stops at slot %d", n, stopAt)
 	}
 }
 
@@ -221,10 +242,10 @@ func (n *node) observeValues(st *cold.Status) {
 	w := n.w
 	if st.Reloading {
 		w.values.reloaded = true
-		w.mark("values: state dropped")
+		w.mark("values: changed value needs a snapshot")
 	}
 	if st.Reloading && n.led {
-		w.mark("values: leader without a state")
+		w.mark("values: leader needs a snapshot")
 	}
 	if st.Hung {
 		w.mark("values: disk hangs")
@@ -292,6 +313,30 @@ func (v observedValues) UpkeepNeeds(logTime int64, commands, limit int) []*cold.
 		v.of.node.w.mark("values: upkeep is read ahead")
 	}
 	return needs
+}
+
+// Complete implements cold.Machine.
+func (v observedValues) Complete() {
+	v.Machine.Complete()
+	if v.Failure() == nil {
+		v.of.node.w.mark("values: indexes loaded after the start")
+		v.of.compare()
+	}
+}
+
+// Saved implements cold.Machine.
+func (v observedValues) Saved() cold.Search {
+	search, n := v.Machine.Saved(), v.of.node
+	if search == nil {
+		return nil
+	}
+	return func(names []cold.Name) [][]byte {
+		values := search(names)
+		if slices.ContainsFunc(values, func(value []byte) bool { return value != nil }) {
+			n.w.mark("values: snapshot serves a peer")
+		}
+		return values
+	}
 }
 
 // Spill implements cold.Machine.

@@ -2,12 +2,16 @@ package valuefile
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
+	"io"
+	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
 	"slices"
 	"sync"
+	"syscall"
 
 	"diskv/internal/anysort"
 	"diskv/internal/atomicptr"
@@ -28,6 +32,8 @@ type Disk struct {
 	Folder
 	// MaxOpen limits the files that keep a descriptor; see [unopened]. 0 means no limit. It is set before the first use.
 	MaxOpen int
+	// OnlyCopy says that no peer can replace a value. It is set before the first use.
+	OnlyCopy bool
 	// naming is held while a needed file gets another inode, and while its name is compared with its descriptor.
 	naming iolock.Mutex
 	// checked counts the files that Check has seen, so that it takes them in turns.
@@ -48,19 +54,58 @@ func NewDisk(f Folder) *Disk {
 	return &Disk{Folder: f, needed: map[cold.FileID]*file{}, writing: map[cold.FileID]bool{}}
 }
 
-// Open implements [cold.Disk]. A missing or shortened file is a [*CorruptionError].
+// Open implements [cold.Disk]. A file that is missing, too short or unreadable counts as damaged, so that only its values need a repair.
+// With [Disk.OnlyCopy], a file that lacks values is a [*CorruptionError] instead, and an unreadable one has the error of the disk.
 func (d *Disk) Open(info cold.FileInfo) (cold.File, error) {
-	if err := CheckPresent(d.FS, d.Dir, info); err != nil {
-		return nil, err
+	fault := CheckPresent(d.FS, d.Dir, info)
+	if fault != nil && !d.tolerates(fault, info) {
+		return nil, fault
 	}
-	if f := d.lookup(info.ID); f != nil {
-		return d.beginUse(f), nil
+	f := d.lookup(info.ID)
+	if f == nil {
+		var err error
+		f, err = d.openOrName(info, fault)
+		if err != nil {
+			return nil, err
+		}
 	}
+	u := d.beginUse(f)
+	if fault != nil {
+		u.MarkDamaged(fault)
+	}
+	return u, nil
+}
+
+// tolerates reports whether the member can go on with the result of [CheckPresent]. The trailer of a file has no value.
+func (d *Disk) tolerates(fault error, info cold.FileInfo) bool {
+	if !d.OnlyCopy {
+		return IsDamage(fault)
+	}
+	short, ok := errors.AsType[*CorruptionError](fault)
+	return ok && short.Offset >= reader{info: info}.bodyBytes()
+}
+
+// openOrName opens a file. One that cannot be opened for its damage is known only by its name, under which a repair may create it.
+func (d *Disk) openOrName(info cold.FileInfo, fault error) (*file, error) {
 	f, err := openFile(d.FS, d.Dir, info, os.O_RDWR)
-	if err != nil {
-		return nil, err
+	damaged := fault != nil && (errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.EISDIR)) || IsDamage(err)
+	if !damaged || d.OnlyCopy {
+		return f, err
 	}
-	return d.beginUse(f), nil
+	path := Path(d.Dir, info.ID)
+	f = newFile(unopened{d.FS, path}, path, info)
+	atomicptr.Store(&f.damage, &finding{cause: cmp.Or(fault, err), inUse: true})
+	return f, nil
+}
+
+// Peek fills b with unchecked bytes of any file, and returns false if it cannot. It neither begins a use nor records damage.
+func (d *Disk) Peek(info cold.FileInfo, b []byte, offset int64) bool {
+	var from io.ReaderAt = unopened{d.FS, Path(d.Dir, info.ID)}
+	if f := d.lookup(info.ID); f != nil {
+		from = f
+	}
+	n, _ := from.ReadAt(b, offset)
+	return n == len(b)
 }
 
 func (d *Disk) lookup(id cold.FileID) *file {
@@ -91,7 +136,7 @@ func (d *Disk) admit(f *file) (_ *use, tooMany bool) {
 	}
 	f.since = d.loans.last
 	d.needed[id] = f
-	tooMany = d.MaxOpen > 0 && d.open >= d.MaxOpen
+	tooMany = !f.isOpen() || d.MaxOpen > 0 && d.open >= d.MaxOpen
 	if !tooMany {
 		d.open++
 	}

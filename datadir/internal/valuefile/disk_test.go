@@ -1,6 +1,7 @@
 package valuefile
 
 import (
+	"errors"
 	"io/fs"
 	"os"
 	"syscall"
@@ -189,18 +190,61 @@ func TestWrongBytesMarkAFile(t *testing.T) {
 	require.ErrorAs(t, d.Scrub(mem), new(*LostError), "no machine sees the mark")
 }
 
-func TestOpenToleratesOnlyAWrongHeader(t *testing.T) {
+func TestOnlyCopyMustHaveAllItsValues(t *testing.T) {
 	d, _ := newDisk(t)
 	f := write(t, d)
 	require.NoError(t, f.Patch([]byte("x"), 0))
-	again, err := NewDisk(d.Folder).Open(f.Info())
-	require.NoError(t, err)
-	require.True(t, again.Damaged())
-	requireReadable(t, again)
+	open := func(info cold.FileInfo) (cold.File, error) {
+		only := NewDisk(d.Folder)
+		only.OnlyCopy = true
+		return only.Open(info)
+	}
+	for _, info := range []cold.FileInfo{f.Info(), {ID: f.Info().ID, Size: f.Info().Size + sumBytes}} {
+		again, err := open(info)
+		require.NoError(t, err)
+		require.True(t, again.Damaged())
+		requireReadable(t, again)
+	}
 	for _, info := range []cold.FileInfo{{ID: goldenID, Size: 50}, {ID: f.Info().ID, Size: 1 << 20}} {
-		_, err = NewDisk(d.Folder).Open(info)
+		_, err := open(info)
 		require.True(t, IsDamage(err))
 		require.NotErrorIs(t, err, fs.ErrNotExist, "callers take that for a directory without snapshots")
+	}
+}
+
+func TestFileThatLacksValuesTakesTheirCopies(t *testing.T) {
+	for name, harm := range map[string]func(mem *vfs.Mem, path string) (vfs.FS, error){
+		"missing": func(mem *vfs.Mem, path string) (vfs.FS, error) { return mem, mem.Remove(path) },
+		"empty":   func(mem *vfs.Mem, path string) (vfs.FS, error) { return mem, vfs.WriteFile(mem, path, nil) },
+		"directory": func(mem *vfs.Mem, path string) (vfs.FS, error) {
+			return mem, errors.Join(mem.Remove(path), mem.Mkdir(path))
+		},
+		"bad inode": func(mem *vfs.Mem, _ string) (vfs.FS, error) {
+			return vfs.Hook(func(*vfs.Op) error { return syscall.EIO }).FS(mem), nil
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			before, mem := newDisk(t)
+			info := write(t, before).Info()
+			fsys, err := harm(mem, Path("d", info.ID))
+			require.NoError(t, err)
+			d := NewDisk(Folder{FS: fsys, Dir: "d"})
+			f, err := d.Open(info)
+			require.NoError(t, err)
+			require.True(t, f.Damaged())
+			require.False(t, d.Peek(info, make([]byte, len(value)), headerBytes))
+			require.NoError(t, d.Check(true), "it needs no healing")
+
+			require.NoError(t, f.Patch(value, headerBytes))
+			requireReadable(t, f)
+			require.True(t, d.Peek(info, make([]byte, len(value)), headerBytes))
+			if name == "missing" || name == "empty" {
+				f, err = NewDisk(Folder{FS: mem.CrashClone(vfs.Variant{Kind: vfs.Dropped}), Dir: "d"}).Open(info)
+				require.NoError(t, err)
+				require.True(t, f.Damaged())
+				requireReadable(t, f)
+			}
+		})
 	}
 }
 

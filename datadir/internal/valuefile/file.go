@@ -5,6 +5,7 @@ import (
 	"io"
 	"io/fs"
 	"sync/atomic"
+	"syscall"
 
 	"diskv/internal/atomicptr"
 	"diskv/internal/cold"
@@ -46,7 +47,7 @@ type finding struct {
 	inUse bool // a machine had the file then, and so moves the values out
 }
 
-func newFile(from vfs.File, path string, info cold.FileInfo) *file {
+func newFile(from handle, path string, info cold.FileInfo) *file {
 	f := &file{info: info, path: path}
 	f.switchTo(from)
 	return f
@@ -112,7 +113,8 @@ func (f *file) ReadAhead(offset, length int64) {
 // Patch leaves a range alone that the disk cannot read or write, and keeps a stand-in for it.
 func (f *file) Patch(value []byte, offset int64) error {
 	err := f.overwrite(value, offset)
-	if !vfs.FromMedium(err) || f.standIns == nil {
+	unwritable := vfs.FromMedium(err) || errors.Is(err, syscall.EISDIR) || errors.Is(err, syscall.ENOSPC)
+	if !unwritable || f.standIns == nil {
 		return err
 	}
 	f.MarkDamaged(err)

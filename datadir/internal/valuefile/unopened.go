@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"path/filepath"
 
 	"diskv/internal/atomicptr"
 	"diskv/internal/vfs"
@@ -44,12 +45,29 @@ func (u unopened) ReadAt(b []byte, offset int64) (n int, _ error) {
 }
 
 // WriteAt includes the fsync, whose error only the descriptor of the write is sure to get.
+// It creates a missing file, whose other ranges then fail their checksums.
 func (u unopened) WriteAt(b []byte, offset int64) (n int, _ error) {
+	if _, err := u.Stat(); errors.Is(err, fs.ErrNotExist) {
+		if err := u.create(); err != nil {
+			return 0, err
+		}
+	}
 	err := u.with(func(f vfs.File) (err error) {
 		n, err = f.WriteAt(b, offset)
 		return cmp.Or(err, f.SyncData())
 	})
 	return n, err
+}
+
+// create leaves the content alone, because another worker may have been faster.
+func (u unopened) create() error {
+	briefly <- struct{}{}
+	defer func() { <-briefly }()
+	f, err := u.fs.OpenFile(u.path, os.O_RDWR|os.O_CREATE)
+	if err != nil {
+		return err
+	}
+	return errors.Join(f.Close(), u.fs.SyncDir(filepath.Dir(u.path)))
 }
 
 func (u unopened) ReadAhead(offset, length int64) {

@@ -62,6 +62,10 @@ func (d *Disk) statOwn(f *file) (fs.FileInfo, error) {
 		f.MarkDamaged(&CorruptionError{f.path, 0, "the file is missing"})
 		return nil, nil //nolint:nilnil // a damaged file needs no description
 	}
+	if vfs.FromMedium(err) { // no healing could copy or replace it
+		f.MarkDamaged(err)
+		return nil, nil //nolint:nilnil // likewise
+	}
 	if err != nil {
 		return nil, err
 	}

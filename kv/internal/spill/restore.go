@@ -124,3 +124,23 @@ func (r *Restore) Abort() {
 	r.out.abort()
 	r.values.Close()
 }
+
+// LoadIndexes runs load as a logged step, because an index without one of its documents would differ from the others.
+// With [cold.Config.LateIndexes] it leaves that to [Values.Complete].
+func (r *Restore) LoadIndexes(load func()) {
+	r.values.late = load
+	if !r.values.config.LateIndexes {
+		r.values.Complete()
+	}
+}
+
+// Incomplete implements [cold.Machine].
+func (v *Values) Incomplete() bool { return v.late != nil }
+
+// Complete implements [cold.Machine].
+func (v *Values) Complete() {
+	outer := v.Begin(Logged)
+	v.late()
+	v.late = nil
+	v.Resume(outer)
+}

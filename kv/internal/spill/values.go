@@ -55,6 +55,7 @@ type Values struct {
 	reader   reader
 	cleaning cleaning
 	totals   cold.Stats
+	late     func() // the rest of the restore; see [Restore.LoadIndexes]
 
 	unspillable int64 // see census
 	fetched     int64 // bytes since the last spill began

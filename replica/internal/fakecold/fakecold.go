@@ -21,6 +21,9 @@ type Machine struct {
 	Spills int // begun so far
 	Pinned map[cold.Ref]string
 	Doomed string // the key that the upkeep announces to load and to delete
+	Late   string // the key that Complete loads; empty: the machine is complete
+	// Snapshot has the values that a search finds, by key.
+	Snapshot map[string]string
 
 	stubs     map[string]cold.Fetch
 	files     uint32
@@ -160,6 +163,28 @@ func (m *Machine) Find(n cold.Name) *cold.Fetch {
 		f.Value = []byte(value)
 	}
 	return f
+}
+
+// Saved searches the Snapshot.
+func (m *Machine) Saved() cold.Search {
+	return func(names []cold.Name) [][]byte {
+		values := make([][]byte, len(names))
+		for i, n := range names {
+			if value, ok := m.Snapshot[string(n.Key)]; ok && n.Matches([]byte(value)) {
+				values[i] = []byte(value)
+			}
+		}
+		return values
+	}
+}
+
+// Incomplete implements [cold.Machine].
+func (m *Machine) Incomplete() bool { return m.Late != "" }
+
+// Complete implements [cold.Machine].
+func (m *Machine) Complete() {
+	_ = m.Open(m.Late, true) // Failure has the error
+	m.Late = ""
 }
 
 // Failure implements [cold.Machine].

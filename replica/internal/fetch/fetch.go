@@ -68,6 +68,7 @@ type Fetcher struct {
 	overdraft   *Claim   // may exceed the window, so that claims never wait for each other
 
 	repairs
+	serving
 }
 
 // load is the way of one value into the machine, to a peer, or to the reader of a view.
@@ -132,6 +133,9 @@ func New(out Outbox) *Fetcher { return &Fetcher{out: out, repairs: repairs{outag
 // Use replaces the machine, after the release of all claims. It is nil while the member has no state.
 func (f *Fetcher) Use(m cold.Machine) {
 	f.machine = m
+	if m != nil {
+		f.saved = m.Saved()
+	}
 	f.loads = map[cold.Ref]*load{}
 	f.asking = slices.DeleteFunc(f.asking, func(l *load) bool { return l.deliver == nil })
 	f.lost = nil
@@ -243,7 +247,11 @@ func (f *Fetcher) run(l *load) {
 
 // Done takes a job of this fetcher back.
 func (f *Fetcher) Done(job cold.Job) {
-	l := job.(*load)
+	l, isLoad := job.(*load)
+	if !isLoad {
+		f.endSearch(job.(*search))
+		return
+	}
 	f.working.Remove(l.element)
 	switch {
 	case l.asker != 0:

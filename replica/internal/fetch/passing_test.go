@@ -43,6 +43,7 @@ func TestStuckMemberOffersNoState(t *testing.T) {
 	g.Stuck = true
 	request := paxos.ValueRequest{Key: []byte("changed")}
 	g.OnRequest(1, request)
+	g.work()
 	require.Equal(t, []paxos.Message{paxos.ValueReply{ValueRequest: request}}, g.sent)
 }
 

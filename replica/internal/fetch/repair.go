@@ -30,11 +30,10 @@ type answers struct {
 
 // repairs is the part of a fetcher that deals with damage.
 type repairs struct {
-	asking       []*load // wait for peers, the oldest first
-	lost         []lostValue
-	outages      outages
-	servingBytes int // being read for peers
-	warnAt       map[string]time.Duration
+	asking  []*load // wait for peers, the oldest first
+	lost    []lostValue
+	outages outages
+	warnAt  map[string]time.Duration
 
 	FailedReads, Repaired int64 // totals
 }
@@ -168,8 +167,12 @@ func (f *Fetcher) OnReply(from paxos.ReplicaID, m paxos.ValueReply) {
 		return
 	}
 	l := f.asking[i]
+	damage := l.fetch.Err // the patch takes the fetch away
 	if patched := f.patch(l, m.Value); patched {
 		f.asking = slices.Delete(f.asking, i, i+1)
+		if fromSnapshot := m.Applied == 0; fromSnapshot {
+			f.warn("this member needs a damaged value that the other members have changed or dropped: it takes the one in a peer's snapshot", damage)
+		}
 		return
 	}
 	a := &l.answers
@@ -182,52 +185,6 @@ func (f *Fetcher) OnReply(from paxos.ReplicaID, m paxos.ValueReply) {
 	if f.Peers&^(a.damaged|a.ahead) == 0 {
 		f.asking = slices.Delete(f.asking, i, i+1)
 		f.fail(l)
-	}
-}
-
-// OnRequest answers the question of a peer. During the load of a state, or without room, it stays silent, and the peer asks again.
-func (f *Fetcher) OnRequest(from paxos.ReplicaID, m paxos.ValueRequest) {
-	if f.Abandoned {
-		f.out.Send(from, paxos.ValueReply{ValueRequest: m, Damaged: true})
-		return
-	}
-	if f.machine == nil || f.servingBytes >= Window {
-		return
-	}
-	found := f.machine.Find(cold.Name(m))
-	if found == nil {
-		f.out.Send(from, paxos.ValueReply{ValueRequest: m, Applied: f.offered()})
-		return
-	}
-	l := &load{fetch: *found, asker: paxos.Only(from)}
-	f.servingBytes += Cost(found)
-	if found.Value == nil {
-		f.run(l)
-		return
-	}
-	l.fetch.Value = bytes.Clone(found.Value) // a command may edit it before the message leaves
-	f.answer(l)
-}
-
-// offered returns the slot for whose state a peer may drop its own. A member that is stuck offers none. It may need
-// a value that only the older state of that peer has.
-func (f *Fetcher) offered() paxos.Slot {
-	if f.Stuck {
-		return 0
-	}
-	return f.Applied
-}
-
-func (f *Fetcher) answer(l *load) {
-	v := &l.fetch
-	f.servingBytes -= Cost(v)
-	if v.Value != nil {
-		delete(f.outages, v.Ref)
-	} else if passing := f.outages.note(f.Now, v); passing {
-		return
-	}
-	for id := range l.asker.All() {
-		f.out.Send(id, paxos.ValueReply{ValueRequest: paxos.ValueRequest(v.Name), Applied: f.Applied, Damaged: v.Value == nil, Value: v.Value})
 	}
 }
 

@@ -1,0 +1,106 @@
+package replica
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/paxos"
+)
+
+// outrun lets the others change a key whose value is damaged at a member. No copy of a snapshot arrives afterwards.
+func (g *rig) outrun(m *member, key string) {
+	m.rot(key)
+	m.slowTasks = true
+	g.set("poke " + key + " new")
+	g.run(100 * time.Millisecond)
+	g.filter = func(e paxos.Envelope) bool { _, chunk := e.Message.(paxos.SnapshotChunk); return !chunk }
+	m.slowTasks = false
+	g.run(2 * time.Second)
+}
+
+func TestChangedValueComesFromThePeersSnapshot(t *testing.T) {
+	g := coldGroup(t, 3)
+	m := g.followers()[0]
+	g.leader().disk().Snapshot = map[string]string{"a": string(m.value("a"))}
+	g.outrun(m, "a")
+	require.False(t, m.r.Status().Values.Reloading)
+	g.requireConverged()
+}
+
+func (m *member) value(key string) []byte {
+	f := m.disk().Fetch(key)
+	f.Run()
+	return f.Value
+}
+
+// The copy may not fit on the disk, and a peer that was away may bring the value.
+func TestMemberKeepsItsStateWhileItWaitsForACopy(t *testing.T) {
+	g := coldGroup(t, 3)
+	m, other := g.followers()[0], g.followers()[1]
+	old := string(m.value("a"))
+	g.outrun(m, "a")
+	require.True(t, m.r.Status().Values.Reloading)
+
+	other.rot("b")
+	g.leader().rot("b")
+	require.Equal(t, []string{"b"}, other.ask("get b")(), "it serves its other values")
+
+	other.disk().Snapshot = map[string]string{"a": old}
+	g.run(time.Minute + 2*time.Second) // the peer remembers its search in vain
+	require.False(t, m.r.Status().Values.Reloading)
+	g.requireConverged()
+	require.True(t, m.r.Serves())
+}
+
+func TestIncompleteMachineExecutesNothingBeforeItHasItsValue(t *testing.T) {
+	g := coldGroup(t, 3)
+	m := g.followers()[0]
+	g.set("set d new")
+	g.set("set e new")
+
+	machine := g.wrap(newTestMachine()).(*coldMachine)
+	machine.disk.Put("document", "text").Rot()
+	machine.disk.Late = "document"
+	r, err := New(Config{Options: g.opts, Identity: m.identity, Addresses: m.founders(), Machine: machine, Rand: m.r.rand})
+	require.NoError(t, err)
+	defer r.Close()
+	for _, rec := range m.log {
+		require.NoError(t, r.Replay(rec))
+	}
+	require.Equal(t, m.r.core.Last(), r.core.Last(), "it has its votes")
+
+	r.Start(Time{Mono: time.Hour, Wall: m.time().Wall})
+	require.True(t, r.Paused())
+	require.Len(t, r.Output().Fetches, 1)
+	require.Zero(t, r.Applied())
+	require.True(t, r.Paused())
+}
+
+func TestOldSnapshotStaysWhileAPeerRepairsItself(t *testing.T) {
+	for _, tight := range []bool{false, true} {
+		g := coldGroup(t, 3)
+		lead, m := g.leader(), g.followers()[0]
+		save := func() paxos.Slot {
+			g.set(fmt.Sprint("set hot ", g.now))
+			lead.r.TakeSnapshot()
+			g.run(100 * time.Millisecond)
+			return lead.r.snapshots.newest.Slot
+		}
+		old := save()
+		m.rot("a")
+		require.Equal(t, []string{"a"}, m.ask("get a")())
+		require.Greater(t, save(), old)
+		require.Contains(t, lead.snapshots, old)
+
+		if tight {
+			lead.r.SetResources(Resources{FreeDisk: 1001, LeastDisk: 1000})
+			g.run(time.Second)
+		} else {
+			g.run(11 * time.Second)
+		}
+		require.NotContains(t, lead.snapshots, old)
+	}
+}
