@@ -45,6 +45,11 @@ var steps = []step{
 		find: inFiles("./cmd/diskvctl", "TestPairs", `^\t\{"(.+?)", \w+\},`, "pairs_events_test.go"), chunk: 100,
 		command: goTest + " {dir} -pairs.all -run {run}",
 	}.run},
+	// Each damage of each kind of file, at each pair of members.
+	{name: "damage", weight: 330, least: 60, unit: "kinds of file", run: suite{
+		find: inFiles("./tests/damage", "TestDamage", `^\t\{"(\w+)", ".+", \w+\},`, "harm_test.go"), chunk: 1,
+		command: goTest + " {dir} -damage.all -run {run}",
+	}.run},
 	{name: "chart", weight: 170, least: 90, unit: "tests", tools: []string{"make", "podman", "mmdebstrap", "micromamba"}, run: suite{
 		find: named("./tests/packages", "TestChartRunsAGroup"), chunk: 1,
 		command: "make packages-test RUN={run}",
