@@ -61,6 +61,15 @@ func (s Store) QueryOrBegin(dst []byte, now int64, query []byte) (reply []byte, 
 	return reply, begun, ok
 }
 
+// Ride answers a read between two commands of a slot, for the replica.
+func (s Store) Ride(dst, query []byte, onView bool) (reply []byte, long replica.LongRead) {
+	reply, begun := s.Store.Ride(dst, query, onView)
+	if begun == nil {
+		return reply, nil
+	}
+	return reply, begun
+}
+
 // Summary returns the contents in numbers.
 func (s Store) Summary() string { return fmt.Sprintf("%d keys, %d sessions", s.Keys(), s.Sessions()) }
 

@@ -115,17 +115,26 @@ func (s *Store) apply(dst, command []byte) []byte {
 	if s.has(release.OrderedPipelines) {
 		runs = s.pipeline.admit(cmd, a.spec, runs)
 	}
+	fits := s.pipeline.replies.admit(cmd, a.spec)
 	if !runs {
 		return resp.AppendError(dst, s.shards.WrongShard(a.shard)) // before the session's checks, so that the session records nothing
+	}
+	if !fits {
+		return append(dst, SentBack...)
 	}
 	if s.shards.Detached() {
 		return resp.AppendError(dst, sharding.ErrDetached)
 	}
-	if !cmd.Session.IsValid() {
+	start, counts := len(dst), cmd.OpensCount || cmd.Counted
+	if cmd.Session.IsValid() {
+		dst = s.applyOnce(dst, cmd, a, refusal)
+	} else {
 		dst, _ = s.execute(dst, cmd, a, refusal)
-		return dst
 	}
-	return s.applyOnce(dst, cmd, a, refusal)
+	if counts {
+		s.pipeline.replies.bytes += len(dst) - start
+	}
+	return dst
 }
 
 // appendOutcome appends a refusal, or OK if that is empty.
@@ -251,10 +260,14 @@ func (s *Store) start(c *command.Call, cmd *Command, a *admission) {
 		s.attempt.outlasted = true
 		s.trial.declined = lacksReply(&s.budget) && !lacksValue(&s.budget)
 		s.observers.reads.clear()
-		s.space.RollBack()
+		if !s.attempt.riding {
+			s.space.RollBack()
+		}
 		s.publisher.pending = nil
 		c.Out = resp.AppendError(c.Out[:before], s.overdraft())
 		s.stats.overruns.record(a.spec.Name, s.overdraft(), c.Logged, s.attempt.running || s.trial.running)
+	} else if s.attempt.riding {
+		s.endRide(c, a)
 	} else {
 		if s.has(release.BoundedIndexes) {
 			s.stall.work += s.indexes.Unpaid()

@@ -34,8 +34,8 @@ import (
 //	   args      count times: 4 bytes of length, bytes
 //	   counts    4 bytes of length, an [audience.Stamp]      only in version 3
 //
-// Up to three things precede all this, in this order: the tag of the [Command.Client], the byte 4 if the command
-// [Command.Follows] another, and the byte 6 for [Command.LowDisk].
+// Up to four things precede all this, in this order: the tag of the [Command.Client], the byte 4 if the command
+// [Command.Follows] another, the byte 6 for [Command.LowDisk], and the byte 7 for [Command.OpensCount] or 8 for [Command.Counted].
 type Command struct {
 	// Session and Seq identify an operation that is executed only once. The
 	// zero Session means none.
@@ -77,6 +77,9 @@ type Command struct {
 	// Follows marks a later write of a pipeline. It gets [CodeWrongShard] if an earlier one has got it. It needs
 	// feature level 0.4.
 	Follows bool
+	// OpensCount marks the write of a pipeline from which on the store counts the replies, and Counted marks all later ones.
+	// These get [SentBack] if the replies are too large. A command has at most one of the two. They need feature level 0.6.
+	OpensCount, Counted bool
 	// Client has the address and the name of the client of a write, if they are known. They have no effect on the state.
 	// It needs feature level 0.5.
 	Client clienttag.Tag
@@ -106,6 +109,8 @@ const (
 	countsVersion  = 3
 	followsMark    = 4                            // in the place of a version, which comes next
 	lowDiskMark    = 6                            // the same
+	opensCountMark = 7                            // the same
+	countedMark    = 8                            // the same
 	maxCommandArg  = command.HardMaxValue + 1<<20 // the payload of RESTORE exceeds its value
 	minEncodedArg  = 4
 
@@ -139,6 +144,9 @@ func (c *Command) Size() int {
 		size++
 	}
 	if c.LowDisk {
+		size++
+	}
+	if c.OpensCount || c.Counted {
 		size++
 	}
 	if c.hasDatabase() {
@@ -197,6 +205,11 @@ func (c *Command) Append(dst []byte) []byte {
 	if c.LowDisk {
 		dst = append(dst, lowDiskMark)
 	}
+	if c.OpensCount {
+		dst = append(dst, opensCountMark)
+	} else if c.Counted {
+		dst = append(dst, countedMark)
+	}
 	dst = append(dst, version, flags)
 	dst = binary.LittleEndian.AppendUint32(dst, c.MaxValue)
 	if flags&commandDatabase != 0 {
@@ -235,6 +248,15 @@ func DecodeCommand(b []byte) (Command, error) {
 	return c, nil
 }
 
+// cutCountMark removes the mark of [Command.OpensCount] or [Command.Counted].
+func cutCountMark(b []byte) (rest []byte, opens, counted bool) {
+	rest, opens = cutMark(b, opensCountMark)
+	if !opens {
+		rest, counted = cutMark(b, countedMark)
+	}
+	return rest, opens, counted
+}
+
 // decode sets c from its encoding at a feature level. It reuses the memory of c.Args.
 func (c *Command) decode(b []byte, level release.Level) error {
 	args := c.Args[:0]
@@ -247,6 +269,9 @@ func (c *Command) decode(b []byte, level release.Level) error {
 	}
 	if level >= release.StampedLowDisk {
 		b, c.LowDisk = cutMark(b, lowDiskMark)
+	}
+	if level >= release.CountedReplies {
+		b, c.OpensCount, c.Counted = cutCountMark(b)
 	}
 	if c.decodePlain(b, args) {
 		return nil

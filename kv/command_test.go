@@ -41,6 +41,14 @@ var goldenCommands = map[string]struct {
 		kv.Command{Client: clienttag.New("h:1", "n"), Follows: true, LowDisk: true, Args: [][]byte{[]byte("a")}},
 		"05 03 01 683a31 6e 04 06 01 00 00000000 01000000 01000000 61",
 	},
+	"opening a count": {
+		kv.Command{OpensCount: true, Args: [][]byte{[]byte("a")}},
+		"07 01 00 00000000 01000000 01000000 61",
+	},
+	"counted": {
+		kv.Command{Follows: true, LowDisk: true, Counted: true, Args: [][]byte{[]byte("a")}},
+		"04 06 08 01 00 00000000 01000000 01000000 61",
+	},
 	"with an audience": {
 		kv.Command{Audience: kv.ShardAudience, Args: [][]byte{[]byte("a")}},
 		"01 10 00000000 01000000 01000000 61",
@@ -69,6 +77,8 @@ func TestCommandsHaveGoldenBytes(t *testing.T) {
 			require.Equal(t, tc.command.Session, back.Session)
 			require.Equal(t, tc.command.Seq, back.Seq)
 			require.Equal(t, tc.command.Follows, back.Follows)
+			require.Equal(t, tc.command.OpensCount, back.OpensCount)
+			require.Equal(t, tc.command.Counted, back.Counted)
 			require.Equal(t, tc.command.LowDisk, back.LowDisk)
 			require.Equal(t, tc.command.Client, back.Client)
 			require.Equal(t, tc.command.MaxValue, back.MaxValue)

@@ -25,6 +25,8 @@ type LongRead struct {
 	env    viewEnv
 	pin    *pin
 	loan   keyspace.Loan
+	narrow *keyspace.NarrowView // of a rider, until it is opened
+	db     uint8
 
 	yield   func(part []byte) bool
 	stopped bool  // yield has returned false
@@ -44,20 +46,30 @@ const (
 	memoryStep = 256 << 10
 	// databaseBytes is the size of the tables of shards that a view copies for a database.
 	databaseBytes = 256 << 10
+	// narrowBytes is the size of a rider before it is opened. Each of its shards adds narrowShardBytes.
+	narrowBytes, narrowShardBytes = 4 << 10, 16
 )
 
 // beginRead moves the decoded read to a view. c is the call of its attempt.
 func (s *Store) beginRead(c command.Call, a admission) *LongRead {
 	databases := len(s.Databases())
-	r := &LongRead{of: a, call: c, pin: s.caches.pins.add(&s.space, s.Memory()-s.space.Spillable.Cold, databases), budget: work.Of(unlimitedWork), env: s.newViewEnv()}
-	r.memory = databaseBytes * int64(databases)
+	r := &LongRead{of: a, call: c, db: s.decoded.DB, budget: work.Of(unlimitedWork), env: s.newViewEnv()}
+	r.pin = s.caches.pins.add(&s.space, s.Memory()-s.space.Spillable.Cold, databases)
 	r.loan = s.space.Lend()
-	dbs := s.space.View().Open()
 	v := &r.call
+	if s.attempt.riding {
+		ids := shardsOf(&a, s.decoded.Args)
+		r.memory = narrowBytes + narrowShardBytes*int64(len(ids))
+		r.narrow = s.space.NarrowView(&s.space.DBs[r.db], ids)
+		r.pin.most = min(r.pin.most, r.narrow.Memory())
+		v.DBs, v.DB = nil, nil
+	} else {
+		r.memory = databaseBytes * int64(databases)
+		r.env.indexes, r.env.served = s.indexes.Share(), s.shards.ServedBitmap()
+		r.use(s.space.View().Open())
+	}
 	v.Env = &r.env
 	v.Space = nil
-	v.DBs = dbs
-	v.DB = &dbs[s.decoded.DB]
 	v.Settings = &r.env.settings
 	v.Args = s.decoded.Args
 	v.Shard = a.shard
@@ -71,6 +83,16 @@ func (s *Store) beginRead(c command.Call, a admission) *LongRead {
 	return r
 }
 
+func (r *LongRead) use(dbs *[MaxDatabases]keyspace.Database) { r.call.DBs, r.call.DB = dbs, &dbs[r.db] }
+
+// open gives a rider its databases, unless it has them.
+func (r *LongRead) open() {
+	if r.narrow != nil {
+		r.use(r.narrow.Open())
+		r.narrow = nil
+	}
+}
+
 // UseRESP2 makes the reply one of RESP2 instead of RESP3. It must precede [LongRead.Parts].
 func (r *LongRead) UseRESP2() {
 	r.resp2, r.converter = true, converterFor(r.of.spec, r.of.transaction, r.call.Args)
@@ -80,6 +102,7 @@ func (r *LongRead) UseRESP2() {
 // during its call of yield. An empty part follows each millisecond of work, and precedes each
 // growth of [LongRead.Memory].
 func (r *LongRead) Parts(yield func(part []byte) bool) {
+	r.open()
 	r.yield = yield
 	defer r.loan.End()
 	defer r.forgetClient()
@@ -194,7 +217,7 @@ type viewEnv struct {
 
 func (s *Store) newViewEnv() viewEnv {
 	s.caches.drawn++
-	return viewEnv{settings: s.setup.settings, indexes: s.indexes.Share(), sharded: s.Sharded(), served: s.shards.ServedBitmap(), wallOffset: s.wallOffset, seed: s.caches.drawn, counted: s.attempt.accesses}
+	return viewEnv{settings: s.setup.settings, sharded: s.Sharded(), wallOffset: s.wallOffset, seed: s.caches.drawn, counted: s.attempt.accesses}
 }
 
 func (e *viewEnv) Sharded() bool              { return e.sharded }

@@ -30,6 +30,8 @@ type pin struct {
 
 	slot uint64
 	data int64 // Store.Memory at the time of the view, without the cold values
+	// most is the size of the whole view. That of a rider is small, although the account counts the changes of all shards.
+	most int64
 
 	bytes int64   // sum of the following
 	nodes portion // of the trees of keys
@@ -72,6 +74,7 @@ func (ps *pins) add(space *keyspace.Space, memory int64, databases int) *pin {
 	ps.sweep()
 	p := &pin{closing: ps.closing, slot: space.Slot, data: memory, whole: map[uint64]int64{}, large: map[string]portion{}}
 	p.nodes.size = int64(nodeBytes*(space.Keys+space.Expires) + shardBytes*min(space.Keys, shard.Count*databases))
+	p.most = p.data + p.nodes.size
 	ps.open = append(ps.open, p)
 	return p
 }
@@ -84,13 +87,16 @@ func (p *pin) close() {
 // of these reads. It may be running, and may stem from a store that this one has replaced.
 func (s *Store) Pinned(oldest *LongRead) (bytes int64) {
 	s.caches.pins.sweep()
+	var most int64
 	for _, p := range s.caches.pins.open {
 		bytes += min(p.bytes, p.data+p.nodes.size)
+		most += p.most
 	}
 	if oldest.pin.closing != s.caches.pins.closing {
 		return bytes + oldest.pin.data
 	}
-	return max(bytes, oldest.pin.data-(s.Memory()-s.space.Spillable.Cold)) // a shard or a spilled value leaves without an entry in the journal
+	bytes = max(bytes, oldest.pin.data-(s.Memory()-s.space.Spillable.Cold)) // a shard or a spilled value leaves without an entry in the journal
+	return min(bytes, most)
 }
 
 // sweep removes the closed views.

@@ -89,3 +89,6 @@ func (p *publisher) notifyFields(wanted Events, db uint8, event string, key []by
 	}
 	add(command.FieldsByEventAndKey, "subkeyspaceevent", event+"|"+string(key), string(list))
 }
+
+// NotifiesKeyspace reports whether notify-keyspace-events selects any event.
+func (s *Store) NotifiesKeyspace() bool { return s.setup.settings.Events != 0 }

@@ -8,7 +8,11 @@ package kv
 // while a pipeline is stopped. A needless refusal is harmless: the member repeats that command too.
 type pipelineOrder struct {
 	stopped bool // a write of the present pipeline has missed its shard
+	replies replyCount
 }
+
+// refusing reports whether the rest of the present pipeline will be refused.
+func (p *pipelineOrder) refusing() bool { return p.stopped || p.replies.full }
 
 // admit records the next command of the slot, and returns whether it may run.
 func (p *pipelineOrder) admit(cmd *Command, spec *Spec, served bool) bool {
@@ -23,4 +27,35 @@ func (p *pipelineOrder) admit(cmd *Command, spec *Spec, served bool) bool {
 		p.stopped = !served
 	}
 	return served
+}
+
+// SentBack is the reply to a command with the mark [Command.Counted] that was not executed, and never will be. The same holds
+// for the later writes of its pipeline. No script can return a reply of this type.
+const SentBack = "!9\r\nSENT BACK\r\n"
+
+// maxCountedReplies is the size of a pipeline's replies above which its further writes are sent back. It belongs to the log format.
+const maxCountedReplies = 32 << 20
+
+// replyCount bounds the replies to the writes of a pipeline. A thousand pops may return gigabytes, and their member can neither
+// drop these replies nor stop a chosen slot by itself. So every member counts them, and refuses the same writes.
+//
+// This is no part of the state either. The rest of a pipeline that a stall has split finds no open count, and is sent back.
+type replyCount struct {
+	open  bool
+	full  bool // a write was sent back
+	bytes int
+}
+
+// admit records the next command of the slot, and returns whether it may run.
+func (c *replyCount) admit(cmd *Command, spec *Spec) bool {
+	switch {
+	case cmd.Counted:
+		c.full = c.full || !c.open || c.bytes > maxCountedReplies
+		return !c.full
+	case cmd.OpensCount:
+		*c = replyCount{open: true}
+	case spec == nil || spec.Flags&Blocking == 0: // otherwise it may be an attempt within the pipeline
+		*c = replyCount{}
+	}
+	return true
 }

@@ -46,3 +46,36 @@ func TestMarkOfAPipelineNeedsItsLevel(t *testing.T) {
 	cmd := kv.Command{Args: kvtest.Args(t, "INCR n"), Follows: true}
 	require.Contains(t, kvtest.New(t).Apply(cmd.Append(nil)), "unknown version")
 }
+
+func TestLargeRepliesSendTheRestOfAPipelineBack(t *testing.T) {
+	m := kvtest.New(t)
+	m.Store.RaiseLevel(release.CountedReplies)
+	m.Do("SETRANGE large 7000000 x")
+	// A line that begins with ( opens a count, and one with + is counted.
+	apply := func(line string) string {
+		words := strings.TrimLeft(line, "(+")
+		cmd := kv.Command{Args: kvtest.Args(t, words), OpensCount: line[0] == '(', Counted: line[0] == '+'}
+		return string(m.Store.Apply(nil, cmd.Append(nil)))
+	}
+	m.Begin()
+	require.Equal(t, kv.SentBack, apply("+INCR n"), "a stall has split the pipeline")
+	require.Equal(t, ":1\r\n", apply("(INCR n"))
+	for range 5 {
+		require.Greater(t, len(apply("+GETEX large")), 7000000)
+	}
+	require.Equal(t, kv.SentBack, apply("+INCR n"))
+	require.Equal(t, "_\r\n", apply("BLPOP list 0"))
+	require.Equal(t, kv.SentBack, apply("+INCR n"), "the attempt of a blocked client does not end the pipeline")
+	require.Equal(t, ":2\r\n", apply("INCR n"))
+	require.Equal(t, ":3\r\n", apply("(INCR n"))
+	require.Equal(t, ":4\r\n", apply("+INCR n"))
+}
+
+func TestMarksOfACountNeedTheirLevel(t *testing.T) {
+	m := kvtest.New(t)
+	m.Store.RaiseLevel(release.Fifth)
+	for _, cmd := range []kv.Command{{OpensCount: true}, {Counted: true}} {
+		cmd.Args = kvtest.Args(t, "INCR n")
+		require.Contains(t, m.Apply(cmd.Append(nil)), "unknown version")
+	}
+}

@@ -19,6 +19,8 @@ type attempt struct {
 	running   bool
 	outlasted bool // the read has overdrawn its budget
 	accesses  int  // to keys, counted already
+	riding    bool // see Store.Ride
+	skipped   bool // the read goes to a view at once
 }
 
 const (
@@ -35,6 +37,9 @@ const (
 // limit makes b the budget of the attempt.
 func (a *attempt) limit(b *work.Budget) {
 	b.Reset(cmp.Or(a.units, readAllowance))
+	if a.skipped {
+		b.Reset(0)
+	}
 	b.LimitMemory(attemptMemory)
 }
 
@@ -105,7 +110,9 @@ func (s *Store) query(dst []byte, now int64, query []byte, mayBegin bool) (reply
 	tries := mayBegin && a.runsOnView()
 	t.running = tries
 	t.outlasted = false
-	if tries {
+	if t.riding {
+		s.values.Resume(spill.Outside)
+	} else if tries {
 		s.values.Resume(spill.Attempt)
 	}
 	if mayBegin && t.accesses > 0 {

@@ -32,7 +32,7 @@ func (s *Store) countWork(logged bool) {
 		return
 	}
 	s.stall.work += s.budget.Used()
-	long := s.stall.work >= min(stallWork, s.timeLimit()) && !s.pipeline.stopped
+	long := s.stall.work >= min(stallWork, s.timeLimit()) && !s.pipeline.refusing()
 	if long || s.indexes.DroppingSince(s.space.Slot) { // a drop tells the writes after it by their later slots
 		s.stall.slot = s.space.Slot
 	}

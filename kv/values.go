@@ -23,6 +23,7 @@ func (s *Store) Values() cold.Machine { return s.values }
 
 // UseRepair lets the read wait for a checked copy of a damaged value, which may be nil. It must precede [LongRead.Parts].
 func (r *LongRead) UseRepair(repair func(*cold.Fetch) []byte) {
+	r.open()
 	files, _ := r.call.DB.Loader.(keyspace.Files)
 	if len(files) == 0 {
 		return

@@ -31,6 +31,8 @@ type Allowance struct {
 	held   bool         // a query waits for a time entry, and all queries after it wait, too
 	parked []query      // the first query waits for room in Shared, and the others follow it
 	cold   *heldQueries // the same for the disk; nil: none
+
+	riderWork int64 // of its riders so far
 }
 
 // smallReply is the largest reply that is allowed although Shared is spent.

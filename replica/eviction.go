@@ -14,6 +14,8 @@ const (
 	commandGrowth = 128
 	// meterPatience ends the wait of writes if no further eviction is proposed.
 	meterPatience = time.Second
+	// companyPatience ends the wait of an eviction for a write with which it can share its slot.
+	companyPatience = 20 * time.Millisecond
 )
 
 // writeMeter counts the bytes that writes may add above the limit.
@@ -72,6 +74,12 @@ func (r *Replica) ProposeEviction(t Token, cmd []byte, freed int64) {
 	p.queue, p.bytes = slices.Insert(p.queue, 0, command{token: t, bytes: cmd, since: since, evicts: true}), p.bytes+len(cmd)
 	p.meter.grant(freed, r.now.Mono)
 	r.values.gate.reset(r.values.fetcher) // its batch has another first command now
+}
+
+// evictionAwaitsWrite reports whether the queue has only an eviction that can wait for the next write. A cache evicts ahead of
+// need, so each write of a lone client would otherwise cost a second fsync.
+func (p *proposals) evictionAwaitsWrite(now time.Duration) bool {
+	return len(p.queue) == 1 && p.queue[0].evicts && !p.meter.engaged && now < p.queue[0].since+companyPatience
 }
 
 // cacheOverLimit reports whether a cache waits for evictions.

@@ -201,6 +201,7 @@ type machine struct {
 	numbering   Numbering
 	pausing     Pausing
 	prefetcher  Prefetcher
+	riding      riding
 	sampling    Sampling
 	stalling    Stalling
 	tracer      CommandTracer
@@ -226,6 +227,7 @@ func resolve(s StateMachine) machine {
 	m.numbering, _ = s.(Numbering)
 	m.pausing, _ = s.(Pausing)
 	m.prefetcher, _ = s.(Prefetcher)
+	m.riding, _ = s.(riding)
 	m.sampling, _ = s.(Sampling)
 	m.stalling, _ = s.(Stalling)
 	m.tracer, _ = s.(CommandTracer)

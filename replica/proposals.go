@@ -68,6 +68,17 @@ type proposal struct {
 	bytes     int
 }
 
+// tokenAt returns the token of the i-th command, or nil if that has a reply or belongs to an origin. p may be nil.
+func (p *proposal) tokenAt(i int) Token {
+	if p == nil || i < p.answered {
+		return nil
+	}
+	if _, numbered := p.tokens[i].(relayed); numbered {
+		return nil
+	}
+	return p.tokens[i]
+}
+
 // Propose requests the execution of a command through the log. The caller must
 // not change the command before its reply.
 func (r *Replica) Propose(t Token, cmd []byte) {
@@ -169,7 +180,7 @@ func (r *Replica) proposeQueue() {
 	p.meter.engage(r.now.Mono, r.cacheOverLimit)
 	for len(p.queue) > 0 && r.core.Unsynced() < r.opts.MaxUnsynced {
 		limit, allowed := p.meter.allows(r.opts.MaxBatchBytes)
-		if !allowed {
+		if !allowed || p.evictionAwaitsWrite(r.now.Mono) {
 			return
 		}
 		n, size := p.nextBatch(limit)

@@ -130,13 +130,20 @@ func (r *Replica) apply(e paxos.Entry) error {
 		if rest := commands[x.next:]; prefetcher != nil && x.next%prefetched == 0 && len(rest) > 1 {
 			prefetcher.Prefetch(rest[:min(prefetched, len(rest))])
 		}
+		stalled := stalling != nil && stalling.Stalled() != 0
+		if c := carrierOf(commands[x.next], own.tokenAt(x.next), &r.sender, &r.machine); c != nil && !stalled {
+			done := runRiders(c, &r.machine, &r.runner, &r.arena)
+			if !done {
+				return nil
+			}
+		}
 		if traced {
 			tracer.Executing(r.tokenOf(commands[x.next], own))
 		}
-		if stalling == nil || stalling.Stalled() == 0 {
-			r.applyCommand(e.Slot, commands[x.next], own)
-		} else {
+		if stalled {
 			r.applyStalled(e.Slot, commands[x.next], own)
+		} else {
+			r.applyCommand(e.Slot, commands[x.next], own)
 		}
 		if r.runner.dropped {
 			return nil
@@ -151,10 +158,8 @@ func (r *Replica) apply(e paxos.Entry) error {
 
 // tokenOf returns the token of the next command, or nil if no client of this member awaits it.
 func (r *Replica) tokenOf(command []byte, own *proposal) Token {
-	if next := r.exec.next; own != nil && next >= own.answered {
-		if _, numbered := own.tokens[next].(relayed); !numbered {
-			return own.tokens[next]
-		}
+	if t := own.tokenAt(r.exec.next); t != nil {
+		return t
 	}
 	return r.sender.TokenOf(command)
 }

@@ -61,13 +61,12 @@ func TestTransactionsAndHandlersShareASlot(t *testing.T) {
 
 func TestTimeIsNotOlderThanAnEarlierWrite(t *testing.T) {
 	t.Parallel()
-	atLeaderAndFollower(t, func(t *testing.T, g *group, member int) {
-		t.Helper()
-		replies := g.dial(member).pipeline("XADD s * f v", "TIME", "SET k v")
+	bubble.Test(t, func(t *testing.T) {
+		replies := startGroup(t, 1, slowFsync).dial(0).pipeline("XADD s * f v", "TIME", "SET k v")
 		var written, seconds, micros int64
 		_, err := fmt.Sscanf(replies[0]+replies[1], `"%d-0"["%d" "%d"]`, &written, &seconds, &micros)
 		require.NoError(t, err)
-		require.GreaterOrEqual(t, seconds*1000+micros/1000+1, written)
+		require.Greater(t, seconds*1000+micros/1000, written, "the write has waited for its fsync")
 	})
 }
 
@@ -111,15 +110,18 @@ func TestTheReadBufferCutsNoPipeline(t *testing.T) {
 			if bubble.Real && len(commands) > 16<<10 {
 				continue // a kernel may deliver it in parts
 			}
-			for range 4 {
-				c.do("EXISTS absent") // a poller takes the connection
-			}
-			slots := g.slotsOf(0, func() {
-				require.NoError(t, c.SendRaw(commands+"EXISTS absent\r\n", 0))
-				for c.next() != "0" {
+			slots := func() int64 {
+				for range 4 {
+					c.do("EXISTS absent") // a poller takes the connection
 				}
-			})
-			require.EqualValues(t, 1, slots)
+				return g.slotsOf(0, func() {
+					require.NoError(t, c.SendRaw(commands+"EXISTS absent\r\n", 0))
+					for reply := ""; reply != "0"; {
+						reply = c.next()
+					}
+				})
+			}
+			require.EqualValues(t, 1, min(slots(), slots())) // the group may log something of its own
 		}
 	})
 }
@@ -133,6 +135,8 @@ func TestTLSCutsNoPipeline(t *testing.T) {
 		applied := func() int64 { return number(t, overTLS(g.nodes[0].Addr(), config, "INFO diskv\r\n"), "slot_applied") }
 		before := applied()
 		require.Equal(t, strings.Repeat("+OK\r\n", 1001), overTLS(g.nodes[0].Addr(), config, longPipelines()[0]+"SET last 1\r\n"))
-		require.Equal(t, before+1, applied())
+		if !bubble.Real { // a kernel may deliver it in parts
+			require.Equal(t, before+1, applied())
+		}
 	})
 }

@@ -45,11 +45,13 @@ const (
 	alone         way = "alone"
 	inTransaction way = "in a transaction"
 	inScript      way = "in a script"
+	// A read rides here. The reference gets these commands one by one.
+	betweenWrites way = "between two writes"
 	// The member cannot read the values of this script ahead. It is a query if its command only reads.
 	inScriptWithoutKeys way = "in a script that declares no keys"
 )
 
-var ways = []way{alone, inTransaction, inScript, inScriptWithoutKeys}
+var ways = []way{alone, inTransaction, inScript, inScriptWithoutKeys, betweenWrites}
 
 // place is the member to which a client sends a call.
 type place string
@@ -116,6 +118,10 @@ func (c *testCase) wrap(words call) []call {
 		return []call{words}
 	case c.way == inTransaction:
 		return []call{{"MULTI"}, words, {"EXEC"}}
+	case c.way == betweenWrites && c.command.readOnly():
+		return []call{{"DEL", "absent"}, words, slices.Concat(call{"DEL", "absent"}, namesOf(c.keys))}
+	case c.way == betweenWrites:
+		return []call{{"GETDEL", "absent"}, words, {"GETDEL", "absent"}}
 	case c.way == inScript:
 		return []call{slices.Concat(call{"EVAL", passOn, strconv.Itoa(len(c.keys))}, namesOf(c.keys), words)}
 	case c.command.readOnly():

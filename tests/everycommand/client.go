@@ -65,6 +65,14 @@ func (c *client) pipeline(calls ...call) (replies []resp.Value) {
 	return replies
 }
 
+// oneByOne is pipeline, but sends each call after the reply to the previous one.
+func (c *client) oneByOne(calls ...call) (replies []resp.Value) {
+	for _, words := range calls {
+		replies = append(replies, c.pipeline(words)...)
+	}
+	return replies
+}
+
 // mustAll is pipeline for calls that must succeed.
 func (c *client) mustAll(calls ...call) []resp.Value {
 	replies := c.pipeline(calls...)

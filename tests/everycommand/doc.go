@@ -7,7 +7,7 @@
 //  1. A command has one call with its required arguments, and one more for each option and each choice (calls.go).
 //  2. A server without values on disk, the reference, shows on which kinds of values each call succeeds (plan.go).
 //  3. The plain call runs on every kind, and the others on the kinds that suit them. Each runs at the leader and at a follower:
-//     alone, in a transaction, in a script that declares its keys, and in one that does not (cases.go).
+//     alone, between two writes, in a transaction, in a script that declares its keys, and in one that does not (cases.go).
 //  4. A group with values-on-disk runs these cases twice, with hot and with cold values. Its replies, and the data of each of its
 //     members, must equal those of the reference (run.go). Right before each case, each member proves where its values are.
 //  5. A blocking command also waits, and is then served in each way in which elements can reach its key (waits.go).

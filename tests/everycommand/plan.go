@@ -92,12 +92,12 @@ func (p *plan) cases() (all []*testCase) {
 	return append(all, p.waits(&keys)...)
 }
 
-// casesFor returns a case for each way and place. Those of a read share their keys.
+// casesFor returns a case for each way and place. Those of a read share their keys, unless a write deletes them.
 func (p *plan) casesFor(words call, assignment []*kind, maker *keyMaker) (all []*testCase) {
 	var keys []key
 	for _, w := range ways {
 		for _, at := range places {
-			if keys == nil || !p.command.readOnly() {
+			if keys == nil || !p.command.readOnly() || w == betweenWrites {
 				keys = maker.keysFor(assignment)
 			}
 			all = append(all, &testCase{command: p.command, call: words, keys: keys, way: w, place: at})

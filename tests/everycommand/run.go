@@ -195,6 +195,9 @@ func (r *Rig) playCase(at *side, s *scene, c *testCase, in state) []resp.Value {
 	case "watch":
 		return client.pipeline(slices.Concat(calls, []call{{"MULTI"}, {"DUMP", c.keys[0].name}, {"EXEC"}})...)
 	default:
+		if c.way == betweenWrites && in == usual {
+			return client.oneByOne(calls...)
+		}
 		return client.pipeline(calls...)
 	}
 }

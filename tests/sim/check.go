@@ -498,6 +498,8 @@ func (c *checker) executedFirst(m *machine, op *operation, command, reply []byte
 		return
 	case op == nil:
 		c.w.fail("member %d applies in slot %d a command that no client sent", n.id, s)
+	case sentBack(reply):
+		return
 	case wrongShard(reply):
 		c.w.mark("cluster: refused in the log")
 		return

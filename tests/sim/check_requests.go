@@ -124,8 +124,9 @@ func (c *checker) ran(m *machine, q *request, reply []byte, first bool) {
 	if c.ranAt != w.now {
 		c.ranAt, c.rank = w.now, 0
 	}
-	c.rank++
+	c.rank += 2 // leaves a place for the riders
 	q.slot, q.rank, op.outcome = s, c.rank, string(reply)
+	q.ranAt = w.now
 	if q.pipe == nil {
 		w.jobs.taken(op, reply)
 		return
@@ -135,6 +136,7 @@ func (c *checker) ran(m *machine, q *request, reply []byte, first bool) {
 	}
 	i := slices.Index(q.pipe.requests, q)
 	m.checkOrder(op, q.pipe.requests[:i])
+	c.checkCount(q, q.pipe.requests[:i])
 	for k, other := range q.pipe.requests {
 		refused := other.slot == 0 && c.refusals > 0
 		together := other.slot == s || other.slot != 0 && (other.slot <= c.skippedAt || q.pipe.split)
@@ -215,6 +217,7 @@ func (c *checker) written(q *request, reply []byte) {
 	case c.droppedAll(q, reply):
 	case op.outcome != string(reply):
 		w.fail("member %d answers %v with %q; in the log it has %q", q.at.id, op, reply, op.outcome)
+	case sentBack(reply) && op.counted:
 	case isError(reply) && !outOfMemory(reply) && !refusedForRoom(reply) && (w.moves == nil || !wrongShard(reply)) && !w.mayOverrun(op, reply):
 		w.fail("member %d answers %v with %q", q.at.id, op, reply)
 	case q.place == 0:

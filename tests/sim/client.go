@@ -384,4 +384,4 @@ func (c *client) forgetFormer() {
 }
 
 // isError reports whether a reply is an error.
-func isError(reply []byte) bool { return len(reply) > 0 && reply[0] == '-' }
+func isError(reply []byte) bool { return len(reply) > 0 && (reply[0] == '-' || reply[0] == '!') }

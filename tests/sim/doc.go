@@ -32,7 +32,7 @@
 // (conversion.go). One client sends pipelines across shards (pipelines.go).
 //
 // Clients connect to every member. In a group that owns every shard, plain clients send
-// pipelines without sessions (plain.go), and workers wait for jobs (workers.go). A light run
+// pipelines without sessions (plain.go), whose writes carry reads (riders.go), and workers wait for jobs (workers.go). A light run
 // is short, and consists of ambushes on these clients (ambush_clients.go).
 //
 // In some runs a steward changes the members meanwhile (steward.go). Messages travel by address,

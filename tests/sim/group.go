@@ -52,6 +52,7 @@ type group struct {
 	firstTime   int64 // the first log time that a member had
 
 	diskDice, faultDice dice
+	riderDice           dice
 	part                uint64 // number of the group's first dice
 }
 
@@ -79,6 +80,7 @@ func newGroup(w *world, id shard.GroupID, service paxos.Service) *group {
 		g.drawValues()
 	}
 	g.diskDice, g.faultDice = g.newDice(2), g.newDice(3)
+	g.riderDice = g.newDice(6)
 	g.check = newChecker(g)
 	return g
 }

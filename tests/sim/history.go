@@ -163,6 +163,11 @@ func (w *world) checkKey(key string, ops []*operation) {
 			call = int64(op.applied)*ranks + op.request.rank
 			end = call
 		}
+		if op.rider != nil {
+			if instant, ok := op.rider.place(); ok {
+				call, end = instant, instant
+			}
+		}
 		history = append(history, porcupine.Operation{ClientId: op.client, Input: op, Call: call, Return: end})
 	}
 	switch linearizable(history) {

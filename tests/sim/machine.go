@@ -53,6 +53,8 @@ type machine struct {
 	commands int    // applied in that batch
 	steps    bool   // that batch takes a step of an index
 
+	carrier *request // whose riders have run since the last command
+
 	work      int64  // see cost
 	limit     int64  // on memory
 	cache     bool   // before the present command, the state left that limit to the leader
@@ -148,6 +150,7 @@ func (m *machine) Begin(slot uint64, logTime int64) {
 
 // Apply implements replica.StateMachine.
 func (m *machine) Apply(dst, command []byte) []byte {
+	m.checkCarrier(command)
 	m.commands++
 	start, stalled := len(dst), m.store != nil && m.store.Stalled() != 0
 	if !stalled {

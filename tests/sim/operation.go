@@ -62,6 +62,9 @@ type operation struct {
 	adds    []*job   // of a push or a refund
 	wait    *wait    // of a blocking pop or its refund
 	follows bool     // has the mark of a later write in a pipeline
+	rider   *rider   // nil unless it is one
+
+	opensCount, counted bool // see group.markCount
 
 	clientTag clienttag.Tag // see pipeline.nameClient
 
@@ -168,7 +171,7 @@ const minLimit = 1 << 20
 
 // encode encodes a phase of the operation as a command or a query.
 func (o *operation) encode(phase int) []byte {
-	cmd := kv.Command{MaxValue: minLimit + uint32(o.number), Follows: o.follows, Client: o.clientTag}
+	cmd := kv.Command{MaxValue: minLimit + uint32(o.number), Follows: o.follows, OpensCount: o.opensCount, Counted: o.counted, Client: o.clientTag}
 	if o.once && !o.phaseReads(phase) {
 		cmd.Session, cmd.Seq, cmd.Owner = o.session, o.seq, o.owner
 	}

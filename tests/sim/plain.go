@@ -25,10 +25,13 @@ type request struct {
 
 	// Of a write.
 	numbering *numbering
-	place     int        // in the stream of the process, from 1; 0: not in the stream
-	slot      paxos.Slot // in which it was executed; 0: none
-	rank      int64      // among the requests that were executed at the same instant
-	executed  bool       // by its own process, so not in a snapshot that the process loaded
+	place     int           // in the stream of the process, from 1; 0: not in the stream
+	slot      paxos.Slot    // in which it was executed; 0: none
+	rank      int64         // among the requests that were executed at the same instant
+	ranAt     time.Duration // time of that execution
+	riders    []*rider
+	nextRider int
+	executed  bool // by its own process, so not in a snapshot that the process loaded
 
 	allow       *replica.Allowance // of a read
 	claimsEmpty bool               // of a wait: its timeout asks for a null
@@ -200,6 +203,8 @@ func (w *group) newRequest(n *node, op *operation) *request {
 func (n *node) write(r *replica.Replica, p *pipeline) {
 	p.nameClient(r)
 	p.markOrder(r)
+	n.w.markCount(p, r)
+	n.w.addRiders(p)
 	first, next := r.Propose, r.ProposeNext
 	if r.Serves() {
 		first, next = r.Submit, r.SubmitNext
@@ -234,6 +239,7 @@ func (q *request) finish(r replica.Reply) {
 	w, op := q.at.w, q.op
 	q.close(r)
 	w.check.outcome(q, r)
+	w.check.checkRiders(q, r)
 	if r.Outcome == replica.Done && !isError(r.Data) {
 		op.ret, op.reply = w.now, string(r.Data)
 	}

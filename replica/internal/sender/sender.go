@@ -264,6 +264,19 @@ func (s *Sender) TokenOf(command []byte) any {
 	return nil
 }
 
+// TokenAtItsPlace returns the token of the next logged command, if the table will take it and a client awaits it. That
+// includes a command that the leader has refused. It excludes an early copy, which a replaced state meets again.
+func (s *Sender) TokenAtItsPlace(command []byte, t *origin.Table) any {
+	h, _, ok := origin.Cut(command)
+	if !ok || !h.Kind.Numbered() || h.Origin != s.id || h.Number != s.answered+1 || len(s.numbered) == 0 {
+		return nil
+	}
+	if e := &t[s.cfg.Member]; e.ID != s.id || e.Last != s.answered {
+		return nil
+	}
+	return s.numbered[0].Token
+}
+
 // Applied takes each logged command with its reply, and answers the request that it belongs to. It
 // reports whether the reply has left.
 func (s *Sender) Applied(now time.Duration, slot paxos.Slot, command, reply []byte) (used bool) {

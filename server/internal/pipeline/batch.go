@@ -1,28 +1,34 @@
 package pipeline
 
 import (
+	"slices"
 	"sync"
 
 	"diskv/internal/audience"
 	"diskv/internal/indexdef"
+	"diskv/internal/release"
 	"diskv/internal/tracking"
 	"diskv/kv"
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/server/internal/command"
+	"diskv/server/internal/conn"
 	"diskv/server/node"
 )
 
-// batch holds requests of one client and of one kind, which are executed together. A
-// client has only one batch at a time. So a read sees all earlier writes of its
-// connection, and no later ones.
+// batch holds requests of one client that are executed together. They are of one kind, except that writes may carry reads and
+// messages (riders.go). A client has only one batch at a time. So a read sees all earlier writes of its connection, and no later ones.
 type batch struct {
 	client
 	log     *recorder
 	tracker *tracking.Tracker // of the client; nil without tracking
 	listens bool              // the client gets messages, which have their places among the replies
-	kind    batchKind
-	ordered bool // its later writes have the mark [kv.Command.Follows]
+	kind    batchKind         // of the first request
+	ordered bool              // its later writes have the mark [kv.Command.Follows]
+	counted bool              // its further writes get the mark [kv.Command.Counted]
+	mixed   bool              // it has had requests of several kinds
+	// messages is the kind of the publications that its writes carry; 0: none.
+	messages batchKind
 	batchMemory
 	bytes int // size of the commands
 	held  int // largest possible size of the replies; see maxHeld
@@ -34,12 +40,15 @@ type batch struct {
 
 	// Written by the loop.
 	wrote      bool // the previous batch had writes
-	left       int  // requests without an outcome
-	replyBytes int
+	submitted  int  // the first requests, which are its present part
+	left       int  // commands and queries of that part without an outcome
+	replyBytes int  // of that part
+	writeBytes int  // the same without the riders
+	mostBytes  int  // the highest replyBytes of an earlier part
 	allow      replica.Allowance
 	timing     node.Timing
 	awaited    paxos.Slot // the batch waits at least for this slot
-	long       longRead
+	longBytes  int64      // of its long reads
 }
 
 // batchMemory is reused by later batches.
@@ -79,36 +88,22 @@ const (
 // add adds a request, and returns false if it needs another batch. An empty batch takes
 // any request.
 func (b *batch) add(req *command.Request, kind batchKind) bool {
-	held, size := 0, req.Command.Size()
-	if kind == writes || kind == forwards {
-		held = min(req.Values*b.member.Options.MaxValueBytes, maxHeld)
-	}
-	onlyPops := kind == writes && held > 0 && (len(b.reqs) == 0 || b.onlyPops) && removesItsReply[req.Spec.Name]
-	if onlyPops && b.member.unsent.coversData.Load() {
-		held /= morePops
-	}
-	if len(b.reqs) > 0 && (kind != b.kind || len(b.reqs) >= maxBatch || b.bytes+size > maxBatchBytes || b.held+held > maxHeld) {
-		return false
-	}
-	if n := len(b.reqs); n > 0 && b.endsWith(&b.reqs[n-1]) {
-		return false
-	}
+	size := req.Command.Size()
+	held, onlyPops := b.charge(req, kind)
+	// Where the store counts the replies, their sizes need no estimate.
+	counts := kind == writes && (b.counted || held > 0 && req.Encoded == nil && b.member.Router.View().Level >= release.CountedReplies)
 	if len(b.reqs) == 0 {
-		b.listens = b.session.Listens()
-		b.ordered = kind == writes && repeatsElsewhere(b.member.Router.View(), b.session.Forwarded)
-	} else if b.ordered && req.Encoded != nil {
-		return false // its encoding lacks the mark
+		b.begin(kind)
+	} else if !b.takes(req, kind, size) || b.held+held > maxHeld && !b.counted {
+		return false
 	}
-	req.Command.Follows = b.ordered && len(b.reqs) > 0
-	if b.reqs == nil {
-		if spare, ok := spareMemory.Get().(*batchMemory); ok {
-			b.batchMemory = *spare
-		}
-	}
+	req.Command.Follows = kind == writes && b.ordered && len(b.reqs) > 0
+	req.Command.OpensCount, req.Command.Counted = counts && !b.counted, counts && b.counted
 	b.reqs = append(b.reqs, request{})
 	added := &b.reqs[len(b.reqs)-1]
 	added.Request = *req
 	added.batch = b
+	added.kind = kind
 	added.given = req.Encoded
 	added.trial = req.Write && kind == reads
 	switch {
@@ -119,16 +114,61 @@ func (b *batch) add(req *command.Request, kind batchKind) bool {
 	case kind < forwards && req.Encoded == nil:
 		added.Encoded = b.encode(&req.Command, size)
 	}
+	if b.ordered && b.kind == writes && added.isRead() {
+		added.guard = b.encodeGuard(req)
+	}
+	if kind != b.kind && added.isMessage() {
+		b.messages = kind
+	}
 	added.tracked = b.session.Tracks(&req.Prepared, req.Caching)
 	if added.tracked {
 		added.keys, added.loose = req.Reads()
 	}
-	b.kind = kind
+	b.mixed = b.mixed || kind != b.kind
+	b.counted = b.counted || counts
 	b.tracker = b.session.Tracker
-	b.bytes += size
-	b.held += held
+	b.bytes += size + len(added.guard)
+	b.held = min(b.held+held, maxHeld)
 	b.onlyPops = onlyPops
 	return true
+}
+
+// begin prepares an empty batch for its first request.
+func (b *batch) begin(kind batchKind) {
+	b.kind = kind
+	b.listens = b.session.Listens()
+	b.ordered = kind == writes && repeatsElsewhere(b.member.Router.View(), b.session.Forwarded)
+	if b.reqs == nil {
+		if spare, ok := spareMemory.Get().(*batchMemory); ok {
+			b.batchMemory = *spare
+		}
+	}
+}
+
+// takes reports whether a request of some size may follow those of the batch, whatever its reply.
+func (b *batch) takes(req *command.Request, kind batchKind, size int) bool {
+	switch {
+	case len(b.reqs) >= maxBatch || b.bytes+size > maxBatchBytes || b.endsWith(&b.reqs[len(b.reqs)-1]):
+		return false
+	case kind != b.kind:
+		return b.carries(req, kind)
+	case (b.ordered || b.counted) && req.Encoded != nil:
+		return false // its encoding lacks the mark
+	}
+	return b.messages == 0 || !req.MayPublish() // its messages would overtake those of the batch
+}
+
+// charge returns the largest possible reply to a request as far as it counts toward maxHeld, and the next value of onlyPops.
+func (b *batch) charge(req *command.Request, kind batchKind) (held int, onlyPops bool) {
+	if kind != writes && kind != forwards {
+		return 0, b.onlyPops
+	}
+	held = min(req.Values*b.member.Options.MaxValueBytes, maxHeld)
+	onlyPops = kind == writes && held > 0 && (len(b.reqs) == 0 || b.onlyPops) && removesItsReply[req.Spec.Name]
+	if onlyPops && b.member.unsent.coversData.Load() {
+		held /= morePops
+	}
+	return held, onlyPops
 }
 
 // encode returns the encoding of a command with about that size. A small one is valid until the batch is reset.
@@ -155,16 +195,21 @@ func (b *batch) endsWith(last *request) bool {
 
 // reset empties the batch.
 func (b *batch) reset() {
-	b.endLongRead()
+	b.endLongReads()
 	clear(b.reqs)
 	// The next batch probably needs as much room as this one.
-	if need := b.replyBytes + b.replyBytes/8 + 128; b.kind <= writes && need > cap(b.replies) && need <= maxRoom {
+	most := max(b.mostBytes, b.replyBytes)
+	if need := most + most/8 + 128; b.kind <= writes && need > cap(b.replies) && need <= maxRoom {
 		b.replies = make([]byte, 0, min(max(need, 2*cap(b.replies)), maxRoom))
 	}
 	b.reqs = b.reqs[:0]
 	b.commands = b.commands[:0]
 	b.bytes = 0
 	b.held = 0
+	b.submitted = 0
+	b.mostBytes, b.replyBytes = 0, 0
+	b.ordered, b.counted, b.mixed = false, false, false
+	b.messages = 0
 	b.allow.Room = nil
 	if cap(b.reqs) > keptBatch || cap(b.commands) > keptCommands || cap(b.replies) > keptReplies {
 		spareMemory.Put(new(b.batchMemory))
@@ -178,8 +223,8 @@ func (b *batch) reset() {
 const maxReplies = 4 << 20
 
 // maxHeld bounds the replies to commands that cannot be executed in parts, unlike
-// reads. These are writes that return values, and forwarded commands. Each counts with
-// its largest possible reply.
+// reads. These are forwarded commands, and before [release.CountedReplies] writes that return values. Each
+// counts with its largest possible reply.
 const maxHeld = 64 << 20
 
 // removesItsReply has the commands whose replies together cannot exceed the data. While that is small, a batch takes
@@ -189,17 +234,17 @@ var removesItsReply = map[string]bool{"lpop": true, "rpop": true, "spop": true, 
 
 const morePops = 16
 
-// submit passes the batch to the replica.
+// submit passes the next part of the batch to the replica. The requests behind it are Deferred.
 func (b *batch) submit(r *replica.Replica) {
-	b.left, b.replyBytes = len(b.reqs), 0
+	b.mostBytes = max(b.mostBytes, b.replyBytes)
+	b.left, b.replyBytes, b.writeBytes = 0, 0, 0
 	if b.killed() { // while the batch was on its way, or parked
-		for i := range b.reqs {
-			b.reqs[i].Finish(replica.Reply{Outcome: replica.Deferred})
-		}
+		b.usePart(0)
+		b.wake(0)
 		return
 	}
 	unsent := &b.member.unsent
-	if b.held > 0 && unsent.overdrawn() {
+	if b.kind == writes && b.held > 0 && unsent.overdrawn() {
 		unsent.parked = append(unsent.parked, b)
 		return
 	}
@@ -211,24 +256,71 @@ func (b *batch) submit(r *replica.Replica) {
 	}
 	b.allow = replica.Allowance{Bytes: maxReplies, Shared: &unsent.allow, Long: true, Room: b.replies, Local: true, AllKeys: b.tracker != nil, Tentative: true}
 	b.timing, b.awaited = b.member.Node.BeginTiming(), r.Commit()
+	part := b.usePart(b.nextPart(r))
 	if b.kind == writes {
 		b.awaited++
+		b.submitWrites(r, part)
+		return
 	}
-	for i := range b.reqs {
-		req := &b.reqs[i]
-		req.outcome = 0
-		req.recorded = false
-		req.follows = 0
-		switch {
-		case b.kind == writes && i == 0:
-			r.Submit(req, req.Encoded)
-		case b.kind == writes:
-			r.SubmitNext(req, req.Encoded)
-		case b.kind == staleReads:
+	b.left = len(part)
+	for i := range part {
+		if req := &part[i]; b.kind == staleReads {
 			r.ReadStale(req, req.Encoded, &b.allow)
-		default:
+		} else {
 			b.query(r, req, req.Encoded, &b.allow)
 		}
+	}
+}
+
+// usePart makes the first requests the present part, and returns them. It clears the results of an earlier part.
+func (b *batch) usePart(n int) []request {
+	b.submitted = n
+	for i := range b.reqs {
+		req := &b.reqs[i]
+		req.outcome, req.reply = 0, nil
+		req.recorded = false
+		req.follows = 0
+		if i >= n {
+			req.outcome = replica.Deferred
+		}
+	}
+	return b.reqs[:n]
+}
+
+// finishOne counts an outcome of the present part. The last one resumes the client.
+func (b *batch) finishOne(slot paxos.Slot) {
+	b.left--
+	if b.left == 0 {
+		b.wake(slot)
+	}
+}
+
+// wake gives the batch back to the client. slot is that of its last write, if any.
+func (b *batch) wake(slot paxos.Slot) {
+	b.member.Node.EndTiming(&b.timing, max(b.awaited, slot))
+	if b.replyBytes >= conn.FlushBytes {
+		b.out.SetUnsent(b.replyBytes)
+	}
+	if b.conn.Submitted() {
+		b.conn.BatchDone()
+	} else {
+		b.done <- struct{}{}
+	}
+}
+
+// drop removes the answered requests. The others are submitted again.
+func (b *batch) drop(answered int) {
+	b.endLongReads() // one that has not run begins again with its request
+	b.reqs = slices.Delete(b.reqs, 0, answered)
+	b.submitted = 0
+	if len(b.reqs) == 0 {
+		return
+	}
+	first := &b.reqs[0]
+	b.kind = first.kind
+	if first.Command.Counted {
+		first.Command.OpensCount, first.Command.Counted = true, false
+		first.Encoded = b.encode(&first.Command, first.Command.Size())
 	}
 }
 

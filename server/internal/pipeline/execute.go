@@ -1,7 +1,6 @@
 package pipeline
 
 import (
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -144,17 +143,22 @@ func (e *executor) runBatch() []command.Request {
 			e.replies.endForwarded()
 			return nil
 		}
+		b.reviewRiders()
 		if b.listens {
 			e.replies.orderPushes(b.reqs)
 		}
 		answered := e.outcomes()
-		b.endLongRead() // one that has not run begins again with its request
-		b.reqs = slices.Delete(b.reqs, 0, answered)
+		wholePart := answered >= b.submitted
+		b.drop(answered)
 		if len(b.reqs) == 0 {
 			return nil
 		}
 		if rest := b.declined(); rest != nil {
 			return rest
+		}
+		if wholePart && e.out.Len() < conn.FlushBytes {
+			e.replies.takePushes()
+			continue
 		}
 		// These replies reach the memory limit of a batch. Send them before the rest is
 		// executed.
@@ -167,23 +171,34 @@ func (e *executor) runBatch() []command.Request {
 	return nil
 }
 
-// tryFinishBatch answers an executed batch, unless a reply is large or a request needs more work. It never blocks.
+// tryFinishBatch answers the executed part of a batch, unless a reply is large or a request needs more work. Only reads may
+// remain. It never blocks.
 func (e *executor) tryFinishBatch(now time.Duration) bool {
 	b := &e.batch
 	if e.out.Len()+b.replyBytes >= conn.FlushBytes {
 		return false
 	}
-	for i := range b.reqs {
-		if !b.reqs[i].executed() || invitesRetry(b.reqs[i].reply) {
+	part, rest := b.reqs[:b.submitted], b.reqs[b.submitted:]
+	for i := range part {
+		if !part[i].executed() || invitesRetry(part[i].reply) {
+			return false
+		}
+	}
+	for i := range rest {
+		if rest[i].kind != reads || len(part) == 0 {
 			return false
 		}
 	}
 	defer e.replies.resume(e.replies.mute)
-	for i := range b.reqs {
-		e.replies.begin(&b.reqs[i])
-		e.replies.complete(&b.reqs[i], now)
+	for i := range part {
+		e.replies.begin(&part[i])
+		e.replies.complete(&part[i], now)
 	}
-	b.reset()
+	if len(rest) == 0 {
+		b.reset()
+	} else {
+		b.drop(len(part))
+	}
 	return true
 }
 
@@ -218,14 +233,22 @@ func (e *executor) awaitBatch() bool {
 func (e *executor) outcomes() int {
 	reqs, now := e.batch.reqs, e.member.Node.Uptime()
 	e.out.Expect(e.batch.replyBytes)
+	e.publishDue(reqs) // before a slow client can delay them
 	for i := 0; i < len(reqs); i++ {
 		req := &reqs[i]
 		e.replies.begin(req)
+		halted := req.outcome == replica.Deferred && e.replies.halts(&req.Request)
+		if req.isMessage() && req.outcome != replica.Done && !halted {
+			e.publishDue(reqs[i:])
+		}
 		switch {
+		case halted:
+			req.Stats.Reject()
+			e.replies.Fail(e.replies.halt.refusal)
 		case req.outcome == replica.Deferred, req.outcome == replica.Declined, req.outcome == replica.NotLeader && e.runsAtFollower(req):
 			return i
-		case req == e.batch.long.req:
-			e.stream()
+		case req.long != nil:
+			e.stream(req)
 		case req.lacksCounts():
 			e.recount(req)
 			return i

@@ -81,7 +81,7 @@ func (e *executor) forward(reqs []request, overtaken bool) {
 }
 
 // forwardUndone sends requests to another member after this one has lost their shard, or can no
-// longer execute them. It takes the first requests that were certainly not executed, or all reads, and returns
+// longer execute them. It takes the first requests that were certainly not executed, or all reads up to the next write, and returns
 // their number.
 func (e *executor) forwardUndone(reqs []request) int {
 	n := 0
@@ -93,12 +93,14 @@ func (e *executor) forwardUndone(reqs []request) int {
 		return 1
 	}
 	if e.batch.kind != writes {
-		n = len(reqs) // a later read must not show an older state
+		for n < len(reqs) && reqs[n].isRead() {
+			n++ // a later read must not show an older state
+		}
 	}
 	if n == len(reqs) { // no reply waits behind them
 		e.replies.letPushesPass()
 	}
-	e.forward(reqs[:n], slices.ContainsFunc(reqs[n:], func(later request) bool { return later.Write && !later.undone() }))
+	e.forward(reqs[:n], slices.ContainsFunc(reqs[n:], func(later request) bool { return later.kind == writes && later.mayHaveRun() }))
 	return n
 }
 

@@ -13,26 +13,24 @@ import (
 	"diskv/server/route"
 )
 
-// longRead is a request of a batch that continues on a view. The zero value means none.
+// longRead is the part of a request that continues on a view.
 type longRead struct {
-	req      *request
 	read     *kv.LongRead
 	reader   *readers.Reader
 	view     int64 // bytes of the view itself
 	isCursor bool  // the table of cursors has taken over the reader
+	// bytes counts as an unsent reply. So the limit for these replies also bounds the number of views.
+	bytes int64
 }
 
-// bytes returns the part of the read's memory that counts as an unsent reply. So the limit for
-// these replies also bounds the number of views.
-func (l *longRead) bytes() int64 {
-	return replica.LongReadBytes/2 + l.view
-}
-
-// beginLongRead takes over the long read of a request. It runs on the event loop.
-func (b *batch) beginLongRead(req *request, read *kv.LongRead) {
-	b.long = longRead{req: req, read: read, reader: b.joinReaders(read), view: read.Memory()}
-	b.out.Pin(b.long.bytes())
-	b.replyBytes += conn.FlushBytes // so a poller gives the client back
+// beginLongRead takes over the long read of a request, which needs some bytes beside its view. It runs on the event loop.
+func (b *batch) beginLongRead(req *request, read *kv.LongRead, buffers int64) {
+	req.long = &longRead{read: read, reader: b.joinReaders(read), view: read.Memory(), bytes: buffers + read.Memory()}
+	if b.longBytes == 0 {
+		b.replyBytes += conn.FlushBytes // so a poller gives the client back
+	}
+	b.longBytes += req.long.bytes
+	b.out.Pin(b.longBytes)
 }
 
 // joinReaders adds the client to the pool of readers. view is nil if another member runs the read.
@@ -49,23 +47,32 @@ func (m *Member) trimReaders(r *replica.Replica) {
 	m.readers.Trim(func(oldest readers.View) int64 { return node.StoreOf(r).Pinned(oldest.(*kv.LongRead)) })
 }
 
-// endLongRead frees the long read of the batch, if there is one.
-func (b *batch) endLongRead() {
-	if b.long.req != nil {
-		if !b.long.isCursor {
-			b.long.reader.End()
-		}
-		b.long, b.allow.Begun = longRead{}, nil
-		b.out.Pin(0)
-		b.commands = nil // the notes of the read alias its query, and may outlive the batch
-		b.out.SetUnsent(0)
+// endLongRead frees the long read of a request, if it has one.
+func (b *batch) endLongRead(req *request) {
+	l := req.long
+	if l == nil {
+		return
+	}
+	if !l.isCursor {
+		l.reader.End()
+	}
+	req.long, b.allow.Begun = nil, nil
+	b.longBytes -= l.bytes
+	b.out.Pin(b.longBytes)
+	b.commands = nil // the notes of the read alias its query, and may outlive the batch
+	b.out.SetUnsent(0)
+}
+
+func (b *batch) endLongReads() {
+	for i := 0; b.longBytes > 0; i++ {
+		b.endLongRead(&b.reqs[i])
 	}
 }
 
-// stream runs the long read of the batch on the client's goroutine, and sends its reply in parts.
-func (e *executor) stream() {
-	defer e.batch.endLongRead()
-	l := &e.batch.long
+// stream runs the long read of a request on the client's goroutine, and sends its reply in parts.
+func (e *executor) stream(req *request) {
+	defer e.batch.endLongRead(req)
+	l := req.long
 	r, read := l.reader, l.read
 	if !e.session.State.RESP3 {
 		read.UseRESP2()
@@ -90,8 +97,8 @@ func (e *executor) stream() {
 	r.Rest()
 	m.passNotes(read)
 	out.refusal = cmp.Or(out.refusal, read.Refusal())
-	l.req.ran += time.Since(begun)
-	out.end(l.req)
+	req.ran += time.Since(begun)
+	out.end(req)
 	l.isCursor = paging.End(out.refusal == "")
 }
 

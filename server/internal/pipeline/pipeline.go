@@ -5,7 +5,7 @@
 //
 //  1. The resolver finds its entry, its keys and its shard (resolve.go).
 //  2. One list of checks decides whether it runs, is refused, or has to wait (checks.go).
-//  3. The executor adds it to the batch for the event loop or for another member (execute.go), or lets it block (blocking.go).
+//  3. The executor adds it to the batch for the event loop or for another member (execute.go, riders.go), or lets it block (blocking.go).
 //  4. [Replies] appends its reply to the output, and the recorder counts it.
 //
 // A command outside the log goes to [Handlers] in place of step 3. Most of these wait for the replies to all earlier commands (early.go).

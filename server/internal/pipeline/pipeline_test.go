@@ -210,7 +210,7 @@ func TestOrdinaryCommandsAllocateNothing(t *testing.T) {
 			require.Zero(t, testing.AllocsPerRun(100, func() {
 				w.Take(args, nil)
 				w.Try()
-				req := &w.executor.batch.reqs[0]
+				req := &w.executor.batch.usePart(1)[0]
 				req.outcome, req.reply = replica.Done, reply
 				w.TryFinish(time.Second)
 				w.out.Truncate(0)

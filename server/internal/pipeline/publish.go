@@ -6,6 +6,7 @@ import (
 	"diskv/internal/push"
 	"diskv/internal/resp"
 	"diskv/kv"
+	"diskv/replica"
 	"diskv/server/internal/command"
 )
 
@@ -23,28 +24,56 @@ func (e *executor) enqueuePublication(req *command.Request) {
 	}
 }
 
-// publish delivers the messages of a batch here and at the other members, and answers them.
+// publish delivers the messages of a batch of publications, and answers them.
 func (e *executor) publish(b *batch) {
+	e.publishDue(b.reqs)
+	now := e.member.Node.Uptime()
+	for i := range b.reqs {
+		if e.session.Forwarded {
+			b.reqs[i].Stats.Forwarded() // the publisher's member counts it
+		}
+		e.replies.begin(&b.reqs[i])
+		e.replies.complete(&b.reqs[i], now)
+	}
+}
+
+// publishDue delivers the messages among some requests, up to the first other request that has not been executed.
+func (e *executor) publishDue(reqs []request) {
+	var due []*request
+	for i := 0; i < len(reqs) && (e.batch.messages != 0 || reqs[0].isMessage()); i++ {
+		if req := &reqs[i]; req.isMessage() {
+			due = append(due, req)
+		} else if !req.executed() {
+			break
+		}
+	}
+	if len(due) > 0 {
+		e.deliver(due)
+	}
+}
+
+// deliver delivers messages of one kind here and at the other members, and gives them their outcome.
+func (e *executor) deliver(messages []*request) {
 	scope, others := kv.ToShard, e.member.Router.Siblings()
-	if b.kind == publications {
+	if messages[0].kind == publications {
 		scope, others = kv.ToCluster, append(others, e.member.Router.OtherGroups()...)
 	}
 	e.replies.catchUpBriefly() // the messages of the client's earlier scripts come first
 	// Go resumes the connection with the newest input first. An earlier SUBSCRIBE or UNSUBSCRIBE
 	// should usually win, as in Redis.
 	runtime.Gosched()
-	receivers := make([]int64, len(b.reqs))
-	for i := range b.reqs {
-		if b.listens {
-			b.reqs[i].follows = push.Now()
+	receivers := make([]int64, len(messages))
+	for i, req := range messages {
+		if e.batch.listens {
+			req.follows = push.Now()
 		}
-		args := b.reqs[i].Command.Args
+		args := req.Command.Args
 		receivers[i] = e.session.Broker.Publish(kv.Publication{Scope: scope, Channel: args[1], Payload: args[2]})
 	}
 	if len(others) > 0 && !e.session.Forwarded {
-		commands := make([][]byte, len(b.reqs))
-		for i := range b.reqs {
-			commands[i] = resp.AppendCommand(nil, b.reqs[i].Command.Args...)
+		commands := make([][]byte, len(messages))
+		for i, req := range messages {
+			commands[i] = resp.AppendCommand(nil, req.Command.Args...)
 		}
 		for i, n := range e.member.Router.Relay(others, commands) {
 			if e.session.CountsAll() {
@@ -52,13 +81,7 @@ func (e *executor) publish(b *batch) {
 			}
 		}
 	}
-	now := e.member.Node.Uptime()
-	for i, n := range receivers {
-		b.reqs[i].reply = resp.AppendInt(nil, n)
-		if e.session.Forwarded {
-			b.reqs[i].Stats.Forwarded() // the publisher's member counts it
-		}
-		e.replies.begin(&b.reqs[i])
-		e.replies.complete(&b.reqs[i], now)
+	for i, req := range messages {
+		req.outcome, req.reply = replica.Done, resp.AppendInt(nil, receivers[i])
 	}
 }

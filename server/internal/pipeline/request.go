@@ -10,7 +10,6 @@ import (
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/server/internal/command"
-	"diskv/server/internal/conn"
 	"diskv/server/node"
 )
 
@@ -19,12 +18,18 @@ import (
 type request struct {
 	command.Request
 	batch    *batch
+	kind     batchKind
 	timing   *node.Timing  // nil unless the event loop has finished the request
 	ran      time.Duration // upper estimate of its own execution; 0: short
 	given    []byte        // the encoding with which it has joined the batch; nil: none
 	trial    bool          // a write in a batch of reads
 	away     bool          // the reply is from another member
 	recounts uint8         // repetitions with further counts of subscribers
+
+	// Of a write: its place in the batch, and that of its next rider.
+	index, nextRider int
+	guard            []byte    // of a rider; nil: none
+	long             *longRead // nil: none
 
 	tracked  bool     // the client may cache the reply
 	recorded bool     // the table of tracking has the keys
@@ -72,30 +77,26 @@ func (req *request) BufferReply(reply []byte) []byte {
 	return room[start:end:end]
 }
 
-// Finish stores the replica's reply. The last reply of a batch resumes the client.
+// Finish stores the replica's reply. The last reply of a part resumes the client.
 func (req *request) Finish(reply replica.Reply) {
-	if b := req.batch; b.kind == writes {
-		reply.Data = req.batch.member.unsent.admit(reply.Data, b.replyBytes)
+	b := req.batch
+	if req.Command.Counted && string(reply.Data) == kv.SentBack {
+		reply.Outcome, reply.Data = replica.Deferred, nil
+	}
+	if b.kind == writes {
+		reply.Data = b.member.unsent.admit(reply.Data, b.writeBytes)
+		b.writeBytes += len(reply.Data)
 	}
 	req.outcome, req.reply, req.slot = reply.Outcome, reply.Data, reply.Slot
-	req.timing = &req.batch.timing
-	if begun := req.batch.allow.Begun; begun != nil && reply.Outcome == replica.Done && reply.Data == nil {
-		req.batch.beginLongRead(req, begun.(*kv.LongRead))
+	req.timing = &b.timing
+	if begun := b.allow.Begun; begun != nil && reply.Outcome == replica.Done && reply.Data == nil {
+		b.beginLongRead(req, begun.(*kv.LongRead), replica.LongReadBytes/2)
 	}
-	req.batch.left--
-	req.batch.replyBytes += len(reply.Data)
-	if req.batch.left > 0 {
-		return
+	if b.kind == writes && req.refusedBeforeLog() {
+		req.passRidersOn()
 	}
-	req.batch.member.Node.EndTiming(&req.batch.timing, max(req.batch.awaited, reply.Slot))
-	if req.batch.replyBytes >= conn.FlushBytes {
-		req.batch.out.SetUnsent(req.batch.replyBytes)
-	}
-	if req.batch.conn.Submitted() {
-		req.batch.conn.BatchDone()
-	} else {
-		req.batch.done <- struct{}{}
-	}
+	b.replyBytes += len(reply.Data)
+	b.finishOne(reply.Slot)
 }
 
 // executed reports whether a finished request has the reply of the state machine.

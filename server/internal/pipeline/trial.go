@@ -39,10 +39,14 @@ func (m *Member) wantsTrial(req *command.Request, fresh bool) bool {
 
 var evalSpec, _ = kv.Lookup([]byte("eval"))
 
-// tries reports whether a request that runs here gets its trial. Behind an unanswered write it shares the fsync of that one instead.
+// tries reports whether a request that runs here gets its trial. Behind an unanswered write it shares the fsync of that one
+// instead, unless a disk is low.
 func (e *executor) tries(req *command.Request) bool {
+	if !req.Tentative || e.replies.refusing {
+		return false
+	}
 	b := &e.batch
-	return req.Tentative && !e.replies.refusing && (len(b.reqs) == 0 || b.kind != writes)
+	return len(b.reqs) == 0 || b.kind != writes || req.Command.LowDisk || e.member.tooFull(req) != ""
 }
 
 // mayLackReplicas reports whether the leader may refuse writes for min-replicas-to-write without the knowledge of this member. A trial

@@ -57,10 +57,22 @@ func TestReadingScriptsKeepTheirTrialsBehindADeclinedOne(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		l := newTrialLoop(t)
 		for range 2 {
-			l.send("EVALSHA writer 0", "GET k", "EVALSHA reader 0", "GET k")
+			l.send("EVALSHA writer 0", "KEYS k", "EVALSHA reader 0", "GET k") // KEYS ends a batch of writes
 		}
 		require.Equal(t, strings.Repeat("+OK ", 7)+"+OK", l.received())
 		require.Equal(t, []string{"writer", "writer"}, l.logged)
+	})
+}
+
+func TestAScriptBehindAWriteIsTriedOnlyOnALowDisk(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		for lowDisk, logged := range map[bool][]string{false: {"k", "reader"}, true: {"k"}} {
+			l := newTrialLoop(t)
+			l.lowDisk = lowDisk
+			l.send("DEL k", "PING", "EVALSHA reader 0")
+			require.Equal(t, "+OK +PONG +OK", l.received())
+			require.Equal(t, logged, l.logged)
+		}
 	})
 }
 

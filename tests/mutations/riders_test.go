@@ -1,0 +1,30 @@
+package mutations
+
+// ofRiders breaks the rules of docs/dev/protocol.md, "Reads between writes".
+var ofRiders = []mutation{
+	{"a rider runs after its carrier", "replica/turn.go",
+		"done := runRiders(c,", "if MUTANT { r.applyCommand(e.Slot, commands[x.next], own) }; done := runRiders(c,",
+		"tests/sim", "TestMembers"},
+	{"a rider runs before the pop of a blocked client", "replica/turn.go",
+		"stalled := stalling != nil",
+		"if MUTANT && x.next+1 < len(commands) { if c := carrierOf(commands[x.next+1], nil, &r.sender, &r.machine); c != nil { runRiders(c, &r.machine, &r.runner, &r.arena) } }; stalled := stalling != nil",
+		"server", "TestARiderFollowsThePopOfABlockedClient"},
+	{"a rider runs in a stalled store", "replica/turn.go",
+		"c != nil && !stalled {", "c != nil && (!stalled || MUTANT) {",
+		"tests/sim", "TestMembers -sim.lightseeds=100"},
+	{"the view of a rider shows later writes", "kv/internal/keyspace/narrow.go",
+		"s.Generation++", "if !MUTANT { s.Generation++ }",
+		"kv", "TestTheViewOfARiderKeepsItsPlaceInTheSlot"},
+	{"a rider is repeated behind a write that may have run", "server/internal/pipeline/riders.go",
+		"case overtaken && (", "case overtaken && !MUTANT && (",
+		"server", "TestARiderSharesTheFateOfItsWrites"},
+	{"a rider counts behind a write that is repeated", "server/internal/pipeline/riders.go",
+		"if repeats && req.isRead() {", "if repeats && req.isRead() && !MUTANT {",
+		"server", "TestReadsKeepTheirPlaceWhileShardsMove"},
+	{"a write overtakes a rider that has missed its shard", "server/internal/pipeline/riders.go",
+		"case req.guard != nil:", "case req.guard != nil && !MUTANT:",
+		"server", "TestReadsKeepTheirPlaceWhileShardsMove"},
+	{"the replies of a pipeline have no bound", "kv/pipeline.go",
+		"c.bytes > maxCountedReplies", "c.bytes > maxCountedReplies && !MUTANT",
+		"kv", "TestLargeRepliesSendTheRestOfAPipelineBack"},
+}

@@ -1,0 +1,168 @@
+package sim
+
+import (
+	"slices"
+
+	"diskv/internal/origin"
+	"diskv/internal/release"
+	"diskv/kv"
+	"diskv/paxos"
+	"diskv/replica"
+)
+
+// The writes of a pipeline carry reads, which their member runs in the middle of a slot. The rules:
+//
+//   - The next command that the member applies after a rider is its carrier.
+//   - The history has a rider directly before its carrier, in the order of the log. So it must show all earlier writes of its
+//     pipeline, and no later one. That also holds if it runs on a view, much later.
+//   - A rider has run when its member answers the carrier from its own execution.
+//   - The other members do not run it, and must get the same state.
+//   - No write runs behind one of its pipeline that the store has sent back.
+
+// rider is a read between two writes of a pipeline.
+type rider struct {
+	op      *operation
+	carrier *request
+	allow   *replica.Allowance
+	slot    paxos.Slot // in which it has run; 0: none
+}
+
+// addRiders puts reads between the writes of a pipeline, of the keys on both sides.
+func (w *group) addRiders(p *pipeline) {
+	d := w.riderDice
+	allow := &replica.Allowance{Bytes: 1 << d.IntN(12)}
+	for i := 1; i < len(p.requests); i++ {
+		q := p.requests[i]
+		for _, beside := range p.requests[i-1 : i+1] {
+			if !beside.op.mayHaveRider() || d.chance(0.4) {
+				continue
+			}
+			op := w.plainRead(beside.op.key)
+			op.work = 0 // a script does not ride
+			op.call, op.ret = w.now, never
+			op.rider = &rider{op: op, carrier: q, allow: allow}
+			q.riders = append(q.riders, op.rider)
+		}
+	}
+}
+
+func (o *operation) mayHaveRider() bool {
+	return o.modelled() && slices.Contains([]byte{keyRegister, keyCounter, keyList, keyVolatile}, o.key[0])
+}
+
+// NextRider takes the next read before a write. The replica calls it.
+func (q *request) NextRider() (t replica.Token, query []byte, allow *replica.Allowance) {
+	for q.nextRider < len(q.riders) {
+		r := q.riders[q.nextRider]
+		q.nextRider++
+		query = r.op.encode(0)
+		if p, ok := kv.PrepareEncoded(query); ok && p.MayRide() {
+			return r, query, r.allow
+		}
+	}
+	return nil, nil, nil
+}
+
+// Ride answers a rider for the replica.
+func (m keyMachine) Ride(dst, query []byte, onView bool) (reply []byte, long replica.LongRead) {
+	w, r := m.node.w, m.check.commandOf(query).rider
+	if !m.open || m.store.Stalled() != 0 || m.carrier != nil && m.carrier != r.carrier {
+		w.fail("member %d runs %v where its write cannot follow", m.node.id, r.op)
+	}
+	m.carrier = r.carrier
+	r.slot = paxos.Slot(m.slot)
+	m.cost(query)
+	m.store.SetReadAllowance(1 << (6 + w.riderDice.IntN(14)))
+	reply, begun := m.store.Ride(dst, query, onView)
+	if begun == nil {
+		return reply, nil
+	}
+	return reply, begun
+}
+
+// Rode takes the result of a rider. The replica calls it.
+func (r *rider) Rode(reply []byte, long replica.LongRead) {
+	n := r.carrier.at
+	w, began := n.w, n.w.now
+	finish := func(reply []byte) {
+		if wrongShard(reply) {
+			w.mark("cluster: rider misses its shard")
+		} else if isError(reply) {
+			w.fail("member %d answers %v with %q", n.id, r.op, reply)
+		} else {
+			r.op.ret, r.op.reply = began, string(reply)
+		}
+	}
+	w.mark("members: read rides")
+	if first := r.carrier.pipe.requests[0]; first.slot != 0 && first.slot < r.slot {
+		w.mark("members: rider behind a stall")
+	}
+	if long == nil {
+		finish(reply)
+		return
+	}
+	n.later(w.riderDice.between(0, w.soon()), func() {
+		defer long.Close()
+		var whole []byte
+		for part := range long.Parts {
+			whole = append(whole, part...)
+		}
+		w.mark("members: rider on a view")
+		finish(whole)
+	})
+}
+
+// checkCarrier checks the command that a member applies next after some riders.
+func (m *machine) checkCarrier(command []byte) {
+	q, w := m.carrier, m.node.w
+	if q == nil {
+		return
+	}
+	m.carrier = nil
+	switch h, body, _ := origin.Cut(command); {
+	case h.Kind == origin.Refusal:
+		w.mark("members: rider of a refused write")
+	case h.Kind != origin.Whole && m.check.commandOf(body) != q.op:
+		w.fail("member %d applies another command between %v and its riders", m.node.id, q.op)
+	}
+}
+
+// checkRiders checks the riders of a write that has its outcome.
+func (c *checker) checkRiders(q *request, r replica.Reply) {
+	switch {
+	case q.nextRider == len(q.riders):
+	case r.Outcome == replica.Done && q.executed:
+		c.w.fail("member %d has executed %v without its riders", q.at.id, q.op)
+	case r.Outcome == replica.Done && q.slot != 0:
+		c.w.mark("members: rider lost to a snapshot")
+	}
+}
+
+// place returns the instant in the history at which a rider has run. ok is false if its carrier has not run there.
+func (r *rider) place() (instant int64, ok bool) {
+	q := r.carrier
+	return int64(q.ranAt)*ranks + q.rank - 1, q.slot == r.slot
+}
+
+// markCount lets the store count the replies of some pipelines, as diskvd does if they return values.
+func (w *group) markCount(p *pipeline, r *replica.Replica) {
+	if r.Level() < release.CountedReplies || len(p.requests) == 1 || w.riderDice.chance(0.5) {
+		return
+	}
+	for i, q := range p.requests {
+		q.op.opensCount, q.op.counted = i == 0, i > 0
+	}
+}
+
+func sentBack(reply []byte) bool { return string(reply) == kv.SentBack }
+
+// checkCount checks a write that a member has applied behind the earlier ones of its pipeline.
+func (c *checker) checkCount(q *request, earlier []*request) {
+	back := slices.IndexFunc(earlier, func(e *request) bool { return sentBack([]byte(e.op.outcome)) })
+	switch reply := []byte(q.op.outcome); {
+	case sentBack(reply):
+		c.w.mark("members: write sent back")
+	case back >= 0 && !wrongShard(reply):
+		c.w.fail("%v overtakes %v of its pipeline, which was sent back", q.op, earlier[back].op)
+	}
+}
