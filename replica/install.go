@@ -55,8 +55,10 @@ func (r *Replica) Receiving() bool { return r.download.Active() }
 // Loading reports whether the replica has dropped its state, and waits for a SnapshotLoad.
 func (r *Replica) Loading() bool { return r.exec.vacant && !r.exec.abandoned }
 
-// suspect reports whether the state is about to be replaced, and must serve nobody.
-func (r *Replica) suspect() bool { return r.digests.reload != nil || r.exec.vacant }
+// suspect reports whether the state is incomplete or about to be replaced, and must serve nobody.
+func (r *Replica) suspect() bool {
+	return r.digests.reload != nil || r.exec.vacant || r.values.incomplete()
+}
 
 // SnapshotWritten answers a SnapshotWrite or a SnapshotLoad. The file now has offset bytes. If it
 // is complete, loaded is its content. After an error of a write the transfer restarts at

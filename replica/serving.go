@@ -73,7 +73,7 @@ func (r *Replica) Serves() bool {
 		return true
 	}
 	return r.pace.prompt && !r.opts.LeaderOnly && r.Numbers() && !r.HasLostDisk() && r.digests.reload == nil && !r.download.Active() &&
-		!r.reports.lacksRoom(r.id.Index) && !r.values.hung
+		!r.reports.lacksRoom(r.id.Index) && !r.values.hung && !r.values.incomplete()
 }
 
 // CutOff reports whether the group may have changed keys long ago, and this member has not applied that: it

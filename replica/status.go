@@ -247,6 +247,8 @@ func (r *Replica) Ready() (ok bool, why string) {
 			m.Voters.Quorum(), m.Voters.Size(), r.missing())
 	case r.digests.lacksValue():
 		return false, "this member needs a damaged value that the others have changed: it loads the state from the leader"
+	case r.values.incomplete():
+		return false, "this member builds its search indexes, and gets their damaged documents from the others"
 	case r.digests.reload != nil:
 		return false, "the state of this member differs from that of the majority: it loads the state from the leader"
 	case r.id.Phase == PhaseRecovering:

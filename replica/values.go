@@ -397,7 +397,7 @@ func (r *Replica) tickValues() {
 	}
 	if !r.leading {
 		v.resignAt = now + r.opts.electionTimeout()
-	} else if v.hung && now >= v.resignAt {
+	} else if (v.hung || v.incomplete()) && now >= v.resignAt {
 		v.resignAt = now + r.opts.RequestTimeout
 		r.core.TransferLeadership()
 	}

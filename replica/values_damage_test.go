@@ -104,3 +104,22 @@ func TestOldSnapshotStaysWhileAPeerRepairsItself(t *testing.T) {
 		require.NotContains(t, lead.snapshots, old)
 	}
 }
+
+// A large index takes minutes, although no single read is late.
+func TestIncompleteMachineLeavesItsClientsToTheOthers(t *testing.T) {
+	for _, leads := range []bool{false, true} {
+		g := coldGroup(t, 3)
+		m := map[bool]*member{false: g.followers()[0], true: g.leader()}[leads]
+		m.slowTasks = true
+		m.disk().Late = "a"
+		m.r.exec.paused = true
+		g.run(DefaultRequestTimeout / 2)
+		require.NotSame(t, m, g.leader())
+		require.False(t, m.r.Serves())
+		require.False(t, m.r.sound())
+
+		m.mend()
+		g.run(time.Second)
+		require.True(t, m.r.Serves())
+	}
+}

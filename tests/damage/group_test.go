@@ -41,7 +41,8 @@ func documentedDisk() int64 {
 type group struct {
 	*inproc.Group
 	t        *testing.T
-	disks    []*sectors
+	sized    []*inproc.Disk
+	disks    []*sectors // on top of these
 	indexed  bool
 	versions [documents]int // acknowledged
 }
@@ -62,6 +63,7 @@ func startGroup(t *testing.T, indexed bool) *group {
 	t.Helper()
 	g := &group{t: t, indexed: indexed}
 	sized, onSizedDisk := inproc.Disks(members)
+	g.sized = sized
 	g.Group = inproc.Start(t, members, inproc.Spilling, onSizedDisk, func(o *server.Options) {
 		sized[o.Index].Size.Store(documentedDisk())
 		g.disks = append(g.disks, &sectors{FS: o.FS})
