@@ -26,8 +26,8 @@ GOLANGCI_DIR     ?= $(BIN)/golangci-lint-$(GOLANGCI_VERSION)
 APIDIFF_VERSION := v0.0.0-20261211212107-2c960c75c82f
 APIDIFF_DIR     := $(BIN)/apidiff-$(APIDIFF_VERSION)
 
-# The commits of the releases 0.1 to 0.4. tests/upgrade names them too.
-RELEASES := 292a71a f3419843 db33644b 471a3376
+# The commits of the releases 0.1 to 0.5. tests/upgrade names them too.
+RELEASES := 292a71a f3419843 db33644b 471a3376 74bfb2d1
 
 # The S3 server of tests/compat.
 MINIO_VERSION := 2025.01.20.14.49.07

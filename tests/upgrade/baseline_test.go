@@ -18,7 +18,7 @@ import (
 )
 
 // releases has the commit of each earlier release, by its level. The Makefile names the same commits.
-var releases = map[string]string{"0.1": "292a71a", "0.2": "f3419843", "0.3": "db33644b", "0.4": "471a3376"}
+var releases = map[string]string{"0.1": "292a71a", "0.2": "f3419843", "0.3": "db33644b", "0.4": "471a3376", "0.5": "74bfb2d1"}
 
 // root is the directory of the module.
 const root = "../.."

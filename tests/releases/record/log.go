@@ -45,6 +45,9 @@ var chapters = []struct {
 	{"payloads", recordPayloads},
 	{"module-stream", recordModuleStream},
 	{"pipelines", recordPipelines},
+	{"low-disk", recordLowDisk},
+	{"full-queues", recordFullQueues},
+	{"habits", recordHabits},
 }
 
 // unlogged names the wrappers, which the log stores as fields, the pure queries, and FT.CURSOR, which always fails.

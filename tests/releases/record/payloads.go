@@ -48,6 +48,7 @@ func recordModuleStream(r *recorder) {
 		"BF.RESERVE full 0.001 1 NONSCALING", "BF.ADD full a", "BF.ADD full b", "BF.MADD full c d",
 		`JSON.SET j $ '{"a":[1,2,3,4,5],"b":["a",true,7],"c":[{"n":1},{}]}'`,
 		"VALKEY.JSON.ARRTRIM j $.a -3 3", "VALKEY.JSON.CLEAR j $.b[*]", "VALKEY.JSON.SET j $.c[*].n 2", "VALKEY.JSON.NUMINCRBY j $.a[0,0] 1.5",
+		"DEEP.JSON.SET j $.d.e.f 1", "DEEP-HIDDEN.JSON.SET j $.g.h 2",
 	} {
 		link.Add(&upstream.Unit{Length: uint32(len(line)), Commands: [][][]byte{words(line)}})
 		r.apply(link.Next(upstream.Step{Kind: upstream.Apply}))
