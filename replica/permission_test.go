@@ -155,6 +155,25 @@ func TestAVotingMemberMakesRoomForACopy(t *testing.T) {
 	}
 }
 
+// Such a member goes on applying the log, which must not pass for the end of its shortage.
+func TestAVotingMemberAsksForItsPermitUnderWrites(t *testing.T) {
+	g, step := digested(t, 3)
+	wrong := g.followers()[0]
+	wrong.shortage = &diskspace.Shortage{Lacking: 100, Own: 100}
+	wrong.machine().commands += 100
+	for i := 0; wrong.r.download.Err() == nil; i++ {
+		require.Less(t, i, 1000)
+		g.set(fmt.Sprint("set a ", i))
+		g.run(time.Millisecond)
+		if !wrong.r.suspect() {
+			step()
+		}
+	}
+	g.set("set a c")
+	g.run(20 * time.Millisecond)
+	require.Equal(t, discardLog, wrong.r.neededDiscard())
+}
+
 // The member has learned the slots after its permit, but does not vote yet when it falls behind again.
 func TestAMemberMakesRoomTwice(t *testing.T) {
 	g := smallLogs(t, 3)

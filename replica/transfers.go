@@ -120,7 +120,9 @@ func (r *Replica) tickSnapshots() {
 			r.dropCovered()
 		}
 	}
-	r.download.ForgetFailure(r.core.Applied())
+	if r.digests.reload == nil { // a member with a wrong state applies the log, and still needs its copy
+		r.download.ForgetFailure(r.core.Applied())
+	}
 	if r.Loading() && r.leading {
 		r.core.TransferLeadership()
 	}
