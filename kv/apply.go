@@ -13,6 +13,7 @@ import (
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/deletions"
 	"diskv/kv/internal/keyspace"
+	"diskv/kv/internal/lowdisk"
 	"diskv/kv/internal/sharding"
 	"diskv/kv/internal/spill"
 	"diskv/kv/internal/work"
@@ -43,6 +44,9 @@ func (s *Store) Begin(slot uint64, logTime int64) {
 		s.feed.beginSlot(s.feedFacts())
 	}
 	s.indexLimits.unknown = !s.indexLimits.logged && s.has(release.BoundedIndexes)
+	if s.indexLimits.logged && s.has(release.DrainingWorkers) { // only then do all members have the same limit
+		s.drain.follow(s.Memory(), s.overfull())
+	}
 	s.reap(reapPerBatch)
 	if s.feed.on() {
 		s.feed.beginCommands(s.feedFacts())
@@ -66,6 +70,7 @@ func (s *Store) Apply(dst, command []byte) []byte {
 	defer s.values.Resume(outer)
 	s.caches.reads.forget()
 	s.stats.culprits.applied++
+	s.lowDisk.logged += int64(len(command)) + framingBytes
 	if s.stall.slot != 0 {
 		s.stall.skip(command)
 		return dst
@@ -170,9 +175,13 @@ func (s *Store) execute(dst []byte, cmd *Command, a *admission, refusal string) 
 	now, expires := s.now(), s.space.Expires+s.space.DatesSet
 	c := s.newCall(dst, now, now)
 	c.Logged = true
+	s.lowDisk.call = lowdisk.Call{}
 	s.start(c, cmd, a)
 	if s.pausing.ruined {
 		return c.Out, true
+	}
+	if cmd.LowDisk && a.mayGrow {
+		s.chargeLowDisk(cmd, a, c.Out[len(dst):])
 	}
 	if added := s.space.Expires + s.space.DatesSet - expires; added > reapPerCommand {
 		s.reapMany(added)
@@ -248,6 +257,9 @@ func (s *Store) start(c *command.Call, cmd *Command, a *admission) {
 	}
 	if s.publisher.counter != nil {
 		s.publisher.endCounting(&s.budget)
+	}
+	if s.trial.onlyRefuses && !s.budget.Overdrawn() {
+		s.budget.Abandon(errNeedsLog)
 	}
 	if c.MustRetry {
 		s.publisher.pending = nil // the query will be repeated

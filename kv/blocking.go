@@ -150,7 +150,7 @@ var inspectionSpec Spec
 //
 // A stream on disk may wait. Its first attempt follows at once, and has the reply of an ordinary execution unless it finds nothing.
 func (s *Store) mayWait(w *Waiter) (may bool) {
-	if w.Write && (w.Command.FewReplicas || s.replicaOf.readOnly()) || w.Grows && s.full(0) {
+	if w.Write && (w.Command.FewReplicas || s.replicaOf.readOnly()) || w.Grows && s.lacksMemoryFor(w.spec, w.Command.Args, nil) {
 		return false
 	}
 	err := s.inspect(w.Command.DB, func(c *command.Call) {

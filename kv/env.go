@@ -26,25 +26,23 @@ func storeOf(c *command.Call) *Store { return c.Env.(*storeEnv).store() }
 
 func (e *storeEnv) store() *Store { return (*Store)(e) }
 
-func (e *storeEnv) Memory() int64           { return e.store().Memory() }
-func (e *storeEnv) Full(reserve int64) bool { return e.store().full(reserve) }
-func (e *storeEnv) Overfull() bool          { return e.store().overfull() }
-func (e *storeEnv) Sharded() bool           { return e.store().Sharded() }
-func (e *storeEnv) Served() []byte          { return e.shards.ServedBitmap() }
-func (e *storeEnv) WallOffset() int64       { return e.wallOffset }
-func (e *storeEnv) ChangedAll()             { e.observers.changedAll(CacheObserver.Flushed) }
+func (e *storeEnv) Memory() int64            { return e.store().Memory() }
+func (e *storeEnv) Full(reserve int64) bool  { return e.store().full(reserve) }
+func (e *storeEnv) Overfull() bool           { return e.store().overfull() }
+func (e *storeEnv) BeyondDrainReserve() bool { return e.store().beyondDrainReserve() }
+func (e *storeEnv) Sharded() bool            { return e.store().Sharded() }
+func (e *storeEnv) Served() []byte           { return e.shards.ServedBitmap() }
+func (e *storeEnv) WallOffset() int64        { return e.wallOffset }
+func (e *storeEnv) ChangedAll()              { e.observers.changedAll(CacheObserver.Flushed) }
 
-func (e *storeEnv) Chance(now int64, logged bool) *rand.Rand {
-	return rand.New(new(e.nextSource(now, logged)))
+func (e *storeEnv) Chance(c *command.Call) *rand.Rand {
+	if c.InScript {
+		return rand.New(new(e.scripting.host.drawFor(c)))
+	}
+	return rand.New(new(e.nextSource(c.Now, c.Logged)))
 }
 
 func (e *storeEnv) Decoder() *rdb.Decoder { return &e.caches.decoder }
-
-// scriptSeed draws the first Int32 of Chance, without an allocation.
-func (e *storeEnv) scriptSeed(now int64, logged bool) int32 {
-	source := e.nextSource(now, logged)
-	return int32(source.Uint64() >> 33)
-}
 
 func (e *storeEnv) nextSource(now int64, logged bool) rand.PCG {
 	draws := &e.caches.drawn

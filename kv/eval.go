@@ -63,12 +63,18 @@ func eval(c *command.Call) {
 	if s == nil {
 		return
 	}
-	if !known && c.Spec.IsWrite() && !c.Env.Full(0) && !c.LowDisk {
+	if !known && c.Spec.IsWrite() && mayKeepSource(c) {
 		keep(c, s, program.Evaluated)
 	} else if !known && !c.Logged && !c.Spec.IsWrite() && c.Has(release.CachedReadScripts) {
 		storeOf(c).scripting.read.Add(storeOf(c).programs, s)
 	}
 	runScript(c, s)
+}
+
+// mayKeepSource reports whether the disks let EVAL store its script. A worker that gets NOSCRIPT would otherwise put the
+// whole source into the log for each job. A refusal of the call undoes the storing.
+func mayKeepSource(c *command.Call) bool {
+	return !c.LowDisk || c.Logged && c.Has(release.DrainingWorkers)
 }
 
 // evalSHA implements EVALSHA and EVALSHA_RO sha1 numkeys [key ...] [arg ...].
@@ -133,7 +139,7 @@ func compile(c *command.Call, sha string, source []byte) (s *script.Script, know
 
 // keep stores a script, unless it exceeds the room of its kind.
 func keep(c *command.Call, s *script.Script, kind program.Kind) {
-	if room := program.Room(c.Level, kind, storeOf(c).limit()); int64(s.Weight) <= room {
+	if room := program.RoomFor(c.Level, kind, storeOf(c).limit(), c.Env.Full(0)); room.Fits(s) {
 		changePrograms(c, func(e *program.Edit) error {
 			e.AddScript(s, kind, room)
 			return nil

@@ -18,10 +18,6 @@ import (
 // errLowDisk belongs to the log format.
 const errLowDisk = "MISCONF a disk of the group has less than --min-free-bytes free: writes that need more are refused until space is free; diskvctl status names the member"
 
-// lowDiskGrowth is the number of bytes that a script may add to the state on a low disk, after it has deleted something. That
-// is enough to record a finished job. It belongs to the log format.
-const lowDiskGrowth = 16 << 10
-
 // MayNeedNoSpace reports whether only the state can tell if a command that [Prepared.Grows] needs more disk space. From
 // feature level 0.5 on, such a command gets the stamp [Command.LowDisk] in place of a refusal.
 func (p *Prepared) MayNeedNoSpace() bool { return p.mayNeedNoSpace }
@@ -35,12 +31,37 @@ func (s *Store) shortages(cmd *Command, a *admission) conditions {
 	if !a.grows || cmd.Waiting || cmd.Purpose == ForRefund {
 		return c
 	}
-	c.full = s.full(0)
-	c.lowDisk = cmd.LowDisk
-	if (c.full || c.lowDisk) && s.reloads(a.spec, cmd.Args) {
+	c.full = s.lacksMemoryFor(a.spec, cmd.Args, a.transaction)
+	c.lowDisk = cmd.LowDisk && !s.movesFreely(a.spec, cmd.Args, a.transaction)
+	if (c.full || c.lowDisk) && (s.loadsForWorker(a.spec, cmd.Args) || s.reloads(a.spec, cmd.Args)) {
 		c.full, c.lowDisk = false, false
 	}
 	return c
+}
+
+// movesFreely reports whether a command with the flag DenyOOM counts as no growth.
+func (s *Store) movesFreely(spec *Spec, args [][]byte, t *transaction) bool {
+	return s.has(release.DrainingWorkers) && onlyMoves(spec, args, t)
+}
+
+// lacksMemoryFor reports whether the memory limit refuses a command with that flag.
+func (s *Store) lacksMemoryFor(spec *Spec, args [][]byte, t *transaction) bool {
+	return s.full(0) && (!s.movesFreely(spec, args, t) || s.beyondDrainReserve())
+}
+
+// shortagesOf returns the conditions of a script's next command. The memory at the start decides, and a script that has
+// written goes on, so that it does not stop halfway. Its end judges what it has added.
+func (h *scriptHost) shortagesOf(spec *Spec) conditions {
+	c := h.outer
+	found := conditions{fewReplicas: c.FewReplicas, inScript: true, readOnly: refusesWrites(c)}
+	drains := c.Has(release.DrainingWorkers)
+	if drains && spec.Flags&command.Moves != 0 {
+		found.full = h.overfull && !h.changed && c.Env.BeyondDrainReserve()
+		return found
+	}
+	found.full = h.full && !h.wrote && h.flags&script.AllowOOM == 0 || h.overfull && (!drains || !h.changed)
+	found.lowDisk = c.LowDisk && !h.changed
+	return found
 }
 
 // reloads reports whether a command loads a script or a library that the group already has.
@@ -70,10 +91,19 @@ func (h *scriptHost) failsForDisk(reply []byte) bool {
 	switch {
 	case !h.outer.LowDisk:
 		return false
+	case h.changed && h.outer.Has(release.DrainingWorkers):
+		return h.breaksWorkerRule()
 	case h.changed:
-		return h.outer.Space.Bytes-h.bytesBefore > lowDiskGrowth
+		return h.outer.Space.Bytes-h.bytesBefore > workerGrowth
 	}
 	return failedAt(reply, 0) && bytes.Contains(reply, []byte(errLowDisk))
+}
+
+// reportToLowDisk tells the account of a low disk what a logged script has done.
+func (h *scriptHost) reportToLowDisk() {
+	call := &storeOf(h.outer).lowDisk.call
+	call.Growth += h.growth()
+	call.Refused = call.Refused || h.metLowDisk && h.outer.Space.Bytes >= h.bytesBefore
 }
 
 // refusedForDisk reports whether a reply is the refusal of a low disk.

@@ -228,13 +228,14 @@ func (*viewEnv) Withholds(uint8, []byte) bool { return false } // see Store.exam
 func (*viewEnv) CountClusterRefusal(*command.Call, string, []byte) {} // the attempt has counted it
 
 // A read does not grow the state.
-func (*viewEnv) Memory() int64   { return 0 }
-func (*viewEnv) Full(int64) bool { return false }
-func (*viewEnv) Overfull() bool  { return false }
+func (*viewEnv) Memory() int64            { return 0 }
+func (*viewEnv) Full(int64) bool          { return false }
+func (*viewEnv) Overfull() bool           { return false }
+func (*viewEnv) BeyondDrainReserve() bool { return false }
 
-func (e *viewEnv) Chance(now int64, _ bool) *rand.Rand {
+func (e *viewEnv) Chance(c *command.Call) *rand.Rand {
 	e.drawn++
-	return rand.New(rand.NewPCG(uint64(now)^e.seed<<32, e.drawn))
+	return rand.New(rand.NewPCG(uint64(c.Now)^e.seed<<32, e.drawn))
 }
 
 func (e *viewEnv) Prefetch(db *keyspace.Database, keys [][]byte, step int) {

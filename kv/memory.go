@@ -18,7 +18,7 @@ import (
 // and their replies, scripts, the pieces of large commands, a staged copy, indexes, and a fixed cost for each. It depends
 // on the state alone. So it is the same on every member, and after a restore.
 func (s *Store) Memory() int64 {
-	return s.space.Bytes + s.shards.Bytes() + s.programs.Memory() + s.origins.Unfinished() + s.replicaOf.stagedMemory() +
+	return s.space.Bytes + s.shards.Bytes() + s.programs.Memory(s.level) + s.origins.Unfinished() + s.replicaOf.stagedMemory() +
 		(keyspace.ItemMemory-keyspace.EntryOverhead)*int64(s.space.Keys+s.shards.MovingKeys()) +
 		keyspace.DeadlineMemory*int64(s.space.Expires+s.space.Dated) +
 		s.sessions.Overhead() + s.indexes.Memory()

@@ -20,7 +20,7 @@ type Observer interface {
 	// ChangedAll replaces Changed when any keys may have changed, because a
 	// shard was emptied, or has left or arrived.
 	ChangedAll()
-	// Read reports a key on which the reply of a script may depend. It precedes the changes of the command
+	// Read reports a key on which the reply of a script or a transaction may depend. It precedes the changes of the command
 	// if one of them has outdated the read, and otherwise follows them. So do the [Prepared.FinalReads].
 	Read(key []byte)
 }
@@ -108,25 +108,38 @@ func (p *Prepared) FinalReads() int {
 	return len(p.transaction.finalReads())
 }
 
-// EarlyReads returns those [Prepared.Reads] of a transaction that the store does not report: all but its [Prepared.FinalReads]
-// and the keys of its scripts.
+// EarlyReads returns those [Prepared.Reads] of a transaction that the store does not report. It reports the reads of scripts, and
+// all those of a transaction that may write.
 func (p *Prepared) EarlyReads() (keys [][]byte) {
-	if p.transaction == nil {
+	if p.transaction == nil || p.transaction.lastWrite() >= 0 {
 		return nil
 	}
-	commands := p.transaction.commands
-	for i, c := range slices.Backward(commands) {
-		if c.write {
-			commands = commands[:i]
-			break
-		}
-	}
-	for _, c := range commands {
+	for _, c := range p.transaction.commands {
 		if command.Cacheable(c.spec) && !c.spec.RunsScript() {
 			keys = append(keys, c.spec.Keys(c.args)...)
 		}
 	}
 	return keys
+}
+
+// lastWrite returns the index of the last command that may write, or -1.
+func (t *transaction) lastWrite() int {
+	for i, c := range slices.Backward(t.commands) {
+		if c.write {
+			return i
+		}
+	}
+	return -1
+}
+
+// reportReads reports the keys that a command of a transaction reads before a write. Like those of a script, they wait
+// for the commit, which knows whether that write has changed them.
+func reportReads(c *command.Call, part *admitted) {
+	if command.Cacheable(part.spec) && !part.spec.RunsScript() {
+		for _, key := range part.spec.Keys(part.args) {
+			c.Env.Read(key)
+		}
+	}
 }
 
 func (t *transaction) finalReads() (keys [][]byte) {

@@ -33,7 +33,7 @@ func changePrograms(c *command.Call, edit func(*program.Edit) error) bool {
 	}
 	s.space.Record(keyspace.Change{Undo: func() { s.programs = before }})
 	s.programs = e.Result()
-	c.Space.AddEffect(uint64(s.programs.Memory()))
+	c.Space.AddEffect(uint64(s.programs.Weight()))
 	return true
 }
 
@@ -77,7 +77,11 @@ type ProgramCounts struct {
 
 // Programs counts the scripts and functions.
 func (s *Store) Programs() ProgramCounts {
-	return ProgramCounts(s.programs.Counts())
+	n := s.programs.Counts()
+	return ProgramCounts{
+		Scripts: n.Scripts, Libraries: n.Libraries, Functions: n.Functions,
+		Memory: s.programs.Memory(s.level), LibraryMemory: n.LibraryMemory, Evicted: n.Evicted,
+	}
 }
 
 // ProgramChanges is a part of a group's history of libraries and loaded scripts.
@@ -150,7 +154,7 @@ func (s *Store) mergePrograms(changes []byte) (refusal string) {
 	}
 	s.programs = p
 	s.stats.unsaved++
-	s.space.AddEffect(p.Version()<<32 ^ uint64(p.Memory()))
+	s.space.AddEffect(p.Version()<<32 ^ uint64(p.Weight()))
 	return ""
 }
 

@@ -39,6 +39,7 @@ type scripting struct {
 	readPenalties program.Penalties
 
 	trialPenalties program.Penalties // of scripts whose trials have wasted much work
+	reruns         reruns
 
 	messages []ScriptMessage
 	denials  []ScriptDenial
@@ -107,8 +108,12 @@ func runProgram(c *command.Call, flags script.Flags, run func(*script.Engine, sc
 		engine := scripts.engine.At(c.Level)
 		engine.ReportVersion(c.Settings.RedisVersion)
 		c.Budget.OnTight(scripts.engine.Collector())
-		seed := c.Env.(*storeEnv).scriptSeed(c.Now, c.Logged)
+		seed := h.beginChance()
 		out, err := run(engine, script.Run{Host: h, Keys: keys, Args: args, Seed: seed, Budget: c.Budget, Rules: program.Rules(c.Level)})
+		h.endChance()
+		if c.LowDisk && c.Logged {
+			h.reportToLowDisk()
+		}
 		h.end(out, err)
 	}
 }
@@ -134,6 +139,8 @@ func (h *scriptHost) end(out []byte, err error) {
 		c.Budget.Abandon(cmp.Or(c.Budget.Refusal, "ERR not executed: "+err.Error()+"; nothing has changed"))
 	case h.failsForDisk(out[len(c.Out):]):
 		c.Budget.Abandon(errLowDisk)
+	case h.failsForMemory():
+		c.Budget.Abandon(OutOfMemory)
 	case c.FromSource && failedAtSourceToo(c, errorText(out[len(c.Out):])):
 		c.OK()
 	default:
@@ -155,8 +162,10 @@ type scriptHost struct {
 	full, overfull bool
 	read, wrote    bool
 
-	// These decide on a low disk.
+	// These decide on a low disk, and on the reserve for workers.
 	changed     bool  // a write has had an effect, unlike DEL of an absent key
+	added       bool  // a command has run that may grow the keys, and is no move
+	metLowDisk  bool  // the disk has refused a command
 	bytesBefore int64 // of the keys, at the start
 
 	keyed bool // the script has declared or used a key, of shard
@@ -164,6 +173,7 @@ type scriptHost struct {
 
 	screens   bool // somebody wants to know whether the run needs the log
 	neededLog bool // see needLog
+	chance    scriptChance
 
 	lastError []byte // see recordError
 	messages  int    // of redis.log
@@ -184,6 +194,7 @@ func (h *scriptHost) Execute(dst []byte, args [][]byte, resp3 bool) []byte {
 		return dst
 	}
 	if refusal != "" {
+		h.metLowDisk = h.metLowDisk || refusal == errLowDisk
 		out := resp.AppendError(dst, refusal)
 		h.countRejected(args)
 		h.recordError(out, len(dst))
@@ -193,6 +204,7 @@ func (h *scriptHost) Execute(dst []byte, args [][]byte, resp3 bool) []byte {
 		h.traceCommand(args)
 	}
 	h.wrote = h.wrote || a.write
+	h.added = h.added || a.grows && a.spec.Flags&command.Moves == 0
 	if a.spec.Flags&ReadOnly != 0 && s.observers.wantsReads() {
 		h.reportRead(a.spec.Keys(args))
 	}
@@ -203,11 +215,15 @@ func (h *scriptHost) Execute(dst []byte, args [][]byte, resp3 bool) []byte {
 	counting := &s.counting
 	before := h.outer.Budget.Used()
 	h.inner.Cold = false
+	h.inner.ShowsTime = false
 	changes := s.space.Journal.Changes
 	counting.run(&h.inner, a.spec, counting.now())
 	h.changed = h.changed || a.write && s.space.Journal.Changes > changes
 	if h.inner.Cold && h.outer.Has(release.CheapLoops) {
 		h.outer.Spend(h.outer.Budget.Used() - before) // it has waited for memory as long again
+	}
+	if h.inner.ShowsTime {
+		h.vary()
 	}
 	h.recordError(h.inner.Out, len(dst))
 	h.outer.MustRetry = h.outer.MustRetry || h.inner.MustRetry
@@ -296,9 +312,7 @@ func (h *scriptHost) admit(args [][]byte) (a admission, refusal string) {
 	if refusal != "" {
 		return a, refusal
 	}
-	full := h.overfull || h.full && !h.wrote && h.flags&script.AllowOOM == 0
-	lowDisk := c.LowDisk && !h.changed // as with memory, a script does not stop halfway
-	refusal = a.refusal(conditions{full: full, lowDisk: lowDisk, fewReplicas: h.outer.FewReplicas, inScript: true, readOnly: refusesWrites(h.outer)})
+	refusal = a.refusal(h.shortagesOf(spec))
 	switch {
 	case a.write && (h.flags&script.NoWrites != 0 || !h.outer.Spec.IsWrite()):
 		refusal = "ERR Write commands are not allowed from read-only scripts."

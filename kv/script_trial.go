@@ -17,12 +17,14 @@ import (
 // and the member then submits the same command. Otherwise its reply is the one that a slot would have given.
 //
 // A trial ends like an overdrawn budget, which pcall cannot catch. A script could otherwise swallow the refusal, and report a
-// write that has never happened. The script then runs again, so the side effects of a trial wait for its success.
+// write that has never happened. The script then runs again, so the side effects of a trial wait for its success. script_chance.go
+// lists what that second run could see differently.
 
 // trial is the run of a script in a query, although its command may write.
 type trial struct {
-	running  bool
-	declined bool // it has ended, and needs the log
+	running     bool
+	declined    bool // it has ended, and needs the log
+	onlyRefuses bool // nobody gets another reply than the refusal of a low disk; see low_disk.go
 
 	// The side effects that wait. Those on the tally are in [counting.deferred].
 	holding  bool
@@ -52,20 +54,26 @@ func (s *Store) ObserveScripts(observe func(name []byte, neededLog bool)) {
 	s.scripting.observe = observe
 }
 
-// try runs the decoded script as a trial. The results are those of [Store.Query].
-func (s *Store) try(dst []byte, now int64, a *admission) (reply []byte, ok bool) {
-	if !s.has(release.ScriptTrials) {
-		return dst, true
-	}
+// runTrial runs the decoded command as a trial. The caller drops or releases its effects.
+func (s *Store) runTrial(dst []byte, now int64, a *admission) *command.Call {
 	t := &s.trial
 	t.running = true
 	t.declined = false
 	t.holding = true
 	s.counting.deferring = true
 	c := s.newCall(dst, s.now(), max(s.logTime, now)/nanosPerMilli)
-	c.NowIsBound = s.leased.timeIsBound
+	c.NowIsBound = s.leased.timeIsBound && !t.onlyRefuses
 	s.start(c, &s.decoded, a)
 	t.running = false
+	return c
+}
+
+// try runs the decoded script as a trial. The results are those of [Store.Query].
+func (s *Store) try(dst []byte, now int64, a *admission) (reply []byte, ok bool) {
+	if !s.has(release.ScriptTrials) {
+		return dst, true
+	}
+	c, t := s.runTrial(dst, now, a), &s.trial
 	postponed := s.values.Postponed()
 	if postponed || t.declined || c.MustRetry {
 		s.dropEffects()
@@ -151,8 +159,12 @@ func emptied[T any](list []T) []T {
 
 // needLog notes that the run needs the log, and ends it if it is a trial. It returns false in that case.
 func (h *scriptHost) needLog() (goesOn bool) {
+	s := storeOf(h.outer)
+	if h.chance.varied && !h.neededLog {
+		s.scripting.reruns.addFickle(h.outer.Args[1])
+	}
 	h.neededLog = true
-	if storeOf(h.outer).trial.running {
+	if s.trial.running {
 		h.outer.Budget.Abandon(errNeedsLog)
 		return false
 	}
@@ -170,6 +182,8 @@ func (h *scriptHost) screen(a *admission, args [][]byte, refusal string) (goesOn
 		return true
 	case a.write && (refusal != "" || !h.isIdle(a.spec, args)): // the log has the present limits and stamps
 		return h.needLog()
+	case a.spec.Name == "time" && storeOf(h.outer).trial.onlyRefuses:
+		return true
 	case a.spec.Flags&(command.ByLog|command.KeepsCursors|command.NoView) != 0:
 		return h.needLog()
 	}
@@ -226,7 +240,7 @@ func (h *scriptHost) endScreening(workBefore int) {
 	if hasEffects || lacksReply(c.Budget) || c.Budget.Used()-workBefore > program.TrialWork(c) {
 		h.needLog()
 	}
-	if observe := s.scripting.observe; observe != nil && (c.Logged || !h.neededLog && !c.MustRetry) {
+	if observe := s.scripting.observe; observe != nil && (c.Logged || !h.neededLog && !c.MustRetry && !s.trial.onlyRefuses) {
 		observe(c.Args[1], h.neededLog)
 	}
 }

@@ -21,6 +21,9 @@ const (
 	pcallArgs = "return redis.pcall(unpack(ARGV))"
 )
 
+// longSource is too long for the script with which a worker starts.
+var longSource = "return 1" + strings.Repeat(" ", 1024)
+
 // scripted is a machine that runs commands as trials and in the log, with stamps.
 type scripted struct {
 	*kvtest.Machine
@@ -74,9 +77,6 @@ func TestEachTrialAnswersLikeTheLog(t *testing.T) {
 	sha := m.load(pcallArgs)
 	var answered []string
 	for _, spec := range kv.Commands().All() {
-		if spec.Name == "randomkey" {
-			continue // each run draws its own numbers
-		}
 		digest, fed, replies := m.Store.Digest(), m.Store.Feed().End(), map[string]string{}
 		for _, key := range strings.Fields("absent string hash list set zset stream json bloom hll") {
 			for _, form := range []string{"K", "K 0", "K 0 -1", "K list", "K list LEFT LEFT", "K list 0", "K list LEFT LEFT 0", "1 K LEFT", "0 1 K LEFT", "1 K MIN", "0 1 K MIN", "K - +", "ENCODING K"} {
@@ -123,6 +123,8 @@ func TestWhatEndsATrial(t *testing.T) {
 		"return redis.pcall('spublish','c','m')":                                             true,
 		"return redis.pcall('pubsub','numsub','c')":                                          true,
 		"return redis.pcall('pubsub','shardnumsub','c')":                                     true,
+		"math.random() return 1":                                                             true,
+		"redis.pcall('randomkey') return 1":                                                  true,
 		"return redis.pcall('time')":                                                         true,
 		"return redis.pcall('scan',0)":                                                       true,
 		"return redis.pcall('object','idletime','k')":                                        true,
@@ -174,7 +176,7 @@ func TestATrialLeavesRefusalsToTheLog(t *testing.T) {
 		m := newScripted(t, release.Current, "SET k 1")
 		declared, plain := m.load("#!lua\nreturn 1"), m.load(pcallArgs)
 		begin(m)
-		for _, words := range [][]string{{"EVALSHA", declared, "0"}, {"EVALSHA", plain, "0", "RPOPLPUSH", "absent", "l"}} {
+		for _, words := range [][]string{{"EVALSHA", declared, "0"}, {"EVALSHA", plain, "0", "LPUSHX", "absent", "l"}} {
 			require.Empty(t, m.try(words...), name)
 			require.Contains(t, m.log(words...), "-"+name)
 		}
@@ -276,9 +278,37 @@ func TestReadsOfAScriptPrecedeOnlyLaterChanges(t *testing.T) {
 	}
 }
 
+func TestReadsOfATransactionPrecedeOnlyLaterChanges(t *testing.T) {
+	for calls, want := range map[string]string{
+		"set k 1, get k, eval return 0":         "changed k, read k",
+		"set k 1, get k, set other 1":           "changed k, changed other, read k",
+		"set k 1, get k, append k 2":            "read k, changed k",
+		"get k, eval redis.call('set','k',1) 0": "read k, changed k",
+		"get k, set k 1, get k":                 "read k, changed k, read k",
+	} {
+		m := newScripted(t, release.Current)
+		var got traces
+		m.Store.Observe(&got)
+		var lines [][]string
+		for line := range strings.SplitSeq(calls, ", ") {
+			lines = append(lines, strings.Fields(line))
+		}
+		m.log(transactionOf(lines...)...)
+		require.Equal(t, want, strings.Join(got, ", "), calls)
+	}
+}
+
 func TestALowDiskRefusesOnlyWhatNeedsMore(t *testing.T) {
+	for level, scripts := range map[release.Level]int{release.StampedLowDisk: 1, release.DrainingWorkers: 5} {
+		lowDiskRefusesOnlyWhatNeedsMore(t, level, scripts)
+	}
+}
+
+// scripts is the number of sources that the group has in the end.
+func lowDiskRefusesOnlyWhatNeedsMore(t *testing.T, level release.Level, scripts int) {
+	t.Helper()
 	const library = "#!lua name=l\nredis.register_function('f', function(_, args) return redis.call(unpack(args)) end)"
-	m := newScripted(t, release.Current, "MSET a 1 b 2 c 3", "RPUSH jobs 1", "SETRANGE large 20000 x")
+	m := newScripted(t, level, "MSET a 1 b 2 c 3", "RPUSH jobs 1", "SETRANGE large 20000 x")
 	m.load(callArgs)
 	m.log("FUNCTION", "LOAD", library)
 	m.stamps.LowDisk = true
@@ -302,7 +332,7 @@ func TestALowDiskRefusesOnlyWhatNeedsMore(t *testing.T) {
 		{[]string{"DISKV.EXEC", "c", "0", "2", "DEL", "c", "6", "EVAL", callArgs, "0", "SET", "a", "1"}, "-MISCONF a disk"},
 		{[]string{"EXISTS", "a", "b", "c"}, ":1"},
 		{[]string{"SCRIPT", "LOAD", callArgs}, "$40"},
-		{[]string{"SCRIPT", "LOAD", pcallArgs}, "-MISCONF a disk"},
+		{[]string{"SCRIPT", "LOAD", longSource}, "-MISCONF a disk"},
 		{[]string{"FUNCTION", "LOAD", "REPLACE", library}, "$1\r\nl"},
 		{[]string{"FUNCTION", "LOAD", "REPLACE", library + " "}, "-MISCONF a disk"},
 	} {
@@ -310,7 +340,7 @@ func TestALowDiskRefusesOnlyWhatNeedsMore(t *testing.T) {
 		require.Contains(t, reply, tc.want, tc.words)
 		require.Equal(t, tc.want[0] == '-', reply[0] == '-', "%q: %s", tc.words, reply)
 	}
-	require.Equal(t, 1, m.Store.Programs().Scripts)
+	require.Equal(t, scripts, m.Store.Programs().Scripts)
 
 	m.stamps.Session, m.stamps.Seq, m.stamps.Owner = kv.NewSessionID(m.Now, 1), 1, kv.OwnedByUser
 	require.Contains(t, m.log(evalWords(callArgs, "INCR n")...), "-MISCONF")

@@ -23,6 +23,7 @@ type state struct {
 	stall     stall
 	penalties program.Penalties // of logged scripts
 	scripts   scriptState
+	drain     drainReserve
 	programs  *program.Set
 	origins   origin.Table
 }
@@ -73,6 +74,10 @@ func init() {
 		bytes: func(s *Store) int64 { return s.scripts.bytes() },
 		write: func(m *Image, w *image.Writer) { m.scripts.write(w) },
 		read:  func(r *restorer, in *wire.Reader, count uint32) { r.store.scripts.read(in, count) },
+	}, {
+		kinds: []byte{image.DrainReserve}, since: release.DrainingWorkers,
+		write: func(m *Image, w *image.Writer) { m.drain.write(w) },
+		read:  func(r *restorer, in *wire.Reader, count uint32) { r.store.drain.read(in, count) },
 	}, {
 		kinds: []byte{image.Source, image.Switchover, image.Staged}, since: release.ReplicaOf,
 		bytes: func(s *Store) int64 { return s.replicaOf.bytes() },

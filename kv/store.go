@@ -66,6 +66,7 @@ type Store struct {
 	pausing   pausing
 	attempt   attempt
 	trial     trial
+	lowDisk   lowDiskWatch
 	leased    leasedReads
 	reaping   bool // the present removals are expiries, evictions or the step of a drop
 

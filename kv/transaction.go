@@ -235,6 +235,10 @@ func (s *Store) transact(c *command.Call, t *transaction) {
 	c.Out = resp.AppendArray(c.Out, len(t.commands))
 	s.counting.begin()
 	now := s.counting.now()
+	reported := 0 // the reads among so many commands
+	if s.observers.wantsReads() {
+		reported = t.lastWrite()
+	}
 	for i := range t.commands {
 		if !c.Spend(c.Prices().Command) {
 			break
@@ -246,6 +250,9 @@ func (s *Store) transact(c *command.Call, t *transaction) {
 		if d := c.Deny(t.commands[i].spec, c.Args); d.Reason != acl.Allowed {
 			c.Fail(d.InTransaction())
 			continue
+		}
+		if i < reported {
+			reportReads(c, &t.commands[i])
 		}
 		start := len(c.Out)
 		now = s.counting.run(c, t.commands[i].spec, now)

@@ -1,8 +1,11 @@
 package replica
 
 import (
+	"cmp"
+	"math"
 	"time"
 
+	"diskv/internal/anysort"
 	"diskv/paxos"
 )
 
@@ -67,6 +70,33 @@ func (rs *reports) lacksRoom(id paxos.ReplicaID) bool { return rs.lacksRoomFor(i
 func (rs *reports) lacksRoomFor(id paxos.ReplicaID, more uint64) bool {
 	free := rs.of[id].FreeDisk
 	return free != 0 && free < rs.resources.LeastDisk+more
+}
+
+// neededDisk returns the disk with the least free space among that of a leader and those of the majority with the most.
+func (rs *reports) neededDisk(now time.Duration, voters paxos.Members, leader paxos.Members) (member paxos.ReplicaID, free uint64) {
+	space := func(id paxos.ReplicaID) uint64 { return cmp.Or(rs.of[id].FreeDisk, math.MaxUint64) }
+	var heard []paxos.ReplicaID
+	for id := range voters.All() {
+		if rs.of[id].known && now-rs.of[id].at <= memberReportTimeout {
+			heard = append(heard, id)
+		}
+	}
+	anysort.Func(heard, func(a, b paxos.ReplicaID) int { return cmp.Or(cmp.Compare(space(b), space(a)), cmp.Compare(a, b)) })
+	for i, id := range heard {
+		if i < voters.Quorum() || leader.Has(id) {
+			member, free = id, rs.of[id].FreeDisk
+		}
+	}
+	return member, free
+}
+
+// NeededDisk returns the fullest disk that a write needs, and its free bytes without [Replica.ReservedDisk]. Those are 0 if they are not known.
+func (r *Replica) NeededDisk() (member paxos.ReplicaID, free uint64) {
+	var leader paxos.Members
+	if r.hasLeader {
+		leader = paxos.Only(r.leader)
+	}
+	return r.reports.neededDisk(r.now.Mono, r.Members().Voters, leader)
 }
 
 // LowDisk reports whether growing writes would fill a disk that the majority

@@ -163,7 +163,7 @@ func TestScriptsDrainAGroupWithLowDisks(t *testing.T) {
 			o.MinFreeBytes = 1 << 30
 			o.FS = freeSpace{vfs.OS, func() (int64, error) {
 				if o.Index == 0 {
-					return 1 << 40, nil // it learns of the low disks only from the leader, unless it leads
+					return 1 << 40, nil
 				}
 				return free.Load(), nil
 			}}
@@ -179,7 +179,7 @@ func TestScriptsDrainAGroupWithLowDisks(t *testing.T) {
 			require.Equal(t, job, c.do(call+"LPOP jobs"))
 			require.Equal(t, []string{"OK", "QUEUED", "[" + job + "]"}, c.pipeline("MULTI", call+"LPOP jobs", "EXEC"))
 			require.Regexp(t, "^-MISCONF ", c.do(call+"RPUSH jobs 3"))
-			require.Regexp(t, "^-MISCONF ", c.do("SCRIPT LOAD return(1)"))
+			require.Regexp(t, "^-MISCONF ", c.do(loadLongScript))
 		}
 	})
 }
@@ -193,8 +193,9 @@ func TestAScriptTracksTheKeyThatItHasWritten(t *testing.T) {
 		const lock = "EVAL redis.call('set',KEYS[1],1);redis.call('get',KEYS[1]) 1 "
 		require.Equal(t, "nil", c.do(lock+"a"))
 		require.Equal(t, []string{"OK", "QUEUED", "[nil]"}, c.pipeline("MULTI", lock+"b", "EXEC"))
+		require.Equal(t, `[OK "1" nil]`, c.pipeline("MULTI", "SET e 1", "GET e", "EVAL return 0", "EXEC")[4])
 		require.Equal(t, "PONG", c.do("PING"))
-		for _, key := range []string{"a", "b"} {
+		for _, key := range []string{"a", "b", "e"} {
 			require.Equal(t, "1", other.do("DEL "+key))
 			require.Equal(t, `>invalidate ["`+key+`"]`, c.next())
 		}

@@ -79,6 +79,7 @@ var arrows = map[string][]string{
 		"internal/groupopt", "internal/paged", "internal/record", "internal/release", "internal/seq", "internal/switchover", "internal/wire",
 	},
 	"kv/internal/deletions": {"internal/clienttag"},
+	"kv/internal/lowdisk":   {},
 	"kv/internal/setup":     {"shard", "internal/record", "internal/wire"},
 	"kv/internal/work":      {"internal/paged", "internal/piece", "internal/release"},
 

@@ -61,7 +61,7 @@ func (vm *VM) openMath() {
 	lib.Register("max", func(c *Call) { c.extreme(func(a, b float64) bool { return a > b }) })
 	lib.Register("min", func(c *Call) { c.extreme(func(a, b float64) bool { return a < b }) })
 	lib.Register("random", mathRandom)
-	lib.Register("randomseed", func(c *Call) { c.vm.seed(int32(c.Int(1))) })
+	lib.Register("randomseed", mathRandomSeed)
 	lib.SetString("pi", Number(math.Pi))
 	lib.SetString("huge", Number(math.Inf(1)))
 }
@@ -99,7 +99,19 @@ func (vm *VM) draw() int32 {
 	return int32(vm.random >> 17)
 }
 
+// OnDraw makes each run call f before its first random number, unless the script has chosen the seed. f may overdraw the budget.
+func (vm *VM) OnDraw(f func()) { vm.onDraw = f }
+
+func mathRandomSeed(c *Call) {
+	c.vm.seed(int32(c.Int(1)))
+	c.vm.seeded = true
+}
+
 func mathRandom(c *Call) {
+	if !c.vm.seeded && c.vm.onDraw != nil {
+		c.vm.seeded = true
+		c.vm.onDraw()
+	}
 	r := float64(c.vm.draw()%math.MaxInt32) / math.MaxInt32
 	low, high := 1, 0
 	switch c.Len() {

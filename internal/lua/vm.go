@@ -22,6 +22,8 @@ type VM struct {
 	epoch   uint8  // marks the values that the last walk has reached
 	recent  recentStrings
 	random  uint64
+	seeded  bool   // by the script, or onDraw has heard of this run
+	onDraw  func() // nil: none
 	spares  spares
 	idle    Allowance // the budget between runs
 	started []*thread // coroutines of this run
@@ -138,6 +140,7 @@ func (vm *VM) Run(budget Budget, rules Rules, seed int32, main func(*Call)) erro
 		vm.account.measure = vm.measurer
 	}
 	vm.seed(seed)
+	vm.seeded = false
 	r := recovered(func() { vm.main.call(vm.newFunction("", main), 0) })
 	vm.endCoroutines()
 	vm.main.reset()

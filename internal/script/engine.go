@@ -31,6 +31,8 @@ type Host interface {
 	Log(level int, message string)
 	// Work returns the work that the budget has given to the command so far.
 	Work() int
+	// Draws precedes the first random number that depends on [Run.Seed]. It may overdraw the budget.
+	Draws()
 }
 
 // Run is the input of one execution.
@@ -98,6 +100,7 @@ func (e *Engine) reset(d Dialect, v release.RedisVersion) {
 		e.main(c)
 	}
 	e.answering = e.answerJob
+	e.vm.OnDraw(func() { e.host.Draws() }) // the body of a library cannot draw
 	openBit(e.vm.Library("bit"))
 	openStruct(e.vm.Library("struct"))
 	openMsgpack(e.vm.Library("cmsgpack"))

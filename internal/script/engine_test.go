@@ -33,6 +33,7 @@ type host struct {
 
 func (h *host) Execute(dst []byte, _ [][]byte, _ bool) []byte { return append(dst, h.reply...) }
 func (h *host) Permits([][]byte) (bool, bool)                 { return true, true }
+func (h *host) Draws()                                        {}
 func (h *host) Work() int                                     { return 0 }
 func (h *host) Log(_ int, message string)                     { h.messages = append(h.messages[:0], message) }
 

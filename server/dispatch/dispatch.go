@@ -23,12 +23,15 @@ type Dispatcher struct {
 	// The rules of the leader for the commands of other members.
 	FewReplicas bool   // see [kv.Command]
 	NoRoom      string // the error for growing writes; empty: none
+	NearlyFull  bool   // with NoRoom: the log is about to fill a disk; see [kv.Store.RefuseOnLowDisk]
 
 	// Waiters has all blocked commands of this member. The driver may add its own.
 	Waiters *kv.Waiters
 
 	replica *replica.Replica
-	blocked int // change of the number of blocked clients of other members
+	store   *kv.Store
+	level   release.Level // of the group
+	blocked int           // change of the number of blocked clients of other members
 }
 
 var (
@@ -47,6 +50,11 @@ func New(limit int64) *Dispatcher {
 func (d *Dispatcher) Follow(r *replica.Replica, store *kv.Store) {
 	_, _, leading := r.Leader()
 	d.replica = r
+	d.store = store
+	d.level = r.Level()
+	if d.NoRoom == "" {
+		store.EndLowDisk()
+	}
 	d.Waiters.Follow(store, leading)
 }
 
@@ -82,16 +90,34 @@ func (d *Dispatcher) Screen(command []byte) (replacement, refusal []byte) {
 	if !ok || p.Command.Purpose == kv.ForRefund {
 		return nil, nil
 	}
-	lowDisk := p.Grows && d.NoRoom != ""
-	if lowDisk && (!p.MayNeedNoSpace() || d.replica.Level() < release.StampedLowDisk) {
-		return nil, resp.AppendError(nil, d.NoRoom)
+	p.Command.LowDisk = p.Command.LowDisk || d.NoRoom != "" && p.TakesLowDiskStamp(d.level)
+	p.Command.FewReplicas = p.Command.FewReplicas || d.FewReplicas
+	if text := d.refuseForDisk(&p); text != "" {
+		return nil, resp.AppendError(nil, text)
 	}
-	if !lowDisk && !d.FewReplicas {
+	if !p.Command.LowDisk && !d.FewReplicas {
 		return nil, nil
 	}
-	p.Command.LowDisk = p.Command.LowDisk || lowDisk
-	p.Command.FewReplicas = p.Command.FewReplicas || d.FewReplicas
 	return p.Command.Append(nil), nil
+}
+
+// refuseForDisk returns the error for a write that must stay out of the log, or "".
+func (d *Dispatcher) refuseForDisk(p *kv.Prepared) string {
+	switch {
+	case d.NoRoom == "":
+		return ""
+	case p.Grows && !p.TakesLowDiskStamp(d.level):
+		return d.NoRoom
+	case !p.Command.LowDisk && !d.NearlyFull || !d.hasStore():
+		return ""
+	}
+	now, _ := d.replica.LeaderTime()
+	return d.store.RefuseOnLowDisk(p.Command.Append(nil), now, d.NearlyFull)
+}
+
+// hasStore reports whether the store can run a command now. A snapshot may have replaced it since Follow.
+func (d *Dispatcher) hasStore() bool {
+	return !d.replica.Paused() && d.store.Slot() >= uint64(d.replica.Applied())
 }
 
 // ScreenUpload implements [replica.UploadScreen]. It takes every large command for a growing write.
@@ -123,7 +149,7 @@ func (d *Dispatcher) Enter(at *replica.Waiter) {
 	switch {
 	case !ok || !p.Blocks() || !p.Write:
 		w.Answer(resp.AppendError(nil, "ERR the leader cannot wait for this command: run the same release on every member"))
-	case p.Grows && d.NoRoom != "" && at.Ticket == 0:
+	case p.Grows && d.NoRoom != "" && at.Ticket == 0 && !p.OnlyMoves(d.level):
 		w.Answer(resp.AppendError(nil, d.NoRoom))
 	default:
 		p.Command.FewReplicas = p.Command.FewReplicas || d.FewReplicas

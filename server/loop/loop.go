@@ -159,7 +159,7 @@ func (l *Loop) Begin(now replica.Time, facts Facts) {
 	rd := l.look()
 	rd.now = now.Mono
 	rd.facts = facts
-	l.waiters.obey(&rd.facts)
+	l.waiters.obey(&rd.facts, l.disk.nearlyFull(rd))
 	if rd.hasWholeStore() {
 		l.eviction.run(rd)
 		l.memoryCap.run(rd)

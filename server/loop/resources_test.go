@@ -1,6 +1,7 @@
 package loop
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -84,4 +85,42 @@ func TestOnlyAMemberThatTheMajorityCanSpareIsOutgrown(t *testing.T) {
 	for _, m := range g.members {
 		require.Equal(t, m == small, m.outgrown)
 	}
+}
+
+// The leader's refusal of a follower's write would take an entry of the log.
+func TestAFollowerRefusesWritesForTheDisksThatItsLeaderNeeds(t *testing.T) {
+	g := newRig(t, setup{size: 3})
+	leader, follower := g.leader(), g.follower()
+	g.measure(3, func(m *member) replica.Resources { return diskOf(m != leader && m != follower) })
+	_, low := follower.LowDisk()
+	require.False(t, low)
+
+	g.measure(3, func(m *member) replica.Resources { return diskOf(m == leader) })
+	id, low := follower.LowDisk()
+	require.True(t, low)
+	require.Equal(t, leader.r.Identity().Index, id)
+}
+
+func TestTheLeaderTriesTheScriptsOfFollowersOnALowDisk(t *testing.T) {
+	g := newRig(t, setup{size: 3})
+	g.leader().do("RPUSH", "jobs", "a")
+	g.leader().facts.NoRoom = "MISCONF low"
+	before := g.leader().store().LoggedBytes()
+	require.Contains(t, g.follower().do("EVAL", "redis.call('time') redis.call('rpush', 'jobs', ARGV[1])", "0", strings.Repeat("x", 10_000)), "-MISCONF a disk")
+	require.Less(t, g.leader().store().LoggedBytes()-before, int64(1000))
+	require.Equal(t, "$1\r\na", g.follower().do("EVAL", "redis.call('time') return redis.call('rpoplpush', 'jobs', 'active')", "0"))
+}
+
+// The disks are measured once a second, and a client can write much more in that time.
+func TestTheLogFillsNoDiskBetweenTwoMeasurements(t *testing.T) {
+	g := newRig(t, setup{size: 3})
+	leader, follower := g.leader(), g.follower()
+	g.measure(3, func(m *member) replica.Resources { return diskOf(m != follower) })
+	leader.facts.NoRoom = "MISCONF low"
+	member, calls := strings.Repeat("x", leastDisk/10), 0
+	for calls < 20 && follower.do("SREM", "absent", member) == ":0" {
+		calls++
+	}
+	require.Equal(t, 10, calls)
+	require.Contains(t, follower.do("SREM", "absent", member), "nearly full")
 }

@@ -7,9 +7,10 @@ import "diskv/server/dispatch"
 type waiters struct{ dispatcher *dispatch.Dispatcher }
 
 // obey gives the dispatcher this member's rules for writes.
-func (w waiters) obey(facts *Facts) {
+func (w waiters) obey(facts *Facts, nearlyFull bool) {
 	w.dispatcher.FewReplicas = facts.FewReplicas
 	w.dispatcher.NoRoom = facts.NoRoom
+	w.dispatcher.NearlyFull = nearlyFull
 	w.dispatcher.Waiters.SetLimit(facts.WaiterBytes)
 }
 

@@ -2,11 +2,29 @@ package mutations
 
 const scriptRuns = "TestScripts -sim.scriptseeds=6"
 
-// ofScripts breaks the rules by which a script skips the log.
+// ofScripts breaks the rules by which a script skips the log, or a low disk keeps it out.
 var ofScripts = []mutation{
 	{"pcall swallows the write of a trial", "kv/script_host.go",
 		"if !h.screen(&a, args, refusal) {", "if MUTANT && s.trial.running && a.write { return resp.AppendError(dst, errNeedsLog) }\n\tif !h.screen(&a, args, refusal) {",
 		"tests/sim", scriptRuns},
+	{"a trial draws random numbers", "kv/script_chance.go",
+		"case !h.screens || h.neededLog:", "case !h.screens || h.neededLog || MUTANT:",
+		"kv", "TestATrialKeepsTheDistributionOfOutcomes"},
+	{"a trial acts on the clock", "kv/script_host.go",
+		"if h.inner.ShowsTime {", "if h.inner.ShowsTime && !MUTANT {",
+		"kv", "TestATrialKeepsTheDistributionOfOutcomes"},
+	{"a repeated query draws again", "kv/script_chance.go",
+		"if h.chance.drew && !c.Logged", "if !MUTANT && h.chance.drew && !c.Logged",
+		"kv", "TestARepeatedQueryDrawsOnce"},
+	{"a trial for a low disk commits", "kv/apply.go",
+		"if s.trial.onlyRefuses && !s.budget.Overdrawn() {", "if s.trial.onlyRefuses && !s.budget.Overdrawn() && !MUTANT {",
+		"kv", "TestALowDiskRefusesBeforeTheLogWhatTheStateWould"},
+	{"a low disk refuses an operation that has run", "kv/low_disk.go",
+		"return kept != nil || refusal != \"\"", "return (kept != nil || refusal != \"\") && !MUTANT",
+		"kv", "TestALowDiskLeavesARepeatedOperationToItsSession"},
+	{"the log takes the last space of a disk", "server/loop/resources.go",
+		"return d.low && rd.store != nil", "return !MUTANT && d.low && rd.store != nil",
+		"server/loop", "TestTheLogFillsNoDiskBetweenTwoMeasurements"},
 	{"a query overtakes a declined trial", "replica/reads.go",
 		"a.Tentative:\n\t\ta.Bytes = 0", "a.Tentative:\n\t\tif !MUTANT { a.Bytes = 0 }",
 		"tests/sim", scriptRuns},

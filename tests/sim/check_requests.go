@@ -51,6 +51,16 @@ func refusedForRoom(reply []byte) bool {
 	return string(reply) == "-"+noRoom+"\r\n" || strings.HasPrefix(string(reply), "-MISCONF ")
 }
 
+// markRefusal records why the store of a leader has kept a write out of the log, if it has.
+func (w *group) markRefusal(reply []byte) {
+	switch text := string(reply); {
+	case strings.Contains(text, "nearly full"):
+		w.mark("members: write refused for a nearly full disk")
+	case strings.HasPrefix(text, "-MISCONF "):
+		w.mark("scripts: leader refuses a call after its trial")
+	}
+}
+
 // notExecuted reports whether an outcome promises that a command will never be executed.
 func notExecuted(o replica.Outcome) bool {
 	return o == replica.NotLeader || o == replica.NoLeader || o == replica.Overloaded
@@ -211,6 +221,7 @@ func (c *checker) written(q *request, reply []byte) {
 	w, op := c.w, q.op
 	switch {
 	case q.slot == 0 && (refusedForRoom(reply) || incomplete(reply)):
+		w.markRefusal(reply)
 		return
 	case q.slot == 0:
 		w.fail("member %d gives a result of %v, which no member has applied", q.at.id, op)

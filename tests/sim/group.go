@@ -38,15 +38,16 @@ type group struct {
 	levelAt  paxos.Slot    // it was chosen at this slot or before
 	proposed [][]byte      // the leaders' last proposals for shard migrations
 
-	apart       bool          // no messages pass between this group and others
-	stallEnds   time.Duration // a sync that has begun during the faults may last until then
-	halted      time.Duration // all members stay down until this time
-	doomed      bool          // a majority has lost its disks
-	gone        bool          // the operator has given the group up
-	miscomputed bool          // a member has reported a wrong state
-	doomAt      time.Duration
-	ambush      *ambush
-	scene       *scene // the present ambush on clients, or nil
+	apart         bool          // no messages pass between this group and others
+	stallEnds     time.Duration // a sync that has begun during the faults may last until then
+	halted        time.Duration // all members stay down until this time
+	doomed        bool          // a majority has lost its disks
+	gone          bool          // the operator has given the group up
+	miscomputed   bool          // a member has reported a wrong state
+	doomAt        time.Duration
+	ambush        *ambush
+	scene         *scene        // the present ambush on clients, or nil
+	lowDisksUntil time.Duration // leaders refuse growing commands of other members
 
 	clockFaults clockFaults
 	firstTime   int64 // the first log time that a member had

@@ -76,7 +76,7 @@ func (m *machine) checkMemory(op *operation, command []byte) {
 // shrink gives some members a small memory or a nearly full disk for a while.
 func (w *group) shrink() {
 	d := w.faultDice
-	small := replica.Resources{FreeDisk: leastDisk - 1}
+	small := replica.Resources{FreeDisk: w.lowFreeSpace()}
 	if leader := w.leader(); leader != nil && d.chance(0.5) {
 		small = replica.Resources{MemoryLimit: uint64(float64(leader.machine().Memory()) * (1 + 1.5*d.Float64()))}
 	}
@@ -85,6 +85,14 @@ func (w *group) shrink() {
 		n.resources = small
 		w.after(d.around(2*time.Second), func() { n.resources = replica.Resources{} })
 	}
+}
+
+// lowFreeSpace returns the free bytes of a low disk. In half of the runs it is so full that only deletions may write.
+func (w *group) lowFreeSpace() uint64 {
+	if w.seed%2 == 1 {
+		return leastDisk / 32
+	}
+	return leastDisk - 1
 }
 
 // leastDisk is --min-free-bytes.
@@ -110,7 +118,9 @@ func (s *scene) memberRunsShort() {
 		s.leader.own.cannotArchive = true
 		s.sleep(4 * s.timeout)
 	case s.dice.chance(0.5):
-		s.leader.resources = replica.Resources{FreeDisk: leastDisk - 1}
+		s.leader.resources = replica.Resources{FreeDisk: s.lowFreeSpace()}
+		s.sleep(2 * s.plan.replica.Heartbeat)
+		s.send(s.followers[0], s.filler(1))
 	default:
 		for _, n := range s.nodes {
 			n.resources = replica.Resources{MemoryLimit: 1 << 30}

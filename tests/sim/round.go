@@ -54,7 +54,7 @@ func (n *node) loopConfig() loop.Config {
 func (n *node) beginRound(now replica.Time, resources replica.Resources) {
 	w := n.w
 	facts := loop.Facts{WaiterBytes: 1 << 20, ClientsPaused: n.clientsPaused(), CopyLimit: n.copyLimit()}
-	if _, low := n.loop.LowDisk(); low || w.scene != nil && w.scene.lowDisks {
+	if _, low := n.loop.LowDisk(); low || w.now < w.lowDisksUntil || w.scene != nil && w.scene.lowDisks {
 		facts.NoRoom = noRoom
 	}
 	n.loop.Begin(now, facts)

@@ -58,6 +58,9 @@ func (w *group) tryPipeline(d dice, then func()) {
 			return
 		}
 		w.mark("scripts: declined write logged")
+		if !w.calm && d.chance(0.2) { // the leader then tries the script too
+			w.lowDisksUntil = w.now + w.soon()
+		}
 		w.pipeline(n, ops[i:i+1], then)
 	}
 	w.sendPipeline(n, p, ops)

@@ -26,6 +26,8 @@ type Env interface {
 	Full(reserve int64) bool
 	// Overfull reports whether the state has also used up the reserve for scripts.
 	Overfull() bool
+	// BeyondDrainReserve reports whether it has also used up the reserve for the workers of queues.
+	BeyondDrainReserve() bool
 
 	// Sharded reports whether the group is one of several.
 	Sharded() bool
@@ -37,7 +39,7 @@ type Env interface {
 	WallOffset() int64
 	// Chance returns a new source of random numbers. For a logged command it follows from
 	// the log alone.
-	Chance(now int64, logged bool) *rand.Rand
+	Chance(c *Call) *rand.Rand
 	// Decoder returns a decoder of payloads, which the command may use until it ends.
 	Decoder() *rdb.Decoder
 
@@ -76,7 +78,7 @@ func (c *Call) Uses(l release.Level) bool {
 }
 
 // Chance returns a new source of random numbers.
-func (c *Call) Chance() *rand.Rand { return c.Env.Chance(c.Now, c.Logged) }
+func (c *Call) Chance() *rand.Rand { return c.Env.Chance(c) }
 
 // logOf converts a date in ms to ms of log time.
 func (c *Call) logOf(date int64) int64 { return AddSaturated(date, -c.Env.WallOffset()) }

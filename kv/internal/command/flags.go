@@ -61,6 +61,7 @@ const (
 	KeysOnly                                          // neither reads nor changes the values of its keys
 	DropsValues                                       // replaces or removes them, normally without reading them
 	ByLog                                             // a script gets its true reply only in the log
+	Moves                                             // has DenyOOM, but only moves an element to another key
 	endOfPrivateFlags
 )
 

@@ -21,6 +21,13 @@ func (c *Call) LimitGrowth(before int64) {
 	}
 }
 
+// LimitMove is LimitGrowth for a command that has moved an element, and so may use the reserve for workers.
+func (c *Call) LimitMove(before int64) {
+	if c.Going() && c.Env.Memory() > before && c.Env.BeyondDrainReserve() {
+		c.Budget.Abandon(OutOfMemory)
+	}
+}
+
 // SmallString is the size up to which a copy of a string is about as cheap as an edit in place.
 const SmallString = 2 << 10
 

@@ -85,37 +85,38 @@ import (
 
 // The kinds of records. 0 is invalid.
 const (
-	State      = 1
-	Keys       = 2
-	Sessions   = 3
-	End        = 4
-	Group      = 5
-	Incoming   = 6
-	Leaving    = 7
-	Outgoing   = 8
-	Removals   = 9
-	Programs   = 10
-	Settings   = 11
-	Database   = 12
-	Users      = 15
-	Origin     = 16
-	Ledger     = 17
-	Changes    = 18
-	Setup      = setup.RecordKind
-	Penalties  = 21
-	Scripting  = 22
-	Source     = 24
-	Staged     = 25
-	Switchover = switchover.RecordKind
-	Tombstones = keyspace.TombstonesKind
-	Feed       = 30
-	Index      = 31
-	Postings   = 32
-	IndexOrder = 33
-	IndexDrop  = 34
-	IndexPace  = 35
-	Options    = groupopt.RecordKind
-	Files      = cold.RecordKind
+	State        = 1
+	Keys         = 2
+	Sessions     = 3
+	End          = 4
+	Group        = 5
+	Incoming     = 6
+	Leaving      = 7
+	Outgoing     = 8
+	Removals     = 9
+	Programs     = 10
+	Settings     = 11
+	Database     = 12
+	Users        = 15
+	Origin       = 16
+	Ledger       = 17
+	Changes      = 18
+	Setup        = setup.RecordKind
+	Penalties    = 21
+	Scripting    = 22
+	Source       = 24
+	Staged       = 25
+	Switchover   = switchover.RecordKind
+	Tombstones   = keyspace.TombstonesKind
+	Feed         = 30
+	Index        = 31
+	Postings     = 32
+	IndexOrder   = 33
+	IndexDrop    = 34
+	IndexPace    = 35
+	DrainReserve = 37
+	Options      = groupopt.RecordKind
+	Files        = cold.RecordKind
 )
 
 var names = map[byte]string{
@@ -125,7 +126,7 @@ var names = map[byte]string{
 	Feed: "feed", Group: "group", Incoming: "incoming", Leaving: "leaving", Outgoing: "outgoing",
 	Source: "source", Staged: "staged", Switchover: "switchover", Setup: "setup", Options: "options",
 	Tombstones: "tombstones", Index: "index", Postings: "postings",
-	IndexOrder: "order", IndexDrop: "drop", IndexPace: "pace", Files: "files",
+	IndexOrder: "order", IndexDrop: "drop", IndexPace: "pace", Files: "files", DrainReserve: "reserve",
 }
 
 // Name returns the word that tools print for a kind. It is empty for an unknown kind.

@@ -303,3 +303,19 @@ func (s *Space) NetLosses(first int) {
 		s.Journal.At(i).Loss = Loss{}
 	}
 }
+
+// HasShrunkAKey reports whether the present command has left some key smaller than it was, or has removed it.
+func (s *Space) HasShrunkAKey() bool {
+	for c := range s.Journal.All() {
+		if c.Vacated != nil && c.Loss.Keys > 0 {
+			return true
+		}
+		if c.Vacated != nil || c.Undo != nil || !c.Existed {
+			continue
+		}
+		if it, present := c.DB.Get(c.shard, c.Before.Key()); !present || it.Size() < c.Before.Size() {
+			return true
+		}
+	}
+	return false
+}

@@ -1,6 +1,8 @@
 package program
 
 import (
+	"math"
+
 	"diskv/internal/ordered"
 	"diskv/internal/release"
 	"diskv/internal/resp"
@@ -29,25 +31,43 @@ func (e *Edit) Share(group shard.GroupID, date int64) { e.group, e.date = group,
 // Result returns the changed set.
 func (e *Edit) Result() *Set { return e.set }
 
-// Room returns the most weight that the scripts of a kind may have under a memory limit; 0 means no limit.
-func Room(level release.Level, kind Kind, limit int64) int64 {
-	if kind == Evaluated && limit > 0 {
-		return min(maxWeight(level, kind), limit/evaluatedShare)
+// Room bounds the scripts of a kind.
+type Room struct{ weight, memory int64 }
+
+// RoomFor returns the room of a kind under a memory limit; 0 means no limit. full means that the state has reached it.
+func RoomFor(level release.Level, kind Kind, limit int64, full bool) Room {
+	room := Room{weight: maxWeight(level, kind), memory: math.MaxInt64}
+	switch {
+	case kind != Evaluated || limit == 0 && !full:
+	case level >= release.LightScripts && full:
+		room.memory = freeMemory
+	case level >= release.LightScripts:
+		room.memory = freeMemory + limit/evaluatedShare
+	case full:
+		room.weight = -1
+	default:
+		room.weight = min(room.weight, limit/evaluatedShare)
 	}
-	return maxWeight(level, kind)
+	return room
+}
+
+// Fits reports whether a script alone fits.
+func (r Room) Fits(s *script.Script) bool {
+	return int64(s.Weight) <= r.weight && memoryOf(s) <= r.memory
 }
 
 // AddScript stores a script, and removes the oldest ones of its kind until they fit into their room. After
 // a reduction of that, it removes them little by little.
-func (e *Edit) AddScript(s *script.Script, kind Kind, room int64) {
+func (e *Edit) AddScript(s *script.Script, kind Kind, room Room) {
 	p := e.set
 	e.budget.Keep(s.Memory)
-	room = max(room, p.weight[kind]-int64(s.Weight))
+	room.weight = max(room.weight, p.weight[kind]-int64(s.Weight))
+	room.memory = max(room.memory, p.memory[kind]-memoryOf(s))
 	p.addScript(s, kind)
 	if kind == Loaded { // also a known script, which another group may have evicted
 		e.record(ledgerEntry{kind: scriptLoaded, name: s.SHA})
 	}
-	for p.weight[kind] > room && e.budget.Spend(work.Key) {
+	for (p.weight[kind] > room.weight || p.memory[kind] > room.memory) && e.budget.Spend(work.Key) {
 		p.evictScript(kind)
 	}
 }

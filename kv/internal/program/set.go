@@ -31,9 +31,13 @@ const (
 	// evaluatedShare is the divisor of the memory limit for the scripts of EVAL. Nobody
 	// has asked to keep them, so they must not crowd out keys.
 	evaluatedShare = 8
+	// freeMemory is the memory in bytes that they have outside the limit, from [release.LightScripts] on. It holds the scripts of a
+	// job queue. Libraries expect EVALSHA to succeed after EVAL, and some pass NOSCRIPT on to the application otherwise.
+	freeMemory = 2 << 20
 
-	programOverhead = 5 // bytes of a program in an image, besides its source
-	degree          = 4 // of the trees; it is low, because every change copies nodes
+	scriptOverhead  = 512 // bytes of a script in memory, besides its source and its compiled form
+	programOverhead = 5   // bytes of a program in an image, besides its source
+	degree          = 4   // of the trees; it is low, because every change copies nodes
 )
 
 // Set holds the scripts and libraries of a group. The set of a store never changes, because images and
@@ -47,7 +51,8 @@ type Set struct {
 	ledger    ledger                                // empty unless the group shares its programs
 
 	weight [kinds]int64
-	bytes  [kinds]int64 // in an image
+	bytes  [kinds]int64   // in an image
+	memory [library]int64 // of the scripts
 
 	evicted int64 // for INFO; no part of the state
 	flushes int64 // of the scripts, for [Cache]; the same
@@ -108,13 +113,17 @@ func (p *Set) addScript(s *script.Script, kind Kind) {
 	ordered.Of(p.scripts).ReplaceOrInsert(k)
 	ordered.Of(p.ages).ReplaceOrInsert(k)
 	p.count(1, kind, s.Source, s.Weight)
+	p.memory[kind] += memoryOf(s)
 }
 
 func (p *Set) removeScript(k keptScript) {
 	ordered.Of(p.scripts).Delete(k)
 	ordered.Of(p.ages).Delete(k)
 	p.count(-1, k.kind, k.value.Source, k.value.Weight)
+	p.memory[k.kind] -= memoryOf(k.value)
 }
+
+func memoryOf(s *script.Script) int64 { return int64(scriptOverhead + s.Memory) }
 
 // evictScript removes the oldest script of a kind. There must be one.
 func (p *Set) evictScript(kind Kind) {
@@ -134,6 +143,7 @@ func (p *Set) flushScripts() {
 	ordered.Of(p.ages).Clear(false)
 	clear(p.weight[:library])
 	clear(p.bytes[:library])
+	clear(p.memory[:])
 }
 
 // Library returns the library with a name, or nil.
@@ -215,18 +225,29 @@ func (p *Set) Libraries(yield func(*script.Library) bool) {
 	ordered.Of(p.libraries).Ascend(func(l named[*script.Library]) bool { return yield(l.value) })
 }
 
-// Memory returns the weight of all programs, which counts as logical bytes.
-func (p *Set) Memory() int64 { return total(p.weight) }
+// Weight returns the work of compiling all programs.
+func (p *Set) Weight() int64 { return total(p.weight) }
+
+// Memory returns the logical bytes of all programs at a feature level.
+func (p *Set) Memory(level release.Level) int64 {
+	if level < release.LightScripts {
+		return p.Weight()
+	}
+	return max(p.memory[Evaluated]-freeMemory, 0) + p.memory[Loaded] + p.weight[library]
+}
+
+// LoadedBytes returns the size of the scripts of SCRIPT LOAD in an image.
+func (p *Set) LoadedBytes() int64 { return p.bytes[Loaded] }
 
 // Counts describes a set.
 type Counts struct {
-	Scripts, Libraries, Functions  int
-	Memory, LibraryMemory, Evicted int64
+	Scripts, Libraries, Functions int
+	LibraryMemory, Evicted        int64
 }
 
 // Counts counts the scripts and functions.
 func (p *Set) Counts() Counts {
-	return Counts{ordered.Of(p.scripts).Len(), ordered.Of(p.libraries).Len(), ordered.Of(p.functions).Len(), p.Memory(), p.weight[library], p.evicted}
+	return Counts{ordered.Of(p.scripts).Len(), ordered.Of(p.libraries).Len(), ordered.Of(p.functions).Len(), p.weight[library], p.evicted}
 }
 
 // LibraryBytes returns the size of the libraries in an image.

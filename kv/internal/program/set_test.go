@@ -50,12 +50,13 @@ func TestTheOldestScriptOfAKindMakesRoom(t *testing.T) {
 	pinned, first, second := compiled(t, "return 0"), compiled(t, "return 1"), compiled(t, "return 2")
 	before := NewSet()
 	e := edit(before, 0, 0)
-	e.AddScript(pinned, Loaded, Heaviest)
-	e.AddScript(first, Evaluated, int64(first.Weight))
-	e.AddScript(second, Evaluated, int64(second.Weight))
+	e.AddScript(pinned, Loaded, Room{Heaviest, Heaviest})
+	e.AddScript(first, Evaluated, Room{int64(first.Weight), Heaviest})
+	e.AddScript(second, Evaluated, Room{int64(second.Weight), Heaviest})
 	p := e.Result()
 	require.Equal(t, []*script.Script{pinned, nil, second}, []*script.Script{p.Script(pinned.SHA), p.Script(first.SHA), p.Script(second.SHA)})
-	require.EqualValues(t, pinned.Weight+second.Weight, p.Memory())
+	require.EqualValues(t, pinned.Weight+second.Weight, p.Memory(release.Fifth))
+	require.Equal(t, memoryOf(pinned), p.Memory(release.LightScripts))
 	require.Equal(t, Counts{}, before.Counts(), "images share the old set")
 }
 

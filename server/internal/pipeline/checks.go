@@ -40,6 +40,7 @@ const (
 	otherMember
 	refusedWrite
 	halted
+	lowDisk
 )
 
 // check returns the first obstacle of the connection behind the one that a command has passed.
@@ -91,6 +92,9 @@ func (e *executor) check(req *command.Request, d route.Destination, passed obsta
 	}
 	if e.replies.halts(req) {
 		return halted, e.replies.halt.refusal
+	}
+	if passed < lowDisk && e.member.needsScreening(req) && !e.tries(req) {
+		return lowDisk, ""
 	}
 	return none, ""
 }
@@ -159,6 +163,8 @@ func (e *executor) execute(req *command.Request, passed obstacle) {
 		e.reject(req, refusal)
 	case halted:
 		e.reject(req, refusal)
+	case lowDisk:
+		e.executeScreened(req)
 	default:
 		e.enqueue(req, e.kindHere(req))
 	}

@@ -37,6 +37,7 @@ import (
 type Node interface {
 	Post(...node.Input) bool
 	Do(func(*replica.Replica)) error
+	DoBetweenCommands(func(*replica.Replica)) error
 	Done() <-chan struct{}
 	BetweenCommands(*replica.Replica, node.Input)
 	TickBy(uptime time.Duration)
@@ -121,6 +122,7 @@ type Member struct {
 	pause       atomicptr.To[pause] // nil: none
 	blocked     atomic.Int64        // clients
 	lagsUntil   atomic.Int64        // uptime before which no client waits for this member to catch up
+	nearlyFull  atomic.Bool         // see [dispatch.Dispatcher]
 	fewReplicas atomic.Bool         // this member leads, and lacks the followers of min-replicas-to-write
 
 	// Only the event loop uses these.
@@ -170,6 +172,7 @@ func (m *Member) Facts(now time.Duration) loop.Facts {
 
 // EndRound runs on the event loop, after it has finished requests.
 func (m *Member) EndRound(r *replica.Replica, now time.Duration) {
+	m.nearlyFull.Store(m.Dispatcher.NearlyFull)
 	m.enterHeldWaits(r)
 	if m.releasesReads(r) {
 		m.Node.Post(func(*replica.Replica) {}) // the next round begins at once

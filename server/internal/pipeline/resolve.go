@@ -73,8 +73,9 @@ func (r *resolver) prepare(cmd *command.Command) string {
 	req.Command.FewReplicas = r.member.fewReplicas.Load()
 	req.Command.MaxValue, req.Command.Databases = uint32(r.member.Settings.ValueLimit(r.member.Options.ValueLimit(level))), uint8(r.member.Node.Shared().Databases)
 	req.Command.NoTouch = r.session.State.NoTouch
-	if req.MayNeedNoSpace() && level >= release.StampedLowDisk {
-		_, req.Command.LowDisk = r.member.Node.LowDisk()
+	if req.Grows {
+		_, low := r.member.Node.LowDisk()
+		req.Command.LowDisk = low && req.TakesLowDiskStamp(level)
 	}
 	if refusal == nil && req.Spec.MayPublish() {
 		r.stampAudience(req)

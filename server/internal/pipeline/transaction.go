@@ -64,7 +64,7 @@ func (p *Pipeline) admit(cmd *command.Command) (refusal string) {
 			return command.ErrCrossSlot
 		}
 	}
-	if p.lacksMemory(&p.session.Tx, cmd.Spec.Flags) {
+	if p.lacksMemory(&p.session.Tx, cmd) {
 		return kv.OutOfMemory
 	}
 	if !p.executor.runsHere(req, d) {
@@ -74,9 +74,12 @@ func (p *Pipeline) admit(cmd *command.Command) (refusal string) {
 }
 
 // lacksMemory reports whether this member knows that the store would refuse commands of
-// the transaction with these flags. The store has the last word.
-func (p *Pipeline) lacksMemory(tx *session.Transaction, flags kv.Flags) bool {
-	return flags&kv.DenyOOM != 0 && p.member.Node.FullMemory() &&
+// the transaction. The store has the last word.
+func (p *Pipeline) lacksMemory(tx *session.Transaction, commands ...*command.Command) bool {
+	grows := func(cmd *command.Command) bool {
+		return cmd.Spec.Flags&kv.DenyOOM != 0 && !cmd.Request.OnlyMoves(p.member.Router.View().Level)
+	}
+	return slices.ContainsFunc(commands, grows) && p.member.Node.FullMemory() &&
 		p.member.Router.View().Locate(&kv.Prepared{Keyed: tx.Keyed, Shard: tx.Shard}).Here
 }
 
@@ -100,7 +103,7 @@ func (p *Pipeline) Exec() {
 		}
 	}
 	p.quitIfExpelled()
-	full := p.lacksMemory(&tx, tx.Flags)
+	full := p.lacksMemory(&tx, tx.Queue...)
 	if p.isOneRequest(&tx) && !full {
 		p.executeArgs(tx.Args())
 		return

@@ -150,6 +150,11 @@ func (b *blockingCall) waitHere() (reply []byte, refusal string) {
 	if refusal := b.member.tooFull(&b.req.Request); refusal != "" && fresh {
 		return nil, refusal
 	}
+	if fresh && b.member.needsScreening(&b.req.Request) {
+		if refusal := b.member.screen(&b.req.Request); refusal != "" {
+			return nil, refusal
+		}
+	}
 	w, view := &waiter{call: b, events: make(chan bool, 2)}, b.member.Router.View()
 	w.Waiter = kv.Waiter{Prepared: *b.Prepared, Wait: b.wait, Client: w, Ticket: b.Ticket}
 	if !b.member.Node.Post(w.enter) {

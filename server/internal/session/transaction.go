@@ -19,7 +19,6 @@ const ErrDiscarded = "EXECABORT Transaction discarded because of: "
 type Transaction struct {
 	Open     bool               // after MULTI, until EXEC or DISCARD
 	Failed   bool               // a command could not be queued
-	Flags    kv.Flags           // of all commands in Queue
 	Selects  bool               // Queue has a SELECT
 	DB       uint8              // is selected after Queue
 	Queue    []*command.Command // in order
@@ -119,7 +118,6 @@ func (s *Session) Enqueue(cmd *command.Command, db uint8) (refusal string) {
 	}
 	tx.DB = db
 	tx.Selects = tx.Selects || cmd.Spec == command.Select
-	tx.Flags |= cmd.Spec.Flags
 	tx.Queue = append(tx.Queue, new(*cmd))
 	s.State.queued++
 	s.State.queuedBytes = tx.Memory()

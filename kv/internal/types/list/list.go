@@ -16,7 +16,7 @@ import (
 )
 
 var listCommands = command.Group("list", []command.Entry{
-	{Name: "blmove", Arity: 6, Flags: command.Write | command.DenyOOM | command.FirstNoScript | command.Blocking | command.Pops, Keys: command.Keys{First: 1, Last: 2, Step: 1, Use: "RW access delete, RW insert"},
+	{Name: "blmove", Arity: 6, Flags: command.Write | command.DenyOOM | command.FirstNoScript | command.Blocking | command.Pops | command.Moves, Keys: command.Keys{First: 1, Last: 2, Step: 1, Use: "RW access delete, RW insert"},
 		Run: lmove, Reply: command.OneValue, Elements: keyspace.TypeList, Echo: withoutTimeout("LMOVE"),
 		Syntax: "@source @destination (LEFT|RIGHT) (LEFT|RIGHT) %timeout",
 		Since:  "6.2.0", Complexity: "O(log(N))", Summary: "Wait for an element, and move it between lists"},
@@ -30,7 +30,7 @@ var listCommands = command.Group("list", []command.Entry{
 	{Name: "brpop", Arity: -3, Flags: command.Write | command.FirstNoScript | command.Blocking | command.Pops, Keys: command.Keys{First: 1, Last: -2, Step: 1, Use: "RW access delete"},
 		Run: popAnyList(atTail), Reply: command.OneValue, Shape: command.NullArrays, Elements: keyspace.TypeList, Echo: asPop("RPOP"),
 		Syntax: "@key... %timeout", Since: "2.0.0", Complexity: "O(K+log(N)) for K keys.", Summary: "Wait for any of the lists, and take its last element"},
-	{Name: "brpoplpush", Arity: 4, Flags: command.Write | command.DenyOOM | command.FirstNoScript | command.Blocking | command.Pops, Keys: command.Keys{First: 1, Last: 2, Step: 1, Use: "RW access delete, RW insert"},
+	{Name: "brpoplpush", Arity: 4, Flags: command.Write | command.DenyOOM | command.FirstNoScript | command.Blocking | command.Pops | command.Moves, Keys: command.Keys{First: 1, Last: 2, Step: 1, Use: "RW access delete, RW insert"},
 		Run: rpopLPush, Reply: command.OneValue, Elements: keyspace.TypeList, Echo: withoutTimeout("RPOPLPUSH"),
 		Syntax: "@source @destination %timeout",
 		Since:  "2.2.0", Complexity: "O(log(N))", Summary: "Wait for a list, and move its last element to the head of another"},
@@ -40,7 +40,7 @@ var listCommands = command.Group("list", []command.Entry{
 		Syntax: "@key (BEFORE|AFTER) pivot element", Since: "2.2.0", Complexity: "O(M) for M visited elements.", Summary: "Add an element next to another one"},
 	{Name: "llen", Arity: 2, Flags: command.ReadOnly | command.Fast, Keys: command.OneKey("RO"), Run: value.LengthOf(keyspace.TypeList),
 		Syntax: "@key", Since: "1.0.0", Complexity: "O(1)", Summary: "Count the elements"},
-	{Name: "lmove", Arity: 5, Flags: command.Write | command.DenyOOM | command.Pops, Keys: command.Keys{First: 1, Last: 2, Step: 1, Use: "RW access delete, RW insert"},
+	{Name: "lmove", Arity: 5, Flags: command.Write | command.DenyOOM | command.Pops | command.Moves, Keys: command.Keys{First: 1, Last: 2, Step: 1, Use: "RW access delete, RW insert"},
 		Run: lmove, Reply: command.OneValue, Echo: command.AsGiven,
 		Syntax: "@source @destination (LEFT|RIGHT) (LEFT|RIGHT)", Since: "6.2.0", Complexity: "O(log(N))", Summary: "Move an element between lists"},
 	{Name: "lmpop", Arity: -4, Flags: command.Write | command.MovableKeys | command.Pops, Keys: command.Keys{First: 2, Step: 1, Use: "RW access delete"},
@@ -70,7 +70,7 @@ var listCommands = command.Group("list", []command.Entry{
 	{Name: "rpop", Arity: -2, Flags: command.Write | command.Fast | command.Pops, Keys: command.OneKey("RW access delete"),
 		Run: popList(atTail), Reply: command.ManyWithCount, Shape: command.NullArrayWithCount, Echo: command.AsGiven,
 		Syntax: "@key [#count]", Since: "1.0.0", Complexity: "That of LPOP.", Summary: "Take elements from the tail"},
-	{Name: "rpoplpush", Arity: 3, Flags: command.Write | command.DenyOOM | command.Pops, Keys: command.Keys{First: 1, Last: 2, Step: 1, Use: "RW access delete, RW insert"},
+	{Name: "rpoplpush", Arity: 3, Flags: command.Write | command.DenyOOM | command.Pops | command.Moves, Keys: command.Keys{First: 1, Last: 2, Step: 1, Use: "RW access delete, RW insert"},
 		Run: rpopLPush, Reply: command.OneValue, Echo: command.AsGiven,
 		Syntax: "@source @destination", Since: "1.2.0", Complexity: "O(log(N))", Summary: "Move the last element of a list to the head of another"},
 	{Name: "rpush", Arity: -3, Flags: command.Write | command.DenyOOM | command.Fast | command.Feeds, Keys: command.OneKey("RW insert"),

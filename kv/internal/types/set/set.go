@@ -132,7 +132,7 @@ func smove(c *command.Call) {
 	}
 	to, moved := draft.OpenDictionary(c, c.Args[2], keyspace.TypeSet), from.Remove(member)
 	if moved {
-		defer c.LimitGrowth(c.Env.Memory())
+		defer c.LimitMove(c.Env.Memory())
 		to.Put(member, nil)
 		from.Save("srem")
 		to.Save("sadd")

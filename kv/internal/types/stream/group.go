@@ -176,7 +176,7 @@ func (g *consumerGroup) saveActivity(name []byte, delivered bool) {
 		grown = g.Entries.Bytes() > g.storedBytes
 	}
 	switch {
-	case grown && g.C.Env.Overfull():
+	case grown && g.C.Env.BeyondDrainReserve():
 		g.C.Budget.Abandon(command.OutOfMemory)
 	case created:
 		g.Save("xgroup-createconsumer")

@@ -92,7 +92,7 @@ func xnack(c *command.Call) {
 	}
 	before := c.Env.Memory()
 	g.Save()
-	c.LimitGrowth(before)
+	c.LimitMove(before)
 	c.Number(n)
 }
 

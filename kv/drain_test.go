@@ -1,0 +1,188 @@
+package kv_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/internal/golden"
+	"diskv/internal/release"
+	"diskv/internal/script"
+	"diskv/kv"
+	"diskv/kv/internal/image"
+	"diskv/tests/kvtest"
+)
+
+// shortages has the states in which a queue must drain, by the code of their refusal.
+var shortages = []struct {
+	name, code string
+	begin      func(*scripted)
+}{
+	{"low disk", "MISCONF", func(m *scripted) { m.stamps.LowDisk = true }},
+	{"full memory", "OOM", func(m *scripted) { m.limitBelow(1) }},
+	{"far above maxmemory", "OOM", func(m *scripted) { m.limitBelow(10 << 20) }},
+}
+
+func (m *scripted) limitBelow(excess int64) {
+	m.Store.LimitMemory(m.Store.Memory() - excess)
+	m.Begin()
+}
+
+func newQueues(t *testing.T, level release.Level) *scripted {
+	t.Helper()
+	m := newScripted(t, level, "SETRANGE ballast 5500000 x", "SETRANGE more 5500000 x", "SADD members a b", "XADD events 1 f v", "XGROUP CREATE events workers 0")
+	m.log(evalWords("for i = 1, 2000 do redis.call('rpush', 'jobs', i) redis.call('zadd', 'delayed', i, i) end", "")...)
+	return m
+}
+
+func transactionOf(lines ...[]string) (words []string) {
+	words = []string{"DISKV.EXEC", "", "0"}
+	for _, line := range lines {
+		words = append(append(words, fmt.Sprint(len(line))), line...)
+	}
+	return words
+}
+
+func TestAMoveIsNoGrowth(t *testing.T) {
+	for _, shortage := range shortages {
+		for _, level := range []release.Level{release.Fifth, release.DrainingWorkers} {
+			m := newQueues(t, level)
+			shortage.begin(m)
+			for _, line := range []string{"LMOVE jobs a LEFT RIGHT", "RPOPLPUSH jobs b", "BLMOVE jobs c LEFT RIGHT 0", "BRPOPLPUSH jobs d 0"} {
+				for _, words := range [][]string{strings.Fields(line), transactionOf(strings.Fields(line)), evalWords(callArgs, line)} {
+					reply := m.log(words...)
+					require.Equal(t, level == release.Fifth, strings.Contains(reply, shortage.code), "%s, %q: %s", shortage.name, words, reply)
+				}
+			}
+			require.Contains(t, m.log(transactionOf(strings.Fields("RPOPLPUSH jobs a"), strings.Fields("RPUSH jobs x"))...), shortage.code)
+			require.Contains(t, m.log("RPUSH", "jobs", "x"), shortage.code)
+		}
+	}
+}
+
+func TestWorkersTakeAndAcknowledgeTheirJobs(t *testing.T) {
+	for _, shortage := range shortages {
+		m := newQueues(t, release.Current)
+		shortage.begin(m)
+		for _, line := range []string{
+			"XREADGROUP GROUP workers a STREAMS events >", "XCLAIM events workers b 0 1", "XAUTOCLAIM events workers c 0 0", "XNACK events workers FAIL IDS 1 1",
+			"XACK events workers 1", "SMOVE members taken a",
+			"SADD app:_kombu.binding.celery x", "SET unacked_mutex x NX", "ZADD unacked_index 1 tag", "HSET unacked tag job",
+		} {
+			require.NotContains(t, m.log(strings.Fields(line)...), "-"+shortage.code, "%s: %s", shortage.name, line)
+		}
+		require.Equal(t, ":3\r\n", m.log("EXISTS", "taken", "unacked", "unacked_index"))
+		require.Contains(t, m.log("HSET", "acked", "tag", "job"), shortage.code)
+	}
+}
+
+func TestAScriptAddsOnlyIfItLeavesAKeySmaller(t *testing.T) {
+	const add = " redis.call('rpush', 'results', ('x'):rep(ARGV[1])) return 1"
+	for _, shortage := range []int{0, 2} {
+		m, code := newQueues(t, release.Current), "-"+shortages[shortage].code
+		m.log("SET", "lock", "a")
+		shortages[shortage].begin(m)
+		for _, c := range []struct{ first, size, want string }{
+			{"redis.call('lpop', 'jobs')", "1000", ":1"},
+			{"redis.call('rpoplpush', 'jobs', 'active')", "1000", ":1"},
+			{"for i = 1, 1000 do redis.call('xadd', 'events', '*', 'event', 'waiting', 'id', redis.call('zpopmin', 'delayed')[1]) end", "1", ":1"},
+			{"redis.call('lpop', 'jobs')", "17000", code},
+			{"redis.call('expire', 'jobs', 1000)", "10", code},
+			{"redis.call('lmove', 'jobs', 'jobs', 'left', 'right')", "10", code},
+			{"redis.call('del', 'lock') redis.call('set', 'lock', 'b')", "10", code},
+			{"redis.call('rpush', 'jobs', redis.call('lpop', 'jobs'))", "10", code},
+			{"redis.call('del', 'lock')", "10", ":1"},
+		} {
+			state := func() string {
+				return m.log(evalWords("return {redis.call('dump', 'jobs'), redis.call('ttl', 'jobs'), redis.call('llen', 'results')}", "")...)
+			}
+			before := state()
+			reply := m.log(evalWords(c.first+add, c.size)...)
+			require.True(t, strings.HasPrefix(reply, c.want), "%s: %s", c.first, reply)
+			require.Equal(t, c.want == code, before == state(), c.first)
+		}
+		require.Equal(t, ":1\r\n", m.log(evalWords(callArgs, "EXPIRE jobs 1000")...), "a script that adds nothing needs no deletion")
+	}
+}
+
+func TestTheReserveForWorkersIsBounded(t *testing.T) {
+	m := newQueues(t, release.Current)
+	m.limitBelow(10 << 20)
+	start := m.Store.Memory()
+	work := evalWords("redis.call('lpop', 'jobs') return redis.call('rpush', 'results', ('x'):rep(10000))", "")
+	for m.log(work...)[0] != '-' {
+		m.limitBelow(m.Store.Memory() - 1<<20)
+	}
+	require.InDelta(t, 4<<20, m.Store.Memory()-start, 16<<10)
+	m.log("HSET", "unacked", "tag", strings.Repeat("x", 20_000))
+	require.Contains(t, m.log("RPOPLPUSH", "jobs", "active"), "-OOM")
+	require.Contains(t, m.log("XREADGROUP", "GROUP", "workers", "a", "STREAMS", "events", ">"), "-OOM")
+
+	t.Log("a member that starts from a snapshot knows how much is used")
+	m.Store = kvtest.CopyOf(t, m.Store)
+	m.limitBelow(m.Store.Memory() - 1<<20)
+	require.Contains(t, m.log(work...), "-OOM")
+	m.log("DEL", "results")
+	require.Equal(t, ":1\r\n", m.log(work...))
+}
+
+func TestTheRecordOfTheReserve(t *testing.T) {
+	m := newScripted(t, release.Current, "SETRANGE ballast 5000000 x")
+	m.Store.LimitMemory(1)
+	m.Begin()
+	records := kvtest.Snapshot(t, m.Store)
+	for i, record := range records {
+		if record[0] != image.DrainReserve {
+			continue
+		}
+		require.EqualValues(t, 0x4c4b70, m.Store.Memory())
+		require.Equal(t, golden.Hex("25 000000 00000000 704b4c0000000000"), record)
+		records[i] = golden.Hex("25 000000 00000000 0000000000000000")
+		_, err := kvtest.Restore(records)
+		require.ErrorIs(t, err, kv.ErrRecord)
+		return
+	}
+	t.Fatal("the image lacks the record")
+}
+
+// ioredis passes NOSCRIPT on to the application if that follows its EVAL.
+func TestANewWorkerStoresItsScripts(t *testing.T) {
+	for _, shortage := range shortages {
+		m := newQueues(t, release.Current)
+		shortage.begin(m)
+		source := "return redis.call('lpop', 'jobs') " + strings.Repeat(" ", 20_000)
+		before := m.Store.Memory()
+		require.Equal(t, "$1\r\n1\r\n", m.log("EVAL", source, "0"))
+		require.Equal(t, "$1\r\n2\r\n", m.log("EVALSHA", script.SHA([]byte(source)), "0"), shortage.name)
+		require.LessOrEqual(t, m.Store.Memory(), before)
+
+		loaded := 0
+		for loaded < 100 && m.log("SCRIPT", "LOAD", fmt.Sprintf("return %-1000d", loaded))[0] == '$' {
+			loaded++
+		}
+		require.Equal(t, 17, loaded, shortage.name)
+	}
+}
+
+func TestTheScriptsOfEVALDoNotGrowAFullGroup(t *testing.T) {
+	m := newScripted(t, release.Current, "SET k v")
+	m.limitBelow(1)
+	before := m.Store.Memory()
+	for i := range 300 {
+		m.log("EVAL", fmt.Sprintf("return %-20000d", i), "0")
+	}
+	require.Equal(t, before, m.Store.Memory())
+	require.InDelta(t, 100, m.Store.Programs().Scripts, 5)
+}
+
+// A member that has replayed the rise of the level has compiled its scripts by older rules than one that starts from a snapshot.
+func TestTheMemoryOfAScriptDoesNotDependOnItsAge(t *testing.T) {
+	for level := release.First; level < release.Current; level++ {
+		m := newScripted(t, level)
+		m.load("local a, b = {1, 2, 'text'}, function(...) return 1e3 end for i = 1, 3 do a, b = b, a end return cjson.encode(a)")
+		m.Store.RaiseLevel(release.Current)
+		require.Equal(t, m.Store.Memory(), kvtest.CopyOf(t, m.Store).Memory(), level)
+	}
+}

@@ -1,0 +1,171 @@
+package kv
+
+import (
+	"slices"
+
+	"diskv/internal/release"
+	"diskv/kv/internal/command"
+	"diskv/kv/internal/lowdisk"
+	"diskv/kv/internal/spill"
+	"diskv/shard"
+)
+
+// A refusal by the state comes too late for a low disk: the log already has the call with all its arguments, and a client
+// that retries fills the disk with them. So a member refuses before the log what it can foresee, in three steps:
+//
+//  1. It tries the scripts of a call up to their first permitted write, and refuses the call if the state would.
+//  2. Some refusals come after such a write. Package lowdisk counts them, and bars their scripts when they have taken too much.
+//  3. Any write takes some space in the log. So on a disk that is nearly full, clients may only delete whole keys.
+//
+// None of this is part of the state. A refused command has not run, so an outdated view can only refuse too much or too little.
+
+const (
+	errBarredScript = "MISCONF a disk of the group has less than --min-free-bytes free, and refused or growing calls of this script have used up their " +
+		"share of it: the script is refused until space is free; diskvctl status names the member"
+	errNearlyFull = "MISCONF a disk of the group is nearly full: only DEL or UNLINK of existing keys, FLUSHDB and FLUSHALL may write until space is free; " +
+		"diskvctl status names the member"
+)
+
+// screenWork bounds step 1, which cannot pause. It is enough to compile a script of some thousand lines.
+const screenWork = 4 * readAllowance
+
+// TakesLowDiskStamp reports whether a command gets the stamp [Command.LowDisk] in place of a refusal, in a group with a feature level.
+func (p *Prepared) TakesLowDiskStamp(level release.Level) bool {
+	if p.mayNeedNoSpace {
+		return level >= release.StampedLowDisk
+	}
+	return p.Grows && p.OnlyMoves(level)
+}
+
+// OnlyMoves reports whether a command outside scripts needs more space only to move elements, which is no growth from feature level 0.6 on.
+func (p *Prepared) OnlyMoves(level release.Level) bool {
+	return level >= release.DrainingWorkers && p.spec != nil && onlyMoves(p.spec, p.Command.Args, p.transaction)
+}
+
+// LoggedBytes returns about the size of the log that this store has applied.
+func (s *Store) LoggedBytes() int64 { return s.lowDisk.logged }
+
+// EndLowDisk forgets what the calls of scripts have taken of a low disk.
+func (s *Store) EndLowDisk() { s.lowDisk.account = lowdisk.Account{} }
+
+// lowDiskWatch is what this process has seen of the log.
+type lowDiskWatch struct {
+	logged  int64
+	account lowdisk.Account
+	call    lowdisk.Call // the present one
+}
+
+// framingBytes is about the size of the records around a command that has a slot to itself.
+const framingBytes = 128
+
+// RefuseOnLowDisk returns the error for an encoded write that must stay out of the log while a disk is low, or "". It changes nothing,
+// and never pauses. now is the log time in ns. No other command may be under way.
+func (s *Store) RefuseOnLowDisk(encoded []byte, now int64, nearlyFull bool) string {
+	outer := s.values.Begin(spill.Outside)
+	defer s.values.Resume(outer)
+	pausing := s.pausing.pause
+	s.pausing.pause = nil
+	defer func() { s.pausing.pause = pausing }()
+	defer s.endCommand()
+	cmd := &s.decoded
+	if cmd.decode(encoded, s.level) != nil {
+		return ""
+	}
+	a, refusal := s.admit(cmd)
+	switch {
+	case refusal != "" || a.keyed && !s.shards.Serves(a.shard) || s.isRepeated(cmd):
+		return ""
+	case nearlyFull && !s.isVital(cmd.DB, a, cmd.Args):
+		return errNearlyFull
+	case !cmd.LowDisk:
+		return ""
+	case s.shortages(cmd, a).lowDisk:
+		return errLowDisk
+	case !a.mayGrow:
+		return ""
+	}
+	if s.lowDisk.account.Bars(s.scriptsOf(cmd, a), len(encoded)) {
+		return errBarredScript
+	}
+	if s.tryForRefusal(now, a) {
+		return errLowDisk
+	}
+	return ""
+}
+
+// isRepeated reports whether the session of a command answers it without running it.
+func (s *Store) isRepeated(cmd *Command) bool {
+	if !cmd.Session.IsValid() {
+		return false
+	}
+	_, kept, refusal := s.sessions.Admit(cmd.Session, cmd.Seq, cmd.sessionOwner(), s.now())
+	return kept != nil || refusal != ""
+}
+
+var keyDeletions = specsOf("del", "unlink", "getdel")
+
+// isVital reports whether a write may take the last space of a disk: it deletes a key, completes a pop, or has no keys and is an operator's.
+func (s *Store) isVital(db uint8, a *admission, args [][]byte) bool {
+	switch {
+	case a.transaction != nil:
+		vital := func(c admitted) bool { return c.write && s.isVital(db, &c.admission, c.args) }
+		other := func(c admitted) bool { return c.write && !keyDeletions[c.spec] && !vital(c) }
+		return slices.ContainsFunc(a.transaction.commands, vital) && !slices.ContainsFunc(a.transaction.commands, other)
+	case keyDeletions[a.spec]:
+		return slices.ContainsFunc(args[1:], func(key []byte) bool {
+			_, present := s.space.DBs[db].Get(shard.Of(key), key)
+			return present
+		})
+	case a.keyed:
+		return isCeleryBookkeeping(a.spec, args)
+	}
+	return !a.grows && !a.mayGrow && !a.spec.MayPublish()
+}
+
+// tryForRefusal runs the decoded command as a trial that can only refuse, and reports whether it does.
+func (s *Store) tryForRefusal(now int64, a *admission) (refused bool) {
+	if !s.has(release.ScriptTrials) || s.replicaOf.withholds(a) {
+		return false
+	}
+	if t := a.transaction; t != nil {
+		plain := slices.IndexFunc(t.commands, func(c admitted) bool { return c.write && !c.spec.RunsScript() })
+		if plain >= 0 {
+			t.commands = t.commands[:plain]
+		}
+	}
+	usual := s.attempt
+	s.attempt = attempt{units: screenWork, running: true}
+	s.trial.onlyRefuses = true
+	c := s.runTrial(nil, now, a)
+	s.trial.onlyRefuses = false
+	s.attempt = usual
+	s.dropEffects()
+	return refusedForDisk(c.Out) && !c.MustRetry
+}
+
+// scriptsOf returns the scripts and functions that a command or transaction calls, and that may write.
+func (s *Store) scriptsOf(cmd *Command, a *admission) (scripts []lowdisk.Script) {
+	parts := []admitted{{*a, cmd.Args}}
+	if a.transaction != nil {
+		parts = a.transaction.commands
+	}
+	for _, c := range parts {
+		switch {
+		case !c.mayGrow:
+		case c.spec.Flags&command.StoredPrograms != 0:
+			scripts = append(scripts, lowdisk.Script{Name: lowerName(c.args[1])})
+		default:
+			sha := s.scripting.names.Of(c.args[1], s.budget.Pass)
+			scripts = append(scripts, lowdisk.Script{Name: sha, SourceBytes: len(c.args[1]), Unknown: s.programs.Script(sha) == nil})
+		}
+	}
+	return scripts
+}
+
+// chargeLowDisk counts a logged command with the stamp, after its run.
+func (s *Store) chargeLowDisk(cmd *Command, a *admission, reply []byte) {
+	call := s.lowDisk.call
+	call.Bytes = cmd.Size()
+	call.Refused = call.Refused || refusedForDisk(reply)
+	s.lowDisk.account.Charge(s.scriptsOf(cmd, a), call)
+}

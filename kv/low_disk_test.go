@@ -1,0 +1,132 @@
+package kv_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/internal/release"
+	"diskv/kv"
+)
+
+// screen returns the refusal of a command before the log.
+func (m *scripted) screen(words ...string) string {
+	return m.Store.RefuseOnLowDisk(m.encode(words...), m.Now, false)
+}
+
+func TestALowDiskRefusesBeforeTheLogWhatTheStateWould(t *testing.T) {
+	const add = " return redis.call('rpush', 'jobs', 'x')"
+	script := func(source string) []string { return evalWords(source, "") }
+	for _, level := range []release.Level{release.StampedLowDisk, release.Current} {
+		m := newScripted(t, level, "RPUSH jobs 1 2 3 4 5 6", "SET lease 1 EX 1000")
+		m.load(callArgs)
+		m.log("FUNCTION", "LOAD", "#!lua name=l\nredis.register_function('add', function() redis.call('time')"+add+" end)")
+		var got traces
+		m.Store.Observe(&got)
+		m.Store.CountIn(&got)
+		m.Store.PauseEvery(1, func() bool {
+			got.add("paused")
+			return true
+		})
+		m.stamps.LowDisk = true
+		for _, c := range []struct {
+			words   []string
+			refused bool
+		}{
+			{script("redis.call('time')" + add), true},
+			{script("redis.call('pttl', 'lease') redis.call('del', 'absent')" + add), true},
+			{[]string{"FCALL", "add", "0"}, true},
+			{transactionOf([]string{"GET", "lease"}, script("return 1"), script(add)), true},
+			{[]string{"SCRIPT", "LOAD", longSource}, true},
+
+			{[]string{"SCRIPT", "LOAD", callArgs}, false},
+			{script("redis.call('time') return redis.call('lpop', 'jobs')"), false},
+			{script("redis.pcall('set', 'k', 1) return 7"), false},
+			{script("if math.random() < 2 then return 1 end" + add), false},
+			{transactionOf([]string{"GET", "lease"}, script("return redis.call('get', 'lease')")), false},
+			{transactionOf([]string{"DEL", "lease"}, script("if redis.call('exists', 'lease') == 0 then return 0 end"+add)), false},
+		} {
+			digest := m.Store.Digest()
+			got = nil
+			require.Equal(t, c.refused, m.screen(c.words...) != "", c.words)
+			require.Equal(t, digest, m.Store.Digest(), c.words)
+			require.Empty(t, got, c.words)
+			require.Equal(t, c.refused, strings.HasPrefix(m.log(c.words...), "-MISCONF "), c.words)
+		}
+		require.Empty(t, m.screen(script("math.random()"+add)...), "the log would draw another number")
+		require.Empty(t, m.screen(script("while true do end")...))
+	}
+}
+
+func TestALowDiskLeavesARepeatedOperationToItsSession(t *testing.T) {
+	m := newScripted(t, release.Current, "RPUSH jobs 1")
+	m.stamps = kv.Command{LowDisk: true, Session: kv.NewSessionID(m.Now, 1), Seq: 1, Owner: kv.OwnedByUser}
+	call := evalWords("return redis.call('lpop', 'jobs') or redis.call('set', 'idle', 1)", "")
+	require.Equal(t, "$1\r\n1\r\n", m.log(call...))
+	require.Empty(t, m.screen(call...))
+	m.stamps.Seq++
+	require.NotEmpty(t, m.screen(call...))
+}
+
+func TestCallsThatWasteALowDiskAreBarred(t *testing.T) {
+	payload := strings.Repeat("x", 15_000)
+	for name, call := range map[string]func(i int) []string{
+		"refused after a change": func(int) []string {
+			return evalWords("redis.call('expire', 'jobs', 1000) return redis.call('rpush', 'new', ARGV[1], ARGV[1])", payload)
+		},
+		"ignores its refusal": func(int) []string { return evalWords("redis.pcall('rpush', 'new', ARGV[1]) return 1", payload) },
+		"adds more than it takes": func(int) []string {
+			return evalWords("redis.call('lpop', 'jobs') return redis.call('rpush', 'new', ('x'):rep(15000))", "")
+		},
+		"publishes": func(int) []string { return evalWords("return redis.call('publish', 'news', ARGV[1])", payload) },
+		"behind a plain write": func(int) []string {
+			return transactionOf([]string{"DEL", "absent"}, evalWords("return redis.call('rpush', 'new', ARGV[1])", payload))
+		},
+		"has a new source each time": func(i int) []string {
+			return evalWords(fmt.Sprintf("redis.call('expire', 'jobs', 1000) redis.call('rpush', 'new', '%d%s', '%[2]s')", i, payload), "")
+		},
+	} {
+		for _, level := range []release.Level{release.StampedLowDisk, release.Current} {
+			m := newQueues(t, level)
+			m.stamps.LowDisk = true
+			calls := 0
+			for ; m.screen(call(calls)...) == "" && calls < 1000; calls++ {
+				m.log(call(calls)...)
+			}
+			require.Contains(t, m.screen(call(calls)...), "used up their share", name)
+			require.InDelta(t, 240, calls, 110, name)
+
+			require.Empty(t, m.screen(evalWords("return redis.call('del', 'jobs')", "")...), name)
+			m.Store.EndLowDisk()
+			require.Empty(t, m.screen(call(calls)...), name)
+		}
+	}
+}
+
+func TestAWorkerIsNeverBarred(t *testing.T) {
+	m := newQueues(t, release.Current)
+	m.stamps.LowDisk = true
+	source := "redis.call('set', 'result:' .. redis.call('lpop', 'jobs'), ARGV[1]) return 1 --" + strings.Repeat("-", 15_000)
+	for range 1000 {
+		call := evalWords(source, strings.Repeat("x", 700))
+		require.Empty(t, m.screen(call...))
+		require.Equal(t, ":1\r\n", m.log(call...))
+	}
+}
+
+func TestANearlyFullDiskTakesOnlyDeletions(t *testing.T) {
+	m := newQueues(t, release.Current)
+	for line, passes := range map[string]bool{
+		"DEL absent jobs": true, "UNLINK jobs": true, "FLUSHALL": true, "DISKV.SETTINGS maxmemory 0": true, "HSET unacked tag job": true,
+		"DISKV.EXEC k 0 2 DEL absent 2 GET k 2 DEL jobs": true,
+
+		"DEL absent": false, "EXPIRE jobs 10": false, "LPOP jobs": false, "RPOPLPUSH jobs jobs": false, "SREM members absent": false,
+		"EVAL return 0": false, "SCRIPT LOAD return": false, "PUBLISH news x": false,
+		"DISKV.EXEC k 0 2 DEL absent": false, "DISKV.EXEC k 0 2 DEL jobs 3 PUBLISH news x": false,
+	} {
+		refusal := m.Store.RefuseOnLowDisk(m.encode(strings.Fields(line)...), m.Now, true)
+		require.Equal(t, passes, refusal == "", line)
+	}
+}

@@ -1,0 +1,130 @@
+package kv
+
+import (
+	"errors"
+	"math/rand/v2"
+
+	"diskv/internal/cold"
+	"diskv/internal/script"
+	"diskv/kv/internal/command"
+	"diskv/kv/internal/keyspace"
+)
+
+// A run of a script outside the log may be dropped and repeated. If chance has decided that, and the second run draws again,
+// then a script that writes with probability p writes with p². So no run is dropped because of anything that its repetition would
+// see differently. Besides the keys, which any later run may find changed, these things can differ:
+//
+//	what                                             the rule
+//	math.random, unless the script has seeded it     the first draw ends a trial
+//	SRANDMEMBER, RANDOMKEY and each other Env.Chance the same
+//	a time to live or an idle time in a reply        ends a trial if the script has ever needed the log after one
+//	TIME, PUBSUB NUMSUB, SCAN, OBJECT                end a trial, by the flags ByLog, KeepsCursors and NoView
+//	limits, stamps, penalties and stored sources     end a trial when they refuse it
+//
+// Most scripts that show a time to live return it at once, like a lock that is taken, and so keep their trials. A script with
+// the flag no-writes treats its draws in the same way. os.clock counts work, so it is equal in both runs.
+
+// reruns is what a member knows about the scripts whose runs it has dropped. It is no part of the state.
+type reruns struct {
+	fickle map[uint64]bool     // by name: the scripts that have needed the log after they had seen chance or the clock
+	unused map[uint64]rand.PCG // by call: the random numbers of a query that must wait for a value or a time entry
+}
+
+// maxReruns bounds each table. A full one starts anew.
+const maxReruns = 4096
+
+func checksumOf(args ...[]byte) (sum uint64) {
+	for _, arg := range args {
+		sum = 31*sum + keyspace.Checksum(nil, arg)
+	}
+	return sum
+}
+
+func (r *reruns) isFickle(name []byte) bool { return len(r.fickle) > 0 && r.fickle[checksumOf(name)] }
+
+func (r *reruns) addFickle(name []byte) {
+	if r.fickle == nil || len(r.fickle) >= maxReruns {
+		r.fickle = make(map[uint64]bool)
+	}
+	r.fickle[checksumOf(name)] = true
+}
+
+// takeUnused removes the random numbers that a dropped run of a call has left, and returns them.
+func (r *reruns) takeUnused(args [][]byte) (source rand.PCG, found bool) {
+	if len(r.unused) == 0 {
+		return source, false
+	}
+	call := checksumOf(args...)
+	source, found = r.unused[call]
+	delete(r.unused, call)
+	return source, found
+}
+
+func (r *reruns) addUnused(args [][]byte, source rand.PCG) {
+	if r.unused == nil || len(r.unused) >= maxReruns {
+		r.unused = make(map[uint64]rand.PCG)
+	}
+	r.unused[checksumOf(args...)] = source
+}
+
+// scriptChance is the part of a [scriptHost] that concerns chance and the clock.
+type scriptChance struct {
+	first, source rand.PCG // of all random numbers in a query: at its start, and now
+	drew          bool     // the script has used them
+	varied        bool     // it has seen something that another run would see differently
+}
+
+// beginChance gives the run its random numbers, and returns the seed of math.random.
+func (h *scriptHost) beginChance() (seed int32) {
+	c, found := h.outer, false
+	if !c.Logged {
+		h.chance.first, found = storeOf(c).scripting.reruns.takeUnused(c.Args)
+	}
+	if !found {
+		h.chance.first = c.Env.(*storeEnv).nextSource(c.Now, c.Logged)
+	}
+	h.chance.source = h.chance.first
+	return int32(h.chance.source.Uint64() >> 33)
+}
+
+// endChance leaves the random numbers of a query that will run again to its next run.
+func (h *scriptHost) endChance() {
+	c := h.outer
+	if h.chance.drew && !c.Logged && (c.MustRetry || errors.Is(c.Budget.Missing(), cold.ErrLater)) {
+		storeOf(c).scripting.reruns.addUnused(c.Args, h.chance.first)
+	}
+}
+
+// Draws implements [script.Host].
+func (h *scriptHost) Draws() {
+	h.chance.drew = true
+	switch {
+	case !h.screens || h.neededLog:
+	case h.flags&script.NoWrites != 0 && !storeOf(h.outer).trial.onlyRefuses:
+		h.vary()
+	default:
+		h.needLog()
+	}
+}
+
+// drawFor returns the random numbers for a command of the script.
+func (h *scriptHost) drawFor(c *command.Call) rand.PCG {
+	h.Draws()
+	if c.Logged {
+		return c.Env.(*storeEnv).nextSource(c.Now, true)
+	}
+	high := h.chance.source.Uint64()
+	return *rand.NewPCG(high, h.chance.source.Uint64())
+}
+
+// vary notes that the script sees something which another run would see differently. It ends the trial of a script that may act on that.
+func (h *scriptHost) vary() {
+	s := storeOf(h.outer)
+	if !h.screens || h.neededLog || h.chance.varied || s.trial.onlyRefuses {
+		return
+	}
+	h.chance.varied = true
+	if s.scripting.reruns.isFickle(h.outer.Args[1]) {
+		h.needLog()
+	}
+}

@@ -1,0 +1,145 @@
+package server_test
+
+import (
+	"fmt"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/internal/vfs"
+	"diskv/server"
+	"diskv/tests/bubble"
+)
+
+// lowGroup is a group in which the test sets the free space of all disks but that of member 0.
+type lowGroup struct {
+	*group
+	free *atomic.Int64
+}
+
+const leastFree = 1 << 30
+
+// loadLongScript needs space. A worker may load a short one.
+var loadLongScript = "SCRIPT LOAD return(1)--" + strings.Repeat("-", 1024)
+
+func startLowGroup(t *testing.T) lowGroup {
+	t.Helper()
+	free := new(atomic.Int64)
+	free.Store(1 << 40)
+	return lowGroup{steadyGroup(t, 3, forwarding, func(o *server.Options) {
+		o.MinFreeBytes = leastFree
+		o.FS = freeSpace{vfs.OS, func() (int64, error) {
+			if o.Index == 0 {
+				return 1 << 40, nil
+			}
+			return free.Load(), nil
+		}}
+	}), free}
+}
+
+// setFree sets the free space, and waits until each member answers a line in the way that goes with it.
+func (g lowGroup) setFree(t *testing.T, bytes int64, line, prefix string) {
+	t.Helper()
+	g.free.Store(bytes)
+	for i := range g.nodes {
+		c := g.dial(i)
+		require.Eventually(t, func() bool {
+			knows := strings.Contains(c.text("INFO"), "disk_low:1") == (bytes < leastFree)
+			return knows && strings.HasPrefix(c.do(line), prefix)
+		}, patience, 50*time.Millisecond)
+	}
+}
+
+func TestRefusedCallsTakeNoSlotsOfALowDisk(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := startLowGroup(t)
+		leader := g.dialLeader()
+		schedule := "EVALSHA " + leader.text("SCRIPT LOAD return(redis.call('ZADD','due',redis.call('TIME')[1],ARGV[1]))") + " 0 job"
+		g.setFree(t, leastFree-1, "SET k v", "-MISCONF ")
+		for i := range g.nodes {
+			c := g.dial(i)
+			before := number(t, leader.text("INFO diskv"), "slot_commit")
+			for range 30 {
+				replies := c.pipeline("SET k v", schedule, loadLongScript, "MULTI", "GET k", schedule, "EXEC")
+				for _, refused := range []int{0, 1, 2, 6} {
+					require.Regexp(t, "^-MISCONF ", replies[refused])
+				}
+			}
+			require.Less(t, number(t, leader.text("INFO diskv"), "slot_commit")-before, int64(20), "member %d", i)
+		}
+	})
+}
+
+func TestAStubbornProducerIsBarredUntilSpaceIsFree(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := startLowGroup(t)
+		c := g.dial(0)
+		require.Equal(t, "3", c.do("RPUSH jobs a b c"))
+		produce := "EVAL redis.call('EXPIRE','jobs',999);return(redis.call('RPUSH','jobs',ARGV[1])) 0 " + strings.Repeat("x", 50_000)
+		g.setFree(t, leastFree-1, "SET k v", "-MISCONF ")
+		for _, reply := range c.pipeline(strings.Split(strings.Repeat(produce+"\n", 90)+produce, "\n")...) {
+			require.Regexp(t, "^-MISCONF ", reply)
+		}
+		for i := range g.nodes {
+			require.Contains(t, g.dial(i).do(produce), "used up their share")
+			require.Equal(t, fmt.Sprintf(`"%c"`, 'a'+i), g.dial(i).do("EVAL "+anyCall+" 0 LPOP jobs"))
+		}
+		g.setFree(t, 1<<40, "SET k v", "OK")
+		require.Equal(t, "1", c.do(produce))
+	})
+}
+
+func TestWorkersMoveJobsInEachShortage(t *testing.T) {
+	t.Parallel()
+	for _, code := range []string{"MISCONF", "OOM"} {
+		t.Run(code, func(t *testing.T) {
+			t.Parallel()
+			bubble.Test(t, func(t *testing.T) {
+				g := startLowGroup(t)
+				require.Equal(t, "15", g.dial(0).do("RPUSH jobs"+strings.Repeat(" job", 15)))
+				if code == "OOM" {
+					require.Equal(t, "OK", g.dial(0).do("CONFIG SET maxmemory 1"))
+					g.setFree(t, 1<<40, "SET k v", "-OOM ")
+				} else {
+					g.setFree(t, leastFree-1, "SET k v", "-MISCONF ")
+				}
+				for i := range g.nodes {
+					c := g.dial(i)
+					for _, line := range []string{"RPOPLPUSH jobs active", "BLMOVE jobs active LEFT RIGHT 0", "EVAL " + anyCall + " 0 RPOPLPUSH jobs active"} {
+						require.Equal(t, `"job"`, c.do(line), line)
+					}
+					require.Equal(t, "nil", c.do("BLMOVE empty active LEFT RIGHT 0.01"))
+					require.Equal(t, `["job" "job"]`, c.pipeline("MULTI", "RPOPLPUSH jobs active", "EVAL "+anyCall+" 0 RPOP jobs", "EXEC")[3])
+					require.Equal(t, "[1 1]", c.pipeline("MULTI", fmt.Sprint("ZADD unacked_index 1 ", i), fmt.Sprint("HSET unacked ", i, " job"), "EXEC")[3])
+					require.Regexp(t, "^-(EXECABORT|"+code+") ", c.pipeline("MULTI", "RPOPLPUSH active jobs", "RPUSH jobs new", "EXEC")[3])
+				}
+				require.Equal(t, "0", g.dial(0).do("LLEN jobs"))
+			})
+		})
+	}
+}
+
+func TestTheLastSpaceOfADiskIsForDeletions(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := startLowGroup(t)
+		call := callAny(g.dial(0))
+		require.Equal(t, "1", g.dial(0).do("RPUSH jobs a"))
+		require.Equal(t, "OK", g.dial(0).do("MSET 0 v 1 v 2 v"))
+		g.setFree(t, 1<<20, "DEL absent", "-MISCONF a disk of the group is nearly full")
+		for i := range g.nodes {
+			c := g.dial(i)
+			for _, line := range []string{"EXPIRE jobs 100", "RPOPLPUSH jobs jobs", "BRPOP jobs 1", call + "LPOP jobs"} {
+				require.Contains(t, c.do(line), "nearly full", "member %d: %s", i, line)
+			}
+			require.Equal(t, "1", c.do(call+"LLEN jobs"))
+			require.Equal(t, "1", c.do(fmt.Sprint("DEL ", i)))
+		}
+		g.setFree(t, leastFree-1, "DEL absent", "0")
+	})
+}

@@ -1,0 +1,21 @@
+# The queue of drain_test.go on Sidekiq. Each job appends its number to a file.
+#   ruby drain.rb HOST PORT N                      enqueues N jobs
+#   REDIS_URL=... DONE=file sidekiq -r ./drain.rb  runs them
+require "sidekiq"
+
+class Mail
+  include Sidekiq::Worker
+
+  def perform(number)
+    File.write(ENV.fetch("DONE"), "#{number}\n", mode: "a")
+  end
+end
+
+# After a timeout the client repeats its command, and a busy machine would lose a job.
+Sidekiq.configure_server { |config| config.redis = {network_timeout: 60} }
+
+unless Sidekiq.server?
+  host, port, jobs = ARGV
+  Sidekiq.configure_client { |config| config.redis = {url: "redis://#{host}:#{port}", network_timeout: 60} }
+  Mail.perform_bulk(Array.new(Integer(jobs)) { |number| [number] })
+end
