@@ -222,7 +222,7 @@ BASELINE ?= $(BIN)/release-$(lastword $(RELEASES))
 # $(call measures,WORDS) is not empty if PARTS selects all parts, or contains one of the words.
 measures = $(if $(PARTS),$(strip $(foreach word,$(1),$(findstring $(word),$(PARTS)))),all)
 
-bench-compare: build $(VALKEY_DIR) $(if $(call measures,cold developers),$(KVROCKS_DIR)) $(if $(call measures,move bulk developers),$(BASELINE)) ## measure all tables of docs/performance.md and docs/dev/measurements.md, ROUNDS (5) times; PARTS=operators or valkey,rejoin; PROFILES=dir
+bench-compare: build $(VALKEY_DIR) $(if $(call measures,cold developers),$(KVROCKS_DIR)) $(if $(call measures,move bulk developers),$(BASELINE)) $(if $(call measures,shared bulk operators),tests/compat/node/node_modules) ## measure all tables of docs/performance.md and docs/dev/measurements.md, ROUNDS (5) times; PARTS=operators or valkey,rejoin; PROFILES=dir
 	$(COMPARE) --baseline $(abspath $(BASELINE)) --rounds $(ROUNDS) --duration $(EACH) $(if $(PARTS),--parts $(PARTS)) $(COMPARE_FLAGS) $(if $(PROFILES),--profiles $(abspath $(PROFILES)))
 
 bench-cache: $(VALKEY_DIR) ## compare the hit ratios of each eviction policy with Valkey's

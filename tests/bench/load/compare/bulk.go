@@ -28,6 +28,7 @@ type side struct {
 	name    string
 	measure func() (float64, error)
 	figures []float64 // by round
+	paused  bool      // a round had stolen time
 }
 
 // inTurn measures some sides in each round. Every other round reverses their order, so that no side always follows another.
@@ -38,7 +39,9 @@ func (b *bench) inTurn(ctx context.Context, sides ...*side) error {
 			if err := b.settle(ctx); err != nil {
 				return err
 			}
+			watch := watchSteal()
 			x, err := s.measure()
+			s.paused = s.paused || !watch.unpaused()
 			if err != nil {
 				return fmt.Errorf("round %d, %s: %w", round+1, s.name, err)
 			}
@@ -52,7 +55,7 @@ func (b *bench) inTurn(ctx context.Context, sides ...*side) error {
 
 // beside returns the row that compares a side with its reference.
 func (s *side) beside(reference *side, a amount) *bulkResults {
-	r := &bulkResults{amount: a}
+	r := &bulkResults{amount: a, Unpaused: !s.paused && !reference.paused}
 	for round, x := range s.figures {
 		r.Rounds = append(r.Rounds, pair{x, reference.figures[round]})
 	}

@@ -5,38 +5,52 @@ import (
 	"strings"
 )
 
-// bulkRow is a row in a table of recovery, moves and imports. It compares diskv with a reference.
+// bulkRow is a row in one of the tables below. It compares diskv with a reference.
 type bulkRow struct {
 	name, part       string
 	title, reference string // DATA in the title stands for the measured data
 	unit             string // of both figures
-	forOperators     bool
+	table            string
 }
 
+// The tables, as the templates name them. The last one is on the page for developers.
+const (
+	sharedTable    = "shared"
+	recoveryTable  = "recovery"
+	developerTable = "developers"
+)
+
+// tailUnit is the unit of the rows that have a p99.
+const tailUnit = "ms"
+
 var bulkRows = []bulkRow{
-	{"rejoin-small", "rejoin-small", "lost disk, DATA", "Valkey's full copy", "s", true},
-	{"rejoin-large", "rejoin", "lost disk, DATA", "Valkey's full copy", "s", true},
-	{"rejoin-cold", "rejoin", "the same with [values on disk](values-on-disk.md)", "Valkey's full copy", "s", true},
-	{"rejoin-loaded", "rejoin", "the same in memory, under the highest write load", "an idle group", "s", true},
-	{"rejoin-latency", "rejoin", "p99 of `SET` at 200/s during a recovery", "the usual p99", "ms", true},
-	{"restart-saved", "restart", "restart from a snapshot, DATA", "Valkey", "s", true},
-	{"restart", "restart", "the same after `kill -9` at the end of loading them", "Valkey", "s", true},
-	{"rejoin-copy", "rejoin", "lost disk with values on disk, DATA", "a plain copy of the files", "s", false},
-	{"rejoin-distant", "rejoin-distant", "lost disk with values on disk and 20 ms between members, DATA", "no delay", "s", false},
-	{"move", "move", "move of DATA", "the previous release", "MiB/s", false},
-	{"move-large", "move-large", "move of DATA", "the previous release", "MiB/s", false},
-	{"move-latency", "move-latency", "p99 of `SET` at 200/s during a move of DATA", "the usual p99", "ms", false},
-	{"move-latency-large", "move-latency-large", "p99 of `SET` at 200/s during a move of DATA", "the usual p99", "ms", false},
-	{"import-hashes", "import-hashes", "import of DATA", "Valkey's load", "s", false},
-	{"import-strings", "import-strings", "import of DATA", "Valkey's load", "s", false},
-	{"scripts", "scripts", "`EVALSHA` of a script that only reads", "`EVALSHA_RO`", "µs", false},
+	{"shared-mixed", "shared", "pipelines of 100 commands: `GET`, with 20 % `SET`", valkey, "commands/s", sharedTable},
+	{"shared-ioredis", "shared", "ioredis with 200 callers: `GET`, with 20 % `SET`", valkey, "commands/s", sharedTable},
+	{"shared-bullmq", "shared", "BullMQ with 50 jobs under way, from `add` to completion", valkey, "jobs/s", sharedTable},
+	{"rejoin-small", "rejoin-small", "lost disk, DATA", "Valkey's full copy", "s", recoveryTable},
+	{"rejoin-large", "rejoin", "lost disk, DATA", "Valkey's full copy", "s", recoveryTable},
+	{"rejoin-cold", "rejoin", "the same with [values on disk](values-on-disk.md)", "Valkey's full copy", "s", recoveryTable},
+	{"rejoin-loaded", "rejoin", "the same in memory, under the highest write load", "an idle group", "s", recoveryTable},
+	{"rejoin-latency", "rejoin", "p99 of `SET` at 200/s during a recovery", "the usual p99", tailUnit, recoveryTable},
+	{"restart-saved", "restart", "restart from a snapshot, DATA", "Valkey", "s", recoveryTable},
+	{"restart", "restart", "the same after `kill -9` at the end of loading them", "Valkey", "s", recoveryTable},
+	{"rejoin-copy", "rejoin", "lost disk with values on disk, DATA", "a plain copy of the files", "s", developerTable},
+	{"rejoin-distant", "rejoin-distant", "lost disk with values on disk and 20 ms between members, DATA", "no delay", "s", developerTable},
+	{"move", "move", "move of DATA", "the previous release", "MiB/s", developerTable},
+	{"move-large", "move-large", "move of DATA", "the previous release", "MiB/s", developerTable},
+	{"move-latency", "move-latency", "p99 of `SET` at 200/s during a move of DATA", "the usual p99", tailUnit, developerTable},
+	{"move-latency-large", "move-latency-large", "p99 of `SET` at 200/s during a move of DATA", "the usual p99", tailUnit, developerTable},
+	{"import-hashes", "import-hashes", "import of DATA", "Valkey's load", "s", developerTable},
+	{"import-strings", "import-strings", "import of DATA", "Valkey's load", "s", developerTable},
+	{"scripts", "scripts", "`EVALSHA` of a script that only reads", "`EVALSHA_RO`", "µs", developerTable},
 }
 
 // bulkResults has the rounds of one [bulkRow].
 type bulkResults struct {
 	origin
 	amount
-	Rounds []pair `json:"rounds"`
+	Rounds   []pair `json:"rounds"`
+	Unpaused bool   `json:"unpaused,omitempty"` // no round had stolen time
 }
 
 // amount describes the data of a row.
@@ -75,11 +89,11 @@ func oneRow(name string, measure func(context.Context, *bench) (*bulkResults, er
 // bulkCells is a row as a page shows it.
 type bulkCells struct{ Title, Diskv, Reference, Theirs, Ratio string }
 
-// bulkTable returns the measured rows of one of the pages.
-func (n *numbers) bulkTable(forOperators bool) (table []bulkCells) {
+// bulkTable returns the measured rows of a table.
+func (n *numbers) bulkTable(name string) (table []bulkCells) {
 	for _, row := range bulkRows {
 		r := n.Bulk[row.name]
-		if r == nil || row.forOperators != forOperators {
+		if r == nil || row.table != name || row.unit == tailUnit && !r.Unpaused {
 			continue
 		}
 		round, ratio := medianRound(r.Rounds)

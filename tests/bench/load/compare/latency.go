@@ -25,7 +25,7 @@ type steadyLoad struct {
 	Saving  bool   `json:"during_snapshots,omitempty"` // the load lasts while each process in turn writes a snapshot
 }
 
-var steadyLoads = []steadyLoad{{"SET", 1000, false}, {"SET", 5000, false}, {"GET", 10_000, false}, {"SET", 1000, true}, {"GET", 1000, true}}
+var steadyLoads = []steadyLoad{{"SET", 200, false}, {"SET", 1000, false}, {"SET", 5000, false}, {"GET", 1000, false}, {"GET", 10_000, false}, {"SET", 1000, true}, {"GET", 1000, true}}
 
 // steadyData is in both systems, so that a snapshot has something to write.
 var steadyData = dataset{shape: smallValues.shape, keys: 2_000_000}
@@ -50,10 +50,11 @@ type latencyResults struct {
 // latencies has the percentiles of one system under one load in one round, in milliseconds.
 type latencies struct {
 	steadyLoad
-	Round  int     `json:"round"`
-	System string  `json:"system"`
-	P50    float64 `json:"p50_ms"`
-	P99    float64 `json:"p99_ms"`
+	Round    int     `json:"round"`
+	System   string  `json:"system"`
+	P50      float64 `json:"p50_ms"`
+	P99      float64 `json:"p99_ms"`
+	Unpaused bool    `json:"unpaused,omitempty"` // the machine had no stolen time
 }
 
 // compareLatencies measures every steady load on diskv and on Valkey in every round.
@@ -66,13 +67,17 @@ func (b *bench) compareLatencies(ctx context.Context) (_ *latencyResults, err er
 	for round := range b.settings.Rounds {
 		for _, load := range steadyLoads {
 			for _, name := range rotated(load.systems(), round) {
+				if err := b.settle(ctx); err != nil {
+					return nil, err
+				}
+				watch := watchSteal()
 				ms, err := b.measureSteady(ctx, name, load)
 				if err != nil {
 					return nil, fmt.Errorf("round %d: %+v on %s: %w", round+1, load, name, err)
 				}
-				l := latencies{load, round, name, ms[len(ms)/2], ms[len(ms)*99/100]}
+				l := latencies{load, round, name, ms[len(ms)/2], ms[len(ms)*99/100], watch.unpaused()}
 				r.Measured = append(r.Measured, l)
-				b.printf("round %d  %-33s %-19s p50 %6.2f ms  p99 %6.2f ms  of %d\n", round+1, load.title(), name, l.P50, l.P99, len(ms))
+				b.printf("round %d  %-33s %-19s p50 %6.2f ms  p99 %6.2f ms  of %d  unpaused %v\n", round+1, load.title(), name, l.P50, l.P99, len(ms), l.Unpaused)
 				if name == valkey && !slices.Contains(load.systems(), waitingValkey) {
 					l.System = waitingValkey
 					r.Measured = append(r.Measured, l)
@@ -115,9 +120,6 @@ func (b *bench) startSteady(ctx context.Context) ([]command, error) {
 
 // measureSteady puts the leader of a system under a load, and returns the result of [atRate].
 func (b *bench) measureSteady(ctx context.Context, name string, load steadyLoad) ([]float64, error) {
-	if err := b.settle(ctx); err != nil {
-		return nil, err
-	}
 	s := b.system(valkey)
 	if name == diskv {
 		s = b.system(diskv)
@@ -260,13 +262,30 @@ func (r *latencyResults) rows() (rows []latencyRow) {
 	return rows
 }
 
+// headline returns the highest rate of SET, up to 1,000 a second, at which no system has met pauses. Otherwise it returns the lowest.
+func (r *latencyResults) headline() (best steadyLoad) {
+	for _, l := range r.Measured {
+		if l.Command != "SET" || l.Saving || l.Rate > 1000 {
+			continue
+		}
+		paused := slices.ContainsFunc(r.systems(), func(name string) bool { return !r.medians(l.steadyLoad, name).Unpaused })
+		if best.Rate == 0 || !paused && l.Rate > best.Rate {
+			best = l.steadyLoad
+		}
+	}
+	return best
+}
+
+// medians returns the medians of a system under a load. The p99 is that of the rounds without pauses, and counts only if those are the majority.
 func (r *latencyResults) medians(load steadyLoad, system string) latencies {
 	var middles, tails []float64
 	for _, l := range r.Measured {
 		if l.steadyLoad == load && l.System == system {
 			middles = append(middles, l.P50)
-			tails = append(tails, l.P99)
+			if l.Unpaused {
+				tails = append(tails, l.P99)
+			}
 		}
 	}
-	return latencies{steadyLoad: load, System: system, P50: spreadOf(middles).Median, P99: spreadOf(tails).Median}
+	return latencies{steadyLoad: load, System: system, P50: spreadOf(middles).Median, P99: spreadOf(tails).Median, Unpaused: 2*len(tails) > len(middles)}
 }

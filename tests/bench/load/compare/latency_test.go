@@ -33,7 +33,8 @@ func exampleLatencies() *latencyResults {
 	for round, ms := range []float64{9, 1, 2} {
 		for i, name := range []string{diskv, waitingValkey, valkey} {
 			p50 := ms * float64(i+1)
-			r.Measured = append(r.Measured, latencies{steadyLoads[0], round, name, p50, 2 * p50}, latencies{steadyLoads[3], round, name, p50, 10 * p50})
+			r.Measured = append(r.Measured,
+				latencies{steadyLoad{"SET", 1000, false}, round, name, p50, 2 * p50, true}, latencies{steadyLoad{"SET", 1000, true}, round, name, p50, 10 * p50, true})
 		}
 	}
 	return r

@@ -21,6 +21,7 @@ var templates = template.Must(template.New("").Funcs(template.FuncMap{
 	"bytes":   func(n int64) string { return rounded(float64(n)) },
 	"rounded": rounded,
 	"mib":     mib,
+	"tail":    tail,
 
 	"origin":   (*numbers).mainOrigin,
 	"mixed":    func(n *numbers) bool { return len(n.staleParts(n.mainOrigin().Commit)) > 0 },
@@ -36,6 +37,7 @@ var templates = template.Must(template.New("").Funcs(template.FuncMap{
 	"syncs":      (*results).syncTimes,
 	"cold":       (*results).coldRows,
 	"columns":    (*latencyResults).systems,
+	"headline":   func(r *latencyResults) string { return count(float64(r.headline().Rate)) },
 	"steady":     (*latencyResults).rows,
 	"places":     (*zoneResults).rows,
 	"zoneMean":   func(z *zoneResults) string { return z.ratio().timesWithRange() },
@@ -92,8 +94,8 @@ func (n *numbers) rivals() (columns []rival) {
 			}
 		}
 		if n.Latency != nil && slices.Contains(n.Latency.systems(), c.Name) {
-			l := n.Latency.medians(steadyLoads[0], c.Name)
-			c.SetLatency = rounded(l.P50) + " and " + rounded(l.P99) + " ms"
+			l := n.Latency.medians(n.Latency.headline(), c.Name)
+			c.SetLatency = rounded(l.P50) + " and " + tail(l.P99, l.Unpaused) + " ms"
 		}
 		if c.Name == diskv || c.Throughput+c.SetLatency != "" {
 			columns = append(columns, c)
@@ -113,7 +115,7 @@ type row struct {
 type cells struct{ Rate, Cost, LeaderCost, P99 string }
 
 func cellsOf(m measured) cells {
-	return cells{rounded(throughput(m)), rounded(cost(m)), rounded(leaderCost(m)), rounded(p99(m))}
+	return cells{rounded(throughput(m)), rounded(cost(m)), rounded(leaderCost(m)), tail(p99(m), m.Unpaused)}
 }
 
 func (c comparison) row(load string) row {

@@ -23,6 +23,7 @@ var operatorParts = []part{
 	{"valkey", valkey, func(ctx context.Context, b *bench, n *numbers) error {
 		return replace(&n.Valkey)(b.compare(ctx, valkey))
 	}},
+	bulkPart("shared", compareShared),
 	{"latency", valkey, func(ctx context.Context, b *bench, n *numbers) error {
 		return replace(&n.Latency)(b.compareLatencies(ctx))
 	}},

@@ -27,7 +27,7 @@ func TestPartsAreSelectedAloneOrTogether(t *testing.T) {
 	require.NotContains(t, namesOf(t, "bulk"), "valkey")
 	for _, row := range bulkRows {
 		require.Contains(t, namesOf(t, "bulk"), row.part)
-		if row.forOperators {
+		if row.table != developerTable {
 			require.Contains(t, namesOf(t, "operators"), row.part)
 		}
 	}
