@@ -10,6 +10,7 @@ import (
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/search"
 	"diskv/kv/internal/work"
+	"diskv/shard"
 )
 
 // KEYS or HGETALL of a large value can take seconds, and one goroutine owns the state. Such a read would stop all
@@ -57,8 +58,11 @@ func (s *Store) beginRead(c command.Call, a admission) *LongRead {
 	r.pin = s.caches.pins.add(&s.space, s.Memory()-s.space.Spillable.Cold, databases)
 	r.loan = s.space.Lend()
 	v := &r.call
+	var ids []shard.ID
 	if s.attempt.riding {
-		ids := shardsOf(&a, s.decoded.Args)
+		ids = shardsOf(&a, s.decoded.Args)
+	}
+	if ids != nil {
 		r.memory = narrowBytes + narrowShardBytes*int64(len(ids))
 		r.narrow = s.space.NarrowView(&s.space.DBs[r.db], ids)
 		r.pin.most = min(r.pin.most, r.narrow.Memory())

@@ -30,27 +30,37 @@ var ridingCommands = func() map[*Spec]bool {
 	return all
 }()
 
-// MayRide reports whether [Store.Ride] takes the command. It must be a read that names all its keys.
-func (p *Prepared) MayRide() bool {
-	if p.Write || !p.Keyed || len(p.Command.Args) > maxRiderArgs || p.Command.Purpose != 0 {
-		return false
+// MayRide reports whether [Store.Ride] takes the command. narrow means that it names all its keys, so that its view is small.
+func (p *Prepared) MayRide() (rides, narrow bool) {
+	if p.Write || len(p.Command.Args) > maxRiderArgs || p.Command.Purpose != 0 {
+		return false, false
 	}
-	t := p.transaction
-	if t == nil {
-		return mayRide(p.spec, p.Command.Args)
+	if t := p.transaction; t != nil {
+		rides = len(t.watched) == 0 && !slices.ContainsFunc(t.commands, func(c admitted) bool { return !ridingCommands[c.spec] })
+	} else {
+		rides = ridingCommands[p.spec]
 	}
-	return len(t.watched) == 0 && !slices.ContainsFunc(t.commands, func(c admitted) bool { return !mayRide(c.spec, c.args) })
+	return rides, rides && p.Keyed && visitRead(p.spec, p.transaction, p.Command.Args, func([]byte) {})
 }
 
-func mayRide(s *Spec, args [][]byte) bool {
-	return ridingCommands[s] && visitKeys(s, args, func([]byte) {})
+// visitRead calls visit for the keys of a command, or of a transaction unless that is nil. It returns false if more may be read.
+func visitRead(s *Spec, t *transaction, args [][]byte, visit func(key []byte)) (named bool) {
+	if t == nil {
+		return visitKeys(s, args, visit)
+	}
+	for _, c := range t.commands {
+		if !visitKeys(c.spec, c.args, visit) {
+			return false
+		}
+	}
+	return true
 }
 
 // Ride executes a read between two commands of a slot, at the slot's log time. The read must be one that [Prepared.MayRide].
 // Like a logged command, it sees elements that blocked clients have not taken yet.
 //
 // If the read takes long, needs a value from the disk, or onView is set, it returns as a [LongRead], and dst is unchanged.
-// The view of that read has only the shards of its keys.
+// If that read names all its keys, its view has only their shards.
 func (s *Store) Ride(dst, query []byte, onView bool) (reply []byte, long *LongRead) {
 	waiters, timeIsBound := s.observers.waiters, s.leased.timeIsBound
 	s.observers.waiters = nil
@@ -77,18 +87,15 @@ func (s *Store) endRide(c *command.Call, a *admission) {
 	s.countLookups(c)
 }
 
-// shardsOf returns the shards of a rider's keys, perhaps with repetitions.
+// shardsOf returns the shards that a read needs, perhaps with repetitions, or nil if it may need any.
 func shardsOf(a *admission, args [][]byte) (ids []shard.ID) {
-	if !a.crossed {
-		return []shard.ID{a.shard}
-	}
-	add := func(key []byte) { ids = append(ids, shard.Of(key)) }
-	if a.transaction == nil {
-		visitKeys(a.spec, args, add)
-		return ids
-	}
-	for _, c := range a.transaction.commands {
-		visitKeys(c.spec, c.args, add)
+	named := visitRead(a.spec, a.transaction, args, func(key []byte) {
+		if a.crossed || len(ids) == 0 {
+			ids = append(ids, shard.Of(key))
+		}
+	})
+	if !named {
+		return nil
 	}
 	return ids
 }

@@ -11,15 +11,18 @@ import (
 	"diskv/tests/kvtest"
 )
 
-func TestOnlyReadsOfNamedKeysRide(t *testing.T) {
-	for line, rides := range map[string]bool{
-		"GET k": true, "MGET a b": true, "XINFO STREAM s": true, "JSON.GET d": true, "DISKV.EXEC k 0 2 GET k 2 TTL k": true,
-		"SET k v": false, "DBSIZE": false, "KEYS *": false, "SCAN 0": false, "SORT_RO l BY w*": false, "FT.SEARCH i *": false,
-		"EVAL_RO return 1 k": false, "OBJECT IDLETIME k": false, "DISKV.EXEC k 0 2 GET k 1 DBSIZE": false, "DISKV.EXEC k 0 2 SELECT 1 2 GET k": false,
+func TestWhichReadsRide(t *testing.T) {
+	for want, lines := range map[[2]bool][]string{
+		{true, true}:   {"GET k", "MGET a b", "XINFO STREAM s", "JSON.GET d", "DISKV.EXEC k 0 2 GET k 2 TTL k"},
+		{true, false}:  {"DBSIZE", "KEYS *", "SORT_RO l BY w*", "DISKV.EXEC k 0 2 GET k 1 DBSIZE"},
+		{false, false}: {"SET k v", "SCAN 0", "FT.SEARCH i *", "EVAL_RO return 1 k", "OBJECT IDLETIME k", "DISKV.EXEC k 0 2 GET k 2 SCAN 0"},
 	} {
-		p, refusal := kv.Prepare(kvtest.Args(t, line))
-		require.Empty(t, refusal, line)
-		require.Equal(t, rides, p.MayRide(), line)
+		for _, line := range lines {
+			p, refusal := kv.Prepare(kvtest.Args(t, line))
+			require.Empty(t, refusal, line)
+			rides, narrow := p.MayRide()
+			require.Equal(t, want, [2]bool{rides, narrow}, line)
+		}
 	}
 }
 
@@ -27,7 +30,7 @@ func TestTheViewOfARiderKeepsItsPlaceInTheSlot(t *testing.T) {
 	m := kvtest.New(t)
 	m.Store.RaiseLevel(release.Current)
 	encode := func(line string) []byte { return (&kv.Command{Args: kvtest.Args(t, line)}).Append(nil) }
-	reads := []string{"MGET a b", "LRANGE list -2 -1", "DISKV.EXEC a 0 2 GET a 2 LLEN list"}
+	reads := []string{"MGET a b", "LRANGE list -2 -1", "DISKV.EXEC a 0 2 GET a 2 LLEN list", "DBSIZE"}
 	m.Begin()
 	m.Store.Apply(nil, encode("RPUSH list"+strings.Repeat(" element", 1000)))
 	var want []string
@@ -42,7 +45,7 @@ func TestTheViewOfARiderKeepsItsPlaceInTheSlot(t *testing.T) {
 			}
 			want = append(want, string(reply))
 			_, long = m.Store.Ride(nil, encode(read), true)
-			require.Less(t, long.Memory(), int64(8<<10))
+			require.True(t, long.Memory() < 8<<10 || read == "DBSIZE", read)
 			views = append(views, long)
 		}
 		require.Equal(t, effects, m.Store.Effects())

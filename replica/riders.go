@@ -28,12 +28,11 @@ type riding interface {
 	Ride(dst, query []byte, onView bool) (reply []byte, long LongRead)
 }
 
-const (
-	// maxRiderWork bounds the work of the riders of one allowance. All other queries wait for the end of their slot.
-	maxRiderWork = 4 << 20
-	// riderViewBytes is the charge of a rider's view against an [Allowance].
-	riderViewBytes = 4 << 10
-)
+// sized is a [LongRead] that knows its bytes.
+type sized interface{ Memory() int64 }
+
+// maxRiderWork bounds the work of the riders of one allowance. All other queries wait for the end of their slot.
+const maxRiderWork = 4 << 20
 
 // carrierOf returns the carrier of the machine's next command, or nil. proposed is its token if it has no number.
 func carrierOf(command []byte, proposed Token, s *sender.Sender, m *machine) carrier {
@@ -70,8 +69,8 @@ func runRiders(c carrier, m *machine, n *runner, memory *arena) (done bool) {
 		if work >= leastMetered {
 			reportWork(t, work)
 		}
-		if long != nil {
-			allow.take(riderViewBytes)
+		if view, ok := long.(sized); ok {
+			allow.take(int(view.Memory()))
 		} else {
 			allow.take(len(reply))
 		}

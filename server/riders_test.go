@@ -36,6 +36,7 @@ func TestReadsAndWritesShareASlot(t *testing.T) {
 		g.requireOneSlot(member, c, "SET k v EX 100, TTL k, SELECT 1, TTL k, SET k w, SELECT 0, GET k, DEL k", `OK, 100, OK, -2, OK, OK, "v", 1`)
 		g.requireOneSlot(member, c, strings.Repeat(`LPUSH q j, LLEN q, RPOP q, EVAL "return 7" 0, `, 30)+"LLEN q", strings.Repeat(`1, 1, "j", 7, `, 30)+"0")
 		g.requireOneSlot(member, c, "INCR c, PUBLISH news 1, GET c, INCR c, PUBLISH news 2", `1, 0, "1", 2, 0`)
+		g.requireOneSlot(member, c, "SET e1 v, KEYS e*, DEL e1, KEYS e*, SET f v", `OK, ["e1"], 1, [], OK`)
 		c.do("READONLY")
 		g.requireOneSlot(member, c, "INCR d, GET d, INCR d, GET d", `1, "1", 2, "2"`)
 	})
@@ -58,7 +59,7 @@ func TestAnInvalidationFollowsTheReplyOfARider(t *testing.T) {
 	atLeaderAndFollower(t, func(t *testing.T, g *group, member int) {
 		t.Helper()
 		c := g.tracked(member, "")
-		g.requireOneSlot(member, c, "INCR a, GET a, INCR a, GET a, INCR b", `1, "1", 2, >invalidate ["a"], "2", 1`)
+		g.requireOneSlot(member, c, "INCR a, PUBLISH c m, GET a, INCR a, GET a, INCR b", `1, 0, "1", 2, >invalidate ["a"], "2", 1`)
 		g.dial(member).do("INCR a")
 		c.awaitPush(`>invalidate ["a"]`)
 	})

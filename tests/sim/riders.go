@@ -56,7 +56,8 @@ func (q *request) NextRider() (t replica.Token, query []byte, allow *replica.All
 		r := q.riders[q.nextRider]
 		q.nextRider++
 		query = r.op.encode(0)
-		if p, ok := kv.PrepareEncoded(query); ok && p.MayRide() {
+		p, _ := kv.PrepareEncoded(query)
+		if rides, _ := p.MayRide(); rides {
 			return r, query, r.allow
 		}
 	}

@@ -28,7 +28,8 @@ type batch struct {
 	counted bool              // its further writes get the mark [kv.Command.Counted]
 	mixed   bool              // it has had requests of several kinds
 	// messages is the kind of the publications that its writes carry; 0: none.
-	messages batchKind
+	messages   batchKind
+	wideRiders int
 	batchMemory
 	bytes int // size of the commands
 	held  int // largest possible size of the replies; see maxHeld
@@ -97,6 +98,15 @@ func (b *batch) add(req *command.Request, kind batchKind) bool {
 	} else if !b.takes(req, kind, size) || b.held+held > maxHeld && !b.counted {
 		return false
 	}
+	if kind != b.kind {
+		carried, wide := b.carries(req, kind)
+		if !carried {
+			return false
+		}
+		if wide {
+			b.wideRiders++
+		}
+	}
 	req.Command.Follows = kind == writes && b.ordered && len(b.reqs) > 0
 	req.Command.OpensCount, req.Command.Counted = counts && !b.counted, counts && b.counted
 	b.reqs = append(b.reqs, request{})
@@ -114,7 +124,7 @@ func (b *batch) add(req *command.Request, kind batchKind) bool {
 	case kind < forwards && req.Encoded == nil:
 		added.Encoded = b.encode(&req.Command, size)
 	}
-	if b.ordered && b.kind == writes && added.isRead() {
+	if b.ordered && b.kind == writes && added.isRead() && req.Keyed {
 		added.guard = b.encodeGuard(req)
 	}
 	if kind != b.kind && added.isMessage() {
@@ -145,13 +155,13 @@ func (b *batch) begin(kind batchKind) {
 	}
 }
 
-// takes reports whether a request of some size may follow those of the batch, whatever its reply.
+// takes reports whether a request of some size may follow those of the batch, whatever its reply and its kind.
 func (b *batch) takes(req *command.Request, kind batchKind, size int) bool {
 	switch {
 	case len(b.reqs) >= maxBatch || b.bytes+size > maxBatchBytes || b.endsWith(&b.reqs[len(b.reqs)-1]):
 		return false
 	case kind != b.kind:
-		return b.carries(req, kind)
+		return true // see carries
 	case (b.ordered || b.counted) && req.Encoded != nil:
 		return false // its encoding lacks the mark
 	}
@@ -209,7 +219,7 @@ func (b *batch) reset() {
 	b.submitted = 0
 	b.mostBytes, b.replyBytes = 0, 0
 	b.ordered, b.counted, b.mixed = false, false, false
-	b.messages = 0
+	b.messages, b.wideRiders = 0, 0
 	b.allow.Room = nil
 	if cap(b.reqs) > keptBatch || cap(b.commands) > keptCommands || cap(b.replies) > keptReplies {
 		spareMemory.Put(new(b.batchMemory))

@@ -64,7 +64,7 @@ func (e *executor) deliver(messages []*request) {
 	runtime.Gosched()
 	receivers := make([]int64, len(messages))
 	for i, req := range messages {
-		if e.batch.listens {
+		if e.batch.listens && !e.batch.mixed { // otherwise the invalidations of later writes would precede the replies of riders
 			req.follows = push.Now()
 		}
 		args := req.Command.Args

@@ -21,19 +21,23 @@ import (
 var errRiderLost = resp.AppendError(nil, "ERR this read was not executed, but a later write of its pipeline may have been, "+
 	"so the state that it should show is gone: send the read again")
 
-// carries reports whether the batch is one of writes that takes a read or a publication.
-func (b *batch) carries(req *command.Request, kind batchKind) bool {
+// maxWideRiders bounds the riders of a batch that may need a view of all keys, which takes 256 KiB for each database.
+const maxWideRiders = 8
+
+// carries reports whether the batch is one of writes that takes a read or a publication. wide means that it counts toward maxWideRiders.
+func (b *batch) carries(req *command.Request, kind batchKind) (carried, wide bool) {
 	switch {
 	case b.kind != writes || b.session.Forwarded || b.member.Monitors.Any():
-		return false
-	case kind == publications || kind == shardPublications:
-		return !b.listens && (b.messages == 0 || b.messages == kind)
+		return false, false
+	case kind == publications || kind == shardPublications: // a subscriber gets its own message between the replies
+		return !b.session.Subscribed() && (b.messages == 0 || b.messages == kind), false
 	case kind != reads && kind != staleReads:
-		return false
+		return false, false
 	case !b.ordered && b.session.Forwards() && b.member.Router.View().Sharded():
-		return false // nothing would stop the later writes if it missed its shard
+		return false, false // nothing would stop the later writes if it missed its shard
 	}
-	return req.MayRide()
+	rides, narrow := req.MayRide()
+	return rides && (narrow || b.wideRiders < maxWideRiders), !narrow
 }
 
 // isRead reports whether a request is a query, or a trial.
@@ -103,12 +107,15 @@ func (req *request) NextRider() (t replica.Token, query []byte, allow *replica.A
 	return nil, nil, nil
 }
 
+// riderReaderBytes is the memory of a rider's long read beside its view. Only one read of a batch has buffers at a time.
+const riderReaderBytes = 512
+
 // Rode stores the result of a rider. The replica calls it.
 func (req *request) Rode(reply []byte, long replica.LongRead) {
 	b := req.batch
 	req.outcome, req.timing = replica.Done, &b.timing
 	if long != nil {
-		b.beginLongRead(req, long.(*kv.LongRead), 0)
+		b.beginLongRead(req, long.(*kv.LongRead), riderReaderBytes)
 		return
 	}
 	req.reply = reply

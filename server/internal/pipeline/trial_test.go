@@ -57,7 +57,7 @@ func TestReadingScriptsKeepTheirTrialsBehindADeclinedOne(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		l := newTrialLoop(t)
 		for range 2 {
-			l.send("EVALSHA writer 0", "KEYS k", "EVALSHA reader 0", "GET k") // KEYS ends a batch of writes
+			l.send("EVALSHA writer 0", "SCAN 0", "EVALSHA reader 0", "GET k") // SCAN ends a batch of writes
 		}
 		require.Equal(t, strings.Repeat("+OK ", 7)+"+OK", l.received())
 		require.Equal(t, []string{"writer", "writer"}, l.logged)
