@@ -37,13 +37,17 @@ func (p *pipeline) nameClient(r *replica.Replica) {
 
 // markOrder marks the later writes of a pipeline as diskvd does, which sends a command in pieces alone.
 func (p *pipeline) markOrder(r *replica.Replica) {
-	inPieces := func(q *request) bool { return r.Splits(len(q.op.encode(0)) + 1) }
-	if !machineOf(r.Machine()).store.Sharded() || r.Level() < release.OrderedPipelines || slices.ContainsFunc(p.requests, inPieces) {
+	if !machineOf(r.Machine()).store.Sharded() || r.Level() < release.OrderedPipelines || p.mayNeedPieces(r) {
 		return
 	}
 	for _, q := range p.requests[1:] {
 		q.op.follows = true
 	}
+}
+
+// mayNeedPieces reports whether a command of the pipeline goes in pieces, if it gets both marks.
+func (p *pipeline) mayNeedPieces(r *replica.Replica) bool {
+	return slices.ContainsFunc(p.requests, func(q *request) bool { return r.Splits(len(q.op.encode(0)) + 2) })
 }
 
 // checkOrder checks a marked write that a member has applied behind the earlier ones of its pipeline.

@@ -147,7 +147,7 @@ func (r *rider) place() (instant int64, ok bool) {
 
 // markCount lets the store count the replies of some pipelines, as diskvd does if they return values.
 func (w *group) markCount(p *pipeline, r *replica.Replica) {
-	if r.Level() < release.CountedReplies || len(p.requests) == 1 || w.riderDice.chance(0.5) {
+	if r.Level() < release.CountedReplies || len(p.requests) == 1 || p.mayNeedPieces(r) || w.riderDice.chance(0.5) {
 		return
 	}
 	for i, q := range p.requests {
