@@ -211,7 +211,7 @@ func (g *group) checkDocuments(c *process.Conn) error {
 		if err != nil {
 			return err
 		}
-		require.True(g.t, string(v.Elems[0].Str) == textOf(n), "the text of %s", keyOf(n))
+		require.Equal(g.t, textOf(n), string(v.Elems[0].Str), keyOf(n))
 		require.Equal(g.t, strconv.Itoa(version), string(v.Elems[1].Str), keyOf(n))
 	}
 	return nil

@@ -219,8 +219,8 @@ func TestFileThatLacksValuesTakesTheirCopies(t *testing.T) {
 		"directory": func(mem *vfs.Mem, path string) (vfs.FS, error) {
 			return mem, errors.Join(mem.Remove(path), mem.Mkdir(path))
 		},
-		"bad inode": func(mem *vfs.Mem, _ string) (vfs.FS, error) {
-			return vfs.Hook(func(*vfs.Op) error { return syscall.EIO }).FS(mem), nil
+		"bad inode": func(mem *vfs.Mem, path string) (vfs.FS, error) {
+			return vfs.Hook(func(*vfs.Op) error { return syscall.EIO }).FS(mem), vfs.WriteFile(mem, path, make([]byte, 2*len(value)))
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
