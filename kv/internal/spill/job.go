@@ -104,6 +104,9 @@ func (j *job) next() (move, []byte) {
 	if !m.item.Cold() {
 		return m, j.out.encode(m.item)
 	}
+	if len(j.result.Damaged) == maxDamaged && j.stuck[m.ref().File] && !j.goal.thaws {
+		return m, nil // a later job gets to this file, so each need not try all values of the missing ones
+	}
 	if value := j.in.get(j.files.table, m.ref(), j.moves); m.item.Name().Matches(value) {
 		return m, value
 	}

@@ -25,7 +25,7 @@ import (
 )
 
 const (
-	// Window bounds the bytes that are being read or kept for one purpose: for queries, for the log, or for peers.
+	// Window bounds the bytes that are being read or kept for one purpose: for queries, for the log, or for one peer.
 	Window = 4 << 20
 	// Portion is the part of a window that one user asks for at a time, so that a hung read leaves the rest to others.
 	Portion = Window / 8

@@ -227,6 +227,8 @@ func TestAnswersToPeers(t *testing.T) {
 		g.OnRequest(1, large)
 	}
 	require.Len(t, g.jobs, Window/Portion)
+	g.OnRequest(2, large)
+	require.Len(t, g.jobs, Window/Portion+1, "two peers that repair themselves do not wait for each other")
 }
 
 func TestWindowSlidesOverTheLog(t *testing.T) {

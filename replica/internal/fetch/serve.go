@@ -14,7 +14,7 @@ import (
 
 // serving is the part of a fetcher that answers the peers.
 type serving struct {
-	servingBytes int // being read from the state's files
+	servingBytes [paxos.MaxReplicas]int // being read from the state's files, for each peer
 
 	helpsUntil time.Duration // see HelpsPeer
 
@@ -67,7 +67,7 @@ func (s *search) Work() {
 
 // OnRequest answers the question of a peer. Without free memory for the value it stays silent, and the peer asks again.
 func (f *Fetcher) OnRequest(from paxos.ReplicaID, m paxos.ValueRequest) {
-	if f.servingBytes >= Window {
+	if f.servingBytes[from] >= Window {
 		return
 	}
 	q := question{from, cold.Name(m)}
@@ -91,7 +91,7 @@ func (f *Fetcher) HelpsPeer() bool { return f.Now < f.helpsUntil }
 // serve sends a value of the state.
 func (f *Fetcher) serve(to paxos.ReplicaID, found *cold.Fetch) {
 	l := &load{fetch: *found, asker: paxos.Only(to)}
-	f.servingBytes += Cost(found)
+	f.servingBytes[to] += Cost(found)
 	if found.Value == nil {
 		f.run(l)
 		return
@@ -102,7 +102,9 @@ func (f *Fetcher) serve(to paxos.ReplicaID, found *cold.Fetch) {
 
 func (f *Fetcher) answer(l *load) {
 	v := &l.fetch
-	f.servingBytes -= Cost(v)
+	for id := range l.asker.All() {
+		f.servingBytes[id] -= Cost(v)
+	}
 	if v.Value != nil {
 		delete(f.outages, v.Ref)
 		f.helpsUntil = f.Now + helpTime
