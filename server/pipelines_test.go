@@ -89,6 +89,9 @@ func TestInvalidationsPrecedeEarlyReplies(t *testing.T) {
 		require.Equal(t, "0", c.do("EXISTS a b"))
 		g.requireOneSlot(member, c, "INCR a, PING, MULTI, INCR b, EXEC, PING",
 			`1, >invalidate ["a"], PONG, OK, QUEUED, [1], >invalidate ["b"], PONG`)
+		require.Equal(t, "2", c.do("EXISTS a b"))
+		g.requireOneSlot(member, c, "INCR a, PING, PUBLISH c m, INCR b, PING, GET b",
+			`2, >invalidate ["a"], PONG, 0, 2, >invalidate ["b"], PONG, "2"`)
 	})
 }
 

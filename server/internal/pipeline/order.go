@@ -39,6 +39,9 @@ func (w *Replies) orderPushes(reqs []request) {
 	for i := len(reqs) - 1; i >= 0; i-- {
 		if reqs[i].follows != 0 {
 			earliest = min(earliest, reqs[i].follows)
+		}
+		// With tracking, a request without a moment has not run on the loop. The early replies before it need one all the same.
+		if reqs[i].follows != 0 || w.session.Tracker != nil {
 			reqs[i].follows = earliest
 		}
 	}
