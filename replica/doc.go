@@ -37,14 +37,13 @@
 // A member that loses its disk moves its files into quarantine, and votes again only as a new incarnation. So a loss never
 // overrules a chosen slot, but too many losses stop the group. Data that may be sound therefore goes only with the group's
 // permit. A damaged value is no lost disk, and neither are damaged files that a running member can write again.
+// If it has no sound state to write them from, it starts again, and one of these rows applies.
 //
 //	cause                              decided in       why that is safe
 //	---------------------------------  ---------------  ----------------------------------------------------------------
 //	the directory is empty             forming.go       nothing is left to give up; only a member with a leader says so
 //	IDENTITY, the log or the snapshot  package datadir  the member cannot know its votes, so it has no choice
 //	  is missing or has wrong bytes
-//	damaged files, and a state that    healing.go       a majority has the right state, and the member has nothing to
-//	  a majority contradicts                            repair its files from
 //	an old copy of the disk            peers.go, paxos  a peer or a chosen Rejoin proves that it has forgotten votes
 //	an old copy of a single node       old_copy.go      its log ends before the group grew; otherwise it keeps its files
 //	restored again after a start       forming.go       its group has run with another disk, and the backup still exists

@@ -31,7 +31,7 @@ type healing struct {
 // healRetry is the pause after a failed attempt.
 const healRetry = 2 * time.Second
 
-var errNothingToHealFrom = errors.New("the files may be damaged, and the member has dropped its state for a damaged value")
+var errNothingToHealFrom = errors.New("the files may be damaged, and the member has no sound state to repair them from")
 
 // HealTask has the content of a member's new files. The driver makes the snapshot durable first. Then it replaces the
 // whole log in one step, so that a crash never leaves a part of the records.
@@ -76,14 +76,10 @@ func (r *Replica) considerHealing() {
 	if h.task != nil || r.now.Mono < h.retryAt || !r.exec.whole() && !r.exec.abandoned || r.Saving() || r.download.Busy() {
 		return
 	}
-	if r.digests.lacksValue() {
-		// One outage may have caused both, at all members. So a new start judges the sealed files.
+	if r.digests.reload != nil {
+		// The damage may be a failed read, and one outage may hit all members. So a new start judges the sealed files.
 		r.outdated = &UnreadableError{Cause: errNothingToHealFrom}
 		r.out.Outdated = r.outdated
-		return
-	}
-	if r.digests.reload != nil {
-		r.out.Lost = "the files are damaged, and the state in memory differs from that of the majority"
 		return
 	}
 	r.download.End()

@@ -130,5 +130,6 @@ func TestWrongStateIsNoSourceForARepair(t *testing.T) {
 	m := g.followers()[0]
 	m.r.digests.reload = &reload{from: m.r.Status().Applied}
 	m.findDamage()
-	require.Contains(t, m.lost, "differs from that of the majority")
+	require.Empty(t, m.lost, "the files may be sound")
+	require.Equal(t, &UnreadableError{Cause: errNothingToHealFrom}, m.unread)
 }

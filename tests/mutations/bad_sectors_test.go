@@ -57,7 +57,7 @@ var ofBadSectors = []mutation{
 		"return core.Last() < core.LogStart() &&", "return !MUTANT && core.Last() < core.LogStart() &&",
 		"replica", "TestRestartOfAllMembersAfterAHealingNeedsNoCopy"},
 	{"a member without a state gives up files that may be sound", "replica/healing.go",
-		"if r.digests.lacksValue() {", "if r.digests.lacksValue() && !MUTANT {",
+		"r.out.Outdated = r.outdated", "r.out.Outdated = r.outdated; if MUTANT { r.out.Lost = \"damaged\" }",
 		"replica", "TestMemberWithoutAStateStartsAgainFromItsFiles"},
 	{"a stuck member lets a peer drop its state", "replica/internal/fetch/serve.go",
 		"if f.Stuck {", "if f.Stuck && !MUTANT {",
