@@ -475,7 +475,7 @@ func TestUndoReadsTheDirectoryOfAnIdleMember(t *testing.T) {
 func TestDrillUndoesTheFlushOfANearlyFullGroup(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
-		const keys, limit = 3800, 4 << 20
+		const keys, limit = 3820, 4 << 20
 		g := inproc.StartSteady(t, 3, withSecret, withForwarding, func(o *server.Options) { o.Replica.SnapshotMinBytes = 256 << 10 })
 		c, do := dialPlain(t, g.Addrs[g.Leader()], clusterPassword), loggedIn(t, g.Addrs...)
 		c.awaitLevel(release.Current)
