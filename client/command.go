@@ -107,6 +107,7 @@ var writes = map[string]bool{
 	"FT.ALIASADD": true, "FT.ALIASDEL": true, "FT.ALIASUPDATE": true, "FT.ALTER": true, "FT.CREATE": true, "FT.DEL": true, "FT.DROP": true,
 	"FT.DROPINDEX": true, "FT._ALIASADDIFNX": true, "FT._ALIASDELIFX": true, "FT._ALTERIFNX": true, "FT._CREATEIFNX": true,
 	"FT._DROPIFX": true, "FT._DROPINDEXIFX": true,
+	"DISKV.MERGE": true,
 }
 
 func (c *Command) check() error {
@@ -121,7 +122,7 @@ func (c *Command) check() error {
 		return fmt.Errorf("%s: Key is %d, but the last argument is %d", name, c.Key, len(c.Args)-1)
 	case c.Write && c.Key == 0:
 		return fmt.Errorf("%s: a write without a key cannot be executed exactly once: set Command.Key", name)
-	case c.Write && strings.HasPrefix(name, "DISKV."):
+	case c.Write && strings.HasPrefix(name, "DISKV.") && name != "DISKV.MERGE":
 		return fmt.Errorf("%s cannot be sent as a write: the client manages sessions itself", name)
 	case !c.Write && writes[name]:
 		return fmt.Errorf("%s is a write, which must not be sent as a read: it might be executed twice", name)

@@ -2,8 +2,10 @@ package kv
 
 import (
 	"bytes"
+	"fmt"
 	"time"
 
+	"diskv/internal/undomark"
 	"diskv/kv/internal/deletions"
 	"diskv/kv/internal/keyspace"
 )
@@ -28,12 +30,18 @@ func (c *culprits) count(change *keyspace.Change) {
 	c.effect.Keys += change.Loss.Keys
 	if change.Loss.Keys > 0 {
 		c.effect.Bytes += change.Loss.Bytes
+		if tree := change.Before.Piece.Tree(); tree != nil {
+			c.effect.Elements += int64(tree.Len())
+		}
 	}
 }
 
 // blame records a logged command after its commit. Keys that leave by MIGRATE or at the source of the group are no loss here.
 func (s *Store) blame(cmd *Command, spec *Spec) {
 	c, now := &s.stats.culprits, time.Duration(s.logTime)
+	if spec == transactionSpec {
+		c.followUndo(cmd.Args)
+	}
 	drops := s.indexes.DroppingSince(s.space.Slot)
 	if !drops && !c.watch.Needs(c.effect, now) || cmd.fromSource || s.replicaOf.readOnly() || cmd.Purpose == ForMigrate {
 		return
@@ -46,6 +54,25 @@ func (s *Store) blame(cmd *Command, spec *Spec) {
 	if drops {
 		c.drop = w
 		c.drop.Client = bytes.Clone(w.Client)
+	}
+}
+
+// followUndo ends the announcement of a deletion that an undo has taken back. That takes a transaction which writes
+// its own mark, so that a user without the permission for that key cannot hide a deletion.
+func (c *culprits) followUndo(args [][]byte) {
+	mark := undomark.Read(args)
+	if mark.Kind == "" {
+		return
+	}
+	c.effect.Bytes = 0 // a draft is no loss
+	if mark.Kind != undomark.Undone {
+		return
+	}
+	_, commands, _ := ReadTransaction(args)
+	if len(commands) > 0 && len(commands[0]) > 1 && string(commands[0][0]) == "SET" && bytes.Equal(commands[0][1], args[1]) {
+		c.watch.Forget(func(first deletions.Position) bool {
+			return mark.Lists(undomark.Undone, fmt.Sprint(first.Slot, ".", first.N))
+		})
 	}
 }
 

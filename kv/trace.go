@@ -54,6 +54,10 @@ type Change struct {
 	DB            int
 	Key           []byte
 	Before, After Value
+	// Deleted means that DEL, UNLINK or a flush has removed the key, which is absent afterwards.
+	Deleted bool
+	// PushedLeft and PushedRight name the ends at which a list has got elements.
+	PushedLeft, PushedRight bool
 }
 
 // IndexChange is a change of an index's definition. nil stands for an absent index.
@@ -121,11 +125,22 @@ func (e *Effect) convert(all iter.Seq[keyspace.NetChange]) iter.Seq[Change] {
 			case expired:
 				c.Before = keyspace.Item{}
 			}
-			if c.Before != c.After && !yield(Change{int(c.DB), c.Key, s.valueOf(c.Before), s.valueOf(c.After)}) {
+			if c.Before != c.After && !yield(e.change(c)) {
 				return
 			}
 		}
 	}
+}
+
+func (e *Effect) change(net keyspace.NetChange) Change {
+	c := Change{DB: int(net.DB), Key: net.Key, Before: e.store.valueOf(net.Before), After: e.store.valueOf(net.After)}
+	if e.Command != nil {
+		acts := e.store.tracer.acts[actedKey{net.DB, string(net.Key)}]
+		c.Deleted = !c.After.Exists() && (acts&keyspace.Deleted != 0 || e.net.Flushed(net.DB))
+		c.PushedLeft = acts&keyspace.PushedLeft != 0
+		c.PushedRight = acts&keyspace.PushedRight != 0
+	}
+	return c
 }
 
 // hasExpired reports whether clients no longer see an item at a log time in ms.
@@ -162,23 +177,25 @@ func (m movedShard) change(it keyspace.Item) keyspace.NetChange {
 // Trace makes the store report each further effect of its log. It is for tools, and slows down writes. It changes no reply and no digest.
 func (s *Store) Trace(report func(*Effect)) {
 	if s.tracer.store == nil {
-		s.space.Watch(oldEntries{})
+		s.space.Watch(oldEntries{&s.tracer})
+		s.space.Journal.Note = s.tracer.note
 	}
 	s.tracer = tracer{store: s, report: report, indexes: s.indexes.Present(), programs: s.programs, users: s.setup.users, settings: s.setup.settings}
 }
 
-// oldEntries is a watcher that only keeps commands from reusing the memory of replaced values.
-type oldEntries struct{}
+// oldEntries is a watcher that keeps commands from reusing the memory of replaced values.
+type oldEntries struct{ tracer *tracer }
 
 func (oldEntries) Changed(_ *keyspace.Database, _, _ keyspace.Item) {}
 func (oldEntries) Vacated()                                         {}
-func (oldEntries) RolledBack()                                      {}
+func (o oldEntries) RolledBack()                                    { o.tracer.acts = nil }
 func (oldEntries) Compares(keyspace.Type) bool                      { return true }
 
 // tracer reports the effects of a store. The zero value reports nothing.
 type tracer struct {
 	store  *Store
 	report func(*Effect)
+	acts   map[actedKey]keyspace.Act // of the present command
 
 	// The parts outside the journal, as of the last report.
 	indexes  search.Snapshot
@@ -187,10 +204,23 @@ type tracer struct {
 	settings command.Settings
 }
 
+type actedKey struct {
+	db  uint8
+	key string
+}
+
+func (t *tracer) note(db uint8, key []byte, act keyspace.Act) {
+	if t.acts == nil {
+		t.acts = map[actedKey]keyspace.Act{}
+	}
+	t.acts[actedKey{db, string(key)}] |= act
+}
+
 // command reports the changes of a command before their commit.
 func (t *tracer) command(cmd *Command, a *admission) {
 	if t.store != nil {
 		t.attribute(*cmd, a)
+		t.acts = nil
 	}
 }
 

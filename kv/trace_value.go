@@ -8,8 +8,10 @@ import (
 	"diskv/internal/seq"
 	"diskv/internal/stream"
 	"diskv/kv/internal/command"
+	"diskv/kv/internal/dated"
 	"diskv/kv/internal/draft"
 	"diskv/kv/internal/keyspace"
+	"diskv/shard"
 )
 
 // Value is one version of a key in a [Change]. It never changes, and keeps its memory or its value file alive. The zero
@@ -29,6 +31,17 @@ func (s *Store) valueOf(it keyspace.Item) Value {
 		v.files = s.space.Files()
 	}
 	return v
+}
+
+// Value returns the present version of a key for a tool that has called [Store.Trace]. The key may have expired.
+func (s *Store) Value(db int, key []byte) Value {
+	it, _ := s.space.DBs[db].Get(shard.Of(key), key)
+	return s.valueOf(it)
+}
+
+// ExpiredAt reports whether the key, or each field of a hash, has expired at a date in ms since the Unix epoch.
+func (v Value) ExpiredAt(date int64) bool {
+	return v.Exists() && hasExpired(v.item, date-v.wallOffset)
 }
 
 // Exists reports whether the key was there.
@@ -90,6 +103,10 @@ func (v *Collection) Narrow(next *Collection) (before, after *Collection) {
 	if v.kind == TypeList && next.kind == TypeList {
 		return v.withoutEqualEnds(next)
 	}
+	if v.kind == TypeHash && next.kind == TypeHash && v.entries.Form == dated.Form && next.entries.Form == dated.Form {
+		old, added := dated.Narrow(&v.entries, &next.entries)
+		return &Collection{TypeHash, old}, &Collection{TypeHash, added}
+	}
 	keyed := v.kind == TypeStream || v.entries.Form == draft.HashedForm && slices.Contains([]Type{TypeHash, TypeSet, TypeZSet}, v.kind)
 	if !keyed || v.kind != next.kind || v.entries.Form != next.entries.Form {
 		return v, next
@@ -119,42 +136,14 @@ func (v *Collection) only(entries []seq.Entry) *Collection {
 	return &Collection{v.kind, empty.Splice(0, 0, entries...)}
 }
 
-// withoutEqualEnds narrows two lists. They have no keys, so that takes a walk over their equal elements.
+// withoutEqualEnds narrows two lists. They have no keys, so it drops the nodes that they share, and then their equal ends.
 func (v *Collection) withoutEqualEnds(next *Collection) (before, after *Collection) {
-	shorter := min(v.entries.Len(), next.entries.Len())
-	head := equalRun(&v.entries, &next.entries, shorter, false)
-	tail := equalRun(&v.entries, &next.entries, shorter-head, true)
-	trim := func(entries seq.Seq) *Collection {
-		entries = entries.Splice(entries.Len()-tail, entries.Len())
-		return &Collection{TypeList, entries.Splice(0, head)}
+	old, added := seq.Apart(&v.entries, &next.entries)
+	for len(old) > 0 && len(added) > 0 && bytes.Equal(old[0].Key, added[0].Key) {
+		old, added = old[1:], added[1:]
 	}
-	return trim(v.entries), trim(next.entries)
-}
-
-// equalRun counts the equal elements at the start or the end of two lists, up to a limit.
-func equalRun(a, b *seq.Seq, limit int, fromEnd bool) (n int) {
-	const step = 256
-	read := func(dst [][]byte, list *seq.Seq, count int) [][]byte {
-		from := n
-		if fromEnd {
-			from = list.Len() - n - count
-		}
-		list.Walk(from, from+count, fromEnd, func(_ int, e seq.Entry) bool {
-			dst = append(dst, e.Key)
-			return true
-		})
-		return dst
+	for len(old) > 0 && len(added) > 0 && bytes.Equal(old[len(old)-1].Key, added[len(added)-1].Key) {
+		old, added = old[:len(old)-1], added[:len(added)-1]
 	}
-	var left, right [][]byte
-	for n < limit {
-		count := min(step, limit-n)
-		left, right = read(left[:0], a, count), read(right[:0], b, count)
-		for i := range left {
-			if !bytes.Equal(left[i], right[i]) {
-				return n + i
-			}
-		}
-		n += count
-	}
-	return n
+	return v.only(old), next.only(added)
 }

@@ -407,3 +407,10 @@ func (c *Call) Use(db *keyspace.Database) {
 		c.Budget.ForgetKeys()
 	}
 }
+
+// Note tells a history what the command does to a key of the selected database. It has no effect on a member.
+func (c *Call) Note(key []byte, act keyspace.Act) {
+	if note := c.Space.Journal.Note; note != nil {
+		note(c.DB.Number, key, act)
+	}
+}

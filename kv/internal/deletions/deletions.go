@@ -21,10 +21,10 @@ import (
 
 const (
 	// A run is large with a tenth of the keys, but needs at least fewKeys and at most manyKeys. One write is
-	// also large if its keys had manyBytes and a tenth of the data.
-	share             = 10
-	fewKeys, manyKeys = 100, 10_000
-	manyBytes         = 64 << 20
+	// also large if its keys had a tenth of the data, within fewBytes and manyBytes.
+	share               = 10
+	fewKeys, manyKeys   = 100, 10_000
+	fewBytes, manyBytes = 128 << 10, 64 << 20
 
 	// A run ends at a pause. It begins anew if it is not large after longestRun.
 	pause      = 10 * time.Second
@@ -63,10 +63,11 @@ type Write struct {
 
 // Effect is what a write has done to the keys.
 type Effect struct {
-	Keys    int64 // deleted minus created, without Flushed
-	Bytes   int64 // of the deleted keys
-	Flushed int64 // keys
-	Taken   int64 // elements that have left a queue
+	Keys     int64 // deleted minus created, without Flushed
+	Bytes    int64 // of the deleted keys
+	Elements int64 // of the deleted keys that are large
+	Flushed  int64 // keys
+	Taken    int64 // elements that have left a queue
 }
 
 // Size is the size of the data.
@@ -119,6 +120,16 @@ type run struct {
 // Found returns a copy of the recent mass deletions, the oldest first.
 func (w *Watch) Found() []Deletion { return slices.Clone(w.found) }
 
+// Forget drops the mass deletions that are undone. It knows them by their first writes.
+func (w *Watch) Forget(undone func(first Position) bool) {
+	w.found = slices.DeleteFunc(w.found, func(d Deletion) bool { return undone(d.First) })
+	for _, p := range w.programs {
+		if undone(p.run.first) {
+			p.run.keys = 0
+		}
+	}
+}
+
 // Needs reports whether [Watch.Record] needs a write with that effect at a log time. Most writes need no description.
 func (w *Watch) Needs(e Effect, now time.Duration) bool {
 	return e.Keys > 0 || e.Flushed > 0 || e.Taken > 0 || e.Keys < 0 && now-w.deletedAt <= pause
@@ -130,12 +141,12 @@ func (w *Watch) Record(write *Write, e Effect, after Size) {
 	case e.Flushed > 0:
 		w.report(Deletion{First: write.Position, Last: *write, Keys: e.Flushed + max(e.Keys, 0), OneConnection: true})
 	case e.deletesLargeKeys(after):
-		w.report(Deletion{First: write.Position, Last: *write, Keys: e.Keys, OneConnection: true})
+		w.continueRun(&w.programOf(write).run, write, e, after)
 	case e.Keys > 0:
 		p := w.programOf(write)
 		paid := p.pay(e)
 		if !paid {
-			w.continueRun(&p.run, write, e.Keys, after)
+			w.continueRun(&p.run, write, e, after)
 		}
 	default:
 		p := w.programOf(write)
@@ -145,9 +156,11 @@ func (w *Watch) Record(write *Write, e Effect, after Size) {
 	}
 }
 
-// deletesLargeKeys reports whether a write has deleted much of the data with too few keys for a run.
+// deletesLargeKeys reports whether a write has deleted much of the data, whatever the number of its keys. A worker that
+// takes the last element does not count. A client that clears a queue may also take its name from a set, as Sidekiq does.
 func (e Effect) deletesLargeKeys(after Size) bool {
-	return e.Keys > 0 && e.Keys < fewKeys && e.Taken == 0 && e.Bytes >= max(manyBytes, (after.Bytes+e.Bytes)/share)
+	byWorker := e.Taken > 0 && e.Elements < fewKeys*e.Taken
+	return e.Keys > 0 && !byWorker && e.Bytes >= min(max((after.Bytes+e.Bytes)/share, fewBytes), manyBytes)
 }
 
 // pay adds the credit of a write that has deleted keys, and spends credit on them. It returns false if there is too little.
@@ -164,8 +177,8 @@ func (p *program) pay(e Effect) (paid bool) {
 }
 
 // continueRun adds an unpaid deletion to a run or begins a new one, and reports the run if it is large.
-func (w *Watch) continueRun(r *run, write *Write, keys int64, after Size) {
-	now := write.Time
+func (w *Watch) continueRun(r *run, write *Write, e Effect, after Size) {
+	now, keys := write.Time, e.Keys
 	madeUp := r.keys <= 0 || w.lost <= r.lostBefore
 	slow := now-r.endedAt > pause || r.reported == 0 && now-r.begunAt > longestRun
 	if madeUp || slow {
@@ -177,7 +190,8 @@ func (w *Watch) continueRun(r *run, write *Write, keys int64, after Size) {
 	w.lost += keys
 	w.deletedAt = now
 	loss := min(r.keys, w.lost-r.lostBefore)
-	if loss > r.reported && loss >= min(max(r.keysBefore/share, fewKeys), manyKeys) {
+	grown := loss > r.reported && (r.reported > 0 || loss >= min(max(r.keysBefore/share, fewKeys), manyKeys))
+	if grown || e.deletesLargeKeys(after) {
 		r.reported = loss
 		w.report(Deletion{First: r.first, Last: *write, Keys: r.keys, OneConnection: !r.manyConnections})
 	}

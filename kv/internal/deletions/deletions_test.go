@@ -49,11 +49,16 @@ func TestThresholdFollowsTheData(t *testing.T) {
 }
 
 func TestOneLargeKeyCounts(t *testing.T) {
-	g := withKeys(1e7)
-	g.write("a", Effect{Keys: 1, Bytes: 90e6})
-	require.Empty(t, g.counts())
-	g.write("a", Effect{Keys: 1, Bytes: 100e6})
-	require.Equal(t, []int64{1}, g.counts())
+	for keys, threshold := range map[int64]int64{2000: fewBytes, 1e5: 1e6, 1e7: manyBytes} {
+		below, at := withKeys(keys), withKeys(keys)
+		below.write("a", Effect{Keys: 1, Bytes: threshold - 1})
+		below.write("worker", Effect{Keys: 1, Bytes: threshold, Elements: 1, Taken: 2})
+		require.Empty(t, below.counts())
+		at.write("a", Effect{Keys: 1, Bytes: threshold, Elements: 5000, Taken: 1})
+		require.Equal(t, []int64{1}, at.counts())
+		at.Forget(func(first Position) bool { return first.Slot == at.slot })
+		require.Empty(t, at.counts())
+	}
 }
 
 func TestSlowDeletionsAreNone(t *testing.T) {

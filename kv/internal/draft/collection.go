@@ -152,6 +152,26 @@ func (v *Collection) Splice(from, to int, add ...seq.Entry) {
 	v.Changed = true
 }
 
+// adoptionEdits is the work of [Collection.Adopt] in edits: it cuts both trees twice, and joins three parts.
+const adoptionEdits = 6
+
+// Adopt inserts a range of another draft's entries at an index. The drafts then share nodes, so the work does not depend
+// on the number of entries.
+func (v *Collection) Adopt(at int, other *Collection, from, to int) {
+	if from == to {
+		return
+	}
+	v.C.Spend(adoptionEdits * max(v.editWork(), other.editWork()))
+	v.C.Budget.Hold(adoptionEdits * work.LeafBytes)
+	v.C.ShareTrees()
+	part := other.Entries.Splice(to, other.Len())
+	part = part.Splice(0, from)
+	head, tail := v.Entries.Splice(at, v.Len()), v.Entries.Splice(0, at)
+	head = head.Join(&part)
+	v.Entries = head.Join(&tail)
+	v.Changed = true
+}
+
 // Byte is [seq.Editor.Byte]. The caller spends the work, and counts the memory for a copy of the entry.
 func (v *Collection) Byte(index, offset int) *byte {
 	v.Changed = true

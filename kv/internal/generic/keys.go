@@ -9,6 +9,7 @@ import (
 	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/kv/internal/command"
+	"diskv/kv/internal/keyspace"
 )
 
 // Commands are the commands on keys of any type.
@@ -89,6 +90,10 @@ var keyCommands = command.Group("generic", []command.Entry{
 		Run: del, Echo: command.AsGiven,
 		Syntax: "@key...", Tips: "request_policy:multi_shard response_policy:agg_sum",
 		Since: "4.0.0", Complexity: "O(N) where N is the number of keys that will be removed.", Summary: "Delete a key"},
+	{Name: "diskv.merge", Arity: -3, Flags: command.Write | command.Pops, Keys: command.Keys{First: 1, Last: 2, Step: 1, Use: "RW insert, RW access delete"},
+		Run: merge, Level: release.Merges,
+		Syntax: "@key @source [LEFT|RIGHT] [LEN:#length]",
+		Since:  "0.6.0", Complexity: "O(log(N)) for a list, and for each run of a stream's entries", Summary: "Move the elements of a list or a stream into another one"},
 	{Name: "diskv.range", Arity: -3, Flags: command.ReadOnly | command.Ranges, Keys: command.Keys{First: 1, Last: 2, Step: 1, Use: "RO access"},
 		Run: rangeKeys, Reply: command.ManyValues,
 		Syntax: "@start @end [LIMIT:#count] [REV]",
@@ -115,6 +120,7 @@ func del(c *command.Call) {
 	for i, key := range c.Args[1:] {
 		c.Ahead(1+i, 1)
 		if c.Del(key) {
+			c.Note(key, keyspace.Deleted)
 			n++
 		}
 	}

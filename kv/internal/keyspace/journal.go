@@ -43,6 +43,9 @@ type Journal struct {
 	ExpiredFields int // of hashes, which the changes have removed or replaced
 	Taken         int // about the elements that have left lists, sets, sorted sets and streams; see package deletions
 
+	// Note is nil unless a history follows the commands.
+	Note func(db uint8, key []byte, act Act)
+
 	floor, indexed int
 	index          map[uint64]int32
 	records, added int

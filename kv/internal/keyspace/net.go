@@ -159,3 +159,23 @@ func (c *content) keys(yield func([]byte) bool) {
 		}
 	}
 }
+
+// Act is something that a command does to a key, and that its values before and after do not tell.
+type Act uint8
+
+// The acts.
+const (
+	Deleted Act = 1 << iota // by DEL or UNLINK
+	PushedLeft
+	PushedRight
+)
+
+// Flushed reports whether the command has flushed the keys that a database had before it.
+func (n *Net) Flushed(number uint8) bool {
+	for _, other := range n.numbers {
+		if n.space.DBs[other].content == n.start[number] {
+			return false
+		}
+	}
+	return true
+}

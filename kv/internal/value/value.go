@@ -17,6 +17,7 @@ import (
 	"diskv/internal/release"
 	"diskv/internal/seq"
 	"diskv/kv/internal/command"
+	"diskv/kv/internal/draft"
 	"diskv/kv/internal/effect"
 	"diskv/kv/internal/keyspace"
 )
@@ -117,4 +118,13 @@ func AllCompact(entries seq.Seq, n int, limit int64, fits func(seq.Entry) bool) 
 		}
 	}
 	return true
+}
+
+// Merger is a [Type] for which DISKV.MERGE works.
+type Merger interface {
+	// Length returns the number of elements.
+	Length(*draft.Collection) int
+	// Merge adds the elements of from to those of to, and saves to. left names the end, if the type has ends. If elements
+	// are left for another call, it returns their number, and from has only these.
+	Merge(to, from *draft.Collection, left bool) (rest int)
 }

@@ -45,6 +45,7 @@ var chapters = []struct {
 	{"payloads", recordPayloads},
 	{"module-stream", recordModuleStream},
 	{"pipelines", recordPipelines},
+	{"merges", recordMerges},
 	{"low-disk", recordLowDisk},
 	{"full-queues", recordFullQueues},
 	{"habits", recordHabits},

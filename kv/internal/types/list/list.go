@@ -122,6 +122,13 @@ func (l *list) push(tail bool, elements ...[]byte) (event string) {
 	return event
 }
 
+func pushAt(tail bool) keyspace.Act {
+	if tail {
+		return keyspace.PushedRight
+	}
+	return keyspace.PushedLeft
+}
+
 // end returns the range of n elements at an end.
 func (l *list) end(tail bool, n int) (from, to int) {
 	if tail {
@@ -177,6 +184,7 @@ func pushList(tail, create bool) func(*command.Call) {
 		l := open(c, c.Args[1])
 		if create || l.Existed {
 			l.InPlace()
+			c.Note(l.Key, pushAt(tail))
 			l.Save(l.push(tail, c.Args[2:]...))
 		}
 		c.Number(l.Len())
@@ -265,6 +273,7 @@ func moveElement(c *command.Call, fromTail, toTail bool) {
 	default:
 		to := open(c, c.Args[2])
 		to.InPlace()
+		c.Note(to.Key, pushAt(toTail))
 		to.Save(to.push(toTail, element))
 		from.Save(popped)
 	}
