@@ -22,7 +22,7 @@ func TestStatusAnnouncesAMassDeletionAlsoAfterAFailover(t *testing.T) {
 		c := openClient(t, g)
 		require.NoError(t, c.Put(t.Context(), "k", []byte("v")))
 		repeatable(t, g.Addrs[g.Leader()], "FLUSHALL")
-		const announced = `user default at \S+ deleted 1 key of group 1 with FLUSHALL on .* can be undone until .* undo --from diskv://\S+ --slot \d+\.\d+\n`
+		const announced = `user default at \S+ deleted 1 key of group 1 with FLUSHALL on .* can be undone until .* undo --from diskv://\S+ --kind deletion --slot \d+\.\d+\n`
 		require.Zero(t, retried(t, "next: "+announced, do, "status").status, "an upgrade may go on")
 
 		g.AwaitEven()
@@ -63,5 +63,6 @@ func TestAnnouncedCommandUndoesOnlyTheMassDeletion(t *testing.T) {
 		require.Zero(t, undone.status, undone.stdout+undone.stderr)
 		require.EqualValues(t, 300, repeatable(t, g.Addrs[0], "DBSIZE").Int)
 		require.Equal(t, "innocent 121", string(repeatable(t, g.Addrs[0], "GET 300").Str))
+		require.Eventually(t, func() bool { return !strings.Contains(do("status").stdout, "deleted 180 keys") }, patience, 100*time.Millisecond, "the announcement ends")
 	})
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -31,7 +32,7 @@ type undoRun struct {
 	from      string
 	access    history.Access
 	selection history.Flags
-	overwrite bool
+	how       undo.Options // without the selection and the callbacks
 	yes       bool
 	listed    int      // most findings of a kind to show
 	repeated  []string // the given flags that the exact command needs too
@@ -45,11 +46,13 @@ type undoRun struct {
 // undone is the JSON output of undo. Without --yes, the report tells what an undo would do.
 type undone struct {
 	undo.Report
-	Applied     bool          `json:"applied"`
-	Command     string        `json:"command"`
-	Writes      int           `json:"writes"`
-	FirstWrites []*undo.Write `json:"first_writes"`
-	Findings    []keyFinding  `json:"findings"`
+	Applied     bool           `json:"applied"`
+	Command     string         `json:"command"`
+	Writes      int            `json:"writes"`
+	Commands    map[string]int `json:"commands"`
+	Discarded   int64          `json:"discarded"` // later writes
+	FirstWrites []*undo.Write  `json:"first_writes"`
+	Findings    []keyFinding   `json:"findings"`
 }
 
 func (a *app) undoCommand() *cobra.Command {
@@ -63,15 +66,21 @@ function libraries return too. Select the writes with --slot, or with --since an
 them. LOCATION is the archive, the directory of a member, or diskv://HOST:PORT for a running member.
 
 Without --yes, undo only prints its plan. A key that a client has changed since is a conflict: it is listed and
-left alone, and the exit status is 7. After a break, run the command that the plan has printed. It skips the keys
+left alone, and the exit status is 7. So are the other keys of its command, transaction or script, unless that only
+removes. --merge returns the lost elements to a collection that is a conflict, such as a busy queue. --into restores
+the former values under other names. After a break, run the command that the plan has printed. It skips the keys
 that are done.
 
 The user needs INFO, @transaction and the right to write the keys. Large collections are built under diskv-import:*.`,
 		Example: `  diskvctl undo --from /var/backups/diskv/archive --slot 18.1
-  diskvctl undo --from diskv://10.0.0.1:7379 --since '10m ago' --by cron --prefix user: --yes`,
+  diskvctl undo --from diskv://10.0.0.1:7379 --since '10m ago' --by cron --prefix user: --yes
+  diskvctl undo --from archive --since 10m --kind deletion --key queue:default --merge`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if !cmd.Flags().Changed("timeout") {
 				a.timeout = max(a.timeout, undoTimeout)
+			}
+			if err := r.checkFlags(cmd.Flags()); err != nil {
+				return err
 			}
 			r.repeated = repeatedFlags(cmd.Flags(), selecting)
 			return r.run(cmd.Context())
@@ -81,10 +90,30 @@ The user needs INFO, @transaction and the right to write the keys. Large collect
 	f.StringVar(&r.from, "from", "", "`location` of the log")
 	f.AddFlagSet(selecting)
 	r.access.AddFlags(f)
-	f.BoolVar(&r.overwrite, "overwrite", false, "take the former value also of a key that a client has changed since")
+	f.BoolVar(&r.how.Merge, "merge", false, "return the lost elements to a collection that a client has changed since")
+	f.StringVar(&r.how.End, "end", "", "for --merge: the `end` at which consumers take from a list, left or right (default: opposite to the later pushes)")
+	f.StringVar(&r.how.Into, "into", "", "restore the former values under names with this `prefix`, and touch no existing key")
+	f.BoolVar(&r.how.Partial, "partial", false, "also undo the keys that a conflict on another key of their write holds back")
+	f.BoolVar(&r.how.Overwrite, "overwrite", false, "take the former value also of a key that a client has changed since, and pass a gap in the log")
+	f.BoolVar(&r.how.Force, "force", false, "let a full cache evict other keys; with --merge, accept that old and new jobs share ids")
 	f.BoolVar(&r.yes, "yes", false, "carry the plan out")
 	f.IntVar(&r.listed, "list", 100, "most conflicts and expired keys to print; all are counted")
 	return memguard.Protect(cmd)
+}
+
+// checkFlags refuses flags that contradict each other.
+func (r *undoRun) checkFlags(given *pflag.FlagSet) error {
+	switch how := &r.how; {
+	case given.Changed("into") && how.Into == "":
+		return cli.Usage("--into is empty: give it a prefix, such as restored:")
+	case how.Into != "" && (how.Merge || how.Overwrite || how.Partial):
+		return cli.Usage("--into touches no existing key: leave out --merge, --overwrite and --partial")
+	case how.Merge && how.Overwrite:
+		return cli.Usage("--merge keeps later writes, and --overwrite discards them: run the undo with --merge first")
+	case given.Changed("end") && (!how.Merge || how.End != undo.Left && how.End != undo.Right):
+		return cli.Usage("--end %q: must be left or right, and needs --merge", how.End)
+	}
+	return nil
 }
 
 // repeatedFlags returns the given flags as words for a shell, except those that select writes, and --yes.
@@ -111,7 +140,7 @@ func (r *undoRun) run(ctx context.Context) error {
 		return err
 	case r.from == "":
 		return cli.Usage("--from is missing: name the archive, the directory of a member, or diskv://HOST:PORT")
-	case selection.Slot.Slot == 0 && selection.First.Slot == 0 && selection.Since.IsZero():
+	case !selection.HasStart():
 		return cli.Usage("select the writes with --slot or --since; diskvlog history lists them")
 	case r.listed < 0:
 		return cli.Usage("--list %d: must not be negative", r.listed)
@@ -141,12 +170,22 @@ func (r *undoRun) undo(ctx context.Context, source *history.Source, selection *h
 		defer r.mu.Unlock()
 		draw(done, total)
 	}
-	u, err := undo.Select(ctx, r.client, source, undo.Options{Selection: selection, Overwrite: r.overwrite, Timeout: r.timeout, Found: r.found, Progress: progress})
+	o := r.how
+	o.Selection = selection
+	o.Timeout = r.timeout
+	o.Found = r.found
+	o.Progress = progress
+	if strings.HasPrefix(r.from, history.MemberScheme) {
+		o.OpenMember = func(ctx context.Context, addr string) (*history.Source, error) {
+			return history.Open(ctx, history.MemberScheme+addr, r.access)
+		}
+	}
+	u, err := undo.Select(ctx, r.client, source, o)
 	r.removeBar()
 	if err != nil {
 		return err
 	}
-	if err := r.plan(u); err != nil {
+	if err := r.plan(ctx, u); err != nil {
 		return fmt.Errorf("%w; nothing has changed", err)
 	}
 	if !r.yes {
@@ -155,15 +194,16 @@ func (r *undoRun) undo(ctx context.Context, source *history.Source, selection *h
 	draw, r.removeBar = r.WriteProgress("key")
 	r.out.Applied = true
 	r.out.Report, err = u.Apply(ctx)
+	r.out.Discarded = u.Discarded()
 	r.removeBar()
-	if written := r.out.Restored + r.out.Deleted; err != nil {
+	if written := r.out.Restored + r.out.Merged + r.out.Deleted; err != nil {
 		return fmt.Errorf("%w (%s written so far; to continue, run %s)", err, cli.Count(int(written), "key"), r.out.Command)
 	}
 	return r.conclude()
 }
 
 // plan prints the selected writes and what becomes of their keys.
-func (r *undoRun) plan(u *undo.Undo) (err error) {
+func (r *undoRun) plan(ctx context.Context, u *undo.Undo) (err error) {
 	o := &r.out
 	o.Findings = []keyFinding{}
 	o.Writes, o.FirstWrites = u.Writes()
@@ -174,23 +214,24 @@ func (r *undoRun) plan(u *undo.Undo) (err error) {
 	if more := o.Writes - len(o.FirstWrites); more > 0 {
 		r.say("and %s", cli.Count(more, "more write"))
 	}
-	o.Report, err = u.Plan()
+	o.Commands = u.Commands()
+	if o.Writes > 1 {
+		r.say("selected: %s", o.commandCounts())
+	}
+	o.Report, err = u.Plan(ctx)
+	o.Discarded = u.Discarded()
 	if err != nil {
 		return err
 	}
 	steps := u.Steps(shownSteps + 1)
 	for _, s := range steps[:min(len(steps), shownSteps)] {
-		action := "restore"
-		if s.Deletes {
-			action = "delete"
-		}
-		r.say("  %v", findingOf(s.DB, s.Key, action))
+		r.say("  %v", findingOf(s.DB, s.Key, s.Action))
 	}
 	if len(steps) > shownSteps {
 		r.say("  ...")
 	}
 	if r.yes {
-		r.say("plan: %s; the exact command is: %s", o.actions("restore", "delete"), o.Command)
+		r.say("plan: %s; the exact command is: %s", o.actions(toDo), o.Command)
 	}
 	if r.yes && r.JSON { // a killed undo prints no result
 		_, _ = fmt.Fprintf(cli.TextOnly(r.Err), "the exact command is: %s\n", o.Command)
@@ -232,27 +273,48 @@ func (r *undoRun) conclude() error {
 			r.say("and %s, which a larger --list shows", cli.Count(unlisted, "more finding"))
 		}
 		if o.Applied {
-			r.say("%s", o.actions("restored", "deleted")+o.exceptions())
+			r.say("%s", o.actions(didDo)+o.exceptions())
 			return
 		}
-		r.say("would %s", o.actions("restore", "delete")+o.exceptions())
+		r.say("would %s", o.actions(toDo)+o.exceptions())
 		r.say("nothing has changed; to do it, run: %s", o.Command)
 	})
-	if err == nil && o.Conflicts+o.Refused+o.Evicted > 0 {
+	if err == nil && (o.Conflicts+o.Refused > 0 || o.Evicted > 0 && !r.how.Force) {
 		err = cli.ExitError{Status: exitDifferent}
 	}
 	return err
 }
 
-// actions describes the writes of the report with two verbs.
-func (o *undone) actions(restore, remove string) string {
-	text := restore + " " + cli.Count(int(o.Restored), "key")
+// commandCounts lists the selected writes by command, the most frequent first.
+func (o *undone) commandCounts() string {
+	names := slices.Sorted(maps.Keys(o.Commands))
+	slices.SortStableFunc(names, func(a, b string) int { return o.Commands[b] - o.Commands[a] })
+	for i, name := range names {
+		names[i] = fmt.Sprint(o.Commands[name], " ", name)
+	}
+	return strings.Join(names, ", ")
+}
+
+// tense has the verbs for a plan or a result.
+type tense struct{ restore, merge, remove, discard string }
+
+var toDo, didDo = tense{"restore", "merge", "delete", "discard"}, tense{"restored", "merged", "deleted", "discarded"}
+
+// actions describes the writes of the report.
+func (o *undone) actions(t tense) string {
+	text := t.restore + " " + cli.Count(int(o.Restored), "key")
 	if o.Libraries > 0 {
 		text += " and " + libraries(int(o.Libraries))
 	}
 	text += andIndexes(int(o.Indexes))
+	if o.Merged > 0 {
+		text += fmt.Sprintf(", and %s %s into %s", t.merge, cli.Count(int(o.Elements), "element"), cli.Count(int(o.Merged), "key"))
+	}
 	if o.Deleted > 0 {
-		text += fmt.Sprintf(", and %s %s", remove, cli.Count(int(o.Deleted), "key"))
+		text += fmt.Sprintf(", and %s %s", t.remove, cli.Count(int(o.Deleted), "key"))
+	}
+	if o.Discarded > 0 {
+		text += fmt.Sprintf(", and %s %s", t.discard, cli.Count(int(o.Discarded), "later write"))
 	}
 	return text
 }
@@ -267,7 +329,7 @@ func (o *undone) exceptions() (text string) {
 	add(o.Done, "key", " already done")
 	add(o.Expired, "key", " expired")
 	add(o.Refused, "item", " refused")
-	add(o.Conflicts, "conflict", " left alone (--overwrite takes the former value)")
+	add(o.Conflicts, "conflict", " left alone")
 	add(o.Evicted, "key", " evicted meanwhile, so raise the memory limit")
 	return text
 }

@@ -265,7 +265,7 @@ func TestUndoLeavesConflictsAndSkipsWhatItHasDone(t *testing.T) {
 		s.send("SET written new", "SET recreated new", "DEL recreated")
 		got := s.undo(selection, "--yes", "--list", "1")
 		require.Equal(t, exitDifferent, got.status, got.stderr)
-		require.Regexp(t, `conflict: db 0 key "\w+": changed since, in \d+\.1 by default.* \(SET \w+ new\)\n`, got.stdout)
+		require.Regexp(t, `conflict: db 0 key "\w+": changed since, in \d+\.1 by default.* \(SET \w+ new\); --into PREFIX restores .*\n`, got.stdout)
 		require.Contains(t, got.stdout, "and 1 more finding, which a larger --list shows\nrestored 1 key; 2 conflicts left alone")
 		s.expect("old new ", "MGET", "calm", "written", "recreated")
 
@@ -444,7 +444,7 @@ func TestUndoContinuesAfterAnInterrupt(t *testing.T) {
 			Selection: &history.Selection{First: history.Position{Slot: first}}, Timeout: patience, Progress: func(_, _ int64) { interrupt() },
 		})
 		require.NoError(t, err)
-		_, err = u.Plan()
+		_, err = u.Plan(ctx)
 		require.NoError(t, err)
 		part, err := u.Apply(ctx)
 		require.ErrorContains(t, err, context.Canceled.Error())

@@ -35,9 +35,9 @@ func TestUndoKnowsExpiryAndEviction(t *testing.T) {
 		s.send("CONFIG SET maxmemory-policy volatile-random", "CONFIG SET maxmemory 1")
 		require.Eventually(t, func() bool { return s.do("EXISTS", "evicted") == "0" }, patience, 10*time.Millisecond)
 		s.send("CONFIG SET maxmemory 0")
-		got := s.undone(undo.Report{Restored: 3, Expired: 2}, selection)
-		require.Len(t, got.Findings, 2)
-		require.Contains(t, got.Findings[0].String(), "its former deadline has passed")
+		got := s.undone(undo.Report{Restored: 2, Deleted: 1, Expired: 2}, selection)
+		require.Len(t, got.Findings, 3)
+		require.Contains(t, fmt.Sprint(got.Findings), "its former deadline has passed")
 		require.Equal(t, map[string]keyState{"0 shortened": s.stateOf("shortened"), "0 evicted": s.stateOf("shortened")}, s.state(1))
 		s.expect("old", "GET", "evicted")
 		s.expect("-1", "TTL", "evicted")
@@ -69,7 +69,10 @@ func TestUndoWaitsForTheArchive(t *testing.T) {
 		s.send("SET a unseen")
 		succeeds(t, at(t, s.Addrs...)("option", "set", "archive", location))
 		fails(t, cli.ExitFailure, "which may hide a later write", s.undo(selection, "--yes"))
-		s.expect("unseen", "GET", "a")
+		s.undone(undo.Report{Restored: 1}, selection, "--into", "was:")
+		s.expect("unseen old", "MGET", "a", "was:a")
+		s.undone(undo.Report{Restored: 1}, selection, "--overwrite")
+		s.expect("old", "GET", "a")
 	})
 }
 
@@ -216,8 +219,21 @@ func TestUndoReturnsToTheStateBeforeRandomWrites(t *testing.T) {
 				db, key, _ := strings.Cut(later, " ")
 				s.send("SELECT "+db, "SET "+key+" later")
 				want[later] = s.stateOf(key)
-				got := s.undo(selection, "--yes")
+				live := s.state(databases)
+				got := s.undo(selection, "--yes", "--json", "--list", "9999")
 				require.Contains(t, []int{cli.ExitOK, exitDifferent}, got.status, got.stderr)
+				for _, f := range parse[undone](t, got).Findings { // a key that is held back stays as it is
+					var db int
+					var key string
+					if _, err := fmt.Sscanf(f.String(), "db %d key %q", &db, &key); err != nil || f.Kind != string(undo.Conflict) {
+						continue
+					}
+					name := fmt.Sprint(db, " ", key)
+					delete(want, name)
+					if kept, exists := live[name]; exists {
+						want[name] = kept
+					}
+				}
 				state := s.state(databases)
 				now := time.Now().UnixMilli()
 				require.Equal(t, withoutExpired(want, now), withoutExpired(state, now), "seed %d, round %d\n%s", n, round, got.stdout)

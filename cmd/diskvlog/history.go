@@ -21,6 +21,7 @@ type historyFlags struct {
 	access    history.Access
 	login     login
 	limits    changeLimits
+	last      int
 }
 
 func (a *app) history() *cobra.Command {
@@ -36,25 +37,33 @@ LOCATION is an archive, the data directory of a member, or diskv://HOST:PORT for
 a running member. The last needs a login with the permissions of diskvctl backup.
 
 The replay begins at the last snapshot before --since or --slot, so these save time.
+--last reads the newest part of the log first, and stops when it has enough.
 
 --json prints one object for each change, with whole values:
 
   slot, write, time, group, cluster   18, "18.2", the time of the slot, and its group
   user, client, command               the writer and its command, shortened and without passwords
   cause                               client, expiry, eviction, index drop, shard move, or source
+  undo                                for a write of diskvctl undo: its kind, and the writes that it takes back
   db, key                             bytes that are not UTF-8 appear everywhere as {"base64": ...}
   before, after                       null, a string, or {"type": "hash", "elements": [["tea", "1"]]}
                                       with the elements that the other version lacks
   before_expires_ms, after_expires_ms the deadlines in Unix time, if any`,
 		Example: `  diskvlog history /var/backups/diskv/archive --key user:3
   diskvlog history diskv://10.0.0.1:7379 --prefix cart: --since 10m --by deploy`,
-		RunE: func(cmd *cobra.Command, args []string) error { return a.showHistory(cmd.Context(), args[0], &h) },
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if cmd.Flags().Changed("last") && h.last < 1 {
+				return cli.Usage("--last %d: must be at least 1", h.last)
+			}
+			return a.showHistory(cmd.Context(), args[0], &h)
+		},
 	}
 	f := cmd.Flags()
 	f.SortFlags = false
 	h.selection.Add(f)
 	f.IntVar(&h.limits.bytes, "value-bytes", 60, "truncate each value to this many bytes; -1 shows all")
 	f.IntVar(&h.limits.elements, "elements", 10, "show this many removed and added elements of a collection; -1 shows all")
+	f.IntVar(&h.last, "last", 0, "show only this `number` of the newest writes")
 	h.access.AddFlags(f)
 	h.login.addFlags(f)
 	return cmd
@@ -75,11 +84,6 @@ func (a *app) showHistory(ctx context.Context, location string, h *historyFlags)
 	} else if err := h.login.checkUnused(); err != nil {
 		return err
 	}
-	draw, remove := a.Progress()
-	defer remove()
-	if _, terminal := cli.TerminalWidth(a.Out); !terminal { // the bar would mix with the lines
-		h.access.Progress = draw
-	}
 	h.access.Unconfirmed = true
 	source, err := history.Open(ctx, location, h.access)
 	if err != nil {
@@ -96,14 +100,34 @@ func (a *app) showHistory(ctx context.Context, location string, h *historyFlags)
 	if _, err := io.WriteString(cli.TextOnly(notes), describeReach(source, groups, sel)); err != nil {
 		return err
 	}
-	p := &changePrinter{selection: sel, limits: h.limits, json: a.JSON, labels: groupLabels(source.Groups), hidesMoves: len(groups) > 1}
-	out := bufio.NewWriter(a.Out)
+	p := &changePrinter{selection: sel, limits: h.limits, last: h.last, json: a.JSON, labels: groupLabels(source.Groups), hidesMoves: len(groups) > 1}
+	remove := func() {}
+	defer func() { remove() }()
+	p.begin = func(g *history.Group) {
+		remove()
+		g.Replayed, remove = a.TimedProgress("slot")
+	}
+	out := bufio.NewWriter(belowBar{a.Out, func() { remove() }})
 	err = p.printGroups(ctx, out, groups, h.access.Scratch)
 	if err == nil && p.writes == 0 && !a.JSON {
 		_, err = out.WriteString("no change matches in these slots\n")
 	}
 	return cmp.Or(err, out.Flush())
 }
+
+// belowBar is an output that removes the progress bar before it writes, so that the two do not mix on a terminal.
+type belowBar struct {
+	io.Writer
+	remove func()
+}
+
+func (w belowBar) Write(text []byte) (int, error) {
+	w.remove()
+	return w.Writer.Write(text)
+}
+
+// archiveLag bounds the slots that a group may have beyond the end of its location.
+const archiveLag = 1_000_000
 
 // selectGroups returns the groups of a location that a selection concerns.
 func selectGroups(source *history.Source, sel *history.Selection) ([]*history.Group, error) {
@@ -122,7 +146,11 @@ func selectGroups(source *history.Source, sel *history.Selection) ([]*history.Gr
 	if !slices.ContainsFunc(groups, func(g *history.Group) bool { return len(g.Spans) > 0 }) {
 		return nil, fmt.Errorf("%s has no snapshot that its log continues: run diskvlog info on it", source.Location)
 	}
-	return groups, nil
+	var last uint64
+	for _, g := range groups {
+		last = max(last, g.Last().Slot)
+	}
+	return groups, sel.CheckSlots(last, archiveLag)
 }
 
 // groupLabels returns the words that tell the writes of several groups apart, also those from before and after a restore.
@@ -161,12 +189,15 @@ func describeReach(source *history.Source, groups []*history.Group, sel *history
 		}
 		if len(g.Spans) == 0 {
 			fmt.Fprintf(&b, "%s: no history, because it has no snapshot yet\n", g.Location)
-		} else if hasStart := sel.Slot.Slot != 0 || sel.First.Slot != 0 || !sel.Since.IsZero(); hasStart && !g.Covers(sel) {
+		} else if sel.HasStart() && !g.Covers(sel) {
 			b.WriteString("note: the selection begins before that, or in a gap, so some changes may be missing\n")
 		}
 		for _, note := range g.Notes {
 			fmt.Fprintf(&b, "note: %s\n", note)
 		}
+	}
+	if hint := sel.PatternHint(); hint != "" {
+		fmt.Fprintf(&b, "note: %s\n", hint)
 	}
 	if !source.Archive {
 		b.WriteString("note: a member keeps only its recent log; for a week of history, use an archive: diskvctl option set archive LOCATION\n")

@@ -15,7 +15,9 @@ import (
 
 	"diskv/cmd/internal/history"
 	"diskv/datadir/inspect"
+	"diskv/internal/anysort"
 	"diskv/internal/cli"
+	"diskv/internal/undomark"
 	"diskv/kv"
 )
 
@@ -26,6 +28,8 @@ type changeLimits struct{ bytes, elements int }
 type changePrinter struct {
 	selection  *history.Selection
 	limits     changeLimits
+	last       int                  // the most writes to print; 0: all
+	begin      func(*history.Group) // precedes the replay of each group
 	json       bool
 	labels     map[*history.Group]string
 	hidesMoves bool // with the giver and the taker in view, a shard move changes nothing
@@ -38,6 +42,9 @@ type emitter func(at time.Time, text []byte) error
 // printGroups replays one group after the other, so that only one state is in memory. It orders their writes by time.
 func (p *changePrinter) printGroups(ctx context.Context, out io.Writer, groups []*history.Group, scratch string) error {
 	out = cli.TextOnly(out)
+	if p.last > 0 {
+		return p.printLast(ctx, out, groups)
+	}
 	if len(groups) == 1 {
 		return p.printGroup(ctx, groups[0], func(_ time.Time, text []byte) error {
 			_, err := out.Write(text)
@@ -60,17 +67,65 @@ func (p *changePrinter) printGroups(ctx context.Context, out io.Writer, groups [
 }
 
 func (p *changePrinter) printGroup(ctx context.Context, g *history.Group, emit emitter) error {
-	return g.Replay(ctx, p.selection, func(w *history.Write) error {
-		switch {
-		case p.selection.EndsBefore(w):
-			return history.Stop
-		case !p.selection.HasWrite(w), p.hidesMoves && w.Cause == history.ShardMove:
-			return nil
-		case p.json:
-			return p.printJSON(w, emit)
+	p.begin(g)
+	return g.Replay(ctx, p.selection, func(w *history.Write) error { return p.printWrite(w, emit) })
+}
+
+func (p *changePrinter) printWrite(w *history.Write, emit emitter) error {
+	switch {
+	case p.selection.EndsBefore(w):
+		return history.Stop
+	case !p.selection.HasWrite(w), p.hidesMoves && w.Cause == history.ShardMove:
+		return nil
+	case p.json:
+		return p.printJSON(w, emit)
+	}
+	return p.printText(w, emit)
+}
+
+// printedWrite is the output for one write.
+type printedWrite struct {
+	at   time.Time
+	text []byte
+}
+
+// printLast prints the newest writes of all groups, in their order.
+func (p *changePrinter) printLast(ctx context.Context, out io.Writer, groups []*history.Group) error {
+	newest := func(writes []printedWrite) []printedWrite { return writes[max(len(writes)-p.last, 0):] }
+	var all []printedWrite
+	for _, g := range groups {
+		var part, later []printedWrite
+		visit := func(w *history.Write) error {
+			var text []byte
+			err := p.printWrite(w, func(_ time.Time, more []byte) error {
+				text = append(text, more...)
+				return nil
+			})
+			if text != nil {
+				part = newest(append(part, printedWrite{w.Time, text}))
+			}
+			return err
 		}
-		return p.printText(w, emit)
-	})
+		enough := func() bool {
+			later = newest(append(part, later...))
+			part = nil
+			return len(later) == p.last
+		}
+		p.begin(g)
+		if err := g.ReplayBackward(ctx, p.selection, visit, enough); err != nil {
+			return err
+		}
+		all = append(all, later...)
+	}
+	if len(groups) > 1 {
+		anysort.Stable(all, func(a, b printedWrite) int { return a.at.Compare(b.at) })
+	}
+	for _, w := range newest(all) {
+		if _, err := out.Write(w.text); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (p *changePrinter) printText(w *history.Write, emit emitter) error {
@@ -104,6 +159,9 @@ func (p *changePrinter) heading(w *history.Write) string {
 		words = append(words, history.Quote([]byte(w.User)))
 	}
 	words = append(words, w.Client.String(), w.Command())
+	if label := undoLabel(w); label != "" {
+		words = append(words, "("+label+")")
+	}
 	if w.Cause == history.Upstream {
 		words = append(words, "(from the source)")
 	}
@@ -116,8 +174,59 @@ func (p *changePrinter) heading(w *history.Write) string {
 	return strings.Join(slices.DeleteFunc(words, func(word string) bool { return word == "" }), "  ") + "\n"
 }
 
+// undoLabel describes a write of an undo, and is empty for other writes.
+func undoLabel(w *history.Write) string {
+	const shown = 3
+	mark := w.Mark()
+	if mark.Kind == "" {
+		return ""
+	}
+	label := "undo of " + history.Quote([]byte(strings.Join(mark.Writes[:min(len(mark.Writes), shown)], ",")))
+	if len(mark.Writes) > shown {
+		label += fmt.Sprintf(" and %d more", len(mark.Writes)-shown)
+	}
+	if mark.Kind != undomark.Restore {
+		label += " with --" + string(mark.Kind)
+	}
+	return label
+}
+
+// changedPart returns two versions of a long text from shortly before their first difference on, if the limit would hide that.
+func (p *changePrinter) changedPart(before, after []byte) (_, _ []byte) {
+	same := 0
+	for same < min(len(before), len(after)) && before[same] == after[same] {
+		same++
+	}
+	limit := p.limits.bytes
+	if limit < 0 || max(len(before), len(after)) <= limit || same <= limit/2 || bytes.Equal(before, after) {
+		return before, after
+	}
+	from := same - limit/3
+	for from > 0 && !utf8.RuneStart(before[from-1]) {
+		from--
+	}
+	from = max(from-1, 0)
+	return append([]byte("..."), before[from:]...), append([]byte("..."), after[from:]...)
+}
+
+// focus moves the changed parts of a string, and of the first elements that were replaced, within the limit of bytes.
+func (p *changePrinter) focus(d *history.Difference) {
+	d.Before.String, d.After.String = p.changedPart(d.Before.String, d.After.String)
+	if !d.Edited {
+		return
+	}
+	removed, added := slices.Collect(d.Before.Elements), slices.Collect(d.After.Elements)
+	for i := range min(len(removed), len(added)) {
+		for j := range min(len(removed[i]), len(added[i])) {
+			removed[i][j], added[i][j] = p.changedPart(removed[i][j], added[i][j])
+		}
+	}
+	d.Before.Elements, d.After.Elements = slices.Values(removed), slices.Values(added)
+}
+
 // describe returns the lines of a key.
 func (p *changePrinter) describe(c history.Change, d *history.Difference) string {
+	p.focus(d)
 	var b strings.Builder
 	b.WriteString("    " + history.Quote(c.Key))
 	if c.DB != 0 {
@@ -162,9 +271,9 @@ func (p *changePrinter) listElements(b *strings.Builder, sign string, elements i
 	}
 }
 
-// describeRest returns the lines of the changes that concern no key, unless the selection names keys.
+// describeRest returns the lines of the changes that concern no key, unless the selection names keys or kinds.
 func (p *changePrinter) describeRest(w *history.Write) string {
-	if len(p.selection.Keys)+len(p.selection.Prefixes) > 0 {
+	if len(p.selection.Keys)+len(p.selection.Prefixes)+len(p.selection.Kinds) > 0 {
 		return ""
 	}
 	var b strings.Builder
@@ -208,6 +317,7 @@ type changeJSON struct {
 	Client       string `json:"client"`
 	Command      string `json:"command"`
 	Cause        string `json:"cause"`
+	Undo         string `json:"undo,omitempty"`
 	Before       any    `json:"before"`
 	After        any    `json:"after"`
 	BeforeExpiry int64  `json:"before_expires_ms,omitempty"`
@@ -234,7 +344,7 @@ func (p *changePrinter) printJSON(w *history.Write, emit emitter) error {
 		if out == nil {
 			out = &changeJSON{
 				Slot: w.Slot, Write: w.String(), Time: w.Time.Format(history.TimeLayout), Group: w.Group.ID, Cluster: w.Group.Cluster.String(),
-				User: w.User, Client: w.Client.String(), Command: w.Command(), Cause: w.CauseName(), Unconfirmed: w.Unconfirmed,
+				User: w.User, Client: w.Client.String(), Command: w.Command(), Cause: w.CauseName(), Undo: undoLabel(w), Unconfirmed: w.Unconfirmed,
 			}
 		}
 		out.DB, out.Key = c.DB, bytesJSON(c.Key)

@@ -131,9 +131,9 @@ func TestDumpAdmitsThatAScriptMayHideAFlush(t *testing.T) {
 
 func TestHistoryRefusesBadInput(t *testing.T) {
 	for _, tt := range []struct{ args, want string }{
-		{"d --slot 1.0", "both count from 1"},
+		{"d --slot 1.0", "count from 1"},
 		{"d --slot x", "SLOT or SLOT.N"},
-		{"d --since yesterday", "an age such as 10m"},
+		{"d --since lately", "an age such as 10m"},
 		{"d --since 5.2 --until 5.1", "is before --since"},
 		{"d --since 1m --until 1h", "is before --since"},
 		{"d --db 64", "from 0 to 63"},
@@ -328,5 +328,25 @@ func TestHistoryFollowsAKeyAcrossGroups(t *testing.T) {
 		require.Contains(t, historyText(t, second.Options[0].Dir, "--key", "k"), "(shard move)\n    k: \"a\" -> (absent)\n")
 		require.Contains(t, call("", "history", location, "--slot", "3").stderr, "add --group with one of [1 2]")
 		require.Contains(t, call("", "history", masters.Options[0].Dir).stderr, "hold no keys")
+	})
+}
+
+func TestHistoryShowsTheLastWritesAndWhatHasChanged(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := inproc.Start(t, 1, keepsItsLog)
+		dir, c, long := g.Options[0].Dir, dialed(t, g.Addrs[0]), strings.Repeat("x", 200)
+		send(t, c, "SET k 1", "FLUSHALL", "SET k "+long+"old", "SAVE", "SET k "+long+"new", "DISKV.EXEC diskv-import:{1}:undo:7.1 0 2 DEL k")
+		all := historyText(t, dir, "--key", "k")
+		require.Regexp(t, `"\.\.\.x+old" -> "\.\.\.x+new"`, all)
+		require.Contains(t, all, "(undo of 7.1)")
+		lines := strings.SplitAfter(all, "\n")
+		for _, n := range []int{1, 3, 99} {
+			require.Equal(t, strings.Join(lines[max(len(lines)-1-2*n, 0):], ""), historyText(t, dir, "--key", "k", "--last", fmt.Sprint(n)))
+		}
+		require.Equal(t, 2, strings.Count(historyText(t, dir, "--kind", "deletion"), "-> (absent)"))
+
+		send(t, c, "HSET h a 1 b 2 c 3", "HEXPIRE h 9000 FIELDS 2 a b", "HSET h b 4")
+		require.Contains(t, historyText(t, dir, "--last", "1"), "      - b 2 until #\n      + b 4\n")
 	})
 }

@@ -33,10 +33,23 @@ func (p *Program) WriteProgress(noun string) (draw func(done, total int64), remo
 }
 
 func (p *Program) progress(verb string, amount func(int64) string) (draw func(done, total int64), remove func()) {
-	b := &bar{out: p.Err, verb: verb, amount: amount, begun: time.Now()}
+	return p.show(&bar{verb: verb, amount: amount})
+}
+
+// TimedProgress is CountProgress with the remaining time, for work that has one total and begins now.
+func (p *Program) TimedProgress(noun string) (draw func(done, total int64), remove func()) {
+	return p.show(&bar{verb: "read", amount: func(n int64) string { return Count(int(n), noun) }, timed: true})
+}
+
+func (p *Program) show(b *bar) (draw func(done, total int64), remove func()) {
+	b.out = p.Err
+	b.begun = time.Now()
 	width, ok := TerminalWidth(p.Err)
 	if !ok {
 		return b.line, func() {}
+	}
+	if b.timed {
+		width -= len(", about 10h10m10s left")
 	}
 	b.width = min(max(width-32, 10), 60)
 	return b.draw, b.remove
@@ -47,6 +60,7 @@ type bar struct {
 	verb   string
 	amount func(int64) string
 	width  int
+	timed  bool // it shows the remaining time
 	begun  time.Time
 	drawn  time.Time
 }
@@ -63,7 +77,10 @@ func (b *bar) draw(done, total int64) {
 	}
 	done = min(done, total)
 	full := int(int64(b.width) * done / total)
-	_, _ = fmt.Fprintf(b.out, "\r[%s%s] %3d%% of %s", strings.Repeat("#", full), strings.Repeat(".", b.width-full), 100*done/total, b.amount(total))
+	_, _ = fmt.Fprintf(b.out, "\r[%s%s] %3d%% of %s%s", strings.Repeat("#", full), strings.Repeat(".", b.width-full), 100*done/total, b.amount(total), b.remaining(done, total))
+	if b.timed {
+		_, _ = fmt.Fprint(b.out, "\x1b[K")
+	}
 }
 
 func (b *bar) line(done, total int64) {
@@ -75,7 +92,16 @@ func (b *bar) line(done, total int64) {
 		_, _ = fmt.Fprintf(b.out, "%s %s\n", b.verb, b.amount(done))
 		return
 	}
-	_, _ = fmt.Fprintf(b.out, "%s %d%% of %s\n", b.verb, 100*min(done, total)/total, b.amount(total))
+	_, _ = fmt.Fprintf(b.out, "%s %d%% of %s%s\n", b.verb, 100*min(done, total)/total, b.amount(total), b.remaining(done, total))
+}
+
+// remaining estimates the time that is left, if the bar shows that.
+func (b *bar) remaining(done, total int64) string {
+	if !b.timed || done <= 0 || done >= total {
+		return ""
+	}
+	left := time.Duration(float64(time.Since(b.begun)) * float64(total-done) / float64(done))
+	return fmt.Sprintf(", about %v left", left.Round(time.Second))
 }
 
 func (b *bar) remove() {

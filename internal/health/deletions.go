@@ -126,14 +126,14 @@ func (d *Deletion) describe(group string) string {
 	return fmt.Sprintf("%s deleted %s of %s%s on %s", who, keys, group, how, d.Time.UTC().Format("2006-01-02 at 15:04:05 UTC"))
 }
 
-// remedy returns the next step, and the command that undoes the deletion. It prefers the member's files to the archive, which
-// may have begun later, and may be out of the observer's reach.
+// remedy returns the next step, and the command that undoes the deletion. If the member's files have all of it, it
+// prefers them to the archive, which may have begun later, and may be out of the observer's reach.
 func (w witness) remedy() (next, command string) {
 	const plan = " This shows the plan, and --yes applies it:"
 	facts := w.member.Facts
 	archived := w.Time.Add(facts.Options.Retention())
 	switch {
-	case w.KeptFrom != "":
+	case w.KeptFrom == w.First || w.KeptFrom != "" && !facts.Archive.Enabled:
 		next = "If that was a mistake, it can be undone until " + date(w.KeptUntil)
 		if w.KeptFrom != w.First {
 			next += ", except for its first keys"
@@ -161,6 +161,7 @@ func (w witness) undo(location, from string) string {
 	if w.Group != 0 {
 		words = append(words, "--group", fmt.Sprint(w.Group))
 	}
+	words = append(words, "--kind", w.kind())
 	if from == w.Last {
 		words = append(words, "--slot", from)
 	} else {
@@ -171,6 +172,15 @@ func (w witness) undo(location, from string) string {
 		words[i] = printableWord(word)
 	}
 	return strings.Join(words, " ")
+}
+
+// kind returns the value of --kind, which keeps the other writes of the client out of the undo.
+func (d *Deletion) kind() string {
+	deleting := []string{"", "DEL", "UNLINK", "FLUSHALL", "FLUSHDB", "EXEC", "EVAL", "EVALSHA", "FCALL"}
+	if slices.Contains(deleting, d.Command) {
+		return "deletion"
+	}
+	return "removal" // such as GETDEL, or an EXPIRE in the past
 }
 
 // printableWord quotes a word for a shell. The name of a user may have control characters, which no terminal must get.
@@ -192,9 +202,7 @@ func (d *Deletion) clientFlag() []string {
 		return nil
 	case d.OneConnection && (d.Client[port:] != ":0" || d.ClientName == ""): // all clients of a Unix socket have one address
 		return []string{"--client", d.Client}
-	case d.ClientName != "":
-		return []string{"--client", d.ClientName}
 	default:
-		return []string{"--client", strings.Trim(d.Client[:port], "[]")}
+		return []string{"--client", strings.Trim(d.Client[:port], "[]") + "/" + d.ClientName}
 	}
 }

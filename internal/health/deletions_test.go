@@ -28,21 +28,23 @@ func TestMassDeletionIsAnnouncedWithItsUndo(t *testing.T) {
 	require.Less(t, found[0].Severity, Fault, "an upgrade may go on")
 	require.Equal(t, "user ops at [::1]:5123 (cleanup) deleted 5000 keys of the group with DEL on 1970-01-01 at 00:01:00 UTC. "+
 		"If that was a mistake, it can be undone until 1970-01-01 at 01:05 UTC. This shows the plan, and --yes applies it: "+
-		"diskvctl --addr a:1 undo --from diskv://a:1 --slot 7.2", found[0].String())
+		"diskvctl --addr a:1 undo --from diskv://a:1 --kind deletion --slot 7.2", found[0].String())
 
 	for info, want := range map[string]string{
 		flushed + kept:              "a client deleted 5000 keys of the group on 1970",
-		flushed + kept + ",group=2": "--from diskv://a:1 --group 2 --slot 7.2",
-		flushed + kept + " option_backup_public_key:age1a": "--from diskv://a:1 --private-key FILE --slot 7.2",
+		flushed + kept + ",group=2": "--from diskv://a:1 --group 2 --kind deletion --slot 7.2",
+		flushed + kept + " option_backup_public_key:age1a": "--from diskv://a:1 --private-key FILE --kind deletion --slot 7.2",
 		flushed + kept + archived:                          "allows all of it until 1970-01-08 at 00:01 UTC",
-		flushed + archived:                                 "--from ARCHIVE --slot",
-		flushed + archived + culprit:                       "until 1970-01-08 at 00:01 UTC. This shows the plan, and --yes applies it: diskvctl --addr a:1 undo --from s3://b --slot",
+		flushed + archived:                                 "--from ARCHIVE --kind deletion --slot",
+		flushed + archived + culprit:                       "until 1970-01-08 at 00:01 UTC. This shows the plan, and --yes applies it: diskvctl --addr a:1 undo --from s3://b --kind deletion --slot",
 		flushed:                                            "restore a backup",
-		looped + kept:                                      "--since 7.2 --until 90.1 --by USER",
-		looped + kept + culprit:                            "--since 7.2 --until 90.1 --by ops --client ::1",
-		looped + kept + ",one_connection=1" + culprit:      "--by ops --client '[::1]:5123'",
-		looped + kept + culprit + " mass_deletion0_client_name:$(x)": "--by ops --client '$(x)'",
-		looped + ",kept_from=9.1,kept_until=3900":                    "except for its first keys. This shows the plan, and --yes applies it: diskvctl --addr a:1 undo --from diskv://a:1 --since 9.1",
+		looped + ",kept_from=9.1,kept_until=3900" + archived + culprit: "--from s3://b --kind deletion --since 7.2",
+		looped + kept + " mass_deletion0_command:GETDEL":               "--kind removal",
+		looped + kept:           "--since 7.2 --until 90.1 --by USER",
+		looped + kept + culprit: "--since 7.2 --until 90.1 --by ops --client ::1/",
+		looped + kept + ",one_connection=1" + culprit:                "--by ops --client '[::1]:5123'",
+		looped + kept + culprit + " mass_deletion0_client_name:$(x)": "--by ops --client '::1/$(x)'",
+		looped + ",kept_from=9.1,kept_until=3900":                    "except for its first keys. This shows the plan, and --yes applies it: diskvctl --addr a:1 undo --from diskv://a:1 --kind deletion --since 9.1",
 	} {
 		require.Contains(t, judged(withAddresses(serving(info)))[0].String(), want, info)
 	}
@@ -57,7 +59,7 @@ func TestMassDeletionComesFromTheMemberThatKnowsMost(t *testing.T) {
 	} {
 		found := judged(withAddresses(serving(infos...)))
 		require.Len(t, found, 1)
-		require.Contains(t, found[0].Command, "diskv://"+source+" --since 7.2 --until 90.1")
+		require.Contains(t, found[0].Command, "diskv://"+source+" --kind deletion --since 7.2 --until 90.1")
 	}
 	found := Deletions(serving(looped + " mass_deletion1:keys=1,time=60,first=95.1,last=95.1"))
 	require.Len(t, found, 2)

@@ -12,7 +12,10 @@ import (
 )
 
 // Difference has the loaded values of a change.
-type Difference struct{ Before, After Side }
+type Difference struct {
+	Before, After Side
+	Edited        bool // both are collections of one type
+}
 
 // Side is one version of a key.
 type Side struct {
@@ -34,6 +37,7 @@ func Compare(c Change) (d Difference, _ error) {
 	}
 	edited := before.Collection != nil && after.Collection != nil && before.Type == after.Type
 	if edited {
+		d.Edited = true
 		before.Collection, after.Collection = before.Collection.Narrow(after.Collection)
 	}
 	d.Before = Side{before.Value, elementsOf(&before, c.Before.WallOffset())}

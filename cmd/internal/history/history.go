@@ -17,6 +17,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -115,6 +116,8 @@ type Group struct {
 	Spans []Span
 	// Notes are remarks for the operator, such as damage that limits the spans.
 	Notes []string
+	// Replayed receives the slots that a replay has read, and the most that it will read. It may be nil.
+	Replayed func(done, total int64)
 
 	bases []Point // of the snapshots, ascending; the zero Point is the empty state
 	load  func(ctx context.Context, base Point) (replay, error)
@@ -186,7 +189,7 @@ func (g *Group) begin(ctx context.Context, sel *Selection, span Span) (r *Reader
 // Replay visits all writes from the start of a selection to the end of the location, and some earlier ones. It passes over
 // gaps. visit may return [Stop].
 func (g *Group) Replay(ctx context.Context, sel *Selection, visit func(*Write) error) error {
-	var read uint64
+	var first, read uint64
 	for _, span := range g.Spans[max(g.firstSpan(sel), 0):] {
 		if span.To.Slot <= read || span.To.Slot < span.From.Slot {
 			continue
@@ -195,11 +198,71 @@ func (g *Group) Replay(ctx context.Context, sel *Selection, visit func(*Write) e
 		if err != nil {
 			return err
 		}
+		if read == 0 {
+			first = r.Last().Slot
+		}
+		r.Step = func() error {
+			g.report(r.Last().Slot-first, max(g.endOf(sel), first)-first)
+			return nil
+		}
 		err = r.Read(ctx, visit)
 		read = r.Last().Slot
 		expected := errors.Is(err, ErrGap) && read >= span.To.Slot
 		if err != nil && !expected || r.stopped() {
 			return err
+		}
+	}
+	return nil
+}
+
+func (g *Group) report(done, total uint64) {
+	if g.Replayed != nil {
+		g.Replayed(int64(done), int64(total))
+	}
+}
+
+// endOf returns a slot by which a selection has ended.
+func (g *Group) endOf(sel *Selection) uint64 {
+	end := g.Last().Slot
+	if last := sel.LastSlot(); last != 0 {
+		end = min(end, last)
+	}
+	for _, base := range g.bases {
+		if !sel.Until.IsZero() && base.Time.After(sel.Until) {
+			return min(end, base.Slot)
+		}
+	}
+	return end
+}
+
+// ReplayBackward visits the same writes as [Group.Replay], in parts that each begin at a snapshot, the newest part first.
+// Within a part the writes have their order. It ends when enough, which follows each part, returns true.
+func (g *Group) ReplayBackward(ctx context.Context, sel *Selection, visit func(*Write) error, enough func() bool) error {
+	end, unread := g.endOf(sel), uint64(math.MaxUint64)
+	for _, base := range slices.Backward(g.bases) {
+		i := slices.IndexFunc(g.Spans, func(s Span) bool { return s.From.Slot <= base.Slot+1 && base.Slot < s.To.Slot })
+		if i < 0 || base.Slot >= min(end, unread) {
+			continue
+		}
+		r, err := g.begin(ctx, &Selection{First: Position{Slot: base.Slot + 1}}, g.Spans[i])
+		if err != nil {
+			return err
+		}
+		first := r.Last().Slot
+		r.Step = func() error {
+			if r.Last().Slot >= unread {
+				return Stop
+			}
+			g.report(end-min(end, unread)+r.Last().Slot-first, end+1-min(end, max(g.Spans[0].From.Slot, sel.firstSlot())))
+			return nil
+		}
+		err = r.Read(ctx, visit)
+		if expected := errors.Is(err, ErrGap) && r.Last().Slot >= g.Spans[i].To.Slot; err != nil && !expected {
+			return err
+		}
+		unread = first
+		if enough() || sel.startsAfter(g, base) {
+			break
 		}
 	}
 	return nil

@@ -16,6 +16,9 @@ var Stop = errors.New("stop the replay") //nolint:errname,revive,staticcheck // 
 type Reader struct {
 	group *Group
 	state replay
+	// Step is called between the slots that Read applies. It may be nil, and may return [Stop].
+	Step func() error
+
 	entry entry
 	visit func(*Write) error
 	err   error // the first one of visit
@@ -43,12 +46,25 @@ func (r *Reader) Read(ctx context.Context, visit func(*Write) error) error {
 	r.visit = visit
 	err := r.state.advance(ctx, func(e entry) error {
 		r.entry = e
+		if r.Step != nil && r.err == nil {
+			r.err = r.Step()
+		}
 		return cmp.Or(r.err, context.Cause(ctx))
 	})
 	if r.stopped() {
 		return nil
 	}
 	return cmp.Or(r.err, err)
+}
+
+// AfterGap returns a reader for the next span, or nil if the location has none.
+func (r *Reader) AfterGap(ctx context.Context) (*Reader, error) {
+	for _, span := range r.group.Spans {
+		if span.From.Slot > r.Last().Slot+1 {
+			return r.group.begin(ctx, new(Selection), span)
+		}
+	}
+	return nil, nil
 }
 
 // take passes an effect on.

@@ -3,7 +3,6 @@ package history
 import (
 	"bytes"
 	"cmp"
-	"errors"
 	"fmt"
 	"net"
 	"regexp"
@@ -13,11 +12,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/spf13/pflag"
-
 	"diskv/internal/cli"
-	"diskv/internal/input"
-	"diskv/kv"
 )
 
 // TimeLayout formats a date in UTC, as flags take it.
@@ -26,20 +21,95 @@ const TimeLayout = "2006-01-02T15:04:05.000Z"
 // Selection selects writes, and keys within them. A zero field selects all. Bounds are inclusive, and N 0
 // in a position stands for its whole slot.
 type Selection struct {
-	Slot, First, Last Position
-	Since, Until      time.Time
-	Group             uint64 // whose slots the positions name
-	By                []string
-	Clients           []string // addresses, hosts or names
-	Keys, Prefixes    []string
-	DBs               []int
+	Slots          []Position
+	First, Last    Position
+	Since, Until   time.Time
+	Group          uint64 // whose slots the positions name
+	By             []string
+	Clients        []string // addresses, hosts, names, or HOST/NAME
+	Keys, Prefixes []string
+	DBs            []int
+	Kinds          []Kind
+}
+
+// Kind is a way in which a key or its elements go away.
+type Kind string
+
+// The kinds.
+const (
+	KindDeletion Kind = "deletion" // DEL, UNLINK, a flush, or FT.DROPINDEX DD
+	KindRemoval  Kind = "removal"  // any write of a client after which the key is absent
+	KindExpiry   Kind = "expiry"
+	KindEviction Kind = "eviction"
+)
+
+// HasKind reports whether a change of a write has one of the selected kinds.
+func (s *Selection) HasKind(w *Write, c *Change) bool {
+	return len(s.Kinds) == 0 || slices.ContainsFunc(s.Kinds, func(k Kind) bool { return k.matches(w, c) })
+}
+
+func (k Kind) matches(w *Write, c *Change) bool {
+	switch w.Cause {
+	case Expiry:
+		return k == KindExpiry
+	case Eviction:
+		return k == KindEviction
+	case ShardMove:
+		return false
+	case ByClient, IndexDrop, Upstream:
+	}
+	deleted := c.Deleted || w.Cause == IndexDrop || len(w.Indexes) > 0
+	return !c.After.Exists() && (k == KindRemoval || k == KindDeletion && deleted)
+}
+
+// HasDeletions reports whether the selection includes deletions.
+func (s *Selection) HasDeletions() bool {
+	return len(s.Kinds) == 0 || slices.Contains(s.Kinds, KindDeletion) || slices.Contains(s.Kinds, KindRemoval)
+}
+
+// HasStart reports whether the selection has a lower bound.
+func (s *Selection) HasStart() bool { return s.firstSlot() != 0 || !s.Since.IsZero() }
+
+// firstSlot returns the lowest slot that can be selected, or 0 without such a bound.
+func (s *Selection) firstSlot() uint64 {
+	if len(s.Slots) == 0 {
+		return s.First.Slot
+	}
+	return max(slices.MinFunc(s.Slots, Position.Compare).Slot, s.First.Slot)
+}
+
+// LastSlot returns a slot after which nothing is selected, or 0 without such a bound.
+func (s *Selection) LastSlot() uint64 {
+	if len(s.Slots) == 0 {
+		return s.Last.Slot
+	}
+	return slices.MaxFunc(s.Slots, Position.Compare).Slot
+}
+
+// CheckSlots refuses a number that is more than a margin beyond the last slot of a log. It is mostly a Unix time.
+func (s *Selection) CheckSlots(last, margin uint64) error {
+	if n := max(s.LastSlot(), s.Last.Slot, max(s.First.Slot, 1)-1); n > last+margin {
+		n = max(n, s.First.Slot)
+		return cli.Usage("%d is no slot of this log, which ends at slot %d: for a Unix time, write @%d", n, last, n)
+	}
+	return nil
+}
+
+// PatternHint returns a remark on a prefix that looks like a pattern of KEYS, or "".
+func (s *Selection) PatternHint() string {
+	for _, prefix := range s.Prefixes {
+		if i := strings.IndexAny(prefix, "*?["); i >= 0 {
+			return fmt.Sprintf("--prefix %s is no pattern, so %c matches only itself", ShellWord(prefix), prefix[i])
+		}
+	}
+	return ""
 }
 
 // HasWrite reports whether a write is selected, whatever its cause and its keys. The steps of an index drop go with their command.
 func (s *Selection) HasWrite(w *Write) bool {
 	switch {
 	case s.Group != 0 && s.Group != w.Group.ID,
-		s.Slot.Slot != 0 && s.Slot.order(w.Origin) != 0,
+		len(s.Slots) > 0 && !slices.ContainsFunc(s.Slots, func(p Position) bool { return p.order(w.Origin) == 0 }),
 		s.First.Slot != 0 && s.First.order(w.Origin) > 0,
 		s.Last.Slot != 0 && s.Last.order(w.Origin) < 0,
 		w.sent.Before(s.Since),
@@ -53,7 +123,7 @@ func (s *Selection) HasWrite(w *Write) bool {
 
 // EndsBefore reports whether a write and all later ones of its group are too late for the selection.
 func (s *Selection) EndsBefore(w *Write) bool {
-	late := s.Slot.Slot != 0 && s.Slot.Slot < w.Slot || s.Last.Slot != 0 && s.Last.Slot < w.Slot || !s.Until.IsZero() && w.Time.After(s.Until)
+	late := s.LastSlot() != 0 && s.LastSlot() < w.Slot || !s.Until.IsZero() && w.Time.After(s.Until)
 	return late && w.Cause != IndexDrop && !w.stepping
 }
 
@@ -67,7 +137,7 @@ func (p Position) order(write Position) int {
 
 func (c Client) matches(text string) bool {
 	host, _, _ := net.SplitHostPort(c.Addr)
-	return text != "" && (text == c.Addr || text == host || text == c.Name)
+	return text != "" && (text == c.Addr || text == host || text == c.Name || text == host+"/"+c.Name)
 }
 
 // HasKey reports whether a key is selected.
@@ -80,12 +150,12 @@ func (s *Selection) HasKey(db int, key []byte) bool {
 }
 
 // HasSlots reports whether the selection names slots, which belong to one group.
-func (s *Selection) HasSlots() bool { return s.Slot.Slot != 0 || s.First.Slot != 0 || s.Last.Slot != 0 }
+func (s *Selection) HasSlots() bool { return len(s.Slots) > 0 || s.First.Slot != 0 || s.Last.Slot != 0 }
 
 // startsAfter reports whether no write up to a point of a group is selected, because it is too early.
 func (s *Selection) startsAfter(g *Group, p Point) bool {
 	ownSlots := s.Group == 0 || s.Group == g.ID
-	return ownSlots && max(s.Slot.Slot, s.First.Slot) > p.Slot || !s.Since.IsZero() && p.Time.Before(s.Since)
+	return ownSlots && s.firstSlot() > p.Slot || !s.Since.IsZero() && p.Time.Before(s.Since)
 }
 
 // Args returns the flags that select the same, with absolute times, and quoted for a shell.
@@ -105,7 +175,9 @@ func (s *Selection) Args() (args []string) {
 	if s.Group != 0 {
 		add("group", strconv.FormatUint(s.Group, 10))
 	}
-	addBound("slot", s.Slot, time.Time{})
+	for _, p := range s.Slots {
+		add("slot", p.flagValue())
+	}
 	addBound("since", s.First, s.Since)
 	addBound("until", s.Last, s.Until)
 	add("by", s.By...)
@@ -114,6 +186,9 @@ func (s *Selection) Args() (args []string) {
 	add("prefix", s.Prefixes...)
 	for _, db := range s.DBs {
 		add("db", strconv.Itoa(db))
+	}
+	for _, kind := range s.Kinds {
+		add("kind", string(kind))
 	}
 	return args
 }
@@ -137,82 +212,4 @@ func ShellWord(text string) string {
 		}
 	}
 	return string(quoted) + "'"
-}
-
-// Flags has the flags of a selection.
-type Flags struct {
-	slot, since, until string
-	dbs                []string
-	rest               Selection
-}
-
-// Add adds the flags to a command.
-func (f *Flags) Add(set *pflag.FlagSet) {
-	set.StringArrayVar(&f.rest.Keys, "key", nil, "only this `key` (repeatable)")
-	set.StringArrayVar(&f.rest.Prefixes, "prefix", nil, "only keys with this `prefix` (repeatable)")
-	set.StringArrayVar(&f.dbs, "db", nil, "only the database with this `number` (repeatable)")
-	set.StringVar(&f.slot, "slot", "", "only this `write`: SLOT.N, or a whole SLOT")
-	set.StringVar(&f.since, "since", "", "only writes from this `moment` on: a time, an age such as 10m, or SLOT[.N]")
-	set.StringVar(&f.until, "until", "", "only writes up to this `moment`")
-	set.Uint64Var(&f.rest.Group, "group", 0, "only the group with this `id`, in a sharded cluster")
-	set.StringArrayVar(&f.rest.By, "by", nil, "only writes of this `user` (repeatable)")
-	set.StringArrayVar(&f.rest.Clients, "client", nil, "only writes of the client with this `name`, address or host (repeatable)")
-}
-
-// Selection checks the flags, and returns their selection.
-func (f *Flags) Selection() (*Selection, error) {
-	s := f.rest
-	var ok bool
-	s.Slot, ok = parsePosition(f.slot)
-	if f.slot != "" && !ok {
-		return nil, cli.Usage("--slot %q: must be SLOT or SLOT.N, such as 1234.2; both count from 1", f.slot)
-	}
-	var err error
-	s.First, s.Since, err = parseBound("since", f.since)
-	if err != nil {
-		return nil, err
-	}
-	s.Last, s.Until, err = parseBound("until", f.until)
-	if err != nil {
-		return nil, err
-	}
-	if s.Last.Slot != 0 && s.Last.order(s.First) < 0 || !s.Until.IsZero() && s.Until.Before(s.Since) {
-		return nil, cli.Usage("--until %s is before --since %s", f.until, f.since)
-	}
-	for _, text := range f.dbs {
-		db, err := strconv.Atoi(text)
-		if err != nil || db < 0 || db >= kv.MaxDatabases {
-			return nil, cli.Usage("--db %q: must be a number from 0 to %d", text, kv.MaxDatabases-1)
-		}
-		s.DBs = append(s.DBs, db)
-	}
-	return &s, nil
-}
-
-var positionSyntax = regexp.MustCompile(`^\d+(\.\d+)?$`)
-
-func parsePosition(text string) (p Position, ok bool) {
-	slot, n, hasN := strings.Cut(text, ".")
-	var errSlot, errN error
-	p.Slot, errSlot = strconv.ParseUint(slot, 10, 64)
-	if hasN {
-		p.N, errN = strconv.Atoi(n)
-	}
-	return p, errSlot == nil && errN == nil && p.Slot > 0 && (!hasN || p.N > 0)
-}
-
-// parseBound reads a position or a time. Both are zero for an empty text.
-func parseBound(flag, text string) (Position, time.Time, error) {
-	if positionSyntax.MatchString(text) {
-		p, ok := parsePosition(text)
-		if !ok {
-			return p, time.Time{}, cli.Usage("--%s %s: slots and their writes count from 1", flag, text)
-		}
-		return p, time.Time{}, nil
-	}
-	t, err := cli.Time(flag, text)
-	if errors.Is(err, input.ErrNoTime) {
-		err = cli.Usage("--%s %q: must be a time such as 2006-01-02T15:04:05Z, an age such as 10m, or SLOT[.N]", flag, text)
-	}
-	return Position{}, t.Truncate(time.Millisecond), err
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"diskv/datadir/inspect"
+	"diskv/internal/undomark"
 	"diskv/kv"
 )
 
@@ -137,8 +138,27 @@ func (w *Write) Command() string {
 // Changes yields the change of each key. Its memory does not depend on the number of keys in a flush.
 func (w *Write) Changes() iter.Seq[Change] { return w.effect.Changes() }
 
-// Selected yields the changes of the keys that a selection has.
+// Mark returns the mark of a write of an undo, and zero for other writes.
+func (w *Write) Mark() undomark.Mark {
+	if w.Cause != ByClient {
+		return undomark.Mark{}
+	}
+	return undomark.Read(w.args)
+}
+
+// Selected yields the changes with the keys and the kinds of a selection.
 func (w *Write) Selected(sel *Selection) iter.Seq[Change] {
+	return func(yield func(Change) bool) {
+		for c := range w.OfKeys(sel) {
+			if sel.HasKind(w, &c) && !yield(c) {
+				return
+			}
+		}
+	}
+}
+
+// OfKeys yields the changes of the keys that a selection has, of any kind.
+func (w *Write) OfKeys(sel *Selection) iter.Seq[Change] {
 	return func(yield func(Change) bool) {
 		parts := []iter.Seq[Change]{w.Changes()}
 		if len(sel.Keys) > 0 && len(sel.Prefixes) == 0 {

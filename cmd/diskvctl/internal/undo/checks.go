@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"slices"
 
 	"diskv/cmd/diskvctl/internal/importer"
 	"diskv/cmd/diskvctl/internal/remote"
@@ -19,7 +20,7 @@ import (
 // checkSizes refuses a string that has become too large for the group.
 func checkSizes(pending []*entry, limits ingest.Options) error {
 	for _, e := range pending {
-		if limits.MaxValue > 0 && !e.deletes() && e.before.Type() == kv.TypeString && e.before.Bytes() > limits.MaxValue {
+		if limits.MaxValue > 0 && !e.merges && !e.deletes() && e.before.Type() == kv.TypeString && e.before.Bytes() > limits.MaxValue {
 			return fmt.Errorf("%v had %d bytes, and the group now takes only %d: raise --max-value-bytes", e, e.before.Bytes(), limits.MaxValue)
 		}
 	}
@@ -36,26 +37,33 @@ type need struct {
 }
 
 // checkMemory refuses data that does not fit into its group, or would evict other keys.
-func checkMemory(live *survey, pending []*entry, p *plan, limits ingest.Options) error {
+func (u *Undo) checkMemory() error {
+	live, p := u.view.survey, u.plan
+	needsCopy := func(e *entry) bool { return e.merges || e.isLarge(u.limits) }
 	needs := map[*liveGroup]*need{nil: {}}
 	for _, g := range live.groups {
 		needs[g] = new(need)
 	}
-	for _, e := range pending {
+	for _, e := range u.pending {
 		n := needs[live.owners[e.shard]]
 		bytes, sparable := e.growth()
 		n.Memory += bytes + max(e.unindexed, 0)
 		n.Sparable += sparable
-		if e.isLarge(limits) {
+		if e.merges || e.isLarge(u.limits) {
 			n.Memory -= memoryOf(p.drafts[draftKey{e.db, draftOf(e)}])
+		}
+		if e.isLarge(u.limits) {
 			n.draft = max(n.draft, min(memoryOf(e.now), memoryOf(e.before)))
+		}
+		if e.unit != nil && e.deletes() && slices.ContainsFunc(e.unit.members[:min(len(e.unit.members), batchKeys)], needsCopy) {
+			n.draft = max(n.draft, memoryOf(e.now)) // a moved value exists twice, until the last stage
 		}
 	}
 	for _, d := range p.definitions.pending {
 		needs[live.groups[0]].Memory += d.memory // only a plain group has indexes
 	}
 	for _, g := range live.groups {
-		if err := needs[g].check(g); err != nil {
+		if err := needs[g].check(g, u.Force); err != nil {
 			return err
 		}
 	}
@@ -70,7 +78,7 @@ func memoryOf(v kv.Value) int64 {
 	return bytes
 }
 
-func (n *need) check(g *liveGroup) error {
+func (n *need) check(g *liveGroup, force bool) error {
 	n.Memory += n.draft
 	n.Sparable = min(max(n.Sparable, 0), n.Memory)
 	limits := &g.facts.Memory
@@ -84,8 +92,11 @@ func (n *need) check(g *liveGroup) error {
 	const remedy = "raise --max-memory or maxmemory, or select fewer keys with --prefix or --db"
 	memory := importer.Memory{Groups: []*health.Facts{g.facts}}
 	free := memory.Free(&n.Report)
-	if unevicted := max(free-limits.Limit/evictionHeadroom, 0); limits.Evicts && n.Memory > unevicted {
-		return fmt.Errorf("the former values need %s, and %s would evict other keys after %s: %s", cli.Size(n.Memory), name, cli.Size(unevicted), remedy)
+	if unevicted := max(free-limits.Limit/evictionHeadroom, 0); limits.Evicts && !force && n.Memory > unevicted {
+		return fmt.Errorf("the former values need %s, and %s would evict other keys after %s: allow that with --force, or %s", cli.Size(n.Memory), name, cli.Size(unevicted), remedy)
+	}
+	if limits.Evicts && force {
+		free = limits.Limit
 	}
 	if n.Memory > free {
 		return fmt.Errorf("the former values need %s, and %s has only %s of free memory: %s", cli.Size(n.Memory), name, cli.Size(free), remedy)
@@ -151,7 +162,7 @@ func checkPermissions(ctx context.Context, t *target, sharded bool, pending []*e
 		}
 	}
 	for _, e := range pending {
-		if !e.isLarge(limits) {
+		if !e.merges && !e.isLarge(limits) {
 			continue
 		}
 		commands, err := draftCommands(e, limits)
@@ -163,6 +174,6 @@ func checkPermissions(ctx context.Context, t *target, sharded bool, pending []*e
 		}
 	}
 	q := batcher{sharded: sharded, keys: batchKeys, command: func(e *entry) ([][]byte, error) { return e.commandWith([]byte{}), nil }}
-	small := func(e *entry) bool { return !e.isLarge(limits) }
+	small := func(e *entry) bool { return !e.merges && !e.isLarge(limits) }
 	return q.send(ctx, q.batches(pending, small), func(b *batch) error { return try(b.entries[0], b.commands) })
 }

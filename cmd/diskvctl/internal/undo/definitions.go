@@ -8,6 +8,7 @@ import (
 	"diskv/client"
 	"diskv/internal/indexdef"
 	"diskv/internal/resp"
+	"diskv/internal/undomark"
 	"diskv/kv"
 	"diskv/shard"
 )
@@ -39,7 +40,7 @@ func (d *definition) counter(r *Report) *int64 {
 
 // transaction returns the commands that bring the definition back. An alias that names another index by now stays there.
 func (d *definition) transaction() (since client.Since, commands [][][]byte) {
-	since.Name = markOf(d.shard, []string{d.first.Slot})
+	since.Name = markOf(d.shard, undomark.Restore, []string{d.first.Slot})
 	switch {
 	case d.index == nil && d.replaces:
 		return since, [][][]byte{resp.Words("FUNCTION LOAD REPLACE ?", d.source)}
@@ -70,14 +71,15 @@ func (ds *definitions) visit(v *visit, p *plan, selecting bool) (selects bool) {
 	if selecting && v.selected && len(v.Indexes) > 0 {
 		ds.drops = append(ds.drops, v.Slot)
 	}
-	selecting = selecting && v.selected && !p.namesKeys()
+	selecting = selecting && v.selected && !p.namesKeys() && p.selection.HasDeletions()
+	anyKind := len(p.selection.Kinds) == 0
 	for _, c := range v.Indexes {
 		index := c.Before
 		if index == nil {
 			index = c.After
 		}
 		name := index.String()
-		if selecting && (len(p.selection.DBs) == 0 || slices.Contains(p.selection.DBs, index.DB)) {
+		if selecting && (anyKind || c.After == nil) && (len(p.selection.DBs) == 0 || slices.Contains(p.selection.DBs, index.DB)) {
 			former := &definition{name: name, index: c.Before, memory: ds.sizeOf(index)}
 			ds.add(v, p, former, c.Before != nil)
 		}
@@ -88,7 +90,7 @@ func (ds *definitions) visit(v *visit, p *plan, selecting bool) (selects bool) {
 	}
 	for _, c := range v.Libraries {
 		name := fmt.Sprintf("function library %.100q", c.Name)
-		if selecting && len(p.selection.DBs) == 0 {
+		if selecting && anyKind && len(p.selection.DBs) == 0 {
 			ds.add(v, p, &definition{name: name, source: c.Before}, c.Before != "")
 		}
 		if d := ds.find(name); d != nil && d.first.Group == v.group { // the other groups copy each change
@@ -154,7 +156,7 @@ func (d *definition) observe(v *visit, p *plan, exists, equal bool) {
 		return
 	}
 	d.exists, d.equal = exists, equal
-	d.earlier.observe(v, &event{moment: moment{Position: v.Position}}, d.first, p.selection)
+	d.earlier.observe(v, &event{moment: moment{Position: v.Position}}, d.first, p, v.selected)
 	if !v.selected && !v.undoes(d.first.Slot) && d.conflict == nil {
 		d.conflict = v.described()
 	}

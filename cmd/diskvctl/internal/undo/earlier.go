@@ -1,6 +1,6 @@
 package undo
 
-import "diskv/cmd/internal/history"
+import "diskv/internal/undomark"
 
 // A repeated undo must not overwrite what clients have written since its first run, even if its selection includes those
 // writes, as --since without --until does. So a key or a definition stays done once an undo has written it. That ends
@@ -22,15 +22,15 @@ func (u *earlierUndo) holds() bool {
 func (u *earlierUndo) covers(at *event) bool { return u.holds() && !at.before(u.last.moment) }
 
 // observe records a change. first is the first selected write of the key or definition.
-func (u *earlierUndo) observe(v *visit, at *event, first *Write, s *history.Selection) {
-	ordinary := v.selected && v.takesBack == nil
-	namesAuthor := len(s.By)+len(s.Clients) > 0
+func (u *earlierUndo) observe(v *visit, at *event, first *Write, p *plan, selected bool) {
+	ordinary := selected && v.mark.Kind == ""
+	namesAuthor := len(p.selection.By)+len(p.selection.Clients) > 0
 	switch {
-	case v.undoes(first.Slot):
+	case v.undoes(first.Slot), !p.merging && v.mark.Lists(undomark.Merge, first.Slot):
 		u.last = later(u.last, at)
 	case ordinary && namesAuthor:
 		u.revoked = later(u.revoked, at)
-	case u.last != nil && v.takesBack != nil && v.undoes(u.last.Position.String()):
+	case u.last != nil && v.undoes(u.last.Position.String()):
 		u.revoked = later(u.revoked, at)
 	case ordinary && u.covers(at):
 		u.followed = true

@@ -11,7 +11,6 @@ import (
 	"diskv/internal/ingest"
 	"diskv/internal/rdb"
 	"diskv/internal/resp"
-	"diskv/kv"
 )
 
 // A large collection fits into no command. So it grows as a draft under another name, and a guarded RENAME makes it
@@ -28,11 +27,11 @@ type draft struct {
 
 // pieces passes the commands that build the former value of an entry under the name of its draft.
 func pieces(e *entry, limits ingest.Options, send func(args [][]byte) error) (d draft, _ error) {
-	item, err := e.before.Load()
+	payload, err := e.payload()
 	if err != nil {
-		return d, e.unreadable(err)
+		return d, err
 	}
-	name, payload := []byte(draftOf(e)), item.Collection.Payload(e.before.WallOffset())
+	name := []byte(draftOf(e))
 	err = rdb.ReadPayload(bytes.NewReader(payload), int64(len(payload)), rdb.Record{DB: int(e.db), Key: name}, func(r *rdb.Record) error {
 		d.kind = r.Value.Kind
 		d.length += int64(ingest.Length(&r.Value))
@@ -53,11 +52,20 @@ func pieces(e *entry, limits ingest.Options, send func(args [][]byte) error) (d 
 type drafts struct {
 	target *target
 	limits ingest.Options
-	begun  map[*entry]bool // true: complete
+	begun  map[*entry]built
+}
+
+// built describes a draft that this run has begun.
+type built struct {
+	complete bool
+	merges   bool // it has the elements for a merge
+	length   int64
 }
 
 // refusedError is the reason why the group does not take one value.
 type refusedError struct{ error }
+
+func (r refusedError) Unwrap() error { return r.error }
 
 // send executes commands on the draft of an entry, and returns the last reply.
 func (d *drafts) send(ctx context.Context, e *entry, commands ...[][]byte) (client.Value, error) {
@@ -79,7 +87,7 @@ func (d *drafts) build(ctx context.Context, e *entry) (int64, error) {
 	name := draftOf(e)
 	keep := resp.Words("PEXPIRE ? ?", name, draftLife.Milliseconds())
 	commands, cost := [][][]byte{resp.Words("DEL ?", name)}, 0
-	d.begun[e] = false
+	d.begun[e] = built{}
 	whole, err := pieces(e, d.limits, func(args [][]byte) (err error) {
 		if cost > 0 && cost+costOf(args) > batchBytes {
 			_, err = d.send(ctx, e, append(commands, keep)...)
@@ -99,7 +107,7 @@ func (d *drafts) build(ctx context.Context, e *entry) (int64, error) {
 	if length.Int > whole.length || length.Int < whole.length-whole.dated {
 		return 0, refusedError{fmt.Errorf("%d elements became %d: eviction or another undo has changed the draft", whole.length, length.Int)}
 	}
-	d.begun[e] = true
+	d.begun[e] = built{complete: true, merges: e.merges, length: length.Int}
 	return length.Int, nil
 }
 
@@ -107,8 +115,11 @@ func (d *drafts) build(ctx context.Context, e *entry) (int64, error) {
 func publication(e *entry) [][][]byte {
 	name := draftOf(e)
 	date := resp.Words("PERSIST ?", name)
-	if deadline := e.before.Deadline(); deadline != 0 {
-		date = resp.Words("PEXPIREAT ? ?", name, deadline)
+	if e.deadline != 0 {
+		date = resp.Words("PEXPIREAT ? ?", name, e.deadline)
+	}
+	if e.copies {
+		return [][][]byte{date, resp.Words("RENAMENX ? ?", name, e.key), resp.Words("DEL ?", name)}
 	}
 	return [][][]byte{date, resp.Words("RENAME ? ?", name, e.key)}
 }
@@ -116,14 +127,9 @@ func publication(e *entry) [][][]byte {
 // restore builds the draft of an entry unless it is complete, and publishes it under a guard.
 func (d *drafts) restore(ctx context.Context, e *entry, guard client.Since) (executed bool, _ error) {
 	commands := publication(e)
-	if !d.begun[e] {
-		length, err := d.build(ctx, e)
-		if err != nil {
+	if b := d.begun[e]; !b.complete || b.merges {
+		if _, err := d.build(ctx, e); err != nil {
 			return false, err
-		}
-		if length == 0 && e.before.Type() == kv.TypeHash { // all fields have expired
-			commands = [][][]byte{resp.Words("DEL ?", e.key)}
-			d.begun[e] = false
 		}
 	}
 	replies, executed, err := d.target.transact(ctx, guard, commands)
@@ -131,6 +137,9 @@ func (d *drafts) restore(ctx context.Context, e *entry, guard client.Since) (exe
 		return false, err
 	}
 	delete(d.begun, e)
+	if e.copies && firstError(replies) == nil && replies[1].Int == 0 {
+		return false, refusedError{errNameTaken}
+	}
 	return firstError(replies) == nil, nil // otherwise the draft has expired, and the next round decides anew
 }
 
@@ -147,11 +156,18 @@ func (d *drafts) discard(ctx context.Context) {
 	clear(d.begun)
 }
 
-// draftCommands returns one of each kind of the commands that restore a large value, with short arguments.
+// draftCommands returns one of each kind of the commands that restore a large value or merge, with short arguments.
 func draftCommands(e *entry, limits ingest.Options) ([][][]byte, error) {
 	const shortWord = 128
 	name, seen := draftOf(e), map[string]bool{}
-	commands := append(publication(e), resp.Words("DEL ?", name), resp.Words("PEXPIRE ? 1", name))
+	commands := publication(e)
+	switch {
+	case e.merges && !needsDraft(e.lostType):
+		return withReceipt(e, addCommands(e, e.lost.elements[:1])...), nil
+	case e.merges:
+		commands = withReceipt(e, mergeCommand(e, 0))
+	}
+	commands = append(commands, resp.Words("DEL ?", name), resp.Words("PEXPIRE ? 1", name))
 	whole, err := pieces(e, limits, func(args [][]byte) error {
 		if kind := string(args[0]); !seen[kind] {
 			seen[kind] = true

@@ -1,6 +1,7 @@
 package undo
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,7 +20,10 @@ type logs struct {
 	source  *history.Source
 	target  *target
 	plan    *plan
+	options *Options
 	readers map[shard.GroupID]*history.Reader
+	// away has the shards that a group has not served at some time since its first selected write.
+	away map[shard.GroupID]*[shard.Count]bool
 }
 
 // view is the result of reading all logs up to the present.
@@ -48,6 +52,7 @@ func (l *logs) selectWrites(ctx context.Context) (*view, error) {
 		return nil, err
 	}
 	l.readers = map[shard.GroupID]*history.Reader{}
+	l.away = map[shard.GroupID]*[shard.Count]bool{}
 	ends := map[shard.GroupID]uint64{}
 	covered := slices.ContainsFunc(groups, func(g *history.Group) bool { return g.Covers(l.plan.selection) })
 	for _, g := range groups {
@@ -56,7 +61,14 @@ func (l *logs) selectWrites(ctx context.Context) (*view, error) {
 		if err != nil {
 			return nil, err
 		}
-		if err := l.selectIn(ctx, id, live.group(id)); err != nil {
+		running := live.group(id)
+		if running != nil && running.cluster != g.Cluster.String() {
+			running = nil
+		}
+		if err := l.checkSlots(g, running); err != nil {
+			return nil, err
+		}
+		if err := l.selectIn(ctx, id, running); err != nil {
 			return nil, err
 		}
 		ends[id] = l.readers[id].Last().Slot
@@ -65,10 +77,13 @@ func (l *logs) selectWrites(ctx context.Context) (*view, error) {
 	if l.plan.writes.count == 0 {
 		return nil, l.nothingSelected(groups)
 	}
+	if hint := l.plan.selection.PatternHint(); hint != "" {
+		l.plan.note(Note, "%s", hint)
+	}
 	if err := l.plan.writes.checkBareSlot(); err != nil {
 		return nil, err
 	}
-	if !live.sharded() {
+	if !live.sharded() || l.options.Into != "" {
 		return &view{survey: live, seen: ends}, nil
 	}
 	live, err = l.target.survey(ctx)
@@ -79,8 +94,18 @@ func (l *logs) selectWrites(ctx context.Context) (*view, error) {
 	if len(groups) > 1 && l.moved(live) {
 		l.plan.forgetObservations()
 		clear(l.readers)
+		clear(l.away)
 	}
 	return l.catchUp(ctx)
+}
+
+// checkSlots refuses a number that is no slot of a group. running is nil if its history has ended.
+func (l *logs) checkSlots(g *history.Group, running *liveGroup) error {
+	last := g.Last().Slot
+	if running != nil {
+		last = max(last, running.chosen)
+	}
+	return l.plan.selection.CheckSlots(last, 0)
 }
 
 // endSelection ends the selection at the time of a survey, unless it ends earlier. The logs are read one after the other, so
@@ -122,13 +147,27 @@ func (l *logs) candidates(live *survey) (groups []*history.Group, _ error) {
 		ids = l.groupsSince(s.Since, live)
 	}
 	for _, id := range ids {
-		g, err := l.historyOf(id, live)
+		g, err := l.selectedHistory(id, live)
 		if err != nil {
 			return nil, err
 		}
 		groups = append(groups, g)
 	}
 	return groups, nil
+}
+
+// selectedHistory returns the history of a group that has the selection. For Into, that may be one from before a restore.
+func (l *logs) selectedHistory(id shard.GroupID, live *survey) (*history.Group, error) {
+	present, err := l.historyOf(id, live)
+	if l.options.Into == "" || err == nil && present.Covers(l.plan.selection) {
+		return present, err
+	}
+	for _, g := range slices.Backward(l.source.Groups) {
+		if live.idOf(g) == id && g.Covers(l.plan.selection) {
+			return g, nil
+		}
+	}
+	return present, err
 }
 
 // historyOf returns the newest history of a group. It refuses that of another cluster, or of the time before a restore.
@@ -144,7 +183,8 @@ func (l *logs) historyOf(id shard.GroupID, live *survey) (*history.Group, error)
 		}
 	}
 	if other != "" {
-		return nil, fmt.Errorf("%s has the cluster id %s, but the group at --addr has %s: the location belongs to another group, or to the time before a restore",
+		return nil, fmt.Errorf("%s has the cluster id %s, but the group at --addr has %s: the location belongs to another group, or to the time before a restore; "+
+			"--into PREFIX restores its values under other names",
 			l.source.Location, other, running.cluster)
 	}
 	if id == 0 {
@@ -169,23 +209,60 @@ func (l *logs) begin(ctx context.Context, g *history.Group, covered bool) (*hist
 	return r, nil
 }
 
-// selectIn reads the log of one group. running is nil if the group has left the cluster.
+// selectIn reads the log of one group. running is nil if its history has ended.
 func (l *logs) selectIn(ctx context.Context, id shard.GroupID, running *liveGroup) error {
-	r := l.readers[id]
-	ds := &l.plan.definitions
-	ds.sizes = r.Store().Indexes()
-	visit := func(w *history.Write) {
+	ds, s := &l.plan.definitions, l.plan.selection
+	ds.sizes = l.readers[id].Store().Indexes()
+	l.followShards(id)
+	ended := false
+	visit := func(w *history.Write) error {
+		if l.options.Into != "" && s.EndsBefore(w) {
+			ended = true
+			return history.Stop
+		}
 		l.plan.visit(id, w)
-		sizes := r.Store().Indexes()
+		sizes := l.readers[id].Store().Indexes()
 		l.plan.chargeIndexes(w, shrinkage(ds.sizes, sizes))
 		ds.sizes = sizes
+		return l.plan.err
 	}
-	return l.read(ctx, r, visit, func() string {
-		if ds.dropping(id, r.Store()) {
+	return l.read(ctx, id, visit, func(r *history.Reader) string {
+		switch {
+		case ended:
+			return ""
+		case running != nil && ds.dropping(id, r.Store()):
 			return "FT.DROPINDEX still deletes keys"
+		case l.options.Into != "" && l.hasReadSelection(r):
+			return ""
 		}
 		return lag(r, running)
 	})
+}
+
+// hasReadSelection reports whether a reader has passed the end of the selection.
+func (l *logs) hasReadSelection(r *history.Reader) bool {
+	s := l.plan.selection
+	return s.LastSlot() != 0 && r.Last().Slot >= s.LastSlot() || !s.Until.IsZero() && r.Last().Time.After(s.Until)
+}
+
+// followShards makes the reader of a sharded group record the shards that it lacks after its first selected write.
+func (l *logs) followShards(id shard.GroupID) {
+	if id == 0 {
+		return
+	}
+	r, away := l.readers[id], new([shard.Count]bool)
+	l.away[id] = away
+	known, version := false, uint64(0)
+	r.Step = func() error {
+		if l.plan.writes.count == 0 || known && version == r.Store().MigrationVersion() {
+			return nil
+		}
+		known, version = true, r.Store().MigrationVersion()
+		for s := range shard.ID(shard.Count) {
+			away[s] = away[s] || r.Store().ShardState(s) < kv.Held
+		}
+		return nil
+	}
 }
 
 // visible names the beginning of the last part of a history that has no gap.
@@ -211,7 +288,11 @@ func (l *logs) nothingSelected(groups []*history.Group) error {
 			return fmt.Errorf("the selection changed no key, and %s is never undone", f.Text)
 		}
 	}
-	return fmt.Errorf("the selection matches no write that changed something in %s; diskvlog history lists the writes", l.visible(groups[0]))
+	hint := "diskvlog history lists the writes"
+	if len(l.plan.selection.Kinds) == 0 {
+		hint += ", and only --kind selects an expiry or an eviction"
+	}
+	return fmt.Errorf("the selection matches no write that changed something in %s; %s", l.visible(groups[0]), cmp.Or(l.plan.selection.PatternHint(), hint))
 }
 
 // lag describes the slots of a running group that a reader lacks, or returns "".
@@ -222,24 +303,28 @@ func lag(r *history.Reader, running *liveGroup) string {
 	return fmt.Sprintf("it ends at slot %d, and the group is at slot %d", r.Last().Slot, running.chosen)
 }
 
-// read reads a log until it lacks nothing. An archive lags by seconds.
-func (l *logs) read(ctx context.Context, r *history.Reader, visit func(*history.Write), lacks func() string) error {
+// read reads the log of a group until it lacks nothing. An archive lags by seconds.
+func (l *logs) read(ctx context.Context, id shard.GroupID, visit func(*history.Write) error, lacks func(*history.Reader) string) error {
 	for advanced := time.Now(); ; {
+		r := l.readers[id]
 		before := r.Last().Slot
-		err := r.Read(ctx, func(w *history.Write) error {
-			visit(w)
-			return nil
-		})
+		err := r.Read(ctx, visit)
 		if errors.Is(err, history.ErrGap) {
-			return fmt.Errorf("%w, which may hide a later write of the selected keys: %s", err, l.earlier())
+			if l.options.Into != "" && l.hasReadSelection(r) {
+				return nil
+			}
+			if err := l.passGap(ctx, id, err); err != nil {
+				return err
+			}
+			continue
 		}
-		if err != nil || lacks() == "" {
+		if err != nil || lacks(r) == "" {
 			return err
 		}
 		if r.Last().Slot > before {
 			advanced = time.Now()
 		} else if time.Since(advanced) > l.target.timeout {
-			return fmt.Errorf("%s has not reached the present within %v (--timeout): %s; see diskvctl status", l.source.Location, l.target.timeout, lacks())
+			return fmt.Errorf("%s has not reached the present within %v (--timeout): %s; see diskvctl status", l.source.Location, l.target.timeout, lacks(r))
 		}
 		if err := pause(ctx); err != nil {
 			return err
@@ -247,8 +332,61 @@ func (l *logs) read(ctx context.Context, r *history.Reader, visit func(*history.
 	}
 }
 
+// passGap continues after a gap in the log of a group, if the undo disregards later writes.
+func (l *logs) passGap(ctx context.Context, id shard.GroupID, gap error) error {
+	if !l.options.Overwrite && l.options.Into == "" {
+		return fmt.Errorf("%w, which may hide a later write of the selected keys: --into PREFIX restores their former values under other names, "+
+			"and --overwrite in place", gap)
+	}
+	last := l.readers[id].Last().Slot
+	r, err := l.readers[id].AfterGap(ctx)
+	if err != nil {
+		return err
+	}
+	if r == nil {
+		return fmt.Errorf("%w: repeat the undo, or %s", gap, l.earlier())
+	}
+	l.readers[id] = r
+	delete(l.away, id)
+	l.plan.note(Note, "the log lacks the slots %d to %d, so the plan can neither undo nor count their writes", last+1, r.Last().Slot)
+	unseen := &Write{Group: id, gap: true}
+	for e := range l.plan.each {
+		if id != 0 && r.Store().ShardState(e.shard) < kv.Held {
+			continue
+		}
+		e.now = r.Store().Value(int(e.db), []byte(e.key))
+		if e.now.Exists() {
+			e.unseen = unseen
+		}
+	}
+	return nil
+}
+
 // catchUp reads on to the present, in every group that has held a key of the plan.
 func (l *logs) catchUp(ctx context.Context) (*view, error) {
+	stayed := l.stayed()
+	v, err := l.readHolders(ctx)
+	if err == nil && stayed && !l.stayed() { // a shard has left meanwhile, so more groups matter
+		return l.readHolders(ctx)
+	}
+	return v, err
+}
+
+// stayed reports whether one group has the selected writes, and has kept the shards of their keys as far as its log is read.
+func (l *logs) stayed() bool {
+	away := l.away[l.plan.writes.last.Group]
+	if l.plan.writes.severalGroups || away == nil {
+		return false
+	}
+	for id, selected := range &l.plan.shards {
+		if selected && away[id] {
+			return false
+		}
+	}
+	return true
+}
+
+func (l *logs) readHolders(ctx context.Context) (*view, error) {
 	// A shard that has reached its group before the first survey has left its former group before the second one.
 	earlier, err := l.target.survey(ctx)
 	if err != nil {
@@ -265,14 +403,17 @@ func (l *logs) catchUp(ctx context.Context) (*view, error) {
 	maps.DeleteFunc(l.readers, func(id shard.GroupID, _ *history.Reader) bool { return !slices.Contains(holders, id) })
 	v := &view{survey: live, seen: map[shard.GroupID]uint64{}}
 	for _, id := range holders {
-		r, err := l.reader(ctx, id, live)
-		if err != nil {
+		if err := l.beginReader(ctx, id, live); err != nil {
 			return nil, err
 		}
-		err = l.read(ctx, r, func(w *history.Write) { l.plan.visit(id, w) }, func() string { return lag(r, live.group(id)) })
-		if err != nil {
+		visit := func(w *history.Write) error {
+			l.plan.visit(id, w)
+			return l.plan.err
+		}
+		if err := l.read(ctx, id, visit, func(r *history.Reader) string { return lag(r, live.group(id)) }); err != nil {
 			return nil, err
 		}
+		r := l.readers[id]
 		switch g := earlier.group(id); {
 		case live.group(id) == nil: // it joins or leaves, so nobody has told its present slot
 			for s := range shard.ID(shard.Count) {
@@ -302,16 +443,16 @@ func (l *logs) moved(live *survey) bool {
 }
 
 // holders returns the groups that may have held a key of the plan since the first selected write. The shardmasters forget
-// old configs, so after a move that is every group.
+// old configs, so after a move of one of their shards that is every group.
 func (l *logs) holders(live *survey) []shard.GroupID {
-	if l.moved(live) {
-		return l.groupsSince(l.plan.writes.earliest.Add(-clockSkew), live)
-	}
 	owners := map[shard.GroupID]bool{}
 	for id, selected := range &l.plan.shards {
 		if owner := live.owners[id]; selected && owner != nil {
 			owners[owner.id] = true
 		}
+	}
+	if unmoved := l.stayed() && len(owners) == 1 && owners[l.plan.writes.last.Group]; !unmoved && l.moved(live) {
+		return l.groupsSince(l.plan.writes.earliest.Add(-clockSkew), live)
 	}
 	return slices.Sorted(maps.Keys(owners))
 }
@@ -332,24 +473,37 @@ func (l *logs) groupsSince(since time.Time, live *survey) (ids []shard.GroupID) 
 // clockSkew is the time before the first selected write from which the log of another group is read.
 const clockSkew = time.Minute
 
-// reader returns the reader of a group, and begins one if necessary.
-func (l *logs) reader(ctx context.Context, id shard.GroupID, live *survey) (*history.Reader, error) {
-	if r := l.readers[id]; r != nil {
-		return r, nil
+// beginReader begins the reader of a group, unless it has one.
+func (l *logs) beginReader(ctx context.Context, id shard.GroupID, live *survey) error {
+	if l.readers[id] != nil {
+		return nil
 	}
 	g, err := l.historyOf(id, live)
+	if running := live.group(id); err != nil && running != nil && l.options.OpenMember != nil {
+		g, err = l.addMember(ctx, running, live)
+	}
 	if err != nil {
-		return nil, err
+		return err
 	}
 	r, err := g.Begin(ctx, &history.Selection{Since: l.plan.writes.earliest.Add(-clockSkew)})
 	if err != nil {
-		return nil, err
+		return err
 	}
 	l.readers[id] = r
 	if id != 0 {
 		l.distrustUnseen(id, r.Store())
 	}
-	return r, nil
+	return nil
+}
+
+// addMember adds the log of a running group to the location, and returns it.
+func (l *logs) addMember(ctx context.Context, running *liveGroup, live *survey) (*history.Group, error) {
+	source, err := l.options.OpenMember(ctx, running.member)
+	if err != nil {
+		return nil, fmt.Errorf("read the log of group %d, which may have changed the selected keys: %w", running.id, err)
+	}
+	l.source.Groups = append(l.source.Groups, source.Groups...)
+	return l.historyOf(running.id, live)
 }
 
 // distrustUnseen makes a conflict of each key that may have changed in a group before the first state of its history. A new
@@ -357,8 +511,8 @@ func (l *logs) reader(ctx context.Context, id shard.GroupID, live *survey) (*his
 func (l *logs) distrustUnseen(id shard.GroupID, first *kv.Store) {
 	unseen, untouched, begun := &Write{Group: id}, first.Untouched(), configOf(first)
 	for e := range l.plan.each {
-		if begun > e.first.tenure && e.conflict == nil && !untouched([]byte(e.key)) {
-			e.conflict = unseen
+		if begun > e.first.tenure && !untouched([]byte(e.key)) {
+			e.unseen = unseen
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"diskv/cmd/internal/history"
 	"diskv/internal/cli"
+	"diskv/internal/undomark"
 	"diskv/kv"
 	"diskv/shard"
 )
@@ -19,70 +20,16 @@ type moment struct {
 	history.Position
 }
 
-func (m moment) before(other moment) bool {
-	return cmp.Or(cmp.Compare(m.tenure, other.tenure), m.Compare(other.Position)) < 0
+func (m moment) compare(other moment) int {
+	return cmp.Or(cmp.Compare(m.tenure, other.tenure), m.Compare(other.Position))
 }
+
+func (m moment) before(other moment) bool { return m.compare(other) < 0 }
 
 // event is a write at its moment. The keys of a flush share one.
 type event struct {
 	moment
 	*Write // nil until a key needs it
-}
-
-// entry is a key that the selected writes have changed.
-type entry struct {
-	key         string
-	before, now kv.Value // before the first selected write, and at the end of the log
-	first, last *event   // the first selected write, and the last change
-	conflict    *Write   // the first later write of a client outside the selection
-	earlier     earlierUndo
-	unindexed   int64 // the memory that the indexes have freed with its changes
-	shard       shard.ID
-	db          uint8
-
-	expired bool // its former deadline has passed
-	listed  bool // as overwritten
-	settled bool // this run has written it, or got a refusal
-}
-
-func (e *entry) String() string { return fmt.Sprintf("key %.100q in database %d", e.key, e.db) }
-
-func (e *entry) finding(kind Kind, text string) Finding {
-	return Finding{Kind: kind, DB: int(e.db), Key: append([]byte{}, e.key...), Text: text}
-}
-
-func (e *entry) unreadable(err error) error { return fmt.Errorf("the former value of %v: %w", e, err) }
-
-// mark returns the mark of a transaction for this key alone.
-func (e *entry) mark() string { return markOf(e.shard, []string{e.first.Slot}) }
-
-// deadline returns the former deadline in Unix ms, or 0.
-func (e *entry) deadline() int64 {
-	if !e.before.Exists() {
-		return 0
-	}
-	return e.before.Deadline()
-}
-
-// deletes reports whether the key must end up absent.
-func (e *entry) deletes() bool { return e.expired || !e.before.Exists() }
-
-// growth returns the memory that the write of the key adds, and the part of it that values-on-disk spares.
-func (e *entry) growth() (bytes, sparable int64) {
-	if !e.deletes() {
-		bytes, sparable = e.before.Memory()
-	}
-	if e.now.Exists() {
-		present, spared := e.now.Memory()
-		bytes -= present
-		sparable -= spared
-	}
-	return bytes, sparable
-}
-
-func (e *entry) shrinks() bool {
-	bytes, _ := e.growth()
-	return bytes < 0
 }
 
 // plan learns from the writes of the log what an undo has to do.
@@ -97,6 +44,9 @@ type plan struct {
 	drafts      map[draftKey]kv.Value
 	definitions definitions
 	notes       []Finding
+	cutWrites   int // selected writes that also change keys outside the selection
+	merging     bool
+	err         error // the first value that could not be read
 }
 
 // draftKey names a draft that an earlier run has left.
@@ -105,8 +55,8 @@ type draftKey struct {
 	name string
 }
 
-func newPlan(s history.Selection) *plan {
-	return &plan{selection: &s, writes: selected{selection: &s, tenure: ^uint64(0)}, drafts: map[draftKey]kv.Value{}}
+func newPlan(s history.Selection, merging bool) *plan {
+	return &plan{selection: &s, merging: merging, writes: selected{selection: &s, tenure: ^uint64(0)}, drafts: map[draftKey]kv.Value{}}
 }
 
 // visit is one write on its way through the plan.
@@ -114,7 +64,9 @@ type visit struct {
 	*history.Write
 	group       shard.GroupID // 0: a plain one
 	selected    bool
-	takesBack   []string // see readMark
+	mark        undomark.Mark
+	gains       bool // a selected change does more than remove
+	counted     bool // a key has counted it as a later write
 	description *Write
 	event       *event // of the last key
 }
@@ -135,57 +87,102 @@ func (v *visit) eventOf(key []byte) *event {
 	return v.event
 }
 
-// byClient reports whether somebody has asked for the write. Expiry and eviction are neither selected nor a conflict.
+// byClient reports whether somebody has asked for the write. Expiry and eviction are no conflict, and only their kinds select them.
 func (v *visit) byClient() bool { return v.Cause != history.Expiry && v.Cause != history.Eviction }
 
 // undoes reports whether an undo has made this write, to take back the one at SLOT.N.
-func (v *visit) undoes(slot string) bool {
-	_, listed := slices.BinarySearch(v.takesBack, slot)
-	return listed
-}
+func (v *visit) undoes(slot string) bool { return v.mark.Lists(undomark.Restore, slot) }
 
 // visit takes the next write of a group. The groups may come in any order.
 func (p *plan) visit(group shard.GroupID, w *history.Write) {
+	v := &visit{Write: w, group: group}
 	if w.Cause == history.ShardMove {
+		p.noteArrivals(v)
 		return
 	}
-	v := &visit{Write: w, group: group}
 	selecting := p.ends == nil
-	v.selected = v.byClient() && p.selection.HasWrite(w) && (selecting || w.Origin.Slot <= p.ends[group])
+	v.selected = (v.byClient() || len(p.selection.Kinds) > 0) && p.selection.HasWrite(w) && (selecting || w.Origin.Slot <= p.ends[group])
 	if !v.selected && p.writes.count == 0 {
 		return
 	}
-	if w.Cause == history.ByClient {
-		v.takesBack = readMark(w.Args())
-	}
+	v.mark = w.Mark()
 	matters := p.definitions.visit(v, p, selecting)
-	for c := range w.Selected(p.selection) {
-		if v.takesBack != nil && isDraft(c.Key) {
+	var changed []*entry
+	for c := range w.OfKeys(p.selection) {
+		if v.mark.Kind != "" && isDraft(c.Key) {
 			continue
 		}
-		if v.selected && selecting {
+		selected := v.selected && p.selection.HasKind(w, &c)
+		if selected && selecting {
 			p.add(v, &c)
 		}
-		if e := p.keys[c.DB][string(c.Key)]; e != nil {
-			p.observe(v, e, &c)
-			matters = matters || !e.earlier.covers(v.eventOf(c.Key))
+		e := p.keys[c.DB][string(c.Key)]
+		if e == nil {
+			continue
+		}
+		p.err = cmp.Or(p.err, p.observe(v, e, &c, selected))
+		if selected && !e.earlier.covers(v.eventOf(c.Key)) {
+			changed = append(changed, e)
 		}
 	}
-	if v.takesBack != nil {
+	if v.mark.Kind != "" {
 		p.noteDrafts(w)
 	}
-	if v.selected && selecting {
-		p.noteOthers(v)
+	if !v.selected || !selecting {
+		return
 	}
-	if v.selected && selecting && matters {
+	p.noteOthers(v)
+	if v.gains && len(changed) > 0 {
+		tie(changed, p.leftOut(v))
+	}
+	if matters || len(changed) > 0 {
 		p.writes.add(v.described(), w.Session)
 	}
 }
 
-// add records the change of a selected write, unless its key has an earlier one.
+// leftOut returns the changes of a write to existing keys that the selection does not have.
+func (p *plan) leftOut(v *visit) (changes []history.Change) {
+	if !p.namesKeys() && len(p.selection.DBs) == 0 {
+		return nil
+	}
+	cut := false
+	for c := range v.Changes() {
+		if p.selection.HasKey(c.DB, c.Key) || isDraft(c.Key) {
+			continue
+		}
+		cut = true
+		if c.Before.Exists() {
+			changes = append(changes, c)
+		}
+	}
+	if cut {
+		p.cutWrites++
+	}
+	return changes
+}
+
+// noteArrivals records the keys of the plan that a shard move brings.
+func (p *plan) noteArrivals(v *visit) {
+	if p.writes.count == 0 {
+		return
+	}
+	for c := range v.OfKeys(p.selection) {
+		if e := p.keys[c.DB][string(c.Key)]; e != nil && c.After.Exists() {
+			e.arrival = later(e.arrival, &event{v.eventOf(c.Key).moment, &Write{Group: v.group}})
+		}
+	}
+}
+
+// add records the change of a selected write, unless its key has an earlier one. Of several expiries or evictions of a
+// whole key, the last one counts.
 func (p *plan) add(v *visit, c *history.Change) {
 	at, e := v.eventOf(c.Key), p.keys[c.DB][string(c.Key)]
-	if e != nil && !at.before(e.first.moment) {
+	if again := e != nil && e.revived && !v.byClient() && !e.after.Exists() && !c.After.Exists(); again {
+		if at.before(e.first.moment) {
+			return
+		}
+		e.observations = observations{}
+	} else if e != nil && !at.before(e.first.moment) {
 		return
 	}
 	if e == nil {
@@ -199,23 +196,71 @@ func (p *plan) add(v *visit, c *history.Change) {
 	at.Write = v.described()
 	e.first = at
 	e.before = c.Before
+	e.revived = !v.byClient()
 	p.writes.tenure = min(p.writes.tenure, at.tenure)
 }
 
 // observe records a change of a key of the plan.
-func (p *plan) observe(v *visit, e *entry, c *history.Change) {
+func (p *plan) observe(v *visit, e *entry, c *history.Change, selected bool) error {
 	at := v.eventOf(c.Key)
 	if at.before(e.first.moment) {
-		return
+		return nil
 	}
 	if e.last == nil || !at.before(e.last.moment) {
 		e.last = at
 		e.now = c.After
 	}
-	e.earlier.observe(v, at, e.first.Write, p.selection)
-	if v.byClient() && !v.selected && !v.undoes(e.first.Slot) && e.conflict == nil {
-		e.conflict = v.described()
+	e.earlier.observe(v, at, e.first.Write, p, selected)
+	foreign := v.byClient() && !selected && !v.undoes(e.first.Slot)
+	if foreign || at.moment != e.first.moment {
+		e.trail.add(v, at.moment, foreign)
 	}
+	if foreign {
+		e.renewed = e.renewed || c.After.Exists() && c.After.Deadline() != c.Before.Deadline()
+		e.cleared = e.cleared || c.Deleted
+	}
+	if selected && (v.mark.Kind == "" || at.moment == e.first.moment || !v.mark.Lists(v.mark.Kind, e.first.Slot)) {
+		if err := p.observeSelected(v, at, e, c); err != nil {
+			return err
+		}
+	}
+	if e.lost == nil {
+		return nil
+	}
+	return e.lost.observe(v, at.moment, c, e.lostType)
+}
+
+// observeSelected records what a selected write has removed from a key, and whether it has done more.
+func (p *plan) observeSelected(v *visit, at *event, e *entry, c *history.Change) error {
+	if e.selected == nil || !at.before(e.selected.moment) {
+		e.selected = at
+		e.after = c.After
+	}
+	edit, err := editOf(c)
+	if err != nil {
+		return err
+	}
+	v.gains = v.gains || edit.gained && v.byClient()
+	e.gained = e.gained || edit.gained
+	if !edit.vanished && len(edit.removed) == 0 {
+		return nil
+	}
+	e.mixed = e.mixed || e.shrank && e.lostType != c.Before.Type()
+	e.shrank = true
+	e.lostType = c.Before.Type()
+	if !p.merging {
+		return nil
+	}
+	if e.lost == nil {
+		e.lost = new(lost)
+	}
+	at.Write = v.described()
+	s := loss{at: at, elements: edit.removed}
+	if edit.vanished {
+		s.whole = c.Before
+	}
+	e.lost.losses = append(e.lost.losses, s)
+	return nil
 }
 
 // chargeIndexes divides the memory that the indexes have freed in a write among its keys. The undo of a key needs it again.
@@ -253,6 +298,13 @@ func (p *plan) noteKept() {
 	}
 }
 
+// noteCut tells of the writes that the selected keys divide.
+func (p *plan) noteCut() {
+	if p.cutWrites > 0 {
+		p.note(Note, "the selection leaves out other keys of %s, so the undo takes back only a part", cli.Count(p.cutWrites, "write"))
+	}
+}
+
 // noteDrafts follows the drafts in a write of an undo.
 func (p *plan) noteDrafts(w *history.Write) {
 	for c := range w.Changes() {
@@ -264,7 +316,7 @@ func (p *plan) noteDrafts(w *history.Write) {
 
 // noteOthers lists the changes of a selected write that no undo takes back.
 func (p *plan) noteOthers(v *visit) {
-	if len(v.Others) > 0 && !p.namesKeys() {
+	if len(v.Others) > 0 && !p.namesKeys() && len(p.selection.Kinds) == 0 {
 		p.note(NeverUndone, "the change of %s in %v", strings.Join(v.Others, " and "), v.described())
 	}
 }
@@ -290,34 +342,72 @@ func (p *plan) each(yield func(*entry) bool) {
 // forgetObservations keeps only the first selected write of each key, for a second reading.
 func (p *plan) forgetObservations() {
 	for e := range p.each {
-		e.last = nil
-		e.conflict = nil
-		e.earlier = earlierUndo{}
+		e.observations = observations{}
 	}
 }
 
 // sorted returns the entries in the order of their writes. Keys that free memory come first, so that a full group has
-// room for the others. Neighbours share a database and a shard, and so a transaction.
+// room for the others. Neighbours share a database and a shard, and so a transaction. The keys of a unit follow its first one.
 func (p *plan) sorted() []*entry {
+	byKey := func(x, y *entry) int { return cmp.Or(cmp.Compare(x.db, y.db), strings.Compare(x.key, y.key)) }
+	var leaders []*entry
+	for e := range p.each {
+		if e.unit != nil {
+			e.unit = e.unit.root()
+			e.unit.members = append(e.unit.members, e)
+		}
+		if e.unit == nil || len(e.unit.members) == 1 {
+			leaders = append(leaders, e)
+		}
+	}
 	type bucket struct {
-		grows bool
+		early bool
 		db    uint8
 		shard shard.ID
 	}
-	buckets, total := map[bucket][]*entry{}, 0 // one sort of all entries would mostly wait for memory
-	for e := range p.each {
-		b := bucket{!e.shrinks(), e.db, e.shard}
-		buckets[b] = append(buckets[b], e)
-		total++
+	buckets := map[bucket][]*entry{} // one sort of all entries would mostly wait for memory
+	for _, e := range leaders {
+		run := []*entry{e}
+		if e.unit != nil {
+			run = e.unit.members
+			slices.SortFunc(run, byKey)
+		}
+		markEarly(run)
+		b := bucket{run[0].early, run[0].db, run[0].shard}
+		buckets[b] = append(buckets[b], run[0])
 	}
 	order := slices.SortedFunc(maps.Keys(buckets), func(a, b bucket) int { return cmp.Or(cmp.Compare(a.db, b.db), cmp.Compare(a.shard, b.shard)) })
-	all := make([]*entry, 0, total)
-	for _, grows := range []bool{false, true} {
+	all := make([]*entry, 0, len(leaders))
+	for _, early := range []bool{true, false} {
 		for _, b := range order {
-			if b.grows == grows {
-				slices.SortFunc(buckets[b], func(x, y *entry) int { return strings.Compare(x.key, y.key) })
-				all = append(all, buckets[b]...)
+			if b.early == early {
+				slices.SortFunc(buckets[b], byKey)
+				all = appendRuns(all, buckets[b])
 			}
+		}
+	}
+	return all
+}
+
+// markEarly marks the entries of a run that frees memory.
+func markEarly(run []*entry) {
+	var growth int64
+	for _, e := range run {
+		bytes, _ := e.growth()
+		growth += bytes
+	}
+	for _, e := range run {
+		e.early = growth < 0
+	}
+}
+
+// appendRuns appends independent entries, and the members of the units that other entries lead.
+func appendRuns(all, leaders []*entry) []*entry {
+	for _, e := range leaders {
+		if e.unit == nil {
+			all = append(all, e)
+		} else {
+			all = append(all, e.unit.members...)
 		}
 	}
 	return all

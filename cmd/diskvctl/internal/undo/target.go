@@ -230,13 +230,27 @@ func (t *target) maxValue(ctx context.Context) (int, error) {
 
 // transact executes commands together, unless a watched key may have changed.
 func (t *target) transact(ctx context.Context, since client.Since, commands [][][]byte) (replies []client.Value, executed bool, err error) {
+	return t.execute(ctx, since, commands, true)
+}
+
+// ofKeys is transact for reads.
+func (t *target) ofKeys(ctx context.Context, since client.Since, commands [][][]byte) (replies []client.Value, executed bool, err error) {
+	return t.execute(ctx, since, commands, false)
+}
+
+func (t *target) execute(ctx context.Context, since client.Since, commands [][][]byte, writes bool) (replies []client.Value, executed bool, err error) {
 	ctx, cancel := t.limited(ctx)
 	defer cancel()
 	txn := t.client.WatchSince(since)
 	for _, args := range commands {
-		txn.Do(client.Command{Args: args, Key: 1, Write: true, DB: since.DB})
+		txn.Do(client.Command{Args: args, Key: 1, Write: writes, DB: since.DB})
 	}
 	replies, executed, err = txn.Exec(ctx)
+	return replies, executed, explain(err)
+}
+
+// explain adds the next step to the error of a transaction.
+func explain(err error) error {
 	switch {
 	case verdict.CodeOf(err) == "OOM":
 		err = fmt.Errorf("the group is full; raise its --max-memory or maxmemory, or delete other keys: %w", err)
@@ -245,7 +259,7 @@ func (t *target) transact(ctx context.Context, since client.Since, commands [][]
 	case errors.Is(err, client.ErrUnknownOutcome):
 		err = errors.New(err.Error()) // a repeated undo makes it known
 	}
-	return replies, executed, err
+	return err
 }
 
 // isRefusal reports whether the group has refused these commands, but may take others.

@@ -9,8 +9,10 @@
 //
 // Invariants:
 //  1. Only the log makes a key a conflict.
-//  2. Without Overwrite, each write watches its keys since a slot up to which the plan has seen all their changes.
+//  2. Without Overwrite, each write that replaces or deletes watches its keys since a slot up to which the plan has seen all their changes.
 //  3. The first reading of the log fixes the selected writes.
+//  4. Without Partial, a key is written only while no key of its unit is a conflict.
+//  5. Whatever a write removes from a key, the plan has counted that key as restored or deleted.
 package undo
 
 import (
@@ -21,14 +23,23 @@ import (
 
 	"diskv/client"
 	"diskv/cmd/internal/history"
+	"diskv/internal/cli"
 	"diskv/internal/ingest"
+	"diskv/kv"
 )
 
 // Options are the settings of an undo.
 type Options struct {
 	Selection *history.Selection
 	Overwrite bool          // take the former value in a conflict
+	Partial   bool          // also undo the keys that a conflict holds back
+	Merge     bool          // return the lost elements to a collection that is a conflict
+	End       string        // of a list, for Merge: Left, Right, or empty for the one that the log tells
+	Into      string        // a prefix for the names of the former values; empty: their own names
+	Force     bool          // let the group evict other keys, and merge despite a counter of job ids
 	Timeout   time.Duration // of a request, and of a wait without progress
+	// OpenMember opens the log of a running member, for a group that the location lacks. It may be nil.
+	OpenMember func(ctx context.Context, addr string) (*history.Source, error)
 
 	// Found gets each finding, and Progress the number of keys that are dealt with. One goroutine at a time calls them.
 	Found    func(Finding)
@@ -60,8 +71,10 @@ type Finding struct {
 type Report struct {
 	Restored  int64 `json:"restored"`
 	Deleted   int64 `json:"deleted"`
-	Done      int64 `json:"done"` // by an earlier run, or absent then and now
-	Expired   int64 `json:"expired"`
+	Merged    int64 `json:"merged"`
+	Elements  int64 `json:"elements"`  // that return to the merged keys
+	Done      int64 `json:"done"`      // by an earlier run, or absent then and now
+	Expired   int64 `json:"expired"`   // absent now, and not restored
 	Conflicts int64 `json:"conflicts"` // also indexes and libraries
 	Refused   int64 `json:"refused"`   // the same
 	Indexes   int64 `json:"indexes"`
@@ -78,20 +91,24 @@ type Undo struct {
 	logs   *logs
 	tally  *tally
 
-	view    *view    // the last reading
-	pending []*entry // the keys that are still to write
+	view      *view    // the last reading
+	pending   []*entry // the keys that are still to write
+	discarded int64    // later writes
 }
 
 // Select reads the log of a location up to the present, and finds the selected writes. It changes nothing.
 func Select(ctx context.Context, c *client.Client, from *history.Source, o Options) (*Undo, error) {
-	u := &Undo{Options: o, target: &target{client: c, timeout: o.Timeout}, plan: newPlan(*o.Selection), tally: &tally{found: o.Found}}
-	u.logs = &logs{source: from, target: u.target, plan: u.plan}
+	u := &Undo{Options: o, target: &target{client: c, timeout: o.Timeout}, plan: newPlan(*o.Selection, o.Merge), tally: &tally{found: o.Found}}
+	u.logs = &logs{source: from, target: u.target, plan: u.plan, options: &u.Options}
 	var err error
 	u.limits.MaxValue, err = u.target.maxValue(ctx)
 	if err != nil {
 		return nil, err
 	}
 	u.view, err = u.logs.selectWrites(ctx)
+	if err == nil && o.Into != "" {
+		err = u.plan.rename(o.Into, u.view.sharded())
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -101,72 +118,71 @@ func Select(ctx context.Context, c *client.Client, from *history.Source, o Optio
 // Writes returns the number of the selected writes, and the first few of them.
 func (u *Undo) Writes() (count int, first []*Write) { return u.plan.writes.count, u.plan.writes.first }
 
+// Commands returns the number of the selected writes for each command.
+func (u *Undo) Commands() map[string]int { return u.plan.writes.commands }
+
+// Discarded returns the number of the later writes whose effect Overwrite discards.
+func (u *Undo) Discarded() int64 { return u.discarded }
+
 // Exact returns a selection of exactly the selected writes, which later writes do not join.
 func (u *Undo) Exact() *history.Selection { return u.plan.writes.exact() }
 
 // Plan passes on the findings, and returns what Apply would do now. It fails if the data does not fit.
-func (u *Undo) Plan() (Report, error) {
+func (u *Undo) Plan(ctx context.Context) (planned Report, err error) {
 	u.plan.noteKept()
+	u.plan.noteCut()
 	for _, f := range u.plan.notes {
 		u.tally.find(f)
 	}
-	u.pending = u.sift(u.plan.sorted())
+	u.pending, err = u.sift(u.plan.sorted())
+	if err == nil && u.Into != "" {
+		u.pending, err = u.dropTaken(ctx, u.pending)
+	}
+	if err != nil {
+		return planned, err
+	}
 	u.plan.definitions.decide(u.view.survey, u.Overwrite, u.tally)
-	planned := u.tally.report
+	planned = u.tally.report
 	for _, e := range u.pending {
 		planned.count(e)
 	}
 	for _, d := range u.plan.definitions.pending {
 		*d.counter(&planned)++
 	}
+	if err := u.checkJobCounters(); err != nil {
+		return planned, err
+	}
 	if err := checkSizes(u.pending, u.limits); err != nil {
 		return planned, err
 	}
-	return planned, checkMemory(u.view.survey, u.pending, u.plan, u.limits)
+	return planned, u.checkMemory()
 }
 
 // Step is a key that an undo writes.
 type Step struct {
-	DB      int
-	Key     []byte
-	Deletes bool
+	DB     int
+	Key    []byte
+	Action string
 }
 
 // Steps returns the first keys that Apply would write.
 func (u *Undo) Steps(most int) (steps []Step) {
 	for _, e := range u.pending[:min(most, len(u.pending))] {
-		steps = append(steps, Step{DB: int(e.db), Key: []byte(e.key), Deletes: e.deletes()})
+		steps = append(steps, Step{DB: int(e.db), Key: []byte(e.key), Action: e.action()})
 	}
 	return steps
 }
 
-// sift reports the entries that need no write, and returns the others in the memory of its argument.
-func (u *Undo) sift(entries []*entry) (pending []*entry) {
-	pending, now := entries[:0], u.view.now()
-	for _, e := range entries {
-		switch {
-		case e.earlier.holds():
-			u.tally.add(&u.tally.report.Done)
-			continue
-		case e.conflict != nil && !u.Overwrite:
-			u.tally.find(e.finding(Conflict, e.conflict.asConflict()))
-			continue
-		case e.conflict != nil && !e.listed:
-			e.listed = true
-			u.tally.find(e.finding(Overwritten, e.conflict.asConflict()))
-		}
-		if deadline := e.deadline(); deadline != 0 && deadline <= now && !e.expired {
-			e.expired = true
-			u.tally.find(e.finding(Expired, "its former deadline has passed, at "+Date(time.UnixMilli(deadline))))
-		}
-		if !e.deletes() || e.now.Exists() {
-			pending = append(pending, e)
-		} else if !e.expired {
-			u.tally.add(&u.tally.report.Done)
-		}
+func (e *entry) action() string {
+	switch {
+	case e.deletes():
+		return "delete"
+	case !e.merges:
+		return "restore"
+	case e.lostType == kv.TypeList:
+		return fmt.Sprintf("merge %s at the %s end", cli.Count(len(e.lost.elements), "element"), e.lost.side)
 	}
-	clear(entries[len(pending):])
-	return pending
+	return "merge " + cli.Count(len(e.lost.elements), "element")
 }
 
 // Apply carries the plan out. After an error, the report counts the work so far.
@@ -181,6 +197,7 @@ func (u *Undo) Apply(ctx context.Context) (Report, error) {
 	}
 	if err == nil {
 		u.tally.report.Evicted = evictedSince(ctx, u.target, before)
+		u.endAnnouncements(ctx)
 	}
 	return u.tally.report, err
 }
@@ -188,7 +205,7 @@ func (u *Undo) Apply(ctx context.Context) (Report, error) {
 // restoreKeys writes the pending keys, in as many rounds as their guards need.
 func (u *Undo) restoreKeys(ctx context.Context) error {
 	total := int64(len(u.pending))
-	w := newWriter(u.target, u.limits, u.tally, !u.Overwrite)
+	w := newWriter(u.target, u.limits, u.tally, !u.Overwrite && u.Into == "")
 	defer w.drafts.discard(ctx)
 	advanced := time.Now()
 	for len(u.pending) > 0 {
@@ -198,11 +215,9 @@ func (u *Undo) restoreKeys(ctx context.Context) error {
 			return err
 		}
 		u.pending = u.plan.dropSettled(u.pending)
-		u.view, err = u.logs.catchUp(ctx)
-		if err != nil {
+		if err := u.reconsider(ctx); err != nil {
 			return err
 		}
-		u.pending = u.sift(u.pending)
 		if len(u.pending) < left {
 			advanced = time.Now()
 		} else if time.Since(advanced) > u.Timeout {
@@ -215,10 +230,25 @@ func (u *Undo) restoreKeys(ctx context.Context) error {
 	return nil
 }
 
+// reconsider reads on in the log, and decides anew on the pending keys.
+func (u *Undo) reconsider(ctx context.Context) (err error) {
+	if u.Into != "" {
+		u.pending, err = u.dropTaken(ctx, u.pending)
+		return err
+	}
+	u.view, err = u.logs.catchUp(ctx)
+	if err == nil {
+		u.pending, err = u.sift(u.pending)
+	}
+	return err
+}
+
 // count adds a key that is written.
 func (r *Report) count(e *entry) {
 	switch {
-	case e.expired: // its finding has counted it
+	case e.merges:
+		r.Merged++
+		r.Elements += int64(len(e.lost.elements))
 	case e.deletes():
 		r.Deleted++
 	default:

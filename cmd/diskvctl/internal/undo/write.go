@@ -5,11 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"slices"
 	"strconv"
 	"sync"
 
 	"diskv/client"
 	"diskv/internal/ingest"
+	"diskv/internal/verdict"
 	"diskv/kv"
 )
 
@@ -30,6 +32,7 @@ const (
 var (
 	wordSet, wordDate, wordDelete          = []byte("SET"), []byte("PXAT"), []byte("DEL")
 	wordRestore, wordAbsolute, wordReplace = []byte("RESTORE"), []byte("ABSTTL"), []byte("REPLACE")
+	wordIfAbsent                           = []byte("NX")
 )
 
 func costOf(args [][]byte) (cost int) {
@@ -46,7 +49,7 @@ func (e *entry) isLarge(limits ingest.Options) bool {
 	if limits.MaxValue > 0 {
 		limit = min(limit, limits.MaxValue/growth)
 	}
-	return !e.deletes() && e.before.Type() != kv.TypeString && e.before.Bytes() > limit
+	return !e.merges && !e.deletes() && e.before.Type() != kv.TypeString && e.before.Bytes() > limit
 }
 
 // command returns the write of a key that is not large.
@@ -54,28 +57,31 @@ func (e *entry) command() ([][]byte, error) {
 	if e.deletes() {
 		return e.commandWith(nil), nil
 	}
-	item, err := e.before.Load()
-	if err != nil {
-		return nil, e.unreadable(err)
-	}
-	if item.Collection != nil {
-		return e.commandWith(item.Collection.Payload(e.before.WallOffset())), nil
-	}
-	return e.commandWith(item.Value), nil
+	value, err := e.payload()
+	return e.commandWith(value), err
 }
 
 // commandWith is command for a string or a payload.
 func (e *entry) commandWith(value []byte) [][]byte {
 	key := []byte(e.key)
-	switch {
-	case e.deletes():
+	if e.deletes() {
 		return [][]byte{wordDelete, key}
-	case e.before.Type() != kv.TypeString:
-		return [][]byte{wordRestore, key, strconv.AppendInt(nil, e.deadline(), 10), value, wordAbsolute, wordReplace}
-	case e.deadline() != 0:
-		return [][]byte{wordSet, key, value, wordDate, strconv.AppendInt(nil, e.deadline(), 10)}
 	}
-	return [][]byte{wordSet, key, value}
+	if e.before.Type() != kv.TypeString {
+		args := [][]byte{wordRestore, key, strconv.AppendInt(nil, e.deadline, 10), value, wordAbsolute}
+		if !e.copies {
+			args = append(args, wordReplace)
+		}
+		return args
+	}
+	args := [][]byte{wordSet, key, value}
+	if e.deadline != 0 {
+		args = append(args, wordDate, strconv.AppendInt(nil, e.deadline, 10))
+	}
+	if e.copies {
+		args = append(args, wordIfAbsent)
+	}
+	return args
 }
 
 // batch is one transaction, with one command for each entry.
@@ -83,49 +89,57 @@ type batch struct {
 	entries  []*entry
 	commands [][][]byte
 	cost     int
+	watched  []*entry // further keys for its guard
 }
 
 // since returns the transaction's mark and database, without a guard.
 func (b *batch) since() client.Since {
 	var writes []string
 	for i, e := range b.entries {
-		if i == 0 || e.first != b.entries[i-1].first {
+		if e.merges {
+			writes = append(writes, e.lost.writes...)
+		} else if i == 0 || e.first != b.entries[i-1].first {
 			writes = append(writes, e.first.Slot)
 		}
 	}
-	return client.Since{DB: int(b.entries[0].db), Name: markOf(b.entries[0].shard, writes)}
+	first := b.entries[0]
+	return client.Since{DB: int(first.db), Name: markOf(first.shard, first.markKind(), writes)}
 }
 
 // batcher divides entries into transactions.
 type batcher struct {
-	sharded bool
-	keys    int // at most
-	command func(*entry) ([][]byte, error)
+	sharded    bool
+	keys       int // at most, unless one unit has more
+	wholeUnits bool
+	command    func(*entry) ([][]byte, error)
 }
 
 // batches yields the transactions for the entries that include accepts.
 func (q batcher) batches(entries []*entry, include func(*entry) bool) iter.Seq2[*batch, error] {
+	parts := slices.Chunk(entries, 1)
+	if q.wholeUnits {
+		parts = runs(entries)
+	}
 	return func(yield func(*batch, error) bool) {
 		b := new(batch)
-		for _, e := range entries {
-			if !include(e) {
+		for run := range parts {
+			if !include(run[0]) {
 				continue
 			}
-			args, err := q.command(e)
+			next, err := q.batchOf(run)
 			if err != nil {
 				yield(nil, err)
 				return
 			}
-			cost := costOf(args) + len(e.key) + 4*wordOverhead // with its watch
-			if !q.fits(b, e, cost) {
+			if !q.fits(b, &next) {
 				if !yield(b, nil) {
 					return
 				}
 				b = new(batch)
 			}
-			b.entries = append(b.entries, e)
-			b.commands = append(b.commands, args)
-			b.cost += cost
+			b.entries = append(b.entries, run...)
+			b.commands = append(b.commands, next.commands...)
+			b.cost += next.cost
 		}
 		if len(b.entries) > 0 {
 			yield(b, nil)
@@ -133,12 +147,26 @@ func (q batcher) batches(entries []*entry, include func(*entry) bool) iter.Seq2[
 	}
 }
 
-func (q batcher) fits(b *batch, e *entry, cost int) bool {
+func (q batcher) batchOf(run []*entry) (batch, error) {
+	b := batch{entries: run}
+	for _, e := range run {
+		args, err := q.command(e)
+		if err != nil {
+			return b, err
+		}
+		b.commands = append(b.commands, args)
+		b.cost += costOf(args) + len(e.key) + 4*wordOverhead // with its watch
+	}
+	return b, nil
+}
+
+func (q batcher) fits(b, next *batch) bool {
 	if len(b.entries) == 0 {
 		return true
 	}
-	neighbours := e.db == b.entries[0].db && (!q.sharded || e.shard == b.entries[0].shard)
-	return neighbours && len(b.entries) < q.keys && b.cost+cost <= batchBytes
+	first, e := b.entries[0], next.entries[0]
+	neighbours := e.db == first.db && (!q.sharded || e.shard == first.shard)
+	return neighbours && len(b.entries)+len(next.entries) <= q.keys && b.cost+next.cost <= batchBytes
 }
 
 func (q batcher) workers() int {
@@ -195,7 +223,7 @@ type writer struct {
 }
 
 func newWriter(t *target, limits ingest.Options, tally *tally, guarded bool) *writer {
-	return &writer{target: t, tally: tally, guarded: guarded, keys: batchKeys, drafts: drafts{target: t, limits: limits, begun: map[*entry]bool{}}}
+	return &writer{target: t, tally: tally, guarded: guarded, keys: batchKeys, drafts: drafts{target: t, limits: limits, begun: map[*entry]built{}}}
 }
 
 // errStale ends a round whose guards keep failing.
@@ -206,7 +234,7 @@ func (w *writer) round(ctx context.Context, v *view, pending []*entry, progress 
 	w.view, w.progress = v, progress
 	w.written, w.failed, w.streak = 0, 0, 0
 	shrinking := 0
-	for shrinking < len(pending) && pending[shrinking].shrinks() {
+	for shrinking < len(pending) && pending[shrinking].early {
 		shrinking++
 	}
 	err := w.write(ctx, pending[:shrinking])
@@ -224,19 +252,25 @@ func (w *writer) round(ctx context.Context, v *view, pending []*entry, progress 
 	return err
 }
 
-// write sends the large values one by one, and then the others in batches.
+// write sends the runs that need stages one by one, and then the others in batches.
 func (w *writer) write(ctx context.Context, entries []*entry) error {
-	for _, e := range entries {
-		if e.isLarge(w.drafts.limits) {
-			if err := w.writeLarge(ctx, e); err != nil {
+	for run := range runs(entries) {
+		run[0].staged = w.needsStages(run)
+		if run[0].staged {
+			if err := w.writeStaged(ctx, run); err != nil {
 				return err
 			}
 		}
 	}
-	q := batcher{sharded: w.view.sharded(), keys: w.keys, command: (*entry).command}
-	small := func(e *entry) bool { return !e.isLarge(w.drafts.limits) }
-	return q.send(ctx, q.batches(entries, small), func(b *batch) error {
-		if err := w.writeBatch(ctx, b); err != nil {
+	q := batcher{sharded: w.view.sharded(), keys: w.keys, wholeUnits: true, command: (*entry).command}
+	return w.sendBatches(ctx, q, q.batches(entries, func(e *entry) bool { return !e.staged }), nil)
+}
+
+// sendBatches writes batches whose guards also watch some other keys.
+func (w *writer) sendBatches(ctx context.Context, q batcher, batches iter.Seq2[*batch, error], watched []*entry) error {
+	return q.send(ctx, batches, func(b *batch) error {
+		b.watched = watched
+		if err := w.writeBatch(ctx, b, q.wholeUnits); err != nil {
 			return err
 		}
 		if w.failures() > staleGuards*q.workers() {
@@ -259,19 +293,28 @@ func (w *writer) guard(b *batch) (since client.Since, ok bool) {
 	for _, e := range b.entries {
 		since.Keys = append(since.Keys, e.key)
 	}
+	for _, e := range b.watched {
+		if int(e.db) == since.DB && (!w.view.sharded() || e.shard == b.entries[0].shard) {
+			since.Keys = append(since.Keys, e.key)
+		}
+	}
 	since.Group = owner.id
 	since.Slot, ok = w.view.seen[owner.id]
 	return since, ok
 }
 
-func (w *writer) writeLarge(ctx context.Context, e *entry) error {
-	b := &batch{entries: []*entry{e}}
+// writeSolo writes a batch with one large value, or one merge.
+func (w *writer) writeSolo(ctx context.Context, b *batch) error {
+	e, write := b.entries[0], w.drafts.restore
+	if e.merges {
+		write = w.drafts.merge
+	}
 	defer w.record(b)
 	guard, ok := w.guard(b)
 	if !ok {
 		return nil
 	}
-	executed, err := w.drafts.restore(ctx, e, guard)
+	executed, err := write(ctx, e, guard)
 	if refusal, ok := errors.AsType[refusedError](err); ok {
 		w.settle(e, refusal)
 		return nil
@@ -282,7 +325,7 @@ func (w *writer) writeLarge(ctx context.Context, e *entry) error {
 	return err
 }
 
-func (w *writer) writeBatch(ctx context.Context, b *batch) error {
+func (w *writer) writeBatch(ctx context.Context, b *batch, wholeUnits bool) error {
 	defer w.record(b)
 	guard, ok := w.guard(b)
 	if !ok {
@@ -292,13 +335,19 @@ func (w *writer) writeBatch(ctx context.Context, b *batch) error {
 	switch {
 	case isRefusal(err) && len(b.entries) == 1:
 		w.settle(b.entries[0], err)
+	case isRefusal(err) && wholeUnits && b.entries[0].unit != nil:
+		b.entries[0].unit.split = true
 	case isRefusal(err): // too much work for one command; smaller ones follow
 	case errors.Is(err, client.ErrReplyNotKept): // the log tells
 	case err != nil:
 		return err
 	}
 	for i, reply := range replies {
-		w.settle(b.entries[i], reply.Err())
+		if e := b.entries[i]; e.copies && (reply.IsNull() || verdict.CodeOf(reply.Err()) == "BUSYKEY") {
+			w.settle(e, refusedError{errNameTaken})
+		} else {
+			w.settle(e, reply.Err())
+		}
 	}
 	return nil
 }
@@ -306,10 +355,14 @@ func (w *writer) writeBatch(ctx context.Context, b *batch) error {
 // settle records that the group has taken or refused a key.
 func (w *writer) settle(e *entry, refusal error) {
 	e.settled = true
-	if refusal != nil {
-		w.tally.find(e.finding(Refused, fmt.Sprint("the group does not take its former value: ", refusal)))
-	} else {
+	e.refused = refusal != nil
+	switch {
+	case refusal == nil:
 		w.tally.written(e)
+	case errors.Is(refusal, errNameTaken):
+		w.tally.find(e.finding(Conflict, refusal.Error()))
+	default:
+		w.tally.find(e.finding(Refused, fmt.Sprint("the group does not take its former value: ", refusal)))
 	}
 }
 

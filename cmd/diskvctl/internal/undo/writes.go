@@ -1,7 +1,9 @@
 package undo
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -20,14 +22,28 @@ type Write struct {
 	Command string        `json:"command"`
 
 	origin     history.Position
-	identified bool // Client names one connection
+	identified bool   // Client names one connection
+	name       string // of the command, or the cause
+	gap        bool   // it stands for the writes in a gap of the log
 }
 
 func describe(w *history.Write, group shard.GroupID) *Write {
 	return &Write{
 		Group: group, Slot: w.Origin.String(), Time: w.Time.UTC(),
-		User: w.User, Client: w.Client.String(), Command: w.Command(), origin: w.Origin,
+		User: w.User, Client: w.Client.String(), Command: w.Command(), origin: w.Origin, name: commandName(w),
 		identified: w.Client.Addr != "" && !strings.HasSuffix(w.Client.Addr, ":0"), // all clients of a Unix socket have one address
+	}
+}
+
+// commandName returns the name under which a plan counts a write.
+func commandName(w *history.Write) string {
+	switch args := w.Args(); {
+	case len(args) == 0:
+		return w.CauseName()
+	case w.Mark().Kind != "":
+		return "undo"
+	default:
+		return strings.TrimPrefix(strings.ToUpper(string(args[0])), "DISKV.")
 	}
 }
 
@@ -51,6 +67,9 @@ func (w *Write) String() string {
 
 // asConflict returns the text of a conflict with this write. The zero write stands for those that no log shows.
 func (w *Write) asConflict() string {
+	if w.gap {
+		return "it may have changed in a gap of the log"
+	}
 	if w.Slot == "" {
 		return fmt.Sprintf("it may have changed, because its shard moved to group %d before the history of that group begins", w.Group)
 	}
@@ -66,13 +85,18 @@ type selected struct {
 	count     int
 	first     []*Write
 	last      *Write
+	commands  map[string]int
+	spans     map[shard.GroupID]span
 
 	earliest, latest time.Time
 	tenure           uint64 // the lowest one of their keys
 	severalGroups    bool
-	severalClients   bool
+	crowdedSlot      uint64 // one that is selected whole, and has the writes of several clients
 	session          string // of the last one
 }
+
+// span has the first and the last selected write of a group.
+type span struct{ first, last history.Position }
 
 // add counts a write. The later steps of FT.DROPINDEX count as that command.
 func (s *selected) add(w *Write, session string) {
@@ -87,9 +111,18 @@ func (s *selected) add(w *Write, session string) {
 			return
 		}
 		oneClient := w.Author() == s.last.Author() && (w.identified || session != "" && session == s.session)
-		s.severalClients = s.severalClients || !oneClient
+		whole := slices.Contains(s.selection.Slots, history.Position{Slot: w.origin.Slot})
+		if whole && !oneClient && w.origin.Slot == s.last.origin.Slot && s.selection.HasDeletions() {
+			s.crowdedSlot = w.origin.Slot
+		}
 		s.severalGroups = s.severalGroups || w.Group != s.last.Group
 	}
+	if s.count == 0 {
+		s.commands = map[string]int{}
+		s.spans = map[shard.GroupID]span{}
+	}
+	s.commands[w.name]++
+	s.spans[w.Group] = span{cmp.Or(s.spans[w.Group].first, w.origin), w.origin}
 	s.count++
 	s.last = w
 	s.session = session
@@ -100,8 +133,7 @@ func (s *selected) add(w *Write, session string) {
 
 // checkBareSlot refuses a whole slot that may have the writes of several clients. Group commit has put them together by chance.
 func (s *selected) checkBareSlot() error {
-	slot := s.selection.Slot
-	if slot.Slot == 0 || slot.N != 0 || !s.severalClients {
+	if s.crowdedSlot == 0 {
 		return nil
 	}
 	var list []string
@@ -112,20 +144,24 @@ func (s *selected) checkBareSlot() error {
 		list = append(list, "and "+cli.Count(more, "other"))
 	}
 	return fmt.Errorf("slot %d has the writes of several clients: %s; select one with --slot SLOT.N, or several with --since SLOT.N --until SLOT.N",
-		slot.Slot, strings.Join(list, ", "))
+		s.crowdedSlot, strings.Join(list, ", "))
 }
 
 // exact returns the selection with both its ends at selected writes.
 func (s *selected) exact() *history.Selection {
 	exact := *s.selection
-	exact.Slot, exact.First, exact.Last = history.Position{}, history.Position{}, history.Position{}
+	if len(exact.Slots) > 1 {
+		return &exact
+	}
+	exact.Slots = nil
+	exact.First, exact.Last = history.Position{}, history.Position{}
 	exact.Since, exact.Until = time.Time{}, time.Time{}
 	switch {
 	case s.severalGroups: // slots belong to a group
 		exact.Since, exact.Until = s.earliest, s.latest
 		return &exact
 	case s.count == 1:
-		exact.Slot = s.last.origin
+		exact.Slots = []history.Position{s.last.origin}
 	default:
 		exact.First, exact.Last = s.first[0].origin, s.last.origin
 	}

@@ -16,7 +16,7 @@ func TestOnlyAnAddressWithAPortTellsThatASlotHasOneClient(t *testing.T) {
 		{Addr: "/run/diskv.sock:0", Name: "web"}: false,
 		{}:                                       false,
 	} {
-		s := selected{selection: &history.Selection{Slot: history.Position{Slot: 7}}}
+		s := selected{selection: &history.Selection{Slots: []history.Position{{Slot: 7}}}}
 		for n := range 2 {
 			var w history.Write
 			w.Origin = history.Position{Slot: 7, N: n + 1}

@@ -1,0 +1,268 @@
+package undo
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"diskv/internal/cli"
+	"diskv/internal/release"
+	"diskv/kv"
+)
+
+// The advice that ends the text of a conflict.
+const (
+	adviceMerge = "--merge returns its lost elements, and keeps the later writes"
+	adviceInto  = "--into PREFIX restores its former value under another name"
+)
+
+// sift reports the entries that need no write, and returns the others in the memory of its argument.
+func (u *Undo) sift(entries []*entry) ([]*entry, error) {
+	pending := entries[:0]
+	for run := range runs(entries) {
+		var kept []*entry
+		for _, e := range run {
+			writes, err := u.decide(e)
+			if err != nil {
+				return nil, err
+			}
+			if writes {
+				kept = append(kept, e)
+			}
+		}
+		kept, err := u.holdBack(kept)
+		if err != nil {
+			return nil, err
+		}
+		pending = append(pending, kept...)
+	}
+	clear(entries[len(pending):])
+	return pending, nil
+}
+
+// decide sets what becomes of a key by itself, and returns whether that takes a write. It reports the other keys.
+func (u *Undo) decide(e *entry) (writes bool, _ error) {
+	if e.earlier.holds() {
+		u.tally.add(&u.tally.report.Done)
+		return false, nil
+	}
+	conflict := e.judge()
+	e.setDeadline(u.view.now(), conflict.first != nil)
+	e.merges = false
+	switch {
+	case conflict.first == nil:
+	case !u.Overwrite:
+		return u.decideConflict(e, conflict.first)
+	case !e.listed:
+		e.listed = true
+		u.discarded += conflict.writes
+		u.tally.find(e.finding(Overwritten, conflict.first.asConflict()))
+	}
+	switch {
+	case !e.deletes():
+		return true, nil
+	case e.now.Exists() && !e.now.ExpiredAt(e.decidedAt):
+		if e.expired {
+			u.tally.find(e.finding(Note, "the undo deletes it, because "+e.expiry()))
+		}
+		return true, nil
+	case e.expired:
+		u.tally.find(e.finding(Expired, e.expiry()))
+	default:
+		u.tally.add(&u.tally.report.Done)
+	}
+	return false, nil
+}
+
+// judge returns the later writes of clients that the key has, or may have.
+func (e *entry) judge() changesSince {
+	v := e.trail.judge(e.first.Position)
+	if v.first == nil {
+		v.first = e.unseen
+	}
+	if v.first == nil && e.arrival != nil && !e.now.Exists() && e.last != nil && e.last.before(e.arrival.moment) {
+		v.first = e.arrival.Write // a group that no longer exists has written it
+	}
+	return v
+}
+
+// setDeadline sets the deadline that the key gets at a time in Unix ms, and whether that has passed.
+func (e *entry) setDeadline(now int64, changedSince bool) {
+	e.decidedAt = now
+	e.deadline = e.before.Deadline()
+	passed := e.deadline != 0 && e.deadline <= now
+	present := e.now.Deadline()
+	keptAlive := changedSince && e.now.Exists() && (e.renewed || passed) && e.deadline != 0 && (present == 0 || present > max(e.deadline, now))
+	switch {
+	case keptAlive:
+		e.deadline = present
+		passed = false
+	case e.revived && passed:
+		e.deadline = 0
+	}
+	e.expired = !e.revived && (passed || e.fieldsExpired())
+}
+
+// fieldsExpired reports whether the former value is a hash whose fields have all expired.
+func (e *entry) fieldsExpired() bool {
+	moment := e.decidedAt
+	if former := e.before.Deadline(); former != 0 {
+		moment = min(moment, former-1)
+	}
+	return e.before.ExpiredAt(moment)
+}
+
+func (e *entry) expiry() string {
+	if e.deadline == 0 || e.deadline > e.decidedAt {
+		return "the deadlines of all its former fields have passed"
+	}
+	return "its former deadline has passed, at " + Date(time.UnixMilli(e.deadline))
+}
+
+// decideConflict plans the merge of a key that a client has changed, or else reports the conflict.
+func (u *Undo) decideConflict(e *entry, conflict *Write) (writes bool, _ error) {
+	advice := adviceInto
+	switch {
+	case !e.before.Exists() && !e.shrank:
+		advice = "--overwrite deletes it"
+	case !e.mayMerge() || conflict.Slot == "":
+	case !u.Merge:
+		advice = adviceMerge
+	default:
+		advice = u.obstacleToMerge(e)
+		if advice == "" {
+			return u.decideMerge(e)
+		}
+	}
+	u.leave(e, conflict.asConflict()+"; "+advice)
+	return false, nil
+}
+
+// mayMerge reports whether a merge can return what the selected writes have removed from a key.
+func (e *entry) mayMerge() bool {
+	switch {
+	case !e.shrank || e.mixed || e.expired:
+		return false
+	case e.gained && e.unit != nil: // its writes would return only in part
+		return false
+	case e.now.Exists():
+		return e.now.Type() == e.lostType
+	}
+	return !e.cleared || e.lostType == kv.TypeList || e.lostType == kv.TypeStream // a client's DEL also means the lost fields
+}
+
+// obstacleToMerge returns the next step if a key cannot be merged yet, or "".
+func (u *Undo) obstacleToMerge(e *entry) string {
+	owner := u.view.owners[e.shard]
+	if needsDraft(e.lostType) && owner != nil && release.Lacks(owner.facts.Level, release.Merges) {
+		return fmt.Sprintf("--merge of a %v needs feature level %v: see diskvctl upgrade status", e.lostType, release.Merges)
+	}
+	if e.lostType == kv.TypeList && e.lost.end(u.End) == "" {
+		return "the log does not tell at which end its consumers take elements: add --end left or --end right"
+	}
+	return ""
+}
+
+// decideMerge finds the elements that return to a key.
+func (u *Undo) decideMerge(e *entry) (writes bool, _ error) {
+	if err := e.lost.collect(e, u.End); err != nil {
+		return false, e.unreadable(err)
+	}
+	if e.gained && !e.listed {
+		u.tally.find(e.finding(Conflict, "--merge only returns its lost elements, and leaves what the selected writes have added or replaced; "+adviceInto))
+	}
+	if len(e.lost.elements)+len(e.lost.groups) == 0 {
+		u.tally.add(&u.tally.report.Done)
+		return false, nil
+	}
+	e.merges = true
+	if e.lostType == kv.TypeStream && e.now.Exists() && !e.listed {
+		if err := u.notePassedGroups(e); err != nil {
+			return false, err
+		}
+	}
+	e.listed = true
+	return true, nil
+}
+
+// notePassedGroups names the consumer groups that will not get the entries of a merge.
+func (u *Undo) notePassedGroups(e *entry) error {
+	item, err := e.now.Load()
+	if err != nil {
+		return err
+	}
+	entries := e.lost.streamContent().Entries
+	for _, g := range item.Collection.Stream().Groups {
+		passed := 0
+		for passed < len(entries) && !g.Last.Less(entries[passed].ID) {
+			passed++
+		}
+		if passed > 0 {
+			u.tally.find(e.finding(Note, fmt.Sprintf("consumer group %.100q has passed %d of the returning entries, from %v to %v, and will not get them; "+
+				"XGROUP SETID makes it read them, and the later ones again", g.Name, passed, entries[0].ID, entries[passed-1].ID)))
+		}
+	}
+	return nil
+}
+
+// leave reports a conflict, which holds back the other keys of its unit.
+func (u *Undo) leave(e *entry, text string) {
+	e.block()
+	u.tally.find(e.finding(Conflict, text))
+}
+
+// block records that a key stays as it is.
+func (e *entry) block() {
+	e.stays = true
+	if e.unit != nil && e.unit.blocker == nil {
+		e.unit.blocker = e
+	}
+}
+
+// holdBack reports those pending keys of one unit that must stay, and returns the others.
+func (u *Undo) holdBack(pending []*entry) (rest []*entry, _ error) {
+	if len(pending) == 0 || pending[0].unit == nil {
+		return pending, nil
+	}
+	unit := pending[0].unit
+	if len(unit.outside) > 0 && !u.Overwrite || unit.blocker != nil && u.Partial {
+		held, err := unit.onlyCopies(pending)
+		if err != nil {
+			return nil, err
+		}
+		for _, e := range pending {
+			if held[e] {
+				u.leave(e, "it has the only copy of a moved value, whose former key is a conflict or not selected")
+			} else {
+				rest = append(rest, e)
+			}
+		}
+		pending = rest
+	}
+	if unit.blocker == nil || u.Partial {
+		return pending, nil
+	}
+	for _, e := range pending {
+		u.leave(e, fmt.Sprintf("held back by %v, because a write is undone whole or not at all; --partial undoes it alone", unit.blocker))
+	}
+	return nil, nil
+}
+
+// checkJobCounters reports the queues of BullMQ whose counter of ids has begun anew. New jobs then take the names of old
+// ones, so a merge would mix them up. It refuses that without Force.
+func (u *Undo) checkJobCounters() error {
+	var queues []string
+	for e := range u.plan.each {
+		queue, counts := strings.CutSuffix(e.key, ":id")
+		if counts && e.stays && e.before.Exists() && !e.after.Exists() && u.plan.keys[e.db][queue+":meta"] != nil {
+			queues = append(queues, queue)
+			u.tally.find(e.finding(Note, "this counter of job ids has begun anew, as in BullMQ, so new jobs take the names of old ones, and no undo in place "+
+				"can finish them all: restore the queue with --into PREFIX, and run a worker with that prefix"))
+		}
+	}
+	if len(queues) > 0 && u.Merge && !u.Force {
+		return fmt.Errorf("--merge would mix old and new jobs of %s, such as %.100q: use --into PREFIX, select other keys with --prefix, or add --force",
+			cli.Count(len(queues), "queue"), queues[0])
+	}
+	return nil
+}

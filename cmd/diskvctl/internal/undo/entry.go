@@ -1,0 +1,141 @@
+package undo
+
+import (
+	"fmt"
+
+	"diskv/internal/rdb"
+	"diskv/internal/undomark"
+	"diskv/kv"
+	"diskv/shard"
+)
+
+// entry is a key that the selected writes have changed.
+type entry struct {
+	key       string
+	before    kv.Value // before the first selected write
+	after     kv.Value // after the last one
+	first     *event   // the first selected write
+	unit      *unit    // nil: the key is independent
+	unindexed int64    // the memory that the indexes have freed with its changes
+	shard     shard.ID
+	db        uint8
+	revived   bool // it returns although its deadline has passed
+	copies    bool // key is a new name, which must not exist
+
+	observations
+	decision
+
+	listed  bool // its findings as overwritten or merged are out
+	settled bool // this run has written it, or got a refusal
+	refused bool
+}
+
+// observations are what the log shows of a key from its first selected write on.
+type observations struct {
+	now      kv.Value // at the end of the log
+	last     *event   // the last change
+	selected *event   // the last selected write
+	arrival  *event   // the last time that its shard has brought it into a group
+	trail    trail
+	unseen   *Write // stands for writes that no log shows
+	earlier  earlierUndo
+	lost     *lost // only for a merge
+	lostType kv.Type
+
+	shrank  bool // a selected write has removed elements of lostType
+	mixed   bool // and of another type
+	gained  bool // a selected write has done more than remove
+	renewed bool // a later write has changed its deadline
+	cleared bool // a later write has deleted it
+}
+
+// decision is what becomes of a key.
+type decision struct {
+	decidedAt int64 // Unix ms
+	deadline  int64 // Unix ms, or 0
+	expired   bool  // its former value has expired
+	merges    bool
+	stays     bool // as a conflict, or after a refusal
+	early     bool // it frees memory, or its unit does
+	staged    bool // its run fits into no batch
+}
+
+func (e *entry) String() string { return fmt.Sprintf("key %.100q in database %d", e.key, e.db) }
+
+func (e *entry) finding(kind Kind, text string) Finding {
+	return Finding{Kind: kind, DB: int(e.db), Key: append([]byte{}, e.key...), Text: text}
+}
+
+func (e *entry) unreadable(err error) error { return fmt.Errorf("the former value of %v: %w", e, err) }
+
+func (e *entry) markKind() undomark.Kind {
+	switch {
+	case e.merges:
+		return undomark.Merge
+	case e.copies:
+		return undomark.Into
+	}
+	return undomark.Restore
+}
+
+// mark returns the mark of a transaction that builds the draft of this key.
+func (e *entry) mark() string { return markOf(e.shard, e.markKind(), []string{e.first.Slot}) }
+
+// deletes reports whether the key must end up absent.
+func (e *entry) deletes() bool { return !e.merges && (e.expired || !e.before.Exists()) }
+
+// growth returns the memory that the write of the key adds, and the part of it that values-on-disk spares.
+func (e *entry) growth() (bytes, sparable int64) {
+	if e.merges {
+		return e.lost.bytes, 0
+	}
+	if !e.deletes() {
+		bytes, sparable = e.before.Memory()
+	}
+	if e.now.Exists() {
+		present, spared := e.now.Memory()
+		bytes -= present
+		sparable -= spared
+	}
+	return bytes, sparable
+}
+
+// payload returns what the key gets: a string, or a collection in the form of DUMP.
+func (e *entry) payload() ([]byte, error) {
+	if e.merges {
+		return e.lost.payload(e.lostType), nil
+	}
+	item, err := e.before.Load()
+	switch {
+	case err != nil:
+		return nil, e.unreadable(err)
+	case item.Collection == nil:
+		return item.Value, nil
+	case e.revived && item.Type == kv.TypeHash:
+		return e.revivedHash(item.Collection), nil
+	}
+	return item.Collection.Payload(e.before.WallOffset()), nil
+}
+
+// revivedHash returns the payload of a hash without the deadlines of fields that have passed.
+func (e *entry) revivedHash(hash *kv.Collection) []byte {
+	dates, passed := map[string]int64{}, false
+	for field, date := range hash.ExpiryDates(e.before.WallOffset()) {
+		if date > e.decidedAt {
+			dates[string(field)] = date
+		} else {
+			passed = true
+		}
+	}
+	if !passed {
+		return hash.Payload(e.before.WallOffset())
+	}
+	v := rdb.Value{Kind: rdb.KindHash}
+	for field := range hash.Elements() {
+		v.Strings = append(v.Strings, field...)
+		if len(dates) > 0 {
+			v.Dates = append(v.Dates, dates[string(field[0])])
+		}
+	}
+	return v.Encode()
+}

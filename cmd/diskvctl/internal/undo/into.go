@@ -1,0 +1,101 @@
+package undo
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"diskv/client"
+	"diskv/cmd/diskvctl/internal/importer"
+	"diskv/internal/cli"
+	"diskv/internal/resp"
+	"diskv/kv"
+	"diskv/shard"
+)
+
+// With Into, the former values get other names, and each command fails if its name is taken. So it needs no guard, and no
+// part of the log after the selection. A repeated run knows its own keys by their values.
+
+var errNameTaken = errors.New("the name is taken; choose another prefix for --into")
+
+// rename replaces the keys of the plan by their copies under a prefix.
+func (p *plan) rename(prefix string, sharded bool) error {
+	if sharded && strings.ContainsAny(prefix, "{}") {
+		return cli.Usage("--into %s: a prefix with braces would replace the hash tags of the keys", prefix)
+	}
+	for db, entries := range &p.keys {
+		copies := map[string]*entry{}
+		for _, e := range entries {
+			if key := prefix + e.key; e.before.Exists() {
+				copies[key] = &entry{key: key, db: e.db, shard: shard.Of([]byte(key)), before: e.before, first: e.first, revived: true, copies: true}
+			}
+		}
+		p.keys[db] = copies
+	}
+	p.definitions = definitions{}
+	return nil
+}
+
+// dropTaken reports the entries whose names exist, and returns the others.
+func (u *Undo) dropTaken(ctx context.Context, entries []*entry) ([]*entry, error) {
+	q := batcher{sharded: u.view.sharded(), keys: batchKeys, command: func(e *entry) ([][]byte, error) { return resp.Words("TYPE ?", e.key), nil }}
+	err := q.send(ctx, q.batches(entries, func(*entry) bool { return true }), func(b *batch) error {
+		types, _, err := u.target.ofKeys(ctx, b.since(), b.commands)
+		for i := 0; err == nil && i < len(types); i++ {
+			if string(types[i].Str) != "none" {
+				err = u.settleTaken(ctx, b.entries[i], string(types[i].Str))
+			}
+		}
+		return err
+	})
+	return u.plan.dropSettled(entries), err
+}
+
+// settleTaken reports a name that exists: as done if it has the former value, and otherwise as a conflict.
+func (u *Undo) settleTaken(ctx context.Context, e *entry, typeName string) error {
+	e.settled = true
+	same, err := u.hasFormerValue(ctx, e, typeName)
+	switch {
+	case err != nil:
+		return fmt.Errorf("read %v: %w", e, err)
+	case same:
+		u.tally.add(&u.tally.report.Done)
+	default:
+		u.tally.find(e.finding(Conflict, errNameTaken.Error()))
+	}
+	return nil
+}
+
+// hasFormerValue compares a key with its former value. Of a large collection it compares the type and the length.
+func (u *Undo) hasFormerValue(ctx context.Context, e *entry, typeName string) (bool, error) {
+	if (typeName == kv.TypeString.String()) != (e.before.Type() == kv.TypeString) {
+		return false, nil
+	}
+	ask := func(command string) (client.Value, error) {
+		replies, _, err := u.target.ofKeys(ctx, client.Since{DB: int(e.db)}, [][][]byte{resp.Words("? ?", command, e.key)})
+		if err != nil {
+			return client.Value{}, err
+		}
+		return replies[0], nil
+	}
+	if e.isLarge(u.limits) && mergeable(e.before.Type()) {
+		whole, err := pieces(e, u.limits, func([][]byte) error { return nil })
+		if err != nil {
+			return false, err
+		}
+		length, err := ask(importer.LengthCommand(whole.kind))
+		return length.Err() == nil && length.Int == whole.length, err
+	}
+	want, err := e.payload()
+	if err != nil {
+		return false, err
+	}
+	command := "DUMP"
+	if e.before.Type() == kv.TypeString {
+		command = "GET"
+	}
+	got, err := ask(command)
+	return bytes.Equal(got.Str, want), err
+}

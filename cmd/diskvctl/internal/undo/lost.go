@@ -1,0 +1,306 @@
+package undo
+
+import (
+	"bytes"
+	"slices"
+	"time"
+
+	"diskv/cmd/internal/history"
+	"diskv/internal/anysort"
+	"diskv/internal/rdb"
+	"diskv/internal/stream"
+	"diskv/internal/undomark"
+	"diskv/kv"
+)
+
+// A busy queue is always a conflict, so a merge adds its lost elements to whatever it has by then. This file finds these
+// elements in the log.
+//
+// Invariants:
+//  1. An element with a name returns only if nobody has written that name since its loss. That includes an earlier merge.
+//  2. A list has no names. Its loss returns at once and whole, and only unless the log shows an undo of it that holds.
+
+// element has the words of an element, as in [history.Side].
+type element = [][]byte
+
+// The ends of a list.
+const (
+	Left  = "left"
+	Right = "right"
+)
+
+// mergeable reports whether a type has elements that can return one by one.
+func mergeable(t kv.Type) bool {
+	return needsDraft(t) || t == kv.TypeHash || t == kv.TypeSet || t == kv.TypeZSet
+}
+
+// needsDraft reports whether the elements of a type return through DISKV.MERGE.
+func needsDraft(t kv.Type) bool { return t == kv.TypeList || t == kv.TypeStream }
+
+// nameOf returns the identity of an element, or "" for a part of a stream that is neither an entry nor a group.
+func nameOf(t kv.Type, e element) string {
+	switch {
+	case t == kv.TypeZSet:
+		return "=" + string(e[1])
+	case t != kv.TypeStream:
+		return "=" + string(e[0])
+	case string(e[0]) == "entry" || string(e[0]) == "group":
+		return string(e[0]) + string(e[1])
+	}
+	return ""
+}
+
+func isStreamEntry(e element) bool { return string(e[0]) == "entry" }
+
+// edit is the change of a key in terms of its elements.
+type edit struct {
+	vanished bool      // a collection has lost all elements, and removed does not list them
+	removed  []element // not those that have only got another value
+	gained   bool      // it has done more than remove
+}
+
+func editOf(c *history.Change) (e edit, _ error) {
+	if !c.Before.Exists() || !mergeable(c.Before.Type()) {
+		return edit{gained: c.After.Exists()}, nil
+	}
+	t := c.Before.Type()
+	if !c.After.Exists() || c.After.Type() != t {
+		return edit{vanished: true, gained: c.After.Exists()}, nil
+	}
+	d, err := history.Compare(*c)
+	if err != nil {
+		return e, err
+	}
+	e.gained = c.Before.Deadline() != c.After.Deadline()
+	added := map[string]int{}
+	for words := range d.After.Elements {
+		added[nameOf(t, words)]++
+		e.gained = e.gained || t != kv.TypeStream || string(words[0]) != "head"
+	}
+	for words := range d.Before.Elements {
+		name := nameOf(t, words)
+		if added[name] > 0 {
+			added[name]--
+		} else if t != kv.TypeStream || isStreamEntry(words) {
+			e.removed = append(e.removed, words)
+		}
+	}
+	return e, nil
+}
+
+// loss has the elements that one selected write has removed.
+type loss struct {
+	at       *event
+	whole    kv.Value // if the key has lost all
+	elements []element
+}
+
+// pastUndo is a write of another undo.
+type pastUndo struct {
+	moment
+	undomark.Mark
+}
+
+// lost follows the elements of one collection. The groups may come in any order.
+type lost struct {
+	losses      []loss
+	written     map[string]moment // the last time that a name has got a value
+	undos       []pastUndo
+	left, right int // later pushes
+
+	// The result of collect:
+	elements []element
+	groups   []stream.GroupContent
+	last     stream.ID // that the stream has had
+	writes   []string  // whose losses return
+	side     string
+	bytes    int64
+}
+
+// observe records a change after the first loss.
+func (l *lost) observe(v *visit, at moment, c *history.Change, t kv.Type) error {
+	if t == kv.TypeList {
+		l.observeList(v, at, c)
+		return nil
+	}
+	if !c.After.Exists() || c.After.Type() != t {
+		return nil
+	}
+	d, err := history.Compare(*c)
+	if err != nil {
+		return err
+	}
+	if l.written == nil {
+		l.written = map[string]moment{}
+	}
+	for words := range d.After.Elements {
+		if name := nameOf(t, words); l.written[name].before(at) {
+			l.written[name] = at
+		}
+	}
+	return nil
+}
+
+func (l *lost) observeList(v *visit, at moment, c *history.Change) {
+	switch {
+	case v.mark.Kind != "":
+		l.undos = append(l.undos, pastUndo{at, v.mark})
+	case c.PushedLeft && !c.PushedRight:
+		l.left++
+	case c.PushedRight && !c.PushedLeft:
+		l.right++
+	}
+}
+
+// end returns the end of a list at which its old elements belong, or "" if neither the operator nor the log tells.
+func (l *lost) end(named string) string {
+	const majority = 4 // a worker that stops pushes its job back at the other end
+	switch {
+	case named != "":
+		return named
+	case l.left > majority*l.right:
+		return Right
+	case l.right > majority*l.left:
+		return Left
+	}
+	return ""
+}
+
+// hasReturned reports whether an undo that holds has returned a loss of a list.
+func (l *lost) hasReturned(s *loss) bool {
+	precedes := func(write string) bool {
+		p, _ := history.ParsePosition(write)
+		return p.Compare(s.at.Position) <= 0
+	}
+	var by *pastUndo
+	for i := range l.undos {
+		switch u := &l.undos[i]; {
+		case u.before(s.at.moment):
+		case by != nil && u.Lists(undomark.Restore, by.String()):
+			by = nil
+		case u.Lists(undomark.Merge, s.at.Slot), by == nil && u.Kind == undomark.Restore && slices.ContainsFunc(u.Writes, precedes):
+			by = u
+		}
+	}
+	return by != nil
+}
+
+// mostWrites bounds the losses of a list that one merge returns, because its mark lists them all.
+const mostWrites = 2000
+
+// collect finds the elements that return to a key now.
+func (l *lost) collect(e *entry, namedEnd string) error {
+	anysort.Stable(l.losses, func(a, b loss) int { return b.at.compare(a.at.moment) }) // the newest first
+	anysort.Stable(l.undos, func(a, b pastUndo) int { return a.compare(b.moment) })
+	l.elements, l.groups, l.writes = nil, nil, nil
+	l.side = l.end(namedEnd)
+	var parts [][]element
+	for i := range l.losses {
+		s := &l.losses[i]
+		if e.lostType == kv.TypeList && l.hasReturned(s) {
+			continue
+		}
+		part, err := l.returning(s, e)
+		if err != nil {
+			return err
+		}
+		parts = append(parts, part)
+		l.writes = append(l.writes, s.at.Slot)
+	}
+	if e.lostType != kv.TypeList {
+		l.writes = []string{e.first.Slot}
+	} else if l.side == Left {
+		slices.Reverse(parts)
+	}
+	l.elements = slices.Concat(parts...)
+	l.bytes = 0
+	for _, words := range l.elements {
+		l.bytes += int64(costOf(words))
+	}
+	return nil
+}
+
+// returning returns the elements of a loss that nobody has written since, and adds its consumer groups.
+func (l *lost) returning(s *loss, e *entry) (elements []element, _ error) {
+	all := slices.Values(s.elements)
+	if s.whole.Exists() {
+		d, err := history.Compare(history.Change{Before: s.whole})
+		if err != nil {
+			return nil, err
+		}
+		all = d.Before.Elements
+	}
+	superseded := func(name string) bool { return s.at.before(l.written[name]) }
+	for words := range all {
+		switch {
+		case e.lostType == kv.TypeList:
+		case superseded(nameOf(e.lostType, words)), e.lostType == kv.TypeStream && !isStreamEntry(words):
+			continue
+		case e.lostType == kv.TypeHash && fieldDate(words) != 0 && fieldDate(words) <= e.decidedAt:
+			if !e.revived {
+				continue
+			}
+			words = words[:2]
+		}
+		elements = append(elements, words)
+	}
+	if e.lostType != kv.TypeStream || !s.whole.Exists() {
+		return elements, nil
+	}
+	item, err := s.whole.Load()
+	if err != nil {
+		return nil, err
+	}
+	content := item.Collection.Stream()
+	if l.last.Less(content.Last) {
+		l.last = content.Last
+	}
+	for _, g := range content.Groups {
+		if !superseded("group" + string(g.Name)) {
+			l.groups = append(l.groups, g)
+		}
+	}
+	return elements, nil
+}
+
+// fieldDate returns the deadline of a field in Unix ms, or 0.
+func fieldDate(field element) int64 {
+	if len(field) < 4 {
+		return 0
+	}
+	t, err := time.Parse(history.TimeLayout, string(field[3]))
+	if err != nil { // beyond the year 9999
+		return 0
+	}
+	return t.UnixMilli()
+}
+
+// streamContent returns the collected entries and groups as a stream.
+func (l *lost) streamContent() *stream.Content {
+	c := &stream.Content{Head: stream.Head{Last: l.last, Added: int64(len(l.elements))}, Groups: l.groups}
+	for _, words := range l.elements {
+		id, _ := stream.ParseID(words[1], 0)
+		c.Entries = append(c.Entries, stream.Entry{ID: id, Fields: stream.NewFields(words[2:])})
+		if c.Last.Less(id) {
+			c.Last = id
+		}
+	}
+	anysort.Func(c.Entries, func(a, b stream.Entry) int { return a.ID.Compare(b.ID) })
+	anysort.Func(c.Groups, func(a, b stream.GroupContent) int { return bytes.Compare(a.Name, b.Name) })
+	for i := range c.Groups {
+		c.Groups[i].Read = stream.Unknown
+	}
+	return c
+}
+
+// payload returns the collected elements of a list or a stream in the form of DUMP.
+func (l *lost) payload(t kv.Type) []byte {
+	if t == kv.TypeStream {
+		return (&rdb.Value{Kind: rdb.KindStream, Stream: l.streamContent()}).Encode()
+	}
+	list := rdb.Value{Kind: rdb.KindList}
+	for _, words := range l.elements {
+		list.Strings = append(list.Strings, words[0])
+	}
+	return list.Encode()
+}

@@ -1,0 +1,238 @@
+//go:build !e2e
+
+// These tests wait for deadlines, so they run only in virtual time.
+
+package main
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/cmd/diskvctl/internal/undo"
+	"diskv/internal/cli"
+	"diskv/internal/release"
+	"diskv/tests/bubble"
+	"diskv/tests/seed"
+)
+
+func TestUndoTakesAWriteBackWholeOrNotAtAll(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		s := newScene(t)
+		s.send("MSET ada 100 bob 0", "RPUSH queue a b", "SET moved v")
+		transfer := s.mistake("MULTI", "DECRBY ada 50", "INCRBY bob 50", "EXEC")
+		got := undoAround(t.Context(), s.args(transfer), func() { s.send("INCR bob") })
+		require.Contains(t, got.stdout, `"ada": held back by key "bob"`)
+		s.expect("50 51", "MGET", "ada", "bob")
+		s.undone(undo.Report{Restored: 1, Conflicts: 1}, transfer, "--partial")
+		s.expect("100 51", "MGET", "ada", "bob")
+
+		rename := s.mistake("RENAME queue queue:old")
+		s.undone(undo.Report{Conflicts: 1}, rename, "--key", "queue:old")
+		s.send("RPUSH queue c")
+		s.undone(undo.Report{Conflicts: 2}, rename)
+		s.undone(undo.Report{Conflicts: 2}, rename, "--partial")
+		s.undone(undo.Report{Merged: 1, Elements: 2, Deleted: 1}, rename, "--merge")
+		s.expect("a b c", "LRANGE", "queue", "0", "-1")
+
+		move := s.mistake("MOVE moved 1")
+		undoAround(t.Context(), s.args(move), func() { s.send("SET moved new") })
+		require.Contains(t, s.state(2), "1 moved")
+		s.undone(undo.Report{Restored: 1, Deleted: 1}, move, "--overwrite")
+		s.expect("v", "GET", "moved")
+	})
+}
+
+func TestUndoDeletesLastInALargeWrite(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		s := newScene(t, smallValues)
+		for range 10 {
+			s.send("RPUSH queue " + strings.Repeat("v", 1000))
+		}
+		rename := s.mistake("RENAME queue a")
+		got := undoAround(t.Context(), s.args(rename), func() { s.send("RPUSH queue new") })
+		require.Equal(t, exitDifferent, got.status, got.stderr)
+		s.expect("10", "LLEN", "a")
+		s.expect("2", "DBSIZE")
+
+		s.send("SET k v")
+		undoAround(t.Context(), s.args(s.mistake("MOVE k 1")), func() { s.send("SELECT 1", "APPEND k !", "SELECT 0") })
+		s.expect("0", "EXISTS", "k")
+	})
+}
+
+func TestUndoMergesEachTypeOnce(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		s := newScene(t)
+		s.send("LPUSH list a b", "HSET hash a 1 b 1 c 1", "HEXPIRE hash 9000 FIELDS 1 a", "SADD set a b", "ZADD zset 1 a 2 b",
+			"XADD stream 1 f v", "XADD stream 2 f v", "XGROUP CREATE stream old 0", "XREADGROUP GROUP old c COUNT 1 STREAMS stream >")
+		flush := s.mistake("FLUSHALL")
+		s.send("LPUSH list c", "HSET hash b 2 c 2", "HDEL hash c", "SADD set b c", "SREM set b", "ZADD zset 5 b", "XADD stream 3 f v", "XGROUP CREATE stream new $")
+		require.Contains(t, s.undo(flush).stdout, "--merge returns its lost elements")
+		got := undoAround(t.Context(), s.args(flush, "--merge"), func() {
+			s.send("LPUSH list d")
+			s.undone(undo.Report{Merged: 5, Elements: 7}, flush, "--merge")
+		})
+		require.Contains(t, succeeds(t, got), `consumer group "new" has passed 2 of the returning entries`)
+		s.expect("d c b a", "LRANGE", "list", "0", "-1")
+		s.expect("1 2 ", "HMGET", "hash", "a", "b", "c")
+		require.Positive(t, s.stateOf("hash").Fields["a"].Deadline)
+		require.Equal(t, `["a" "c"]`, s.stateOf("set").Content)
+		s.expect("a 1 b 5", "ZRANGE", "zset", "0", "-1", "WITHSCORES")
+		s.expect("3", "XLEN", "stream")
+		require.EqualValues(t, 1, s.value("XPENDING", "stream", "old").Elems[0].Int)
+		s.expect("5", "DBSIZE")
+
+		s.send("RPOP list", "ZPOPMIN zset", "XDEL stream 1")
+		s.undone(undo.Report{Done: 5}, flush, "--merge")
+		s.undone(undo.Report{Done: 5}, flush, "--overwrite")
+	})
+}
+
+func TestUndoMergesAfterATrim(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		s := newScene(t)
+		s.send("RPUSH list a b c d")
+		s.expect("0", "EVAL", "for i = 1, 300 do redis.call('XADD', 'stream', i, 'f', i) end return 0", "0")
+		before := s.stateOf("stream")
+		trim := s.during(func() {
+			s.send("LTRIM list 2 -1")
+			s.expect("0", "EVAL", "for i = 1, 300, 2 do redis.call('XDEL', 'stream', i) end return 0", "0")
+		})
+		s.send("LPOP list", "XADD stream 301 f v", "XDEL stream 301")
+		got := s.undone(undo.Report{Merged: 1, Elements: 150, Conflicts: 1}, trim, "--merge")
+		require.Contains(t, got.Findings[0].Text, "add --end left or --end right")
+		require.Equal(t, before, s.stateOf("stream"))
+		s.undone(undo.Report{Merged: 1, Elements: 2, Done: 1}, trim, "--merge", "--end", "left")
+		s.expect("a b d", "LRANGE", "list", "0", "-1")
+	})
+}
+
+func TestUndoRefusesAMergeThatCannotWork(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		s := newSceneAt(t, release.Fifth)
+		s.send("SET bull:q:id 7", "HSET bull:q:meta version 5", "LPUSH bull:q:wait 7")
+		flush := s.mistake("FLUSHALL")
+		s.send("INCR bull:q:id", "LPUSH bull:q:wait 1")
+		got := s.undo(flush, "--merge", "--yes")
+		fails(t, cli.ExitFailure, "would mix old and new jobs", got)
+		require.Contains(t, got.stdout, "needs feature level 0.6")
+		s.expect("2", "DBSIZE")
+	})
+}
+
+func TestUndoRestoresUnderOtherNames(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		s := newScene(t, smallValues)
+		s.send("MSET a old b old c old", "HSET hash f v", "SET was:b taken")
+		for range 10 {
+			s.send("RPUSH list " + strings.Repeat("v", 1000))
+		}
+		selection := s.mistake("DEL a b c hash list", "SET created 1")
+		s.send("SET a new")
+		got := undoAround(t.Context(), s.args(selection, "--into", "was:"), func() { s.send("SET was:c taken") })
+		require.Contains(t, got.stdout, "restored 3 keys; 2 conflicts", got.stderr)
+		s.expect("new old taken taken 1", "MGET", "a", "was:a", "was:b", "was:c", "created")
+		s.expect("10", "LLEN", "was:list")
+		s.undone(undo.Report{Done: 3, Conflicts: 2}, selection, "--into", "was:")
+	})
+}
+
+func TestUndoSelectsByKind(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		s := newScene(t)
+		s.send("MSET a old b old renamed old count 1", "RPUSH popped job", "HSET hash f v g v")
+		selection := s.during(func() {
+			s.expect("2", "EVAL", "redis.call('UNLINK', 'a') return redis.call('INCR', 'count')", "0")
+			s.send("DEL b", "RENAME renamed other", "LPOP popped", "PEXPIRE count 500", "INCR count", "HPEXPIRE hash 500 FIELDS 2 f g")
+			time.Sleep(3 * time.Second)
+		})
+		s.undone(undo.Report{Restored: 2}, selection, "--kind", "deletion")
+		s.undone(undo.Report{Restored: 2}, selection, "--kind", "expiry")
+		s.expect("old old  old 3", "MGET", "a", "b", "renamed", "other", "count")
+		s.expect("-1", "TTL", "count")
+		s.expect("v v", "HMGET", "hash", "f", "g")
+	})
+}
+
+func TestUndosCompose(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		s := newScene(t)
+		s.send("SET k good")
+		first, second := s.mistake("SET k wrong"), s.mistake("SET k worse")
+		reverted := s.during(func() { s.undone(undo.Report{Restored: 1}, second) })
+		require.Contains(t, s.undo(first).stdout, "would restore 1 key\n")
+		require.Contains(t, s.undo(slices.Concat(first[:2], second[2:])).stdout, "would restore 1 key\n", "a wider range")
+		s.undone(undo.Report{Restored: 1}, reverted)
+		s.undone(undo.Report{Conflicts: 1}, first)
+		require.EqualValues(t, 1, s.undone(undo.Report{Restored: 1}, first, "--overwrite").Discarded)
+		s.expect("good", "GET", "k")
+	})
+}
+
+// Each job has a name of its own. Mistakes remove or move jobs, while clients add and take others.
+func TestUndoRemovesNoJobOfBusyQueues(t *testing.T) {
+	t.Parallel()
+	for n := range seed.Range(t, uint64(3)) {
+		bubble.Test(t, func(t *testing.T) {
+			s, random, made := newScene(t), rand.New(rand.NewPCG(n, 0)), 0
+			queue := func() string { return fmt.Sprint("q", random.IntN(4)) }
+			jobs := func() (all []string) {
+				for _, key := range texts(s.value("KEYS", "*").Elems) {
+					all = append(all, texts(s.value("LRANGE", key, "0", "-1").Elems)...)
+				}
+				return all
+			}
+			var finished []string
+			work := func(steps int) {
+				for range steps {
+					made++
+					s.do("LPUSH", queue(), fmt.Sprint("job", made))
+					if random.IntN(3) == 0 {
+						finished = append(finished, s.do("RPOP", queue()))
+					}
+				}
+			}
+			for round := range 12 {
+				work(12)
+				a, b := queue(), queue()
+				mistakes := [][]string{
+					{"DEL " + a}, {"FLUSHALL"}, {"LTRIM " + a + " 0 0"}, {"RENAME " + a + " " + b}, {"RENAME " + a + " moved"},
+					{"MULTI", "LMOVE " + a + " " + b + " LEFT LEFT", "DEL " + queue(), "EXEC"},
+				}
+				mistake := random.IntN(len(mistakes))
+				divided := mistake >= 3 // a move that returns in part leaves a second copy
+				selection := s.during(func() {
+					for _, line := range mistakes[mistake] {
+						s.do(strings.Fields(line)...) // some fail
+					}
+				})
+				work(random.IntN(4))
+				flags := [][]string{nil, {"--partial"}, {"--merge", "--end", "right"}}
+				for range 3 {
+					live, chosen := jobs(), flags[random.IntN(len(flags))]
+					got := undoAround(t.Context(), s.args(selection, chosen...), func() { work(random.IntN(3)) })
+					now := jobs()
+					require.Subset(t, slices.Concat(now, finished), live, "seed %d, round %d, %v\n%s", n, round, chosen, got.stdout)
+					if !divided {
+						require.Len(t, slices.Compact(slices.Sorted(slices.Values(now))), len(now), "seed %d, round %d: a job is there twice\n%s", n, round, got.stdout)
+					}
+				}
+				s.send("FLUSHALL")
+			}
+		})
+	}
+}
