@@ -2,6 +2,7 @@ package kv_test
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -26,5 +27,19 @@ func TestMergeMovesAListOrAStream(t *testing.T) {
 	require.Contains(t, m.do("XRANGE {a}s 2 2"), "new")
 	require.Contains(t, m.do("XPENDING {a}s g"), "1-0")
 	require.Equal(t, ":0\r\n", m.do("EXISTS {a}old {a}lost"))
+	require.NoError(t, m.store.CheckCollections())
+}
+
+func TestMergeReachesAReplicaOfTheFeed(t *testing.T) {
+	m := newMachine(t)
+	m.store.RaiseLevel(release.Merges)
+	feed, replica := m.startFeed(), newFeedReplica(t)
+	const fill = `EVAL "for i = 1, 900 do redis.call('RPUSH', KEYS[1], i) redis.call('XADD', KEYS[2], ARGV[1] * i, 'f', i) end" 2 `
+	m.mustDo(fill+"{a}l {a}s 40", fill+"{a}old-l {a}old-s 1", "XGROUP CREATE {a}old-s g 0",
+		"DISKV.MERGE {a}l {a}old-l LEFT", "DISKV.MERGE {a}s {a}old-s", "LPOP {a}l", "XADD {a}s * f v")
+	replica.execute(feed.bytes())
+	date := m.now / int64(time.Millisecond)
+	require.Equal(t, ":1799\r\n", m.do("LLEN {a}l"))
+	require.Equal(t, liveData(t, m.store, 0, date), liveData(t, replica.store, 0, date))
 	require.NoError(t, m.store.CheckCollections())
 }

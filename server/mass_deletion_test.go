@@ -30,7 +30,7 @@ func TestMassDeletionNamesItsCulpritOnlyWithThePermissions(t *testing.T) {
 			"admin": {who, " with FLUSHDB"}, "lister": {who, ""}, "slow": {"A client", " with FLUSHDB"}, "watcher": {"A client", ""},
 		} {
 			page := awaitPage(t, nil, "http://"+user+":p@"+host+"/cluster.json",
-				`"condition":"mass-deletion"`, sees.who+" deleted 2 keys of the group"+sees.how+" on ", "undo --from diskv://"+g.Addrs[0]+" --slot ")
+				`"condition":"mass-deletion"`, sees.who+" deleted 2 keys of the group"+sees.how+" on ", "undo --from diskv://"+g.Addrs[0]+" --kind deletion --slot ")
 			asker := g.dial(0)
 			require.Equal(t, "OK", asker.do("AUTH "+user+" p"))
 			info := asker.text("INFO")
