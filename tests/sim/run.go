@@ -385,6 +385,14 @@ func (w *world) whole() bool {
 	return !slices.ContainsFunc(w.groups, func(g *group) bool { return !g.agreed() }) && (w.moves == nil || w.moves.settled())
 }
 
+// becomesWhole waits for that after the groups have settled. A member may learn only now that its state is wrong, and have to make room for a copy.
+func (w *world) becomesWhole() bool {
+	if w.runUntil(maxFinal, w.whole) {
+		return true
+	}
+	return w.runUntil(w.roomDelay(), w.whole)
+}
+
 // finalOperations reads and writes every key once more. The groups have recovered, so each
 // operation must succeed quickly.
 func (w *world) finalOperations() {
@@ -423,7 +431,7 @@ func (w *world) finalOperations() {
 			w.fail("after the faults have stopped, %v took %d attempts", op, op.tries)
 		}
 	}
-	if !w.finish(ops, maxFinal, check) || !w.runUntil(maxFinal, w.whole) {
+	if !w.finish(ops, maxFinal, check) || !w.becomesWhole() {
 		w.fail("%v after the group has settled, operations are left, or members do not agree: %s", maxFinal, w.state())
 	}
 	if w.moves != nil {
