@@ -82,8 +82,8 @@ func (d *drafts) send(ctx context.Context, e *entry, commands ...[][]byte) (clie
 	return replies[len(replies)-1], nil
 }
 
-// build writes the draft of an entry, and returns its length.
-func (d *drafts) build(ctx context.Context, e *entry) (int64, error) {
+// build writes the draft of an entry.
+func (d *drafts) build(ctx context.Context, e *entry) error {
 	name := draftOf(e)
 	keep := resp.Words("PEXPIRE ? ?", name, draftLife.Milliseconds())
 	commands, cost := [][][]byte{resp.Words("DEL ?", name)}, 0
@@ -98,17 +98,17 @@ func (d *drafts) build(ctx context.Context, e *entry) (int64, error) {
 		return err
 	})
 	if err != nil {
-		return 0, err
+		return err
 	}
 	length, err := d.send(ctx, e, append(commands, keep, resp.Words("? ?", importer.LengthCommand(whole.kind), name))...)
 	if err != nil {
-		return 0, err
+		return err
 	}
 	if length.Int > whole.length || length.Int < whole.length-whole.dated {
-		return 0, refusedError{fmt.Errorf("%d elements became %d: eviction or another undo has changed the draft", whole.length, length.Int)}
+		return refusedError{fmt.Errorf("%d elements became %d: eviction or another undo has changed the draft", whole.length, length.Int)}
 	}
 	d.begun[e] = built{complete: true, merges: e.merges, length: length.Int}
-	return length.Int, nil
+	return nil
 }
 
 // publication returns the commands that give the draft of an entry its deadline and its name.
@@ -128,7 +128,7 @@ func publication(e *entry) [][][]byte {
 func (d *drafts) restore(ctx context.Context, e *entry, guard client.Since) (executed bool, _ error) {
 	commands := publication(e)
 	if b := d.begun[e]; !b.complete || b.merges {
-		if _, err := d.build(ctx, e); err != nil {
+		if err := d.build(ctx, e); err != nil {
 			return false, err
 		}
 	}

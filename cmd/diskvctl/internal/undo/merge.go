@@ -80,7 +80,7 @@ func (d *drafts) mergeDraft(ctx context.Context, m *merger) (executed bool, _ er
 		return false, refusedError{fmt.Errorf("more than %d writes have removed its elements: merge shorter ranges, the newest first", mostWrites)}
 	}
 	if b := d.begun[e]; !b.complete || !b.merges || b.length != rest {
-		if _, err := d.build(ctx, e); err != nil {
+		if err := d.build(ctx, e); err != nil {
 			return false, err
 		}
 	}

@@ -93,7 +93,7 @@ func (w *writer) prepare(ctx context.Context, run []*entry) (ready bool, _ error
 		if len(run) == 1 || !e.isLarge(w.drafts.limits) || w.drafts.begun[e].complete {
 			continue
 		}
-		_, err := w.drafts.build(ctx, e)
+		err := w.drafts.build(ctx, e)
 		if refusal, ok := errors.AsType[refusedError](err); ok {
 			w.settle(e, refusal)
 			e.block()
