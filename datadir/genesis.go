@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -63,6 +64,9 @@ func lockSurvivor(dir, quarantined string) (lock, from *Dir, _ error) {
 	if quarantined != "" {
 		from = newDir(Options{Path: quarantined})
 		from.id = d.id
+		// After the loss of IDENTITY, only a snapshot names the cluster. The replay reports one that is unreadable.
+		newest, _, _ := snapshot.Newest(d.fs, from.snapshotPath())
+		from.id.Cluster = cmp.Or(d.id.Cluster, paxos.ClusterID(newest.Header.Cluster))
 		// Restore the member's phase from before the quarantine. Its vote counts nowhere.
 		from.id.Phase, from.id.LogID = replica.PhaseMember, 1
 		return d, from, nil

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -14,6 +15,7 @@ import (
 	"diskv/internal/release"
 	"diskv/paxos"
 	"diskv/replica"
+	"diskv/server"
 	"diskv/tests/bubble"
 )
 
@@ -66,5 +68,26 @@ func TestAMemberWithoutDataTakesPartInTheChoice(t *testing.T) {
 		require.Equal(t, cli.ExitOK, got.status, got.stderr)
 		best := formatted(t)
 		require.Contains(t, call("", "survivor", saved, best).stdout, "take "+best)
+	})
+}
+
+func TestDataOutlivesADamagedIdentity(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := stoppedGroup(t, func(o *server.Options) { o.Replica.SnapshotMinBytes = 1 })
+		dir := g.Options[1].Dir
+		require.NotEmpty(t, newestSnapshotIn(dir))
+		require.NoError(t, os.WriteFile(filepath.Join(dir, "IDENTITY"), []byte("nonsense"), 0o600))
+		g.Run(1)
+		g.Stop(1)
+
+		chosen := call("", "survivor", dir)
+		named := regexp.MustCompile(`^take \S+ with --quarantined ([^\s,]+)`).FindStringSubmatch(chosen.stdout)
+		require.NotNil(t, named, chosen)
+		require.Equal(t, cli.ExitOK, call("", "survivor", dir, g.Options[0].Dir).status, "both are of one cluster")
+		s, err := datadir.OpenQuarantined(dir, named[1])
+		require.NoError(t, err)
+		defer s.Close()
+		require.Contains(t, s.Holds, "10 keys")
 	})
 }

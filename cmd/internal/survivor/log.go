@@ -88,7 +88,9 @@ func newestQuarantined(d *inspect.Directory, present Log) Log {
 	for _, r := range slices.Backward(lostData(d.Path)) {
 		moved := "the member has moved it to " + r.Path + ": " + r.Why
 		present.noteDamage("its data is incomplete, and " + moved)
-		if before.Cluster == 0 { // the member has lost its IDENTITY, so nothing tells whose log this is
+		newest, _, _ := snapshot.Newest(vfs.OS, filepath.Join(r.Path, "snapshot"))
+		before.Cluster = cmp.Or(d.Identity.Cluster, paxos.ClusterID(newest.Header.Cluster))
+		if before.Cluster == 0 { // the member has lost its IDENTITY and has no snapshot, so nothing tells whose log this is
 			break
 		}
 		l, err := describe(&inspect.Directory{Path: r.Path, Identity: before})
