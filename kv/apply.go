@@ -32,6 +32,7 @@ func (s *Store) Begin(slot uint64, logTime int64) {
 	defer s.values.Resume(outer)
 	s.space.Slot = slot
 	s.space.Effects = 0
+	s.lowDisk.logged += framingBytes
 	s.drawnInBatch = 0
 	s.stats.culprits.applied = 0
 	s.stall.work = 0
@@ -70,7 +71,7 @@ func (s *Store) Apply(dst, command []byte) []byte {
 	defer s.values.Resume(outer)
 	s.caches.reads.forget()
 	s.stats.culprits.applied++
-	s.lowDisk.logged += int64(len(command)) + framingBytes
+	s.lowDisk.logged += int64(len(command))
 	if s.stall.slot != 0 {
 		s.stall.skip(command)
 		return dst

@@ -103,6 +103,7 @@ func (h *scriptHost) failsForDisk(reply []byte) bool {
 func (h *scriptHost) reportToLowDisk() {
 	call := &storeOf(h.outer).lowDisk.call
 	call.Growth += h.growth()
+	call.Works = call.Works || h.added && h.outer.Space.Journal.Taken > 0
 	call.Refused = call.Refused || h.metLowDisk && h.outer.Space.Bytes >= h.bytesBefore
 }
 

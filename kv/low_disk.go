@@ -15,13 +15,17 @@ import (
 //
 //  1. It tries the scripts of a call up to their first permitted write, and refuses the call if the state would.
 //  2. Some refusals come after such a write. Package lowdisk counts them, and bars their scripts when they have taken too much.
-//  3. Any write takes some space in the log. So on a disk that is nearly full, clients may only delete whole keys.
+//  3. Any write takes some space in the log. So on a disk that is nearly full, clients may only delete whole keys,
+//     and at last only flush a database.
 //
 // None of this is part of the state. A refused command has not run, so an outdated view can only refuse too much or too little.
 
 const (
 	errBarredScript = "MISCONF a disk of the group has less than --min-free-bytes free, and refused or growing calls of this script have used up their " +
 		"share of it: the script is refused until space is free; diskvctl status names the member"
+	errManyScripts = "MISCONF a disk of the group has less than --min-free-bytes free, and too many large calls of scripts are under way: " +
+		"try again when space is free; diskvctl status names the member"
+	errFull       = "MISCONF a disk of the group is full: only FLUSHDB and FLUSHALL may write until space is free; diskvctl status names the member"
 	errNearlyFull = "MISCONF a disk of the group is nearly full: only DEL or UNLINK of existing keys, FLUSHDB and FLUSHALL may write until space is free; " +
 		"diskvctl status names the member"
 )
@@ -42,6 +46,12 @@ func (p *Prepared) OnlyMoves(level release.Level) bool {
 	return level >= release.DrainingWorkers && p.spec != nil && onlyMoves(p.spec, p.Command.Args, p.transaction)
 }
 
+// LogSpace has the bytes that the log may still take on a low disk: for any write, and for the deletion of keys.
+type LogSpace struct{ ForWrites, ForDeletions int64 }
+
+// ForgetScreened tells the store that the calls which [Store.RefuseOnLowDisk] has let pass are no longer under way.
+func (s *Store) ForgetScreened() { s.lowDisk.account.ForgetPending() }
+
 // LoggedBytes returns about the size of the log that this store has applied.
 func (s *Store) LoggedBytes() int64 { return s.lowDisk.logged }
 
@@ -55,12 +65,12 @@ type lowDiskWatch struct {
 	call    lowdisk.Call // the present one
 }
 
-// framingBytes is about the size of the records around a command that has a slot to itself.
+// framingBytes is about the size of the records around the commands of a slot.
 const framingBytes = 128
 
 // RefuseOnLowDisk returns the error for an encoded write that must stay out of the log while a disk is low, or "". It changes nothing,
 // and never pauses. now is the log time in ns. No other command may be under way.
-func (s *Store) RefuseOnLowDisk(encoded []byte, now int64, nearlyFull bool) string {
+func (s *Store) RefuseOnLowDisk(encoded []byte, now int64, space LogSpace) string {
 	outer := s.values.Begin(spill.Outside)
 	defer s.values.Resume(outer)
 	pausing := s.pausing.pause
@@ -72,10 +82,12 @@ func (s *Store) RefuseOnLowDisk(encoded []byte, now int64, nearlyFull bool) stri
 		return ""
 	}
 	a, refusal := s.admit(cmd)
-	switch {
+	switch size := int64(len(encoded)); {
 	case refusal != "" || a.keyed && !s.shards.Serves(a.shard) || s.isRepeated(cmd):
 		return ""
-	case nearlyFull && !s.isVital(cmd.DB, a, cmd.Args):
+	case size > space.ForDeletions && !s.flushesKeys(cmd.DB, a):
+		return errFull
+	case size > space.ForWrites && !s.isVital(cmd.DB, a, cmd.Args):
 		return errNearlyFull
 	case !cmd.LowDisk:
 		return ""
@@ -84,11 +96,15 @@ func (s *Store) RefuseOnLowDisk(encoded []byte, now int64, nearlyFull bool) stri
 	case !a.mayGrow:
 		return ""
 	}
-	if s.lowDisk.account.Bars(s.scriptsOf(cmd, a), len(encoded)) {
+	account, scripts := &s.lowDisk.account, s.scriptsOf(cmd, a)
+	if account.Bars(scripts, len(encoded), space.ForWrites) {
 		return errBarredScript
 	}
 	if s.tryForRefusal(now, a) {
 		return errLowDisk
+	}
+	if !account.Admit(scripts, len(encoded)) {
+		return errManyScripts
 	}
 	return ""
 }
@@ -100,6 +116,11 @@ func (s *Store) isRepeated(cmd *Command) bool {
 	}
 	_, kept, refusal := s.sessions.Admit(cmd.Session, cmd.Seq, cmd.sessionOwner(), s.now())
 	return kept != nil || refusal != ""
+}
+
+// flushesKeys reports whether a command is a flush that finds keys. It can follow itself only after another write.
+func (s *Store) flushesKeys(db uint8, a *admission) bool {
+	return a.spec.Name == "flushall" && s.space.Keys > 0 || a.spec.Name == "flushdb" && s.space.DBs[db].Keys > 0
 }
 
 var keyDeletions = specsOf("del", "unlink", "getdel")
@@ -116,6 +137,8 @@ func (s *Store) isVital(db uint8, a *admission, args [][]byte) bool {
 			_, present := s.space.DBs[db].Get(shard.Of(key), key)
 			return present
 		})
+	case a.spec.Name == "flushall" || a.spec.Name == "flushdb":
+		return s.flushesKeys(db, a)
 	case a.keyed:
 		return isCeleryBookkeeping(a.spec, args)
 	}
@@ -133,6 +156,7 @@ func (s *Store) tryForRefusal(now int64, a *admission) (refused bool) {
 			t.commands = t.commands[:plain]
 		}
 	}
+	s.scripting.queryTime = max(s.logTime, now)
 	usual := s.attempt
 	s.attempt = attempt{units: screenWork, running: true}
 	s.trial.onlyRefuses = true

@@ -13,7 +13,7 @@ import (
 
 // screen returns the refusal of a command before the log.
 func (m *scripted) screen(words ...string) string {
-	return m.Store.RefuseOnLowDisk(m.encode(words...), m.Now, false)
+	return m.Store.RefuseOnLowDisk(m.encode(words...), m.Now, kv.LogSpace{ForWrites: 20 << 20, ForDeletions: 21 << 20})
 }
 
 func TestALowDiskRefusesBeforeTheLogWhatTheStateWould(t *testing.T) {
@@ -126,7 +126,11 @@ func TestANearlyFullDiskTakesOnlyDeletions(t *testing.T) {
 		"EVAL return 0": false, "SCRIPT LOAD return": false, "PUBLISH news x": false,
 		"DISKV.EXEC k 0 2 DEL absent": false, "DISKV.EXEC k 0 2 DEL jobs 3 PUBLISH news x": false,
 	} {
-		refusal := m.Store.RefuseOnLowDisk(m.encode(strings.Fields(line)...), m.Now, true)
+		refusal := m.Store.RefuseOnLowDisk(m.encode(strings.Fields(line)...), m.Now, kv.LogSpace{ForDeletions: 1000})
 		require.Equal(t, passes, refusal == "", line)
+		refusal = m.Store.RefuseOnLowDisk(m.encode(strings.Fields(line)...), m.Now, kv.LogSpace{})
+		require.Equal(t, line == "FLUSHALL", refusal == "", line)
 	}
+	m.log("FLUSHALL")
+	require.NotEmpty(t, m.Store.RefuseOnLowDisk(m.encode("FLUSHDB"), m.Now, kv.LogSpace{ForDeletions: 1000}))
 }

@@ -83,6 +83,7 @@ func (s *Store) query(dst []byte, now int64, query []byte, mayBegin bool) (reply
 	if err := s.decoded.decode(query, s.level); err != nil {
 		return resp.AppendError(dst, "ERR malformed query: "+err.Error()), nil, true
 	}
+	s.scripting.queryTime = max(s.logTime, now)
 	a, refusal := s.admit(&s.decoded)
 	if !a.write && (a.crossed || s.decoded.DB != 0) {
 		s.stats.clusterCheck.recordAdmitted(&s.decoded, a, now/nanosPerMilli+s.wallOffset)

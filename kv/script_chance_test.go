@@ -97,3 +97,17 @@ func TestScriptsThatDoNotActOnChanceKeepTheirTrials(t *testing.T) {
 		}
 	}
 }
+
+// Samplers use TIME as a source of chance.
+func TestTheTimeOfAScriptHasMicroseconds(t *testing.T) {
+	for _, command := range []string{"EVAL", "EVAL_RO"} {
+		m, calls := newChancy(t), 0
+		words := []string{command, "return redis.call('time')[2] % 100 < 25 and 1 or 0", "0"}
+		requireShare(t, command, func() string {
+			calls++
+			m.Sleep(time.Duration(2000+calls*calls%997) * time.Microsecond)
+			reply, _ := m.call(words...)
+			return reply
+		})
+	}
+}

@@ -30,12 +30,24 @@ func logDate(c *command.Call) {
 	seconds, micros := date/1000, date%1000*1000
 	if c.Has(release.ScriptState) {
 		if s.runTime == 0 {
-			s.runTime = s.nextTime(&storeOf(c).scripts, date*1000, c.Logged)
+			s.runTime = s.nextTime(&storeOf(c).scripts, date*1000+microsOf(c), c.Logged)
 		}
 		seconds, micros = s.runTime/1e6, s.runTime%1e6
 	}
 	c.Out = resp.AppendArray(c.Out, 2)
 	c.Texts(strconv.FormatInt(seconds, 10), strconv.FormatInt(micros, 10))
+}
+
+// microsOf returns the µs of the present time that follow its last whole ms. Scripts use them as a source of chance.
+func microsOf(c *command.Call) int64 {
+	s := storeOf(c)
+	switch {
+	case !c.Has(release.MicrosecondsInScripts):
+		return 0
+	case c.Logged:
+		return s.logTime % nanosPerMilli / 1000
+	}
+	return s.scripting.queryTime % nanosPerMilli / 1000
 }
 
 // nextTime returns a date in µs that is later than that of the last script. A query leaves no trace

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/vfs"
@@ -82,11 +83,13 @@ func TestAStubbornProducerIsBarredUntilSpaceIsFree(t *testing.T) {
 		require.Equal(t, "3", c.do("RPUSH jobs a b c"))
 		produce := "EVAL redis.call('EXPIRE','jobs',999);return(redis.call('RPUSH','jobs',ARGV[1])) 0 " + strings.Repeat("x", 50_000)
 		g.setFree(t, leastFree-1, "SET k v", "-MISCONF ")
-		for _, reply := range c.pipeline(strings.Split(strings.Repeat(produce+"\n", 90)+produce, "\n")...) {
-			require.Regexp(t, "^-MISCONF ", reply)
-		}
+		require.Eventually(t, func() bool {
+			reply := c.do(produce)
+			assert.Regexp(t, "^-MISCONF ", reply)
+			return strings.Contains(reply, "used up their share")
+		}, patience, 10*time.Millisecond)
 		for i := range g.nodes {
-			require.Contains(t, g.dial(i).do(produce), "used up their share")
+			require.Regexp(t, "^-MISCONF ", g.dial(i).do(produce))
 			require.Equal(t, fmt.Sprintf(`"%c"`, 'a'+i), g.dial(i).do("EVAL "+anyCall+" 0 LPOP jobs"))
 		}
 		g.setFree(t, 1<<40, "SET k v", "OK")
@@ -131,7 +134,7 @@ func TestTheLastSpaceOfADiskIsForDeletions(t *testing.T) {
 		call := callAny(g.dial(0))
 		require.Equal(t, "1", g.dial(0).do("RPUSH jobs a"))
 		require.Equal(t, "OK", g.dial(0).do("MSET 0 v 1 v 2 v"))
-		g.setFree(t, 1<<20, "DEL absent", "-MISCONF a disk of the group is nearly full")
+		g.setFree(t, 8<<20, "DEL absent", "-MISCONF a disk of the group is nearly full")
 		for i := range g.nodes {
 			c := g.dial(i)
 			for _, line := range []string{"EXPIRE jobs 100", "RPOPLPUSH jobs jobs", "BRPOP jobs 1", call + "LPOP jobs"} {

@@ -29,3 +29,6 @@ const DrainingWorkers = Sixth
 // LightScripts counts a stored script with its memory instead of the work of its compilation, and gives those of EVAL some memory
 // outside the limit. So EVAL keeps its script also when memory is full, or the limit is small.
 const LightScripts = Sixth
+
+// MicrosecondsInScripts gives TIME in a script the microseconds of the log time, instead of whole milliseconds and a counter.
+const MicrosecondsInScripts = Sixth

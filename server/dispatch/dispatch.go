@@ -23,7 +23,6 @@ type Dispatcher struct {
 	// The rules of the leader for the commands of other members.
 	FewReplicas bool   // see [kv.Command]
 	NoRoom      string // the error for growing writes; empty: none
-	NearlyFull  bool   // with NoRoom: the log is about to fill a disk; see [kv.Store.RefuseOnLowDisk]
 
 	// Waiters has all blocked commands of this member. The driver may add its own.
 	Waiters *kv.Waiters
@@ -31,7 +30,8 @@ type Dispatcher struct {
 	replica *replica.Replica
 	store   *kv.Store
 	level   release.Level // of the group
-	blocked int           // change of the number of blocked clients of other members
+	space   logSpace
+	blocked int // change of the number of blocked clients of other members
 }
 
 var (
@@ -55,7 +55,16 @@ func (d *Dispatcher) Follow(r *replica.Replica, store *kv.Store) {
 	if d.NoRoom == "" {
 		store.EndLowDisk()
 	}
+	d.space.applied = store.LoggedBytes()
 	d.Waiters.Follow(store, leading)
+}
+
+// Measured takes the free bytes of the fullest disk that a write needs, or 0 if they are not known, and --min-free-bytes.
+func (d *Dispatcher) Measured(free, least int64) {
+	d.space.measured(free, least)
+	if d.store != nil {
+		d.store.ForgetScreened()
+	}
 }
 
 // Step attempts the waiters whose elements are in the state. busy means that the driver should
@@ -95,6 +104,7 @@ func (d *Dispatcher) Screen(command []byte) (replacement, refusal []byte) {
 	if text := d.refuseForDisk(&p); text != "" {
 		return nil, resp.AppendError(nil, text)
 	}
+	d.space.passed += int64(len(command))
 	if !p.Command.LowDisk && !d.FewReplicas {
 		return nil, nil
 	}
@@ -108,16 +118,20 @@ func (d *Dispatcher) refuseForDisk(p *kv.Prepared) string {
 		return ""
 	case p.Grows && !p.TakesLowDiskStamp(d.level):
 		return d.NoRoom
-	case !p.Command.LowDisk && !d.NearlyFull || !d.hasStore():
+	case !d.hasStore():
+		return ""
+	}
+	left := d.space.left()
+	if !p.Command.LowDisk && int64(p.Command.Size()) <= left.ForWrites {
 		return ""
 	}
 	now, _ := d.replica.LeaderTime()
-	return d.store.RefuseOnLowDisk(p.Command.Append(nil), now, d.NearlyFull)
+	return d.store.RefuseOnLowDisk(p.Command.Append(nil), now, left)
 }
 
 // hasStore reports whether the store can run a command now. A snapshot may have replaced it since Follow.
 func (d *Dispatcher) hasStore() bool {
-	return !d.replica.Paused() && d.store.Slot() >= uint64(d.replica.Applied())
+	return d.store != nil && !d.replica.Paused() && d.store.Slot() >= uint64(d.replica.Applied())
 }
 
 // ScreenUpload implements [replica.UploadScreen]. It takes every large command for a growing write.
@@ -125,6 +139,8 @@ func (d *Dispatcher) ScreenUpload() (refusal []byte) {
 	switch {
 	case d.NoRoom != "":
 		return resp.AppendError(nil, d.NoRoom)
+	case !d.space.takesUploads():
+		return []byte(errUploadTooLarge)
 	case d.FewReplicas:
 		return resp.AppendError(nil, "NOREPLICAS Not enough good replicas to write.")
 	}

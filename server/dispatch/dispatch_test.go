@@ -26,6 +26,18 @@ func TestLeaderWithoutRoomRefusesOnlyGrowingWrites(t *testing.T) {
 	require.Nil(t, refusal)
 }
 
+// One command may be larger than --min-free-bytes.
+func TestAnUploadEndsBeforeItFillsADisk(t *testing.T) {
+	d := New(1 << 20)
+	d.Measured(34<<20, 32<<20)
+	d.space.applied += 17 << 20
+	require.Nil(t, d.ScreenUpload())
+	d.space.applied += 1 << 20
+	require.Contains(t, string(d.ScreenUpload()), "-MISCONF ")
+	d.Measured(40<<20, 32<<20)
+	require.Nil(t, d.ScreenUpload())
+}
+
 func TestLeaderMarksCommandsWhileItHasTooFewReplicas(t *testing.T) {
 	d := New(1 << 20)
 	d.FewReplicas = true

@@ -159,7 +159,7 @@ func (l *Loop) Begin(now replica.Time, facts Facts) {
 	rd := l.look()
 	rd.now = now.Mono
 	rd.facts = facts
-	l.waiters.obey(&rd.facts, l.disk.nearlyFull(rd))
+	l.waiters.obey(&rd.facts)
 	if rd.hasWholeStore() {
 		l.eviction.run(rd)
 		l.memoryCap.run(rd)
@@ -220,6 +220,7 @@ func (l *Loop) BetweenCommands(in func(*replica.Replica)) { l.deferred.add(l.rou
 // disk in bytes, or 0 if that is unknown. With less than least, the disk is low.
 func (l *Loop) Measured(free, least int64) {
 	l.disk.judge(&l.round, free, least)
+	l.waiters.dispatcher.Measured(l.disk.fullest, least-l.round.replica.ReservedDisk())
 	judgeSize(&l.round)
 }
 

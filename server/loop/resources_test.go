@@ -117,10 +117,11 @@ func TestTheLogFillsNoDiskBetweenTwoMeasurements(t *testing.T) {
 	leader, follower := g.leader(), g.follower()
 	g.measure(3, func(m *member) replica.Resources { return diskOf(m != follower) })
 	leader.facts.NoRoom = "MISCONF low"
-	member, calls := strings.Repeat("x", leastDisk/10), 0
-	for calls < 20 && follower.do("SREM", "absent", member) == ":0" {
-		calls++
+	var calls []*call
+	for range 20 { // none is applied before the leader sees the last one
+		calls = append(calls, follower.submit(encode("SREM", "absent", strings.Repeat("x", leastDisk/10))))
 	}
-	require.Equal(t, 10, calls)
-	require.Contains(t, follower.do("SREM", "absent", member), "nearly full")
+	for i, c := range calls {
+		require.Equal(t, i < 9, g.await(c) == ":0", "%d: %s", i, c.reply)
+	}
 }

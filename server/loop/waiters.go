@@ -7,10 +7,9 @@ import "diskv/server/dispatch"
 type waiters struct{ dispatcher *dispatch.Dispatcher }
 
 // obey gives the dispatcher this member's rules for writes.
-func (w waiters) obey(facts *Facts, nearlyFull bool) {
+func (w waiters) obey(facts *Facts) {
 	w.dispatcher.FewReplicas = facts.FewReplicas
 	w.dispatcher.NoRoom = facts.NoRoom
-	w.dispatcher.NearlyFull = nearlyFull
 	w.dispatcher.Waiters.SetLimit(facts.WaiterBytes)
 }
 

@@ -1,16 +1,23 @@
 // Package lowdisk bounds the space that the calls of scripts take on a low disk.
 //
 // A worker's script must get into the log, so that a queue can drain. A producer's script may look the same up to its first write, and is
-// refused only in the log, or adds far more than it has removed. So each member counts such calls while it applies them. When they have
-// taken [Share] bytes, the member bars the scripts that have caused that. All others go on.
+// refused only in the log, or adds far more than it has removed. So each member counts such calls while it applies them, in two shares.
+// When a share is used up, the member bars the scripts that have caused that. All others go on.
+//
+// A worker whose script to finish a job is barred must not go on taking jobs, because it would run each of them twice. So:
+//
+//   - Refusals bar only the calls that are as large as a refused one. A worker's other results still pass.
+//   - If a script that takes jobs is barred for its growth, then so is every script that takes jobs and adds something.
 package lowdisk
 
 import "slices"
 
 const (
-	// Share is the number of bytes that refused and growing calls may take in all.
+	// Share is the number of bytes that refused calls may take in all. Growing calls get at least as much.
 	Share = 4 << 20
-	// tolerated is the number of bytes that a script may have taken without being barred. A worker may meet one large result.
+	// growthShare is the divisor of the free space for growing calls.
+	growthShare = 6
+	// tolerated is the number of bytes that a script may have taken of a share without being barred.
 	tolerated = 64 << 10
 	// The arguments of a worker's call, and the growth of the keys by it, that cost nothing.
 	usualArguments, usualGrowth = 2 << 10, 1 << 10
@@ -25,57 +32,112 @@ type Script struct {
 	Unknown     bool   // the group has not stored it
 }
 
+// argumentBytes returns the size of a call without its sources.
+func argumentBytes(scripts []Script, bytes int) int {
+	for _, s := range scripts {
+		bytes -= s.SourceBytes
+	}
+	return bytes
+}
+
 // Call describes a logged call after its run.
 type Call struct {
 	Bytes   int   // in the log
 	Growth  int64 // of the keys; negative if they have shrunk
+	Works   bool  // it has taken an element from a queue, and has added something
 	Refused bool  // for the disk, as a whole or in a part that the script has ignored
 }
 
-// cost returns the bytes of a call that no worker needs.
-func (c Call) cost(scripts []Script) int64 {
-	if c.Refused {
-		return int64(c.Bytes)
-	}
-	arguments := c.Bytes
-	for _, s := range scripts {
-		arguments -= s.SourceBytes
-	}
-	return max(int64(arguments-usualArguments)+min(c.Growth, 0), c.Growth-usualGrowth, 0)
+// excess returns the bytes of a successful call that no worker needs.
+func (c Call) excess(scripts []Script) int64 {
+	return max(int64(argumentBytes(scripts, c.Bytes)-usualArguments)+min(c.Growth, 0), c.Growth-usualGrowth, 0)
+}
+
+// usage is what calls have taken of the two shares, in bytes.
+type usage struct{ refused, grown int64 }
+
+// record is the history of a script.
+type record struct {
+	usage
+	leastRefused int  // the smallest arguments of a refused call
+	works        bool // see [Call.Works]
 }
 
 // Account has the costs since a disk became low. The zero value has none.
 type Account struct {
-	total      int64
+	total      usage
 	firstCalls int64 // the part of total for the first call of each script
-	byScript   map[string]int64
+	pending    int64 // bytes of the large calls that have passed, and are not charged yet
+	byScript   map[string]record
+
+	workerGrows bool // a script that works has taken more than is tolerated of the share for growth
 }
 
 // Charge counts a call against each of its scripts.
 func (a *Account) Charge(scripts []Script, call Call) {
-	cost := call.cost(scripts)
-	if cost == 0 {
+	a.pending = max(a.pending-int64(call.Bytes), 0)
+	cost := usage{refused: int64(call.Bytes)}
+	if !call.Refused {
+		cost = usage{grown: call.excess(scripts)}
+	}
+	if cost == (usage{}) && !call.Works {
 		return
 	}
 	if a.byScript == nil {
-		a.byScript = make(map[string]int64)
+		a.byScript = make(map[string]record)
 	}
-	a.total += cost
-	if slices.ContainsFunc(scripts, func(s Script) bool { return a.byScript[s.Name] == 0 }) {
-		a.firstCalls += cost
+	a.total.refused += cost.refused
+	a.total.grown += cost.grown
+	if slices.ContainsFunc(scripts, func(s Script) bool { return a.byScript[s.Name].usage == usage{} }) {
+		a.firstCalls += cost.refused + cost.grown
 	}
+	arguments := argumentBytes(scripts, call.Bytes)
 	for _, s := range scripts {
-		if a.byScript[s.Name] > 0 || len(a.byScript) < maxScripts {
-			a.byScript[s.Name] += cost
+		r, known := a.byScript[s.Name]
+		if call.Refused && (r.refused == 0 || arguments < r.leastRefused) {
+			r.leastRefused = arguments
+		}
+		r.refused += cost.refused
+		r.grown += cost.grown
+		r.works = r.works || call.Works && !call.Refused
+		a.workerGrows = a.workerGrows || r.works && r.grown > tolerated
+		if known || len(a.byScript) < maxScripts {
+			a.byScript[s.Name] = r
 		}
 	}
 }
 
-// Bars reports whether a call with a size in bytes must stay out of the log. Some programs make a new source for each call. If
-// those have taken half of the share, only short new sources pass, such as an operator's deletion.
-func (a *Account) Bars(scripts []Script, bytes int) bool {
-	barsUnknown := a.firstCalls >= Share/2 && bytes > usualGrowth
-	return a.total >= Share && slices.ContainsFunc(scripts, func(s Script) bool {
-		return a.byScript[s.Name] > tolerated || s.Unknown && barsUnknown
+// Bars reports whether a call with a size in bytes must stay out of a log that has some free bytes. Some programs make a new source for
+// each call. If those have taken half of a share, only short new sources pass, such as an operator's deletion.
+func (a *Account) Bars(scripts []Script, bytes int, free int64) bool {
+	refusalsEnd, growthEnds := a.total.refused >= Share, a.total.grown >= max(Share, free/growthShare)
+	barsUnknown := (refusalsEnd || growthEnds) && a.firstCalls >= Share/2 && bytes > usualGrowth
+	arguments := argumentBytes(scripts, bytes)
+	return slices.ContainsFunc(scripts, func(s Script) bool {
+		r := a.byScript[s.Name]
+		switch {
+		case refusalsEnd && r.refused > tolerated && arguments >= r.leastRefused-r.leastRefused/8: // the log has some more stamps
+			return true
+		case growthEnds && (r.grown > tolerated || r.works && a.workerGrows):
+			return true
+		}
+		return s.Unknown && barsUnknown
 	})
 }
+
+// Admit counts a call that is about to enter the log. It returns false if too many large ones are under way: hundreds of
+// clients could otherwise pass the share before the first refusal is known. A script that works needs no admission.
+func (a *Account) Admit(scripts []Script, bytes int) bool {
+	unproven := func(s Script) bool { return !a.byScript[s.Name].works }
+	if argumentBytes(scripts, bytes) <= usualArguments || !slices.ContainsFunc(scripts, unproven) {
+		return true
+	}
+	if a.pending > 0 && a.total.refused+a.pending >= Share {
+		return false
+	}
+	a.pending += int64(bytes)
+	return true
+}
+
+// ForgetPending ends the admissions, because a call may have been lost on its way.
+func (a *Account) ForgetPending() { a.pending = 0 }

@@ -8,9 +8,13 @@ import (
 // A command that the leader refuses after its member has numbered it still takes an entry of the log. So the client's own member
 // shows a write to the dispatcher while a disk is low, as the leader does with the writes of other members.
 
-// needsScreening reports whether only the store can tell if a low disk refuses a request. Pollers call it.
+// needsScreening reports whether the dispatcher must see a request first. Pollers call it.
 func (m *Member) needsScreening(req *command.Request) bool {
-	return req.Write && (req.Command.LowDisk || m.nearlyFull.Load())
+	if !req.Write {
+		return false
+	}
+	_, low := m.Node.LowDisk()
+	return low
 }
 
 // screen returns the error for such a request, or "".
@@ -29,7 +33,7 @@ func (m *Member) screen(req *command.Request) string {
 // executeScreened refuses such a request, or lets it go on.
 func (e *executor) executeScreened(req *command.Request) {
 	if req.Command.LowDisk {
-		e.finishBatch() // its scripts must see the earlier writes, and the account their cost
+		e.finishBatch() // its scripts must see the earlier writes
 	}
 	refusal := e.member.screen(req)
 	if refusal == "" {

@@ -122,7 +122,6 @@ type Member struct {
 	pause       atomicptr.To[pause] // nil: none
 	blocked     atomic.Int64        // clients
 	lagsUntil   atomic.Int64        // uptime before which no client waits for this member to catch up
-	nearlyFull  atomic.Bool         // see [dispatch.Dispatcher]
 	fewReplicas atomic.Bool         // this member leads, and lacks the followers of min-replicas-to-write
 
 	// Only the event loop uses these.
@@ -172,7 +171,6 @@ func (m *Member) Facts(now time.Duration) loop.Facts {
 
 // EndRound runs on the event loop, after it has finished requests.
 func (m *Member) EndRound(r *replica.Replica, now time.Duration) {
-	m.nearlyFull.Store(m.Dispatcher.NearlyFull)
 	m.enterHeldWaits(r)
 	if m.releasesReads(r) {
 		m.Node.Post(func(*replica.Replica) {}) // the next round begins at once

@@ -1,0 +1,58 @@
+package dispatch
+
+import (
+	"math"
+
+	"diskv/kv"
+)
+
+// The disks are measured once a second, and clients can write much more in that time. So the dispatcher counts the log between
+// the measurements: the commands that it has let pass, which may still be under way, or else those that its store has applied.
+
+// The space that a disk keeps for deletions, and at last for a flush: shares of --min-free-bytes, and at most these bytes.
+const (
+	deletionShare, maxForDeletions = 16, 16 << 20
+	flushShare, maxForFlush        = 128, 2 << 20
+)
+
+const errUploadTooLarge = "-MISCONF not executed: the command is too large for the free space of a disk of the group; free some space, or split it up\r\n"
+
+// logSpace estimates the free space of the fullest disk that a write needs. All fields are in bytes.
+type logSpace struct {
+	free, least int64 // as measured, and --min-free-bytes; 0: not known
+
+	applied, appliedAtMeasurement int64 // by the store; a new one counts anew
+	// passed are the commands since the last measurement, and passedBefore those of the interval before. The latter may not have
+	// reached the disk, or the report of another member, when that was measured.
+	passed, passedBefore int64
+}
+
+func (s *logSpace) measured(free, least int64) {
+	s.free = free
+	s.least = least
+	s.appliedAtMeasurement = s.applied
+	s.passedBefore = s.passed
+	s.passed = 0
+}
+
+// estimate returns the present free space.
+func (s *logSpace) estimate() int64 {
+	return s.free - max(s.passed+s.passedBefore, s.applied-s.appliedAtMeasurement)
+}
+
+// left returns the bytes that the log may still take.
+func (s *logSpace) left() kv.LogSpace {
+	if s.free == 0 {
+		return kv.LogSpace{ForWrites: math.MaxInt64, ForDeletions: math.MaxInt64}
+	}
+	free := s.estimate()
+	return kv.LogSpace{
+		ForWrites:    free - min(s.least/deletionShare, maxForDeletions),
+		ForDeletions: free - min(s.least/flushShare, maxForFlush),
+	}
+}
+
+// takesUploads reports whether a large command may go on, although no measurement has found a disk low. One may exceed --min-free-bytes.
+func (s *logSpace) takesUploads() bool {
+	return s.free == 0 || s.estimate() > s.least/2
+}
