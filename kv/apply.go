@@ -121,6 +121,9 @@ func (s *Store) apply(dst, command []byte) []byte {
 	if s.has(release.OrderedPipelines) {
 		runs = s.pipeline.admit(cmd, a.spec, runs)
 	}
+	if cmd.Counted && s.outrunsEviction() {
+		s.pipeline.replies.full = true
+	}
 	fits := s.pipeline.replies.admit(cmd, a.spec)
 	if !runs {
 		return resp.AppendError(dst, s.shards.WrongShard(a.shard)) // before the session's checks, so that the session records nothing

@@ -27,6 +27,9 @@ var (
 // the log format.
 const headroomShare = 32
 
+// freshSlots is the age up to which a new key counts as read. The read of its writer may be waiting for this eviction.
+const freshSlots = 3
+
 // evictor is the knowledge of one member about the use of keys, besides the access fields of the items.
 type evictor struct {
 	chooser victims.Chooser
@@ -45,7 +48,11 @@ func (e *evictor) choose(space *keyspace.Space, settings *command.Settings, exce
 		case policy.LFU():
 			return frequency(settings, it, now)<<32 - it.Idle(now)
 		}
-		return it.Accesses() - it.Idle(now)<<8 // within one second, a key that was never read goes first
+		accesses := it.Accesses() // within one second, a key that was never read goes first
+		if it.Changed()+freshSlots > space.Slot {
+			accesses = max(accesses, keyspace.NewFrequency+1)
+		}
+		return accesses - it.Idle(now)<<8
 	})
 }
 
@@ -55,6 +62,13 @@ func (s *Store) Policy() string { return policySyntax.Format(int64(s.setup.setti
 // CanEvict reports whether the policy allows the eviction of any key.
 func (s *Store) CanEvict() bool {
 	return s.setup.settings.Policy.Candidates(s.space.Keys, s.space.Expires) > 0 && !s.shards.Detached() && !s.replicaOf.readOnly()
+}
+
+// outrunsEviction reports whether a cache has used half of its reserve. The leader paces writes by their size, but a short
+// command can add much. So the store sends the rest of a pipeline back, and that returns behind an eviction.
+// The rule belongs to the log format.
+func (s *Store) outrunsEviction() bool {
+	return s.LeaderEvicts() && s.free(0) < min(s.memoryLimit/evictionReserve, minExcess)/2
 }
 
 // excess returns the bytes by which the state reaches into the headroom below a limit.

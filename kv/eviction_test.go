@@ -194,3 +194,17 @@ func TestCacheRefusesOnlyAtItsHardLimit(t *testing.T) {
 	}
 	require.Contains(t, m.do("SET e v"), "-OOM", "maxmemory holds when the victims run out")
 }
+
+func TestTheNewestKeyOutlastsOlderOnesThatWereRead(t *testing.T) {
+	m := newMachine(t)
+	m.store.RaiseLevel(release.LoggedVictims)
+	m.do("DISKV.SETTINGS maxmemory-policy allkeys-lru")
+	for i := range 100 { // all within one second
+		m.do(fmt.Sprintf("SET old%d v", i))
+		m.do(fmt.Sprintf("GET old%d", i))
+	}
+	m.do("SET new v")
+	m.evictDownTo(m.store.Memory())
+	require.Positive(t, m.store.Evicted())
+	require.Equal(t, ":1\r\n", m.do("EXISTS new"))
+}

@@ -92,7 +92,9 @@ func (b *batch) add(req *command.Request, kind batchKind) bool {
 	size := req.Command.Size()
 	held, onlyPops := b.charge(req, kind)
 	// Where the store counts the replies, their sizes need no estimate.
-	counts := kind == writes && (b.counted || held > 0 && req.Encoded == nil && b.member.Router.View().Level >= release.CountedReplies)
+	// In a cache, the marks also let it send back the writes that would outrun their evictions.
+	needsMark := held > 0 || req.Grows && b.member.isCache.Load()
+	counts := kind == writes && (b.counted || needsMark && req.Encoded == nil && b.member.Router.View().Level >= release.CountedReplies)
 	if len(b.reqs) == 0 {
 		b.begin(kind)
 	} else if !b.takes(req, kind, size) || b.held+held > maxHeld && !b.counted {

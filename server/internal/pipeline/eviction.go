@@ -34,6 +34,13 @@ func (m *Member) owesEviction(r *replica.Replica) bool {
 	return limit != 0 && used > limit
 }
 
+// observeEviction renews isCache.
+func (m *Member) observeEviction(r *replica.Replica) {
+	if is := !m.Options.Shardmaster() && node.StoreOf(r).Policy() != "noeviction"; is != m.isCache.Load() {
+		m.isCache.Store(is)
+	}
+}
+
 func (m *Member) holdReads(r *replica.Replica, b *batch) {
 	m.heldReads = append(m.heldReads, heldReads{b, r.Applied() + evictionSlots, m.Node.Uptime() + evictionPatience})
 }

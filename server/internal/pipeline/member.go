@@ -129,6 +129,7 @@ type Member struct {
 	waiting   *reserve.Account // of the dispatcher
 	heldWaits []node.Input     // enter when nothing holds them any more
 	heldReads []heldReads      // the oldest first
+	isCache   atomic.Bool      // the group evicts keys; any goroutine may read it
 }
 
 // The limits of accounts in a full member, in bytes.
@@ -155,6 +156,7 @@ func (m *Member) BeginRound(r *replica.Replica) {
 	m.observeScripts(r)
 	m.trimReaders(r)
 	m.unsent.turn(r, m.Pool)
+	m.observeEviction(r)
 	m.releaseReads(r)
 }
 
