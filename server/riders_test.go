@@ -3,6 +3,7 @@ package server_test
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -348,5 +349,37 @@ func TestAnEvictionSharesTheSlotOfTheNextWrite(t *testing.T) {
 		if !bubble.Real { // a busy machine may outlast the wait
 			require.LessOrEqual(t, slots, int64(21))
 		}
+	})
+}
+
+func TestNoMessageFollowsAWriteWithAnUnknownResult(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := steadyGroup(t, 2, forwarding, func(o *server.Options) { o.Replica.RequestTimeout = 100 * time.Millisecond })
+		c, subscriber := g.served(g.leader()), g.dial(g.leader())
+		require.Eventually(t, func() bool { return c.do("SET k 0") == "OK" }, patience, time.Millisecond)
+		subscriber.do("SUBSCRIBE c")
+		g.stop(g.follower())
+		replies := c.pipeline("SET k 1", "PUBLISH c early", "CLIENT ID", "PUBLISH c early")
+		require.Contains(t, replies[0], "-UNKNOWNRESULT")
+		require.Contains(t, replies[1], "-ERR this message was not published")
+		require.Contains(t, replies[3], "-ERR this message was not published")
+		require.Equal(t, "1", c.do("PUBLISH c later"))
+		require.Contains(t, subscriber.next(), "later")
+	})
+}
+
+func TestACacheEvictsForAPipelineOfShortCommandsThatAddMuch(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := startGroup(t, 1, func(o *server.Options) { o.MaxMemoryBytes = 64 << 20 })
+		c := g.dial(0)
+		c.do("CONFIG SET maxmemory-policy allkeys-lru")
+		var commands []string
+		for i := range 300 {
+			commands = append(commands, fmt.Sprintf("SETRANGE key:%d 200000 v", i), fmt.Sprintf("STRLEN key:%d", i))
+		}
+		require.Equal(t, slices.Repeat([]string{"200001"}, len(commands)), c.pipeline(commands...))
+		require.Positive(t, c.infoNumber("evicted_keys"))
 	})
 }

@@ -264,6 +264,7 @@ func (e *executor) outcomes() int {
 			e.replies.endForwarded()
 		case !req.undone():
 			req.reply = replyUnknown
+			e.replies.haltIfUnknown(req)
 			e.replies.complete(req, now)
 			e.replies.endForwarded()
 		case e.session.Forwards():

@@ -73,6 +73,7 @@ func (e *executor) forward(reqs []request, overtaken bool) {
 		}
 		req.reply, req.away = resp.AppendValue(nil, reply), true
 		e.replies.noteForwarded(&req.Prepared)
+		e.replies.haltIfUnknown(req)
 		req.Stats.Forwarded()
 		e.replies.complete(req, e.member.Node.Uptime())
 		e.session.Invalidate(req.keys)

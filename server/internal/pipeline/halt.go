@@ -14,10 +14,20 @@ import (
 //
 // The protocol does not mark the end of a pipeline. A client sends all of it before it reads a
 // reply, so the halt lasts until the client falls silent.
+//
+// After a write with an unknown result, a halt stops only the messages. A subscriber expects to find the
+// writes that preceded a message, and that write may take effect later, or never.
 type halt struct {
 	refusal string // empty: no halt
 	since   time.Time
 }
+
+// errMessageHeld invites no retry, because a library would repeat the writes too.
+const errMessageHeld = "ERR this message was not published, because an earlier write of its pipeline has an unknown result: " +
+	"publish it again when that write is certain"
+
+// ofMessages reports whether the halt stops only messages.
+func (h *halt) ofMessages() bool { return h.refusal == errMessageHeld }
 
 const (
 	// pipelineGap is the silence that ends a pipeline.
@@ -42,14 +52,25 @@ func (w *Replies) haltIfRetried(reply []byte) {
 	case w.session.InExec || !invitesRetry(reply):
 	case w.session.Forwarded && !w.refusing:
 		w.endForwarded()
-	case w.halt.refusal == "" && !w.session.Forwarded && !w.session.Native:
+	case (w.halt.refusal == "" || w.halt.ofMessages()) && !w.session.Forwarded && !w.session.Native:
 		w.halt = halt{command.ErrorText(reply), time.Now()}
+	}
+}
+
+// haltIfUnknown begins a halt of messages if the reply to a write leaves its result open.
+func (w *Replies) haltIfUnknown(req *request) {
+	unknown := req.Write && bytes.HasPrefix(req.reply, []byte("-"+verdict.UnknownResult))
+	if unknown && w.halt.refusal == "" && !w.session.InExec && !w.session.Forwarded && !w.session.Native {
+		w.halt = halt{errMessageHeld, time.Now()}
 	}
 }
 
 // halts reports whether a request gets the refusal of its pipeline. After CLUSTERDOWN that holds
 // for reads too, because each batch of them would wait anew for a leader.
 func (w *Replies) halts(req *command.Request) bool {
+	if w.halt.ofMessages() {
+		return req.Publishes()
+	}
 	return w.halt.refusal != "" && (req.Write || strings.HasPrefix(w.halt.refusal, verdict.ClusterDown))
 }
 
@@ -65,7 +86,11 @@ func (w *Replies) awaitPipeline() (more bool) {
 			return false
 		}
 	}
-	if time.Since(w.halt.since) > maxHalt {
+	switch {
+	case time.Since(w.halt.since) <= maxHalt:
+	case w.halt.ofMessages(): // the later messages are those of other callers
+		w.halt = halt{}
+	default:
 		w.conn.Quit()
 	}
 	return w.conn.In.Ready()
