@@ -57,6 +57,30 @@ func (c *Core) noteBacklog() {
 // Otherwise the backlog of a slow member would grow without a bound.
 func (c *Core) busy() bool { return c.busyAt != 0 && c.now >= c.busyAt }
 
+// urgentLag is the most chosen slots that a busy member may lack, and still get urgent entries. It bounds the growth of its backlog.
+const urgentLag = 64
+
+// lastUrgent returns the slot up to which a leader needs entries chosen before a member can get a copy and vote again.
+func (c *Core) lastUrgent() Slot { return max(c.lead.urgent, c.lead.adopted) }
+
+// sendsDespiteBacklog reports whether a busy voter gets the entries up to lastUrgent. Its backlog may wait for a
+// copy that only these entries make possible, and the group may have no quorum without it.
+func (c *Core) sendsDespiteBacklog(p *progress) bool {
+	return !p.learner && p.next <= c.lastUrgent() && p.match+urgentLag >= c.commit
+}
+
+// CompleteVoters returns the members that answer this leader, and have voted in all chosen slots. Unlike those of [Core.Current],
+// they may have a backlog to apply.
+func (c *Core) CompleteVoters() Members {
+	if c.role != Leader {
+		return 0
+	}
+	return c.members.Voters.Where(func(id ReplicaID) bool {
+		p := &c.lead.peers[id]
+		return id != c.cfg.ID && !p.learner && c.answers(p) && p.match >= c.commit
+	})
+}
+
 // Backlogged reports whether progress may wait for a processor, instead of a
 // disk or the network. Either this replica has a backlog of entries to apply, or
 // it leads and a voter is busy.

@@ -187,6 +187,7 @@ func DecodeEnvelope(b []byte) (Envelope, error) {
 //	38 Permission      see Permission.append
 //	39 SnapshotReferral see SnapshotReferral.append
 //	40 SnapshotAck     as 12, window u64, gap u8
+//	41 Standing        as 37, verified u8, verified log u8
 func appendMessage(dst []byte, m Message) []byte {
 	switch m := m.(type) {
 	case PreVote:
@@ -407,6 +408,8 @@ func readMessage(r *wire.Reader, k messageKind) Message {
 		return readValueReply(r)
 	case kindStanding:
 		return readStanding(r)
+	case kindStandingVerified:
+		return readVerifiedStanding(r)
 	case kindPermission:
 		return readPermission(r)
 	case kindJoined:

@@ -11,6 +11,7 @@ type leadership struct {
 	own     Slot          // last slot that is durable in the leader's own log under its ballot
 	ownAt   time.Duration // last time when own grew or had reached the commit index
 	adopted Slot          // highest slot adopted in phase 1
+	urgent  Slot          // highest slot with a Permit or a Rejoin of this term; see sendsDespiteBacklog
 	peers   [MaxReplicas]progress
 
 	change   Slot    // of this leader's last Change
@@ -86,6 +87,9 @@ func (c *Core) Propose(k Kind, value []byte) (Slot, bool) {
 	}
 	e := Entry{Slot: c.held + 1, Ballot: c.term, Kind: k, Value: value}
 	c.accept(e)
+	if k == KindPermit {
+		c.lead.urgent = e.Slot
+	}
 	c.lead.proposedAt = c.now
 	for i := range c.lead.peers {
 		p := &c.lead.peers[i]
@@ -394,7 +398,7 @@ func (c *Core) catchUpTime(bytes int) time.Duration {
 const maxStall = 3
 
 func (c *Core) sendEntries(id ReplicaID, p *progress) {
-	if p.busy {
+	if p.busy && !c.sendsDespiteBacklog(p) {
 		return
 	}
 	if c.spares(id) || c.startsAnew(id) {
@@ -414,6 +418,9 @@ func (c *Core) sendEntries(id ReplicaID, p *progress) {
 		if c.paced(p) {
 			return
 		}
+	}
+	if p.busy {
+		end = min(end, c.lastUrgent())
 	}
 	for p.next <= end && p.inflightBytes < room && c.reading[id].From == 0 && !p.snapshot {
 		switch {

@@ -284,7 +284,7 @@ const (
 	kindReceipt        messageKind = 23
 	kindMemberNotice   messageKind = 30 // message_origin.go has 24 to 29
 	kindProfile        messageKind = 31
-	kindJoined         messageKind = 32 // message_lease.go has 33 and 34, message_value.go 35 and 36, message_standing.go 37 and 38, and message_transfer.go 39 and 40
+	kindJoined         messageKind = 32 // message_lease.go has 33 and 34, message_value.go 35 and 36, message_standing.go 37, 38 and 41, and message_transfer.go 39 and 40
 )
 
 func (PreVote) kind() messageKind        { return kindPreVote }

@@ -1,6 +1,10 @@
 package paxos
 
-import "diskv/internal/wire"
+import (
+	"fmt"
+
+	"diskv/internal/wire"
+)
 
 // With these messages the members help one of them to come back. They need feature level 0.5.
 
@@ -20,6 +24,10 @@ type Standing struct {
 	LastVote Slot
 	// Copies describes its part in transfers.
 	Copies Copies
+	// Verified has the members for which it has verified all its files, since they began to ask. It needs feature level 0.6.
+	Verified Members
+	// VerifiedLog has those for which it has verified its log and its snapshot file, if it only lacks a value. It needs that level too.
+	VerifiedLog Members
 }
 
 // Permission is a leader's answer to the Ask of a Standing, while the sender has the [Permit].
@@ -31,17 +39,30 @@ type Permission struct {
 const (
 	kindStanding   messageKind = 37
 	kindPermission messageKind = 38
+
+	kindStandingVerified messageKind = 41
 )
 
-func (Standing) kind() messageKind   { return kindStanding }
+func (m Standing) kind() messageKind {
+	if m.Verified|m.VerifiedLog != 0 {
+		return kindStandingVerified
+	}
+	return kindStanding
+}
+
 func (Permission) kind() messageKind { return kindPermission }
 
 // append appends kept u64 | sound u8 | stalled u8 | ask u64 | with votes u8 | last vote u64 | copies.
+// If it names a member as verified, it goes on with verified u8 | verified log u8.
 func (m Standing) append(dst []byte) []byte {
 	dst = wire.AppendBool(le.AppendUint64(dst, uint64(m.Kept)), m.Sound)
 	dst = wire.AppendBool(dst, m.Stalled)
 	dst = wire.AppendBool(le.AppendUint64(dst, m.Ask), m.WithVotes)
-	return m.Copies.append(le.AppendUint64(dst, uint64(m.LastVote)))
+	dst = m.Copies.append(le.AppendUint64(dst, uint64(m.LastVote)))
+	if m.kind() == kindStandingVerified {
+		dst = append(dst, uint8(m.Verified), uint8(m.VerifiedLog))
+	}
+	return dst
 }
 
 func readStanding(r *wire.Reader) Standing {
@@ -49,6 +70,16 @@ func readStanding(r *wire.Reader) Standing {
 		Kept: Slot(r.Uint64()), Sound: r.Bool(), Stalled: r.Bool(), Ask: r.Uint64(), WithVotes: r.Bool(), LastVote: Slot(r.Uint64()),
 		Copies: readCopies(r),
 	}
+}
+
+func readVerifiedStanding(r *wire.Reader) Standing {
+	m := readStanding(r)
+	m.Verified = readMembers(r)
+	m.VerifiedLog = readMembers(r)
+	if m.kind() != kindStandingVerified {
+		r.Fail(fmt.Errorf("%w: a standing with verified members names none", wire.ErrBadValue))
+	}
+	return m
 }
 
 // append appends ask u64 | slot u64.

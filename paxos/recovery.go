@@ -301,6 +301,7 @@ func (c *Core) onRejoinRequest(env Envelope, m RejoinRequest) {
 		return // a late duplicate
 	}
 	c.accept(Entry{Slot: c.held + 1, Ballot: c.term, Kind: KindRejoin, Value: encodeRejoin(next)})
+	c.lead.urgent = c.held
 }
 
 // holdsRejoin reports whether a Rejoin is applied, or in the log above the

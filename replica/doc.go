@@ -53,7 +53,8 @@
 //	the same, with two voters          unreadable.go    the partner was in every quorum, and neither lags nor copies
 //	the same, below level 0.5          unreadable.go    a quorum of others has a leader, and neither lags nor copies
 //
-// A member deletes its quarantine only with a permit too.
+// A member deletes its quarantine only with a permit too. In each of the last four rows, the others first verify their
+// files (verification.go), so that the member does not give up the last intact copy of a value. holders.go says who counts for a permit.
 //
 // # Use
 //

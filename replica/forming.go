@@ -323,7 +323,10 @@ func (r *Replica) onFormHello(e paxos.Envelope, m paxos.FormHello) {
 		return
 	}
 	r.sendNotice(paxos.Only(e.From))
-	if unread && !vouches(r.ownStanding(), r.core, r.pace.leaderCommit) {
+	if unread {
+		r.verification.asked(r.now.Mono, e.From, true)
+	}
+	if unread && !vouches(r.ownStanding(), e.From, r.core, r.pace.leaderCommit) {
 		return
 	}
 	r.out.send(e.From, paxos.FormGenesis{

@@ -83,6 +83,9 @@ type Output struct {
 	// ProbeDisk requests a small write and its fsync, which must not wait behind other work. DiskProbed answers.
 	ProbeDisk bool
 
+	// Verify, if not zero, requests a scrub of all files that begins after this Output. FilesVerified answers with this number.
+	Verify uint64
+
 	// DiscardQuarantine requests the removal of the remains of lost disks and damaged files. The group has permitted that.
 	DiscardQuarantine bool
 

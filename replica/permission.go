@@ -12,7 +12,7 @@ import (
 // disk in its quarantine, or files that its disk fails to read (unreadable.go). Each may be the last copy of an acknowledged
 // write, and no member can judge that alone. It asks in each of its standings:
 //
-//  1. The leader proposes a [paxos.Permit], if there is none, and the other holders are a quorum of all voters; see [othersHold].
+//  1. The leader proposes a [paxos.Permit], if there is none, and the other holders are a quorum of all voters; see [holders].
 //  2. Once that is chosen, it answers each question with a permission, for as long as such a quorum holds the permit's slot.
 //  3. The member deletes its quarantine. If that is not enough, it declares its disk lost, which moves its data into
 //     quarantine, and asks again.
@@ -135,15 +135,16 @@ func lastVote(core *paxos.Core) paxos.Slot {
 }
 
 // judgePermit lets a leader begin or end a permit after the standing of a member. It returns the answer to that member, if there is one.
-func judgePermit(now time.Duration, core *paxos.Core, s *standings, from paxos.ReplicaID) (answer paxos.Permission, given bool) {
+func judgePermit(h holders, from paxos.ReplicaID) (answer paxos.Permission, given bool) {
+	core := h.core
 	if core.MayChange() != nil {
 		return answer, false
 	}
-	permit, asking := core.Permit(), s.recent(now, from)
+	permit, asking := core.Permit(), h.standing(from)
 	switch {
-	case permit.Slot != 0 && permitIsOver(core, permit, s.recent(now, permit.Member)):
+	case permit.Slot != 0 && permitIsOver(core, permit, h.standing(permit.Member)):
 		core.Propose(paxos.KindPermit, paxos.AppendPermit(nil, permit))
-	case asking.Ask == 0 || !othersHold(now, core, s, from, permit.Slot):
+	case asking.Ask == 0 || !h.spare(from, permit.Slot):
 	case permit.Slot == 0:
 		core.Propose(paxos.KindPermit, paxos.AppendPermit(nil, paxos.Permit{Member: from}))
 	case permit.Member == from:
@@ -162,21 +163,4 @@ func permitIsOver(core *paxos.Core, p paxos.Permit, holder paxos.Standing) bool 
 		return max(voted, holder.LastVote) >= p.Slot
 	}
 	return voted >= p.Slot && holder.Ask == 0
-}
-
-// othersHold reports whether the voters without one member have a quorum of holders. A holder is up to date, has voted in
-// a slot, and has a standing that passes [holdsData].
-func othersHold(now time.Duration, core *paxos.Core, s *standings, member paxos.ReplicaID, slot paxos.Slot) bool {
-	m := core.Members()
-	holders := core.Current().Without(member).Where(func(id paxos.ReplicaID) bool {
-		voted, _ := core.Match(id)
-		return voted >= slot && holdsData(s.recent(now, id))
-	})
-	return m.Leaving == 0 && m.Voters.Majority(holders)
-}
-
-// holdsData reports whether the sender of a standing has sound data on a working disk, and takes no copy.
-func holdsData(m paxos.Standing) bool {
-	copies := m.Copies.Receiving.Slot != 0
-	return m.Sound && !m.Stalled && !copies
 }

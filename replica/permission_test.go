@@ -262,15 +262,6 @@ func TestAMemberKeepsItsDataWithoutPermission(t *testing.T) {
 	}
 }
 
-func TestAMemberThatCopiesIsNoHolder(t *testing.T) {
-	g := smallLogs(t, 3)
-	leader, asking, other := g.leader().r, g.followers()[0], g.followers()[1]
-	g.run(2 * time.Second)
-	require.True(t, othersHold(leader.now.Mono, leader.core, &leader.standings, asking.index, 0))
-	leader.standings.of[other.index].Copies.Receiving.Slot = 9
-	require.False(t, othersHold(leader.now.Mono, leader.core, &leader.standings, asking.index, 0))
-}
-
 func TestNoPermitBelowItsLevel(t *testing.T) {
 	g := newRig(t, 3, Options{SnapshotMinBytes: 1000, WindowBytes: 1})
 	for _, m := range g.members {

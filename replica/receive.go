@@ -79,6 +79,9 @@ func (r *Replica) Receive(e paxos.Envelope) {
 	case paxos.Report:
 		r.clock.Hear(r.now.Mono, e.From, m.Clock, r.leading)
 		r.reports.of[e.From] = heardReport{Report: m, at: r.now.Mono, known: true}
+		if !r.standings.inUse(r.levels.group) { // its disk is readable, and no standing will say so
+			r.verification.end(e.From)
+		}
 	case paxos.Profile:
 		r.profiles.hear(r.now.Mono, e.From, m)
 	case paxos.Standing:

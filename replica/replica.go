@@ -116,6 +116,8 @@ type Replica struct {
 	values     values
 	captures   []capture // by slot
 
+	verification verification
+
 	leading    bool // as of the last input
 	leader     paxos.ReplicaID
 	hasLeader  bool
@@ -206,6 +208,7 @@ func (r *Replica) connectParts() {
 	r.download = transfer.NewReceiver(r.out.forTransfers())
 	r.keptLog = keptLog{snapshots: &r.snapshots, standings: &r.standings, ruler: &r.undo.log, account: &r.account, transfers: &r.transfers}
 	r.permission = permission{rand: r.rand, out: &r.out}
+	r.verification = verification{out: &r.out}
 	r.lowDisk = lowDisk{account: &r.account, reports: &r.reports, snapshots: &r.snapshots}
 	r.memory = memory{machine: &r.machine, reports: &r.reports, level: &r.levels.group}
 	r.levels = levels{opts: &r.opts, self: &r.id, clock: &r.clock, reports: &r.reports, out: &r.out}

@@ -73,7 +73,12 @@ type member struct {
 	tasks     []func() // waiting reads and writes, apart from the log
 	slowTasks bool
 	failSaves bool // snapshots cannot be written
-	failPeers bool // PEERS cannot be written
+
+	verify    uint64 // the last Output.Verify of the process
+	scrubs    int    // their count
+	slowScrub bool   // no scrub ends
+	rotten    bool   // a scrub finds a damaged value
+	failPeers bool   // PEERS cannot be written
 
 	shortage *diskspace.Shortage // fails each copy
 	discards int                 // of the quarantine
@@ -191,6 +196,7 @@ func (m *member) start() {
 // crash ends the process. Unsynced writes and waiting tasks are lost.
 func (m *member) crash() {
 	m.r, m.pending, m.tasks = nil, nil, nil
+	m.verify = 0
 	m.identity.Boot++
 }
 
@@ -224,6 +230,13 @@ func (m *member) carryOut() {
 	}
 	m.events = append(m.events, out.Events...)
 	m.lost += out.Lost
+	if out.Verify != 0 {
+		m.scrubs++
+		m.verify = out.Verify
+	}
+	if m.verify != 0 && !m.slowScrub {
+		m.r.FilesVerified(m.verify, !m.rotten)
+	}
 	if out.DiscardQuarantine {
 		m.discards++
 		m.shortage = nil

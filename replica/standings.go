@@ -71,8 +71,17 @@ func (r *Replica) sendStanding() {
 	}
 	m := r.ownStanding()
 	m.Ask, m.WithVotes = r.permission.ask(r.neededDiscard())
-	r.out.broadcast(r.others(), m)
+	r.out.broadcast(r.others(), standingAt(r.levels.group, m))
 	r.onStanding(r.id.Index, m)
+}
+
+// standingAt returns a standing without the parts that a feature level lacks.
+func standingAt(level release.Level, m paxos.Standing) paxos.Standing {
+	if level < release.VerifiedHolders {
+		m.Verified = 0
+		m.VerifiedLog = 0
+	}
+	return m
 }
 
 // neededDiscard returns what this member must give up at present.
@@ -96,7 +105,8 @@ func (r *Replica) sound() bool {
 // ownStanding returns the standing of this member, without a question.
 func (r *Replica) ownStanding() paxos.Standing {
 	f, in := r.transferFacts(), r.download.Progress(r.now.Mono)
-	return paxos.Standing{
+	m := paxos.Standing{
+		Verified: r.verification.allFor(r.now.Mono),
 		Kept:     max(r.standings.kept, r.snapshots.newest.Slot),
 		Sound:    r.sound(),
 		Stalled:  r.disk.fault(r.now.Mono) != nil,
@@ -106,18 +116,23 @@ func (r *Replica) ownStanding() paxos.Standing {
 			Receiving: in.Snapshot, Source: in.Source, Received: in.Bytes,
 		},
 	}
+	if r.digests.lacksValue() && !r.healing.active {
+		m.VerifiedLog = r.verification.logFor(r.now.Mono)
+	}
+	return m
 }
 
 // onStanding takes the standing of any member. A leader answers the question in it.
 func (r *Replica) onStanding(from paxos.ReplicaID, m paxos.Standing) {
 	r.standings.hear(r.now.Mono, from, m)
+	r.verification.hear(r.now.Mono, from, m)
 	if from != r.id.Index {
 		r.transfersEnded(r.transfers.OnStanding(r.transferFacts(), from, &m, r.digests.ofRecent(m.Copies.Applied)))
 	}
 	if !r.leading {
 		return
 	}
-	answer, given := judgePermit(r.now.Mono, r.core, &r.standings, from)
+	answer, given := judgePermit(holders{r.now.Mono, r.core, &r.standings, r.id.Index, r.levels.group}, from)
 	switch {
 	case !given:
 	case from == r.id.Index:

@@ -18,8 +18,9 @@ import (
 // The leader ends that one, and the next one is later than all its votes.
 //
 // A group of two and a group below level 0.5 have no permits. There the member counts the answers to its hellos, which only
-// a voter gives that neither lags nor copies; see [vouches]. It needs a quorum of all voters without itself. Of several such members,
-// the last to begin has thus heard a quorum that includes none of them. One of two needs only its partner, which was in every quorum.
+// a voter gives that has verified its files, and neither lags nor copies; see [vouches]. It needs a quorum of all voters without itself.
+// Of several such members, the last to begin has thus heard a quorum that includes none of them.
+// One of two needs only its partner, which was in every quorum.
 type unreadable struct {
 	cause   error           // nil: the disk was readable
 	cluster paxos.ClusterID // 0: IDENTITY is unreadable, and no member has spoken yet
@@ -91,7 +92,10 @@ func (u *unreadable) active() bool { return u.cause != nil }
 
 // vouches reports whether a voter may answer the hello of such a member, and so count as a holder of its data. own is its
 // standing, and leaderCommit the highest commit index that it has heard of.
-func vouches(own paxos.Standing, core *paxos.Core, leaderCommit paxos.Slot) bool {
+func vouches(own paxos.Standing, asking paxos.ReplicaID, core *paxos.Core, leaderCommit paxos.Slot) bool {
+	if !own.Verified.Has(asking) {
+		return false
+	}
 	if core.Role() == paxos.Leader {
 		return holdsData(own) && core.MayChange() == nil // its commit index has passed the slots of earlier leaders
 	}

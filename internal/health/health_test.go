@@ -43,6 +43,7 @@ const onDisk = "values_on_disk:1 used_memory:8000 used_memory_dataset:8000 value
 var ownFindings = [][2]string{
 	{"", ""},
 	{"state_differs:1", "fault state_differs"},
+	{"state_differs:1 values_reloading:1 values_damage:checksum", "fault values_damaged"},
 	{"files_damaged:1", "fault files_damaged"},
 	{"scrub_error:EIO", "fault files_unverified"},
 	{"files_last_finding:gone files_last_finding_time:1", "warning files_repaired"},
@@ -191,4 +192,18 @@ func FuzzInfo(f *testing.F) {
 			require.True(t, found.Severity == Note || found.Remedy() != "", found.Text)
 		}
 	})
+}
+
+func TestAGroupWithALeaderIsNotCalledLeaderless(t *testing.T) {
+	for info, want := range map[string]string{
+		"values_reloading:1":     "members 1 and 2 of the group wait for damaged values",
+		"values_damage:checksum": "members 1 and 2 of the group wait for damaged values",
+		"":                       "the group has a leader, but too few members keep up",
+	} {
+		g := serving("", info, info)
+		g.Serving = false
+		g.Members[1].State = CutOff
+		g.Members[2].State = Behind
+		require.Contains(t, judged(g)[0].Text, want)
+	}
 }

@@ -127,6 +127,7 @@ func (j *judge) outage() {
 	hidden, down, lost, forming := j.inState(Hidden), j.inState(Down), j.inState(Lost), j.inState(Forming)
 	voters := len(j.those((*Member).counts))
 	restored := slices.IndexFunc(forming, func(m *Member) bool { return strings.Contains(m.Why, "restore") })
+	led := len(j.inState(Leader)) > 0
 	switch {
 	case len(j.untrustedVoters()) > 0:
 		j.wrongCertificates(groupDown, j.untrustedVoters())
@@ -156,6 +157,11 @@ func (j *judge) outage() {
 		m := forming[max(restored, 0)]
 		j.find(groupDown, m.Name+" waits: "+m.Why, "If this lasts, check --dir and --peers of the members, and read their logs.")
 	case len(j.inState(Hung)) > 0: // their findings have the cause
+	case led && slices.ContainsFunc(j.Members, (*Member).awaitsValue):
+		j.stalledByValues()
+	case led:
+		j.find(groupDown, j.Name+" has a leader, but too few members keep up with it for a majority",
+			"If this lasts, check the network between the members, their disks, and their logs.")
 	default:
 		j.find(groupDown, j.Name+" has no leader with a majority",
 			"An election takes a few seconds at most. If this lasts, check the network between the members, and their disks.")
@@ -202,7 +208,7 @@ func survivorSteps(members []*Member) (steps []string) {
 // agreement finds states that differ, and members that a witness ignores. Either of the two may run on an old
 // copy of its disk.
 func (j *judge) agreement(witness *Member) {
-	if witness.Facts.StateDiffers {
+	if witness.Facts.StateDiffers && !witness.Facts.Values.Reloading { // a state that lacks a value is not wrong
 		j.findAt(witness, stateDiffers, "reports that the states of the members differ", "Read its log, and follow docs/troubleshooting.md#members-that-differ.")
 	}
 	for _, m := range j.Members {

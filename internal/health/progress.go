@@ -86,7 +86,7 @@ func (j *judge) progress(m *Member) {
 			"Check the disk of "+m.place()+": it may be detached, frozen or broken. "+stopNobody).Detail = p.DiskError
 	case p.FitsInPlace:
 		j.findAt(m, j.weigh(copyFails), cannotCopy,
-			"From feature level 0.5 it deletes its outdated data by itself, if the other members are a healthy majority. Otherwise free "+free)
+			"From feature level 0.5 it deletes its outdated data by itself, if the other members are a healthy majority and have verified their files. Otherwise free "+free)
 	case p.CopyLacks > 0:
 		j.findAt(m, j.weigh(copyFails), cannotCopy, "Free "+free)
 	case p.CopyError != "":

@@ -17,6 +17,7 @@ type Values struct {
 	LostKeys   string // quoted
 	SpillError string
 	Hung       bool
+	Reloading  bool // its log needs a damaged value that the others have changed, so it waits for a copy
 }
 
 // TurnOnValues is the command that moves the values of a group to its disks.
@@ -26,6 +27,7 @@ func (r *reader) values() Values {
 	return Values{
 		On: r.flag("values_on_disk"), Sparable: r.number("values_sparable_bytes"),
 		Damage: r.text("values_damage"), LostKeys: r.text("values_lost_keys"), SpillError: r.text("values_spill_error"), Hung: r.flag("values_hung"),
+		Reloading: r.flag("values_reloading"),
 	}
 }
 
@@ -72,6 +74,22 @@ func (f *Facts) diskAdvice() string {
 		return ""
 	}
 	return fmt.Sprintf(" With %s, the same memory holds about %s of such data.", TurnOnValues, Size(sizing.Capacity(m.Room, m.Used, m.Used-f.Values.Sparable)))
+}
+
+// awaitsValue reports whether a member votes, but cannot execute the log without a value or a copy from the others.
+func (m *Member) awaitsValue() bool {
+	if m.Facts == nil || !m.counts() || m.active() {
+		return false
+	}
+	v := &m.Facts.Values
+	return v.Reloading || v.Damage != "" && (m.State == CutOff || m.State == Behind)
+}
+
+// stalledByValues explains a group whose leader lacks a majority of members that execute the log.
+func (j *judge) stalledByValues() {
+	waiting := j.subject(j.those((*Member).awaitsValue), "waits for a damaged value", "wait for damaged values")
+	j.find(groupDown, waiting+", so the leader can complete only a few more writes until a majority has caught up",
+		"Wait: each member gets its values or a copy of the data by itself, one after the other. Start any member that is down. "+stopNobody)
 }
 
 // values looks at the value files of a member.

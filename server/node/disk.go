@@ -127,6 +127,9 @@ func (n *Node) carryOutDisk(out replica.Output) {
 			n.inbox.put(func(r *replica.Replica) { r.DiskProbed(err) })
 		})
 	}
+	if out.Verify != 0 {
+		n.guard.Verify(out.Verify)
+	}
 	if out.DiscardQuarantine {
 		n.receiver.do(func() { // before the next chunk, which needs the space
 			if err := n.dir.DiscardQuarantine(); err != nil {

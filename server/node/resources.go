@@ -9,7 +9,7 @@ import (
 
 // watchResources measures the member's disk and memory each second. The members tell each other, so
 // that the group refuses growing writes before a majority has no room, and resumes by
-// itself. It also watches that the data directory is still there.
+// itself. It also watches that the data directory is still there, and passes on the result of a scrub.
 func (n *Node) watchResources() {
 	known := true
 	for n.holdsDirectory() {
@@ -21,7 +21,9 @@ func (n *Node) watchResources() {
 			n.logger.Warn("free space is not known", "error", err)
 		}
 		known = err == nil
+		verified, values := n.guard.Verified()
 		n.inbox.put(func(r *replica.Replica) {
+			r.FilesVerified(verified, values)
 			n.setResources(r, resources)
 			n.rules.Measured(int64(resources.FreeDisk), n.MinFreeDisk())
 			n.followDisk(int64(resources.FreeDisk))

@@ -1,8 +1,9 @@
 package damage
 
 import (
+	"errors"
+	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -37,21 +38,60 @@ func TestValueThatIsGoneNeedsACopy(t *testing.T) {
 	})
 }
 
-// No quorum can permit either of them to give up its files.
-func TestTwoMembersThatNeedACopyKeepTheirFiles(t *testing.T) {
+// Each of them holds the log while the other one copies.
+func TestTwoMembersThatNeedACopyTakeTurns(t *testing.T) {
+	t.Parallel()
+	for _, restarts := range []bool{false, true} {
+		bubble.Test(t, func(t *testing.T) {
+			g := startGroup(t, false)
+			g.loseOldValue(2)
+			if restarts {
+				g.eventually("a member gives up its files", func(int) error { return g.someoneGaveUp() })
+				g.Stop(2)
+				g.Run(2)
+			}
+			g.edit(20)
+			g.requireRecovery()
+			for i := range 2 {
+				require.Equal(t, "1", g.epoch(i))
+			}
+			require.Equal(t, "0", g.epoch(2))
+		})
+	}
+}
+
+func (g *group) someoneGaveUp() error {
+	for i := range members {
+		if strings.Contains(g.Logs[i].String(), "with the group's permission") {
+			return nil
+		}
+	}
+	return errors.New("all keep their files")
+}
+
+// Nobody has read the damaged copies when the third member needs to give up its files.
+func TestLastIntactCopyOutlastsTheNeedForACopy(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
+		const target = 20
 		g := startGroup(t, false)
-		g.loseOldValue(2)
-		time.Sleep(time.Minute)
-		for i := range 2 {
-			require.Equal(t, "0", g.epoch(i))
-			require.NotContains(t, g.Logs[i].String(), "lost its disk")
-			require.Contains(t, g.Logs[i].String(), "bytes for a copy of the data")
+		g.Stop(2)
+		for range 3 {
+			for n := 100; n < documents; n++ {
+				g.write("HSET", keyOf(n), "text", textOf(n))
+			}
+			g.Save(0)
+			g.Save(1)
 		}
-		g.sized[1].Size.Store(2 * documentedDisk())
-		g.edit(20)
+		for i := range 2 {
+			g.Stop(i)
+		}
+		for i := range 2 {
+			path, offset := valueFile.locate(t, g.Options[i].Dir, markOf(target))
+			flip(t, nil, path, offset)
+		}
+		g.runAll()
+		g.eventually("the member gives up its files", func(int) error { return g.someoneGaveUp() })
 		g.requireRecovery()
-		require.Equal(t, "0", g.epoch(1))
 	})
 }

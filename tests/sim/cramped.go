@@ -7,6 +7,7 @@ import (
 	"diskv/internal/diskspace"
 	"diskv/internal/release"
 	"diskv/paxos"
+	"diskv/replica"
 )
 
 // In some runs the disks have no room for a copy beside the member's own data, so a member that needs a snapshot must
@@ -21,6 +22,8 @@ type room struct {
 	refused     bool // a copy has failed for that reason, and none has arrived since
 	quarantined bool // the member has given up its log, and still has those files
 	gaveUp      bool // and does not vote yet
+
+	request uint64 // the last Output.Verify
 }
 
 // maxMakingRoom extends maxSettle for each member that has to give up its data.
@@ -85,6 +88,26 @@ func (n *node) giveUpLog() {
 	n.madeRoom = w.now
 	w.after(n.dice.between(0, 10*time.Millisecond), func() { w.revive(n) })
 }
+
+// verify scrubs the files for a member that wants to give up data, and again until their damage is repaired.
+func (n *node) verify(request uint64) {
+	n.disk.room.request = request
+	n.later(scrubTime, func() {
+		if request != n.disk.room.request {
+			return
+		}
+		n.disk.values.scrub()
+		sound := n.hasSoundValues()
+		n.w.mark("files verified for a member that gives up data")
+		n.put(func(r *replica.Replica) { r.FilesVerified(request, sound) })
+		if !sound {
+			n.verify(request)
+		}
+	})
+}
+
+// scrubTime is the duration of such a scrub.
+const scrubTime = 100 * time.Millisecond
 
 // discardQuarantine checks and executes that part of an output.
 func (n *node) discardQuarantine() {

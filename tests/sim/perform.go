@@ -53,6 +53,7 @@ func (n *node) perform(output replica.Output) {
 	add(out.Spill != nil, func(n *node) { n.runJob(n.out.Spill) })
 	add(out.Heal != nil, func(n *node) { n.heal(n.out.Heal) })
 	add(out.ProbeDisk, (*node).probeDisk)
+	add(out.Verify != 0, func(n *node) { n.verify(n.out.Verify) })
 	add(out.DiscardQuarantine, (*node).discardQuarantine)
 	add(out.Lost != "", func(n *node) { n.toldLost(n.out.Lost) })
 	add(out.Forked != "", func(n *node) { n.toldForked(n.out.Forked) })

@@ -211,6 +211,9 @@ func (s *Sender) OnAck(f *Facts, from paxos.ReplicaID, m paxos.SnapshotAck) (ins
 	return 0
 }
 
+// rereadPause is the time between two attempts to send a snapshot that cannot be read. A newer snapshot ends it.
+const rereadPause = 5 * time.Second
+
 // OnRead sends the result of a read, and requests the next one.
 func (s *Sender) OnRead(f *Facts, to paxos.ReplicaID, slot paxos.Slot, offset int64, data []byte, err error) (ended paxos.Members) {
 	t := s.to[to]
@@ -223,8 +226,12 @@ func (s *Sender) OnRead(f *Facts, to paxos.ReplicaID, slot paxos.Slot, offset in
 	switch {
 	case err != nil:
 		s.out.Warn("snapshot could not be read", "slot", slot, "error", err.Error())
-		s.unreadable = t.snapshot
 		s.fail(to, "its source cannot read the snapshot")
+		if s.unreadable == t.snapshot { // the leader has found no other source, and would begin again at once
+			t.failedUntil = f.Now + rereadPause
+			return 0
+		}
+		s.unreadable = t.snapshot
 		return s.End(paxos.Only(to))
 	case offset != t.next: // the receiver wants another part by now
 	case t.window == 0:
@@ -258,6 +265,10 @@ func (s *Sender) Tick(f *Facts) (ended paxos.Members) {
 	for id := range s.active.All() {
 		t := s.to[id]
 		switch reason := t.obstacle(f); {
+		case t.failedUntil != 0:
+			if f.Now >= t.failedUntil || f.Newest != t.snapshot {
+				ended = ended.With(id)
+			}
 		case !f.Leading && !f.Sound:
 			s.out.Event(eventGivenUp, "peer", int(id), "slot", t.snapshot.Slot, "because", "the data of this member may be damaged")
 			ended = ended.With(id)

@@ -98,3 +98,26 @@ func TestASourceLearnsThatItsCopyIsComplete(t *testing.T) {
 	l.OnAck(l.f, receiver, paxos.SnapshotAck{Slot: own.Slot, Window: maxWindow, Gap: true})
 	require.Equal(t, &read{}, l.to[receiver].read, "the check has failed, and the copy begins again")
 }
+
+func TestAnUnreadableSnapshotIsReadAgainAfterAPause(t *testing.T) {
+	for _, replaced := range []bool{false, true} {
+		l := newLeader()
+		failRead := func() paxos.Members {
+			s := l.supply().Snapshot
+			l.OnAck(l.f, receiver, paxos.SnapshotAck{Slot: s.Slot, Digest: s.Digest})
+			return l.OnRead(l.f, receiver, s.Slot, 0, nil, io.ErrUnexpectedEOF)
+		}
+		require.Equal(t, paxos.Only(receiver), failRead(), "a follower may send instead")
+		require.Zero(t, failRead())
+		l.f.Now += rereadPause - 1
+		require.Zero(t, l.Tick(l.f))
+		require.Nil(t, l.to[receiver].read)
+		require.Contains(t, l.Problem(receiver), "cannot read")
+		if replaced {
+			l.f.Newest = snapshotAt(10)
+		} else {
+			l.f.Now++
+		}
+		require.Equal(t, paxos.Only(receiver), l.Tick(l.f))
+	}
+}

@@ -23,10 +23,11 @@ type stream struct {
 	allowed int64
 	read    *read // nil: none is under way
 
-	sentAt  time.Duration
-	movedAt time.Duration // of the last progress
-	doubted bool          // the receiver may have missed the last message
-	written int64         // Facts.Written at the start
+	sentAt      time.Duration
+	movedAt     time.Duration // of the last progress
+	doubted     bool          // the receiver may have missed the last message
+	failedUntil time.Duration // end of the pause after a repeated failure of a read; 0: none
+	written     int64         // Facts.Written at the start
 }
 
 type read struct {
@@ -87,7 +88,7 @@ func (t *stream) ack(now time.Duration, m paxos.SnapshotAck) {
 
 // wantsRead reports whether the next read fits into the receiver's window, and into the sender's.
 func (t *stream) wantsRead(window int64) bool {
-	if t.referred || t.reached < 0 || t.read != nil || t.next == t.snapshot.Size {
+	if t.referred || t.failedUntil != 0 || t.reached < 0 || t.read != nil || t.next == t.snapshot.Size {
 		return false
 	}
 	inFlight := t.next - t.acked

@@ -30,6 +30,9 @@ func (s *Service) infoValues(w *strings.Builder, st *node.Status) {
 	field(w, "values_cold_read_p99_usec", p99.Microseconds())
 	field(w, "values_writes_wait", boolInt(v.WritesWait))
 	field(w, "values_hung", boolInt(v.Hung))
+	if v.Reloading {
+		field(w, "values_reloading", 1)
+	}
 	field(w, "values_damaged_files", v.DamagedFiles)
 	field(w, "values_failed_reads", v.FailedReads)
 	field(w, "values_repaired", v.Repaired)

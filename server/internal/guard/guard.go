@@ -75,6 +75,8 @@ type Guard struct {
 	wanted   uint64    // the scrubber works until Status.Scrubs has this value
 	touched  uint64    // the same for the scrub of a touched snapshot, which a stop waits for
 	loggedAt time.Time // of the last failed repair in the log
+
+	verifications verifications
 }
 
 // New returns a guard without files. held reports whether the member still has its directory; without that

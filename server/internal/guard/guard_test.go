@@ -1,6 +1,7 @@
 package guard
 
 import (
+	"errors"
 	"log/slog"
 	"sync/atomic"
 	"syscall"
@@ -109,5 +110,30 @@ func TestStopWaitsForTheScrubOfATouchedSnapshot(t *testing.T) {
 		files.touched.Store(true)
 		require.NoError(t, g.Secure(t.Context()))
 		require.EqualValues(t, 1, g.Status().Repairs)
+	})
+}
+
+func TestOnlyALaterScrubAnswersARequest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := start(t, new(fakeFiles))
+		g.Verify(1)
+		time.Sleep(time.Second)
+		g.Verify(2)
+		for want := range uint64(3) {
+			request, values := g.Verified()
+			require.Equal(t, want, request)
+			require.Equal(t, want > 0, values)
+			time.Sleep(10 * time.Second)
+		}
+	})
+}
+
+func TestAFailedScrubVerifiesNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := start(t, &fakeFiles{scrubErr: errors.New("too many open files")})
+		g.Verify(1)
+		time.Sleep(time.Minute)
+		request, _ := g.Verified()
+		require.Zero(t, request)
 	})
 }

@@ -69,6 +69,7 @@ func (g *Guard) scrubRegularly(ctx context.Context) {
 		if files := g.beginScrub(); files != nil {
 			err := files.Scrub(g.meter(ctx, files))
 			if err == nil {
+				g.noteVerified(files)
 				err = g.awaitValues(ctx, scrubPatience)
 			}
 			due.Reset(g.endScrub(ctx, files, err))
@@ -92,6 +93,7 @@ func (g *Guard) beginScrub() Files {
 	if g.files == nil || s.Scrubs >= g.wanted {
 		return nil
 	}
+	g.verifications.running = g.verifications.requested
 	s.Scrubbing = true
 	s.ScrubDone = 0
 	s.ScrubTotal = g.files.Bytes()
