@@ -77,7 +77,7 @@ func (r *Replica) SnapshotWritten(offset int64, loaded *LoadedSnapshot, err erro
 	case loaded == nil:
 		begun := r.download.Written(r.transferFacts(), offset)
 		if begun {
-			r.hastenStanding()
+			r.standings.hasten(r.now.Mono, r.levels.group, &r.reports)
 		}
 	default:
 		r.download.End()

@@ -90,10 +90,10 @@ func (r *Replica) neededDiscard() discard {
 	return discardForSpace(r.download.Shortage(r.now.Mono), r.download.Flows(), crowded)
 }
 
-// hastenStanding lets the next tick send the reports, because the others need news about a copy.
-func (r *Replica) hastenStanding() {
-	if r.standings.inUse(r.levels.group) {
-		r.reports.sendAt = r.now.Mono
+// hasten lets the next tick send the reports, because the others need news about a copy.
+func (s *standings) hasten(now time.Duration, level release.Level, rs *reports) {
+	if s.inUse(level) {
+		rs.sendAt = now
 	}
 }
 

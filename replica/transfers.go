@@ -54,7 +54,7 @@ func (r *Replica) startTransfer(to paxos.ReplicaID) {
 		panic(fmt.Sprintf("replica %d: log starts at %d, newest snapshot is of slot %d", r.id.Index, r.core.LogStart(), newest))
 	}
 	r.transfers.Supply(r.transferFacts(), to, r.core.LogStart()-1)
-	r.hastenStanding() // a member without data learns the feature level from it
+	r.standings.hasten(r.now.Mono, r.levels.group, &r.reports) // a member without data learns the feature level from it
 }
 
 // SnapshotRead answers a SnapshotReadTask.
