@@ -141,7 +141,7 @@ func (s *Store) apply(dst, command []byte) []byte {
 		dst, _ = s.execute(dst, cmd, a, refusal)
 	}
 	if counts {
-		s.pipeline.replies.bytes += len(dst) - start
+		s.pipeline.replies.left -= int64(len(dst) - start)
 	}
 	return dst
 }

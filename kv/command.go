@@ -35,7 +35,8 @@ import (
 //	   counts    4 bytes of length, an [audience.Stamp]      only in version 3
 //
 // Up to four things precede all this, in this order: the tag of the [Command.Client], the byte 4 if the command
-// [Command.Follows] another, the byte 6 for [Command.LowDisk], and the byte 7 for [Command.OpensCount] or 8 for [Command.Counted].
+// [Command.Follows] another, the byte 6 for [Command.LowDisk], and either the byte 7 for [Command.OpensCount] with
+// 4 bytes of [Command.ReplyBound], or the byte 8 for [Command.Counted].
 type Command struct {
 	// Session and Seq identify an operation that is executed only once. The
 	// zero Session means none.
@@ -78,8 +79,10 @@ type Command struct {
 	// feature level 0.4.
 	Follows bool
 	// OpensCount marks the write of a pipeline from which on the store counts the replies, and Counted marks all later ones.
-	// These get [SentBack] if the replies are too large. A command has at most one of the two. They need feature level 0.6.
+	// These get [SentBack] if the replies exceed the bound. A command has at most one of the two. They need feature level 0.6.
 	OpensCount, Counted bool
+	// ReplyBound is that bound in bytes, in a command with OpensCount. The client's member stamps what it has memory for.
+	ReplyBound uint32
 	// Client has the address and the name of the client of a write, if they are known. They have no effect on the state.
 	// It needs feature level 0.5.
 	Client clienttag.Tag
@@ -118,6 +121,7 @@ const (
 	commandDatabaseBytes = 1 + 1
 	commandSessionBytes  = 16 + 8
 	commandRightsBytes   = 1 + 1 + 8
+	opensCountBytes      = 1 + 4 // mark, ReplyBound
 )
 
 // MaxFirstArgs is the largest number of arguments at feature level 0.1.
@@ -146,7 +150,9 @@ func (c *Command) Size() int {
 	if c.LowDisk {
 		size++
 	}
-	if c.OpensCount || c.Counted {
+	if c.OpensCount {
+		size += opensCountBytes
+	} else if c.Counted {
 		size++
 	}
 	if c.hasDatabase() {
@@ -206,7 +212,7 @@ func (c *Command) Append(dst []byte) []byte {
 		dst = append(dst, lowDiskMark)
 	}
 	if c.OpensCount {
-		dst = append(dst, opensCountMark)
+		dst = binary.LittleEndian.AppendUint32(append(dst, opensCountMark), c.ReplyBound)
 	} else if c.Counted {
 		dst = append(dst, countedMark)
 	}
@@ -249,12 +255,12 @@ func DecodeCommand(b []byte) (Command, error) {
 }
 
 // cutCountMark removes the mark of [Command.OpensCount] or [Command.Counted].
-func cutCountMark(b []byte) (rest []byte, opens, counted bool) {
-	rest, opens = cutMark(b, opensCountMark)
-	if !opens {
-		rest, counted = cutMark(b, countedMark)
+func cutCountMark(b []byte) (rest []byte, bound uint32, opens, counted bool) {
+	if len(b) >= opensCountBytes && b[0] == opensCountMark {
+		return b[opensCountBytes:], binary.LittleEndian.Uint32(b[1:]), true, false
 	}
-	return rest, opens, counted
+	rest, counted = cutMark(b, countedMark)
+	return rest, 0, false, counted
 }
 
 // decode sets c from its encoding at a feature level. It reuses the memory of c.Args.
@@ -271,7 +277,7 @@ func (c *Command) decode(b []byte, level release.Level) error {
 		b, c.LowDisk = cutMark(b, lowDiskMark)
 	}
 	if level >= release.CountedReplies {
-		b, c.OpensCount, c.Counted = cutCountMark(b)
+		b, c.ReplyBound, c.OpensCount, c.Counted = cutCountMark(b)
 	}
 	if c.decodePlain(b, args) {
 		return nil

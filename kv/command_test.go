@@ -42,8 +42,8 @@ var goldenCommands = map[string]struct {
 		"05 03 01 683a31 6e 04 06 01 00 00000000 01000000 01000000 61",
 	},
 	"opening a count": {
-		kv.Command{OpensCount: true, Args: [][]byte{[]byte("a")}},
-		"07 01 00 00000000 01000000 01000000 61",
+		kv.Command{OpensCount: true, ReplyBound: 0x10002, Args: [][]byte{[]byte("a")}},
+		"07 02000100 01 00 00000000 01000000 01000000 61",
 	},
 	"counted": {
 		kv.Command{Follows: true, LowDisk: true, Counted: true, Args: [][]byte{[]byte("a")}},
@@ -78,6 +78,7 @@ func TestCommandsHaveGoldenBytes(t *testing.T) {
 			require.Equal(t, tc.command.Seq, back.Seq)
 			require.Equal(t, tc.command.Follows, back.Follows)
 			require.Equal(t, tc.command.OpensCount, back.OpensCount)
+			require.Equal(t, tc.command.ReplyBound, back.ReplyBound)
 			require.Equal(t, tc.command.Counted, back.Counted)
 			require.Equal(t, tc.command.LowDisk, back.LowDisk)
 			require.Equal(t, tc.command.Client, back.Client)

@@ -33,27 +33,25 @@ func (p *pipelineOrder) admit(cmd *Command, spec *Spec, served bool) bool {
 // for the later writes of its pipeline. No script can return a reply of this type.
 const SentBack = "!9\r\nSENT BACK\r\n"
 
-// maxCountedReplies is the size of a pipeline's replies above which its further writes are sent back. It belongs to the log format.
-const maxCountedReplies = 32 << 20
-
 // replyCount bounds the replies to the writes of a pipeline. A thousand pops may return gigabytes, and their member can neither
-// drop these replies nor stop a chosen slot by itself. So every member counts them, and refuses the same writes.
+// drop these replies nor stop a chosen slot by itself. So it logs a [Command.ReplyBound]. Every member counts the
+// replies, and refuses the same writes.
 //
 // This is no part of the state either. The rest of a pipeline that a stall has split finds no open count, and is sent back.
 type replyCount struct {
-	open  bool
-	full  bool // a write was sent back
-	bytes int
+	open bool
+	full bool  // a write was sent back
+	left int64 // bytes of the bound; negative after the reply that has exceeded it
 }
 
 // admit records the next command of the slot, and returns whether it may run.
 func (c *replyCount) admit(cmd *Command, spec *Spec) bool {
 	switch {
 	case cmd.Counted:
-		c.full = c.full || !c.open || c.bytes > maxCountedReplies
+		c.full = c.full || !c.open || c.left < 0
 		return !c.full
 	case cmd.OpensCount:
-		*c = replyCount{open: true}
+		*c = replyCount{open: true, left: int64(cmd.ReplyBound)}
 	case spec == nil || spec.Flags&Blocking == 0: // otherwise it may be an attempt within the pipeline
 		*c = replyCount{}
 	}

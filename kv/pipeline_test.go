@@ -50,18 +50,18 @@ func TestMarkOfAPipelineNeedsItsLevel(t *testing.T) {
 func TestLargeRepliesSendTheRestOfAPipelineBack(t *testing.T) {
 	m := kvtest.New(t)
 	m.Store.RaiseLevel(release.CountedReplies)
-	m.Do("SETRANGE large 7000000 x")
+	m.Do("SETRANGE large 7000 x")
 	// A line that begins with ( opens a count, and one with + is counted.
 	apply := func(line string) string {
 		words := strings.TrimLeft(line, "(+")
-		cmd := kv.Command{Args: kvtest.Args(t, words), OpensCount: line[0] == '(', Counted: line[0] == '+'}
+		cmd := kv.Command{Args: kvtest.Args(t, words), OpensCount: line[0] == '(', ReplyBound: 32 << 10, Counted: line[0] == '+'}
 		return string(m.Store.Apply(nil, cmd.Append(nil)))
 	}
 	m.Begin()
 	require.Equal(t, kv.SentBack, apply("+INCR n"), "a stall has split the pipeline")
 	require.Equal(t, ":1\r\n", apply("(INCR n"))
 	for range 5 {
-		require.Greater(t, len(apply("+GETEX large")), 7000000)
+		require.Greater(t, len(apply("+GETEX large")), 7000)
 	}
 	require.Equal(t, kv.SentBack, apply("+INCR n"))
 	require.Equal(t, "_\r\n", apply("BLPOP list 0"))

@@ -122,7 +122,7 @@ func cutName(command []byte) (db uint8, name, rest []byte) {
 	_, command = clienttag.Cut(command)
 	command, _ = cutMark(command, followsMark)
 	command, _ = cutMark(command, lowDiskMark)
-	command, _, _ = cutCountMark(command)
+	command, _, _, _ = cutCountMark(command)
 	if len(command) < commandHead || command[0] < commandVersion || command[0] > countsVersion {
 		return 0, nil, nil
 	}

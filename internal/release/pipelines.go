@@ -7,6 +7,6 @@ const OrderedPipelines = Fourth
 // FramedPipelines lets the small commands of a pipeline share the head of their origin, in a batch of version 3.
 const FramedPipelines = Fourth
 
-// CountedReplies lets the state count the replies to the writes of a pipeline, and send back the writes beyond a bound. So
+// CountedReplies lets the state count the replies to the writes of a pipeline, and send back the writes beyond a logged bound. So
 // any number of writes that return values can share a slot.
 const CountedReplies = Sixth

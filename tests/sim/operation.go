@@ -64,7 +64,8 @@ type operation struct {
 	follows bool     // has the mark of a later write in a pipeline
 	rider   *rider   // nil unless it is one
 
-	opensCount, counted bool // see group.markCount
+	opensCount, counted bool   // see group.markCount
+	replyBound          uint32 // of the count that it opens
 
 	clientTag clienttag.Tag // see pipeline.nameClient
 
@@ -172,6 +173,7 @@ const minLimit = 1 << 20
 // encode encodes a phase of the operation as a command or a query.
 func (o *operation) encode(phase int) []byte {
 	cmd := kv.Command{MaxValue: minLimit + uint32(o.number), Follows: o.follows, OpensCount: o.opensCount, Counted: o.counted, Client: o.clientTag}
+	cmd.ReplyBound = o.replyBound
 	if o.once && !o.phaseReads(phase) {
 		cmd.Session, cmd.Seq, cmd.Owner = o.session, o.seq, o.owner
 	}

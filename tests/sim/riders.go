@@ -153,6 +153,11 @@ func (w *group) markCount(p *pipeline, r *replica.Replica) {
 	for i, q := range p.requests {
 		q.op.opensCount, q.op.counted = i == 0, i > 0
 	}
+	first := p.requests[0].op
+	first.replyBound = 4 << 20
+	if first.number%4 == 0 { // the member is short of memory
+		first.replyBound = 8
+	}
 }
 
 func sentBack(reply []byte) bool { return string(reply) == kv.SentBack }

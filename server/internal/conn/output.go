@@ -25,6 +25,8 @@ type Output struct {
 	beforeWrite func() // runs once; guarded by pushes.sending
 
 	unsent  atomic.Int64 // the client's part of [Env.Unsent]
+	owed    atomic.Int64 // its part of [Pool.Owed]
+	owes    atomic.Bool  // see Owe
 	pinned  atomic.Int64 // bytes outside buf that count as unsent
 	writing atomic.Int64 // uptime in ns at the start of a write that waits for the client; 0: none
 }
@@ -92,6 +94,9 @@ func (o *Output) send(kept int) bool {
 		}
 	}
 	ok := o.write(o.buf)
+	if o.owes.Load() && o.pinned.Load() == 0 {
+		o.owes.Store(false)
+	}
 	o.SetUnsent(0)
 	o.endLoan()
 	if cap(o.buf) > kept {
@@ -175,7 +180,17 @@ func (o *Output) SetUnsent(bytes int) {
 	if o.unsent.Load() != int64(bytes) {
 		o.pool.Unsent.Add(int64(bytes) - o.unsent.Swap(int64(bytes)))
 	}
+	if !o.owes.Load() {
+		bytes = 0
+	}
+	if o.owed.Load() != int64(bytes) {
+		o.pool.owed.Add(int64(bytes) - o.owed.Swap(int64(bytes)))
+	}
 }
+
+// Owe marks the next replies as those of executed writes, until they have left and nothing is pinned. A client can repeat
+// a read after a lost connection, but not a pop. So the pool spares it as long as it can.
+func (o *Output) Owe() { o.owes.Store(true) }
 
 // Pin makes memory outside the buffer count in every later SetUnsent. Any goroutine may call both.
 func (o *Output) Pin(bytes int64) { o.pinned.Store(bytes) }

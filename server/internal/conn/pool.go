@@ -60,6 +60,7 @@ type Pool struct {
 	opened  atomic.Uint64
 
 	unsentLimit func() int64
+	owed        atomic.Int64 // the part of Unsent of the clients that [Output.Owe] has marked
 	partial     partialCommands
 	pushed      *push.Memory
 	congested   atomic.Bool

@@ -19,12 +19,20 @@ import (
 const (
 	// SlowTime is the time that every client gets to read its replies.
 	SlowTime = time.Second
+	// owedTime takes its place for the replies of executed writes, unless the member is far above its limit.
+	owedTime = 5 * SlowTime
 	// congestionChecks is the number of times in SlowTime that a congested member looks for slow clients.
 	congestionChecks = 8
 )
 
 // UnsentLimit returns the memory for the unsent replies of all clients.
 func (p *Pool) UnsentLimit() int64 { return p.unsentLimit() }
+
+// Owed returns the bytes of the unsent replies that [Output.Owe] has marked.
+func (p *Pool) Owed() int64 { return p.owed.Load() }
+
+// MostOf returns the part of the limit for unsent replies from which slow clients lose their connections.
+func MostOf(limit int64) int64 { return limit / 4 * 3 }
 
 // SetCongested tells the pool whether the member executes nothing until unsent replies have left.
 func (p *Pool) SetCongested(congested bool) {
@@ -65,18 +73,19 @@ func (p *Pool) Sweep(eachSecond func()) {
 // closeSlow disconnects slow clients when unsent replies take most of their memory
 // limit. It begins with the largest unsent replies. With all, a client need not be writing: it may
 // keep its replies until the congested member has executed its next command.
+//
+// Clients that are owed the replies of writes come last, and only if these replies alone take most of the limit.
 func (p *Pool) closeSlow(now time.Duration, all bool) {
 	total, limit := p.Unsent.Load(), p.UnsentLimit()
-	if total < limit/4*3 {
+	if total < MostOf(limit) {
 		return
 	}
-	var slow []*Conn
-	for _, served := range p.all() {
-		if since := served.Out.writing.Load(); since != 0 && now-time.Duration(since) >= SlowTime || all && served.Out.unsent.Load() > 0 {
-			slow = append(slow, served)
-		}
+	slow := p.slowClients(now, SlowTime, all, false)
+	if owed := p.Owed(); owed >= 2*limit {
+		slow = append(slow, p.slowClients(now, SlowTime, all, true)...)
+	} else if owed >= MostOf(limit) {
+		slow = append(slow, p.slowClients(now, owedTime, all, true)...)
 	}
-	slices.SortFunc(slow, func(a, b *Conn) int { return cmp.Compare(b.Out.unsent.Load(), a.Out.unsent.Load()) })
 	closed := 0
 	for ; closed < len(slow) && total >= limit/2; closed++ {
 		total -= slow[closed].Out.unsent.Load()
@@ -86,6 +95,20 @@ func (p *Pool) closeSlow(now time.Duration, all bool) {
 		p.SlowClients.Add(int64(closed))
 		p.Loop.Logger().Warn("clients that do not read their replies were disconnected", "clients", closed, "limit", limit)
 	}
+}
+
+// slowClients returns the clients whose replies have waited for some time, or with all for any time. owed selects those
+// that are owed the replies of writes, or the others. The largest unsent replies come first.
+func (p *Pool) slowClients(now, patience time.Duration, all, owed bool) (slow []*Conn) {
+	for _, served := range p.all() {
+		since := served.Out.writing.Load()
+		late := since != 0 && now-time.Duration(since) >= patience || all && served.Out.unsent.Load() > 0
+		if late && served.Out.owes.Load() == owed {
+			slow = append(slow, served)
+		}
+	}
+	slices.SortFunc(slow, func(a, b *Conn) int { return cmp.Compare(b.Out.unsent.Load(), a.Out.unsent.Load()) })
+	return slow
 }
 
 // dropSlow disconnects a client that has too many unsent replies or messages.

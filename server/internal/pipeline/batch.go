@@ -50,6 +50,7 @@ type batch struct {
 	timing     node.Timing
 	awaited    paxos.Slot // the batch waits at least for this slot
 	longBytes  int64      // of its long reads
+	window     replyWindow
 }
 
 // batchMemory is reused by later batches.
@@ -222,6 +223,7 @@ func (b *batch) reset() {
 	b.mostBytes, b.replyBytes = 0, 0
 	b.ordered, b.counted, b.mixed = false, false, false
 	b.messages, b.wideRiders = 0, 0
+	b.window.requests = 0
 	b.allow.Room = nil
 	if cap(b.reqs) > keptBatch || cap(b.commands) > keptCommands || cap(b.replies) > keptReplies {
 		spareMemory.Put(new(b.batchMemory))
@@ -256,7 +258,7 @@ func (b *batch) submit(r *replica.Replica) {
 		return
 	}
 	unsent := &b.member.unsent
-	if b.kind == writes && b.held > 0 && unsent.overdrawn() {
+	if b.kind == writes && b.held > 0 && unsent.overdrawn() || b.awaitsMemory() {
 		unsent.parked = append(unsent.parked, b)
 		return
 	}
@@ -271,6 +273,7 @@ func (b *batch) submit(r *replica.Replica) {
 	part := b.usePart(b.nextPart(r))
 	if b.kind == writes {
 		b.awaited++
+		b.openWindow(part, r.Level())
 		b.submitWrites(r, part)
 		return
 	}
@@ -310,6 +313,7 @@ func (b *batch) finishOne(slot paxos.Slot) {
 // wake gives the batch back to the client. slot is that of its last write, if any.
 func (b *batch) wake(slot paxos.Slot) {
 	b.member.Node.EndTiming(&b.timing, max(b.awaited, slot))
+	b.closeWindow()
 	if b.replyBytes >= conn.FlushBytes {
 		b.out.SetUnsent(b.replyBytes)
 	}
@@ -325,14 +329,8 @@ func (b *batch) drop(answered int) {
 	b.endLongReads() // one that has not run begins again with its request
 	b.reqs = slices.Delete(b.reqs, 0, answered)
 	b.submitted = 0
-	if len(b.reqs) == 0 {
-		return
-	}
-	first := &b.reqs[0]
-	b.kind = first.kind
-	if first.Command.Counted {
-		first.Command.OpensCount, first.Command.Counted = true, false
-		first.Encoded = b.encode(&first.Command, first.Command.Size())
+	if len(b.reqs) > 0 {
+		b.kind = b.reqs[0].kind
 	}
 }
 

@@ -147,7 +147,9 @@ func (e *executor) runBatch() []command.Request {
 		if b.listens {
 			e.replies.orderPushes(b.reqs)
 		}
+		b.setWaiting(b.window.owed)
 		answered := e.outcomes()
+		b.setWaiting(0)
 		wholePart := answered >= b.submitted
 		b.drop(answered)
 		if len(b.reqs) == 0 {
@@ -236,6 +238,7 @@ func (e *executor) outcomes() int {
 	e.publishDue(reqs) // before a slow client can delay them
 	for i := 0; i < len(reqs); i++ {
 		req := &reqs[i]
+		e.batch.setWaiting(e.batch.window.waiting - len(req.reply))
 		e.replies.begin(req)
 		halted := req.outcome == replica.Deferred && e.replies.halts(&req.Request)
 		if req.isMessage() && req.outcome != replica.Done && !halted {

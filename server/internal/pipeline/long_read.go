@@ -30,7 +30,7 @@ func (b *batch) beginLongRead(req *request, read *kv.LongRead, buffers int64) {
 		b.replyBytes += conn.FlushBytes // so a poller gives the client back
 	}
 	b.longBytes += req.long.bytes
-	b.out.Pin(b.longBytes)
+	b.pin()
 }
 
 // joinReaders adds the client to the pool of readers. view is nil if another member runs the read.
@@ -58,7 +58,7 @@ func (b *batch) endLongRead(req *request) {
 	}
 	req.long, b.allow.Begun = nil, nil
 	b.longBytes -= l.bytes
-	b.out.Pin(b.longBytes)
+	b.pin()
 	b.commands = nil // the notes of the read alias its query, and may outlive the batch
 	b.out.SetUnsent(0)
 }

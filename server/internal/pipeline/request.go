@@ -86,6 +86,7 @@ func (req *request) Finish(reply replica.Reply) {
 	if b.kind == writes {
 		reply.Data = b.member.unsent.admit(reply.Data, b.writeBytes)
 		b.writeBytes += len(reply.Data)
+		b.window.largest = max(b.window.largest, len(reply.Data))
 	}
 	req.outcome, req.reply, req.slot = reply.Outcome, reply.Data, reply.Slot
 	req.timing = &b.timing

@@ -49,16 +49,20 @@ func (req *request) isMessage() bool {
 
 // nextPart returns the number of requests that the replica gets together. It runs on the event loop.
 func (b *batch) nextPart(r *replica.Replica) (n int) {
-	if !b.mixed {
-		return len(b.reqs)
+	most := len(b.reqs)
+	if b.kind == writes {
+		most = b.window.limit(most)
 	}
-	for n < len(b.reqs) && b.reqs[n].kind == b.kind {
+	if !b.mixed {
+		return most
+	}
+	for n < most && b.reqs[n].kind == b.kind {
 		n++
 	}
 	if b.kind != writes || b.member.unsent.allow.Bytes <= 0 || b.member.owesEviction(r) {
 		return n // as queries, the reads can wait for memory or for the eviction
 	}
-	for i := n; i < len(b.reqs); i++ {
+	for i := n; i < most; i++ {
 		req := &b.reqs[i]
 		if req.isMessage() && node.StoreOf(r).NotifiesKeyspace() {
 			break // the events of later writes would overtake it

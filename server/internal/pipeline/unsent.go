@@ -28,7 +28,8 @@ type unsentReplies struct {
 	allow     replica.Allowance // for the replies of the current turn
 	granted   int64             // the limit at its beginning
 	parked    []*batch
-	grown     bool // a write has got a large reply in this turn
+	reserved  int64 // for the replies of writes that are under way; see window.go
+	grown     bool  // a write has got a large reply in this turn
 }
 
 // overflowSlack is the part of [unsentReplies.overflow] that does not depend on --max-memory.
