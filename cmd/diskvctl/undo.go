@@ -279,7 +279,7 @@ func (r *undoRun) conclude() error {
 		r.say("would %s", o.actions(toDo)+o.exceptions())
 		r.say("nothing has changed; to do it, run: %s", o.Command)
 	})
-	if err == nil && (o.Conflicts+o.Refused > 0 || o.Evicted > 0 && !r.how.Force) {
+	if err == nil && (o.Conflicts+o.Refused+o.Unplanned > 0 || o.Evicted > 0 && !r.how.Force) {
 		err = cli.ExitError{Status: exitDifferent}
 	}
 	return err
@@ -329,6 +329,7 @@ func (o *undone) exceptions() (text string) {
 	add(o.Done, "key", " already done")
 	add(o.Expired, "key", " expired")
 	add(o.Refused, "item", " refused")
+	add(o.Unplanned, "key", " not restored as planned")
 	add(o.Conflicts, "conflict", " left alone")
 	add(o.Evicted, "key", " evicted meanwhile, so raise the memory limit")
 	return text

@@ -7,10 +7,16 @@
 //
 // The mark stands in the place of the key that routes the transaction. So it needs no permission, and the tag puts it
 // into the shard of the keys. The prefix keeps the transaction out of the check for a conversion to a sharded cluster.
+//
+// A transaction that restores some keys and merges others also lists a digest of each merged key:
+//
+//	DISKV.EXEC diskv-import:{3560}:joint:18.1,19.4:8c2574892063f995 ...
 package undomark
 
 import (
 	"bytes"
+	"crypto/sha256"
+	"encoding/hex"
 	"fmt"
 	"slices"
 	"strings"
@@ -30,10 +36,37 @@ const (
 	Undone  Kind = "undone" // ends the announcement of the mass deletion that begins with the write
 )
 
+// joint stands for Restore in a mark with merged keys. So a release that knows no merges takes none of its keys as restored.
+const joint Kind = "joint"
+
 // Mark is the mark of a transaction. It is zero for the writes of other clients.
 type Mark struct {
 	Kind   Kind
 	Writes []string // as SLOT.N, in the order of their text
+
+	merged []string // the digests of the keys for which Kind is Merge instead
+}
+
+func digest(key []byte) string {
+	sum := sha256.Sum256(key)
+	return hex.EncodeToString(sum[:8])
+}
+
+// Of returns the mark as it applies to one key of its transaction.
+func (m Mark) Of(key []byte) Mark {
+	if len(m.merged) > 0 && slices.Contains(m.merged, digest(key)) {
+		m.Kind = Merge
+	}
+	return m
+}
+
+// JointKey returns the mark of a transaction that merges some keys, and restores the others.
+func JointKey(tag int32, writes, merged []string) string {
+	digests := make([]string, len(merged))
+	for i, key := range merged {
+		digests[i] = digest([]byte(key))
+	}
+	return Key(tag, joint, writes) + ":" + strings.Join(digests, ",")
 }
 
 // Key returns a mark with a hash tag.
@@ -49,10 +82,14 @@ func Read(args [][]byte) Mark {
 	}
 	_, rest, _ := strings.Cut(string(args[1]), "}:")
 	kind, writes, _ := strings.Cut(rest, ":")
+	if Kind(kind) == joint {
+		writes, merged, _ := strings.Cut(writes, ":")
+		return Mark{Kind: Restore, Writes: slices.Sorted(strings.SplitSeq(writes, ",")), merged: strings.Split(merged, ",")}
+	}
 	if !slices.Contains([]Kind{Restore, Merge, Into, Undone}, Kind(kind)) {
 		return Mark{}
 	}
-	return Mark{Kind(kind), slices.Sorted(strings.SplitSeq(writes, ","))}
+	return Mark{Kind: Kind(kind), Writes: slices.Sorted(strings.SplitSeq(writes, ","))}
 }
 
 // Lists reports whether the mark has a kind, and lists the write at SLOT.N.

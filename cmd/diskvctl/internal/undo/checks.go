@@ -34,6 +34,7 @@ const evictionHeadroom = 32
 type need struct {
 	importer.Report
 	draft int64 // the largest overlap of a draft with the value that it replaces
+	late  int64 // the growth of the keys that clients consume and of their units, which return last
 }
 
 // checkMemory refuses data that does not fit into its group, or would evict other keys.
@@ -59,6 +60,15 @@ func (u *Undo) checkMemory() error {
 			n.draft = max(n.draft, memoryOf(e.now)) // a moved value exists twice, until the last stage
 		}
 	}
+	for run := range runs(u.pending) {
+		if !slices.ContainsFunc(run, (*entry).isConsumed) {
+			continue
+		}
+		for _, e := range run {
+			bytes, _ := e.growth()
+			needs[live.owners[e.shard]].late += bytes
+		}
+	}
 	for _, d := range p.definitions.pending {
 		needs[live.groups[0]].Memory += d.memory // only a plain group has indexes
 	}
@@ -79,7 +89,7 @@ func memoryOf(v kv.Value) int64 {
 }
 
 func (n *need) check(g *liveGroup, force bool) error {
-	n.Memory += n.draft
+	n.Memory += n.draft - min(n.late, 0)
 	n.Sparable = min(max(n.Sparable, 0), n.Memory)
 	limits := &g.facts.Memory
 	if n.Memory <= 0 || limits.Limit == 0 {

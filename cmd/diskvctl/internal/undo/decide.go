@@ -131,11 +131,20 @@ func (u *Undo) decideConflict(e *entry, conflict *Write) (writes bool, _ error) 
 	default:
 		advice = u.obstacleToMerge(e)
 		if advice == "" {
+			u.noteUnplanned(e, conflict)
 			return u.decideMerge(e)
 		}
 	}
 	u.leave(e, conflict.asConflict()+"; "+advice)
 	return false, nil
+}
+
+// noteUnplanned reports a key that a client has changed between the plan and its restore.
+func (u *Undo) noteUnplanned(e *entry, conflict *Write) {
+	if e.promised {
+		e.promised = false
+		u.tally.find(e.finding(Unplanned, conflict.asConflict()+", during the undo; it gets only its lost elements, so check what that client has done without them"))
+	}
 }
 
 // mayMerge reports whether a merge can return what the selected writes have removed from a key.

@@ -25,9 +25,10 @@ type entry struct {
 	observations
 	decision
 
-	listed  bool // its findings as overwritten or merged are out
-	settled bool // this run has written it, or got a refusal
-	refused bool
+	listed   bool // its findings as overwritten or merged are out
+	promised bool // the plan has said that it returns to its former state
+	settled  bool // this run has written it, or got a refusal
+	refused  bool
 }
 
 // observations are what the log shows of a key from its first selected write on.
@@ -57,7 +58,6 @@ type decision struct {
 	merges    bool
 	stays     bool // as a conflict, or after a refusal
 	early     bool // it frees memory, or its unit does
-	staged    bool // its run fits into no batch
 }
 
 func (e *entry) String() string { return fmt.Sprintf("key %.100q in database %d", e.key, e.db) }

@@ -11,6 +11,7 @@ import (
 	"diskv/internal/ingest"
 	"diskv/internal/rdb"
 	"diskv/internal/resp"
+	"diskv/kv"
 )
 
 // A large collection fits into no command. So it grows as a draft under another name, and a guarded RENAME makes it
@@ -126,16 +127,29 @@ func publication(e *entry) [][][]byte {
 
 // restore builds the draft of an entry unless it is complete, and publishes it under a guard.
 func (d *drafts) restore(ctx context.Context, e *entry, guard client.Since) (executed bool, _ error) {
-	commands := publication(e)
-	if b := d.begun[e]; !b.complete || b.merges {
-		if err := d.build(ctx, e); err != nil {
-			return false, err
-		}
+	if err := d.ensure(ctx, e); err != nil {
+		return false, err
 	}
-	replies, executed, err := d.target.transact(ctx, guard, commands)
+	replies, executed, err := d.target.transact(ctx, guard, publication(e))
 	if err != nil || !executed {
 		return false, err
 	}
+	return d.published(e, replies)
+}
+
+// ensure builds the draft of an entry, unless it is complete and still has what the entry needs.
+func (d *drafts) ensure(ctx context.Context, e *entry) error {
+	if e.merges && e.lostType == kv.TypeList && len(e.lost.writes) > mostWrites {
+		return refusedError{fmt.Errorf("more than %d writes have removed its elements: merge shorter ranges, the newest first", mostWrites)}
+	}
+	if b := d.begun[e]; b.complete && b.merges == e.merges && (!e.merges || b.length == int64(len(e.lost.elements))) {
+		return nil
+	}
+	return d.build(ctx, e)
+}
+
+// published forgets a draft after its publication, and returns whether the key has got it.
+func (d *drafts) published(e *entry, replies []client.Value) (bool, error) {
 	delete(d.begun, e)
 	if e.copies && firstError(replies) == nil && replies[1].Int == 0 {
 		return false, refusedError{errNameTaken}
@@ -163,9 +177,9 @@ func draftCommands(e *entry, limits ingest.Options) ([][][]byte, error) {
 	commands := publication(e)
 	switch {
 	case e.merges && !needsDraft(e.lostType):
-		return withReceipt(e, addCommands(e, e.lost.elements[:1])...), nil
+		return firstStep(e, addCommands(e, e.lost.elements[:1])...), nil
 	case e.merges:
-		commands = withReceipt(e, mergeCommand(e, 0))
+		commands = firstStep(e, mergeCommand(e, 0))
 	}
 	commands = append(commands, resp.Words("DEL ?", name), resp.Words("PEXPIRE ? 1", name))
 	whole, err := pieces(e, limits, func(args [][]byte) error {

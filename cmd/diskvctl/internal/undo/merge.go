@@ -3,7 +3,6 @@ package undo
 import (
 	"context"
 	"errors"
-	"fmt"
 	"iter"
 	"slices"
 	"strings"
@@ -22,9 +21,37 @@ const mergedElements = 1024
 
 func receiptOf(e *entry) string { return draftOf(e) + ":merged" }
 
-// withReceipt returns the commands of one transaction of a merge. The given ones come last.
+// watchedName returns the name that the guard of a key watches.
+func (e *entry) watchedName() string {
+	if e.merges {
+		return receiptOf(e)
+	}
+	return e.key
+}
+
+// receiptCommands is the number of the commands that begin each step of a merge.
+const receiptCommands = 2
+
+// withReceipt returns the commands of one step of a merge. The given ones come last.
 func withReceipt(e *entry, commands ...[][]byte) [][][]byte {
 	return append([][][]byte{resp.Words("SET ? 1", receiptOf(e)), resp.Words("DEL ?", receiptOf(e))}, commands...)
+}
+
+// firstStep is withReceipt for the step that also returns the deadline.
+func firstStep(e *entry, commands ...[][]byte) [][][]byte {
+	commands = withReceipt(e, commands...)
+	if e.regainsDeadline() {
+		commands = append(commands, resp.Words("PEXPIREAT ? ? NX", e.key, e.deadline))
+	}
+	return commands
+}
+
+// regainsDeadline reports whether a merge returns the deadline that has vanished with the key. One that a client has set stays.
+func (e *entry) regainsDeadline() bool {
+	if !e.now.Exists() {
+		return e.deadline != 0
+	}
+	return e.deadline != 0 && e.now.Deadline() == 0 && !e.after.Exists() && !e.renewed
 }
 
 // merger sends the transactions of one merge.
@@ -32,40 +59,47 @@ type merger struct {
 	target *target
 	entry  *entry
 	guard  client.Since // of the next transaction
+	begun  bool
 }
 
-// send executes one step, and returns the reply of its last command.
-func (m *merger) send(ctx context.Context, commands ...[][]byte) (reply client.Value, executed bool, _ error) {
-	e := m.entry
-	last := len(withReceipt(e)) + len(commands) - 1
-	if m.guard.Keys != nil && !e.now.Exists() && e.deadline != 0 {
-		commands = append(commands, resp.Words("PEXPIREAT ? ? NX", e.key, e.deadline))
+// merger returns the sender of a merge whose first step has executed.
+func (w *writer) merger(e *entry) *merger {
+	guard, _ := w.guard(&batch{entries: []*entry{e}})
+	guard.Keys = nil
+	return &merger{target: w.target, entry: e, guard: guard, begun: true}
+}
+
+// send executes one step. It returns no replies if the guard fails.
+func (m *merger) send(ctx context.Context, commands ...[][]byte) ([]client.Value, error) {
+	step := firstStep
+	if m.begun {
+		step = withReceipt
 	}
-	replies, executed, err := m.target.transact(ctx, m.guard, withReceipt(e, commands...))
+	replies, executed, err := m.target.transact(ctx, m.guard, step(m.entry, commands...))
 	switch {
 	case isRefusal(err):
-		return reply, false, refusedError{err}
+		return nil, refusedError{err}
 	case errors.Is(err, client.ErrReplyNotKept): // the log tells
-		return reply, false, nil
+		return nil, nil
 	case err != nil || !executed:
-		return reply, false, err
+		return nil, err
 	case firstError(replies) != nil:
-		return reply, false, refusedError{firstError(replies)}
+		return nil, refusedError{firstError(replies)}
 	}
 	m.guard.Keys = nil
-	return replies[last], true, nil
+	m.begun = true
+	return replies, nil
 }
 
 // merge adds the lost elements to the key of an entry. It returns false if the guard fails.
 func (d *drafts) merge(ctx context.Context, e *entry, guard client.Since) (executed bool, _ error) {
-	guard.Keys = []string{receiptOf(e)}
 	m := &merger{target: d.target, entry: e, guard: guard}
 	if needsDraft(e.lostType) {
 		return d.mergeDraft(ctx, m)
 	}
 	for commands := range additions(e) {
-		_, executed, err := m.send(ctx, commands...)
-		if !executed {
+		replies, err := m.send(ctx, commands...)
+		if replies == nil {
 			return false, err
 		}
 	}
@@ -75,27 +109,31 @@ func (d *drafts) merge(ctx context.Context, e *entry, guard client.Since) (execu
 // mergeDraft builds the elements of a list or a stream under another name, and moves them.
 func (d *drafts) mergeDraft(ctx context.Context, m *merger) (executed bool, _ error) {
 	e := m.entry
-	rest := int64(len(e.lost.elements))
-	if e.lostType == kv.TypeList && len(e.lost.writes) > mostWrites {
-		return false, refusedError{fmt.Errorf("more than %d writes have removed its elements: merge shorter ranges, the newest first", mostWrites)}
+	if err := d.ensure(ctx, e); err != nil {
+		return false, err
 	}
-	if b := d.begun[e]; !b.complete || !b.merges || b.length != rest {
-		if err := d.build(ctx, e); err != nil {
-			return false, err
-		}
+	replies, err := m.send(ctx, mergeCommand(e, int64(len(e.lost.elements))))
+	if replies == nil {
+		return false, err
 	}
-	for {
-		reply, executed, err := m.send(ctx, mergeCommand(e, rest))
-		if !executed {
-			return false, err
-		}
-		rest = reply.Int
+	return d.finishMerge(ctx, m, replies)
+}
+
+// finishMerge moves what is left in the draft after a step with some replies.
+func (d *drafts) finishMerge(ctx context.Context, m *merger, replies []client.Value) (executed bool, err error) {
+	e := m.entry
+	if err := firstError(replies); err != nil {
+		return false, refusedError{err}
+	}
+	for needsDraft(e.lostType) && replies[receiptCommands].Int > 0 {
 		d.begun[e] = built{}
-		if rest == 0 {
-			delete(d.begun, e)
-			return true, nil
+		replies, err = m.send(ctx, mergeCommand(e, replies[receiptCommands].Int))
+		if replies == nil {
+			return false, err
 		}
 	}
+	delete(d.begun, e)
+	return true, nil
 }
 
 func mergeCommand(e *entry, length int64) [][]byte {

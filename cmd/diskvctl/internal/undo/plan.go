@@ -64,9 +64,9 @@ type visit struct {
 	*history.Write
 	group       shard.GroupID // 0: a plain one
 	selected    bool
-	mark        undomark.Mark
-	gains       bool // a selected change does more than remove
-	counted     bool // a key has counted it as a later write
+	mark        undomark.Mark // for the present key
+	gains       bool          // a selected change does more than remove
+	counted     bool          // a key has counted it as a later write
 	description *Write
 	event       *event // of the last key
 }
@@ -105,13 +105,15 @@ func (p *plan) visit(group shard.GroupID, w *history.Write) {
 	if !v.selected && p.writes.count == 0 {
 		return
 	}
-	v.mark = w.Mark()
+	mark := w.Mark()
+	v.mark = mark
 	matters := p.definitions.visit(v, p, selecting)
 	var changed []*entry
 	for c := range w.OfKeys(p.selection) {
 		if v.mark.Kind != "" && isDraft(c.Key) {
 			continue
 		}
+		v.mark = mark.Of(c.Key)
 		selected := v.selected && p.selection.HasKind(w, &c)
 		if selected && selecting {
 			p.add(v, &c)

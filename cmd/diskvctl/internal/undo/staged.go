@@ -5,72 +5,82 @@ import (
 	"errors"
 	"slices"
 
+	"diskv/cmd/internal/history"
 	"diskv/internal/resp"
 )
 
-// A unit that exceeds one transaction, or spans databases or shards, returns in stages: first the keys that only gain, then those that are replaced, and
-// last the deletions. A stage begins when the one before it is complete. So an interrupt or a conflict in between leaves a
-// second copy of a moved value, but never none.
-
-// The limits of a unit in one transaction.
-const unitKeys, unitBytes = 4096, 512 << 10
+// A unit that exceeds one transaction, or spans databases or shards, returns in stages. A stage begins when the one before it
+// is complete. Plain keys precede those that clients consume. Restores precede merges, which no client can fail. The keys
+// that hold a moved value and the deletions come last, so an interrupt or a conflict in between leaves a second copy, but never none.
 
 // The stages.
 const (
-	gaining = iota
-	replacing
+	restoringPlain = iota
+	mergingPlain
+	restoringConsumed
+	mergingConsumed
+	releasing // of a moved value
 	deleting
 	stages
 )
 
-func (e *entry) stage() int {
-	switch {
-	case e.merges || !e.now.Exists():
-		return gaining
-	case e.deletes():
-		return deleting
+// stageOf returns the stage of a key. moved has what the keys of its unit have lost.
+func stageOf(e *entry, moved stranded) (int, error) {
+	if e.deletes() {
+		return deleting, nil
 	}
-	return replacing
+	holds, err := moved.heldBy(e)
+	switch {
+	case holds:
+		return releasing, err
+	case e.merges && e.isConsumed():
+		return mergingConsumed, err
+	case e.merges:
+		return mergingPlain, err
+	case e.isConsumed():
+		return restoringConsumed, err
+	}
+	return restoringPlain, err
+}
+
+// byStage divides the keys of a unit.
+func byStage(run []*entry) (staged [stages][]*entry, _ error) {
+	moved := stranded{}
+	for _, e := range run {
+		if err := moved.add(history.Change{DB: int(e.db), Key: []byte(e.key), Before: e.before, After: e.after}); err != nil {
+			return staged, err
+		}
+	}
+	for _, e := range run {
+		stage, err := stageOf(e, moved)
+		if err != nil {
+			return staged, err
+		}
+		staged[stage] = append(staged[stage], e)
+	}
+	return staged, nil
 }
 
 // isSolo reports whether the key needs transactions of its own.
 func (w *writer) isSolo(e *entry) bool { return e.merges || e.isLarge(w.drafts.limits) }
 
-// needsStages reports whether a run fits into no batch.
-func (w *writer) needsStages(run []*entry) bool {
-	if len(run) == 1 {
-		return w.isSolo(run[0])
-	}
-	size := 0
-	for _, e := range run {
-		if w.isSolo(e) || e.db != run[0].db || w.view.sharded() && e.shard != run[0].shard {
-			return true
-		}
-		size += 2*len(e.key) + 8*wordOverhead
-		if !e.deletes() {
-			size += e.before.Bytes()
-		}
-	}
-	return run[0].unit.split || len(run) > unitKeys || size > unitBytes
-}
-
 // writeStaged writes a run stage by stage, until one is incomplete.
 func (w *writer) writeStaged(ctx context.Context, run []*entry) error {
+	staged, err := byStage(run)
+	if err != nil {
+		return err
+	}
 	ready, err := w.prepare(ctx, run)
-	if ready && len(run) > 1 && w.guarded {
+	if ready && w.guarded {
 		ready, err = w.unchanged(ctx, run)
 	}
 	if !ready {
 		return err
 	}
-	for stage := range stages {
-		var present, later []*entry
-		for _, e := range run {
-			if e.stage() == stage {
-				present = append(present, e)
-			} else if e.stage() > stage && len(run) <= batchKeys {
-				later = append(later, e)
-			}
+	for stage, present := range staged {
+		var later []*entry
+		if len(run) <= batchKeys {
+			later = slices.Concat(staged[stage+1:]...)
 		}
 		if err := w.writeStage(ctx, present, later); err != nil {
 			return err
@@ -87,13 +97,13 @@ func (w *writer) writeStaged(ctx context.Context, run []*entry) error {
 	return nil
 }
 
-// prepare builds the drafts of a unit, so that its stages follow each other closely. It returns false after a refusal.
+// prepare builds the drafts of some keys, so that these return together or closely. It returns false after a refusal.
 func (w *writer) prepare(ctx context.Context, run []*entry) (ready bool, _ error) {
 	for _, e := range run {
-		if len(run) == 1 || !e.isLarge(w.drafts.limits) || w.drafts.begun[e].complete {
+		if !w.hasDraft(e) {
 			continue
 		}
-		err := w.drafts.build(ctx, e)
+		err := w.drafts.ensure(ctx, e)
 		if refusal, ok := errors.AsType[refusedError](err); ok {
 			w.settle(e, refusal)
 			e.block()

@@ -13,6 +13,7 @@
 //  3. The first reading of the log fixes the selected writes.
 //  4. Without Partial, a key is written only while no key of its unit is a conflict.
 //  5. Whatever a write removes from a key, the plan has counted that key as restored or deleted.
+//  6. A key that clients consume gets no elements while an independent plain key is still to write.
 package undo
 
 import (
@@ -56,6 +57,7 @@ const (
 	Expired     Kind = "expired"      // the former deadline has passed
 	Refused     Kind = "refused"      // the group does not take the former value
 	NeverUndone Kind = "never undone" // such as a change of users
+	Unplanned   Kind = "unplanned"    // changed after the plan, and merged instead of restored
 	Note        Kind = "note"
 )
 
@@ -77,6 +79,7 @@ type Report struct {
 	Expired   int64 `json:"expired"`   // absent now, and not restored
 	Conflicts int64 `json:"conflicts"` // also indexes and libraries
 	Refused   int64 `json:"refused"`   // the same
+	Unplanned int64 `json:"unplanned"` // whose restore has become a merge
 	Indexes   int64 `json:"indexes"`
 	Libraries int64 `json:"libraries"`
 	Evicted   int64 `json:"evicted"` // by the group, during the undo
@@ -145,6 +148,7 @@ func (u *Undo) Plan(ctx context.Context) (planned Report, err error) {
 	planned = u.tally.report
 	for _, e := range u.pending {
 		planned.count(e)
+		e.promised = !e.merges
 	}
 	for _, d := range u.plan.definitions.pending {
 		*d.counter(&planned)++
@@ -288,6 +292,8 @@ func (t *tally) find(f Finding) {
 		t.report.Expired++
 	case Refused:
 		t.report.Refused++
+	case Unplanned:
+		t.report.Unplanned++
 	case Overwritten, NeverUndone, Note:
 	}
 	t.found(f)

@@ -11,6 +11,7 @@ import (
 
 	"diskv/client"
 	"diskv/internal/ingest"
+	"diskv/internal/undomark"
 	"diskv/internal/verdict"
 	"diskv/kv"
 )
@@ -94,38 +95,45 @@ type batch struct {
 
 // since returns the transaction's mark and database, without a guard.
 func (b *batch) since() client.Since {
-	var writes []string
+	var writes, merged []string
 	for i, e := range b.entries {
 		if e.merges {
 			writes = append(writes, e.lost.writes...)
+			merged = append(merged, e.key)
 		} else if i == 0 || e.first != b.entries[i-1].first {
 			writes = append(writes, e.first.Slot)
 		}
 	}
 	first := b.entries[0]
+	if len(merged) > 0 && len(merged) < len(b.entries) {
+		return client.Since{DB: int(first.db), Name: undomark.JointKey(shardTags()[first.shard], writes, merged)}
+	}
 	return client.Since{DB: int(first.db), Name: markOf(first.shard, first.markKind(), writes)}
 }
 
 // batcher divides entries into transactions.
 type batcher struct {
-	sharded    bool
-	keys       int // at most, unless one unit has more
-	wholeUnits bool
-	command    func(*entry) ([][]byte, error)
+	sharded bool
+	keys    int // at most, unless one part has more
+	command func(*entry) ([][]byte, error)
 }
 
 // batches yields the transactions for the entries that include accepts.
 func (q batcher) batches(entries []*entry, include func(*entry) bool) iter.Seq2[*batch, error] {
-	parts := slices.Chunk(entries, 1)
-	if q.wholeUnits {
-		parts = runs(entries)
-	}
+	return q.pack(func(yield func([]*entry) bool) {
+		for part := range slices.Chunk(entries, 1) {
+			if include(part[0]) && !yield(part) {
+				return
+			}
+		}
+	})
+}
+
+// pack yields transactions that divide no part.
+func (q batcher) pack(parts iter.Seq[[]*entry]) iter.Seq2[*batch, error] {
 	return func(yield func(*batch, error) bool) {
 		b := new(batch)
 		for run := range parts {
-			if !include(run[0]) {
-				continue
-			}
 			next, err := q.batchOf(run)
 			if err != nil {
 				yield(nil, err)
@@ -233,13 +241,12 @@ var errStale = errors.New("the guards are stale")
 func (w *writer) round(ctx context.Context, v *view, pending []*entry, progress func(written int64)) error {
 	w.view, w.progress = v, progress
 	w.written, w.failed, w.streak = 0, 0, 0
-	shrinking := 0
-	for shrinking < len(pending) && pending[shrinking].early {
-		shrinking++
-	}
-	err := w.write(ctx, pending[:shrinking])
-	if err == nil {
-		err = w.write(ctx, pending[shrinking:])
+	var err error
+	for _, parts := range w.schedule(pending) {
+		err = w.write(ctx, parts)
+		if err != nil || slices.ContainsFunc(parts, hasUnsettled) {
+			break
+		}
 	}
 	if w.failed > w.written {
 		w.keys = max(min(w.keys, len(pending))/4, 1)
@@ -252,25 +259,37 @@ func (w *writer) round(ctx context.Context, v *view, pending []*entry, progress 
 	return err
 }
 
-// write sends the runs that need stages one by one, and then the others in batches.
-func (w *writer) write(ctx context.Context, entries []*entry) error {
-	for run := range runs(entries) {
-		run[0].staged = w.needsStages(run)
-		if run[0].staged {
-			if err := w.writeStaged(ctx, run); err != nil {
-				return err
-			}
+func hasUnsettled(part []*entry) bool {
+	return slices.ContainsFunc(part, func(e *entry) bool { return !e.settled })
+}
+
+// write sends the parts that fit into no batch one by one, and then the others in batches.
+func (w *writer) write(ctx context.Context, parts [][]*entry) (err error) {
+	small := parts[:0:0]
+	for _, part := range parts {
+		switch {
+		case len(part) == 1 && w.isSolo(part[0]):
+			err = w.writeSolo(ctx, &batch{entries: part})
+		case len(part) > 1 && !w.fitsTransaction(part):
+			err = w.writeStaged(ctx, part)
+		case slices.ContainsFunc(part, w.isSolo):
+			err = w.writeJoint(ctx, part)
+		default:
+			small = append(small, part)
+		}
+		if err != nil {
+			return err
 		}
 	}
-	q := batcher{sharded: w.view.sharded(), keys: w.keys, wholeUnits: true, command: (*entry).command}
-	return w.sendBatches(ctx, q, q.batches(entries, func(e *entry) bool { return !e.staged }), nil)
+	q := batcher{sharded: w.view.sharded(), keys: w.keys, command: (*entry).command}
+	return w.sendBatches(ctx, q, q.pack(slices.Values(small)), nil)
 }
 
 // sendBatches writes batches whose guards also watch some other keys.
 func (w *writer) sendBatches(ctx context.Context, q batcher, batches iter.Seq2[*batch, error], watched []*entry) error {
 	return q.send(ctx, batches, func(b *batch) error {
 		b.watched = watched
-		if err := w.writeBatch(ctx, b, q.wholeUnits); err != nil {
+		if err := w.writeBatch(ctx, b); err != nil {
 			return err
 		}
 		if w.failures() > staleGuards*q.workers() {
@@ -291,10 +310,10 @@ func (w *writer) guard(b *batch) (since client.Since, ok bool) {
 		return since, false
 	}
 	for _, e := range b.entries {
-		since.Keys = append(since.Keys, e.key)
+		since.Keys = append(since.Keys, e.watchedName())
 	}
 	for _, e := range b.watched {
-		if int(e.db) == since.DB && (!w.view.sharded() || e.shard == b.entries[0].shard) {
+		if !e.merges && int(e.db) == since.DB && (!w.view.sharded() || e.shard == b.entries[0].shard) {
 			since.Keys = append(since.Keys, e.key)
 		}
 	}
@@ -315,6 +334,11 @@ func (w *writer) writeSolo(ctx context.Context, b *batch) error {
 		return nil
 	}
 	executed, err := write(ctx, e, guard)
+	return w.conclude(e, executed, err)
+}
+
+// conclude settles a key that is written or refused, and returns any other error.
+func (w *writer) conclude(e *entry, executed bool, err error) error {
 	if refusal, ok := errors.AsType[refusedError](err); ok {
 		w.settle(e, refusal)
 		return nil
@@ -325,7 +349,7 @@ func (w *writer) writeSolo(ctx context.Context, b *batch) error {
 	return err
 }
 
-func (w *writer) writeBatch(ctx context.Context, b *batch, wholeUnits bool) error {
+func (w *writer) writeBatch(ctx context.Context, b *batch) error {
 	defer w.record(b)
 	guard, ok := w.guard(b)
 	if !ok {
@@ -335,7 +359,7 @@ func (w *writer) writeBatch(ctx context.Context, b *batch, wholeUnits bool) erro
 	switch {
 	case isRefusal(err) && len(b.entries) == 1:
 		w.settle(b.entries[0], err)
-	case isRefusal(err) && wholeUnits && b.entries[0].unit != nil:
+	case isRefusal(err) && b.entries[0].unit != nil:
 		b.entries[0].unit.split = true
 	case isRefusal(err): // too much work for one command; smaller ones follow
 	case errors.Is(err, client.ErrReplyNotKept): // the log tells
@@ -343,13 +367,18 @@ func (w *writer) writeBatch(ctx context.Context, b *batch, wholeUnits bool) erro
 		return err
 	}
 	for i, reply := range replies {
-		if e := b.entries[i]; e.copies && (reply.IsNull() || verdict.CodeOf(reply.Err()) == "BUSYKEY") {
-			w.settle(e, refusedError{errNameTaken})
-		} else {
-			w.settle(e, reply.Err())
-		}
+		w.settleByReply(b.entries[i], reply)
 	}
 	return nil
+}
+
+// settleByReply settles a key that has taken one command.
+func (w *writer) settleByReply(e *entry, reply client.Value) {
+	if e.copies && (reply.IsNull() || verdict.CodeOf(reply.Err()) == "BUSYKEY") {
+		w.settle(e, refusedError{errNameTaken})
+	} else {
+		w.settle(e, reply.Err())
+	}
 }
 
 // settle records that the group has taken or refused a key.
@@ -370,12 +399,18 @@ func (w *writer) settle(e *entry, refusal error) {
 func (w *writer) record(b *batch) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if !b.entries[0].settled {
-		w.failed += int64(len(b.entries))
+	var settled int64
+	for _, e := range b.entries {
+		if e.settled {
+			settled++
+		}
+	}
+	w.failed += int64(len(b.entries)) - settled
+	if settled == 0 {
 		w.streak++
 		return
 	}
-	w.written += int64(len(b.entries))
+	w.written += settled
 	w.streak = 0
 	w.progress(w.written)
 }

@@ -1,0 +1,114 @@
+package undo
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"diskv/client"
+)
+
+// A client that sees a merged element may change another key of the same write at once, which could then not return. So the
+// merges and the large values of a write share one transaction with its other keys. Their drafts are built before it.
+
+// The limits of a write in one transaction.
+const unitKeys, unitBytes = 4096, 512 << 10
+
+// hasDraft reports whether the key gets its value or its elements from a draft.
+func (w *writer) hasDraft(e *entry) bool {
+	return e.merges && needsDraft(e.lostType) || e.isLarge(w.drafts.limits)
+}
+
+// fitsTransaction reports whether some keys can return in one transaction.
+func (w *writer) fitsTransaction(part []*entry) bool {
+	const draftBytes, elementWords = 1024, 8 // bound the commands beside the keys and the elements
+	first, size := part[0], 0
+	for _, e := range part {
+		if e.db != first.db || w.view.sharded() && e.shard != first.shard {
+			return false
+		}
+		size += 2*len(e.key) + 8*wordOverhead
+		switch {
+		case w.hasDraft(e):
+			size += draftBytes
+		case e.merges && len(e.lost.elements) > mergedElements:
+			return false
+		case e.merges:
+			size += draftBytes + int(e.lost.bytes) + len(e.lost.elements)*(len(e.key)+elementWords*wordOverhead)
+		case !e.deletes():
+			size += e.before.Bytes()
+		}
+	}
+	if owner := w.view.owners[first.shard]; owner != nil && owner.facts.Memory.Evicts && slices.ContainsFunc(part, w.hasDraft) {
+		return false // the other commands would execute although a draft is evicted
+	}
+	return len(part) <= unitKeys && size <= unitBytes && (first.unit == nil || !first.unit.split)
+}
+
+// share returns the commands of a key in a joint transaction.
+func (w *writer) share(e *entry) (commands [][][]byte, _ error) {
+	switch {
+	case e.merges && needsDraft(e.lostType):
+		return firstStep(e, mergeCommand(e, int64(len(e.lost.elements)))), nil
+	case e.merges:
+		return firstStep(e, slices.Concat(slices.Collect(additions(e))...)...), nil
+	case w.hasDraft(e):
+		return publication(e), nil
+	}
+	command, err := e.command()
+	return [][][]byte{command}, err
+}
+
+// writeJoint writes keys in one transaction, although some of them are large or merge.
+func (w *writer) writeJoint(ctx context.Context, part []*entry) error {
+	b := &batch{entries: part}
+	guard, ok := w.guard(b)
+	if !ok {
+		w.record(b)
+		return nil
+	}
+	ready, err := w.prepare(ctx, part)
+	if !ready {
+		return err
+	}
+	defer w.record(b)
+	lengths := make([]int, len(part))
+	for i, e := range part {
+		commands, err := w.share(e)
+		if err != nil {
+			return err
+		}
+		b.commands = append(b.commands, commands...)
+		lengths[i] = len(commands)
+	}
+	replies, executed, err := w.target.transact(ctx, guard, b.commands)
+	if isRefusal(err) && part[0].unit != nil {
+		part[0].unit.split = true
+	}
+	if isRefusal(err) || errors.Is(err, client.ErrReplyNotKept) { // smaller transactions follow, or the log tells
+		return nil
+	}
+	if err != nil || !executed {
+		return err
+	}
+	for i, e := range part {
+		err = errors.Join(err, w.finish(ctx, e, replies[:lengths[i]]))
+		replies = replies[lengths[i]:]
+	}
+	return err
+}
+
+// finish settles a key by its replies in a joint transaction. A stream may need further steps, which no client can fail.
+func (w *writer) finish(ctx context.Context, e *entry, replies []client.Value) error {
+	var done bool
+	var err error
+	switch {
+	case e.merges:
+		done, err = w.drafts.finishMerge(ctx, w.merger(e), replies)
+	case w.hasDraft(e):
+		done, err = w.drafts.published(e, replies)
+	default:
+		w.settleByReply(e, replies[0])
+	}
+	return w.conclude(e, done, err)
+}

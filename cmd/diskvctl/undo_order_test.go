@@ -1,0 +1,107 @@
+//go:build !e2e
+
+// These tests restore hundreds of keys in rounds, so they run only in virtual time.
+
+package main
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/cmd/diskvctl/internal/undo"
+	"diskv/cmd/internal/history"
+	"diskv/tests/bubble"
+)
+
+// lastWrite returns the newest write of a key among some writes.
+func (s *scene) lastWrite(writes []string, key string) history.Position {
+	s.t.Helper()
+	plan := parse[undone](s.t, s.undo(writes, "--key", key, "--json"))
+	position, ok := history.ParsePosition(plan.FirstWrites[len(plan.FirstWrites)-1].Slot)
+	require.True(s.t, ok)
+	return position
+}
+
+func TestUndoReturnsQueuesAfterTheirData(t *testing.T) {
+	t.Parallel()
+	queues := []string{"a-list", "a-set", "a-stream", "a-zset"}
+	for name, mistake := range map[string][]string{
+		"a flush":        {"FLUSHALL"},
+		"several writes": {"DEL a-list job:1", "DEL a-set a-stream a-zset job:99 z-hash"},
+		"a large write":  {"MULTI", "FLUSHALL", "SET created 1", "EXEC"},
+	} {
+		bubble.Test(t, func(t *testing.T) {
+			s := newScene(t)
+			s.fill("job:", 600, strings.Repeat("v", 1000))
+			s.send("LPUSH a-list 1", "SADD a-set 1", "XADD a-stream 1 job 1", "ZADD a-zset 1 1", "HSET z-hash f v")
+			selection := s.mistake(mistake...)
+			s.send("LPUSH a-list new", "HSET z-hash g v")
+			writes := s.during(func() {
+				got := undoAround(t.Context(), s.args(selection, "--merge"), func() {
+					if name == "a flush" {
+						s.send("SET job:98 new") // fails the first guard of job:99
+					}
+				})
+				require.Regexp(t, `\nrestored \d+ keys, and merged 2 elements`, got.stdout, got.stderr)
+			})
+			for _, queue := range queues {
+				for _, data := range []string{"job:1", "job:99", "z-hash"} {
+					require.GreaterOrEqual(t, s.lastWrite(writes, queue).Compare(s.lastWrite(writes, data)), 0, "%s: %s before %s", name, queue, data)
+				}
+			}
+		})
+	}
+}
+
+func TestUndoMergesAndRestoresInOneTransaction(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ add, remove string }{
+		{"LPUSH busy %d", "RPOP busy"}, {"SADD busy %d", "SREM busy 1"}, {"HSET busy %d v", "HDEL busy 1"}, {"XADD busy %d f v", "XDEL busy 1"},
+	} {
+		bubble.Test(t, func(t *testing.T) {
+			s := newScene(t)
+			s.send(fmt.Sprintf(c.add, 1), "SET balance 100")
+			earlier := s.mistake(fmt.Sprintf(c.add, 2))
+			selection := s.mistake("MULTI", c.remove, "INCRBY balance 50", "EXEC")
+			s.send(fmt.Sprintf(c.add, 3))
+			writes := s.during(func() { s.undone(undo.Report{Restored: 1, Merged: 1, Elements: 1}, selection, "--merge") })
+			require.Equal(t, s.lastWrite(writes, "busy"), s.lastWrite(writes, "balance"), c.remove)
+			s.expect("100", "GET", "balance")
+			s.undone(undo.Report{Done: 2}, selection, "--merge")
+			s.undone(undo.Report{Done: 1, Conflicts: 1}, slices.Concat(earlier[:2], selection[2:]))
+		})
+	}
+}
+
+func TestUndoReturnsTheKeysOfADeletionTogether(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		s := newScene(t, smallValues)
+		s.send("LPUSH queue 1", "HSET job f v")
+		for range 10 {
+			s.send("RPUSH large " + strings.Repeat("v", 1000))
+		}
+		selection := s.mistake("DEL queue job large")
+		s.send("LPUSH queue 2")
+		writes := s.during(func() { s.undone(undo.Report{Restored: 2, Merged: 1, Elements: 1}, selection, "--merge") })
+		require.Equal(t, s.lastWrite(writes, "job"), s.lastWrite(writes, "queue"))
+		require.Equal(t, s.lastWrite(writes, "job"), s.lastWrite(writes, "large"))
+		s.expect("3", "DBSIZE")
+	})
+}
+
+func TestUndoReportsAResultThatDiffersFromItsPlan(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		s := newScene(t)
+		s.send("HSET job data v")
+		got := undoAround(t.Context(), s.args(s.mistake("DEL job"), "--merge"), func() { s.send("HSET job finished 1") })
+		require.Equal(t, exitDifferent, got.status, got.stdout)
+		require.Contains(t, got.stdout, "1 key not restored as planned")
+		s.expect("v 1", "HMGET", "job", "data", "finished")
+	})
+}
