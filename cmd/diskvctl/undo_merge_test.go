@@ -149,6 +149,115 @@ func TestUndoRestoresUnderOtherNames(t *testing.T) {
 	})
 }
 
+func TestUndoWritesEachCopyOnce(t *testing.T) {
+	t.Parallel()
+	for _, start := range []func(*testing.T) *scene{func(t *testing.T) *scene { return newScene(t) }, newShardedScene} {
+		bubble.Test(t, func(t *testing.T) {
+			s := start(t)
+			s.send("RPUSH b job")
+			selection := []string{"--since", time.Now().Add(time.Second).Format(time.RFC3339Nano), "--key", "b"}
+			time.Sleep(2 * time.Second)
+			s.send("DEL b")
+			for _, prefix := range []string{"old:", "other:", "third:"} {
+				require.Empty(t, s.undone(undo.Report{Restored: 1}, selection, "--into", prefix).Findings)
+				s.expect("job", "LPOP", prefix+"b")
+				s.undone(undo.Report{Done: 1}, selection, "--into", prefix)
+				s.expect("0", "EXISTS", prefix+"b")
+			}
+		})
+	}
+}
+
+func TestUndoCopiesAgainAfterItsOwnUndo(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		s := newScene(t)
+		s.send("SET k v")
+		selection := s.mistake("DEL k")
+		s.undone(undo.Report{Deleted: 1}, s.during(func() { s.undone(undo.Report{Restored: 1}, selection, "--into", "old:") }))
+		s.undone(undo.Report{Restored: 1}, selection, "--into", "old:")
+	})
+}
+
+func TestUndoWarnsOfEntriesThatAGroupGetsAgain(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		s := newScene(t)
+		s.send("XADD s 1 f v", "XADD s 2 f v", "XADD s 3 f v", "XGROUP CREATE s g 0", "XREADGROUP GROUP g c COUNT 2 STREAMS s >", "XACK s g 1")
+		selection := s.mistake("DEL s")
+		s.send("XGROUP CREATE s g $ MKSTREAM")
+		require.Regexp(t, `will get 2 of the returning entries again; it had 1 pending.* position to 2-0 `, s.undo(selection, "--merge").stdout)
+		s.send("XGROUP SETID s g 2-0")
+		require.NotContains(t, succeeds(t, s.undo(selection, "--merge", "--yes")), "entries again")
+		require.Len(t, s.value("XREADGROUP", "GROUP", "g", "c", "STREAMS", "s", ">").Elems[0].Elems[1].Elems, 1)
+	})
+}
+
+func TestUndoTellsWhatAMergeLeavesOut(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		s := newScene(t)
+		s.send("HSET all f 5000", "HSET some f 5000 g 1", "HSET same f 1")
+		selection := s.mistake("DEL all some same")
+		s.send("HINCRBY all f 1", "HINCRBY some f 1", "HINCRBY same f 1")
+		got := s.undone(undo.Report{Merged: 1, Elements: 1, Done: 1, Conflicts: 1}, selection, "--merge")
+		require.Len(t, got.Findings, 2)
+		for _, f := range got.Findings {
+			require.Contains(t, f.Text, "leaves out 1 element")
+		}
+		s.undone(undo.Report{Done: 2, Conflicts: 1}, selection, "--merge")
+	})
+}
+
+func TestUndoMergesTheFormerDeadline(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		s := newScene(t)
+		for _, key := range []string{"plain", "renewed", "persisted"} {
+			s.send("HSET "+key+" f v", "EXPIRE "+key+" 9000")
+		}
+		former := s.stateOf("plain").Deadline
+		selection := s.mistake("FLUSHALL")
+		s.send("HSET plain g v", "HSET renewed g v", "EXPIRE renewed 100", "HSET persisted g v", "EXPIRE persisted 100", "PERSIST persisted")
+		renewed := s.stateOf("renewed").Deadline
+		got := s.undone(undo.Report{Merged: 3, Elements: 3}, selection, "--merge")
+		require.Equal(t, former, s.stateOf("plain").Deadline)
+		require.Equal(t, renewed, s.stateOf("renewed").Deadline)
+		s.expect("-1", "TTL", "persisted")
+		require.Contains(t, got.Findings[0].Text, "gets its former deadline")
+	})
+}
+
+func TestUndoMergesSeveralTrimsInOrder(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		s := newScene(t)
+		s.send("LPUSH l 1 2 3 4 5 6 7 8", "RPUSH r 1 2 3 4 5 6 7 8")
+		selection := s.mistake("LTRIM l 2 -2", "LTRIM l 2 -2", "LTRIM r 1 -3", "LTRIM r 1 -3")
+		s.send("RPOP l 2", "LPOP r 2", "LPUSH l 9", "RPUSH r 9")
+		s.undone(undo.Report{Merged: 2, Elements: 12}, selection, "--merge")
+		s.expect("9 8 7 6 5 2 1", "LRANGE", "l", "0", "-1")
+		s.expect("1 2 5 6 7 8 9", "LRANGE", "r", "0", "-1")
+	})
+}
+
+func TestUndoAsksForAnotherTryAfterASnapshot(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		s := newScene(t)
+		s.from = "diskv://" + s.Addrs[0]
+		s.send("SET k old")
+		got := undoAround(t.Context(), s.args(s.mistake("DEL k")), func() {
+			for range 3 {
+				s.send("SET k new", "SAVE")
+				time.Sleep(5 * time.Second)
+			}
+		})
+		fails(t, cli.ExitFailure, "try again", got)
+		require.NotContains(t, got.stderr, "--overwrite")
+	})
+}
+
 func TestUndoSelectsByKind(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {

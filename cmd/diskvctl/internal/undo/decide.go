@@ -1,12 +1,15 @@
 package undo
 
 import (
+	"bytes"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"diskv/internal/cli"
 	"diskv/internal/release"
+	"diskv/internal/stream"
 	"diskv/kv"
 )
 
@@ -180,35 +183,60 @@ func (u *Undo) decideMerge(e *entry) (writes bool, _ error) {
 	if e.gained && !e.listed {
 		u.tally.find(e.finding(Conflict, "--merge only returns its lost elements, and leaves what the selected writes have added or replaced; "+adviceInto))
 	}
-	if len(e.lost.elements)+len(e.lost.groups) == 0 {
+	leftOut := fmt.Sprintf("--merge leaves out %s to which a client has given another value since; %s", cli.Count(e.lost.leftOut, "element"), adviceInto)
+	nothingReturns := len(e.lost.elements)+len(e.lost.groups) == 0
+	if nothingReturns && e.lost.leftOut > 0 && !e.lost.hasRun() {
+		u.leave(e, leftOut)
+		return false, nil
+	}
+	if e.lost.leftOut > 0 && !e.listed {
+		u.tally.find(e.finding(Note, leftOut))
+	}
+	if nothingReturns {
 		u.tally.add(&u.tally.report.Done)
 		return false, nil
 	}
 	e.merges = true
-	if e.lostType == kv.TypeStream && e.now.Exists() && !e.listed {
-		if err := u.notePassedGroups(e); err != nil {
-			return false, err
-		}
+	if e.listed {
+		return true, nil
 	}
 	e.listed = true
+	if e.now.Exists() && e.regainsDeadline() {
+		u.tally.find(e.finding(Note, "it gets its former deadline, "+Date(time.UnixMilli(e.deadline))+", at which its later writes expire too"))
+	}
+	if e.lostType == kv.TypeStream && e.now.Exists() {
+		return true, u.noteGroups(e)
+	}
 	return true, nil
 }
 
-// notePassedGroups names the consumer groups that will not get the entries of a merge.
-func (u *Undo) notePassedGroups(e *entry) error {
+// noteGroups names the consumer groups that will not get the entries of a merge, or will get them again.
+func (u *Undo) noteGroups(e *entry) error {
 	item, err := e.now.Load()
 	if err != nil {
 		return err
 	}
 	entries := e.lost.streamContent().Entries
-	for _, g := range item.Collection.Stream().Groups {
-		passed := 0
-		for passed < len(entries) && !g.Last.Less(entries[passed].ID) {
-			passed++
+	upTo := func(id stream.ID) (n int) {
+		for n < len(entries) && !id.Less(entries[n].ID) {
+			n++
 		}
+		return n
+	}
+	for _, g := range item.Collection.Stream().Groups {
+		passed := upTo(g.Last)
 		if passed > 0 {
 			u.tally.find(e.finding(Note, fmt.Sprintf("consumer group %.100q has passed %d of the returning entries, from %v to %v, and will not get them; "+
 				"XGROUP SETID makes it read them, and the later ones again", g.Name, passed, entries[0].ID, entries[passed-1].ID)))
+		}
+		i := slices.IndexFunc(e.lost.renewed, func(former stream.GroupContent) bool { return bytes.Equal(former.Name, g.Name) })
+		if i < 0 {
+			continue
+		}
+		former := &e.lost.renewed[i]
+		if again := upTo(former.Last) - passed; again > 0 {
+			u.tally.find(e.finding(Note, fmt.Sprintf("consumer group %.100q was created anew, and will get %d of the returning entries again; it had %d pending, and "+
+				"had acknowledged the rest. To skip them all, set its position to %v with XGROUP SETID before the undo", g.Name, again, len(former.Pending), former.Last)))
 		}
 	}
 	return nil

@@ -16,7 +16,7 @@ import (
 )
 
 // With Into, the former values get other names, and each command fails if its name is taken. So it needs no guard, and no
-// part of the log after the selection. A repeated run knows its own keys by their values.
+// part of the log after the selection. A repeated run knows its own keys from the log, or else by their values.
 
 var errNameTaken = errors.New("the name is taken; choose another prefix for --into")
 
@@ -25,11 +25,13 @@ func (p *plan) rename(prefix string, sharded bool) error {
 	if sharded && strings.ContainsAny(prefix, "{}") {
 		return cli.Usage("--into %s: a prefix with braces would replace the hash tags of the keys", prefix)
 	}
+	clear(p.shards[:])
 	for db, entries := range &p.keys {
 		copies := map[string]*entry{}
 		for _, e := range entries {
 			if key := prefix + e.key; e.before.Exists() {
 				copies[key] = &entry{key: key, db: e.db, shard: shard.Of([]byte(key)), before: e.before, first: e.first, revived: true, copies: true}
+				p.shards[copies[key].shard] = true
 			}
 		}
 		p.keys[db] = copies

@@ -22,6 +22,8 @@ type logs struct {
 	plan    *plan
 	options *Options
 	readers map[shard.GroupID]*history.Reader
+	// selectedFrom has the history of each group in which the selected writes were sought.
+	selectedFrom map[shard.GroupID]*history.Group
 	// away has the shards that a group has not served at some time since its first selected write.
 	away map[shard.GroupID]*[shard.Count]bool
 }
@@ -53,10 +55,12 @@ func (l *logs) selectWrites(ctx context.Context) (*view, error) {
 	}
 	l.readers = map[shard.GroupID]*history.Reader{}
 	l.away = map[shard.GroupID]*[shard.Count]bool{}
+	l.selectedFrom = map[shard.GroupID]*history.Group{}
 	ends := map[shard.GroupID]uint64{}
 	covered := slices.ContainsFunc(groups, func(g *history.Group) bool { return g.Covers(l.plan.selection) })
 	for _, g := range groups {
 		id := live.idOf(g)
+		l.selectedFrom[id] = g
 		l.readers[id], err = l.begin(ctx, g, covered)
 		if err != nil {
 			return nil, err
@@ -334,16 +338,18 @@ func (l *logs) read(ctx context.Context, id shard.GroupID, visit func(*history.W
 
 // passGap continues after a gap in the log of a group, if the undo disregards later writes.
 func (l *logs) passGap(ctx context.Context, id shard.GroupID, gap error) error {
-	if !l.options.Overwrite && l.options.Into == "" {
-		return fmt.Errorf("%w, which may hide a later write of the selected keys: --into PREFIX restores their former values under other names, "+
-			"and --overwrite in place", gap)
-	}
 	last := l.readers[id].Last().Slot
 	r, err := l.readers[id].AfterGap(ctx)
-	if err != nil {
+	switch {
+	case err == nil && r == nil && !l.source.Archive: // the gap is newer than the list of the files
+		return fmt.Errorf("a snapshot has replaced the log of %s after slot %d while the undo read it: try again; if the selected writes are gone then, %s",
+			l.source.Location, last, l.earlier())
+	case !l.options.Overwrite && l.options.Into == "":
+		return fmt.Errorf("%w, which may hide a later write of the selected keys: --into PREFIX restores their former values under other names, "+
+			"and --overwrite in place", gap)
+	case err != nil:
 		return err
-	}
-	if r == nil {
+	case r == nil:
 		return fmt.Errorf("%w: repeat the undo, or %s", gap, l.earlier())
 	}
 	l.readers[id] = r
@@ -478,10 +484,7 @@ func (l *logs) beginReader(ctx context.Context, id shard.GroupID, live *survey) 
 	if l.readers[id] != nil {
 		return nil
 	}
-	g, err := l.historyOf(id, live)
-	if running := live.group(id); err != nil && running != nil && l.options.OpenMember != nil {
-		g, err = l.addMember(ctx, running, live)
-	}
+	g, err := l.presentHistory(ctx, id, live)
 	if err != nil {
 		return err
 	}
@@ -494,6 +497,15 @@ func (l *logs) beginReader(ctx context.Context, id shard.GroupID, live *survey) 
 		l.distrustUnseen(id, r.Store())
 	}
 	return nil
+}
+
+// presentHistory returns the newest history of a group, and opens that of a member if the location has none.
+func (l *logs) presentHistory(ctx context.Context, id shard.GroupID, live *survey) (*history.Group, error) {
+	g, err := l.historyOf(id, live)
+	if running := live.group(id); err != nil && running != nil && l.options.OpenMember != nil {
+		return l.addMember(ctx, running, live)
+	}
+	return g, err
 }
 
 // addMember adds the log of a running group to the location, and returns it.

@@ -2,6 +2,7 @@ package undo
 
 import (
 	"bytes"
+	"hash/maphash"
 	"slices"
 	"time"
 
@@ -92,6 +93,7 @@ func editOf(c *history.Change) (e edit, _ error) {
 type loss struct {
 	at       *event
 	whole    kv.Value // if the key has lost all
+	before   kv.Value // of a list that has lost a part
 	elements []element
 }
 
@@ -101,18 +103,34 @@ type pastUndo struct {
 	undomark.Mark
 }
 
+// rewrite is the last time that a name has got a value.
+type rewrite struct {
+	moment
+	content  uint64 // a hash of the element
+	returned bool   // an undo has written the name, then or earlier
+}
+
+func contentOf(e element) (sum uint64) {
+	for _, word := range e {
+		sum = 31*sum + maphash.Bytes(contentSeed, word)
+	}
+	return sum
+}
+
 // lost follows the elements of one collection. The groups may come in any order.
 type lost struct {
 	losses      []loss
-	written     map[string]moment // the last time that a name has got a value
+	written     map[string]rewrite // by name
 	undos       []pastUndo
 	left, right int // later pushes
 
 	// The result of collect:
 	elements []element
 	groups   []stream.GroupContent
-	last     stream.ID // that the stream has had
-	writes   []string  // whose losses return
+	renewed  []stream.GroupContent // the former state of the groups that a client has created again
+	leftOut  int                   // elements to which a client has given another value
+	last     stream.ID             // that the stream has had
+	writes   []string              // whose losses return
 	side     string
 	bytes    int64
 }
@@ -131,12 +149,17 @@ func (l *lost) observe(v *visit, at moment, c *history.Change, t kv.Type) error 
 		return err
 	}
 	if l.written == nil {
-		l.written = map[string]moment{}
+		l.written = map[string]rewrite{}
 	}
 	for words := range d.After.Elements {
-		if name := nameOf(t, words); l.written[name].before(at) {
-			l.written[name] = at
+		name := nameOf(t, words)
+		known := l.written[name]
+		if known.before(at) {
+			known.moment = at
+			known.content = contentOf(words)
 		}
+		known.returned = known.returned || v.mark.Kind != ""
+		l.written[name] = known
 	}
 	return nil
 }
@@ -194,7 +217,8 @@ func (l *lost) collect(e *entry, namedEnd string) error {
 	anysort.Stable(l.undos, func(a, b pastUndo) int { return a.compare(b.moment) })
 	l.elements, l.groups, l.writes = nil, nil, nil
 	l.side = l.end(namedEnd)
-	var parts [][]element
+	l.renewed = nil
+	l.leftOut = 0
 	for i := range l.losses {
 		s := &l.losses[i]
 		if e.lostType == kv.TypeList && l.hasReturned(s) {
@@ -204,15 +228,17 @@ func (l *lost) collect(e *entry, namedEnd string) error {
 		if err != nil {
 			return err
 		}
-		parts = append(parts, part)
+		l.turn(e.lostType, part)
+		l.elements, err = l.place(l.elements, s, part)
+		if err != nil {
+			return err
+		}
 		l.writes = append(l.writes, s.at.Slot)
 	}
 	if e.lostType != kv.TypeList {
 		l.writes = []string{e.first.Slot}
-	} else if l.side == Left {
-		slices.Reverse(parts)
 	}
-	l.elements = slices.Concat(parts...)
+	l.turn(e.lostType, l.elements)
 	l.bytes = 0
 	for _, words := range l.elements {
 		l.bytes += int64(costOf(words))
@@ -230,11 +256,16 @@ func (l *lost) returning(s *loss, e *entry) (elements []element, _ error) {
 		}
 		all = d.Before.Elements
 	}
-	superseded := func(name string) bool { return s.at.before(l.written[name]) }
+	superseded := func(name string) bool { return s.at.before(l.written[name].moment) }
 	for words := range all {
 		switch {
 		case e.lostType == kv.TypeList:
-		case superseded(nameOf(e.lostType, words)), e.lostType == kv.TypeStream && !isStreamEntry(words):
+		case e.lostType == kv.TypeStream && !isStreamEntry(words):
+			continue
+		case superseded(nameOf(e.lostType, words)):
+			if later := l.written[nameOf(e.lostType, words)]; !later.returned && later.content != contentOf(words) {
+				l.leftOut++
+			}
 			continue
 		case e.lostType == kv.TypeHash && fieldDate(words) != 0 && fieldDate(words) <= e.decidedAt:
 			if !e.revived {
@@ -256,11 +287,23 @@ func (l *lost) returning(s *loss, e *entry) (elements []element, _ error) {
 		l.last = content.Last
 	}
 	for _, g := range content.Groups {
-		if !superseded("group" + string(g.Name)) {
+		if superseded("group" + string(g.Name)) {
+			l.renewed = append(l.renewed, g)
+		} else {
 			l.groups = append(l.groups, g)
 		}
 	}
 	return elements, nil
+}
+
+// hasRun reports whether an earlier undo has returned elements with names.
+func (l *lost) hasRun() bool {
+	for _, r := range l.written {
+		if r.returned {
+			return true
+		}
+	}
+	return false
 }
 
 // fieldDate returns the deadline of a field in Unix ms, or 0.

@@ -260,6 +260,8 @@ func (p *plan) observeSelected(v *visit, at *event, e *entry, c *history.Change)
 	s := loss{at: at, elements: edit.removed}
 	if edit.vanished {
 		s.whole = c.Before
+	} else if e.lostType == kv.TypeList {
+		s.before = c.Before
 	}
 	e.lost.losses = append(e.lost.losses, s)
 	return nil

@@ -112,6 +112,9 @@ func Select(ctx context.Context, c *client.Client, from *history.Source, o Optio
 	if err == nil && o.Into != "" {
 		err = u.plan.rename(o.Into, u.view.sharded())
 	}
+	if err == nil && o.Into != "" {
+		err = u.logs.findCopies(ctx, u.view.survey)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -1,0 +1,98 @@
+package undo
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"diskv/cmd/internal/history"
+	"diskv/internal/undomark"
+	"diskv/shard"
+)
+
+// Workers consume the copies that Into has written, so a free name does not prove that a copy is still to write. The log
+// shows the earlier runs. But Into is also the way out when the later log is missing, so that only yields a note.
+
+// copiesTimeout limits the wait for a location that has stopped following its group.
+const copiesTimeout = 15 * time.Second
+
+// findCopies marks the copies that an earlier run has written.
+func (l *logs) findCopies(ctx context.Context, live *survey) error {
+	clear(l.away) // it ends with the selection, so it does not tell of later moves
+	for _, id := range l.holders(live) {
+		err := l.findCopiesIn(ctx, id, live)
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		if err != nil {
+			l.plan.note(Note, "if this undo has run before, the copies that clients have consumed since may return again, because the later log is incomplete: %v", err)
+		}
+	}
+	return nil
+}
+
+// findCopiesIn reads as much of the log of one group as it can. Its error tells what is missing.
+func (l *logs) findCopiesIn(ctx context.Context, id shard.GroupID, live *survey) (gap error) {
+	g, err := l.presentHistory(ctx, id, live)
+	if err != nil {
+		return err
+	}
+	from := l.plan.selection
+	if l.selectedFrom[id] != g {
+		from = &history.Selection{Since: l.plan.writes.earliest.Add(-clockSkew)}
+	}
+	r, err := g.Begin(ctx, from)
+	for r != nil && err == nil {
+		err = l.readCopies(ctx, r, id, live.group(id))
+		if !errors.Is(err, history.ErrGap) {
+			break
+		}
+		gap = err
+		r, err = r.AfterGap(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	return gap
+}
+
+// readCopies reads up to the present, or to a gap.
+func (l *logs) readCopies(ctx context.Context, r *history.Reader, id shard.GroupID, running *liveGroup) error {
+	visit := func(w *history.Write) error {
+		l.plan.visitCopies(&visit{Write: w, group: id, mark: w.Mark()})
+		return nil
+	}
+	for advanced := time.Now(); ; {
+		before := r.Last().Slot
+		err := r.Read(ctx, visit)
+		if err != nil || lag(r, running) == "" {
+			return err
+		}
+		if r.Last().Slot > before {
+			advanced = time.Now()
+		} else if time.Since(advanced) > min(copiesTimeout, l.target.timeout/2) {
+			return fmt.Errorf("%s: %s", l.source.Location, lag(r, running))
+		}
+		if err := pause(ctx); err != nil {
+			return err
+		}
+	}
+}
+
+// visitCopies records the copies that a write of an undo has made, or taken back.
+func (p *plan) visitCopies(v *visit) {
+	if v.mark.Kind == "" {
+		return
+	}
+	for c := range v.Changes() {
+		e := p.keys[c.DB][string(c.Key)]
+		switch {
+		case e == nil:
+		case v.mark.Lists(undomark.Into, e.first.Slot):
+			e.earlier.last = later(e.earlier.last, v.eventOf(c.Key))
+		case e.earlier.last != nil && v.undoes(e.earlier.last.Position.String()):
+			e.earlier.revoked = later(e.earlier.revoked, v.eventOf(c.Key))
+		}
+	}
+}
