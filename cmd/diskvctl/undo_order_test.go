@@ -103,5 +103,14 @@ func TestUndoReportsAResultThatDiffersFromItsPlan(t *testing.T) {
 		require.Equal(t, exitDifferent, got.status, got.stdout)
 		require.Contains(t, got.stdout, "1 key not restored as planned")
 		s.expect("v 1", "HMGET", "job", "data", "finished")
+
+		for _, keys := range []string{"hash", "zset", "hash zset job"} {
+			s.send("DEL hash zset", "HSET hash a 1 b 1", "ZADD zset 1 a 1 b")
+			selection := s.mistake("DEL " + keys)
+			s.send("HSET hash c 2", "ZADD zset 2 c")
+			got = undoAround(t.Context(), s.args(selection, "--merge"), func() { s.send("HSET hash a 2", "ZADD zset 2 a") })
+			require.Equal(t, exitDifferent, got.status, got.stdout)
+			require.Regexp(t, `merged (1 element into 1 key; 1 key|2 elements into 2 keys; 2 keys) not restored as planned`, got.stdout)
+		}
 	})
 }

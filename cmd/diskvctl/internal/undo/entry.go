@@ -25,10 +25,12 @@ type entry struct {
 	observations
 	decision
 
-	listed   bool // its findings as overwritten or merged are out
-	promised bool // the plan has said that it returns to its former state
-	settled  bool // this run has written it, or got a refusal
-	refused  bool
+	listed    bool // its findings as overwritten or merged are out
+	promised  bool // the plan has said that it returns to its former state
+	settled   bool // this run has written it, or got a refusal
+	taken     int  // elements that its merge has left out, although the plan had them
+	announced int  // elements that the plan has said it leaves out; unlimited if it has no merge
+	refused   bool
 }
 
 // observations are what the log shows of a key from its first selected write on.

@@ -51,13 +51,15 @@ func (w *writer) share(e *entry) (commands [][][]byte, _ error) {
 	case e.merges && needsDraft(e.lostType):
 		return firstStep(e, mergeCommand(e, int64(len(e.lost.elements)))), nil
 	case e.merges:
-		return firstStep(e, slices.Concat(slices.Collect(additions(e))...)...), nil
+		return firstStep(e, additionsAtOnce(e)...), nil
 	case w.hasDraft(e):
 		return publication(e), nil
 	}
 	command, err := e.command()
 	return [][][]byte{command}, err
 }
+
+func additionsAtOnce(e *entry) [][][]byte { return slices.Concat(slices.Collect(additions(e))...) }
 
 // writeJoint writes keys in one transaction, although some of them are large or merge.
 func (w *writer) writeJoint(ctx context.Context, part []*entry) error {
@@ -103,6 +105,10 @@ func (w *writer) finish(ctx context.Context, e *entry, replies []client.Value) e
 	var done bool
 	var err error
 	switch {
+	case e.merges && !needsDraft(e.lostType) && firstError(replies) == nil:
+		e.taken = 0
+		e.countTaken(additionsAtOnce(e), replies)
+		done = true
 	case e.merges:
 		done, err = w.drafts.finishMerge(ctx, w.merger(e), replies)
 	case w.hasDraft(e):

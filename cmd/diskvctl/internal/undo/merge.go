@@ -94,6 +94,7 @@ func (m *merger) send(ctx context.Context, commands ...[][]byte) ([]client.Value
 // merge adds the lost elements to the key of an entry. It returns false if the guard fails.
 func (d *drafts) merge(ctx context.Context, e *entry, guard client.Since) (executed bool, _ error) {
 	m := &merger{target: d.target, entry: e, guard: guard}
+	e.taken = 0
 	if needsDraft(e.lostType) {
 		return d.mergeDraft(ctx, m)
 	}
@@ -102,8 +103,22 @@ func (d *drafts) merge(ctx context.Context, e *entry, guard client.Since) (execu
 		if replies == nil {
 			return false, err
 		}
+		e.countTaken(commands, replies)
 	}
 	return true, nil
+}
+
+// countTaken counts the elements of a step whose names a client has taken after the log was read. In a set that changes nothing.
+func (e *entry) countTaken(commands [][][]byte, replies []client.Value) {
+	for i, args := range commands {
+		const zaddWords = 3 // before the pairs
+		added := int(replies[receiptCommands+i].Int)
+		if e.lostType == kv.TypeHash {
+			e.taken += 1 - added
+		} else if e.lostType == kv.TypeZSet {
+			e.taken += (len(args)-zaddWords)/2 - added
+		}
+	}
 }
 
 // mergeDraft builds the elements of a list or a stream under another name, and moves them.
@@ -125,7 +140,7 @@ func (d *drafts) finishMerge(ctx context.Context, m *merger, replies []client.Va
 	if err := firstError(replies); err != nil {
 		return false, refusedError{err}
 	}
-	for needsDraft(e.lostType) && replies[receiptCommands].Int > 0 {
+	for replies[receiptCommands].Int > 0 {
 		d.begun[e] = built{}
 		replies, err = m.send(ctx, mergeCommand(e, replies[receiptCommands].Int))
 		if replies == nil {

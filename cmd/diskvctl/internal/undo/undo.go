@@ -19,6 +19,7 @@ package undo
 import (
 	"context"
 	"fmt"
+	"math"
 	"sync"
 	"time"
 
@@ -57,7 +58,7 @@ const (
 	Expired     Kind = "expired"      // the former deadline has passed
 	Refused     Kind = "refused"      // the group does not take the former value
 	NeverUndone Kind = "never undone" // such as a change of users
-	Unplanned   Kind = "unplanned"    // changed after the plan, and merged instead of restored
+	Unplanned   Kind = "unplanned"    // changed after the plan, so it gets less than that has said
 	Note        Kind = "note"
 )
 
@@ -79,7 +80,7 @@ type Report struct {
 	Expired   int64 `json:"expired"`   // absent now, and not restored
 	Conflicts int64 `json:"conflicts"` // also indexes and libraries
 	Refused   int64 `json:"refused"`   // the same
-	Unplanned int64 `json:"unplanned"` // whose restore has become a merge
+	Unplanned int64 `json:"unplanned"` // whose restore has become a merge, or whose merge has shrunk
 	Indexes   int64 `json:"indexes"`
 	Libraries int64 `json:"libraries"`
 	Evicted   int64 `json:"evicted"` // by the group, during the undo
@@ -152,6 +153,10 @@ func (u *Undo) Plan(ctx context.Context) (planned Report, err error) {
 	for _, e := range u.pending {
 		planned.count(e)
 		e.promised = !e.merges
+		e.announced = math.MaxInt
+		if e.merges {
+			e.announced = e.lost.leftOut
+		}
 	}
 	for _, d := range u.plan.definitions.pending {
 		*d.counter(&planned)++
@@ -255,7 +260,7 @@ func (r *Report) count(e *entry) {
 	switch {
 	case e.merges:
 		r.Merged++
-		r.Elements += int64(len(e.lost.elements))
+		r.Elements += int64(len(e.lost.elements) - e.taken)
 	case e.deletes():
 		r.Deleted++
 	default:

@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"diskv/client"
+	"diskv/internal/cli"
 	"diskv/internal/ingest"
 	"diskv/internal/undomark"
 	"diskv/internal/verdict"
@@ -388,6 +389,9 @@ func (w *writer) settle(e *entry, refusal error) {
 	switch {
 	case refusal == nil:
 		w.tally.written(e)
+		if e.merges && e.lost.leftOut+e.taken > e.announced {
+			w.tally.find(e.finding(Unplanned, "a client has written "+cli.Count(e.lost.leftOut+e.taken-e.announced, "lost element")+" during the undo, and its values stay; "+adviceInto))
+		}
 	case errors.Is(refusal, errNameTaken):
 		w.tally.find(e.finding(Conflict, refusal.Error()))
 	default:
