@@ -129,7 +129,11 @@ func (d *Deletion) describe(group string) string {
 // remedy returns the next step, and the command that undoes the deletion. If the member's files have all of it, it
 // prefers them to the archive, which may have begun later, and may be out of the observer's reach.
 func (w witness) remedy() (next, command string) {
-	const plan = " This shows the plan, and --yes applies it:"
+	plan := " This shows the plan, and --yes applies it:"
+	if w.mixesPrograms() {
+		plan = " Several connections without a name have deleted these keys, so some may be rightful deletions of another program" +
+			" on that host: --prefix leaves them out." + plan
+	}
 	facts := w.member.Facts
 	archived := w.Time.Add(facts.Options.Retention())
 	switch {
@@ -150,6 +154,11 @@ func (w witness) remedy() (next, command string) {
 		return "If that was a mistake, the archive can undo it until " + date(archived) + "." + plan, w.undo(location, w.First)
 	}
 	return "If that was a mistake, restore a backup. The group has no archive, and has not kept its earlier files: the log of a member has the reason.", ""
+}
+
+// mixesPrograms reports whether only their host connects the writes of a deletion.
+func (d *Deletion) mixesPrograms() bool {
+	return !d.OneConnection && d.Client != "" && d.ClientName == ""
 }
 
 // undo returns the command that reverts the writes from one on. It has a word in capitals for what the observer may not know.

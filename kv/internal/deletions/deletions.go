@@ -29,6 +29,8 @@ const (
 	// A run ends at a pause. It begins anew if it is not large after longestRun.
 	pause      = 10 * time.Second
 	longestRun = 5 * time.Minute
+	// headStart is the age up to which a run goes on although a few new keys, such as waiting jobs, have made up for it.
+	headStart = time.Second
 
 	// keysPerJob is the most keys that one taken element pays for.
 	keysPerJob = 8
@@ -68,6 +70,8 @@ type Effect struct {
 	Elements int64 // of the deleted keys that are large
 	Flushed  int64 // keys
 	Taken    int64 // elements that have left a queue
+	Pushed   bool  // a queue has gained an element, so the created keys are probably jobs
+	Trimmed  bool  // elements have been discarded, and not popped
 }
 
 // Size is the size of the data.
@@ -87,6 +91,8 @@ type Watch struct {
 	found []Deletion // the oldest first
 
 	lost      int64         // unpaid deletions minus creations, of all programs
+	jobs      int64         // the created keys of jobs in lost that no paid deletion has taken back
+	producer  *program      // of the last job
 	deletedAt time.Duration // of the last unpaid deletion
 	programs  map[string]*program
 
@@ -103,6 +109,8 @@ type program struct {
 	wroteAt time.Duration
 	credit  int64
 	run     run
+
+	newcomers newcomers
 }
 
 // run is a series of unpaid deletions by one program.
@@ -111,7 +119,8 @@ type run struct {
 	client           clienttag.Tag // of the first write
 	manyConnections  bool
 	begunAt, endedAt time.Duration
-	keys             int64 // deleted minus created; the run is over unless this is positive
+	keys             int64 // deleted minus created
+	jobs             int64 // see Watch.jobs
 	keysBefore       int64 // of the store
 	lostBefore       int64 // see Watch.lost
 	reported         int64 // the loss at its last report; 0: none
@@ -125,7 +134,7 @@ func (w *Watch) Forget(undone func(first Position) bool) {
 	w.found = slices.DeleteFunc(w.found, func(d Deletion) bool { return undone(d.First) })
 	for _, p := range w.programs {
 		if undone(p.run.first) {
-			p.run.keys = 0
+			p.run = run{}
 		}
 	}
 }
@@ -141,20 +150,47 @@ func (w *Watch) Record(write *Write, e Effect, after Size) {
 	case e.Flushed > 0:
 		w.report(Deletion{First: write.Position, Last: *write, Keys: e.Flushed + max(e.Keys, 0), OneConnection: true})
 	case e.deletesLargeKeys(after):
-		w.continueRun(&w.programOf(write).run, write, e, after)
+		w.continueRun(w.programOf(write), write, e, after)
 	case e.Keys > 0:
 		p := w.programOf(write)
-		paid := p.pay(e)
-		if !paid {
-			w.continueRun(&p.run, write, e, after)
+		paid := p.pay(write, e)
+		if paid {
+			w.finishJobs(e.Keys)
+		} else {
+			w.continueRun(p, write, e, after)
 		}
 	default:
 		p := w.programOf(write)
+		p.newcomers.meet(write.Client, e.Taken)
 		p.credit = min(p.credit+e.Taken, maxCredit)
 		p.run.keys += e.Keys
 		w.lost += e.Keys
+		if e.Keys < 0 && e.Pushed {
+			w.jobs -= e.Keys
+			p.run.jobs -= e.Keys
+			w.producer = p
+		}
 	}
 }
+
+// finishJobs follows a paid deletion. The keys of finished jobs, and a queue that is empty again, make up for no loss.
+func (w *Watch) finishJobs(keys int64) {
+	keys = min(keys, w.jobs)
+	w.jobs -= keys
+	w.lost += keys
+	if keys > 0 { // they were probably those of the last producer
+		r := &w.producer.run
+		keys = min(keys, r.jobs)
+		r.jobs -= keys
+		r.keys += keys
+	}
+}
+
+// largeLoss returns the least number of deleted keys that is large.
+func largeLoss(keysBefore int64) int64 { return min(max(keysBefore/share, fewKeys), manyKeys) }
+
+// clearsQueue reports whether a write that has deleted keys has also discarded many jobs, as drain of BullMQ does.
+func (e Effect) clearsQueue() bool { return e.Trimmed && e.Taken >= fewKeys }
 
 // deletesLargeKeys reports whether a write has deleted much of the data, whatever the number of its keys. A worker that
 // takes the last element does not count. A client that clears a queue may also take its name from a set, as Sidekiq does.
@@ -164,7 +200,15 @@ func (e Effect) deletesLargeKeys(after Size) bool {
 }
 
 // pay adds the credit of a write that has deleted keys, and spends credit on them. It returns false if there is too little.
-func (p *program) pay(e Effect) (paid bool) {
+func (p *program) pay(write *Write, e Effect) (paid bool) {
+	if e.clearsQueue() {
+		return false
+	}
+	if first := p.newcomers.meet(write.Client, e.Taken); first && e.Taken == 0 {
+		if covered := p.newcomers.pay(write, e.Keys); !covered {
+			return false
+		}
+	}
 	p.credit += e.Taken
 	paid = e.Keys <= keysPerJob*p.credit && e.Keys <= max(keysPerJob*e.Taken, keysPerBatch)
 	if e.Keys <= keysPerJob {
@@ -177,20 +221,25 @@ func (p *program) pay(e Effect) (paid bool) {
 }
 
 // continueRun adds an unpaid deletion to a run or begins a new one, and reports the run if it is large.
-func (w *Watch) continueRun(r *run, write *Write, e Effect, after Size) {
-	now, keys := write.Time, e.Keys
-	madeUp := r.keys <= 0 || w.lost <= r.lostBefore
+func (w *Watch) continueRun(p *program, write *Write, e Effect, after Size) {
+	r, now, keys := &p.run, write.Time, e.Keys
+	lead := min(r.keys, w.lost-r.lostBefore)
+	madeUp := lead <= 0 && (now-r.begunAt > headStart || lead < -fewKeys || r.first == Position{})
 	slow := now-r.endedAt > pause || r.reported == 0 && now-r.begunAt > longestRun
 	if madeUp || slow {
 		*r = run{first: write.Position, client: append(r.client[:0], write.Client...), begunAt: now, keysBefore: after.Keys + keys, lostBefore: w.lost}
+		p.newcomers.prepend(r)
 	}
 	r.manyConnections = r.manyConnections || !bytes.Equal(write.Client, r.client)
 	r.keys += keys
 	r.endedAt = now
 	w.lost += keys
+	if now-w.deletedAt > pause {
+		w.jobs = 0
+	}
 	w.deletedAt = now
 	loss := min(r.keys, w.lost-r.lostBefore)
-	grown := loss > r.reported && (r.reported > 0 || loss >= min(max(r.keysBefore/share, fewKeys), manyKeys))
+	grown := loss > r.reported && (r.reported > 0 || loss >= largeLoss(r.keysBefore))
 	if grown || e.deletesLargeKeys(after) {
 		r.reported = loss
 		w.report(Deletion{First: r.first, Last: *write, Keys: r.keys, OneConnection: !r.manyConnections})
@@ -231,6 +280,7 @@ func (w *Watch) programOf(write *Write) *program {
 	}
 	if write.Time-w.last.wroteAt > creditLife {
 		w.last.credit = 0
+		w.last.newcomers.credit = 0
 	}
 	w.last.wroteAt = write.Time
 	return w.last

@@ -122,3 +122,40 @@ func TestSmallDeletionsDoNotHideALargeOne(t *testing.T) {
 	g.write("a", Effect{Flushed: 1})
 	require.Equal(t, []int64{9, 8, 5, 1}, g.counts())
 }
+
+func TestTheTrafficOfAQueueHidesNoDeletion(t *testing.T) {
+	for _, producer := range []string{"producer", "ops"} {
+		g := withKeys(2000)
+		for range 600 {
+			g.now += 10 * time.Millisecond
+			g.write("worker", Effect{Keys: 3, Taken: 1})
+			g.write("ops", Effect{Keys: 1})
+			g.write(producer, Effect{Keys: -3, Pushed: true})
+		}
+		require.Equal(t, []int64{600}, g.counts())
+		require.Equal(t, uint64(2), g.Found()[0].First.Slot)
+	}
+}
+
+func TestClearingAQueueDiffersFromWorkingItOff(t *testing.T) {
+	cleared, worked := withKeys(2000), withKeys(2000)
+	cleared.write("ops", Effect{Keys: 1000, Taken: 1000, Trimmed: true})
+	require.Equal(t, []int64{1000}, cleared.counts())
+	for range 20 {
+		worked.write("worker", Effect{Keys: 100, Taken: 100})
+	}
+	require.Empty(t, worked.counts())
+}
+
+func TestAWorkerDoesNotPayForAShellLoopOnItsHost(t *testing.T) {
+	g := withKeys(2000)
+	for range 1000 {
+		g.Record(&Write{Time: g.now, Client: clienttag.New("host:0", "")}, Effect{Taken: 1}, g.size)
+	}
+	g.write("host", Effect{Taken: 2}) // a thread with its first job
+	for range 600 {
+		g.write("host", Effect{Keys: 1})
+	}
+	require.Equal(t, []int64{600}, g.counts())
+	require.Equal(t, uint64(2), g.Found()[0].First.Slot)
+}

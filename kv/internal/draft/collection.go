@@ -222,6 +222,9 @@ func (v *Collection) Save(events ...string) {
 		c.ShareTrees()
 	}
 	v.countTaken()
+	if slices.Contains(events, "ltrim") {
+		c.Space.Journal.Trimmed = true
+	}
 	if v.Len() > 0 {
 		var old command.Replaced
 		if v.replaces {
@@ -242,13 +245,16 @@ func (v *Collection) Save(events ...string) {
 	v.Changed, v.Existed = false, v.Len() > 0
 }
 
-// countTaken counts the entries that a possible queue has lost. The key of an emptied queue counts too.
+// countTaken counts the entries that a possible queue has lost, and notes a gain. The key of an emptied queue counts too.
 func (v *Collection) countTaken() {
 	if taken := v.opened - v.Len(); taken > 0 && v.Kind != keyspace.TypeHash && !v.replaces {
 		if v.Len() == 0 {
 			taken++
 		}
 		v.C.Space.Journal.Taken += taken
+	}
+	if v.Len() > v.opened && v.Kind != keyspace.TypeHash {
+		v.C.Space.Journal.Pushed = true
 	}
 	v.opened = v.Len()
 }

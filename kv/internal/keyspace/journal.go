@@ -38,10 +38,12 @@ type Change struct {
 type Journal struct {
 	list work.Chunks[Change] // the records
 
-	Changes       int // including the repeated changes of a key
-	ExpiredKeys   int // removed by an expiry in the past
-	ExpiredFields int // of hashes, which the changes have removed or replaced
-	Taken         int // about the elements that have left lists, sets, sorted sets and streams; see package deletions
+	Changes       int  // including the repeated changes of a key
+	ExpiredKeys   int  // removed by an expiry in the past
+	ExpiredFields int  // of hashes, which the changes have removed or replaced
+	Taken         int  // about the elements that have left lists, sets, sorted sets and streams; see package deletions
+	Pushed        bool // one of these has gained an element
+	Trimmed       bool // a list has lost elements that no client has received
 
 	// Note is nil unless a history follows the commands.
 	Note func(db uint8, key []byte, act Act)
@@ -262,6 +264,8 @@ func (s *Space) ForgetChanges() {
 	j.ExpiredKeys = 0
 	j.ExpiredFields = 0
 	j.Taken = 0
+	j.Pushed = false
+	j.Trimmed = false
 	j.records = 0
 	j.added = 0
 	j.floor = 0
