@@ -87,7 +87,7 @@ func TestADropIsAtomicInScriptsTransactionsAndAtLevelThree(t *testing.T) {
 // unfinishedWork returns an image with a paused FT.ALTER and a drop, and the place of their four records.
 func unfinishedWork(tb testing.TB) (records [][]byte, at int) {
 	tb.Helper()
-	m := newMachine(tb)
+	m := machineAt(tb, release.Fifth) // the records have the memory limit, which depends on the level's price of the script
 	m.expect(each(65, "redis.call('HSET', i, 't', 'a')"), "nil", "FT.CREATE i SCHEMA t TAG", "OK",
 		"FT.CREATE j SKIPINITIALSCAN SCHEMA t TAG", "OK", "HSET b t x", "1", "HSET a t x", "1")
 	m.limit = m.store.Memory() + 1

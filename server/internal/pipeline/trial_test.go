@@ -31,6 +31,9 @@ func newTrialLoop(t *testing.T) *trialLoop {
 
 func (*trialLoop) Done() <-chan struct{} { return nil }
 
+// DoBetweenCommands runs nothing, so the screen of a low disk refuses no write.
+func (*trialLoop) DoBetweenCommands(func(*replica.Replica)) error { return nil }
+
 func (l *trialLoop) Post(...node.Input) bool {
 	b, outcome := &l.executor.batch, replica.Done
 	for i := range b.reqs {
