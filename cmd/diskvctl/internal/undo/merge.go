@@ -110,14 +110,16 @@ func (d *drafts) merge(ctx context.Context, e *entry, guard client.Since) (execu
 
 // countTaken counts the elements of a step whose names a client has taken after the log was read. In a set that changes nothing.
 func (e *entry) countTaken(commands [][][]byte, replies []client.Value) {
+	const zaddWords = 3 // before the pairs
+	if e.lostType == kv.TypeSet {
+		return
+	}
 	for i, args := range commands {
-		const zaddWords = 3 // before the pairs
-		added := int(replies[receiptCommands+i].Int)
-		if e.lostType == kv.TypeHash {
-			e.taken += 1 - added
-		} else if e.lostType == kv.TypeZSet {
-			e.taken += (len(args)-zaddWords)/2 - added
+		offered := 1
+		if e.lostType == kv.TypeZSet {
+			offered = (len(args) - zaddWords) / 2
 		}
+		e.taken += offered - int(replies[receiptCommands+i].Int)
 	}
 }
 
