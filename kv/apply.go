@@ -180,12 +180,13 @@ func (s *Store) execute(dst []byte, cmd *Command, a *admission, refusal string) 
 	c := s.newCall(dst, now, now)
 	c.Logged = true
 	s.lowDisk.call = lowdisk.Call{}
+	changes := s.stats.unsaved
 	s.start(c, cmd, a)
 	if s.pausing.ruined {
 		return c.Out, true
 	}
 	if cmd.LowDisk && a.mayGrow {
-		s.chargeLowDisk(cmd, a, c.Out[len(dst):])
+		s.chargeLowDisk(cmd, a, c.Out[len(dst):], s.stats.unsaved != changes)
 	}
 	if added := s.space.Expires + s.space.DatesSet - expires; added > reapPerCommand {
 		s.reapMany(added)
@@ -263,6 +264,7 @@ func (s *Store) start(c *command.Call, cmd *Command, a *admission) {
 		s.publisher.endCounting(&s.budget)
 	}
 	if s.trial.onlyRefuses && !s.budget.Overdrawn() {
+		s.lowDisk.trialEnded = true
 		s.budget.Abandon(errNeedsLog)
 	}
 	if c.MustRetry {

@@ -23,6 +23,8 @@ import (
 const (
 	errBarredScript = "MISCONF a disk of the group has less than --min-free-bytes free, and refused or growing calls of this script have used up their " +
 		"share of it: the script is refused until space is free; diskvctl status names the member"
+	errIdleScript = "MISCONF a disk of the group has less than --min-free-bytes free, and calls of scripts that change nothing have used up their " +
+		"share of it: such calls are refused until space is free; diskvctl status names the member"
 	errManyScripts = "MISCONF a disk of the group has less than --min-free-bytes free, and too many large calls of scripts are under way: " +
 		"try again when space is free; diskvctl status names the member"
 	errFull       = "MISCONF a disk of the group is full: only FLUSHDB and FLUSHALL may write until space is free; diskvctl status names the member"
@@ -63,6 +65,8 @@ type lowDiskWatch struct {
 	logged  int64
 	account lowdisk.Account
 	call    lowdisk.Call // the present one
+
+	trialEnded bool // the last trial has run to its end
 }
 
 // framingBytes is about the size of the records around the commands of a slot.
@@ -100,8 +104,12 @@ func (s *Store) RefuseOnLowDisk(encoded []byte, now int64, space LogSpace) strin
 	if account.Bars(scripts, len(encoded), space.ForWrites) {
 		return errBarredScript
 	}
-	if s.tryForRefusal(now, a) {
+	refused, idle := s.tryForRefusal(now, a)
+	if refused {
 		return errLowDisk
+	}
+	if idle && account.BarsIdle() {
+		return errIdleScript
 	}
 	if !account.Admit(scripts, len(encoded)) {
 		return errManyScripts
@@ -145,26 +153,30 @@ func (s *Store) isVital(db uint8, a *admission, args [][]byte) bool {
 	return !a.grows && !a.mayGrow && !a.spec.MayPublish()
 }
 
-// tryForRefusal runs the decoded command as a trial that can only refuse, and reports whether it does.
-func (s *Store) tryForRefusal(now int64, a *admission) (refused bool) {
+// tryForRefusal runs the decoded command as a trial that can only refuse, and reports whether it does. idle means that
+// the command has reached its end without a write.
+func (s *Store) tryForRefusal(now int64, a *admission) (refused, idle bool) {
 	if !s.has(release.ScriptTrials) || s.replicaOf.withholds(a) {
-		return false
+		return false, false
 	}
+	whole := true
 	if t := a.transaction; t != nil {
 		plain := slices.IndexFunc(t.commands, func(c admitted) bool { return c.write && !c.spec.RunsScript() })
 		if plain >= 0 {
 			t.commands = t.commands[:plain]
+			whole = false
 		}
 	}
 	s.scripting.queryTime = max(s.logTime, now)
 	usual := s.attempt
 	s.attempt = attempt{units: screenWork, running: true}
 	s.trial.onlyRefuses = true
+	s.lowDisk.trialEnded = false
 	c := s.runTrial(nil, now, a)
 	s.trial.onlyRefuses = false
 	s.attempt = usual
 	s.dropEffects()
-	return refusedForDisk(c.Out) && !c.MustRetry
+	return refusedForDisk(c.Out) && !c.MustRetry, whole && s.lowDisk.trialEnded && !c.MustRetry
 }
 
 // scriptsOf returns the scripts and functions that a command or transaction calls, and that may write.
@@ -187,9 +199,10 @@ func (s *Store) scriptsOf(cmd *Command, a *admission) (scripts []lowdisk.Script)
 }
 
 // chargeLowDisk counts a logged command with the stamp, after its run.
-func (s *Store) chargeLowDisk(cmd *Command, a *admission, reply []byte) {
+func (s *Store) chargeLowDisk(cmd *Command, a *admission, reply []byte, changed bool) {
 	call := s.lowDisk.call
 	call.Bytes = cmd.Size()
+	call.Idle = !changed
 	call.Refused = call.Refused || refusedForDisk(reply)
 	s.lowDisk.account.Charge(s.scriptsOf(cmd, a), call)
 }

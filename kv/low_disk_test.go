@@ -134,3 +134,22 @@ func TestANearlyFullDiskTakesOnlyDeletions(t *testing.T) {
 	m.log("FLUSHALL")
 	require.NotEmpty(t, m.Store.RefuseOnLowDisk(m.encode("FLUSHDB"), m.Now, kv.LogSpace{ForDeletions: 1000}))
 }
+
+func TestPollsThatFindNothingHaveAShareOfALowDisk(t *testing.T) {
+	m := newScripted(t, release.Current)
+	poll := evalWords("redis.call('time') if redis.call('exists', 'jobs') == 1 then return redis.call('lpop', 'jobs') end", "")
+	poll = append(poll, strings.Repeat("a", 1500))
+	m.log(poll...)
+	m.stamps.LowDisk = true
+	polls := 0
+	for ; polls < 4000 && m.screen(poll...) == ""; polls++ {
+		m.log(poll...)
+	}
+	require.Greater(t, polls, 2000)
+	require.Contains(t, m.screen(poll...), "change nothing")
+	require.Empty(t, m.screen(transactionOf(poll, []string{"DEL", "k"})...))
+	m.stamps.LowDisk = false
+	m.log("RPUSH", "jobs", "1")
+	m.stamps.LowDisk = true
+	require.Empty(t, m.screen(poll...))
+}

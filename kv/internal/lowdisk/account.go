@@ -45,6 +45,7 @@ type Call struct {
 	Bytes   int   // in the log
 	Growth  int64 // of the keys; negative if they have shrunk
 	Works   bool  // it has taken an element from a queue, and has added something
+	Idle    bool  // it has changed nothing, as the poll of an empty queue
 	Refused bool  // for the disk, as a whole or in a part that the script has ignored
 }
 
@@ -68,6 +69,7 @@ type Account struct {
 	total      usage
 	firstCalls int64 // the part of total for the first call of each script
 	pending    int64 // bytes of the large calls that have passed, and are not charged yet
+	idle       int64 // bytes of the idle calls
 	byScript   map[string]record
 
 	workerGrows bool // a script that works has taken more than is tolerated of the share for growth
@@ -76,6 +78,9 @@ type Account struct {
 // Charge counts a call against each of its scripts.
 func (a *Account) Charge(scripts []Script, call Call) {
 	a.pending = max(a.pending-int64(call.Bytes), 0)
+	if call.Idle && !call.Refused {
+		a.idle += int64(call.Bytes)
+	}
 	cost := usage{refused: int64(call.Bytes)}
 	if !call.Refused {
 		cost = usage{grown: call.excess(scripts)}
@@ -124,6 +129,10 @@ func (a *Account) Bars(scripts []Script, bytes int, free int64) bool {
 		return s.Unknown && barsUnknown
 	})
 }
+
+// BarsIdle reports whether a call that will probably change nothing must stay out of the log. A poll that reads the clock
+// cannot be answered outside it. The same script passes when it finds a job.
+func (a *Account) BarsIdle() bool { return a.idle >= Share }
 
 // Admit counts a call that is about to enter the log. It returns false if too many large ones are under way: hundreds of
 // clients could otherwise pass the share before the first refusal is known. A script that works needs no admission.
