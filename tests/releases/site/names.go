@@ -23,7 +23,7 @@ var routes = []string{"/", "/status.json", "/cluster.json", "/charts.json", "/li
 
 var (
 	// passing matches the fields of INFO that depend on recent events.
-	passing = regexp.MustCompile(`^(cmdstat_|errorstat_|latency_percentiles_|db\d|slave\d|member\d|archive_error)`)
+	passing = regexp.MustCompile(`^(cmdstat_|errorstat_|latency_percentiles_|db\d|slave\d|member\d|archive_error|mass_deletion\d)`)
 	series  = regexp.MustCompile(`(?m)^((?:diskv|process)_\w+)(\{.*\})? `)
 	label   = regexp.MustCompile(`="(?:[^"\\]|\\.)*"`)
 )
