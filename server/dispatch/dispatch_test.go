@@ -47,3 +47,9 @@ func TestLeaderMarksCommandsWhileItHasTooFewReplicas(t *testing.T) {
 	require.True(t, ok)
 	require.True(t, p.Command.FewReplicas)
 }
+
+func TestDeletionsLeaveTheSpaceForAStartAfterACrash(t *testing.T) {
+	var s logSpace
+	s.measured(3<<20, 256<<20)
+	require.Negative(t, s.left().ForDeletions)
+}

@@ -10,9 +10,10 @@ import (
 // the measurements: the commands that it has let pass, which may still be under way, or else those that its store has applied.
 
 // The space that a disk keeps for deletions, and at last for a flush: shares of --min-free-bytes, and at most these bytes.
+// The latter also lets a start after a crash rewrite the last segment of the log, which has up to 3 MiB.
 const (
 	deletionShare, maxForDeletions = 16, 16 << 20
-	flushShare, maxForFlush        = 128, 2 << 20
+	flushShare, maxForFlush        = 64, 4 << 20
 )
 
 const errUploadTooLarge = "-MISCONF not executed: the command is too large for the free space of a disk of the group; free some space, or split it up\r\n"
