@@ -383,3 +383,22 @@ func TestACacheEvictsForAPipelineOfShortCommandsThatAddMuch(t *testing.T) {
 		require.Positive(t, c.infoNumber("evicted_keys"))
 	})
 }
+
+func TestPopsOfManyColdListsTakeSeveralSlots(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := startGroup(t, 1, inproc.Spilling)
+		c := g.dial(0)
+		c.do("CONFIG SET values-on-disk yes")
+		var pops []string
+		for i := range 48 {
+			c.do(fmt.Sprintf("RPUSH q%d job%s", i, strings.Repeat(" "+strings.Repeat("x", 1000), 300)))
+			pops = append(pops, fmt.Sprint("LPOP q", i))
+		}
+		require.Eventually(t, g.Nodes[0].Spill, patience, time.Millisecond)
+		slots := g.slotsOf(0, func() {
+			require.Equal(t, slices.Repeat([]string{`"job"`}, len(pops)), c.pipeline(pops...))
+		})
+		require.GreaterOrEqual(t, slots, int64(3))
+	})
+}

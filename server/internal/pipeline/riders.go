@@ -51,7 +51,7 @@ func (req *request) isMessage() bool {
 func (b *batch) nextPart(r *replica.Replica) (n int) {
 	most := len(b.reqs)
 	if b.kind == writes {
-		most = b.window.limit(most)
+		most = b.limitCold(r, b.window.limit(most))
 	}
 	if !b.mixed {
 		return most

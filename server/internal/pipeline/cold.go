@@ -1,0 +1,46 @@
+package pipeline
+
+import (
+	"diskv/internal/cold"
+	"diskv/replica"
+	"diskv/server/node"
+)
+
+// A write brings its cold value into memory, and a spill can only begin between two slots. A thousand pops from as many
+// lists would take the memory of all these lists, at every member. So the rest of such a batch waits for another slot.
+
+const (
+	// maxColdBytes is the size of the cold values after which a part ends.
+	maxColdBytes = 4 << 20
+	// maxUnseenRequests is the length of a part during a long command, when the store can tell nothing.
+	maxUnseenRequests = 8
+)
+
+// limitCold returns how many of the first requests of a counted batch the next part takes. It runs on the event loop.
+func (b *batch) limitCold(r *replica.Replica, requests int) int {
+	if !b.counted || requests == 1 {
+		return requests
+	}
+	values := node.StoreOf(r).Values()
+	switch {
+	case !values.Active():
+		return requests
+	case r.Paused():
+		return min(requests, maxUnseenRequests)
+	}
+	var fetches []*cold.Fetch
+	left := maxColdBytes
+	for i := range requests {
+		if b.reqs[i].kind != writes {
+			continue
+		}
+		fetches = values.Needs(fetches[:0], b.reqs[i].Encoded, left)
+		for _, f := range fetches {
+			left -= int(f.Length)
+		}
+		if left <= 0 {
+			return i + 1
+		}
+	}
+	return requests
+}
