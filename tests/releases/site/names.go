@@ -82,7 +82,9 @@ func (n names) addMember(kind string, m *process.Member) error {
 	}
 	metrics, err := m.Get("/metrics")
 	for _, found := range series.FindAllStringSubmatch(metrics, -1) {
-		n[kind+"metric "+found[1]+label.ReplaceAllString(found[2], "")] = true
+		if found[1] != "diskv_finding" { // it has a series only while something is found
+			n[kind+"metric "+found[1]+label.ReplaceAllString(found[2], "")] = true
+		}
 	}
 	return err
 }
