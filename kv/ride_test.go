@@ -27,10 +27,16 @@ func TestWhichReadsRide(t *testing.T) {
 }
 
 func TestTheViewOfARiderKeepsItsPlaceInTheSlot(t *testing.T) {
+	narrow := []string{"MGET a b", "LRANGE list -2 -1", "DISKV.EXEC a 0 2 GET a 2 LLEN list"}
+	requireViewsKeepTheirPlaces(t, narrow) // a view of all keys would protect these too
+	requireViewsKeepTheirPlaces(t, append(narrow, "DBSIZE"))
+}
+
+func requireViewsKeepTheirPlaces(t *testing.T, reads []string) {
+	t.Helper()
 	m := kvtest.New(t)
 	m.Store.RaiseLevel(release.Current)
 	encode := func(line string) []byte { return (&kv.Command{Args: kvtest.Args(t, line)}).Append(nil) }
-	reads := []string{"MGET a b", "LRANGE list -2 -1", "DISKV.EXEC a 0 2 GET a 2 LLEN list", "DBSIZE"}
 	m.Begin()
 	m.Store.Apply(nil, encode("RPUSH list"+strings.Repeat(" element", 1000)))
 	var want []string

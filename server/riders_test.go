@@ -322,7 +322,7 @@ func TestReadsKeepTheirPlaceWhileShardsMove(t *testing.T) {
 		}
 		l, stop := startOrderedLoad(t, g.nodes[0].Addr(), keys...)
 		defer stop()
-		for round := range size.Pick(3, 11) {
+		for round := range size.Pick(9, 21) { // each move meets a rider only by chance
 			l.awaitMore()
 			c.change(fmt.Sprintf("MOVE %d %d", shard.Of([]byte("moves")), 2-round%2))
 			c.settle()
