@@ -38,6 +38,15 @@ func logDate(c *command.Call) {
 	c.Texts(strconv.FormatInt(seconds, 10), strconv.FormatInt(micros, 10))
 }
 
+// Date returns the present date of a slot, in µs. No earlier logged script has seen a later TIME, and no later one sees an earlier TIME.
+func (s *Store) Date() int64 {
+	now := s.logTime/1000 + s.wallOffset*1000
+	if lead := s.scripts.time - now; lead > 0 && lead <= maxTimeLead {
+		return s.scripts.time
+	}
+	return now
+}
+
 // microsOf returns the µs of the present time that follow its last whole ms. Scripts use them as a source of chance.
 func microsOf(c *command.Call) int64 {
 	s := storeOf(c)

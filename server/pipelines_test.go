@@ -62,11 +62,33 @@ func TestTransactionsAndHandlersShareASlot(t *testing.T) {
 func TestTimeIsNotOlderThanAnEarlierWrite(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
-		replies := startGroup(t, 1, slowFsync).dial(0).pipeline("XADD s * f v", "TIME", "SET k v")
+		replies := startGroup(t, 1, slowFsync).dial(0).pipeline("XADD s * f v", "TIME")
 		var written, seconds, micros int64
 		_, err := fmt.Sscanf(replies[0]+replies[1], `"%d-0"["%d" "%d"]`, &written, &seconds, &micros)
 		require.NoError(t, err)
 		require.Greater(t, seconds*1000+micros/1000, written, "the write has waited for its fsync")
+	})
+}
+
+func TestTheClocksOfAPipelineNeverRunBackwards(t *testing.T) {
+	t.Parallel()
+	const writing = `EVAL redis.call('INCR','n')return(redis.call('TIME')) 0`
+	bubble.Test(t, func(t *testing.T) {
+		g := steadyGroup(t, 2, forwarding, slowFsync)
+		g.served(g.follower()).Close()
+		for member := range 2 {
+			lines := []string{"INCR n", writing, "TIME", writing, "TIME", "GET n", "TIME", writing, "TIME", "GET n", "TIME"}
+			var dates []int64
+			for i, reply := range g.dial(member).pipeline(lines...) {
+				if !strings.HasSuffix(lines[i], " n") {
+					var seconds, micros int64
+					_, err := fmt.Sscanf(reply, `["%d" "%d"]`, &seconds, &micros)
+					require.NoError(t, err, reply)
+					dates = append(dates, seconds*1e6+micros)
+				}
+			}
+			require.IsNonDecreasing(t, dates)
+		}
 	})
 }
 

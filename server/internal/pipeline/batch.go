@@ -51,6 +51,7 @@ type batch struct {
 	awaited    paxos.Slot // the batch waits at least for this slot
 	longBytes  int64      // of its long reads
 	window     replyWindow
+	replica    *replica.Replica // that has the present part of writes
 }
 
 // batchMemory is reused by later batches.
@@ -295,6 +296,7 @@ func (b *batch) usePart(n int) []request {
 		req.outcome, req.reply = 0, nil
 		req.recorded = false
 		req.follows = 0
+		req.ranAt = 0
 		if i >= n {
 			req.outcome = replica.Deferred
 		}

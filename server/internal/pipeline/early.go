@@ -18,11 +18,13 @@ type earlyReplies struct {
 	written int
 	// due is the number of those that precede the present command. It is below the total only in [executor.executeAgain].
 	due int
+	// lastTime is the latest date that TIME has had in this list, in µs.
+	lastTime int64
 }
 
 type earlyReply struct {
-	start, end int  // in text
-	isTime     bool // the reply to TIME, which is made at its turn
+	start, end int   // in text
+	askedAt    int64 // of TIME, whose reply is made at its turn, as a date in µs; 0: another command
 }
 
 // The bounds of the waiting replies of one client.
@@ -40,20 +42,41 @@ func (q *earlyReplies) hasRoom(bytes int) bool {
 func (q *earlyReplies) add(reply []byte, isTime bool) {
 	start := len(q.text)
 	q.text = append(q.text, reply...)
-	q.list = append(q.list, earlyReply{start: start, end: len(q.text), isTime: isTime && len(reply) > 0})
+	added := earlyReply{start: start, end: len(q.text)}
+	if isTime && len(reply) > 0 {
+		added.askedAt = time.Now().UnixMicro()
+	}
+	q.list = append(q.list, added)
 	q.due++
 }
 
-// writeEarly appends the waiting replies up to a number.
-func (w *Replies) writeEarly(number int) {
+// nextTime sets the date of a TIME, and returns it. It lies between the clocks of the writes around it. nextWrite is the
+// date in µs at which the later one has run, or 0 without such a write.
+func (q *earlyReplies) nextTime(reply earlyReply, nextWrite int64) time.Time {
+	date := nextWrite
+	if date == 0 {
+		date = time.Now().UnixMicro()
+	}
+	if q.lastTime-date > maxClockSkew.Microseconds() {
+		q.lastTime = 0
+	}
+	q.lastTime = max(date, reply.askedAt, q.lastTime)
+	return time.UnixMicro(q.lastTime)
+}
+
+// maxClockSkew is the longest time for which TIME stands still, rather than step back from the leader's clock to this member's.
+const maxClockSkew = time.Second
+
+// writeEarly appends the waiting replies up to a number. nextWrite is as for nextTime.
+func (w *Replies) writeEarly(number int, nextWrite int64) {
 	q := &w.early
 	if number <= q.written {
 		return
 	}
 	count := number - q.written
 	for _, reply := range q.list[:count] {
-		if reply.isTime { // it must not be older than the writes before it
-			w.out.Append(command.AppendTime(w.out.Spare(), time.Now()))
+		if reply.askedAt != 0 {
+			w.out.Append(command.AppendTime(w.out.Spare(), q.nextTime(reply, nextWrite)))
 		} else {
 			w.out.Append(q.text[reply.start:reply.end])
 		}
@@ -75,7 +98,7 @@ func (w *Replies) writeDue() {
 	}
 	w.takePushes()
 	w.out.LockWriter()
-	w.writeEarly(w.early.due)
+	w.writeEarly(w.early.due, 0)
 }
 
 // postpone moves the output from a position on behind the requests of the batch, if there are any.
@@ -106,8 +129,10 @@ func (p *Pipeline) passesBatch(cmd *command.Command) bool {
 		return false
 	}
 	switch cmd.Handler {
-	case "multi", "discard", "unwatch", "ping", "echo", "select", "time", "asking", "client|caching":
+	case "multi", "discard", "unwatch", "ping", "echo", "select", "asking", "client|caching":
 		return true
+	case "time":
+		return p.executor.batch.kind >= writes // a query has no moment that a later script could share
 	case "exec":
 		return p.isOneRequest(&p.session.Tx) && !p.member.Node.FullMemory() // the batch may free memory
 	}

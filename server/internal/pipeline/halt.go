@@ -18,16 +18,14 @@ import (
 // After a write with an unknown result, a halt stops only the messages. A subscriber expects to find the
 // writes that preceded a message, and that write may take effect later, or never.
 type halt struct {
-	refusal string // empty: no halt
-	since   time.Time
+	refusal    string // empty: no halt
+	since      time.Time
+	ofMessages bool // it stops no write
 }
 
 // errMessageHeld invites no retry, because a library would repeat the writes too.
 const errMessageHeld = "ERR this message was not published, because an earlier write of its pipeline has an unknown result: " +
 	"publish it again when that write is certain"
-
-// ofMessages reports whether the halt stops only messages.
-func (h *halt) ofMessages() bool { return h.refusal == errMessageHeld }
 
 const (
 	// pipelineGap is the silence that ends a pipeline.
@@ -52,8 +50,8 @@ func (w *Replies) haltIfRetried(reply []byte) {
 	case w.session.InExec || !invitesRetry(reply):
 	case w.session.Forwarded && !w.refusing:
 		w.endForwarded()
-	case (w.halt.refusal == "" || w.halt.ofMessages()) && !w.session.Forwarded && !w.session.Native:
-		w.halt = halt{command.ErrorText(reply), time.Now()}
+	case (w.halt.refusal == "" || w.halt.ofMessages) && !w.session.Forwarded && !w.session.Native:
+		w.halt = halt{refusal: command.ErrorText(reply), since: time.Now()}
 	}
 }
 
@@ -61,14 +59,14 @@ func (w *Replies) haltIfRetried(reply []byte) {
 func (w *Replies) haltIfUnknown(req *request) {
 	unknown := req.Write && bytes.HasPrefix(req.reply, []byte("-"+verdict.UnknownResult))
 	if unknown && w.halt.refusal == "" && !w.session.InExec && !w.session.Forwarded && !w.session.Native {
-		w.halt = halt{errMessageHeld, time.Now()}
+		w.halt = halt{refusal: errMessageHeld, since: time.Now(), ofMessages: true}
 	}
 }
 
 // halts reports whether a request gets the refusal of its pipeline. After CLUSTERDOWN that holds
 // for reads too, because each batch of them would wait anew for a leader.
 func (w *Replies) halts(req *command.Request) bool {
-	if w.halt.ofMessages() {
+	if w.halt.ofMessages {
 		return req.Publishes()
 	}
 	return w.halt.refusal != "" && (req.Write || strings.HasPrefix(w.halt.refusal, verdict.ClusterDown))
@@ -88,7 +86,7 @@ func (w *Replies) awaitPipeline() (more bool) {
 	}
 	switch {
 	case time.Since(w.halt.since) <= maxHalt:
-	case w.halt.ofMessages(): // the later messages are those of other callers
+	case w.halt.ofMessages: // the later messages are those of other callers
 		w.halt = halt{}
 	default:
 		w.conn.Quit()

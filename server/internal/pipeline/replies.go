@@ -83,7 +83,7 @@ func (w *Replies) begin(req *request) {
 	if req.follows != 0 && !w.withinReply() {
 		w.out.TakePushesBefore(req.follows)
 	}
-	w.writeEarly(req.Behind)
+	w.writeEarly(req.Behind, req.ranAt)
 }
 
 // resume returns to the current command after the replies of a batch.

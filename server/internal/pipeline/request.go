@@ -30,6 +30,7 @@ type request struct {
 	index, nextRider int
 	guard            []byte    // of a rider; nil: none
 	long             *longRead // nil: none
+	ranAt            int64     // of a write or its rider behind an early reply, as a date in µs; 0: unknown
 
 	tracked  bool     // the client may cache the reply
 	recorded bool     // the table of tracking has the keys

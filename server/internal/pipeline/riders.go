@@ -76,6 +76,7 @@ func (b *batch) nextPart(r *replica.Replica) (n int) {
 
 // submitWrites passes a part that begins and ends with a write to the replica.
 func (b *batch) submitWrites(r *replica.Replica, part []request) {
+	b.replica = r
 	firstRider := 0
 	for i := range part {
 		req := &part[i]
@@ -101,9 +102,13 @@ func (b *batch) submitWrites(r *replica.Replica, part []request) {
 // NextRider takes the next read before a write. The replica calls it.
 func (req *request) NextRider() (t replica.Token, query []byte, allow *replica.Allowance) {
 	b := req.batch
+	if req.Behind > 0 {
+		req.ranAt = node.StoreOf(b.replica).Date()
+	}
 	for req.nextRider < req.index && !b.killed() {
 		read := &b.reqs[req.nextRider]
 		req.nextRider++
+		read.ranAt = req.ranAt
 		if read.isRead() && read.outcome == 0 {
 			return read, read.Encoded, &b.allow
 		}
