@@ -68,13 +68,15 @@ func (o *operation) canBeLong() bool {
 	case keyBank:
 		return o.verb == verbTransfer
 	case keyRegister, keyCounter, keyList, keyVolatile:
-		return o.verb != verbTransact && o.bag != bag.ScriptedHash
+		return o.verb != verbTransact && o.bag != bag.ScriptedHash && !o.merges
 	}
 	return false
 }
 
 // scripted reports whether the operation runs a script.
-func (o *operation) scripted() bool { return o.work > 0 || o.tried || o.bag == bag.ScriptedHash }
+func (o *operation) scripted() bool {
+	return o.work > 0 || o.tried || o.bag == bag.ScriptedHash || o.merges
+}
 
 const (
 	// callAndSpin runs a command, and then spins. An empty loop would pause too seldom for tiny limits.

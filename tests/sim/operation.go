@@ -44,6 +44,7 @@ type operation struct {
 	key    string
 	bag    bag.Kind // type of the key
 	module moduleType
+	merges bool // its marker arrives through DISKV.MERGE
 	field  bool // a field of a hash has the value
 	arg    string
 	ttl    time.Duration // for verbs with a time to live
@@ -128,6 +129,9 @@ func (o *operation) shortArgs(phase int) []string {
 	}
 	if o.module != noModule {
 		return o.moduleArgs()
+	}
+	if o.merges {
+		return o.mergeArgs()
 	}
 	if o.field {
 		return o.fieldArgs()
@@ -331,6 +335,7 @@ func (w *world) record(op *operation) {
 	if op.key[0] == keyList {
 		op.bag = bag.Kind((hash([]byte(op.key)) + w.seed) % uint64(bag.Kinds))
 		w.chooseModule(op)
+		w.chooseMerge(op)
 	}
 	op.field = w.isField(op.key)
 	w.mayLengthen(op)
