@@ -9,6 +9,7 @@ import (
 	"diskv/internal/acl"
 	"diskv/internal/release"
 	"diskv/internal/resp"
+	"diskv/internal/undomark"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/work"
@@ -229,6 +230,7 @@ func (s *Store) transact(c *command.Call, t *transaction) {
 		c.Out = resp.AppendNull(c.Out)
 		return
 	}
+	whole := s.has(release.WholeRestores) && undomark.Restores(c.Args)
 	if c.Logged {
 		s.reapMany(reapPerCommand * (len(t.commands) - 1))
 	}
@@ -249,6 +251,9 @@ func (s *Store) transact(c *command.Call, t *transaction) {
 		c.Args, c.Shard, c.Crossed = t.commands[i].args, t.commands[i].shard, t.commands[i].crossed
 		if d := c.Deny(t.commands[i].spec, c.Args); d.Reason != acl.Allowed {
 			c.Fail(d.InTransaction())
+			if whole {
+				c.Budget.Abandon(d.Reply())
+			}
 			continue
 		}
 		if i < reported {
@@ -256,6 +261,9 @@ func (s *Store) transact(c *command.Call, t *transaction) {
 		}
 		start := len(c.Out)
 		now = s.counting.run(c, t.commands[i].spec, now)
+		if whole && failedAt(c.Out, start) && !c.Budget.Overdrawn() {
+			c.Budget.Abandon("ERR no key is restored, because one command has failed: " + errorText(c.Out[start:]))
+		}
 		if c.FromSource && failedAt(c.Out, start) && !c.Budget.Overdrawn() {
 			c.Budget.Abandon(errorText(c.Out[start:])) // a source sends only commands that have succeeded
 		}

@@ -179,18 +179,38 @@ func TestUndoCopiesAgainAfterItsOwnUndo(t *testing.T) {
 	})
 }
 
-func TestUndoWarnsOfEntriesThatAGroupGetsAgain(t *testing.T) {
+func TestUndoReturnsARenewedGroupToItsPosition(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		s := newScene(t)
-		s.send("XADD s 1 f v", "XADD s 2 f v", "XADD s 3 f v", "XGROUP CREATE s g 0", "XREADGROUP GROUP g c COUNT 2 STREAMS s >", "XACK s g 1")
+		s.send("XADD s 1 f v", "XADD s 2 f v", "XADD s 3 f v", "XGROUP CREATE s g 0", "XREADGROUP GROUP g c COUNT 2 STREAMS s >", "XACK s g 1",
+			"XGROUP CREATE s early 2")
 		selection := s.mistake("DEL s")
-		s.send("XGROUP CREATE s g $ MKSTREAM")
-		require.Regexp(t, `will get 2 of the returning entries again; it had 1 pending.* position to 2-0 `, s.undo(selection, "--merge").stdout)
-		s.send("XGROUP SETID s g 2-0")
-		require.NotContains(t, succeeds(t, s.undo(selection, "--merge", "--yes")), "entries again")
+		s.send("XGROUP CREATE s g $ MKSTREAM", "XGROUP CREATECONSUMER s g d", "XADD s 0-5 f v", "XGROUP CREATE s early 0", "XREADGROUP GROUP early c STREAMS s >")
+		plan := succeeds(t, s.undo(selection, "--merge", "--yes"))
+		require.Contains(t, plan, `"g" was created anew, and returns to its former position 2-0, with 1 pending`)
+		require.Regexp(t, `"early" is behind .* will get 2 of the returning entries again.* position to 2-0 `, plan)
+		s.expect(" 2-0 2-0 ", "XPENDING", "s", "g")
+		require.Len(t, s.value("XINFO", "CONSUMERS", "s", "g").Elems, 2)
 		require.Len(t, s.value("XREADGROUP", "GROUP", "g", "c", "STREAMS", "s", ">").Elems[0].Elems[1].Elems, 1)
+		s.expect(" 0-5 0-5 ", "XPENDING", "s", "early")
 	})
+}
+
+func TestUndoKeepsAMovedValueWhoseKeyChangesItsType(t *testing.T) {
+	t.Parallel()
+	for _, level := range []release.Level{release.Fifth, release.Sixth} {
+		bubble.Test(t, func(t *testing.T) {
+			s := newSceneAt(t, level)
+			s.send("SADD jobs a b")
+			rename := s.mistake("RENAME jobs old")
+			s.send("SADD jobs c")
+			got := undoAround(t.Context(), s.args(rename, "--merge"), func() { s.send("SET jobs text") })
+			require.NotZero(t, got.status, got.stdout)
+			s.expect("a b", "SORT", "old", "ALPHA")
+			s.expect("text", "GET", "jobs")
+		})
+	}
 }
 
 func TestUndoTellsWhatAMergeLeavesOut(t *testing.T) {

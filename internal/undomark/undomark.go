@@ -75,13 +75,26 @@ func Key(tag int32, kind Kind, writes []string) string {
 	return fmt.Sprintf("%s{%d}:%s:%s", prefix, tag, kind, strings.Join(writes, ","))
 }
 
+// cut returns the kind of the mark of a logged command, and the text behind it. The results alias the arguments.
+func cut(args [][]byte) (kind, rest []byte) {
+	if len(args) < 2 || !bytes.HasPrefix(args[1], []byte(prefix)) || string(args[0]) != "DISKV.EXEC" {
+		return nil, nil
+	}
+	_, rest, _ = bytes.Cut(args[1], []byte("}:"))
+	kind, rest, _ = bytes.Cut(rest, []byte(":"))
+	return kind, rest
+}
+
+// Restores reports whether a logged command has a mark of the kind Restore. It allocates nothing.
+func Restores(args [][]byte) bool {
+	kind, _ := cut(args)
+	return Kind(kind) == Restore || Kind(kind) == joint
+}
+
 // Read returns the mark of a logged command.
 func Read(args [][]byte) Mark {
-	if len(args) < 2 || !bytes.HasPrefix(args[1], []byte(prefix)) || string(args[0]) != "DISKV.EXEC" {
-		return Mark{}
-	}
-	_, rest, _ := strings.Cut(string(args[1]), "}:")
-	kind, writes, _ := strings.Cut(rest, ":")
+	kind, rest := cut(args)
+	writes := string(rest)
 	if Kind(kind) == joint {
 		writes, merged, _ := strings.Cut(writes, ":")
 		return Mark{Kind: Restore, Writes: slices.Sorted(strings.SplitSeq(writes, ",")), merged: strings.Split(merged, ",")}

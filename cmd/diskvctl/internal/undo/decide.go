@@ -210,7 +210,7 @@ func (u *Undo) decideMerge(e *entry) (writes bool, _ error) {
 	return true, nil
 }
 
-// noteGroups names the consumer groups that will not get the entries of a merge, or will get them again.
+// noteGroups names the consumer groups that will not get the entries of a merge, or that it moves.
 func (u *Undo) noteGroups(e *entry) error {
 	item, err := e.now.Load()
 	if err != nil {
@@ -234,9 +234,14 @@ func (u *Undo) noteGroups(e *entry) error {
 			continue
 		}
 		former := &e.lost.renewed[i]
-		if again := upTo(former.Last) - passed; again > 0 {
-			u.tally.find(e.finding(Note, fmt.Sprintf("consumer group %.100q was created anew, and will get %d of the returning entries again; it had %d pending, and "+
-				"had acknowledged the rest. To skip them all, set its position to %v with XGROUP SETID before the undo", g.Name, again, len(former.Pending), former.Last)))
+		switch again := upTo(former.Last) - passed; {
+		case again <= 0:
+		case len(g.Pending) == 0:
+			u.tally.find(e.finding(Note, fmt.Sprintf("consumer group %.100q was created anew, and returns to its former position %v, with %d pending",
+				g.Name, former.Last, len(former.Pending))))
+		default:
+			u.tally.find(e.finding(Note, fmt.Sprintf("consumer group %.100q is behind its former position, and will get %d of the returning entries again; "+
+				"to skip them, set its position to %v with XGROUP SETID before the undo", g.Name, again, former.Last)))
 		}
 	}
 	return nil

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"diskv/client"
+	"diskv/internal/release"
 )
 
 // A client that sees a merged element may change another key of the same write at once, which could then not return. So the
@@ -39,10 +40,17 @@ func (w *writer) fitsTransaction(part []*entry) bool {
 			size += e.before.Bytes()
 		}
 	}
-	if owner := w.view.owners[first.shard]; owner != nil && owner.facts.Memory.Evicts && slices.ContainsFunc(part, w.hasDraft) {
-		return false // the other commands would execute although a draft is evicted
+	return len(part) <= unitKeys && size <= unitBytes && (first.unit == nil || !first.unit.split) && !w.mayFailInPart(part)
+}
+
+// mayFailInPart reports whether one command of a transaction for some keys may fail, while the others execute. A client
+// can change the type of a key that merges, and a cache can evict a draft.
+func (w *writer) mayFailInPart(part []*entry) bool {
+	owner := w.view.owners[part[0].shard]
+	if owner == nil || !release.Lacks(owner.facts.Level, release.WholeRestores) {
+		return false
 	}
-	return len(part) <= unitKeys && size <= unitBytes && (first.unit == nil || !first.unit.split)
+	return slices.ContainsFunc(part, func(e *entry) bool { return e.merges || owner.facts.Memory.Evicts && w.hasDraft(e) })
 }
 
 // share returns the commands of a key in a joint transaction.

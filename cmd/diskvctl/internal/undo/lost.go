@@ -287,10 +287,10 @@ func (l *lost) returning(s *loss, e *entry) (elements []element, _ error) {
 		l.last = content.Last
 	}
 	for _, g := range content.Groups {
-		if superseded("group" + string(g.Name)) {
-			l.renewed = append(l.renewed, g)
-		} else {
+		if name := "group" + string(g.Name); !superseded(name) {
 			l.groups = append(l.groups, g)
+		} else if !l.written[name].returned {
+			l.renewed = append(l.renewed, g)
 		}
 	}
 	return elements, nil
@@ -320,7 +320,7 @@ func fieldDate(field element) int64 {
 
 // streamContent returns the collected entries and groups as a stream.
 func (l *lost) streamContent() *stream.Content {
-	c := &stream.Content{Head: stream.Head{Last: l.last, Added: int64(len(l.elements))}, Groups: l.groups}
+	c := &stream.Content{Head: stream.Head{Last: l.last, Added: int64(len(l.elements))}, Groups: slices.Concat(l.groups, l.renewed)}
 	for _, words := range l.elements {
 		id, _ := stream.ParseID(words[1], 0)
 		c.Entries = append(c.Entries, stream.Entry{ID: id, Fields: stream.NewFields(words[2:])})
@@ -329,7 +329,8 @@ func (l *lost) streamContent() *stream.Content {
 		}
 	}
 	anysort.Func(c.Entries, func(a, b stream.Entry) int { return a.ID.Compare(b.ID) })
-	anysort.Func(c.Groups, func(a, b stream.GroupContent) int { return bytes.Compare(a.Name, b.Name) })
+	anysort.Stable(c.Groups, func(a, b stream.GroupContent) int { return bytes.Compare(a.Name, b.Name) })
+	c.Groups = slices.CompactFunc(c.Groups, func(a, b stream.GroupContent) bool { return bytes.Equal(a.Name, b.Name) })
 	for i := range c.Groups {
 		c.Groups[i].Read = stream.Unknown
 	}

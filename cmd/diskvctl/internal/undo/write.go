@@ -106,10 +106,16 @@ func (b *batch) since() client.Since {
 		}
 	}
 	first := b.entries[0]
-	if len(merged) > 0 && len(merged) < len(b.entries) {
+	if len(merged) > 0 && len(b.entries) > 1 {
 		return client.Since{DB: int(first.db), Name: undomark.JointKey(shardTags()[first.shard], writes, merged)}
 	}
 	return client.Since{DB: int(first.db), Name: markOf(first.shard, first.markKind(), writes)}
+}
+
+// isOneUnit reports whether no smaller transaction can take the keys whole.
+func (b *batch) isOneUnit() bool {
+	first := b.entries[0].unit
+	return first != nil && first == b.entries[len(b.entries)-1].unit
 }
 
 // batcher divides entries into transactions.
@@ -360,7 +366,7 @@ func (w *writer) writeBatch(ctx context.Context, b *batch) error {
 	switch {
 	case isRefusal(err) && len(b.entries) == 1:
 		w.settle(b.entries[0], err)
-	case isRefusal(err) && b.entries[0].unit != nil:
+	case isRefusal(err) && b.isOneUnit():
 		b.entries[0].unit.split = true
 	case isRefusal(err): // too much work for one command; smaller ones follow
 	case errors.Is(err, client.ErrReplyNotKept): // the log tells

@@ -1,6 +1,7 @@
 package stream
 
 import (
+	"diskv/internal/seq"
 	"diskv/internal/stream"
 	"diskv/kv/internal/draft"
 	"diskv/kv/internal/value"
@@ -21,7 +22,7 @@ func asStream(v *draft.Collection) *streamDraft {
 }
 
 // Merge implements [value.Merger]. Entries arrive under their IDs, the oldest first, unless the ID is taken. The consumer
-// groups that the stream lacks follow the last entry.
+// groups follow the last entry.
 func (Type) Merge(to, from *draft.Collection, _ bool) (rest int) {
 	s, source := asStream(to), asStream(from)
 	moved := 0
@@ -69,19 +70,44 @@ func (s *streamDraft) forgetReadCounts() {
 	}
 }
 
-// adoptGroups inserts the groups that only the source has, with their consumers and pending entries.
+// adoptGroups inserts the groups of the source, with their consumers and pending entries.
 func (s *streamDraft) adoptGroups(source *streamDraft) {
 	groups := source.table(stream.Groups)
 	for _, row := range source.Forward(groups.from, groups.to) {
-		if _, _, taken := s.Search(row.Key); taken {
+		g := stream.ReadGroup(row)
+		if !s.takesGroup(g) {
 			continue
 		}
-		g := stream.ReadGroup(row)
 		g.Read = stream.Unknown
 		s.putRow(g.Row())
 		for _, table := range []stream.Prefix{stream.Consumers(g.Name), stream.PendingIn(g.Name), stream.OwnedIn(g.Name)} {
-			rows := source.table(table)
-			s.Adopt(s.table(table).from, &source.Collection, rows.from, rows.to)
+			s.adoptTable(source, table)
+		}
+	}
+}
+
+// takesGroup reports whether the stream lacks a group of the source, or has an unused one of that name. A worker that gets
+// NOGROUP creates its group again, and would otherwise get all entries that it has acknowledged.
+func (s *streamDraft) takesGroup(g stream.Group) bool {
+	key := stream.Groups.Named(g.Name)
+	_, value, taken := s.Search(key)
+	if !taken {
+		return true
+	}
+	pending := s.table(stream.PendingIn(g.Name))
+	return pending.from == pending.to && stream.ReadGroup(seq.Entry{Key: key, Value: value}).Last.Less(g.Last)
+}
+
+// adoptTable inserts the rows that only the source has in a table.
+func (s *streamDraft) adoptTable(source *streamDraft, table stream.Prefix) {
+	own, rows := s.table(table), source.table(table)
+	if own.from == own.to {
+		s.Adopt(own.from, &source.Collection, rows.from, rows.to)
+		return
+	}
+	for _, row := range source.Forward(rows.from, rows.to) {
+		if _, _, taken := s.Search(row.Key); !taken {
+			s.putRow(row)
 		}
 	}
 }
