@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"regexp"
 	"strings"
 	"testing"
@@ -64,5 +65,32 @@ func TestAnnouncedCommandUndoesOnlyTheMassDeletion(t *testing.T) {
 		require.EqualValues(t, 300, repeatable(t, g.Addrs[0], "DBSIZE").Int)
 		require.Equal(t, "innocent 121", string(repeatable(t, g.Addrs[0], "GET 300").Str))
 		require.Eventually(t, func() bool { return !strings.Contains(do("status").stdout, "deleted 180 keys") }, patience, 100*time.Millisecond, "the announcement ends")
+	})
+}
+
+func TestAnnouncedCommandLeavesOutTheLogoutsOfAnApplication(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		s := newScene(t)
+		s.fill("order:", 300, "v")
+		s.fill("session:", 300, "v")
+		s.send("DEL session:1")
+		for i := 1; i <= 150; i++ {
+			shell, err := process.Dial(s.Addrs[0])
+			require.NoError(t, err)
+			_, err = shell.Do("DEL", fmt.Sprint("order:", i))
+			require.NoError(t, err)
+			shell.Close()
+			if i%50 == 0 {
+				s.send(fmt.Sprint("DEL session:", i))
+			}
+		}
+		do := at(t, s.Addrs[0])
+		status := retried(t, "deleted 150 keys (?s:.*) have deleted 4 more", do, "status").stdout
+		command := regexp.MustCompile(`applies it: diskvctl (.*)`).FindStringSubmatch(status)
+		succeeds(t, ctl(t, append(strings.Fields(command[1]), "--yes")...))
+		s.expect("596", "DBSIZE")
+		s.expect("0", "EXISTS", "session:1", "session:50", "session:100", "session:150")
+		require.Eventually(t, func() bool { return !strings.Contains(do("status").stdout, "deleted 150 keys") }, patience, 100*time.Millisecond, "the announcement ends")
 	})
 }

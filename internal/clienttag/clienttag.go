@@ -12,6 +12,8 @@ import "bytes"
 //	0  mark     1 byte: 5, in the place of a command's version
 //	1  lengths  1 byte for the address, 1 byte for the name
 //	3  address, name
+//
+// A zero byte ends the address of a deleter; see [Tag.AsDeleter].
 type Tag []byte
 
 const (
@@ -31,6 +33,16 @@ func New(addr, name string) Tag {
 	return append(t, name...)
 }
 
+// AsDeleter returns the tag for a connection whose writes have all been DEL or UNLINK. That tells a shell loop or a cleanup
+// script from an application on the same host, which neither its user nor its name may do.
+func (t Tag) AsDeleter() Tag {
+	addr, name := t.fields()
+	return New(string(addr[:min(len(addr), MaxField-1)])+"\x00", string(name))
+}
+
+// IsDeleter reports whether the tag comes from [Tag.AsDeleter].
+func (t Tag) IsDeleter() bool { return len(t) > 0 && t[1] > 0 && t[headBytes+int(t[1])-1] == 0 }
+
 // Cut splits the tag off a logged command. Without a whole tag it returns nil and the command. The results alias the command.
 func Cut(command []byte) (t Tag, rest []byte) {
 	if len(command) < headBytes || command[0] != mark {
@@ -48,7 +60,11 @@ func (t Tag) fields() (addr, name []byte) {
 	if len(t) == 0 {
 		return nil, nil
 	}
-	return t[headBytes:][:t[1]], t[headBytes:][t[1]:]
+	addr, name = t[headBytes:][:t[1]], t[headBytes:][t[1]:]
+	if t.IsDeleter() {
+		addr = addr[:len(addr)-1]
+	}
+	return addr, name
 }
 
 // Addr returns the address, such as 10.0.0.7:51234, in printable ASCII.
@@ -69,6 +85,13 @@ func (t Tag) String() string {
 		return t.Addr() + " (" + name + ")"
 	}
 	return t.Addr()
+}
+
+// SameConnection reports whether two tags have one address and name.
+func (t Tag) SameConnection(other Tag) bool {
+	addr, name := t.fields()
+	otherAddr, otherName := other.fields()
+	return bytes.Equal(addr, otherAddr) && bytes.Equal(name, otherName)
 }
 
 // AppendProgram appends the host and the name, which the connections of one program have in common.

@@ -46,3 +46,14 @@ func FuzzCut(f *testing.F) {
 		require.LessOrEqual(t, len(tag.AppendProgram(nil)), len(tag))
 	})
 }
+
+func TestADeleterKeepsItsAddressAndName(t *testing.T) {
+	plain := clienttag.New("h:1", "n")
+	deleter := plain.AsDeleter()
+	require.Equal(t, clienttag.Tag("\x05\x04\x01h:1\x00n"), deleter)
+	require.True(t, deleter.IsDeleter())
+	require.False(t, plain.IsDeleter())
+	require.Equal(t, "h:1 (n)", deleter.String())
+	require.True(t, deleter.SameConnection(plain))
+	require.True(t, clienttag.New(strings.Repeat("a", 300), "").AsDeleter().IsDeleter())
+}

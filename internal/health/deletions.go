@@ -20,6 +20,7 @@ type Deletion struct {
 	Time        time.Time // of its last write
 	First, Last string    // its writes, as SLOT.N
 	Group       int64     // 0 outside a sharded cluster
+	LeftOut     int64     // keys that other connections of its program have deleted meanwhile; if any, its own ones only delete
 
 	// The member's files can undo the writes from KeptFrom on, until KeptUntil. Both are zero without such files.
 	KeptFrom  string
@@ -47,7 +48,7 @@ func (r *reader) deletions() (all []Deletion) {
 		private := func(suffix string) string { return groupopt.Unquote(r.text(name + suffix)) }
 		all = append(all, Deletion{
 			Keys: parts.number("keys"), Time: parts.date("time"), First: parts.text("first"), Last: parts.text("last"), Group: parts.number("group"),
-			KeptFrom: parts.text("kept_from"), KeptUntil: parts.date("kept_until"), OneConnection: parts.flag("one_connection"),
+			KeptFrom: parts.text("kept_from"), KeptUntil: parts.date("kept_until"), OneConnection: parts.flag("one_connection"), LeftOut: parts.number("left_out"),
 			User: private("_user"), Client: private("_client"), ClientName: private("_client_name"), Command: private("_command"),
 		})
 	}
@@ -130,7 +131,10 @@ func (d *Deletion) describe(group string) string {
 // prefers them to the archive, which may have begun later, and may be out of the observer's reach.
 func (w witness) remedy() (next, command string) {
 	plan := " This shows the plan, and --yes applies it:"
-	if w.mixesPrograms() {
+	if w.LeftOut > 0 {
+		plan = fmt.Sprintf(" Other connections of that user and host have deleted %d more meanwhile. They also write data, as an application"+
+			" does, so the undo leaves these keys out.", w.LeftOut) + plan
+	} else if w.mixesPrograms() {
 		plan = " Several connections without a name have deleted these keys, so some may be rightful deletions of another program" +
 			" on that host: --prefix leaves them out." + plan
 	}
@@ -176,6 +180,9 @@ func (w witness) undo(location, from string) string {
 	} else {
 		words = append(words, "--since", from, "--until", w.Last, "--by", cmp.Or(w.User, "USER"))
 		words = append(words, w.clientFlag()...)
+		if w.LeftOut > 0 {
+			words = append(words, "--deleters")
+		}
 	}
 	for i, word := range words {
 		words[i] = printableWord(word)

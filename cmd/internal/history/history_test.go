@@ -24,7 +24,7 @@ func second(n int64) time.Time { return time.Unix(1_800_000_000+n, 0).UTC() }
 
 func TestSelectionOfWrites(t *testing.T) {
 	w := &Write{Position: Position{20, 0}, Group: &Group{ID: 2}, Time: second(9), Cause: IndexDrop}
-	w.author = author{Origin: Position{18, 2}, sent: second(5), User: "ada", Client: Client{"[::1]:4000", "billing"}}
+	w.author = author{Origin: Position{18, 2}, sent: second(5), User: "ada", Client: Client{Addr: "[::1]:4000", Name: "billing"}}
 	at := second(5).Format(TimeLayout)
 	for flags, want := range map[string]bool{
 		"": true, "--slot 18": true, "--slot 18.2": true, "--slot 18.1": false, "--slot 20": false,

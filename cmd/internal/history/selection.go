@@ -27,6 +27,7 @@ type Selection struct {
 	Group          uint64 // whose slots the positions name
 	By             []string
 	Clients        []string // addresses, hosts, names, or HOST/NAME
+	Deleters       bool     // only clients with [Client.Deleter]
 	Keys, Prefixes []string
 	DBs            []int
 	Kinds          []Kind
@@ -115,6 +116,7 @@ func (s *Selection) HasWrite(w *Write) bool {
 		w.sent.Before(s.Since),
 		!s.Until.IsZero() && w.sent.After(s.Until),
 		len(s.By) > 0 && !slices.Contains(s.By, w.User),
+		s.Deleters && !w.Client.Deleter,
 		len(s.Clients) > 0 && !slices.ContainsFunc(s.Clients, w.Client.matches):
 		return false
 	}
@@ -182,6 +184,9 @@ func (s *Selection) Args() (args []string) {
 	addBound("until", s.Last, s.Until)
 	add("by", s.By...)
 	add("client", s.Clients...)
+	if s.Deleters {
+		args = append(args, "--deleters")
+	}
 	add("key", s.Keys...)
 	add("prefix", s.Prefixes...)
 	for _, db := range s.DBs {

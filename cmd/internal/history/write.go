@@ -46,7 +46,10 @@ const (
 type Change = kv.Change
 
 // Client is a connection as the log names it. It is zero below feature level 0.5, and with the setting log-clients off.
-type Client struct{ Addr, Name string }
+type Client struct {
+	Addr, Name string
+	Deleter    bool // its connection had sent no other write than DEL or UNLINK
+}
 
 // String returns the address, and the name in parentheses.
 func (c Client) String() string {
@@ -79,7 +82,7 @@ func authorOf(p Position, date time.Time, cmd *kv.Command) author {
 	if cmd.User != kv.Member {
 		a.User = cmp.Or(cmd.User, "default")
 	}
-	a.Client = Client{cmd.Client.Addr(), cmd.Client.Name()}
+	a.Client = Client{cmd.Client.Addr(), cmd.Client.Name(), cmd.Client.IsDeleter()}
 	if cmd.Session.IsValid() {
 		a.Session = cmd.Session.String()
 	}

@@ -84,6 +84,9 @@ type Deletion struct {
 	Keys  int64
 	// OneConnection means that all writes have the client of the last one, and not only its host and name.
 	OneConnection bool
+	// LeftOut counts the keys that other connections of the program have deleted meanwhile. If it has any, the mass deletion has
+	// only the writes of deleters; see [clienttag.Tag.AsDeleter].
+	LeftOut int64
 }
 
 // Watch follows the writes of a store. Its zero value is ready.
@@ -115,15 +118,45 @@ type program struct {
 
 // run is a series of unpaid deletions by one program.
 type run struct {
-	first            Position
-	client           clienttag.Tag // of the first write
-	manyConnections  bool
+	writes
+	deleters         writes // those of connections that only delete
+	othersLarge      bool   // another connection has deleted large keys
 	begunAt, endedAt time.Duration
-	keys             int64 // deleted minus created
-	jobs             int64 // see Watch.jobs
-	keysBefore       int64 // of the store
-	lostBefore       int64 // see Watch.lost
-	reported         int64 // the loss at its last report; 0: none
+	keys             int64    // deleted minus created
+	jobs             int64    // see Watch.jobs
+	keysBefore       int64    // of the store
+	lostBefore       int64    // see Watch.lost
+	reported         int64    // the loss at its last report; 0: none
+	announced        Position // the first write in its last report
+}
+
+// writes sums up some deletions.
+type writes struct {
+	first           Position // zero: none
+	last            Write
+	manyConnections bool
+	deleted         int64
+}
+
+func (s *writes) add(write *Write, keys int64) {
+	if s.first == (Position{}) {
+		s.first = write.Position
+	}
+	s.manyConnections = s.manyConnections || s.last.Slot != 0 && !write.Client.SameConnection(s.last.Client)
+	client := append(s.last.Client[:0], write.Client...)
+	s.last = *write
+	s.last.Client = client
+	s.deleted += keys
+}
+
+// deletion describes the run. If most of it is the work of deleters, the few other deletions are probably rightful, as
+// the logouts of an application on the same host are.
+func (r *run) deletion() Deletion {
+	others := r.deleted - r.deleters.deleted
+	if d := &r.deleters; others > 0 && others < d.deleted && others < largeLoss(r.keysBefore) && !r.othersLarge {
+		return Deletion{First: d.first, Last: d.last, Keys: d.deleted, OneConnection: !d.manyConnections, LeftOut: others}
+	}
+	return Deletion{First: r.first, Last: r.last, Keys: r.keys, OneConnection: !r.manyConnections}
 }
 
 // Found returns a copy of the recent mass deletions, the oldest first.
@@ -133,7 +166,7 @@ func (w *Watch) Found() []Deletion { return slices.Clone(w.found) }
 func (w *Watch) Forget(undone func(first Position) bool) {
 	w.found = slices.DeleteFunc(w.found, func(d Deletion) bool { return undone(d.First) })
 	for _, p := range w.programs {
-		if undone(p.run.first) {
+		if undone(p.run.announced) {
 			p.run = run{}
 		}
 	}
@@ -227,10 +260,13 @@ func (w *Watch) continueRun(p *program, write *Write, e Effect, after Size) {
 	madeUp := lead <= 0 && (now-r.begunAt > headStart || lead < -fewKeys || r.first == Position{})
 	slow := now-r.endedAt > pause || r.reported == 0 && now-r.begunAt > longestRun
 	if madeUp || slow {
-		*r = run{first: write.Position, client: append(r.client[:0], write.Client...), begunAt: now, keysBefore: after.Keys + keys, lostBefore: w.lost}
-		p.newcomers.prepend(r)
+		*r = run{begunAt: now, keysBefore: after.Keys + keys, lostBefore: w.lost}
+		p.newcomers.prepend(r, write)
 	}
-	r.manyConnections = r.manyConnections || !bytes.Equal(write.Client, r.client)
+	r.add(write, keys)
+	if write.Client.IsDeleter() {
+		r.deleters.add(write, keys)
+	}
 	r.keys += keys
 	r.endedAt = now
 	w.lost += keys
@@ -241,8 +277,14 @@ func (w *Watch) continueRun(p *program, write *Write, e Effect, after Size) {
 	loss := min(r.keys, w.lost-r.lostBefore)
 	grown := loss > r.reported && (r.reported > 0 || loss >= largeLoss(r.keysBefore))
 	if grown || e.deletesLargeKeys(after) {
+		r.othersLarge = r.othersLarge || e.deletesLargeKeys(after) && !write.Client.IsDeleter()
+		d := r.deletion()
+		if r.announced != d.First {
+			w.found = slices.DeleteFunc(w.found, func(old Deletion) bool { return old.First == r.announced })
+		}
 		r.reported = loss
-		w.report(Deletion{First: r.first, Last: *write, Keys: r.keys, OneConnection: !r.manyConnections})
+		r.announced = d.First
+		w.report(d)
 	}
 }
 

@@ -57,11 +57,13 @@ func (n *newcomers) pay(write *Write, keys int64) (paid bool) {
 }
 
 // prepend moves the start of a new run back over a short series. The first jobs of a worker's threads have paid for that.
-func (n *newcomers) prepend(r *run) {
-	if n.paid.keys > 0 && n.paid.first != r.first && r.begunAt-n.paid.begunAt <= pause {
-		r.first = n.paid.first
+func (n *newcomers) prepend(r *run, next *Write) {
+	if n.paid.keys > 0 && n.paid.first != next.Position && r.begunAt-n.paid.begunAt <= pause {
+		r.writes = writes{first: n.paid.first, manyConnections: true, deleted: n.paid.keys}
 		r.keys += n.paid.keys
-		r.manyConnections = true
+		if next.Client.IsDeleter() {
+			r.deleters = r.writes
+		}
 	}
 	n.paid = series{}
 }

@@ -81,7 +81,7 @@ func (s *Session) Sign(p *kv.Prepared, by Sender) (refusal string) {
 	cmd.Purpose = 0
 	cmd.Client = nil
 	if p.Write && s.realm.Router.View().LogsClients {
-		cmd.Client = s.client
+		cmd.Client = s.clientOf(p.Spec)
 	}
 	if by.born == 0 && by.Purpose == 0 && !cmd.Session.IsValid() {
 		return ""
@@ -101,6 +101,21 @@ func (s *Session) Sign(p *kv.Prepared, by Sender) (refusal string) {
 		cmd.Owner = kv.OwnedByUser
 	}
 	return ""
+}
+
+// clientOf counts a write of the connection, and returns its client for the log.
+func (s *Session) clientOf(write *kv.Spec) clienttag.Tag {
+	if s.writesData || s.Forwarded {
+		return s.client
+	}
+	s.writesData = write.Name != "del" && write.Name != "unlink"
+	if s.writesData || s.realm.Router.View().Level < release.MarkedDeleters {
+		return s.client
+	}
+	if s.deleter == nil {
+		s.deleter = s.client.AsDeleter()
+	}
+	return s.deleter
 }
 
 // SetPurpose gives the following steps of a handler the purpose of its command, so that the state

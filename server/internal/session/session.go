@@ -74,6 +74,9 @@ type Session struct {
 	seated   bool          // a visitor that has left the lobby
 	expelled bool          // the login has ended, and so must the connection
 
+	writesData bool          // the connection has sent another write than DEL or UNLINK
+	deleter    clienttag.Tag // client until then; nil before its first use
+
 	// Read by other goroutines.
 	Answered    atomic.Int64 // commands
 	shown       atomicptr.To[State]
@@ -106,6 +109,7 @@ func (s *Session) Reset() {
 func (s *Session) SetName(name string) {
 	s.State.Name = name
 	s.client = clienttag.New(s.Addr, name)
+	s.deleter = nil
 }
 
 // Close ends the session.
