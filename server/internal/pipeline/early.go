@@ -18,13 +18,13 @@ type earlyReplies struct {
 	written int
 	// due is the number of those that precede the present command. It is below the total only in [executor.executeAgain].
 	due int
-	// lastTime is the latest date that TIME has had in this list, in µs.
+	// lastTime is the latest date that TIME has had on the connection, in µs.
 	lastTime int64
 }
 
 type earlyReply struct {
-	start, end int   // in text
-	askedAt    int64 // of TIME, whose reply is made at its turn, as a date in µs; 0: another command
+	start, end int  // in text
+	isTime     bool // the reply to TIME, which is made at its turn
 }
 
 // The bounds of the waiting replies of one client.
@@ -42,17 +42,13 @@ func (q *earlyReplies) hasRoom(bytes int) bool {
 func (q *earlyReplies) add(reply []byte, isTime bool) {
 	start := len(q.text)
 	q.text = append(q.text, reply...)
-	added := earlyReply{start: start, end: len(q.text)}
-	if isTime && len(reply) > 0 {
-		added.askedAt = time.Now().UnixMicro()
-	}
-	q.list = append(q.list, added)
+	q.list = append(q.list, earlyReply{start: start, end: len(q.text), isTime: isTime && len(reply) > 0})
 	q.due++
 }
 
 // nextTime sets the date of a TIME, and returns it. It lies between the clocks of the writes around it. nextWrite is the
 // date in µs at which the later one has run, or 0 without such a write.
-func (q *earlyReplies) nextTime(reply earlyReply, nextWrite int64) time.Time {
+func (q *earlyReplies) nextTime(nextWrite int64) time.Time {
 	date := nextWrite
 	if date == 0 {
 		date = time.Now().UnixMicro()
@@ -60,11 +56,11 @@ func (q *earlyReplies) nextTime(reply earlyReply, nextWrite int64) time.Time {
 	if q.lastTime-date > maxClockSkew.Microseconds() {
 		q.lastTime = 0
 	}
-	q.lastTime = max(date, reply.askedAt, q.lastTime)
+	q.lastTime = max(date, q.lastTime)
 	return time.UnixMicro(q.lastTime)
 }
 
-// maxClockSkew is the longest time for which TIME stands still, rather than step back from the leader's clock to this member's.
+// maxClockSkew is the longest time for which TIME stands still, rather than step back between the group's clock and this member's.
 const maxClockSkew = time.Second
 
 // writeEarly appends the waiting replies up to a number. nextWrite is as for nextTime.
@@ -75,8 +71,8 @@ func (w *Replies) writeEarly(number int, nextWrite int64) {
 	}
 	count := number - q.written
 	for _, reply := range q.list[:count] {
-		if reply.askedAt != 0 {
-			w.out.Append(command.AppendTime(w.out.Spare(), q.nextTime(reply, nextWrite)))
+		if reply.isTime {
+			w.out.Append(command.AppendTime(w.out.Spare(), q.nextTime(nextWrite)))
 		} else {
 			w.out.Append(q.text[reply.start:reply.end])
 		}

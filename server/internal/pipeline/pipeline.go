@@ -173,8 +173,11 @@ func (p *Pipeline) runHandler(cmd *command.Command) {
 	}
 	start := p.out.Len()
 	p.answer(cmd)
+	isTime := cmd.Handler == "time" && !command.IsError(p.out.Since(start))
 	if passes && cmd.Spec != command.Exec { // EXEC has joined the batch
-		p.executor.postpone(start, cmd.Handler == "time" && !command.IsError(p.out.Since(start)))
+		p.executor.postpone(start, isTime)
+	} else if isTime {
+		p.replies.early.lastTime = time.Now().UnixMicro()
 	}
 	p.log.trace(cmd)
 	p.session.Show()
