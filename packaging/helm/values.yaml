@@ -4,7 +4,7 @@
 image:
   repository: localhost/diskv
   tag: "" # default: the version of the chart's application
-  release: "" # such as "0.4", for an image before 0.5 whose tag does not begin with its release
+  release: "" # such as "0.4", for an image before 0.6 whose tag does not begin with its release
   pullPolicy: IfNotPresent
   pullSecrets: [] # such as [{name: registry}]
 
@@ -76,6 +76,10 @@ priorityClassName: ""
 serviceAccountName: ""
 podLabels: {} # also for the jobs
 podAnnotations: {}
+# For the pods of all jobs. A job with a classic sidecar never ends, so turn a service mesh off here, such as {linkerd.io/inject: disabled}.
+jobAnnotations: {}
+# For all pods. On OpenShift, which assigns the ids itself, set all three to null.
+podSecurityContext: {runAsUser: 65532, runAsGroup: 65532, fsGroup: 65532}
 extraVolumes: [] # also for the jobs
 extraVolumeMounts: []
 

@@ -105,6 +105,23 @@ END`)
 	require.Equal(t, strings.Replace(fresh, "  type: \"ClusterIP\"\n", "", 1), s.run(render))
 }
 
+func TestChartRunsInStrictClusters(t *testing.T) {
+	s := newShell(t)
+	text := s.run(render + `--set enabled=true,resources.limits.cpu=1,switchTLS=disable,verify.schedule=@daily,verify.location=/b --set-string jobAnnotations.mesh=off ` +
+		`--set podSecurityContext.runAsUser=null,podSecurityContext.runAsGroup=null,podSecurityContext.fsGroup=null`)
+	require.NotContains(t, text, "65532")
+	pods := 0
+	for object := range strings.SplitSeq(text, "\n---\n") {
+		if !strings.Contains(object, "runAsNonRoot") {
+			continue
+		}
+		pods++
+		require.Regexp(t, `limits\\?"?: ?\{[^}]*cpu`, object)
+		require.Equal(t, !strings.Contains(object, "\nkind: StatefulSet"), strings.Contains(object, "mesh"), object)
+	}
+	require.Equal(t, 8, pods)
+}
+
 func TestSchemaListsTheNamesOfEachLevel(t *testing.T) {
 	content, err := os.ReadFile(repository + "/packaging/helm/values.schema.json")
 	require.NoError(t, err)

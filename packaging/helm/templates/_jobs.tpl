@@ -9,8 +9,19 @@
 {{ pick (.Values.affinity | default dict) "nodeAffinity" | toJson }}
 {{- end }}
 
+{{- define "diskv.jobAnnotations" -}}
+{{ include "diskv.texts" .Values.jobAnnotations }}
+{{- end }}
+
+{{- /* A quota that makes the members name a CPU limit demands one of each pod. The argument has the other limits. */}}
+{{- define "diskv.jobLimits" -}}
+{{- $limits := deepCopy (last .) }}
+{{- if (((first .).Values.resources).limits).cpu }}{{ $_ := set $limits "cpu" "500m" }}{{ end }}
+{{- toJson $limits }}
+{{- end }}
+
 {{- define "diskv.smallResources" -}}
-{requests: {cpu: 10m, memory: 64Mi}, limits: {memory: 256Mi}}
+{requests: {cpu: 10m, memory: 64Mi}, limits: {{ include "diskv.jobLimits" (list . (dict "memory" "256Mi")) }}}
 {{- end }}
 
 {{- /*
@@ -61,6 +72,7 @@ spec:
 {{- define "diskv.jobPod" -}}
 metadata:
   labels: {{ include "diskv.jobLabels" (list .root .kind) }}
+  annotations: {{ include "diskv.jobAnnotations" .root }}
 spec:
   {{- include "diskv.anyPod" .root | nindent 2 }}
   serviceAccountName: {{ quote .account }}
@@ -70,7 +82,7 @@ spec:
   containers:
     - name: {{ .kind }}
       {{- include "diskv.container" .root | nindent 6 }}
-      resources: {{ include "diskv.smallResources" . }}
+      resources: {{ include "diskv.smallResources" .root }}
       command: [diskvctl, kubernetes, job, --name={{ include "diskv.name" .root }}]
       args: {{ toJson .command }}
       env:

@@ -16,13 +16,12 @@ imagePullSecrets: {{ toJson .Values.image.pullSecrets }}
 nodeSelector: {{ toJson .Values.nodeSelector }}
 tolerations: {{ toJson .Values.tolerations }}
 priorityClassName: {{ quote .Values.priorityClassName }}
-securityContext:
-  runAsNonRoot: true
-  runAsUser: 65532
-  runAsGroup: 65532
-  fsGroup: 65532
-  fsGroupChangePolicy: OnRootMismatch
-  seccompProfile: {type: RuntimeDefault}
+{{- $ids := dict "runAsUser" 65532 "runAsGroup" 65532 "fsGroup" 65532 }}
+{{- $security := dict "runAsNonRoot" true "fsGroupChangePolicy" "OnRootMismatch" "seccompProfile" (dict "type" "RuntimeDefault") }}
+{{- range $name, $value := hasKey .Values "podSecurityContext" | ternary .Values.podSecurityContext $ids }}
+{{- if not (kindIs "invalid" $value) }}{{ $_ := set $security $name $value }}{{ end }}
+{{- end }}
+securityContext: {{ toJson $security }}
 {{- end }}
 
 {{- define "diskv.container" -}}

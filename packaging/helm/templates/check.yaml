@@ -41,6 +41,7 @@ But Argo CD also runs the hook before it creates anything, so without a view of 
 {{- end -}}
 metadata:
   labels: {{ include "diskv.jobLabels" (list . "check") }}
+  annotations: {{ include "diskv.jobAnnotations" . }}
 spec:
   {{- include "diskv.anyPod" . | nindent 2 }}
   serviceAccountName: {{ $name }}-check
@@ -50,7 +51,7 @@ spec:
     - name: check
       {{- include "diskv.container" . | nindent 6 }}
       # diskvd derives its defaults from the memory limit.
-      resources: {requests: {cpu: 10m, memory: 64Mi}, limits: {{ pick ((.Values.resources).limits | default dict) "memory" | toJson }}}
+      resources: {requests: {cpu: 10m, memory: 64Mi}, limits: {{ include "diskv.jobLimits" (list . (pick ((.Values.resources).limits | default dict) "memory")) }}}
       command:
         - diskvctl
         - kubernetes
@@ -140,6 +141,7 @@ spec:
   template:
     metadata:
       labels: {{ merge (deepCopy $labels) (include "diskv.texts" $root.Values.podLabels | fromJson) | toJson }}
+      annotations: {{ include "diskv.jobAnnotations" $root }}
     spec:
       {{- include "diskv.pod" $root | nindent 6 }}
       affinity: {{ toJson $affinity }}

@@ -9,6 +9,8 @@ prunes it. docs/dev/kubernetes.md has the argument.
 - {apiGroups: [rbac.authorization.k8s.io], resources: [roles], resourceNames: [{{ $name }}-form], verbs: [get]}
 - {apiGroups: [apps], resources: [statefulsets], resourceNames: [{{ $name }}], verbs: [get]}
 - {apiGroups: [""], resources: [persistentvolumeclaims], resourceNames: {{ include "diskv.ordinals" (print "data-" $name) }}, verbs: [get]}
+# A member that has never restarted would know of a group that a person has formed.
+- {apiGroups: [""], resources: [pods], resourceNames: {{ include "diskv.ordinals" $name }}, verbs: [get]}
 {{- end }}
 {{- if include "diskv.hasJobs" . }}
 {{- $role := print (include "diskv.name" .) "-form" }}

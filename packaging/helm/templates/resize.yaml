@@ -35,6 +35,7 @@ spec:
   template:
     metadata:
       labels: {diskv/resize: {{ $name }}, diskv/job: {{ $name }}}
+      annotations: {{ include "diskv.jobAnnotations" . }}
     spec:
       {{- include "diskv.pod" . | nindent 6 }}
       restartPolicy: Never
@@ -44,7 +45,7 @@ spec:
           envFrom: {{ toJson .Values.envFrom }}
           resources:
             requests: {cpu: 50m, memory: 128Mi}
-            limits: {memory: 128Mi}
+            limits: {{ include "diskv.jobLimits" (list . (dict "memory" "128Mi")) }}
           # New members get their pods only after this job, so it cannot wait for them.
           command: [diskvctl, --timeout=20s, member, set, --wait=0, "{{ include "diskv.addresses" (list . .Values.members) }}"]
           env:

@@ -18,6 +18,7 @@ spec:
   template:
     metadata:
       labels: {diskv/restore: {{ $name }}}
+      annotations: {{ include "diskv.jobAnnotations" $ }}
     spec:
       {{- include "diskv.pod" $ | nindent 6 }}
       restartPolicy: Never

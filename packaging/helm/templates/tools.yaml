@@ -3,6 +3,7 @@
 {{- $root := .root -}}
 metadata:
   labels: {{ include "diskv.jobLabels" (list $root "tool") }}
+  annotations: {{ include "diskv.jobAnnotations" $root }}
 spec:
   {{- include "diskv.pod" $root | nindent 2 }}
   affinity: {{ include "diskv.nodeAffinity" $root }}
@@ -46,6 +47,8 @@ metadata:
   labels: {{ include "diskv.labels" . }}
 data:
   pod: {{ include "diskv.toolPod" (dict "root" .) | fromYaml | toJson | quote }}
+  # From release 0.6 on, the image can leave a checksum of a tool's output.
+  sums: {{ not (regexMatch "^v?0\\.5([.@-]|$)" (include "diskv.release" .)) | quote }}
 {{- end }}
 {{- with .Values.verify }}
 {{- if .schedule }}
