@@ -137,7 +137,7 @@ func (k *kubernetesCommands) replaceCommand() *cobra.Command {
 		Long: `Delete the claim and the pod of a member whose volume is gone for good, even on a dead node.
 The new pod copies the data from the other members.`,
 		RunE: k.withTools(func(ctx context.Context, t *kube.Tools, args []string) error {
-			return t.Replace(ctx, args, force, k.wait)
+			return t.Replace(ctx, args, force)
 		}),
 	}
 	cmd.Flags().BoolVar(&force, "force", false, "also if the pod is ready, or the other members are no majority, but not both")
@@ -197,8 +197,13 @@ func addLossFlags(cmd *cobra.Command, l *kube.Losses) {
 }
 
 func (k *kubernetesCommands) startCommand() *cobra.Command {
-	return &cobra.Command{
+	var force bool
+	cmd := &cobra.Command{
 		Use: "start", Short: "Start the members after a restore that was given up", Args: cli.Arguments(0, 0),
-		RunE: k.withTools(func(ctx context.Context, t *kube.Tools, _ []string) error { return t.Resume(ctx) }),
+		Long: `End the jobs of a restore, read the volumes, and say whether they have the old or the restored
+data. Then start the members, unless the volumes have different states.`,
+		RunE: k.withTools(func(ctx context.Context, t *kube.Tools, _ []string) error { return t.Resume(ctx, force) }),
 	}
+	cmd.Flags().BoolVar(&force, "force", false, "do not read the volumes, such as when one is lost")
+	return cmd
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"math"
 	"net"
 	"path/filepath"
 	"strconv"
@@ -27,7 +28,7 @@ type chartJobs struct{ *kubernetesCommands }
 
 func (j *chartJobs) root() *cobra.Command {
 	return cli.Parent(&cobra.Command{Use: "job", Short: "Do the work of a job of the Helm chart", Hidden: true},
-		j.formCommand(), j.checkCommand(), j.switchCommand(), j.rotateCommand(), j.surveyCommand(), j.offerCommand(), j.installCommand())
+		j.formCommand(), j.checkCommand(), j.switchCommand(), j.rotateCommand(), j.surveyCommand(), j.offerCommand(), j.installCommand(), j.runCommand())
 }
 
 // inCluster returns the release, with the rights of the job's service account.
@@ -57,7 +58,7 @@ func (j *chartJobs) formCommand() *cobra.Command {
 				return err
 			}
 			j.addr = strings.Join(j.addressesOfPods(members), ",")
-			return (&kube.Forming{Release: r, Group: &foundingGroup{app: j.app}, Allowed: allowed}).Run(cmd.Context())
+			return (&kube.Forming{Release: r, Group: &foundingGroup{app: j.app}, Allowed: allowed, Address: j.addrs()[0]}).Run(cmd.Context())
 		},
 	}
 	cmd.Flags().IntVar(&members, "members", 3, "`number` of members")
@@ -139,6 +140,18 @@ func (j *chartJobs) editDefaultUser(ctx context.Context, rules string) error {
 		failures = append(failures, fmt.Errorf("%s: %w", address, err))
 	}
 	return errors.Join(failures...)
+}
+
+func (j *chartJobs) runCommand() *cobra.Command {
+	var sumFile string
+	cmd := &cobra.Command{
+		Use: "run -- WORD...", Short: "Run a tool, and leave the checksum of its output", Args: cli.Arguments(1, math.MaxInt),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return kube.RunSummed(cmd.Context(), args, j.Out, sumFile)
+		},
+	}
+	cmd.Flags().StringVar(&sumFile, "sum-file", kube.TerminationLog, "`file` for the checksum")
+	return cmd
 }
 
 func (j *chartJobs) surveyCommand() *cobra.Command {

@@ -1,8 +1,8 @@
 // Package kube operates a group that the Helm chart runs on Kubernetes.
 //
 // One part runs in the chart's jobs, with the few rights of their service accounts: [Forming], [Change] and
-// [Release.SwitchTLS]. The other part runs on the operator's workstation, with the operator's rights: [Tools], and
-// [Release.Replace]. So nothing in the cluster may start a pod or delete a volume. docs/dev/kubernetes.md has the arguments.
+// [Release.SwitchTLS]. The other part runs on the operator's workstation, with the operator's rights: [Tools].
+// So nothing in the cluster may start a pod or delete a volume. docs/dev/kubernetes.md has the arguments.
 //
 // The package sends a few plain requests to the API server, because client-go would double the time of the build.
 package kube
@@ -15,6 +15,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"strconv"
 	"time"
 )
 
@@ -35,12 +36,16 @@ type API struct {
 	URL       string
 	Namespace string
 	tokenFile string // empty behind kubectl proxy
+
+	patience time.Duration // for a request that fails for a passing reason; the jobs of the chart have none, and loop themselves
+	warn     func(format string, args ...any)
 }
 
 // statusError is a refusal of the API server.
 type statusError struct {
-	code    int
-	message string
+	code       int
+	message    string
+	retryAfter time.Duration
 }
 
 func (e *statusError) Error() string { return e.message }
@@ -89,7 +94,7 @@ func (a *API) open(ctx context.Context, method, path, contentType string, body a
 	}
 	response, err := a.Client.Do(request)
 	if err != nil {
-		return nil, fmt.Errorf("the API server of Kubernetes does not answer: %w", err)
+		return nil, silentError{fmt.Errorf("the API server of Kubernetes does not answer: %w", err)}
 	}
 	if response.StatusCode < http.StatusMultipleChoices {
 		return response.Body, nil
@@ -97,11 +102,16 @@ func (a *API) open(ctx context.Context, method, path, contentType string, body a
 	defer response.Body.Close()
 	status := struct{ Message string }{method + " " + path + ": " + response.Status}
 	_ = json.NewDecoder(response.Body).Decode(&status) // a proxy may answer without JSON
-	return nil, &statusError{response.StatusCode, status.Message}
+	seconds, _ := strconv.Atoi(response.Header.Get("Retry-After"))
+	return nil, &statusError{response.StatusCode, status.Message, time.Duration(seconds) * time.Second}
 }
 
 // do sends a request, and decodes the answer into out, unless that is nil.
 func (a *API) do(ctx context.Context, method, path, contentType string, body, out any) error {
+	return a.retry(ctx, func() error { return a.doOnce(ctx, method, path, contentType, body, out) })
+}
+
+func (a *API) doOnce(ctx context.Context, method, path, contentType string, body, out any) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	answer, err := a.open(ctx, method, path, contentType, body)
@@ -109,10 +119,14 @@ func (a *API) do(ctx context.Context, method, path, contentType string, body, ou
 		return err
 	}
 	defer answer.Close()
-	if out == nil {
-		out = new(any)
+	text, err := io.ReadAll(answer)
+	if err != nil {
+		return silentError{fmt.Errorf("the answer of the API server of Kubernetes has broken off: %w", err)}
 	}
-	return json.NewDecoder(answer).Decode(out)
+	if out == nil {
+		return nil
+	}
+	return json.Unmarshal(text, out)
 }
 
 func (a *API) get(ctx context.Context, k kind, name string, out any) error {

@@ -150,7 +150,7 @@ func TestReplaceWorksOnADeadNode(t *testing.T) {
 				c.put(pod, "{}")
 			}
 		}
-		replace := func(force bool, names ...string) error { return c.Replace(t.Context(), names, force, time.Minute) }
+		replace := func(force bool, names ...string) error { return c.replace(names, force) }
 		require.ErrorContains(t, replace(true, "diskv-2", "diskv-3"), `"diskv-3" is no member`)
 		require.ErrorContains(t, replace(false, "diskv-2"), "diskv-2 is ready")
 		require.ErrorContains(t, replace(true, "diskv-1", "diskv-2"), "the other members are no majority")
@@ -179,7 +179,7 @@ func TestReplaceSparesTheLastSurvivor(t *testing.T) {
 				c.setReady(i, "False")
 				c.put("pods/"+c.podName(i), "{'status': {'containerStatuses': [{'name': '%s', %s}]}}", memberContainer, status)
 			}
-			require.ErrorContains(t, c.Replace(t.Context(), []string{"diskv-0", "diskv-1"}, true, time.Minute), "diskv-0 runs, and no member", why)
+			require.ErrorContains(t, c.replace([]string{"diskv-0", "diskv-1"}, true), "diskv-0 runs, and no member", why)
 			require.Empty(t, c.changes)
 
 			c.control = func() {
@@ -187,7 +187,7 @@ func TestReplaceSparesTheLastSurvivor(t *testing.T) {
 					c.put("persistentvolumeclaims/"+c.claimName(i), "{}")
 				}
 			}
-			require.NoError(t, c.Replace(t.Context(), []string{"diskv-1", "diskv-2"}, true, time.Minute), why)
+			require.NoError(t, c.replace([]string{"diskv-1", "diskv-2"}, true), why)
 		})
 	}
 }

@@ -26,6 +26,7 @@ type cluster struct {
 	objects map[string]object
 	logs    map[string]string // by pod
 	serial  int
+	created []string // the keys, in their order
 	changes []string // the requests that have had an effect, such as "DELETE pods/diskv-0"
 	printed strings.Builder
 
@@ -106,7 +107,7 @@ func (c *cluster) RoundTrip(r *http.Request) (*http.Response, error) {
 		c.changes = append(c.changes, r.Method+" "+key)
 	}
 	status = max(status, failure)
-	if status != http.StatusOK {
+	if status >= http.StatusMultipleChoices {
 		answer = object{"message": key + ": " + http.StatusText(status)}
 	}
 	w := httptest.NewRecorder()
@@ -132,15 +133,18 @@ func (c *cluster) serve(r *http.Request, key string) (status int, answer any) {
 				continue
 			}
 			items = append(items, c.objects[found])
-			if r.Method == http.MethodDelete {
-				delete(c.objects, found)
-			}
 		}
 		return http.StatusOK, object{"items": items}
 	case strings.HasSuffix(key, "/log"):
 		return http.StatusOK, c.logs[path.Base(path.Dir(key))]
+	case r.URL.Query().Has("dryRun") || body["dryRun"] != nil:
+		return http.StatusAccepted, body
 	case r.Method == http.MethodPost:
-		key = fmt.Sprintf("%s/%s%03d", key, field(body, "metadata.generateName"), c.serial)
+		key += "/" + field(body, "metadata.name")
+		if c.objects[key] != nil {
+			return http.StatusConflict, nil
+		}
+		c.created = append(c.created, key)
 	case r.Header.Get("Content-Type") == applyPatch:
 		if old != nil && field(old, "data.state") != field(body, "data.state") {
 			return http.StatusConflict, nil
@@ -188,6 +192,10 @@ func (c *cluster) startPod(i int) {
 
 func (c *cluster) setReady(i int, status string) {
 	c.put("pods/"+c.podName(i), "{'status': {'conditions': [{'type': 'Ready', 'status': '%s'}]}}", status)
+}
+
+func (c *cluster) replace(names []string, force bool) error {
+	return (&Tools{Release: c.Release, Wait: time.Minute}).Replace(c.t.Context(), names, force)
 }
 
 // aWhile returns a context that ends a wait which must not end by itself.

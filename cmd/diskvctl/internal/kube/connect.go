@@ -66,7 +66,9 @@ func ThroughKubectl(ctx context.Context, kubeContext, namespace string, stderr i
 		return nil, nil, err
 	}
 	socket := filepath.Join(dir, "api")
-	stopProxy, err := startProxy(kubectl("proxy", "--unix-socket="+socket))
+	proxy := kubectl("proxy", "--unix-socket="+socket, "--append-server-path") // Rancher names the cluster in that path
+	proxy.Stdin = os.Stdin                                                     // a login may ask for a password
+	stopProxy, err := startProxy(proxy)
 	if err != nil {
 		_ = os.RemoveAll(dir)
 		return nil, nil, fmt.Errorf("kubectl proxy: %w", err)
@@ -80,7 +82,8 @@ func ThroughKubectl(ctx context.Context, kubeContext, namespace string, stderr i
 		_ = os.RemoveAll(dir)
 	}
 	namespace = cmp.Or(namespace, strings.TrimSpace(string(current)), "default")
-	return &API{Client: &http.Client{Transport: transport}, URL: "http://localhost", Namespace: namespace}, stop, nil
+	warn := func(format string, args ...any) { _, _ = fmt.Fprintf(stderr, format, args...) }
+	return &API{Client: &http.Client{Transport: transport}, URL: "http://localhost", Namespace: namespace, patience: workstationPatience, warn: warn}, stop, nil
 }
 
 // startProxy starts kubectl proxy, and waits for the line that it prints when it listens.

@@ -5,6 +5,8 @@ import (
 	"crypto/rand"
 	"fmt"
 	"net/http"
+	"slices"
+	"strings"
 	"time"
 
 	"diskv/paxos"
@@ -13,6 +15,9 @@ import (
 // Empty volumes look like those of a new group, also if they only are not mounted. So a ConfigMap records that the group
 // has existed, and the job orders the members to form only after it has itself changed that record from new to formed.
 // That change succeeds once.
+//
+// A person can also form the group, and the job may be held back or cut off meanwhile. So the job also needs a witness: a member
+// that has run without a restart since the installation. That member would know of any group, whatever has become of the volumes.
 
 // The states of the record.
 const (
@@ -39,13 +44,26 @@ type Group interface {
 type Forming struct {
 	*Release
 	Group   Group
-	Allowed bool // the chart's value form
+	Allowed bool   // the chart's value form
+	Address string // of the first member
 
 	attempt string // marks the record that this run writes, because the answer to that write can get lost
 }
 
 // archivePause is the time between two looks at an archive that prevents the forming. Requests to S3 cost money.
 const archivePause = 15 * time.Second
+
+// firstPods is the time after the creation of a StatefulSet within which a pod is the first of its name. Nobody forms a group,
+// writes to it and replaces its pods so quickly.
+const firstPods = 15 * time.Second
+
+// earlierInstallation ends the reason of a record that has closed without knowing of a group.
+const earlierInstallation = " is from an earlier installation"
+
+// byHand names the command that forms the group without the job.
+func (f *Forming) byHand() string {
+	return fmt.Sprintf("if the group has never had data, form it with kubectl exec -n %s %s -- diskvctl init %s", f.API.Namespace, f.podName(0), f.Address)
+}
 
 func (f *Forming) recordName() string { return f.Name + "-formed" }
 
@@ -66,6 +84,9 @@ func (f *Forming) Run(ctx context.Context) error {
 	}
 	if record.Data["attempt"] != f.attempt {
 		f.Printf("nothing forms: the ConfigMap %s records that %s\n", f.recordName(), record.Data["reason"])
+		if strings.HasSuffix(record.Data["reason"], earlierInstallation) {
+			f.Printf("%s\n", f.byHand())
+		}
 		return nil
 	}
 	group, err := f.Group.Form(ctx)
@@ -94,6 +115,13 @@ func (f *Forming) advance(ctx context.Context, record *configMap) (obstacle stri
 	if seen.Obstacle != "" {
 		return seen.Obstacle, nil
 	}
+	witnessed, err := f.hasWitness(ctx) // after the look, so that the witness has answered it
+	if err != nil {
+		return "", err
+	}
+	if !witnessed {
+		return "all members have restarted since the installation, so they may have lost a group; " + f.byHand(), nil
+	}
 	history, err := f.Group.History(ctx)
 	switch {
 	case err != nil:
@@ -107,6 +135,23 @@ func (f *Forming) advance(ctx context.Context, record *configMap) (obstacle stri
 	return obstacle, nil
 }
 
+// hasWitness reports whether some member is still the first process of its name.
+func (f *Forming) hasWitness(ctx context.Context) (bool, error) {
+	set, err := f.statefulSet(ctx)
+	if err != nil {
+		return false, err
+	}
+	all, err := f.memberPods(ctx)
+	for _, p := range all {
+		first := p.Metadata.CreationTimestamp.Sub(set.Metadata.CreationTimestamp) <= firstPods
+		restarted := slices.ContainsFunc(p.Status.ContainerStatuses, func(c containerStatus) bool { return c.Name == memberContainer && c.RestartCount > 0 })
+		if first && !restarted {
+			return true, nil
+		}
+	}
+	return false, err
+}
+
 // createRecord writes the first record, unless another job has written a different one.
 func (f *Forming) createRecord(ctx context.Context) error {
 	older, err := f.olderObject(ctx)
@@ -115,7 +160,7 @@ func (f *Forming) createRecord(ctx context.Context) error {
 	}
 	data := object{"state": stateNew}
 	if older != "" {
-		data = object{"state": stateFormed, "reason": older + " is from an earlier installation"}
+		data = object{"state": stateFormed, "reason": older + earlierInstallation}
 	}
 	// The record has no label and no owner, so that no tool prunes it. Unlike a POST, an apply needs only the right to this one
 	// name. It cannot change a field of another manager.

@@ -99,6 +99,7 @@ func TestRecordClosesWithoutForming(t *testing.T) {
 			prepare(g)
 			require.NoError(t, g.job(!strings.Contains(reason, "form=false")))
 			require.Contains(t, g.printed.String(), reason)
+			require.Equal(t, strings.Contains(reason, "earlier"), strings.Contains(g.printed.String(), "diskvctl init"))
 			g.sighting = Sighting{}
 			require.NoError(t, g.job(true))
 			require.Zero(t, g.orders.Load(), reason)
@@ -169,4 +170,31 @@ func TestInstallationThatNeverFormedCanBeRepeated(t *testing.T) {
 		require.NoError(t, g.job(true))
 		require.EqualValues(t, 1, g.orders.Load())
 	})
+}
+
+func TestLateJobFormsOnlyWithAWitness(t *testing.T) {
+	restart := func(g *emptyGroup, i int) {
+		g.put("pods/"+g.podName(i), "{'status': {'containerStatuses': [{'name': '%s', 'restartCount': 1}]}}", memberContainer)
+	}
+	replace := func(g *emptyGroup, i int) {
+		delete(g.objects, "pods/"+g.podName(i))
+		g.startPod(i)
+	}
+	for _, forget := range []func(*emptyGroup, int){restart, replace} {
+		for forgetful, orders := range map[int]int32{2: 1, 3: 0} {
+			synctest.Test(t, func(t *testing.T) {
+				g := newGroup(t)
+				time.Sleep(time.Hour)
+				for i := range forgetful {
+					forget(g, i)
+				}
+				err := g.job(true)
+				require.Equal(t, orders, g.orders.Load())
+				if orders == 0 {
+					require.ErrorIs(t, err, context.DeadlineExceeded)
+					require.Contains(t, g.printed.String(), "form it with kubectl exec -n shop diskv-0 -- diskvctl init")
+				}
+			})
+		}
+	}
 }

@@ -73,14 +73,15 @@ type containerState struct {
 	Waiting    *struct{ Reason, Message string }
 	Running    *struct{}
 	Terminated *struct {
-		ExitCode int
-		Reason   string
+		ExitCode        int
+		Reason, Message string
 	}
 }
 
 type containerStatus struct {
 	Name           string
 	State          containerState
+	RestartCount   int
 	Started, Ready bool // the results of the startup probe and the readiness probe
 }
 

@@ -45,6 +45,9 @@ func (t *Tools) Recover(ctx context.Context, r Recovery) error {
 	if err != nil {
 		return fmt.Errorf("nothing was changed: %w", err)
 	}
+	if err := t.checkRights(ctx, volumes); err != nil {
+		return err
+	}
 	if !r.Apply {
 		t.Printf("nothing was changed; to begin a new group with the data of %s, add --yes\n", t.podName(chosen))
 		return nil
@@ -132,7 +135,7 @@ func (t *Tools) copySurvivor(ctx context.Context, volumes []volume, survivor int
 	}
 	address, err := t.awaitOffer(ctx, offer)
 	if err != nil {
-		t.discard(ctx, offer)
+		t.leave(ctx, offer, err)
 		return err
 	}
 	var others []task
@@ -168,7 +171,8 @@ func (t *Tools) awaitOffer(ctx context.Context, offer *job) (string, error) {
 		_ = t.finish(ctx, offer, &out) // the output has the reason
 		return "", fmt.Errorf("%s: the job has ended (%s): %s", offer.claim, p.tool().Terminated.Reason, strings.TrimSpace(out.String()))
 	}
-	if err := t.copyLog(ctx, p, &resumed{out: &out}, false); err != nil {
+	log := &resumed{out: &out}
+	if err := t.API.retry(ctx, func() error { return t.copyLog(ctx, p, log, false) }); err != nil {
 		return "", err
 	}
 	t.Printf("%s", out.String())

@@ -13,19 +13,19 @@ import (
 const memberContainer = "diskv"
 
 // Replace gives pods new, empty volumes. Without force, the other members must be a ready majority.
-// Even with force, it never takes the majority from a group that serves, nor the volumes of all members that still run.
-func (r *Release) Replace(ctx context.Context, names []string, force bool, limit time.Duration) error {
-	set, err := r.statefulSet(ctx)
+// Even with force, it never takes the majority from a group that serves, nor the last copy of the data.
+func (t *Tools) Replace(ctx context.Context, names []string, force bool) error {
+	set, err := t.statefulSet(ctx)
 	if err != nil {
 		return err
 	}
-	all, err := r.memberPods(ctx)
+	all, err := t.memberPods(ctx)
 	if err != nil {
 		return err
 	}
 	var lost []int
 	for _, name := range names {
-		i, err := r.ordinal(name, set.members())
+		i, err := t.ordinal(name, set.members())
 		if err != nil {
 			return err
 		}
@@ -36,7 +36,7 @@ func (r *Release) Replace(ctx context.Context, names []string, force bool, limit
 		switch {
 		case !p.ready():
 		case slices.Contains(lost, i):
-			serving = r.podName(i)
+			serving = t.podName(i)
 		case i < set.members():
 			ready++
 		}
@@ -53,16 +53,25 @@ func (r *Release) Replace(ctx context.Context, names []string, force bool, limit
 	}
 	if i, found := lastSurvivor(all, lost, set.members()); found && ready < paxos.Quorum(set.members()) {
 		return fmt.Errorf("%s runs, and no member that would keep its volume does, so it may have the only copy of the data, and nothing was changed:"+
-			" check the names with kubectl get pods; if they are right, delete the claim and the pod with kubectl", r.podName(i))
+			" check the names with kubectl get pods; if they are right, delete the claim and the pod with kubectl", t.podName(i))
 	}
 	if set.Spec.Replicas < set.members() {
 		return fmt.Errorf("the StatefulSet has %d of %d pods, and only a pod gets a new claim: run diskvctl kubernetes start first", set.Spec.Replicas, set.members())
 	}
-	for _, i := range lost {
-		if err := r.replace(ctx, i, limit); err != nil {
+	if ready < paxos.Quorum(set.members()) {
+		readable, err := t.hasJobs(ctx)
+		if readable {
+			err = t.checkCopies(ctx, set.members(), lost)
+		}
+		if err != nil {
 			return err
 		}
-		r.Printf("%s has a new claim\n", r.podName(i))
+	}
+	for _, i := range lost {
+		if err := t.replace(ctx, i, t.Wait); err != nil {
+			return err
+		}
+		t.Printf("%s has a new claim\n", t.podName(i))
 	}
 	return nil
 }

@@ -40,6 +40,9 @@ func (t *Tools) Restore(ctx context.Context, r Restore) error {
 	if err != nil {
 		return fmt.Errorf("nothing was changed, because the check has failed: %w", err)
 	}
+	if err := t.checkRights(ctx, volumes); err != nil {
+		return err
+	}
 	t.Printf("%s can be restored to all volumes\n", checked[0].moment())
 	if !r.Apply {
 		t.Printf("nothing was changed; to stop the group and drop all later writes, add --yes\n")
@@ -59,7 +62,7 @@ func (t *Tools) Restore(ctx context.Context, r Restore) error {
 		err = errors.New("the volumes have got different states: give an exact --at, and --users-at")
 	}
 	if err != nil {
-		return fmt.Errorf("%w\nthe members stay stopped: repeat the command with another --label; if no volume has changed, diskvctl kubernetes start resumes the old group", err)
+		return fmt.Errorf("%w\nthe members stay stopped: repeat the command with another --label; or give up with diskvctl kubernetes start, which tells what the volumes have", err)
 	}
 	t.Printf("restored %s: %s, as the new cluster %s\n", done[0].moment(), done[0].Holds, done[0].Cluster)
 	for _, note := range done[0].Notes {
@@ -130,6 +133,33 @@ func (t *Tools) volumes(ctx context.Context) ([]volume, error) {
 	return all, err
 }
 
+// checkRights tries the requests that follow the stop of the members, without their effects.
+func (t *Tools) checkRights(ctx context.Context, volumes []volume) error {
+	if err := t.tryRequests(ctx, volumes[0]); err != nil {
+		return fmt.Errorf("nothing was changed, because a request after the stop of the members would fail: %w", err)
+	}
+	return nil
+}
+
+func (t *Tools) tryRequests(ctx context.Context, v volume) error {
+	set, err := t.statefulSet(ctx)
+	if err != nil {
+		return err
+	}
+	same := object{"spec": object{"replicas": set.Spec.Replicas}}
+	if err := t.API.do(ctx, http.MethodPatch, t.API.path(statefulSets, "/"+t.Name+"?dryRun=All"), mergePatch, same, nil); err != nil {
+		return err
+	}
+	if _, err := t.volumeJobs(ctx); err != nil {
+		return err
+	}
+	j, err := t.create(ctx, task{claim: v.claim, command: []string{"diskvctl", "version"}}, "?dryRun=All")
+	if err != nil {
+		return err
+	}
+	return t.API.remove(ctx, jobs, j.meta, object{"dryRun": []string{"All"}})
+}
+
 // freeVolumes stops the members, and the jobs that an interrupted command has left on their volumes.
 func (t *Tools) freeVolumes(ctx context.Context) error {
 	if err := t.stop(ctx, t.Wait); err != nil {
@@ -139,23 +169,43 @@ func (t *Tools) freeVolumes(ctx context.Context) error {
 }
 
 // Resume starts the members after a restore that was given up. It first ends the jobs of that restore: they outlive an
-// interrupted command, and would replace the data that the operator now wants to keep.
-func (t *Tools) Resume(ctx context.Context) error {
+// interrupted command, and would replace the data that the operator now wants to keep. Without force, it then reads the volumes.
+func (t *Tools) Resume(ctx context.Context, force bool) error {
 	if err := t.endVolumeJobs(ctx); err != nil {
-		return fmt.Errorf("no member was started: %w; if its node is dead, delete that pod with --force", err)
+		return fmt.Errorf("no member was started: %w; if its node is dead, delete that pod with kubectl delete --force", err)
+	}
+	readable, err := t.hasJobs(ctx)
+	if readable && !force {
+		err = t.checkOneGroup(ctx)
+	}
+	if err != nil {
+		return fmt.Errorf("no member was started: %w", err)
 	}
 	return t.Start(ctx)
 }
 
+func (t *Tools) volumeSelector() string { return volumeLabel + "%3D" + t.Name }
+
+// volumeJobs returns the jobs that mount the volume of a member.
+func (t *Tools) volumeJobs(ctx context.Context) ([]struct{ Metadata metadata }, error) {
+	var list struct{ Items []struct{ Metadata metadata } }
+	err := t.API.do(ctx, http.MethodGet, t.API.path(jobs, "?labelSelector="+t.volumeSelector()), "", nil, &list)
+	return list.Items, err
+}
+
 // endVolumeJobs deletes the jobs that mount the volume of a member, and waits until their pods are gone.
 func (t *Tools) endVolumeJobs(ctx context.Context) error {
-	selector := volumeLabel + "%3D" + t.Name
-	err := t.API.do(ctx, http.MethodDelete, t.API.path(jobs, "?propagationPolicy=Background&labelSelector="+selector), "", nil, nil)
+	left, err := t.volumeJobs(ctx)
 	if err != nil {
 		return err
 	}
+	for _, j := range left {
+		if err := t.API.remove(ctx, jobs, j.Metadata, nil); err != nil { // deleting a collection needs a rarer right
+			return err
+		}
+	}
 	return t.await(ctx, t.Wait, func() (string, error) {
-		all, err := t.API.listPods(ctx, selector)
+		all, err := t.API.listPods(ctx, t.volumeSelector())
 		if i := slices.IndexFunc(all, func(p pod) bool { return p.tool().Terminated == nil && p.Status.Phase != "Failed" }); i >= 0 {
 			return "the pod " + all[i].Metadata.Name + " still has the volume of a member", nil
 		}

@@ -17,11 +17,15 @@ type Content struct {
 	Pending string `json:"pending,omitempty"` // the cluster id of an initial snapshot that waits for its installation
 }
 
+func surveyTask(v volume) task {
+	return task{claim: v.claim, node: v.node, small: true, command: jobCommand("survey", "--dir="+dataDir)}
+}
+
 // survey reads all volumes. It asks no member, because they may be stopped, and in a resized group an empty pod does not listen.
 func (t *Tools) survey(ctx context.Context, volumes []volume) ([]Content, error) {
 	var all []task
 	for _, v := range volumes {
-		all = append(all, task{claim: v.claim, node: v.node, small: true, command: jobCommand("survey", "--dir="+dataDir)})
+		all = append(all, surveyTask(v))
 	}
 	outputs, err := t.runAll(ctx, all)
 	if err != nil {

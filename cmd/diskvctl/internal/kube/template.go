@@ -11,11 +11,13 @@ import (
 // podTemplate is the pod of a tool. It keeps the fields that this package does not know.
 type podTemplate struct {
 	Metadata struct {
-		Labels map[string]string `json:"labels"`
+		Labels      map[string]string `json:"labels"`
+		Annotations map[string]string `json:"annotations,omitempty"`
 	} `json:"metadata"`
 	Spec object `json:"spec"`
 
 	container object // the only one in Spec
+	sums      bool   // the image can leave a checksum of a tool's output
 }
 
 // template reads the chart's template for tools.
@@ -24,7 +26,7 @@ func (t *Tools) template(ctx context.Context) (*podTemplate, error) {
 	if err := t.API.get(ctx, configMaps, t.Name+"-tools", &stored); err != nil {
 		return nil, fmt.Errorf("namespace %s: %w: check --namespace and --name; the chart and the image must be of release 0.5 or later", t.API.Namespace, err)
 	}
-	template := new(podTemplate)
+	template := &podTemplate{sums: stored.Data["sums"] == "true"}
 	err := json.Unmarshal([]byte(stored.Data["pod"]), template)
 	if containers, _ := template.Spec["containers"].([]any); len(containers) == 1 {
 		template.container, _ = containers[0].(object)
@@ -50,6 +52,9 @@ func (p *podTemplate) mount(name, path string, source object) {
 // assign completes the template for a task of a release.
 func (p *podTemplate) assign(work task, release string) {
 	var command []string
+	if work.summed && p.sums {
+		command = jobCommand("run", "--")
+	}
 	for _, word := range work.command {
 		command = append(command, strings.ReplaceAll(word, "$", "$$")) // Kubernetes would expand $(NAME)
 	}
@@ -62,7 +67,11 @@ func (p *podTemplate) assign(work task, release string) {
 		p.Spec["nodeName"] = work.node
 	}
 	if work.small {
-		p.container["resources"] = object{"requests": object{"cpu": "10m", "memory": "64Mi"}, "limits": object{"memory": "512Mi"}}
+		limits := object{"memory": "512Mi"}
+		if cpu := child(child(p.container, "resources"), "limits")["cpu"]; cpu != nil { // a quota may demand it
+			limits["cpu"] = cpu
+		}
+		p.container["resources"] = object{"requests": object{"cpu": "10m", "memory": "64Mi"}, "limits": limits}
 	}
 	if work.port != 0 {
 		p.container["readinessProbe"] = object{"tcpSocket": object{"port": work.port}, "periodSeconds": 1}

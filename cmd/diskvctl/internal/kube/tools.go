@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -40,6 +41,9 @@ type task struct {
 	node    string // empty: the scheduler chooses
 	small   bool   // it reserves little memory, so it fits beside a member
 	port    int    // if not 0, the pod is ready when it listens there
+	summed  bool   // its output may exceed a file of the log
+	// patience replaces a longer [Tools.Wait] for its start, unless it is 0.
+	patience time.Duration
 }
 
 // job is a task that has been submitted.
@@ -48,9 +52,12 @@ type job struct {
 	meta metadata
 }
 
+// selector returns the query that finds the pods of the job.
+func (j *job) selector() string { return "job-name%3D" + j.meta.Name }
+
 // Run runs a command, and copies its output. The error has its exit status.
 func (t *Tools) Run(ctx context.Context, command []string, out io.Writer) error {
-	return t.run(ctx, task{command: command}, out)
+	return t.run(ctx, task{command: command, summed: true}, out)
 }
 
 // RunSmall is Run for a command that needs little memory.
@@ -63,21 +70,24 @@ func (t *Tools) run(ctx context.Context, work task, out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	defer t.discard(ctx, j)
-	return t.finish(ctx, j, out)
+	err = t.finish(ctx, j, out)
+	t.leave(ctx, j, err)
+	return err
 }
 
 // runAll runs tasks at the same time, and returns their outputs.
 func (t *Tools) runAll(ctx context.Context, all []task) (outputs []string, _ error) {
+	var cause error
 	var submitted []*job
 	defer func() {
 		for _, j := range submitted {
-			t.discard(ctx, j)
+			t.leave(ctx, j, cause)
 		}
 	}()
 	for _, work := range all {
 		j, err := t.submit(ctx, work)
 		if err != nil {
+			cause = err
 			return nil, err
 		}
 		submitted = append(submitted, j)
@@ -85,6 +95,7 @@ func (t *Tools) runAll(ctx context.Context, all []task) (outputs []string, _ err
 	for _, j := range submitted {
 		var out bytes.Buffer
 		if err := t.finish(ctx, j, &out); err != nil {
+			cause = err
 			return nil, explain(j, err, out.String())
 		}
 		outputs = append(outputs, out.String())
@@ -117,7 +128,10 @@ func (t *Tools) decodeOutput(output string, v any) error {
 }
 
 // submit creates the job for a task.
-func (t *Tools) submit(ctx context.Context, work task) (*job, error) {
+func (t *Tools) submit(ctx context.Context, work task) (*job, error) { return t.create(ctx, work, "") }
+
+// create is submit with a query for the request.
+func (t *Tools) create(ctx context.Context, work task, query string) (*job, error) {
 	template, err := t.template(ctx)
 	if err != nil {
 		return nil, err
@@ -134,12 +148,16 @@ func (t *Tools) submit(ctx context.Context, work task) (*job, error) {
 		template.limitMemory(t.Memory, !work.small)
 	}
 	const day = 24 * 60 * 60
+	name := t.Name + "-tool-" + strings.ToLower(rand.Text()[:5])
 	request := object{
-		"metadata": object{"generateName": t.Name + "-tool-", "labels": template.Metadata.Labels},
+		"metadata": object{"name": name, "labels": template.Metadata.Labels},
 		"spec":     object{"backoffLimit": 0, "ttlSecondsAfterFinished": day, "template": template},
 	}
 	var created struct{ Metadata metadata }
-	err = t.API.do(ctx, http.MethodPost, t.API.path(jobs, ""), "application/json", request, &created)
+	err = t.API.do(ctx, http.MethodPost, t.API.path(jobs, query), "application/json", request, &created)
+	if hasCode(err, http.StatusConflict) { // the answer to an earlier attempt was lost
+		err = t.API.get(ctx, jobs, name, &created)
+	}
 	return &job{work, created.Metadata}, err
 }
 
@@ -154,17 +172,30 @@ func (t *Tools) checkKey(ctx context.Context) error {
 	return nil
 }
 
+// leave discards a job after a command has ended with some result. A failed request is no reason to end its work.
+func (t *Tools) leave(ctx context.Context, j *job, result error) {
+	if fromServer(result) {
+		t.nameRunning(j)
+		return
+	}
+	t.discard(ctx, j)
+}
+
 // discard deletes a job. After an interrupt it only names it, because the signal has ended kubectl too.
 func (t *Tools) discard(ctx context.Context, j *job) {
 	if err := t.API.remove(ctx, jobs, j.meta, nil); err != nil {
-		t.Printf("the job %s may still run: end it with kubectl delete job -n %s %[1]s\n", j.meta.Name, t.API.Namespace)
+		t.nameRunning(j)
 	}
+}
+
+func (t *Tools) nameRunning(j *job) {
+	t.Printf("the job %s may still run: end it with kubectl delete job -n %s %[1]s\n", j.meta.Name, t.API.Namespace)
 }
 
 // awaitPod waits until the pod of a job has reached a state, or has failed.
 func (t *Tools) awaitPod(ctx context.Context, j *job, limit time.Duration, obstacle func(*pod) string) (p *pod, err error) {
 	err = t.await(ctx, limit, func() (string, error) {
-		all, err := t.API.listPods(ctx, "job-name%3D"+j.meta.Name)
+		all, err := t.API.listPods(ctx, j.selector())
 		switch {
 		case err != nil:
 			return "", err
@@ -206,22 +237,22 @@ func notStarted(p *pod) string {
 
 // finish copies the output of a job until its end.
 func (t *Tools) finish(ctx context.Context, j *job, out io.Writer) error {
-	p, err := t.awaitPod(ctx, j, t.Wait, notStarted)
-	if err != nil {
-		return err
+	limit := t.Wait
+	if j.patience != 0 && (limit == 0 || j.patience < limit) {
+		limit = j.patience
 	}
 	log := &resumed{out: out}
 	for {
-		ended := p.tool().Terminated
-		err := t.copyLog(ctx, p, log, true)
-		if ended != nil {
-			return cmp.Or(err, exitError(ended.ExitCode, ended.Reason))
-		}
-		if err := pause(ctx, pollInterval); err != nil {
+		p, err := t.awaitPod(ctx, j, limit, notStarted)
+		if err != nil {
 			return err
 		}
-		p, err = t.awaitPod(ctx, j, t.Wait, notStarted)
-		if err != nil {
+		if ended := p.tool().Terminated; ended != nil {
+			err := t.copyRest(ctx, p, log)
+			return cmp.Or(err, exitError(ended.ExitCode, ended.Reason))
+		}
+		_ = t.copyLog(ctx, p, log, true) // copyRest judges the result
+		if err := pause(ctx, pollInterval); err != nil {
 			return err
 		}
 	}
@@ -235,30 +266,4 @@ func exitError(status int, reason string) error {
 		return cli.ExitError{Status: status}
 	}
 	return nil
-}
-
-// copyLog copies the log of a pod. Proxies end an idle stream, so following a long job takes several calls.
-func (t *Tools) copyLog(ctx context.Context, p *pod, log *resumed, follow bool) error {
-	query := fmt.Sprintf("/%s/log?follow=%t&container=%s", p.Metadata.Name, follow, toolContainer)
-	stream, err := t.API.open(ctx, http.MethodGet, t.API.path(pods, query), "", nil)
-	if err != nil {
-		return err
-	}
-	defer stream.Close()
-	return log.copy(stream)
-}
-
-// resumed writes each byte of a log once, although each stream of it starts at the beginning.
-type resumed struct {
-	out     io.Writer
-	written int64
-}
-
-func (r *resumed) copy(stream io.Reader) error {
-	if _, err := io.Copy(io.Discard, io.LimitReader(stream, r.written)); err != nil {
-		return err
-	}
-	n, err := io.Copy(r.out, stream)
-	r.written += n
-	return err
 }

@@ -30,6 +30,7 @@ func newSite(t *testing.T) *site {
 	s.store("configmaps/diskv-tools", object{"data": object{"pod": `{"metadata": {"labels": {}}, "spec": {"containers": [{"name": "tool"}]}}`}})
 	s.put("secrets/key", "{'data': {'backup.key': 'a2V5'}}")
 	s.put(theSet, "{'metadata': {'managedFields': [{'manager': 'helm'}, {'manager': 'diskvctl'}]}}")
+	s.API.patience, s.API.warn = workstationPatience, s.Printf
 	s.control = func() {
 		s.runMembers()
 		s.runJobs()
@@ -54,9 +55,9 @@ func (s *site) runJobs() {
 			delete(s.objects, key)
 		}
 	}
-	for _, key := range s.keys("jobs/") {
+	for _, key := range s.created {
 		name := path.Base(key)
-		if s.objects["pods/job-"+name] != nil {
+		if s.objects[key] == nil || s.objects["pods/job-"+name] != nil {
 			continue
 		}
 		spec := lookUp(s.objects[key], "spec", "template", "spec").(object)
@@ -169,8 +170,8 @@ func TestResumeEndsTheJobsOfAnInterruptedRestore(t *testing.T) {
 		require.Len(t, s.keys("jobs/"), 3)
 
 		s.changes = nil
-		require.NoError(t, s.tools.Resume(t.Context()))
-		require.Equal(t, []string{"DELETE jobs", "PATCH " + theSet}, s.changes[:2])
+		require.NoError(t, s.tools.Resume(t.Context(), true))
+		require.Regexp(t, `^(DELETE jobs/\S+ ){3}PATCH `+theSet, strings.Join(s.changes, " "))
 		require.Empty(t, s.keys("jobs/"))
 		require.Equal(t, "3", s.replicas())
 	})
@@ -190,5 +191,17 @@ func TestToolGetsMoreMemoryWithoutAnUpgrade(t *testing.T) {
 			require.Equal(t, []string{"8Gi " + want}, outputs)
 		}
 		require.ErrorContains(t, exitError(137, "OOMKilled"), "--memory")
+	})
+}
+
+func TestSmallJobKeepsTheCPULimitAndTheAnnotations(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSite(t)
+		s.store("configmaps/diskv-tools", object{"data": object{"pod": `{"metadata": {"labels": {}, "annotations": {"mesh": "off"}},
+			"spec": {"containers": [{"name": "tool", "resources": {"limits": {"cpu": 2}}}]}}`}})
+		s.outcome = func(string) (string, int) { return field(s.objects[s.keys("jobs/")[0]], "spec.template"), 0 }
+		outputs, err := s.tools.runAll(t.Context(), []task{{small: true}})
+		require.NoError(t, err)
+		require.Regexp(t, `annotations:map\[mesh:off\].*limits:map\[cpu:2 memory:512Mi\]`, outputs[0])
 	})
 }

@@ -1,0 +1,68 @@
+package kube
+
+import (
+	"io"
+	"os"
+	"path"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/internal/cli"
+)
+
+func sumOf(output string) string {
+	var sum outputSum
+	_, _ = io.WriteString(&sum, output)
+	return sum.String()
+}
+
+func TestOutputArrivesWholeOrTheRunFails(t *testing.T) {
+	for name, c := range map[string]struct {
+		first, last, message string // the log while the job runs and after its end, and the termination message
+		whole                bool
+	}{
+		"a log that grows":                   {"a\n", "a\nb\n", sumOf("a\r\nb"), true},
+		"a rotation behind the whole output": {"a\nb\n", "b\n", sumOf("a\nb\n"), true},
+		"a rotation between two streams":     {"a\n", "b\nc\n", sumOf("a\nb\nc\n"), false},
+		"a rotation before the first stream": {"", "b\n", sumOf("a\nb\n"), false},
+		"an image without checksums":         {"a\n", "b\nc\n", "", false},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newSite(t)
+			s.put("configmaps/diskv-tools", "{'data': {'sums': '%t'}}", c.message != "")
+			s.outcome = func(string) (string, int) { return c.first, -1 }
+			time.AfterFunc(time.Minute+time.Millisecond, func() {
+				s.mu.Lock()
+				defer s.mu.Unlock()
+				pod := s.keys("pods/job-")[0]
+				s.logs[path.Base(pod)] = c.last
+				s.put(pod, "{'status': {'containerStatuses': [{'name': 'tool', 'state': {'terminated': {'message': '%s'}}}]}}", c.message)
+			})
+			var out strings.Builder
+			err := s.tools.Run(t.Context(), []string{"diskvlog", "dump"}, &out)
+			require.Equal(t, c.message != "", strings.HasSuffix(s.ran[0], "job run -- diskvlog dump"), name)
+			if !c.whole {
+				require.ErrorIs(t, err, errRotated, name)
+				return
+			}
+			require.NoError(t, err, name)
+			require.Equal(t, "a\nb\n", out.String(), name)
+		})
+	}
+}
+
+func TestJobLeavesTheSumOfBothStreams(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "sum")
+	var out strings.Builder
+	err := RunSummed(t.Context(), []string{"sh", "-c", "echo a; echo b >&2; exit 7"}, &out, file)
+	require.Equal(t, cli.ExitError{Status: 7}, err)
+	require.Equal(t, "a\nb\n", out.String())
+	sum, err := os.ReadFile(file)
+	require.NoError(t, err)
+	require.Equal(t, sumOf("a\nb\n"), string(sum))
+}

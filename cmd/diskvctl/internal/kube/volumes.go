@@ -1,0 +1,175 @@
+package kube
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"diskv/cmd/internal/survivor"
+)
+
+// Pods tell little about their volumes while the group is down. So the commands that start members or delete volumes
+// read those first.
+
+// lookPatience bounds the wait for a job on a volume that the operator believes to be lost.
+const lookPatience = 30 * time.Second
+
+// reading is the result of a look at one volume. Its content is zero after an error.
+type reading struct {
+	Content
+	err error
+}
+
+// look reads the volumes of all members, and outlasts those that it cannot read. A claim without a volume is empty.
+func (t *Tools) look(ctx context.Context, members int, doubted []int) ([]reading, error) {
+	running, err := t.memberPods(ctx)
+	if err != nil {
+		return nil, err
+	}
+	all, surveys := make([]reading, members), make([]*job, members)
+	for i := range all {
+		var c claim
+		if err := t.API.get(ctx, claims, t.claimName(i), &c); err != nil && !notFound(err) {
+			return nil, err
+		}
+		if c.Spec.VolumeName == "" {
+			all[i].Unfit = "it has no volume"
+			continue
+		}
+		v := volume{claim: t.claimName(i)}
+		if p := running[i]; p != nil {
+			v.node = p.Spec.NodeName
+		}
+		work := surveyTask(v)
+		if slices.Contains(doubted, i) {
+			work.patience = lookPatience
+		}
+		surveys[i], err = t.submit(ctx, work)
+		if err != nil {
+			return nil, err
+		}
+		defer t.endSurvey(ctx, surveys[i])
+	}
+	for i, j := range surveys {
+		if j != nil {
+			all[i] = t.readSurvey(ctx, j)
+		}
+	}
+	return all, context.Cause(ctx)
+}
+
+func (t *Tools) readSurvey(ctx context.Context, j *job) (r reading) {
+	var out bytes.Buffer
+	if err := t.finish(ctx, j, &out); err != nil {
+		return reading{err: explain(j, err, out.String())}
+	}
+	r.err = t.decodeOutput(out.String(), &r.Content)
+	return r
+}
+
+// endSurvey deletes a job that only reads. A dead node would never confirm the end of its pod, which would keep the claim in use.
+func (t *Tools) endSurvey(ctx context.Context, j *job) {
+	left, _ := t.API.listPods(ctx, j.selector()) // discard reports an unreachable server
+	t.discard(ctx, j)
+	for _, p := range left {
+		if p.tool().Terminated == nil {
+			_ = t.API.remove(ctx, pods, p.Metadata, object{"gracePeriodSeconds": 0})
+		}
+	}
+}
+
+// hasJobs reports whether the chart is of release 0.5 or later.
+func (t *Tools) hasJobs(ctx context.Context) (bool, error) {
+	err := t.API.get(ctx, configMaps, t.Name+"-tools", nil)
+	if notFound(err) {
+		return false, nil
+	}
+	return err == nil, err
+}
+
+// checkOneGroup prints the state that the members will serve. It returns an error for a mixture of states.
+func (t *Tools) checkOneGroup(ctx context.Context) error {
+	set, err := t.statefulSet(ctx)
+	if err != nil {
+		return err
+	}
+	all, err := t.look(ctx, set.members(), nil)
+	if err != nil {
+		return err
+	}
+	var clusters, described []string
+	restored, hasRun := 0, false
+	for i, r := range all {
+		if r.err != nil {
+			return fmt.Errorf("%w\nif that volume is lost, add --force", r.err)
+		}
+		described = append(described, t.podName(i)+" has "+r.describe())
+		if r.Cluster != "" && !slices.Contains(clusters, r.Cluster) {
+			clusters = append(clusters, r.Cluster)
+		}
+		if r.Restored {
+			restored++
+		}
+		hasRun = hasRun || r.Cluster != "" && !r.Restored
+	}
+	if len(clusters) > 1 || restored > 0 && restored < len(all) && !hasRun {
+		return fmt.Errorf("the volumes have different states (%s): repeat the restore or the recovery", strings.Join(described, "; "))
+	}
+	switch {
+	case restored == len(all):
+		t.Printf("all volumes have the restored data, as the new cluster %s; the old group is gone\n", clusters[0])
+	case len(clusters) == 1:
+		t.Printf("the volumes have the data with which the cluster %s has stopped\n", clusters[0])
+	default:
+		t.Printf("no volume has data\n")
+	}
+	return nil
+}
+
+func (c *Content) describe() string {
+	switch {
+	case c.Restored:
+		return "restored data of the cluster " + c.Cluster
+	case c.Cluster != "":
+		return "the cluster " + c.Cluster
+	}
+	return "no data"
+}
+
+// mayHaveData reports whether a volume may be a copy of the group's data.
+func (r *reading) mayHaveData() bool { return r.err != nil || r.Unfit == "" || r.Damaged || r.Restored }
+
+// checkCopies returns an error if the lost volumes may have writes that no other one has.
+func (t *Tools) checkCopies(ctx context.Context, members int, lost []int) error {
+	all, err := t.look(ctx, members, lost)
+	if err != nil {
+		return err
+	}
+	var logs []survivor.Log // those that stay come first, so they win a tie
+	var owners []int
+	for _, goes := range []bool{false, true} {
+		for i, r := range all {
+			if r.err == nil && slices.Contains(lost, i) == goes {
+				logs = append(logs, r.Log)
+				owners = append(owners, i)
+			}
+		}
+	}
+	const advice = "nothing was changed: check the names with kubectl get pods; if they are right, delete the claim and the pod with kubectl"
+	best, err := survivor.Choose(logs)
+	if err != nil && best.Index >= 0 {
+		return fmt.Errorf("%w, so %s", err, advice)
+	}
+	if best.Index >= 0 && slices.Contains(lost, owners[best.Index]) {
+		return fmt.Errorf("the volume of %s has the newest data, so %s", t.podName(owners[best.Index]), advice)
+	}
+	for _, i := range lost {
+		if best.Index < 0 && all[i].mayHaveData() {
+			return fmt.Errorf("no other volume has readable data, and that of %s may have the only copy, so %s", t.podName(i), advice)
+		}
+	}
+	return nil
+}
