@@ -100,7 +100,12 @@ func findScript(c *command.Call, sha string) *script.Script {
 	return s.scripting.read.Get(s.programs, sha)
 }
 
-func runScript(c *command.Call, s *script.Script) {
+func runScript(c *command.Call, stored *script.Script) {
+	store := storeOf(c)
+	s := store.scripting.compiled.Runnable(stored, c.Level, c.Budget, func() int64 { return store.programs.CompiledLimit(c.Level, store.memoryLimit) })
+	if s == nil {
+		return
+	}
 	runProgram(c, s.Flags, func(e *script.Engine, r script.Run) ([]byte, error) { return e.Eval(c.Out, s, r) })
 }
 

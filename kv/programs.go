@@ -80,7 +80,7 @@ func (s *Store) Programs() ProgramCounts {
 	n := s.programs.Counts()
 	return ProgramCounts{
 		Scripts: n.Scripts, Libraries: n.Libraries, Functions: n.Functions,
-		Memory: s.programs.Memory(s.level), LibraryMemory: n.LibraryMemory, Evicted: n.Evicted,
+		Memory: s.programs.Memory(s.level), LibraryMemory: s.programs.LibraryMemory(s.level), Evicted: n.Evicted,
 	}
 }
 
@@ -142,12 +142,12 @@ func (s *Store) MergeCommand(changes []byte) ([]byte, error) {
 }
 
 // mergePrograms applies the changes of another group, all or none. The memory limit does not
-// apply: a full group must run the same functions as the others, and their weight is limited.
+// refuse them: a full group must run the same functions as the others, and their weight is limited.
 func (s *Store) mergePrograms(changes []byte) (refusal string) {
 	if !s.SharesPrograms() {
 		return "ERR this group does not share its programs yet"
 	}
-	p, cost, err := s.programs.Merged(changes, &s.scripting.engine, s.level)
+	p, cost, err := s.programs.Merged(changes, &s.scripting.engine, s.level, s.limit())
 	s.work += cost
 	if err != nil {
 		return "ERR malformed change of programs in the log: " + err.Error()

@@ -28,6 +28,7 @@ const (
 // scripting holds the means of this process to run scripts. It is no part of the state.
 type scripting struct {
 	engine   program.Engine
+	compiled program.Compiled
 	commands *Table // scriptCommands; naming it in a command would be an initialization cycle
 	names    script.Names
 	host     scriptHost // of the present run

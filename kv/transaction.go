@@ -226,6 +226,8 @@ func countCommands(words [][]byte, pace *pacer) (count int) {
 // transact executes a transaction. If a watched key may have changed, it
 // executes nothing and replies with null.
 func (s *Store) transact(c *command.Call, t *transaction) {
+	s.scripting.compiled.BeginTransaction()
+	defer s.scripting.compiled.EndTransaction()
 	if !s.unchanged(c, t.watched) {
 		c.Out = resp.AppendNull(c.Out)
 		return

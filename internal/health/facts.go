@@ -66,6 +66,7 @@ type Disk struct {
 // Memory describes the data of a group and the memory of a member, in bytes.
 type Memory struct {
 	Used, Dataset int64
+	Scripts       int64 // the part of Used for scripts and function libraries
 	Limit         int64 // of the data
 	Room, Cap     int64 // the limits that the members and maxmemory set
 	Own           int64 // --max-memory
@@ -217,7 +218,7 @@ func (r *reader) ofPlaces(suffix string) map[int]string {
 func (r *reader) memory() Memory {
 	m := Memory{
 		Used: r.number("used_memory"), Dataset: r.number("used_memory_dataset"), Limit: r.number("maxmemory"),
-		Room: r.number("data_room"), Cap: r.number("data_cap"), Needed: r.number("member_max_memory_needed"),
+		Scripts: r.number("used_memory_scripts"), Room: r.number("data_room"), Cap: r.number("data_cap"), Needed: r.number("member_max_memory_needed"),
 		Own:    max(r.number("member_max_memory"), r.number("member_max_memory_earlier")),
 		Evicts: r.text("maxmemory_policy") != "noeviction", Full: r.flag("memory_full"), PausedIndexes: r.number("search_indexes_paused"),
 	}

@@ -70,6 +70,8 @@ var ownFindings = [][2]string{
 	{"place1_behind:1 place1_copy_problem:slow", "fault copy_fails"},
 	{"place1_awaits_permit_of:2", "fault copy_fails"},
 	{"values_hung:1", "fault values_hang"},
+	{"used_memory:200 used_memory_scripts:101 maxmemory:1000", "note scripts_large"},
+	{"used_memory:200 used_memory_scripts:100 maxmemory:1000", ""},
 	{"search_indexes_paused:2", "fault indexes_paused"},
 	{"password_file_ignored:1", "warning password_file_ignored"},
 	{"recent_command_over_limit:1", "warning commands_over_limit"},

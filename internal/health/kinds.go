@@ -64,6 +64,7 @@ var (
 	memoryNearlyFull = Kind{"memory_nearly_full", CheckMemory, Warning, Healthy}
 	memberTooSmall   = Kind{"member_too_small", CheckMemory, Fault, Degraded}
 	memberLimitsData = Kind{"member_limits_data", CheckMemory, Note, Healthy}
+	scriptsLarge     = Kind{"scripts_large", CheckMemory, Note, Healthy}
 	indexesPaused    = Kind{"indexes_paused", CheckMemory, Fault, Degraded}
 
 	commandsOverLimit  = Kind{"commands_over_limit", CheckLimits, Warning, Degraded}

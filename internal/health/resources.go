@@ -14,6 +14,8 @@ const (
 	// OverrunMemory is the time for which a member tells of a command that it has refused for its size.
 	OverrunMemory = 10 * time.Minute
 
+	notableScripts = 10 // the divisor of the memory limit above which the scripts deserve a note
+
 	repairMemory = 24 * time.Hour // for which a repair is a warning
 	maxScrubAge  = 24 * time.Hour // twice the interval of scrubs
 
@@ -115,6 +117,10 @@ func (j *judge) memory(newest *Facts) {
 		j.find(memoryFull, "the data of "+j.Name+" has reached its memory limit of "+Size(m.Limit), next)
 	case m.Limit > 0 && !m.Evicts && float64(m.Used) > NearlyFull*float64(m.Limit):
 		j.find(memoryNearlyFull, fmt.Sprintf("the data of %s uses %s of its memory limit of %s", j.Name, Size(m.Used), Size(m.Limit)), next)
+	}
+	if m.Limit > 0 && m.Scripts > m.Limit/notableScripts {
+		j.find(scriptsLarge, fmt.Sprintf("the scripts and functions of %s take %s of its memory limit of %s", j.Name, Size(m.Scripts), Size(m.Limit)),
+			"Pass changing values as arguments, not in the source. SCRIPT FLUSH and FUNCTION DELETE free the memory.")
 	}
 	if m.PausedIndexes > 0 {
 		j.find(indexesPaused, j.Name+" has paused the scan of "+count(m.PausedIndexes, "search index", "search indexes")+" at its memory limit, so searches there fail",

@@ -26,8 +26,9 @@ const LongKeyArguments = Fifth
 // There a script may add something only if it leaves a key smaller. On a low disk, EVAL keeps the source of a call that succeeds.
 const DrainingWorkers = Sixth
 
-// LightScripts counts a stored script with its memory instead of the work of its compilation, and gives those of EVAL some memory
-// outside the limit. So EVAL keeps its script also when memory is full, or the limit is small.
+// LightScripts counts a stored script with its source, and a library with its memory, instead of the work of their compilation.
+// Loaded scripts get a share of the limit, and a transaction pays for each change of its script. The scripts of EVAL have some
+// memory outside the limit, so EVAL keeps its script also when memory is full, or the limit is small.
 const LightScripts = Sixth
 
 // MicrosecondsInScripts gives TIME in a script the microseconds of the log time, instead of whole milliseconds and a counter.

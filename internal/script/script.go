@@ -88,9 +88,22 @@ type Script struct {
 	Flags  Flags
 	// Weight is the work of the compilation. It is more than the script's memory.
 	Weight int
-	// Memory is an estimate in bytes.
+	// Memory is an estimate for the compiled form, in bytes.
 	Memory int
 	chunk  *lua.Chunk
+}
+
+// Compiled reports whether the script can run. Otherwise [Compile] must read its source again.
+func (s *Script) Compiled() bool { return s.chunk != nil }
+
+// SourceOnly returns the script without its compiled form.
+func (s *Script) SourceOnly() *Script {
+	if !s.Compiled() {
+		return s
+	}
+	bare := *s
+	bare.chunk = nil
+	return &bare
 }
 
 // SHA returns the name of a script.

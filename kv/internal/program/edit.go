@@ -32,42 +32,58 @@ func (e *Edit) Share(group shard.GroupID, date int64) { e.group, e.date = group,
 func (e *Edit) Result() *Set { return e.set }
 
 // Room bounds the scripts of a kind.
-type Room struct{ weight, memory int64 }
+type Room struct {
+	weight, memory int64
+	takesAny       bool // the newest script stays even if it exceeds memory
+}
 
 // RoomFor returns the room of a kind under a memory limit; 0 means no limit. full means that the state has reached it.
 func RoomFor(level release.Level, kind Kind, limit int64, full bool) Room {
 	room := Room{weight: maxWeight(level, kind), memory: math.MaxInt64}
 	switch {
+	case kind == Loaded && level >= release.LightScripts && limit != 0:
+		room.memory = max(limit/scriptShare, freeMemory)
+		room.takesAny = true
 	case kind != Evaluated || limit == 0 && !full:
 	case level >= release.LightScripts && full:
 		room.memory = freeMemory
 	case level >= release.LightScripts:
-		room.memory = freeMemory + limit/evaluatedShare
+		room.memory = freeMemory + limit/scriptShare
 	case full:
 		room.weight = -1
 	default:
-		room.weight = min(room.weight, limit/evaluatedShare)
+		room.weight = min(room.weight, limit/scriptShare)
 	}
 	return room
 }
 
 // Fits reports whether a script alone fits.
 func (r Room) Fits(s *script.Script) bool {
-	return int64(s.Weight) <= r.weight && memoryOf(s) <= r.memory
+	return int64(s.Weight) <= r.weight && (r.takesAny || memoryOf(s) <= r.memory)
 }
 
-// AddScript stores a script, and removes the oldest ones of its kind until they fit into their room. After
-// a reduction of that, it removes them little by little.
+// beside returns the room that holds when a script joins those of a kind. After a reduction of the room, it shrinks little by little.
+func (r Room) beside(p *Set, s *script.Script, kind Kind) Room {
+	r.weight = max(r.weight, p.weight[kind]-int64(s.Weight))
+	r.memory = max(r.memory, p.memory[kind]-memoryOf(s), memoryOf(s))
+	return r
+}
+
+// exceeds reports whether the scripts of a kind need more than their room.
+func (p *Set) exceeds(kind Kind, r Room) bool {
+	return p.weight[kind] > r.weight || p.memory[kind] > r.memory
+}
+
+// AddScript stores a script, and removes the oldest ones of its kind until they fit into their room.
 func (e *Edit) AddScript(s *script.Script, kind Kind, room Room) {
 	p := e.set
 	e.budget.Keep(s.Memory)
-	room.weight = max(room.weight, p.weight[kind]-int64(s.Weight))
-	room.memory = max(room.memory, p.memory[kind]-memoryOf(s))
+	room = room.beside(p, s, kind)
 	p.addScript(s, kind)
 	if kind == Loaded { // also a known script, which another group may have evicted
 		e.record(ledgerEntry{kind: scriptLoaded, name: s.SHA})
 	}
-	for (p.weight[kind] > room.weight || p.memory[kind] > room.memory) && e.budget.Spend(work.Key) {
+	for p.exceeds(kind, room) && e.budget.Spend(work.Key) {
 		p.evictScript(kind)
 	}
 }

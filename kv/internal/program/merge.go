@@ -92,8 +92,9 @@ func (p *Set) Lacking(changes []byte) (lacking []byte, _ error) {
 	return lacking, nil
 }
 
-// Merged returns the set after the changes of another group, all or none, and the work for that.
-func (p *Set) Merged(changes []byte, engine *Engine, level release.Level) (_ *Set, cost int64, err error) {
+// Merged returns the set after the changes of another group, all or none, and the work for that. limit is
+// that of the memory, or 0.
+func (p *Set) Merged(changes []byte, engine *Engine, level release.Level, limit int64) (_ *Set, cost int64, err error) {
 	p = p.clone()
 	budget, libraries, visited := script.Allowance(mergeBudget), false, 0
 	for in := wire.NewReader(changes); in.Len() > 0 && err == nil; {
@@ -102,7 +103,7 @@ func (p *Set) Merged(changes []byte, engine *Engine, level release.Level) (_ *Se
 		if err == nil && p.ledger.lacks(&e) {
 			libraries = libraries || e.kind.family() == ofLibraries
 			var n int
-			n, err = p.mergeChange(e, source, &budget, engine, level)
+			n, err = p.mergeChange(e, source, &budget, engine, RoomFor(level, Loaded, limit, false))
 			visited += n
 		}
 	}
@@ -117,7 +118,7 @@ func (p *Set) Merged(changes []byte, engine *Engine, level release.Level) (_ *Se
 var errProgramName = errors.New("a source does not match its name")
 
 // mergeChange adds one change, and returns the number of visited entries. The caller installs the libraries.
-func (p *Set) mergeChange(e ledgerEntry, source []byte, budget script.Budget, engine *Engine, level release.Level) (visited int, err error) {
+func (p *Set) mergeChange(e ledgerEntry, source []byte, budget script.Budget, engine *Engine, room Room) (visited int, err error) {
 	var compiled *script.Script
 	switch e.kind {
 	case scriptLoaded:
@@ -134,8 +135,9 @@ func (p *Set) mergeChange(e ledgerEntry, source []byte, budget script.Budget, en
 	visited = p.ledger.add(e)
 	switch e.kind {
 	case scriptLoaded:
+		room = room.beside(p, compiled, Loaded)
 		p.addScript(compiled, Loaded)
-		for p.weight[Loaded] > maxWeight(level, Loaded) {
+		for p.exceeds(Loaded, room) {
 			p.evictScript(Loaded)
 		}
 	case scriptsFlushed:

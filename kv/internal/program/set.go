@@ -28,14 +28,14 @@ const (
 )
 
 const (
-	// evaluatedShare is the divisor of the memory limit for the scripts of EVAL. Nobody
-	// has asked to keep them, so they must not crowd out keys.
-	evaluatedShare = 8
-	// freeMemory is the memory in bytes that they have outside the limit, from [release.LightScripts] on. It holds the scripts of a
+	// scriptShare is the divisor of the memory limit for each kind of script, so that old scripts never crowd out keys.
+	// Below [release.LightScripts], only those of EVAL have a share.
+	scriptShare = 8
+	// freeMemory is the memory in bytes that those of EVAL have outside the limit, from that level on. It holds the scripts of a
 	// job queue. Libraries expect EVALSHA to succeed after EVAL, and some pass NOSCRIPT on to the application otherwise.
 	freeMemory = 2 << 20
 
-	scriptOverhead  = 512 // bytes of a script in memory, besides its source and its compiled form
+	scriptOverhead  = 384 // bytes of a script or function in memory, besides its source and its compiled form
 	programOverhead = 5   // bytes of a program in an image, besides its source
 	degree          = 4   // of the trees; it is low, because every change copies nodes
 )
@@ -51,8 +51,8 @@ type Set struct {
 	ledger    ledger                                // empty unless the group shares its programs
 
 	weight [kinds]int64
-	bytes  [kinds]int64   // in an image
-	memory [library]int64 // of the scripts
+	bytes  [kinds]int64 // in an image
+	memory [kinds]int64
 
 	evicted int64 // for INFO; no part of the state
 	flushes int64 // of the scripts, for [Cache]; the same
@@ -109,7 +109,7 @@ func (p *Set) addScript(s *script.Script, kind Kind) {
 		p.removeScript(old)
 	}
 	p.added++
-	k := keptScript{named[*script.Script]{s.SHA, s}, kind, p.added}
+	k := keptScript{named[*script.Script]{s.SHA, stored(s)}, kind, p.added}
 	ordered.Of(p.scripts).ReplaceOrInsert(k)
 	ordered.Of(p.ages).ReplaceOrInsert(k)
 	p.count(1, kind, s.Source, s.Weight)
@@ -123,7 +123,25 @@ func (p *Set) removeScript(k keptScript) {
 	p.memory[k.kind] -= memoryOf(k.value)
 }
 
-func memoryOf(s *script.Script) int64 { return int64(scriptOverhead + s.Memory) }
+// memoryOf returns the bytes of a script in the state.
+func memoryOf(s *script.Script) int64 {
+	if isLight(s) {
+		return int64(scriptOverhead + len(s.Source))
+	}
+	return int64(scriptOverhead + len(s.Source) + s.Memory)
+}
+
+// libraryMemory returns the bytes of a library in the state.
+func libraryMemory(l *script.Library) int64 {
+	bytes := scriptOverhead*(1+len(l.Functions)) + len(l.Source) + l.Memory
+	for _, f := range l.Functions {
+		bytes += 2 * len(f.Name)
+		if f.Description != nil {
+			bytes += len(*f.Description)
+		}
+	}
+	return int64(bytes)
+}
 
 // evictScript removes the oldest script of a kind. There must be one.
 func (p *Set) evictScript(kind Kind) {
@@ -143,7 +161,7 @@ func (p *Set) flushScripts() {
 	ordered.Of(p.ages).Clear(false)
 	clear(p.weight[:library])
 	clear(p.bytes[:library])
-	clear(p.memory[:])
+	clear(p.memory[:library])
 }
 
 // Library returns the library with a name, or nil.
@@ -163,6 +181,7 @@ func (p *Set) addLibrary(l *script.Library, level release.Level) error {
 		}
 	}
 	p.count(1, library, l.Source, l.Weight)
+	p.memory[library] += libraryMemory(l)
 	if p.weight[library] > maxWeight(level, library) {
 		return resp.ErrorReply("ERR the libraries of this group would be too large: remove some with FUNCTION DELETE")
 	}
@@ -175,12 +194,15 @@ func (p *Set) removeLibrary(l *script.Library) {
 		ordered.Of(p.functions).Delete(named[*script.Function]{name: strings.ToLower(f.Name)})
 	}
 	p.count(-1, library, l.Source, l.Weight)
+	p.memory[library] -= libraryMemory(l)
 }
 
 func (p *Set) flushLibraries() {
 	ordered.Of(p.libraries).Clear(false)
 	ordered.Of(p.functions).Clear(false)
-	p.weight[library], p.bytes[library] = 0, 0
+	p.weight[library] = 0
+	p.bytes[library] = 0
+	p.memory[library] = 0
 }
 
 // Reloaded runs the body of each library in the dialect of a new feature level, as every later
@@ -203,7 +225,7 @@ func (p *Set) Reloaded(engine *Engine, level release.Level) *Set {
 	return p
 }
 
-// Script returns the script with a SHA in lower case, or nil.
+// Script returns the script with a SHA in lower case, or nil. Only [Compiled.Runnable] lets it run.
 func (p *Set) Script(sha string) *script.Script {
 	k, _ := p.script(sha)
 	return k.value
@@ -233,7 +255,15 @@ func (p *Set) Memory(level release.Level) int64 {
 	if level < release.LightScripts {
 		return p.Weight()
 	}
-	return max(p.memory[Evaluated]-freeMemory, 0) + p.memory[Loaded] + p.weight[library]
+	return max(p.memory[Evaluated]-freeMemory, 0) + p.memory[Loaded] + p.memory[library]
+}
+
+// LibraryMemory returns the part of [Set.Memory] that is no script.
+func (p *Set) LibraryMemory(level release.Level) int64 {
+	if level < release.LightScripts {
+		return p.weight[library]
+	}
+	return p.memory[library]
 }
 
 // LoadedBytes returns the size of the scripts of SCRIPT LOAD in an image.
@@ -242,12 +272,12 @@ func (p *Set) LoadedBytes() int64 { return p.bytes[Loaded] }
 // Counts describes a set.
 type Counts struct {
 	Scripts, Libraries, Functions int
-	LibraryMemory, Evicted        int64
+	Evicted                       int64
 }
 
 // Counts counts the scripts and functions.
 func (p *Set) Counts() Counts {
-	return Counts{ordered.Of(p.scripts).Len(), ordered.Of(p.libraries).Len(), ordered.Of(p.functions).Len(), p.weight[library], p.evicted}
+	return Counts{ordered.Of(p.scripts).Len(), ordered.Of(p.libraries).Len(), ordered.Of(p.functions).Len(), p.evicted}
 }
 
 // LibraryBytes returns the size of the libraries in an image.

@@ -1,0 +1,108 @@
+package program
+
+import (
+	"fmt"
+	"math"
+	"runtime"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/internal/release"
+	"diskv/internal/script"
+	"diskv/kv/internal/work"
+)
+
+// numbered returns a script with so many lines of about 50 bytes.
+func numbered(t *testing.T, number, lines int) *script.Script {
+	t.Helper()
+	return compiled(t, strings.Repeat("if redis.call('get', KEYS[1]) then return 1 end\n", lines)+fmt.Sprint("return ", number))
+}
+
+func heapBytes() int64 {
+	var stats runtime.MemStats
+	runtime.GC()
+	runtime.ReadMemStats(&stats)
+	return int64(stats.HeapAlloc)
+}
+
+func TestStoredProgramsTakeWhatTheyCount(t *testing.T) {
+	engine := new(Engine)
+	libraryWith(t, engine, "first", "f")
+	for name, add := range map[string]func(*Edit, int){
+		"scripts": func(e *Edit, i int) {
+			e.AddScript(numbered(t, i, 10), Loaded, RoomFor(release.Current, Loaded, 0, false))
+		},
+		"libraries": func(e *Edit, i int) {
+			require.NoError(t, e.Load(libraryWith(t, engine, fmt.Sprint("l", i), fmt.Sprint("f", i)), false))
+		},
+	} {
+		before, e := heapBytes(), edit(NewSet(), 1, 100)
+		for i := range 1000 {
+			add(e, i)
+		}
+		taken, counted := heapBytes()-before, e.Result().Memory(release.Current)
+		require.InDelta(t, 1, float64(taken)/float64(counted), 0.5, name)
+		require.Less(t, counted, int64(2<<20), name)
+	}
+}
+
+func TestLoadedScriptsStayWithinTheirShare(t *testing.T) {
+	const limit = 16 << 20
+	room, e, other := RoomFor(release.Current, Loaded, limit, false), edit(NewSet(), 1, 100), NewSet()
+	var last *script.Script
+	for i := range 400 {
+		last = compiled(t, fmt.Sprintf("return %d --%s", i, strings.Repeat("x", 10_000)))
+		e.AddScript(last, Loaded, room)
+		changes, _, _ := e.Result().After(uint64(i))
+		var err error
+		other, _, err = other.Merged(changes, new(Engine), release.Current, limit)
+		require.NoError(t, err)
+	}
+	for _, p := range []*Set{e.Result(), other} {
+		require.InDelta(t, limit/scriptShare-10_000, p.Memory(release.Current), 10_000)
+		require.NotNil(t, p.Script(last.SHA))
+	}
+	huge := compiled(t, "return '"+strings.Repeat("x", limit/scriptShare)+"'")
+	require.True(t, room.Fits(huge))
+	e.AddScript(huge, Loaded, room)
+	require.True(t, e.Result().Script(huge.SHA).Compiled(), "a heavy script stays compiled")
+	require.EqualValues(t, math.MaxInt64, RoomFor(release.Fifth, Loaded, limit, false).memory)
+}
+
+func TestOnlyScriptsInUseStayCompiled(t *testing.T) {
+	var k Compiled
+	run := func(s *script.Script) *script.Script {
+		return k.Runnable(s, release.Current, new(work.Of(math.MaxInt/2)), func() int64 { return 100 << 10 })
+	}
+	hot, once := stored(numbered(t, -1, 5)), stored(numbered(t, -2, 5))
+	require.False(t, hot.Compiled())
+	first, unused := run(hot), run(once)
+	require.True(t, first.Compiled())
+	for i := range 200 {
+		run(stored(numbered(t, i, 5)))
+		require.Same(t, first, run(hot))
+	}
+	require.Less(t, len(k.recent)+len(k.older), 50)
+	require.NotSame(t, unused, run(once))
+}
+
+func TestNoPriceDependsOnWhatIsCompiled(t *testing.T) {
+	a, b := stored(numbered(t, 1, 5)), stored(numbered(t, 2, 9))
+	var k Compiled
+	price := func(level release.Level, scripts ...*script.Script) int {
+		budget := new(work.Of(math.MaxInt / 2))
+		for _, s := range scripts {
+			k.Runnable(s, level, budget, func() int64 { return mostCompiled })
+		}
+		return int(budget.Used())
+	}
+	for range 2 { // cold, and then warm
+		k.BeginTransaction()
+		require.Equal(t, a.Weight+b.Weight, price(release.Current, a, a, b, b, a))
+		require.Zero(t, price(release.Fifth, a, b, a))
+		k.EndTransaction()
+		require.Zero(t, price(release.Current, a, b, a))
+	}
+}
