@@ -21,7 +21,7 @@ const (
 func (t *Table) outdateAll() {
 	if len(t.keys) > 0 {
 		t.outdated = append(t.outdated, t.keys)
-		t.keys, t.bytes, t.items = make(map[string][]*Tracker), 0, 0
+		t.forgetAll()
 	}
 }
 
@@ -98,9 +98,7 @@ func (t *Table) ChangedAll() {
 
 // Flushed implements kv.CacheObserver.
 func (t *Table) Flushed() {
-	clear(t.keys)
-	t.bytes = 0
-	t.items = 0
+	t.forgetAll()
 	t.outdated = nil
 	t.flushed = true
 }

@@ -15,6 +15,7 @@ type prefixTable struct {
 	byName  map[string]*prefix
 	lengths []int     // of the names, ascending; may have unused ones
 	entries int       // pairs of a prefix and a client
+	memory  int       // of these entries, in bytes
 	changed []*prefix // in this round
 	bytes   int       // of the changed keys; see maxChangedBytes
 }
@@ -35,7 +36,16 @@ const (
 	maxChangedBytes, changedKeyBytes = 1 << 20, 64
 	// maxCopiedBytes bounds the separate messages for clients with NOLOOP. Further ones get their own keys too.
 	maxCopiedBytes = 8 << 20
+	// prefixBytes is the memory of an entry beside its name, if no other client has that prefix.
+	prefixBytes = 288
 )
+
+func memoryOfPrefixes(names ...string) (bytes int) {
+	for _, name := range names {
+		bytes += prefixBytes + len(name)
+	}
+	return bytes
+}
 
 // CheckPrefixes returns the error for new prefixes of a client, or an empty string.
 func (tr *Tracker) CheckPrefixes(added []string) (refusal string) {
@@ -74,6 +84,7 @@ func (t *prefixTable) add(tr *Tracker, name string) {
 	t.byName[name].trackers[tr] = struct{}{}
 	tr.prefixes = append(tr.prefixes, name)
 	t.entries++
+	t.memory += memoryOfPrefixes(name)
 }
 
 func (t *prefixTable) remove(tr *Tracker) {
@@ -85,6 +96,7 @@ func (t *prefixTable) remove(tr *Tracker) {
 		}
 	}
 	t.entries -= len(tr.prefixes)
+	t.memory -= memoryOfPrefixes(tr.prefixes...)
 	if t.entries == 0 {
 		t.lengths = nil
 	}

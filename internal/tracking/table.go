@@ -35,6 +35,7 @@ type Table struct {
 	keys     map[string][]*Tracker
 	bytes    int // of the keys
 	items    int // pairs of a key and a client
+	peak     int // the most keys that the map has had; it never returns their memory
 	prefixes prefixTable
 	clients  map[*Tracker]struct{}
 	origin   *Tracker // client of the current command, if known
@@ -47,7 +48,8 @@ type Table struct {
 	flushed, swapped bool                    // in this round
 	dropAt           time.Duration           // see updateContact; 0: the member is not cut off
 
-	limit  *atomic.Int64
+	limit  *atomic.Int64 // of the keys
+	memory func() int64  // the limit of Bytes
 	counts *Counts
 }
 
@@ -61,18 +63,24 @@ type Request interface {
 	Executing() (tr *Tracker, keys [][]byte, cached bool)
 }
 
-// maxTrackedBytes bounds the bytes of the table, including holderBytes.
-const maxTrackedBytes = 128 << 20
+// The memory of the table beside the names, in bytes.
+const (
+	slotBytes   = 80 // of a key in the map, which is between half full and full
+	entryBytes  = slotBytes + 16
+	holderBytes = 8 // of one client in the entry of a key
+)
 
-// holderBytes is the size of one client in the entry of a key.
-const holderBytes = 8
-
-// NewTable returns an empty table, which reports its sizes in counts. Above limit keys it
-// invalidates some early. With a limit of 0, only its memory is bounded.
-func NewTable(limit *atomic.Int64, counts *Counts) *Table {
-	t := &Table{keys: make(map[string][]*Tracker), clients: make(map[*Tracker]struct{}), limit: limit, counts: counts}
+// NewTable returns an empty table, which reports its sizes in counts. It invalidates keys early above limit keys, unless
+// that is 0, and above the bytes that memory returns.
+func NewTable(limit *atomic.Int64, memory func() int64, counts *Counts) *Table {
+	t := &Table{keys: make(map[string][]*Tracker), clients: make(map[*Tracker]struct{}), limit: limit, memory: memory, counts: counts}
 	t.prefixes.byName = make(map[string]*prefix)
 	return t
+}
+
+// Bytes returns the memory of the keys and prefixes.
+func (t *Table) Bytes() int64 {
+	return int64(t.bytes + entryBytes*len(t.keys) + holderBytes*t.items + t.prefixes.memory)
 }
 
 // Options are the arguments of CLIENT TRACKING that concern the table.
@@ -87,6 +95,9 @@ type Options struct {
 func (t *Table) Add(store Store, tr *Tracker, o Options) (refusal string) {
 	if t.prefixes.entries+len(o.Prefixes) > maxPrefixes {
 		return fmt.Sprintf("ERR the clients of a member can track %d prefixes at most", maxPrefixes)
+	}
+	if most := t.memory() / 2; len(o.Prefixes) > 0 && int64(t.prefixes.memory+memoryOfPrefixes(o.Prefixes...)) > most {
+		return fmt.Sprintf("OOM the tracked prefixes at this member may take %d bytes: track fewer, or raise --max-memory", most)
 	}
 	for _, name := range o.Prefixes {
 		t.prefixes.add(tr, name)
@@ -108,7 +119,7 @@ func (t *Table) Remove(tr *Tracker) {
 	delete(t.clients, tr)
 	if len(t.clients) == 0 {
 		t.store.Observe(nil)
-		*t = *NewTable(t.limit, t.counts)
+		*t = *NewTable(t.limit, t.memory, t.counts)
 		t.count()
 	}
 }
@@ -116,7 +127,7 @@ func (t *Table) Remove(tr *Tracker) {
 // Idle reports whether no client tracks keys. The table then needs no [Table.EndRound].
 func (t *Table) Idle() bool { return len(t.clients) == 0 }
 
-// evictionsPerRound bounds the work of one round after the limit was lowered.
+// evictionsPerRound bounds the work of one round after a limit was lowered.
 const evictionsPerRound = 1000
 
 // EndRound sends the invalidations that a round of the loop has collected. It reports whether it needs another
@@ -126,7 +137,7 @@ func (t *Table) EndRound(r Replica, store Store, led bool, now time.Duration) (s
 		t.Executing(nil)
 	}
 	t.observe(store)
-	t.evict(evictionsPerRound)
+	t.shrink()
 	t.prefixes.send()
 	if t.flushed || t.swapped {
 		all := invalidation()
@@ -145,7 +156,7 @@ func (t *Table) EndRound(r Replica, store Store, led bool, now time.Duration) (s
 	}
 	t.updateContact(r.CutOff(), now, 2*r.ElectionTimeout())
 	t.count()
-	return len(t.outdated) > 0 || !led
+	return len(t.outdated) > 0 || !led || t.overLimit()
 }
 
 func (t *Table) count() {
@@ -171,6 +182,7 @@ func (t *Table) observe(store Store) {
 // record remembers that a client reads a key.
 func (t *Table) record(tr *Tracker, key []byte) {
 	old, there := t.keys[string(key)]
+	before := t.Bytes()
 	if !there {
 		t.bytes += len(key)
 	} else if slices.Contains(old, tr) {
@@ -179,7 +191,13 @@ func (t *Table) record(tr *Tracker, key []byte) {
 	holders := append(slices.DeleteFunc(old, t.removed), tr)
 	t.keys[string(key)] = holders
 	t.items += len(holders) - len(old)
-	t.evict(1)
+	t.peak = max(t.peak, len(t.keys))
+	if t.hasTooManyKeys() {
+		t.evictOne()
+	}
+	for most := max(t.memory(), before); len(t.keys) > 0 && t.Bytes() > most; {
+		t.evictOne()
+	}
 }
 
 func (t *Table) removed(tr *Tracker) bool {
@@ -187,15 +205,40 @@ func (t *Table) removed(tr *Tracker) bool {
 	return !known
 }
 
-// evict invalidates arbitrary keys until the table fits its memory. It also invalidates up to
-// n keys while their number exceeds the limit.
-func (t *Table) evict(n int) {
-	for limit := t.limit.Load(); n > 0 && limit > 0 && int64(len(t.keys)) > limit || t.bytes+holderBytes*t.items > maxTrackedBytes; n-- {
-		for key := range t.keys {
-			t.invalidate([]byte(key), nil)
-			break
-		}
+func (t *Table) hasTooManyKeys() bool {
+	limit := t.limit.Load()
+	return limit > 0 && int64(len(t.keys)) > limit
+}
+
+func (t *Table) overLimit() bool {
+	return t.hasTooManyKeys() || len(t.keys) > 0 && t.Bytes() > t.memory()
+}
+
+// evictOne invalidates an arbitrary key.
+func (t *Table) evictOne() {
+	for key := range t.keys {
+		t.invalidate([]byte(key), nil)
+		break
 	}
+}
+
+// shrink invalidates some keys while the table exceeds a limit. It gives up a map whose unused slots exceed the limit of the memory.
+func (t *Table) shrink() {
+	for n := 0; n < evictionsPerRound && t.overLimit(); n++ {
+		t.evictOne()
+	}
+	if int64(slotBytes*(t.peak-len(t.keys))) > t.memory() {
+		t.outdateAll()
+		t.forgetAll()
+	}
+}
+
+// forgetAll removes the records of all keys.
+func (t *Table) forgetAll() {
+	t.keys = make(map[string][]*Tracker)
+	t.bytes = 0
+	t.items = 0
+	t.peak = 0
 }
 
 // WantsReads reports whether [Table.Read] would record a key. The store then spares itself the reads of other clients.

@@ -3,6 +3,7 @@ package tracking
 import (
 	"bytes"
 	"fmt"
+	"runtime"
 	"slices"
 	"sync/atomic"
 	"testing"
@@ -51,7 +52,11 @@ func (in *inbox) take(t *testing.T) (keys []string) {
 
 func inboxOf(tr *Tracker) *inbox { return tr.client.(*inbox) }
 
-func newTable() *Table { return NewTable(new(atomic.Int64), new(Counts)) }
+const testMemory = 128 << 20
+
+func newTable() *Table {
+	return NewTable(new(atomic.Int64), func() int64 { return testMemory }, new(Counts))
+}
 
 // deafStore reports no changes. It has a size, so that two of them differ.
 type deafStore struct{ _ byte }
@@ -88,7 +93,7 @@ func TestTheTrackingTableIsBounded(t *testing.T) {
 	for i := range 140 {
 		large[0] = byte(i)
 		table.record(tr, large)
-		require.LessOrEqual(t, table.bytes, maxTrackedBytes)
+		require.LessOrEqual(t, table.bytes, testMemory)
 	}
 	size, items := 0, 0
 	for key, holders := range table.keys {
@@ -162,4 +167,56 @@ func TestACutOffMemberDropsTheClientsThatItCannotTell(t *testing.T) {
 	require.Equal(t, []string{"k"}, inboxOf(reading).take(t))
 	require.Equal(t, []bool{false, false, true}, dropped(true, 2500*time.Millisecond))
 	require.Equal(t, []bool{false, true, true}, dropped(true, 3*time.Second))
+}
+
+// deaf is a client whose invalidations take no memory.
+type deaf struct{ inbox }
+
+func (*deaf) Push(*push.Message) bool { return true }
+
+func heapBytes() int64 {
+	var stats runtime.MemStats
+	runtime.GC()
+	runtime.ReadMemStats(&stats)
+	return int64(stats.HeapAlloc)
+}
+
+func TestTheHeapFollowsTheLimitOfTheTable(t *testing.T) {
+	table, limit := newTable(), int64(8<<20)
+	table.memory = func() int64 { return limit }
+	tr := addTracker(table)
+	tr.target = new(deaf)
+	before := heapBytes()
+	for i := range 300_000 {
+		table.record(tr, fmt.Appendf(nil, "key:%020d", i))
+	}
+	require.InDelta(t, limit, table.Bytes(), 1000)
+	require.InDelta(t, 1, float64(heapBytes()-before)/float64(limit), 0.5)
+
+	limit /= 16
+	keys := len(table.keys)
+	table.shrink()
+	require.Len(t, table.keys, keys-evictionsPerRound, "a round has a bound")
+	for table.overLimit() || len(table.outdated) > 0 {
+		table.shrink()
+		table.nameOutdated()
+	}
+	require.Less(t, heapBytes()-before, 2*limit)
+	runtime.KeepAlive(table)
+}
+
+func TestPrefixesCountTowardTheLimitOfTheTable(t *testing.T) {
+	const limit = 4 << 20
+	table := newTable()
+	table.memory = func() int64 { return limit }
+	tr := addTracker(table)
+	before, refusal := heapBytes(), ""
+	for i := 0; refusal == ""; i++ {
+		refusal = table.Add(table.store, tr, Options{Target: tr.client, Prefixes: []string{fmt.Sprintf("prefix:%09d", i)}})
+	}
+	require.Contains(t, refusal, "OOM the tracked prefixes")
+	require.InDelta(t, 1, float64(heapBytes()-before)/(limit/2), 0.5)
+	addTracker(table)
+	table.Remove(tr)
+	require.Zero(t, table.Bytes())
 }

@@ -157,9 +157,11 @@ func (srv *Server) openParts() error {
 	if err != nil {
 		return err
 	}
+	srv.node.Reserve().Open(srv.broker.Bytes, 0) // the broker has a fixed limit, but the other accounts must leave it that memory
 	srv.realm = session.NewRealm(session.Env{
 		Options: srv.opts, Settings: srv.settings, Limits: srv.limits, Users: srv.users, Denials: srv.aclLog, Node: srv.node, Router: srv.router,
 	})
+	srv.realm.Queues.Limit = srv.node.Reserve().Open(srv.realm.Queues.Bytes, leastQueued).Limit
 	srv.pipelines = pipeline.NewMember(pipeline.Env{
 		Node: srv.node, Router: srv.router, Cluster: srv.cluster, Pool: srv.pool, Dispatcher: srv.node.Loop().Dispatcher(),
 		Options: srv.opts, Settings: srv.settings, Limits: srv.limits, Removed: removed,
@@ -171,9 +173,21 @@ func (srv *Server) openParts() error {
 		Options: srv.opts, Commands: srv.commands, Node: srv.node, Router: srv.router, Cluster: srv.cluster, Pool: srv.pool, Pipelines: srv.pipelines,
 		Cursors: srv.pipelines.Cursors,
 		Admin:   srv.admin, Monitor: monitor.New(srv.node, srv.router, srv.metrics, srv), Replicas: srv.replicas, Users: srv.users, Denials: srv.aclLog,
-		Broker: srv.broker, Subscribers: srv.subscribers, Monitors: &srv.monitors, Tracking: tracking.NewTable(&srv.settings.TrackedKeys, &srv.tracked),
+		Broker: srv.broker, Subscribers: srv.subscribers, Monitors: &srv.monitors, Tracking: srv.openTracking(),
 	}
 	return nil
+}
+
+// The limits of accounts in a full member, in bytes.
+const (
+	leastTracked = 4 << 20
+	leastQueued  = 16 << 20
+)
+
+// openTracking returns the table of tracked keys. It is full for ever, so it leaves half of its limit to the users that come and go.
+func (srv *Server) openTracking() (table *tracking.Table) {
+	account := srv.node.Reserve().Open(func() int64 { return table.Bytes() }, 2*leastTracked)
+	return tracking.NewTable(&srv.settings.TrackedKeys, func() int64 { return account.Limit() / 2 }, &srv.tracked)
 }
 
 // BeginRound runs on the event loop, before it takes new batches.

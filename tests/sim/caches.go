@@ -65,7 +65,7 @@ func (n *node) track(a *attempt) {
 		return
 	}
 	if cs.table == nil {
-		cs.table = tracking.NewTable(new(atomic.Int64), new(tracking.Counts))
+		cs.table = tracking.NewTable(new(atomic.Int64), func() int64 { return trackedBytes }, new(tracking.Counts))
 	}
 	if id >= len(cs.byClient) {
 		cs.byClient = append(cs.byClient, make([]*cache, id+1-len(cs.byClient))...)
@@ -184,3 +184,6 @@ func (s trackedStore) Observe(t *tracking.Table) {
 		s.store.Observe(t)
 	}
 }
+
+// trackedBytes is the memory of a tracking table. It evicts in the order of a map, which no seed repeats, so it must never be full.
+const trackedBytes = 1 << 30

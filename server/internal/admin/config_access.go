@@ -13,7 +13,7 @@ func accessSettings() []setting {
 		{name: "aclfile", get: func(s *Service) string { return s.opts.ACLFile }},
 		{name: "acllog-max-len",
 			get: func(s *Service) string { return anyCount.Format(s.Settings.Denials.Load()) },
-			set: parsed(anyCount, func(s *Service, v int64) { s.Settings.Denials.Store(min(v, maxDenials)) })},
+			set: parsed(anyCount, func(s *Service, v int64) { s.Settings.Denials.Store(min(v, maxDenials, s.mostLogEntries())) })},
 		{name: "acl-pubsub-default",
 			get:  func(s *Service) string { return defaultChannels.Format(int64(boolInt(!s.Host.AllChannels()))) },
 			set:  parsed(defaultChannels, func(*Service, int64) {}),

@@ -58,7 +58,7 @@ func logLength(name string, of func(*Service) *monitor.SlowLog) setting {
 	return setting{name: name,
 		get: func(s *Service) string { _, limit := of(s).Size(); return s.recall(name, strconv.Itoa(limit)) },
 		set: number(0, math.MaxInt64, func(s *Service, v int64) {
-			of(s).Resize(int(min(v, max(minSlowlog, s.opts.MaxMemoryBytes/memoryPerEntry))))
+			of(s).Resize(int(min(v, s.mostLogEntries())))
 			s.texts.set(name, anyCount.Format(v))
 		})}
 }

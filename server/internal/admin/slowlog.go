@@ -29,11 +29,11 @@ var slowlogCommands = append(container(&kv.Spec{Name: "slowlog", Arity: -2, Flag
 	Complexity: "O(N) where N is the number of entries",
 	Syntax:     "[#count]", Summary: "Shows the newest slow commands with their stages."}, Run: (*Service).slowlogWithStages})
 
-// A log of commands has room for minSlowlog entries, or one for each memoryPerEntry bytes of --max-memory. Even
-// the largest entries then take only an eighth.
+// A log of commands or denials has room for minLogEntries entries, or one for each memoryPerEntry bytes of --max-memory. Even
+// with the largest entries, it then takes about 1/32 of that memory.
 const (
-	minSlowlog     = 10_000
-	memoryPerEntry = 40 << 10
+	minLogEntries  = 1024
+	memoryPerEntry = 160 << 10
 )
 
 func (s *Service) slowlogGet(c Conn, args [][]byte) {
@@ -109,4 +109,9 @@ func (s *Service) slowlogLen(c Conn, _ [][]byte) {
 func (s *Service) slowlogReset(c Conn, _ [][]byte) {
 	s.Metrics.SlowLog.Reset()
 	replyOK(c)
+}
+
+// mostLogEntries returns the number of entries that a log of commands or denials may have.
+func (s *Service) mostLogEntries() int64 {
+	return max(minLogEntries, s.opts.MaxMemoryBytes/memoryPerEntry)
 }

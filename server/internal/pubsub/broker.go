@@ -178,5 +178,8 @@ func (b *Broker) Subscribers(kind Kind, names [][]byte) []int64 {
 	return counts
 }
 
+// Bytes returns the memory of the subscriptions. It never blocks.
+func (b *Broker) Bytes() int64 { return b.bytes.Load() }
+
 // Dropped returns the number of logged messages that were lost to a full feed.
 func (b *Broker) Dropped() int64 { return b.feed.dropped.Load() + b.outgoing.dropped.Load() }

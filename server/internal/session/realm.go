@@ -47,6 +47,8 @@ type Env struct {
 // Realm holds what the sessions of one member share. Any goroutine may use it.
 type Realm struct {
 	Env
+	Queues Queues
+
 	unconfirmed unconfirmedClients
 	visitors    visitors
 }

@@ -116,6 +116,7 @@ func (s *Session) SetName(name string) {
 func (s *Session) Close() {
 	s.closed.Store(true)
 	s.Backup.End()
+	s.realm.Queues.release(&s.Tx)
 	s.unseat()
 }
 

@@ -28,9 +28,10 @@ type Transaction struct {
 	Watched []kv.Watched
 	known   map[databaseKey]bool // the same keys
 
-	Keyed bool // in a sharded group: the transaction has keys, all of them in Shard
-	Shard shard.ID
-	bytes int // approximate size of the DISKV.EXEC
+	Keyed   bool // in a sharded group: the transaction has keys, all of them in Shard
+	Shard   shard.ID
+	bytes   int   // approximate size of the DISKV.EXEC
+	counted int64 // its part of [Queues]
 }
 
 type databaseKey struct {
@@ -110,6 +111,9 @@ func (s *Session) Enqueue(cmd *command.Command, db uint8) (refusal string) {
 	if !tx.takes(cmd.Args, most.Room()) {
 		return s.realm.Limits.NoRoom()
 	}
+	if refusal := s.realm.Queues.grow(tx, tx.Memory()); refusal != "" {
+		return refusal
+	}
 	if cmd.Handler == "" {
 		tx.Count++
 	}
@@ -141,6 +145,7 @@ func (s *Session) Abort(cmd *command.Command) string {
 
 // EndTransaction ends the transaction and removes all watched keys.
 func (s *Session) EndTransaction() {
+	s.realm.Queues.release(&s.Tx)
 	s.Tx = Transaction{}
 	s.State.queued = 0
 	s.State.queuedBytes = 0
@@ -173,6 +178,9 @@ func (s *Session) Watch(keys [][]byte, token []byte) (refusal string) {
 	}
 	if !tx.takes(make([][]byte, 2*len(keys)), room) {
 		return s.realm.Limits.NoRoom()
+	}
+	if refusal := s.realm.Queues.grow(tx, tx.Memory()); refusal != "" {
+		return refusal
 	}
 	tx.InShard(shard.Of(keys[0]), s.realm.Router.View().Sharded())
 	if tx.known == nil {

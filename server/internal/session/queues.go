@@ -1,0 +1,41 @@
+package session
+
+import "sync/atomic"
+
+// Queues is the memory of the open transactions of a member. Each has a limit of its own, but many clients that never send
+// EXEC would together end the member. So a transaction may grow only while the others leave memory. Any goroutine may use it.
+type Queues struct {
+	// Limit returns the bytes for all transactions beside the one that grows. nil means no limit. Set it before the first session.
+	Limit func() int64
+
+	bytes atomic.Int64
+}
+
+// smallTransaction is the memory in bytes up to which a transaction counts as a part of its connection.
+const smallTransaction = 16 << 10
+
+const errQueuesFull = "OOM the open transactions of other clients have filled their memory: send smaller ones, or raise --max-memory"
+
+// Bytes returns the memory of the transactions that are not small.
+func (q *Queues) Bytes() int64 { return q.bytes.Load() }
+
+// grow counts a transaction with a new size, unless it refuses that.
+func (q *Queues) grow(tx *Transaction, size int) (refusal string) {
+	if size <= smallTransaction {
+		return ""
+	}
+	if q.Limit != nil && q.Bytes()-tx.counted > q.Limit() {
+		return errQueuesFull
+	}
+	q.bytes.Add(int64(size) - tx.counted)
+	tx.counted = int64(size)
+	return ""
+}
+
+// release ends the count of a transaction.
+func (q *Queues) release(tx *Transaction) {
+	if tx.counted != 0 {
+		q.bytes.Add(-tx.counted)
+		tx.counted = 0
+	}
+}

@@ -1,0 +1,79 @@
+package server_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/server"
+	"diskv/tests/bubble"
+)
+
+// Each table that clients can grow ends at its share of a small member.
+func TestTablesOfClientsEndAtTheirShare(t *testing.T) {
+	t.Parallel()
+	const memory = 128 << 20
+	long := func(i, bytes int) string { return fmt.Sprint(i, strings.Repeat("x", bytes)) }
+	for name, check := range map[string]func(*testing.T, *group){
+		"tracked keys": func(t *testing.T, g *group) {
+			c, target := g.dial(0), g.dial(0)
+			require.Equal(t, "OK", c.do("CLIENT TRACKING ON REDIRECT "+target.do("CLIENT ID")))
+			for i := range 400 {
+				c.args("EXISTS", long(i, 32<<10))
+			}
+			require.InDelta(t, memory/16/(32<<10), number(t, c.text("INFO stats"), "tracking_total_keys"), 10)
+		},
+		"subscriptions": func(t *testing.T, g *group) {
+			c, taken := g.dial(0), 0
+			for taken < 100 && !strings.Contains(c.args("SUBSCRIBE", long(taken, 32<<10)), "OOM the subscriptions") {
+				taken++
+			}
+			require.InDelta(t, memory/32/(3*32<<10), taken, 2)
+		},
+		"open transactions": func(t *testing.T, g *group) {
+			queue := func() (*conn, string) {
+				c := g.dial(0)
+				require.Equal(t, "OK", c.do("MULTI"))
+				return c, c.args("SET", "k", long(0, 3<<20))
+			}
+			var open []*conn
+			for range 6 {
+				c, reply := queue()
+				require.Equal(t, "QUEUED", reply)
+				open = append(open, c)
+			}
+			refused, reply := queue()
+			require.Contains(t, reply, "OOM the open transactions")
+			require.Contains(t, refused.do("EXEC"), "EXECABORT")
+			for _, command := range []string{"MULTI", "SET small v"} {
+				refused.do(command)
+			}
+			require.Contains(t, refused.do("EXEC"), "OK")
+			for i, end := range []string{"EXEC", "DISCARD", "RESET", "QUIT"} {
+				open[i].do(end)
+				require.Eventually(t, func() bool {
+					_, reply := queue()
+					return reply == "QUEUED"
+				}, patience, 100*time.Millisecond, end)
+			}
+		},
+		"logs of commands and denials": func(t *testing.T, g *group) {
+			c := g.dial(0)
+			require.Equal(t, "OK", c.do("CONFIG SET slowlog-max-len 100000 slowlog-log-slower-than 0 acllog-max-len 100000"))
+			for i := range 1100 {
+				c.do(fmt.Sprint("AUTH user", i, " wrong"))
+			}
+			require.Equal(t, "1024", c.do("SLOWLOG LEN"))
+			require.Equal(t, 1024, strings.Count(c.do("ACL LOG 100000"), "entry-id"))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
+				check(t, startGroup(t, 1, func(o *server.Options) { o.MaxMemoryBytes = memory }))
+			})
+		})
+	}
+}
