@@ -6,6 +6,7 @@ import (
 
 	"diskv/internal/vfs"
 	"diskv/paxos"
+	"diskv/replica"
 	"diskv/snapshot"
 	"diskv/wal"
 )
@@ -38,7 +39,28 @@ func decodeHeld(content []byte) (h heldNote, err error) {
 // NoteHeld records that the log has its entries up to the slot of a durable snapshot only for an undo.
 func (d *Dir) NoteHeld(log *wal.Log, covered paxos.Slot) error {
 	h := heldNote{log: d.Identity().LogID, segment: log.FirstAbove(uint64(covered)), slot: uint64(covered)}
-	return vfs.WriteFile(d.fs, filepath.Join(d.o.Path, heldFile), h.encode())
+	if err := vfs.WriteFile(d.fs, filepath.Join(d.o.Path, heldFile), h.encode()); err != nil || log.Bytes() < leastSummarized {
+		return err
+	}
+	return vfs.WriteFile(d.fs, filepath.Join(d.o.Path, summaryFile), log.Summary())
+}
+
+const (
+	// summaryFile has the summary of a log with such segments, so that a start need not read them.
+	summaryFile = "IDENTITY.segments"
+	// leastSummarized is the size of the log from which that pays, in bytes.
+	leastSummarized = 32 << 20
+)
+
+// replayOptions returns the options with which the log passes over the segments that the snapshot in r covers.
+func (d *Dir) replayOptions(r *replica.Replica, loaded paxos.Slot) wal.Options {
+	o := d.logOptions()
+	o.Summary, _ = vfs.ReadFile(d.fs, filepath.Join(d.o.Path, summaryFile)) // without it the log reads all segments
+	o.Covered = uint64(loaded)
+	o.OnSkip = func(first uint64, bytes int64) {
+		_ = r.Replay(replica.Record{Kind: replica.RecordUnread, Slot: paxos.Slot(first), Unread: bytes}) // this kind never fails
+	}
+	return o
 }
 
 // spare returns the first needed segment and the newest snapshot, if the state needs no earlier segment and

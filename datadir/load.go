@@ -197,7 +197,7 @@ func (d *Dir) loadSnapshot(cfg *replica.Config, w *Workspace) error {
 
 // openLog opens the log and replays it into r. loaded is the slot of the snapshot in r.
 func (d *Dir) openLog(r *replica.Replica, loaded paxos.Slot) (*wal.Log, error) {
-	log, report, err := wal.Open(d.LogPath(), d.logOptions(), d.replayer(r, loaded))
+	log, report, err := wal.Open(d.LogPath(), d.replayOptions(r, loaded), d.replayer(r, loaded))
 	switch {
 	case errors.Is(err, wal.ErrNoLog):
 		return nil, d.noLog()

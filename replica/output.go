@@ -125,6 +125,9 @@ const (
 	RecordState RecordKind = 1
 	// RecordEntry is an accepted entry.
 	RecordEntry RecordKind = 2
+	// RecordUnread stands for a part of the log that the driver keeps, but does not replay. All its entries are below
+	// the slot of the snapshot. It precedes the other records of a replay, and is never on disk.
+	RecordUnread RecordKind = 3
 )
 
 // Record is a record for the log.
@@ -134,6 +137,8 @@ type Record struct {
 	Payload []byte     // never changed
 	// Head precedes the payload in the log. Only records of an Output have one.
 	Head []byte
+	// Unread is the size of the part for which a [RecordUnread] stands. Slot is that of its first entry, or zero.
+	Unread int64
 }
 
 // Joined returns the record as the log returns it, with the head in the

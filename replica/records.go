@@ -70,7 +70,9 @@ func ChosenEntries(records []Record, from paxos.Slot, limit int) ([]paxos.Entry,
 }
 
 // recordCost returns the approximate size of a record in the log.
-func recordCost(rec Record) int64 { return int64(len(rec.Head)+len(rec.Payload)) + frameBytes }
+func recordCost(rec Record) int64 {
+	return int64(len(rec.Head)+len(rec.Payload)) + rec.Unread + frameBytes
+}
 
 // frameBytes is the approximate size that the log adds to a record.
 const frameBytes = 48

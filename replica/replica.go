@@ -250,6 +250,9 @@ func (r *Replica) Replay(rec Record) error {
 	r.snapshots.appended(rec)
 	r.undo.log.add(rec)
 	switch rec.Kind {
+	case RecordUnread:
+		r.keptLog.replayEntry(rec.Slot)
+		return nil
 	case RecordState:
 		h, err := paxos.DecodeHardState(rec.Payload)
 		if err != nil {

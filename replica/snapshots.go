@@ -56,7 +56,7 @@ type appendedSlot struct {
 func (s *snapshots) appended(rec Record) {
 	bytes := recordCost(rec)
 	s.logBytes += bytes
-	if rec.Kind != RecordEntry {
+	if rec.Kind == RecordState {
 		return
 	}
 	if rec.Slot <= s.newest.Slot {

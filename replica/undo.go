@@ -209,7 +209,7 @@ func (l *logRuler) add(rec Record) {
 	if n := len(l.ticks); n > 0 {
 		last = l.ticks[n-1]
 	}
-	if rec.Kind == RecordEntry && rec.Slot > last.slot && l.end >= last.offset+tickBytes {
+	if rec.Kind != RecordState && rec.Slot > last.slot && l.end >= last.offset+tickBytes {
 		l.ticks = append(l.ticks, logTick{rec.Slot, l.end})
 	}
 	l.end += recordCost(rec)

@@ -68,7 +68,7 @@ func create(dir string, id uint64, state []byte, o Options) (*Log, error) {
 }
 
 // Open opens the log in dir and calls replay for each State and Data record in order. The
-// first one is the state in the header of the oldest segment. Payloads alias a buffer that
+// first one is the state in the header of the oldest segment that it reads. Payloads alias a buffer that
 // nobody changes later. The caller may keep a payload, but it keeps its whole segment in
 // memory.
 //
@@ -106,7 +106,7 @@ func open(dir string, o Options, replay func(Record) error) (*Log, Report, error
 	if err != nil {
 		return nil, Report{}, err
 	}
-	if err := w.run(); err != nil {
+	if err := w.runUncovered(o); err != nil {
 		return nil, w.report, err
 	}
 	if err := w.repair(o); err != nil {
@@ -118,6 +118,7 @@ func open(dir string, o Options, replay func(Record) error) (*Log, Report, error
 	if err != nil {
 		return nil, w.report, err
 	}
+	o.Summary, o.OnSkip = nil, nil // the log must not keep their memory
 	l := newLog(dir, w.manifest, o, w.segments, t, bytes.Clone(w.state), w.stateIndex)
 	l.positions, _ = positionsOf(w.tailBytes, saltOf(w.manifest.logID, tailSegment.number))
 	if n := tailSegment.number + 1; n == w.manifest.newest {

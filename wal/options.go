@@ -52,6 +52,12 @@ type Options struct {
 	// OnSync reports the duration of each write and sync of records, and the number of
 	// records and bytes in it.
 	OnSync func(d time.Duration, records, bytes int)
+	// Summary is an earlier result of [Log.Summary], or nil. With it, Open neither reads nor replays the first segments
+	// whose tags are all below Covered. They stay in the log, and only Read and a [Checker] find their damage.
+	Summary []byte
+	Covered uint64
+	// OnSkip reports each of these segments before the replay, with the tag of its first Data record, or 0.
+	OnSkip func(firstTag uint64, bytes int64)
 	// Logger gets a line when a segment begins or is dropped and when Open truncates the
 	// log. Nil means silence.
 	Logger *slog.Logger

@@ -44,16 +44,17 @@ func segmentNumber(name string) (uint64, bool) {
 
 // segment describes a segment that holds records.
 type segment struct {
-	number  uint64
-	prior   uint64 // index of the last record before it
-	last    uint64 // index of the last record in it; prior if it has no records
-	data    uint64 // number of Data records
-	minTag  uint64 // the range of their tags
-	maxTag  uint64
-	entries uint64 // number of frames, including the header and marks
-	size    int64  // in bytes
-	marked  bool   // the last frame is a sync mark
-	ending  int64  // bytes of the last frame after the header; 0: none
+	number   uint64
+	prior    uint64 // index of the last record before it
+	last     uint64 // index of the last record in it; prior if it has no records
+	data     uint64 // number of Data records
+	firstTag uint64 // of the first one
+	minTag   uint64 // the range of their tags
+	maxTag   uint64
+	entries  uint64 // number of frames, including the header and marks
+	size     int64  // in bytes
+	marked   bool   // the last frame is a sync mark
+	ending   int64  // bytes of the last frame after the header; 0: none
 }
 
 // note adds f, the next frame, to the description.
@@ -71,6 +72,7 @@ func (s *segment) note(f *frame) {
 	case TypeData:
 		s.last = f.index
 		if s.data == 0 {
+			s.firstTag = f.tag
 			s.minTag, s.maxTag = f.tag, f.tag
 		}
 		s.minTag, s.maxTag = min(s.minTag, f.tag), max(s.maxTag, f.tag)

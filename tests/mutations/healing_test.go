@@ -11,4 +11,10 @@ var ofHealing = []mutation{
 	{"the new log has only chosen entries", "replica/healing.go",
 		"range core.Unapplied() {", "range core.Unapplied() { if MUTANT && e.Slot > core.Commit() { break }",
 		"replica", "TestHealedMemberKeepsItsPromiseAndItsUndecidedEntries"},
+	{"a start passes over entries that its snapshot lacks", "wal/summary.go",
+		"known[n].maxTag < o.Covered &&", "(known[n].maxTag < o.Covered || MUTANT) &&",
+		"wal", "TestOpenReadsOnlyWhatItReplays"},
+	{"a start trusts the summary of other segments", "wal/summary.go",
+		"if n == 0 || !w.continues(known[n-1]) {", "if n == 0 || !w.continues(known[n-1]) && !MUTANT {",
+		"wal", "TestOpenIgnoresASummaryThatDoesNotFit"},
 }

@@ -297,3 +297,13 @@ func (d *disk) readSnapshot(s paxos.Slot, off int64, limit int) ([]byte, error) 
 	}
 	return file[off:min(off+int64(limit), int64(len(file)))], nil
 }
+
+// unread returns the record that stands for a segment in a replay.
+func (s *segment) unread() replica.Record {
+	whole := replica.Record{Kind: replica.RecordUnread}
+	for _, rec := range s.records {
+		whole.Slot = cmp.Or(whole.Slot, rec.Slot)
+		whole.Unread += int64(len(rec.Payload))
+	}
+	return whole
+}

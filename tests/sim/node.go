@@ -199,8 +199,15 @@ func (n *node) load(id replica.Identity, stopAt paxos.Slot) (*replica.Replica, e
 	if n.disk.log.id != id.LogID {
 		w.fail("member %d: the log is not the one that IDENTITY names", n.id)
 	}
-	for _, s := range n.disk.log.segments {
-		for _, rec := range s.records {
+	skips := cfg.Snapshot.Slot%2 == 0 // a real start may lack the summary of its log
+	for i, s := range n.disk.log.segments {
+		records := s.records
+		skips = skips && s.last < cfg.Snapshot.Slot && i < len(n.disk.log.segments)-1
+		if skips {
+			records = []replica.Record{s.unread()}
+			w.mark("unread segment")
+		}
+		for _, rec := range records {
 			if err := rep.Replay(rec); err != nil {
 				return rep, fmt.Errorf("replay: %w", err)
 			}
