@@ -50,10 +50,17 @@ func (g *foundingGroup) History(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	all, err := archive.List(ctx, store, "")
-	for _, h := range all {
-		if uint64(h.Group) == first.number("group") { // the groups of a cluster share their archive
-			return h.Location(), nil
+	ids, err := archive.Histories(ctx, store, "")
+	for _, id := range ids {
+		if uint64(id.Group) != first.number("group") { // the groups of a cluster share their archive
+			continue
+		}
+		used, err := archive.Used(ctx, store, id)
+		if err != nil {
+			return "", err
+		}
+		if used {
+			return store.Sub(id.String()).String(), nil
 		}
 	}
 	return "", err

@@ -30,7 +30,10 @@ type waiting struct {
 	since time.Time
 }
 
-func (e *Entry) cost() int64 { return int64(len(e.Value)) + 128 }
+// entryOverhead is the cost of an entry beside its value, in bytes.
+const entryOverhead = 128
+
+func (e *Entry) cost() int64 { return int64(len(e.Value)) + entryOverhead }
 
 func (b *backlog) last() paxos.Slot { return b.floor.Slot + paxos.Slot(b.count) }
 

@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"diskv/datadir"
@@ -118,17 +119,32 @@ func (c *Cluster) Choose(ctx context.Context, number MarkNumber, until time.Time
 // verifyMarks checks the checksums of all marks, and that the newest one is complete. Older
 // ones may lie in gaps or before the retention of a group, or the leader has pruned them since the listing.
 func (h *History) verifyMarks(ctx context.Context) error {
-	for i, n := range h.Marks {
-		if i == len(h.Marks)-1 {
-			_, err := newCluster(h).complete(ctx, n)
-			return err
-		}
-		if _, err := h.readMark(ctx, n); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return err
-		}
+	if len(h.Marks) == 0 {
+		return nil
 	}
-	return nil
+	older := h.Marks[:len(h.Marks)-1]
+	ctx, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
+	var readers sync.WaitGroup
+	for first := range markReaders {
+		readers.Go(func() {
+			for i := first; i < len(older) && ctx.Err() == nil; i += markReaders {
+				if _, err := h.readMark(ctx, older[i]); err != nil && !errors.Is(err, fs.ErrNotExist) {
+					fail(err)
+				}
+			}
+		})
+	}
+	readers.Wait()
+	if err := context.Cause(ctx); err != nil {
+		return err
+	}
+	_, err := newCluster(h).complete(ctx, h.Marks[len(older)])
+	return err
 }
+
+// markReaders is the number of marks that a verification fetches at once. They are tiny, so only the latency of the store counts.
+const markReaders = 16
 
 // Addresses returns the original addresses of the groups.
 func (m Mark) Addresses() map[shard.GroupID][]string {

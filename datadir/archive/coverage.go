@@ -53,15 +53,6 @@ func (h *History) verifyCoverage(ctx context.Context) error {
 	return nil
 }
 
-// newestMark lists the marks again, and returns the newest one, or nil.
-func (h *History) newestMark(ctx context.Context) (Mark, error) {
-	now, err := Open(ctx, h.store, h.ID)
-	if err != nil || len(now.Marks) == 0 {
-		return nil, err
-	}
-	return now.readMark(ctx, now.Marks[len(now.Marks)-1])
-}
-
 // uncovered describes the writes of a group that a mark of these shardmasters lacks, or returns "".
 func (h *History) uncovered(g master.Standing, m Mark, all []*History) string {
 	if g.Forfeited || g.Incarnation == 0 { // it has no data

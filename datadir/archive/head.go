@@ -99,10 +99,14 @@ func writeHead(ctx context.Context, store blob.Store, id ID, level release.Level
 
 // pruneHeads deletes all heads but the newest ones.
 func (h *History) pruneHeads(ctx context.Context) error {
-	for _, p := range h.heads[min(keptHeads, len(h.heads)):] {
-		if err := h.store.Delete(ctx, h.key(nameOfHead(p))); err != nil {
-			return err
-		}
+	isHead := func(name string) bool {
+		_, ok := parseHead(name)
+		return ok
 	}
-	return nil
+	kept, err := h.selectNames(ctx, blob.Range{Dir: headsDir, Limit: keptHeads}, isHead)
+	if err != nil || len(kept) < keptHeads {
+		return err
+	}
+	_, err = h.deleteAll(ctx, blob.Range{Dir: headsDir, After: strings.TrimPrefix(kept[keptHeads-1].Name, headsDir+"/")}, isHead)
+	return err
 }

@@ -28,6 +28,9 @@ type History struct {
 	missing string             // describes slots that the head counts after the last object
 	keys    envelope.PrivateKeys
 	scratch string // see SetScratch
+
+	unlisted bool // a partial listing lacks the newest segments
+	listed   int  // names that partial listings have read
 }
 
 // SetScratch names the directory in which a replay keeps the values of a state with values-on-disk. The default is

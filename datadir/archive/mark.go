@@ -128,70 +128,114 @@ func (h *History) readMark(ctx context.Context, n MarkNumber) (Mark, error) {
 	return m, err
 }
 
-// pastMarks returns the marks without those that a wrong clock has dated in the future.
-func (h *History) pastMarks() []MarkNumber {
-	n, _ := slices.BinarySearch(h.Marks, MarkNumber(time.Now().UnixMilli()+1))
-	return h.Marks[:n]
-}
-
 // markedSlot returns the slot of the history in the newest mark of its cluster, or 0. A history
 // that is named plain may belong to a converted group.
 func (h *History) markedSlot(ctx context.Context) (paxos.Slot, error) {
-	clusters, err := List(ctx, h.store, paxos.ServiceShardmaster.String())
-	for _, masters := range clusters {
-		for _, n := range slices.Backward(masters.pastMarks()) {
-			m, err := masters.readMark(ctx, n)
-			if errors.As(err, new(*Damage)) {
-				continue
-			} else if err != nil {
-				return 0, err
-			}
-			if i := slices.IndexFunc(m, func(p mark.Position) bool { return historyOf(p) == h.ID }); i >= 0 {
-				return paxos.Slot(m[i].Slot), nil
-			}
-			break
+	clusters, err := Histories(ctx, h.store, paxos.ServiceShardmaster.String())
+	for _, id := range clusters {
+		m, err := (&History{ID: id, store: h.store}).newestSoundMark(ctx)
+		if err != nil {
+			return 0, err
+		}
+		if i := slices.IndexFunc(m, func(p mark.Position) bool { return historyOf(p) == h.ID }); i >= 0 {
+			return paxos.Slot(m[i].Slot), nil
 		}
 	}
 	return 0, err
 }
 
+// newestSoundMark returns the newest mark that is neither damaged nor from the future, or nil.
+func (h *History) newestSoundMark(ctx context.Context) (Mark, error) {
+	for end := afterPastMarks(); ; {
+		n, err := h.markBefore(ctx, end)
+		if err != nil || n == 0 {
+			return nil, err
+		}
+		m, err := h.readMark(ctx, n)
+		if !errors.As(err, new(*Damage)) {
+			return m, err
+		}
+		end = n
+	}
+}
+
+// newestMark returns the newest mark in the store, or nil.
+func (h *History) newestMark(ctx context.Context) (Mark, error) {
+	n, err := h.markBefore(ctx, afterAllMarks)
+	if err != nil || n == 0 {
+		return nil, err
+	}
+	return h.readMark(ctx, n)
+}
+
+// markDates returns enough dates of the marks between two of them to show each pause that may be a jump. If the store
+// can seek, these are only samples, and a pause may look longer than it is.
+func (h *History) markDates(ctx context.Context, first, last MarkNumber, retention time.Duration) ([]time.Time, error) {
+	dates := sparseDates{}
+	dates.add(first.Time())
+	dates.add(last.Time())
+	step := MarkNumber(longestUsualPause(retention) / 4 / time.Millisecond)
+	for from, more := first, true; more && from < last; from += step {
+		var err error
+		more, err = h.eachMark(ctx, from, last, 1, func(n MarkNumber) {
+			dates.add(n.Time())
+			from = max(from, n)
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	return dates.all(), nil
+}
+
 // pruneMarks deletes the marks that no restore within a retention before the newest mark needs.
 func (h *History) pruneMarks(ctx context.Context, newest MarkNumber, retention time.Duration) (deleted int, err error) {
-	var dates []time.Time
-	for _, n := range h.Marks {
-		dates = append(dates, n.Time())
+	since := newest.Time().Add(-retention)
+	oldest, err := h.markBefore(ctx, MarkNumber(since.UnixMilli()+1))
+	if err != nil || oldest == 0 {
+		return 0, err
 	}
-	keep := retainedSince(dates, newest.Time(), retention)
-	for ; len(h.Marks) > 1 && !h.Marks[1].Time().After(keep); h.Marks = h.Marks[1:] {
-		if err := h.store.Delete(ctx, h.key(h.Marks[0].name())); err != nil {
-			return deleted, err
+	dates, err := h.markDates(ctx, oldest, newest, retention)
+	if err != nil {
+		return 0, err
+	}
+	if keep := retainedSince(dates, newest.Time(), retention); keep.Before(since) {
+		oldest, err = h.markBefore(ctx, MarkNumber(keep.UnixMilli()+1))
+		if err != nil {
+			return 0, err
 		}
-		deleted++
 	}
-	return deleted, nil
+	return h.deleteAll(ctx, marksBetween(0, oldest), isMark)
+}
+
+func isMark(name string) bool {
+	_, ok := parseMark(name)
+	return ok
 }
 
 // Prune is [History.Prune] for all groups of a saved mark. It keeps a retention before the mark.
 func (m Mark) Prune(ctx context.Context, store blob.Store, retention time.Duration) (deleted int, err error) {
-	masters, err := Open(ctx, store, historyOf(m[0]))
-	if err != nil || len(masters.Marks) == 0 {
-		return 0, err
-	}
+	masters := &History{ID: historyOf(m[0]), store: store}
 	deleted, err = masters.pruneMarks(ctx, m.Number(), retention)
 	if err != nil {
 		return deleted, err
 	}
-	oldest, err := masters.readMark(ctx, masters.Marks[0])
+	first, err := masters.selectNames(ctx, blob.Range{Dir: marksDir, Limit: 1}, isMark)
+	if err != nil || len(first) == 0 {
+		return deleted, err
+	}
+	number, _ := parseMark(first[0].Name)
+	oldest, err := masters.readMark(ctx, number)
 	if err != nil {
 		return deleted, err
 	}
 	for _, p := range oldest {
-		h, err := Open(ctx, store, historyOf(p))
+		h, err := openEnd(ctx, store, historyOf(p))
 		if err != nil {
 			return deleted, err
 		}
-		h.Snapshots = slices.DeleteFunc(h.Snapshots, func(o Object) bool { return uint64(o.Last.Slot) > p.Slot })
-		n, err := h.Prune(ctx, m.Number().Time())
+		bases := slices.DeleteFunc(slices.Clone(h.Snapshots), func(o Object) bool { return uint64(o.Last.Slot) > p.Slot })
+		n, err := h.prune(ctx, bases, m.Number().Time())
 		deleted += n
 		if err != nil {
 			return deleted, err

@@ -135,17 +135,11 @@ func (w *Writer) loadMark(ctx context.Context, id ID) error {
 	if time.Since(k.loadedAt) < tendInterval {
 		return nil
 	}
-	h, err := Open(ctx, w.o.Store, id)
-	if err != nil {
+	saved, err := (&History{ID: id, store: w.o.Store}).newestMark(ctx)
+	if err != nil && !errors.As(err, new(*Damage)) {
 		return err
 	}
-	k.saved = nil
-	if len(h.Marks) > 0 {
-		k.saved, err = h.readMark(ctx, h.Marks[len(h.Marks)-1])
-		if err != nil && !errors.As(err, new(*Damage)) {
-			return err
-		}
-	}
+	k.saved = saved
 	k.loadedAt = time.Now()
 	return nil
 }

@@ -73,7 +73,7 @@ func (w *Writer) adopt(ctx context.Context, id ID, head replica.Position) (ahead
 // explain tells a wrong state from another group, for a head that contradicts the member's
 // entry. A wrong state changes only digests, and another group has other dates and values.
 func (w *Writer) explain(ctx context.Context, id ID, head replica.Position, own Entry) (seam, error) {
-	h, err := Open(ctx, w.o.Store, id)
+	h, err := openAt(ctx, w.o.Store, id, head.Slot)
 	if err != nil {
 		return unread, err
 	}

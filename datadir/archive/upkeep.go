@@ -63,7 +63,7 @@ func (w *Writer) tend(ctx context.Context) error {
 	id, archived := w.id, w.backlog.archived
 	w.mu.Unlock()
 
-	h, err := Open(ctx, w.o.Store, id)
+	h, err := openEnd(ctx, w.o.Store, id)
 	if err == nil {
 		err = w.cover(ctx, h, archived)
 	}
@@ -74,7 +74,7 @@ func (w *Writer) tend(ctx context.Context) error {
 
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	u.credit += int64(len(h.Segments)) * listedObjectBytes
+	u.credit += int64(h.listed) * listedObjectBytes
 	u.running = false
 	if !covered {
 		u.due, u.retryAt = time.Time{}, time.Now().Add(minTendPause)
@@ -91,11 +91,19 @@ func (w *Writer) prune(ctx context.Context, h *History) error {
 		}
 		return nil
 	}
-	if _, err := h.Prune(ctx, h.RetainedSince(retention)); err != nil {
+	keep, err := h.retainedSince(ctx, retention)
+	if err != nil {
 		return err
 	}
-	if n := len(h.pastMarks()); n > 0 {
-		if _, err := h.pruneMarks(ctx, h.Marks[n-1], retention); err != nil {
+	if _, err := h.Prune(ctx, keep); err != nil {
+		return err
+	}
+	if h.Service == paxos.ServiceShardmaster {
+		newest, err := h.markBefore(ctx, afterPastMarks())
+		if err != nil {
+			return err
+		}
+		if _, err := h.pruneMarks(ctx, newest, retention); err != nil {
 			return err
 		}
 	}
@@ -106,7 +114,9 @@ func (w *Writer) prune(ctx context.Context, h *History) error {
 // or if a wrong state may have reached the archive.
 func (w *Writer) cover(ctx context.Context, h *History, archived paxos.Slot) error {
 	end := h.End().Slot
-	w.noteRestorable(end, archived)
+	if !h.unlisted {
+		w.noteRestorable(end, archived)
+	}
 	w.mu.Lock()
 	if n := len(h.Snapshots); n > 0 {
 		w.snapshotSlot = h.Snapshots[n-1].Last.Slot
@@ -179,9 +189,12 @@ func (w *Writer) logAge(stretch float64) time.Duration {
 	return min(longest, cmp.Or(w.retention()/2, longest))
 }
 
+// stretchOf returns the factor for the limits on the log after a snapshot.
+func stretchOf(snapshot Object) float64 { return max(float64(snapshot.Size)/largeSnapshot, 1) }
+
 func (w *Writer) logTooLong(h *History) bool {
 	base, log := h.newestChain()
-	stretch := max(float64(base.Size)/largeSnapshot, 1)
-	return len(log) > int(stretch*maxLogSegments) || sizeOf(log) > max(minLogBytes, logPerSnapshot*base.Size) ||
+	stretch := stretchOf(base)
+	return h.unlisted || len(log) > int(stretch*maxLogSegments) || sizeOf(log) > max(minLogBytes, logPerSnapshot*base.Size) ||
 		len(log) > 0 && log[len(log)-1].Last.Time.Sub(firstDate(log)) > w.logAge(stretch)
 }

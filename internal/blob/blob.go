@@ -25,6 +25,12 @@ type Store interface {
 	// First returns the names of the first n objects directly in dir, sorted. Its cost in a
 	// bucket is one request, however many objects follow, if the bucket lists by name.
 	First(ctx context.Context, dir string, n int) ([]string, error)
+	// Select returns some objects directly in a directory, sorted by name. Its memory follows from its result.
+	Select(ctx context.Context, r Range) ([]Object, error)
+	// Seeks reports whether Select reads only its range. Otherwise each call reads all names of the directory.
+	Seeks() bool
+	// Folders returns the directories at the top whose names start with prefix, sorted.
+	Folders(ctx context.Context, prefix string) ([]string, error)
 	// Delete durably removes an object. A missing one is no error.
 	Delete(ctx context.Context, name string) error
 	// Sub returns the store of the objects below dir.

@@ -123,17 +123,11 @@ func (d directory) appendObjects(ctx context.Context, objects []Object, dir, pre
 }
 
 func (d directory) First(ctx context.Context, dir string, n int) (names []string, err error) {
-	entries, err := d.fs.ReadDir(d.path(dir))
-	err = cmp.Or(ctx.Err(), ignoreMissing(err))
-	if err != nil {
-		return nil, err
+	objects, err := d.Select(ctx, Range{Dir: dir, Limit: n})
+	for _, o := range objects {
+		names = append(names, o.Name)
 	}
-	for _, e := range entries {
-		if name := dir + "/" + e.Name(); len(names) < n && !e.IsDir() && checkName(name) == nil {
-			names = append(names, name)
-		}
-	}
-	return names, nil
+	return names, err
 }
 
 func (d directory) Delete(ctx context.Context, name string) error {

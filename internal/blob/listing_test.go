@@ -21,6 +21,7 @@ type oddStore struct {
 	keys  []string // by age
 	shown int
 	order func([]string)
+	sent  int // names in all listings
 }
 
 func (s *oddStore) serve(w http.ResponseWriter, r *http.Request) {
@@ -31,7 +32,9 @@ func (s *oddStore) serve(w http.ResponseWriter, r *http.Request) {
 	case r.Method == http.MethodPut:
 		s.keys = append(s.keys, key)
 	case key == "":
-		keys := slices.DeleteFunc(slices.Clone(s.keys[:min(s.shown, len(s.keys))]), func(k string) bool { return !strings.HasPrefix(k, r.FormValue("prefix")) })
+		keys := slices.DeleteFunc(slices.Clone(s.keys[:min(s.shown, len(s.keys))]), func(k string) bool {
+			return !strings.HasPrefix(k, r.FormValue("prefix")) || k <= r.FormValue("start-after")
+		})
 		s.order(keys)
 		first, _ := strconv.Atoi(r.FormValue("continuation-token"))
 		size, _ := strconv.Atoi(r.FormValue("max-keys"))
@@ -40,6 +43,7 @@ func (s *oddStore) serve(w http.ResponseWriter, r *http.Request) {
 		}
 		end := min(first+size, len(keys))
 		page := fmt.Sprintf("<IsTruncated>%v</IsTruncated><NextContinuationToken>%d</NextContinuationToken>", end < len(keys), end)
+		s.sent += end - first
 		for _, k := range keys[first:end] {
 			page += "<Contents><Key>" + k + "</Key><Size>1</Size></Contents>"
 		}
@@ -68,6 +72,14 @@ func TestFirstOfAStoreWithAnotherOrder(t *testing.T) {
 			names, err := mockBucket(t, odd.serve).First(t.Context(), "dir", 3)
 			require.NoError(t, err)
 			require.Equal(t, []string{"dir/60", "dir/61", "dir/62"}, names)
+
+			odd.keys[0] = "a/other/1"
+			objects, err := mockBucket(t, odd.serve).Select(t.Context(), blob.Range{Dir: "dir", After: "70", Before: "80", Limit: 2})
+			require.NoError(t, err)
+			require.Equal(t, []blob.Object{{Name: "dir/71", Size: 1}, {Name: "dir/72", Size: 1}}, objects)
+			folders, err := mockBucket(t, odd.serve).Folders(t.Context(), "")
+			require.NoError(t, err)
+			require.Equal(t, []string{"dir", "other"}, folders)
 		})
 	}
 }
@@ -81,6 +93,9 @@ func TestLateListingsHaveTheOwnObjects(t *testing.T) {
 	names, err := s.First(t.Context(), "dir", 3)
 	require.NoError(t, err)
 	require.Equal(t, []string{"dir/3", "dir/4", "dir/5"}, names)
+	selected, err := s.Select(t.Context(), blob.Range{Dir: "dir", After: "3", Limit: 2})
+	require.NoError(t, err)
+	require.Equal(t, []blob.Object{{Name: "dir/4", Size: 1}, {Name: "dir/5", Size: 1}}, selected)
 
 	odd.mu.Lock()
 	odd.keys, odd.shown = slices.DeleteFunc(odd.keys, func(k string) bool { return k == "a/dir/4" }), 2
@@ -89,4 +104,19 @@ func TestLateListingsHaveTheOwnObjects(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, []blob.Object{{Name: "2/deep", Size: 1}, {Name: "3", Size: 1}, {Name: "5", Size: 1}, {Name: "7", Size: 1}}, objects,
 		"each object once, and none that somebody else has deleted")
+}
+
+func TestABucketListsOnlyWhatIsSelected(t *testing.T) {
+	odd := &oddStore{shown: 3000, order: slices.Sort[[]string]}
+	for i := range odd.shown {
+		odd.keys = append(odd.keys, fmt.Sprintf("a/dir%d/%04d", i/1000, i))
+	}
+	s := mockBucket(t, odd.serve)
+	objects, err := s.Select(t.Context(), blob.Range{Dir: "dir1", After: "1500", Before: "1503"})
+	require.NoError(t, err)
+	require.Equal(t, []blob.Object{{Name: "dir1/1501", Size: 1}, {Name: "dir1/1502", Size: 1}}, objects)
+	folders, err := s.Folders(t.Context(), "dir")
+	require.NoError(t, err)
+	require.Equal(t, []string{"dir0", "dir1", "dir2"}, folders)
+	require.Less(t, odd.sent, 60)
 }

@@ -1,7 +1,9 @@
 package vfs
 
 import (
+	"cmp"
 	"errors"
+	"io"
 	"io/fs"
 	"math"
 	"os"
@@ -98,4 +100,34 @@ func pathError(op, path string, err error) error {
 		return nil
 	}
 	return &fs.PathError{Op: op, Path: path, Err: err}
+}
+
+// EachEntry visits the entries of a directory in any order, until visit returns an error. On the real file system its memory does
+// not depend on their number.
+func EachEntry(fsys FS, path string, visit func(fs.DirEntry) error) error {
+	next := func() ([]fs.DirEntry, error) {
+		entries, err := fsys.ReadDir(path)
+		return entries, cmp.Or(err, io.EOF)
+	}
+	if _, isReal := fsys.(osFS); isReal {
+		f, err := os.Open(path)
+		if err != nil {
+			return err
+		}
+		defer f.Close()
+		next = func() ([]fs.DirEntry, error) { return f.ReadDir(1024) }
+	}
+	for {
+		entries, end := next()
+		for _, e := range entries {
+			if err := visit(e); err != nil {
+				return err
+			}
+		}
+		if errors.Is(end, io.EOF) {
+			return nil
+		} else if end != nil {
+			return end
+		}
+	}
 }

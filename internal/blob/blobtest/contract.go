@@ -43,6 +43,7 @@ func Check(t *testing.T, s blob.Store, sizes ...int) {
 		require.NoError(t, err)
 		require.Equal(t, want, first)
 	}
+	checkSelect(t, s)
 	none, err := s.First(ctx, "missing", 1)
 	require.NoError(t, err)
 	require.Empty(t, none)
@@ -68,6 +69,30 @@ func Check(t *testing.T, s blob.Store, sizes ...int) {
 		require.ErrorIs(t, s.Put(ctx, "e", broken), io.ErrUnexpectedEOF)
 		require.True(t, bytes.Equal(want, Read(t, s, "e")), "%d bytes", size)
 	}
+}
+
+// checkSelect tests the partial listings of a store with the objects of Check.
+func checkSelect(t *testing.T, s blob.Store) {
+	t.Helper()
+	bc, d := blob.Object{Name: "a/bc", Size: 4}, blob.Object{Name: "a/d", Size: 3}
+	for _, c := range []struct {
+		blob.Range
+		want []blob.Object
+	}{
+		{blob.Range{Dir: "a"}, []blob.Object{bc, d}},
+		{blob.Range{Dir: "a", After: "bc"}, []blob.Object{d}},
+		{blob.Range{Dir: "a", After: "b", Before: "d"}, []blob.Object{bc}},
+		{blob.Range{Dir: "a", Limit: 1}, []blob.Object{bc}},
+		{blob.Range{Dir: "a", Limit: 1, Keep: func(name string) bool { return name != bc.Name }}, []blob.Object{d}},
+		{blob.Range{Dir: "missing"}, nil},
+	} {
+		got, err := s.Select(t.Context(), c.Range)
+		require.NoError(t, err)
+		require.Equal(t, c.want, append([]blob.Object(nil), got...), c.Range)
+	}
+	folders, err := s.Folders(t.Context(), "")
+	require.NoError(t, err)
+	require.Equal(t, []string{"a"}, folders)
 }
 
 // Read returns the content of an object.
