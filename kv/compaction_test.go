@@ -3,12 +3,14 @@ package kv
 import (
 	"fmt"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/record"
+	"diskv/internal/release"
 	"diskv/kv/internal/keyspace"
 	"diskv/shard"
 )
@@ -45,13 +47,22 @@ func itemsOf(s *Store) map[string]keyspace.Item {
 	return items
 }
 
-func TestCompactMovesKeysAndKeepsTheState(t *testing.T) {
+func never() bool { return false }
+
+func TestDefragmentMovesKeysAndKeepsTheState(t *testing.T) {
 	s := sparseStore()
 	digest, before := s.Digest(), itemsOf(s)
+	for key, it := range before {
+		it.SetAccess(0, int64(key[len(key)-1]))
+	}
+	for step := range s.Defragment(1 << 30) {
+		step(never)
+	}
+	require.Equal(t, before, itemsOf(s), "it would free too little")
+	for step := range s.Defragment(0) {
+		step(never)
+	}
 	for step := range s.Compact() {
-		for key, it := range before {
-			it.SetAccess(0, int64(key[len(key)-1]))
-		}
 		step()
 	}
 	require.Equal(t, digest, s.Digest())
@@ -90,5 +101,80 @@ func TestCompactKeepsConcurrentWrites(t *testing.T) {
 		image := s.Image()
 		executeLine(s, "SET", "{1}later", "v")
 		require.Equal(t, plain.Digest(), record.Digest(image.Records), "an image of the copies is immutable")
+	}
+}
+
+// valueShapes has a command for each way in which values lie in the heap. KEY and NUMBER change with each call.
+var valueShapes = map[string][]string{
+	"strings":        {"SET", "KEY", strings.Repeat("v", 300), "EX", "1000"},
+	"long strings":   {"SET", "KEY", strings.Repeat("v", 3000)},
+	"paged strings":  {"SETRANGE", "KEY", "0", strings.Repeat("v", 17_000)},
+	"small hashes":   {"HSETEX", "KEY", "EX", "1000", "FIELDS", "1", "f", strings.Repeat("v", 300)},
+	"large hashes":   {"HSETEX", "KEY", "EX", "1000", "FIELDS", "2", "f", strings.Repeat("v", 700), "g", strings.Repeat("v", 700)},
+	"one huge hash":  {"HSET", "hash", "KEY", strings.Repeat("v", 700)},
+	"appended lines": {"APPEND", "KEY", strings.Repeat("v", 2500)},
+}
+
+// thinOut writes about 8 MiB of a shape to some stores, and then removes most of it.
+func thinOut(command []string, stores ...*Store) {
+	count := 8 << 20 / len(strings.Join(command, ""))
+	for _, s := range stores {
+		for i := range count {
+			line := slices.Clone(command)
+			line[slices.Index(line, "KEY")] = fmt.Sprintf("{%d}%d", i%50, i)
+			executeLine(s, line...)
+		}
+		for i := range count {
+			if key := fmt.Sprintf("{%d}%d", i%50, i); i%11 != 0 && command[1] == "hash" {
+				executeLine(s, "HDEL", "hash", key)
+			} else if i%11 != 0 {
+				executeLine(s, "DEL", key)
+			}
+		}
+	}
+}
+
+func gapsOfTheHeap() int64 {
+	var stats runtime.MemStats
+	runtime.GC()
+	runtime.ReadMemStats(&stats)
+	return int64(stats.HeapInuse - stats.HeapAlloc)
+}
+
+func TestDefragmentBringsTheGapsCloseToTheHeapOfNewValues(t *testing.T) {
+	for _, name := range []string{"strings", "long strings", "small hashes", "large hashes", "one huge hash"} {
+		s := New()
+		s.RaiseLevel(release.Current)
+		empty := gapsOfTheHeap()
+		thinOut(valueShapes[name], s)
+		before, steps := gapsOfTheHeap()-empty, 0
+		for step := range s.Defragment(0) {
+			step(never)
+			steps++
+		}
+		require.Less(t, gapsOfTheHeap()-empty, before/2, name)
+		require.Greater(t, steps, 10, name)
+		runtime.KeepAlive(s)
+	}
+}
+
+func TestDefragmentKeepsWritesAndImages(t *testing.T) {
+	for name, command := range valueShapes {
+		s, plain := New(), New()
+		s.RaiseLevel(release.Current)
+		plain.RaiseLevel(release.Current)
+		thinOut(command, s, plain)
+		runtime.GC()
+		image, digest, i := s.Image(), s.Digest(), 0
+		for step := range s.Defragment(0) {
+			step(never)
+			i++
+			line := slices.Clone(command)
+			line[slices.Index(line, "KEY")] = fmt.Sprintf("{%d}%d", i*11%50, i*11)
+			require.Equal(t, executeLine(plain, line...), executeLine(s, line...))
+		}
+		require.Equal(t, plain.Digest(), s.Digest(), name)
+		require.Equal(t, digest, record.Digest(image.Records), name)
+		RequireInvariants(t, s)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"iter"
 	"math"
 
+	"diskv/internal/piece"
 	"diskv/internal/release"
 	"diskv/internal/sizing"
 	"diskv/kv/internal/command"
@@ -109,8 +110,41 @@ func (s *Store) overfull() bool { return s.full(s.growthReserve()) }
 
 func (s *Store) growthReserve() int64 { return max(s.limit()/scriptReserve, minScriptReserve) }
 
-// Compact moves keys together in memory, so that the process can return the gaps between them to
-// the system. The state stays the same.
+// Defragment moves keys and values together in memory, so that values of other sizes can use the gaps between them. It
+// moves nothing unless that frees some bytes. The state stays the same, and commands may run between the steps.
+//
+// Any one goroutine may range over the result, and may stop early. The store's owner must run each step between two
+// commands, before the iteration goes on. A step asks more every few microseconds whether it may continue.
+func (s *Store) Defragment(least int64) (steps iter.Seq[func(more func() bool)]) {
+	return func(yield func(func(more func() bool)) bool) {
+		mover := piece.NewMover()
+		walk := func() (complete bool) {
+			d := s.space.Defrag(mover)
+			step := func(more func() bool) {
+				s.caches.prefetch.results.forget()
+				d.Step()
+				for !d.Done() && more() {
+					d.Step()
+				}
+			}
+			for !d.Done() {
+				if !yield(step) {
+					return false
+				}
+			}
+			return true
+		}
+		if !walk() {
+			return
+		}
+		if mover.Plan() >= least {
+			walk()
+		}
+	}
+}
+
+// Compact rebuilds the trees of the keys, so that the process can return their spare memory to the
+// system. The state stays the same. A shard that changes meanwhile stays as it is.
 //
 // Any one goroutine may range over the result, which does the copying, and may stop early. The store's
 // owner must run each step between two commands, before the iteration goes on. The result is nil

@@ -2,106 +2,202 @@ package piece
 
 import (
 	"cmp"
-	"iter"
 	"slices"
+	"sync"
+
+	"diskv/internal/seq"
 )
 
-// Go's allocator fills each page with objects of one size, never moves them, and frees only empty
-// pages. Other numbers would make a [Mover] less useful, but not wrong.
+// Go's allocator fills each span of pages with objects of one size, never moves them, and frees only empty
+// spans. Other numbers would make a [Mover] less useful, but not wrong.
 const (
 	pageBytes   = 8 << 10
-	markedSize  = 512 // pages of objects up to this size end with the collector's marks
+	markedSize  = 512 // spans of objects up to this size end with the collector's marks
 	markedBytes = 128
+	onePageSize = 1024     // spans of objects up to this size have one page
+	maxPerSpan  = 16       // objects above that size
+	minShared   = 16       // smaller objects share their places
+	maxShared   = 32 << 10 // larger objects have a span of their own
+	sizeStep    = 8
 )
 
-// Mover copies small pieces from sparse pages of the heap into the gaps of the other pages. Any
-// goroutine may use it beside the owner of the pieces.
+// allocatedSizes has the size to which the allocator rounds an array, by its length in steps.
+var allocatedSizes = sync.OnceValue(func() []uint16 {
+	var sizes []uint16
+	for len(sizes)*sizeStep <= maxShared {
+		size := cap(slices.Grow([]byte(nil), max(len(sizes), 1)*sizeStep))
+		for len(sizes)*sizeStep <= size {
+			sizes = append(sizes, uint16(size))
+		}
+	}
+	return sizes
+})
+
+// Mover empties the sparse spans of the heap, by copying their keys and values into the gaps of other spans.
+//
+// The owner of the pieces shows it all of them twice. The first time it only counts. After [Mover.Plan] it returns
+// copies of those in sparse spans. Pieces may come and go meanwhile. One goroutine at a time may use it.
 type Mover struct {
-	regions map[uintptr]*region // a map of all pages would cost cache misses
-	plugs   []Piece             // occupy gaps in sparse pages, so that the allocator offers others
+	// Work grows with the time of each call, in units of about 50 ns.
+	Work int
+
+	sizes      []uint16
+	regions    map[uintptr]*region // a map of all pages would cost cache misses
+	used       []*span
+	capacities map[uint16]int // the most objects that a span has shown, by the sizes above onePageSize
+	planned    bool
+	plug       []byte // makes the allocation of an unused copy a real one
 }
 
-// region holds consecutive pages.
-type region [regionPages]page
+// region holds consecutive pages. A span has the place of its first page.
+type region [regionPages]span
 
 const regionPages = 1 << 13
 
-// page is a page of the heap with its number of pieces.
-type page struct {
-	size, pieces uint16 // the size is 0 for boxes
-	sparse       bool
+// span is a span of the heap.
+type span struct {
+	size, objects uint16
+	moved         uint16 // objects that have left
+	sparse        bool
 }
 
-// NewMover chooses the pages to empty, given all stamped pieces. A collection must have just
-// opened the gaps.
-func NewMover(all iter.Seq[Piece]) *Mover {
-	m := &Mover{regions: map[uintptr]*region{}}
-	var used []*page
-	for p := range all {
-		at := m.pageOf(p)
-		if at.pieces == 0 {
-			at.size = uint16(p.allocated())
-			used = append(used, at)
-		}
-		at.pieces++
+// NewMover returns a mover that has counted nothing.
+func NewMover() *Mover {
+	return &Mover{sizes: allocatedSizes(), regions: map[uintptr]*region{}, capacities: map[uint16]int{}}
+}
+
+// spanOf returns the span of an array, the size of its objects, and the index of the array. The span is nil for an array that never moves.
+func (m *Mover) spanOf(array []byte) (s *span, size uint16, index int) {
+	if cap(array) < minShared || cap(array) > maxShared {
+		return nil, 0, 0
 	}
-	markSparse(used)
-	return m
-}
-
-func (m *Mover) pageOf(p Piece) *page {
-	number := p.address() / pageBytes
+	size, at := m.sizes[(cap(array)+sizeStep-1)/sizeStep], addressOf(array)
+	for ; size > onePageSize && at%pageBytes != 0; index++ {
+		if index == maxPerSpan { // the array is a part of an object
+			return nil, 0, 0
+		}
+		at -= uintptr(size)
+	}
+	number := at / pageBytes
 	r := m.regions[number/regionPages]
 	if r == nil {
 		r = new(region)
 		m.regions[number/regionPages] = r
 	}
-	return &r[number%regionPages]
+	return &r[number%regionPages], size, index
 }
 
-// markSparse marks the emptiest pages whose pieces fit into the other pages of their size.
-func markSparse(pages []*page) {
+// capacity returns the number of objects of a size that fit into a span.
+func (m *Mover) capacity(size uint16) int {
+	switch {
+	case size > onePageSize:
+		return max(m.capacities[size], pageBytes/int(size), 1)
+	case size > markedSize:
+		return pageBytes / int(size)
+	}
+	return (pageBytes - markedBytes) / int(size)
+}
+
+// Plan ends the counting. It chooses the emptiest spans whose objects fit into the other spans of their size, and returns
+// their bytes. It reads no piece, but takes time in proportion to the heap.
+func (m *Mover) Plan() (bytes int64) {
 	gaps := map[uint16]int{} // by size
-	for _, p := range pages {
-		gaps[p.size] += p.capacity() - int(p.pieces)
+	for _, s := range m.used {
+		gaps[s.size] += m.capacity(s.size) - int(s.objects)
 	}
-	slices.SortFunc(pages, func(a, b *page) int { return cmp.Compare(a.pieces, b.pieces) })
-	for _, p := range pages {
-		if p.size != 0 && gaps[p.size] >= p.capacity() {
-			gaps[p.size] -= p.capacity()
-			p.sparse = true
+	slices.SortFunc(m.used, func(a, b *span) int { return cmp.Compare(a.objects, b.objects) })
+	for _, s := range m.used {
+		if capacity := m.capacity(s.size); gaps[s.size] >= capacity {
+			gaps[s.size] -= capacity
+			s.sparse = true
+			bytes += int64(capacity) * int64(s.size)
 		}
 	}
+	m.used, m.planned = nil, true
+	return bytes
 }
 
-func (p *page) capacity() int {
-	if p.size > markedSize {
-		return pageBytes / int(p.size)
+// visit counts an array, or returns a copy with some capacity if it moves. Otherwise it returns nil.
+func (m *Mover) visit(array []byte, capacity int) []byte {
+	m.Work++
+	s, size, index := m.spanOf(array)
+	switch {
+	case s == nil:
+	case !m.planned:
+		m.count(s, size, index)
+	case s.sparse && s.size == size:
+		s.moved++
+		m.Work += 2 + capacity/256
+		return append(m.allocate(capacity), array...)
 	}
-	return (pageBytes - markedBytes) / max(int(p.size), 1)
+	return nil
 }
 
-// allocated returns the size to which the allocator has rounded a small piece, or 0 for a box.
-func (p Piece) allocated() int {
+func (m *Mover) count(s *span, size uint16, index int) {
+	if s.size == 0 {
+		m.used = append(m.used, s)
+	}
+	if s.size != size { // the allocator may have given the page another size
+		*s = span{size: size}
+	}
+	s.objects++
+	if index > 0 {
+		m.capacities[size] = max(m.capacities[size], index+1)
+	}
+}
+
+const (
+	// intactShare is the divisor of a span's capacity for the objects that may have left one that is filled again.
+	intactShare = 16
+	// maxPlugs bounds the places that one copy passes over.
+	maxPlugs = 128
+)
+
+// allocate returns an empty array outside the sparse spans.
+//
+// The allocator offers the gaps of any span, and fills that span before the next one. So a sparse span that is still intact
+// simply stays. In any other one the array becomes garbage, which plugs the gap until the next collection.
+func (m *Mover) allocate(capacity int) []byte {
+	for plugs := 0; ; plugs++ {
+		m.plug = make([]byte, 0, capacity)
+		s, size, _ := m.spanOf(m.plug)
+		if s == nil || !s.sparse || s.size != size {
+			return m.plug
+		}
+		if int(s.moved) <= m.capacity(size)/intactShare || plugs == maxPlugs {
+			s.sparse = false
+			return m.plug
+		}
+		m.Work += 1 + capacity/1024
+	}
+}
+
+// Leaf visits a leaf of a tree. It returns a copy, or nil.
+func (m *Mover) Leaf(leaf []byte) []byte { return m.visit(leaf, len(leaf)) }
+
+// Piece visits a piece, without its tree. It returns p, or an equal piece with the same stamp and access bytes. That
+// has another tree if the caller gives one.
+func (m *Mover) Piece(p Piece, tree *seq.Seq) Piece {
 	if w := p.word(); !w.boxed() {
-		return cap(slices.Grow([]byte(nil), w.size()))
-	}
-	return 0
-}
-
-// Moves reports whether a piece lies in a sparse page.
-func (m *Mover) Moves(p Piece) bool { return m.pageOf(p).sparse && !p.word().boxed() }
-
-// Copy returns a copy of a piece that moves. It lacks the access bytes, which only the owner may read.
-func (m *Mover) Copy(p Piece) Piece {
-	w := p.word()
-	for {
-		memory := make([]byte, w.size())
-		q := small(memory, w)
-		if !m.Moves(q) {
-			copy(memory[headBytes:], p.bytes(len(memory))[headBytes:])
-			return q
+		if memory := m.visit(p.bytes(w.size()), w.size()); memory != nil {
+			return small(memory, w)
 		}
-		m.plugs = append(m.plugs, q)
+		return p
 	}
+	old := p.box()
+	key, value := m.visit(old.key, len(old.key)), m.visit(old.value, cap(old.value))
+	if key == nil && value == nil && tree == nil {
+		return p
+	}
+	b := *old
+	if key != nil {
+		b.key = key
+	}
+	if value != nil {
+		b.value = value
+	}
+	if old.tree != nil { // the old root may lie beside the old box, and keep its key alive
+		b.tree = new(*cmp.Or(tree, old.tree))
+	}
+	return Piece{&b.head}
 }

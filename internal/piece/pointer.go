@@ -28,5 +28,5 @@ func (p Piece) bytes(n int) []byte { return unsafe.Slice((*byte)(unsafe.Pointer(
 // box returns the box whose first field is the head.
 func (p Piece) box() *box { return (*box)(unsafe.Pointer(p.head)) }
 
-// address returns the place of the piece in memory, as a number that never becomes a pointer again.
-func (p Piece) address() uintptr { return uintptr(unsafe.Pointer(p.head)) }
+// addressOf returns the place of an array in memory, as a number that never becomes a pointer again.
+func addressOf(array []byte) uintptr { return uintptr(unsafe.Pointer(unsafe.SliceData(array))) }

@@ -15,10 +15,9 @@ const (
 	compactedTogether = 16 << 10
 )
 
-// Compacted holds copies of some shards, with equal items in denser memory.
+// Compacted holds copies of some shards, with the same items in denser trees.
 type Compacted struct {
 	shards []compactedShard
-	moved  []movedItem
 	keys   int
 }
 
@@ -28,9 +27,7 @@ type compactedShard struct {
 	old, new *ShardData
 }
 
-type movedItem struct{ old, new Item }
-
-// Compaction copies the shards of a view to close the gaps that replaced items have left in the heap.
+// Compaction copies the trees of a view, to free the spare room in their nodes and the gaps between these.
 // Any one goroutine may run it.
 type Compaction struct {
 	view  *View
@@ -51,23 +48,10 @@ func (c *Compaction) shards(yield func(compactedShard) bool) {
 	}
 }
 
-func (c *Compaction) pieces(yield func(piece.Piece) bool) {
-	more := true
-	for s := range c.shards {
-		s.old.Items.Ascend(func(it Item) bool {
-			more = yield(it.Piece)
-			return more
-		})
-		if !more {
-			return
-		}
-	}
-}
-
 // Parts yields the copies, for [Space.Adopt].
 func (c *Compaction) Parts() iter.Seq[*Compacted] {
 	return func(yield func(*Compacted) bool) {
-		mover, part := piece.NewMover(c.pieces), new(Compacted)
+		part := new(Compacted)
 		var items []Item
 		for s := range c.shards {
 			items = items[:0]
@@ -75,7 +59,7 @@ func (c *Compaction) Parts() iter.Seq[*Compacted] {
 				items = append(items, it)
 				return true
 			})
-			part.move(mover, items)
+			piece.Prefetch(items)
 			s.new = c.empty.shardOf(items)
 			part.shards = append(part.shards, s)
 			part.keys += len(items)
@@ -85,21 +69,9 @@ func (c *Compaction) Parts() iter.Seq[*Compacted] {
 			if !yield(part) {
 				return
 			}
-			clear(part.moved)
-			*part = Compacted{shards: part.shards[:0], moved: part.moved[:0]}
+			*part = Compacted{shards: part.shards[:0]}
 		}
 		yield(part)
-	}
-}
-
-// move replaces the items in sparse pages by copies.
-func (c *Compacted) move(mover *piece.Mover, items []Item) {
-	piece.Prefetch(items)
-	for i, it := range items {
-		if mover.Moves(it.Piece) {
-			items[i] = Item{mover.Copy(it.Piece)}
-			c.moved = append(c.moved, movedItem{it, items[i]})
-		}
 	}
 }
 
@@ -119,9 +91,6 @@ func (e *empty) shardOf(items []Item) *ShardData {
 // Adopt replaces shards by their copies, unless they have changed since the compaction began. The
 // state stays the same. No command may be running.
 func (s *Space) Adopt(c *Compacted) {
-	for _, m := range c.moved {
-		copy(m.new.Piece.Access(), m.old.Piece.Access())
-	}
 	for _, copied := range c.shards {
 		// The view has ended the generation of the old shard, so any change has replaced it by a clone.
 		if place := &s.DBs[copied.db].Shards[copied.id]; *place == copied.old {

@@ -20,6 +20,8 @@ type Values interface {
 	Loader
 	// Forget reports that a cold item has left the space, unless an undo follows.
 	Forget(Item)
+	// Relocate lets move replace the cached value of a cold item by an equal one, if there is one.
+	Relocate(stub Item, move func(Item) Item)
 	// Files returns the files of all present stubs.
 	Files() Files
 	// Lend keeps these files readable for another goroutine.

@@ -117,6 +117,13 @@ func (v *Values) Lend() keyspace.Loan {
 // Forget implements [keyspace.Values].
 func (v *Values) Forget(it keyspace.Item) { v.cache.forget(it.Stub().Ref()) }
 
+// Relocate implements [keyspace.Values].
+func (v *Values) Relocate(stub keyspace.Item, move func(keyspace.Item) keyspace.Item) {
+	if e := v.cache.entries[addressOf(stub.Stub().Ref())]; e != nil && e.value == nil {
+		e.item = move(e.item)
+	}
+}
+
 // Needs implements [cold.Machine].
 func (v *Values) Needs(dst []*cold.Fetch, command []byte, limit int) []*cold.Fetch {
 	if len(v.files.numbers) == 0 || len(command) == 0 {

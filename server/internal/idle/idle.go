@@ -1,7 +1,8 @@
 // Package idle returns memory to the system once after each period of load.
 //
 // Under load the collector leaves room for garbage, and replaced values leave gaps between the
-// others. A member that stays idle does no further work here. A busy one gets huge pages instead.
+// others. A member that stays idle does no further work here. A busy one gets huge pages instead, and a
+// defragmentation when the reserve asks for one, or when much data has gone.
 package idle
 
 import (
@@ -10,6 +11,7 @@ import (
 
 	"diskv/internal/collector"
 	"diskv/replica"
+	"diskv/server/internal/defrag"
 	"diskv/server/internal/hugepages"
 	"diskv/server/node"
 )
@@ -27,6 +29,8 @@ const (
 	heapShare, leastBytes = 64, 4 << 20
 	// spareBytes stands for the garbage of a small heap.
 	spareBytes = 128 << 20
+	// Deletions open notable gaps from these shares of --max-memory and of the remaining data on.
+	shrunkLimitShare, shrunkDataShare = 16, 4
 )
 
 // sample has the figures that decide on a release.
@@ -47,6 +51,7 @@ type judge struct {
 	calm    int    // intervals in a row
 	garbage uint64 // upper bound of the bytes that activity has left since the last release
 	resting int    // intervals until the next release, unless a load comes first
+	peak    int64  // of the data, since the last defragmentation
 }
 
 // due takes the next sample.
@@ -65,6 +70,17 @@ func (j *judge) due(s sample) bool {
 	}
 	j.last = s
 	return j.calm >= calmIntervals && j.resting == 0 && !s.saving && worthwhile(j.garbage, s.Heap)
+}
+
+// noteShrinking returns whether much data has gone since the last such time. No collection may follow deletions, so the reserve
+// would see their gaps only when new values need the memory.
+func (j *judge) noteShrinking(s sample, limit int64) bool {
+	j.peak = max(j.peak, s.data)
+	if s.saving || j.peak-s.data <= max(limit/shrunkLimitShare, s.data/shrunkDataShare) {
+		return false
+	}
+	j.peak = s.data
+	return true
 }
 
 // wantsHugePages reports whether the member is busy and has memory to spare. Near its limit, the runtime returns
@@ -91,11 +107,17 @@ func Watch(n *node.Node) {
 		select {
 		case <-n.Done():
 			return
+		case <-n.Reserve().Fragmented():
+			defrag.Run(n)
+			continue
 		case <-ticker.C:
 		}
 		s := sample{Heap: collector.ReadHeap(), activity: n.Dir().Activity().Load()}
 		if n.Do(func(r *replica.Replica) { s.data, s.saving = node.HeapBytes(r), r.Saving() }) != nil {
 			return
+		}
+		if j.noteShrinking(s, n.Options().MaxMemoryBytes) {
+			defrag.Run(n)
 		}
 		if j.due(s) {
 			if release(n) {
@@ -114,6 +136,7 @@ func release(n *node.Node) (complete bool) {
 	if n.Options().Shardmaster() || !worthwhile(h.Gaps, h) {
 		return true
 	}
+	defrag.Run(n)
 	if !compact(n) {
 		return false
 	}

@@ -58,3 +58,15 @@ func TestHugePagesNeedALoadAndSpareMemory(t *testing.T) {
 	j.due(sample{activity: 1000})
 	require.False(t, j.wantsHugePages(roomy))
 }
+
+func TestADefragmentationFollowsTheLossOfMuchData(t *testing.T) {
+	var j judge
+	shrinks := func(data int64, saving bool) bool { return j.noteShrinking(sample{data: data, saving: saving}, 1600) }
+	require.False(t, shrinks(1000, false))
+	require.False(t, shrinks(850, false))
+	require.False(t, shrinks(700, true), "the snapshot keeps the old values")
+	require.True(t, shrinks(700, false))
+	require.False(t, shrinks(700, false))
+	require.True(t, shrinks(100, false))
+	require.False(t, shrinks(10, false))
+}

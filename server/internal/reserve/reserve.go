@@ -57,31 +57,34 @@ type Facts struct {
 // Reserve is the free memory of one member. Only the event loop calls Update, WriteRate, DataRoom and ValueRoom. Any goroutine may
 // call the other methods.
 type Reserve struct {
-	limit   int64
-	gauge   collector.Gauge // nil: the heap belongs to another program
-	pressed atomic.Bool
+	limit      int64
+	gauge      collector.Gauge // nil: the heap belongs to another program
+	pressed    atomic.Bool
+	fragmented chan struct{} // capacity 1
 
 	mu       sync.Mutex
 	accounts []*Account
 	holds    []*Hold // the oldest first
 	excess   int64   // of the live heap over the data, at the last collection
 	freed    bool    // a hold has ended that the last collection has counted
+	gaps     gaps
 
 	// Used by the loop only.
 	facts       Facts
 	lookAt      time.Duration
 	collections uint64
-	gaps        int64 // the fewest since the last collection; the heap can use the others
+	fewestGaps  int64 // since the last collection; the heap can use the others
 	free        int64 // at the last collection
 	saved       bool  // a snapshot was written or loaded since the last collection
 	holdSaves   bool  // see [Hold.Saved]
+	defragments bool  // a copy of gaps.pending
 	heapRoom    int64 // the largest Data that the last collection would not have found pressed; 0: not known
 	fit         fit
 }
 
 // New returns the reserve of a member with a --max-memory. Without a gauge it only limits the accounts.
 func New(limit int64, gauge collector.Gauge) *Reserve {
-	return &Reserve{limit: limit, gauge: gauge, gaps: math.MaxInt64}
+	return &Reserve{limit: limit, gauge: gauge, fewestGaps: math.MaxInt64, fragmented: make(chan struct{}, 1)}
 }
 
 // Account is the memory of one kind, which its user counts and keeps near the limit.
@@ -144,9 +147,9 @@ func (h *Hold) Release() {
 func (r *Reserve) Pressed() bool { return r.pressed.Load() }
 
 // WriteRate returns the bytes a second that writes may store, or 0 for no limit. At that rate the free memory lasts for a
-// whole snapshot. Readers slow the writes only through [Hold.Saved], because they may stall for ever.
+// whole snapshot or defragmentation. Readers slow the writes only through [Hold.Saved], because they may stall for ever.
 func (r *Reserve) WriteRate() int64 {
-	if !r.facts.Saving && !r.holdSaves || !r.Pressed() {
+	if !r.facts.Saving && !r.holdSaves && !r.defragments || !r.Pressed() {
 		return 0
 	}
 	saved := r.facts.Data
@@ -179,8 +182,9 @@ func (r *Reserve) Update(now time.Duration, f Facts) {
 	counted := r.limitAccounts()
 	var ended []*Hold
 	if r.gauge != nil {
-		ended = r.watchHeap(counted)
+		ended = r.watchHeap(now, counted)
 	}
+	r.defragments = r.gaps.pending
 	r.holdSaves = false
 	for _, h := range r.holds {
 		if h.advanced.Swap(false) {
@@ -208,17 +212,25 @@ func (r *Reserve) limitAccounts() (counted int64) {
 }
 
 // watchHeap returns the holds that must end.
-func (r *Reserve) watchHeap(counted int64) (ended []*Hold) {
+func (r *Reserve) watchHeap(now time.Duration, counted int64) (ended []*Hold) {
 	u := r.gauge.Usage()
-	r.gaps = min(r.gaps, u.Gaps)
+	r.fewestGaps = min(r.fewestGaps, u.Gaps)
 	if u.Collections != r.collections {
 		r.collections, r.excess = u.Collections, u.Live-r.facts.Data
-		r.free, r.gaps = u.Capacity-u.Live-r.gaps, math.MaxInt64
+		r.free = u.Capacity - u.Live - r.fewestGaps
+		if r.gaps.measure(now, r.limit, r.fewestGaps, u.Live, r.free) {
+			select {
+			case r.fragmented <- struct{}{}:
+			default:
+			}
+		}
+		r.fewestGaps = math.MaxInt64
 		r.pressed.Store(r.free < r.limit/pressedShare)
 		if u.Limit == r.limit && !r.facts.Loading { // otherwise the heap has more than this state
 			held := r.saved || len(r.holds) > 0 && r.holds[0].counted
-			r.fit.measure(r.limit, r.facts, u.Live-counted, u.Capacity, held)
-			r.heapRoom = max(u.Capacity-r.excess-r.limit/pressedShare, 1)
+			capacity := u.Capacity - r.gaps.counted(r.limit)
+			r.fit.measure(r.limit, r.facts, u.Live-counted, capacity, held)
+			r.heapRoom = max(capacity-r.excess-r.limit/pressedShare, 1)
 		}
 		r.saved, ended = false, r.takeHolds()
 	}

@@ -2,6 +2,7 @@ package reserve
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -140,6 +141,51 @@ func TestOnlyLastingGapsCount(t *testing.T) {
 	m.usage.Gaps = 200 * mib
 	m.collect(700)
 	require.True(t, m.Pressed())
+}
+
+// withGaps ends two collections with lasting gaps in MiB, and returns whether they call for a defragmentation.
+func (m *member) withGaps(gaps int64) bool {
+	m.usage.Gaps = gaps * mib
+	m.collect(m.Data / mib)
+	m.collect(m.Data / mib)
+	select {
+	case <-m.Fragmented():
+		return true
+	default:
+		return false
+	}
+}
+
+func TestLastingGapsCallForADefragmentation(t *testing.T) {
+	m := newMember(400)
+	require.False(t, m.withGaps(90), "there is much free memory")
+	require.True(t, m.withGaps(110))
+	require.False(t, m.withGaps(200), "it is running")
+	require.Zero(t, m.WriteRate())
+	m.withGaps(500)
+	require.EqualValues(t, 50*mib/4, m.WriteRate(), "the free memory must last until its end")
+	m.Defragmented(500*mib, 20*mib, time.Second)
+	m.Data = 700 * mib
+	require.False(t, m.withGaps(20))
+	require.True(t, m.withGaps(40))
+}
+
+func TestGapsThatStayCountTowardTheLimit(t *testing.T) {
+	m := newMember(400)
+	require.True(t, m.withGaps(300))
+	whole := m.DataRoom()
+	m.Defragmented(300*mib, 290*mib, time.Second)
+	require.False(t, m.withGaps(300))
+	require.EqualValues(t, whole-290*mib+limit/usualGapsShare, m.DataRoom())
+	require.Less(t, m.ValueRoom(720*mib), int64(600*mib))
+	require.False(t, m.withGaps(10))
+	require.Equal(t, whole, m.DataRoom(), "new values have filled them")
+
+	require.True(t, m.withGaps(300))
+	m.Defragmented(300*mib, 300*mib, time.Second)
+	m.usage.Collections++
+	m.Update(leastRest+interval, m.Facts)
+	require.Len(t, m.Fragmented(), 1, "a later attempt")
 }
 
 func TestHeavyDataGetsLessRoom(t *testing.T) {

@@ -1,0 +1,75 @@
+// Package defrag closes the gaps in the heap of a busy member, like activedefrag of Redis.
+//
+// The store does the work on the event loop, where each step delays the commands behind it. So a step takes a fraction of the
+// time for which it has itself waited, and pauses lie between the steps. Only a member that is short of memory, or has
+// nothing else to do, omits the pauses.
+package defrag
+
+import (
+	"runtime"
+	"time"
+
+	"diskv/internal/collector"
+	"diskv/kv"
+	"diskv/replica"
+	"diskv/server/node"
+)
+
+const (
+	// shortestStep and longestStep bound the time of a step.
+	shortestStep, longestStep = 40 * time.Microsecond, 10 * time.Millisecond
+	// waitShare is the divisor of the wait for the loop that gives the time of a step, unless memory is short.
+	waitShare = 4
+	// pauseFactor is the length of a pause, relative to its step.
+	pauseFactor = 4
+	// leastGain is the memory in bytes, and gainShare the divisor of the gaps, for which moving values pays.
+	leastGain, gainShare = 1 << 20, 8
+)
+
+// stepTime returns the time of a step that has waited for the loop.
+func stepTime(waited time.Duration, pressed bool) time.Duration {
+	if !pressed {
+		waited /= waitShare
+	}
+	return min(max(waited, shortestStep), longestStep)
+}
+
+// Run defragments the heap once, between two collections, and reports the result to the reserve.
+func Run(n *node.Node) {
+	runtime.GC() // which opens the gaps
+	begun, before := time.Now(), int64(collector.ReadHeap().Gaps)
+	if !n.Options().Shardmaster() {
+		move(n, max(leastGain, before/gainShare))
+		runtime.GC()
+	}
+	after := int64(collector.ReadHeap().Gaps)
+	n.Reserve().Defragmented(before, after, time.Since(begun))
+	n.Logger().Debug("heap defragmented", "gaps before", before, "gaps after", after, "took", time.Since(begun))
+}
+
+// move runs the steps of the store, until they end or the member gets another store.
+func move(n *node.Node, least int64) {
+	var store *kv.Store
+	if n.Do(func(r *replica.Replica) { store = node.StoreOf(r) }) != nil {
+		return
+	}
+	activity := n.Dir().Activity()
+	for step := range store.Defragment(least) {
+		asked, seen, pressed := time.Now(), activity.Load(), n.Reserve().Pressed()
+		var took time.Duration // 0: the store is gone
+		err := n.DoBetweenCommands(func(r *replica.Replica) {
+			if node.StoreOf(r) != store {
+				return
+			}
+			begun := time.Now()
+			took = stepTime(begun.Sub(asked), pressed)
+			step(func() bool { return time.Since(begun) < took })
+		})
+		if err != nil || took == 0 {
+			return
+		}
+		if !pressed && activity.Load() != seen {
+			time.Sleep(pauseFactor * took)
+		}
+	}
+}

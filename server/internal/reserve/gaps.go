@@ -1,0 +1,56 @@
+package reserve
+
+import "time"
+
+// gaps follows the free places between the objects of the heap. Only objects of the same size fit there, so the places that
+// stay empty from one collection to the next are lost memory. They first call for a defragmentation. Those that it cannot
+// close count like data, so that the member refuses writes or evicts before the system kills it.
+type gaps struct {
+	stuck   int64         // the fewest since a defragmentation has failed; 0: none has
+	retryAt time.Duration // for the stuck ones
+	pending bool          // a defragmentation is due or running
+}
+
+// The divisors of --max-memory.
+const (
+	usualGapsShare = 32 // any heap has so many gaps
+	tightShare     = 4  // with less free memory, all further gaps are worth a defragmentation
+)
+
+const (
+	// With more free memory, the gaps must have so many bytes, and that share of the live heap.
+	roomyGaps, roomyGapsShare = 32 << 20, 4
+	// After a failure the next attempt waits for so many times its duration, and at least for leastRest, unless the gaps grow.
+	restFactor, leastRest = 20, 30 * time.Second
+)
+
+// measure takes the lasting gaps at a collection, and returns whether a defragmentation must begin.
+func (g *gaps) measure(now time.Duration, limit, lasting, live, free int64) (begin bool) {
+	g.stuck = min(g.stuck, lasting)
+	worthwhile := limit / usualGapsShare
+	if free >= limit/tightShare {
+		worthwhile = max(roomyGaps, live/roomyGapsShare)
+	}
+	if now < g.retryAt {
+		worthwhile += g.stuck
+	}
+	begin = !g.pending && lasting > worthwhile
+	g.pending = g.pending || begin
+	return begin
+}
+
+// counted returns the bytes that the data must do without.
+func (g *gaps) counted(limit int64) int64 { return max(g.stuck-limit/usualGapsShare, 0) }
+
+// Fragmented announces that the heap needs a defragmentation. The receiver must answer with [Reserve.Defragmented].
+func (r *Reserve) Fragmented() <-chan struct{} { return r.fragmented }
+
+// Defragmented reports the end of a defragmentation, with the gaps before it and after it.
+func (r *Reserve) Defragmented(before, after int64, took time.Duration) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.gaps = gaps{}
+	if after > before-before/8 {
+		r.gaps = gaps{stuck: after, retryAt: r.lookAt + max(restFactor*took, leastRest)}
+	}
+}
