@@ -118,6 +118,7 @@ var steps = []step{
 	{name: "models", weight: 50, unit: "runs", run: models},
 	{name: "crashstates", weight: 40, unit: "states", run: crashstates},
 	{name: "nonsense", weight: 35, least: 5, unit: "seconds", run: nonsense},
+	{name: "endurance", weight: 150, least: 30, unit: "seconds", run: endurance},
 	{name: "powercut", weight: 240, least: 30, unit: "power cuts", tools: []string{"mkfs.ext4", "mkfs.xfs", "mkfs.btrfs"}, run: powercut},
 	{name: "crashreplay", weight: 115, least: 20, unit: "seconds of faults", run: crashreplay},
 	{name: "crashreplay-values", weight: 80, least: 20, unit: "seconds of faults", run: crashreplayValues},
@@ -280,6 +281,19 @@ func nonsense(s *search) error {
 	d := max(s.lasting(8*time.Second), 4*time.Second)
 	out, err := s.shell("%s -tags e2e %s -run '^TestNonsense$' -scenarios.nonsense=%v", goTest, scenarios, d)
 	if strings.Contains(out, "--- PASS: TestNonsense ") {
+		s.done.Add(int64(d.Seconds()))
+	}
+	return err
+}
+
+// endurance ages a group. It takes the two minutes that its search for trends needs, even with a smaller budget.
+func endurance(s *search) error {
+	if _, err := s.shell("%s build -o bin/ ./cmd/diskvd ./tests/endurance", goTool); err != nil {
+		return err
+	}
+	d := max(s.lasting(10*time.Second), 2*time.Minute).Round(time.Second)
+	_, err := s.shell("bin/endurance -diskvd bin/diskvd -duration %v -chart bin/endurance.svg", d)
+	if err == nil {
 		s.done.Add(int64(d.Seconds()))
 	}
 	return err
