@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -113,6 +114,32 @@ func TestDamageThatAJoinerFindsEndsTheHolds(t *testing.T) {
 		g.AwaitReady()
 		require.NotContains(t, g.Logs[0].String(), "lost its disk")
 		dial(t, g.Addrs[0]).eventually("DBSIZE", keys, true)
+	})
+}
+
+func TestAStartDoesNotReadALargeHeldLog(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g, keys, segment := flushedAndFilled(t)
+		c := dial(t, g.Addrs[0])
+		for range 33 {
+			require.Equal(t, "OK", c.args("SET", "large", strings.Repeat("v", 1<<20)))
+		}
+		require.Equal(t, "1", c.do("DEL large"))
+		require.Equal(t, "OK", c.do("SAVE"))
+		require.Eventually(t, func() bool {
+			_, err := os.Stat(filepath.Join(g.Options[0].Dir, "IDENTITY.segments"))
+			return err == nil
+		}, patience, time.Millisecond)
+		g.Stop(0)
+		require.NoError(t, rotFile(segment))
+		g.Run(0)
+		g.AwaitReady()
+		c = dial(t, g.Addrs[0])
+		require.Equal(t, keys, c.do("DBSIZE"))
+		require.NotContains(t, g.Logs[0].String(), "old log is damaged")
+		require.FileExists(t, segment)
+		require.Greater(t, number(t, c.text("INFO"), "wal_bytes"), int64(33<<20))
 	})
 }
 

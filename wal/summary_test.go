@@ -95,17 +95,17 @@ func TestOpenIgnoresASummaryThatDoesNotFit(t *testing.T) {
 	})
 }
 
-var goldenSegment = segment{number: 1, prior: 2, last: 3, data: 4, firstTag: 5, minTag: 6, maxTag: 7, entries: 8, size: 9, ending: 10}
+var summarizedSegment = segment{number: 1, prior: 2, last: 3, data: 4, firstTag: 5, minTag: 6, maxTag: 7, entries: 8, size: 9, ending: 10}
 
 func TestSummaryFormat(t *testing.T) {
 	const golden = "646b7677616c736d" + "01" + "8877665544332211" + "01000000" +
 		"01000000000000000200000000000000030000000000000004000000000000000500000000000000" +
 		"06000000000000000700000000000000080000000000000009000000000000000a00000000000000" + "bf1a0fd9"
-	require.Equal(t, golden, hex.EncodeToString(encodeSummary(testID, []segment{goldenSegment})))
+	require.Equal(t, golden, hex.EncodeToString(encodeSummary(testID, []segment{summarizedSegment})))
 }
 
 func FuzzSummary(f *testing.F) {
-	f.Add(encodeSummary(testID, []segment{goldenSegment}))
+	f.Add(encodeSummary(testID, []segment{summarizedSegment}))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if logID, segments := decodeSummary(b); len(segments) > 0 {
 			require.Equal(t, b, encodeSummary(logID, segments))

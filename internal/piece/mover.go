@@ -44,7 +44,8 @@ type Mover struct {
 	sizes      []uint16
 	regions    map[uintptr]*region // a map of all pages would cost cache misses
 	used       []*span
-	capacities map[uint16]int // the most objects that a span has shown, by the sizes above onePageSize
+	capacities map[uint16]int  // the most objects that a span has shown, by the sizes above onePageSize
+	thin       map[uint16]bool // the sizes whose spans are mostly empty
 	planned    bool
 	plug       []byte // makes the allocation of an unused copy a real one
 }
@@ -63,7 +64,7 @@ type span struct {
 
 // NewMover returns a mover that has counted nothing.
 func NewMover() *Mover {
-	return &Mover{sizes: allocatedSizes(), regions: map[uintptr]*region{}, capacities: map[uint16]int{}}
+	return &Mover{sizes: allocatedSizes(), regions: map[uintptr]*region{}, capacities: map[uint16]int{}, thin: map[uint16]bool{}}
 }
 
 // spanOf returns the span of an array, the size of its objects, and the index of the array. The span is nil for an array that never moves.
@@ -100,10 +101,16 @@ func (m *Mover) capacity(size uint16) int {
 
 // Plan ends the counting. It chooses the emptiest spans whose objects fit into the other spans of their size, and returns
 // their bytes. It reads no piece, but takes time in proportion to the heap.
+//
+// Of a thin size it chooses all spans that are half empty, because the allocator would rarely offer the few others.
 func (m *Mover) Plan() (bytes int64) {
-	gaps := map[uint16]int{} // by size
+	gaps, objects := map[uint16]int{}, map[uint16]int{} // by size
 	for _, s := range m.used {
 		gaps[s.size] += m.capacity(s.size) - int(s.objects)
+		objects[s.size] += int(s.objects)
+	}
+	for size, n := range objects {
+		m.thin[size] = 2*gaps[size] >= 3*n && gaps[size] >= m.capacity(size)
 	}
 	slices.SortFunc(m.used, func(a, b *span) int { return cmp.Compare(a.objects, b.objects) })
 	for _, s := range m.used {
@@ -111,6 +118,8 @@ func (m *Mover) Plan() (bytes int64) {
 			gaps[s.size] -= capacity
 			s.sparse = true
 			bytes += int64(capacity) * int64(s.size)
+		} else if m.thin[s.size] && int(s.objects) <= capacity/2 {
+			s.sparse = true
 		}
 	}
 	m.used, m.planned = nil, true
@@ -155,8 +164,8 @@ const (
 
 // allocate returns an empty array outside the sparse spans.
 //
-// The allocator offers the gaps of any span, and fills that span before the next one. So a sparse span that is still intact
-// simply stays. In any other one the array becomes garbage, which plugs the gap until the next collection.
+// The allocator offers the gaps of any span, and fills that span before the next one. So a sparse span that is still intact,
+// or had few objects, simply stays. In any other one the array becomes garbage, which plugs the gap until the next collection.
 func (m *Mover) allocate(capacity int) []byte {
 	for plugs := 0; ; plugs++ {
 		m.plug = make([]byte, 0, capacity)
@@ -164,7 +173,7 @@ func (m *Mover) allocate(capacity int) []byte {
 		if s == nil || !s.sparse || s.size != size {
 			return m.plug
 		}
-		if int(s.moved) <= m.capacity(size)/intactShare || plugs == maxPlugs {
+		if int(s.moved) <= m.capacity(size)/intactShare || m.thin[size] || plugs == maxPlugs {
 			s.sparse = false
 			return m.plug
 		}

@@ -42,7 +42,7 @@ func TestMoverEmptiesSparseSpans(t *testing.T) {
 				require.Equal(t, contentOf(p), contentOf(kept[i]))
 			}
 		}
-		require.Less(t, heapInUse()-empty, before/2, "values of %d bytes", size)
+		require.Less(t, heapInUse()-empty, before*3/5, "values of %d bytes", size)
 		runtime.KeepAlive(kept)
 	}
 }
