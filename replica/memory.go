@@ -154,7 +154,8 @@ func (m *memory) ownLimit(votes, begun bool) uint64 {
 	}
 	limit := own.MemoryLimit
 	if own.DataRoom != 0 {
-		limit = min(limit, uint64(sizing.Needed(int64(max(own.DataRoom, limit/2)), *m.level)))
+		room := max(int64(own.DataRoom), sizing.LeastRoom(int64(limit)))
+		limit = min(limit, uint64(sizing.Needed(room, *m.level)))
 	}
 	return max(limit, uint64(sizing.Needed(m.inheritedRoom(), *m.level)))
 }

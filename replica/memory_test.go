@@ -137,14 +137,16 @@ func TestRoomGrowsWithTheLevel(t *testing.T) {
 	}
 }
 
-func TestMeasuredRoomLowersTheLimitToHalfAtMost(t *testing.T) {
+func TestMeasuredRoomLowersTheLimitToAQuarterAtMost(t *testing.T) {
 	const gib = 1 << 30
 	m := memory{reports: new(reports), level: new(release.RoomForData)}
-	for measured, want := range map[uint64]int64{0: m.roomOf(gib), 2 * gib: m.roomOf(gib), 600 << 20: 600 << 20, 1: gib / 2} {
+	for measured, want := range map[uint64]int64{0: m.roomOf(gib), 2 * gib: m.roomOf(gib), 600 << 20: 600 << 20, 1: gib / 4} {
 		m.reports.resources = Resources{MemoryLimit: gib, DataRoom: measured}
 		require.Equal(t, want, m.roomOf(m.ownLimit(true, true)))
 		require.EqualValues(t, gib, m.ownLimit(false, true), "a joining member")
 	}
+	m.reports.resources = Resources{MemoryLimit: sizing.LeastHeld / 2, DataRoom: 1}
+	require.EqualValues(t, sizing.LeastHeld/2, m.ownLimit(true, true), "a member that cannot hold its limit keeps half for the data")
 }
 
 func TestALowerDefaultLeavesTheDataItsRoom(t *testing.T) {

@@ -122,7 +122,7 @@ var arrows = map[string][]string{
 	"server/internal/admin": {
 		"internal/diskspace", "internal/envelope", "internal/iolock", "internal/sockets", "server/internal", "server/config", "server/join", "server/monitor", "server/node", "server/route",
 		"replica", "paxos", "kv", "internal/groupopt", "internal/acl", "internal/backlog", "internal/datatype", "internal/conf", "internal/input", "internal/vfs", "internal/host", "internal/release", "internal/upstream", "internal/resp",
-		"internal/verdict", "internal/switchover", "internal/tracking", "shard",
+		"internal/collector", "internal/verdict", "internal/switchover", "internal/tracking", "shard",
 	},
 	"server/internal/cluster":     {"server/internal/pubsub", "server/config", "server/node", "server/route", "server/transport", "replica", "paxos", "kv", "shard", "internal/groupopt", "internal/resp"},
 	"server/internal/auth":        {"internal/input", "server/internal/barrier", "server/config", "server/node", "server/route", "replica", "paxos", "kv", "shard/migrate", "internal/acl", "internal/resp"},
@@ -141,6 +141,7 @@ var arrows = map[string][]string{
 	"server/internal/inherit":     {"server/node", "server/route", "datadir/archive", "replica", "paxos", "internal/blob", "internal/groupopt", "internal/input", "internal/release", "internal/resp"},
 	"server/internal/pubsub":      {"server/node", "replica", "paxos", "kv", "shard", "internal/audience", "internal/push", "internal/release", "internal/resp", "internal/wire"},
 	"server/internal/replicas":    {"internal/sockets", "internal/switchover", "internal/indexdef", "server/internal/reserve", "server/internal/settings", "server/node", "server/route", "replica", "paxos", "kv", "internal/backlog", "internal/rdb", "internal/release", "internal/resp", "internal/upstream"},
+	"internal/collector":          {"internal/sizing"},
 	"server/internal/reserve":     {"internal/collector", "internal/sizing"},
 	"server/internal/cursors":     {"server/internal/readers", "paxos", "internal/paging", "internal/resp"},
 	"server/internal/readers":     {"server/internal/reserve"},

@@ -19,6 +19,8 @@ import (
 	"runtime/metrics"
 	"sync"
 	"sync/atomic"
+
+	"diskv/internal/sizing"
 )
 
 const (
@@ -60,7 +62,15 @@ func Limit(limit int64) {
 }
 
 // softLimit returns the limit for the runtime.
-func softLimit(limit int64) int64 { return limit - min(unseenBytes, limit/unseenShare) }
+func softLimit(limit int64) int64 {
+	if limit < sizing.LeastHeld {
+		return limit - limit/unseenShare
+	}
+	return limit - unseenBytes
+}
+
+// LimitIsTooLow reports whether the process has a limit that it may exceed.
+func LimitIsTooLow() bool { return Configured() && processLimit.Load() < sizing.LeastHeld }
 
 // cycle describes the heap after a collection.
 type cycle struct {

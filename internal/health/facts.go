@@ -71,6 +71,7 @@ type Memory struct {
 	Room, Cap     int64 // the limits that the members and maxmemory set
 	Own           int64 // --max-memory
 	Needed        int64 // the --max-memory of a new member
+	OwnTooLow     bool  // the process may exceed its --max-memory
 	Evicts        bool
 	Full          bool // growing writes are refused
 	PausedIndexes int64
@@ -219,8 +220,9 @@ func (r *reader) memory() Memory {
 	m := Memory{
 		Used: r.number("used_memory"), Dataset: r.number("used_memory_dataset"), Limit: r.number("maxmemory"),
 		Scripts: r.number("used_memory_scripts"), Room: r.number("data_room"), Cap: r.number("data_cap"), Needed: r.number("member_max_memory_needed"),
-		Own:    max(r.number("member_max_memory"), r.number("member_max_memory_earlier")),
-		Evicts: r.text("maxmemory_policy") != "noeviction", Full: r.flag("memory_full"), PausedIndexes: r.number("search_indexes_paused"),
+		Own:       max(r.number("member_max_memory"), r.number("member_max_memory_earlier")),
+		OwnTooLow: r.flag("member_max_memory_too_low"),
+		Evicts:    r.text("maxmemory_policy") != "noeviction", Full: r.flag("memory_full"), PausedIndexes: r.number("search_indexes_paused"),
 	}
 	if r.text("memory_full") == "" { // a release before 0.4
 		m.Full = !m.Evicts && m.Limit > 0 && m.Used > m.Limit

@@ -64,6 +64,7 @@ var (
 	memoryNearlyFull = Kind{"memory_nearly_full", CheckMemory, Warning, Healthy}
 	memberTooSmall   = Kind{"member_too_small", CheckMemory, Fault, Degraded}
 	memberLimitsData = Kind{"member_limits_data", CheckMemory, Note, Healthy}
+	maxMemoryLow     = Kind{"max_memory_low", CheckMemory, Warning, Healthy}
 	scriptsLarge     = Kind{"scripts_large", CheckMemory, Note, Healthy}
 	indexesPaused    = Kind{"indexes_paused", CheckMemory, Fault, Degraded}
 

@@ -135,6 +135,10 @@ func (j *judge) memoryOf(m *Member, newest *Facts) {
 	room := sizing.Room(own, level)
 	capacity := newest.capacity(room)
 	known := !newest.Values.On || data.Used > capacity/2 // little data says nothing about its kind
+	if m.Facts.Memory.OwnTooLow && !m.Facts.Shardmaster {
+		j.findAt(m, maxMemoryLow, "may exceed its --max-memory of "+Size(own)+" when it is full",
+			fmt.Sprintf("Restart it with --max-memory %dMiB or more, so that the system does not kill it.", sizing.LeastHeld>>20))
+	}
 	fitting := j.having(func(f *Facts) bool { return sizing.Room(f.Memory.Own, level) > newest.resident() })
 	switch {
 	case own == 0:

@@ -18,6 +18,8 @@ const (
 	garbageShare = 16
 	// MinWorking is the working memory that every command gets.
 	MinWorking = 64 << 20
+	// LeastHeld is the lowest --max-memory that a full member holds. Below it, the program and the log leave too little for the data.
+	LeastHeld = 128 << 20
 )
 
 // Room returns the most data that a member can hold: four fifths beyond the base, and at least half.
@@ -26,6 +28,14 @@ func Room(maxMemory int64, level release.Level) int64 {
 		return maxMemory / 2
 	}
 	return max(maxMemory/2, (maxMemory-base)/5*4)
+}
+
+// LeastRoom returns the room that a member keeps whatever it measures, so that a wrong measurement cannot empty a cache.
+func LeastRoom(maxMemory int64) int64 {
+	if maxMemory < LeastHeld {
+		return maxMemory / 2
+	}
+	return maxMemory / 4
 }
 
 // Needed is the inverse of [Room]. It returns the --max-memory for some data.

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"diskv/internal/collector"
 	"diskv/internal/envelope"
 	"diskv/internal/groupopt"
 	"diskv/internal/input"
@@ -203,6 +204,9 @@ func (s *Service) infoOptions(w *strings.Builder, st node.Status) {
 		field(w, "member_max_memory_earlier", s.opts.EarlierMaxMemory())
 	}
 	field(w, "member_max_memory_needed", st.MemoryNeeded)
+	if collector.LimitIsTooLow() {
+		field(w, "member_max_memory_too_low", 1)
+	}
 	field(w, "data_room", st.MemoryRoom)
 	field(w, "data_cap", st.MemoryCap)
 }
