@@ -10,6 +10,7 @@ import (
 	"diskv/internal/blob"
 	"diskv/internal/cli"
 	"diskv/internal/groupopt"
+	"diskv/paxos"
 )
 
 // foundingGroup implements [kube.Group] for the members at --addr.
@@ -50,20 +51,7 @@ func (g *foundingGroup) History(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	ids, err := archive.Histories(ctx, store, "")
-	for _, id := range ids {
-		if uint64(id.Group) != first.number("group") { // the groups of a cluster share their archive
-			continue
-		}
-		used, err := archive.Used(ctx, store, id)
-		if err != nil {
-			return "", err
-		}
-		if used {
-			return store.Sub(id.String()).String(), nil
-		}
-	}
-	return "", err
+	return archive.LocationOf(ctx, store, paxos.GroupID(first.number("group"))) // the groups of a cluster share their archive
 }
 
 func (g *foundingGroup) Form(ctx context.Context) (description string, err error) {

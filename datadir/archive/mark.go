@@ -131,7 +131,7 @@ func (h *History) readMark(ctx context.Context, n MarkNumber) (Mark, error) {
 // markedSlot returns the slot of the history in the newest mark of its cluster, or 0. A history
 // that is named plain may belong to a converted group.
 func (h *History) markedSlot(ctx context.Context) (paxos.Slot, error) {
-	clusters, err := Histories(ctx, h.store, paxos.ServiceShardmaster.String())
+	clusters, err := histories(ctx, h.store, paxos.ServiceShardmaster.String())
 	for _, id := range clusters {
 		m, err := (&History{ID: id, store: h.store}).newestSoundMark(ctx)
 		if err != nil {

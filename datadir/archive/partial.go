@@ -196,8 +196,8 @@ func (h *History) markBefore(ctx context.Context, end MarkNumber) (newest MarkNu
 	}
 }
 
-// Histories returns the histories in an archive whose names begin with prefix, without a listing of their objects.
-func Histories(ctx context.Context, store blob.Store, prefix string) (ids []ID, _ error) {
+// histories returns the histories in an archive whose names begin with prefix, without a listing of their objects.
+func histories(ctx context.Context, store blob.Store, prefix string) (ids []ID, _ error) {
 	folders, err := store.Folders(ctx, prefix)
 	for _, name := range folders {
 		if id, ok := parseID(name); ok {
@@ -207,12 +207,22 @@ func Histories(ctx context.Context, store blob.Store, prefix string) (ids []ID, 
 	return ids, err
 }
 
-// Used reports whether a history has any object beside probes.
-func Used(ctx context.Context, store blob.Store, id ID) (bool, error) {
-	for _, dir := range []string{snapshotsDir, headsDir, gapsDir, segmentsDir, marksDir} {
-		if names, err := store.First(ctx, id.key(dir), 1); err != nil || len(names) > 0 {
-			return len(names) > 0, err
+// LocationOf returns the place of any history of a group in an archive, or "". Probes alone are no history.
+func LocationOf(ctx context.Context, store blob.Store, group paxos.GroupID) (string, error) {
+	ids, err := histories(ctx, store, "")
+	for _, id := range ids {
+		if id.Group != group {
+			continue
+		}
+		for _, dir := range []string{snapshotsDir, headsDir, gapsDir, segmentsDir, marksDir} {
+			names, err := store.First(ctx, id.key(dir), 1)
+			if err != nil {
+				return "", err
+			}
+			if len(names) > 0 {
+				return store.Sub(id.String()).String(), nil
+			}
 		}
 	}
-	return false, nil
+	return "", err
 }

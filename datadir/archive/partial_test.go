@@ -176,6 +176,21 @@ func TestOnlyAPauseOfTheLogStretchesTheRetention(t *testing.T) {
 	}
 }
 
+func TestOnlyAUsedHistoryIsThatOfAGroup(t *testing.T) {
+	r := newRig(t)
+	locate := func(group paxos.GroupID) string {
+		location, err := LocationOf(t.Context(), r.store, group)
+		require.NoError(t, err)
+		return location
+	}
+	r.put("probe-left", nil)
+	require.Empty(t, locate(r.id.Group))
+	r.choose(1)
+	r.backUp()
+	require.Equal(t, r.history().Location(), locate(r.id.Group))
+	require.Empty(t, locate(r.id.Group+1))
+}
+
 // distant is a store whose reads take a second.
 type distant struct {
 	blob.Store
