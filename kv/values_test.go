@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -478,4 +479,36 @@ func TestUnreadableShardsAreNotGone(t *testing.T) {
 		_, err = batch.Chunk([]byte("other"), kv.MaxChunk)
 		require.Equal(t, migrate.Gone(1), migrate.ChunkRefusal(1, err), name)
 	}
+}
+
+func TestDefragmentBringsCachedValuesCloseToTheHeapOfNewOnes(t *testing.T) {
+	const keys = 3000
+	m := withDisk(kvtest.New(t))
+	m.fill("k", keys)
+	m.spill()
+	m.Store.Values().LimitMemory(1 << 30)
+	for i := range keys {
+		m.Expect(fmt.Sprint("GETRANGE k", i, " 0 4"), "value")
+	}
+	for i := range keys {
+		if i%10 != 0 {
+			m.Expect(fmt.Sprint("DEL k", i), "1")
+		}
+	}
+	gaps := func() uint64 {
+		var stats runtime.MemStats
+		runtime.GC()
+		runtime.ReadMemStats(&stats)
+		return stats.HeapInuse - stats.HeapAlloc
+	}
+	before := gaps()
+	for step := range m.Store.Defragment(0) {
+		step(func() bool { return true })
+	}
+	require.Less(t, gaps(), before-keys*1000/3)
+	require.Zero(t, m.reads(func() {
+		for i := 0; i < keys; i += 10 {
+			m.Expect(fmt.Sprint("GET k", i), valueNumber(i))
+		}
+	}))
 }
