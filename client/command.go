@@ -107,7 +107,7 @@ var writes = map[string]bool{
 	"FT.ALIASADD": true, "FT.ALIASDEL": true, "FT.ALIASUPDATE": true, "FT.ALTER": true, "FT.CREATE": true, "FT.DEL": true, "FT.DROP": true,
 	"FT.DROPINDEX": true, "FT._ALIASADDIFNX": true, "FT._ALIASDELIFX": true, "FT._ALTERIFNX": true, "FT._CREATEIFNX": true,
 	"FT._DROPIFX": true, "FT._DROPINDEXIFX": true,
-	"DISKV.MERGE": true,
+	"DISKV.MERGE": true, "DISKV.REVOKE": true,
 }
 
 func (c *Command) check() error {

@@ -56,6 +56,7 @@ var costliest = attackTable{
 	"diskv.acl":               {words("SETUSER u " + strings.Repeat("(~a) ", 300)), words("DELUSER $value"), distinct(mostArgs)},
 	"diskv.evict":             {joined(words("1"), pairs(60_000))},
 	"diskv.range":             {words("{a} {a}~ LIMIT 1000000"), words("{a}v {a}x LIMIT 1000000 REV")},
+	"diskv.revoke":            {words("REFUND")},
 	"diskv.served":            {words("")},
 	"diskv.slot":              {words("{a}v")},
 	"diskv.watch":             {distinct(mostArgs)},

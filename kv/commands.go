@@ -93,6 +93,11 @@ var storeCommands = command.Group("server", []command.Entry{
 		Run: editSwitchover, Level: release.Switchover,
 		Syntax: "phase edit", Since: "0.3.0", Complexity: "O(1)", Summary: "Change the state of a move; DISKV.MIGRATE sends it"},
 
+	{Name: revokeName, Arity: -1, Flags: Write | command.NoData | AnyUser | NoScript | NoMulti,
+		Run: revokeAlone, Reply: command.OneValue, Level: release.Revocations,
+		Syntax: "[REFUND]", Group: "generic", Since: "0.6.0", Complexity: "O(N) where N is the size of the kept reply.",
+		Summary: "Fetch the reply of a session's operation, or prevent the operation; diskvd proxy sends it"},
+
 	// Containers.
 	{Name: "function", Arity: -2, Subcommands: functionSubcommands,
 		Group: "scripting", Since: "7.0.0", Complexity: "Depends on subcommand.", Summary: "A container for commands on function libraries"},

@@ -58,6 +58,8 @@ func (s *Store) applyOnce(dst []byte, cmd *Command, a *admission, refusal string
 	switch {
 	case refused != "":
 		return resp.AppendError(dst, refused)
+	case a.spec != nil && a.spec.Name == revokeName && refusal == "":
+		return s.revoke(dst, cmd, op, kept)
 	case kept != nil:
 		s.work += work.Reply * int64(len(kept))
 		return append(dst, kept...)
@@ -77,7 +79,7 @@ func (s *Store) applyOnce(dst []byte, cmd *Command, a *admission, refusal string
 		reply = nil
 	}
 	s.work += int64(len(reply))
-	s.space.Account(s.sessions.Record(op, a.shard, reply, s.now()))
+	s.space.Account(s.sessions.Record(op, a.shard, s.effectOf(cmd, a, reply), reply, s.now()))
 	return dst
 }
 
@@ -152,7 +154,7 @@ var writeCommands = func() (all []writeCommand) {
 	add := func(c acl.Command, s *Spec) {
 		c.Categories = s.Categories()
 		c.FormerCategories = command.ForRules(s).FormerCategories
-		if command.Runs(s) && slices.Contains(c.FormerCategories, "@write") && !changesFunctions(s) {
+		if command.Runs(s) && slices.Contains(c.FormerCategories, "@write") && !changesFunctions(s) && s.Name != revokeName {
 			all = append(all, writeCommand{c, s.FirstKey > 0, s.Level()})
 		}
 	}

@@ -21,7 +21,7 @@ const module = "diskv"
 
 // pure are the packages that decide. They take the time, the disk's answers and
 // chance as inputs, so that the same inputs always give the same outputs.
-var pure = []string{"internal/anysort", "internal/cold", "internal/paging", "paxos", "replica", "kv", "shard", "internal/acl", "internal/audience", "internal/backlog", "internal/datatype", "internal/geo", "internal/lua", "internal/ordered", "internal/hll", "internal/indexdef", "internal/jsondoc", "internal/jsonpath", "internal/valkeyjson", "internal/deeppaths", "internal/quoted", "internal/rdb", "internal/ingest", "internal/script", "internal/seq", "internal/stream", "internal/paged", "internal/bitmap", "internal/clienttag", "internal/origin", "internal/upstream", "internal/switchover", "server/dispatch", "server/loop", "internal/groupopt", "internal/sizing", "internal/health"}
+var pure = []string{"internal/anysort", "internal/cold", "internal/paging", "paxos", "replica", "kv", "shard", "internal/acl", "internal/audience", "internal/backlog", "internal/datatype", "internal/geo", "internal/lua", "internal/ordered", "internal/hll", "internal/indexdef", "internal/jsondoc", "internal/jsonpath", "internal/valkeyjson", "internal/deeppaths", "internal/quoted", "internal/rdb", "internal/ingest", "internal/script", "internal/seq", "internal/stream", "internal/paged", "internal/bitmap", "internal/clienttag", "internal/origin", "internal/upstream", "internal/switchover", "server/dispatch", "server/loop", "internal/groupopt", "internal/sizing", "internal/health", "internal/relay", "internal/proxy"}
 
 // standIns replace parts of the standard library that compile slowly. Every package may import them.
 var standIns = []string{"internal/anysort", "internal/atomicptr"}
@@ -36,7 +36,7 @@ var arrows = map[string][]string{
 	"replica":  {"internal/diskspace", "internal/resp", "internal/cold", "replica/internal", "paxos", "internal/sizing", "internal/groupopt", "internal/coroutine", "internal/clienttag", "internal/origin", "internal/release", "internal/wire"},
 	"shard":    {"internal/wire"},
 	"kv": {
-		"internal/cold", "internal/sizing", "internal/paging", "internal/ordered", "internal/valkeyjson", "internal/undomark", "internal/deeppaths", "internal/quoted", "kv/internal", "kv/internal/types/stream", "internal/indexdef", "shard", "internal/datatype", "internal/groupopt", "internal/acl", "internal/audience", "internal/backlog", "internal/clienttag", "internal/origin", "internal/upstream", "internal/switchover", "internal/piece", "internal/rdb", "internal/script", "internal/seq", "internal/stream", "internal/paged",
+		"internal/relay", "internal/cold", "internal/sizing", "internal/paging", "internal/ordered", "internal/valkeyjson", "internal/undomark", "internal/deeppaths", "internal/quoted", "kv/internal", "kv/internal/types/stream", "internal/indexdef", "shard", "internal/datatype", "internal/groupopt", "internal/acl", "internal/audience", "internal/backlog", "internal/clienttag", "internal/origin", "internal/upstream", "internal/switchover", "internal/piece", "internal/rdb", "internal/script", "internal/seq", "internal/stream", "internal/paged",
 		"internal/release", "internal/record", "internal/wire", "internal/resp",
 	},
 	// No package below kv imports kv, so no command can name the store.
@@ -111,11 +111,11 @@ var arrows = map[string][]string{
 		"internal/acl", "internal/clienttag", "internal/push", "internal/release", "internal/tracking", "internal/verdict", "kv", "paxos", "server/config", "server/monitor", "server/node", "server/route", "shard",
 	},
 	"server/internal/pipeline": {
-		"internal/cold", "internal/indexdef", "server/internal/allkeys", "server/internal/barrier", "server/internal/command", "server/internal/conn", "server/internal/cursors", "server/internal/duty", "server/internal/limits", "server/internal/pipeline/internal/forecast", "server/internal/pubsub", "server/internal/readers", "server/internal/reserve", "server/internal/session", "server/internal/settings", "server/internal/stats", "server/internal/tracer",
+		"internal/relay", "internal/cold", "internal/indexdef", "server/internal/allkeys", "server/internal/barrier", "server/internal/command", "server/internal/conn", "server/internal/cursors", "server/internal/duty", "server/internal/limits", "server/internal/pipeline/internal/forecast", "server/internal/pubsub", "server/internal/readers", "server/internal/reserve", "server/internal/session", "server/internal/settings", "server/internal/stats", "server/internal/tracer",
 		"internal/push", "internal/acl", "internal/audience", "internal/release", "internal/resp", "internal/tracking", "internal/verdict", "kv", "paxos", "replica", "server/config", "server/dispatch", "server/loop", "server/monitor", "server/node", "server/route", "shard/master",
 	},
 	"server/internal/handlers": {
-		"server/internal/admin", "server/internal/auth", "server/internal/barrier", "server/internal/clientlist", "server/internal/cluster", "server/internal/command", "server/internal/conn", "server/internal/cursors", "server/internal/keytransfer", "server/internal/pubsub", "server/internal/replicas", "server/internal/session", "server/internal/stats", "server/internal/tracer",
+		"internal/relay", "server/internal/admin", "server/internal/auth", "server/internal/barrier", "server/internal/clientlist", "server/internal/cluster", "server/internal/command", "server/internal/conn", "server/internal/cursors", "server/internal/keytransfer", "server/internal/pubsub", "server/internal/replicas", "server/internal/session", "server/internal/stats", "server/internal/tracer",
 		"internal/acl", "internal/backlog", "internal/hll", "internal/host", "internal/push", "internal/release", "internal/resp", "internal/sizing", "internal/tracking", "kv", "paxos", "replica", "server/config", "server/monitor", "server/node", "server/route", "shard", "shard/mark", "shard/migrate",
 	},
 	// The other parts of server/redis know neither its clients nor its Server.
@@ -201,6 +201,8 @@ var arrows = map[string][]string{
 	"internal/stream":         {"internal/quoted", "internal/seq"},
 	"internal/quoted":         {"internal/release"},
 	"internal/throttle":       {"internal/vfs"},
+	"internal/relay":          {"internal/resp", "internal/verdict"},
+	"internal/proxy":          {"internal/relay", "internal/release", "internal/resp", "internal/verdict"},
 	"internal/verdict":        {"internal/resp"},
 	// What carries bytes between peers knows nothing of what they mean.
 	"server/lobby":     {"internal/ordered"},

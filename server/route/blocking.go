@@ -36,7 +36,7 @@ const maxForwardedWait = 10 * time.Minute
 // taken nothing, so that the caller may route it again.
 func (rt *Router) ForwardBlocking(ctx context.Context, b *Blocking) (reply resp.Value, ok bool) {
 	cmds := []forwardedCommand{{Prepared: b.Prepared}}
-	if b.Write {
+	if cmds[0].lacksSession() {
 		cmds[0].session = rt.sessions.borrow() // without room, which waiters would exhaust
 		defer rt.sessions.keep(cmds[0].session)
 	}
@@ -55,6 +55,8 @@ func (rt *Router) ForwardBlocking(ctx context.Context, b *Blocking) (reply resp.
 			switch {
 			case final:
 				return answer, true
+			case cmds[0].unsure && cmds[0].session == nil: // the owner of the session revokes it
+				return unknownResult(d.last), true
 			case cmds[0].unsure:
 				return d.revoke(&cmds[0])
 			case blocked:

@@ -15,7 +15,7 @@ import (
 
 // A session in a sessions record of an image:
 //
-//	birth u64 (ms), random u64, seq u64, shard u16, flags u8, zero u8, used i64 (ms),
+//	birth u64 (ms), random u64, seq u64, shard u16, flags u8, database u8, used i64 (ms),
 //	reply u32 + bytes, owner u32 + bytes if there is one
 //
 // A session in a chunk of a migration:
@@ -25,6 +25,7 @@ import (
 const (
 	withoutReply = 1 // flag: the reply was not kept, or stays with another shard
 	withOwner    = 2 // flag; needs release.SessionOwners
+	kindShift    = 2 // of the three flags that hold the Kind; only in an image, with release.Revocations
 
 	entryOverhead = 40 // bytes of a session in an image, besides its reply and owner
 )
@@ -40,9 +41,9 @@ func (e *Session) flags() (flags byte) {
 }
 
 // appendHead appends the fields with which both encodings begin.
-func (e *Session) appendHead(dst []byte) []byte {
+func (e *Session) appendHead(dst []byte, kind Kind) []byte {
 	dst = binary.LittleEndian.AppendUint64(AppendID(dst, e.ID), e.Seq)
-	return append(binary.LittleEndian.AppendUint16(dst, uint16(e.Shard)), e.flags())
+	return append(binary.LittleEndian.AppendUint16(dst, uint16(e.Shard)), e.flags()|byte(kind)<<kindShift)
 }
 
 func readHead(in *wire.Reader) (e Session, flags byte) {
@@ -86,7 +87,7 @@ func (e *Session) ChunkSize() int {
 
 // AppendToChunk appends the session as a chunk has it.
 func (e *Session) AppendToChunk(dst []byte) []byte {
-	dst = e.appendHead(dst)
+	dst = e.appendHead(dst, Other)
 	if e.Reply != nil {
 		dst = wire.AppendBytes(dst, e.Reply)
 	}
@@ -113,10 +114,11 @@ func ReadFromChunk(in *wire.Reader) Session {
 // no table writes.
 func ReadEntry(in *wire.Reader) (e Session, valid bool) {
 	e, flags := readHead(in)
-	reserved := in.Uint8()
+	e.Effect = Effect{Kind: Kind(flags >> kindShift), DB: in.Uint8()}
+	flags &= 1<<kindShift - 1
 	e.Used, e.Reply = in.Int64(), in.Bytes(MaxPoppedReply)
 	e.Owner = readOwner(in, flags)
-	return e, e.validHead(flags) && reserved == 0 && (flags&withoutReply != 0) == (len(e.Reply) == 0)
+	return e, e.validHead(flags) && e.Effect.valid() && (flags&withoutReply != 0) == (len(e.Reply) == 0)
 }
 
 // Reader reads the sessions records of an image. The zero value is ready.
@@ -134,7 +136,7 @@ func (r *Reader) ReadRecord(in *wire.Reader, count uint32, level release.Level, 
 		e, valid := ReadEntry(in)
 		switch {
 		case in.Err() != nil:
-		case !valid || e.Owner != "" && level < release.SessionOwners:
+		case !valid || e.Owner != "" && level < release.SessionOwners || e.Effect.Kind != Other && level < release.Revocations:
 			in.Fail(image.ErrEntry)
 		case r.last.Compare(e.ID) >= 0:
 			in.Fail(image.ErrOrder)
@@ -203,7 +205,7 @@ func (s *Snapshot) After(id ID) iter.Seq[Session] {
 func (s *Snapshot) Write(w *image.Writer) {
 	ordered.Of(s.all).Ascend(func(e Session) bool {
 		w.Entry(image.Sessions)
-		w.Buf = binary.LittleEndian.AppendUint64(append(e.appendHead(w.Buf), 0), uint64(e.Used))
+		w.Buf = binary.LittleEndian.AppendUint64(append(e.appendHead(w.Buf, e.Effect.Kind), e.Effect.DB), uint64(e.Used))
 		w.Buf = e.appendOwner(wire.AppendBytes(w.Buf, e.Reply))
 		return w.Err() == nil
 	})

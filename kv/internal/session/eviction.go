@@ -9,7 +9,7 @@ import (
 )
 
 // The memory for sessions is bounded, by their number and by the bytes of their replies. At the limit the
-// table forgets the least recently used session, or the oldest reply.
+// table forgets the least recently used session, or the oldest reply. The replies to reads go before all others.
 //
 // The group must never repeat an operation of a forgotten session. So a mark takes the place of the
 // forgotten sessions. It has the birth of the youngest of them, and the table refuses an unknown session
@@ -21,15 +21,24 @@ const SmallReply = 32
 
 // idleSession is the place of a session in the order of eviction.
 type idleSession struct {
-	large bool // it has a reply that counts toward MaxReplies
+	class replyClass
 	used  int64
 	id    ID
 }
 
+// replyClass orders the kept replies by the urge to drop them.
+type replyClass uint8
+
+const (
+	small     replyClass = iota // does not count toward MaxReplies
+	largeRead                   // dropped first
+	large
+)
+
 func idleLess(a, b idleSession) bool {
 	switch {
-	case a.large != b.large:
-		return b.large
+	case a.class != b.class:
+		return a.class < b.class
 	case a.used != b.used:
 		return a.used < b.used
 	}
@@ -39,7 +48,13 @@ func idleLess(a, b idleSession) bool {
 func newIdle() ordered.Tree[idleSession] { return ordered.New(keyspace.Degree, idleLess) }
 
 func (e *Session) idle() idleSession {
-	return idleSession{large: len(e.Reply) > SmallReply, used: e.Used, id: e.ID}
+	i := idleSession{class: large, used: e.Used, id: e.ID}
+	if len(e.Reply) <= SmallReply {
+		i.class = small
+	} else if e.Effect.Kind == Read {
+		i.class = largeRead
+	}
+	return i
 }
 
 // markOf returns the mark for sessions born with id or before.
@@ -51,16 +66,22 @@ func (id ID) isMark() bool { return id.random == math.MaxUint64 }
 const (
 	repliesShare   = 4       // divisor of the limit
 	minReplies     = 1 << 20 // bytes that every limit allows
-	retryMillis    = 60_000  // a younger reply stays
+	retryMillis    = 60_000  // a younger reply stays, unless it is that to a read
 	trimPerCommand = 16
 )
 
-// oldestReply returns the session with the oldest reply that counts toward MaxReplies.
-func (t *Table) oldestReply() (oldest idleSession) {
-	ordered.Of(t.idle).AscendGreaterOrEqual(idleSession{large: true, used: math.MinInt64}, func(i idleSession) bool {
-		oldest = i
+// firstFrom returns the least recently used session of the first class that has one, from some class on.
+func (t *Table) firstFrom(class replyClass) (first idleSession, found bool) {
+	ordered.Of(t.idle).AscendGreaterOrEqual(idleSession{class: class, used: math.MinInt64}, func(i idleSession) bool {
+		first, found = i, true
 		return false
 	})
+	return first, found
+}
+
+// oldestReply returns the session whose reply is the next to be dropped.
+func (t *Table) oldestReply() idleSession {
+	oldest, _ := t.firstFrom(largeRead)
 	return oldest
 }
 
@@ -73,13 +94,12 @@ func (t *Table) dropReply() {
 
 // longestIdle returns the least recently used session. There must be one.
 func (t *Table) longestIdle() ID {
-	first, _ := ordered.Of(t.idle).Min()
-	ordered.Of(t.idle).AscendGreaterOrEqual(idleSession{large: true, used: math.MinInt64}, func(i idleSession) bool {
-		if i.used < first.used || first.large {
+	first, _ := t.firstFrom(small)
+	for _, class := range [...]replyClass{largeRead, large} {
+		if i, found := t.firstFrom(class); found && i.used < first.used {
 			first = i
 		}
-		return false
-	})
+	}
 	return first.id
 }
 
@@ -140,7 +160,10 @@ func (t *Table) ExceedsShare(limit int64) bool {
 // Popped elements could otherwise fill a small group until their sessions expire.
 func (t *Table) TrimReplies(limit, now int64) (dropped int, grown int64) {
 	before := t.bytes
-	for ; dropped < trimPerCommand && t.ExceedsShare(limit) && t.oldestReply().used <= now+t.offset-retryMillis; dropped++ {
+	for ; dropped < trimPerCommand && t.ExceedsShare(limit); dropped++ {
+		if next := t.oldestReply(); next.class != largeRead && next.used > now+t.offset-retryMillis {
+			break
+		}
 		t.dropReply()
 	}
 	return dropped, t.bytes - before

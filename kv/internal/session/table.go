@@ -69,6 +69,8 @@ type Session struct {
 	Shard shard.ID // shard of its keys, or 0; a copy of the reply moves with the shard
 	Used  int64    // ms of session time: the last use, or the birth if that is later
 	Owner string   // empty: none
+
+	Effect Effect // of the operation
 }
 
 // size returns the size of the session in the records of an image.
@@ -141,6 +143,8 @@ func (t *Table) change(before int64) (grown, due int64) { return t.bytes - befor
 
 // Operation is a command of a session that [Table.Admit] has let through.
 type Operation struct {
+	Kept Effect // of a repeated operation whose reply is kept
+
 	id    ID
 	seq   uint64
 	owner string
@@ -176,20 +180,20 @@ func (t *Table) Admit(id ID, seq uint64, owner string, now int64) (op Operation,
 	case seq == last.Seq && last.Reply == nil:
 		refusal = fmt.Sprintf("%s operation %d of session %s was executed; its reply was not kept", CodeReplyNotKept, seq, id)
 	case seq == last.Seq:
-		kept = last.Reply
+		kept, op.Kept = last.Reply, last.Effect
 	case int64(id.birth) <= t.closed:
 		refusal = fmt.Sprintf("%s session %s: another group has evicted it; start a new session", CodeExpired, id)
 	}
-	return Operation{id, seq, owner, known}, kept, refusal
+	return Operation{op.Kept, id, seq, owner, known}, kept, refusal
 }
 
 // Record remembers an executed operation on the keys of a shard, with a copy of its reply unless that is nil.
-func (t *Table) Record(op Operation, in shard.ID, reply []byte, now int64) (grown, due int64) {
+func (t *Table) Record(op Operation, in shard.ID, effect Effect, reply []byte, now int64) (grown, due int64) {
 	before := t.bytes
 	if !op.known {
 		t.makeRoom()
 	}
-	e := Session{ID: op.id, Seq: op.seq, Shard: in, Used: max(now+t.offset, int64(op.id.birth)), Owner: op.owner}
+	e := Session{ID: op.id, Seq: op.seq, Shard: in, Used: max(now+t.offset, int64(op.id.birth)), Owner: op.owner, Effect: effect}
 	if reply != nil {
 		e.Reply = append(make([]byte, 0, len(reply)), reply...)
 	}
@@ -218,7 +222,7 @@ func (t *Table) remember(e Session) {
 		return
 	}
 	ordered.Of(t.idle).ReplaceOrInsert(e.idle())
-	if e.idle().large {
+	if e.idle().class != small {
 		t.replyBytes += int64(len(e.Reply))
 	}
 	for t.replyBytes > MaxReplies {
@@ -241,7 +245,7 @@ func (t *Table) uncountSession(old *Session) {
 		return
 	}
 	ordered.Of(t.idle).Delete(old.idle())
-	if old.idle().large {
+	if old.idle().class != small {
 		t.replyBytes -= int64(len(old.Reply))
 	}
 }
@@ -279,7 +283,7 @@ func (t *Table) Verify() error {
 			return valid
 		}
 		idle++
-		if e.idle().large {
+		if e.idle().class != small {
 			replies += int64(len(e.Reply))
 		}
 		valid = ordered.Of(t.idle).Has(e.idle())

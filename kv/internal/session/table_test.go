@@ -24,7 +24,7 @@ func do(t *testing.T, table *Table, id ID, seq uint64, owner string, reply []byt
 		return refusal + string(kept)
 	}
 	before := table.Bytes()
-	grown, due := table.Record(op, 7, reply, now)
+	grown, due := table.Record(op, 7, Effect{}, reply, now)
 	require.Equal(t, table.Bytes()-before, grown)
 	require.LessOrEqual(t, due, id.end()-table.Offset())
 	require.NoError(t, table.Verify())

@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"diskv/internal/atomicptr"
 	"diskv/internal/host"
 	"diskv/internal/resp"
 	"diskv/server/node"
@@ -88,7 +89,8 @@ type Conn struct {
 	fd                int
 	heard             atomic.Int64 // latest read or write, in ns since since
 	bytesIn, bytesOut atomic.Int64
-	closed            atomic.Bool // by this member
+	closed            atomic.Bool          // by this member
+	token             atomicptr.To[string] // of a relay; nil: none
 	released          chan struct{}
 }
 
@@ -199,8 +201,13 @@ func (c *Conn) Quit() { c.quitting = true }
 // Quitting reports whether the connection takes no further command.
 func (c *Conn) Quitting() bool { return c.quitting }
 
-// HangUp closes the connection. Any goroutine may call it.
+// HangUp closes the connection on purpose. Any goroutine may call it.
 func (c *Conn) HangUp() {
+	c.Dismiss()
+	c.closeSocket()
+}
+
+func (c *Conn) closeSocket() {
 	c.closed.Store(true)
 	_ = c.socket.Close()
 	c.polling.recall() // a poller gets no event for the close

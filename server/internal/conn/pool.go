@@ -59,6 +59,8 @@ type Pool struct {
 	lobby   *lobby.Lobby
 	opened  atomic.Uint64
 
+	dismissed dismissals
+
 	unsentLimit func() int64
 	owed        atomic.Int64 // the part of Unsent of the clients that [Output.Owe] has marked
 	partial     partialCommands

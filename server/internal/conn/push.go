@@ -146,7 +146,7 @@ func (o *Output) take(queued int64) {
 func (o *Output) writePushes(out []byte) []byte {
 	o.prepareWrite()
 	if !o.write(out) {
-		o.conn.HangUp() // the client may have received half a message
+		o.conn.closeSocket() // the client may have received half a message
 		o.pushes.Close()
 	}
 	o.SetUnsent(0)

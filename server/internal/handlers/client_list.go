@@ -57,6 +57,7 @@ func clientKill(c *Client, args [][]byte) {
 	for o := range neighbours(c, filter) {
 		n++
 		if o == c {
+			c.conn.Dismiss()
 			c.conn.Quit() // after the reply
 		} else {
 			o.conn.HangUp()

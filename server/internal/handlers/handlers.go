@@ -67,6 +67,8 @@ type Conn interface {
 
 	Quit()
 	HangUp()
+	BeginRelay(token string) bool
+	Dismiss()
 	Closed() bool
 	Gone() bool
 	Released() <-chan struct{}

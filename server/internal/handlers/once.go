@@ -3,6 +3,7 @@ package handlers
 import (
 	"math/rand/v2"
 
+	"diskv/internal/relay"
 	"diskv/kv"
 	"diskv/replica"
 	"diskv/server/node"
@@ -11,7 +12,28 @@ import (
 var sessionSpec = &kv.Spec{Name: "diskv.session", Arity: 1, Flags: kv.Fast | kv.AnyUser | kv.NoMulti, Group: "diskv", Since: "0.1.0", Complexity: "O(1)",
 	Summary: "Returns a fresh session id for DISKV.ONCE."}
 
-var sessionHandlers = []handler{{sessionSpec, newSessionID}}
+var sessionHandlers = []handler{
+	{sessionSpec, newSessionID},
+	{&kv.Spec{Name: "diskv.relay", Arity: 2, Flags: kv.NoAuth | kv.Fast | kv.Loading | kv.Stale | kv.NoMulti | kv.NoScript, Group: "diskv", Since: "0.6.0", Complexity: "O(1)",
+		Syntax: "token", Summary: "Tells that diskvd proxy passes on the commands of this connection."}, beginRelay},
+}
+
+// beginRelay implements DISKV.RELAY token. It grants no rights, and needs no login: the proxy checks the
+// member's identity before it sends a password.
+func beginRelay(c *Client, args [][]byte) {
+	if len(args[1]) > relay.MaxToken || c.session.Forwarded {
+		c.fail("ERR DISKV.RELAY needs the connection of a client, and a short token")
+		return
+	}
+	welcome := c.conn.BeginRelay(string(args[1]))
+	if !welcome {
+		c.fail(relay.CodeDismissed + " this member has closed the connection on purpose")
+		return
+	}
+	c.session.Relay = true
+	c.session.Native = false
+	c.reply(c.member.appendIdentity(nil))
+}
 
 // newSessionID implements DISKV.SESSION.
 func newSessionID(c *Client, args [][]byte) {

@@ -1,7 +1,9 @@
 package handlers
 
 import (
+	"hash/crc32"
 	"strconv"
+	"strings"
 
 	"diskv/internal/resp"
 	"diskv/kv"
@@ -27,15 +29,37 @@ func routes(c *Client, _ [][]byte) {
 // knows the groups asks this, so it also selects the keys of one group for the connection.
 func identity(c *Client, _ [][]byte) {
 	c.session.GroupScope = true
-	id := c.member.Node.Dir().Identity()
+	c.reply(c.member.appendIdentity(nil))
+}
+
+func (m *Member) appendIdentity(dst []byte) []byte {
+	id := m.Node.Dir().Identity()
 	fields := []string{
 		"cluster_id", id.Cluster.String(),
-		"shardmasters_id", c.member.Router.Masters().String(),
-		"service", c.member.Router.View().Service.String(),
-		"group", strconv.FormatUint(c.member.Options.Group, 10),
-		"member", strconv.Itoa(c.member.Options.Index),
-		"members", strconv.Itoa(c.member.Router.View().Members.Voters.Size()),
-		"feature_level", c.member.Router.View().Level.String(),
+		"shardmasters_id", m.Router.Masters().String(),
+		"service", m.Router.View().Service.String(),
+		"group", strconv.FormatUint(m.Options.Group, 10),
+		"member", strconv.Itoa(m.Options.Index),
+		"members", strconv.Itoa(m.Router.View().Members.Voters.Size()),
+		"feature_level", m.Router.View().Level.String(),
+		"ready", m.readiness(),
+		"roster", m.roster(),
 	}
-	c.reply(resp.AppendStrings(resp.AppendMap(nil, len(fields)/2), fields...))
+	return resp.AppendStrings(resp.AppendMap(dst, len(fields)/2), fields...)
+}
+
+// readiness tells a proxy whether to use this member. Unlike /readyz it asks nobody, so it never waits.
+func (m *Member) readiness() string {
+	v, self := m.Router.View(), m.Node.Dir().Identity().Index
+	if v.Known && v.Why == "" && v.Members.Voters.Has(self) && !v.Members.Places[self].Drained {
+		return "yes"
+	}
+	return "no"
+}
+
+// roster returns a short checksum of the members' addresses. When it changes, a proxy asks DISKV.ROUTES for them.
+func (m *Member) roster() string {
+	v := m.Router.View()
+	sum := crc32.ChecksumIEEE([]byte(strings.Join(v.Addrs(v.Members.Voters), ",")))
+	return strconv.FormatUint(uint64(sum>>16), 16)
 }

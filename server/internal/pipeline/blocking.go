@@ -35,6 +35,7 @@ type blockingCall struct {
 	cancel       context.CancelCauseFunc
 	stopWatching func() // nil until the command has blocked or is late; see watch
 	shown        bool   // other clients see it as blocked
+	logged       bool   // an attempt has had a reply, which its session may keep
 
 	served    atomic.Bool   // this member has the reply
 	done      chan struct{} // closed when the reply is in the client's output
@@ -53,11 +54,11 @@ var (
 	replyNullArray = resp.AppendNullArray(nil)
 )
 
-// forwardedWait holds the arguments of DISKV.BLOCK for the next command. Zero means none.
+// forwardedWait holds the arguments of DISKV.BLOCK for the next command, or those of a relay's prefix. Zero means none.
 type forwardedWait struct{ timeout, ticket int64 }
 
 // waits reports whether a command may wait. An operation of the client's own session never
-// does, because a repetition could not end the first wait. Pollers call it.
+// does, because a repetition could not end the first wait. Members and proxies revoke that one. Pollers call it.
 func (e *executor) waits(cmd *command.Command) bool {
 	return cmd.Refusal == "" && cmd.Request.Blocks() && (!cmd.Request.Command.Session.IsValid() || e.nextWait.timeout > 0)
 }
@@ -122,12 +123,16 @@ func (b *blockingCall) run() (reply []byte, refusal string) {
 			b.replies.noteForwarded(b.Prepared)
 			if v, ok := b.member.Router.ForwardBlocking(b.ctx, &b.Blocking); ok {
 				reply, b.req.away = resp.AppendValue(nil, v), true
+				b.logged = true
 			}
 		}
 		// A null may have used up the number in the session of a forwarding member.
 		last := b.session.Forwarded || !b.ends.IsZero() && !time.Now().Before(b.ends)
 		if refusal != "" || reply != nil && (last || !kv.StillWaits(reply)) {
 			return reply, refusal
+		}
+		if b.logged && b.keptForProxy() {
+			return nil, errWaitSpent
 		}
 		reply = nil
 		if b.conn.Gone() {

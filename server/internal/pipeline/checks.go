@@ -120,13 +120,13 @@ func (p *Pipeline) handle(cmd *command.Command, passed obstacle) {
 		p.handle(cmd, unchecked)
 	case onlyListening:
 		cmd.Refusal = errOnlyListens(cmd)
-		p.executor.reject(req, p.session.Abort(cmd))
+		p.refuse(cmd)
 	case inTransaction:
 		p.queue(cmd)
 	case outsideLog:
 		p.runHandler(cmd)
 	case invalid:
-		p.executor.reject(req, p.session.Abort(cmd))
+		p.refuse(cmd)
 	case monitored:
 		p.announce(cmd)
 		p.handle(cmd, monitored)

@@ -113,7 +113,7 @@ func (e *executor) runBatch() []command.Request {
 	defer b.reset()
 	defer e.replies.resume(e.replies.mute)
 	submitted := e.conn.TakeSubmitted()
-	if e.killed() {
+	if e.killed() || e.relayEnded() {
 		return nil
 	}
 	e.out.LockWriter()
@@ -237,6 +237,9 @@ func (e *executor) outcomes() int {
 	e.out.Expect(e.batch.replyBytes)
 	e.publishDue(reqs) // before a slow client can delay them
 	for i := 0; i < len(reqs); i++ {
+		if e.relayEnded() {
+			break // no later request may be forwarded or published
+		}
 		req := &reqs[i]
 		e.batch.setWaiting(e.batch.window.waiting - len(req.reply))
 		e.replies.begin(req)

@@ -46,6 +46,7 @@ func invitesRetry(reply []byte) bool {
 // haltIfRetried begins a halt if the reply invites a retry. Members and the Go client repeat
 // commands one by one, in sessions. The connection of a member ends instead, unless it refuses all writes already.
 func (w *Replies) haltIfRetried(reply []byte) {
+	w.endRelayAfter(reply)
 	switch {
 	case w.session.InExec || !invitesRetry(reply):
 	case w.session.Forwarded && !w.refusing:

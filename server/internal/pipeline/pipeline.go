@@ -79,6 +79,9 @@ func (p *Pipeline) Take(args [][]byte, err error) {
 	if err == nil {
 		p.resolver.resolveInput(&p.next, args)
 	}
+	if p.session.Relay {
+		p.executor.nextWait = forwardedWait{p.resolver.prefix.Millis, p.resolver.prefix.Ticket}
+	}
 	p.replies.mute.advance()
 	p.next.Request.Silent = p.replies.mute.silent
 	p.session.ShowCommand(&p.next)

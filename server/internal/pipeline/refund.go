@@ -21,7 +21,7 @@ const refundPause = 100 * time.Millisecond
 // group has answered, or this member stops. The call may have ended.
 func (b *blockingCall) refund(reply []byte) {
 	args := refundOf(&b.wait, reply)
-	if args == nil {
+	if args == nil || b.keptForProxy() {
 		return
 	}
 	p, answer := kv.Prepare(args)

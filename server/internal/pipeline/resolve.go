@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"diskv/internal/relay"
 	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/server/internal/command"
@@ -16,19 +17,25 @@ import (
 type resolver struct {
 	client
 	scratch kv.Scratch
+	prefix  relay.Prefix // of the client's present command
 }
 
 // resolveInput is resolve for a command that the client has sent itself.
 func (r *resolver) resolveInput(cmd *command.Command, args [][]byte) {
-	r.resolve(cmd, r.session.Table, args)
+	args = r.cutPrefix(args)
+	prefix := &r.prefix
+	if r.session.Tx.Open {
+		prefix = nil // the step of EXEC takes it
+	}
+	r.resolve(cmd, r.session.Table, args, prefix)
 	r.hideRemoved(cmd)
-	r.session.Native = r.session.Native || isNative(cmd.Named)
+	r.session.Native = r.session.Native || isNative(cmd.Named) && !r.session.Relay
 	cmd.Request.Native = r.session.Native
 }
 
 // resolve finds a command and checks it, into the zero cmd. No later step looks at its
-// name again. Pollers call resolve, so it must not block.
-func (r *resolver) resolve(cmd *command.Command, table *command.Table, args [][]byte) {
+// name again. prefix may be nil. Pollers call resolve, so it must not block.
+func (r *resolver) resolve(cmd *command.Command, table *command.Table, args [][]byte, prefix *relay.Prefix) {
 	by := r.session.Sender()
 	if r.session.Forwarded {
 		by, args = r.session.CutSender(args)
@@ -47,11 +54,14 @@ func (r *resolver) resolve(cmd *command.Command, table *command.Table, args [][]
 		cmd.Refusal = r.member.prepareShards(cmd)
 	case cmd.Refusal == "":
 		cmd.Refusal = r.prepare(cmd)
+		if cmd.Refusal == "" {
+			cmd.Refusal = number(req, prefix)
+		}
 	}
 	refusal := r.session.Sign(&req.Prepared, by)
 	cmd.Refusal = cmp.Or(cmd.Refusal, refusal, r.refuseKill(cmd.Spec))
 	req.Command.FewReplicas = req.Command.FewReplicas && by.Purpose != kv.ForRefund
-	req.Tentative = cmd.Refusal == "" && r.member.wantsTrial(req, by.Fresh)
+	req.Tentative = cmd.Refusal == "" && r.member.wantsTrial(req, by.Fresh || prefix != nil && prefix.Fresh)
 	req.Caching = r.session.State.Tracking.Caching
 	counted := cmp.Or(cmd.Spec, cmd.Named)
 	if req.Spec != nil && req.Spec != cmd.Named {
@@ -125,7 +135,7 @@ func (r *resolver) hideRemoved(cmd *command.Command) {
 	}
 	if words != nil {
 		*cmd = command.Command{}
-		r.resolve(cmd, noCommands, words)
+		r.resolve(cmd, noCommands, words, nil)
 	}
 }
 

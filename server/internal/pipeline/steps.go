@@ -3,6 +3,7 @@ package pipeline
 import (
 	"bytes"
 
+	"diskv/internal/relay"
 	"diskv/internal/resp"
 	"diskv/kv"
 	"diskv/server/internal/command"
@@ -13,10 +14,15 @@ import (
 // store as its steps. They take the way of any other command, with forwarding and the user's rights.
 
 // executeArgs executes a command of the state machine as a step of a handler. Only the
-// commands after MULTI need a permission of their own.
+// commands after MULTI need a permission of their own. On a relay, the first step of EXEC takes its number.
 func (p *Pipeline) executeArgs(args [][]byte) {
 	var cmd command.Command
-	p.resolver.resolve(&cmd, p.session.Table, args)
+	var prefix relay.Prefix
+	if p.next.Spec == command.Exec {
+		prefix = p.resolver.prefix
+		p.resolver.prefix = relay.Prefix{}
+	}
+	p.resolver.resolve(&cmd, p.session.Table, args, &prefix)
 	cmd.Request.Step = true
 	cmd.Request.Silent = p.replies.mute.silent
 	if cmd.Named != command.Transaction || p.session.Migrating {
@@ -86,6 +92,6 @@ func (p *Pipeline) PassToLeader(spec *kv.Spec, args [][]byte) {
 // Resolve returns the command for some arguments, without executing it.
 func (p *Pipeline) Resolve(args [][]byte) *command.Command {
 	cmd := new(command.Command)
-	p.resolver.resolve(cmd, p.session.Table, args)
+	p.resolver.resolve(cmd, p.session.Table, args, nil)
 	return cmd
 }

@@ -172,6 +172,7 @@ func (b *blockingCall) waitHere() (reply []byte, refusal string) {
 		b.req.timing = &w.timing
 		b.req.ran = w.ran
 		b.req.away = false
+		b.logged = true
 		return data, ""
 	case outcome == replica.Overloaded && b.Ticket == 0:
 		return nil, route.Overloaded

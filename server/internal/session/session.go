@@ -52,6 +52,7 @@ type Session struct {
 	Tx    Transaction
 
 	Forwarded  bool // another member forwards the commands of its clients
+	Relay      bool // a proxy passes on the commands of one client; see package relay
 	GroupScope bool // the client asks every group itself, whatever keyspace-scope is
 	Native     bool // the client has sent one of diskv's own commands
 	InExec     bool // EXEC is assembling its reply
@@ -129,9 +130,9 @@ func (s *Session) Listens() bool { return s.Tracker != nil || s.Subscribed() }
 // OnlyListens reports whether the client could not tell most replies from messages.
 func (s *Session) OnlyListens() bool { return !s.State.RESP3 && s.Subscribed() }
 
-// Forwards reports whether this member forwards the client's commands.
+// Forwards reports whether this member forwards the client's commands. A proxy follows no redirect.
 func (s *Session) Forwards() bool {
-	return s.realm.Router.View().Forwards && !s.realm.Options.Shardmaster() && !s.Forwarded
+	return (s.realm.Router.View().Forwards || s.Relay) && !s.realm.Options.Shardmaster() && !s.Forwarded
 }
 
 // CountsAll reports whether the client's replies count the subscribers of all members. A plain group appears

@@ -97,9 +97,9 @@ func (s *Session) BeginTransaction() {
 	s.State.queued = 1
 }
 
-// Queues reports whether a command belongs into the queue of an open transaction.
+// Queues reports whether a command belongs into the queue of an open transaction. A proxy may need a session for its EXEC.
 func (s *Session) Queues(cmd *command.Command) bool {
-	return s.Tx.Open && (cmd.Named == nil || cmd.Named.Flags&kv.Immediate == 0)
+	return s.Tx.Open && (cmd.Named == nil || cmd.Named.Flags&kv.Immediate == 0 && !(s.Relay && cmd.Handler == "diskv.session"))
 }
 
 // Enqueue adds a copy of a command to the open transaction, unless that is full. db is selected after the command.

@@ -1,0 +1,30 @@
+package session
+
+import "diskv/kv/internal/keyspace"
+
+// Effect describes the last operation of a session, from feature level 0.6 on. It stays behind when a shard moves.
+type Effect struct {
+	Kind Kind
+	DB   uint8 // of a pop; otherwise 0
+}
+
+// Kind is the kind of an operation. The numbers belong to the format of images.
+type Kind uint8
+
+// The kinds.
+const (
+	Other Kind = iota
+	// Read has changed nothing. Its reply gives way to all others, which may hold the only copy of a job.
+	Read
+	// PoppedFirst, PoppedLast and PoppedMember are blocking pops that have taken elements: from an end of a list, or from a sorted set.
+	PoppedFirst
+	PoppedLast
+	PoppedMember
+)
+
+// IsPop reports whether the reply has elements that can return to their key.
+func (e Effect) IsPop() bool { return e.Kind >= PoppedFirst }
+
+func (e Effect) valid() bool {
+	return e.Kind <= PoppedMember && (e.DB == 0 || e.IsPop()) && e.DB < keyspace.MaxDatabases
+}

@@ -1,0 +1,104 @@
+package kv
+
+import (
+	"bytes"
+
+	"diskv/internal/relay"
+	"diskv/internal/release"
+	"diskv/internal/resp"
+	"diskv/kv/internal/command"
+	"diskv/kv/internal/session"
+	"diskv/kv/internal/work"
+)
+
+// A proxy that has lost its member cannot simply repeat the unanswered commands. The member may still propose them, in any
+// order with the repetitions, and a blocking pop may still wait there. So the proxy first sends DISKV.REVOKE under the number
+// of each command. The log then decides: the command has been executed and this is its reply, or the number is used up.
+//
+// A late copy gets an error and no null, which would tell the leader that a queue is empty.
+
+const revokeName = "diskv.revoke"
+
+const errRevokeAlone = "ERR DISKV.REVOKE must be an operation of a session: diskvd proxy sends it"
+
+// revokeAlone implements DISKV.REVOKE outside a session, and checks its syntax.
+func revokeAlone(c *command.Call) {
+	switch {
+	case len(c.Args) > 2 || len(c.Args) == 2 && string(c.Args[1]) != relay.Refund:
+		c.Fail(command.ErrSyntax)
+	case !c.Checking():
+		c.Fail(errRevokeAlone)
+	}
+}
+
+// revoke implements DISKV.REVOKE [REFUND] for an operation that its session has admitted. kept is its reply, or nil
+// if it is new.
+func (s *Store) revoke(dst []byte, cmd *Command, op session.Operation, kept []byte) []byte {
+	refunds := len(cmd.Args) == 2 && string(cmd.Args[1]) == relay.Refund && op.Kept.IsPop()
+	switch {
+	case string(kept) == relay.Revoked:
+		return resp.AppendInt(dst, 0)
+	case kept == nil:
+		if s.mustRemember(cmd, s.admitted.spec, nil) {
+			s.recordRevoked(op)
+		}
+		return resp.AppendInt(dst, 0)
+	case !refunds:
+		s.work += work.Reply * int64(len(kept))
+		return resp.AppendBulk(dst, kept)
+	}
+	if answer := s.refund(op.Kept, kept); answer[0] == byte(resp.KindError) {
+		return append(dst, answer...)
+	}
+	s.recordRevoked(op) // so the elements return once
+	return resp.AppendInt(dst, 1)
+}
+
+func (s *Store) recordRevoked(op session.Operation) {
+	s.space.Account(s.sessions.Record(op, 0, session.Effect{}, []byte(relay.Revoked), s.now()))
+}
+
+// refund puts back the elements of a kept reply, and returns the reply to that push. The session says where they came from, so a
+// user can return only what it has taken.
+func (s *Store) refund(from session.Effect, kept []byte) (answer []byte) {
+	wait := Wait{wants: waitKind{kind: TypeList}, atLast: from.Kind == session.PoppedLast}
+	if from.Kind == session.PoppedMember {
+		wait.wants.kind = TypeZSet
+	}
+	s.work += work.Reply * int64(len(kept))
+	whole := resp.ReplyOptions{MaxReply: int64(len(kept)), MaxElems: len(kept)}
+	popped, _ := resp.NewReplyReader(bytes.NewReader(kept), whole).ReadReply() // the store wrote it
+	push := &Command{Args: wait.Refund(popped), DB: from.DB, Databases: MaxDatabases, User: Member, Purpose: ForRefund}
+	if push.Args == nil {
+		return resp.AppendError(nil, "ERR the kept reply has no elements")
+	}
+	a, refusal := s.admit(push)
+	if a.keyed && !s.shards.Serves(a.shard) {
+		refusal = s.shards.WrongShard(a.shard)
+	}
+	answer, _ = s.execute(nil, push, a, refusal)
+	return answer
+}
+
+// effectOf describes an executed operation for its session.
+func (s *Store) effectOf(cmd *Command, a *admission, reply []byte) session.Effect {
+	if !s.has(release.Revocations) || cmd.Owner != OwnedByUser || a.spec == nil {
+		return session.Effect{}
+	}
+	if !a.write {
+		return session.Effect{Kind: session.Read}
+	}
+	p := Prepared{spec: a.spec, Command: Command{Args: cmd.Args}}
+	if len(reply) == 0 || reply[0] != byte(resp.KindArray) || !p.Blocks() {
+		return session.Effect{}
+	}
+	switch wait := p.Wait(); {
+	case !wait.Refundable():
+		return session.Effect{}
+	case wait.wants.kind == TypeZSet:
+		return session.Effect{Kind: session.PoppedMember, DB: cmd.DB}
+	case wait.atLast:
+		return session.Effect{Kind: session.PoppedLast, DB: cmd.DB}
+	}
+	return session.Effect{Kind: session.PoppedFirst, DB: cmd.DB}
+}

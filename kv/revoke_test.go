@@ -1,0 +1,152 @@
+package kv_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/internal/relay"
+	"diskv/internal/release"
+	"diskv/internal/resp"
+	"diskv/kv"
+)
+
+func newRevoker(t *testing.T) (*machine, kv.SessionID) {
+	t.Helper()
+	m := newMachine(t).raised()
+	m.store.RaiseLevel(release.Revocations)
+	return m, kv.NewSessionID(m.now, 7)
+}
+
+// exactly executes lines, each of which is followed by its whole reply.
+func (m *machine) exactly(pairs ...string) {
+	m.t.Helper()
+	for i := 0; i < len(pairs); i += 2 {
+		require.Equal(m.t, pairs[i+1], m.do(pairs[i]), pairs[i])
+	}
+}
+
+func kept(reply string) string { return string(resp.AppendBulkString(nil, reply)) }
+
+func TestRevokeFetchesAReplyOrUsesUpTheNumber(t *testing.T) {
+	m, id := newRevoker(t)
+	m.exactly(
+		once(id, 1, "n", "INCR n"), ":1\r\n",
+		once(id, 1, "n", "DISKV.REVOKE"), kept(":1\r\n"),
+		once(id, 1, "n", "DISKV.REVOKE REFUND"), kept(":1\r\n"),
+		once(id, 2, "n", "DISKV.REVOKE"), ":0\r\n",
+	)
+	m.store = copyOf(t, m.store)
+	m.exactly(
+		once(id, 2, "n", "INCR n"), relay.Revoked,
+		once(id, 2, "n", "DISKV.REVOKE"), ":0\r\n",
+		once(id, 3, "n", "INCR n"), ":2\r\n",
+	)
+	require.Contains(t, m.do(once(id, 2, "n", "DISKV.REVOKE")), "-STALESEQ operation 2 is older")
+	require.Contains(t, m.do("DISKV.REVOKE"), "must be an operation of a session")
+	require.Contains(t, m.do(once(id, 4, "n", "DISKV.REVOKE ALL")), "syntax")
+
+	m.mustDo("SETRANGE long 70000 x")
+	m.do(once(id, 5, "long", "GETSET long short"))
+	require.Contains(t, m.do(once(id, 5, "long", "DISKV.REVOKE")), "-REPLYNOTKEPT")
+}
+
+func TestAScriptCannotPassForARevokedOperation(t *testing.T) {
+	m, id := newRevoker(t)
+	reply := m.do(once(id, 1, "n", `EVAL "redis.call('INCR', 'n') return redis.error_reply(ARGV[1])" 0 "`+strings.TrimSpace(relay.Revoked[1:])+`"`))
+	require.Equal(t, kept(reply), m.do(once(id, 1, "n", "DISKV.REVOKE")))
+}
+
+func TestRevokeNeedsItsLevelAndItsOwner(t *testing.T) {
+	m := newMachine(t).raised()
+	id := kv.NewSessionID(m.now, 7)
+	m.store.RaiseLevel(release.Fifth)
+	m.mustDo("RPUSH q a b", once(id, 1, "q", "BLPOP q 0"))
+	require.Contains(t, m.do(once(id, 2, "q", "DISKV.REVOKE")), "0.6")
+	m.store = copyOf(t, m.store) // the image has nothing that release 0.5 lacks
+
+	m.store.RaiseLevel(release.Revocations)
+	m.mustDo(once(id, 2, "q", "BLPOP q 0"))
+	m.as("+@all ~*").exactly(
+		once(id, 2, "q", "DISKV.REVOKE"), foreignSession,
+		once(id, 2, "q", "DISKV.REVOKE REFUND"), foreignSession,
+		once(id, 3, "q", "DISKV.REVOKE"), foreignSession,
+	)
+	m.as("+@read ~*").exactly(once(kv.NewSessionID(m.now, 8), 1, "q", "DISKV.REVOKE"), ":0\r\n")
+	require.Equal(t, 1, m.store.Sessions(), "a user who changes nothing fills no memory")
+}
+
+func TestARefundReturnsTheElementsOnce(t *testing.T) {
+	for _, pop := range []string{"BLPOP {a}none {a}l 0", "BRPOP {a}l 0", "BLMPOP 0 1 {a}l LEFT COUNT 2", "BLMPOP 0 1 {a}l RIGHT COUNT 9", "BZPOPMAX {a}z 0", "BZMPOP 0 1 {a}z MIN COUNT 2"} {
+		m, id := newRevoker(t)
+		feed, replica := m.startFeed(), newFeedReplica(t)
+		m.mustDo("DISKV.DB 3 RPUSH {a}l a b c", "DISKV.DB 3 ZADD {a}z 0.1 a 2 b inf c")
+		contents := func() string {
+			return m.do("DISKV.DB 3 LRANGE {a}l 0 -1") + m.do("DISKV.DB 3 ZRANGE {a}z 0 -1 WITHSCORES")
+		}
+		before := contents()
+		m.as("+@blocking +@read +select ~*").mustDo("DISKV.DB 3 " + once(id, 1, "{a}", pop))
+		require.NotEqual(t, before, contents())
+		copied := copyOf(t, m.store)
+		for _, m.store = range []*kv.Store{m.store, copied} {
+			m.exactly(
+				once(id, 1, "{a}", "DISKV.REVOKE REFUND"), ":1\r\n",
+				once(id, 1, "{a}", "DISKV.REVOKE REFUND"), ":0\r\n",
+				once(id, 1, "{a}", "DISKV.REVOKE"), ":0\r\n",
+			)
+			require.Equal(t, before, contents(), pop)
+			if m.store != copied {
+				replica.execute(feed.bytes())
+				require.Equal(t, liveData(t, m.store, 3, 0), liveData(t, replica.store, 3, 0))
+			}
+		}
+	}
+}
+
+func TestOnlyABlockingPopHasARefund(t *testing.T) {
+	m, id := newRevoker(t)
+	m.mustDo("RPUSH {a}l victim forged x y")
+	for seq, line := range []string{"LRANGE {a}l 0 1", `EVAL "return {'victim', 'forged'}" 0`, "LPOP {a}l 2", "BLMOVE {a}l {a}m LEFT LEFT 0", "BLPOP {a}none 0"} {
+		reply := m.do(once(id, seq+1, "{a}", line))
+		require.Equal(t, kept(reply), m.do(once(id, seq+1, "{a}", "DISKV.REVOKE REFUND")), line)
+	}
+	require.Equal(t, ":0\r\n", m.do("EXISTS victim"))
+}
+
+func TestTheRepliesOfReadsNeverPushOutAJob(t *testing.T) {
+	m, id := newRevoker(t)
+	job := strings.Repeat("j", 1000)
+	m.mustDo("RPUSH q "+job, "SET v "+strings.Repeat("v", kv.MaxSessionReply-100))
+	popped := m.do(once(id, 1, "q", "BLPOP q 0"))
+	first := kv.NewSessionID(m.now, 100)
+	for i := range uint64(kv.MaxReplies/kv.MaxSessionReply + 10) {
+		m.sleep(1e6)
+		m.do(once(kv.NewSessionID(epoch, 100+i), 1, "v", "GET v"))
+		if i == 5 {
+			m.store = copyOf(t, m.store)
+		}
+	}
+	require.Contains(t, m.do(once(first, 1, "v", "DISKV.REVOKE")), "-REPLYNOTKEPT")
+	require.Equal(t, kept(popped), m.do(once(id, 1, "q", "DISKV.REVOKE")))
+}
+
+func TestTheCatalogTellsWhatMayBeRepeated(t *testing.T) {
+	for line, want := range map[string]relay.Traits{
+		"SET k v": {Write: true}, "set k": {Write: true}, "EVAL x 0": {Write: true}, "GETEX k": {Write: true}, "SCRIPT FLUSH": {Write: true},
+		"GET k": {Read: true}, "MGET a b": {Read: true}, "XINFO STREAM s": {Read: true},
+		"DBSIZE": {Query: true}, "KEYS *": {Query: true}, "EVAL_RO x 1 k": {Query: true}, "FT.SEARCH i *": {Query: true}, "XREAD STREAMS s 0": {Query: true},
+		"BRPOP q 1.5":               {Write: true, Blocks: true, Timeout: 1500},
+		"XREAD BLOCK 0 STREAMS s $": {Query: true, Blocks: true},
+		"BRPOP q soon":              {Write: true},
+		"FT.CURSOR READ i 1":        {},
+		"SCRIPT NEW":                {},
+		"SHUTDOWN":                  {},
+		"DISKV.ONCE k id 1 INCR k":  {},
+		"DISKV.DB 1 BLPOP q 0":      {},
+		"DISKV.REVOKE":              {},
+		"XREADGROUP GROUP g c BLOCK 7 STREAMS s >": {Write: true, Blocks: true, Timeout: 7},
+	} {
+		require.Equal(t, want, kv.ProxyCatalog().Traits(args(t, line)), line)
+	}
+}

@@ -1,0 +1,65 @@
+package pipeline
+
+import (
+	"diskv/internal/relay"
+	"diskv/kv"
+	"diskv/server/internal/command"
+)
+
+// This file has the rules for the connection of a proxy; package relay states them. Everything else treats such a
+// connection like that of any client, so its operations share slots as the writes of a pipeline do.
+
+// errWaitSpent makes the proxy wait again under a new number. The session would answer each further attempt with its kept null.
+const errWaitSpent = "TRYAGAIN the wait has found nothing, and has used up its number"
+
+// cutPrefix removes the prefix of a relay's command, and keeps it until the next command.
+func (r *resolver) cutPrefix(args [][]byte) [][]byte {
+	if r.session.Relay {
+		r.prefix, args = relay.Cut(args)
+	}
+	return args
+}
+
+// number makes a prepared command the operation of a prefix, or returns a refusal. A read with a key becomes a
+// logged command, so that the group keeps its reply.
+func number(req *command.Request, prefix *relay.Prefix) (refusal string) {
+	if prefix == nil || prefix.Seq == 0 {
+		return ""
+	}
+	id, err := kv.ParseSessionID(prefix.Session)
+	switch {
+	case err != nil:
+		return "ERR " + err.Error()
+	case req.Command.Session.IsValid() || !req.Write && !req.Keyed:
+		return "ERR this command cannot be an operation of a session"
+	}
+	req.Command.Session, req.Command.Seq = id, prefix.Seq
+	req.Write = true
+	return ""
+}
+
+// endRelayAfter closes a relay after a reply that interrupts it. The proxy settles this command and all later ones,
+// and none of these may overtake it.
+func (w *Replies) endRelayAfter(reply []byte) {
+	if w.session.Relay && !w.session.InExec && relay.Interrupts(reply) {
+		w.conn.Quit()
+	}
+}
+
+// relayEnded reports whether a relay may execute nothing more.
+func (c *client) relayEnded() bool { return c.session.Relay && c.conn.Quitting() }
+
+// refuse answers a command with its refusal. A relay ends with a refused MULTI: the proxy has given the following
+// commands no numbers, and they would run outside a transaction.
+func (p *Pipeline) refuse(cmd *command.Command) {
+	p.executor.reject(&cmd.Request, p.session.Abort(cmd))
+	if p.session.Relay && cmd.Named != nil && cmd.Named.Name == "multi" && !p.session.Tx.Open {
+		p.conn.Quit()
+	}
+}
+
+// keptForProxy reports whether a session keeps the elements of the pop. Only the proxy may then have them put back,
+// because it can still fetch them for its worker.
+func (b *blockingCall) keptForProxy() bool {
+	return b.session.Relay && b.req.Command.Session.IsValid()
+}
