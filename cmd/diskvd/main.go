@@ -6,6 +6,7 @@
 //	diskvd --dir D --listen A --join A0         a new member of a running group
 //	diskvd --shardmasters M0,M1,M2 ...          a member of one of several groups
 //	diskvd shardmaster ...                      a member of the shardmaster group
+//	diskvd proxy --members A0,A1,A2             beside an application, for which a failover is then only a pause
 //	diskvd dev --replicas 3                     a group in one process
 //	diskvd demo                                 three processes that survive kill -9 and a lost disk
 //
@@ -58,7 +59,7 @@ func run(ctx context.Context, args []string, env func(string) (string, bool), ha
 	dev, shardmaster := devCommand(w), shardmasterCommand(env, hangups, w)
 	cli.GroupFlags(root, flagGroups)
 	cli.GroupFlags(shardmaster, flagGroups)
-	root.AddCommand(demoCommand(), dev, shardmaster, cli.CompletionCommand("diskvd"), p.VersionCommand())
+	root.AddCommand(demoCommand(), dev, proxyCommand(env), shardmaster, cli.CompletionCommand("diskvd"), p.VersionCommand())
 	adviseOnHabits(root)
 	root.SetHelpCommand(nil) // cobra's default
 	root.SetVersionTemplate("diskvd {{.Version}}\n")

@@ -66,11 +66,11 @@ func TestUsageErrorsAreOneLine(t *testing.T) {
 		line string
 		want string
 	}{
-		{"serve", `unknown command "serve" for diskvd: must be one of completion, demo, dev, help, shardmaster, version`},
+		{"serve", `unknown command "serve" for diskvd: must be one of completion, demo, dev, help, proxy, shardmaster, version`},
 		{"--nosuch", "unknown flag: --nosuch"},
 		{"--index", "flag needs an argument: --index"},
 		{"--index one", `--index "one": must be an integer without a unit`},
-		{"--dir d extra", `unknown command "extra" for diskvd: must be one of completion, demo, dev, help, shardmaster, version`},
+		{"--dir d extra", `unknown command "extra" for diskvd: must be one of completion, demo, dev, help, proxy, shardmaster, version`},
 		{"--log xml", `--log "xml": must be text or json`},
 		{"--snapshot-min-bytes 0", "--snapshot-min-bytes 0: must be above 0"},
 		{"--min-free-bytes -1", "--min-free-bytes -1: must be above 0"},
@@ -121,7 +121,7 @@ func TestUsageErrorsAreOneLine(t *testing.T) {
 
 func TestHelp(t *testing.T) {
 	for name, args := range map[string][]string{
-		"help": {"--help"}, "dev-help": {"dev", "--help"}, "shardmaster-help": {"shardmaster", "--help"},
+		"help": {"--help"}, "dev-help": {"dev", "--help"}, "shardmaster-help": {"shardmaster", "--help"}, "proxy-help": {"proxy", "--help"},
 	} {
 		got := runNow(t, noEnv, args...)
 		require.Equal(t, cli.ExitOK, got.status)

@@ -37,11 +37,11 @@ func Environment(flags *pflag.FlagSet, env func(string) (string, bool)) (err err
 // The settings that have variables. diskvd and diskvctl often share an environment, so each one
 // knows those of the other. Their tests compare these lists with their flags.
 var (
-	ServerSettings = strings.Fields(`advertise archive archive-retention await-init await-place backup-public-key bootstrap check cluster-secret cluster-secret-file config
+	ServerSettings = strings.Fields(`advertise allow-remote archive archive-retention await-init await-place backup-public-key bootstrap check cluster-secret cluster-secret-file config
 		databases dir election-timeout enable-debug-command enable-shutdown-command forward group groups http http-port index join listen log log-file max-clients
-		max-copy-throughput max-memory max-value-bytes min-free-bytes password password-file peers port pprof protected-mode read replace replicas sentinel-listen sentinel-name
-		sentinel-open shardmasters slow-sync snapshot-min-bytes source-ca-file source-cert-file source-key-file
-		tls-auth-clients tls-ca-file tls-cert-file tls-key-file upgrade-delay`)
+		max-buffers max-copy-throughput max-memory max-value-bytes max-wait members min-free-bytes password password-file peers port pprof protected-mode read replace replicas sentinel-listen sentinel-name
+		sentinel-open shardmasters shutdown-timeout slow-sync snapshot-min-bytes source-ca-file source-cert-file source-key-file
+		tls tls-auth-clients tls-ca-file tls-cert-file tls-key-file upgrade-delay`)
 	ToolSettings = strings.Fields(`addr json password password-file timeout tls tls-ca-file tls-cert-file tls-key-file user`)
 )
 

@@ -1,0 +1,200 @@
+package sidecar
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net"
+	"sync"
+	"time"
+
+	"diskv/internal/host"
+	"diskv/internal/proxy"
+)
+
+// linger is the time for which a closed client may still send. Closing a socket with unread bytes could destroy the last replies.
+const linger = time.Second
+
+// client has the sockets of one connection of the application. The server's lock guards its fields.
+type client struct {
+	server  *Server
+	core    *proxy.Conn
+	socket  net.Conn
+	raw     host.Socket
+	out     writer
+	link    *link // nil: none
+	number  uint64
+	changed sync.Cond // wakes the readers that wait for memory
+	closed  bool
+}
+
+// link has the socket to a member.
+type link struct {
+	number uint64
+	end    context.CancelFunc
+	socket net.Conn // nil until it is connected
+	out    writer
+	shut   bool // its sending side is closed
+}
+
+func newClient(s *Server, socket net.Conn) *client {
+	c := &client{server: s, core: s.core.Open(), socket: socket, raw: host.SocketOf(socket)}
+	c.changed.L = &s.mu
+	c.core.Driver = c
+	c.out = writer{server: s, conn: socket, raw: c.raw, wrote: c.core.Wrote, failed: func(error) { c.core.Gone() }}
+	return c
+}
+
+// follow carries out the wishes of the core, and appends the writers that have got bytes.
+func (c *client) follow(due []*writer) []*writer {
+	c.changed.Broadcast()
+	if number, address := c.core.Link(); number != c.number {
+		c.number = number
+		c.replaceLink(address)
+	}
+	if l := c.link; l != nil && l.socket != nil && !l.out.busy && !l.shut {
+		requests, last := c.core.TakeRequests(l.out.spare)
+		if len(requests) > 0 {
+			due = append(due, l.out.begin(requests))
+		} else if last {
+			l.shut = true
+			closeWrite(l.socket)
+		}
+	}
+	if !c.out.busy {
+		if output := c.core.TakeOutput(c.out.spare); len(output) > 0 {
+			due = append(due, c.out.begin(output))
+		}
+	}
+	if c.core.Closed() && !c.closed {
+		c.closed = true
+		closeWrite(c.socket)
+		_ = c.socket.SetDeadline(time.Now().Add(linger))
+	}
+	return due
+}
+
+func closeWrite(socket net.Conn) {
+	if half, ok := socket.(interface{ CloseWrite() error }); ok {
+		_ = half.CloseWrite()
+	}
+}
+
+func (c *client) replaceLink(address string) {
+	if c.link != nil {
+		c.link.end()
+		c.link = nil
+	}
+	if address == "" {
+		return
+	}
+	ctx, end := context.WithCancel(c.server.ctx)
+	l := &link{number: c.number, end: end}
+	c.link = l
+	c.server.tasks.Go(func() {
+		defer end()
+		err := c.serveLink(ctx, l, address)
+		c.server.lock()
+		defer c.server.unlock()
+		c.core.LinkEnded(l.number, describe(err))
+	})
+}
+
+// describe returns the cause of a failed connection, without its addresses.
+func describe(err error) string {
+	if op, ok := errors.AsType[*net.OpError](err); ok {
+		return op.Err.Error()
+	}
+	if errors.Is(err, io.EOF) {
+		return "the member has closed the connection"
+	}
+	return err.Error()
+}
+
+// serve reads from the application, and closes its socket at the end.
+func (c *client) serve() {
+	s := c.server
+	defer context.AfterFunc(s.ctx, c.interrupt)()
+	err := pump(c.raw, c.raw, func(data []byte) {
+		s.lock()
+		c.core.Receive(data)
+		c.unlockWhen(func() bool {
+			if c.closed {
+				return true
+			}
+			return c.core.AdmitInput()
+		})
+	})
+	s.lock()
+	if errors.Is(err, io.EOF) {
+		c.core.InputEnded()
+	} else {
+		c.core.Gone()
+	}
+	c.unlockWhen(func() bool { return c.closed })
+	_ = c.socket.Close()
+	s.lock()
+	s.clients--
+	s.unlock()
+}
+
+// interrupt ends the goroutines of a client when the server stops.
+func (c *client) interrupt() {
+	_ = c.socket.Close()
+	c.server.mu.Lock()
+	defer c.server.mu.Unlock()
+	c.changed.Broadcast()
+}
+
+// unlockWhen is [Server.unlock], and then waits for a condition that needs the lock.
+func (c *client) unlockWhen(holds func() bool) {
+	s := c.server
+	done := holds()
+	s.unlock()
+	if done {
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for s.ctx.Err() == nil {
+		if holds() {
+			return
+		}
+		c.changed.Wait()
+	}
+}
+
+// serveLink connects to a member, and reads from it until that fails.
+func (c *client) serveLink(ctx context.Context, l *link, address string) error {
+	s := c.server
+	conn, socket, err := s.dial(ctx, address)
+	if err != nil {
+		return err
+	}
+	context.AfterFunc(ctx, func() { _ = socket.Close() })
+	var source io.Reader = conn
+	var raw host.Socket
+	if conn == socket {
+		raw = host.SocketOf(socket)
+		source = raw
+	}
+	s.lock()
+	l.socket = socket
+	// After a failed write, the reader still gets the replies that have arrived.
+	l.out = writer{server: s, conn: conn, raw: raw, wrote: func(int) { c.core.Touch() }, failed: func(error) { l.shut = true }}
+	c.core.Touch()
+	s.unlock()
+	return pump(source, nil, func(data []byte) {
+		s.lock()
+		if c.core.Waits() && c.raw.HungUp() {
+			c.core.InputEnded()
+		}
+		c.core.ReceiveLink(l.number, data)
+		c.unlockWhen(func() bool {
+			if c.link != l {
+				return true
+			}
+			return c.core.AdmitReplies()
+		})
+	})
+}

@@ -1,0 +1,145 @@
+package sidecar
+
+import (
+	"context"
+	"errors"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"diskv/internal/proxy"
+	"diskv/internal/resp"
+	"diskv/internal/respconn"
+)
+
+// answerTimeout ends a connection to a member that does not answer a question of the proxy.
+const answerTimeout = 3 * time.Second
+
+// updateProbes keeps one probe running for each address. The caller has the lock.
+func (s *Server) updateProbes(addresses []string) {
+	for address, end := range s.probes {
+		if !slices.Contains(addresses, address) {
+			end()
+			delete(s.probes, address)
+		}
+	}
+	for _, address := range addresses {
+		if s.probes[address] == nil {
+			ctx, end := context.WithCancel(s.ctx)
+			s.probes[address] = end
+			s.tasks.Go(func() { s.probe(ctx, address) })
+		}
+	}
+}
+
+// probe asks a member for its identity again and again. Only a new connection counts as a failure, because CLIENT KILL may end an
+// old one. A timeout is none either: the proxy itself may have been stopped, and the core notices a silence.
+func (s *Server) probe(ctx context.Context, address string) {
+	for ctx.Err() == nil {
+		answers, err := s.probeOnce(ctx, address)
+		if answers > 0 {
+			continue
+		}
+		if timeout, ok := errors.AsType[net.Error](err); !ok || !timeout.Timeout() {
+			s.lock()
+			s.core.Members().Failed(address, describe(err))
+			s.unlock()
+		}
+		pause(ctx)
+	}
+}
+
+// probeOnce probes on one connection, until that fails.
+func (s *Server) probeOnce(ctx context.Context, address string) (answers int, _ error) {
+	q, err := s.inquire(ctx, address)
+	if err != nil {
+		return 0, err
+	}
+	defer q.close()
+	for ; ; answers++ {
+		identity, err := q.ask(resp.Words("DISKV.ROUTES IDENTITY"))
+		if err != nil {
+			return answers, err
+		}
+		s.lock()
+		s.core.Members().Answered(address, identity)
+		s.unlock()
+		pause(ctx)
+	}
+}
+
+func pause(ctx context.Context) {
+	select {
+	case <-time.After(proxy.ProbeInterval):
+	case <-ctx.Done():
+	}
+}
+
+// askForMembers answers a question of the core, or leaves it to be repeated.
+func (s *Server) askForMembers(question proxy.Question) {
+	q, err := s.inquire(s.ctx, question.Address)
+	if err != nil {
+		return
+	}
+	defer q.close()
+	var reply resp.Value
+	if question.Login != nil {
+		reply, err = q.ask(question.Login)
+	}
+	refused := strings.HasPrefix(string(reply.Str), "WRONGPASS")
+	if err == nil && reply.Err() == nil {
+		reply, _ = q.ask(resp.Words("DISKV.ROUTES"))
+	}
+	s.lock()
+	defer s.unlock()
+	if refused {
+		s.core.Members().LoginRefused(question)
+	} else if addresses := addressesIn(reply); len(addresses) > 0 {
+		s.core.Members().Learn(question, addresses)
+	}
+}
+
+// addressesIn returns the members in the reply to DISKV.ROUTES, which has one range of shards for a single group.
+func addressesIn(routes resp.Value) (addresses []string) {
+	if len(routes.Elems) != 1 {
+		return nil
+	}
+	for _, member := range routes.Elems[0].Elems {
+		if len(member.Elems) < 2 {
+			continue
+		}
+		address := string(member.Elems[0].Str)
+		if port := member.Elems[1].Int; port != 0 { // otherwise it is that of a unix socket
+			address = net.JoinHostPort(address, strconv.FormatInt(port, 10))
+		}
+		addresses = append(addresses, address)
+	}
+	return addresses
+}
+
+// inquiry is a connection for the proxy's own questions.
+type inquiry struct {
+	conn  net.Conn
+	in    *resp.ReplyReader
+	close func()
+}
+
+func (s *Server) inquire(ctx context.Context, address string) (*inquiry, error) {
+	conn, socket, err := s.dial(ctx, address)
+	if err != nil {
+		return nil, err
+	}
+	const most = 1 << 20
+	in := resp.NewReplyReader(conn, resp.ReplyOptions{MaxReply: most, MaxElems: most / 64, Buffer: smallBuffer})
+	return &inquiry{conn, in, respconn.CloseWith(ctx, socket)}, nil
+}
+
+func (q *inquiry) ask(args [][]byte) (resp.Value, error) {
+	_ = q.conn.SetDeadline(time.Now().Add(answerTimeout))
+	if _, err := q.conn.Write(resp.AppendCommand(nil, args...)); err != nil {
+		return resp.Value{}, err
+	}
+	return q.in.ReadReply()
+}

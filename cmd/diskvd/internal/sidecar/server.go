@@ -1,0 +1,230 @@
+// Package sidecar runs diskvd proxy. It only carries bytes between sockets and package proxy, which makes all decisions.
+//
+// One lock guards that package. A goroutine that has read something takes the lock and passes its bytes. It then writes what has become
+// due itself, as far as that cannot block, because waking another goroutine would cost more than the rest of a command.
+package sidecar
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"crypto/tls"
+	"errors"
+	"log/slog"
+	"net"
+	"sync"
+	"time"
+
+	"diskv/internal/certs"
+	"diskv/internal/proxy"
+	"diskv/internal/release"
+	"diskv/internal/respconn"
+	"diskv/kv"
+)
+
+// Options describe a proxy. A zero number selects its default.
+type Options struct {
+	Members         []string
+	TLS             *certs.Source // toward the members; nil: none
+	Patience        time.Duration // see [proxy.Options]
+	MaxBuffers      int64         // the same
+	MaxClients      int
+	ShutdownTimeout time.Duration
+	Logger          *slog.Logger
+}
+
+// Defaults of the options.
+const (
+	DefaultMaxClients      = 10000
+	DefaultShutdownTimeout = 10 * time.Second
+)
+
+// dialTimeout bounds the connection to a member.
+const dialTimeout = 3 * time.Second
+
+// Server is a running proxy.
+type Server struct {
+	opts  Options
+	start time.Time
+	ctx   context.Context //nolint:containedctx // ends all sockets when the server stops
+	stop  context.CancelFunc
+	tasks sync.WaitGroup
+
+	mu       sync.Mutex
+	core     *proxy.Proxy
+	clients  int
+	draining bool
+	probes   map[string]context.CancelFunc // by address
+	shown    shown
+}
+
+// shown is what the log has last said about the group.
+type shown struct {
+	member  string
+	level   release.Level
+	trouble time.Duration // since when no member has been ready, or since the last warning
+	warned  bool
+}
+
+// New returns a server that does nothing yet.
+func New(o Options) *Server {
+	o.MaxClients = cmp.Or(o.MaxClients, DefaultMaxClients)
+	o.ShutdownTimeout = cmp.Or(o.ShutdownTimeout, DefaultShutdownTimeout)
+	s := &Server{opts: o, start: time.Now(), probes: make(map[string]context.CancelFunc)}
+	s.ctx, s.stop = context.WithCancel(context.Background())
+	s.core = proxy.New(proxy.Options{Members: o.Members, Catalog: kv.ProxyCatalog(), Name: rand.Text(), Patience: o.Patience, MaxBuffers: o.MaxBuffers})
+	return s
+}
+
+// Serve serves the clients of a listener until ctx ends, and then finishes their commands. It closes the listener. It fails if the members
+// are not those of a single group.
+func (s *Server) Serve(ctx context.Context, l net.Listener) error {
+	defer s.tasks.Wait()
+	defer s.stop()
+	defer l.Close()
+	s.tasks.Go(func() { s.accept(l) })
+	ticks := time.NewTicker(proxy.TickInterval)
+	defer ticks.Stop()
+	var deadline <-chan time.Time
+	for stopping := ctx.Done(); ; {
+		ended, err := s.tick()
+		if ended || err != nil {
+			return err
+		}
+		select {
+		case <-ticks.C:
+		case <-stopping:
+			s.opts.Logger.Info("stopping", "cause", context.Cause(ctx))
+			_ = l.Close()
+			s.drain()
+			stopping, deadline = nil, time.After(s.opts.ShutdownTimeout)
+		case <-deadline:
+			status := s.status()
+			s.opts.Logger.Warn("some commands have not finished within --shutdown-timeout", "connections", status.Open+status.Settling)
+			return nil
+		}
+	}
+}
+
+// lock gives the caller the core, at the present time. That time includes a suspension of the machine, during which sessions age.
+func (s *Server) lock() {
+	s.mu.Lock()
+	now := time.Now()
+	s.core.Advance(max(now.Sub(s.start), time.Duration(now.UnixNano()-s.start.UnixNano())))
+}
+
+// unlock carries out the wishes of all changed connections, and gives up the core.
+func (s *Server) unlock() {
+	var few [4]*writer
+	for {
+		due := few[:0]
+		for c := s.core.Changed(); c != nil; c = s.core.Changed() {
+			due = c.Driver.(*client).follow(due)
+		}
+		s.mu.Unlock()
+		if len(due) == 0 {
+			return
+		}
+		for _, w := range due {
+			w.try()
+		}
+		s.mu.Lock()
+		for _, w := range due {
+			w.goOn()
+		}
+	}
+}
+
+// tick does the periodic work, and returns whether a draining server has ended.
+func (s *Server) tick() (ended bool, err error) {
+	s.lock()
+	defer s.unlock()
+	members := s.core.Members()
+	s.updateProbes(members.Addresses())
+	if q, due := members.TakeQuestion(); due {
+		s.tasks.Go(func() { s.askForMembers(q) })
+	}
+	s.report(members)
+	return s.draining && s.clients == 0 && s.core.Status().Settling == 0, members.Refusal()
+}
+
+// report logs the changes of the group.
+func (s *Server) report(members *proxy.Members) {
+	const quiet, again = 3 * time.Second, time.Minute
+	log, now := s.opts.Logger, time.Since(s.start)
+	if member := members.Current(); member != s.shown.member {
+		log.Info("using a member", "address", member, "others", cmp.Or(members.Trouble(), "ready"))
+		s.shown.member = member
+	}
+	if !members.Ready() {
+		if waited := now - s.shown.trouble; waited >= again || waited >= quiet && !s.shown.warned {
+			log.Warn("no member is ready, so commands wait: check --members and diskvctl status", "members", members.Trouble())
+			s.shown.trouble, s.shown.warned = now, true
+		}
+		return
+	}
+	s.shown.trouble, s.shown.warned = now, false
+	level := members.Level()
+	if level < release.Revocations && level != s.shown.level {
+		log.Warn("below feature level 0.6 only reads and idle connections survive a failover, and an unanswered write gets UNKNOWNRESULT: "+
+			"upgrade the members, and run diskvctl upgrade finish", "feature_level", level.String())
+	} else if level != s.shown.level {
+		log.Info("writes run exactly once", "feature_level", level.String())
+	}
+	s.shown.level = level
+}
+
+func (s *Server) drain() {
+	s.lock()
+	defer s.unlock()
+	s.draining = true
+	s.core.Drain()
+}
+
+func (s *Server) accept(l net.Listener) {
+	const pause = 100 * time.Millisecond
+	for {
+		socket, err := l.Accept()
+		if errors.Is(err, net.ErrClosed) || s.ctx.Err() != nil {
+			return
+		}
+		if err != nil {
+			s.opts.Logger.Warn("cannot accept a connection: raise the limit of open files", "error", err)
+			time.Sleep(pause)
+			continue
+		}
+		if c := s.admit(socket); c != nil {
+			s.tasks.Go(c.serve)
+		} else {
+			_, _ = socket.Write([]byte("-ERR max number of clients reached\r\n"))
+			_ = socket.Close()
+		}
+	}
+}
+
+// admit returns the client for a new socket, or nil if there are too many.
+func (s *Server) admit(socket net.Conn) *client {
+	s.lock()
+	defer s.unlock()
+	if s.clients >= s.opts.MaxClients {
+		return nil
+	}
+	s.clients++
+	return newClient(s, socket)
+}
+
+// dial connects to a member. socket is below TLS, if there is any. Closing it never blocks.
+func (s *Server) dial(ctx context.Context, address string) (conn, socket net.Conn, err error) {
+	socket, err = respconn.Dial(ctx, address, dialTimeout, nil)
+	if err != nil || s.opts.TLS == nil {
+		return socket, socket, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+	defer cancel()
+	secure := tls.Client(socket, certs.For(s.opts.TLS.Config(), address))
+	if err := secure.HandshakeContext(ctx); err != nil {
+		_ = socket.Close()
+		return nil, nil, err
+	}
+	return secure, socket, nil
+}
