@@ -66,12 +66,6 @@ func (r *Replica) snapshotTask() *SnapshotTask {
 	return task
 }
 
-// capture is a call of Capture that waits for its slot.
-type capture struct {
-	slot paxos.Slot
-	done func(*SnapshotTask)
-}
-
 // Capture requests a state with every write that was acknowledged before the call. It
 // proposes an empty batch, which proves the leadership and dates the state. The replica
 // calls done once, with nil unless it leads until that batch is applied. A member that cannot repair its
@@ -83,26 +77,11 @@ func (r *Replica) Capture(done func(*SnapshotTask)) {
 	}
 	if r.leading && !r.suspect() {
 		if slot, ok := r.proposeBatch(nil); ok {
-			r.captures = append(r.captures, capture{slot, done})
+			r.captures.add(slot, done)
 			return
 		}
 	}
 	done(nil)
-}
-
-// finishCapture answers the capture of the slot that was just applied.
-func (r *Replica) finishCapture() {
-	if len(r.captures) > 0 && r.captures[0].slot <= r.core.Applied() {
-		r.captures[0].done(r.snapshotTask())
-		r.captures[0].done, r.captures = nil, r.captures[1:]
-	}
-}
-
-func (r *Replica) dropCaptures() {
-	for _, c := range r.captures {
-		c.done(nil)
-	}
-	r.captures = nil
 }
 
 // Player applies chosen entries exactly as a replica does, but without a group.

@@ -114,7 +114,7 @@ type Replica struct {
 	undo       undo
 	healing    healing
 	values     values
-	captures   []capture // by slot
+	captures   captures
 
 	verification verification
 
@@ -390,7 +390,7 @@ func (r *Replica) updateRole() {
 		r.proposals.stepDown()
 		r.values.gate.reset(r.values.fetcher)
 		r.reads.stepDown()
-		r.dropCaptures()
+		r.captures.drop()
 		r.transfersEnded(r.transfers.StepDown(r.transferFacts()))
 	}
 }

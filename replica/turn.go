@@ -260,7 +260,9 @@ func (r *Replica) endEntry(e paxos.Entry) {
 	}
 	r.core.MarkApplied()
 	r.runner.appliedAt = r.now.Mono
-	r.finishCapture()
+	if r.captures.due(r.core.Applied()) {
+		r.captures.finish(r.snapshotTask())
+	}
 	r.followMachine()
 	r.yieldToSnapshot()
 }
