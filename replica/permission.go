@@ -16,7 +16,7 @@ import (
 //  2. Once that is chosen, it answers each question with a permission, for as long as such a quorum holds the permit's slot.
 //  3. The member deletes its quarantine. If that is not enough, it declares its disk lost, which moves its data into
 //     quarantine, and asks again.
-//  4. The leader ends the permit when the member has voted in its slot.
+//  4. The leader ends the permit when the member has voted in its slot, or is silent while another one could have it.
 //
 // A member gives up its log only if its votes end before the permit's slot. The quorum then has every slot in which it has voted.
 // A member with a wrong state needs a copy too, but still votes. It abstains from its permit, which its vote would void.
@@ -35,6 +35,10 @@ type permission struct {
 
 // abstention lasts for some standings, because the answer to one may be lost.
 const abstention = 3 * memberReportInterval
+
+// permitSilence is the time after which a member without standings loses its permit to another one. It may still use a permission,
+// but counts as a holder for the next permit only after a vote that voids this.
+const permitSilence = 30 * time.Second
 
 // gaveUp is the reason of a member that has given up its log.
 const gaveUp = "it gives up its outdated data with the group's permission, because the disk has no room for a second copy"
@@ -149,6 +153,8 @@ func judgePermit(h holders, from paxos.ReplicaID) (answer paxos.Permission, give
 		core.Propose(paxos.KindPermit, paxos.AppendPermit(nil, paxos.Permit{Member: from}))
 	case permit.Member == from:
 		return paxos.Permission{Ask: asking.Ask, Slot: permit.Slot}, true
+	case h.standings.silence(h.now, permit.Member) >= permitSilence:
+		core.Propose(paxos.KindPermit, paxos.AppendPermit(nil, permit))
 	}
 	return answer, false
 }

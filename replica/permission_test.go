@@ -240,6 +240,26 @@ func TestOneMemberAtATimeGivesUpItsData(t *testing.T) {
 	g.requireConverged()
 }
 
+func TestASilentMemberLosesItsPermit(t *testing.T) {
+	g := smallLogs(t, 5)
+	a, b := g.followers()[0], g.followers()[1]
+	g.leaveBehind(a, b)
+	if g.awaitLoss(a, b) == b {
+		a, b = b, a
+	}
+	a.crash()
+	g.run(permitSilence - 2*time.Second)
+	require.Empty(t, b.lost)
+	g.awaitLoss(b)
+	b.quarantine()
+	g.run(10 * time.Second)
+	require.Equal(t, PhaseMember, b.identity.Phase)
+
+	a.quarantine()
+	g.run(10 * time.Second)
+	g.requireConverged()
+}
+
 func TestAMemberKeepsItsDataWithoutPermission(t *testing.T) {
 	for name, obstruct := range map[string]func(g *rig, asking, other *member){
 		"another member is down": func(_ *rig, _, other *member) { other.crash() },

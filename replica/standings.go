@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"time"
 
 	"diskv/internal/release"
@@ -12,7 +13,8 @@ import (
 type standings struct {
 	of [paxos.MaxReplicas]heardStanding
 	// spoken means that some member has sent a standing. That proves the feature level to a member whose own log lacks it.
-	spoken bool
+	spoken  bool
+	firstAt time.Duration // arrival of the first one in this process; 0: none
 
 	kept    paxos.Slot // a commit index in this member's durable log
 	pending paxos.Slot // the next one
@@ -31,6 +33,7 @@ func (s *standings) inUse(level release.Level) bool { return s.spoken || level >
 
 func (s *standings) hear(now time.Duration, from paxos.ReplicaID, m paxos.Standing) {
 	s.spoken = true
+	s.firstAt = cmp.Or(s.firstAt, now)
 	s.of[from] = heardStanding{Standing: m, at: now, known: true}
 }
 
@@ -40,6 +43,11 @@ func (s *standings) recent(now time.Duration, id paxos.ReplicaID) paxos.Standing
 		return heard.Standing
 	}
 	return paxos.Standing{}
+}
+
+// silence returns the time for which this process has waited for a standing of a member.
+func (s *standings) silence(now time.Duration, id paxos.ReplicaID) time.Duration {
+	return now - max(s.of[id].at, s.firstAt)
 }
 
 // runsBelow reports whether a member has recently said that its disk ends before a slot.
