@@ -3,12 +3,14 @@ package datadir
 import (
 	"errors"
 	"path/filepath"
+	"strings"
 
 	"diskv/datadir/internal/transfer"
 	"diskv/datadir/internal/valuefile"
 	"diskv/internal/diskspace"
 	"diskv/internal/quarantine"
 	"diskv/internal/vfs"
+	"diskv/snapshot"
 )
 
 // This file measures and removes the data that a member may give up with the permission of its group.
@@ -16,9 +18,22 @@ import (
 // discardable returns the directories in quarantine for which this group can speak.
 func (d *Dir) discardable() (paths []string) {
 	for _, r := range quarantine.OfPresentCluster(d.fs, d.quarantinePath()) {
-		paths = append(paths, r.Path)
+		if d.belongsToGroup(r) {
+			paths = append(paths, r.Path)
+		}
 	}
 	return paths
+}
+
+// belongsToGroup reports whether some remains are certainly those of this member's group. A member without an IDENTITY
+// joins whichever group its peers have formed, and its remains may then be the last copy of another one.
+func (d *Dir) belongsToGroup(r quarantine.Remains) bool {
+	newest, readable, _ := snapshot.Newest(d.fs, filepath.Join(r.Path, "snapshot"))
+	if !readable {
+		return !strings.HasSuffix(r.Why, quarantine.OfUnknownCluster)
+	}
+	id := d.Identity()
+	return newest.Header.Cluster == uint64(id.Cluster) && newest.Header.Group == uint64(id.Group)
 }
 
 // Quarantined reports whether [Dir.DiscardQuarantine] would remove something.

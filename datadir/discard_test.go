@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/quarantine"
+	"diskv/snapshot"
 )
 
 func TestDiscardLeavesTheDataOfOtherClusters(t *testing.T) {
@@ -34,5 +35,28 @@ func TestDiscardLeavesTheDataOfOtherClusters(t *testing.T) {
 	require.Len(t, left, len(kept))
 	for _, e := range left {
 		require.Contains(t, kept, e.Name())
+	}
+}
+
+// The member has lost its IDENTITY, and has then joined the cluster with the id 7.
+func TestDiscardNeedsProofOfTheCluster(t *testing.T) {
+	for name, c := range map[string]struct {
+		ofSnapshot uint64 // 0: there is only a log
+		discarded  bool
+	}{"the same": {7, true}, "another": {8, false}, "unknown": {0, false}} {
+		d := open(t, 3)
+		require.NoError(t, os.MkdirAll(filepath.Join(d.LogPath(), "00000000000000000001"), 0o700))
+		require.NoError(t, os.MkdirAll(d.snapshotPath(), 0o700))
+		if c.ofSnapshot != 0 {
+			header := snapshot.Header{Cluster: c.ofSnapshot, Group: 1, Slot: 5}
+			_, err := snapshot.Create(d.fs, d.snapshotPath(), header, func(func([]byte) error) error { return nil })
+			require.NoError(t, err)
+		}
+		require.NoError(t, d.Reset("IDENTITY is missing"))
+		d.id.Cluster = 7
+		require.NoError(t, d.DiscardQuarantine())
+		left, err := os.ReadDir(d.quarantinePath())
+		require.NoError(t, err)
+		require.Equal(t, c.discarded, len(left) == 0, name)
 	}
 }

@@ -60,6 +60,9 @@ func (d *Dir) quarantine(reason string) error {
 	if len(left) == 0 {
 		return nil
 	}
+	if d.id.Cluster == 0 {
+		reason += quarantine.OfUnknownCluster
+	}
 	to, err := d.newQuarantine(reason)
 	if err != nil {
 		return err

@@ -22,6 +22,8 @@ const (
 	ReplacedByGenesis = "replaced by the genesis of a new group"
 	// JoinedOtherGroup begins the reason of a retired member that has got a place in a group with another history.
 	JoinedOtherGroup = "joined a group that may lack this data"
+	// OfUnknownCluster ends the reason if the member had no IDENTITY that names the cluster of the data.
+	OfUnknownCluster = "; no IDENTITY names the cluster of this data"
 )
 
 // retirement matches the reasons that releases up to 0.4 wrote in place of [JoinedOtherGroup].
