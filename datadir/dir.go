@@ -60,7 +60,7 @@ type Dir struct {
 	kept     replica.Identity // contents of IDENTITY on disk
 	place    *Place           // see ReadPlace
 	made     bool             // this start created the directory
-	reserved bool             // RESERVE exists
+	reserve  reserve          // the parts of RESERVE
 	unreadID error            // of the read of IDENTITY, if id is only a guess
 
 	small       smallFiles
@@ -86,6 +86,7 @@ func newDir(o Options) *Dir {
 // resetValues forgets the open value files.
 func (d *Dir) resetValues() {
 	d.values = newValueFiles(valuefile.Folder{FS: d.fs, Dir: d.snapshotPath(), Spare: d.logSpare()}, &d.o)
+	d.values.logPath = d.LogPath()
 }
 
 // toolWorkspace returns a workspace that reads the value files of the directory.

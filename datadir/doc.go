@@ -5,7 +5,7 @@
 //	IDENTITY.place  its place in a group that it has joined, or that has changed
 //	PEERS         known state of the other members' disks; replaced atomically
 //	SHARDMASTERS  their addresses after a change of their members
-//	RESERVE       disk space for a start on a full disk; exists only while the disk is low
+//	RESERVE       disk space for a start on a full disk; a tiny directory has none
 //	LOCK          locked by the process that uses the directory
 //	wal/          the log
 //	snapshot/     snapshots, and the value files that they name

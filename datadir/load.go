@@ -56,6 +56,7 @@ func (d *Dir) Load() (*replica.Replica, *wal.Log, error) {
 		}
 		return nil, nil, d.explain(err)
 	}
+	d.reserveEarly()
 	return r, log, nil
 }
 

@@ -3,57 +3,120 @@ package datadir
 import (
 	"crypto/rand"
 	"errors"
+	"os"
 
+	"diskv/internal/diskspace"
 	"diskv/internal/vfs"
 )
 
+// A start after a crash rewrites the last segment of the log, and a client can only free a full disk by logging deletions. Both need
+// space, which another program or earlier deletions may have taken. So the file RESERVE occupies it, and each start removes that file.
+// It has two parts:
+//
+//   - The base is for the next start, and a running member never gives it up. Half of it is enough for the start itself, so a member that
+//     has started on a full disk takes only that half back, and leaves the rest to deletions.
+//   - The cushion exists while the disk is low, and goes when the log is about to need its space.
+//
+// A tiny directory on a roomy disk has no reserve, because the lab limits its size.
+
 const (
-	// reserveShare is the divisor of --min-free-bytes for the size of the reserve.
-	reserveShare = 16
-	// leastReserve is the smallest useful size of a reserve.
+	// A start needs a segment of the log and one more batch, but gets at most this share of --min-free-bytes.
+	mostForStart, startShare = 4 << 20, 4
+	// cushionShare is the divisor of --min-free-bytes for the size of the cushion.
+	cushionShare = 16
+	// leastReserve is the smallest useful size of a part, and of a directory that gets one.
 	leastReserve = 1 << 20
+	// tightDisk is the free space below which a start takes the base before the member measures its disk.
+	tightDisk = 16 * mostForStart
 )
 
-func (d *Dir) reserveSize() int64 { return d.o.MinFreeBytes / reserveShare }
+// reserve has the sizes of the parts in bytes.
+type reserve struct{ base, cushion int64 }
 
-// logSpare returns the free space that snapshots and value files leave to the log.
-func (d *Dir) logSpare() int64 { return d.reserveSize() / 4 }
+func (r reserve) bytes() int64 { return r.base + r.cushion }
+
+// next returns the parts for some free bytes beside the present ones. least is --min-free-bytes, and data the size of the directory.
+func (r reserve) next(free, least, data int64) reserve {
+	start, cushion := min(mostForStart, least/startShare), least/cushionShare
+	room, before := free+r.base, r.base
+	switch {
+	case start < leastReserve:
+	case free >= least && data < leastReserve/2:
+		r.base = 0
+	case free >= least && data < leastReserve:
+	case room >= 4*start:
+		r.base = 2 * start
+	default:
+		r.base = max(r.base, min(start, room-diskspace.ForFlush(least)))
+	}
+	free -= r.base - before
+	switch {
+	case cushion < leastReserve:
+	case r.cushion == 0 && free < least && free >= 2*cushion:
+		r.cushion = cushion
+	case free < cushion/2 || free >= least+cushion:
+		r.cushion = 0
+	}
+	return r
+}
+
+// logSpare returns the free space that snapshots and value files leave to the log. It is enough for a segment, if --min-free-bytes allows.
+func (d *Dir) logSpare() int64 {
+	return max(d.o.MinFreeBytes/64, min(d.o.MinFreeBytes/8, mostForStart))
+}
 
 // Free returns the free space on the directory's disk in bytes.
 func (d *Dir) Free() (int64, error) { return d.fs.FreeBytes(d.o.Path) }
 
-// KeepReserve maintains RESERVE for the given free space in bytes. The file occupies space
-// while the disk is low. A start removes it, so that a member with a full disk can run and
-// log deletes. KeepReserve removes it when enough space is free again, or when the log is
-// about to need the space. Only one goroutine may call it.
+// KeepReserve maintains RESERVE for the given free space in bytes. A start removes that file, so that a member with a full disk
+// can run and log deletions. Only one goroutine may call it.
 func (d *Dir) KeepReserve(free int64) error {
-	switch size, least := d.reserveSize(), d.o.MinFreeBytes; {
-	case size < leastReserve:
-	case !d.reserved && free < least && free >= 2*size:
-		if err := d.writeReserve(size); err != nil {
-			return errors.Join(err, d.releaseReserve())
-		}
-		d.reserved = true
-	case d.reserved && (free < size/2 || free >= least+size):
-		return d.releaseReserve()
+	data := d.values.newestBytes()
+	if data < leastReserve && d.o.MinFreeBytes >= startShare*leastReserve {
+		data += d.bytesBelow(d.LogPath())
 	}
-	return nil
+	return d.resizeReserve(d.reserve.next(free, d.o.MinFreeBytes, data))
 }
 
-func (d *Dir) writeReserve(size int64) error {
-	f, err := vfs.Create(d.fs, d.reservePath())
+// reserveEarly ends a start. On a tight disk the group must not count on space that the reserve is about to take.
+func (d *Dir) reserveEarly() {
+	if free, err := d.Free(); err == nil && free < tightDisk {
+		_ = d.KeepReserve(free) // the next call reports a lasting error
+	}
+}
+
+func (d *Dir) resizeReserve(next reserve) error {
+	from, to := d.reserve.bytes(), next.bytes()
+	if from == to {
+		return nil
+	}
+	if to == 0 {
+		return d.releaseReserve()
+	}
+	f, err := d.fs.OpenFile(d.reservePath(), os.O_RDWR|os.O_CREATE)
 	if err != nil {
 		return err
 	}
-	piece := make([]byte, leastReserve)
-	for off := int64(0); off < size && err == nil; off += leastReserve {
-		_, _ = rand.Read(piece) // never fails; zeros would take no space under compression
-		_, err = f.WriteAt(piece[:min(size-off, leastReserve)], off)
+	err = fillRandomly(f, from, to)
+	if err != nil {
+		next = d.reserve
 	}
+	d.reserve = next
+	err = errors.Join(err, f.Truncate(next.bytes()))
 	return errors.Join(err, f.Close())
 }
 
+// fillRandomly writes a range of a file. Zeros would take no space under compression.
+func fillRandomly(f vfs.File, from, to int64) (err error) {
+	piece := make([]byte, leastReserve)
+	for at := from; at < to && err == nil; at += leastReserve {
+		_, _ = rand.Read(piece) // never fails
+		_, err = f.WriteAt(piece[:min(to-at, leastReserve)], at)
+	}
+	return err
+}
+
 func (d *Dir) releaseReserve() error {
-	d.reserved = false
+	d.reserve = reserve{}
 	return vfs.RemoveAll(d.fs, d.reservePath())
 }

@@ -5,20 +5,20 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"diskv/internal/diskspace"
 )
 
-func TestReserveOfALowDisk(t *testing.T) {
-	const size = 2 << 20
-	const least = size * reserveShare
-	d := open(t, 1)
-	d.o.MinFreeBytes = least
+const mib = 1 << 20
+
+func TestCushionOfALowDisk(t *testing.T) {
+	const size, base = 2 * mib, 2 * mostForStart
+	const least = size * cushionShare
+	r := reserve{base: base}
 	held := func(free int64) bool {
-		require.NoError(t, d.KeepReserve(free))
-		file, err := os.Stat(d.reservePath())
-		if err == nil {
-			require.EqualValues(t, size, file.Size())
-		}
-		return err == nil
+		r = r.next(free, least, mib)
+		require.EqualValues(t, base, r.base)
+		return r.cushion == size
 	}
 	require.False(t, held(least), "the disk is not low")
 	require.False(t, held(2*size-1), "too little is left")
@@ -29,8 +29,43 @@ func TestReserveOfALowDisk(t *testing.T) {
 	require.False(t, held(size+size/2-1), "it is not taken back at once")
 	require.True(t, held(2*size))
 	require.False(t, held(least+size), "there is room again")
+}
 
-	require.True(t, held(2*size))
+func TestOnlyATinyDirectoryOnARoomyDiskHasNoReserve(t *testing.T) {
+	const least = 256 * mib
+	require.Zero(t, reserve{}.next(least, least, mib-1))
+	require.Positive(t, reserve{}.next(least-1, least, 0).base)
+	r := reserve{}.next(1<<40, least, mib)
+	require.EqualValues(t, 8*mib, r.base)
+	require.Equal(t, r, r.next(1<<40, least, mib-1))
+	require.Zero(t, r.next(1<<40, least, 1000))
+}
+
+// After each start, clients delete for as long as the member lets them.
+func TestEachStartLeavesTheSpaceForTheNextOne(t *testing.T) {
+	for _, least := range []int64{16 * mib, 256 * mib, 4096 * mib} {
+		r, free := reserve{}.next(1<<40, least, mib), int64(0)
+		for start := range 5 {
+			free += r.next(free, least, mib).bytes()
+			require.GreaterOrEqual(t, free, int64(mostForStart))
+			r = reserve{}.next(free, least, mib)
+			if start == 0 {
+				require.Greater(t, free-r.bytes(), diskspace.ForFlush(least)+mib)
+			}
+			free = diskspace.ForFlush(least)
+		}
+	}
+}
+
+func TestTheFileOfTheReserve(t *testing.T) {
+	d := open(t, 1)
+	d.o.MinFreeBytes = 32 * mib
+	for _, step := range [][2]int64{{20 * mib, 10 * mib}, {0, 8 * mib}} {
+		require.NoError(t, d.KeepReserve(step[0]))
+		file, err := os.Stat(d.reservePath())
+		require.NoError(t, err)
+		require.Equal(t, step[1], file.Size())
+	}
 	require.NoError(t, d.Close())
 	next, err := Open(d.o)
 	require.NoError(t, err)

@@ -63,14 +63,15 @@ func (d *Dir) saveSnapshot(fsys vfs.FS, task *replica.SnapshotTask, ended <-chan
 var errEnded = errors.New("the member has stopped")
 
 // roomFor returns an error if a snapshot would fill the disk, because the log needs the
-// last bytes.
+// last bytes. A small one may take them, because only it frees the disk after a flush.
 func (d *Dir) roomFor(image replica.Image) error {
 	sized, ok := image.(interface{ Bytes() int64 })
 	if !ok {
 		return nil
 	}
 	free, err := d.Free()
-	if need := sized.Bytes() + d.logSpare(); err == nil && free < need {
+	const leastSpare = 64 << 10
+	if need := sized.Bytes() + min(d.logSpare(), max(sized.Bytes(), leastSpare)); err == nil && free < need {
 		return fmt.Errorf("the disk has %d bytes free and the snapshot needs %d", free, need)
 	}
 	return nil

@@ -14,12 +14,14 @@ import (
 	"diskv/internal/cold"
 	"diskv/internal/vfs"
 	"diskv/snapshot"
+	"diskv/wal"
 )
 
 // valueFiles connects the value files of a member with the snapshots that name them.
 type valueFiles struct {
 	*valuefile.Disk
 	workspace *Workspace // of the member's machines
+	logPath   string
 
 	mu        sync.Mutex
 	manifests map[uint64]transfer.Manifest // of the snapshots that the member may send, by slot
@@ -31,10 +33,14 @@ type valueFiles struct {
 // leastFileBytes keeps the number of files low under a tiny SnapshotMinBytes.
 const leastFileBytes = 16 << 10
 
+// A disk that has just become low has space to clean so many files at once, unless these would get tiny.
+const cleanedFiles, leastUsualFileBytes = 4, 8 << 20
+
 func newValueFiles(folder valuefile.Folder, o *Options) *valueFiles {
 	v := &valueFiles{Disk: valuefile.NewDisk(folder), manifests: map[uint64]transfer.Manifest{}}
 	v.MaxOpen = o.OpenValueFiles
 	c := cold.Config{Disk: v, Snapshots: v, Memory: o.DataLimit, MinData: cold.DefaultMinData, FileBytes: cold.DefaultFileBytes, Starts: true}
+	c.FileBytes = min(c.FileBytes, max(o.MinFreeBytes/cleanedFiles, leastUsualFileBytes))
 	if least := o.Replica.SnapshotMinBytes; 0 < least && least < c.MinData { // the operator wants small files
 		c.MinData = least
 		c.FileBytes = max(2*least, leastFileBytes)
@@ -74,6 +80,20 @@ func (v *valueFiles) Records(slot uint64, see func(record []byte) (more bool)) {
 	}
 }
 
+// Entries implements [cold.Snapshots].
+func (v *valueFiles) Entries(see func(slot uint64, payload []byte) (more bool)) {
+	cursor := wal.Cursor{FS: v.FS, Dir: v.logPath}
+	_ = cursor.Read(func(rec wal.Record) error {
+		if rec.Type != wal.TypeData {
+			return nil
+		}
+		if !see(rec.Tag, rec.Payload) {
+			return errEnded
+		}
+		return nil
+	})
+}
+
 // note records the files of a durable snapshot, and returns the size of its transfer.
 func (v *valueFiles) note(info snapshot.Info, files []cold.FileInfo) int64 {
 	v.mu.Lock()
@@ -85,6 +105,13 @@ func (v *valueFiles) note(info snapshot.Info, files []cold.FileInfo) int64 {
 		v.SetNewest(files)
 	}
 	return m.Size()
+}
+
+// newestBytes returns the size of the newest snapshot with its files.
+func (v *valueFiles) newestBytes() int64 {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	return v.manifests[v.newest].Size()
 }
 
 // manifest returns the parts of the transfer of a snapshot.

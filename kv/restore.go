@@ -50,7 +50,11 @@ func (b RestoreBounds) exceededBy(s *Store) bool {
 func RestoreFrom(c cold.Config, source record.Source, bounds RestoreBounds) (*Store, error) {
 	s := New()
 	s.values.Attach(c)
-	values := s.values.BeginRestore()
+	return restoreInto(s, s.values.BeginRestore(), source, bounds)
+}
+
+// restoreInto fills a new store, whose values have begun their restore.
+func restoreInto(s *Store, values *spill.Restore, source record.Source, bounds RestoreBounds) (*Store, error) {
 	values.NoFiles = bounds.NoFiles
 	r := newRestorer(s, values)
 	r.ahead = image.NewAhead(source, r.records)

@@ -113,7 +113,7 @@ func init() {
 			r.store.space.Tombstones.ReadRecord(in, count, r.records.Slot)
 		},
 	}, {
-		kinds: []byte{image.Index, image.Postings, image.IndexOrder, image.IndexDrop, image.IndexPace}, since: release.Indexes,
+		kinds: indexRecords, since: release.Indexes,
 		bytes: func(s *Store) int64 { return s.indexes.Bytes() },
 		write: func(m *Image, w *image.Writer) {
 			m.indexes.Write(w, m.postings)

@@ -63,6 +63,14 @@ const urgentLag = 64
 // lastUrgent returns the slot up to which a leader needs entries chosen before a member can get a copy and vote again.
 func (c *Core) lastUrgent() Slot { return max(c.lead.urgent, c.lead.adopted) }
 
+// UrgeNextSlot lets a leader get one more slot chosen, even if the voters that it needs are busy. They may wait for a
+// snapshot that this member can only write at a new slot.
+func (c *Core) UrgeNextSlot() {
+	if c.role == Leader {
+		c.lead.urgent = max(c.lead.urgent, c.commit+1)
+	}
+}
+
 // sendsDespiteBacklog reports whether a busy voter gets the entries up to lastUrgent. Its backlog may wait for a
 // copy that only these entries make possible, and the group may have no quorum without it.
 func (c *Core) sendsDespiteBacklog(p *progress) bool {

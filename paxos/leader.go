@@ -11,7 +11,7 @@ type leadership struct {
 	own     Slot          // last slot that is durable in the leader's own log under its ballot
 	ownAt   time.Duration // last time when own grew or had reached the commit index
 	adopted Slot          // highest slot adopted in phase 1
-	urgent  Slot          // highest slot with a Permit or a Rejoin of this term; see sendsDespiteBacklog
+	urgent  Slot          // highest slot of this term that is urged, or has a Permit or a Rejoin; see sendsDespiteBacklog
 	peers   [MaxReplicas]progress
 
 	change   Slot    // of this leader's last Change

@@ -93,6 +93,9 @@ func (a *account) room(s *cold.Stats, released int64) cold.Room {
 		free := a.free - max(s.Spilled+s.Cleaned-a.written, 0)
 		room.Bytes = max(free-(s.Spillable-s.ColdBytes)-a.machine.snapshotBytes()-a.least/logShare, 0)
 	}
+	if room.Low { // the writes go on meanwhile
+		room.Bytes = min(room.Bytes, max(room.Bytes/3, s.CleaningBytes))
+	}
 	return room
 }
 

@@ -36,9 +36,11 @@ func TestClaimsOnTheDiskEndInTheirOrder(t *testing.T) {
 		require.Equal(t, want, [3]bool{a.low(), a.crowded(), a.roomy()}, "%d free", free)
 	}
 
-	a.measure(Resources{FreeDisk: 500, LeastDisk: least}, values, 0)
 	stats := values.stats
-	require.EqualValues(t, 500-unspilled-snapshotOfValues-least/logShare, a.room(&stats, 0).Bytes, "the snapshot and the log keep their space")
+	a.measure(Resources{FreeDisk: 900, LeastDisk: least}, values, 0)
+	require.EqualValues(t, (900-unspilled-snapshotOfValues-least/logShare)/3, a.room(&stats, 0).Bytes, "a low disk keeps space for the writes")
+	a.measure(Resources{FreeDisk: 400, LeastDisk: least}, values, 0)
+	require.EqualValues(t, 400-unspilled-snapshotOfValues-least/logShare, a.room(&stats, 0).Bytes, "the snapshot and the log keep their space")
 	stats.Cleaned += 1000
 	require.Zero(t, a.room(&stats, 0).Bytes, "the measurement is older than a cleaning")
 	require.True(t, a.needsBack(&values.stats, 1))

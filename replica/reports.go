@@ -3,6 +3,7 @@ package replica
 import (
 	"cmp"
 	"math"
+	"slices"
 	"time"
 
 	"diskv/internal/anysort"
@@ -74,20 +75,29 @@ func (rs *reports) lacksRoomFor(id paxos.ReplicaID, more uint64) bool {
 
 // neededDisk returns the disk with the least free space among that of a leader and those of the majority with the most.
 func (rs *reports) neededDisk(now time.Duration, voters paxos.Members, leader paxos.Members) (member paxos.ReplicaID, free uint64) {
+	for i, id := range rs.byFreeDisk(now, voters) {
+		if i < voters.Quorum() || leader.Has(id) {
+			member, free = id, rs.of[id].FreeDisk
+		}
+	}
+	return member, free
+}
+
+// outranked reports whether a majority of the voters has more free space than a member.
+func (rs *reports) outranked(now time.Duration, voters paxos.Members, member paxos.ReplicaID) bool {
+	return slices.Index(rs.byFreeDisk(now, voters), member) >= voters.Quorum()
+}
+
+// byFreeDisk returns the voters with recent reports, the one with the most free space first.
+func (rs *reports) byFreeDisk(now time.Duration, voters paxos.Members) (heard []paxos.ReplicaID) {
 	space := func(id paxos.ReplicaID) uint64 { return cmp.Or(rs.of[id].FreeDisk, math.MaxUint64) }
-	var heard []paxos.ReplicaID
 	for id := range voters.All() {
 		if rs.of[id].known && now-rs.of[id].at <= memberReportTimeout {
 			heard = append(heard, id)
 		}
 	}
 	anysort.Func(heard, func(a, b paxos.ReplicaID) int { return cmp.Or(cmp.Compare(space(b), space(a)), cmp.Compare(a, b)) })
-	for i, id := range heard {
-		if i < voters.Quorum() || leader.Has(id) {
-			member, free = id, rs.of[id].FreeDisk
-		}
-	}
-	return member, free
+	return heard
 }
 
 // NeededDisk returns the fullest disk that a write needs, and its free bytes without [Replica.ReservedDisk]. Those are 0 if they are not known.

@@ -46,6 +46,7 @@ type values struct {
 
 	started   bool // the replay has ended
 	wasActive bool // at some slot in this process
+	outranked bool // a spill has failed at this follower, and a majority has more free disk space
 	savedOn   bool // the newest snapshot has the setting
 	stats     cold.Stats
 	statsAt   time.Duration // time of the next look at them
@@ -94,6 +95,9 @@ func (v *values) use(m cold.Machine) {
 	v.endCommand()
 	v.spills.Use(m)
 	v.fetcher.Use(m)
+	if m != nil {
+		v.fetcher.Rerun = rerunOf(m)
+	}
 	v.machine = m
 	v.lost = nil
 	v.outrun = nil
@@ -272,12 +276,13 @@ func (v *values) endSlot(s paxos.Slot, x *execution) {
 }
 
 // holdsWrites reports whether writes wait for a spill. They do not wait for a low disk, because the group refuses growing
-// writes then, and needs the others to get space back.
+// writes then, and needs the others to get space back. But a follower with the fullest disk waits, because the group goes by the other
+// disks, and its writes may bring any number of values into memory.
 func (v *values) holdsWrites() bool {
 	if !v.started || !v.spills.HoldsWrites() {
 		return false
 	}
-	return v.spills.Err == nil || !v.account.low()
+	return v.spills.Err == nil || !v.account.low() || v.outranked
 }
 
 // holdsEntry reports whether the next entry must not begin yet. A leader holds its proposals back for a spill instead.
@@ -390,6 +395,9 @@ func (r *Replica) tickValues() {
 	v.fetcher.Patience = 2 * r.opts.electionTimeout()
 	v.fetcher.Abandoned = r.exec.abandoned
 	v.fetcher.Stuck = v.troubled || v.incomplete() || v.stop.pending(r.core.Applied())
+	v.fetcher.Damaged = v.stats.DamagedFiles > 0
+	v.fetcher.Logged = r.core.Held(r.id.Index)
+	v.outranked = v.spills.Err != nil && !r.leading && r.reports.outranked(now, r.Members().Voters, r.id.Index)
 	v.tick(r.opts.RequestTimeout)
 	v.spillWhenIdle(&r.snapshots)
 	if r.exec.abandoned || v.outrun != nil {
@@ -413,6 +421,9 @@ func (r *Replica) tickValues() {
 		return
 	}
 	v.askSlotAt = now + r.opts.electionTimeout()
+	if v.spills.Unsound {
+		r.core.UrgeNextSlot()
+	}
 	if r.leading {
 		r.reads.timeEntry.request()
 	} else {

@@ -2,10 +2,13 @@ package replica
 
 import (
 	"fmt"
+	"syscall"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"diskv/internal/cold"
 
 	"diskv/paxos"
 )
@@ -122,4 +125,19 @@ func TestIncompleteMachineLeavesItsClientsToTheOthers(t *testing.T) {
 		g.run(time.Second)
 		require.True(t, m.r.Serves())
 	}
+}
+
+func TestOnlyTheFollowerWithTheFullestDiskWaitsForItsSpill(t *testing.T) {
+	g := coldGroup(t, 3)
+	fullest, needed := g.followers()[0], g.followers()[1]
+	for m, free := range map[*member]uint64{g.leader(): 900, needed: 800, fullest: 700} {
+		m.r.SetResources(Resources{FreeDisk: free, LeastDisk: 1000})
+	}
+	for _, m := range g.followers() {
+		m.disk().Level = cold.Full
+		m.disk().Next.Err = syscall.ENOSPC
+	}
+	g.run(3 * time.Second)
+	require.True(t, fullest.r.Status().Values.WritesWait)
+	require.False(t, needed.r.Status().Values.WritesWait)
 }

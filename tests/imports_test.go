@@ -83,7 +83,7 @@ var arrows = map[string][]string{
 	"kv/internal/setup":     {"shard", "internal/record", "internal/wire"},
 	"kv/internal/work":      {"internal/paged", "internal/piece", "internal/release"},
 
-	"internal/cold":     {"internal/record", "internal/wire"},
+	"internal/cold":     {"internal/record", "internal/release", "internal/wire"},
 	"internal/audience": {"internal/wire"},
 	"internal/tracking": {"shard", "internal/push", "internal/resp"},
 
@@ -176,7 +176,7 @@ var arrows = map[string][]string{
 	"internal/names":      {"internal/sockets"},
 	"internal/resp":       {"internal/wire"},
 	"server/loop":         {"server/dispatch", "kv", "replica", "paxos", "shard/master", "shard/migrate", "internal/groupopt", "internal/indexdef", "internal/release", "internal/resp", "internal/sizing"},
-	"server/dispatch":     {"kv", "replica", "internal/release", "internal/resp"},
+	"server/dispatch":     {"kv", "replica", "internal/cold", "internal/diskspace", "internal/release", "internal/resp"},
 	"internal/switchover": {"internal/backlog", "internal/upstream", "internal/wire"},
 
 	"internal/lua":            {"internal/lua"},

@@ -77,6 +77,10 @@ type Machine interface {
 	SnapshotBytes() int64
 	// Stats returns the present figures.
 	Stats() Stats
+	// Turnover returns some of them, in a time that does not depend on the number of files.
+	Turnover() Turnover
+	// Rewrites returns the size of the values in files that a command declares and would load. A write makes a spill store them again.
+	Rewrites(command []byte) int64
 
 	// OnMiss sets the function that gets the values which are not in memory. Without one, the machine reads them itself.
 	OnMiss(Await)
@@ -100,6 +104,9 @@ type Machine interface {
 	Find(Name) *Fetch
 	// Saved returns the search in [Config.Snapshots], or nil. It outlives the machine.
 	Saved() Search
+	// Rerun returns the search that computes values from the newest of [Config.Snapshots] and the log after it. It passes over the
+	// values that are damaged there, and outlives the machine too.
+	Rerun(Log) Search
 	// Incomplete reports whether [Config.LateIndexes] has left work. The machine must run nothing else before Complete.
 	Incomplete() bool
 	// Complete does that work as a logged step.
@@ -206,6 +213,15 @@ type Stats struct {
 	Spilled   int64 // total written from memory
 	Cleaned   int64 // total copied between files
 }
+
+// Turnover describes the values that may spill, in bytes.
+type Turnover struct {
+	Unspilled, Cold  int64
+	Spilled, Cleaned int64 // see [Stats]
+}
+
+// Total returns the bytes that spills have written, or are about to write.
+func (t Turnover) Total() int64 { return t.Spilled + t.Unspilled }
 
 // Garbage returns the bytes of the files that no key needs.
 func (s *Stats) Garbage() int64 { return max(s.FileBytes-s.ColdBytes, 0) }

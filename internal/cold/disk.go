@@ -32,13 +32,15 @@ type Lender interface {
 	Lend() (end func())
 }
 
-// Snapshots reads the snapshots of a member, and changes nothing. Any goroutine may use it. Its user can do without, so errors only
+// Snapshots reads the snapshots and the log of a member, and changes nothing. Any goroutine may use it. Its user can do without, so errors only
 // shorten the results.
 type Snapshots interface {
 	// Slots returns their slots in ascending order.
 	Slots() []uint64
 	// Records passes the records of one to a function, until that returns false. A record is valid during that call.
 	Records(slot uint64, see func(record []byte) (more bool))
+	// Entries passes the payload of each entry record in the log to a function, until that returns false. The payloads never change.
+	Entries(see func(slot uint64, payload []byte) (more bool))
 	// Peek fills b with unchecked bytes of a value file, and returns false if it cannot.
 	Peek(file FileInfo, b []byte, offset int64) bool
 }

@@ -26,3 +26,6 @@ func (*Shortage) Unwrap() error { return syscall.ENOSPC }
 
 // Curable reports whether the copy would fit in place of the member's data.
 func (s *Shortage) Curable() bool { return s.Lacking <= s.Quarantined+s.Own }
+
+// ForFlush returns the last bytes of a disk with some --min-free-bytes, which only FLUSHDB and FLUSHALL may take.
+func ForFlush(least int64) int64 { return min(least/128, 2<<20) }

@@ -4,6 +4,7 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -24,6 +25,7 @@ const (
 	leader = iota
 	follower
 	otherFollower
+	nobody
 )
 
 var roleNames = [members]string{"leader", "follower", "other"}
@@ -39,11 +41,15 @@ type harm struct {
 type scenario struct {
 	harms            []harm
 	restart, indexed bool
+	ahead            int // the role that takes a snapshot after the edits, or nobody
 }
 
 func (s scenario) String() (name string) {
 	for _, h := range s.harms {
 		name += fmt.Sprintf("%s-%s-%s,", roleNames[h.role], h.file.name, h.damage.name)
+	}
+	if s.ahead != nobody {
+		name += roleNames[s.ahead] + "-ahead,"
 	}
 	return name + map[bool]string{false: "serving", true: "restart"}[s.restart] + map[bool]string{true: ",indexed"}[s.indexed]
 }
@@ -52,7 +58,13 @@ func (s scenario) String() (name string) {
 func scenarios(file fileKind, damage damageKind) (list []scenario) {
 	for _, restart := range []bool{false, true} {
 		for _, harms := range combinations(file, damage, restart) {
-			list = append(list, scenario{harms, restart, false}, scenario{harms, restart, true})
+			list = append(list, scenario{harms, restart, false, nobody}, scenario{harms, restart, true, nobody})
+			if !restart || len(harms) == members { // see crossing
+				continue
+			}
+			for ahead := range members {
+				list = append(list, scenario{harms, restart, len(list)%2 == 0, ahead})
+			}
 		}
 	}
 	return list
@@ -121,6 +133,9 @@ func (s scenario) run(t *testing.T) {
 	targets, at := s.targets(), g.Leader()
 	if s.restart { // the replay needs these values
 		g.edit(targets...)
+		if s.ahead != nobody {
+			g.Save((at + s.ahead) % members)
+		}
 		g.write("SET", "last", "its record has the commit index of the edits")
 		g.AwaitEven()
 		g.stopAll()
@@ -150,6 +165,8 @@ func (s scenario) run(t *testing.T) {
 	}
 }
 
+// mayLoseDisk reports whether a member has lost its vote, or may need a copy for a value that a newer snapshot has replaced.
 func (s scenario) mayLoseDisk(role int) bool {
-	return s.restart && s.harms[0].role == role && s.harms[0].file.holdsVote
+	harmed := slices.ContainsFunc(s.harms, func(h harm) bool { return h.role == role })
+	return s.restart && s.harms[0].role == role && s.harms[0].file.holdsVote || harmed && s.ahead != nobody
 }

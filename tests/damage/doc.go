@@ -7,15 +7,17 @@
 //	a damage      a flipped bit, a missing half, a missing file or a bad sector
 //	two members   the leader and a follower in either order, or both followers
 //	a moment      while the members serve, or while all are stopped
+//	a snapshot    before a restart, one member may have taken a newer one than the others
 //	an index      a vector index over all keys, or none
 //
 // The first member gets that damage. The second one gets it in a value file, and gets each other damage too if the first file is a
 // value file. Running members repair their files from memory, so they also both get it in the same file. Further cases damage another
-// value at each of the three members. So all data has an intact copy, and a majority keeps IDENTITY, log and snapshot, or its memory.
+// value at each of the three members, or the newer version of one value at one member and the older version of another at the two others.
+// So all data has an intact copy, and a majority keeps IDENTITY, log and snapshot, or its memory.
 //
 // Clients edit the values before and after the damage. Without an operator, the group must take these writes, all members must
 // serve every acknowledged one, and a scrub must find their files sound. They must do so again after a restart. A member whose only
-// damage is in value files or PEERS must keep its epoch, and so its log and its vote.
+// damage is in value files or PEERS must keep its epoch, and so its log and its vote, if all snapshots have the same age.
 //
 // The default tier runs a sample, which SEED chooses. To run all cases, or some:
 //

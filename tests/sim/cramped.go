@@ -14,7 +14,8 @@ import (
 // ask for the group's permission. These disks stay that small after the faults, if the group can give it. The rules are:
 //
 //  1. A member gives up data only while the others that have their disks are a quorum, and have every slot in its log.
-//  2. No member gives up its log while another one that has done so does not vote yet.
+//  2. No member gives up its log while another one that has done so does not vote yet, unless that has had time to lose its permit.
+//  3. A member gives up data only while another one has an intact copy of each value.
 
 // room is the part of a disk that has to do with copies.
 type room struct {
@@ -22,12 +23,16 @@ type room struct {
 	refused     bool // a copy has failed for that reason, and none has arrived since
 	quarantined bool // the member has given up its log, and still has those files
 	gaveUp      bool // and does not vote yet
+	crossed     bool // the disk is cramped even for the first copy after the faults; see crossing.go
 
 	request uint64 // the last Output.Verify
 }
 
 // maxMakingRoom extends maxSettle for each member that has to give up its data.
 const maxMakingRoom = 8 * time.Second
+
+// leastPermitTime is the silence that ends a permit, less the delay of a permission and the drift of the clocks.
+const leastPermitTime = 20 * time.Second
 
 // startCramping makes disks small, and keeps two members away for so long that both need a copy.
 func (w *group) startCramping() {
@@ -56,7 +61,7 @@ func (n *node) shortage() error {
 	helpers := w.places(func(o *node) bool { return o != n && o.intact() && !o.disk.room.refused })
 	switch {
 	case !r.cramped || w.unchecked() || slices.ContainsFunc(w.nodes, lostByFault):
-	case w.calm && (w.level < release.Standings || !w.membership().Voters.Majority(helpers) || !r.refused):
+	case w.calm && (w.level < release.Standings || !w.membership().Voters.Majority(helpers) || !r.refused) && !r.crossed:
 	case r.quarantined:
 		return &diskspace.Shortage{Lacking: 1, Quarantined: 1}
 	case !r.gaveUp:
@@ -76,7 +81,7 @@ func (n *node) makesRoom() bool { return n.disk.room.refused || n.disk.room.gave
 func (n *node) giveUpLog() {
 	w := n.w
 	n.checkOthersHold(n.rep.Status().Last)
-	if other := w.choose(func(o *node) bool { return o != n && o.disk.room.gaveUp }); other != nil {
+	if other := w.choose(func(o *node) bool { return o != n && o.disk.room.gaveUp && w.now < o.madeRoom+leastPermitTime }); other != nil {
 		w.fail("member %v gives up its log before member %v votes again", n, other)
 	}
 	w.mark("log given up for a copy")
@@ -122,6 +127,9 @@ func (n *node) checkOthersHold(slot paxos.Slot) {
 	})
 	if !n.w.membership().Voters.Majority(holders) {
 		n.w.fail("member %v gives up data, although only the members %v have slot %d", n, holders, slot)
+	}
+	if n.w.choose(func(o *node) bool { return o != n && o.intact() && o.hasIntactValues() }) == nil {
+		n.w.fail("member %v gives up data, although each other member has a damaged value", n)
 	}
 }
 

@@ -292,6 +292,9 @@ func (d *disk) readSnapshot(s paxos.Slot, off int64, limit int) ([]byte, error) 
 	if !ok {
 		return nil, fmt.Errorf("no snapshot of slot %d", s)
 	}
+	if err := d.values.checkForTransfer(file); err != nil {
+		return nil, err
+	}
 	if off > int64(len(file)) {
 		return nil, fmt.Errorf("snapshot of slot %d has %d bytes, not %d", s, len(file), off)
 	}

@@ -179,6 +179,9 @@ func Run(o Options) (res Result) {
 		}
 	}
 	w.checkHistory()
+	if w.moves == nil {
+		w.groups[0].crossDamage()
+	}
 	w.groups[0].rollback.run()
 	if w.moves != nil {
 		w.disaster(newDice(o.Seed, 11))

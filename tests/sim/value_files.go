@@ -3,6 +3,7 @@ package sim
 import (
 	"encoding/binary"
 	"io/fs"
+	"math"
 	"slices"
 
 	"diskv/internal/cold"
@@ -67,6 +68,8 @@ func (f *valueFile) cut(size int64) {
 // harmed stays true for a file that was cut, because no repair writes its trailer.
 func (f *valueFile) harmed() bool { return len(f.rotten) > 0 || f.absent != nil }
 
+func (f *valueFile) lacksBytes() bool { return len(f.rotten) > 0 || slices.Contains(f.absent, true) }
+
 // readAs runs a function as another party.
 func (d *valueDisk) readAs(r reader, do func()) {
 	before := d.reader
@@ -114,6 +117,18 @@ func (d *valueDisk) Records(slot uint64, see func(record []byte) (more bool)) {
 	}
 }
 
+// Entries implements cold.Snapshots.
+func (d *valueDisk) Entries(see func(slot uint64, payload []byte) (more bool)) {
+	if d.node.disk.log == nil || d.node.inOutage() && d.node.outage.all {
+		return
+	}
+	for _, r := range d.node.disk.records(1, math.MaxUint64) {
+		if !see(uint64(r.Slot), r.Payload) {
+			return
+		}
+	}
+}
+
 // Peek implements cold.Snapshots.
 func (d *valueDisk) Peek(info cold.FileInfo, b []byte, offset int64) bool {
 	i := slices.IndexFunc(d.files, func(f *valueFile) bool { return f.info == info })
@@ -146,6 +161,18 @@ func (d *valueDisk) receive(snapshot []byte) {
 			}
 		}
 	}
+}
+
+// checkForTransfer returns the error of a snapshot whose files cannot be sent, and marks them.
+func (d *valueDisk) checkForTransfer(snapshot []byte) (err error) {
+	for _, f := range d.files {
+		if f.harmed() && slices.ContainsFunc(namedIn(snapshot), func(l cold.Listed) bool { return l.FileInfo == f.info }) {
+			d.node.w.mark("values: transfer meets damage")
+			f.damaged = true
+			err = errDisk
+		}
+	}
+	return err
 }
 
 // scrub finds all rot.

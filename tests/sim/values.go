@@ -180,6 +180,11 @@ func (n *node) hasSoundValues() bool {
 	return !slices.ContainsFunc(n.namedFiles(), func(f *valueFile) bool { return f.damaged || f.harmed() })
 }
 
+// hasIntactValues reports whether the member could read each of its values, whatever it knows about its files.
+func (n *node) hasIntactValues() bool {
+	return !slices.ContainsFunc(n.namedFiles(), (*valueFile).lacksBytes)
+}
+
 // runJob does the work of a worker, after a while.
 func (n *node) runJob(job cold.Job) {
 	w, d := n.w, n.w.values.dice
@@ -326,14 +331,23 @@ func (v observedValues) Complete() {
 
 // Saved implements cold.Machine.
 func (v observedValues) Saved() cold.Search {
-	search, n := v.Machine.Saved(), v.of.node
+	return onFind(v.Machine.Saved(), func() { v.of.node.w.mark("values: snapshot serves a peer") })
+}
+
+// Rerun implements cold.Machine.
+func (v observedValues) Rerun(log cold.Log) cold.Search {
+	return onFind(v.Machine.Rerun(log), func() { v.of.node.w.mark("values: log serves a peer") })
+}
+
+// onFind returns a search that calls found when it has found a value.
+func onFind(search cold.Search, found func()) cold.Search {
 	if search == nil {
 		return nil
 	}
 	return func(names []cold.Name) [][]byte {
 		values := search(names)
 		if slices.ContainsFunc(values, func(value []byte) bool { return value != nil }) {
-			n.w.mark("values: snapshot serves a peer")
+			found()
 		}
 		return values
 	}

@@ -50,6 +50,11 @@ var steps = []step{
 		find: inFiles("./tests/damage", "TestDamage", `^\t\{"(\w+)", ".+", \w+\},`, "harm_test.go"), chunk: 1,
 		command: goTest + " {dir} -damage.all -run {run}",
 	}.run},
+	// Damage at all members, whose snapshots differ.
+	{name: "damage-crossed", weight: 60, least: 60, unit: "tests", run: suite{
+		find: named("./tests/damage", "TestMembersWithOtherSnapshotsRepairEachOther"), chunk: 1,
+		command: goTest + " {dir} -damage.all -run {run}",
+	}.run},
 	{name: "chart", weight: 170, least: 90, unit: "tests", tools: []string{"make", "podman", "mmdebstrap", "micromamba"}, run: suite{
 		find: named("./tests/packages", "TestChartRunsAGroup"), chunk: 1,
 		command: "make packages-test RUN={run}",

@@ -198,7 +198,7 @@ func (r *Reader) withoutOmitted(all *keyspace.Run) *keyspace.Run {
 	}
 	kept, omits := new(keyspace.Run), r.Values.Omit()
 	for _, it := range all.Items() {
-		if !it.Cold() || !omits(it.Name()) {
+		if !omits(it) {
 			kept.Add(it)
 		}
 	}

@@ -16,8 +16,8 @@ const stubMark = 0x40
 type Values interface {
 	// Holds reports whether the image has named the file of a place.
 	Holds(cold.Ref) bool
-	// Omit returns the test for keys with a stub that stay out of the state, or nil.
-	Omit() func(cold.Name) bool
+	// Omit returns the test for the items that stay out of the state, or nil.
+	Omit() func(keyspace.Item) bool
 	keyspace.Spiller
 }
 

@@ -86,7 +86,7 @@ func (v *Values) Pressure() cold.Pressure {
 	sums := v.host.Spillable()
 	unspilled, budget := sums.Bytes-sums.Cold-v.unspillable, v.budget(sums)
 	switch {
-	case unspilled > budget && v.spills():
+	case v.Overfull():
 		return cold.Full
 	case unspilled > budget/8*5 && v.spills():
 		return cold.Due
@@ -162,4 +162,30 @@ func (v *Values) Stats() cold.Stats {
 	s.HeapBytes = v.host.Memory() - sums.InFiles(keyspace.StubMemory) + v.cache.bytes
 	v.hideShelf(&s)
 	return s
+}
+
+// Turnover implements [cold.Machine].
+func (v *Values) Turnover() cold.Turnover {
+	if v.usesShelf() {
+		return cold.Turnover{}
+	}
+	sums := v.host.Spillable()
+	return cold.Turnover{Unspilled: sums.Bytes - sums.Cold, Cold: sums.Cold, Spilled: v.totals.Spilled, Cleaned: v.totals.Cleaned}
+}
+
+// Rewrites implements [cold.Machine].
+func (v *Values) Rewrites(command []byte) (bytes int64) {
+	if len(v.files.numbers) == 0 || len(command) == 0 {
+		return 0
+	}
+	for it := range v.host.Declared(command) {
+		bytes += it.Spillable().Cold
+	}
+	return bytes
+}
+
+// Overfull reports whether the unspilled values take all their memory.
+func (v *Values) Overfull() bool {
+	sums := v.host.Spillable()
+	return sums.Bytes-sums.Cold-v.unspillable > v.budget(sums) && v.spills() && !v.usesShelf()
 }

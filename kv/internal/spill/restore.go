@@ -15,7 +15,8 @@ var errNoFiles = errors.New("the values need new value files")
 // Restore accompanies the restore of a store. It opens the files of a member's snapshot. Any other image has whole
 // values, and may be far larger than the memory. Restore then spills them as they arrive.
 type Restore struct {
-	NoFiles bool // it fails where it would write a file
+	NoFiles bool                     // it fails where it would write a file
+	Omits   func(keyspace.Item) bool // selects the items that stay out of the store; nil: none
 
 	values   *Values
 	out      output
@@ -26,7 +27,11 @@ type Restore struct {
 
 // BeginRestore returns the restore of an empty store.
 func (v *Values) BeginRestore() *Restore {
-	return &Restore{values: v, out: output{disk: v.config.Disk, limit: v.config.FileBytes, number: 1}}
+	r := &Restore{values: v, out: output{disk: v.config.Disk, limit: v.config.FileBytes, number: 1}}
+	if omit := v.config.Omit; omit != nil {
+		r.Omits = func(it keyspace.Item) bool { return it.Cold() && omit(it.Name()) }
+	}
+	return r
 }
 
 // Open opens the files that the snapshot names.
@@ -66,8 +71,8 @@ func OpenFiles(disk cold.Disk, list []cold.Listed) (keyspace.Files, error) {
 // Holds reports whether the snapshot has named the file of a place.
 func (r *Restore) Holds(ref cold.Ref) bool { return r.hasFiles && r.values.files.table.Holds(ref) }
 
-// Omit returns the test for the values that a repair leaves out, or nil.
-func (r *Restore) Omit() func(cold.Name) bool { return r.values.config.Omit }
+// Omit returns [Restore.Omits].
+func (r *Restore) Omit() func(keyspace.Item) bool { return r.Omits }
 
 // Spills reports whether [Restore.Spill] may return another item now.
 func (r *Restore) Spills() bool { return r.values.wantsShelf() || r.writesFiles() }

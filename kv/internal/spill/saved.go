@@ -28,6 +28,9 @@ func (v *Values) Saved() cold.Search {
 	}
 }
 
+// Rerun implements [cold.Machine].
+func (v *Values) Rerun(log cold.Log) cold.Search { return v.host.Rerun(v.config, log) }
+
 // search looks for some values in snapshots.
 type search struct {
 	snapshots cold.Snapshots

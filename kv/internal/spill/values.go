@@ -40,6 +40,8 @@ type Host interface {
 	MayDrop(key []byte) bool
 	// Lookups returns the totals of the values that commands have opened, and of those that views have read from files.
 	Lookups() (opened, fetched int64)
+	// Rerun implements [cold.Machine.Rerun] for a configuration.
+	Rerun(cold.Config, cold.Log) cold.Search
 	// Ruin marks the state as useless.
 	Ruin()
 }

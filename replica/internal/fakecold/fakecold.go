@@ -178,6 +178,9 @@ func (m *Machine) Saved() cold.Search {
 	}
 }
 
+// Attached returns the zero Config, which has no files for a rerun.
+func (*Machine) Attached() cold.Config { return cold.Config{} }
+
 // Incomplete implements [cold.Machine].
 func (m *Machine) Incomplete() bool { return m.Late != "" }
 

@@ -151,6 +151,7 @@ func (f *Fetcher) warn(text string, err error) {
 // Tick ends the loads whose peers have not answered in time.
 func (f *Fetcher) Tick() {
 	f.outages.expire(f.Now)
+	f.forgetSearches()
 	for len(f.asking) > 0 && f.Now >= f.asking[0].since+f.Patience {
 		f.fail(f.asking[0])
 		f.asking[0] = nil

@@ -11,6 +11,7 @@ import (
 
 // A member gives its peers each value that it has, whatever its own condition. Otherwise two members with different damage would
 // wait for each other. It looks in its state first, and then in its snapshots: for a key that has changed since, or if it has no state.
+// A member with damage of its own cannot send a copy of the state instead, so it also computes the value from its snapshot and its log.
 
 // serving is the part of a fetcher that answers the peers.
 type serving struct {
@@ -19,17 +20,31 @@ type serving struct {
 	helpsUntil time.Duration // see HelpsPeer
 
 	saved      cold.Search // of the last machine; nil: there is none
+	Rerun      cold.Search // the same; see [cold.Machine.Rerun]
 	searching  *search     // nil: none
 	unsearched []question  // wait for the next search
-	absent     map[nameKey]bool
-	absentEnd  time.Duration // of the entries in absent, because a read may have failed
+
+	absent    map[nameKey]depth
+	absentEnd time.Duration      // of the entries in absent, because a read may have failed
+	found     map[nameKey][]byte // by the last search, for a peer that has stopped waiting and asks again
+	foundEnd  time.Duration
 }
 
 // question is the request of a peer.
 type question struct {
-	from paxos.ReplicaID
-	name cold.Name
+	from  paxos.ReplicaID
+	name  cold.Name
+	depth depth
 }
+
+// depth says where a search looks.
+type depth uint8
+
+const (
+	nowhere depth = iota
+	inSnapshots
+	inLog // too
+)
 
 // nameKey is a [cold.Name] for a map.
 type nameKey struct {
@@ -43,6 +58,8 @@ func keyOf(n cold.Name) nameKey { return nameKey{string(n.Key), n.Slot, n.Sum} }
 const (
 	// A member remembers so many names that its snapshots lack, for this time. A peer repeats its question until it has a copy of the state.
 	maxAbsent, absentTime = 4096, time.Minute
+	// foundTime exceeds the longest pause between two attempts of a peer to repair a file.
+	foundTime = 2 * time.Minute
 	// helpTime is the time after a value for which its receiver may ask for more.
 	helpTime = 10 * time.Second
 	// maxUnsearched bounds the questions that wait, beside their bytes.
@@ -51,18 +68,34 @@ const (
 
 // search is one pass over the snapshots. It takes as long as they are large, so it never counts as a hung read.
 type search struct {
-	saved     cold.Search
-	questions []question
-	values    [][]byte
+	saved, rerun cold.Search
+	questions    []question
+	values       [][]byte
 }
 
 // Work implements [cold.Job].
 func (s *search) Work() {
-	names := make([]cold.Name, len(s.questions))
+	s.values = make([][]byte, len(s.questions))
+	s.look(s.saved, inSnapshots)
+	s.look(s.rerun, inLog)
+}
+
+// look searches for the missing values of the questions that have some depth.
+func (s *search) look(find cold.Search, least depth) {
+	var names []cold.Name
+	var places []int
 	for i, q := range s.questions {
-		names[i] = q.name
+		if s.values[i] == nil && q.depth >= least {
+			names = append(names, q.name)
+			places = append(places, i)
+		}
 	}
-	s.values = s.saved(names)
+	if len(names) == 0 {
+		return
+	}
+	for i, value := range find(names) {
+		s.values[places[i]] = value
+	}
 }
 
 // OnRequest answers the question of a peer. Without free memory for the value it stays silent, and the peer asks again.
@@ -70,7 +103,7 @@ func (f *Fetcher) OnRequest(from paxos.ReplicaID, m paxos.ValueRequest) {
 	if f.servingBytes[from] >= Window {
 		return
 	}
-	q := question{from, cold.Name(m)}
+	q := question{from, cold.Name(m), f.depthFor(cold.Name(m))}
 	var found *cold.Fetch
 	if f.machine != nil {
 		found = f.machine.Find(q.name)
@@ -78,7 +111,9 @@ func (f *Fetcher) OnRequest(from paxos.ReplicaID, m paxos.ValueRequest) {
 	switch {
 	case found != nil:
 		f.serve(from, found)
-	case f.mayHaveSaved(q.name):
+	case f.found[keyOf(q.name)] != nil:
+		f.sendFound(q)
+	case q.depth > f.absent[keyOf(q.name)]:
 		f.queueSearch(q)
 	default:
 		f.answerWithout(q)
@@ -139,9 +174,18 @@ func (f *Fetcher) offered() paxos.Slot {
 	return f.Applied
 }
 
-func (f *Fetcher) mayHaveSaved(n cold.Name) bool {
-	knownAbsent := f.Now < f.absentEnd && f.absent[keyOf(n)]
-	return f.saved != nil && n.Slot <= uint64(f.Applied) && n.Length <= cold.MaxValue && !knownAbsent
+// depthFor returns where this member may find a value that its state lacks.
+func (f *Fetcher) depthFor(n cold.Name) depth {
+	givesNoCopy := f.Stuck || f.Abandoned || f.Damaged
+	switch {
+	case f.saved == nil || n.Length > cold.MaxValue:
+		return nowhere
+	case givesNoCopy && f.Rerun != nil && n.Slot <= uint64(f.Logged):
+		return inLog
+	case n.Slot <= uint64(f.Applied):
+		return inSnapshots
+	}
+	return nowhere
 }
 
 // queueSearch adds a question to the next search, unless it is a repetition or the queue is full.
@@ -168,26 +212,43 @@ func (f *Fetcher) beginSearch() {
 	if f.searching != nil || len(f.unsearched) == 0 {
 		return
 	}
-	f.searching = &search{saved: f.saved, questions: f.unsearched}
+	f.searching = &search{saved: f.saved, rerun: f.Rerun, questions: f.unsearched}
 	f.unsearched = nil
 	f.out.Run(f.searching)
 }
 
 // endSearch answers the questions of a search, and begins the next one.
 func (f *Fetcher) endSearch(s *search) {
-	if f.Now >= f.absentEnd || len(f.absent) >= maxAbsent {
-		f.absent = map[nameKey]bool{}
+	if f.absent == nil || len(f.absent) >= maxAbsent {
+		f.absent = map[nameKey]depth{}
 		f.absentEnd = f.Now + absentTime
 	}
+	f.found = map[nameKey][]byte{}
+	f.foundEnd = f.Now + foundTime
 	for i, q := range s.questions {
 		if s.values[i] == nil {
-			f.absent[keyOf(q.name)] = true
+			f.absent[keyOf(q.name)] = q.depth
 			f.answerWithout(q)
 			continue
 		}
-		f.helpsUntil = f.Now + helpTime
-		f.out.Send(q.from, paxos.ValueReply{ValueRequest: paxos.ValueRequest(q.name), Value: s.values[i]})
+		f.found[keyOf(q.name)] = s.values[i]
+		f.sendFound(q)
 	}
 	f.searching = nil
 	f.beginSearch()
+}
+
+func (f *Fetcher) sendFound(q question) {
+	f.helpsUntil = f.Now + helpTime
+	f.out.Send(q.from, paxos.ValueReply{ValueRequest: paxos.ValueRequest(q.name), Value: f.found[keyOf(q.name)]})
+}
+
+// forgetSearches drops the results that have had their time.
+func (f *Fetcher) forgetSearches() {
+	if f.Now >= f.absentEnd {
+		f.absent = nil
+	}
+	if f.Now >= f.foundEnd {
+		f.found = nil
+	}
 }

@@ -76,6 +76,30 @@ func TestNoSearchInVain(t *testing.T) {
 	require.Empty(t, g.jobs)
 	require.Len(t, g.sent, 3)
 	g.Now += absentTime
+	g.Tick()
 	g.OnRequest(2, absent)
 	require.Len(t, g.jobs, 1, "a read may have failed")
+}
+
+func TestOnlyAMemberThatCanGiveNoCopyComputesAValue(t *testing.T) {
+	for _, facts := range []Facts{{}, {Stuck: true}, {Abandoned: true}, {Damaged: true}} {
+		g, reruns := newRig(), 0
+		g.Rerun = func([]cold.Name) [][]byte {
+			reruns++
+			return [][]byte{[]byte("new")}
+		}
+		question := paxos.ValueRequest{Key: []byte("k"), Slot: 9, Length: 3}
+		g.OnRequest(1, question)
+		g.work()
+
+		g.Facts = facts
+		g.Logged = 12
+		g.OnRequest(1, paxos.ValueRequest{Key: []byte("k"), Slot: 13, Length: 3})
+		for range 2 { // the peer may have missed the first answer
+			g.OnRequest(1, question)
+			g.work()
+			require.Equal(t, facts != Facts{}, g.sent[len(g.sent)-1].(paxos.ValueReply).Value != nil, "%+v", facts)
+		}
+		require.LessOrEqual(t, reruns, 1)
+	}
 }

@@ -1,0 +1,25 @@
+package cold
+
+import (
+	"iter"
+
+	"diskv/internal/release"
+)
+
+// Step is an entry of the log, as a machine sees it.
+type Step struct {
+	Slot  uint64
+	Level release.Level // to which the entry raises the group; 0: none
+	Batch *Batch        // nil: the entry has no commands
+}
+
+// Batch has the commands of a [Step], and the terms under which they run.
+type Batch struct {
+	Time, WallOffset           int64 // ns
+	MemoryLimit, WorkingMemory int64 // bytes
+	Commands                   [][]byte
+}
+
+// Log yields the steps of a member's log that follow a slot, without a gap. The last ones need not be chosen. A step is valid until
+// the next one. Any goroutine may call it.
+type Log func(after uint64) iter.Seq[Step]
