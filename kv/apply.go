@@ -185,7 +185,7 @@ func (s *Store) execute(dst []byte, cmd *Command, a *admission, refusal string) 
 	if s.pausing.ruined {
 		return c.Out, true
 	}
-	if cmd.LowDisk && a.mayGrow {
+	if cmd.LowDisk {
 		s.chargeLowDisk(cmd, a, c.Out[len(dst):], s.stats.unsaved != changes)
 	}
 	if added := s.space.Expires + s.space.DatesSet - expires; added > reapPerCommand {

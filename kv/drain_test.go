@@ -78,6 +78,41 @@ func TestWorkersTakeAndAcknowledgeTheirJobs(t *testing.T) {
 	}
 }
 
+func TestARenewalIsNoGrowth(t *testing.T) {
+	for _, shortage := range shortages {
+		for _, level := range []release.Level{release.Fifth, release.DrainingWorkers} {
+			m := newQueues(t, level)
+			m.log("SET", "lock", "token", "PX", "30000")
+			m.log("SET", "plain", "token")
+			m.log("SET", "large", strings.Repeat("x", 2000), "PX", "30000")
+			shortage.begin(m)
+			for line, renews := range map[string]bool{
+				"SET lock token PX 30000": true, "SET lock other xx ex 30": true, "SETEX lock 30 token": true,
+				"SET lock longer PX 30000": false, "SET lock token": false, "SET lock token NX PX 30000": false,
+				"SET plain token PX 30000": false, "SET absent token PX 30000": false, "SETEX large 30 " + strings.Repeat("x", 1025): false,
+			} {
+				for _, words := range [][]string{strings.Fields(line), evalWords(callArgs, line)} {
+					reply := m.log(words...)
+					require.Equal(t, renews && level != release.Fifth, !strings.Contains(reply, shortage.code), "%s, %.80q: %s", shortage.name, words, reply)
+				}
+			}
+		}
+	}
+}
+
+func TestAFailedJobOfSidekiqKeepsItsRetry(t *testing.T) {
+	const fresh, failed = `{"jid":"1","retry":true}`, `{"jid":"1","retry":true,"retry_count":0}`
+	for _, shortage := range shortages {
+		m := newQueues(t, release.Current)
+		shortage.begin(m)
+		for _, line := range []string{"ZADD retry 1", "ZADD dead 1", "LPUSH queue:default"} {
+			require.Equal(t, ":1\r\n", m.log(append(strings.Fields(line), failed)...), line)
+			require.Contains(t, m.log(append(strings.Fields(line), fresh)...), shortage.code, line)
+		}
+		require.Equal(t, ":1\r\n", m.log("SADD", "queues", "default"))
+	}
+}
+
 func TestAScriptAddsOnlyIfItLeavesAKeySmaller(t *testing.T) {
 	const add = " redis.call('rpush', 'results', ('x'):rep(ARGV[1])) return 1"
 	for _, shortage := range []int{0, 2} {

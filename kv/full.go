@@ -33,6 +33,10 @@ func (s *Store) shortages(cmd *Command, a *admission) conditions {
 	}
 	c.full = s.lacksMemoryFor(a.spec, cmd.Args, a.transaction)
 	c.lowDisk = cmd.LowDisk && !s.movesFreely(a.spec, cmd.Args, a.transaction)
+	if (c.full || c.lowDisk) && s.renews(&s.space.DBs[cmd.DB], a.spec, cmd.Args) {
+		c.full = c.full && s.beyondDrainReserve()
+		c.lowDisk = false
+	}
 	if (c.full || c.lowDisk) && (s.loadsForWorker(a.spec, cmd.Args) || s.reloads(a.spec, cmd.Args)) {
 		c.full, c.lowDisk = false, false
 	}
@@ -51,11 +55,12 @@ func (s *Store) lacksMemoryFor(spec *Spec, args [][]byte, t *transaction) bool {
 
 // shortagesOf returns the conditions of a script's next command. The memory at the start decides, and a script that has
 // written goes on, so that it does not stop halfway. Its end judges what it has added.
-func (h *scriptHost) shortagesOf(spec *Spec) conditions {
+func (h *scriptHost) shortagesOf(spec *Spec, args [][]byte) conditions {
 	c := h.outer
 	found := conditions{fewReplicas: c.FewReplicas, inScript: true, readOnly: refusesWrites(c)}
 	drains := c.Has(release.DrainingWorkers)
-	if drains && spec.Flags&command.Moves != 0 {
+	h.renewing = (h.full || c.LowDisk) && storeOf(c).renews(h.inner.DB, spec, args)
+	if drains && spec.Flags&command.Moves != 0 || h.renewing {
 		found.full = h.overfull && !h.changed && c.Env.BeyondDrainReserve()
 		return found
 	}
@@ -103,6 +108,7 @@ func (h *scriptHost) failsForDisk(reply []byte) bool {
 func (h *scriptHost) reportToLowDisk() {
 	call := &storeOf(h.outer).lowDisk.call
 	call.Growth += h.growth()
+	call.Renews = call.Renews || h.renewed && h.outer.Space.Journal.Taken == 0
 	call.Works = call.Works || h.added && h.outer.Space.Journal.Taken > 0
 	call.Refused = call.Refused || h.metLowDisk && h.outer.Space.Bytes >= h.bytesBefore
 }

@@ -27,6 +27,8 @@ const (
 		"share of it: such calls are refused until space is free; diskvctl status names the member"
 	errManyScripts = "MISCONF a disk of the group has less than --min-free-bytes free, and too many large calls of scripts are under way: " +
 		"try again when space is free; diskvctl status names the member"
+	errNoRewrites = "MISCONF a disk of the group has no space to write a changed value to a new value file: delete keys or free some space; " +
+		"diskvctl status names the member"
 	errFull       = "MISCONF a disk of the group is full: only FLUSHDB and FLUSHALL may write until space is free; diskvctl status names the member"
 	errNearlyFull = "MISCONF a disk of the group is nearly full: only DEL or UNLINK of existing keys, FLUSHDB and FLUSHALL may write until space is free; " +
 		"diskvctl status names the member"
@@ -40,7 +42,7 @@ func (p *Prepared) TakesLowDiskStamp(level release.Level) bool {
 	if p.mayNeedNoSpace {
 		return level >= release.StampedLowDisk
 	}
-	return p.Grows && p.OnlyMoves(level)
+	return p.Grows && (p.OnlyMoves(level) || p.mayRenew(level))
 }
 
 // OnlyMoves reports whether a command outside scripts needs more space only to move elements, which is no growth from feature level 0.6 on.
@@ -49,7 +51,11 @@ func (p *Prepared) OnlyMoves(level release.Level) bool {
 }
 
 // LogSpace has the bytes that the log may still take on a low disk: for any write, and for the deletion of keys.
-type LogSpace struct{ ForWrites, ForDeletions int64 }
+type LogSpace struct {
+	ForWrites, ForDeletions int64
+	// NoRewrites means that the disk has no space to write a changed value from a value file again.
+	NoRewrites bool
+}
 
 // ForgetScreened tells the store that the calls which [Store.RefuseOnLowDisk] has let pass are no longer under way.
 func (s *Store) ForgetScreened() { s.lowDisk.account.ForgetPending() }
@@ -67,6 +73,7 @@ type lowDiskWatch struct {
 	call    lowdisk.Call // the present one
 
 	trialEnded bool // the last trial has run to its end
+	trialDrew  bool // it has drawn random numbers, so the log may take another way
 }
 
 // framingBytes is about the size of the records around the commands of a slot.
@@ -93,9 +100,13 @@ func (s *Store) RefuseOnLowDisk(encoded []byte, now int64, space LogSpace) strin
 		return errFull
 	case size > space.ForWrites && !s.isVital(cmd.DB, a, cmd.Args):
 		return errNearlyFull
+	case space.NoRewrites && s.mayRewrite(encoded, a) && !s.isVital(cmd.DB, a, cmd.Args):
+		return errNoRewrites
 	case !cmd.LowDisk:
 		return ""
 	case s.shortages(cmd, a).lowDisk:
+		return errLowDisk
+	case s.lowDisk.account.BarsRenewals() && s.renews(&s.space.DBs[cmd.DB], a.spec, cmd.Args):
 		return errLowDisk
 	case !a.mayGrow:
 		return ""
@@ -115,6 +126,12 @@ func (s *Store) RefuseOnLowDisk(encoded []byte, now int64, space LogSpace) strin
 		return errManyScripts
 	}
 	return ""
+}
+
+// mayRewrite reports whether a write may change a value that is on disk. A script need not declare its keys, so it counts once the
+// changed values have filled their memory.
+func (s *Store) mayRewrite(encoded []byte, a *admission) bool {
+	return s.values.Rewrites(encoded) > 0 || a.mayGrow && s.values.Overfull()
 }
 
 // isRepeated reports whether the session of a command answers it without running it.
@@ -148,7 +165,7 @@ func (s *Store) isVital(db uint8, a *admission, args [][]byte) bool {
 	case a.spec.Name == "flushall" || a.spec.Name == "flushdb":
 		return s.flushesKeys(db, a)
 	case a.keyed:
-		return isCeleryBookkeeping(a.spec, args)
+		return isCeleryBookkeeping(a.spec, args) || keepsFailedSidekiqJob(a.spec, args)
 	}
 	return !a.grows && !a.mayGrow && !a.spec.MayPublish()
 }
@@ -172,11 +189,12 @@ func (s *Store) tryForRefusal(now int64, a *admission) (refused, idle bool) {
 	s.attempt = attempt{units: screenWork, running: true}
 	s.trial.onlyRefuses = true
 	s.lowDisk.trialEnded = false
+	s.lowDisk.trialDrew = false
 	c := s.runTrial(nil, now, a)
 	s.trial.onlyRefuses = false
 	s.attempt = usual
 	s.dropEffects()
-	return refusedForDisk(c.Out) && !c.MustRetry, whole && s.lowDisk.trialEnded && !c.MustRetry
+	return refusedForDisk(c.Out) && !c.MustRetry && !s.lowDisk.trialDrew, whole && s.lowDisk.trialEnded && !c.MustRetry
 }
 
 // scriptsOf returns the scripts and functions that a command or transaction calls, and that may write.
@@ -200,6 +218,12 @@ func (s *Store) scriptsOf(cmd *Command, a *admission) (scripts []lowdisk.Script)
 
 // chargeLowDisk counts a logged command with the stamp, after its run.
 func (s *Store) chargeLowDisk(cmd *Command, a *admission, reply []byte, changed bool) {
+	if !a.mayGrow {
+		if _, renewal := renewedValue(a.spec, cmd.Args); renewal {
+			s.lowDisk.account.ChargeRenewal(cmd.Size())
+		}
+		return
+	}
 	call := s.lowDisk.call
 	call.Bytes = cmd.Size()
 	call.Idle = !changed

@@ -135,9 +135,28 @@ func TestANearlyFullDiskTakesOnlyDeletions(t *testing.T) {
 	require.NotEmpty(t, m.Store.RefuseOnLowDisk(m.encode("FLUSHDB"), m.Now, kv.LogSpace{ForDeletions: 1000}))
 }
 
+func TestRenewalsHaveAShareOfALowDisk(t *testing.T) {
+	line := "SETEX lock 100 " + strings.Repeat("x", 1000)
+	for _, renewal := range [][]string{strings.Fields(line), evalWords(callArgs, line)} {
+		m := newScripted(t, release.Current, line)
+		m.stamps.LowDisk = true
+		renewals := 0
+		for ; renewals < 5000 && m.screen(renewal...) == ""; renewals++ {
+			require.Equal(t, "+OK\r\n", m.log(renewal...))
+		}
+		require.InDelta(t, 3800, renewals, 500)
+	}
+}
+
 func TestPollsThatFindNothingHaveAShareOfALowDisk(t *testing.T) {
+	testIdlePolls(t, "redis.call('time')")
+	testIdlePolls(t, "math.random()")
+}
+
+func testIdlePolls(t *testing.T, first string) {
+	t.Helper()
 	m := newScripted(t, release.Current)
-	poll := evalWords("redis.call('time') if redis.call('exists', 'jobs') == 1 then return redis.call('lpop', 'jobs') end", "")
+	poll := evalWords(first+" if redis.call('exists', 'jobs') == 1 then return redis.call('lpop', 'jobs') end", "")
 	poll = append(poll, strings.Repeat("a", 1500))
 	m.log(poll...)
 	m.stamps.LowDisk = true

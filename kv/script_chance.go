@@ -100,7 +100,9 @@ func (h *scriptHost) Draws() {
 	h.chance.drew = true
 	switch {
 	case !h.screens || h.neededLog:
-	case h.flags&script.NoWrites != 0 && !storeOf(h.outer).trial.onlyRefuses:
+	case storeOf(h.outer).trial.onlyRefuses:
+		storeOf(h.outer).lowDisk.trialDrew = true
+	case h.flags&script.NoWrites != 0:
 		h.vary()
 	default:
 		h.needLog()

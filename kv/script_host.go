@@ -167,6 +167,8 @@ type scriptHost struct {
 	// These decide on a low disk, and on the reserve for workers.
 	changed     bool  // a write has had an effect, unlike DEL of an absent key
 	added       bool  // a command has run that may grow the keys, and is no move
+	renewing    bool  // the present command is a renewal in a shortage
+	renewed     bool  // such a command has run
 	metLowDisk  bool  // the disk has refused a command
 	bytesBefore int64 // of the keys, at the start
 
@@ -206,7 +208,8 @@ func (h *scriptHost) Execute(dst []byte, args [][]byte, resp3 bool) []byte {
 		h.traceCommand(args)
 	}
 	h.wrote = h.wrote || a.write
-	h.added = h.added || a.grows && a.spec.Flags&command.Moves == 0
+	h.added = h.added || a.grows && a.spec.Flags&command.Moves == 0 && !h.renewing
+	h.renewed = h.renewed || h.renewing
 	if a.spec.Flags&ReadOnly != 0 && s.observers.wantsReads() {
 		h.reportRead(a.spec.Keys(args))
 	}
@@ -314,7 +317,7 @@ func (h *scriptHost) admit(args [][]byte) (a admission, refusal string) {
 	if refusal != "" {
 		return a, refusal
 	}
-	refusal = a.refusal(h.shortagesOf(spec))
+	refusal = a.refusal(h.shortagesOf(spec, args))
 	switch {
 	case a.write && (h.flags&script.NoWrites != 0 || !h.outer.Spec.IsWrite()):
 		refusal = "ERR Write commands are not allowed from read-only scripts."

@@ -31,15 +31,19 @@ func TestALowFollowerComesBackWhenTheDataHasShrunk(t *testing.T) {
 			grow := func(key int) { g.Do(leader, "SETRANGE", fmt.Sprint(key), fmt.Sprint(valueBytes), "end") }
 			for key := range keys - 5 {
 				grow(key)
-				time.Sleep(100 * time.Millisecond) // for the spill
+				g.AwaitEven()
 			}
 			g.Save(low)
 			disks[low].Size.Store(disks[low].Used() + least - valueBytes)
-			time.Sleep(3 * time.Second)
+			do := at(t, g.Addrs...)
+			require.Eventually(t, func() bool {
+				g.Do(leader, "INCR", "probe")
+				s, err := g.Nodes[leader].Status()
+				return err == nil && s.Members[low].Match+1 < s.Applied
+			}, time.Minute, 100*time.Millisecond, "the leader sends no more entries")
 			for key := keys - 5; key < keys; key++ {
 				grow(key)
 			}
-			do := at(t, g.Addrs...)
 			awaitStatus(t, do, "can lose 0 more")
 			for key := range keys - c.left {
 				g.Do(leader, "DEL", fmt.Sprint(key))
@@ -69,7 +73,9 @@ func TestACopyThatHasMadeTheDiskLowGoesOnAfterARestart(t *testing.T) {
 		}, time.Minute, 100*time.Millisecond)
 		g.Stop(away)
 		disks[away].Size.Store(disks[away].Used() + data*2/3) // low, but enough for the rest
-		time.Sleep(35 * time.Second)                          // the leader gives the transfer up
+		require.Eventually(t, func() bool {
+			return strings.Contains(g.Logs[g.Leader()].String(), "the member takes no further data")
+		}, time.Minute, time.Second, "the leader gives the transfer up")
 
 		g.Options[away].MaxCopyThroughput = 0
 		g.Run(away)

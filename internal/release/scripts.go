@@ -22,7 +22,7 @@ const ReloadsWhenFull = Fifth
 // LongKeyArguments lifts the limit on keys from the KEYS of a script, which need not name keys. Its commands still have that limit.
 const LongKeyArguments = Fifth
 
-// DrainingWorkers lets commands that only move an element pass full memory and a low disk, and gives workers a reserve of memory.
+// DrainingWorkers lets commands that only move an element or renew a lock pass full memory and a low disk, and gives workers a reserve of memory.
 // There a script may add something only if it leaves a key smaller. On a low disk, EVAL keeps the source of a call that succeeds.
 const DrainingWorkers = Sixth
 

@@ -27,11 +27,12 @@ type Dispatcher struct {
 	// Waiters has all blocked commands of this member. The driver may add its own.
 	Waiters *kv.Waiters
 
-	replica *replica.Replica
-	store   *kv.Store
-	level   release.Level // of the group
-	space   logSpace
-	blocked int // change of the number of blocked clients of other members
+	replica  *replica.Replica
+	store    *kv.Store
+	level    release.Level // of the group
+	space    logSpace
+	rewrites rewrites
+	blocked  int // change of the number of blocked clients of other members
 }
 
 var (
@@ -64,6 +65,7 @@ func (d *Dispatcher) Measured(free, least int64) {
 	d.space.measured(free, least)
 	if d.store != nil {
 		d.store.ForgetScreened()
+		d.rewrites.measured(d.freeForRewrites(free), least, d.store.Values())
 	}
 }
 
@@ -122,7 +124,8 @@ func (d *Dispatcher) refuseForDisk(p *kv.Prepared) string {
 		return ""
 	}
 	left := d.space.left()
-	if !p.Command.LowDisk && int64(p.Command.Size()) <= left.ForWrites {
+	left.NoRewrites = d.rewrites.refused()
+	if !p.Command.LowDisk && !left.NoRewrites && int64(p.Command.Size()) <= left.ForWrites {
 		return ""
 	}
 	now, _ := d.replica.LeaderTime()

@@ -48,8 +48,8 @@ func TestLeaderMarksCommandsWhileItHasTooFewReplicas(t *testing.T) {
 	require.True(t, p.Command.FewReplicas)
 }
 
-func TestDeletionsLeaveTheSpaceForAStartAfterACrash(t *testing.T) {
+func TestDeletionsLeaveTheSpaceForAFlush(t *testing.T) {
 	var s logSpace
-	s.measured(3<<20, 256<<20)
+	s.measured(2<<20-1, 256<<20)
 	require.Negative(t, s.left().ForDeletions)
 }

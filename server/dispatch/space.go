@@ -3,18 +3,15 @@ package dispatch
 import (
 	"math"
 
+	"diskv/internal/diskspace"
 	"diskv/kv"
 )
 
 // The disks are measured once a second, and clients can write much more in that time. So the dispatcher counts the log between
 // the measurements: the commands that it has let pass, which may still be under way, or else those that its store has applied.
 
-// The space that a disk keeps for deletions, and at last for a flush: shares of --min-free-bytes, and at most these bytes.
-// The latter also lets a start after a crash rewrite the last segment of the log, which has up to 3 MiB.
-const (
-	deletionShare, maxForDeletions = 16, 16 << 20
-	flushShare, maxForFlush        = 64, 4 << 20
-)
+// The space that a disk keeps for deletions: a share of --min-free-bytes, and at most these bytes.
+const deletionShare, maxForDeletions = 16, 16 << 20
 
 const errUploadTooLarge = "-MISCONF not executed: the command is too large for the free space of a disk of the group; free some space, or split it up\r\n"
 
@@ -49,7 +46,7 @@ func (s *logSpace) left() kv.LogSpace {
 	free := s.estimate()
 	return kv.LogSpace{
 		ForWrites:    free - min(s.least/deletionShare, maxForDeletions),
-		ForDeletions: free - min(s.least/flushShare, maxForFlush),
+		ForDeletions: free - diskspace.ForFlush(s.least),
 	}
 }
 

@@ -55,6 +55,7 @@ type Node struct {
 	onNote    func(from uint8, note []byte) // may be nil
 	gathered  [paxos.MaxReplicas][]Input    // each used by the reader of one peer
 	inbox     *inbox
+	headroom  headroom
 	disk      *diskWorker
 	saver     *diskWorker // writes, loads and removes snapshots
 	spiller   *diskWorker // writes value files
@@ -127,7 +128,7 @@ type Node struct {
 func Open(o *config.Options, onSync func(took time.Duration, records, bytes int)) (*Node, error) {
 	n := &Node{
 		opts: o, logger: o.Logger.With("group", o.Group, "member", o.Index), started: time.Now(),
-		inbox: newInbox(), alarm: alarm{setFor: never, wanted: never}, ended: make(chan struct{}),
+		inbox: newInbox(), headroom: newHeadroom(), alarm: alarm{setFor: never, wanted: never}, ended: make(chan struct{}),
 		retired: make(chan struct{}), reserve: reserve.New(o.MaxMemoryBytes, cmp.Or(o.Gauge, collector.NewGauge())),
 	}
 	n.running, n.stop = context.WithCancel(context.Background())

@@ -24,9 +24,7 @@ func (n *Node) watchResources() {
 		verified, values := n.guard.Verified()
 		n.inbox.put(func(r *replica.Replica) {
 			r.FilesVerified(verified, values)
-			n.setResources(r, resources)
-			n.rules.Measured(int64(resources.FreeDisk), n.MinFreeDisk())
-			n.followDisk(int64(resources.FreeDisk))
+			n.takeMeasurement(r, resources)
 			n.judgeMemory(r)
 		})
 		if known {
@@ -36,9 +34,28 @@ func (n *Node) watchResources() {
 		}
 		select {
 		case <-NextSecond():
+		case <-n.headroom.due:
 		case <-n.ended:
 			return
 		}
+	}
+}
+
+// takeMeasurement passes a measurement to all who judge the disk. The loop calls it.
+func (n *Node) takeMeasurement(r *replica.Replica, resources replica.Resources) {
+	free := int64(resources.FreeDisk)
+	n.setResources(r, resources)
+	n.rules.Measured(free, n.MinFreeDisk())
+	n.followDisk(free)
+	n.headroom.measured(activeValues(r), free, n.MinFreeDisk())
+}
+
+// followHeadroom lets an estimate stand in for a measurement that is overdue.
+func (n *Node) followHeadroom(r *replica.Replica) {
+	if free := n.headroom.follow(activeValues(r)); free != 0 {
+		estimate := n.resources
+		estimate.FreeDisk = uint64(free)
+		n.takeMeasurement(r, estimate)
 	}
 }
 

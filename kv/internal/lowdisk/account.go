@@ -45,12 +45,16 @@ type Call struct {
 	Bytes   int   // in the log
 	Growth  int64 // of the keys; negative if they have shrunk
 	Works   bool  // it has taken an element from a queue, and has added something
+	Renews  bool  // it has renewed a lock, and has taken nothing
 	Idle    bool  // it has changed nothing, as the poll of an empty queue
 	Refused bool  // for the disk, as a whole or in a part that the script has ignored
 }
 
-// excess returns the bytes of a successful call that no worker needs.
+// excess returns the bytes of a successful call that no worker needs. A renewal counts whole, because nothing else ends its repetition.
 func (c Call) excess(scripts []Script) int64 {
+	if c.Renews {
+		return int64(c.Bytes)
+	}
 	return max(int64(argumentBytes(scripts, c.Bytes)-usualArguments)+min(c.Growth, 0), c.Growth-usualGrowth, 0)
 }
 
@@ -70,6 +74,7 @@ type Account struct {
 	firstCalls int64 // the part of total for the first call of each script
 	pending    int64 // bytes of the large calls that have passed, and are not charged yet
 	idle       int64 // bytes of the idle calls
+	renewals   int64 // bytes of the renewals outside scripts
 	byScript   map[string]record
 
 	workerGrows bool // a script that works has taken more than is tolerated of the share for growth
@@ -133,6 +138,12 @@ func (a *Account) Bars(scripts []Script, bytes int, free int64) bool {
 // BarsIdle reports whether a call that will probably change nothing must stay out of the log. A poll that reads the clock
 // cannot be answered outside it. The same script passes when it finds a job.
 func (a *Account) BarsIdle() bool { return a.idle >= Share }
+
+// ChargeRenewal counts a renewal outside scripts.
+func (a *Account) ChargeRenewal(bytes int) { a.renewals += int64(bytes) }
+
+// BarsRenewals reports whether those have used up a share of their own. The writes of a cache look the same.
+func (a *Account) BarsRenewals() bool { return a.renewals >= Share }
 
 // Admit counts a call that is about to enter the log. It returns false if too many large ones are under way: hundreds of
 // clients could otherwise pass the share before the first refusal is known. A script that works needs no admission.

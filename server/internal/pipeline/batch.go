@@ -20,13 +20,15 @@ import (
 // messages (riders.go). A client has only one batch at a time. So a read sees all earlier writes of its connection, and no later ones.
 type batch struct {
 	client
-	log     *recorder
-	tracker *tracking.Tracker // of the client; nil without tracking
-	listens bool              // the client gets messages, which have their places among the replies
-	kind    batchKind         // of the first request
-	ordered bool              // its later writes have the mark [kv.Command.Follows]
-	counted bool              // its further writes get the mark [kv.Command.Counted]
-	mixed   bool              // it has had requests of several kinds
+	log      *recorder
+	tracker  *tracking.Tracker // of the client; nil without tracking
+	listens  bool              // the client gets messages, which have their places among the replies
+	kind     batchKind         // of the first request
+	ordered  bool              // its later writes have the mark [kv.Command.Follows]
+	counted  bool              // its further writes get the mark [kv.Command.Counted]
+	rewrites bool              // a part has ended for its cold values
+	screened bool              // the disk was low at its first request
+	mixed    bool              // it has had requests of several kinds
 	// messages is the kind of the publications that its writes carry; 0: none.
 	messages   batchKind
 	wideRiders int
@@ -99,6 +101,8 @@ func (b *batch) add(req *command.Request, kind batchKind) bool {
 	counts := kind == writes && (b.counted || needsMark && req.Encoded == nil && b.member.Router.View().Level >= release.CountedReplies)
 	if len(b.reqs) == 0 {
 		b.begin(kind)
+		b.rewrites = false
+		_, b.screened = b.member.Node.LowDisk()
 	} else if !b.takes(req, kind, size) || b.held+held > maxHeld && !b.counted {
 		return false
 	}

@@ -3,6 +3,7 @@ package pipeline
 import (
 	"diskv/internal/cold"
 	"diskv/replica"
+	"diskv/server/internal/command"
 	"diskv/server/node"
 )
 
@@ -39,8 +40,29 @@ func (b *batch) limitCold(r *replica.Replica, requests int) int {
 			left -= int(f.Length)
 		}
 		if left <= 0 {
+			b.rewrites = true
 			return i + 1
 		}
 	}
 	return requests
+}
+
+// needsPacing reports whether the disk has become low during a batch that changes many cold values.
+func (b *batch) needsPacing() bool {
+	if !b.rewrites || b.screened {
+		return false
+	}
+	_, low := b.member.Node.LowDisk()
+	return low
+}
+
+// restForLowDisk returns the remaining requests as if they had arrived on a low disk.
+func (b *batch) restForLowDisk() []command.Request {
+	rest, level := b.rest(), b.member.Router.View().Level
+	for i := range rest {
+		if req := &rest[i]; req.Grows && req.Encoded == nil {
+			req.Command.LowDisk = req.TakesLowDiskStamp(level)
+		}
+	}
+	return rest
 }

@@ -158,6 +158,9 @@ func (e *executor) runBatch() []command.Request {
 		if rest := b.declined(); rest != nil {
 			return rest
 		}
+		if wholePart && b.needsPacing() {
+			return b.restForLowDisk()
+		}
 		if wholePart && e.out.Len() < conn.FlushBytes {
 			e.replies.takePushes()
 			continue

@@ -1,6 +1,8 @@
 package pipeline
 
 import (
+	"time"
+
 	"diskv/replica"
 	"diskv/server/internal/command"
 )
@@ -17,17 +19,25 @@ func (m *Member) needsScreening(req *command.Request) bool {
 	return low
 }
 
-// screen returns the error for such a request, or "".
-func (m *Member) screen(req *command.Request) string {
+// maxPacing bounds the time for which a write waits for the space that a cleaning frees.
+const maxPacing = 5 * time.Second
+
+// screen returns the error for such a request, or "". If patient is set, it may ask for a later attempt instead.
+func (m *Member) screen(req *command.Request, patient bool) (refusal string, waits bool) {
 	encoded := req.Command.Append(nil)
-	var refusal []byte
+	var reply []byte
 	_ = m.Node.DoBetweenCommands(func(*replica.Replica) { // the request itself finds a node that has ended
-		_, refusal = m.Dispatcher.Screen(encoded)
+		if patient {
+			waits = m.Dispatcher.Paces(encoded, req.MayNeedNoSpace())
+		}
+		if !waits {
+			_, reply = m.Dispatcher.Screen(encoded)
+		}
 	})
-	if refusal == nil {
-		return ""
+	if reply == nil {
+		return "", waits
 	}
-	return command.ErrorText(refusal)
+	return command.ErrorText(reply), false
 }
 
 // executeScreened refuses such a request, or lets it go on.
@@ -35,11 +45,33 @@ func (e *executor) executeScreened(req *command.Request) {
 	if req.Command.LowDisk {
 		e.finishBatch() // its scripts must see the earlier writes
 	}
-	refusal := e.member.screen(req)
+	refusal, waits := e.member.screen(req, true)
+	if waits {
+		e.finishBatch()
+		e.replies.AwaitWork(maxPacing, func() bool {
+			refusal, waits = e.member.screen(req, true)
+			return !waits
+		})
+		e.out.LockWriter()
+	}
+	if waits {
+		refusal, _ = e.member.screen(req, false)
+	}
 	if refusal == "" {
 		e.execute(req, lowDisk)
 		return
 	}
 	e.replies.refusing = e.session.Forwarded
 	e.reject(req, refusal)
+}
+
+// screen is the same for a blocking command, and returns its error or "".
+func (b *blockingCall) screen() string {
+	const pause = 20 * time.Millisecond
+	for end := time.Now().Add(maxPacing); ; time.Sleep(pause) {
+		patient := time.Now().Before(end) && b.ctx.Err() == nil
+		if refusal, waits := b.member.screen(&b.req.Request, patient); !waits {
+			return refusal
+		}
+	}
 }

@@ -60,6 +60,11 @@ func (b *batch) declined() []command.Request {
 	if b.reqs[0].outcome != replica.Declined {
 		return nil
 	}
+	return b.rest()
+}
+
+// rest returns the remaining requests, none of which has had an effect.
+func (b *batch) rest() []command.Request {
 	rest := make([]command.Request, len(b.reqs))
 	for i := range b.reqs {
 		rest[i] = b.reqs[i].Request

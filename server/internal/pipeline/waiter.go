@@ -151,7 +151,7 @@ func (b *blockingCall) waitHere() (reply []byte, refusal string) {
 		return nil, refusal
 	}
 	if fresh && b.member.needsScreening(&b.req.Request) {
-		if refusal := b.member.screen(&b.req.Request); refusal != "" {
+		if refusal := b.screen(); refusal != "" {
 			return nil, refusal
 		}
 	}

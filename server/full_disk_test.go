@@ -1,0 +1,144 @@
+package server_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/server"
+	"diskv/tests/bubble"
+	"diskv/tests/inproc"
+	"diskv/tests/process"
+)
+
+// Another program fills the disk at once, and the next write ends the node.
+func TestAMemberStartsOnAFullDisk(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		disks, onDisks := inproc.Disks(1)
+		g := inproc.Start(t, 1, onDisks, func(o *server.Options) {
+			o.MinFreeBytes = 256 << 20
+			o.Replica.IdleTime = time.Hour
+		})
+		for key := range 20 {
+			g.Do(0, "SET", fmt.Sprint(key), strings.Repeat("v", 100_000))
+		}
+		time.Sleep(1500 * time.Millisecond) // for a measurement
+		disks[0].Size.Store(disks[0].Used())
+		c, err := process.Dial(g.Addrs[0])
+		require.NoError(t, err)
+		defer c.Close()
+		_, err = c.Do("SET", "k", "v")
+		require.Error(t, err)
+		require.ErrorContains(t, g.AwaitEnd(0), "no space left")
+
+		g.Options[0].Replica.IdleTime = time.Second
+		g.Run(0)
+		g.AwaitReady()
+		g.Do(0, "DEL", "0")
+		g.Do(0, "FLUSHALL")
+		require.Eventually(t, func() bool {
+			free, _ := disks[0].FreeBytes("")
+			return free > 5<<20
+		}, patience, time.Second, "a snapshot frees the log")
+	})
+}
+
+// coldQueues returns a node with queues in value files, whose disk is low.
+func coldQueues(t *testing.T, queues int, free int64) (*inproc.Disk, *process.Conn) {
+	t.Helper()
+	disks, onDisks := inproc.Disks(1)
+	g := inproc.Start(t, 1, onDisks, inproc.Spilling, func(o *server.Options) {
+		o.Replica.SnapshotMinBytes = 64 << 10
+		o.SegmentBytes = 64 << 10
+		o.MinFreeBytes = 2 << 20
+	})
+	g.Do(0, "CONFIG", "SET", "values-on-disk", "yes")
+	for q := range queues {
+		g.Do(0, "RPUSH", fmt.Sprint("q", q), "job", strings.Repeat("x", 30_000))
+	}
+	g.Save(0)
+	time.Sleep(time.Second) // the log gives its preallocated space back
+	disks[0].Size.Store(disks[0].Used() + free)
+	c, err := process.Dial(g.Addrs[0])
+	require.NoError(t, err)
+	t.Cleanup(c.Close)
+	require.Eventually(t, func() bool {
+		_, err := c.Do("SET", "probe", "1")
+		return err != nil
+	}, patience, 100*time.Millisecond)
+	return disks[0], c
+}
+
+// Each pop makes the node write the rest of its queue again.
+func TestPopsFromColdQueuesWaitForTheCleaning(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		const queues, free = 100, 1 << 20
+		disk, c := coldQueues(t, queues, free)
+		begun := time.Now()
+		for q := range queues {
+			job, err := c.Do("LPOP", fmt.Sprint("q", q*7%queues))
+			require.NoError(t, err)
+			require.Equal(t, "job", string(job.Str))
+			left, _ := disk.FreeBytes("")
+			require.Greater(t, left, int64(free/8))
+		}
+		require.Greater(t, time.Since(begun), 2*time.Second)
+	})
+}
+
+// The disk is not low yet, so the whole pipeline passes its checks.
+func TestAPipelineOfColdPopsNoticesALowDisk(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		const queues, least = 64, 16 << 20
+		disks, onDisks := inproc.Disks(1)
+		g := startGroup(t, 1, onDisks, func(o *server.Options) {
+			inproc.Spilling(o)
+			o.Replica.SnapshotMinBytes = 1 << 20
+			o.MinFreeBytes = least
+		})
+		c := g.dial(0)
+		c.do("CONFIG SET values-on-disk yes")
+		var pops []string
+		for q := range queues {
+			c.do(fmt.Sprintf("RPUSH q%d job%s", q, strings.Repeat(" "+strings.Repeat("x", 50_000), 10)))
+			pops = append(pops, fmt.Sprint("LPOP q", q))
+		}
+		g.Save(0)
+		g.Stop(0)
+		g.Run(0)
+		g.AwaitReady()
+		time.Sleep(1500 * time.Millisecond) // for the reserve
+		disks[0].Size.Store(disks[0].Used() + least + 3<<20)
+		time.Sleep(time.Second) // for a measurement
+		c = g.dial(0)
+		require.Contains(t, c.text("INFO persistence"), "disk_low:0")
+		begun := time.Now()
+		require.Equal(t, slices.Repeat([]string{`"job"`}, queues), c.pipeline(pops...))
+		require.Greater(t, time.Since(begun), time.Second)
+		require.NotContains(t, g.Logs[0].String(), "could not be moved to disk")
+	})
+}
+
+func TestADiskWithoutSpaceForColdQueuesLetsClientsDeleteThem(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		_, c := coldQueues(t, 20, 200<<10)
+		_, err := c.Do("LPOP", "q0")
+		require.ErrorContains(t, err, "MISCONF a disk of the group has no space to write a changed value")
+		for q := 1; q < 20; q++ {
+			_, err = c.Do("DEL", fmt.Sprint("q", q))
+			require.NoError(t, err)
+		}
+		require.Eventually(t, func() bool {
+			_, err = c.Do("LPOP", "q0")
+			return err == nil
+		}, patience, time.Second)
+	})
+}
