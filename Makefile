@@ -84,7 +84,7 @@ POLLER_TESTS = $(shell sed -n 's/^func \(Test[[:alnum:]_]*\).*/^\1$$/p' server/p
 MODULES := tests/compat tests/bench/load
 
 .DEFAULT_GOAL := help
-.PHONY: help build static deb image packages-test test-kubernetes test test-e2e test-cold test-commands test-lab soak cross macos race race-e2e precompile tools fuzz sim sim-groups sim-members sim-changes sim-leases sim-scripts sim-values mutations explore scenarios crashreplay crashstates powercut nonsense endurance compat load load-test profile bench bench-compare bench-cache bench-search bench-build baseline apidiff lint fmt tidy clean
+.PHONY: help build static deb image packages-test test-kubernetes test test-e2e test-cold test-commands test-lab soak cross macos race race-e2e precompile tools fuzz sim sim-groups sim-members sim-changes sim-leases sim-scripts sim-proxy sim-values mutations explore scenarios crashreplay crashstates powercut nonsense endurance compat load load-test profile bench bench-compare bench-cache bench-search bench-build baseline apidiff lint fmt tidy clean
 
 help: ## print this list
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  make %-13s %s\n", $$1, $$2}'
@@ -168,6 +168,9 @@ sim-leases: ## simulate SEEDS (1000) short runs in which all members read under 
 
 sim-values: ## simulate SEEDS (1000) runs of all these kinds with values on disk
 	$(PROGRESS) $(GO) test ./tests/sim -run '^TestValues$$' -count=1 -v -timeout 120m -sim.valueseeds=$(SEEDS) -sim.first=$(FIRST)
+
+sim-proxy: ## simulate SEEDS (1000) light runs with applications behind diskvd proxy
+	$(PROGRESS) $(GO) test ./tests/sim -run '^TestProxy$$' -count=1 -v -timeout 120m -sim.proxyseeds=$(SEEDS) -sim.first=$(FIRST)
 
 sim-scripts: ## simulate SEEDS (1000) short runs in which members try scripts as reads
 	$(PROGRESS) $(GO) test ./tests/sim -run '^TestScripts$$' -count=1 -v -timeout 120m -sim.scriptseeds=$(SEEDS) -sim.first=$(FIRST)

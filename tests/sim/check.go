@@ -486,6 +486,8 @@ func (c *checker) executedFirst(m *machine, op *operation, command, reply []byte
 	switch {
 	case op == nil && (evicts(command) || renewsFeed(command) || switchesLeases(command) || switchesValues(command) || isCrossed(command) || bytes.Equal(command, addHeirUser)):
 		return
+	case op == nil && proxied(command): // its application checks it
+		return
 	case op == nil && m.dropsOutgrownIndex(command):
 		return
 	case op == nil && capsMemory(command):

@@ -11,7 +11,7 @@ import (
 // each of them happens. A mark that needs several groups begins with "cluster: ". One
 // about the clients of all members begins with "members: ", and light runs must set it.
 // Runs with a source must set those that begin with "source: ", and short runs about changes
-// of members those that begin with "changes: ". The same holds for "leases: " and "scripts: ".
+// of members those that begin with "changes: ". The same holds for "leases: ", "scripts: " and "proxy: ".
 type mark string
 
 // marks counts the events of runs.

@@ -91,6 +91,8 @@ func (c *checker) joined(m *machine, body, reply []byte, first bool) []byte {
 		w.mark("cluster: command of migration in pieces")
 		w.remember(m.upload)
 		return m.upload
+	case proxied(m.upload):
+		return m.upload
 	default:
 		op := c.commandOf(m.upload)
 		if op == nil || !op.once && op.verb != verbTransact && !bytes.Equal(m.upload, op.encode(0)) {

@@ -24,6 +24,7 @@ type Options struct {
 	Source  bool      // simulates one group without clients that follows a source
 	Values  bool      // simulates a shorter run of any of these kinds, with values on disk
 	Scripts bool      // simulates a short run whose plain clients send scripts, which members first try as reads
+	Proxy   bool      // simulates a light run with applications behind a proxy
 	Trace   io.Writer // receives a line for each event, unless nil
 
 	sabotage func(*replica.Output) // breaks the driver, to test the checks
@@ -52,6 +53,7 @@ type world struct {
 	aboutLeases  bool // see Options.Leases
 	aboutValues  bool // see Options.Values
 	aboutScripts bool // see Options.Scripts
+	aboutProxy   bool // see Options.Proxy
 	load         load
 	long         longPlan
 	pieces       piecePlan
@@ -84,6 +86,7 @@ type world struct {
 	open     []*request // of plain clients, without an outcome
 	waits    []*wait    // that have not ended
 	jobs     *ledger
+	proxy    *sidecar // nil: none
 	eviction eviction
 	hushed   bool // an ambush keeps the clients from starting operations
 
@@ -121,11 +124,12 @@ func Run(o Options) (res Result) {
 	if o.Scripts {
 		o.chooseScriptedKind()
 	}
+	o.Light = o.Light || o.Proxy
 	if o.Leases {
 		o.Light, o.Changes = o.Seed%2 == 0, o.Seed%2 == 1
 	}
 	w := &world{
-		aboutLeases: o.Leases, aboutValues: o.Values, aboutScripts: o.Scripts,
+		aboutLeases: o.Leases, aboutValues: o.Values, aboutScripts: o.Scripts, aboutProxy: o.Proxy,
 		seed: o.Seed, ops: o.Ops, light: o.Light || o.Source || o.Changes, changes: o.Changes, follows: o.Source, marks: marks{},
 		trace:    trace{out: o.Trace},
 		sabotage: o.sabotage,
@@ -234,6 +238,9 @@ func (w *world) suffer() {
 	} else {
 		w.runUntil(maxFinal, func() bool { return !w.light || g.leader() != nil }) // light runs have few operations to spare
 		g.startPlainClients()
+		if w.aboutProxy {
+			g.startProxy()
+		}
 		w.startEviction()
 		g.startMemoryCap()
 	}
@@ -400,6 +407,9 @@ func (w *world) becomesWhole() bool {
 // operation must succeed quickly.
 func (w *world) finalOperations() {
 	if g := w.groups[0]; w.moves == nil {
+		if w.aboutProxy {
+			g.finishProxy()
+		}
 		g.awaitNoPieces()
 		g.feedWorkers()
 		g.countJobs()

@@ -31,6 +31,7 @@ var (
 	leaseSeedsFlag  = flag.Int("sim.leaseseeds", 0, "how many short seeds to run with leases; 0: by TEST_SIZE")
 	valueSeedsFlag  = flag.Int("sim.valueseeds", 0, "how many seeds to run with values on disk; 0: by TEST_SIZE")
 	scriptSeedsFlag = flag.Int("sim.scriptseeds", 0, "how many short seeds to run with scripts that are tried as reads; 0: by TEST_SIZE")
+	proxySeedsFlag  = flag.Int("sim.proxyseeds", 0, "how many light seeds to run with a proxy; 0: by TEST_SIZE")
 	forFlag         = flag.Duration("sim.for", 0, "run seeds until this time is over, instead of a number of them")
 	firstFlag       = flag.Uint64("sim.first", 1, "the first of them")
 	opsFlag         = flag.Int("sim.ops", defaultOps, "client operations of a run")
@@ -109,6 +110,11 @@ func TestValues(t *testing.T) {
 // TestScripts does the same with short runs, in which members try scripts as reads.
 func TestScripts(t *testing.T) {
 	run(t, Options{Scripts: true}, *scriptSeedsFlag, seedCounts{small: 6, full: 60, marked: 60, markedAnywhere: 300})
+}
+
+// TestProxy does the same with light runs, in which applications use a proxy.
+func TestProxy(t *testing.T) {
+	run(t, Options{Proxy: true}, *proxySeedsFlag, seedCounts{small: 20, full: 150, marked: 150, markedAnywhere: 1000})
 }
 
 // The few seeds of TestValues may miss the rare ends of a repair.
@@ -235,6 +241,9 @@ func missing(t *testing.T, seen marks, o Options) (absent []string) {
 			}
 			if scripted := strings.HasPrefix(name, "scripts: "); o.Scripts || scripted {
 				due = o.Scripts && scripted
+			}
+			if proxied := strings.HasPrefix(name, "proxy: "); o.Proxy || proxied {
+				due = o.Proxy && proxied
 			}
 			if seen[mark(name)] == 0 && name != rare && due {
 				absent = append(absent, name)

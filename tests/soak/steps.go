@@ -133,6 +133,7 @@ var steps = []step{
 	{name: "sim-members", weight: 30, unit: "seeds", run: sim("TestMembers", 500)},
 	{name: "sim-changes", weight: 30, unit: "seeds", run: sim("TestChanges", 500)},
 	{name: "sim-leases", weight: 30, unit: "seeds", run: sim("TestLeases", 500)},
+	{name: "sim-proxy", weight: 10, unit: "seeds", run: sim("TestProxy", 500)},
 	{name: "sim-scripts", weight: 10, unit: "seeds", run: sim("TestScripts", 500)},
 	{name: "sim-values", weight: 40, unit: "seeds", run: sim("TestValues", 500)},
 }

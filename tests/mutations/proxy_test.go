@@ -1,0 +1,43 @@
+package mutations
+
+const sidecar = "cmd/diskvd/internal/sidecar"
+
+// ofProxy breaks the rules of docs/dev/protocol.md, "Relays".
+var ofProxy = []mutation{
+	{"a revocation leaves the number free", "kv/revoke.go",
+		"if s.mustRemember(cmd, s.admitted.spec, nil) {", "if s.mustRemember(cmd, s.admitted.spec, nil) && !MUTANT {",
+		"tests/sim", "TestProxy"},
+	{"a refunded job can still be fetched", "kv/revoke.go",
+		"s.recordRevoked(op) // so the elements return once", "if !MUTANT { s.recordRevoked(op) }",
+		"kv", "TestARefundReturnsTheElementsOnce"},
+	{"the reply to a read pushes out a job", "kv/revoke.go",
+		"if !a.write {", "if !a.write && !MUTANT {",
+		"kv", "TestTheRepliesOfReadsNeverPushOutAJob"},
+	{"the proxy repeats an executed write", "internal/proxy/settle.go",
+		"case !overtaken || c.closing:", "case !overtaken || c.closing || MUTANT:",
+		"tests/sim", "TestProxy"},
+	{"the proxy repeats a refused write behind a later one", "internal/proxy/settle.go",
+		"case cmd.outcome == executed && cmd.answer == nil:", "case MUTANT && cmd.outcome == revoked: c.release(cmd); case cmd.outcome == executed && cmd.answer == nil:",
+		sidecar, "TestNoRefusalDeniesAnExecutedWrite"},
+	{"the job of a worker that has left stays taken", "internal/proxy/settle.go",
+		"if c.closing && cmd.wait != nil {", "if c.closing && cmd.wait != nil && !MUTANT {",
+		"tests/sim", "TestProxy"},
+	{"a read between two writes gets no number", "internal/proxy/round.go",
+		"r == read && i < p.lastWrite", "r == read && i < p.lastWrite && !MUTANT",
+		"tests/sim", "TestProxy"},
+	{"a transaction runs without its watched keys", "internal/proxy/link.go",
+		"c.state.watchLost = c.state.watching", "c.state.watchLost = c.state.watching && !MUTANT",
+		sidecar, "TestAWatchedTransactionAbortsUnlessItHasRun"},
+	{"the proxy repeats a command without a number", "internal/proxy/link.go",
+		"if cmd.risky {", "if cmd.risky && !MUTANT {",
+		sidecar, "TestWhatCannotMoveFailsSafe"},
+	{"a relay goes on behind a refused MULTI", "server/internal/pipeline/relay.go",
+		`cmd.Named.Name == "multi"`, `cmd.Named.Name == "multi" && !MUTANT`,
+		sidecar, "TestARefusedMultiLetsNothingRunTwice"},
+	{"a relay goes on behind a write with an open outcome", "server/internal/pipeline/relay.go",
+		"relay.Interrupts(reply) {", "relay.Interrupts(reply) && !MUTANT {",
+		sidecar, "TestARelayEndsWithAnOpenOutcome"},
+	{"a member returns a job that the proxy can still fetch", "server/internal/pipeline/refund.go",
+		"b.keptForProxy() {", "b.keptForProxy() && !MUTANT {",
+		sidecar, "TestAMemberLeavesTheRefundToTheProxy"},
+}

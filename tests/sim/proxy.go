@@ -1,0 +1,186 @@
+package sim
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"diskv/internal/proxy"
+	"diskv/internal/resp"
+	"diskv/kv"
+	"diskv/replica"
+)
+
+// In runs about the proxy, applications reach the group through the decisions of diskvd proxy. This file is its driver. The members'
+// side of its links is in proxy_relay.go, and the applications with their checks are in proxy_apps.go.
+
+// sidecar drives one proxy.
+type sidecar struct {
+	w     *group
+	dice  dice
+	core  *proxy.Proxy
+	start time.Duration
+	harm  float64 // chance that a link fails at one of its messages
+	ended bool
+
+	apps     []*application
+	counters []*counter
+	jobs     []*proxiedJob
+	// excuses counts the sessions that the group has forgotten, as after a leap of its clock. Each may cost a job.
+	excuses int
+}
+
+func addressOf(n *node) string { return "member-" + strconv.Itoa(int(n.id)) }
+
+func (s *sidecar) addresses() (all []string) {
+	for _, n := range s.w.nodes {
+		all = append(all, addressOf(n))
+	}
+	return all
+}
+
+// startProxy starts a proxy and its applications.
+func (w *group) startProxy() {
+	s := &sidecar{w: w, dice: w.newDice(900), start: w.now}
+	s.harm = 0.02 + 0.1*s.dice.Float64()
+	patience := proxy.DefaultPatience
+	if s.dice.chance(0.3) {
+		patience = s.dice.between(w.load.timeout/2, 2*w.load.timeout)
+	}
+	s.core = proxy.New(proxy.Options{Members: s.addresses(), Catalog: kv.ProxyCatalog(), Name: "sim", Patience: patience})
+	w.proxy = s
+	s.every(proxy.TickInterval, s.tick)
+	s.every(proxy.ProbeInterval, func() { each(w.nodes, s.probe) })
+	for range 2 {
+		s.runWriter()
+		s.runWorker()
+	}
+}
+
+func (s *sidecar) every(interval time.Duration, do func()) {
+	if !s.ended {
+		do()
+		s.w.after(interval, func() { s.every(interval, do) })
+	}
+}
+
+// do passes an event to the proxy, and carries out its wishes.
+func (s *sidecar) do(event func()) {
+	s.core.Advance(s.w.now - s.start)
+	event()
+	for c := s.core.Changed(); c != nil; c = s.core.Changed() {
+		s.follow(c.Driver.(*application))
+	}
+}
+
+// tick lets time pass, and ends the links of dead processes.
+func (s *sidecar) tick() {
+	s.do(func() {
+		if q, due := s.core.Members().TakeQuestion(); due {
+			s.core.Members().Learn(q, s.addresses())
+		}
+	})
+	s.apps = slices.DeleteFunc(s.apps, func(a *application) bool { return a.conn.Finished() })
+	for _, a := range s.apps {
+		if l := a.link; l != nil && !l.alive() {
+			l.sever()
+		}
+	}
+}
+
+// probe asks a member for its identity. A frozen one answers when it thaws.
+func (s *sidecar) probe(n *node) {
+	if !n.runs() {
+		s.do(func() { s.core.Members().Failed(addressOf(n), "connection refused") })
+		return
+	}
+	n.put(func(r *replica.Replica) {
+		identity := must(parseReply(identityOf(r)))
+		s.w.after(s.w.net.clientDelay(), func() {
+			s.do(func() { s.core.Members().Answered(addressOf(n), identity) })
+		})
+	})
+}
+
+func identityOf(r *replica.Replica) []byte {
+	ready := "no"
+	if r.Serves() && r.Numbers() {
+		if ok, _ := r.Ready(); ok {
+			ready = "yes"
+		}
+	}
+	return resp.AppendStrings(resp.AppendArray(nil, 8), "cluster_id", "1", "feature_level", r.Level().String(), "ready", ready, "roster", fmt.Sprint(r.Members().Voters))
+}
+
+func (s *sidecar) follow(a *application) {
+	if number, address := a.conn.Link(); number != a.number {
+		a.number = number
+		if a.link != nil {
+			a.link.sever()
+			a.link = nil
+		}
+		if i := slices.IndexFunc(s.w.nodes, func(n *node) bool { return addressOf(n) == address }); i >= 0 {
+			a.link = newRelay(a, s.w.nodes[i])
+		} else if address != "" { // the member has been removed
+			s.core.Members().Failed(address, "no such host")
+			a.conn.LinkEnded(number, "no such host")
+			return // it has changed again
+		}
+	}
+	if requests, _ := a.conn.TakeRequests(nil); len(requests) > 0 {
+		a.link.send(requests)
+	}
+	if output := a.conn.TakeOutput(nil); len(output) > 0 {
+		a.conn.Wrote(len(output))
+		for in := resp.NewReplyReader(bytes.NewReader(output), resp.ReplyOptions{Buffer: 256}); ; {
+			reply, err := in.ReadReply()
+			if err != nil {
+				break
+			}
+			a.receive(reply)
+		}
+	}
+	if a.conn.Closed() && !a.closed {
+		a.end()
+	}
+}
+
+// finishProxy waits for the applications of a group that has recovered, and compares their knowledge with its keys.
+func (w *group) finishProxy() {
+	s := w.proxy
+	for _, a := range s.apps {
+		if a.worker {
+			a.leave()
+		}
+	}
+	if !w.runUntil(maxSettle, func() bool { return len(s.apps) == 0 }) {
+		w.fail("after the faults have stopped, the proxy does not finish: %+v, %s", s.core.Status(), s.core.Members().Trouble())
+	}
+	s.ended = true
+	status := s.core.Status()
+	if status.Sessions != 0 || status.Buffers != 0 {
+		w.fail("the proxy has no connection, but %+v", status)
+	}
+	if status.Fetched > 0 {
+		w.mark("proxy: kept reply fetched")
+	}
+	if status.Refunds > 0 {
+		w.mark("proxy: job returned")
+	}
+	if s.core.Members().Moves > 1 {
+		w.mark("proxy: member left")
+	}
+	w.sleep(maxLate + lateRounds*w.load.timeout)
+	if reader := w.anyMember(); reader.rep.Numbers() {
+		s.checkKeys(func(words ...string) resp.Value {
+			op := w.mustServe(reader, func() *operation {
+				op := w.literal(keyQueue, words...)
+				op.verb = verbGet
+				return op
+			})
+			return must(parseReply([]byte(op.reply)))
+		})
+	}
+}

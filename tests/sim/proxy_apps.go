@@ -1,0 +1,227 @@
+package sim
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	"diskv/internal/proxy"
+	"diskv/internal/resp"
+	"diskv/internal/verdict"
+)
+
+// The applications behind the proxy repeat nothing, and know each reply in advance. They check these rules:
+//
+//   - Each writer has a counter of its own. Every reply shows exactly its earlier writes that got no error.
+//   - A command that gets an error has no effect, now or later, unless the error is UNKNOWNRESULT.
+//   - A connection ends only after the proxy has given up its commands.
+//   - Each job that was pushed reaches one worker once, or is in the queue at the end. Workers leave at any time.
+
+// proxiedQueue is the list of their jobs.
+const proxiedQueue = "p-jobs"
+
+// application is one connection to the proxy.
+type application struct {
+	s      *sidecar
+	conn   *proxy.Conn
+	number uint64 // of its link
+	link   *link
+
+	worker bool
+	checks []func(resp.Value) // for the next replies
+	next   func()             // follows the last of them
+	failed bool               // it has got an error of the proxy
+	left   bool
+	closed bool
+}
+
+// counter is the key of one writer. Its value may exceed known by unknown.
+type counter struct {
+	key            string
+	known, unknown int64
+}
+
+type proxiedJob struct {
+	name              string
+	pushed, uncertain bool
+	deliveries        int
+}
+
+func (s *sidecar) connect() *application {
+	a := &application{s: s, conn: s.core.Open()}
+	a.conn.Driver = a
+	s.apps = append(s.apps, a)
+	return a
+}
+
+// whenDue calls do after a pause, or leaves when the faults have stopped.
+func (a *application) whenDue(do func()) {
+	w := a.s.w
+	w.after(a.s.dice.around(w.load.think/8), func() {
+		switch {
+		case a.closed || a.left:
+		case w.calm:
+			a.leave()
+		case w.hushed:
+			a.whenDue(do)
+		default:
+			do()
+		}
+	})
+}
+
+// add appends a command to a pipeline. check gets its reply.
+func (a *application) add(pipeline []byte, line string, check func(resp.Value)) []byte {
+	a.checks = append(a.checks, check)
+	return resp.AppendCommand(pipeline, words(strings.Fields(line)...)...)
+}
+
+func (a *application) send(pipeline []byte, next func()) {
+	a.next = next
+	a.s.w.printf("an application sends %q", pipeline)
+	a.s.do(func() { a.conn.Receive(pipeline) })
+}
+
+func (a *application) receive(reply resp.Value) {
+	w := a.s.w
+	w.printf("an application gets %q", resp.AppendValue(nil, reply))
+	if len(a.checks) == 0 {
+		w.fail("the proxy sends %v without a command", reply)
+	}
+	if text := string(reply.Str); reply.Err() != nil && strings.Contains(text, "but a later write") {
+		w.mark("proxy: refused write stays before a later one")
+	} else if reply.Err() != nil && strings.Contains(text, "executed: ") {
+		w.mark("proxy: commands given up")
+		a.failed = true
+	}
+	check := a.checks[0]
+	a.checks = a.checks[1:]
+	check(reply)
+	if len(a.checks) == 0 && !a.failed {
+		a.whenDue(a.next)
+	}
+}
+
+func (a *application) leave() {
+	a.left = true
+	a.s.do(a.conn.Gone)
+}
+
+// end starts the successor of a closed connection.
+func (a *application) end() {
+	s := a.s
+	a.closed = true
+	if !a.left && (!a.failed || len(a.checks) > 0) {
+		s.w.fail("the proxy closes a connection without a cause, or before %d replies", len(a.checks))
+	}
+	s.w.after(s.dice.around(s.w.load.think), func() {
+		switch {
+		case s.w.calm:
+		case a.worker:
+			s.runWorker()
+		default:
+			s.runWriter()
+		}
+	})
+}
+
+func isUnknown(reply resp.Value) bool { return verdict.CodeOf(reply.Err()) == verdict.UnknownResult }
+
+func ignore(resp.Value) {}
+
+// runWriter sends pipelines of increments, reads, transactions and jobs.
+func (s *sidecar) runWriter() {
+	a, n := s.connect(), &counter{key: "p" + strconv.Itoa(len(s.counters))}
+	s.counters = append(s.counters, n)
+	shows := func(by int64) func(resp.Value) {
+		return func(reply resp.Value) { s.checkCounter(n, by, reply) }
+	}
+	var next func()
+	next = func() {
+		var pipeline []byte
+		for range 1 + s.dice.IntN(6) {
+			switch s.dice.IntN(5) {
+			case 0, 1:
+				pipeline = a.add(pipeline, "INCR "+n.key, shows(1))
+			case 2:
+				pipeline = a.add(pipeline, "GET "+n.key, shows(0))
+			case 3:
+				for _, line := range []string{"MULTI", "INCR " + n.key, "INCR " + n.key} {
+					pipeline = a.add(pipeline, line, ignore)
+				}
+				pipeline = a.add(pipeline, "EXEC", shows(2))
+			default:
+				j := &proxiedJob{name: strconv.Itoa(len(s.jobs))}
+				s.jobs = append(s.jobs, j)
+				pipeline = a.add(pipeline, "RPUSH "+proxiedQueue+" "+j.name, func(reply resp.Value) {
+					j.pushed, j.uncertain = reply.Err() == nil, isUnknown(reply)
+				})
+			}
+		}
+		a.send(pipeline, next)
+	}
+	a.send(a.add(nil, "HELLO 3", ignore), next)
+}
+
+// checkCounter checks the reply to a command that adds something to a counter.
+func (s *sidecar) checkCounter(n *counter, by int64, reply resp.Value) {
+	if isUnknown(reply) {
+		n.unknown += by
+	}
+	if reply.Err() != nil {
+		return
+	}
+	if len(reply.Elems) > 0 {
+		reply = reply.Elems[len(reply.Elems)-1]
+	}
+	value, _ := resp.ParseInt(reply.Str)
+	n.known += by
+	if value += reply.Int; value < n.known || value > n.known+n.unknown {
+		s.w.fail("the counter %s behind the proxy has %d instead of %d", n.key, value, n.known)
+	}
+}
+
+// runWorker takes jobs until it leaves.
+func (s *sidecar) runWorker() {
+	a := s.connect()
+	a.worker = true
+	var next func()
+	next = func() {
+		a.send(a.add(nil, "BLPOP "+proxiedQueue+" 0", func(reply resp.Value) {
+			if reply.Err() == nil {
+				s.deliver(reply.Elems[1])
+			}
+		}), next)
+	}
+	a.send(a.add(nil, "HELLO 3", ignore), next)
+	s.w.after(s.dice.around(3*s.w.load.think), a.leave)
+}
+
+func (s *sidecar) deliver(name resp.Value) {
+	j := s.jobs[must(strconv.Atoi(string(name.Str)))]
+	j.deliveries++
+	if j.deliveries > 1 {
+		s.w.fail("job %s behind the proxy exists twice", j.name)
+	}
+}
+
+// checkKeys checks the counters and the queue at the end.
+func (s *sidecar) checkKeys(read func(words ...string) resp.Value) {
+	keys := []string{"MGET"}
+	for _, n := range s.counters {
+		keys = append(keys, n.key)
+	}
+	for i, value := range read(keys...).Elems {
+		s.checkCounter(s.counters[i], 0, value)
+	}
+	each(read("LRANGE", proxiedQueue, "0", "-1").Elems, s.deliver)
+	lost := slices.DeleteFunc(slices.Clone(s.jobs), func(j *proxiedJob) bool { return !j.pushed || j.deliveries > 0 })
+	if len(lost) > s.excuses {
+		s.w.fail("job %s behind the proxy is lost", lost[0].name)
+	}
+	for _, j := range s.jobs {
+		if j.deliveries > 0 && !j.pushed && !j.uncertain {
+			s.w.fail("job %s behind the proxy exists, although its push was refused", j.name)
+		}
+	}
+}
