@@ -241,31 +241,27 @@ func visit(addr string, n int) error {
 	return nil
 }
 
-// A generation of values has one size, and replaces the one before it batch by batch. One value in survivorShare stays
-// until its size comes round again.
+// Each generation overwrites pairs of values with other sizes, batch by batch. The sum of a pair is constant, and no key
+// is deleted, because members keep the log after a mass deletion for an hour.
 const (
-	batchBytes, generationBatches = 128 << 10, 256
-	survivorShare                 = 20
+	pairBytes, batchPairs, generationBatches = 3000, 60, 240
+	// One pair in survivorShare belongs to each size. It survives all generations of other sizes, and pins its pages.
+	survivorShare = 20
 )
 
-var generationSizes = []int{300, 1500, 420, 5000, 600, 2600, 850}
+var generationSizes = []int{200, 1400, 420, 900, 600, 300, 1150}
 
 func drift(c *process.Conn, n int) error {
-	generation, batch := n/generationBatches, n%generationBatches
-	size := generationSizes[generation%len(generationSizes)]
-	before := generationSizes[(generation+len(generationSizes)-1)%len(generationSizes)]
-	key := func(size, i int) string { return fmt.Sprint("value:", size, ":", batch, ":", i) }
-	write, remove, value := []string{"MSET"}, []string{"DEL"}, make([]byte, size)
+	generation, batch := n/generationBatches%len(generationSizes), n%generationBatches
+	size, write, pair := generationSizes[generation], []string{"MSET"}, make([]byte, pairBytes)
 	random := rand.NewChaCha8([32]byte{byte(n), byte(n >> 8)})
-	for i := range batchBytes / size {
-		_, _ = random.Read(value)
-		write = append(write, key(size, i), string(value))
-	}
-	for i := range batchBytes / before {
-		if i%survivorShare != 0 {
-			remove = append(remove, key(before, i))
+	for i := batch * batchPairs; i < (batch+1)*batchPairs; i++ {
+		if owner := i % survivorShare; owner < len(generationSizes) && owner != generation && n >= generationBatches {
+			continue
 		}
+		_, _ = random.Read(pair)
+		write = append(write, fmt.Sprint("short:", i), string(pair[:size]), fmt.Sprint("long:", i), string(pair[size:]))
 	}
-	_, err := pipeline(c, write, remove)
+	_, err := c.Do(write...)
 	return err
 }
