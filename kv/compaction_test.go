@@ -47,7 +47,8 @@ func itemsOf(s *Store) map[string]keyspace.Item {
 	return items
 }
 
-func never() bool { return false }
+func never() bool        { return false }
+func anyGain(int64) bool { return true }
 
 func TestDefragmentMovesKeysAndKeepsTheState(t *testing.T) {
 	s := sparseStore()
@@ -55,11 +56,11 @@ func TestDefragmentMovesKeysAndKeepsTheState(t *testing.T) {
 	for key, it := range before {
 		it.SetAccess(0, int64(key[len(key)-1]))
 	}
-	for step := range s.Defragment(1 << 30) {
+	for step := range s.Defragment(func(int64) bool { return false }) {
 		step(never)
 	}
 	require.Equal(t, before, itemsOf(s), "it would free too little")
-	for step := range s.Defragment(0) {
+	for step := range s.Defragment(anyGain) {
 		step(never)
 	}
 	for step := range s.Compact() {
@@ -148,7 +149,7 @@ func TestDefragmentBringsTheGapsCloseToTheHeapOfNewValues(t *testing.T) {
 		empty := gapsOfTheHeap()
 		thinOut(valueShapes[name], s)
 		before, steps := gapsOfTheHeap()-empty, 0
-		for step := range s.Defragment(0) {
+		for step := range s.Defragment(anyGain) {
 			step(never)
 			steps++
 		}
@@ -166,7 +167,7 @@ func TestDefragmentKeepsWritesAndImages(t *testing.T) {
 		thinOut(command, s, plain)
 		runtime.GC()
 		image, digest, i := s.Image(), s.Digest(), 0
-		for step := range s.Defragment(0) {
+		for step := range s.Defragment(anyGain) {
 			step(never)
 			i++
 			line := slices.Clone(command)

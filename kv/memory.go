@@ -111,11 +111,11 @@ func (s *Store) overfull() bool { return s.full(s.growthReserve()) }
 func (s *Store) growthReserve() int64 { return max(s.limit()/scriptReserve, minScriptReserve) }
 
 // Defragment moves keys and values together in memory, so that values of other sizes can use the gaps between them. It
-// moves nothing unless that frees some bytes. The state stays the same, and commands may run between the steps.
+// counts them first, and then asks pays with the bytes that it could free. The state stays the same, and commands may run between the steps.
 //
 // Any one goroutine may range over the result, and may stop early. The store's owner must run each step between two
 // commands, before the iteration goes on. A step asks more every few microseconds whether it may continue.
-func (s *Store) Defragment(least int64) (steps iter.Seq[func(more func() bool)]) {
+func (s *Store) Defragment(pays func(bytes int64) bool) (steps iter.Seq[func(more func() bool)]) {
 	return func(yield func(func(more func() bool)) bool) {
 		mover := piece.NewMover()
 		walk := func() (complete bool) {
@@ -137,7 +137,7 @@ func (s *Store) Defragment(least int64) (steps iter.Seq[func(more func() bool)])
 		if !walk() {
 			return
 		}
-		if mover.Plan() >= least {
+		if pays(mover.Plan()) {
 			walk()
 		}
 	}

@@ -502,7 +502,7 @@ func TestDefragmentBringsCachedValuesCloseToTheHeapOfNewOnes(t *testing.T) {
 		return stats.HeapInuse - stats.HeapAlloc
 	}
 	before := gaps()
-	for step := range m.Store.Defragment(0) {
+	for step := range m.Store.Defragment(func(int64) bool { return true }) {
 		step(func() bool { return true })
 	}
 	require.Less(t, gaps(), before-keys*1000/3)

@@ -34,27 +34,34 @@ func stepTime(waited time.Duration, pressed bool) time.Duration {
 	return min(max(waited, shortestStep), longestStep)
 }
 
-// Run defragments the heap once, between two collections, and reports the result to the reserve.
+// Run defragments the heap once, and reports the result to the reserve.
 func Run(n *node.Node) {
 	runtime.GC() // which opens the gaps
-	begun, before := time.Now(), int64(collector.ReadHeap().Gaps)
+	begun, gaps := time.Now(), int64(collector.ReadHeap().Gaps)
+	var freed int64
 	if !n.Options().Shardmaster() {
-		move(n, max(leastGain, before/gainShare))
-		runtime.GC()
+		move(n, func(gain int64) bool {
+			if gain >= max(leastGain, gaps/gainShare) {
+				freed = gain
+			}
+			return freed > 0
+		})
 	}
-	after := int64(collector.ReadHeap().Gaps)
-	n.Reserve().Defragmented(before, after, time.Since(begun))
-	n.Logger().Debug("heap defragmented", "gaps before", before, "gaps after", after, "took", time.Since(begun))
+	if freed > 0 {
+		runtime.GC() // which frees the emptied pages
+	}
+	n.Reserve().Defragmented(max(gaps-freed, 0), time.Since(begun))
+	n.Logger().Debug("heap defragmented", "gaps", gaps, "freed", freed, "took", time.Since(begun))
 }
 
 // move runs the steps of the store, until they end or the member gets another store.
-func move(n *node.Node, least int64) {
+func move(n *node.Node, pays func(gain int64) bool) {
 	var store *kv.Store
 	if n.Do(func(r *replica.Replica) { store = node.StoreOf(r) }) != nil {
 		return
 	}
 	activity := n.Dir().Activity()
-	for step := range store.Defragment(least) {
+	for step := range store.Defragment(pays) {
 		asked, seen, pressed := time.Now(), activity.Load(), n.Reserve().Pressed()
 		var took time.Duration // 0: the store is gone
 		err := n.DoBetweenCommands(func(r *replica.Replica) {

@@ -6,7 +6,8 @@ import "time"
 // stay empty from one collection to the next are lost memory. They first call for a defragmentation. Those that it cannot
 // close count like data, so that the member refuses writes or evicts before the system kills it.
 type gaps struct {
-	stuck   int64         // the fewest since a defragmentation has failed; 0: none has
+	suspect int64         // those that the last defragmentation could not close
+	stuck   int64         // those that the one before it could not close either, or the fewest since
 	retryAt time.Duration // for the stuck ones
 	pending bool          // a defragmentation is due or running
 }
@@ -20,13 +21,14 @@ const (
 const (
 	// With more free memory, the gaps must have so many bytes, and that share of the live heap.
 	roomyGaps, roomyGapsShare = 32 << 20, 4
-	// After a failure the next attempt waits for so many times its duration, and at least for leastRest, unless the gaps grow.
+	// The next attempt on stuck gaps waits for so many times the duration of the last one, and at least for leastRest.
 	restFactor, leastRest = 20, 30 * time.Second
 )
 
 // measure takes the lasting gaps at a collection, and returns whether a defragmentation must begin.
 func (g *gaps) measure(now time.Duration, limit, lasting, live, free int64) (begin bool) {
 	g.stuck = min(g.stuck, lasting)
+	g.suspect = min(g.suspect, lasting)
 	worthwhile := limit / usualGapsShare
 	if free >= limit/tightShare {
 		worthwhile = max(roomyGaps, live/roomyGapsShare)
@@ -45,12 +47,10 @@ func (g *gaps) counted(limit int64) int64 { return max(g.stuck-limit/usualGapsSh
 // Fragmented announces that the heap needs a defragmentation. The receiver must answer with [Reserve.Defragmented].
 func (r *Reserve) Fragmented() <-chan struct{} { return r.fragmented }
 
-// Defragmented reports the end of a defragmentation, with the gaps before it and after it.
-func (r *Reserve) Defragmented(before, after int64, took time.Duration) {
+// Defragmented reports the end of a defragmentation, with the bytes of the gaps that it could not close. One such report
+// proves nothing, because the values may have changed while it counted them.
+func (r *Reserve) Defragmented(left int64, took time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.gaps = gaps{}
-	if after > before-before/8 {
-		r.gaps = gaps{stuck: after, retryAt: r.lookAt + max(restFactor*took, leastRest)}
-	}
+	r.gaps = gaps{suspect: left, stuck: min(r.gaps.suspect, left), retryAt: r.lookAt + max(restFactor*took, leastRest)}
 }

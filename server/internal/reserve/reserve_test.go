@@ -164,7 +164,7 @@ func TestLastingGapsCallForADefragmentation(t *testing.T) {
 	require.Zero(t, m.WriteRate())
 	m.withGaps(500)
 	require.EqualValues(t, 50*mib/4, m.WriteRate(), "the free memory must last until its end")
-	m.Defragmented(500*mib, 20*mib, time.Second)
+	m.Defragmented(20*mib, time.Second)
 	m.Data = 700 * mib
 	require.False(t, m.withGaps(20))
 	require.True(t, m.withGaps(40))
@@ -174,18 +174,32 @@ func TestGapsThatStayCountTowardTheLimit(t *testing.T) {
 	m := newMember(400)
 	require.True(t, m.withGaps(300))
 	whole := m.DataRoom()
-	m.Defragmented(300*mib, 290*mib, time.Second)
+	m.Defragmented(300*mib, time.Second)
+	require.True(t, m.withGaps(300), "a second attempt")
+	require.Equal(t, whole, m.DataRoom())
+	m.Defragmented(290*mib, time.Second)
 	require.False(t, m.withGaps(300))
 	require.EqualValues(t, whole-290*mib+limit/usualGapsShare, m.DataRoom())
 	require.Less(t, m.ValueRoom(720*mib), int64(600*mib))
 	require.False(t, m.withGaps(10))
 	require.Equal(t, whole, m.DataRoom(), "new values have filled them")
 
-	require.True(t, m.withGaps(300))
-	m.Defragmented(300*mib, 300*mib, time.Second)
+	for range 2 {
+		require.True(t, m.withGaps(300))
+		m.Defragmented(300*mib, time.Second)
+	}
 	m.usage.Collections++
 	m.Update(leastRest+interval, m.Facts)
 	require.Len(t, m.Fragmented(), 1, "a later attempt")
+}
+
+func TestOnlyATightHeapLeavesTheDataLessThanHalf(t *testing.T) {
+	for live, want := range map[int64]int64{700: limit / 2, 832: (capacity - limit/tightKeptShare - otherBytes) / 2} {
+		m := newMember(400)
+		m.collect(live)
+		m.collect(live)
+		require.InDelta(t, want, m.DataRoom(), mib, live)
+	}
 }
 
 func TestHeavyDataGetsLessRoom(t *testing.T) {
