@@ -19,6 +19,7 @@ func TestTablesOfClientsEndAtTheirShare(t *testing.T) {
 	long := func(i, bytes int) string { return fmt.Sprint(i, strings.Repeat("x", bytes)) }
 	for name, check := range map[string]func(*testing.T, *group){
 		"tracked keys": func(t *testing.T, g *group) {
+			t.Helper()
 			c, target := g.dial(0), g.dial(0)
 			require.Equal(t, "OK", c.do("CLIENT TRACKING ON REDIRECT "+target.do("CLIENT ID")))
 			for i := range 400 {
@@ -27,6 +28,7 @@ func TestTablesOfClientsEndAtTheirShare(t *testing.T) {
 			require.InDelta(t, memory/16/(32<<10), number(t, c.text("INFO stats"), "tracking_total_keys"), 10)
 		},
 		"subscriptions": func(t *testing.T, g *group) {
+			t.Helper()
 			c, taken := g.dial(0), 0
 			for taken < 100 && !strings.Contains(c.args("SUBSCRIBE", long(taken, 32<<10)), "OOM the subscriptions") {
 				taken++
@@ -34,6 +36,7 @@ func TestTablesOfClientsEndAtTheirShare(t *testing.T) {
 			require.InDelta(t, memory/32/(3*32<<10), taken, 2)
 		},
 		"open transactions": func(t *testing.T, g *group) {
+			t.Helper()
 			queue := func() (*conn, string) {
 				c := g.dial(0)
 				require.Equal(t, "OK", c.do("MULTI"))
@@ -61,6 +64,7 @@ func TestTablesOfClientsEndAtTheirShare(t *testing.T) {
 			}
 		},
 		"logs of commands and denials": func(t *testing.T, g *group) {
+			t.Helper()
 			c := g.dial(0)
 			require.Equal(t, "OK", c.do("CONFIG SET slowlog-max-len 100000 slowlog-log-slower-than 0 acllog-max-len 100000"))
 			for i := range 1100 {

@@ -57,10 +57,10 @@ func (cl client) run(ctx context.Context, m *process.Member) error {
 }
 
 // pipeline sends commands together, and returns the first error.
-func pipeline(c *process.Conn, commands ...[]string) (replies []resp.Value, _ error) {
+func pipeline(c *process.Conn, commands ...[]string) error {
 	for _, command := range commands {
 		if err := c.Send(command...); err != nil {
-			return nil, err
+			return err
 		}
 	}
 	for range commands {
@@ -69,11 +69,10 @@ func pipeline(c *process.Conn, commands ...[]string) (replies []resp.Value, _ er
 			err = v.Err()
 		}
 		if err != nil {
-			return nil, err
+			return err
 		}
-		replies = append(replies, v)
 	}
-	return replies, nil
+	return nil
 }
 
 // lines is pipeline for commands whose arguments have no spaces.
@@ -82,8 +81,7 @@ func lines(c *process.Conn, all ...string) error {
 	for _, line := range all {
 		commands = append(commands, strings.Fields(line))
 	}
-	_, err := pipeline(c, commands...)
-	return err
+	return pipeline(c, commands...)
 }
 
 func (r *run) clients() []client {
@@ -189,8 +187,7 @@ func runScripts(c *process.Conn, n int) error {
 	if n%2 == 0 {
 		once = []string{"SCRIPT", "LOAD", fmt.Sprint(limiter, n)}
 	}
-	_, err := pipeline(c, []string{"EVAL", limiter + "10", "1", fmt.Sprint("limit:", n%50)}, once)
-	return err
+	return pipeline(c, []string{"EVAL", limiter + "10", "1", fmt.Sprint("limit:", n%50)}, once)
 }
 
 func expire(c *process.Conn, n int) error {

@@ -96,7 +96,7 @@ func TestNoPriceDependsOnWhatIsCompiled(t *testing.T) {
 		for _, s := range scripts {
 			k.Runnable(s, level, budget, func() int64 { return mostCompiled })
 		}
-		return int(budget.Used())
+		return budget.Used()
 	}
 	for range 2 { // cold, and then warm
 		k.BeginTransaction()

@@ -22,16 +22,19 @@ const (
 	waitShare = 4
 	// pauseFactor is the length of a pause, relative to its step.
 	pauseFactor = 4
+	// calmTime is the time without a reply or a log record after which the pauses end.
+	calmTime = 50 * time.Millisecond
 	// leastGain is the memory in bytes, and gainShare the divisor of the gaps, for which moving values pays.
 	leastGain, gainShare = 1 << 20, 8
 )
 
-// stepTime returns the time of a step that has waited for the loop.
-func stepTime(waited time.Duration, pressed bool) time.Duration {
+// stepTime returns the time of a step that has waited for the loop. It at most doubles that of the last one, because a single
+// wait may have other causes.
+func stepTime(last, waited time.Duration, pressed bool) time.Duration {
 	if !pressed {
 		waited /= waitShare
 	}
-	return min(max(waited, shortestStep), longestStep)
+	return max(min(waited, 2*last, longestStep), shortestStep)
 }
 
 // Run defragments the heap once, and reports the result to the reserve.
@@ -61,22 +64,27 @@ func move(n *node.Node, pays func(gain int64) bool) {
 		return
 	}
 	activity := n.Dir().Activity()
+	seen, activeAt := activity.Load(), time.Now()
+	var length time.Duration // of the last step
 	for step := range store.Defragment(pays) {
-		asked, seen, pressed := time.Now(), activity.Load(), n.Reserve().Pressed()
-		var took time.Duration // 0: the store is gone
+		asked, pressed, replaced := time.Now(), n.Reserve().Pressed(), false
 		err := n.DoBetweenCommands(func(r *replica.Replica) {
-			if node.StoreOf(r) != store {
+			replaced = node.StoreOf(r) != store
+			if replaced {
 				return
 			}
 			begun := time.Now()
-			took = stepTime(begun.Sub(asked), pressed)
-			step(func() bool { return time.Since(begun) < took })
+			length = stepTime(length, begun.Sub(asked), pressed)
+			step(func() bool { return time.Since(begun) < length })
 		})
-		if err != nil || took == 0 {
+		if err != nil || replaced {
 			return
 		}
-		if !pressed && activity.Load() != seen {
-			time.Sleep(pauseFactor * took)
+		if now := activity.Load(); now != seen {
+			seen, activeAt = now, time.Now()
+		}
+		if !pressed && time.Since(activeAt) < calmTime {
+			time.Sleep(pauseFactor * length)
 		}
 	}
 }

@@ -13,8 +13,8 @@ type fit struct {
 const (
 	// keptShare is the divisor of --max-memory for the part of the heap that the data must leave free.
 	keptShare = 8
-	// For a room below half of --max-memory, a smaller part is enough, but at least leastKept bytes.
-	tightKeptShare, leastKept = 16, 16 << 20
+	// For a room below half of --max-memory, a smaller part is enough. Neither is below leastKept bytes.
+	tightKeptShare, leastKept = 16, 18 << 20
 	// stepShare is the divisor of --max-memory for the least change of the room.
 	stepShare = 64
 	// otherBytes is the part of the live heap that does not grow with the data.
@@ -30,7 +30,7 @@ func (f *fit) measure(limit int64, facts Facts, live, capacity int64, held bool)
 	}
 	perByte := max(float64(live-otherBytes)/float64(data), 1)
 	leaving := func(free int64) int64 { return max(data+int64(float64(capacity-free-live)/perByte), 1) }
-	room, step := leaving(limit/keptShare), limit/stepShare
+	room, step := leaving(max(limit/keptShare, leastKept)), limit/stepShare
 	if room < limit/2 {
 		room = max(room, min(leaving(max(limit/tightKeptShare, leastKept)), limit/2))
 	}

@@ -179,7 +179,7 @@ func TestGapsThatStayCountTowardTheLimit(t *testing.T) {
 	require.Equal(t, whole, m.DataRoom())
 	m.Defragmented(290*mib, time.Second)
 	require.False(t, m.withGaps(300))
-	require.EqualValues(t, whole-290*mib+limit/usualGapsShare, m.DataRoom())
+	require.Equal(t, whole-290*mib+limit/usualGapsShare, m.DataRoom())
 	require.Less(t, m.ValueRoom(720*mib), int64(600*mib))
 	require.False(t, m.withGaps(10))
 	require.Equal(t, whole, m.DataRoom(), "new values have filled them")
