@@ -230,7 +230,7 @@ func (g *Guard) Secure(ctx context.Context) error {
 	for {
 		switch s := g.Status(); {
 		case !s.Damaged() && s.Scrubs >= scrub:
-			_ = g.awaitValues(ctx, stopPatience) // a restart loses nothing more
+			_ = g.awaitValues(ctx, stopPatience, nil) // a restart loses nothing more
 			return nil
 		case s.Damaged() && s.FailedRepairs > failed:
 			return fmt.Errorf("this member stops with damaged files (%s), because their repair has failed: %s;"+

@@ -67,12 +67,7 @@ func (g *Guard) scrubRegularly(ctx context.Context) {
 	defer due.Stop()
 	for ctx.Err() == nil {
 		if files := g.beginScrub(); files != nil {
-			err := files.Scrub(g.meter(ctx, files))
-			if err == nil {
-				g.noteVerified(files)
-				err = g.awaitValues(ctx, scrubPatience)
-			}
-			due.Reset(g.endScrub(ctx, files, err))
+			due.Reset(g.endScrub(ctx, files, g.scrub(ctx, files)))
 			continue
 		}
 		select {
@@ -82,6 +77,21 @@ func (g *Guard) scrubRegularly(ctx context.Context) {
 			due.Reset(scrubInterval)
 			_, _ = g.Scrub() // without files there is nothing to verify
 		}
+	}
+}
+
+// scrub reads all files, and waits for the repair of their values. It reads them again if a further verification is requested
+// meanwhile, because the repair may depend on that.
+func (g *Guard) scrub(ctx context.Context, files Files) error {
+	for {
+		if err := files.Scrub(g.meter(ctx, files)); err != nil {
+			return err
+		}
+		g.noteVerified(files)
+		if err := g.awaitValues(ctx, scrubPatience, g.verificationWaits); !errors.Is(err, errInterrupted) {
+			return err
+		}
+		g.beginVerification()
 	}
 }
 

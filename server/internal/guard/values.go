@@ -2,6 +2,7 @@ package guard
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 )
@@ -54,8 +55,10 @@ func (g *Guard) noteValues() {
 	s.ValueDamage = textOf(damage)
 }
 
-// awaitValues waits until no value file is damaged, or returns the damage that is older than patience.
-func (g *Guard) awaitValues(ctx context.Context, patience time.Duration) error {
+var errInterrupted = errors.New("other work comes first")
+
+// awaitValues waits until no value file is damaged, or returns the damage that is older than patience. interrupts may be nil.
+func (g *Guard) awaitValues(ctx context.Context, patience time.Duration, interrupts func() bool) error {
 	for {
 		g.noteValues()
 		switch s := g.Status(); {
@@ -63,6 +66,8 @@ func (g *Guard) awaitValues(ctx context.Context, patience time.Duration) error {
 			return nil
 		case time.Since(s.FoundAt) >= patience:
 			return fmt.Errorf("%s; it is not repaired yet: the member's log names the keys that no peer can give", s.ValueDamage)
+		case interrupts != nil && interrupts():
+			return errInterrupted
 		}
 		if err := sleep(ctx, valuesPoll); err != nil {
 			return err

@@ -48,3 +48,19 @@ func TestValuesAreScrubbedSoonAfterAStart(t *testing.T) {
 		require.EqualValues(t, 1, g.Status().Scrubs)
 	})
 }
+
+// The repair may need a copy, for which this member must first verify its log for another one.
+func TestAVerificationDoesNotWaitForTheRepairOfValues(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		files := new(filesWithValues)
+		g := start(t, files)
+		g.Verify(1)
+		time.Sleep(9 * time.Second)
+		files.damaged.Store(true)
+		g.Verify(2)
+		time.Sleep(12 * time.Second)
+		request, values := g.Verified()
+		require.EqualValues(t, 2, request)
+		require.False(t, values)
+	})
+}

@@ -35,3 +35,18 @@ func (g *Guard) noteVerified(files Files) {
 		g.verifications.done = g.verifications.running
 	}
 }
+
+// verificationWaits reports whether a request is newer than the present scrub.
+func (g *Guard) verificationWaits() bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.verifications.requested > g.verifications.running
+}
+
+// beginVerification lets the present scrub, which is about to read all files again, answer the requests so far.
+func (g *Guard) beginVerification() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.verifications.running = g.verifications.requested
+	g.status.ScrubDone = 0
+}
