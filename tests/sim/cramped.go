@@ -85,6 +85,9 @@ func (n *node) giveUpLog() {
 		w.fail("member %v gives up its log before member %v votes again", n, other)
 	}
 	w.mark("log given up for a copy")
+	if n.disk.room.crossed {
+		w.mark("values: data given up after all members rot")
+	}
 	n.crash()
 	w.lost(n)
 	n.disk.damage()

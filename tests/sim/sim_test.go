@@ -131,6 +131,16 @@ func TestValuesMeetRareEvents(t *testing.T) {
 	}
 }
 
+// The rules of cramped.go are at stake only if a member that has the last intact copy of a value must give up its data.
+func TestTheLastCopyOutlastsDamageAtAllMembers(t *testing.T) {
+	for seed, met := uint64(2), 0; met < 3; seed += 8 { // see chooseKind
+		require.Less(t, seed, uint64(1600), "too few runs have met that")
+		res := Run(Options{Values: true, Seed: seed, Ops: 100})
+		require.NoError(t, res.Err)
+		met += min(res.Marks["values: data given up after all members rot"], 1)
+	}
+}
+
 func run(t *testing.T, o Options, seeds int, counts seedCounts) {
 	t.Helper()
 	seeds = cmp.Or(seeds, size.Pick(counts.small, counts.full))
