@@ -54,7 +54,7 @@ func eval(c *command.Call) {
 		return
 	}
 	sha := storeOf(c).scripting.names.Of(c.Args[1], c.Budget.Pass)
-	if store := storeOf(c); store.trial.running && !c.LowDisk && store.programs.Script(sha) == nil {
+	if store := storeOf(c); store.trial.running && !store.trial.atReplica && !c.LowDisk && store.programs.Script(sha) == nil {
 		c.Budget.Abandon(errNeedsLog) // which stores it
 		return
 	}
@@ -63,9 +63,10 @@ func eval(c *command.Call) {
 	if s == nil {
 		return
 	}
-	if !known && c.Spec.IsWrite() && mayKeepSource(c) {
+	onlyReads := !c.Spec.IsWrite() || storeOf(c).trial.running && storeOf(c).trial.atReplica
+	if !known && !onlyReads && mayKeepSource(c) {
 		keep(c, s, program.Evaluated)
-	} else if !known && !c.Logged && !c.Spec.IsWrite() && c.Has(release.CachedReadScripts) {
+	} else if !known && !c.Logged && onlyReads && c.Has(release.CachedReadScripts) {
 		storeOf(c).scripting.read.Add(storeOf(c).programs, s)
 	}
 	runScript(c, s)
@@ -94,7 +95,7 @@ func evalSHA(c *command.Call) {
 // findScript returns a script of the group, for a read-only command outside the log also one of this member, or nil.
 func findScript(c *command.Call, sha string) *script.Script {
 	s := storeOf(c)
-	if known := s.programs.Script(sha); known != nil || c.Logged || s.trial.running {
+	if known := s.programs.Script(sha); known != nil || c.Logged || s.trial.running && !s.trial.atReplica {
 		return known
 	}
 	return s.scripting.read.Get(s.programs, sha)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"iter"
 	"math"
+	"strings"
 
 	"diskv/internal/piece"
 	"diskv/internal/release"
@@ -66,6 +67,26 @@ func (s *Store) free(reserve int64) int64 {
 		left = min(left, own-s.Memory())
 	}
 	return left + reserve
+}
+
+// FreeForShards returns the memory that arriving shards may take, so that the group still accepts writes. A cache evicts for them.
+// room is the present limit of the members, or 0 without one. That of the last batch may be outdated in an idle group.
+func (s *Store) FreeForShards(room int64) ShardSize {
+	free := func(limit, used int64) int64 {
+		switch {
+		case limit <= 0:
+			return unlimitedMemory
+		case strings.HasPrefix(s.Policy(), "allkeys"):
+			return limit
+		case s.CanEvict(): // an unknown part, so at most what the reserve for arrivals can hold meanwhile
+			return limit - used + limit/arrivalReserve/2
+		}
+		return limit - used
+	}
+	if s.setup.settings.ValuesOnDisk == 0 {
+		return ShardSize{Whole: min(free(room, s.Memory()), free(s.MemoryCap(), s.Memory())), Resident: unlimitedMemory}
+	}
+	return ShardSize{Whole: free(s.MemoryCap(), s.Memory()), Resident: free(room, s.resident())}
 }
 
 // resident returns the part of [Store.Memory] that counts toward the room of the members. With values-on-disk only

@@ -25,6 +25,7 @@ type trial struct {
 	running     bool
 	declined    bool // it has ended, and needs the log
 	onlyRefuses bool // nobody gets another reply than the refusal of a low disk; see low_disk.go
+	atReplica   bool // see [Store.TryAsReplica]
 
 	// The side effects that wait. Those on the tally are in [counting.deferred].
 	holding  bool
@@ -53,6 +54,10 @@ const errNeedsLog = "ERR the script needs the log"
 func (s *Store) ObserveScripts(observe func(name []byte, neededLog bool)) {
 	s.scripting.observe = observe
 }
+
+// TryAsReplica sets whether trials keep new scripts to this member, as EVAL_RO does. That is for a member whose clients
+// would get a redirect in place of a slot.
+func (s *Store) TryAsReplica(atReplica bool) { s.trial.atReplica = atReplica }
 
 // runTrial runs the decoded command as a trial. The caller drops or releases its effects.
 func (s *Store) runTrial(dst []byte, now int64, a *admission) *command.Call {

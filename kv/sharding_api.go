@@ -1,6 +1,7 @@
 package kv
 
 import (
+	"iter"
 	"slices"
 
 	"diskv/kv/internal/sharding"
@@ -17,6 +18,8 @@ type (
 	Incoming = sharding.Incoming
 	// Departure describes the shards that a config moves to another group, until that group has them.
 	Departure = sharding.Departure
+	// ShardSize is the memory that some shards take in a group, or that a group has free for shards.
+	ShardSize = sharding.Size
 	// Outgoing is a frozen batch of shards. It never changes, and any goroutine may read its chunks.
 	Outgoing = sharding.Outgoing
 	// ChunkHead identifies a chunk and its place in the stream.
@@ -173,6 +176,14 @@ func (s *Store) AwaitedFrom(id shard.ID) shard.GroupID { return s.shards.Awaited
 
 // WaitingBytes returns the size of a departure's shards that are not frozen yet.
 func (s *Store) WaitingBytes(of Departure) int64 { return s.shards.WaitingBytes(of) }
+
+// ShardSizes yields the served shards that have keys.
+func (s *Store) ShardSizes() iter.Seq2[shard.ID, ShardSize] { return s.shards.Sizes() }
+
+// NextBatch returns the first shard and the size of the batch that [AppendFreeze] would freeze now, for some bytes.
+func (s *Store) NextBatch(of Departure, bytes int64) (first shard.ID, size ShardSize) {
+	return s.shards.NextBatch(of, bytes, s.level)
+}
 
 // ErrUnreadableShards is the error of a chunk that this member cannot read now, although it has the batch.
 var ErrUnreadableShards = sharding.ErrUnreadable

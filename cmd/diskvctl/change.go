@@ -41,7 +41,7 @@ func (ch *change) withFlags(c *cobra.Command) *cobra.Command {
 	f.SortFlags = false
 	f.BoolVar(&ch.dryRun, "dry-run", false, "show the moves without applying them")
 	f.DurationVar(&ch.wait, "wait", 10*time.Minute, "how long to wait for the migration; 0 returns at once")
-	f.BoolVar(&ch.force, "force", false, "skip the check that the affected groups are up")
+	f.BoolVar(&ch.force, "force", false, "skip the check that the affected groups are up, and have memory for the shards")
 	return c
 }
 
@@ -82,6 +82,8 @@ type changeJSON struct {
 	DryRun  bool   `json:"dry_run,omitempty"`
 	Moves   []move `json:"moves"`
 	Settled bool   `json:"settled"`
+
+	Large []largeShard `json:"large_shards,omitempty"`
 }
 
 func (ch *change) run(ctx context.Context) error {
@@ -98,6 +100,9 @@ func (ch *change) run(ctx context.Context) error {
 			return err
 		}
 		out := changeJSON{Before: before.Num, Config: after.Num, DryRun: ch.dryRun, Moves: movesBetween(before, after)}
+		if err := ch.warn(request, &out, before, after); err != nil {
+			return err
+		}
 		if after.Num == before.Num {
 			ch.apply = func(context.Context, *client.Shardmaster) (uint64, error) { return before.Num, nil }
 		}
@@ -108,6 +113,24 @@ func (ch *change) run(ctx context.Context) error {
 		}
 		return ch.Result(out, func() { ch.print(out, after) })
 	})
+}
+
+// warn names what the clients will feel of a change, and records that in out. It refuses a shard that does not fit, except in a dry run.
+func (ch *change) warn(ctx context.Context, out *changeJSON, before, after *shard.Config) error {
+	if len(out.Moves) == 0 || ch.words[0] == "FORFEIT" { // its shards begin empty
+		return nil
+	}
+	var members []string
+	for _, g := range before.Groups {
+		members = append(members, g.Servers...)
+	}
+	ch.warnOfClusterClients(ctx, members)
+	out.Large = ch.largeShards(ctx, before, after)
+	misfit := ch.warnOfPauses(out.Large)
+	if ch.dryRun || ch.force {
+		return nil
+	}
+	return misfit
 }
 
 // commit applies the change if config out.Before is still the newest, and waits for the

@@ -339,6 +339,11 @@ func (g *chosenGroup) placeLeader(ctx context.Context) {
 }
 
 func (g *chosenGroup) drain(ctx context.Context, a memberArguments) error {
+	var addresses []string
+	for _, m := range g.list.Members {
+		addresses = append(addresses, m.Address)
+	}
+	g.warnOfClusterClients(ctx, addresses)
 	if _, err := g.order(ctx, "DRAIN", strconv.Itoa(a.id), "YES"); err != nil {
 		return err
 	}

@@ -9,6 +9,7 @@ import (
 
 	"diskv/client"
 	"diskv/internal/cli"
+	"diskv/internal/health"
 	"diskv/shard"
 )
 
@@ -67,7 +68,13 @@ func (a *app) unsettled(ctx context.Context, num uint64, leaving shard.GroupID) 
 	var waits []string
 	settled := 0
 	for _, g := range groups {
-		switch s := progressOf(g, a.probe(ctx, g.Servers)); {
+		members := a.probe(ctx, g.Servers)
+		for _, m := range members {
+			if stuck := health.ReadInfo(m.info).Shards.Stuck(); stuck != "" {
+				return stuck
+			}
+		}
+		switch s := progressOf(g, members); {
 		case s.Leaving && s.ID != leaving:
 			continue
 		case s.Settled < num && s.config >= num:

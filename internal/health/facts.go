@@ -36,6 +36,7 @@ type Facts struct {
 	Archive     Archive
 	Source      Source
 	Move        Move
+	Shards      Shards
 	Deletions   []Deletion // the oldest first
 
 	Options    groupopt.Values // in force, as [groupopt.Show] spells them
@@ -191,7 +192,7 @@ func (r *reader) facts() *Facts {
 			Enabled: r.flag("archive_enabled"), Lag: r.duration("archive_lag_ms", time.Millisecond),
 			Failing: r.text("archive_error") != "", Unwritable: r.text("archive_writable") == "0", Error: r.text("archive_error"),
 		},
-		Progress: r.progress(), Memory: r.memory(), Values: r.values(), Source: r.source(), Move: r.move(), Deletions: r.deletions(),
+		Progress: r.progress(), Memory: r.memory(), Values: r.values(), Source: r.source(), Move: r.move(), Shards: r.shards(), Deletions: r.deletions(),
 	}
 	for o := range groupopt.Count {
 		name := strings.ReplaceAll(o.String(), "-", "_")

@@ -150,6 +150,7 @@ func (j *judge) ownFacts() {
 		j.archive(m)
 	}
 	j.deletions()
+	j.shards()
 	j.lowDisks()
 	j.certificates()
 	j.passwordFiles()

@@ -92,6 +92,8 @@ var (
 	groupOutside  = Kind{"group_outside", CheckMembers, Warning, Degraded}
 	groupDetached = Kind{"group_detached", CheckMembers, Fault, Unavailable}
 	shardsMove    = Kind{"shards_move", CheckMembers, Note, Migrating}
+	shardMisfits  = Kind{"shard_misfits", CheckMemory, Fault, Degraded}
+	mapHidden     = Kind{"slot_map_hidden", CheckMembers, Warning, Healthy}
 	setupsDiffer  = Kind{"setups_differ", CheckMembers, Note, Healthy}
 	setupUnknown  = Kind{"setup_unknown", CheckMembers, Warning, Healthy}
 )

@@ -6,3 +6,10 @@ const SharedSetup = Third
 
 // KeyspaceScope adds the setting keyspace-scope, which a conversion sets to cluster, and DISKV.SERVED.
 const KeyspaceScope = Third
+
+// FittingShards lets a group offer its free memory in DISKV.PULL, so that its source freezes only shards that fit.
+const FittingShards = Sixth
+
+// NeighbouringShards lets a freeze take shards in the order of their numbers, and only large ones last. By size, the slot map
+// of cluster clients had thousands of rows during a move.
+const NeighbouringShards = Sixth

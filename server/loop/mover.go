@@ -87,6 +87,8 @@ func (m *shardMover) step(rd *round, lowDisk bool) {
 	m.mover.Full(limit != 0 && used > limit || lowDisk && values.Active() && values.Stats().On)
 	m.mover.SetLoad(migrate.Load{Requests: m.store.Requests(), Memory: limit, Limit: rd.facts.CopyLimit})
 	m.mover.SetLevel(r.Level())
+	room, _ := r.MemoryBounds()
+	m.mover.MeasureShards(m.store, room)
 	m.mover.SharePrograms(m.store)
 	m.mover.CopySetups(m.store)
 	m.mover.SetAddresses(m.addresses)

@@ -16,6 +16,7 @@ import (
 	"diskv/server/transport"
 	"diskv/shard"
 	"diskv/shard/master"
+	"diskv/shard/migrate"
 )
 
 // Status describes a node for its operator.
@@ -49,8 +50,9 @@ type Status struct {
 	Outgoing    int    // moves to other groups, until their shards are dropped here
 
 	// Details of these numbers; read-only.
-	Moves     kv.Migration      // in a key/value group
-	Waiting   []int64           // bytes that each of Moves.Outgoing has yet to freeze
+	Moves     kv.Migration // in a key/value group
+	Waiting   []int64      // bytes that each of Moves.Outgoing has yet to freeze
+	Misfit    migrate.Misfit
 	Standings []master.Standing // in a shardmaster
 	Newest    *shard.Config     // nil: no configs
 
@@ -167,6 +169,7 @@ func (n *Node) Status() (Status, error) {
 			s.describeConfigs(ConfigsOf(r))
 		} else {
 			s.describeStore(StoreOf(r), &n.shardCounts)
+			s.Misfit = n.Loop().Misfit()
 			s.Deletions = recentDeletions(StoreOf(r).Deletions(), &s.Status, time.Now())
 		}
 		if n.log != nil {

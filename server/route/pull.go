@@ -19,13 +19,18 @@ func (rt *Router) Pull(dst []byte, lineage, config uint64, to shard.GroupID, cur
 	return rt.PullAt(dst, release.First, lineage, config, to, cursor, limit, offset)
 }
 
-// PullAt appends the next chunk, or a part of it, of the shards that a config moves from
-// this group to another. level is that of the asking group. The refusal is empty, or an
-// error reply.
+// PullAt is [Router.PullInto] for a group that does not tell its free memory.
+func (rt *Router) PullAt(dst []byte, level release.Level, lineage, config uint64, to shard.GroupID, cursor []byte, limit, offset int64) (out []byte, refusal string) {
+	return rt.PullInto(dst, nil, level, lineage, config, to, cursor, limit, offset)
+}
+
+// PullInto appends the next chunk, or a part of it, of the shards that a config moves from
+// this group to another. free, which may be nil, and level are those of the asking group. The
+// refusal is empty, or an error reply.
 //
 // A frozen batch never changes, so any member that has it may answer, even for
 // different parts. Only the leader freezes a batch.
-func (rt *Router) PullAt(dst []byte, level release.Level, lineage, config uint64, to shard.GroupID, cursor []byte, limit, offset int64) (out []byte, refusal string) {
+func (rt *Router) PullInto(dst []byte, free *kv.ShardSize, level release.Level, lineage, config uint64, to shard.GroupID, cursor []byte, limit, offset int64) (out []byte, refusal string) {
 	batch, err := kv.CursorBatch(cursor)
 	if err != nil {
 		return dst, "ERR " + err.Error()
@@ -54,6 +59,9 @@ func (rt *Router) PullAt(dst []byte, level release.Level, lineage, config uint64
 			_, _, leading = r.Leader()
 			if waits && leading {
 				rt.node.Loop().Mover().WantedInChunks(level, config, to, batch, chunkBytes)
+			}
+			if waits && leading && free != nil {
+				rt.node.Loop().Mover().Offered(config, to, *free)
 			}
 		}) != nil {
 			return dst, "CLUSTERDOWN " + node.ErrStopped.Error()

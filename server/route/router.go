@@ -211,7 +211,8 @@ func (rt *Router) Publish(r *replica.Replica) {
 		next.leaderless = rt.node.Uptime()
 	}
 	next.Forwards = rt.node.Shared().Forward
-	next.Serving = next.Forwards && !next.Leading && r.Serves()
+	next.Reading = !next.Leading && r.Serves()
+	next.Serving = next.Forwards && next.Reading
 	if rt.placement != nil {
 		store := node.StoreOf(r)
 		rt.placement.describe(store, &next)
@@ -231,7 +232,7 @@ func (rt *Router) Publish(r *replica.Replica) {
 	}
 	if next.Leadership == old.Leadership && next.Level == old.Level && next.StandaloneReplies == old.StandaloneReplies && next.ClusterScope == old.ClusterScope &&
 		next.RedisVersion == old.RedisVersion && next.LogsClients == old.LogsClients &&
-		next.Source == old.Source && next.Forwards == old.Forwards && next.Serving == old.Serving && next.Placed == old.Placed && next.shards == old.shards && next.Members == old.Members {
+		next.Source == old.Source && next.Forwards == old.Forwards && next.Reading == old.Reading && next.Placed == old.Placed && next.shards == old.shards && next.Members == old.Members {
 		return
 	}
 	next.LeaderAddr = next.leaderAddr()

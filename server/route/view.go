@@ -44,6 +44,8 @@ type View struct {
 	// Serving means that this member does not lead, but executes the commands of its own
 	// clients; see [replica.Replica.Serves].
 	Serving bool
+	// Reading means that it could do so, whether it forwards or not.
+	Reading bool
 	// Placed is the newest config, with each moving shard at the group that serves it.
 	// It is nil without a config.
 	Placed *shard.Config
@@ -78,6 +80,7 @@ type Destination struct {
 
 	Applied  bool // with Addr: this member has the data, and may answer a stale read
 	Own      bool // without Here: this member can execute the command for its own clients
+	Reading  bool // without Here: this member can answer a linearizable read
 	Soon     bool // the refusal is temporary, and a forwarding member waits
 	Arriving bool // the shard is on its way here, and [Router.Await] waits for it
 }
@@ -92,6 +95,7 @@ func (v *View) Locate(p *kv.Prepared) Destination {
 	case state.Serves():
 		d := v.leader()
 		d.Applied, d.Own = v.following && v.Why == "", v.Serving
+		d.Reading = v.Reading
 		return d
 	case v.Placed == nil:
 		return Destination{Refusal: "CLUSTERDOWN " + migrate.NoConfig(v.group)}
@@ -150,8 +154,7 @@ func (v *View) leader() Destination {
 	}
 }
 
-// shardWait is the longest time that a command waits for a moving shard. Most moves
-// take less. Clients retry after TRYAGAIN only a few times, or not at all.
+// shardWait is the time for which a command waits for a moving shard, if a member repeats it afterwards. Most moves take less.
 const shardWait = time.Second
 
 // askGiverAfter is the delay before the first question whether the giver still serves
@@ -173,10 +176,13 @@ func (m *longMove) firstDelay(now time.Time) time.Duration {
 
 func (m *longMove) confirm(now time.Time) { atomicptr.Store(&m.seen, &now) }
 
-// Await is like [View.Locate], but waits for a limited time for an arriving shard. Most
+// Await is [Router.AwaitFor] for a short time.
+func (rt *Router) Await(p *kv.Prepared) Destination { return rt.AwaitFor(p, shardWait) }
+
+// AwaitFor is like [View.Locate], but waits for a limited time for an arriving shard. Most
 // shards of a large migration arrive late. So the destination is the group that gives the
 // shard, as long as that group still serves it.
-func (rt *Router) Await(p *kv.Prepared) Destination {
+func (rt *Router) AwaitFor(p *kv.Prepared, limit time.Duration) Destination {
 	begun := time.Now()
 	for ask := rt.longMove.firstDelay(begun); ; {
 		v := rt.View()
@@ -184,15 +190,15 @@ func (rt *Router) Await(p *kv.Prepared) Destination {
 		switch {
 		case !d.Arriving:
 			return d
-		case rt.awaitChange(v, begun.Add(min(ask, shardWait))):
+		case rt.awaitChange(v, begun.Add(min(ask, limit))):
 			continue
-		case ask >= shardWait || time.Since(begun) >= shardWait:
+		case ask >= limit || time.Since(begun) >= limit:
 			return d
 		}
 		if giver := v.Placed.Owner[p.Shard]; rt.serves(v.Leaders[giver], giver, p.Shard) {
 			rt.longMove.confirm(time.Now())
 			return Destination{Addr: v.Leaders[giver]}
 		}
-		ask = 2*ask + askGiverAfter
+		ask = min(2*ask+askGiverAfter, ask+shardWait)
 	}
 }

@@ -19,6 +19,8 @@ type freeze struct {
 	at     time.Duration // earliest time of the next proposal
 	level  release.Level // of the asking group
 	chunk  int           // the bytes that it asks for at a time; 0: unknown
+	offer  *kv.ShardSize // its free memory; nil: unknown
+	misfit Misfit
 
 	renewed  bool          // the group has asked since the last step
 	wantedAt time.Duration // time of the step after its last question
@@ -50,7 +52,7 @@ func (m *Mover) WantedAt(level release.Level, config uint64, to shard.GroupID, b
 // WantedInChunks is [Mover.WantedAt] for a group that asks for chunks of a number of bytes. A busy group, or one with
 // little memory, asks for small chunks, and gets small batches.
 func (m *Mover) WantedInChunks(level release.Level, config uint64, to shard.GroupID, batch uint32, chunkBytes int) {
-	i := slices.IndexFunc(m.freezes, func(f *freeze) bool { return f.config == config && f.to == to })
+	i := m.findFreeze(config, to)
 	if i < 0 {
 		i = len(m.freezes)
 		m.freezes = append(m.freezes, &freeze{config: config, to: to, batch: batch})
@@ -59,7 +61,12 @@ func (m *Mover) WantedInChunks(level release.Level, config uint64, to shard.Grou
 	f.level = level
 	f.chunk = chunkBytes
 	f.batch = batch
+	f.offer = nil
 	f.renewed = true
+}
+
+func (m *Mover) findFreeze(config uint64, to shard.GroupID) int {
+	return slices.IndexFunc(m.freezes, func(f *freeze) bool { return f.config == config && f.to == to })
 }
 
 // maxHold limits a hold whose end is lost.
@@ -108,7 +115,11 @@ func (m *Mover) stepFreezes() {
 }
 
 func (m *Mover) proposeFreeze(f *freeze, d kv.Departure) {
-	bytes := m.pace.batchBytes(m.opts.BatchBytes, f.chunk, f.latency)
+	bytes := m.fit(f, d, m.pace.batchBytes(m.opts.BatchBytes, f.chunk, f.latency))
+	if bytes == 0 {
+		f.at = m.now + pullBackoffMax
+		return
+	}
 	m.propose(kv.AppendFreeze(nil, f.config, f.to, f.batch, bytes))
 	m.pace.sent.spend(bytes)
 	f.proposal = &freezeProposal{at: m.now, bytes: bytes, before: d}

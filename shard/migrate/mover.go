@@ -86,6 +86,8 @@ type Mover struct {
 	announcement announcement
 	book         addressBook
 
+	measured  *kv.Store // see MeasureShards
+	room      int64
 	heir      *kv.Store   // see CopySetups
 	programs  *kv.Store   // see SharePrograms
 	suppliers []*supplier // by group and topic

@@ -119,7 +119,7 @@ func (m *Mover) retire() {
 
 // Problem returns the reason why the group takes no configs, if an operator has to act.
 func (m *Mover) Problem() string {
-	return cmp.Or(m.problem, m.refusedChunk(), m.refusedSetup(), m.lowTarget(), m.faultySupplier(), m.announcement.refusal)
+	return cmp.Or(m.problem, m.refusedChunk(), m.refusedSetup(), m.lowTarget(), m.misfitProblem(), m.faultySupplier(), m.announcement.refusal)
 }
 
 // NoConfig returns the message of a group that has not joined yet.

@@ -145,6 +145,10 @@ func (m *Mover) pull(s *stream, servers []string) {
 	if m.level >= release.LevelInPull && !s.plain {
 		args = append(args, number(int(m.level)))
 	}
+	if m.level >= release.FittingShards && m.measured != nil && !s.plain {
+		free := m.offer(s)
+		args = append(args, number(uint64(max(free.Whole, 0))), number(uint64(max(free.Resident, 0))))
+	}
 	m.send(&s.ask, servers, func(v resp.Value, err error) {
 		s.plain = err != nil && strings.HasPrefix(err.Error(), BadPull)
 		if gone(err, s.from) {

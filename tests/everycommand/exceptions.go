@@ -28,7 +28,7 @@ var keyless = []string{
 var protocols = []string{
 	"bgrewriteaof", "bgsave", "psync", "replconf", "replicaof", "save", "slaveof", "sync",
 	"diskv.backup", "diskv.block", "diskv.cursor", "diskv.evict", "diskv.feed", "diskv.follow", "diskv.forwarded", "diskv.migrate", "diskv.position", "diskv.pull",
-	"diskv.relay", "diskv.revoke", "diskv.scrub", "diskv.settled", "diskv.sourcelogin", "diskv.switchover",
+	"diskv.relay", "diskv.revoke", "diskv.scrub", "diskv.settled", "diskv.shardsizes", "diskv.sourcelogin", "diskv.switchover",
 }
 
 // onlyInMemory are the commands that fail on each value that is long enough for a file. They must succeed on another one.

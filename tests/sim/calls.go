@@ -279,6 +279,10 @@ func (n *node) pull(m *machine, args [][]byte, reply func([]byte), fail func(str
 	case !ok && waits && n.led:
 		n.w.mark("cluster: batch wanted")
 		n.loop.Mover().WantedInChunks(level, uint64(config), shard.GroupID(to), batch, int(limit))
+		if len(args) > 9 {
+			free := kv.ShardSize{Whole: int64(must(strconv.Atoi(string(args[8])))), Resident: int64(must(strconv.Atoi(string(args[9]))))}
+			n.loop.Mover().Offered(uint64(config), shard.GroupID(to), free)
+		}
 		fail(migrate.CodeNotYet + " the batch is not frozen yet")
 	case !ok && waits && n.leaderIn(&st) != nil && st.Leader != n.id:
 		fail("MOVED 0 " + n.leaderIn(&st).address(false))

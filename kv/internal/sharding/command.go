@@ -118,7 +118,7 @@ func AppendInstall(dst []byte, config uint64, from shard.GroupID, chunk []byte) 
 // AppendFreeze appends the command that freezes the next batch of shards for
 // another group. The leader proposes it when that group is ready.
 //
-// The batch has the smallest of the shards that the config moves there. Their
+// The batch has the next of the shards that the config moves there. Their
 // total size is about the given number of bytes, or the size of all sessions if
 // that is larger. Every batch also carries the sessions. Batch numbers start at
 // 0. The reply is OK or CodeStaleFreeze.

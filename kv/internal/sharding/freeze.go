@@ -2,10 +2,10 @@ package sharding
 
 import (
 	"cmp"
-	"container/heap"
 	"fmt"
 	"slices"
 
+	"diskv/internal/release"
 	"diskv/shard"
 )
 
@@ -52,7 +52,7 @@ func (s *State) allLeaving() *shardSet {
 }
 
 // freeze freezes the next batch of shards for a config and a target group.
-func (s *State) freeze(config uint64, to shard.GroupID, batch uint32, target, logTime int64) (refusal string) {
+func (s *State) freeze(config uint64, to shard.GroupID, batch uint32, target int64, f Facts) (refusal string) {
 	i, ok := s.findLeaving(config, to)
 	if !ok {
 		return fmt.Sprintf("%s no shards are waiting to migrate to group %d in config %d", CodeStaleFreeze, to, config)
@@ -61,7 +61,7 @@ func (s *State) freeze(config uint64, to shard.GroupID, batch uint32, target, lo
 	if next := s.nextBatch(config, to); BatchIndex(batch) != BatchIndex(next) {
 		return fmt.Sprintf("%s the next batch for group %d is %d, not %d", CodeStaleFreeze, to, next, batch)
 	}
-	s.freezeShards(l, s.choose(l, max(target, s.sessions.Bytes())), logTime)
+	s.freezeShards(l, s.choose(l, target, f.Level), f.LogTime)
 	if l.waiting == (shardSet{}) {
 		s.leaving = slices.Delete(s.leaving, i, i+1)
 	}
@@ -78,55 +78,41 @@ func (s *State) nextBatch(config uint64, to shard.GroupID) uint32 {
 	return s.firstBatch()
 }
 
-// choose returns the smallest shards for the next batch. Together they have at
-// most target bytes, but there is always at least one.
-func (s *State) choose(l *leaving, target int64) []shard.ID {
-	candidates := make(smallestFirst, 0, l.waiting.len())
-	for id := range l.waiting.all {
-		c := candidate{id: id}
-		if d := s.space.DBs[0].Shards[id]; d != nil {
-			c.bytes = d.Bytes
-		}
-		candidates = append(candidates, c)
+// A shard is large if it exceeds its batch, largeBytes, and largeFactor times the mean of the waiting ones. The numbers belong
+// to the log format.
+const largeBytes, largeFactor = 1 << 20, 4
+
+// choose returns the shards of the next batch. Together they have at most target bytes, or those of the sessions, but there
+// is always at least one. Large shards wait for the others, because their clients feel their move.
+func (s *State) choose(l *leaving, target int64, level release.Level) (chosen []shard.ID) {
+	target = max(target, s.sessions.Bytes())
+	if level < release.NeighbouringShards {
+		return s.chooseSmallest(l, target)
 	}
-	heap.Init(&candidates)
-	var chosen []shard.ID
-	for total := int64(0); len(candidates) > 0; {
-		c := heap.Pop(&candidates).(candidate)
-		total += c.bytes
-		if total > target && len(chosen) > 0 {
+	var total int64
+	for id := range l.waiting.all {
+		total += s.bytesOf(id)
+	}
+	large := max(target, largeBytes, largeFactor*total/int64(l.waiting.len()))
+	for id := range l.waiting.all {
+		bytes := s.bytesOf(id)
+		if bytes > large {
+			continue
+		}
+		if bytes > target && len(chosen) > 0 {
 			break
 		}
-		chosen = append(chosen, c.id)
+		chosen = append(chosen, id)
+		target -= bytes
 	}
 	return chosen
 }
 
-type candidate struct {
-	bytes int64
-	id    shard.ID
-}
-
-// smallestFirst is a heap by size, and then by number. A batch takes a few of thousands of shards, and sorting them
-// all would stall every member for a millisecond.
-type smallestFirst []candidate
-
-func (h *smallestFirst) Len() int { return len(*h) }
-
-func (h *smallestFirst) Less(i, j int) bool {
-	a, b := (*h)[i], (*h)[j]
-	return a.bytes < b.bytes || a.bytes == b.bytes && a.id < b.id
-}
-
-func (h *smallestFirst) Swap(i, j int) { (*h)[i], (*h)[j] = (*h)[j], (*h)[i] }
-
-func (h *smallestFirst) Push(c any) { *h = append(*h, c.(candidate)) }
-
-func (h *smallestFirst) Pop() any {
-	last := len(*h) - 1
-	c := (*h)[last]
-	*h = (*h)[:last]
-	return c
+func (s *State) bytesOf(id shard.ID) int64 {
+	if d := s.dataOf(id); d != nil {
+		return d.Bytes
+	}
+	return 0
 }
 
 // freezeAll freezes all leaving shards, in one last batch for each target

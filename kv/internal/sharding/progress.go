@@ -111,9 +111,7 @@ func (s *State) AwaitedFrom(id shard.ID) shard.GroupID {
 func (s *State) WaitingBytes(of Departure) (bytes int64) {
 	if i, ok := s.findLeaving(of.Config, of.To.ID); ok {
 		for id := range s.leaving[i].waiting.all {
-			if d := s.space.DBs[0].Shards[id]; d != nil {
-				bytes += d.Bytes
-			}
+			bytes += s.bytesOf(id)
 		}
 	}
 	return bytes

@@ -149,7 +149,7 @@ func (s *State) Apply(c *Command, f Facts) (refusal string, work int64) {
 	case kindRelease:
 		refusal = s.release(c.config, c.to)
 	case kindFreeze:
-		refusal = s.freeze(c.config, c.to, c.batch, c.bytes, f.LogTime)
+		refusal = s.freeze(c.config, c.to, c.batch, c.bytes, f)
 	case kindRedirect:
 		refusal = s.redirect(c.way, c.sources)
 	case kindDetach:

@@ -463,6 +463,7 @@ func (s *Service) infoDiskv(w *strings.Builder, st node.Status) {
 		field(w, "migrations_outgoing", st.Outgoing)
 		field(w, "handovers_incoming", st.Incoming) // the names of the release before 0.1
 		field(w, "handovers_outgoing", st.Outgoing)
+		s.infoObstacles(w, &st)
 	case paxos.ServicePlain:
 		field(w, "sessions", st.Sessions)
 	}

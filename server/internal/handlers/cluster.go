@@ -3,11 +3,13 @@ package handlers
 import (
 	"fmt"
 	"strings"
+	"time"
 
 	"diskv/internal/anysort"
 	"diskv/internal/resp"
 	"diskv/kv"
 	"diskv/paxos"
+	"diskv/server/internal/cluster"
 	"diskv/server/internal/command"
 	"diskv/server/route"
 	"diskv/shard"
@@ -56,7 +58,7 @@ func clusterSubcommands() []subcommand {
 				"NODES", "    Return cluster configuration seen by node. Output format:",
 				"    <id> <ip:port> <flags> <master> <pings> <pongs> <epoch> <link> <slot> ..."},
 			run: func(c *Client, _ [][]byte) {
-				c.reply(resp.AppendVerbatim(nil, "txt", c.member.Cluster.Topology().Nodes()))
+				c.reply(resp.AppendVerbatim(nil, "txt", askedTopology(c).Nodes()))
 			}},
 		{name: "replicas", flags: kv.Admin, arity: 3, since: "5.0.0",
 			syntax: "node-id", tips: "nondeterministic_output", summary: "Describes the followers of a leader.", run: clusterReplicas, usage: []string{
@@ -101,9 +103,17 @@ func clusterSubcommands() []subcommand {
 	return subs
 }
 
-func clusterSlots(c *Client, _ [][]byte) { c.reply(c.member.Cluster.Topology().AppendSlots(nil)) }
+// askedTopology notes that a cluster client asks for the slot map, and returns that. diskv's own tools need no MOVED.
+func askedTopology(c *Client) *cluster.Topology {
+	if !c.session.Native && c.session.State.LibName != "diskvctl" {
+		c.member.Admin.Traffic.SlotMapAsked.Store(time.Now().Unix())
+	}
+	return c.member.Cluster.Topology()
+}
 
-func clusterShards(c *Client, _ [][]byte) { c.reply(c.member.Cluster.Topology().AppendShards(nil)) }
+func clusterSlots(c *Client, _ [][]byte) { c.reply(askedTopology(c).AppendSlots(nil)) }
+
+func clusterShards(c *Client, _ [][]byte) { c.reply(askedTopology(c).AppendShards(nil)) }
 
 // inCluster refuses a command outside a cluster. Some libraries take any answer to it as
 // the sign of a cluster, and then refuse databases and keys of several shards.

@@ -7,7 +7,9 @@ import (
 	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/kv"
+	"diskv/replica"
 	"diskv/server/internal/session"
+	"diskv/server/node"
 	"diskv/shard"
 	"diskv/shard/mark"
 	"diskv/shard/migrate"
@@ -15,9 +17,11 @@ import (
 
 var migrationHandlers = []handler{
 	{&kv.Spec{Name: "diskv.pull", Arity: -6, Flags: kv.Admin | kv.Stale | kv.NoMulti, Group: "diskv", Since: "0.1.0", Complexity: "O(N)",
-		Syntax: "#config #group cursor #bytes #offset [lineage [level]]", Summary: "Returns a piece of the shards that a config moves to another group."}, pull},
+		Syntax: "#config #group cursor #bytes #offset [lineage [level [#free #free-resident]]]", Summary: "Returns a piece of the shards that a config moves to another group."}, pull},
 	{&kv.Spec{Name: "diskv.settled", Arity: -1, Flags: kv.Admin | kv.Stale | kv.NoMulti, Group: "diskv", Since: "0.1.0", Complexity: "O(1)",
 		Syntax: "[#shard]", Summary: "Tells how far the group has come in taking configs."}, settled},
+	{&kv.Spec{Name: "diskv.shardsizes", Arity: 1, Flags: kv.Admin | kv.Stale | kv.NoMulti, Group: "diskv", Since: "0.6.0", Complexity: "O(N) where N is the number of shards",
+		Summary: "Returns the group's free memory and the sizes of its large shards."}, shardSizes},
 	positionHandler,
 	programsHandler,
 	setupHandler,
@@ -29,7 +33,7 @@ var positionHandler = handler{&kv.Spec{Name: "diskv.position", Arity: -1, Flags:
 
 const errNotSharded = "ERR this group has no shardmasters: it serves every shard, and moves none"
 
-// pull implements DISKV.PULL config group cursor limit offset [lineage [level]].
+// pull implements DISKV.PULL config group cursor limit offset [lineage [level [free free-resident]]].
 func pull(c *Client, args [][]byte) {
 	c.session.State.Member = c.session.IsMember()
 	config, ok1 := resp.ParseInt(args[1])
@@ -45,7 +49,8 @@ func pull(c *Client, args [][]byte) {
 	if len(args) > 7 && err == nil {
 		level, err = strconv.ParseUint(string(args[7]), 10, 16)
 	}
-	if len(args) > 8 || err != nil || !ok1 || !ok2 || !ok3 || !ok4 || config < 1 || to < 1 || limit < 1 || offset < 0 {
+	free, ok5 := readOffer(args[min(8, len(args)):])
+	if !ok5 || err != nil || !ok1 || !ok2 || !ok3 || !ok4 || config < 1 || to < 1 || limit < 1 || offset < 0 {
 		c.fail(migrate.BadPull + " the numbers of a config and of a group, a cursor, a size above 0, and an offset")
 		return
 	}
@@ -57,12 +62,54 @@ func pull(c *Client, args [][]byte) {
 		c.fail(session.ErrNoMember)
 		return
 	}
-	piece, refusal := c.member.Router.PullAt(nil, release.Level(level), lineage, uint64(config), shard.GroupID(to), args[3], limit, offset)
+	piece, refusal := c.member.Router.PullInto(nil, free, release.Level(level), lineage, uint64(config), shard.GroupID(to), args[3], limit, offset)
 	if refusal != "" {
 		c.fail(refusal)
 		return
 	}
 	c.replies.Raw(piece)
+}
+
+// readOffer reads the free memory in DISKV.PULL. It is nil without words.
+func readOffer(words [][]byte) (_ *kv.ShardSize, ok bool) {
+	if len(words) != 2 {
+		return nil, len(words) == 0
+	}
+	whole, ok1 := resp.ParseInt(words[0])
+	resident, ok2 := resp.ParseInt(words[1])
+	return &kv.ShardSize{Whole: whole, Resident: resident}, ok1 && ok2
+}
+
+// leastListedShard is the size in bytes from which DISKV.SHARDSIZES lists a shard.
+const leastListedShard = 1 << 20
+
+// shardSizes implements DISKV.SHARDSIZES. It returns the two numbers of the free memory, and then each large shard with its two sizes.
+func shardSizes(c *Client, _ [][]byte) {
+	if !c.member.Router.View().Sharded() {
+		c.fail(errNotSharded)
+		return
+	}
+	var numbers []int64
+	err := c.member.Node.Do(func(r *replica.Replica) {
+		store := node.StoreOf(r)
+		room, _ := r.MemoryBounds()
+		free := store.FreeForShards(room)
+		numbers = append(numbers, free.Whole, free.Resident)
+		for id, size := range store.ShardSizes() {
+			if size.Whole >= leastListedShard {
+				numbers = append(numbers, int64(id), size.Whole, size.Resident)
+			}
+		}
+	})
+	if err != nil {
+		c.stopped()
+		return
+	}
+	reply := resp.AppendArray(nil, len(numbers))
+	for _, n := range numbers {
+		reply = resp.AppendInt(reply, n)
+	}
+	c.replies.Raw(reply)
 }
 
 // settled implements DISKV.SETTLED [shard]. It returns a [migrate.Report], and whether

@@ -287,7 +287,7 @@ func (b *batch) submit(r *replica.Replica) {
 		if req := &part[i]; b.kind == staleReads {
 			r.ReadStale(req, req.Encoded, &b.allow)
 		} else {
-			b.query(r, req, req.Encoded, &b.allow)
+			b.query(r, req, req.Encoded, req.Keyed, &b.allow)
 		}
 	}
 }
@@ -340,10 +340,10 @@ func (b *batch) drop(answered int) {
 	}
 }
 
-// query passes a linearizable read to the replica. A client that gets redirects has no use for
+// query passes a linearizable read to the replica. A client that gets redirects for its keys has no use for
 // a follower's answer, which may wait for an election.
-func (c *client) query(r *replica.Replica, t replica.Token, q []byte, allow *replica.Allowance) {
-	if c.session.Forwards() {
+func (c *client) query(r *replica.Replica, t replica.Token, q []byte, keyed bool, allow *replica.Allowance) {
+	if s := c.session; s.Forwards() || !s.Forwarded && !s.Native && (!keyed || s.State.ReadOnly) {
 		r.ReadHere(t, q, allow)
 	} else {
 		r.ReadWithin(t, q, allow)

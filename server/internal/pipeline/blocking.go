@@ -110,7 +110,7 @@ func (e *executor) block(req *command.Request) {
 func (b *blockingCall) run() (reply []byte, refusal string) {
 	for b.ctx.Err() == nil {
 		b.Deadline = b.nextDeadline()
-		switch d := b.member.Router.Await(b.Prepared); {
+		switch d := b.executor.awaitShard(b.Prepared); {
 		case b.waitsHere(d):
 			reply, refusal = b.waitHere()
 		case !b.executor.forwardsTo(d):

@@ -6,6 +6,7 @@ import (
 
 	"diskv/internal/atomicptr"
 	"diskv/internal/resp"
+	"diskv/kv"
 	"diskv/replica"
 	"diskv/server/internal/command"
 	"diskv/server/internal/conn"
@@ -31,7 +32,36 @@ const pushPatience = 20 * time.Millisecond
 
 // runsHere reports whether this member executes a request and answers it from its own state.
 func (e *executor) runsHere(req *command.Request, d route.Destination) bool {
-	return d.Here || d.Own && !e.session.Forwarded && !e.readsStale(req, d)
+	return d.Here || (d.Own || d.Reading && e.asksReplica(req)) && !e.session.Forwarded && !e.readsStale(req, d)
+}
+
+// asksReplica reports whether a replica of Redis Cluster would answer a request, and not redirect it. A script needs a trial for
+// that, and gets its redirect if it writes. diskv's own clients find the leader by those redirects.
+func (e *executor) asksReplica(req *command.Request) bool {
+	switch readOnly := e.session.State.ReadOnly; {
+	case e.session.Native:
+		return false
+	case req.Write:
+		return readOnly && e.tries(req)
+	case req.Keyed:
+		return readOnly && req.Blocks()
+	}
+	return true
+}
+
+// clientShardWait is the longest time that a cluster client waits for a moving shard. TRYAGAIN would also fail the later writes of all
+// callers that share its connection.
+const clientShardWait = 8 * time.Second
+
+// awaitShard returns the destination of a command, once its shard has arrived. A pipeline that has given up waits no second time.
+func (e *executor) awaitShard(p *kv.Prepared) route.Destination {
+	switch {
+	case e.replies.halt.refusal != "" && !e.replies.halt.ofMessages:
+		return e.member.Router.View().Locate(p)
+	case e.session.Forwarded || e.session.Native || e.session.Forwards(): // they repeat the command by themselves
+		return e.member.Router.Await(p)
+	}
+	return e.member.Router.AwaitFor(p, clientShardWait)
 }
 
 // readsStale reports whether a follower answers a request without asking the leader.

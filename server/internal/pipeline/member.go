@@ -61,6 +61,7 @@ type Node interface {
 type Router interface {
 	View() *route.View
 	Await(*kv.Prepared) route.Destination
+	AwaitFor(*kv.Prepared, time.Duration) route.Destination
 
 	Forward(commands []*kv.Prepared, yield func(int, resp.Value))
 	ForwardInParts(commands []*kv.Prepared, relay func(int, *route.LongReply), yield func(int, resp.Value))

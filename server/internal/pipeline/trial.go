@@ -14,7 +14,9 @@ import (
 // observeScripts lets the present store tell the forecast about its scripts. It runs on the event loop.
 func (m *Member) observeScripts(r *replica.Replica) {
 	if !m.Options.Shardmaster() && !r.Paused() {
+		_, _, leading := r.Leader()
 		node.StoreOf(r).ObserveScripts(m.noteScript)
+		node.StoreOf(r).TryAsReplica(!leading && !m.Router.View().Forwards)
 	}
 }
 
@@ -35,6 +37,15 @@ func (m *Member) wantsTrial(req *command.Request, fresh bool) bool {
 		return req.Spec != evalSpec // a new source needs the log, and some programs make one for each call
 	}
 	return pays
+}
+
+// triesAtReplica reports whether a request is a script that gets a redirect unless its trial answers it. Pollers call it.
+func (r *resolver) triesAtReplica(req *command.Request) bool {
+	if !r.session.State.ReadOnly || !req.Write || req.Spec == nil || !req.Spec.RunsScript() || req.Command.Session.IsValid() {
+		return false
+	}
+	v := r.member.Router.View()
+	return v.Reading && !v.Serving
 }
 
 var evalSpec, _ = kv.Lookup([]byte("eval"))

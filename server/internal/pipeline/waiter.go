@@ -91,7 +91,7 @@ func (w *waiter) Attempt(command []byte, follows bool) {
 	w.timing = w.call.member.Node.BeginTiming()
 	switch {
 	case !w.Write:
-		w.call.query(w.replica, w, command, &replica.Allowance{Bytes: maxReplies, Shared: &w.call.member.unsent.allow})
+		w.call.query(w.replica, w, command, true, &replica.Allowance{Bytes: maxReplies, Shared: &w.call.member.unsent.allow})
 	case follows:
 		w.replica.ProposeNext(w, command)
 	default:

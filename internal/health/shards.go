@@ -1,0 +1,53 @@
+package health
+
+import (
+	"fmt"
+
+	"diskv/internal/input"
+)
+
+// Shards describes the obstacles of a member of a sharded group.
+type Shards struct {
+	// A leader knows the shard that stays in its group, because its receiver lacks some bytes of memory.
+	Misfit, MisfitGroup, Lacking int64
+	// HidesMap means that the member forwards commands, although a client has lately asked it for the slot map.
+	HidesMap bool
+}
+
+// The words for [Shards.HidesMap].
+const (
+	HiddenMap     = "forwards commands, so its cluster clients get no MOVED, and miss the groups that join or leave"
+	ShowMap       = "If all clients use cluster mode, turn forwarding off"
+	EndForwarding = "option set forward no"
+)
+
+func (r *reader) shards() Shards {
+	return Shards{
+		Misfit: r.number("misfit_shard"), MisfitGroup: r.number("misfit_group"), Lacking: r.number("misfit_lacking_bytes"),
+		HidesMap: r.flag("forwarding_hides_slot_map"),
+	}
+}
+
+// Stuck describes the misfit, or returns "".
+func (s *Shards) Stuck() string {
+	if s.Lacking == 0 {
+		return ""
+	}
+	return fmt.Sprintf("shard %d cannot move, because group %d lacks %s of memory for it", s.Misfit, s.MisfitGroup, Size(s.Lacking))
+}
+
+// shards finds the obstacles of a resharding.
+func (j *judge) shards() {
+	for m := range j.answering {
+		if s := &m.Facts.Shards; s.Lacking > 0 {
+			j.find(shardMisfits, s.Stuck()+"; "+j.Name+" still serves it",
+				fmt.Sprintf("Raise the maxmemory or --max-memory of group %d, or delete keys there or in that shard.", s.MisfitGroup))
+		}
+	}
+	for m := range j.answering {
+		if m.Facts.Shards.HidesMap {
+			j.find(mapHidden, j.Name+" "+HiddenMap, ShowMap+":").Command = "diskvctl --addr " + input.ShellWord(m.Address) + " " + EndForwarding
+			return
+		}
+	}
+}

@@ -1,0 +1,58 @@
+package sharding
+
+import (
+	"iter"
+
+	"diskv/internal/release"
+	"diskv/kv/internal/keyspace"
+	"diskv/shard"
+)
+
+// Size is the memory that some shards take in a group, or that a group has free for shards. Values on disk relieve only the
+// memory of the members, and not maxmemory. So there are two numbers, in bytes.
+type Size struct {
+	Whole    int64
+	Resident int64 // with values on disk
+}
+
+// Lacking returns the bytes by which the size exceeds some free memory, or 0 if it fits. Empty shards always fit.
+func (s Size) Lacking(free Size) int64 {
+	return max(s.Whole-max(free.Whole, 0), s.Resident-max(free.Resident, 0), 0)
+}
+
+func sizeOf(d *keyspace.ShardData) Size {
+	if d == nil {
+		return Size{}
+	}
+	whole := d.Bytes + (keyspace.ItemMemory-keyspace.EntryOverhead)*int64(d.Items.Len()) + keyspace.DeadlineMemory*int64(d.Deadlines.Len())
+	return Size{Whole: whole, Resident: whole - d.Spillable.Spared()}
+}
+
+// Sizes yields the served shards that have keys.
+func (s *State) Sizes() iter.Seq2[shard.ID, Size] {
+	return func(yield func(shard.ID, Size) bool) {
+		for id := range shard.ID(shard.Count) {
+			if d := s.dataOf(id); d != nil && !yield(id, sizeOf(d)) {
+				return
+			}
+		}
+	}
+}
+
+// dataOf returns the keys of a served shard, or nil.
+func (s *State) dataOf(id shard.ID) *keyspace.ShardData { return s.space.DBs[0].Shards[id] }
+
+// NextBatch returns the first shard and the size of the batch that a freeze of about some bytes would take now.
+func (s *State) NextBatch(of Departure, bytes int64, level release.Level) (first shard.ID, size Size) {
+	i, ok := s.findLeaving(of.Config, of.To.ID)
+	if !ok {
+		return 0, size
+	}
+	ids := s.choose(&s.leaving[i], bytes, level)
+	for _, id := range ids {
+		one := sizeOf(s.dataOf(id))
+		size.Whole += one.Whole
+		size.Resident += one.Resident
+	}
+	return ids[0], size
+}

@@ -1,0 +1,23 @@
+package admin
+
+import (
+	"strings"
+	"time"
+
+	"diskv/server/node"
+)
+
+// slotMapMemory is the time for which a question for the slot map shows a cluster client. Without MOVED, some libraries ask only at their start.
+const slotMapMemory = 7 * 24 * time.Hour
+
+// infoObstacles writes the fields about the obstacles of a resharding, if there are any.
+func (s *Service) infoObstacles(w *strings.Builder, st *node.Status) {
+	if m := st.Misfit; m.Lacking > 0 {
+		field(w, "misfit_shard", m.Shard)
+		field(w, "misfit_group", m.To)
+		field(w, "misfit_lacking_bytes", m.Lacking)
+	}
+	if asked := s.Traffic.SlotMapAsked.Load(); st.Shared.Forward && asked != 0 && time.Since(time.Unix(asked, 0)) < slotMapMemory {
+		field(w, "forwarding_hides_slot_map", 1)
+	}
+}

@@ -1,0 +1,139 @@
+package server_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/shard"
+	"diskv/tests/bubble"
+)
+
+func TestAShardThatDoesNotFitStaysInService(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		c := startCluster(t, 2)
+		c.change("MOVE 0-8191 1")
+		c.change("MOVE 8192-16383 2")
+		c.settle()
+		one, two := c.groups[0].dial(0), c.groups[1].dial(0)
+		large, small, own := tagIn(100, 199), tagIn(200, 299), tagIn(9000, 9999)
+		one.do("SETRANGE " + large + " 5000000 x")
+		one.do("SET " + small + " v")
+		require.Equal(t, "OK", two.do("CONFIG SET maxmemory 3mb"))
+		c.change("MOVE 100-299 2")
+		c.groups[0].awaitInfo(0, fmt.Sprint("misfit_shard:", shard.Of([]byte(large))))
+		require.InDelta(t, 2e6, one.infoNumber("misfit_lacking_bytes"), 2e5)
+		require.Equal(t, "5000002", one.do("APPEND "+large+" x"))
+		require.Equal(t, `"v"`, two.do("GET "+small))
+		require.Equal(t, "OK", two.do("SET "+own+" v"))
+
+		require.Equal(t, "OK", two.do("CONFIG SET maxmemory 8mb"))
+		c.settle()
+		require.Equal(t, "5000002", two.do("STRLEN "+large))
+		require.NotContains(t, one.do("INFO diskv"), "misfit")
+	})
+}
+
+func TestSeveralSourcesShareTheFreeMemoryOfTheirTarget(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		c := startCluster(t, 3)
+		c.change("MOVE 0-8191 1")
+		c.change("MOVE 8192-16383 2")
+		c.settle()
+		tags := []string{tagIn(0, 8191), tagIn(8192, 16383)}
+		for i, tag := range tags {
+			c.groups[i].dial(0).do("SETRANGE " + tag + " 3000000 x")
+		}
+		three := c.groups[2].dial(0)
+		require.Equal(t, "OK", three.do("CONFIG SET maxmemory 5mb"))
+		c.change("MOVE 0-16383 3")
+		three.await("1", "DBSIZE")
+		time.Sleep(20 * time.Second) // virtual: each source has had its turns
+		require.Equal(t, "1", three.do("DBSIZE"))
+		require.Less(t, three.infoNumber("used_memory_dataset"), 4e6)
+
+		require.Equal(t, "OK", three.do("CONFIG SET maxmemory 8mb"))
+		c.settle()
+		require.Equal(t, "2", three.do("DBSIZE"))
+	})
+}
+
+func TestTheSlotMapStaysSmallDuringAMove(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		c := startCluster(t, 2)
+		c.change("MOVE 0-16383 1")
+		c.settle()
+		one := c.groups[0].dial(0)
+		var writes []string
+		for i := range 1000 {
+			writes = append(writes, fmt.Sprint("SET ", i, " ", strings.Repeat("v", 1+i*7%200)))
+		}
+		one.pipeline(writes...)
+		require.Equal(t, "OK", one.do("CONFIG SET max-copy-throughput 100kb"))
+		c.change("MOVE 0-16383 2")
+		require.Eventually(t, func() bool { return one.infoNumber("shards_served") < shard.Count/2 }, patience, 20*time.Millisecond)
+		slots, err := one.Do("CLUSTER", "SLOTS")
+		require.NoError(t, err)
+		require.Len(t, slots.Elems, 2)
+	})
+}
+
+func TestAShortMoveFailsNoCommandOfAnotherShard(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		c := startCluster(t, 2)
+		c.change("MOVE 0-8191 1")
+		c.change("MOVE 8192-16383 2")
+		c.settle()
+		moving, own := tagIn(100, 199), tagIn(9000, 9999)
+		c.groups[0].stop(0)
+		c.change("MOVE 100-199 2")
+		c.groups[1].awaitInfo(0, "shards_awaited:100")
+		two, lines := c.groups[1].dial(0), []string{"INCR " + own, "INCR " + moving, "INCR " + own, "INCR " + moving}
+
+		began := time.Now()
+		replies := two.pipeline(lines...)
+		require.Equal(t, "1", replies[0])
+		for _, reply := range replies[1:] {
+			require.Contains(t, reply, "TRYAGAIN")
+		}
+		require.InDelta(t, 8, time.Since(began).Seconds(), 0.5, "a pipeline waits once")
+
+		two = c.groups[1].dial(0)
+		back := time.AfterFunc(3*time.Second, func() { c.groups[0].start(0) })
+		defer back.Stop()
+		replies = two.pipeline(lines[:3]...)
+		require.Equal(t, []string{"2", "3"}, []string{replies[0], replies[2]})
+	})
+}
+
+func TestAFollowerAnswersWhatAReplicaOfRedisDoes(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		c := clusterOf(t, steadyGroup, 1, 3, nil)
+		g := c.groups[0]
+		leader, plain, reader := g.dialLeader(), g.dial(g.follower()), g.dial(g.follower())
+		plain.await("0", "DBSIZE")
+		for i := range 20 {
+			leader.do(fmt.Sprint("SET ", i, " v"))
+			require.Equal(t, fmt.Sprint(i+1), plain.do("DBSIZE"), "never stale")
+		}
+		const reads, writes = "EVAL return(redis.call('GET',KEYS[1])) 1 7", "EVAL return(redis.call('DEL',KEYS[1])) 1 7"
+		for _, line := range []string{"GET 7", reads, "XREAD BLOCK 10 STREAMS s $", "FLUSHALL"} {
+			require.Contains(t, plain.do(line), "MOVED", line)
+		}
+		reader.do("READONLY")
+		require.Equal(t, `"v"`, reader.do(reads))
+		require.Contains(t, reader.do(writes), "MOVED")
+		require.Contains(t, reader.do("BLPOP l 1"), "MOVED")
+		time.AfterFunc(time.Second, func() { leader.do("XADD s 1 f v") })
+		require.Contains(t, reader.do("XREAD BLOCK 5000 STREAMS s $"), "1-0")
+		require.Equal(t, "21", plain.do("DBSIZE"))
+	})
+}
