@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 
@@ -31,6 +32,7 @@ type Txn struct {
 	keys     []string // watched keys
 	db       int      // of the watched keys
 	token    []byte   // the group and slot at which Watch read them
+	since    *Since   // nil unless the transaction spans databases
 	commands []Command
 }
 
@@ -66,16 +68,27 @@ type Since struct {
 	Keys  []string // to watch
 	// Name is optional. It stands in the log with the transaction, and routes it like a key.
 	Name string
+	// OtherDBs has the keys to watch in further databases. Unless it is nil, the commands may have any database.
+	OtherDBs map[int][]string
+}
+
+// token returns the reply of DISKV.WATCH for a database.
+func (s *Since) token(db int) []byte {
+	token := fmt.Appendf(nil, "%d-%d", s.Group, s.Slot)
+	if db != 0 {
+		token = fmt.Appendf(token, "-%d", db)
+	}
+	return token
 }
 
 // WatchSince is [Client.Watch] for an earlier moment. The transaction executes only if the group
 // serves the keys, and none of them has changed after the slot.
 func (c *Client) WatchSince(s Since) *Txn {
-	token := fmt.Appendf(nil, "%d-%d", s.Group, s.Slot)
-	if s.DB != 0 {
-		token = fmt.Appendf(token, "-%d", s.DB)
+	t := &Txn{c: c, name: s.Name, keys: s.Keys, db: s.DB, token: s.token(s.DB)}
+	if s.OtherDBs != nil {
+		t.since = &s
 	}
-	return &Txn{c: c, name: s.Name, keys: s.Keys, db: s.DB, token: token}
+	return t
 }
 
 // Do adds a command.
@@ -88,7 +101,7 @@ func (t *Txn) Do(cmd Command) { t.commands = append(t.commands, cmd) }
 // shard was removed. Exec returns the same errors as [Client.Do], and the
 // transaction as a whole executes exactly once.
 func (t *Txn) Exec(ctx context.Context) (replies []Value, executed bool, err error) {
-	cmd, err := t.command()
+	cmd, selects, err := t.command()
 	if err != nil {
 		return nil, false, fmt.Errorf("transaction: not executed: %w", err)
 	}
@@ -98,16 +111,20 @@ func (t *Txn) Exec(ctx context.Context) (replies []Value, executed bool, err err
 		return nil, false, err
 	case v.IsNull():
 		return nil, false, nil
-	case v.Kind != resp.KindArray || len(v.Elems) != len(t.commands):
+	case v.Kind != resp.KindArray || len(v.Elems) != len(t.commands)+len(selects):
 		return nil, false, unexpected("DISKV.EXEC", v)
+	}
+	for _, i := range slices.Backward(selects) {
+		v.Elems = slices.Delete(v.Elems, i, i+1)
 	}
 	return v.Elems, true, nil
 }
 
 // command encodes the transaction as one command: DISKV.EXEC key numwatched
-// [token key ...], and for each command numargs name [arg ...].
-func (t *Txn) command() (Command, error) {
-	whole := Command{Key: 1, DB: t.db, Args: [][]byte{[]byte("DISKV.EXEC"), nil, strconv.AppendInt(nil, int64(len(t.keys)), 10)}}
+// [token key ...], and for each command numargs name [arg ...]. selects are the places of the
+// SELECT commands that it has added.
+func (t *Txn) command() (_ Command, selects []int, _ error) {
+	whole := Command{Key: 1, DB: t.db, Args: [][]byte{[]byte("DISKV.EXEC"), nil, nil}}
 	words := 2 * len(t.keys)
 	for i := range t.commands {
 		words += 1 + len(t.commands[i].Args)
@@ -120,14 +137,26 @@ func (t *Txn) command() (Command, error) {
 	for _, key := range t.keys {
 		whole.Args = append(whole.Args, t.token, []byte(key))
 	}
+	if t.since != nil {
+		whole.Args = t.since.appendOthers(whole.Args)
+	}
+	whole.Args[2] = strconv.AppendInt(nil, int64(len(whole.Args[3:])/2), 10)
+	selected := t.db
 	for i, cmd := range t.commands {
 		if err := cmd.check(); err != nil {
-			return Command{}, err
+			return Command{}, nil, err
 		}
-		if cmd.DB != whole.DB && (i > 0 || len(t.keys) > 0) {
-			return Command{}, errTxnDatabases
+		switch {
+		case cmd.DB == selected:
+		case t.since != nil:
+			selects = append(selects, i+len(selects))
+			whole.Args = append(whole.Args, []byte("2"), []byte("SELECT"), strconv.AppendInt(nil, int64(cmd.DB), 10))
+		case i > 0 || len(t.keys) > 0:
+			return Command{}, nil, errTxnDatabases
+		default:
+			whole.DB = cmd.DB
 		}
-		whole.DB = cmd.DB
+		selected = cmd.DB
 		if cmd.Key > 0 && len(keys) == 0 {
 			keys = append(keys, string(cmd.key()))
 		}
@@ -135,8 +164,18 @@ func (t *Txn) command() (Command, error) {
 		whole.Args = append(append(whole.Args, strconv.AppendInt(nil, int64(len(cmd.Args)), 10)), cmd.Args...)
 	}
 	if len(keys) == 0 {
-		return Command{}, errTxnKeys
+		return Command{}, nil, errTxnKeys
 	}
 	whole.Args[1] = []byte(keys[0])
-	return whole, nil
+	return whole, selects, nil
+}
+
+// appendOthers appends the token and the key for each watch in a further database.
+func (s *Since) appendOthers(args [][]byte) [][]byte {
+	for _, db := range slices.Sorted(maps.Keys(s.OtherDBs)) {
+		for _, key := range s.OtherDBs[db] {
+			args = append(args, s.token(db), []byte(key))
+		}
+	}
+	return args
 }

@@ -11,7 +11,6 @@ import (
 	"diskv/internal/switchover"
 	"diskv/internal/upstream"
 	"diskv/kv/internal/command"
-	"diskv/kv/internal/deletions"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/lowdisk"
 	"diskv/kv/internal/sharding"
@@ -309,7 +308,7 @@ func (s *Store) commit() {
 	s.stats.unsaved += int64(journal.Changes)
 	s.stats.expiredKeys += int64(journal.ExpiredKeys)
 	s.stats.expiredFields += int64(journal.ExpiredFields)
-	s.stats.culprits.effect = deletions.Effect{Taken: int64(journal.Taken), Pushed: journal.Pushed, Trimmed: journal.Trimmed}
+	s.stats.culprits.effect = effectOf(journal)
 	s.observers.reads.reportOutdated(s.observers.cache, journal)
 	if journal.Len() > 0 || s.publisher.pending != nil { // most reads have neither
 		s.report()

@@ -21,6 +21,12 @@ type culprits struct {
 	drop    deletions.Write  // the last FT.DROPINDEX DD, whose keys go in later slots
 }
 
+// effectOf begins the effect of a command. A cleanup also removes its keys from the set that lists them, so SREM takes no job.
+// ZREM may take one from a delayed queue.
+func effectOf(j *keyspace.Journal) deletions.Effect {
+	return deletions.Effect{Taken: int64(j.Taken - j.Unlisted), Named: int64(j.Unscored), Pushed: j.Pushed, Trimmed: j.Trimmed}
+}
+
 // count adds a committed change to the effect.
 func (c *culprits) count(change *keyspace.Change) {
 	if change.Vacated != nil {

@@ -288,7 +288,8 @@ func TestUndoSelectsByKind(t *testing.T) {
 			s.send("DEL b", "RENAME renamed other", "LPOP popped", "PEXPIRE count 500", "INCR count", "HPEXPIRE hash 500 FIELDS 2 f g")
 			time.Sleep(3 * time.Second)
 		})
-		s.undone(undo.Report{Restored: 2}, selection, "--kind", "deletion")
+		s.undone(undo.Report{Restored: 1, Conflicts: 2}, selection, "--kind", "deletion") // a script returns whole
+		s.undone(undo.Report{Restored: 1, Done: 1, Conflicts: 1}, selection, "--kind", "deletion", "--partial")
 		s.undone(undo.Report{Restored: 2}, selection, "--kind", "expiry")
 		s.expect("old old  old 3", "MGET", "a", "b", "renamed", "other", "count")
 		s.expect("-1", "TTL", "count")

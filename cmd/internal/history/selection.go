@@ -44,9 +44,18 @@ const (
 	KindEviction Kind = "eviction"
 )
 
-// HasKind reports whether a change of a write has one of the selected kinds.
-func (s *Selection) HasKind(w *Write, c *Change) bool {
-	return len(s.Kinds) == 0 || slices.ContainsFunc(s.Kinds, func(k Kind) bool { return k.matches(w, c) })
+// HasKind reports whether a write has changed a selected key in one of the selected ways. Its other changes then count too,
+// because half of a script or a transaction is a state that never existed.
+func (s *Selection) HasKind(w *Write) bool {
+	if len(s.Kinds) == 0 {
+		return true
+	}
+	for c := range w.OfKeys(s) {
+		if slices.ContainsFunc(s.Kinds, func(k Kind) bool { return k.matches(w, &c) }) {
+			return true
+		}
+	}
+	return false
 }
 
 func (k Kind) matches(w *Write, c *Change) bool {

@@ -151,13 +151,10 @@ func (w *Write) Mark() undomark.Mark {
 
 // Selected yields the changes with the keys and the kinds of a selection.
 func (w *Write) Selected(sel *Selection) iter.Seq[Change] {
-	return func(yield func(Change) bool) {
-		for c := range w.OfKeys(sel) {
-			if sel.HasKind(w, &c) && !yield(c) {
-				return
-			}
-		}
+	if !sel.HasKind(w) {
+		return func(func(Change) bool) {}
 	}
+	return w.OfKeys(sel)
 }
 
 // OfKeys yields the changes of the keys that a selection has, of any kind.

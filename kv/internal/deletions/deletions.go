@@ -70,6 +70,7 @@ type Effect struct {
 	Elements int64 // of the deleted keys that are large
 	Flushed  int64 // keys
 	Taken    int64 // elements that have left a queue
+	Named    int64 // those of them that the client has removed by their names
 	Pushed   bool  // a queue has gained an element, so the created keys are probably jobs
 	Trimmed  bool  // elements have been discarded, and not popped
 }
@@ -223,7 +224,7 @@ func (w *Watch) finishJobs(keys int64) {
 func largeLoss(keysBefore int64) int64 { return min(max(keysBefore/share, fewKeys), manyKeys) }
 
 // clearsQueue reports whether a write that has deleted keys has also discarded many jobs, as drain of BullMQ does.
-func (e Effect) clearsQueue() bool { return e.Trimmed && e.Taken >= fewKeys }
+func (e Effect) clearsQueue() bool { return e.Trimmed && e.Taken >= fewKeys || e.Named >= fewKeys }
 
 // deletesLargeKeys reports whether a write has deleted much of the data, whatever the number of its keys. A worker that
 // takes the last element does not count. A client that clears a queue may also take its name from a set, as Sidekiq does.

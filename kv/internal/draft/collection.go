@@ -221,10 +221,7 @@ func (v *Collection) Save(events ...string) {
 	if v.replaces && !v.Entries.Small() {
 		c.ShareTrees()
 	}
-	v.countTaken()
-	if slices.Contains(events, "ltrim") {
-		c.Space.Journal.Trimmed = true
-	}
+	v.countTaken(events)
 	if v.Len() > 0 {
 		var old command.Replaced
 		if v.replaces {
@@ -246,15 +243,24 @@ func (v *Collection) Save(events ...string) {
 }
 
 // countTaken counts the entries that a possible queue has lost, and notes a gain. The key of an emptied queue counts too.
-func (v *Collection) countTaken() {
+func (v *Collection) countTaken(events []string) {
+	journal := &v.C.Space.Journal
 	if taken := v.opened - v.Len(); taken > 0 && v.Kind != keyspace.TypeHash && !v.replaces {
 		if v.Len() == 0 {
 			taken++
 		}
-		v.C.Space.Journal.Taken += taken
+		journal.Taken += taken
+		if slices.Contains(events, "srem") {
+			journal.Unlisted += taken
+		} else if slices.Contains(events, "zrem") {
+			journal.Unscored += taken
+		}
+	}
+	if slices.Contains(events, "ltrim") {
+		journal.Trimmed = true
 	}
 	if v.Len() > v.opened && v.Kind != keyspace.TypeHash {
-		v.C.Space.Journal.Pushed = true
+		journal.Pushed = true
 	}
 	v.opened = v.Len()
 }

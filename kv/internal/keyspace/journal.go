@@ -43,6 +43,8 @@ type Journal struct {
 	ExpiredFields int  // of hashes, which the changes have removed or replaced
 	Taken         int  // about the elements that have left lists, sets, sorted sets and streams; see package deletions
 	Pushed        bool // one of these has gained an element
+	Unlisted      int  // those of Taken that SREM has removed
+	Unscored      int  // and those of ZREM
 	Trimmed       bool // a list has lost elements that no client has received
 
 	// Note is nil unless a history follows the commands.
@@ -266,6 +268,8 @@ func (s *Space) ForgetChanges() {
 	j.Taken = 0
 	j.Pushed = false
 	j.Trimmed = false
+	j.Unlisted = 0
+	j.Unscored = 0
 	j.records = 0
 	j.added = 0
 	j.floor = 0

@@ -16,7 +16,7 @@ import (
 func (u *Undo) endAnnouncements(ctx context.Context) {
 	r := &u.tally.report
 	back := r.Restored + r.Merged + r.Done + r.Expired
-	if u.Into != "" || r.Refused > 0 || back <= r.Conflicts {
+	if u.Into != "" || r.Refused > 0 || u.awaitsMerge || back <= r.Conflicts {
 		return
 	}
 	for _, g := range u.view.groups {

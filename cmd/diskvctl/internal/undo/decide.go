@@ -45,6 +45,10 @@ func (u *Undo) sift(entries []*entry) ([]*entry, error) {
 
 // decide sets what becomes of a key by itself, and returns whether that takes a write. It reports the other keys.
 func (u *Undo) decide(e *entry) (writes bool, _ error) {
+	if e.earlier.holds() && e.divides {
+		u.leave(e, "an earlier undo has written it, and a later write has changed it together with other keys: begin the selection after that undo")
+		return false, nil
+	}
 	if e.earlier.holds() {
 		u.tally.add(&u.tally.report.Done)
 		return false, nil
@@ -131,6 +135,7 @@ func (u *Undo) decideConflict(e *entry, conflict *Write) (writes bool, _ error) 
 	case !e.mayMerge() || conflict.Slot == "":
 	case !u.Merge:
 		advice = adviceMerge
+		u.awaitsMerge = true
 	default:
 		advice = u.obstacleToMerge(e)
 		if advice == "" {
@@ -162,6 +167,9 @@ func (e *entry) mayMerge() bool {
 	}
 	return !e.cleared || e.lostType == kv.TypeList || e.lostType == kv.TypeStream // a client's DEL also means the lost fields
 }
+
+// mergesInPart reports whether the merge of a key, in this run or an earlier one, leaves elements out.
+func (e *entry) mergesInPart() bool { return e.lost != nil && e.lost.leftOut > 0 }
 
 // obstacleToMerge returns the next step if a key cannot be merged yet, or "".
 func (u *Undo) obstacleToMerge(e *entry) string {
@@ -267,14 +275,14 @@ func (u *Undo) holdBack(pending []*entry) (rest []*entry, _ error) {
 		return pending, nil
 	}
 	unit := pending[0].unit
-	if len(unit.outside) > 0 && !u.Overwrite || unit.blocker != nil && u.Partial {
+	if len(unit.outside) > 0 && !u.Overwrite || slices.ContainsFunc(unit.members, (*entry).mergesInPart) || unit.blocker != nil && u.Partial {
 		held, err := unit.onlyCopies(pending)
 		if err != nil {
 			return nil, err
 		}
 		for _, e := range pending {
 			if held[e] {
-				u.leave(e, "it has the only copy of a moved value, whose former key is a conflict or not selected")
+				u.leave(e, "it has the only copy of a moved value, whose former key is a conflict, has another value, or is not selected")
 			} else {
 				rest = append(rest, e)
 			}

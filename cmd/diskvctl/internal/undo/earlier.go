@@ -4,7 +4,8 @@ import "diskv/internal/undomark"
 
 // A repeated undo must not overwrite what clients have written since its first run, even if its selection includes those
 // writes, as --since without --until does. So a key or a definition stays done once an undo has written it. That ends
-// when somebody undoes that undo, or when the user or client that the selection names makes the mistake again.
+// when somebody undoes that undo, or when the user or client that the selection names makes the mistake again, or when
+// the selection names the slot of a later write.
 
 // earlierUndo is what the log shows of the undos of one key or definition. The groups may come in any order.
 type earlierUndo struct {
@@ -24,7 +25,7 @@ func (u *earlierUndo) covers(at *event) bool { return u.holds() && !at.before(u.
 // observe records a change. first is the first selected write of the key or definition.
 func (u *earlierUndo) observe(v *visit, at *event, first *Write, p *plan, selected bool) {
 	ordinary := selected && v.mark.Kind == ""
-	namesAuthor := len(p.selection.By)+len(p.selection.Clients) > 0
+	namesAuthor := len(p.selection.By)+len(p.selection.Clients)+len(p.selection.Slots) > 0
 	switch {
 	case v.undoes(first.Slot), !p.merging && v.mark.Lists(undomark.Merge, first.Slot):
 		u.last = later(u.last, at)

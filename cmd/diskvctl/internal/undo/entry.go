@@ -21,6 +21,7 @@ type entry struct {
 	db        uint8
 	revived   bool // it returns although its deadline has passed
 	copies    bool // key is a new name, which must not exist
+	divides   bool // since its undo, a selected write has changed it together with keys that are still to return
 
 	observations
 	decision

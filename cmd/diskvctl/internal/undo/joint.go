@@ -23,9 +23,12 @@ func (w *writer) hasDraft(e *entry) bool {
 // fitsTransaction reports whether some keys can return in one transaction.
 func (w *writer) fitsTransaction(part []*entry) bool {
 	const draftBytes, elementWords = 1024, 8 // bound the commands beside the keys and the elements
+	if spansDatabases(part) && slices.ContainsFunc(part, func(e *entry) bool { return e.merges }) {
+		return false // a mark names a merged key without its database
+	}
 	first, size := part[0], 0
 	for _, e := range part {
-		if e.db != first.db || w.view.sharded() && e.shard != first.shard {
+		if w.view.sharded() && e.shard != first.shard {
 			return false
 		}
 		size += 2*len(e.key) + 8*wordOverhead
@@ -40,17 +43,17 @@ func (w *writer) fitsTransaction(part []*entry) bool {
 			size += e.before.Bytes()
 		}
 	}
-	return len(part) <= unitKeys && size <= unitBytes && (first.unit == nil || !first.unit.split) && !w.mayFailInPart(part)
+	return len(part) <= unitKeys && size <= unitBytes && !w.mayFailInPart(part)
 }
 
 // mayFailInPart reports whether one command of a transaction for some keys may fail, while the others execute. A client
-// can change the type of a key that merges, and a cache can evict a draft.
+// can change the type of a key that merges, a cache can evict a draft, and a login may lack the right to SELECT.
 func (w *writer) mayFailInPart(part []*entry) bool {
 	owner := w.view.owners[part[0].shard]
 	if owner == nil || !release.Lacks(owner.facts.Level, release.WholeRestores) {
 		return false
 	}
-	return slices.ContainsFunc(part, func(e *entry) bool { return e.merges || owner.facts.Memory.Evicts && w.hasDraft(e) })
+	return spansDatabases(part) || slices.ContainsFunc(part, func(e *entry) bool { return e.merges || owner.facts.Memory.Evicts && w.hasDraft(e) })
 }
 
 // share returns the commands of a key in a joint transaction.
@@ -88,10 +91,10 @@ func (w *writer) writeJoint(ctx context.Context, part []*entry) error {
 		if err != nil {
 			return err
 		}
-		b.commands = append(b.commands, commands...)
+		b.add(e, commands...)
 		lengths[i] = len(commands)
 	}
-	replies, executed, err := w.target.transact(ctx, guard, b.commands)
+	replies, executed, err := w.target.writeBatch(ctx, guard, b)
 	if isRefusal(err) && part[0].unit != nil {
 		part[0].unit.split = true
 	}

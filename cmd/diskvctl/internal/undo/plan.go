@@ -108,13 +108,13 @@ func (p *plan) visit(group shard.GroupID, w *history.Write) {
 	mark := w.Mark()
 	v.mark = mark
 	matters := p.definitions.visit(v, p, selecting)
-	var changed []*entry
+	var changed, kept []*entry
+	selected := v.selected && p.selection.HasKind(w)
 	for c := range w.OfKeys(p.selection) {
 		if v.mark.Kind != "" && isDraft(c.Key) {
 			continue
 		}
 		v.mark = mark.Of(c.Key)
-		selected := v.selected && p.selection.HasKind(w, &c)
 		if selected && selecting {
 			p.add(v, &c)
 		}
@@ -125,7 +125,10 @@ func (p *plan) visit(group shard.GroupID, w *history.Write) {
 		p.err = cmp.Or(p.err, p.observe(v, e, &c, selected))
 		if selected && !e.earlier.covers(v.eventOf(c.Key)) {
 			changed = append(changed, e)
+		} else if selected && v.mark.Kind == "" {
+			kept = append(kept, e)
 		}
+		e.divides = e.divides && v.mark.Kind == ""
 	}
 	if v.mark.Kind != "" {
 		p.noteDrafts(w)
@@ -135,7 +138,10 @@ func (p *plan) visit(group shard.GroupID, w *history.Write) {
 	}
 	p.noteOthers(v)
 	if v.gains && len(changed) > 0 {
-		tie(changed, p.leftOut(v))
+		for _, e := range kept {
+			e.divides = true
+		}
+		tie(append(changed, kept...), p.leftOut(v))
 	}
 	if matters || len(changed) > 0 {
 		p.writes.add(v.described(), w.Session)

@@ -9,7 +9,7 @@ import (
 	"diskv/internal/resp"
 )
 
-// A unit that exceeds one transaction, or spans databases or shards, returns in stages. A stage begins when the one before it
+// A unit that exceeds one transaction returns in stages. A stage begins when the one before it
 // is complete. Plain keys precede those that clients consume. Restores precede merges, which no client can fail. The keys
 // that hold a moved value and the deletions come last, so an interrupt or a conflict in between leaves a second copy, but never none.
 
@@ -82,7 +82,11 @@ func (w *writer) writeStaged(ctx context.Context, run []*entry) error {
 		if len(run) <= batchKeys {
 			later = slices.Concat(staged[stage+1:]...)
 		}
-		if err := w.writeStage(ctx, present, later); err != nil {
+		write := w.writeStage
+		if stage == releasing {
+			write = w.writeSwaps
+		}
+		if err := write(ctx, present, later); err != nil {
 			return err
 		}
 		for _, e := range present {

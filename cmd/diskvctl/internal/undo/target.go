@@ -239,12 +239,25 @@ func (t *target) ofKeys(ctx context.Context, since client.Since, commands [][][]
 }
 
 func (t *target) execute(ctx context.Context, since client.Since, commands [][][]byte, writes bool) (replies []client.Value, executed bool, err error) {
-	ctx, cancel := t.limited(ctx)
-	defer cancel()
 	txn := t.client.WatchSince(since)
 	for _, args := range commands {
 		txn.Do(client.Command{Args: args, Key: 1, Write: writes, DB: since.DB})
 	}
+	return t.exec(ctx, txn)
+}
+
+// writeBatch is transact for keys in any databases.
+func (t *target) writeBatch(ctx context.Context, guard client.Since, b *batch) (replies []client.Value, executed bool, err error) {
+	txn := t.client.WatchSince(guard)
+	for i, args := range b.commands {
+		txn.Do(client.Command{Args: args, Key: 1, Write: true, DB: int(b.dbs[i])})
+	}
+	return t.exec(ctx, txn)
+}
+
+func (t *target) exec(ctx context.Context, txn *client.Txn) (replies []client.Value, executed bool, err error) {
+	ctx, cancel := t.limited(ctx)
+	defer cancel()
 	replies, executed, err = txn.Exec(ctx)
 	return replies, executed, explain(err)
 }

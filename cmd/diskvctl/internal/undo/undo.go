@@ -98,6 +98,8 @@ type Undo struct {
 	view      *view    // the last reading
 	pending   []*entry // the keys that are still to write
 	discarded int64    // later writes
+
+	awaitsMerge bool // Merge would solve a conflict
 }
 
 // Select reads the log of a location up to the present, and finds the selected writes. It changes nothing.

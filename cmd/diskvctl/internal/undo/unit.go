@@ -141,7 +141,7 @@ func (u *unit) onlyCopies(pending []*entry) (map[*entry]bool, error) {
 	}
 	var staying []*entry
 	for _, e := range u.members {
-		if e.stays {
+		if e.stays || e.mergesInPart() {
 			staying = append(staying, e)
 		}
 	}

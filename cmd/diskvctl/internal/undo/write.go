@@ -90,8 +90,18 @@ func (e *entry) commandWith(value []byte) [][]byte {
 type batch struct {
 	entries  []*entry
 	commands [][][]byte
+	dbs      []uint8 // of the commands
 	cost     int
+	parts    int
 	watched  []*entry // further keys for its guard
+}
+
+// add adds commands for a key.
+func (b *batch) add(e *entry, commands ...[][]byte) {
+	for _, args := range commands {
+		b.commands = append(b.commands, args)
+		b.dbs = append(b.dbs, e.db)
+	}
 }
 
 // since returns the transaction's mark and database, without a guard.
@@ -154,7 +164,9 @@ func (q batcher) pack(parts iter.Seq[[]*entry]) iter.Seq2[*batch, error] {
 			}
 			b.entries = append(b.entries, run...)
 			b.commands = append(b.commands, next.commands...)
+			b.dbs = append(b.dbs, next.dbs...)
 			b.cost += next.cost
+			b.parts++
 		}
 		if len(b.entries) > 0 {
 			yield(b, nil)
@@ -169,7 +181,7 @@ func (q batcher) batchOf(run []*entry) (batch, error) {
 		if err != nil {
 			return b, err
 		}
-		b.commands = append(b.commands, args)
+		b.add(e, args)
 		b.cost += costOf(args) + len(e.key) + 4*wordOverhead // with its watch
 	}
 	return b, nil
@@ -277,7 +289,7 @@ func (w *writer) write(ctx context.Context, parts [][]*entry) (err error) {
 		switch {
 		case len(part) == 1 && w.isSolo(part[0]):
 			err = w.writeSolo(ctx, &batch{entries: part})
-		case len(part) > 1 && !w.fitsTransaction(part):
+		case len(part) > 1 && (part[0].unit != nil && part[0].unit.split || !w.fitsTransaction(part)):
 			err = w.writeStaged(ctx, part)
 		case slices.ContainsFunc(part, w.isSolo):
 			err = w.writeJoint(ctx, part)
@@ -309,6 +321,9 @@ func (w *writer) sendBatches(ctx context.Context, q batcher, batches iter.Seq2[*
 // guard returns the guard of a batch. ok is false if the plan has not seen the log of the group that serves its keys now.
 func (w *writer) guard(b *batch) (since client.Since, ok bool) {
 	since = b.since()
+	if spansDatabases(b.entries) {
+		since.OtherDBs = map[int][]string{}
+	}
 	if !w.guarded {
 		return since, true
 	}
@@ -317,7 +332,11 @@ func (w *writer) guard(b *batch) (since client.Since, ok bool) {
 		return since, false
 	}
 	for _, e := range b.entries {
-		since.Keys = append(since.Keys, e.watchedName())
+		if int(e.db) == since.DB {
+			since.Keys = append(since.Keys, e.watchedName())
+		} else {
+			since.OtherDBs[int(e.db)] = append(since.OtherDBs[int(e.db)], e.watchedName())
+		}
 	}
 	for _, e := range b.watched {
 		if !e.merges && int(e.db) == since.DB && (!w.view.sharded() || e.shard == b.entries[0].shard) {
@@ -362,10 +381,12 @@ func (w *writer) writeBatch(ctx context.Context, b *batch) error {
 	if !ok {
 		return nil
 	}
-	replies, _, err := w.target.transact(ctx, guard, b.commands)
+	replies, _, err := w.target.writeBatch(ctx, guard, b)
 	switch {
-	case isRefusal(err) && len(b.entries) == 1:
-		w.settle(b.entries[0], err)
+	case isRefusal(err) && (len(b.entries) == 1 || b.parts == 1 && b.isOneUnit() && b.entries[0].unit.split):
+		for _, e := range b.entries {
+			w.settle(e, err)
+		}
 	case isRefusal(err) && b.isOneUnit():
 		b.entries[0].unit.split = true
 	case isRefusal(err): // too much work for one command; smaller ones follow
