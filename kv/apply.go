@@ -133,7 +133,7 @@ func (s *Store) apply(dst, command []byte) []byte {
 	if s.shards.Detached() {
 		return resp.AppendError(dst, sharding.ErrDetached)
 	}
-	start, counts := len(dst), cmd.OpensCount || cmd.Counted
+	start, worked, counts := len(dst), s.stall.work, cmd.OpensCount || cmd.Counted
 	if cmd.Session.IsValid() {
 		dst = s.applyOnce(dst, cmd, a, refusal)
 	} else {
@@ -141,6 +141,7 @@ func (s *Store) apply(dst, command []byte) []byte {
 	}
 	if counts {
 		s.pipeline.replies.left -= int64(len(dst) - start)
+		s.pipeline.replies.work += s.stall.work - worked
 	}
 	return dst
 }

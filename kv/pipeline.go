@@ -1,5 +1,7 @@
 package kv
 
+import "diskv/kv/internal/work"
+
 // pipelineOrder keeps the writes of a pipeline in order while a shard moves. The member repeats a write that has
 // missed its shard at another group, and by then the later writes would have run. So these carry the mark
 // [Command.Follows], and get the same refusal.
@@ -37,18 +39,25 @@ const SentBack = "!9\r\nSENT BACK\r\n"
 // drop these replies nor stop a chosen slot by itself. So it logs a [Command.ReplyBound]. Every member counts the
 // replies, and refuses the same writes.
 //
+// The count also bounds their work. Each version of a large value that they make may stay in the view of a rider, and the clock
+// of a slot stands still. Beside that much work, another fsync costs little.
+//
 // This is no part of the state either. The rest of a pipeline that a stall has split finds no open count, and is sent back.
 type replyCount struct {
 	open bool
 	full bool  // a write was sent back
 	left int64 // bytes of the bound; negative after the reply that has exceeded it
+	work int   // of the counted writes
 }
+
+// mostPipelineWork is the work after which the rest of a pipeline is sent back. It belongs to the log format.
+const mostPipelineWork = 16 * work.PerMilli
 
 // admit records the next command of the slot, and returns whether it may run.
 func (c *replyCount) admit(cmd *Command, spec *Spec) bool {
 	switch {
 	case cmd.Counted:
-		c.full = c.full || !c.open || c.left < 0
+		c.full = c.full || !c.open || c.left < 0 || c.work > mostPipelineWork
 		return !c.full
 	case cmd.OpensCount:
 		*c = replyCount{open: true, left: int64(cmd.ReplyBound)}

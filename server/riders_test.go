@@ -2,6 +2,7 @@ package server_test
 
 import (
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"slices"
 	"strconv"
@@ -15,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/release"
+	"diskv/internal/resp"
 	"diskv/internal/vfs"
 	"diskv/server"
 	"diskv/shard"
@@ -400,5 +402,53 @@ func TestPopsOfManyColdListsTakeSeveralSlots(t *testing.T) {
 			require.Equal(t, slices.Repeat([]string{`"job"`}, len(pops)), c.pipeline(pops...))
 		})
 		require.GreaterOrEqual(t, slots, int64(3))
+	})
+}
+
+func TestRidersOfATemporaryKeyGetTheirReplies(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		c := startGroup(t, 1, func(o *server.Options) { o.MaxMemoryBytes = 128 << 20 }).dial(0)
+		c.do("SETBIT day 8000000 1")
+		lines := slices.Repeat([]string{"BITOP NOT tmp day", "BITCOUNT tmp", "DEL tmp"}, 60)
+		require.Equal(t, slices.Repeat([]string{"1000001", "8000007", "1"}, 60), c.pipeline(lines...))
+	})
+}
+
+func TestARiderThatLosesItsViewCostsNoPop(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		const jobs = 28
+		g := startGroup(t, 1, func(o *server.Options) { o.MaxMemoryBytes = 128 << 20 })
+		other, worker := g.dial(0), rawConn(t, g.nodes[0].Addr())
+		other.do("SETRANGE large 1999999 x")
+		var lines string
+		for i := range jobs {
+			other.do(fmt.Sprint("COPY large ", i))
+			lines += fmt.Sprintf("INCR n\r\nGET %d\r\n", i)
+		}
+		_, err := io.WriteString(worker, lines+"INCR n\r\n")
+		require.NoError(t, err)
+		other.await(fmt.Sprintf(`"%d"`, jobs+1), "GET n")
+		for i := range jobs {
+			other.do(fmt.Sprint("SET ", i, " short"))
+		}
+		time.Sleep(3 * time.Second) // virtual: the worker does not read yet
+
+		replies, lost := resp.NewReplyReader(worker, resp.ReplyOptions{}), 0
+		for i := range 2*jobs + 1 {
+			v, err := replies.ReadReply()
+			require.NoError(t, err)
+			switch {
+			case i%2 == 0:
+				require.EqualValues(t, i/2+1, v.Int)
+			case v.Err() != nil:
+				require.ErrorContains(t, v.Err(), "send the read again")
+				lost++
+			default:
+				require.Len(t, v.Str, 2_000_000)
+			}
+		}
+		require.Positive(t, lost)
 	})
 }

@@ -97,7 +97,7 @@ func (b *batch) add(req *command.Request, kind batchKind) bool {
 	held, onlyPops := b.charge(req, kind)
 	// Where the store counts the replies, their sizes need no estimate.
 	// In a cache, the marks also let it send back the writes that would outrun their evictions.
-	needsMark := held > 0 || req.Grows && b.member.isCache.Load()
+	needsMark := held > 0 || req.Grows && (b.member.isCache.Load() || b.mixed && mayAmplify(req.Spec))
 	counts := kind == writes && (b.counted || needsMark && req.Encoded == nil && b.member.Router.View().Level >= release.CountedReplies)
 	if len(b.reqs) == 0 {
 		b.begin(kind)
@@ -150,6 +150,9 @@ func (b *batch) add(req *command.Request, kind batchKind) bool {
 	b.onlyPops = onlyPops
 	return true
 }
+
+// mayAmplify reports whether a growing write may store much more than its arguments. The views of riders would keep each result.
+func mayAmplify(s *kv.Spec) bool { return s.Flags&kv.Fast == 0 && s.Name != "set" }
 
 // begin prepares an empty batch for its first request.
 func (b *batch) begin(kind batchKind) {

@@ -15,17 +15,20 @@ import (
 
 // longRead is the part of a request that continues on a view.
 type longRead struct {
-	read     *kv.LongRead
-	reader   *readers.Reader
-	view     int64 // bytes of the view itself
-	isCursor bool  // the table of cursors has taken over the reader
+	reader   *readers.Reader // has the read
+	view     int64           // bytes of the view itself
+	isCursor bool            // the table of cursors has taken over the reader
 	// bytes counts as an unsent reply. So the limit for these replies also bounds the number of views.
 	bytes int64
 }
 
 // beginLongRead takes over the long read of a request, which needs some bytes beside its view. It runs on the event loop.
 func (b *batch) beginLongRead(req *request, read *kv.LongRead, buffers int64) {
-	req.long = &longRead{read: read, reader: b.joinReaders(read), view: read.Memory(), bytes: buffers + read.Memory()}
+	add := b.member.readers.Add
+	if b.kind == writes {
+		add = b.member.readers.AddRider
+	}
+	req.long = &longRead{reader: add(read, b.dropReader), view: read.Memory(), bytes: buffers + read.Memory()}
 	if b.longBytes == 0 {
 		b.replyBytes += conn.FlushBytes // so a poller gives the client back
 	}
@@ -33,13 +36,11 @@ func (b *batch) beginLongRead(req *request, read *kv.LongRead, buffers int64) {
 	b.pin()
 }
 
-// joinReaders adds the client to the pool of readers. view is nil if another member runs the read.
-func (c *client) joinReaders(view readers.View) *readers.Reader {
-	return c.member.readers.Add(view, func() {
-		c.member.Metrics.SlowClients.Add(1)
-		c.member.Node.Logger().Warn("long reads took too much memory, and the oldest reader was disconnected", "client", c.session.Addr)
-		go c.conn.HangUp() // closing a TLS connection may block
-	})
+// dropReader disconnects the client for the pool of readers.
+func (c *client) dropReader() {
+	c.member.Metrics.SlowClients.Add(1)
+	c.member.Node.Logger().Warn("long reads took too much memory, and the oldest reader was disconnected", "client", c.session.Addr)
+	go c.conn.HangUp() // closing a TLS connection may block
 }
 
 // trimReaders drops readers whose views pin too much memory. It runs on the event loop.
@@ -73,7 +74,13 @@ func (b *batch) endLongReads() {
 func (e *executor) stream(req *request) {
 	defer e.batch.endLongRead(req)
 	l := req.long
-	r, read := l.reader, l.read
+	r := l.reader
+	read, kept := r.Begin().(*kv.LongRead)
+	if !kept {
+		req.reply = errRiderLost
+		e.replies.complete(req, e.member.Node.Uptime())
+		return
+	}
 	if !e.session.State.RESP3 {
 		read.UseRESP2()
 	}
@@ -111,7 +118,7 @@ func (m *Member) passNotes(read *kv.LongRead) {
 
 // relay passes on the long reply of a forwarded read.
 func (w *Replies) relay(req *request, reply *route.LongReply) {
-	r := w.joinReaders(nil)
+	r := w.member.readers.Add(nil, w.dropReader) // another member runs the read
 	defer r.End()
 	out, converter := w.newOutflow(r), req.Converter()
 	var converted []byte

@@ -129,11 +129,10 @@ func (b *batch) closeWindow() {
 	w.bytes = b.replyBytes
 	w.large = b.replyBytes >= leastBound
 	w.requests = min(2*w.requests, maxBatch)
-	if !w.large {
-		return
+	if w.large {
+		b.out.Owe()
+		w.owed = b.replyBytes
 	}
-	b.out.Owe()
-	w.owed = b.replyBytes
 	for i := 1; i < b.submitted; i++ {
 		if req := &b.reqs[i]; req.kind == writes && req.outcome == replica.Deferred { // the first that was sent back
 			w.requests = 2 * i

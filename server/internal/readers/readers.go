@@ -2,7 +2,8 @@
 //
 // Working memory and the old data that views pin share one limit. All readers may fill a quarter
 // of it with working memory. One reader at a time may take the rest, so half-finished reads never
-// wait for each other. Beyond the limit the oldest reader loses its connection.
+// wait for each other. Beyond the limit the oldest reader loses its connection. A rider's connection also carries the replies
+// of executed writes. So a rider that has not begun only loses its view, and one that has begun is the last to go.
 package readers
 
 import (
@@ -54,11 +55,13 @@ type Reader struct {
 	hold       *reserve.Hold // of view
 	disconnect func()
 	working    bool
+	rides      bool
 
 	// Guarded by the pool's mu.
 	held    int64
 	parked  int64 // see Park
 	dropped bool
+	waits   bool          // a rider that has not begun
 	stalled time.Duration // spent in finished sends
 	sending time.Time     // start of the present send; zero: none
 }
@@ -78,11 +81,27 @@ func (p *Pool) Working() int64 { return p.working.Load() }
 // Add registers a read. Reads with views must come in the order of their views. The pool calls
 // disconnect when it drops the reader; that must not block.
 func (p *Pool) Add(view View, disconnect func()) *Reader {
-	r := &Reader{view: view, pool: p, disconnect: disconnect}
+	return p.add(&Reader{view: view, pool: p, disconnect: disconnect})
+}
+
+// AddRider is Add for a read between two writes. The caller keeps no reference to the view, and gets it back from [Reader.Begin].
+func (p *Pool) AddRider(view View, disconnect func()) *Reader {
+	return p.add(&Reader{view: view, pool: p, disconnect: disconnect, rides: true, waits: true})
+}
+
+// Begin starts a read, and returns its view. That is nil for a rider that the pool has dropped meanwhile.
+func (r *Reader) Begin() View {
+	r.pool.mu.Lock()
+	defer r.pool.mu.Unlock()
+	r.waits = false
+	return r.view
+}
+
+func (p *Pool) add(r *Reader) *Reader {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.live = append(p.live, r)
-	if view != nil {
+	if r.view != nil {
 		r.hold = p.reserve.Hold(r.giveWay)
 	}
 	return r
@@ -109,23 +128,41 @@ func (p *Pool) Trim(pinned func(oldest View) int64) {
 		if total <= p.limit() {
 			return
 		}
+		if cheaper := slices.IndexFunc(p.live, func(r *Reader) bool { return r.view != nil && !r.costsWrites() }); cheaper >= 0 {
+			i = cheaper
+		}
 		p.drop(p.live[i])
 	}
 }
+
+// costsWrites reports whether the end of a reader would take the replies of writes with it.
+func (r *Reader) costsWrites() bool { return r.rides && !r.waits }
 
 // giveWay drops the reader for the sake of the reserve.
 func (r *Reader) giveWay() {
 	r.pool.mu.Lock()
 	defer r.pool.mu.Unlock()
-	if !r.dropped {
-		r.pool.drop(r)
+	if r.dropped {
+		return
+	}
+	victims := []*Reader{r}
+	if waiting := slices.DeleteFunc(slices.Clone(r.pool.live), func(other *Reader) bool { return !other.waits }); r.costsWrites() && len(waiting) > 0 {
+		victims = waiting
+	}
+	for _, victim := range victims {
+		r.pool.drop(victim)
 	}
 }
 
-// drop disconnects a reader. Its working memory returns when it ends.
+// drop disconnects a reader, or takes the view of a waiting one. Its working memory returns when it ends.
 func (p *Pool) drop(r *Reader) {
 	p.remove(r)
-	r.disconnect()
+	if !r.waits {
+		r.disconnect()
+		return
+	}
+	r.view = nil
+	r.hold.Release()
 }
 
 func (p *Pool) remove(r *Reader) {

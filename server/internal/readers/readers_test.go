@@ -103,3 +103,18 @@ func TestReaderThatRestsLeavesItsWorker(t *testing.T) {
 	}
 	require.Empty(t, p.workers)
 }
+
+func TestARiderThatHasBegunIsTheLastToGo(t *testing.T) {
+	p := newPool()
+	begun, waiting := &client{pinned: 401}, new(client)
+	for _, c := range []*client{begun, waiting} {
+		c.Reader = p.AddRider(c, func() { c.disconnected = true })
+	}
+	require.Equal(t, begun, begun.Begin())
+	plain := join(p)
+	p.Trim(func(View) int64 { return 401 - int64(plain.closed) })
+	require.Equal(t, []bool{false, false, true}, []bool{begun.disconnected, waiting.disconnected, plain.disconnected})
+	require.Nil(t, waiting.Begin())
+	trim(p)
+	require.True(t, begun.disconnected)
+}

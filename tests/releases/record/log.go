@@ -46,6 +46,7 @@ var chapters = []struct {
 	{"module-stream", recordModuleStream},
 	{"pipelines", recordPipelines},
 	{"merges", recordMerges},
+	{"counted-pipelines", recordCountedPipelines},
 	{"revocations", recordRevocations},
 	{"low-disk", recordLowDisk},
 	{"full-queues", recordFullQueues},

@@ -21,3 +21,19 @@ func recordMerges(r *recorder) {
 		r.do("FLUSHALL")
 	}
 }
+
+// recordCountedPipelines logs pipelines whose replies or work exceed their bounds, and the transaction of an undo that fails.
+func recordCountedPipelines(r *recorder) {
+	r.do("SETRANGE large 1000000 x")
+	for _, line := range []string{"INCR n", "GETEX large", "BITOP NOT other large"} {
+		r.stamp.OpensCount, r.stamp.ReplyBound = true, 2<<20
+		for range 20 {
+			r.add(words(line))
+			r.stamp.OpensCount, r.stamp.ReplyBound, r.stamp.Counted = false, 0, true
+		}
+		r.stamp.Counted = false
+		r.pass(0)
+	}
+	r.do("DISKV.EXEC diskv-import:{0}:undo:1.1 0 2 DEL n 3 SADD large a")
+	r.do("GET n")
+}
