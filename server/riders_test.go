@@ -418,8 +418,8 @@ func TestRidersOfATemporaryKeyGetTheirReplies(t *testing.T) {
 func TestARiderThatLosesItsViewCostsNoPop(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
-		const jobs = 28
-		g := startGroup(t, 1, func(o *server.Options) { o.MaxMemoryBytes = 128 << 20 })
+		const jobs = 44
+		g := startGroup(t, 1, func(o *server.Options) { o.MaxMemoryBytes = 256 << 20 })
 		other, worker := g.dial(0), rawConn(t, g.nodes[0].Addr())
 		other.do("SETRANGE large 1999999 x")
 		var lines string
