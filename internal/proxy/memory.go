@@ -80,9 +80,11 @@ func (c *Conn) watchMemory() bool {
 	u, m := &c.usage, &c.memory
 	asks := u.refused
 	u.refused = false
-	hoards := c.unwritten > allowance || m.commandTurn == c && len(c.queue) == 0
-	idle := c.now-u.progressAt >= stallTime
-	if !idle || !(hoards && m.total > m.limit || c.closing && c.unwritten > 0 && c.now-u.progressAt >= c.Patience) {
+	idle := c.now - u.progressAt
+	holds := c.unwritten > allowance || m.commandTurn == c && len(c.queue) == 0
+	hoards := holds && m.total > m.limit && idle >= stallTime
+	lingers := c.closing && c.unwritten > 0 && idle >= max(c.Patience, stallTime)
+	if !hoards && !lingers {
 		return asks
 	}
 	c.counts.Evicted++

@@ -80,7 +80,7 @@ func afterElection(run func(*Client, [][]byte)) func(*Client, [][]byte) {
 
 // sentinelAddress implements SENTINEL GET-MASTER-ADDR-BY-NAME. A member that is still without a leader
 // may be cut off from the others. After the code of Sentinel most clients ask the next member. redis-rb 4.8 raises an
-// error instead; docs/connecting.md has the workaround.
+// error instead.
 func sentinelAddress(c *Client, args [][]byte) {
 	switch view := c.member.Router.View(); {
 	case string(args[2]) != c.member.Cluster.SentinelName():

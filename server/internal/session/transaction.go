@@ -99,7 +99,10 @@ func (s *Session) BeginTransaction() {
 
 // Queues reports whether a command belongs into the queue of an open transaction. A proxy may need a session for its EXEC.
 func (s *Session) Queues(cmd *command.Command) bool {
-	return s.Tx.Open && (cmd.Named == nil || cmd.Named.Flags&kv.Immediate == 0 && !(s.Relay && cmd.Handler == "diskv.session"))
+	if !s.Tx.Open || s.Relay && cmd.Handler == "diskv.session" {
+		return false
+	}
+	return cmd.Named == nil || cmd.Named.Flags&kv.Immediate == 0
 }
 
 // Enqueue adds a copy of a command to the open transaction, unless that is full. db is selected after the command.

@@ -25,12 +25,12 @@ import (
 )
 
 // scenario runs a test with a group of some size behind a proxy, and a direct connection to its first member.
-func scenario(t *testing.T, size int, body func(t *testing.T, r *rig, admin *app), changes ...func(*server.Options)) {
+func scenario(t *testing.T, size int, body func(r *rig, admin *app), changes ...func(*server.Options)) {
 	t.Helper()
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t, size, changes...)
-		body(t, r, dial(t, r.Addrs[0]))
+		body(r, dial(t, r.Addrs[0]))
 	})
 }
 
@@ -62,27 +62,27 @@ func (a *app) number(command, field string) int {
 }
 
 func TestAPipelineSharesOneSlot(t *testing.T) {
-	scenario(t, 1, func(t *testing.T, r *rig, admin *app) {
+	scenario(t, 1, func(r *rig, admin *app) {
 		a := r.connect()
 		a.check("SET n 0", "+OK")
 		slots := func(pipeline string) int {
 			before := admin.number("INFO diskv", "slot_commit")
-			require.NotContains(t, a.do(pipeline), "-")
+			require.NotContains(r.t, a.do(pipeline), "-")
 			return admin.number("INFO diskv", "slot_commit") - before
 		}
-		require.Equal(t, 1, slots(strings.Repeat("GET n; INCR n; MULTI; INCR n; GET n; EXEC; EVAL \"return redis.call('INCR','n')\" 0; PING;", 20)+"GET n"))
-		require.Equal(t, 1, slots(strings.Repeat("INCR n; PUBLISH c m;", 20)+"PING"))
-		require.Zero(t, slots("GET n; MULTI; GET n; EXEC; DBSIZE"))
+		require.Equal(r.t, 1, slots(strings.Repeat("GET n; INCR n; MULTI; INCR n; GET n; EXEC; EVAL \"return redis.call('INCR','n')\" 0; PING;", 20)+"GET n"))
+		require.Equal(r.t, 1, slots(strings.Repeat("INCR n; PUBLISH c m;", 20)+"PING"))
+		require.Zero(r.t, slots("GET n; MULTI; GET n; EXEC; DBSIZE"))
 		const poll = "EVAL \"return redis.call('GET','n')\" 0"
 		for range 20 {
 			a.do(poll)
 		}
-		require.Zero(t, slots(poll), "a script that writes nothing keeps its trial")
+		require.Zero(r.t, slots(poll), "a script that writes nothing keeps its trial")
 	})
 }
 
 func TestAReadKeepsItsPlaceBetweenWrites(t *testing.T) {
-	scenario(t, 1, func(t *testing.T, r *rig, admin *app) {
+	scenario(t, 1, func(r *rig, admin *app) {
 		a := r.connect()
 		a.check("SET data mine", "+OK")
 		r.loseReplies(a, "SET lock 1; GET data; DEL lock; GET data", func() { admin.check("SET data theirs", "+OK") })
@@ -90,14 +90,14 @@ func TestAReadKeepsItsPlaceBetweenWrites(t *testing.T) {
 
 		admin.check(`EVAL "for i = 1, 50000 do redis.call('RPUSH', 'long', i) end" 0`, "$-1")
 		want := admin.do("LRANGE long 0 -1")
-		require.Equal(t, ":1\r\n"+want+":2\r\n", a.do("INCR n; LRANGE long 0 -1; INCR n"))
+		require.Equal(r.t, ":1\r\n"+want+":2\r\n", a.do("INCR n; LRANGE long 0 -1; INCR n"))
 		r.loseReplies(a, "INCR n; LRANGE long 0 -1; INCR n", nothing)
-		require.Regexp(t, "^:3\r\n-REPLYNOTKEPT .*\r\n:4\r\n$", a.read(3))
+		require.Regexp(r.t, "^:3\r\n-REPLYNOTKEPT .*\r\n:4\r\n$", a.read(3))
 	})
 }
 
 func TestNoRefusalDeniesAnExecutedWrite(t *testing.T) {
-	scenario(t, 1, func(t *testing.T, r *rig, admin *app) {
+	scenario(t, 1, func(r *rig, admin *app) {
 		admin.check("ACL SETUSER app on >secret +@all ~*", "+OK")
 		a := r.connect()
 		a.check("AUTH app secret; SETRANGE large 1000000 x", "+OK :1000001")
@@ -105,23 +105,23 @@ func TestNoRefusalDeniesAnExecutedWrite(t *testing.T) {
 		a.expect(4, ":1 +OK +QUEUED *1 :2")
 
 		r.loseReplies(a, "SET refused 1; DEL large", func() { admin.check("CONFIG SET maxmemory 0", "+OK") })
-		require.Regexp(t, "^-ERR this command was not executed.*\r\n:1\r\n$", a.read(2), "it must not run behind the later write")
+		require.Regexp(r.t, "^-ERR this command was not executed.*\r\n:1\r\n$", a.read(2), "it must not run behind the later write")
 		a.check("EXISTS refused", ":0")
 	})
 }
 
 func TestARefusedMultiLetsNothingRunTwice(t *testing.T) {
-	scenario(t, 1, func(t *testing.T, r *rig, admin *app) {
+	scenario(t, 1, func(r *rig, admin *app) {
 		admin.check("ACL SETUSER app on >secret +@all -multi ~*", "+OK")
 		a := r.connect()
 		a.check("AUTH app secret; INCR n", "+OK :1")
 		r.loseReplies(a, "MULTI; INCR n; EXEC", nothing)
-		require.Regexp(t, "^-NOPERM .*\r\n:2\r\n-ERR EXEC without MULTI\r\n$", a.read(3))
+		require.Regexp(r.t, "^-NOPERM .*\r\n:2\r\n-ERR EXEC without MULTI\r\n$", a.read(3))
 	})
 }
 
 func TestAWatchedTransactionAbortsUnlessItHasRun(t *testing.T) {
-	scenario(t, 1, func(t *testing.T, r *rig, admin *app) {
+	scenario(t, 1, func(r *rig, admin *app) {
 		a := r.connect()
 		a.check("WATCH n; MULTI; INCR n", "+OK +OK +QUEUED")
 		r.gates[0].cutNow()
@@ -139,8 +139,8 @@ func TestAWatchedTransactionAbortsUnlessItHasRun(t *testing.T) {
 }
 
 func TestAWorkerKeepsItsPlaceAndItsJob(t *testing.T) {
-	scenario(t, 1, func(t *testing.T, r *rig, admin *app) {
-		first, second, reader := r.connect(), dial(t, r.Addrs[0]), r.connect()
+	scenario(t, 1, func(r *rig, admin *app) {
+		first, second, reader := r.connect(), dial(r.t, r.Addrs[0]), r.connect()
 		first.send("BRPOP q 0")
 		r.awaitBlocked(1)
 		second.send("BRPOP q 0")
@@ -168,13 +168,13 @@ func TestAWorkerKeepsItsPlaceAndItsJob(t *testing.T) {
 
 func TestAWaitKeepsItsDeadline(t *testing.T) {
 	virtual(t)
-	scenario(t, 1, func(t *testing.T, r *rig, admin *app) {
+	scenario(t, 1, func(r *rig, admin *app) {
 		a, start := r.connect(), time.Now()
 		a.send("BLPOP q 3")
 		time.Sleep(2 * time.Second)
 		r.gates[0].cutNow()
 		a.expect(1, "*-1")
-		require.InDelta(t, 3, time.Since(start).Seconds(), 0.3)
+		require.InDelta(r.t, 3, time.Since(start).Seconds(), 0.3)
 
 		id := strings.Trim(a.do("CLIENT ID"), ":\r\n")
 		r.gates[0].deliverLate()
@@ -186,24 +186,24 @@ func TestAWaitKeepsItsDeadline(t *testing.T) {
 }
 
 func TestTheJobOfAWorkerThatLeavesReturns(t *testing.T) {
-	scenario(t, 1, func(t *testing.T, r *rig, admin *app) {
+	scenario(t, 1, func(r *rig, admin *app) {
 		a, g := r.connect(), r.gates[0]
 		a.check("SELECT 2", "+OK")
 		a.send("BLPOP q 0")
 		r.awaitBlocked(1)
 		g.set(func() { g.mute = true })
 		admin.check("SELECT 2; RPUSH q a b; PING", "+OK :2 +PONG")
-		require.Eventually(t, func() bool { return admin.do("LLEN q") == ":1\r\n" }, time.Minute, time.Millisecond)
+		require.Eventually(r.t, func() bool { return admin.do("LLEN q") == ":1\r\n" }, time.Minute, time.Millisecond)
 		time.Sleep(100 * time.Millisecond)
 		g.set(func() { g.mute = false })
-		require.NoError(t, a.conn.Close())
+		require.NoError(r.t, a.conn.Close())
 		r.await("the refund", func(s status) bool { return s.Refunds == 1 && s.Sessions == 0 })
 		admin.check("LRANGE q 0 -1", "*2 $1 a $1 b")
 	})
 }
 
 func TestASubscriberGoesOn(t *testing.T) {
-	scenario(t, 3, func(t *testing.T, r *rig, _ *app) {
+	scenario(t, 3, func(r *rig, _ *app) {
 		a := r.connect()
 		a.send("SUBSCRIBE c; PSUBSCRIBE p*")
 		a.expect(2, "*3 $9 subscribe $1 c :1 *3 $10 psubscribe $2 p* :2")
@@ -215,7 +215,7 @@ func TestASubscriberGoesOn(t *testing.T) {
 }
 
 func TestWhatCannotMoveFailsSafe(t *testing.T) {
-	scenario(t, 1, func(t *testing.T, r *rig, admin *app) {
+	scenario(t, 1, func(r *rig, admin *app) {
 		tracking, target, monitor := r.connect(), r.connect(), r.connect()
 		tracking.do("HELLO 3")
 		tracking.check("CLIENT TRACKING ON; GET k", "+OK _")
@@ -225,7 +225,7 @@ func TestWhatCannotMoveFailsSafe(t *testing.T) {
 		monitor.check("MONITOR", "+OK")
 		r.gates[0].cutNow()
 		for _, a := range []*app{tracking, target, monitor} {
-			require.Contains(t, a.read(99), "EOF")
+			require.Contains(r.t, a.read(99), "EOF")
 		}
 
 		a := r.connect()
@@ -233,18 +233,18 @@ func TestWhatCannotMoveFailsSafe(t *testing.T) {
 		r.loseReplies(a, "PUBLISH c m; PING", nothing)
 		a.expect(2, ":0 +PONG")
 		r.loseReplies(a, "CONFIG RESETSTAT; INCR n", nothing)
-		require.Regexp(t, "^-UNKNOWNRESULT .*\r\n-ERR the command was not executed.*\r\nEOF$", a.read(3))
+		require.Regexp(r.t, "^-UNKNOWNRESULT .*\r\n-ERR the command was not executed.*\r\nEOF$", a.read(3))
 
 		web := r.connect()
 		_, err := io.WriteString(web.conn, "POST / HTTP/1.1\r\nHost: localhost\r\n\r\nINCR n\r\n")
-		require.NoError(t, err)
-		require.Regexp(t, "^-ERR .* not HTTP.*\r\nEOF$", web.read(2))
+		require.NoError(r.t, err)
+		require.Regexp(r.t, "^-ERR .* not HTTP.*\r\nEOF$", web.read(2))
 		admin.check("GET n", "$-1")
 	})
 }
 
 func TestAnOperatorStillEndsAConnection(t *testing.T) {
-	scenario(t, 3, func(t *testing.T, r *rig, admin *app) {
+	scenario(t, 3, func(r *rig, admin *app) {
 		admin.check("ACL SETUSER app on >secret +@all ~*", "+OK")
 		idle, blocked, deleted := r.connect(), r.connect(), r.connect()
 		deleted.check("AUTH app secret", "+OK")
@@ -256,33 +256,33 @@ func TestAnOperatorStillEndsAConnection(t *testing.T) {
 		admin.do("CLIENT KILL TYPE normal")
 		idle.expect(1, "EOF")
 		blocked.expect(1, "EOF")
-		require.Zero(t, r.proxy.status().moves)
+		require.Zero(r.t, r.proxy.status().moves)
 	})
 }
 
 func TestTheProxyHasOnlyTheRightsOfTheLogin(t *testing.T) {
-	scenario(t, 1, func(t *testing.T, r *rig, admin *app) {
+	scenario(t, 1, func(r *rig, admin *app) {
 		admin.check("ACL SETUSER app on >secret +incr ~n; ACL SETUSER default resetpass >other", "+OK +OK")
 		a, stranger := r.connect(), r.connect()
-		require.Contains(t, stranger.do("INCR n"), "-NOAUTH")
+		require.Contains(r.t, stranger.do("INCR n"), "-NOAUTH")
 		a.check("AUTH app secret; INCR n", "+OK :1")
-		require.Contains(t, stranger.do("INCR n"), "-NOAUTH")
-		require.Contains(t, a.do("GET n"), "-NOPERM")
+		require.Contains(r.t, stranger.do("INCR n"), "-NOAUTH")
+		require.Contains(r.t, a.do("GET n"), "-NOPERM")
 		r.loseReplies(a, "INCR n", nothing)
 		a.expect(1, ":2")
 		r.loseReplies(a, "INCR n", func() { admin.check("ACL SETUSER app resetpass >new", "+OK") })
-		require.Regexp(t, "^-UNKNOWNRESULT .*WRONGPASS.*\r\nEOF$", a.read(2))
+		require.Regexp(r.t, "^-UNKNOWNRESULT .*WRONGPASS.*\r\nEOF$", a.read(2))
 	})
 }
 
 func TestASilentMemberIsAPause(t *testing.T) {
-	scenario(t, 3, func(t *testing.T, r *rig, admin *app) {
+	scenario(t, 3, func(r *rig, admin *app) {
 		a, g := r.connect(), r.gates[0]
 		a.check("INCR n", ":1")
 		start := time.Now()
 		g.set(func() { g.frozen = true })
 		a.check("INCR n; GET n; INCR n", ":2 $1 2 :3")
-		require.True(t, bubble.Real || time.Since(start) < 1500*time.Millisecond, time.Since(start))
+		require.True(r.t, bubble.Real || time.Since(start) < 1500*time.Millisecond, time.Since(start))
 		g.set(func() { g.frozen = false })
 		time.Sleep(time.Second)
 		admin.check("GET n", "$1 3")
@@ -291,7 +291,7 @@ func TestASilentMemberIsAPause(t *testing.T) {
 
 func TestAGroupThatStaysDownGivesErrors(t *testing.T) {
 	virtual(t)
-	scenario(t, 3, func(t *testing.T, r *rig, _ *app) {
+	scenario(t, 3, func(r *rig, _ *app) {
 		sent, unsent, idle := r.connect(), r.connect(), r.connect()
 		sent.check("INCR n", ":1")
 		idle.check("SELECT 1; INCR n", "+OK :1")
@@ -305,19 +305,19 @@ func TestAGroupThatStaysDownGivesErrors(t *testing.T) {
 		g.cutNow()
 		start := time.Now()
 		unsent.send("SELECT 1; INCR n")
-		require.Regexp(t, "^-UNKNOWNRESULT .*\r\nEOF$", sent.read(2))
-		require.Regexp(t, "^(-CLUSTERDOWN the command was not executed: .* for 30s .*\r\n){2}EOF$", unsent.read(3))
-		require.InDelta(t, proxy.DefaultPatience.Seconds(), time.Since(start).Seconds(), 1)
-		require.Contains(t, r.log.String(), "no member is ready")
-		require.Equal(t, http.StatusServiceUnavailable, get(r, "/readyz").Code)
-		require.Equal(t, http.StatusOK, get(r, "/livez").Code)
+		require.Regexp(r.t, "^-UNKNOWNRESULT .*\r\nEOF$", sent.read(2))
+		require.Regexp(r.t, "^(-CLUSTERDOWN the command was not executed: .* for 30s .*\r\n){2}EOF$", unsent.read(3))
+		require.InDelta(r.t, proxy.DefaultPatience.Seconds(), time.Since(start).Seconds(), 1)
+		require.Contains(r.t, r.log.String(), "no member is ready")
+		require.Equal(r.t, http.StatusServiceUnavailable, get(r, "/readyz").Code)
+		require.Equal(r.t, http.StatusOK, get(r, "/livez").Code)
 		for i := range 3 {
 			r.Run(i)
 		}
 		idle.check("INCR n", ":2")
 		r.await("the revocation", func(s status) bool { return s.Settling == 0 && s.Sessions == 0 && s.ready })
-		require.Equal(t, http.StatusOK, get(r, "/readyz").Code)
-		require.Contains(t, get(r, "/metrics").Body.String(), "\ndiskv_proxy_unknown_results_total 1\n")
+		require.Equal(r.t, http.StatusOK, get(r, "/readyz").Code)
+		require.Contains(r.t, get(r, "/metrics").Body.String(), "\ndiskv_proxy_unknown_results_total 1\n")
 	})
 }
 
@@ -328,14 +328,14 @@ func get(r *rig, path string) *httptest.ResponseRecorder {
 }
 
 func TestAConnectionOutlivesAllMembers(t *testing.T) {
-	scenario(t, 1, func(t *testing.T, r *rig, admin *app) {
+	scenario(t, 1, func(r *rig, admin *app) {
 		admin.check("ACL SETUSER app on >secret +@all ~*", "+OK")
 		a := r.connect()
 		a.check("AUTH app secret; MULTI; INCR n", "+OK +OK +QUEUED")
 		r.Join()
 		r.Join()
 		time.Sleep(time.Second)
-		require.Eventually(t, func() bool { return dial(t, r.Addrs[1]).do("DISKV.MEMBERS REMOVE 0")[0] != '-' }, time.Minute, 100*time.Millisecond)
+		require.Eventually(r.t, func() bool { return dial(r.t, r.Addrs[1]).do("DISKV.MEMBERS REMOVE 0")[0] != '-' }, time.Minute, 100*time.Millisecond)
 		_ = r.AwaitEnd(0)
 		r.AwaitMembers(func(m *paxos.Membership) bool { return !m.Voters.Has(0) })
 		a.check("EXEC; ACL WHOAMI", "*1 :1 $3 app")
@@ -343,7 +343,7 @@ func TestAConnectionOutlivesAllMembers(t *testing.T) {
 }
 
 func TestAnUpgradeBringsExactlyOnce(t *testing.T) {
-	scenario(t, 3, func(t *testing.T, r *rig, _ *app) {
+	scenario(t, 3, func(r *rig, _ *app) {
 		reader, writer := r.connect(), r.connect()
 		writer.check("INCR n", ":1")
 		reader.check("GET n", "$1 1")
@@ -352,13 +352,13 @@ func TestAnUpgradeBringsExactlyOnce(t *testing.T) {
 			time.Sleep(100 * time.Millisecond)
 		})
 		reader.expect(1, "$1 2")
-		require.Regexp(t, "^-UNKNOWNRESULT .*\r\nEOF$", writer.read(2))
-		require.Contains(t, r.log.String(), "below feature level 0.6")
+		require.Regexp(r.t, "^-UNKNOWNRESULT .*\r\nEOF$", writer.read(2))
+		require.Contains(r.t, r.log.String(), "below feature level 0.6")
 
 		r.Upgrade(release.Revocations)
 		reader.check("GET n", "$1 2")
 		r.await("the level", func(s status) bool {
-			dial(t, r.Addrs[r.Leader()]).do("DISKV.UPGRADE FINISH")
+			dial(r.t, r.Addrs[r.Leader()]).do("DISKV.UPGRADE FINISH")
 			return s.once
 		})
 		for _, g := range r.gates {
@@ -369,14 +369,14 @@ func TestAnUpgradeBringsExactlyOnce(t *testing.T) {
 }
 
 func TestAnotherClusterEndsAllConnections(t *testing.T) {
-	scenario(t, 1, func(t *testing.T, r *rig, _ *app) {
+	scenario(t, 1, func(r *rig, _ *app) {
 		a := r.connect()
 		a.check("INCR n", ":1")
 		r.Stop(0)
 		a.send("INCR n")
-		r.Options[0].Dir = t.TempDir()
+		r.Options[0].Dir = r.t.TempDir()
 		r.Run(0)
-		require.Regexp(t, "^-[A-Z]+ .*another cluster.*\r\nEOF$", a.read(2))
+		require.Regexp(r.t, "^-[A-Z]+ .*another cluster.*\r\nEOF$", a.read(2))
 		r.connect().check("INCR n", ":1")
 	})
 }
@@ -426,7 +426,7 @@ func TestAMemberThatForwardsKeepsTheNumbers(t *testing.T) {
 }
 
 func TestAStoppingProxyFinishesItsCommands(t *testing.T) {
-	scenario(t, 1, func(t *testing.T, r *rig, admin *app) {
+	scenario(t, 1, func(r *rig, admin *app) {
 		writer, idle, worker, open := r.connect(), r.connect(), r.connect(), r.connect()
 		idle.check("INCR n", ":1")
 		open.check("MULTI", "+OK")
@@ -440,8 +440,8 @@ func TestAStoppingProxyFinishesItsCommands(t *testing.T) {
 		})
 		writer.expect(2, ":2 EOF")
 		open.check("INCR n; EXEC", "+QUEUED *1 :3")
-		require.NoError(t, <-r.ended)
-		require.NotContains(t, r.log.String(), "--shutdown-timeout")
+		require.NoError(r.t, <-r.ended)
+		require.NotContains(r.t, r.log.String(), "--shutdown-timeout")
 		admin.check("RPUSH q a; LLEN q", ":1 :1")
 	})
 }
@@ -468,7 +468,7 @@ func TestMemoryIsBounded(t *testing.T) {
 }
 
 func TestManyWritersShareTheSessions(t *testing.T) {
-	scenario(t, 1, func(t *testing.T, r *rig, admin *app) {
+	scenario(t, 1, func(r *rig, admin *app) {
 		var apps []*app
 		for range 5 {
 			a := r.connect()
@@ -476,9 +476,9 @@ func TestManyWritersShareTheSessions(t *testing.T) {
 			apps = append(apps, a)
 		}
 		for _, a := range apps {
-			require.True(t, strings.HasSuffix(a.read(1501), "+PONG\r\n"))
+			require.True(r.t, strings.HasSuffix(a.read(1501), "+PONG\r\n"))
 		}
 		admin.check("GET n", "$4 7500")
-		require.LessOrEqual(t, admin.number("INFO everything", "sessions"), 1024)
+		require.LessOrEqual(r.t, admin.number("INFO everything", "sessions"), 1024)
 	})
 }
