@@ -16,9 +16,10 @@ func demoCommand() *cobra.Command {
 	var keep bool
 	cmd := &cobra.Command{
 		Use: "demo", Short: "Kill a leader and delete a disk, and count the writes that survive", Args: cli.Arguments(0, 0),
-		Long: `Start three members in a temporary directory, and write to them without a break. Meanwhile,
+		Long: `Start three members in a temporary directory, and write to them through the proxy. Meanwhile,
 kill the leader with kill -9, delete the disk of another member, and finally kill all three.
-Then look for every acknowledged write. The exit status is 1 if one is missing.
+Then count the errors, and look for every acknowledged write. The exit status is 1 if one is
+missing or doubled.
 
 The demo takes about ten seconds, and removes its processes and files, also after Ctrl-C.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {

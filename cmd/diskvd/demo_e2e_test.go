@@ -43,7 +43,7 @@ func interruptDemo(t *testing.T, at string, flags ...string) (output string, sta
 func TestDemoFindsEveryWrite(t *testing.T) {
 	output, status := interruptDemo(t, "status page", "--keep-running")
 	require.Zero(t, status, output)
-	require.Regexp(t, `(?s)is the new leader.*votes again in epoch [1-9].*member 2 returns all [1-9].*No acknowledged write was lost`, output)
+	require.Regexp(t, `(?s)is the new leader.*votes again in epoch [1-9].*member 2 returns all [1-9].*No acknowledged write was lost. The client saw 0 errors, and 0 writes ran twice`, output)
 	port := regexp.MustCompile(`redis-cli -p (\d+)`).FindStringSubmatch(output)[1]
 	_, err := process.Dial("127.0.0.1:" + port)
 	require.Error(t, err, "the members have ended")

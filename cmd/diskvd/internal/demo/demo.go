@@ -1,5 +1,5 @@
 // Package demo shows with real processes that a group loses no acknowledged write. It uses only what any
-// client and operator has: the Redis protocol, the health check, kill -9 and rm.
+// client and operator has: the Redis protocol, the proxy, the health check, kill -9 and rm.
 package demo
 
 import (
@@ -7,9 +7,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"net"
 	"os"
+	"sync"
 	"time"
+
+	"diskv/cmd/diskvd/internal/sidecar"
+	"diskv/internal/sockets"
 )
 
 // writingTime is how long the writer goes on after each event, so that the next one meets new data.
@@ -31,7 +36,12 @@ func Run(ctx context.Context, program string, out io.Writer, keep bool) error {
 		return err
 	}
 	defer g.remove()
-	d := &demo{out: out, group: g, writer: newWriter(g.addresses())}
+	proxy, stopProxy, err := startProxy(g.addresses())
+	if err != nil {
+		return err
+	}
+	defer stopProxy()
+	d := &demo{out: out, group: g, writer: newWriter(proxy)}
 	defer d.writer.stop()
 	for _, step := range []func(context.Context) error{d.start, d.killLeader, d.deleteDisk, d.killAll, d.verify} {
 		err := step(ctx)
@@ -43,7 +53,7 @@ func Run(ctx context.Context, program string, out io.Writer, keep bool) error {
 		}
 	}
 	if keep {
-		_, port, _ := net.SplitHostPort(g.members[0].address)
+		_, port, _ := net.SplitHostPort(proxy)
 		d.printf("\nThe group runs until Ctrl-C, with its data in %s.", g.dir)
 		d.printf("  client:       redis-cli -p %s", port)
 		d.printf("  status page:  http://%s/", g.members[0].http)
@@ -52,10 +62,26 @@ func Run(ctx context.Context, program string, out io.Writer, keep bool) error {
 	return nil
 }
 
+// startProxy runs diskvd proxy in this process, and returns its address.
+func startProxy(members []string) (address string, stop func(), _ error) {
+	l, err := sockets.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		return "", nil, fmt.Errorf("find a free port: %w", err)
+	}
+	s := sidecar.New(sidecar.Options{Members: members, Patience: patience, ShutdownTimeout: time.Millisecond, Logger: slog.New(slog.DiscardHandler)})
+	ctx, cancel := context.WithCancel(context.Background())
+	var serving sync.WaitGroup
+	serving.Go(func() { _ = s.Serve(ctx, l) }) // it fails only for a sharded cluster
+	return l.Addr().String(), func() {
+		cancel()
+		serving.Wait()
+	}, nil
+}
+
 func (d *demo) printf(format string, args ...any) { _, _ = fmt.Fprintf(d.out, format+"\n", args...) }
 
 func (d *demo) start(ctx context.Context) error {
-	d.printf("Starting three members, and one client that writes without a break.")
+	d.printf("Starting three members, and one client that writes through diskvd proxy without a break.")
 	if err := d.group.start(ctx, "--bootstrap"); err != nil {
 		return err
 	}
@@ -117,11 +143,14 @@ func (d *demo) deleteDisk(ctx context.Context) error {
 func (d *demo) killAll(ctx context.Context) error {
 	d.printf("Killing all three members with kill -9, and starting them again.")
 	d.group.kill()
-	d.writer.stop()
-	return d.group.start(ctx)
+	if err := d.group.start(ctx); err != nil {
+		return err
+	}
+	return d.reportWrites(ctx)
 }
 
 func (d *demo) verify(ctx context.Context) error {
+	d.writer.stop()
 	for _, m := range d.group.members {
 		found, err := d.writer.verify(ctx, m.address)
 		if err != nil {
@@ -129,7 +158,7 @@ func (d *demo) verify(ctx context.Context) error {
 		}
 		d.printf("  member %d returns all %d acknowledged writes", m.index, found)
 	}
-	d.printf("No acknowledged write was lost.")
+	d.printf("No acknowledged write was lost. The client saw %d errors, and %d writes ran twice.", d.writer.errors, d.writer.doubled)
 	return nil
 }
 

@@ -13,11 +13,16 @@ import (
 	"diskv/internal/respconn"
 )
 
-// writer sets one numbered key after the other. After an error it repeats the write at the next member.
+// writer appends a value to one numbered key after the other, so a write that ran twice would show. After an error it connects
+// again and repeats the write, as libraries do.
 type writer struct {
-	addresses []string
-	cancel    context.CancelFunc
-	running   sync.WaitGroup
+	address string
+	cancel  context.CancelFunc
+	running sync.WaitGroup
+
+	// Valid after stop.
+	errors  int // with lost connections
+	doubled int // writes whose reply shows the value twice
 
 	mu           sync.Mutex
 	acknowledged int           // the keys below this number
@@ -26,7 +31,7 @@ type writer struct {
 	longest      time.Duration // wait of a write since then, with its repetitions
 }
 
-func newWriter(addresses []string) *writer { return &writer{addresses: addresses, cancel: func() {}} }
+func newWriter(address string) *writer { return &writer{address: address, cancel: func() {}} }
 
 func keyOf(n int) string   { return "key:" + strconv.Itoa(n) }
 func valueOf(n int) string { return "value " + strconv.Itoa(n) }
@@ -35,20 +40,25 @@ func (w *writer) start(ctx context.Context) {
 	ctx, w.cancel = context.WithCancel(ctx)
 	w.lastAt = time.Now()
 	w.running.Go(func() {
-		for attempt := 0; ctx.Err() == nil; attempt++ {
-			w.writeAt(ctx, w.addresses[attempt%len(w.addresses)])
+		for w.write(ctx); ctx.Err() == nil; w.write(ctx) {
+			w.errors++
 			time.Sleep(time.Millisecond)
 		}
 	})
 }
 
-// writeAt writes at one member until the first error.
-func (w *writer) writeAt(ctx context.Context, address string) {
-	c := connection{address: address}
+// write writes on one connection until the first error.
+func (w *writer) write(ctx context.Context) {
+	c := connection{address: w.address}
 	defer c.close()
 	for {
-		if _, err := c.do(ctx, "SET", keyOf(w.acknowledged), valueOf(w.acknowledged)); err != nil {
+		value := valueOf(w.acknowledged)
+		length, err := c.do(ctx, "APPEND", keyOf(w.acknowledged), value)
+		if err != nil {
 			return
+		}
+		if length.Int != int64(len(value)) {
+			w.doubled++
 		}
 		w.mu.Lock()
 		w.acknowledged++
@@ -110,7 +120,7 @@ func (w *writer) verify(ctx context.Context, address string) (found int, _ error
 		}
 	}
 	if found < w.acknowledged {
-		return found, fmt.Errorf("%d of %d acknowledged writes are lost: please report this as a bug", w.acknowledged-found, w.acknowledged)
+		return found, fmt.Errorf("%d of %d acknowledged writes are lost or doubled: please report this as a bug", w.acknowledged-found, w.acknowledged)
 	}
 	return found, nil
 }
