@@ -17,7 +17,7 @@ cp -R "$dist/usr" "$root/"
 install -D -t "$root/DEBIAN" postinst prerm postrm
 install -D -m 644 -t "$root/usr/share/doc/diskv" copyright
 install -D -m 644 -t "$root/etc/diskv" ../systemd/*.env
-install -D -m 644 -t "$root/lib/systemd/system" ../systemd/diskv.service
+install -D -m 644 -t "$root/lib/systemd/system" ../systemd/*.service
 sed -E '/^(Description|ExecStart)=/s/$/ shardmaster/
   /^(StateDirectory|RequiresMountsFor|Environment)=/s/$/-shardmaster/
   s/diskv\.env/shardmaster.env/' ../systemd/diskv.service >"$root/lib/systemd/system/diskv-shardmaster.service"

@@ -21,7 +21,7 @@ import (
 	"diskv/tests/process"
 )
 
-// application is code of docs/connecting.md, followed by a driver from testdata/connecting. The driver adds
+// application is code of docs/connecting.md or testdata/connecting/libraries.md, followed by a driver from testdata/connecting. The driver adds
 // the numbers from 0 on to the set $KEY, directly or through jobs. It prints a line for each
 // acknowledgement, and ends at the first error.
 type application struct {
@@ -45,10 +45,8 @@ func TestConfigurationsOfTheManualSurviveAFailover(t *testing.T) {
 		{name: "celery", headings: []string{"redis-py", "Celery"}, driver: "jobs.py", command: []string{"/usr/bin/python3"}, inFlight: 1},
 		{name: "bullmq", headings: []string{"ioredis", "BullMQ"}, driver: "jobs.mjs", command: []string{"node"}, inFlight: 1},
 	}
-	g := startProductionGroup(t)
-	modules, err := filepath.Abs("node/node_modules")
-	require.NoError(t, err)
-	require.NoError(t, os.Symlink(modules, filepath.Join(g.dir, "node_modules")))
+	g := startProductionGroup(t, steady)
+	g.linkModules(t)
 	for _, app := range apps {
 		app.start(t, g)
 	}
@@ -97,7 +95,11 @@ func (a *application) start(t *testing.T, g *productionGroup) {
 	t.Helper()
 	var code string
 	for _, heading := range a.headings {
-		block := regexp.MustCompile("(?s)```\\w+\n(.*?)```").FindStringSubmatch(section(t, "docs/connecting.md", heading))
+		page := "tests/compat/testdata/connecting/libraries.md"
+		if heading == "ioredis" {
+			page, heading = "docs/connecting.md", "Sentinel mode"
+		}
+		block := regexp.MustCompile("(?s)```\\w+\n(.*?)```").FindStringSubmatch(section(t, page, heading))
 		require.NotNil(t, block, heading)
 		code += strings.ReplaceAll(block[1], "10.0.0.", g.subnet)
 	}
@@ -136,7 +138,7 @@ type productionGroup struct {
 	members  []*process.Child
 }
 
-func startProductionGroup(t *testing.T) *productionGroup {
+func startProductionGroup(t *testing.T, flags ...string) *productionGroup {
 	t.Helper()
 	programs, err := process.BuildPrograms(t.TempDir())
 	require.NoError(t, err)
@@ -150,7 +152,7 @@ func startProductionGroup(t *testing.T) *productionGroup {
 		require.NoError(t, err)
 		moved := strings.NewReplacer("/etc/diskv/member", own+"/member", "/etc/diskv", g.dir).Replace(string(settings))
 		variables := regexp.MustCompile(`(?m)^DISKV_.*`).FindAllString(moved, -1)
-		g.members = append(g.members, g.spawn(t, host, variables, programs.Server(), "--dir", own+"/data", steady))
+		g.members = append(g.members, g.spawn(t, host, variables, append([]string{programs.Server(), "--dir", own + "/data"}, flags...)...))
 	}
 	g.ctl(t, "init", hosts[0]+":7379")
 	g.ctl(t, "user add app", g.dir+"/app-password")
@@ -159,6 +161,14 @@ func startProductionGroup(t *testing.T) *productionGroup {
 	require.NoError(t, err)
 	g.password = strings.TrimSpace(string(password))
 	return g
+}
+
+// linkModules lets programs in the group's directory import the libraries of Node.js.
+func (g *productionGroup) linkModules(t *testing.T) {
+	t.Helper()
+	modules, err := filepath.Abs("node/node_modules")
+	require.NoError(t, err)
+	require.NoError(t, os.Symlink(modules, filepath.Join(g.dir, "node_modules")))
 }
 
 func (g *productionGroup) ctl(t *testing.T, command string, args ...string) {

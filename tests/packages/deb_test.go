@@ -103,7 +103,7 @@ func TestDebFromInstallationToPurge(t *testing.T) {
 	first.run(form)
 
 	t.Log("the service is confined")
-	require.Empty(t, first.run("systemd-analyze verify --man=no diskv.service diskv-shardmaster.service 2>&1"))
+	require.Empty(t, first.run("systemd-analyze verify --man=no diskv.service diskv-shardmaster.service diskv-proxy.service 2>&1"))
 	t.Log(first.run("systemd-analyze security --offline=yes --threshold=20 /lib/systemd/system/diskv.service | tail -1"))
 	require.Equal(t, "diskv", first.run("stat -c %U /var/lib/diskv/IDENTITY"))
 	require.Regexp(t, `(?m) / ro,`, first.run("cat /proc/$(pid)/mountinfo"))
@@ -131,6 +131,10 @@ func TestDebFromInstallationToPurge(t *testing.T) {
 	machines[2].await("systemctl show -p ActiveState -p ExecMainStatus diskv | sort", "ActiveState=failed\nExecMainStatus=3")
 	machines[2].run("find /var/lib/diskv -mindepth 1 -delete; sed -i /^DISKV_PEERS/d /etc/diskv/diskv.env\n" + join)
 	first.await("diskvctl member list", "3 voters, and survives 1 failure")
+
+	t.Log("a proxy runs beside the member")
+	first.run("echo DISKV_MEMBERS=10.0.0.1:7379,10.0.0.2:7379 >> /etc/diskv/proxy.env; systemctl enable --now diskv-proxy")
+	first.await(`exec 3<>/dev/tcp/127.0.0.1/6379; printf 'AUTH %s\r\nGET greeting\r\nQUIT\r\n' $(cat password) >&3; cat <&3`, "hello")
 
 	t.Log("a shardmaster runs beside the member")
 	first.run("systemctl enable --now diskv-shardmaster; diskvctl --timeout 1m init 127.0.0.1:7378")

@@ -1,4 +1,4 @@
-// Continues the code for ioredis or node-redis in docs/connecting.md; see connecting_test.go.
+// Continues the code for ioredis or node-redis; see connecting_test.go.
 import { setTimeout } from 'node:timers/promises';
 
 for (let n = 0; ; n++) {

@@ -1,4 +1,4 @@
-// Uses the go-redis client of docs/connecting.md; see connecting_test.go.
+// Uses the go-redis client of libraries.md; see connecting_test.go.
 package main
 
 import (

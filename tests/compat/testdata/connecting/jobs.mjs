@@ -1,4 +1,4 @@
-// Continues the code for BullMQ in docs/connecting.md; see connecting_test.go.
+// Continues the code for BullMQ in libraries.md; see connecting_test.go.
 import { setTimeout } from 'node:timers/promises';
 
 async function handle(job) {

@@ -1,4 +1,4 @@
-# Continues the code for redis-py and Celery in docs/connecting.md; see connecting_test.go.
+# Continues the code for redis-py and Celery in libraries.md; see connecting_test.go.
 import itertools
 import time
 

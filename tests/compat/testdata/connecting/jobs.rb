@@ -1,4 +1,4 @@
-# Continues the code for Sidekiq in docs/connecting.md; see connecting_test.go.
+# Continues the code for Sidekiq in libraries.md; see connecting_test.go.
 class Record
   include Sidekiq::Worker
 

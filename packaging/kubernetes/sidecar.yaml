@@ -1,0 +1,55 @@
+# An application with diskvd proxy as its sidecar, for the Helm release diskv. It needs Kubernetes 1.29 or later.
+# Copy the entry of initContainers into your own pods, and replace REGISTRY and VERSION.
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: app
+spec:
+  selector:
+    matchLabels: {app: app}
+  template:
+    metadata:
+      labels: {app: app}
+    spec:
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 65532
+        seccompProfile: {type: RuntimeDefault}
+      initContainers:
+        # With restartPolicy, it starts before the application and stops after it.
+        - name: diskv-proxy
+          restartPolicy: Always
+          image: REGISTRY/diskv:VERSION
+          command: [diskvd, proxy]
+          args:
+            - --members=diskv-0.diskv-members:7379,diskv-1.diskv-members:7379,diskv-2.diskv-members:7379
+            - --listen=127.0.0.1:6379
+            - --http=:8379
+          ports:
+            - {name: diskv-metrics, containerPort: 8379}
+          # A readinessProbe on /readyz would take the whole pod out of its Service while the group is down.
+          startupProbe:
+            httpGet: {path: /livez, port: 8379}
+            periodSeconds: 1
+            failureThreshold: 30
+          livenessProbe:
+            httpGet: {path: /livez, port: 8379}
+            timeoutSeconds: 5
+          resources:
+            requests: {cpu: 10m, memory: 64Mi}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+      containers:
+        - name: app
+          image: REGISTRY/app:1
+          env:
+            - name: REDIS_PASSWORD
+              valueFrom:
+                secretKeyRef: {name: diskv, key: password}
+            - name: REDIS_URL
+              value: redis://127.0.0.1:6379
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities: {drop: [ALL]}
