@@ -60,8 +60,8 @@ type Dir struct {
 	kept     replica.Identity // contents of IDENTITY on disk
 	place    *Place           // see ReadPlace
 	made     bool             // this start created the directory
-	reserve  reserve          // the parts of RESERVE
-	unreadID error            // of the read of IDENTITY, if id is only a guess
+	reserve  reserveFile
+	unreadID error // of the read of IDENTITY, if id is only a guess
 
 	small       smallFiles
 	newest      newestSnapshot

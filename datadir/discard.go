@@ -71,12 +71,16 @@ func (d *Dir) Replaceable() int64 {
 	return bytes
 }
 
-// checkRoomForCopy returns a [*diskspace.Shortage] if a copy from the leader needs more bytes than are free.
+// checkRoomForCopy returns a [*diskspace.Shortage] if a copy from the leader needs more bytes than are free, or than it can free
+// by borrowing the reserve.
 func (d *Dir) checkRoomForCopy(needed int64) error {
 	free, err := d.Free()
 	lacking := needed + d.values.Spare - free
 	if err != nil || lacking <= 0 {
 		return nil //nolint:nilerr // the writes will tell
+	}
+	if lent := d.lendReserve(lacking); lent {
+		return nil
 	}
 	short := &diskspace.Shortage{Lacking: lacking, Own: d.bytesBelow(d.LogPath()) + d.bytesBelow(d.snapshotPath())}
 	for _, f := range transfer.Awaited(d.values.Folder) { // the copy would need these again

@@ -85,6 +85,9 @@ func (d *Dir) ReceiveSnapshot(task *replica.SnapshotWriteTask) (offset int64, ve
 	defer d.receiving.mu.Unlock()
 	offset, verified, err = d.receiveSnapshot(task)
 	if err == nil {
+		if d.reserve.isLent() {
+			d.reserve.extendLoan()
+		}
 		return offset, verified, nil
 	}
 	if rc := &d.receiving; rc.file != nil && errors.Is(err, syscall.ENOSPC) {

@@ -4,8 +4,11 @@ import (
 	"crypto/rand"
 	"errors"
 	"os"
+	"sync/atomic"
+	"time"
 
 	"diskv/internal/diskspace"
+	"diskv/internal/iolock"
 	"diskv/internal/vfs"
 )
 
@@ -17,7 +20,8 @@ import (
 //     has started on a full disk takes only that half back, and leaves the rest to deletions.
 //   - The cushion exists while the disk is low, and goes when the log is about to need its space.
 //
-// A tiny directory on a roomy disk has no reserve, because the lab limits its size.
+// A copy from the group may borrow both if it fits only then, because the member would otherwise give up its data. The copy
+// leaves the space of a start free. A tiny directory on a roomy disk has no reserve, because the lab limits its size.
 
 const (
 	// A start needs a segment of the log and one more batch, but gets at most this share of --min-free-bytes.
@@ -34,6 +38,21 @@ const (
 type reserve struct{ base, cushion int64 }
 
 func (r reserve) bytes() int64 { return r.base + r.cushion }
+
+// reserveFile is the state of RESERVE.
+type reserveFile struct {
+	mu    iolock.Mutex
+	parts reserve
+	// lentUntil is the end of a loan to a copy, in ns since the Unix epoch. Each chunk extends it.
+	lentUntil atomic.Int64
+}
+
+// loanTime outlasts the pause between two attempts of a copy.
+const loanTime = 10 * time.Second
+
+func (f *reserveFile) isLent() bool { return time.Now().UnixNano() < f.lentUntil.Load() }
+
+func (f *reserveFile) extendLoan() { f.lentUntil.Store(time.Now().Add(loanTime).UnixNano()) }
 
 // next returns the parts for some free bytes beside the present ones. least is --min-free-bytes, and data the size of the directory.
 func (r reserve) next(free, least, data int64) reserve {
@@ -69,13 +88,30 @@ func (d *Dir) logSpare() int64 {
 func (d *Dir) Free() (int64, error) { return d.fs.FreeBytes(d.o.Path) }
 
 // KeepReserve maintains RESERVE for the given free space in bytes. A start removes that file, so that a member with a full disk
-// can run and log deletions. Only one goroutine may call it.
+// can run and log deletions.
 func (d *Dir) KeepReserve(free int64) error {
+	d.reserve.mu.Lock()
+	defer d.reserve.mu.Unlock()
+	if d.reserve.isLent() {
+		return nil
+	}
 	data := d.values.newestBytes()
 	if data < leastReserve && d.o.MinFreeBytes >= startShare*leastReserve {
 		data += d.bytesBelow(d.LogPath())
 	}
-	return d.resizeReserve(d.reserve.next(free, d.o.MinFreeBytes, data))
+	return d.resizeReserve(d.reserve.parts.next(free, d.o.MinFreeBytes, data))
+}
+
+// lendReserve frees the reserve for a copy, if that gives it the bytes which it lacks.
+func (d *Dir) lendReserve(lacking int64) (lent bool) {
+	d.reserve.mu.Lock()
+	defer d.reserve.mu.Unlock()
+	if lacking > d.reserve.parts.bytes() {
+		return false
+	}
+	d.reserve.extendLoan()
+	err := d.releaseReserve()
+	return err == nil
 }
 
 // reserveEarly ends a start. On a tight disk the group must not count on space that the reserve is about to take.
@@ -86,7 +122,7 @@ func (d *Dir) reserveEarly() {
 }
 
 func (d *Dir) resizeReserve(next reserve) error {
-	from, to := d.reserve.bytes(), next.bytes()
+	from, to := d.reserve.parts.bytes(), next.bytes()
 	if from == to {
 		return nil
 	}
@@ -99,9 +135,9 @@ func (d *Dir) resizeReserve(next reserve) error {
 	}
 	err = fillRandomly(f, from, to)
 	if err != nil {
-		next = d.reserve
+		next = d.reserve.parts
 	}
-	d.reserve = next
+	d.reserve.parts = next
 	err = errors.Join(err, f.Truncate(next.bytes()))
 	return errors.Join(err, f.Close())
 }
@@ -117,6 +153,6 @@ func fillRandomly(f vfs.File, from, to int64) (err error) {
 }
 
 func (d *Dir) releaseReserve() error {
-	d.reserve = reserve{}
+	d.reserve.parts = reserve{}
 	return vfs.RemoveAll(d.fs, d.reservePath())
 }

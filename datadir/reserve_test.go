@@ -3,10 +3,13 @@ package datadir
 import (
 	"os"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/diskspace"
+	"diskv/internal/vfs"
 )
 
 const mib = 1 << 20
@@ -72,3 +75,25 @@ func TestTheFileOfTheReserve(t *testing.T) {
 	require.NoFileExists(t, d.reservePath(), "a start has the space")
 	require.NoError(t, next.Close())
 }
+
+func TestACopyBorrowsTheReserveIfItFitsOnlyThen(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := open(t, 3)
+		d.o.MinFreeBytes = 32 * mib
+		d.fs = fixedFree{d.fs}
+		require.NoError(t, d.KeepReserve(20*mib))
+		require.ErrorAs(t, d.checkRoomForCopy(31*mib), new(*diskspace.Shortage))
+		require.FileExists(t, d.reservePath())
+
+		require.NoError(t, d.checkRoomForCopy(29*mib))
+		require.NoError(t, d.KeepReserve(30*mib))
+		require.NoFileExists(t, d.reservePath())
+		time.Sleep(loanTime)
+		require.NoError(t, d.KeepReserve(30*mib))
+		require.FileExists(t, d.reservePath())
+	})
+}
+
+type fixedFree struct{ vfs.FS }
+
+func (fixedFree) FreeBytes(string) (int64, error) { return 20 * mib, nil }
