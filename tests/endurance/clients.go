@@ -185,7 +185,8 @@ func runScripts(c *process.Conn, n int) error {
 	const limiter = "local n = redis.call('INCR', KEYS[1]) if n == 1 then redis.call('PEXPIRE', KEYS[1], 1000) end return n <= "
 	once := []string{"EVAL", fmt.Sprint(limiter, n), "1", "limit"}
 	if n%2 == 0 {
-		once = []string{"SCRIPT", "LOAD", fmt.Sprint(limiter, n)}
+		// The comment lets the loaded scripts fill their share during the warm-up.
+		once = []string{"SCRIPT", "LOAD", fmt.Sprint(limiter, n, " --", strings.Repeat("x", 10_000))}
 	}
 	return pipeline(c, []string{"EVAL", limiter + "10", "1", fmt.Sprint("limit:", n%50)}, once)
 }
