@@ -63,6 +63,15 @@ func TestTablesOfClientsEndAtTheirShare(t *testing.T) {
 				}, patience, 100*time.Millisecond, end)
 			}
 		},
+		"the backlog of replicas": func(t *testing.T, g *group) {
+			t.Helper()
+			g.dialFeed(t, 0).fullCopy()
+			c := g.dial(0)
+			for range 20 {
+				require.Equal(t, "OK", c.args("SET", "k", long(0, 1<<20)))
+			}
+			require.InDelta(t, memory/16, number(t, c.text("INFO replication"), "repl_backlog_histlen"), 1<<20)
+		},
 		"logs of commands and denials": func(t *testing.T, g *group) {
 			t.Helper()
 			c := g.dial(0)

@@ -19,6 +19,8 @@ type Backlog struct {
 	end         int64
 	uses        [16]Use // the last one of each feature
 
+	// Most, unless 0, bounds the bytes that this member keeps. Members may keep different amounts.
+	Most int64
 	// Followed counts the reports of members that a Redis reads the feed. Like the uses, it is no part of the state.
 	Followed uint64
 	// FollowedBySource counts those among them in which the replica had the address of the old primary.
@@ -39,6 +41,9 @@ func (b *Backlog) End() Position { return Position{b.id, b.end} }
 
 // Append adds bytes, and forgets the blocks before the latest keep bytes.
 func (b *Backlog) Append(p []byte, keep int64) {
+	if b.Most != 0 {
+		keep = min(keep, b.Most)
+	}
 	for len(p) > 0 {
 		n := copy(b.last.bytes[b.end-b.last.start:], p)
 		p, b.end = p[n:], b.end+int64(n)

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"diskv/internal/atomicptr"
+	"diskv/internal/backlog"
 	"diskv/internal/resp"
 	"diskv/kv"
 	"diskv/paxos"
@@ -85,11 +86,23 @@ func signal(c chan struct{}) {
 func (h *Hub) EndRound(r *replica.Replica, now time.Duration) {
 	if !h.node.Options().Shardmaster() {
 		h.wayBack.observe(node.StoreOf(r), now)
+		h.limitBacklog(node.StoreOf(r).Feed())
 	}
 	for _, l := range h.all() {
 		if l.backlog != nil {
 			l.follow(node.StoreOf(r).Feed(), now)
 		}
+	}
+}
+
+// Below smallMember bytes of --max-memory, the default of repl-backlog-size would not fit beside the data. Such a member keeps
+// only the share of that memory with the divisor backlogShare.
+const smallMember, backlogShare = 512 << 20, 16
+
+// limitBacklog bounds the backlog of a small member. b may be nil.
+func (h *Hub) limitBacklog(b *backlog.Backlog) {
+	if memory := h.node.Options().MaxMemoryBytes; b != nil && memory < smallMember {
+		b.Most = memory / backlogShare
 	}
 }
 
