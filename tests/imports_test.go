@@ -202,7 +202,7 @@ var arrows = map[string][]string{
 	"internal/quoted":         {"internal/release"},
 	"internal/throttle":       {"internal/vfs"},
 	"internal/relay":          {"internal/resp", "internal/verdict"},
-	"internal/proxy":          {"internal/relay", "internal/release", "internal/resp", "internal/verdict"},
+	"internal/proxy":          {"internal/indexdef", "internal/relay", "internal/release", "internal/resp", "internal/verdict"},
 	"internal/verdict":        {"internal/resp"},
 	// What carries bytes between peers knows nothing of what they mean.
 	"server/lobby":     {"internal/ordered"},

@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"bytes"
+	"slices"
 	"time"
 
 	"diskv/internal/relay"
@@ -85,6 +86,8 @@ func (c *Conn) ReceiveLink(number uint64, data []byte) {
 	if resumes {
 		l.partial = append(l.partial, data...)
 		data = l.partial
+	} else if c.sent > 1 && !c.gone {
+		c.output = slices.Grow(c.output, len(data)) // instead of once for each few replies
 	}
 	for l.number == number {
 		size, ok := l.scanner.scan(data)

@@ -86,7 +86,7 @@ func (c *Conn) takeTicket(ticket, ids []byte) {
 // errOvertaken invites no retry, because a library would repeat the later writes too.
 var errOvertaken = resp.AppendError(nil, "ERR this command was not executed when its member failed, but a later write of its pipeline was: send it again")
 
-var errNotFetched = resp.AppendError(nil, verdict.UnknownResult+" the transaction was executed, but its member failed, and the next one refuses to repeat the reply")
+var errNotFetched = resp.AppendError(nil, verdict.UnknownResult+" the command was executed, but its member failed, and the next one refuses to repeat the reply")
 
 // takeAnswer takes the member's reply to the first command.
 func (c *Conn) takeAnswer(cmd *command, reply []byte) {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"diskv/internal/indexdef"
 	"diskv/internal/relay"
 	"diskv/internal/resp"
 	"diskv/internal/verdict"
@@ -85,13 +86,15 @@ func (c *Conn) settle() {
 }
 
 // fetch lets the executed command at a place in the queue get its kept reply. That needs no member, whose checks could refuse the
-// command now. Only a transaction with a member's own commands is sent again, under its old number.
+// command now. Two kinds are sent again under their old number, because the member completes their reply: a transaction with commands
+// outside the log, and an FT.DROPINDEX that deletes its keys in steps.
 func (c *Conn) fetch(place int) {
 	cmd := c.queue[place]
 	if cmd.write {
 		c.counts.Fetched++
 	}
-	if cmd.verb == exec && cmd.mixed && !isError(cmd.kept) {
+	_, dropping := indexdef.ParseDropping(cmd.kept)
+	if dropping || cmd.verb == exec && cmd.mixed && !isError(cmd.kept) {
 		return
 	}
 	cmd.answer = cmd.kept

@@ -110,6 +110,16 @@ func TestNoRefusalDeniesAnExecutedWrite(t *testing.T) {
 	})
 }
 
+func TestTheDropOfAnIndexGetsItsFinalReply(t *testing.T) {
+	scenario(t, 1, func(r *rig, admin *app) {
+		admin.check(`FT.CREATE i SCHEMA f TAG; EVAL "for i = 1, 20000 do redis.call('HSET', i, 'f', i) end" 0`, "+OK $-1")
+		a := r.connect()
+		a.check("INCR n", ":1")
+		r.loseReplies(a, "FT.DROPINDEX i DD; DBSIZE", nothing)
+		a.expect(2, "+OK :1")
+	})
+}
+
 func TestARefusedMultiLetsNothingRunTwice(t *testing.T) {
 	scenario(t, 1, func(r *rig, admin *app) {
 		admin.check("ACL SETUSER app on >secret +@all -multi ~*", "+OK")

@@ -1,0 +1,277 @@
+package proxy_test
+
+import (
+	"bytes"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/internal/proxy"
+	"diskv/internal/relay"
+	"diskv/internal/resp"
+)
+
+// These tests play the members by script. Those of cmd/diskvd/internal/sidecar and tests/sim use real ones.
+
+// catalog knows four commands.
+type catalog struct{}
+
+func (catalog) Traits(args [][]byte) relay.Traits {
+	name := string(args[0])
+	return relay.Traits{Write: name == "INCR" || name == "BLPOP", Read: name == "GET", Query: name == "DBSIZE", Blocks: name == "BLPOP"}
+}
+
+func (catalog) RESP2(_ [][]byte, reply []byte) []byte              { return reply }
+func (catalog) TransactionRESP2(_ [][][]byte, reply []byte) []byte { return reply }
+
+// script drives a proxy with the members a, b and c.
+type script struct {
+	*proxy.Proxy
+	tb     testing.TB
+	now    time.Duration
+	states map[string]string // of each member: yes, no, silent or dead
+}
+
+func newScript(tb testing.TB) *script {
+	tb.Helper()
+	s := &script{tb: tb, states: map[string]string{"a": "yes", "b": "yes", "c": "yes"}}
+	s.Proxy = proxy.New(proxy.Options{Members: []string{"a", "b", "c"}, Catalog: catalog{}, Name: "p"})
+	s.pass(proxy.ProbeInterval)
+	return s
+}
+
+func identity(ready string) []byte {
+	return resp.AppendStrings(resp.AppendArray(nil, 6), "cluster_id", "1", "feature_level", "0.6", "ready", ready)
+}
+
+// pass lets time pass, with its probes.
+func (s *script) pass(d time.Duration) {
+	for end := s.now + d; s.now < end; {
+		s.now += proxy.ProbeInterval
+		s.Advance(s.now)
+		for _, address := range []string{"c", "b", "a"} {
+			switch state := s.states[address]; state {
+			case "dead":
+				s.Members().Failed(address, "connection refused")
+			case "yes", "no":
+				v, err := resp.NewReplyReader(bytes.NewReader(identity(state)), resp.ReplyOptions{Buffer: 128}).ReadReply()
+				require.NoError(s.tb, err)
+				s.Members().Answered(address, v)
+			}
+		}
+		s.settle()
+	}
+}
+
+func (s *script) settle() {
+	for more := true; more; {
+		more = s.Changed() != nil
+	}
+}
+
+// talk is one connection.
+type talk struct {
+	*proxy.Conn
+	s *script
+}
+
+func (c talk) say(lines ...string) { c.Receive([]byte(strings.Join(lines, "\r\n") + "\r\n")) }
+
+// answer requires the next requests, and gives the member's replies.
+func (c talk) answer(requests string, replies ...string) {
+	c.s.tb.Helper()
+	c.s.settle()
+	sent, _ := c.TakeRequests(nil)
+	var lines []string
+	for in := resp.NewCommandReader(bytes.NewReader(sent), resp.Options{}); ; {
+		args, err := in.ReadCommand()
+		if err != nil {
+			break
+		}
+		lines = append(lines, strings.ReplaceAll(string(bytes.Join(args, []byte(" "))), strings.Repeat("0", 15), "~"))
+	}
+	require.Regexp(c.s.tb, "^"+requests+"$", strings.Join(lines, "; "))
+	number, _ := c.Link()
+	for _, reply := range replies {
+		c.ReceiveLink(number, []byte(strings.TrimSuffix(reply, "\r\n")+"\r\n"))
+	}
+}
+
+func (c talk) greet() { c.answer("DISKV.RELAY p-.*", string(identity("yes"))) }
+
+// seed gives sessions whose birth is a digit.
+func (c talk) seed(birth string) {
+	c.answer("DISKV.SESSION", "$32\r\n"+strings.Repeat("0", 15)+birth+strings.Repeat("0", 16))
+}
+
+func (c talk) cut() {
+	number, _ := c.Link()
+	c.LinkEnded(number, "cut")
+	c.s.pass(proxy.ProbeInterval)
+}
+
+func (c talk) hears(want string) {
+	c.s.tb.Helper()
+	output := c.TakeOutput(nil)
+	c.Wrote(len(output))
+	require.Regexp(c.s.tb, "^"+want+"$", strings.TrimSpace(strings.ReplaceAll(string(output), "\r\n", " ")))
+}
+
+func TestARoundIsRevokedFromItsEnd(t *testing.T) {
+	s := newScript(t)
+	c := talk{s.Open(), s}
+	c.say("GET k", "INCR k", "GET k", "INCR k", "GET k", "INCR k", "DBSIZE", "INCR k")
+	c.greet()
+	c.answer("GET k", "$-1")
+	c.seed("1")
+	c.answer("DISKV.OP ~1~1 1 INCR k; DISKV.OP ~1~2 1 GET k; DISKV.OP ~1~3 1 INCR k; DISKV.OP ~1~4 1 GET k; DISKV.OP.FRESH ~1~5 1 INCR k; DBSIZE", ":1")
+	c.cut()
+	c.greet()
+	c.answer("DISKV.OP ~1~5 1 DISKV.REVOKE; DISKV.OP ~1~4 1 DISKV.REVOKE; DISKV.OP ~1~3 1 DISKV.REVOKE; DISKV.OP ~1~2 1 DISKV.REVOKE", ":0", "$7\r\n$1\r\n2\r\n\r\n")
+	c.cut()
+	c.greet()
+	c.answer("DISKV.OP ~1~3 1 DISKV.REVOKE; DISKV.OP ~1~2 1 DISKV.REVOKE", "$4\r\n:2\r\n\r\n", "$7\r\n$1\r\n1\r\n\r\n")
+	c.answer("GET k", "$1\r\n2")
+	c.answer("DISKV.OP.FRESH ~1~. 2 INCR k; DBSIZE", ":3", ":1")
+	c.hears(`\$-1 :1 \$1 1 :2 \$1 2 :3 :1`)
+}
+
+func TestAnEndlessWaitOutlivesItsSessions(t *testing.T) {
+	s := newScript(t)
+	c := talk{s.Open(), s}
+	c.say("BLPOP q 0")
+	c.greet()
+	c.seed("1")
+	c.answer("DISKV.WAIT 600000 0 DISKV.OP ~1~1 1 BLPOP q 0", ">2\r\n:77\r\n$0\r\n\r\n")
+	for _, next := range []string{"~1~1 2", "~2~2 1"} {
+		s.pass(10*time.Minute + time.Second)
+		c.answer("", "*-1")
+		if next == "~2~2 1" {
+			c.seed("2")
+		}
+		c.answer("DISKV.WAIT 600000 77 DISKV.OP " + next + " BLPOP q 0")
+	}
+	c.hears("")
+	c.InputEnded()
+	c.greet()
+	c.answer("DISKV.OP ~2~2 1 DISKV.REVOKE REFUND", ":0")
+	require.True(t, c.Finished())
+}
+
+func TestAForgottenSessionIsNeverRepeated(t *testing.T) {
+	s := newScript(t)
+	c := talk{s.Open(), s}
+	c.say("INCR k")
+	c.greet()
+	c.seed("1")
+	c.answer("DISKV.OP.FRESH ~1~1 1 INCR k", "-SESSIONEXPIRED gone")
+	c.greet()
+	c.answer("DISKV.OP ~1~1 1 DISKV.REVOKE", "-SESSIONEXPIRED gone")
+	c.hears("-UNKNOWNRESULT .*SESSIONEXPIRED gone")
+	require.True(t, c.Finished())
+
+	c = talk{s.Open(), s}
+	c.say("INCR k")
+	c.greet()
+	c.seed("2")
+	c.answer("DISKV.OP.FRESH ~2~2 1 INCR k")
+}
+
+func TestAMemberOfReleaseFiveGetsNoNumbers(t *testing.T) {
+	s := newScript(t)
+	c := talk{s.Open(), s}
+	c.say("AUTH secret", "GET k")
+	c.answer("DISKV.RELAY p-1", "-NOAUTH Authentication required.")
+	c.answer("AUTH secret", "+OK")
+	c.answer("GET k")
+	c.cut()
+	c.say("MULTI", "INCR k")
+	c.answer("DISKV.RELAY p-1", "-NOAUTH Authentication required.")
+	c.answer("AUTH secret", "+OK")
+	c.answer("GET k; MULTI; INCR k", "$-1")
+	c.cut()
+	c.hears(`\+OK \$-1 -ERR the command was not executed.* -UNKNOWNRESULT .*`)
+}
+
+func TestAMemberThatAlwaysRefusesEndsThePatience(t *testing.T) {
+	s := newScript(t)
+	c := talk{s.Open(), s}
+	c.say("GET k")
+	for start := s.now; !c.Finished(); {
+		require.Less(t, s.now-start, proxy.DefaultPatience+2*time.Second)
+		if _, address := c.Link(); address != "" {
+			c.greet()
+			c.answer("GET k", "-TRYAGAIN too many requests")
+		}
+		s.pass(proxy.ProbeInterval)
+		if s.now-start > proxy.DefaultPatience+time.Second {
+			c.hears("-CLUSTERDOWN .*too many requests.*")
+		}
+	}
+
+	c = talk{s.Open(), s}
+	c.say("GET k")
+	c.greet()
+	s.pass(2 * proxy.DefaultPatience)
+	c.answer("GET k", "$-1")
+	c.hears(`\$-1`) // a sound member may take any time
+}
+
+func TestTheChoiceOfAMember(t *testing.T) {
+	s := newScript(t)
+	for _, step := range []struct {
+		a, b, c string
+		time    time.Duration
+		want    string
+	}{
+		{"yes", "yes", "yes", time.Second, "a"},
+		{"no", "no", "no", time.Minute, "a"}, // an election
+		{"yes", "yes", "yes", time.Second, "a"},
+		{"silent", "silent", "silent", time.Minute, "a"}, // a pause of the proxy
+		{"yes", "yes", "yes", time.Second, "a"},
+		{"silent", "no", "no", time.Minute, "a"},
+		{"silent", "no", "yes", 2 * proxy.ProbeInterval, "c"},
+		{"yes", "yes", "yes", time.Minute, "c"},
+		{"yes", "yes", "no", 3 * proxy.ProbeInterval, "c"},
+		{"yes", "yes", "no", 2 * proxy.ProbeInterval, "a"},
+		{"no", "no", "no", proxy.ProbeInterval, "a"},
+		{"dead", "no", "no", proxy.ProbeInterval, "b"},
+		{"dead", "dead", "silent", 2 * time.Second, "c"},
+	} {
+		s.states = map[string]string{"a": step.a, "b": step.b, "c": step.c}
+		s.pass(step.time)
+		require.Equal(t, step.want, s.Members().Current(), "%+v", step)
+	}
+	require.Equal(t, "a: connection refused; b: connection refused; c does not answer", s.Members().Trouble())
+}
+
+// No bytes of an application or a member make the proxy panic, or keep its memory.
+func FuzzConn(f *testing.F) {
+	f.Add([]byte("MULTI\r\nINCR k\r\nEXEC\r\nSUBSCRIBE a b\r\nBLPOP q 0\r\n"), []byte("$32\r\n00000000000000010000000000000000\r\n+OK\r\n+QUEUED\r\n*1\r\n:1\r\n*3\r\n$9\r\nsubscribe\r\n$1\r\na\r\n:1\r\n"))
+	f.Add([]byte("HELLO 3 AUTH u p SETNAME\r\nAUTH\r\nCLIENT SETNAME\r\nGET k\r\n"), []byte("%1\r\n+a\r\n|1\r\n+b\r\n_\r\n=5\r\ntxt:x\r\n+OK\r\n+OK\r\n>0\r\n>1\r\n:1\r\n"))
+	f.Fuzz(func(t *testing.T, commands, replies []byte) {
+		s := newScript(t)
+		c := s.Open()
+		c.Receive(commands)
+		for range 2 {
+			number, _ := c.Link()
+			c.ReceiveLink(number, identity("yes"))
+			for i := range replies {
+				c.ReceiveLink(number, replies[i:i+1])
+			}
+			c.LinkEnded(number, "cut")
+			s.pass(time.Second)
+		}
+		c.Gone()
+		s.states = map[string]string{}
+		for range 150 {
+			s.now += 10 * time.Second
+			s.pass(proxy.ProbeInterval)
+		}
+		require.True(t, c.Finished())
+		require.Zero(t, s.Status().Buffers)
+		require.Zero(t, s.Status().Sessions)
+	})
+}
