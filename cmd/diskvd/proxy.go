@@ -19,6 +19,7 @@ import (
 	"diskv/cmd/diskvd/internal/sidecar"
 	"diskv/internal/certs"
 	"diskv/internal/cli"
+	"diskv/internal/collector"
 	"diskv/internal/proxy"
 	"diskv/internal/sockets"
 	"diskv/server/transport"
@@ -109,6 +110,7 @@ func (o *proxyOptions) run(cmd *cobra.Command, _ []string) error {
 		return err
 	}
 	defer l.Close()
+	o.LimitHeap = collector.Limit
 	s := sidecar.New(o.Options)
 	if o.http != "" {
 		stop, err := serveHTTP(o.http, s.Handler())

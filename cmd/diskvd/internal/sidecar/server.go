@@ -31,6 +31,8 @@ type Options struct {
 	MaxClients      int
 	ShutdownTimeout time.Duration
 	Logger          *slog.Logger
+	// LimitHeap gets the bytes below which the garbage collector should keep the process. It may be nil.
+	LimitHeap func(bytes int64)
 }
 
 // Defaults of the options.
@@ -56,6 +58,7 @@ type Server struct {
 	draining bool
 	probes   map[string]context.CancelFunc // by address
 	shown    shown
+	heap     int64 // the last value for LimitHeap
 }
 
 // shown is what the log has last said about the group.
@@ -69,6 +72,7 @@ type shown struct {
 // New returns a server that does nothing yet.
 func New(o Options) *Server {
 	o.MaxClients = cmp.Or(o.MaxClients, DefaultMaxClients)
+	o.MaxBuffers = cmp.Or(o.MaxBuffers, proxy.DefaultMaxBuffers)
 	o.ShutdownTimeout = cmp.Or(o.ShutdownTimeout, DefaultShutdownTimeout)
 	s := &Server{opts: o, start: time.Now(), probes: make(map[string]context.CancelFunc)}
 	s.ctx, s.stop = context.WithCancel(context.Background())
@@ -145,7 +149,20 @@ func (s *Server) tick() (ended bool, err error) {
 		s.tasks.Go(func() { s.askForMembers(q) })
 	}
 	s.report(members)
-	return s.draining && s.clients == 0 && s.core.Status().Settling == 0, members.Refusal()
+	status := s.core.Status()
+	s.limitHeap(status.Buffers)
+	return s.draining && s.clients == 0 && status.Settling == 0, members.Refusal()
+}
+
+// limitHeap keeps full buffers from growing fourfold with their garbage. A fixed limit would be too low for many clients, or a large value.
+func (s *Server) limitHeap(buffers int64) {
+	const base, perClient, step = 32 << 20, 128 << 10, 32 << 20
+	heap := base + int64(s.clients)*perClient + 2*max(buffers, s.opts.MaxBuffers)
+	heap = (heap + step - 1) / step * step
+	if s.opts.LimitHeap != nil && heap != s.heap {
+		s.heap = heap
+		s.opts.LimitHeap(heap)
+	}
 }
 
 // report logs the changes of the group.
