@@ -79,7 +79,7 @@ type lowDiskWatch struct {
 // framingBytes is about the size of the records around the commands of a slot.
 const framingBytes = 128
 
-// RefuseOnLowDisk returns the error for an encoded write that must stay out of the log while a disk is low, or "". It changes nothing,
+// RefuseOnLowDisk returns the error for an encoded write that must stay out of the log while a disk is low, or "". It leaves the state alone,
 // and never pauses. now is the log time in ns. No other command may be under way.
 func (s *Store) RefuseOnLowDisk(encoded []byte, now int64, space LogSpace) string {
 	outer := s.values.Begin(spill.Outside)
@@ -93,15 +93,23 @@ func (s *Store) RefuseOnLowDisk(encoded []byte, now int64, space LogSpace) strin
 		return ""
 	}
 	a, refusal := s.admit(cmd)
-	switch size := int64(len(encoded)); {
+	size := int64(len(encoded))
+	switch {
 	case refusal != "" || a.keyed && !s.shards.Serves(a.shard) || s.isRepeated(cmd):
 		return ""
 	case size > space.ForDeletions && !s.flushesKeys(cmd.DB, a):
 		return errFull
 	case size > space.ForWrites && !s.isVital(cmd.DB, a, cmd.Args):
 		return errNearlyFull
+	case size > space.ForWrites && !deletesKeys(a) && s.lowDisk.account.BarsExempt(len(encoded), space.ForDeletions-space.ForWrites):
+		return errNearlyFull
 	case space.NoRewrites && s.mayRewrite(encoded, a) && !s.isVital(cmd.DB, a, cmd.Args):
 		return errNoRewrites
+	}
+	if size > space.ForWrites && !deletesKeys(a) {
+		s.lowDisk.account.ChargeExempt(len(encoded))
+	}
+	switch {
 	case !cmd.LowDisk:
 		return ""
 	case s.shortages(cmd, a).lowDisk:
@@ -168,6 +176,14 @@ func (s *Store) isVital(db uint8, a *admission, args [][]byte) bool {
 		return isCeleryBookkeeping(a.spec, args) || keepsFailedSidekiqJob(a.spec, args)
 	}
 	return !a.grows && !a.mayGrow && !a.spec.MayPublish()
+}
+
+// deletesKeys reports whether a vital write frees space. Any other one can be repeated for ever.
+func deletesKeys(a *admission) bool {
+	if a.transaction != nil {
+		return !slices.ContainsFunc(a.transaction.commands, func(c admitted) bool { return c.write && !deletesKeys(&c.admission) })
+	}
+	return keyDeletions[a.spec] || a.spec.Name == "flushall" || a.spec.Name == "flushdb"
 }
 
 // tryForRefusal runs the decoded command as a trial that can only refuse, and reports whether it does. idle means that

@@ -126,7 +126,7 @@ func TestANearlyFullDiskTakesOnlyDeletions(t *testing.T) {
 		"EVAL return 0": false, "SCRIPT LOAD return": false, "PUBLISH news x": false,
 		"DISKV.EXEC k 0 2 DEL absent": false, "DISKV.EXEC k 0 2 DEL jobs 3 PUBLISH news x": false,
 	} {
-		refusal := m.Store.RefuseOnLowDisk(m.encode(strings.Fields(line)...), m.Now, kv.LogSpace{ForDeletions: 1000})
+		refusal := m.Store.RefuseOnLowDisk(m.encode(strings.Fields(line)...), m.Now, kv.LogSpace{ForDeletions: 100_000})
 		require.Equal(t, passes, refusal == "", line)
 		refusal = m.Store.RefuseOnLowDisk(m.encode(strings.Fields(line)...), m.Now, kv.LogSpace{})
 		require.Equal(t, line == "FLUSHALL", refusal == "", line)
@@ -171,4 +171,16 @@ func testIdlePolls(t *testing.T, first string) {
 	m.log("RPUSH", "jobs", "1")
 	m.stamps.LowDisk = true
 	require.Empty(t, m.screen(poll...))
+}
+
+func TestRepeatedCommandsOfAnOperatorLeaveTheSpaceForDeletions(t *testing.T) {
+	for _, line := range []string{"FT.DROPINDEX absent", "DISKV.SETTINGS maxmemory 0", "HSET unacked tag job"} {
+		m, space := newQueues(t, release.Current), kv.LogSpace{ForDeletions: 100_000}
+		passed := 0
+		for passed < 1000 && m.Store.RefuseOnLowDisk(m.encode(strings.Fields(line)...), m.Now, space) == "" {
+			passed++
+		}
+		require.InDelta(t, 70, passed, 20, line)
+		require.Empty(t, m.Store.RefuseOnLowDisk(m.encode("DEL", "jobs"), m.Now, space))
+	}
 }

@@ -2,6 +2,7 @@ package replica
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -62,4 +63,18 @@ func TestACopyEndsBeforeFastWritesMakeTheDiskLow(t *testing.T) {
 		measure(free)
 	}
 	require.True(t, a.mayPin(), "slow writes need a small margin")
+}
+
+func TestAmongLowDisksTheFullestOneGetsNoEntries(t *testing.T) {
+	for free, spared := range map[uint64]bool{900: false, 500: true} {
+		g := coldGroup(t, 3)
+		fullest := g.followers()[0]
+		for m, free := range map[*member]uint64{g.leader(): 1000, g.followers()[1]: 1000, fullest: free} {
+			m.r.SetResources(Resources{FreeDisk: free, LeastDisk: 16_000})
+		}
+		g.run(3 * time.Second)
+		g.set("set hot 1")
+		g.run(time.Second)
+		require.Equal(t, spared, fullest.r.Applied() < g.leader().r.Applied())
+	}
 }

@@ -88,6 +88,22 @@ func (rs *reports) outranked(now time.Duration, voters paxos.Members, member pax
 	return slices.Index(rs.byFreeDisk(now, voters), member) >= voters.Quorum()
 }
 
+// spared returns the members that should get no entries while the others are a majority. If that needs a low disk, the writes go by
+// the free space there, so only a follower with much less is in danger.
+func (rs *reports) spared(now time.Duration, m *paxos.Membership, leader paxos.ReplicaID) paxos.Members {
+	const nearlyFullShare = 16 // of --min-free-bytes
+	low := m.All().Where(rs.lacksRoom)
+	_, needed := rs.neededDisk(now, m.Voters, paxos.Only(leader))
+	fuller := (low & m.Voters).Where(func(id paxos.ReplicaID) bool {
+		free := rs.of[id].FreeDisk
+		return free < rs.resources.LeastDisk/nearlyFullShare && free < needed/4*3
+	})
+	if _, needsLow := rs.lowDisk(now, m.Voters, 0); needsLow && fuller != 0 {
+		return fuller
+	}
+	return low
+}
+
 // byFreeDisk returns the voters with recent reports, the one with the most free space first.
 func (rs *reports) byFreeDisk(now time.Duration, voters paxos.Members) (heard []paxos.ReplicaID) {
 	space := func(id paxos.ReplicaID) uint64 { return cmp.Or(rs.of[id].FreeDisk, math.MaxUint64) }
@@ -142,8 +158,9 @@ func (r *Replica) tickReports() {
 	if r.leading {
 		// A follower with a low disk gets no entries while the majority does not need it. Its disk
 		// would fill up and end its process.
+		spared := r.reports.spared(r.now.Mono, r.Members(), r.id.Index)
 		for id := range r.Members().All().All() {
-			r.core.Spare(id, r.reports.lacksRoom(id))
+			r.core.Spare(id, spared.Has(id))
 		}
 	}
 	r.lowDisk.saveForOthers(r.now.Mono, r.others(), r.core.Applied(), r.values.spills.Released)

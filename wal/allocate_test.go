@@ -97,6 +97,29 @@ func TestIdleLogTrimsItsFiles(t *testing.T) {
 
 // On a full disk files grow with each write, and a failed preallocation leaves no bytes
 // extra.
+type fixedFree struct {
+	vfs.FS
+	bytes int64
+}
+
+func (f fixedFree) FreeBytes(string) (int64, error) { return f.bytes, nil }
+
+func TestPreallocationLeavesTheLastSpaceOfADisk(t *testing.T) {
+	for free, allocates := range map[int64]bool{3999: false, 4000: true} {
+		f, err := vfs.Create(vfs.OS, filepath.Join(tempDir(t), "file"))
+		require.NoError(t, err)
+		asked := false
+		hooked := vfs.Hook(func(*vfs.Op) error {
+			asked = true
+			return nil
+		}).File(f, "file")
+		tl := &tail{file: hooked, fs: fixedFree{bytes: free}, full: 1000}
+		require.NoError(t, tl.allocate(100))
+		require.Equal(t, allocates, asked)
+		require.NoError(t, f.Close())
+	}
+}
+
 func TestPreallocationOnAFullDisk(t *testing.T) {
 	f, err := vfs.Create(vfs.OS, filepath.Join(tempDir(t), "file"))
 	require.NoError(t, err)

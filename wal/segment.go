@@ -111,6 +111,7 @@ type tail struct {
 	full      int64  // largest preallocated size
 	allocated int64  // preallocated size; 0 if the file has only its frames
 	grows     bool   // the file system cannot preallocate
+	fs        vfs.FS // tells the free space; may be nil
 	staged    int    // bytes that wait for flush
 }
 
@@ -143,7 +144,7 @@ func createTail(o Options, dir string, number, logID uint64, ahead int64) (*tail
 func openTail(o Options, dir string, s segment, logID uint64, flag int) (*tail, error) {
 	t := &tail{
 		number: s.number, path: segmentPath(dir, s.number), salt: saltOf(logID, s.number),
-		entries: s.entries, size: s.size, full: o.SegmentBytes, grows: o.grows,
+		entries: s.entries, size: s.size, full: o.SegmentBytes, grows: o.grows, fs: o.FS,
 	}
 	// Open the file before the first write: only files that are already open learn of a
 	// later write-back error.
@@ -197,6 +198,10 @@ func (t *tail) allocate(ahead int64) error {
 	if t.grows || size <= max(need, t.allocated) || t.allocated > 0 && need <= t.allocated {
 		return nil
 	}
+	if t.isTight() {
+		t.grows = true
+		return nil
+	}
 	switch err := t.file.Allocate(size); {
 	case err == nil:
 		t.allocated = size
@@ -210,6 +215,17 @@ func (t *tail) allocate(ahead int64) error {
 		return err
 	}
 	return nil
+}
+
+// isTight reports whether the disk has space for only a few segments. The bytes that one file takes in advance would then be
+// missing for the other one, or for MANIFEST.
+func (t *tail) isTight() bool {
+	const fewSegments = 4
+	if t.fs == nil {
+		return false
+	}
+	free, err := t.fs.FreeBytes(filepath.Dir(t.path))
+	return err == nil && free/fewSegments < t.full
 }
 
 // trim truncates the file to its frames. All of them must be synced. After a power cut

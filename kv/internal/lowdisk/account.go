@@ -17,6 +17,8 @@ const (
 	Share = 4 << 20
 	// growthShare is the divisor of the free space for growing calls.
 	growthShare = 6
+	// exemptShare is the divisor in [Account.BarsExempt], and framingBytes about what the log adds to a command.
+	exemptShare, framingBytes = 8, 128
 	// tolerated is the number of bytes that a script may have taken of a share without being barred.
 	tolerated = 64 << 10
 	// The arguments of a worker's call, and the growth of the keys by it, that cost nothing.
@@ -75,6 +77,7 @@ type Account struct {
 	pending    int64 // bytes of the large calls that have passed, and are not charged yet
 	idle       int64 // bytes of the idle calls
 	renewals   int64 // bytes of the renewals outside scripts
+	exempt     int64 // bytes of the writes that have passed a nearly full disk without deleting a key
 	byScript   map[string]record
 
 	workerGrows bool // a script that works has taken more than is tolerated of the share for growth
@@ -144,6 +147,14 @@ func (a *Account) ChargeRenewal(bytes int) { a.renewals += int64(bytes) }
 
 // BarsRenewals reports whether those have used up a share of their own. The writes of a cache look the same.
 func (a *Account) BarsRenewals() bool { return a.renewals >= Share }
+
+// ChargeExempt counts a write that passes a nearly full disk, although it deletes no key.
+func (a *Account) ChargeExempt(bytes int) { a.exempt += int64(bytes) + framingBytes }
+
+// BarsExempt reports whether such a write exceeds their share of the bytes that a disk keeps for deletions.
+func (a *Account) BarsExempt(bytes int, forDeletions int64) bool {
+	return a.exempt+int64(bytes) > forDeletions/exemptShare
+}
 
 // Admit counts a call that is about to enter the log. It returns false if too many large ones are under way: hundreds of
 // clients could otherwise pass the share before the first refusal is known. A script that works needs no admission.
