@@ -15,6 +15,8 @@ import (
 func TestSidecar(t *testing.T) {
 	t.Parallel()
 	g := newGroup(t, "sidecar")
+	// The proxy finds a new pod through DNS, so the rollout needs the chart's real pace.
+	g.run(`sed -i "s/^settleSeconds:.*/$(grep ^settleSeconds: "$REPOSITORY/packaging/helm/values.yaml")/" packaging/helm/values.yaml`)
 	secret, chart := g.installation()
 	g.run(secret + "\n" + chart)
 	// This test plays the application, from outside the pod.

@@ -96,6 +96,27 @@ func TestAReadKeepsItsPlaceBetweenWrites(t *testing.T) {
 	})
 }
 
+func TestReadsAndRefundsMeetValuesOnDisk(t *testing.T) {
+	scenario(t, 3, func(r *rig, admin *app) {
+		worker, job := r.connect(), inproc.ColdValue("job")
+		worker.check("INCR n; RPUSH q first "+job, ":1 :2")
+		g := r.gates[0]
+		g.set(func() { g.mute = true })
+		worker.send("BLPOP q 0")
+		require.Eventually(r.t, func() bool { return admin.do("LLEN q") == ":1\r\n" }, time.Minute, time.Millisecond)
+		r.FillCold()
+		g.set(func() { g.mute = false })
+		require.NoError(r.t, worker.conn.Close())
+		r.await("the refund", func(s status) bool { return s.Refunds == 1 })
+
+		r.RotValue(0, "k2")
+		a := r.connect()
+		a.check("LPOP q", "$5 first")
+		r.loseReplies(a, "INCR n; GET k1; GET k2; INCR n", nothing)
+		a.expect(4, ":2 $1004 "+inproc.ColdValue("k1")+" $1004 "+inproc.ColdValue("k2")+" :3")
+	}, inproc.Spilling)
+}
+
 func TestNoRefusalDeniesAnExecutedWrite(t *testing.T) {
 	scenario(t, 1, func(r *rig, admin *app) {
 		admin.check("ACL SETUSER app on >secret +@all ~*", "+OK")
