@@ -18,6 +18,7 @@ func (s *Store) connect(c *command.Call, db uint8) {
 	c.Settings = &s.setup.settings
 	c.Level = s.level
 	c.Lookups = &s.stats.lookups.present
+	c.Recent = &s.caches.estimates
 }
 
 // storeOf returns the store on which a call runs. The commands of this package need it, so

@@ -1,6 +1,7 @@
 package kv
 
 import (
+	"diskv/internal/hll"
 	"diskv/internal/rdb"
 	"diskv/internal/release"
 	"diskv/kv/internal/command"
@@ -82,13 +83,14 @@ type Store struct {
 // caches has the knowledge of this process that makes it faster or wiser than the state alone. No logged
 // command depends on it, so a restored store begins without it.
 type caches struct {
-	decoder  rdb.Decoder // of RESTORE
-	prefetch prefetch
-	reads    readTemplates
-	scans    cursor.Scans
-	eviction evictor
-	pins     pins
-	drawn    uint64 // sources of random numbers for queries so far
+	decoder   rdb.Decoder // of RESTORE
+	estimates hll.Recent
+	prefetch  prefetch
+	reads     readTemplates
+	scans     cursor.Scans
+	eviction  evictor
+	pins      pins
+	drawn     uint64 // sources of random numbers for queries so far
 }
 
 // New returns an empty store of a plain group, which serves every shard. It has the first

@@ -109,6 +109,8 @@ type Call struct {
 	Sink func(part []byte)
 	// Estimates has the results of PFCOUNT in the present script.
 	Estimates hll.Estimates
+	// Recent has those of earlier commands, and saves time but no work. It is nil on a view.
+	Recent *hll.Recent
 	// Scratch takes the key of one search in a collection.
 	Scratch [48]byte
 }

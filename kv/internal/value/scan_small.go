@@ -1,7 +1,6 @@
 package value
 
 import (
-	"cmp"
 	"iter"
 	"slices"
 
@@ -28,25 +27,24 @@ func SmallPage(v *draft.Collection, compact Compact, nameOf func(seq.Entry) []by
 	if compact(v.Entries, n, EncodingRules{Settings: c.Settings, Level: c.Level}) {
 		return v.Forward(0, n), 0
 	}
-	type hashed struct {
-		hash uint64
-		seq.Entry
-	}
-	var rest []hashed
+	entries := make([]seq.Entry, 0, n)
+	order := make([]uint64, 0, n) // the hash of each name, and below it the index of its entry
 	for _, e := range v.Forward(0, n) {
-		c.Spend(work.Entry + len(nameOf(e))/8)
-		if hash := uint64(draft.HashOf(nameOf(e))); hash >= o.Cursor {
-			rest = append(rest, hashed{hash, e})
+		name := nameOf(e)
+		c.Spend(work.Entry + len(name)/8)
+		if hash := uint64(draft.HashOf(name)); hash >= o.Cursor {
+			order = append(order, hash<<32|uint64(len(entries)))
+			entries = append(entries, e)
 		}
 	}
-	slices.SortStableFunc(rest, func(a, b hashed) int { return cmp.Compare(a.hash, b.hash) })
-	c.Spend(work.Order / 2 * len(rest))
-	var page []seq.Entry
-	for i, e := range rest {
-		if int64(i) >= o.Count && e.hash != rest[i-1].hash {
-			return slices.All(page), e.hash
+	slices.Sort(order)
+	c.Spend(work.Order / 2 * len(order))
+	page := make([]seq.Entry, 0, min(int64(len(order)), o.Count))
+	for i, place := range order {
+		if int64(i) >= o.Count && place>>32 != order[i-1]>>32 {
+			return slices.All(page), place >> 32
 		}
-		page = append(page, e.Entry)
+		page = append(page, entries[uint32(place)])
 	}
 	return slices.All(page), 0
 }

@@ -125,7 +125,24 @@ func selects(args []string, name string) bool {
 // field writes a line of INFO. It is not inlined, because it has hundreds of callers.
 //
 //go:noinline
-func field(w *strings.Builder, name string, value any) { fmt.Fprintf(w, "%s:%v\r\n", name, value) }
+func field(w *strings.Builder, name string, value any) {
+	var digits [20]byte
+	w.WriteString(name)
+	w.WriteByte(':')
+	switch v := value.(type) { // fmt takes several times as long for these
+	case string:
+		w.WriteString(v)
+	case int:
+		w.Write(strconv.AppendInt(digits[:0], int64(v), 10))
+	case int64:
+		w.Write(strconv.AppendInt(digits[:0], v, 10))
+	case uint64:
+		w.Write(strconv.AppendUint(digits[:0], v, 10))
+	default:
+		fmt.Fprint(w, value)
+	}
+	w.WriteString("\r\n")
+}
 
 func (s *Service) infoServer(w *strings.Builder, _ node.Status) {
 	field(w, "redis_version", s.Router.View().RedisVersion)

@@ -3,6 +3,7 @@ package admin
 import (
 	"fmt"
 	"runtime"
+	"runtime/metrics"
 	"runtime/debug"
 
 	"diskv/internal/host"
@@ -43,9 +44,11 @@ type memory struct {
 }
 
 func readMemory() memory {
-	var m runtime.MemStats
-	runtime.ReadMemStats(&m)
-	out := memory{heap: m.HeapAlloc, runtime: m.Sys - m.HeapReleased, resident: host.Resident()}
+	// runtime.ReadMemStats would stop all goroutines.
+	samples := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}, {Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/released:bytes"}}
+	metrics.Read(samples)
+	heap, total, released := samples[0].Value.Uint64(), samples[1].Value.Uint64(), samples[2].Value.Uint64()
+	out := memory{heap: heap, runtime: total - released, resident: host.Resident()}
 	out.peak = max(out.resident, host.PeakResident())
 	return out
 }

@@ -69,13 +69,12 @@ func subscribeShard(c *Client, args [][]byte) {
 // unsubscribe returns the handler that ends subscriptions of one kind.
 func unsubscribe(kind pubsub.Kind) func(*Client, [][]byte) {
 	return func(c *Client, args [][]byte) {
-		holdConfirmations(c)
 		c.session.Broker.Unsubscribe(&c.session.Subs, kind, args[1:], func(m *push.Message) { confirm(c, m) })
 	}
 }
 
 // holdConfirmations keeps the next confirmations from the client until the scripts at all members count the
-// changed subscriptions. A pipeline of changes waits once.
+// new subscriptions. A pipeline of them waits once.
 func holdConfirmations(c *Client) {
 	if !c.session.Sentinel {
 		c.conn.BeforeNextWrite(c.member.Subscribers.Directory.AwaitKnown)

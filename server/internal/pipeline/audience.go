@@ -39,8 +39,12 @@ func (req *request) lacksCounts() bool {
 func (e *executor) recount(req *request) {
 	channels, stamp := audience.ReadRefusal(req.reply), slices.Clone(req.Command.Counts)
 	counts := e.member.Subscribers.Directory.Count(channels, e.member.Broker.Match)
-	if e.member.Router.View().ClusterScope {
+	view := e.member.Router.View()
+	if view.ClusterScope {
 		e.member.countInOtherGroups(channels, counts)
+	}
+	if !view.ClusterScope || view.SoleGroup() { // a stamp knows only its own group
+		e.member.Subscribers.Directory.Learn(&req.Command, channels)
 	}
 	for i, channel := range channels {
 		stamp = audience.AppendCount(stamp, audience.TopicOf(channel.Kind, channel.Name), counts[i])

@@ -34,9 +34,10 @@ type Broker struct {
 	directory *Directory          // likewise
 	closed    atomic.Bool
 
-	mu     sync.Mutex
-	topics [kinds]map[string]*topic
-	latest push.Moment // of the last message; it never falls, so that sorting keeps the order of all subscribers
+	mu       sync.Mutex
+	topics   [kinds]map[string]*topic
+	patterns patternIndex
+	latest   push.Moment // of the last message; it never falls, so that sorting keeps the order of all subscribers
 }
 
 // topic is a channel or a pattern with at least one subscriber.
@@ -144,9 +145,9 @@ func (b *Broker) deliver(p posted) (receivers int64) {
 		return receivers
 	}
 	send(b.topics[Channels][string(p.Channel)], "message")
-	for name, t := range b.topics[Patterns] {
-		if b.Match(t.name, p.Channel) {
-			send(t, "pmessage", name)
+	for pattern := range b.patterns.candidates(p.Channel) {
+		if b.Match(pattern, p.Channel) {
+			send(b.topics[Patterns][string(pattern)], "pmessage", string(pattern))
 		}
 	}
 	return receivers

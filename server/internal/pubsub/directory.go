@@ -1,7 +1,7 @@
 package pubsub
 
 import (
-	"maps"
+	"hash/maphash"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -16,19 +16,22 @@ import (
 // goroutine may use it.
 //
 // A script gets these numbers with its stamp, and cannot wait for a question to the other members. So each
-// member sends its own counts to all others, and confirms a change of a subscription when they have
+// member sends its own counts to all others, and confirms a new subscription when they have
 // acknowledged it. The counts travel in a stream of numbered updates, one at a time, and [Directory.Renew]
 // repeats a lost one. A receiver that lacks the beginning of a stream gets a new one, with all topics.
 // The subscribers of a member that is gone do not count, as for a plain PUBLISH.
 type Directory struct {
 	link    Link
 	summary atomicptr.To[summary] // nil before the first renewal
+	habits  habits
 
 	mu       sync.RWMutex
 	own      map[audience.Topic]int64
-	changes  uint64                   // of own
+	changes  uint64                   // the rises of own
+	flushing bool                     // a timer will send the counts that have fallen
 	channels map[audience.Topic]int64 // of all members
 	patterns map[string]int64         // of all members
+	index    patternIndex             // of patterns
 	peers    []*peer
 	heard    chan struct{} // closed at the next update; nil: nobody waits
 }
@@ -58,6 +61,9 @@ const (
 	patience = 2 * RenewalInterval
 	// maxSilence is the silence after which any peer is gone.
 	maxSilence = 3 * time.Second
+	// fallDelay is the time for which a count that has fallen waits to share an update. A script at another member counts
+	// too many until then.
+	fallDelay = 2 * time.Millisecond
 	// updateBytes is the size at which an update is full.
 	updateBytes = 16 << 10
 )
@@ -66,6 +72,7 @@ const (
 // must not be in use yet.
 func NewDirectory(b *Broker, link Link) *Directory {
 	b.directory = &Directory{link: link, own: map[audience.Topic]int64{}, channels: map[audience.Topic]int64{}, patterns: map[string]int64{}}
+	b.directory.habits.seed = maphash.MakeSeed()
 	return b.directory
 }
 
@@ -94,6 +101,9 @@ func (d *Directory) Renew(others, connected paxos.Members) {
 	}
 	d.peers = slices.DeleteFunc(d.peers, func(p *peer) bool { return !others.Has(paxos.ReplicaID(p.index)) })
 	for _, p := range d.peers {
+		if len(p.dirty) > 0 && !p.unacked {
+			d.nextUpdate(p)
+		}
 		d.send(p, p.unacked)
 	}
 	d.summarize()
@@ -174,10 +184,17 @@ func (d *Directory) acknowledge(p *peer, ack position) (due bool) {
 func (d *Directory) set(table map[audience.Topic]int64, t audience.Topic, count int64) {
 	change := count - table[t]
 	addTo(table, t, change)
-	if t.Kind == audience.Pattern {
-		addTo(d.patterns, t.ID, change)
-	} else {
+	if t.Kind != audience.Pattern {
 		addTo(d.channels, t, change)
+		return
+	}
+	before := d.patterns[t.ID]
+	addTo(d.patterns, t.ID, change)
+	switch after := before + change; {
+	case before == 0 && after > 0:
+		d.index.add(t.ID)
+	case before > 0 && after == 0:
+		d.index.remove(t.ID)
 	}
 }
 
@@ -236,18 +253,40 @@ func (d *Directory) send(p *peer, withCounts bool) {
 func (d *Directory) setOwn(t audience.Topic, count int64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	rises := count > d.own[t]
 	d.set(d.own, t, count)
-	d.changes++
+	if rises {
+		d.changes++
+	}
 	if !d.Active() {
 		return
 	}
 	d.summarize()
 	for _, p := range d.peers {
-		if p.gone {
-			continue
+		if !p.gone {
+			p.dirty[t] = struct{}{}
 		}
-		p.dirty[t] = (struct{}{})
-		if !p.unacked {
+	}
+	switch {
+	case rises:
+		d.sendChanges()
+	case !d.flushing && len(d.peers) > 0:
+		d.flushing = true
+		time.AfterFunc(fallDelay, d.flush)
+	}
+}
+
+func (d *Directory) flush() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.flushing = false
+	d.sendChanges()
+}
+
+// sendChanges sends an update to each peer that lacks a change, unless one is on its way.
+func (d *Directory) sendChanges() {
+	for _, p := range d.peers {
+		if len(p.dirty) > 0 && !p.unacked {
 			d.nextUpdate(p)
 			d.send(p, true)
 		}
@@ -295,18 +334,30 @@ func (d *Directory) await(behind func(*peer) bool) {
 func (d *Directory) Count(channels []audience.Uncounted, match func(pattern, name []byte) bool) []int64 {
 	d.await(func(p *peer) bool { return !p.complete })
 	counts := make([]int64, len(channels))
-	d.mu.RLock()
 	for i, c := range channels {
-		counts[i] = d.channels[audience.TopicOf(c.Kind, c.Name)]
-	}
-	patterns := maps.Clone(d.patterns) // they may take long to match
-	d.mu.RUnlock()
-	for pattern, n := range patterns {
-		for i, c := range channels {
-			if c.Kind == audience.Channel && match([]byte(pattern), c.Name) {
-				counts[i] += n
-			}
-		}
+		counts[i] = d.count(c, match)
 	}
 	return counts
+}
+
+func (d *Directory) count(c audience.Uncounted, match func(pattern, name []byte) bool) int64 {
+	type candidate struct {
+		pattern     []byte
+		subscribers int64
+	}
+	var candidates []candidate
+	d.mu.RLock()
+	count := d.channels[audience.TopicOf(c.Kind, c.Name)]
+	if c.Kind == audience.Channel {
+		for pattern := range d.index.candidates(c.Name) {
+			candidates = append(candidates, candidate{pattern, d.patterns[string(pattern)]})
+		}
+	}
+	d.mu.RUnlock() // patterns may take long to match
+	for _, p := range candidates {
+		if match(p.pattern, c.Name) {
+			count += p.subscribers
+		}
+	}
+	return count
 }

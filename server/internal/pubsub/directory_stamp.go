@@ -55,12 +55,16 @@ func (d *Directory) Stamp(c *kv.Command, refusable bool) {
 		c.Counts[0] = byte(audience.Refusable)
 	}
 	if s.complete || !refusable {
-		d.countArguments(c)
+		d.countLikelyChannels(c)
 	}
 }
 
-// countArguments adds the channels among the arguments to a stamp, unless the patterns would take too long.
-func (d *Directory) countArguments(c *kv.Command) {
+// Learn notes the channels that the stamp of a script has lacked, so that the stamps of its next calls have them.
+func (d *Directory) Learn(c *kv.Command, lacked []audience.Uncounted) { d.habits.learn(c.Args, lacked) }
+
+// countLikelyChannels adds the channels among the arguments to a stamp, and those that its script usually builds from them.
+// It stops when the patterns would take too long.
+func (d *Directory) countLikelyChannels(c *kv.Command) {
 	d.mu.RLock()
 	defer d.mu.RUnlock()
 	steps := 0
@@ -69,15 +73,9 @@ func (d *Directory) countArguments(c *kv.Command) {
 			continue
 		}
 		t := audience.TopicOf(audience.Channel, arg)
-		count := d.channels[t]
-		for pattern, n := range d.patterns {
-			steps += (1 + len(pattern)) * (1 + len(arg))
-			if steps > maxMatching {
-				return
-			}
-			if kv.Match([]byte(pattern), arg) {
-				count += n
-			}
+		count := d.channels[t] + d.countMatching(arg, &steps)
+		if steps > maxMatching {
+			return
 		}
 		if count > 0 {
 			c.Counts = audience.AppendCount(c.Counts, t, count)
@@ -88,4 +86,34 @@ func (d *Directory) countArguments(c *kv.Command) {
 		}
 	}
 	c.Counts[0] |= byte(audience.OfArguments)
+	for _, r := range d.habits.of(c.Args) {
+		name, fits := r.channel(c.Args)
+		if !fits {
+			continue
+		}
+		t := audience.TopicOf(r.kind, name)
+		count := d.channels[t]
+		if r.kind == audience.Channel {
+			count += d.countMatching(name, &steps)
+		}
+		if steps > maxMatching {
+			return
+		}
+		c.Counts = audience.AppendCount(c.Counts, t, count)
+	}
+}
+
+// countMatching returns the subscribers of the patterns that a channel matches, and adds its work to steps. The result has
+// no meaning once these exceed maxMatching.
+func (d *Directory) countMatching(channel []byte, steps *int) (count int64) {
+	for pattern := range d.index.candidates(channel) {
+		*steps += (1 + len(pattern)) * (1 + len(channel))
+		if *steps > maxMatching {
+			return 0
+		}
+		if kv.Match(pattern, channel) {
+			count += d.patterns[string(pattern)]
+		}
+	}
+	return count
 }

@@ -1,7 +1,9 @@
 package pubsub
 
 import (
+	"bytes"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"strings"
 	"testing"
@@ -78,6 +80,9 @@ func TestASubscriptionWaitsUntilTheOthersCountIt(t *testing.T) {
 		require.True(t, isDone(done))
 		require.Equal(t, []int64{3, 1, 0}, []int64{a.counted("news"), a.counted("now"), a.counted("other")})
 		b.broker.UnsubscribeAll(pattern)
+		require.True(t, isDone(b.awaitKnown()), "nobody waits for a count that has fallen")
+		time.Sleep(fallDelay)
+		synctest.Wait()
 		exchange(a, b)
 		require.Equal(t, []int64{2, 0}, []int64{a.counted("news"), a.counted("now")})
 	})
@@ -94,6 +99,75 @@ func TestAStampAmongManyTopicsHasTheArguments(t *testing.T) {
 	require.Equal(t, []int64{1, 2, 0, -1, -1}, []int64{a.counted("c2", "c2"), a.counted("c1", "c1"), a.counted("x", "x"), a.counted("c2", "x"), a.counted(long, long)})
 	missing := []audience.Uncounted{{Name: []byte("c1")}, {Name: []byte(long)}, {Kind: audience.ShardChannel, Name: []byte("c1")}}
 	require.Equal(t, []int64{2, 1, 0}, a.broker.directory.Count(missing, kv.Match))
+}
+
+func TestAShortSubscriptionTakesOneUpdate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, b := newListed(0), newListed(1)
+		exchange(a, b)
+		before := a.broker.directory.peers[0].sent.at.number
+		for i := range 10 {
+			s := a.listen(Channels, fmt.Sprint(i))
+			exchange(a, b)
+			require.Equal(t, []int64{0, 1}, []int64{b.counted(fmt.Sprint(i - 1)), b.counted(fmt.Sprint(i))})
+			a.broker.UnsubscribeAll(s)
+			exchange(a, b)
+		}
+		require.Equal(t, before+10, a.broker.directory.peers[0].sent.at.number)
+	})
+}
+
+func TestAStampHasTheChannelsThatItsScriptBuilds(t *testing.T) {
+	a, b := newListed(0), newListed(1)
+	for i := range 100 {
+		b.listen(Channels, fmt.Sprintf("room:%d:news", i))
+	}
+	b.listen(Patterns, "room:2*")
+	exchange(a, b)
+	require.EqualValues(t, -1, a.counted("room:17:news", "EVALSHA", "abc", "1", "key", "7", "17"))
+	call := kv.Command{Args: bytes.Fields([]byte("EVALSHA abc 1 key 7 17"))}
+	a.broker.directory.Learn(&call, []audience.Uncounted{{Name: []byte("room:17:news")}, {Name: []byte("all")}})
+	for channel, want := range map[string]int64{"room:25:news": 2, "all": 0, "room:17:news": -1} {
+		require.Equal(t, want, a.counted(channel, "EVALSHA", "abc", "1", "key", "7", "25"), channel)
+	}
+	require.EqualValues(t, 0, a.counted("room:x:news", "EVALSHA", "abc", "1", "key", "7", "x"))
+	require.EqualValues(t, -1, a.counted("room:25:news", "EVALSHA", "other", "1", "key", "7", "25"))
+	require.EqualValues(t, -1, a.counted("room:25:news", "EVALSHA", "abc", "1", "key"))
+}
+
+func TestTheIndexMissesNoPattern(t *testing.T) {
+	dice := rand.New(rand.NewPCG(1, 2))
+	word := func(letters string) string {
+		text := strings.Repeat("a", dice.IntN(2)*(maxPrefix-2))
+		for range dice.IntN(5) {
+			text += string(letters[dice.IntN(len(letters))])
+		}
+		return text
+	}
+	var index patternIndex
+	patterns := map[string]bool{}
+	for range 2000 {
+		if pattern := word(`ab*?[]\`); patterns[pattern] {
+			index.remove(pattern)
+			delete(patterns, pattern)
+		} else {
+			index.add(pattern)
+			patterns[pattern] = true
+		}
+		channel, missed := []byte(word(`ab*`)), maps.Clone(patterns)
+		for pattern := range index.candidates(channel) {
+			require.True(t, missed[string(pattern)], "%s is gone, or comes twice", pattern)
+			delete(missed, string(pattern))
+		}
+		for pattern := range missed {
+			require.False(t, kv.Match([]byte(pattern), channel), "%s, %s", pattern, channel)
+		}
+	}
+	for pattern := range patterns {
+		index.remove(pattern)
+	}
+	require.Empty(t, index.byPrefix)
+	require.Zero(t, index.lengths)
 }
 
 func TestASilentMemberDelaysOnceAndThenCountsNothing(t *testing.T) {
@@ -136,6 +210,7 @@ func TestDirectoriesAgreeAfterLossesAndRestarts(t *testing.T) {
 				m.outbox = nil
 			case p < 98:
 				time.Sleep(RenewalInterval)
+				synctest.Wait()
 				m.renew(dice.IntN(2) == 0)
 			default:
 				members[i], subscribers[i] = newListed(uint8(i)), nil

@@ -155,6 +155,9 @@ func (b *Broker) add(s *Subscriber, kind Kind, name string) {
 	if b.topics[kind][name] == nil {
 		b.topics[kind][name] = &topic{name: []byte(name), subscribers: make(map[*Subscriber]struct{})}
 		b.countTopics(kind, 1)
+		if kind == Patterns {
+			b.patterns.add(name)
+		}
 	}
 	if s.names[kind] == nil {
 		s.names[kind] = make(map[string]struct{})
@@ -177,6 +180,9 @@ func (b *Broker) remove(s *Subscriber, kind Kind, name string) {
 	if len(t.subscribers) == 0 {
 		delete(b.topics[kind], name)
 		b.countTopics(kind, -1)
+		if kind == Patterns {
+			b.patterns.remove(name)
+		}
 	}
 	delete(s.names[kind], name)
 	s.counts[kind].Add(-1)

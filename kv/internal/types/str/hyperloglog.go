@@ -219,19 +219,35 @@ func countOne(c *command.Call, s sketch) {
 		count, known = c.Estimates.Get(s.key, s.Sketch)
 	}
 	if !known {
-		var registers hll.Registers
-		if !mergeSketch(c, &registers, s) {
+		count, known = estimate(c, s)
+		if !known {
 			return
 		}
-		if !c.Spend(countWork(c)) {
-			return
-		}
-		count = registers.Count()
 		if remembers {
 			c.Estimates.Put(s.key, s.Sketch, count)
 		}
 	}
 	c.Out = resp.AppendInt(c.Out, count)
+}
+
+// estimate counts a sketch. The price is the same if this member remembers the result. It returns false if the command has failed.
+func estimate(c *command.Call, s sketch) (count int64, ok bool) {
+	count, known := c.Recent.Get(s.key, s.Sketch)
+	if known {
+		return count, c.Spend(sketchWork(c, s.Sketch)) && c.Spend(countWork(c))
+	}
+	return decodeAndCount(c, s)
+}
+
+// decodeAndCount is apart from estimate, because its registers take a large stack frame.
+func decodeAndCount(c *command.Call, s sketch) (count int64, ok bool) {
+	var registers hll.Registers
+	if !mergeSketch(c, &registers, s) || !c.Spend(countWork(c)) {
+		return 0, false
+	}
+	count = registers.Count()
+	c.Recent.Put(s.key, s.Sketch, count)
+	return count, true
 }
 
 // countWork returns the work of an estimate.

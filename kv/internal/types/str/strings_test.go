@@ -1,6 +1,7 @@
 package str_test
 
 import (
+	"fmt"
 	"runtime"
 	"testing"
 
@@ -44,4 +45,21 @@ func TestLCSIsBounded(t *testing.T) {
 	require.Contains(t, m.Do("LCS {k}1 {k}1 LEN"), "-ERR Insufficient memory")
 	m.MaxValue = 1 << 20
 	require.Contains(t, m.Do("LCS {k}1 {k}2"), "-ERR Insufficient memory, transient memory for LCS exceeds max-value-bytes")
+}
+
+func TestARememberedCountHasTheSamePriceAndIsNeverStale(t *testing.T) {
+	m := kvtest.New(t)
+	for i := range 5 {
+		m.Do(fmt.Sprint("PFADD p element", i))
+		var prices [2]int64
+		for round := range prices {
+			before := m.Store.Work()
+			require.Equal(t, fmt.Sprintf(":%d\r\n", i+1), m.Do("EVAL return(redis.call([[PFCOUNT]],[[p]])) 0"))
+			prices[round] = m.Store.Work() - before
+		}
+		if i > 0 { // the first run compiles the script
+			require.Positive(t, prices[0])
+			require.Equal(t, prices[0], prices[1])
+		}
+	}
 }
