@@ -86,7 +86,6 @@ func newDir(o Options) *Dir {
 // resetValues forgets the open value files.
 func (d *Dir) resetValues() {
 	d.values = newValueFiles(valuefile.Folder{FS: d.fs, Dir: d.snapshotPath(), Spare: d.logSpare()}, &d.o)
-	d.values.logPath = d.LogPath()
 }
 
 // toolWorkspace returns a workspace that reads the value files of the directory.

@@ -14,14 +14,12 @@ import (
 	"diskv/internal/cold"
 	"diskv/internal/vfs"
 	"diskv/snapshot"
-	"diskv/wal"
 )
 
 // valueFiles connects the value files of a member with the snapshots that name them.
 type valueFiles struct {
 	*valuefile.Disk
 	workspace *Workspace // of the member's machines
-	logPath   string
 
 	mu        sync.Mutex
 	manifests map[uint64]transfer.Manifest // of the snapshots that the member may send, by slot
@@ -39,7 +37,8 @@ const cleanedFiles, leastUsualFileBytes = 4, 8 << 20
 func newValueFiles(folder valuefile.Folder, o *Options) *valueFiles {
 	v := &valueFiles{Disk: valuefile.NewDisk(folder), manifests: map[uint64]transfer.Manifest{}}
 	v.MaxOpen = o.OpenValueFiles
-	c := cold.Config{Disk: v, Snapshots: v, Memory: o.DataLimit, MinData: cold.DefaultMinData, FileBytes: cold.DefaultFileBytes, Starts: true}
+	saved := savedFiles{folder.FS, o.Path}
+	c := cold.Config{Disk: v, Snapshots: ownFiles{saved, v.Disk}, Remains: saved.remains, Memory: o.DataLimit, MinData: cold.DefaultMinData, FileBytes: cold.DefaultFileBytes, Starts: true}
 	c.FileBytes = min(c.FileBytes, max(o.MinFreeBytes/cleanedFiles, leastUsualFileBytes))
 	if least := o.Replica.SnapshotMinBytes; 0 < least && least < c.MinData { // the operator wants small files
 		c.MinData = least
@@ -57,41 +56,6 @@ func (v *valueFiles) Create() (cold.Writer, error) {
 		_ = v.sweep() // the file may still fit, and the end of the start sweeps again
 	}
 	return v.Disk.Create()
-}
-
-// Slots implements [cold.Snapshots].
-func (v *valueFiles) Slots() []uint64 {
-	slots, _ := snapshot.List(v.FS, v.Dir)
-	return slots
-}
-
-// Records implements [cold.Snapshots].
-func (v *valueFiles) Records(slot uint64, see func(record []byte) (more bool)) {
-	r, err := snapshot.Open(v.FS, snapshot.Path(v.Dir, slot))
-	if err != nil {
-		return
-	}
-	defer r.Close()
-	for {
-		record, err := r.Next()
-		if err != nil || !see(record) {
-			return
-		}
-	}
-}
-
-// Entries implements [cold.Snapshots].
-func (v *valueFiles) Entries(see func(slot uint64, payload []byte) (more bool)) {
-	cursor := wal.Cursor{FS: v.FS, Dir: v.logPath}
-	_ = cursor.Read(func(rec wal.Record) error {
-		if rec.Type != wal.TypeData {
-			return nil
-		}
-		if !see(rec.Tag, rec.Payload) {
-			return errEnded
-		}
-		return nil
-	})
 }
 
 // note records the files of a durable snapshot, and returns the size of its transfer.

@@ -40,13 +40,15 @@ const (
 	maxRerunAttempts = 8
 )
 
-func (h *valuesHost) Rerun(c cold.Config, log cold.Log) cold.Search {
-	blank := rerun{snapshots: c.Snapshots, log: log, memory: max(c.Memory/rerunShare, leastRerunMemory)}
+func (h *valuesHost) Rerun(memory int64) cold.Computation {
+	blank := rerun{memory: max(memory/rerunShare, leastRerunMemory)}
 	if !h.store.Converted() {
 		blank.group = h.store.Migration().Group
 	}
-	return func(names []cold.Name) [][]byte {
+	return func(files cold.Snapshots, log cold.Log, names []cold.Name) [][]byte {
 		r := blank
+		r.snapshots = files
+		r.log = log
 		return r.find(names)
 	}
 }

@@ -73,7 +73,7 @@ func (m *rerunMember) rerun(names ...cold.Name) (values []string) {
 			}
 		}
 	}
-	for _, value := range m.Store.Values().Rerun(steps)(names) {
+	for _, value := range m.Store.Values().Rerun(func(cold.Snapshots) cold.Log { return steps })(names) {
 		values = append(values, string(value))
 	}
 	return values

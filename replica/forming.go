@@ -283,6 +283,7 @@ func (r *Replica) Form() error {
 
 func (r *Replica) tickForming() {
 	if r.unreadable.active() {
+		r.unreadable.searching = r.values.fetcher.Searching()
 		r.outdated = cmp.Or(r.outdated, r.unreadable.tick(r.now.Mono, r.Members(), &r.out))
 		return
 	}

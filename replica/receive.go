@@ -43,6 +43,9 @@ func (r *Replica) Receive(e paxos.Envelope) {
 	}
 	if r.unreadable.active() {
 		r.unreadable.hear(r.now.Mono, &e)
+		if m, asks := e.Message.(paxos.ValueRequest); asks && e.Cluster == r.id.Cluster {
+			r.values.serveUnloaded(e.From, m)
+		}
 		return
 	}
 	switch m := e.Message.(type) {

@@ -9,19 +9,15 @@ import (
 	"diskv/paxos"
 )
 
-// rerunOf returns the search that computes values from the files of a machine's member, or nil; see [cold.Machine.Rerun].
-func rerunOf(m cold.Machine) cold.Search {
-	files := m.Attached().Snapshots
-	if files == nil {
-		return nil
-	}
-	return m.Rerun(func(after uint64) iter.Seq[cold.Step] {
+// logOf reads the log among the files of a member, for [cold.Machine.Rerun].
+func logOf(files cold.Snapshots) cold.Log {
+	return func(after uint64) iter.Seq[cold.Step] {
 		return func(yield func(cold.Step) bool) {
 			l := stepReader{done: paxos.Slot(after), waiting: map[paxos.Slot]paxos.Entry{}, yield: yield}
 			files.Entries(l.take)
 			l.yieldThrough(l.done + paxos.Slot(len(l.waiting)))
 		}
-	})
+	}
 }
 
 // stepReader turns the records of a log into steps. A slot may have several records, of which the last one before its commit counts.

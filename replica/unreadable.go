@@ -28,6 +28,7 @@ type unreadable struct {
 	sparedFrom time.Duration // the end of the least wait
 	rereadAt   time.Duration
 	helloAt    time.Duration
+	searching  bool // for a value that a peer has lost; the next start would begin anew
 
 	// With permits.
 	hasStandings bool // the group has level 0.5
@@ -173,7 +174,7 @@ func (u *unreadable) tick(now time.Duration, m *paxos.Membership, out *outbox) e
 		u.ask(now, m, out)
 	}
 	spared := now >= u.sparedFrom && u.spared(now, m, out.self.Index)
-	if !spared && now < u.rereadAt {
+	if !spared && (now < u.rereadAt || u.searching) {
 		return nil
 	}
 	return &UnreadableError{Cause: u.cause, Spared: spared}

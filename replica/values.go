@@ -96,7 +96,7 @@ func (v *values) use(m cold.Machine) {
 	v.spills.Use(m)
 	v.fetcher.Use(m)
 	if m != nil {
-		v.fetcher.Rerun = rerunOf(m)
+		v.fetcher.Rerun = m.Rerun(logOf)
 	}
 	v.machine = m
 	v.lost = nil
@@ -373,6 +373,12 @@ func (v *values) status(reloading bool) cold.Status {
 	return s
 }
 
+// serveUnloaded answers a peer from the files of a member that could not load them. The group can spare those only after its repair.
+func (v *values) serveUnloaded(from paxos.ReplicaID, m paxos.ValueRequest) {
+	v.fetcher.Recovering = true
+	v.fetcher.OnRequest(from, m)
+}
+
 // JobDone answers the Spill, or one of the Fetches, of an Output.
 func (r *Replica) JobDone(job cold.Job) {
 	if taken := r.values.spills.Done(job); !taken {
@@ -396,6 +402,7 @@ func (r *Replica) tickValues() {
 	v.fetcher.Abandoned = r.exec.abandoned
 	v.fetcher.Stuck = v.troubled || v.incomplete() || v.stop.pending(r.core.Applied())
 	v.fetcher.Damaged = v.stats.DamagedFiles > 0
+	v.fetcher.Recovering = r.id.Phase == PhaseRecovering
 	v.fetcher.Logged = r.core.Held(r.id.Index)
 	v.outranked = v.spills.Err != nil && !r.leading && r.reports.outranked(now, r.Members().Voters, r.id.Index)
 	v.tick(r.opts.RequestTimeout)

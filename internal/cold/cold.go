@@ -55,6 +55,8 @@ type Config struct {
 	LateIndexes bool
 	// Snapshots has the values that the keys had earlier. It may be nil.
 	Snapshots Snapshots
+	// Remains lists the files of the disks that the member has lost, the newest first. Any goroutine may call it. It may be nil.
+	Remains func() []Snapshots
 }
 
 // Machine is the side of a state machine that has to do with value files. Only the owner of the state may call it. All
@@ -105,8 +107,8 @@ type Machine interface {
 	// Saved returns the search in [Config.Snapshots], or nil. It outlives the machine.
 	Saved() Search
 	// Rerun returns the search that computes values from the newest of [Config.Snapshots] and the log after it. It passes over the
-	// values that are damaged there, and outlives the machine too.
-	Rerun(Log) Search
+	// values that are damaged there, and also searches [Config.Remains]. It outlives the machine too.
+	Rerun(logOf func(Snapshots) Log) Search
 	// Incomplete reports whether [Config.LateIndexes] has left work. The machine must run nothing else before Complete.
 	Incomplete() bool
 	// Complete does that work as a logged step.

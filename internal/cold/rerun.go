@@ -23,3 +23,24 @@ type Batch struct {
 // Log yields the steps of a member's log that follow a slot, without a gap. The last ones need not be chosen. A step is valid until
 // the next one. Any goroutine may call it.
 type Log func(after uint64) iter.Seq[Step]
+
+// Computation is a [Search] that repeats a log after the newest of some snapshots.
+type Computation func(files Snapshots, log Log, names []Name) (values [][]byte)
+
+// FillIn lets a search look for the values of some names that are still nil.
+func FillIn(values [][]byte, names []Name, search Search) {
+	var missing []Name
+	var places []int
+	for i, name := range names {
+		if values[i] == nil {
+			missing = append(missing, name)
+			places = append(places, i)
+		}
+	}
+	if len(missing) == 0 {
+		return
+	}
+	for i, value := range search(missing) {
+		values[places[i]] = value
+	}
+}

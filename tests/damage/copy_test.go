@@ -95,3 +95,34 @@ func TestLastIntactCopyOutlastsTheNeedForACopy(t *testing.T) {
 		g.requireRecovery()
 	})
 }
+
+// Two members lack a value that their start needs, and the third one loses its vote.
+func TestLastIntactCopyComesFromALostDisk(t *testing.T) {
+	for _, file := range files {
+		for _, damage := range damages {
+			sampled := file.name == "IDENTITY" && damage.local
+			if !file.holdsVote || file.name == "snapshot" || !sampled && !*all { // only the snapshot tells where a value is
+				continue
+			}
+			t.Run(file.name+"-"+damage.name, func(t *testing.T) {
+				t.Parallel()
+				bubble.Test(t, func(t *testing.T) {
+					const target = 20
+					g := startGroup(t, true)
+					g.write("SET", "last", "the log has a record")
+					g.AwaitEven()
+					g.stopAll()
+					for i := range 2 {
+						path, offset := valueFile.locate(t, g.Options[i].Dir, markOf(target))
+						flip(t, nil, path, offset)
+					}
+					path, offset := file.locate(t, g.Options[2].Dir, "")
+					damage.apply(t, g.disks[2], path, offset)
+					g.runAll()
+					g.edit(target)
+					g.requireRecovery()
+				})
+			})
+		}
+	}
+}

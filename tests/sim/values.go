@@ -335,8 +335,8 @@ func (v observedValues) Saved() cold.Search {
 }
 
 // Rerun implements cold.Machine.
-func (v observedValues) Rerun(log cold.Log) cold.Search {
-	return onFind(v.Machine.Rerun(log), func() { v.of.node.w.mark("values: log serves a peer") })
+func (v observedValues) Rerun(logOf func(cold.Snapshots) cold.Log) cold.Search {
+	return onFind(v.Machine.Rerun(logOf), func() { v.of.node.w.mark("values: log serves a peer") })
 }
 
 // onFind returns a search that calls found when it has found a value.

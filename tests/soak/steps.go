@@ -52,7 +52,7 @@ var steps = []step{
 	}.run},
 	// Damage at all members, whose snapshots differ.
 	{name: "damage-crossed", weight: 60, least: 60, unit: "tests", run: suite{
-		find: named("./tests/damage", "TestMembersWithOtherSnapshotsRepairEachOther"), chunk: 1,
+		find: named("./tests/damage", "TestMembersWithOtherSnapshotsRepairEachOther", "TestLastIntactCopyComesFromALostDisk"), chunk: 1,
 		command: goTest + " {dir} -damage.all -run {run}",
 	}.run},
 	{name: "chart", weight: 170, least: 90, unit: "tests", tools: []string{"make", "podman", "mmdebstrap", "micromamba"}, run: suite{

@@ -19,17 +19,35 @@ func (v *Values) Saved() cold.Search {
 	if snapshots == nil {
 		return nil
 	}
-	return func(names []cold.Name) [][]byte {
-		s := search{snapshots: snapshots, names: names, values: make([][]byte, len(names))}
-		for _, slot := range slices.Backward(snapshots.Slots()) {
-			s.read(slot)
-		}
-		return s.values
-	}
+	return func(names []cold.Name) [][]byte { return searchIn(snapshots, names) }
 }
 
-// Rerun implements [cold.Machine].
-func (v *Values) Rerun(log cold.Log) cold.Search { return v.host.Rerun(v.config, log) }
+func searchIn(snapshots cold.Snapshots, names []cold.Name) [][]byte {
+	s := search{snapshots: snapshots, names: names, values: make([][]byte, len(names))}
+	for _, slot := range slices.Backward(snapshots.Slots()) {
+		s.read(slot)
+	}
+	return s.values
+}
+
+// Rerun implements [cold.Machine]. A member that has lost its disk has forgotten its votes, but may still have the last intact copy of a value.
+func (v *Values) Rerun(logOf func(cold.Snapshots) cold.Log) cold.Search {
+	own, remains, compute := v.config.Snapshots, v.config.Remains, v.host.Rerun(v.config.Memory)
+	if own == nil {
+		return nil
+	}
+	return func(names []cold.Name) [][]byte {
+		values := compute(own, logOf(own), names)
+		if remains == nil {
+			return values
+		}
+		for _, old := range remains() {
+			cold.FillIn(values, names, func(missing []cold.Name) [][]byte { return searchIn(old, missing) })
+			cold.FillIn(values, names, func(missing []cold.Name) [][]byte { return compute(old, logOf(old), missing) })
+		}
+		return values
+	}
+}
 
 // search looks for some values in snapshots.
 type search struct {

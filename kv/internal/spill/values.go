@@ -40,8 +40,8 @@ type Host interface {
 	MayDrop(key []byte) bool
 	// Lookups returns the totals of the values that commands have opened, and of those that views have read from files.
 	Lookups() (opened, fetched int64)
-	// Rerun implements [cold.Machine.Rerun] for a configuration.
-	Rerun(cold.Config, cold.Log) cold.Search
+	// Rerun returns the computation of values on a scratch store, in a member with some memory for its data.
+	Rerun(memory int64) cold.Computation
 	// Ruin marks the state as useless.
 	Ruin()
 }

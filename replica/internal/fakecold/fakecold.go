@@ -178,8 +178,8 @@ func (m *Machine) Saved() cold.Search {
 	}
 }
 
-// Attached returns the zero Config, which has no files for a rerun.
-func (*Machine) Attached() cold.Config { return cold.Config{} }
+// Rerun computes nothing.
+func (*Machine) Rerun(func(cold.Snapshots) cold.Log) cold.Search { return nil }
 
 // Incomplete implements [cold.Machine].
 func (m *Machine) Incomplete() bool { return m.Late != "" }

@@ -45,15 +45,16 @@ type Outbox struct {
 
 // Facts describes the member at present.
 type Facts struct {
-	Now       time.Duration
-	Applied   paxos.Slot    // the last whole slot in the machine
-	Logged    paxos.Slot    // the last slot in the durable log
-	Peers     paxos.Members // the other voters
-	Learners  paxos.Members // the other members, which do not vote yet
-	Patience  time.Duration // for the answers of peers
-	Abandoned bool          // the member has no state, and none is about to be loaded
-	Stuck     bool          // its log waits for a damaged value, or may do so before it has caught up with its last process
-	Damaged   bool          // its state has a damaged file
+	Now        time.Duration
+	Applied    paxos.Slot    // the last whole slot in the machine
+	Logged     paxos.Slot    // the last slot in the durable log
+	Peers      paxos.Members // the other voters
+	Learners   paxos.Members // the other members, which do not vote yet
+	Patience   time.Duration // for the answers of peers
+	Abandoned  bool          // the member has no state, and none is about to be loaded
+	Stuck      bool          // its log waits for a damaged value, or may do so before it has caught up with its last process
+	Damaged    bool          // its state has a damaged file
+	Recovering bool          // it has lost its disk, whose remains may have any slot
 }
 
 // Fetcher has the loads of one member. Its owner keeps the Facts up to date.

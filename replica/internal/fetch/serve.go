@@ -123,6 +123,9 @@ func (f *Fetcher) OnRequest(from paxos.ReplicaID, m paxos.ValueRequest) {
 // HelpsPeer reports whether a peer has recently got a value from this member.
 func (f *Fetcher) HelpsPeer() bool { return f.Now < f.helpsUntil }
 
+// Searching reports whether a worker looks for values that peers have asked for.
+func (f *Fetcher) Searching() bool { return f.searching != nil }
+
 // serve sends a value of the state.
 func (f *Fetcher) serve(to paxos.ReplicaID, found *cold.Fetch) {
 	l := &load{fetch: *found, asker: paxos.Only(to)}
@@ -180,6 +183,8 @@ func (f *Fetcher) depthFor(n cold.Name) depth {
 	switch {
 	case f.saved == nil || n.Length > cold.MaxValue:
 		return nowhere
+	case f.Recovering && f.Rerun != nil:
+		return inLog
 	case givesNoCopy && f.Rerun != nil && n.Slot <= uint64(f.Logged):
 		return inLog
 	case n.Slot <= uint64(f.Applied):
