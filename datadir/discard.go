@@ -64,11 +64,16 @@ func (d *Dir) discard(dir string) error {
 
 // Replaceable returns the size of all files that a copy from the group can replace, with those of an unfinished copy.
 func (d *Dir) Replaceable() int64 {
-	bytes := d.bytesBelow(d.LogPath()) + d.bytesBelow(d.snapshotPath())
+	bytes := d.ownBytes()
 	for _, path := range d.discardable() {
 		bytes += d.bytesBelow(path)
 	}
 	return bytes
+}
+
+// ownBytes returns the space that the member can free outside its quarantine.
+func (d *Dir) ownBytes() int64 {
+	return d.bytesBelow(d.LogPath()) + d.bytesBelow(d.snapshotPath()) + d.cushionBytes()
 }
 
 // checkRoomForCopy returns a [*diskspace.Shortage] if a copy from the leader needs more bytes than are free, or than it can free
@@ -82,7 +87,7 @@ func (d *Dir) checkRoomForCopy(needed int64) error {
 	if lent := d.lendReserve(lacking); lent {
 		return nil
 	}
-	short := &diskspace.Shortage{Lacking: lacking, Own: d.bytesBelow(d.LogPath()) + d.bytesBelow(d.snapshotPath())}
+	short := &diskspace.Shortage{Lacking: lacking, Own: d.ownBytes()}
 	for _, f := range transfer.Awaited(d.values.Folder) { // the copy would need these again
 		if valuefile.CheckPresent(d.fs, d.snapshotPath(), f) == nil {
 			short.Own -= f.Size

@@ -18,7 +18,7 @@ import (
 //
 //   - The base is for the next start, and a running member never gives it up. Half of it is enough for the start itself, so a member that
 //     has started on a full disk takes only that half back, and leaves the rest to deletions.
-//   - The cushion exists while the disk is low, and goes when the log is about to need its space.
+//   - The cushion exists while the disk would be low without it, and goes before the disk is so full that workers would be refused.
 //
 // A copy from the group may borrow both if it fits only then, because the member would otherwise give up its data. The copy
 // leaves the space of a start free. A tiny directory on a roomy disk has no reserve, because the lab limits its size.
@@ -71,9 +71,9 @@ func (r reserve) next(free, least, data int64) reserve {
 	free -= r.base - before
 	switch {
 	case cushion < leastReserve:
-	case r.cushion == 0 && free < least && free >= 2*cushion:
+	case r.cushion == 0 && free < least && free >= 3*cushion:
 		r.cushion = cushion
-	case free < cushion/2 || free >= least+cushion:
+	case free < cushion/2*3 || free+r.cushion >= least:
 		r.cushion = 0
 	}
 	return r
@@ -100,6 +100,13 @@ func (d *Dir) KeepReserve(free int64) error {
 		data += d.bytesBelow(d.LogPath())
 	}
 	return d.resizeReserve(d.reserve.parts.next(free, d.o.MinFreeBytes, data))
+}
+
+// cushionBytes returns the part of the reserve that goes when the disk is no longer low.
+func (d *Dir) cushionBytes() int64 {
+	d.reserve.mu.Lock()
+	defer d.reserve.mu.Unlock()
+	return d.reserve.parts.cushion
 }
 
 // lendReserve frees the reserve for a copy, if that gives it the bytes which it lacks.

@@ -24,13 +24,15 @@ func TestCushionOfALowDisk(t *testing.T) {
 		return r.cushion == size
 	}
 	require.False(t, held(least), "the disk is not low")
-	require.False(t, held(2*size-1), "too little is left")
+	require.False(t, held(3*size-1), "too little is left")
 	require.True(t, held(least-1))
-	require.True(t, held(least), "the reserve itself makes the difference")
-	require.True(t, held(size/2))
-	require.False(t, held(size/2-1), "the log needs it")
-	require.False(t, held(size+size/2-1), "it is not taken back at once")
-	require.True(t, held(2*size))
+	require.True(t, held(least-size-1))
+	require.False(t, held(least-size), "the cushion itself would keep the disk low")
+	require.True(t, held(least-1))
+	require.True(t, held(size+size/2))
+	require.False(t, held(size+size/2-1), "the log needs it")
+	require.False(t, held(2*size+size/2-1), "it is not taken back at once")
+	require.True(t, held(3*size))
 	require.False(t, held(least+size), "there is room again")
 }
 
