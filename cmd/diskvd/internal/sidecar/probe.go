@@ -1,9 +1,11 @@
 package sidecar
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -66,7 +68,12 @@ func (s *Server) probeOnce(ctx context.Context, address string) (answers int, _ 
 		s.lock()
 		s.core.Members().Answered(address, identity)
 		s.unlock()
-		pause(ctx)
+		if err := q.idle(proxy.ProbeInterval); err != nil {
+			if answers == 0 { // a member that closes each connection must not get them in a loop
+				pause(ctx)
+			}
+			return answers + 1, err
+		}
 	}
 }
 
@@ -135,6 +142,18 @@ func (s *Server) inquire(ctx context.Context, address string) (*inquiry, error) 
 	in := resp.NewReplyReader(conn, resp.ReplyOptions{MaxReply: most, MaxElems: most / 64, Buffer: smallBuffer})
 	return &inquiry{conn, in, respconn.CloseWith(ctx, socket)}, nil
 }
+
+// idle waits for some time, but notices at once when the connection ends.
+func (q *inquiry) idle(d time.Duration) error {
+	_ = q.conn.SetReadDeadline(time.Now().Add(d))
+	_, err := q.conn.Read(make([]byte, 1))
+	if errors.Is(err, os.ErrDeadlineExceeded) {
+		return nil
+	}
+	return cmp.Or(err, errUnasked)
+}
+
+var errUnasked = errors.New("the member sends more than it was asked for")
 
 func (q *inquiry) ask(args [][]byte) (resp.Value, error) {
 	_ = q.conn.SetDeadline(time.Now().Add(answerTimeout))
