@@ -28,6 +28,9 @@ const (
 	readAllowance = 2 << 20
 	// attemptMemory is the same for its working memory, in bytes.
 	attemptMemory = 8 << 20
+	// riderMemory takes its place for a rider. Its reply may wait for its client among those of executed writes, and a view is
+	// far smaller.
+	riderMemory = 256 << 10
 	// unlimitedWork is more work than any read can do.
 	unlimitedWork = math.MaxInt / 2
 	// fewKeys is the most keys whose expiry the store looks up for a long read.
@@ -40,7 +43,11 @@ func (a *attempt) limit(b *work.Budget) {
 	if a.skipped {
 		b.Reset(0)
 	}
-	b.LimitMemory(attemptMemory)
+	if a.riding {
+		b.LimitMemory(riderMemory)
+	} else {
+		b.LimitMemory(attemptMemory)
+	}
 }
 
 // SetReadAllowance sets the work after which [Store.QueryOrBegin] begins a long read; 0 means the

@@ -28,6 +28,7 @@ type Allowance struct {
 	leased bool         // its queries try the lease, so all later ones pass the same queue
 	asks   bool         // a query asks another member, so no later one may overtake it
 	taken  bool         // a reply was given
+	short  bool         // Shared has been spent in its time
 	held   bool         // a query waits for a time entry, and all queries after it wait, too
 	parked []query      // the first query waits for room in Shared, and the others follow it
 	cold   *heldQueries // the same for the disk; nil: none
@@ -51,6 +52,10 @@ func (a *Allowance) take(bytes int) {
 		a.Shared.Bytes -= bytes
 	}
 	a.Bytes -= bytes
+	if a.Shared != nil && a.Shared.spent() && !a.short { // many small replies must not add up to a large one
+		a.short = true
+		a.Bytes = min(a.Bytes, smallReply)
+	}
 	a.taken = true
 }
 

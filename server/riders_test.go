@@ -452,3 +452,52 @@ func TestARiderThatLosesItsViewCostsNoPop(t *testing.T) {
 		require.Positive(t, lost)
 	})
 }
+
+func TestManyDeepPipelinesOnASmallMemberGetAllReplies(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		const clients, pairs = 40, 500
+		g := startGroup(t, 1, func(o *server.Options) { o.MaxMemoryBytes = 128 << 20 })
+		value := strings.Repeat("x", 2000)
+		other := g.dial(0)
+		other.do("SET v " + value)
+		for range clients {
+			other.do("RPUSH q" + strings.Repeat(" job", pairs))
+		}
+		var workers sync.WaitGroup
+		for range clients {
+			c := g.dial(0)
+			workers.Go(func() {
+				replies := c.pipeline(slices.Repeat([]string{"LPOP q", "GET v"}, pairs)...)
+				assert.True(t, slices.Equal(slices.Repeat([]string{`"job"`, strconv.Quote(value)}, pairs), replies))
+			})
+		}
+		workers.Wait()
+	})
+}
+
+func TestUnreadLargeReadsCostNoPop(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		const clients, pairs = 8, 3
+		g := startGroup(t, 1, func(o *server.Options) { o.MaxMemoryBytes = 128 << 20 })
+		other := g.dial(0)
+		other.do("SETRANGE large 3999999 x")
+		other.do("RPUSH q" + strings.Repeat(" job", clients*pairs))
+		var workers []*resp.ReplyReader
+		for range clients {
+			worker := rawConn(t, g.nodes[0].Addr())
+			_, err := io.WriteString(worker, strings.Repeat("LPOP q\r\nGET large\r\n", pairs))
+			require.NoError(t, err)
+			workers = append(workers, resp.NewReplyReader(worker, resp.ReplyOptions{}))
+		}
+		time.Sleep(7 * time.Second) // virtual
+		for _, replies := range workers {
+			for i := range 2 * pairs {
+				v, err := replies.ReadReply()
+				require.NoError(t, err)
+				require.Len(t, v.Str, []int{3, 4_000_000}[i%2])
+			}
+		}
+	})
+}

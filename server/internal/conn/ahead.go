@@ -53,17 +53,38 @@ func (in *Input) readAhead() (stop func()) {
 	if in.watching {
 		return func() {}
 	}
-	done := make(chan struct{})
+	done, stopped := make(chan struct{}), make(chan struct{})
 	_ = in.conn.socket.SetReadDeadline(time.Time{})
 	in.timed = true
 	timer := time.AfterFunc(20*time.Millisecond, func() {
 		defer close(done)
-		_ = in.collect(in.pool.partial.spare) // the next read meets the error again
+		in.collectUntil(stopped)
 	})
 	return func() {
 		if !timer.Stop() {
+			close(stopped)
 			_ = in.conn.socket.SetReadDeadline(time.Now())
 			<-done
+		}
+	}
+}
+
+// collectUntil reads ahead whenever there is memory. If there is none for long, both sides may wait for each other. It only
+// warns then, because a library would answer a closed connection by repeating the executed writes.
+func (in *Input) collectUntil(stopped <-chan struct{}) {
+	const stuckAfter = 5 // seconds
+	for waited := 0; ; waited++ {
+		if in.collect(in.pool.partial.spare) != nil {
+			return // the next read meets the error again
+		}
+		if waited == stuckAfter && in.aheadBytes.Load() > countedCommand {
+			in.pool.Loop.Logger().Warn("a client sends a large pipeline without reading the replies, and has to wait until it reads: "+
+				"send smaller pipelines, or raise --max-memory", "client", in.conn.addr, "bytes", in.aheadBytes.Load())
+		}
+		select {
+		case <-stopped:
+			return
+		case <-time.After(time.Second):
 		}
 	}
 }

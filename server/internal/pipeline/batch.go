@@ -53,6 +53,7 @@ type batch struct {
 	awaited    paxos.Slot // the batch waits at least for this slot
 	longBytes  int64      // of its long reads
 	window     replyWindow
+	places     int              // of the riders of the present part; see rider_places.go
 	replica    *replica.Replica // that has the present part of writes
 }
 
@@ -282,6 +283,7 @@ func (b *batch) submit(r *replica.Replica) {
 	if b.kind == writes {
 		b.awaited++
 		b.openWindow(part, r.Level())
+		b.takePlaces(part)
 		b.submitWrites(r, part)
 		return
 	}
@@ -323,6 +325,7 @@ func (b *batch) finishOne(slot paxos.Slot) {
 func (b *batch) wake(slot paxos.Slot) {
 	b.member.Node.EndTiming(&b.timing, max(b.awaited, slot))
 	b.closeWindow()
+	b.freePlaces()
 	if b.replyBytes >= conn.FlushBytes {
 		b.out.SetUnsent(b.replyBytes)
 	}

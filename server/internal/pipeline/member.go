@@ -117,6 +117,7 @@ type Member struct {
 	Cursors *cursors.Table
 
 	readers     *readers.Pool
+	places      riderPlaces
 	forecast    *forecast.Table
 	noteScript  func(name []byte, neededLog bool) // of forecast; made once, because a method value allocates
 	stalls      stalls
@@ -148,6 +149,7 @@ func NewMember(env Env, r *reserve.Reserve) *Member {
 	// Long reads never overdraw their limit, so they may have twice as much.
 	reading := r.Open(func() int64 { return m.readers.Working() }, leastReaders)
 	m.readers = readers.New(func() int64 { return 2 * reading.Limit() }, r)
+	m.places = riderPlaces{limit: m.unsent.limit, readers: m.readers}
 	m.Cursors = cursors.New(cursors.Env{Self: paxos.ReplicaID(env.Options.Index), Readers: m.readers, Done: env.Pool.Closed(), Ask: env.Router.AskOnce})
 	return m
 }

@@ -62,8 +62,15 @@ func (b *batch) nextPart(r *replica.Replica) (n int) {
 	if b.kind != writes || b.member.unsent.allow.Bytes <= 0 || b.member.owesEviction(r) {
 		return n // as queries, the reads can wait for memory or for the eviction
 	}
+	places := b.member.places.offer()
 	for i := n; i < most; i++ {
 		req := &b.reqs[i]
+		if req.isRead() {
+			places--
+		}
+		if places < 0 {
+			break
+		}
 		if req.isMessage() && node.StoreOf(r).NotifiesKeyspace() {
 			break // the events of later writes would overtake it
 		}

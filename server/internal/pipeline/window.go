@@ -12,7 +12,7 @@ import (
 // These are submitted again when the earlier replies have left, so a client that does not read stops its own writes.
 //
 // Invariants:
-//  1. The writes of a part exceed its bound by one reply at most, and so do its riders.
+//  1. The writes of a part exceed its bound by one reply at most. So do its riders, beyond their places (rider_places.go).
 //  2. A bound above leastBound comes from half of the memory for unsent replies. So it never costs a client its connection.
 //  3. A client with large replies submits no counted write and no rider while the replies of writes take most of that memory.
 

@@ -38,6 +38,7 @@ type Pool struct {
 	limit   func() int64
 	reserve *reserve.Reserve
 	working atomic.Int64  // memory of all readers
+	riders  atomic.Int64  // among the live readers
 	workers chan struct{} // holds an element for each reader that computes
 
 	mu     sync.Mutex
@@ -78,6 +79,9 @@ func (p *Pool) Most() int64 { return p.limit() / 4 * 3 }
 // Working returns the working memory of all readers, in bytes. It does not block.
 func (p *Pool) Working() int64 { return p.working.Load() }
 
+// Riders returns the number of riders with a view. It does not block.
+func (p *Pool) Riders() int { return int(p.riders.Load()) }
+
 // Add registers a read. Reads with views must come in the order of their views. The pool calls
 // disconnect when it drops the reader; that must not block.
 func (p *Pool) Add(view View, disconnect func()) *Reader {
@@ -101,6 +105,9 @@ func (p *Pool) add(r *Reader) *Reader {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.live = append(p.live, r)
+	if r.rides {
+		p.riders.Add(1)
+	}
 	if r.view != nil {
 		r.hold = p.reserve.Hold(r.giveWay)
 	}
@@ -168,6 +175,9 @@ func (p *Pool) drop(r *Reader) {
 func (p *Pool) remove(r *Reader) {
 	if r.view != nil && !r.dropped {
 		p.unused = append(p.unused, r.view)
+	}
+	if r.rides && !r.dropped {
+		p.riders.Add(-1)
 	}
 	r.dropped = true
 	p.live = slices.DeleteFunc(p.live, func(other *Reader) bool { return other == r })
