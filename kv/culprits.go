@@ -70,7 +70,8 @@ func (c *culprits) followUndo(args [][]byte) {
 	if mark.Kind == "" {
 		return
 	}
-	c.effect.Bytes = 0 // a draft is no loss
+	c.effect.Bytes = 0                    // a draft is no loss
+	c.effect.Keys = max(c.effect.Keys, 0) // the restored keys make up for no further deletion
 	if mark.Kind != undomark.Undone {
 		return
 	}

@@ -54,7 +54,7 @@ type Change struct {
 	DB            int
 	Key           []byte
 	Before, After Value
-	// Deleted means that DEL, UNLINK or a flush has removed the key, which is absent afterwards.
+	// Deleted means that DEL, UNLINK, an EXPIRE in the past or a flush has removed the key, which is absent afterwards.
 	Deleted bool
 	// PushedLeft and PushedRight name the ends at which a list has got elements.
 	PushedLeft, PushedRight bool

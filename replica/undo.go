@@ -42,7 +42,7 @@ const (
 	// surelyHeld is the number of the newest holds that last however long the log grows. More
 	// holds show a workload whose mass deletions are routine, such as a queue.
 	surelyHeld = 3
-	// A restart reads the held log. So an older hold ends when the log after its deletion exceeds
+	// The held log takes disk space. So an older hold ends when the log after its deletion exceeds
 	// the sum of these multiples of SnapshotMinBytes and of the data.
 	heldPerMinBytes, heldPerData = 64, 4
 	// deletionPause is the longest pause within a mass deletion, as a multiple of IdleTime.
@@ -52,7 +52,7 @@ const (
 // The texts of the events that end holds before their time, although the disk has space.
 const (
 	EventHoldsReplaced = "the leader's snapshot replaces the state before a mass deletion: other members may still have it"
-	EventHoldOutgrown  = "the state before a mass deletion is no longer kept, because more have followed and their log would delay a restart: --archive keeps every moment"
+	EventHoldOutgrown  = "the state before a mass deletion is no longer kept, because more have followed and their log takes too much space: --archive keeps every moment"
 )
 
 // RestoreHolds takes the holds that the driver has stored, lowest slot first. The driver

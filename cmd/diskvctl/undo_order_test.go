@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -112,5 +113,78 @@ func TestUndoReportsAResultThatDiffersFromItsPlan(t *testing.T) {
 			require.Equal(t, exitDifferent, got.status, got.stdout)
 			require.Regexp(t, `merged (1 element into 1 key; 1 key|2 elements into 2 keys; 2 keys) not restored as planned`, got.stdout)
 		}
+	})
+}
+
+func TestUndoReviewsWhatClientsDidBeforeAMerge(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		before, mistake, since, during []string
+		says, read, want               string
+	}{
+		{before: []string{"HSET h tea 100 rum 50"}, mistake: []string{"RENAME h old"}, since: []string{"HSET h gin 5"}, during: []string{"HINCRBY h tea -1"},
+			says: "the only copy", read: "HGET old tea", want: "100"},
+		{before: []string{"XADD s 2 f a", "XADD s 3 f b"}, mistake: []string{"RENAME s old"}, since: []string{"XADD s 1 f c"}, during: []string{"XADD s 2 f d"},
+			says: "has used the IDs of 1 lost element", read: "XLEN old", want: "2"},
+		{before: []string{"XADD s 1 f a", "XGROUP CREATE s g 0"}, mistake: []string{"DEL s"}, since: []string{"XGROUP CREATE s g $ MKSTREAM"},
+			during: []string{"XADD s 9 f b", "XREADGROUP GROUP g c STREAMS s >"}, says: "has read on during the undo", read: "XLEN s", want: "2"},
+		{before: []string{"ZADD z 1 a 2 b"}, mistake: []string{"DEL z"}, since: []string{"ZADD z 3 c"}, during: []string{"ZADD z 5 a", "ZREM z a"},
+			says: "has added and removed 1 lost element", read: "ZCARD z", want: "3"},
+	} {
+		bubble.Test(t, func(t *testing.T) {
+			s := newScene(t)
+			s.send(c.before...)
+			selection := s.mistake(c.mistake...)
+			s.send(c.since...)
+			got := undoAround(t.Context(), s.args(selection, "--merge"), func() { s.send(c.during...) })
+			require.Equal(t, exitDifferent, got.status, got.stdout)
+			require.Contains(t, got.stdout, c.says)
+			s.expect(c.want, strings.Fields(c.read)...)
+		})
+	}
+}
+
+func TestUndoDeletesARenamedHashAfterItsMerge(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		s := newScene(t)
+		s.send("HSET h tea 100")
+		selection := s.mistake("RENAME h old")
+		s.send("HSET h gin 5")
+		s.undone(undo.Report{Merged: 1, Elements: 1, Deleted: 1}, selection, "--merge")
+		s.expect("h", "KEYS", "*")
+	})
+}
+
+func TestUndoCountsTheWritesThatItOverwritesAfterItsPlan(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		s := newScene(t)
+		s.send("LPUSH q old")
+		selection := s.mistake("DEL q")
+		s.send("LPUSH q 1")
+		got := undoAround(t.Context(), s.args(selection, "--overwrite"), func() { s.send("LPUSH q 2", "LPUSH q 3") })
+		require.Contains(t, succeeds(t, got), "discarded 3 later writes")
+	})
+}
+
+func TestUndoOfRepeatedRemovals(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		s := newScene(t)
+		expiries := s.during(func() {
+			for _, job := range []string{"1", "2"} {
+				s.send("LPUSH q "+job, "PEXPIRE q 100")
+				time.Sleep(3 * time.Second)
+			}
+		})
+		s.send("LPUSH q 3")
+		succeeds(t, s.undo(expiries, "--kind", "expiry", "--merge", "--yes"))
+		s.expect("3 2 1", "LRANGE", "q", "0", "-1")
+
+		openEnded := s.mistake("EXPIRE q 0")[:2]
+		s.undone(undo.Report{Restored: 1}, openEnded, "--kind", "deletion")
+		s.send("DEL q")
+		s.undone(undo.Report{Conflicts: 1}, openEnded, "--kind", "deletion")
 	})
 }

@@ -192,11 +192,11 @@ func (w witness) undo(location, from string) string {
 
 // kind returns the value of --kind, which keeps the other writes of the client out of the undo.
 func (d *Deletion) kind() string {
-	deleting := []string{"", "DEL", "UNLINK", "FLUSHALL", "FLUSHDB", "EXEC", "EVAL", "EVALSHA", "FCALL"}
+	deleting := []string{"", "DEL", "UNLINK", "FLUSHALL", "FLUSHDB", "EXPIRE", "PEXPIRE", "EXPIREAT", "PEXPIREAT", "EXEC", "EVAL", "EVALSHA", "FCALL"}
 	if slices.Contains(deleting, d.Command) {
 		return "deletion"
 	}
-	return "removal" // such as GETDEL, or an EXPIRE in the past
+	return "removal" // such as GETDEL
 }
 
 // printableWord quotes a word for a shell. The name of a user may have control characters, which no terminal must get.

@@ -195,7 +195,7 @@ func (w *Watch) Record(write *Write, e Effect, after Size) {
 		}
 	default:
 		p := w.programOf(write)
-		p.newcomers.meet(write.Client, e.Taken)
+		p.newcomers.meet(write, e.Taken, p.credit)
 		p.credit = min(p.credit+e.Taken, maxCredit)
 		p.run.keys += e.Keys
 		w.lost += e.Keys
@@ -238,7 +238,7 @@ func (p *program) pay(write *Write, e Effect) (paid bool) {
 	if e.clearsQueue() {
 		return false
 	}
-	if first := p.newcomers.meet(write.Client, e.Taken); first && e.Taken == 0 {
+	if newcomer := p.newcomers.meet(write, e.Taken, p.credit); newcomer && e.Taken == 0 {
 		if covered := p.newcomers.pay(write, e.Keys); !covered {
 			return false
 		}

@@ -159,3 +159,44 @@ func TestAWorkerDoesNotPayForAShellLoopOnItsHost(t *testing.T) {
 	require.Equal(t, []int64{600}, g.counts())
 	require.Equal(t, uint64(2), g.Found()[0].First.Slot)
 }
+
+func TestAnEmptyQueueHidesNoLoopOfPipelines(t *testing.T) {
+	g := withKeys(1000)
+	send := func(port int, e Effect) {
+		client := clienttag.New(fmt.Sprint("host:", port), "")
+		if port > 2 {
+			client = client.AsDeleter()
+		}
+		g.size.Keys -= e.Keys
+		g.Record(&Write{Position: Position{g.slot, 1}, Time: g.now, Client: client}, e, g.size)
+	}
+	for loop := range 50 {
+		for range 10 {
+			g.slot++
+			g.now += 5 * time.Millisecond
+			send(1, Effect{Keys: -1, Pushed: true})
+			send(2, Effect{Keys: 1, Taken: 2})
+		}
+		g.slot++
+		for range 10 {
+			send(3+loop, Effect{Keys: 1})
+		}
+	}
+	require.Equal(t, []int64{500}, g.counts())
+}
+
+func TestOnlyWorkersThatSpendTheirCreditPayForADeleter(t *testing.T) {
+	for idleJobs, want := range map[int][]int64{0: nil, 1000: {600}} {
+		g := withKeys(2000)
+		worker, deleter := clienttag.New("host:1", ""), clienttag.New("host:2", "").AsDeleter()
+		for i := range idleJobs + 600 {
+			g.slot++
+			g.Record(&Write{Position: Position{g.slot, 1}, Time: g.now, Client: worker}, Effect{Taken: 1}, g.size)
+			if i >= idleJobs {
+				g.size.Keys--
+				g.Record(&Write{Position: Position{g.slot, 2}, Time: g.now, Client: deleter}, Effect{Keys: 1}, g.size)
+			}
+		}
+		require.Equal(t, want, g.counts())
+	}
+}

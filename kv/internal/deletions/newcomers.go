@@ -1,10 +1,6 @@
 package deletions
 
-import (
-	"time"
-
-	"diskv/internal/clienttag"
-)
+import "time"
 
 // maxConnections bounds the known connections of a program.
 const maxConnections = 256
@@ -13,9 +9,18 @@ const maxConnections = 256
 // the credit of connections that have written once pays for the first write of a connection. So a worker that is a shell loop
 // still pays for itself.
 type newcomers struct {
-	earned map[string]int64 // by each known connection, if it has written once
+	known  map[string]connection
 	credit int64
 	paid   series
+}
+
+// connection is what the first write of a connection has told.
+type connection struct {
+	earned int64 // 0 from its second write on
+	slot   uint64
+	// stranger means that it only deletes, and has come when the credit of its program had piled up. Workers that never
+	// spend theirs have no connection for deletions.
+	stranger bool
 }
 
 // series is the last paid first writes that have followed each other without a pause.
@@ -25,19 +30,22 @@ type series struct {
 	keys             int64
 }
 
-// meet counts a write that has taken some elements, and reports whether it is the first of its connection.
-func (n *newcomers) meet(client clienttag.Tag, taken int64) (first bool) {
-	if earned, known := n.earned[string(client)]; known {
-		if earned > 0 {
-			n.credit = max(n.credit-earned, 0)
-			n.earned[string(client)] = 0
+// meet counts a write that has taken some elements, in a program with some credit. It reports whether the write is a newcomer's:
+// the first of its connection, one of the first pipeline of a deleter, or a stranger's.
+func (n *newcomers) meet(write *Write, taken, credit int64) (newcomer bool) {
+	client := write.Client
+	if c, known := n.known[string(client)]; known {
+		if c.earned > 0 {
+			n.credit = max(n.credit-c.earned, 0)
+			c.earned = 0
+			n.known[string(client)] = c
 		}
-		return false
+		return client.IsDeleter() && (c.stranger || c.slot == write.Slot)
 	}
-	if n.earned == nil || len(n.earned) >= maxConnections {
-		n.earned = make(map[string]int64)
+	if n.known == nil || len(n.known) >= maxConnections {
+		n.known = make(map[string]connection)
 	}
-	n.earned[string(client)] = taken
+	n.known[string(client)] = connection{earned: taken, slot: write.Slot, stranger: credit >= maxCredit/2}
 	n.credit = min(n.credit+taken, maxCredit)
 	return true
 }

@@ -3,6 +3,7 @@ package generic
 import (
 	"diskv/internal/resp"
 	"diskv/kv/internal/command"
+	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/value"
 )
 
@@ -45,6 +46,9 @@ func setExpiry(c *command.Call, theCommand string, seconds, relative bool) {
 		c.Del(it.Key()) // before the epoch; 0 would mean never
 	} else if found {
 		c.SetExpiry(it, ms)
+	}
+	if found && ms <= c.Now {
+		c.Note(c.Args[1], keyspace.Deleted)
 	}
 	c.Yes(found)
 }

@@ -49,6 +49,10 @@ func (u *Undo) decide(e *entry) (writes bool, _ error) {
 		u.leave(e, "an earlier undo has written it, and a later write has changed it together with other keys: begin the selection after that undo")
 		return false, nil
 	}
+	if e.earlier.holds() && e.earlier.followed && len(u.Selection.Kinds) > 0 && !e.now.Exists() && e.before.Exists() {
+		u.leave(e, "an earlier undo has restored it, and it was removed again: to take that back, begin the selection after that undo")
+		return false, nil
+	}
 	if e.earlier.holds() {
 		u.tally.add(&u.tally.report.Done)
 		return false, nil
@@ -63,6 +67,7 @@ func (u *Undo) decide(e *entry) (writes bool, _ error) {
 	case !e.listed:
 		e.listed = true
 		u.discarded += conflict.writes
+		e.discarded = conflict.writes
 		u.tally.find(e.finding(Overwritten, conflict.first.asConflict()))
 	}
 	switch {
@@ -169,7 +174,7 @@ func (e *entry) mayMerge() bool {
 }
 
 // mergesInPart reports whether the merge of a key, in this run or an earlier one, leaves elements out.
-func (e *entry) mergesInPart() bool { return e.lost != nil && e.lost.leftOut > 0 }
+func (e *entry) mergesInPart() bool { return e.lost != nil && e.lost.leftOut+e.taken > 0 }
 
 // obstacleToMerge returns the next step if a key cannot be merged yet, or "".
 func (u *Undo) obstacleToMerge(e *entry) string {
@@ -225,14 +230,9 @@ func (u *Undo) noteGroups(e *entry) error {
 		return err
 	}
 	entries := e.lost.streamContent().Entries
-	upTo := func(id stream.ID) (n int) {
-		for n < len(entries) && !id.Less(entries[n].ID) {
-			n++
-		}
-		return n
-	}
 	for _, g := range item.Collection.Stream().Groups {
-		passed := upTo(g.Last)
+		passed := countUpTo(entries, g.Last)
+		e.passed += passed
 		if passed > 0 {
 			u.tally.find(e.finding(Note, fmt.Sprintf("consumer group %.100q has passed %d of the returning entries, from %v to %v, and will not get them; "+
 				"XGROUP SETID makes it read them, and the later ones again", g.Name, passed, entries[0].ID, entries[passed-1].ID)))
@@ -242,7 +242,7 @@ func (u *Undo) noteGroups(e *entry) error {
 			continue
 		}
 		former := &e.lost.renewed[i]
-		switch again := upTo(former.Last) - passed; {
+		switch again := countUpTo(entries, former.Last) - passed; {
 		case again <= 0:
 		case len(g.Pending) == 0:
 			u.tally.find(e.finding(Note, fmt.Sprintf("consumer group %.100q was created anew, and returns to its former position %v, with %d pending",
@@ -253,6 +253,14 @@ func (u *Undo) noteGroups(e *entry) error {
 		}
 	}
 	return nil
+}
+
+// countUpTo returns the number of the first entries that a consumer group at a position has passed.
+func countUpTo(entries []stream.Entry, position stream.ID) (n int) {
+	for n < len(entries) && !position.Less(entries[n].ID) {
+		n++
+	}
+	return n
 }
 
 // leave reports a conflict, which holds back the other keys of its unit.

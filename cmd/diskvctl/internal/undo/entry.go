@@ -32,19 +32,23 @@ type entry struct {
 	taken     int  // elements that its merge has left out, although the plan had them
 	announced int  // elements that the plan has said it leaves out; unlimited if it has no merge
 	refused   bool
+	reviewed  bool  // the log must show how its write has ended; see review.go
+	discarded int64 // later writes, as far as the report has counted them
+	passed    int   // entries of a stream that its consumer groups had passed at the time of the plan
 }
 
 // observations are what the log shows of a key from its first selected write on.
 type observations struct {
-	now      kv.Value // at the end of the log
-	last     *event   // the last change
-	selected *event   // the last selected write
-	arrival  *event   // the last time that its shard has brought it into a group
-	trail    trail
-	unseen   *Write // stands for writes that no log shows
-	earlier  earlierUndo
-	lost     *lost // only for a merge
-	lostType kv.Type
+	now         kv.Value // at the end of the log
+	last        *event   // the last change
+	selected    *event   // the last selected write
+	arrival     *event   // the last time that its shard has brought it into a group
+	trail       trail
+	unseen      *Write // stands for writes that no log shows
+	earlier     earlierUndo
+	lost        *lost // only for a merge
+	lostType    kv.Type
+	overwritten *changesSince // at its write by this run
 
 	shrank  bool // a selected write has removed elements of lostType
 	mixed   bool // and of another type

@@ -122,7 +122,9 @@ type lost struct {
 	losses      []loss
 	written     map[string]rewrite // by name
 	undos       []pastUndo
-	left, right int // later pushes
+	left, right int      // later pushes
+	contested   int      // names that a client had written when a merge returned them, since collect
+	merged      kv.Value // a stream before its first merge since collect
 
 	// The result of collect:
 	elements []element
@@ -144,6 +146,9 @@ func (l *lost) observe(v *visit, at moment, c *history.Change, t kv.Type) error 
 	if !c.After.Exists() || c.After.Type() != t {
 		return nil
 	}
+	if t == kv.TypeStream && v.mark.Kind == undomark.Merge && !l.merged.Exists() {
+		l.merged = c.Before
+	}
 	d, err := history.Compare(*c)
 	if err != nil {
 		return err
@@ -153,7 +158,10 @@ func (l *lost) observe(v *visit, at moment, c *history.Change, t kv.Type) error 
 	}
 	for words := range d.After.Elements {
 		name := nameOf(t, words)
-		known := l.written[name]
+		known, written := l.written[name]
+		if written && !known.returned && v.mark.Kind == undomark.Merge && t != kv.TypeStream && l.losses[len(l.losses)-1].at.before(known.moment) {
+			l.contested++
+		}
 		if known.before(at) {
 			known.moment = at
 			known.content = contentOf(words)
@@ -218,6 +226,8 @@ func (l *lost) collect(e *entry, namedEnd string) error {
 	l.elements, l.groups, l.writes = nil, nil, nil
 	l.side = l.end(namedEnd)
 	l.renewed = nil
+	l.contested = 0
+	l.merged = kv.Value{}
 	l.leftOut = 0
 	for i := range l.losses {
 		s := &l.losses[i]

@@ -182,10 +182,11 @@ func (p *plan) noteArrivals(v *visit) {
 }
 
 // add records the change of a selected write, unless its key has an earlier one. Of several expiries or evictions of a
-// whole key, the last one counts.
+// whole key, the last one counts, unless a merge returns them all.
 func (p *plan) add(v *visit, c *history.Change) {
 	at, e := v.eventOf(c.Key), p.keys[c.DB][string(c.Key)]
-	if again := e != nil && e.revived && !v.byClient() && !e.after.Exists() && !c.After.Exists(); again {
+	again := e != nil && e.revived && !v.byClient() && !e.after.Exists() && !c.After.Exists()
+	if again && !(p.merging && e.lost != nil && e.lostType == c.Before.Type()) {
 		if at.before(e.first.moment) {
 			return
 		}
@@ -219,6 +220,9 @@ func (p *plan) observe(v *visit, e *entry, c *history.Change, selected bool) err
 		e.now = c.After
 	}
 	e.earlier.observe(v, at, e.first.Write, p, selected)
+	if e.overwritten == nil && e.settled && v.undoes(e.first.Slot) {
+		e.overwritten = new(e.judge())
+	}
 	foreign := v.byClient() && !selected && !v.undoes(e.first.Slot)
 	if foreign || at.moment != e.first.moment {
 		e.trail.add(v, at.moment, foreign)
@@ -423,11 +427,11 @@ func appendRuns(all, leaders []*entry) []*entry {
 	return all
 }
 
-// dropSettled forgets the entries that this run has written, and returns the others. So their former values make room for
-// the copies that a further reading of the log brings.
+// dropSettled forgets the entries that this run has written and need not review, and returns the unsettled ones. So their former
+// values make room for the copies that a further reading of the log brings.
 func (p *plan) dropSettled(entries []*entry) []*entry {
 	return slices.DeleteFunc(entries, func(e *entry) bool {
-		if e.settled {
+		if e.settled && !e.reviewed {
 			delete(p.keys[e.db], e.key)
 		}
 		return e.settled

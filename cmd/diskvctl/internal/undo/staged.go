@@ -7,6 +7,7 @@ import (
 
 	"diskv/cmd/internal/history"
 	"diskv/internal/resp"
+	"diskv/kv"
 )
 
 // A unit that exceeds one transaction returns in stages. A stage begins when the one before it
@@ -61,12 +62,38 @@ func byStage(run []*entry) (staged [stages][]*entry, _ error) {
 	return staged, nil
 }
 
+// holdsMergedElements reports whether the undo of a key removes elements that the merge of another one may fail to return.
+func holdsMergedElements(run []*entry) (bool, error) {
+	if !slices.ContainsFunc(run, func(e *entry) bool { return !e.merges && e.now.Exists() }) {
+		return false, nil
+	}
+	moved := stranded{}
+	for _, e := range run {
+		if !e.mergesByName() || e.lostType == kv.TypeSet { // a client's member is the same as the lost one
+			continue
+		}
+		if err := moved.add(history.Change{DB: int(e.db), Key: []byte(e.key), Before: e.before, After: e.after}); err != nil {
+			return false, err
+		}
+	}
+	for _, e := range run {
+		if holds, err := moved.heldBy(e); holds || err != nil {
+			return holds, err
+		}
+	}
+	return false, nil
+}
+
 // isSolo reports whether the key needs transactions of its own.
 func (w *writer) isSolo(e *entry) bool { return e.merges || e.isLarge(w.drafts.limits) }
 
 // writeStaged writes a run stage by stage, until one is incomplete.
 func (w *writer) writeStaged(ctx context.Context, run []*entry) error {
 	staged, err := byStage(run)
+	if err != nil {
+		return err
+	}
+	mergedAway, err := holdsMergedElements(run)
 	if err != nil {
 		return err
 	}
@@ -81,6 +108,9 @@ func (w *writer) writeStaged(ctx context.Context, run []*entry) error {
 		var later []*entry
 		if len(run) <= batchKeys {
 			later = slices.Concat(staged[stage+1:]...)
+		}
+		if stage >= releasing && mergedAway {
+			return nil // the next round knows whether the merge has returned everything
 		}
 		write := w.writeStage
 		if stage == releasing {

@@ -13,7 +13,8 @@
 //  3. The first reading of the log fixes the selected writes.
 //  4. Without Partial, a key is written only while no key of its unit is a conflict.
 //  5. Whatever a write removes from a key, the plan has counted that key as restored or deleted.
-//  6. A key that clients consume gets no elements while an independent plain key is still to write.
+//  6. A key with a moved value stays until the log shows that the merge of its former key has returned all elements.
+//  7. A key that clients consume gets no elements while an independent plain key is still to write.
 package undo
 
 import (
@@ -98,6 +99,7 @@ type Undo struct {
 	view      *view    // the last reading
 	pending   []*entry // the keys that are still to write
 	discarded int64    // later writes
+	review    review
 
 	awaitsMerge bool // Merge would solve a conflict
 }
@@ -221,15 +223,22 @@ func (u *Undo) restoreKeys(ctx context.Context) error {
 	total := int64(len(u.pending))
 	w := newWriter(u.target, u.limits, u.tally, !u.Overwrite && u.Into == "")
 	defer w.drafts.discard(ctx)
+	u.review.overwrites = u.Overwrite && total <= mostReviewed
 	advanced := time.Now()
 	for len(u.pending) > 0 {
 		left := len(u.pending)
 		err := w.round(ctx, u.view, u.pending, func(written int64) { u.Progress(total-int64(left)+written, total) })
-		if err != nil || w.written == int64(left) {
+		u.review.collect(u.pending)
+		if err != nil || w.written == int64(left) && len(u.review.waiting) == 0 {
 			return err
 		}
 		u.pending = u.plan.dropSettled(u.pending)
-		if err := u.reconsider(ctx); err != nil {
+		err = u.reconsider(ctx)
+		if err != nil && len(u.pending) == 0 && ctx.Err() == nil {
+			u.tally.find(Finding{Kind: Note, Text: fmt.Sprint("all keys are written, but the log cannot show what clients did to them during the undo: ", err)})
+			return nil
+		}
+		if err != nil {
 			return err
 		}
 		if len(u.pending) < left {
@@ -251,6 +260,9 @@ func (u *Undo) reconsider(ctx context.Context) (err error) {
 		return err
 	}
 	u.view, err = u.logs.catchUp(ctx)
+	if err == nil {
+		err = u.finishReview()
+	}
 	if err == nil {
 		u.pending, err = u.sift(u.pending)
 	}
@@ -289,6 +301,13 @@ func (t *tally) written(e *entry) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.report.count(e)
+}
+
+// takeBackElements corrects the count of a merge that has returned fewer elements.
+func (t *tally) takeBackElements(n int) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.report.Elements -= int64(n)
 }
 
 // find counts a finding, and passes it on.

@@ -286,10 +286,13 @@ func hasUnsettled(part []*entry) bool {
 func (w *writer) write(ctx context.Context, parts [][]*entry) (err error) {
 	small := parts[:0:0]
 	for _, part := range parts {
+		var mergedAway bool
+		mergedAway, err = holdsMergedElements(part)
 		switch {
+		case err != nil:
 		case len(part) == 1 && w.isSolo(part[0]):
 			err = w.writeSolo(ctx, &batch{entries: part})
-		case len(part) > 1 && (part[0].unit != nil && part[0].unit.split || !w.fitsTransaction(part)):
+		case len(part) > 1 && (mergedAway || part[0].unit != nil && part[0].unit.split || !w.fitsTransaction(part)):
 			err = w.writeStaged(ctx, part)
 		case slices.ContainsFunc(part, w.isSolo):
 			err = w.writeJoint(ctx, part)

@@ -1,0 +1,84 @@
+package undo
+
+import (
+	"fmt"
+
+	"diskv/internal/cli"
+	"diskv/kv"
+)
+
+// A merge and an overwrite do not watch their key, so a client can change it between the plan and their write. Only the log
+// shows that. So the undo reads on after such writes, and reports what has ended otherwise than planned.
+
+// mostReviewed is the size of the largest overwrite that keeps all its former values in memory until the review. A larger one
+// reviews only the keys that were busy before its plan.
+const mostReviewed = 100_000
+
+// review has the written keys whose outcome the next reading of the log shows.
+type review struct {
+	overwrites bool // all keys that are no merge
+	waiting    []*entry
+}
+
+// collect takes the keys that a round has written.
+func (r *review) collect(entries []*entry) {
+	for _, e := range entries {
+		e.reviewed = e.settled && !e.refused && (e.mergesByName() || r.overwrites || e.discarded > 0)
+		if e.reviewed {
+			r.waiting = append(r.waiting, e)
+		}
+	}
+}
+
+// mergesByName reports whether a client's write can take the place of an element that returns.
+func (e *entry) mergesByName() bool { return e.merges && e.lostType != kv.TypeList }
+
+// finishReview judges the waiting keys, after the plan has seen their writes.
+func (u *Undo) finishReview() error {
+	for _, e := range u.review.waiting {
+		delete(u.plan.keys[e.db], e.key)
+		if e.merges {
+			if err := u.reviewMerge(e); err != nil {
+				return e.unreadable(err)
+			}
+		} else if e.overwritten != nil {
+			u.discarded += max(e.overwritten.writes-e.discarded, 0)
+		}
+	}
+	u.review.waiting = nil
+	return nil
+}
+
+func (u *Undo) reviewMerge(e *entry) error {
+	l := e.lost
+	if l == nil { // the log was read anew
+		return nil
+	}
+	if l.contested > 0 && e.taken == 0 {
+		u.tally.find(e.finding(Unplanned, "a client has added and removed "+cli.Count(l.contested, "lost element")+" during the undo, and the merge has returned them"))
+	}
+	if e.lostType != kv.TypeStream || !l.merged.Exists() {
+		return nil
+	}
+	item, err := l.merged.Load()
+	if err != nil {
+		return err
+	}
+	entries, passed := l.streamContent().Entries, 0
+	for _, g := range item.Collection.Stream().Groups {
+		passed += countUpTo(entries, g.Last)
+	}
+	leftOut := l.leftOut
+	if err := l.collect(e, u.End); err != nil {
+		return err
+	}
+	switch {
+	case l.leftOut > leftOut:
+		u.tally.takeBackElements(l.leftOut - leftOut)
+		u.tally.find(e.finding(Unplanned, "a client has used the IDs of "+cli.Count(l.leftOut-leftOut, "lost element")+" during the undo, and its entries stay; "+adviceInto))
+	case passed > e.passed:
+		u.tally.find(e.finding(Unplanned, fmt.Sprintf("a consumer group has read on during the undo, and will not get the returning entries from %v to %v "+
+			"that it has passed; XGROUP SETID makes it read them, and the later ones again", entries[0].ID, entries[len(entries)-1].ID)))
+	}
+	return nil
+}
