@@ -36,7 +36,7 @@ var arrows = map[string][]string{
 	"replica":  {"internal/diskspace", "internal/resp", "internal/cold", "replica/internal", "paxos", "internal/sizing", "internal/groupopt", "internal/coroutine", "internal/clienttag", "internal/origin", "internal/release", "internal/wire"},
 	"shard":    {"internal/wire"},
 	"kv": {
-		"internal/relay", "internal/cold", "internal/sizing", "internal/paging", "internal/ordered", "internal/valkeyjson", "internal/undomark", "internal/deeppaths", "internal/quoted", "kv/internal", "kv/internal/types/stream", "internal/indexdef", "shard", "internal/datatype", "internal/groupopt", "internal/acl", "internal/audience", "internal/backlog", "internal/clienttag", "internal/origin", "internal/upstream", "internal/switchover", "internal/piece", "internal/rdb", "internal/script", "internal/seq", "internal/stream", "internal/paged",
+		"internal/relay", "internal/cold", "internal/hll", "internal/sizing", "internal/paging", "internal/ordered", "internal/valkeyjson", "internal/undomark", "internal/deeppaths", "internal/quoted", "kv/internal", "kv/internal/types/stream", "internal/indexdef", "shard", "internal/datatype", "internal/groupopt", "internal/acl", "internal/audience", "internal/backlog", "internal/clienttag", "internal/origin", "internal/upstream", "internal/switchover", "internal/piece", "internal/rdb", "internal/script", "internal/seq", "internal/stream", "internal/paged",
 		"internal/release", "internal/record", "internal/wire", "internal/resp",
 	},
 	// No package below kv imports kv, so no command can name the store.

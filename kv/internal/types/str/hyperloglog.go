@@ -234,7 +234,10 @@ func countOne(c *command.Call, s sketch) {
 func estimate(c *command.Call, s sketch) (count int64, ok bool) {
 	count, known := c.Recent.Get(s.key, s.Sketch)
 	if known {
-		return count, c.Spend(sketchWork(c, s.Sketch)) && c.Spend(countWork(c))
+		if !c.Spend(sketchWork(c, s.Sketch)) {
+			return 0, false
+		}
+		return count, c.Spend(countWork(c))
 	}
 	return decodeAndCount(c, s)
 }
@@ -242,7 +245,10 @@ func estimate(c *command.Call, s sketch) (count int64, ok bool) {
 // decodeAndCount is apart from estimate, because its registers take a large stack frame.
 func decodeAndCount(c *command.Call, s sketch) (count int64, ok bool) {
 	var registers hll.Registers
-	if !mergeSketch(c, &registers, s) || !c.Spend(countWork(c)) {
+	if !mergeSketch(c, &registers, s) {
+		return 0, false
+	}
+	if !c.Spend(countWork(c)) {
 		return 0, false
 	}
 	count = registers.Count()
