@@ -145,20 +145,22 @@ func (p *Pool) Trim(pinned func(oldest View) int64) {
 // costsWrites reports whether the end of a reader would take the replies of writes with it.
 func (r *Reader) costsWrites() bool { return r.rides && !r.waits }
 
-// giveWay drops the reader for the sake of the reserve.
+// giveWay drops the reader for the sake of the reserve. If that would cost the replies of writes, the other readers go first.
 func (r *Reader) giveWay() {
 	r.pool.mu.Lock()
 	defer r.pool.mu.Unlock()
 	if r.dropped {
 		return
 	}
-	victims := []*Reader{r}
-	if waiting := slices.DeleteFunc(slices.Clone(r.pool.live), func(other *Reader) bool { return !other.waits }); r.costsWrites() && len(waiting) > 0 {
-		victims = waiting
+	cheaper := slices.DeleteFunc(slices.Clone(r.pool.live), func(other *Reader) bool { return other.view == nil || other.costsWrites() })
+	if !r.costsWrites() || len(cheaper) == 0 {
+		r.pool.drop(r)
+		return
 	}
-	for _, victim := range victims {
-		r.pool.drop(victim)
+	for _, other := range cheaper {
+		r.pool.drop(other)
 	}
+	r.hold = r.pool.reserve.Hold(r.giveWay)
 }
 
 // drop disconnects a reader, or takes the view of a waiting one. Its working memory returns when it ends.

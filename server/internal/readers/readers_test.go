@@ -118,3 +118,16 @@ func TestARiderThatHasBegunIsTheLastToGo(t *testing.T) {
 	trim(p)
 	require.True(t, begun.disconnected)
 }
+
+func TestTheReserveTakesARiderThatHasBegunLast(t *testing.T) {
+	p, rider := newPool(), new(client)
+	rider.Reader = p.AddRider(rider, func() { rider.disconnected = true })
+	rider.Begin()
+	plain := join(p)
+	rider.giveWay()
+	require.Equal(t, []bool{false, true}, []bool{rider.disconnected, plain.disconnected})
+	require.Equal(t, 1, p.Riders())
+	rider.giveWay()
+	require.True(t, rider.disconnected)
+	require.Zero(t, p.Riders())
+}
