@@ -178,10 +178,11 @@ func (s *Store) isVital(db uint8, a *admission, args [][]byte) bool {
 	return !a.grows && !a.mayGrow && !a.spec.MayPublish()
 }
 
-// deletesKeys reports whether a vital write frees space. Any other one can be repeated for ever.
+// deletesKeys reports whether a vital write frees space. Any other one can be repeated for ever. So can a transaction with a flush,
+// until the first one of its pipeline is applied.
 func deletesKeys(a *admission) bool {
 	if a.transaction != nil {
-		return !slices.ContainsFunc(a.transaction.commands, func(c admitted) bool { return c.write && !deletesKeys(&c.admission) })
+		return !slices.ContainsFunc(a.transaction.commands, func(c admitted) bool { return c.write && !keyDeletions[c.spec] })
 	}
 	return keyDeletions[a.spec] || a.spec.Name == "flushall" || a.spec.Name == "flushdb"
 }

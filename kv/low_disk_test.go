@@ -174,7 +174,7 @@ func testIdlePolls(t *testing.T, first string) {
 }
 
 func TestRepeatedCommandsOfAnOperatorLeaveTheSpaceForDeletions(t *testing.T) {
-	for _, line := range []string{"FT.DROPINDEX absent", "DISKV.SETTINGS maxmemory 0", "HSET unacked tag job"} {
+	for _, line := range []string{"FT.DROPINDEX absent", "DISKV.EXEC k 0 1 FLUSHDB", "DISKV.SETTINGS maxmemory 0", "HSET unacked tag job"} {
 		m, space := newQueues(t, release.Current), kv.LogSpace{ForDeletions: 100_000}
 		passed := 0
 		for passed < 1000 && m.Store.RefuseOnLowDisk(m.encode(strings.Fields(line)...), m.Now, space) == "" {

@@ -12,7 +12,7 @@ import (
 // would fill its disk. So it misses the deletions too, and they lie behind the writes that do not fit. Only a copy
 // can skip those writes:
 //
-//  1. While a member is low, each other one writes a snapshot when its data has shrunk.
+//  1. While a member is low, each one writes a snapshot when its data has shrunk.
 //  2. The low member sees the size of the leader's snapshot in its standing. If that snapshot in place of its own
 //     files would end the low disk, it asks for the copy in its report.
 //  3. If the copy does not fit beside those files, it gives them up with a permit, unless its disk would be low again.
@@ -24,7 +24,7 @@ type lowDisk struct {
 	snapshots *snapshots
 
 	roomAt time.Duration // last time at which this member's disk was not low
-	saveAt time.Duration // earliest time of the next snapshot for another member
+	saveAt time.Duration // earliest time of the next snapshot for a low disk
 }
 
 const (
@@ -52,14 +52,14 @@ func (l *lowDisk) wantedCopy(now time.Duration, offered paxos.SnapshotID, applie
 	return offered.Slot
 }
 
-// saveForOthers requests a snapshot if another member is low, and the newest one is too large by now. released is the size of
+// saveIfShrunk requests a snapshot if some member is low, and the newest one is too large by now. released is the size of
 // the value files that only the newest one needs.
-func (l *lowDisk) saveForOthers(now time.Duration, others paxos.Members, applied paxos.Slot, released int64) {
+func (l *lowDisk) saveIfShrunk(now time.Duration, members paxos.Members, applied paxos.Slot, released int64) {
 	s := l.snapshots
 	if now < l.saveAt || s.taking != nil || applied <= s.newest.Slot {
 		return
 	}
-	low := others.Where(func(id paxos.ReplicaID) bool {
+	low := members.Where(func(id paxos.ReplicaID) bool {
 		return l.reports.lacksRoom(id) && now < l.reports.of[id].at+memberReportTimeout
 	})
 	gain := s.data - s.machine.snapshotBytes() + released

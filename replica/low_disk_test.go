@@ -58,6 +58,20 @@ func TestALowFollowerAsksForACopyThatFreesItsDisk(t *testing.T) {
 	g.requireConverged()
 }
 
+func TestALowFollowerThatHasTheDeletionsTakesASnapshot(t *testing.T) {
+	g := formed(t, 3, Options{SnapshotMinBytes: 1 << 20, IdleTime: time.Hour})
+	low := g.followers()[0]
+	g.setKeys(10, 1000)
+	g.run(time.Second)
+	low.r.TakeSnapshot()
+	g.run(time.Second)
+	g.setKeys(10, 1)
+	g.run(time.Second)
+	low.r.SetResources(Resources{FreeDisk: leastDisk - 1, LeastDisk: leastDisk})
+	g.run(2 * time.Second)
+	require.Equal(t, low.r.Applied(), low.r.snapshots.newest.Slot)
+}
+
 func TestALowFollowerKeepsItsDataIfACopyWouldLeaveItLow(t *testing.T) {
 	for own, givesUp := range map[int64]bool{leastDisk: false, 2 * leastDisk: true} {
 		g, low := lowFollower(t, Options{SnapshotMinBytes: 1000, WindowBytes: 1}, 1, 0)

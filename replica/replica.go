@@ -412,7 +412,7 @@ func (r *Replica) Output() Output {
 	switch {
 	case err == nil:
 	case errors.As(err, new(*cold.DamageError)):
-		r.outdated = fmt.Errorf("the log needs a lost value: %w; restore a backup, or drop the key with diskvlog repair", err)
+		r.outdated = fmt.Errorf("the log needs a lost value: %w; restore a backup, or %s", err, remedyForLostValue(r.others()))
 		return Output{Outdated: r.outdated}
 	case errors.Is(err, release.ErrOther):
 		r.outdated = err

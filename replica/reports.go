@@ -163,7 +163,7 @@ func (r *Replica) tickReports() {
 			r.core.Spare(id, spared.Has(id))
 		}
 	}
-	r.lowDisk.saveForOthers(r.now.Mono, r.others(), r.core.Applied(), r.values.spills.Released)
+	r.lowDisk.saveIfShrunk(r.now.Mono, r.Members().All(), r.core.Applied(), r.values.spills.Released)
 	r.core.Unfit(r.unfit())
 	if r.exec.whole() { // for queries, which may see no batch after a snapshot
 		r.machine.limitWorkingMemory(r.workingMemory())

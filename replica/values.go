@@ -475,3 +475,11 @@ func (r *Replica) abandonState() {
 	r.dropState()
 	r.exec.abandoned = true
 }
+
+// remedyForLostValue returns the way to go on without a value that no member has.
+func remedyForLostValue(others paxos.Members) string {
+	if others == 0 {
+		return "drop the key with diskvlog repair"
+	}
+	return "stop all members, and drop the key with diskvlog recover --force-new-group --drop-damaged-values; see docs/troubleshooting.md#a-lost-majority"
+}

@@ -193,6 +193,9 @@ func remedy(r *datadir.Repair, dir string) string {
 		return fmt.Sprintf("start member %d of group %d normally: it votes again once the others have readmitted it, as after a lost disk."+
 			" If fewer than %d of its %d members are intact, start a new group from the member that diskvlog survivor names: %s",
 			id.Index, id.Group, r.Voters.Quorum(), r.Voters.Size(), last)
+	case !id.Alone() && r.Values:
+		return fmt.Sprintf("start member %d of group %d normally: it gets the damaged values from the other members."+
+			" If none has them, restore a backup, or stop all members and give the keys up: %s --drop-damaged-values", id.Index, id.Group, last)
 	case !id.Alone():
 		return fmt.Sprintf("start member %d of group %d normally: it recovers from the other members, as after a lost disk", id.Index, id.Group)
 	case r.Found == datadir.FoundSuspect:
