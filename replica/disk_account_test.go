@@ -75,6 +75,8 @@ func TestAmongLowDisksTheFullestOneGetsNoEntries(t *testing.T) {
 		g.run(3 * time.Second)
 		g.set("set hot 1")
 		g.run(time.Second)
+		_, needed := g.leader().r.NeededDisk()
+		require.Equal(t, !spared, needed == free, "the writes go by each disk that gets them")
 		require.Equal(t, spared, fullest.r.Applied() < g.leader().r.Applied())
 	}
 }

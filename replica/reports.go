@@ -88,20 +88,34 @@ func (rs *reports) outranked(now time.Duration, voters paxos.Members, member pax
 	return slices.Index(rs.byFreeDisk(now, voters), member) >= voters.Quorum()
 }
 
-// spared returns the members that should get no entries while the others are a majority. If that needs a low disk, the writes go by
-// the free space there, so only a follower with much less is in danger.
+// spared returns the members that should get no entries while the others are a majority.
 func (rs *reports) spared(now time.Duration, m *paxos.Membership, leader paxos.ReplicaID) paxos.Members {
-	const nearlyFullShare = 16 // of --min-free-bytes
-	low := m.All().Where(rs.lacksRoom)
-	_, needed := rs.neededDisk(now, m.Voters, paxos.Only(leader))
-	fuller := (low & m.Voters).Where(func(id paxos.ReplicaID) bool {
-		free := rs.of[id].FreeDisk
-		return free < rs.resources.LeastDisk/nearlyFullShare && free < needed/4*3
-	})
-	if _, needsLow := rs.lowDisk(now, m.Voters, 0); needsLow && fuller != 0 {
+	if fuller := rs.muchFuller(now, m.Voters, paxos.Only(leader)); fuller != 0 {
 		return fuller
 	}
-	return low
+	return m.All().Where(rs.lacksRoom)
+}
+
+// muchFuller returns the voters that a majority with low disks leaves behind, because their disks are nearly full, and much fuller.
+func (rs *reports) muchFuller(now time.Duration, voters, leader paxos.Members) paxos.Members {
+	const nearlyFullShare = 8 // of --min-free-bytes
+	if _, needsLow := rs.lowDisk(now, voters, 0); !needsLow {
+		return 0
+	}
+	_, needed := rs.neededDisk(now, voters, leader)
+	return voters.Where(func(id paxos.ReplicaID) bool {
+		free := rs.of[id].FreeDisk
+		return free != 0 && free < rs.resources.LeastDisk/nearlyFullShare && free < needed/4*3
+	})
+}
+
+// writtenDisk is neededDisk among all voters that get entries. If the majority needs a low disk, that is each one but the much fuller ones.
+func (rs *reports) writtenDisk(now time.Duration, voters, leader paxos.Members) (member paxos.ReplicaID, free uint64) {
+	written := leader
+	if _, needsLow := rs.lowDisk(now, voters, 0); needsLow {
+		written = voters &^ rs.muchFuller(now, voters, leader)
+	}
+	return rs.neededDisk(now, voters, written)
 }
 
 // byFreeDisk returns the voters with recent reports, the one with the most free space first.
@@ -122,7 +136,7 @@ func (r *Replica) NeededDisk() (member paxos.ReplicaID, free uint64) {
 	if r.hasLeader {
 		leader = paxos.Only(r.leader)
 	}
-	return r.reports.neededDisk(r.now.Mono, r.Members().Voters, leader)
+	return r.reports.writtenDisk(r.now.Mono, r.Members().Voters, leader)
 }
 
 // LowDisk reports whether growing writes would fill a disk that the majority

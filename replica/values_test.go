@@ -505,7 +505,7 @@ func TestLostValue(t *testing.T) {
 		g.run(100 * time.Millisecond)
 		require.Zero(t, m.outcome("poke b new"))
 		require.ErrorContains(t, m.r.Output().Outdated, `key "b"`)
-		require.ErrorContains(t, m.r.Output().Outdated, "diskvlog repair")
+		require.ErrorContains(t, m.r.Output().Outdated, map[int]string{1: "diskvlog repair", 3: "diskvlog recover"}[size])
 	}
 }
 
