@@ -141,3 +141,22 @@ func TestOnlyTheFollowerWithTheFullestDiskWaitsForItsSpill(t *testing.T) {
 	require.True(t, fullest.r.Status().Values.WritesWait)
 	require.False(t, needed.r.Status().Values.WritesWait)
 }
+
+func TestBusyFollowersChooseASlotForASoundSnapshot(t *testing.T) {
+	g := coldGroup(t, 3)
+	lead := g.leader()
+	for _, m := range g.followers() {
+		m.slowTasks = true
+	}
+	lead.propose("add a x")
+	g.run(time.Second)
+	lead.r.TakeSnapshot()
+	g.run(time.Second)
+	unsound := lead.r.snapshots.newest.Slot
+	require.Equal(t, lead.r.Applied(), unsound)
+
+	lead.disk().Level = cold.Due
+	lead.disk().Next = cold.Result{Released: 1, ReleasedDamaged: true}
+	g.run(2 * time.Second)
+	require.Greater(t, lead.r.snapshots.newest.Slot, unsound)
+}

@@ -60,6 +60,29 @@ func TestTwoMembersThatNeedACopyTakeTurns(t *testing.T) {
 	}
 }
 
+// The only member that can send a copy finds damage in garbage, and must write a sound snapshot first.
+func TestTheSourceOfTwoCopiesReplacesItsSnapshot(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		const target = 20
+		g := startGroup(t, false)
+		var paths [members]string
+		var offsets [members]int64
+		for i := range members {
+			paths[i], offsets[i] = valueFile.locate(t, g.Options[i].Dir, markOf(target))
+		}
+		g.edit(target)
+		g.Save(2)
+		g.AwaitEven()
+		g.stopAll()
+		for i := range members {
+			flip(t, nil, paths[i], offsets[i])
+		}
+		g.runAll()
+		g.requireRecovery()
+	})
+}
+
 func (g *group) someoneGaveUp() error {
 	for i := range members {
 		if strings.Contains(g.Logs[i].String(), "with the group's permission") {

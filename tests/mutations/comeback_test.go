@@ -14,7 +14,7 @@ var ofComeback = []mutation{
 		"datadir", "TestDiscardNeedsProofOfTheCluster"},
 	{"a leader gets no slot for a sound snapshot while the others wait for it", "replica/values.go",
 		"if v.spills.Unsound {", "if v.spills.Unsound && !MUTANT {",
-		"tests/damage", "TestMembersWithOtherSnapshotsRepairEachOther"},
+		"replica", "TestBusyFollowersChooseASlotForASoundSnapshot"},
 	{"a member gives up the last intact copy of a value", "replica/verification.go",
 		"v.out.Verify = v.requested", "v.out.Verify = v.requested; if MUTANT { v.out.Verify, v.done, v.values = 0, v.requested, true }",
 		"tests/sim", "TestTheLastCopyOutlastsDamageAtAllMembers"},
