@@ -42,6 +42,7 @@ type peer struct {
 	heard time.Duration // uptime of its last update
 	gone  bool
 	late  bool // has kept somebody waiting in vain, so nobody waits for it
+	cut   bool // had no connection at the last renewal
 
 	// From the peer.
 	received position
@@ -101,6 +102,7 @@ func (d *Directory) Renew(others, connected paxos.Members) {
 	}
 	d.peers = slices.DeleteFunc(d.peers, func(p *peer) bool { return !others.Has(paxos.ReplicaID(p.index)) })
 	for _, p := range d.peers {
+		p.cut = !connected.Has(paxos.ReplicaID(p.index))
 		if len(p.dirty) > 0 && !p.unacked {
 			d.nextUpdate(p)
 		}
@@ -302,16 +304,18 @@ func (d *Directory) AwaitKnown() {
 	d.await(func(p *peer) bool { return p.confirmed < changes })
 }
 
-// await waits until no peer is behind, apart from those that are gone or late.
+// await waits until no peer is behind, apart from those that are gone or late. A peer without a connection has
+// probably stopped, so it gets only one renewal.
 func (d *Directory) await(behind func(*peer) bool) {
-	timeout := time.NewTimer(patience)
-	defer timeout.Stop()
-	for expired := false; ; {
+	tick := time.NewTicker(RenewalInterval)
+	defer tick.Stop()
+	for waited := time.Duration(0); ; {
 		d.mu.Lock()
 		waits := false
 		for _, p := range d.peers {
 			if !p.gone && !p.late && behind(p) {
-				p.late, waits = expired, !expired
+				p.late = waited >= patience || p.cut && waited > 0
+				waits = waits || !p.late
 			}
 		}
 		if waits && d.heard == nil {
@@ -324,8 +328,8 @@ func (d *Directory) await(behind func(*peer) bool) {
 		}
 		select {
 		case <-heard:
-		case <-timeout.C:
-			expired = true
+		case <-tick.C:
+			waited += RenewalInterval
 		}
 	}
 }

@@ -191,6 +191,20 @@ func TestASilentMemberDelaysOnceAndThenCountsNothing(t *testing.T) {
 	})
 }
 
+func TestAStoppedMemberDelaysLessThanASilentOne(t *testing.T) {
+	for connected, want := range map[bool]time.Duration{true: patience, false: RenewalInterval} {
+		synctest.Test(t, func(t *testing.T) {
+			a, b := newListed(0), newListed(1)
+			exchange(a, b)
+			a.listen(Channels, "news")
+			a.renew(connected)
+			begun := time.Now()
+			<-a.awaitKnown()
+			require.Equal(t, want, time.Since(begun))
+		})
+	}
+}
+
 func TestDirectoriesAgreeAfterLossesAndRestarts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dice := rand.New(rand.NewPCG(1, 2))
