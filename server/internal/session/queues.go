@@ -34,8 +34,6 @@ func (q *Queues) grow(tx *Transaction, size int) (refusal string) {
 
 // release ends the count of a transaction.
 func (q *Queues) release(tx *Transaction) {
-	if tx.counted != 0 {
-		q.bytes.Add(-tx.counted)
-		tx.counted = 0
-	}
+	q.bytes.Add(-tx.counted)
+	tx.counted = 0
 }

@@ -148,7 +148,9 @@ func (s *Session) Abort(cmd *command.Command) string {
 
 // EndTransaction ends the transaction and removes all watched keys.
 func (s *Session) EndTransaction() {
-	s.realm.Queues.release(&s.Tx)
+	if s.Tx.counted != 0 {
+		s.realm.Queues.release(&s.Tx)
+	}
 	s.Tx = Transaction{}
 	s.State.queued = 0
 	s.State.queuedBytes = 0

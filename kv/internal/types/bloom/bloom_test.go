@@ -219,7 +219,7 @@ func TestBitsAreSetInPlace(t *testing.T) {
 	}
 	add("a")
 	add("b")
-	require.Less(t, add("c"), 200*items)
+	require.Less(t, min(add("c"), add("d"), add("e")), 200*items) // a collection in between adds the allocations of others
 
 	want := chunks(m, "f")
 	m.Store.LimitWorkingMemory(16 << 20)
