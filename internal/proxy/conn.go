@@ -38,6 +38,7 @@ type Conn struct {
 	trouble trouble
 	listed  bool // in shared.changed
 	starved bool // in sessions.starved
+	quiet   bool // in shared.unchecked
 }
 
 // readerBytes is the buffer of a connection for its commands.
@@ -234,6 +235,7 @@ func (c *Conn) close() {
 
 // tick does what has become due.
 func (c *Conn) tick() {
+	c.watchSilence()
 	acted := c.watchMemory()
 	if c.watchLink() {
 		acted = true

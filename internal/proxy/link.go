@@ -46,6 +46,7 @@ type link struct {
 	requests []byte // that the driver has not taken
 	partial  []byte // of the next reply
 	scanner  scanner
+	silence  silence
 
 	// These outlast a link.
 	served   bool // an earlier link has been ready for commands
@@ -67,6 +68,7 @@ func (c *Conn) TakeRequests(spare []byte) (requests []byte, last bool) {
 		return nil, last
 	}
 	requests, c.link.requests = c.link.requests, spare
+	c.link.silence.sent += int64(len(requests))
 	c.account()
 	return requests, last
 }
@@ -78,6 +80,7 @@ func (c *Conn) ReceiveLink(number uint64, data []byte) {
 		return
 	}
 	defer c.step()
+	l.silence.noteReceived(len(data), c.now)
 	if c.pinned {
 		c.send(data)
 		return
@@ -233,6 +236,7 @@ func (c *Conn) takeGreeting(reply []byte) {
 	default:
 		id := parseIdentity(valueOf(reply))
 		c.link.relays = true
+		c.link.silence.member = id.index
 		if id.cluster != c.members.cluster || id.sharded {
 			c.breakLink("the member belongs to another cluster")
 		}

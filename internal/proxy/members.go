@@ -34,6 +34,7 @@ var ErrSharded = errors.New("the members belong to a sharded cluster, and the pr
 // identity is a member's reply to DISKV.ROUTES IDENTITY.
 type identity struct {
 	cluster string // empty: the member has no group yet
+	index   string // of the member
 	level   release.Level
 	sharded bool
 	ready   bool
@@ -54,6 +55,7 @@ func parseIdentity(v resp.Value) (id identity) {
 	id.level = release.Level(high<<8 | low)
 	id.sharded = fields["service"] == "sharded" || fields["service"] == "shardmaster"
 	id.ready = id.cluster != "" && fields["ready"] != "no" // release 0.5 does not say
+	id.index = fields["member"]
 	id.roster = fields["roster"]
 	return id
 }

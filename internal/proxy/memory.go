@@ -58,7 +58,9 @@ func (c *Conn) AdmitInput() bool {
 
 // AdmitReplies is [Conn.AdmitInput] for the link.
 func (c *Conn) AdmitReplies() bool {
-	return c.admit(c.usage.replies, c.unwritten == 0, &c.memory.replyTurn)
+	admitted := c.admit(c.usage.replies, c.unwritten == 0, &c.memory.replyTurn)
+	c.link.silence.paused = !admitted
+	return admitted
 }
 
 // admit decides about more bytes for a connection that holds some. stuck means that only more bytes can free these.

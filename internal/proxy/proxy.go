@@ -68,14 +68,15 @@ type Counts struct {
 // shared is all that the connections of a proxy have in common.
 type shared struct {
 	Options
-	now      time.Duration
-	members  Members
-	sessions sessions
-	memory   memory
-	counts   Counts
-	draining bool
-	changed  []*Conn
-	roles    []role // memory for the next plan
+	now       time.Duration
+	members   Members
+	sessions  sessions
+	memory    memory
+	counts    Counts
+	draining  bool
+	changed   []*Conn
+	unchecked []*Conn // have a quiet link, the first one first
+	roles     []role  // memory for the next plan
 }
 
 // Proxy holds the connections of one proxy. Only one goroutine at a time may use it, or any of them.

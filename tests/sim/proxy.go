@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"diskv/internal/proxy"
+	"diskv/internal/relay"
 	"diskv/internal/resp"
 	"diskv/kv"
 	"diskv/replica"
@@ -25,6 +26,7 @@ type sidecar struct {
 	harm  float64 // chance that a link fails at one of its messages
 	ended bool
 
+	relays   map[string]*link // the newest one of each token
 	apps     []*application
 	counters []*counter
 	jobs     []*proxiedJob
@@ -43,7 +45,7 @@ func (s *sidecar) addresses() (all []string) {
 
 // startProxy starts a proxy and its applications.
 func (w *group) startProxy() {
-	s := &sidecar{w: w, dice: w.newDice(900), start: w.now}
+	s := &sidecar{w: w, dice: w.newDice(900), start: w.now, relays: make(map[string]*link)}
 	s.harm = 0.02 + 0.1*s.dice.Float64()
 	patience := proxy.DefaultPatience
 	if s.dice.chance(0.3) {
@@ -99,7 +101,31 @@ func (s *sidecar) probe(n *node) {
 	n.put(func(r *replica.Replica) {
 		identity := must(parseReply(identityOf(r)))
 		s.w.after(s.w.net.clientDelay(), func() {
-			s.do(func() { s.core.Members().Answered(addressOf(n), identity) })
+			s.do(func() {
+				s.core.Members().Answered(addressOf(n), identity)
+				s.checkLinks(n)
+			})
+		})
+	})
+}
+
+// checkLinks answers the proxy's question about its quiet links. A member has bytes on the way only on a severed one.
+func (s *sidecar) checkLinks(n *node) {
+	check, due := s.core.TakeCheck(addressOf(n))
+	if !due {
+		return
+	}
+	tokens := bytes.Fields(check.Args[2])
+	reply := resp.AppendArray(nil, len(tokens))
+	for _, token := range tokens {
+		l := s.relays[string(token)]
+		reply = relay.Traffic{Open: l != nil && l.at == n && l.alive(), Writing: l != nil && l.severed}.Append(reply)
+	}
+	s.w.after(s.w.net.clientDelay(), func() {
+		s.do(func() {
+			if ended := s.core.Checked(check, must(parseReply(reply))); ended > 0 {
+				s.w.mark("proxy: silent link replaced")
+			}
 		})
 	})
 }

@@ -60,16 +60,18 @@ func (l *link) alive() bool { return l.at.runs() && l.at.process == l.process }
 
 func (l *link) harmed() bool { return !l.s.w.calm && l.s.dice.chance(l.s.harm) }
 
-// sever ends the link for the proxy, and some time later for the member.
+// sever ends the link for the proxy, and some time later for the member. Sometimes the proxy gets no sign of that.
 func (l *link) sever() {
 	if l.severed {
 		return
 	}
 	s := l.s
 	l.severed = true
-	s.w.after(s.w.net.clientDelay(), func() {
-		s.do(func() { l.app.conn.LinkEnded(l.number, "cut") })
-	})
+	if silent := s.dice.chance(0.05); !silent {
+		s.w.after(s.w.net.clientDelay(), func() {
+			s.do(func() { l.app.conn.LinkEnded(l.number, "cut") })
+		})
+	}
 	s.w.after(s.dice.between(0, lateRounds*s.w.load.timeout), func() {
 		l.atMember(func(r *replica.Replica) {
 			l.ended = true
@@ -175,6 +177,7 @@ func (l *link) prepare(r *replica.Replica, words [][]byte) (c *relayed, p kv.Pre
 	c.prefix, c.args = relay.Cut(words)
 	switch name := string(c.args[0]); {
 	case name == relay.Begin:
+		l.s.relays[string(c.args[1])] = l
 		c.reply = identityOf(r)
 	case name == "DISKV.SESSION":
 		c.reply = []byte("-CLUSTERDOWN no leader\r\n")

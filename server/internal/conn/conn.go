@@ -164,6 +164,7 @@ func (c *Conn) Serve() {
 
 // Release frees the memory of a connection after Serve. The caller closes the socket.
 func (c *Conn) Release() {
+	c.pool.relays.remove(c)
 	c.In.close()
 	c.Out.SetUnsent(0)
 	c.Out.pushes.Close()

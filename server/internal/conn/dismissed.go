@@ -39,7 +39,9 @@ func (c *Conn) BeginRelay(token string) bool {
 	if c.pool.dismissed.has(token) {
 		return false
 	}
+	c.pool.relays.remove(c)
 	atomicptr.Store(&c.token, &token)
+	c.pool.relays.add(token, c)
 	return true
 }
 

@@ -60,6 +60,7 @@ type Pool struct {
 	opened  atomic.Uint64
 
 	dismissed dismissals
+	relays    relays
 
 	unsentLimit func() int64
 	owed        atomic.Int64 // the part of Unsent of the clients that [Output.Owe] has marked

@@ -179,9 +179,10 @@ func countIf(n int64, holds bool) int64 {
 // idles reports whether the client neither waits for a reply nor listens for messages.
 func (c *Conn) idles() bool {
 	t := c.service.Traits()
-	reading := c.In.reading.Load() || c.polling.state.Load() == idle
-	return reading && !t.Waiting && !t.Monitor && !t.Subscribed && !t.Member
+	return c.awaitsInput() && !t.Waiting && !t.Monitor && !t.Subscribed && !t.Member
 }
+
+func (c *Conn) awaitsInput() bool { return c.In.reading.Load() || c.polling.state.Load() == idle }
 
 var noOutputLimit = new(settings.OutputLimit)
 

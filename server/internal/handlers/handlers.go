@@ -9,6 +9,7 @@ import (
 	"net"
 	"time"
 
+	"diskv/internal/relay"
 	"diskv/internal/resp"
 	"diskv/internal/tracking"
 	"diskv/kv"
@@ -68,6 +69,7 @@ type Conn interface {
 	Quit()
 	HangUp()
 	BeginRelay(token string) bool
+	RelayTraffic(token string) relay.Traffic
 	Dismiss()
 	Closed() bool
 	Gone() bool

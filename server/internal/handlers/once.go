@@ -2,8 +2,10 @@ package handlers
 
 import (
 	"math/rand/v2"
+	"strings"
 
 	"diskv/internal/relay"
+	"diskv/internal/resp"
 	"diskv/kv"
 	"diskv/replica"
 	"diskv/server/node"
@@ -14,13 +16,17 @@ var sessionSpec = &kv.Spec{Name: "diskv.session", Arity: 1, Flags: kv.Fast | kv.
 
 var sessionHandlers = []handler{
 	{sessionSpec, newSessionID},
-	{&kv.Spec{Name: "diskv.relay", Arity: 2, Flags: kv.NoAuth | kv.Fast | kv.Loading | kv.Stale | kv.NoMulti | kv.NoScript, Group: "diskv", Since: "0.6.0", Complexity: "O(1)",
-		Syntax: "token", Summary: "Tells that diskvd proxy passes on the commands of this connection."}, beginRelay},
+	{&kv.Spec{Name: "diskv.relay", Arity: -2, Flags: kv.NoAuth | kv.Fast | kv.Loading | kv.Stale | kv.NoMulti | kv.NoScript, Group: "diskv", Since: "0.6.0", Complexity: "O(1)",
+		Syntax: "token [tokens]", Summary: "Tells that diskvd proxy passes on the commands of this connection."}, beginRelay},
 }
 
 // beginRelay implements DISKV.RELAY token. It grants no rights, and needs no login: the proxy checks the
 // member's identity before it sends a password.
 func beginRelay(c *Client, args [][]byte) {
+	if len(args) > 2 {
+		checkRelays(c, args)
+		return
+	}
 	if len(args[1]) > relay.MaxToken || c.session.Forwarded {
 		c.fail("ERR DISKV.RELAY needs the connection of a client, and a short token")
 		return
@@ -33,6 +39,20 @@ func beginRelay(c *Client, args [][]byte) {
 	c.session.Relay = true
 	c.session.Native = false
 	c.reply(c.member.appendIdentity(nil))
+}
+
+// checkRelays implements DISKV.RELAY CHECK tokens. It needs no login, because a token has the random name of its proxy.
+func checkRelays(c *Client, args [][]byte) {
+	tokens := strings.SplitN(string(args[2]), " ", relay.MaxChecked+1)
+	if len(args) > 3 || string(args[1]) != relay.Check || len(tokens) > relay.MaxChecked {
+		c.fail("ERR syntax error")
+		return
+	}
+	reply := resp.AppendArray(nil, len(tokens))
+	for _, token := range tokens {
+		reply = c.conn.RelayTraffic(token).Append(reply)
+	}
+	c.reply(reply)
 }
 
 // newSessionID implements DISKV.SESSION.

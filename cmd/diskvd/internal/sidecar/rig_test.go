@@ -111,7 +111,8 @@ const toMember, fromMember = 0, 1
 type passage struct {
 	ends    [2]net.Conn // the source of each direction
 	relay   bool
-	severed bool // the proxy's end is closed, but the member does not know
+	lost    [2]bool // the bytes of a direction vanish
+	severed bool    // the proxy's end is closed, but the member does not know
 }
 
 func newGate(t *testing.T, target string) *gate {
@@ -182,14 +183,14 @@ func (g *gate) carry(p *passage, direction int) {
 func (g *gate) admit(p *passage, direction int, data []byte) (passing []byte, severed, cuts bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if !p.relay && bytes.Contains(data, []byte("DISKV.RELAY")) {
+	if !p.relay && bytes.HasPrefix(data, []byte("*2\r\n$11\r\nDISKV.RELAY")) {
 		p.relay = true
 		g.relays = append(g.relays, p)
 	}
 	switch {
 	case !p.relay:
 		return data, false, false
-	case p.severed || g.mute && direction == fromMember:
+	case p.severed || p.lost[direction] || g.mute && direction == fromMember:
 		return nil, p.severed, false
 	}
 	g.passed[direction] += len(data)
@@ -227,6 +228,15 @@ func (g *gate) cutNow() {
 			_ = p.ends[toMember].Close()
 		}
 		g.relays, g.mute = nil, false
+	})
+}
+
+// silence lets the bytes of the present relays vanish in one direction. Both sides keep their sockets.
+func (g *gate) silence(direction int) {
+	g.set(func() {
+		for _, p := range g.relays {
+			p.lost[direction] = true
+		}
 	})
 }
 

@@ -1,0 +1,50 @@
+package sidecar
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestASilentLinkIsReplaced(t *testing.T) {
+	virtual(t)
+	scenario(t, 1, func(r *rig, admin *app) {
+		writer, worker, subscriber, tracking := r.connect(), r.connect(), r.connect(), r.connect()
+		writer.check("INCR n", ":1")
+		subscriber.check("SUBSCRIBE c", "*3 $9 subscribe $1 c :1")
+		tracking.do("HELLO 3; CLIENT TRACKING ON; GET n")
+		worker.send("BRPOP q 0")
+		r.awaitBlocked(1)
+		start := time.Now()
+		r.gates[0].silence(fromMember)
+		admin.check("RPUSH q job; PUBLISH c lost", ":1 :1")
+		writer.check("INCR n", ":2")
+		worker.expect(1, "*2 $1 q $3 job")
+		tracking.expect(1, "EOF")
+		r.await("the new links", func(s status) bool { return s.Resumed == 3 })
+		require.Less(r.t, time.Since(start), 5*time.Second)
+		admin.do("PUBLISH c m")
+		subscriber.expect(1, "*3 $7 message $1 c $1 m")
+
+		r.gates[0].silence(toMember)
+		writer.check("INCR n", ":3")
+		require.Contains(r.t, r.log.String(), "passed no bytes")
+	})
+}
+
+func TestAQuietLinkStays(t *testing.T) {
+	virtual(t)
+	scenario(t, 1, func(r *rig, admin *app) {
+		writer, worker, subscriber := r.connect(), r.connect(), r.connect()
+		subscriber.check("SUBSCRIBE c", "*3 $9 subscribe $1 c :1")
+		worker.send("BRPOP q 0")
+		r.awaitBlocked(1)
+		admin.check("CLIENT PAUSE 8000 WRITE", "+OK")
+		writer.do(strings.Repeat("SET k "+strings.Repeat("x", 10_000)+";", 100) + "SUBSCRIBE c")
+		time.Sleep(8 * time.Second)
+		require.Zero(r.t, r.proxy.status().Resumed)
+		admin.check("DISKV.RELAY CHECK none; DISKV.RELAY OTHER none", "*1 *0 -ERR syntax error")
+	})
+}
