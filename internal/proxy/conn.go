@@ -34,6 +34,7 @@ type Conn struct {
 	gone       bool          // the application reads nothing more
 	closing    bool          // no further reply follows, and the queue has only operations to revoke
 	closedAt   time.Duration // since then
+	needsLogin bool          // the member has refused the login, and those operations wait for another one
 
 	trouble trouble
 	listed  bool // in shared.changed
@@ -148,7 +149,7 @@ func (c *Conn) answer(reply []byte) {
 	c.send(reply)
 	c.state.note(first, reply)
 	if len(c.state.login) > 0 && (len(login) == 0 || &login[0] != &c.state.login[0]) {
-		c.members.noteLogin(c.state.login)
+		c.noteLogin()
 	}
 	c.dequeue()
 	if first.verb == quit {
@@ -217,7 +218,7 @@ func (c *Conn) close() {
 	c.dropLink()
 	c.link.recheck, c.link.retryAt = false, 0
 	c.token += "+" // the member may have dismissed the old one
-	c.state = state{login: c.state.login}
+	c.state = state{login: c.state.login, credential: c.state.credential}
 	c.reader = nil
 	var rest []*command
 	for _, cmd := range c.queue {

@@ -7,6 +7,7 @@ import (
 
 	"diskv/internal/relay"
 	"diskv/internal/resp"
+	"diskv/internal/verdict"
 )
 
 // phase is the progress of a link. Each one begins when the one before has all its replies. So no password goes to another
@@ -131,6 +132,12 @@ func (c *Conn) connect() {
 	if l.phase != absent || !c.wantsLink() || c.now < l.retryAt || c.members.Current() == "" {
 		return
 	}
+	if c.needsLogin {
+		c.borrowLogin()
+	}
+	if c.needsLogin {
+		return
+	}
 	l.number++
 	l.address = c.members.Current()
 	l.recheck = false
@@ -187,7 +194,7 @@ func (c *Conn) breakLink(cause string) {
 	}
 	for _, cmd := range round {
 		if cmd.risky {
-			c.giveUp(c.link.cause)
+			c.giveUp(verdict.ClusterDown, c.link.cause)
 			return
 		}
 	}
@@ -203,6 +210,10 @@ func (c *Conn) takeSetupReply(reply []byte) {
 		c.breakLink(errorText(reply))
 		return
 	}
+	if l.phase == loggingIn && c.closing && isError(reply) || (l.phase == loggingIn || l.phase == revoking) && refusesLogin(reply) {
+		c.loseLogin(reply)
+		return
+	}
 	switch l.phase {
 	case greeting:
 		c.takeGreeting(reply)
@@ -213,11 +224,11 @@ func (c *Conn) takeSetupReply(reply []byte) {
 		l.unnumbered = !seeded
 	case reopening: // a command that is refused now makes EXEC abort, but a refused MULTI would let it run
 		if isError(reply) && l.owed == l.reopened {
-			c.fail("the member refuses to open the transaction again: " + errorText(reply))
+			c.giveUp("ERR", "the member refuses to open the transaction again: "+errorText(reply))
 		}
 	default:
 		if isError(reply) {
-			c.fail("the member refuses the state of this connection: " + errorText(reply))
+			c.giveUp("ERR", "the member refuses the state of this connection: "+errorText(reply))
 		}
 	}
 	if l.number == number {

@@ -85,10 +85,10 @@ type Members struct {
 	cluster string        // that the connections belong to
 	sharded bool
 
-	login   [][]byte // the latest successful AUTH of the application; nil: none
-	roster  string   // of the learned addresses
-	learned bool
-	askAt   time.Duration // for the addresses
+	anonymous bool   // the last question had no login
+	roster    string // of the learned addresses
+	learned   bool
+	askAt     time.Duration // for the addresses
 }
 
 func newMembers(addresses []string) (m Members) {
@@ -246,22 +246,6 @@ func (m *Members) Trouble() string {
 	return strings.Join(parts, "; ")
 }
 
-// Question asks a member for the addresses of all members, with DISKV.ROUTES.
-type Question struct {
-	Address string
-	Login   [][]byte // an AUTH command of the application; nil: none
-	roster  string
-}
-
-// TakeQuestion returns a question if the members have changed. The proxy has no password, so it borrows the latest login.
-func (m *Members) TakeQuestion() (q Question, due bool) {
-	if !m.Ready() || m.learned && m.current.roster == m.roster || m.now < m.askAt {
-		return q, false
-	}
-	m.askAt = m.now + rosterRetry
-	return Question{m.current.address, m.login, m.current.roster}, true
-}
-
 // Learn takes the addresses that answer a question. They replace those that were learned before.
 func (m *Members) Learn(q Question, addresses []string) {
 	m.all = slices.DeleteFunc(m.all, func(who *member) bool {
@@ -275,19 +259,4 @@ func (m *Members) Learn(q Question, addresses []string) {
 	m.roster = q.roster
 	m.learned = true
 	m.askAt = 0
-}
-
-// LoginRefused forgets the login of a question, so that it does not fill ACL LOG.
-func (m *Members) LoginRefused(q Question) {
-	if slices.EqualFunc(m.login, q.Login, slices.Equal) {
-		m.login = nil
-	}
-}
-
-// noteLogin keeps a successful login for the next question.
-func (m *Members) noteLogin(auth [][]byte) {
-	if m.login == nil {
-		m.askAt = 0
-	}
-	m.login = auth
 }

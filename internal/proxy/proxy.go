@@ -29,6 +29,7 @@ import (
 
 	"diskv/internal/relay"
 	"diskv/internal/resp"
+	"diskv/internal/verdict"
 )
 
 // Options describe a proxy.
@@ -69,6 +70,8 @@ type Counts struct {
 type shared struct {
 	Options
 	now       time.Duration
+	conns     []*Conn // the oldest first
+	logins    logins
 	members   Members
 	sessions  sessions
 	memory    memory
@@ -82,7 +85,6 @@ type shared struct {
 // Proxy holds the connections of one proxy. Only one goroutine at a time may use it, or any of them.
 type Proxy struct {
 	shared
-	conns    []*Conn // the oldest first
 	nextTick time.Duration
 	moves    int64  // Members.Moves at the last review
 	cluster  string // Members.cluster at the last review
@@ -152,7 +154,7 @@ func (p *Proxy) followMembers() {
 	}
 	for _, c := range p.conns {
 		if replaced {
-			c.fail("the members have been replaced by another cluster, as after a restore")
+			c.fail(verdict.ClusterDown, "the members have been replaced by another cluster, as after a restore")
 		} else {
 			c.move()
 		}

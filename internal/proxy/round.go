@@ -6,6 +6,7 @@ import (
 	"diskv/internal/relay"
 	"diskv/internal/release"
 	"diskv/internal/resp"
+	"diskv/internal/verdict"
 )
 
 // A round is the part of the queue that is under way. The next one begins when it has all its replies. So the proxy knows all
@@ -179,7 +180,7 @@ func (w *wait) goesOn(now time.Duration) bool {
 // pin begins to pass everything on.
 func (c *Conn) pin() {
 	if c.state.watchLost { // nothing would abort its EXEC
-		c.fail("the connection has lost its watched keys with its member")
+		c.fail(verdict.ClusterDown, "the connection has lost its watched keys with its member")
 		return
 	}
 	c.pinned = true

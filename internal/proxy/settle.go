@@ -51,7 +51,7 @@ func (c *Conn) takeRevocation(reply []byte) {
 		if refusesSession(reply) {
 			c.sessions.forget()
 		}
-		c.fail("the group cannot tell the outcome: " + errorText(reply))
+		c.fail(verdict.ClusterDown, "the group cannot tell the outcome: "+errorText(reply))
 	case len(kept) == 0 || cmd.wait != nil && isNull(kept): // a pop that has found nothing waits on
 		cmd.outcome = revoked
 		c.counts.Revoked++
@@ -132,7 +132,7 @@ func (c *Conn) watchTrouble() bool {
 		if c.now-c.closedAt < maxSettling {
 			return false
 		}
-		c.fail("")
+		c.abandon()
 		return true
 	case c.link.phase == serving && c.members.Ready():
 		return false
@@ -145,18 +145,17 @@ func (c *Conn) watchTrouble() bool {
 	if !c.members.Ready() {
 		cause = c.members.Trouble()
 	}
-	c.giveUp("the proxy has found no working member for " + c.Patience.String() + " (" + cause + ")")
+	c.giveUp(verdict.ClusterDown, "the proxy has found no working member for "+c.Patience.String()+" ("+cause+")")
 	return true
 }
 
 // giveUp answers all commands with an error, and closes the connection. Later commands must not run without these, which may be a SELECT
-// or a MULTI.
-func (c *Conn) giveUp(cause string) {
+// or a MULTI. code is that of the errors if no command may have run.
+func (c *Conn) giveUp(code, cause string) {
 	c.answerKnown()
 	mayHaveRun := func(cmd *command) bool { return cmd.risky || cmd.write && cmd.session != nil && cmd.outcome != revoked }
-	code := verdict.ClusterDown
 	if slices.ContainsFunc(c.queue, mayHaveRun) {
-		code = "ERR" // a library would repeat the whole pipeline after the other code
+		code = "ERR" // a library would repeat the whole pipeline after CLUSTERDOWN
 	}
 	unknown := resp.AppendError(nil, verdict.UnknownResult+" the command may have been executed: "+cause)
 	refusal := resp.AppendError(nil, code+" the command was not executed: "+cause)
@@ -175,8 +174,13 @@ func (c *Conn) giveUp(cause string) {
 }
 
 // fail is giveUp where no later link could revoke anything.
-func (c *Conn) fail(cause string) {
-	c.giveUp(cause)
+func (c *Conn) fail(code, cause string) {
+	c.giveUp(code, cause)
+	c.abandon()
+}
+
+// abandon forgets the operations of a closed connection.
+func (c *Conn) abandon() {
 	c.dropLink()
 	for _, cmd := range c.queue {
 		c.sessions.drop(cmd.session)

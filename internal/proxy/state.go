@@ -12,11 +12,12 @@ import (
 // state is what the answered commands have set up at the member. It follows the replies and not the commands, so a new link
 // can begin where the application believes to be.
 type state struct {
-	login    [][]byte // an AUTH command; nil: none
-	user     string
-	resp3    bool
-	name     []byte
-	settings map[string][][]byte // the last successful command for each setting
+	login      [][]byte    // an AUTH command; nil: none
+	credential *credential // the entry of that login
+	user       string
+	resp3      bool
+	name       []byte
+	settings   map[string][][]byte // the last successful command for each setting
 
 	subscribed [len(subscribeWords)]map[string]bool
 

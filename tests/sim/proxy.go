@@ -80,7 +80,7 @@ func (s *sidecar) do(event func()) {
 // tick lets time pass, and ends the links of dead processes.
 func (s *sidecar) tick() {
 	s.do(func() {
-		if q, due := s.core.Members().TakeQuestion(); due {
+		if q, due := s.core.TakeQuestion(); due {
 			s.core.Members().Learn(q, s.addresses())
 		}
 	})

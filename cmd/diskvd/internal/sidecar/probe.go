@@ -14,6 +14,7 @@ import (
 	"diskv/internal/proxy"
 	"diskv/internal/resp"
 	"diskv/internal/respconn"
+	"diskv/internal/verdict"
 )
 
 // answerTimeout ends a connection to a member that does not answer a question of the proxy.
@@ -116,14 +117,17 @@ func (s *Server) askForMembers(question proxy.Question) {
 	if question.Login != nil {
 		reply, err = q.ask(question.Login)
 	}
-	refused := strings.HasPrefix(string(reply.Str), "WRONGPASS")
+	code, _, _ := strings.Cut(string(reply.Str), " ")
+	refused := reply.Err() != nil && !verdict.InvitesRetry(code)
 	if err == nil && reply.Err() == nil {
 		reply, _ = q.ask(resp.Words("DISKV.ROUTES"))
 	}
 	s.lock()
 	defer s.unlock()
 	if refused {
-		s.core.Members().LoginRefused(question)
+		s.opts.Logger.Warn("a member refuses the login with which the proxy asks for new members, so it tries another login of the application",
+			"address", question.Address, "user", cmp.Or(question.User, "default"), "error", code)
+		s.core.LoginRefused(question)
 	} else if addresses := addressesIn(reply); len(addresses) > 0 {
 		s.core.Members().Learn(question, addresses)
 	}

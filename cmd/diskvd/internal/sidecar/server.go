@@ -145,7 +145,7 @@ func (s *Server) tick() (ended bool, err error) {
 	defer s.unlock()
 	members := s.core.Members()
 	s.updateProbes(members.Addresses())
-	if q, due := members.TakeQuestion(); due {
+	if q, due := s.core.TakeQuestion(); due {
 		s.tasks.Go(func() { s.askForMembers(q) })
 	}
 	s.report(members)
