@@ -1,8 +1,6 @@
 package proxy
 
 import (
-	"bytes"
-	"errors"
 	"time"
 
 	"diskv/internal/resp"
@@ -21,6 +19,7 @@ type Conn struct {
 	reader     *resp.CommandReader
 	queue      []*command // without a reply, in order
 	queueBytes int64
+	backlog    backlog
 	sent       int // the first ones, which are the round under way
 
 	output    []byte // replies that the driver has not taken
@@ -42,42 +41,6 @@ type Conn struct {
 	quiet   bool // in shared.unchecked
 }
 
-// readerBytes is the buffer of a connection for its commands.
-const readerBytes = 2 << 10
-
-// Receive takes bytes from the application.
-func (c *Conn) Receive(data []byte) {
-	c.usage.progressAt = c.now
-	for source := bytes.NewReader(data); source.Len() > 0 && !c.inputEnded && !c.closing; {
-		_ = c.reader.Fill(source) // it has bytes
-		for c.reader.Ready() {
-			c.takeCommand()
-			if c.inputEnded {
-				break
-			}
-		}
-	}
-	c.step()
-}
-
-// errHTTP ends a connection before the body of a request, in which a web page could make a visitor's browser send commands.
-var errHTTP = errors.New("this port speaks the Redis protocol and not HTTP: /metrics is at the address of --http")
-
-func (c *Conn) takeCommand() {
-	args, err := c.reader.ReadCommand()
-	if err == nil && (isNamed(args, "POST") || isNamed(args, "Host:")) {
-		err = errHTTP
-	}
-	if err != nil {
-		c.queue = append(c.queue, &command{args: [][]byte{[]byte("QUIT")}, verb: quit, answer: resp.AppendError(nil, "ERR "+err.Error())})
-		c.inputEnded = true
-		return
-	}
-	next := newCommand(args, c.Catalog)
-	c.queue = append(c.queue, next)
-	c.queueBytes += next.size
-}
-
 // InputEnded notes that the application sends nothing more. Its commands still run, up to the first one that would wait.
 func (c *Conn) InputEnded() {
 	c.inputEnded = true
@@ -93,6 +56,7 @@ func (c *Conn) Gone() {
 func (c *Conn) dropOutput() {
 	c.gone, c.inputEnded = true, true
 	c.output, c.unwritten = nil, 0
+	c.backlog = backlog{}
 }
 
 // Waits reports whether the next reply may hold elements that can still return to their key. The driver should look for the end of
@@ -137,7 +101,7 @@ func (c *Conn) send(replies []byte) {
 		return
 	}
 	if c.unwritten == 0 {
-		c.usage.progressAt = c.now
+		c.usage.progressAt, c.usage.unreadSince = c.now, c.now
 	}
 	c.output = append(c.output, replies...)
 	c.unwritten += int64(len(replies))
@@ -184,6 +148,9 @@ func (c *Conn) release(cmd *command) {
 // step does all that the state of the connection allows. Each event ends with it.
 func (c *Conn) step() {
 	c.answerKnown()
+	for c.refill() {
+		c.answerKnown()
+	}
 	if c.endsNow() {
 		c.close()
 	}
@@ -219,7 +186,7 @@ func (c *Conn) close() {
 	c.link.recheck, c.link.retryAt = false, 0
 	c.token += "+" // the member may have dismissed the old one
 	c.state = state{login: c.state.login, credential: c.state.credential}
-	c.reader = nil
+	c.reader, c.backlog = nil, backlog{}
 	var rest []*command
 	for _, cmd := range c.queue {
 		if cmd.wait != nil && cmd.session != nil {

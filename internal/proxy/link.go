@@ -43,6 +43,7 @@ type link struct {
 	relays   bool          // the member knows DISKV.RELAY
 	// unnumbered lets the next round go without numbers, because the member refuses this login a session. It will refuse the writes too.
 	unnumbered bool
+	numbered   bool // the last round has had sessions
 
 	requests []byte // that the driver has not taken
 	partial  []byte // of the next reply

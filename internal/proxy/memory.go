@@ -2,95 +2,175 @@ package proxy
 
 import "time"
 
-// The proxy holds each command until its reply, and each reply until it is whole and the application has read it. Above the limit it
-// reads only for connections that hold little. A command or a reply may be larger than the limit, so one connection at a time
-// has the turn to complete one. A connection that holds much and makes no progress is closed.
+// The proxy holds each command until its reply, and each reply until it is whole and the application has read it.
+//
+// Many libraries send a whole pipeline before they read a reply. So the proxy leaves further replies at the member while many are
+// unread, and goes on reading commands (input.go).
+//
+// Above the limit it reads only for connections that hold little. A command or a reply may be larger than the limit, so one connection at
+// a time has the turn to complete one. Its bytes do not count against the others. A connection is closed if it holds much and makes no
+// progress, or keeps a turn for which another one waits.
 
 const (
 	// allowance is the memory that each connection may always use for commands, and again for replies.
 	allowance = 64 << 10
-	// maxBacklog is the memory of the unanswered commands at which a connection reads no further ones.
-	maxBacklog = 2 << 20
+	// maxUnread is the memory of the unread replies at which a connection takes no further ones.
+	maxUnread = 1 << 20
 	// stallTime is the time for which a connection may hold memory that others need.
 	stallTime = 5 * time.Second
 )
 
 // memory is the account of all connections.
 type memory struct {
-	limit, total int64
-	// The connections that may exceed the limit; nil: none.
-	commandTurn, replyTurn *Conn
+	limit, total           int64
+	commandTurn, replyTurn turn
+}
+
+// turn is the right to exceed the limit.
+type turn struct {
+	holder                *Conn // nil: none
+	wanted                bool  // by another connection, which asks again at each tick
+	wantedSince, wantedAt time.Duration
+}
+
+func (t *turn) isWanted(now time.Duration) bool { return t.wanted && now-t.wantedAt <= time.Second }
+
+func (t *turn) want(now time.Duration) {
+	if !t.isWanted(now) {
+		t.wantedSince = now
+	}
+	t.wanted, t.wantedAt = true, now
+}
+
+// overdue reports whether others have waited too long for a connection to give up the turn.
+func (t *turn) overdue(c *Conn) bool {
+	return t.holder == c && t.isWanted(c.now) && c.now-t.wantedSince >= stallTime
+}
+
+// pooled returns the memory besides that of the turns.
+func (m *memory) pooled() int64 {
+	n := m.total
+	if c := m.commandTurn.holder; c != nil {
+		n -= c.usage.commands
+	}
+	if c := m.replyTurn.holder; c != nil {
+		n -= c.usage.replies
+	}
+	return n
 }
 
 // usage is the part of one connection.
 type usage struct {
 	commands, replies int64
 	progressAt        time.Duration // when the application has last sent or taken bytes
+	unreadSince       time.Duration // when the output has last been empty
 	refused           bool          // the driver waits for memory
+	eviction          string        // why the connection has been closed for its memory
 }
 
 // account brings the usage up to date.
 func (c *Conn) account() {
 	u, m := &c.usage, &c.memory
 	m.total -= u.commands + u.replies
-	u.commands = c.queueBytes + c.state.txBytes + int64(len(c.link.requests))
+	u.commands = c.queueBytes + c.backlog.bytes + c.state.txBytes + int64(len(c.link.requests))
 	if c.reader != nil {
 		u.commands += int64(c.reader.Held())
 	}
 	u.replies = c.unwritten + int64(len(c.link.partial))
 	m.total += u.commands + u.replies
-	if m.commandTurn == c && u.commands <= allowance {
-		m.commandTurn = nil
+	if m.commandTurn.holder == c && u.commands <= allowance {
+		m.commandTurn = turn{}
 	}
-	if m.replyTurn == c && u.replies <= allowance {
-		m.replyTurn = nil
+	if m.replyTurn.holder == c && u.replies <= allowance {
+		m.replyTurn = turn{}
 	}
+}
+
+// congested reports whether further replies should wait for the application. They go on if the backlog is larger, because
+// the replies to a pipeline of writes take less memory than its commands.
+func (c *Conn) congested() bool { return c.unwritten > maxUnread+c.backlog.bytes }
+
+// awaitsReader reports whether the commands go on only when the application reads.
+func (c *Conn) awaitsReader() bool {
+	return c.congested() || c.unwritten > 0 && len(c.queue) > 0 && c.queue[0].traits.Blocks
 }
 
 // AdmitInput decides whether the driver may read from the application now. If not, the connection changes when it should ask again.
 func (c *Conn) AdmitInput() bool {
-	if c.queueBytes >= maxBacklog || c.pinned && len(c.link.requests) >= maxBacklog {
+	if c.queueBytes >= maxQueue && !c.awaitsReader() || c.pinned && len(c.link.requests) >= maxQueue {
 		c.usage.refused = true
 		return false
 	}
 	return c.admit(c.usage.commands, len(c.queue) == 0, &c.memory.commandTurn)
 }
 
-// AdmitReplies is [Conn.AdmitInput] for the link.
+// AdmitReplies is [Conn.AdmitInput] for the link. A round with sessions goes on in a congestion, because other connections need these.
 func (c *Conn) AdmitReplies() bool {
+	holdsSessions := c.link.phase != serving || c.sent > 0 && c.link.numbered
+	if c.congested() && !holdsSessions {
+		c.link.silence.paused = true
+		return false
+	}
 	admitted := c.admit(c.usage.replies, c.unwritten == 0, &c.memory.replyTurn)
 	c.link.silence.paused = !admitted
 	return admitted
 }
 
 // admit decides about more bytes for a connection that holds some. stuck means that only more bytes can free these.
-func (c *Conn) admit(held int64, stuck bool, turn **Conn) bool {
-	if held <= allowance || c.memory.total <= c.memory.limit {
+func (c *Conn) admit(held int64, stuck bool, t *turn) bool {
+	used := c.memory.pooled()
+	if t.holder == c {
+		used += held
+	}
+	if held <= allowance || used <= c.memory.limit {
 		return true
 	}
-	if stuck && *turn == nil {
-		*turn = c
+	if stuck && t.holder == nil {
+		t.holder = c
 		c.usage.progressAt = c.now
 	}
-	admitted := stuck && *turn == c
+	if stuck && t.holder != c {
+		t.want(c.now)
+	}
+	admitted := stuck && t.holder == c
 	c.usage.refused = c.usage.refused || !admitted
 	return admitted
 }
 
 // watchMemory closes a connection that keeps memory from others. It returns whether the connection needs a step.
 func (c *Conn) watchMemory() bool {
-	u, m := &c.usage, &c.memory
-	asks := u.refused
-	u.refused = false
-	idle := c.now - u.progressAt
-	holds := c.unwritten > allowance || m.commandTurn == c && len(c.queue) == 0
-	hoards := holds && m.total > m.limit && idle >= stallTime
-	lingers := c.closing && c.unwritten > 0 && idle >= max(c.Patience, stallTime)
-	if !hoards && !lingers {
+	asks := c.usage.refused
+	c.usage.refused = false
+	cause := c.causeToEvict()
+	if cause == "" {
 		return asks
 	}
+	c.usage.eviction = cause
 	c.counts.Evicted++
 	c.dropOutput()
 	c.close()
 	return true
 }
+
+// causeToEvict returns the reason for which the connection must give up its memory, or nothing.
+func (c *Conn) causeToEvict() string {
+	m, idle := &c.memory, c.now-c.usage.progressAt
+	stalls := m.total > m.limit && idle >= stallTime
+	sends := m.commandTurn.holder == c && len(c.queue) == 0 && !c.closing
+	switch {
+	case stalls && c.unwritten > 0 && c.backlog.bytes > 0:
+		return "its pipeline does not fit, and it reads no replies"
+	case stalls && c.unwritten > allowance:
+		return "it does not read its replies"
+	case c.unwritten > 0 && c.now-c.usage.unreadSince >= stallTime && m.replyTurn.overdue(c):
+		return "it reads a large reply slowly, and other clients wait for that memory"
+	case sends && (stalls || m.commandTurn.overdue(c)):
+		return "it does not finish a large command"
+	case c.closing && c.unwritten > 0 && idle >= max(c.Patience, stallTime):
+		return "it does not read the last replies of its connection"
+	}
+	return ""
+}
+
+// Eviction returns the reason for which the connection has been closed to free its memory, or nothing.
+func (c *Conn) Eviction() string { return c.usage.eviction }

@@ -94,6 +94,9 @@ func (c *Conn) sendRound() {
 		c.passOn()
 		return
 	}
+	if c.congested() {
+		return
+	}
 	p := c.planRound()
 	c.roles = p.roles
 	if len(p.roles) == 0 || p.sessions > 0 && c.sessions.isWanted(c) {
@@ -118,6 +121,7 @@ func (c *Conn) sendRound() {
 // encode numbers the commands of a round, and appends them to the requests.
 func (c *Conn) encode(p *plan) {
 	l, numbers := &c.link, c.numbers()
+	l.numbered = false
 	for i, r := range p.roles {
 		cmd := c.queue[i]
 		if cmd.answer != nil {
@@ -133,6 +137,7 @@ func (c *Conn) encode(p *plan) {
 		}
 		if s := cmd.session; s != nil {
 			prefix.Session, prefix.Seq = s.id, s.seq
+			l.numbered = true
 		}
 		if r == blocks {
 			c.beginWait(cmd, &prefix)
@@ -190,6 +195,7 @@ func (c *Conn) pin() {
 }
 
 func (c *Conn) passOn() {
+	c.refill()
 	for len(c.queue) > 0 {
 		c.link.requests = resp.AppendCommand(c.link.requests, c.queue[0].args...)
 		c.dequeue()

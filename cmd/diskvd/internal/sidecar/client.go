@@ -68,6 +68,10 @@ func (c *client) follow(due []*writer) []*writer {
 	}
 	if c.core.Closed() && !c.closed {
 		c.closed = true
+		if cause := c.core.Eviction(); cause != "" {
+			c.server.opts.Logger.Warn("a client was disconnected to free memory: raise --max-buffers, or let it read its replies sooner",
+				"client", c.socket.RemoteAddr(), "cause", cause, "max_buffers", c.server.opts.MaxBuffers)
+		}
 		closeWrite(c.socket)
 		_ = c.socket.SetDeadline(time.Now().Add(linger))
 	}

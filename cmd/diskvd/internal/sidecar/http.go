@@ -70,7 +70,7 @@ func (s *Server) metrics(w http.ResponseWriter, _ *http.Request) {
 		{"returned_jobs_total", "counter", now.Refunds, "Blocking pops whose elements went back because the worker had left."},
 		{"unknown_results_total", "counter", now.Unknown, "Commands that got UNKNOWNRESULT from the proxy."},
 		{"refused_commands_total", "counter", now.Refused, "Commands that the proxy has given up without executing them."},
-		{"evicted_connections_total", "counter", now.Evicted, "Connections that were closed because they did not read their replies."},
+		{"evicted_connections_total", "counter", now.Evicted, "Connections that were closed to free their memory."},
 	} {
 		name := "diskv_proxy_" + m.name
 		_, _ = fmt.Fprintf(w, "# HELP %s %s\n# TYPE %s %s\n%s %d\n", name, m.help, name, m.kind, name, m.value)
