@@ -139,6 +139,8 @@ func (o *Op) setResult(v resp.Value, broken error) error {
 	switch {
 	case failed && slices.Contains(refusals, causeOf(reply)):
 		o.setFailure(Refused, reply)
+	case failed && o.Verb == Get && isPipeline(o.Key) && strings.HasPrefix(reply.Error(), lostRead):
+		o.setFailure(Refused, reply)
 	case failed && reply.Code() == "UNKNOWNRESULT":
 		o.setFailure(Unknown, reply)
 	case o.Verb == Get && (v.IsNull() || v.Kind == resp.KindBulk):

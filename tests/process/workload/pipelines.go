@@ -12,6 +12,8 @@ import (
 const (
 	pipelineWord = "-pipeline"
 	maxPipeline  = 24
+	// lostRead begins the error for a read whose state a later write may have replaced.
+	lostRead = "ERR this read was not executed"
 )
 
 var pipelineKind = keyKind{"list" + pipelineWord + "-%d", []Verb{Append, Append, Append, Get}, maxPipeline}
@@ -50,7 +52,8 @@ func checkPipeline(ops []Op) string {
 	final := marks(last.Text)
 	executed, acknowledged := 0, 0 // lengths of the list
 	var refusal string
-	for _, o := range ops {
+	mayHaveRun := func(o Op) bool { return o.Verb == Append && o.Outcome != Refused }
+	for i, o := range ops {
 		if o.Client == Auditor {
 			continue
 		}
@@ -63,6 +66,8 @@ func checkPipeline(ops []Op) string {
 			return fmt.Sprintf("the append of %q was refused, and it is there", o.Arg)
 		case ran && refusal != "":
 			return fmt.Sprintf("the append of %q ran after the refusal %q", o.Arg, refusal)
+		case strings.HasPrefix(o.Why, lostRead) && !slices.ContainsFunc(ops[i:], mayHaveRun):
+			return "a read was lost, although no later write of its pipeline has run"
 		case o.Outcome == Refused && invitesRetry(o.Why):
 			refusal = o.Why
 		case o.Outcome != OK:

@@ -82,6 +82,8 @@ func TestPipelinesAreChecked(t *testing.T) {
 		{"refused, and there", []Op{failed(a, Refused, "OOM"), value("a;")}, "was refused"},
 		{"a write after OOM", []Op{failed(a, Refused, "OOM"), push("b;", 1), value("b;")}, ""},
 		{"a write after CLUSTERDOWN", []Op{failed(a, Refused, "CLUSTERDOWN no leader"), lostB, value("b;")}, "ran after the refusal"},
+		{"a read is lost before a write", []Op{failed(value(""), Refused, lostRead), lostA, value("a;")}, ""},
+		{"a read is lost without one", []Op{a, failed(value(""), Refused, lostRead), value("a;")}, "a read was lost"},
 		{"a write after a refused read", []Op{failed(value(""), Refused, "TRYAGAIN later"), a, value("a;")}, "ran after the refusal"},
 	})
 }
