@@ -501,3 +501,23 @@ func TestUnreadLargeReadsCostNoPop(t *testing.T) {
 		}
 	})
 }
+
+func TestAReadLetsNoMessagePassAWriteWithAnUnknownResult(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := steadyGroup(t, 2, forwarding, func(o *server.Options) { o.Replica.RequestTimeout = 2 * time.Second })
+		c, follower := g.served(g.leader()), g.follower()
+		require.Eventually(t, func() bool { return c.do("SET k 0") == "OK" }, patience, time.Millisecond)
+		g.stop(follower)
+		replies := make(chan []string)
+		go func() { replies <- c.pipeline("SET k 1", "GET other", "PUBLISH c early") }()
+		time.Sleep(4500 * time.Millisecond) // the write has given up, and the read still waits
+		g.start(follower)
+		got := <-replies
+		if !bubble.Real { // a busy machine may shift either moment
+			require.Contains(t, got[0], "-UNKNOWNRESULT")
+			require.Equal(t, "nil", got[1])
+		}
+		require.True(t, got[0] == "OK" || strings.HasPrefix(got[2], "-"), got)
+	})
+}

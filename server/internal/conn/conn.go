@@ -75,6 +75,8 @@ type Conn struct {
 	socket  net.Conn
 	raw     host.Socket
 
+	batchShare int64 // of Pool.batches
+
 	polling        *polling
 	pollableRounds int  // rounds since the last one that a poller could not have served
 	taken          bool // the service has a command that it has not handled yet
@@ -166,6 +168,7 @@ func (c *Conn) Serve() {
 func (c *Conn) Release() {
 	c.pool.relays.remove(c)
 	c.In.close()
+	c.EndBatch()
 	c.Out.SetUnsent(0)
 	c.Out.pushes.Close()
 	c.Out.unlockWriter()

@@ -63,6 +63,7 @@ type Pool struct {
 	relays    relays
 
 	unsentLimit func() int64
+	batches     atomic.Int64 // the shares of large batches; see batches.go
 	owed        atomic.Int64 // the part of Unsent of the clients that [Output.Owe] has marked
 	partial     partialCommands
 	pushed      *push.Memory

@@ -106,6 +106,8 @@ func (b *batch) add(req *command.Request, kind batchKind) bool {
 		_, b.screened = b.member.Node.LowDisk()
 	} else if !b.takes(req, kind, size) || b.held+held > maxHeld && !b.counted {
 		return false
+	} else if grown := b.conn.GrowBatch(b.bytes + size); !grown {
+		return false
 	}
 	if kind != b.kind {
 		carried, wide := b.carries(req, kind)
@@ -227,6 +229,7 @@ func (b *batch) reset() {
 	b.reqs = b.reqs[:0]
 	b.commands = b.commands[:0]
 	b.bytes = 0
+	b.conn.EndBatch()
 	b.held = 0
 	b.submitted = 0
 	b.mostBytes, b.replyBytes = 0, 0

@@ -37,11 +37,13 @@ func (e *executor) publish(b *batch) {
 	}
 }
 
-// publishDue delivers the messages among some requests, up to the first other request that has not been executed.
+// publishDue delivers the messages among some requests, up to the first other request that has not been executed. It
+// delivers none after a halt.
 func (e *executor) publishDue(reqs []request) {
 	var due []*request
 	for i := 0; i < len(reqs) && (e.batch.messages != 0 || reqs[0].isMessage()); i++ {
-		if req := &reqs[i]; req.isMessage() {
+		req := &reqs[i]
+		if req.isMessage() && !e.replies.halts(&req.Request) {
 			due = append(due, req)
 		} else if !req.executed() {
 			break

@@ -116,6 +116,9 @@ func TestARiderThatHasBegunIsTheLastToGo(t *testing.T) {
 	require.Equal(t, []bool{false, false, true}, []bool{begun.disconnected, waiting.disconnected, plain.disconnected})
 	require.Nil(t, waiting.Begin())
 	trim(p)
+	require.False(t, begun.disconnected, "it will end by itself")
+	begun.stalled = riderPatience
+	trim(p)
 	require.True(t, begun.disconnected)
 }
 
@@ -126,7 +129,9 @@ func TestTheReserveTakesARiderThatHasBegunLast(t *testing.T) {
 	plain := join(p)
 	rider.giveWay()
 	require.Equal(t, []bool{false, true}, []bool{rider.disconnected, plain.disconnected})
+	rider.giveWay()
 	require.Equal(t, 1, p.Riders())
+	rider.stalled = riderPatience
 	rider.giveWay()
 	require.True(t, rider.disconnected)
 	require.Zero(t, p.Riders())

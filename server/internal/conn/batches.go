@@ -1,0 +1,35 @@
+package conn
+
+// The commands of a batch stay in memory until their slot is applied, and their encodings and log entries take as much again. A bound
+// for each batch would let a few hundred clients exhaust the memory. So large batches share a pool. A batch that gets no more of
+// it ends early, and the rest of its pipeline waits in the socket.
+
+const (
+	// smallBatch is the bytes of commands that need no share.
+	smallBatch = 16 << 10
+	// batchStep is the unit of a share.
+	batchStep = 32 << 10
+)
+
+// GrowBatch reports whether the present batch may have some bytes of commands. Its share lasts until EndBatch.
+func (c *Conn) GrowBatch(bytes int) bool {
+	lacking := int64(bytes-smallBatch) - c.batchShare
+	if lacking <= 0 {
+		return true
+	}
+	more := max(lacking, batchStep)
+	if c.pool.batches.Add(more) > c.pool.UnsentLimit()/2 {
+		c.pool.batches.Add(-more)
+		return false
+	}
+	c.batchShare += more
+	return true
+}
+
+// EndBatch gives the share of a batch back.
+func (c *Conn) EndBatch() {
+	if c.batchShare > 0 {
+		c.pool.batches.Add(-c.batchShare)
+		c.batchShare = 0
+	}
+}
