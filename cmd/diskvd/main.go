@@ -48,7 +48,7 @@ func main() {
 // run is main with its environment as parameters, for tests.
 func run(ctx context.Context, args []string, env func(string) (string, bool), hangups hangupSource, stdout, stderr io.Writer) int {
 	w := new(warnings)
-	p := &cli.Program{Out: stdout, Err: stderr, OnWarning: w.add}
+	p := &cli.Program{Out: stdout, Err: stderr, OnWarning: w.add, OwnHelp: true}
 	root := cli.Root(serveCommand(&serveOptions{env: env, onHangup: hangups, warnings: w}))
 	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {
 		if cmd.Flags().Lookup("dir") != nil { // the command runs members

@@ -9,6 +9,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -114,7 +115,11 @@ func TestUsageErrorsAreOneLine(t *testing.T) {
 	} {
 		got := runNow(t, noEnv, strings.Fields(tt.line)...)
 		require.Equal(t, cli.ExitUsage, got.status, tt.line)
-		require.Equal(t, "diskvd: "+tt.want+" (see diskvd --help)\n", got.stderr, tt.line)
+		command := "diskvd"
+		if first, _, _ := strings.Cut(tt.line, " "); slices.Contains([]string{"completion", "demo", "dev", "shardmaster", "version"}, first) {
+			command += " " + first
+		}
+		require.Equal(t, "diskvd: "+tt.want+" (see "+command+" --help)\n", got.stderr, tt.line)
 		require.Empty(t, got.stdout)
 	}
 }

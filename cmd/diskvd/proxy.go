@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"syscall"
@@ -76,7 +77,7 @@ func (o *proxyOptions) complete() (err error) {
 		return errors.New("--max-wait, --max-clients, --max-buffers and --shutdown-timeout must be above 0")
 	}
 	for _, address := range o.Members {
-		if _, _, err := transport.ParseAddress(address); err != nil {
+		if err := checkMember(address); err != nil {
 			return fmt.Errorf("--members: %w", err)
 		}
 	}
@@ -92,6 +93,18 @@ func (o *proxyOptions) complete() (err error) {
 		o.TLS, err = o.tlsFiles.Follow(o.Logger)
 	}
 	return err
+}
+
+func checkMember(address string) error {
+	network, at, err := transport.ParseAddress(address)
+	if err != nil || network == "unix" {
+		return err
+	}
+	_, port, _ := net.SplitHostPort(at)
+	if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 {
+		return fmt.Errorf("address %q: its port is not a number from 1 to 65535", address)
+	}
+	return nil
 }
 
 func isLoopback(address string) bool {

@@ -20,6 +20,8 @@ func TestTheProxyRefusesWrongFlags(t *testing.T) {
 	for want, args := range map[string][]string{
 		"give the addresses of the group": {"--listen", socket},
 		"--members: ":                     {"--listen", socket, "--members", "nowhere"},
+		"from 1 to 65535":                 {"--listen", socket, "--members", "127.0.0.1:99999"},
+		"unknown flag":                    {"--none"},
 		"an address of its own":           {"--listen", socket, "--members", socket},
 		"must be above 0":                 {"--listen", socket, "--members", socket + "2", "--max-wait", "0"},
 		"or add --allow-remote":           {"--listen", ":0", "--members", socket},
@@ -28,6 +30,7 @@ func TestTheProxyRefusesWrongFlags(t *testing.T) {
 		got := runNow(t, noEnv, append([]string{"proxy"}, args...)...)
 		require.Equal(t, cli.ExitUsage, got.status, want)
 		require.Contains(t, got.stderr, want)
+		require.Contains(t, got.stderr, "(see diskvd proxy --help)")
 	}
 	for address, want := range map[string]bool{"127.0.0.1:1": true, "[::1]:1": true, "localhost:1": true, ":1": false, "0.0.0.0:1": false, "app.example:1": false} {
 		require.Equal(t, want, isLoopback(address), address)

@@ -39,8 +39,11 @@ type Program struct {
 	JSON     bool // print results as JSON
 	// OnWarning receives the warnings. By default they go to Err.
 	OnWarning func(text string)
+	// OwnHelp lets a usage error point to the help of its subcommand, for a program whose main help lacks their flags.
+	OwnHelp bool
 
 	name     string
+	help     string // the command whose help explains a usage error
 	writeErr error
 }
 
@@ -52,7 +55,11 @@ func (p *Program) Execute(ctx context.Context, root *cobra.Command, args []strin
 	root.SetIn(p.In)
 	root.SetOut(p.Out)
 	root.SetErr(p.Err)
-	return root.ExecuteContext(ctx)
+	cmd, err := root.ExecuteContextC(ctx)
+	if p.OwnHelp && cmd != nil {
+		p.help = cmd.CommandPath()
+	}
+	return err
 }
 
 // Warnf reports input that works, but probably not as its writer thinks.
@@ -73,7 +80,7 @@ func (p *Program) Exit(err error) int {
 	case err == nil:
 		return ExitOK
 	case errors.As(err, new(UsageError)):
-		exit.Status, err = ExitUsage, fmt.Errorf("%w (see %s --help)", err, p.name)
+		exit.Status, err = ExitUsage, fmt.Errorf("%w (see %s --help)", err, cmp.Or(p.help, p.name))
 	case errors.As(err, &exit) && exit.Err == nil:
 		return exit.Status
 	}
