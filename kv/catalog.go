@@ -1,6 +1,9 @@
 package kv
 
 import (
+	"slices"
+	"strings"
+
 	"diskv/internal/relay"
 	"diskv/internal/resp"
 	"diskv/kv/internal/command"
@@ -17,6 +20,7 @@ func (catalog) Traits(args [][]byte) (t relay.Traits) {
 	r, refusal := commands.Resolve(args)
 	switch s := r.Spec; {
 	case r.Named == nil:
+		t.Unknown = !ofMember(args[0])
 	case refusal != "" && len(r.Named.Subcommands) > 0:
 	case refusal != "":
 		t.Write = r.Named.IsWrite()
@@ -32,6 +36,20 @@ func (catalog) Traits(args [][]byte) (t relay.Traits) {
 		t.Query = !t.Read
 	}
 	return t
+}
+
+// moreServerCommands are the commands that a member answers itself, besides [serverCommands] and those of diskv.
+var moreServerCommands = []string{"asking", "debug", "echo", "lolwut", "memory", "pfselftest", "ping", "readonly", "readwrite", "sentinel", "time", "wait", "waitaof"}
+
+func ofMember(word []byte) bool {
+	lower := slices.Clone(word[:min(len(word), 32)]) // no name is that long
+	for i, b := range lower {
+		if 'A' <= b && b <= 'Z' {
+			lower[i] = b - 'A' + 'a'
+		}
+	}
+	name := string(lower)
+	return strings.HasPrefix(name, "diskv.") || slices.Contains(serverCommands, name) || slices.Contains(moreServerCommands, name)
 }
 
 func blockingTraits(r Resolved) relay.Traits {

@@ -70,8 +70,8 @@ const (
 	unwatch
 )
 
-// verbs has the commands outside the log that may be repeated, or need care. An entry with a subcommand wins. All others, also those
-// of later releases, are never repeated: a second SHUTDOWN would stop the next member.
+// verbs has the commands outside the log that may be repeated, or need care. An entry with a subcommand wins. All others that the
+// member may know, also those of later releases, are never repeated: a second SHUTDOWN would stop the next member.
 var verbs = func() map[string]verb {
 	all := make(map[string]verb)
 	for v, names := range map[verb]string{
@@ -175,7 +175,7 @@ func (t *transaction) add(c *command) role {
 		t.writes = t.writes || c.traits.Write
 		t.reads = t.reads || c.traits.Read
 		t.query = t.query || c.traits.Query
-		t.unsafe = t.unsafe || c.traits == relay.Traits{}
+		t.unsafe = t.unsafe || c.traits == relay.Traits{} || c.traits.Unknown
 	case harmless, inquiry, unwatch, watch, multi: // the last two are refused
 		t.mixed = true
 	default:

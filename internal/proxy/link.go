@@ -41,12 +41,14 @@ type link struct {
 	owed     int           // replies of the phase
 	reopened int           // replies of the phase reopening
 	relays   bool          // the member knows DISKV.RELAY
+	newer    bool          // it may know commands that the proxy does not
 	// unnumbered lets the next round go without numbers, because the member refuses this login a session. It will refuse the writes too.
 	unnumbered bool
 	numbered   bool // the last round has had sessions
 
 	requests []byte // that the driver has not taken
 	partial  []byte // of the next reply
+	raw      bool   // the member may send bytes that are not RESP, as to a replica
 	scanner  scanner
 	silence  silence
 
@@ -83,7 +85,7 @@ func (c *Conn) ReceiveLink(number uint64, data []byte) {
 	}
 	defer c.step()
 	l.silence.noteReceived(len(data), c.now)
-	if c.pinned {
+	if l.raw {
 		c.send(data)
 		return
 	}
@@ -248,6 +250,7 @@ func (c *Conn) takeGreeting(reply []byte) {
 	default:
 		id := parseIdentity(valueOf(reply))
 		c.link.relays = true
+		c.link.newer = id.newer
 		c.link.silence.member = id.index
 		if id.cluster != c.members.cluster || id.sharded {
 			c.breakLink("the member belongs to another cluster")

@@ -36,6 +36,7 @@ type identity struct {
 	cluster string // empty: the member has no group yet
 	index   string // of the member
 	level   release.Level
+	newer   bool // the member is of a later release than the proxy
 	sharded bool
 	ready   bool
 	roster  string
@@ -49,15 +50,20 @@ func parseIdentity(v resp.Value) (id identity) {
 	if strings.Trim(fields["cluster_id"], "0") != "" {
 		id.cluster = fields["cluster_id"]
 	}
-	major, minor, _ := strings.Cut(fields["feature_level"], ".")
-	high, _ := strconv.ParseUint(major, 10, 8)
-	low, _ := strconv.ParseUint(minor, 10, 8)
-	id.level = release.Level(high<<8 | low)
+	id.level = parseLevel(fields["feature_level"])
+	id.newer = parseLevel(fields["supported_level"]) > release.Current
 	id.sharded = fields["service"] == "sharded" || fields["service"] == "shardmaster"
 	id.ready = id.cluster != "" && fields["ready"] != "no" // release 0.5 does not say
 	id.index = fields["member"]
 	id.roster = fields["roster"]
 	return id
+}
+
+func parseLevel(text string) release.Level {
+	major, minor, _ := strings.Cut(text, ".")
+	high, _ := strconv.ParseUint(major, 10, 8)
+	low, _ := strconv.ParseUint(minor, 10, 8)
+	return release.Level(high<<8 | low)
 }
 
 // member is the knowledge about one address.

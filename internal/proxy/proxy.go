@@ -77,6 +77,7 @@ type shared struct {
 	memory    memory
 	counts    Counts
 	draining  bool
+	lastRound time.Duration // while draining, the time after which no round begins
 	changed   []*Conn
 	unchecked []*Conn // have a quiet link, the first one first
 	roles     []role  // memory for the next plan
@@ -162,9 +163,11 @@ func (p *Proxy) followMembers() {
 	}
 }
 
-// Drain lets each connection end as soon as it has no command under way.
-func (p *Proxy) Drain() {
+// Drain lets each connection end as soon as it has no command under way. A busy one never gets there, so no round begins in the
+// second half of the time that the driver will wait.
+func (p *Proxy) Drain(timeout time.Duration) {
 	p.draining = true
+	p.lastRound = p.now + timeout/2
 	for _, c := range p.conns {
 		c.step()
 	}

@@ -20,7 +20,7 @@ type catalog struct{}
 
 func (catalog) Traits(args [][]byte) relay.Traits {
 	name := string(args[0])
-	return relay.Traits{Write: name == "INCR" || name == "BLPOP", Read: name == "GET", Query: name == "DBSIZE", Blocks: name == "BLPOP"}
+	return relay.Traits{Write: name == "INCR" || name == "BLPOP", Read: name == "GET", Query: name == "DBSIZE", Blocks: name == "BLPOP", Unknown: name == "NEW"}
 }
 
 func (catalog) RESP2(_ [][]byte, reply []byte) []byte              { return reply }
@@ -217,6 +217,53 @@ func TestAMemberThatAlwaysRefusesEndsThePatience(t *testing.T) {
 	s.pass(2 * proxy.DefaultPatience)
 	c.answer("GET k", "$-1")
 	c.hears(`\$-1`) // a sound member may take any time
+}
+
+func TestAnUnknownCommandIsRepeatedUnlessItsMemberIsNewer(t *testing.T) {
+	s := newScript(t)
+	c := talk{s.Open(), s}
+	c.say("NEW")
+	c.greet()
+	c.answer("NEW")
+	c.cut()
+	c.answer("DISKV.RELAY p-1", string(resp.AppendStrings(resp.AppendArray(nil, 4), "cluster_id", "1", "supported_level", "99.0")))
+	c.answer("NEW")
+	c.cut()
+	c.hears("-UNKNOWNRESULT .*")
+}
+
+func TestAPinnedConnectionGetsOnlyWholeReplies(t *testing.T) {
+	s := newScript(t)
+	c := talk{s.Open(), s}
+	c.say("MULTI", "HELLO 2", "EXEC")
+	c.greet()
+	c.answer("MULTI", "+OK")
+	c.answer("HELLO 2; EXEC", "+QUEUED", "*1", "*14")
+	c.cut()
+	c.hears(`\+OK \+QUEUED`)
+	require.True(t, c.Finished())
+
+	c = talk{s.Open(), s}
+	c.say("SYNC")
+	c.greet()
+	c.answer("SYNC", "$EOF:mark", "REDIS")
+	c.hears(`\$EOF:mark REDIS`)
+}
+
+func TestADrainAnswersAllThatItHasSent(t *testing.T) {
+	s := newScript(t)
+	c := talk{s.Open(), s}
+	c.say("GET a")
+	c.greet()
+	s.Drain(2 * time.Second)
+	c.say("GET b")
+	c.answer("GET a", ":1")
+	c.say("GET c")
+	s.pass(time.Second)
+	c.answer("GET b", ":2")
+	c.answer("")
+	c.hears(":1 :2 -CLUSTERDOWN the command was not executed: the proxy is stopping")
+	require.True(t, c.Finished())
 }
 
 func TestTheChoiceOfAMember(t *testing.T) {

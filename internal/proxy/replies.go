@@ -12,6 +12,8 @@ import (
 // takeReply takes a whole reply or message from the link.
 func (c *Conn) takeReply(reply []byte) {
 	switch {
+	case c.pinned:
+		c.send(reply)
 	case c.isPush(reply):
 		c.takePush(reply)
 	case c.link.phase != serving:

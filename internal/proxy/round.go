@@ -74,6 +74,12 @@ func (c *Conn) planRound() plan {
 
 // roleOf is [command.roleIn] with the history of the command and of the connection.
 func (c *Conn) roleOf(cmd *command, tx *transaction, behindWrite bool) role {
+	switch {
+	case cmd.traits.Unknown && c.link.newer:
+		cmd.verb = ofStore
+	case cmd.traits.Unknown:
+		cmd.verb = harmless // it only gets an error
+	}
 	ends := tx.open && cmd.verb == exec
 	r := cmd.roleIn(tx)
 	cmd.aborts = ends && c.state.watchLost && cmd.session == nil
@@ -92,6 +98,10 @@ func (c *Conn) roleOf(cmd *command, tx *transaction, behindWrite bool) role {
 func (c *Conn) sendRound() {
 	if c.pinned {
 		c.passOn()
+		return
+	}
+	if c.draining && c.now >= c.lastRound {
+		c.giveUp(verdict.ClusterDown, "the proxy is stopping")
 		return
 	}
 	if c.congested() {
@@ -189,14 +199,17 @@ func (c *Conn) pin() {
 		return
 	}
 	c.pinned = true
-	c.send(c.link.partial)
-	c.link.partial = nil
 	c.passOn()
 }
 
 func (c *Conn) passOn() {
 	c.refill()
 	for len(c.queue) > 0 {
+		if name := c.queue[0].name; name == "sync" || name == "psync" || name == "diskv.backup" {
+			c.link.raw = true
+			c.send(c.link.partial)
+			c.link.partial = nil
+		}
 		c.link.requests = resp.AppendCommand(c.link.requests, c.queue[0].args...)
 		c.dequeue()
 	}

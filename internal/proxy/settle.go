@@ -18,7 +18,8 @@ import (
 // maxSettling is the time after its end for which a connection still tries to revoke its operations.
 const maxSettling = 20 * time.Minute
 
-var errNotKept = resp.AppendError(nil, verdict.ReplyNotKept+" the command was executed once, but its member failed, and the group has not kept a reply of this size")
+var errNotKept = resp.AppendError(nil, verdict.ReplyNotKept+" the command was executed once, but its member failed, and the group no longer has the reply: "+
+	"it keeps at most 64 MiB of replies for all clients together, each up to 64 KiB, or 32 MiB for a pop, script or transaction")
 
 // sendRevocations appends the revocations to the requests, and returns their number.
 func (c *Conn) sendRevocations() (replies int) {

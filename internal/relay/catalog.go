@@ -2,7 +2,7 @@ package relay
 
 // Catalog describes the commands of the store to a proxy. Package kv has the one implementation.
 type Catalog interface {
-	// Traits describes a command. The result is zero unless it is one of the store.
+	// Traits describes a command. The result is zero for a command that a member answers itself.
 	Traits(args [][]byte) Traits
 	// RESP2 converts the kept reply to a command for a client of RESP2.
 	RESP2(args [][]byte, reply []byte) []byte
@@ -10,11 +10,13 @@ type Catalog interface {
 	TransactionRESP2(commands [][][]byte, reply []byte) []byte
 }
 
-// Traits are the facts about a command that decide whether it may be repeated. At most one of Write, Read and Query is set.
+// Traits are the facts about a command that decide whether it may be repeated. At most one of Write, Read, Query and Unknown is set.
 type Traits struct {
 	Write bool // it goes through the log
 	Read  bool // it only reads the keys that it names, and may go through the log
 	Query bool // it changes nothing, but must stay out of the log
+	// Unknown means that no member of this release or an earlier one has a command of that name.
+	Unknown bool
 
 	Blocks  bool  // it may wait
 	Timeout int64 // of that wait in ms; 0: none

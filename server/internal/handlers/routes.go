@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/kv"
 	"diskv/server/internal/command"
@@ -42,6 +43,7 @@ func (m *Member) appendIdentity(dst []byte) []byte {
 		"member", strconv.Itoa(m.Options.Index),
 		"members", strconv.Itoa(m.Router.View().Members.Voters.Size()),
 		"feature_level", m.Router.View().Level.String(),
+		"supported_level", release.Current.String(),
 		"ready", m.readiness(),
 		"roster", m.roster(),
 	}

@@ -23,14 +23,14 @@ var conversations = map[string][]exchange{
 	"pipelines": {
 		{pipeline: "AUTH app secret; SELECT 1; CLIENT SETNAME a; INCR n; GET n; INCR n; GET n"},
 		{pipeline: "GET n; DEL n; INCR n; SELECT 2; INCR n; DBSIZE; ZADD z 1.5 m; ZRANGE z 0 -1 WITHSCORES; ZPOPMIN z"},
-		{pipeline: "INCR n; SET n 1 WRONG; SET other 1; LPUSH n x; PING; EVAL \"return redis.call('INCR','n')\" 0"},
+		{pipeline: "INCR n; SET n 1 WRONG; SET other 1; TS.ADD t 1; LPUSH n x; PING; EVAL \"return redis.call('INCR','n')\" 0"},
 		{pipeline: "CLIENT GETNAME; ACL WHOAMI; GET n; SELECT 1; GET n"},
 	},
 	"transactions": {
 		{pipeline: "MULTI; INCR n; HSET h f v"},
 		{pipeline: "HGETALL h; EXEC; MULTI; GET n; EXEC; INCR n"},
 		{pipeline: "MULTI; INCR n; PING; SELECT 1; INCR n; EXEC; INCR n"},
-		{pipeline: "MULTI; INCR"},
+		{pipeline: "MULTI; TS.ADD t 1; INCR"},
 		{pipeline: "INCR n; EXEC; MULTI; INCR n; DISCARD; INCR n"},
 		{pipeline: "GET n; SELECT 0; GET n"},
 	},

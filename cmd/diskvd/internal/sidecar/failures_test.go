@@ -92,7 +92,7 @@ func TestAReadKeepsItsPlaceBetweenWrites(t *testing.T) {
 		want := admin.do("LRANGE long 0 -1")
 		require.Equal(r.t, ":1\r\n"+want+":2\r\n", a.do("INCR n; LRANGE long 0 -1; INCR n"))
 		r.loseReplies(a, "INCR n; LRANGE long 0 -1; INCR n", nothing)
-		require.Regexp(r.t, "^:3\r\n-REPLYNOTKEPT .*\r\n:4\r\n$", a.read(3))
+		require.Regexp(r.t, "^:3\r\n-REPLYNOTKEPT .*64 MiB of replies for all clients.*\r\n:4\r\n$", a.read(3))
 	})
 }
 
@@ -430,8 +430,14 @@ func TestTheLinksHaveTLS(t *testing.T) {
 		g := inproc.Start(t, 1, func(o *server.Options) { o.TLS, o.TLSAuthClients = certs.In(dir, "member"), true })
 		source, err := certs.In(dir, "client").Follow(slog.New(slog.DiscardHandler))
 		require.NoError(t, err)
-		a, value := rigFor(t, g, Options{TLS: source}).connect(), strings.Repeat("x", 100_000)
+		r := rigFor(t, g, Options{TLS: source})
+		a, value := r.connect(), strings.Repeat("x", 100_000)
 		a.check("SET k "+value+"; GET k", "+OK $100000 "+value)
+		if !bubble.Real {
+			a.check("SUBSCRIBE c", "*3 $9 subscribe $1 c :1")
+			time.Sleep(6 * time.Second)
+			require.NotContains(t, r.log.String(), "passed no bytes", "both sides count the same bytes")
+		}
 
 		plain := rigFor(t, g, Options{Patience: time.Second}).connect()
 		require.Regexp(t, "^-CLUSTERDOWN .*127.0.0.1", plain.do("PING"))

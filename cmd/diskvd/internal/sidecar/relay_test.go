@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/kv"
 	"diskv/server"
 	"diskv/tests/bubble"
 	"diskv/tests/inproc"
@@ -72,5 +73,19 @@ func TestAMemberLeavesTheRefundToTheProxy(t *testing.T) {
 		admin.check("LLEN q", ":0")
 		again, _ := beginRelay(t, g.Addrs[0])
 		again.check(operation+"1 DISKV.REVOKE", "$20 *2 $1 q $3 job")
+	})
+}
+
+// The proxy repeats a command that it takes for unknown.
+func TestTheCatalogKnowsEachCommandOfAMember(t *testing.T) {
+	scenario(t, 1, func(r *rig, admin *app) {
+		admin.send("COMMAND LIST")
+		names, err := admin.in.ReadReply()
+		require.NoError(r.t, err)
+		require.NotEmpty(r.t, names.Elems)
+		for _, entry := range names.Elems {
+			name, _, _ := strings.Cut(string(entry.Str), "|")
+			require.False(r.t, kv.ProxyCatalog().Traits([][]byte{[]byte(strings.ToUpper(name))}).Unknown, name)
+		}
 	})
 }

@@ -195,7 +195,7 @@ func (s *Server) drain() {
 	s.lock()
 	defer s.unlock()
 	s.draining = true
-	s.core.Drain()
+	s.core.Drain(s.opts.ShutdownTimeout)
 }
 
 func (s *Server) accept(l net.Listener) {

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"diskv/internal/relay"
 )
 
 func TestASilentLinkIsReplaced(t *testing.T) {
@@ -46,5 +48,28 @@ func TestAQuietLinkStays(t *testing.T) {
 		time.Sleep(8 * time.Second)
 		require.Zero(r.t, r.proxy.status().Resumed)
 		admin.check("DISKV.RELAY CHECK none; DISKV.RELAY OTHER none", "*1 *0 -ERR syntax error")
+	})
+}
+
+// The probes have no login, so a member limits the size of their commands.
+func TestManyLinksAreCheckedWithoutALogin(t *testing.T) {
+	virtual(t)
+	scenario(t, 1, func(r *rig, admin *app) {
+		admin.check("ACL SETUSER default resetpass >secret", "+OK")
+		time.Sleep(time.Second)
+		admin.do("CLIENT KILL TYPE normal") // the probe
+		workers := make([]*app, relay.MaxChecked+10)
+		for i := range workers {
+			workers[i] = r.connect()
+			workers[i].check("AUTH secret", "+OK")
+			workers[i].send("BRPOP q 0")
+		}
+		time.Sleep(6 * time.Second)
+		require.Zero(r.t, r.proxy.status().Resumed)
+		r.gates[0].silence(fromMember)
+		admin.do("RPUSH q" + strings.Repeat(" job", len(workers)))
+		for _, worker := range workers {
+			worker.expect(1, "*2 $1 q $3 job")
+		}
 	})
 }
