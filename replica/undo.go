@@ -52,7 +52,7 @@ const (
 // The texts of the events that end holds before their time, although the disk has space.
 const (
 	EventHoldsReplaced = "the leader's snapshot replaces the state before a mass deletion: other members may still have it"
-	EventHoldOutgrown  = "the state before a mass deletion is no longer kept, because more have followed and their log takes too much space: --archive keeps every moment"
+	EventHoldOutgrown  = "the state before a mass deletion is no longer kept, because more have followed and their log would delay a restart: --archive keeps every moment"
 )
 
 // RestoreHolds takes the holds that the driver has stored, lowest slot first. The driver

@@ -3,8 +3,8 @@ package admin
 import (
 	"fmt"
 	"runtime"
-	"runtime/metrics"
 	"runtime/debug"
+	"runtime/metrics"
 
 	"diskv/internal/host"
 	"diskv/internal/resp"

@@ -186,7 +186,8 @@ func (p *plan) noteArrivals(v *visit) {
 func (p *plan) add(v *visit, c *history.Change) {
 	at, e := v.eventOf(c.Key), p.keys[c.DB][string(c.Key)]
 	again := e != nil && e.revived && !v.byClient() && !e.after.Exists() && !c.After.Exists()
-	if again && !(p.merging && e.lost != nil && e.lostType == c.Before.Type()) {
+	mergesBoth := again && e.lost != nil && e.lostType == c.Before.Type()
+	if again && !mergesBoth {
 		if at.before(e.first.moment) {
 			return
 		}
