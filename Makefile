@@ -84,7 +84,7 @@ POLLER_TESTS = $(shell sed -n 's/^func \(Test[[:alnum:]_]*\).*/^\1$$/p' server/p
 MODULES := tests/compat tests/bench/load
 
 .DEFAULT_GOAL := help
-.PHONY: help build static deb image packages-test test-kubernetes test test-e2e test-cold test-commands test-lab soak cross macos race race-e2e precompile tools fuzz sim sim-groups sim-members sim-changes sim-leases sim-scripts sim-proxy sim-values mutations explore scenarios crashreplay crashstates powercut nonsense endurance compat load load-test profile bench bench-compare bench-cache bench-search bench-build baseline apidiff lint fmt tidy clean
+.PHONY: help build static deb image packages-test test-kubernetes test test-e2e test-cold test-commands test-lab soak cross macos race race-e2e precompile tools fuzz sim sim-groups sim-members sim-changes sim-leases sim-scripts sim-proxy sim-values mutations explore scenarios crashreplay crashstates powercut nonsense endurance compat load load-test profile bench bench-compare bench-commands bench-cache bench-search bench-build baseline apidiff lint fmt tidy clean
 
 help: ## print this list
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  make %-13s %s\n", $$1, $$2}'
@@ -233,6 +233,9 @@ bench-compare: build $(VALKEY_DIR) $(if $(call measures,cold developers),$(KVROC
 
 bench-cache: $(VALKEY_DIR) ## compare the hit ratios of each eviction policy with Valkey's
 	PATH="$(VALKEY_DIR)/bin:$$PATH" $(PROGRESS) $(GO) test ./tests/bench -run '^$$' -bench HitRatio -benchtime 1x -timeout 30m
+
+bench-commands: $(VALKEY_DIR) ## compare the CPU time of each command with Valkey's, on a small and on a large value
+	PATH="$(VALKEY_DIR)/bin:$$PATH" $(PROGRESS) $(GO) test ./tests/bench -run '^$$' -bench Commands -benchtime 1x -timeout 30m
 
 bench-search: $(REDIS8_DIR) ## measure an index of a million documents, a mixed load on it, and HNSW beside the vector sets of Redis
 	REDIS8_DIR=$(REDIS8_DIR) $(PROGRESS) $(GO) test ./tests/bench -run '^$$' -bench 'Documents|Vectors' -benchtime 1x -timeout 30m
