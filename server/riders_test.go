@@ -411,7 +411,9 @@ func TestRidersOfATemporaryKeyGetTheirReplies(t *testing.T) {
 		c := startGroup(t, 1, func(o *server.Options) { o.MaxMemoryBytes = 128 << 20 }).dial(0)
 		c.do("SETBIT day 8000000 1")
 		lines := slices.Repeat([]string{"BITOP NOT tmp day", "BITCOUNT tmp", "DEL tmp"}, 60)
+		before := c.infoNumber("slot_commit")
 		require.Equal(t, slices.Repeat([]string{"1000001", "8000007", "1"}, 60), c.pipeline(lines...))
+		require.GreaterOrEqual(t, c.infoNumber("slot_commit")-before, 3.0, "the work of a slot is bounded")
 	})
 }
 
@@ -519,5 +521,15 @@ func TestAReadLetsNoMessagePassAWriteWithAnUnknownResult(t *testing.T) {
 			require.Equal(t, "nil", got[1])
 		}
 		require.True(t, got[0] == "OK" || strings.HasPrefix(got[2], "-"), got)
+	})
+}
+
+func TestAPartEndsWithItsPlaces(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		c := startGroup(t, 1, func(o *server.Options) { o.MaxMemoryBytes = 32 << 20 }).dial(0) // one client gets 128 places
+		before := c.infoNumber("slot_commit")
+		require.Equal(t, slices.Repeat([]string{"OK", `"v"`}, 400), c.pipeline(slices.Repeat([]string{"SET k v", "GET k"}, 400)...))
+		require.GreaterOrEqual(t, c.infoNumber("slot_commit")-before, 4.0)
 	})
 }

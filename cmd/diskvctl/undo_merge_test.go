@@ -61,11 +61,15 @@ func TestUndoDeletesLastInALargeWrite(t *testing.T) {
 		require.Equal(t, exitDifferent, got.status, got.stderr)
 		s.expect("10", "LLEN", "a")
 		s.expect("2", "DBSIZE")
-
-		s.send("SET k v")
-		undoAround(t.Context(), s.args(s.mistake("MOVE k 1")), func() { s.send("SELECT 1", "APPEND k !", "SELECT 0") })
-		s.expect("0", "EXISTS", "k")
 	})
+	for _, level := range []release.Level{release.Fifth, release.Sixth} { // two databases share a transaction only from 0.6
+		bubble.Test(t, func(t *testing.T) {
+			s := newSceneAt(t, level)
+			s.send("SET k v")
+			undoAround(t.Context(), s.args(s.mistake("MOVE k 1")), func() { s.send("SELECT 1", "APPEND k !", "SELECT 0") })
+			s.expect("0", "EXISTS", "k")
+		})
+	}
 }
 
 func TestUndoMergesEachTypeOnce(t *testing.T) {

@@ -26,7 +26,7 @@ var ofRiders = []mutation{
 		"server", "TestReadsKeepTheirPlaceWhileShardsMove"},
 	{"riders need no places", "server/internal/pipeline/riders.go",
 		"if places < 0 {", "if places < 0 && !MUTANT {",
-		"server", "TestManyDeepPipelinesOnASmallMemberGetAllReplies"},
+		"server", "TestAPartEndsWithItsPlaces"},
 	{"a rider copies a large value", "kv/query.go",
 		"if a.riding {", "if a.riding && !MUTANT {",
 		"server", "TestUnreadLargeReadsCostNoPop"},

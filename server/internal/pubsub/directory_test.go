@@ -221,7 +221,9 @@ func TestDirectoriesAgreeAfterLossesAndRestarts(t *testing.T) {
 			case p < 80:
 				m.deliver(members[1-i])
 			case p < 90:
+				m.sending.Lock()
 				m.outbox = nil
+				m.sending.Unlock()
 			case p < 98:
 				time.Sleep(RenewalInterval)
 				synctest.Wait()
