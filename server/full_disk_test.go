@@ -121,7 +121,8 @@ func TestAPipelineOfColdPopsNoticesALowDisk(t *testing.T) {
 		require.Contains(t, c.text("INFO persistence"), "disk_low:0")
 		begun := time.Now()
 		require.Equal(t, slices.Repeat([]string{`"job"`}, queues), c.pipeline(pops...))
-		require.Greater(t, time.Since(begun), time.Second)
+		outlasted := strings.Contains(g.Logs[0].String(), "disk space is sufficient again") // the cleaning may end the pacing
+		require.True(t, outlasted || time.Since(begun) > time.Second, "the pops were not paced")
 		require.NotContains(t, g.Logs[0].String(), "could not be moved to disk")
 	})
 }

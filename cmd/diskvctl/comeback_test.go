@@ -137,6 +137,7 @@ func crampedGroup(t *testing.T, changes ...func(*server.Options)) (g *inproc.Gro
 	})
 	g.Do(g.Leader(), "CONFIG", "SET", "values-on-disk", "yes")
 	overwrite(g, "a")
+	g.AwaitEven() // a follower that lacks some values has room for a copy
 	away = (g.Leader() + 1) % 3
 	const size = 2*crampedKeys*crampedBytes - crampedBytes // also too small without its log, whose size varies
 	for tries := 0; ; tries++ {
