@@ -64,7 +64,7 @@ func byStage(run []*entry) (staged [stages][]*entry, _ error) {
 
 // holdsMergedElements reports whether the undo of a key removes elements that the merge of another one may fail to return.
 func holdsMergedElements(run []*entry) (bool, error) {
-	if !slices.ContainsFunc(run, func(e *entry) bool { return !e.merges && e.now.Exists() }) {
+	if len(run) == 1 || !slices.ContainsFunc(run, func(e *entry) bool { return !e.merges && e.now.Exists() }) {
 		return false, nil
 	}
 	moved := stranded{}

@@ -292,7 +292,7 @@ func (w *writer) write(ctx context.Context, parts [][]*entry) (err error) {
 		case err != nil:
 		case len(part) == 1 && w.isSolo(part[0]):
 			err = w.writeSolo(ctx, &batch{entries: part})
-		case len(part) > 1 && (mergedAway || part[0].unit != nil && part[0].unit.split || !w.fitsTransaction(part)):
+		case mergedAway, len(part) > 1 && (part[0].unit != nil && part[0].unit.split || !w.fitsTransaction(part)):
 			err = w.writeStaged(ctx, part)
 		case slices.ContainsFunc(part, w.isSolo):
 			err = w.writeJoint(ctx, part)
