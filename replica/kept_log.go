@@ -15,9 +15,11 @@ type keptLog struct {
 	standings *standings
 	ruler     *logRuler
 	account   *account
+	reports   *reports
 	transfers *transfer.Sender
 
 	active bool       // the log has such entries
+	loaded paxos.Slot // of the snapshot at the start
 	floor  paxos.Slot // stands for the position of a member that this process has not heard
 
 	// During the replay.
@@ -45,7 +47,8 @@ func (k *keptLog) start(core *paxos.Core) {
 		core.RestoreLogStart(max(k.chosen, k.first))
 	}
 	k.floor = core.LogStart() - 1
-	k.active = k.floor < k.snapshots.newest.Slot
+	k.loaded = k.snapshots.newest.Slot
+	k.active = k.floor < k.loaded
 	if k.active {
 		k.snapshots.discountCovered()
 	}
@@ -55,7 +58,7 @@ func (k *keptLog) start(core *paxos.Core) {
 func (k *keptLog) lower(now time.Duration, covered paxos.Slot, core *paxos.Core, others paxos.Members, heard bool) paxos.Slot {
 	drop := min(k.forCopies(now, covered, core, others), k.forAbsent(now, covered, core, others, heard))
 	if heard {
-		drop = min(drop, k.forQuorum(covered, core, others))
+		drop = min(drop, k.forQuorum(now, covered, core, others))
 	}
 	k.active = drop < covered
 	return drop
@@ -77,11 +80,13 @@ func (k *keptLog) forCopies(now time.Duration, drop paxos.Slot, core *paxos.Core
 }
 
 // forQuorum keeps the log that a quorum would need after a restart of all members. A commit index reaches the disk only with the next
-// entry, so the others may start just below this member's snapshot. They would all need a copy then, which does not fit on their
+// entry, so the others may start just below this member's snapshot. They would all need a copy then, which may not fit on their
 // disks, and no quorum could permit one. That log is short, so it stays on a tight disk too.
-func (k *keptLog) forQuorum(covered paxos.Slot, core *paxos.Core, others paxos.Members) paxos.Slot {
+func (k *keptLog) forQuorum(now time.Duration, covered paxos.Slot, core *paxos.Core, others paxos.Members) paxos.Slot {
 	voters := core.Members().Voters
-	if k.snapshots.inFiles() == 0 || voters&others == 0 {
+	keptBeforeStart := k.floor < covered && covered == k.loaded // the disks are not measured yet
+	guarded := keptBeforeStart || k.copyMayNotFit(now, voters)
+	if !guarded || voters&others == 0 {
 		return covered
 	}
 	needed := core.LogStart() - 1
@@ -93,6 +98,12 @@ func (k *keptLog) forQuorum(covered paxos.Slot, core *paxos.Core, others paxos.M
 		}
 	}
 	return min(covered, max(needed, k.ruler.before(covered, k.snapshots.opts.SnapshotMinBytes/quorumShare)))
+}
+
+// copyMayNotFit reports whether the members may lack the space for a copy beside their own files.
+func (k *keptLog) copyMayNotFit(now time.Duration, voters paxos.Members) bool {
+	_, needsLow := k.reports.lowDisk(now, voters, 0)
+	return k.snapshots.inFiles() > 0 || needsLow || !k.account.roomy()
 }
 
 // lacksProof reports whether the log has no entry left, as after a healing. In place of forQuorum, one more slot must then bring the

@@ -159,16 +159,25 @@ func TestHealingForgetsTheKeptLog(t *testing.T) {
 
 // Only the snapshot proves that its last slot is chosen. The others could not permit each other a copy.
 func TestRestartOfAllMembersOnTightDisksNeedsNoCopy(t *testing.T) {
-	g := spilledGroup(t)
-	for _, m := range g.members {
-		m.r.SetResources(Resources{FreeDisk: 1001, LeastDisk: 1000})
+	for _, g := range []*rig{spilledGroup(t), groupInMemory(t)} {
+		for _, m := range g.members {
+			m.r.SetResources(Resources{FreeDisk: 1001, LeastDisk: 1000})
+		}
+		g.set("set last value")
+		ahead := g.leader()
+		ahead.r.TakeSnapshot()
+		g.run(3 * time.Second)
+		require.Equal(t, ahead.r.Applied(), ahead.r.snapshots.newest.Slot)
+		g.requireRestartWithoutCopy(ahead)
 	}
-	g.set("set last value")
-	ahead := g.leader()
-	ahead.r.TakeSnapshot()
-	g.run(3 * time.Second)
-	require.Equal(t, ahead.r.Applied(), ahead.r.snapshots.newest.Slot)
-	g.requireRestartWithoutCopy(ahead)
+}
+
+func groupInMemory(t *testing.T) *rig {
+	t.Helper()
+	g := newRig(t, 3, Options{SnapshotMinBytes: 2000, WindowBytes: 1})
+	g.startAll()
+	g.run(2 * time.Second)
+	return g
 }
 
 // requireRestartWithoutCopy restarts all members. The log of one must suffice for the others, in case it leads.

@@ -206,7 +206,7 @@ func (r *Replica) connectParts() {
 	r.undo = undo{opts: &r.opts, machine: &r.machine, out: &r.out, account: &r.account}
 	r.transfers = transfer.NewSender(r.out.forTransfers())
 	r.download = transfer.NewReceiver(r.out.forTransfers())
-	r.keptLog = keptLog{snapshots: &r.snapshots, standings: &r.standings, ruler: &r.undo.log, account: &r.account, transfers: &r.transfers}
+	r.keptLog = keptLog{snapshots: &r.snapshots, standings: &r.standings, ruler: &r.undo.log, account: &r.account, reports: &r.reports, transfers: &r.transfers}
 	r.permission = permission{rand: r.rand, out: &r.out}
 	r.verification = verification{out: &r.out}
 	r.lowDisk = lowDisk{account: &r.account, reports: &r.reports, snapshots: &r.snapshots}

@@ -269,7 +269,7 @@ func (r *Replica) snapshotDue() bool {
 func (r *Replica) beginSnapshot() {
 	r.values.beginSnapshot()
 	h := r.core.HardState()
-	keepsLogForOthers := r.levels.group >= release.Standings && r.snapshots.inFiles() > 0 && r.others() != 0
+	keepsLogForOthers := r.levels.group >= release.Standings && r.others() != 0 && r.keptLog.copyMayNotFit(r.now.Mono, r.Members().Voters)
 	if keepsLogForOthers {
 		h.LogStart = r.core.LogStart()
 	}
