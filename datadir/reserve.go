@@ -26,6 +26,8 @@ import (
 const (
 	// A start needs a segment of the log and one more batch, but gets at most this share of --min-free-bytes.
 	mostForStart, startShare = 4 << 20, 4
+	// mostForLog bounds the space that other files leave to the log, so that a huge --min-free-bytes refuses no copy that fits.
+	mostForLog = 256 << 20
 	// cushionShare is the divisor of --min-free-bytes for the size of the cushion.
 	cushionShare = 16
 	// leastReserve is the smallest useful size of a part, and of a directory that gets one.
@@ -81,7 +83,7 @@ func (r reserve) next(free, least, data int64) reserve {
 
 // logSpare returns the free space that snapshots and value files leave to the log. It is enough for a segment, if --min-free-bytes allows.
 func (d *Dir) logSpare() int64 {
-	return max(d.o.MinFreeBytes/64, min(d.o.MinFreeBytes/8, mostForStart))
+	return max(min(d.o.MinFreeBytes/64, mostForLog), min(d.o.MinFreeBytes/8, mostForStart))
 }
 
 // Free returns the free space on the directory's disk in bytes.

@@ -99,3 +99,8 @@ func TestACopyBorrowsTheReserveIfItFitsOnlyThen(t *testing.T) {
 type fixedFree struct{ vfs.FS }
 
 func (fixedFree) FreeBytes(string) (int64, error) { return 20 * mib, nil }
+
+func TestAHugeMinFreeBytesLeavesSpaceForACopy(t *testing.T) {
+	d := &Dir{o: Options{MinFreeBytes: 1 << 60}}
+	require.EqualValues(t, 256*mib, d.logSpare())
+}
