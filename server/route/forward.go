@@ -3,6 +3,7 @@ package route
 import (
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"diskv/internal/release"
@@ -223,6 +224,9 @@ func (d *delivery) wait(view *View) bool {
 	return time.Now().Before(d.until)
 }
 
+// notExecuted begins the error for a command that no leader has taken. The last refusal of a member may begin with it too.
+const notExecuted = "CLUSTERDOWN the command was not executed: "
+
 // giveUp answers commands that got no answer in time.
 func (d *delivery) giveUp(cmds []forwardedCommand) []resp.Value {
 	answers := make([]resp.Value, len(cmds))
@@ -230,7 +234,7 @@ func (d *delivery) giveUp(cmds []forwardedCommand) []resp.Value {
 		if cmds[i].unsure {
 			answers[i] = unknownResult(d.last)
 		} else {
-			answers[i] = errorValue("CLUSTERDOWN the command was not executed: " + d.last)
+			answers[i] = errorValue(notExecuted + strings.TrimPrefix(d.last, notExecuted))
 		}
 	}
 	return answers
