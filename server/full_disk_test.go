@@ -2,6 +2,8 @@ package server_test
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -27,12 +29,12 @@ func TestAMemberStartsOnAFullDisk(t *testing.T) {
 		for key := range 20 {
 			g.Do(0, "SET", fmt.Sprint(key), strings.Repeat("v", 100_000))
 		}
-		time.Sleep(1500 * time.Millisecond) // for a measurement
-		disks[0].Size.Store(disks[0].Used())
+		awaitReserve(t, g.Options[0].Dir)
+		disks[0].FillBefore("the last write")
 		c, err := process.Dial(g.Addrs[0])
 		require.NoError(t, err)
 		defer c.Close()
-		_, err = c.Do("SET", "k", "v")
+		_, err = c.Do("SET", "k", "the last write")
 		require.Error(t, err)
 		require.ErrorContains(t, g.AwaitEnd(0), "no space left")
 
@@ -46,6 +48,15 @@ func TestAMemberStartsOnAFullDisk(t *testing.T) {
 			return free > 5<<20
 		}, patience, time.Second, "a snapshot frees the log")
 	})
+}
+
+// awaitReserve waits until a node has its whole reserve of disk space.
+func awaitReserve(t *testing.T, dir string) {
+	t.Helper()
+	require.Eventually(t, func() bool {
+		reserve, err := os.Stat(filepath.Join(dir, "RESERVE"))
+		return err == nil && reserve.Size() == 8<<20
+	}, patience, 100*time.Millisecond)
 }
 
 // coldQueues returns a node with queues in value files, whose disk is low.
@@ -114,7 +125,7 @@ func TestAPipelineOfColdPopsNoticesALowDisk(t *testing.T) {
 		g.Stop(0)
 		g.Run(0)
 		g.AwaitReady()
-		time.Sleep(1500 * time.Millisecond) // for the reserve
+		awaitReserve(t, g.Options[0].Dir)
 		disks[0].Size.Store(disks[0].Used() + least + 3<<20)
 		time.Sleep(time.Second) // for a measurement
 		c = g.dial(0)

@@ -129,7 +129,7 @@ func TestLargePopsWaitForMemory(t *testing.T) {
 		time.Sleep(100 * time.Millisecond)
 		begun := time.Now()
 		require.Equal(t, `1, "j"`, c.exchangeAll("LPUSH small j, RPOP small"))
-		require.Less(t, time.Since(begun), time.Second, "small replies do not wait")
+		require.True(t, bubble.Real || time.Since(begun) < time.Second, "small replies do not wait")
 		time.Sleep(3 * time.Second)
 		receiveAll(t, workers, 2)
 	})

@@ -103,7 +103,9 @@ func TestAShortMoveFailsNoCommandOfAnotherShard(t *testing.T) {
 		for _, reply := range replies[1:] {
 			require.Contains(t, reply, "TRYAGAIN")
 		}
-		require.InDelta(t, 8, time.Since(began).Seconds(), 0.5, "a pipeline waits once")
+		if !bubble.Real {
+			require.InDelta(t, 8, time.Since(began).Seconds(), 0.5, "a pipeline waits once")
+		}
 
 		two = c.groups[1].dial(0)
 		back := time.AfterFunc(3*time.Second, func() { c.groups[0].start(0) })

@@ -1,6 +1,7 @@
 package inproc
 
 import (
+	"bytes"
 	"io/fs"
 	"path/filepath"
 	"sync"
@@ -19,6 +20,7 @@ type Disk struct {
 	dir  string
 	mu   sync.Mutex
 	thaw chan struct{} // nil unless it hangs
+	last []byte        // of FillBefore
 }
 
 // Disks returns a disk for each node, and the option that puts the nodes on them.
@@ -36,17 +38,17 @@ func Disks(nodes int) ([]*Disk, func(*server.Options)) {
 }
 
 // Used returns the size of all files.
-func (d *Disk) Used() (bytes int64) {
+func (d *Disk) Used() (used int64) {
 	_ = filepath.WalkDir(d.dir, func(_ string, e fs.DirEntry, err error) error {
 		if err != nil || e.IsDir() {
 			return nil //nolint:nilerr // the file is gone
 		}
 		if info, err := e.Info(); err == nil {
-			bytes += info.Size()
+			used += info.Size()
 		}
 		return nil
 	})
-	return bytes
+	return used
 }
 
 // FreeBytes implements [vfs.FS].
@@ -66,12 +68,23 @@ func (d *Disk) Hang() (thaw func()) {
 	return sync.OnceFunc(func() { close(c) })
 }
 
+// FillBefore lets another program take all free space just before some bytes are written, so that no measurement sees it earlier.
+func (d *Disk) FillBefore(written string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.last = []byte(written)
+}
+
 func (d *Disk) admit(op *vfs.Op) error {
 	if op.Kind != vfs.OpWrite && op.Kind != vfs.OpSync {
 		return nil
 	}
 	d.mu.Lock()
 	thaw := d.thaw
+	if d.last != nil && bytes.Contains(op.Data, d.last) {
+		d.last = nil
+		d.Size.Store(d.Used())
+	}
 	d.mu.Unlock()
 	if thaw != nil {
 		<-thaw
