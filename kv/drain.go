@@ -76,7 +76,7 @@ func onlyMoves(spec *Spec, args [][]byte, t *transaction) bool {
 	if t != nil {
 		return !slices.ContainsFunc(t.commands, func(c admitted) bool { return !onlyMoves(c.spec, c.args, nil) })
 	}
-	return spec.Flags&DenyOOM == 0 || spec.Flags&command.Moves != 0 || isCeleryBookkeeping(spec, args) || isSidekiqRetry(spec, args)
+	return spec.Flags&DenyOOM == 0 || spec.Flags&command.Moves != 0 || isCeleryBookkeeping(spec, args) || movesSidekiqJob(spec, args)
 }
 
 // isCeleryBookkeeping reports whether a command is one with which a worker of Celery starts, or takes a job. Celery moves a job
@@ -94,30 +94,6 @@ func isCeleryBookkeeping(spec *Spec, args [][]byte) bool {
 		return bytes.Contains(args[1], []byte("_kombu.binding."))
 	}
 	return false
-}
-
-// isSidekiqRetry reports whether a command moves a failed job of Sidekiq: into the set of retries or of dead jobs, or from there back into
-// its queue. Each follows a pop, so its refusal would lose the job. The names belong to the log format.
-func isSidekiqRetry(spec *Spec, args [][]byte) bool {
-	switch spec.Name {
-	case "sadd":
-		return len(args) == 3 && bytes.HasSuffix(args[1], []byte("queues"))
-	case "lpush":
-		return len(args) == 3 && bytes.Contains(args[1], []byte("queue:")) && isFailedSidekiqJob(args[2])
-	}
-	return keepsFailedSidekiqJob(spec, args)
-}
-
-func keepsFailedSidekiqJob(spec *Spec, args [][]byte) bool {
-	if spec.Name != "zadd" || len(args) != 4 {
-		return false
-	}
-	return (bytes.HasSuffix(args[1], []byte("retry")) || bytes.HasSuffix(args[1], []byte("dead"))) && isFailedSidekiqJob(args[3])
-}
-
-func isFailedSidekiqJob(job []byte) bool {
-	const longest = 1 << 20 // bounds the time of the search, for which nobody pays
-	return len(job) <= longest && bytes.Contains(job, []byte(`"retry_count":`))
 }
 
 // loadsForWorker reports whether a command loads a short script into a group that has few. The first worker of a library may need one to

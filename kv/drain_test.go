@@ -113,6 +113,25 @@ func TestAFailedJobOfSidekiqKeepsItsRetry(t *testing.T) {
 	}
 }
 
+func TestAScheduledJobOfSidekiqEntersItsQueue(t *testing.T) {
+	for _, shortage := range shortages {
+		m := newQueues(t, release.Current)
+		shortage.begin(m)
+		for job, scheduled := range map[string]bool{
+			`{"created_at":1798700000.25,"enqueued_at":1798700005.1}`:                          true,
+			`{"created_at":1798700000250,"jid":"1","enqueued_at":1798700001250}`:               true,
+			`{"created_at":1798700000.9995,"enqueued_at":1798700001.0001}`:                     false,
+			`{"created_at":1798700000250,"enqueued_at":1798700000251}`:                         false,
+			`{"args":[{"created_at":1}],"created_at":1798700000.5,"enqueued_at":1798700000.5}`: false,
+			`{"enqueued_at":1798700005.1}`:                                                     false,
+			`{"created_at":`:                                                                   false,
+		} {
+			reply := m.log("LPUSH", "queue:default", job)
+			require.Equal(t, scheduled, !strings.Contains(reply, shortage.code), job)
+		}
+	}
+}
+
 func TestAScriptAddsOnlyIfItLeavesAKeySmaller(t *testing.T) {
 	const add = " redis.call('rpush', 'results', ('x'):rep(ARGV[1])) return 1"
 	for _, shortage := range []int{0, 2} {
