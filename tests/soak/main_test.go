@@ -77,3 +77,11 @@ func TestOnlyPassedTestsCount(t *testing.T) {
 	require.ErrorContains(t, s.record(out, []string{"TestA"}), "TestA has not run")
 	require.Equal(t, "1 of 3 tests, 1 skipped", s.summary("tests"))
 }
+
+func TestTheDefaultBudgetRunsEachStep(t *testing.T) {
+	p, err := newPlan("", "", nil)
+	require.NoError(t, err)
+	for i, s := range p.steps {
+		require.Greater(t, p.allot(i, p.budget), s.leastBudget(), s.name)
+	}
+}

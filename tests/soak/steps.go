@@ -12,7 +12,7 @@ import (
 // step is one kind of search.
 type step struct {
 	name   string
-	weight int      // about its seconds in a run of 30 minutes
+	weight int      // about its seconds in a run of an hour
 	least  int      // seconds; it would overdraw a smaller budget by far
 	unit   string   // of what it searches
 	tools  []string // programs that it needs
@@ -51,15 +51,15 @@ var steps = []step{
 		command: goTest + " {dir} -damage.all -run {run}",
 	}.run},
 	// Damage at all members, whose snapshots differ.
-	{name: "damage-crossed", weight: 60, least: 60, unit: "tests", run: suite{
+	{name: "damage-crossed", weight: 135, least: 60, unit: "tests", run: suite{
 		find: named("./tests/damage", "TestMembersWithOtherSnapshotsRepairEachOther", "TestLastIntactCopyComesFromALostDisk"), chunk: 1,
 		command: goTest + " {dir} -damage.all -run {run}",
 	}.run},
-	{name: "chart", weight: 170, least: 90, unit: "tests", tools: []string{"make", "podman", "mmdebstrap", "micromamba"}, run: suite{
+	{name: "chart", weight: 200, least: 90, unit: "tests", tools: []string{"make", "podman", "mmdebstrap", "micromamba"}, run: suite{
 		find: named("./tests/packages", "TestChartRunsAGroup"), chunk: 1,
 		command: "make packages-test RUN={run}",
 	}.run},
-	{name: "kubernetes", weight: 400, least: 200, unit: "run", tools: []string{"make", "buildah", "nft", "micromamba"}, run: kubernetes},
+	{name: "kubernetes", weight: 440, least: 200, unit: "run", tools: []string{"make", "buildah", "nft", "micromamba"}, run: kubernetes},
 	{name: "bench", weight: 100, least: 45, unit: "comparison", tools: []string{"make", "micromamba"}, run: bench},
 	// diskvctl migrate from each release of Redis, with each kind of failure at each of its steps.
 	{name: "moves", weight: 120, least: 45, unit: "moves", tools: compatTools, run: suite{
