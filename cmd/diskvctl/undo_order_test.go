@@ -188,3 +188,25 @@ func TestUndoOfRepeatedRemovals(t *testing.T) {
 		s.undone(undo.Report{Conflicts: 1}, openEnded, "--kind", "deletion")
 	})
 }
+
+func TestMergeReturnsNoDeadlineThatPassesMeanwhile(t *testing.T) {
+	t.Parallel()
+	for _, keys := range []string{"cart", "cart other"} {
+		bubble.Test(t, func(t *testing.T) {
+			s := newScene(t)
+			s.send("HSET cart old 1", "EXPIRE cart 70", "SET other 1")
+			selection := s.mistake("DEL " + keys)
+			s.send("HSET cart new 1")
+			got := undoAround(t.Context(), s.args(selection, "--merge"), func() { time.Sleep(71 * time.Second) })
+			succeeds(t, got)
+			s.expect("1 1", "HMGET", "cart", "old", "new")
+			s.expect("-1", "TTL", "cart")
+
+			s.send("EXPIRE cart 30")
+			selection = s.mistake("DEL " + keys)
+			s.send("HSET cart newer 1")
+			require.Contains(t, succeeds(t, s.undo(selection, "--merge", "--yes")), "it does not get its former deadline")
+			s.expect("-1", "TTL", "cart")
+		})
+	}
+}

@@ -142,6 +142,7 @@ func (u *Undo) decideConflict(e *entry, conflict *Write) (writes bool, _ error) 
 		advice = adviceMerge
 		u.awaitsMerge = true
 	default:
+		e.lost.deadline = u.view.localTime(e.deadline)
 		advice = u.obstacleToMerge(e)
 		if advice == "" {
 			u.noteUnplanned(e, conflict)
@@ -182,6 +183,9 @@ func (u *Undo) obstacleToMerge(e *entry) string {
 	if needsDraft(e.lostType) && owner != nil && release.Lacks(owner.facts.Level, release.Merges) {
 		return fmt.Sprintf("--merge of a %v needs feature level %v: see diskvctl upgrade status", e.lostType, release.Merges)
 	}
+	if e.lacksTime() && !e.now.Exists() {
+		return "its lost elements expire too soon for a merge, at " + Date(time.UnixMilli(e.deadline)) + "; " + adviceInto
+	}
 	if e.lostType == kv.TypeList && e.lost.end(u.End) == "" {
 		return "the log does not tell at which end its consumers take elements: add --end left or --end right"
 	}
@@ -210,11 +214,15 @@ func (u *Undo) decideMerge(e *entry) (writes bool, _ error) {
 		return false, nil
 	}
 	e.merges = true
+	if e.lacksTime() {
+		u.tally.find(e.finding(Note, "it does not get its former deadline, "+Date(time.UnixMilli(e.deadline))+", which is so near that its later writes would be lost"))
+		e.deadline = 0
+	}
 	if e.listed {
 		return true, nil
 	}
 	e.listed = true
-	if e.now.Exists() && e.regainsDeadline() {
+	if e.regainsDeadline() {
 		u.tally.find(e.finding(Note, "it gets its former deadline, "+Date(time.UnixMilli(e.deadline))+", at which its later writes expire too"))
 	}
 	if e.lostType == kv.TypeStream && e.now.Exists() {

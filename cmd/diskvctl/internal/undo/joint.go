@@ -73,15 +73,15 @@ func (w *writer) share(e *entry) (commands [][][]byte, _ error) {
 func additionsAtOnce(e *entry) [][][]byte { return slices.Concat(slices.Collect(additions(e))...) }
 
 // writeJoint writes keys in one transaction, although some of them are large or merge.
-func (w *writer) writeJoint(ctx context.Context, part []*entry) error {
-	b := &batch{entries: part}
+func (w *writer) writeJoint(ctx context.Context, b *batch) error {
+	part := b.entries
 	guard, ok := w.guard(b)
 	if !ok {
 		w.record(b)
 		return nil
 	}
 	ready, err := w.prepare(ctx, part)
-	if !ready {
+	if !ready || slices.ContainsFunc(part, (*entry).nearsDeadline) {
 		return err
 	}
 	defer w.record(b)

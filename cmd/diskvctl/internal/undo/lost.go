@@ -126,6 +126,8 @@ type lost struct {
 	contested   int      // names that a client had written when a merge returned them, since collect
 	merged      kv.Value // a stream before its first merge since collect
 
+	deadline time.Time // that of the decision, by the local clock
+
 	// The result of collect:
 	elements []element
 	groups   []stream.GroupContent

@@ -6,6 +6,7 @@ import (
 	"iter"
 	"slices"
 	"strings"
+	"time"
 
 	"diskv/client"
 	"diskv/internal/resp"
@@ -54,6 +55,19 @@ func (e *entry) regainsDeadline() bool {
 	return e.deadline != 0 && e.now.Deadline() == 0 && !e.after.Exists() && !e.renewed
 }
 
+// deadlineMargin is the least time that a key must have left when a merge returns its deadline. If that passed on the
+// way to the group, or between two steps, the merge itself would delete the elements that clients have added.
+const deadlineMargin = time.Minute
+
+// nearsDeadline reports whether it is too late to merge a key as decided.
+func (e *entry) nearsDeadline() bool {
+	return e.merges && e.lacksTime()
+}
+
+func (e *entry) lacksTime() bool {
+	return e.regainsDeadline() && time.Until(e.lost.deadline) < deadlineMargin
+}
+
 // merger sends the transactions of one merge.
 type merger struct {
 	target *target
@@ -69,11 +83,13 @@ func (w *writer) merger(e *entry) *merger {
 	return &merger{target: w.target, entry: e, guard: guard, begun: true}
 }
 
-// send executes one step. It returns no replies if the guard fails.
+// send executes one step. It returns no replies if the guard fails, or if it is too late to begin.
 func (m *merger) send(ctx context.Context, commands ...[][]byte) ([]client.Value, error) {
 	step := firstStep
 	if m.begun {
 		step = withReceipt
+	} else if m.entry.nearsDeadline() {
+		return nil, nil
 	}
 	replies, executed, err := m.target.transact(ctx, m.guard, step(m.entry, commands...))
 	switch {

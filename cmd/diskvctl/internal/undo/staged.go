@@ -87,6 +87,14 @@ func holdsMergedElements(run []*entry) (bool, error) {
 // isSolo reports whether the key needs transactions of its own.
 func (w *writer) isSolo(e *entry) bool { return e.merges || e.isLarge(w.drafts.limits) }
 
+// needsStages reports whether some keys cannot return in one transaction.
+func (w *writer) needsStages(part []*entry) (bool, error) {
+	if len(part) > 1 && (part[0].unit != nil && part[0].unit.split || !w.fitsTransaction(part)) {
+		return true, nil
+	}
+	return holdsMergedElements(part)
+}
+
 // writeStaged writes a run stage by stage, until one is incomplete.
 func (w *writer) writeStaged(ctx context.Context, run []*entry) error {
 	staged, err := byStage(run)
@@ -112,11 +120,11 @@ func (w *writer) writeStaged(ctx context.Context, run []*entry) error {
 		if stage >= releasing && mergedAway {
 			return nil // the next round knows whether the merge has returned everything
 		}
-		write := w.writeStage
-		if stage == releasing {
-			write = w.writeSwaps
+		parts, err := w.partsOf(stage, present)
+		if err != nil {
+			return err
 		}
-		if err := write(ctx, present, later); err != nil {
+		if err := w.writeWhole(ctx, parts, later); err != nil {
 			return err
 		}
 		for _, e := range present {
@@ -169,17 +177,4 @@ func (w *writer) unchanged(ctx context.Context, run []*entry) (bool, error) {
 		return false, nil
 	}
 	return err == nil, err
-}
-
-// writeStage writes the keys of one stage. Their guards also watch the keys of the later stages.
-func (w *writer) writeStage(ctx context.Context, entries, later []*entry) error {
-	for _, e := range entries {
-		if w.isSolo(e) {
-			if err := w.writeSolo(ctx, &batch{entries: []*entry{e}, watched: later}); err != nil {
-				return err
-			}
-		}
-	}
-	q := batcher{sharded: w.view.sharded(), keys: w.keys, command: (*entry).command}
-	return w.sendBatches(ctx, q, q.batches(entries, func(e *entry) bool { return !w.isSolo(e) }), later)
 }

@@ -1,9 +1,6 @@
 package undo
 
-import (
-	"context"
-	"slices"
-)
+import "slices"
 
 // After SWAPDB, each key has the only copy of the former value of its namesake. Whichever returned first would overwrite that
 // copy, and a conflict on the other one would then leave the value nowhere. So keys that have swapped values share a
@@ -62,32 +59,20 @@ func swaps(entries []*entry) ([][]*entry, error) {
 	return parts, nil
 }
 
-// writeSwaps writes the keys that hold moved values. Their guards also watch some later keys.
-func (w *writer) writeSwaps(ctx context.Context, entries, later []*entry) error {
+// partsOf divides the keys of a stage into those that return together.
+func (w *writer) partsOf(stage int, entries []*entry) (parts [][]*entry, _ error) {
+	if stage != releasing {
+		return slices.Collect(slices.Chunk(entries, 1)), nil
+	}
 	all, err := swaps(entries)
-	if err != nil {
-		return err
-	}
-	var small [][]*entry
-	var single []*entry
 	for _, part := range all {
-		switch {
-		case len(part) == 1 || !w.fitsTransaction(part):
-			single = append(single, part...)
-		case slices.ContainsFunc(part, w.isSolo):
-			err = w.writeJoint(ctx, part)
-		default:
-			small = append(small, part)
-		}
-		if err != nil {
-			return err
+		if w.fitsTransaction(part) {
+			parts = append(parts, part)
+		} else {
+			parts = slices.AppendSeq(parts, slices.Chunk(part, 1))
 		}
 	}
-	q := batcher{sharded: w.view.sharded(), keys: w.keys, command: (*entry).command}
-	if err := w.sendBatches(ctx, q, q.pack(slices.Values(small)), later); err != nil {
-		return err
-	}
-	return w.writeStage(ctx, single, later)
+	return parts, err
 }
 
 func spansDatabases(entries []*entry) bool {

@@ -40,6 +40,7 @@ type liveGroup struct {
 type survey struct {
 	groups []*liveGroup
 	owners [shard.Count]*liveGroup // nil: unknown
+	begun  time.Time               // by the local clock
 }
 
 func (s *survey) sharded() bool { return s.groups[0].id != 0 }
@@ -67,6 +68,11 @@ func (s *survey) now() int64 {
 		}
 	}
 	return now.UnixMilli()
+}
+
+// localTime converts a time of the groups, in Unix ms, to the local clock.
+func (s *survey) localTime(ms int64) time.Time {
+	return s.begun.Add(time.UnixMilli(ms).Sub(time.UnixMilli(s.now())))
 }
 
 func (t *target) limited(ctx context.Context) (context.Context, context.CancelFunc) {
@@ -109,7 +115,7 @@ func (t *target) trySurvey(ctx context.Context) (*survey, error) {
 	if len(groups) == 0 {
 		return nil, errors.New("no group owns a shard")
 	}
-	s := new(survey)
+	s := &survey{begun: time.Now()}
 	for _, g := range groups {
 		live, err := t.describe(ctx, g)
 		if err != nil {

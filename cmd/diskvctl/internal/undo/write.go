@@ -282,34 +282,43 @@ func hasUnsettled(part []*entry) bool {
 	return slices.ContainsFunc(part, func(e *entry) bool { return !e.settled })
 }
 
-// write sends the parts that fit into no batch one by one, and then the others in batches.
-func (w *writer) write(ctx context.Context, parts [][]*entry) (err error) {
-	small := parts[:0:0]
+// write sends the parts that exceed a transaction in stages, and then the others.
+func (w *writer) write(ctx context.Context, parts [][]*entry) error {
+	whole := parts[:0:0]
 	for _, part := range parts {
-		var mergedAway bool
-		mergedAway, err = holdsMergedElements(part)
-		switch {
-		case err != nil:
-		case len(part) == 1 && w.isSolo(part[0]):
-			err = w.writeSolo(ctx, &batch{entries: part})
-		case mergedAway, len(part) > 1 && (part[0].unit != nil && part[0].unit.split || !w.fitsTransaction(part)):
+		staged, err := w.needsStages(part)
+		if staged && err == nil {
 			err = w.writeStaged(ctx, part)
-		case slices.ContainsFunc(part, w.isSolo):
-			err = w.writeJoint(ctx, part)
-		default:
+		}
+		if err != nil {
+			return err
+		}
+		if !staged {
+			whole = append(whole, part)
+		}
+	}
+	return w.writeWhole(ctx, whole, nil)
+}
+
+// writeWhole writes parts without dividing one: those that fit into no batch one by one, and then the others in batches.
+// The guards also watch some other keys.
+func (w *writer) writeWhole(ctx context.Context, parts [][]*entry, watched []*entry) (err error) {
+	var small [][]*entry
+	for _, part := range parts {
+		switch {
+		case !slices.ContainsFunc(part, w.isSolo):
 			small = append(small, part)
+		case len(part) == 1:
+			err = w.writeSolo(ctx, &batch{entries: part, watched: watched})
+		default:
+			err = w.writeJoint(ctx, &batch{entries: part, watched: watched})
 		}
 		if err != nil {
 			return err
 		}
 	}
 	q := batcher{sharded: w.view.sharded(), keys: w.keys, command: (*entry).command}
-	return w.sendBatches(ctx, q, q.pack(slices.Values(small)), nil)
-}
-
-// sendBatches writes batches whose guards also watch some other keys.
-func (w *writer) sendBatches(ctx context.Context, q batcher, batches iter.Seq2[*batch, error], watched []*entry) error {
-	return q.send(ctx, batches, func(b *batch) error {
+	return q.send(ctx, q.pack(slices.Values(small)), func(b *batch) error {
 		b.watched = watched
 		if err := w.writeBatch(ctx, b); err != nil {
 			return err
