@@ -309,7 +309,7 @@ func (s *Store) commit() {
 	s.stats.unsaved += int64(journal.Changes)
 	s.stats.expiredKeys += int64(journal.ExpiredKeys)
 	s.stats.expiredFields += int64(journal.ExpiredFields)
-	s.stats.culprits.effect = effectOf(journal)
+	s.stats.culprits.begin(journal)
 	s.observers.reads.reportOutdated(s.observers.cache, journal)
 	if journal.Len() > 0 || s.publisher.pending != nil { // most reads have neither
 		s.report()
@@ -331,7 +331,7 @@ func (s *Store) report() {
 			s.stats.expiredKeys++
 		} else {
 			s.stats.deletions.record(c, &s.space, s.sessions.Bytes(), s.logTime)
-			s.stats.culprits.count(c)
+			s.stats.culprits.count(c, journal)
 		}
 		s.observers.waiters.recordChange(c)
 		s.budget.Pass(work.Visit + len(c.Before.Key()))

@@ -188,3 +188,52 @@ func TestRoutineWorkIsNoDeletionToAnnounce(t *testing.T) {
 		require.Empty(t, m.store.Deletions(), name)
 	}
 }
+
+func TestOnlyKeysOfItsKindMakeUpForADeletion(t *testing.T) {
+	for created, announced := range map[string][]int64{"session:%d": {300}, "k%d0000": nil} {
+		m := withKeys(t)
+		creations := repeated(300, "SET "+created+" v")
+		for i, deletion := range repeated(300, "DEL k%d") {
+			m.mustDo(deletion, creations[i])
+		}
+		if created != "session:%d" {
+			m.mustDo(repeated(300, "SET tmp:%d v")...)
+			m.mustDo(forEach(300, `'rename', 'tmp:' .. i, 'done:' .. i`), "DEL tmp:1 done:1")
+		}
+		var keys []int64
+		for _, d := range m.store.Deletions() {
+			keys = append(keys, d.Keys)
+		}
+		require.Equal(t, announced, keys, created)
+		slot, _ := m.store.MassDeletion()
+		require.Equal(t, announced != nil, slot != 0, "the member keeps its files")
+	}
+}
+
+func TestUnusualTrimIsAnnounced(t *testing.T) {
+	const element = `string.rep('e', 1000)`
+	list, zset, stream := `'rpush', 'q', `+element, `'zadd', 'q', i, i .. `+element, `'xadd', 'q', '*', 'f', `+element
+	for _, c := range []struct {
+		fill      string
+		lines     []string
+		announced int
+	}{
+		{list, []string{"LTRIM q 0 998", "LTRIM q 0 9"}, 1},
+		{list, []string{"LTRIM q 1 0"}, 1},
+		{zset, []string{"ZREMRANGEBYSCORE q 0 900"}, 1},
+		{zset, []string{"ZREMRANGEBYRANK q 0 -1"}, 1},
+		{stream, []string{"XTRIM q MAXLEN 10"}, 1},
+		{stream, []string{"XTRIM q MAXLEN 700"}, 0},
+		{list, []string{"LTRIM q 350 -1", "LTRIM q 350 -1", "LTRIM q 350 -1"}, 0},
+		{list, []string{"LPOP q 900"}, 0},
+	} {
+		m := withKeys(t)
+		m.mustDo(forEach(1000, c.fill))
+		m.mustDo(c.lines...)
+		found := m.store.Deletions()
+		require.Len(t, found, c.announced, c.lines)
+		if c.announced > 0 {
+			require.Greater(t, found[0].Trimmed, int64(800_000), c.lines)
+		}
+	}
+}

@@ -21,18 +21,34 @@ type culprits struct {
 	drop    deletions.Write  // the last FT.DROPINDEX DD, whose keys go in later slots
 }
 
-// effectOf begins the effect of a command. A cleanup also removes its keys from the set that lists them, so SREM takes no job.
+// begin begins the effect of a command. A cleanup also removes its keys from the set that lists them, so SREM takes no job.
 // ZREM may take one from a delayed queue.
-func effectOf(j *keyspace.Journal) deletions.Effect {
-	return deletions.Effect{Taken: int64(j.Taken - j.Unlisted), Named: int64(j.Unscored), Pushed: j.Pushed, Trimmed: j.Trimmed}
+func (c *culprits) begin(j *keyspace.Journal) {
+	e := &c.effect
+	e.Reset()
+	e.Taken = int64(j.Taken - j.Unlisted)
+	e.Named = int64(j.Unscored)
+	e.Trimmed = j.Trimmed
+	e.Removal = j.Acts&keyspace.Deleted == 0
 }
 
 // count adds a committed change to the effect.
-func (c *culprits) count(change *keyspace.Change) {
+func (c *culprits) count(change *keyspace.Change, j *keyspace.Journal) {
 	if change.Vacated != nil {
 		c.effect.Flushed += change.Loss.Keys
 		return
 	}
+	switch {
+	case change.Undo != nil:
+	case change.Existed && change.Gone:
+		c.effect.CountKey(change.Before.Key(), 1)
+	case !change.Existed && !change.Gone:
+		c.effect.CountKey(change.Before.Key(), -1)
+	}
+	if j.LostRange && change.Existed && change.Loss.Bytes >= keyspace.FewBytes {
+		c.effect.CountTrim(change.Before.Key(), change.Before.Size(), change.Loss.Bytes)
+	}
+	c.effect.Freed += change.Loss.Bytes
 	c.effect.Keys += change.Loss.Keys
 	if change.Loss.Keys > 0 {
 		c.effect.Bytes += change.Loss.Bytes
@@ -49,17 +65,29 @@ func (s *Store) blame(cmd *Command, spec *Spec) {
 		c.followUndo(cmd.Args)
 	}
 	drops := s.indexes.DroppingSince(s.space.Slot)
-	if !drops && !c.watch.Needs(c.effect, now) || cmd.fromSource || s.replicaOf.readOnly() || cmd.Purpose == ForMigrate {
+	if !drops && !c.watch.Needs(&c.effect, now) || cmd.fromSource || s.replicaOf.readOnly() || cmd.Purpose == ForMigrate {
 		return
 	}
 	w := deletions.Write{
 		Position: deletions.Position{Slot: s.space.Slot, N: c.applied}, Time: now, Date: s.now() + s.wallOffset,
 		User: cmd.User, Client: cmd.Client, Command: spec.Name,
 	}
-	c.watch.Record(&w, c.effect, deletions.Size{Keys: int64(s.space.Keys), Bytes: s.space.Bytes})
+	s.judgeWrite(&w)
 	if drops {
 		c.drop = w
 		c.drop.Client = bytes.Clone(w.Client)
+	}
+}
+
+// judgeWrite records the last commit as a write. The member keeps its files for whatever is announced, even if the data has grown.
+func (s *Store) judgeWrite(w *deletions.Write) {
+	c := &s.stats.culprits
+	switch c.watch.Record(w, &c.effect, deletions.Size{Keys: int64(s.space.Keys), Bytes: s.space.Bytes}) {
+	case deletions.Mass:
+		s.stats.deletions = massDeletions{slot: s.space.Slot, at: s.logTime}
+	case deletions.Beginning:
+		s.stats.deletions.shrinkingAt = s.logTime
+	case deletions.Routine:
 	}
 }
 
@@ -70,8 +98,10 @@ func (c *culprits) followUndo(args [][]byte) {
 	if mark.Kind == "" {
 		return
 	}
-	c.effect.Bytes = 0                    // a draft is no loss
-	c.effect.Keys = max(c.effect.Keys, 0) // the restored keys make up for no further deletion
+	c.effect.Bytes = 0 // a draft is no loss
+	if c.effect.Keys <= 0 {
+		c.effect.Reset() // the restored keys make up for no further deletion
+	}
 	if mark.Kind != undomark.Undone {
 		return
 	}
@@ -87,7 +117,7 @@ func (c *culprits) followUndo(args [][]byte) {
 func (s *Store) blameDrop() {
 	if c := &s.stats.culprits; c.drop.Slot != 0 {
 		c.drop.Time = time.Duration(s.logTime)
-		c.watch.Record(&c.drop, c.effect, deletions.Size{Keys: int64(s.space.Keys), Bytes: s.space.Bytes})
+		s.judgeWrite(&c.drop)
 	}
 }
 

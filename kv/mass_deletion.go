@@ -7,7 +7,8 @@ import "diskv/kv/internal/keyspace"
 
 // Commands are a mass deletion when they flush a database, or when the data falls below its
 // peak by a large amount, or by a small amount that is a large share. New data makes up for
-// deleted data, so a steady turnover is none. Neither are expiry, eviction and migration.
+// deleted data, so a steady turnover is none. Neither are expiry, eviction and migration. Whatever
+// package deletions announces is one too.
 const (
 	manyKeys, manyBytes = 10_000, 64 << 20
 	massShare           = 10 // divisor of the peak

@@ -93,6 +93,24 @@ func (p *Prepared) Reads() (keys [][]byte, loose bool) {
 	return keys, loose
 }
 
+// OnlyDeletes reports whether the command, or each write of the transaction, does nothing but delete keys.
+func (p *Prepared) OnlyDeletes() bool {
+	if p.transaction == nil {
+		return onlyDeletes(p.spec, p.Command.Args)
+	}
+	return !slices.ContainsFunc(p.transaction.commands, func(c admitted) bool { return c.write && !onlyDeletes(c.spec, c.args) })
+}
+
+func onlyDeletes(s *Spec, args [][]byte) bool {
+	switch s.Name {
+	case "del", "unlink", "getdel":
+		return true
+	case "expire", "pexpire", "expireat", "pexpireat":
+		return len(args) > 2 && len(args[2]) > 0 && (args[2][0] == '0' || args[2][0] == '-')
+	}
+	return false
+}
+
 // Programs reports whether the command, or a part of the transaction, depends on stored
 // scripts or libraries, and whether it changes them. EVAL does neither.
 func (p *Prepared) Programs() (uses, changes bool) {

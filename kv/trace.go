@@ -56,6 +56,8 @@ type Change struct {
 	Before, After Value
 	// Deleted means that DEL, UNLINK, an EXPIRE in the past or a flush has removed the key, which is absent afterwards.
 	Deleted bool
+	// Popped means that a pop, LREM or ZREM has taken the last element of the key, which is absent afterwards.
+	Popped bool
 	// PushedLeft and PushedRight name the ends at which a list has got elements.
 	PushedLeft, PushedRight bool
 }
@@ -137,6 +139,7 @@ func (e *Effect) change(net keyspace.NetChange) Change {
 	if e.Command != nil {
 		acts := e.store.tracer.acts[actedKey{net.DB, string(net.Key)}]
 		c.Deleted = !c.After.Exists() && (acts&keyspace.Deleted != 0 || e.net.Flushed(net.DB))
+		c.Popped = !c.After.Exists() && !c.Deleted && acts&keyspace.Popped != 0
 		c.PushedLeft = acts&keyspace.PushedLeft != 0
 		c.PushedRight = acts&keyspace.PushedRight != 0
 	}

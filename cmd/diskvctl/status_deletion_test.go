@@ -86,11 +86,61 @@ func TestAnnouncedCommandLeavesOutTheLogoutsOfAnApplication(t *testing.T) {
 			}
 		}
 		do := at(t, s.Addrs[0])
-		status := retried(t, "deleted 150 keys (?s:.*) have deleted 4 more", do, "status").stdout
+		status := retried(t, "deleted 150 keys (?s:.*) have deleted 2 more", do, "status").stdout
 		command := regexp.MustCompile(`applies it: diskvctl (.*)`).FindStringSubmatch(status)
 		succeeds(t, ctl(t, append(strings.Fields(command[1]), "--yes")...))
 		s.expect("596", "DBSIZE")
 		s.expect("0", "EXISTS", "session:1", "session:50", "session:100", "session:150")
 		require.Eventually(t, func() bool { return !strings.Contains(do("status").stdout, "deleted 150 keys") }, patience, 100*time.Millisecond, "the announcement ends")
+	})
+}
+
+// runAnnounced runs the command that status prints with some text.
+func (s *scene) runAnnounced(text string, flags ...string) {
+	s.t.Helper()
+	status := retried(s.t, text, at(s.t, s.Addrs[0]), "status").stdout
+	command := regexp.MustCompile(`applies it: diskvctl (.*)`).FindStringSubmatch(status)
+	succeeds(s.t, ctl(s.t, append(strings.Fields(command[1]), append(flags, "--yes")...)...))
+}
+
+func TestAnnouncedCommandRepeatsNoJobs(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		loop    string
+		deleter bool
+	}{
+		{"GETDEL order:%d", true}, {"MULTI,DEL order:%d,EXEC", true}, {"EXPIRE order:%d 0", true}, {"SET progress 1,GETDEL order:%d", false},
+	} {
+		bubble.Test(t, func(t *testing.T) {
+			s := newScene(t)
+			s.fill("order:", 120, "v")
+			s.send("MSET session:30 v session:60 v session:90 v")
+			script := dialPlain(t, s.Addrs[0])
+			for i := 1; i <= 120; i++ {
+				script.send(strings.Split(fmt.Sprintf(c.loop, i), ",")...)
+				if i%30 == 0 {
+					s.send(fmt.Sprint("DEL session:", i))
+					s.send("LPUSH queue job", "RPOP queue")
+				}
+			}
+			s.runAnnounced(`deleted 12\d keys`, "--merge")
+			s.expect("2", "EXISTS", "order:1", "order:120")
+			s.expect("0", "EXISTS", "queue")
+			if c.deleter {
+				s.expect("0", "EXISTS", "session:30", "session:60", "session:90")
+			}
+		})
+	}
+}
+
+func TestAnnouncedCommandUndoesATrim(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		s := newScene(t)
+		s.do("EVAL", "for i = 1, 300 do redis.call('LPUSH', 'q', i .. string.rep('e', 1000)) end", "0")
+		s.send("LTRIM q 0 9", "LPUSH q new")
+		s.runAnnounced("deleted elements with .* from 1 key of group 1 with LTRIM", "--merge")
+		s.expect("301", "LLEN", "q")
+		require.NotContains(t, s.do("INFO"), "mass_deletion0")
 	})
 }

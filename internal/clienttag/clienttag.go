@@ -33,7 +33,7 @@ func New(addr, name string) Tag {
 	return append(t, name...)
 }
 
-// AsDeleter returns the tag for a connection whose writes have all been DEL or UNLINK. That tells a shell loop or a cleanup
+// AsDeleter returns the tag for a connection whose writes have only deleted keys. That tells a shell loop or a cleanup
 // script from an application on the same host, which neither its user nor its name may do.
 func (t Tag) AsDeleter() Tag {
 	addr, name := t.fields()

@@ -20,7 +20,10 @@ type Deletion struct {
 	Time        time.Time // of its last write
 	First, Last string    // its writes, as SLOT.N
 	Group       int64     // 0 outside a sharded cluster
-	LeftOut     int64     // keys that other connections of its program have deleted meanwhile; if any, its own ones only delete
+	LeftOut     int64     // keys that other connections of its program have deleted meanwhile
+	Deleters    bool      // its connections only delete
+	Removal     bool      // it has writes such as GETDEL
+	Trimmed     int64     // bytes of its only key, if it is a trim
 
 	// The member's files can undo the writes from KeptFrom on, until KeptUntil. Both are zero without such files.
 	KeptFrom  string
@@ -49,6 +52,7 @@ func (r *reader) deletions() (all []Deletion) {
 		all = append(all, Deletion{
 			Keys: parts.number("keys"), Time: parts.date("time"), First: parts.text("first"), Last: parts.text("last"), Group: parts.number("group"),
 			KeptFrom: parts.text("kept_from"), KeptUntil: parts.date("kept_until"), OneConnection: parts.flag("one_connection"), LeftOut: parts.number("left_out"),
+			Deleters: parts.flag("deleters"), Removal: parts.flag("removal"), Trimmed: parts.number("trimmed_bytes"),
 			User: private("_user"), Client: private("_client"), ClientName: private("_client_name"), Command: private("_command"),
 		})
 	}
@@ -124,6 +128,9 @@ func (d *Deletion) describe(group string) string {
 	if d.Keys == 1 {
 		keys = "1 key"
 	}
+	if d.Trimmed > 0 {
+		keys = "elements with " + Size(d.Trimmed) + " from " + keys
+	}
 	return fmt.Sprintf("%s deleted %s of %s%s on %s", who, keys, group, how, d.Time.UTC().Format("2006-01-02 at 15:04:05 UTC"))
 }
 
@@ -132,8 +139,8 @@ func (d *Deletion) describe(group string) string {
 func (w witness) remedy() (next, command string) {
 	plan := " This shows the plan, and --yes applies it:"
 	if w.LeftOut > 0 {
-		plan = fmt.Sprintf(" Other connections of that user and host have deleted %d more meanwhile. They also write data, as an application"+
-			" does, so the undo leaves these keys out.", w.LeftOut) + plan
+		plan = fmt.Sprintf(" Other connections of that user and host have deleted %d more meanwhile. They look like those of an"+
+			" application, so the undo leaves these keys out.", w.LeftOut) + plan
 	} else if w.mixesPrograms() {
 		plan = " Several connections without a name have deleted these keys, so some may be rightful deletions of another program" +
 			" on that host: --prefix leaves them out." + plan
@@ -174,13 +181,15 @@ func (w witness) undo(location, from string) string {
 	if w.Group != 0 {
 		words = append(words, "--group", fmt.Sprint(w.Group))
 	}
-	words = append(words, "--kind", w.kind())
+	if w.Trimmed == 0 {
+		words = append(words, "--kind", w.kind())
+	}
 	if from == w.Last {
 		words = append(words, "--slot", from)
 	} else {
 		words = append(words, "--since", from, "--until", w.Last, "--by", cmp.Or(w.User, "USER"))
 		words = append(words, w.clientFlag()...)
-		if w.LeftOut > 0 {
+		if w.Deleters {
 			words = append(words, "--deleters")
 		}
 	}
@@ -190,10 +199,11 @@ func (w witness) undo(location, from string) string {
 	return strings.Join(words, " ")
 }
 
-// kind returns the value of --kind, which keeps the other writes of the client out of the undo.
+// kind returns the value of --kind, which keeps the other writes of the client out of the undo. A member of release 0.5
+// tells only the last command.
 func (d *Deletion) kind() string {
 	deleting := []string{"", "DEL", "UNLINK", "FLUSHALL", "FLUSHDB", "EXPIRE", "PEXPIRE", "EXPIREAT", "PEXPIREAT", "EXEC", "EVAL", "EVALSHA", "FCALL"}
-	if slices.Contains(deleting, d.Command) {
+	if !d.Removal && slices.Contains(deleting, d.Command) {
 		return "deletion"
 	}
 	return "removal" // such as GETDEL

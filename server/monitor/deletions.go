@@ -24,6 +24,15 @@ func DeletionFields(s *node.Status) iter.Seq2[string, string] {
 		for i, d := range s.Deletions {
 			first, last := fmt.Sprint(d.First.Slot, ".", d.First.N), fmt.Sprint(d.Last.Slot, ".", d.Last.N)
 			line := fmt.Sprintf("keys=%d,time=%d,first=%s,last=%s,one_connection=%.0f", d.Keys, d.Last.Date/1000, first, last, flag(d.OneConnection))
+			if d.Deleters {
+				line += ",deleters=1"
+			}
+			if d.Removal {
+				line += ",removal=1"
+			}
+			if d.Trimmed > 0 {
+				line += fmt.Sprint(",trimmed_bytes=", d.Trimmed)
+			}
 			if d.LeftOut > 0 {
 				line += fmt.Sprint(",left_out=", d.LeftOut)
 			}

@@ -53,7 +53,7 @@ func (f *Flags) Add(set *pflag.FlagSet) {
 		}
 		set.StringArrayVar(flag.values, flag.name, nil, flag.usage)
 	}
-	set.BoolVar(&f.rest.Deleters, "deleters", false, "only connections that had sent no other write than DEL or UNLINK, as in a shell loop")
+	set.BoolVar(&f.rest.Deleters, "deleters", false, "only connections that had written nothing but deletions, as in a shell loop")
 }
 
 // Selection checks the flags, and returns their selection.

@@ -39,7 +39,7 @@ type Kind string
 // The kinds.
 const (
 	KindDeletion Kind = "deletion" // DEL, UNLINK, a flush, or FT.DROPINDEX DD
-	KindRemoval  Kind = "removal"  // any write of a client after which the key is absent
+	KindRemoval  Kind = "removal"  // any write of a client after which the key is absent, except a pop
 	KindExpiry   Kind = "expiry"
 	KindEviction Kind = "eviction"
 )
@@ -69,7 +69,7 @@ func (k Kind) matches(w *Write, c *Change) bool {
 	case ByClient, IndexDrop, Upstream:
 	}
 	deleted := c.Deleted || w.Cause == IndexDrop || len(w.Indexes) > 0
-	return !c.After.Exists() && (k == KindRemoval || k == KindDeletion && deleted)
+	return !c.After.Exists() && (k == KindRemoval && !c.Popped || k == KindDeletion && deleted)
 }
 
 // HasDeletions reports whether the selection includes deletions.

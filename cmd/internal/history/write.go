@@ -48,7 +48,7 @@ type Change = kv.Change
 // Client is a connection as the log names it. It is zero below feature level 0.5, and with the setting log-clients off.
 type Client struct {
 	Addr, Name string
-	Deleter    bool // its connection had sent no other write than DEL or UNLINK
+	Deleter    bool // its connection had only deleted keys so far
 }
 
 // String returns the address, and the name in parentheses.

@@ -410,8 +410,9 @@ func (c *Call) Use(db *keyspace.Database) {
 	}
 }
 
-// Note tells a history what the command does to a key of the selected database. It has no effect on a member.
+// Note tells a history what the command does to a key of the selected database. It has no effect on the state.
 func (c *Call) Note(key []byte, act keyspace.Act) {
+	c.Space.Journal.Acts |= act
 	if note := c.Space.Journal.Note; note != nil {
 		note(c.DB.Number, key, act)
 	}

@@ -1,10 +1,11 @@
 // Package deletions finds the mass deletions that an operator should hear of, and who has made them.
 //
-// A member keeps its old files after any large loss of data, because that is cheap. An alert must be rarer: a queue
-// that works off its backlog also loses most of its keys. But its workers take a job from a list, set, sorted set or
-// stream for the keys that they delete, and a mistake only deletes. So each taken element earns its program a
-// credit, which pays for a later deletion. Unpaid deletions in quick succession form a run. A run is a mass deletion when it is
-// large, and the group's other writes have not made up for it. A flush always is one.
+// A mistake leaves fewer keys of some kind. Locks, caches and sessions do not, because new keys like them take their place. So the
+// deletions of a program in quick succession form a run, and only new keys of the same family, such as order:*, make up for
+// them. A run is a mass deletion when its remaining loss is large. A flush always is one, and an unusual trim may be.
+//
+// A queue that works off its backlog also shrinks a family. But its workers take a job from a list, set, sorted set or
+// stream for the keys that they delete. So each taken element earns its program a credit, which pays for a later deletion.
 //
 // All this is no part of the state. Every member sees the same writes, so a new leader knows the same deletions.
 package deletions
@@ -14,6 +15,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"diskv/internal/clienttag"
@@ -26,18 +28,9 @@ const (
 	fewKeys, manyKeys   = 100, 10_000
 	fewBytes, manyBytes = 128 << 10, 64 << 20
 
-	// A run ends at a pause. It begins anew if it is not large after longestRun.
-	pause      = 10 * time.Second
-	longestRun = 5 * time.Minute
-	// headStart is the age up to which a run goes on although a few new keys, such as waiting jobs, have made up for it.
-	headStart = time.Second
+	// beginningShare is the divisor of a large loss for one that may be its beginning.
+	beginningShare = 16
 
-	// keysPerJob is the most keys that one taken element pays for.
-	keysPerJob = 8
-	// keysPerBatch is the most keys that a worker deletes with one write which takes nothing.
-	keysPerBatch = 1000
-	// maxCredit keeps workers that never delete a key from paying for the mistake of a console on their host.
-	maxCredit = keysPerBatch
 	// creditLife is the time after its last write at which a program loses its credit.
 	creditLife = time.Minute
 
@@ -63,18 +56,6 @@ type Write struct {
 	Command string // only its name
 }
 
-// Effect is what a write has done to the keys.
-type Effect struct {
-	Keys     int64 // deleted minus created, without Flushed
-	Bytes    int64 // of the deleted keys
-	Elements int64 // of the deleted keys that are large
-	Flushed  int64 // keys
-	Taken    int64 // elements that have left a queue
-	Named    int64 // those of them that the client has removed by their names
-	Pushed   bool  // a queue has gained an element, so the created keys are probably jobs
-	Trimmed  bool  // elements have been discarded, and not popped
-}
-
 // Size is the size of the data.
 type Size struct{ Keys, Bytes int64 }
 
@@ -85,20 +66,34 @@ type Deletion struct {
 	Keys  int64
 	// OneConnection means that all writes have the client of the last one, and not only its host and name.
 	OneConnection bool
-	// LeftOut counts the keys that other connections of the program have deleted meanwhile. If it has any, the mass deletion has
-	// only the writes of deleters; see [clienttag.Tag.AsDeleter].
+	// Deleters means that all writes come from connections that only delete; see [clienttag.Tag.AsDeleter].
+	Deleters bool
+	// Removal means that some writes have an [Effect.Removal].
+	Removal bool
+	// LeftOut counts the keys that other connections of the program have deleted meanwhile, and that are no part of it.
 	LeftOut int64
+	// Trimmed has the bytes that its only key has lost, if the write is a trim.
+	Trimmed int64
 }
+
+// Verdict says what a write is part of.
+type Verdict uint8
+
+// The verdicts.
+const (
+	Routine   Verdict = iota
+	Beginning         // it may become a mass deletion
+	Mass
+)
 
 // Watch follows the writes of a store. Its zero value is ready.
 type Watch struct {
 	found []Deletion // the oldest first
 
-	lost      int64         // unpaid deletions minus creations, of all programs
-	jobs      int64         // the created keys of jobs in lost that no paid deletion has taken back
-	producer  *program      // of the last job
-	deletedAt time.Duration // of the last unpaid deletion
+	lost      ledger        // by all programs; allKeys has no paid deletions
+	deletedAt time.Duration // of the last deletion in a run
 	programs  map[string]*program
+	trims     trims
 
 	// The program of the last look-up, which serves the rest of a pipeline.
 	last       *program
@@ -111,53 +106,10 @@ type Watch struct {
 // worker may wait for its jobs on a connection of their own.
 type program struct {
 	wroteAt time.Duration
-	credit  int64
-	run     run
-
-	newcomers newcomers
-}
-
-// run is a series of unpaid deletions by one program.
-type run struct {
-	writes
-	deleters         writes // those of connections that only delete
-	othersLarge      bool   // another connection has deleted large keys
-	begunAt, endedAt time.Duration
-	keys             int64    // deleted minus created
-	jobs             int64    // see Watch.jobs
-	keysBefore       int64    // of the store
-	lostBefore       int64    // see Watch.lost
-	reported         int64    // the loss at its last report; 0: none
-	announced        Position // the first write in its last report
-}
-
-// writes sums up some deletions.
-type writes struct {
-	first           Position // zero: none
-	last            Write
-	manyConnections bool
-	deleted         int64
-}
-
-func (s *writes) add(write *Write, keys int64) {
-	if s.first == (Position{}) {
-		s.first = write.Position
-	}
-	s.manyConnections = s.manyConnections || s.last.Slot != 0 && !write.Client.SameConnection(s.last.Client)
-	client := append(s.last.Client[:0], write.Client...)
-	s.last = *write
-	s.last.Client = client
-	s.deleted += keys
-}
-
-// deletion describes the run. If most of it is the work of deleters, the few other deletions are probably rightful, as
-// the logouts of an application on the same host are.
-func (r *run) deletion() Deletion {
-	others := r.deleted - r.deleters.deleted
-	if d := &r.deleters; others > 0 && others < d.deleted && others < largeLoss(r.keysBefore) && !r.othersLarge {
-		return Deletion{First: d.first, Last: d.last, Keys: d.deleted, OneConnection: !d.manyConnections, LeftOut: others}
-	}
-	return Deletion{First: r.first, Last: r.last, Keys: r.keys, OneConnection: !r.manyConnections}
+	credit  credit
+	// The connections that only delete have a run of their own, so an application on their host neither hides nor joins it.
+	// It also has their paid deletions, because the workers there may pay for the first ones of a mistake.
+	deleters, others run
 }
 
 // Found returns a copy of the recent mass deletions, the oldest first.
@@ -166,127 +118,127 @@ func (w *Watch) Found() []Deletion { return slices.Clone(w.found) }
 // Forget drops the mass deletions that are undone. It knows them by their first writes.
 func (w *Watch) Forget(undone func(first Position) bool) {
 	w.found = slices.DeleteFunc(w.found, func(d Deletion) bool { return undone(d.First) })
+	maps.DeleteFunc(w.trims, func(_ uint64, t trim) bool { return undone(t.at) })
 	for _, p := range w.programs {
-		if undone(p.run.announced) {
-			p.run = run{}
+		for _, r := range []*run{&p.deleters, &p.others} {
+			if undone(r.announced) {
+				*r = run{}
+			}
 		}
 	}
 }
 
 // Needs reports whether [Watch.Record] needs a write with that effect at a log time. Most writes need no description.
-func (w *Watch) Needs(e Effect, now time.Duration) bool {
-	return e.Keys > 0 || e.Flushed > 0 || e.Taken > 0 || e.Keys < 0 && now-w.deletedAt <= pause
+func (w *Watch) Needs(e *Effect, now time.Duration) bool {
+	return e.Keys > 0 || e.Flushed > 0 || e.Taken > 0 || e.trim.lost > 0 || len(e.families) > 0 && now-w.deletedAt <= pause
 }
 
 // Record counts a write, after which the data has a size. It keeps no reference to the write.
-func (w *Watch) Record(write *Write, e Effect, after Size) {
-	switch {
-	case e.Flushed > 0:
+func (w *Watch) Record(write *Write, e *Effect, after Size) (v Verdict) {
+	if e.Flushed > 0 {
 		w.report(Deletion{First: write.Position, Last: *write, Keys: e.Flushed + max(e.Keys, 0), OneConnection: true})
-	case e.deletesLargeKeys(after):
-		w.continueRun(w.programOf(write), write, e, after)
-	case e.Keys > 0:
-		p := w.programOf(write)
-		paid := p.pay(write, e)
-		if paid {
-			w.finishJobs(e.Keys)
-		} else {
-			w.continueRun(p, write, e, after)
-		}
-	default:
-		p := w.programOf(write)
-		p.newcomers.meet(write, e.Taken, p.credit)
-		p.credit = min(p.credit+e.Taken, maxCredit)
-		p.run.keys += e.Keys
-		w.lost += e.Keys
-		if e.Keys < 0 && e.Pushed {
-			w.jobs -= e.Keys
-			p.run.jobs -= e.Keys
-			w.producer = p
-		}
+		return Mass
 	}
+	if p := w.programOf(write); e.Keys > 0 {
+		v = w.recordDeletion(p, write, e, after)
+	} else {
+		p.credit.earn(write, e)
+		p.deleters.makeUp(e)
+		p.others.makeUp(e)
+		w.count(e, false)
+	}
+	if mass := w.trims.record(write.Position, e, after); mass && v != Mass {
+		w.report(Deletion{First: write.Position, Last: *write, Keys: 1, OneConnection: true, Trimmed: e.trim.lost})
+		return Mass
+	}
+	return v
 }
 
-// finishJobs follows a paid deletion. The keys of finished jobs, and a queue that is empty again, make up for no loss.
-func (w *Watch) finishJobs(keys int64) {
-	keys = min(keys, w.jobs)
-	w.jobs -= keys
-	w.lost += keys
-	if keys > 0 { // they were probably those of the last producer
-		r := &w.producer.run
-		keys = min(keys, r.jobs)
-		r.jobs -= keys
-		r.keys += keys
+// count adds a write to the losses of all programs.
+func (w *Watch) count(e *Effect, paid bool) {
+	if !paid {
+		w.lost[allKeys] += int32(e.Keys)
+	}
+	for _, l := range e.families {
+		w.lost[l.family] += l.keys
 	}
 }
 
 // largeLoss returns the least number of deleted keys that is large.
 func largeLoss(keysBefore int64) int64 { return min(max(keysBefore/share, fewKeys), manyKeys) }
 
-// clearsQueue reports whether a write that has deleted keys has also discarded many jobs, as drain of BullMQ does.
-func (e Effect) clearsQueue() bool { return e.Trimmed && e.Taken >= fewKeys || e.Named >= fewKeys }
+// largeBytes returns the least number of bytes that is a large loss.
+func largeBytes(before int64) int64 { return min(max(before/share, fewBytes), manyBytes) }
 
-// deletesLargeKeys reports whether a write has deleted much of the data, whatever the number of its keys. A worker that
-// takes the last element does not count. A client that clears a queue may also take its name from a set, as Sidekiq does.
-func (e Effect) deletesLargeKeys(after Size) bool {
-	byWorker := e.Taken > 0 && e.Elements < fewKeys*e.Taken
-	return e.Keys > 0 && !byWorker && e.Bytes >= min(max((after.Bytes+e.Bytes)/share, fewBytes), manyBytes)
+// recordDeletion adds a write that has deleted keys to a run or begins a new one, and judges that run.
+func (w *Watch) recordDeletion(p *program, write *Write, e *Effect, after Size) Verdict {
+	deleter, largeKeys, paid := write.Client.IsDeleter(), e.deletesLargeKeys(after), false
+	if !largeKeys {
+		paid = p.credit.pay(write, e)
+	}
+	if paid && !deleter {
+		w.count(e, paid)
+		return Routine
+	}
+	r, keysBefore := p.runOf(write, e), after.Keys+e.Keys
+	if r.isOver(write.Time, &w.lost) || !deleter && r.isApartFrom(write, largeKeys || e.Keys >= largeLoss(keysBefore)) {
+		*r = run{begunAt: write.Time, keysBefore: keysBefore}
+	}
+	r.add(write, e, &w.lost)
+	if paid {
+		r.paid += e.Keys
+	}
+	w.count(e, paid)
+	w.deletedAt = write.Time
+	v := w.judge(r, deleter)
+	if v != Mass && !largeKeys {
+		return v
+	}
+	w.announce(r, deleter)
+	return Mass
 }
 
-// pay adds the credit of a write that has deleted keys, and spends credit on them. It returns false if there is too little.
-func (p *program) pay(write *Write, e Effect) (paid bool) {
-	if e.clearsQueue() {
-		return false
-	}
-	if newcomer := p.newcomers.meet(write, e.Taken, p.credit); newcomer && e.Taken == 0 {
-		if covered := p.newcomers.pay(write, e.Keys); !covered {
-			return false
-		}
-	}
-	p.credit += e.Taken
-	paid = e.Keys <= keysPerJob*p.credit && e.Keys <= max(keysPerJob*e.Taken, keysPerBatch)
-	if e.Keys <= keysPerJob {
-		p.credit = max(p.credit-1, 0)
-	} else {
-		p.credit = max(p.credit-e.Keys, 0)
-	}
-	p.credit = min(p.credit, maxCredit)
-	return paid
-}
-
-// continueRun adds an unpaid deletion to a run or begins a new one, and reports the run if it is large.
-func (w *Watch) continueRun(p *program, write *Write, e Effect, after Size) {
-	r, now, keys := &p.run, write.Time, e.Keys
-	lead := min(r.keys, w.lost-r.lostBefore)
-	madeUp := lead <= 0 && (now-r.begunAt > headStart || lead < -fewKeys || r.first == Position{})
-	slow := now-r.endedAt > pause || r.reported == 0 && now-r.begunAt > longestRun
-	if madeUp || slow {
-		*r = run{begunAt: now, keysBefore: after.Keys + keys, lostBefore: w.lost}
-		p.newcomers.prepend(r, write)
-	}
-	r.add(write, keys)
+// runOf returns the run for a deletion. A deleter that begins to write data takes its run along. All clients of a Unix socket
+// have one address, so none of them does.
+func (p *program) runOf(write *Write, e *Effect) *run {
 	if write.Client.IsDeleter() {
-		r.deleters.add(write, keys)
+		return &p.deleters
 	}
-	r.keys += keys
-	r.endedAt = now
-	w.lost += keys
-	if now-w.deletedAt > pause {
-		w.jobs = 0
+	if p.deleters.isUnderWay(write.Time) && p.deleters.all.areOnlyOf(write) && !strings.HasSuffix(write.Client.Addr(), ":0") {
+		p.others = p.deleters
+		p.deleters = run{}
 	}
-	w.deletedAt = now
-	loss := min(r.keys, w.lost-r.lostBefore)
-	grown := loss > r.reported && (r.reported > 0 || loss >= largeLoss(r.keysBefore))
-	if grown || e.deletesLargeKeys(after) {
-		r.othersLarge = r.othersLarge || e.deletesLargeKeys(after) && !write.Client.IsDeleter()
-		d := r.deletion()
-		if r.announced != d.First {
-			w.found = slices.DeleteFunc(w.found, func(old Deletion) bool { return old.First == r.announced })
-		}
-		r.reported = loss
+	p.deleters.leftOut += e.Keys
+	return &p.others
+}
+
+// judge updates the peak of a run after a write, and returns the verdict on that write. An announced run grows only with its
+// loss, so that released locks do not prolong it. Deleters release none.
+func (w *Watch) judge(r *run, deleters bool) Verdict {
+	loss := min(r.lead(&w.lost), r.all.keys-r.paid)
+	if r.isAnnounced() {
+		loss = r.extent(&w.lost)
+	}
+	grown := loss > r.peak
+	r.peak = max(r.peak, loss)
+	switch large := largeLoss(r.keysBefore); {
+	case r.isAnnounced() && (grown || deleters && r.endedAt-r.begunAt <= longestRun), grown && loss >= large:
+		return Mass
+	case grown && beginningShare*loss >= large:
+		return Beginning
+	}
+	return Routine
+}
+
+// announce reports a run in the place of its last report.
+func (w *Watch) announce(r *run, deleters bool) {
+	d := r.deletion(deleters)
+	if r.announced != d.First {
+		w.found = slices.DeleteFunc(w.found, func(old Deletion) bool { return old.First == r.announced })
 		r.announced = d.First
-		w.report(d)
+		r.peak = r.extent(&w.lost)
 	}
+	w.report(d)
 }
 
 // report adds a mass deletion, or extends the one with the same first write.
@@ -322,8 +274,8 @@ func (w *Watch) programOf(write *Write) *program {
 		w.lastClient = append(w.lastClient[:0], write.Client...)
 	}
 	if write.Time-w.last.wroteAt > creditLife {
-		w.last.credit = 0
-		w.last.newcomers.credit = 0
+		w.last.credit.jobs = 0
+		w.last.credit.newcomers = 0
 	}
 	w.last.wroteAt = write.Time
 	return w.last
@@ -332,7 +284,8 @@ func (w *Watch) programOf(write *Write) *program {
 // addProgram adds a program. A full table keeps only the runs that are under way, and none if they are too many.
 func (w *Watch) addProgram(key string, now time.Duration) *program {
 	if len(w.programs) >= maxPrograms {
-		maps.DeleteFunc(w.programs, func(_ string, p *program) bool { return p.run.keys <= keysPerJob || now-p.run.endedAt > pause })
+		idle := func(r *run) bool { return r.peak <= keysPerJob || !r.isUnderWay(now) }
+		maps.DeleteFunc(w.programs, func(_ string, p *program) bool { return idle(&p.deleters) && idle(&p.others) })
 		if len(w.programs) > maxPrograms/2 {
 			w.programs = nil
 		}

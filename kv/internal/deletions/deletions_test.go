@@ -22,13 +22,36 @@ func withKeys(n int64) *group {
 	return &group{size: Size{Keys: n, Bytes: 100 * n}, now: 24 * time.Hour}
 }
 
-func (g *group) write(host string, e Effect) {
+// write sends a write whose keys are named after its host.
+func (g *group) write(host string, e Effect) { g.writeKeys(host, host+":1", e) }
+
+func (g *group) writeKeys(host, key string, e Effect) {
 	g.slot++
+	g.send(clienttag.New(fmt.Sprint(host, ":", g.slot), ""), key, e)
+}
+
+// send sends a write in the present slot. Its keys are like the given one.
+func (g *group) send(client clienttag.Tag, key string, e Effect) {
 	g.size.Keys -= e.Keys + e.Flushed
 	g.size.Bytes -= e.Bytes
-	if g.Needs(e, g.now) {
-		g.Record(&Write{Position: Position{g.slot, 1}, Time: g.now, Client: clienttag.New(fmt.Sprint(host, ":", g.slot), "")}, e, g.size)
+	if e.Keys != 0 {
+		e.CountKey([]byte(key), int32(e.Keys))
 	}
+	if g.Needs(&e, g.now) {
+		g.Record(&Write{Position: Position{g.slot, 1}, Time: g.now, Client: client}, &e, g.size)
+	}
+}
+
+// shell deletes a key on a connection of its own, which only deletes.
+func (g *group) shell(key string) {
+	g.slot++
+	g.send(clienttag.New(fmt.Sprint("host:", 1000+g.slot), "").AsDeleter(), key, Effect{Keys: 1})
+}
+
+// app sends a write on a lasting connection of the same host.
+func (g *group) app(key string, e Effect) {
+	g.slot++
+	g.send(clienttag.New("host:1", ""), key, e)
 }
 
 func (g *group) counts() (keys []int64) {
@@ -96,8 +119,8 @@ func TestMistakeAmongOtherWorkIsFoundAlone(t *testing.T) {
 func TestTurnoverBetweenProgramsIsNone(t *testing.T) {
 	g := withKeys(1000)
 	for range 1000 {
-		g.write("consumer", Effect{Keys: 50})
-		g.write("producer", Effect{Keys: -50})
+		g.writeKeys("consumer", "item:1", Effect{Keys: 50})
+		g.writeKeys("producer", "item:2", Effect{Keys: -50})
 	}
 	require.Empty(t, g.counts())
 }
@@ -128,9 +151,9 @@ func TestTheTrafficOfAQueueHidesNoDeletion(t *testing.T) {
 		g := withKeys(2000)
 		for range 600 {
 			g.now += 10 * time.Millisecond
-			g.write("worker", Effect{Keys: 3, Taken: 1})
+			g.writeKeys("worker", "job:1", Effect{Keys: 3, Taken: 1})
 			g.write("ops", Effect{Keys: 1})
-			g.write(producer, Effect{Keys: -3, Pushed: true})
+			g.writeKeys(producer, "job:2", Effect{Keys: -3})
 		}
 		require.Equal(t, []int64{600}, g.counts())
 		require.Equal(t, uint64(2), g.Found()[0].First.Slot)
@@ -150,11 +173,11 @@ func TestClearingAQueueDiffersFromWorkingItOff(t *testing.T) {
 func TestAWorkerDoesNotPayForAShellLoopOnItsHost(t *testing.T) {
 	g := withKeys(2000)
 	for range 1000 {
-		g.Record(&Write{Time: g.now, Client: clienttag.New("host:0", "")}, Effect{Taken: 1}, g.size)
+		g.send(clienttag.New("host:0", ""), "", Effect{Taken: 1})
 	}
 	g.write("host", Effect{Taken: 2}) // a thread with its first job
 	for range 600 {
-		g.write("host", Effect{Keys: 1})
+		g.shell("order:1")
 	}
 	require.Equal(t, []int64{600}, g.counts())
 	require.Equal(t, uint64(2), g.Found()[0].First.Slot)
@@ -163,18 +186,18 @@ func TestAWorkerDoesNotPayForAShellLoopOnItsHost(t *testing.T) {
 func TestAnEmptyQueueHidesNoLoopOfPipelines(t *testing.T) {
 	g := withKeys(1000)
 	send := func(port int, e Effect) {
-		client := clienttag.New(fmt.Sprint("host:", port), "")
+		client, key := clienttag.New(fmt.Sprint("host:", port), ""), "celery"
 		if port > 2 {
 			client = client.AsDeleter()
+			key = "order:1"
 		}
-		g.size.Keys -= e.Keys
-		g.Record(&Write{Position: Position{g.slot, 1}, Time: g.now, Client: client}, e, g.size)
+		g.send(client, key, e)
 	}
 	for loop := range 50 {
 		for range 10 {
 			g.slot++
 			g.now += 5 * time.Millisecond
-			send(1, Effect{Keys: -1, Pushed: true})
+			send(1, Effect{Keys: -1})
 			send(2, Effect{Keys: 1, Taken: 2})
 		}
 		g.slot++
@@ -191,12 +214,87 @@ func TestOnlyWorkersThatSpendTheirCreditPayForADeleter(t *testing.T) {
 		worker, deleter := clienttag.New("host:1", ""), clienttag.New("host:2", "").AsDeleter()
 		for i := range idleJobs + 600 {
 			g.slot++
-			g.Record(&Write{Position: Position{g.slot, 1}, Time: g.now, Client: worker}, Effect{Taken: 1}, g.size)
+			g.send(worker, "", Effect{Taken: 1})
 			if i >= idleJobs {
-				g.size.Keys--
-				g.Record(&Write{Position: Position{g.slot, 2}, Time: g.now, Client: deleter}, Effect{Keys: 1}, g.size)
+				g.send(deleter, "job:1", Effect{Keys: 1})
 			}
 		}
 		require.Equal(t, want, g.counts())
 	}
+}
+
+func TestFamiliesIgnoreIDs(t *testing.T) {
+	for _, c := range [][3]string{
+		{"app:order:7", "app:order:x", "app:session:7"}, {"order7", "order88", "session7"},
+		{"user:7:cart", "user:a8f:cart", "user:7:session"}, {"v2:order:1", "v2:order:ab12", "v2:job:1"},
+	} {
+		require.Equal(t, familyOf([]byte(c[0])), familyOf([]byte(c[1])), c)
+		require.NotEqual(t, familyOf([]byte(c[0])), familyOf([]byte(c[2])), c)
+	}
+}
+
+func TestABusyApplicationNeitherHidesNorJoinsAShellLoop(t *testing.T) {
+	g := withKeys(2000)
+	for range 600 {
+		g.now += 10 * time.Millisecond
+		g.shell("order:1")
+		g.app("session:1", Effect{Keys: -5})
+		g.app("session:1", Effect{Keys: 2})
+		g.app("job:1", Effect{Keys: 1, Taken: 1})
+	}
+	require.Equal(t, []int64{600}, g.counts())
+	require.True(t, g.Found()[0].Deleters)
+	require.Equal(t, uint64(1), g.Found()[0].First.Slot)
+}
+
+func TestTurnoverInRandomFamiliesIsNone(t *testing.T) {
+	g := withKeys(1000)
+	name := func(i int) string { return fmt.Sprintf("user:%c%c%c:cart", 'a'+i%26, 'a'+i/26%26, 'a'+i/676%26) }
+	for i := range 15_000 {
+		g.now += time.Millisecond
+		g.writeKeys("web", name(i+1000), Effect{Keys: -1})
+		g.shell(name(i))
+	}
+	require.Empty(t, g.counts())
+}
+
+func TestAPaidBeginningBelongsToTheRunOfADeleter(t *testing.T) {
+	g := withKeys(2000)
+	g.app("", Effect{Taken: 1})
+	g.app("", Effect{Taken: 50})
+	for range 600 {
+		g.slot++
+		g.send(clienttag.New("host:2", "").AsDeleter(), "order:1", Effect{Keys: 1})
+	}
+	require.Equal(t, []int64{600}, g.counts())
+}
+
+func TestADeleterThatWritesDataKeepsItsRun(t *testing.T) {
+	g := withKeys(1000)
+	for range 150 {
+		g.slot++
+		g.send(clienttag.New("host:1", "").AsDeleter(), "order:1", Effect{Keys: 1})
+	}
+	g.app("order:1", Effect{Keys: 1})
+	require.Equal(t, []int64{151}, g.counts())
+	require.False(t, g.Found()[0].Deleters)
+}
+
+func TestOneLargeWriteIsAnnouncedWithoutTheLogoutsAroundIt(t *testing.T) {
+	g := withKeys(2000)
+	g.app("session:1", Effect{Keys: 1})
+	g.writeKeys("host", "order:1", Effect{Keys: 500})
+	g.app("session:1", Effect{Keys: 1})
+	require.Equal(t, []int64{500}, g.counts())
+	require.Equal(t, g.Found()[0].First, g.Found()[0].Last.Position)
+}
+
+func TestAFewGetdelsStayOutOfADeletion(t *testing.T) {
+	g := withKeys(2000)
+	for range 300 {
+		g.writeKeys("host", "order:1", Effect{Keys: 1})
+	}
+	g.app("token:1", Effect{Keys: 1, Removal: true})
+	d := g.Found()[0]
+	require.Equal(t, []any{int64(300), int64(1), false, uint64(300)}, []any{d.Keys, d.LeftOut, d.Removal, d.Last.Slot})
 }

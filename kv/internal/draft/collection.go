@@ -5,6 +5,7 @@ import (
 	"math"
 	"math/bits"
 	"slices"
+	"strings"
 
 	"diskv/internal/release"
 	"diskv/internal/seq"
@@ -242,27 +243,35 @@ func (v *Collection) Save(events ...string) {
 	v.Changed, v.Existed = false, v.Len() > 0
 }
 
-// countTaken counts the entries that a possible queue has lost, and notes a gain. The key of an emptied queue counts too.
+// countTaken counts the entries that a possible queue has lost. The key of an emptied queue counts too.
 func (v *Collection) countTaken(events []string) {
-	journal := &v.C.Space.Journal
-	if taken := v.opened - v.Len(); taken > 0 && v.Kind != keyspace.TypeHash && !v.replaces {
-		if v.Len() == 0 {
-			taken++
-		}
-		journal.Taken += taken
-		if slices.Contains(events, "srem") {
-			journal.Unlisted += taken
-		} else if slices.Contains(events, "zrem") {
-			journal.Unscored += taken
-		}
-	}
-	if slices.Contains(events, "ltrim") {
-		journal.Trimmed = true
-	}
-	if v.Len() > v.opened && v.Kind != keyspace.TypeHash {
-		journal.Pushed = true
-	}
+	journal, taken := &v.C.Space.Journal, v.opened-v.Len()
 	v.opened = v.Len()
+	if taken <= 0 || v.Kind == keyspace.TypeHash || v.replaces {
+		return
+	}
+	if v.Len() == 0 {
+		taken++
+	}
+	journal.Taken += taken
+	switch {
+	case slices.Contains(events, "srem"):
+		journal.Unlisted += taken
+		return
+	case slices.ContainsFunc(events, isTrim):
+		journal.LostRange = true
+		journal.Trimmed = journal.Trimmed || v.Kind == keyspace.TypeList
+		return
+	case slices.Contains(events, "zrem"):
+		journal.Unscored += taken
+	}
+	if v.Len() == 0 {
+		v.C.Note(v.Key, keyspace.Popped)
+	}
+}
+
+func isTrim(event string) bool {
+	return event == "ltrim" || event == "xtrim" || strings.HasPrefix(event, "zremrange")
 }
 
 // digestResult adds the draft to the digest from level 0.2 on. It looks at the result, not at the

@@ -19,6 +19,7 @@ type Change struct {
 	DB      *Database
 	Before  Item     // the previous item; if the key was absent, any item with that key
 	Existed bool     // the key was there
+	Gone    bool     // the key is absent now
 	shard   shard.ID // of the key
 	removed uint64   // the shard's entry in removals before
 	added   int      // bytes of the present item that the state did not have before the command
@@ -42,10 +43,11 @@ type Journal struct {
 	ExpiredKeys   int  // removed by an expiry in the past
 	ExpiredFields int  // of hashes, which the changes have removed or replaced
 	Taken         int  // about the elements that have left lists, sets, sorted sets and streams; see package deletions
-	Pushed        bool // one of these has gained an element
 	Unlisted      int  // those of Taken that SREM has removed
 	Unscored      int  // and those of ZREM
 	Trimmed       bool // a list has lost elements that no client has received
+	LostRange     bool // LTRIM, XTRIM or ZREMRANGEBY… has changed a collection
+	Acts          Act  // on any keys
 
 	// Note is nil unless a history follows the commands.
 	Note func(db uint8, key []byte, act Act)
@@ -184,6 +186,7 @@ func (s *Space) recordPut(db *Database, id shard.ID, it, old Item, existed bool,
 		c.Before = old
 	}
 	record := s.recordKey(c)
+	record.Gone = false
 	if !record.Existed {
 		record.Before = it
 	}
@@ -202,6 +205,7 @@ func (s *Space) mayHaveLoaded(old, it Item) bool {
 // recordRemove records the removal of an item.
 func (s *Space) recordRemove(db *Database, id shard.ID, old Item) {
 	record := s.recordKey(Change{DB: db, Before: old, Existed: true, shard: id, removed: db.Removed[id], Loss: Loss{1, old.Size()}})
+	record.Gone = true
 	if record.Existed {
 		s.setAdded(record, 0)
 		return
@@ -266,7 +270,8 @@ func (s *Space) ForgetChanges() {
 	j.ExpiredKeys = 0
 	j.ExpiredFields = 0
 	j.Taken = 0
-	j.Pushed = false
+	j.Acts = 0
+	j.LostRange = false
 	j.Trimmed = false
 	j.Unlisted = 0
 	j.Unscored = 0

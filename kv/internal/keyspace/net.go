@@ -168,6 +168,7 @@ const (
 	Deleted Act = 1 << iota // by DEL or UNLINK
 	PushedLeft
 	PushedRight
+	Popped // a client has taken its last element, as a worker does
 )
 
 // Flushed reports whether the command has flushed the keys that a database had before it.

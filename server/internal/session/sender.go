@@ -81,7 +81,7 @@ func (s *Session) Sign(p *kv.Prepared, by Sender) (refusal string) {
 	cmd.Purpose = 0
 	cmd.Client = nil
 	if p.Write && s.realm.Router.View().LogsClients {
-		cmd.Client = s.clientOf(p.Spec)
+		cmd.Client = s.clientOf(p)
 	}
 	if by.born == 0 && by.Purpose == 0 && !cmd.Session.IsValid() {
 		return ""
@@ -104,11 +104,11 @@ func (s *Session) Sign(p *kv.Prepared, by Sender) (refusal string) {
 }
 
 // clientOf counts a write of the connection, and returns its client for the log.
-func (s *Session) clientOf(write *kv.Spec) clienttag.Tag {
+func (s *Session) clientOf(write *kv.Prepared) clienttag.Tag {
 	if s.writesData || s.Forwarded {
 		return s.client
 	}
-	s.writesData = write.Name != "del" && write.Name != "unlink"
+	s.writesData = !write.OnlyDeletes()
 	if s.writesData || s.realm.Router.View().Level < release.MarkedDeleters {
 		return s.client
 	}

@@ -75,7 +75,7 @@ type Session struct {
 	seated   bool          // a visitor that has left the lobby
 	expelled bool          // the login has ended, and so must the connection
 
-	writesData bool          // the connection has sent another write than DEL or UNLINK
+	writesData bool          // the connection has sent a write that does more than delete keys
 	deleter    clienttag.Tag // client until then; nil before its first use
 
 	// Read by other goroutines.

@@ -1,0 +1,109 @@
+package deletions
+
+import "bytes"
+
+// Effect is what a write has done to the keys.
+type Effect struct {
+	Keys     int64 // deleted minus created, without Flushed
+	Bytes    int64 // of the deleted keys
+	Freed    int64 // bytes, minus those that the write has added
+	Elements int64 // of the deleted keys that are large
+	Flushed  int64 // keys
+	Taken    int64 // elements that have left a queue
+	Named    int64 // those of them that the client has removed by their names
+	Trimmed  bool  // elements of a list have been discarded, and not popped
+	// Removal means that the keys have gone without DEL, UNLINK or EXPIRE, as with GETDEL.
+	Removal bool
+
+	families []familyLoss
+	trim     trim // the largest one
+}
+
+// Reset empties the effect, and keeps its memory.
+func (e *Effect) Reset() { *e = Effect{families: e.families[:0]} }
+
+// CountKey adds a loss of 1 for a key that has gone, or of -1 for a new one, to the family of that key.
+func (e *Effect) CountKey(key []byte, loss int32) {
+	f := familyOf(key)
+	for i := range e.families {
+		if e.families[i].family == f {
+			e.families[i].keys += loss
+			return
+		}
+	}
+	e.families = append(e.families, familyLoss{f, loss})
+}
+
+// CountTrim records that a collection of some bytes has lost a range of its elements.
+func (e *Effect) CountTrim(key []byte, before, lost int64) {
+	if lost > e.trim.lost {
+		e.trim = trim{key: hash(hashSeed, key), before: before, lost: lost}
+	}
+}
+
+// clearsQueue reports whether a write that has deleted keys has also discarded many jobs, as drain of BullMQ does.
+func (e *Effect) clearsQueue() bool { return e.Trimmed && e.Taken >= fewKeys || e.Named >= fewKeys }
+
+// deletesLargeKeys reports whether a write has deleted much of the data, whatever the number of its keys. A worker that
+// takes the last element does not count. A client that clears a queue may also take its name from a set, as Sidekiq does.
+func (e *Effect) deletesLargeKeys(after Size) bool {
+	byWorker := e.Taken > 0 && e.Elements < fewKeys*e.Taken
+	return e.Keys > 0 && !byWorker && e.Bytes >= largeBytes(after.Bytes+e.Bytes)
+}
+
+// family stands for the keys whose names differ only in their ids. Families may share a number, and then make up for each other.
+type family uint8
+
+const (
+	families = 128
+	// allKeys follows the numbers of the families, and stands for their sum.
+	allKeys family = families
+	// familyBytes is the part of a name that decides its family.
+	familyBytes = 128
+	// shortestStem keeps the letters at the start of a hexadecimal id out of a family.
+	shortestStem = 3
+)
+
+// familyLoss is the number of deleted minus created keys of a family.
+type familyLoss struct {
+	family family
+	keys   int32
+}
+
+// ledger has such a number for each family. Only differences count, so it may overflow.
+type ledger [families + 1]int32
+
+// familyOf hashes the words of a name that are no ids. An id is a word with a digit, or else the last word. So app:order:7 and
+// app:order:x belong together, and so do order7 and order8, but not user:7:cart and user:7:session.
+func familyOf(key []byte) family {
+	rest, sum, hasID := key[:min(len(key), familyBytes)], hashSeed, false
+	for more := true; more; {
+		var word []byte
+		word, rest, more = bytes.Cut(rest, []byte{':'})
+		stem := span(word, false)
+		numbered := stem < len(word)
+		hasID = hasID || numbered
+		if numbered && stem >= shortestStem && stem+span(word[stem:], true) == len(word) || !numbered && (more || hasID) {
+			sum = hash(sum, word[:stem])
+		}
+	}
+	return family((sum ^ sum>>32) % families)
+}
+
+// span returns the number of the digits, or of the other bytes, at the start of a word.
+func span(word []byte, digits bool) (n int) {
+	for n < len(word) && (word[n]-'0' <= 9) == digits {
+		n++
+	}
+	return n
+}
+
+// The constants of FNV-1a, which is the same at all members.
+const hashSeed, hashPrime uint64 = 14695981039346656037, 1099511628211
+
+func hash(sum uint64, text []byte) uint64 {
+	for _, b := range text {
+		sum = (sum ^ uint64(b)) * hashPrime
+	}
+	return sum
+}
