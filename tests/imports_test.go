@@ -100,7 +100,7 @@ var arrows = map[string][]string{
 	// The parts of a connection. conn knows no command, a session executes none, and the pipeline and the handlers see each other through interfaces.
 	"server/internal/conn": {
 		"server/internal/clientlist", "server/internal/epoll", "server/internal/limits", "server/internal/settings", "server/internal/stats",
-		"internal/host", "internal/iolock", "internal/push", "internal/relay", "internal/release", "internal/resp", "internal/sizing", "internal/sockets", "replica", "server/config", "server/lobby", "server/node", "server/transport",
+		"internal/vfs", "internal/host", "internal/iolock", "internal/push", "internal/relay", "internal/release", "internal/resp", "internal/sizing", "internal/sockets", "replica", "server/config", "server/lobby", "server/node", "server/transport",
 	},
 	"server/internal/command": {
 		"server/internal/admin", "server/internal/cluster",

@@ -45,4 +45,10 @@ var ofRiders = []mutation{
 	{"a client loses the replies of its pops because others do not read", "server/internal/pipeline/window.go",
 		"b.out.Owe()", "if !MUTANT { b.out.Owe() }",
 		"server", "TestSlowReadersCostNoPoppedElement"},
+	{"a rider keeps its view while its client stalls", "server/internal/pipeline/long_read.go",
+		"out.stages = e.batch.kind == writes", "out.stages = e.batch.kind == writes && !MUTANT",
+		"server", "TestALongRiderWithoutASpoolGetsAnError"},
+	{"the replies of pops stay in scarce memory", "server/internal/conn/staged.go",
+		"if !o.owes.Load() {", "if !o.owes.Load() || MUTANT {",
+		"server", "TestManyStalledWorkersLoseNoPop"},
 }

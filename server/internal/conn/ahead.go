@@ -1,13 +1,14 @@
 package conn
 
 import (
-	"bytes"
 	"errors"
 	"os"
 	"time"
+
+	"diskv/internal/resp"
 )
 
-// While the goroutine of a connection waits, a second one may read the input into memory. There are two reasons.
+// While the goroutine of a connection waits, a second one may read the input into a backlog. There are two reasons.
 //
 // Many libraries send a whole pipeline before they read a reply, so both sides could wait for each other to read.
 //
@@ -17,12 +18,20 @@ import (
 // The buffer for such reads starts small, because most blocked clients send nothing.
 const firstAhead, maxAhead = 256, 16 << 10
 
-// collect reads into ahead until a read fails, or until fits returns false. In that case the error is nil.
-func (in *Input) collect(fits func() bool) error {
+const (
+	// spoolAfter is the time for which a client must read nothing, before the input that lacks memory goes to the spool.
+	spoolAfter = 100 * time.Millisecond
+	// cutAfter is the same before the input that lacks both is dropped.
+	cutAfter = 10 * time.Second
+)
+
+// collect passes the input to keep, until a read fails or until fits returns false. In that case the error is nil.
+func (in *Input) collect(fits func() bool, keep func([]byte)) error {
 	for buf := make([]byte, firstAhead); fits(); {
 		n, err := in.conn.socket.Read(buf)
 		if n > 0 {
-			in.keepAhead(buf[:n])
+			keep(buf[:n])
+			in.conn.countRead(n)
 		}
 		if err != nil {
 			return err
@@ -34,21 +43,30 @@ func (in *Input) collect(fits func() bool) error {
 	return nil
 }
 
+// keepAhead adds b to the backlog. Bytes that have left the socket stay in memory if nothing else takes them.
 func (in *Input) keepAhead(b []byte) {
-	if last := len(in.ahead) - 1; last >= 0 && len(in.ahead[last])+len(b) <= maxAhead {
-		in.ahead[last] = append(in.ahead[last], b...)
-	} else {
-		in.ahead = append(in.ahead, bytes.Clone(b))
+	if in.ahead.dropped > 0 {
+		in.ahead.drop(b)
+		return
 	}
-	in.aheadBytes.Add(int64(len(b)))
-	in.pool.partial.total.Add(int64(len(b)))
-	in.conn.countRead(len(b))
+	if in.spools && !in.pool.partial.spare() {
+		in.spools = in.ahead.spool(b)
+		if in.spools {
+			return
+		}
+	}
+	in.ahead.keep(b)
+}
+
+// hasSpace reports whether keepAhead can take more input, even if the client has a backlog.
+func (in *Input) hasSpace() bool {
+	return in.ahead.dropped > 0 || in.pool.partial.spare() || in.spools && !in.exceedsLimit(in.ahead.size())
 }
 
 // spare reports whether there is memory for reading ahead. The other half stays for commands that can complete.
 func (p *partialCommands) spare() bool { return p.total.Load() < p.limit()/2 }
 
-// readAhead reads commands into memory while a write waits for the client, until stop is called.
+// readAhead reads commands into the backlog while a write waits for the client, until stop is called.
 func (in *Input) readAhead() (stop func()) {
 	if in.watching {
 		return func() {}
@@ -69,23 +87,58 @@ func (in *Input) readAhead() (stop func()) {
 	}
 }
 
-// collectUntil reads ahead whenever there is memory. If there is none for long, both sides may wait for each other. It only
-// warns then, because a library would answer a closed connection by repeating the executed writes.
+// collectUntil reads ahead whenever there is space. If there is none for long, both sides may wait for each other. It then drops
+// the further input, so that the client comes to read. Another member always reads by itself.
 func (in *Input) collectUntil(stopped <-chan struct{}) {
-	const stuckAfter = 5 // seconds
-	for waited := 0; ; waited++ {
-		if in.collect(in.pool.partial.spare) != nil {
+	for waited := time.Duration(0); ; {
+		err := in.collect(in.hasSpace, in.keepAhead)
+		if err == nil && waited >= cutAfter {
+			err = in.collect(func() bool { return true }, in.ahead.drop)
+		}
+		if err != nil {
 			return // the next read meets the error again
 		}
-		if waited == stuckAfter && in.aheadBytes.Load() > countedCommand {
-			in.pool.Loop.Logger().Warn("a client sends a large pipeline without reading the replies, and has to wait until it reads: "+
-				"send smaller pipelines, or raise --max-memory", "client", in.conn.addr, "bytes", in.aheadBytes.Load())
-		}
+		pause, written := min(max(spoolAfter, waited), time.Second), in.conn.bytesOut.Load()
 		select {
 		case <-stopped:
 			return
-		case <-time.After(time.Second):
+		case <-time.After(pause):
 		}
+		waited += pause
+		if in.conn.bytesOut.Load() != written || in.conn.service.Traits().Link {
+			waited = 0
+		}
+		in.spools = waited > 0
+	}
+}
+
+// refuseDropped answers the dropped commands behind the first one, which has got its Farewell. A library that finds the
+// connection closed before the last reply would send the executed writes again.
+func (c *Conn) refuseDropped() {
+	c.pool.Traffic.OversizedInputs.Add(1)
+	c.pool.Loop.Logger().Warn("a client has sent a huge pipeline without reading the replies, and the rest of it was refused: "+
+		"see client-query-buffer-limit and the free disk space", "client", c.addr)
+	c.Dismiss()
+	const silence = 250 * time.Millisecond // ends the pipeline
+	refusal := resp.AppendError(nil, "ERR this command was not executed, as the one before it")
+	input, end := make([]byte, maxAhead), time.Now().Add(cutAfter)
+	for answered := 1; ; {
+		for ; answered < c.In.ahead.dropped && c.Out.Len() < FlushBytes; answered++ {
+			c.Out.Append(refusal)
+		}
+		flushed := c.Out.Flush() // meanwhile further commands may be dropped
+		if !flushed {
+			return
+		}
+		if answered < c.In.ahead.dropped {
+			continue
+		}
+		_ = c.socket.SetReadDeadline(time.Now().Add(silence))
+		n, _ := c.socket.Read(input)
+		if n == 0 || time.Now().After(end) || c.pool.Stopping() {
+			return
+		}
+		c.In.ahead.drop(input[:n])
 	}
 }
 
@@ -113,7 +166,7 @@ func (in *Input) watch(admit func() bool, ended func()) (stop func()) {
 		switch {
 		case in.pool.stopping.Load(): // checked last, as in Read
 		case loggedIn:
-			err := in.collect(admit)
+			err := in.collect(admit, in.keepAhead)
 			if err == nil {
 				in.conn.raw.AwaitHangUp()
 			} else if !errors.Is(err, os.ErrDeadlineExceeded) {
@@ -130,14 +183,14 @@ func (in *Input) watch(admit func() bool, ended func()) (stop func()) {
 	}
 }
 
-// fitsAhead reports whether the member has memory for more input of a waiting client.
+// fitsAhead reports whether the member has space for more input of a waiting client.
 func (in *Input) fitsAhead() bool {
-	return in.aheadBytes.Load() <= countedCommand || in.pool.partial.spare()
+	return in.ahead.size() <= countedCommand || in.hasSpace()
 }
 
 // admitWithinLimit disconnects a waiting client above client-query-buffer-limit, and then returns false.
 func (in *Input) admitWithinLimit() bool {
-	if in.exceedsLimit(in.aheadBytes.Load()) {
+	if in.exceedsLimit(in.ahead.size()) {
 		in.pool.Traffic.OversizedInputs.Add(1)
 		in.dropWaiting("client-query-buffer-limit")
 		return false
@@ -157,6 +210,6 @@ func (in *Input) admitAhead() bool {
 
 func (in *Input) dropWaiting(limit string) {
 	in.pool.Loop.Logger().Warn("a blocked client has sent too many further commands, and is disconnected",
-		"client", in.conn.addr, "bytes", in.aheadBytes.Load(), "limit", limit)
+		"client", in.conn.addr, "bytes", in.ahead.size(), "limit", limit)
 	in.conn.HangUp()
 }

@@ -48,7 +48,7 @@ func TestThrottledClientKeepsItsConnection(t *testing.T) {
 		p := connect(t, func(c *Conn) {
 			defer c.In.WatchEndOrThrottle(func() {})()
 			time.Sleep(time.Second)
-			ahead = c.In.aheadBytes.Load()
+			ahead = c.In.ahead.size()
 		})
 		line := "word " + strings.Repeat("x", 8000) + "\r\n"
 		lines := testAccount / len(line)

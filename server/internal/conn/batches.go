@@ -5,13 +5,13 @@ package conn
 // it ends early, and the rest of its pipeline waits in the socket.
 
 const (
-	// smallBatch is the bytes of commands that need no share.
+	// smallBatch is the memory that needs no share.
 	smallBatch = 16 << 10
 	// batchStep is the unit of a share.
 	batchStep = 32 << 10
 )
 
-// GrowBatch reports whether the present batch may have some bytes of commands. Its share lasts until EndBatch.
+// GrowBatch reports whether the present batch may take some bytes of memory. Its share lasts until EndBatch.
 func (c *Conn) GrowBatch(bytes int) bool {
 	lacking := int64(bytes-smallBatch) - c.batchShare
 	if lacking <= 0 {

@@ -83,6 +83,7 @@ type Conn struct {
 	loggedIn       bool
 	quitting       bool
 	garbled        bool // the client has broken the protocol
+	cut            bool // the input has ended with errCut
 
 	// Read by other goroutines.
 	number            uint64
@@ -105,10 +106,13 @@ func (p *Pool) NewConn(socket net.Conn, first []byte) *Conn {
 	c.polling = newPolling(c, p.pollers.of(c.number))
 
 	c.Out = Output{conn: c, pool: p}
+	c.Out.staged.spool = &p.spool
 	c.Out.pushes.Memory = p.pushed
 	c.Out.pushes.Owner = &c.Out
 
 	c.In = Input{conn: c, pool: p, timed: true} // the wait for the first bytes may have left a deadline
+	c.In.ahead.account = &p.partial.total
+	c.In.ahead.spooled.spool = &p.spool
 	c.In.reader = resp.NewCommandReader(&c.In, p.Reader)
 	_ = c.In.reader.Fill(bytes.NewReader(first))
 	c.countRead(len(first))
@@ -159,6 +163,9 @@ func (c *Conn) Serve() {
 	}
 	c.service.Quit()
 	flushed := c.Out.Flush()
+	if flushed && c.cut {
+		c.refuseDropped()
+	}
 	if flushed && c.garbled {
 		c.In.drain()
 	}
@@ -171,6 +178,9 @@ func (c *Conn) Release() {
 	c.EndBatch()
 	c.Out.SetUnsent(0)
 	c.Out.pushes.Close()
+	if c.Out.pushes.held { // otherwise all have left
+		c.Out.staged.truncate(0)
+	}
 	c.Out.unlockWriter()
 	close(c.released)
 }
@@ -194,6 +204,7 @@ func (c *Conn) read() {
 	args, err := c.In.reader.ReadCommand()
 	if err != nil {
 		_, c.garbled = errors.AsType[*resp.ProtocolError](err)
+		c.cut = errors.Is(err, errCut)
 	}
 	c.taken = true
 	c.service.Take(args, err)

@@ -42,6 +42,7 @@ func (l *fakeLoop) Run(inputs ...node.Input) bool {
 func (l *fakeLoop) Post(inputs ...node.Input) bool { return l.Run(inputs...) }
 func (l *fakeLoop) AfterRound(func()) bool         { return false }
 func (l *fakeLoop) Uptime() time.Duration          { return time.Since(l.started) + 1 }
+func (l *fakeLoop) MinFreeDisk() int64             { return testMinFree }
 func (l *fakeLoop) Logger() *slog.Logger           { return slog.New(slog.DiscardHandler) }
 
 // echo answers each command with its first word. The word "call" runs a function of the test first.
@@ -107,6 +108,9 @@ func (e *echo) Quit()           {}
 // testAccount is the limit of each account of memory.
 const testAccount = 8 << 20
 
+// testMinFree is the free space below which the disk is low.
+const testMinFree = 1 << 20
+
 // peer is the client's end of a served connection.
 type peer struct {
 	*echo
@@ -141,7 +145,7 @@ func connect(t *testing.T, call func(*Conn)) *peer {
 		pool.Stop()
 		pool.Wait()
 		pool.Close()
-		require.Zero(t, pool.partial.total.Load()+pool.Unsent.Load()+pool.Owed()+pool.pushed.Bytes(), "memory of a client that is gone")
+		require.Zero(t, pool.partial.total.Load()+pool.Unsent.Load()+pool.Owed()+pool.pushed.Bytes()+pool.spool.bytes.Load(), "memory of a client that is gone")
 	})
 	return &peer{e, t, near, bufio.NewScanner(near)}
 }

@@ -24,7 +24,7 @@ func (c *Conn) LocalAddr() net.Addr { return c.socket.LocalAddr() }
 
 // Buffers returns the memory of the client's commands, and of its unsent replies and messages.
 func (c *Conn) Buffers() (input, output int64) {
-	return max(c.In.held.Load()+c.In.aheadBytes.Load(), resp.DefaultBuffer), c.unsentBytes()
+	return max(c.In.held.Load()+c.In.ahead.inMemory.Load(), resp.DefaultBuffer), c.unsentBytes()
 }
 
 // Describe fills in the fields about the socket and its buffers. QueuedBytes must be set.
@@ -38,7 +38,7 @@ func (c *Conn) Describe(i *clientlist.Info) {
 	i.UnsentBytes = c.unsentBytes()
 	i.BytesIn = c.bytesIn.Load()
 	i.BytesOut = c.bytesOut.Load()
-	i.PartialBytes = max(c.In.held.Load()-i.QueuedBytes, c.In.buffered.Load()) + c.In.aheadBytes.Load()
+	i.PartialBytes = max(c.In.held.Load()-i.QueuedBytes, c.In.buffered.Load()) + c.In.ahead.size()
 }
 
 // unsentBytes returns the size of the replies and messages that wait for the client.

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"os"
 	"sync/atomic"
 	"time"
@@ -73,11 +72,11 @@ type Input struct {
 	fresh              int          // bytes of a long command since its last progress
 	filled             bool         // the last read has got all the bytes that it could take
 	overdrawn          bool         // this client has the overdraft
-	ahead              net.Buffers  // see readAhead; it counts in partialCommands.total
 
-	aheadBytes atomic.Int64 // of ahead
-	watching   bool         // WatchEnd reads the socket
-	ended      atomic.Bool  // it has found the end
+	ahead    backlog     // its memory counts in partialCommands.total
+	spools   bool        // the client has stalled, so the input that lacks memory goes to the spool
+	watching bool        // WatchEnd reads the socket
+	ended    atomic.Bool // it has found the end
 
 	buffered atomic.Int64 // bytes of further commands while the goroutine waits
 	reading  atomic.Bool  // the goroutine waits for bytes
@@ -111,13 +110,11 @@ func (in *Input) Read(b []byte) (int, error) {
 		if in.pool.stopping.Load() {
 			return 0, node.ErrStopped
 		}
-		if len(in.ahead) > 0 {
-			n, _ := in.ahead.Read(b)
-			in.pool.partial.total.Add(-int64(n))
-			in.aheadBytes.Add(-int64(n))
+		if in.ahead.pending() {
 			in.filled = true // the socket is unknown
-			return n, nil
+			return in.ahead.read(b)
 		}
+		in.spools = false
 		in.buffered.Store(int64(in.reader.Buffered()))
 		in.reading.Store(true)
 		n, err := in.conn.socket.Read(b)
@@ -160,7 +157,7 @@ func (in *Input) recordProgress(n int) {
 
 // Arrives waits for bytes for a time, and reports whether any have come.
 func (in *Input) Arrives(within time.Duration) bool {
-	if len(in.ahead) > 0 {
+	if in.ahead.pending() {
 		return in.reader.Fill(in) == nil
 	}
 	in.timed = true
@@ -184,8 +181,7 @@ func (in *Input) drain() {
 
 // close frees the memory of a client that is gone.
 func (in *Input) close() {
-	n, _ := in.ahead.WriteTo(io.Discard)
-	in.pool.partial.total.Add(-n)
+	in.ahead.clear()
 	in.Release()
 }
 
@@ -292,6 +288,8 @@ func (in *Input) Farewell(err error) string {
 		return fmt.Sprintf("ERR Protocol error: half a command and then nothing for %v", in.patience())
 	case errors.Is(err, errQueryBuffer):
 		return "ERR " + errQueryBuffer.Error()
+	case errors.Is(err, errCut):
+		return "ERR " + errCut.Error()
 	case errors.Is(err, errEvicted):
 		return "TRYAGAIN " + errEvicted.Error()
 	}
@@ -302,7 +300,7 @@ func (in *Input) Farewell(err error) string {
 // share one fsync. It takes only bytes that have arrived, and reports whether there were any.
 func (in *Input) gather() bool {
 	// Only [Input.Read] counts large commands, and keeps the order of bytes that were read ahead.
-	if !in.mayHaveMore() || in.reader.Held()+in.queued > gatheredCommand || len(in.ahead) > 0 {
+	if !in.mayHaveMore() || in.reader.Held()+in.queued > gatheredCommand || in.ahead.pending() {
 		return false
 	}
 	if in.exceedsLimit(0) || in.pool.stopping.Load() {

@@ -19,6 +19,7 @@ type Output struct {
 	conn        *Conn
 	pool        *Pool
 	buf         []byte
+	staged      spoolQueue // precedes buf
 	loan        loan
 	kept        int // capacity of buf that outlasts a write, if above FlushBytes
 	pushes      pushQueue
@@ -84,8 +85,10 @@ func (o *Output) send(kept int) bool {
 		s.Charge(len(o.buf))
 	}
 	sent := false
-	if len(o.buf) < FlushBytes {
+	if len(o.buf) < FlushBytes && o.Staged() == 0 {
 		sent = o.trySend()
+	} else if staged := o.StageOwed(); staged {
+		o.buf = nil // the client may be slow
 	}
 	if !sent {
 		c.DelayPolling()
@@ -97,13 +100,18 @@ func (o *Output) send(kept int) bool {
 	if o.owes.Load() && o.pinned.Load() == 0 {
 		o.owes.Store(false)
 	}
+	o.empty(kept)
+	return ok
+}
+
+// empty forgets the replies in memory, and keeps a buffer of up to some bytes.
+func (o *Output) empty(kept int) {
 	o.SetUnsent(0)
 	o.endLoan()
 	if cap(o.buf) > kept {
 		o.buf = nil
 	}
 	o.buf = o.buf[:0]
-	return ok
 }
 
 // trySend sends as much as the socket takes at once, and reports whether that was all.
@@ -130,16 +138,26 @@ func (o *Output) prepareWrite() {
 	}
 }
 
-// write sends bytes to the client. It returns false after an error.
+// write sends the staged replies and then b to the client. It returns false after an error.
 func (o *Output) write(b []byte) bool {
-	if len(b) == 0 {
+	if len(b) == 0 && o.Staged() == 0 {
 		return true
 	}
 	if o.DropOversized(len(b)) {
 		return false
 	}
-	defer o.conn.noteActivity()
 	o.SetUnsent(len(b))
+	if o.Staged() > 0 {
+		written := o.writeStaged()
+		if !written {
+			return false
+		}
+	}
+	return o.writeBytes(b)
+}
+
+func (o *Output) writeBytes(b []byte) bool {
+	defer o.conn.noteActivity()
 	o.writing.Store(int64(o.pool.Loop.Uptime()))
 	defer o.writing.Store(0)
 	for len(b) > 0 {
@@ -189,7 +207,7 @@ func (o *Output) SetUnsent(bytes int) {
 }
 
 // Owe marks the next replies as those of executed writes, until they have left and nothing is pinned. A client can repeat
-// a read after a lost connection, but not a pop. So the pool spares it as long as it can.
+// a read after a lost connection, but not a pop. So they may be staged, and the pool spares the client as long as it can.
 func (o *Output) Owe() { o.owes.Store(true) }
 
 // Pin makes memory outside the buffer count in every later SetUnsent. Any goroutine may call both.

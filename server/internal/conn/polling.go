@@ -93,7 +93,7 @@ func (c *Conn) pollable() bool {
 	if c.pollableRounds <= pollAfter || c.polling.recalled.Load() {
 		return false
 	}
-	return c.loggedIn && !c.In.Partial() && len(c.In.ahead) == 0 && c.service.Pollable()
+	return c.loggedIn && !c.In.Partial() && !c.In.ahead.pending() && c.service.Pollable()
 }
 
 // poll lets a poller serve the client for as long as it can.

@@ -14,6 +14,7 @@ import (
 	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/internal/sizing"
+	"diskv/internal/vfs"
 	"diskv/server/config"
 	"diskv/server/internal/limits"
 	"diskv/server/internal/settings"
@@ -37,6 +38,7 @@ type Loop interface {
 	AfterRound(task func()) bool
 	Uptime() time.Duration
 	Logger() *slog.Logger
+	MinFreeDisk() int64
 }
 
 // Env is all that connections know of their member.
@@ -66,6 +68,7 @@ type Pool struct {
 	batches     atomic.Int64 // the shares of large batches; see batches.go
 	owed        atomic.Int64 // the part of Unsent of the clients that [Output.Owe] has marked
 	partial     partialCommands
+	spool       spool
 	pushed      *push.Memory
 	congested   atomic.Bool
 	congestion  chan struct{} // announces a change of congested; capacity 1
@@ -91,6 +94,8 @@ func NewPool(env Env, open Accounts) (*Pool, error) {
 	values := 4 * int64(o.ValueLimit(release.First))
 	p.lobby = lobby.New(max(o.MaxMemoryBytes/lobbyShare, minLobbyMemory))
 	p.unsentLimit = open(env.Unsent.Load, min(leastUnsent, o.MaxMemoryBytes/8))
+	open(p.batches.Load, 0) // the other accounts must leave them their memory
+	p.spool = spool{fs: cmp.Or(o.FS, vfs.OS), dir: o.Dir, minFree: env.Loop.MinFreeDisk}
 	p.partial.limit = open(p.partial.total.Load, values+4*limits.CommandOverhead)
 	p.partial.overdraft = make(chan struct{}, 1)
 	p.pushed = push.NewMemory(open(func() int64 { return p.pushed.Bytes() }, values))

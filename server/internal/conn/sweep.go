@@ -74,7 +74,8 @@ func (p *Pool) Sweep(eachSecond func()) {
 // limit. It begins with the largest unsent replies. With all, a client need not be writing: it may
 // keep its replies until the congested member has executed its next command.
 //
-// Clients that are owed the replies of writes come last, and only if these replies alone take most of the limit.
+// Clients that are owed the replies of writes come last, and only if these replies alone take most of the limit. That
+// needs a spool without space.
 func (p *Pool) closeSlow(now time.Duration, all bool) {
 	total, limit := p.Unsent.Load(), p.UnsentLimit()
 	if total < MostOf(limit) {
@@ -102,8 +103,8 @@ func (p *Pool) closeSlow(now time.Duration, all bool) {
 func (p *Pool) slowClients(now, patience time.Duration, all, owed bool) (slow []*Conn) {
 	for _, served := range p.all() {
 		since := served.Out.writing.Load()
-		late := since != 0 && now-time.Duration(since) >= patience || all && served.Out.unsent.Load() > 0
-		if late && served.Out.owes.Load() == owed {
+		late := all || since != 0 && now-time.Duration(since) >= patience
+		if late && served.Out.unsent.Load() > 0 && served.Out.owes.Load() == owed {
 			slow = append(slow, served)
 		}
 	}
@@ -149,14 +150,14 @@ type timeouts struct {
 // sweeper calls it once a second.
 func (p *Pool) closeTimedOut() {
 	timeout := p.Settings.IdleTimeout.Load()
-	if timeout == 0 && p.Unsent.Load()+p.pushed.Bytes() == 0 && !p.timing {
+	if timeout == 0 && p.Unsent.Load()+p.pushed.Bytes()+p.spool.bytes.Load() == 0 && !p.timing {
 		return // an idle member need not visit its clients
 	}
 	p.timing = false
 	for _, c := range p.all() {
 		o, heard, limit := &c.In.timeouts, c.heard.Load(), c.outputLimit()
 		o.idle = countIf(o.idle, timeout > 0 && heard == o.heard && c.idles())
-		o.soft = countIf(o.soft, limit.Soft != 0 && c.Out.unsent.Load()+c.Out.pushes.Bytes() >= limit.Soft)
+		o.soft = countIf(o.soft, limit.Soft != 0 && c.unsentBytes()+c.Out.Staged() >= limit.Soft)
 		o.heard = heard
 		p.timing = p.timing || o.idle+o.soft > 0
 		switch {
@@ -221,7 +222,7 @@ func (p *Pool) evictClients() {
 	clients, memory, total := p.all(), make(map[*Conn]int64), int64(0)
 	for _, c := range clients {
 		if !c.service.Traits().NoEvict {
-			memory[c] = c.In.held.Load() + c.In.aheadBytes.Load() + c.Out.unsent.Load() + c.Out.pushes.Bytes()
+			memory[c] = c.In.held.Load() + c.In.ahead.inMemory.Load() + c.Out.unsent.Load() + c.Out.pushes.Bytes()
 			total += memory[c]
 		}
 	}

@@ -34,6 +34,7 @@ type batch struct {
 	wideRiders int
 	batchMemory
 	bytes int // size of the commands
+	words int // their number of arguments
 	held  int // largest possible size of the replies; see maxHeld
 
 	onlyPops bool // all its commands are in removesItsReply
@@ -106,7 +107,7 @@ func (b *batch) add(req *command.Request, kind batchKind) bool {
 		_, b.screened = b.member.Node.LowDisk()
 	} else if !b.takes(req, kind, size) || b.held+held > maxHeld && !b.counted {
 		return false
-	} else if grown := b.conn.GrowBatch(b.bytes + size); !grown {
+	} else if grown := b.conn.GrowBatch(b.memoryWith(req, size)); !grown {
 		return false
 	}
 	if kind != b.kind {
@@ -149,9 +150,19 @@ func (b *batch) add(req *command.Request, kind batchKind) bool {
 	b.counted = b.counted || counts
 	b.tracker = b.session.Tracker
 	b.bytes += size + len(added.guard)
+	b.words += len(req.Command.Args)
 	b.held = min(b.held+held, maxHeld)
 	b.onlyPops = onlyPops
 	return true
+}
+
+// The memory of a request and of each of its arguments, beside their bytes. For short commands it is most of a batch.
+const requestBytes, wordBytes = 768, 64
+
+// memoryWith returns the memory of the batch with a further request of some size. That of a short pipeline is only its bytes.
+func (b *batch) memoryWith(req *command.Request, size int) int {
+	overhead := (len(b.reqs)+1)*requestBytes + (b.words+len(req.Command.Args))*wordBytes
+	return b.bytes + size + max(overhead-keptBatch*requestBytes, 0)
 }
 
 // mayAmplify reports whether a growing write may store much more than its arguments. The views of riders would keep each result.
@@ -229,6 +240,7 @@ func (b *batch) reset() {
 	b.reqs = b.reqs[:0]
 	b.commands = b.commands[:0]
 	b.bytes = 0
+	b.words = 0
 	b.conn.EndBatch()
 	b.held = 0
 	b.submitted = 0

@@ -182,6 +182,9 @@ func (e *executor) runBatch() []command.Request {
 		b.setWaiting(0)
 		wholePart := answered >= b.submitted
 		b.drop(answered)
+		if e.out.Staged() > 0 && !e.replies.capturing {
+			e.replies.send()
+		}
 		if len(b.reqs) == 0 {
 			return nil
 		}
@@ -288,6 +291,9 @@ func (e *executor) outcomes() int {
 			return i
 		case req.long != nil:
 			e.stream(req)
+			if e.batch.kind == writes {
+				e.replies.flushRider()
+			}
 		case req.lacksCounts():
 			e.recount(req)
 			return i

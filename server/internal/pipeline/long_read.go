@@ -85,6 +85,7 @@ func (e *executor) stream(req *request) {
 		read.UseRESP2()
 	}
 	out, begun := e.replies.newOutflow(r), time.Now()
+	out.stages = e.batch.kind == writes
 	m := e.member // a cursor must not keep its client in memory
 	paging := m.Cursors.Begin(cursors.Read{Reader: r, Memory: read.Memory, Settle: func() { m.passNotes(read) }}, out.wanted)
 	read.UseCursors(paging)

@@ -20,7 +20,10 @@ type outflow struct {
 	replies *Replies
 	reader  *readers.Reader
 	whole   bool // a handler needs the reply in the output
+	stages  bool // no part leaves before the last one, because the read is a rider
 
+	mark    int64     // of the reply in the output, as long as no part has left
+	staged  bool      // a part is in the spool
 	start   int       // of the unsent part of the reply in the output
 	size    int       // bytes of all parts
 	left    bool      // a part has left
@@ -29,7 +32,7 @@ type outflow struct {
 }
 
 func (w *Replies) newOutflow(r *readers.Reader) outflow {
-	return outflow{client: w.client, replies: w, reader: r, whole: w.withinReply(), start: w.out.Len(), checked: time.Now()}
+	return outflow{client: w.client, replies: w, reader: r, whole: w.withinReply() && !w.step.streams, mark: w.out.Mark(), start: w.out.Len(), checked: time.Now()}
 }
 
 // add appends a part, and reports whether the caller must call step before the next one.
@@ -44,7 +47,7 @@ func (o *outflow) add(part []byte) (due bool) {
 // step sends the reply so far if it is large enough, and reserves the working memory of its
 // source. It reports whether the reply goes on.
 func (o *outflow) step(memory int64) bool {
-	if !o.replies.capturing {
+	if !o.replies.capturing || o.replies.step.streams {
 		if o.out.DropOversized(o.size) {
 			o.refusal = errReadEnded
 			o.conn.Quit()
@@ -53,6 +56,12 @@ func (o *outflow) step(memory int64) bool {
 	}
 	if o.whole || o.out.Withholds() {
 		memory += 2 * int64(o.out.Len()-o.start)
+	} else if o.stages {
+		kept := o.stage()
+		if !kept {
+			o.refusal = riderLost
+			return false
+		}
 	} else if o.out.Len() >= conn.FlushBytes {
 		if !o.send() {
 			o.refusal = errReadEnded
@@ -71,6 +80,20 @@ func (o *outflow) step(memory int64) bool {
 		}
 	}
 	return o.refusal == ""
+}
+
+// stage moves a long reply to the spool. It returns false if that has no space, and the reply is too long for the memory.
+func (o *outflow) stage() bool {
+	if o.out.Len()-o.start < conn.FlushBytes {
+		return true
+	}
+	staged := o.out.Stage()
+	if staged {
+		o.staged = true
+		o.start = 0
+		o.checked = time.Now()
+	}
+	return o.out.Len()-o.start <= maxReplies
 }
 
 // send sends the output, and keeps its memory for the next part.
@@ -115,6 +138,13 @@ func (o *outflow) wanted() bool {
 // end completes the reply and counts its request. A client with half a reply loses its connection.
 func (o *outflow) end(req *request) {
 	failed := true
+	if o.stages && o.refusal == errReadEnded {
+		o.refusal = riderLost
+	}
+	if o.staged && o.refusal != "" {
+		o.out.Rewind(o.mark)
+		o.start = o.out.Len()
+	}
 	switch {
 	case o.refusal != "" && o.left:
 		o.out.Truncate(0)
@@ -123,11 +153,13 @@ func (o *outflow) end(req *request) {
 	case o.refusal != "":
 		o.out.Truncate(o.start)
 		o.replies.Fail(refusalFor(req, o.refusal))
-	case !o.left && command.IsError(o.out.Since(o.start)):
+	case !o.left && !o.staged && command.IsError(o.out.Since(o.start)):
 		o.replies.haltIfRetried(o.out.Since(o.start))
 		o.member.Traffic.CountError(o.out.Since(o.start + 1))
 	default:
 		failed = false
 	}
+	o.replies.step.streamed = true
+	o.replies.step.failed = failed
 	o.replies.count(req, o.member.Node.Uptime()-o.reader.Stalled(), o.size, failed)
 }

@@ -8,6 +8,7 @@ import (
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/server/internal/command"
+	"diskv/server/internal/conn"
 )
 
 // Replies writes the replies of one client, in its version of the protocol.
@@ -20,6 +21,7 @@ type Replies struct {
 	droppedError bool          // the running handler has failed without a reply
 	waited       time.Duration // by the running handler, in Await
 	halt         halt
+	step         streamedStep
 	capturing    bool // the current reply is not for the client, or not in its final form
 	refusing     bool // a forwarded connection executes no write until the next DISKV.FORWARDED
 
@@ -155,10 +157,34 @@ func (w *Replies) flush() bool {
 // flushIfLarge sends the finished replies if they are large. More replies of the same batch
 // may follow, so nobody else may send yet.
 func (w *Replies) flushIfLarge() {
-	if w.out.Len() >= maxReplies && !w.capturing {
-		if !w.out.Send() {
-			w.conn.Quit()
-		}
+	if w.out.Len() < conn.FlushBytes || w.capturing {
+		return
+	}
+	staged := w.out.StageOwed()
+	if !staged && w.out.Len() >= maxReplies {
+		w.send()
+	}
+}
+
+// maxStaged is the size of a client's staged replies at which the next rider waits for it.
+const maxStaged = 64 << 20
+
+// flushRider follows a rider with a view. It sends a long reply, unless the later replies would take scarce memory meanwhile.
+func (w *Replies) flushRider() {
+	if w.out.Mark() < conn.FlushBytes || w.capturing {
+		return
+	}
+	staged := w.out.StageOwed()
+	if !staged || w.out.Staged() >= maxStaged {
+		w.send()
+	}
+}
+
+// send sends the finished replies, and ends the connection after an error.
+func (w *Replies) send() {
+	sent := w.out.Send()
+	if !sent {
+		w.conn.Quit()
 	}
 }
 

@@ -16,10 +16,13 @@ import (
 //  1. A rider's reply counts only if all earlier requests have run before it. Otherwise the rider runs again.
 //  2. A rider runs again only if no later write may have run. Otherwise it gets an error.
 //  3. Reads behind the last write are no riders. They are the next part of the batch, and run as queries.
+//  4. A rider with a view never waits for its client. So no shortage of views ends a connection with the replies of writes.
 
 // errRiderLost invites no retry, because a library would repeat the writes too.
-var errRiderLost = resp.AppendError(nil, "ERR this read was not executed, but a later write of its pipeline may have been, "+
-	"so the state that it should show is gone: send the read again")
+var errRiderLost = resp.AppendError(nil, riderLost)
+
+const riderLost = "ERR this read was not executed, but a later write of its pipeline may have been, " +
+	"so the state that it should show is gone: send the read again"
 
 // maxWideRiders bounds the riders of a batch that may need a view of all keys, which takes 256 KiB for each database.
 const maxWideRiders = 8
@@ -61,6 +64,9 @@ func (b *batch) nextPart(r *replica.Replica) (n int) {
 	}
 	if b.kind != writes || b.member.unsent.allow.Bytes <= 0 || b.member.owesEviction(r) {
 		return n // as queries, the reads can wait for memory or for the eviction
+	}
+	if _, low := b.member.Node.LowDisk(); low {
+		return n // a long reply could not be staged
 	}
 	places := b.member.places.offer()
 	for i := n; i < most; i++ {

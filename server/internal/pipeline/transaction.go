@@ -171,10 +171,22 @@ func (p *Pipeline) selectedAfter(q *command.Command, db uint8) uint8 {
 // onlyForStore reports whether the store's reply to a transaction is that to EXEC.
 func onlyForStore(tx *session.Transaction) bool { return tx.Count == len(tx.Queue) && !tx.Selects }
 
+// streamedStep lets the long reply of such a transaction leave in parts, although its handler waits for it.
+type streamedStep struct {
+	streams          bool // it may
+	streamed, failed bool // the reply was that of a long read; that has ended with an error
+}
+
 // executeWhole executes and answers such a transaction. It returns false if that was aborted or refused.
 func (p *Pipeline) executeWhole(tx *session.Transaction) (executed bool) {
 	start := p.out.Len()
+	p.replies.step = streamedStep{streams: !p.replies.drops()}
 	p.executeNow(tx.Args())
+	step := p.replies.step
+	p.replies.step = streamedStep{}
+	if step.streams && step.streamed {
+		return !step.failed
+	}
 	reply := p.out.Since(start)
 	executed = len(reply) > 0 && reply[0] == byte(resp.KindArray)
 	if p.replies.drops() || bytes.Equal(reply, replyNullString) { // RESP2 has another null for an array

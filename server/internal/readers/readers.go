@@ -3,8 +3,8 @@
 // Working memory and the old data that views pin share one limit. All readers may fill a quarter
 // of it with working memory. One reader at a time may take the rest, so half-finished reads never
 // wait for each other. Beyond the limit the oldest reader loses its connection. A rider's connection also carries the replies
-// of executed writes. So a rider that has not begun only loses its view, and one that has begun is the last to go.
-// It goes only if its client keeps it waiting, because it would soon end by itself otherwise.
+// of executed writes. So a rider that has not begun only loses its view, and one that has begun stays.
+// It never waits for its client, so it soon ends by itself.
 package readers
 
 import (
@@ -27,8 +27,6 @@ var (
 const (
 	// patience is the time for which a reader may wait for its client while others wait for its memory.
 	patience = 5 * time.Second
-	// riderPatience is the same for a rider whose view exceeds the limit.
-	riderPatience = time.Second
 	// checkEvery is the interval at which a waiting reader looks at its client and at that time.
 	checkEvery = 250 * time.Millisecond
 )
@@ -92,6 +90,7 @@ func (p *Pool) Add(view View, disconnect func()) *Reader {
 }
 
 // AddRider is Add for a read between two writes. The caller keeps no reference to the view, and gets it back from [Reader.Begin].
+// It never calls [Reader.Send].
 func (p *Pool) AddRider(view View, disconnect func()) *Reader {
 	return p.add(&Reader{view: view, pool: p, disconnect: disconnect, rides: true, waits: true})
 }
@@ -138,11 +137,7 @@ func (p *Pool) Trim(pinned func(oldest View) int64) {
 		if total <= p.limit() {
 			return
 		}
-		if cheaper := slices.IndexFunc(p.live, func(r *Reader) bool { return r.view != nil && !r.costsWrites() }); cheaper >= 0 {
-			i = cheaper
-		} else {
-			i = slices.IndexFunc(p.live, func(r *Reader) bool { return r.view != nil && r.lingers() })
-		}
+		i = slices.IndexFunc(p.live, func(r *Reader) bool { return r.view != nil && !r.costsWrites() })
 		if i < 0 {
 			return
 		}
@@ -153,10 +148,7 @@ func (p *Pool) Trim(pinned func(oldest View) int64) {
 // costsWrites reports whether the end of a reader would take the replies of writes with it.
 func (r *Reader) costsWrites() bool { return r.rides && !r.waits }
 
-// lingers reports whether the client of a reader has kept it waiting.
-func (r *Reader) lingers() bool { return r.stall() >= riderPatience }
-
-// giveWay drops the reader for the sake of the reserve. If that would cost the replies of writes, the other readers go first.
+// giveWay drops the reader for the sake of the reserve. If that would cost the replies of writes, the other readers go in its place.
 func (r *Reader) giveWay() {
 	r.pool.mu.Lock()
 	defer r.pool.mu.Unlock()
@@ -164,7 +156,7 @@ func (r *Reader) giveWay() {
 		return
 	}
 	cheaper := slices.DeleteFunc(slices.Clone(r.pool.live), func(other *Reader) bool { return other.view == nil || other.costsWrites() })
-	if !r.costsWrites() || len(cheaper) == 0 && r.lingers() {
+	if !r.costsWrites() {
 		r.pool.drop(r)
 		return
 	}

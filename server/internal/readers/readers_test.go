@@ -104,7 +104,7 @@ func TestReaderThatRestsLeavesItsWorker(t *testing.T) {
 	require.Empty(t, p.workers)
 }
 
-func TestARiderThatHasBegunIsTheLastToGo(t *testing.T) {
+func TestARiderThatHasBegunStays(t *testing.T) {
 	p := newPool()
 	begun, waiting := &client{pinned: 401}, new(client)
 	for _, c := range []*client{begun, waiting} {
@@ -117,12 +117,9 @@ func TestARiderThatHasBegunIsTheLastToGo(t *testing.T) {
 	require.Nil(t, waiting.Begin())
 	trim(p)
 	require.False(t, begun.disconnected, "it will end by itself")
-	begun.stalled = riderPatience
-	trim(p)
-	require.True(t, begun.disconnected)
 }
 
-func TestTheReserveTakesARiderThatHasBegunLast(t *testing.T) {
+func TestTheReserveSparesARiderThatHasBegun(t *testing.T) {
 	p, rider := newPool(), new(client)
 	rider.Reader = p.AddRider(rider, func() { rider.disconnected = true })
 	rider.Begin()
@@ -131,8 +128,7 @@ func TestTheReserveTakesARiderThatHasBegunLast(t *testing.T) {
 	require.Equal(t, []bool{false, true}, []bool{rider.disconnected, plain.disconnected})
 	rider.giveWay()
 	require.Equal(t, 1, p.Riders())
-	rider.stalled = riderPatience
-	rider.giveWay()
-	require.True(t, rider.disconnected)
+	require.False(t, rider.disconnected)
+	rider.End()
 	require.Zero(t, p.Riders())
 }
