@@ -68,10 +68,15 @@ func TestAStallInALongReadCostsNoPop(t *testing.T) {
 func TestALongRiderWithoutASpoolGetsAnError(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
-		_, c := startSmall(t)
-		replies := c.pipeline("INCR n", "MGET"+strings.Repeat(" large", 50), "INCR n")
-		require.Contains(t, replies[1], readLost)
-		require.Equal(t, []string{"1", "2"}, []string{replies[0], replies[2]})
+		g, c := startSmall(t)
+		c.do("SETRANGE huge 3999999 x")
+		workers := g.sendWithoutReading(4, "INCR n\r\nGET huge\r\nINCR n\r\n")
+		time.Sleep(7 * time.Second)
+		for _, w := range workers {
+			require.Positive(t, w.message().Int)
+			require.ErrorContains(t, w.message().Err(), "send the read again")
+			require.Positive(t, w.message().Int)
+		}
 	})
 }
 

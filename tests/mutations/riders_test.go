@@ -29,7 +29,7 @@ var ofRiders = []mutation{
 		"server", "TestAPartEndsWithItsPlaces"},
 	{"a rider copies a large value", "kv/query.go",
 		"if a.riding {", "if a.riding && !MUTANT {",
-		"server", "TestUnreadLargeReadsCostNoPop"},
+		"server", "TestALongRiderWithoutASpoolGetsAnError"},
 	{"the work of a pipeline has no bound", "kv/pipeline.go",
 		"c.work > mostPipelineWork", "c.work > mostPipelineWork && !MUTANT",
 		"server", "TestRidersOfATemporaryKeyGetTheirReplies"},

@@ -82,6 +82,9 @@ func (o *outflow) step(memory int64) bool {
 	return o.refusal == ""
 }
 
+// maxUnstaged is the longest reply of a rider that may stay in memory. A longer one could cost its client the replies of writes.
+const maxUnstaged = 256 << 10
+
 // stage moves a long reply to the spool. It returns false if that has no space, and the reply is too long for the memory.
 func (o *outflow) stage() bool {
 	if o.out.Len()-o.start < conn.FlushBytes {
@@ -93,7 +96,7 @@ func (o *outflow) stage() bool {
 		o.start = 0
 		o.checked = time.Now()
 	}
-	return o.out.Len()-o.start <= maxReplies
+	return o.out.Len()-o.start <= maxUnstaged
 }
 
 // send sends the output, and keeps its memory for the next part.
