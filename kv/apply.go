@@ -6,6 +6,7 @@ import (
 	"diskv/internal/acl"
 	"diskv/internal/groupopt"
 	"diskv/internal/origin"
+	"diskv/internal/relay"
 	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/internal/switchover"
@@ -134,9 +135,12 @@ func (s *Store) apply(dst, command []byte) []byte {
 		return resp.AppendError(dst, sharding.ErrDetached)
 	}
 	start, worked, counts := len(dst), s.stall.work, cmd.OpensCount || cmd.Counted
-	if cmd.Session.IsValid() {
+	switch {
+	case refusal == "" && hasReceipts(a.spec, cmd.Args):
+		dst = s.takeReceipts(dst, string(cmd.Args[1]), cmd.Args[2])
+	case cmd.Session.IsValid():
 		dst = s.applyOnce(dst, cmd, a, refusal)
-	} else {
+	default:
 		dst, _ = s.execute(dst, cmd, a, refusal)
 	}
 	if counts {
@@ -256,6 +260,9 @@ func (s *Store) start(c *command.Call, cmd *Command, a *admission) {
 	}
 	if s.indexes.Grown() && !a.grows && s.indexLimits.group == nil && c.Going() && s.overfull() { // such as MOVE into a database with an index
 		s.budget.Abandon(OutOfMemory)
+	}
+	if a.cannotHold(len(c.Out)-before) && c.Going() {
+		s.budget.Abandon(relay.CannotHold)
 	}
 	if move := &s.replicaOf.move; move.Guarded && move.Phase == switchover.Switched && c.Logged {
 		guardWayBack(c, programs, s.programs, s.feed.recorder)

@@ -317,7 +317,8 @@ func (c *Command) decode(b []byte, level release.Level) error {
 	}
 	if version >= rightsVersion {
 		c.Owner, c.Purpose, c.UserBorn = Owner(r.Uint8()), Purpose(r.Uint8()), r.Uint64()
-		if version == rightsVersion && !c.hasRights() || c.Owner > OwnedByMembers || !c.Purpose.IsValid() {
+		knownOwner := c.Owner <= OwnedByMembers || c.Owner == OwnedByProxy && level >= release.Revocations
+		if version == rightsVersion && !c.hasRights() || !knownOwner || !c.Purpose.IsValid() {
 			r.Fail(errRights)
 		}
 	}

@@ -107,7 +107,7 @@ func TestDecodeCommandRejectsInvalidInput(t *testing.T) {
 		"length too large": {"01 00 00000000 01000000 ffffffff 61", wire.ErrTooLong},
 		"unknown version":  {"03 00 00000000 01000000 01000000 61", nil},
 		"without rights":   {"02 00 00000000 00 00 0000000000000000 01000000 01000000 61", nil},
-		"unknown owner":    {"02 00 00000000 03 00 0000000000000000 01000000 01000000 61", nil},
+		"unknown owner":    {"02 00 00000000 04 00 0000000000000000 01000000 01000000 61", nil},
 		"unknown purpose":  {"02 00 00000000 00 ff 0000000000000000 01000000 01000000 61", nil},
 		"unknown flag":     {"01 02 00000000 01000000 01000000 61", nil},
 		"no arguments":     {"01 00 00000000 00000000", nil},

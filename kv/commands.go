@@ -95,7 +95,7 @@ var storeCommands = command.Group("server", []command.Entry{
 
 	{Name: revokeName, Arity: -1, Flags: Write | command.NoData | AnyUser | NoScript | NoMulti,
 		Run: revokeAlone, Reply: command.OneValue, Level: release.Revocations,
-		Syntax: "[REFUND]", Group: "generic", Since: "0.6.0", Complexity: "O(N) where N is the size of the kept reply.",
+		Syntax: "[REFUND|ACK] [receipts]", Group: "generic", Since: "0.6.0", Complexity: "O(N) where N is the size of the kept reply.",
 		Summary: "Fetch the reply of a session's operation, or prevent the operation; diskvd proxy sends it"},
 
 	// Containers.

@@ -53,6 +53,8 @@ func (p *Prepared) Words() [][]byte {
 	name := "DISKV.ONCE"
 	if c.Owner == OwnedByMembers {
 		name = memberOnce
+	} else if c.Owner == OwnedByProxy {
+		name = proxyOnce
 	}
 	once := [][]byte{[]byte(name), p.Key, []byte(c.Session.String()), strconv.AppendUint(nil, c.Seq, 10)}
 	return slices.Concat(once, c.Args)
@@ -263,6 +265,9 @@ func prepareOnce(args [][]byte, in shard.ID) (Prepared, []byte) {
 	}
 	p.Command.Session, p.Command.Seq = id, uint64(seq)
 	p.Write, p.FromMember = true, string(args[0]) == memberOnce
+	if string(args[0]) == proxyOnce {
+		p.Command.Owner = OwnedByProxy
+	}
 	return p, nil
 }
 

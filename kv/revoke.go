@@ -24,6 +24,7 @@ const errRevokeAlone = "ERR DISKV.REVOKE must be an operation of a session: disk
 // revokeAlone implements DISKV.REVOKE outside a session, and checks its syntax.
 func revokeAlone(c *command.Call) {
 	switch {
+	case len(c.Args) == 3 && relay.TakesReceipts(c.Args[1]): // see receipts.go
 	case len(c.Args) > 2 || len(c.Args) == 2 && string(c.Args[1]) != relay.Refund:
 		c.Fail(command.ErrSyntax)
 	case !c.Checking():
@@ -47,15 +48,23 @@ func (s *Store) revoke(dst []byte, cmd *Command, op session.Operation, kept []by
 		s.work += work.Reply * int64(len(kept))
 		return resp.AppendBulk(dst, kept)
 	}
-	if answer := s.refund(op.Kept, kept); answer[0] == byte(resp.KindError) {
-		return append(dst, answer...)
+	if refusal := s.refundOnce(op, kept); refusal != nil {
+		return append(dst, refusal...)
 	}
-	s.recordRevoked(op) // so the elements return once
 	return resp.AppendInt(dst, 1)
 }
 
+// refundOnce puts back the elements of a pop and revokes it, or returns an error reply.
+func (s *Store) refundOnce(op session.Operation, kept []byte) (refusal []byte) {
+	if answer := s.refund(op.Kept, kept); answer[0] == byte(resp.KindError) {
+		return answer
+	}
+	s.recordRevoked(op) // so the elements return once
+	return nil
+}
+
 func (s *Store) recordRevoked(op session.Operation) {
-	s.space.Account(s.sessions.Record(op, 0, session.Effect{}, []byte(relay.Revoked), s.now()))
+	s.space.Account(s.sessions.Record(op, 0, session.Effect{Kind: session.Revoked}, []byte(relay.Revoked), s.now()))
 }
 
 // refund puts back the elements of a kept reply, and returns the reply to that push. The session says where they came from, so a
@@ -82,7 +91,7 @@ func (s *Store) refund(from session.Effect, kept []byte) (answer []byte) {
 
 // effectOf describes an executed operation for its session.
 func (s *Store) effectOf(cmd *Command, a *admission, reply []byte) session.Effect {
-	if !s.has(release.Revocations) || cmd.Owner != OwnedByUser || a.spec == nil {
+	if !s.has(release.Revocations) || cmd.Owner != OwnedByUser && cmd.Owner != OwnedByProxy || a.spec == nil {
 		return session.Effect{}
 	}
 	if !a.write {

@@ -1,6 +1,7 @@
 package kv_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -129,6 +130,73 @@ func TestTheRepliesOfReadsNeverPushOutAJob(t *testing.T) {
 	}
 	require.Contains(t, m.do(once(first, 1, "v", "DISKV.REVOKE")), "-REPLYNOTKEPT")
 	require.Equal(t, kept(popped), m.do(once(id, 1, "q", "DISKV.REVOKE")))
+}
+
+// newHolder returns a machine for the operations of a proxy, with 1 MiB for large held replies.
+func newHolder(t *testing.T) (_ *machine, session func(int) kv.SessionID) {
+	t.Helper()
+	m, _ := newRevoker(t)
+	m.owner, m.maxValue = kv.OwnedByProxy, 1<<20
+	birth := m.now
+	return m, func(n int) kv.SessionID { return kv.NewSessionID(birth, uint64(n)) }
+}
+
+func TestAWriteWhoseReplyCannotBeHeldIsUndone(t *testing.T) {
+	job := strings.Repeat("j", 600_000)
+	for _, pop := range []string{
+		"BLPOP {q}l 0", "LPOP {q}l", "LMPOP 1 {q}l LEFT", "BLMOVE {q}l {q}m LEFT LEFT 0", "GETSET {q}s x", "SET {q}s x GET", "GETDEL {q}s", "SPOP {q}t", "ZPOPMIN {q}z",
+		"XREADGROUP GROUP g c NOACK STREAMS {q}x >", `EVAL "return redis.call('LPOP', KEYS[1])" 1 {q}l`, "DISKV.EXEC {q} 0 2 LPOP {q}l",
+	} {
+		m, session := newHolder(t)
+		m.mustDo("XGROUP CREATE {q}x g 0 MKSTREAM")
+		for _, push := range []string{"RPUSH q", "RPUSH q", "RPUSH {q}l", "SET {q}s", "SADD {q}t", "ZADD {q}z 1", "XADD {q}x 1 f"} {
+			m.doArgs(append(args(t, push), []byte(job)))
+		}
+		m.mustDo("RPUSH q " + job[:1000])
+		first := m.do(once(session(1), 1, "q", "LPOP q"))
+		m.mustDo(once(session(2), 1, "q", "LPOP q"))
+		m.store = copyOf(t, m.store)
+		require.Equal(t, "-"+relay.CannotHold+"\r\n", m.do(once(session(3), 1, "q", pop)), pop)
+		m.mustDo(once(session(4), 1, "q", "LPOP q")) // a small job passes
+
+		receipts := fmt.Sprintf("%s:1 %s:1", session(2), session(9))
+		require.Equal(t, session(2).String()+":1", string(m.store.EffectiveReceipts(relay.Acknowledge, []byte(receipts))))
+		m.mustDo(`DISKV.REVOKE ACK "` + receipts + `"`)
+		require.True(t, strings.Contains(m.do(once(session(3), 1, "q", pop)), job), pop)
+		require.True(t, kept(first) == m.do(once(session(1), 1, "q", "DISKV.REVOKE")))
+	}
+}
+
+func TestNothingPushesOutAHeldReplyOrARevocation(t *testing.T) {
+	m, session := newHolder(t)
+	m.mustDo("RPUSH q "+strings.Repeat("j", 1000), "SETRANGE v 1000000 x", once(session(2), 1, "q", "DISKV.REVOKE"))
+	popped := m.do(once(session(1), 2, "q", "BLPOP q 0"))
+	m.mustDo(fmt.Sprintf("DISKV.REVOKE ACK %s:1", session(1)))
+	m.owner = kv.OwnedByUser
+	for i := range kv.MaxReplies>>20 + 10 {
+		m.sleep(2e9)
+		m.mustDo(once(session(100+i), 1, "v", `EVAL "return redis.call('GET', 'v')" 0`))
+	}
+	m.exactly(
+		once(session(1), 2, "q", "DISKV.REVOKE"), kept(popped),
+		once(session(2), 1, "q", "DISKV.REVOKE"), ":0\r\n",
+	)
+	require.Contains(t, m.do(once(session(100), 1, "v", "DISKV.REVOKE")), "-REPLYNOTKEPT")
+}
+
+func TestAReceiptReturnsOnlyItsOwnPop(t *testing.T) {
+	m, session := newHolder(t)
+	m.mustDo("RPUSH q a b c")
+	m.as("+@all ~*").mustDo(once(session(1), 2, "q", "BLPOP q 0"), once(session(2), 1, "q", "LPOP q 1"))
+	m.user = kv.Member
+	others := fmt.Sprintf("%s:1 %[1]s:3 %s:1 %s:1 x:1 :", session(1), session(2), session(3))
+	require.Nil(t, m.store.EffectiveReceipts(relay.Refund, []byte(others)))
+	m.exactly(
+		`DISKV.REVOKE REFUND "`+others+`"`, ":0\r\n",
+		fmt.Sprintf(`DISKV.REVOKE REFUND "%s:2 %[1]s:2"`, session(1)), ":1\r\n",
+		"LRANGE q 0 -1", "*2\r\n$1\r\na\r\n$1\r\nc\r\n",
+	)
+	require.Equal(t, 2, m.store.Sessions())
 }
 
 func TestTheCatalogTellsWhatMayBeRepeated(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 
 	"diskv/internal/acl"
 	"diskv/internal/audience"
+	"diskv/internal/relay"
 	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/kv/internal/command"
@@ -65,21 +66,32 @@ func (s *Store) applyOnce(dst []byte, cmd *Command, a *admission, refusal string
 		return append(dst, kept...)
 	}
 
-	start := len(dst)
+	start, largestHeld := len(dst), s.largestHeld(cmd, a, op)
+	if a.values > 0 { // only then can its member stop the later writes of its pipeline
+		a.largestHeld = largestHeld
+	}
 	dst, executed := s.execute(dst, cmd, a, refusal)
 	reply := dst[start:]
+	if cmd.Owner == OwnedByProxy && relay.Interrupts(reply) { // the proxy repeats it, so no later write may overtake it
+		s.pipeline.replies.full = s.pipeline.replies.full || cmd.OpensCount || cmd.Counted
+		return dst
+	}
 	// A member repeats a whole pipeline after a lost reply. A command that the state has refused
 	// must then stay refused, or it would run after the later ones.
-	final := executed || cmd.Owner == OwnedByMembers && refusal == ""
+	mayBeRepeated := cmd.Owner == OwnedByMembers || cmd.Owner == OwnedByProxy
+	final := executed || mayBeRepeated && refusal == ""
 	if !final || audience.IsRefusal(reply) || cmd.Waiting && StillWaits(reply) || !s.mustRemember(cmd, a.spec, reply) {
 		return dst
 	}
 	keepsLarge := cmd.Owner == OwnedByMembers || a.mayPop() // the clients of a member know nothing of sessions
-	if len(reply) > MaxSessionReply && (!keepsLarge || len(reply) > min(cmd.limit()+2*MaxKey, session.MaxPoppedReply)) {
+	held := len(reply) > session.SmallReply && len(reply) <= largestHeld
+	if !held && len(reply) > MaxSessionReply && (!keepsLarge || len(reply) > min(cmd.limit()+2*MaxKey, session.MaxPoppedReply)) {
 		reply = nil
 	}
 	s.work += int64(len(reply))
-	s.space.Account(s.sessions.Record(op, a.shard, s.effectOf(cmd, a, reply), reply, s.now()))
+	effect := s.effectOf(cmd, a, reply)
+	effect.Held = held
+	s.space.Account(s.sessions.Record(op, a.shard, effect, reply, s.now()))
 	return dst
 }
 
@@ -101,17 +113,23 @@ const (
 	OwnedByUser
 	// OwnedByMembers marks a session in which a member forwards the writes of any user.
 	OwnedByMembers
+	// OwnedByProxy is OwnedByUser for an operation of diskvd proxy, whose reply stays until the proxy acknowledges it. It needs
+	// feature level 0.6.
+	OwnedByProxy
 )
 
 // memberOnce is DISKV.ONCE for a session of members. Release 0.1 ignores the case, so a
 // member may send it to a leader of any release.
 const memberOnce = "Diskv.Once"
 
+// proxyOnce is DISKV.ONCE for a forwarded operation of a proxy.
+const proxyOnce = "Diskv.ONCE"
+
 // sessionOwner returns the name with which a session remembers the owner of the command.
 // It is empty for none.
 func (c *Command) sessionOwner() string {
 	switch c.Owner {
-	case OwnedByUser:
+	case OwnedByUser, OwnedByProxy:
 		return cmp.Or(c.User, acl.Default)
 	case OwnedByMembers:
 		return Member

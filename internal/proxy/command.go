@@ -25,11 +25,12 @@ type command struct {
 	poisoned bool // an EXEC behind a command that makes it abort, whose reply has not come yet
 	aborts   bool // such an EXEC, also after that reply
 
-	session *session // has the number of its operation; nil: none
-	outcome outcome
-	kept    []byte // the store's reply in RESP3, if the operation has been executed
-	answer  []byte // its reply, which needs no member
-	wait    *wait  // nil until a blocking command begins
+	session    *session // has the number of its operation; nil: none
+	outcome    outcome
+	kept       []byte // the store's reply in RESP3, if the operation has been executed
+	replyBytes int    // of the reply that the group may hold
+	answer     []byte // its reply, which needs no member
+	wait       *wait  // nil until a blocking command begins
 }
 
 // outcome is what the log has said about an operation.
@@ -46,6 +47,7 @@ type wait struct {
 	ends     time.Duration // 0: never
 	partEnds time.Duration // of the wait that a member has been asked for
 	ticket   int64
+	orphaned bool // it has a receipt for its refund
 }
 
 // verb sorts the commands by what the proxy must know about them.

@@ -111,6 +111,9 @@ func (c *Conn) send(replies []byte) {
 func (c *Conn) answer(reply []byte) {
 	first, login := c.queue[0], c.state.login
 	c.send(reply)
+	if first.write {
+		first.replyBytes = max(first.replyBytes, len(reply))
+	}
 	c.state.note(first, reply)
 	if len(c.state.login) > 0 && (len(login) == 0 || &login[0] != &c.state.login[0]) {
 		c.noteLogin()
@@ -138,11 +141,14 @@ func (c *Conn) dequeue() {
 
 // release frees the session of a command that has its reply, or is settled.
 func (c *Conn) release(cmd *command) {
+	if cmd.session != nil && cmd.replyBytes > smallReply {
+		c.acknowledge(cmd.session, cmd.replyBytes)
+	}
 	if cmd.session != nil {
 		c.sessions.put(cmd.session)
 	}
 	cmd.session, cmd.outcome = nil, open
-	cmd.kept = nil
+	cmd.kept, cmd.replyBytes = nil, 0
 }
 
 // step does all that the state of the connection allows. Each event ends with it.
@@ -206,6 +212,9 @@ func (c *Conn) tick() {
 	c.watchSilence()
 	acted := c.watchMemory()
 	if c.watchLink() {
+		acted = true
+	}
+	if c.watchTimeout() {
 		acted = true
 	}
 	if c.watchTrouble() {

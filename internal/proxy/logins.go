@@ -11,7 +11,7 @@ import (
 // password is replaced. The proxy then takes another one, for two purposes:
 //
 //  1. It asks for the addresses of the members, as any user.
-//  2. It returns the job of a worker whose own login is refused, as the same user. The worker's connection has closed by then, so no
+//  2. It revokes the pop of a worker whose own login is refused, as the same user. The worker's connection has closed by then, so no
 //     reply reaches anybody through a borrowed login.
 
 const (
@@ -113,8 +113,8 @@ func refusesLogin(reply []byte) bool {
 	return code == "WRONGPASS" || code == "NOAUTH"
 }
 
-// loseLogin ends a connection whose login the member has refused. Only its pops stay, until another login of the user can return
-// their elements. Other operations would keep sessions from all connections for that time.
+// loseLogin ends a connection whose login the member has refused. Only its pops stay, until another login of the user can revoke
+// them. Meanwhile a receipt returns their elements. Other operations would keep sessions from all connections for that time.
 func (c *Conn) loseLogin(reply []byte) {
 	if entry := c.state.credential; entry != nil {
 		c.logins.refuse(entry, c.now)
@@ -123,11 +123,12 @@ func (c *Conn) loseLogin(reply []byte) {
 	c.dropLink()
 	var pops []*command
 	for _, cmd := range c.queue {
-		if cmd.wait != nil {
-			pops = append(pops, cmd)
-		} else {
-			c.sessions.drop(cmd.session)
+		if cmd.wait == nil {
+			c.forget(cmd)
+			continue
 		}
+		c.refund(cmd)
+		pops = append(pops, cmd)
 	}
 	c.queue = pops
 	c.needsLogin = true

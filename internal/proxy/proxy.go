@@ -16,6 +16,7 @@
 //  3. No command runs again behind a later write of its connection that has been executed.
 //  4. The application gets only whole replies, one for each command, in order.
 //  5. A write without a number is never sent twice.
+//  6. A reply is acknowledged only when the proxy will never fetch or refund it (receipts.go).
 //
 // A driver calls [Proxy.Advance], passes an event to a [Conn] or to the [Members], and then carries out the wishes of each
 // connection that [Proxy.Changed] returns.
@@ -79,8 +80,9 @@ type shared struct {
 	draining  bool
 	lastRound time.Duration // while draining, the time after which no round begins
 	changed   []*Conn
-	unchecked []*Conn // have a quiet link, the first one first
-	roles     []role  // memory for the next plan
+	unchecked []*Conn    // have a quiet link, the first one first
+	receipts  []*receipt // the one that was sent last comes last
+	roles     []role     // memory for the next plan
 }
 
 // Proxy holds the connections of one proxy. Only one goroutine at a time may use it, or any of them.
@@ -168,6 +170,9 @@ func (p *Proxy) followMembers() {
 func (p *Proxy) Drain(timeout time.Duration) {
 	p.draining = true
 	p.lastRound = p.now + timeout/2
+	for _, r := range p.receipts {
+		r.sendAt = p.now
+	}
 	for _, c := range p.conns {
 		c.step()
 	}
@@ -179,12 +184,13 @@ type Status struct {
 	Open     int   // connections of the application
 	Settling int   // former connections whose operations are still being revoked
 	Sessions int   // in use
+	Receipts int   // that the group has yet to get
 	Buffers  int64 // bytes
 }
 
 // Status returns the present figures.
 func (p *Proxy) Status() Status {
-	s := Status{Counts: p.counts, Sessions: p.sessions.used + p.sessions.waiting, Buffers: p.memory.total}
+	s := Status{Counts: p.counts, Sessions: p.sessions.used + p.sessions.waiting, Receipts: len(p.receipts), Buffers: p.memory.total}
 	for _, c := range p.conns {
 		if !c.closing {
 			s.Open++

@@ -2,6 +2,9 @@ package proxy_test
 
 import (
 	"bytes"
+	"fmt"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -29,9 +32,10 @@ func (catalog) TransactionRESP2(_ [][][]byte, reply []byte) []byte { return repl
 // script drives a proxy with the members a, b and c.
 type script struct {
 	*proxy.Proxy
-	tb     testing.TB
-	now    time.Duration
-	states map[string]string // of each member: yes, no, silent or dead
+	tb       testing.TB
+	now      time.Duration
+	states   map[string]string // of each member: yes, no, silent or dead
+	sessions []string
 }
 
 func newScript(tb testing.TB) *script {
@@ -90,13 +94,25 @@ func (c talk) answer(requests string, replies ...string) {
 		if err != nil {
 			break
 		}
-		lines = append(lines, strings.ReplaceAll(string(bytes.Join(args, []byte(" "))), strings.Repeat("0", 15), "~"))
+		lines = append(lines, c.s.show(args))
 	}
 	require.Regexp(c.s.tb, "^"+requests+"$", strings.Join(lines, "; "))
 	number, _ := c.Link()
 	for _, reply := range replies {
 		c.ReceiveLink(number, []byte(strings.TrimSuffix(reply, "\r\n")+"\r\n"))
 	}
+}
+
+var sessionID = regexp.MustCompile(`[0-9a-f]{32}`)
+
+// show returns a command in which each session is its birth and its place among the sessions.
+func (s *script) show(args [][]byte) string {
+	return sessionID.ReplaceAllStringFunc(string(bytes.Join(args, []byte(" "))), func(id string) string {
+		if !slices.Contains(s.sessions, id) {
+			s.sessions = append(s.sessions, id)
+		}
+		return fmt.Sprintf("~%c~%d", id[15], slices.Index(s.sessions, id)+1)
+	})
 }
 
 func (c talk) greet() { c.answer("DISKV.RELAY p-.*", string(identity("yes"))) }
@@ -179,6 +195,22 @@ func TestAForgottenSessionIsNeverRepeated(t *testing.T) {
 	c.answer("DISKV.OP.FRESH ~2~2 1 INCR k")
 }
 
+func TestARevocationOutlastsAFullDisk(t *testing.T) {
+	s := newScript(t)
+	c := talk{s.Open(), s}
+	c.say("INCR k")
+	c.greet()
+	c.seed("1")
+	c.answer("DISKV.OP.FRESH ~1~1 1 INCR k")
+	c.cut()
+	for _, reply := range []string{"-MISCONF the disk is full", "$4\r\n:1\r\n\r\n"} {
+		c.greet()
+		c.answer("DISKV.OP ~1~1 1 DISKV.REVOKE", reply)
+		s.pass(proxy.ProbeInterval)
+	}
+	c.hears(":1")
+}
+
 func TestAMemberOfReleaseFiveGetsNoNumbers(t *testing.T) {
 	s := newScript(t)
 	c := talk{s.Open(), s}
@@ -193,6 +225,51 @@ func TestAMemberOfReleaseFiveGetsNoNumbers(t *testing.T) {
 	c.answer("GET k; MULTI; INCR k", "$-1")
 	c.cut()
 	c.hears(`\+OK \$-1 -ERR the command was not executed.* -UNKNOWNRESULT .*`)
+}
+
+func TestASilentLinkToReleaseFiveTimesOut(t *testing.T) {
+	for line, want := range map[string]string{"INCR k": "-UNKNOWNRESULT .*passes no bytes", "BLPOP q 0": "", "WAIT 1 0": ""} {
+		s := newScript(t)
+		c := talk{s.Open(), s}
+		c.say(line)
+		c.answer("DISKV.RELAY p-1", "-NOAUTH Authentication required.")
+		c.answer(line)
+		s.now += time.Hour // a pause of the proxy
+		s.pass(proxy.DefaultPatience - 2*time.Second)
+		c.hears("")
+		s.pass(4 * time.Second)
+		c.hears(want)
+	}
+}
+
+// receipts requires the next message with receipts, and answers it.
+func (s *script) receipts(want string) {
+	s.tb.Helper()
+	m, _ := s.TakeReceipts()
+	require.Equal(s.tb, want, s.show(m.Args))
+	s.Receipted(m, resp.Value{Kind: resp.KindInt})
+}
+
+func TestOnlyDeliveredRepliesAreAcknowledged(t *testing.T) {
+	s := newScript(t)
+	c := talk{s.Open(), s}
+	c.say("INCR k")
+	c.greet()
+	c.seed("1")
+	c.answer("DISKV.OP.FRESH ~1~1 1 INCR k", "+"+strings.Repeat("x", 100))
+	s.receipts("")
+	c.say("INCR k")
+	c.answer("DISKV.OP.FRESH ~1~1 2 INCR k", "+"+strings.Repeat("x", 10_000))
+	c.say("INCR k")
+	c.answer("DISKV.OP.FRESH ~1~1 3 INCR k")
+	s.receipts("DISKV.RELAY ACK ~1~1:2")
+	s.receipts("")
+	s.pass(time.Second)
+	_, lost := s.TakeReceipts()
+	require.True(t, lost, "the member may have been behind")
+	s.pass(time.Second)
+	s.receipts("DISKV.RELAY ACK ~1~1:2")
+	require.Zero(t, s.Status().Receipts)
 }
 
 func TestAMemberThatAlwaysRefusesEndsThePatience(t *testing.T) {

@@ -93,6 +93,11 @@ var errNotFetched = resp.AppendError(nil, verdict.UnknownResult+" the command wa
 // takeAnswer takes the member's reply to the first command.
 func (c *Conn) takeAnswer(cmd *command, reply []byte) {
 	interrupts := relay.Interrupts(reply)
+	if interrupts && bytes.Contains(reply, []byte(relay.CannotHold)) {
+		for _, later := range c.queue[1:c.sent] {
+			later.risky = later.risky && !later.message // it has not been published
+		}
+	}
 	switch {
 	case interrupts && !cmd.risky, cmd.unsettled() && refusesSession(reply):
 		c.breakLink(errorText(reply))

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"crypto/sha256"
 	"encoding/binary"
 	"encoding/hex"
 	"time"
@@ -19,16 +20,18 @@ const (
 
 // session has one operation under way, or none.
 type session struct {
-	id    []byte
-	seq   uint64 // of its last operation
-	user  string
-	born  time.Duration // at or before its birth
-	waits bool          // it is taken for a blocking pop
+	id      []byte
+	seq     uint64 // of its last operation
+	user    string
+	born    time.Duration // at or before its birth
+	waits   bool          // it is taken for a blocking pop
+	receipt *receipt      // its acknowledgement, while one is due
 }
 
 // sessions is the pool of a proxy.
 type sessions struct {
-	// seed is an id from DISKV.SESSION. All ids have its birth, and random bits that count up from it.
+	// seed is an id from DISKV.SESSION. All ids have its birth. Their random bits are a hash of it and of a count, because
+	// an error may show an id to its user, and each id is enough for a receipt.
 	seed    [16]byte
 	seeded  bool
 	born    time.Duration // of the seed
@@ -82,11 +85,7 @@ func (p *sessions) take(user string, waits bool) (s *session) {
 		s = idle[len(idle)-1]
 		p.idle[user] = idle[:len(idle)-1]
 	} else {
-		p.derived++
-		id := p.seed
-		const belowMarks = 1<<63 - 1 // the largest number is no session
-		binary.BigEndian.PutUint64(id[8:], (binary.BigEndian.Uint64(id[8:])+p.derived)&belowMarks)
-		s = &session{id: hex.AppendEncode(nil, id[:]), user: user, born: p.born}
+		s = &session{id: p.nextID(), user: user, born: p.born}
 	}
 	s.seq++
 	s.waits = waits
@@ -96,6 +95,16 @@ func (p *sessions) take(user string, waits bool) (s *session) {
 		p.used++
 	}
 	return s
+}
+
+// nextID derives the id of a new session.
+func (p *sessions) nextID() []byte {
+	p.derived++
+	id := p.seed
+	hash := sha256.Sum256(binary.BigEndian.AppendUint64(id[:], p.derived))
+	copy(id[8:], hash[:])
+	id[8] &= 0x7f // the largest number is no session
+	return hex.AppendEncode(nil, id[:])
 }
 
 // put returns a session whose operation has a reply, or has been settled.

@@ -19,7 +19,7 @@ import (
 const maxSettling = 20 * time.Minute
 
 var errNotKept = resp.AppendError(nil, verdict.ReplyNotKept+" the command was executed once, but its member failed, and the group no longer has the reply: "+
-	"it keeps at most 64 MiB of replies for all clients together, each up to 64 KiB, or 32 MiB for a pop, script or transaction")
+	"it keeps up to 32 MiB for a write, and up to 64 KiB for a read while it has space")
 
 // sendRevocations appends the revocations to the requests, and returns their number.
 func (c *Conn) sendRevocations() (replies int) {
@@ -48,6 +48,8 @@ func (c *Conn) takeRevocation(reply []byte) {
 	switch kept := stringOf(reply); {
 	case relay.Code(reply) == verdict.ReplyNotKept:
 		cmd.outcome, cmd.kept = executed, errNotKept
+	case relay.Code(reply) == verdict.Misconf: // a full disk
+		c.breakLink(errorText(reply))
 	case isError(reply):
 		if refusesSession(reply) {
 			c.sessions.forget()
@@ -61,6 +63,7 @@ func (c *Conn) takeRevocation(reply []byte) {
 		}
 	default:
 		cmd.outcome, cmd.kept = executed, bytes.Clone(kept)
+		cmd.replyBytes = len(kept)
 	}
 }
 
@@ -184,7 +187,17 @@ func (c *Conn) fail(code, cause string) {
 func (c *Conn) abandon() {
 	c.dropLink()
 	for _, cmd := range c.queue {
-		c.sessions.drop(cmd.session)
+		c.forget(cmd)
 	}
 	c.queue = nil
+}
+
+// forget ends the session of an operation with an open outcome.
+func (c *Conn) forget(cmd *command) {
+	if cmd.wait == nil {
+		c.acknowledge(cmd.session, 0)
+	} else {
+		c.refund(cmd)
+	}
+	c.sessions.drop(cmd.session)
 }

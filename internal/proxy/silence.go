@@ -9,14 +9,19 @@ import (
 )
 
 // One link can lose its bytes while its member is well, as behind a stuck load balancer. A timeout cannot find that, because a
-// command may take any time and a subscriber may hear nothing for days. So the proxy asks the member about each quiet link, on the
-// connection of its probes. It replaces a link that has bytes on the way, and moves none of them.
+// command may take any time and a subscriber may hear nothing for days. So the proxy asks the member about each quiet link, on another
+// connection. It replaces a link that has bytes on the way, and moves none of them. Behind a load balancer the question may reach
+// another member, which passes it on.
+//
+// A member of release 0.5 knows no such question. There only a timeout remains, for the commands that have one.
 
 const (
 	// checkInterval is the silence after which the proxy asks about a link, and the time between two such questions.
 	checkInterval = time.Second
 	// stuckChecks is the number of answers in a row that end a link. It counts answers and not time, so a pause of the proxy ends none.
 	stuckChecks = 3
+	// leastTimeout exceeds the time for which a member holds a command.
+	leastTimeout = 12 * time.Second
 )
 
 // silence is the knowledge about the traffic of one link.
@@ -62,33 +67,69 @@ func (c *Conn) watchSilence() {
 	}
 }
 
+// watchTimeout ends a link to a member of release 0.5 whose reply is overdue, and returns whether it has. It counts its own calls
+// and not time, so a pause of the proxy ends none.
+func (c *Conn) watchTimeout() (ended bool) {
+	s := &c.link.silence
+	if c.link.relays || c.link.phase <= greeting || c.now < s.checkAt {
+		return false
+	}
+	s.checkAt = c.now + checkInterval
+	if s.paused || !c.expectsReply() {
+		s.stuck = 0
+		return false
+	}
+	s.stuck++
+	if time.Duration(s.stuck)*checkInterval < max(c.Patience, leastTimeout) {
+		return false
+	}
+	c.breakLink("the connection passes no bytes")
+	return true
+}
+
+// expectsReply reports whether the member has no reason to let the link wait.
+func (c *Conn) expectsReply() bool {
+	if c.sent == 0 {
+		return c.link.phase != serving
+	}
+	first := c.queue[0]
+	if w := first.wait; w != nil {
+		return w.ends != 0 && c.now >= w.ends
+	}
+	return first.name != "wait" && first.name != "waitaof"
+}
+
 // Check asks a member about some links.
 type Check struct {
+	Address string
 	Args    [][]byte // the command
 	conns   []*Conn
 	numbers []uint64 // of their links
 }
 
-// TakeCheck returns a check if one is due. The driver calls it after [Members.Answered], and sends it on the same connection: behind
-// a load balancer, another connection may reach another member.
-func (p *Proxy) TakeCheck(address string) (k Check, due bool) {
-	if address != p.members.Current() {
-		return k, false
-	}
+// TakeCheck returns a check if one is due. Its links have the same member.
+func (p *Proxy) TakeCheck() (k Check, due bool) {
+	var member string
 	var tokens [][]byte
-	for len(p.unchecked) > 0 && len(tokens) < relay.MaxChecked {
-		c := p.unchecked[0]
-		p.unchecked[0] = nil
-		p.unchecked = p.unchecked[1:]
+	var later []*Conn
+	for _, c := range p.unchecked {
+		other := len(tokens) > 0 && c.link.silence.member != member
+		if other || len(tokens) == relay.MaxChecked {
+			later = append(later, c)
+			continue
+		}
 		c.quiet = false
 		c.link.silence.checkAt = p.now + checkInterval
-		if c.listens() && c.link.silence.member == p.members.current.index {
+		if c.listens() {
+			member = c.link.silence.member
 			tokens = append(tokens, []byte(c.token))
 			k.conns = append(k.conns, c)
 			k.numbers = append(k.numbers, c.link.number)
 		}
 	}
-	k.Args = [][]byte{[]byte(relay.Begin), []byte(relay.Check), bytes.Join(tokens, []byte(" "))}
+	p.unchecked = later
+	k.Address = p.members.Current()
+	k.Args = [][]byte{[]byte(relay.Begin), []byte(relay.Check), bytes.Join(tokens, []byte(" ")), []byte(member)}
 	return k, len(tokens) > 0
 }
 

@@ -3,7 +3,8 @@ package relay
 import "diskv/internal/resp"
 
 // Check is the option of [Begin] that asks for the [Traffic] of other connections. It takes their tokens as one
-// argument, with spaces between them, because a client without a login may send only a few arguments.
+// argument, with spaces between them, because a client without a login may send only a few arguments. The index of their
+// member may follow. Another member then passes the question on.
 const Check = "CHECK"
 
 // MaxChecked is the largest number of tokens in one [Check].

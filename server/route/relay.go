@@ -208,7 +208,7 @@ func (all *relays) close() {
 // AskSiblings is [Router.AskMembers] for the other members of the group.
 func (rt *Router) AskSiblings(args [][]byte) []resp.Value { return rt.AskMembers(rt.Siblings(), args) }
 
-// AskMembers sends a PUBSUB command to other members, about their own subscribers. A member that does not
+// AskMembers asks other members about their own clients, as with PUBSUB. A member that does not
 // answer in time, or is silent already, has a zero reply.
 func (rt *Router) AskMembers(addrs []string, args [][]byte) []resp.Value {
 	deadline := time.Now().Add(rt.relayPatience())

@@ -24,6 +24,7 @@ type sidecar struct {
 	core  *proxy.Proxy
 	start time.Duration
 	harm  float64 // chance that a link fails at one of its messages
+	bulky bool    // some replies fill the memory for held ones
 	ended bool
 
 	relays   map[string]*link // the newest one of each token
@@ -47,6 +48,7 @@ func (s *sidecar) addresses() (all []string) {
 func (w *group) startProxy() {
 	s := &sidecar{w: w, dice: w.newDice(900), start: w.now, relays: make(map[string]*link)}
 	s.harm = 0.02 + 0.1*s.dice.Float64()
+	s.bulky = s.dice.chance(0.35)
 	patience := proxy.DefaultPatience
 	if s.dice.chance(0.3) {
 		patience = s.dice.between(w.load.timeout/2, 2*w.load.timeout)
@@ -84,6 +86,7 @@ func (s *sidecar) tick() {
 			s.core.Members().Learn(q, s.addresses())
 		}
 	})
+	s.sendReceipts()
 	s.apps = slices.DeleteFunc(s.apps, func(a *application) bool { return a.conn.Finished() })
 	for _, a := range s.apps {
 		if l := a.link; l != nil && !l.alive() {
@@ -111,7 +114,10 @@ func (s *sidecar) probe(n *node) {
 
 // checkLinks answers the proxy's question about its quiet links. A member has bytes on the way only on a severed one.
 func (s *sidecar) checkLinks(n *node) {
-	check, due := s.core.TakeCheck(addressOf(n))
+	if addressOf(n) != s.core.Members().Current() {
+		return
+	}
+	check, due := s.core.TakeCheck()
 	if !due {
 		return
 	}
@@ -127,6 +133,52 @@ func (s *sidecar) checkLinks(n *node) {
 				s.w.mark("proxy: silent link replaced")
 			}
 		})
+	})
+}
+
+// sendReceipts takes the proxy's receipts to their member. They may arrive late.
+func (s *sidecar) sendReceipts() {
+	m, due := s.core.TakeReceipts()
+	i := slices.IndexFunc(s.w.nodes, func(n *node) bool { return addressOf(n) == m.Address })
+	if !due || i < 0 {
+		return
+	}
+	n, sent := s.w.nodes[i], &receipts{s, m}
+	s.w.after(s.dice.between(0, s.dice.between(0, s.w.load.timeout)), func() {
+		if n.runs() {
+			n.put(func(r *replica.Replica) { sent.submit(n, r) })
+		}
+	})
+}
+
+// receipts is a message with receipts, and its token.
+type receipts struct {
+	s *sidecar
+	proxy.Receipts
+}
+
+func (m *receipts) submit(n *node, r *replica.Replica) {
+	if !r.Serves() || !r.Numbers() {
+		return
+	}
+	effective := n.machine().store.EffectiveReceipts(string(m.Args[1]), m.Args[2])
+	if effective == nil {
+		m.Finish(replica.Reply{Outcome: replica.Done, Data: resp.AppendInt(nil, 0)})
+		return
+	}
+	m.s.w.mark("proxy: held reply acknowledged")
+	command := kv.Command{Args: [][]byte{[]byte(relay.Revoke), m.Args[1], effective}, User: kv.Member, MaxValue: proxiedLimit}
+	r.Submit(m, command.Append(nil))
+}
+
+// Finish takes the outcome of the receipts.
+func (m *receipts) Finish(r replica.Reply) {
+	if r.Outcome != replica.Done || len(r.Data) == 0 {
+		return
+	}
+	s, reply := m.s, must(parseReply(bytes.Clone(r.Data)))
+	s.w.after(s.w.net.clientDelay(), func() {
+		s.do(func() { s.core.Receipted(m.Receipts, reply) })
 	})
 }
 
@@ -183,6 +235,10 @@ func (w *group) finishProxy() {
 	}
 	if !w.runUntil(maxSettle, func() bool { return len(s.apps) == 0 }) {
 		w.fail("after the faults have stopped, the proxy does not finish: %+v, %s", s.core.Status(), s.core.Members().Trouble())
+	}
+	s.do(func() { s.core.Drain(0) })
+	if !w.runUntil(maxSettle, func() bool { return s.core.Status().Receipts == 0 }) {
+		w.fail("the receipts of the proxy get no answer: %+v", s.core.Status())
 	}
 	s.ended = true
 	status := s.core.Status()

@@ -8,6 +8,7 @@ import (
 	"diskv/internal/proxy"
 	"diskv/internal/resp"
 	"diskv/internal/verdict"
+	"diskv/kv"
 )
 
 // The applications behind the proxy repeat nothing, and know each reply in advance. They check these rules:
@@ -84,9 +85,12 @@ func (a *application) send(pipeline []byte, next func()) {
 
 func (a *application) receive(reply resp.Value) {
 	w := a.s.w
-	w.printf("an application gets %q", resp.AppendValue(nil, reply))
+	w.printf("an application gets %.200q", resp.AppendValue(nil, reply))
 	if len(a.checks) == 0 {
 		w.fail("the proxy sends %v without a command", reply)
+	}
+	if verdict.CodeOf(reply.Err()) == verdict.ReplyNotKept {
+		w.fail("the group has dropped a reply that the proxy had not acknowledged")
 	}
 	if text := string(reply.Str); reply.Err() != nil && strings.Contains(text, "but a later write") {
 		w.mark("proxy: refused write stays before a later one")
@@ -141,8 +145,10 @@ func (s *sidecar) runWriter() {
 		var pipeline []byte
 		for range 1 + s.dice.IntN(6) {
 			switch s.dice.IntN(5) {
-			case 0, 1:
+			case 0:
 				pipeline = a.add(pipeline, "INCR "+n.key, shows(1))
+			case 1:
+				pipeline = a.add(pipeline, s.paddedIncrement(n.key), shows(1))
 			case 2:
 				pipeline = a.add(pipeline, "GET "+n.key, shows(0))
 			case 3:
@@ -161,6 +167,15 @@ func (s *sidecar) runWriter() {
 		a.send(pipeline, next)
 	}
 	a.send(a.add(nil, "HELLO 3", ignore), next)
+}
+
+// paddedIncrement returns an increment whose reply the group must hold. Two bulky ones fill the memory for that.
+func (s *sidecar) paddedIncrement(key string) string {
+	padding := 40
+	if s.bulky && s.dice.chance(0.8) {
+		padding = kv.MaxSessionReply
+	}
+	return "EVAL return{string.rep('x'," + strconv.Itoa(padding) + "),redis.call('INCR',KEYS[1])} 1 " + key
 }
 
 // checkCounter checks the reply to a command that adds something to a counter.

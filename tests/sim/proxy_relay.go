@@ -2,6 +2,7 @@ package sim
 
 import (
 	"bytes"
+	"math"
 	"slices"
 	"time"
 
@@ -18,8 +19,8 @@ import (
 // lateRounds is the longest time until then, in timeouts of a client.
 const lateRounds = 3
 
-// proxiedLimit marks the commands of relays in the log; see minLimit.
-const proxiedLimit = minLimit - 1
+// proxiedLimit marks the commands of relays in the log; see minLimit. Without a memory limit, it is also the share of the held replies.
+const proxiedLimit = kv.MaxSessionReply + 100
 
 // link is a relay at one process.
 type link struct {
@@ -138,7 +139,7 @@ func (l *link) serve(r *replica.Replica) {
 	if l.ended || len(l.batch) > 0 || len(l.inbox) == 0 {
 		return
 	}
-	submit := r.Submit
+	submit, counted := r.Submit, false
 	for len(l.inbox) > 0 {
 		c, p := l.prepare(r, l.inbox[0])
 		alone := c.encoded != nil && (!p.Write || p.Blocks() || r.Splits(len(c.encoded)) || !r.Serves() || !r.Numbers())
@@ -159,6 +160,11 @@ func (l *link) serve(r *replica.Replica) {
 		case p.Blocks():
 			l.await(r, c)
 		case p.Write:
+			if c.prefix.Seq != 0 && !alone {
+				p.Command.OpensCount, p.Command.Counted = !counted, counted
+				p.Command.ReplyBound = math.MaxUint32
+				c.encoded, counted = p.Command.Append(nil), true
+			}
 			submit(c, c.encoded)
 			submit = r.SubmitNext
 		default:
@@ -201,7 +207,7 @@ func (l *link) prepare(r *replica.Replica, words [][]byte) (c *relayed, p kv.Pre
 	p.Command.MaxValue = proxiedLimit
 	if c.prefix.Seq != 0 {
 		p.Command.Session, p.Command.Seq = must(kv.ParseSessionID(c.prefix.Session)), c.prefix.Seq
-		p.Command.Owner, p.Write = kv.OwnedByUser, true
+		p.Command.Owner, p.Write = kv.OwnedByProxy, true
 	}
 	c.encoded = p.Command.Append(nil)
 	return c, p
@@ -228,8 +234,10 @@ func (c *relayed) Finish(r replica.Reply) {
 	switch c.reply = bytes.Clone(r.Data); {
 	case r.Outcome == replica.Unknown:
 		c.reply = []byte("-UNKNOWNRESULT the outcome is open\r\n")
-	case r.Outcome != replica.Done || len(r.Data) == 0 || waited && kv.StillWaits(r.Data):
+	case r.Outcome != replica.Done || len(r.Data) == 0 || waited && kv.StillWaits(r.Data) || string(r.Data) == kv.SentBack:
 		c.reply = []byte("-TRYAGAIN the command was not executed\r\n")
+	case bytes.Contains(r.Data, []byte(relay.CannotHold)):
+		w.mark("proxy: write undone for its reply")
 	case string(r.Data) != relay.Revoked:
 	case waited:
 		w.mark("proxy: old wait finds its number used")

@@ -6,6 +6,7 @@ import "diskv/kv/internal/keyspace"
 type Effect struct {
 	Kind Kind
 	DB   uint8 // of a pop; otherwise 0
+	Held bool  // the reply stays until its proxy acknowledges it; see hold.go
 }
 
 // Kind is the kind of an operation. The numbers belong to the format of images.
@@ -20,11 +21,13 @@ const (
 	PoppedFirst
 	PoppedLast
 	PoppedMember
+	// Revoked will never be executed. Its reply stays, because an operation without one counts as executed.
+	Revoked
 )
 
 // IsPop reports whether the reply has elements that can return to their key.
-func (e Effect) IsPop() bool { return e.Kind >= PoppedFirst }
+func (e Effect) IsPop() bool { return e.Kind >= PoppedFirst && e.Kind <= PoppedMember }
 
 func (e Effect) valid() bool {
-	return e.Kind <= PoppedMember && (e.DB == 0 || e.IsPop()) && e.DB < keyspace.MaxDatabases
+	return e.Kind <= Revoked && (e.DB == 0 || e.IsPop()) && e.DB < keyspace.MaxDatabases
 }

@@ -23,9 +23,10 @@ import (
 //	birth u64 (ms), random u64, seq u64, shard u16, flags u8,
 //	reply u32 + bytes if there is one, owner u32 + bytes if there is one
 const (
-	withoutReply = 1 // flag: the reply was not kept, or stays with another shard
-	withOwner    = 2 // flag; needs release.SessionOwners
-	kindShift    = 2 // of the three flags that hold the Kind; only in an image, with release.Revocations
+	withoutReply = 1  // flag: the reply was not kept, or stays with another shard
+	withOwner    = 2  // flag; needs release.SessionOwners
+	kindShift    = 2  // of the three flags that hold the Kind; only in an image, with release.Revocations
+	withHold     = 32 // flag: see [Effect.Held]; the same
 
 	entryOverhead = 40 // bytes of a session in an image, besides its reply and owner
 )
@@ -41,9 +42,13 @@ func (e *Session) flags() (flags byte) {
 }
 
 // appendHead appends the fields with which both encodings begin.
-func (e *Session) appendHead(dst []byte, kind Kind) []byte {
+func (e *Session) appendHead(dst []byte, effect Effect) []byte {
+	flags := e.flags() | byte(effect.Kind)<<kindShift
+	if effect.Held {
+		flags |= withHold
+	}
 	dst = binary.LittleEndian.AppendUint64(AppendID(dst, e.ID), e.Seq)
-	return append(binary.LittleEndian.AppendUint16(dst, uint16(e.Shard)), e.flags()|byte(kind)<<kindShift)
+	return append(binary.LittleEndian.AppendUint16(dst, uint16(e.Shard)), flags)
 }
 
 func readHead(in *wire.Reader) (e Session, flags byte) {
@@ -87,7 +92,7 @@ func (e *Session) ChunkSize() int {
 
 // AppendToChunk appends the session as a chunk has it.
 func (e *Session) AppendToChunk(dst []byte) []byte {
-	dst = e.appendHead(dst, Other)
+	dst = e.appendHead(dst, Effect{})
 	if e.Reply != nil {
 		dst = wire.AppendBytes(dst, e.Reply)
 	}
@@ -114,7 +119,7 @@ func ReadFromChunk(in *wire.Reader) Session {
 // no table writes.
 func ReadEntry(in *wire.Reader) (e Session, valid bool) {
 	e, flags := readHead(in)
-	e.Effect = Effect{Kind: Kind(flags >> kindShift), DB: in.Uint8()}
+	e.Effect = Effect{Kind: Kind(flags &^ withHold >> kindShift), DB: in.Uint8(), Held: flags&withHold != 0}
 	flags &= 1<<kindShift - 1
 	e.Used, e.Reply = in.Int64(), in.Bytes(MaxPoppedReply)
 	e.Owner = readOwner(in, flags)
@@ -136,7 +141,7 @@ func (r *Reader) ReadRecord(in *wire.Reader, count uint32, level release.Level, 
 		e, valid := ReadEntry(in)
 		switch {
 		case in.Err() != nil:
-		case !valid || e.Owner != "" && level < release.SessionOwners || e.Effect.Kind != Other && level < release.Revocations:
+		case !valid || e.Owner != "" && level < release.SessionOwners || e.Effect != Effect{} && level < release.Revocations:
 			in.Fail(image.ErrEntry)
 		case r.last.Compare(e.ID) >= 0:
 			in.Fail(image.ErrOrder)
@@ -205,7 +210,7 @@ func (s *Snapshot) After(id ID) iter.Seq[Session] {
 func (s *Snapshot) Write(w *image.Writer) {
 	ordered.Of(s.all).Ascend(func(e Session) bool {
 		w.Entry(image.Sessions)
-		w.Buf = binary.LittleEndian.AppendUint64(append(e.appendHead(w.Buf, e.Effect.Kind), e.Effect.DB), uint64(e.Used))
+		w.Buf = binary.LittleEndian.AppendUint64(append(e.appendHead(w.Buf, e.Effect), e.Effect.DB), uint64(e.Used))
 		w.Buf = e.appendOwner(wire.AppendBytes(w.Buf, e.Reply))
 		return w.Err() == nil
 	})

@@ -33,6 +33,7 @@ const (
 	small     replyClass = iota // does not count toward MaxReplies
 	largeRead                   // dropped first
 	large
+	held // never dropped
 )
 
 func idleLess(a, b idleSession) bool {
@@ -49,12 +50,27 @@ func newIdle() ordered.Tree[idleSession] { return ordered.New(keyspace.Degree, i
 
 func (e *Session) idle() idleSession {
 	i := idleSession{class: large, used: e.Used, id: e.ID}
-	if len(e.Reply) <= SmallReply {
+	switch {
+	case len(e.Reply) <= SmallReply || e.Effect.Kind == Revoked:
 		i.class = small
-	} else if e.Effect.Kind == Read {
+	case e.Effect.Held:
+		i.class = held
+	case e.Effect.Kind == Read:
 		i.class = largeRead
 	}
 	return i
+}
+
+// counted returns the bytes of the reply that count toward MaxReplies, and those that are held.
+func (e *Session) counted() (replyBytes, heldBytes int64) {
+	switch e.idle().class {
+	case small:
+		return 0, 0
+	case held:
+		return 0, int64(len(e.Reply))
+	default:
+		return int64(len(e.Reply)), 0
+	}
 }
 
 // markOf returns the mark for sessions born with id or before.
@@ -92,11 +108,11 @@ func (t *Table) dropReply() {
 	t.remember(e)
 }
 
-// longestIdle returns the least recently used session. There must be one.
+// longestIdle returns the least recently used session. Those with a held reply come last. There must be one.
 func (t *Table) longestIdle() ID {
 	first, _ := t.firstFrom(small)
 	for _, class := range [...]replyClass{largeRead, large} {
-		if i, found := t.firstFrom(class); found && i.used < first.used {
+		if i, found := t.firstFrom(class); found && i.class != held && i.used < first.used {
 			first = i
 		}
 	}
@@ -153,8 +169,11 @@ func (t *Table) markForgotten(mark ID, closed int64) {
 
 // ExceedsShare reports whether the replies take more than their share of a memory limit; 0 means no limit.
 func (t *Table) ExceedsShare(limit int64) bool {
-	return limit != 0 && t.replyBytes > max(limit/repliesShare, minReplies)
+	return limit != 0 && t.replyBytes > ShareOf(limit)
 }
+
+// ShareOf returns the memory for replies under a memory limit.
+func ShareOf(limit int64) int64 { return max(limit/repliesShare, minReplies) }
 
 // TrimReplies drops some old replies beyond their share of the memory limit, and returns their number.
 // Popped elements could otherwise fill a small group until their sessions expire.

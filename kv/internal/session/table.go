@@ -50,7 +50,7 @@ const (
 	// the only copy of an element.
 	MaxPoppedReply = MaxReplies / 2
 	// MaxReplies limits the total size of the remembered replies, in bytes.
-	// Small replies do not count.
+	// Small and held replies do not count.
 	MaxReplies = 64 << 20
 )
 
@@ -90,8 +90,8 @@ func newTree() ordered.Tree[Session] {
 // Invariants:
 //
 //  1. idle has exactly the sessions in all, without the mark. There is at most one mark.
-//  2. bytes is the total size of all, and replyBytes that of the replies above SmallReply. It is at
-//     most MaxReplies.
+//  2. bytes is the total size of all, and replyBytes that of the replies which may be dropped. It is at
+//     most MaxReplies. heldBytes is that of the held replies.
 type Table struct {
 	all        ordered.Tree[Session]
 	idle       ordered.Tree[idleSession] // in the order of eviction
@@ -100,6 +100,7 @@ type Table struct {
 	offset     int64                     // ms: session time minus log time
 	bytes      int64
 	replyBytes int64
+	heldBytes  int64
 }
 
 // NewTable returns an empty table.
@@ -145,10 +146,11 @@ func (t *Table) change(before int64) (grown, due int64) { return t.bytes - befor
 type Operation struct {
 	Kept Effect // of a repeated operation whose reply is kept
 
-	id    ID
-	seq   uint64
-	owner string
-	known bool // the table has the session
+	id       ID
+	seq      uint64
+	owner    string
+	known    bool  // the table has the session
+	replaced int64 // bytes of the held reply to its last operation
 }
 
 // Admit decides about operation seq of a session. It returns a refusal, or the kept reply of a repeated
@@ -184,7 +186,8 @@ func (t *Table) Admit(id ID, seq uint64, owner string, now int64) (op Operation,
 	case int64(id.birth) <= t.closed:
 		refusal = fmt.Sprintf("%s session %s: another group has evicted it; start a new session", CodeExpired, id)
 	}
-	return Operation{op.Kept, id, seq, owner, known}, kept, refusal
+	_, replaced := last.counted()
+	return Operation{op.Kept, id, seq, owner, known, replaced}, kept, refusal
 }
 
 // Record remembers an executed operation on the keys of a shard, with a copy of its reply unless that is nil.
@@ -222,9 +225,9 @@ func (t *Table) remember(e Session) {
 		return
 	}
 	ordered.Of(t.idle).ReplaceOrInsert(e.idle())
-	if e.idle().class != small {
-		t.replyBytes += int64(len(e.Reply))
-	}
+	replyBytes, heldBytes := e.counted()
+	t.replyBytes += replyBytes
+	t.heldBytes += heldBytes
 	for t.replyBytes > MaxReplies {
 		t.dropReply()
 	}
@@ -245,9 +248,9 @@ func (t *Table) uncountSession(old *Session) {
 		return
 	}
 	ordered.Of(t.idle).Delete(old.idle())
-	if old.idle().class != small {
-		t.replyBytes -= int64(len(old.Reply))
-	}
+	replyBytes, heldBytes := old.counted()
+	t.replyBytes -= replyBytes
+	t.heldBytes -= heldBytes
 }
 
 // merge lets the later operation win. If both groups remember the same operation, a kept reply wins.
@@ -274,7 +277,7 @@ func (t *Table) merge(e Session, now int64) {
 
 // Verify checks the invariants. It reads all sessions.
 func (t *Table) Verify() error {
-	var bytes, replies int64
+	var bytes, replies, heldReplies int64
 	idle, valid := 0, true
 	ordered.Of(t.all).Ascend(func(e Session) bool {
 		bytes += e.size()
@@ -283,9 +286,9 @@ func (t *Table) Verify() error {
 			return valid
 		}
 		idle++
-		if e.idle().class != small {
-			replies += int64(len(e.Reply))
-		}
+		replyBytes, heldBytes := e.counted()
+		replies += replyBytes
+		heldReplies += heldBytes
 		valid = ordered.Of(t.idle).Has(e.idle())
 		return valid
 	})
@@ -294,6 +297,8 @@ func (t *Table) Verify() error {
 		return errors.New("the order of eviction or the mark disagrees with the sessions")
 	case bytes != t.bytes || replies != t.replyBytes || replies > MaxReplies:
 		return fmt.Errorf("sessions have %d bytes and %d in replies, counted as %d and %d", bytes, replies, t.bytes, t.replyBytes)
+	case heldReplies != t.heldBytes:
+		return fmt.Errorf("sessions hold %d bytes in replies, counted as %d", heldReplies, t.heldBytes)
 	}
 	return nil
 }

@@ -45,7 +45,7 @@ func (e *executor) publishDue(reqs []request) {
 		req := &reqs[i]
 		if req.isMessage() && !e.replies.halts(&req.Request) {
 			due = append(due, req)
-		} else if !req.executed() {
+		} else if !req.executed() || invitesRetry(req.reply) {
 			break
 		}
 	}

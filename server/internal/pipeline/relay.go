@@ -34,8 +34,15 @@ func number(req *command.Request, prefix *relay.Prefix) (refusal string) {
 		return "ERR this command cannot be an operation of a session"
 	}
 	req.Command.Session, req.Command.Seq = id, prefix.Seq
+	req.Command.Owner = kv.OwnedByProxy
 	req.Write = true
 	return ""
+}
+
+// mayBeOvertaken reports whether the store may undo a proxy's write for its reply, and has no marks by which to stop the later ones.
+func (req *request) mayBeOvertaken() bool {
+	c := &req.Command
+	return c.Owner == kv.OwnedByProxy && req.Values > 0 && !c.OpensCount && !c.Counted
 }
 
 // endRelayAfter closes a relay after a reply that interrupts it. The proxy settles this command and all later ones,

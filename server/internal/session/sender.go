@@ -80,6 +80,10 @@ func (s *Session) Sign(p *kv.Prepared, by Sender) (refusal string) {
 	cmd.UserBorn = 0
 	cmd.Purpose = 0
 	cmd.Client = nil
+	ofProxy := cmd.Owner == kv.OwnedByProxy
+	if ofProxy {
+		cmd.Owner = kv.Unowned // until the level allows more
+	}
 	if p.Write && s.realm.Router.View().LogsClients {
 		cmd.Client = s.clientOf(p)
 	}
@@ -97,6 +101,8 @@ func (s *Session) Sign(p *kv.Prepared, by Sender) (refusal string) {
 	case !cmd.Session.IsValid():
 	case p.FromMember && s.Forwarded:
 		cmd.Owner = kv.OwnedByMembers
+	case ofProxy && (s.Relay || s.Forwarded) && s.realm.Router.View().Level >= release.Revocations:
+		cmd.Owner = kv.OwnedByProxy
 	default:
 		cmd.Owner = kv.OwnedByUser
 	}

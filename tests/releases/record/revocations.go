@@ -19,4 +19,14 @@ func recordRevocations(r *recorder) {
 		r.once(id, 1, "", "DISKV.REVOKE REFUND")
 		r.once(id, 1, "", "DISKV.REVOKE REFUND")
 	}
+
+	r.stamp.Owner = kv.OwnedByProxy
+	r.do("RPUSH held a-job-that-is-too-long-for-a-small-reply another-job-whose-reply-must-be-held")
+	for _, option := range []string{"ACK", "REFUND"} {
+		id := r.newSession(0)
+		r.once(id, 1, "*", "BLPOP held 0")
+		r.image()
+		r.do("DISKV.REVOKE " + option + " " + id.String() + ":1")
+		r.once(id, 1, "", "DISKV.REVOKE")
+	}
 }

@@ -92,7 +92,7 @@ func TestAReadKeepsItsPlaceBetweenWrites(t *testing.T) {
 		want := admin.do("LRANGE long 0 -1")
 		require.Equal(r.t, ":1\r\n"+want+":2\r\n", a.do("INCR n; LRANGE long 0 -1; INCR n"))
 		r.loseReplies(a, "INCR n; LRANGE long 0 -1; INCR n", nothing)
-		require.Regexp(r.t, "^:3\r\n-REPLYNOTKEPT .*64 MiB of replies for all clients.*\r\n:4\r\n$", a.read(3))
+		require.Regexp(r.t, "^:3\r\n-REPLYNOTKEPT .*64 KiB for a read.*\r\n:4\r\n$", a.read(3))
 	})
 }
 
@@ -125,8 +125,8 @@ func TestNoRefusalDeniesAnExecutedWrite(t *testing.T) {
 		r.loseReplies(a, "INCR n; MULTI; INCR n; EXEC", func() { admin.check("CONFIG SET maxmemory 1000; ACL SETUSER app -incr", "+OK +OK") })
 		a.expect(4, ":1 +OK +QUEUED *1 :2")
 
-		r.loseReplies(a, "SET refused 1; DEL large", func() { admin.check("CONFIG SET maxmemory 0", "+OK") })
-		require.Regexp(r.t, "^-ERR this command was not executed.*\r\n:1\r\n$", a.read(2), "it must not run behind the later write")
+		r.loseReplies(a, "SET refused 1; INCR refused; DEL large", func() { admin.check("CONFIG SET maxmemory 0; ACL SETUSER app +incr", "+OK +OK") })
+		require.Regexp(r.t, "^-OOM .*\r\n-ERR this command was not executed.*\r\n:1\r\n$", a.read(3), "neither may run behind the later write")
 		a.check("EXISTS refused", ":0")
 	})
 }

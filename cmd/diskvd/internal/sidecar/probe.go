@@ -68,13 +68,7 @@ func (s *Server) probeOnce(ctx context.Context, address string) (answers int, _ 
 		}
 		s.lock()
 		s.core.Members().Answered(address, identity)
-		check, due := s.core.TakeCheck(address)
 		s.unlock()
-		if due {
-			if err := s.checkLinks(q, check, address); err != nil {
-				return answers + 1, err
-			}
-		}
 		if err := q.idle(proxy.ProbeInterval); err != nil {
 			if answers == 0 { // a member that closes each connection must not get them in a loop
 				pause(ctx)
@@ -82,21 +76,6 @@ func (s *Server) probeOnce(ctx context.Context, address string) (answers int, _ 
 			return answers + 1, err
 		}
 	}
-}
-
-// checkLinks asks a member about the links that have been quiet.
-func (s *Server) checkLinks(q *inquiry, check proxy.Check, address string) error {
-	reply, err := q.ask(check.Args)
-	if err != nil {
-		return err
-	}
-	s.lock()
-	defer s.unlock()
-	if ended := s.core.Checked(check, reply); ended > 0 {
-		s.opts.Logger.Warn("closed connections that passed no bytes, although their member answers: check the network and any load balancer",
-			"address", address, "connections", ended)
-	}
-	return nil
 }
 
 func pause(ctx context.Context) {

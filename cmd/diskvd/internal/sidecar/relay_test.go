@@ -89,3 +89,19 @@ func TestTheCatalogKnowsEachCommandOfAMember(t *testing.T) {
 		}
 	})
 }
+
+// A member that forwards repeats a whole pipeline when it has lost the replies. Here the test repeats it.
+func TestARefusedWriteStaysRefusedWhenItIsForwardedAgain(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := inproc.Start(t, 3)
+		leader := g.Leader()
+		admin := dial(t, g.Addrs[leader])
+		a, first := beginRelay(t, g.Addrs[(leader+1)%3])
+		_, second := beginRelay(t, g.Addrs[leader])
+		admin.check("SETRANGE large 1000000 x; CONFIG SET maxmemory 500000", ":1000001 +OK")
+		for range 2 {
+			require.Regexp(t, "^-OOM .*\r\n:1\r\n$", a.do(first+"1 SET refused 1;"+second+"1 DEL large"))
+		}
+	})
+}

@@ -115,18 +115,19 @@ type passage struct {
 	severed bool    // the proxy's end is closed, but the member does not know
 }
 
-func newGate(t *testing.T, target string) *gate {
+// newGate returns a gate that spreads the connections over its targets, as a load balancer does.
+func newGate(t *testing.T, targets ...string) *gate {
 	t.Helper()
 	l := listen(t)
 	g := &gate{address: l.Addr().String()}
 	var all sync.WaitGroup
 	all.Go(func() {
-		for {
+		for n := 0; ; n++ {
 			near, err := l.Accept()
 			if err != nil {
 				return
 			}
-			far, err := respconn.Dial(context.Background(), target, time.Second, nil)
+			far, err := respconn.Dial(context.Background(), targets[n%len(targets)], time.Second, nil)
 			if err != nil {
 				_ = near.Close()
 				continue

@@ -57,6 +57,8 @@ type Server struct {
 	clients  int
 	draining bool
 	probes   map[string]context.CancelFunc // by address
+	checks   courier
+	receipts courier
 	shown    shown
 	heap     int64 // the last value for LimitHeap
 }
@@ -148,10 +150,13 @@ func (s *Server) tick() (ended bool, err error) {
 	if q, due := s.core.TakeQuestion(); due {
 		s.tasks.Go(func() { s.askForMembers(q) })
 	}
+	s.checkLinks()
+	s.sendReceipts()
 	s.report(members)
 	status := s.core.Status()
 	s.limitHeap(status.Buffers)
-	return s.draining && s.clients == 0 && status.Settling == 0, members.Refusal()
+	settled := status.Settling == 0 && (status.Receipts == 0 || !members.Ready())
+	return s.draining && s.clients == 0 && settled, members.Refusal()
 }
 
 // limitHeap keeps full buffers from growing fourfold with their garbage. A fixed limit would be too low for many clients, or a large value.

@@ -1,6 +1,7 @@
 package sidecar
 
 import (
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -8,6 +9,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/relay"
+	"diskv/server"
+	"diskv/tests/bubble"
+	"diskv/tests/inproc"
 )
 
 func TestASilentLinkIsReplaced(t *testing.T) {
@@ -71,5 +75,34 @@ func TestManyLinksAreCheckedWithoutALogin(t *testing.T) {
 		for _, worker := range workers {
 			worker.expect(1, "*2 $1 q $3 job")
 		}
+	})
+}
+
+func TestASilentLinkIsReplacedBehindALoadBalancer(t *testing.T) {
+	virtual(t)
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := inproc.Start(t, 3, func(o *server.Options) { o.Forward = true })
+		balancer, admin := newGate(t, g.Addrs...), dial(t, g.Addrs[0])
+		r := rigFor(t, &inproc.Group{Addrs: []string{balancer.address}}, Options{})
+		workers := make([]*app, 6)
+		for i := range workers {
+			workers[i] = r.connect()
+			workers[i].check("PING", "+PONG")
+			workers[i].send("BRPOP q 0")
+		}
+		time.Sleep(8 * time.Second)
+		require.Zero(t, r.proxy.status().Resumed)
+		start := time.Now()
+		balancer.silence(fromMember)
+		admin.do("RPUSH q" + strings.Repeat(" job", len(workers)))
+		for _, worker := range workers {
+			worker.expect(1, "*2 $1 q $3 job")
+		}
+		require.Less(t, time.Since(start), 5*time.Second)
+
+		follower := 1 + g.Leader()%2
+		g.Stop(follower)
+		admin.check("DISKV.RELAY CHECK token "+strconv.Itoa(follower)+"; DISKV.RELAY CHECK token 99", "*1 *0 *1 *0")
 	})
 }
