@@ -62,6 +62,9 @@ func (r *Result) String() string {
 		p("\nChecked:\n  %d keys have correct histories, with every acknowledged append exactly once.\n", r.Keys)
 		p("  Transactions were strictly serializable, and pipelines ran in order.\n")
 		p("  %d jobs were delivered once. The others stayed, unless their worker's connection or member failed.\n", r.Jobs())
+		if r.Proxied > 0 {
+			p("  %d increments through diskvd proxy ran exactly once, and its workers lost no job.\n", r.Proxied)
+		}
 		if r.Evicted > 0 {
 			p("  %d keys of the cache were evicted, and none returned.\n", r.Evicted)
 		}

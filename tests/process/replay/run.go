@@ -33,10 +33,11 @@ type run struct {
 	result   *Result
 
 	cluster    *process.Cluster
-	disks      sync.Map       // the file system of each member; empty unless the plan needs them
-	discarding sync.WaitGroup // unmounts the disks of former members
-	budgets    []*budget      // in the order of cluster.All
-	damaged    sync.Map       // set of members with damage that they have not detected yet
+	disks      sync.Map         // the file system of each member; empty unless the plan needs them
+	discarding sync.WaitGroup   // unmounts the disks of former members
+	budgets    []*budget        // in the order of cluster.All
+	damaged    sync.Map         // set of members with damage that they have not detected yet
+	sidecar    *process.Sidecar // nil for a sharded cluster
 	load       *workload.Load
 
 	lastProgress time.Duration
@@ -129,8 +130,17 @@ func (r *run) perform(history *lineFile) error {
 	if err := r.configure(starting); err != nil {
 		return err
 	}
+	var proxy string
+	if r.cluster.Masters == nil {
+		r.sidecar, err = r.cluster.Groups[0].StartSidecar(starting)
+		if err != nil {
+			return err
+		}
+		defer r.sidecar.Kill()
+		proxy = r.sidecar.Addr
+	}
 	r.load = workload.Start(r.ctx, workload.Options{
-		Client: c, Clients: r.o.Clients, Members: r.cluster.Addrs(), Seed: r.o.Seed,
+		Client: c, Clients: r.o.Clients, Members: r.cluster.Addrs(), Proxy: proxy, Seed: r.o.Seed,
 		Residents: true, LongMarks: r.o.ValuesOnDisk, Sharded: r.cluster.Masters != nil,
 		Pause: 40 * time.Millisecond, Timeout: opTimeout,
 		Violate: func(v *workload.Violation) { r.abort(v) },
@@ -227,6 +237,9 @@ func (r *run) watchUntil(done func() bool) {
 			for _, m := range r.budgets[i].healthy() {
 				r.violate("process", g.Members[m].Err())
 			}
+		}
+		if r.sidecar != nil {
+			r.violate("process", r.sidecar.Err())
 		}
 		now := r.load.Now()
 		if now-r.result.tally.lastWrite() > process.Patience {

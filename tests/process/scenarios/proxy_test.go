@@ -5,8 +5,6 @@ package scenarios
 import (
 	"context"
 	"fmt"
-	"os/exec"
-	"path/filepath"
 	"regexp"
 	"strconv"
 	"strings"
@@ -23,21 +21,16 @@ import (
 
 // proxied is an application behind diskvd proxy. It never connects again, and repeats nothing.
 type proxied struct {
-	*process.Child
-	address string
-	pushed  atomic.Int64
-	taken   sync.Map // jobs
+	*process.Sidecar
+	pushed atomic.Int64
+	taken  sync.Map // jobs
 }
 
-func startProxy(t *testing.T, members []string) *proxied {
+func startProxy(t *testing.T, g *process.Group) *proxied {
 	t.Helper()
-	binary, err := process.Binary()
+	sidecar, err := g.StartSidecar(t.Context())
 	require.NoError(t, err)
-	ports, err := process.FreePorts(1)
-	require.NoError(t, err)
-	p := &proxied{address: ports[0]}
-	p.Child, err = process.Spawn(exec.Command(binary, "proxy", "--listen", p.address, "--members", strings.Join(members, ",")), filepath.Join(t.TempDir(), "proxy.log"))
-	require.NoError(t, err)
+	p := &proxied{Sidecar: sidecar}
 	t.Cleanup(p.Kill)
 	require.Eventually(t, func() bool { return p.member() != "" }, patience, 10*time.Millisecond)
 	return p
@@ -53,7 +46,7 @@ func (p *proxied) member() (address string) {
 
 func (p *proxied) dial(t *testing.T) *process.Conn {
 	t.Helper()
-	c, err := process.Dial(p.address)
+	c, err := process.Dial(p.Addr)
 	require.NoError(t, err)
 	c.Timeout = patience
 	t.Cleanup(c.Close)
@@ -100,7 +93,7 @@ func (p *proxied) work(c *process.Conn) error {
 func TestAnApplicationBehindAProxySeesOnlyPauses(t *testing.T) {
 	t.Parallel()
 	g, random := newGroup(t), newRandom(t)
-	p := startProxy(t, g.Public)
+	p := startProxy(t, g)
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
 	const each = 3

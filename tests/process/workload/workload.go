@@ -11,6 +11,7 @@
 //   - A pipeline runs in order, and no write of it runs after a refusal that invites a retry.
 //   - A job is delivered once or stays in its queue, unless its worker's connection or member fails.
 //   - Eviction takes only keys of the cache, and an evicted value never returns.
+//   - Behind a proxy, no write is doubled or lost, and no job is lost with a member.
 //
 // Besides the Go clients, each member has plain Redis clients: a reader, a producer of jobs, workers
 // with blocking pops, transactions, pipelines and a cache. They stay with their member, also while
@@ -38,6 +39,7 @@ type Options struct {
 	// Residents adds clients that stay with each member: workers and a producer of jobs,
 	// transactions, pipelines and a cache. The cache changes maxmemory and its policy.
 	Residents bool
+	Proxy     string        // the address of a diskvd proxy for further clients; empty: none
 	Sharded   bool          // Members belong to a sharded cluster
 	Pause     time.Duration // upper limit of the random pause before each operation
 	Timeout   time.Duration // time limit of an operation of Client
@@ -60,6 +62,7 @@ type Load struct {
 	rereads  atomic.Int64
 	clients  sync.WaitGroup
 	checkers sync.WaitGroup
+	proxied  proxiedBooks
 
 	mu      sync.Mutex
 	pools   []*pool // the common keys first
@@ -94,6 +97,9 @@ func Start(ctx context.Context, o Options) *Load {
 	if o.Residents {
 		l.addResidents(spawn)
 	}
+	if o.Proxy != "" {
+		l.addProxied(spawn)
+	}
 	for _, run := range actors { // all pools exist now
 		l.clients.Go(run)
 	}
@@ -125,6 +131,7 @@ type Totals struct {
 	Existing int // keys with a value at the end
 	Rereads  int // further reads of closed keys
 	Evicted  int // keys of the cache that have lost their value
+	Proxied  int // acknowledged increments behind the proxy
 }
 
 // Verify stops the load and reads every key again. It may be called repeatedly.
@@ -139,7 +146,10 @@ func (l *Load) Verify() Totals {
 		})
 	}
 	l.checkers.Wait()
-	t := Totals{Rereads: int(l.rereads.Load())}
+	if l.o.Proxy != "" {
+		l.verifyProxied()
+	}
+	t := Totals{Rereads: int(l.rereads.Load()), Proxied: l.proxied.writes}
 	for _, p := range l.pools {
 		t.Keys += p.created
 	}

@@ -1,0 +1,42 @@
+package process
+
+import (
+	"cmp"
+	"context"
+	"os/exec"
+	"path/filepath"
+	"strings"
+)
+
+// Sidecar is a running diskvd proxy.
+type Sidecar struct {
+	*Child
+	Addr string
+}
+
+// StartSidecar starts a proxy for a plain group, and waits until it listens. The caller must end it.
+func (g *Group) StartSidecar(ctx context.Context) (*Sidecar, error) {
+	ports, err := FreePorts(1)
+	if err != nil {
+		return nil, err
+	}
+	s := &Sidecar{Addr: ports[0]}
+	cmd := exec.Command(g.options.Binary, "proxy", "--listen", s.Addr, "--members", strings.Join(g.Public, ","))
+	s.Child, err = Spawn(cmd, filepath.Join(g.options.Dir, "proxy.log"))
+	if err != nil {
+		return nil, err
+	}
+	err = Await(ctx, "the proxy", func() error {
+		conn, err := Dial(s.Addr)
+		if err != nil {
+			return cmp.Or(s.Err(), err)
+		}
+		conn.Close()
+		return nil
+	})
+	if err != nil {
+		s.Kill()
+		return nil, err
+	}
+	return s, nil
+}
