@@ -51,10 +51,12 @@ func (p *Prepared) Words() [][]byte {
 		return c.Args
 	}
 	name := "DISKV.ONCE"
-	if c.Owner == OwnedByMembers {
+	switch c.Owner {
+	case OwnedByMembers:
 		name = memberOnce
-	} else if c.Owner == OwnedByProxy {
+	case OwnedByProxy:
 		name = proxyOnce
+	default:
 	}
 	once := [][]byte{[]byte(name), p.Key, []byte(c.Session.String()), strconv.AppendUint(nil, c.Seq, 10)}
 	return slices.Concat(once, c.Args)

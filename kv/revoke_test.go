@@ -162,8 +162,8 @@ func TestAWriteWhoseReplyCannotBeHeldIsUndone(t *testing.T) {
 		receipts := fmt.Sprintf("%s:1 %s:1", session(2), session(9))
 		require.Equal(t, session(2).String()+":1", string(m.store.EffectiveReceipts(relay.Acknowledge, []byte(receipts))))
 		m.mustDo(`DISKV.REVOKE ACK "` + receipts + `"`)
-		require.True(t, strings.Contains(m.do(once(session(3), 1, "q", pop)), job), pop)
-		require.True(t, kept(first) == m.do(once(session(1), 1, "q", "DISKV.REVOKE")))
+		require.Contains(t, m.do(once(session(3), 1, "q", pop)), job, pop)
+		m.exactly(once(session(1), 1, "q", "DISKV.REVOKE"), kept(first))
 	}
 }
 

@@ -23,12 +23,13 @@ func fillQueue(admin *app, jobs int) {
 }
 
 func TestNoJobIsLostAmongManyLostReplies(t *testing.T) {
+	virtual(t)
 	scenario(t, 1, func(r *rig, admin *app) {
 		workers, g := make([]*app, 8), r.gates[0]
 		fillQueue(admin, len(workers))
 		for i := range workers {
 			workers[i] = r.connect()
-			workers[i].check("INCR {n}; DEL {n}", ":1 :1")
+			workers[i].check("DEL n", ":0")
 		}
 		g.set(func() { g.mute = true })
 		for _, w := range workers {
@@ -39,7 +40,7 @@ func TestNoJobIsLostAmongManyLostReplies(t *testing.T) {
 		admin.check("LLEN q", ":5")
 		g.cutNow()
 		for _, w := range workers {
-			require.True(r.t, strings.Contains(w.read(1), largeJob))
+			require.Contains(r.t, w.read(1), largeJob)
 		}
 		r.await("the receipts", func(s status) bool { return s.Receipts == 0 })
 		require.Less(r.t, admin.number("INFO memory", "used_memory"), len(largeJob))
@@ -47,6 +48,7 @@ func TestNoJobIsLostAmongManyLostReplies(t *testing.T) {
 }
 
 func TestAPipelineThatIsSentBackKeepsItsOrder(t *testing.T) {
+	virtual(t)
 	for name, pop := range map[string]string{
 		"small command": "LPOP q", "large command": `EVAL "return redis.call('LPOP', 'q')" 0 ` + strings.Repeat("x", 1100_000),
 	} {
@@ -64,7 +66,7 @@ func TestAPipelineThatIsSentBackKeepsItsOrder(t *testing.T) {
 					a := r.connect()
 					a.send(strings.Repeat(pop+"; INCR n; PUBLISH c m;", jobs) + "LLEN q")
 					for n := range jobs {
-						require.True(t, strings.Contains(a.read(1), largeJob))
+						require.Contains(t, a.read(1), largeJob)
 						a.expect(2, ":"+string(rune('1'+n))+" :1")
 						listener.expect(1, "*3 $7 message $1 c $1 m")
 					}
@@ -77,6 +79,7 @@ func TestAPipelineThatIsSentBackKeepsItsOrder(t *testing.T) {
 }
 
 func TestAStoppingProxyLeavesNoReplyBehind(t *testing.T) {
+	virtual(t)
 	scenario(t, 1, func(r *rig, admin *app) {
 		admin.do("RPUSH q " + largeJob[:4000])
 		before := admin.number("INFO memory", "used_memory")
