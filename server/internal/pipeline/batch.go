@@ -218,7 +218,7 @@ func (b *batch) encode(cmd *kv.Command, size int) []byte {
 
 // endsWith reports whether no request may follow one in the batch.
 func (b *batch) endsWith(last *request) bool {
-	if last.Command.Counts.Has(audience.Refusable) || last.mayBeOvertaken() {
+	if last.Command.Counts.Has(audience.Refusable) {
 		return true // it would overtake the next attempt
 	}
 	if last.Write && indexdef.IsDrop(last.Spec.Name) {

@@ -39,12 +39,6 @@ func number(req *command.Request, prefix *relay.Prefix) (refusal string) {
 	return ""
 }
 
-// mayBeOvertaken reports whether the store may undo a proxy's write for its reply, and has no marks by which to stop the later ones.
-func (req *request) mayBeOvertaken() bool {
-	c := &req.Command
-	return c.Owner == kv.OwnedByProxy && req.Values > 0 && !c.OpensCount && !c.Counted
-}
-
 // endRelayAfter closes a relay after a reply that interrupts it. The proxy settles this command and all later ones,
 // and none of these may overtake it.
 func (w *Replies) endRelayAfter(reply []byte) {
