@@ -103,7 +103,7 @@ func (k *keptLog) forQuorum(now time.Duration, covered paxos.Slot, core *paxos.C
 // copyMayNotFit reports whether the members may lack the space for a copy beside their own files.
 func (k *keptLog) copyMayNotFit(now time.Duration, voters paxos.Members) bool {
 	_, needsLow := k.reports.lowDisk(now, voters, 0)
-	return k.snapshots.inFiles() > 0 || needsLow || !k.account.roomy()
+	return k.snapshots.inFiles() > 0 || needsLow || !k.account.has(k.snapshots.machine.snapshotBytes())
 }
 
 // lacksProof reports whether the log has no entry left, as after a healing. In place of forQuorum, one more slot must then bring the
