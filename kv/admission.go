@@ -154,11 +154,12 @@ func (a *admission) include(part *admission) {
 
 // conditions are the facts about the state that can prevent a valid command.
 type conditions struct {
-	full        bool // the command gets no more memory
-	lowDisk     bool // the command gets no more disk space
-	fewReplicas bool // see [Command.FewReplicas]
-	inScript    bool
-	readOnly    bool // the group follows a source
+	full         bool // the command gets no more memory
+	lowDisk      bool // the command gets no more disk space
+	fewReplicas  bool // see [Command.FewReplicas]
+	inScript     bool
+	pausesWorker bool // see [Store.pausesWorker]
+	readOnly     bool // the group follows a source
 }
 
 const errNoReplicas = "NOREPLICAS Not enough good replicas to write."
@@ -175,7 +176,7 @@ func (a *admission) refusal(c conditions) string {
 		return errLowDisk
 	case lacksReplicas && c.inScript: // as in Redis, only a script checks the replicas first
 		return errNoReplicas
-	case lacksMemory:
+	case lacksMemory || c.pausesWorker:
 		return OutOfMemory
 	case lacksReplicas && a.transaction != nil:
 		return "EXECABORT Transaction discarded because of: " + errNoReplicas

@@ -153,6 +153,9 @@ func (s *Store) mayWait(w *Waiter) (may bool) {
 	if w.Write && (w.Command.FewReplicas || s.replicaOf.readOnly()) || w.Grows && s.lacksMemoryFor(w.spec, w.Command.Args, nil) {
 		return false
 	}
+	if s.pausesWorker(w.spec, w.Command.Args) {
+		return false
+	}
 	err := s.inspect(w.Command.DB, func(c *command.Call) {
 		may = hasOnly(c, w.keys, w.wants.kind)
 		if may && w.wants.kind == TypeStream {

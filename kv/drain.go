@@ -1,7 +1,6 @@
 package kv
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/binary"
 	"slices"
@@ -19,6 +18,8 @@ import (
 //  1. A command that only moves an element is no growth. Nor is the renewal of a lock: see renewal.go.
 //  2. A script may add a little if it leaves some key smaller. Otherwise it is refused as a whole, and so never stops halfway.
 //  3. In full memory, both draw on a reserve that begins where the data was when it had used up all other reserves.
+//  4. Some libraries move a job with a pop and a push. When the reserve is used up, their pops are refused, and the pushes that are
+//     still due get as much again.
 //
 // The state cannot see a disk, so the member bounds that: see low_disk.go.
 
@@ -76,24 +77,25 @@ func onlyMoves(spec *Spec, args [][]byte, t *transaction) bool {
 	if t != nil {
 		return !slices.ContainsFunc(t.commands, func(c admitted) bool { return !onlyMoves(c.spec, c.args, nil) })
 	}
-	return spec.Flags&DenyOOM == 0 || spec.Flags&command.Moves != 0 || isCeleryBookkeeping(spec, args) || movesSidekiqJob(spec, args)
+	return spec.Flags&DenyOOM == 0 || spec.Flags&command.Moves != 0 || isSecondStep(spec, args)
 }
 
-// isCeleryBookkeeping reports whether a command is one with which a worker of Celery starts, or takes a job. Celery moves a job
-// in two steps: BRPOP, and then a transaction that puts it into a hash. A refusal of the second step would lose the job, and end the
-// worker. Only the names of the keys tell that step from any other write. They belong to the log format.
-func isCeleryBookkeeping(spec *Spec, args [][]byte) bool {
-	switch spec.Name {
-	case "hset":
-		return bytes.HasSuffix(args[1], []byte("unacked"))
-	case "zadd":
-		return bytes.HasSuffix(args[1], []byte("unacked_index"))
-	case "set":
-		return bytes.HasSuffix(args[1], []byte("unacked_mutex"))
-	case "sadd":
-		return bytes.Contains(args[1], []byte("_kombu.binding."))
+// completesMove reports whether a command or transaction needs more space only for the second step of a move: see drain_libraries.go.
+func completesMove(spec *Spec, args [][]byte, t *transaction) bool {
+	if t != nil {
+		return !slices.ContainsFunc(t.commands, func(c admitted) bool { return !completesMove(c.spec, c.args, nil) })
 	}
-	return false
+	return spec.Flags&DenyOOM == 0 || isSecondStep(spec, args)
+}
+
+// hasDrawn reports whether the state has grown by some bytes since it became overfull.
+func (s *Store) hasDrawn(bytes int64) bool {
+	return s.drain.base != 0 && s.Memory() > s.drain.base+bytes && s.free(s.growthReserve()) < -bytes
+}
+
+// pausesWorker reports whether a command is the first step of a move, and the reserve is used up.
+func (s *Store) pausesWorker(spec *Spec, args [][]byte) bool {
+	return s.hasDrawn(drainReserveBytes) && isFirstStep(spec, args)
 }
 
 // loadsForWorker reports whether a command loads a short script into a group that has few. The first worker of a library may need one to

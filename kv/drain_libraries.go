@@ -2,40 +2,95 @@ package kv
 
 import (
 	"bytes"
+	"slices"
 	"strconv"
 )
 
-// Sidekiq moves a job in two steps, a pop and a push. A shortage that refuses only the push loses the job. Only the names of
+// Sidekiq and Celery move a job in two steps, a pop and a push. A shortage that refuses only the push loses the job. Only the names of
 // the keys and the fields of the job tell that push from a producer's. They belong to the log format.
 
-// movesSidekiqJob reports whether a command is the second step of a move: into the set of retries or of dead jobs, or from the
-// retries or the schedule into a queue.
-func movesSidekiqJob(spec *Spec, args [][]byte) bool {
-	switch spec.Name {
-	case "sadd":
-		return len(args) == 3 && bytes.HasSuffix(args[1], []byte("queues"))
-	case "lpush":
-		if len(args) != 3 || !bytes.Contains(args[1], []byte("queue:")) {
-			return false
-		}
-		job := sidekiqJob(args[2])
-		return job.failed() || job.scheduled()
-	}
-	return keepsFailedSidekiqJob(spec, args)
+// isFirstStep reports whether a command is the pop of a worker of Sidekiq or Celery. Celery names a queue for each priority.
+func isFirstStep(spec *Spec, args [][]byte) bool {
+	return spec.Name == "brpop" && slices.ContainsFunc(args[1:], func(key []byte) bool {
+		return isSidekiqQueue(key) || bytes.Contains(key, []byte("\x06\x16"))
+	})
 }
 
-func keepsFailedSidekiqJob(spec *Spec, args [][]byte) bool {
-	if spec.Name != "zadd" || len(args) != 4 {
+// isSecondStep reports whether a command stores a job that a worker has taken, or that has come due.
+func isSecondStep(spec *Spec, args [][]byte) bool {
+	return savesTakenJob(spec, args) || enqueuesDueJob(spec, args)
+}
+
+func savesTakenJob(spec *Spec, args [][]byte) bool {
+	return isCeleryBookkeeping(spec, args) || returnsCeleryTask(spec, args) || returnsSidekiqJob(spec, args)
+}
+
+// isCeleryBookkeeping reports whether a command is one with which a worker of Celery starts, or records a task that it has popped.
+func isCeleryBookkeeping(spec *Spec, args [][]byte) bool {
+	switch spec.Name {
+	case "hset":
+		return bytes.HasSuffix(args[1], []byte("unacked"))
+	case "zadd":
+		return bytes.HasSuffix(args[1], []byte("unacked_index"))
+	case "set":
+		return bytes.HasSuffix(args[1], []byte("unacked_mutex"))
+	case "sadd":
+		return bytes.Contains(args[1], []byte("_kombu.binding."))
+	}
+	return false
+}
+
+// returnsCeleryTask reports whether a command pushes a task for a retry, or one that its worker has not finished.
+func returnsCeleryTask(spec *Spec, args [][]byte) bool {
+	if spec.Name != "lpush" && spec.Name != "rpush" || len(args) != 3 {
 		return false
 	}
-	return (bytes.HasSuffix(args[1], []byte("retry")) || bytes.HasSuffix(args[1], []byte("dead"))) && sidekiqJob(args[3]).failed()
+	task := job(args[2])
+	if task.field("delivery_tag") == nil {
+		return false
+	}
+	retries := task.field("retries")
+	return task.field("redelivered") != nil || len(retries) > 0 && '1' <= retries[0] && retries[0] <= '9'
 }
 
-// sidekiqJob is the JSON of a job.
-type sidekiqJob []byte
+// returnsSidekiqJob reports whether a command keeps a job that has failed, or that a shutdown has interrupted. Producers use LPUSH.
+func returnsSidekiqJob(spec *Spec, args [][]byte) bool {
+	switch spec.Name {
+	case "rpush":
+		return isSidekiqQueue(args[1]) && job(args[2]).field("jid") != nil && job(args[2]).field("enqueued_at") != nil
+	case "zadd":
+		failures := bytes.HasSuffix(args[1], []byte("retry")) || bytes.HasSuffix(args[1], []byte("dead"))
+		return failures && len(args) == 4 && job(args[3]).failed()
+	}
+	return false
+}
+
+// enqueuesDueJob reports whether a command moves a job of Sidekiq from the retries or the schedule into a queue.
+func enqueuesDueJob(spec *Spec, args [][]byte) bool {
+	if len(args) != 3 {
+		return false
+	}
+	switch spec.Name {
+	case "sadd":
+		return bytes.HasSuffix(args[1], []byte("queues"))
+	case "lpush":
+		return isSidekiqQueue(args[1]) && (job(args[2]).failed() || job(args[2]).scheduled())
+	}
+	return false
+}
+
+func isSidekiqQueue(key []byte) bool { return bytes.Contains(key, []byte("queue:")) }
+
+// isBullMQStalledCheck reports whether a command of a script prepares BullMQ's search for the jobs of a dead worker. They would stay active without it.
+func isBullMQStalledCheck(spec *Spec, args [][]byte) bool {
+	return spec.Name == "set" && bytes.HasSuffix(args[1], []byte(":stalled-check")) || spec.Name == "sadd" && bytes.HasSuffix(args[1], []byte(":stalled"))
+}
+
+// job is the JSON of a job of Sidekiq, or of a task of Celery.
+type job []byte
 
 // field returns the text behind the last key of a name, or nil. The job's own fields follow those in its arguments.
-func (j sidekiqJob) field(name string) []byte {
+func (j job) field(name string) []byte {
 	const longest = 1 << 20 // bounds the time of the search, for which nobody pays
 	if len(j) > longest {
 		return nil
@@ -45,19 +100,19 @@ func (j sidekiqJob) field(name string) []byte {
 	if at < 0 {
 		return nil
 	}
-	return j[at+len(key):]
+	return bytes.TrimLeft(j[at+len(key):], " ")
 }
 
-func (j sidekiqJob) failed() bool { return j.field("retry_count") != nil }
+func (j job) failed() bool { return j.field("retry_count") != nil }
 
-// scheduled reports whether the job has waited for at least a second before it enters its queue.
-func (j sidekiqJob) scheduled() bool {
+// scheduled reports whether a job of Sidekiq has waited for at least a second before it enters its queue.
+func (j job) scheduled() bool {
 	created := j.millis("created_at")
 	return created > 0 && j.millis("enqueued_at") >= created+1000
 }
 
 // millis returns a time of the job, or 0. Sidekiq 8 writes whole milliseconds, and earlier releases seconds with a fraction.
-func (j sidekiqJob) millis(name string) int64 {
+func (j job) millis(name string) int64 {
 	text := j.field(name)
 	number := text[:max(bytes.IndexAny(text, ",}"), 0)]
 	whole, fraction, inSeconds := bytes.Cut(number, []byte("."))

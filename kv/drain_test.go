@@ -132,6 +132,64 @@ func TestAScheduledJobOfSidekiqEntersItsQueue(t *testing.T) {
 	}
 }
 
+func TestAWorkerMayReturnItsJob(t *testing.T) {
+	const sidekiq = `{"jid":"1","created_at":1798700000.5,"enqueued_at":1798700000.5}`
+	celery := func(headers string) string {
+		return `{"headers": {` + headers + `}, "properties": {"delivery_tag": "1"}}`
+	}
+	for _, shortage := range shortages {
+		m := newQueues(t, release.Current)
+		shortage.begin(m)
+		for _, c := range []struct {
+			words  []string
+			passes bool
+		}{
+			{[]string{"RPUSH", "queue:default", sidekiq, sidekiq}, true},
+			{[]string{"LPUSH", "queue:default", sidekiq}, false},
+			{[]string{"RPUSH", "queue:default", "other"}, false},
+			{[]string{"LPUSH", "celery", celery(`"retries": 1`)}, true},
+			{[]string{"RPUSH", "celery", celery(`"retries": 0, "redelivered": true`)}, true},
+			{[]string{"LPUSH", "celery", celery(`"retries": 0`)}, false},
+			{[]string{"LPUSH", "celery", `{"retries": 1}`}, false},
+			{evalWords("redis.call('set', 'bull:q:stalled-check', 1, 'px', 30000) return redis.call('sadd', 'bull:q:stalled', 7)", ""), true},
+		} {
+			reply := m.log(c.words...)
+			require.Equal(t, c.passes, !strings.Contains(reply, shortage.code), "%s: %q: %s", shortage.name, c.words, reply)
+		}
+	}
+}
+
+func TestFailingJobsPauseTheirWorkersBeforeOneIsLost(t *testing.T) {
+	const workers = 20
+	m := newQueues(t, release.Current)
+	m.log(evalWords("for i = 1, 1000 do redis.call('lpush', 'queue:default', i) end", "")...)
+	m.limitBelow(10 << 20)
+	var taken []string
+	fail := func() {
+		failed := `{"retry_count":0,"error":"` + taken[0] + strings.Repeat("x", 10_000) + `"}`
+		require.Equal(t, ":1\r\n", m.log("ZADD", "retry", "1", failed))
+		taken = taken[1:]
+	}
+	for {
+		reply := m.log("BRPOP", "queue:default", "2")
+		if strings.HasPrefix(reply, "-OOM") {
+			break
+		}
+		require.Contains(t, reply, "queue:default")
+		taken = append(taken, reply)
+		if len(taken) == workers {
+			fail()
+		}
+	}
+	for len(taken) > 0 {
+		fail()
+	}
+	require.Contains(t, m.log("BRPOP", "celery", "celery\x06\x163", "1"), "-OOM")
+	require.Contains(t, m.log("BRPOP", "jobs", "1"), "2000", "a pop that no push follows")
+	m.log("DEL", "retry")
+	require.Contains(t, m.log("BRPOP", "queue:default", "2"), "queue:default")
+}
+
 func TestAScriptAddsOnlyIfItLeavesAKeySmaller(t *testing.T) {
 	const add = " redis.call('rpush', 'results', ('x'):rep(ARGV[1])) return 1"
 	for _, shortage := range []int{0, 2} {

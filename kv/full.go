@@ -28,7 +28,11 @@ func loadsProgram(s *Spec) bool { return s.Flags&command.StoredPrograms != 0 && 
 // shortages returns the conditions of a logged command, outside scripts.
 func (s *Store) shortages(cmd *Command, a *admission) conditions {
 	c := conditions{fewReplicas: cmd.FewReplicas, readOnly: s.replicaOf.readOnly()}
-	if !a.grows || cmd.Waiting || cmd.Purpose == ForRefund {
+	if cmd.Waiting || cmd.Purpose == ForRefund {
+		return c
+	}
+	if !a.grows {
+		c.pausesWorker = s.pausesWorker(a.spec, cmd.Args)
 		return c
 	}
 	c.full = s.lacksMemoryFor(a.spec, cmd.Args, a.transaction)
@@ -50,7 +54,15 @@ func (s *Store) movesFreely(spec *Spec, args [][]byte, t *transaction) bool {
 
 // lacksMemoryFor reports whether the memory limit refuses a command with that flag.
 func (s *Store) lacksMemoryFor(spec *Spec, args [][]byte, t *transaction) bool {
-	return s.full(0) && (!s.movesFreely(spec, args, t) || s.beyondDrainReserve())
+	switch {
+	case !s.full(0):
+		return false
+	case !s.movesFreely(spec, args, t):
+		return true
+	case completesMove(spec, args, t):
+		return s.hasDrawn(2 * drainReserveBytes)
+	}
+	return s.beyondDrainReserve()
 }
 
 // shortagesOf returns the conditions of a script's next command. The memory at the start decides, and a script that has
@@ -59,7 +71,7 @@ func (h *scriptHost) shortagesOf(spec *Spec, args [][]byte) conditions {
 	c := h.outer
 	found := conditions{fewReplicas: c.FewReplicas, inScript: true, readOnly: refusesWrites(c)}
 	drains := c.Has(release.DrainingWorkers)
-	h.renewing = (h.full || c.LowDisk) && storeOf(c).renews(h.inner.DB, spec, args)
+	h.renewing = (h.full || c.LowDisk) && (storeOf(c).renews(h.inner.DB, spec, args) || drains && isBullMQStalledCheck(spec, args))
 	if drains && spec.Flags&command.Moves != 0 || h.renewing {
 		found.full = h.overfull && !h.changed && c.Env.BeyondDrainReserve()
 		return found

@@ -173,7 +173,7 @@ func (s *Store) isVital(db uint8, a *admission, args [][]byte) bool {
 	case a.spec.Name == "flushall" || a.spec.Name == "flushdb":
 		return s.flushesKeys(db, a)
 	case a.keyed:
-		return isCeleryBookkeeping(a.spec, args) || keepsFailedSidekiqJob(a.spec, args)
+		return savesTakenJob(a.spec, args)
 	}
 	return !a.grows && !a.mayGrow && !a.spec.MayPublish()
 }
