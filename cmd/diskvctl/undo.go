@@ -93,8 +93,8 @@ The user needs INFO, @transaction and the right to write the keys. Large collect
 	f.BoolVar(&r.how.Merge, "merge", false, "return the lost elements to a collection that a client has changed since")
 	f.StringVar(&r.how.End, "end", "", "for --merge: the `end` at which consumers take from a list, left or right (default: opposite to the later pushes)")
 	f.StringVar(&r.how.Into, "into", "", "restore the former values under names with this `prefix`, and touch no existing key")
-	f.BoolVar(&r.how.Partial, "partial", false, "also undo the keys that a conflict on another key of their write holds back")
-	f.BoolVar(&r.how.Overwrite, "overwrite", false, "take the former value also of a key that a client has changed since, and pass a gap in the log")
+	f.BoolVar(&r.how.Partial, "partial", false, "let writes return in part: despite a conflict on another of their keys, or in several transactions")
+	f.BoolVar(&r.how.Overwrite, "overwrite", false, "take the former value also of a key that a client has changed before the plan, and pass a gap in the log")
 	f.BoolVar(&r.how.Force, "force", false, "let a full cache evict other keys; with --merge, accept that old and new jobs share ids")
 	f.BoolVar(&r.yes, "yes", false, "carry the plan out")
 	f.IntVar(&r.listed, "list", 100, "most conflicts and expired keys to print; all are counted")
@@ -312,6 +312,9 @@ func (o *undone) actions(t tense) string {
 	}
 	if o.Deleted > 0 {
 		text += fmt.Sprintf(", and %s %s", t.remove, cli.Count(int(o.Deleted), "key"))
+	}
+	if o.Fields > 0 {
+		text += fmt.Sprintf(", and %s %s", t.remove, cli.Count(int(o.Fields), "field"))
 	}
 	if o.Discarded > 0 {
 		text += fmt.Sprintf(", and %s %s", t.discard, cli.Count(int(o.Discarded), "later write"))

@@ -62,12 +62,17 @@ func TestUndoDeletesLastInALargeWrite(t *testing.T) {
 		s.expect("10", "LLEN", "a")
 		s.expect("2", "DBSIZE")
 	})
-	for _, level := range []release.Level{release.Fifth, release.Sixth} { // two databases share a transaction only from 0.6
+	for _, level := range []release.Level{release.Fifth, release.Sixth} {
 		bubble.Test(t, func(t *testing.T) {
 			s := newSceneAt(t, level)
 			s.send("SET k v")
-			undoAround(t.Context(), s.args(s.mistake("MOVE k 1")), func() { s.send("SELECT 1", "APPEND k !", "SELECT 0") })
+			move := s.mistake("MOVE k 1")
+			got := undoAround(t.Context(), s.args(move), func() { s.send("SELECT 1", "APPEND k !", "SELECT 0") })
 			s.expect("0", "EXISTS", "k")
+			if level == release.Fifth { // two databases share a transaction only from 0.6
+				fails(t, cli.ExitFailure, "needs feature level 0.6", got)
+				s.undone(undo.Report{Restored: 1, Deleted: 1}, move, "--partial")
+			}
 		})
 	}
 }
@@ -209,7 +214,7 @@ func TestUndoKeepsAMovedValueWhoseKeyChangesItsType(t *testing.T) {
 			s.send("SADD jobs a b")
 			rename := s.mistake("RENAME jobs old")
 			s.send("SADD jobs c")
-			got := undoAround(t.Context(), s.args(rename, "--merge"), func() { s.send("SET jobs text") })
+			got := undoAround(t.Context(), s.args(rename, "--merge", fmt.Sprint("--partial=", level == release.Fifth)), func() { s.send("SET jobs text") })
 			require.NotZero(t, got.status, got.stdout)
 			s.expect("a b", "SORT", "old", "ALPHA")
 			s.expect("text", "GET", "jobs")

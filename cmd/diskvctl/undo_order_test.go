@@ -36,13 +36,13 @@ func TestUndoReturnsQueuesAfterTheirData(t *testing.T) {
 		"a large write":  {"MULTI", "FLUSHALL", "SET created 1", "EXEC"},
 	} {
 		bubble.Test(t, func(t *testing.T) {
-			s := newScene(t)
+			s := newScene(t, smallValues)
 			s.fill("job:", 600, strings.Repeat("v", 1000))
 			s.send("LPUSH a-list 1", "SADD a-set 1", "XADD a-stream 1 job 1", "ZADD a-zset 1 1", "HSET z-hash f v")
 			selection := s.mistake(mistake...)
 			s.send("LPUSH a-list new", "HSET z-hash g v")
 			writes := s.during(func() {
-				got := undoAround(t.Context(), s.args(selection, "--merge"), func() {
+				got := undoAround(t.Context(), s.args(selection, "--merge", "--partial"), func() {
 					if name == "a flush" {
 						s.send("SET job:98 new") // fails the first guard of job:99
 					}
@@ -156,15 +156,20 @@ func TestUndoDeletesARenamedHashAfterItsMerge(t *testing.T) {
 	})
 }
 
-func TestUndoCountsTheWritesThatItOverwritesAfterItsPlan(t *testing.T) {
+func TestOverwriteKeepsTheWritesThatFollowItsPlan(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		s := newScene(t)
-		s.send("LPUSH q old")
-		selection := s.mistake("DEL q")
-		s.send("LPUSH q 1")
-		got := undoAround(t.Context(), s.args(selection, "--overwrite"), func() { s.send("LPUSH q 2", "LPUSH q 3") })
-		require.Contains(t, succeeds(t, got), "discarded 3 later writes")
+		s.send("LPUSH busy old", "LPUSH quiet old", "MSET calm old ada 100 bob 0")
+		selection := s.mistake("DEL busy quiet calm", "MSET ada 50 bob 50")
+		s.send("LPUSH busy 1", "SET calm new")
+		got := undoAround(t.Context(), s.args(selection, "--overwrite"), func() { s.send("LPUSH busy 2", "LPUSH quiet 1", "INCR bob") })
+		require.Equal(t, exitDifferent, got.status, got.stdout)
+		require.Contains(t, got.stdout, "restored 1 key, and discarded 1 later write; 4 conflicts")
+		s.expect("2 1", "LRANGE", "busy", "0", "-1")
+		s.expect("1", "LRANGE", "quiet", "0", "-1")
+		s.expect("old 50 51", "MGET", "calm", "ada", "bob")
+		require.EqualValues(t, 4, s.undone(undo.Report{Restored: 4, Done: 1}, selection, "--overwrite").Discarded)
 	})
 }
 

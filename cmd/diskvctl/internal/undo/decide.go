@@ -64,6 +64,9 @@ func (u *Undo) decide(e *entry) (writes bool, _ error) {
 	case conflict.first == nil:
 	case !u.Overwrite:
 		return u.decideConflict(e, conflict.first)
+	case e.late != nil:
+		u.leave(e, e.late.asConflict()+"; the plan has not counted that, so repeat the undo while no client writes this key")
+		return false, nil
 	case !e.listed:
 		e.listed = true
 		u.discarded += conflict.writes
@@ -72,7 +75,7 @@ func (u *Undo) decide(e *entry) (writes bool, _ error) {
 	}
 	switch {
 	case !e.deletes():
-		return true, nil
+		return true, u.noteLapsedFields(e)
 	case e.now.Exists() && !e.now.ExpiredAt(e.decidedAt):
 		if e.expired {
 			u.tally.find(e.finding(Note, "the undo deletes it, because "+e.expiry()))
@@ -198,11 +201,11 @@ func (u *Undo) decideMerge(e *entry) (writes bool, _ error) {
 		return false, e.unreadable(err)
 	}
 	if e.gained && !e.listed {
-		u.tally.find(e.finding(Conflict, "--merge only returns its lost elements, and leaves what the selected writes have added or replaced; "+adviceInto))
+		u.tally.find(e.finding(Conflict, "--merge only returns its lost elements, and leaves what the selected writes have added or replaced; "+adviceInto+e.deadlineAdvice()))
 	}
 	leftOut := fmt.Sprintf("--merge leaves out %s to which a client has given another value since; %s", cli.Count(e.lost.leftOut, "element"), adviceInto)
 	nothingReturns := len(e.lost.elements)+len(e.lost.groups) == 0
-	if nothingReturns && e.lost.leftOut > 0 && !e.lost.hasRun() {
+	if nothingReturns && e.lost.leftOut > 0 && !e.lost.hasMerged {
 		u.leave(e, leftOut)
 		return false, nil
 	}
@@ -274,7 +277,8 @@ func countUpTo(entries []stream.Entry, position stream.ID) (n int) {
 // leave reports a conflict, which holds back the other keys of its unit.
 func (u *Undo) leave(e *entry, text string) {
 	e.block()
-	u.tally.find(e.finding(Conflict, text))
+	u.discarded -= e.discarded
+	u.tally.find(e.finding(Conflict, text+e.deadlineAdvice()))
 }
 
 // block records that a key stays as it is.

@@ -64,6 +64,7 @@ type definitions struct {
 	created map[string]bool  // by the selected writes
 	drops   []uint64         // the slots of those that have dropped an index
 	sizes   []kv.IndexStatus // before the present write
+	unseen  bool             // a gap of the log may hide their changes
 }
 
 // visit takes the next write, and reports whether it has selected a definition.
@@ -168,7 +169,7 @@ func (ds *definitions) decide(live *survey, overwrite bool, t *tally) {
 		switch {
 		case d.earlier.holds() || d.equal:
 		case overwrite || d.conflict == nil && !d.exists:
-			d.replaces = overwrite
+			d.replaces = overwrite && (d.exists || ds.unseen)
 			d.shard = live.shardOf(d.first.Group)
 			ds.pending = append(ds.pending, d)
 		case d.conflict != nil:

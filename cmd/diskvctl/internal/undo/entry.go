@@ -39,16 +39,16 @@ type entry struct {
 
 // observations are what the log shows of a key from its first selected write on.
 type observations struct {
-	now         kv.Value // at the end of the log
-	last        *event   // the last change
-	selected    *event   // the last selected write
-	arrival     *event   // the last time that its shard has brought it into a group
-	trail       trail
-	unseen      *Write // stands for writes that no log shows
-	earlier     earlierUndo
-	lost        *lost // only for a merge
-	lostType    kv.Type
-	overwritten *changesSince // at its write by this run
+	now      kv.Value // at the end of the log
+	last     *event   // the last change
+	selected *event   // the last selected write
+	arrival  *event   // the last time that its shard has brought it into a group
+	trail    trail
+	unseen   *Write // stands for writes that no log shows
+	earlier  earlierUndo
+	lost     *lost // only for a merge
+	lostType kv.Type
+	late     *Write // the first write of a client that the shown plan lacks
 
 	shrank  bool // a selected write has removed elements of lostType
 	mixed   bool // and of another type
@@ -59,12 +59,13 @@ type observations struct {
 
 // decision is what becomes of a key.
 type decision struct {
-	decidedAt int64 // Unix ms
-	deadline  int64 // Unix ms, or 0
-	expired   bool  // its former value has expired
-	merges    bool
-	stays     bool // as a conflict, or after a refusal
-	early     bool // it frees memory, or its unit does
+	decidedAt    int64 // Unix ms
+	deadline     int64 // Unix ms, or 0
+	expired      bool  // its former value has expired
+	lapsedFields int   // live fields of a hash whose former deadlines have passed
+	merges       bool
+	stays        bool // as a conflict, or after a refusal
+	early        bool // it frees memory, or its unit does
 }
 
 func (e *entry) String() string { return fmt.Sprintf("key %.100q in database %d", e.key, e.db) }

@@ -355,6 +355,7 @@ func (l *logs) passGap(ctx context.Context, id shard.GroupID, gap error) error {
 	l.readers[id] = r
 	delete(l.away, id)
 	l.plan.note(Note, "the log lacks the slots %d to %d, so the plan can neither undo nor count their writes", last+1, r.Last().Slot)
+	l.plan.definitions.unseen = true
 	unseen := &Write{Group: id, gap: true}
 	for e := range l.plan.each {
 		if id != 0 && r.Store().ShardState(e.shard) < kv.Held {
@@ -362,7 +363,7 @@ func (l *logs) passGap(ctx context.Context, id shard.GroupID, gap error) error {
 		}
 		e.now = r.Store().Value(int(e.db), []byte(e.key))
 		if e.now.Exists() {
-			e.unseen = unseen
+			l.plan.noteUnseen(e, unseen)
 		}
 	}
 	return nil
@@ -524,7 +525,7 @@ func (l *logs) distrustUnseen(id shard.GroupID, first *kv.Store) {
 	unseen, untouched, begun := &Write{Group: id}, first.Untouched(), configOf(first)
 	for e := range l.plan.each {
 		if begun > e.first.tenure && !untouched([]byte(e.key)) {
-			e.unseen = unseen
+			l.plan.noteUnseen(e, unseen)
 		}
 	}
 }

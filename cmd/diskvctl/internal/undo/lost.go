@@ -19,7 +19,7 @@ import (
 //
 // Invariants:
 //  1. An element with a name returns only if nobody has written that name since its loss. That includes an earlier merge.
-//  2. A list has no names. Its loss returns at once and whole, and only unless the log shows an undo of it that holds.
+//  2. A list has no names. Its loss returns at once, without the elements that an undo which holds has returned.
 
 // element has the words of an element, as in [history.Side].
 type element = [][]byte
@@ -101,13 +101,25 @@ type loss struct {
 type pastUndo struct {
 	moment
 	undomark.Mark
+	result kv.Value // of a restore
 }
 
 // rewrite is the last time that a name has got a value.
 type rewrite struct {
 	moment
-	content  uint64 // a hash of the element
-	returned bool   // an undo has written the name, then or earlier
+	content uint64   // a hash of the element
+	undone  []uint64 // see valueOf, for each time that an undo has written the name
+}
+
+// returned reports whether an undo has written the name, then or earlier.
+func (r rewrite) returned() bool { return len(r.undone) > 0 }
+
+// valueOf returns a hash of an element, without the deadline of a field.
+func valueOf(t kv.Type, e element) uint64 {
+	if t == kv.TypeHash {
+		return contentOf(e[:2])
+	}
+	return contentOf(e)
 }
 
 func contentOf(e element) (sum uint64) {
@@ -122,6 +134,7 @@ type lost struct {
 	losses      []loss
 	written     map[string]rewrite // by name
 	undos       []pastUndo
+	hasMerged   bool     // an earlier merge has returned elements with names
 	left, right int      // later pushes
 	contested   int      // names that a client had written when a merge returned them, since collect
 	merged      kv.Value // a stream before its first merge since collect
@@ -161,14 +174,17 @@ func (l *lost) observe(v *visit, at moment, c *history.Change, t kv.Type) error 
 	for words := range d.After.Elements {
 		name := nameOf(t, words)
 		known, written := l.written[name]
-		if written && !known.returned && v.mark.Kind == undomark.Merge && t != kv.TypeStream && l.losses[len(l.losses)-1].at.before(known.moment) {
+		if written && !known.returned() && v.mark.Kind == undomark.Merge && t != kv.TypeStream && l.losses[len(l.losses)-1].at.before(known.moment) {
 			l.contested++
 		}
 		if known.before(at) {
 			known.moment = at
 			known.content = contentOf(words)
 		}
-		known.returned = known.returned || v.mark.Kind != ""
+		if v.mark.Kind != "" {
+			known.undone = append(known.undone, valueOf(t, words))
+		}
+		l.hasMerged = l.hasMerged || v.mark.Kind == undomark.Merge
 		l.written[name] = known
 	}
 	return nil
@@ -176,8 +192,10 @@ func (l *lost) observe(v *visit, at moment, c *history.Change, t kv.Type) error 
 
 func (l *lost) observeList(v *visit, at moment, c *history.Change) {
 	switch {
+	case v.mark.Kind == undomark.Restore:
+		l.undos = append(l.undos, pastUndo{at, v.mark, c.After})
 	case v.mark.Kind != "":
-		l.undos = append(l.undos, pastUndo{at, v.mark})
+		l.undos = append(l.undos, pastUndo{moment: at, Mark: v.mark})
 	case c.PushedLeft && !c.PushedRight:
 		l.left++
 	case c.PushedRight && !c.PushedLeft:
@@ -199,23 +217,55 @@ func (l *lost) end(named string) string {
 	return ""
 }
 
-// hasReturned reports whether an undo that holds has returned a loss of a list.
-func (l *lost) hasReturned(s *loss) bool {
+// undosOf returns the undos of a loss of a list that hold: its merge, and a restore to a state before it. Each may be nil.
+func (l *lost) undosOf(s *loss) (merge, restore *pastUndo) {
 	precedes := func(write string) bool {
 		p, _ := history.ParsePosition(write)
 		return p.Compare(s.at.Position) <= 0
 	}
-	var by *pastUndo
 	for i := range l.undos {
-		switch u := &l.undos[i]; {
+		u := &l.undos[i]
+		takesBack := func(other *pastUndo) bool { return other != nil && u.Lists(undomark.Restore, other.String()) }
+		switch {
 		case u.before(s.at.moment):
-		case by != nil && u.Lists(undomark.Restore, by.String()):
-			by = nil
-		case u.Lists(undomark.Merge, s.at.Slot), by == nil && u.Kind == undomark.Restore && slices.ContainsFunc(u.Writes, precedes):
-			by = u
+		case takesBack(restore):
+			merge = nil
+			restore = nil
+		case takesBack(merge):
+			merge = nil
+		case u.Lists(undomark.Merge, s.at.Slot):
+			merge = u
+		case restore == nil && u.Kind == undomark.Restore && slices.ContainsFunc(u.Writes, precedes):
+			restore = u
 		}
 	}
-	return by != nil
+	return merge, restore
+}
+
+// restoredElements counts the elements that each restore has put into a list, as far as no loss has claimed them.
+type restoredElements map[*pastUndo]map[string]int
+
+// without removes from a loss the elements that a restore has returned. It lacks those that were pushed after its state.
+func (r restoredElements) without(part []element, restore *pastUndo) ([]element, error) {
+	if r[restore] == nil && restore.result.Exists() && restore.result.Type() == kv.TypeList {
+		d, err := history.Compare(history.Change{Before: restore.result})
+		if err != nil {
+			return nil, err
+		}
+		r[restore] = map[string]int{}
+		for words := range d.Before.Elements {
+			r[restore][string(words[0])]++
+		}
+	}
+	var rest []element
+	for _, words := range part {
+		if counts := r[restore]; counts[string(words[0])] > 0 {
+			counts[string(words[0])]--
+		} else {
+			rest = append(rest, words)
+		}
+	}
+	return rest, nil
 }
 
 // mostWrites bounds the losses of a list that one merge returns, because its mark lists them all.
@@ -231,16 +281,27 @@ func (l *lost) collect(e *entry, namedEnd string) error {
 	l.contested = 0
 	l.merged = kv.Value{}
 	l.leftOut = 0
+	restored := restoredElements{}
 	for i := range l.losses {
 		s := &l.losses[i]
-		if e.lostType == kv.TypeList && l.hasReturned(s) {
+		merge, restore := l.undosOf(s)
+		if merge != nil {
 			continue
 		}
 		part, err := l.returning(s, e)
+		if err == nil && restore != nil {
+			part, err = restored.without(part, restore)
+		}
 		if err != nil {
 			return err
 		}
+		if restore != nil && len(part) == 0 {
+			continue
+		}
 		l.turn(e.lostType, part)
+		if restore != nil { // it has no neighbours from the time of its loss
+			s = &loss{at: s.at}
+		}
 		l.elements, err = l.place(l.elements, s, part)
 		if err != nil {
 			return err
@@ -275,7 +336,7 @@ func (l *lost) returning(s *loss, e *entry) (elements []element, _ error) {
 		case e.lostType == kv.TypeStream && !isStreamEntry(words):
 			continue
 		case superseded(nameOf(e.lostType, words)):
-			if later := l.written[nameOf(e.lostType, words)]; !later.returned && later.content != contentOf(words) {
+			if later := l.written[nameOf(e.lostType, words)]; !slices.Contains(later.undone, valueOf(e.lostType, words)) && later.content != contentOf(words) {
 				l.leftOut++
 			}
 			continue
@@ -301,21 +362,11 @@ func (l *lost) returning(s *loss, e *entry) (elements []element, _ error) {
 	for _, g := range content.Groups {
 		if name := "group" + string(g.Name); !superseded(name) {
 			l.groups = append(l.groups, g)
-		} else if !l.written[name].returned {
+		} else if !l.written[name].returned() {
 			l.renewed = append(l.renewed, g)
 		}
 	}
 	return elements, nil
-}
-
-// hasRun reports whether an earlier undo has returned elements with names.
-func (l *lost) hasRun() bool {
-	for _, r := range l.written {
-		if r.returned {
-			return true
-		}
-	}
-	return false
 }
 
 // fieldDate returns the deadline of a field in Unix ms, or 0.

@@ -46,6 +46,7 @@ type plan struct {
 	notes       []Finding
 	cutWrites   int // selected writes that also change keys outside the selection
 	merging     bool
+	shown       bool  // the operator has seen the counts
 	err         error // the first value that could not be read
 }
 
@@ -220,10 +221,12 @@ func (p *plan) observe(v *visit, e *entry, c *history.Change, selected bool) err
 		e.last = at
 		e.now = c.After
 	}
-	e.earlier.observe(v, at, e.first.Write, p, selected)
-	if e.overwritten == nil && e.settled && v.undoes(e.first.Slot) {
-		e.overwritten = new(e.judge())
+	if e.lost != nil && !selected {
+		if err := e.narrowMark(v, c); err != nil {
+			return err
+		}
 	}
+	e.earlier.observe(v, at, e.first.Write, p, selected)
 	foreign := v.byClient() && !selected && !v.undoes(e.first.Slot)
 	if foreign || at.moment != e.first.moment {
 		e.trail.add(v, at.moment, foreign)
@@ -231,6 +234,7 @@ func (p *plan) observe(v *visit, e *entry, c *history.Change, selected bool) err
 	if foreign {
 		e.renewed = e.renewed || c.After.Exists() && c.After.Deadline() != c.Before.Deadline()
 		e.cleared = e.cleared || c.Deleted
+		p.noteLate(e, v.described)
 	}
 	if selected && (v.mark.Kind == "" || at.moment == e.first.moment || !v.mark.Lists(v.mark.Kind, e.first.Slot)) {
 		if err := p.observeSelected(v, at, e, c); err != nil {
@@ -241,6 +245,19 @@ func (p *plan) observe(v *visit, e *entry, c *history.Change, selected bool) err
 		return nil
 	}
 	return e.lost.observe(v, at.moment, c, e.lostType)
+}
+
+// noteLate records a write of a client that the plan has not counted, if it is the first one of its key.
+func (p *plan) noteLate(e *entry, write func() *Write) {
+	if p.shown && e.late == nil {
+		e.late = write()
+	}
+}
+
+// noteUnseen records that a key may have writes which no log shows.
+func (p *plan) noteUnseen(e *entry, unseen *Write) {
+	e.unseen = unseen
+	p.noteLate(e, func() *Write { return unseen })
 }
 
 // observeSelected records what a selected write has removed from a key, and whether it has done more.

@@ -7,23 +7,16 @@ import (
 	"diskv/kv"
 )
 
-// A merge and an overwrite do not watch their key, so a client can change it between the plan and their write. Only the log
-// shows that. So the undo reads on after such writes, and reports what has ended otherwise than planned.
+// A merge does not watch its key, so a client can change it between the plan and the write. Only the log
+// shows that. So the undo reads on after a merge, and reports what has ended otherwise than planned.
 
-// mostReviewed is the size of the largest overwrite that keeps all its former values in memory until the review. A larger one
-// reviews only the keys that were busy before its plan.
-const mostReviewed = 100_000
-
-// review has the written keys whose outcome the next reading of the log shows.
-type review struct {
-	overwrites bool // all keys that are no merge
-	waiting    []*entry
-}
+// review has the merged keys whose outcome the next reading of the log shows.
+type review struct{ waiting []*entry }
 
 // collect takes the keys that a round has written.
 func (r *review) collect(entries []*entry) {
 	for _, e := range entries {
-		e.reviewed = e.settled && !e.refused && (e.mergesByName() || r.overwrites || e.discarded > 0)
+		e.reviewed = e.settled && !e.refused && e.mergesByName()
 		if e.reviewed {
 			r.waiting = append(r.waiting, e)
 		}
@@ -37,12 +30,8 @@ func (e *entry) mergesByName() bool { return e.merges && e.lostType != kv.TypeLi
 func (u *Undo) finishReview() error {
 	for _, e := range u.review.waiting {
 		delete(u.plan.keys[e.db], e.key)
-		if e.merges {
-			if err := u.reviewMerge(e); err != nil {
-				return e.unreadable(err)
-			}
-		} else if e.overwritten != nil {
-			u.discarded += max(e.overwritten.writes-e.discarded, 0)
+		if err := u.reviewMerge(e); err != nil {
+			return e.unreadable(err)
 		}
 	}
 	u.review.waiting = nil

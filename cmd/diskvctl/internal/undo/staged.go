@@ -6,11 +6,10 @@ import (
 	"slices"
 
 	"diskv/cmd/internal/history"
-	"diskv/internal/resp"
 	"diskv/kv"
 )
 
-// A unit that exceeds one transaction returns in stages. A stage begins when the one before it
+// With Partial, a unit that exceeds one transaction returns in stages. A stage begins when the one before it
 // is complete. Plain keys precede those that clients consume. Restores precede merges, which no client can fail. The keys
 // that hold a moved value and the deletions come last, so an interrupt or a conflict in between leaves a second copy, but never none.
 
@@ -87,36 +86,21 @@ func holdsMergedElements(run []*entry) (bool, error) {
 // isSolo reports whether the key needs transactions of its own.
 func (w *writer) isSolo(e *entry) bool { return e.merges || e.isLarge(w.drafts.limits) }
 
-// needsStages reports whether some keys cannot return in one transaction.
-func (w *writer) needsStages(part []*entry) (bool, error) {
-	if len(part) > 1 && (part[0].unit != nil && part[0].unit.split || !w.fitsTransaction(part)) {
-		return true, nil
-	}
-	return holdsMergedElements(part)
-}
-
-// writeStaged writes a run stage by stage, until one is incomplete.
-func (w *writer) writeStaged(ctx context.Context, run []*entry) error {
+// writeStaged writes a run stage by stage, until one is incomplete. mergedAway is the result of holdsMergedElements.
+func (w *writer) writeStaged(ctx context.Context, run []*entry, mergedAway bool) error {
 	staged, err := byStage(run)
 	if err != nil {
 		return err
 	}
-	mergedAway, err := holdsMergedElements(run)
-	if err != nil {
-		return err
-	}
 	ready, err := w.prepare(ctx, run)
-	if ready && w.guarded {
-		ready, err = w.unchanged(ctx, run)
-	}
 	if !ready {
 		return err
 	}
+	if mergedAway && w.fitsTransaction(run) {
+		_, err := w.writeStage(ctx, [][]*entry{slices.Concat(staged[:releasing]...)}, slices.Concat(staged[releasing:]...))
+		return err
+	}
 	for stage, present := range staged {
-		var later []*entry
-		if len(run) <= batchKeys {
-			later = slices.Concat(staged[stage+1:]...)
-		}
 		if stage >= releasing && mergedAway {
 			return nil // the next round knows whether the merge has returned everything
 		}
@@ -124,19 +108,27 @@ func (w *writer) writeStaged(ctx context.Context, run []*entry) error {
 		if err != nil {
 			return err
 		}
-		if err := w.writeWhole(ctx, parts, later); err != nil {
+		complete, err := w.writeStage(ctx, parts, nil)
+		if !complete {
 			return err
-		}
-		for _, e := range present {
-			if e.refused {
-				e.block()
-			}
-		}
-		if slices.ContainsFunc(present, func(e *entry) bool { return !e.settled || e.refused }) {
-			return nil
 		}
 	}
 	return nil
+}
+
+// writeStage writes some parts of a unit, and returns whether the group has taken them all.
+func (w *writer) writeStage(ctx context.Context, parts [][]*entry, watched []*entry) (complete bool, _ error) {
+	if err := w.writeWhole(ctx, parts, watched); err != nil {
+		return false, err
+	}
+	complete = true
+	for _, e := range slices.Concat(parts...) {
+		if e.refused {
+			e.block()
+		}
+		complete = complete && e.settled && !e.refused
+	}
+	return complete, nil
 }
 
 // prepare builds the drafts of some keys, so that these return together or closely. It returns false after a refusal.
@@ -157,24 +149,4 @@ func (w *writer) prepare(ctx context.Context, run []*entry) (ready bool, _ error
 		}
 	}
 	return true, nil
-}
-
-// unchanged tries all guards of a unit before its first stage, because no transaction can watch all its keys.
-func (w *writer) unchanged(ctx context.Context, run []*entry) (bool, error) {
-	q := batcher{sharded: w.view.sharded(), keys: batchKeys, command: func(e *entry) ([][]byte, error) { return resp.Words("TYPE ?", e.key), nil }}
-	err := q.send(ctx, q.batches(run, func(e *entry) bool { return !e.merges }), func(b *batch) error {
-		guard, ok := w.guard(b)
-		if !ok {
-			return errStale
-		}
-		_, executed, err := w.target.ofKeys(ctx, guard, b.commands[:1])
-		if err == nil && !executed {
-			return errStale
-		}
-		return err
-	})
-	if errors.Is(err, errStale) {
-		return false, nil
-	}
-	return err == nil, err
 }

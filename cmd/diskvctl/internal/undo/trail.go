@@ -66,9 +66,17 @@ func (t trail) judge(first history.Position) (now changesSince) {
 			before[s.String()] = past{now, i + 1}
 		}
 		reached := past{order: i + 1}
-		for _, write := range s.reverts {
-			if p, known := before[write]; known && p.order < reached.order {
-				reached = p
+		if len(s.reverts) > len(before) { // the mark of a large unit
+			for write, p := range before {
+				if _, listed := slices.BinarySearch(s.reverts, write); listed && p.order < reached.order {
+					reached = p
+				}
+			}
+		} else {
+			for _, write := range s.reverts {
+				if p, known := before[write]; known && p.order < reached.order {
+					reached = p
+				}
 			}
 		}
 		switch {

@@ -9,10 +9,10 @@
 //
 // Invariants:
 //  1. Only the log makes a key a conflict.
-//  2. Without Overwrite, each write that replaces or deletes watches its keys since a slot up to which the plan has seen all their changes.
+//  2. Each write that replaces or deletes watches its keys since a slot up to which the plan has seen all their changes.
 //  3. The first reading of the log fixes the selected writes.
-//  4. Without Partial, a key is written only while no key of its unit is a conflict.
-//  5. Whatever a write removes from a key, the plan has counted that key as restored or deleted.
+//  4. Without Partial, a unit returns in one transaction, and only while none of its keys is a conflict. Only 6 divides it.
+//  5. Whatever a write removes from a key, the plan has counted it: as a restored key, a deleted key or field, or a discarded write.
 //  6. A key with a moved value stays until the log shows that the merge of its former key has returned all elements.
 //  7. A key that clients consume gets no elements while an independent plain key is still to write.
 package undo
@@ -34,8 +34,8 @@ import (
 // Options are the settings of an undo.
 type Options struct {
 	Selection *history.Selection
-	Overwrite bool          // take the former value in a conflict
-	Partial   bool          // also undo the keys that a conflict holds back
+	Overwrite bool          // take the former value in a conflict that the plan lists
+	Partial   bool          // also undo the keys that a conflict holds back, and the units that exceed a transaction
 	Merge     bool          // return the lost elements to a collection that is a conflict
 	End       string        // of a list, for Merge: Left, Right, or empty for the one that the log tells
 	Into      string        // a prefix for the names of the former values; empty: their own names
@@ -75,6 +75,7 @@ type Finding struct {
 type Report struct {
 	Restored  int64 `json:"restored"`
 	Deleted   int64 `json:"deleted"`
+	Fields    int64 `json:"deleted_fields"` // of restored hashes, because their former deadlines have passed
 	Merged    int64 `json:"merged"`
 	Elements  int64 `json:"elements"`  // that return to the merged keys
 	Done      int64 `json:"done"`      // by an earlier run, or absent then and now
@@ -95,6 +96,7 @@ type Undo struct {
 	plan   *plan
 	logs   *logs
 	tally  *tally
+	writer *writer
 
 	view      *view    // the last reading
 	pending   []*entry // the keys that are still to write
@@ -113,6 +115,7 @@ func Select(ctx context.Context, c *client.Client, from *history.Source, o Optio
 	if err != nil {
 		return nil, err
 	}
+	u.writer = newWriter(u.target, u.limits, u.tally, &o)
 	u.view, err = u.logs.selectWrites(ctx)
 	if err == nil && o.Into != "" {
 		err = u.plan.rename(o.Into, u.view.sharded())
@@ -153,6 +156,7 @@ func (u *Undo) Plan(ctx context.Context) (planned Report, err error) {
 		return planned, err
 	}
 	u.plan.definitions.decide(u.view.survey, u.Overwrite, u.tally)
+	u.plan.shown = true
 	planned = u.tally.report
 	for _, e := range u.pending {
 		planned.count(e)
@@ -166,6 +170,9 @@ func (u *Undo) Plan(ctx context.Context) (planned Report, err error) {
 		*d.counter(&planned)++
 	}
 	if err := u.checkJobCounters(); err != nil {
+		return planned, err
+	}
+	if err := u.writer.checkUnits(u.view, u.pending); err != nil {
 		return planned, err
 	}
 	if err := checkSizes(u.pending, u.limits); err != nil {
@@ -221,9 +228,8 @@ func (u *Undo) Apply(ctx context.Context) (Report, error) {
 // restoreKeys writes the pending keys, in as many rounds as their guards need.
 func (u *Undo) restoreKeys(ctx context.Context) error {
 	total := int64(len(u.pending))
-	w := newWriter(u.target, u.limits, u.tally, !u.Overwrite && u.Into == "")
+	w := u.writer
 	defer w.drafts.discard(ctx)
-	u.review.overwrites = u.Overwrite && total <= mostReviewed
 	advanced := time.Now()
 	for len(u.pending) > 0 {
 		left := len(u.pending)
@@ -245,7 +251,7 @@ func (u *Undo) restoreKeys(ctx context.Context) error {
 			advanced = time.Now()
 		} else if time.Since(advanced) > u.Timeout {
 			return fmt.Errorf("%s stays unsafe to write after %v (--timeout): the group removes keys or moves shards faster than %s shows it; "+
-				"repeat the undo at a quieter time, or with --overwrite", u.pending[0], u.Timeout, u.logs.source.Location)
+				"repeat the undo at a quieter time, or with --into PREFIX", u.pending[0], u.Timeout, u.logs.source.Location)
 		} else if err := pause(ctx); err != nil {
 			return err
 		}
@@ -253,20 +259,26 @@ func (u *Undo) restoreKeys(ctx context.Context) error {
 	return nil
 }
 
-// reconsider reads on in the log, and decides anew on the pending keys.
+// reconsider reads on in the log, and decides anew on the pending keys. After an error, the last view still holds, and no key counts as written.
 func (u *Undo) reconsider(ctx context.Context) (err error) {
 	if u.Into != "" {
 		u.pending, err = u.dropTaken(ctx, u.pending)
 		return err
 	}
-	u.view, err = u.logs.catchUp(ctx)
-	if err == nil {
-		err = u.finishReview()
+	present, err := u.logs.catchUp(ctx)
+	if err != nil {
+		return err
 	}
-	if err == nil {
-		u.pending, err = u.sift(u.pending)
+	u.view = present
+	if err := u.finishReview(); err != nil {
+		return err
 	}
-	return err
+	pending, err := u.sift(u.pending)
+	if err != nil {
+		return err
+	}
+	u.pending = pending
+	return nil
 }
 
 // count adds a key that is written.
@@ -279,6 +291,7 @@ func (r *Report) count(e *entry) {
 		r.Deleted++
 	default:
 		r.Restored++
+		r.Fields += int64(e.lapsedFields)
 	}
 }
 

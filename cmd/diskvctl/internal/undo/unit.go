@@ -19,7 +19,7 @@ type unit struct {
 	members []*entry
 	outside []history.Change // of its writes, to keys that the selection leaves out
 	blocker *entry           // the first member that cannot return
-	split   bool             // the group has refused it as one transaction
+	refusal error            // of the group, to take it as one transaction
 }
 
 // root shortens the way to the unit that this one belongs to, and returns that.

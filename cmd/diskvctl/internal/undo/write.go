@@ -22,6 +22,8 @@ const (
 	batchBytes, batchKeys = 256 << 10, 512
 	// wordOverhead is the cost of an argument beside its bytes.
 	wordOverhead = 16
+	// payloadGrowth bounds the payload of a collection in terms of its stored bytes.
+	payloadGrowth = 4
 
 	// Connections is the number of connections that the client of an undo should have, and of the transactions in flight.
 	Connections = 4
@@ -46,10 +48,9 @@ func costOf(args [][]byte) (cost int) {
 
 // isLarge reports whether the former value needs a draft. A string fits into a command as it did before.
 func (e *entry) isLarge(limits ingest.Options) bool {
-	const growth = 4 // bounds a payload in terms of the stored bytes
 	limit := batchBytes
 	if limits.MaxValue > 0 {
-		limit = min(limit, limits.MaxValue/growth)
+		limit = min(limit, limits.MaxValue/payloadGrowth)
 	}
 	return !e.merges && !e.deletes() && e.before.Type() != kv.TypeString && e.before.Bytes() > limit
 }
@@ -238,7 +239,8 @@ type writer struct {
 	tally   *tally
 	drafts  drafts
 	guarded bool
-	keys    int // of a transaction. One changed key fails all of them, so the number follows the failures.
+	partial bool // see [Options]
+	keys    int  // of a transaction. One changed key fails all of them, so the number follows the failures.
 
 	// The present round:
 	view     *view
@@ -249,8 +251,11 @@ type writer struct {
 	streak   int   // failed transactions in a row
 }
 
-func newWriter(t *target, limits ingest.Options, tally *tally, guarded bool) *writer {
-	return &writer{target: t, tally: tally, guarded: guarded, keys: batchKeys, drafts: drafts{target: t, limits: limits, begun: map[*entry]built{}}}
+func newWriter(t *target, limits ingest.Options, tally *tally, o *Options) *writer {
+	return &writer{
+		target: t, tally: tally, guarded: o.Into == "", partial: o.Partial, keys: batchKeys,
+		drafts: drafts{target: t, limits: limits, begun: map[*entry]built{}},
+	}
 }
 
 // errStale ends a round whose guards keep failing.
@@ -286,18 +291,31 @@ func hasUnsettled(part []*entry) bool {
 func (w *writer) write(ctx context.Context, parts [][]*entry) error {
 	whole := parts[:0:0]
 	for _, part := range parts {
-		staged, err := w.needsStages(part)
-		if staged && err == nil {
-			err = w.writeStaged(ctx, part)
+		if refusal := w.checkUnit(part); refusal != nil {
+			w.refuse(part, refusal)
+			continue
 		}
+		mergedAway, err := holdsMergedElements(part)
 		if err != nil {
 			return err
 		}
-		if !staged {
+		if !mergedAway && w.fitsTransaction(part) {
 			whole = append(whole, part)
+			continue
+		}
+		if err := w.writeStaged(ctx, part, mergedAway); err != nil {
+			return err
 		}
 	}
 	return w.writeWhole(ctx, whole, nil)
+}
+
+// refuse settles keys without a write.
+func (w *writer) refuse(part []*entry, refusal error) {
+	for _, e := range part {
+		w.settle(e, refusal)
+	}
+	w.record(&batch{entries: part})
 }
 
 // writeWhole writes parts without dividing one: those that fit into no batch one by one, and then the others in batches.
@@ -395,12 +413,12 @@ func (w *writer) writeBatch(ctx context.Context, b *batch) error {
 	}
 	replies, _, err := w.target.writeBatch(ctx, guard, b)
 	switch {
-	case isRefusal(err) && (len(b.entries) == 1 || b.parts == 1 && b.isOneUnit() && b.entries[0].unit.split):
+	case isRefusal(err) && (len(b.entries) == 1 || b.parts == 1 && b.isOneUnit() && b.entries[0].unit.refusal != nil):
 		for _, e := range b.entries {
 			w.settle(e, err)
 		}
 	case isRefusal(err) && b.isOneUnit():
-		b.entries[0].unit.split = true
+		b.entries[0].unit.refusal = err
 	case isRefusal(err): // too much work for one command; smaller ones follow
 	case errors.Is(err, client.ErrReplyNotKept): // the log tells
 	case err != nil:
