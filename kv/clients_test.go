@@ -237,3 +237,33 @@ func TestUnusualTrimIsAnnounced(t *testing.T) {
 		}
 	}
 }
+
+func TestOtherWorkOfAClientHidesNoDeletion(t *testing.T) {
+	for name, c := range map[string]struct{ before, loop []string }{
+		"a marker for each key": {loop: repeated(300, "DISKV.EXEC k 0 2 DEL k%[1]d 3 SET purged:%[1]d 1")},
+		"a set of the keys":     {loop: repeated(300, "DISKV.EXEC k 0 2 DEL k%[1]d 3 SADD purged:all %[1]d")},
+		"a large trim":          {[]string{forEach(1000, `'rpush', 'q', string.rep('e', 1000)`), "LTRIM q 0 0"}, repeated(300, "DEL k%d")},
+		"their queue": {
+			[]string{forEach(300, `'rpush', 'q', 'x'`), "RPUSH q stays"},
+			[]string{`EVAL "for i = 1, 300 do redis.call('del', 'k' .. i) end redis.call('lrem', 'q', 0, 'x')" 0`},
+		},
+	} {
+		m := withKeys(t)
+		m.mustDo(c.before...)
+		first := m.slot + 1
+		m.mustDo(c.loop...)
+		found := m.store.Deletions()
+		require.NotEmpty(t, found, name)
+		d := found[len(found)-1]
+		require.Equal(t, []any{first, m.slot, int64(300)}, []any{d.First.Slot, d.Last.Slot, d.Keys}, name)
+	}
+}
+
+func TestFirstDeletionOfADeleterDelaysAnIdleSnapshot(t *testing.T) {
+	m := withKeys(t)
+	m.mustDo("DEL k1")
+	require.Zero(t, m.store.Shrinking())
+	m.client = clienttag.New("10.0.0.7:2", "").AsDeleter()
+	m.mustDo("DEL k2")
+	require.Equal(t, m.now, m.store.Shrinking())
+}

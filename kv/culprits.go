@@ -3,6 +3,7 @@ package kv
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"time"
 
 	"diskv/internal/undomark"
@@ -19,15 +20,24 @@ type culprits struct {
 	applied int              // commands of the present slot
 	effect  deletions.Effect // of the last commit
 	drop    deletions.Write  // the last FT.DROPINDEX DD, whose keys go in later slots
+	undone  []undomark.Mark  // the last ones that have ended an announcement
+}
+
+// maxUndone exceeds the number of the deletions that a watch lists.
+const maxUndone = 16
+
+// endsAnnouncement reports whether a mark lists the first write of a deletion as undone.
+func endsAnnouncement(mark undomark.Mark, first deletions.Position) bool {
+	return mark.Lists(undomark.Undone, fmt.Sprint(first.Slot, ".", first.N))
 }
 
 // begin begins the effect of a command. A cleanup also removes its keys from the set that lists them, so SREM takes no job.
-// ZREM may take one from a delayed queue.
+// ZREM and LREM may take one.
 func (c *culprits) begin(j *keyspace.Journal) {
 	e := &c.effect
 	e.Reset()
 	e.Taken = int64(j.Taken - j.Unlisted)
-	e.Named = int64(j.Unscored)
+	e.Named = int64(j.Named)
 	e.Trimmed = j.Trimmed
 	e.Removal = j.Acts&keyspace.Deleted == 0
 }
@@ -107,9 +117,8 @@ func (c *culprits) followUndo(args [][]byte) {
 	}
 	_, commands, _ := ReadTransaction(args)
 	if len(commands) > 0 && len(commands[0]) > 1 && string(commands[0][0]) == "SET" && bytes.Equal(commands[0][1], args[1]) {
-		c.watch.Forget(func(first deletions.Position) bool {
-			return mark.Lists(undomark.Undone, fmt.Sprint(first.Slot, ".", first.N))
-		})
+		c.watch.Forget(func(first deletions.Position) bool { return endsAnnouncement(mark, first) })
+		c.undone = append(c.undone[max(len(c.undone)+1-maxUndone, 0):], mark)
 	}
 }
 
@@ -124,3 +133,12 @@ func (s *Store) blameDrop() {
 // Deletions returns the last few mass deletions by clients that this store has executed, the oldest first. Unlike
 // [Store.MassDeletion], it passes over the work of a queue.
 func (s *Store) Deletions() []Deletion { return s.stats.culprits.watch.Found() }
+
+// RecallDeletions adds an earlier result of [Store.Deletions] after a restart, because a snapshot has none. It leaves out
+// those that the replayed log has undone, or does not reach.
+func (s *Store) RecallDeletions(earlier []Deletion) {
+	c := &s.stats.culprits
+	c.watch.Recall(slices.DeleteFunc(slices.Clone(earlier), func(d Deletion) bool {
+		return d.First.Slot > s.space.Slot || slices.ContainsFunc(c.undone, func(m undomark.Mark) bool { return endsAnnouncement(m, d.First) })
+	}))
+}

@@ -12,6 +12,7 @@ import (
 
 	"diskv/client"
 	"diskv/internal/cli"
+	"diskv/internal/health"
 	"diskv/shard"
 	"diskv/shard/master"
 )
@@ -84,6 +85,8 @@ type changeJSON struct {
 	Settled bool   `json:"settled"`
 
 	Large []largeShard `json:"large_shards,omitempty"`
+	// Deletions are the mass deletions of a leaving group, which status no longer shows.
+	Deletions []string `json:"mass_deletions,omitempty"`
 }
 
 func (ch *change) run(ctx context.Context) error {
@@ -126,11 +129,26 @@ func (ch *change) warn(ctx context.Context, out *changeJSON, before, after *shar
 	}
 	ch.warnOfClusterClients(ctx, members)
 	out.Large = ch.largeShards(ctx, before, after)
+	out.Deletions = ch.leavingDeletions(ctx, before)
 	misfit := ch.warnOfPauses(out.Large)
 	if ch.dryRun || ch.force {
 		return nil
 	}
 	return misfit
+}
+
+// leavingDeletions returns the announcements of the group that leaves.
+func (ch *change) leavingDeletions(ctx context.Context, before *shard.Config) (announced []string) {
+	for _, g := range before.Groups {
+		if g.ID != ch.leaving {
+			continue
+		}
+		status := statusOf(g.ID, "leaving", ch.probeListed(ctx, uint64(g.ID), g.Servers))
+		for _, f := range health.Deletions(status.observed(nil)) {
+			announced = append(announced, f.String())
+		}
+	}
+	return announced
 }
 
 // commit applies the change if config out.Before is still the newest, and waits for the
@@ -184,6 +202,9 @@ func (ch *change) print(out changeJSON, after *shard.Config) {
 		ch.Printf("created config %d; migration complete\n", out.Config)
 	default:
 		ch.Printf("created config %d\n", out.Config)
+	}
+	for _, text := range out.Deletions {
+		ch.Printf("warning: status no longer shows this after group %d has left, and an undo from a member needs that group running: %s\n", ch.leaving, text)
 	}
 }
 

@@ -144,3 +144,22 @@ func TestAnnouncedCommandUndoesATrim(t *testing.T) {
 		require.NotContains(t, s.do("INFO"), "mass_deletion0")
 	})
 }
+
+func TestAnnouncementOutlastsARestartUntilItsUndo(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		s := newScene(t)
+		restart := func() {
+			s.Stop(0)
+			s.Run(0)
+			s.plainConn = dialPlain(t, s.Addrs[0])
+			require.Eventually(t, func() bool { return s.do("SET", "started", "1") == "OK" }, patience, 10*time.Millisecond)
+		}
+		s.send("MSET a 1 b 2", "FLUSHALL", "SAVE")
+		restart()
+		s.runAnnounced("deleted 2 keys of group 1 with FLUSHALL")
+		s.expect("1 2", "MGET", "a", "b")
+		restart()
+		require.NotContains(t, s.do("INFO"), "mass_deletion0")
+	})
+}

@@ -180,3 +180,13 @@ func TestUndoEndsAnOpenSelectionAtOneTimeInAllGroups(t *testing.T) {
 		require.Equal(t, plan.Writes, parse[undone](t, ctl(t, exactArgs(plan)...)).Writes)
 	})
 }
+
+func TestLeavingGroupHandsOverItsMassDeletion(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		s := newShardedScene(t)
+		s.send("SET b old", "FLUSHALL")
+		left := succeeds(t, at(t, s.Addrs...)("shard", "leave", "2"))
+		require.Regexp(t, `warning: .* deleted 1 key of group 2 with FLUSHALL .* undo --from .* --group 2 `, left)
+	})
+}

@@ -72,7 +72,7 @@ type witness struct {
 }
 
 // deletions announces each mass deletion once, the newest first. Any member may be the last one that knows it, because a
-// restart forgets what its snapshot covers.
+// snapshot from another member tells of none.
 func (j *judge) deletions() {
 	var best []witness
 	for m := range j.answering {

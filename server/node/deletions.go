@@ -1,6 +1,7 @@
 package node
 
 import (
+	"slices"
 	"time"
 
 	"diskv/kv"
@@ -33,4 +34,30 @@ func recentDeletions(found []kv.Deletion, s *replica.Status, now time.Time) (rec
 		}
 	}
 	return recent
+}
+
+// recallDeletions gives the loaded store the mass deletions that its snapshot covers.
+func (n *Node) recallDeletions() {
+	n.notedDeletions = n.dir.NotedDeletions()
+	n.RecoveredStore().RecallDeletions(n.notedDeletions)
+}
+
+// noteDeletions stores the mass deletions before a snapshot covers them, if they have changed.
+func (n *Node) noteDeletions() {
+	if n.opts.Shardmaster() {
+		return
+	}
+	found := StoreOf(n.replica).Deletions()
+	same := func(a, b kv.Deletion) bool {
+		return a.First == b.First && a.Last.Position == b.Last.Position && a.Keys == b.Keys
+	}
+	if slices.EqualFunc(found, n.notedDeletions, same) {
+		return
+	}
+	n.notedDeletions = found
+	n.saver.do(func() {
+		if err := n.dir.NoteDeletions(found); err != nil {
+			n.logger.Warn("a restart may end the announcement of a mass deletion: note the command that diskvctl status prints", "error", err)
+		}
+	})
 }

@@ -103,6 +103,7 @@ func (n *Node) carryOutDisk(out replica.Output) {
 	}
 	if task := out.Snapshot; task != nil {
 		n.saves.Begun = n.stopwatch.now
+		n.noteDeletions()
 		n.saver.do(func() {
 			info, err := n.dir.SaveSnapshot(forRestart(*task), n.ended)
 			n.inbox.put(func(r *replica.Replica) {

@@ -33,6 +33,7 @@ import (
 	"diskv/internal/host"
 	"diskv/internal/release"
 	"diskv/internal/sizing"
+	"diskv/kv"
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/server/config"
@@ -89,13 +90,15 @@ type Node struct {
 	saves        Saves
 	excess       Excess
 	loadedKeys   int
-	shardCounts  shardCounts
-	since        uint64            // the claim that the transport has
-	noted        *paxos.Membership // see notePlace
-	options      *loop.Options     // from which shared follows
-	memoryNotes  memoryNotes
-	snapshotPace snapshotPace
-	resources    replica.Resources // as the replica has them
+
+	notedDeletions []kv.Deletion // as the directory has them
+	shardCounts    shardCounts
+	since          uint64            // the claim that the transport has
+	noted          *paxos.Membership // see notePlace
+	options        *loop.Options     // from which shared follows
+	memoryNotes    memoryNotes
+	snapshotPace   snapshotPace
+	resources      replica.Resources // as the replica has them
 
 	members  atomicptr.To[paxos.Membership]
 	shared   atomicptr.To[Shared]
@@ -146,6 +149,7 @@ func Open(o *config.Options, onSync func(took time.Duration, records, bytes int)
 		n.beganEmpty = n.dir.Identity().Phase == replica.PhaseForming
 		if !o.Shardmaster() {
 			n.loadedKeys = n.RecoveredStore().Keys()
+			n.recallDeletions()
 		}
 		n.restoreHolds()
 		n.replica.SetAddresses(o.Peers)

@@ -66,9 +66,9 @@ func (c *credit) pay(write *Write, e *Effect) (paid bool) {
 		c.newcomers--
 	}
 	c.jobs += e.Taken
-	paid = e.Keys <= keysPerJob*c.jobs && e.Keys <= max(keysPerJob*e.Taken, keysPerBatch)
-	price := e.Keys
-	if e.Keys <= keysPerJob {
+	price := e.deleted()
+	paid = price <= keysPerJob*c.jobs && price <= max(keysPerJob*e.Taken, keysPerBatch)
+	if price <= keysPerJob {
 		price = 1
 	}
 	c.jobs = min(max(c.jobs-price, 0), maxCredit)

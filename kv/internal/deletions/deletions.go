@@ -28,7 +28,7 @@ const (
 	fewKeys, manyKeys   = 100, 10_000
 	fewBytes, manyBytes = 128 << 10, 64 << 20
 
-	// beginningShare is the divisor of a large loss for one that may be its beginning.
+	// beginningShare is the divisor of a large loss for one that may be its beginning. Of a deleter, any loss may be.
 	beginningShare = 16
 
 	// creditLife is the time after its last write at which a program loses its credit.
@@ -115,6 +115,15 @@ type program struct {
 // Found returns a copy of the recent mass deletions, the oldest first.
 func (w *Watch) Found() []Deletion { return slices.Clone(w.found) }
 
+// Recall adds the mass deletions from before the snapshot at which the watch has begun.
+func (w *Watch) Recall(earlier []Deletion) {
+	later := w.found
+	w.found = nil
+	for _, d := range slices.Concat(earlier, later) {
+		w.report(d)
+	}
+}
+
 // Forget drops the mass deletions that are undone. It knows them by their first writes.
 func (w *Watch) Forget(undone func(first Position) bool) {
 	w.found = slices.DeleteFunc(w.found, func(d Deletion) bool { return undone(d.First) })
@@ -130,7 +139,7 @@ func (w *Watch) Forget(undone func(first Position) bool) {
 
 // Needs reports whether [Watch.Record] needs a write with that effect at a log time. Most writes need no description.
 func (w *Watch) Needs(e *Effect, now time.Duration) bool {
-	return e.Keys > 0 || e.Flushed > 0 || e.Taken > 0 || e.trim.lost > 0 || len(e.families) > 0 && now-w.deletedAt <= pause
+	return e.deleted() > 0 || e.Flushed > 0 || e.Taken > 0 || e.trim.lost > 0 || len(e.families) > 0 && now-w.deletedAt <= pause
 }
 
 // Record counts a write, after which the data has a size. It keeps no reference to the write.
@@ -139,15 +148,18 @@ func (w *Watch) Record(write *Write, e *Effect, after Size) (v Verdict) {
 		w.report(Deletion{First: write.Position, Last: *write, Keys: e.Flushed + max(e.Keys, 0), OneConnection: true})
 		return Mass
 	}
-	if p := w.programOf(write); e.Keys > 0 {
+	p, largeTrim := w.programOf(write), w.trims.record(write.Position, e, after)
+	if e.deleted() > 0 {
 		v = w.recordDeletion(p, write, e, after)
 	} else {
-		p.credit.earn(write, e)
+		if !largeTrim { // no worker has taken those jobs
+			p.credit.earn(write, e)
+		}
 		p.deleters.makeUp(e)
 		p.others.makeUp(e)
 		w.count(e, false)
 	}
-	if mass := w.trims.record(write.Position, e, after); mass && v != Mass {
+	if largeTrim && v != Mass {
 		w.report(Deletion{First: write.Position, Last: *write, Keys: 1, OneConnection: true, Trimmed: e.trim.lost})
 		return Mass
 	}
@@ -181,12 +193,12 @@ func (w *Watch) recordDeletion(p *program, write *Write, e *Effect, after Size) 
 		return Routine
 	}
 	r, keysBefore := p.runOf(write, e), after.Keys+e.Keys
-	if r.isOver(write.Time, &w.lost) || !deleter && r.isApartFrom(write, largeKeys || e.Keys >= largeLoss(keysBefore)) {
+	if r.isOver(write.Time, &w.lost) || !deleter && r.isApartFrom(write, largeKeys || e.deleted() >= largeLoss(keysBefore)) {
 		*r = run{begunAt: write.Time, keysBefore: keysBefore}
 	}
 	r.add(write, e, &w.lost)
 	if paid {
-		r.paid += e.Keys
+		r.paid += e.deleted()
 	}
 	w.count(e, paid)
 	w.deletedAt = write.Time
@@ -208,7 +220,7 @@ func (p *program) runOf(write *Write, e *Effect) *run {
 		p.others = p.deleters
 		p.deleters = run{}
 	}
-	p.deleters.leftOut += e.Keys
+	p.deleters.leftOut += e.deleted()
 	return &p.others
 }
 
@@ -224,7 +236,7 @@ func (w *Watch) judge(r *run, deleters bool) Verdict {
 	switch large := largeLoss(r.keysBefore); {
 	case r.isAnnounced() && (grown || deleters && r.endedAt-r.begunAt <= longestRun), grown && loss >= large:
 		return Mass
-	case grown && beginningShare*loss >= large:
+	case grown && (deleters || beginningShare*loss >= large):
 		return Beginning
 	}
 	return Routine

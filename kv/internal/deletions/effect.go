@@ -41,7 +41,19 @@ func (e *Effect) CountTrim(key []byte, before, lost int64) {
 	}
 }
 
-// clearsQueue reports whether a write that has deleted keys has also discarded many jobs, as drain of BullMQ does.
+// deleted returns the number of the keys that a write has deleted. New keys of other families make up for none, except after
+// a rename.
+func (e *Effect) deleted() (keys int64) {
+	if e.Removal {
+		return e.Keys
+	}
+	for _, l := range e.families {
+		keys += int64(max(l.keys, 0))
+	}
+	return max(keys, e.Keys)
+}
+
+// clearsQueue reports whether a write that has deleted keys has also discarded many jobs, as drain and clean of BullMQ do.
 func (e *Effect) clearsQueue() bool { return e.Trimmed && e.Taken >= fewKeys || e.Named >= fewKeys }
 
 // deletesLargeKeys reports whether a write has deleted much of the data, whatever the number of its keys. A worker that

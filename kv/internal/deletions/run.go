@@ -97,9 +97,9 @@ func (r *run) isApartFrom(write *Write, large bool) bool {
 
 // add adds a write that has deleted keys, before lost has counted it.
 func (r *run) add(write *Write, e *Effect, lost *ledger) {
-	r.all.add(write, e.Keys)
+	r.all.add(write, e.deleted())
 	if !e.Removal {
-		r.deletions.add(write, e.Keys)
+		r.deletions.add(write, e.deleted())
 	}
 	r.endedAt = write.Time
 	r.count(allKeys, int32(e.Keys), lost)

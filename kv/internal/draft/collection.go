@@ -262,8 +262,8 @@ func (v *Collection) countTaken(events []string) {
 		journal.LostRange = true
 		journal.Trimmed = journal.Trimmed || v.Kind == keyspace.TypeList
 		return
-	case slices.Contains(events, "zrem"):
-		journal.Unscored += taken
+	case slices.Contains(events, "zrem"), slices.Contains(events, "lrem"):
+		journal.Named += taken
 	}
 	if v.Len() == 0 {
 		v.C.Note(v.Key, keyspace.Popped)

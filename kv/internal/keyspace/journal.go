@@ -44,7 +44,7 @@ type Journal struct {
 	ExpiredFields int  // of hashes, which the changes have removed or replaced
 	Taken         int  // about the elements that have left lists, sets, sorted sets and streams; see package deletions
 	Unlisted      int  // those of Taken that SREM has removed
-	Unscored      int  // and those of ZREM
+	Named         int  // and those of ZREM and LREM
 	Trimmed       bool // a list has lost elements that no client has received
 	LostRange     bool // LTRIM, XTRIM or ZREMRANGEBY… has changed a collection
 	Acts          Act  // on any keys
@@ -274,7 +274,7 @@ func (s *Space) ForgetChanges() {
 	j.LostRange = false
 	j.Trimmed = false
 	j.Unlisted = 0
-	j.Unscored = 0
+	j.Named = 0
 	j.records = 0
 	j.added = 0
 	j.floor = 0
