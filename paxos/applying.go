@@ -55,7 +55,20 @@ func (c *Core) noteBacklog() {
 
 // busy reports whether this replica asks the leader to send no more entries.
 // Otherwise the backlog of a slow member would grow without a bound.
-func (c *Core) busy() bool { return c.busyAt != 0 && c.now >= c.busyAt }
+func (c *Core) busy() bool { return c.busyAt != 0 && c.now >= c.busyAt && !c.AcceptsBacklog() }
+
+// AllowBacklog lets a voter go on accepting entries that it cannot apply, until they exceed [Config.WindowBytes] by some bytes.
+// 0 ends that. It serves a member that waits for a snapshot, because the group may have no quorum without it.
+func (c *Core) AllowBacklog(bytes int) { c.allowedBacklog = bytes }
+
+// AcceptsBacklog reports whether the allowance of [Core.AllowBacklog] has bytes left. Applied entries take none of
+// it, because the window drops them first.
+func (c *Core) AcceptsBacklog() bool {
+	return c.allowedBacklog > 0 && c.votes() && c.window.bytes < c.cfg.WindowBytes+c.allowedBacklog
+}
+
+// Reloading names the members that wait for a snapshot. They may accept all entries, but none of them is [Core.Current].
+func (c *Core) Reloading(m Members) { c.lead.reloading = m }
 
 // urgentLag is the most chosen slots that a busy member may lack, and still get urgent entries. It bounds the growth of its backlog.
 const urgentLag = 64

@@ -26,7 +26,7 @@ func (c *Core) Current() Members {
 	}
 	return c.members.All().Where(func(id ReplicaID) bool {
 		p := &c.lead.peers[id]
-		return id == c.cfg.ID || !p.busy && c.answers(p) && c.keepsUp(p)
+		return id == c.cfg.ID || !p.busy && !c.lead.reloading.Has(id) && c.answers(p) && c.keepsUp(p)
 	})
 }
 

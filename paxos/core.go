@@ -151,6 +151,8 @@ type Core struct {
 	busyAt     time.Duration // when the backlog makes this replica busy; 0: no backlog
 	page       largePage     // the last large page sent
 
+	allowedBacklog int // bytes beyond the window's budget that do not make this replica busy; 0: any backlog does
+
 	hasLeader  bool
 	heardAt    time.Duration // when the leader was last heard
 	electionAt time.Duration // time of the next election

@@ -34,6 +34,7 @@ type leadership struct {
 	transfer  transfer
 	electedAt time.Duration
 	unfit     Members // see Unfit
+	reloading Members // they wait for a snapshot in place of their state
 }
 
 // progress is the leader's view of one member.

@@ -3,6 +3,7 @@ package replica
 import (
 	"bytes"
 	"hash/crc32"
+	"math"
 	"time"
 
 	"diskv/paxos"
@@ -65,6 +66,16 @@ type reload struct {
 
 // lacksValue reports whether the member waits for a snapshot because of a damaged value.
 func (d *digests) lacksValue() bool { return d.reload != nil && d.reload.forValue }
+
+// allowedBacklog returns the bytes of entries that the member accepts although it cannot apply them. Its copy may take long, or not
+// fit while another member is down, and the group needs its vote meanwhile. The entries stay in memory, so --max-memory bounds them.
+func (d *digests) allowedBacklog(maxMemory uint64) int {
+	const share, least = 8, 1 << 10
+	if !d.lacksValue() {
+		return 0
+	}
+	return int(min(max(maxMemory/share, least), math.MaxInt32/2))
+}
 
 // maxReload limits the entries that a member keeps for a reload, unless the
 // state is larger. Above the limit the member requests a newer snapshot.

@@ -217,6 +217,6 @@ func (r *Replica) HandOver() error {
 // They would hand the leadership back.
 func (r *Replica) unfit() paxos.Members {
 	return r.others().Where(func(id paxos.ReplicaID) bool {
-		return r.reports.of[id].Reload != 0 || r.reports.lacksRoom(id) || r.profiles.cannotArchive(r.now.Mono, id)
+		return r.reports.asksForCopy(id) || r.reports.lacksRoom(id) || r.profiles.cannotArchive(r.now.Mono, id)
 	})
 }

@@ -65,6 +65,9 @@ func (rs *reports) lowDisk(now time.Duration, voters paxos.Members, more uint64)
 	return member, low && enough < voters.Quorum()
 }
 
+// asksForCopy reports whether a member has last asked for a snapshot in place of its state.
+func (rs *reports) asksForCopy(id paxos.ReplicaID) bool { return rs.of[id].Reload != 0 }
+
 // lacksRoom reports whether a member has last reported a low disk.
 func (rs *reports) lacksRoom(id paxos.ReplicaID) bool { return rs.lacksRoomFor(id, 0) }
 
@@ -179,6 +182,7 @@ func (r *Replica) tickReports() {
 	}
 	r.lowDisk.saveIfShrunk(r.now.Mono, r.Members().All(), r.core.Applied(), r.values.spills.Released)
 	r.core.Unfit(r.unfit())
+	r.core.Reloading(r.others().Where(r.reports.asksForCopy))
 	if r.exec.whole() { // for queries, which may see no batch after a snapshot
 		r.machine.limitWorkingMemory(r.workingMemory())
 	}

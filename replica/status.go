@@ -146,6 +146,7 @@ func (r *Replica) Status() Status {
 	s.Ballot, s.Commit, s.Applied = r.core.Promised(), r.core.Commit(), r.core.Applied()
 	s.Begun, s.Last, s.LogStart = r.begun(), r.core.Last(), r.core.LogStart()
 	s.Permit = r.core.Permit()
+	s.Values.AcceptsBacklog = r.core.AcceptsBacklog()
 	s.Queued, s.Undecided = countCommands(r.proposals.queue), len(r.proposals.waiting)
 	if l, ok := r.core.ReadLease(); ok {
 		s.Lease = l
@@ -245,6 +246,8 @@ func (r *Replica) Ready() (ok bool, why string) {
 	case !r.hasLeader:
 		return false, fmt.Sprintf("no leader: fewer than %d of %d members can be reached, or an election is under way; %s",
 			m.Voters.Quorum(), m.Voters.Size(), r.missing())
+	case r.values.lost != nil:
+		return false, "the log needs a value that no member has: this member repairs its other values, and then exits"
 	case r.digests.lacksValue():
 		return false, "this member needs a damaged value that the others have changed: it loads the state from the leader"
 	case r.values.incomplete():

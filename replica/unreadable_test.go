@@ -210,7 +210,7 @@ func TestAnUnreadableIdentityIsNoLostDisk(t *testing.T) {
 func TestMemberWithoutAStateStartsAgainFromItsFiles(t *testing.T) {
 	g := coldGroup(t, 3)
 	m := g.followers()[0]
-	g.outrun(m, "a")
+	g.outrun(m)
 	m.r.FilesDamaged()
 	out := m.r.Output()
 	require.Empty(t, out.Lost)

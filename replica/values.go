@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"errors"
 	"fmt"
 	"time"
 
@@ -43,6 +44,7 @@ type values struct {
 	rereadAt         time.Duration // end of its pause after a failure
 	troubled         bool          // it is a logged step, and has failed to get a value
 	stop             replayStop
+	salvage          *fetch.Salvage // follows lost in a group; nil: not begun
 
 	started   bool // the replay has ended
 	wasActive bool // at some slot in this process
@@ -93,6 +95,10 @@ func (v *values) use(m cold.Machine) {
 	v.ahead.Reset(v.fetcher)
 	v.gate.reset(v.fetcher)
 	v.endCommand()
+	if v.salvage != nil {
+		v.salvage.Close()
+		v.salvage = nil
+	}
 	v.spills.Use(m)
 	v.fetcher.Use(m)
 	if m != nil {
@@ -366,6 +372,7 @@ func (v *values) status(reloading bool) cold.Status {
 	s := cold.Status{
 		FailedReads: v.fetcher.FailedReads, Repaired: v.fetcher.Repaired, FailedSpills: v.spills.Failures,
 		LostKeys: v.fetcher.LostKeys(), SpillError: v.spills.Err, WritesWait: v.holdsWrites(), Hung: v.hung && !reloading, Reloading: reloading,
+		Salvaging: v.salvage != nil,
 	}
 	if v.machine != nil {
 		s.Stats = v.machine.Stats()
@@ -407,6 +414,7 @@ func (r *Replica) tickValues() {
 	v.outranked = v.spills.Err != nil && !r.leading && r.reports.outranked(now, r.Members().Voters, r.id.Index)
 	v.tick(r.opts.RequestTimeout)
 	v.spillWhenIdle(&r.snapshots)
+	r.core.AllowBacklog(r.digests.allowedBacklog(r.reports.resources.MemoryLimit))
 	if r.exec.abandoned || v.outrun != nil {
 		r.reads.refuseReady()
 	}
@@ -438,12 +446,12 @@ func (r *Replica) tickValues() {
 	}
 }
 
-// considerValues follows the machine's turn. It returns an error if the log needs a value that no member has.
+// considerValues follows the machine's turn. It returns an error if the log needs a value that no member has, after the salvage.
 func (r *Replica) considerValues() error {
 	v := &r.values
 	switch l := r.digests.reload; {
 	case v.lost != nil:
-		return fmt.Errorf("slot %d: %w", v.fetcher.Applied+1, v.lost)
+		return v.giveUp(&r.out)
 	case l == nil && v.outrun != nil:
 		r.out.warn("a command needs a damaged value that the other members have changed: this member keeps its log and its vote, and loads the state from the leader",
 			"error", v.outrun.Error())
@@ -470,6 +478,22 @@ func (r *Replica) considerValues() error {
 	return nil
 }
 
+// giveUp continues the salvage after a lost value. It returns the error of that value once the member may end.
+func (v *values) giveUp(out *outbox) error {
+	damage, named := errors.AsType[*cold.DamageError](v.lost)
+	if v.salvage == nil && named && v.fetcher.Peers != 0 {
+		out.warn("the log needs a value that no member has: this member repairs its other values, and then exits; keep all members running", "error", v.lost.Error())
+		v.salvage = fetch.NewSalvage(v.fetcher, damage.Name)
+	}
+	if v.salvage != nil {
+		if ended := v.salvage.Step(); !ended {
+			return nil
+		}
+		return fmt.Errorf("slot %d: %w; values that no other member has supplied: %d", v.fetcher.Applied+1, v.lost, v.salvage.Unrepaired)
+	}
+	return fmt.Errorf("slot %d: %w", v.fetcher.Applied+1, v.lost)
+}
+
 // abandonState drops the state of a member that has asked for a snapshot, before that is there.
 func (r *Replica) abandonState() {
 	r.dropState()
@@ -481,5 +505,5 @@ func remedyForLostValue(others paxos.Members) string {
 	if others == 0 {
 		return "drop the key with diskvlog repair"
 	}
-	return "stop all members, and drop the key with diskvlog recover --force-new-group --drop-damaged-values; see docs/troubleshooting.md#a-lost-majority"
+	return "wait until each member has exited with this error, stop all, and drop the key with diskvlog recover --force-new-group --drop-damaged-values; see docs/troubleshooting.md#a-lost-majority"
 }

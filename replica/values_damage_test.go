@@ -13,11 +13,11 @@ import (
 	"diskv/paxos"
 )
 
-// outrun lets the others change a key whose value is damaged at a member. No copy of a snapshot arrives afterwards.
-func (g *rig) outrun(m *member, key string) {
-	m.rot(key)
+// outrun lets the others change the key a, whose value is damaged at a member. No copy of a snapshot arrives afterwards.
+func (g *rig) outrun(m *member) {
+	m.rot("a")
 	m.slowTasks = true
-	g.set("poke " + key + " new")
+	g.set("poke a new")
 	g.run(100 * time.Millisecond)
 	g.filter = func(e paxos.Envelope) bool { _, chunk := e.Message.(paxos.SnapshotChunk); return !chunk }
 	m.slowTasks = false
@@ -28,7 +28,7 @@ func TestChangedValueComesFromThePeersSnapshot(t *testing.T) {
 	g := coldGroup(t, 3)
 	m := g.followers()[0]
 	g.leader().disk().Snapshot = map[string]string{"a": string(m.value("a"))}
-	g.outrun(m, "a")
+	g.outrun(m)
 	require.False(t, m.r.Status().Values.Reloading)
 	g.requireConverged()
 }
@@ -44,7 +44,7 @@ func TestMemberKeepsItsStateWhileItWaitsForACopy(t *testing.T) {
 	g := coldGroup(t, 3)
 	m, other := g.followers()[0], g.followers()[1]
 	old := string(m.value("a"))
-	g.outrun(m, "a")
+	g.outrun(m)
 	require.True(t, m.r.Status().Values.Reloading)
 
 	other.rot("b")
@@ -159,4 +159,58 @@ func TestBusyFollowersChooseASlotForASoundSnapshot(t *testing.T) {
 	lead.disk().Next = cold.Result{Released: 1, ReleasedDamaged: true}
 	g.run(2 * time.Second)
 	require.Greater(t, lead.r.snapshots.newest.Slot, unsound)
+}
+
+func TestMemberThatWaitsForACopyVotesWithinItsMemory(t *testing.T) {
+	g := coldGroup(t, 3)
+	lead, m, down := g.leader(), g.followers()[0], g.followers()[1]
+	g.outrun(m)
+	g.isolate(down)
+	const maxMemory, valueBytes = 8 << 20, 256 << 10
+	m.r.SetResources(Resources{MemoryLimit: maxMemory})
+
+	written := 0
+	for ; written < 64<<20; written += valueBytes {
+		before := lead.r.Applied()
+		lead.r.Propose(written, fmt.Appendf(nil, "set hot %0*d", valueBytes, 0))
+		g.run(60 * time.Millisecond)
+		if lead.r.Applied() == before {
+			break
+		}
+		require.False(t, lead.r.core.Current().Has(m.r.id.Index), "it cannot stand in for the leader")
+	}
+	require.InDelta(t, 32<<20+maxMemory/8, written, 2*valueBytes)
+	require.False(t, m.r.Status().Values.AcceptsBacklog)
+
+	g.filter = nil
+	g.heal()
+	g.run(30 * time.Second)
+	g.requireConverged()
+	require.True(t, lead.r.core.Current().Has(m.r.id.Index))
+}
+
+func TestMembersStayWhileAPeerSalvagesItsValues(t *testing.T) {
+	g := coldGroup(t, 3)
+	slow := g.followers()[0]
+	for _, m := range g.members {
+		m.rot("a")
+	}
+	slow.rot("b")
+	g.filter = func(e paxos.Envelope) bool {
+		question, asks := e.Message.(paxos.ValueRequest)
+		slow.slowTasks = slow.slowTasks || slow.r.values.salvage != nil
+		return !asks || string(question.Key) != "b" || !slow.slowTasks
+	}
+	g.leader().propose("poke a new")
+	g.run(time.Minute)
+	for _, m := range g.members {
+		require.NoError(t, m.r.outdated)
+	}
+	require.Empty(t, slow.value("b"))
+
+	g.filter = nil
+	slow.slowTasks = false
+	g.run(time.Minute)
+	require.Equal(t, "b", string(slow.value("b")))
+	require.ErrorContains(t, slow.r.outdated, "values that no other member has supplied: 1;")
 }

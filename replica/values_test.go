@@ -504,6 +504,8 @@ func TestLostValue(t *testing.T) {
 		m.propose("poke b new")
 		g.run(100 * time.Millisecond)
 		require.Zero(t, m.outcome("poke b new"))
+		require.Equal(t, size > 1, m.r.Status().Values.Salvaging)
+		g.run(15 * time.Second)
 		require.ErrorContains(t, m.r.Output().Outdated, `key "b"`)
 		require.ErrorContains(t, m.r.Output().Outdated, map[int]string{1: "diskvlog repair", 3: "diskvlog recover"}[size])
 	}

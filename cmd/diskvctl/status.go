@@ -156,7 +156,7 @@ func statusOf(id shard.GroupID, standing string, members []member) groupStatus {
 	if i := slices.IndexFunc(members, func(m member) bool { return m.role() == "leader" }); i >= 0 {
 		leader = health.ReadInfo(members[i].info)
 	}
-	leads, ready := false, 0
+	leads, ready, onlyVoting := false, 0, 0
 	for i, m := range members {
 		ms := memberStatus{
 			Member: m.place.id, Address: m.address, Role: m.role(), Ready: m.ready(), Epoch: m.number("epoch"),
@@ -183,6 +183,8 @@ func statusOf(id shard.GroupID, standing string, members []member) groupStatus {
 		}
 		if ms.Ready && ms.State == placeVoter {
 			ready++
+		} else if ms.State == placeVoter && health.VotesWithoutState(ms.Member, health.ReadInfo(m.info), leader) && unheard(members, i) == "" {
+			onlyVoting++
 		}
 		ms.isNew = slices.ContainsFunc(members, func(l member) bool { return l.role() == "leader" && m.placeAt(&l).isNew })
 		if ms.Role == "recovering" && ms.isNew {
@@ -197,7 +199,7 @@ func statusOf(id shard.GroupID, standing string, members []member) groupStatus {
 		g.Members = append(g.Members, ms)
 	}
 	needed := paxos.Quorum(len(voters(members)))
-	g.Serves, g.CanLose = leads && ready >= needed, max(ready-needed, 0)
+	g.Serves, g.CanLose = leads && ready > 0 && ready+onlyVoting >= needed, max(ready-needed, 0)
 	g.examineArchive()
 	g.examineEncryption()
 	g.examineReplication()

@@ -115,6 +115,8 @@ type Machine interface {
 	Complete()
 	// Postponed reports whether [Await] has ended the last query with [ErrLater].
 	Postponed() bool
+	// Audit begins a check of all values in files. It walks over all keys at once. A paused command must never go on afterwards.
+	Audit() Audit
 	// Failure returns the error for which a logged step has found no value, or nil. The state is useless then.
 	Failure() error
 
@@ -123,6 +125,9 @@ type Machine interface {
 	// Spill begins a spill between two slots, whatever the pressure. It returns nil if there is nothing to do, or one is under way.
 	Spill() Spill
 }
+
+// Audit reads the next few values of a machine, and returns the damaged ones, up to about limit bytes. Any one goroutine at a time may call it.
+type Audit func(limit int) (damaged []*Fetch, done bool)
 
 // Await gets fetches in the middle of a query, or of a logged step: a command, or the beginning of a slot. The step
 // needs the first one now, and probably the others later. After a pause, it may call the methods that [Machine] allows then.

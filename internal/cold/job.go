@@ -18,4 +18,7 @@ type Status struct {
 	WritesWait bool     // for a spill
 	Hung       bool     // a read, or a spill for which writes wait, makes no progress
 	Reloading  bool     // the log needs a value that the others no longer have, so the member waits for a snapshot of the leader
+	Salvaging  bool     // the log needs a lost value, so the member repairs its other values, and then ends
+
+	AcceptsBacklog bool // the member is Reloading, and has the memory to vote for further entries
 }

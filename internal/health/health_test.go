@@ -62,6 +62,8 @@ var ownFindings = [][2]string{
 	{onDisk + "member_max_memory:900 maxmemory:10000 disk_free_bytes:900", "fault member_too_small"},
 	{"values_damage:checksum files_last_finding:checksum files_last_finding_time:1", "fault values_damaged"},
 	{"values_damage:checksum values_lost_keys:k", "fault values_lost"},
+	{"values_damage:checksum values_lost_keys:k scrub_error:checksum", "fault values_lost"},
+	{"values_damage:checksum values_lost_keys:k values_hung:1 values_salvaging:1", "fault values_lost"},
 	{"values_spill_error:EIO", "fault spill_fails"},
 	{"disk_error:hangs", "fault disk_hangs"},
 	{"copy_error:EIO", "fault copy_fails"},
@@ -201,6 +203,7 @@ func TestAGroupWithALeaderIsNotCalledLeaderless(t *testing.T) {
 	for info, want := range map[string]string{
 		"values_reloading:1":     "members 1 and 2 of the group wait for damaged values",
 		"values_damage:checksum": "members 1 and 2 of the group wait for damaged values",
+		"values_salvaging:1":     "members 1 and 2 of the group need a value that no member has intact",
 		"":                       "the group has a leader, but too few members keep up",
 	} {
 		g := serving("", info, info)
@@ -209,4 +212,26 @@ func TestAGroupWithALeaderIsNotCalledLeaderless(t *testing.T) {
 		g.Members[2].State = Behind
 		require.Contains(t, judged(g)[0].Text, want)
 	}
+}
+
+func TestAdviceAboutDamagedValues(t *testing.T) {
+	for info, want := range map[string]string{
+		"values_damage:checksum values_lost_keys:k scrub_error:checksum": "SET or DEL these keys",
+		"values_damage:checksum values_hung:1":                           "Start any member that is down",
+		"files_last_finding:checksum files_last_finding_time:1":          "Its log names any value that was lost",
+	} {
+		require.Contains(t, List(judged(serving(info)), (*Finding).String), want)
+	}
+}
+
+func TestWhoVotesWithoutItsState(t *testing.T) {
+	facts := func(info string) *Facts { return ReadInfo(fieldsOf(info)) }
+	own := facts("values_accepts_backlog:1")
+	require.False(t, VotesWithoutState(1, own, facts("")), "it has no leader")
+	own.HasLeader = true
+	require.True(t, VotesWithoutState(1, own, facts("")))
+	require.False(t, VotesWithoutState(1, own, facts("place1_behind:1")))
+	require.False(t, VotesWithoutState(1, own, nil))
+	own.Values.AcceptsBacklog = false
+	require.False(t, VotesWithoutState(1, own, facts("")))
 }

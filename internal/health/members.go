@@ -28,6 +28,8 @@ func (j *judge) votes() {
 		copies := cmp.Or(m.Progress, "does not vote until it has copied the data")
 		switch {
 		case m.active():
+		case m.Facts != nil && m.Facts.Values.Reloading && !m.obstructed():
+			j.explain(m, missing, "waits for a damaged value, or for a copy of the data", "Wait: it recovers by itself. "+stopNobody)
 		case m.State == Behind, m.obstructed(): // it has its own finding
 		case m.State == Down:
 			j.down(m, missing)
@@ -156,6 +158,8 @@ func (j *judge) outage() {
 	case len(forming) > 0:
 		m := forming[max(restored, 0)]
 		j.find(groupDown, m.Name+" waits: "+m.Why, "If this lasts, check --dir and --peers of the members, and read their logs.")
+	case len(j.having((*Facts).salvages)) > 0:
+		j.stoppedByLostValue()
 	case len(j.inState(Hung)) > 0: // their findings have the cause
 	case led && slices.ContainsFunc(j.Members, (*Member).awaitsValue):
 		j.stalledByValues()

@@ -32,9 +32,10 @@ func (j *judge) files(m *Member) {
 	case files.Damaged:
 		j.findAt(m, damaged, "has damaged files", "Do not stop it. It does not vote until it has written them again from memory.").Detail = files.Finding
 	case files.Finding != "" && m.Facts.Values.Damage == "" && m.Facts.Now.Sub(files.FoundAt) < repairMemory:
-		j.findAt(m, filesRepaired, "has repaired damaged files", "Nothing is lost, but find the cause. This warning ends after a day.").Detail = files.Finding
+		j.findAt(m, filesRepaired, "has repaired damaged files", "Find the cause. Its log names any value that was lost. This warning ends after a day.").Detail = files.Finding
 	}
 	switch {
+	case m.Facts.Values.Damage != "": // each scrub fails until the repair, and the finding about the values has the next step
 	case files.CheckError != "":
 		j.findAt(m, filesUnverified, "cannot verify its files", "Fix the cause before a restart, and run diskvctl scrub.").Detail = files.CheckError
 	case !files.ScrubbedAt.IsZero() && m.Facts.Now.Sub(files.ScrubbedAt) > maxScrubAge:

@@ -18,6 +18,9 @@ type Values struct {
 	SpillError string
 	Hung       bool
 	Reloading  bool // its log needs a damaged value that the others have changed, so it waits for a copy
+	Salvaging  bool // its log needs a lost value, so it repairs the other values, and then exits
+
+	AcceptsBacklog bool // it is Reloading, and has the memory to vote for further entries
 }
 
 // TurnOnValues is the command that moves the values of a group to its disks.
@@ -27,7 +30,7 @@ func (r *reader) values() Values {
 	return Values{
 		On: r.flag("values_on_disk"), Sparable: r.number("values_sparable_bytes"),
 		Damage: r.text("values_damage"), LostKeys: r.text("values_lost_keys"), SpillError: r.text("values_spill_error"), Hung: r.flag("values_hung"),
-		Reloading: r.flag("values_reloading"),
+		Reloading: r.flag("values_reloading"), Salvaging: r.flag("values_salvaging"), AcceptsBacklog: r.flag("values_accepts_backlog"),
 	}
 }
 
@@ -85,10 +88,28 @@ func (m *Member) awaitsValue() bool {
 	return v.Reloading || v.Damage != "" && (m.State == CutOff || m.State == Behind)
 }
 
+// VotesWithoutState reports whether a member that waits for a copy still counts toward its leader's majority. Either facts may be nil.
+func VotesWithoutState(id int, own, leader *Facts) bool {
+	if own == nil || leader == nil {
+		return false
+	}
+	return own.Values.AcceptsBacklog && own.HasLeader && own.Progress.DiskError == "" && leader.Progress.Behind[id] == ""
+}
+
+func (f *Facts) salvages() bool { return f.Values.Salvaging }
+
+// stoppedByLostValue explains a group whose log needs a value that no member has.
+func (j *judge) stoppedByLostValue() {
+	members := j.having((*Facts).salvages)
+	j.find(groupDown, j.subject(members, "needs", "need")+" a value that no member has intact",
+		"Keep all members running: each one repairs its other values, and then exits. When each has exited once, restore a backup, "+
+			"or drop the key with diskvlog recover --force-new-group --drop-damaged-values: see "+lostMajorityPage+".").Detail = members[0].Facts.Values.LostKeys
+}
+
 // stalledByValues explains a group whose leader lacks a majority of members that execute the log.
 func (j *judge) stalledByValues() {
 	waiting := j.subject(j.those((*Member).awaitsValue), "waits for a damaged value", "wait for damaged values")
-	j.find(groupDown, waiting+", so the leader can complete only a few more writes until a majority has caught up",
+	j.find(groupDown, waiting+", so writes wait until a majority has caught up",
 		"Wait: each member gets its values or a copy of the data by itself, one after the other. Start any member that is down. "+stopNobody)
 }
 
@@ -99,13 +120,16 @@ func (j *judge) values(m *Member) {
 	switch {
 	case v.LostKeys != "":
 		j.findAt(m, valuesLost, "has damaged values that no other member has supplied, so reads of their keys fail",
-			"Start any member that is down. Otherwise write these keys again, or delete them. "+checkDisk).Detail = v.LostKeys
+			"SET or DEL these keys (after FT.DROPINDEX, if an index has them), or restore a backup. "+checkDisk).Detail = v.LostKeys
 	case v.Damage != "":
 		j.findAt(m, valuesDamaged, "has a damaged value file", "It replaces the file by itself. "+checkDisk).Detail = v.Damage
 	}
 	switch {
 	case v.SpillError != "":
 		j.findAt(m, spillFails, "cannot write value files, so its writes stop when its memory is full", checkDisk+" It keeps trying.").Detail = v.SpillError
+	case v.Hung && v.Salvaging: // its lost values are the cause
+	case v.Hung && v.Damage != "":
+		j.findAt(m, valuesHang, "waits for a value that neither its disk nor another member has supplied", "Start any member that is down. "+checkDisk)
 	case v.Hung:
 		j.findAt(m, valuesHang, "waits for a value file, and its disk does not answer", checkDisk)
 	}

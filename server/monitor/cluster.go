@@ -145,9 +145,9 @@ func (s *survey) group(listed roster) *group {
 		}
 	}
 	g.Needed = paxos.Quorum(g.Voters)
-	g.Serving = g.leader != nil && g.Voting >= g.Needed
+	g.Serving = g.leader != nil && g.Voting+len(g.those(g.onlyVotes)) >= g.Needed
 	if g.Serving {
-		g.CanLose = g.Voting - g.Needed
+		g.CanLose = max(g.Voting-g.Needed, 0)
 	}
 	if g.newest != nil {
 		g.Archive = g.newest.Archive
@@ -250,6 +250,8 @@ func (g *group) classify(m *member) {
 		m.State = health.Forming
 	case follows && stall != "":
 		m.State = stall
+	case follows && m.facts != nil && m.facts.Values.Reloading:
+		m.State = health.Behind
 	case follows:
 		m.State, m.Votes = health.Follower, true
 	case r == nil:
@@ -259,6 +261,11 @@ func (g *group) classify(m *member) {
 	default:
 		m.State = health.CutOff
 	}
+}
+
+// onlyVotes reports whether a member keeps the majority, although it could not stand in for another one.
+func (g *group) onlyVotes(m *member) bool {
+	return m.State == health.Behind && m.counts() && health.VotesWithoutState(m.Index, m.facts, g.leaderFacts())
 }
 
 // leaderFacts returns what the leader says, or nil.

@@ -4,10 +4,12 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"diskv/tests/bubble"
+	"diskv/tests/process"
 )
 
 // loseOldValue restarts the group, after which the replay of its first members needs a value that no disk has. The others have its new version.
@@ -148,4 +150,27 @@ func TestLastIntactCopyComesFromALostDisk(t *testing.T) {
 			})
 		}
 	}
+}
+
+// The copy does not fit, and gets no permit without the third member.
+func TestMemberThatNeedsACopyKeepsTheMajority(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := startGroup(t, false)
+		g.loseOldValue(1)
+		g.Stop(2)
+		g.eventually("the member asks for a copy", func(int) error {
+			return g.try(0, func(c *process.Conn) error {
+				info, _ := infoOf(c)
+				return expect(info, "values_reloading:1", "copy_fits_in_place:1")
+			})
+		})
+		for range 10 {
+			g.edit(20)
+			time.Sleep(time.Second)
+		}
+		require.Equal(t, "0", g.epoch(0))
+		g.Run(2)
+		g.requireRecovery()
+	})
 }

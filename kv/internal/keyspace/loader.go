@@ -139,7 +139,7 @@ func (r *Repairing) Load(it Item, _ *work.Budget) (Item, error) {
 
 // DamageReply returns the error reply for a value that cannot be read.
 func DamageReply(err error) string {
-	return "IOERR " + err.Error() + ": a group repairs it, so try again; at a single node, SET or DEL the key (after FT.DROPINDEX, if an index has it), or restore a backup"
+	return "IOERR " + err.Error() + ": if no member has it intact, SET or DEL the key (after FT.DROPINDEX, if an index has it), or restore a backup; diskvctl status lists such keys"
 }
 
 // The limits of the reads that an [Ahead] has begun.

@@ -4,6 +4,8 @@ package fakecold
 import (
 	"errors"
 	"io/fs"
+	"maps"
+	"slices"
 	"strings"
 
 	"diskv/internal/cold"
@@ -188,6 +190,20 @@ func (m *Machine) Incomplete() bool { return m.Late != "" }
 func (m *Machine) Complete() {
 	_ = m.Open(m.Late, true) // Failure has the error
 	m.Late = ""
+}
+
+// Audit reads one value in each call, in the order of the keys.
+func (m *Machine) Audit() cold.Audit {
+	keys := slices.Sorted(maps.Keys(m.stubs))
+	return func(int) (damaged []*cold.Fetch, done bool) {
+		f := m.Fetch(keys[0])
+		keys = keys[1:]
+		f.Run()
+		if f.Err != nil {
+			damaged = append(damaged, f)
+		}
+		return damaged, len(keys) == 0
+	}
 }
 
 // Failure implements [cold.Machine].

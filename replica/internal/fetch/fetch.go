@@ -250,11 +250,17 @@ func (f *Fetcher) run(l *load) {
 
 // Done takes a job of this fetcher back.
 func (f *Fetcher) Done(job cold.Job) {
-	l, isLoad := job.(*load)
-	if !isLoad {
-		f.endSearch(job.(*search))
-		return
+	switch job := job.(type) {
+	case *search:
+		f.endSearch(job)
+	case *audit:
+		job.running = false
+	default:
+		f.endLoad(job.(*load))
 	}
+}
+
+func (f *Fetcher) endLoad(l *load) {
 	f.working.Remove(l.element)
 	switch {
 	case l.asker != 0:

@@ -18,6 +18,7 @@ type serving struct {
 	servingBytes [paxos.MaxReplicas]int // being read from the state's files, for each peer
 
 	helpsUntil time.Duration // see HelpsPeer
+	askedAt    time.Duration // time of the last question
 
 	saved      cold.Search // of the last machine; nil: there is none
 	Rerun      cold.Search // the same; see [cold.Machine.Rerun]
@@ -100,6 +101,7 @@ func (s *search) look(find cold.Search, least depth) {
 
 // OnRequest answers the question of a peer. Without free memory for the value it stays silent, and the peer asks again.
 func (f *Fetcher) OnRequest(from paxos.ReplicaID, m paxos.ValueRequest) {
+	f.askedAt = f.Now
 	if f.servingBytes[from] >= Window {
 		return
 	}

@@ -33,6 +33,12 @@ func (s *Service) infoValues(w *strings.Builder, st *node.Status) {
 	if v.Reloading {
 		field(w, "values_reloading", 1)
 	}
+	if v.AcceptsBacklog {
+		field(w, "values_accepts_backlog", 1)
+	}
+	if v.Salvaging {
+		field(w, "values_salvaging", 1)
+	}
 	field(w, "values_damaged_files", v.DamagedFiles)
 	field(w, "values_failed_reads", v.FailedReads)
 	field(w, "values_repaired", v.Repaired)
