@@ -27,7 +27,7 @@ func TestValueFilesOfARestoredMember(t *testing.T) {
 		snapshots, _ := filepath.Glob(filepath.Join(g.Options[0].Dir, "snapshot", "*.snap"))
 		content, err := os.ReadFile(snapshots[0])
 		require.NoError(t, err)
-		require.NotContains(t, string(content), "<k")
+		require.NotContains(t, string(content), ">vvvvvvvv")
 		g.Run(0)
 		g.AwaitReady()
 		g.RequireCold(0)
