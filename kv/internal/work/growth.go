@@ -20,7 +20,23 @@ func (b *Budget) Grow(dst []byte, n int) []byte {
 	}
 	// Doubling copies a large reply less often than append does. The slack is for its last words.
 	size := max(2*len(dst), len(dst)+n+min(n/16, StepBytes))
+	if most := b.memory.limit/2 + StepBytes; len(dst) >= StepBytes && len(dst)+n <= most && b.memory.limit > 0 {
+		size = stepToward(most, len(dst)+n)
+	}
 	return b.Append(piece.Uncleared(size), dst)
+}
+
+// stepToward returns the next capacity for some bytes, of a long buffer that the working memory limits to most. Plain doubling could
+// end at twice that, and leave as much garbage again. These steps end at most, and the last one is the longest.
+func stepToward(most, need int) int {
+	size := most / 4
+	if need > size {
+		return most
+	}
+	for size/2 >= need {
+		size /= 2
+	}
+	return size
 }
 
 // Append is the built-in append for bytes that are paid.

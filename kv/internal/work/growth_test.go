@@ -42,3 +42,19 @@ func TestAPileKeepsItsOrder(t *testing.T) {
 		p.Clear()
 	}
 }
+
+func TestALongReplyLeavesLittleGarbage(t *testing.T) {
+	const memory, value = 66 << 20, 2_000_000
+	b := Of(1)
+	b.LimitMemory(memory)
+	var out []byte
+	allocated := 0
+	for len(out)+value <= memory/2 {
+		before := cap(out)
+		out = b.Grow(out, value)[:len(out)+value]
+		if cap(out) != before {
+			allocated += cap(out)
+		}
+	}
+	require.Less(t, allocated, memory*4/5)
+}
