@@ -39,6 +39,12 @@ type evictor struct {
 // choose returns the least valuable keys of about a number of bytes, and their size. now is in ms.
 func (e *evictor) choose(space *keyspace.Space, settings *command.Settings, excess, now int64) ([]victims.Victim, int64) {
 	policy := settings.Policy
+	asRead := func(it keyspace.Item, accesses int64) int64 {
+		if it.Changed()+freshSlots > space.Slot {
+			return max(accesses, keyspace.NewFrequency+1)
+		}
+		return accesses
+	}
 	return e.chooser.Choose(space, policy, excess, func(it keyspace.Item) int64 {
 		switch {
 		case policy == command.VolatileTTL:
@@ -46,12 +52,9 @@ func (e *evictor) choose(space *keyspace.Space, settings *command.Settings, exce
 		case policy.LRM():
 			return int64(it.Changed())
 		case policy.LFU():
-			return frequency(settings, it, now)<<32 - it.Idle(now)
+			return asRead(it, frequency(settings, it, now))<<32 - it.Idle(now)
 		}
-		accesses := it.Accesses() // within one second, a key that was never read goes first
-		if it.Changed()+freshSlots > space.Slot {
-			accesses = max(accesses, keyspace.NewFrequency+1)
-		}
+		accesses := asRead(it, it.Accesses()) // within one second, a key that was never read goes first
 		return accesses - it.Idle(now)<<8
 	})
 }
