@@ -6,34 +6,21 @@ package server_test
 
 import (
 	"fmt"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/vfs"
 	"diskv/server"
 	"diskv/tests/bubble"
 )
 
 // A member with windowMemory has unsentLimit for unsent replies.
 const windowMemory, unsentLimit, elementBytes = 64 << 20, 8 << 20, 100_000
-
-// withoutSpool leaves a member only its memory for the commands and replies of slow clients.
-func withoutSpool(o *server.Options) {
-	o.FS = vfs.Hook(func(op *vfs.Op) error {
-		if filepath.Base(op.Path) == ".spool" {
-			return syscall.ENOSPC
-		}
-		return nil
-	}).FS(vfs.OS)
-}
 
 // startSmall starts such a member without a spool. The key "large" and the list "q" have one value of elementBytes.
 func startSmall(t *testing.T) (*group, *conn) {

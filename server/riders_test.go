@@ -356,19 +356,46 @@ func TestAnEvictionSharesTheSlotOfTheNextWrite(t *testing.T) {
 
 func TestNoMessageFollowsAWriteWithAnUnknownResult(t *testing.T) {
 	t.Parallel()
-	bubble.Test(t, func(t *testing.T) {
-		g := steadyGroup(t, 2, forwarding, func(o *server.Options) { o.Replica.RequestTimeout = 100 * time.Millisecond })
-		c, subscriber := g.served(g.leader()), g.dial(g.leader())
-		require.Eventually(t, func() bool { return c.do("SET k 0") == "OK" }, patience, time.Millisecond)
-		subscriber.do("SUBSCRIBE c")
-		g.stop(g.follower())
-		replies := c.pipeline("SET k 1", "PUBLISH c early", "CLIENT ID", "PUBLISH c early")
-		require.Contains(t, replies[0], "-UNKNOWNRESULT")
-		require.Contains(t, replies[1], "-ERR this message was not published")
-		require.Contains(t, replies[3], "-ERR this message was not published")
-		require.Equal(t, "1", c.do("PUBLISH c later"))
-		require.Contains(t, subscriber.next(), "later")
-	})
+	const held = "-ERR this command was not executed, because it may publish"
+	for _, write := range []string{"SET k 1", "BLMOVE q taken LEFT LEFT 1"} {
+		bubble.Run(t, write, func(t *testing.T) {
+			g := startGroup(t, 2, forwarding, func(o *server.Options) { o.Replica.RequestTimeout = 100 * time.Millisecond })
+			leader := g.leader()
+			c, subscriber := g.dial(leader), g.dial(leader)
+			require.Eventually(t, func() bool { return !strings.HasPrefix(c.do("RPUSH q job"), "-") }, patience, time.Millisecond)
+			subscriber.do("SUBSCRIBE c")
+			g.stop(1 - leader)
+			replies := c.pipeline(write, "PUBLISH c early", "CLIENT ID", "PUBLISH c early",
+				"MULTI", "PUBLISH c early", "EXEC", "EVAL redis.call('PUBLISH','c','early') 0")
+			if bubble.Real && strings.HasPrefix(replies[0], "-CLUSTERDOWN") {
+				return // on a busy machine the leader may have stepped down before the write
+			}
+			require.Contains(t, replies[0], "-UNKNOWNRESULT")
+			for _, i := range []int{1, 3, 6, 7} {
+				require.Contains(t, replies[i], held)
+			}
+			require.Equal(t, "1", c.do("PUBLISH c later"))
+			require.Contains(t, subscriber.next(), "later")
+		})
+	}
+}
+
+func TestAReadFindsTheKeyThatItsPipelineHasJustCached(t *testing.T) {
+	t.Parallel()
+	for _, policy := range []string{"allkeys-lru", "allkeys-lfu"} {
+		bubble.Run(t, policy, func(t *testing.T) {
+			c, value := startGroup(t, 1).dial(0), strings.Repeat("v", 3000)
+			c.do("CONFIG SET maxmemory 2mb maxmemory-policy " + policy)
+			for round := range 10 {
+				var lines []string
+				for i := range 200 {
+					lines = append(lines, fmt.Sprintf("SET %d:%d %s", round, i, value), fmt.Sprintf("STRLEN %d:%d", round, i))
+				}
+				require.NotContains(t, c.pipeline(lines...), "0")
+			}
+			require.Positive(t, c.infoNumber("evicted_keys"))
+		})
+	}
 }
 
 func TestACacheEvictsForAPipelineOfShortCommandsThatAddMuch(t *testing.T) {

@@ -42,27 +42,29 @@ func nextReply(t *testing.T, replies *resp.ReplyReader) resp.Value {
 
 func TestAStallInALongReadCostsNoPop(t *testing.T) {
 	t.Parallel()
-	bubble.Test(t, func(t *testing.T) {
-		const keys = 22 // their old values exceed the memory of the readers
-		g := startGroup(t, 1, func(o *server.Options) { o.MaxMemoryBytes, o.ReplyTimeout = 256<<20, time.Hour })
-		other, mget := g.dial(0), "MGET"
-		for i := range keys {
-			other.do(fmt.Sprintf("SETRANGE %d 3999999 x", i))
-			mget += fmt.Sprint(" ", i)
-		}
-		other.do("RPUSH q first second")
-		replies := sendAllFirst(t, g, "LPOP q\r\n" + mget + "\r\nLPOP q\r\n")
-		time.Sleep(2 * time.Second)
-		for i := range keys {
-			other.do(fmt.Sprint("SET ", i, " short"))
-		}
-		time.Sleep(20 * time.Second)
-		require.Equal(t, "first", string(nextReply(t, replies).Str))
-		values := nextReply(t, replies).Elems
-		require.Len(t, values, keys)
-		require.Len(t, values[keys-1].Str, 4_000_000)
-		require.Equal(t, "second", string(nextReply(t, replies).Str))
-	})
+	for name, last := range map[string]string{"between writes": "LPOP q", "behind a write": "LINDEX q 0"} {
+		bubble.Run(t, name, func(t *testing.T) {
+			const keys = 22 // their old values exceed the memory of the readers
+			g := startGroup(t, 1, func(o *server.Options) { o.MaxMemoryBytes, o.ReplyTimeout = 256<<20, time.Hour })
+			other, mget := g.dial(0), "MGET"
+			for i := range keys {
+				other.do(fmt.Sprintf("SETRANGE %d 3999999 x", i))
+				mget += fmt.Sprint(" ", i)
+			}
+			other.do("RPUSH q first second")
+			replies := sendAllFirst(t, g, "LPOP q\r\n"+mget+"\r\n"+last+"\r\n")
+			time.Sleep(2 * time.Second)
+			for i := range keys {
+				other.do(fmt.Sprint("SET ", i, " short"))
+			}
+			time.Sleep(20 * time.Second)
+			require.Equal(t, "first", string(nextReply(t, replies).Str))
+			values := nextReply(t, replies).Elems
+			require.Len(t, values, keys)
+			require.Len(t, values[keys-1].Str, 4_000_000)
+			require.Equal(t, "second", string(nextReply(t, replies).Str))
+		})
+	}
 }
 
 func TestALongRiderWithoutASpoolGetsAnError(t *testing.T) {
@@ -90,7 +92,7 @@ func TestNoReadRidesOnALowDisk(t *testing.T) {
 		})
 		disks[0].Size.Store(disks[0].Used() + 200<<20)
 		require.Eventually(t, func() bool { return strings.HasPrefix(c.do("SET k v"), "-MISCONF") }, patience, 100*time.Millisecond)
-		replies := sendAllFirst(t, g, "DEL q\r\nMGET" + strings.Repeat(" large", 50) + "\r\nDEL large\r\n")
+		replies := sendAllFirst(t, g, "DEL q\r\nMGET"+strings.Repeat(" large", 50)+"\r\nDEL large\r\n")
 		require.EqualValues(t, 1, nextReply(t, replies).Int)
 		require.Len(t, nextReply(t, replies).Elems, 50)
 		require.EqualValues(t, 1, nextReply(t, replies).Int)
@@ -162,7 +164,7 @@ func TestAWatchedTransactionSendsALongReplyInParts(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		const gets = 300 // a whole reply would exceed the working memory
 		g, _ := startSmall(t)
-		replies := sendAllFirst(t, g, "WATCH large\r\nMULTI\r\n" + strings.Repeat("GET large\r\n", gets) + "EXEC\r\nPING\r\n")
+		replies := sendAllFirst(t, g, "WATCH large\r\nMULTI\r\n"+strings.Repeat("GET large\r\n", gets)+"EXEC\r\nPING\r\n")
 		for range gets + 2 {
 			nextReply(t, replies)
 		}

@@ -4,13 +4,16 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"path/filepath"
 	"runtime"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/vfs"
 	"diskv/server"
 	"diskv/tests/bubble"
 )
@@ -39,6 +42,16 @@ func TestClientsThatDoNotRead(t *testing.T) {
 	})
 }
 
+// withoutSpool leaves a member only its memory for the commands and replies of slow clients.
+func withoutSpool(o *server.Options) {
+	o.FS = vfs.Hook(func(op *vfs.Op) error {
+		if filepath.Base(op.Path) == ".spool" {
+			return syscall.ENOSPC
+		}
+		return nil
+	}).FS(vfs.OS)
+}
+
 // The memory for unsent replies overflows at 40 MiB.
 const overflowingMemory, largeReply = 32 << 20, 6 << 20
 
@@ -47,7 +60,7 @@ func TestRepliesOfOnePushWaitForTheirClients(t *testing.T) {
 	bubble.Parallel(t)
 	bubble.Test(t, func(t *testing.T) {
 		const readers = 13
-		g := steadyGroup(t, 3, forwarding, func(o *server.Options) { o.MaxMemoryBytes, o.ReplyTimeout = overflowingMemory, time.Hour })
+		g := steadyGroup(t, 3, forwarding, withoutSpool, func(o *server.Options) { o.MaxMemoryBytes, o.ReplyTimeout = overflowingMemory, time.Hour })
 		for _, member := range []int{g.leader(), g.follower()} {
 			c := g.served(member)
 			var conns []net.Conn

@@ -80,3 +80,6 @@ func listsLock(locks string, inode uint64) bool {
 	}
 	return false
 }
+
+// sendQueue returns the written bytes that the other side of a socket has not acknowledged.
+func sendQueue(fd int) (int, error) { return unix.IoctlGetInt(fd, unix.SIOCOUTQ) }

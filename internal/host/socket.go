@@ -9,7 +9,7 @@ import (
 )
 
 // Socket has the operations on a socket that [net.Conn] lacks. One goroutine at a time may read, and one may
-// write. Any goroutine may call HungUp and Control.
+// write. Any goroutine may call HungUp, Delivered and Control.
 type Socket interface {
 	// Read is that of the connection, at a lower cost; see [ReadNow].
 	Read(b []byte) (int, error)
@@ -23,6 +23,8 @@ type Socket interface {
 	HungUp() bool
 	// AwaitHangUp waits until HungUp is true, or the read deadline passes.
 	AwaitHangUp()
+	// Delivered reports whether all written bytes have reached the other side. A reset would discard the others.
+	Delivered() bool
 	// Control calls f with the file descriptor. It fails for a socket that is closed or has none.
 	Control(f func(fd uintptr)) error
 }
@@ -117,6 +119,12 @@ func (s *kernelSocket) HungUp() bool {
 	hungUp := false
 	err := s.raw.Control(func(fd uintptr) { hungUp = HungUp(fd) })
 	return err != nil || hungUp
+}
+
+func (s *kernelSocket) Delivered() bool {
+	queued := 0
+	_ = s.raw.Control(func(fd uintptr) { queued, _ = sendQueue(int(fd)) }) // a closed socket has nothing to lose
+	return queued <= 0
 }
 
 func (s *kernelSocket) AwaitHangUp() { _ = s.raw.Read(HungUp) }

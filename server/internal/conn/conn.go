@@ -144,6 +144,9 @@ func (c *Conn) Serve() {
 			if !flushed || c.quitting {
 				return
 			}
+			if !c.In.mayHaveMore() && !c.In.ahead.pending() {
+				c.Out.debt.endPipeline()
+			}
 			c.pollableRounds++
 			if c.pollable() {
 				c.poll()
@@ -155,7 +158,7 @@ func (c *Conn) Serve() {
 		c.Out.TakePushes()
 		c.service.Do()
 		c.taken = false
-		if c.Out.Len() >= FlushBytes {
+		if c.Out.Mark() >= FlushBytes {
 			if !c.Out.Flush() {
 				return
 			}

@@ -21,13 +21,13 @@ type Output struct {
 	buf         []byte
 	staged      spoolQueue // precedes buf
 	loan        loan
+	debt        debt
 	kept        int // capacity of buf that outlasts a write, if above FlushBytes
 	pushes      pushQueue
 	beforeWrite func() // runs once; guarded by pushes.sending
 
 	unsent  atomic.Int64 // the client's part of [Env.Unsent]
 	owed    atomic.Int64 // its part of [Pool.Owed]
-	owes    atomic.Bool  // see Owe
 	pinned  atomic.Int64 // bytes outside buf that count as unsent
 	writing atomic.Int64 // uptime in ns at the start of a write that waits for the client; 0: none
 }
@@ -87,8 +87,8 @@ func (o *Output) send(kept int) bool {
 	sent := false
 	if len(o.buf) < FlushBytes && o.Staged() == 0 {
 		sent = o.trySend()
-	} else if staged := o.StageOwed(); staged {
-		o.buf = nil // the client may be slow
+	} else {
+		o.StageOwed()
 	}
 	if !sent {
 		c.DelayPolling()
@@ -96,10 +96,8 @@ func (o *Output) send(kept int) bool {
 			defer c.In.readAhead()()
 		}
 	}
+	o.debt.large.Store(o.debt.bytes >= FlushBytes)
 	ok := o.write(o.buf)
-	if o.owes.Load() && o.pinned.Load() == 0 {
-		o.owes.Store(false)
-	}
 	o.empty(kept)
 	return ok
 }
@@ -107,6 +105,7 @@ func (o *Output) send(kept int) bool {
 // empty forgets the replies in memory, and keeps a buffer of up to some bytes.
 func (o *Output) empty(kept int) {
 	o.SetUnsent(0)
+	o.debt.bytes = 0
 	o.endLoan()
 	if cap(o.buf) > kept {
 		o.buf = nil
@@ -120,6 +119,7 @@ func (o *Output) trySend() bool {
 		n, _ := o.conn.raw.WriteNow(o.buf) // the next write meets the error again
 		o.conn.countWrite(n)
 		o.buf = o.buf[:copy(o.buf, o.buf[n:])]
+		o.debt.bytes = min(o.debt.bytes, len(o.buf))
 	}
 	return len(o.buf) == 0
 }
@@ -198,17 +198,13 @@ func (o *Output) SetUnsent(bytes int) {
 	if o.unsent.Load() != int64(bytes) {
 		o.pool.Unsent.Add(int64(bytes) - o.unsent.Swap(int64(bytes)))
 	}
-	if !o.owes.Load() {
+	if bytes > 0 && !o.Owes() {
 		bytes = 0
 	}
 	if o.owed.Load() != int64(bytes) {
 		o.pool.owed.Add(int64(bytes) - o.owed.Swap(int64(bytes)))
 	}
 }
-
-// Owe marks the next replies as those of executed writes, until they have left and nothing is pinned. A client can repeat
-// a read after a lost connection, but not a pop. So they may be staged, and the pool spares the client as long as it can.
-func (o *Output) Owe() { o.owes.Store(true) }
 
 // Pin makes memory outside the buffer count in every later SetUnsent. Any goroutine may call both.
 func (o *Output) Pin(bytes int64) { o.pinned.Store(bytes) }

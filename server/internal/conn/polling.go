@@ -169,6 +169,7 @@ func (l *polling) advance() owner {
 			return ownGoroutine
 		}
 		if l.drained {
+			l.conn.Out.debt.endPipeline()
 			if l.state.CompareAndSwap(owned, idle) {
 				return nobody
 			}

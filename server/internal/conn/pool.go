@@ -66,7 +66,7 @@ type Pool struct {
 
 	unsentLimit func() int64
 	batches     atomic.Int64 // the shares of large batches; see batches.go
-	owed        atomic.Int64 // the part of Unsent of the clients that [Output.Owe] has marked
+	owed        atomic.Int64 // the part of Unsent of the clients with a debt; see owed.go
 	partial     partialCommands
 	spool       spool
 	pushed      *push.Memory

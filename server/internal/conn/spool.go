@@ -31,11 +31,15 @@ type spool struct {
 	dir     string
 	minFree func() int64 // bytes below which the disk is low
 	bytes   atomic.Int64 // in all queues
+	refused atomic.Bool  // the last request for a block
 
 	mu    iolock.Mutex
 	file  vfs.File // nil while no block is taken
 	taken []bool   // for each block of the file; the last one is true
 }
+
+// works reports whether the spool is in use, and has had space at the last request.
+func (s *spool) works() bool { return s.bytes.Load() > 0 && !s.refused.Load() }
 
 // take returns the file, and the number of a block that now belongs to the caller.
 func (s *spool) take() (vfs.File, int, error) {
@@ -132,6 +136,7 @@ func (q *spoolQueue) pushIntoBlock(b []byte) (int, error) {
 	end := q.skip + q.size.Load()
 	if end == int64(len(q.blocks))*spoolBlock {
 		file, block, err := q.spool.take()
+		q.spool.refused.Store(err != nil)
 		if err != nil {
 			return 0, err
 		}

@@ -1,13 +1,13 @@
 package conn
 
-// A client can repeat a read after a lost connection, but not a pop. So a slow client that is owed the replies of writes must hold no
-// memory that others need, or the pool would have to disconnect it. Such replies are staged: they move to the spool, and the next
-// write sends them first. That is decided before the write begins, because TLS cannot resume an interrupted one.
+// A slow client that is owed the replies of writes must hold no memory that others need, or the pool would have to disconnect it.
+// So its replies are staged: they move to the spool, and the next write sends them first. That is decided before the write begins,
+// because TLS cannot resume an interrupted one.
 
 const (
 	// stagedPart is the size in which staged replies leave. It is too small to count as unsent.
 	stagedPart = FlushBytes / 2
-	// owedShare is the divisor of the memory for unsent replies above which those of writes are staged.
+	// owedShare is the divisor of the memory for unsent replies above which those of clients with a debt are staged.
 	owedShare = 3
 )
 
@@ -22,16 +22,20 @@ func (o *Output) Stage() bool {
 	return true
 }
 
-// StageOwed is Stage if the replies are those of writes, and these take much memory. Otherwise it returns false.
+// StageOwed is Stage for a client with a debt, if the replies of such clients take much memory. Otherwise it returns false.
 func (o *Output) StageOwed() bool {
-	if !o.owes.Load() {
+	if !o.Owes() {
 		return false
 	}
 	o.SetUnsent(len(o.buf))
 	if o.pool.Owed() < o.pool.UnsentLimit()/owedShare || o.conn.outputLimit().Exceeded(int64(len(o.buf))) {
 		return false
 	}
-	return o.Stage()
+	staged := o.Stage()
+	if staged {
+		o.buf = nil // the client may be slow
+	}
+	return staged
 }
 
 // Staged returns the bytes of the replies in the spool.

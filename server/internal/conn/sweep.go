@@ -1,9 +1,7 @@
 package conn
 
 import (
-	"cmp"
 	"net"
-	"slices"
 	"time"
 
 	"diskv/internal/atomicptr"
@@ -28,7 +26,7 @@ const (
 // UnsentLimit returns the memory for the unsent replies of all clients.
 func (p *Pool) UnsentLimit() int64 { return p.unsentLimit() }
 
-// Owed returns the bytes of the unsent replies that [Output.Owe] has marked.
+// Owed returns the bytes of the unsent replies of the clients with a debt; see [Output.Owes].
 func (p *Pool) Owed() int64 { return p.owed.Load() }
 
 // MostOf returns the part of the limit for unsent replies from which slow clients lose their connections.
@@ -70,48 +68,6 @@ func (p *Pool) Sweep(eachSecond func()) {
 	}
 }
 
-// closeSlow disconnects slow clients when unsent replies take most of their memory
-// limit. It begins with the largest unsent replies. With all, a client need not be writing: it may
-// keep its replies until the congested member has executed its next command.
-//
-// Clients that are owed the replies of writes come last, and only if these replies alone take most of the limit. That
-// needs a spool without space.
-func (p *Pool) closeSlow(now time.Duration, all bool) {
-	total, limit := p.Unsent.Load(), p.UnsentLimit()
-	if total < MostOf(limit) {
-		return
-	}
-	slow := p.slowClients(now, SlowTime, all, false)
-	if owed := p.Owed(); owed >= 2*limit {
-		slow = append(slow, p.slowClients(now, SlowTime, all, true)...)
-	} else if owed >= MostOf(limit) {
-		slow = append(slow, p.slowClients(now, owedTime, all, true)...)
-	}
-	closed := 0
-	for ; closed < len(slow) && total >= limit/2; closed++ {
-		total -= slow[closed].Out.unsent.Load()
-		slow[closed].HangUp()
-	}
-	if closed > 0 {
-		p.SlowClients.Add(int64(closed))
-		p.Loop.Logger().Warn("clients that do not read their replies were disconnected", "clients", closed, "limit", limit)
-	}
-}
-
-// slowClients returns the clients whose replies have waited for some time, or with all for any time. owed selects those
-// that are owed the replies of writes, or the others. The largest unsent replies come first.
-func (p *Pool) slowClients(now, patience time.Duration, all, owed bool) (slow []*Conn) {
-	for _, served := range p.all() {
-		since := served.Out.writing.Load()
-		late := all || since != 0 && now-time.Duration(since) >= patience
-		if late && served.Out.unsent.Load() > 0 && served.Out.owes.Load() == owed {
-			slow = append(slow, served)
-		}
-	}
-	slices.SortFunc(slow, func(a, b *Conn) int { return cmp.Compare(b.Out.unsent.Load(), a.Out.unsent.Load()) })
-	return slow
-}
-
 // dropSlow disconnects a client that has too many unsent replies or messages.
 func (c *Conn) dropSlow() {
 	c.pool.SlowClients.Add(1)
@@ -123,18 +79,13 @@ func (c *Conn) dropSlow() {
 // closeBacklogged disconnects the clients with the longest queues, until the messages take
 // at most half of their memory.
 func (p *Pool) closeBacklogged() {
-	clients, backlog := p.all(), make(map[*Conn]int64)
-	for _, c := range clients {
-		backlog[c] = c.Out.pushes.Bytes()
-	}
-	slices.SortFunc(clients, func(a, b *Conn) int { return cmp.Compare(backlog[b], backlog[a]) })
-	for _, c := range clients {
-		if backlog[c] == 0 || !p.pushed.Tight() {
+	for _, v := range p.victims(func(c *Conn) int64 { return c.Out.pushes.Bytes() }) {
+		if !p.pushed.Tight() {
 			return
 		}
-		c.HangUp()
-		if c.Out.pushes.Close() {
-			c.dropSlow()
+		v.HangUp()
+		if v.Out.pushes.Close() {
+			v.dropSlow()
 		}
 	}
 }
@@ -219,17 +170,21 @@ func (p *Pool) evictClients() {
 	if limit == 0 {
 		return
 	}
-	clients, memory, total := p.all(), make(map[*Conn]int64), int64(0)
-	for _, c := range clients {
-		if !c.service.Traits().NoEvict {
-			memory[c] = c.In.held.Load() + c.In.ahead.inMemory.Load() + c.Out.unsent.Load() + c.Out.pushes.Bytes()
-			total += memory[c]
-		}
+	victims, total := p.victims((*Conn).evictableBytes), int64(0)
+	for _, v := range victims {
+		total += v.bytes
 	}
-	slices.SortFunc(clients, func(a, b *Conn) int { return cmp.Compare(memory[b], memory[a]) })
 	for i := 0; total > limit; i++ {
-		total -= memory[clients[i]]
+		total -= victims[i].bytes
 		p.Traffic.Evicted.Add(1)
-		clients[i].HangUp()
+		victims[i].HangUp()
 	}
+}
+
+// evictableBytes returns the memory of a client that counts toward maxmemory-clients.
+func (c *Conn) evictableBytes() int64 {
+	if c.service.Traits().NoEvict {
+		return 0
+	}
+	return c.In.held.Load() + c.In.ahead.inMemory.Load() + c.Out.unsent.Load() + c.Out.pushes.Bytes()
 }

@@ -3,6 +3,7 @@ package pipeline
 import (
 	"slices"
 	"sync"
+	"time"
 
 	"diskv/internal/audience"
 	"diskv/internal/indexdef"
@@ -54,6 +55,7 @@ type batch struct {
 	awaited    paxos.Slot // the batch waits at least for this slot
 	longBytes  int64      // of its long reads
 	window     replyWindow
+	starvedAt  time.Duration    // uptime since which its large reads lack memory; 0: they do not
 	places     int              // of the riders of the present part; see rider_places.go
 	replica    *replica.Replica // that has the present part of writes
 }
@@ -121,6 +123,9 @@ func (b *batch) add(req *command.Request, kind batchKind) bool {
 	}
 	req.Command.Follows = kind == writes && b.ordered && len(b.reqs) > 0
 	req.Command.OpensCount, req.Command.Counted = counts && !b.counted, counts && b.counted
+	if len(b.reqs) == cap(b.reqs) { // append would round up, beyond the share and beyond keptBatch
+		b.reqs = append(make([]request, 0, max(2*len(b.reqs), 1)), b.reqs...)
+	}
 	b.reqs = append(b.reqs, request{})
 	added := &b.reqs[len(b.reqs)-1]
 	added.Request = *req
@@ -159,10 +164,13 @@ func (b *batch) add(req *command.Request, kind batchKind) bool {
 // The memory of a request and of each of its arguments, beside their bytes. For short commands it is most of a batch.
 const requestBytes, wordBytes = 768, 64
 
+// shortPipeline is the number of requests whose memory needs no share. Hundreds of clients may have as many.
+const shortPipeline = 16
+
 // memoryWith returns the memory of the batch with a further request of some size. That of a short pipeline is only its bytes.
 func (b *batch) memoryWith(req *command.Request, size int) int {
 	overhead := (len(b.reqs)+1)*requestBytes + (b.words+len(req.Command.Args))*wordBytes
-	return b.bytes + size + max(overhead-keptBatch*requestBytes, 0)
+	return b.bytes + size + max(overhead-shortPipeline*requestBytes, 0)
 }
 
 // mayAmplify reports whether a growing write may store much more than its arguments. The views of riders would keep each result.
@@ -174,9 +182,18 @@ func (b *batch) begin(kind batchKind) {
 	b.listens = b.session.Listens()
 	b.ordered = kind == writes && repeatsElsewhere(b.member.Router.View(), b.session.Forwarded)
 	if b.reqs == nil {
-		if spare, ok := spareMemory.Get().(*batchMemory); ok {
-			b.batchMemory = *spare
-		}
+		b.takeSpare()
+	}
+}
+
+// takeSpare reuses the memory of an earlier batch. A long list of requests needs its share, however few of them the batch will have.
+func (b *batch) takeSpare() {
+	spare, ok := spareMemory.Get().(*batchMemory)
+	if ok && cap(spare.reqs) > keptBatch {
+		ok = b.conn.GrowBatch(cap(spare.reqs) * requestBytes)
+	}
+	if ok {
+		b.batchMemory = *spare
 	}
 }
 
@@ -248,6 +265,7 @@ func (b *batch) reset() {
 	b.ordered, b.counted, b.mixed = false, false, false
 	b.messages, b.wideRiders = 0, 0
 	b.window.requests = 0
+	b.starvedAt = 0
 	b.allow.Room = nil
 	if cap(b.reqs) > keptBatch || cap(b.commands) > keptCommands || cap(b.replies) > keptReplies {
 		spareMemory.Put(new(b.batchMemory))
@@ -282,7 +300,7 @@ func (b *batch) submit(r *replica.Replica) {
 		return
 	}
 	unsent := &b.member.unsent
-	if b.kind == writes && b.held > 0 && unsent.overdrawn() || b.awaitsMemory() {
+	if b.kind == writes && b.held > 0 && unsent.overdrawn() || b.awaitsMemory() || b.starves() {
 		unsent.parked = append(unsent.parked, b)
 		return
 	}
@@ -303,6 +321,9 @@ func (b *batch) submit(r *replica.Replica) {
 		return
 	}
 	b.left = len(part)
+	if b.starvedAt != 0 || !b.out.FitsReads(0) {
+		b.allow.Bytes = conn.FlushBytes // admitRead would drop the further replies
+	}
 	for i := range part {
 		if req := &part[i]; b.kind == staleReads {
 			r.ReadStale(req, req.Encoded, &b.allow)

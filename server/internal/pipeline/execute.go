@@ -218,7 +218,7 @@ func (e *executor) tryFinishBatch(now time.Duration) bool {
 	}
 	part, rest := b.reqs[:b.submitted], b.reqs[b.submitted:]
 	for i := range part {
-		if !part[i].executed() || invitesRetry(part[i].reply) {
+		if !part[i].executed() || invitesRetry(part[i].reply) || isUnknown(part[i].reply) {
 			return false
 		}
 	}
@@ -292,7 +292,7 @@ func (e *executor) outcomes() int {
 		case req.long != nil:
 			e.stream(req)
 			if e.batch.kind == writes {
-				e.replies.flushRider()
+				e.replies.flushStaged()
 			}
 		case req.lacksCounts():
 			e.recount(req)
@@ -309,7 +309,6 @@ func (e *executor) outcomes() int {
 			e.replies.endForwarded()
 		case !req.undone():
 			req.reply = replyUnknown
-			e.replies.haltIfUnknown(req)
 			e.replies.complete(req, now)
 			e.replies.endForwarded()
 		case e.session.Forwards():

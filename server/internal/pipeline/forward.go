@@ -55,6 +55,37 @@ func (e *executor) forwardsTo(d route.Destination) bool {
 // forward has other members execute requests in order, and answers them. overtaken means that a
 // later write of the pipeline has been executed.
 func (e *executor) forward(reqs []request, overtaken bool) {
+	for len(reqs) > 0 && !e.relayEnded() {
+		n := 1
+		if req := &reqs[0]; e.replies.halts(&req.Request) {
+			e.out.LockWriter()
+			e.replies.begin(req)
+			req.Stats.Reject()
+			e.replies.Fail(e.replies.halt.refusal)
+		} else {
+			n = e.unhalted(reqs)
+			e.forwardPart(reqs[:n], overtaken)
+		}
+		reqs = reqs[n:]
+	}
+}
+
+// unhalted returns how many of the first requests the router gets together. The router knows no halt. So a write that may publish
+// waits for the earlier replies, unless it travels with all these requests. It would take a round trip of its own anyway.
+func (e *executor) unhalted(reqs []request) int {
+	view, oneTrip := e.member.Router.View(), true
+	first := view.Locate(&reqs[0].Prepared)
+	for i := 1; i < len(reqs) && !e.session.Native; i++ {
+		oneTrip = oneTrip && reqs[i-1].Write && view.Locate(&reqs[i].Prepared) == first
+		if e.replies.halts(&reqs[i].Request) || !oneTrip && reqs[i].MayPublish() {
+			return i
+		}
+	}
+	return len(reqs)
+}
+
+// forwardPart is forward for requests that no halt can stop any more.
+func (e *executor) forwardPart(reqs []request, overtaken bool) {
 	commands := make([]*kv.Prepared, len(reqs))
 	for i := range reqs {
 		commands[i] = &reqs[i].Prepared
@@ -63,6 +94,9 @@ func (e *executor) forward(reqs []request, overtaken bool) {
 		e.out.LockWriter()
 		e.replies.begin(&reqs[i])
 		e.replies.relay(&reqs[i], reply)
+		if e.out.Staged() > 0 || !e.out.FitsReads(0) {
+			e.replies.flushStaged()
+		}
 	}
 	e.member.Router.ForwardInParts(commands, relay, func(i int, reply resp.Value) {
 		req := &reqs[i]
@@ -73,7 +107,6 @@ func (e *executor) forward(reqs []request, overtaken bool) {
 		}
 		req.reply, req.away = resp.AppendValue(nil, reply), true
 		e.replies.noteForwarded(&req.Prepared)
-		e.replies.haltIfUnknown(req)
 		req.Stats.Forwarded()
 		e.replies.complete(req, e.member.Node.Uptime())
 		e.session.Invalidate(req.keys)
@@ -88,10 +121,6 @@ func (e *executor) forwardUndone(reqs []request) int {
 	n := 0
 	for n < len(reqs) && reqs[n].undone() && reqs[n].outcome != replica.Overloaded && reqs[n].outcome != replica.NoLeader {
 		n++
-	}
-	if e.replies.halts(&reqs[0].Request) {
-		e.replies.Fail(e.replies.halt.refusal)
-		return 1
 	}
 	if e.batch.kind != writes {
 		for n < len(reqs) && reqs[n].isRead() {

@@ -15,17 +15,17 @@ import (
 // The protocol does not mark the end of a pipeline. A client sends all of it before it reads a
 // reply, so the halt lasts until the client falls silent.
 //
-// After a write with an unknown result, a halt stops only the messages. A subscriber expects to find the
-// writes that preceded a message, and that write may take effect later, or never.
+// After a write with an unknown result, a halt stops only the messages, and the scripts and transactions that may publish.
+// A subscriber expects to find the writes that preceded a message, and that write may take effect later, or never.
 type halt struct {
 	refusal    string // empty: no halt
 	since      time.Time
-	ofMessages bool // it stops no write
+	ofMessages bool // it stops only commands that may publish
 }
 
 // errMessageHeld invites no retry, because a library would repeat the writes too.
-const errMessageHeld = "ERR this message was not published, because an earlier write of its pipeline has an unknown result: " +
-	"publish it again when that write is certain"
+const errMessageHeld = "ERR this command was not executed, because it may publish, and an earlier write of its pipeline has an unknown result: " +
+	"send it again when that write is certain"
 
 const (
 	// pipelineGap is the silence that ends a pipeline.
@@ -56,10 +56,14 @@ func (w *Replies) haltIfRetried(reply []byte) {
 	}
 }
 
-// haltIfUnknown begins a halt of messages if the reply to a write leaves its result open.
-func (w *Replies) haltIfUnknown(req *request) {
-	unknown := req.Write && bytes.HasPrefix(req.reply, []byte("-"+verdict.UnknownResult))
-	if unknown && w.halt.refusal == "" && !w.session.InExec && !w.session.Forwarded && !w.session.Native {
+// isUnknown reports whether a reply leaves the result of a write open.
+func isUnknown(reply []byte) bool { return bytes.HasPrefix(reply, unknownPrefix) }
+
+var unknownPrefix = []byte("-" + verdict.UnknownResult)
+
+// haltIfUnknown begins a halt of messages after such a reply, whichever way its write has taken.
+func (w *Replies) haltIfUnknown(reply []byte) {
+	if isUnknown(reply) && w.halt.refusal == "" && !w.session.Forwarded && !w.session.Native {
 		w.halt = halt{refusal: errMessageHeld, since: time.Now(), ofMessages: true}
 	}
 }
@@ -68,7 +72,7 @@ func (w *Replies) haltIfUnknown(req *request) {
 // for reads too, because each batch of them would wait anew for a leader.
 func (w *Replies) halts(req *command.Request) bool {
 	if w.halt.ofMessages {
-		return req.Publishes()
+		return req.Publishes() || req.MayPublish()
 	}
 	return w.halt.refusal != "" && (req.Write || strings.HasPrefix(w.halt.refusal, verdict.ClusterDown))
 }

@@ -17,23 +17,37 @@ import (
 type longRead struct {
 	reader   *readers.Reader // has the read
 	view     int64           // bytes of the view itself
-	isCursor bool            // the table of cursors has taken over the reader
+	source   source
+	isCursor bool // the table of cursors has taken over the reader
 	// bytes counts as an unsent reply. So the limit for these replies also bounds the number of views.
 	bytes int64
 }
 
 // beginLongRead takes over the long read of a request, which needs some bytes beside its view. It runs on the event loop.
 func (b *batch) beginLongRead(req *request, read *kv.LongRead, buffers int64) {
-	add := b.member.readers.Add
+	l := &longRead{view: read.Memory(), bytes: buffers + read.Memory()}
 	if b.kind == writes {
-		add = b.member.readers.AddRider
+		l.reader, l.source = b.member.readers.AddRider(read, b.dropReader), rider
+	} else {
+		l.reader, l.source = b.addReader(read, owedView)
 	}
-	req.long = &longRead{reader: add(read, b.dropReader), view: read.Memory(), bytes: buffers + read.Memory()}
+	req.long = l
 	if b.longBytes == 0 {
 		b.replyBytes += conn.FlushBytes // so a poller gives the client back
 	}
 	b.longBytes += req.long.bytes
 	b.pin()
+}
+
+// addReader registers a read that is no rider. It returns the given source if the client is owed the replies of writes. Another
+// member has read those before it begins a long reply.
+func (c *client) addReader(view readers.View, ifOwed source) (*readers.Reader, source) {
+	r := c.member.readers.Add(view, c.dropReader)
+	if c.session.Forwarded || !c.out.Owes() {
+		return r, streamed
+	}
+	r.Protect()
+	return r, ifOwed
 }
 
 // dropReader disconnects the client for the pool of readers.
@@ -84,8 +98,7 @@ func (e *executor) stream(req *request) {
 	if !e.session.State.RESP3 {
 		read.UseRESP2()
 	}
-	out, begun := e.replies.newOutflow(r), time.Now()
-	out.stages = e.batch.kind == writes
+	out, begun := e.replies.newOutflow(r, l.source), time.Now()
 	m := e.member // a cursor must not keep its client in memory
 	paging := m.Cursors.Begin(cursors.Read{Reader: r, Memory: read.Memory, Settle: func() { m.passNotes(read) }}, out.wanted)
 	read.UseCursors(paging)
@@ -119,9 +132,9 @@ func (m *Member) passNotes(read *kv.LongRead) {
 
 // relay passes on the long reply of a forwarded read.
 func (w *Replies) relay(req *request, reply *route.LongReply) {
-	r := w.member.readers.Add(nil, w.dropReader) // another member runs the read
+	r, from := w.addReader(nil, owedLink) // another member runs the read
 	defer r.End()
-	out, converter := w.newOutflow(r), req.Converter()
+	out, converter := w.newOutflow(r, from), req.Converter()
 	var converted []byte
 	err := reply.Each(func(part []byte) bool {
 		if !w.session.State.RESP3 {

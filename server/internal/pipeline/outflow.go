@@ -14,13 +14,25 @@ import (
 
 const errReadEnded = "CLUSTERDOWN the read has ended before its reply; try again"
 
+// source says how a long reply leaves. Nothing can replace half a reply, so only a closed connection frees the memory behind it.
+// That must not happen to a client that is owed the replies of writes, so its long replies are staged before any part leaves.
+type source uint8
+
+// The sources. All but the first are staged, and differ in their way without a spool.
+const (
+	streamed source = iota // each part leaves at once
+	rider                  // a short reply stays in memory, and a longer one becomes an error
+	owedView               // it is streamed after all, and the pool of readers drops it last
+	owedLink               // it stays in memory while there is some, because the other member would break off a stalled reply
+)
+
 // outflow sends one reply in parts. The client holds its pushes meanwhile.
 type outflow struct {
 	client
 	replies *Replies
 	reader  *readers.Reader
 	whole   bool // a handler needs the reply in the output
-	stages  bool // no part leaves before the last one, because the read is a rider
+	source  source
 
 	mark    int64     // of the reply in the output, as long as no part has left
 	staged  bool      // a part is in the spool
@@ -31,8 +43,11 @@ type outflow struct {
 	refusal string    // the reply stays incomplete for this reason
 }
 
-func (w *Replies) newOutflow(r *readers.Reader) outflow {
-	return outflow{client: w.client, replies: w, reader: r, whole: w.withinReply() && !w.step.streams, mark: w.out.Mark(), start: w.out.Len(), checked: time.Now()}
+func (w *Replies) newOutflow(r *readers.Reader, from source) outflow {
+	return outflow{
+		client: w.client, replies: w, reader: r, source: from, whole: w.withinReply() && !w.step.streams,
+		mark: w.out.Mark(), start: w.out.Len(), checked: time.Now(),
+	}
 }
 
 // add appends a part, and reports whether the caller must call step before the next one.
@@ -56,10 +71,9 @@ func (o *outflow) step(memory int64) bool {
 	}
 	if o.whole || o.out.Withholds() {
 		memory += 2 * int64(o.out.Len()-o.start)
-	} else if o.stages {
-		kept := o.stage()
-		if !kept {
-			o.refusal = riderLost
+	} else if o.source != streamed {
+		o.refusal = o.stage()
+		if o.refusal != "" {
 			return false
 		}
 	} else if o.out.Len() >= conn.FlushBytes {
@@ -82,26 +96,43 @@ func (o *outflow) step(memory int64) bool {
 	return o.refusal == ""
 }
 
-// maxUnstaged is the longest reply of a rider that may stay in memory. A longer one could cost its client the replies of writes.
-const maxUnstaged = 256 << 10
+const (
+	// maxUnstaged is the longest reply of a rider that may stay in memory. A longer one could cost its client the replies of writes.
+	maxUnstaged = 256 << 10
+	// maxStagedRead is the size from which another long reply counts as too large for the spool. Some reads never end.
+	maxStagedRead = 1 << 30
+)
 
-// stage moves a long reply to the spool. It returns false if that has no space, and the reply is too long for the memory.
-func (o *outflow) stage() bool {
+// stage moves a long reply to the spool. Without space there, it returns a refusal unless the source has another way.
+func (o *outflow) stage() (refusal string) {
 	if o.out.Len()-o.start < conn.FlushBytes {
-		return true
+		return ""
 	}
-	staged := o.out.Stage()
-	if staged {
+	staged := false
+	if o.source == rider || o.size < maxStagedRead {
+		staged = o.out.Stage()
+	}
+	switch {
+	case staged:
 		o.staged = true
 		o.start = 0
 		o.checked = time.Now()
+	case o.source == owedView:
+		o.source = streamed
+	case o.source == owedLink:
+		o.out.SetUnsent(o.out.Len())
+		if !o.out.FitsReads(0) {
+			return readLacksMemory
+		}
+	case o.out.Len()-o.start > maxUnstaged:
+		return riderLost
 	}
-	return o.out.Len()-o.start <= maxUnstaged
+	return ""
 }
 
 // send sends the output, and keeps its memory for the next part.
 func (o *outflow) send() bool {
-	o.left = o.left || o.out.Len() > o.start
+	o.left = o.left || o.staged || o.out.Len() > o.start
 	ok := o.reader.Send(o.out.SendPart)
 	o.start, o.checked = 0, time.Now()
 	if !ok {
@@ -141,10 +172,10 @@ func (o *outflow) wanted() bool {
 // end completes the reply and counts its request. A client with half a reply loses its connection.
 func (o *outflow) end(req *request) {
 	failed := true
-	if o.stages && o.refusal == errReadEnded {
+	if o.source == rider && o.refusal == errReadEnded {
 		o.refusal = riderLost
 	}
-	if o.staged && o.refusal != "" {
+	if o.staged && !o.left && o.refusal != "" {
 		o.out.Rewind(o.mark)
 		o.start = o.out.Len()
 	}

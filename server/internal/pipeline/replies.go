@@ -34,6 +34,7 @@ type Replies struct {
 func (w *Replies) Reply(resp3 []byte) {
 	if command.IsError(resp3) {
 		w.haltIfRetried(resp3)
+		w.haltIfUnknown(resp3)
 		w.member.Traffic.CountError(resp3[1:])
 		w.droppedError = w.drops()
 	}
@@ -105,6 +106,7 @@ func (w *Replies) complete(req *request, now time.Duration) {
 	w.count(req, now, w.out.Len()-start, command.IsError(req.reply))
 	req.reply = nil
 	if req.Write {
+		w.out.CountWriteReply(w.out.Len() - start)
 		w.wrote = max(w.wrote, req.slot)
 	}
 }
@@ -161,16 +163,16 @@ func (w *Replies) flushIfLarge() {
 		return
 	}
 	staged := w.out.StageOwed()
-	if !staged && w.out.Len() >= maxReplies {
+	if !staged && (w.out.Len() >= maxReplies || !w.out.FitsReads(0)) {
 		w.send()
 	}
 }
 
-// maxStaged is the size of a client's staged replies at which the next rider waits for it.
+// maxStaged is the size of a client's staged replies at which the next long read waits for it.
 const maxStaged = 64 << 20
 
-// flushRider follows a rider with a view. It sends a long reply, unless the later replies would take scarce memory meanwhile.
-func (w *Replies) flushRider() {
+// flushStaged follows a long reply that may be staged. It sends that reply, unless the later replies would take scarce memory meanwhile.
+func (w *Replies) flushStaged() {
 	if w.out.Mark() < conn.FlushBytes || w.capturing {
 		return
 	}

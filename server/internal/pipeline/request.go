@@ -88,6 +88,8 @@ func (req *request) Finish(reply replica.Reply) {
 		reply.Data = b.member.unsent.admit(reply.Data, b.writeBytes)
 		b.writeBytes += len(reply.Data)
 		b.window.largest = max(b.window.largest, len(reply.Data))
+	} else if reply.Outcome == replica.Done {
+		reply = b.admitRead(reply)
 	}
 	req.outcome, req.reply, req.slot = reply.Outcome, reply.Data, reply.Slot
 	req.timing = &b.timing

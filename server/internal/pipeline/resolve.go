@@ -62,6 +62,9 @@ func (r *resolver) resolve(cmd *command.Command, table *command.Table, args [][]
 	cmd.Refusal = cmp.Or(cmd.Refusal, refusal, r.refuseKill(cmd.Spec))
 	req.Command.FewReplicas = req.Command.FewReplicas && by.Purpose != kv.ForRefund
 	req.Tentative = cmd.Refusal == "" && (r.member.wantsTrial(req, by.Fresh || prefix != nil && prefix.Fresh) || r.triesAtReplica(req))
+	if req.Write {
+		r.out.Owe()
+	}
 	req.Caching = r.session.State.Tracking.Caching
 	counted := cmp.Or(cmd.Spec, cmd.Named)
 	if req.Spec != nil && req.Spec != cmd.Named {

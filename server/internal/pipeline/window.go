@@ -51,7 +51,7 @@ func (w *replyWindow) bound(free, pool int64) int64 {
 	return max(min(wanted, free/2, maxReplies), leastBound)
 }
 
-// takenByWrites returns the memory for the replies of writes that are executed or under way.
+// takenByWrites returns the memory of the clients with a debt, and that for the replies of writes under way.
 func (m *Member) takenByWrites() int64 { return m.Pool.Owed() + m.unsent.reserved }
 
 // awaitsMemory reports whether the next part must wait until other clients have read the replies of their writes.
@@ -130,7 +130,6 @@ func (b *batch) closeWindow() {
 	w.large = b.replyBytes >= leastBound
 	w.requests = min(2*w.requests, maxBatch)
 	if w.large {
-		b.out.Owe()
 		w.owed = b.replyBytes
 	}
 	for i := 1; i < b.submitted; i++ {

@@ -2,9 +2,11 @@
 //
 // Working memory and the old data that views pin share one limit. All readers may fill a quarter
 // of it with working memory. One reader at a time may take the rest, so half-finished reads never
-// wait for each other. Beyond the limit the oldest reader loses its connection. A rider's connection also carries the replies
-// of executed writes. So a rider that has not begun only loses its view, and one that has begun stays.
-// It never waits for its client, so it soon ends by itself.
+// wait for each other. Beyond the limit the oldest reader loses its connection.
+//
+// Some connections also carry the replies of executed writes. So a rider that has not begun only loses its view. One that has begun
+// stays, and so does a protected reader: they do not wait for their clients, and soon end by themselves. A protected reader that
+// must wait all the same is the last to go.
 package readers
 
 import (
@@ -29,6 +31,8 @@ const (
 	patience = 5 * time.Second
 	// checkEvery is the interval at which a waiting reader looks at its client and at that time.
 	checkEvery = 250 * time.Millisecond
+	// ridersPerWorker bounds the riders that have begun. Each has most of a MiB of tables and buffers, and a waiting one has none.
+	ridersPerWorker = 8
 )
 
 // View is the view of a read. The pool closes it, on the event loop.
@@ -41,6 +45,7 @@ type Pool struct {
 	working atomic.Int64  // memory of all readers
 	riders  atomic.Int64  // among the live readers
 	workers chan struct{} // holds an element for each reader that computes
+	begun   chan struct{} // holds an element for each rider that has begun
 
 	mu     sync.Mutex
 	live   []*Reader     // the oldest first, without dropped ones
@@ -58,20 +63,26 @@ type Reader struct {
 	disconnect func()
 	working    bool
 	rides      bool
+	begun      bool // it has an element in Pool.begun
 
 	// Guarded by the pool's mu.
-	held    int64
-	parked  int64 // see Park
-	dropped bool
-	waits   bool          // a rider that has not begun
-	stalled time.Duration // spent in finished sends
-	sending time.Time     // start of the present send; zero: none
+	held      int64
+	parked    int64 // see Park
+	dropped   bool
+	protected bool          // see Protect
+	streams   bool          // it has called Send
+	waits     bool          // a rider that has not begun
+	stalled   time.Duration // spent in finished sends
+	sending   time.Time     // start of the present send; zero: none
 }
 
 // New returns a pool with a limit in bytes, which may change. Each view is also a hold in the reserve.
 func New(limit func() int64, r *reserve.Reserve) *Pool {
 	workers := max(runtime.GOMAXPROCS(0)-1, 1) // one processor stays with the event loop
-	return &Pool{limit: limit, reserve: r, workers: make(chan struct{}, workers), freed: make(chan struct{})}
+	return &Pool{
+		limit: limit, reserve: r, freed: make(chan struct{}),
+		workers: make(chan struct{}, workers), begun: make(chan struct{}, ridersPerWorker*workers),
+	}
 }
 
 // Most returns the working memory that one reader can get, in bytes.
@@ -95,8 +106,19 @@ func (p *Pool) AddRider(view View, disconnect func()) *Reader {
 	return p.add(&Reader{view: view, pool: p, disconnect: disconnect, rides: true, waits: true})
 }
 
-// Begin starts a read, and returns its view. That is nil for a rider that the pool has dropped meanwhile.
+// Protect notes that the client of a reader is owed the replies of writes.
+func (r *Reader) Protect() {
+	r.pool.mu.Lock()
+	defer r.pool.mu.Unlock()
+	r.protected = true
+}
+
+// Begin starts a read, and returns its view. A rider waits for its turn, and gets nil if the pool has dropped it meanwhile.
 func (r *Reader) Begin() View {
+	if r.rides {
+		r.pool.begun <- struct{}{}
+		r.begun = true
+	}
 	r.pool.mu.Lock()
 	defer r.pool.mu.Unlock()
 	r.waits = false
@@ -130,7 +152,8 @@ func (p *Pool) Trim(pinned func(oldest View) int64) {
 		if i < 0 {
 			return
 		}
-		total := pinned(p.live[i].view)
+		oldest := p.live[i]
+		total := pinned(oldest.view)
 		for _, r := range p.live {
 			total += r.held + r.parked
 		}
@@ -138,15 +161,19 @@ func (p *Pool) Trim(pinned func(oldest View) int64) {
 			return
 		}
 		i = slices.IndexFunc(p.live, func(r *Reader) bool { return r.view != nil && !r.costsWrites() })
-		if i < 0 {
+		switch {
+		case i >= 0:
+			p.drop(p.live[i])
+		case oldest.streams:
+			p.drop(oldest)
+		default:
 			return
 		}
-		p.drop(p.live[i])
 	}
 }
 
 // costsWrites reports whether the end of a reader would take the replies of writes with it.
-func (r *Reader) costsWrites() bool { return r.rides && !r.waits }
+func (r *Reader) costsWrites() bool { return r.protected || r.rides && !r.waits }
 
 // giveWay drops the reader for the sake of the reserve. If that would cost the replies of writes, the other readers go in its place.
 func (r *Reader) giveWay() {
@@ -156,7 +183,7 @@ func (r *Reader) giveWay() {
 		return
 	}
 	cheaper := slices.DeleteFunc(slices.Clone(r.pool.live), func(other *Reader) bool { return other.view == nil || other.costsWrites() })
-	if !r.costsWrites() {
+	if !r.costsWrites() || r.streams && len(cheaper) == 0 {
 		r.pool.drop(r)
 		return
 	}
@@ -198,6 +225,10 @@ func (p *Pool) wake() {
 func (r *Reader) End() {
 	r.Rest()
 	p := r.pool
+	if r.begun {
+		r.begun = false
+		<-p.begun
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.release(r)
@@ -227,6 +258,7 @@ func (r *Reader) Park(bytes int64, drop func()) bool {
 	p.working.Add(bytes)
 	r.parked = bytes
 	r.disconnect = drop
+	r.protected = false
 	p.wake()
 	return !r.dropped
 }
@@ -251,6 +283,7 @@ func (r *Reader) Send(send func() bool) bool {
 	p := r.pool
 	p.mu.Lock()
 	r.sending = time.Now()
+	r.streams = true
 	p.mu.Unlock()
 	ok := send()
 	p.mu.Lock()
@@ -306,7 +339,7 @@ func (p *Pool) grant(r *Reader, bytes int64) (freed <-chan struct{}, err error) 
 		p.large = r
 		p.common -= r.held
 	default:
-		if !p.large.dropped && p.large.stall() >= patience {
+		if !p.large.dropped && !p.large.costsWrites() && p.large.stall() >= patience {
 			p.drop(p.large)
 		}
 		return p.freed, nil

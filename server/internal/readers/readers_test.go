@@ -132,3 +132,29 @@ func TestTheReserveSparesARiderThatHasBegun(t *testing.T) {
 	rider.End()
 	require.Zero(t, p.Riders())
 }
+
+func TestAProtectedReaderGoesLastAndOnlyIfItStreams(t *testing.T) {
+	p := newPool()
+	protected, plain := join(p), join(p)
+	protected.Protect()
+	protected.pinned = 401
+	trim(p)
+	require.Equal(t, []bool{false, true}, []bool{protected.disconnected, plain.disconnected})
+	protected.Send(always)
+	trim(p)
+	require.True(t, protected.disconnected)
+}
+
+func TestFewRidersHaveBuffersAtATime(t *testing.T) {
+	p := newPool()
+	var last *Reader
+	for range cap(p.begun) {
+		last = p.AddRider(new(client), nil)
+		last.Begin()
+	}
+	require.Len(t, p.begun, cap(p.begun))
+	begun := make(chan View)
+	go func() { begun <- p.AddRider(new(client), nil).Begin() }()
+	last.End()
+	require.NotNil(t, <-begun)
+}

@@ -97,6 +97,12 @@ func (c *conn) HungUp() bool {
 	return c.in.hungUp()
 }
 
+func (c *conn) Delivered() bool {
+	c.out.mu.Lock()
+	defer c.out.mu.Unlock()
+	return c.out.size == 0
+}
+
 func (c *conn) AwaitHangUp() {
 	p := c.in
 	p.mu.Lock()

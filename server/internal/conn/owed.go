@@ -1,0 +1,151 @@
+package conn
+
+import (
+	"cmp"
+	"slices"
+	"sync/atomic"
+	"time"
+)
+
+// A client can repeat a read after a lost connection, but not a pop. So the member must know which connections it owes the reply of
+// a write before it closes one for memory. The way of the write does not matter: the debt begins when the write arrives. It lasts for
+// the rest of the pipeline, because many libraries drop all replies of a broken one, and until the socket has delivered these replies.
+//
+// Such a client gives way without losing its connection. Its replies move to the spool (staged.go), and its large reads wait
+// unexecuted ([Output.FitsReads]). So only the replies of writes that the spool cannot take may still end it.
+
+// debt is what a connection knows about the replies of its writes.
+type debt struct {
+	open      atomic.Bool  // the present pipeline has a write
+	pipelines atomic.Int64 // the finished ones with a write
+	delivered atomic.Int64 // the first of these, whose replies have left the socket
+	bytes     int          // of the replies of writes in the buffer
+	large     atomic.Bool  // the present or last send has FlushBytes of these
+}
+
+// Owe begins a debt. The service calls it for each write that arrives.
+func (o *Output) Owe() {
+	if !o.debt.open.Load() {
+		o.debt.open.Store(true)
+	}
+}
+
+// CountWriteReply notes that some of the appended bytes answer a write.
+func (o *Output) CountWriteReply(bytes int) { o.debt.bytes += bytes }
+
+// endPipeline follows the last reply to all commands that have arrived.
+func (d *debt) endPipeline() {
+	if d.open.Load() {
+		d.pipelines.Add(1)
+		d.open.Store(false)
+	}
+}
+
+// Owes reports whether the end of the connection could lose the reply of a write. Any goroutine may call it.
+func (o *Output) Owes() bool {
+	d := &o.debt
+	if d.open.Load() {
+		return true
+	}
+	finished := d.pipelines.Load()
+	if d.delivered.Load() == finished {
+		return false
+	}
+	if !o.conn.raw.Delivered() {
+		return true
+	}
+	d.delivered.Store(finished)
+	return false
+}
+
+// FitsReads reports whether the client may get further large replies to reads, beside some bytes that do not count as unsent yet.
+// Only the spool frees the memory of clients with a debt. Without it they leave half of that memory to the others.
+// Any goroutine may call it.
+func (o *Output) FitsReads(uncounted int) bool {
+	return o.pool.Owed()+int64(uncounted) < o.pool.UnsentLimit()/2 || o.pool.spool.works() || !o.Owes()
+}
+
+// victim is a client whose end would free some bytes.
+type victim struct {
+	*Conn
+	bytes int64
+	owed  bool
+}
+
+// victims returns the clients with some kind of memory, in the order in which they give way: the largest first, and those with a debt
+// behind all others that are worth closing.
+func (p *Pool) victims(memory func(*Conn) int64) (all []victim) {
+	for _, c := range p.all() {
+		if bytes := memory(c); bytes > 0 {
+			all = append(all, victim{c, bytes, c.Out.Owes()})
+		}
+	}
+	slices.SortFunc(all, func(a, b victim) int { return cmp.Or(cmp.Compare(a.rank(), b.rank()), cmp.Compare(b.bytes, a.bytes)) })
+	return all
+}
+
+func (v victim) rank() int {
+	switch {
+	case v.bytes < FlushBytes:
+		return 2
+	case v.owed:
+		return 1
+	}
+	return 0
+}
+
+// shortage is the state of the memory for unsent replies during one sweep.
+type shortage struct {
+	now          time.Duration
+	congested    bool // a client need not be writing: it may keep its replies until the member has executed its next command
+	total, limit int64
+	stuck        int64 // the part of total that clients with a debt are being sent, so that the spool has not taken it
+}
+
+// stalled reports whether a client has not read its replies for some time.
+func (s *shortage) stalled(v victim, patience time.Duration) bool {
+	since := v.Out.writing.Load()
+	return s.congested || since != 0 && s.now-time.Duration(since) >= patience
+}
+
+// ends reports whether a client must lose its connection. That of one with a debt needs a spool without space.
+func (s *shortage) ends(v victim) bool {
+	switch {
+	case !v.owed:
+		return s.total >= s.limit/2 && s.stalled(v, SlowTime)
+	case s.stuck >= 2*s.limit:
+		return s.stalled(v, SlowTime)
+	}
+	return s.stuck >= MostOf(s.limit) && v.Out.debt.large.Load() && s.stalled(v, owedTime)
+}
+
+// closeSlow disconnects slow clients when unsent replies take most of their memory limit.
+func (p *Pool) closeSlow(now time.Duration, congested bool) {
+	s := shortage{now: now, congested: congested, total: p.Unsent.Load(), limit: p.UnsentLimit()}
+	if s.total < MostOf(s.limit) {
+		return
+	}
+	victims := p.victims(func(c *Conn) int64 { return c.Out.unsent.Load() })
+	for _, v := range victims {
+		if v.owed && s.stalled(v, 0) {
+			s.stuck += v.bytes
+		}
+	}
+	closed, owed := 0, 0
+	for _, v := range victims {
+		if !s.ends(v) {
+			continue
+		}
+		s.total -= v.bytes
+		if v.owed {
+			s.stuck -= v.bytes
+			owed++
+		}
+		v.HangUp()
+		closed++
+	}
+	if closed > 0 {
+		p.SlowClients.Add(int64(closed))
+		p.Loop.Logger().Warn("clients that do not read their replies were disconnected", "clients", closed, "with_writes", owed, "limit", s.limit)
+	}
+}

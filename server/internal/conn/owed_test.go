@@ -1,0 +1,32 @@
+package conn
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/internal/host"
+)
+
+type slowSocket struct {
+	host.Socket
+	delivered bool
+}
+
+func (s *slowSocket) Delivered() bool { return s.delivered }
+
+func TestADebtLastsUntilTheSocketHasDeliveredItsPipeline(t *testing.T) {
+	socket := &slowSocket{delivered: true}
+	o := &Output{conn: &Conn{raw: socket}}
+	require.False(t, o.Owes())
+	o.Owe()
+	require.True(t, o.Owes())
+	socket.delivered = false
+	o.debt.endPipeline()
+	require.True(t, o.Owes())
+	socket.delivered = true
+	require.False(t, o.Owes())
+	socket.delivered = false
+	o.debt.endPipeline()
+	require.False(t, o.Owes(), "these are the replies of reads")
+}
