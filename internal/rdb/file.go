@@ -65,6 +65,11 @@ func (e *FileError) Unwrap() error { return e.Err }
 // ErrChecksum means that some byte of a well-formed file has changed.
 var ErrChecksum = errors.New("the checksum does not match the bytes before it")
 
+// ErrCommands means that a Valkey replica has stored the stream of a forkless full sync as its file. The commands
+// between its keys may change the keys before them.
+var ErrCommands = errors.New("a Valkey replica has kept commands of its full sync between the keys (opcode 242): " +
+	"send SAVE to that replica, and use the new file")
+
 const (
 	headSize        = len("REDIS0010")
 	versionChecksum = 5 // the first one with a checksum
@@ -183,6 +188,8 @@ func (f *fileReader) next() bool {
 			return f.deliver()
 		case op == opTemplate && !f.fromValkey():
 			f.defineTemplate()
+		case op == opCommand && f.fromValkey():
+			f.fail(ErrCommands)
 		case !f.skipHint(op):
 			encoding := f.encoding(op)
 			r.Key = f.string()

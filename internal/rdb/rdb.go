@@ -87,6 +87,7 @@ const (
 	opSlotNumber = 121 // the same
 	opNoEvict    = 241 // in Redis; it has no operand
 	opTemplate   = 242 // in Redis
+	opCommand    = 242 // in Valkey
 	opKeyMeta    = 243 // in Redis
 	opSlotImport = 243 // in Valkey
 	opSlotInfo   = 244

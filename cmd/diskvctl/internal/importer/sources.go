@@ -292,6 +292,8 @@ func (s *input) readRDB(ctx context.Context, to Sink) error {
 	}
 	if errors.Is(err, rdb.ErrChecksum) {
 		return fmt.Errorf("%s: %w, so an imported key may be wrong: import a sound copy with --replace", s.name, err)
+	} else if errors.Is(err, rdb.ErrCommands) {
+		return fmt.Errorf("%s: %w with --replace, because an imported key may be outdated", s.name, err)
 	} else if errors.As(err, new(*rdb.FileError)) {
 		return fmt.Errorf("%s: %w", s.name, err)
 	} else if err != nil {

@@ -78,3 +78,19 @@ func TestAFileThatChangesAfterItsCheckIsReported(t *testing.T) {
 	touch := func(*rdb.Record) error { return os.Chtimes(path, time.Time{}, time.Unix(1e9, 0)) }
 	require.ErrorContains(t, read(touch), "dump.rdb has changed during the import")
 }
+
+func TestCommandsInTheFileOfAValkeyReplicaNeedANewSave(t *testing.T) {
+	dump := []byte("VALKEY081\x00\x01k\x03old\xf2*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$3\r\nnew\r\n\xff")
+	for checksum, want := range map[uint64]string{
+		0: "send SAVE to that replica, and use the new file; nothing was imported",
+		^crc64.Update(^uint64(0), crc64.MakeTable(0x95ac9329ac4bc9b5), dump): "send SAVE to that replica, and use the new file with --replace",
+	} {
+		path := filepath.Join(t.TempDir(), "dump.rdb")
+		require.NoError(t, os.WriteFile(path, binary.LittleEndian.AppendUint64(dump, checksum), 0o600))
+		f, err := os.Open(path)
+		require.NoError(t, err)
+		err = FromStream("dump.rdb", f, func(_, _ int64) {})(t.Context(), Sink{Visit: func(*rdb.Record) error { return nil }})
+		require.NoError(t, f.Close())
+		require.ErrorContains(t, err, want)
+	}
+}
