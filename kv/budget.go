@@ -13,11 +13,8 @@ import (
 // and one that overdraws it is undone, at the same point everywhere. A long command also pauses, so that its
 // member can still answer its peers.
 
-// The range and the initial value of command-time-limit, in ms.
-const (
-	maxTimeLimit     = 3_600_000
-	initialTimeLimit = 10_000
-)
+// maxTimeLimit is the largest command-time-limit, in ms.
+const maxTimeLimit = 3_600_000
 
 // resetBudget begins the budget of a command whose values have at most maxValue bytes.
 func (s *Store) resetBudget(spec *Spec, maxValue int) {

@@ -11,6 +11,7 @@ import (
 	"diskv/internal/rdb"
 	"diskv/internal/release"
 	"diskv/internal/resp"
+	"diskv/internal/settingdef"
 	"diskv/internal/stream"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/program"
@@ -23,6 +24,25 @@ type GroupSetting struct {
 	initial int64
 	field   func(*command.Settings) *int64
 	level   release.Level
+	shared  bool
+}
+
+// groupSetting binds a row of the table of settings to its field in the state, from a feature level on.
+//
+//go:noinline
+func groupSetting(name string, syntax Syntax, field func(*command.Settings) *int64, level release.Level) *GroupSetting {
+	def := settingdef.Named(name)
+	initial, refusal := syntax.Parse([]byte(def.Default))
+	if refusal != "" {
+		panic("kv: the default of " + name + ": " + refusal)
+	}
+	return &GroupSetting{Name: name, Alias: def.Alias, Syntax: syntax, initial: initial, field: field, level: level, shared: def.Scope == settingdef.Cluster}
+}
+
+// startingAt sets the value of an empty log, if that is not the default. A new group logs the default; see [setByNewGroup].
+func (g *GroupSetting) startingAt(initial int64) *GroupSetting {
+	g.initial = initial
+	return g
 }
 
 // Level returns the feature level that introduced the setting.
@@ -30,11 +50,7 @@ func (g *GroupSetting) Level() release.Level { return g.level }
 
 // Shared reports whether the setting holds for all groups of a cluster. The machines of groups differ in
 // their memory and their disks, and standalone-replies concerns only a plain group.
-func (g *GroupSetting) Shared() bool {
-	var all command.Settings
-	field := g.field(&all)
-	return field != &all.MaxMemory && field != &all.ValuesOnDisk && field != &all.StandaloneReplies
-}
+func (g *GroupSetting) Shared() bool { return g.shared }
 
 // groupSettingNamed returns a setting, or nil.
 func groupSettingNamed(name string) *GroupSetting {
@@ -49,36 +65,36 @@ func groupSettingNamed(name string) *GroupSetting {
 // GroupSettings are in the order of their names. Names and initial values belong to the
 // log format.
 var GroupSettings = []*GroupSetting{
-	{"command-time-limit", "", IntegerSyntax(1, maxTimeLimit), initialTimeLimit, func(g *command.Settings) *int64 { return &g.TimeLimit }, release.Second},
-	{"hash-max-listpack-entries", "hash-max-ziplist-entries", anyCount, 512, func(g *command.Settings) *int64 { return &g.HashEntries }, release.First},
-	{"hash-max-listpack-value", "hash-max-ziplist-value", anySize, 64, func(g *command.Settings) *int64 { return &g.HashValue }, release.First},
-	{"hll-sparse-max-bytes", "", anySize, 3000, func(g *command.Settings) *int64 { return &g.HllSparseBytes }, release.First},
-	{"keyspace-scope", "", ChoiceSyntax("group", "cluster"), 0, func(g *command.Settings) *int64 { return &g.KeyspaceScope }, release.KeyspaceScope},
-	{"lfu-decay-time", "", IntegerSyntax(0, math.MaxInt32), 1, func(g *command.Settings) *int64 { return &g.LfuDecayMinutes }, release.First},
-	{"lfu-log-factor", "", IntegerSyntax(0, math.MaxInt32), 10, func(g *command.Settings) *int64 { return &g.LfuLogFactor }, release.First},
-	{"list-max-listpack-size", "list-max-ziplist-size", IntegerSyntax(math.MinInt32, math.MaxInt32), -2, func(g *command.Settings) *int64 { return &g.ListSize }, release.Second},
-	{"local-reads", "", ChoiceSyntax("no", "yes"), 0, func(g *command.Settings) *int64 { return &g.LocalReads }, release.LocalReads},
-	{"log-clients", "", ChoiceSyntax("no", "yes"), 1, func(g *command.Settings) *int64 { return &g.LogClients }, release.LoggedClients},
-	{"maxmemory", "", anySize, 0, func(g *command.Settings) *int64 { return &g.MaxMemory }, release.Second},
-	{"maxmemory-policy", "", policySyntax, int64(command.NoEviction), func(g *command.Settings) *int64 { return (*int64)(&g.Policy) }, release.First},
-	{"notify-keyspace-events", "", eventSyntax, 0, func(g *command.Settings) *int64 { return (*int64)(&g.Events) }, release.First},
-	{"rdb-dialect", "", ChoiceSyntax(rdb.DialectNames...), 0, func(g *command.Settings) *int64 { return &g.Dialect }, release.Second},
-	{"redis-version", "", versionSyntax, int64(release.OldGroupRedis), func(g *command.Settings) *int64 { return (*int64)(&g.RedisVersion) }, release.VersionSetting},
-	{"repl-backlog-size", "", SizeSyntax(1, math.MaxInt64), 32 << 20, func(g *command.Settings) *int64 { return &g.FeedBacklog }, release.Second},
-	{"repl-backlog-ttl", "", IntegerSyntax(0, math.MaxInt32), 3600, func(g *command.Settings) *int64 { return &g.FeedLife }, release.Second},
-	{"replica-modules", "", modulesSyntax, 0, func(g *command.Settings) *int64 { return &g.ReplicaModules }, release.Documents},
-	{"script-forbidden-commands", "", forbiddenSyntax, 0, func(g *command.Settings) *int64 { return &g.ForbiddenInScripts }, release.ForbiddenInScripts},
-	{"set-max-intset-entries", "", anyCount, 512, func(g *command.Settings) *int64 { return &g.IntsetEntries }, release.First},
-	{"set-max-listpack-entries", "", anyCount, 128, func(g *command.Settings) *int64 { return &g.SetEntries }, release.Second},
-	{"set-max-listpack-value", "", anySize, 64, func(g *command.Settings) *int64 { return &g.SetValue }, release.Second},
-	{"standalone-replies", "", ChoiceSyntax("no", "yes"), 0, func(g *command.Settings) *int64 { return &g.StandaloneReplies }, release.Second},
-	{"stream-idmp-duration", "", IntegerSyntax(1, stream.MaxDuration), stream.DefaultDuration, func(g *command.Settings) *int64 { return &g.IdmpDuration }, release.IdempotentProducers},
-	{"stream-idmp-maxsize", "", IntegerSyntax(1, stream.MaxMessages), stream.DefaultMessages, func(g *command.Settings) *int64 { return &g.IdmpMessages }, release.IdempotentProducers},
-	{"stream-node-max-bytes", "", anySize, 4096, func(g *command.Settings) *int64 { return &g.StreamNodeBytes }, release.First},
-	{"stream-node-max-entries", "", anyCount, 100, func(g *command.Settings) *int64 { return &g.StreamNodeEntries }, release.First},
-	{"values-on-disk", "", ChoiceSyntax("no", "yes"), 0, func(g *command.Settings) *int64 { return &g.ValuesOnDisk }, release.ValuesOnDisk},
-	{"zset-max-listpack-entries", "zset-max-ziplist-entries", anyCount, 128, func(g *command.Settings) *int64 { return &g.ZsetEntries }, release.First},
-	{"zset-max-listpack-value", "zset-max-ziplist-value", anySize, 64, func(g *command.Settings) *int64 { return &g.ZsetValue }, release.First},
+	groupSetting("command-time-limit", IntegerSyntax(1, maxTimeLimit), func(g *command.Settings) *int64 { return &g.TimeLimit }, release.Second),
+	groupSetting("hash-max-listpack-entries", anyCount, func(g *command.Settings) *int64 { return &g.HashEntries }, release.First),
+	groupSetting("hash-max-listpack-value", anySize, func(g *command.Settings) *int64 { return &g.HashValue }, release.First),
+	groupSetting("hll-sparse-max-bytes", anySize, func(g *command.Settings) *int64 { return &g.HllSparseBytes }, release.First),
+	groupSetting("keyspace-scope", ChoiceSyntax("group", "cluster"), func(g *command.Settings) *int64 { return &g.KeyspaceScope }, release.KeyspaceScope),
+	groupSetting("lfu-decay-time", IntegerSyntax(0, math.MaxInt32), func(g *command.Settings) *int64 { return &g.LfuDecayMinutes }, release.First),
+	groupSetting("lfu-log-factor", IntegerSyntax(0, math.MaxInt32), func(g *command.Settings) *int64 { return &g.LfuLogFactor }, release.First),
+	groupSetting("list-max-listpack-size", IntegerSyntax(math.MinInt32, math.MaxInt32), func(g *command.Settings) *int64 { return &g.ListSize }, release.Second),
+	groupSetting("local-reads", ChoiceSyntax("no", "yes"), func(g *command.Settings) *int64 { return &g.LocalReads }, release.LocalReads).startingAt(0),
+	groupSetting("log-clients", ChoiceSyntax("no", "yes"), func(g *command.Settings) *int64 { return &g.LogClients }, release.LoggedClients),
+	groupSetting("maxmemory", anySize, func(g *command.Settings) *int64 { return &g.MaxMemory }, release.Second),
+	groupSetting("maxmemory-policy", policySyntax, func(g *command.Settings) *int64 { return (*int64)(&g.Policy) }, release.First),
+	groupSetting("notify-keyspace-events", eventSyntax, func(g *command.Settings) *int64 { return (*int64)(&g.Events) }, release.First),
+	groupSetting("rdb-dialect", ChoiceSyntax(rdb.DialectNames...), func(g *command.Settings) *int64 { return &g.Dialect }, release.Second),
+	groupSetting("redis-version", versionSyntax, func(g *command.Settings) *int64 { return (*int64)(&g.RedisVersion) }, release.VersionSetting).startingAt(int64(release.OldGroupRedis)),
+	groupSetting("repl-backlog-size", SizeSyntax(1, math.MaxInt64), func(g *command.Settings) *int64 { return &g.FeedBacklog }, release.Second),
+	groupSetting("repl-backlog-ttl", IntegerSyntax(0, math.MaxInt32), func(g *command.Settings) *int64 { return &g.FeedLife }, release.Second),
+	groupSetting("replica-modules", modulesSyntax, func(g *command.Settings) *int64 { return &g.ReplicaModules }, release.Documents),
+	groupSetting("script-forbidden-commands", forbiddenSyntax, func(g *command.Settings) *int64 { return &g.ForbiddenInScripts }, release.ForbiddenInScripts),
+	groupSetting("set-max-intset-entries", anyCount, func(g *command.Settings) *int64 { return &g.IntsetEntries }, release.First),
+	groupSetting("set-max-listpack-entries", anyCount, func(g *command.Settings) *int64 { return &g.SetEntries }, release.Second),
+	groupSetting("set-max-listpack-value", anySize, func(g *command.Settings) *int64 { return &g.SetValue }, release.Second),
+	groupSetting("standalone-replies", ChoiceSyntax("no", "yes"), func(g *command.Settings) *int64 { return &g.StandaloneReplies }, release.Second).startingAt(0),
+	groupSetting("stream-idmp-duration", IntegerSyntax(1, stream.MaxDuration), func(g *command.Settings) *int64 { return &g.IdmpDuration }, release.IdempotentProducers),
+	groupSetting("stream-idmp-maxsize", IntegerSyntax(1, stream.MaxMessages), func(g *command.Settings) *int64 { return &g.IdmpMessages }, release.IdempotentProducers),
+	groupSetting("stream-node-max-bytes", anySize, func(g *command.Settings) *int64 { return &g.StreamNodeBytes }, release.First),
+	groupSetting("stream-node-max-entries", anyCount, func(g *command.Settings) *int64 { return &g.StreamNodeEntries }, release.First),
+	groupSetting("values-on-disk", ChoiceSyntax("no", "yes"), func(g *command.Settings) *int64 { return &g.ValuesOnDisk }, release.ValuesOnDisk),
+	groupSetting("zset-max-listpack-entries", anyCount, func(g *command.Settings) *int64 { return &g.ZsetEntries }, release.First),
+	groupSetting("zset-max-listpack-value", anySize, func(g *command.Settings) *int64 { return &g.ZsetValue }, release.First),
 }
 
 func initialSettings() (all command.Settings) {

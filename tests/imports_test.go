@@ -21,7 +21,7 @@ const module = "diskv"
 
 // pure are the packages that decide. They take the time, the disk's answers and
 // chance as inputs, so that the same inputs always give the same outputs.
-var pure = []string{"internal/anysort", "internal/cold", "internal/paging", "paxos", "replica", "kv", "shard", "internal/acl", "internal/audience", "internal/backlog", "internal/datatype", "internal/geo", "internal/lua", "internal/ordered", "internal/hll", "internal/indexdef", "internal/jsondoc", "internal/jsonpath", "internal/valkeyjson", "internal/deeppaths", "internal/quoted", "internal/rdb", "internal/ingest", "internal/script", "internal/seq", "internal/stream", "internal/paged", "internal/bitmap", "internal/clienttag", "internal/origin", "internal/upstream", "internal/switchover", "server/dispatch", "server/loop", "internal/groupopt", "internal/sizing", "internal/health", "internal/relay", "internal/proxy"}
+var pure = []string{"internal/anysort", "internal/cold", "internal/paging", "paxos", "replica", "kv", "shard", "internal/acl", "internal/audience", "internal/backlog", "internal/datatype", "internal/geo", "internal/lua", "internal/ordered", "internal/hll", "internal/indexdef", "internal/jsondoc", "internal/jsonpath", "internal/valkeyjson", "internal/deeppaths", "internal/quoted", "internal/rdb", "internal/ingest", "internal/script", "internal/seq", "internal/stream", "internal/paged", "internal/bitmap", "internal/clienttag", "internal/origin", "internal/upstream", "internal/switchover", "server/dispatch", "server/loop", "internal/groupopt", "internal/sizing", "internal/health", "internal/relay", "internal/proxy", "internal/settingdef"}
 
 // standIns replace parts of the standard library that compile slowly. Every package may import them.
 var standIns = []string{"internal/anysort", "internal/atomicptr"}
@@ -36,7 +36,7 @@ var arrows = map[string][]string{
 	"replica":  {"internal/diskspace", "internal/resp", "internal/cold", "replica/internal", "paxos", "internal/sizing", "internal/groupopt", "internal/coroutine", "internal/clienttag", "internal/origin", "internal/release", "internal/wire"},
 	"shard":    {"internal/wire"},
 	"kv": {
-		"internal/relay", "internal/cold", "internal/hll", "internal/sizing", "internal/paging", "internal/ordered", "internal/valkeyjson", "internal/undomark", "internal/deeppaths", "internal/quoted", "kv/internal", "kv/internal/types/stream", "internal/indexdef", "shard", "internal/datatype", "internal/groupopt", "internal/acl", "internal/audience", "internal/backlog", "internal/clienttag", "internal/origin", "internal/upstream", "internal/switchover", "internal/piece", "internal/rdb", "internal/script", "internal/seq", "internal/stream", "internal/paged",
+		"internal/settingdef", "internal/relay", "internal/cold", "internal/hll", "internal/sizing", "internal/paging", "internal/ordered", "internal/valkeyjson", "internal/undomark", "internal/deeppaths", "internal/quoted", "kv/internal", "kv/internal/types/stream", "internal/indexdef", "shard", "internal/datatype", "internal/groupopt", "internal/acl", "internal/audience", "internal/backlog", "internal/clienttag", "internal/origin", "internal/upstream", "internal/switchover", "internal/piece", "internal/rdb", "internal/script", "internal/seq", "internal/stream", "internal/paged",
 		"internal/release", "internal/record", "internal/wire", "internal/resp",
 	},
 	// No package below kv imports kv, so no command can name the store.
@@ -120,7 +120,7 @@ var arrows = map[string][]string{
 	},
 	// The other parts of server/redis know neither its clients nor its Server.
 	"server/internal/admin": {
-		"internal/diskspace", "internal/envelope", "internal/iolock", "internal/sockets", "server/internal", "server/config", "server/join", "server/monitor", "server/node", "server/route",
+		"internal/settingdef", "internal/diskspace", "internal/envelope", "internal/iolock", "internal/sockets", "server/internal", "server/config", "server/join", "server/monitor", "server/node", "server/route",
 		"replica", "paxos", "kv", "internal/groupopt", "internal/acl", "internal/backlog", "internal/datatype", "internal/conf", "internal/input", "internal/vfs", "internal/host", "internal/release", "internal/upstream", "internal/resp",
 		"internal/collector", "internal/verdict", "internal/switchover", "internal/tracking", "shard",
 	},
@@ -145,8 +145,9 @@ var arrows = map[string][]string{
 	"server/internal/reserve":     {"internal/collector", "internal/sizing"},
 	"server/internal/cursors":     {"server/internal/readers", "paxos", "internal/paging", "internal/resp"},
 	"server/internal/readers":     {"server/internal/reserve"},
+	"server/internal/settings":    {"internal/settingdef"},
 	"server/internal":             {},
-	"server/monitor":              {"server/internal/guard", "internal/acl", "internal/iolock", "internal/health", "internal/resp", "server/internal/replicas", "internal/switchover", "server/node", "server/route", "replica", "paxos", "kv", "internal/groupopt", "internal/certs", "internal/host", "internal/release", "internal/upstream"},
+	"server/monitor":              {"internal/settingdef", "server/internal/guard", "internal/acl", "internal/iolock", "internal/health", "internal/resp", "server/internal/replicas", "internal/switchover", "server/node", "server/route", "replica", "paxos", "kv", "internal/groupopt", "internal/certs", "internal/host", "internal/release", "internal/upstream"},
 	"server/route": {
 		"internal/iolock", "server/config", "server/node", "server/transport",
 		"replica", "paxos", "kv", "shard", "shard/master", "shard/migrate", "internal/groupopt", "internal/host", "internal/input", "internal/names", "internal/release", "internal/resp", "internal/verdict",
@@ -156,7 +157,7 @@ var arrows = map[string][]string{
 		"datadir", "replica", "paxos", "kv", "shard", "shard/master", "wal", "internal/groupopt", "internal/blob", "internal/release", "internal/switchover", "internal/upstream",
 	},
 	"server/join":     {"internal/vfs", "internal/sockets", "internal/respconn", "datadir/archive", "internal/blob", "internal/input", "internal/release", "server/config", "server/transport", "datadir", "paxos", "internal/groupopt", "internal/certs", "internal/resp", "internal/verdict"},
-	"server/config":   {"internal/envelope", "internal/cgroup", "internal/collector", "server/transport", "kv", "replica", "paxos", "internal/groupopt", "internal/certs", "internal/conf", "internal/host", "internal/release", "internal/vfs"},
+	"server/config":   {"internal/settingdef", "internal/envelope", "internal/cgroup", "internal/collector", "server/transport", "kv", "replica", "paxos", "internal/groupopt", "internal/certs", "internal/conf", "internal/host", "internal/release", "internal/vfs"},
 	"datadir":         {"internal/diskspace", "internal/iolock", "internal/quarantine", "replica", "paxos", "kv", "shard", "shard/master", "wal", "snapshot", "datadir/internal", "internal/cold", "internal/record", "internal/release", "internal/throttle", "internal/vfs"},
 	"datadir/archive": {"kv", "internal/memneed", "internal/envelope", "datadir", "replica", "paxos", "shard", "shard/mark", "snapshot", "internal/groupopt", "internal/blob", "internal/release", "internal/wire"},
 
@@ -185,7 +186,7 @@ var arrows = map[string][]string{
 	"internal/valkeyjson":     {"internal/jsondoc", "internal/jsonpath"},
 	"internal/jsonpath":       {"internal/jsondoc"},
 	"internal/paged":          {"internal/seq"},
-	"internal/cli":            {"internal/input", "internal/release"},
+	"internal/cli":            {"internal/input", "internal/release", "internal/settingdef"},
 	"internal/conf":           {"internal/input", "internal/resp"},
 	"internal/certs":          {"internal/input"},
 	"datadir/internal/legacy": {"internal/ordered", "replica", "paxos", "shard", "shard/master", "wal", "snapshot", "internal/record", "internal/release", "internal/resp", "internal/vfs", "internal/wire"},

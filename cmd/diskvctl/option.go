@@ -11,6 +11,7 @@ import (
 	"diskv/internal/cli"
 	"diskv/internal/envelope"
 	"diskv/internal/groupopt"
+	"diskv/internal/settingdef"
 )
 
 // groupOption is the JSON output of option list.
@@ -32,9 +33,10 @@ In a sharded cluster, each group has its own options.`,
 		},
 		&cobra.Command{
 			Use: "set NAME VALUE", Short: "Change an option at all members, without a restart", Args: cli.Arguments(2, 2),
-			Long: `Change archive, archive-retention, backup-public-key, databases, forward, sentinel-name or
-sentinel-open for the group at --addr. The value overrides the flags of its members, also after
-restarts. The other groups of a cluster keep their own options.`,
+			Long: `Change an option for the group at --addr. The value overrides the flags of its members, also after
+restarts. The other groups of a cluster keep their own options.
+
+Options:` + optionsHelp(),
 			Example: `  diskvctl option set archive s3://backups/diskv
   diskvctl option set archive ""                  end the continuous backup
   diskvctl option set archive-retention 30d
@@ -46,6 +48,15 @@ restarts. The other groups of a cluster keep their own options.`,
 			},
 		},
 	)
+}
+
+// optionsHelp returns a line for each option, after a line break.
+func optionsHelp() string {
+	var help strings.Builder
+	for _, s := range settingdef.Options() {
+		fmt.Fprintf(&help, "\n  %-18s  %s", s.Name, strings.ReplaceAll(s.Help, "`", ""))
+	}
+	return help.String()
 }
 
 // optionField returns the name of an option within a field of INFO.

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"fmt"
 	"os"
 	"slices"
@@ -13,6 +12,7 @@ import (
 	"diskv/internal/cli"
 	"diskv/internal/conf"
 	"diskv/internal/input"
+	"diskv/internal/settingdef"
 	"diskv/paxos"
 )
 
@@ -26,8 +26,13 @@ type configFile struct {
 	workDir string                    // the directive dir, where Redis would run; empty for none
 }
 
-// flagOfDirective has the directives of Redis that mean the same as a flag.
-var flagOfDirective = map[string]string{"maxclients": "max-clients", "tls-ca-cert-file": "tls-ca-file"}
+// flagOfDirective returns the flag that means the same as a directive of Redis, or else the name itself.
+func flagOfDirective(name string) string {
+	if s := settingdef.Find(name); s != nil && s.Flag {
+		return s.Name
+	}
+	return name
+}
 
 // Directives without a flag. The server keeps the shown ones for CONFIG GET.
 var (
@@ -59,7 +64,7 @@ func (o *serveOptions) readConfig(flags *pflag.FlagSet) error {
 
 // take keeps a directive for diskvd, or passes it on to the server.
 func (o *serveOptions) take(f *configFile, d conf.Directive) error {
-	name := cmp.Or(flagOfDirective[d.Name], d.Name)
+	name := flagOfDirective(d.Name)
 	flag := f.flags.Lookup(name)
 	switch {
 	case name == "config" || name == "check" || name == "help" || name == "version":

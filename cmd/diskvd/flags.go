@@ -42,75 +42,61 @@ type serveOptions struct {
 	password  string                    // the first one of a sharded cluster
 	pidFile   string
 	redisData string // the path of a dump or an append-only file
-}
-
-// flagGroups orders the help.
-var flagGroups = []cli.FlagGroup{
-	{Heading: "Common flags", Flags: "dir listen max-memory http config check"},
-	{Heading: "Members of a group", Flags: "peers join replace advertise index await-place await-init bootstrap election-timeout upgrade-delay"},
-	{Heading: "Passwords and TLS", Flags: "password-file cluster-secret-file protected-mode tls-cert-file tls-key-file tls-ca-file tls-auth-clients"},
-	{Heading: "Backups", Flags: "archive archive-retention backup-public-key"},
-	{Heading: "Limits", Flags: "max-clients max-value-bytes max-copy-throughput databases min-free-bytes snapshot-min-bytes"},
-	{Heading: "Clients of Sentinel", Flags: "sentinel-listen sentinel-name sentinel-open"},
-	{Heading: "Following a Redis", Flags: "source-ca-file source-cert-file source-key-file"},
-	{Heading: "Sharding", Flags: "shardmasters group forward"},
-	{Heading: "Logs and debugging", Flags: "log log-file slow-sync pprof enable-debug-command enable-shutdown-command"},
+	madeDir   string // the directive dir, if the start makes it for a log or a socket
 }
 
 // memberFlags defines the flags for a member of any group.
-func (o *serveOptions) memberFlags(f *pflag.FlagSet, dir, listen string) {
-	f.StringVar(&o.opts.ConfigFile, "config", "", "`file` in the syntax of redis.conf, with these flags as further directives; flags and variables override it")
-	f.BoolVar(&o.check, "check", false, "list all problems of the config file and the flags, and exit without a start")
-	f.StringVar(&o.opts.Dir, "dir", dir, "data `directory`")
-	f.StringVar(&o.opts.Listen, "listen", listen, "`address` for clients and peers: host:port or unix:/path")
-	f.StringVar(&o.opts.Advertise, "advertise", "", "`address` at which others reach this member (default: --listen)")
-	f.StringArrayVar(&o.peers, "peers", nil, "comma-separated `addresses` of all members, in the same order everywhere (default: a single node)")
-	f.IntVar(&o.opts.Index, "index", 0, "this member's `position` in --peers, from 0 (default: that of --advertise or --listen)")
-	f.StringArrayVar(&o.join, "join", nil, "comma-separated `addresses` of members of a running group, which an empty member joins")
-	f.StringVar(&o.replace, "replace", "", "`id` of a dead member whose place --join takes")
-	f.BoolVar(&o.opts.AwaitPlace, "await-place", false, "without a place in the group, or after a removal, wait until diskvctl member adds this address")
-	f.BoolVar(&o.opts.AwaitInit, "await-init", false, "with an empty directory, wait for diskvctl init even as a single node")
-	f.BoolVar(&o.opts.Bootstrap, "bootstrap", false, "form the group without diskvctl init; only on one machine and in new directories")
+func (o *serveOptions) memberFlags(f *pflag.FlagSet) {
+	bind(f, "config", &o.opts.ConfigFile)
+	bind(f, "check", &o.check)
+	bind(f, "dir", &o.opts.Dir)
+	bind(f, "listen", &o.opts.Listen)
+	bind(f, "advertise", &o.opts.Advertise)
+	bind(f, "peers", &o.peers)
+	bind(f, "index", &o.opts.Index)
+	bind(f, "join", &o.join)
+	bind(f, "replace", &o.replace)
+	bind(f, "await-place", &o.opts.AwaitPlace)
+	bind(f, "await-init", &o.opts.AwaitInit)
+	bind(f, "bootstrap", &o.opts.Bootstrap)
 	o.tuningFlags(f)
 	cli.Verbatim(f, "archive") // see sharedSettings
-	f.StringVar(&o.log.path, "log-file", "", "`file` for the log instead of standard error; SIGHUP reopens it")
-	f.StringVar(&o.opts.PasswordFile, "password-file", "", "`file` with the first password of the default user (default: DISKV_PASSWORD)")
-	f.StringVar(&o.opts.ClusterSecretFile, "cluster-secret-file", "", "`file` with the secret by which members know each other (default: DISKV_CLUSTER_SECRET)")
-	f.StringVar(&o.opts.TLS.Cert, "tls-cert-file", "", "PEM `file` with this member's certificate; clients, members and HTTP then need TLS")
-	f.StringVar(&o.opts.TLS.Key, "tls-key-file", "", "PEM `file` with the key of the certificate")
-	f.StringVar(&o.opts.TLS.CA, "tls-ca-file", "", "PEM `file` with the CA certificates of members and clients (default: those of the system)")
-	f.BoolVar(&o.opts.TLSAuthClients, "tls-auth-clients", false, "demand a certificate from every client")
-	f.BoolVar(&o.protected, "protected-mode", true, "without a password, accept only connections from this machine")
-	f.StringVar(&o.opts.ShutdownCommand, "enable-shutdown-command", "", "`clients` that may use SHUTDOWN: no, local or yes (default local for a single node, else no)")
-	f.StringVar(&o.opts.HTTP, "http", "", "`address` for the status page, /metrics, /livez and /readyz (default: no HTTP)")
-	f.BoolVar(&o.opts.Pprof, "pprof", false, "serve Go profiles at /debug/pprof/; requires --http")
+	bind(f, "log-file", &o.log.path)
+	bind(f, "password-file", &o.opts.PasswordFile)
+	bind(f, "cluster-secret-file", &o.opts.ClusterSecretFile)
+	bind(f, "tls-cert-file", &o.opts.TLS.Cert)
+	bind(f, "tls-key-file", &o.opts.TLS.Key)
+	bind(f, "tls-ca-file", &o.opts.TLS.CA)
+	bind(f, "tls-auth-clients", &o.opts.TLSAuthClients)
+	bind(f, "protected-mode", &o.protected)
+	bind(f, "enable-shutdown-command", &o.opts.ShutdownCommand)
+	bind(f, "http", &o.opts.HTTP)
+	bind(f, "pprof", &o.opts.Pprof)
 }
 
 // storeFlags defines the flags for members that store keys.
 func (o *serveOptions) storeFlags(f *pflag.FlagSet) {
-	f.IntVar(&o.opts.Databases, "databases", kv.DefaultDatabases, "`number` of databases for SELECT; a sharded cluster has one")
-	f.IntVar(&o.opts.MaxValueBytes, "max-value-bytes", 0,
-		"maximum size of a value in `bytes` (default: a sixteenth of --max-memory, from 8 to 512 MiB)")
-	f.StringVar(&o.opts.SentinelName, "sentinel-name", config.DefaultSentinelName, "`name` of the group for Sentinel clients")
-	f.StringVar(&o.opts.DebugCommand, "enable-debug-command", "local", "`clients` that may use DEBUG on the data: no, local or yes")
-	f.BoolVar(&o.opts.Forward, "forward", true, "forward commands to the responsible leader instead of replying MOVED; with --shardmasters only if given")
+	bind(f, "databases", &o.opts.Databases)
+	bind(f, "max-value-bytes", &o.opts.MaxValueBytes)
+	bind(f, "sentinel-name", &o.opts.SentinelName)
+	bind(f, "enable-debug-command", &o.opts.DebugCommand)
+	bind(f, "forward", &o.opts.Forward)
 }
 
 // tuningFlags defines the flags that all replicas of a process share.
 func (o *serveOptions) tuningFlags(f *pflag.FlagSet) {
-	f.StringVar(&o.opts.Archive, "archive", "", "`location` of a continuous backup, which the group keeps for all members: a shared directory or s3://BUCKET/PREFIX")
-	f.DurationVar(&o.opts.ArchiveRetention, "archive-retention", 7*24*time.Hour, "age up to which --archive keeps every moment; 0 keeps everything")
-	f.StringVar(&o.opts.BackupPublicKey, "backup-public-key", "", "first `key` of age for which the group encrypts its backups; diskvctl option set changes it")
-	f.Int64Var(&o.snapshot, "snapshot-min-bytes", 32<<20, "minimum log size in `bytes` before a snapshot is taken")
-	f.Int64Var(&o.opts.MaxMemoryBytes, "max-memory", 0, "memory limit of the process in `bytes`; data may use up to 80% (default: 90% of RAM, the cgroup or ulimit -v)")
-	f.IntVar(&o.opts.MaxClients, "max-clients", 10_000, "maximum `number` of client connections")
-	f.Int64Var(&o.opts.MaxCopyThroughput, "max-copy-throughput", 0, "cap in `bytes` per second for full copies and shard moves (default: none)")
-	f.Int64Var(&o.opts.MinFreeBytes, "min-free-bytes", 256<<20, "refuse writes when the disk has fewer free `bytes`")
-	f.DurationVar(&o.opts.Replica.ElectionTimeout, "election-timeout", 0,
-		"silence of the leader before an election; at least ten round trips between the members (default 300ms)")
-	f.DurationVar(&o.opts.SlowSync, "slow-sync", 100*time.Millisecond, "warn when the 99th percentile of fsync latency exceeds this; 0 disables the warning")
-	f.DurationVar(&o.upgradeDelay, "upgrade-delay", 24*time.Hour, "rollback window: how long an upgraded group waits before it uses new features")
-	f.StringVar(&o.logFormat, "log", "text", "`format` of the log on standard error: text or json")
+	bind(f, "archive", &o.opts.Archive)
+	bind(f, "archive-retention", &o.opts.ArchiveRetention)
+	bind(f, "backup-public-key", &o.opts.BackupPublicKey)
+	bind(f, "snapshot-min-bytes", &o.snapshot)
+	bind(f, "max-memory", &o.opts.MaxMemoryBytes)
+	bind(f, "max-clients", &o.opts.MaxClients)
+	bind(f, "max-copy-throughput", &o.opts.MaxCopyThroughput)
+	bind(f, "min-free-bytes", &o.opts.MinFreeBytes)
+	bind(f, "election-timeout", &o.opts.Replica.ElectionTimeout)
+	bind(f, "slow-sync", &o.opts.SlowSync)
+	bind(f, "upgrade-delay", &o.upgradeDelay)
+	bind(f, "log", &o.logFormat)
 	f.StringVar(&o.read, "read", "quorum", "quorum or lease; a quorum confirms every read in both cases")
 	f.Lookup("read").Hidden = true // only for the command lines from before release 0.1
 }

@@ -57,8 +57,8 @@ func run(ctx context.Context, args []string, env func(string) (string, bool), ha
 		return cli.Environment(cmd.Flags(), env)
 	}
 	dev, shardmaster := devCommand(w), shardmasterCommand(env, hangups, w)
-	cli.GroupFlags(root, flagGroups)
-	cli.GroupFlags(shardmaster, flagGroups)
+	cli.GroupFlags(root, flagGroups())
+	cli.GroupFlags(shardmaster, flagGroups())
 	root.AddCommand(demoCommand(), dev, proxyCommand(env), shardmaster, cli.CompletionCommand("diskvd"), p.VersionCommand())
 	adviseOnHabits(root)
 	root.SetHelpCommand(nil) // cobra's default
@@ -88,7 +88,7 @@ the Redis protocol. It acknowledges a write once a majority has it on disk.
 
 Every flag can also be set in the environment: --max-clients as DISKV_MAX_CLIENTS.
 --config reads a redis.conf, in which every flag is a directive too.
-Sizes and durations take units: 2gb, 512MiB, 100ms, 7d.
+Sizes and durations take units: 2gb, 512MiB, 100ms, 7d. docs/settings.md lists all settings.
 
 The exit status is 0 after a clean stop, 1 after an error, and 2 for wrong usage. It is 3 for a
 member that was removed or replaced, or whose --replace was refused. A supervisor should not
@@ -101,15 +101,15 @@ restart such a member.`,
   diskvd --shardmasters M0,M1,M2 ...          a member of a group in a sharded cluster`,
 	}
 	f := cmd.Flags()
-	o.memberFlags(f, "./diskv-data", "127.0.0.1:7379")
+	o.memberFlags(f)
 	o.storeFlags(f)
-	f.StringVar(&o.opts.SentinelListen, "sentinel-listen", "", "`address` of a port that answers as Redis Sentinel, for clients that insist on one (default: none)")
-	f.BoolVar(&o.opts.SentinelOpen, "sentinel-open", false, "answer questions about the topology at --sentinel-listen without a login")
-	f.StringVar(&o.opts.SourceTLS.CA, "source-ca-file", "", "PEM `file` with the CA certificates of the server that REPLICAOF names (default: --tls-ca-file)")
-	f.StringVar(&o.opts.SourceTLS.Cert, "source-cert-file", "", "PEM `file` with the certificate for that server (default: --tls-cert-file)")
-	f.StringVar(&o.opts.SourceTLS.Key, "source-key-file", "", "PEM `file` with the key of that certificate")
-	f.Uint64Var(&o.opts.Group, "group", 1, "`number` of the replica group, from 1")
-	f.StringArrayVar(&o.shardmasters, "shardmasters", nil, "comma-separated `addresses` of the shardmasters (default: the group serves every shard)")
+	bind(f, "sentinel-listen", &o.opts.SentinelListen)
+	bind(f, "sentinel-open", &o.opts.SentinelOpen)
+	bind(f, "source-ca-file", &o.opts.SourceTLS.CA)
+	bind(f, "source-cert-file", &o.opts.SourceTLS.Cert)
+	bind(f, "source-key-file", &o.opts.SourceTLS.Key)
+	bind(f, "group", &o.opts.Group)
+	bind(f, "shardmasters", &o.shardmasters)
 	return cmd
 }
 
@@ -122,7 +122,9 @@ to the other groups. Start all its members, run diskvctl init once, and pass the
 addresses to the other groups as --shardmasters. Manage the cluster with diskvctl shard.`,
 		Example: "  diskvd shardmaster --dir D --listen A --peers M0,M1,M2",
 	}
-	o.memberFlags(cmd.Flags(), "./diskv-shardmaster", "127.0.0.1:7378")
+	o.memberFlags(cmd.Flags())
+	replaceDefault(cmd.Flags(), "dir", &o.opts.Dir, "./diskv-shardmaster")
+	replaceDefault(cmd.Flags(), "listen", &o.opts.Listen, "127.0.0.1:7378")
 	return cmd
 }
 

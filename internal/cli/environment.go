@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"diskv/internal/input"
+	"diskv/internal/settingdef"
 )
 
 const variablePrefix = "DISKV_"
@@ -37,11 +38,9 @@ func Environment(flags *pflag.FlagSet, env func(string) (string, bool)) (err err
 // The settings that have variables. diskvd and diskvctl often share an environment, so each one
 // knows those of the other. Their tests compare these lists with their flags.
 var (
-	ServerSettings = strings.Fields(`advertise allow-remote archive archive-retention await-init await-place backup-public-key bootstrap check cluster-secret cluster-secret-file config
-		databases dir election-timeout enable-debug-command enable-shutdown-command forward group groups http http-port index join listen log log-file max-clients
-		max-buffers max-copy-throughput max-memory max-value-bytes max-wait members min-free-bytes password password-file peers port pprof protected-mode read replace replicas sentinel-listen sentinel-name
-		sentinel-open shardmasters shutdown-timeout slow-sync snapshot-min-bytes source-ca-file source-cert-file source-key-file
-		tls tls-auth-clients tls-ca-file tls-cert-file tls-key-file upgrade-delay`)
+	ServerSettings = slices.Concat(settingdef.Flags(), strings.Fields(`cluster-secret password read
+		groups http-port port replicas
+		allow-remote max-buffers max-wait members shutdown-timeout tls`))  // secrets and a hidden flag; of diskvd dev; of diskvd proxy
 	ToolSettings = strings.Fields(`addr json password password-file timeout tls tls-ca-file tls-cert-file tls-key-file user`)
 )
 

@@ -20,7 +20,8 @@ type Change struct {
 
 // Rewrite puts changes into a config file, and keeps its other lines. A change takes the place of
 // the last line of its setting. It goes to the end if there is none, or if an include follows.
-func Rewrite(path string, changes []Change) error {
+// respell returns other arguments for a line that stays, or nil.
+func Rewrite(path string, changes []Change, respell func(Directive) []string) error {
 	content, err := readFile(path)
 	if err != nil {
 		return err
@@ -32,6 +33,11 @@ func Rewrite(path string, changes []Change) error {
 	lines := input.Lines(content)
 	if lines[len(lines)-1] == "" {
 		lines = lines[:len(lines)-1]
+	}
+	for _, d := range directives {
+		if args := respell(d); args != nil {
+			lines[d.Line-1] = lineOf(d.Name, args)
+		}
 	}
 	const dropped = "\x00" // Parse refuses such a line
 	for _, c := range changes {
@@ -47,10 +53,7 @@ func Rewrite(path string, changes []Change) error {
 		if at < 0 {
 			at, lines = len(lines), append(lines, "")
 		}
-		lines[at] = c.Names[0]
-		for _, arg := range c.Args {
-			lines[at] += " " + Quote(arg)
-		}
+		lines[at] = lineOf(c.Names[0], c.Args)
 	}
 	end := "\n"
 	if strings.Contains(content, "\r\n") {
@@ -58,6 +61,14 @@ func Rewrite(path string, changes []Change) error {
 	}
 	lines = slices.DeleteFunc(lines, func(line string) bool { return line == dropped })
 	return Replace(path, strings.Join(lines, end)+end)
+}
+
+func lineOf(name string, args []string) string {
+	line := name
+	for _, arg := range args {
+		line += " " + Quote(arg)
+	}
+	return line
 }
 
 // Replace durably replaces the content of a file, or leaves it unchanged. The file keeps its

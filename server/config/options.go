@@ -15,6 +15,7 @@ import (
 	"diskv/internal/certs"
 	"diskv/internal/collector"
 	"diskv/internal/release"
+	"diskv/internal/settingdef"
 	"diskv/internal/vfs"
 	"diskv/kv"
 	"diskv/paxos"
@@ -200,15 +201,15 @@ const minMaxMemory = 1 << 20
 func (o *Options) setDefaults() {
 	o.nameShared()
 	o.SentinelName = cmp.Or(o.SentinelName, DefaultSentinelName)
-	o.DebugCommand = cmp.Or(o.DebugCommand, "local")
+	o.DebugCommand = cmp.Or(o.DebugCommand, settingdef.Named("enable-debug-command").Default)
 	o.MaxMemoryBytes = cmp.Or(o.MaxMemoryBytes, DefaultMaxMemory())
 	if o.MaxValueBytes == 0 {
 		o.MaxValueBytes = defaultMaxValue
 		o.laterMaxValue = int(min(max(o.MaxMemoryBytes/valueShare, defaultMaxValue), largestValue))
 	}
 	o.Databases = cmp.Or(o.Databases, kv.DefaultDatabases)
-	o.MaxClients = cmp.Or(o.MaxClients, 10_000)
-	o.MinFreeBytes = cmp.Or(o.MinFreeBytes, 256<<20)
+	o.MaxClients = cmp.Or(o.MaxClients, int(settingdef.Named("max-clients").Number()))
+	o.MinFreeBytes = cmp.Or(o.MinFreeBytes, settingdef.Named("min-free-bytes").Number())
 	o.ShutdownTimeout = cmp.Or(o.ShutdownTimeout, 2*time.Second)
 	o.Logger = cmp.Or(o.Logger, slog.Default())
 	o.LogLevel = cmp.Or(o.LogLevel, new(slog.LevelVar))

@@ -71,12 +71,9 @@ type CommandStats struct {
 // slowSync counts as slow, unless that is 0.
 func NewMetrics(table *kv.Table, slowSync time.Duration) *Metrics {
 	m := &Metrics{slowSync: slowSync, table: table, commands: make(map[*kv.Spec]*CommandStats)}
-	m.SlowLog.Threshold.Store(slowThreshold.Microseconds())
-	m.LargeRequests.Threshold.Store(largeBytes)
-	m.LargeReplies.Threshold.Store(largeBytes)
-	for _, log := range []*SlowLog{&m.SlowLog, &m.LargeRequests, &m.LargeReplies} {
-		log.Resize(slowEntries)
-	}
+	m.SlowLog.setDefaults("slowlog-log-slower-than", "slowlog-max-len")
+	m.LargeRequests.setDefaults("commandlog-request-larger-than", "commandlog-large-request-max-len")
+	m.LargeReplies.setDefaults("commandlog-reply-larger-than", "commandlog-large-reply-max-len")
 	add := func(name string, s *kv.Spec) {
 		m.commands[s] = &CommandStats{name: name, spec: s}
 		m.ordered = append(m.ordered, m.commands[s])

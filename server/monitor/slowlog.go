@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"diskv/internal/settingdef"
 	"diskv/kv"
 )
 
@@ -43,14 +44,17 @@ type slowEntry struct {
 	ends []int // of each argument in text
 }
 
-// Limits and defaults of the slow log, as in Redis.
+// Limits of the slow log, as in Redis.
 const (
-	slowArgs      = 32
-	slowArgBytes  = 128
-	slowEntries   = 128
-	slowThreshold = 10 * time.Millisecond
-	largeBytes    = 1 << 20
+	slowArgs     = 32
+	slowArgBytes = 128
 )
+
+// setDefaults gives the log the defaults of two settings.
+func (l *SlowLog) setDefaults(threshold, length string) {
+	l.Threshold.Store(settingdef.Named(threshold).Number())
+	l.Resize(int(settingdef.Named(length).Number()))
+}
 
 // Wants reports whether a command of this duration is slow.
 func (l *SlowLog) Wants(took time.Duration) bool {

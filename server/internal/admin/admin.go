@@ -82,7 +82,7 @@ type Host interface {
 	// EnforceLimits applies changed settings to the next commands.
 	EnforceLimits()
 	// CatchUp waits until this member has applied all acknowledged writes, or for the limit.
-	CatchUp(limit time.Duration)
+	CatchUp(limit time.Duration) (done bool)
 	Stopping() bool
 }
 

@@ -1,6 +1,11 @@
 package admin
 
-import "time"
+import (
+	"slices"
+	"time"
+
+	"diskv/replica"
+)
 
 // A follower may acknowledge a write before another member has applied it, even the leader.
 // So a command that reads the state of its own member first catches up with the group.
@@ -42,4 +47,43 @@ func withCurrentData(info Command) []Command {
 		run(s, c, args)
 	}
 	return []Command{info}
+}
+
+// catchUpOnSettings prepares CONFIG GET to show each CONFIG SET that has returned at any member. A follower that lags
+// cannot catch up, so it returns the leader's values by their names. Without a leader the member has only its own.
+func (s *Service) catchUpOnSettings(wanted map[string]*setting) (ofLeader map[string]string) {
+	v := s.Router.View()
+	if !v.Known || v.Alone() || s.opts.Shardmaster() {
+		return nil
+	}
+	var names []string
+	for _, p := range wanted {
+		if s.replicates(p) {
+			names = append(names, p.name)
+		}
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	limit := briefly
+	if v.Leading {
+		limit = patiently
+	}
+	if s.Host.CatchUp(limit) {
+		_ = s.Node.Do(func(*replica.Replica) {}) // the users are published at the end of a round
+		return nil
+	}
+	reply := s.Router.QueryLeader(patiently, append(arguments("CONFIG", "GET"), arguments(names...)...))
+	ofLeader = make(map[string]string)
+	for pair := range slices.Chunk(reply.Elems, 2) {
+		if len(pair) == 2 {
+			ofLeader[string(pair[0].Str)] = string(pair[1].Str)
+		}
+	}
+	return ofLeader
+}
+
+// replicates reports whether the value of a setting is in the state of the group, at its present feature level.
+func (s *Service) replicates(p *setting) bool {
+	return p.def != nil && p.def.Scope.Replicated() && (p.group == nil || s.lacks(p.group) == "")
 }

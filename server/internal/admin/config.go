@@ -40,9 +40,14 @@ func (s *Service) configGet(c Conn, args [][]byte) {
 			}
 		}
 	}
+	ofLeader := s.catchUpOnSettings(found)
 	out := resp.AppendMap(nil, len(found))
 	for _, name := range anysort.Keys(found) {
-		out = resp.AppendStrings(out, name, found[name].get(s))
+		value, told := ofLeader[found[name].name]
+		if !told {
+			value = found[name].get(s)
+		}
+		out = resp.AppendStrings(out, name, value)
 	}
 	c.Reply(out)
 }
@@ -75,12 +80,14 @@ func (s *Service) configSet(c Conn, args [][]byte) {
 	var unloggedMemory []byte // the value of maxmemory, if the group cannot log it
 	seen := make(map[*setting]bool)
 	for i := 2; i < len(args); i += 2 {
-		name, value := strings.ToLower(string(args[i][:min(len(args[i]), 128)])), args[i+1]
+		name, typed := strings.ToLower(string(args[i][:min(len(args[i]), 128)])), string(args[i+1])
 		p, apply, wrong := findSetting(name), func() {}, ""
-		switch {
-		case p == nil:
+		if p == nil {
 			c.Fail("ERR Unknown option or number of arguments for CONFIG SET - '" + name + "'")
 			return
+		}
+		value := []byte(p.plain(typed))
+		switch {
 		case seen[p]:
 			wrong = "duplicate parameter"
 		case p.startOnly && p.get(s) != string(value):
@@ -104,7 +111,7 @@ func (s *Service) configSet(c Conn, args [][]byte) {
 			wrong = p.fits(s, value)
 		}
 		if wrong != "" {
-			c.Fail(fmt.Sprintf("ERR CONFIG SET failed (possibly related to argument '%s') - %s", name, wrong))
+			c.Fail(fmt.Sprintf("ERR CONFIG SET failed (possibly related to argument '%s') - %s", name, p.explain(typed, wrong)))
 			return
 		}
 		seen[p], changes = true, append(changes, apply)

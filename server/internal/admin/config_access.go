@@ -27,7 +27,7 @@ func accessSettings() []setting {
 		{name: "source-cert-file", get: func(s *Service) string { return s.opts.SourceTLS.Cert }},
 		{name: "source-key-file", get: func(s *Service) string { return s.opts.SourceTLS.Key }},
 		{name: "tls-auth-clients", get: func(s *Service) string { return yesNo(s.opts.TLSAuthClients) }},
-		{name: "tls-ca-file", alias: "tls-ca-cert-file", get: func(s *Service) string { return s.opts.TLS.CA }},
+		{name: "tls-ca-file", get: func(s *Service) string { return s.opts.TLS.CA }},
 		{name: "tls-cert-file", get: func(s *Service) string { return s.opts.TLS.Cert }},
 		{name: "tls-key-file", get: func(s *Service) string { return s.opts.TLS.Key }},
 		{name: "requirepass", secret: true, get: fixed(""), set: anyValue, edit: func(password string) [][]byte {

@@ -21,7 +21,7 @@ type File struct {
 	known acl.Catalog
 
 	own    []assignment        // in order
-	values map[*setting]string // the last value of each setting, as CONFIG SET takes it
+	values map[*setting]string // the last value of each setting, in its plain form
 	inert  []string            // names without effect, each once
 	users  []conf.Directive
 	shared []entry
@@ -80,12 +80,13 @@ func (f *File) add(d conf.Directive) error {
 	case p.set == nil && p.group == nil:
 		return d.Errorf("%s cannot be set in a file: remove the line", d.Name)
 	}
-	value, err := f.valueOf(p, d)
+	typed, err := f.valueOf(p, d)
 	if err != nil {
 		return err
 	}
+	value := p.plain(typed)
 	if wrong := p.check(value); wrong != "" {
-		return d.Errorf("%s: %s", d.Name, wrong)
+		return d.Errorf("%s: %s", d.Name, p.explain(typed, wrong))
 	}
 	f.values[p] = value
 	ofGroup := p.group != nil || p.edit != nil
@@ -197,16 +198,12 @@ func (s *Service) configRewrite(c Conn, _ [][]byte) {
 		if !changed || p.check(value) != "" { // the next start would refuse a value that only level 0.1 takes
 			continue
 		}
-		change := conf.Change{Names: []string{p.name, cmp.Or(p.alias, p.name)}, Args: []string{value}}
-		if p.list && value != "" {
-			change.Args = strings.Fields(value)
-		}
-		changes = append(changes, change)
+		changes = append(changes, conf.Change{Names: []string{p.name, cmp.Or(p.alias, p.name)}, Args: p.argsOf(value)})
 		if p.group != nil && s.lacks(p.group) == "" || p.edit != nil {
 			shared = append(shared, settingEntry(p, value))
 		}
 	}
-	if err := conf.Rewrite(s.opts.ConfigFile, changes); err != nil {
+	if err := conf.Rewrite(s.opts.ConfigFile, changes, plainLine); err != nil {
 		c.Fail("ERR Rewriting config file: " + err.Error())
 		return
 	}
@@ -215,6 +212,14 @@ func (s *Service) configRewrite(c Conn, _ [][]byte) {
 	}
 	s.writeNote()
 	replyOK(c)
+}
+
+// argsOf returns the arguments of the line for a value.
+func (p *setting) argsOf(value string) []string {
+	if p.list && value != "" {
+		return strings.Fields(value)
+	}
+	return []string{value}
 }
 
 // rewritten returns the value of a setting, and whether CONFIG REWRITE must write it.
@@ -234,6 +239,6 @@ func (s *Service) rewritten(p *setting) (value string, changed bool) {
 	if !hasDefault(p) && s.note.digests[p.name] == "" {
 		return value, changed
 	}
-	noted := cmp.Or(s.note.digests[p.name], settingEntry(p, initialOf(p)).digest())
+	noted := cmp.Or(s.note.digests[p.name], settingEntry(p, p.def.Default).digest())
 	return value, changed || settingEntry(p, value).digest() != noted
 }

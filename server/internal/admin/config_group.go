@@ -14,7 +14,7 @@ import (
 // groupSettings returns the settings that are part of the state.
 func groupSettings() (all []setting) {
 	for _, g := range kv.GroupSettings {
-		p := setting{name: g.Name, alias: g.Alias, group: g, get: func(s *Service) string { return g.Format(s.applied(g)) }}
+		p := setting{name: g.Name, group: g, get: func(s *Service) string { return g.Format(s.applied(g)) }}
 		if g.Name == settings.MaxMemory {
 			p.get, p.set = getStateLimit, parsed(anySize, (*Service).capMemory)
 		}

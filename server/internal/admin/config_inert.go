@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"diskv/internal/settingdef"
 	"diskv/kv"
 )
 
@@ -17,21 +18,21 @@ func inertSettings() []setting {
 		alwaysSafe("appendonly", "yes", noOrYes),
 		alwaysSafe("sanitize-dump-payload", "yes", kv.ChoiceSyntax("no", "yes", "clients")),
 		inert("aof-disable-auto-gc", "no", noOrYes).hide(),
-		inert("aof-load-corrupt-tail-max-size", "0", anySize),
+		inertSize("aof-load-corrupt-tail-max-size", "0"),
 		inert("aof-load-truncated", "yes", noOrYes),
 		inert("aof-rewrite-incremental-fsync", "yes", noOrYes),
 		inert("aof-timestamp-enabled", "no", noOrYes),
 		inert("aof-use-rdb-preamble", "yes", noOrYes),
 		inertText("appenddirname", "appendonlydir").atStart(),
 		inertText("appendfilename", "appendonly.aof").atStart(),
-		inert("auto-aof-rewrite-min-size", "67108864", anySize),
+		inertSize("auto-aof-rewrite-min-size", "67108864"),
 		inert("auto-aof-rewrite-percentage", "100", anyCount),
 		inertText("dbfilename", "dump.rdb"),
-		inert("key-load-delay", "0", anyInt).hide(),
-		inert("loading-process-events-interval-bytes", "2097152", anySize).hide(),
+		inert("key-load-delay", "0", anyInt).in(settingdef.Microseconds).hide(),
+		inertSize("loading-process-events-interval-bytes", "2097152").hide(),
 		inert("no-appendfsync-on-rewrite", "no", noOrYes),
 		inert("rdb-del-sync-files", "no", noOrYes),
-		inert("rdb-key-save-delay", "0", anyInt).hide(),
+		inert("rdb-key-save-delay", "0", anyInt).in(settingdef.Microseconds).hide(),
 		inert("rdb-save-incremental-fsync", "yes", noOrYes),
 		inert("rdb-version-check", "strict", kv.ChoiceSyntax("strict", "relaxed")),
 		inert("rdbchecksum", "yes", noOrYes).atStart(),
@@ -39,7 +40,7 @@ func inertSettings() []setting {
 		inertSpelled("save", "", spellSavePoints).words(),
 		inertSpelled("shutdown-on-sigint", "default", spellShutdown).words(),
 		inertSpelled("shutdown-on-sigterm", "default", spellShutdown).words(),
-		inert("shutdown-timeout", "10", anySeconds),
+		inert("shutdown-timeout", "10", anySeconds).in(settingdef.Seconds),
 		inert("stop-writes-on-bgsave-error", "no", noOrYes),
 
 		// Replication. Members agree through the log.
@@ -48,16 +49,16 @@ func inertSettings() []setting {
 		inert("repl-disable-tcp-nodelay", "no", noOrYes),
 		inert("repl-diskless-load", "disabled", kv.ChoiceSyntax("disabled", "on-empty-db", "swapdb", "flush-before-load", "flushdb")),
 		inert("repl-diskless-sync", "yes", noOrYes),
-		inert("repl-diskless-sync-delay", "5", anySeconds),
+		inert("repl-diskless-sync-delay", "5", anySeconds).in(settingdef.Seconds),
 		inert("repl-diskless-sync-max-replicas", "0", anyCount),
 		inert("repl-mptcp", "no", noOrYes).atStart(),
-		inert("repl-ping-replica-period", "10", anyCount).or("repl-ping-slave-period"),
+		inert("repl-ping-replica-period", "10", anyCount).in(settingdef.Seconds).or("repl-ping-slave-period"),
 		inert("repl-rdb-channel", "yes", noOrYes).hide(),
-		inert("repl-timeout", "60", anySeconds),
+		inert("repl-timeout", "60", anySeconds).in(settingdef.Seconds),
 		inertText("replica-announce-ip", "").or("slave-announce-ip"),
 		inert("replica-announce-port", "0", anyPort).or("slave-announce-port"),
 		inert("replica-announced", "yes", noOrYes),
-		inert("replica-full-sync-buffer-limit", "0", anySize),
+		inertSize("replica-full-sync-buffer-limit", "0"),
 		inert("replica-ignore-disk-write-errors", "no", noOrYes),
 		inert("replica-ignore-maxmemory", "yes", noOrYes).or("slave-ignore-maxmemory"),
 		inert("replica-lazy-flush", "yes", noOrYes).or("slave-lazy-flush"),
@@ -79,34 +80,34 @@ func inertSettings() []setting {
 		inertText("cluster-announce-ip", ""),
 		inert("cluster-announce-port", "0", anyPort),
 		inert("cluster-announce-tls-port", "0", anyPort),
-		inert("cluster-blacklist-ttl", "60", anyCount),
+		inert("cluster-blacklist-ttl", "60", anyCount).in(settingdef.Seconds),
 		inert("cluster-compatibility-sample-ratio", "0", kv.IntegerSyntax(0, 100)),
 		inertText("cluster-config-file", "nodes.conf").atStart(),
 		inert("cluster-config-save-behavior", "sync", kv.ChoiceSyntax("sync", "best-effort")),
-		inert("cluster-link-sendbuf-limit", "0", anySize),
-		inert("cluster-manual-failover-timeout", "5000", anyCount),
+		inertSize("cluster-link-sendbuf-limit", "0"),
+		inert("cluster-manual-failover-timeout", "5000", anyCount).in(settingdef.Milliseconds),
 		inert("cluster-message-gossip-perc", "10", kv.IntegerSyntax(0, 100)).hide(),
 		inert("cluster-migration-barrier", "1", anyCount),
-		inert("cluster-node-timeout", "15000", anyCount),
-		inert("cluster-ping-interval", "0", anyCount).hide(),
+		inert("cluster-node-timeout", "15000", anyCount).in(settingdef.Milliseconds),
+		inert("cluster-ping-interval", "0", anyCount).in(settingdef.Milliseconds).hide(),
 		inert("cluster-port", "0", anyPort).atStart(),
 		inert("cluster-preferred-endpoint-type", "ip", kv.ChoiceSyntax("ip", "hostname", "unknown-endpoint")),
 		inert("cluster-replica-no-failover", "no", noOrYes).or("cluster-slave-no-failover"),
 		inert("cluster-replica-validity-factor", "10", anyCount).or("cluster-slave-validity-factor"),
 		inert("cluster-require-full-coverage", "no", noOrYes),
-		inert("cluster-slot-migration-handoff-max-lag-bytes", "1048576", anySize),
+		inertSize("cluster-slot-migration-handoff-max-lag-bytes", "1048576"),
 		inert("cluster-slot-migration-log-max-len", "1000", anyCount),
 		inert("cluster-slot-migration-max-archived-tasks", "32", anyCount).hide(),
-		inert("cluster-slot-migration-sync-buffer-drain-timeout", "60000", anyCount).hide(),
-		inert("cluster-slot-migration-write-pause-timeout", "10000", anyCount),
+		inert("cluster-slot-migration-sync-buffer-drain-timeout", "60000", anyCount).in(settingdef.Milliseconds).hide(),
+		inert("cluster-slot-migration-write-pause-timeout", "10000", anyCount).in(settingdef.Milliseconds),
 		inertSpelled("cluster-slot-stats-enabled", "no", someOf("no", "yes", "cpu", "net", "mem")).words(),
-		inertSpelled("slot-migration-max-failover-repl-bytes", "0", spellSignedSize),
+		inertSpelled("slot-migration-max-failover-repl-bytes", "0", spellSignedSize).in(settingdef.Bytes),
 
 		// The allocator, and the layout of values.
 		inert("active-defrag-cycle-max", "25", kv.IntegerSyntax(0, 100)),
 		inert("active-defrag-cycle-min", "1", kv.IntegerSyntax(0, 100)),
-		inert("active-defrag-cycle-us", "500", anyCount),
-		inert("active-defrag-ignore-bytes", "104857600", anySize),
+		inert("active-defrag-cycle-us", "500", anyCount).in(settingdef.Microseconds),
+		inertSize("active-defrag-ignore-bytes", "104857600"),
 		inert("active-defrag-max-scan-fields", "1000", anyCount),
 		inert("active-defrag-threshold-lower", "10", anyCount),
 		inert("active-defrag-threshold-upper", "100", anyCount),
@@ -128,7 +129,7 @@ func inertSettings() []setting {
 		inert("lazyfree-lazy-user-flush", "no", noOrYes),
 		inert("list-compress-depth", "0", anyCount),
 		inert("list-max-ziplist-entries", "512", anyCount).hide(),
-		inert("list-max-ziplist-value", "64", anySize).hide(),
+		inertSize("list-max-ziplist-value", "64").hide(),
 		inert("maxmemory-eviction-tenacity", "10", kv.IntegerSyntax(0, 100)),
 		inert("maxmemory-samples", "5", anyCount),
 		inert("vset-force-single-threaded-execution", "no", noOrYes),
@@ -147,23 +148,23 @@ func inertSettings() []setting {
 		inert("max-new-connections-per-cycle", "10", anyCount),
 		inert("max-new-tls-connections-per-cycle", "1", anyCount),
 		inert("min-io-threads-avoid-copy-reply", "7", anyCount).hide(),
-		inert("min-string-size-avoid-copy-reply", "16384", anyCount).hide(),
-		inert("min-string-size-avoid-copy-reply-threaded", "65536", anyCount).hide(),
+		inert("min-string-size-avoid-copy-reply", "16384", anyCount).in(settingdef.Bytes).hide(),
+		inert("min-string-size-avoid-copy-reply-threaded", "65536", anyCount).in(settingdef.Bytes).hide(),
 		inert("mptcp", "no", noOrYes).atStart(),
 		inert("prefetch-batch-max-size", "16", kv.IntegerSyntax(0, 128)),
 		inertText("rdma-bind", "").words(),
 		inert("rdma-completion-vector", "-1", anyInt).atStart(),
-		inert("rdma-rx-size", "1048576", anyCount).atStart(),
+		inert("rdma-rx-size", "1048576", anyCount).in(settingdef.Bytes).atStart(),
 		inertText("server-cpulist", "").or("server_cpulist").atStart(),
 		inert("tcp-backlog", "511", anyCount).atStart(),
 
 		// TLS. With a certificate, all connections between members are encrypted.
-		inert("tls-auto-reload-interval", "0", anySeconds),
+		inert("tls-auto-reload-interval", "0", anySeconds).in(settingdef.Seconds),
 		inert("tls-cluster", "no", noOrYes),
 		inertText("tls-dh-params-file", ""),
 		inert("tls-prefer-server-ciphers", "no", noOrYes),
 		inert("tls-session-cache-size", "20480", anyCount),
-		inert("tls-session-cache-timeout", "300", anySeconds),
+		inert("tls-session-cache-timeout", "300", anySeconds).in(settingdef.Seconds),
 		inert("tls-session-caching", "yes", noOrYes),
 
 		// The process and its log. diskvd stays in the foreground, and notifies systemd by itself.
@@ -186,10 +187,10 @@ func inertSettings() []setting {
 		inertText("syslog-facility", "local0").atStart(),
 		inertText("syslog-ident", "diskv").atStart(),
 		inert("use-exit-on-panic", "no", noOrYes).hide(),
-		inert("watchdog-period", "0", anyCount).hide(),
+		inert("watchdog-period", "0", anyCount).in(settingdef.Milliseconds).hide(),
 
 		// Commands and scripts. command-time-limit bounds a script.
-		inert("busy-reply-threshold", "5000", anyCount).or("lua-time-limit"),
+		inert("busy-reply-threshold", "5000", anyCount).in(settingdef.Milliseconds).or("lua-time-limit"),
 		inert("client-default-resp", "2", kv.IntegerSyntax(2, 2)).hide().atStart(),
 		inert("enable-module-command", "no", kv.ChoiceSyntax("no", "yes", "local")).atStart(),
 		inert("enable-protected-configs", "no", kv.ChoiceSyntax("no", "yes", "local")).atStart(),
@@ -201,7 +202,7 @@ func inertSettings() []setting {
 		inert("lua-replicate-commands", "yes", noOrYes).hide(),
 		{name: "read", get: fixed("quorum")}, // the release before 0.1 also had "lease"
 		inert("slowlog-entry-max-argc", "32", anyCount),
-		inert("slowlog-entry-max-string-len", "128", anySize),
+		inertSize("slowlog-entry-max-string-len", "128"),
 	}
 }
 
@@ -210,6 +211,11 @@ func inertSettings() []setting {
 //go:noinline
 func inert(name, initial string, syntax kv.Syntax) setting {
 	return inertSpelled(name, initial, spellingOf(syntax))
+}
+
+//go:noinline
+func inertSize(name, initial string) setting {
+	return inert(name, initial, anySize).in(settingdef.Bytes)
 }
 
 //go:noinline

@@ -18,12 +18,12 @@ import (
 	"diskv/server/monitor"
 )
 
-// memberSettings take effect at one member, until it stops. A new number needs a field in
-// [settings.Values], and one line here.
+// memberSettings take effect at one member, until it stops. A new number needs a row in
+// package settingdef, a field in [settings.Values], and one line here.
 func memberSettings() []setting {
 	return []setting{
-		remembered(zoneSetting, "", oneLine),
-		{name: "client-output-buffer-limit", list: true, get: getOutputLimits, set: setOutputLimits},
+		definedText(zoneSetting, oneLine),
+		{name: "client-output-buffer-limit", list: true, get: getOutputLimits, set: setOutputLimits, respell: plainOutputLimits},
 		variable("client-query-buffer-limit", kv.SizeSyntax(1<<20, math.MaxInt64), func(s *Service) *atomic.Int64 { return &s.Settings.QueryBuffer }),
 		logLength("commandlog-large-reply-max-len", func(s *Service) *monitor.SlowLog { return &s.Metrics.LargeReplies }),
 		logLength("commandlog-large-request-max-len", func(s *Service) *monitor.SlowLog { return &s.Metrics.LargeRequests }),
@@ -32,16 +32,15 @@ func memberSettings() []setting {
 		variable("latency-monitor-threshold", anyCount, func(s *Service) *atomic.Int64 { return &s.Latency.Threshold }),
 		{name: "loglevel", get: getLogLevel, set: parsed(logLevelNames, func(s *Service, v int64) { s.opts.LogLevel.Set(logLevels[v]) })},
 		variable("max-copy-throughput", anySize, func(s *Service) *atomic.Int64 { return s.Node.CopyLimit() }),
-		{name: "maxclients", alias: "max-clients", fits: fitClients,
+		{name: "maxclients", fits: fitClients,
 			get: func(s *Service) string { return anyCount.Format(s.Settings.MaxClients.Load()) },
 			set: number(1, math.MaxUint32, func(s *Service, v int64) { s.Settings.MaxClients.Store(v) })},
 		{name: clientMemory, get: func(s *Service) string { return s.recall(clientMemory, "0") }, set: setClientMemory},
-		variable("min-replicas-max-lag", anyCount, func(s *Service) *atomic.Int64 { return &s.Settings.MaxLag }).or("min-slaves-max-lag"),
-		variable("min-replicas-to-write", anyCount, func(s *Service) *atomic.Int64 { return &s.Settings.MinReplicas }).or("min-slaves-to-write"),
+		variable("min-replicas-max-lag", anyCount, func(s *Service) *atomic.Int64 { return &s.Settings.MaxLag }),
+		variable("min-replicas-to-write", anyCount, func(s *Service) *atomic.Int64 { return &s.Settings.MinReplicas }),
 		{name: "proto-max-bulk-len", get: getMaxBulk, set: parsed(kv.SizeSyntax(1<<20, math.MaxInt64), setMaxBulk)},
-		variable("slowlog-log-slower-than", logThreshold, func(s *Service) *atomic.Int64 { return &s.Metrics.SlowLog.Threshold }).
-			or("commandlog-execution-slower-than"),
-		logLength("slowlog-max-len", func(s *Service) *monitor.SlowLog { return &s.Metrics.SlowLog }).or("commandlog-slow-execution-max-len"),
+		variable("slowlog-log-slower-than", logThreshold, func(s *Service) *atomic.Int64 { return &s.Metrics.SlowLog.Threshold }),
+		logLength("slowlog-max-len", func(s *Service) *monitor.SlowLog { return &s.Metrics.SlowLog }),
 		variable("tcp-keepalive", anySeconds, func(s *Service) *atomic.Int64 { return &s.Settings.KeepAlive }),
 		variable("timeout", anySeconds, func(s *Service) *atomic.Int64 { return &s.Settings.IdleTimeout }),
 		variable("tracking-table-max-keys", anyCount, func(s *Service) *atomic.Int64 { return &s.Settings.TrackedKeys }),

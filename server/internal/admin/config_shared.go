@@ -15,7 +15,6 @@ import (
 	"diskv/internal/atomicptr"
 	"diskv/internal/resp"
 	"diskv/internal/vfs"
-	"diskv/kv"
 	"diskv/server/internal/settings"
 )
 
@@ -51,7 +50,9 @@ func (e entry) editOf(users *acl.Users) [][]byte {
 const standaloneReplies = "standalone-replies"
 
 // hasDefault is false for a setting whose first value depends on the release that formed the group.
-func hasDefault(p *setting) bool { return p.name != standaloneReplies && p.name != "redis-version" }
+func hasDefault(p *setting) bool {
+	return p.name != standaloneReplies && p.name != "redis-version" && p.name != "local-reads"
+}
 
 // note is the state of noteFile.
 type note struct {
@@ -59,16 +60,6 @@ type note struct {
 	digests map[string]string     // by key
 	spared  []string              // noted users that files without any user do not delete
 	pending atomicptr.To[[]entry] // not yet applied; nil: none
-}
-
-var initialStore = sync.OnceValue(kv.New)
-
-// initialOf returns the value of a setting in a new group.
-func initialOf(p *setting) string {
-	if p.group == nil {
-		return defaultChannels.Format(1)
-	}
-	return p.group.Format(initialStore().Setting(p.group))
 }
 
 // settingEntry returns the entry for a valid value of a setting of the group.
@@ -135,7 +126,7 @@ func removal(key string) entry {
 	case isUser && name != acl.Default:
 		e.edit = arguments("DELUSER", name)
 	case p != nil && !p.secret && hasDefault(p) && (p.group != nil || p.edit != nil):
-		e = settingEntry(p, initialOf(p))
+		e = settingEntry(p, p.def.Default)
 	}
 	e.gone = true
 	return e

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"diskv/internal/settingdef"
 	"diskv/kv"
 )
 
@@ -17,11 +18,17 @@ import (
 //	without effect  inertSettings
 //	refused         refusedSettings
 //
+// Package settingdef defines those that take effect, and these tables only bind them to their values.
+//
 // The tables are functions, and the functions that make their entries are not inlined. Otherwise they would all join
 // in one huge initializer, which takes seconds to compile.
 type setting struct {
 	name, alias string
-	get         func(s *Service) string
+	def         *settingdef.Setting // nil for one without effect, or a refused one
+	unit        settingdef.Unit
+	// respell, if not nil, takes the place of unit for a value of several words; see [setting.plain].
+	respell func(typed string) string
+	get     func(s *Service) string
 	// set checks a value. It returns a function that applies the value, or the reason for a
 	// refusal. It is nil for a setting that follows from a flag. The check of a config file
 	// precedes the member, so only the returned function may use s.
@@ -44,7 +51,26 @@ type setting struct {
 }
 
 // allSettings joins the tables.
-var allSettings = slices.Concat(startSettings(), memberSettings(), accessSettings(), sourceSettings(), groupSettings(), inertSettings(), refusedSettings())
+var allSettings = slices.Concat(
+	defined(slices.Concat(startSettings(), memberSettings(), accessSettings(), sourceSettings(), groupSettings())),
+	inertSettings(), refusedSettings())
+
+// defined completes settings from their definitions.
+func defined(all []setting) []setting {
+	for i := range all {
+		p := &all[i]
+		p.def = settingdef.Named(p.name)
+		p.unit = p.def.Unit
+		p.alias = p.def.Alias
+		if p.name == p.def.Alias { // CONFIG REWRITE writes the name of Redis, and not that of the flag
+			p.alias = p.def.Name
+		}
+		if p.def.Scope == settingdef.Start && p.set != nil {
+			p.startOnly = true
+		}
+	}
+	return all
+}
 
 // findSetting returns the setting with a name or alias in lower case, or nil.
 func findSetting(name string) *setting {
@@ -140,6 +166,13 @@ func remembered(name, initial string, spell spelling) setting {
 		}}
 }
 
+// definedText returns a remembered setting that begins with its default.
+//
+//go:noinline
+func definedText(name string, spell spelling) setting {
+	return remembered(name, settingdef.Named(name).Default, spell)
+}
+
 // byName holds texts by the name of a setting. The zero value is empty. Any goroutine may use it.
 type byName struct {
 	mu    sync.Mutex
@@ -175,6 +208,12 @@ func (s *Service) Text(name string) string { return findSetting(name).get(s) }
 //go:noinline
 func (p setting) or(alias string) setting {
 	p.alias = alias
+	return p
+}
+
+//go:noinline
+func (p setting) in(unit settingdef.Unit) setting {
+	p.unit = unit
 	return p
 }
 

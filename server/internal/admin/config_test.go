@@ -4,6 +4,9 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"diskv/internal/groupopt"
+	"diskv/internal/settingdef"
 )
 
 func TestEachSettingStandsInOneTable(t *testing.T) {
@@ -14,6 +17,31 @@ func TestEachSettingStandsInOneTable(t *testing.T) {
 			seen[name] = name != ""
 		}
 	}
+}
+
+func TestEachDefinitionIsBoundInItsScope(t *testing.T) {
+	for _, def := range settingdef.All() {
+		p := findSetting(def.Name)
+		if def.Name == "log" || def.Name == "log-file" { // they belong to the process, and not to the node
+			require.Nil(t, p)
+			continue
+		}
+		require.NotNil(t, p, def.Name)
+		_, isOption := groupopt.Find(def.Name)
+		scope := settingdef.Start
+		switch {
+		case isOption:
+			scope = settingdef.Option
+		case p.edit != nil || p.group != nil && p.group.Shared():
+			scope = settingdef.Cluster
+		case p.logged != nil || p.group != nil:
+			scope = settingdef.Group
+		case p.set != nil && !p.startOnly:
+			scope = settingdef.Member
+		}
+		require.Equal(t, scope, def.Scope, def.Name)
+	}
+	require.Len(t, settingdef.Options(), int(groupopt.Count))
 }
 
 // The check of a config file has no member.

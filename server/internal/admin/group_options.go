@@ -15,6 +15,7 @@ import (
 	"diskv/internal/input"
 	"diskv/internal/release"
 	"diskv/internal/resp"
+	"diskv/internal/settingdef"
 	"diskv/internal/switchover"
 	"diskv/kv"
 	"diskv/paxos"
@@ -75,10 +76,11 @@ func (s *Service) parseOption(name, value string) (groupopt.Edit, error) {
 	o, known := groupopt.Find(strings.ToLower(name))
 	switch {
 	case !known:
-		return groupopt.Edit{}, fmt.Errorf("%.64q is no option of a group: give archive, archive-retention, backup-public-key, databases, forward, sentinel-name or sentinel-open", name)
+		return groupopt.Edit{}, noOption(name)
 	case s.opts.Shardmaster() && !o.OfShardmasters():
 		return groupopt.Edit{}, fmt.Errorf("%v has no effect on shardmasters: give the address of a member that stores keys", o)
 	}
+	value = plainOption(settingdef.Named(o.String()).Unit, value)
 	wanted := "one word"
 	switch o {
 	case groupopt.Archive:
@@ -89,16 +91,10 @@ func (s *Service) parseOption(name, value string) (groupopt.Edit, error) {
 		value = config.ArchiveLocation(value)
 	case groupopt.Retention:
 		wanted = "a duration such as 7d, or 0 to keep everything"
-		if d, err := input.Duration(value); err == nil {
-			value = d.String()
-		}
 	case groupopt.Databases:
 		wanted = fmt.Sprint("a number from 1 to ", kv.MaxDatabases)
 	case groupopt.Forward, groupopt.SentinelOpen:
 		wanted = "yes or no"
-		if on, err := input.Bool(value); err == nil {
-			value = yesNo(on)
-		}
 	case groupopt.BackupKey:
 		wanted = "fewer keys"
 		keys, err := envelope.ParsePublicKeys(value)
@@ -112,6 +108,42 @@ func (s *Service) parseOption(name, value string) (groupopt.Edit, error) {
 		return groupopt.Edit{}, fmt.Errorf("%v %.80q: give %s", o, value, wanted)
 	}
 	return groupopt.Edit{Cause: groupopt.Operator, Option: o, Value: value}, nil
+}
+
+// plainOption is [plainIn] for an option, which also takes a switch or a number as its flag does.
+func plainOption(unit settingdef.Unit, typed string) string {
+	switch {
+	case len(typed) > maxText:
+	case unit == settingdef.Switch:
+		if on, err := input.Bool(typed); err == nil {
+			return yesNo(on)
+		}
+	case unit == settingdef.Count:
+		if n, err := input.Integer(typed); err == nil {
+			return n.String()
+		}
+	}
+	return plainIn(unit, typed)
+}
+
+// noOption returns the error for a name that is no option, with the way to change such a setting.
+func noOption(name string) error {
+	var remedy string
+	switch def := settingdef.Find(strings.ToLower(name)); {
+	case def == nil:
+		var names []string
+		for _, option := range settingdef.Options() {
+			names = append(names, option.Name)
+		}
+		remedy = "give one of " + strings.Join(names, ", ")
+	case def.Scope == settingdef.Start:
+		remedy = "a member reads it at its start; see docs/settings.md"
+	case def.Scope == settingdef.Member:
+		remedy = "send CONFIG SET to each member"
+	default:
+		remedy = "send CONFIG SET to any member"
+	}
+	return fmt.Errorf("%.64q is no option of a group: %s", name, remedy)
 }
 
 // optionRequest receives the outcome of an edit.

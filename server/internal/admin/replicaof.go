@@ -116,8 +116,8 @@ func (s *Service) source() (st upstream.State) {
 // sourceSettings are the login at the source. The group keeps them, so every leader has them.
 func sourceSettings() []setting {
 	return []setting{
-		{name: "masterauth", alias: "primaryauth", secret: true, get: fixed(""), set: loginText, logged: changeLogin("PASSWORD")},
-		{name: "masteruser", alias: "primaryuser", secret: true, get: func(s *Service) string { return s.source().Login.User },
+		{name: "masterauth", secret: true, get: fixed(""), set: loginText, logged: changeLogin("PASSWORD")},
+		{name: "masteruser", secret: true, get: func(s *Service) string { return s.source().Login.User },
 			set: loginText, logged: changeLogin("USER")},
 		{name: "tls-replication", get: func(s *Service) string { return yesNo(s.source().Login.TLS) },
 			set: parsed(noOrYes, func(*Service, int64) {}), logged: changeLogin("TLS")},

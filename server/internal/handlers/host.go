@@ -71,7 +71,9 @@ func (m *Member) addressed(id int64) *Client {
 func (m *Member) self() paxos.ReplicaID { return paxos.ReplicaID(m.Options.Index) }
 
 // CatchUp implements [admin.Host].
-func (m *Member) CatchUp(limit time.Duration) { barrier.Await(m.Node, limit, m.Pool.Closed()) }
+func (m *Member) CatchUp(limit time.Duration) (done bool) {
+	return barrier.Await(m.Node, limit, m.Pool.Closed())
+}
 
 // Pause implements [admin.Host].
 func (m *Member) Pause() (left time.Duration, all bool) {

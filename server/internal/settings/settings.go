@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"diskv/internal/atomicptr"
+	"diskv/internal/settingdef"
 )
 
 // Values are the settings of one member. Any goroutine may use them.
@@ -33,15 +34,16 @@ type Values struct {
 // in their event loops.
 const MaxMemory = "maxmemory"
 
-// New returns the defaults of Redis, for the settings that have no flag.
+// New returns the defaults of the settings that have no flag.
 func New() *Values {
 	v := new(Values)
-	v.QueryBuffer.Store(1 << 30)
-	v.MaxLag.Store(10)
-	v.TrackedKeys.Store(1_000_000)
-	v.Denials.Store(128)
-	v.KeepAlive.Store(DefaultKeepAlive)
-	v.MaxBulk.Store(512 << 20)
+	for name, value := range map[string]*atomic.Int64{
+		"acllog-max-len": &v.Denials, "client-query-buffer-limit": &v.QueryBuffer, "maxmemory-clients": &v.ClientMemory,
+		"min-replicas-max-lag": &v.MaxLag, "min-replicas-to-write": &v.MinReplicas, "proto-max-bulk-len": &v.MaxBulk,
+		"tcp-keepalive": &v.KeepAlive, "timeout": &v.IdleTimeout, "tracking-table-max-keys": &v.TrackedKeys,
+	} {
+		value.Store(settingdef.Named(name).Number())
+	}
 	atomicptr.Store(&v.Output[Normal], &OutputLimit{})
 	atomicptr.Store(&v.Output[Replica], &OutputLimit{Hard: 256 << 20, Soft: 64 << 20, Seconds: 60})
 	atomicptr.Store(&v.Output[PubSub], &OutputLimit{Hard: 32 << 20, Soft: 8 << 20, Seconds: 60})

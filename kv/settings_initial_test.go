@@ -1,0 +1,26 @@
+package kv
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/kv/internal/command"
+)
+
+// Old logs and images rely on these facts. To give new groups another default, keep the old value with startingAt.
+func TestTheTableOfSettingsKeepsTheLogFormat(t *testing.T) {
+	require.Equal(t, command.Settings{
+		Policy: command.NoEviction, LfuDecayMinutes: 1, LfuLogFactor: 10,
+		HashEntries: 512, HashValue: 64, ZsetEntries: 128, ZsetValue: 64, SetEntries: 128, SetValue: 64, ListSize: -2, IntsetEntries: 512,
+		StreamNodeEntries: 100, StreamNodeBytes: 4096, IdmpDuration: 100, IdmpMessages: 100, HllSparseBytes: 3000,
+		TimeLimit: 10_000, LogClients: 1, RedisVersion: 0x07_02_04, FeedBacklog: 32 << 20, FeedLife: 3600,
+	}, initialSettings())
+	var unshared []string
+	for _, g := range GroupSettings {
+		if !g.Shared() {
+			unshared = append(unshared, g.Name)
+		}
+	}
+	require.Equal(t, []string{"maxmemory", "standalone-replies", "values-on-disk"}, unshared)
+}

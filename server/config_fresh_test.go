@@ -1,0 +1,86 @@
+package server_test
+
+import (
+	"fmt"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/internal/vfs"
+	"diskv/server"
+	"diskv/tests/bubble"
+)
+
+// slowLogs returns a group whose member in lagging calls wait before each fsync of its log. So it applies late.
+func slowLogs(t *testing.T, lagging *atomic.Int64, wait func()) *group {
+	t.Helper()
+	lagging.Store(-1)
+	return steadyGroup(t, 3, func(o *server.Options) {
+		member := int64(o.Index)
+		o.FS = vfs.Hook(func(op *vfs.Op) error {
+			if op.Kind == vfs.OpSync && strings.Contains(op.Path, "/wal/") && lagging.Load() == member {
+				wait()
+			}
+			return nil
+		}).FS(vfs.OS)
+	})
+}
+
+// requireShown requires the reply of a CONFIG GET. Its wait for the group is limited, so in real time it may ask again.
+func requireShown(t *testing.T, c *conn, name, value string) {
+	t.Helper()
+	query, want := "CONFIG GET "+name, fmt.Sprintf("[%q %q]", name, value)
+	if bubble.Real {
+		require.Eventually(t, func() bool { return c.do(query) == want }, patience, 5*time.Millisecond, name)
+		return
+	}
+	require.Equal(t, want, c.do(query))
+}
+
+func TestConfigGetShowsAReturnedConfigSetAtEachMember(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		var lagging atomic.Int64
+		g := slowLogs(t, &lagging, func() { time.Sleep(20 * time.Millisecond) })
+		for reader := range 3 {
+			get, set := g.dial(reader), g.dial((reader+1)%3)
+			lagging.Store(int64(reader))
+			for name, value := range map[string]string{
+				"lfu-log-factor": fmt.Sprint(reader), "maxmemory": fmt.Sprint(40<<20 + reader), "masteruser": fmt.Sprint("u", reader),
+				"acl-pubsub-default": []string{"allchannels", "resetchannels"}[reader%2],
+			} {
+				require.Equal(t, "OK", set.args("CONFIG", "SET", name, value))
+				requireShown(t, get, name, value)
+			}
+		}
+	})
+}
+
+func TestConfigGetAtAFollowerThatCannotCatchUp(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		var lagging atomic.Int64
+		repaired := make(chan struct{})
+		g := slowLogs(t, &lagging, func() { <-repaired })
+		repair := sync.OnceFunc(func() { close(repaired) })
+		defer repair()
+		leader, follower := g.leader(), g.follower()
+		get, set := g.dial(follower), g.dial(leader)
+		require.Equal(t, "OK", set.do("SET k v"))
+		g.AwaitEven()
+		lagging.Store(int64(follower))
+		require.Equal(t, "OK", set.do("CONFIG SET hash-max-listpack-entries 7 timeout 900"))
+		requireShown(t, get, "HASH-max-ziplist-entries", "7")
+		require.Equal(t, `["timeout" "0"]`, get.do("CONFIG GET timeout"), "that is a setting of the member")
+
+		repair()
+		g.AwaitEven()
+		g.stop((follower + 1) % 3)
+		g.stop((follower + 2) % 3)
+		require.Equal(t, `["hash-max-listpack-entries" "7"]`, get.do("CONFIG GET hash-max-listpack-entries"), "it needs no leader")
+	})
+}

@@ -1,0 +1,90 @@
+package admin
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+
+	"diskv/internal/conf"
+	"diskv/internal/input"
+	"diskv/internal/settingdef"
+)
+
+// Flags take sizes and durations in many spellings, such as 1.5GiB or 30s. The log, Redis and release 0.5 read few of
+// them. So each value first gets its plain form, which is the one that CONFIG GET shows. Only that form is
+// checked, logged, sent to another member, or written to a file.
+
+// plain returns the plain form of a value. A value that has none stays as it is, and its check refuses it.
+func (p *setting) plain(typed string) string {
+	if p.respell != nil {
+		return p.respell(typed)
+	}
+	return plainIn(p.unit, typed)
+}
+
+func plainIn(unit settingdef.Unit, typed string) string {
+	if len(typed) > maxText {
+		return typed
+	}
+	switch step := unit.Step(); {
+	case unit == settingdef.Bytes:
+		if size, err := input.Size(typed); err == nil {
+			return strconv.FormatInt(size, 10)
+		}
+	case unit == settingdef.Duration:
+		if d, err := input.Duration(typed); err == nil {
+			return d.String()
+		}
+	case step != 0:
+		if d, err := input.Duration(typed); err == nil && d%step == 0 { // rounded down, timeout 500ms would mean never
+			return strconv.FormatInt(int64(d/step), 10)
+		}
+	}
+	return typed
+}
+
+// plainOutputLimits is [setting.plain] for client-output-buffer-limit.
+func plainOutputLimits(typed string) string {
+	if len(typed) > maxText {
+		return typed
+	}
+	units := [...]settingdef.Unit{settingdef.Text, settingdef.Bytes, settingdef.Bytes, settingdef.Seconds}
+	words := strings.Fields(typed)
+	for i, word := range words {
+		words[i] = plainIn(units[i%len(units)], word)
+	}
+	return strings.Join(words, " ")
+}
+
+// explain adds the setting's unit to the reason against a duration. Other values keep the words of Redis.
+func (p *setting) explain(typed, wrong string) string {
+	step := p.unit.Step()
+	if step == 0 || len(typed) > maxText {
+		return wrong
+	}
+	switch d, err := input.Duration(typed); {
+	case err != nil || d == 0:
+		return wrong
+	case d%step != 0:
+		return fmt.Sprintf("argument must be a whole number of %v", p.unit)
+	default:
+		return fmt.Sprintf("%s (%v is %d %v)", wrong, d, int64(d/step), p.unit)
+	}
+}
+
+// plainLine returns the plain arguments of a valid line that release 0.5 would refuse, and otherwise nil.
+func plainLine(d conf.Directive) []string {
+	p := findSetting(d.Name)
+	if p == nil || p.set == nil && p.group == nil || !p.list && len(d.Args) != 1 {
+		return nil
+	}
+	if p.def != nil && p.def.Flag { // such a line has always had all spellings
+		return nil
+	}
+	typed := strings.Join(d.Args, " ")
+	value := p.plain(typed)
+	if p.check(typed) == "" || p.check(value) != "" {
+		return nil
+	}
+	return p.argsOf(value)
+}
