@@ -34,6 +34,7 @@ func (o *serveOptions) runCheck(cmd *cobra.Command) error {
 		opts.Logger = slog.New(slog.DiscardHandler)
 		problems.Add(o.locate(opts.LoadTLS()))
 	}
+	problems.Add(o.checkPaths())
 	remarks, err := redis.ExamineFiles(&opts)
 	problems.Add(err)
 

@@ -32,6 +32,30 @@ func TestCheckListsAllProblemsAndWritesNothing(t *testing.T) {
 	require.Len(t, entries, 1)
 }
 
+func TestCheckSeesPathsThatAStartCannotCreate(t *testing.T) {
+	t.Chdir(t.TempDir())
+	writeFile(t, "file", "")
+	for content, want := range map[string]string{
+		"hz 5\nunixsocket run/redis/s":           "conf:2: unixsocket run/redis/s: the directory run/redis does not exist",
+		"port 0\nunixsocket run/s":               "conf:2: unixsocket run/s: the directory run does not exist",
+		"dir new\nunixsocket run/s":              "the directory new/run does not exist",
+		"unixsocket file/s":                      "file is no directory",
+		"unixsocket file":                        "is no socket",
+		"unixsocket " + strings.Repeat("s", 108): "give a shorter one",
+		"listen unix:run/s":                      "conf:1: --listen unix:run/s: the directory run",
+		"sentinel-listen unix:run/s":             "conf:1: --sentinel-listen unix:run/s: the directory run",
+		"log-file logs/log":                      "conf:1: --log-file logs/log: the directory logs",
+	} {
+		got := runNow(t, noEnv, "--check", "--config", writeFile(t, "conf", content))
+		require.Contains(t, got.stdout, want)
+		require.Contains(t, got.stderr, "1 problem would stop the start", content)
+	}
+	for _, content := range []string{"unixsocket s", "dir new\nunixsocket s", "dir new/data\nlisten unix:new/s", "logfile logs/log"} {
+		got := runNow(t, noEnv, "--check", "--config", writeFile(t, "conf", content))
+		require.Zero(t, got.status, "%s: %s", content, got.stdout)
+	}
+}
+
 func TestCommandLinesOfRedisNameTheRightFlag(t *testing.T) {
 	for line, want := range map[string]string{
 		"redis.conf": "diskvd --config redis.conf", "--port 6379": "--listen HOST:PORT", "--requirepass=sesame": "--password-file", "--hz 5": "--config",

@@ -72,6 +72,7 @@ func (o *serveOptions) readDir(f *configFile) error {
 	for _, name := range outputDirectives {
 		if path := f.value(name); path != "" && filepath.Dir(path) == filepath.Clean(f.workDir) {
 			shared = true
+			o.madeDir = f.workDir
 			if !o.check {
 				_ = os.MkdirAll(f.workDir, 0o750) // the writer of the file reports a failure
 			}
