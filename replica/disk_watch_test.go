@@ -37,15 +37,15 @@ func TestAProbeJudgesAnIdleDisk(t *testing.T) {
 }
 
 func TestALongCommandLeavesNoMemberBehind(t *testing.T) {
-	var trail trail
+	var appliedHistory appliedHistory
 	for now := time.Duration(0); now < time.Minute; now += 100 * time.Millisecond {
-		trail.tick(now, 7)
+		appliedHistory.tick(now, 7)
 	}
 	for now := time.Minute; now < time.Minute+9*time.Second; now += 100 * time.Millisecond {
-		trail.tick(now, 1000)
-		require.EqualValues(t, 7, trail.due())
+		appliedHistory.tick(now, 1000)
+		require.EqualValues(t, 7, appliedHistory.due())
 	}
-	trail.tick(time.Minute+9*time.Second, 1000)
-	trail.tick(time.Minute+10*time.Second, 1000)
-	require.EqualValues(t, 1000, trail.due())
+	appliedHistory.tick(time.Minute+9*time.Second, 1000)
+	appliedHistory.tick(time.Minute+10*time.Second, 1000)
+	require.EqualValues(t, 1000, appliedHistory.due())
 }

@@ -39,19 +39,19 @@
 // permit. A damaged value is no lost disk, and neither are damaged files that a running member can write again.
 // If it has no sound state to write them from, it starts again, and one of these rows applies.
 //
-//	cause                              decided in       why that is safe
-//	---------------------------------  ---------------  ----------------------------------------------------------------
-//	the directory is empty             forming.go       nothing is left to give up; only a member with a leader says so
-//	IDENTITY, the log or the snapshot  package datadir  the member cannot know its votes, so it has no choice
+//	cause                              decided in            why that is safe
+//	---------------------------------  --------------------  ----------------------------------------------------------------
+//	the directory is empty             forming.go            nothing is left to give up; only a member with a leader says so
+//	IDENTITY, the log or the snapshot  package datadir       the member cannot know its votes, so it has no choice
 //	  is missing or has wrong bytes
-//	an old copy of the disk            peers.go, paxos  a peer or a chosen Rejoin proves that it has forgotten votes
-//	an old copy of a single node       old_copy.go      its log ends before the group grew; otherwise it keeps its files
-//	restored again after a start       forming.go       its group has run with another disk, and the backup still exists
-//	no space for a copy                permission.go    the permit: a quorum of other holders has each slot with its vote
-//	the disk cannot read IDENTITY,     unreadable.go    the permit, which begins after the member's last vote
+//	an old copy of the disk            rollback_detector.go  a peer or a chosen Rejoin proves that it has forgotten votes
+//	an old copy of a single node       old_copy.go           its log ends before the group grew; otherwise it keeps its files
+//	restored again after a start       forming.go            its group has run with another disk, and the backup still exists
+//	no space for a copy                discard_permit.go     the permit: a quorum of other holders has each slot with its vote
+//	the disk cannot read IDENTITY,     unreadable.go         the permit, which begins after the member's last vote
 //	  the log or the snapshot
-//	the same, with two voters          unreadable.go    the partner was in every quorum, and neither lags nor copies
-//	the same, below level 0.5          unreadable.go    a quorum of others has a leader, and neither lags nor copies
+//	the same, with two voters          unreadable.go         the partner was in every quorum, and neither lags nor copies
+//	the same, below level 0.5          unreadable.go         a quorum of others has a leader, and neither lags nor copies
 //
 // A member deletes its quarantine only with a permit too. In each of the last four rows, the others first verify their
 // files (verification.go), so that the member does not give up the last intact copy of a value. holders.go says who counts for a permit.

@@ -327,7 +327,7 @@ func (r *Replica) onFormHello(e paxos.Envelope, m paxos.FormHello) {
 	if unread {
 		r.verification.asked(r.now.Mono, e.From, true)
 	}
-	if unread && !vouches(r.ownStanding(), e.From, r.core, r.pace.leaderCommit) {
+	if unread && !vouches(r.ownStanding(), e.From, r.core, r.applyLag.leaderCommit) {
 		return
 	}
 	r.out.send(e.From, paxos.FormGenesis{

@@ -8,11 +8,11 @@ import (
 	"diskv/paxos"
 )
 
-// profiles holds what the members tell about their options. Some options, such as the archive, must be the same
+// optionReports holds what the members tell about their options. Some options, such as the archive, must be the same
 // at all members, or the group would change its behaviour at a failover. So the leader turns the members' flags into
 // options of the group; see package groupopt. It also leaves the leadership to another member while it
 // cannot write the archive, because only a leader writes it.
-type profiles struct {
+type optionReports struct {
 	self      paxos.ReplicaID
 	resources *Resources
 	out       *outbox
@@ -48,7 +48,7 @@ const (
 )
 
 // send follows each report. Below its level a member may have been rolled back since its last report.
-func (p *profiles) send(now time.Duration, level release.Level, others paxos.Members) {
+func (p *optionReports) send(now time.Duration, level release.Level, others paxos.Members) {
 	if p.own == nil || level < release.GroupOptions {
 		return
 	}
@@ -57,13 +57,13 @@ func (p *profiles) send(now time.Duration, level release.Level, others paxos.Mem
 	p.out.broadcast(others, paxos.Profile{CannotArchive: cannot, MaxMemory: memory, Flags: p.encoded})
 }
 
-func (p *profiles) hear(now time.Duration, from paxos.ReplicaID, m paxos.Profile) {
+func (p *optionReports) hear(now time.Duration, from paxos.ReplicaID, m paxos.Profile) {
 	flags, err := groupopt.DecodeFlags(m.Flags)
 	p.of[from] = heardProfile{flags: flags, cannotArchive: m.CannotArchive, maxMemory: m.MaxMemory, at: now, known: err == nil}
 }
 
 // recent returns the profile of a member, or nil without a recent one.
-func (p *profiles) recent(now time.Duration, id paxos.ReplicaID) *heardProfile {
+func (p *optionReports) recent(now time.Duration, id paxos.ReplicaID) *heardProfile {
 	if heard := &p.of[id]; heard.known && now < heard.at+levelFresh {
 		return heard
 	}
@@ -71,18 +71,18 @@ func (p *profiles) recent(now time.Duration, id paxos.ReplicaID) *heardProfile {
 }
 
 // cannotArchive reports whether a member has recently said that it cannot write the archive.
-func (p *profiles) cannotArchive(now time.Duration, id paxos.ReplicaID) bool {
+func (p *optionReports) cannotArchive(now time.Duration, id paxos.ReplicaID) bool {
 	heard := p.recent(now, id)
 	return heard != nil && heard.cannotArchive
 }
 
 // wouldEndArchive reports whether the archive depends on this member rather than another one.
-func (p *profiles) wouldEndArchive(now time.Duration, id paxos.ReplicaID) bool {
+func (p *optionReports) wouldEndArchive(now time.Duration, id paxos.ReplicaID) bool {
 	return p.cannotArchive(now, id) && !p.resources.CannotArchive
 }
 
 // appendFlags appends the flags of all voters. It returns nil if one has no recent profile, or while one waits alone.
-func (p *profiles) appendFlags(dst []groupopt.Flags, now time.Duration, m *paxos.Membership) []groupopt.Flags {
+func (p *optionReports) appendFlags(dst []groupopt.Flags, now time.Duration, m *paxos.Membership) []groupopt.Flags {
 	if waitsAlone(m) {
 		return nil
 	}
@@ -97,7 +97,7 @@ func (p *profiles) appendFlags(dst []groupopt.Flags, now time.Duration, m *paxos
 }
 
 // shouldYield reports whether this member has led for too long without being able to write the archive.
-func (p *profiles) shouldYield(now, electionTimeout time.Duration, leading bool) bool {
+func (p *optionReports) shouldYield(now, electionTimeout time.Duration, leading bool) bool {
 	if !leading || !p.resources.CannotArchive {
 		p.unfitSince = 0
 		return false
@@ -112,7 +112,7 @@ func (p *profiles) shouldYield(now, electionTimeout time.Duration, leading bool)
 }
 
 // yielded records a hand-over.
-func (p *profiles) yielded(now time.Duration) {
+func (p *optionReports) yielded(now time.Duration) {
 	p.unfitSince = 0
 	p.yieldedAt = now
 	p.yields = min(p.yields+1, maxYields)
@@ -121,7 +121,7 @@ func (p *profiles) yielded(now time.Duration) {
 
 // SetFlags tells the replica the options with which its process was started.
 func (r *Replica) SetFlags(f groupopt.Flags) {
-	r.profiles.own, r.profiles.encoded = &f, f.Append(nil)
+	r.optionReports.own, r.optionReports.encoded = &f, f.Append(nil)
 }
 
 // GroupOptions returns the options that the group stores. The caller must not keep or change them.
@@ -134,14 +134,14 @@ func (r *Replica) GroupOptions() *groupopt.Stored {
 
 // publishOptions calls OnOptions if the options have changed.
 func (r *Replica) publishOptions() {
-	if r.opts.OnOptions != nil && *r.GroupOptions() != r.profiles.applied {
-		r.profiles.applied = *r.GroupOptions()
-		r.opts.OnOptions(&r.profiles.applied)
+	if r.opts.OnOptions != nil && *r.GroupOptions() != r.optionReports.applied {
+		r.optionReports.applied = *r.GroupOptions()
+		r.opts.OnOptions(&r.optionReports.applied)
 	}
 }
 
 func (r *Replica) tickProfiles() {
-	p := &r.profiles
+	p := &r.optionReports
 	if p.own == nil || r.levels.group < release.GroupOptions || r.now.Mono < p.pollAt {
 		return
 	}
@@ -175,7 +175,7 @@ type OptionsToken struct{}
 func (r *Replica) yieldArchive() {
 	m := r.Members()
 	able := (m.Voters & r.others() & r.core.Current() &^ r.unfit()).Where(func(id paxos.ReplicaID) bool {
-		return r.profiles.recent(r.now.Mono, id) != nil && !m.Places[id].Drained
+		return r.optionReports.recent(r.now.Mono, id) != nil && !m.Places[id].Drained
 	})
 	var except []paxos.ReplicaID
 	for id := range (m.Voters &^ able).All() {
@@ -185,6 +185,6 @@ func (r *Replica) yieldArchive() {
 		return
 	}
 	if r.core.TransferLeadership(except...) {
-		r.profiles.yielded(r.now.Mono)
+		r.optionReports.yielded(r.now.Mono)
 	}
 }

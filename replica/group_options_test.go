@@ -10,7 +10,7 @@ import (
 )
 
 func TestLeaderWithoutItsArchiveYieldsEverMoreSlowly(t *testing.T) {
-	p, now := profiles{resources: &Resources{CannotArchive: true}, out: new(outbox)}, time.Second
+	p, now := optionReports{resources: &Resources{CannotArchive: true}, out: new(outbox)}, time.Second
 	for _, patience := range []time.Duration{yieldPatience * time.Second, 2 * yieldPatience * time.Second} {
 		require.False(t, p.shouldYield(now, time.Second, true))
 		now += patience
@@ -21,7 +21,7 @@ func TestLeaderWithoutItsArchiveYieldsEverMoreSlowly(t *testing.T) {
 }
 
 func TestFlagsOfASurvivorAreNotThoseOfItsGroup(t *testing.T) {
-	var p profiles
+	var p optionReports
 	p.of[0].known, p.of[1].known = true, true
 	alone, partner := paxos.Only(0), paxos.Only(1)
 	require.Len(t, p.appendFlags(nil, 0, &paxos.Membership{Voters: alone}), 1)

@@ -84,7 +84,7 @@ func (r *Replica) considerHealing() {
 	}
 	r.download.End()
 	h.task = newHealTask(r.core)
-	h.task.KeepOld = len(r.undo.holds) > 0
+	h.task.KeepOld = len(r.deletionHolds.holds) > 0
 	if r.core.Applied() > 0 {
 		h.task.Snapshot = r.snapshotTask()
 	}
@@ -121,7 +121,7 @@ func (r *Replica) Healed(info SnapshotInfo, err error) {
 	r.snapshots.newest = info
 	r.core.Truncated(info.Slot) // the new log has no entries for absent members
 	r.snapshots.wanted = r.snapshots.wanted && r.begun() > info.Slot
-	r.undo.restart(info.Slot)
+	r.deletionHolds.restart(info.Slot)
 	r.transfersEnded(r.transfers.End(r.transfers.Receivers()))
 	r.dropCovered()
 }

@@ -46,7 +46,7 @@ func (r *Replica) Doubted() (s paxos.Slot) {
 	}
 	for i := range r.Members().All().All() {
 		asked := r.reports.of[i].Reload
-		onlyBehind := r.reports.lacksRoom(i) && r.standings.of[i].known && r.standings.of[i].Copies.Applied < asked // see lowDisk
+		onlyBehind := r.reports.lacksRoom(i) && r.diskReports.of[i].known && r.diskReports.of[i].Copies.Applied < asked // see lowDisk
 		if !onlyBehind {
 			s = max(s, asked)
 		}

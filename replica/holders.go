@@ -17,14 +17,14 @@ import (
 // so both kinds count. One whole holder has each present value, and is the source of the copy. Without log holders, two
 // members that lack the same old value would wait for each other for ever.
 type holders struct {
-	now       time.Duration
-	core      *paxos.Core
-	standings *standings
-	leader    paxos.ReplicaID
-	level     release.Level
+	now         time.Duration
+	core        *paxos.Core
+	diskReports *diskReports
+	leader      paxos.ReplicaID
+	level       release.Level
 }
 
-func (h holders) standing(id paxos.ReplicaID) paxos.Standing { return h.standings.recent(h.now, id) }
+func (h holders) standing(id paxos.ReplicaID) paxos.Standing { return h.diskReports.recent(h.now, id) }
 
 // spare reports whether the group can do without the data of a member. Only holders that have voted in a slot count.
 func (h holders) spare(member paxos.ReplicaID, slot paxos.Slot) bool {

@@ -39,9 +39,9 @@ func TestWhoCountsAsAHolder(t *testing.T) {
 			}
 			g.set("set a b")
 			g.run(time.Second)
-			r.standings.hear(r.now.Mono, r.id.Index, tt.leader)
-			r.standings.hear(r.now.Mono, other.index, tt.other)
-			require.Equal(t, tt.spared, holders{r.now.Mono, r.core, &r.standings, r.id.Index, release.Current}.spare(asking.index, 0))
+			r.diskReports.hear(r.now.Mono, r.id.Index, tt.leader)
+			r.diskReports.hear(r.now.Mono, other.index, tt.other)
+			require.Equal(t, tt.spared, holders{r.now.Mono, r.core, &r.diskReports, r.id.Index, release.Current}.spare(asking.index, 0))
 		})
 	}
 }
@@ -59,9 +59,9 @@ func TestLogHoldersNeedOneWholeHolder(t *testing.T) {
 	g.run(time.Second)
 	r := g.leader().r
 	for _, m := range g.followers() {
-		r.standings.hear(r.now.Mono, m.index, paxos.Standing{Ask: 1, WithVotes: true, VerifiedLog: 7})
+		r.diskReports.hear(r.now.Mono, m.index, paxos.Standing{Ask: 1, WithVotes: true, VerifiedLog: 7})
 	}
-	h := holders{r.now.Mono, r.core, &r.standings, r.id.Index, release.Current}
+	h := holders{r.now.Mono, r.core, &r.diskReports, r.id.Index, release.Current}
 	require.Equal(t, 2, h.ofLog(r.id.Index).Size())
 	require.False(t, h.spare(r.id.Index, 0))
 }

@@ -77,7 +77,7 @@ func (r *Replica) SnapshotWritten(offset int64, loaded *LoadedSnapshot, err erro
 	case loaded == nil:
 		begun := r.download.Written(r.transferFacts(), offset)
 		if begun {
-			r.standings.hasten(r.now.Mono, r.levels.group, &r.reports)
+			r.diskReports.hasten(r.now.Mono, r.levels.group, &r.reports)
 		}
 	default:
 		r.download.End()
@@ -111,13 +111,13 @@ func (r *Replica) admitSnapshot(offered SnapshotInfo, h SnapshotHeader) (state p
 func (r *Replica) install(in transfer.Offer, loaded *LoadedSnapshot, h paxos.HardState) {
 	info := SnapshotInfo(in.Snapshot)
 	r.transfersEnded(r.transfers.End(r.transfers.Sending())) // the log after their snapshots gets a gap
-	r.undo.consider(r.time(), r.snapshots.newest.Slot)
+	r.deletionHolds.consider(r.time(), r.snapshots.newest.Slot)
 	// A replay from a hold would reach entries that the snapshot overrules, or start from a wrong state.
 	misleading := r.core.Last() >= info.Slot || r.digests.reload != nil
 	if info.Slot <= r.core.Applied() && r.needsSnapshot(info.Slot) {
 		r.replaceState(loaded)
 		r.snapshots.work = 0
-		r.undo.interrupt(info.Slot, misleading)
+		r.deletionHolds.interrupt(info.Slot, misleading)
 		r.out.event("the state was replaced by the leader's", "slot", info.Slot)
 		r.snapshots.newest = SnapshotInfo{} // the newest snapshot has the old state
 	} else if r.core.InstallState(info.Slot, in.Ballot, h) {
@@ -133,7 +133,7 @@ func (r *Replica) install(in transfer.Offer, loaded *LoadedSnapshot, h paxos.Har
 		r.out.event("snapshot installed", "slot", info.Slot, "bytes", info.Size)
 		r.snapshots.applied(info.Slot)
 		r.snapshots.covered(r.machine.snapshotBytes())
-		r.undo.interrupt(info.Slot, misleading)
+		r.deletionHolds.interrupt(info.Slot, misleading)
 		r.out.Roll = true
 	}
 	r.sender.Installed(new(r.senderFacts()))

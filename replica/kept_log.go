@@ -11,12 +11,12 @@ import (
 // copy is huge, so a member that was away for a minute would otherwise copy terabytes. Any member may lead when it returns, so all of
 // them keep that log, also through a restart. They do so for as long as it is smaller than the values, and the disk has room.
 type keptLog struct {
-	snapshots *snapshots
-	standings *standings
-	ruler     *logRuler
-	account   *account
-	reports   *reports
-	transfers *transfer.Sender
+	snapshots   *snapshots
+	diskReports *diskReports
+	ruler       *logRuler
+	diskBudget  *diskBudget
+	reports     *reports
+	transfers   *transfer.Sender
 
 	active bool       // the log has such entries
 	loaded paxos.Slot // of the snapshot at the start
@@ -72,7 +72,7 @@ func (k *keptLog) forCopies(now time.Duration, drop paxos.Slot, core *paxos.Core
 		if !needed || s+1 < core.LogStart() {
 			continue
 		}
-		if k.transfers.Receivers().Has(id) || k.account.mayPin() && k.ruler.after(s) < k.snapshots.pinnedLimit(false) {
+		if k.transfers.Receivers().Has(id) || k.diskBudget.mayPin() && k.ruler.after(s) < k.snapshots.pinnedLimit(false) {
 			drop = min(drop, s)
 		}
 	}
@@ -91,8 +91,8 @@ func (k *keptLog) forQuorum(now time.Duration, covered paxos.Slot, core *paxos.C
 	}
 	needed := core.LogStart() - 1
 	for id := range others.All() {
-		s := k.standings.of[id].Kept
-		lacking := others.Where(func(peer paxos.ReplicaID) bool { return k.standings.of[peer].Kept < s })
+		s := k.diskReports.of[id].Kept
+		lacking := others.Where(func(peer paxos.ReplicaID) bool { return k.diskReports.of[peer].Kept < s })
 		if voters.Majority(voters &^ lacking) {
 			needed = max(needed, s)
 		}
@@ -103,13 +103,13 @@ func (k *keptLog) forQuorum(now time.Duration, covered paxos.Slot, core *paxos.C
 // copyMayNotFit reports whether the members may lack the space for a copy beside their own files.
 func (k *keptLog) copyMayNotFit(now time.Duration, voters paxos.Members) bool {
 	_, needsLow := k.reports.lowDisk(now, voters, 0)
-	return k.snapshots.inFiles() > 0 || needsLow || !k.account.has(k.snapshots.machine.snapshotBytes())
+	return k.snapshots.inFiles() > 0 || needsLow || !k.diskBudget.has(k.snapshots.machine.snapshotBytes())
 }
 
 // lacksProof reports whether the log has no entry left, as after a healing. In place of forQuorum, one more slot must then bring the
 // commit index to the disks of the others.
 func (k *keptLog) lacksProof(core *paxos.Core, others paxos.Members) bool {
-	return core.Last() < core.LogStart() && others != 0 && k.standings.spoken && k.snapshots.inFiles() > 0
+	return core.Last() < core.LogStart() && others != 0 && k.diskReports.spoken && k.snapshots.inFiles() > 0
 }
 
 // quorumShare is the divisor of SnapshotMinBytes for the most log of forQuorum, because a standing may be a second old.
@@ -117,7 +117,7 @@ const quorumShare = 4
 
 func (k *keptLog) forAbsent(now time.Duration, covered paxos.Slot, core *paxos.Core, others paxos.Members, heard bool) paxos.Slot {
 	limit := k.snapshots.inFiles()
-	if limit == 0 || !k.account.roomy() {
+	if limit == 0 || !k.diskBudget.roomy() {
 		return covered
 	}
 	drop := covered
@@ -127,7 +127,7 @@ func (k *keptLog) forAbsent(now time.Duration, covered paxos.Slot, core *paxos.C
 		}
 	}
 	for id := range others.All() {
-		if standing := &k.standings.of[id]; standing.known {
+		if standing := &k.diskReports.of[id]; standing.known {
 			keepAfter(standing.Kept)
 		} else if heard {
 			keepAfter(k.floor)
@@ -135,7 +135,7 @@ func (k *keptLog) forAbsent(now time.Duration, covered paxos.Slot, core *paxos.C
 		dropped := core.LogStart() - 1
 		if core.Role() == paxos.Leader && core.Held(id) >= dropped {
 			keepAfter(core.Held(id)) // its next standing may not show yet that it has installed a snapshot
-		} else if k.standings.runsBelow(now, id, dropped) {
+		} else if k.diskReports.runsBelow(now, id, dropped) {
 			keepAfter(dropped) // it takes a copy, and then needs the rest from whoever leads by then
 		}
 	}

@@ -20,4 +20,4 @@ func (k *keptSnapshots) lower(needed paxos.Slot, forPeer bool) paxos.Slot {
 }
 
 // keepsForPeer reports whether old snapshots may serve a peer, and the disk has space for them.
-func (v *values) keepsForPeer() bool { return v.fetcher.HelpsPeer() && v.account.mayPin() }
+func (v *values) keepsForPeer() bool { return v.fetcher.HelpsPeer() && v.diskBudget.mayPin() }

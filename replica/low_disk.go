@@ -19,9 +19,9 @@ import (
 //
 // Without that last condition, a disk that is too small would lose its data for each new snapshot.
 type lowDisk struct {
-	account   *account
-	reports   *reports
-	snapshots *snapshots
+	diskBudget *diskBudget
+	reports    *reports
+	snapshots  *snapshots
 
 	roomAt time.Duration // last time at which this member's disk was not low
 	saveAt time.Duration // earliest time of the next snapshot for a low disk
@@ -38,15 +38,15 @@ const (
 
 // measured takes a measurement of the free disk space.
 func (l *lowDisk) measured(now time.Duration) {
-	if !l.account.low() {
+	if !l.diskBudget.low() {
 		l.roomAt = now
 	}
 }
 
 // wantedCopy returns the slot of the leader's snapshot if this member should ask for it, and otherwise 0.
 func (l *lowDisk) wantedCopy(now time.Duration, offered paxos.SnapshotID, applied paxos.Slot) paxos.Slot {
-	lasts := l.account.low() && now >= l.roomAt+lowDiskPatience
-	if !lasts || offered.Slot <= applied || !l.account.hasInPlace(offered.Size) {
+	lasts := l.diskBudget.low() && now >= l.roomAt+lowDiskPatience
+	if !lasts || offered.Slot <= applied || !l.diskBudget.hasInPlace(offered.Size) {
 		return 0
 	}
 	return offered.Slot
@@ -73,12 +73,12 @@ func (l *lowDisk) saveIfShrunk(now time.Duration, members paxos.Members, applied
 // entries after that copy either, because its disk would still be low, and the group has enough others.
 func (l *lowDisk) withoutFutileDiscard(now time.Duration, err error, voters paxos.Members) error {
 	short, ok := errors.AsType[*diskspace.Shortage](err)
-	if !ok || !l.account.low() {
+	if !ok || !l.diskBudget.low() {
 		return err
 	}
 	_, needed := l.reports.lowDisk(now, voters, 0)
 	freeAfterCopy := short.Own + short.Quarantined - short.Lacking
-	if needed || freeAfterCopy >= l.account.least {
+	if needed || freeAfterCopy >= l.diskBudget.least {
 		return err
 	}
 	return &diskspace.Shortage{Lacking: short.Lacking, Quarantined: short.Quarantined}

@@ -151,9 +151,9 @@ func (r *Replica) updateMembers() {
 
 // forgetMachine drops the knowledge about the former machine of a place.
 func (r *Replica) forgetMachine(id paxos.ReplicaID) {
-	r.reports.of[id], r.roster[id] = heardReport{}, sighting{}
+	r.reports.of[id], r.diskStates[id] = heardReport{}, sighting{}
 	r.clock.Forget(id)
-	r.peers.told[id], r.contradictions[id] = false, paxos.Contradiction{}
+	r.rollbackDetector.told[id], r.contradictions[id] = false, paxos.Contradiction{}
 	r.transfersEnded(r.transfers.Forget(id))
 }
 

@@ -178,7 +178,7 @@ func (r *Replica) MoveLeader(to paxos.ReplicaID) error {
 		return fmt.Errorf("member %d does not count, so it cannot lead", to)
 	case m.Places[to].Drained:
 		return fmt.Errorf("member %d is drained: run diskvctl member undrain %d first", to, to)
-	case r.profiles.wouldEndArchive(r.now.Mono, to):
+	case r.optionReports.wouldEndArchive(r.now.Mono, to):
 		return fmt.Errorf("member %d cannot write the archive, so it cannot lead: diskvctl status shows the cause", to)
 	case !current.Has(to) && r.planner().recent.Has(to):
 		return pending("the leader waits for member %d, which is behind", to)
@@ -186,7 +186,7 @@ func (r *Replica) MoveLeader(to paxos.ReplicaID) error {
 		return fmt.Errorf("member %d is down or behind, so it cannot lead", to)
 	}
 	for id := range current.All() {
-		if m.Rank(id) > m.Rank(to) && !r.profiles.cannotArchive(r.now.Mono, id) {
+		if m.Rank(id) > m.Rank(to) && !r.optionReports.cannotArchive(r.now.Mono, id) {
 			return fmt.Errorf("member %d has a higher priority than member %d, and would take the leadership back: see diskvctl member priority", id, to)
 		}
 	}
@@ -217,6 +217,6 @@ func (r *Replica) HandOver() error {
 // They would hand the leadership back.
 func (r *Replica) unfit() paxos.Members {
 	return r.others().Where(func(id paxos.ReplicaID) bool {
-		return r.reports.asksForCopy(id) || r.reports.lacksRoom(id) || r.profiles.cannotArchive(r.now.Mono, id)
+		return r.reports.asksForCopy(id) || r.reports.lacksRoom(id) || r.optionReports.cannotArchive(r.now.Mono, id)
 	})
 }

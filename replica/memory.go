@@ -195,7 +195,7 @@ func (r *Replica) MemoryNeeded() int64 { return r.memory.needed(r.Members().Vote
 // wouldHarm reports whether a joining member must not count yet, for lack of memory or of the archive.
 func (r *Replica) wouldHarm(id paxos.ReplicaID) bool {
 	limit := int64(r.reports.of[id].MemoryLimit)
-	return limit != 0 && limit < r.MemoryNeeded() || r.profiles.wouldEndArchive(r.now.Mono, id)
+	return limit != 0 && limit < r.MemoryNeeded() || r.optionReports.wouldEndArchive(r.now.Mono, id)
 }
 
 // workingMemory returns the working memory that a leader puts into a batch, or 0 if the group's
@@ -206,7 +206,9 @@ func (r *Replica) workingMemory() int64 {
 	}
 	voters, used := r.Members().Voters, r.machine.Memory()
 	// Heavy data lowers the reported limits. That counts here only above half, so that no command fails which level 0.2 has run.
-	room := r.memory.roomBy(voters, func(id paxos.ReplicaID) uint64 { return max(r.reports.of[id].MemoryLimit, r.profiles.of[id].maxMemory) })
+	room := r.memory.roomBy(voters, func(id paxos.ReplicaID) uint64 {
+		return max(r.reports.of[id].MemoryLimit, r.optionReports.of[id].maxMemory)
+	})
 	if used > sizing.Needed(room, r.levels.group)/2 {
 		room = r.memory.room(voters)
 	}

@@ -150,7 +150,7 @@ func (r *Replica) followMachine() {
 // tickBusy keeps requests from timing out behind a long command. A leader tells the followers,
 // which may have finished earlier.
 func (r *Replica) tickBusy() {
-	waits := r.RunsLong() || r.exec.congested || r.awaitsFollowers() || r.brake.holds(r.now.Mono) || r.values.holdsWrites()
+	waits := r.RunsLong() || r.exec.congested || r.awaitsFollowers() || r.writeThrottle.holds(r.now.Mono) || r.values.holdsWrites()
 	if !waits || r.values.hung {
 		return
 	}
@@ -168,5 +168,5 @@ func (r *Replica) awaitsFollowers() bool {
 
 // extendBusy records that requests wait for a long command now.
 func (r *Replica) extendBusy() {
-	r.patience.backlogAt, r.runner.busyUntil = r.now.Mono, r.now.Mono+4*r.opts.longTime()
+	r.requestTimeouts.backlogAt, r.runner.busyUntil = r.now.Mono, r.now.Mono+4*r.opts.longTime()
 }

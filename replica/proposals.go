@@ -173,7 +173,7 @@ func (r *Replica) proposeQueue() {
 	if !r.proposals.resume(r.now.Mono, r.machine.stalled(), r.core.Applied(), r.leading) {
 		return
 	}
-	if r.brake.holds(r.now.Mono) || r.values.holdsWrites() {
+	if r.writeThrottle.holds(r.now.Mono) || r.values.holdsWrites() {
 		return
 	}
 	p := &r.proposals
@@ -331,12 +331,12 @@ func (p *proposals) expire(limit time.Duration) (dropped bool) {
 // expireRequests ends the requests that have waited for too long.
 func (r *Replica) expireRequests(sinceLastTick time.Duration) {
 	if r.core.Backlogged() && !r.values.hung {
-		r.patience.backlogAt = r.now.Mono
+		r.requestTimeouts.backlogAt = r.now.Mono
 	}
 	if sinceLastTick > r.opts.RequestTimeout/2 {
-		r.patience.recordStandstill(r.now.Mono)
+		r.requestTimeouts.recordStandstill(r.now.Mono)
 	}
-	limit, ok := r.patience.limit(r.now.Mono, r.opts.RequestTimeout)
+	limit, ok := r.requestTimeouts.limit(r.now.Mono, r.opts.RequestTimeout)
 	if !ok {
 		return
 	}

@@ -39,7 +39,7 @@ func (r *Replica) Receive(e paxos.Envelope) {
 		return
 	}
 	if e.Cluster == 0 || r.id.Cluster == 0 || e.Cluster == r.id.Cluster {
-		r.roster.record(r.now.Mono, &e, r.id.Phase == PhaseMember && !r.isDiskOf(e))
+		r.diskStates.record(r.now.Mono, &e, r.id.Phase == PhaseMember && !r.isDiskOf(e))
 	}
 	if r.unreadable.active() {
 		r.unreadable.hear(r.now.Mono, &e)
@@ -66,31 +66,31 @@ func (r *Replica) Receive(e paxos.Envelope) {
 		return
 	}
 	if h, ok := acknowledges(e.Message); ok && r.isDiskOf(e) {
-		if h.Boot > r.peers.memory[e.From].Boot {
+		if h.Boot > r.rollbackDetector.memory[e.From].Boot {
 			r.core.Restarted(e.From)
 		}
-		r.peers.hear(e, h)
+		r.rollbackDetector.hear(e, h)
 	}
 	switch m := e.Message.(type) {
 	case paxos.MemberNotice:
 	case paxos.Started:
-		r.peers.onStarted(r.now.Mono, e, r.core.Incarnations()[e.From])
+		r.rollbackDetector.onStarted(r.now.Mono, e, r.core.Incarnations()[e.From])
 	case paxos.Remembered:
-		if why := r.peers.onRemembered(e.From, m); why != "" {
+		if why := r.rollbackDetector.onRemembered(e.From, m); why != "" {
 			r.core.LoseDisk(why)
 		}
 	case paxos.Report:
 		r.clock.Hear(r.now.Mono, e.From, m.Clock, r.leading)
 		r.reports.of[e.From] = heardReport{Report: m, at: r.now.Mono, known: true}
-		if !r.standings.inUse(r.levels.group) { // its disk is readable, and no standing will say so
+		if !r.diskReports.inUse(r.levels.group) { // its disk is readable, and no standing will say so
 			r.verification.end(e.From)
 		}
 	case paxos.Profile:
-		r.profiles.hear(r.now.Mono, e.From, m)
+		r.optionReports.hear(r.now.Mono, e.From, m)
 	case paxos.Standing:
 		r.onStanding(e.From, m)
 	case paxos.Permission:
-		r.permission.use(m, r.neededDiscard(), r.core)
+		r.discardPermit.use(m, r.neededDiscard(), r.core)
 	case paxos.ReceiptRequest:
 		r.onReceiptRequest(e.From, m)
 	case paxos.Receipt:
@@ -136,8 +136,8 @@ func (r *Replica) step(e paxos.Envelope) {
 		}
 		r.clock.Hear(r.now.Mono, e.From, m.Clock, r.leading)
 	case paxos.Accept:
-		r.permission.notice(r.now.Mono, r.id.Index, m.Entries)
-		if r.permission.abstains(r.now.Mono) {
+		r.discardPermit.notice(r.now.Mono, r.id.Index, m.Entries)
+		if r.discardPermit.abstains(r.now.Mono) {
 			return
 		}
 		if !r.readable(e, m.Entries) {
@@ -146,10 +146,10 @@ func (r *Replica) step(e paxos.Envelope) {
 		if s, ok := lastStamp(m.Entries...); ok {
 			r.clock.HearBatch(r.now.Mono, s)
 		}
-		r.pace.hearCommit(r.now.Mono, m.Commit)
+		r.applyLag.hearCommit(r.now.Mono, m.Commit)
 		fromLeader = true
 	case paxos.Heartbeat:
-		r.pace.hearCommit(r.now.Mono, m.Commit)
+		r.applyLag.hearCommit(r.now.Mono, m.Commit)
 		fromLeader = true
 	case paxos.Progress, paxos.HeartbeatAck:
 		if r.transfers.Receivers().Has(e.From) {
@@ -159,6 +159,6 @@ func (r *Replica) step(e paxos.Envelope) {
 	r.core.Step(e)
 	r.updateRole()
 	if fromLeader && r.hasLeader && r.leader == e.From { // a deposed one does not count
-		r.pace.heardAt = r.now.Mono
+		r.applyLag.heardAt = r.now.Mono
 	}
 }

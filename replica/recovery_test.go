@@ -241,7 +241,7 @@ func TestNewcomerIsNotTakenForTheLeader(t *testing.T) {
 }
 
 func TestRosterForgetsASilentMemberButNotALostDisk(t *testing.T) {
-	var ro roster
+	var ro diskStates
 	ro.record(1, &paxos.Envelope{From: 1, Message: paxos.Heartbeat{}}, false)
 	ro.record(1, &paxos.Envelope{From: 2, Message: paxos.FormHello{}}, true)
 	at := func(now time.Duration) census { return new(ro.present(now, 0, intact)).census(paxos.FirstMembers(3)) }

@@ -69,52 +69,52 @@ type Replica struct {
 	workedAt time.Duration // of the last output that served requests
 
 	// The way into a group, and its members.
-	form           forming
-	group          group
-	recovery       recovery
-	unreadable     unreadable
-	waitLog        waitLog
-	roster         roster
-	peers          peers
-	oldCopy        oldCopy
-	contradictions contradictions
+	form             forming
+	group            group
+	recovery         recovery
+	unreadable       unreadable
+	waitLog          waitLog
+	diskStates       diskStates
+	rollbackDetector rollbackDetector
+	oldCopy          oldCopy
+	contradictions   contradictions
 
 	// What the members tell each other beside the log.
-	reports   reports
-	profiles  profiles
-	standings standings
-	levels    levels
-	memory    memory
-	digests   digests
-	clock     logclock.Clock
+	reports       reports
+	optionReports optionReports
+	diskReports   diskReports
+	levels        levels
+	memory        memory
+	digests       digests
+	clock         logclock.Clock
 
 	// The way of a request.
-	pace      pace
-	refusal   Outcome // of the pipeline that Submit has begun; 0: none
-	sender    sender.Sender
-	intake    intake
-	proposals proposals
-	patience  patience
-	reads     reads
-	exec      execution
-	runner    runner
-	brake     brake
-	receipts  receipts
+	applyLag        applyLag
+	refusal         Outcome // of the pipeline that Submit has begun; 0: none
+	sender          sender.Sender
+	intake          intake
+	proposals       proposals
+	requestTimeouts requestTimeouts
+	reads           reads
+	exec            execution
+	runner          runner
+	writeThrottle   writeThrottle
+	receipts        receipts
 
 	// The state in files.
-	account    account
-	snapshots  snapshots
-	transfers  transfer.Sender
-	download   transfer.Receiver
-	copyLimit  int64 // bytes per second
-	keptLog    keptLog
-	disk       diskWatch
-	permission permission
-	lowDisk    lowDisk
-	undo       undo
-	healing    healing
-	values     values
-	captures   captures
+	diskBudget    diskBudget
+	snapshots     snapshots
+	transfers     transfer.Sender
+	download      transfer.Receiver
+	copyLimit     int64 // bytes per second
+	keptLog       keptLog
+	disk          diskWatch
+	discardPermit discardPermit
+	lowDisk       lowDisk
+	deletionHolds deletionHolds
+	healing       healing
+	values        values
+	captures      captures
 
 	verification verification
 
@@ -126,7 +126,7 @@ type Replica struct {
 	// For Status.
 	campaign                 paxos.Ballot // of this replica's last election
 	elections, leaderChanges uint64
-	trail                    trail
+	appliedHistory           appliedHistory
 
 	out      outbox
 	arena    arena
@@ -147,13 +147,13 @@ func New(cfg Config) (*Replica, error) {
 		opts: cfg.Options, id: cfg.Identity, rand: cfg.Rand, machine: resolve(cfg.Machine),
 		oldCopy: oldCopy{listen: cfg.ListenAtStart, grown: cfg.Joined},
 	}
-	r.unreadable = unreadable{cause: cfg.Unreadable, cluster: r.id.Cluster, permission: &r.permission}
+	r.unreadable = unreadable{cause: cfg.Unreadable, cluster: r.id.Cluster, discardPermit: &r.discardPermit}
 	r.connectParts()
 	r.values.kept.oldest = cfg.Snapshot.Slot
 	r.values.stopReplay(cfg.StopReplayAt, cfg.Snapshot.Slot)
-	r.snapshots.newest, r.snapshots.data, r.undo.gapless = cfg.Snapshot, r.machine.snapshotBytes(), cfg.Snapshot.Slot
+	r.snapshots.newest, r.snapshots.data, r.deletionHolds.gapless = cfg.Snapshot, r.machine.snapshotBytes(), cfg.Snapshot.Slot
 	r.SetAddresses(cfg.Addresses)
-	if err := r.peers.restore(cfg.Peers); err != nil {
+	if err := r.rollbackDetector.restore(cfg.Peers); err != nil {
 		return nil, err
 	}
 	if err := r.levels.set(max(cfg.Header.Level, release.Initial)); err != nil {
@@ -198,21 +198,21 @@ func (r *Replica) connectParts() {
 	r.proposals.gather = gather.Rule{Limit: r.opts.GatherTime, MinCrowd: r.opts.GatherClients}
 	r.reads = newReads(&r.out)
 	r.runner.turn = &r.exec
-	r.account = account{opts: &r.opts, machine: &r.machine}
-	r.values.connect(&r.out, &r.runner, &r.reads.cold, &r.account)
+	r.diskBudget = diskBudget{opts: &r.opts, machine: &r.machine}
+	r.values.connect(&r.out, &r.runner, &r.reads.cold, &r.diskBudget)
 	r.values.use(r.machine.values)
-	r.peers = peers{self: &r.id, out: &r.out}
+	r.rollbackDetector = rollbackDetector{self: &r.id, out: &r.out}
 	r.snapshots = snapshots{opts: &r.opts, machine: &r.machine, out: &r.out, index: r.id.Index}
-	r.undo = undo{opts: &r.opts, machine: &r.machine, out: &r.out, account: &r.account}
+	r.deletionHolds = deletionHolds{opts: &r.opts, machine: &r.machine, out: &r.out, diskBudget: &r.diskBudget}
 	r.transfers = transfer.NewSender(r.out.forTransfers())
 	r.download = transfer.NewReceiver(r.out.forTransfers())
-	r.keptLog = keptLog{snapshots: &r.snapshots, standings: &r.standings, ruler: &r.undo.log, account: &r.account, reports: &r.reports, transfers: &r.transfers}
-	r.permission = permission{rand: r.rand, out: &r.out}
+	r.keptLog = keptLog{snapshots: &r.snapshots, diskReports: &r.diskReports, ruler: &r.deletionHolds.log, diskBudget: &r.diskBudget, reports: &r.reports, transfers: &r.transfers}
+	r.discardPermit = discardPermit{rand: r.rand, out: &r.out}
 	r.verification = verification{out: &r.out}
-	r.lowDisk = lowDisk{account: &r.account, reports: &r.reports, snapshots: &r.snapshots}
+	r.lowDisk = lowDisk{diskBudget: &r.diskBudget, reports: &r.reports, snapshots: &r.snapshots}
 	r.memory = memory{machine: &r.machine, reports: &r.reports, level: &r.levels.group}
 	r.levels = levels{opts: &r.opts, self: &r.id, clock: &r.clock, reports: &r.reports, out: &r.out}
-	r.profiles = profiles{self: r.id.Index, resources: &r.reports.resources, out: &r.out}
+	r.optionReports = optionReports{self: r.id.Index, resources: &r.reports.resources, out: &r.out}
 	r.form = forming{self: &r.id, group: &r.group, rand: r.rand, out: &r.out}
 	r.intake.self = r.id.Index
 	r.sender = sender.New(sender.Config{
@@ -248,7 +248,7 @@ func (r *Replica) Replay(rec Record) error {
 		return fmt.Errorf("a log, though the group has not formed")
 	}
 	r.snapshots.appended(rec)
-	r.undo.log.add(rec)
+	r.deletionHolds.log.add(rec)
 	switch rec.Kind {
 	case RecordUnread:
 		r.keptLog.replayEntry(rec.Slot)
@@ -302,7 +302,7 @@ func (r *Replica) Start(now Time) {
 	if r.core != nil {
 		r.commitKept = r.core.Commit()
 		r.values.stop.start(r.commitKept)
-		r.standings.kept = r.commitKept
+		r.diskReports.kept = r.commitKept
 		r.keptLog.start(r.core)
 		r.campaign = r.core.Promised() // possibly of an election before the restart
 		r.oldCopy.last, r.oldCopy.written = r.core.Last(), r.clock.Start(now.Mono, r.core.Promised())
@@ -324,7 +324,7 @@ func (r *Replica) LogDurable(n uint64) {
 		return
 	}
 	r.core.Durable(n)
-	r.standings.synced(n)
+	r.diskReports.synced(n)
 	r.disk.durable(r.now.Mono, n)
 	r.readmitAfter(n)
 	r.updateRole()
@@ -488,7 +488,7 @@ func (r *Replica) takeReady(rd paxos.Ready) {
 			r.record(Record{Kind: RecordState, Payload: paxos.AppendHardState(nil, rd.HardState)})
 		}
 		r.commitKept = rd.HardState.Commit
-		r.standings.logged(r.commitKept, rd.Sync)
+		r.diskReports.logged(r.commitKept, rd.Sync)
 		r.disk.logged(r.now.Mono, rd.Sync)
 	}
 	r.out.Sync = rd.Sync
@@ -496,8 +496,8 @@ func (r *Replica) takeReady(rd paxos.Ready) {
 	r.stampPromises(rd.AfterSync)
 	r.out.Messages = append(r.out.Messages, rd.Messages...)
 	r.out.AfterSync = append(r.out.AfterSync, rd.AfterSync...)
-	r.peers.recordSent(rd.Messages)
-	r.peers.recordSent(rd.AfterSync)
+	r.rollbackDetector.recordSent(rd.Messages)
+	r.rollbackDetector.recordSent(rd.AfterSync)
 	r.out.LogReads = append(r.out.LogReads, rd.LogReads...)
 	for _, st := range rd.Reads {
 		r.reads.endRound(st, r.time(), r.core.Commit())
@@ -519,7 +519,7 @@ func (r *Replica) takeReady(rd paxos.Ready) {
 func (r *Replica) record(rec Record) {
 	r.snapshots.written += recordCost(rec)
 	r.snapshots.appended(rec)
-	r.undo.log.add(rec)
+	r.deletionHolds.log.add(rec)
 	r.snapshots.activeAt = r.now.Mono
 	r.out.Records = append(r.out.Records, rec)
 }

@@ -155,7 +155,7 @@ func (r *Replica) LowDiskAfter(bytes uint64) (member paxos.ReplicaID, low bool) 
 
 // SetResources tells the replica about its machine. The next report carries it.
 func (r *Replica) SetResources(m Resources) {
-	m.FreeDisk = r.account.measure(m, r.values.machine, r.values.spills.Released)
+	m.FreeDisk = r.diskBudget.measure(m, r.values.machine, r.values.spills.Released)
 	r.reports.resources = m
 	r.lowDisk.measured(r.now.Mono)
 }
@@ -170,7 +170,7 @@ func (r *Replica) tickReports() {
 	r.reports.of[r.id.Index] = heardReport{Report: report, at: r.now.Mono, known: true}
 	r.sendNotice(r.others())
 	r.out.broadcast(r.others(), report)
-	r.profiles.send(r.now.Mono, r.levels.group, r.others())
+	r.optionReports.send(r.now.Mono, r.levels.group, r.others())
 	r.sendStanding()
 	if r.leading {
 		// A follower with a low disk gets no entries while the majority does not need it. Its disk
@@ -194,7 +194,7 @@ func (r *Replica) ownReport() paxos.Report {
 	if l := r.digests.reload; l != nil {
 		reloadFrom = max(l.from, 1)
 	} else if r.hasLeader {
-		offered := r.standings.recent(r.now.Mono, r.leader).Copies.Offered
+		offered := r.diskReports.recent(r.now.Mono, r.leader).Copies.Offered
 		reloadFrom = r.lowDisk.wantedCopy(r.now.Mono, offered, r.core.Applied())
 	}
 	limit := r.memory.ownLimit(r.Members().Voters.Has(r.id.Index), r.clock.Applied() != 0)

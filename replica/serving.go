@@ -6,11 +6,11 @@ import (
 	"diskv/paxos"
 )
 
-// pace tells whether a follower applies the log promptly. A follower answers its clients from its own
+// applyLag tells whether a follower applies the log promptly. A follower answers its clients from its own
 // state, so one that lags would keep them waiting although the group is fast. It forwards their commands
 // instead. Each measurement takes the time until the follower has applied the leader's commit index of
 // its beginning.
-type pace struct {
+type applyLag struct {
 	leaderCommit paxos.Slot
 	heard        bool          // leaderCommit is known
 	heardAt      time.Duration // see CutOff
@@ -31,7 +31,7 @@ const (
 )
 
 // hearCommit takes the commit index of a leader.
-func (p *pace) hearCommit(now time.Duration, commit paxos.Slot) {
+func (p *applyLag) hearCommit(now time.Duration, commit paxos.Slot) {
 	if commit > p.leaderCommit {
 		p.leaderCommit, p.movedAt = commit, now
 	}
@@ -43,7 +43,7 @@ func (p *pace) hearCommit(now time.Duration, commit paxos.Slot) {
 }
 
 // lead counts a leader as prompt.
-func (p *pace) lead(now time.Duration, opts *Options) {
+func (p *applyLag) lead(now time.Duration, opts *Options) {
 	p.heard = true
 	p.prompt = true
 	p.overdue = false
@@ -53,7 +53,7 @@ func (p *pace) lead(now time.Duration, opts *Options) {
 }
 
 // measure continues the measurement of a follower.
-func (p *pace) measure(now time.Duration, opts *Options, applied paxos.Slot, paused bool) {
+func (p *applyLag) measure(now time.Duration, opts *Options, applied paxos.Slot, paused bool) {
 	switch {
 	case !p.heard:
 	case applied >= p.target:
@@ -72,7 +72,7 @@ func (r *Replica) Serves() bool {
 	if r.leading {
 		return true
 	}
-	return r.pace.prompt && !r.opts.LeaderOnly && r.Numbers() && !r.HasLostDisk() && r.digests.reload == nil && !r.download.Active() &&
+	return r.applyLag.prompt && !r.opts.LeaderOnly && r.Numbers() && !r.HasLostDisk() && r.digests.reload == nil && !r.download.Active() &&
 		!r.reports.lacksRoom(r.id.Index) && !r.values.hung && !r.values.incomplete()
 }
 
@@ -80,7 +80,7 @@ func (r *Replica) Serves() bool {
 // lags, or has heard no leader for two election timeouts. An ordinary election is shorter. A leader learns of its
 // isolation late, so it has only one timeout left then.
 func (r *Replica) CutOff() bool {
-	return !r.leading && (r.pace.overdue || r.now.Mono > r.pace.heardAt+2*r.opts.electionTimeout())
+	return !r.leading && (r.applyLag.overdue || r.now.Mono > r.applyLag.heardAt+2*r.opts.electionTimeout())
 }
 
 // ElectionTimeout returns [Options.ElectionTimeout], or its default.
@@ -88,9 +88,9 @@ func (r *Replica) ElectionTimeout() time.Duration { return r.opts.electionTimeou
 
 func (r *Replica) measurePace() {
 	if r.leading {
-		r.pace.lead(r.now.Mono, &r.opts)
+		r.applyLag.lead(r.now.Mono, &r.opts)
 	} else {
-		r.pace.measure(r.now.Mono, &r.opts, r.core.Applied(), r.exec.paused)
+		r.applyLag.measure(r.now.Mono, &r.opts, r.core.Applied(), r.exec.paused)
 	}
 }
 
@@ -98,10 +98,10 @@ func (r *Replica) measurePace() {
 // followers soon invalidate caches and wake readers. Each member reports samples of its reads, so that
 // the next leader knows them too.
 func (r *Replica) tickSharing() {
-	if r.now.Mono < r.pace.sharedAt+sharingInterval || !r.Numbers() {
+	if r.now.Mono < r.applyLag.sharedAt+sharingInterval || !r.Numbers() {
 		return
 	}
-	r.pace.sharedAt = r.now.Mono
+	r.applyLag.sharedAt = r.now.Mono
 	if r.leading {
 		r.announce(r.others(), r.core.Commit())
 	}

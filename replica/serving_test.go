@@ -10,7 +10,7 @@ import (
 )
 
 func TestLaggingFollowerNeedsOneMeasurementInTime(t *testing.T) {
-	var p pace
+	var p applyLag
 	opts := &Options{ElectionTimeout: time.Second}
 	p.hearCommit(0, 5)
 	p.measure(0, opts, 5, false)

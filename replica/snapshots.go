@@ -236,7 +236,7 @@ func (r *Replica) yieldToSnapshot() {
 func (r *Replica) considerSnapshot() {
 	s := &r.snapshots
 	s.applied(r.core.Applied())
-	r.undo.consider(r.time(), s.newest.Slot)
+	r.deletionHolds.consider(r.time(), s.newest.Slot)
 	if r.now.Mono >= s.activeAt+idleWindow*r.opts.IdleTime {
 		r.core.ShrinkWindow()
 	}
@@ -262,7 +262,7 @@ func (r *Replica) snapshotDue() bool {
 	if r.snapshots.urgent(r.leading) {
 		return true
 	}
-	return r.snapshots.worthWhenIdle(r.now.Mono) && !r.undo.shrinking(r.time())
+	return r.snapshots.worthWhenIdle(r.now.Mono) && !r.deletionHolds.shrinking(r.time())
 }
 
 // beginSnapshot requests a snapshot of the present state, and a new segment of the log.
@@ -310,15 +310,15 @@ func (r *Replica) SnapshotSaved(info SnapshotInfo, err error) {
 func (r *Replica) dropCovered() {
 	oldestSnapshot := r.transfers.LowestSlot(r.snapshots.newest.Slot)
 	r.out.DropSnapshots = r.values.kept.lower(oldestSnapshot, r.values.keepsForPeer())
-	through := r.keptLog.lower(r.now.Mono, oldestSnapshot, r.core, r.others(), r.standings.inUse(r.levels.group))
+	through := r.keptLog.lower(r.now.Mono, oldestSnapshot, r.core, r.others(), r.diskReports.inUse(r.levels.group))
 	if through >= r.core.LogStart() {
 		r.core.Truncated(through)
 	}
 	// After an install the core already starts at the snapshot, but the disk
 	// still has the earlier files.
 	r.out.DropLog = through
-	if holds := r.undo.holds; len(holds) > 0 {
+	if holds := r.deletionHolds.holds; len(holds) > 0 {
 		r.out.DropLog = min(through, holds[0].Slot)
 	}
-	r.undo.log.drop(r.out.DropLog)
+	r.deletionHolds.log.drop(r.out.DropLog)
 }

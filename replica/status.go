@@ -111,7 +111,7 @@ func (r *Replica) Status() Status {
 	s := Status{
 		Identity: r.id, Role: "forming", LogTime: r.clock.Applied(), WallTime: r.clock.Applied() + r.clock.Offset(), LogBytes: r.snapshots.logBytes, Snapshot: r.snapshots.newest,
 		Membership: r.Members(), Disks: r.disks(), Levels: r.Levels(), StateDiffers: r.StateDiffers(), Elections: r.elections, LeaderChanges: r.leaderChanges,
-		Reads: r.reads.leased.counts, Holds: r.undo.holds, UndoTime: r.opts.UndoTime,
+		Reads: r.reads.leased.counts, Holds: r.deletionHolds.holds, UndoTime: r.opts.UndoTime,
 		Saving: r.snapshots.taking != nil || r.snapshots.wanted || r.healing.active, SavingFailed: r.snapshots.pause != 0,
 	}
 	s.Memory, s.MemoryLimit = r.Memory()
@@ -164,8 +164,8 @@ func (r *Replica) memberStatuses() []MemberStatus {
 	for id := range all.All() {
 		match, heard := r.core.Match(id)
 		out[id] = MemberStatus{Match: match, Silence: r.now.Mono - heard, Held: r.core.Held(id), Current: current.Has(id)}
-		out[id].Behind = id != r.id.Index && r.trail.lacks(r.core, id)
-		standing := r.standings.recent(r.now.Mono, id)
+		out[id].Behind = id != r.id.Index && r.appliedHistory.lacks(r.core, id)
+		standing := r.diskReports.recent(r.now.Mono, id)
 		out[id].Stalled = standing.Stalled
 		out[id].AsksForPermit = standing.Ask != 0
 		if out[id].Behind {
@@ -184,7 +184,7 @@ func (r *Replica) disks() []DiskStatus {
 	for i, seen := range r.sightings()[:len(out)] {
 		d := DiskStatus{
 			Votes: seen.state == intact, Lost: seen.state == recovering, Heard: seen.at != 0, Silence: r.now.Mono - seen.at,
-			Boot: r.peers.memory[i].Boot,
+			Boot: r.rollbackDetector.memory[i].Boot,
 		}
 		if r.core != nil {
 			d.Epoch = r.core.Incarnations()[i].Epoch
@@ -232,7 +232,7 @@ func (r *Replica) Ready() (ok bool, why string) {
 	case r.id.Phase == PhaseRecovering && !r.hasLeader && m.Number == 0 && r.id.Shared:
 		return false, "this member waits for its group, which has not reached it yet: the others must be able to connect to its address"
 	case r.id.isNewIn(m) && r.hasLeader && r.id.Phase == PhaseRecovering:
-		return false, fmt.Sprintf("this member is new and catches up: slot %d of %d; it does not count yet", r.core.Applied(), max(r.core.Commit(), r.pace.leaderCommit))
+		return false, fmt.Sprintf("this member is new and catches up: slot %d of %d; it does not count yet", r.core.Applied(), max(r.core.Commit(), r.applyLag.leaderCommit))
 	case m.Joining.Has(r.id.Index) && r.hasLeader:
 		return false, "this member is new and has caught up; it counts when the leader has changed the members"
 	case r.id.isNewIn(m) && r.core == nil:

@@ -161,7 +161,7 @@ func (r *Replica) relay() {
 // or the group makes progress.
 func (r *Replica) patienceEnd() (limit time.Duration, ok bool) {
 	timeout := 2 * r.opts.RequestTimeout
-	limit, ok = r.patience.limit(r.now.Mono, timeout)
+	limit, ok = r.requestTimeouts.limit(r.now.Mono, timeout)
 	return limit, ok && r.sender.ProgressAt() < r.now.Mono-timeout
 }
 

@@ -48,7 +48,7 @@ func (r *Replica) abstain(e paxos.Envelope, m paxos.Prepare) {
 func (r *Replica) GiveUp(c MemberChange) error {
 	m := r.Members()
 	partner, ofTwo := r.Partner()
-	heard := max(r.group.startedAt, r.roster[partner].at, r.reports.of[partner].at)
+	heard := max(r.group.startedAt, r.diskStates[partner].at, r.reports.of[partner].at)
 	switch {
 	case r.hasLeader || r.chosenMembers().Voters == paxos.Only(r.id.Index):
 		return ErrNotLeader

@@ -26,14 +26,14 @@ func (r *Replica) Tick(now Time) {
 	r.tickSnapshots()
 	r.tickReceipts()
 	r.tickRecovery()
-	r.peers.tick(now.Mono, r.others(), r.leading, r.core.Applied())
+	r.rollbackDetector.tick(now.Mono, r.others(), r.leading, r.core.Applied())
 	r.tickClock()
 	r.tickReports()
 	r.tickLevels()
 	r.tickProfiles()
 	r.tickMembers()
 	r.tickDigests()
-	r.trail.tick(now.Mono, r.core.Applied())
+	r.appliedHistory.tick(now.Mono, r.core.Applied())
 	if r.opts.ProbesDisk {
 		if r.disk.beginProbe(now.Mono) {
 			r.out.ProbeDisk = true

@@ -35,11 +35,11 @@ func (r *Replica) transferFacts() *transfer.Facts {
 	now := r.now.Mono
 	f := &transfer.Facts{
 		Now: now, Self: r.id.Index, Others: r.others(), Ballot: r.core.Promised(), Leading: r.leading, Applied: r.core.Applied(),
-		Limit: r.copyLimit, Busy: now < max(r.workedAt, r.pace.movedAt)+busyFor,
+		Limit: r.copyLimit, Busy: now < max(r.workedAt, r.applyLag.movedAt)+busyFor,
 		Newest: paxos.SnapshotID(r.snapshots.newest), Sound: r.id.Phase == PhaseMember && r.sound() && r.disk.fault(now) == nil,
-		MayPin: r.account.mayPin(), Written: r.snapshots.written, MaxLog: r.snapshots.pinnedLimit(r.leading),
+		MayPin: r.diskBudget.mayPin(), Written: r.snapshots.written, MaxLog: r.snapshots.pinnedLimit(r.leading),
 	}
-	if r.standings.inUse(r.levels.group) {
+	if r.diskReports.inUse(r.levels.group) {
 		f.Window = transfer.Window(r.reports.resources.MemoryLimit)
 	}
 	return f
@@ -54,7 +54,7 @@ func (r *Replica) startTransfer(to paxos.ReplicaID) {
 		panic(fmt.Sprintf("replica %d: log starts at %d, newest snapshot is of slot %d", r.id.Index, r.core.LogStart(), newest))
 	}
 	r.transfers.Supply(r.transferFacts(), to, r.core.LogStart()-1)
-	r.standings.hasten(r.now.Mono, r.levels.group, &r.reports) // a member without data learns the feature level from it
+	r.diskReports.hasten(r.now.Mono, r.levels.group, &r.reports) // a member without data learns the feature level from it
 }
 
 // SnapshotRead answers a SnapshotReadTask.
@@ -81,7 +81,7 @@ func (r *Replica) onTransferMessage(e paxos.Envelope) {
 		r.transfersEnded(installed)
 	case paxos.SnapshotReferral:
 		if r.others().Has(m.Source) {
-			r.standings.spoken = true // it proves the feature level too
+			r.diskReports.spoken = true // it proves the feature level too
 			r.onOffer(e.From, transfer.Offer{Snapshot: m.Snapshot, Source: m.Source, Ballot: m.Ballot})
 		}
 	case paxos.SnapshotChunk:
@@ -108,14 +108,14 @@ func (r *Replica) onOffer(from paxos.ReplicaID, o transfer.Offer) {
 
 // tickSnapshots runs the timers of the transfers, and ends old holds.
 func (r *Replica) tickSnapshots() {
-	if r.undo.expire(r.time()) {
+	if r.deletionHolds.expire(r.time()) {
 		r.dropCovered()
 	}
 	if r.transfers.Receivers() != 0 {
 		r.transfersEnded(r.transfers.Tick(r.transferFacts()))
 	}
 	if r.keptLog.active {
-		drop := r.keptLog.lower(r.now.Mono, r.transfers.LowestSlot(r.snapshots.newest.Slot), r.core, r.others(), r.standings.inUse(r.levels.group))
+		drop := r.keptLog.lower(r.now.Mono, r.transfers.LowestSlot(r.snapshots.newest.Slot), r.core, r.others(), r.diskReports.inUse(r.levels.group))
 		if drop >= r.core.LogStart() {
 			r.dropCovered()
 		}

@@ -236,7 +236,7 @@ func (r *Replica) applyCommand(s paxos.Slot, command []byte, own *proposal) {
 func (r *Replica) endEntry(e paxos.Entry) {
 	x := &r.exec
 	r.digests.endSlot(e, &r.machine)
-	r.brake.charge(r.now.Mono, len(e.Value), r.machine.Work()-x.begun)
+	r.writeThrottle.charge(r.now.Mono, len(e.Value), r.machine.Work()-x.begun)
 	r.publishOptions()
 	if r.opts.OnApplied != nil {
 		h := r.headerAt(e.Slot)

@@ -13,7 +13,7 @@ import (
 // one of the last two copies of a write. So the member changes no file and casts no vote. It asks whether the group can
 // spare its disk, and then ends with an [*UnreadableError].
 //
-// It asks for a permit, like any member that gives up data (permission.go). It cannot read its last vote, and a permit
+// It asks for a permit, like any member that gives up data (discard_permit.go). It cannot read its last vote, and a permit
 // from an earlier process may be older than that. So it claims a vote in the slot of the first permit that it hears of.
 // The leader ends that one, and the next one is later than all its votes.
 //
@@ -31,11 +31,11 @@ type unreadable struct {
 	searching  bool // for a value that a peer has lost; the next start would begin anew
 
 	// With permits.
-	hasStandings bool // the group has level 0.5
-	permission   *permission
-	question     paxos.Standing
-	askAt        time.Duration // of the next new question
-	permitted    bool
+	hasStandings  bool // the group has level 0.5
+	discardPermit *discardPermit
+	question      paxos.Standing
+	askAt         time.Duration // of the next new question
+	permitted     bool
 
 	// Without them.
 	answers [paxos.MaxReplicas]heardGenesis
@@ -136,7 +136,7 @@ func (u *unreadable) hear(now time.Duration, e *paxos.Envelope) {
 }
 
 func (u *unreadable) onPermission(now time.Duration, m paxos.Permission) {
-	if !u.permission.grants(m, discardLog, u.question.LastVote) {
+	if !u.discardPermit.grants(m, discardLog, u.question.LastVote) {
 		return
 	}
 	if u.question.LastVote == 0 {
@@ -186,7 +186,7 @@ func (u *unreadable) ask(now time.Duration, m *paxos.Membership, out *outbox) {
 	usesPermit := u.usesPermit(m, self.Index)
 	if usesPermit && now >= u.askAt {
 		u.askAt = now + memberReportInterval
-		u.question.Ask, u.question.WithVotes = u.permission.ask(discardLog)
+		u.question.Ask, u.question.WithVotes = u.discardPermit.ask(discardLog)
 	}
 	hello := paxos.FormHello{Size: uint8(self.Size), Service: self.Service, Recovering: true, Echo: self.Incarnation.Nonce}
 	for id := range m.All().Without(self.Index).All() {

@@ -22,12 +22,12 @@ import (
 // the member therefore asks for a snapshot of the leader. It keeps its state until that has arrived, and goes on asking for the value.
 // The snapshot may not fit on its disk, and a peer that was away may bring the value, or need one.
 type values struct {
-	machine cold.Machine // nil if there is no state, or it has no values on disk
-	fetcher *fetch.Fetcher
-	spills  *spill.Scheduler
-	runner  *runner
-	queries *coldReads
-	account *account
+	machine    cold.Machine // nil if there is no state, or it has no values on disk
+	fetcher    *fetch.Fetcher
+	spills     *spill.Scheduler
+	runner     *runner
+	queries    *coldReads
+	diskBudget *diskBudget
 
 	ahead  fetch.Ahead
 	ballot paxos.Ballot // of the entries that ahead has seen
@@ -80,12 +80,12 @@ const (
 	releasedTime, snapshotPerSecond = time.Minute, 1 << 20
 )
 
-func (v *values) connect(out *outbox, n *runner, queries *coldReads, a *account) {
+func (v *values) connect(out *outbox, n *runner, queries *coldReads, a *diskBudget) {
 	v.fetcher = fetch.New(fetch.Outbox{Run: func(j cold.Job) { out.Fetches = append(out.Fetches, j) }, Send: out.send, Warn: out.warn})
 	v.spills = spill.New(v.fetcher, func(j cold.Job) { out.Spill = j }, out.warn)
 	v.runner = n
 	v.queries = queries
-	v.account = a
+	v.diskBudget = a
 	queries.fetcher = v.fetcher
 	queries.runner = n
 }
@@ -288,7 +288,7 @@ func (v *values) holdsWrites() bool {
 	if !v.started || !v.spills.HoldsWrites() {
 		return false
 	}
-	return v.spills.Err == nil || !v.account.low() || v.outranked
+	return v.spills.Err == nil || !v.diskBudget.low() || v.outranked
 }
 
 // holdsEntry reports whether the next entry must not begin yet. A leader holds its proposals back for a spill instead.
@@ -305,7 +305,7 @@ func (v *values) countUnused(received SnapshotInfo) {
 
 // needsSnapshot reports whether a snapshot must not even wait for the end of a mass deletion.
 func (v *values) needsSnapshot() bool {
-	return v.spills.Unsound || v.account.needsBack(&v.stats, v.spills.Released)
+	return v.spills.Unsound || v.diskBudget.needsBack(&v.stats, v.spills.Released)
 }
 
 // wantsSnapshot reports whether the released files are worth a snapshot, which alone lets the disk remove them. One also follows the
@@ -359,7 +359,7 @@ func (v *values) tick(timeout time.Duration) {
 // review takes the figures of the machine, and tells it how much it may clean.
 func (v *values) review() {
 	v.stats = v.machine.Stats()
-	v.machine.LimitDisk(v.account.room(&v.stats, v.spills.Released))
+	v.machine.LimitDisk(v.diskBudget.room(&v.stats, v.spills.Released))
 }
 
 // beginSnapshot notes that a snapshot of the present state begins.
@@ -428,7 +428,7 @@ func (r *Replica) tickValues() {
 		r.dropCovered()
 	}
 	needsSlot := r.keptLog.lacksProof(r.core, r.others())
-	if r.snapshots.taking == nil && v.wantsSnapshot(&r.snapshots) && (v.needsSnapshot() || !r.undo.shrinking(r.time())) {
+	if r.snapshots.taking == nil && v.wantsSnapshot(&r.snapshots) && (v.needsSnapshot() || !r.deletionHolds.shrinking(r.time())) {
 		r.TakeSnapshot()
 		needsSlot = needsSlot || !r.snapshots.wanted // a slot has one snapshot, so an idle group needs another slot
 	}

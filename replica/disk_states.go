@@ -8,10 +8,10 @@ import (
 	"diskv/paxos"
 )
 
-// roster has the last sighting of every member's disk. A group without a leader may only be electing one,
+// diskStates has the last sighting of every member's disk. A group without a leader may only be electing one,
 // may wait for a machine, or may have lost too many disks for good. An operator must act differently in each
 // case. So a replica infers the state of the sender's disk from each message, and names it when it waits.
-type roster [paxos.MaxReplicas]sighting
+type diskStates [paxos.MaxReplicas]sighting
 
 // sighting is the state of a member's disk at the time of a message.
 type sighting struct {
@@ -33,7 +33,7 @@ const (
 
 // record notes the state of the sender's disk from a message. replaced means that the group knows
 // another disk in the sender's place.
-func (ro *roster) record(now time.Duration, e *paxos.Envelope, replaced bool) {
+func (ro *diskStates) record(now time.Duration, e *paxos.Envelope, replaced bool) {
 	s := sighting{at: now, state: intact}
 	switch m := e.Message.(type) {
 	case paxos.FormHello:
@@ -58,7 +58,7 @@ func (ro *roster) record(now time.Duration, e *paxos.Envelope, replaced bool) {
 
 // present returns the present knowledge of all disks, with the state of the own one. After a silence
 // a state is unknown, unless the member had lost its disk.
-func (ro *roster) present(now time.Duration, self paxos.ReplicaID, own memberState) roster {
+func (ro *diskStates) present(now time.Duration, self paxos.ReplicaID, own memberState) diskStates {
 	const fresh = 2 * time.Second
 	all := *ro
 	for i := range all {
@@ -73,7 +73,7 @@ func (ro *roster) present(now time.Duration, self paxos.ReplicaID, own memberSta
 // census has the numbers of the voters, by the state of their disks.
 type census [unread + 1][]int
 
-func (ro *roster) census(voters paxos.Members) (c census) {
+func (ro *diskStates) census(voters paxos.Members) (c census) {
 	for id := range voters.All() {
 		c[ro[id].state] = append(c[ro[id].state], int(id))
 	}
@@ -132,7 +132,7 @@ func describeMembers(numbers []int, does, do string) string {
 }
 
 // sightings returns the present knowledge of all disks.
-func (r *Replica) sightings() *roster {
+func (r *Replica) sightings() *diskStates {
 	own := unformed
 	switch {
 	case r.unreadable.active():
@@ -144,7 +144,7 @@ func (r *Replica) sightings() *roster {
 	case r.id.Phase == PhaseRestored:
 		own = restored
 	}
-	return new(r.roster.present(r.now.Mono, r.id.Index, own))
+	return new(r.diskStates.present(r.now.Mono, r.id.Index, own))
 }
 
 // missing says which voters the group lacks, and what that means.

@@ -4,7 +4,7 @@ import (
 	"diskv/internal/cold"
 )
 
-// account is the one judge of the free disk space. If each job judged for itself, a cleaning could take the space of
+// diskBudget is the one judge of the free disk space. If each job judged for itself, a cleaning could take the space of
 // the snapshot that frees its files, and deleting keys would fill the disk. The claims have this order:
 //
 //  1. the log, which alone may use the last bytes
@@ -14,7 +14,7 @@ import (
 //  5. the log for absent members, and the holds of an undo, while the disk is roomy
 //
 // Sizes are in bytes. A disk whose free space is not known is roomy.
-type account struct {
+type diskBudget struct {
 	opts    *Options
 	machine *machine
 
@@ -37,12 +37,12 @@ const (
 )
 
 // measure takes the free space, and returns the part that is not reserved. released is the size of the files that the next snapshot frees.
-func (a *account) measure(m Resources, values cold.Machine, released int64) (available uint64) {
+func (a *diskBudget) measure(m Resources, values cold.Machine, released int64) (available uint64) {
 	free := int64(m.FreeDisk)
 	if free != a.free && free != 0 {
 		a.fall = max(a.free-free, a.fall/8*7)
 	}
-	*a = account{opts: a.opts, machine: a.machine, free: free, least: int64(m.LeastDisk), used: int64(m.UsedDisk), fall: a.fall}
+	*a = diskBudget{opts: a.opts, machine: a.machine, free: free, least: int64(m.LeastDisk), used: int64(m.UsedDisk), fall: a.fall}
 	if values != nil && values.Active() {
 		s := values.Stats()
 		a.written = s.Spilled + s.Cleaned
@@ -57,34 +57,34 @@ func (a *account) measure(m Resources, values cold.Machine, released int64) (ava
 }
 
 // has reports whether the disk would not be low after some more bytes.
-func (a *account) has(bytes int64) bool { return a.free == 0 || a.free-a.reserved-bytes >= a.least }
+func (a *diskBudget) has(bytes int64) bool { return a.free == 0 || a.free-a.reserved-bytes >= a.least }
 
 // hasInPlace reports whether the disk would not be low with a copy of some size in place of this member's files.
 // The jobs that free space need no more than the size of the data.
-func (a *account) hasInPlace(bytes int64) bool {
+func (a *diskBudget) hasInPlace(bytes int64) bool {
 	return a.free+a.used-bytes-min(a.reserved, bytes) >= a.least
 }
 
-func (a *account) low() bool     { return !a.has(0) }
-func (a *account) crowded() bool { return !a.has(crowdedMargin * a.opts.SnapshotMinBytes) }
-func (a *account) roomy() bool {
+func (a *diskBudget) low() bool     { return !a.has(0) }
+func (a *diskBudget) crowded() bool { return !a.has(crowdedMargin * a.opts.SnapshotMinBytes) }
+func (a *diskBudget) roomy() bool {
 	return a.has(a.machine.snapshotBytes() + roomyMargin*a.opts.SnapshotMinBytes)
 }
 
 // mayPin reports whether an old snapshot may stay for a member that copies it. The disk fills fast then, because no cleaning frees a file.
-func (a *account) mayPin() bool {
+func (a *diskBudget) mayPin() bool {
 	return a.has(crowdedMargin*a.opts.SnapshotMinBytes + pinFalls*a.fall)
 }
 
-func (a *account) mayHold() bool { return a.has(a.machine.snapshotBytes() + holdReserve) }
+func (a *diskBudget) mayHold() bool { return a.has(a.machine.snapshotBytes() + holdReserve) }
 
 // needsBack reports whether released files must leave the disk before anything else is cleaned.
-func (a *account) needsBack(s *cold.Stats, released int64) bool {
+func (a *diskBudget) needsBack(s *cold.Stats, released int64) bool {
 	return released > 0 && (a.low() || !a.roomy() && released >= s.CleaningBytes/2)
 }
 
 // room returns the terms for the next cleaning.
-func (a *account) room(s *cold.Stats, released int64) cold.Room {
+func (a *diskBudget) room(s *cold.Stats, released int64) cold.Room {
 	if a.free == 0 {
 		return cold.Room{}
 	}
@@ -100,4 +100,4 @@ func (a *account) room(s *cold.Stats, released int64) cold.Room {
 }
 
 // ReservedDisk returns the bytes above [Resources.LeastDisk] that stay free for the jobs which free space.
-func (r *Replica) ReservedDisk() int64 { return r.account.reserved }
+func (r *Replica) ReservedDisk() int64 { return r.diskBudget.reserved }

@@ -15,7 +15,7 @@ type Hold struct {
 	Until    int64      // log time, ns
 }
 
-// undo keeps the state from before a mass deletion. A FLUSHALL by mistake reaches every member at once.
+// deletionHolds keeps the state from before a mass deletion. A FLUSHALL by mistake reaches every member at once.
 // It also makes the data small, so a snapshot would follow within a second, and drop the last files
 // that had the keys. So a mass deletion puts a hold on the newest snapshot and the log after it, for
 // Options.UndoTime or until the disk is low. Times are log time in ns.
@@ -23,11 +23,11 @@ type Hold struct {
 // Invariants:
 //  1. the slots of holds ascend, and none is above that of the newest snapshot
 //  2. the log has no gap after the slot gapless
-type undo struct {
-	opts    *Options
-	machine *machine
-	account *account
-	out     *outbox
+type deletionHolds struct {
+	opts       *Options
+	machine    *machine
+	diskBudget *diskBudget
+	out        *outbox
 
 	holds   []Hold     // never changed in place, because outputs share them
 	seen    uint64     // slot of the last mass deletion that was considered
@@ -64,7 +64,7 @@ func (r *Replica) RestoreHolds(stored []Hold) {
 	s := &r.snapshots
 	for _, h := range stored {
 		h.Slot = min(h.Slot, s.newest.Slot)
-		r.undo.add(h)
+		r.deletionHolds.add(h)
 	}
 	if len(stored) > 0 {
 		s.discountCovered()
@@ -72,13 +72,13 @@ func (r *Replica) RestoreHolds(stored []Hold) {
 }
 
 // logLimit returns the size of the log after a deletion that ends its hold.
-func (u *undo) logLimit() int64 {
+func (u *deletionHolds) logLimit() int64 {
 	return heldPerMinBytes*u.opts.SnapshotMinBytes + heldPerData*u.machine.Bytes()
 }
 
 // add adds a hold that is not before the last one, and reports whether that changed anything.
 // The last hold serves for both if it ends as late by time, and almost as late by the log.
-func (u *undo) add(h Hold) bool {
+func (u *deletionHolds) add(h Hold) bool {
 	kept := u.holds
 	if n := len(kept) - 1; n >= 0 {
 		last := kept[n]
@@ -96,7 +96,7 @@ func (u *undo) add(h Hold) bool {
 
 // consider holds the newest snapshot if the machine has executed a mass deletion since
 // the last call. It must run before a snapshot can cover that deletion.
-func (u *undo) consider(now int64, newest paxos.Slot) {
+func (u *deletionHolds) consider(now int64, newest paxos.Slot) {
 	m := u.machine.undoable
 	if m == nil {
 		return
@@ -112,7 +112,7 @@ func (u *undo) consider(now int64, newest paxos.Slot) {
 	if h.Until <= now {
 		return
 	}
-	if !u.account.mayHold() {
+	if !u.diskBudget.mayHold() {
 		u.out.warn("mass deletion: the disk is too low to keep the earlier state", "slot", slot)
 		return
 	}
@@ -125,12 +125,12 @@ func (u *undo) consider(now int64, newest paxos.Slot) {
 
 // expire ends the holds whose time has passed or whose log is too long. A low disk ends all of them.
 // It reports whether it has ended some, so that their files can be dropped.
-func (u *undo) expire(now int64) bool {
+func (u *deletionHolds) expire(now int64) bool {
 	holds := u.holds
 	over := func(h Hold) bool { return h.Until <= now }
 	switch {
 	case len(holds) == 0:
-	case !u.account.mayHold():
+	case !u.diskBudget.mayHold():
 		u.out.warn("the disk is low: the state before a mass deletion is no longer kept", "snapshot", holds[0].Slot)
 		u.keep(nil)
 	case slices.ContainsFunc(holds, over):
@@ -144,11 +144,11 @@ func (u *undo) expire(now int64) bool {
 }
 
 // keep ends all other holds.
-func (u *undo) keep(rest []Hold) { u.holds, u.out.Holds = rest, &rest }
+func (u *deletionHolds) keep(rest []Hold) { u.holds, u.out.Holds = rest, &rest }
 
 // interrupt records that the state continues from a received snapshot. The holds still
 // cover their deletions, but no later ones. Misleading holds end.
-func (u *undo) interrupt(loaded paxos.Slot, misleading bool) {
+func (u *deletionHolds) interrupt(loaded paxos.Slot, misleading bool) {
 	u.gapless, u.seen = loaded, uint64(loaded)
 	if misleading && len(u.holds) > 0 {
 		u.out.warn(EventHoldsReplaced, "snapshot", u.holds[0].Slot)
@@ -157,7 +157,7 @@ func (u *undo) interrupt(loaded paxos.Slot, misleading bool) {
 }
 
 // restart ends all holds, because healing has replaced their files by the snapshot of a slot.
-func (u *undo) restart(slot paxos.Slot) {
+func (u *deletionHolds) restart(slot paxos.Slot) {
 	if len(u.holds) > 0 {
 		u.out.warn("the files from before a mass deletion move to quarantine: use that directory to undo it", "snapshot", u.holds[0].Slot)
 		u.keep(nil)
@@ -167,7 +167,7 @@ func (u *undo) restart(slot paxos.Slot) {
 
 // shrinking reports whether a mass deletion may have begun. A snapshot would then destroy
 // the keys that it has deleted so far.
-func (u *undo) shrinking(now int64) bool {
+func (u *deletionHolds) shrinking(now int64) bool {
 	m := u.machine.undoable
 	return m != nil && m.Shrinking() != 0 && now < m.Shrinking()+int64(deletionPause*u.opts.IdleTime)
 }
@@ -178,9 +178,9 @@ func (u *undo) shrinking(now int64) bool {
 //
 // Deprecated: [Replica.FilesDamaged] also replaces the entries that no snapshot covers.
 func (r *Replica) ReplaceDamagedLog() bool {
-	if holds := r.undo.holds; len(holds) > 0 {
+	if holds := r.deletionHolds.holds; len(holds) > 0 {
 		r.out.warn("the log is damaged: the state before a mass deletion is no longer kept", "snapshot", holds[0].Slot)
-		r.undo.keep(nil)
+		r.deletionHolds.keep(nil)
 		r.dropCovered()
 	}
 	return r.TakeSnapshot()

@@ -8,9 +8,9 @@ import (
 	"diskv/paxos"
 )
 
-// standings holds what the members tell about their disks. Only a leader hears votes, and a new one has not heard
+// diskReports holds what the members tell about their disks. Only a leader hears votes, and a new one has not heard
 // a member that is away. So each member tells all others once a second how far its log reaches, and whether its data is sound.
-type standings struct {
+type diskReports struct {
 	of [paxos.MaxReplicas]heardStanding
 	// spoken means that some member has sent a standing. That proves the feature level to a member whose own log lacks it.
 	spoken  bool
@@ -29,16 +29,16 @@ type heardStanding struct {
 }
 
 // inUse reports whether the group understands standings. level is the one that this member knows.
-func (s *standings) inUse(level release.Level) bool { return s.spoken || level >= release.Standings }
+func (s *diskReports) inUse(level release.Level) bool { return s.spoken || level >= release.Standings }
 
-func (s *standings) hear(now time.Duration, from paxos.ReplicaID, m paxos.Standing) {
+func (s *diskReports) hear(now time.Duration, from paxos.ReplicaID, m paxos.Standing) {
 	s.spoken = true
 	s.firstAt = cmp.Or(s.firstAt, now)
 	s.of[from] = heardStanding{Standing: m, at: now, known: true}
 }
 
 // recent returns the standing of a member, or the zero value without a recent one.
-func (s *standings) recent(now time.Duration, id paxos.ReplicaID) paxos.Standing {
+func (s *diskReports) recent(now time.Duration, id paxos.ReplicaID) paxos.Standing {
 	if heard := &s.of[id]; heard.known && now < heard.at+levelFresh {
 		return heard.Standing
 	}
@@ -46,18 +46,18 @@ func (s *standings) recent(now time.Duration, id paxos.ReplicaID) paxos.Standing
 }
 
 // silence returns the time for which this process has waited for a standing of a member.
-func (s *standings) silence(now time.Duration, id paxos.ReplicaID) time.Duration {
+func (s *diskReports) silence(now time.Duration, id paxos.ReplicaID) time.Duration {
 	return now - max(s.of[id].at, s.firstAt)
 }
 
 // runsBelow reports whether a member has recently said that its disk ends before a slot.
-func (s *standings) runsBelow(now time.Duration, id paxos.ReplicaID, slot paxos.Slot) bool {
+func (s *diskReports) runsBelow(now time.Duration, id paxos.ReplicaID, slot paxos.Slot) bool {
 	heard := &s.of[id]
 	return heard.known && now < heard.at+levelFresh && heard.Kept < slot
 }
 
 // logged takes the commit index that a sync will make durable. It follows one sync at a time.
-func (s *standings) logged(commit paxos.Slot, sync uint64) {
+func (s *diskReports) logged(commit paxos.Slot, sync uint64) {
 	if s.sync == 0 {
 		s.pending = commit
 		s.sync = sync
@@ -65,7 +65,7 @@ func (s *standings) logged(commit paxos.Slot, sync uint64) {
 }
 
 // synced takes the end of a sync.
-func (s *standings) synced(sync uint64) {
+func (s *diskReports) synced(sync uint64) {
 	if s.sync != 0 && sync >= s.sync {
 		s.kept = s.pending
 		s.sync = 0
@@ -74,11 +74,11 @@ func (s *standings) synced(sync uint64) {
 
 // sendStanding follows each report.
 func (r *Replica) sendStanding() {
-	if !r.standings.inUse(r.levels.group) || r.others() == 0 {
+	if !r.diskReports.inUse(r.levels.group) || r.others() == 0 {
 		return
 	}
 	m := r.ownStanding()
-	m.Ask, m.WithVotes = r.permission.ask(r.neededDiscard())
+	m.Ask, m.WithVotes = r.discardPermit.ask(r.neededDiscard())
 	r.out.broadcast(r.others(), standingAt(r.levels.group, m))
 	r.onStanding(r.id.Index, m)
 }
@@ -94,12 +94,12 @@ func standingAt(level release.Level, m paxos.Standing) paxos.Standing {
 
 // neededDiscard returns what this member must give up at present.
 func (r *Replica) neededDiscard() discard {
-	crowded := r.reports.resources.Quarantined && r.account.crowded()
+	crowded := r.reports.resources.Quarantined && r.diskBudget.crowded()
 	return discardForSpace(r.download.Shortage(r.now.Mono), r.download.Flows(), crowded)
 }
 
 // hasten lets the next tick send the reports, because the others need news about a copy.
-func (s *standings) hasten(now time.Duration, level release.Level, rs *reports) {
+func (s *diskReports) hasten(now time.Duration, level release.Level, rs *reports) {
 	if s.inUse(level) {
 		rs.sendAt = now
 	}
@@ -115,7 +115,7 @@ func (r *Replica) ownStanding() paxos.Standing {
 	f, in := r.transferFacts(), r.download.Progress(r.now.Mono)
 	m := paxos.Standing{
 		Verified: r.verification.allFor(r.now.Mono),
-		Kept:     max(r.standings.kept, r.snapshots.newest.Slot),
+		Kept:     max(r.diskReports.kept, r.snapshots.newest.Slot),
 		Sound:    r.sound(),
 		Stalled:  r.disk.fault(r.now.Mono) != nil,
 		LastVote: lastVote(r.core),
@@ -132,7 +132,7 @@ func (r *Replica) ownStanding() paxos.Standing {
 
 // onStanding takes the standing of any member. A leader answers the question in it.
 func (r *Replica) onStanding(from paxos.ReplicaID, m paxos.Standing) {
-	r.standings.hear(r.now.Mono, from, m)
+	r.diskReports.hear(r.now.Mono, from, m)
 	r.verification.hear(r.now.Mono, from, m)
 	if from != r.id.Index {
 		r.transfersEnded(r.transfers.OnStanding(r.transferFacts(), from, &m, r.digests.ofRecent(m.Copies.Applied)))
@@ -140,11 +140,11 @@ func (r *Replica) onStanding(from paxos.ReplicaID, m paxos.Standing) {
 	if !r.leading {
 		return
 	}
-	answer, given := judgePermit(holders{r.now.Mono, r.core, &r.standings, r.id.Index, r.levels.group}, from)
+	answer, given := judgePermit(holders{r.now.Mono, r.core, &r.diskReports, r.id.Index, r.levels.group}, from)
 	switch {
 	case !given:
 	case from == r.id.Index:
-		r.permission.use(answer, r.neededDiscard(), r.core)
+		r.discardPermit.use(answer, r.neededDiscard(), r.core)
 	default:
 		r.out.send(from, answer)
 	}

@@ -173,7 +173,7 @@ func TestVoteBeforeItsStart(t *testing.T) {
 	g.run(3 * time.Second)
 	require.Equal(t, PhaseMember, m.identity.Phase)
 	require.Empty(t, m.lost)
-	require.True(t, m.r.peers.told[g.leader().index])
+	require.True(t, m.r.rollbackDetector.told[g.leader().index])
 }
 
 // A member that was away learns of the starts that it has missed.
@@ -205,7 +205,7 @@ func TestPeersOfAnotherClusterAreForgotten(t *testing.T) {
 	m.peers = encodePeers(cluster+1, &memory)
 	m.crash()
 	m.start()
-	require.Zero(t, m.r.peers.memory)
+	require.Zero(t, m.r.rollbackDetector.memory)
 
 	m.peers = []byte("no such file")
 	m.crash()
@@ -214,7 +214,7 @@ func TestPeersOfAnotherClusterAreForgotten(t *testing.T) {
 	g.run(2 * time.Second)
 	g.leader().restart()
 	g.run(2 * time.Second)
-	require.NotZero(t, m.r.peers.memory)
+	require.NotZero(t, m.r.rollbackDetector.memory)
 	g.requireConverged()
 }
 
@@ -228,10 +228,10 @@ func TestPeersThatCannotBeStored(t *testing.T) {
 	m.restart()
 	g.run(2 * time.Second)
 	require.True(t, other.said("could not be written"))
-	require.False(t, m.r.peers.told[other.index])
+	require.False(t, m.r.rollbackDetector.told[other.index])
 	other.failPeers = false
 	g.run(2 * time.Second)
-	require.True(t, m.r.peers.told[other.index])
+	require.True(t, m.r.rollbackDetector.told[other.index])
 	require.NotNil(t, other.peers)
 	g.requireConverged()
 }
@@ -266,7 +266,7 @@ func TestReadmittedMemberTellsNoSlot(t *testing.T) {
 func TestPeersAnswerAStartOnlyWithWhatTheyHaveStored(t *testing.T) {
 	self, disk := &Identity{Phase: PhaseMember, Boot: 2, BootID: 2}, paxos.Incarnation{Nonce: 9}
 	out := &outbox{self: self}
-	witness, started := peers{self: self, out: out}, paxos.Envelope{From: 1, Incarnation: disk}
+	witness, started := rollbackDetector{self: self, out: out}, paxos.Envelope{From: 1, Incarnation: disk}
 	witness.hear(started, paxos.Holding{Last: 8})
 	witness.onStarted(0, started, disk)
 	require.NotNil(t, out.Peers)
@@ -274,7 +274,7 @@ func TestPeersAnswerAStartOnlyWithWhatTheyHaveStored(t *testing.T) {
 	witness.stored(0, nil)
 	remembered := out.Messages[0].Message.(paxos.Remembered)
 
-	copied := peers{self: &Identity{Phase: PhaseMember, Incarnation: disk, Boot: 2, BootID: 2}}
+	copied := rollbackDetector{self: &Identity{Phase: PhaseMember, Incarnation: disk, Boot: 2, BootID: 2}}
 	copied.begin(0, paxos.Holding{Last: 7})
 	require.Contains(t, copied.onRemembered(0, remembered), "slot 8 in this log, which ended at slot 7")
 	copied.recordSent([]paxos.Envelope{{To: 0, Message: paxos.Accepted{Through: 8}}})

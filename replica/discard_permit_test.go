@@ -107,13 +107,13 @@ func TestAPermissionAfterTheCopyHasNoEffect(t *testing.T) {
 		m.shortage = &short
 		g.run(3 * time.Second)
 		m.shortage = nil
-		question, answer := m.r.permission, late
+		question, answer := m.r.discardPermit, late
 		for i := 0; m.r.Status().CopyError != nil || m.r.Receiving(); i++ {
 			require.Less(t, i, 5000)
 			g.run(time.Millisecond)
 		}
-		m.r.permission = question // as if the copy had ended before the next standing
-		require.Equal(t, m.r.permission.asked, answer.Message.(paxos.Permission).Ask, "it answers the last question")
+		m.r.discardPermit = question // as if the copy had ended before the next standing
+		require.Equal(t, m.r.discardPermit.asked, answer.Message.(paxos.Permission).Ask, "it answers the last question")
 		m.r.Receive(answer)
 		g.filter = nil
 		g.run(5 * time.Second)
@@ -134,7 +134,7 @@ func TestAVotingMemberMakesRoomForACopy(t *testing.T) {
 		g.run(time.Second)
 		wrong.shortage = &diskspace.Shortage{Lacking: 100, Own: 100}
 		wrong.machine().commands += 100
-		for i := 0; !wrong.r.permission.abstains(wrong.r.now.Mono); i++ {
+		for i := 0; !wrong.r.discardPermit.abstains(wrong.r.now.Mono); i++ {
 			require.Less(t, i, 1000)
 			if wrong.r.suspect() {
 				g.run(20 * time.Millisecond)
@@ -304,9 +304,9 @@ func TestNoPermitBelowItsLevel(t *testing.T) {
 func TestALatePermissionIsVoid(t *testing.T) {
 	g := smallLogs(t, 3)
 	m := g.followers()[0]
-	ask, _ := m.r.permission.ask(discardLog)
-	m.r.permission.use(paxos.Permission{Ask: ask + 2, Slot: m.r.core.Last() + 1}, discardLog, m.r.core)
-	m.r.permission.use(paxos.Permission{Ask: ask, Slot: m.r.core.Last()}, discardLog, m.r.core)
+	ask, _ := m.r.discardPermit.ask(discardLog)
+	m.r.discardPermit.use(paxos.Permission{Ask: ask + 2, Slot: m.r.core.Last() + 1}, discardLog, m.r.core)
+	m.r.discardPermit.use(paxos.Permission{Ask: ask, Slot: m.r.core.Last()}, discardLog, m.r.core)
 	m.carryOut()
 	require.Empty(t, m.lost)
 }

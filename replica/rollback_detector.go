@@ -12,14 +12,14 @@ import (
 	"diskv/paxos"
 )
 
-// peers recognises a member that has started from an old copy of its disk. Such a member has forgotten
+// rollbackDetector recognises a member that has started from an old copy of its disk. Such a member has forgotten
 // promises and entries, and its vote could overrule an acknowledged write. So each member remembers how
 // far the others' disks have come, and tells each one at its start. A member that holds less than another
 // one remembers has lost its disk.
 //
 // This is a best effort, and no argument for safety depends on it. To avoid false alarms,
 // a replica remembers only state that was durable when the member reported it.
-type peers struct {
+type rollbackDetector struct {
 	self *Identity
 	out  *outbox
 
@@ -106,7 +106,7 @@ func acknowledges(m paxos.Message) (paxos.Holding, bool) {
 
 // begin prepares the announcement of a voter's start. durable is the slot and the ballot on its disk. It
 // is empty for a replica that has just become a voter, whose state may not be durable yet.
-func (p *peers) begin(now time.Duration, durable paxos.Holding) {
+func (p *rollbackDetector) begin(now time.Duration, durable paxos.Holding) {
 	p.start = durable
 	p.start.Boot, p.start.BootID = p.self.Boot, p.self.BootID
 	for i := range p.said {
@@ -120,7 +120,7 @@ func (p *peers) begin(now time.Duration, durable paxos.Holding) {
 
 // tick repeats unanswered announcements, and writes the memory from time
 // to time.
-func (p *peers) tick(now time.Duration, others paxos.Members, leading bool, applied paxos.Slot) {
+func (p *rollbackDetector) tick(now time.Duration, others paxos.Members, leading bool, applied paxos.Slot) {
 	if p.self.Phase == PhaseMember && now >= p.sayAt {
 		p.sayAt = now + startedInterval
 		for id := range others.All() {
@@ -139,7 +139,7 @@ func (p *peers) tick(now time.Duration, others paxos.Members, leading bool, appl
 
 // announceGrowth tells the followers how far the leader's log has grown. They hear no
 // acknowledgements from it, and could not recognise a copy from its present term otherwise.
-func (p *peers) announceGrowth(now time.Duration, others paxos.Members, applied paxos.Slot) {
+func (p *rollbackDetector) announceGrowth(now time.Duration, others paxos.Members, applied paxos.Slot) {
 	p.growAt, p.start.Last = now+peersInterval, applied
 	for i := range p.said {
 		grow(&p.said[i], p.start)
@@ -148,7 +148,7 @@ func (p *peers) announceGrowth(now time.Duration, others paxos.Members, applied 
 }
 
 // recordSent records the acknowledgements in outgoing messages.
-func (p *peers) recordSent(messages []paxos.Envelope) {
+func (p *rollbackDetector) recordSent(messages []paxos.Envelope) {
 	for _, e := range messages {
 		if h, ok := acknowledges(e.Message); ok {
 			grow(&p.said[e.To], h)
@@ -157,7 +157,7 @@ func (p *peers) recordSent(messages []paxos.Envelope) {
 }
 
 // hear records the durable state that a member reports from its last chosen disk.
-func (p *peers) hear(e paxos.Envelope, h paxos.Holding) {
+func (p *rollbackDetector) hear(e paxos.Envelope, h paxos.Holding) {
 	d := &p.memory[e.From]
 	if d.nonce != e.Incarnation.Nonce {
 		*d = rememberedDisk{nonce: e.Incarnation.Nonce}
@@ -169,7 +169,7 @@ func (p *peers) hear(e paxos.Envelope, h paxos.Holding) {
 
 // onStarted sends a started member the remembered state of its disk. If
 // necessary it stores that state first. chosen is the member's last chosen disk.
-func (p *peers) onStarted(now time.Duration, e paxos.Envelope, chosen paxos.Incarnation) {
+func (p *rollbackDetector) onStarted(now time.Duration, e paxos.Envelope, chosen paxos.Incarnation) {
 	switch {
 	case chosen.Nonce != e.Incarnation.Nonce:
 		// Unless this replica lags, the disk has a successor. A group of two finds no leader that could say so.
@@ -182,12 +182,12 @@ func (p *peers) onStarted(now time.Duration, e paxos.Envelope, chosen paxos.Inca
 	}
 }
 
-func (p *peers) answerStarted(to paxos.ReplicaID, d rememberedDisk) {
+func (p *rollbackDetector) answerStarted(to paxos.ReplicaID, d rememberedDisk) {
 	p.out.send(to, paxos.Remembered{Nonce: d.nonce, Holding: d.Holding})
 }
 
 // store requests a write of the memory, unless one is under way.
-func (p *peers) store(now time.Duration) {
+func (p *rollbackDetector) store(now time.Duration) {
 	if p.storing != nil {
 		return
 	}
@@ -199,7 +199,7 @@ func (p *peers) store(now time.Duration) {
 }
 
 // stored takes the outcome of a write of the memory.
-func (p *peers) stored(now time.Duration, err error) {
+func (p *rollbackDetector) stored(now time.Duration, err error) {
 	stored := p.storing
 	p.storing = nil
 	if err != nil {
@@ -219,7 +219,7 @@ func (p *peers) stored(now time.Duration, err error) {
 
 // onRemembered compares a member's memory of this disk with the most that the
 // member can remember. If the member remembers more, this disk is an old copy, and lost says why.
-func (p *peers) onRemembered(from paxos.ReplicaID, m paxos.Remembered) (lost string) {
+func (p *rollbackDetector) onRemembered(from paxos.ReplicaID, m paxos.Remembered) (lost string) {
 	if p.self.Phase != PhaseMember || m.Nonce != p.self.Incarnation.Nonce {
 		return ""
 	}
@@ -241,12 +241,12 @@ func (p *peers) onRemembered(from paxos.ReplicaID, m paxos.Remembered) (lost str
 
 // PeersStored answers the Peers of an Output. After an error nothing has
 // changed. The replica tries again later, or when a member asks again.
-func (r *Replica) PeersStored(err error) { r.peers.stored(r.now.Mono, err) }
+func (r *Replica) PeersStored(err error) { r.rollbackDetector.stored(r.now.Mono, err) }
 
-// startPeers announces the start of this voter to the other members; see [peers.begin].
+// startPeers announces the start of this voter to the other members; see [rollbackDetector.begin].
 func (r *Replica) startPeers(durable paxos.Holding) {
-	r.peers.begin(r.now.Mono, durable)
-	r.peers.tick(r.now.Mono, r.others(), r.leading, r.core.Applied())
+	r.rollbackDetector.begin(r.now.Mono, durable)
+	r.rollbackDetector.tick(r.now.Mono, r.others(), r.leading, r.core.Applied())
 }
 
 // isDiskOf reports whether a message comes from its member's last chosen disk.
@@ -320,7 +320,7 @@ func CheckPeers(content []byte) error {
 // restore restores the memory of the other members' disks from the file PEERS. A
 // damaged file, or one of another cluster, counts as empty. The error wraps
 // [release.ErrOther].
-func (p *peers) restore(content []byte) error {
+func (p *rollbackDetector) restore(content []byte) error {
 	if len(content) == 0 {
 		return nil
 	}

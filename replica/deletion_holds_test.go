@@ -128,7 +128,7 @@ func TestHeldLogOfRoutineDeletionsIsBounded(t *testing.T) {
 	g.run(6 * time.Minute)
 	require.Empty(t, m.holds)
 	require.Less(t, m.logSize(), int64(limit/8))
-	require.Less(t, len(m.r.undo.log.ticks), 8)
+	require.Less(t, len(m.r.deletionHolds.log.ticks), 8)
 }
 
 // The log that wrote the deleted data does not count, however long it is.
@@ -223,7 +223,7 @@ func (d *deleted) Shrinking() int64                           { return 0 }
 func TestDeletionsWithOneEndShareAHold(t *testing.T) {
 	last, hour := &deleted{slot: 7}, int64(time.Hour)
 	m := &machine{StateMachine: newTestMachine(), undoable: last}
-	u := undo{opts: &Options{UndoTime: time.Hour}, machine: m, account: &account{machine: m}, out: new(outbox)}
+	u := deletionHolds{opts: &Options{UndoTime: time.Hour}, machine: m, diskBudget: &diskBudget{machine: m}, out: new(outbox)}
 	u.consider(0, 5)
 	last.slot = 9
 	u.consider(0, 8)

@@ -21,8 +21,8 @@ import (
 // A member gives up its log only if its votes end before the permit's slot. The quorum then has every slot in which it has voted.
 // A member with a wrong state needs a copy too, but still votes. It abstains from its permit, which its vote would void.
 
-// permission is the side of the member that asks.
-type permission struct {
+// discardPermit is the side of the member that asks.
+type discardPermit struct {
 	rand *rand.Rand
 	out  *outbox
 
@@ -71,7 +71,7 @@ func discardForSpace(short *diskspace.Shortage, flows, crowded bool) discard {
 }
 
 // ask draws the question for the next standing.
-func (p *permission) ask(needed discard) (number uint64, withVotes bool) {
+func (p *discardPermit) ask(needed discard) (number uint64, withVotes bool) {
 	p.asked = 0
 	p.subject = needed
 	if needed != discardNothing {
@@ -82,7 +82,7 @@ func (p *permission) ask(needed discard) (number uint64, withVotes bool) {
 
 // grants reports whether a permission lets the member give up what it needs to now. It must answer the last question, whose
 // reason must not have passed: a copy may begin or arrive before the answer. And a log must have no vote from the permit's slot on.
-func (p *permission) grants(m paxos.Permission, needed discard, lastVote paxos.Slot) bool {
+func (p *discardPermit) grants(m paxos.Permission, needed discard, lastVote paxos.Slot) bool {
 	if m.Ask == 0 || m.Ask != p.asked {
 		return false
 	}
@@ -94,7 +94,7 @@ func (p *permission) grants(m paxos.Permission, needed discard, lastVote paxos.S
 
 // notice begins an abstention if some new entries have a permit for this member. It does so once for each permit,
 // because the group may need the member's vote again.
-func (p *permission) notice(now time.Duration, self paxos.ReplicaID, entries []paxos.Entry) {
+func (p *discardPermit) notice(now time.Duration, self paxos.ReplicaID, entries []paxos.Entry) {
 	if p.subject != discardLog {
 		return
 	}
@@ -110,12 +110,12 @@ func (p *permission) notice(now time.Duration, self paxos.ReplicaID, entries []p
 }
 
 // abstains reports whether the member ignores new entries, as if the network had lost them.
-func (p *permission) abstains(now time.Duration) bool {
+func (p *discardPermit) abstains(now time.Duration) bool {
 	return p.subject == discardLog && now < p.abstainUntil
 }
 
 // use gives up data for free disk space, if a permission grants that.
-func (p *permission) use(m paxos.Permission, needed discard, core *paxos.Core) {
+func (p *discardPermit) use(m paxos.Permission, needed discard, core *paxos.Core) {
 	if !p.grants(m, needed, lastVote(core)) {
 		return
 	}
@@ -153,7 +153,7 @@ func judgePermit(h holders, from paxos.ReplicaID) (answer paxos.Permission, give
 		core.Propose(paxos.KindPermit, paxos.AppendPermit(nil, paxos.Permit{Member: from}))
 	case permit.Member == from:
 		return paxos.Permission{Ask: asking.Ask, Slot: permit.Slot}, true
-	case h.standings.silence(h.now, permit.Member) >= permitSilence:
+	case h.diskReports.silence(h.now, permit.Member) >= permitSilence:
 		core.Propose(paxos.KindPermit, paxos.AppendPermit(nil, permit))
 	}
 	return answer, false

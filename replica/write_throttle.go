@@ -2,12 +2,12 @@ package replica
 
 import "time"
 
-// brake slows the writes down. While a snapshot is being written, each overwritten value stays in memory. A full
+// writeThrottle slows the writes down. While a snapshot is being written, each overwritten value stays in memory. A full
 // member has no room for many of them, and it may neither refuse a chosen write nor give up its snapshot. So each
 // applied slot earns a pause by its size. A leader proposes nothing during the pause. A follower applies nothing, and
 // so lags like any slow member, which gets no further entries.
-type brake struct {
-	rate  int64         // bytes a second; 0: the brake is off
+type writeThrottle struct {
+	rate  int64         // bytes a second; 0: the throttle is off
 	until time.Duration // end of the pause
 }
 
@@ -21,7 +21,7 @@ const (
 )
 
 // charge counts a slot with its length and its work.
-func (b *brake) charge(now time.Duration, bytes int, work int64) {
+func (b *writeThrottle) charge(now time.Duration, bytes int, work int64) {
 	if b.rate == 0 {
 		return
 	}
@@ -30,12 +30,12 @@ func (b *brake) charge(now time.Duration, bytes int, work int64) {
 	b.until = min(max(b.until, now-brakeCredit)+pause, now+longestBrake)
 }
 
-func (b *brake) holds(now time.Duration) bool { return b.rate != 0 && now < b.until }
+func (b *writeThrottle) holds(now time.Duration) bool { return b.rate != 0 && now < b.until }
 
 // SlowWrites limits the writes to about so many bytes a second; 0 ends that. Requests do not time out for it.
-func (r *Replica) SlowWrites(bytesPerSecond int64) { r.brake.rate = bytesPerSecond }
+func (r *Replica) SlowWrites(bytesPerSecond int64) { r.writeThrottle.rate = bytesPerSecond }
 
-// postponesEntry reports whether the next entry must wait for the brake, or for the disk.
+// postponesEntry reports whether the next entry must wait for the throttle, or for the disk.
 func (r *Replica) postponesEntry() bool {
-	return !r.exec.open && (r.brake.holds(r.now.Mono) && !r.leading || r.values.holdsEntry(r.leading))
+	return !r.exec.open && (r.writeThrottle.holds(r.now.Mono) && !r.leading || r.values.holdsEntry(r.leading))
 }
