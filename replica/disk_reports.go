@@ -24,8 +24,7 @@ type diskReports struct {
 // heardStanding is a standing and the time of its arrival.
 type heardStanding struct {
 	paxos.Standing
-	at    time.Duration
-	known bool
+	arrival
 }
 
 // inUse reports whether the group understands standings. level is the one that this member knows.
@@ -34,12 +33,12 @@ func (s *diskReports) inUse(level release.Level) bool { return s.spoken || level
 func (s *diskReports) hear(now time.Duration, from paxos.ReplicaID, m paxos.Standing) {
 	s.spoken = true
 	s.firstAt = cmp.Or(s.firstAt, now)
-	s.of[from] = heardStanding{Standing: m, at: now, known: true}
+	s.of[from] = heardStanding{Standing: m, arrival: arrivedAt(now)}
 }
 
 // recent returns the standing of a member, or the zero value without a recent one.
 func (s *diskReports) recent(now time.Duration, id paxos.ReplicaID) paxos.Standing {
-	if heard := &s.of[id]; heard.known && now < heard.at+levelFresh {
+	if heard := &s.of[id]; heard.fresh(now) {
 		return heard.Standing
 	}
 	return paxos.Standing{}
@@ -53,7 +52,7 @@ func (s *diskReports) silence(now time.Duration, id paxos.ReplicaID) time.Durati
 // runsBelow reports whether a member has recently said that its disk ends before a slot.
 func (s *diskReports) runsBelow(now time.Duration, id paxos.ReplicaID, slot paxos.Slot) bool {
 	heard := &s.of[id]
-	return heard.known && now < heard.at+levelFresh && heard.Kept < slot
+	return heard.fresh(now) && heard.Kept < slot
 }
 
 // logged takes the commit index that a sync will make durable. It follows one sync at a time.

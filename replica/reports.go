@@ -46,8 +46,7 @@ type reports struct {
 // heardReport is a report and the time of its arrival.
 type heardReport struct {
 	paxos.Report
-	at    time.Duration
-	known bool
+	arrival
 }
 
 // lowDisk returns a voter with a low disk, and whether the majority needs one, after each has written some more bytes.
@@ -55,7 +54,7 @@ func (rs *reports) lowDisk(now time.Duration, voters paxos.Members, more uint64)
 	enough := 0
 	for id := range voters.All() {
 		switch heard := &rs.of[id]; {
-		case !heard.known || now-heard.at > memberReportTimeout:
+		case !heard.counts(now):
 		case rs.lacksRoomFor(id, more):
 			member, low = id, true
 		default:
@@ -125,7 +124,7 @@ func (rs *reports) writtenDisk(now time.Duration, voters, leader paxos.Members) 
 func (rs *reports) byFreeDisk(now time.Duration, voters paxos.Members) (heard []paxos.ReplicaID) {
 	space := func(id paxos.ReplicaID) uint64 { return cmp.Or(rs.of[id].FreeDisk, math.MaxUint64) }
 	for id := range voters.All() {
-		if rs.of[id].known && now-rs.of[id].at <= memberReportTimeout {
+		if rs.of[id].counts(now) {
 			heard = append(heard, id)
 		}
 	}
@@ -167,7 +166,7 @@ func (r *Replica) tickReports() {
 	}
 	r.reports.sendAt = r.now.Mono + memberReportInterval
 	report := r.ownReport()
-	r.reports.of[r.id.Index] = heardReport{Report: report, at: r.now.Mono, known: true}
+	r.reports.of[r.id.Index] = heardReport{Report: report, arrival: arrivedAt(r.now.Mono)}
 	r.sendNotice(r.others())
 	r.out.broadcast(r.others(), report)
 	r.optionReports.send(r.now.Mono, r.levels.group, r.others())
