@@ -36,6 +36,14 @@ type Remains struct {
 	date string
 }
 
+// endsACluster reports whether the member went on in another cluster after it had put this data aside. Only the reason tells
+// that, because an earlier release must understand the directory after a rollback.
+func (r Remains) endsACluster() bool {
+	restored := strings.HasPrefix(r.Why, ReplacedByGenesis)
+	joined := strings.HasPrefix(r.Why, JoinedOtherGroup) || retirement.MatchString(r.Why)
+	return restored || joined
+}
+
 // OfPresentCluster lists the remains below dir, each kind from the oldest. It leaves out those of a restore, a repair
 // or another group, and all older ones, which have the data of another cluster. It also leaves out what it cannot read.
 func OfPresentCluster(fsys vfs.FS, dir string) (all []Remains) {
@@ -50,7 +58,7 @@ func OfPresentCluster(fsys vfs.FS, dir string) (all []Remains) {
 		why, err := vfs.ReadFile(fsys, filepath.Join(r.Path, WhyFile))
 		r.Why = strings.TrimSpace(string(why))
 		switch {
-		case strings.HasPrefix(r.Why, ReplacedByGenesis), strings.HasPrefix(r.Why, JoinedOtherGroup), retirement.MatchString(r.Why):
+		case r.endsACluster():
 			beganAt = max(beganAt, r.date)
 		case err == nil:
 			all = append(all, r)
