@@ -24,7 +24,7 @@ type diskReports struct {
 // heardStanding is a standing and the time of its arrival.
 type heardStanding struct {
 	paxos.Standing
-	arrival
+	reportTime
 }
 
 // inUse reports whether the group understands standings. level is the one that this member knows.
@@ -33,7 +33,7 @@ func (s *diskReports) inUse(level release.Level) bool { return s.spoken || level
 func (s *diskReports) hear(now time.Duration, from paxos.ReplicaID, m paxos.Standing) {
 	s.spoken = true
 	s.firstAt = cmp.Or(s.firstAt, now)
-	s.of[from] = heardStanding{Standing: m, arrival: arrivedAt(now)}
+	s.of[from] = heardStanding{Standing: m, reportTime: reportedAt(now)}
 }
 
 // recent returns the standing of a member, or the zero value without a recent one.

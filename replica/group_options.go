@@ -34,7 +34,7 @@ type heardProfile struct {
 	flags         groupopt.Flags
 	cannotArchive bool
 	maxMemory     uint64
-	arrival
+	reportTime
 }
 
 const (
@@ -52,13 +52,13 @@ func (p *optionReports) send(now time.Duration, level release.Level, others paxo
 		return
 	}
 	cannot, memory := p.resources.CannotArchive, p.resources.MemoryLimit
-	p.of[p.self] = heardProfile{flags: *p.own, cannotArchive: cannot, maxMemory: memory, arrival: arrivedAt(now)}
+	p.of[p.self] = heardProfile{flags: *p.own, cannotArchive: cannot, maxMemory: memory, reportTime: reportedAt(now)}
 	p.out.broadcast(others, paxos.Profile{CannotArchive: cannot, MaxMemory: memory, Flags: p.encoded})
 }
 
 func (p *optionReports) hear(now time.Duration, from paxos.ReplicaID, m paxos.Profile) {
 	flags, err := groupopt.DecodeFlags(m.Flags)
-	p.of[from] = heardProfile{flags: flags, cannotArchive: m.CannotArchive, maxMemory: m.MaxMemory, arrival: arrival{at: now, known: err == nil}}
+	p.of[from] = heardProfile{flags: flags, cannotArchive: m.CannotArchive, maxMemory: m.MaxMemory, reportTime: reportTime{at: now, known: err == nil}}
 }
 
 // recent returns the profile of a member, or nil without a recent one.

@@ -81,7 +81,7 @@ func (r *Replica) Receive(e paxos.Envelope) {
 		}
 	case paxos.Report:
 		r.clock.Hear(r.now.Mono, e.From, m.Clock, r.leading)
-		r.reports.of[e.From] = heardReport{Report: m, arrival: arrivedAt(r.now.Mono)}
+		r.reports.of[e.From] = heardReport{Report: m, reportTime: reportedAt(r.now.Mono)}
 		if !r.diskReports.inUse(r.levels.group) { // its disk is readable, and no standing will say so
 			r.verification.end(e.From)
 		}

@@ -46,7 +46,7 @@ type reports struct {
 // heardReport is a report and the time of its arrival.
 type heardReport struct {
 	paxos.Report
-	arrival
+	reportTime
 }
 
 // lowDisk returns a voter with a low disk, and whether the majority needs one, after each has written some more bytes.
@@ -166,7 +166,7 @@ func (r *Replica) tickReports() {
 	}
 	r.reports.sendAt = r.now.Mono + memberReportInterval
 	report := r.ownReport()
-	r.reports.of[r.id.Index] = heardReport{Report: report, arrival: arrivedAt(r.now.Mono)}
+	r.reports.of[r.id.Index] = heardReport{Report: report, reportTime: reportedAt(r.now.Mono)}
 	r.sendNotice(r.others())
 	r.out.broadcast(r.others(), report)
 	r.optionReports.send(r.now.Mono, r.levels.group, r.others())
