@@ -30,7 +30,7 @@ type admission struct {
 	shortKeys     bool         // set before the checks: the group lacks [release.LongKeyArguments]
 	needsReplicas bool         // min-replicas-to-write applies
 	transaction   *transaction // nil for other commands
-	largestHeld   int          // set for a proxy's write that must be undone if its reply is larger; otherwise 0
+	hold          replyHold
 }
 
 // level returns the feature level of the command. A transaction has the highest

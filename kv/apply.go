@@ -261,7 +261,8 @@ func (s *Store) start(c *command.Call, cmd *Command, a *admission) {
 	if s.indexes.Grown() && !a.grows && s.indexLimits.group == nil && c.Going() && s.overfull() { // such as MOVE into a database with an index
 		s.budget.Abandon(OutOfMemory)
 	}
-	if a.cannotHold(len(c.Out)-before) && c.Going() {
+	if a.hold.capacity.Lacks(len(c.Out)-before) && c.Going() {
+		a.hold.lacked = len(c.Out) - before
 		s.budget.Abandon(relay.CannotHold)
 	}
 	if move := &s.replicaOf.move; move.Guarded && move.Phase == switchover.Switched && c.Logged {

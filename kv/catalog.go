@@ -30,7 +30,7 @@ func (catalog) Traits(args [][]byte) (t relay.Traits) {
 	case s.Flags&Blocking != 0:
 		return blockingTraits(r)
 	case s.IsWrite():
-		t.Write = true
+		t.Write, t.Script = true, s.RunsScript()
 	default:
 		t.Read = ridingCommands[s] && s.Flags&command.QueryOnly == 0 && len(args) <= maxRiderArgs && visitKeys(s, args, func([]byte) {})
 		t.Query = !t.Read

@@ -18,12 +18,12 @@ import (
 
 // Memory returns the size of the state in logical bytes: keys, values, sessions
 // and their replies, scripts, the pieces of large commands, a staged copy, indexes, and a fixed cost for each. It depends
-// on the state alone. So it is the same on every member, and after a restore.
+// on the state alone. So it is the same on every member, and after a restore. [Store.HeldReplies] have a share of their own.
 func (s *Store) Memory() int64 {
 	return s.space.Bytes + s.shards.Bytes() + s.programs.Memory(s.level) + s.origins.Unfinished() + s.replicaOf.stagedMemory() +
 		(keyspace.ItemMemory-keyspace.EntryOverhead)*int64(s.space.Keys+s.shards.MovingKeys()) +
 		keyspace.DeadlineMemory*int64(s.space.Expires+s.space.Dated) +
-		s.sessions.Overhead() + s.indexes.Memory()
+		s.sessions.Overhead() - s.sessions.HeldBytes() + s.indexes.Memory()
 }
 
 // LimitMemory limits [Store.Memory] for the following commands; 0 means no

@@ -8,27 +8,37 @@ import (
 )
 
 // The store holds the reply to a proxy's write until the proxy has it (session/hold.go). A receipt names such an operation. With it,
-// the proxy acknowledges the reply, or has the elements of a pop put back. Only that proxy knows the id of the session, so a receipt
+// the proxy acknowledges or renews the reply, or has the elements of a pop put back. Only that proxy knows the id of the session, so a receipt
 // needs no permission, and works after the password of its user has changed. It reveals no reply, and begins no session.
 
-// largestHeld returns the size of the largest reply that the session can hold for an operation, or 0 if it holds none.
-// The rule belongs to the log format.
-func (s *Store) largestHeld(cmd *Command, a *admission, op session.Operation) int {
+// replyHold is the part of an admission for a proxy's write that must be undone if its reply finds no space.
+type replyHold struct {
+	capacity session.Capacity
+	lacked   int // bytes of that reply; 0: it has found space
+}
+
+// capacityFor returns the replies that the session can hold for an operation.
+func (s *Store) capacityFor(cmd *Command, a *admission, op session.Operation) session.Capacity {
 	if cmd.Owner != OwnedByProxy || !a.write {
-		return 0
+		return session.Capacity{}
 	}
-	if limit := s.limit(); limit != 0 {
-		return s.sessions.LargestHeld(op, session.ShareOf(limit))
-	}
-	return s.sessions.LargestHeld(op, int64(cmd.limit()))
+	return s.sessions.CapacityFor(op, session.HeldShare(s.limit(), cmd.limit()))
 }
 
-// cannotHold reports whether a command with a reply of some size must be undone. It would wait in vain if no session can ever hold that.
-func (a *admission) cannotHold(size int) bool {
-	return a.largestHeld != 0 && size > a.largestHeld && size <= session.MaxPoppedReply
+// reclaimHeld lets the replies of dead proxies give way to one that has found no space.
+func (s *Store) reclaimHeld(size int) {
+	changed, grown := s.sessions.Reclaim(size, s.now())
+	s.work += work.Key * int64(changed)
+	s.space.Bytes += grown
 }
 
-// hasReceipts reports whether a command is DISKV.REVOKE ACK|REFUND receipts. It may be repeated, so it ignores any session.
+// HeldReplies returns the size of the replies that the store holds for diskvd proxy, which are no part of [Store.Memory]. stuck means
+// that old ones make writes wait. It is not meant for embedding.
+func (s *Store) HeldReplies() (bytes int64, stuck bool) {
+	return s.sessions.HeldBytes(), s.sessions.Stuck(session.HeldShare(s.limit(), new(Command).limit()), s.now())
+}
+
+// hasReceipts reports whether a command is DISKV.REVOKE ACK|RENEW|REFUND receipts. It may be repeated, so it ignores any session.
 func hasReceipts(spec *Spec, args [][]byte) bool {
 	return len(args) == 3 && spec != nil && spec.Name == revokeName && relay.TakesReceipts(args[1])
 }
@@ -54,6 +64,9 @@ func (s *Store) sessionFor(option string, text []byte, seq uint64) (e session.Se
 	if option == relay.Refund {
 		return e, e.Seq == seq && e.Effect.IsPop() && e.Reply != nil
 	}
+	if option == relay.Renew {
+		return e, e.Seq == seq && e.Effect.Held
+	}
 	return e, e.Seq <= seq && e.Effect.Held
 }
 
@@ -68,6 +81,10 @@ func (s *Store) takeReceipts(dst []byte, option string, receipts []byte) []byte 
 		}
 		if option == relay.Acknowledge {
 			s.space.Account(s.sessions.Acknowledge(e.ID))
+			continue
+		}
+		if option == relay.Renew {
+			s.sessions.Renew(e.ID, s.now())
 			continue
 		}
 		op, kept, _ := s.sessions.Admit(e.ID, seq, e.Owner, s.now())

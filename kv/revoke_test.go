@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -184,6 +185,52 @@ func TestNothingPushesOutAHeldReplyOrARevocation(t *testing.T) {
 	require.Contains(t, m.do(once(session(100), 1, "v", "DISKV.REVOKE")), "-REPLYNOTKEPT")
 }
 
+func TestProxiesLeaveTheReserveToWorkers(t *testing.T) {
+	m, session := newHolder(t)
+	m.mustDo("RPUSH q "+strings.Repeat("j", 60_000), "RPUSH short "+strings.Repeat("j", 1000), "SETRANGE ballast 1000000 x")
+	m.store.LimitMemory(1 << 20)
+	before := m.store.Memory()
+	for i := range 200 {
+		reply := m.do(once(session(i+1), 1, "q", "LMOVE q q LEFT RIGHT"))
+		require.Equal(t, i >= 9, reply == "-"+relay.CannotHold+"\r\n", i)
+		m.mustDo(once(session(i+1000), 1, "q", "LINDEX q 0"))
+	}
+	held, _ := m.store.HeldReplies()
+	require.InDelta(t, 9*60_000, held, 1000)
+	require.Less(t, m.store.Memory(), before+50_000, "only the sessions count")
+	m.mustDo("LMOVE q q LEFT RIGHT", once(session(999), 1, "short", "LMOVE short short LEFT RIGHT"))
+}
+
+func TestOnlyAbandonedRepliesGiveWay(t *testing.T) {
+	m, session := newHolder(t)
+	job := strings.Repeat("j", 600_000)
+	for range 3 {
+		m.doArgs(append(args(t, "RPUSH q"), []byte(job)))
+	}
+	pop := func(n int) string { return m.do(once(session(n), 1, "q", "LPOP q")) }
+	waits := func(d time.Duration, stuck bool) {
+		t.Helper()
+		m.now += int64(d)
+		require.Equal(t, "-"+relay.CannotHold+"\r\n", pop(3))
+		m.store = copyOf(t, m.store)
+		m.store.LimitMemory(1 << 20)
+		_, is := m.store.HeldReplies()
+		m.store.LimitMemory(0)
+		require.Equal(t, stuck, is)
+	}
+	abandoned, renewed := pop(1), pop(2)
+	waits(time.Second, false)
+	waits(48*time.Second, true)
+	waits(10*time.Minute, true) // an outage of the group
+	waits(9*time.Second, true)
+	m.exactly(once(session(1), 1, "q", "DISKV.REVOKE"), kept(abandoned))
+	m.mustDo(fmt.Sprintf("DISKV.REVOKE RENEW %s:1", session(2)))
+	waits(time.Second, false)
+	require.Contains(t, pop(3), job)
+	require.Contains(t, m.do(once(session(1), 1, "q", "DISKV.REVOKE")), "-REPLYNOTKEPT")
+	m.exactly(once(session(2), 1, "q", "DISKV.REVOKE"), kept(renewed))
+}
+
 func TestAReceiptReturnsOnlyItsOwnPop(t *testing.T) {
 	m, session := newHolder(t)
 	m.mustDo("RPUSH q a b c")
@@ -201,7 +248,7 @@ func TestAReceiptReturnsOnlyItsOwnPop(t *testing.T) {
 
 func TestTheCatalogTellsWhatMayBeRepeated(t *testing.T) {
 	for line, want := range map[string]relay.Traits{
-		"SET k v": {Write: true}, "set k": {Write: true}, "EVAL x 0": {Write: true}, "GETEX k": {Write: true}, "SCRIPT FLUSH": {Write: true},
+		"SET k v": {Write: true}, "set k": {Write: true}, "EVAL x 0": {Write: true, Script: true}, "GETEX k": {Write: true}, "SCRIPT FLUSH": {Write: true},
 		"GET k": {Read: true}, "MGET a b": {Read: true}, "XINFO STREAM s": {Read: true},
 		"DBSIZE": {Query: true}, "KEYS *": {Query: true}, "EVAL_RO x 1 k": {Query: true}, "FT.SEARCH i *": {Query: true}, "XREAD STREAMS s 0": {Query: true},
 		"BRPOP q 1.5":               {Write: true, Blocks: true, Timeout: 1500},

@@ -66,12 +66,15 @@ func (s *Store) applyOnce(dst []byte, cmd *Command, a *admission, refusal string
 		return append(dst, kept...)
 	}
 
-	start, largestHeld := len(dst), s.largestHeld(cmd, a, op)
+	start, capacity := len(dst), s.capacityFor(cmd, a, op)
 	if a.values > 0 { // only then can its member stop the later writes of its pipeline
-		a.largestHeld = largestHeld
+		a.hold.capacity = capacity
 	}
 	dst, executed := s.execute(dst, cmd, a, refusal)
 	reply := dst[start:]
+	if a.hold.lacked != 0 {
+		s.reclaimHeld(a.hold.lacked)
+	}
 	if cmd.Owner == OwnedByProxy && relay.Interrupts(reply) { // the proxy repeats it, so no later write may overtake it
 		s.pipeline.replies.full = s.pipeline.replies.full || cmd.OpensCount || cmd.Counted
 		return dst
@@ -84,8 +87,11 @@ func (s *Store) applyOnce(dst []byte, cmd *Command, a *admission, refusal string
 		return dst
 	}
 	keepsLarge := cmd.Owner == OwnedByMembers || a.mayPop() // the clients of a member know nothing of sessions
-	held := len(reply) > session.SmallReply && len(reply) <= largestHeld
+	held := capacity.Holds(len(reply))
 	if !held && len(reply) > MaxSessionReply && (!keepsLarge || len(reply) > min(cmd.limit()+2*MaxKey, session.MaxPoppedReply)) {
+		reply = nil
+	}
+	if cmd.Owner == OwnedByProxy && !a.write && len(reply) > session.SmallReply && s.full(0) { // it would take the reserve for workers
 		reply = nil
 	}
 	s.work += int64(len(reply))

@@ -76,6 +76,8 @@ type Memory struct {
 	Evicts        bool
 	Full          bool // growing writes are refused
 	PausedIndexes int64
+	HeldReplies   int64 // for proxies, beside Used
+	RepliesStuck  bool  // old ones make writes wait
 }
 
 // Clients describes the connections and commands at a member.
@@ -224,6 +226,7 @@ func (r *reader) memory() Memory {
 		Own:       max(r.number("member_max_memory"), r.number("member_max_memory_earlier")),
 		OwnTooLow: r.flag("member_max_memory_too_low"),
 		Evicts:    r.text("maxmemory_policy") != "noeviction", Full: r.flag("memory_full"), PausedIndexes: r.number("search_indexes_paused"),
+		HeldReplies: r.number("mem_held_replies"), RepliesStuck: r.flag("held_replies_stuck"),
 	}
 	if r.text("memory_full") == "" { // a release before 0.4
 		m.Full = !m.Evicts && m.Limit > 0 && m.Used > m.Limit

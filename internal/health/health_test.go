@@ -75,6 +75,7 @@ var ownFindings = [][2]string{
 	{"used_memory:200 used_memory_scripts:101 maxmemory:1000", "note scripts_large"},
 	{"used_memory:200 used_memory_scripts:100 maxmemory:1000", ""},
 	{"member_max_memory:1000 member_max_memory_too_low:1", "warning max_memory_low"},
+	{"mem_held_replies:9 held_replies_stuck:1", "warning replies_stuck"},
 	{"search_indexes_paused:2", "fault indexes_paused"},
 	{"password_file_ignored:1", "warning password_file_ignored"},
 	{"recent_command_over_limit:1", "warning commands_over_limit"},

@@ -66,6 +66,7 @@ var (
 	memberLimitsData = Kind{"member_limits_data", CheckMemory, Note, Healthy}
 	maxMemoryLow     = Kind{"max_memory_low", CheckMemory, Warning, Healthy}
 	scriptsLarge     = Kind{"scripts_large", CheckMemory, Note, Healthy}
+	repliesStuck     = Kind{"replies_stuck", CheckMemory, Warning, Healthy}
 	indexesPaused    = Kind{"indexes_paused", CheckMemory, Fault, Degraded}
 
 	commandsOverLimit  = Kind{"commands_over_limit", CheckLimits, Warning, Degraded}

@@ -123,6 +123,10 @@ func (j *judge) memory(newest *Facts) {
 		j.find(scriptsLarge, fmt.Sprintf("the scripts and functions of %s take %s of its memory limit of %s", j.Name, Size(m.Scripts), Size(m.Limit)),
 			"Pass changing values as arguments, not in the source. SCRIPT FLUSH and FUNCTION DELETE free the memory.")
 	}
+	if m.RepliesStuck {
+		j.find(repliesStuck, fmt.Sprintf("%s holds %s of replies that no proxy has acknowledged, so some writes through proxies wait", j.Name, Size(m.HeldReplies)),
+			"Look for a proxy that has died or is cut off. After a minute, its replies give way to writes that have waited for 10 s. A higher memory limit holds more.")
+	}
 	if m.PausedIndexes > 0 {
 		j.find(indexesPaused, j.Name+" has paused the scan of "+count(m.PausedIndexes, "search index", "search indexes")+" at its memory limit, so searches there fail",
 			next+" The scan then goes on by itself. FT.DROPINDEX gives an index up.")

@@ -26,6 +26,7 @@ type command struct {
 	aborts   bool // such an EXEC, also after that reply
 
 	session    *session // has the number of its operation; nil: none
+	numberedAt time.Duration
 	outcome    outcome
 	kept       []byte // the store's reply in RESP3, if the operation has been executed
 	replyBytes int    // of the reply that the group may hold

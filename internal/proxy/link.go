@@ -51,6 +51,7 @@ type link struct {
 	raw      bool   // the member may send bytes that are not RESP, as to a replica
 	scanner  scanner
 	silence  silence
+	missed   missedResults
 
 	// These outlast a link.
 	served   bool // an earlier link has been ready for commands
@@ -184,6 +185,7 @@ func (c *Conn) breakLink(cause string) {
 	c.link.cause = c.link.address + ": " + cause
 	c.link.retryAt = c.now + min(time.Duration(c.link.failures)*retryPause, maxRetryPause)
 	c.link.failures++
+	c.trouble.lacksSpace = false
 	c.dropLink()
 	c.state.watchLost = c.state.watching
 	if c.pinned {
@@ -280,6 +282,9 @@ func (c *Conn) nextPhase() {
 		case reopening:
 			if l.served {
 				c.counts.Resumed++
+			}
+			if l.cause != "" { // an earlier link has failed
+				c.noteGap()
 			}
 			l.served = true
 			c.enter(serving, 0)

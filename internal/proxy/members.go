@@ -40,6 +40,7 @@ type identity struct {
 	sharded bool
 	ready   bool
 	roster  string
+	lowDisk bool
 }
 
 func parseIdentity(v resp.Value) (id identity) {
@@ -55,6 +56,7 @@ func parseIdentity(v resp.Value) (id identity) {
 	id.sharded = fields["service"] == "sharded" || fields["service"] == "shardmaster"
 	id.ready = id.cluster != "" && fields["ready"] != "no" // release 0.5 does not say
 	id.index = fields["member"]
+	id.lowDisk = fields["disk"] == "low"
 	id.roster = fields["roster"]
 	return id
 }
@@ -222,6 +224,9 @@ func (m *Members) Level() release.Level {
 	}
 	return m.current.level
 }
+
+// lowDisk reports whether the chosen member refuses some writes for lack of disk space.
+func (m *Members) lowDisk() bool { return m.current != nil && m.current.lowDisk }
 
 // Refusal returns the reason for which the proxy cannot serve these members at all, or nil.
 func (m *Members) Refusal() error {

@@ -80,9 +80,10 @@ type shared struct {
 	draining  bool
 	lastRound time.Duration // while draining, the time after which no round begins
 	changed   []*Conn
-	unchecked []*Conn    // have a quiet link, the first one first
-	receipts  []*receipt // the one that was sent last comes last
-	roles     []role     // memory for the next plan
+	unchecked []*Conn       // have a quiet link, the first one first
+	receipts  []*receipt    // the one that was sent last comes last
+	renewAt   time.Duration // of the held replies
+	roles     []role        // memory for the next plan
 }
 
 // Proxy holds the connections of one proxy. Only one goroutine at a time may use it, or any of them.
@@ -124,6 +125,7 @@ func (p *Proxy) Advance(now time.Duration) {
 	for _, c := range p.conns {
 		c.tick()
 	}
+	p.renewReplies()
 }
 
 // Members returns the proxy's knowledge of the group, which takes the results of probes.
@@ -174,6 +176,21 @@ func (p *Proxy) Drain(timeout time.Duration) {
 		r.sendAt = p.now
 	}
 	for _, c := range p.conns {
+		c.step()
+	}
+}
+
+// Abort ends the connections that [Proxy.Drain] has not ended. The driver should then give their revocations and receipts a moment,
+// because the group would hold their replies.
+func (p *Proxy) Abort() {
+	for _, c := range p.conns {
+		c.dropOutput()
+		c.close()
+		for _, cmd := range c.queue {
+			if cmd.wait == nil {
+				c.acknowledge(cmd.session, 0)
+			}
+		}
 		c.step()
 	}
 }

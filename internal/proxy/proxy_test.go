@@ -18,12 +18,13 @@ import (
 
 // These tests play the members by script. Those of cmd/diskvd/internal/sidecar and tests/sim use real ones.
 
-// catalog knows four commands.
+// catalog knows five commands.
 type catalog struct{}
 
 func (catalog) Traits(args [][]byte) relay.Traits {
 	name := string(args[0])
-	return relay.Traits{Write: name == "INCR" || name == "BLPOP", Read: name == "GET", Query: name == "DBSIZE", Blocks: name == "BLPOP", Unknown: name == "NEW"}
+	return relay.Traits{Write: name == "INCR" || name == "BLPOP" || name == "EVAL", Script: name == "EVAL",
+		Read: name == "GET", Query: name == "DBSIZE", Blocks: name == "BLPOP", Unknown: name == "NEW"}
 }
 
 func (catalog) RESP2(_ [][]byte, reply []byte) []byte              { return reply }
@@ -36,6 +37,7 @@ type script struct {
 	now      time.Duration
 	states   map[string]string // of each member: yes, no, silent or dead
 	sessions []string
+	disk     string
 }
 
 func newScript(tb testing.TB) *script {
@@ -62,6 +64,7 @@ func (s *script) pass(d time.Duration) {
 			case "yes", "no":
 				v, err := resp.NewReplyReader(bytes.NewReader(identity(state)), resp.ReplyOptions{Buffer: 128}).ReadReply()
 				require.NoError(s.tb, err)
+				v.Elems = append(v.Elems, resp.Value{Str: []byte("disk")}, resp.Value{Str: []byte(s.disk)})
 				s.Members().Answered(address, v)
 			}
 		}
@@ -270,6 +273,83 @@ func TestOnlyDeliveredRepliesAreAcknowledged(t *testing.T) {
 	s.pass(time.Second)
 	s.receipts("DISKV.RELAY ACK ~1~1:2")
 	require.Zero(t, s.Status().Receipts)
+}
+
+func TestAnAwaitedReplyIsRenewed(t *testing.T) {
+	s := newScript(t)
+	c, worker := talk{s.Open(), s}, talk{s.Open(), s}
+	c.say("INCR k")
+	c.greet()
+	c.seed("1")
+	c.answer("DISKV.OP.FRESH ~1~1 1 INCR k")
+	worker.say("BLPOP q 0")
+	worker.greet()
+	s.pass(10 * time.Second)
+	s.receipts("")
+	s.pass(time.Minute)
+	s.receipts("DISKV.RELAY RENEW ~1~1:1")
+	require.Zero(t, s.Status().Receipts)
+}
+
+func TestAWriteWithoutSpaceForItsReplyIsKnownNotToHaveRun(t *testing.T) {
+	s := newScript(t)
+	c := talk{s.Open(), s}
+	c.say("INCR k")
+	c.greet()
+	c.seed("1")
+	for start := s.now; !c.Closed() && s.Status().Refused == 0; {
+		require.Less(t, s.now-start, proxy.DefaultPatience+time.Second)
+		c.answer("DISKV.OP.FRESH .* INCR k", "-"+relay.CannotHold)
+		s.pass(time.Second)
+		c.greet()
+		c.answer("DISKV.OP .* DISKV.REVOKE", ":0")
+	}
+	c.hears("-TRYAGAIN the command was not executed: for 30s the group has had no space.*")
+}
+
+func TestOnALowDiskNoReadGoesThroughTheLog(t *testing.T) {
+	s := newScript(t)
+	s.disk = "low"
+	s.pass(proxy.ProbeInterval)
+	c := talk{s.Open(), s}
+	c.say("INCR k", "INCR k", "GET k", "EVAL a", "EVAL b", "INCR k")
+	c.greet()
+	c.seed("1")
+	c.answer("DISKV.OP ~1~1 1 INCR k; DISKV.OP.FRESH ~1~2 1 INCR k; GET k", ":1", ":2", ":2")
+	c.answer("DISKV.OP.FRESH ~1~. . EVAL a", ":2")
+	c.answer("DISKV.OP.FRESH ~1~. . EVAL b", ":2")
+}
+
+func TestAStoredResultNeverFollowsAMessage(t *testing.T) {
+	const a, b = "celery-task-meta-a", "celery-task-meta-b"
+	push := func(words ...string) string { return string(resp.AppendStrings(resp.AppendArray(nil, 3), words...)) }
+	s := newScript(t)
+	c := talk{s.Open(), s}
+	c.say("SUBSCRIBE " + a + " " + b)
+	c.greet()
+	c.answer("SUBSCRIBE .*", push("subscribe", a, "1"), push("subscribe", b, "2"))
+	c.hears(".*")
+	resume := func() (proxy.Lookup, bool) {
+		_, due := s.TakeLookup()
+		require.False(t, due)
+		c.cut()
+		c.greet()
+		c.answer("subscribe .*", push("subscribe", a, "1"), push("subscribe", b, "2"))
+		return s.TakeLookup()
+	}
+	lookup, _ := resume()
+	require.Equal(t, [][][]byte{resp.Words("MGET " + a + " " + b)}, lookup.Commands)
+	c.answer("", push("message", a, "new"))
+	old := resp.Value{Kind: resp.KindBulk, Str: []byte("old")}
+	s.LookedUp(lookup, resp.Value{Kind: resp.KindArray, Elems: []resp.Value{old, old}})
+	c.hears(`\*3 \$7 message \$18 ` + a + ` \$3 new \*3 \$7 message \$18 ` + b + ` \$3 old`)
+
+	for lookup, due := resume(); due; lookup, due = s.TakeLookup() {
+		require.False(t, c.Closed())
+		s.LookedUp(lookup, resp.Value{})
+		s.pass(time.Second)
+	}
+	require.True(t, c.Closed(), "Celery then reads the results itself")
 }
 
 func TestAMemberThatAlwaysRefusesEndsThePatience(t *testing.T) {

@@ -14,6 +14,8 @@ import (
 // A receipt needs no login. It therefore also returns the job of a worker whose password no longer works. Unlike a revocation it
 // cannot stop a pop that still waits at the failed member, so the proxy repeats it for longer than any wait.
 //
+// The replies of a dead proxy give way to others after a minute. So the proxy renews those that it has awaited for long, as on a slow link.
+//
 // A member ignores the receipt for an operation that it has not applied yet. So only a receipt that is sent after some time is the last one.
 
 const (
@@ -23,11 +25,13 @@ const (
 	largeReply = 4 << 10
 	// receiptDelay is the time until the last acknowledgement, and between two tries of any receipt.
 	receiptDelay = time.Second
+	// renewInterval is the time between two renewals, and the age of an operation that needs one.
+	renewInterval = 15 * time.Second
 )
 
-// receipt names an operation that the proxy will never fetch.
+// receipt names an operation, and what the group should do with its reply.
 type receipt struct {
-	option  string // relay.Acknowledge or relay.Refund
+	option  string // relay.Acknowledge, relay.Renew or relay.Refund
 	session *session
 	seq     uint64
 	sendAt  time.Duration
@@ -50,6 +54,32 @@ func (s *shared) acknowledge(of *session, size int) {
 	}
 }
 
+// hurryReceipts lets the acknowledgements go without their delay, because a write lacks the space of their replies.
+func (s *shared) hurryReceipts() {
+	for _, r := range s.receipts {
+		if r.option == relay.Acknowledge && r.sendAt == r.lastAt {
+			r.sendAt = min(r.sendAt, s.now)
+		}
+	}
+}
+
+// renewReplies replaces the renewals, if that is due. A pop that waits has no reply.
+func (s *shared) renewReplies() {
+	if s.now < s.renewAt || !s.members.Ready() {
+		return
+	}
+	s.renewAt = s.now + renewInterval
+	s.receipts = slices.DeleteFunc(s.receipts, func(r *receipt) bool { return r.option == relay.Renew })
+	for _, c := range s.conns {
+		for _, cmd := range c.queue {
+			waits := cmd.wait != nil && c.link.phase == serving && len(c.link.partial) == 0
+			if of := cmd.session; of != nil && !waits && s.now-cmd.numberedAt >= renewInterval {
+				s.receipts = append(s.receipts, &receipt{option: relay.Renew, session: of, seq: of.seq, sendAt: s.now, lastAt: s.now})
+			}
+		}
+	}
+}
+
 // refund notes that the elements of a pop must return, although the proxy cannot revoke it.
 func (s *shared) refund(pop *command) {
 	if pop.wait.orphaned {
@@ -64,6 +94,7 @@ func (s *shared) refund(pop *command) {
 type Receipts struct {
 	Address string
 	Args    [][]byte // the command
+	More    bool     // further receipts are due
 	entries []*receipt
 	numbers []uint64 // that these had
 	at      time.Duration
@@ -81,6 +112,7 @@ func (p *Proxy) TakeReceipts() (m Receipts, due bool) {
 	for _, r := range p.receipts {
 		if r.sendAt > p.now || r.option != option || len(m.entries) == relay.MaxReceipts {
 			others = append(others, r)
+			m.More = m.More || r.sendAt <= p.now
 			continue
 		}
 		list = relay.AppendReceipt(list, r.session.id, r.seq)

@@ -53,6 +53,7 @@ func (c *Conn) takePush(push []byte) {
 		return
 	}
 	c.send(push)
+	c.link.missed.notePush(stringOf(first), rest)
 	if kind < 0 {
 		return
 	}
@@ -93,7 +94,9 @@ var errNotFetched = resp.AppendError(nil, verdict.UnknownResult+" the command wa
 // takeAnswer takes the member's reply to the first command.
 func (c *Conn) takeAnswer(cmd *command, reply []byte) {
 	interrupts := relay.Interrupts(reply)
-	if interrupts && bytes.Contains(reply, []byte(relay.CannotHold)) {
+	lacksSpace := interrupts && bytes.Contains(reply, []byte(relay.CannotHold))
+	if lacksSpace {
+		c.hurryReceipts()
 		for _, later := range c.queue[1:c.sent] {
 			later.risky = later.risky && !later.message // it has not been published
 		}
@@ -101,6 +104,7 @@ func (c *Conn) takeAnswer(cmd *command, reply []byte) {
 	switch {
 	case interrupts && !cmd.risky, cmd.unsettled() && refusesSession(reply):
 		c.breakLink(errorText(reply))
+		c.trouble.lacksSpace = lacksSpace
 		return
 	case cmd.poisoned:
 		cmd.poisoned = false

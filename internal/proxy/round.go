@@ -58,6 +58,7 @@ func (c *Conn) planRound() plan {
 		switch r {
 		case write:
 			p.lastWrite = i
+			queried = queried || cmd.traits.Script && c.members.lowDisk() // only the last write of a round may stay out of the log
 		case read:
 			reads++
 		case query:
@@ -88,6 +89,8 @@ func (c *Conn) roleOf(cmd *command, tx *transaction, behindWrite bool) role {
 		return neutral
 	case cmd.aborts:
 		return query
+	case r == read && c.members.lowDisk(): // the log may have no space for it
+		return query
 	case r == read && (!behindWrite || ends && c.state.watching):
 		return query // the first write of a round loses nothing by waiting for the reads before it
 	}
@@ -102,6 +105,11 @@ func (c *Conn) sendRound() {
 	}
 	if c.draining && c.now >= c.lastRound {
 		c.giveUp(verdict.ClusterDown, "the proxy is stopping")
+		return
+	}
+	if c.trouble.lacksSpace && c.now-c.trouble.since >= c.Patience {
+		c.giveUp(verdict.TryAgain, "for "+c.Patience.String()+" the group has had no space to hold the reply, because those of other commands fill their share "+
+			"of the memory; diskvctl status names the next step")
 		return
 	}
 	if c.congested() {
@@ -142,6 +150,7 @@ func (c *Conn) encode(p *plan) {
 			cmd.write = r == write || r == blocks && cmd.traits.Write
 			if numbers && (cmd.write || r == read && i < p.lastWrite) {
 				cmd.session = c.sessions.take(c.state.user, r == blocks)
+				cmd.numberedAt = c.now
 				prefix.Fresh = i == p.lastWrite
 			}
 		}

@@ -19,7 +19,7 @@ import (
 const maxSettling = 20 * time.Minute
 
 var errNotKept = resp.AppendError(nil, verdict.ReplyNotKept+" the command was executed once, but its member failed, and the group no longer has the reply: "+
-	"it keeps up to 32 MiB for a write, and up to 64 KiB for a read while it has space")
+	"it keeps up to 32 MiB for a write, for at least a minute, and up to 64 KiB for a read while it has space")
 
 // sendRevocations appends the revocations to the requests, and returns their number.
 func (c *Conn) sendRevocations() (replies int) {
@@ -115,7 +115,13 @@ func (c *Conn) fetch(place int) {
 type trouble struct {
 	active      bool
 	since, last time.Duration
+	// lacksSpace means that the last link has ended with [relay.CannotHold]. The commands are then given up between their
+	// revocation and their next round, when it is certain that they have not run.
+	lacksSpace bool
 }
+
+// revocationTime is the time beyond the patience that such commands get for their revocation.
+const revocationTime = 2 * time.Second
 
 // calmAfter is the time without trouble that ends it. A member answers a command that it cannot execute sooner.
 const calmAfter = 12 * time.Second
@@ -142,7 +148,11 @@ func (c *Conn) watchTrouble() bool {
 		return false
 	}
 	c.trouble.note(c.now)
-	if c.now-c.trouble.since < c.Patience {
+	patience := c.Patience
+	if c.trouble.lacksSpace && c.members.Ready() {
+		patience += revocationTime
+	}
+	if c.now-c.trouble.since < patience {
 		return false
 	}
 	cause := c.link.cause

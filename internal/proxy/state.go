@@ -33,6 +33,9 @@ type state struct {
 // subscribeWords has the command for each kind of subscription.
 var subscribeWords = [...]string{"subscribe", "psubscribe", "ssubscribe"}
 
+// plainChannels is the place of SUBSCRIBE among them.
+const plainChannels = 0
+
 // poison is an unknown command, which makes the EXEC of its transaction abort.
 var poison = resp.AppendCommand(nil, []byte("DISKV.ABORT"))
 

@@ -18,6 +18,7 @@ type Traits struct {
 	// Unknown means that no member of this release or an earlier one has a command of that name.
 	Unknown bool
 
+	Script  bool  // it is a write that may only read, and then stays out of the log
 	Blocks  bool  // it may wait
 	Timeout int64 // of that wait in ms; 0: none
 }

@@ -15,17 +15,20 @@ import (
 //	session:number session:number ...
 const Acknowledge = "ACK"
 
+// Renew is the option like [Acknowledge] that keeps held replies from giving way to others.
+const Renew = "RENEW"
+
 // MaxReceipts is the largest number of receipts in one command. They fit into an argument of a client without a login.
 const MaxReceipts = 200
 
 // CannotHold is the error for a write that was undone, because the group has no space for its reply. No later write of its relay runs,
 // and no later message is published.
 const CannotHold = verdict.TryAgain + " the command was not executed, because replies that no proxy has acknowledged fill their share of the memory: " +
-	"raise the memory limit, or wait up to an hour for those of a dead proxy to expire"
+	"those of a dead proxy give way after a minute; raise the memory limit if this lasts"
 
 // TakesReceipts reports whether an option is followed by receipts.
 func TakesReceipts(option []byte) bool {
-	return string(option) == Acknowledge || string(option) == Refund
+	return string(option) == Acknowledge || string(option) == Renew || string(option) == Refund
 }
 
 // AppendReceipt adds an operation to a list of receipts.

@@ -18,7 +18,7 @@ func (n *Node) followReserve(r *replica.Replica, now time.Duration) {
 		return
 	}
 	heap := HeapBytes(r)
-	n.reserve.Update(now, reserve.Facts{Data: heap, OnDisk: r.Machine().Memory() - heap, Resident: ResidentBytes(r), Saving: r.Saving(), Loading: r.Loading()})
+	n.reserve.Update(now, reserve.Facts{Data: heap + heldBytes(r), OnDisk: r.Machine().Memory() - heap, Resident: ResidentBytes(r), Saving: r.Saving(), Loading: r.Loading()})
 	if v := activeValues(r); v != nil {
 		v.LimitMemory(n.reserve.ValueRoom(sizing.Room(n.opts.MaxMemoryBytes, release.Current)))
 	}

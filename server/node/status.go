@@ -63,6 +63,9 @@ type Status struct {
 
 	PausedIndexes int // whose scans wait for free memory
 
+	HeldReplies      int64 // bytes that the state holds for proxies
+	HeldRepliesStuck bool  // old ones make writes wait
+
 	Deletions []Deletion // the oldest first
 
 	FreeDisk    int64 // bytes
@@ -199,6 +202,7 @@ func (s *Status) describeStore(store *kv.Store, shards *shardCounts) {
 	}
 	s.Keys, s.Expires, s.Sessions, s.Data = store.Keys(), store.Expires(), store.Sessions(), store.Bytes()
 	s.Programs, s.Databases, s.Expired = store.Programs(), store.Databases(), store.Expired()
+	s.HeldReplies, s.HeldRepliesStuck = store.HeldReplies()
 	s.Hits, s.Misses = store.Lookups()
 	s.Evicted, s.Policy = store.Evicted(), store.Policy()
 	s.Unsaved, s.ExpiredFields = store.Unsaved(), store.ExpiredFields()

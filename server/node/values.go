@@ -35,6 +35,14 @@ func HeapBytes(r *replica.Replica) int64 {
 	return r.Machine().Memory()
 }
 
+// heldBytes returns the size of the replies that the state holds for proxies, beside the data.
+func heldBytes(r *replica.Replica) (bytes int64) {
+	if store, ok := r.Machine().(datadir.Store); ok {
+		bytes, _ = store.HeldReplies()
+	}
+	return bytes
+}
+
 // CapacityOf returns the size at which data of the present kind fills some room.
 func CapacityOf(r *replica.Replica, room int64) int64 {
 	return sizing.Capacity(room, r.Machine().Memory(), ResidentBytes(r))

@@ -25,6 +25,15 @@ func (rt *Router) ForwardInParts(commands []*kv.Prepared, relay func(i int, repl
 	for i, p := range commands {
 		cmds[i].Prepared = p
 	}
+	rt.forward(cmds, relay, yield)
+}
+
+// ForwardFresh is Forward for a write in a session of its client, which has sent no other copy and no later write. A script may then run as a read.
+func (rt *Router) ForwardFresh(write *kv.Prepared, yield func(i int, reply resp.Value)) {
+	rt.forward([]forwardedCommand{{Prepared: write, fresh: true}}, nil, yield)
+}
+
+func (rt *Router) forward(cmds []forwardedCommand, relay func(i int, reply *LongReply), yield func(i int, reply resp.Value)) {
 	d := delivery{router: rt, relays: relay != nil}
 	for done := 0; done < len(cmds); {
 		d.progress()
@@ -90,6 +99,7 @@ type forwardedCommand struct {
 
 	session *onceSession // of a write; nil: none yet
 	encoded []byte       // wire form; nil: not encoded yet
+	fresh   bool         // only this member sends copies under its client's session
 	unsure  bool         // the group may have executed a copy
 }
 

@@ -235,7 +235,7 @@ func (f *forwardedCommand) encode(v *View) {
 // while no other copy can run, and if no later write travels with it: a repetition would run after that one.
 func mayBeTried(cmds []forwardedCommand, v *View) bool {
 	f := &cmds[0]
-	return len(cmds) == 1 && f.session != nil && !f.unsure && f.Spec != nil && f.Spec.RunsScript() && v.Level >= release.FreshCopies
+	return len(cmds) == 1 && (f.session != nil || f.fresh) && !f.unsure && f.Spec != nil && f.Spec.RunsScript() && v.Level >= release.FreshCopies
 }
 
 // withPrefix returns an encoded command with a further word before its others.

@@ -33,6 +33,9 @@ type sidecar struct {
 	jobs     []*proxiedJob
 	// excuses counts the sessions that the group has forgotten, as after a leap of its clock. Each may cost a job.
 	excuses int
+	// numbered has the log time at which each operation first reached a member. After a minute its reply may give way to others.
+	numbered  map[string]int64
+	reclaimed bool // one has
 }
 
 func addressOf(n *node) string { return "member-" + strconv.Itoa(int(n.id)) }
@@ -46,7 +49,7 @@ func (s *sidecar) addresses() (all []string) {
 
 // startProxy starts a proxy and its applications.
 func (w *group) startProxy() {
-	s := &sidecar{w: w, dice: w.newDice(900), start: w.now, relays: make(map[string]*link)}
+	s := &sidecar{w: w, dice: w.newDice(900), start: w.now, relays: make(map[string]*link), numbered: make(map[string]int64)}
 	s.harm = 0.02 + 0.1*s.dice.Float64()
 	s.bulky = s.dice.chance(0.35)
 	patience := proxy.DefaultPatience

@@ -89,7 +89,7 @@ func (a *application) receive(reply resp.Value) {
 	if len(a.checks) == 0 {
 		w.fail("the proxy sends %v without a command", reply)
 	}
-	if verdict.CodeOf(reply.Err()) == verdict.ReplyNotKept {
+	if verdict.CodeOf(reply.Err()) == verdict.ReplyNotKept && !a.s.reclaimed {
 		w.fail("the group has dropped a reply that the proxy had not acknowledged")
 	}
 	if text := string(reply.Str); reply.Err() != nil && strings.Contains(text, "but a later write") {
@@ -180,7 +180,7 @@ func (s *sidecar) paddedIncrement(key string) string {
 
 // checkCounter checks the reply to a command that adds something to a counter.
 func (s *sidecar) checkCounter(n *counter, by int64, reply resp.Value) {
-	if isUnknown(reply) {
+	if isUnknown(reply) || verdict.CodeOf(reply.Err()) == verdict.ReplyNotKept {
 		n.unknown += by
 	}
 	if reply.Err() != nil {

@@ -19,7 +19,7 @@ import (
 // lateRounds is the longest time until then, in timeouts of a client.
 const lateRounds = 3
 
-// proxiedLimit marks the commands of relays in the log; see minLimit. Without a memory limit, it is also the share of the held replies.
+// proxiedLimit marks the commands of relays in the log; see minLimit. Without a memory limit, it is also the share of the large held replies.
 const proxiedLimit = kv.MaxSessionReply + 100
 
 // link is a relay at one process.
@@ -47,6 +47,10 @@ type relayed struct {
 	args    [][]byte
 	encoded []byte // nil: the member answers itself
 	reply   []byte
+}
+
+func (c *relayed) receipt() string {
+	return string(relay.AppendReceipt(nil, c.prefix.Session, c.prefix.Seq))
 }
 
 func newRelay(a *application, n *node) *link {
@@ -208,6 +212,9 @@ func (l *link) prepare(r *replica.Replica, words [][]byte) (c *relayed, p kv.Pre
 	if c.prefix.Seq != 0 {
 		p.Command.Session, p.Command.Seq = must(kv.ParseSessionID(c.prefix.Session)), c.prefix.Seq
 		p.Command.Owner, p.Write = kv.OwnedByProxy, true
+		if _, known := l.s.numbered[c.receipt()]; !known {
+			l.s.numbered[c.receipt()] = l.at.machine().store.LogTime()
+		}
 	}
 	c.encoded = p.Command.Append(nil)
 	return c, p
@@ -246,6 +253,9 @@ func (c *relayed) Finish(r replica.Reply) {
 	}
 	if code := relay.Code(c.reply); code == kv.CodeSessionExpired || code == kv.CodeSessionInvalid {
 		l.s.excuses++
+	}
+	if l.s.bulky && relay.Code(c.reply) == kv.CodeReplyNotKept && l.at.machine().store.LogTime()-l.s.numbered[c.receipt()] >= int64(time.Minute) {
+		l.s.reclaimed = true
 	}
 	l.finishBatch()
 }

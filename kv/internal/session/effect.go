@@ -7,6 +7,8 @@ type Effect struct {
 	Kind Kind
 	DB   uint8 // of a pop; otherwise 0
 	Held bool  // the reply stays until its proxy acknowledges it; see hold.go
+	// Overdue marks a held reply that gives way, unless its proxy renews it in time.
+	Overdue bool
 }
 
 // Kind is the kind of an operation. The numbers belong to the format of images.
@@ -29,5 +31,5 @@ const (
 func (e Effect) IsPop() bool { return e.Kind >= PoppedFirst && e.Kind <= PoppedMember }
 
 func (e Effect) valid() bool {
-	return e.Kind <= Revoked && (e.DB == 0 || e.IsPop()) && e.DB < keyspace.MaxDatabases
+	return e.Kind <= Revoked && (e.DB == 0 || e.IsPop()) && e.DB < keyspace.MaxDatabases && (e.Held || !e.Overdue)
 }

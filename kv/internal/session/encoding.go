@@ -27,6 +27,7 @@ const (
 	withOwner    = 2  // flag; needs release.SessionOwners
 	kindShift    = 2  // of the three flags that hold the Kind; only in an image, with release.Revocations
 	withHold     = 32 // flag: see [Effect.Held]; the same
+	withOverdue  = 64 // flag: see [Effect.Overdue]; the same
 
 	entryOverhead = 40 // bytes of a session in an image, besides its reply and owner
 )
@@ -46,6 +47,9 @@ func (e *Session) appendHead(dst []byte, effect Effect) []byte {
 	flags := e.flags() | byte(effect.Kind)<<kindShift
 	if effect.Held {
 		flags |= withHold
+	}
+	if effect.Overdue {
+		flags |= withOverdue
 	}
 	dst = binary.LittleEndian.AppendUint64(AppendID(dst, e.ID), e.Seq)
 	return append(binary.LittleEndian.AppendUint16(dst, uint16(e.Shard)), flags)
@@ -119,7 +123,7 @@ func ReadFromChunk(in *wire.Reader) Session {
 // no table writes.
 func ReadEntry(in *wire.Reader) (e Session, valid bool) {
 	e, flags := readHead(in)
-	e.Effect = Effect{Kind: Kind(flags &^ withHold >> kindShift), DB: in.Uint8(), Held: flags&withHold != 0}
+	e.Effect = Effect{Kind: Kind(flags &^ (withHold | withOverdue) >> kindShift), DB: in.Uint8(), Held: flags&withHold != 0, Overdue: flags&withOverdue != 0}
 	flags &= 1<<kindShift - 1
 	e.Used, e.Reply = in.Int64(), in.Bytes(MaxPoppedReply)
 	e.Owner = readOwner(in, flags)

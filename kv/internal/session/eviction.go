@@ -33,7 +33,8 @@ const (
 	small     replyClass = iota // does not count toward MaxReplies
 	largeRead                   // dropped first
 	large
-	held // never dropped
+	held                         // with the class of its size added; see hold.go
+	overdue = held + sizeClasses // the same
 )
 
 func idleLess(a, b idleSession) bool {
@@ -53,8 +54,10 @@ func (e *Session) idle() idleSession {
 	switch {
 	case len(e.Reply) <= SmallReply || e.Effect.Kind == Revoked:
 		i.class = small
+	case e.Effect.Overdue:
+		i.class = overdue + sizeClassOf(len(e.Reply))
 	case e.Effect.Held:
-		i.class = held
+		i.class = held + sizeClassOf(len(e.Reply))
 	case e.Effect.Kind == Read:
 		i.class = largeRead
 	}
@@ -63,10 +66,10 @@ func (e *Session) idle() idleSession {
 
 // counted returns the bytes of the reply that count toward MaxReplies, and those that are held.
 func (e *Session) counted() (replyBytes, heldBytes int64) {
-	switch e.idle().class {
-	case small:
+	switch class := e.idle().class; {
+	case class == small:
 		return 0, 0
-	case held:
+	case class >= held:
 		return 0, int64(len(e.Reply))
 	default:
 		return int64(len(e.Reply)), 0
@@ -112,7 +115,7 @@ func (t *Table) dropReply() {
 func (t *Table) longestIdle() ID {
 	first, _ := t.firstFrom(small)
 	for _, class := range [...]replyClass{largeRead, large} {
-		if i, found := t.firstFrom(class); found && i.class != held && i.used < first.used {
+		if i, found := t.firstFrom(class); found && i.class < held && i.used < first.used {
 			first = i
 		}
 	}
@@ -169,11 +172,11 @@ func (t *Table) markForgotten(mark ID, closed int64) {
 
 // ExceedsShare reports whether the replies take more than their share of a memory limit; 0 means no limit.
 func (t *Table) ExceedsShare(limit int64) bool {
-	return limit != 0 && t.replyBytes > ShareOf(limit)
+	return limit != 0 && t.replyBytes > shareOf(limit)
 }
 
-// ShareOf returns the memory for replies under a memory limit.
-func ShareOf(limit int64) int64 { return max(limit/repliesShare, minReplies) }
+// shareOf returns the memory for replies under a memory limit.
+func shareOf(limit int64) int64 { return max(limit/repliesShare, minReplies) }
 
 // TrimReplies drops some old replies beyond their share of the memory limit, and returns their number.
 // Popped elements could otherwise fill a small group until their sessions expire.

@@ -91,7 +91,7 @@ func newTree() ordered.Tree[Session] {
 //
 //  1. idle has exactly the sessions in all, without the mark. There is at most one mark.
 //  2. bytes is the total size of all, and replyBytes that of the replies which may be dropped. It is at
-//     most MaxReplies. heldBytes is that of the held replies.
+//     most MaxReplies. heldBytes is that of the held replies, by the class of their size.
 type Table struct {
 	all        ordered.Tree[Session]
 	idle       ordered.Tree[idleSession] // in the order of eviction
@@ -100,7 +100,7 @@ type Table struct {
 	offset     int64                     // ms: session time minus log time
 	bytes      int64
 	replyBytes int64
-	heldBytes  int64
+	heldBytes  [sizeClasses]int64
 }
 
 // NewTable returns an empty table.
@@ -227,7 +227,7 @@ func (t *Table) remember(e Session) {
 	ordered.Of(t.idle).ReplaceOrInsert(e.idle())
 	replyBytes, heldBytes := e.counted()
 	t.replyBytes += replyBytes
-	t.heldBytes += heldBytes
+	t.heldBytes[sizeClassOf(len(e.Reply))] += heldBytes
 	for t.replyBytes > MaxReplies {
 		t.dropReply()
 	}
@@ -250,7 +250,7 @@ func (t *Table) uncountSession(old *Session) {
 	ordered.Of(t.idle).Delete(old.idle())
 	replyBytes, heldBytes := old.counted()
 	t.replyBytes -= replyBytes
-	t.heldBytes -= heldBytes
+	t.heldBytes[sizeClassOf(len(old.Reply))] -= heldBytes
 }
 
 // merge lets the later operation win. If both groups remember the same operation, a kept reply wins.
@@ -277,7 +277,8 @@ func (t *Table) merge(e Session, now int64) {
 
 // Verify checks the invariants. It reads all sessions.
 func (t *Table) Verify() error {
-	var bytes, replies, heldReplies int64
+	var bytes, replies int64
+	var heldReplies [sizeClasses]int64
 	idle, valid := 0, true
 	ordered.Of(t.all).Ascend(func(e Session) bool {
 		bytes += e.size()
@@ -288,7 +289,7 @@ func (t *Table) Verify() error {
 		idle++
 		replyBytes, heldBytes := e.counted()
 		replies += replyBytes
-		heldReplies += heldBytes
+		heldReplies[sizeClassOf(len(e.Reply))] += heldBytes
 		valid = ordered.Of(t.idle).Has(e.idle())
 		return valid
 	})

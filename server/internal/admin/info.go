@@ -301,6 +301,8 @@ func (s *Service) infoMemory(w *strings.Builder, st node.Status) {
 	size("maxmemory", uint64(st.MemoryLimit))
 	field(w, "maxmemory_policy", cmp.Or(st.Policy, "noeviction"))
 	field(w, "search_indexes_paused", st.PausedIndexes)
+	field(w, "mem_held_replies", st.HeldReplies)
+	field(w, "held_replies_stuck", boolInt(st.HeldRepliesStuck))
 	field(w, "mem_allocator", "go")
 	field(w, "allocator_allocated", m.heap)
 	field(w, "allocator_active", m.runtime)

@@ -31,6 +31,7 @@ type Request struct {
 	// Fixed marks a query whose answer never changes once a member has it. A member
 	// that does not lead may answer it.
 	Fixed     bool
+	Fresh     bool // a proxy's operation that has no other copy, and no write behind it
 	Tentative bool // a script that is first tried as a read
 	Native    bool // the client has sent one of diskv's own commands
 	Step      bool // of a handler, which counts itself

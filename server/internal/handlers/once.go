@@ -88,7 +88,7 @@ func checkRelaysAt(c *Client, index string, check [][]byte, tokens int) {
 	c.reply(reply)
 }
 
-// takeReceipts implements DISKV.RELAY ACK|REFUND receipts. It needs no login, because only a proxy knows the ids of its sessions. Only
+// takeReceipts implements DISKV.RELAY ACK|RENEW|REFUND receipts. It needs no login, because only a proxy knows the ids of its sessions. Only
 // receipts with an effect reach the log, so nobody else can write to it.
 func takeReceipts(c *Client, option, receipts []byte) {
 	var effective []byte

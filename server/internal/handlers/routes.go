@@ -35,6 +35,10 @@ func identity(c *Client, _ [][]byte) {
 
 func (m *Member) appendIdentity(dst []byte) []byte {
 	id := m.Node.Dir().Identity()
+	disk := "ok"
+	if _, low := m.Node.LowDisk(); low {
+		disk = "low"
+	}
 	fields := []string{
 		"cluster_id", id.Cluster.String(),
 		"shardmasters_id", m.Router.Masters().String(),
@@ -46,6 +50,7 @@ func (m *Member) appendIdentity(dst []byte) []byte {
 		"supported_level", release.Current.String(),
 		"ready", m.readiness(),
 		"roster", m.roster(),
+		"disk", disk,
 	}
 	return resp.AppendStrings(resp.AppendMap(dst, len(fields)/2), fields...)
 }

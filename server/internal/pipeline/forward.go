@@ -98,7 +98,7 @@ func (e *executor) forwardPart(reqs []request, overtaken bool) {
 			e.replies.flushStaged()
 		}
 	}
-	e.member.Router.ForwardInParts(commands, relay, func(i int, reply resp.Value) {
+	answer := func(i int, reply resp.Value) {
 		req := &reqs[i]
 		e.out.LockWriter()
 		e.replies.begin(req)
@@ -111,7 +111,12 @@ func (e *executor) forwardPart(reqs []request, overtaken bool) {
 		e.replies.complete(req, e.member.Node.Uptime())
 		e.session.Invalidate(req.keys)
 		e.replies.flushIfLarge()
-	})
+	}
+	if len(reqs) == 1 && reqs[0].Fresh {
+		e.member.Router.ForwardFresh(commands[0], answer)
+		return
+	}
+	e.member.Router.ForwardInParts(commands, relay, answer)
 }
 
 // forwardUndone sends requests to another member after this one has lost their shard, or can no

@@ -62,6 +62,10 @@ func (w *world) HidesCluster() bool                     { return false }
 func (w *world) Databases() int                         { return 16 }
 func (w *world) EndPushes()                             {}
 
+func (w *world) ForwardFresh(write *kv.Prepared, yield func(int, resp.Value)) {
+	w.ForwardInParts([]*kv.Prepared{write}, nil, yield)
+}
+
 func (w *world) ForwardInParts(commands []*kv.Prepared, _ func(int, *route.LongReply), yield func(int, resp.Value)) {
 	w.batches = append(w.batches, len(commands))
 	for i, p := range commands {

@@ -61,7 +61,8 @@ func (r *resolver) resolve(cmd *command.Command, table *command.Table, args [][]
 	refusal := r.session.Sign(&req.Prepared, by)
 	cmd.Refusal = cmp.Or(cmd.Refusal, refusal, r.refuseKill(cmd.Spec))
 	req.Command.FewReplicas = req.Command.FewReplicas && by.Purpose != kv.ForRefund
-	req.Tentative = cmd.Refusal == "" && (r.member.wantsTrial(req, by.Fresh || prefix != nil && prefix.Fresh) || r.triesAtReplica(req))
+	req.Fresh = prefix != nil && prefix.Fresh
+	req.Tentative = cmd.Refusal == "" && (r.member.wantsTrial(req, by.Fresh || req.Fresh) || r.triesAtReplica(req))
 	if req.Write {
 		r.out.Owe()
 	}

@@ -21,8 +21,8 @@ func recordRevocations(r *recorder) {
 	}
 
 	r.stamp.Owner = kv.OwnedByProxy
-	r.do("RPUSH held a-job-that-is-too-long-for-a-small-reply another-job-whose-reply-must-be-held")
-	for _, option := range []string{"ACK", "REFUND"} {
+	r.do("RPUSH held a-job-whose-reply-the-proxy-renews a-job-that-is-too-long-for-a-small-reply another-job-whose-reply-must-be-held")
+	for _, option := range []string{"RENEW", "ACK", "REFUND"} {
 		id := r.newSession(0)
 		r.once(id, 1, "*", "BLPOP held 0")
 		r.image()

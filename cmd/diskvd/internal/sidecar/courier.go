@@ -80,6 +80,11 @@ func (s *Server) sendReceipts() {
 		return
 	}
 	if m, due := s.core.TakeReceipts(); due {
-		s.send(&s.receipts, m.Address, m.Args, func(reply resp.Value) { s.core.Receipted(m, reply) })
+		s.send(&s.receipts, m.Address, m.Args, func(reply resp.Value) {
+			s.core.Receipted(m, reply)
+			if m.More && reply.Kind == resp.KindInt {
+				s.sendReceipts()
+			}
+		})
 	}
 }

@@ -22,6 +22,8 @@ func fillQueue(admin *app, jobs int) {
 	admin.check("CONFIG SET maxmemory 4mb", "+OK")
 }
 
+func (a *app) heldReplies() int { return a.number("INFO memory", "mem_held_replies") }
+
 func TestNoJobIsLostAmongManyLostReplies(t *testing.T) {
 	virtual(t)
 	scenario(t, 1, func(r *rig, admin *app) {
@@ -43,7 +45,7 @@ func TestNoJobIsLostAmongManyLostReplies(t *testing.T) {
 			require.Contains(r.t, w.read(1), largeJob)
 		}
 		r.await("the receipts", func(s status) bool { return s.Receipts == 0 })
-		require.Less(r.t, admin.number("INFO memory", "used_memory"), len(largeJob))
+		require.Zero(r.t, admin.heldReplies())
 	})
 }
 
@@ -82,10 +84,62 @@ func TestAStoppingProxyLeavesNoReplyBehind(t *testing.T) {
 	virtual(t)
 	scenario(t, 1, func(r *rig, admin *app) {
 		admin.do("RPUSH q " + largeJob[:4000])
-		before := admin.number("INFO memory", "used_memory")
 		r.connect().do("LPOP q")
 		r.stop()
 		require.NoError(r.t, <-r.ended)
-		require.Less(r.t, admin.number("INFO memory", "used_memory"), before-3000)
+		require.Zero(r.t, admin.heldReplies())
+	})
+}
+
+func TestAProxyThatStopsAtItsTimeoutLeavesNoReplyBehind(t *testing.T) {
+	virtual(t)
+	scenario(t, 1, func(r *rig, admin *app) {
+		fillQueue(admin, 2)
+		a, g := r.connect(), r.gates[0]
+		a.check("DEL n", ":0")
+		g.set(func() { g.mute = true })
+		a.send("LPOP q; LPOP q")
+		require.Eventually(r.t, func() bool { return admin.heldReplies() > 2*len(largeJob) }, time.Minute, 5*time.Millisecond)
+		r.stop()
+		require.NoError(r.t, <-r.ended)
+		require.Contains(r.t, r.log.String(), "--shutdown-timeout")
+		require.Zero(r.t, admin.heldReplies())
+	})
+}
+
+func TestTheRepliesOfADeadProxyGiveWay(t *testing.T) {
+	virtual(t)
+	scenario(t, 1, func(r *rig, admin *app) {
+		fillQueue(admin, 4)
+		dead := dial(r.t, r.Addrs[0])
+		dead.do("DISKV.RELAY dead")
+		for range 3 {
+			id := strings.Fields(dead.do("DISKV.SESSION"))[1]
+			require.Contains(r.t, dead.do("DISKV.OP "+id+" 1 LPOP q"), largeJob)
+		}
+		require.Regexp(r.t, "^-TRYAGAIN the command was not executed: .*no space", r.connect().do("BLPOP q 0"))
+		require.Equal(r.t, 1, admin.number("INFO memory", "held_replies_stuck"))
+		time.Sleep(10 * time.Second)
+		require.Contains(r.t, r.connect().do("BLPOP q 0"), largeJob)
+		r.await("the receipts", func(s status) bool { return s.Receipts == 0 })
+		require.Zero(r.t, admin.heldReplies())
+	})
+}
+
+func TestAForwardedScriptKeepsItsTrial(t *testing.T) {
+	virtual(t)
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := inproc.Start(t, 3)
+		leader := g.Leader()
+		admin := dial(t, g.Addrs[leader])
+		a := rigFor(t, &inproc.Group{Addrs: []string{g.Addrs[(leader+1)%3]}}, Options{}).connect()
+		const poll = `EVAL "return redis.call('GET','n')" 1 n`
+		for range 20 {
+			a.do(poll)
+		}
+		before := admin.number("INFO diskv", "slot_commit")
+		a.check(poll, "$-1")
+		require.Equal(t, before, admin.number("INFO diskv", "slot_commit"))
 	})
 }

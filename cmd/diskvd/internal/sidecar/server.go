@@ -44,6 +44,9 @@ const (
 // dialTimeout bounds the connection to a member.
 const dialTimeout = 3 * time.Second
 
+// abortTime is the time after the shutdown timeout in which the proxy returns jobs and acknowledges replies.
+const abortTime = time.Second
+
 // Server is a running proxy.
 type Server struct {
 	opts  Options
@@ -52,15 +55,17 @@ type Server struct {
 	stop  context.CancelFunc
 	tasks sync.WaitGroup
 
-	mu       sync.Mutex
-	core     *proxy.Proxy
-	clients  int
-	draining bool
-	probes   map[string]context.CancelFunc // by address
-	checks   courier
-	receipts courier
-	shown    shown
-	heap     int64 // the last value for LimitHeap
+	mu        sync.Mutex
+	core      *proxy.Proxy
+	clients   int
+	draining  bool
+	aborted   bool
+	lookingUp bool
+	probes    map[string]context.CancelFunc // by address
+	checks    courier
+	receipts  courier
+	shown     shown
+	heap      int64 // the last value for LimitHeap
 }
 
 // shown is what the log has last said about the group.
@@ -91,7 +96,7 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 	s.tasks.Go(func() { s.accept(l) })
 	ticks := time.NewTicker(proxy.TickInterval)
 	defer ticks.Stop()
-	var deadline <-chan time.Time
+	var deadline, end <-chan time.Time
 	for stopping := ctx.Done(); ; {
 		ended, err := s.tick()
 		if ended || err != nil {
@@ -107,6 +112,9 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 		case <-deadline:
 			status := s.status()
 			s.opts.Logger.Warn("some commands have not finished within --shutdown-timeout", "connections", status.Open+status.Settling)
+			s.abort()
+			end = time.After(abortTime)
+		case <-end:
 			return nil
 		}
 	}
@@ -152,11 +160,12 @@ func (s *Server) tick() (ended bool, err error) {
 	}
 	s.checkLinks()
 	s.sendReceipts()
+	s.lookUpResults()
 	s.report(members)
 	status := s.core.Status()
 	s.limitHeap(status.Buffers)
 	settled := status.Settling == 0 && (status.Receipts == 0 || !members.Ready())
-	return s.draining && s.clients == 0 && settled, members.Refusal()
+	return s.draining && (s.clients == 0 || s.aborted) && settled, members.Refusal()
 }
 
 // limitHeap keeps full buffers from growing fourfold with their garbage. A fixed limit would be too low for many clients, or a large value.
@@ -201,6 +210,13 @@ func (s *Server) drain() {
 	defer s.unlock()
 	s.draining = true
 	s.core.Drain(s.opts.ShutdownTimeout)
+}
+
+func (s *Server) abort() {
+	s.lock()
+	defer s.unlock()
+	s.aborted = true
+	s.core.Abort()
 }
 
 func (s *Server) accept(l net.Listener) {
