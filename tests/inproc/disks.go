@@ -20,7 +20,7 @@ type Disk struct {
 	dir  string
 	mu   sync.Mutex
 	thaw chan struct{} // nil unless it hangs
-	last []byte        // of FillBefore
+	last string        // of FillBefore
 }
 
 // Disks returns a disk for each node, and the option that puts the nodes on them.
@@ -72,7 +72,7 @@ func (d *Disk) Hang() (thaw func()) {
 func (d *Disk) FillBefore(written string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.last = []byte(written)
+	d.last = written
 }
 
 func (d *Disk) admit(op *vfs.Op) error {
@@ -81,8 +81,8 @@ func (d *Disk) admit(op *vfs.Op) error {
 	}
 	d.mu.Lock()
 	thaw := d.thaw
-	if d.last != nil && bytes.Contains(op.Data, d.last) {
-		d.last = nil
+	if d.last != "" && bytes.Contains(op.Data, []byte(d.last)) {
+		d.last = ""
 		d.Size.Store(d.Used())
 	}
 	d.mu.Unlock()
