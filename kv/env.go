@@ -19,6 +19,7 @@ func (s *Store) connect(c *command.Call, db uint8) {
 	c.Level = s.level
 	c.Lookups = &s.stats.lookups.present
 	c.Recent = &s.caches.estimates
+	c.RecentNodes = &s.caches.nodes
 }
 
 // storeOf returns the store on which a call runs. The commands of this package need it, so

@@ -75,6 +75,7 @@ func (s *Store) beginRead(c command.Call, a admission) *LongRead {
 	v.Env = &r.env
 	v.Space = nil
 	v.Recent = nil
+	v.RecentNodes = nil
 	v.Settings = &r.env.settings
 	v.Args = s.decoded.Args
 	v.Shard = a.shard

@@ -4,6 +4,7 @@ import (
 	"diskv/internal/hll"
 	"diskv/internal/rdb"
 	"diskv/internal/release"
+	"diskv/internal/stream"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/cursor"
 	"diskv/kv/internal/keyspace"
@@ -85,6 +86,7 @@ type Store struct {
 type caches struct {
 	decoder   rdb.Decoder // of RESTORE
 	estimates hll.Recent
+	nodes     stream.Recent
 	prefetch  prefetch
 	reads     readTemplates
 	scans     cursor.Scans

@@ -61,7 +61,7 @@ var arrows = map[string][]string{
 	"kv/internal/dated":    {"internal/seq"},
 	"kv/internal/victims":  {"kv/internal/command", "kv/internal/keyspace", "shard"},
 	"kv/internal/draft":    {"kv/internal/command", "kv/internal/dated", "kv/internal/keyspace", "kv/internal/work", "internal/release", "internal/resp", "internal/seq"},
-	"kv/internal/command":  {"internal/deeppaths", "internal/rdb", "internal/datatype", "kv/internal/keyspace", "kv/internal/work", "shard", "internal/acl", "internal/hll", "internal/paged", "internal/release", "internal/resp", "internal/seq"},
+	"kv/internal/command":  {"internal/deeppaths", "internal/rdb", "internal/datatype", "kv/internal/keyspace", "kv/internal/work", "shard", "internal/acl", "internal/hll", "internal/paged", "internal/release", "internal/resp", "internal/seq", "internal/stream"},
 	"kv/internal/spill":    {"shard", "tests/coldtest", "internal/cold", "internal/record", "internal/wire", "kv/internal/image", "kv/internal/keyspace", "kv/internal/work"},
 	"kv/internal/keyspace": {"internal/quoted", "internal/cold", "internal/ordered", "internal/btreenode", "internal/datatype", "kv/internal/dated", "kv/internal/work", "shard", "internal/paged", "internal/piece", "internal/record", "internal/release", "internal/seq", "internal/wire"},
 	"kv/internal/cursor":   {"internal/ordered", "kv/internal/command", "kv/internal/image", "kv/internal/keyspace", "kv/internal/work", "shard", "internal/release", "internal/wire"},

@@ -83,8 +83,9 @@ func (p Prefix) Key(id ID) []byte {
 
 // ID is the inverse of Key.
 func (p Prefix) ID(key []byte) ID {
-	r := reader(key[len(p):])
-	return r.id()
+	millis, rest := Strings(key[len(p):]).Cut()
+	number, _ := rest.Cut()
+	return ID{numberOf(millis), numberOf(number)}
 }
 
 // End returns the first key after the table.
@@ -136,20 +137,46 @@ func CopyFields(c Copier, strings [][]byte) Fields {
 
 // Len returns the number of strings.
 func (f Fields) Len() int {
+	n, _ := f.Strings()
+	return n
+}
+
+// Strings returns the number of strings, and the strings.
+func (f Fields) Strings() (n int, all Strings) {
+	if len(f) > 0 && int(f[0]) < min(len(f), 0x80) {
+		return int(f[0]), Strings(f[1:])
+	}
 	r := reader(f)
-	return r.length()
+	n = r.length()
+	return n, Strings(r)
 }
 
 // All yields the strings.
 func (f Fields) All() iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
-		r := reader(f)
-		for range r.length() {
-			if !yield(r.string()) {
+		n, rest := f.Strings()
+		for range n {
+			var text []byte
+			text, rest = rest.Cut()
+			if !yield(text) {
 				return
 			}
 		}
 	}
+}
+
+// Strings are encoded strings, each after its length.
+type Strings []byte
+
+// Cut returns the first string, and the others.
+func (s Strings) Cut() (first []byte, rest Strings) {
+	if len(s) > 0 && int(s[0]) < min(len(s), 0x80) {
+		end := 1 + int(s[0])
+		return s[1:end:end], s[end:]
+	}
+	r := reader(s)
+	first = r.string()
+	return first, Strings(r)
 }
 
 // Head has the history of a stream, which outlives its entries.
@@ -287,8 +314,10 @@ func (r *reader) length() int {
 
 func (r *reader) string() []byte { return r.take(r.length()) }
 
-func (r *reader) number() (n uint64) {
-	for _, b := range r.string() {
+func (r *reader) number() uint64 { return numberOf(r.string()) }
+
+func numberOf(bigEndian []byte) (n uint64) {
+	for _, b := range bigEndian {
 		n = n<<8 | uint64(b)
 	}
 	return n

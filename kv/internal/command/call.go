@@ -8,6 +8,7 @@ import (
 	"diskv/internal/hll"
 	"diskv/internal/release"
 	"diskv/internal/resp"
+	"diskv/internal/stream"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/work"
 	"diskv/shard"
@@ -111,6 +112,8 @@ type Call struct {
 	Estimates hll.Estimates
 	// Recent has those of earlier commands, and saves time but no work. It is nil on a view.
 	Recent *hll.Recent
+	// RecentNodes has the measurements of earlier approximate trims, in the same way.
+	RecentNodes *stream.Recent
 	// Scratch takes the key of one search in a collection.
 	Scratch [48]byte
 }

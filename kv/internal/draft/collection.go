@@ -96,6 +96,9 @@ func (v *Collection) changeWork() int { return v.scaled(v.C.Prices().Seek + v.C.
 // costs cache misses.
 func stepsFor(size int) int { return 1 + min(size/192, 3) }
 
+// WalkSteps returns the steps that [Collection.Walk] spends for an entry.
+func WalkSteps(e seq.Entry) int { return stepsFor(len(e.Key) + len(e.Value)) }
+
 // At returns the entry at an index.
 func (v *Collection) At(i int) seq.Entry {
 	v.C.Spend(v.seekWork())

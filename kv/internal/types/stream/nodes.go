@@ -7,7 +7,9 @@ import (
 
 	"diskv/internal/release"
 	"diskv/internal/resp"
+	"diskv/internal/seq"
 	"diskv/internal/stream"
+	"diskv/kv/internal/draft"
 )
 
 // Approximate trimming removes whole nodes, and applications notice how long a stream stays. diskv has no nodes. So it
@@ -48,17 +50,44 @@ func (s *streamDraft) wholeNodes(n int) (whole int) {
 	if int64(n)+lost < maxEntries && s.surelyBelow(n+1, maxBytes) {
 		return 0
 	}
-	var last node
-	for i, row := range s.Forward(0, n+1) {
+	return s.measureNodes(n+1, stream.Method{MaxBytes: maxBytes, MaxEntries: maxEntries, Lost: lost})
+}
+
+// resume returns an earlier measurement of up to n of the oldest entries, and pays for it. So no price depends on what a member remembers.
+func (s *streamDraft) resume(n int, by stream.Method) stream.Measurement {
+	m := s.C.RecentNodes.Get(s.Key, by, &s.Entries, n)
+	s.C.Spend(s.C.Prices().Step * m.Steps)
+	return m
+}
+
+// count adds a row to a measurement. steps is the work beside that of the walk.
+func count(m *stream.Measurement, row seq.Entry, steps int, nodeBytes int64) {
+	m.Rows++
+	m.RowBytes += row.Size()
+	m.Steps += draft.WalkSteps(row) + steps
+	m.NodeBytes = nodeBytes
+}
+
+// measureNodes returns the index of the last one among the n oldest entries that begins a node.
+func (s *streamDraft) measureNodes(n int, by stream.Method) (whole int) {
+	m := s.resume(n, by)
+	last := node{first: stream.ReadEntry(s.Entries.At(0)), entries: int64(m.Rows), bytes: m.NodeBytes}
+	step := s.C.Prices().Step
+	for i, row := range s.Forward(m.Rows, n) {
 		e := stream.ReadEntry(row)
-		full := last.entries >= maxEntries || last.lacksSpace(e.Fields, maxBytes)
-		restOfFull := whole == 0 && last.entries+lost == maxEntries && last.bytes*maxEntries < maxBytes*last.entries
+		full := last.entries >= by.MaxEntries || last.lacksSpace(e.Fields, by.MaxBytes)
+		restOfFull := whole == 0 && last.entries+by.Lost == by.MaxEntries && last.bytes*by.MaxEntries < by.MaxBytes*last.entries
 		if i > 0 && (full || restOfFull) {
 			whole = i
-			last.clear()
+			last = node{}
 		}
-		last.add(e, maxBytes)
-		s.C.Spend(s.C.Prices().Step * min(e.Fields.Len(), int(maxBytes)))
+		last.add(e, by.MaxBytes)
+		steps := min(e.Fields.Len(), int(by.MaxBytes))
+		count(&m, row, steps, last.bytes)
+		s.C.Spend(step * steps)
+	}
+	if whole == 0 {
+		s.C.RecentNodes.Put(s.Key, by, &s.Entries, m)
 	}
 	return whole
 }
@@ -66,20 +95,24 @@ func (s *streamDraft) wholeNodes(n int) (whole int) {
 // surelyBelow reports whether the n oldest entries take less than maxBytes in a node. Most additions to a capped stream
 // trim nothing, and this spares them a pass over all fields.
 func (s *streamDraft) surelyBelow(n int, maxBytes int64) bool {
-	var first stream.ID
-	most := int64(emptyNodeBytes)
-	for i, row := range s.Forward(0, n) {
-		e := stream.ReadEntry(row)
-		if i == 0 {
-			first = e.ID
-		}
-		most += mostBytes(e, first)
-		hopeless := i == 0 && (most-emptyNodeBytes)*int64(n) >= maxBytes // if the others are like the first
-		if most >= maxBytes || hopeless {
-			return false
-		}
+	first := stream.ReadEntry(s.Entries.At(0))
+	hopeless := mostBytes(first, first.ID)*int64(n) >= maxBytes // if the others are like the first
+	if hopeless {
+		s.C.Spend(s.C.Prices().Step * draft.WalkSteps(s.At(0)))
+		return false
 	}
-	return true
+	by := stream.Method{UpperBound: true, MaxBytes: maxBytes}
+	m, below := s.resume(n, by), true
+	for _, row := range s.Forward(m.Rows, n) {
+		most := m.NodeBytes + mostBytes(stream.ReadEntry(row), first.ID)
+		if emptyNodeBytes+most >= maxBytes {
+			below = false
+			break
+		}
+		count(&m, row, 0, most)
+	}
+	s.C.RecentNodes.Put(s.Key, by, &s.Entries, m)
+	return below
 }
 
 // mostBytes is an upper bound of what an entry adds to a node, without a look at its strings. In a listpack, a string takes
@@ -96,12 +129,9 @@ func headBytes(id, first stream.ID) int64 {
 
 // node measures a listpack of Redis. Its entries omit their names if these are those of the first one.
 type node struct {
-	first          stream.ID
-	names          [][]byte
+	first          stream.Entry
 	entries, bytes int64
 }
-
-func (n *node) clear() { *n = node{names: n.names[:0]} }
 
 // lacksSpace reports whether Redis begins a new node for some fields. Their encoding is longer than their text.
 func (n *node) lacksSpace(fields stream.Fields, maxBytes int64) bool {
@@ -110,32 +140,31 @@ func (n *node) lacksSpace(fields stream.Fields, maxBytes int64) bool {
 
 // add adds an entry. It stops measuring one that fills the node anyway.
 func (n *node) add(e stream.Entry, maxBytes int64) {
-	begins, pairs := n.entries == 0, int64(e.Fields.Len()/2)
-	same := begins || pairs == int64(len(n.names))
+	begins := n.entries == 0
+	if begins {
+		n.first = e
+	}
+	texts, rest := e.Fields.Strings()
+	firstTexts, firstRest := n.first.Fields.Strings()
+	pairs, same := int64(texts/2), texts == firstTexts
 	var names, values int64
-	i := 0
-	for text := range e.Fields.All() {
-		switch {
-		case i%2 == 1:
-			values += packedText(text)
-		case begins:
-			n.names = append(n.names, text)
-			names += packedText(text)
-		default:
-			same = same && bytes.Equal(text, n.names[i/2])
-			names += packedText(text)
-		}
-		i++
-		if values >= maxBytes {
-			break
+	for i := int64(0); i < pairs && values < maxBytes; i++ {
+		var name, value, firstName []byte
+		name, rest = rest.Cut()
+		value, rest = rest.Cut()
+		names += packedText(name)
+		values += packedText(value)
+		if same {
+			firstName, firstRest = firstRest.Cut()
+			_, firstRest = firstRest.Cut()
+			same = bytes.Equal(name, firstName)
 		}
 	}
 	if begins {
-		n.first = e.ID
 		n.bytes = emptyNodeBytes + packedNumber(pairs) + names
 	}
 	n.entries++
-	n.bytes += headBytes(e.ID, n.first) + values
+	n.bytes += headBytes(e.ID, n.first.ID) + values
 	if same {
 		n.bytes += packedNumber(pairs + 3)
 	} else {
@@ -156,6 +185,13 @@ func textBytes(fields stream.Fields, most int64) (n int64) {
 
 // packedText returns the bytes of an element in a listpack, up to the size of a node.
 func packedText(text []byte) int64 {
+	if len(text) > 0 && len(text) < 64 && text[0] > '9' { // most names and words
+		return int64(len(text)) + 2
+	}
+	return packedAnyText(text)
+}
+
+func packedAnyText(text []byte) int64 {
 	if n, ok := resp.ParseInt(text); ok {
 		return packedNumber(n)
 	}

@@ -22,7 +22,7 @@ func TestTheQuickBoundIsNeverBelowTheSizeOfANode(t *testing.T) {
 				}
 				e := stream.Entry{ID: stream.ID{Millis: uint64(i) << 20}, Fields: stream.NewFields(texts)}
 				measured.add(e, math.MaxInt64)
-				most += mostBytes(e, measured.first)
+				most += mostBytes(e, measured.first.ID)
 				require.GreaterOrEqual(t, most, measured.bytes, "%d pairs of %d bytes", pairs, length)
 			}
 		}

@@ -2,6 +2,8 @@ package stream_test
 
 import (
 	"fmt"
+	"hash/crc32"
+	"math/rand/v2"
 	"strings"
 	"testing"
 	"time"
@@ -67,10 +69,46 @@ func TestATrimThatRemovesNothingDoesNotPayForEachField(t *testing.T) {
 	require.Equal(t, price("f "+strings.Repeat("v", 13)), price("a 1 b 2 c 3 d 4"))
 }
 
+// A member that has just started remembers no measurement, and must agree with one that does.
+func TestApproximateTrimmingDoesNotDependOnEarlierMeasurements(t *testing.T) {
+	m, rnd, sum := kvtest.New(t), rand.New(rand.NewPCG(1, 2)), crc32.NewIEEE()
+	m.Store.RaiseLevel(release.MeasuredNodes)
+	shape, id := 0, 0
+	fields := func() string {
+		return [...]string{
+			"f v", fmt.Sprint("a ", id*id, " b -7 c 007"), fmt.Sprintf("e%d added jobId %d", id%2, id),
+			"data x" + strings.Repeat("x", rnd.IntN(200)), strings.Repeat("a_long_name_of_a_sensor 1 ", 10), "data x" + strings.Repeat("x", id%20/19*5000),
+		}[shape]
+	}
+	for range 12000 {
+		id++
+		line := fmt.Sprintf("XADD s MAXLEN ~ 10 %d-1 %s", id*9, fields())
+		switch rnd.IntN(400) {
+		case 0, 1:
+			shape = rnd.IntN(6)
+		case 2:
+			line, id = "DEL s", 0 // the IDs return with other fields
+		case 3, 4, 5:
+			line = fmt.Sprintf("XDEL s %d-1", max(id-rnd.IntN(60), 1)*9)
+		case 6:
+			line = fmt.Sprint("XTRIM s MAXLEN ", rnd.IntN(80))
+		case 7, 8, 9, 10:
+			line = fmt.Sprint("XTRIM s MAXLEN ~ ", rnd.IntN(80))
+		case 11:
+			line = fmt.Sprintf("XSETID s %d-1 ENTRIESADDED %d", id*9, 1000+rnd.IntN(100))
+		}
+		before := m.Store.Work()
+		reply := m.Do(line)
+		fmt.Fprint(sum, reply, m.Store.Work()-before, m.Do("XLEN s"))
+	}
+	require.Equal(t, uint32(0x8bc6ae16), sum.Sum32(), "the replies and prices of release 0.5, which measures all entries each time")
+}
+
 // BenchmarkCappedXADD adds to a full stream, as BullMQ does with its events.
 func BenchmarkCappedXADD(b *testing.B) {
 	for _, entry := range [][2]string{
 		{"tiny", "f v"}, {"event", "event completed jobId 123456 returnvalue null prev active"}, {"large", "data " + strings.Repeat("x", 300)},
+		{"sensors", strings.Repeat("sensor_1 42 ", 10)},
 	} {
 		for _, level := range []release.Level{release.Fourth, release.MeasuredNodes} {
 			b.Run(fmt.Sprint(entry[0], "/", level), func(b *testing.B) {
