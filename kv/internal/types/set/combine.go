@@ -50,15 +50,46 @@ func searchSets(b *draft.Combination, yield func(member []byte) bool) {
 
 // filterSet yields the members of s that are inside all other sets, or outside all of them.
 func filterSet(s *draft.Operand, others []draft.Operand, inside bool, yield func([]byte) bool) {
+	var cursors [4]seq.Cursor // of the first other sets
+	var merged [len(cursors)]bool
+	for i := range min(len(others), len(cursors)) {
+		merged[i] = mergeable(s, &others[i])
+		if merged[i] {
+			cursors[i] = others[i].Entries.Cursor(0, others[i].Len())
+		}
+	}
+	has := func(i int, member []byte) bool {
+		if i >= len(cursors) || !merged[i] {
+			return others[i].Set().Has(member)
+		}
+		s.C.Spend(s.C.Prices().Seek) // the price of Has
+		return advance(&cursors[i], member)
+	}
 	for member := range s.Set().All() {
 		i := 0
-		for i < len(others) && s.C.Going() && others[i].Set().Has(member) == inside {
+		for i < len(others) && s.C.Going() && has(i, member) == inside {
 			i++
 		}
 		if i == len(others) && !yield(member) {
 			return
 		}
 	}
+}
+
+// mergeable reports whether two sets have the same order, and one pass over the other is faster than a search for each member of s.
+func mergeable(s, other *draft.Operand) bool {
+	const stepsPerSearch = 8
+	return s.Entries.Form == draft.SmallForm && other.Entries.Form == draft.SmallForm && other.Len() <= stepsPerSearch*s.Len()
+}
+
+// advance moves a cursor in a set of the small form up to a member, and returns true if the set has it.
+func advance(c *seq.Cursor, member []byte) bool {
+	for ; c.Valid(); c.Next() {
+		if order := draft.CompareAsNumbers(c.Key, member); order >= 0 {
+			return order == 0
+		}
+	}
+	return false
 }
 
 // smallSetOf returns a combination that is not large, as a replacement for a key.

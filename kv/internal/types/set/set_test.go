@@ -2,11 +2,13 @@ package set_test
 
 import (
 	"fmt"
+	"hash/crc32"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/release"
+	"diskv/internal/resp"
 	"diskv/kv"
 	"diskv/shard"
 	"diskv/tests/kvtest"
@@ -44,4 +46,40 @@ func TestListedSetsMoveOnlyToAGroupWithTheirLevel(t *testing.T) {
 	b.Store.RaiseLevel(release.ListedSets)
 	b.Pull(a, 1<<20)
 	b.Expect("SMEMBERS foo", "~2|$1|z|$1|a")
+}
+
+func TestCombinationsOfSmallSetsOfAnyDensity(t *testing.T) {
+	m, prices := kvtest.New(t), crc32.NewIEEE()
+	m.Store.RaiseLevel(release.Fifth)
+	for _, step := range []int{1, 2, 3, 5, 7, 11, 50} { // each set has the multiples of its name
+		for n := -200; n <= 200; n++ {
+			if n%step == 0 {
+				m.Do(fmt.Sprint("SADD ", step, " ", n))
+			}
+		}
+	}
+	for line, has := range map[string]func(n int) bool{
+		"SINTER 2 3":           func(n int) bool { return n%6 == 0 },
+		"SINTER 1 50 3":        func(n int) bool { return n%150 == 0 },
+		"SINTER 2 absent":      func(int) bool { return false },
+		"SDIFF 3 absent 2":     func(n int) bool { return n%3 == 0 && n%2 != 0 },
+		"SDIFF 1 50 2 3 5 7 1": func(int) bool { return false },
+		"SDIFF 1 11 2 3 5 7":   func(n int) bool { return n%2*(n%3)*(n%5)*(n%7)*(n%11) != 0 },
+	} {
+		var members []byte
+		count := 0
+		for n := -200; n <= 200; n++ {
+			if has(n) {
+				members = resp.AppendBulkString(members, fmt.Sprint(n))
+				count++
+			}
+		}
+		require.Equal(t, fmt.Sprintf("~%d\r\n%s", count, members), m.Do(line), line)
+	}
+	for _, line := range []string{"SINTERSTORE d 1 50 3", "SINTERSTORE d 2 3", "SDIFFSTORE d 1 11 absent 2 3 5 7"} {
+		before := m.Store.Work()
+		m.Do(line)
+		fmt.Fprintln(prices, m.Store.Work()-before)
+	}
+	require.Equal(t, uint32(0xc291eb6d), prices.Sum32(), "the prices of release 0.5, which searches for each member")
 }
