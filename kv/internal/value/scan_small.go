@@ -27,24 +27,53 @@ func SmallPage(v *draft.Collection, compact Compact, nameOf func(seq.Entry) []by
 	if compact(v.Entries, n, EncodingRules{Settings: c.Settings, Level: c.Level}) {
 		return v.Forward(0, n), 0
 	}
-	entries := make([]seq.Entry, 0, n)
 	order := make([]uint64, 0, n) // the hash of each name, and below it the index of its entry
-	for _, e := range v.Forward(0, n) {
+	for i, e := range v.Forward(0, n) {
 		name := nameOf(e)
 		c.Spend(work.Entry + len(name)/8)
 		if hash := uint64(draft.HashOf(name)); hash >= o.Cursor {
-			order = append(order, hash<<32|uint64(len(entries)))
-			entries = append(entries, e)
+			order = append(order, hash<<32|uint64(i))
 		}
 	}
-	slices.Sort(order)
 	c.Spend(work.Order / 2 * len(order))
-	page := make([]seq.Entry, 0, min(int64(len(order)), o.Count))
-	for i, place := range order {
-		if int64(i) >= o.Count && place>>32 != order[i-1]>>32 {
-			return slices.All(page), place >> 32
-		}
-		page = append(page, entries[uint32(place)])
+	order, next = firstPage(order, o.Cursor, o.Count)
+	places := make([]int32, n) // by index: 1 plus the place of the entry in the page
+	for place, hashed := range order {
+		places[uint32(hashed)] = int32(place) + 1
 	}
-	return slices.All(page), 0
+	page := make([]seq.Entry, len(order))
+	for i, e := range v.Entries.Forward(0, n) {
+		if places[i] > 0 {
+			page[places[i]-1] = e
+		}
+	}
+	return slices.All(page), next
+}
+
+// firstPage sorts the numbers with the count lowest hashes to the front, and returns them and the next hash. Equal hashes
+// stay together. No hash is below the cursor.
+func firstPage(order []uint64, cursor uint64, count int64) (page []uint64, next uint64) {
+	if count >= int64(len(order)) {
+		slices.Sort(order)
+		return order, 0
+	}
+	// Hashes are spread evenly, so the page nearly always ends below this one, and the others need no sort.
+	likelyEnd := cursor + (1<<32-cursor)*uint64(2*count+4)/uint64(len(order))
+	sorted := 0
+	for i, hashed := range order {
+		if hashed>>32 < likelyEnd {
+			order[i], order[sorted] = order[sorted], hashed
+			sorted++
+		}
+	}
+	slices.Sort(order[:sorted])
+	for i := range order {
+		if i == sorted {
+			slices.Sort(order[sorted:])
+		}
+		if int64(i) >= count && order[i]>>32 != order[i-1]>>32 {
+			return order[:i], order[i] >> 32
+		}
+	}
+	return order, 0
 }
