@@ -25,6 +25,18 @@ func TestEveryRange(t *testing.T) {
 	}
 }
 
+func TestCountOfLongRanges(t *testing.T) {
+	b := make([]byte, 200)
+	for i := range b {
+		b[i] = byte(i * i * i / 7)
+	}
+	want := int64(0)
+	for to := int64(11); to < 8*int64(len(b)); to++ {
+		require.Equal(t, want, Count(b, 11, to))
+		want += Integer{Bits: 1}.Get(b, to)
+	}
+}
+
 func TestIntegersAtTheirLimits(t *testing.T) {
 	for kind, limits := range map[Integer][2]int64{
 		{1, false}: {0, 1}, {1, true}: {-1, 0}, {9, false}: {0, 511}, {9, true}: {-256, 255},
