@@ -30,6 +30,11 @@ func (a *Area) Near(p Point) bool {
 	return a.withinHeight(p) && leastDistance(p, Point{a.Centre.Longitude, p.Latitude}) <= a.East
 }
 
+// WellInside reports whether a point is in a circle, and not close to its border. It costs far less than Contains.
+func (a *Area) WellInside(p Point) bool {
+	return a.Corners == nil && !a.Box && mostDistance(a.Centre, p) <= a.East
+}
+
 func (a *Area) withinHeight(p Point) bool {
 	return Distance(p, Point{p.Longitude, a.Centre.Latitude}) <= a.North
 }

@@ -37,3 +37,16 @@ func TestAreasFindTheirPointsOnEveryProcessor(t *testing.T) {
 	}
 	require.Equal(t, uint32(0x9512afef), sum.Sum32())
 }
+
+func TestTheUpperBoundIsNeverBelowADistance(t *testing.T) {
+	rnd := rand.NewPCG(3, 4)
+	for i := range 20000 {
+		cell := rnd.Uint64() >> 12
+		p, q := At(float64(cell)), At(float64(cell^rnd.Uint64()>>(12+i%53)))
+		distance := Distance(p, q)
+		require.GreaterOrEqual(t, mostDistance(p, q), distance, "%v %v", p, q)
+		if distance < 100e3 && math.Abs(p.Latitude) < 60 {
+			require.True(t, (&Area{Centre: p, East: 1.01 * distance}).WellInside(q), "%v %v", p, q)
+		}
+	}
+}

@@ -116,6 +116,18 @@ func Distance(p, q Point) float64 {
 	return 2 * earthRadius * portable.Asin(math.Sqrt(min(haversine, 1)))
 }
 
+// mostDistance is a cheap upper bound of Distance.
+func mostDistance(p, q Point) float64 {
+	cos := func(degrees float64) float64 { // at least the cosine
+		square := float64(radians(degrees) * radians(degrees))
+		return 1 - float64(square/2) + float64(square*square/24)
+	}
+	across, along := angles(p, q)
+	sine := math.Sqrt(float64(along*along)+float64(cos(p.Latitude)*cos(q.Latitude)*across*across)) / 2
+	const rounding = 1 + 1e-9
+	return 2 * earthRadius * rounding * (sine + float64(sine*sine*sine)) // the sum is at least the inverse sine
+}
+
 // leastDistance is a cheap lower bound of Distance.
 func leastDistance(p, q Point) float64 {
 	sin := func(x float64) float64 { return x - float64(x*x*x/6) } // at most the sine

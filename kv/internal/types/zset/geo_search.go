@@ -256,7 +256,7 @@ func (q *geoQuery) find() (found []geoMatch) {
 			if !q.c.Spend(work.Position) || !q.area.Near(p) || !q.c.Spend(cost) {
 				continue
 			}
-			if distance, inside := q.area.Contains(p); inside {
+			if distance, inside := q.contains(p); inside {
 				found = draft.Append(q.c, found, geoMatch{m, distance, len(found)}, geoMatchBytes)
 			}
 			if q.anyFirst && int64(len(found)) == q.count {
@@ -265,6 +265,15 @@ func (q *geoQuery) find() (found []geoMatch) {
 		}
 	}
 	return found
+}
+
+// contains is [geo.Area.Contains], but the distance may be 0 if the query neither shows it nor sorts by it.
+func (q *geoQuery) contains(p geo.Point) (distance float64, inside bool) {
+	sorts := q.direction != 0 || q.count > 0 && !q.anyFirst
+	if !sorts && !q.withDistance && !q.storeDistance && q.area.WellInside(p) {
+		return 0, true
+	}
+	return q.area.Contains(p)
 }
 
 // order sorts the matches and applies COUNT, which alone asks for the nearest ones.
