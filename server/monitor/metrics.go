@@ -188,6 +188,11 @@ func (s *CommandStats) read() CommandReading {
 	return CommandReading{Name: s.name, Latency: s.latency.read(), Failed: s.failed.Load(), Rejected: s.rejected.Load(), Forwarded: s.forwarded.Load()}
 }
 
+// untried reports whether the command has no call or refusal that [Metrics.Used] could show.
+func (s *CommandStats) untried() bool {
+	return s.latency.empty() && s.rejected.Load()|s.inner.Load()|s.innerRejected.Load() == 0 && atomicptr.Load(&s.innerTime) == nil
+}
+
 // Reset makes Used count from zero. The counters of Prometheus continue.
 func (m *Metrics) Reset() {
 	m.SourceBytes.Store(0)
@@ -206,6 +211,9 @@ func (m *Metrics) Reset() {
 // reset, ordered by name.
 func (m *Metrics) Used(yield func(r CommandReading) bool) {
 	for _, s := range m.ordered {
+		if s.untried() { // as most are; a reading has nearly 1 KiB
+			continue
+		}
 		r := s.read()
 		if zero := atomicptr.Load(&s.zero); zero != nil {
 			r.Latency = r.Latency.since(&zero.Latency)

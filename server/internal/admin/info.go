@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"diskv/internal/anysort"
@@ -73,6 +74,9 @@ func (s *Service) info(c Conn, args [][]byte) {
 // Info returns the text of INFO with these arguments, without the fields that need a further permission.
 func (s *Service) Info(sections ...string) (string, error) { return s.infoFor(nil, sections) }
 
+// usualInfoBytes is enough for the text of INFO without arguments.
+const usualInfoBytes = 10 << 10
+
 // infoFor returns the text of INFO for a client, which may be nil.
 func (s *Service) infoFor(c Conn, sections []string) (string, error) {
 	st, err := s.Node.Status()
@@ -80,6 +84,9 @@ func (s *Service) infoFor(c Conn, sections []string) (string, error) {
 		return "", err
 	}
 	var w strings.Builder
+	if len(sections) == 0 {
+		w.Grow(usualInfoBytes)
+	}
 	for _, section := range infoSections {
 		if !selects(sections, strings.ToLower(strings.ReplaceAll(section.name, " ", ""))) {
 			continue
@@ -173,13 +180,18 @@ func (s *Service) infoServer(w *strings.Builder, _ node.Status) {
 	field(w, "configured_hz", s.Text("hz"))
 	field(w, "clients_hz", 1)
 	field(w, "lru_clock", time.Now().Unix()%(1<<24))
-	executable, _ := os.Executable()
-	field(w, "executable", executable)
+	field(w, "executable", executable())
 	field(w, "availability_zone", s.Zone())
 	field(w, "config_file", s.opts.ConfigFile)
 	field(w, "io_threads_active", 1) // sockets have goroutines of their own
 	s.infoListeners(w)
 }
+
+// executable returns the path of the program, or "".
+var executable = sync.OnceValue(func() string {
+	path, _ := os.Executable()
+	return path
+})
 
 // multiplexer returns the system call with which Go waits for sockets.
 func multiplexer() string {
