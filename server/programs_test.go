@@ -2,12 +2,15 @@ package server_test
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/script"
+	"diskv/server/node"
 	"diskv/tests/bubble"
 )
 
@@ -48,6 +51,26 @@ func TestProgramsHoldForEveryKey(t *testing.T) {
 		require.Equal(t, []string{"OK", "QUEUED", "QUEUED", "[OK OK]"}, one.pipeline("MULTI", "FUNCTION DELETE l", "SCRIPT FLUSH", "EXEC"))
 		require.Equal(t, []string{"-ERR Function not found", "-NOSCRIPT No matching script. Please use EVAL."}, call())
 		require.Equal(t, "OK", two.do("FUNCTION DELETE l"))
+	})
+}
+
+func TestALoadedScriptSpreadsWithoutATimer(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		c := steadyCluster(t, forwarding)
+		other, key := c.groups[1].dial(c.groups[1].follower()), c.keyOf(2)
+		var times []time.Duration
+		for i := range 9 {
+			conn, source := c.groups[0].dial(i%3), fmt.Sprint("return ", i/2) // each second one is known
+			begun := time.Now()
+			conn.args("SCRIPT", "LOAD", source)
+			times = append(times, time.Since(begun))
+			require.Equal(t, strconv.Itoa(i/2), other.args("EVALSHA", script.SHA([]byte(source)), "1", key))
+		}
+		slices.Sort(times)
+		if !bubble.Real {
+			require.Less(t, times[len(times)/2], node.TickInterval, "%v", times)
+		}
 	})
 }
 
