@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"slices"
 
+	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/internal/seq"
 	"diskv/kv/internal/command"
@@ -35,6 +36,26 @@ func openSets(c *command.Call, operation draft.Operation, keys [][]byte) *draft.
 	return b
 }
 
+// mergedSets is the number of other sets that [filterSet] may pass with a cursor. It belongs to the log format.
+const mergedSets = 4
+
+// large is [draft.Combination.Large], unless all sets already have one order.
+func large(b *draft.Combination) bool {
+	if !b.Large() {
+		return false
+	}
+	first, others := &b.Operands[0], b.Operands[1:]
+	if !b.C.Has(release.MergedSmallSets) || b.Operation == draft.Union || len(others) == 0 || len(others) > mergedSets {
+		return true
+	}
+	for i := range others {
+		if !mergeable(first, &others[i]) {
+			return true
+		}
+	}
+	return false
+}
+
 // searchSets yields the members of a combination that is not large, perhaps with repeats.
 func searchSets(b *draft.Combination, yield func(member []byte) bool) {
 	switch {
@@ -50,7 +71,7 @@ func searchSets(b *draft.Combination, yield func(member []byte) bool) {
 
 // filterSet yields the members of s that are inside all other sets, or outside all of them.
 func filterSet(s *draft.Operand, others []draft.Operand, inside bool, yield func([]byte) bool) {
-	var cursors [4]seq.Cursor // of the first other sets
+	var cursors [mergedSets]seq.Cursor
 	var merged [len(cursors)]bool
 	for i := range min(len(others), len(cursors)) {
 		merged[i] = mergeable(s, &others[i])
@@ -58,11 +79,15 @@ func filterSet(s *draft.Operand, others []draft.Operand, inside bool, yield func
 			cursors[i] = others[i].Entries.Cursor(0, others[i].Len())
 		}
 	}
+	price := s.C.Prices().Seek // that of Has
+	if s.C.Has(release.MergedSmallSets) {
+		price /= 2
+	}
 	has := func(i int, member []byte) bool {
 		if i >= len(cursors) || !merged[i] {
 			return others[i].Set().Has(member)
 		}
-		s.C.Spend(s.C.Prices().Seek) // the price of Has
+		s.C.Spend(price)
 		return advance(&cursors[i], member)
 	}
 	for member := range s.Set().All() {
@@ -78,7 +103,7 @@ func filterSet(s *draft.Operand, others []draft.Operand, inside bool, yield func
 
 // mergeable reports whether two sets have the same order, and one pass over the other is faster than a search for each member of s.
 func mergeable(s, other *draft.Operand) bool {
-	const stepsPerSearch = 8
+	const stepsPerSearch = 8 // belongs to the log format
 	return s.Entries.Form == draft.SmallForm && other.Entries.Form == draft.SmallForm && other.Len() <= stepsPerSearch*s.Len()
 }
 
@@ -119,7 +144,7 @@ func combineSets(operation draft.Operation) func(*command.Call) {
 
 func storeSets(b *draft.Combination) {
 	c, combine := b.C, smallSetOf
-	if b.Large() {
+	if large(b) {
 		combine = (*draft.Combination).Set
 	}
 	result := combine(b, c.Args[1])
@@ -129,7 +154,7 @@ func storeSets(b *draft.Combination) {
 
 func replySets(b *draft.Combination) {
 	c := b.C
-	if !b.Large() {
+	if !large(b) {
 		replyMembers(c, smallSetOf(b, nil))
 		return
 	}
@@ -155,7 +180,7 @@ func sinterCard(c *command.Call) {
 		return
 	}
 	b, n := openSets(c, draft.Intersection, c.Args[2:2+keys]), 0
-	if b.Large() {
+	if large(b) {
 		c.Number(b.Count(limit))
 		return
 	}

@@ -49,8 +49,16 @@ func TestListedSetsMoveOnlyToAGroupWithTheirLevel(t *testing.T) {
 }
 
 func TestCombinationsOfSmallSetsOfAnyDensity(t *testing.T) {
-	m, prices := kvtest.New(t), crc32.NewIEEE()
-	m.Store.RaiseLevel(release.Fifth)
+	old := combineSmallSets(t, release.Fifth)
+	require.Equal(t, uint32(0xc291eb6d), crc32.ChecksumIEEE(fmt.Appendf(nil, "%d\n%d\n%d\n", old[0], old[1], old[2])), "the prices of release 0.5")
+	require.Less(t, combineSmallSets(t, release.MergedSmallSets)[1], old[1])
+}
+
+// combineSmallSets checks the replies of some combinations, and returns the prices of three.
+func combineSmallSets(t *testing.T, level release.Level) (prices []int64) {
+	t.Helper()
+	m := kvtest.New(t)
+	m.Store.RaiseLevel(level)
 	for _, step := range []int{1, 2, 3, 5, 7, 11, 50} { // each set has the multiples of its name
 		for n := -200; n <= 200; n++ {
 			if n%step == 0 {
@@ -79,7 +87,9 @@ func TestCombinationsOfSmallSetsOfAnyDensity(t *testing.T) {
 	for _, line := range []string{"SINTERSTORE d 1 50 3", "SINTERSTORE d 2 3", "SDIFFSTORE d 1 11 absent 2 3 5 7"} {
 		before := m.Store.Work()
 		m.Do(line)
-		fmt.Fprintln(prices, m.Store.Work()-before)
+		prices = append(prices, m.Store.Work()-before)
+		require.NoError(t, m.Store.CheckCollections())
 	}
-	require.Equal(t, uint32(0xc291eb6d), prices.Sum32(), "the prices of release 0.5, which searches for each member")
+	m.Expect("SINTERCARD 2 2 3", ":67", "SINTERCARD 2 2 3 LIMIT 5", ":5")
+	return prices
 }
