@@ -21,6 +21,26 @@ type culprits struct {
 	effect  deletions.Effect // of the last commit
 	drop    deletions.Write  // the last FT.DROPINDEX DD, whose keys go in later slots
 	undone  []undomark.Mark  // the last ones that have ended an announcement
+	undo    undoRun
+}
+
+// undoRun is the last undo. The log has no record of its beginning, so its transactions are those without a pause between them.
+type undoRun struct {
+	slot   uint64        // of its first transaction
+	date   int64         // of that slot, in ms since the Unix epoch
+	latest time.Duration // log time of its last transaction
+}
+
+// undoPause separates two undos.
+const undoPause = 10 * time.Second
+
+// add counts a transaction with the mark of an undo.
+func (u *undoRun) add(slot uint64, date int64, now time.Duration) {
+	if u.slot == 0 || now-u.latest > undoPause {
+		u.slot = slot
+		u.date = date
+	}
+	u.latest = now
 }
 
 // maxUndone exceeds the number of the deletions that a watch lists.
@@ -72,7 +92,7 @@ func (c *culprits) count(change *keyspace.Change, j *keyspace.Journal) {
 func (s *Store) blame(cmd *Command, spec *Spec) {
 	c, now := &s.stats.culprits, time.Duration(s.logTime)
 	if spec == transactionSpec {
-		c.followUndo(cmd.Args)
+		s.followUndo(cmd.Args)
 	}
 	drops := s.indexes.DroppingSince(s.space.Slot)
 	if !drops && !c.watch.Needs(&c.effect, now) || cmd.fromSource || s.replicaOf.readOnly() || cmd.Purpose == ForMigrate {
@@ -101,13 +121,15 @@ func (s *Store) judgeWrite(w *deletions.Write) {
 	}
 }
 
-// followUndo ends the announcement of a deletion that an undo has taken back. That takes a transaction which writes
-// its own mark, so that a user without the permission for that key cannot hide a deletion.
-func (c *culprits) followUndo(args [][]byte) {
+// followUndo notes an undo, and ends the announcement of a deletion that it has taken back. The latter takes a transaction
+// which writes its own mark, so that a user without the permission for that key cannot hide a deletion.
+func (s *Store) followUndo(args [][]byte) {
 	mark := undomark.Read(args)
 	if mark.Kind == "" {
 		return
 	}
+	c := &s.stats.culprits
+	c.undo.add(s.space.Slot, s.now()+s.wallOffset, time.Duration(s.logTime))
 	c.effect.Bytes = 0 // a draft is no loss
 	if c.effect.Keys <= 0 {
 		c.effect.Reset() // the restored keys make up for no further deletion
@@ -133,6 +155,13 @@ func (s *Store) blameDrop() {
 // Deletions returns the last few mass deletions by clients that this store has executed, the oldest first. Unlike
 // [Store.MassDeletion], it passes over the work of a queue.
 func (s *Store) Deletions() []Deletion { return s.stats.culprits.watch.Found() }
+
+// LastUndo returns the slot in which the last undo began that this store has executed, and its time in ms since the Unix
+// epoch. The slot is 0 if there was none.
+func (s *Store) LastUndo() (slot uint64, date int64) {
+	u := &s.stats.culprits.undo
+	return u.slot, u.date
+}
 
 // RecallDeletions adds an earlier result of [Store.Deletions] after a restart, because a snapshot has none. It leaves out
 // those that the replayed log has undone, or does not reach.

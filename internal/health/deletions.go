@@ -91,7 +91,7 @@ func (j *judge) deletions() {
 	for _, w := range best {
 		next, command := w.remedy()
 		if w.User == "" {
-			next = "diskvctl status names the client to a user with +client|list.\n" + next
+			next = "To see which client it was, run diskvctl status as a user with the permission +client|list.\n" + next
 		}
 		j.find(MassDeletion, w.describe(j.Name), next).Command = command
 	}

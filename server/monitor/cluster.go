@@ -5,6 +5,7 @@ import (
 	"iter"
 	"slices"
 
+	"diskv/internal/groupopt"
 	"diskv/internal/health"
 	"diskv/paxos"
 )
@@ -38,6 +39,7 @@ type group struct {
 	UsedBytes  int64            `json:"used_bytes"`
 	LimitBytes int64            `json:"limit_bytes"`
 	Archive    *reportArchive   `json:"archive"`
+	Encrypted  bool             `json:"backups_encrypted"`
 	Source     *reportSource    `json:"source"`
 	Migration  *reportMigration `json:"migration"`
 	Replicas   []reportReplica  `json:"replicas"`
@@ -151,6 +153,7 @@ func (s *survey) group(listed roster) *group {
 	}
 	if g.newest != nil {
 		g.Archive = g.newest.Archive
+		g.Encrypted = groupopt.Unquote(g.newest.facts().Options[groupopt.BackupKey]) != ""
 		g.Source = g.newest.Source
 		g.Migration = g.newest.Migration
 	}

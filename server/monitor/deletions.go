@@ -117,6 +117,31 @@ func (c *cluster) findingsFor(rights rights) []finding {
 	return shown
 }
 
+// compareDeletions notes each mass deletion once, and keeps the number of its keys up to date.
+func (j *journal) compareDeletions(s *node.Status) {
+	for _, d := range s.Deletions {
+		topic := fmt.Sprint("deletion ", d.First)
+		if !slices.ContainsFunc(j.deletions, func(old node.Deletion) bool { return old.First == d.First }) {
+			e := j.note(topic, "A client began a mass deletion in slot %d.", d.First.Slot)
+			e.Time = d.Last.Date
+			e.Fault = true
+		}
+		i := slices.IndexFunc(j.events, func(e event) bool { return e.Topic == topic })
+		if i >= 0 && d.Trimmed == 0 {
+			j.events[i].Keys = d.Keys
+		}
+	}
+	j.deletions = s.Deletions
+}
+
+// compareUndo notes the beginning of an undo.
+func (j *journal) compareUndo(s *node.Status) {
+	if s.UndoSlot > j.undoSlot {
+		j.undoSlot = s.UndoSlot
+		j.note(fmt.Sprint("undo ", s.UndoSlot), "A client began an undo in slot %d.", s.UndoSlot).Time = s.UndoDate
+	}
+}
+
 // deletions exports the numbers of the recent mass deletions.
 func (e exporter) deletions(all []node.Deletion) {
 	var keys, newest, deadline int64

@@ -29,6 +29,7 @@ type event struct {
 	Topic string `json:"topic"`
 	Text  string `json:"text"`
 	Fault bool   `json:"fault,omitempty"`
+	Keys  int64  `json:"keys,omitempty"` // of a mass deletion, which may still grow
 }
 
 // journal finds events by comparing each status of a member with the previous one. All members
@@ -46,6 +47,10 @@ type journal struct {
 
 	archiveFails bool
 	replicas     []string // addresses
+
+	// What has been noted already. The first status may have news too, because these have times of their own.
+	deletions []node.Deletion
+	undoSlot  uint64
 }
 
 // placeNotes are the facts about a member that no single status shows.
@@ -124,6 +129,8 @@ func (j *journal) observe(now time.Time, s *node.Status) {
 	j.compareLeader(s)
 	j.compareArchive(s)
 	j.compareFiles(s)
+	j.compareDeletions(s)
+	j.compareUndo(s)
 	j.compareOptions(s)
 	j.compareSource(s)
 	j.compareMigration(s)

@@ -116,3 +116,24 @@ func TestJournalNotesElectionsSilenceAndTheArchive(t *testing.T) {
 	require.False(t, ready)
 	require.Contains(t, why, "diskvctl member undrain 0")
 }
+
+func TestJournalNotesMassDeletionsAndUndosOnce(t *testing.T) {
+	s := newStory(t)
+	var d node.Deletion
+	d.First.Slot, d.Keys, d.Last.Date = 7, 100, 1234
+	s.metrics.journal.last = nil // as right after the group has formed
+	s.step(func(st *node.Status, _ *paxos.Membership) { st.Deletions = []node.Deletion{d} }, "A client began a mass deletion in slot 7.")
+
+	d.Keys, d.Last.Date = 900, 2345
+	grown, j := s.status, &s.metrics.journal
+	grown.Deletions = []node.Deletion{d}
+	j.observe(time.Now(), &grown)
+	events := j.recent()
+	require.Len(t, events, 1)
+	require.EqualValues(t, 900, events[0].Keys)
+	require.EqualValues(t, 1234, events[0].Time)
+
+	s.step(func(st *node.Status, _ *paxos.Membership) { st.Deletions, st.UndoSlot = nil, 9 }, "A client began an undo in slot 9.")
+	s.step(func(*node.Status, *paxos.Membership) {})
+	s.step(func(st *node.Status, _ *paxos.Membership) { st.UndoSlot = 0 }) // a snapshot of another member tells of no undo
+}

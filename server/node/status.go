@@ -67,6 +67,8 @@ type Status struct {
 	HeldRepliesStuck bool  // old ones make writes wait
 
 	Deletions []Deletion // the oldest first
+	UndoSlot  uint64     // in which the last undo began; 0: none
+	UndoDate  int64      // of that slot, in ms since the Unix epoch
 
 	FreeDisk    int64 // bytes
 	MinFreeDisk int64 // --min-free-bytes, and the space for cleaning value files
@@ -174,6 +176,7 @@ func (n *Node) Status() (Status, error) {
 			s.describeStore(StoreOf(r), &n.shardCounts)
 			s.Misfit = n.Loop().Misfit()
 			s.Deletions = recentDeletions(StoreOf(r).Deletions(), &s.Status, time.Now())
+			s.UndoSlot, s.UndoDate = StoreOf(r).LastUndo()
 		}
 		if n.log != nil {
 			s.LogSize = n.log.Bytes()

@@ -113,12 +113,13 @@ func TestStatusPageFollowsTheGroup(t *testing.T) {
 	}
 }
 
-// requireFit requires that no window needs a horizontal scroll bar.
+// requireFit requires that no window needs a horizontal scroll bar, and no table on a usual phone.
 func (p *page) requireFit() {
 	p.b.t.Helper()
 	for _, width := range []int{320, 390, 1100} {
 		p.resize(width)
 		p.await("document.documentElement.scrollWidth <= innerWidth")
+		p.await("innerWidth < 390 || [...document.querySelectorAll('.scroll')].every(e => e.scrollWidth <= e.clientWidth)")
 	}
 }
 
@@ -176,10 +177,44 @@ func TestStatusPageShowsTheNamesOfKeysAsText(t *testing.T) {
 	}
 	p := startBrowser(t).open("http://" + g.Members[0].HTTP + "/")
 	p.awaitText("#largest", "Names of keys are hidden")
+	require.Equal(t, "0", p.eval("document.querySelectorAll('#largest table').length"))
 	p.logIn("ada:sesame")
 	p.awaitText("#largest", evil)
 	require.Equal(t, "0", p.eval("document.querySelectorAll('[onclick]').length"))
 	p.requireFit()
+	p.requireQuiet()
+}
+
+// The browser has another zone than the page.
+func TestStatusPageShowsBackupsDeletionsAndUndos(t *testing.T) {
+	programs, err := process.BuildPrograms(t.TempDir())
+	require.NoError(t, err)
+	m := process.StartGroup(t, process.Options{Size: 1}).Members[0]
+	ctl := func(args ...string) {
+		_, err := programs.Run(patiently(t), "diskvctl --timeout 1m --addr "+m.Addr, args...)
+		require.NoError(t, err)
+	}
+	for _, command := range [][]string{{"MSET", "a", "1", "b", "2"}, {"FLUSHALL"}} {
+		_, err := m.Do(command...)
+		require.NoError(t, err)
+	}
+	p := startBrowser(t).open("http://" + m.HTTP + "/")
+	p.call("Emulation.setTimezoneOverride", map[string]any{"timezoneId": "Asia/Kolkata"}, nil)
+	p.awaitText("#backups", "No continuous backup")
+	p.awaitText("#events", "It removed 2 keys.")
+	require.Equal(t, "2026-01-02 23:04:05 UTC", p.eval("moment(Date.UTC(2026, 0, 2, 23, 4, 5))"))
+	require.NotContains(t, p.text("main"), "chosen slot")
+	p.eval("document.querySelector('summary').click()")
+	p.awaitText("#consensus", "chosen slot")
+	p.requireFit()
+	p.resize(390)
+	p.shoot("mass-deletion-narrow")
+
+	ctl("undo", "--from", "diskv://"+m.Addr, "--since", "1h", "--kind", "deletion", "--yes")
+	p.awaitText("#events", "A client began an undo")
+	ctl("option", "set", "archive", filepath.Join(filepath.Dir(m.Dir), "archive"))
+	p.awaitText("#backups", "The archive is on.")
+	p.awaitText("#backups", "Backups are not encrypted.")
 	p.requireQuiet()
 }
 

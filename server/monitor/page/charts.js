@@ -15,7 +15,7 @@ const charts = [
   { name: 'Errors and redirects/s', show: rate, lines: [line('', 'two', 'errors')], each: p => p.errors },
   { name: 'Hit ratio', show: percent, lines: [{ key: '', cls: 'one', of: p => ratio(p.hits, p.misses) }] },
   { name: 'Evicted keys/s', show: rate, lines: [line('', 'two', 'evictions')] },
-  { name: 'Connections, with members', show: whole, lines: [line('', 'one', 'connections')], each: p => p.connections },
+  { name: 'Connections of clients and members', show: whole, lines: [line('', 'one', 'connections')], each: p => p.connections },
   { name: 'Commit latency', show: seconds, lines: quantiles('commit') },
   { name: 'fsync latency', show: seconds, lines: quantiles('sync'), each: p99('sync'), detail: 'p99' },
   { name: 'Follower lag in slots', show: whole, lines: [line('', 'two', 'lag')] },
@@ -60,10 +60,10 @@ function linesOf(c) {
   return series.members.map(m => ({ key: '', cls: 'm' + m.member, of: c.each, points: m.points }));
 }
 
-// ticks returns the round local times of the axis, without those whose label would not fit.
+// ticks returns the round times of the axis, without those whose label would not fit.
 function ticks() {
-  const { end, length } = series, step = tickSeconds[series.period], zone = new Date(end * 1000).getTimezoneOffset() * 60, all = [];
-  for (let t = Math.ceil((end - .95 * length - zone) / step) * step + zone; t < end - .05 * length; t += step) all.push(t);
+  const { end, length } = series, step = tickSeconds[series.period], all = [];
+  for (let t = Math.ceil((end - .95 * length) / step) * step; t < end - .05 * length; t += step) all.push(t);
   return all;
 }
 

@@ -100,13 +100,32 @@ function group(c, g, mixed) {
   if (g.source) content.push('follows ' + g.source.address, sourceState(g.source));
   if (g.source?.copies_begun > 1) content.push(plural(g.source.copies_begun, 'attempt') + ' at a full copy');
   for (const r of g.replicas || []) content.push('replica ' + r.address + ' · ' + (r.refused ? 'refused' : r.copying ? 'copying' : 'lag ' + bytes(r.lag_bytes)));
-  if (g.archive) content.push(g.archive.failing ? 'archive fails' : 'archive lags ' + age(g.archive.lag_seconds));
   return h('section', { class: 'group', id: 'group-' + g.group },
     h('div', '', h('h3', '', masters ? 'Shardmasters' : 'Group ' + g.group + (g.leaving ? ', leaving' : '')),
       h('span', !g.serving ? 'bad' : g.can_lose ? '' : 'warn', g.voting + ' of ' + g.voters + ' vote, ' + reserve),
       content.map(text => h('small', '', text))),
     h('div', 'members', g.members.map(m => member(g, m, mixed))));
 }
+
+// backupState returns the state of a group's archive in a few words, their colour, and what follows from it.
+function backupState(g) {
+  if (g.members.every(m => m.cause)) return ['Unknown.', '', 'No member answers.'];
+  if (!g.archive) return ['No continuous backup.', 'warn', 'Turn it on with: diskvctl option set archive LOCATION'];
+  const encryption = g.backups_encrypted ? ' Backups are encrypted.' : ' Backups are not encrypted.';
+  if (g.archive.failing) return ['The archive fails.', 'bad', 'diskvctl status shows the error.' + encryption];
+  const lag = g.archive.lag_seconds;
+  return ['The archive is on.', '', (lag < 1 ? 'It is up to date.' : 'It lacks the writes of the last ' + age(lag) + '.') + encryption];
+}
+
+function backups(c) {
+  return c.groups.map(g => {
+    const [state, kind, text] = backupState(g);
+    return h('p', 'note', c.config !== null && h('span', '', capital(g.name) + ': '), h('span', kind, state), h('span', '', ' ' + text));
+  });
+}
+
+// timeColumn is a column of a table, for a function from a row to ms since the Unix epoch.
+const timeColumn = of => ['time, UTC', 'time tight', row => [h('span', '', day(of(row)) + ' '), h('span', '', clock(of(row)))]];
 
 // privacy explains the data that the visitor does not see.
 function privacy(c, granted, what, rule) {
@@ -121,8 +140,8 @@ let allEvents = false;
 function events(c) {
   if (c.events.length === 0) return [h('p', 'muted', 'The running members have seen no event.')];
   return [table([
-    ['time', 'tight', e => moment(e.time / 1000)], ['ago', 'num wide tight apart', e => age(Math.max(heardAt - e.time, 0) / 1000)],
-    c.config !== null && ['group', 'apart tight', e => e.group], ['event', 'long apart', e => h('span', e.fault ? 'warn' : '', e.text)],
+    timeColumn(e => e.time), ['ago', 'num wide tight apart', e => age(Math.max(heardAt - e.time, 0) / 1000)],
+    c.config !== null && ['group', 'apart', e => e.group], ['event', 'long apart', e => h('span', e.fault ? 'warn' : '', e.text + (e.keys ? ' It removed ' + plural(e.keys, 'key') + '.' : ''))],
   ], allEvents ? c.events : c.events.slice(0, shownEvents)),
   c.events.length > shownEvents && h('p', 'muted', h('button', '', allEvents ? 'Show fewer' : 'Show all ' + c.events.length))];
 }
@@ -130,7 +149,7 @@ function events(c) {
 function slow(c) {
   if (c.slow.length === 0) return [h('p', 'muted', 'No recent command of a client was slow.')];
   return [table([
-    ['time', '', s => moment(s.time)],
+    timeColumn(s => s.time * 1000),
     ['at', 'wide', s => s.member], ['duration', 'num', s => seconds(s.seconds)], ['slowest stage', 'apart', s => s.stage],
     ['command', 'long', s => [h('code', '', s.command + ' ' + (s.arguments || '')), s.others && h('span', 'muted', ' and ' + whole(s.others) + ' more in its pipeline')]], c.rights.arguments && ['client', 'wide', s => s.client],
   ], c.slow), privacy(c, c.rights.arguments, 'Arguments', '+slowlog|get')];
@@ -138,23 +157,31 @@ function slow(c) {
 
 function indexes(c) {
   if (!c.indexes) return [];
-  return [h('h2', '', 'Indexes'), table([
+  const head = h('h2', '', 'Indexes'), named = c.indexes.some(x => x.name), note = privacy(c, named, 'Names of indexes', '+ft._list');
+  if (!named) {
+    const all = of => sum(c.indexes, of), building = all(x => x.progress < 1);
+    return [head, h('p', '', whole(c.indexes.length) + ' in all: ' + bytes(all(x => x.bytes)) + ', ' + plural(all(x => x.docs), 'document') + ', ' +
+      whole(all(x => x.failures)) + ' left out' + (building ? ', ' + building + ' still being built.' : '.')), note];
+  }
+  return [head, table([
     ['memory', 'num tight', x => bytes(x.bytes)], ['documents', 'num tight', x => whole(x.docs)], ['left out', 'num tight', x => whole(x.failures)],
     ['built', 'num tight', x => Math.floor(100 * x.progress) + ' %'], c.indexes.some(x => x.db) && ['database', 'apart tight', x => String(x.db)],
     ['index', 'long apart', x => x.name ? h('code', '', x.name) : h('span', 'muted', 'hidden')],
-  ], c.indexes), privacy(c, c.indexes.some(x => x.name), 'Names of indexes', '+ft._list')];
+  ], c.indexes), note];
 }
 
 function largest(c) {
   if (!c.largest) return [];
   const { time, keys } = c.largest, own = c.groups.find(g => g.members.some(m => m.address === c.self));
   const scope = c.config !== null && own ? 'of ' + own.name + ', ' : '';
-  const head = h('div', 'bar', h('h2', '', 'Largest keys'), h('span', 'muted', scope + (time ? 'found at ' + moment(time) : 'searching')));
+  const head = h('div', 'bar', h('h2', '', 'Largest keys'), h('span', 'muted', scope + (time ? 'found at ' + moment(time * 1000) : 'searching')));
   if (keys.length === 0) return [head, time && h('p', 'muted', 'There are no keys.')];
+  const note = privacy(c, c.rights.keys, 'Names of keys', '+scan');
+  if (!keys.some(k => k.name)) return [head, h('p', '', 'The largest key has ' + bytes(keys[0].bytes) + ', and the type ' + keys[0].type + '.'), note];
   return [head, table([
     ['data', 'num tight', k => bytes(k.bytes)], ['type', 'apart tight', k => k.type], keys.some(k => k.db) && ['database', 'apart tight', k => String(k.db)],
     ['key', 'long apart', k => k.name ? h('code', '', k.name) : h('span', 'muted', 'hidden')],
-  ], keys), privacy(c, c.rights.keys, 'Names of keys', '+scan')];
+  ], keys), note];
 }
 
 function clients(c) {
@@ -173,15 +200,20 @@ const valueFacts = v => [
   { 'value files': bytes(v.file_bytes), 'their garbage': percentOfAll(v.garbage_bytes, v.file_bytes), 'damaged files': whole(v.damaged_files), 'repaired values': whole(v.repaired) },
   { 'cached values': bytes(v.cached_bytes), 'cold reads': percentOfAll(v.cold_reads, v.reads), 'cold read p50': seconds(v.p50 || null), 'cold read p99': seconds(v.p99 || null) },
 ];
-const facts = s => [
+const consensusFacts = s => [
   { 'chosen slot': whole(s.slots.commit), applied: whole(s.slots.applied), accepted: whole(s.slots.last), 'first in log': whole(s.slots.log_start), undecided: whole(s.slots_undecided) },
+  { ballot: s.ballot, 'elections started': whole(s.elections), 'leader changes': whole(s.leader_changes), epoch: whole(ownOf(s).epoch), starts: whole(ownOf(s).boot) },
+];
+const facts = s => [
   { log: bytes(s.disk.log_bytes), 'since snapshot': bytes(s.disk.log_bytes_since_snapshot), snapshot: s.disk.snapshot_slot ? bytes(s.disk.snapshot_bytes) : 'none', 'disk free': bytes(s.disk.free_bytes) },
   { keys: whole(s.keys), 'with expiry': whole(s.expires), sessions: whole(s.sessions), connections: whole(s.clients), 'queued commands': whole(s.commands_queued) },
   { data: bytes(s.memory.used_bytes), 'limit of data': bytes(s.memory.limit_bytes || null), 'resident memory': bytes(s.process.resident_bytes || null),
-    'CPU time': s.process.processor_seconds ? age(s.process.processor_seconds) : '–', 'certificate until': s.certificate ? new Date(s.certificate.expires * 1000).toLocaleDateString('en-GB') : '–' },
-  { ballot: s.ballot, 'elections started': whole(s.elections), 'leader changes': whole(s.leader_changes), epoch: whole(ownOf(s).epoch), starts: whole(ownOf(s).boot) },
+    'CPU time': s.process.processor_seconds ? age(s.process.processor_seconds) : '–', 'certificate until': s.certificate ? day(s.certificate.expires * 1000) + ' UTC' : '–' },
   ...(s.values ? valueFacts(s.values) : []),
 ];
+
+const definitions = list => h('dl', '', Object.entries(list).flatMap(([name, value]) => [h('dt', '', name), h('dd', '', value)]));
+const consensus = c => c.details ? consensusFacts(c.details).map(definitions) : [];
 
 function details(c) {
   const s = c.details, m = membersOf(c).find(m => m.address === c.selected);
@@ -190,9 +222,9 @@ function details(c) {
   const notes = [s.address + ' · ' + s.disk.dir + ' · diskv ' + s.version + ' · cluster ' + s.cluster,
     ...(s.why ? [capital(s.why)] : s.members.filter(peer => peer.problem).map(peer => 'Connection to member ' + peer.member + ': ' + peer.problem))];
   return [head, ...notes.map(text => h('p', 'note', text)),
-    h('div', { id: 'facts' }, facts(s).map(list => h('dl', '', Object.entries(list).flatMap(([name, value]) => [h('dt', '', name), h('dd', '', value)])))),
+    h('div', 'facts', facts(s).map(definitions)),
     s.commands.length > 0 && table([
-      ['command', '', x => x.name], ['calls', 'num', x => whole(x.calls)], ['failed', 'num', x => whole(x.failed)], ['refused', 'num', x => whole(x.rejected)],
+      ['command', 'long', x => x.name], ['calls', 'num', x => whole(x.calls)], ['failed', 'num', x => whole(x.failed)], ['refused', 'num', x => whole(x.rejected)],
       ...['p50', 'p99'].map(q => [q, 'num', x => x.calls ? seconds(x[q]) : '–']),
     ], s.commands)];
 }
@@ -207,7 +239,7 @@ function show(c) {
   followTasks(c.tasks);
   render($('tasks'), c.tasks.map(task));
   render($('groups'), c.groups.map(g => group(c, g, versions.length > 1)));
-  for (const [id, describe] of Object.entries({ totals, events, slow, indexes, largest, clients, details })) render($(id), describe(c));
+  for (const [id, describe] of Object.entries({ totals, backups, events, slow, indexes, largest, clients, details, consensus })) render($(id), describe(c));
   $('main').hidden = false;
 }
 
@@ -218,7 +250,7 @@ function showFresh() {
   $('gone').hidden = !gone;
   cls($('fresh'), 'push ' + (gone ? 'gone' : last ? 'live' : ''));
   say($('fresh'), gone ? 'stale' : last ? 'live' : 'loading');
-  say($('gone-text'), location.host + ' has not answered since ' + clock(heardAt) + (last ? '. The data below is stale.' : '.'));
+  say($('gone-text'), location.host + ' has not answered since ' + moment(heardAt) + (last ? '. The data below is stale.' : '.'));
   document.title = (gone ? 'No answer · ' : last ? headline(last) + ' · ' : '') + 'diskv';
 }
 

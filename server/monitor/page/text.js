@@ -30,9 +30,10 @@ function age(s) {
 }
 const percent = share => share === null ? '–' : (share > 0 && share < .1 || share > .99 && share < 1 ? (100 * share).toFixed(1) : whole(100 * share)) + ' %';
 const ratio = (hits, misses) => hits + misses > 0 ? hits / (hits + misses) : null;
-const clock = ms => new Date(ms).toLocaleTimeString('en-GB');
-// moment shows a time in s since the Unix epoch, with its day unless it is recent.
-const moment = s => Date.now() / 1000 - s < 43200 ? clock(s * 1000) : new Date(s * 1000).toLocaleString('en-GB');
+// Times are in UTC, like those in the findings of the server. Each function takes ms since the Unix epoch.
+const day = ms => new Date(ms).toISOString().slice(0, 10);
+const clock = ms => new Date(ms).toISOString().slice(11, 19);
+const moment = ms => day(ms) + ' ' + clock(ms) + ' UTC';
 const plural = (n, word) => whole(n) + ' ' + word + (n === 1 ? '' : 's');
 
 const capital = text => text.charAt(0).toUpperCase() + text.slice(1);
