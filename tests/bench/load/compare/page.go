@@ -73,20 +73,20 @@ func (n *numbers) readme(file string) ([]byte, error) {
 	return slices.Concat(before, []byte(readmeBegin), section, []byte(readmeEnd), after), err
 }
 
-// rival is a column of the README's table. A figure that was not measured is empty.
+// rival is a system in the README's comparison. A figure that was not measured is empty.
 type rival struct {
 	Name                          string
-	Disks, LosesWrites, NewReads  string
+	Disks, KeepsWrites, NewReads  string
 	Redis, Throughput, SetLatency string
 }
 
 // rivals returns diskv and the measured systems.
 func (n *numbers) rivals() (columns []rival) {
 	for _, c := range []rival{
-		{Name: diskv, Disks: "2", LosesWrites: "no", NewReads: "yes", Redis: "yes"},
-		{Name: waitingValkey, Disks: "2", LosesWrites: "if it promotes the other replica", NewReads: "no", Redis: "yes"},
-		{Name: valkey, Disks: "1", LosesWrites: "yes", NewReads: "no", Redis: "yes"},
-		{Name: etcd, Disks: "2", LosesWrites: "no", NewReads: "yes", Redis: "no"},
+		{Name: diskv, Disks: "2", KeepsWrites: "yes", NewReads: "yes", Redis: "yes"},
+		{Name: waitingValkey, Disks: "2", KeepsWrites: "only if it promotes the right replica", NewReads: "no", Redis: "yes"},
+		{Name: valkey, Disks: "1", KeepsWrites: "no", NewReads: "no", Redis: "yes"},
+		{Name: etcd, Disks: "2", KeepsWrites: "yes", NewReads: "yes", Redis: "no"},
 	} {
 		for _, r := range []*results{n.Valkey, n.Etcd} {
 			if r != nil && c.Name != diskv && len(r.beside(c.Name)) > 0 {
@@ -95,7 +95,10 @@ func (n *numbers) rivals() (columns []rival) {
 		}
 		if n.Latency != nil && slices.Contains(n.Latency.systems(), c.Name) {
 			l := n.Latency.medians(n.Latency.headline(), c.Name)
-			c.SetLatency = rounded(l.P50) + " and " + tail(l.P99, l.Unpaused) + " ms"
+			c.SetLatency = rounded(l.P50) + " ms"
+			if l.Unpaused {
+				c.SetLatency += " (p99: " + rounded(l.P99) + " ms)"
+			}
 		}
 		if c.Name == diskv || c.Throughput+c.SetLatency != "" {
 			columns = append(columns, c)

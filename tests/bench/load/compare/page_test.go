@@ -40,8 +40,8 @@ func TestPagesAreMadeFromTheNumbers(t *testing.T) {
 		},
 		readmeFile: {
 			"before\n" + readmeBegin + "\n| | diskv | Valkey with WAITAOF | Valkey | etcd |\n",
-			"| diskv's throughput, as a multiple of this system's |  | 1.2× | 0.67× | 5.0× |\n",
-			"| 2.0 and 4.0 ms | 4.0 and 8.0 ms | 6.0 and 12 ms |  |\n",
+			"\n\n* **1.2×** the throughput of Valkey with WAITAOF\n* **0.67×** the throughput of Valkey\n* **5.0×** the throughput of etcd\n\n",
+			"| 2.0 ms (p99: 4.0 ms) | 4.0 ms (p99: 8.0 ms) | 6.0 ms (p99: 12 ms) |  |\n",
 			readmeEnd + "after\n",
 		},
 		detailsFile: {
