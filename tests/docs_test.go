@@ -107,3 +107,27 @@ func TestReferencesToPagesLeadSomewhere(t *testing.T) {
 	}
 	require.NotZero(t, anchors)
 }
+
+func TestTheMapOfTestsHasEachFolder(t *testing.T) {
+	page, err := os.ReadFile("../docs/dev/testing.md")
+	require.NoError(t, err)
+	entries, err := os.ReadDir(".")
+	require.NoError(t, err)
+	for _, e := range entries {
+		if e.IsDir() {
+			assert.True(t, strings.Contains(string(page), "\n| `"+e.Name()+"` | "), "docs/dev/testing.md needs a line for tests/%s", e.Name())
+		}
+	}
+}
+
+func TestTheChangelogNamesTheCommitOfEachRelease(t *testing.T) {
+	makefile, err := os.ReadFile("../Makefile")
+	require.NoError(t, err)
+	changelog, err := os.ReadFile("../CHANGELOG.md")
+	require.NoError(t, err)
+	releases := regexp.MustCompile(`(?m)^RELEASES := (.+)`).FindSubmatch(makefile)
+	require.NotNil(t, releases)
+	for commit := range strings.FieldsSeq(string(releases[1])) {
+		assert.True(t, strings.Contains(string(changelog), "`"+commit+"`"), "CHANGELOG.md lacks the commit %s", commit)
+	}
+}

@@ -57,8 +57,8 @@ The group keeps its present users, passwords and backup key, as far as the backu
 The new cluster id is a hash of the restored state and --label. Members with different
 states refuse each other, and so do members of the old group.
 
-Never reuse a label after the restored group has grown. If you restored its original members
-again while the added ones were down, the two sets could each serve as the group.
+Give each restore a new --label. The same moment and label give the same cluster id, so members
+that were added after an earlier restore could go on serving beside the new ones, as the same group.
 
 A sharded cluster returns to one mark as a whole. Run the command for every member of every
 group and of the shardmasters, with its --group, and with equal --at, --addresses and --label.`,

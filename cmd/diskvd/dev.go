@@ -39,11 +39,11 @@ func devCommand(w *warnings) *cobra.Command {
 	f := cmd.Flags()
 	o.tuningFlags(f)
 	o.storeFlags(f)
-	f.StringVar(&o.dir, "dir", "./diskv-dev", "`directory` that holds the replicas' directories")
-	f.IntVar(&o.replicas, "replicas", 3, "`number` of replicas of each group, 1 to 7")
+	f.StringVar(&o.dir, "dir", "./diskv-dev", "`directory` that holds the members' directories")
+	f.IntVar(&o.replicas, "replicas", 3, "`number` of members of each group, 1 to 7")
 	f.IntVar(&o.groups, "groups", 1, "`number` of groups; more than one also starts shardmasters")
-	f.IntVar(&o.port, "port", 7379, "`port` of the first replica on 127.0.0.1; the others use the following ports")
-	f.IntVar(&o.httpPort, "http-port", 0, "`port` of the first replica's status page; the others use the following ports (default: no HTTP)")
+	f.IntVar(&o.port, "port", 7379, "`port` of the first member on 127.0.0.1; the others use the following ports")
+	f.IntVar(&o.httpPort, "http-port", 0, "`port` of the first member's status page; the others use the following ports (default: no HTTP)")
 	f.BoolVar(&o.opts.Pprof, "pprof", false, "serve Go profiles at /debug/pprof/; requires --http-port")
 	return cmd
 }

@@ -177,7 +177,7 @@ var Topics = []Topic{
 		{Name: "shardmasters", Flag: true, Scope: Start, Implied: "the group serves every shard",
 			Help: "comma-separated `addresses` of the shardmasters"},
 		{Name: "group", Flag: true, Scope: Start, Unit: Count, Default: "1",
-			Help: "`number` of the replica group, from 1"},
+			Help: "`number` of the group, from 1"},
 		{Name: "forward", Flag: true, Scope: Option, Unit: Switch, Default: "yes",
 			Help: "forward commands to the responsible leader instead of replying MOVED; with --shardmasters only if given"},
 		{Name: "keyspace-scope", Scope: Cluster, Default: "group",
