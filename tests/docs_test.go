@@ -115,7 +115,7 @@ func TestTheMapOfTestsHasEachFolder(t *testing.T) {
 	require.NoError(t, err)
 	for _, e := range entries {
 		if e.IsDir() {
-			assert.True(t, strings.Contains(string(page), "\n| `"+e.Name()+"` | "), "docs/dev/testing.md needs a line for tests/%s", e.Name())
+			assert.Contains(t, string(page), "\n| `"+e.Name()+"` | ", "docs/dev/testing.md needs a line for tests/%s", e.Name())
 		}
 	}
 }
@@ -128,6 +128,6 @@ func TestTheChangelogNamesTheCommitOfEachRelease(t *testing.T) {
 	releases := regexp.MustCompile(`(?m)^RELEASES := (.+)`).FindSubmatch(makefile)
 	require.NotNil(t, releases)
 	for commit := range strings.FieldsSeq(string(releases[1])) {
-		assert.True(t, strings.Contains(string(changelog), "`"+commit+"`"), "CHANGELOG.md lacks the commit %s", commit)
+		assert.Contains(t, string(changelog), "`"+commit+"`", "CHANGELOG.md lacks the commit %s", commit)
 	}
 }
