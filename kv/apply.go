@@ -255,6 +255,8 @@ func (s *Store) start(c *command.Call, cmd *Command, a *admission) {
 		s.transact(c, a.transaction)
 	} else if d := c.Deny(a.spec, c.Args); d.Reason != acl.Allowed {
 		c.Fail(d.Reply())
+	} else if s.trial.running && !s.trial.onlyRefuses && !a.spec.RunsScript() {
+		s.runIfIdle(c, cmd, a)
 	} else {
 		c.Run(a.spec)
 	}

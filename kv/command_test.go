@@ -168,7 +168,8 @@ func FuzzApply(f *testing.F) {
 			replies = append(replies, string(s.Apply(nil, c.Append(nil))))
 			if p, refusal := kv.Prepare(a); refusal == nil {
 				replies = append(replies, string(s.Apply(nil, p.Command.Append(nil))))
-				if reply, ok := s.Query(nil, epoch, p.Command.Append(nil)); ok {
+				reply, ok := s.Query(nil, epoch, p.Command.Append(nil))
+				if declined := p.Write && len(reply) == 0; ok && !declined {
 					replies = append(replies, string(reply))
 				}
 			} else {

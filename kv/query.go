@@ -63,7 +63,8 @@ func (s *Store) SetReadAllowance(units int) { s.attempt.units = units }
 // and applied. After that, the same query with the same now succeeds.
 // ok is also false until the attempts of [Waiters] have settled the keys, and while a value is on its way from the disk.
 //
-// The query may also be an EVAL, EVALSHA or FCALL. If its script needs the log, it has no effect, and its reply is empty.
+// The query may also be an EVAL, EVALSHA or FCALL, or a write that often changes nothing, such as LPOP. If it needs the log,
+// it has no effect, and its reply is empty.
 func (s *Store) Query(dst []byte, now int64, query []byte) (reply []byte, ok bool) {
 	reply, _, ok = s.query(dst, now, query, false)
 	return reply, ok
@@ -98,7 +99,7 @@ func (s *Store) query(dst []byte, now int64, query []byte, mayBegin bool) (reply
 	if a.keyed {
 		s.stats.requests++
 	}
-	if refusal == "" && (!command.Runs(a.spec) && a.transaction == nil || a.write && !a.spec.RunsScript()) {
+	if refusal == "" && (!command.Runs(a.spec) && a.transaction == nil || a.write && !a.mayBeTried(s.decoded.Args)) {
 		refusal = command.ErrNotARead
 	}
 	switch {

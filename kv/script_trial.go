@@ -5,11 +5,11 @@ import (
 	"slices"
 
 	"diskv/internal/cold"
+	"diskv/internal/idlewrite"
 	"diskv/internal/release"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/program"
 	"diskv/kv/internal/work"
-	"diskv/shard"
 )
 
 // Applications call their reading scripts with EVALSHA, like all others, and a slot for each call would cost an fsync. So a
@@ -20,7 +20,7 @@ import (
 // write that has never happened. The script then runs again, so the side effects of a trial wait for its success. script_chance.go
 // lists what that second run could see differently.
 
-// trial is the run of a script in a query, although its command may write.
+// trial is the run of a script or a plain write in a query, although its command may write.
 type trial struct {
 	running     bool
 	declined    bool // it has ended, and needs the log
@@ -42,12 +42,10 @@ const (
 	effectBytes = 32
 	// keptEffects is the number of effects whose memory the next trial reuses.
 	keptEffects = 1 << 15
-	// maxIdleArgs bounds the arguments of an idle write, because nobody pays for the look at its keys.
-	maxIdleArgs = 16
 )
 
 // errNeedsLog ends a trial. No client gets it.
-const errNeedsLog = "ERR the script needs the log"
+const errNeedsLog = command.ErrNeedsLog
 
 // ObserveScripts makes the store report whether a run of EVAL, EVALSHA or FCALL has needed the log; nil ends that. It reports
 // logged runs, and trials that succeed. name is the first argument, and is valid only during the call.
@@ -73,7 +71,7 @@ func (s *Store) runTrial(dst []byte, now int64, a *admission) *command.Call {
 	return c
 }
 
-// try runs the decoded script as a trial. The results are those of [Store.Query].
+// try runs the decoded write as a trial. The results are those of [Store.Query].
 func (s *Store) try(dst []byte, now int64, a *admission) (reply []byte, ok bool) {
 	if !s.has(release.ScriptTrials) {
 		return dst, true
@@ -198,10 +196,8 @@ func (h *scriptHost) screen(a *admission, args [][]byte, refusal string) (goesOn
 // The writes that change nothing while all their keys are absent, and those for which the first key is enough. With them
 // a worker polls an empty queue.
 var (
-	idleWithoutKeys = specsOf("del", "unlink", "getdel", "expire", "pexpire", "expireat", "pexpireat", "persist", "hdel",
-		"lpop", "rpop", "lmpop", "blpop", "brpop", "blmpop", "lrem", "ltrim", "spop", "srem",
-		"zpopmin", "zpopmax", "zmpop", "bzpopmin", "bzpopmax", "bzmpop", "zrem", "zremrangebyscore", "zremrangebyrank", "zremrangebylex")
-	idleWithoutSource = specsOf("rpoplpush", "brpoplpush", "lmove", "blmove", "smove")
+	idleWithoutKeys   = specsOf(idlewrite.Names(idlewrite.NoKeys)...)
+	idleWithoutSource = specsOf(idlewrite.Names(idlewrite.NoSource)...)
 )
 
 func specsOf(names ...string) map[*Spec]bool {
@@ -214,24 +210,10 @@ func specsOf(names ...string) map[*Spec]bool {
 	return specs
 }
 
-// isIdle reports whether a write will certainly change nothing. An expired key counts as present, because the write removes it.
+// isIdle reports whether a write will certainly change nothing.
 func (h *scriptHost) isIdle(spec *Spec, args [][]byte) bool {
 	needsSource := idleWithoutSource[spec]
-	if !needsSource && !idleWithoutKeys[spec] || len(args) > maxIdleArgs {
-		return false
-	}
-	for i := range command.KeyPositions(spec, args) {
-		if _, present := h.inner.DB.Get(shard.Of(args[i]), args[i]); present {
-			return false
-		}
-		if !h.outer.Logged && h.outer.Env.Withholds(h.inner.DB.Number, args[i]) {
-			return false // a blocked client is about to fill it
-		}
-		if needsSource {
-			break
-		}
-	}
-	return true
+	return (needsSource || idleWithoutKeys[spec]) && len(args) <= idlewrite.MaxArgs && lacksKeys(&h.inner, spec, args, needsSource)
 }
 
 // endScreening makes the last checks of a run that has begun after some work of its command, and tells the observer.

@@ -21,7 +21,7 @@ const module = "diskv"
 
 // pure are the packages that decide. They take the time, the disk's answers and
 // chance as inputs, so that the same inputs always give the same outputs.
-var pure = []string{"internal/anysort", "internal/cold", "internal/paging", "paxos", "replica", "kv", "shard", "internal/acl", "internal/audience", "internal/backlog", "internal/datatype", "internal/geo", "internal/lua", "internal/ordered", "internal/hll", "internal/indexdef", "internal/jsondoc", "internal/jsonpath", "internal/valkeyjson", "internal/deeppaths", "internal/quoted", "internal/rdb", "internal/ingest", "internal/script", "internal/seq", "internal/stream", "internal/paged", "internal/bitmap", "internal/clienttag", "internal/origin", "internal/upstream", "internal/switchover", "server/dispatch", "server/loop", "internal/groupopt", "internal/sizing", "internal/health", "internal/relay", "internal/proxy", "internal/settingdef"}
+var pure = []string{"internal/idlewrite", "internal/anysort", "internal/cold", "internal/paging", "paxos", "replica", "kv", "shard", "internal/acl", "internal/audience", "internal/backlog", "internal/datatype", "internal/geo", "internal/lua", "internal/ordered", "internal/hll", "internal/indexdef", "internal/jsondoc", "internal/jsonpath", "internal/valkeyjson", "internal/deeppaths", "internal/quoted", "internal/rdb", "internal/ingest", "internal/script", "internal/seq", "internal/stream", "internal/paged", "internal/bitmap", "internal/clienttag", "internal/origin", "internal/upstream", "internal/switchover", "server/dispatch", "server/loop", "internal/groupopt", "internal/sizing", "internal/health", "internal/relay", "internal/proxy", "internal/settingdef"}
 
 // standIns replace parts of the standard library that compile slowly. Every package may import them.
 var standIns = []string{"internal/anysort", "internal/atomicptr"}
@@ -36,7 +36,7 @@ var arrows = map[string][]string{
 	"replica":  {"internal/diskspace", "internal/resp", "internal/cold", "replica/internal", "paxos", "internal/sizing", "internal/groupopt", "internal/coroutine", "internal/clienttag", "internal/origin", "internal/release", "internal/wire"},
 	"shard":    {"internal/wire"},
 	"kv": {
-		"internal/settingdef", "internal/relay", "internal/cold", "internal/hll", "internal/sizing", "internal/paging", "internal/ordered", "internal/valkeyjson", "internal/undomark", "internal/deeppaths", "internal/quoted", "kv/internal", "kv/internal/types/stream", "internal/indexdef", "shard", "internal/datatype", "internal/groupopt", "internal/acl", "internal/audience", "internal/backlog", "internal/clienttag", "internal/origin", "internal/upstream", "internal/switchover", "internal/piece", "internal/rdb", "internal/script", "internal/seq", "internal/stream", "internal/paged",
+		"internal/idlewrite", "internal/settingdef", "internal/relay", "internal/cold", "internal/hll", "internal/sizing", "internal/paging", "internal/ordered", "internal/valkeyjson", "internal/undomark", "internal/deeppaths", "internal/quoted", "kv/internal", "kv/internal/types/stream", "internal/indexdef", "shard", "internal/datatype", "internal/groupopt", "internal/acl", "internal/audience", "internal/backlog", "internal/clienttag", "internal/origin", "internal/upstream", "internal/switchover", "internal/piece", "internal/rdb", "internal/script", "internal/seq", "internal/stream", "internal/paged",
 		"internal/release", "internal/record", "internal/wire", "internal/resp",
 	},
 	// No package below kv imports kv, so no command can name the store.
@@ -103,7 +103,7 @@ var arrows = map[string][]string{
 		"internal/vfs", "internal/host", "internal/iolock", "internal/push", "internal/relay", "internal/release", "internal/resp", "internal/sizing", "internal/sockets", "replica", "server/config", "server/lobby", "server/node", "server/transport",
 	},
 	"server/internal/command": {
-		"server/internal/admin", "server/internal/cluster",
+		"internal/idlewrite", "server/internal/admin", "server/internal/cluster",
 		"internal/acl", "internal/resp", "kv", "server/monitor", "server/route", "shard/master",
 	},
 	"server/internal/session": {
@@ -111,7 +111,7 @@ var arrows = map[string][]string{
 		"internal/acl", "internal/clienttag", "internal/push", "internal/release", "internal/tracking", "internal/verdict", "kv", "paxos", "server/config", "server/monitor", "server/node", "server/route", "shard",
 	},
 	"server/internal/pipeline": {
-		"internal/relay", "internal/cold", "internal/indexdef", "server/internal/allkeys", "server/internal/barrier", "server/internal/command", "server/internal/conn", "server/internal/cursors", "server/internal/duty", "server/internal/limits", "server/internal/pipeline/internal/forecast", "server/internal/pubsub", "server/internal/readers", "server/internal/reserve", "server/internal/session", "server/internal/settings", "server/internal/stats", "server/internal/tracer",
+		"internal/idlewrite", "internal/relay", "internal/cold", "internal/indexdef", "server/internal/allkeys", "server/internal/barrier", "server/internal/command", "server/internal/conn", "server/internal/cursors", "server/internal/duty", "server/internal/limits", "server/internal/pipeline/internal/forecast", "server/internal/pubsub", "server/internal/readers", "server/internal/reserve", "server/internal/session", "server/internal/settings", "server/internal/stats", "server/internal/tracer",
 		"internal/push", "internal/acl", "internal/audience", "internal/release", "internal/resp", "internal/tracking", "internal/verdict", "kv", "paxos", "replica", "server/config", "server/dispatch", "server/loop", "server/monitor", "server/node", "server/route", "shard/master",
 	},
 	"server/internal/handlers": {
@@ -149,7 +149,7 @@ var arrows = map[string][]string{
 	"server/internal":             {},
 	"server/monitor":              {"internal/settingdef", "server/internal/guard", "internal/acl", "internal/iolock", "internal/health", "internal/resp", "server/internal/replicas", "internal/switchover", "server/node", "server/route", "replica", "paxos", "kv", "internal/groupopt", "internal/certs", "internal/host", "internal/release", "internal/upstream"},
 	"server/route": {
-		"internal/iolock", "server/config", "server/node", "server/transport",
+		"internal/idlewrite", "internal/iolock", "server/config", "server/node", "server/transport",
 		"replica", "paxos", "kv", "shard", "shard/master", "shard/migrate", "internal/groupopt", "internal/host", "internal/input", "internal/names", "internal/release", "internal/resp", "internal/verdict",
 	},
 	"server/node": {

@@ -121,7 +121,7 @@ func TestReplayBeginsANewGroup(t *testing.T) {
 		leader := g.Leader()
 		c := dialed(t, g.Addrs[leader])
 		logTime := func() int64 {
-			require.Equal(t, "0", do(t, c, "DEL none"))
+			require.Equal(t, "0", do(t, c, "LPUSHX none a")) // unlike DEL, it always takes a slot
 			st, err := g.Nodes[leader].Status()
 			require.NoError(t, err)
 			return st.WallTime

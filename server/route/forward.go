@@ -28,7 +28,7 @@ func (rt *Router) ForwardInParts(commands []*kv.Prepared, relay func(i int, repl
 	rt.forward(cmds, relay, yield)
 }
 
-// ForwardFresh is Forward for a write in a session of its client, which has sent no other copy and no later write. A script may then run as a read.
+// ForwardFresh is Forward for a write in a session of its client, which has sent no other copy and no later write. It may then have a trial.
 func (rt *Router) ForwardFresh(write *kv.Prepared, yield func(i int, reply resp.Value)) {
 	rt.forward([]forwardedCommand{{Prepared: write, fresh: true}}, nil, yield)
 }

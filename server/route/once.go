@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"diskv/internal/idlewrite"
 	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/internal/verdict"
@@ -231,11 +232,14 @@ func (f *forwardedCommand) encode(v *View) {
 	f.encoded = resp.AppendCommand(nil, words...)
 }
 
-// mayBeTried reports whether the other member may try a script as a read, which its session would not remember. That is safe
+// mayBeTried reports whether the other member may try a write as a read, which its session would not remember. That is safe
 // while no other copy can run, and if no later write travels with it: a repetition would run after that one.
 func mayBeTried(cmds []forwardedCommand, v *View) bool {
 	f := &cmds[0]
-	return len(cmds) == 1 && (f.session != nil || f.fresh) && !f.unsure && f.Spec != nil && f.Spec.RunsScript() && v.Level >= release.FreshCopies
+	if len(cmds) > 1 || f.session == nil && !f.fresh || f.unsure || f.Spec == nil || v.Level < release.FreshCopies {
+		return false
+	}
+	return f.Spec.RunsScript() || idlewrite.KindOf(f.Spec.Name, f.Command.Args) != 0
 }
 
 // withPrefix returns an encoded command with a further word before its others.
@@ -249,7 +253,7 @@ func withPrefix(word string, encoded []byte) []byte {
 
 // The prefixes of a forwarded command, in their order.
 const (
-	// Fresh precedes a script of which no other copy has run, or will run. It needs feature level 0.5.
+	// Fresh precedes a write of which no other copy has run, or will run. It needs feature level 0.5.
 	Fresh = "DISKV.FRESH"
 	// ByClient precedes the [kv.Command.Client] of a write. It needs feature level 0.5.
 	ByClient = "DISKV.BY"

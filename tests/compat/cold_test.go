@@ -110,7 +110,7 @@ func restartCold(t *testing.T, g *process.Group) {
 		require.NoError(t, err)
 	}
 	for range 2 { // the first SAVE may accept a snapshot whose spill began before the last write
-		require.NoError(t, db.Del(patiently(t), "absent").Err()) // a slot has only one snapshot
+		require.NoError(t, db.LPushX(patiently(t), "absent", "a").Err()) // a slot has only one snapshot
 		require.NoError(t, g.Converged(patiently(t)))
 		for _, m := range g.Members {
 			require.NoError(t, plainClient(t, m.Addr).Save(patiently(t)).Err())

@@ -119,9 +119,9 @@ func (c *testCase) wrap(words call) []call {
 	case c.way == inTransaction:
 		return []call{{"MULTI"}, words, {"EXEC"}}
 	case c.way == betweenWrites && c.command.readOnly():
-		return []call{{"DEL", "absent"}, words, slices.Concat(call{"DEL", "absent"}, namesOf(c.keys))}
+		return []call{{"LPUSHX", "absent", "a"}, words, slices.Concat(call{"DEL", "absent"}, namesOf(c.keys))}
 	case c.way == betweenWrites:
-		return []call{{"GETDEL", "absent"}, words, {"GETDEL", "absent"}}
+		return []call{{"SET", "absent", "a", "XX", "GET"}, words, {"GETDEL", "absent"}}
 	case c.way == inScript:
 		return []call{slices.Concat(call{"EVAL", passOn, strconv.Itoa(len(c.keys))}, namesOf(c.keys), words)}
 	case c.command.readOnly():

@@ -49,6 +49,9 @@ func (w *group) tryPipeline(d dice, then func()) {
 		then()
 		return
 	}
+	for _, op := range ops {
+		op.tried = op.verb != verbDelete || op.number%2 == 0 // a DEL also has a trial without a script
+	}
 	n := w.drawNode(d)
 	p := &pipeline{tentative: true}
 	p.then = func() {
@@ -83,6 +86,8 @@ func (c *checker) tried(q *request, r replica.Reply) {
 	c.inOrder(q)
 	c.read(q, r.Data)
 	switch {
+	case op.verb == verbDelete && !op.tried:
+		w.mark("scripts: plain deletion of an absent key skips the log")
 	case op.verb == verbDelete:
 		w.mark("scripts: deletion of an absent key skips the log")
 	case !op.reads():

@@ -45,6 +45,7 @@ const (
 	ErrNested        = "ERR DISKV.ONCE cannot be nested"
 	ErrOnceNotLogged = "ERR DISKV.ONCE cannot wrap a command that bypasses the log"
 	ErrQueryOnly     = "ERR internal error: this command cannot go through the log"
+	ErrNeedsLog      = "ERR the command needs the log"
 	ErrNotARead      = "ERR internal error: not a read"
 	ErrOnceKeyless   = "ERR DISKV.ONCE needs a write, or a command with keys"
 	ErrOnceSeq       = "ERR DISKV.ONCE needs a positive operation number"
@@ -88,6 +89,8 @@ type Call struct {
 	WrongType bool
 	// InScript marks a command that a script has called.
 	InScript bool
+	// Trial marks a write that runs as a query. It must call [Call.NeedLog] in place of its first change.
+	Trial bool
 	// Cold marks a command of a script that has met a huge hash, set or sorted set.
 	Cold bool
 	// FewReplicas refuses writes, because fewer replicas than min-replicas-to-write are online.
@@ -149,6 +152,9 @@ func (c *Call) Run(spec *Spec) {
 		c.Budget.Keep(replyCopies * (len(c.Out) - before))
 	}
 }
+
+// NeedLog ends a trial. Its member then submits the command.
+func (c *Call) NeedLog() { c.Budget.Abandon(ErrNeedsLog) }
 
 // Checking reports whether c only checks the arguments.
 func (c *Call) Checking() bool { return c.Env == nil }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"diskv/internal/acl"
+	"diskv/internal/idlewrite"
 	"diskv/kv"
 	"diskv/server/internal/cluster"
 	"diskv/server/monitor"
@@ -31,14 +32,15 @@ type Request struct {
 	// Fixed marks a query whose answer never changes once a member has it. A member
 	// that does not lead may answer it.
 	Fixed     bool
-	Fresh     bool // a proxy's operation that has no other copy, and no write behind it
-	Tentative bool // a script that is first tried as a read
-	Native    bool // the client has sent one of diskv's own commands
-	Step      bool // of a handler, which counts itself
-	Untraced  bool // MONITOR shows the command once it has been executed
-	Silent    bool // the client expects no reply
-	Caching   bool // CLIENT CACHING applies to it
-	Behind    int  // number of the connection's early replies that precede its own
+	Fresh     bool           // a proxy's operation that has no other copy, and no write behind it
+	Tentative bool           // a write that is first tried as a read
+	IdleKind  idlewrite.Kind // of a plain write that may change nothing
+	Native    bool           // the client has sent one of diskv's own commands
+	Step      bool           // of a handler, which counts itself
+	Untraced  bool           // MONITOR shows the command once it has been executed
+	Silent    bool           // the client expects no reply
+	Caching   bool           // CLIENT CACHING applies to it
+	Behind    int            // number of the connection's early replies that precede its own
 	Stats     *monitor.CommandStats
 	Begun     time.Duration // uptime
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"diskv/internal/audience"
+	"diskv/internal/idlewrite"
 	"diskv/internal/indexdef"
 	"diskv/internal/release"
 	"diskv/internal/tracking"
@@ -38,7 +39,8 @@ type batch struct {
 	words int // their number of arguments
 	held  int // largest possible size of the replies; see maxHeld
 
-	onlyPops bool // all its commands are in removesItsReply
+	onlyPops bool           // all its commands are in removesItsReply
+	idleKind idlewrite.Kind // of its first plain write with a trial; 0: none
 
 	passed bool          // messages may pass it; see Replies.letPushesPass
 	done   chan struct{} // capacity 1
@@ -133,6 +135,9 @@ func (b *batch) add(req *command.Request, kind batchKind) bool {
 	added.kind = kind
 	added.given = req.Encoded
 	added.trial = req.Write && kind == reads
+	if added.trial && b.idleKind == 0 {
+		b.idleKind = req.IdleKind
+	}
 	switch {
 	case added.trial && b.member.mayLackReplicas():
 		doubted := req.Command
@@ -260,6 +265,7 @@ func (b *batch) reset() {
 	b.words = 0
 	b.conn.EndBatch()
 	b.held = 0
+	b.idleKind = 0
 	b.submitted = 0
 	b.mostBytes, b.replyBytes = 0, 0
 	b.ordered, b.counted, b.mixed = false, false, false

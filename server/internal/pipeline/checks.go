@@ -107,7 +107,7 @@ func (p *Pipeline) handle(cmd *command.Command, passed obstacle) {
 	case httpRequest:
 		p.quitWith("ERR this port speaks the Redis protocol and not HTTP: the status page and /metrics are at the address of --http")
 	case earlierReads:
-		p.executor.finishBatch()
+		p.executor.settleReads(req)
 		p.handle(cmd, earlierReads)
 	case paused:
 		resumed := p.executor.awaitUnpause(cmd)

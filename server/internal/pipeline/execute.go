@@ -42,7 +42,7 @@ func (e *executor) asksReplica(req *command.Request) bool {
 	case e.session.Native:
 		return false
 	case req.Write:
-		return readOnly && e.tries(req)
+		return readOnly && req.IdleKind == 0 && e.tries(req)
 	case req.Keyed:
 		return readOnly && req.Blocks()
 	}
@@ -107,6 +107,9 @@ func (e *executor) reject(req *command.Request, refusal string) {
 
 // enqueue adds a request to this batch or to the next one, unless its pipeline has halted.
 func (e *executor) enqueue(req *command.Request, kind batchKind) {
+	if e.batch.idleKind != 0 && (kind == writes || kind == publications || kind == shardPublications) {
+		e.giveUpTrials()
+	}
 	for !e.replies.halts(req) {
 		if e.add(req, kind) {
 			return
@@ -189,6 +192,7 @@ func (e *executor) runBatch() []command.Request {
 			return nil
 		}
 		if rest := b.declined(); rest != nil {
+			e.replies.forecast.Wasted(rest[0].IdleKind)
 			return rest
 		}
 		if wholePart && b.needsPacing() {

@@ -61,6 +61,7 @@ func (m *Member) Open(c *conn.Conn, s *session.Session) *Pipeline {
 	own := client{member: m, conn: c, out: &c.Out, session: s}
 	p := &Pipeline{client: own, resolver: resolver{client: own}, log: &recorder{client: own}}
 	p.replies = &Replies{client: own, log: p.log}
+	p.resolver.forecast = &p.replies.forecast
 	p.executor = executor{client: own, replies: p.replies, batch: batch{client: own, log: p.log, done: make(chan struct{}, 1)}}
 	p.executor.submit[0] = p.executor.batch.submit
 	c.Attach(p)
@@ -123,10 +124,10 @@ func (p *Pipeline) Do() {
 	*cmd = command.Command{}
 }
 
-// WantsMore implements [conn.Polled]. Writes gain, because a batch shares one fsync.
+// WantsMore implements [conn.Polled]. Writes gain, because a batch shares one fsync. A plain trial may yet become one.
 func (p *Pipeline) WantsMore() bool {
 	b := &p.executor.batch
-	return len(b.reqs) > 0 && len(b.reqs) < maxBatch && (b.kind == writes || b.kind == forwards)
+	return len(b.reqs) > 0 && len(b.reqs) < maxBatch && (b.kind == writes || b.kind == forwards || b.idleKind != 0)
 }
 
 // Batch implements [conn.Polled].

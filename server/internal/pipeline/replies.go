@@ -3,6 +3,7 @@ package pipeline
 import (
 	"time"
 
+	"diskv/internal/idlewrite"
 	"diskv/internal/resp"
 	"diskv/kv"
 	"diskv/paxos"
@@ -16,6 +17,7 @@ type Replies struct {
 	client
 	log *recorder
 
+	forecast     idlewrite.Forecast
 	early        earlyReplies
 	mute         mute
 	droppedError bool          // the running handler has failed without a reply
@@ -95,6 +97,7 @@ func (w *Replies) resume(current mute) { w.mute = current }
 // complete appends the reply of a request, and counts the request. Pollers call it, so it
 // must not block.
 func (w *Replies) complete(req *request, now time.Duration) {
+	w.noteIdle(req)
 	if !w.session.State.RESP3 {
 		req.reply = req.Reshape(req.reply)
 	}

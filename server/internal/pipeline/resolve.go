@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"diskv/internal/idlewrite"
 	"diskv/internal/relay"
 	"diskv/internal/release"
 	"diskv/kv"
@@ -16,8 +17,9 @@ import (
 // resolver turns the arguments of one client into commands. Pollers use it, so it never blocks.
 type resolver struct {
 	client
-	scratch kv.Scratch
-	prefix  relay.Prefix // of the client's present command
+	scratch  kv.Scratch
+	forecast *idlewrite.Forecast
+	prefix   relay.Prefix // of the client's present command
 }
 
 // resolveInput is resolve for a command that the client has sent itself.
@@ -62,7 +64,11 @@ func (r *resolver) resolve(cmd *command.Command, table *command.Table, args [][]
 	cmd.Refusal = cmp.Or(cmd.Refusal, refusal, r.refuseKill(cmd.Spec))
 	req.Command.FewReplicas = req.Command.FewReplicas && by.Purpose != kv.ForRefund
 	req.Fresh = prefix != nil && prefix.Fresh
-	req.Tentative = cmd.Refusal == "" && (r.member.wantsTrial(req, by.Fresh || req.Fresh) || r.triesAtReplica(req))
+	if cmd.Refusal == "" && req.Write {
+		fresh := by.Fresh || req.Fresh
+		req.IdleKind = r.member.idleKind(req)
+		req.Tentative = r.expectsIdle(req, fresh) || r.member.wantsTrial(req, fresh) || r.triesAtReplica(req)
+	}
 	if req.Write {
 		r.out.Owe()
 	}

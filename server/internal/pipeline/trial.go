@@ -85,7 +85,7 @@ func (b *batch) rest() []command.Request {
 	return rest
 }
 
-// executeAgain executes the result of [batch.declined], and leaves the last batch open. A pause that has begun
+// executeAgain executes the result of [batch.rest], and leaves the last batch open. A pause that has begun
 // during the trial holds these requests like new ones.
 func (e *executor) executeAgain(reqs []command.Request) {
 	defer e.replies.resume(e.replies.mute)
@@ -95,6 +95,9 @@ func (e *executor) executeAgain(reqs []command.Request) {
 		req := &reqs[i]
 		early.due = req.Behind
 		e.replies.mute.silent = req.Silent
+		if e.followsReads(req) {
+			e.finishBatch() // a pause may begin while they run
+		}
 		resumed := e.awaitTurn(req)
 		if !resumed {
 			return

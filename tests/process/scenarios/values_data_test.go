@@ -104,7 +104,7 @@ func fillCold(t *testing.T, m *process.Member) {
 func spillAll(t *testing.T, m *process.Member) {
 	t.Helper()
 	do(t, m, "SAVE")
-	do(t, m, "DEL", "absent") // a slot has only one snapshot
+	do(t, m, "LPUSHX", "absent", "a") // a slot has only one snapshot
 	do(t, m, "SAVE")
 }
 

@@ -150,10 +150,10 @@ func (g *consumerGroup) consumer(name []byte) (stream.Consumer, bool) {
 	return stream.ReadConsumer(g.consumers, seq.Entry{Key: key, Value: value}), found
 }
 
-// seenPrecision is the age in ms up to which a blocked read leaves the date of its consumer alone.
+// seenPrecision is the age in ms up to which a blocked read or an empty poll leaves the date of its consumer alone.
 const seenPrecision = 1000
 
-// seenLately reports whether a consumer may begin to wait without a trace in the log.
+// seenLately reports whether a consumer may poll or begin to wait without a trace in the log.
 func (g *consumerGroup) seenLately(name []byte) bool {
 	consumer, found := g.consumer(name)
 	return found && idleSince(g.C, consumer.Seen) < seenPrecision

@@ -164,6 +164,9 @@ func (k *claim) take(p stream.Pending, pending bool) {
 	e, exists := k.entry(p.ID)
 	exists = exists || k.keepRef && k.justID && p.ID != stream.ID{}
 	switch {
+	case k.C.Trial && (!exists || idleFor(k.C, p, k.minIdle)):
+		k.C.NeedLog()
+		return
 	case pending && !exists:
 		k.removeRow(k.pending.Key(p.ID))
 		k.removeRow(k.ownedRow(p).Key)
@@ -195,6 +198,12 @@ func (k *claim) take(p stream.Pending, pending bool) {
 }
 
 func (k *claim) finish() {
+	if k.C.Trial {
+		if !k.seenLately(k.consumer) {
+			k.C.NeedLog()
+		}
+		return
+	}
 	if k.claimed > 0 || k.C.Has(release.ConsumerActivity) {
 		k.saveActivity(k.consumer, k.claimed > 0)
 	} else {

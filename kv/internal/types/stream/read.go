@@ -134,6 +134,12 @@ func xread(c *command.Call) {
 		if refusal != "" {
 			break
 		}
+		if c.Trial {
+			if r.Claims || s.ready() || !s.group.seenLately(r.Consumer) {
+				c.NeedLog()
+			}
+			continue
+		}
 		if r.Claims && !s.history {
 			s.idle = s.group.claimable(&r)
 		}

@@ -1,0 +1,48 @@
+package idlewrite
+
+import "bytes"
+
+// Forecast learns from the replies of one connection which of its commands gain by a trial. The zero value tries none.
+//
+// Each kind has a credit. Two empty replies in a row earn the first trial, so a write that usually succeeds is hardly ever tried. A
+// trial in vain costs as much as sixteen empty replies earn, because a reply can mislead: SREM also returns 0 for a key that exists.
+type Forecast struct{ credit [len(commands)]int8 }
+
+const (
+	enough     = 2 // credit for a trial
+	mostCredit = 64
+	trialGain  = 4
+	trialLoss  = 16
+)
+
+// Pays reports whether a write is likely to be idle.
+func (f *Forecast) Pays(k Kind) bool { return f.credit[k] >= enough }
+
+// Logged notes the RESP3 reply of a write that has gone through the log.
+func (f *Forecast) Logged(k Kind, reply []byte) {
+	credit := &f.credit[k]
+	switch empty := isEmpty(reply); {
+	case empty && *credit < enough:
+		*credit++
+	case !empty && *credit > 0:
+		*credit /= 2
+	}
+}
+
+// Saved notes a trial that has answered its write.
+func (f *Forecast) Saved(k Kind) { f.credit[k] = min(f.credit[k]+trialGain, mostCredit) }
+
+// Wasted notes a write that was meant for a trial, and has needed the log.
+func (f *Forecast) Wasted(k Kind) { f.credit[k] = max(f.credit[k]-trialLoss, enough-trialLoss) }
+
+// noClaims ends the reply of an XAUTOCLAIM that has neither claimed nor dropped an entry.
+var noClaims = []byte("\r\n*0\r\n*0\r\n")
+
+// isEmpty reports whether a reply is a null, a zero, or has no elements.
+func isEmpty(reply []byte) bool {
+	switch string(reply) {
+	case "_\r\n", ":0\r\n", "*0\r\n", "~0\r\n":
+		return true
+	}
+	return bytes.HasSuffix(reply, noClaims)
+}

@@ -1,0 +1,98 @@
+// Package idlewrite knows the writes that often change nothing, such as a pop from an empty queue.
+//
+// Redis writes nothing to its disk for such an idle write, and applications poll with them. A slot would cost each poll an fsync at
+// every member. So a member may try one as a read, like a script. A [Forecast] says whether that is worth a trial, and the store
+// decides by the [Rule] whether the write is idle. So a wrong forecast only costs time.
+package idlewrite
+
+// Rule is the state in which a write is idle.
+type Rule uint8
+
+// The rules.
+const (
+	Never      Rule = iota
+	NoKeys          // all its keys are absent
+	NoSource        // its first key is absent
+	KeyTaken        // its key has a string, as for a lock that is held
+	NoDelivery      // its streams have nothing for a consumer that they have seen lately
+)
+
+// MaxArgs bounds the arguments of an idle write, because nobody pays for the look at its keys.
+const MaxArgs = 16
+
+// Kind is a command that has a rule, or 0 for any other.
+type Kind uint8
+
+var commands = [...]struct {
+	name string
+	rule Rule
+}{
+	{"", Never},
+	{"del", NoKeys}, {"unlink", NoKeys}, {"getdel", NoKeys}, {"getex", NoKeys}, {"hdel", NoKeys},
+	{"expire", NoKeys}, {"pexpire", NoKeys}, {"expireat", NoKeys}, {"pexpireat", NoKeys}, {"persist", NoKeys},
+	{"lpop", NoKeys}, {"rpop", NoKeys}, {"lmpop", NoKeys}, {"blpop", NoKeys}, {"brpop", NoKeys}, {"blmpop", NoKeys},
+	{"lrem", NoKeys}, {"ltrim", NoKeys}, {"spop", NoKeys}, {"srem", NoKeys},
+	{"zpopmin", NoKeys}, {"zpopmax", NoKeys}, {"zmpop", NoKeys}, {"bzpopmin", NoKeys}, {"bzpopmax", NoKeys}, {"bzmpop", NoKeys},
+	{"zrem", NoKeys}, {"zremrangebyscore", NoKeys}, {"zremrangebyrank", NoKeys}, {"zremrangebylex", NoKeys},
+	{"rpoplpush", NoSource}, {"brpoplpush", NoSource}, {"lmove", NoSource}, {"blmove", NoSource}, {"smove", NoSource},
+	{"set", KeyTaken}, {"setnx", KeyTaken},
+	{"xreadgroup", NoDelivery}, {"xautoclaim", NoDelivery},
+}
+
+var kinds = func() map[string]Kind {
+	all := make(map[string]Kind)
+	for i, c := range commands {
+		all[c.name] = Kind(i)
+	}
+	return all
+}()
+
+// KindOf returns the kind of a write with a name in lower case. args begins with the name.
+func KindOf(name string, args [][]byte) Kind {
+	if len(args) > MaxArgs || name == "set" && !setsIfAbsent(args) {
+		return 0
+	}
+	return kinds[name]
+}
+
+// Rule returns the state in which a write of the kind is idle.
+func (k Kind) Rule() Rule { return commands[k].rule }
+
+// Names returns the commands that have a rule.
+func Names(r Rule) (names []string) {
+	for _, c := range commands {
+		if c.rule == r {
+			names = append(names, c.name)
+		}
+	}
+	return names
+}
+
+// setsIfAbsent reports whether a SET has the option NX, and otherwise at most a deadline.
+func setsIfAbsent(args [][]byte) (nx bool) {
+	for i := 3; i < len(args); i++ {
+		switch option := args[i]; {
+		case is(option, "nx"):
+			nx = true
+		case is(option, "px"), is(option, "ex"), is(option, "pxat"), is(option, "exat"):
+			i++
+		default:
+			return false
+		}
+	}
+	return nx
+}
+
+// is reports whether an argument is a word of lower-case ASCII letters, in any case.
+func is(arg []byte, word string) bool {
+	const lowerCase = 'a' - 'A'
+	if len(arg) != len(word) {
+		return false
+	}
+	for i, c := range arg {
+		if c|lowerCase != word[i] {
+			return false
+		}
+	}
+	return true
+}

@@ -1,0 +1,59 @@
+package kv
+
+import (
+	"diskv/internal/idlewrite"
+	"diskv/kv/internal/command"
+	"diskv/kv/internal/keyspace"
+	"diskv/shard"
+)
+
+// A plain write has a trial like a script (script_trial.go), if package idlewrite has a rule for it. It runs only in a state in which it
+// changes nothing, so the trial needs no undo. The log gives every refusal, because it has the present limits and stamps.
+
+// mayBeTried reports whether a write may come as a query.
+func (a *admission) mayBeTried(args [][]byte) bool {
+	return a.spec.RunsScript() || idlewrite.KindOf(a.spec.Name, args) != 0
+}
+
+// runIfIdle runs a plain write in a trial, or ends that trial.
+func (s *Store) runIfIdle(c *command.Call, cmd *Command, a *admission) {
+	if a.refusal(s.shortages(cmd, a)) != "" || !mayRunIdle(c, a.spec) {
+		c.NeedLog()
+		return
+	}
+	c.Trial = true
+	c.NowIsBound = false // no such reply shows the time, and a write that is idle at a later time is idle now
+	c.Run(a.spec)
+	if s.publisher.pending != nil || s.space.Journal.Len() > 0 { // only the log brings an event, such as keymiss, to all members
+		c.NeedLog()
+	}
+}
+
+// mayRunIdle reports whether a write will change nothing, or will end its trial before a change.
+func mayRunIdle(c *command.Call, spec *Spec) bool {
+	switch rule := idlewrite.KindOf(spec.Name, c.Args).Rule(); rule {
+	case idlewrite.NoKeys, idlewrite.NoSource:
+		return lacksKeys(c, spec, c.Args, rule == idlewrite.NoSource)
+	case idlewrite.KeyTaken:
+		it, present := c.DB.Get(c.Shard, c.Args[1])
+		return present && it.Kind() == keyspace.TypeString && (it.Expiry() == 0 || it.Expiry() > c.Now)
+	default:
+		return rule == idlewrite.NoDelivery
+	}
+}
+
+// lacksKeys reports whether all keys of a write are absent, or its first one. An expired key counts as present, because the write removes it.
+func lacksKeys(c *command.Call, spec *Spec, args [][]byte, onlyFirst bool) bool {
+	for i := range command.KeyPositions(spec, args) {
+		if _, present := c.DB.Get(shard.Of(args[i]), args[i]); present {
+			return false
+		}
+		if !c.Logged && c.Env.Withholds(c.DB.Number, args[i]) {
+			return false // a blocked client is about to fill it
+		}
+		if onlyFirst {
+			break
+		}
+	}
+	return true
+}

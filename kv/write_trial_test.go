@@ -1,0 +1,80 @@
+package kv_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/internal/idlewrite"
+	"diskv/internal/release"
+)
+
+func TestEachTriedWriteAnswersLikeTheLog(t *testing.T) {
+	m := newScripted(t, release.Current, "DISKV.FEED seed", "SET string 1 PX 5000", "HSET hash 0 1", "RPUSH list 0", "SADD set 0", "ZADD zset 1 0")
+	var answered []string
+	for _, rule := range []idlewrite.Rule{idlewrite.NoKeys, idlewrite.NoSource, idlewrite.KeyTaken} {
+		for _, name := range idlewrite.Names(rule) {
+			for _, key := range strings.Fields("absent string hash list set zset") {
+				for _, form := range []string{"K", "K 0", "K 0 -1", "K list", "K list LEFT LEFT", "K list 0", "1 K LEFT", "1 K MIN", "K - +", "K EX 9", "K v NX PX 9"} {
+					line := name + " " + strings.ReplaceAll(form, "K", key)
+					fed := m.Store.Feed().End()
+					reply := m.try(strings.Fields(line)...)
+					require.Equal(t, fed, m.Store.Feed().End(), line)
+					if reply == "" || reply[0] == '-' {
+						continue
+					}
+					require.Equal(t, reply, m.log(strings.Fields(line)...), line)
+					require.Zero(t, m.Store.Effects(), line)
+					answered = append(answered, line)
+				}
+			}
+		}
+	}
+	require.Subset(t, answered, []string{"del absent", "rpop absent", "getex absent EX 9", "lmove absent list LEFT LEFT", "set string v NX PX 9", "setnx string 0"})
+}
+
+func TestTheLogGetsEachWriteWithAnEffectOrARefusal(t *testing.T) {
+	m := newScripted(t, release.Current, "SET lock other PX 1000", "RPUSH list a")
+	declines := func(lines ...string) {
+		t.Helper()
+		digest := m.Store.Digest()
+		for _, line := range lines {
+			require.Empty(t, m.try(strings.Fields(line)...), line)
+		}
+		require.Equal(t, digest, m.Store.Digest())
+	}
+	declines("RPOP list", "DEL absent list", "SET free me NX", "SETNX free me", "GETEX lock PERSIST")
+	m.stamps.FewReplicas = true
+	declines("RPOP absent", "SET lock me NX")
+	m.stamps.FewReplicas = false
+	require.Equal(t, "_\r\n", m.try("SET", "lock", "me", "NX"))
+	m.Now += int64(time.Second)
+	declines("SET lock me NX", "DEL lock")
+}
+
+func TestAPollOfAStreamIsTriedWhileItsConsumerWasSeenLately(t *testing.T) {
+	read, claim := strings.Fields("XREADGROUP GROUP g c STREAMS s >"), strings.Fields("XAUTOCLAIM s g c 5000 0")
+	m := newScripted(t, release.Current, "XGROUP CREATE s g $ MKSTREAM")
+	for _, poll := range [][]string{read, claim} {
+		require.Empty(t, m.try(poll...), "an unknown or silent consumer")
+		reply := m.log(poll...)
+		digest := m.Store.Digest()
+		m.Now += int64(900 * time.Millisecond)
+		require.Equal(t, reply, m.try(poll...))
+		require.Equal(t, digest, m.Store.Digest())
+		m.Now += int64(200 * time.Millisecond)
+	}
+	m.log(read...)
+	m.log("XADD", "s", "1-1", "f", "v")
+	require.Empty(t, m.try(read...), "a new entry")
+	m.log(read...)
+	require.Empty(t, m.try(strings.Fields("XREADGROUP GROUP g c STREAMS s 0")...), "a second delivery")
+	require.Empty(t, m.try(strings.Fields("XREADGROUP GROUP g c CLAIM 0 STREAMS s >")...), "an idle entry")
+	require.Empty(t, m.try(strings.Fields("XAUTOCLAIM s g c 0 0")...), "an idle entry")
+	reply := m.try(claim...)
+	require.Equal(t, m.log(claim...), reply)
+	m.log("XDEL", "s", "1-1")
+	require.Empty(t, m.try(claim...), "a pending entry that the stream has lost")
+}

@@ -1,0 +1,63 @@
+package pipeline
+
+import (
+	"diskv/internal/idlewrite"
+	"diskv/server/internal/command"
+	"diskv/server/internal/conn"
+)
+
+// A plain write that is likely to change nothing, such as a poll of an empty queue, has a trial like a script (trial.go). Its
+// connection's forecast chooses it. Two more rules apply:
+//
+//  1. It has none while a disk is low, because the dispatcher may refuse it.
+//  2. It gives its trial up if a write or a message follows in its pipeline. A declined trial would otherwise cost a second slot.
+
+// idleKind returns the kind of a request that may be such a write. Pollers call it.
+func (m *Member) idleKind(req *command.Request) idlewrite.Kind {
+	if !req.Write || req.Spec == nil || req.Command.Purpose != 0 || m.Options.Shardmaster() {
+		return 0
+	}
+	kind := idlewrite.KindOf(req.Spec.Name, req.Command.Args)
+	if kind == 0 || req.Blocks() {
+		return 0
+	}
+	return kind
+}
+
+// expectsIdle reports whether a request is a plain write that should have a trial. See [Member.wantsTrial] for fresh. Pollers call it.
+func (r *resolver) expectsIdle(req *command.Request, fresh bool) bool {
+	if req.IdleKind == 0 || !r.forecast.Pays(req.IdleKind) || req.Command.Session.IsValid() && !fresh {
+		return false
+	}
+	return req.Command.Size() <= conn.FlushBytes && !r.member.needsScreening(req)
+}
+
+// noteIdle tells the forecast about a request with a reply. Pollers call it.
+func (w *Replies) noteIdle(req *request) {
+	switch {
+	case req.IdleKind == 0:
+	case req.trial:
+		w.forecast.Saved(req.IdleKind)
+	default:
+		w.forecast.Logged(req.IdleKind, req.reply)
+	}
+}
+
+// giveUpTrials makes writes of the plain trials in the open batch, and leaves the last batch open.
+func (e *executor) giveUpTrials() {
+	b := &e.batch
+	e.replies.forecast.Wasted(b.idleKind)
+	rest := b.rest()
+	b.reset()
+	e.executeAgain(rest)
+}
+
+// settleReads ends a batch of reads before a write.
+func (e *executor) settleReads(next *command.Request) {
+	if e.batch.idleKind != 0 && !next.Blocks() {
+		e.giveUpTrials()
+	}
+	if e.followsReads(next) {
+		e.finishBatch()
+	}
+}
