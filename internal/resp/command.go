@@ -21,6 +21,9 @@ const (
 // MostArgs is the highest limit on the arguments of a command.
 const MostArgs = 1 << 26
 
+// firstBuffer is the size of the buffer until a read fills it. Most connections never send so much at once.
+const firstBuffer = 1 << 10
+
 // maxHead is the maximum length of a line with a length in it. No valid number needs more.
 const maxHead = 32
 
@@ -30,7 +33,7 @@ type Options struct {
 	MaxCommand int64 // bytes of all arguments of a command; the default is twice MaxBulk
 	MaxArgs    int   // arguments of a command, including its name
 	MaxInline  int   // bytes of an inline command
-	Buffer     int   // size of the buffer in bytes
+	Buffer     int   // size in bytes to which the buffer grows
 
 	// Raised, if not nil, returns limits that may grow while the reader lives. The reader asks
 	// for them only before it would refuse a command. Too many arguments are then a
@@ -104,7 +107,7 @@ type span struct{ start, end int }
 // NewCommandReader returns a reader for the commands in src.
 func NewCommandReader(src io.Reader, opt Options) *CommandReader {
 	opt = opt.withDefaults()
-	return &CommandReader{src: src, opt: opt, buf: make([]byte, opt.Buffer), want: -1, bulk: -1}
+	return &CommandReader{src: src, opt: opt, buf: make([]byte, min(opt.Buffer, firstBuffer)), want: -1, bulk: -1}
 }
 
 // Limits of a client that has not logged in, as in Redis.
@@ -165,7 +168,7 @@ func (c *CommandReader) Held() int {
 	}
 	const spanBytes, sliceBytes = 16, 24
 	arrived := int(c.size - max(c.bulk, 0))
-	return arrived + cap(c.growing) + spanBytes*len(c.args) + sliceBytes*len(c.spilled) + len(c.buf) - c.opt.Buffer
+	return arrived + cap(c.growing) + spanBytes*len(c.args) + sliceBytes*len(c.spilled) + max(len(c.buf)-c.opt.Buffer, 0)
 }
 
 // advance parses the buffered bytes until it finds a command or an error.
@@ -493,6 +496,9 @@ func (c *CommandReader) Fill(src io.Reader) error {
 	}
 	n, err := read(src, c.buf[c.w:])
 	c.w += n
+	if c.w == len(c.buf) && len(c.buf) < c.opt.Buffer {
+		c.buf = append(make([]byte, 0, c.opt.Buffer), c.buf...)[:c.opt.Buffer]
+	}
 	return err
 }
 

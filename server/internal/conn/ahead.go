@@ -160,7 +160,7 @@ func (in *Input) watch(admit func() bool, ended func()) (stop func()) {
 	_ = in.conn.socket.SetReadDeadline(time.Time{})
 	in.timed = true
 	in.watching = true
-	go func() {
+	disarm := in.conn.polling.goWhenHeard(func() {
 		defer close(done)
 		defer ended()
 		switch {
@@ -175,10 +175,14 @@ func (in *Input) watch(admit func() bool, ended func()) (stop func()) {
 		default: // such a client gets no more memory
 			in.conn.raw.AwaitHangUp()
 		}
-	}()
+	})
 	return func() {
-		_ = in.conn.socket.SetReadDeadline(time.Now())
-		<-done
+		if begun := disarm(); begun {
+			_ = in.conn.socket.SetReadDeadline(time.Now())
+			<-done
+		} else {
+			ended()
+		}
 		in.watching = false
 	}
 }

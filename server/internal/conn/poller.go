@@ -107,6 +107,8 @@ func (p *poller) readAll() {
 			default:
 				if l.claim() {
 					polled = append(polled, l)
+				} else {
+					l.ring()
 				}
 			}
 		}

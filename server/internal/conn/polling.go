@@ -7,6 +7,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"diskv/internal/atomicptr"
 	"diskv/server/transport"
 )
 
@@ -27,7 +28,8 @@ type polling struct {
 	back   chan struct{} // capacity 1
 
 	state    atomic.Uint32
-	recalled atomic.Bool // the client stays with its goroutine from now on
+	recalled atomic.Bool          // the client stays with its goroutine from now on
+	alarm    atomicptr.To[func()] // the task of goWhenHeard; nil: none waits
 
 	// now is the uptime at the poller's last look at the clock, which serves all commands that it
 	// parses then. It is 0 while the client's goroutine is the owner.
@@ -143,6 +145,7 @@ func (l *polling) giveBack() { l.back <- struct{}{} }
 // recall takes the client from its poller for ever. Any goroutine may call it.
 func (l *polling) recall() {
 	l.recalled.Store(true)
+	l.ring()
 	if l.claim() {
 		l.giveBack()
 	}
