@@ -143,6 +143,18 @@ func (w *waiter) Gone() bool { return w.abandoned || w.call.conn.Gone() }
 // lateAfter is the time without an answer after which a blocking call watches its client.
 const lateAfter = 100 * time.Millisecond
 
+// Each timeout needs a majority's confirmation, and that of a stream's consumer leads to a slot. So the long waits of a member end
+// together, at multiples of timeoutGrid, and share both. An idle Redis ends its waits at the ticks of hz, every 100 ms.
+const timeoutGrid, longWait = 50 * time.Millisecond, 500 * time.Millisecond
+
+// onGrid returns the time from an uptime to the timeout of a wait that has some time left.
+func onGrid(now, left time.Duration) time.Duration {
+	if left < longWait || left > time.Hour { // the sum could overflow
+		return left
+	}
+	return (now + left + timeoutGrid - 1).Truncate(timeoutGrid) - now
+}
+
 // waitHere has the command wait at this member. Without a reply and a refusal, it has taken
 // nothing.
 func (b *blockingCall) waitHere() (reply []byte, refusal string) {
@@ -198,7 +210,7 @@ func (w *waiter) await() (answered bool) {
 			w.atLeader = true
 			b.blocked(w.Ticket, w.ids)
 			if !b.Deadline.IsZero() && !w.leaving {
-				w.timeout = time.After(time.Until(b.Deadline))
+				w.timeout = time.After(onGrid(b.member.Node.Uptime(), time.Until(b.Deadline)))
 			}
 			w.locate()
 		case <-w.late:
