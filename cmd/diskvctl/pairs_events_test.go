@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -191,6 +192,17 @@ func moveShard(s *trial) {
 		moveTo(2)
 	})
 	s.during(func() { moveTo(1) })
+}
+
+// The only shard of a full cache is a little larger than the limit.
+func TestTheShardOfAFullCacheMoves(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		cache := slices.IndexFunc(features, func(f feature) bool { return f.name == "eviction" })
+		s := newTrial(t, features[cache], rand.New(rand.NewPCG(seed.Of(t), 0)))
+		moveShard(s)
+		s.checkData()
+	})
 }
 
 // Without pauses, some pipeline is under way when the shard freezes.
