@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/golden"
+	"diskv/internal/release"
 	"diskv/kv"
 )
 
@@ -33,6 +34,26 @@ func TestImagesOfTheMigrationHaveGoldenBytes(t *testing.T) {
 		"02000000 01000000 0500000000000000 6052e6cf8b010000 01 03000000 626172 01000000 78", // the slot of the installation
 		"04000000 00000000 0100000000000000 0200000000000000",
 	})
+}
+
+func TestImagesOfACallOffHaveGoldenBytes(t *testing.T) {
+	a, b, _ := goldenMove(t)
+	a.store.RaiseLevel(release.CallOff)
+	b.store.RaiseLevel(release.CallOff)
+	require.Equal(t, "+OK\r\n", b.apply(kv.AppendCallOff(nil, 2, 1, 1)))
+	require.Equal(t, "+OK\r\n", a.apply(kv.AppendThaw(nil, 2, 2, b.store.Arrival(b.store.Migration().Incoming[0]))))
+	require.Equal(t, "+OK\r\n", a.apply(kv.AppendSeal(nil, 2, 2)))
+	for m, want := range map[*machine]string{
+		a: "08000000 00000000 0200000000000000 00002a36fe9c9717 0000000000000000 00000000 0200000000000000 01000000 07000000 686f7374323a31 01",
+		b: "06000000 03000000 0200000000000000 0200000000000000 00 0100000000000000 01000000 07000000 686f7374313a31 05000000 04 01000000 0700 c513 962f 01000000",
+	} {
+		all := records(t, m.store.Image())
+		require.Contains(t, all, golden.Hex(want))
+		restored, err := restore(all)
+		require.NoError(t, err)
+		require.Equal(t, all, records(t, restored.Image()))
+		require.Equal(t, m.store.Memory(), restored.Memory())
+	}
 }
 
 // installEntries installs n entries of a stream.

@@ -26,6 +26,8 @@ type (
 	ChunkHead = sharding.ChunkHead
 	// Source is a group that keeps shards for another group, which is gone.
 	Source = sharding.Source
+	// Arrival is what the log of a target says about the call-offs of a stream.
+	Arrival = sharding.Arrival
 	// MigrationCommand is a decoded command of shard migration, for tools that read a log.
 	MigrationCommand = sharding.MigrationCommand
 )
@@ -208,3 +210,37 @@ func (s *Store) BeginAnew() {
 // Relocate turns the state at a mark into the first state of a restored group. Its migrations continue,
 // because all other groups return to the same mark.
 func (s *Store) Relocate(r shard.Relocation) { s.shards.Relocate(r) }
+
+// AppendCallOff appends the command that makes a group skip the batches below floor in the stream from another group.
+func AppendCallOff(dst []byte, config uint64, from shard.GroupID, floor uint32) []byte {
+	return sharding.AppendCallOff(dst, config, from, floor)
+}
+
+// AppendThaw appends the command that returns the shards to service that a target has skipped. The arrival must come
+// from an applied state of that group.
+func AppendThaw(dst []byte, config uint64, to shard.GroupID, a Arrival) []byte {
+	return sharding.AppendThaw(dst, config, to, a)
+}
+
+// AppendSeal appends the command after which the present batches for a group never thaw.
+func AppendSeal(dst []byte, config uint64, to shard.GroupID) []byte {
+	return sharding.AppendSeal(dst, config, to)
+}
+
+// Arrival describes the call-offs of an incoming stream.
+func (s *Store) Arrival(of Incoming) Arrival { return s.shards.Arrival(of) }
+
+// Thaws reports whether the command of [AppendThaw] would return a shard to service.
+func (s *Store) Thaws(config uint64, to shard.GroupID, a Arrival) bool {
+	return s.shards.Thaws(config, to, a)
+}
+
+// UnfrozenBatch returns the number of the next batch for a config and a target. ok is false if the group has no such shards.
+func (s *Store) UnfrozenBatch(config uint64, to shard.GroupID) (batch uint32, ok bool) {
+	return s.shards.UnfrozenBatch(config, to)
+}
+
+// MayFreeze reports whether a batch that [Store.Outgoing] lacks may still come.
+func (s *Store) MayFreeze(config uint64, to shard.GroupID, batch uint32) bool {
+	return s.shards.MayFreeze(config, to, batch)
+}

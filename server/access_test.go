@@ -380,6 +380,7 @@ func TestShardsMoveInASecuredCluster(t *testing.T) {
 		require.NoError(t, err)
 		admin := join(2).logIn(0, firstPassword)
 		require.Contains(t, admin.do("DISKV.PULL 1 1 x 100 0"), "-NOPERM only members")
+		require.Contains(t, admin.do("DISKV.THAW 1 1 2 0 1 x"), "-NOPERM only members")
 		_, err = sm.Leave(ctx, 1)
 		require.NoError(t, err)
 		require.Eventually(t, func() bool { return admin.do("DBSIZE") == "1" }, patience, 10*time.Millisecond)

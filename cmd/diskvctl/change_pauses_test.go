@@ -1,12 +1,15 @@
 package main
 
 import (
+	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/cli"
+	"diskv/internal/release"
 	"diskv/server"
 	"diskv/tests/bubble"
 	"diskv/tests/inproc"
@@ -30,6 +33,41 @@ func TestChangeNamesAShardThatDoesNotFit(t *testing.T) {
 		require.Contains(t, do("shard", "move", "3300", "2").stderr, "nothing was changed, because shard 3300 does not fit into group 2")
 		require.Contains(t, do("shard", "move", "3300", "2", "--force", "--wait", "3s").stderr, "has not finished: shard 3300 cannot move")
 		retried(t, `shard 3300 cannot move, because group 2 lacks 1.8 MiB of memory for it; group 1 still serves it`, do, "status")
+	})
+}
+
+func TestCallOffReturnsAFrozenShard(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		masters := inproc.StartShardmasters(t, 1)
+		one, two := inproc.StartSharded(t, masters, 1, 1), inproc.StartSharded(t, masters, 2, 1)
+		do := at(t, masters.Addrs...)
+		succeeds(t, do("shard", "join", "1", one.Addrs[0]))
+		succeeds(t, do("shard", "join", "2", two.Addrs[0]))
+		succeeds(t, do("shard", "move", "3300", "1"))
+		require.Contains(t, do("shard", "call-off", "3").stderr, "group 3 is not known")
+		succeeds(t, do("shard", "call-off", "2"))
+
+		one.Do(0, "SETRANGE", "b", "5000000", "x")
+		one.Do(0, "EXPIRE", "b", "100000")
+		two.Do(0, "CONFIG", "SET", "maxmemory", "3mb")
+		config := parse[changeJSON](t, do("shard", "move", "3300", "2", "--force", "--wait", "0", "--json")).Config
+		retried(t, `shard 3300 cannot move`, do, "status")
+		source := openClient(t, one)
+		require.Eventually(t, func() bool { // a question without an offer freezes the shard, like one from before the limit
+			_, err := source.Ask(t.Context(), one.Addrs[0], "DISKV.PULL", fmt.Sprint(config), "2", "", "1000", "0", "0", fmt.Sprint(int(release.Current)))
+			return err == nil
+		}, patience, 7*time.Millisecond)
+		retried(t, `shard call-off 2`, do, "status")
+		require.Contains(t, do("shard", "call-off", "2").stdout, "called off")
+		one.Do(0, "APPEND", "b", "y")
+		require.Equal(t, "xy", one.Do(0, "GETRANGE", "b", "5000000", "-1"))
+		retried(t, `shard 3300 cannot move`, do, "status")
+
+		two.Do(0, "CONFIG", "SET", "maxmemory", "0")
+		succeeds(t, do("shard", "move", "3300", "2"))
+		require.Equal(t, "xy", two.Do(0, "GETRANGE", "b", "5000000", "-1"))
+		require.Regexp(t, `^\d{5}`, two.Do(0, "EVAL", "return tostring(redis.call('TTL', KEYS[1]))", "1", "b"))
 	})
 }
 

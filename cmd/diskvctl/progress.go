@@ -70,7 +70,11 @@ func (a *app) unsettled(ctx context.Context, num uint64, leaving shard.GroupID) 
 	for _, g := range groups {
 		members := a.probe(ctx, g.Servers)
 		for _, m := range members {
-			if stuck := health.ReadInfo(m.info).Shards.Stuck(); stuck != "" {
+			shards := health.ReadInfo(m.info).Shards
+			if text, command := shards.Starving(); text != "" {
+				return text + ": raise its limit, or run diskvctl " + command
+			}
+			if stuck := shards.Stuck(); stuck != "" {
 				return stuck
 			}
 		}

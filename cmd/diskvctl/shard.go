@@ -17,7 +17,7 @@ func (a *app) shard() *cobra.Command {
 		Use: "shard", Short: "Show or change the assignment of shards to groups",
 		Long: `Show or change the assignment of the 16384 shards (hash slots) to groups. --addr may name
 shardmasters or members of any group. A change is refused if an affected group is down.`,
-	}, a.shardJoin(), a.shardLeave(), a.shardMove(), a.shardBalance(), a.shardForfeit(), a.shardQuery())
+	}, a.shardJoin(), a.shardLeave(), a.shardMove(), a.shardBalance(), a.shardCallOff(), a.shardForfeit(), a.shardQuery())
 }
 
 // parseGroup parses a group number.

@@ -13,3 +13,7 @@ const FittingShards = Sixth
 // NeighbouringShards lets a freeze take shards in the order of their numbers, and only large ones last. By size, the slot map
 // of cluster clients had thousands of rows during a move.
 const NeighbouringShards = Sixth
+
+// CallOff lets a target skip frozen batches, and their source serve those shards again. It adds the commands call off, thaw
+// and seal, and their fields in images.
+const CallOff = Sixth

@@ -245,6 +245,9 @@ func (l *Loop) Mover() *migrate.Mover {
 // Misfit returns the shard that waits for the memory of its target, if this member leads.
 func (l *Loop) Misfit() migrate.Misfit { return l.mover.mover.Misfit() }
 
+// Starved reports whether frozen shards wait for the memory of this group, if this member leads.
+func (l *Loop) Starved() bool { return l.mover.mover.Starved() }
+
 // SetClusterLevel is the input of the shardmasters' feature level. A group takes its first config only when it knows that.
 func (l *Loop) SetClusterLevel(level release.Level) { l.mover.clusterLevel = level }
 

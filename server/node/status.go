@@ -53,6 +53,7 @@ type Status struct {
 	Moves     kv.Migration // in a key/value group
 	Waiting   []int64      // bytes that each of Moves.Outgoing has yet to freeze
 	Misfit    migrate.Misfit
+	Starved   bool              // frozen shards wait for the memory of this group
 	Standings []master.Standing // in a shardmaster
 	Newest    *shard.Config     // nil: no configs
 
@@ -175,6 +176,7 @@ func (n *Node) Status() (Status, error) {
 		} else {
 			s.describeStore(StoreOf(r), &n.shardCounts)
 			s.Misfit = n.Loop().Misfit()
+			s.Starved = n.Loop().Starved()
 			s.Deletions = recentDeletions(StoreOf(r).Deletions(), &s.Status, time.Now())
 			s.UndoSlot, s.UndoDate = StoreOf(r).LastUndo()
 		}

@@ -2,7 +2,6 @@ package route
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"diskv/internal/atomicptr"
@@ -21,16 +20,16 @@ func (rt *Router) Pull(dst []byte, lineage, config uint64, to shard.GroupID, cur
 
 // PullAt is [Router.PullInto] for a group that does not tell its free memory.
 func (rt *Router) PullAt(dst []byte, level release.Level, lineage, config uint64, to shard.GroupID, cursor []byte, limit, offset int64) (out []byte, refusal string) {
-	return rt.PullInto(dst, nil, level, lineage, config, to, cursor, limit, offset)
+	return rt.PullInto(dst, nil, false, level, lineage, config, to, cursor, limit, offset)
 }
 
 // PullInto appends the next chunk, or a part of it, of the shards that a config moves from
-// this group to another. free, which may be nil, and level are those of the asking group. The
-// refusal is empty, or an error reply.
+// this group to another. free, which may be nil, and level are those of the asking group. An heir gets only
+// sealed batches. The refusal is empty, or an error reply.
 //
-// A frozen batch never changes, so any member that has it may answer, even for
+// The keys of a frozen batch never change, so any member that has it may answer, even for
 // different parts. Only the leader freezes a batch.
-func (rt *Router) PullInto(dst []byte, free *kv.ShardSize, level release.Level, lineage, config uint64, to shard.GroupID, cursor []byte, limit, offset int64) (out []byte, refusal string) {
+func (rt *Router) PullInto(dst []byte, free *kv.ShardSize, heir bool, level release.Level, lineage, config uint64, to shard.GroupID, cursor []byte, limit, offset int64) (out []byte, refusal string) {
 	batch, err := kv.CursorBatch(cursor)
 	if err != nil {
 		return dst, "ERR " + err.Error()
@@ -47,16 +46,17 @@ func (rt *Router) PullInto(dst []byte, free *kv.ShardSize, level release.Level, 
 				return
 			}
 			frozen, found = store.Outgoing(config, to, batch)
+			_, _, leading = r.Leader()
 			if found {
 				waits = false
+				if heir {
+					waits = rt.node.Loop().Mover().Withholds(frozen, config, to, r.Level(), leading)
+				}
 				return
 			}
 			h := store.Migration()
 			applied = h.Config != nil && h.Config.Num >= config
-			waits = slices.ContainsFunc(h.Outgoing, func(d kv.Departure) bool {
-				return d.Config == config && d.To.ID == to && d.Waiting > 0
-			})
-			_, _, leading = r.Leader()
+			waits = store.MayFreeze(config, to, batch)
 			if waits && leading {
 				rt.node.Loop().Mover().WantedInChunks(level, config, to, batch, chunkBytes)
 			}

@@ -34,7 +34,12 @@ func OfStore(s *kv.Store, incarnation uint64) Position {
 	h := s.Migration()
 	facts := fmt.Appendln(nil, h.Settled, len(h.Incoming) > 0, h.Detached)
 	for _, d := range h.Outgoing {
-		facts = fmt.Appendln(facts, d.Config, d.To.ID, d.Batches)
+		facts = fmt.Appendln(facts, d.Config, d.To.ID, d.Batches, d.Shards) // a thaw lowers the number of shards
+	}
+	for _, in := range h.Incoming {
+		if floor := s.Arrival(in).Floor; floor != 0 {
+			facts = fmt.Appendln(facts, in.From.ID, floor)
+		}
 	}
 	return Position{
 		Group: shard.Group{ID: h.Group}, Incarnation: incarnation, Slot: s.Slot(), Digest: digest(facts), Awaiting: len(h.Incoming) > 0,

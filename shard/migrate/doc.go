@@ -22,6 +22,8 @@
 //
 // A move takes all that an idle group has, and yields to the requests of a busy one ([Mover.SetLoad]).
 //
+// An operator can call off a move whose target has run out of memory ([Mover.CallOff]).
+//
 // A [Conversion] makes a plain group the first group of a cluster.
 //
 // Safety never depends on this package. The group's log judges every proposal (package kv), so

@@ -24,6 +24,8 @@ type stream struct {
 	setup  setupCopy
 	search search // used if the source was forfeited
 
+	callOff callOff
+
 	applied  []byte        // the stream's cursor in the group's log
 	movedAt  time.Duration // time of its last change
 	next     []byte        // cursor of the next question
@@ -69,6 +71,8 @@ func (m *Mover) stepStreams() {
 		ended := !slices.ContainsFunc(m.state.Incoming, s.is)
 		if ended {
 			m.forget(&s.ask)
+			m.forget(&s.callOff.ask)
+			s.callOff = callOff{} // nobody waits for it
 		}
 		return ended
 	})
@@ -83,6 +87,7 @@ func (m *Mover) stepStreams() {
 		s := m.streams[i]
 		s.observe(m.now, in.Cursor)
 		servers := m.addressesOf(in.From)
+		m.stepCallOff(&s.callOff, in, servers)
 		hasSetup := m.hasSetup(s, servers)
 		if hasSetup && m.mayPull(s) {
 			m.pull(s, servers)
@@ -97,7 +102,7 @@ func (m *Mover) mayPull(s *stream) bool {
 	if m.pace.yields(s.batch.bytes) {
 		window = 1
 	}
-	if s.ended || s.held || len(s.proposed) >= window || !m.due(&s.ask) {
+	if s.ended || s.held || s.callOff.pending() || len(s.proposed) >= window || !m.due(&s.ask) {
 		return false
 	}
 	// The other group serves the shards of the next batch until they are wanted. So only they can wait.
@@ -148,6 +153,9 @@ func (m *Mover) pull(s *stream, servers []string) {
 	if m.level >= release.FittingShards && m.measured != nil && !s.plain {
 		free := m.offer(s)
 		args = append(args, number(uint64(max(free.Whole, 0))), number(uint64(max(free.Resident, 0))))
+		if s.callOff.arrival.Heir {
+			args = append(args, word("SEALED"))
+		}
 	}
 	m.send(&s.ask, servers, func(v resp.Value, err error) {
 		s.plain = err != nil && strings.HasPrefix(err.Error(), BadPull)

@@ -245,6 +245,8 @@ func (n *node) serve(args [][]byte, reply func([]byte)) bool {
 			n.tellChanges(migrate.Programs, args, reply)
 		case name == migrate.Setup.Command:
 			n.tellChanges(migrate.Setup, args, reply)
+		case name == "DISKV.THAW":
+			reply(n.thaw(m, args))
 		case name == "DISKV.SETTLED":
 			reply(n.standing(m))
 		default:
@@ -271,11 +273,18 @@ func (n *node) pull(m *machine, args [][]byte, reply func([]byte), fail func(str
 	}
 	batch := must(kv.CursorBatch(args[3]))
 	frozen, ok := m.store.Outgoing(uint64(config), shard.GroupID(to), batch)
-	waits := slices.ContainsFunc(m.store.Migration().Outgoing, func(d kv.Departure) bool {
-		return d.Config == uint64(config) && d.To.ID == shard.GroupID(to) && d.Waiting > 0
-	})
+	waits := m.store.MayFreeze(uint64(config), shard.GroupID(to), batch)
+	withheld := false
+	if heir := len(args) > 10; ok && heir {
+		withheld = n.loop.Mover().Withholds(frozen, uint64(config), shard.GroupID(to), n.rep.Level(), n.led)
+	}
 	st := n.rep.Status()
 	switch {
+	case withheld && !n.led && n.leaderIn(&st) != nil && st.Leader != n.id:
+		fail("MOVED 0 " + n.leaderIn(&st).address(false))
+	case withheld:
+		n.w.mark("cluster: batch withheld from an heir")
+		fail(migrate.CodeNotYet + " the batch is not sealed yet")
 	case !ok && waits && n.led:
 		n.w.mark("cluster: batch wanted")
 		n.loop.Mover().WantedInChunks(level, uint64(config), shard.GroupID(to), batch, int(limit))
@@ -292,7 +301,8 @@ func (n *node) pull(m *machine, args [][]byte, reply func([]byte), fail func(str
 		if !n.led {
 			n.w.mark("cluster: pulled from a follower")
 		}
-		n.later(n.dice.between(0, 2*time.Millisecond), func() {
+		slow := n.w.moves.stream(streamID{uint64(config), n.w.id, shard.GroupID(to)}).slowUntil - n.w.now
+		n.later(max(slow, n.dice.between(0, 2*time.Millisecond)), func() {
 			chunk, err := frozen.Chunk(args[3], int(limit))
 			otherIncarnation := err != nil && batch == 0 && n.w.moves.lossy
 			if otherIncarnation || errors.Is(err, kv.ErrUnreadableShards) {

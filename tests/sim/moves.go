@@ -28,6 +28,7 @@ type moves struct {
 	configs []*shard.Config // indexed by number
 	tenures map[shard.ID]tenure
 	streams map[streamID]*stream
+	dice    dice // of disturb
 	lossy   bool // a group has lost its majority, so streams need not end
 }
 
@@ -48,11 +49,13 @@ type stream struct {
 	frozen time.Duration // time of the last freeze so far
 	chunks int           // number of chunks in the new group's log
 	ended  bool          // the new group holds everything
+
+	slowUntil time.Duration // the source delays its chunks until then
 }
 
 func newMoves(w *world) *moves {
 	return &moves{
-		w: w, configs: []*shard.Config{{}},
+		w: w, dice: newDice(w.seed, 74), configs: []*shard.Config{{}},
 		tenures: make(map[shard.ID]tenure), streams: make(map[streamID]*stream),
 	}
 }
@@ -133,7 +136,7 @@ func (v *moves) tenureOf(m *machine, id shard.ID) (since uint64, ok bool) {
 	case m.config == nil:
 		return 0, false
 	case m.store.ShardState(id) == kv.Leaving:
-		num := m.config.Num
+		num := m.config.Num - 1 // its own config may give a thawed shard back
 		for num > 0 && v.configs[num].Owner[id] != m.node.w.id {
 			num--
 		}
@@ -163,6 +166,8 @@ func (v *moves) migrated(m *machine, reply []byte, first bool) {
 			v.w.mark("cluster: stale config")
 		case bytes.HasPrefix(reply, []byte("-STALEFREEZE")):
 			v.w.mark("cluster: stale freeze")
+		case outOfMemory(reply):
+			v.w.mark("cluster: no memory for a chunk")
 		}
 	}
 	if m.version == m.store.MigrationVersion() {
@@ -179,6 +184,7 @@ func (v *moves) migrated(m *machine, reply []byte, first bool) {
 	}
 	if first {
 		v.froze(m, old)
+		v.thawed(m, old)
 		v.received(m, old)
 		v.released(m, old)
 	}
@@ -228,6 +234,7 @@ func (v *moves) froze(m *machine, old kv.Migration) {
 		}
 		v.stream(streamID{d.Config, m.node.w.id, d.To.ID}).frozen = v.w.now
 		m.node.w.printf("batch %d of config %d for group %d is frozen; %d shards wait", d.Batches-1, d.Config, d.To.ID, d.Waiting)
+		v.disturb(streamID{d.Config, m.node.w.id, d.To.ID})
 		if d.Batches > 1 {
 			v.w.mark("cluster: further batch")
 		}

@@ -61,10 +61,10 @@
 //	group     group u64, incarnation u16, detached u8, config u32 + bytes (empty: none);
 //	          if converted, shardmasters u32, and for each: address u32 + bytes
 //	incoming  config u64, target group u64, redirected u8, source, cursor u32 + bytes,
-//	          count times: shard u16, awaited
+//	          count times: shard u16, awaited; after a call-off, floor u32
 //	leaving   config u64, target, count times: shard u16, not frozen
 //	outgoing  config u64, log time i64 (ns), session offset i64 (ms), batch u32, target,
-//	          count times: shard u16
+//	          count times: shard u16; if sealed, the byte 1
 //
 // A source or target is: group u64, servers u32, and for each: address u32 +
 // bytes.

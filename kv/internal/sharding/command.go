@@ -56,6 +56,9 @@ const (
 //	setup        users and settings u32 + bytes (kv/setup.go); from 0.2 on
 //	shardmasters u32 times: address u32 + bytes; from 0.2 on
 //	setup changes changes u32 + bytes (package setup); from 0.3 on
+//	call off     config u64, from u64, floor u32; from 0.6 on
+//	thaw         config u64, to u64, floor u32, awaited u32 + bytes; from 0.6 on
+//	seal         config u64, to u64; from 0.6 on
 const (
 	commandVersion = 0x81
 
@@ -76,6 +79,11 @@ const (
 	kindShardmasters = 12
 
 	KindSetupChanges = 13 // with release.SharedSetup
+
+	// With release.CallOff.
+	kindCallOff = 14
+	kindThaw    = 15
+	kindSeal    = 16
 
 	// maxEncodedConfig is the largest size of an encoded config.
 	maxEncodedConfig = 4 << 20
@@ -269,7 +277,7 @@ func IsCommand(command []byte) bool { return len(command) > 0 && command[0] == c
 // Command is a decoded command. Its bytes alias the encoding.
 type Command struct {
 	Kind    byte
-	Payload []byte // a config, a chunk, or that of AppendPayload
+	Payload []byte // a config, a chunk, a bitmap, or that of AppendPayload
 
 	way
 	first        *shard.Config // of a conversion
@@ -284,6 +292,7 @@ type Command struct {
 var levels = map[byte]release.Level{
 	KindPrograms: release.SharedPrograms, KindConvert: release.Conversion, kindShardmasters: release.Conversion,
 	KindSetup: release.CopiedSetup, KindSetupChanges: release.SharedSetup,
+	kindCallOff: release.CallOff, kindThaw: release.CallOff, kindSeal: release.CallOff,
 }
 
 // Decode decodes a command as a feature level knows it.
@@ -316,7 +325,11 @@ func (c *Command) readFields(r *wire.Reader) (known bool) {
 		c.Payload, c.previous = r.Bytes(maxEncodedConfig), r.Bytes(maxEncodedConfig)
 	case kindInstall:
 		c.config, c.from, c.Payload = r.Uint64(), shard.GroupID(r.Uint64()), r.Bytes(MaxChunkBytes)
-	case kindRelease:
+	case kindCallOff:
+		c.config, c.from, c.batch = r.Uint64(), shard.GroupID(r.Uint64()), r.Uint32()
+	case kindThaw:
+		c.config, c.to, c.batch, c.Payload = r.Uint64(), shard.GroupID(r.Uint64()), r.Uint32(), r.Bytes(bitmapBytes)
+	case kindRelease, kindSeal:
 		c.config, c.to = r.Uint64(), shard.GroupID(r.Uint64())
 	case kindFreeze:
 		c.config, c.to, c.batch, c.bytes = r.Uint64(), shard.GroupID(r.Uint64()), r.Uint32(), r.Int64()
@@ -359,7 +372,7 @@ func (c *Command) configs() (config, previous *shard.Config, err error) {
 // a log.
 type MigrationCommand struct {
 	// Name is "take", "install", "release", "freeze", "redirect", "programs", "convert",
-	// "setup", "setup changes", "shardmasters", or "kind N" for an unknown kind.
+	// "setup", "setup changes", "shardmasters", "call off", "thaw", "seal", or "kind N" for an unknown kind.
 	Name string
 	// Config is the number of the config to which the command refers.
 	Config uint64
@@ -385,6 +398,7 @@ type MigrationCommand struct {
 var names = map[byte]string{
 	kindTake: "take", kindInstall: "install", kindRelease: "release", kindFreeze: "freeze", kindRedirect: "redirect", KindPrograms: "programs",
 	KindConvert: "convert", kindShardmasters: "shardmasters", KindSetup: "setup", KindSetupChanges: "setup changes",
+	kindCallOff: "call off", kindThaw: "thaw", kindSeal: "seal",
 }
 
 // Describe decodes a command for a tool.
@@ -406,7 +420,7 @@ func Describe(command []byte) (MigrationCommand, error) {
 	case err != nil:
 	case c.Kind == kindTake:
 		h.Taken, h.Previous, err = c.configs()
-	case c.Kind == kindRedirect:
+	case c.Kind == kindRedirect, c.Kind == kindCallOff:
 		h.Group = c.from
 	case c.Kind == kindInstall:
 		h.Group, h.ChunkBytes = c.from, len(c.Payload)

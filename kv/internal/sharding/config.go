@@ -84,6 +84,9 @@ func (s *State) takeOut(id shard.ID) *keyspace.ShardData {
 	s.space.SetRemoved(db, id, 0)
 	s.host.ShardLeft(id, d)
 	s.states[id] = Elsewhere
+	if s.AwaitedFrom(id) != 0 {
+		s.states[id] = Awaited
+	}
 	if d == nil {
 		return nil
 	}
@@ -103,11 +106,16 @@ func (s *State) takeOut(id shard.ID) *keyspace.ShardData {
 // serve starts the service of a shard with the data d, which is nil for an
 // empty shard. The space's bytes already include it.
 func (s *State) serve(id shard.ID, d *keyspace.ShardData) {
-	db := s.space.DBs[0].Allocate()
-	if s.states[id] != Awaited || db.Shards[id] != nil {
+	if s.states[id] != Awaited || s.dataOf(id) != nil {
 		panic(fmt.Sprintf("sharding: shard %d of group %d is %s and has been installed", id, s.group, s.states[id]))
 	}
 	s.states[id] = s.owned()
+	s.putIn(id, d)
+}
+
+// putIn adds the data of a shard to the live state.
+func (s *State) putIn(id shard.ID, d *keyspace.ShardData) {
+	db := s.space.DBs[0].Allocate()
 	s.host.ShardArrived(d)
 	s.space.MarkInstalled(db, id) // invalidates watches from an earlier time of the shard in this group
 	if d == nil {

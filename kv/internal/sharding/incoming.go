@@ -34,6 +34,7 @@ type incoming struct {
 	// redirected marks a stream that [AppendRedirect] has restarted. It may
 	// also contain shards for other groups.
 	redirected bool
+	floor      uint32   // see [Arrival]
 	cursor     []byte   // position in the stream; never changed in place
 	awaited    shardSet // shards that are not served yet; never empty
 	// partial holds the received keys of the shard that arrives now, apart from
@@ -70,11 +71,12 @@ func (s *State) install(config uint64, from shard.GroupID, chunk []byte, f Facts
 	if err == nil && h.owners && f.Level < release.SessionOwners {
 		err = errVersion
 	}
-	if err == nil && !bytes.Equal(h.Start, in.cursor) {
+	skipped := len(in.cursor) == 0 && h.firstBatch() < in.floor
+	if err == nil && (skipped || !bytes.Equal(h.Start, in.cursor)) {
 		return fmt.Sprintf("%s the stream of config %d from group %d is at another cursor", CodeStaleChunk, config, from), 0
 	}
 	if err == nil {
-		err = in.check(&h, entries)
+		err = in.check(&h, entries, f.Level >= release.CallOff && s.inherits(in))
 	}
 	if err == nil && f.Level >= release.CheckedChunks { // below it, only the leader checks, before it proposes
 		cost, err = s.host.CheckValues(f.Level, in.partial, entries)
@@ -86,6 +88,7 @@ func (s *State) install(config uint64, from shard.GroupID, chunk []byte, f Facts
 		return "OOM incoming shards need more memory than the group has left", cost // the leader proposes the chunk again
 	}
 
+	s.freezeAwaited(in, f.LogTime)
 	s.adoptSessionTime(h.SessionTime/nanosPerMilli - f.now())
 	cost += s.installEntries(in, entries, millisAhead(f.LogTime, h.LogTime), f.now())
 	in.cursor = bytes.Clone(h.Next)
@@ -98,8 +101,8 @@ func (s *State) install(config uint64, from shard.GroupID, chunk []byte, f Facts
 }
 
 // check verifies the entries of a chunk before any of them changes the state. A
-// chunk that was damaged on its way must not end the group.
-func (in *incoming) check(h *ChunkHead, entries []byte) error {
+// chunk that was damaged on its way must not end the group. heir allows a batch that has lost its last shards in a thaw.
+func (in *incoming) check(h *ChunkHead, entries []byte, heir bool) error {
 	p, err := readCursor(in.cursor)
 	if err != nil {
 		panic(fmt.Sprintf("sharding: the cursor of a stream from group %d: %v", in.from, err)) // check verified the cursor when it was Next
@@ -129,11 +132,14 @@ func (in *incoming) check(h *ChunkHead, entries []byte) error {
 	if err := r.Close(); err != nil {
 		return fmt.Errorf("entries: %w", err)
 	}
-	if next := p.next(); p.kind == behindShard && !h.Last && bytes.Equal(next.encode(), h.Next) {
-		p = next
+	mayEnd := p.kind == behindShard || heir && p.kind != behindItem
+	endsBatch := mayEnd && !h.Last && bytes.Equal(p.next().encode(), h.Next)
+	if endsBatch {
+		p = p.next()
 	}
+	emptied := heir && endsBatch
 	switch {
-	case len(entries) == 0, !bytes.Equal(p.encode(), h.Next):
+	case len(entries) == 0 && !emptied, !bytes.Equal(p.encode(), h.Next):
 		return errNext
 	case in.redirected: // the stream may have shards for other groups, and lack some
 	case h.Last && awaited != shardSet{}:

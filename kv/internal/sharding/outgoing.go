@@ -23,6 +23,7 @@ type Outgoing struct {
 	to       shard.Group
 	batch    uint32           // numbered from firstBatch on
 	final    bool             // no further batch follows
+	sealed   bool             // see [Outgoing.Sealed]
 	logTime  int64            // ns: log time at the freeze
 	sessions session.Snapshot // all sessions at the freeze
 	shards   []leavingShard   // in the order of the stream

@@ -137,7 +137,7 @@ func (s *State) Relocate(r shard.Relocation) {
 }
 
 // redirect replaces an incoming stream by the streams of the sources.
-func (s *State) redirect(old way, sources []Source) (refusal string) {
+func (s *State) redirect(old way, sources []Source, logTime int64) (refusal string) {
 	i, ok := s.findIncoming(old)
 	if !ok {
 		return fmt.Sprintf("%s this group expects no shards from group %d in config %d", CodeStaleChunk, old.from, old.config)
@@ -147,11 +147,15 @@ func (s *State) redirect(old way, sources []Source) (refusal string) {
 			return fmt.Sprintf("%s this group has config %d, and not yet %d", CodeStaleConfig, s.config.Num, sources[n].Config)
 		}
 	}
+	s.freezeAwaited(&s.incoming[i], logTime)
 	in := s.incoming[i]
 	s.dropPartial(&in)
 	s.incoming = slices.Delete(s.incoming, i, i+1)
 	for n := range sources {
 		s.comeFrom(&in.awaited, &sources[n])
+	}
+	if again, ok := s.findIncoming(old); ok {
+		s.incoming[again].floor = in.floor
 	}
 	s.serveRest(&in)
 	s.changed()

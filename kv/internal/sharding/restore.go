@@ -28,11 +28,11 @@ func (s *State) ReadRecord(in *wire.Reader, kind byte, count uint32, r *image.Re
 	case image.Group:
 		s.readGroupRecord(in, count, r)
 	case image.Incoming:
-		s.readIncoming(in, count)
+		s.readIncoming(in, count, r.Level)
 	case image.Leaving:
-		s.readLeaving(in, count)
+		s.readLeaving(in, count, r.Level)
 	case image.Outgoing:
-		s.readOutgoing(in, count)
+		s.readOutgoing(in, count, r.Level)
 	default:
 		in.Fail(image.ErrKind)
 	}
@@ -74,7 +74,7 @@ func (s *State) readGroupRecord(in *wire.Reader, converted uint32, r *image.Read
 
 // readIncoming reads the head of a stream from another group. The received keys of
 // its unfinished shard follow in records of keys.
-func (s *State) readIncoming(in *wire.Reader, count uint32) {
+func (s *State) readIncoming(in *wire.Reader, count uint32, level release.Level) {
 	stream := incoming{way: way{config: in.Uint64(), to: shard.GroupID(in.Uint64())}, redirected: in.Bool(), giver: readGroup(in)}
 	stream.from = stream.giver.ID
 	cursor := in.Bytes(maxCursor)
@@ -83,6 +83,12 @@ func (s *State) readIncoming(in *wire.Reader, count uint32) {
 		in.Fail(err)
 	}
 	stream.awaited = readShards(in, count)
+	if level >= release.CallOff && in.Len() >= 4 {
+		stream.floor = in.Uint32()
+		if BatchIndex(stream.floor) == 0 || len(cursor) > 0 && at.batch < stream.floor {
+			in.Fail(wire.ErrBadValue)
+		}
+	}
 	if in.Err() == nil && (s.config == nil || stream.from == stream.to || stream.config > s.config.Num ||
 		!stream.redirected && (stream.config != s.config.Num || stream.to != s.group) ||
 		len(s.incoming) > 0 && compareWays(s.incoming[len(s.incoming)-1].way, stream.way) >= 0) {
@@ -105,7 +111,7 @@ func (s *State) readIncoming(in *wire.Reader, count uint32) {
 
 // readLeaving reads the shards that a config takes from the group and that are not
 // frozen.
-func (s *State) readLeaving(in *wire.Reader, count uint32) {
+func (s *State) readLeaving(in *wire.Reader, count uint32, level release.Level) {
 	l := leaving{config: in.Uint64(), to: readGroup(in), waiting: readShards(in, count)}
 	if in.Err() == nil && (s.config == nil || l.config > s.config.Num || l.to.ID == s.group) {
 		in.Fail(errGroup)
@@ -117,7 +123,8 @@ func (s *State) readLeaving(in *wire.Reader, count uint32) {
 		return
 	}
 	for id := range l.waiting.all {
-		if s.states[id] != Elsewhere {
+		thawed := level >= release.CallOff && s.states[id] == Awaited && l.config < s.config.Num
+		if s.states[id] != Elsewhere && !thawed {
 			in.Fail(errShards)
 		}
 		s.states[id] = Leaving
@@ -127,9 +134,17 @@ func (s *State) readLeaving(in *wire.Reader, count uint32) {
 
 // readOutgoing reads the head of a batch that is kept for another group. Its
 // sessions and keys follow.
-func (s *State) readOutgoing(in *wire.Reader, count uint32) {
+func (s *State) readOutgoing(in *wire.Reader, count uint32, level release.Level) {
 	o := &Outgoing{config: in.Uint64(), logTime: in.Int64(), sessions: session.NewSnapshot(in.Int64()), batch: in.Uint32(), from: s.group, to: readGroup(in)}
-	o.moved = readShards(in, count)
+	if count > 0 || level < release.CallOff { // a thaw may empty a batch
+		o.moved = readShards(in, count)
+	}
+	if level >= release.CallOff && in.Len() > 0 {
+		o.sealed = in.Bool()
+		if !o.sealed {
+			in.Fail(wire.ErrBadValue)
+		}
+	}
 	next := s.firstBatch()
 	if n := len(s.outgoing); n > 0 {
 		last := s.outgoing[n-1]

@@ -97,6 +97,9 @@ func beginIncoming(w *image.Writer, in *incoming) {
 	w.Buf = appendGroup(w.Buf, &in.giver)
 	w.Buf = wire.AppendBytes(w.Buf, in.cursor)
 	writeShards(w, &in.awaited)
+	if in.floor != 0 {
+		w.Buf = binary.LittleEndian.AppendUint32(w.Buf, in.floor)
+	}
 }
 
 func beginLeaving(w *image.Writer, l *leaving) {
@@ -114,6 +117,9 @@ func beginOutgoing(w *image.Writer, o *Outgoing) {
 	w.Buf = binary.LittleEndian.AppendUint32(w.Buf, o.batch)
 	w.Buf = appendGroup(w.Buf, &o.to)
 	writeShards(w, &o.moved)
+	if o.sealed {
+		w.Buf = wire.AppendBool(w.Buf, true)
+	}
 }
 
 // minGroup is the smallest size of a group that appendGroup has written.

@@ -3,7 +3,7 @@
 // The shardmasters decide in numbered configs which group owns each shard. The groups act on that at
 // different times, through logs of their own, and any leader may die halfway. Without care two groups
 // would serve one shard, or none would have its keys. So every step is a command in a log. The old owner
-// takes the config and freezes the shards in batches, which never change. The new owner installs them chunk by
+// takes the config and freezes the shards in batches, whose keys never change. The new owner installs them chunk by
 // chunk, and serves a shard once its last key is there. Only then does the old owner release them. A command
 // that does not fit the state changes nothing, so a leader may propose each one twice, late or out of order.
 //
@@ -44,7 +44,8 @@ type Host interface {
 //  1. A shard that is elsewhere or awaited has no data in the space, and no slot of a removal.
 //  2. The awaited shards are the shards in incoming, each in one stream. A stream awaits at least one.
 //     The config gives the group exactly its installed and awaited shards. The leaving shards are the
-//     shards in leaving, which the config gives to other groups.
+//     shards in leaving, which the config gives to other groups. The exception is a shard that has thawed after a later
+//     config gave it back: it is in both, and its state is leaving.
 //  3. The group takes no config while it awaits a shard. So every stream belongs to config, unless it
 //     was redirected.
 //  4. The batches in outgoing for one config and group have consecutive numbers from firstBatch on. The
@@ -151,7 +152,13 @@ func (s *State) Apply(c *Command, f Facts) (refusal string, work int64) {
 	case kindFreeze:
 		refusal = s.freeze(c.config, c.to, c.batch, c.bytes, f)
 	case kindRedirect:
-		refusal = s.redirect(c.way, c.sources)
+		refusal = s.redirect(c.way, c.sources, f.LogTime)
+	case kindCallOff:
+		refusal = s.callOff(c.config, c.from, c.batch)
+	case kindThaw:
+		return "", s.thaw(c.config, c.to, Arrival{Floor: c.batch, Awaited: c.Payload}, f.LogTime)
+	case kindSeal:
+		s.seal(c.config, c.to)
 	case kindDetach:
 		s.detach(f.LogTime)
 	case kindAttach:
@@ -256,6 +263,15 @@ func (t *shardSet) len() int {
 		n += bits.OnesCount64(word)
 	}
 	return n
+}
+
+func (t *shardSet) overlaps(other *shardSet) bool {
+	for i, word := range t {
+		if word&other[i] != 0 {
+			return true
+		}
+	}
+	return false
 }
 
 // returning returns a shard of the set that a config assigns to a group. The

@@ -54,10 +54,10 @@ func (s *State) Verify() (bytes int64, _ error) {
 }
 
 // collect adds some shards to all. It reports whether there are any, all of them are new, and the config
-// gives them to this group if and only if own is set.
+// gives them to this group if and only if own is set or they are awaited.
 func (s *State) collect(all, some *shardSet, own bool) bool {
 	for id := range some.all {
-		if all.has(id) || (s.config.Owner[id] == s.group) != own {
+		if all.has(id) || (s.config.Owner[id] == s.group) != (own || s.AwaitedFrom(id) != 0) {
 			return false
 		}
 		all.add(id)
@@ -70,12 +70,12 @@ func (s *State) derive(id shard.ID, awaited, leaves *shardSet) ShardState {
 	switch {
 	case s.group == 0:
 		return Served
+	case leaves.has(id):
+		return Leaving
 	case awaited.has(id):
 		return Awaited
 	case s.config != nil && s.config.Owner[id] == s.group:
 		return s.owned()
-	case leaves.has(id):
-		return Leaving
 	}
 	return Elsewhere
 }
@@ -111,7 +111,7 @@ func (s *State) verifyPlace(i int) error {
 
 // verifyShards checks the shards of a batch. Their order follows from their sizes, so it is the same after a restore.
 func (o *Outgoing) verifyShards() error {
-	valid, bytes := len(o.shards) > 0 && len(o.shards) == o.moved.len() && slices.IsSortedFunc(o.shards, compareLeaving), int64(0)
+	valid, bytes := len(o.shards) == o.moved.len() && slices.IsSortedFunc(o.shards, compareLeaving), int64(0)
 	for _, l := range o.shards {
 		if d := l.data; d == nil {
 			valid = valid && l.bytes == 0

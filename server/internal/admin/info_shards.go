@@ -17,6 +17,9 @@ func (s *Service) infoObstacles(w *strings.Builder, st *node.Status) {
 		field(w, "misfit_group", m.To)
 		field(w, "misfit_lacking_bytes", m.Lacking)
 	}
+	if st.Starved {
+		field(w, "frozen_shards_lack_memory", 1)
+	}
 	if asked := s.Traffic.SlotMapAsked.Load(); st.Shared.Forward && asked != 0 && time.Since(time.Unix(asked, 0)) < slotMapMemory {
 		field(w, "forwarding_hides_slot_map", 1)
 	}

@@ -17,11 +17,15 @@ import (
 
 var migrationHandlers = []handler{
 	{&kv.Spec{Name: "diskv.pull", Arity: -6, Flags: kv.Admin | kv.Stale | kv.NoMulti, Group: "diskv", Since: "0.1.0", Complexity: "O(N)",
-		Syntax: "#config #group cursor #bytes #offset [lineage [level [#free #free-resident]]]", Summary: "Returns a piece of the shards that a config moves to another group."}, pull},
+		Syntax: "#config #group cursor #bytes #offset [lineage [level [#free #free-resident [SEALED]]]]", Summary: "Returns a piece of the shards that a config moves to another group."}, pull},
 	{&kv.Spec{Name: "diskv.settled", Arity: -1, Flags: kv.Admin | kv.Stale | kv.NoMulti, Group: "diskv", Since: "0.1.0", Complexity: "O(1)",
 		Syntax: "[#shard]", Summary: "Tells how far the group has come in taking configs."}, settled},
 	{&kv.Spec{Name: "diskv.shardsizes", Arity: 1, Flags: kv.Admin | kv.Stale | kv.NoMulti, Group: "diskv", Since: "0.6.0", Complexity: "O(N) where N is the number of shards",
 		Summary: "Returns the group's free memory and the sizes of its large shards."}, shardSizes},
+	{&kv.Spec{Name: "diskv.calloff", Arity: 1, Flags: kv.Admin | kv.NoMulti, Group: "diskv", Since: "0.6.0", Complexity: "O(N)",
+		Summary: "Returns the frozen shards that the group awaits to their sources."}, callOff},
+	{&kv.Spec{Name: "diskv.thaw", Arity: 7, Flags: kv.Admin | kv.Stale | kv.NoMulti, Group: "diskv", Since: "0.6.0", Complexity: "O(N)",
+		Syntax: "#config #source #target lineage #floor awaited", Summary: "Returns the shards to service whose move another group has called off."}, thaw},
 	positionHandler,
 	programsHandler,
 	setupHandler,
@@ -33,7 +37,7 @@ var positionHandler = handler{&kv.Spec{Name: "diskv.position", Arity: -1, Flags:
 
 const errNotSharded = "ERR this group has no shardmasters: it serves every shard, and moves none"
 
-// pull implements DISKV.PULL config group cursor limit offset [lineage [level [free free-resident]]].
+// pull implements DISKV.PULL config group cursor limit offset [lineage [level [free free-resident [SEALED]]]].
 func pull(c *Client, args [][]byte) {
 	c.session.State.Member = c.session.IsMember()
 	config, ok1 := resp.ParseInt(args[1])
@@ -49,6 +53,10 @@ func pull(c *Client, args [][]byte) {
 	if len(args) > 7 && err == nil {
 		level, err = strconv.ParseUint(string(args[7]), 10, 16)
 	}
+	heir := len(args) == 11 && bytes.EqualFold(args[10], []byte("SEALED"))
+	if heir {
+		args = args[:10]
+	}
 	free, ok5 := readOffer(args[min(8, len(args)):])
 	if !ok5 || err != nil || !ok1 || !ok2 || !ok3 || !ok4 || config < 1 || to < 1 || limit < 1 || offset < 0 {
 		c.fail(migrate.BadPull + " the numbers of a config and of a group, a cursor, a size above 0, and an offset")
@@ -62,7 +70,7 @@ func pull(c *Client, args [][]byte) {
 		c.fail(session.ErrNoMember)
 		return
 	}
-	piece, refusal := c.member.Router.PullInto(nil, free, release.Level(level), lineage, uint64(config), shard.GroupID(to), args[3], limit, offset)
+	piece, refusal := c.member.Router.PullInto(nil, free, heir, release.Level(level), lineage, uint64(config), shard.GroupID(to), args[3], limit, offset)
 	if refusal != "" {
 		c.fail(refusal)
 		return
@@ -78,6 +86,28 @@ func readOffer(words [][]byte) (_ *kv.ShardSize, ok bool) {
 	whole, ok1 := resp.ParseInt(words[0])
 	resident, ok2 := resp.ParseInt(words[1])
 	return &kv.ShardSize{Whole: whole, Resident: resident}, ok1 && ok2
+}
+
+// callOff implements DISKV.CALLOFF.
+func callOff(c *Client, _ [][]byte) {
+	if !c.member.Router.View().Sharded() {
+		c.fail(errNotSharded)
+		return
+	}
+	c.replies.Raw(c.member.Router.CallOff())
+}
+
+// thaw implements DISKV.THAW. Only a member may speak for the log of another group.
+func thaw(c *Client, args [][]byte) {
+	c.session.State.Member = c.session.IsMember()
+	switch {
+	case !c.member.Router.View().Sharded():
+		c.fail(errNotSharded)
+	case !c.session.IsMember():
+		c.fail(session.ErrNoMember)
+	default:
+		c.replies.Raw(c.member.Router.Thaw(args))
+	}
 }
 
 // leastListedShard is the size in bytes from which DISKV.SHARDSIZES lists a shard.

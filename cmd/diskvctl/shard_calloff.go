@@ -1,0 +1,71 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"diskv/client"
+	"diskv/internal/cli"
+	"diskv/shard"
+)
+
+func (a *app) shardCallOff() *cobra.Command {
+	return &cobra.Command{
+		Use: "call-off GROUP", Short: "Return the shards on their way to a group to their sources", Args: cli.Arguments(1, 1), ValidArgsFunction: a.groupNumbers(0),
+		Long: `Call off the move of the shards that are on their way to a group, which has run out of
+memory. The group drops its incomplete shards, and their old groups serve them again.
+
+The config stays as it is, so each shard moves again as soon as it fits.`,
+		Example: "  diskvctl shard call-off 2",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			id, err := parseGroup(args[0])
+			if err != nil {
+				return err
+			}
+			return a.withMasters(cmd.Context(), func(ctx context.Context) error { return a.callOff(ctx, id) })
+		},
+	}
+}
+
+// callOff repeats the order at the members of a group until its leader confirms it.
+func (a *app) callOff(ctx context.Context, id shard.GroupID) error {
+	groups, err := a.masters.Groups(ctx)
+	if err != nil {
+		return err
+	}
+	i := slices.IndexFunc(groups, func(g client.GroupState) bool { return g.ID == id })
+	if i < 0 {
+		return fmt.Errorf("group %d is not known to the shardmasters: diskvctl status lists the groups", id)
+	}
+	var refusal error
+	state, done := a.poll(ctx, fmt.Sprint("group ", id), func() (pending string) {
+		pending, refusal = a.orderCallOff(ctx, groups[i].Servers)
+		return pending
+	})
+	if refusal != nil {
+		return refusal
+	}
+	if !done {
+		return fmt.Errorf("the call-off is not confirmed, so run the command again: %s", state)
+	}
+	return a.Line(map[string]shard.GroupID{"group": id}, "called off: the shards that group %d awaits stay in their old groups until they fit", id)
+}
+
+// orderCallOff sends the order once. pending is empty after a confirmation or a refusal.
+func (a *app) orderCallOff(ctx context.Context, members []string) (pending string, refusal error) {
+	for _, address := range members {
+		v, err := a.client.Ask(ctx, address, "DISKV.CALLOFF")
+		code, _, _ := strings.Cut(string(v.Str), " ")
+		switch {
+		case err == nil, code == "ERR", code == "NOPERM":
+			return "", err
+		case code == "TRYAGAIN":
+			return err.Error(), nil
+		}
+	}
+	return "no leader answers", nil
+}

@@ -1,0 +1,55 @@
+package route
+
+import (
+	"time"
+
+	"diskv/internal/resp"
+	"diskv/replica"
+	"diskv/server/node"
+	"diskv/shard/migrate"
+)
+
+// A call-off waits so long for the sources, and looks so often.
+const callOffWait, callOffInterval = 2 * time.Second, 20 * time.Millisecond
+
+// CallOff returns the frozen shards that this group awaits to their sources. The result is the reply to DISKV.CALLOFF.
+func (rt *Router) CallOff() []byte {
+	var done func() bool
+	var refusal string
+	if !rt.View().Leading {
+		return rt.notLeading()
+	}
+	err := rt.node.Do(func(*replica.Replica) { done, refusal = rt.node.Loop().Mover().CallOff() })
+	if refusal != "" {
+		return resp.AppendError(nil, refusal)
+	}
+	for deadline := time.Now().Add(callOffWait); err == nil && time.Now().Before(deadline); {
+		time.Sleep(callOffInterval)
+		finished := false
+		err = rt.node.Do(func(*replica.Replica) { finished = done() })
+		if finished {
+			return []byte("+OK\r\n")
+		}
+	}
+	return resp.AppendError(nil, "TRYAGAIN not all sources serve their shards again: each needs a leader and feature level 0.6")
+}
+
+// Thaw returns the reply to DISKV.THAW.
+func (rt *Router) Thaw(args [][]byte) (reply []byte) {
+	err := rt.node.Do(func(r *replica.Replica) {
+		if _, _, leading := r.Leader(); leading {
+			reply = rt.node.Loop().Mover().AnswerThaw(node.StoreOf(r), r.Level(), args)
+		}
+	})
+	if err != nil || reply == nil {
+		return rt.notLeading()
+	}
+	return reply
+}
+
+func (rt *Router) notLeading() []byte {
+	if v := rt.View(); v.following {
+		return resp.AppendError(nil, "MOVED 0 "+v.LeaderAddr)
+	}
+	return resp.AppendError(nil, migrate.CodeNotYet+" the group has no leader")
+}
