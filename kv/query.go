@@ -112,8 +112,8 @@ func (s *Store) query(dst []byte, now int64, query []byte, mayBegin bool) (reply
 	case s.shards.Detached():
 		return resp.AppendError(dst, sharding.ErrDetached), nil, true
 	case a.write:
-		reply, ok = s.try(dst, now, a)
-		return reply, nil, ok
+		reply, retry := s.try(dst, now, a)
+		return reply, nil, !retry
 	}
 	t := &s.attempt
 	tries := mayBegin && a.runsOnView()

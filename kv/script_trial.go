@@ -71,22 +71,23 @@ func (s *Store) runTrial(dst []byte, now int64, a *admission) *command.Call {
 	return c
 }
 
-// try runs the decoded write as a trial. The results are those of [Store.Query].
-func (s *Store) try(dst []byte, now int64, a *admission) (reply []byte, ok bool) {
+// try runs the decoded write as a trial. It appends no reply if the write needs the log. retry means that the
+// trial must run again, when the state has what it waits for.
+func (s *Store) try(dst []byte, now int64, a *admission) (reply []byte, retry bool) {
 	if !s.has(release.ScriptTrials) {
-		return dst, true
+		return dst, false
 	}
 	c, t := s.runTrial(dst, now, a), &s.trial
 	postponed := s.values.Postponed()
 	if postponed || t.declined || c.MustRetry {
 		s.dropEffects()
-		return dst, t.declined && !postponed
+		return dst, postponed || !t.declined
 	}
 	s.releaseEffects(c.Now)
 	if a.crossed || s.decoded.DB != 0 {
 		s.stats.clusterCheck.recordAdmitted(&s.decoded, a, c.Now+s.wallOffset)
 	}
-	return c.Out, true
+	return c.Out, false
 }
 
 // lacksReply reports whether a run has been ended, and only the log can tell its reply. The refusal of a low disk is final.
