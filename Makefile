@@ -63,8 +63,8 @@ PROFILE := $(CURDIR)/cmd/diskvd/cpu.pgo
 PGO     ?= $(if $(filter-out amd64 v1 v2,$(shell GOARCH=$(GOARCH) GOAMD64=$(GOAMD64) $(GO) env GOARCH GOAMD64)),off,$(PROFILE))
 
 # Packages that start goroutines. The scenarios drive processes, which have no race detector.
-RACE_PACKAGES := ./server/... ./client/... ./datadir ./datadir/archive ./cmd/diskvd ./cmd/diskvctl ./internal/cli \
-	./internal/piece ./internal/vfs/... ./tests/process ./tests/process/workload ./tests/process/replay
+RACE_PACKAGES := ./server/... ./client/... ./datadir ./datadir/archive ./cmd/diskvd ./cmd/diskvctl ./cmd/internal/cli \
+	./internal/data/piece ./internal/sys/vfs/... ./tests/process ./tests/process/workload ./tests/process/replay
 
 # The tag makes Go compile the server again, which is faster without inlining.
 PORTABLE := -tags portable,e2e -gcflags='diskv/server/...=-l -dwarf=false'
@@ -130,7 +130,7 @@ cross: ## check that the programs compile for macOS
 	$(ROOMY) GOOS=darwin GOARCH=arm64 $(PROGRESS) $(GO) build -gcflags='all=-N -l -dwarf=false' ./cmd/diskvd ./cmd/diskvctl ./cmd/diskvlog
 
 macos: ## test the code for other systems than Linux
-	$(PROGRESS) $(GO) test -vet=off $(PORTABLE) ./internal/host
+	$(PROGRESS) $(GO) test -vet=off $(PORTABLE) ./internal/sys/host
 	$(PROGRESS) $(GO) test -vet=off $(PORTABLE) ./server -run '^Test(Blocking|EveryMember|Pipeline|Restart)'
 
 race: ## run the default tests of concurrent packages under the race detector; TEST_SIZE=full, SAMPLE=n
@@ -145,7 +145,7 @@ race-e2e: ## run the poller's tests under the race detector, on real sockets; RU
 
 precompile: ## compile the tests of make load-test, macos and race-e2e
 	$(GO) -C tests/bench/load list -export -test -tags e2e ./... >/dev/null
-	$(GO) list -export -test $(PORTABLE) ./internal/host ./server >/dev/null
+	$(GO) list -export -test $(PORTABLE) ./internal/sys/host ./server >/dev/null
 	CGO_ENABLED=1 $(GO) list -export -test -race -tags e2e ./server >/dev/null
 
 fuzz: ## run every fuzz target for FUZZTIME (10s) each
@@ -271,7 +271,7 @@ profile: ## renew the CPU profile that guides make build and the packages (needs
 	GO=$(GO) $(PROGRESS) tests/bench/profile.sh $(PROFILE)
 
 bench: ## run the Go benchmarks
-	$(PROGRESS) $(GO) test -tags e2e -run '^$$' -bench . -benchmem ./wal ./snapshot ./kv ./internal/resp ./server/... ./client
+	$(PROGRESS) $(GO) test -tags e2e -run '^$$' -bench . -benchmem ./wal ./snapshot ./kv ./internal/redis/resp ./server/... ./client
 
 load: ## build the load program, bin/load
 	cd tests/bench/load && $(GO) build -o $(BIN)/load .

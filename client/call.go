@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"diskv/internal/resp"
-	"diskv/internal/verdict"
+	"diskv/internal/redis/resp"
+	"diskv/internal/redis/verdict"
 )
 
 // slowAfter is the time without a reply after which the client asks another

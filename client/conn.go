@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 )
 
 const (

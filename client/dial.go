@@ -7,7 +7,7 @@ import (
 	"strings"
 	"sync"
 
-	"diskv/internal/verdict"
+	"diskv/internal/redis/verdict"
 )
 
 // dial fills a slot with a connection to a member.

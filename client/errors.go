@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 )
 
 // ErrorReply is an error that the cluster answered. Its first word is the code.

@@ -9,8 +9,8 @@ import (
 	"strconv"
 	"strings"
 
-	"diskv/internal/resp"
-	"diskv/internal/verdict"
+	"diskv/internal/redis/resp"
+	"diskv/internal/redis/verdict"
 )
 
 // Services of a group.

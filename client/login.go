@@ -6,9 +6,9 @@ import (
 	"crypto/tls"
 	"net"
 
-	"diskv/internal/certs"
-	"diskv/internal/resp"
-	"diskv/internal/verdict"
+	"diskv/internal/redis/resp"
+	"diskv/internal/redis/verdict"
+	"diskv/internal/sys/certs"
 )
 
 const (

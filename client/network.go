@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"diskv/internal/names"
+	"diskv/internal/sys/names"
 )
 
 // network holds a client's connections, by address, and its goroutines.

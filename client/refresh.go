@@ -9,7 +9,7 @@ import (
 
 	"diskv/internal/anysort"
 	"diskv/internal/atomicptr"
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/client"
-	"diskv/internal/sockets"
+	"diskv/internal/sys/sockets"
 	"diskv/tests/bubble"
 )
 

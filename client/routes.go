@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"diskv/internal/atomicptr"
-	"diskv/internal/resp"
-	"diskv/internal/verdict"
+	"diskv/internal/redis/resp"
+	"diskv/internal/redis/verdict"
 	"diskv/shard"
 )
 

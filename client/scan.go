@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strconv"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 )
 
 // scanCount is the approximate number of keys that one SCAN visits.

@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"diskv/internal/resp"
-	"diskv/internal/verdict"
+	"diskv/internal/redis/resp"
+	"diskv/internal/redis/verdict"
 	"diskv/shard"
 )
 

@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"sync"
 
-	"diskv/internal/resp"
-	"diskv/internal/verdict"
+	"diskv/internal/redis/resp"
+	"diskv/internal/redis/verdict"
 	"diskv/shard"
 )
 

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strconv"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/shard"
 )
 

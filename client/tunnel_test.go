@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/client"
-	"diskv/internal/sockets"
+	"diskv/internal/sys/sockets"
 	"diskv/paxos"
 	"diskv/server"
 	"diskv/tests/bubble"

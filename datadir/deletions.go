@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"path/filepath"
 
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 	"diskv/kv"
 )
 

@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/clienttag"
+	"diskv/internal/state/clienttag"
 )
 
 const notedDeletion = `v1 first 7 2 last 90 1 time 5 date 6 keys 300 others 2 trimmed 0 flags true false true by "o p\n" "" "del"` + "\n"

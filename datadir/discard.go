@@ -7,9 +7,9 @@ import (
 
 	"diskv/datadir/internal/transfer"
 	"diskv/datadir/internal/valuefile"
-	"diskv/internal/diskspace"
-	"diskv/internal/quarantine"
-	"diskv/internal/vfs"
+	"diskv/internal/state/diskspace"
+	"diskv/internal/sys/quarantine"
+	"diskv/internal/sys/vfs"
 	"diskv/snapshot"
 )
 

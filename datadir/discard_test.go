@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/quarantine"
+	"diskv/internal/sys/quarantine"
 	"diskv/snapshot"
 )
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 )
 
 // foreignNames are the visible entries that file systems, filers and desktops put into any

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"diskv/datadir/internal/legacy"
-	"diskv/internal/quarantine"
-	"diskv/internal/vfs"
+	"diskv/internal/sys/quarantine"
+	"diskv/internal/sys/vfs"
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/snapshot"

@@ -3,7 +3,7 @@ package datadir
 import (
 	"os"
 
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 )
 
 // guarded is a file system that changes names only while [Dir.Held] succeeds. It protects

@@ -5,9 +5,9 @@ import (
 	"io/fs"
 	"path/filepath"
 
-	"diskv/internal/iolock"
-	"diskv/internal/quarantine"
-	"diskv/internal/vfs"
+	"diskv/internal/sys/iolock"
+	"diskv/internal/sys/quarantine"
+	"diskv/internal/sys/vfs"
 	"diskv/replica"
 	"diskv/snapshot"
 	"diskv/wal"

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"path/filepath"
 
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/snapshot"

@@ -9,7 +9,7 @@ import (
 
 	"diskv/datadir/internal/legacy"
 	"diskv/internal/release"
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/wal"

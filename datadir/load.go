@@ -10,7 +10,7 @@ import (
 	"diskv/datadir/internal/valuefile"
 	"diskv/internal/atomicptr"
 	"diskv/internal/release"
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 	"diskv/kv"
 	"diskv/paxos"
 	"diskv/replica"

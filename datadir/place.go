@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 	"diskv/paxos"
 	"diskv/replica"
 )

@@ -4,8 +4,8 @@ import (
 	"errors"
 	"fmt"
 
-	"diskv/internal/quarantine"
-	"diskv/internal/vfs"
+	"diskv/internal/sys/quarantine"
+	"diskv/internal/sys/vfs"
 )
 
 // Retired reports whether a directory belongs to a member that was removed or replaced. fsys may be nil.

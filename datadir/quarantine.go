@@ -5,8 +5,8 @@ import (
 	"path/filepath"
 	"time"
 
-	"diskv/internal/quarantine"
-	"diskv/internal/vfs"
+	"diskv/internal/sys/quarantine"
+	"diskv/internal/sys/vfs"
 	"diskv/paxos"
 	"diskv/replica"
 )

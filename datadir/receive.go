@@ -10,7 +10,7 @@ import (
 
 	"diskv/datadir/internal/transfer"
 	"diskv/internal/atomicptr"
-	"diskv/internal/iolock"
+	"diskv/internal/sys/iolock"
 	"diskv/kv"
 	"diskv/paxos"
 	"diskv/replica"

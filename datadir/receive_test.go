@@ -12,7 +12,7 @@ import (
 
 	"diskv/internal/atomicptr"
 	"diskv/internal/release"
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 	"diskv/kv"
 	"diskv/replica"
 	"diskv/snapshot"

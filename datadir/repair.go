@@ -8,7 +8,7 @@ import (
 
 	"diskv/datadir/internal/legacy"
 	"diskv/datadir/internal/valuefile"
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/wal"

@@ -7,9 +7,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"diskv/internal/diskspace"
-	"diskv/internal/iolock"
-	"diskv/internal/vfs"
+	"diskv/internal/state/diskspace"
+	"diskv/internal/sys/iolock"
+	"diskv/internal/sys/vfs"
 )
 
 // A start after a crash rewrites the last segment of the log, and a client can only free a full disk by logging deletions. Both need

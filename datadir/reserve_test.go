@@ -8,8 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/diskspace"
-	"diskv/internal/vfs"
+	"diskv/internal/state/diskspace"
+	"diskv/internal/sys/vfs"
 )
 
 const mib = 1 << 20

@@ -11,7 +11,7 @@ import (
 
 	"diskv/datadir/internal/valuefile"
 	"diskv/internal/record"
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/snapshot"

@@ -9,8 +9,8 @@ import (
 	"path/filepath"
 
 	"diskv/datadir/internal/valuefile"
-	"diskv/internal/cold"
-	"diskv/internal/vfs"
+	"diskv/internal/state/cold"
+	"diskv/internal/sys/vfs"
 	"diskv/kv"
 	"diskv/paxos"
 	"diskv/snapshot"

@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"diskv/datadir/internal/valuefile"
-	"diskv/internal/cold"
-	"diskv/internal/quarantine"
-	"diskv/internal/vfs"
+	"diskv/internal/state/cold"
+	"diskv/internal/sys/quarantine"
+	"diskv/internal/sys/vfs"
 	"diskv/snapshot"
 	"diskv/wal"
 )

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 	"diskv/paxos"
 	"diskv/shard"
 )

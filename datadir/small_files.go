@@ -6,9 +6,9 @@ import (
 	"path/filepath"
 
 	"diskv/internal/atomicptr"
-	"diskv/internal/iolock"
-	"diskv/internal/quarantine"
-	"diskv/internal/vfs"
+	"diskv/internal/sys/iolock"
+	"diskv/internal/sys/quarantine"
+	"diskv/internal/sys/vfs"
 )
 
 // smallFile is a file such as IDENTITY, which is always replaced as a whole. It remembers its content, so that a

@@ -5,7 +5,7 @@ import (
 	"runtime"
 
 	"diskv/internal/record"
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 	"diskv/kv"
 	"diskv/paxos"
 	"diskv/replica"

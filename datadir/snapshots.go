@@ -6,10 +6,10 @@ import (
 	"io/fs"
 
 	"diskv/datadir/internal/valuefile"
-	"diskv/internal/cold"
 	"diskv/internal/release"
-	"diskv/internal/throttle"
-	"diskv/internal/vfs"
+	"diskv/internal/state/cold"
+	"diskv/internal/sys/throttle"
+	"diskv/internal/sys/vfs"
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/snapshot"

@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 
 	"diskv/datadir/internal/valuefile"
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 )
 
 // Spool is a file without a name in the data directory, for bytes that have no room in memory. It ends with Close or with the process.

@@ -11,8 +11,8 @@ import (
 
 	"diskv/datadir/internal/transfer"
 	"diskv/datadir/internal/valuefile"
-	"diskv/internal/cold"
-	"diskv/internal/vfs"
+	"diskv/internal/state/cold"
+	"diskv/internal/sys/vfs"
 	"diskv/snapshot"
 )
 

@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/datadir/internal/valuefile"
-	"diskv/internal/cold"
-	"diskv/internal/vfs"
+	"diskv/internal/state/cold"
+	"diskv/internal/sys/vfs"
 )
 
 // twoFiles is a disk that is full with a third file.

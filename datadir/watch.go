@@ -15,7 +15,7 @@ import (
 	"diskv/datadir/internal/valuefile"
 	"diskv/internal/atomicptr"
 	"diskv/internal/release"
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 	"diskv/snapshot"
 	"diskv/wal"
 )

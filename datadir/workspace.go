@@ -6,9 +6,9 @@ import (
 	"runtime/debug"
 
 	"diskv/datadir/internal/valuefile"
-	"diskv/internal/cold"
 	"diskv/internal/record"
-	"diskv/internal/vfs"
+	"diskv/internal/state/cold"
+	"diskv/internal/sys/vfs"
 	"diskv/kv"
 	"diskv/paxos"
 	"diskv/replica"

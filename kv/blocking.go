@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strconv"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/draft"
 	"diskv/kv/internal/types/stream"

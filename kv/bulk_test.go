@@ -11,10 +11,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/rdb"
+	"diskv/internal/data/seq"
+	"diskv/internal/redis/rdb"
+	"diskv/internal/redis/resp"
 	"diskv/internal/release"
-	"diskv/internal/resp"
-	"diskv/internal/seq"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/draft"
 	"diskv/kv/internal/work"

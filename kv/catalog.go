@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"diskv/internal/relay"
-	"diskv/internal/resp"
+	"diskv/internal/redis/relay"
+	"diskv/internal/redis/resp"
 	"diskv/kv/internal/command"
 )
 

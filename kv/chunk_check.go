@@ -6,10 +6,10 @@ import (
 	"errors"
 	"fmt"
 
-	"diskv/internal/datatype"
+	"diskv/internal/data/datatype"
+	"diskv/internal/data/seq"
 	"diskv/internal/quoted"
 	"diskv/internal/release"
-	"diskv/internal/seq"
 	"diskv/kv/internal/image"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/sharding"

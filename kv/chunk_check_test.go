@@ -8,9 +8,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/data/seq"
+	"diskv/internal/data/stream"
 	"diskv/internal/release"
-	"diskv/internal/seq"
-	"diskv/internal/stream"
 	"diskv/kv/internal/draft"
 	"diskv/kv/internal/keyspace"
 	"diskv/shard"

@@ -7,9 +7,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/clienttag"
-	"diskv/internal/origin"
 	"diskv/internal/release"
+	"diskv/internal/state/clienttag"
+	"diskv/internal/state/origin"
 	"diskv/kv"
 )
 

@@ -4,11 +4,11 @@ import (
 	"iter"
 
 	"diskv/internal/quoted"
-	"diskv/internal/rdb"
+	"diskv/internal/redis/rdb"
 
+	"diskv/internal/data/seq"
+	"diskv/internal/data/stream"
 	"diskv/internal/release"
-	"diskv/internal/seq"
-	"diskv/internal/stream"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/dated"
 	"diskv/kv/internal/keyspace"

@@ -6,9 +6,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/audience"
-	"diskv/internal/clienttag"
 	"diskv/internal/golden"
+	"diskv/internal/state/audience"
+	"diskv/internal/state/clienttag"
 	"diskv/internal/wire"
 	"diskv/kv"
 )

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"diskv/internal/undomark"
+	"diskv/internal/state/undomark"
 	"diskv/kv/internal/deletions"
 	"diskv/kv/internal/keyspace"
 )

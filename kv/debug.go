@@ -12,7 +12,7 @@ import (
 
 	"diskv/internal/anysort"
 	"diskv/internal/record"
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/types"

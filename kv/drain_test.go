@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/golden"
+	"diskv/internal/redis/script"
 	"diskv/internal/release"
-	"diskv/internal/script"
 	"diskv/kv"
 	"diskv/kv/internal/image"
 	"diskv/tests/kvtest"

@@ -5,8 +5,8 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"diskv/internal/rdb"
-	"diskv/internal/stream"
+	"diskv/internal/data/stream"
+	"diskv/internal/redis/rdb"
 )
 
 var dumpAttacks = typeAttacks{

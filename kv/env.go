@@ -3,7 +3,7 @@ package kv
 import (
 	"math/rand/v2"
 
-	"diskv/internal/rdb"
+	"diskv/internal/redis/rdb"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
 	"diskv/shard"

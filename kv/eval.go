@@ -3,9 +3,9 @@ package kv
 import (
 	"slices"
 
+	"diskv/internal/redis/resp"
+	"diskv/internal/redis/script"
 	"diskv/internal/release"
-	"diskv/internal/resp"
-	"diskv/internal/script"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/program"
 	"diskv/kv/internal/work"

@@ -11,9 +11,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/golden"
-	"diskv/internal/rdb"
+	"diskv/internal/redis/rdb"
+	"diskv/internal/redis/script"
 	"diskv/internal/release"
-	"diskv/internal/script"
 	"diskv/kv"
 	"diskv/shard"
 )

@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/rdb"
+	"diskv/internal/redis/rdb"
 	"diskv/internal/release"
 	"diskv/kv"
 )

@@ -3,8 +3,8 @@ package kv
 import (
 	"slices"
 
-	"diskv/internal/indexdef"
-	"diskv/internal/rdb"
+	"diskv/internal/redis/indexdef"
+	"diskv/internal/redis/rdb"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/effect"
 	"diskv/kv/internal/search"

@@ -12,8 +12,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/backlog"
-	"diskv/internal/resp"
+	"diskv/internal/redis/backlog"
+	"diskv/internal/redis/resp"
 	"diskv/kv"
 )
 

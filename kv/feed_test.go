@@ -12,7 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/upstream"
+	"diskv/internal/state/upstream"
 	"diskv/kv"
 	"diskv/shard"
 	"diskv/tests/mix"

@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"slices"
 
+	"diskv/internal/redis/script"
 	"diskv/internal/release"
-	"diskv/internal/script"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/program"
 	"diskv/kv/internal/work"

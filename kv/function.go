@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"slices"
 
-	"diskv/internal/rdb"
+	"diskv/internal/redis/rdb"
+	"diskv/internal/redis/resp"
+	"diskv/internal/redis/script"
 	"diskv/internal/release"
-	"diskv/internal/resp"
-	"diskv/internal/script"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/program"
 	"diskv/kv/internal/work"

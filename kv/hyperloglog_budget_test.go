@@ -3,7 +3,7 @@ package kv
 import (
 	"bytes"
 
-	"diskv/internal/hll"
+	"diskv/internal/data/hll"
 )
 
 var hyperLogLogAttacks = typeAttacks{

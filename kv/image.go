@@ -3,9 +3,9 @@ package kv
 import (
 	"crypto/sha256"
 
-	"diskv/internal/cold"
-	"diskv/internal/origin"
 	"diskv/internal/record"
+	"diskv/internal/state/cold"
+	"diskv/internal/state/origin"
 	"diskv/kv/internal/image"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/search"

@@ -3,12 +3,12 @@ package kv
 import (
 	"fmt"
 
+	"diskv/internal/data/seq"
+	"diskv/internal/data/stream"
 	"diskv/internal/quoted"
-	"diskv/internal/rdb"
+	"diskv/internal/redis/rdb"
+	"diskv/internal/redis/script"
 	"diskv/internal/release"
-	"diskv/internal/script"
-	"diskv/internal/seq"
-	"diskv/internal/stream"
 	"diskv/kv/internal/keyspace"
 )
 

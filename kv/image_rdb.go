@@ -5,9 +5,9 @@ import (
 	"io"
 	"strconv"
 
-	"diskv/internal/backlog"
-	"diskv/internal/indexdef"
-	"diskv/internal/rdb"
+	"diskv/internal/redis/backlog"
+	"diskv/internal/redis/indexdef"
+	"diskv/internal/redis/rdb"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/types"

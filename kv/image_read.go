@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 
-	"diskv/internal/cold"
-	"diskv/internal/indexdef"
+	"diskv/internal/data/seq"
 	"diskv/internal/record"
-	"diskv/internal/seq"
+	"diskv/internal/redis/indexdef"
+	"diskv/internal/state/cold"
 	"diskv/internal/wire"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/image"

@@ -10,9 +10,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/origin"
+	"diskv/internal/redis/resp"
 	"diskv/internal/release"
-	"diskv/internal/resp"
+	"diskv/internal/state/origin"
 	"diskv/kv"
 	"diskv/shard"
 )

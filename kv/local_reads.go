@@ -1,8 +1,8 @@
 package kv
 
 import (
-	"diskv/internal/origin"
 	"diskv/internal/release"
+	"diskv/internal/state/origin"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/search"
 )

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"diskv/internal/acl"
 	"diskv/internal/anysort"
 	"diskv/internal/quoted"
+	"diskv/internal/redis/acl"
 	"diskv/internal/release"
 	"diskv/internal/wire"
 	"diskv/kv/internal/setup"

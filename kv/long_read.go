@@ -3,9 +3,9 @@ package kv
 import (
 	"math/rand/v2"
 
-	"diskv/internal/acl"
-	"diskv/internal/paging"
-	"diskv/internal/resp"
+	"diskv/internal/redis/acl"
+	"diskv/internal/redis/resp"
+	"diskv/internal/state/paging"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/search"

@@ -3,7 +3,7 @@ package kv
 import (
 	"time"
 
-	"diskv/internal/paging"
+	"diskv/internal/state/paging"
 	"diskv/kv/internal/search"
 )
 

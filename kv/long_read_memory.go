@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"diskv/internal/seq"
+	"diskv/internal/data/seq"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/work"
 	"diskv/shard"

@@ -7,8 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/clienttag"
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
+	"diskv/internal/state/clienttag"
 	"diskv/kv"
 	"diskv/tests/kvtest"
 )

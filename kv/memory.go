@@ -6,9 +6,9 @@ import (
 	"math"
 	"strings"
 
-	"diskv/internal/piece"
+	"diskv/internal/data/piece"
 	"diskv/internal/release"
-	"diskv/internal/sizing"
+	"diskv/internal/state/sizing"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
 )

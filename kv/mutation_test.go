@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/golden"
-	"diskv/internal/rdb"
+	"diskv/internal/redis/rdb"
 	"diskv/kv"
 	"diskv/tests/seed"
 	"diskv/tests/size"

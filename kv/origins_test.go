@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/origin"
+	"diskv/internal/state/origin"
 	"diskv/kv"
 )
 

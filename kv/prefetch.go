@@ -3,8 +3,8 @@ package kv
 import (
 	"bytes"
 
-	"diskv/internal/clienttag"
-	"diskv/internal/origin"
+	"diskv/internal/state/clienttag"
+	"diskv/internal/state/origin"
 	"diskv/kv/internal/draft"
 	"diskv/kv/internal/keyspace"
 	"diskv/shard"

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strconv"
 
+	"diskv/internal/redis/resp"
 	"diskv/internal/release"
-	"diskv/internal/resp"
 	"diskv/kv/internal/command"
 	"diskv/shard"
 )

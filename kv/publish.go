@@ -5,10 +5,10 @@ import (
 	"slices"
 	"strings"
 
-	"diskv/internal/audience"
 	"diskv/internal/quoted"
-	"diskv/internal/rdb"
-	"diskv/internal/resp"
+	"diskv/internal/redis/rdb"
+	"diskv/internal/redis/resp"
+	"diskv/internal/state/audience"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/work"
 )

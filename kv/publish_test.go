@@ -6,8 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/audience"
 	"diskv/internal/release"
+	"diskv/internal/state/audience"
 	"diskv/kv"
 )
 

@@ -5,8 +5,8 @@ import (
 	"math"
 	"slices"
 
-	"diskv/internal/acl"
-	"diskv/internal/resp"
+	"diskv/internal/redis/acl"
+	"diskv/internal/redis/resp"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/sharding"
 	"diskv/kv/internal/spill"

@@ -1,8 +1,8 @@
 package kv
 
 import (
-	"diskv/internal/relay"
-	"diskv/internal/resp"
+	"diskv/internal/redis/relay"
+	"diskv/internal/redis/resp"
 	"diskv/kv/internal/session"
 	"diskv/kv/internal/work"
 )

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/golden"
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 )
 
 // recordings returns the scripts of all types.

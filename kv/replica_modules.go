@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"diskv/internal/datatype"
-	"diskv/internal/rdb"
+	"diskv/internal/data/datatype"
+	"diskv/internal/redis/rdb"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
 )

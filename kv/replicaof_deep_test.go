@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/release"
-	"diskv/internal/upstream"
+	"diskv/internal/state/upstream"
 )
 
 // deepEdits have a document, which may be absent, an edit, and the result at a Redis with json-auto-create-deep-paths yes.

@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/release"
-	"diskv/internal/upstream"
+	"diskv/internal/state/upstream"
 )
 
 func TestAFullCopyTakesAFilterBeyondTheWorkingMemory(t *testing.T) {

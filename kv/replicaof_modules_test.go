@@ -6,9 +6,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/rdb"
+	"diskv/internal/redis/rdb"
 	"diskv/internal/release"
-	"diskv/internal/upstream"
+	"diskv/internal/state/upstream"
 )
 
 func streamingAt(t *testing.T, level release.Level) *follower {

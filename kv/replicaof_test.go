@@ -11,7 +11,7 @@ import (
 
 	"diskv/internal/golden"
 	"diskv/internal/release"
-	"diskv/internal/upstream"
+	"diskv/internal/state/upstream"
 	"diskv/kv"
 )
 

@@ -6,8 +6,8 @@ import (
 	"iter"
 	"slices"
 
-	"diskv/internal/cold"
 	"diskv/internal/record"
+	"diskv/internal/state/cold"
 	"diskv/internal/wire"
 	"diskv/kv/internal/image"
 	"diskv/kv/internal/keyspace"

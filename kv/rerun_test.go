@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/cold"
+	"diskv/internal/state/cold"
 	"diskv/kv"
 	"diskv/tests/kvtest"
 )

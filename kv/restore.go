@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"slices"
 
-	"diskv/internal/cold"
 	"diskv/internal/record"
 	"diskv/internal/release"
+	"diskv/internal/state/cold"
 	"diskv/internal/wire"
 	"diskv/kv/internal/image"
 	"diskv/kv/internal/session"

@@ -12,9 +12,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/cold"
 	"diskv/internal/record"
 	"diskv/internal/release"
+	"diskv/internal/state/cold"
 )
 
 func mustApply(t *testing.T, s *Store, words ...string) string {

@@ -3,9 +3,9 @@ package kv
 import (
 	"bytes"
 
-	"diskv/internal/relay"
+	"diskv/internal/redis/relay"
+	"diskv/internal/redis/resp"
 	"diskv/internal/release"
-	"diskv/internal/resp"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/session"
 	"diskv/kv/internal/work"

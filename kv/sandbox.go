@@ -5,7 +5,7 @@ import (
 	"errors"
 	"io"
 
-	"diskv/internal/rdb"
+	"diskv/internal/redis/rdb"
 	"diskv/internal/release"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"

@@ -4,8 +4,8 @@ import (
 	"errors"
 	"math/rand/v2"
 
-	"diskv/internal/cold"
-	"diskv/internal/script"
+	"diskv/internal/redis/script"
+	"diskv/internal/state/cold"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
 )

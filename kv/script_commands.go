@@ -1,8 +1,8 @@
 package kv
 
 import (
+	"diskv/internal/redis/resp"
 	"diskv/internal/release"
-	"diskv/internal/resp"
 	"diskv/kv/internal/command"
 )
 

@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"slices"
 
-	"diskv/internal/audience"
+	"diskv/internal/redis/resp"
 	"diskv/internal/release"
-	"diskv/internal/resp"
+	"diskv/internal/state/audience"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/work"
 )

@@ -4,8 +4,8 @@ import (
 	"encoding/binary"
 	"strconv"
 
+	"diskv/internal/redis/resp"
 	"diskv/internal/release"
-	"diskv/internal/resp"
 	"diskv/internal/wire"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/cursor"

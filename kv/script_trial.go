@@ -4,9 +4,9 @@ import (
 	"errors"
 	"slices"
 
-	"diskv/internal/cold"
 	"diskv/internal/idlewrite"
 	"diskv/internal/release"
+	"diskv/internal/state/cold"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/program"
 	"diskv/kv/internal/work"

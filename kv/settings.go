@@ -8,11 +8,11 @@ import (
 	"strconv"
 	"strings"
 
-	"diskv/internal/rdb"
+	"diskv/internal/data/stream"
+	"diskv/internal/redis/rdb"
+	"diskv/internal/redis/resp"
 	"diskv/internal/release"
-	"diskv/internal/resp"
-	"diskv/internal/settingdef"
-	"diskv/internal/stream"
+	"diskv/internal/state/settingdef"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/program"
 )

@@ -1,7 +1,7 @@
 package kv
 
 import (
-	"diskv/internal/rdb"
+	"diskv/internal/redis/rdb"
 	"diskv/internal/release"
 	"diskv/kv/internal/command"
 )

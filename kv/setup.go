@@ -7,7 +7,7 @@ import (
 	"hash/crc32"
 	"slices"
 
-	"diskv/internal/acl"
+	"diskv/internal/redis/acl"
 	"diskv/internal/release"
 	"diskv/internal/wire"
 	"diskv/kv/internal/command"

@@ -6,7 +6,7 @@ import (
 
 	"diskv/internal/quoted"
 	"diskv/internal/release"
-	"diskv/internal/switchover"
+	"diskv/internal/state/switchover"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/program"

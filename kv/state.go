@@ -1,9 +1,9 @@
 package kv
 
 import (
-	"diskv/internal/groupopt"
-	"diskv/internal/origin"
 	"diskv/internal/release"
+	"diskv/internal/state/groupopt"
+	"diskv/internal/state/origin"
 	"diskv/internal/wire"
 	"diskv/kv/internal/image"
 	"diskv/kv/internal/program"

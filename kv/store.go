@@ -1,10 +1,10 @@
 package kv
 
 import (
-	"diskv/internal/hll"
-	"diskv/internal/rdb"
+	"diskv/internal/data/hll"
+	"diskv/internal/data/stream"
+	"diskv/internal/redis/rdb"
 	"diskv/internal/release"
-	"diskv/internal/stream"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/cursor"
 	"diskv/kv/internal/keyspace"

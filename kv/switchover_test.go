@@ -7,10 +7,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/backlog"
+	"diskv/internal/redis/backlog"
 	"diskv/internal/release"
-	"diskv/internal/switchover"
-	"diskv/internal/upstream"
+	"diskv/internal/state/switchover"
+	"diskv/internal/state/upstream"
 	"diskv/kv"
 )
 

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"errors"
 
-	"diskv/internal/cold"
+	"diskv/internal/state/cold"
 	"diskv/kv/internal/command"
 )
 

@@ -3,7 +3,7 @@ package kv
 import (
 	"iter"
 
-	"diskv/internal/acl"
+	"diskv/internal/redis/acl"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/program"

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"diskv/internal/anysort"
-	"diskv/internal/seq"
-	"diskv/internal/stream"
+	"diskv/internal/data/seq"
+	"diskv/internal/data/stream"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/dated"
 	"diskv/kv/internal/draft"

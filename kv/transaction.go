@@ -6,10 +6,10 @@ import (
 	"strconv"
 	"strings"
 
-	"diskv/internal/acl"
+	"diskv/internal/redis/acl"
+	"diskv/internal/redis/resp"
 	"diskv/internal/release"
-	"diskv/internal/resp"
-	"diskv/internal/undomark"
+	"diskv/internal/state/undomark"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/work"

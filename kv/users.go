@@ -4,9 +4,9 @@ import (
 	"bytes"
 	"hash/crc32"
 
-	"diskv/internal/acl"
+	"diskv/internal/redis/acl"
+	"diskv/internal/redis/resp"
 	"diskv/internal/release"
-	"diskv/internal/resp"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/work"
 )

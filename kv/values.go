@@ -6,10 +6,10 @@ import (
 	"strings"
 	"time"
 
-	"diskv/internal/cold"
-	"diskv/internal/origin"
 	"diskv/internal/release"
-	"diskv/internal/upstream"
+	"diskv/internal/state/cold"
+	"diskv/internal/state/origin"
+	"diskv/internal/state/upstream"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/search"

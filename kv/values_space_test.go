@@ -6,8 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/cold"
 	"diskv/internal/release"
+	"diskv/internal/state/cold"
 	"diskv/kv"
 	"diskv/tests/coldtest"
 	"diskv/tests/kvtest"

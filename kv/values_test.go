@@ -11,11 +11,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/cold"
 	"diskv/internal/golden"
 	"diskv/internal/record"
 	"diskv/internal/release"
-	"diskv/internal/upstream"
+	"diskv/internal/state/cold"
+	"diskv/internal/state/upstream"
 	"diskv/kv"
 	"diskv/shard"
 	"diskv/shard/migrate"

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"diskv/internal/ordered"
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/work"
 )

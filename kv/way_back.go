@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"fmt"
 
-	"diskv/internal/rdb"
+	"diskv/internal/redis/rdb"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/effect"
 	"diskv/kv/internal/program"

@@ -6,9 +6,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/rdb"
+	"diskv/internal/redis/rdb"
 	"diskv/internal/release"
-	"diskv/internal/switchover"
+	"diskv/internal/state/switchover"
 )
 
 func TestAGuardedMoveRefusesWhatTheOldPrimaryLacks(t *testing.T) {

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"slices"
 
-	"diskv/internal/origin"
 	"diskv/internal/release"
+	"diskv/internal/state/origin"
 	"diskv/internal/wire"
 	"diskv/paxos"
 	"diskv/replica/internal/logclock"

@@ -4,7 +4,7 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"diskv/internal/diskspace"
+	"diskv/internal/state/diskspace"
 	"diskv/paxos"
 )
 

@@ -7,8 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/diskspace"
 	"diskv/internal/release"
+	"diskv/internal/state/diskspace"
 	"diskv/paxos"
 )
 

@@ -1,7 +1,7 @@
 package replica
 
 import (
-	"diskv/internal/cold"
+	"diskv/internal/state/cold"
 )
 
 // diskBudget is the one judge of the free disk space. If each job judged for itself, a cleaning could take the space of

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/cold"
+	"diskv/internal/state/cold"
 )
 
 // storedValues is a machine with some figures.

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"time"
 
-	"diskv/internal/diskspace"
+	"diskv/internal/state/diskspace"
 )
 
 // diskWatch finds out whether the disk still takes writes. A member whose disk hangs answers each heartbeat, and so looks

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/origin"
+	"diskv/internal/state/origin"
 	"diskv/paxos"
 )
 

@@ -3,8 +3,8 @@ package replica
 import (
 	"time"
 
-	"diskv/internal/groupopt"
 	"diskv/internal/release"
+	"diskv/internal/state/groupopt"
 	"diskv/paxos"
 )
 

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"time"
 
-	"diskv/internal/diskspace"
+	"diskv/internal/state/diskspace"
 	"diskv/paxos"
 )
 

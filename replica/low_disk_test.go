@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/diskspace"
+	"diskv/internal/state/diskspace"
 	"diskv/paxos"
 )
 

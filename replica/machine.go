@@ -3,11 +3,11 @@ package replica
 import (
 	"cmp"
 
-	"diskv/internal/cold"
-	"diskv/internal/groupopt"
-	"diskv/internal/origin"
 	"diskv/internal/release"
-	"diskv/internal/sizing"
+	"diskv/internal/state/cold"
+	"diskv/internal/state/groupopt"
+	"diskv/internal/state/origin"
+	"diskv/internal/state/sizing"
 )
 
 // StateMachine executes the commands of the log. Its state must follow from the

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"diskv/internal/release"
-	"diskv/internal/sizing"
+	"diskv/internal/state/sizing"
 	"diskv/paxos"
 )
 

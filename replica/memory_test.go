@@ -7,9 +7,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/groupopt"
 	"diskv/internal/release"
-	"diskv/internal/sizing"
+	"diskv/internal/state/groupopt"
+	"diskv/internal/state/sizing"
 	"diskv/paxos"
 )
 

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"time"
 
-	"diskv/internal/groupopt"
 	"diskv/internal/release"
+	"diskv/internal/state/groupopt"
 	"diskv/paxos"
 )
 

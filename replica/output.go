@@ -3,8 +3,8 @@ package replica
 import (
 	"time"
 
-	"diskv/internal/cold"
 	"diskv/internal/release"
+	"diskv/internal/state/cold"
 	"diskv/paxos"
 )
 

@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/golden"
-	"diskv/internal/origin"
 	"diskv/internal/release"
+	"diskv/internal/state/origin"
 	"diskv/paxos"
 )
 

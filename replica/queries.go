@@ -1,7 +1,7 @@
 package replica
 
 import (
-	"diskv/internal/origin"
+	"diskv/internal/state/origin"
 	"diskv/paxos"
 	"diskv/replica/internal/reuse"
 )

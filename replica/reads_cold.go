@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"diskv/internal/cold"
+	"diskv/internal/state/cold"
 	"diskv/paxos"
 	"diskv/replica/internal/fetch"
 )

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"diskv/internal/origin"
+	"diskv/internal/state/origin"
 	"diskv/internal/wire"
 	"diskv/paxos"
 )

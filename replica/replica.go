@@ -6,8 +6,8 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"diskv/internal/cold"
 	"diskv/internal/release"
+	"diskv/internal/state/cold"
 	"diskv/paxos"
 	"diskv/replica/internal/gather"
 	"diskv/replica/internal/logclock"

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"iter"
 
-	"diskv/internal/cold"
-	"diskv/internal/sizing"
+	"diskv/internal/state/cold"
+	"diskv/internal/state/sizing"
 	"diskv/paxos"
 )
 

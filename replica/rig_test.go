@@ -13,8 +13,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/diskspace"
 	"diskv/internal/release"
+	"diskv/internal/state/diskspace"
 	"diskv/paxos"
 	"diskv/replica/internal/fakecold"
 )

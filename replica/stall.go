@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"diskv/internal/origin"
+	"diskv/internal/state/origin"
 	"diskv/paxos"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/origin"
+	"diskv/internal/state/origin"
 )
 
 // stallingMachine is stalled until it applies the mark of a slot.

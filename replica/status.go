@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"diskv/internal/cold"
+	"diskv/internal/state/cold"
 	"diskv/paxos"
 )
 

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"diskv/internal/release"
-	"diskv/internal/sizing"
+	"diskv/internal/state/sizing"
 	"diskv/paxos"
 	"diskv/replica/internal/sender"
 )

@@ -9,8 +9,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/origin"
 	"diskv/internal/release"
+	"diskv/internal/state/origin"
 	"diskv/internal/wire"
 	"diskv/paxos"
 	"diskv/replica/internal/sender"

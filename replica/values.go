@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"diskv/internal/cold"
+	"diskv/internal/state/cold"
 	"diskv/paxos"
 	"diskv/replica/internal/fetch"
 	"diskv/replica/internal/spill"

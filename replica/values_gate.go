@@ -4,9 +4,9 @@ import (
 	"math"
 	"slices"
 
-	"diskv/internal/cold"
-	"diskv/internal/origin"
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
+	"diskv/internal/state/cold"
+	"diskv/internal/state/origin"
 	"diskv/paxos"
 	"diskv/replica/internal/fetch"
 )

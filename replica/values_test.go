@@ -9,8 +9,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/cold"
-	"diskv/internal/origin"
+	"diskv/internal/state/cold"
+	"diskv/internal/state/origin"
 	"diskv/paxos"
 	"diskv/replica/internal/fakecold"
 	"diskv/replica/internal/transfer"

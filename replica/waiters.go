@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"diskv/internal/origin"
+	"diskv/internal/state/origin"
 	"diskv/paxos"
 )
 

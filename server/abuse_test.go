@@ -12,8 +12,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/resp"
-	"diskv/internal/sockets"
+	"diskv/internal/redis/resp"
+	"diskv/internal/sys/sockets"
 	"diskv/server"
 	"diskv/server/transport"
 	"diskv/tests/bubble"

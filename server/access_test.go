@@ -16,7 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/client"
-	"diskv/internal/sockets"
+	"diskv/internal/sys/sockets"
 	"diskv/kv"
 	"diskv/paxos"
 	"diskv/server"

@@ -16,7 +16,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 	"diskv/server"
 	"diskv/tests/bubble"
 	"diskv/tests/process"

@@ -9,8 +9,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/conf"
 	"diskv/internal/release"
+	"diskv/internal/sys/conf"
 	"diskv/server"
 	"diskv/tests/bubble"
 	"diskv/tests/inproc"

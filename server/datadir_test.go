@@ -19,7 +19,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 	"diskv/replica"
 	"diskv/server"
 	"diskv/snapshot"

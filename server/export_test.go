@@ -6,7 +6,7 @@ import (
 	"slices"
 	"sync"
 
-	"diskv/internal/cold"
+	"diskv/internal/state/cold"
 	"diskv/kv"
 	"diskv/replica"
 	"diskv/server/node"

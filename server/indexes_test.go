@@ -10,10 +10,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/backlog"
+	"diskv/internal/redis/backlog"
+	"diskv/internal/redis/resp"
 	"diskv/internal/release"
-	"diskv/internal/resp"
-	"diskv/internal/switchover"
+	"diskv/internal/state/switchover"
 	"diskv/server"
 	"diskv/tests/bubble"
 	"diskv/tests/inproc"

@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"time"
 
-	"diskv/internal/sockets"
+	"diskv/internal/sys/sockets"
 	"diskv/server/config"
 	"diskv/server/transport"
 )

@@ -7,7 +7,7 @@ import (
 
 	"go.uber.org/goleak"
 
-	"diskv/internal/sockets"
+	"diskv/internal/sys/sockets"
 	"diskv/tests/bubble"
 )
 

@@ -11,9 +11,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/certs"
-	"diskv/internal/resp"
-	"diskv/internal/sockets"
+	"diskv/internal/redis/resp"
+	"diskv/internal/sys/certs"
+	"diskv/internal/sys/sockets"
 	"diskv/server"
 	"diskv/tests/bubble"
 )

@@ -14,9 +14,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/certs"
-	"diskv/internal/names"
-	"diskv/internal/sockets"
+	"diskv/internal/sys/certs"
+	"diskv/internal/sys/names"
+	"diskv/internal/sys/sockets"
 	"diskv/server"
 	"diskv/tests/bubble"
 	"diskv/tests/process"

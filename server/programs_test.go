@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/script"
+	"diskv/internal/redis/script"
 	"diskv/server/node"
 	"diskv/tests/bubble"
 )

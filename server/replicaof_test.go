@@ -11,9 +11,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/redis/resp"
 	"diskv/internal/release"
-	"diskv/internal/resp"
-	"diskv/internal/sockets"
+	"diskv/internal/sys/sockets"
 	"diskv/server"
 	"diskv/tests/bubble"
 	"diskv/tests/inproc"

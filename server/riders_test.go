@@ -15,9 +15,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/redis/resp"
 	"diskv/internal/release"
-	"diskv/internal/resp"
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 	"diskv/server"
 	"diskv/shard"
 	"diskv/tests/bubble"

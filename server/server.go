@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"diskv/internal/sockets"
+	"diskv/internal/sys/sockets"
 	"diskv/replica"
 	"diskv/server/config"
 	"diskv/server/internal/follow"

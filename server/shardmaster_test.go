@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/datadir"
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 	"diskv/paxos"
 	"diskv/server"
 	"diskv/shard"

@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 	"diskv/paxos"
 	"diskv/server"
 	"diskv/shard"

@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/sockets"
+	"diskv/internal/sys/sockets"
 	"diskv/server"
 	"diskv/tests/bubble"
 )

@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/server"
 	"diskv/tests/bubble"
 	"diskv/tests/process"

@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/golden"
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 	"diskv/server"
 	"diskv/tests/bubble"
 )

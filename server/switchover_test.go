@@ -9,10 +9,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/backlog"
-	"diskv/internal/resp"
-	"diskv/internal/sockets"
-	"diskv/internal/switchover"
+	"diskv/internal/redis/backlog"
+	"diskv/internal/redis/resp"
+	"diskv/internal/state/switchover"
+	"diskv/internal/sys/sockets"
 	"diskv/tests/bubble"
 )
 

@@ -8,9 +8,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/backlog"
+	"diskv/internal/redis/backlog"
 	"diskv/internal/release"
-	"diskv/internal/switchover"
+	"diskv/internal/state/switchover"
 	"diskv/tests/bubble"
 	"diskv/tests/inproc"
 )

@@ -9,7 +9,7 @@ import (
 
 	"github.com/klauspost/compress/s2"
 
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 	"diskv/internal/wire"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 )
 
 func TestCreateAs(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 
 	"diskv/internal/golden"
 	"diskv/internal/release"
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 	"diskv/tests/size"
 )
 

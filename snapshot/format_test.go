@@ -13,7 +13,7 @@ import (
 
 	"diskv/internal/golden"
 	"diskv/internal/release"
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 )
 
 // Another program produced these golden files.

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 )
 
 // Hold protects the snapshot of a slot from [Clean]. On disk it is an empty file, whose name

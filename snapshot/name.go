@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"strings"
 
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 )
 
 // These names in a snapshot directory are on disk. Slots have 20 digits, so that names sort

@@ -3,8 +3,8 @@ package snapshot
 import (
 	"cmp"
 
-	"diskv/internal/throttle"
-	"diskv/internal/vfs"
+	"diskv/internal/sys/throttle"
+	"diskv/internal/sys/vfs"
 )
 
 // pacer writes a growing file to the disk in regular steps.

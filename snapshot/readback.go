@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"diskv/internal/release"
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 )
 
 // readBack verifies a synced file before it gets its final name. It offers the records to load, which may be nil.

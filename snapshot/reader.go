@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"io"
 
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 	"diskv/internal/wire"
 )
 

@@ -4,7 +4,7 @@ import (
 	"io"
 	"sync"
 
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 )
 
 // ReadChunk returns up to limit bytes of a file, starting at off. It returns fewer only at

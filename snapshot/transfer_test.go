@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 	"diskv/snapshot"
 )
 

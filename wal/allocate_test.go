@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/golden"
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 	"diskv/tests/size"
 )
 

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 )
 
 // Open returns the error of a read as it is, because that may pass. Scan reads around a bad block, so that tools get

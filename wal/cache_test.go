@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 )
 
 // TestRealFilesEqualThoseInMemory shows that the file is still right.

@@ -13,7 +13,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 )
 
 // Checker compares the files of an open log with what the log has written. The writer cannot notice their loss: an

@@ -7,7 +7,7 @@ import (
 	"io"
 	"io/fs"
 
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 )
 
 // ErrDropped reports that a log has dropped records which a [Cursor] had yet to read.

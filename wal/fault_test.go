@@ -13,7 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 )
 
 // TestEveryFailure fails each file operation of a log in turn. The log must

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 )
 
 // Operators and their tools leave files in the log's directory, such as a copy NAME.bak beside a segment. These are

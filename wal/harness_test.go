@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

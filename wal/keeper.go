@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 )
 
 // housekeep runs the keeper, which closes old segments and prepares the next one while the

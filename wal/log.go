@@ -5,7 +5,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"diskv/internal/iolock"
+	"diskv/internal/sys/iolock"
 )
 
 // Log is an open log. Its methods are safe for concurrent use. The records of one Append

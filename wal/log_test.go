@@ -16,7 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/golden"
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 )
 
 func TestAppendedRecordsAreReplayed(t *testing.T) {

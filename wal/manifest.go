@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 
 	"diskv/internal/release"
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 	"diskv/internal/wire"
 )
 

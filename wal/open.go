@@ -7,7 +7,7 @@ import (
 	"io/fs"
 	"path/filepath"
 
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 )
 
 // Create creates a log in dir and opens it. dir may exist, but must not hold a log. id is a

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"io"
 
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 )
 
 // position locates a Data record in its segment.

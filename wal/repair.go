@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 )
 
 // ErrSuspect reports that the end of a log is suspect, and that no operator has accepted

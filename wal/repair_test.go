@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/golden"
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 )
 
 // damagedEnds are bytes after the end of a log that a repair truncates.

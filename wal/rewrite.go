@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 )
 
 // A damaged log is replaced in three steps: Seal, Rewrite and Discard. The new log has the same id and directory, and

@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 
 	"diskv/internal/release"
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 )
 
 // walk reads a log from its first segment to its end and checks everything. It changes no

@@ -7,7 +7,7 @@ import (
 	"io/fs"
 	"path/filepath"
 
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 )
 
 // SegmentReport is the result of ScanSegment.

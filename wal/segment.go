@@ -13,7 +13,7 @@ import (
 
 	tidwall "github.com/tidwall/wal"
 
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 )
 
 // segmentFile is the name that tidwall/wal gives to the first file of a log. The names of

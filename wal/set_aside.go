@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 )
 
 // FirstAbove returns the number of the first segment that [Log.DropThrough] would keep for a tag.

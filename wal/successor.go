@@ -4,7 +4,7 @@ import (
 	"errors"
 	"path/filepath"
 
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 )
 
 // A used segment above the newest one of MANIFEST usually proves that MANIFEST is an old copy. But Rewrite makes such a

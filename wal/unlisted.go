@@ -7,7 +7,7 @@ import (
 	"io/fs"
 	"slices"
 
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 )
 
 // Each segment names its log, its number and the record before it. So the records stay readable when MANIFEST is

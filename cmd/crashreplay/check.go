@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"diskv/internal/cli"
+	"diskv/cmd/internal/cli"
 	"diskv/tests/process/replay"
 	"diskv/tests/process/workload"
 )

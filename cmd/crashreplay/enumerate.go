@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"diskv/internal/cli"
-	"diskv/internal/vfs"
+	"diskv/cmd/internal/cli"
+	"diskv/internal/sys/vfs"
 	"diskv/tests/crashstates"
 )
 

@@ -26,7 +26,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"diskv/internal/cli"
+	"diskv/cmd/internal/cli"
 )
 
 // The exit statuses are documented, so they must not change.

@@ -13,7 +13,7 @@ import (
 
 	"diskv/cmd/crashreplay/internal/powercut"
 	"diskv/cmd/crashreplay/internal/volume"
-	"diskv/internal/cli"
+	"diskv/cmd/internal/cli"
 	"diskv/tests/process"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"diskv/internal/cli"
+	"diskv/cmd/internal/cli"
 	"diskv/tests/process"
 	"diskv/tests/process/replay"
 )

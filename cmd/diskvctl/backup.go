@@ -11,12 +11,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"diskv/client"
+	"diskv/cmd/internal/cli"
 	"diskv/cmd/internal/memguard"
 	"diskv/datadir/archive"
-	"diskv/internal/blob"
-	"diskv/internal/cli"
-	"diskv/internal/envelope"
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
+	"diskv/internal/sys/blob"
+	"diskv/internal/sys/envelope"
 	"diskv/paxos"
 )
 

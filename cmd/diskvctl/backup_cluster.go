@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"diskv/client"
+	"diskv/cmd/internal/cli"
 	"diskv/datadir/archive"
-	"diskv/internal/blob"
-	"diskv/internal/cli"
+	"diskv/internal/sys/blob"
 	"diskv/shard"
 	"diskv/shard/mark"
 )

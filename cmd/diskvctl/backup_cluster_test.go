@@ -16,9 +16,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/client"
+	"diskv/cmd/internal/cli"
 	"diskv/datadir/archive"
-	"diskv/internal/certs"
-	"diskv/internal/cli"
+	"diskv/internal/sys/certs"
 	"diskv/paxos"
 	"diskv/server"
 	"diskv/shard/mark"

@@ -9,10 +9,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"diskv/internal/cli"
-	"diskv/internal/envelope"
-	"diskv/internal/groupopt"
-	"diskv/internal/vfs"
+	"diskv/cmd/internal/cli"
+	"diskv/internal/state/groupopt"
+	"diskv/internal/sys/envelope"
+	"diskv/internal/sys/vfs"
 )
 
 // generatedKey is the JSON output of backup keygen.

@@ -16,7 +16,7 @@ import (
 
 	"diskv/client"
 	"diskv/datadir/archive"
-	"diskv/internal/certs"
+	"diskv/internal/sys/certs"
 	"diskv/paxos"
 	"diskv/server"
 	"diskv/tests/bubble"

@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"diskv/client"
-	"diskv/internal/cli"
+	"diskv/cmd/internal/cli"
 	"diskv/internal/health"
 )
 

@@ -6,8 +6,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"diskv/internal/certs"
-	"diskv/internal/cli"
+	"diskv/cmd/internal/cli"
+	"diskv/internal/sys/certs"
 )
 
 func (a *app) cert() *cobra.Command {

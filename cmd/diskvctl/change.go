@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"diskv/client"
-	"diskv/internal/cli"
+	"diskv/cmd/internal/cli"
 	"diskv/internal/health"
 	"diskv/shard"
 	"diskv/shard/master"

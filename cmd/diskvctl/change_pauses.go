@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"diskv/internal/cli"
+	"diskv/cmd/internal/cli"
 	"diskv/internal/health"
 	"diskv/kv"
 	"diskv/shard"

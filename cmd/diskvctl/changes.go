@@ -13,8 +13,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"diskv/internal/backlog"
-	"diskv/internal/cli"
+	"diskv/cmd/internal/cli"
+	"diskv/internal/redis/backlog"
 )
 
 func (a *app) changes() *cobra.Command {

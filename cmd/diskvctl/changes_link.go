@@ -11,12 +11,12 @@ import (
 	"strings"
 	"time"
 
-	"diskv/internal/backlog"
-	"diskv/internal/certs"
-	"diskv/internal/indexdef"
-	"diskv/internal/resp"
-	"diskv/internal/respconn"
-	"diskv/internal/verdict"
+	"diskv/internal/redis/backlog"
+	"diskv/internal/redis/indexdef"
+	"diskv/internal/redis/resp"
+	"diskv/internal/redis/verdict"
+	"diskv/internal/sys/certs"
+	"diskv/internal/sys/respconn"
 )
 
 // feedSilence is the time after which a silent member counts as cut off. It sends a PING every

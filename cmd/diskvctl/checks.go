@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"diskv/client"
-	"diskv/internal/cli"
+	"diskv/cmd/internal/cli"
 	"diskv/internal/health"
 	"diskv/paxos"
 	"diskv/shard"

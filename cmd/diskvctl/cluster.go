@@ -12,8 +12,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"diskv/client"
-	"diskv/internal/cli"
-	"diskv/internal/verdict"
+	"diskv/cmd/internal/cli"
+	"diskv/internal/redis/verdict"
 	"diskv/shard"
 )
 

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"diskv/client"
+	"diskv/internal/redis/resp"
 	"diskv/internal/release"
-	"diskv/internal/resp"
 )
 
 // recent is the age up to which a refused command counts. It covers nightly jobs.

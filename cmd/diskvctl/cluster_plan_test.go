@@ -6,8 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/cmd/internal/cli"
 	"diskv/datadir/archive"
-	"diskv/internal/cli"
 	"diskv/paxos"
 	"diskv/server"
 	"diskv/tests/bubble"

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/cli"
+	"diskv/cmd/internal/cli"
 	"diskv/paxos"
 	"diskv/server"
 	"diskv/tests/bubble"

@@ -14,8 +14,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/cli"
-	"diskv/internal/vfs"
+	"diskv/cmd/internal/cli"
+	"diskv/internal/sys/vfs"
 	"diskv/paxos"
 	"diskv/server"
 	"diskv/tests/bubble"

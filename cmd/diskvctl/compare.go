@@ -12,9 +12,9 @@ import (
 	"diskv/cmd/diskvctl/internal/compare"
 	"diskv/cmd/diskvctl/internal/migrate"
 	"diskv/cmd/diskvctl/internal/remote"
-	"diskv/internal/certs"
-	"diskv/internal/cli"
-	"diskv/internal/input"
+	"diskv/cmd/internal/cli"
+	"diskv/internal/sys/certs"
+	"diskv/internal/sys/input"
 	"diskv/shard"
 )
 

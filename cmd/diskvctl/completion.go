@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"diskv/internal/cli"
+	"diskv/cmd/internal/cli"
 )
 
 // groupNumbers completes a group number as the argument at a position.

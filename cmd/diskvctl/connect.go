@@ -10,8 +10,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"diskv/client"
-	"diskv/internal/certs"
-	"diskv/internal/cli"
+	"diskv/cmd/internal/cli"
+	"diskv/internal/sys/certs"
 )
 
 // addrs returns the addresses in --addr.

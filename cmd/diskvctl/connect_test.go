@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/certs"
+	"diskv/internal/sys/certs"
 	"diskv/server"
 	"diskv/tests/bubble"
 	"diskv/tests/inproc"

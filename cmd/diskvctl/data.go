@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"diskv/internal/cli"
+	"diskv/cmd/internal/cli"
 )
 
 func (a *app) get() *cobra.Command {

@@ -9,10 +9,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"diskv/internal/cli"
+	"diskv/cmd/internal/cli"
 	"diskv/internal/health"
+	"diskv/internal/redis/resp"
 	"diskv/internal/release"
-	"diskv/internal/resp"
 )
 
 // finding is the result of one check, and an element of the JSON output of doctor.

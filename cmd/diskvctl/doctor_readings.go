@@ -6,7 +6,7 @@ import (
 	"net"
 	"time"
 
-	"diskv/internal/cli"
+	"diskv/cmd/internal/cli"
 	"diskv/internal/health"
 )
 

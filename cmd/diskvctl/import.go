@@ -16,12 +16,12 @@ import (
 
 	"diskv/cmd/diskvctl/internal/importer"
 	"diskv/cmd/diskvctl/internal/remote"
-	"diskv/internal/cli"
-	"diskv/internal/cold"
+	"diskv/cmd/internal/cli"
 	"diskv/internal/health"
-	"diskv/internal/input"
 	"diskv/internal/release"
-	"diskv/internal/sizing"
+	"diskv/internal/state/cold"
+	"diskv/internal/state/sizing"
+	"diskv/internal/sys/input"
 )
 
 // importTimeout replaces the default of --timeout, because an import keeps its target busy.

@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/cli"
-	"diskv/internal/resp"
+	"diskv/cmd/internal/cli"
+	"diskv/internal/redis/resp"
 	"diskv/server"
 	"diskv/tests/bubble"
 	"diskv/tests/inproc"

@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"diskv/client"
-	"diskv/internal/cli"
-	"diskv/internal/pod"
+	"diskv/cmd/internal/cli"
+	"diskv/internal/sys/pod"
 )
 
 func (a *app) init() *cobra.Command {

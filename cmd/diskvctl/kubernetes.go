@@ -10,8 +10,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"diskv/cmd/diskvctl/internal/kube"
+	"diskv/cmd/internal/cli"
 	"diskv/cmd/internal/survivor"
-	"diskv/internal/cli"
 	"diskv/paxos"
 )
 

@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"diskv/cmd/diskvctl/internal/kube"
-	"diskv/internal/certs"
+	"diskv/internal/sys/certs"
 )
 
 // repairHint ends the refusals that a broken group gives to its own repair. Only the hook changes the members.

@@ -6,10 +6,10 @@ import (
 	"strings"
 
 	"diskv/cmd/diskvctl/internal/kube"
+	"diskv/cmd/internal/cli"
 	"diskv/datadir/archive"
-	"diskv/internal/blob"
-	"diskv/internal/cli"
-	"diskv/internal/groupopt"
+	"diskv/internal/state/groupopt"
+	"diskv/internal/sys/blob"
 	"diskv/paxos"
 )
 

@@ -15,12 +15,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"diskv/cmd/diskvctl/internal/kube"
+	"diskv/cmd/internal/cli"
 	"diskv/cmd/internal/memguard"
 	"diskv/cmd/internal/survivor"
-	"diskv/internal/acl"
-	"diskv/internal/certs"
-	"diskv/internal/cli"
-	"diskv/internal/sockets"
+	"diskv/internal/redis/acl"
+	"diskv/internal/sys/certs"
+	"diskv/internal/sys/sockets"
 )
 
 // chartJobs has the commands that run in the jobs of the Helm chart. They are hidden, because no person types them.

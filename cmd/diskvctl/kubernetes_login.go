@@ -5,9 +5,9 @@ import (
 	"net"
 
 	"diskv/client"
-	"diskv/internal/cli"
-	"diskv/internal/input"
-	"diskv/internal/pod"
+	"diskv/cmd/internal/cli"
+	"diskv/internal/sys/input"
+	"diskv/internal/sys/pod"
 )
 
 // The pods of the chart take their password from a Secret, which anybody may edit. That must not lock diskvctl out,

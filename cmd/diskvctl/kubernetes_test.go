@@ -15,9 +15,9 @@ import (
 
 	"diskv/client"
 	"diskv/cmd/diskvctl/internal/kube"
-	"diskv/internal/certs"
-	"diskv/internal/cli"
-	"diskv/internal/sockets"
+	"diskv/cmd/internal/cli"
+	"diskv/internal/sys/certs"
+	"diskv/internal/sys/sockets"
 	"diskv/server"
 	"diskv/tests/bubble"
 	"diskv/tests/inproc"

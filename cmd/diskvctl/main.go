@@ -22,10 +22,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"diskv/client"
+	"diskv/cmd/internal/cli"
 	"diskv/cmd/internal/memguard"
-	"diskv/internal/certs"
-	"diskv/internal/cli"
-	"diskv/internal/input"
+	"diskv/internal/sys/certs"
+	"diskv/internal/sys/input"
 	"diskv/server/config"
 )
 

@@ -17,7 +17,7 @@ import (
 	"go.uber.org/goleak"
 
 	"diskv/client"
-	"diskv/internal/cli"
+	"diskv/cmd/internal/cli"
 	"diskv/tests/bubble"
 	"diskv/tests/inproc"
 )

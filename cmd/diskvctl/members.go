@@ -13,7 +13,7 @@ import (
 
 	"diskv/client"
 	"diskv/internal/health"
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/paxos"
 )
 

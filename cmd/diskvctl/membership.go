@@ -10,8 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"diskv/internal/cli"
-	"diskv/internal/input"
+	"diskv/cmd/internal/cli"
+	"diskv/internal/sys/input"
 	"diskv/paxos"
 	"diskv/shard"
 )

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"diskv/client"
-	"diskv/internal/cli"
+	"diskv/cmd/internal/cli"
 	"diskv/paxos"
 )
 

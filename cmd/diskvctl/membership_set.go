@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"diskv/internal/cli"
+	"diskv/cmd/internal/cli"
 	"diskv/shard"
 )
 

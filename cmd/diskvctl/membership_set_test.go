@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/cli"
+	"diskv/cmd/internal/cli"
 	"diskv/tests/bubble"
 	"diskv/tests/inproc"
 )

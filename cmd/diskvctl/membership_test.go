@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/client"
-	"diskv/internal/cli"
+	"diskv/cmd/internal/cli"
 	"diskv/internal/release"
 	"diskv/paxos"
 	"diskv/server"

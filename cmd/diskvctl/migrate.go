@@ -8,9 +8,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"diskv/cmd/diskvctl/internal/migrate"
-	"diskv/internal/cli"
-	"diskv/internal/input"
-	"diskv/internal/upstream"
+	"diskv/cmd/internal/cli"
+	"diskv/internal/state/upstream"
+	"diskv/internal/sys/input"
 )
 
 func (a *app) migrate() *cobra.Command {

@@ -9,8 +9,8 @@ import (
 
 	"diskv/cmd/diskvctl/internal/migrate"
 	"diskv/cmd/diskvctl/internal/preflight"
-	"diskv/internal/cli"
-	"diskv/internal/input"
+	"diskv/cmd/internal/cli"
+	"diskv/internal/sys/input"
 )
 
 func (a *app) migrateCheck() *cobra.Command {

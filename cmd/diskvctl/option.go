@@ -8,10 +8,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"diskv/internal/cli"
-	"diskv/internal/envelope"
-	"diskv/internal/groupopt"
-	"diskv/internal/settingdef"
+	"diskv/cmd/internal/cli"
+	"diskv/internal/state/groupopt"
+	"diskv/internal/state/settingdef"
+	"diskv/internal/sys/envelope"
 )
 
 // groupOption is the JSON output of option list.

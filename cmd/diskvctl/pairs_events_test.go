@@ -14,8 +14,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/release"
-	"diskv/internal/sockets"
-	"diskv/internal/vfs"
+	"diskv/internal/sys/sockets"
+	"diskv/internal/sys/vfs"
 	"diskv/server"
 	"diskv/shard"
 	"diskv/tests/bubble"

@@ -11,12 +11,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"diskv/internal/acl"
-	"diskv/internal/certs"
-	"diskv/internal/cli"
-	"diskv/internal/input"
-	"diskv/internal/resp"
-	"diskv/internal/respconn"
+	"diskv/cmd/internal/cli"
+	"diskv/internal/redis/acl"
+	"diskv/internal/redis/resp"
+	"diskv/internal/sys/certs"
+	"diskv/internal/sys/input"
+	"diskv/internal/sys/respconn"
 	"diskv/server/transport"
 )
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 
 	"github.com/stretchr/testify/require"
 )

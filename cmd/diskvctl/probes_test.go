@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/client"
-	"diskv/internal/sockets"
+	"diskv/internal/sys/sockets"
 	"diskv/tests/bubble"
 	"diskv/tests/inproc"
 )

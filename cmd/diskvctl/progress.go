@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"diskv/client"
-	"diskv/internal/cli"
+	"diskv/cmd/internal/cli"
 	"diskv/internal/health"
 	"diskv/shard"
 )

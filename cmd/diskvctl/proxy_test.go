@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/sockets"
+	"diskv/internal/sys/sockets"
 )
 
 // startProxy returns a second address of a member on a unix socket. It answers only after a delay,

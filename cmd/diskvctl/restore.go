@@ -9,11 +9,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"diskv/cmd/internal/cli"
 	"diskv/cmd/internal/memguard"
 	"diskv/datadir"
 	"diskv/datadir/archive"
-	"diskv/internal/cli"
-	"diskv/internal/envelope"
+	"diskv/internal/sys/envelope"
 	"diskv/paxos"
 )
 

@@ -5,9 +5,9 @@ import (
 	"context"
 	"fmt"
 
+	"diskv/cmd/internal/cli"
 	"diskv/datadir"
 	"diskv/datadir/archive"
-	"diskv/internal/cli"
 	"diskv/paxos"
 )
 

@@ -7,9 +7,9 @@ import (
 	"strconv"
 	"strings"
 
+	"diskv/cmd/internal/cli"
 	"diskv/datadir/archive"
-	"diskv/internal/cli"
-	"diskv/internal/envelope"
+	"diskv/internal/sys/envelope"
 	"diskv/shard"
 )
 

@@ -2,7 +2,7 @@ package main
 
 import (
 	"diskv/datadir/archive"
-	"diskv/internal/groupopt"
+	"diskv/internal/state/groupopt"
 	"diskv/kv"
 )
 

@@ -14,9 +14,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/cmd/internal/cli"
 	"diskv/datadir/archive"
-	"diskv/internal/cli"
-	"diskv/internal/memneed"
+	"diskv/internal/sys/memneed"
 	"diskv/kv"
 	"diskv/paxos"
 	"diskv/server"

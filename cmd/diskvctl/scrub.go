@@ -10,8 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"diskv/internal/cli"
-	"diskv/internal/resp"
+	"diskv/cmd/internal/cli"
+	"diskv/internal/redis/resp"
 )
 
 // The results of a member's scrub.

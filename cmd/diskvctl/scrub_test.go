@@ -12,8 +12,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/cli"
-	"diskv/internal/vfs"
+	"diskv/cmd/internal/cli"
+	"diskv/internal/sys/vfs"
 	"diskv/server"
 	"diskv/tests/bubble"
 	"diskv/tests/inproc"

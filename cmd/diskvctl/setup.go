@@ -12,8 +12,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"diskv/cmd/diskvctl/internal/site"
-	"diskv/internal/cli"
-	"diskv/internal/envelope"
+	"diskv/cmd/internal/cli"
+	"diskv/internal/sys/envelope"
 )
 
 const aliasUsage = "further `host` for every certificate, such as a load balancer; may be repeated"

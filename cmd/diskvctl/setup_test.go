@@ -8,8 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/cli"
-	"diskv/internal/envelope"
+	"diskv/cmd/internal/cli"
+	"diskv/internal/sys/envelope"
 )
 
 func TestSetupReportsItsFilesAndTheNextStep(t *testing.T) {

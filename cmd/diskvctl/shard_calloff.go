@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"diskv/client"
-	"diskv/internal/cli"
+	"diskv/cmd/internal/cli"
 	"diskv/shard"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"diskv/internal/cli"
+	"diskv/cmd/internal/cli"
 	"diskv/internal/health"
 	"diskv/paxos"
 	"diskv/shard"

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"diskv/internal/groupopt"
+	"diskv/internal/state/groupopt"
 )
 
 // archiveStatus describes the continuous backup of a group.

@@ -6,9 +6,9 @@ import (
 	"strconv"
 	"strings"
 
-	"diskv/internal/cli"
-	"diskv/internal/switchover"
-	"diskv/internal/upstream"
+	"diskv/cmd/internal/cli"
+	"diskv/internal/state/switchover"
+	"diskv/internal/state/upstream"
 )
 
 // sourceStatus describes the server that a group follows.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/cli"
+	"diskv/cmd/internal/cli"
 	"diskv/server"
 	"diskv/server/transport"
 	"diskv/tests/bubble"

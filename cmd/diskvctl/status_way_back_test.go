@@ -11,11 +11,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/backlog"
-	"diskv/internal/resp"
-	"diskv/internal/respconn"
-	"diskv/internal/sockets"
-	"diskv/internal/switchover"
+	"diskv/internal/redis/backlog"
+	"diskv/internal/redis/resp"
+	"diskv/internal/state/switchover"
+	"diskv/internal/sys/respconn"
+	"diskv/internal/sys/sockets"
 	"diskv/tests/bubble"
 	"diskv/tests/inproc"
 )

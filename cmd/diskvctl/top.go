@@ -13,8 +13,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"diskv/client"
-	"diskv/internal/cli"
-	"diskv/internal/resp"
+	"diskv/cmd/internal/cli"
+	"diskv/internal/redis/resp"
 )
 
 func (a *app) top() *cobra.Command {

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"diskv/internal/cli"
+	"diskv/cmd/internal/cli"
 	"diskv/shard"
 )
 

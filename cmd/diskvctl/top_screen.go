@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/term"
 
-	"diskv/internal/cli"
+	"diskv/cmd/internal/cli"
 )
 
 // screen is a terminal that top owns.

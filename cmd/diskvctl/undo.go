@@ -14,9 +14,9 @@ import (
 
 	"diskv/client"
 	"diskv/cmd/diskvctl/internal/undo"
+	"diskv/cmd/internal/cli"
 	"diskv/cmd/internal/history"
 	"diskv/cmd/internal/memguard"
-	"diskv/internal/cli"
 )
 
 const (

@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/cmd/diskvctl/internal/undo"
-	"diskv/internal/cli"
+	"diskv/cmd/internal/cli"
 	"diskv/shard"
 	"diskv/tests/bubble"
 	"diskv/tests/inproc"

@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/cmd/diskvctl/internal/undo"
-	"diskv/internal/cli"
+	"diskv/cmd/internal/cli"
 	"diskv/tests/bubble"
 	"diskv/tests/inproc"
 )

@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"diskv/internal/cli"
+	"diskv/cmd/internal/cli"
 )
 
 // upgradeStatus is the JSON output of upgrade status.

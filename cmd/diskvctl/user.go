@@ -12,9 +12,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"diskv/cmd/diskvctl/internal/site"
-	"diskv/internal/acl"
-	"diskv/internal/cli"
-	"diskv/internal/resp"
+	"diskv/cmd/internal/cli"
+	"diskv/internal/redis/acl"
+	"diskv/internal/redis/resp"
 )
 
 var (

@@ -9,9 +9,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"diskv/cmd/diskvctl/internal/rotation"
-	"diskv/internal/acl"
-	"diskv/internal/cli"
-	"diskv/internal/input"
+	"diskv/cmd/internal/cli"
+	"diskv/internal/redis/acl"
+	"diskv/internal/sys/input"
 )
 
 // rotated is the JSON output of user rotate.

@@ -1,6 +1,6 @@
 package main
 
-import "diskv/internal/certs"
+import "diskv/internal/sys/certs"
 
 // ignoreAdminShell drops a CA certificate that the environment has for diskvctl, as after loading the admin.env of diskvctl
 // setup. A rehearsal of a restore starts in such a shell. Only diskvctl reads DISKV_ADDR, so without that variable a CA

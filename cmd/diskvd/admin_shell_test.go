@@ -6,8 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/certs"
-	"diskv/internal/cli"
+	"diskv/cmd/internal/cli"
+	"diskv/internal/sys/certs"
 )
 
 func TestRehearsalStartsInAnAdminShell(t *testing.T) {

@@ -7,8 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/cmd/internal/cli"
 	"diskv/datadir"
-	"diskv/internal/cli"
 	"diskv/tests/bubble"
 )
 

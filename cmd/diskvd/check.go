@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"diskv/internal/cli"
-	"diskv/internal/conf"
+	"diskv/cmd/internal/cli"
+	"diskv/internal/sys/conf"
 	"diskv/server"
 	"diskv/server/redis"
 )

@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"diskv/internal/conf"
+	"diskv/internal/sys/conf"
 )
 
 // checkPaths returns the reasons why a start could not create its log file or its unix sockets.

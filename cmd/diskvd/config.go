@@ -8,11 +8,11 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"diskv/cmd/internal/cli"
 	"diskv/internal/anysort"
-	"diskv/internal/cli"
-	"diskv/internal/conf"
-	"diskv/internal/input"
-	"diskv/internal/settingdef"
+	"diskv/internal/state/settingdef"
+	"diskv/internal/sys/conf"
+	"diskv/internal/sys/input"
 	"diskv/paxos"
 )
 

@@ -13,9 +13,9 @@ import (
 	"strings"
 	"syscall"
 
-	"diskv/internal/cli"
-	"diskv/internal/conf"
-	"diskv/internal/input"
+	"diskv/cmd/internal/cli"
+	"diskv/internal/sys/conf"
+	"diskv/internal/sys/input"
 	"diskv/server"
 )
 

@@ -10,8 +10,8 @@ import (
 	"strconv"
 	"strings"
 
-	"diskv/internal/cli"
-	"diskv/internal/conf"
+	"diskv/cmd/internal/cli"
+	"diskv/internal/sys/conf"
 	"diskv/server/config"
 )
 

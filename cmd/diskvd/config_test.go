@@ -13,9 +13,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/certs"
-	"diskv/internal/cli"
-	"diskv/internal/sockets"
+	"diskv/cmd/internal/cli"
+	"diskv/internal/sys/certs"
+	"diskv/internal/sys/sockets"
 	"diskv/server"
 	"diskv/server/config"
 	"diskv/tests/bubble"

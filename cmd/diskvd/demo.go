@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"diskv/cmd/diskvd/internal/demo"
-	"diskv/internal/cli"
+	"diskv/cmd/internal/cli"
 )
 
 func demoCommand() *cobra.Command {

@@ -12,8 +12,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"diskv/internal/cli"
-	"diskv/internal/collector"
+	"diskv/cmd/internal/cli"
+	"diskv/internal/sys/collector"
 	"diskv/paxos"
 	"diskv/server"
 )

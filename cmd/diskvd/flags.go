@@ -10,9 +10,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"diskv/internal/cli"
-	"diskv/internal/conf"
-	"diskv/internal/groupopt"
+	"diskv/cmd/internal/cli"
+	"diskv/internal/state/groupopt"
+	"diskv/internal/sys/conf"
 	"diskv/kv"
 	"diskv/server"
 	"diskv/server/config"

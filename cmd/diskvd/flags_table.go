@@ -7,8 +7,8 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"diskv/internal/cli"
-	"diskv/internal/settingdef"
+	"diskv/cmd/internal/cli"
+	"diskv/internal/state/settingdef"
 )
 
 // bind defines the flag of a setting, with the default and the help that the table gives it. target points to its value.

@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/pflag"
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/cli"
-	"diskv/internal/settingdef"
+	"diskv/cmd/internal/cli"
+	"diskv/internal/state/settingdef"
 	"diskv/tests/bubble"
 	"diskv/tests/process"
 )

@@ -7,8 +7,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"diskv/internal/cli"
-	"diskv/internal/input"
+	"diskv/cmd/internal/cli"
+	"diskv/internal/sys/input"
 	"diskv/server/redis"
 )
 

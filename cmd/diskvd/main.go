@@ -30,9 +30,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"diskv/internal/cli"
-	"diskv/internal/collector"
+	"diskv/cmd/internal/cli"
 	"diskv/internal/release"
+	"diskv/internal/sys/collector"
 	"diskv/paxos"
 	"diskv/server"
 	"diskv/server/redis"

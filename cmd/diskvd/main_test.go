@@ -22,9 +22,9 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
-	"diskv/internal/cli"
+	"diskv/cmd/internal/cli"
 	"diskv/internal/release"
-	"diskv/internal/sockets"
+	"diskv/internal/sys/sockets"
 	"diskv/paxos"
 	"diskv/server/config"
 	"diskv/shard"

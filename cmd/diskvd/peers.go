@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"diskv/internal/cli"
-	"diskv/internal/sockets"
+	"diskv/cmd/internal/cli"
+	"diskv/internal/sys/sockets"
 	"diskv/server"
 	"diskv/server/transport"
 )

@@ -11,9 +11,9 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"diskv/cmd/internal/cli"
 	"diskv/datadir"
 	"diskv/internal/anysort"
-	"diskv/internal/cli"
 	"diskv/paxos"
 	"diskv/server"
 	"diskv/server/join"

@@ -10,9 +10,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/cmd/internal/cli"
 	"diskv/datadir"
-	"diskv/internal/certs"
-	"diskv/internal/cli"
+	"diskv/internal/sys/certs"
 	"diskv/replica"
 	"diskv/tests/bubble"
 	"diskv/tests/process"

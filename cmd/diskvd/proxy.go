@@ -18,11 +18,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"diskv/cmd/diskvd/internal/sidecar"
-	"diskv/internal/certs"
-	"diskv/internal/cli"
-	"diskv/internal/collector"
-	"diskv/internal/proxy"
-	"diskv/internal/sockets"
+	"diskv/cmd/internal/cli"
+	"diskv/internal/redis/proxy"
+	"diskv/internal/sys/certs"
+	"diskv/internal/sys/collector"
+	"diskv/internal/sys/sockets"
 	"diskv/server/transport"
 )
 

@@ -9,8 +9,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/cli"
-	"diskv/internal/respconn"
+	"diskv/cmd/internal/cli"
+	"diskv/internal/sys/respconn"
 	"diskv/tests/bubble"
 	"diskv/tests/inproc"
 )

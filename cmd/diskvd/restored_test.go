@@ -6,9 +6,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/cmd/internal/cli"
 	"diskv/datadir"
 	"diskv/datadir/archive"
-	"diskv/internal/cli"
 	"diskv/tests/bubble"
 )
 

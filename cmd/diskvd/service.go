@@ -11,8 +11,8 @@ import (
 	"sync"
 	"syscall"
 
-	"diskv/internal/certs"
-	"diskv/internal/vfs"
+	"diskv/internal/sys/certs"
+	"diskv/internal/sys/vfs"
 )
 
 // logFile is the file of --log-file. Without a path, reopen and close do nothing.

@@ -6,9 +6,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"diskv/cmd/internal/cli"
 	"diskv/datadir"
 	"diskv/datadir/inspect"
-	"diskv/internal/cli"
 )
 
 // converted is the JSON output of convert.

@@ -11,10 +11,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/client"
+	"diskv/cmd/internal/cli"
 	"diskv/datadir/inspect"
-	"diskv/internal/cli"
 	"diskv/internal/release"
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/server"

@@ -15,8 +15,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"diskv/cmd/internal/cli"
 	"diskv/datadir/inspect"
-	"diskv/internal/cli"
 	"diskv/kv"
 )
 

@@ -11,8 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"diskv/cmd/internal/cli"
 	"diskv/cmd/internal/history"
-	"diskv/internal/cli"
 )
 
 // historyFlags has the flags of history.

@@ -11,9 +11,9 @@ import (
 	"github.com/spf13/pflag"
 
 	"diskv/client"
+	"diskv/cmd/internal/cli"
 	"diskv/cmd/internal/history"
-	"diskv/internal/certs"
-	"diskv/internal/cli"
+	"diskv/internal/sys/certs"
 )
 
 // login has the flags for a running member. They and their variables are those of diskvctl.

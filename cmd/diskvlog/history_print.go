@@ -13,11 +13,11 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"diskv/cmd/internal/cli"
 	"diskv/cmd/internal/history"
 	"diskv/datadir/inspect"
 	"diskv/internal/anysort"
-	"diskv/internal/cli"
-	"diskv/internal/undomark"
+	"diskv/internal/state/undomark"
 	"diskv/kv"
 )
 

@@ -12,9 +12,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/certs"
-	"diskv/internal/cli"
-	"diskv/internal/envelope"
+	"diskv/cmd/internal/cli"
+	"diskv/internal/sys/certs"
+	"diskv/internal/sys/envelope"
 	"diskv/server"
 	"diskv/tests/bubble"
 	"diskv/tests/inproc"

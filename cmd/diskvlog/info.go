@@ -8,8 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"diskv/cmd/internal/cli"
 	"diskv/datadir/inspect"
-	"diskv/internal/cli"
 )
 
 func (a *app) info() *cobra.Command {

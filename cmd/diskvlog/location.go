@@ -6,7 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"diskv/datadir/inspect"
-	"diskv/internal/envelope"
+	"diskv/internal/sys/envelope"
 )
 
 // replayable is a data directory or an archive.

@@ -24,9 +24,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"diskv/cmd/internal/cli"
 	"diskv/cmd/internal/memguard"
 	"diskv/datadir/inspect"
-	"diskv/internal/cli"
 	"diskv/server/config"
 )
 

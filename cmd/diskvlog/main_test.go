@@ -13,8 +13,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/cmd/internal/cli"
 	"diskv/datadir"
-	"diskv/internal/cli"
 	"diskv/internal/release"
 	"diskv/server"
 	"diskv/tests/bubble"

@@ -7,9 +7,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"diskv/cmd/internal/cli"
 	"diskv/cmd/internal/survivor"
 	"diskv/datadir"
-	"diskv/internal/cli"
 )
 
 func (a *app) recover() *cobra.Command {

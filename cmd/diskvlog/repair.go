@@ -5,10 +5,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"diskv/cmd/internal/cli"
 	"diskv/cmd/internal/survivor"
 	"diskv/datadir"
 	"diskv/datadir/inspect"
-	"diskv/internal/cli"
 )
 
 // repaired is the JSON output of repair.

@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/client"
-	"diskv/internal/cli"
+	"diskv/cmd/internal/cli"
 	"diskv/internal/golden"
 	"diskv/server"
 	"diskv/tests/bubble"

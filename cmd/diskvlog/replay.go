@@ -16,10 +16,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"diskv/cmd/internal/cli"
 	"diskv/datadir/inspect"
-	"diskv/internal/cli"
-	"diskv/internal/rdb"
-	"diskv/internal/vfs"
+	"diskv/internal/redis/rdb"
+	"diskv/internal/sys/vfs"
 	"diskv/kv"
 )
 

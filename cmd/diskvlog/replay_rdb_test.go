@@ -10,8 +10,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/cli"
-	"diskv/internal/rdb"
+	"diskv/cmd/internal/cli"
+	"diskv/internal/redis/rdb"
 	"diskv/tests/bubble"
 	"diskv/tests/inproc"
 )

@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/client"
-	"diskv/internal/cli"
+	"diskv/cmd/internal/cli"
 	"diskv/server"
 	"diskv/tests/bubble"
 	"diskv/tests/inproc"

@@ -7,8 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"diskv/cmd/internal/cli"
 	"diskv/cmd/internal/survivor"
-	"diskv/internal/cli"
 	"diskv/paxos"
 )
 

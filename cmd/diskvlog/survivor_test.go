@@ -9,9 +9,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/cmd/internal/cli"
 	"diskv/cmd/internal/survivor"
 	"diskv/datadir"
-	"diskv/internal/cli"
 	"diskv/internal/release"
 	"diskv/paxos"
 	"diskv/replica"

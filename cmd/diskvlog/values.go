@@ -6,10 +6,10 @@ import (
 	"math"
 	"path/filepath"
 
+	"diskv/cmd/internal/cli"
 	"diskv/cmd/internal/survivor"
 	"diskv/datadir"
 	"diskv/datadir/inspect"
-	"diskv/internal/cli"
 )
 
 // shownLines is the length of a list of files or keys without --json.

@@ -11,8 +11,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/cmd/internal/cli"
 	"diskv/datadir"
-	"diskv/internal/cli"
 	"diskv/internal/golden"
 	"diskv/tests/bubble"
 	"diskv/tests/inproc"

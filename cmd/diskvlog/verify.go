@@ -8,8 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"diskv/cmd/internal/cli"
 	"diskv/datadir/inspect"
-	"diskv/internal/cli"
 )
 
 // verified is the JSON output of verify.

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"diskv/internal/blob"
 	"diskv/internal/release"
+	"diskv/internal/sys/blob"
 )
 
 // Only the leader writes the archive, so a follower without the rights or the mount would show its

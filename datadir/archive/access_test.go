@@ -7,8 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/blob"
-	"diskv/internal/vfs"
+	"diskv/internal/sys/blob"
+	"diskv/internal/sys/vfs"
 )
 
 func TestFollowerLearnsThatItCannotWrite(t *testing.T) {

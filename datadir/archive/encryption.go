@@ -9,8 +9,8 @@ import (
 	"io"
 	"slices"
 
-	"diskv/internal/envelope"
-	"diskv/internal/groupopt"
+	"diskv/internal/state/groupopt"
+	"diskv/internal/sys/envelope"
 )
 
 // A group with public keys puts each snapshot and segment into an envelope. The name of the object then ends with a

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/envelope"
+	"diskv/internal/sys/envelope"
 	"diskv/paxos"
 	"diskv/replica"
 )

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"diskv/datadir"
-	"diskv/internal/blob"
+	"diskv/internal/sys/blob"
 	"diskv/replica"
 	"diskv/snapshot"
 )

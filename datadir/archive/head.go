@@ -10,8 +10,8 @@ import (
 	"io/fs"
 	"strings"
 
-	"diskv/internal/blob"
 	"diskv/internal/release"
+	"diskv/internal/sys/blob"
 	"diskv/replica"
 )
 

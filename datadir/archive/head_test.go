@@ -11,8 +11,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/blob"
 	"diskv/internal/release"
+	"diskv/internal/sys/blob"
 	"diskv/paxos"
 )
 

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"diskv/internal/blob"
-	"diskv/internal/envelope"
+	"diskv/internal/sys/blob"
+	"diskv/internal/sys/envelope"
 	"diskv/paxos"
 	"diskv/replica"
 )

@@ -13,8 +13,8 @@ import (
 	"strings"
 	"time"
 
-	"diskv/internal/blob"
 	"diskv/internal/release"
+	"diskv/internal/sys/blob"
 	"diskv/paxos"
 	"diskv/shard/mark"
 )

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"diskv/internal/envelope"
+	"diskv/internal/sys/envelope"
 	"diskv/paxos"
 	"diskv/replica"
 )

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"diskv/internal/blob"
+	"diskv/internal/sys/blob"
 	"diskv/paxos"
 )
 

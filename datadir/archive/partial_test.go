@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/anysort"
-	"diskv/internal/blob"
+	"diskv/internal/sys/blob"
 	"diskv/paxos"
 )
 

@@ -7,9 +7,9 @@ import (
 	"runtime"
 
 	"diskv/datadir"
-	"diskv/internal/groupopt"
-	"diskv/internal/memneed"
 	"diskv/internal/release"
+	"diskv/internal/state/groupopt"
+	"diskv/internal/sys/memneed"
 	"diskv/kv"
 	"diskv/paxos"
 	"diskv/replica"

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"diskv/datadir"
-	"diskv/internal/envelope"
-	"diskv/internal/groupopt"
-	"diskv/internal/memneed"
+	"diskv/internal/state/groupopt"
+	"diskv/internal/sys/envelope"
+	"diskv/internal/sys/memneed"
 	"diskv/paxos"
 	"diskv/replica"
 )

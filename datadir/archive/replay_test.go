@@ -14,8 +14,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/datadir"
-	"diskv/internal/blob"
 	"diskv/internal/golden"
+	"diskv/internal/sys/blob"
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/snapshot"

@@ -7,7 +7,7 @@ import (
 	"io/fs"
 	"time"
 
-	"diskv/internal/blob"
+	"diskv/internal/sys/blob"
 	"diskv/paxos"
 	"diskv/replica"
 )

@@ -9,9 +9,9 @@ import (
 	"sync"
 	"time"
 
-	"diskv/internal/blob"
-	"diskv/internal/envelope"
 	"diskv/internal/release"
+	"diskv/internal/sys/blob"
+	"diskv/internal/sys/envelope"
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/shard/mark"

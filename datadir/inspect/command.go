@@ -11,9 +11,9 @@ import (
 	"unicode/utf16"
 	"unicode/utf8"
 
-	"diskv/internal/groupopt"
-	"diskv/internal/origin"
-	"diskv/internal/upstream"
+	"diskv/internal/state/groupopt"
+	"diskv/internal/state/origin"
+	"diskv/internal/state/upstream"
 	"diskv/kv"
 	"diskv/shard/master"
 )

@@ -3,7 +3,7 @@ package inspect
 import (
 	"fmt"
 
-	"diskv/internal/indexdef"
+	"diskv/internal/redis/indexdef"
 )
 
 // Definition describes a search index in a snapshot.

@@ -13,8 +13,8 @@ import (
 
 	"diskv/datadir"
 	"diskv/datadir/internal/legacy"
-	"diskv/internal/host"
-	"diskv/internal/vfs"
+	"diskv/internal/sys/host"
+	"diskv/internal/sys/vfs"
 	"diskv/paxos"
 	"diskv/replica"
 )

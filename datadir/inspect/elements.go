@@ -1,7 +1,7 @@
 package inspect
 
 import (
-	"diskv/internal/datatype"
+	"diskv/internal/data/datatype"
 	"diskv/kv"
 	"diskv/shard"
 )

@@ -10,7 +10,7 @@ import (
 
 	"diskv/datadir"
 	"diskv/datadir/internal/valuefile"
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 	"diskv/paxos"
 	"diskv/snapshot"
 	"diskv/wal"

@@ -17,7 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/release"
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 	"diskv/internal/wire"
 	"diskv/kv"
 	"diskv/paxos"

@@ -7,9 +7,9 @@ import (
 	"path/filepath"
 	"time"
 
-	"diskv/internal/host"
 	"diskv/internal/release"
-	"diskv/internal/vfs"
+	"diskv/internal/sys/host"
+	"diskv/internal/sys/vfs"
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/wal"

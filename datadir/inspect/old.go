@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"diskv/datadir/internal/legacy"
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 	"diskv/replica"
 )
 

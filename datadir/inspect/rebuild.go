@@ -7,9 +7,9 @@ import (
 	"strconv"
 	"sync"
 
-	"diskv/internal/indexdef"
-	"diskv/internal/ingest"
-	"diskv/internal/resp"
+	"diskv/internal/redis/indexdef"
+	"diskv/internal/redis/ingest"
+	"diskv/internal/redis/resp"
 	"diskv/kv"
 	"diskv/shard"
 )

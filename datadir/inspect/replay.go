@@ -11,7 +11,7 @@ import (
 	"diskv/datadir"
 	"diskv/internal/anysort"
 	"diskv/internal/release"
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/snapshot"

@@ -15,7 +15,7 @@ import (
 	"diskv/client"
 	"diskv/datadir"
 	"diskv/internal/golden"
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 	"diskv/kv"
 	"diskv/paxos"
 	"diskv/replica"

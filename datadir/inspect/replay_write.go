@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"diskv/datadir"
-	"diskv/internal/rdb"
+	"diskv/internal/redis/rdb"
 	"diskv/kv"
 	"diskv/paxos"
 	"diskv/snapshot"

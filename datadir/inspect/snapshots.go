@@ -14,9 +14,9 @@ import (
 
 	"diskv/datadir"
 	"diskv/datadir/internal/valuefile"
-	"diskv/internal/memneed"
 	"diskv/internal/release"
-	"diskv/internal/vfs"
+	"diskv/internal/sys/memneed"
+	"diskv/internal/sys/vfs"
 	"diskv/paxos"
 	"diskv/shard/master"
 	"diskv/snapshot"

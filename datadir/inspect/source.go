@@ -3,7 +3,7 @@ package inspect
 import (
 	"fmt"
 
-	"diskv/internal/upstream"
+	"diskv/internal/state/upstream"
 	"diskv/kv"
 )
 

@@ -3,7 +3,7 @@ package inspect
 import (
 	"fmt"
 
-	"diskv/internal/origin"
+	"diskv/internal/state/origin"
 )
 
 // uploads joins the pieces of each origin's last large command, as far as the log has them.

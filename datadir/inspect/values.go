@@ -10,8 +10,8 @@ import (
 
 	"diskv/datadir"
 	"diskv/datadir/internal/valuefile"
-	"diskv/internal/cold"
-	"diskv/internal/vfs"
+	"diskv/internal/state/cold"
+	"diskv/internal/sys/vfs"
 	"diskv/snapshot"
 )
 

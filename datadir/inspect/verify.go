@@ -8,9 +8,9 @@ import (
 	"path/filepath"
 
 	"diskv/datadir"
-	"diskv/internal/cold"
 	"diskv/internal/release"
-	"diskv/internal/vfs"
+	"diskv/internal/state/cold"
+	"diskv/internal/sys/vfs"
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/snapshot"

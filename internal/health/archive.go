@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"diskv/internal/groupopt"
-	"diskv/internal/input"
+	"diskv/internal/state/groupopt"
+	"diskv/internal/sys/input"
 )
 
 // maxArchiveLag is the age of the oldest write without a backup from which a group is unhealthy.

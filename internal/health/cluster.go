@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"diskv/internal/input"
 	"diskv/internal/release"
+	"diskv/internal/sys/input"
 )
 
 const maxClockSkew = 500 * time.Millisecond

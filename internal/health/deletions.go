@@ -10,8 +10,8 @@ import (
 	"unicode/utf8"
 
 	"diskv/internal/anysort"
-	"diskv/internal/groupopt"
-	"diskv/internal/input"
+	"diskv/internal/state/groupopt"
+	"diskv/internal/sys/input"
 )
 
 // Deletion is a recent mass deletion, as one member knows it.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"diskv/internal/groupopt"
+	"diskv/internal/state/groupopt"
 )
 
 // Facts are what a member says about itself. A zero value is no fault, because older releases lack fields.

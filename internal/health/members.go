@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"diskv/internal/groupopt"
-	"diskv/internal/input"
+	"diskv/internal/state/groupopt"
+	"diskv/internal/sys/input"
 )
 
 // joinPatience is the time in which a new process finds its leader.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"diskv/internal/input"
+	"diskv/internal/sys/input"
 )
 
 // Cluster is what an observer has seen of a plain group, or of a sharded cluster.

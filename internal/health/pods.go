@@ -1,6 +1,6 @@
 package health
 
-import "diskv/internal/pod"
+import "diskv/internal/sys/pod"
 
 // This file has the remedies for members that the Helm chart runs.
 

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"diskv/internal/switchover"
-	"diskv/internal/upstream"
+	"diskv/internal/state/switchover"
+	"diskv/internal/state/upstream"
 )
 
 const askMove = "diskvctl migrate status"

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"diskv/internal/sizing"
+	"diskv/internal/state/sizing"
 )
 
 const (

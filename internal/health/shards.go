@@ -3,7 +3,7 @@ package health
 import (
 	"fmt"
 
-	"diskv/internal/input"
+	"diskv/internal/sys/input"
 )
 
 // Shards describes the obstacles of a member of a sharded group.

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"diskv/internal/release"
-	"diskv/internal/sizing"
+	"diskv/internal/state/sizing"
 )
 
 // Values describes the setting values-on-disk, and the value files of a member. Sizes are in bytes.

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"diskv/internal/certs"
+	"diskv/internal/sys/certs"
 	"diskv/paxos"
 	"diskv/server/transport"
 )

@@ -3,7 +3,7 @@ package config
 import (
 	"io/fs"
 
-	"diskv/internal/conf"
+	"diskv/internal/sys/conf"
 )
 
 // Directive is a line of a config file: a setting as CONFIG SET takes it, or a user.

@@ -7,8 +7,8 @@ import (
 	"os"
 	"sync"
 
-	"diskv/internal/cgroup"
-	"diskv/internal/host"
+	"diskv/internal/sys/cgroup"
+	"diskv/internal/sys/host"
 )
 
 // DefaultMaxMemory returns the default of --max-memory in bytes: nine tenths of the memory of the

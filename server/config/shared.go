@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"strings"
 
-	"diskv/internal/envelope"
-	"diskv/internal/groupopt"
+	"diskv/internal/state/groupopt"
+	"diskv/internal/sys/envelope"
 	"diskv/paxos"
 )
 

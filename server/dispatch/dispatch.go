@@ -11,8 +11,8 @@
 package dispatch
 
 import (
+	"diskv/internal/redis/resp"
 	"diskv/internal/release"
-	"diskv/internal/resp"
 	"diskv/kv"
 	"diskv/replica"
 )

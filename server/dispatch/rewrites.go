@@ -1,6 +1,6 @@
 package dispatch
 
-import "diskv/internal/cold"
+import "diskv/internal/state/cold"
 
 // A pop from a list in a value file takes a few bytes of the log, but the next spill writes the whole list again. Its old bytes
 // leave the disk only after a cleaning and a snapshot. Such *rewrites* could fill a low disk in a second, and then the memory.

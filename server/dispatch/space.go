@@ -3,7 +3,7 @@ package dispatch
 import (
 	"math"
 
-	"diskv/internal/diskspace"
+	"diskv/internal/state/diskspace"
 	"diskv/kv"
 )
 

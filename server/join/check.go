@@ -7,9 +7,9 @@ import (
 	"syscall"
 
 	"diskv/datadir"
-	"diskv/internal/certs"
-	"diskv/internal/sockets"
-	"diskv/internal/verdict"
+	"diskv/internal/redis/verdict"
+	"diskv/internal/sys/certs"
+	"diskv/internal/sys/sockets"
 	"diskv/paxos"
 	"diskv/server/transport"
 )

@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"diskv/datadir"
-	"diskv/internal/resp"
-	"diskv/internal/respconn"
+	"diskv/internal/redis/resp"
+	"diskv/internal/sys/respconn"
 	"diskv/paxos"
 	"diskv/server/transport"
 )

@@ -11,11 +11,11 @@ import (
 
 	"diskv/datadir"
 	"diskv/datadir/archive"
-	"diskv/internal/blob"
-	"diskv/internal/groupopt"
-	"diskv/internal/input"
 	"diskv/internal/release"
-	"diskv/internal/vfs"
+	"diskv/internal/state/groupopt"
+	"diskv/internal/sys/blob"
+	"diskv/internal/sys/input"
+	"diskv/internal/sys/vfs"
 	"diskv/paxos"
 )
 

@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"diskv/datadir"
-	"diskv/internal/verdict"
+	"diskv/internal/redis/verdict"
 	"diskv/paxos"
 	"diskv/server/config"
 )

@@ -1,7 +1,7 @@
 package loop
 
 import (
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/shard/master"
 	"diskv/shard/migrate"
 )

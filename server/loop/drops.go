@@ -3,7 +3,7 @@ package loop
 import (
 	"time"
 
-	"diskv/internal/indexdef"
+	"diskv/internal/redis/indexdef"
 	"diskv/paxos"
 	"diskv/replica"
 )

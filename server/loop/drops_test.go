@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/indexdef"
+	"diskv/internal/redis/indexdef"
 	"diskv/replica"
 )
 

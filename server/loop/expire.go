@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"diskv/internal/sizing"
+	"diskv/internal/state/sizing"
 	"diskv/kv"
 )
 

@@ -25,10 +25,10 @@ import (
 	"math"
 	"time"
 
-	"diskv/internal/groupopt"
-	"diskv/internal/indexdef"
+	"diskv/internal/redis/indexdef"
+	"diskv/internal/redis/resp"
 	"diskv/internal/release"
-	"diskv/internal/resp"
+	"diskv/internal/state/groupopt"
 	"diskv/kv"
 	"diskv/paxos"
 	"diskv/replica"

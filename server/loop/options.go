@@ -1,7 +1,7 @@
 package loop
 
 import (
-	"diskv/internal/groupopt"
+	"diskv/internal/state/groupopt"
 	"diskv/paxos"
 	"diskv/replica"
 )

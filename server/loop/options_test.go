@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/groupopt"
+	"diskv/internal/state/groupopt"
 	"diskv/paxos"
 )
 

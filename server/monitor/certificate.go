@@ -3,7 +3,7 @@ package monitor
 import (
 	"time"
 
-	"diskv/internal/certs"
+	"diskv/internal/sys/certs"
 )
 
 // reportCertificate is the next end of a certificate on which the member depends.

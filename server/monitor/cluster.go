@@ -5,8 +5,8 @@ import (
 	"iter"
 	"slices"
 
-	"diskv/internal/groupopt"
 	"diskv/internal/health"
+	"diskv/internal/state/groupopt"
 	"diskv/paxos"
 )
 

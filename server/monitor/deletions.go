@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"diskv/internal/acl"
-	"diskv/internal/groupopt"
 	"diskv/internal/health"
+	"diskv/internal/redis/acl"
+	"diskv/internal/state/groupopt"
 	"diskv/paxos"
 	"diskv/server/node"
 )

@@ -7,7 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"diskv/internal/health"
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/server/node"
 )
 

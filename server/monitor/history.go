@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"diskv/internal/host"
+	"diskv/internal/sys/host"
 	"diskv/kv"
 	"diskv/server/node"
 )

@@ -10,9 +10,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/datadir/archive"
-	"diskv/internal/certs"
 	"diskv/internal/health"
-	"diskv/internal/upstream"
+	"diskv/internal/state/upstream"
+	"diskv/internal/sys/certs"
 	"diskv/kv"
 	"diskv/paxos"
 	"diskv/replica"

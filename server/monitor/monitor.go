@@ -11,8 +11,8 @@ import (
 	"sync"
 	"time"
 
-	"diskv/internal/iolock"
 	"diskv/internal/release"
+	"diskv/internal/sys/iolock"
 	"diskv/server/node"
 	"diskv/server/route"
 )

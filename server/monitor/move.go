@@ -1,7 +1,7 @@
 package monitor
 
 import (
-	"diskv/internal/switchover"
+	"diskv/internal/state/switchover"
 	"diskv/server/node"
 )
 

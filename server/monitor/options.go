@@ -5,8 +5,8 @@ import (
 	"strings"
 	"time"
 
-	"diskv/internal/groupopt"
 	"diskv/internal/health"
+	"diskv/internal/state/groupopt"
 	"diskv/server/node"
 )
 

@@ -6,8 +6,8 @@ import (
 
 	"diskv/internal/anysort"
 	"diskv/internal/health"
-	"diskv/internal/host"
 	"diskv/internal/release"
+	"diskv/internal/sys/host"
 	"diskv/paxos"
 	"diskv/server/node"
 )

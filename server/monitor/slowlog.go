@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"diskv/internal/settingdef"
+	"diskv/internal/state/settingdef"
 	"diskv/kv"
 )
 

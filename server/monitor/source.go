@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"diskv/internal/health"
-	"diskv/internal/upstream"
+	"diskv/internal/state/upstream"
 	"diskv/server/node"
 )
 

@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/health"
-	"diskv/internal/switchover"
-	"diskv/internal/upstream"
+	"diskv/internal/state/switchover"
+	"diskv/internal/state/upstream"
 	"diskv/paxos"
 	"diskv/server/node"
 )

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"diskv/internal/anysort"
-	"diskv/internal/host"
+	"diskv/internal/sys/host"
 	"diskv/server/node"
 )
 

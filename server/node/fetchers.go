@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"diskv/internal/cold"
+	"diskv/internal/state/cold"
 	"diskv/replica"
 )
 

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"diskv/internal/atomicptr"
-	"diskv/internal/groupopt"
+	"diskv/internal/state/groupopt"
 )
 
 // Shared has the options that the members of a group share, as they hold at this member. It never changes.

@@ -3,7 +3,7 @@ package node
 import (
 	"math"
 
-	"diskv/internal/cold"
+	"diskv/internal/state/cold"
 )
 
 // headroom watches the disk between two regular measurements. Small commands can change gigabytes of values within a second, and so

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"diskv/internal/release"
-	"diskv/internal/sizing"
+	"diskv/internal/state/sizing"
 	"diskv/replica"
 	"diskv/server/internal/reserve"
 )

@@ -3,7 +3,7 @@ package node
 import (
 	"fmt"
 
-	"diskv/internal/sizing"
+	"diskv/internal/state/sizing"
 	"diskv/replica"
 )
 

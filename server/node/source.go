@@ -1,6 +1,6 @@
 package node
 
-import "diskv/internal/upstream"
+import "diskv/internal/state/upstream"
 
 // SourcePhase returns the condition of the link to the group's source. The leader holds the link,
 // so a member without a leader knows of none.

@@ -7,8 +7,8 @@ import (
 
 	"diskv/datadir"
 	"diskv/datadir/archive"
-	"diskv/internal/switchover"
-	"diskv/internal/upstream"
+	"diskv/internal/state/switchover"
+	"diskv/internal/state/upstream"
 	"diskv/kv"
 	"diskv/paxos"
 	"diskv/replica"

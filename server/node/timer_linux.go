@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"diskv/internal/sockets"
+	"diskv/internal/sys/sockets"
 )
 
 // timerfd wakes one thread, like bytes on a socket. A timer of the runtime also

@@ -2,9 +2,9 @@ package node
 
 import (
 	"diskv/datadir"
-	"diskv/internal/cold"
 	"diskv/internal/release"
-	"diskv/internal/sizing"
+	"diskv/internal/state/cold"
+	"diskv/internal/state/sizing"
 	"diskv/replica"
 )
 

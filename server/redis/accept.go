@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/server/config"

@@ -4,9 +4,9 @@ import (
 	"bytes"
 	"time"
 
-	"diskv/internal/acl"
+	"diskv/internal/redis/acl"
+	"diskv/internal/redis/resp"
 	"diskv/internal/release"
-	"diskv/internal/resp"
 	"diskv/kv"
 	"diskv/replica"
 	"diskv/server/config"

@@ -4,7 +4,7 @@ import (
 	"net"
 	"time"
 
-	"diskv/internal/acl"
+	"diskv/internal/redis/acl"
 	"diskv/kv"
 	"diskv/replica"
 	"diskv/server/internal/auth"

@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"time"
 
-	"diskv/internal/resp"
-	"diskv/internal/verdict"
+	"diskv/internal/redis/resp"
+	"diskv/internal/redis/verdict"
 	"diskv/kv"
 	"diskv/server/transport"
 )

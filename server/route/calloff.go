@@ -3,7 +3,7 @@ package route
 import (
 	"time"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/replica"
 	"diskv/server/node"
 	"diskv/shard/migrate"

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
+	"diskv/internal/redis/resp"
+	"diskv/internal/redis/verdict"
 	"diskv/internal/release"
-	"diskv/internal/resp"
-	"diskv/internal/verdict"
 	"diskv/kv"
 	"diskv/server/node"
 )

@@ -12,9 +12,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/atomicptr"
+	"diskv/internal/redis/resp"
 	"diskv/internal/release"
-	"diskv/internal/resp"
-	"diskv/internal/sockets"
+	"diskv/internal/sys/sockets"
 	"diskv/kv"
 	"diskv/replica"
 	"diskv/server/config"

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"diskv/internal/atomicptr"
-	"diskv/internal/iolock"
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
+	"diskv/internal/sys/iolock"
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/server/transport"

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/paxos"
 	"diskv/shard"
 )

@@ -9,8 +9,8 @@ import (
 	"sync"
 	"time"
 
+	"diskv/internal/redis/resp"
 	"diskv/internal/release"
-	"diskv/internal/resp"
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/shard"

@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
+	"diskv/internal/redis/resp"
 	"diskv/internal/release"
-	"diskv/internal/resp"
 	"diskv/replica"
 )
 

@@ -6,7 +6,7 @@ import (
 	"os"
 	"time"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 )
 
 // LongReply is the reply to a forwarded read that is large, or late. It passes this member in parts.

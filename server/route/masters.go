@@ -12,7 +12,7 @@ import (
 
 	"diskv/internal/anysort"
 	"diskv/internal/atomicptr"
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/paxos"
 	"diskv/server/node"
 	"diskv/shard"

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"diskv/internal/idlewrite"
+	"diskv/internal/redis/resp"
+	"diskv/internal/redis/verdict"
 	"diskv/internal/release"
-	"diskv/internal/resp"
-	"diskv/internal/verdict"
 	"diskv/kv"
 	"diskv/server/node"
 )

@@ -11,9 +11,9 @@ import (
 	"syscall"
 	"time"
 
-	"diskv/internal/host"
-	"diskv/internal/names"
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
+	"diskv/internal/sys/host"
+	"diskv/internal/sys/names"
 	"diskv/server/node"
 	"diskv/server/transport"
 )

@@ -10,8 +10,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/resp"
-	"diskv/internal/sockets"
+	"diskv/internal/redis/resp"
+	"diskv/internal/sys/sockets"
 	"diskv/server/node"
 	"diskv/tests/bubble"
 )

@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"diskv/internal/anysort"
-	"diskv/internal/iolock"
+	"diskv/internal/redis/resp"
+	"diskv/internal/redis/verdict"
 	"diskv/internal/release"
-	"diskv/internal/resp"
-	"diskv/internal/verdict"
+	"diskv/internal/sys/iolock"
 	"diskv/kv"
 	"diskv/paxos"
 	"diskv/replica"

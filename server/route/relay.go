@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 )
 
 // relays carry published messages to other members, outside the log. They use

@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"diskv/internal/atomicptr"
+	"diskv/internal/redis/resp"
 	"diskv/internal/release"
-	"diskv/internal/resp"
 	"diskv/kv"
 	"diskv/paxos"
 	"diskv/replica"

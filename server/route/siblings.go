@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"time"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/paxos"
 )
 

@@ -7,7 +7,7 @@ import (
 	"net"
 	"strings"
 
-	"diskv/internal/names"
+	"diskv/internal/sys/names"
 )
 
 // ParseAddress splits "host:port" or "unix:/path" into the arguments of net.Listen and

@@ -4,7 +4,7 @@ import (
 	"io"
 	"net"
 
-	"diskv/internal/host"
+	"diskv/internal/sys/host"
 )
 
 // directWriter returns a function that writes to conn without blocking, or nil if conn

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"diskv/internal/atomicptr"
-	"diskv/internal/names"
+	"diskv/internal/sys/names"
 )
 
 // A restarted member may have a new IP address, while DNS caches keep the old one for half a minute. But it can dial

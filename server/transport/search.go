@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"diskv/internal/atomicptr"
-	"diskv/internal/names"
+	"diskv/internal/sys/names"
 )
 
 // headStart is the time that a name has to itself before its hints are dialled too.

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"net"
 
-	"diskv/internal/certs"
+	"diskv/internal/sys/certs"
 )
 
 // IsTLS reports whether a connection with this first byte needs [AcceptTLS].

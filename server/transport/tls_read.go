@@ -4,7 +4,7 @@ import (
 	"net"
 	"os"
 
-	"diskv/internal/host"
+	"diskv/internal/sys/host"
 )
 
 // Read returns all arrived records of an accepted connection, although crypto/tls returns

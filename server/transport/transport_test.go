@@ -16,7 +16,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/sockets"
+	"diskv/internal/sys/sockets"
 	"diskv/tests/bubble"
 )
 

@@ -13,7 +13,7 @@ import (
 	"fmt"
 	"slices"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/shard"
 )
 

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"fmt"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/kv"
 	"diskv/shard"
 	"diskv/shard/master"

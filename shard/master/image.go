@@ -5,9 +5,9 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"diskv/internal/groupopt"
 	"diskv/internal/record"
 	"diskv/internal/release"
+	"diskv/internal/state/groupopt"
 	"diskv/internal/wire"
 	"diskv/shard"
 )

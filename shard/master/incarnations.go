@@ -3,7 +3,7 @@ package master
 import (
 	"slices"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/shard"
 )
 

@@ -3,8 +3,8 @@ package master
 import (
 	"fmt"
 
-	"diskv/internal/groupopt"
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
+	"diskv/internal/state/groupopt"
 	"diskv/shard"
 )
 

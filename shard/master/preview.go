@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"errors"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/shard"
 )
 

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"strconv"
 
-	"diskv/internal/groupopt"
 	"diskv/internal/record"
+	"diskv/internal/state/groupopt"
 	"diskv/internal/wire"
 	"diskv/shard"
 )

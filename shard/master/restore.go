@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"diskv/internal/groupopt"
 	"diskv/internal/record"
+	"diskv/internal/state/groupopt"
 	"diskv/internal/wire"
 	"diskv/shard"
 )

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"slices"
 
-	"diskv/internal/resp"
-	"diskv/internal/verdict"
+	"diskv/internal/redis/resp"
+	"diskv/internal/redis/verdict"
 	"diskv/kv"
 	"diskv/shard"
 	"diskv/shard/master"

@@ -3,7 +3,7 @@ package migrate
 import (
 	"time"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 )
 
 // asker sends questions to other groups and to the shardmasters.

@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"time"
 
+	"diskv/internal/redis/resp"
 	"diskv/internal/release"
-	"diskv/internal/resp"
 	"diskv/kv"
 	"diskv/shard"
 )

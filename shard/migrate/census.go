@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/shard/master"
 )
 

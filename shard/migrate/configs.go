@@ -3,8 +3,8 @@ package migrate
 import (
 	"bytes"
 
-	"diskv/internal/resp"
-	"diskv/internal/verdict"
+	"diskv/internal/redis/resp"
+	"diskv/internal/redis/verdict"
 	"diskv/kv"
 	"diskv/shard"
 	"diskv/shard/master"

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"diskv/internal/resp"
-	"diskv/internal/verdict"
+	"diskv/internal/redis/resp"
+	"diskv/internal/redis/verdict"
 	"diskv/shard"
 	"diskv/shard/master"
 )

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"diskv/internal/resp"
-	"diskv/internal/verdict"
+	"diskv/internal/redis/resp"
+	"diskv/internal/redis/verdict"
 	"diskv/kv"
 	"diskv/shard"
 )

@@ -1,7 +1,7 @@
 package migrate
 
 import (
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/kv"
 	"diskv/shard"
 )

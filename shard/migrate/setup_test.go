@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/acl"
+	"diskv/internal/redis/acl"
 	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/shard/migrate"

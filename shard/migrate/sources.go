@@ -3,7 +3,7 @@ package migrate
 import (
 	"slices"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/kv"
 	"diskv/shard"
 )

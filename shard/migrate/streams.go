@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"diskv/internal/redis/resp"
 	"diskv/internal/release"
-	"diskv/internal/resp"
 	"diskv/kv"
 	"diskv/shard"
 )

@@ -3,8 +3,8 @@ package migrate
 import (
 	"fmt"
 
+	"diskv/internal/redis/resp"
 	"diskv/internal/release"
-	"diskv/internal/resp"
 	"diskv/kv"
 	"diskv/shard"
 )

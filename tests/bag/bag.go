@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 )
 
 // Kind is the type of a bag.

@@ -18,8 +18,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/resp"
-	"diskv/internal/vector"
+	"diskv/internal/data/vector"
+	"diskv/internal/redis/resp"
 	"diskv/tests/process"
 )
 

@@ -17,7 +17,7 @@ import (
 	"testing"
 	"time"
 
-	"diskv/internal/verdict"
+	"diskv/internal/redis/verdict"
 	"diskv/tests/process"
 )
 

@@ -14,7 +14,7 @@
 //
 // In a bubble:
 //
-//   - Open sockets through internal/sockets.
+//   - Open sockets through internal/sys/sockets.
 //   - Every goroutine must end with the test.
 //   - Call t.Parallel and t.Run outside. [Case] names a part of a test within.
 //   - The clock stands still while a goroutine computes, or waits for a mutex. A test that hangs has a loop
@@ -30,7 +30,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"diskv/internal/sockets"
+	"diskv/internal/sys/sockets"
 	"diskv/tests/bubble/memnet"
 )
 

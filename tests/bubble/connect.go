@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/sockets"
+	"diskv/internal/sys/sockets"
 )
 
 // Connect returns both ends of a new TCP connection on loopback. They close at the end of the test.

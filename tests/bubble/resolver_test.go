@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/sockets"
+	"diskv/internal/sys/sockets"
 )
 
 func TestNoLookupReachesANameServer(t *testing.T) {

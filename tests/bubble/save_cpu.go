@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 )
 
 // memoryDir is a file system in memory on Linux. It must have minFreeBytes, which that of a container rarely has.

@@ -11,8 +11,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/host"
-	"diskv/internal/sockets"
+	"diskv/internal/sys/host"
+	"diskv/internal/sys/sockets"
 	"diskv/tests/bubble"
 )
 

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"diskv/internal/cold"
+	"diskv/internal/state/cold"
 )
 
 // Disk is a [cold.Disk] that never removes a file. The zero value is ready.

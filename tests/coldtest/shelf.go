@@ -3,7 +3,7 @@ package coldtest
 import (
 	"sync"
 
-	"diskv/internal/cold"
+	"diskv/internal/state/cold"
 )
 
 // Shelf is a [cold.File] that grows by single values. Their offsets are their numbers.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 )
 
 func TestUsersOfARealRedis(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/conf"
+	"diskv/internal/sys/conf"
 	"diskv/tests/process"
 )
 

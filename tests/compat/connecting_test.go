@@ -17,7 +17,7 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/certs"
+	"diskv/internal/sys/certs"
 	"diskv/tests/process"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/certs"
+	"diskv/internal/sys/certs"
 	"diskv/tests/process"
 )
 

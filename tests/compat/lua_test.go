@@ -13,7 +13,7 @@ import (
 // Redis 7.0 gives the replies that the tests of package script expect.
 func TestLuaOfARealRedis(t *testing.T) {
 	t.Parallel()
-	const file = "../../internal/script/testdata/redis.txt"
+	const file = "../../internal/redis/script/testdata/redis.txt"
 	text, err := os.ReadFile(file)
 	require.NoError(t, err)
 	sections := golden.ParseScripts(string(text))

@@ -18,7 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/golden"
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/shard"
 	"diskv/tests/process"
 	"diskv/tests/seed"
@@ -150,7 +150,7 @@ func (p *pair) run(step golden.Step) {
 	require.Equal(p.t, write(redis), write(diskv), "%q", args)
 }
 
-var record = flag.Bool("compat.record", false, "record the replies of the real Redis in the testdata of kv and internal/script")
+var record = flag.Bool("compat.record", false, "record the replies of the real Redis in the testdata of kv and internal/redis/script")
 
 // eachRecording runs a subtest for each file of scripts of package kv.
 func eachRecording(t *testing.T, test func(t *testing.T, file string)) {

@@ -19,9 +19,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/datadir/archive"
-	"diskv/internal/blob"
-	"diskv/internal/blob/blobtest"
-	"diskv/internal/certs"
+	"diskv/internal/sys/blob"
+	"diskv/internal/sys/blob/blobtest"
+	"diskv/internal/sys/certs"
 	"diskv/shard"
 	"diskv/shard/mark"
 	"diskv/tests/process"

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 )
 
 func docsField(v resp.Value, name string) resp.Value {

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/valkey-io/valkey-go"
 
-	"diskv/internal/certs"
+	"diskv/internal/sys/certs"
 	"diskv/tests/process"
 )
 

@@ -10,8 +10,8 @@ import (
 	"slices"
 	"sync"
 
-	"diskv/internal/iolock"
-	"diskv/internal/vfs"
+	"diskv/internal/sys/iolock"
+	"diskv/internal/sys/vfs"
 	"diskv/wal"
 )
 

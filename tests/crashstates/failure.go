@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 )
 
 // Failure reports a state with a wrong recovery.

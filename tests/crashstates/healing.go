@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 	"diskv/server"
 	"diskv/snapshot"
 	"diskv/wal"

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 	"diskv/replica"
 	"diskv/server"
 )

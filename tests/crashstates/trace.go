@@ -5,7 +5,7 @@ import (
 	"path"
 	"time"
 
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 	"diskv/server"
 )
 

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"diskv/datadir"
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 	"diskv/paxos"
 	"diskv/server"
 	"diskv/snapshot"

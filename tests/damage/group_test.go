@@ -12,9 +12,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/redis/resp"
 	"diskv/internal/release"
-	"diskv/internal/resp"
-	"diskv/internal/sizing"
+	"diskv/internal/state/sizing"
 	"diskv/server"
 	"diskv/tests/inproc"
 	"diskv/tests/process"

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 )
 
 // Metered is a server whose CPU time can be read.

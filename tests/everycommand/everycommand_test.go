@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 )
 
 // newCommand is one that no list of this package knows: NEW key [key ...] [LEFT | RIGHT] [COUNT count].

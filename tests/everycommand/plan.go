@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 )
 
 // plan has the calls of a command, and what the reference has answered to them.

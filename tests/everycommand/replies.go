@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 )
 
 // comparison says how far the replies of two servers may differ.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 )
 
 // Group is a group whose leader stays, and whose values a test can move.

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 )
 
 // command is an entry of a server's command table. Each subcommand is one.

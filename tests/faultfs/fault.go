@@ -15,7 +15,7 @@ import (
 
 	"github.com/hanwen/go-fuse/v2/fuse"
 
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 )
 
 // Fault is a fault of certain operations.

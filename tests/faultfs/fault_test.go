@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 	"diskv/tests/faultfs"
 )
 

@@ -25,7 +25,7 @@ import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 	"golang.org/x/sys/unix"
 
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 )
 
 // FS is a mounted disk. Its methods are safe for concurrent use.

@@ -12,7 +12,7 @@ import (
 	"github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 )
 
 // node translates the kernel's requests for one file or directory into calls of the disk.

@@ -16,7 +16,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 )
 
 var steps = flag.Int("faultfs.steps", 2000, "operations of the comparison with a real directory")

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"syscall"
 
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 	"diskv/server"
 )
 

@@ -7,7 +7,7 @@ import (
 	"net"
 	"time"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 )
 
 // endpoint is what a plain Redis client knows about its server.

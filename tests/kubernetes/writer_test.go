@@ -13,7 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 )
 
 // writer is a client of the Service that sets write:0, write:1 and so on. It reconnects and repeats a write until the group acknowledges it.

@@ -14,9 +14,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/golden"
-	"diskv/internal/origin"
+	"diskv/internal/redis/resp"
 	"diskv/internal/release"
-	"diskv/internal/resp"
+	"diskv/internal/state/origin"
 	"diskv/kv"
 	"diskv/shard"
 )

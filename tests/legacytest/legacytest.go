@@ -26,8 +26,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/resp"
-	"diskv/internal/vfs"
+	"diskv/internal/redis/resp"
+	"diskv/internal/sys/vfs"
 	"diskv/kv"
 	"diskv/replica"
 )

@@ -18,7 +18,7 @@ var ofRestores = []mutation{
 
 // ofPipelines breaks the rules of docs/dev/protocol.md, "Origins" and "Forwarding".
 var ofPipelines = []mutation{
-	{"the commands of a frame have the same number", "internal/origin/pipeline.go",
+	{"the commands of a frame have the same number", "internal/state/origin/pipeline.go",
 		"h.Number++", "if !MUTANT { h.Number++ }",
 		"tests/sim", "TestMembers"},
 	{"a frame precedes its feature level", "replica/submit.go",

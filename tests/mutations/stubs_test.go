@@ -2,9 +2,9 @@ package mutations
 
 const spillPackage = "kv/internal/spill"
 
-// ofStubs breaks the invariants of internal/cold that a store keeps.
+// ofStubs breaks the invariants of internal/state/cold that a store keeps.
 var ofStubs = []mutation{
-	{"a read trusts the bytes of a value file", "internal/cold/fetch.go",
+	{"a read trusts the bytes of a value file", "internal/state/cold/fetch.go",
 		"if err == nil && !f.Matches(value) {", "if err == nil && !f.Matches(value) && !MUTANT {",
 		"kv", "TestDamagedValueNeverBecomesAReply"},
 	{"cleaning copies unchecked bytes", spillPackage + "/job.go",

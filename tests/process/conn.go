@@ -8,8 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"diskv/internal/resp"
-	"diskv/internal/sockets"
+	"diskv/internal/redis/resp"
+	"diskv/internal/sys/sockets"
 )
 
 // commandTimeout is the default time limit of a command on a [Conn]. It is longer than the time

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"sync"
 
-	"diskv/internal/sockets"
+	"diskv/internal/sys/sockets"
 )
 
 // Ports are allocated in blocks, outside the range that the system assigns by itself. A

@@ -10,8 +10,8 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"diskv/internal/resp"
-	"diskv/internal/sockets"
+	"diskv/internal/redis/resp"
+	"diskv/internal/sys/sockets"
 	"diskv/paxos"
 	"diskv/server/transport"
 )

@@ -4,7 +4,7 @@ import (
 	"strconv"
 	"strings"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 )
 
 // A bank is a set of keys, its accounts, that transactions read and change together. The

@@ -6,8 +6,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"diskv/internal/push"
-	"diskv/internal/tracking"
+	"diskv/internal/redis/push"
+	"diskv/internal/redis/tracking"
 	"diskv/kv"
 	"diskv/replica"
 	"diskv/shard"

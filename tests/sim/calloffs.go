@@ -3,7 +3,7 @@ package sim
 import (
 	"time"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/kv"
 	"diskv/replica"
 	"diskv/shard/migrate"

@@ -10,10 +10,10 @@ import (
 	"strings"
 	"time"
 
-	"diskv/internal/groupopt"
-	"diskv/internal/origin"
+	"diskv/internal/redis/resp"
 	"diskv/internal/release"
-	"diskv/internal/resp"
+	"diskv/internal/state/groupopt"
+	"diskv/internal/state/origin"
 	"diskv/kv"
 	"diskv/paxos"
 	"diskv/replica"

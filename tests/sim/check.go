@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"diskv/internal/groupopt"
-	"diskv/internal/origin"
+	"diskv/internal/state/groupopt"
+	"diskv/internal/state/origin"
 	"diskv/paxos"
 	"diskv/replica"
 )

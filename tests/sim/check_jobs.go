@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"strings"
 
-	"diskv/internal/cold"
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
+	"diskv/internal/state/cold"
 	"diskv/paxos"
 	"diskv/replica"
 )

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"diskv/internal/origin"
+	"diskv/internal/state/origin"
 	"diskv/paxos"
 	"diskv/replica"
 )

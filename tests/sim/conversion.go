@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"diskv/internal/redis/resp"
 	"diskv/internal/release"
-	"diskv/internal/resp"
 	"diskv/kv"
 	"diskv/paxos"
 	"diskv/replica"

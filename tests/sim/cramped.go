@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"diskv/internal/diskspace"
 	"diskv/internal/release"
+	"diskv/internal/state/diskspace"
 	"diskv/paxos"
 	"diskv/replica"
 )

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"diskv/internal/cold"
 	"diskv/internal/release"
+	"diskv/internal/state/cold"
 	"diskv/kv"
 	"diskv/replica"
 )

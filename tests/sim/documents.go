@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"diskv/internal/redis/resp"
 	"diskv/internal/release"
-	"diskv/internal/resp"
 	"diskv/tests/bag"
 )
 

@@ -11,12 +11,12 @@ import (
 	"strconv"
 	"time"
 
-	"diskv/internal/backlog"
-	"diskv/internal/indexdef"
-	"diskv/internal/ingest"
-	"diskv/internal/rdb"
+	"diskv/internal/redis/backlog"
+	"diskv/internal/redis/indexdef"
+	"diskv/internal/redis/ingest"
+	"diskv/internal/redis/rdb"
+	"diskv/internal/redis/resp"
 	"diskv/internal/release"
-	"diskv/internal/resp"
 	"diskv/kv"
 	"diskv/replica"
 )

@@ -10,7 +10,7 @@ import (
 
 	"github.com/anishathalye/porcupine"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/tests/bag"
 )
 

@@ -8,10 +8,10 @@ import (
 	"io"
 	"math/bits"
 
-	"diskv/internal/backlog"
-	"diskv/internal/cold"
-	"diskv/internal/origin"
+	"diskv/internal/redis/backlog"
 	"diskv/internal/release"
+	"diskv/internal/state/cold"
+	"diskv/internal/state/origin"
 	"diskv/internal/wire"
 	"diskv/kv"
 	"diskv/paxos"

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"diskv/internal/clienttag"
-	"diskv/internal/cold"
+	"diskv/internal/state/clienttag"
+	"diskv/internal/state/cold"
 	"diskv/kv"
 	"diskv/shard"
 	"diskv/tests/bag"

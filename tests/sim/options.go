@@ -4,7 +4,7 @@ import (
 	"strconv"
 	"strings"
 
-	"diskv/internal/groupopt"
+	"diskv/internal/state/groupopt"
 	"diskv/paxos"
 	"diskv/replica"
 )

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"diskv/internal/origin"
+	"diskv/internal/state/origin"
 	"diskv/paxos"
 	"diskv/replica"
 )

@@ -3,8 +3,8 @@ package sim
 import (
 	"slices"
 
-	"diskv/internal/clienttag"
 	"diskv/internal/release"
+	"diskv/internal/state/clienttag"
 	"diskv/paxos"
 	"diskv/replica"
 )

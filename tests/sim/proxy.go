@@ -7,9 +7,9 @@ import (
 	"strconv"
 	"time"
 
-	"diskv/internal/proxy"
-	"diskv/internal/relay"
-	"diskv/internal/resp"
+	"diskv/internal/redis/proxy"
+	"diskv/internal/redis/relay"
+	"diskv/internal/redis/resp"
 	"diskv/kv"
 	"diskv/replica"
 )

@@ -5,9 +5,9 @@ import (
 	"strconv"
 	"strings"
 
-	"diskv/internal/proxy"
-	"diskv/internal/resp"
-	"diskv/internal/verdict"
+	"diskv/internal/redis/proxy"
+	"diskv/internal/redis/resp"
+	"diskv/internal/redis/verdict"
 	"diskv/kv"
 )
 

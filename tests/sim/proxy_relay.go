@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"diskv/internal/relay"
-	"diskv/internal/resp"
+	"diskv/internal/redis/relay"
+	"diskv/internal/redis/resp"
 	"diskv/kv"
 	"diskv/replica"
 )

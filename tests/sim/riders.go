@@ -3,8 +3,8 @@ package sim
 import (
 	"slices"
 
-	"diskv/internal/origin"
 	"diskv/internal/release"
+	"diskv/internal/state/origin"
 	"diskv/kv"
 	"diskv/paxos"
 	"diskv/replica"

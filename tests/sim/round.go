@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"diskv/internal/groupopt"
-	"diskv/internal/indexdef"
+	"diskv/internal/redis/indexdef"
 	"diskv/internal/release"
+	"diskv/internal/state/groupopt"
 	"diskv/kv"
 	"diskv/paxos"
 	"diskv/replica"

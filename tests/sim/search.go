@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strconv"
 
+	"diskv/internal/redis/resp"
 	"diskv/internal/release"
-	"diskv/internal/resp"
 	"diskv/kv"
 	"diskv/replica"
 )

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"diskv/internal/backlog"
+	"diskv/internal/redis/backlog"
 	"diskv/internal/release"
-	"diskv/internal/upstream"
+	"diskv/internal/state/upstream"
 	"diskv/kv"
 	"diskv/replica"
 )

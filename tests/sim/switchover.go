@@ -3,10 +3,10 @@ package sim
 import (
 	"bytes"
 
-	"diskv/internal/backlog"
+	"diskv/internal/redis/backlog"
 	"diskv/internal/release"
-	"diskv/internal/switchover"
-	"diskv/internal/upstream"
+	"diskv/internal/state/switchover"
+	"diskv/internal/state/upstream"
 	"diskv/kv"
 	"diskv/replica"
 )

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 )
 
 // The timekeepers are clients of the runs in which clocks jump. They set keys with a time

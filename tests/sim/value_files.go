@@ -6,7 +6,7 @@ import (
 	"math"
 	"slices"
 
-	"diskv/internal/cold"
+	"diskv/internal/state/cold"
 	"diskv/internal/wire"
 	"diskv/paxos"
 )

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"diskv/internal/cold"
 	"diskv/internal/release"
+	"diskv/internal/state/cold"
 	"diskv/kv"
 	"diskv/paxos"
 	"diskv/replica"

@@ -16,7 +16,7 @@ import (
 
 	"diskv/client"
 	"diskv/datadir/inspect"
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/tests/process"
 )
 

@@ -92,7 +92,7 @@ var steps = []step{
 	}.run},
 	// The NEON kernels under an emulator.
 	{name: "arm64", weight: 30, least: 8, unit: "tests", tools: []string{"qemu-aarch64"}, run: suite{
-		find: inPackages("Test", "./internal/vector", ""), chunk: 100,
+		find: inPackages("Test", "./internal/data/vector", ""), chunk: 100,
 		command: "GOARCH=arm64 GOGC=400 " + goTest + " -exec qemu-aarch64 {dir} -run {run}",
 	}.run},
 	{name: "scenarios", weight: 110, least: 20, unit: "scenarios", run: suite{
@@ -112,7 +112,7 @@ var steps = []step{
 	}.run},
 	// The price of SHA-1 is that of a CPU without instructions for it, because all members must charge the same.
 	{name: "prices-lua", weight: 25, unit: "scripts", run: suite{
-		find: inFiles("./internal/script", "TestPrices", `^(\w.*?)\t`, "testdata/usual.txt", "testdata/hostile.txt"), chunk: 12,
+		find: inFiles("./internal/redis/script", "TestPrices", `^(\w.*?)\t`, "testdata/usual.txt", "testdata/hostile.txt"), chunk: 12,
 		command: "GODEBUG=cpu.sha=off " + goTest + " {dir} -prices=300ms -run {run}",
 	}.run},
 	// A bubble fixes the time, but not the order of goroutines.
@@ -198,7 +198,7 @@ func models(s *search) error {
 		{"TestMutatedCommandsKeepMembersEqual", "./kv -kv.rounds=160"},
 		{"TestIndexAgreesWithScan", "./kv/internal/search -search.seeds=3"},
 		{"TestDocumentsAgreeWithAPlainTree", "./kv/internal/types/json -json.seeds=10"},
-		{"TestOddArguments", "./internal/script -sweeps=10"},
+		{"TestOddArguments", "./internal/redis/script -sweeps=10"},
 	}
 	shuffle(s.seed, all)
 	return s.parts(math.MaxInt, cores, func(i int) error {

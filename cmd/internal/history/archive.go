@@ -8,7 +8,7 @@ import (
 	"diskv/datadir"
 	"diskv/datadir/archive"
 	"diskv/internal/anysort"
-	"diskv/internal/envelope"
+	"diskv/internal/sys/envelope"
 	"diskv/kv"
 	"diskv/paxos"
 )

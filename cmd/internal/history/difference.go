@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"diskv/internal/datatype"
+	"diskv/internal/data/datatype"
 	"diskv/kv"
 )
 

@@ -27,7 +27,7 @@ import (
 	"diskv/client"
 	"diskv/datadir/archive"
 	"diskv/datadir/inspect"
-	"diskv/internal/envelope"
+	"diskv/internal/sys/envelope"
 	"diskv/kv"
 	"diskv/paxos"
 	"diskv/replica"

@@ -11,9 +11,9 @@ import (
 
 	"diskv/datadir"
 	"diskv/datadir/inspect"
-	"diskv/internal/memneed"
 	"diskv/internal/release"
-	"diskv/internal/vfs"
+	"diskv/internal/sys/memneed"
+	"diskv/internal/sys/vfs"
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/snapshot"

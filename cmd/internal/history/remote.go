@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"diskv/client"
-	"diskv/internal/envelope"
-	"diskv/internal/vfs"
+	"diskv/internal/sys/envelope"
+	"diskv/internal/sys/vfs"
 	"diskv/paxos"
 )
 

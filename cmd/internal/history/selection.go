@@ -12,7 +12,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"diskv/internal/cli"
+	"diskv/cmd/internal/cli"
 )
 
 // TimeLayout formats a date in UTC, as flags take it.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"diskv/datadir/inspect"
-	"diskv/internal/undomark"
+	"diskv/internal/state/undomark"
 	"diskv/kv"
 )
 

@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"strings"
 
-	"diskv/internal/cgroup"
-	"diskv/internal/input"
+	"diskv/internal/sys/cgroup"
+	"diskv/internal/sys/input"
 )
 
 // member is a running diskvd.

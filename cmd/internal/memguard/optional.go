@@ -5,7 +5,7 @@ import (
 	"runtime/debug"
 	"sync/atomic"
 
-	"diskv/internal/memneed"
+	"diskv/internal/sys/memneed"
 )
 
 // cancelOptional cancels the optional work. It is nil while there is none.

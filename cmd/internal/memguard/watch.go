@@ -7,10 +7,10 @@ import (
 	"slices"
 	"time"
 
-	"diskv/internal/cgroup"
-	"diskv/internal/cli"
-	"diskv/internal/memneed"
-	"diskv/internal/pod"
+	"diskv/cmd/internal/cli"
+	"diskv/internal/sys/cgroup"
+	"diskv/internal/sys/memneed"
+	"diskv/internal/sys/pod"
 )
 
 // scope is the machine, or a cgroup with a limit around this process.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/memneed"
+	"diskv/internal/sys/memneed"
 )
 
 const mib = 1 << 20

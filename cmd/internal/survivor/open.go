@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"fmt"
 
+	"diskv/cmd/internal/cli"
 	"diskv/datadir"
 	"diskv/datadir/inspect"
-	"diskv/internal/cli"
 )
 
 // DropValuesUsage is the help of the flag --drop-damaged-values.

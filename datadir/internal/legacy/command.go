@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/internal/wire"
 	"diskv/shard"
 )

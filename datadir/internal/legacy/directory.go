@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 	"diskv/paxos"
 	"diskv/replica"
 )

@@ -3,7 +3,7 @@ package legacy
 import (
 	"slices"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 
 	"diskv/internal/release"
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/wal"

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"diskv/internal/ordered"
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/shard"
 )
 

@@ -15,7 +15,7 @@ import (
 
 	"github.com/klauspost/compress/s2"
 
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 	"diskv/internal/wire"
 	"diskv/paxos"
 	"diskv/snapshot"

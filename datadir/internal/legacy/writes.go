@@ -6,7 +6,7 @@ import (
 	"math"
 	"strconv"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/shard"
 )
 

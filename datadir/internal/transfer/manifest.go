@@ -16,9 +16,9 @@ import (
 	"math"
 
 	"diskv/datadir/internal/valuefile"
-	"diskv/internal/cold"
 	"diskv/internal/release"
-	"diskv/internal/vfs"
+	"diskv/internal/state/cold"
+	"diskv/internal/sys/vfs"
 	"diskv/internal/wire"
 	"diskv/snapshot"
 )

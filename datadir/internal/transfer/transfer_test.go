@@ -9,9 +9,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/datadir/internal/valuefile"
-	"diskv/internal/cold"
 	"diskv/internal/golden"
-	"diskv/internal/vfs"
+	"diskv/internal/state/cold"
+	"diskv/internal/sys/vfs"
 	"diskv/snapshot"
 )
 

@@ -1,6 +1,6 @@
 package transfer
 
-import "diskv/internal/vfs"
+import "diskv/internal/sys/vfs"
 
 // writeThroughFS can make the write-back of a growing file synchronous.
 //

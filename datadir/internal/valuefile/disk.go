@@ -15,9 +15,9 @@ import (
 
 	"diskv/internal/anysort"
 	"diskv/internal/atomicptr"
-	"diskv/internal/cold"
-	"diskv/internal/iolock"
-	"diskv/internal/vfs"
+	"diskv/internal/state/cold"
+	"diskv/internal/sys/iolock"
+	"diskv/internal/sys/vfs"
 )
 
 // Disk has the value files of a running member. Any goroutine may use it.

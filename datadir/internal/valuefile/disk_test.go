@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/atomicptr"
-	"diskv/internal/cold"
-	"diskv/internal/vfs"
+	"diskv/internal/state/cold"
+	"diskv/internal/sys/vfs"
 )
 
 var value = random(1000)

@@ -8,8 +8,8 @@ import (
 	"syscall"
 
 	"diskv/internal/atomicptr"
-	"diskv/internal/cold"
-	"diskv/internal/vfs"
+	"diskv/internal/state/cold"
+	"diskv/internal/sys/vfs"
 )
 
 // file is an open value file, which all its uses share.

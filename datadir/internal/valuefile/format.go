@@ -13,9 +13,9 @@ import (
 	"slices"
 	"strings"
 
-	"diskv/internal/cold"
 	"diskv/internal/release"
-	"diskv/internal/vfs"
+	"diskv/internal/state/cold"
+	"diskv/internal/sys/vfs"
 )
 
 // The format on disk. All numbers are little-endian, and every CRC is CRC32C.

@@ -8,9 +8,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/cold"
 	"diskv/internal/golden"
 	"diskv/internal/release"
+	"diskv/internal/state/cold"
 )
 
 var (

@@ -7,7 +7,7 @@ import (
 	"weak"
 
 	"diskv/internal/atomicptr"
-	"diskv/internal/cold"
+	"diskv/internal/state/cold"
 )
 
 // loans knows which files a view may still read. A removed file keeps its space while it is open, and a full disk takes no write until

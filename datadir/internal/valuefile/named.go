@@ -4,8 +4,8 @@ import (
 	"errors"
 	"io"
 
-	"diskv/internal/cold"
-	"diskv/internal/vfs"
+	"diskv/internal/state/cold"
+	"diskv/internal/sys/vfs"
 	"diskv/snapshot"
 )
 

@@ -9,9 +9,9 @@ import (
 	"weak"
 
 	"diskv/internal/atomicptr"
-	"diskv/internal/cold"
-	"diskv/internal/host"
-	"diskv/internal/vfs"
+	"diskv/internal/state/cold"
+	"diskv/internal/sys/host"
+	"diskv/internal/sys/vfs"
 )
 
 // Scratch is the disk of a tool. It only reads the files of snapshots. Its own files have no names, so they vanish with

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"sync"
 
-	"diskv/internal/cold"
+	"diskv/internal/state/cold"
 )
 
 // standIns keeps the copies of values whose places the disk cannot read. A write in place would first have to read the bad

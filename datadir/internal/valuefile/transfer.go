@@ -2,8 +2,8 @@ package valuefile
 
 import (
 	"diskv/internal/atomicptr"
-	"diskv/internal/cold"
-	"diskv/internal/vfs"
+	"diskv/internal/state/cold"
+	"diskv/internal/sys/vfs"
 )
 
 // ReadChunk returns up to limit bytes of a file for a peer. It verifies them and marks a damaged file, because the peer

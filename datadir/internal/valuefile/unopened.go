@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 
 	"diskv/internal/atomicptr"
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 )
 
 // unopened is a file that is opened for each operation. A member may have more files than descriptors, and the log must never lack

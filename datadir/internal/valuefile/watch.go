@@ -7,9 +7,9 @@ import (
 	"syscall"
 
 	"diskv/internal/atomicptr"
-	"diskv/internal/cold"
 	"diskv/internal/release"
-	"diskv/internal/vfs"
+	"diskv/internal/state/cold"
+	"diskv/internal/sys/vfs"
 )
 
 // A running member meets two kinds of damage. Wrong bytes only mark a file: its machine then moves the values out, and

@@ -9,8 +9,8 @@ import (
 	"syscall"
 
 	"diskv/internal/atomicptr"
-	"diskv/internal/cold"
-	"diskv/internal/vfs"
+	"diskv/internal/state/cold"
+	"diskv/internal/sys/vfs"
 )
 
 // Folder is a directory for value files.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"math"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 )
 
 // Integer parses argument i. If that is no integer, it fails the call and

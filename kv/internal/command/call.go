@@ -3,12 +3,12 @@ package command
 import (
 	"bytes"
 
-	"diskv/internal/acl"
-	"diskv/internal/deeppaths"
-	"diskv/internal/hll"
+	"diskv/internal/data/hll"
+	"diskv/internal/data/stream"
+	"diskv/internal/redis/acl"
+	"diskv/internal/redis/deeppaths"
+	"diskv/internal/redis/resp"
 	"diskv/internal/release"
-	"diskv/internal/resp"
-	"diskv/internal/stream"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/work"
 	"diskv/shard"

@@ -3,8 +3,8 @@ package command
 import (
 	"slices"
 
-	"diskv/internal/acl"
-	"diskv/internal/resp"
+	"diskv/internal/redis/acl"
+	"diskv/internal/redis/resp"
 )
 
 // OtherDatabases tells which databases a command uses beside the selected one. A user needs the

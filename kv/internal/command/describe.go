@@ -3,7 +3,7 @@ package command
 import (
 	"strings"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 )
 
 // This file has the replies of COMMAND INFO and COMMAND DOCS.

@@ -4,7 +4,7 @@ import (
 	"math"
 	"math/rand/v2"
 
-	"diskv/internal/rdb"
+	"diskv/internal/redis/rdb"
 	"diskv/internal/release"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/work"

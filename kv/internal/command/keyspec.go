@@ -5,7 +5,7 @@ import (
 	"iter"
 	"strings"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/kv/internal/keyspace"
 )
 

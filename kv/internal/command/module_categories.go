@@ -3,7 +3,7 @@ package command
 import (
 	"slices"
 
-	"diskv/internal/acl"
+	"diskv/internal/redis/acl"
 )
 
 var (

@@ -1,7 +1,7 @@
 package command
 
 import (
-	"diskv/internal/datatype"
+	"diskv/internal/data/datatype"
 	"diskv/internal/release"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/work"

@@ -3,8 +3,8 @@ package command
 import (
 	"strings"
 
-	"diskv/internal/acl"
-	"diskv/internal/datatype"
+	"diskv/internal/data/datatype"
+	"diskv/internal/redis/acl"
 	"diskv/internal/release"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/work"

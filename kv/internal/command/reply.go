@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strconv"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/kv/internal/keyspace"
 )
 

@@ -3,8 +3,8 @@ package command
 import (
 	"strings"
 
+	"diskv/internal/redis/resp"
 	"diskv/internal/release"
-	"diskv/internal/resp"
 	"diskv/kv/internal/keyspace"
 )
 

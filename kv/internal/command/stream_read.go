@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"fmt"
 
+	"diskv/internal/redis/resp"
 	"diskv/internal/release"
-	"diskv/internal/resp"
 )
 
 // StreamRead has the arguments of XREAD or XREADGROUP.

@@ -1,6 +1,6 @@
 package command
 
-import "diskv/internal/acl"
+import "diskv/internal/redis/acl"
 
 // Permits returns the check of the user's access to a key that the command does not name, or nil if the user has it to all keys.
 func (c *Call) Permits(access acl.Access) func(key []byte) bool {

@@ -3,10 +3,10 @@ package command
 import (
 	"bytes"
 
-	"diskv/internal/paged"
+	"diskv/internal/data/seq"
 	"diskv/internal/release"
-	"diskv/internal/seq"
 	"diskv/kv/internal/keyspace"
+	"diskv/kv/internal/paged"
 	"diskv/kv/internal/work"
 )
 

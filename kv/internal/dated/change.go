@@ -5,7 +5,7 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"diskv/internal/seq"
+	"diskv/internal/data/seq"
 )
 
 // hashedForm is the form of a hashed dictionary.

@@ -25,7 +25,7 @@ import (
 	"math"
 	"slices"
 
-	"diskv/internal/seq"
+	"diskv/internal/data/seq"
 )
 
 // Form is the [seq.Seq.Form] of a hash with dates.

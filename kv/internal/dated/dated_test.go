@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/seq"
+	"diskv/internal/data/seq"
 )
 
 // lastName has the hash ffffffff.

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"diskv/internal/seq"
+	"diskv/internal/data/seq"
 )
 
 // Narrow returns two versions of a hash with only the fields whose value or date differs. The results serve only for

@@ -18,7 +18,7 @@ import (
 	"strings"
 	"time"
 
-	"diskv/internal/clienttag"
+	"diskv/internal/state/clienttag"
 )
 
 const (

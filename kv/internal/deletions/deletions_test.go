@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/clienttag"
+	"diskv/internal/state/clienttag"
 )
 
 // group feeds a watch as a store does. Each write has a slot and a connection of its own.

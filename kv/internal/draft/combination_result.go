@@ -5,7 +5,7 @@ import (
 	"iter"
 	"math"
 
-	"diskv/internal/seq"
+	"diskv/internal/data/seq"
 	"diskv/kv/internal/keyspace"
 )
 

@@ -8,8 +8,8 @@ import (
 	"iter"
 	"slices"
 
+	"diskv/internal/data/seq"
 	"diskv/internal/release"
-	"diskv/internal/seq"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/work"

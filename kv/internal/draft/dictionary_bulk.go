@@ -3,7 +3,7 @@ package draft
 import (
 	"encoding/binary"
 
-	"diskv/internal/seq"
+	"diskv/internal/data/seq"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
 )

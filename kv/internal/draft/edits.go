@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"slices"
 
-	"diskv/internal/seq"
+	"diskv/internal/data/seq"
 	"diskv/kv/internal/work"
 )
 

@@ -3,7 +3,7 @@ package draft
 import (
 	"bytes"
 
-	"diskv/internal/seq"
+	"diskv/internal/data/seq"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/dated"
 	"diskv/kv/internal/keyspace"

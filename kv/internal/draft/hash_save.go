@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 
-	"diskv/internal/seq"
+	"diskv/internal/data/seq"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/dated"
 	"diskv/kv/internal/keyspace"

@@ -4,9 +4,9 @@ import (
 	"hash/crc32"
 	"slices"
 
+	"diskv/internal/data/seq"
+	"diskv/internal/redis/resp"
 	"diskv/internal/release"
-	"diskv/internal/resp"
-	"diskv/internal/seq"
 	"diskv/kv/internal/keyspace"
 )
 

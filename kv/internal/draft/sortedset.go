@@ -7,7 +7,7 @@ import (
 	"math"
 	"slices"
 
-	"diskv/internal/seq"
+	"diskv/internal/data/seq"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/work"

@@ -1,8 +1,8 @@
 package effect
 
 import (
-	"diskv/internal/indexdef"
-	"diskv/internal/rdb"
+	"diskv/internal/redis/indexdef"
+	"diskv/internal/redis/rdb"
 )
 
 // The feed has each change of a definition once: as a command if the replicas can execute it, and otherwise within a PING

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"strings"
 
-	"diskv/internal/backlog"
-	"diskv/internal/rdb"
+	"diskv/internal/redis/backlog"
+	"diskv/internal/redis/rdb"
 	"diskv/internal/release"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"

@@ -4,10 +4,10 @@ import (
 	"slices"
 	"strconv"
 
-	"diskv/internal/backlog"
-	"diskv/internal/rdb"
+	"diskv/internal/redis/backlog"
+	"diskv/internal/redis/rdb"
+	"diskv/internal/redis/resp"
 	"diskv/internal/release"
-	"diskv/internal/resp"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/work"
 )

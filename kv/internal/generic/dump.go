@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strconv"
 
-	"diskv/internal/datatype"
-	"diskv/internal/rdb"
+	"diskv/internal/data/datatype"
+	"diskv/internal/redis/rdb"
 	"diskv/internal/release"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/draft"

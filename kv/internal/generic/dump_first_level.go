@@ -1,8 +1,8 @@
 package generic
 
 import (
-	"diskv/internal/rdb"
-	"diskv/internal/stream"
+	"diskv/internal/data/stream"
+	"diskv/internal/redis/rdb"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/draft"
 	"diskv/kv/internal/keyspace"

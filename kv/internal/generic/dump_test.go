@@ -10,9 +10,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/data/stream"
 	"diskv/internal/golden"
-	"diskv/internal/rdb"
-	"diskv/internal/stream"
+	"diskv/internal/redis/rdb"
 	"diskv/tests/kvtest"
 )
 
@@ -71,7 +71,7 @@ func TestLargeValuesSurviveDumpAndRestore(t *testing.T) {
 
 // Any accepted payload gives a value that commands and images can handle.
 func FuzzRestoreCommand(f *testing.F) {
-	text, err := os.ReadFile("../../../internal/rdb/testdata/payloads.txt")
+	text, err := os.ReadFile("../../../internal/redis/rdb/testdata/payloads.txt")
 	require.NoError(f, err)
 	for line := range strings.Lines(string(text)) {
 		payload := golden.Hex(strings.Fields(line)[2])

@@ -1,7 +1,7 @@
 package generic
 
 import (
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/value"

@@ -7,8 +7,8 @@ import (
 	"iter"
 	"slices"
 
+	"diskv/internal/data/seq"
 	"diskv/internal/release"
-	"diskv/internal/seq"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/draft"
 	"diskv/kv/internal/keyspace"

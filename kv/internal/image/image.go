@@ -73,11 +73,11 @@ package image
 import (
 	"errors"
 
-	"diskv/internal/cold"
-	"diskv/internal/groupopt"
 	"diskv/internal/record"
 	"diskv/internal/release"
-	"diskv/internal/switchover"
+	"diskv/internal/state/cold"
+	"diskv/internal/state/groupopt"
+	"diskv/internal/state/switchover"
 	"diskv/internal/wire"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/setup"

@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"slices"
 
-	"diskv/internal/cold"
-	"diskv/internal/seq"
+	"diskv/internal/data/seq"
+	"diskv/internal/state/cold"
 	"diskv/internal/wire"
 	"diskv/kv/internal/keyspace"
 	"diskv/shard"

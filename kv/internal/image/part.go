@@ -4,11 +4,11 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"diskv/internal/paged"
-	"diskv/internal/seq"
+	"diskv/internal/data/seq"
 	"diskv/internal/wire"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
+	"diskv/kv/internal/paged"
 )
 
 // Images and chunks carry a collection in any number of parts, so that no record needs a copy of a whole

@@ -8,8 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/data/seq"
 	"diskv/internal/golden"
-	"diskv/internal/seq"
 	"diskv/internal/wire"
 	"diskv/kv/internal/draft"
 	"diskv/kv/internal/keyspace"

@@ -1,7 +1,7 @@
 package image
 
 import (
-	"diskv/internal/seq"
+	"diskv/internal/data/seq"
 	"diskv/internal/wire"
 	"diskv/kv/internal/keyspace"
 )

@@ -3,7 +3,7 @@ package image
 import (
 	"encoding/binary"
 
-	"diskv/internal/cold"
+	"diskv/internal/state/cold"
 	"diskv/internal/wire"
 	"diskv/kv/internal/keyspace"
 )

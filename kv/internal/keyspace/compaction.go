@@ -3,7 +3,7 @@ package keyspace
 import (
 	"iter"
 
-	"diskv/internal/piece"
+	"diskv/internal/data/piece"
 	"diskv/shard"
 )
 

@@ -3,8 +3,8 @@ package keyspace
 import (
 	"bytes"
 
-	"diskv/internal/piece"
-	"diskv/internal/seq"
+	"diskv/internal/data/piece"
+	"diskv/internal/data/seq"
 	"diskv/shard"
 )
 

@@ -5,7 +5,7 @@ import (
 	"hash/crc32"
 	"math/bits"
 
-	"diskv/internal/seq"
+	"diskv/internal/data/seq"
 )
 
 // The digest of a batch lets members detect that their states differ. It follows from the

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/seq"
+	"diskv/internal/data/seq"
 )
 
 func TestDigestIgnoresPacking(t *testing.T) {

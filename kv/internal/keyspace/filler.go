@@ -3,7 +3,7 @@ package keyspace
 import (
 	"slices"
 
-	"diskv/internal/btreenode"
+	"diskv/internal/data/btreenode"
 )
 
 // A restore gets the keys of a shard in their order, so no key needs a search. Any goroutine makes the items of a [Run], and sums

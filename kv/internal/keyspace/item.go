@@ -5,12 +5,12 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"diskv/internal/paged"
-	"diskv/internal/piece"
+	"diskv/internal/data/piece"
+	"diskv/internal/data/seq"
 	"diskv/internal/quoted"
 	"diskv/internal/release"
-	"diskv/internal/seq"
 	"diskv/kv/internal/dated"
+	"diskv/kv/internal/paged"
 )
 
 // MaxKey is the largest size of a key in bytes. It bounds the data besides

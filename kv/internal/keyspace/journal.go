@@ -5,7 +5,7 @@ import (
 	"hash/fnv"
 	"iter"
 
-	"diskv/internal/seq"
+	"diskv/internal/data/seq"
 	"diskv/kv/internal/work"
 	"diskv/shard"
 )

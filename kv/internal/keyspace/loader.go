@@ -3,7 +3,7 @@ package keyspace
 import (
 	"errors"
 
-	"diskv/internal/cold"
+	"diskv/internal/state/cold"
 	"diskv/kv/internal/work"
 )
 

@@ -3,7 +3,7 @@ package keyspace
 import (
 	"iter"
 
-	"diskv/internal/paged"
+	"diskv/kv/internal/paged"
 )
 
 const (

@@ -1,8 +1,8 @@
 package keyspace
 
 import (
-	"diskv/internal/btreenode"
-	"diskv/internal/piece"
+	"diskv/internal/data/btreenode"
+	"diskv/internal/data/piece"
 )
 
 // Among millions of keys, the search for one waits for memory at every step, and that dominates the time of

@@ -3,8 +3,8 @@ package keyspace
 import (
 	"slices"
 
+	"diskv/internal/data/piece"
 	"diskv/internal/ordered"
-	"diskv/internal/piece"
 	"diskv/shard"
 )
 

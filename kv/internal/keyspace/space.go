@@ -8,8 +8,8 @@ package keyspace
 import (
 	"math"
 
+	"diskv/internal/data/piece"
 	"diskv/internal/ordered"
-	"diskv/internal/piece"
 	"diskv/kv/internal/work"
 )
 

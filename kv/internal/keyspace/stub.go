@@ -3,10 +3,10 @@ package keyspace
 import (
 	"encoding/binary"
 
-	"diskv/internal/cold"
-	"diskv/internal/datatype"
-	"diskv/internal/piece"
-	"diskv/internal/seq"
+	"diskv/internal/data/datatype"
+	"diskv/internal/data/piece"
+	"diskv/internal/data/seq"
+	"diskv/internal/state/cold"
 )
 
 // An item is cold if a stub has taken the place of its value (package cold). The stub has all that expiry, eviction, the

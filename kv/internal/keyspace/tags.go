@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"slices"
 
-	"diskv/internal/btreenode"
+	"diskv/internal/data/btreenode"
 
 	"github.com/zeebo/xxh3"
 )

@@ -3,7 +3,7 @@ package keyspace
 import (
 	"github.com/google/btree"
 
-	"diskv/internal/btreenode"
+	"diskv/internal/data/btreenode"
 )
 
 // Fifty packages can reach a shard, and each would compile the methods of a btree.BTreeG in it again. So the trees of a shard

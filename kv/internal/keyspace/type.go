@@ -1,6 +1,6 @@
 package keyspace
 
-import "diskv/internal/datatype"
+import "diskv/internal/data/datatype"
 
 // Type is the type of a value. Images and chunks contain its number.
 type Type uint8

@@ -1,8 +1,8 @@
 package program
 
 import (
+	"diskv/internal/redis/script"
 	"diskv/internal/release"
-	"diskv/internal/script"
 	"diskv/kv/internal/work"
 )
 

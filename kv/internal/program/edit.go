@@ -4,9 +4,9 @@ import (
 	"math"
 
 	"diskv/internal/ordered"
+	"diskv/internal/redis/resp"
+	"diskv/internal/redis/script"
 	"diskv/internal/release"
-	"diskv/internal/resp"
-	"diskv/internal/script"
 	"diskv/kv/internal/work"
 	"diskv/shard"
 )

@@ -7,8 +7,8 @@ import (
 
 	"diskv/internal/anysort"
 	"diskv/internal/ordered"
+	"diskv/internal/redis/script"
 	"diskv/internal/release"
-	"diskv/internal/script"
 	"diskv/shard"
 )
 

@@ -1,8 +1,8 @@
 package program
 
 import (
+	"diskv/internal/redis/script"
 	"diskv/internal/release"
-	"diskv/internal/script"
 )
 
 // Limits of stored programs. They belong to the log format.

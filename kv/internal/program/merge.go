@@ -7,8 +7,8 @@ import (
 	"math"
 
 	"diskv/internal/ordered"
+	"diskv/internal/redis/script"
 	"diskv/internal/release"
-	"diskv/internal/script"
 	"diskv/internal/wire"
 	"diskv/kv/internal/image"
 	"diskv/kv/internal/work"

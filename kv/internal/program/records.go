@@ -5,8 +5,8 @@ import (
 
 	"diskv/internal/ordered"
 	"diskv/internal/record"
+	"diskv/internal/redis/script"
 	"diskv/internal/release"
-	"diskv/internal/script"
 	"diskv/internal/wire"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/image"

@@ -11,9 +11,9 @@ import (
 	"strings"
 
 	"diskv/internal/ordered"
+	"diskv/internal/redis/resp"
+	"diskv/internal/redis/script"
 	"diskv/internal/release"
-	"diskv/internal/resp"
-	"diskv/internal/script"
 )
 
 // Kind tells how a source came into the state. Images have these numbers.

@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/record"
+	"diskv/internal/redis/script"
 	"diskv/internal/release"
-	"diskv/internal/script"
 	"diskv/internal/wire"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/image"

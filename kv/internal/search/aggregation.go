@@ -5,9 +5,9 @@ import (
 	"math"
 	"slices"
 
-	"diskv/internal/paging"
+	"diskv/internal/redis/resp"
 	"diskv/internal/release"
-	"diskv/internal/resp"
+	"diskv/internal/state/paging"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/search/aggregate"
 	"diskv/kv/internal/search/index"

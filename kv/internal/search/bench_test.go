@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/collector"
+	"diskv/internal/sys/collector"
 	"diskv/tests/kvtest"
 )
 

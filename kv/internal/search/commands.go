@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"diskv/internal/indexdef"
 	"diskv/internal/quoted"
+	"diskv/internal/redis/indexdef"
 	"diskv/internal/release"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"

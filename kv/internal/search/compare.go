@@ -3,7 +3,7 @@ package search
 import (
 	"bytes"
 
-	"diskv/internal/jsondoc"
+	"diskv/internal/data/jsondoc"
 	"diskv/kv/internal/search/index"
 	"diskv/kv/internal/search/schema"
 )

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"diskv/internal/coroutine"
-	"diskv/internal/paging"
+	"diskv/internal/redis/resp"
 	"diskv/internal/release"
-	"diskv/internal/resp"
+	"diskv/internal/state/paging"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/search/aggregate"
 	"diskv/kv/internal/search/schema"

@@ -3,10 +3,10 @@ package search
 import (
 	"iter"
 
-	"diskv/internal/jsondoc"
-	"diskv/internal/jsonpath"
-	"diskv/internal/seq"
-	"diskv/internal/vector"
+	"diskv/internal/data/jsondoc"
+	"diskv/internal/data/jsonpath"
+	"diskv/internal/data/seq"
+	"diskv/internal/data/vector"
 	"diskv/kv/internal/dated"
 	"diskv/kv/internal/draft"
 	"diskv/kv/internal/keyspace"

@@ -5,8 +5,8 @@ import (
 	"math"
 	"slices"
 
-	"diskv/internal/acl"
-	"diskv/internal/indexdef"
+	"diskv/internal/redis/acl"
+	"diskv/internal/redis/indexdef"
 	"diskv/internal/release"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"

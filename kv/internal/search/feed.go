@@ -3,7 +3,7 @@ package search
 import (
 	"fmt"
 
-	"diskv/internal/indexdef"
+	"diskv/internal/redis/indexdef"
 	"diskv/internal/release"
 	"diskv/internal/wire"
 	"diskv/kv/internal/image"

@@ -8,8 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/indexdef"
-	"diskv/internal/resp"
+	"diskv/internal/redis/indexdef"
+	"diskv/internal/redis/resp"
 	"diskv/kv"
 	"diskv/tests/kvtest"
 )

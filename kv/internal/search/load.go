@@ -5,7 +5,7 @@ import (
 	"iter"
 	"slices"
 
-	"diskv/internal/piece"
+	"diskv/internal/data/piece"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/search/index"
 	"diskv/kv/internal/search/schema"

@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"math"
 
-	"diskv/internal/acl"
 	"diskv/internal/quoted"
+	"diskv/internal/redis/acl"
+	"diskv/internal/redis/resp"
 	"diskv/internal/release"
-	"diskv/internal/resp"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/search/index"

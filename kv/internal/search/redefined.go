@@ -3,7 +3,7 @@ package search
 import (
 	"slices"
 
-	"diskv/internal/indexdef"
+	"diskv/internal/redis/indexdef"
 )
 
 // Change is a change of an index's definition. nil stands for an absent index.

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/search/aggregate"
 	"diskv/kv/internal/search/index"

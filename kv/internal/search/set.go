@@ -15,7 +15,7 @@ import (
 	"math"
 	"slices"
 
-	"diskv/internal/jsonpath"
+	"diskv/internal/data/jsonpath"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/search/index"

@@ -7,8 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/collector"
-	"diskv/internal/seq"
+	"diskv/internal/data/seq"
+	"diskv/internal/sys/collector"
 )
 
 func TestWritesReuseTheLeavesOfTheIndex(t *testing.T) {

@@ -3,8 +3,8 @@ package search
 import (
 	"slices"
 
-	"diskv/internal/jsondoc"
-	"diskv/internal/seq"
+	"diskv/internal/data/jsondoc"
+	"diskv/internal/data/seq"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/work"
 )

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"iter"
 
-	"diskv/internal/acl"
 	"diskv/internal/ordered"
+	"diskv/internal/redis/acl"
 	"diskv/internal/release"
 	"diskv/internal/wire"
 	"diskv/kv/internal/image"

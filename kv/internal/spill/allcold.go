@@ -5,7 +5,7 @@ package spill
 import (
 	"math"
 
-	"diskv/internal/cold"
+	"diskv/internal/state/cold"
 	"diskv/kv/internal/keyspace"
 	"diskv/shard"
 	"diskv/tests/coldtest"

@@ -1,6 +1,6 @@
 package spill
 
-import "diskv/internal/cold"
+import "diskv/internal/state/cold"
 
 // auditBytes bounds the reads of one call of an audit.
 const auditBytes = 16 << 20

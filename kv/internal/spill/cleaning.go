@@ -3,7 +3,7 @@ package spill
 import (
 	"math"
 
-	"diskv/internal/cold"
+	"diskv/internal/state/cold"
 	"diskv/kv/internal/keyspace"
 )
 

@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"diskv/internal/cold"
+	"diskv/internal/state/cold"
 	"diskv/kv/internal/keyspace"
 )
 

@@ -3,7 +3,7 @@ package spill
 import (
 	"slices"
 
-	"diskv/internal/cold"
+	"diskv/internal/state/cold"
 	"diskv/kv/internal/keyspace"
 )
 

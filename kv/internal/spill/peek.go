@@ -3,7 +3,7 @@ package spill
 import (
 	"errors"
 
-	"diskv/internal/cold"
+	"diskv/internal/state/cold"
 )
 
 // Peeking returns a disk that only reads the value files of some snapshots. It keeps none of them, and records no damage.

@@ -5,7 +5,7 @@ import (
 	"iter"
 	"slices"
 
-	"diskv/internal/cold"
+	"diskv/internal/state/cold"
 	"diskv/kv/internal/keyspace"
 )
 

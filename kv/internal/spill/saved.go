@@ -3,8 +3,8 @@ package spill
 import (
 	"slices"
 
-	"diskv/internal/cold"
 	"diskv/internal/record"
+	"diskv/internal/state/cold"
 	"diskv/internal/wire"
 	"diskv/kv/internal/image"
 	"diskv/kv/internal/keyspace"

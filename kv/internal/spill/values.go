@@ -10,7 +10,7 @@ import (
 	"iter"
 	"slices"
 
-	"diskv/internal/cold"
+	"diskv/internal/state/cold"
 	"diskv/kv/internal/keyspace"
 )
 

@@ -11,9 +11,9 @@ import (
 
 	"diskv/datadir"
 	"diskv/datadir/inspect"
-	"diskv/internal/ingest"
-	"diskv/internal/resp"
-	"diskv/internal/vfs"
+	"diskv/internal/redis/ingest"
+	"diskv/internal/redis/resp"
+	"diskv/internal/sys/vfs"
 	"diskv/kv"
 	"diskv/shard"
 	"diskv/snapshot"

@@ -5,7 +5,7 @@ package types
 import (
 	"fmt"
 
-	"diskv/internal/datatype"
+	"diskv/internal/data/datatype"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/types/bloom"

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"fmt"
 
+	"diskv/internal/data/seq"
 	"diskv/internal/release"
-	"diskv/internal/seq"
 	"diskv/kv/internal/draft"
 )
 

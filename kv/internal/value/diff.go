@@ -3,7 +3,7 @@ package value
 import (
 	"bytes"
 
-	"diskv/internal/seq"
+	"diskv/internal/data/seq"
 	"diskv/kv/internal/draft"
 	"diskv/kv/internal/effect"
 	"diskv/kv/internal/keyspace"

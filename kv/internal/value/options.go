@@ -3,7 +3,7 @@ package value
 import (
 	"math"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/work"
 )

@@ -1,7 +1,7 @@
 package value
 
 import (
-	"diskv/internal/rdb"
+	"diskv/internal/redis/rdb"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/draft"
 	"diskv/kv/internal/keyspace"

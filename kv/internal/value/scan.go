@@ -9,10 +9,10 @@ import (
 	"slices"
 	"strconv"
 
-	"diskv/internal/datatype"
+	"diskv/internal/data/datatype"
+	"diskv/internal/data/seq"
+	"diskv/internal/redis/resp"
 	"diskv/internal/release"
-	"diskv/internal/resp"
-	"diskv/internal/seq"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/draft"
 	"diskv/kv/internal/keyspace"

@@ -13,9 +13,9 @@ package value
 import (
 	"iter"
 
-	"diskv/internal/rdb"
+	"diskv/internal/data/seq"
+	"diskv/internal/redis/rdb"
 	"diskv/internal/release"
-	"diskv/internal/seq"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/draft"
 	"diskv/kv/internal/effect"

@@ -3,7 +3,7 @@ package work
 import (
 	"iter"
 
-	"diskv/internal/piece"
+	"diskv/internal/data/piece"
 )
 
 // A copy of a gigabyte, or its allocation with zeros, outlasts an election timeout. The functions

@@ -1,6 +1,6 @@
 package work
 
-import "diskv/internal/piece"
+import "diskv/internal/data/piece"
 
 // Join returns the concatenation of three parts that are paid, with pauses. Unlike
 // [Budget.Append] it leaves no slack, so the state may keep the result.

@@ -3,8 +3,8 @@ package work
 import (
 	"math/bits"
 
-	"diskv/internal/paged"
 	"diskv/internal/release"
+	"diskv/kv/internal/paged"
 )
 
 // Prices has the prices that differ between feature levels. The constants of this file hold at

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"diskv/internal/cold"
-	"diskv/internal/origin"
+	"diskv/internal/state/cold"
+	"diskv/internal/state/origin"
 )
 
 // Machine has stubs for some keys. The commands get and add declare their second word.

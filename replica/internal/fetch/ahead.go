@@ -1,7 +1,7 @@
 package fetch
 
 import (
-	"diskv/internal/cold"
+	"diskv/internal/state/cold"
 	"diskv/paxos"
 )
 

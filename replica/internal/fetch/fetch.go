@@ -20,7 +20,7 @@ import (
 	"slices"
 	"time"
 
-	"diskv/internal/cold"
+	"diskv/internal/state/cold"
 	"diskv/paxos"
 )
 

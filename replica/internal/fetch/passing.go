@@ -4,7 +4,7 @@ import (
 	"maps"
 	"time"
 
-	"diskv/internal/cold"
+	"diskv/internal/state/cold"
 )
 
 // A wrong checksum proves damage. An error of the disk does not: network storage may fail all reads of all members for a

@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/cold"
+	"diskv/internal/state/cold"
 	"diskv/paxos"
 )
 

@@ -3,8 +3,8 @@ package sender
 import (
 	"bytes"
 
-	"diskv/internal/clienttag"
-	"diskv/internal/origin"
+	"diskv/internal/state/clienttag"
+	"diskv/internal/state/origin"
 	"diskv/paxos"
 )
 

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"diskv/internal/origin"
+	"diskv/internal/state/origin"
 	"diskv/paxos"
 	"diskv/replica/internal/reuse"
 )

@@ -12,7 +12,7 @@ package spill
 import (
 	"time"
 
-	"diskv/internal/cold"
+	"diskv/internal/state/cold"
 	"diskv/replica/internal/fetch"
 )
 

@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"diskv/internal/atomicptr"
-	"diskv/internal/iolock"
-	"diskv/internal/resp"
-	"diskv/internal/tracking"
+	"diskv/internal/redis/resp"
+	"diskv/internal/redis/tracking"
+	"diskv/internal/sys/iolock"
 	"diskv/kv"
 	"diskv/paxos"
 	"diskv/server/config"

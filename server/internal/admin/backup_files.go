@@ -10,8 +10,8 @@ import (
 	"path/filepath"
 	"regexp"
 
-	"diskv/internal/envelope"
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
+	"diskv/internal/sys/envelope"
 )
 
 // Without an archive, only the files of the members have the state from before a mistake, and the operator may have no shell there. So a

@@ -3,7 +3,7 @@ package admin
 import (
 	"strings"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/kv"
 	"diskv/server/monitor"
 )

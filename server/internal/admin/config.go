@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"diskv/internal/anysort"
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/kv"
 	"diskv/replica"
 	"diskv/server/internal/settings"

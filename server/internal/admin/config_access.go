@@ -3,7 +3,7 @@ package admin
 import (
 	"strings"
 
-	"diskv/internal/acl"
+	"diskv/internal/redis/acl"
 	"diskv/kv"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"diskv/internal/acl"
+	"diskv/internal/redis/acl"
 )
 
 // The files of one member change the whole group, and a failed deployment can damage them. So the

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"diskv/internal/acl"
-	"diskv/internal/conf"
-	"diskv/internal/input"
+	"diskv/internal/redis/acl"
+	"diskv/internal/sys/conf"
+	"diskv/internal/sys/input"
 	"diskv/kv"
 	"diskv/server/config"
 )

@@ -3,8 +3,8 @@ package admin
 import (
 	"strings"
 
+	"diskv/internal/redis/resp"
 	"diskv/internal/release"
-	"diskv/internal/resp"
 	"diskv/kv"
 	"diskv/replica"
 	"diskv/server/internal/settings"

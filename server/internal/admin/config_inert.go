@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"diskv/internal/settingdef"
+	"diskv/internal/state/settingdef"
 	"diskv/kv"
 )
 

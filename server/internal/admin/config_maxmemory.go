@@ -3,7 +3,7 @@ package admin
 import (
 	"strconv"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/kv"
 	"diskv/replica"
 	"diskv/server/internal/settings"

@@ -12,7 +12,7 @@ import (
 	"unicode"
 
 	"diskv/internal/atomicptr"
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/kv"
 	"diskv/server/internal/settings"
 	"diskv/server/monitor"

@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/anysort"
-	"diskv/internal/settingdef"
+	"diskv/internal/state/settingdef"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write docs/settings.md instead of comparing")
@@ -32,7 +32,7 @@ func TestSettingsPageIsCurrent(t *testing.T) {
 // pageHead has an apostrophe for each backquote.
 const pageHead = `# Settings
 
-<!-- Generated from internal/settingdef by: go test ./server/internal/admin -run SettingsPage -rewrite -->
+<!-- Generated from internal/state/settingdef by: go test ./server/internal/admin -run SettingsPage -rewrite -->
 
 This page lists every setting of a member and of its group. [Configuration](configuration.md) explains how to use them.
 

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"diskv/internal/acl"
-	"diskv/internal/conf"
+	"diskv/internal/redis/acl"
+	"diskv/internal/sys/conf"
 	"diskv/kv"
 )
 

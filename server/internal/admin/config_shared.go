@@ -10,11 +10,11 @@ import (
 	"strings"
 	"sync"
 
-	"diskv/internal/acl"
 	"diskv/internal/anysort"
 	"diskv/internal/atomicptr"
-	"diskv/internal/resp"
-	"diskv/internal/vfs"
+	"diskv/internal/redis/acl"
+	"diskv/internal/redis/resp"
+	"diskv/internal/sys/vfs"
 	"diskv/server/internal/settings"
 )
 

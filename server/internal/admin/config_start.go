@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"diskv/internal/groupopt"
+	"diskv/internal/state/groupopt"
 	"diskv/server/internal/cluster"
 	"diskv/server/internal/settings"
 )

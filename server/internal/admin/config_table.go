@@ -7,7 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"diskv/internal/settingdef"
+	"diskv/internal/state/settingdef"
 	"diskv/kv"
 )
 

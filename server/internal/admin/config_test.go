@@ -5,8 +5,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/groupopt"
-	"diskv/internal/settingdef"
+	"diskv/internal/state/groupopt"
+	"diskv/internal/state/settingdef"
 )
 
 func TestEachSettingStandsInOneTable(t *testing.T) {

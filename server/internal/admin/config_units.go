@@ -5,9 +5,9 @@ import (
 	"strconv"
 	"strings"
 
-	"diskv/internal/conf"
-	"diskv/internal/input"
-	"diskv/internal/settingdef"
+	"diskv/internal/state/settingdef"
+	"diskv/internal/sys/conf"
+	"diskv/internal/sys/input"
 )
 
 // Flags take sizes and durations in many spellings, such as 1.5GiB or 30s. The log, Redis and release 0.5 read few of

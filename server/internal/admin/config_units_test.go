@@ -8,8 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/conf"
-	"diskv/internal/settingdef"
+	"diskv/internal/state/settingdef"
+	"diskv/internal/sys/conf"
 )
 
 func TestValuesGetTheirPlainForm(t *testing.T) {

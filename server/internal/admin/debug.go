@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/kv"
 	"diskv/replica"
 	"diskv/server/node"

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"diskv/internal/atomicptr"
-	"diskv/internal/resp"
-	"diskv/internal/verdict"
+	"diskv/internal/redis/resp"
+	"diskv/internal/redis/verdict"
 	"diskv/kv"
 	"diskv/paxos"
 	"diskv/server/internal/cluster"

@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"diskv/internal/anysort"
-	"diskv/internal/host"
 	"diskv/internal/release"
-	"diskv/internal/vfs"
+	"diskv/internal/sys/host"
+	"diskv/internal/sys/vfs"
 	"diskv/kv"
 	"diskv/paxos"
 	"diskv/replica"

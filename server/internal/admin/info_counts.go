@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"diskv/internal/acl"
+	"diskv/internal/redis/acl"
 	"diskv/replica"
 	"diskv/server/internal/pubsub"
 	"diskv/server/node"

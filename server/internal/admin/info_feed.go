@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"diskv/internal/atomicptr"
-	"diskv/internal/backlog"
-	"diskv/internal/resp"
+	"diskv/internal/redis/backlog"
+	"diskv/internal/redis/resp"
 	"diskv/kv"
 	"diskv/replica"
 	"diskv/server/node"

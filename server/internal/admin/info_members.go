@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"diskv/internal/diskspace"
-	"diskv/internal/upstream"
+	"diskv/internal/state/diskspace"
+	"diskv/internal/state/upstream"
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/server/node"

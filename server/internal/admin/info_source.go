@@ -5,8 +5,8 @@ import (
 	"strings"
 	"time"
 
-	"diskv/internal/resp"
-	"diskv/internal/upstream"
+	"diskv/internal/redis/resp"
+	"diskv/internal/state/upstream"
 	"diskv/server/internal/cluster"
 	"diskv/server/node"
 )

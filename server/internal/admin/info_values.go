@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"diskv/internal/upstream"
+	"diskv/internal/state/upstream"
 	"diskv/server/node"
 )
 

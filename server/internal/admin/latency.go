@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/kv"
 	"diskv/server/internal/stats"
 )

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"strings"
 
+	"diskv/internal/redis/resp"
 	"diskv/internal/release"
-	"diskv/internal/resp"
 	"diskv/kv"
 )
 

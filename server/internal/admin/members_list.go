@@ -1,7 +1,7 @@
 package admin
 
 import (
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/paxos"
 	"diskv/replica"
 )

@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"time"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/server/join"

@@ -6,8 +6,8 @@ import (
 	"runtime/debug"
 	"runtime/metrics"
 
-	"diskv/internal/host"
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
+	"diskv/internal/sys/host"
 	"diskv/kv"
 )
 

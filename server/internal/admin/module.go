@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"diskv/internal/datatype"
-	"diskv/internal/resp"
+	"diskv/internal/data/datatype"
+	"diskv/internal/redis/resp"
 	"diskv/kv"
 	"diskv/server/node"
 )

@@ -12,10 +12,10 @@ import (
 	"strings"
 	"time"
 
+	"diskv/internal/redis/resp"
 	"diskv/internal/release"
-	"diskv/internal/resp"
-	"diskv/internal/sockets"
-	"diskv/internal/upstream"
+	"diskv/internal/state/upstream"
+	"diskv/internal/sys/sockets"
 	"diskv/kv"
 	"diskv/replica"
 	"diskv/server/node"

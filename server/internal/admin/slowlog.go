@@ -5,7 +5,7 @@ import (
 	"math"
 	"strings"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/kv"
 	"diskv/server/monitor"
 )

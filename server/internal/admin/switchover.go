@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	"diskv/internal/release"
-	"diskv/internal/switchover"
+	"diskv/internal/state/switchover"
 	"diskv/kv"
 	"diskv/replica"
 	"diskv/server/node"

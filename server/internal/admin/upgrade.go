@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/kv"
 	"diskv/paxos"
 	"diskv/replica"

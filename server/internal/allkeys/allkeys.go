@@ -14,7 +14,7 @@ import (
 	"strconv"
 	"sync"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/kv"
 	"diskv/shard"
 )

@@ -4,7 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/server/internal/barrier"
 )
 

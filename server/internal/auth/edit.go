@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"diskv/internal/acl"
+	"diskv/internal/redis/acl"
 	"diskv/kv"
 	"diskv/shard/migrate"
 )

@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"diskv/internal/acl"
-	"diskv/internal/resp"
+	"diskv/internal/redis/acl"
+	"diskv/internal/redis/resp"
 	"diskv/kv"
 )
 

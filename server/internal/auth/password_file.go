@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"diskv/internal/acl"
-	"diskv/internal/input"
+	"diskv/internal/redis/acl"
+	"diskv/internal/sys/input"
 )
 
 // --password-file sets only the first password of a group. An operator who edits that file after a leak would believe

@@ -11,8 +11,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"diskv/internal/acl"
 	"diskv/internal/atomicptr"
+	"diskv/internal/redis/acl"
 	"diskv/kv"
 	"diskv/paxos"
 	"diskv/replica"

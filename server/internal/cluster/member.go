@@ -10,8 +10,8 @@ import (
 	"net"
 	"strconv"
 
-	"diskv/internal/groupopt"
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
+	"diskv/internal/state/groupopt"
 	"diskv/paxos"
 	"diskv/server/config"
 	"diskv/server/node"

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/server/route"

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/server/route"

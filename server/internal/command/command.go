@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"diskv/internal/acl"
 	"diskv/internal/idlewrite"
+	"diskv/internal/redis/acl"
 	"diskv/kv"
 	"diskv/server/internal/cluster"
 	"diskv/server/monitor"

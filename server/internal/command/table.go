@@ -1,7 +1,7 @@
 package command
 
 import (
-	"diskv/internal/acl"
+	"diskv/internal/redis/acl"
 	"diskv/kv"
 )
 

@@ -5,7 +5,7 @@ import (
 	"os"
 	"time"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 )
 
 // While the goroutine of a connection waits, a second one may read the input into a backlog. There are two reasons.

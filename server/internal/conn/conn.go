@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"diskv/internal/atomicptr"
-	"diskv/internal/host"
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
+	"diskv/internal/sys/host"
 	"diskv/server/node"
 	"diskv/server/transport"
 )

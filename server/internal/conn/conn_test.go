@@ -13,7 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/push"
+	"diskv/internal/redis/push"
 	"diskv/replica"
 	"diskv/server/config"
 	"diskv/server/internal/settings"

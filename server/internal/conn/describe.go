@@ -4,7 +4,7 @@ import (
 	"net"
 	"time"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/server/internal/clientlist"
 )
 

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"diskv/internal/atomicptr"
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/replica"
 	"diskv/server/internal/settings"
 	"diskv/server/node"

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"diskv/internal/atomicptr"
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/server/internal/settings"
 	"diskv/server/transport"
 )

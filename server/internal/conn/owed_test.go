@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/host"
+	"diskv/internal/sys/host"
 )
 
 type slowSocket struct {

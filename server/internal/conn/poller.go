@@ -6,7 +6,7 @@ import (
 	"slices"
 	"sync"
 
-	"diskv/internal/sockets"
+	"diskv/internal/sys/sockets"
 	"diskv/server/internal/epoll"
 	"diskv/server/node"
 )

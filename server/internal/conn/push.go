@@ -3,8 +3,8 @@ package conn
 import (
 	"sync/atomic"
 
-	"diskv/internal/iolock"
-	"diskv/internal/push"
+	"diskv/internal/redis/push"
+	"diskv/internal/sys/iolock"
 )
 
 // maxBacklog is the size of unsent messages at which a client loses its connection, if

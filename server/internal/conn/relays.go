@@ -4,7 +4,7 @@ import (
 	"sync"
 
 	"diskv/internal/atomicptr"
-	"diskv/internal/relay"
+	"diskv/internal/redis/relay"
 )
 
 // A proxy cannot tell a relay that loses its bytes from one whose command takes long. So it asks the member, on another

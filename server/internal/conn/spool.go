@@ -6,8 +6,8 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"diskv/internal/iolock"
-	"diskv/internal/vfs"
+	"diskv/internal/sys/iolock"
+	"diskv/internal/sys/vfs"
 )
 
 // Some bytes can neither stay in memory nor be dropped: the commands of a client that reads only when it has sent them all

@@ -16,8 +16,8 @@ import (
 	"sync"
 	"time"
 
-	"diskv/internal/paging"
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
+	"diskv/internal/state/paging"
 	"diskv/paxos"
 	"diskv/server/internal/readers"
 )

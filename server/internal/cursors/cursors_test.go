@@ -11,8 +11,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/paging"
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
+	"diskv/internal/state/paging"
 	"diskv/paxos"
 	"diskv/server/internal/readers"
 	"diskv/server/internal/reserve"

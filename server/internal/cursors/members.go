@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"strconv"
 
-	"diskv/internal/paging"
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
+	"diskv/internal/state/paging"
 	"diskv/paxos"
 )
 

@@ -3,7 +3,7 @@ package cursors
 import (
 	"time"
 
-	"diskv/internal/paging"
+	"diskv/internal/state/paging"
 )
 
 // Session is the [paging.Table] of one long read, on its client's goroutine.

@@ -9,7 +9,7 @@ import (
 	"runtime"
 	"time"
 
-	"diskv/internal/collector"
+	"diskv/internal/sys/collector"
 	"diskv/kv"
 	"diskv/replica"
 	"diskv/server/node"

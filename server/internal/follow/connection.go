@@ -12,10 +12,10 @@ import (
 	"time"
 
 	"diskv/internal/atomicptr"
-	"diskv/internal/deeppaths"
+	"diskv/internal/redis/deeppaths"
+	"diskv/internal/redis/resp"
 	"diskv/internal/release"
-	"diskv/internal/resp"
-	"diskv/internal/upstream"
+	"diskv/internal/state/upstream"
 )
 
 const (

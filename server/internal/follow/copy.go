@@ -9,10 +9,10 @@ import (
 	"strconv"
 	"strings"
 
-	"diskv/internal/ingest"
+	"diskv/internal/redis/ingest"
+	"diskv/internal/redis/resp"
 	"diskv/internal/release"
-	"diskv/internal/resp"
-	"diskv/internal/upstream"
+	"diskv/internal/state/upstream"
 	"diskv/kv"
 )
 

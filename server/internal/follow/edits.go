@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"slices"
 
-	"diskv/internal/deeppaths"
+	"diskv/internal/redis/deeppaths"
+	"diskv/internal/redis/valkeyjson"
 	"diskv/internal/release"
-	"diskv/internal/upstream"
-	"diskv/internal/valkeyjson"
+	"diskv/internal/state/upstream"
 )
 
 // edits is the meaning that JSON edits have at a source.

@@ -6,9 +6,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/deeppaths"
+	"diskv/internal/redis/deeppaths"
 	"diskv/internal/release"
-	"diskv/internal/upstream"
+	"diskv/internal/state/upstream"
 )
 
 func TestAnEditGetsTheMeaningOfItsSourceOrStopsTheLink(t *testing.T) {

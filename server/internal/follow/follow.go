@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"diskv/internal/upstream"
+	"diskv/internal/state/upstream"
 	"diskv/replica"
 	"diskv/server/node"
 )

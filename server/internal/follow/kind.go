@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"diskv/internal/rdb"
+	"diskv/internal/redis/rdb"
 	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/replica"

@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 
 	"diskv/internal/release"
-	"diskv/internal/upstream"
+	"diskv/internal/state/upstream"
 	"diskv/replica"
 	"diskv/server/node"
 )

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"math"
 
-	"diskv/internal/sizing"
-	"diskv/internal/upstream"
+	"diskv/internal/state/sizing"
+	"diskv/internal/state/upstream"
 	"diskv/replica"
 	"diskv/server/node"
 )

@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/upstream"
+	"diskv/internal/state/upstream"
 )
 
 func TestEachRoomIsTriedOnce(t *testing.T) {

@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
-	"diskv/internal/switchover"
-	"diskv/internal/upstream"
+	"diskv/internal/state/switchover"
+	"diskv/internal/state/upstream"
 	"diskv/kv"
 	"diskv/replica"
 	"diskv/server/node"

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"diskv/internal/atomicptr"
-	"diskv/internal/resp"
-	"diskv/internal/upstream"
+	"diskv/internal/redis/resp"
+	"diskv/internal/state/upstream"
 	"diskv/paxos"
 	"diskv/replica"
 )

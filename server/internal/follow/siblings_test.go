@@ -7,8 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/sockets"
-	"diskv/internal/upstream"
+	"diskv/internal/state/upstream"
+	"diskv/internal/sys/sockets"
 	"diskv/server/config"
 	"diskv/tests/bubble"
 )

@@ -13,12 +13,12 @@ import (
 	"sync/atomic"
 	"time"
 
-	"diskv/internal/certs"
-	"diskv/internal/indexdef"
-	"diskv/internal/resp"
-	"diskv/internal/respconn"
-	"diskv/internal/sockets"
-	"diskv/internal/upstream"
+	"diskv/internal/redis/indexdef"
+	"diskv/internal/redis/resp"
+	"diskv/internal/state/upstream"
+	"diskv/internal/sys/certs"
+	"diskv/internal/sys/respconn"
+	"diskv/internal/sys/sockets"
 	"diskv/server/config"
 )
 

@@ -7,10 +7,10 @@ import (
 	"io"
 	"strconv"
 
-	"diskv/internal/ingest"
+	"diskv/internal/redis/ingest"
 	"diskv/internal/release"
-	"diskv/internal/sizing"
-	"diskv/internal/upstream"
+	"diskv/internal/state/sizing"
+	"diskv/internal/state/upstream"
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/server/node"

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"diskv/datadir"
-	"diskv/internal/iolock"
+	"diskv/internal/sys/iolock"
 )
 
 const (

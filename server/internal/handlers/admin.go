@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/kv"
 	"diskv/server/internal/admin"
 )

@@ -3,7 +3,7 @@ package handlers
 import (
 	"strings"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/kv"
 )
 

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"diskv/internal/resp"
-	"diskv/internal/tracking"
+	"diskv/internal/redis/resp"
+	"diskv/internal/redis/tracking"
 	"diskv/kv"
 	"diskv/replica"
 	"diskv/server/internal/session"

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"diskv/internal/anysort"
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/kv"
 	"diskv/paxos"
 	"diskv/server/internal/cluster"

@@ -4,7 +4,7 @@ import (
 	"strconv"
 	"time"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/kv"
 	"diskv/shard"
 )

@@ -9,9 +9,9 @@ import (
 	"net"
 	"time"
 
-	"diskv/internal/relay"
-	"diskv/internal/resp"
-	"diskv/internal/tracking"
+	"diskv/internal/redis/relay"
+	"diskv/internal/redis/resp"
+	"diskv/internal/redis/tracking"
 	"diskv/kv"
 	"diskv/paxos"
 	"diskv/replica"

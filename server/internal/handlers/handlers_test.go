@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/server/internal/command"
 	"diskv/server/internal/session"
 )

@@ -3,9 +3,9 @@ package handlers
 import (
 	"time"
 
-	"diskv/internal/host"
-	"diskv/internal/sizing"
-	"diskv/internal/tracking"
+	"diskv/internal/redis/tracking"
+	"diskv/internal/state/sizing"
+	"diskv/internal/sys/host"
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/server/config"

@@ -1,7 +1,7 @@
 package handlers
 
 import (
-	"diskv/internal/hll"
+	"diskv/internal/data/hll"
 	"diskv/kv"
 )
 

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strconv"
 
-	"diskv/internal/acl"
-	"diskv/internal/resp"
+	"diskv/internal/redis/acl"
+	"diskv/internal/redis/resp"
 	"diskv/kv"
 	"diskv/server/internal/auth"
 	"diskv/server/internal/command"

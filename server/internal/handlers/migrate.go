@@ -5,7 +5,7 @@ import (
 	"net"
 	"time"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/kv"
 	"diskv/server/internal/command"
 	"diskv/server/internal/keytransfer"

@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"strconv"
 
+	"diskv/internal/redis/resp"
 	"diskv/internal/release"
-	"diskv/internal/resp"
 	"diskv/kv"
 	"diskv/replica"
 	"diskv/server/internal/session"

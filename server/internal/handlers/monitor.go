@@ -1,8 +1,8 @@
 package handlers
 
 import (
-	"diskv/internal/push"
-	"diskv/internal/resp"
+	"diskv/internal/redis/push"
+	"diskv/internal/redis/resp"
 	"diskv/kv"
 )
 

@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"strings"
 
-	"diskv/internal/relay"
-	"diskv/internal/resp"
+	"diskv/internal/redis/relay"
+	"diskv/internal/redis/resp"
 	"diskv/kv"
 	"diskv/replica"
 	"diskv/server/node"

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"diskv/internal/anysort"
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/kv"
 	"diskv/server/internal/pubsub"
 )

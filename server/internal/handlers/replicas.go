@@ -4,8 +4,8 @@ import (
 	"strings"
 	"time"
 
-	"diskv/internal/backlog"
-	"diskv/internal/resp"
+	"diskv/internal/redis/backlog"
+	"diskv/internal/redis/resp"
 	"diskv/kv"
 	"diskv/server/internal/barrier"
 	"diskv/server/internal/conn"

@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"strings"
 
+	"diskv/internal/redis/resp"
 	"diskv/internal/release"
-	"diskv/internal/resp"
 	"diskv/kv"
 	"diskv/server/internal/command"
 )

@@ -4,7 +4,7 @@ import (
 	"strconv"
 	"strings"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/kv"
 	"diskv/server/internal/cluster"
 )

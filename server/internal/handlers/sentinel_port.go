@@ -8,7 +8,7 @@ import (
 	"strings"
 	"sync"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/kv"
 	"diskv/paxos"
 	"diskv/server/internal/cluster"

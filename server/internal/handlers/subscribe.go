@@ -3,7 +3,7 @@ package handlers
 import (
 	"slices"
 
-	"diskv/internal/push"
+	"diskv/internal/redis/push"
 	"diskv/kv"
 	"diskv/server/internal/command"
 	"diskv/server/internal/pubsub"

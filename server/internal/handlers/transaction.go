@@ -1,7 +1,7 @@
 package handlers
 
 import (
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/kv"
 	"diskv/server/internal/command"
 )

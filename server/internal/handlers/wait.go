@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"diskv/internal/redis/resp"
 	"diskv/internal/release"
-	"diskv/internal/resp"
 	"diskv/kv"
 	"diskv/paxos"
 	"diskv/replica"

@@ -9,7 +9,7 @@ import (
 	"iter"
 	"time"
 
-	"diskv/internal/collector"
+	"diskv/internal/sys/collector"
 	"diskv/replica"
 	"diskv/server/internal/defrag"
 	"diskv/server/internal/hugepages"

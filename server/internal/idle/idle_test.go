@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/collector"
+	"diskv/internal/sys/collector"
 )
 
 func TestOneReleaseFollowsEachLoad(t *testing.T) {

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"diskv/internal/certs"
-	"diskv/internal/resp"
-	"diskv/internal/sockets"
+	"diskv/internal/redis/resp"
+	"diskv/internal/sys/certs"
+	"diskv/internal/sys/sockets"
 )
 
 // partBytes is the size of the writes to a target, each of which gets the whole timeout.

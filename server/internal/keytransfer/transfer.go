@@ -14,8 +14,8 @@ import (
 	"strings"
 	"time"
 
-	"diskv/internal/certs"
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
+	"diskv/internal/sys/certs"
 	"diskv/kv"
 )
 

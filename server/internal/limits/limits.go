@@ -7,8 +7,8 @@ package limits
 import (
 	"fmt"
 
+	"diskv/internal/redis/resp"
 	"diskv/internal/release"
-	"diskv/internal/resp"
 	"diskv/kv"
 	"diskv/server/config"
 )

@@ -3,9 +3,9 @@ package pipeline
 import (
 	"slices"
 
-	"diskv/internal/audience"
+	"diskv/internal/redis/resp"
 	"diskv/internal/release"
-	"diskv/internal/resp"
+	"diskv/internal/state/audience"
 	"diskv/kv"
 	"diskv/server/internal/command"
 )

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"diskv/internal/atomicptr"
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/kv"
 	"diskv/replica"
 	"diskv/server/internal/command"

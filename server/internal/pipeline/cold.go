@@ -1,7 +1,7 @@
 package pipeline
 
 import (
-	"diskv/internal/cold"
+	"diskv/internal/state/cold"
 	"diskv/replica"
 	"diskv/server/internal/command"
 	"diskv/server/node"

@@ -3,8 +3,8 @@ package pipeline
 import (
 	"slices"
 
+	"diskv/internal/redis/resp"
 	"diskv/internal/release"
-	"diskv/internal/resp"
 	"diskv/kv"
 	"diskv/replica"
 	"diskv/server/internal/command"

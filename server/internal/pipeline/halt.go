@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"diskv/internal/verdict"
+	"diskv/internal/redis/verdict"
 	"diskv/server/internal/command"
 )
 

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"diskv/internal/atomicptr"
-	"diskv/internal/cold"
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
+	"diskv/internal/state/cold"
 	"diskv/kv"
 	"diskv/paxos"
 	"diskv/replica"

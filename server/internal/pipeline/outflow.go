@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/server/internal/command"
 	"diskv/server/internal/conn"
 	"diskv/server/internal/readers"

@@ -3,7 +3,7 @@ package pipeline
 import (
 	"time"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/replica"
 	"diskv/server/internal/conn"
 )

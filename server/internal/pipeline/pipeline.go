@@ -15,7 +15,7 @@ import (
 	"errors"
 	"time"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/kv"
 	"diskv/server/internal/command"
 	"diskv/server/internal/conn"

@@ -3,8 +3,8 @@ package pipeline
 import (
 	"runtime"
 
-	"diskv/internal/push"
-	"diskv/internal/resp"
+	"diskv/internal/redis/push"
+	"diskv/internal/redis/resp"
 	"diskv/kv"
 	"diskv/replica"
 	"diskv/server/internal/command"

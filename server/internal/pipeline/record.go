@@ -4,7 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/kv"
 	"diskv/server/internal/command"
 	"diskv/server/internal/duty"

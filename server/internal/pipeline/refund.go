@@ -4,9 +4,9 @@ import (
 	"bytes"
 	"time"
 
+	"diskv/internal/redis/resp"
+	"diskv/internal/redis/verdict"
 	"diskv/internal/release"
-	"diskv/internal/resp"
-	"diskv/internal/verdict"
 	"diskv/kv"
 	"diskv/replica"
 	"diskv/server/internal/barrier"

@@ -1,7 +1,7 @@
 package pipeline
 
 import (
-	"diskv/internal/relay"
+	"diskv/internal/redis/relay"
 	"diskv/kv"
 	"diskv/server/internal/command"
 )

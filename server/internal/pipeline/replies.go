@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"diskv/internal/idlewrite"
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/kv"
 	"diskv/paxos"
 	"diskv/replica"

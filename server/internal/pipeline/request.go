@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"time"
 
-	"diskv/internal/push"
-	"diskv/internal/tracking"
+	"diskv/internal/redis/push"
+	"diskv/internal/redis/tracking"
 	"diskv/kv"
 	"diskv/paxos"
 	"diskv/replica"

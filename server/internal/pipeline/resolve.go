@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"diskv/internal/idlewrite"
-	"diskv/internal/relay"
+	"diskv/internal/redis/relay"
 	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/server/internal/command"

@@ -5,9 +5,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/redis/resp"
+	"diskv/internal/redis/verdict"
 	"diskv/internal/release"
-	"diskv/internal/resp"
-	"diskv/internal/verdict"
 )
 
 // A new leader may not have applied a raised level yet, while the last one has executed

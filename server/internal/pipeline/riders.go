@@ -1,7 +1,7 @@
 package pipeline
 
 import (
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/kv"
 	"diskv/replica"
 	"diskv/server/internal/command"

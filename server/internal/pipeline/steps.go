@@ -3,8 +3,8 @@ package pipeline
 import (
 	"bytes"
 
-	"diskv/internal/relay"
-	"diskv/internal/resp"
+	"diskv/internal/redis/relay"
+	"diskv/internal/redis/resp"
 	"diskv/kv"
 	"diskv/server/internal/command"
 	"diskv/server/internal/session"

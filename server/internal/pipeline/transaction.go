@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"diskv/internal/acl"
-	"diskv/internal/resp"
+	"diskv/internal/redis/acl"
+	"diskv/internal/redis/resp"
 	"diskv/kv"
 	"diskv/server/internal/command"
 	"diskv/server/internal/session"

@@ -3,8 +3,8 @@ package pipeline
 import (
 	"sync/atomic"
 
+	"diskv/internal/redis/resp"
 	"diskv/internal/release"
-	"diskv/internal/resp"
 	"diskv/replica"
 	"diskv/server/config"
 	"diskv/server/internal/conn"

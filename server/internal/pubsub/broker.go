@@ -12,9 +12,9 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"diskv/internal/audience"
-	"diskv/internal/push"
-	"diskv/internal/resp"
+	"diskv/internal/redis/push"
+	"diskv/internal/redis/resp"
+	"diskv/internal/state/audience"
 	"diskv/kv"
 )
 

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/golden"
-	"diskv/internal/push"
+	"diskv/internal/redis/push"
 	"diskv/kv"
 	"diskv/paxos"
 )

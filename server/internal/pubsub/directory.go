@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"diskv/internal/atomicptr"
-	"diskv/internal/audience"
+	"diskv/internal/state/audience"
 	"diskv/paxos"
 )
 

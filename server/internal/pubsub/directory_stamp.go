@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"diskv/internal/atomicptr"
-	"diskv/internal/audience"
+	"diskv/internal/state/audience"
 	"diskv/kv"
 )
 

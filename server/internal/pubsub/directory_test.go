@@ -12,9 +12,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/audience"
 	"diskv/internal/golden"
-	"diskv/internal/push"
+	"diskv/internal/redis/push"
+	"diskv/internal/state/audience"
 	"diskv/kv"
 	"diskv/paxos"
 )

@@ -4,7 +4,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"diskv/internal/push"
+	"diskv/internal/redis/push"
 	"diskv/kv"
 )
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"diskv/internal/atomicptr"
-	"diskv/internal/audience"
+	"diskv/internal/state/audience"
 )
 
 // habits remembers how scripts build the names of their channels, such as "room:" and the first argument. The next stamp

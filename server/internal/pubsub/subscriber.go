@@ -5,9 +5,9 @@ import (
 	"sync/atomic"
 
 	"diskv/internal/anysort"
-	"diskv/internal/audience"
-	"diskv/internal/push"
-	"diskv/internal/resp"
+	"diskv/internal/redis/push"
+	"diskv/internal/redis/resp"
+	"diskv/internal/state/audience"
 	"diskv/kv"
 	"diskv/shard"
 )

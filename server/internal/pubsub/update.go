@@ -3,7 +3,7 @@ package pubsub
 import (
 	"encoding/binary"
 
-	"diskv/internal/audience"
+	"diskv/internal/state/audience"
 	"diskv/internal/wire"
 )
 

@@ -3,7 +3,7 @@ package replicas
 import (
 	"sync"
 
-	"diskv/internal/rdb"
+	"diskv/internal/redis/rdb"
 )
 
 // guesses has the replicas that got a file for Redis 8.8 on a guess, and have not acknowledged it.

@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"diskv/internal/atomicptr"
-	"diskv/internal/backlog"
-	"diskv/internal/resp"
+	"diskv/internal/redis/backlog"
+	"diskv/internal/redis/resp"
 	"diskv/kv"
 	"diskv/paxos"
 	"diskv/replica"

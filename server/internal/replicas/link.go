@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"diskv/internal/atomicptr"
-	"diskv/internal/backlog"
+	"diskv/internal/redis/backlog"
 	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/server/internal/reserve"

@@ -7,9 +7,9 @@ import (
 	"strconv"
 	"strings"
 
-	"diskv/internal/rdb"
+	"diskv/internal/redis/rdb"
+	"diskv/internal/redis/resp"
 	"diskv/internal/release"
-	"diskv/internal/resp"
 	"diskv/kv"
 )
 

@@ -9,9 +9,9 @@ import (
 
 	"diskv/internal/atomicptr"
 	"diskv/internal/release"
-	"diskv/internal/sockets"
-	"diskv/internal/switchover"
-	"diskv/internal/upstream"
+	"diskv/internal/state/switchover"
+	"diskv/internal/state/upstream"
+	"diskv/internal/sys/sockets"
 	"diskv/kv"
 )
 

@@ -20,8 +20,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"diskv/internal/collector"
-	"diskv/internal/sizing"
+	"diskv/internal/state/sizing"
+	"diskv/internal/sys/collector"
 )
 
 // The divisors of --max-memory.

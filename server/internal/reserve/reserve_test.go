@@ -6,8 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/collector"
-	"diskv/internal/sizing"
+	"diskv/internal/state/sizing"
+	"diskv/internal/sys/collector"
 )
 
 const (

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"slices"
 
-	"diskv/internal/acl"
 	"diskv/internal/atomicptr"
+	"diskv/internal/redis/acl"
 	"diskv/kv"
 	"diskv/server/internal/admin"
 	"diskv/server/internal/auth"

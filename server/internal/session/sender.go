@@ -4,9 +4,9 @@ import (
 	"bytes"
 	"strconv"
 
-	"diskv/internal/acl"
-	"diskv/internal/clienttag"
+	"diskv/internal/redis/acl"
 	"diskv/internal/release"
+	"diskv/internal/state/clienttag"
 	"diskv/kv"
 	"diskv/server/route"
 )

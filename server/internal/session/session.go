@@ -10,9 +10,9 @@ import (
 	"sync/atomic"
 
 	"diskv/internal/atomicptr"
-	"diskv/internal/clienttag"
-	"diskv/internal/push"
-	"diskv/internal/tracking"
+	"diskv/internal/redis/push"
+	"diskv/internal/redis/tracking"
+	"diskv/internal/state/clienttag"
 	"diskv/kv"
 	"diskv/server/internal/admin"
 	"diskv/server/internal/clientlist"

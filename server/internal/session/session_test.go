@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/acl"
+	"diskv/internal/redis/acl"
 	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/paxos"

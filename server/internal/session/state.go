@@ -3,8 +3,8 @@ package session
 import (
 	"cmp"
 
-	"diskv/internal/acl"
 	"diskv/internal/atomicptr"
+	"diskv/internal/redis/acl"
 	"diskv/kv"
 	"diskv/server/internal/clientlist"
 	"diskv/server/internal/command"

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"unsafe"
 
-	"diskv/internal/verdict"
+	"diskv/internal/redis/verdict"
 	"diskv/kv"
 	"diskv/server/internal/command"
 	"diskv/shard"

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"diskv/internal/atomicptr"
-	"diskv/internal/settingdef"
+	"diskv/internal/state/settingdef"
 )
 
 // Values are the settings of one member. Any goroutine may use them.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"diskv/internal/atomicptr"
-	"diskv/internal/push"
+	"diskv/internal/redis/push"
 )
 
 // Monitor is a client of MONITOR.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/push"
+	"diskv/internal/redis/push"
 )
 
 type recorder struct {

@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"time"
 
-	"diskv/internal/host"
+	"diskv/internal/sys/host"
 )
 
 // conn is one end of a connection. It implements [net.Conn] and [host.Socket].

@@ -16,7 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/client"
-	"diskv/internal/certs"
+	"diskv/internal/sys/certs"
 	"diskv/tests/process"
 )
 

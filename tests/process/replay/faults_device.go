@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"time"
 
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 	"diskv/tests/faultfs"
 	"diskv/tests/process"
 )

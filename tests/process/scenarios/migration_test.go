@@ -9,8 +9,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/resp"
-	"diskv/internal/verdict"
+	"diskv/internal/redis/resp"
+	"diskv/internal/redis/verdict"
 	"diskv/shard"
 	"diskv/tests/process"
 )

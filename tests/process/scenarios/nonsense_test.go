@@ -21,7 +21,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"diskv/datadir/inspect"
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/tests/process"
 	"diskv/tests/process/workload"
 	"diskv/tests/seed"

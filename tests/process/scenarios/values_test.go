@@ -20,7 +20,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/datadir/archive"
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/tests/process"
 )
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/tests/bag"
 	"diskv/tests/process"
 )

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"diskv/internal/cold"
+	"diskv/internal/state/cold"
 	"diskv/tests/bag"
 	"diskv/tests/process"
 )

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"diskv/internal/verdict"
+	"diskv/internal/redis/verdict"
 )
 
 // A pipeline has a list of its own, which it appends to and reads.

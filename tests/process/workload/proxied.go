@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"sync"
 
-	"diskv/internal/resp"
-	"diskv/internal/verdict"
+	"diskv/internal/redis/resp"
+	"diskv/internal/redis/verdict"
 	"diskv/tests/process"
 )
 

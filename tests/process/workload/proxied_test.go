@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 )
 
 func TestTheBooksOfProxiedClientsShowEachFault(t *testing.T) {

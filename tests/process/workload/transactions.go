@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"strings"
 
-	"diskv/internal/resp"
-	"diskv/internal/verdict"
+	"diskv/internal/redis/resp"
+	"diskv/internal/redis/verdict"
 )
 
 // A ledger is a set of strings that only transactions touch. The checker treats it as one

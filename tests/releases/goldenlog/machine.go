@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"io"
 
-	"diskv/internal/backlog"
+	"diskv/internal/redis/backlog"
 	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/shard"

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"diskv/internal/origin"
+	"diskv/internal/state/origin"
 )
 
 // edge logs the largest command of a kind that fits its bounds of time and memory, after the smallest

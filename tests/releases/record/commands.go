@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"diskv/internal/golden"
-	"diskv/internal/upstream"
+	"diskv/internal/state/upstream"
 	"diskv/kv"
 	"diskv/tests/mix"
 )

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"diskv/internal/golden"
-	"diskv/internal/resp"
-	"diskv/internal/script"
+	"diskv/internal/redis/resp"
+	"diskv/internal/redis/script"
 	"diskv/kv"
 	"diskv/tests/process"
 	"diskv/tests/releases/site"

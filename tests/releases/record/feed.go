@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"diskv/internal/rdb"
+	"diskv/internal/redis/rdb"
 )
 
 // recordFeed logs changes whose form in the feed differs from their command: random choices, relative

@@ -3,11 +3,11 @@ package main
 import (
 	"time"
 
-	"diskv/internal/audience"
-	"diskv/internal/backlog"
-	"diskv/internal/groupopt"
-	"diskv/internal/switchover"
-	"diskv/internal/upstream"
+	"diskv/internal/redis/backlog"
+	"diskv/internal/state/audience"
+	"diskv/internal/state/groupopt"
+	"diskv/internal/state/switchover"
+	"diskv/internal/state/upstream"
 	"diskv/kv"
 )
 

@@ -3,7 +3,7 @@ package main
 import (
 	"time"
 
-	"diskv/internal/origin"
+	"diskv/internal/state/origin"
 )
 
 // recordOrigins logs the commands of three members, with late copies, gaps and restarts.

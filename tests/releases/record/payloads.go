@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"diskv/internal/golden"
-	"diskv/internal/rdb"
-	"diskv/internal/upstream"
+	"diskv/internal/redis/rdb"
+	"diskv/internal/state/upstream"
 )
 
 // recordPayloads logs the payloads of Redis 8.8 and Valkey 9.1, and DUMP in each dialect.

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"diskv/internal/origin"
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
+	"diskv/internal/state/origin"
 	"diskv/kv"
 	"diskv/shard"
 	"diskv/tests/releases/goldenlog"

@@ -9,7 +9,7 @@ import (
 )
 
 func recordScripts(r *recorder) {
-	for _, script := range golden.ParseScripts(string(must(os.ReadFile("internal/script/testdata/redis.txt")))) {
+	for _, script := range golden.ParseScripts(string(must(os.ReadFile("internal/redis/script/testdata/redis.txt")))) {
 		for _, step := range script.Steps {
 			r.do("EVAL", step.Line, "1", "key", "argument")
 		}

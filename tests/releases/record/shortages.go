@@ -3,7 +3,7 @@ package main
 import (
 	"fmt"
 
-	"diskv/internal/clienttag"
+	"diskv/internal/state/clienttag"
 )
 
 // recordLowDisk logs the calls of workers and producers with the stamp of a low disk, and with the names of their clients.

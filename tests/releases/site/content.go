@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"diskv/internal/golden"
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/tests/process"
 )
 

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 	"diskv/kv"
 	"diskv/shard/master"
 	"diskv/snapshot"

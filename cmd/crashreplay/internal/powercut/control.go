@@ -14,7 +14,7 @@ import (
 
 // The control replaces this call in a copy of this file, so no real build has a switch for it.
 const (
-	syncFile = "internal/vfs/os_linux.go"
+	syncFile = "internal/sys/vfs/os_linux.go"
 	syncCall = "unix.Fdatasync"
 )
 

@@ -15,10 +15,10 @@ import (
 	"io"
 	"os"
 
-	"diskv/internal/indexdef"
-	"diskv/internal/ingest"
-	"diskv/internal/rdb"
-	"diskv/internal/resp"
+	"diskv/internal/redis/indexdef"
+	"diskv/internal/redis/ingest"
+	"diskv/internal/redis/rdb"
+	"diskv/internal/redis/resp"
 )
 
 // Options are the settings of [Read].

@@ -13,9 +13,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/ingest"
-	"diskv/internal/rdb"
-	"diskv/internal/resp"
+	"diskv/internal/redis/ingest"
+	"diskv/internal/redis/rdb"
+	"diskv/internal/redis/resp"
 	"diskv/kv"
 )
 

@@ -8,7 +8,7 @@ import (
 	"io"
 	"slices"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 )
 
 // commandReader reads the commands of an append-only file. Unlike a reader for clients it knows

@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 )
 
 // Manifest returns the manifest of an append-only directory.

@@ -12,11 +12,11 @@ import (
 	"strconv"
 	"strings"
 
-	"diskv/internal/deeppaths"
-	"diskv/internal/ingest"
-	"diskv/internal/rdb"
-	"diskv/internal/resp"
-	"diskv/internal/valkeyjson"
+	"diskv/internal/redis/deeppaths"
+	"diskv/internal/redis/ingest"
+	"diskv/internal/redis/rdb"
+	"diskv/internal/redis/resp"
+	"diskv/internal/redis/valkeyjson"
 	"diskv/kv"
 )
 

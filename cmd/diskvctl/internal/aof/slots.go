@@ -5,8 +5,8 @@ import (
 	"maps"
 	"slices"
 
-	"diskv/internal/ingest"
-	"diskv/internal/resp"
+	"diskv/internal/redis/ingest"
+	"diskv/internal/redis/resp"
 	"diskv/shard"
 )
 

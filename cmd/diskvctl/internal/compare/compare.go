@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"diskv/cmd/diskvctl/internal/remote"
-	"diskv/internal/rdb"
+	"diskv/internal/redis/rdb"
 )
 
 // Options are the settings of a comparison.

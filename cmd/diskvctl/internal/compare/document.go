@@ -3,9 +3,9 @@ package compare
 import (
 	"math"
 
-	"diskv/internal/datatype"
-	"diskv/internal/jsondoc"
-	"diskv/internal/rdb"
+	"diskv/internal/data/datatype"
+	"diskv/internal/data/jsondoc"
+	"diskv/internal/redis/rdb"
 )
 
 // hashOfModule returns the hash of a module's value, whatever the compression of its strings.

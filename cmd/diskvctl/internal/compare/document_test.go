@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/rdb"
+	"diskv/internal/redis/rdb"
 )
 
 func TestDocumentsCompareByTheirValues(t *testing.T) {

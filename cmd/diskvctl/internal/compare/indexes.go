@@ -3,7 +3,7 @@ package compare
 import (
 	"slices"
 
-	"diskv/internal/indexdef"
+	"diskv/internal/redis/indexdef"
 )
 
 // indexes compares the definitions of search indexes, and their aliases if both servers list them.

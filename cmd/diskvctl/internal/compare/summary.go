@@ -9,9 +9,9 @@ import (
 	"slices"
 	"time"
 
-	"diskv/internal/hll"
-	"diskv/internal/rdb"
-	"diskv/internal/stream"
+	"diskv/internal/data/hll"
+	"diskv/internal/data/stream"
+	"diskv/internal/redis/rdb"
 )
 
 // seed is random, so no data can be made to collide.

@@ -5,8 +5,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/rdb"
-	"diskv/internal/stream"
+	"diskv/internal/data/stream"
+	"diskv/internal/redis/rdb"
 )
 
 func TestAReleasedEntryCountsUnlessItIsTrimmed(t *testing.T) {

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"sync"
 
-	"diskv/internal/ingest"
-	"diskv/internal/rdb"
+	"diskv/internal/redis/ingest"
+	"diskv/internal/redis/rdb"
 	"diskv/shard"
 )
 

@@ -5,8 +5,8 @@ import (
 	"sync"
 	"time"
 
-	"diskv/internal/ingest"
-	"diskv/internal/rdb"
+	"diskv/internal/redis/ingest"
+	"diskv/internal/redis/rdb"
 	"diskv/kv"
 )
 

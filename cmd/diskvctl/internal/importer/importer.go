@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"diskv/client"
-	"diskv/internal/indexdef"
-	"diskv/internal/ingest"
-	"diskv/internal/rdb"
+	"diskv/internal/redis/indexdef"
+	"diskv/internal/redis/ingest"
+	"diskv/internal/redis/rdb"
 	"diskv/internal/release"
 )
 

@@ -7,9 +7,9 @@ import (
 	"slices"
 
 	"diskv/cmd/diskvctl/internal/remote"
-	"diskv/internal/indexdef"
-	"diskv/internal/ingest"
-	"diskv/internal/rdb"
+	"diskv/internal/redis/indexdef"
+	"diskv/internal/redis/ingest"
+	"diskv/internal/redis/rdb"
 	"diskv/kv"
 )
 

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"diskv/cmd/diskvctl/internal/compare"
-	"diskv/internal/ingest"
-	"diskv/internal/rdb"
-	"diskv/internal/stream"
+	"diskv/internal/data/stream"
+	"diskv/internal/redis/ingest"
+	"diskv/internal/redis/rdb"
 	"diskv/kv"
 	"diskv/shard"
 )

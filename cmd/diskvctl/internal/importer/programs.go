@@ -3,8 +3,8 @@ package importer
 import (
 	"strings"
 
-	"diskv/internal/ingest"
-	"diskv/internal/rdb"
+	"diskv/internal/redis/ingest"
+	"diskv/internal/redis/rdb"
 )
 
 // libraryName returns the name in the first line of a source.

@@ -10,9 +10,9 @@ import (
 
 	"diskv/client"
 	"diskv/cmd/diskvctl/internal/compare"
-	"diskv/internal/ingest"
-	"diskv/internal/rdb"
-	"diskv/internal/verdict"
+	"diskv/internal/redis/ingest"
+	"diskv/internal/redis/rdb"
+	"diskv/internal/redis/verdict"
 )
 
 var (

@@ -17,8 +17,8 @@ import (
 
 	"diskv/cmd/diskvctl/internal/aof"
 	"diskv/cmd/diskvctl/internal/remote"
-	"diskv/internal/ingest"
-	"diskv/internal/rdb"
+	"diskv/internal/redis/ingest"
+	"diskv/internal/redis/rdb"
 )
 
 // Progress gets the amount that is done. A negative total is unknown.

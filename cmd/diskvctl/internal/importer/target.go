@@ -12,12 +12,12 @@ import (
 	"diskv/cmd/diskvctl/internal/compare"
 	"diskv/cmd/diskvctl/internal/remote"
 	"diskv/internal/health"
-	"diskv/internal/ingest"
-	"diskv/internal/iolock"
+	"diskv/internal/redis/ingest"
+	"diskv/internal/redis/resp"
+	"diskv/internal/redis/verdict"
 	"diskv/internal/release"
-	"diskv/internal/resp"
-	"diskv/internal/sizing"
-	"diskv/internal/verdict"
+	"diskv/internal/state/sizing"
+	"diskv/internal/sys/iolock"
 	"diskv/kv"
 )
 

@@ -13,7 +13,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"diskv/internal/certs"
+	"diskv/internal/sys/certs"
 )
 
 // AccountDir is the directory in which a pod finds the files of its service account.

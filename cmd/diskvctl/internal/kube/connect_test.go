@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/certs"
+	"diskv/internal/sys/certs"
 )
 
 func TestJobUsesTheNewestTokenOfItsAccount(t *testing.T) {

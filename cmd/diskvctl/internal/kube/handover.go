@@ -19,8 +19,8 @@ import (
 
 	"diskv/cmd/internal/survivor"
 	"diskv/datadir"
-	"diskv/internal/sockets"
-	"diskv/internal/vfs"
+	"diskv/internal/sys/sockets"
+	"diskv/internal/sys/vfs"
 	"diskv/paxos"
 	"diskv/snapshot"
 )

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"syscall"
 
-	"diskv/internal/cli"
+	"diskv/cmd/internal/cli"
 )
 
 // The output of a job reaches the operator as the log of its pod. But a kubelet rotates that log at 10 MiB, and serves only

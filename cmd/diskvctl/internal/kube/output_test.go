@@ -12,7 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/cli"
+	"diskv/cmd/internal/cli"
 )
 
 func sumOf(output string) string {

@@ -7,9 +7,9 @@ import (
 	"strconv"
 	"strings"
 
-	"diskv/internal/cli"
+	"diskv/cmd/internal/cli"
 	"diskv/internal/release"
-	"diskv/internal/sizing"
+	"diskv/internal/state/sizing"
 )
 
 // Resources are the requests or the limits of a container. An empty one is absent.

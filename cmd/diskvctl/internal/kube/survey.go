@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"slices"
 
+	"diskv/cmd/internal/cli"
 	"diskv/cmd/internal/survivor"
-	"diskv/internal/cli"
 	"diskv/paxos"
 )
 

@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"diskv/internal/cli"
+	"diskv/cmd/internal/cli"
 )
 
 // Tools runs programs in jobs, from the template that the chart keeps in a ConfigMap.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/cli"
+	"diskv/cmd/internal/cli"
 )
 
 // site is a cluster whose controllers run the pods of members and jobs.

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"time"
 
-	"diskv/internal/backlog"
-	"diskv/internal/switchover"
+	"diskv/internal/redis/backlog"
+	"diskv/internal/state/switchover"
 )
 
 // Redis must be a primary before the group can follow it, and must take no write before the group does. So it is promoted

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"diskv/internal/switchover"
+	"diskv/internal/state/switchover"
 )
 
 // Two locks keep the old Sentinels from promoting a replica beside diskv. The first is [unreachableQuorum]. But a Sentinel that

@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"diskv/internal/switchover"
+	"diskv/internal/state/switchover"
 )
 
 // Finish ends a move for good: the group stays the primary, gets its own settings again, and forgets the source and its

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"diskv/internal/resp"
-	"diskv/internal/switchover"
+	"diskv/internal/redis/resp"
+	"diskv/internal/state/switchover"
 	"diskv/internal/wire"
 )
 

@@ -23,12 +23,12 @@ import (
 	"strings"
 	"time"
 
-	"diskv/internal/datatype"
-	"diskv/internal/rdb"
+	"diskv/internal/data/datatype"
+	"diskv/internal/redis/rdb"
+	"diskv/internal/redis/resp"
 	"diskv/internal/release"
-	"diskv/internal/resp"
-	"diskv/internal/switchover"
-	"diskv/internal/upstream"
+	"diskv/internal/state/switchover"
+	"diskv/internal/state/upstream"
 )
 
 // Options are the surroundings of one run.

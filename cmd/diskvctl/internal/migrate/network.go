@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"diskv/client"
-	"diskv/internal/certs"
-	"diskv/internal/resp"
-	"diskv/internal/respconn"
+	"diskv/internal/redis/resp"
+	"diskv/internal/sys/certs"
+	"diskv/internal/sys/respconn"
 )
 
 // Run executes a command at the group of a client, and returns the status after it.

@@ -6,7 +6,7 @@ import (
 	"iter"
 	"time"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 )
 
 // The steps of a move use no socket and no clock. They yield requests, and a driver fills in the answers:

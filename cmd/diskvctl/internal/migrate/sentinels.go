@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 )
 
 // Sentinels would take the old primary for failed once it is a replica, and promote another server: a second

@@ -7,8 +7,8 @@ import (
 	"net"
 	"strconv"
 
-	"diskv/internal/backlog"
-	"diskv/internal/resp"
+	"diskv/internal/redis/backlog"
+	"diskv/internal/redis/resp"
 )
 
 // server is one connection to a Redis or a Sentinel. It never connects again, so all that it learns concerns one process.

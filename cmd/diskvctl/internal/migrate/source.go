@@ -10,10 +10,10 @@ import (
 	"strings"
 
 	"diskv/cmd/diskvctl/internal/remote"
-	"diskv/internal/certs"
-	"diskv/internal/cli"
-	"diskv/internal/input"
-	"diskv/internal/upstream"
+	"diskv/cmd/internal/cli"
+	"diskv/internal/state/upstream"
+	"diskv/internal/sys/certs"
+	"diskv/internal/sys/input"
 )
 
 // Login is the way into a server. It has the names of files, so that the group can keep it for later runs.

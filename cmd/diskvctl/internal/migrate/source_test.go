@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/upstream"
+	"diskv/internal/state/upstream"
 )
 
 func TestParseURL(t *testing.T) {

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"diskv/internal/backlog"
-	"diskv/internal/switchover"
+	"diskv/internal/redis/backlog"
+	"diskv/internal/state/switchover"
 )
 
 // Start makes the group follow the source of the options, and returns when it is current. check refuses a source

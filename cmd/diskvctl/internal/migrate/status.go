@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"diskv/internal/switchover"
+	"diskv/internal/state/switchover"
 )
 
 // Status is the result of every command, also as JSON.

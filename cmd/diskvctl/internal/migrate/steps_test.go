@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/switchover"
+	"diskv/internal/state/switchover"
 )
 
 func look(*Move, context.Context) error { return nil }

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"diskv/cmd/diskvctl/internal/remote"
-	"diskv/internal/backlog"
-	"diskv/internal/resp"
-	"diskv/internal/switchover"
+	"diskv/internal/redis/backlog"
+	"diskv/internal/redis/resp"
+	"diskv/internal/state/switchover"
 )
 
 const (

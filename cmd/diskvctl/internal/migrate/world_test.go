@@ -13,10 +13,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/backlog"
-	"diskv/internal/resp"
-	"diskv/internal/switchover"
-	"diskv/internal/upstream"
+	"diskv/internal/redis/backlog"
+	"diskv/internal/redis/resp"
+	"diskv/internal/state/switchover"
+	"diskv/internal/state/upstream"
 )
 
 const oldAddress, replicaAddress, memberAddress = "old:1", "replica:1", "member:1"

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"diskv/internal/resp"
-	"diskv/internal/verdict"
+	"diskv/internal/redis/resp"
+	"diskv/internal/redis/verdict"
 )
 
 // neededCall is a call that a move sends to the source.

@@ -6,9 +6,9 @@ import (
 
 	"diskv/cmd/diskvctl/internal/importer"
 	"diskv/cmd/diskvctl/internal/remote"
-	"diskv/internal/cli"
+	"diskv/cmd/internal/cli"
 	"diskv/internal/health"
-	"diskv/internal/sizing"
+	"diskv/internal/state/sizing"
 )
 
 // maxListed bounds the findings about single keys, for each verdict.

@@ -14,7 +14,7 @@ import (
 
 	"diskv/client"
 	"diskv/cmd/diskvctl/internal/remote"
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 )
 
 // Move names the two sides.

@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/cmd/diskvctl/internal/importer"
-	"diskv/internal/acl"
-	"diskv/internal/resp"
+	"diskv/internal/redis/acl"
+	"diskv/internal/redis/resp"
 )
 
 // server returns a side with fields of INFO, as name=value, and with replies by the start of a command.

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"diskv/internal/acl"
-	"diskv/internal/resp"
+	"diskv/internal/redis/acl"
+	"diskv/internal/redis/resp"
 )
 
 // Redis 6.2 and 7.0 reword the rules of a user, and any server keeps them in the order in which they came. So two users are

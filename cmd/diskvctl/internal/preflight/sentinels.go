@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"diskv/cmd/diskvctl/internal/remote"
-	"diskv/internal/acl"
-	"diskv/internal/groupopt"
-	"diskv/internal/input"
+	"diskv/internal/redis/acl"
+	"diskv/internal/state/groupopt"
+	"diskv/internal/sys/input"
 )
 
 // ports has the members without a Sentinel port, and those that have not said whether they have one.

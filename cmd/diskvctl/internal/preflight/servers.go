@@ -6,10 +6,10 @@ import (
 	"strings"
 
 	"diskv/cmd/diskvctl/internal/remote"
-	"diskv/internal/cli"
-	"diskv/internal/rdb"
+	"diskv/cmd/internal/cli"
+	"diskv/internal/redis/rdb"
+	"diskv/internal/redis/resp"
 	"diskv/internal/release"
-	"diskv/internal/resp"
 )
 
 const useImport = "stop its writers, and use diskvctl import"

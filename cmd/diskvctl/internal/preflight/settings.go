@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"diskv/cmd/diskvctl/internal/remote"
-	"diskv/internal/deeppaths"
-	"diskv/internal/input"
+	"diskv/internal/redis/deeppaths"
 	"diskv/internal/release"
+	"diskv/internal/sys/input"
 )
 
 // setting is a parameter that applications notice. A replica does not get it from its primary.

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"diskv/internal/acl"
-	"diskv/internal/verdict"
+	"diskv/internal/redis/acl"
+	"diskv/internal/redis/verdict"
 )
 
 // users returns the users of a side by name. One whose rules diskv refuses is nil.

@@ -10,9 +10,9 @@ import (
 	"strconv"
 	"strings"
 
-	"diskv/internal/certs"
-	"diskv/internal/cli"
-	"diskv/internal/input"
+	"diskv/cmd/internal/cli"
+	"diskv/internal/sys/certs"
+	"diskv/internal/sys/input"
 )
 
 // AllDatabases is the value of [Address.DB] that selects every database.

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"diskv/internal/resp"
-	"diskv/internal/verdict"
+	"diskv/internal/redis/resp"
+	"diskv/internal/redis/verdict"
 )
 
 // A scan that misses keys ends like any other. So a reader trusts no single answer: it looks for databases

@@ -20,9 +20,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/rdb"
-	"diskv/internal/resp"
-	"diskv/internal/sockets"
+	"diskv/internal/redis/rdb"
+	"diskv/internal/redis/resp"
+	"diskv/internal/sys/sockets"
 	"diskv/tests/bubble"
 )
 

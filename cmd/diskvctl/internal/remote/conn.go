@@ -12,9 +12,9 @@ import (
 	"strings"
 	"time"
 
-	"diskv/internal/certs"
-	"diskv/internal/resp"
-	"diskv/internal/respconn"
+	"diskv/internal/redis/resp"
+	"diskv/internal/sys/certs"
+	"diskv/internal/sys/respconn"
 )
 
 // conn is a connection that has logged in. It speaks RESP2, which every release knows.

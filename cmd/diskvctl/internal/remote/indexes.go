@@ -4,8 +4,8 @@ import (
 	"errors"
 	"fmt"
 
-	"diskv/internal/indexdef"
-	"diskv/internal/resp"
+	"diskv/internal/redis/indexdef"
+	"diskv/internal/redis/resp"
 )
 
 // ErrHiddenIndexes means that a server may have search indexes, but refuses to describe them.

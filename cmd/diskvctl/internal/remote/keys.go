@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"diskv/internal/rdb"
-	"diskv/internal/resp"
-	"diskv/internal/verdict"
+	"diskv/internal/redis/rdb"
+	"diskv/internal/redis/resp"
+	"diskv/internal/redis/verdict"
 	"diskv/shard"
 )
 

@@ -1,6 +1,6 @@
 package remote
 
-import "diskv/internal/resp"
+import "diskv/internal/redis/resp"
 
 // ReplicaTLSObstacle returns the reason why a Redis cannot follow a primary with TLS, and its remedy. Both are empty
 // if it can, or does not show its settings. It needs no TLS port for that, but refuses tls-replication without these files.

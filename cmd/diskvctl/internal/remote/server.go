@@ -13,8 +13,8 @@ import (
 	"strings"
 	"time"
 
-	"diskv/internal/resp"
-	"diskv/internal/verdict"
+	"diskv/internal/redis/resp"
+	"diskv/internal/redis/verdict"
 	"diskv/shard"
 )
 

@@ -15,9 +15,9 @@ import (
 	"syscall"
 
 	"diskv/cmd/diskvctl/internal/site"
-	"diskv/internal/acl"
-	"diskv/internal/cli"
-	"diskv/internal/vfs"
+	"diskv/cmd/internal/cli"
+	"diskv/internal/redis/acl"
+	"diskv/internal/sys/vfs"
 )
 
 // pendingSuffix names the second file.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/acl"
+	"diskv/internal/redis/acl"
 )
 
 // user applies edits with the rules of a group. With lost it then reports an error, as after a lost reply.

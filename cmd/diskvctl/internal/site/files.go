@@ -11,7 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"diskv/internal/vfs"
+	"diskv/internal/sys/vfs"
 )
 
 // files writes the private files of a directory, each one atomically and durably.

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"unicode"
 
-	"diskv/internal/envelope"
+	"diskv/internal/sys/envelope"
 	"diskv/paxos"
 )
 

@@ -6,7 +6,7 @@ import (
 	"regexp"
 	"strings"
 
-	"diskv/internal/input"
+	"diskv/internal/sys/input"
 )
 
 // commonSettings begins every diskv.env. With --await-place, the same settings form the group, join

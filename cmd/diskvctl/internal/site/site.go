@@ -20,8 +20,8 @@ import (
 	"strings"
 	"time"
 
-	"diskv/internal/certs"
-	"diskv/internal/input"
+	"diskv/internal/sys/certs"
+	"diskv/internal/sys/input"
 )
 
 const (

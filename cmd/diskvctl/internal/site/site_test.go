@@ -12,7 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/certs"
+	"diskv/internal/sys/certs"
 )
 
 const year = 365 * 24 * time.Hour

@@ -6,8 +6,8 @@ import (
 	"diskv/client"
 	"diskv/cmd/internal/history"
 	"diskv/internal/health"
-	"diskv/internal/resp"
-	"diskv/internal/undomark"
+	"diskv/internal/redis/resp"
+	"diskv/internal/state/undomark"
 	"diskv/shard"
 )
 

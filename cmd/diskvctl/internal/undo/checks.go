@@ -8,10 +8,10 @@ import (
 
 	"diskv/cmd/diskvctl/internal/importer"
 	"diskv/cmd/diskvctl/internal/remote"
-	"diskv/internal/cli"
+	"diskv/cmd/internal/cli"
 	"diskv/internal/health"
-	"diskv/internal/ingest"
-	"diskv/internal/verdict"
+	"diskv/internal/redis/ingest"
+	"diskv/internal/redis/verdict"
 	"diskv/kv"
 )
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"diskv/cmd/internal/history"
-	"diskv/internal/undomark"
+	"diskv/internal/state/undomark"
 	"diskv/shard"
 )
 

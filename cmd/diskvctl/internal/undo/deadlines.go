@@ -5,7 +5,7 @@ import (
 	"maps"
 	"time"
 
-	"diskv/internal/cli"
+	"diskv/cmd/internal/cli"
 	"diskv/kv"
 )
 

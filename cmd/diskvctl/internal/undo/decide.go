@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"diskv/internal/cli"
+	"diskv/cmd/internal/cli"
+	"diskv/internal/data/stream"
 	"diskv/internal/release"
-	"diskv/internal/stream"
 	"diskv/kv"
 )
 

@@ -6,9 +6,9 @@ import (
 	"slices"
 
 	"diskv/client"
-	"diskv/internal/indexdef"
-	"diskv/internal/resp"
-	"diskv/internal/undomark"
+	"diskv/internal/redis/indexdef"
+	"diskv/internal/redis/resp"
+	"diskv/internal/state/undomark"
 	"diskv/kv"
 	"diskv/shard"
 )

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"diskv/cmd/internal/history"
-	"diskv/internal/undomark"
+	"diskv/internal/state/undomark"
 	"diskv/kv"
 )
 

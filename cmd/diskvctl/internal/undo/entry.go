@@ -3,8 +3,8 @@ package undo
 import (
 	"fmt"
 
-	"diskv/internal/rdb"
-	"diskv/internal/undomark"
+	"diskv/internal/redis/rdb"
+	"diskv/internal/state/undomark"
 	"diskv/kv"
 	"diskv/shard"
 )

@@ -9,8 +9,8 @@ import (
 
 	"diskv/client"
 	"diskv/cmd/diskvctl/internal/importer"
-	"diskv/internal/cli"
-	"diskv/internal/resp"
+	"diskv/cmd/internal/cli"
+	"diskv/internal/redis/resp"
 	"diskv/kv"
 	"diskv/shard"
 )

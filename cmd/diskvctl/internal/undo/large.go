@@ -8,9 +8,9 @@ import (
 
 	"diskv/client"
 	"diskv/cmd/diskvctl/internal/importer"
-	"diskv/internal/ingest"
-	"diskv/internal/rdb"
-	"diskv/internal/resp"
+	"diskv/internal/redis/ingest"
+	"diskv/internal/redis/rdb"
+	"diskv/internal/redis/resp"
 	"diskv/kv"
 )
 

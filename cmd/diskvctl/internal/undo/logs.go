@@ -9,8 +9,8 @@ import (
 	"slices"
 	"time"
 
+	"diskv/cmd/internal/cli"
 	"diskv/cmd/internal/history"
-	"diskv/internal/cli"
 	"diskv/kv"
 	"diskv/shard"
 )

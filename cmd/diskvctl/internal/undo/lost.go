@@ -8,9 +8,9 @@ import (
 
 	"diskv/cmd/internal/history"
 	"diskv/internal/anysort"
-	"diskv/internal/rdb"
-	"diskv/internal/stream"
-	"diskv/internal/undomark"
+	"diskv/internal/data/stream"
+	"diskv/internal/redis/rdb"
+	"diskv/internal/state/undomark"
 	"diskv/kv"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"sync"
 
-	"diskv/internal/undomark"
+	"diskv/internal/state/undomark"
 	"diskv/kv"
 	"diskv/shard"
 )

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"diskv/client"
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/kv"
 )
 

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
+	"diskv/cmd/internal/cli"
 	"diskv/cmd/internal/history"
-	"diskv/internal/cli"
-	"diskv/internal/undomark"
+	"diskv/internal/state/undomark"
 	"diskv/kv"
 	"diskv/shard"
 )

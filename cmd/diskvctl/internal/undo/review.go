@@ -3,7 +3,7 @@ package undo
 import (
 	"fmt"
 
-	"diskv/internal/cli"
+	"diskv/cmd/internal/cli"
 	"diskv/kv"
 )
 

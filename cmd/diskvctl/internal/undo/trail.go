@@ -5,7 +5,7 @@ import (
 
 	"diskv/cmd/internal/history"
 	"diskv/internal/anysort"
-	"diskv/internal/undomark"
+	"diskv/internal/state/undomark"
 )
 
 // A later write of a client makes a key a conflict, unless another undo has taken that write back. That undo may be undone

@@ -25,9 +25,9 @@ import (
 	"time"
 
 	"diskv/client"
+	"diskv/cmd/internal/cli"
 	"diskv/cmd/internal/history"
-	"diskv/internal/cli"
-	"diskv/internal/ingest"
+	"diskv/internal/redis/ingest"
 	"diskv/kv"
 )
 

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"diskv/internal/cli"
+	"diskv/cmd/internal/cli"
 	"diskv/internal/release"
 	"diskv/kv"
 )

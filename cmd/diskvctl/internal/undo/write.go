@@ -10,10 +10,10 @@ import (
 	"sync"
 
 	"diskv/client"
-	"diskv/internal/cli"
-	"diskv/internal/ingest"
-	"diskv/internal/undomark"
-	"diskv/internal/verdict"
+	"diskv/cmd/internal/cli"
+	"diskv/internal/redis/ingest"
+	"diskv/internal/redis/verdict"
+	"diskv/internal/state/undomark"
 	"diskv/kv"
 )
 

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"diskv/cmd/internal/cli"
 	"diskv/cmd/internal/history"
-	"diskv/internal/cli"
 	"diskv/shard"
 )
 

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"diskv/cmd/diskvd/internal/sidecar"
-	"diskv/internal/sockets"
+	"diskv/internal/sys/sockets"
 )
 
 // writingTime is how long the writer goes on after each event, so that the next one meets new data.

@@ -13,8 +13,8 @@ import (
 	"strconv"
 	"strings"
 
-	"diskv/internal/resp"
-	"diskv/internal/sockets"
+	"diskv/internal/redis/resp"
+	"diskv/internal/sys/sockets"
 )
 
 // group has three processes on loopback, with their files in one temporary directory.

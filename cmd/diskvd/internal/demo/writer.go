@@ -9,8 +9,8 @@ import (
 	"sync"
 	"time"
 
-	"diskv/internal/resp"
-	"diskv/internal/respconn"
+	"diskv/internal/redis/resp"
+	"diskv/internal/sys/respconn"
 )
 
 // writer appends a value to one numbered key after the other, so a write that ran twice would show. After an error it connects

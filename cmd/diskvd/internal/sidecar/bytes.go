@@ -5,7 +5,7 @@ import (
 	"net"
 	"sync"
 
-	"diskv/internal/host"
+	"diskv/internal/sys/host"
 )
 
 // An idle connection keeps small buffers, and a busy one borrows large ones.

@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"diskv/internal/host"
-	"diskv/internal/proxy"
+	"diskv/internal/redis/proxy"
+	"diskv/internal/sys/host"
 )
 
 // linger is the time for which a closed client may still send. Closing a socket with unread bytes could destroy the last replies.

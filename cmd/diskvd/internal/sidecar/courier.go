@@ -1,7 +1,7 @@
 package sidecar
 
 import (
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 )
 
 // courier takes one message of the core at a time to the chosen member. It has its own connection, because the answer may take

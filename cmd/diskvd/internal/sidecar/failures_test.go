@@ -15,9 +15,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/certs"
-	"diskv/internal/proxy"
+	"diskv/internal/redis/proxy"
 	"diskv/internal/release"
+	"diskv/internal/sys/certs"
 	"diskv/paxos"
 	"diskv/server"
 	"diskv/tests/bubble"

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"net/http"
 
-	"diskv/internal/proxy"
+	"diskv/internal/redis/proxy"
 	"diskv/internal/release"
 )
 

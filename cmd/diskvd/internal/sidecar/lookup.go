@@ -1,8 +1,8 @@
 package sidecar
 
 import (
-	"diskv/internal/proxy"
-	"diskv/internal/resp"
+	"diskv/internal/redis/proxy"
+	"diskv/internal/redis/resp"
 )
 
 // lookUpResults reads the results that subscribers may have missed, one lookup at a time. The caller has the lock.

@@ -11,10 +11,10 @@ import (
 	"strings"
 	"time"
 
-	"diskv/internal/proxy"
-	"diskv/internal/resp"
-	"diskv/internal/respconn"
-	"diskv/internal/verdict"
+	"diskv/internal/redis/proxy"
+	"diskv/internal/redis/resp"
+	"diskv/internal/redis/verdict"
+	"diskv/internal/sys/respconn"
 )
 
 // answerTimeout ends a connection to a member that does not answer a question of the proxy.

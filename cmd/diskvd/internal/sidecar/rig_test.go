@@ -14,9 +14,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/resp"
-	"diskv/internal/respconn"
-	"diskv/internal/sockets"
+	"diskv/internal/redis/resp"
+	"diskv/internal/sys/respconn"
+	"diskv/internal/sys/sockets"
 	"diskv/server"
 	"diskv/tests/bubble"
 	"diskv/tests/inproc"

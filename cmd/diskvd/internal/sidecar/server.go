@@ -15,10 +15,10 @@ import (
 	"sync"
 	"time"
 
-	"diskv/internal/certs"
-	"diskv/internal/proxy"
+	"diskv/internal/redis/proxy"
 	"diskv/internal/release"
-	"diskv/internal/respconn"
+	"diskv/internal/sys/certs"
+	"diskv/internal/sys/respconn"
 	"diskv/kv"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/relay"
+	"diskv/internal/redis/relay"
 	"diskv/server"
 	"diskv/tests/bubble"
 	"diskv/tests/inproc"

@@ -4,7 +4,7 @@ import (
 	"math"
 	"strings"
 
-	"diskv/internal/lua/portable"
+	"diskv/internal/redis/lua/portable"
 	"diskv/kv/internal/search/schema"
 	"diskv/kv/internal/search/text"
 	"diskv/kv/internal/work"

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"diskv/internal/geo"
-	"diskv/internal/lua/portable"
+	"diskv/internal/redis/lua/portable"
+	"diskv/kv/internal/geo"
 	"diskv/kv/internal/search/index"
 	"diskv/kv/internal/search/text"
 	"diskv/kv/internal/work"

@@ -5,7 +5,7 @@ import (
 	"math/rand/v2"
 	"slices"
 
-	"diskv/internal/vector"
+	"diskv/internal/data/vector"
 )
 
 // Options are the parameters of a graph.

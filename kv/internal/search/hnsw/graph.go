@@ -13,7 +13,7 @@ import (
 	"math"
 	"slices"
 
-	"diskv/internal/vector"
+	"diskv/internal/data/vector"
 )
 
 // Graph is one version of a graph. Any goroutines may search it at once. The zero value is empty.

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/vector"
+	"diskv/internal/data/vector"
 )
 
 // model has the vectors that its builder should have. They lie in a space of 8 dimensions within a larger one.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"diskv/internal/vector"
+	"diskv/internal/data/vector"
 )
 
 // around returns a unit vector near another one, which may be nil.

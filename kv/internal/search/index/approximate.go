@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	"diskv/internal/vector"
+	"diskv/internal/data/vector"
 	"diskv/kv/internal/search/hnsw"
 	"diskv/kv/internal/search/query"
 )

@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"strings"
 
-	"diskv/internal/geo"
-	"diskv/internal/vector"
+	"diskv/internal/data/vector"
+	"diskv/kv/internal/geo"
 	"diskv/kv/internal/search/schema"
 	"diskv/kv/internal/search/text"
 	"diskv/kv/internal/work"

@@ -5,8 +5,8 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"diskv/internal/seq"
-	"diskv/internal/vector"
+	"diskv/internal/data/seq"
+	"diskv/internal/data/vector"
 	"diskv/kv/internal/search/hnsw"
 	"diskv/kv/internal/search/schema"
 )

@@ -25,7 +25,7 @@ import (
 
 	"github.com/zeebo/xxh3"
 
-	"diskv/internal/seq"
+	"diskv/internal/data/seq"
 	"diskv/kv/internal/search/schema"
 )
 

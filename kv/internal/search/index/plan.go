@@ -6,8 +6,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"diskv/internal/geo"
 	"diskv/internal/quoted"
+	"diskv/kv/internal/geo"
 	"diskv/kv/internal/search/query"
 	"diskv/kv/internal/search/schema"
 	"diskv/kv/internal/search/text"

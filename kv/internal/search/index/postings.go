@@ -5,7 +5,7 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"diskv/internal/seq"
+	"diskv/internal/data/seq"
 )
 
 // The list of a term has its documents by id, in blocks. A block is a row of postings:

@@ -7,7 +7,7 @@ import (
 
 	"github.com/zeebo/xxh3"
 
-	"diskv/internal/seq"
+	"diskv/internal/data/seq"
 	"diskv/internal/wire"
 	"diskv/kv/internal/work"
 )

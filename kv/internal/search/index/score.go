@@ -3,7 +3,7 @@ package index
 import (
 	"math/bits"
 
-	"diskv/internal/lua/portable"
+	"diskv/internal/redis/lua/portable"
 	"diskv/kv/internal/search/schema"
 )
 

@@ -5,7 +5,7 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"diskv/internal/seq"
+	"diskv/internal/data/seq"
 	"diskv/kv/internal/search/schema"
 )
 

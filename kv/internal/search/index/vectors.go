@@ -6,7 +6,7 @@ import (
 	"math/bits"
 	"slices"
 
-	"diskv/internal/vector"
+	"diskv/internal/data/vector"
 	"diskv/kv/internal/search/schema"
 )
 

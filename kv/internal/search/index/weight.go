@@ -5,7 +5,7 @@ import (
 
 	"github.com/zeebo/xxh3"
 
-	"diskv/internal/vector"
+	"diskv/internal/data/vector"
 	"diskv/kv/internal/search/schema"
 )
 

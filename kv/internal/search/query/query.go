@@ -13,8 +13,8 @@ import (
 	"math"
 	"strings"
 
-	"diskv/internal/geo"
 	"diskv/internal/quoted"
+	"diskv/kv/internal/geo"
 	"diskv/kv/internal/search/schema"
 	"diskv/kv/internal/search/text"
 )

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
+	"diskv/internal/data/vector"
 	"diskv/internal/release"
-	"diskv/internal/vector"
 	"diskv/kv/internal/search/text"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/vector"
+	"diskv/internal/data/vector"
 )
 
 func parse(s string) (*Definition, error) { return Parse(bytes.Fields([]byte(s))) }

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"diskv/internal/quoted"
+	"diskv/internal/redis/resp"
 	"diskv/internal/release"
-	"diskv/internal/resp"
 	"diskv/kv/internal/search/text"
 )
 

@@ -10,11 +10,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/collector"
 	"diskv/internal/golden"
-	"diskv/internal/rdb"
+	"diskv/internal/redis/rdb"
+	"diskv/internal/redis/resp"
 	"diskv/internal/release"
-	"diskv/internal/resp"
+	"diskv/internal/sys/collector"
 	"diskv/kv"
 	"diskv/tests/kvtest"
 )

@@ -1,7 +1,7 @@
 package bloom
 
 import (
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/kv/internal/command"
 )
 

@@ -6,8 +6,8 @@ import (
 	"maps"
 	"slices"
 
-	"diskv/internal/hll"
-	"diskv/internal/seq"
+	"diskv/internal/data/hll"
+	"diskv/internal/data/seq"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/draft"
 	"diskv/kv/internal/keyspace"

@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"math"
 
-	"diskv/internal/lua/portable"
+	"diskv/internal/redis/lua/portable"
 )
 
 // header describes a filter. It is stored as BF.SCANDUMP returns it, with little-endian numbers:

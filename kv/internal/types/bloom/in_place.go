@@ -1,8 +1,8 @@
 package bloom
 
 import (
+	"diskv/internal/data/seq"
 	"diskv/internal/release"
-	"diskv/internal/seq"
 	"diskv/kv/internal/work"
 )
 

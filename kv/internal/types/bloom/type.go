@@ -14,9 +14,9 @@ import (
 	"math"
 	"slices"
 
-	"diskv/internal/datatype"
-	"diskv/internal/rdb"
-	"diskv/internal/seq"
+	"diskv/internal/data/datatype"
+	"diskv/internal/data/seq"
+	"diskv/internal/redis/rdb"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/draft"
 	"diskv/kv/internal/effect"

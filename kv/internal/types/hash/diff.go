@@ -3,8 +3,8 @@ package hash
 import (
 	"bytes"
 
-	"diskv/internal/rdb"
-	"diskv/internal/seq"
+	"diskv/internal/data/seq"
+	"diskv/internal/redis/rdb"
 	"diskv/kv/internal/dated"
 	"diskv/kv/internal/draft"
 	"diskv/kv/internal/effect"

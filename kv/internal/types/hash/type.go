@@ -7,8 +7,8 @@ import (
 	"iter"
 	"slices"
 
-	"diskv/internal/rdb"
-	"diskv/internal/seq"
+	"diskv/internal/data/seq"
+	"diskv/internal/redis/rdb"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/dated"
 	"diskv/kv/internal/draft"

@@ -1,9 +1,9 @@
 package json
 
 import (
-	"diskv/internal/jsonpath"
+	"diskv/internal/data/jsonpath"
+	"diskv/internal/redis/resp"
 	"diskv/internal/release"
-	"diskv/internal/resp"
 	"diskv/kv/internal/command"
 )
 

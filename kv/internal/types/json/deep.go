@@ -3,9 +3,9 @@ package json
 import (
 	"slices"
 
-	"diskv/internal/deeppaths"
-	"diskv/internal/jsondoc"
-	"diskv/internal/jsonpath"
+	"diskv/internal/data/jsondoc"
+	"diskv/internal/data/jsonpath"
+	"diskv/internal/redis/deeppaths"
 	"diskv/kv/internal/work"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/tests/kvtest"
 	"diskv/tests/seed"
 )

@@ -3,9 +3,9 @@ package json
 import (
 	"slices"
 
-	"diskv/internal/jsondoc"
-	"diskv/internal/jsonpath"
-	"diskv/internal/resp"
+	"diskv/internal/data/jsondoc"
+	"diskv/internal/data/jsonpath"
+	"diskv/internal/redis/resp"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/value"

@@ -1,9 +1,9 @@
 package json
 
 import (
-	"diskv/internal/deeppaths"
-	"diskv/internal/jsondoc"
-	"diskv/internal/jsonpath"
+	"diskv/internal/data/jsondoc"
+	"diskv/internal/data/jsonpath"
+	"diskv/internal/redis/deeppaths"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/value"
 	"diskv/kv/internal/work"

@@ -5,8 +5,8 @@ import (
 	"math"
 	"slices"
 
-	"diskv/internal/jsondoc"
-	"diskv/internal/jsonpath"
+	"diskv/internal/data/jsondoc"
+	"diskv/internal/data/jsonpath"
 	"diskv/kv/internal/command"
 )
 

@@ -5,8 +5,8 @@ import (
 	"math"
 	"slices"
 
+	"diskv/internal/data/seq"
 	"diskv/internal/release"
-	"diskv/internal/seq"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/draft"
 	"diskv/kv/internal/keyspace"

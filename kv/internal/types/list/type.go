@@ -6,10 +6,10 @@ import (
 	"iter"
 	"slices"
 
-	"diskv/internal/rdb"
+	"diskv/internal/data/seq"
+	"diskv/internal/redis/rdb"
+	"diskv/internal/redis/resp"
 	"diskv/internal/release"
-	"diskv/internal/resp"
-	"diskv/internal/seq"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/draft"
 	"diskv/kv/internal/effect"

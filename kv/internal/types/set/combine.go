@@ -4,9 +4,9 @@ import (
 	"bytes"
 	"slices"
 
+	"diskv/internal/data/seq"
+	"diskv/internal/redis/resp"
 	"diskv/internal/release"
-	"diskv/internal/resp"
-	"diskv/internal/seq"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/draft"
 	"diskv/kv/internal/keyspace"

@@ -3,8 +3,8 @@ package set
 import (
 	"bytes"
 
-	"diskv/internal/resp"
-	"diskv/internal/seq"
+	"diskv/internal/data/seq"
+	"diskv/internal/redis/resp"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/draft"
 	"diskv/kv/internal/keyspace"

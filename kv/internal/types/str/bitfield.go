@@ -3,9 +3,9 @@ package str
 import (
 	"bytes"
 
-	"diskv/internal/bitmap"
+	"diskv/internal/redis/resp"
 	"diskv/internal/release"
-	"diskv/internal/resp"
+	"diskv/kv/internal/bitmap"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/value"

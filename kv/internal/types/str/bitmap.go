@@ -1,9 +1,9 @@
 package str
 
 import (
-	"diskv/internal/bitmap"
+	"diskv/internal/redis/resp"
 	"diskv/internal/release"
-	"diskv/internal/resp"
+	"diskv/kv/internal/bitmap"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/work"

@@ -1,8 +1,8 @@
 package str
 
 import (
-	"diskv/internal/bitmap"
 	"diskv/internal/release"
+	"diskv/kv/internal/bitmap"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/work"

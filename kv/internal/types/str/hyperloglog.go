@@ -3,9 +3,9 @@ package str
 import (
 	"fmt"
 
-	"diskv/internal/hll"
+	"diskv/internal/data/hll"
+	"diskv/internal/redis/resp"
 	"diskv/internal/release"
-	"diskv/internal/resp"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/work"

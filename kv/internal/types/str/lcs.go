@@ -3,8 +3,8 @@ package str
 import (
 	"encoding/binary"
 
+	"diskv/internal/redis/resp"
 	"diskv/internal/release"
-	"diskv/internal/resp"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/value"
 	"diskv/kv/internal/work"

@@ -4,7 +4,7 @@ import (
 	"math"
 	"strconv"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/value"
 )

@@ -5,10 +5,10 @@ import (
 	"iter"
 	"slices"
 
-	"diskv/internal/rdb"
+	"diskv/internal/data/seq"
+	"diskv/internal/redis/rdb"
+	"diskv/internal/redis/resp"
 	"diskv/internal/release"
-	"diskv/internal/resp"
-	"diskv/internal/seq"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/effect"
 	"diskv/kv/internal/keyspace"

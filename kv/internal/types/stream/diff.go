@@ -4,10 +4,10 @@ import (
 	"bytes"
 	"slices"
 
-	"diskv/internal/rdb"
+	"diskv/internal/data/seq"
+	"diskv/internal/data/stream"
+	"diskv/internal/redis/rdb"
 	"diskv/internal/release"
-	"diskv/internal/seq"
-	"diskv/internal/stream"
 	"diskv/kv/internal/effect"
 	"diskv/kv/internal/value"
 	"diskv/kv/internal/work"

@@ -6,9 +6,9 @@ import (
 	"iter"
 	"strings"
 
+	"diskv/internal/data/seq"
+	"diskv/internal/data/stream"
 	"diskv/internal/release"
-	"diskv/internal/seq"
-	"diskv/internal/stream"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/value"

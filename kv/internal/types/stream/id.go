@@ -4,7 +4,7 @@ import (
 	"math"
 	"slices"
 
-	"diskv/internal/stream"
+	"diskv/internal/data/stream"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/value"
 	"diskv/kv/internal/work"

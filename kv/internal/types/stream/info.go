@@ -1,9 +1,9 @@
 package stream
 
 import (
+	"diskv/internal/data/stream"
+	"diskv/internal/redis/resp"
 	"diskv/internal/release"
-	"diskv/internal/resp"
-	"diskv/internal/stream"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/work"
 )

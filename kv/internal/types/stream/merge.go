@@ -1,8 +1,8 @@
 package stream
 
 import (
-	"diskv/internal/seq"
-	"diskv/internal/stream"
+	"diskv/internal/data/seq"
+	"diskv/internal/data/stream"
 	"diskv/kv/internal/draft"
 	"diskv/kv/internal/value"
 )

@@ -5,10 +5,10 @@ import (
 	"cmp"
 	"math"
 
+	"diskv/internal/data/seq"
+	"diskv/internal/data/stream"
+	"diskv/internal/redis/resp"
 	"diskv/internal/release"
-	"diskv/internal/resp"
-	"diskv/internal/seq"
-	"diskv/internal/stream"
 	"diskv/kv/internal/draft"
 )
 

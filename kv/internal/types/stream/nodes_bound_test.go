@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/stream"
+	"diskv/internal/data/stream"
 )
 
 func TestTheQuickBoundIsNeverBelowTheSizeOfANode(t *testing.T) {

@@ -6,10 +6,10 @@ import (
 	"math"
 	"strconv"
 
+	"diskv/internal/data/seq"
+	"diskv/internal/data/stream"
+	"diskv/internal/redis/resp"
 	"diskv/internal/release"
-	"diskv/internal/resp"
-	"diskv/internal/seq"
-	"diskv/internal/stream"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/value"
 	"diskv/kv/internal/work"

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"fmt"
 
-	"diskv/internal/seq"
-	"diskv/internal/stream"
+	"diskv/internal/data/seq"
+	"diskv/internal/data/stream"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/value"
 	"diskv/kv/internal/work"

@@ -9,9 +9,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/data/stream"
 	"diskv/internal/golden"
 	"diskv/internal/release"
-	"diskv/internal/stream"
 	"diskv/kv"
 	"diskv/shard"
 	"diskv/tests/kvtest"

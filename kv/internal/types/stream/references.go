@@ -1,9 +1,9 @@
 package stream
 
 import (
+	"diskv/internal/data/seq"
+	"diskv/internal/data/stream"
 	"diskv/internal/release"
-	"diskv/internal/seq"
-	"diskv/internal/stream"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/value"
 	"diskv/kv/internal/work"

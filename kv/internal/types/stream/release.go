@@ -6,9 +6,9 @@ import (
 	"math"
 	"slices"
 
+	"diskv/internal/data/stream"
+	"diskv/internal/redis/resp"
 	"diskv/internal/release"
-	"diskv/internal/resp"
-	"diskv/internal/stream"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/draft"
 	"diskv/kv/internal/value"

@@ -4,9 +4,9 @@ import (
 	"bytes"
 	"slices"
 
+	"diskv/internal/data/seq"
+	"diskv/internal/data/stream"
 	"diskv/internal/release"
-	"diskv/internal/seq"
-	"diskv/internal/stream"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/draft"
 	"diskv/kv/internal/keyspace"

@@ -1,6 +1,6 @@
 // Package stream is the type stream, with its consumer groups. Entries, groups, consumers and pending entries
 // are rows of one collection, so a stream moves, rolls back and is copied like any other value. Package
-// diskv/internal/stream has the layout of the rows, because tools read it too. Here the name stream means that package.
+// diskv/internal/data/stream has the layout of the rows, because tools read it too. Here the name stream means that package.
 package stream
 
 import (
@@ -8,11 +8,11 @@ import (
 	"iter"
 	"slices"
 
-	"diskv/internal/rdb"
+	"diskv/internal/data/seq"
+	"diskv/internal/data/stream"
+	"diskv/internal/redis/rdb"
+	"diskv/internal/redis/resp"
 	"diskv/internal/release"
-	"diskv/internal/resp"
-	"diskv/internal/seq"
-	"diskv/internal/stream"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/draft"
 	"diskv/kv/internal/keyspace"

@@ -6,9 +6,9 @@ import (
 	"strconv"
 	"strings"
 
-	"diskv/internal/geo"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/draft"
+	"diskv/kv/internal/geo"
 	"diskv/kv/internal/value"
 	"diskv/kv/internal/work"
 )

@@ -7,11 +7,11 @@ import (
 	"math"
 	"slices"
 
-	"diskv/internal/geo"
+	"diskv/internal/redis/resp"
 	"diskv/internal/release"
-	"diskv/internal/resp"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/draft"
+	"diskv/kv/internal/geo"
 	"diskv/kv/internal/value"
 	"diskv/kv/internal/work"
 )

@@ -12,9 +12,9 @@ import (
 	"slices"
 	"strconv"
 
-	"diskv/internal/rdb"
-	"diskv/internal/resp"
-	"diskv/internal/seq"
+	"diskv/internal/data/seq"
+	"diskv/internal/redis/rdb"
+	"diskv/internal/redis/resp"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/draft"
 	"diskv/kv/internal/effect"

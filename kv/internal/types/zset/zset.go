@@ -5,9 +5,9 @@ import (
 	"math"
 	"slices"
 
+	"diskv/internal/data/seq"
+	"diskv/internal/redis/resp"
 	"diskv/internal/release"
-	"diskv/internal/resp"
-	"diskv/internal/seq"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/draft"
 	"diskv/kv/internal/keyspace"

@@ -11,9 +11,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/data/seq"
 	"diskv/internal/record"
-	"diskv/internal/resp"
-	"diskv/internal/seq"
+	"diskv/internal/redis/resp"
 	"diskv/internal/wire"
 	"diskv/kv"
 	"diskv/kv/internal/draft"

@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"time"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/tests/process"
 )
 

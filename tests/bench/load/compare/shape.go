@@ -8,7 +8,7 @@ import (
 	"net"
 	"time"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/tests/process"
 )
 

@@ -3,7 +3,7 @@ package main
 import (
 	"fmt"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/tests/process"
 )
 

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 )
 
 // respStore accesses a RESP server, or a group through its leader.

@@ -14,7 +14,7 @@ import (
 	"go.etcd.io/etcd/server/v3/embed"
 
 	"diskv/client"
-	"diskv/internal/resp"
+	"diskv/internal/redis/resp"
 	"diskv/tests/inproc"
 )
 

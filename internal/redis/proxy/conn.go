@@ -1,0 +1,226 @@
+package proxy
+
+import (
+	"time"
+
+	"diskv/internal/redis/resp"
+)
+
+// Conn is one connection of the application, with its link. It may outlive the application's socket, until its operations are settled.
+type Conn struct {
+	// Driver is for the driver's own use.
+	Driver any
+
+	*shared
+	token string
+	state state
+	link  link
+
+	reader     *resp.CommandReader
+	queue      []*command // without a reply, in order
+	queueBytes int64
+	backlog    backlog
+	sent       int // the first ones, which are the round under way
+
+	output    []byte // replies that the driver has not taken
+	unwritten int64  // bytes of replies that have not reached the socket
+	usage     usage
+
+	// pinned means that the connection has a state which cannot move, such as tracking. The proxy then passes all on, and the
+	// connection ends with its link.
+	pinned     bool
+	inputEnded bool
+	gone       bool          // the application reads nothing more
+	closing    bool          // no further reply follows, and the queue has only operations to revoke
+	closedAt   time.Duration // since then
+	needsLogin bool          // the member has refused the login, and those operations wait for another one
+
+	trouble trouble
+	listed  bool // in shared.changed
+	starved bool // in sessions.starved
+	quiet   bool // in shared.unchecked
+}
+
+// InputEnded notes that the application sends nothing more. Its commands still run, up to the first one that would wait.
+func (c *Conn) InputEnded() {
+	c.inputEnded = true
+	c.step()
+}
+
+// Gone notes that the application takes no replies any more.
+func (c *Conn) Gone() {
+	c.dropOutput()
+	c.step()
+}
+
+func (c *Conn) dropOutput() {
+	c.gone, c.inputEnded = true, true
+	c.output, c.unwritten = nil, 0
+	c.backlog = backlog{}
+}
+
+// Waits reports whether the next reply may hold elements that can still return to their key. The driver should look for the end of
+// the input before it passes that reply.
+func (c *Conn) Waits() bool { return !c.closing && len(c.queue) > 0 && c.queue[0].wait != nil }
+
+// TakeOutput returns the next bytes for the application, and takes an empty buffer in exchange. The driver reports their progress with [Conn.Wrote].
+func (c *Conn) TakeOutput(spare []byte) (output []byte) {
+	if len(c.output) == 0 {
+		return nil
+	}
+	output, c.output = c.output, spare
+	return output
+}
+
+// Wrote notes that so many bytes of the output have reached the socket.
+func (c *Conn) Wrote(n int) {
+	if !c.gone {
+		c.unwritten -= int64(n)
+	}
+	c.usage.progressAt = c.now
+	c.step()
+}
+
+// Touch lets [Proxy.Changed] return the connection, for a driver that can take its bytes now.
+func (c *Conn) Touch() {
+	if !c.listed {
+		c.listed = true
+		c.changed = append(c.changed, c)
+	}
+}
+
+// Closed reports whether the driver should close the application's socket.
+func (c *Conn) Closed() bool { return c.closing && c.unwritten == 0 }
+
+// Finished reports whether the connection needs nothing more.
+func (c *Conn) Finished() bool { return c.Closed() && len(c.queue) == 0 }
+
+// send appends whole replies to the output.
+func (c *Conn) send(replies []byte) {
+	if c.gone || c.closing {
+		return
+	}
+	if c.unwritten == 0 {
+		c.usage.progressAt, c.usage.unreadSince = c.now, c.now
+	}
+	c.output = append(c.output, replies...)
+	c.unwritten += int64(len(replies))
+}
+
+// answer gives the first command its reply.
+func (c *Conn) answer(reply []byte) {
+	first, login := c.queue[0], c.state.login
+	c.send(reply)
+	if first.write {
+		first.replyBytes = max(first.replyBytes, len(reply))
+	}
+	c.state.note(first, reply)
+	if len(c.state.login) > 0 && (len(login) == 0 || &login[0] != &c.state.login[0]) {
+		c.noteLogin()
+	}
+	c.dequeue()
+	if first.verb == quit {
+		c.close()
+	}
+}
+
+// dequeue removes the first command, which has had its reply.
+func (c *Conn) dequeue() {
+	first := c.queue[0]
+	c.release(first)
+	c.queue[0] = nil
+	c.queue = c.queue[1:]
+	if len(c.queue) == 0 {
+		c.queue = nil
+	}
+	c.queueBytes -= first.size
+	c.sent = max(c.sent-1, 0)
+	c.counts.Commands++
+	c.trouble = trouble{}
+}
+
+// release frees the session of a command that has its reply, or is settled.
+func (c *Conn) release(cmd *command) {
+	if cmd.session != nil && cmd.replyBytes > smallReply {
+		c.acknowledge(cmd.session, cmd.replyBytes)
+	}
+	if cmd.session != nil {
+		c.sessions.put(cmd.session)
+	}
+	cmd.session, cmd.outcome = nil, open
+	cmd.kept, cmd.replyBytes = nil, 0
+}
+
+// step does all that the state of the connection allows. Each event ends with it.
+func (c *Conn) step() {
+	c.answerKnown()
+	for c.refill() {
+		c.answerKnown()
+	}
+	if c.endsNow() {
+		c.close()
+	}
+	c.connect()
+	if c.link.phase == serving && c.sent == 0 && len(c.queue) > 0 && !c.closing {
+		c.sendRound()
+	}
+	c.account()
+	c.Touch()
+}
+
+// endsNow reports whether a connection that is ending has had all its replies. A blocking command does not keep it.
+func (c *Conn) endsNow() bool {
+	switch {
+	case c.closing || !c.inputEnded && !c.draining:
+		return false
+	case c.pinned:
+		return c.draining || c.gone && len(c.queue) == 0 && len(c.link.requests) == 0
+	case len(c.queue) > 0:
+		first := c.queue[0]
+		return !c.state.tx.open && (first.traits.Blocks || c.inputEnded && c.sent > 0 && (first.name == "wait" || first.name == "waitaof"))
+	}
+	return c.inputEnded || !c.reader.Partial() && !c.state.tx.open
+}
+
+// close ends the connection after the output so far. Only the operations that may yet be executed stay, to be revoked.
+func (c *Conn) close() {
+	if c.closing {
+		return
+	}
+	c.closing, c.closedAt = true, c.now
+	c.dropLink()
+	c.link.recheck, c.link.retryAt = false, 0
+	c.token += "+" // the member may have dismissed the old one
+	c.state = state{login: c.state.login, credential: c.state.credential}
+	c.reader, c.backlog = nil, backlog{}
+	var rest []*command
+	for _, cmd := range c.queue {
+		if cmd.wait != nil && cmd.session != nil {
+			cmd.outcome = open // its elements must return, even if its outcome is known
+		}
+		if cmd.unsettled() {
+			rest = append(rest, &command{session: cmd.session, wait: cmd.wait})
+		} else {
+			c.release(cmd)
+		}
+	}
+	c.queue, c.queueBytes = rest, 0
+}
+
+// tick does what has become due.
+func (c *Conn) tick() {
+	c.watchSilence()
+	acted := c.watchMemory()
+	if c.watchLink() {
+		acted = true
+	}
+	if c.watchTimeout() {
+		acted = true
+	}
+	if c.watchTrouble() {
+		acted = true
+	}
+	if acted {
+		c.step()
+	}
+}

@@ -1,0 +1,295 @@
+package proxy
+
+import (
+	"bytes"
+	"slices"
+	"time"
+
+	"diskv/internal/redis/relay"
+	"diskv/internal/redis/resp"
+	"diskv/internal/redis/verdict"
+)
+
+// phase is the progress of a link. Each one begins when the one before has all its replies. So no password goes to another
+// cluster, and no command runs behind a login or a SELECT that has failed.
+type phase uint8
+
+const (
+	absent      phase = iota
+	greeting          // DISKV.RELAY
+	loggingIn         // the login and the settings
+	revoking          // the unanswered operations
+	subscribing       // the subscriptions
+	reopening         // the open transaction
+	seeding           // DISKV.SESSION, whenever the pool needs it
+	serving
+)
+
+const (
+	// greetingTimeout ends a link on which the member has not answered at all.
+	greetingTimeout = 5 * time.Second
+	// retryPause is added to the pause before each further link that has answered no command, up to maxRetryPause.
+	retryPause, maxRetryPause = 25 * time.Millisecond, 500 * time.Millisecond
+)
+
+// link is the connection to a member.
+type link struct {
+	number   uint64 // counts the links and the gaps between them
+	address  string // empty: none
+	phase    phase
+	since    time.Duration // of the phase
+	owed     int           // replies of the phase
+	reopened int           // replies of the phase reopening
+	relays   bool          // the member knows DISKV.RELAY
+	newer    bool          // it may know commands that the proxy does not
+	// unnumbered lets the next round go without numbers, because the member refuses this login a session. It will refuse the writes too.
+	unnumbered bool
+	numbered   bool // the last round has had sessions
+
+	requests []byte // that the driver has not taken
+	partial  []byte // of the next reply
+	raw      bool   // the member may send bytes that are not RESP, as to a replica
+	scanner  scanner
+	silence  silence
+	missed   missedResults
+
+	// These outlast a link.
+	served   bool // an earlier link has been ready for commands
+	failures int  // since the last reply to the application
+	cause    string
+	retryAt  time.Duration
+	recheck  bool // the member has closed the last link, and must be asked whether it meant to
+}
+
+// Link returns the link that the connection wants. When the number changes, the driver closes the old socket, and dials the address
+// unless that is empty.
+func (c *Conn) Link() (number uint64, address string) { return c.link.number, c.link.address }
+
+// TakeRequests returns the next bytes for the link, and takes an empty buffer in exchange. last means that the driver
+// should then close the sending side.
+func (c *Conn) TakeRequests(spare []byte) (requests []byte, last bool) {
+	last = c.pinned && c.inputEnded && len(c.queue) == 0
+	if len(c.link.requests) == 0 {
+		return nil, last
+	}
+	requests, c.link.requests = c.link.requests, spare
+	c.link.silence.sent += int64(len(requests))
+	c.account()
+	return requests, last
+}
+
+// ReceiveLink takes bytes from a link.
+func (c *Conn) ReceiveLink(number uint64, data []byte) {
+	l := &c.link
+	if number != l.number {
+		return
+	}
+	defer c.step()
+	l.silence.noteReceived(len(data), c.now)
+	if l.raw {
+		c.send(data)
+		return
+	}
+	resumes := len(l.partial) > 0
+	if resumes {
+		l.partial = append(l.partial, data...)
+		data = l.partial
+	} else if c.sent > 1 && !c.gone {
+		c.output = slices.Grow(c.output, len(data)) // instead of once for each few replies
+	}
+	for l.number == number {
+		size, ok := l.scanner.scan(data)
+		switch {
+		case !ok:
+			c.breakLink("the member has sent something that is not RESP")
+		case size > 0:
+			c.takeReply(data[:size])
+			data, resumes = data[size:], false
+		default:
+			if !resumes {
+				l.partial = append([]byte(nil), data...)
+			}
+			return
+		}
+	}
+}
+
+// LinkEnded notes that a link has failed, or that the member has closed it.
+func (c *Conn) LinkEnded(number uint64, cause string) {
+	if number == c.link.number {
+		asks := c.link.relays && c.link.phase == serving
+		c.breakLink(cause)
+		c.link.recheck = asks && !c.closing
+		c.step()
+	}
+}
+
+// wantsLink reports whether the connection needs a link now. An idle one waits for its next command, which spares a member the
+// handshakes of all connections at once.
+func (c *Conn) wantsLink() bool {
+	return len(c.queue) > 0 || c.state.subscriptions() > 0 || c.link.recheck
+}
+
+// connect begins a link if one is due.
+func (c *Conn) connect() {
+	l := &c.link
+	if l.phase != absent || !c.wantsLink() || c.now < l.retryAt || c.members.Current() == "" {
+		return
+	}
+	if c.needsLogin {
+		c.borrowLogin()
+	}
+	if c.needsLogin {
+		return
+	}
+	l.number++
+	l.address = c.members.Current()
+	l.recheck = false
+	l.requests = resp.AppendCommand(nil, []byte(relay.Begin), []byte(c.token))
+	c.enter(greeting, 1)
+}
+
+func (c *Conn) enter(p phase, replies int) {
+	c.link.phase, c.link.owed = p, replies
+	c.link.since = c.now
+}
+
+// watchLink notices a silent new link, and the end of a pause. It returns whether the connection needs a step.
+func (c *Conn) watchLink() bool {
+	if c.link.phase == greeting && c.now-c.link.since > greetingTimeout {
+		c.breakLink("the member does not answer")
+		return true
+	}
+	return c.link.phase == absent && c.wantsLink() && c.now >= c.link.retryAt
+}
+
+// move leaves the member, because another one has been chosen.
+func (c *Conn) move() {
+	if c.link.phase != absent {
+		c.breakLink("the member is not ready")
+	}
+	c.link.failures, c.link.retryAt = 0, 0
+	c.link.recheck = false
+}
+
+// dropLink closes the link.
+func (c *Conn) dropLink() {
+	l := &c.link
+	*l = link{number: l.number + 1, served: l.served, failures: l.failures, cause: l.cause, retryAt: l.retryAt}
+	c.sent = 0
+}
+
+// breakLink gives up the link, and prepares the commands of its round for the next one.
+func (c *Conn) breakLink(cause string) {
+	round := c.queue[:c.sent]
+	c.link.cause = c.link.address + ": " + cause
+	c.link.retryAt = c.now + min(time.Duration(c.link.failures)*retryPause, maxRetryPause)
+	c.link.failures++
+	c.trouble.lacksSpace = false
+	c.dropLink()
+	c.state.watchLost = c.state.watching
+	if c.pinned {
+		c.close()
+		return
+	}
+	for _, cmd := range round {
+		if cmd.risky && cmd.message {
+			cmd.risky, cmd.answer = false, []byte(":0\r\n") // a message may be lost, but is not doubled
+		}
+	}
+	for _, cmd := range round {
+		if cmd.risky {
+			c.giveUp(verdict.ClusterDown, c.link.cause)
+			return
+		}
+	}
+	if len(c.queue) > 0 {
+		c.trouble.note(c.now)
+	}
+}
+
+// takeSetupReply takes a reply in a phase before serving.
+func (c *Conn) takeSetupReply(reply []byte) {
+	l, number := &c.link, c.link.number
+	if relay.Interrupts(reply) {
+		c.breakLink(errorText(reply))
+		return
+	}
+	if l.phase == loggingIn && c.closing && isError(reply) || (l.phase == loggingIn || l.phase == revoking) && refusesLogin(reply) {
+		c.loseLogin(reply)
+		return
+	}
+	switch l.phase {
+	case greeting:
+		c.takeGreeting(reply)
+	case revoking:
+		c.takeRevocation(reply)
+	case seeding:
+		seeded := c.sessions.setSeed(stringOf(reply), l.since, c.now)
+		l.unnumbered = !seeded
+	case reopening: // a command that is refused now makes EXEC abort, but a refused MULTI would let it run
+		if isError(reply) && l.owed == l.reopened {
+			c.giveUp("ERR", "the member refuses to open the transaction again: "+errorText(reply))
+		}
+	default:
+		if isError(reply) {
+			c.giveUp("ERR", "the member refuses the state of this connection: "+errorText(reply))
+		}
+	}
+	if l.number == number {
+		l.owed--
+		c.nextPhase()
+	}
+}
+
+func (c *Conn) takeGreeting(reply []byte) {
+	switch code := relay.Code(reply); {
+	case code == relay.CodeDismissed:
+		c.close()
+	case code == "NOAUTH" || bytes.HasPrefix(reply, []byte("-ERR unknown command")): // release 0.5
+	case code != "":
+		c.breakLink(errorText(reply))
+	default:
+		id := parseIdentity(valueOf(reply))
+		c.link.relays = true
+		c.link.newer = id.newer
+		c.link.silence.member = id.index
+		if id.cluster != c.members.cluster || id.sharded {
+			c.breakLink("the member belongs to another cluster")
+		}
+	}
+}
+
+// nextPhase sends the commands of the next phase that has any, once the present one is complete.
+func (c *Conn) nextPhase() {
+	l := &c.link
+	for number, replies := l.number, 0; l.owed == 0 && l.phase != serving && l.number == number; {
+		switch l.phase {
+		case greeting:
+			l.requests, replies = c.state.appendLogin(l.requests)
+			c.enter(loggingIn, replies)
+		case loggingIn:
+			c.enter(revoking, c.sendRevocations())
+		case revoking:
+			c.settle()
+			if l.number == number {
+				l.requests = c.state.appendSubscriptions(l.requests)
+				c.enter(subscribing, c.state.subscriptions())
+			}
+		case subscribing:
+			l.requests, l.reopened = c.state.appendTransaction(l.requests)
+			c.enter(reopening, l.reopened)
+		case reopening:
+			if l.served {
+				c.counts.Resumed++
+			}
+			if l.cause != "" { // an earlier link has failed
+				c.noteGap()
+			}
+			l.served = true
+			c.enter(serving, 0)
+		default:
+			c.enter(serving, 0)
+		}
+	}
+}

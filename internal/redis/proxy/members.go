@@ -1,0 +1,273 @@
+package proxy
+
+import (
+	"errors"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"diskv/internal/redis/resp"
+	"diskv/internal/release"
+)
+
+// A frozen or cut-off member closes no connection. So the driver asks each member for its identity every [ProbeInterval].
+// All links go to one member, which the proxy leaves when another one has been better for a while. It compares the members
+// with each other, and not with the clock, so a pause of the proxy itself moves nothing. A false alarm costs only new links.
+
+const (
+	// ProbeInterval is the time between two questions to a member.
+	ProbeInterval = 200 * time.Millisecond
+	// leaveAfter is the time for which another member must have been ready, while the present one has not.
+	leaveAfter = 700 * time.Millisecond
+	// silentAfter is the age at which an answer no longer counts.
+	silentAfter = time.Second
+	// firstChoice is the time that the preferred members get to answer after the start.
+	firstChoice = 500 * time.Millisecond
+	// rosterRetry is the time between two tries to learn the same addresses.
+	rosterRetry = 2 * time.Second
+)
+
+// ErrSharded is the refusal of a cluster.
+var ErrSharded = errors.New("the members belong to a sharded cluster, and the proxy serves only a single group: connect with a cluster client")
+
+// identity is a member's reply to DISKV.ROUTES IDENTITY.
+type identity struct {
+	cluster string // empty: the member has no group yet
+	index   string // of the member
+	level   release.Level
+	newer   bool // the member is of a later release than the proxy
+	sharded bool
+	ready   bool
+	roster  string
+	lowDisk bool
+}
+
+func parseIdentity(v resp.Value) (id identity) {
+	fields := make(map[string]string)
+	for i := 0; i+1 < len(v.Elems); i += 2 {
+		fields[string(v.Elems[i].Str)] = string(v.Elems[i+1].Str)
+	}
+	if strings.Trim(fields["cluster_id"], "0") != "" {
+		id.cluster = fields["cluster_id"]
+	}
+	id.level = parseLevel(fields["feature_level"])
+	id.newer = parseLevel(fields["supported_level"]) > release.Current
+	id.sharded = fields["service"] == "sharded" || fields["service"] == "shardmaster"
+	id.ready = id.cluster != "" && fields["ready"] != "no" // release 0.5 does not say
+	id.index = fields["member"]
+	id.lowDisk = fields["disk"] == "low"
+	id.roster = fields["roster"]
+	return id
+}
+
+func parseLevel(text string) release.Level {
+	major, minor, _ := strings.Cut(text, ".")
+	high, _ := strconv.ParseUint(major, 10, 8)
+	low, _ := strconv.ParseUint(minor, 10, 8)
+	return release.Level(high<<8 | low)
+}
+
+// member is the knowledge about one address.
+type member struct {
+	address string
+	given   bool // it is in the options; the others have been learned
+	identity
+
+	probed  bool
+	failure string        // why the last probe has failed; empty: it has not
+	heard   time.Duration // last answer
+	readyAt time.Duration // last answer that said ready
+	// stillReady is the time of the answer before the last one if both said ready, and otherwise 0.
+	stillReady time.Duration
+}
+
+// Members chooses the member for all links.
+type Members struct {
+	Moves int64 // changes of the choice
+
+	now     time.Duration
+	all     []*member
+	current *member       // nil: none yet
+	since   time.Duration // of the choice
+	cluster string        // that the connections belong to
+	sharded bool
+
+	anonymous bool   // the last question had no login
+	roster    string // of the learned addresses
+	learned   bool
+	askAt     time.Duration // for the addresses
+}
+
+func newMembers(addresses []string) (m Members) {
+	for _, address := range addresses {
+		if m.find(address) == nil {
+			m.all = append(m.all, &member{address: address, given: true})
+		}
+	}
+	return m
+}
+
+func (m *Members) find(address string) *member {
+	for _, other := range m.all {
+		if other.address == address {
+			return other
+		}
+	}
+	return nil
+}
+
+// Addresses returns the addresses to probe.
+func (m *Members) Addresses() (all []string) {
+	for _, other := range m.all {
+		all = append(all, other.address)
+	}
+	return all
+}
+
+// Answered takes a member's reply to DISKV.ROUTES IDENTITY.
+func (m *Members) Answered(address string, reply resp.Value) {
+	who := m.find(address)
+	if who == nil {
+		return
+	}
+	if err := reply.Err(); err != nil {
+		m.Failed(address, err.Error())
+		return
+	}
+	id := parseIdentity(reply)
+	who.stillReady = 0
+	if id.ready && who.ready && who.failure == "" {
+		who.stillReady = who.heard
+	}
+	who.identity = id
+	who.probed = true
+	who.failure = ""
+	who.heard = m.now
+	if id.ready {
+		who.readyAt = m.now
+	}
+	m.sharded = m.sharded || id.sharded && (id.cluster == m.cluster || m.cluster == "" && who.given)
+	m.choose()
+}
+
+// Failed notes that a new connection to a member has failed.
+func (m *Members) Failed(address, cause string) {
+	if who := m.find(address); who != nil {
+		who.probed = true
+		who.failure = cause
+		m.choose()
+	}
+}
+
+func (m *Members) answers(who *member) bool {
+	return who.probed && who.failure == "" && m.now-who.heard <= silentAfter && !who.sharded
+}
+
+// best returns the first member of the cluster that is ready, or else the first that answers, or nil.
+func (m *Members) best() (best *member) {
+	for _, who := range m.all {
+		if m.answers(who) && who.cluster == m.cluster && (best == nil || who.ready && !best.ready) {
+			best = who
+		}
+	}
+	return best
+}
+
+// choose changes the member if that is due.
+func (m *Members) choose() {
+	best, present := m.best(), m.current
+	switch {
+	case present == nil || best == nil:
+		m.adopt()
+	case best == present:
+	case present.failure != "" || present.cluster != m.cluster:
+		m.use(best) // even without a leader, it will hold the commands until it has one
+	case best.stillReady-max(present.readyAt, m.since) >= leaveAfter:
+		m.use(best)
+	}
+}
+
+// adopt takes the cluster of the first given member that is ready. Only such an address is trusted with passwords.
+func (m *Members) adopt() {
+	for _, who := range m.all {
+		if !who.probed && m.now < firstChoice {
+			return
+		}
+		if who.given && m.answers(who) && who.ready {
+			m.cluster = who.cluster
+			m.learned = false
+			m.use(who)
+			return
+		}
+	}
+}
+
+func (m *Members) use(who *member) {
+	m.current = who
+	m.since = m.now
+	m.Moves++
+}
+
+// Current returns the address of the chosen member, or nothing.
+func (m *Members) Current() string {
+	if m.current == nil {
+		return ""
+	}
+	return m.current.address
+}
+
+// Level returns the feature level of the chosen member, or 0.
+func (m *Members) Level() release.Level {
+	if m.current == nil {
+		return 0
+	}
+	return m.current.level
+}
+
+// lowDisk reports whether the chosen member refuses some writes for lack of disk space.
+func (m *Members) lowDisk() bool { return m.current != nil && m.current.lowDisk }
+
+// Refusal returns the reason for which the proxy cannot serve these members at all, or nil.
+func (m *Members) Refusal() error {
+	if m.sharded {
+		return ErrSharded
+	}
+	return nil
+}
+
+// Ready reports whether the chosen member executes commands.
+func (m *Members) Ready() bool { return m.current != nil && m.answers(m.current) && m.current.ready }
+
+// Trouble describes the members that are not ready.
+func (m *Members) Trouble() string {
+	var parts []string
+	for _, who := range m.all {
+		switch {
+		case who.failure != "":
+			parts = append(parts, who.address+": "+who.failure)
+		case !m.answers(who):
+			parts = append(parts, who.address+" does not answer")
+		case !who.ready:
+			parts = append(parts, who.address+" is not ready")
+		case who.cluster != m.cluster:
+			parts = append(parts, who.address+" belongs to another cluster")
+		}
+	}
+	return strings.Join(parts, "; ")
+}
+
+// Learn takes the addresses that answer a question. They replace those that were learned before.
+func (m *Members) Learn(q Question, addresses []string) {
+	m.all = slices.DeleteFunc(m.all, func(who *member) bool {
+		return !who.given && who != m.current && !slices.Contains(addresses, who.address)
+	})
+	for _, address := range addresses {
+		if m.find(address) == nil {
+			m.all = append(m.all, &member{address: address})
+		}
+	}
+	m.roster = q.roster
+	m.learned = true
+	m.askAt = 0
+}

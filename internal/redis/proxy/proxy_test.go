@@ -1,0 +1,481 @@
+package proxy_test
+
+import (
+	"bytes"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/internal/redis/proxy"
+	"diskv/internal/redis/relay"
+	"diskv/internal/redis/resp"
+)
+
+// These tests play the members by script. Those of cmd/diskvd/internal/sidecar and tests/sim use real ones.
+
+// catalog knows five commands.
+type catalog struct{}
+
+func (catalog) Traits(args [][]byte) relay.Traits {
+	name := string(args[0])
+	return relay.Traits{Write: name == "INCR" || name == "BLPOP" || name == "EVAL", Script: name == "EVAL",
+		Read: name == "GET", Query: name == "DBSIZE", Blocks: name == "BLPOP", Unknown: name == "NEW"}
+}
+
+func (catalog) RESP2(_ [][]byte, reply []byte) []byte              { return reply }
+func (catalog) TransactionRESP2(_ [][][]byte, reply []byte) []byte { return reply }
+
+// script drives a proxy with the members a, b and c.
+type script struct {
+	*proxy.Proxy
+	tb       testing.TB
+	now      time.Duration
+	states   map[string]string // of each member: yes, no, silent or dead
+	sessions []string
+	disk     string
+}
+
+func newScript(tb testing.TB) *script {
+	tb.Helper()
+	s := &script{tb: tb, states: map[string]string{"a": "yes", "b": "yes", "c": "yes"}}
+	s.Proxy = proxy.New(proxy.Options{Members: []string{"a", "b", "c"}, Catalog: catalog{}, Name: "p"})
+	s.pass(proxy.ProbeInterval)
+	return s
+}
+
+func identity(ready string) []byte {
+	return resp.AppendStrings(resp.AppendArray(nil, 6), "cluster_id", "1", "feature_level", "0.6", "ready", ready)
+}
+
+// pass lets time pass, with its probes.
+func (s *script) pass(d time.Duration) {
+	for end := s.now + d; s.now < end; {
+		s.now += proxy.ProbeInterval
+		s.Advance(s.now)
+		for _, address := range []string{"c", "b", "a"} {
+			switch state := s.states[address]; state {
+			case "dead":
+				s.Members().Failed(address, "connection refused")
+			case "yes", "no":
+				v, err := resp.NewReplyReader(bytes.NewReader(identity(state)), resp.ReplyOptions{Buffer: 128}).ReadReply()
+				require.NoError(s.tb, err)
+				v.Elems = append(v.Elems, resp.Value{Str: []byte("disk")}, resp.Value{Str: []byte(s.disk)})
+				s.Members().Answered(address, v)
+			}
+		}
+		s.settle()
+	}
+}
+
+func (s *script) settle() {
+	for more := true; more; {
+		more = s.Changed() != nil
+	}
+}
+
+// talk is one connection.
+type talk struct {
+	*proxy.Conn
+	s *script
+}
+
+func (c talk) say(lines ...string) { c.Receive([]byte(strings.Join(lines, "\r\n") + "\r\n")) }
+
+// answer requires the next requests, and gives the member's replies.
+func (c talk) answer(requests string, replies ...string) {
+	c.s.tb.Helper()
+	c.s.settle()
+	sent, _ := c.TakeRequests(nil)
+	var lines []string
+	for in := resp.NewCommandReader(bytes.NewReader(sent), resp.Options{}); ; {
+		args, err := in.ReadCommand()
+		if err != nil {
+			break
+		}
+		lines = append(lines, c.s.show(args))
+	}
+	require.Regexp(c.s.tb, "^"+requests+"$", strings.Join(lines, "; "))
+	number, _ := c.Link()
+	for _, reply := range replies {
+		c.ReceiveLink(number, []byte(strings.TrimSuffix(reply, "\r\n")+"\r\n"))
+	}
+}
+
+var sessionID = regexp.MustCompile(`[0-9a-f]{32}`)
+
+// show returns a command in which each session is its birth and its place among the sessions.
+func (s *script) show(args [][]byte) string {
+	return sessionID.ReplaceAllStringFunc(string(bytes.Join(args, []byte(" "))), func(id string) string {
+		if !slices.Contains(s.sessions, id) {
+			s.sessions = append(s.sessions, id)
+		}
+		return fmt.Sprintf("~%c~%d", id[15], slices.Index(s.sessions, id)+1)
+	})
+}
+
+func (c talk) greet() { c.answer("DISKV.RELAY p-.*", string(identity("yes"))) }
+
+// seed gives sessions whose birth is a digit.
+func (c talk) seed(birth string) {
+	c.answer("DISKV.SESSION", "$32\r\n"+strings.Repeat("0", 15)+birth+strings.Repeat("0", 16))
+}
+
+func (c talk) cut() {
+	number, _ := c.Link()
+	c.LinkEnded(number, "cut")
+	c.s.pass(proxy.ProbeInterval)
+}
+
+func (c talk) hears(want string) {
+	c.s.tb.Helper()
+	output := c.TakeOutput(nil)
+	c.Wrote(len(output))
+	require.Regexp(c.s.tb, "^"+want+"$", strings.TrimSpace(strings.ReplaceAll(string(output), "\r\n", " ")))
+}
+
+func TestARoundIsRevokedFromItsEnd(t *testing.T) {
+	s := newScript(t)
+	c := talk{s.Open(), s}
+	c.say("GET k", "INCR k", "GET k", "INCR k", "GET k", "INCR k", "DBSIZE", "INCR k")
+	c.greet()
+	c.answer("GET k", "$-1")
+	c.seed("1")
+	c.answer("DISKV.OP ~1~1 1 INCR k; DISKV.OP ~1~2 1 GET k; DISKV.OP ~1~3 1 INCR k; DISKV.OP ~1~4 1 GET k; DISKV.OP.FRESH ~1~5 1 INCR k; DBSIZE", ":1")
+	c.cut()
+	c.greet()
+	c.answer("DISKV.OP ~1~5 1 DISKV.REVOKE; DISKV.OP ~1~4 1 DISKV.REVOKE; DISKV.OP ~1~3 1 DISKV.REVOKE; DISKV.OP ~1~2 1 DISKV.REVOKE", ":0", "$7\r\n$1\r\n2\r\n\r\n")
+	c.cut()
+	c.greet()
+	c.answer("DISKV.OP ~1~3 1 DISKV.REVOKE; DISKV.OP ~1~2 1 DISKV.REVOKE", "$4\r\n:2\r\n\r\n", "$7\r\n$1\r\n1\r\n\r\n")
+	c.answer("GET k", "$1\r\n2")
+	c.answer("DISKV.OP.FRESH ~1~. 2 INCR k; DBSIZE", ":3", ":1")
+	c.hears(`\$-1 :1 \$1 1 :2 \$1 2 :3 :1`)
+}
+
+func TestAnEndlessWaitOutlivesItsSessions(t *testing.T) {
+	s := newScript(t)
+	c := talk{s.Open(), s}
+	c.say("BLPOP q 0")
+	c.greet()
+	c.seed("1")
+	c.answer("DISKV.WAIT 600000 0 DISKV.OP ~1~1 1 BLPOP q 0", ">2\r\n:77\r\n$0\r\n\r\n")
+	for _, next := range []string{"~1~1 2", "~2~2 1"} {
+		s.pass(10*time.Minute + time.Second)
+		c.answer("", "*-1")
+		if next == "~2~2 1" {
+			c.seed("2")
+		}
+		c.answer("DISKV.WAIT 600000 77 DISKV.OP " + next + " BLPOP q 0")
+	}
+	c.hears("")
+	c.InputEnded()
+	c.greet()
+	c.answer("DISKV.OP ~2~2 1 DISKV.REVOKE REFUND", ":0")
+	require.True(t, c.Finished())
+}
+
+func TestAForgottenSessionIsNeverRepeated(t *testing.T) {
+	s := newScript(t)
+	c := talk{s.Open(), s}
+	c.say("INCR k")
+	c.greet()
+	c.seed("1")
+	c.answer("DISKV.OP.FRESH ~1~1 1 INCR k", "-SESSIONEXPIRED gone")
+	c.greet()
+	c.answer("DISKV.OP ~1~1 1 DISKV.REVOKE", "-SESSIONEXPIRED gone")
+	c.hears("-UNKNOWNRESULT .*SESSIONEXPIRED gone")
+	require.True(t, c.Finished())
+
+	c = talk{s.Open(), s}
+	c.say("INCR k")
+	c.greet()
+	c.seed("2")
+	c.answer("DISKV.OP.FRESH ~2~2 1 INCR k")
+}
+
+func TestARevocationOutlastsAFullDisk(t *testing.T) {
+	s := newScript(t)
+	c := talk{s.Open(), s}
+	c.say("INCR k")
+	c.greet()
+	c.seed("1")
+	c.answer("DISKV.OP.FRESH ~1~1 1 INCR k")
+	c.cut()
+	for _, reply := range []string{"-MISCONF the disk is full", "$4\r\n:1\r\n\r\n"} {
+		c.greet()
+		c.answer("DISKV.OP ~1~1 1 DISKV.REVOKE", reply)
+		s.pass(proxy.ProbeInterval)
+	}
+	c.hears(":1")
+}
+
+func TestAMemberOfReleaseFiveGetsNoNumbers(t *testing.T) {
+	s := newScript(t)
+	c := talk{s.Open(), s}
+	c.say("AUTH secret", "GET k")
+	c.answer("DISKV.RELAY p-1", "-NOAUTH Authentication required.")
+	c.answer("AUTH secret", "+OK")
+	c.answer("GET k")
+	c.cut()
+	c.say("MULTI", "INCR k")
+	c.answer("DISKV.RELAY p-1", "-NOAUTH Authentication required.")
+	c.answer("AUTH secret", "+OK")
+	c.answer("GET k; MULTI; INCR k", "$-1")
+	c.cut()
+	c.hears(`\+OK \$-1 -ERR the command was not executed.* -UNKNOWNRESULT .*`)
+}
+
+func TestASilentLinkToReleaseFiveTimesOut(t *testing.T) {
+	for line, want := range map[string]string{"INCR k": "-UNKNOWNRESULT .*passes no bytes", "BLPOP q 0": "", "WAIT 1 0": ""} {
+		s := newScript(t)
+		c := talk{s.Open(), s}
+		c.say(line)
+		c.answer("DISKV.RELAY p-1", "-NOAUTH Authentication required.")
+		c.answer(line)
+		s.now += time.Hour // a pause of the proxy
+		s.pass(proxy.DefaultPatience - 2*time.Second)
+		c.hears("")
+		s.pass(4 * time.Second)
+		c.hears(want)
+	}
+}
+
+// receipts requires the next message with receipts, and answers it.
+func (s *script) receipts(want string) {
+	s.tb.Helper()
+	m, _ := s.TakeReceipts()
+	require.Equal(s.tb, want, s.show(m.Args))
+	s.Receipted(m, resp.Value{Kind: resp.KindInt})
+}
+
+func TestOnlyDeliveredRepliesAreAcknowledged(t *testing.T) {
+	s := newScript(t)
+	c := talk{s.Open(), s}
+	c.say("INCR k")
+	c.greet()
+	c.seed("1")
+	c.answer("DISKV.OP.FRESH ~1~1 1 INCR k", "+"+strings.Repeat("x", 100))
+	s.receipts("")
+	c.say("INCR k")
+	c.answer("DISKV.OP.FRESH ~1~1 2 INCR k", "+"+strings.Repeat("x", 10_000))
+	c.say("INCR k")
+	c.answer("DISKV.OP.FRESH ~1~1 3 INCR k")
+	s.receipts("DISKV.RELAY ACK ~1~1:2")
+	s.receipts("")
+	s.pass(time.Second)
+	_, lost := s.TakeReceipts()
+	require.True(t, lost, "the member may have been behind")
+	s.pass(time.Second)
+	s.receipts("DISKV.RELAY ACK ~1~1:2")
+	require.Zero(t, s.Status().Receipts)
+}
+
+func TestAnAwaitedReplyIsRenewed(t *testing.T) {
+	s := newScript(t)
+	c, worker := talk{s.Open(), s}, talk{s.Open(), s}
+	c.say("INCR k")
+	c.greet()
+	c.seed("1")
+	c.answer("DISKV.OP.FRESH ~1~1 1 INCR k")
+	worker.say("BLPOP q 0")
+	worker.greet()
+	s.pass(10 * time.Second)
+	s.receipts("")
+	s.pass(time.Minute)
+	s.receipts("DISKV.RELAY RENEW ~1~1:1")
+	require.Zero(t, s.Status().Receipts)
+}
+
+func TestAWriteWithoutSpaceForItsReplyIsKnownNotToHaveRun(t *testing.T) {
+	s := newScript(t)
+	c := talk{s.Open(), s}
+	c.say("INCR k")
+	c.greet()
+	c.seed("1")
+	for start := s.now; !c.Closed() && s.Status().Refused == 0; {
+		require.Less(t, s.now-start, proxy.DefaultPatience+time.Second)
+		c.answer("DISKV.OP.FRESH .* INCR k", "-"+relay.CannotHold)
+		s.pass(time.Second)
+		c.greet()
+		c.answer("DISKV.OP .* DISKV.REVOKE", ":0")
+	}
+	c.hears("-TRYAGAIN the command was not executed: for 30s the group has had no space.*")
+}
+
+func TestOnALowDiskNoReadGoesThroughTheLog(t *testing.T) {
+	s := newScript(t)
+	s.disk = "low"
+	s.pass(proxy.ProbeInterval)
+	c := talk{s.Open(), s}
+	c.say("INCR k", "INCR k", "GET k", "EVAL a", "EVAL b", "INCR k")
+	c.greet()
+	c.seed("1")
+	c.answer("DISKV.OP ~1~1 1 INCR k; DISKV.OP.FRESH ~1~2 1 INCR k; GET k", ":1", ":2", ":2")
+	c.answer("DISKV.OP.FRESH ~1~. . EVAL a", ":2")
+	c.answer("DISKV.OP.FRESH ~1~. . EVAL b", ":2")
+}
+
+func TestAStoredResultNeverFollowsAMessage(t *testing.T) {
+	const a, b = "celery-task-meta-a", "celery-task-meta-b"
+	push := func(words ...string) string { return string(resp.AppendStrings(resp.AppendArray(nil, 3), words...)) }
+	s := newScript(t)
+	c := talk{s.Open(), s}
+	c.say("SUBSCRIBE " + a + " " + b)
+	c.greet()
+	c.answer("SUBSCRIBE .*", push("subscribe", a, "1"), push("subscribe", b, "2"))
+	c.hears(".*")
+	resume := func() (proxy.Lookup, bool) {
+		_, due := s.TakeLookup()
+		require.False(t, due)
+		c.cut()
+		c.greet()
+		c.answer("subscribe .*", push("subscribe", a, "1"), push("subscribe", b, "2"))
+		return s.TakeLookup()
+	}
+	lookup, _ := resume()
+	require.Equal(t, [][][]byte{resp.Words("MGET " + a + " " + b)}, lookup.Commands)
+	c.answer("", push("message", a, "new"))
+	old := resp.Value{Kind: resp.KindBulk, Str: []byte("old")}
+	s.LookedUp(lookup, resp.Value{Kind: resp.KindArray, Elems: []resp.Value{old, old}})
+	c.hears(`\*3 \$7 message \$18 ` + a + ` \$3 new \*3 \$7 message \$18 ` + b + ` \$3 old`)
+
+	for lookup, due := resume(); due; lookup, due = s.TakeLookup() {
+		require.False(t, c.Closed())
+		s.LookedUp(lookup, resp.Value{})
+		s.pass(time.Second)
+	}
+	require.True(t, c.Closed(), "Celery then reads the results itself")
+}
+
+func TestAMemberThatAlwaysRefusesEndsThePatience(t *testing.T) {
+	s := newScript(t)
+	c := talk{s.Open(), s}
+	c.say("GET k")
+	for start := s.now; !c.Finished(); {
+		require.Less(t, s.now-start, proxy.DefaultPatience+2*time.Second)
+		if _, address := c.Link(); address != "" {
+			c.greet()
+			c.answer("GET k", "-TRYAGAIN too many requests")
+		}
+		s.pass(proxy.ProbeInterval)
+		if s.now-start > proxy.DefaultPatience+time.Second {
+			c.hears("-CLUSTERDOWN .*too many requests.*")
+		}
+	}
+
+	c = talk{s.Open(), s}
+	c.say("GET k")
+	c.greet()
+	s.pass(2 * proxy.DefaultPatience)
+	c.answer("GET k", "$-1")
+	c.hears(`\$-1`) // a sound member may take any time
+}
+
+func TestAnUnknownCommandIsRepeatedUnlessItsMemberIsNewer(t *testing.T) {
+	s := newScript(t)
+	c := talk{s.Open(), s}
+	c.say("NEW")
+	c.greet()
+	c.answer("NEW")
+	c.cut()
+	c.answer("DISKV.RELAY p-1", string(resp.AppendStrings(resp.AppendArray(nil, 4), "cluster_id", "1", "supported_level", "99.0")))
+	c.answer("NEW")
+	c.cut()
+	c.hears("-UNKNOWNRESULT .*")
+}
+
+func TestAPinnedConnectionGetsOnlyWholeReplies(t *testing.T) {
+	s := newScript(t)
+	c := talk{s.Open(), s}
+	c.say("MULTI", "HELLO 2", "EXEC")
+	c.greet()
+	c.answer("MULTI", "+OK")
+	c.answer("HELLO 2; EXEC", "+QUEUED", "*1", "*14")
+	c.cut()
+	c.hears(`\+OK \+QUEUED`)
+	require.True(t, c.Finished())
+
+	c = talk{s.Open(), s}
+	c.say("SYNC")
+	c.greet()
+	c.answer("SYNC", "$EOF:mark", "REDIS")
+	c.hears(`\$EOF:mark REDIS`)
+}
+
+func TestADrainAnswersAllThatItHasSent(t *testing.T) {
+	s := newScript(t)
+	c := talk{s.Open(), s}
+	c.say("GET a")
+	c.greet()
+	s.Drain(2 * time.Second)
+	c.say("GET b")
+	c.answer("GET a", ":1")
+	c.say("GET c")
+	s.pass(time.Second)
+	c.answer("GET b", ":2")
+	c.answer("")
+	c.hears(":1 :2 -CLUSTERDOWN the command was not executed: the proxy is stopping")
+	require.True(t, c.Finished())
+}
+
+func TestTheChoiceOfAMember(t *testing.T) {
+	s := newScript(t)
+	for _, step := range []struct {
+		a, b, c string
+		time    time.Duration
+		want    string
+	}{
+		{"yes", "yes", "yes", time.Second, "a"},
+		{"no", "no", "no", time.Minute, "a"}, // an election
+		{"yes", "yes", "yes", time.Second, "a"},
+		{"silent", "silent", "silent", time.Minute, "a"}, // a pause of the proxy
+		{"yes", "yes", "yes", time.Second, "a"},
+		{"silent", "no", "no", time.Minute, "a"},
+		{"silent", "no", "yes", 2 * proxy.ProbeInterval, "c"},
+		{"yes", "yes", "yes", time.Minute, "c"},
+		{"yes", "yes", "no", 3 * proxy.ProbeInterval, "c"},
+		{"yes", "yes", "no", 2 * proxy.ProbeInterval, "a"},
+		{"no", "no", "no", proxy.ProbeInterval, "a"},
+		{"dead", "no", "no", proxy.ProbeInterval, "b"},
+		{"dead", "dead", "silent", 2 * time.Second, "c"},
+	} {
+		s.states = map[string]string{"a": step.a, "b": step.b, "c": step.c}
+		s.pass(step.time)
+		require.Equal(t, step.want, s.Members().Current(), "%+v", step)
+	}
+	require.Equal(t, "a: connection refused; b: connection refused; c does not answer", s.Members().Trouble())
+}
+
+// No bytes of an application or a member make the proxy panic, or keep its memory.
+func FuzzConn(f *testing.F) {
+	f.Add([]byte("MULTI\r\nINCR k\r\nEXEC\r\nSUBSCRIBE a b\r\nBLPOP q 0\r\n"), []byte("$32\r\n00000000000000010000000000000000\r\n+OK\r\n+QUEUED\r\n*1\r\n:1\r\n*3\r\n$9\r\nsubscribe\r\n$1\r\na\r\n:1\r\n"))
+	f.Add([]byte("HELLO 3 AUTH u p SETNAME\r\nAUTH\r\nCLIENT SETNAME\r\nGET k\r\n"), []byte("%1\r\n+a\r\n|1\r\n+b\r\n_\r\n=5\r\ntxt:x\r\n+OK\r\n+OK\r\n>0\r\n>1\r\n:1\r\n"))
+	f.Fuzz(func(t *testing.T, commands, replies []byte) {
+		s := newScript(t)
+		c := s.Open()
+		c.Receive(commands)
+		for range 2 {
+			number, _ := c.Link()
+			c.ReceiveLink(number, identity("yes"))
+			for i := range replies {
+				c.ReceiveLink(number, replies[i:i+1])
+			}
+			c.LinkEnded(number, "cut")
+			s.pass(time.Second)
+		}
+		c.Gone()
+		s.states = map[string]string{}
+		for range 150 {
+			s.now += 10 * time.Second
+			s.pass(proxy.ProbeInterval)
+		}
+		require.True(t, c.Finished())
+		require.Zero(t, s.Status().Buffers)
+		require.Zero(t, s.Status().Sessions)
+	})
+}

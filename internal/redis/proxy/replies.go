@@ -1,0 +1,166 @@
+package proxy
+
+import (
+	"bytes"
+	"slices"
+
+	"diskv/internal/redis/relay"
+	"diskv/internal/redis/resp"
+	"diskv/internal/redis/verdict"
+)
+
+// takeReply takes a whole reply or message from the link.
+func (c *Conn) takeReply(reply []byte) {
+	switch {
+	case c.pinned:
+		c.send(reply)
+	case c.isPush(reply):
+		c.takePush(reply)
+	case c.link.phase != serving:
+		c.takeSetupReply(reply)
+	case c.sent == 0:
+		c.breakLink("the member has sent a reply without a command: " + string(reply[:min(len(reply), 80)]))
+	default:
+		c.takeAnswer(c.queue[0], reply)
+	}
+	c.answerKnown()
+}
+
+// isPush reports whether the member has sent something that answers no command, or confirms a subscription. In RESP2 that is an
+// array, but a subscriber can get only one other array, that of PING.
+func (c *Conn) isPush(reply []byte) bool {
+	kind := resp.Kind(reply[0])
+	if kind != resp.KindArray || c.state.resp3 {
+		return kind == resp.KindPush
+	}
+	listens := c.state.subscriptions() > 0 && c.link.phase >= subscribing || c.sent > 0 && c.queue[0].verb == subscription
+	if !listens {
+		return false
+	}
+	word, _ := cutFrame(body(reply))
+	return string(stringOf(word)) != "pong"
+}
+
+func (c *Conn) takePush(push []byte) {
+	first, rest := cutFrame(body(push))
+	if len(first) > 0 && resp.Kind(first[0]) == resp.KindInt {
+		c.takeTicket(first, rest)
+		return
+	}
+	kind, begins := confirmation(stringOf(first))
+	if kind >= 0 && c.link.phase == subscribing {
+		c.takeSetupReply(push)
+		return
+	}
+	c.send(push)
+	c.link.missed.notePush(stringOf(first), rest)
+	if kind < 0 {
+		return
+	}
+	name, _ := cutFrame(rest)
+	c.state.noteSubscription(kind, begins, stringOf(name))
+	if c.sent == 0 || c.queue[0].verb != subscription {
+		return
+	}
+	cmd := c.queue[0]
+	if len(cmd.args) == 2 || len(cmd.args) == 1 && len(c.state.subscribed[kind]) == 0 {
+		c.dequeue()
+		c.link.failures = 0
+	} else if len(cmd.args) > 2 { // a repetition must not confirm this name again
+		cmd.args[1] = cmd.args[0]
+		cmd.args = cmd.args[1:]
+	}
+}
+
+// takeTicket notes that the first command waits. An XREAD gets the IDs that its dollar signs had then.
+func (c *Conn) takeTicket(ticket, ids []byte) {
+	if c.sent == 0 || c.queue[0].wait == nil {
+		return
+	}
+	cmd := c.queue[0]
+	cmd.wait.ticket = valueOf(ticket).Int
+	if pinned := bytes.Fields(bytes.Clone(stringOf(ids))); len(pinned) > 0 && len(pinned) < len(cmd.args) {
+		cmd.args = slices.Concat(cmd.args[:len(cmd.args)-len(pinned)], pinned)
+	}
+	c.trouble = trouble{}
+	c.link.failures = 0
+}
+
+// errOvertaken invites no retry, because a library would repeat the later writes too.
+var errOvertaken = resp.AppendError(nil, "ERR this command was not executed when its member failed, but a later write of its pipeline was: send it again")
+
+var errNotFetched = resp.AppendError(nil, verdict.UnknownResult+" the command was executed, but its member failed, and the next one refuses to repeat the reply")
+
+// takeAnswer takes the member's reply to the first command.
+func (c *Conn) takeAnswer(cmd *command, reply []byte) {
+	interrupts := relay.Interrupts(reply)
+	lacksSpace := interrupts && bytes.Contains(reply, []byte(relay.CannotHold))
+	if lacksSpace {
+		c.hurryReceipts()
+		for _, later := range c.queue[1:c.sent] {
+			later.risky = later.risky && !later.message // it has not been published
+		}
+	}
+	switch {
+	case interrupts && !cmd.risky, cmd.unsettled() && refusesSession(reply):
+		c.breakLink(errorText(reply))
+		c.trouble.lacksSpace = lacksSpace
+		return
+	case cmd.poisoned:
+		cmd.poisoned = false
+		return
+	case cmd.wait != nil && isNull(reply) && cmd.wait.goesOn(c.now):
+		c.release(cmd)
+		c.sent = 0
+		return
+	}
+	refusesMulti := cmd.verb == multi && isError(reply) && !c.state.tx.open
+	c.link.failures = 0
+	c.answer(c.replyFor(cmd, reply))
+	if (interrupts || refusesMulti) && c.link.relays { // the member executes nothing more
+		c.breakLink(errorText(reply))
+	}
+}
+
+// replyFor returns the reply that the application gets for that of the member.
+func (c *Conn) replyFor(cmd *command, reply []byte) []byte {
+	switch {
+	case cmd.aborts && !c.state.txFailed && c.state.resp3:
+		return resp.AppendNull(nil)
+	case cmd.aborts && !c.state.txFailed:
+		return resp.AppendNullArray(nil)
+	case cmd.outcome == revoked && string(reply) == relay.Revoked:
+		c.counts.Refused++
+		return errOvertaken
+	case cmd.outcome == executed && isError(reply):
+		c.counts.Unknown++
+		return errNotFetched
+	}
+	return reply
+}
+
+// refusesSession reports whether the group no longer takes the session of an operation.
+func refusesSession(reply []byte) bool {
+	switch relay.Code(reply) {
+	case verdict.SessionExpired, verdict.SessionInvalid, verdict.SessionLimit, verdict.StaleSeq:
+		return true
+	}
+	return false
+}
+
+// answerKnown answers the first commands as long as they need no member.
+func (c *Conn) answerKnown() {
+	for !c.closing && !c.pinned && len(c.queue) > 0 && c.queue[0].answer != nil {
+		cmd := c.queue[0]
+		switch {
+		case cmd.wait != nil && c.inputEnded:
+			c.close()
+		case cmd.kept == nil || c.state.resp3:
+			c.answer(cmd.answer)
+		case cmd.verb == exec:
+			c.answer(c.Catalog.TransactionRESP2(c.state.queuedArgs(), cmd.kept))
+		default:
+			c.answer(c.Catalog.RESP2(cmd.args, cmd.kept))
+		}
+	}
+}

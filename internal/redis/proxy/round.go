@@ -1,0 +1,225 @@
+package proxy
+
+import (
+	"time"
+
+	"diskv/internal/redis/relay"
+	"diskv/internal/redis/resp"
+	"diskv/internal/redis/verdict"
+	"diskv/internal/release"
+)
+
+// A round is the part of the queue that is under way. The next one begins when it has all its replies. So the proxy knows all
+// commands behind a read when it sends the read, and the writes of a pipeline still share one slot of the log.
+
+const (
+	// maxRound and maxRoundBytes bound the commands of a round. It takes any first one.
+	maxRound      = 4096
+	maxRoundBytes = 4 << 20
+	// maxRoundSessions leaves sessions to the other connections.
+	maxRoundSessions = maxSessions / 2
+	// maxWait is the longest wait under one number, which must end long before its session.
+	maxWait = 10 * time.Minute
+)
+
+// plan is the next round.
+type plan struct {
+	roles     []role
+	lastWrite int // its place, or -1
+	sessions  int // that it needs from the pool
+}
+
+// numbers reports whether the commands on this link can get numbers.
+func (c *Conn) numbers() bool {
+	return c.link.relays && !c.link.unnumbered && c.members.Level() >= release.Revocations
+}
+
+// planRound chooses the commands of the next round. It has none if it must wait for a session.
+func (c *Conn) planRound() plan {
+	p := plan{roles: c.roles[:0], lastWrite: -1}
+	tx, size := c.state.tx, int64(0)
+	numbers, free := c.numbers(), min(c.sessions.free(), maxRoundSessions)
+	queried, reads := false, 0 // since the last write
+	for i, cmd := range c.queue[:min(len(c.queue), maxRound)] {
+		inTransaction := tx.open
+		r := c.roleOf(cmd, &tx, p.lastWrite >= 0)
+		size += cmd.size
+		if i > 0 && (size > maxRoundBytes || r >= blocks || r == write && queried) {
+			break
+		}
+		if r == write && numbers && cmd.session == nil {
+			if p.sessions+reads+1 > free {
+				break
+			}
+			p.sessions += reads + 1
+			reads = 0
+		}
+		p.roles = append(p.roles, r)
+		switch r {
+		case write:
+			p.lastWrite = i
+			queried = queried || cmd.traits.Script && c.members.lowDisk() // only the last write of a round may stay out of the log
+		case read:
+			reads++
+		case query:
+			queried = true
+		default:
+		}
+		endsWatch := inTransaction && !tx.open || cmd.verb == unwatch
+		if r >= login || c.state.watchLost && endsWatch {
+			break
+		}
+	}
+	return p
+}
+
+// roleOf is [command.roleIn] with the history of the command and of the connection.
+func (c *Conn) roleOf(cmd *command, tx *transaction, behindWrite bool) role {
+	switch {
+	case cmd.traits.Unknown && c.link.newer:
+		cmd.verb = ofStore
+	case cmd.traits.Unknown:
+		cmd.verb = harmless // it only gets an error
+	}
+	ends := tx.open && cmd.verb == exec
+	r := cmd.roleIn(tx)
+	cmd.aborts = ends && c.state.watchLost && cmd.session == nil
+	switch {
+	case cmd.answer != nil || cmd.session != nil: // settled, and nothing of it runs again
+		return neutral
+	case cmd.aborts:
+		return query
+	case r == read && c.members.lowDisk(): // the log may have no space for it
+		return query
+	case r == read && (!behindWrite || ends && c.state.watching):
+		return query // the first write of a round loses nothing by waiting for the reads before it
+	}
+	return r
+}
+
+// sendRound sends the next round, if it can begin.
+func (c *Conn) sendRound() {
+	if c.pinned {
+		c.passOn()
+		return
+	}
+	if c.draining && c.now >= c.lastRound {
+		c.giveUp(verdict.ClusterDown, "the proxy is stopping")
+		return
+	}
+	if c.trouble.lacksSpace && c.now-c.trouble.since >= c.Patience {
+		c.giveUp(verdict.TryAgain, "for "+c.Patience.String()+" the group has had no space to hold the reply, because those of other commands fill their share "+
+			"of the memory; diskvctl status names the next step")
+		return
+	}
+	if c.congested() {
+		return
+	}
+	p := c.planRound()
+	c.roles = p.roles
+	if len(p.roles) == 0 || p.sessions > 0 && c.sessions.isWanted(c) {
+		c.sessions.await(c)
+		return
+	}
+	first := c.queue[0]
+	pops := p.roles[0] == blocks && first.traits.Write && c.numbers()
+	switch {
+	case p.roles[0] == pins:
+		c.pin()
+	case p.roles[0] == blocks && c.unwritten > 0:
+		// Its reply must go straight to the socket. Otherwise the application could leave in between.
+	case (p.sessions > 0 || pops) && c.sessions.needsSeed(c.now):
+		c.link.requests = resp.AppendCommand(c.link.requests, []byte("DISKV.SESSION"))
+		c.enter(seeding, 1)
+	default:
+		c.encode(&p)
+	}
+}
+
+// encode numbers the commands of a round, and appends them to the requests.
+func (c *Conn) encode(p *plan) {
+	l, numbers := &c.link, c.numbers()
+	l.numbered = false
+	for i, r := range p.roles {
+		cmd := c.queue[i]
+		if cmd.answer != nil {
+			continue
+		}
+		var prefix relay.Prefix
+		if cmd.session == nil {
+			cmd.write = r == write || r == blocks && cmd.traits.Write
+			if numbers && (cmd.write || r == read && i < p.lastWrite) {
+				cmd.session = c.sessions.take(c.state.user, r == blocks)
+				cmd.numberedAt = c.now
+				prefix.Fresh = i == p.lastWrite
+			}
+		}
+		if s := cmd.session; s != nil {
+			prefix.Session, prefix.Seq = s.id, s.seq
+			l.numbered = true
+		}
+		if r == blocks {
+			c.beginWait(cmd, &prefix)
+		}
+		// Without a relay, a refused MULTI lets the queued commands run, and a wait has no ticket.
+		cmd.message = r == message
+		cmd.risky = r == unsafe || cmd.message || cmd.write && cmd.session == nil || !l.relays && (cmd.traits.Write || r == blocks)
+		cmd.poisoned = cmd.aborts
+		if cmd.poisoned {
+			l.requests = append(l.requests, poison...)
+		}
+		l.requests = prefix.Append(l.requests, cmd.args)
+	}
+	c.sent = len(p.roles)
+	l.unnumbered = false
+}
+
+// beginWait lets a blocking command wait for the rest of its time, at its old place in the queue.
+func (c *Conn) beginWait(cmd *command, prefix *relay.Prefix) {
+	if cmd.wait == nil {
+		cmd.wait = new(wait)
+		const century = 100 * 365 * 24 * 3600 * 1000 // ms
+		if ms := cmd.traits.Timeout; ms > 0 && ms < century {
+			cmd.wait.ends = c.now + time.Duration(ms)*time.Millisecond
+		}
+	}
+	w := cmd.wait
+	w.partEnds = w.ends
+	if !c.link.relays {
+		return
+	}
+	if w.ends == 0 || w.ends > c.now+maxWait {
+		w.partEnds = c.now + maxWait
+	}
+	prefix.Millis = max((w.partEnds - c.now + time.Millisecond - 1).Milliseconds(), 1)
+	prefix.Ticket = w.ticket
+}
+
+// goesOn reports whether a null only ends a part of the wait. An earlier one is that of CLIENT UNBLOCK.
+func (w *wait) goesOn(now time.Duration) bool {
+	const clockDrift = 2 * time.Second
+	return w.partEnds != w.ends && now >= w.partEnds-clockDrift
+}
+
+// pin begins to pass everything on.
+func (c *Conn) pin() {
+	if c.state.watchLost { // nothing would abort its EXEC
+		c.fail(verdict.ClusterDown, "the connection has lost its watched keys with its member")
+		return
+	}
+	c.pinned = true
+	c.passOn()
+}
+
+func (c *Conn) passOn() {
+	c.refill()
+	for len(c.queue) > 0 {
+		if name := c.queue[0].name; name == "sync" || name == "psync" || name == "diskv.backup" {
+			c.link.raw = true
+			c.send(c.link.partial)
+			c.link.partial = nil
+		}
+		c.link.requests = resp.AppendCommand(c.link.requests, c.queue[0].args...)
+		c.dequeue()
+	}
+}

@@ -1,0 +1,237 @@
+package proxy
+
+import (
+	"bytes"
+	"maps"
+	"slices"
+	"strings"
+
+	"diskv/internal/redis/resp"
+)
+
+// state is what the answered commands have set up at the member. It follows the replies and not the commands, so a new link
+// can begin where the application believes to be.
+type state struct {
+	login      [][]byte    // an AUTH command; nil: none
+	credential *credential // the entry of that login
+	user       string
+	resp3      bool
+	name       []byte
+	settings   map[string][][]byte // the last successful command for each setting
+
+	subscribed [len(subscribeWords)]map[string]bool
+
+	tx       transaction
+	queued   []*command // of tx, unless it has failed
+	txBytes  int64
+	txFailed bool
+
+	watching  bool
+	watchLost bool // the watched keys were those of an earlier link
+}
+
+// subscribeWords has the command for each kind of subscription.
+var subscribeWords = [...]string{"subscribe", "psubscribe", "ssubscribe"}
+
+// plainChannels is the place of SUBSCRIBE among them.
+const plainChannels = 0
+
+// poison is an unknown command, which makes the EXEC of its transaction abort.
+var poison = resp.AppendCommand(nil, []byte("DISKV.ABORT"))
+
+// note changes the state as a command with that reply has changed it at the member.
+func (s *state) note(c *command, reply []byte) {
+	switch {
+	case s.tx.open && c.isQueued():
+		s.noteQueued(c, reply)
+	case c.verb == exec && s.tx.open:
+		s.noteSelects(reply)
+		s.endTransaction()
+	case isError(reply):
+		s.txFailed = s.tx.open
+	default:
+		s.noteSuccess(c)
+	}
+}
+
+func (s *state) noteQueued(c *command, reply []byte) {
+	s.tx.add(c)
+	s.txFailed = s.txFailed || isError(reply)
+	if s.txFailed {
+		s.queued, s.txBytes = nil, 0
+		return
+	}
+	s.queued = append(s.queued, c)
+	s.txBytes += c.size
+}
+
+// noteSelects follows the SELECT commands of an executed transaction.
+func (s *state) noteSelects(reply []byte) {
+	if !s.tx.mixed || resp.Kind(reply[0]) != resp.KindArray {
+		return
+	}
+	rest := body(reply)
+	for _, c := range s.queued {
+		var element []byte
+		element, rest = cutFrame(rest)
+		if c.name == "select" && len(element) > 0 && !isError(element) {
+			s.noteSetting(c)
+		}
+	}
+}
+
+func (s *state) noteSuccess(c *command) {
+	switch c.verb {
+	case auth:
+		s.noteLogin(c.args[1:])
+	case hello:
+		s.noteHello(c.args[1:])
+	case setting:
+		s.noteSetting(c)
+	case reset:
+		maps.DeleteFunc(s.settings, func(key string, _ [][]byte) bool {
+			return !strings.HasPrefix(key, "client setinfo") && key != "client capa"
+		})
+		*s = state{settings: s.settings}
+	case multi:
+		s.tx.open = true
+	case discard, unwatch:
+		s.endTransaction()
+	case watch:
+		s.watching = true
+	default:
+	}
+}
+
+// noteLogin takes a password, or a user and a password.
+func (s *state) noteLogin(credentials [][]byte) {
+	s.login = append([][]byte{[]byte("AUTH")}, credentials...)
+	s.user = ""
+	if len(credentials) > 1 && string(credentials[0]) != "default" {
+		s.user = string(credentials[0])
+	}
+}
+
+func (s *state) noteHello(options [][]byte) {
+	if len(options) == 0 {
+		return
+	}
+	s.resp3 = string(options[0]) == "3"
+	for rest := options[1:]; len(rest) > 1; {
+		if len(rest) > 2 && bytes.EqualFold(rest[0], []byte("AUTH")) {
+			s.noteLogin(rest[1:3])
+			rest = rest[3:]
+		} else {
+			s.name = rest[1]
+			rest = rest[2:]
+		}
+	}
+}
+
+func (s *state) noteSetting(c *command) {
+	key := c.name
+	switch {
+	case key == "client setname" && len(c.args) > 2:
+		s.name = c.args[2]
+		return
+	case key == "client setinfo" && len(c.args) > 2:
+		key += " " + strings.ToLower(string(c.args[2]))
+	case key == "readwrite":
+		key = "readonly"
+	}
+	if s.settings == nil {
+		s.settings = make(map[string][][]byte)
+	}
+	s.settings[key] = c.args
+}
+
+func (s *state) endTransaction() {
+	s.tx = transaction{}
+	s.queued, s.txBytes = nil, 0
+	s.txFailed = false
+	s.watching, s.watchLost = false, false
+}
+
+// confirmation returns the kind of subscription that a word of a push confirms, and whether it begins. kind is -1 for another word.
+func confirmation(word []byte) (kind int, begins bool) {
+	switch string(word) {
+	case "subscribe", "psubscribe", "ssubscribe":
+		return slices.Index(subscribeWords[:], string(word)), true
+	case "unsubscribe", "punsubscribe", "sunsubscribe":
+		return slices.Index(subscribeWords[:], strings.Replace(string(word), "un", "", 1)), false
+	}
+	return -1, false
+}
+
+func (s *state) noteSubscription(kind int, begins bool, name []byte) {
+	if !begins {
+		delete(s.subscribed[kind], string(name))
+		return
+	}
+	if s.subscribed[kind] == nil {
+		s.subscribed[kind] = make(map[string]bool)
+	}
+	s.subscribed[kind][string(name)] = true
+}
+
+func (s *state) subscriptions() (n int) {
+	for _, names := range s.subscribed {
+		n += len(names)
+	}
+	return n
+}
+
+// appendLogin appends the commands that give a new link the user and the settings, and returns their number. HELLO sets the name,
+// because it needs no permission.
+func (s *state) appendLogin(dst []byte) (_ []byte, replies int) {
+	if s.login != nil {
+		dst = resp.AppendCommand(dst, s.login...)
+		replies++
+	}
+	if s.resp3 || len(s.name) > 0 {
+		version := []byte("2")
+		if s.resp3 {
+			version = []byte("3")
+		}
+		dst = resp.AppendCommand(dst, []byte("HELLO"), version, []byte("SETNAME"), s.name)
+		replies++
+	}
+	for _, key := range slices.Sorted(maps.Keys(s.settings)) {
+		dst = resp.AppendCommand(dst, s.settings[key]...)
+		replies++
+	}
+	return dst, replies
+}
+
+// appendSubscriptions appends the commands that begin the subscriptions again. Each name gets a confirmation.
+func (s *state) appendSubscriptions(dst []byte) []byte {
+	for kind, names := range s.subscribed {
+		for _, name := range slices.Sorted(maps.Keys(names)) {
+			dst = resp.AppendCommand(dst, []byte(subscribeWords[kind]), []byte(name))
+		}
+	}
+	return dst
+}
+
+// appendTransaction appends the commands that open the transaction again, and returns their number.
+func (s *state) appendTransaction(dst []byte) (_ []byte, replies int) {
+	if !s.tx.open {
+		return dst, 0
+	}
+	dst = resp.AppendCommand(dst, []byte("MULTI"))
+	if s.txFailed {
+		return append(dst, poison...), 2
+	}
+	for _, c := range s.queued {
+		dst = resp.AppendCommand(dst, c.args...)
+	}
+	return dst, 1 + len(s.queued)
+}
+
+// queuedArgs returns the commands of the transaction.
+func (s *state) queuedArgs() (all [][][]byte) {
+	for _, c := range s.queued {
+		all = append(all, c.args)
+	}
+	return all
+}

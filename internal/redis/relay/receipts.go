@@ -1,0 +1,57 @@
+package relay
+
+import (
+	"bytes"
+	"iter"
+	"strconv"
+
+	"diskv/internal/redis/resp"
+	"diskv/internal/redis/verdict"
+)
+
+// Acknowledge is the option of [Begin] and [Revoke] that frees the held replies of some operations. Like [Refund] there, it takes their
+// receipts as one argument:
+//
+//	session:number session:number ...
+const Acknowledge = "ACK"
+
+// Renew is the option like [Acknowledge] that keeps held replies from giving way to others.
+const Renew = "RENEW"
+
+// MaxReceipts is the largest number of receipts in one command. They fit into an argument of a client without a login.
+const MaxReceipts = 200
+
+// CannotHold is the error for a write that was undone, because the group has no space for its reply. No later write of its relay runs,
+// and no later message is published.
+const CannotHold = verdict.TryAgain + " the command was not executed, because replies that no proxy has acknowledged fill their share of the memory: " +
+	"those of a dead proxy give way after a minute; raise the memory limit if this lasts"
+
+// TakesReceipts reports whether an option is followed by receipts.
+func TakesReceipts(option []byte) bool {
+	return string(option) == Acknowledge || string(option) == Renew || string(option) == Refund
+}
+
+// AppendReceipt adds an operation to a list of receipts.
+func AppendReceipt(list, session []byte, seq uint64) []byte {
+	if len(list) > 0 {
+		list = append(list, ' ')
+	}
+	list = append(list, session...)
+	return strconv.AppendUint(append(list, ':'), seq, 10)
+}
+
+// Receipts yields the session and the number of each receipt. It ends at a malformed one, or after [MaxReceipts].
+func Receipts(list []byte) iter.Seq2[[]byte, uint64] {
+	return func(yield func([]byte, uint64) bool) {
+		rest := list
+		for range MaxReceipts {
+			var receipt []byte
+			receipt, rest, _ = bytes.Cut(rest, []byte(" "))
+			session, number, _ := bytes.Cut(receipt, []byte(":"))
+			seq, _ := resp.ParseInt(number)
+			if seq <= 0 || !yield(session, uint64(seq)) {
+				return
+			}
+		}
+	}
+}

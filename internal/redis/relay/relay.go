@@ -1,0 +1,138 @@
+// Package relay has the protocol between diskvd proxy and a member.
+//
+// A relay is the connection on which a proxy passes on the commands of one connection of an application. It begins with
+// DISKV.RELAY. It then differs from the connection of any other client in these ways:
+//
+//  1. A command may have a [Prefix], which makes it an operation of a session, or lets it go on waiting.
+//  2. The member executes nothing behind a reply that [Interrupts], or behind a refused MULTI. It closes the connection.
+//  3. The member remembers that it has closed the connection on purpose, and then refuses its token with [CodeDismissed].
+//
+// A relay has the rights of its login, and no others. docs/dev/protocol.md has the argument for exactly once.
+package relay
+
+import (
+	"bytes"
+	"strconv"
+
+	"diskv/internal/redis/resp"
+	"diskv/internal/redis/verdict"
+)
+
+// The commands of a proxy.
+const (
+	// Begin takes a token, which names the application's connection. Its reply is that to DISKV.ROUTES IDENTITY.
+	Begin = "DISKV.RELAY"
+	// Revoke, as an operation of a session, answers with the kept reply of that operation as a string. If the operation has not
+	// been executed, it answers with an integer, and the operation never will be.
+	Revoke = "DISKV.REVOKE"
+	// Refund is the option of Revoke that puts back the elements which a blocking pop has taken.
+	Refund = "REFUND"
+)
+
+// MaxToken is the largest size of a token in bytes.
+const MaxToken = 64
+
+// CodeDismissed is the code of the error for a token whose connection the member has closed on purpose, as for CLIENT KILL.
+const CodeDismissed = "DISMISSED"
+
+// Revoked is the reply to a revoked operation. No script can return its code.
+const Revoked = "-" + verdict.StaleSeq + " the operation was revoked, and will never be executed\r\n"
+
+// The words of a prefix.
+const (
+	waitWord      = "DISKV.WAIT"
+	operationWord = "DISKV.OP"
+	freshWord     = "DISKV.OP.FRESH"
+)
+
+// maxTicket leaves room for the tickets that follow.
+const maxTicket = 1 << 62
+
+// Prefix precedes the name of a command:
+//
+//	[DISKV.WAIT milliseconds ticket] [DISKV.OP|DISKV.OP.FRESH session number] name argument ...
+type Prefix struct {
+	// Millis replaces the timeout of a blocking command, unless it is 0. The member then announces the
+	// wait with a push of the ticket and of the IDs of an XREAD.
+	Millis int64
+	// Ticket is the place in the queue from an earlier announcement, or 0.
+	Ticket int64
+
+	// Session and Seq identify the operation. They are empty without one. For EXEC, the operation is the transaction.
+	Session []byte
+	Seq     uint64
+	// Fresh means that this is the only copy of the operation, and that no write follows it. A script may then run as a
+	// read, which its session does not remember.
+	Fresh bool
+}
+
+// Append appends a command with the prefix.
+func (p *Prefix) Append(dst []byte, args [][]byte) []byte {
+	words := len(args)
+	if p.Millis != 0 {
+		words += 3
+	}
+	if p.Seq != 0 {
+		words += 3
+	}
+	dst = resp.AppendArray(dst, words)
+	if p.Millis != 0 {
+		dst = resp.AppendBulkString(dst, waitWord)
+		dst = appendNumber(appendNumber(dst, p.Millis), p.Ticket)
+	}
+	if p.Seq != 0 {
+		word := operationWord
+		if p.Fresh {
+			word = freshWord
+		}
+		dst = resp.AppendBulk(resp.AppendBulkString(dst, word), p.Session)
+		dst = appendNumber(dst, int64(p.Seq))
+	}
+	for _, arg := range args {
+		dst = resp.AppendBulk(dst, arg)
+	}
+	return dst
+}
+
+func appendNumber(dst []byte, n int64) []byte {
+	var digits [20]byte
+	return resp.AppendBulk(dst, strconv.AppendInt(digits[:0], n, 10))
+}
+
+// Cut removes the prefix of a command. A malformed one stays, and makes the command unknown.
+func Cut(args [][]byte) (p Prefix, rest [][]byte) {
+	if len(args) > 3 && string(args[0]) == waitWord {
+		millis, _ := resp.ParseInt(args[1])
+		ticket, ok := resp.ParseInt(args[2])
+		if millis <= 0 || !ok || ticket < 0 || ticket > maxTicket {
+			return Prefix{}, args
+		}
+		p.Millis, p.Ticket = millis, ticket
+		args = args[3:]
+	}
+	if len(args) > 3 && (string(args[0]) == operationWord || string(args[0]) == freshWord) {
+		seq, _ := resp.ParseInt(args[2])
+		if seq <= 0 {
+			return Prefix{}, args
+		}
+		p.Session, p.Seq = args[1], uint64(seq)
+		p.Fresh = string(args[0]) == freshWord
+		args = args[3:]
+	}
+	return p, args
+}
+
+// Code returns the first word of an error reply, or nothing for another reply.
+func Code(reply []byte) string {
+	if len(reply) == 0 || reply[0] != '-' {
+		return ""
+	}
+	end := bytes.IndexAny(reply, " \r")
+	return string(reply[1:max(end, 1)])
+}
+
+// Interrupts reports whether a reply leaves its command to be repeated, or its outcome open.
+func Interrupts(reply []byte) bool {
+	code := Code(reply)
+	return verdict.InvitesRetry(code) || code == verdict.UnknownResult
+}

@@ -1,0 +1,97 @@
+// Package verdict classifies a reply by the outcome of its command. Clients and forwarding
+// members use it to decide on a retry.
+package verdict
+
+import (
+	"errors"
+	"strings"
+
+	"diskv/internal/redis/resp"
+)
+
+// Codes of error replies: see docs/compatibility.md, docs/extensions.md and docs/dev/protocol.md.
+const (
+	Moved          = "MOVED"
+	TryAgain       = "TRYAGAIN"
+	ClusterDown    = "CLUSTERDOWN"
+	Loading        = "LOADING"
+	UnknownResult  = "UNKNOWNRESULT"
+	Misconf        = "MISCONF"
+	SessionExpired = "SESSIONEXPIRED"
+	SessionInvalid = "SESSIONINVALID"
+	SessionLimit   = "SESSIONLIMIT"
+	StaleSeq       = "STALESEQ"
+	ReplyNotKept   = "REPLYNOTKEPT"
+	WrongShard     = "WRONGSHARD"
+)
+
+// Verdict is the outcome of one copy of a command.
+type Verdict int
+
+const (
+	// Decided means that the command was executed, or is refused permanently.
+	Decided Verdict = iota
+	// Refused means that this copy was not executed, and that another one now would not
+	// be. Earlier copies may have been.
+	Refused
+	// Again means that this copy was not executed. A later one may be.
+	Again
+	// Elsewhere means that this copy was not executed. Another member may execute one.
+	Elsewhere
+	// Unknown means that this copy may have been executed, or may yet be.
+	Unknown
+)
+
+// strayErrors are prefixes of errors that do not concern the command. The first two precede
+// the close of a connection, and the third comes from a shardmaster.
+var strayErrors = []string{"ERR max number of clients reached", "ERR Protocol error", "ERR this is a shardmaster"}
+
+// Of returns the verdict of a reply.
+func Of(v resp.Value) Verdict {
+	err := v.Err()
+	if err == nil {
+		return Decided
+	}
+	switch CodeOf(err) {
+	case Moved:
+		return Elsewhere
+	case TryAgain, ClusterDown, Loading:
+		return Again
+	case UnknownResult:
+		return Unknown
+	case Misconf, SessionLimit, SessionInvalid:
+		return Refused
+	}
+	text := err.Error()
+	for _, c := range strayErrors {
+		if strings.HasPrefix(text, c) {
+			return Again
+		}
+	}
+	// Members may have different limits or releases, so another one may have executed the command.
+	tooLarge := strings.HasSuffix(text, "(--max-value-bytes)") || strings.HasPrefix(text, "ERR command of") && strings.HasSuffix(text, "(--max-memory)")
+	if tooLarge || strings.HasSuffix(text, "see diskvctl upgrade status") || strings.HasPrefix(text, "ERR unknown command") {
+		return Refused
+	}
+	return Decided
+}
+
+// CodeOf returns the code of the error reply in err, or nothing.
+func CodeOf(err error) string {
+	var reply resp.ErrorReply
+	if errors.As(err, &reply) {
+		return reply.Code()
+	}
+	return ""
+}
+
+// Reserved reports whether the text of an error makes a member or a client repeat the
+// command, or doubt its outcome.
+func Reserved(text []byte) bool {
+	v := resp.Value{Kind: resp.KindError, Str: text}
+	switch CodeOf(v.Err()) {
+	case SessionExpired, StaleSeq, ReplyNotKept, WrongShard:
+		return true
+	}
+	return Of(v) != Decided
+}

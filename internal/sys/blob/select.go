@@ -1,0 +1,201 @@
+package blob
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io/fs"
+	"slices"
+	"strings"
+
+	"github.com/minio/minio-go/v7"
+
+	"diskv/internal/anysort"
+	"diskv/internal/sys/vfs"
+)
+
+// Range selects objects directly in a directory, which may have millions.
+type Range struct {
+	Dir string
+	// After and Before bound the names within Dir, and are no part of the range. Empty means no bound.
+	After, Before string
+	// Keep, unless nil, chooses among the objects of the range by their whole names. It sees them in any order, perhaps twice.
+	Keep func(name string) bool
+	// Limit, unless 0, leaves only the first chosen objects.
+	Limit int
+}
+
+// selection collects the result of a range.
+type selection struct {
+	Range
+	objects []Object
+}
+
+// has reports whether a name within the directory lies in the range.
+func (r *Range) has(base string) bool { return base > r.After && !r.endsBefore(base) }
+
+func (r *Range) endsBefore(base string) bool { return r.Before != "" && base >= r.Before }
+
+// offer adds an object of the range, if it is wanted.
+func (s *selection) offer(o Object) {
+	if s.Keep != nil && !s.Keep(o.Name) {
+		return
+	}
+	s.objects = append(s.objects, o)
+	if s.Limit > 0 && len(s.objects) >= 2*s.Limit {
+		s.trim()
+	}
+}
+
+func (s *selection) isFull() bool { return s.Limit > 0 && len(s.objects) >= s.Limit }
+
+// trim sorts the objects, and drops those beyond the limit.
+func (s *selection) trim() {
+	anysort.Func(s.objects, byName)
+	if s.isFull() {
+		s.objects = s.objects[:s.Limit]
+	}
+}
+
+func (d directory) Seeks() bool { return false }
+
+func (d directory) Select(ctx context.Context, r Range) ([]Object, error) {
+	s := selection{Range: r}
+	err := vfs.EachEntry(d.fs, d.path(r.Dir), func(e fs.DirEntry) error {
+		if base := e.Name(); !e.IsDir() && r.has(base) && !strings.HasPrefix(base, ".") {
+			s.offer(Object{Name: r.Dir + "/" + base})
+		}
+		return ctx.Err()
+	})
+	if err := cmp.Or(ctx.Err(), ignoreMissing(err)); err != nil {
+		return nil, err
+	}
+	s.trim()
+	found := s.objects[:0]
+	for _, o := range s.objects {
+		info, err := d.fs.Stat(d.path(o.Name))
+		if ignoreMissing(err) != nil {
+			return nil, err
+		}
+		if err == nil {
+			found = append(found, Object{o.Name, info.Size()})
+		}
+	}
+	return found, nil
+}
+
+func (d directory) Folders(ctx context.Context, prefix string) (names []string, _ error) {
+	entries, err := d.fs.ReadDir(d.root)
+	for _, e := range entries {
+		if name := e.Name(); e.IsDir() && strings.HasPrefix(name, prefix) && checkName(name) == nil {
+			names = append(names, name)
+		}
+	}
+	return names, cmp.Or(ctx.Err(), ignoreMissing(err))
+}
+
+func (b bucket) Seeks() bool { return !b.listings.unsorted.Load() }
+
+const (
+	// maxPage is the most objects of one request.
+	maxPage = 1000
+	// orderProof is the number of objects that a listing reads beyond its need, to notice a store with another order.
+	orderProof = 8
+)
+
+// walk visits the objects with a prefix until visit returns false. A store that lists in another order than that of the names
+// shows them all, from the beginning. restart precedes that, if some have been visited already.
+func (b bucket) walk(ctx context.Context, prefix string, options minio.ListObjectsOptions, visit func(Object) bool, restart func()) error {
+	options.Prefix = b.prefix + prefix
+	seeks := b.Seeks()
+	if !seeks {
+		options.StartAfter = ""
+		options.MaxKeys = 0
+	}
+	last, beyond := "", 0
+	for o := range b.client.ListObjectsIter(ctx, b.name, options) {
+		if o.Err != nil {
+			return b.explain("list", prefix, o.Err)
+		}
+		if seeks && o.Key < last && !strings.HasSuffix(o.Key, "/") && !strings.HasSuffix(last, "/") { // a page has its folders last
+			b.listings.unsorted.Store(true)
+			restart()
+			return b.walk(ctx, prefix, options, visit, restart)
+		}
+		last = o.Key
+		name, ours := strings.CutPrefix(o.Key, b.prefix)
+		if beyond > 0 {
+			beyond++
+		} else if ours {
+			more := visit(Object{name, o.Size})
+			if !more && seeks {
+				beyond = 1
+			}
+		}
+		if beyond > orderProof {
+			break
+		}
+	}
+	return b.explain("list", prefix, ctx.Err()) // a canceled iterator may just end
+}
+
+func (b bucket) Select(ctx context.Context, r Range) ([]Object, error) {
+	s, dir := selection{Range: r}, r.Dir+"/"
+	var options minio.ListObjectsOptions
+	if r.After != "" {
+		options.StartAfter = b.prefix + dir + r.After
+	}
+	if r.Limit > 0 {
+		options.MaxKeys = min(r.Limit+orderProof, maxPage)
+	}
+	inRange := func(o Object) bool {
+		base, inside := strings.CutPrefix(o.Name, dir)
+		return inside && r.has(base) && !strings.Contains(base, "/") && checkName(o.Name) == nil
+	}
+	err := b.walk(ctx, dir, options, func(o Object) bool {
+		if inRange(o) {
+			b.listings.forget(b.prefix + o.Name)
+			s.offer(o)
+		}
+		return !s.isFull() && !r.endsBefore(strings.TrimPrefix(o.Name, dir))
+	}, func() { s.objects = nil })
+	if err != nil {
+		return nil, err
+	}
+	s.trim()
+	late := b.listings.lacking(b.prefix, dir, nil)
+	late = slices.DeleteFunc(late, func(o Object) bool { return !inRange(o) || s.isFull() && o.Name > s.objects[s.Limit-1].Name })
+	for _, o := range late {
+		body, err := b.Get(ctx, o.Name) // somebody may have deleted it
+		if errors.Is(err, fs.ErrNotExist) {
+			b.listings.forget(b.prefix + o.Name)
+			continue
+		} else if err != nil {
+			return nil, err
+		}
+		_ = body.Close()
+		s.offer(o)
+	}
+	s.trim()
+	return slices.Compact(s.objects), nil
+}
+
+// Folders takes one request for each folder, because not every store knows delimiters.
+func (b bucket) Folders(ctx context.Context, prefix string) (names []string, _ error) {
+	options := minio.ListObjectsOptions{MaxKeys: 1 + orderProof}
+	for {
+		known := len(names)
+		options.Recursive = b.Seeks()
+		err := b.walk(ctx, prefix, options, func(o Object) bool {
+			name, _, isFolder := strings.Cut(o.Name, "/")
+			if isFolder && checkName(name) == nil && !slices.Contains(names, name) {
+				names = append(names, name)
+			}
+			return len(names) == known
+		}, func() {})
+		if err != nil || len(names) == known || !b.Seeks() {
+			return anysort.Copy(names), err
+		}
+		options.StartAfter = b.prefix + names[len(names)-1] + "/\U0010ffff"
+	}
+}
