@@ -6,11 +6,14 @@ set -euo pipefail
 # reports each use as a change, and compares no members. The program members compares them.
 moved='Spec Flags Type Events MigrateOptions SessionID ShardState Migration Incoming Departure Outgoing ChunkHead Source MigrationCommand'
 
+# Releases up to 0.5 have these packages directly in internal/. Exported signatures name some of their types.
+without_floors='s#diskv/(internal/(data|redis|state|sys)/|kv/internal/(paged|geo|bitmap)\b)#diskv/internal/\3#g'
+
 here=$(cd "$(dirname "$0")" && pwd)
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 go build -o "$work/members" "$here/members"
-"$work/members" diskv/kv $moved >"$work/new"
+"$work/members" diskv/kv $moved | sed -E "$without_floors" >"$work/new"
 apidiff -m -w "$work/new-api" diskv
 names=${moved// /|}
 status=0
@@ -21,10 +24,10 @@ for commit; do
   report=$(apidiff -m -incompatible "$work/api" "$work/new-api" 2> >(grep -v '^Ignoring internal package' >&2))
   breaks=$(
     # Drop a change of a type if its two sides differ at most in the package of a moved type.
-    sed -E -e 's#diskv/kv/internal/session[.]ID\b#SessionID#g' -e "s#diskv/kv(/internal/[a-z]+)?[.]($names)\\b#\\2#g" \
-      -e "/: changed from (.*\\b($names)\\b.*) to \\1\$/d" \
+    sed -E -e "$without_floors" -e 's#diskv/kv/internal/session[.]ID\b#SessionID#g' -e "s#diskv/kv(/internal/[a-z]+)?[.]($names)\\b#\\2#g" \
+      -e "/: changed from (.*(\\b($names)\\b|diskv/internal/).*) to \\1\$/d" \
       -e '/^$|[.]Version: value changed/d' <<<"$report"
-    LC_ALL=C comm -23 <(LC_ALL=C sort "$work/old") <(LC_ALL=C sort "$work/new") | sed 's#.*#- ./kv.&: changed or removed#'
+    LC_ALL=C comm -23 <(sed -E "$without_floors" "$work/old" | LC_ALL=C sort) <(LC_ALL=C sort "$work/new") | sed 's#.*#- ./kv.&: changed or removed#'
   )
   if [ -n "$breaks" ]; then
     printf 'these changes break programs written for commit %s:\n%s\n' "$commit" "$breaks" >&2

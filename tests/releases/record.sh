@@ -8,4 +8,7 @@ cd "$here/../.."
   rm -rf record goldenlog site
   cp -r "$0/record" "$0/goldenlog" "$0/site" .
   cd ../..
+  # Releases up to 0.5 have no floors in internal/.
+  [ -d internal/data ] || find tests/releases/record tests/releases/goldenlog tests/releases/site -name "*.go" \
+    -exec sed -i -E "s#internal/(data|redis|state|sys)/#internal/#" {} +
   go run ./tests/releases/record "$0/testdata/$1"' "$here" "$2"
