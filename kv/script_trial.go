@@ -4,9 +4,9 @@ import (
 	"errors"
 	"slices"
 
-	"diskv/internal/idlewrite"
 	"diskv/internal/release"
 	"diskv/internal/state/cold"
+	"diskv/internal/state/idlewrite"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/program"
 	"diskv/kv/internal/work"

@@ -1,7 +1,7 @@
 package kv
 
 import (
-	"diskv/internal/idlewrite"
+	"diskv/internal/state/idlewrite"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
 	"diskv/shard"

@@ -7,8 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/idlewrite"
 	"diskv/internal/release"
+	"diskv/internal/state/idlewrite"
 )
 
 func TestEachTriedWriteAnswersLikeTheLog(t *testing.T) {

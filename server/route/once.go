@@ -9,10 +9,10 @@ import (
 	"sync"
 	"time"
 
-	"diskv/internal/idlewrite"
 	"diskv/internal/redis/resp"
 	"diskv/internal/redis/verdict"
 	"diskv/internal/release"
+	"diskv/internal/state/idlewrite"
 	"diskv/kv"
 	"diskv/server/node"
 )

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"diskv/internal/idlewrite"
 	"diskv/internal/redis/acl"
+	"diskv/internal/state/idlewrite"
 	"diskv/kv"
 	"diskv/server/internal/cluster"
 	"diskv/server/monitor"

@@ -5,11 +5,11 @@ import (
 	"sync"
 	"time"
 
-	"diskv/internal/idlewrite"
 	"diskv/internal/redis/indexdef"
 	"diskv/internal/redis/tracking"
 	"diskv/internal/release"
 	"diskv/internal/state/audience"
+	"diskv/internal/state/idlewrite"
 	"diskv/kv"
 	"diskv/paxos"
 	"diskv/replica"

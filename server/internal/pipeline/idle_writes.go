@@ -1,7 +1,7 @@
 package pipeline
 
 import (
-	"diskv/internal/idlewrite"
+	"diskv/internal/state/idlewrite"
 	"diskv/server/internal/command"
 	"diskv/server/internal/conn"
 )

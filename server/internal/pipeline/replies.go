@@ -3,8 +3,8 @@ package pipeline
 import (
 	"time"
 
-	"diskv/internal/idlewrite"
 	"diskv/internal/redis/resp"
+	"diskv/internal/state/idlewrite"
 	"diskv/kv"
 	"diskv/paxos"
 	"diskv/replica"

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"diskv/internal/idlewrite"
 	"diskv/internal/redis/relay"
 	"diskv/internal/release"
+	"diskv/internal/state/idlewrite"
 	"diskv/kv"
 	"diskv/server/internal/command"
 )
