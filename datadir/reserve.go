@@ -101,7 +101,7 @@ func (d *Dir) KeepReserve(free int64) error {
 	if data < leastReserve && d.o.MinFreeBytes >= startShare*leastReserve {
 		data += d.bytesBelow(d.LogPath())
 	}
-	return d.resizeReserve(d.reserve.parts.next(free, d.o.MinFreeBytes, data))
+	return d.resizeReserve(d.reserve.parts.next(free, d.o.MinFreeBytes, data), free)
 }
 
 // cushionBytes returns the part of the reserve that goes when the disk is no longer low.
@@ -130,7 +130,8 @@ func (d *Dir) reserveEarly() {
 	}
 }
 
-func (d *Dir) resizeReserve(next reserve) error {
+// resizeReserve changes the file. free is the measurement from which its next parts follow.
+func (d *Dir) resizeReserve(next reserve, free int64) error {
 	from, to := d.reserve.parts.bytes(), next.bytes()
 	if from == to {
 		return nil
@@ -142,7 +143,8 @@ func (d *Dir) resizeReserve(next reserve) error {
 	if err != nil {
 		return err
 	}
-	err = fillRandomly(f, from, to)
+	planned := free - (to - from)
+	err = d.fillRandomly(f, from, to, planned/2)
 	if err != nil {
 		next = d.reserve.parts
 	}
@@ -151,14 +153,23 @@ func (d *Dir) resizeReserve(next reserve) error {
 	return errors.Join(err, f.Close())
 }
 
-// fillRandomly writes a range of a file. Zeros would take no space under compression.
-func fillRandomly(f vfs.File, from, to int64) (err error) {
+var errDiskFills = errors.New("the disk has lost much free space since its measurement")
+
+// fillRandomly writes a range of a file. Zeros would take no space under compression. It fails before it leaves less than
+// some free bytes, because another program may fill the disk meanwhile.
+func (d *Dir) fillRandomly(f vfs.File, from, to, leave int64) error {
 	piece := make([]byte, leastReserve)
-	for at := from; at < to && err == nil; at += leastReserve {
+	for at := from; at < to; at += leastReserve {
+		size := min(to-at, leastReserve)
+		if free, err := d.Free(); err == nil && free-size < leave {
+			return errDiskFills
+		}
 		_, _ = rand.Read(piece) // never fails
-		_, err = f.WriteAt(piece[:min(to-at, leastReserve)], at)
+		if _, err := f.WriteAt(piece[:size], at); err != nil {
+			return err
+		}
 	}
-	return err
+	return nil
 }
 
 func (d *Dir) releaseReserve() error {

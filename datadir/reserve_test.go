@@ -104,3 +104,14 @@ func TestAHugeMinFreeBytesLeavesSpaceForACopy(t *testing.T) {
 	d := &Dir{o: Options{MinFreeBytes: 1 << 60}}
 	require.EqualValues(t, 256*mib, d.logSpare())
 }
+
+func TestTheReserveDoesNotGrowByAnOutdatedMeasurement(t *testing.T) {
+	d := open(t, 1)
+	d.o.MinFreeBytes = 256 * mib
+	d.fs = fixedFree{d.fs}
+	require.NoError(t, d.KeepReserve(20*mib))
+	require.ErrorIs(t, d.KeepReserve(200*mib), errDiskFills)
+	file, err := os.Stat(d.reservePath())
+	require.NoError(t, err)
+	require.EqualValues(t, 8*mib, file.Size())
+}
