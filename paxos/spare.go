@@ -3,12 +3,14 @@ package paxos
 // Spare tells a leader whether to spare the disk of a member. A spared member
 // gets entries only while too few other members can vote for a quorum. It remains
 // a voter, and receives heartbeats. It gets a snapshot when the log that it lacks
-// is gone, because a snapshot replaces its files, and may free its disk.
+// is gone, because a snapshot replaces its files, and may free its disk. A voter
+// that recovers is not spared, because it votes again only when it has the log up to its Rejoin.
 func (c *Core) Spare(id ReplicaID, spare bool) { c.lead.peers[id].spared = spare }
 
 // spares reports whether a member currently gets no entries.
 func (c *Core) spares(id ReplicaID) bool {
-	if !c.lead.peers[id].spared {
+	member := &c.lead.peers[id]
+	if !member.spared || member.learner && c.members.Voters.Has(id) {
 		return false
 	}
 	return c.majority(true, func(_ ReplicaID, p *progress) bool {

@@ -109,3 +109,80 @@ func TestAMemberThatHasMadeRoomDoesNotReplayTheLogInMemory(t *testing.T) {
 	g.requireConverged()
 	require.True(t, m.said("snapshot installed"))
 }
+
+func TestALowFollowerThatHasGivenUpItsDataVotesAgain(t *testing.T) {
+	g := formed(t, 3, Options{SnapshotMinBytes: 1000, WindowBytes: 1})
+	low := g.followers()[0]
+	g.setKeys(50, 100)
+	low.loseDisk()
+	low.start()
+	g.filter = func(e paxos.Envelope) bool { _, asks := e.Message.(paxos.RejoinRequest); return !asks }
+	for _, m := range g.members {
+		m.r.SetResources(Resources{FreeDisk: leastDisk / 2, LeastDisk: leastDisk})
+	}
+	low.r.SetResources(Resources{FreeDisk: leastDisk / 16, LeastDisk: leastDisk})
+	g.run(3 * time.Second)
+	g.filter = nil
+	g.run(3 * time.Second)
+	require.False(t, low.r.core.Recovering())
+
+	g.set("set a 1")
+	g.run(time.Second)
+	require.Less(t, low.r.Applied(), g.leader().r.Applied(), "it is spared again")
+	g.leader().crash()
+	g.run(5 * time.Second)
+	g.set("set a 2")
+}
+
+func TestALowFollowerIsSparedAtOnce(t *testing.T) {
+	for phase := range 4 {
+		g := formed(t, 3, Options{})
+		low := g.followers()[0]
+		g.leader().r.SetResources(Resources{FreeDisk: 1 << 30, LeastDisk: leastDisk})
+		g.run(time.Duration(phase) * memberReportInterval / 4)
+		low.r.SetResources(Resources{FreeDisk: leastDisk - 1, LeastDisk: leastDisk})
+		g.run(10 * time.Millisecond)
+		before := low.r.core.Last()
+		g.set("set a 1")
+		g.run(time.Second)
+		require.Equal(t, before, low.r.core.Last())
+	}
+}
+
+func TestALowFollowerDeclinesEntriesThatDoNotFit(t *testing.T) {
+	const free, size = 50_000, 10_000
+	g := formed(t, 3, Options{})
+	low := g.followers()[0]
+	g.filter = func(e paxos.Envelope) bool { _, report := e.Message.(paxos.Report); return !report }
+	before := low.r.snapshots.written
+	for range 2 { // the second measurement comes before the disk has the entries
+		low.r.SetResources(Resources{FreeDisk: free, LeastDisk: leastDisk})
+		g.setKeys(10, size)
+		g.run(time.Second)
+		require.InDelta(t, free-size, low.r.snapshots.written-before, size)
+	}
+	low.r.SetResources(Resources{FreeDisk: 1 << 30, LeastDisk: leastDisk})
+	g.run(6 * time.Second) // the leader has backed off
+	g.requireConverged()
+}
+
+func TestTheLeaderDoesNotRepeatAFutileOffer(t *testing.T) {
+	g, low := lowFollower(t, Options{SnapshotMinBytes: 1000, WindowBytes: 1}, leastDisk-100, 0)
+	low.shortage = &diskspace.Shortage{Lacking: 100, Own: 300}
+	offers := func() bool { return g.leader().r.transfers.Receivers().Has(low.index) }
+	g.setKeys(50, 100)
+	g.run(90 * time.Second)
+	require.False(t, offers())
+	require.Equal(t, &diskspace.Shortage{Lacking: 100, ToKeepUp: leastDisk - 200}, low.r.Status().CopyError)
+
+	g.setKeys(100, 100)
+	g.run(3 * time.Second)
+	require.True(t, offers(), "a new snapshot may be smaller")
+	g.run(90 * time.Second)
+	require.False(t, offers())
+
+	low.shortage = nil
+	low.r.SetResources(Resources{FreeDisk: 1 << 30, LeastDisk: leastDisk})
+	g.run(3 * time.Second)
+	g.requireConverged()
+}

@@ -82,6 +82,9 @@ func (r *Replica) Receive(e paxos.Envelope) {
 	case paxos.Report:
 		r.clock.Hear(r.now.Mono, e.From, m.Clock, r.leading)
 		r.reports.of[e.From] = heardReport{Report: m, reportTime: reportedAt(r.now.Mono)}
+		if r.leading {
+			r.reports.spareDisks(r.now.Mono, r.core, r.Members(), r.id.Index)
+		}
 		if !r.diskReports.inUse(r.levels.group) { // its disk is readable, and no standing will say so
 			r.verification.end(e.From)
 		}
@@ -138,6 +141,9 @@ func (r *Replica) step(e paxos.Envelope) {
 	case paxos.Accept:
 		r.discardPermit.notice(r.now.Mono, r.id.Index, m.Entries)
 		if r.discardPermit.abstains(r.now.Mono) {
+			return
+		}
+		if !r.lowDisk.fits(m.Entries) { // as if the network had lost them
 			return
 		}
 		if !r.readable(e, m.Entries) {

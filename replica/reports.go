@@ -90,6 +90,14 @@ func (rs *reports) outranked(now time.Duration, voters paxos.Members, member pax
 	return slices.Index(rs.byFreeDisk(now, voters), member) >= voters.Quorum()
 }
 
+// spareDisks tells a leader which followers get no entries while the majority does not need them. Their disks would fill up.
+func (rs *reports) spareDisks(now time.Duration, core *paxos.Core, m *paxos.Membership, leader paxos.ReplicaID) {
+	spared := rs.spared(now, m, leader)
+	for id := range m.All().All() {
+		core.Spare(id, spared.Has(id))
+	}
+}
+
 // spared returns the members that should get no entries while the others are a majority.
 func (rs *reports) spared(now time.Duration, m *paxos.Membership, leader paxos.ReplicaID) paxos.Members {
 	if fuller := rs.muchFuller(now, m.Voters, paxos.Only(leader)); fuller != 0 {
@@ -154,7 +162,11 @@ func (r *Replica) LowDiskAfter(bytes uint64) (member paxos.ReplicaID, low bool) 
 
 // SetResources tells the replica about its machine. The next report carries it.
 func (r *Replica) SetResources(m Resources) {
+	wasLow := r.diskBudget.low()
 	m.FreeDisk = r.diskBudget.measure(m, r.values.machine, r.values.spills.Released)
+	if r.diskBudget.low() && !wasLow { // the leader may send more within a second than the disk takes
+		r.reports.sendAt = r.now.Mono
+	}
 	r.reports.resources = m
 	r.lowDisk.measured(r.now.Mono)
 }
@@ -172,12 +184,8 @@ func (r *Replica) tickReports() {
 	r.optionReports.send(r.now.Mono, r.levels.group, r.others())
 	r.sendStanding()
 	if r.leading {
-		// A follower with a low disk gets no entries while the majority does not need it. Its disk
-		// would fill up and end its process.
-		spared := r.reports.spared(r.now.Mono, r.Members(), r.id.Index)
-		for id := range r.Members().All().All() {
-			r.core.Spare(id, spared.Has(id))
-		}
+		r.reports.spareDisks(r.now.Mono, r.core, r.Members(), r.id.Index)
+		r.lowDisk.reviewWithheld(r.core)
 	}
 	r.lowDisk.saveIfShrunk(r.now.Mono, r.Members().All(), r.core.Applied(), r.values.spills.Released)
 	r.core.Unfit(r.unfit())

@@ -53,6 +53,9 @@ func (r *Replica) startTransfer(to paxos.ReplicaID) {
 	if newest := r.snapshots.newest.Slot; newest+1 < r.core.LogStart() {
 		panic(fmt.Sprintf("replica %d: log starts at %d, newest snapshot is of slot %d", r.id.Index, r.core.LogStart(), newest))
 	}
+	if r.lowDisk.withhold(r.now.Mono, to, &r.diskReports.of[to], r.Members().Voters) {
+		return
+	}
 	r.transfers.Supply(r.transferFacts(), to, r.core.LogStart()-1)
 	r.diskReports.hasten(r.now.Mono, r.levels.group, &r.reports) // a member without data learns the feature level from it
 }

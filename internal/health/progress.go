@@ -20,6 +20,7 @@ type Progress struct {
 	CopyError   string // of its copy of the data
 	CopyLacks   int64  // bytes of free disk space
 	FitsInPlace bool   // the copy would fit without the member's own data
+	ToKeepUp    int64  // bytes to free, so that a low disk is not low again after the copy
 
 	// What a leader knows of the others, by their ids.
 	Behind       map[int]string
@@ -32,7 +33,8 @@ func (r *reader) progress() Progress {
 	return Progress{
 		DiskError: r.text("disk_error"),
 		CopyError: r.text("copy_error"), CopyLacks: r.number("copy_lacking_bytes"), FitsInPlace: r.flag("copy_fits_in_place"),
-		Behind: r.ofPlaces("_behind"), Stalled: r.ofPlaces("_stalled"), CopyProblems: r.ofPlaces("_copy_problem"),
+		ToKeepUp: r.number("copy_bytes_to_keep_up"),
+		Behind:   r.ofPlaces("_behind"), Stalled: r.ofPlaces("_stalled"), CopyProblems: r.ofPlaces("_copy_problem"),
 		AwaitsPermit: r.ofPlaces("_awaits_permit_of"),
 	}
 }
@@ -80,18 +82,34 @@ func (j *judge) progress(m *Member) {
 	lacks := Size(p.CopyLacks)
 	cannotCopy := "cannot copy the data of its group, because its disk lacks " + lacks
 	free := fmt.Sprintf("%s on the disk of %s, or enlarge it. %s", lacks, m.place(), stopNobody)
+	first := j.startFirst()
 	switch {
 	case p.DiskError != "":
 		j.findAt(m, j.weigh(diskHangs), "has a disk that hangs or fails, so it cannot vote",
-			"Check the disk of "+m.place()+": it may be detached, frozen or broken. "+stopNobody).Detail = p.DiskError
+			first+"Check the disk of "+m.place()+": it may be detached, frozen or broken. "+stopNobody).Detail = p.DiskError
 	case p.FitsInPlace:
 		j.findAt(m, j.weigh(copyFails), cannotCopy,
-			"From feature level 0.5 it deletes its outdated data by itself, if the other members are a healthy majority and have verified their files. Otherwise free "+free)
+			first+"From feature level 0.5 it deletes its outdated data by itself, if the other members are a healthy majority and have verified their files. Otherwise free "+free)
+	case p.ToKeepUp > 0:
+		j.findAt(m, j.weigh(copyFails), cannotCopy, first+fmt.Sprintf("Free at least %s on the disk of %s, or enlarge it. "+
+			"With less, it would stay below --min-free-bytes, and get no writes after the copy. %s", Size(m.Facts.spaceToFree()), m.place(), stopNobody))
 	case p.CopyLacks > 0:
-		j.findAt(m, j.weigh(copyFails), cannotCopy, "Free "+free)
+		j.findAt(m, j.weigh(copyFails), cannotCopy, first+"Free "+free)
 	case p.CopyError != "":
-		j.findAt(m, j.weigh(copyFails), "cannot copy the data of its group", "Check the disk of "+m.place()+". It keeps trying. "+stopNobody).Detail = p.CopyError
+		j.findAt(m, j.weigh(copyFails), "cannot copy the data of its group", first+"Check the disk of "+m.place()+". It keeps trying. "+stopNobody).Detail = p.CopyError
 	}
+}
+
+// startFirst returns the step that comes before the repair of a member's disk, if stopped members keep the group from serving.
+func (j *judge) startFirst() string {
+	down := j.inState(Down)
+	switch {
+	case j.Serving || len(down) == 0:
+		return ""
+	case down[0].inPod():
+		return podsDown(down) + "\n"
+	}
+	return "Start diskvd at " + List(down, func(m *Member) string { return m.Address }) + " first. Then see to this member.\n"
 }
 
 // permits explains the members that cannot give up their data, because another one has the only permit.

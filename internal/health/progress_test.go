@@ -22,3 +22,21 @@ func TestProgressOfACopy(t *testing.T) {
 		require.Equal(t, text, c.String())
 	}
 }
+
+func TestALowMemberIsToldTheSpaceWithWhichItKeepsUp(t *testing.T) {
+	const low = "disk_free_bytes:1024 disk_min_free_bytes:9216 copy_error:full copy_lacking_bytes:2048 "
+	for toKeepUp, want := range map[string]string{"4096": "8.0 KiB", "10240": "10.0 KiB"} {
+		found := judged(serving("", low+"copy_bytes_to_keep_up:"+toKeepUp, ""))
+		require.Equal(t, "fault copy_fails and fault disk_full", kindsOf(found))
+		for _, f := range found {
+			require.Contains(t, f.Next, "Free at least "+want)
+		}
+	}
+}
+
+func TestAStoppedMemberComesBeforeACopyThatFails(t *testing.T) {
+	g := serving("", "copy_error:full copy_lacking_bytes:9", "")
+	g.Members[2] = &Member{ID: 2, State: Down, Address: "host:2"}
+	g.Serving = false
+	require.Regexp(t, "^Start diskvd at host:2 .* Free ", judged(g)[0].Remedy())
+}

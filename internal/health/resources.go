@@ -61,6 +61,9 @@ func (f *Facts) LacksSpace() bool {
 	return f.Disk.Free < f.Disk.MinFree && (f.Disk.Free > 0 || f.Disk.Low)
 }
 
+// spaceToFree returns the bytes that end a low disk, also after a copy that the member needs.
+func (f *Facts) spaceToFree() int64 { return max(f.Disk.MinFree-f.Disk.Free, f.Progress.ToKeepUp) }
+
 func (j *judge) disk(m *Member) {
 	d := &m.Facts.Disk
 	switch {
@@ -97,13 +100,13 @@ func (j *judge) lowDisks() {
 	case len(low) > 0:
 		var next strings.Builder
 		for _, m := range low {
-			step := fmt.Sprintf("Free at least %s on the disk of %s.", Size(m.Facts.Disk.MinFree-m.Facts.Disk.Free), m.place())
+			step := fmt.Sprintf("Free at least %s on the disk of %s.", Size(m.Facts.spaceToFree()), m.place())
 			if m.Facts.Disk.LacksInodes {
 				step = freeInodes(m)
 			}
 			next.WriteString(step + "\n")
 		}
-		j.findAtAll(low, kind, "has a disk that is nearly full", "have disks that are nearly full", next.String()+outlook)
+		j.findAtAll(low, kind, "is low on disk space", "are low on disk space", next.String()+outlook)
 	case len(refusing) > 0:
 		j.findAtAll(refusing, kind, "refuses writes for lack of disk space", "refuse writes for lack of disk space", "Free space on the disks of the group. "+outlook)
 	}

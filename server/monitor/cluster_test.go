@@ -148,7 +148,7 @@ func TestEveryMemberNamesTheStateAndTheNextStep(t *testing.T) {
 		{plain("eee"), health.Unavailable, 0, "diskvctl init 1:0"},
 		{plain("ee-"), health.Unavailable, 0, "Start diskvd at 1:2"},
 		{with(plain("Lff"), "1:1", low), health.Degraded, 1, "2.0 MiB on the disk of /my data/1 at 1:1"},
-		{with(plain("Lff"), "1:0", func(r *memberReport) { r.Disk.FreeBytes, r.Disk.MinFreeBytes = 1, 2 }), health.Degraded, 1, "nearly full"},
+		{with(plain("Lff"), "1:0", func(r *memberReport) { r.Disk.FreeBytes, r.Disk.MinFreeBytes = 1, 2 }), health.Degraded, 1, "low on disk space"},
 		{with(plain("Lff"), "1:0", low), health.Refusing, 1, "Reads and deletes work"},
 		{with(plain("Lff"), "1:0", func(r *memberReport) { r.Memory.Full = true }), health.Refusing, 1, "--max-memory"},
 		{with(plain("wLf"), "1:0", func(r *memberReport) { r.Role, r.Leader = "leader", new(0) }), health.AtRisk, 0, "Member 0 runs, but"},

@@ -53,7 +53,7 @@ func (c *cluster) addRecoveries(g *group) {
 			t.Title = capital(m.Name) + " " + t.Title + source
 		}
 		if m.LowDisk {
-			t.Blocked = "its disk is nearly full"
+			t.Blocked = "it is low on disk space"
 		}
 		c.Tasks = append(c.Tasks, t)
 	}

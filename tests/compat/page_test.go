@@ -158,7 +158,7 @@ func TestStatusPageShowsTextAsText(t *testing.T) {
 	}
 	p := startBrowser(t).open("http://" + g.Members[0].HTTP + "/")
 	p.awaitText("#findings", evil)
-	p.awaitText("#findings", "is nearly full")
+	p.awaitText("#findings", "is low on disk space")
 	p.awaitText("#state", "Writes refused")
 	p.awaitText("#slow", "get")
 	require.NotContains(t, p.text("#slow"), "onclick")

@@ -94,5 +94,6 @@ func infoObstacles(w *strings.Builder, st *node.Status) {
 	if short, ok := errors.AsType[*diskspace.Shortage](st.CopyError); ok {
 		field(w, "copy_lacking_bytes", short.Lacking)
 		field(w, "copy_fits_in_place", boolInt(short.Curable()))
+		field(w, "copy_bytes_to_keep_up", short.ToKeepUp)
 	}
 }
