@@ -86,7 +86,7 @@ var arrows = map[string][]string{
 		"server/internal/clientlist", "server/internal/epoll", "server/internal/limits", "server/internal/settings", "server/internal/stats",
 		"replica", "server/config", "server/lobby", "server/node", "server/transport", "internal/sys",
 	},
-	"server/internal/command": {"server/internal/admin", "server/internal/cluster", "kv", "server/monitor", "server/route", "shard/master", "internal/redis"},
+	"server/internal/command": {"server/internal/admin", "server/internal/cluster", "kv", "server/monitor", "server/route", "shard/master", "internal/state"},
 	"server/internal/session": {
 		"server/internal/admin", "server/internal/auth", "server/internal/clientlist", "server/internal/command", "server/internal/conn",
 		"server/internal/limits", "server/internal/pubsub", "server/internal/replicas", "server/internal/settings", "kv", "paxos",
