@@ -36,6 +36,14 @@ load() {
   record redis-benchmark -p $((port + turn % 3)) -c "$1" -P "$2" -n 100000000 -r 1000000 -q "${@:3}"
 }
 
+# mixed LINE... records pipelines of one connection that repeat some commands. Each # becomes one of 1,000 numbers.
+mixed() {
+  local i
+  for ((i = 0; i < 1000; i++)); do printf '%s\r\n' "${@//#/$i}"; done >pipeline
+  turn=$((turn + 1))
+  record bash -c 'yes pipeline | xargs cat | redis-cli -p "$0" --pipe' $((port + turn % 3))
+}
+
 n=__rand_int__
 value=$(printf '%0100d' 0)
 load 32 32 HSET user:$n name $n mail $n city $n plan $n note "$value"
@@ -63,5 +71,11 @@ load 32 4 EVAL "local order = cjson.decode(ARGV[1])
   order.id = redis.call('INCR', 'orders')
   redis.call('HSET', 'order:' .. order.id, 'body', cjson.encode(order))
   return redis.call('ZADD', 'open', order.id, order.id)" 0 '{"customer":"example","items":[3,5,8]}'
+mixed "SET page:# $value" "GET page:#" "GET page:1#" "GET page:2#"
+mixed MULTI "INCR limit:#" "EXPIRE limit:# 3600" EXEC
+mixed MULTI "INCR limit:#" "EXPIRE limit:# 3600" EXEC "GET page:#"
+mixed "HGETALL visit:#" "HSET visit:# seen #" "EXPIRE visit:# 3600"
+mixed "ZINCRBY board 1 player:#" "ZREVRANK board player:#" "ZREVRANGE board 0 9"
+mixed "SET page:# $value" "PUBLISH changes #"
 
 "$go" tool pprof -proto -output "$out" diskvd ./*.pprof
