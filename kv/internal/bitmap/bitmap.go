@@ -15,22 +15,14 @@ func Count(b []byte, from, to int64) int64 {
 	}
 	b = b[from/8 : (to+7)/8]
 	n := -int64(bits.OnesCount8(b[0]>>(8-from%8)) + bits.OnesCount8(b[len(b)-1]<<((to-1)%8+1)))
-	for ; len(b) >= 64; b = b[64:] { // a step of the loop costs more than a word
-		line := (*[64]byte)(b)
-		n += ones(line[0:]) + ones(line[8:]) + ones(line[16:]) + ones(line[24:])
-		n += ones(line[32:]) + ones(line[40:]) + ones(line[48:]) + ones(line[56:])
-	}
 	for ; len(b) >= 8; b = b[8:] {
-		n += ones(b)
+		n += int64(bits.OnesCount64(binary.LittleEndian.Uint64(b)))
 	}
 	for _, x := range b {
 		n += int64(bits.OnesCount8(x))
 	}
 	return n
 }
-
-// ones counts the ones in the first 8 bytes.
-func ones(b []byte) int64 { return int64(bits.OnesCount64(binary.LittleEndian.Uint64(b))) }
 
 // Find returns the position of the first one or zero in a range as for Count, or -1.
 func Find(b []byte, from, to int64, one bool) int64 {
