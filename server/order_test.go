@@ -59,3 +59,27 @@ func TestMonitorShowsClientReplyAtItsPlace(t *testing.T) {
 		}
 	})
 }
+
+func TestMessageFollowsItsPublishersWritesAtEachMember(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := steadyGroup(t, 3, forwarding)
+		for from := range 3 {
+			for at := range 3 {
+				publisher, subscriber := g.served(from), g.tracked(at, "")
+				subscriber.exchangeAll("SUBSCRIBE first second changed")
+				for range 3 {
+					publisher.pipeline("MULTI", "PUBLISH first m", "EXEC", "PUBLISH second m")
+					require.Contains(t, subscriber.next(), "first", "from %d to %d", from, at)
+					require.Contains(t, subscriber.next(), "second")
+
+					subscriber.do("GET k")
+					publisher.pipeline("INCR k", "PUBLISH changed m", "INCR other")
+					require.Contains(t, subscriber.next(), "invalidate", "from %d to %d", from, at)
+					require.Contains(t, subscriber.next(), "changed")
+				}
+				subscriber.exchangeAll("RESET")
+			}
+		}
+	})
+}

@@ -10,3 +10,6 @@ const FramedPipelines = Fourth
 // CountedReplies lets the state count the replies to the writes of a pipeline, and send back the writes beyond a logged bound. So
 // any number of writes that return values can share a slot.
 const CountedReplies = Sixth
+
+// OrderedMessages adds DISKV.MEMBER AFTER, with which a PUBLISH waits at each member for the earlier writes of its connection.
+const OrderedMessages = Sixth

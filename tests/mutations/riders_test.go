@@ -60,4 +60,7 @@ var ofRiders = []mutation{
 	{"the replies of pops stay in scarce memory", "server/internal/conn/staged.go",
 		"if !o.Owes() {", "if !o.Owes() || MUTANT {",
 		"server", "TestManyStalledWorkersLoseNoPop"},
+	{"a message overtakes the earlier writes of its publisher", "server/internal/handlers/message_order.go",
+		"if err != nil || applied >= slot {", "if err != nil || applied >= slot || MUTANT {",
+		"server", "TestMessageFollowsItsPublishersWritesAtEachMember"},
 }

@@ -55,6 +55,7 @@ type Member struct {
 	Tracking    *tracking.Table // only the event loop uses it
 
 	clients registry
+	order   messageOrder
 }
 
 // addressed returns the connection with an id, or nil. No client can address the link of a

@@ -16,6 +16,9 @@ import (
 // outside the state. Release 0.1 refuses it, and then counts as a member without an answer.
 var memberHandlers = container(&kv.Spec{Name: "diskv.member", Arity: -2, Flags: kv.Admin | kv.Loading | kv.Stale | kv.NoMulti | kv.NoScript, Group: "diskv", Since: "0.2.0",
 	Complexity: "O(N) where N is the number of connections", Summary: "Answers another member."}, nil,
+	subcommand{name: "after", arity: 3, since: "0.6.0",
+		syntax: "#slot", summary: "Holds relayed messages until a slot is applied.", run: membersOnly(memberAfter), usage: []string{
+			"AFTER <slot>", "    Hold the next messages of this link until the slot is applied here."}},
 	subcommand{name: "for", arity: -5, since: "0.2.0",
 		syntax: "user #birth command [arg...]", summary: "Applies CLIENT or MONITOR to this member's clients.", run: membersOnly(runFor), usage: []string{
 			"FOR <user> <birth> <command> [<arg> ...]", "    Run CLIENT or MONITOR here, for a client of another member."}},

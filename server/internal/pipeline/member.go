@@ -76,6 +76,7 @@ type Router interface {
 	AskMembers(addrs []string, args [][]byte) []resp.Value
 	AskOnce(paxos.ReplicaID, [][]byte) (resp.Value, error)
 	Relay(addrs []string, commands [][]byte) []int64
+	RelayLater(addrs []string, command []byte)
 
 	HasPrograms() bool
 	AwaitPrograms() bool

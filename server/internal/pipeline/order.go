@@ -117,6 +117,7 @@ func (w *Replies) catchUp(limit time.Duration) {
 		err := m.Node.Do(func(r *replica.Replica) { applied = r.Applied() })
 		if err != nil || applied >= paxos.Slot(commit) {
 			w.ahead = false
+			w.wrote = max(w.wrote, applied)
 			return
 		}
 		time.Sleep(pause)

@@ -2,9 +2,11 @@ package pipeline
 
 import (
 	"runtime"
+	"strconv"
 
 	"diskv/internal/redis/push"
 	"diskv/internal/redis/resp"
+	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/replica"
 	"diskv/server/internal/command"
@@ -47,11 +49,24 @@ func (e *executor) publishDue(reqs []request) {
 			due = append(due, req)
 		} else if !req.executed() || invitesRetry(req.reply) {
 			break
+		} else if req.kind == writes {
+			e.replies.wrote = max(e.replies.wrote, req.slot)
 		}
 	}
 	if len(due) > 0 {
 		e.deliver(due)
 	}
+}
+
+// orderMessages tells the other members of the group which slot must precede the client's next messages.
+func (e *executor) orderMessages() {
+	w, router := e.replies, e.member.Router
+	if w.ordered == w.wrote || router.View().Level < release.OrderedMessages {
+		return
+	}
+	w.ordered = w.wrote
+	slot := strconv.FormatUint(uint64(w.wrote), 10)
+	router.RelayLater(router.Siblings(), resp.AppendCommand(nil, command.Args("DISKV.MEMBER", "AFTER", slot)...))
 }
 
 // deliver delivers messages of one kind here and at the other members, and gives them their outcome.
@@ -77,6 +92,7 @@ func (e *executor) deliver(messages []*request) {
 		for i, req := range messages {
 			commands[i] = resp.AppendCommand(nil, req.Command.Args...)
 		}
+		e.orderMessages()
 		for i, n := range e.member.Router.Relay(others, commands) {
 			if e.session.CountsAll() {
 				receivers[i] += n

@@ -28,6 +28,7 @@ type Replies struct {
 	refusing     bool // a forwarded connection executes no write until the next DISKV.FORWARDED
 
 	wrote     paxos.Slot // slot of the latest write that was executed here
+	ordered   paxos.Slot // the same at the latest message for the other members
 	wroteAway bool       // another member has executed writes of this connection
 	ahead     bool       // this member may not have applied them yet
 }
