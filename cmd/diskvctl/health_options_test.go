@@ -38,6 +38,10 @@ func TestStatusNamesFaultsOfOptions(t *testing.T) {
 		require.Equal(t, c.healthy, s.Healthy, c.next)
 	}
 	require.Contains(t, groupWith("", follower+archive+"archive_lag_ms:12000").Groups[0].headline(nil), "archive 12s behind", "whoever leads")
+	g := groupWith(archive, follower+archive).Groups[0]
+	g.Serves = false
+	g.examineArchive()
+	require.Contains(t, g.headline(nil), "archive may lack the last writes")
 }
 
 func TestOptionSet(t *testing.T) {

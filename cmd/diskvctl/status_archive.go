@@ -11,6 +11,8 @@ import (
 type archiveStatus struct {
 	// Lag is the age of the oldest write that no restorable moment has; 0 if they have all.
 	Lag float64 `json:"lag_seconds"`
+
+	doubtful bool // the group is down, so a member that does not answer may have later writes
 }
 
 func (m *member) archives() bool { return m.info["archive_enabled"] == "1" }
@@ -37,6 +39,7 @@ func (g *groupStatus) examineArchive() {
 	}
 	if g.Archive != nil {
 		g.Archive.Lag = lag.Seconds()
+		g.Archive.doubtful = !g.Serves
 	}
 }
 
@@ -67,6 +70,9 @@ func (g *groupStatus) backupSummary() (parts []string) {
 
 // summary returns the archive's part of the group's headline.
 func (a *archiveStatus) summary() string {
+	if a.Lag == 0 && a.doubtful {
+		return "archive may lack the last writes"
+	}
 	if a.Lag == 0 {
 		return "archive complete"
 	}

@@ -114,6 +114,7 @@ function backupState(g) {
   const encryption = g.backups_encrypted ? ' Backups are encrypted.' : ' Backups are not encrypted.';
   if (g.archive.failing) return ['The archive fails.', 'bad', 'diskvctl status shows the error.' + encryption];
   const lag = g.archive.lag_seconds;
+  if (lag < 1 && !g.serving) return ['The archive is on.', 'warn', 'The group is down, so it may lack the last writes.' + encryption];
   return ['The archive is on.', '', (lag < 1 ? 'It is up to date.' : 'It lacks the writes of the last ' + age(lag) + '.') + encryption];
 }
 
@@ -140,7 +141,7 @@ let allEvents = false;
 function events(c) {
   if (c.events.length === 0) return [h('p', 'muted', 'The running members have seen no event.')];
   return [table([
-    timeColumn(e => e.time), ['ago', 'num wide tight apart', e => age(Math.max(heardAt - e.time, 0) / 1000)],
+    timeColumn(e => e.time), ['ago', 'num spare tight apart', e => age(Math.max(heardAt - e.time, 0) / 1000)],
     c.config !== null && ['group', 'apart', e => e.group], ['event', 'long apart', e => h('span', e.fault ? 'warn' : '', e.text + (e.keys ? ' It removed ' + plural(e.keys, 'key') + '.' : ''))],
   ], allEvents ? c.events : c.events.slice(0, shownEvents)),
   c.events.length > shownEvents && h('p', 'muted', h('button', '', allEvents ? 'Show fewer' : 'Show all ' + c.events.length))];

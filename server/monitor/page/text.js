@@ -65,9 +65,14 @@ function render(parent, children) {
 // table describes a table. Each column is [heading, class, function from a row to its cell].
 function table(columns, rows) {
   columns = columns.filter(Boolean);
+  // A phone has no space for the wide columns, so their values go below the longest cell.
+  const wide = columns.filter(([, kind]) => kind.includes('wide'));
+  const host = Math.max(columns.findIndex(([, kind]) => kind.includes('long')), 0);
+  const below = row => wide.map(([name, , of]) => h('small', 'narrow muted', name + ' ' + (of(row) ?? '')));
+  const cell = (row, [, kind, of], i) => i === host && wide.length ? h('td', kind, h('span', '', of(row)), below(row)) : h('td', kind, of(row));
   return h('div', 'scroll', h('table', '',
     h('thead', '', h('tr', '', columns.map(([name, kind]) => h('th', { class: kind, scope: 'col' }, name)))),
-    h('tbody', '', rows.map(row => h('tr', '', columns.map(([, kind, of]) => h('td', kind, of(row))))))));
+    h('tbody', '', rows.map(row => h('tr', '', columns.map((column, i) => cell(row, column, i)))))));
 }
 
 // poll passes the JSON at a path to take, with a pause between two requests. It returns a
