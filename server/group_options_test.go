@@ -53,6 +53,19 @@ func awaitArchived(t *testing.T, location string, keys int) (state *archive.Stat
 	return state
 }
 
+func TestAnOptionHoldsAtEachMemberWhenItsChangeReturns(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := steadyGroup(t, 3, forwarding)
+		for databases := 17; databases < 23; databases++ {
+			require.Equal(t, "OK", g.served(databases%3).do(fmt.Sprint("DISKV.OPTION databases ", databases)))
+			for member := range 3 {
+				require.Equal(t, "OK", g.dial(member).do(fmt.Sprint("SELECT ", databases-1)))
+			}
+		}
+	})
+}
+
 func TestJoinerInheritsTheOptions(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {

@@ -17,10 +17,11 @@ import (
 // checkPaths returns the reasons why a start could not create its log file or its unix sockets.
 func (o *serveOptions) checkPaths() error {
 	var problems conf.Problems
-	if o.log.path != "" && !o.log.optional && !exists(o.log.path) { // a start opens it before the data directory
-		if err := checkDirectoryOf(o.log.path, o.madeDir); err != nil {
-			problems.Add(o.locate(fmt.Errorf("--log-file %s: %w", o.log.path, err)))
-		}
+	if err := o.checkLogFile(); err != nil {
+		problems.Add(o.locate(fmt.Errorf("--log-file %s: %w", o.log.path, err)))
+	}
+	if err := checkDataDirectory(o.opts.Dir); err != nil {
+		problems.Add(o.locate(fmt.Errorf("--dir %s: %w", o.opts.Dir, err)))
 	}
 	var checked []string
 	for _, s := range o.opts.Sockets {
@@ -36,6 +37,32 @@ func (o *serveOptions) checkPaths() error {
 		problems.Add(o.locate(fmt.Errorf("--sentinel-listen %s: %w", o.opts.SentinelListen, err)))
 	}
 	return problems.Err()
+}
+
+// checkLogFile returns the reason why a start cannot open its log. It does that before it makes the data directory.
+func (o *serveOptions) checkLogFile() error {
+	if o.log.path == "" || o.log.optional {
+		return nil
+	}
+	info, err := os.Stat(o.log.path)
+	if err != nil {
+		return checkDirectoryOf(o.log.path, o.madeDir)
+	}
+	if info.IsDir() {
+		return errors.New("this is a directory: give the path of a file")
+	}
+	return checkAccess(o.log.path, unix.W_OK)
+}
+
+// checkDataDirectory returns the reason why a start can neither use a directory nor make it.
+func checkDataDirectory(dir string) error {
+	if dir == "" {
+		return nil
+	}
+	for !exists(dir) && dir != filepath.Dir(dir) {
+		dir = filepath.Dir(dir)
+	}
+	return checkDirectoryOf(filepath.Join(dir, "file"))
 }
 
 // lastLine returns the line that counts for a directive without a flag.
@@ -80,8 +107,12 @@ func checkDirectoryOf(path string, made ...string) error {
 	case !info.IsDir():
 		return fmt.Errorf("%s is no directory: give another path", dir)
 	}
-	if err := unix.Access(dir, unix.W_OK|unix.X_OK); err != nil {
-		return fmt.Errorf("this user cannot write to %s: %w: give another path, or run the check as the user of diskvd", dir, err)
+	return checkAccess(dir, unix.W_OK|unix.X_OK)
+}
+
+func checkAccess(path string, mode uint32) error {
+	if err := unix.Access(path, mode); err != nil {
+		return fmt.Errorf("this user cannot write to %s: %w: give another path, or run the check as the user of diskvd", path, err)
 	}
 	return nil
 }

@@ -45,6 +45,11 @@ func TestCheckSeesPathsThatAStartCannotCreate(t *testing.T) {
 		"listen unix:run/s":                      "conf:1: --listen unix:run/s: the directory run",
 		"sentinel-listen unix:run/s":             "conf:1: --sentinel-listen unix:run/s: the directory run",
 		"log-file logs/log":                      "conf:1: --log-file logs/log: the directory logs",
+		"log-file .":                             "conf:1: --log-file .: this is a directory",
+		"dir file/data":                          "file is no directory",
+		"http 8379":                              "conf:1: --http 8379: give HOST:PORT",
+		"http 127.0.0.1:99999":                   "at most 65535",
+		"http 127.0.0.1:7379":                    "give another port",
 	} {
 		got := runNow(t, noEnv, "--check", "--config", writeFile(t, "conf", content))
 		require.Contains(t, got.stdout, want)

@@ -110,6 +110,7 @@ func (o *serveOptions) options(cmd *cobra.Command) (server.Options, error) {
 	if o.log.path != "" {
 		log = &o.log
 	}
+	out.LogFormat, out.LogFile = o.logFormat, o.log.path
 	out.LogLevel = new(slog.LevelVar)
 	handling := &slog.HandlerOptions{Level: out.LogLevel}
 	switch o.logFormat {

@@ -48,9 +48,9 @@ func TestANewNodeHasTheDefaultsOfTheTable(t *testing.T) {
 		c, err := process.Dial(addr)
 		require.NoError(t, err)
 		defer c.Close()
-		given, unshown, inForce := []string{"dir", "listen", "port"}, []string{"log", "log-file"}, []string{"maxmemory", "proto-max-bulk-len"}
+		given, inForce := []string{"dir", "listen", "port"}, []string{"maxmemory", "proto-max-bulk-len"}
 		for _, s := range settingdef.All() {
-			if s.Implied != "" || slices.Contains(slices.Concat(given, unshown, inForce), s.Name) {
+			if s.Implied != "" || slices.Contains(slices.Concat(given, inForce), s.Name) {
 				continue
 			}
 			want := s.Default
@@ -60,6 +60,23 @@ func TestANewNodeHasTheDefaultsOfTheTable(t *testing.T) {
 			v, err := c.Do("CONFIG", "GET", s.Name)
 			require.NoError(t, err)
 			require.Equal(t, want, string(v.Elems[1].Str), s.Name)
+		}
+		require.Zero(t, p.end())
+	})
+}
+
+func TestConfigGetShowsTheLog(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		addr, path := fmt.Sprintf("127.0.0.1:%d", freePort(t, 1)), t.TempDir()+"/log"
+		p := start(t, "--dir", t.TempDir(), "--listen", addr, "--log", "json", "--log-file", path)
+		await(t, addr, "OK", "SET", "k", "v")
+		c, err := process.Dial(addr)
+		require.NoError(t, err)
+		defer c.Close()
+		for name, want := range map[string]string{"log": "json", "log-format": "json", "log-file": path, "logfile": path} {
+			v, err := c.Do("CONFIG", "GET", name)
+			require.NoError(t, err)
+			require.Equal(t, want, string(v.Elems[1].Str), name)
 		}
 		require.Zero(t, p.end())
 	})

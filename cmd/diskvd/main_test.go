@@ -308,8 +308,8 @@ func TestConfigShowsEveryFlag(t *testing.T) {
 		require.NoError(t, err)
 		defer c.Close()
 		serveCommand(new(serveOptions)).Flags().VisitAll(func(fl *pflag.Flag) {
-			if fl.Name == "log" || fl.Name == "log-file" || fl.Name == "read" {
-				return // a setting of the process, not of the node
+			if fl.Name == "read" {
+				return // it has no effect
 			}
 			v, err := c.Do("CONFIG", "GET", fl.Name)
 			require.NoError(t, err)

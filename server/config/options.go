@@ -8,7 +8,9 @@ import (
 	"fmt"
 	"log/slog"
 	"math"
+	"net"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -83,6 +85,8 @@ type Options struct {
 	// logs a warning when more than one sync in a hundred is slow. 0 disables the
 	// warning.
 	SlowSync time.Duration
+	// LogFormat and LogFile tell CONFIG GET what Logger writes, "text" or "json", and where. They have no other effect.
+	LogFormat, LogFile string
 	// Lease has no effect, because a quorum confirms every read. Programs from before release
 	// 0.1 set it.
 	Lease bool
@@ -238,6 +242,24 @@ func (o *Options) Complete() error {
 // Validate is like Complete, but leaves the options unchanged.
 func (o Options) Validate() error { return o.Complete() }
 
+// checkHTTP validates the address of the status page.
+func (o *Options) checkHTTP() error {
+	if o.HTTP == "" {
+		return nil
+	}
+	_, port, err := net.SplitHostPort(o.HTTP)
+	if err != nil {
+		return fmt.Errorf("--http %s: give HOST:PORT, such as 127.0.0.1:8379", o.HTTP)
+	}
+	if _, err := strconv.ParseUint(port, 10, 16); errors.Is(err, strconv.ErrRange) {
+		return fmt.Errorf("--http %s: a port is at most 65535", o.HTTP)
+	}
+	if o.HTTP == o.Listen && port != "0" {
+		return fmt.Errorf("--http %s: this is the address for Redis clients: give another port", o.HTTP)
+	}
+	return nil
+}
+
 // check validates options that have their defaults.
 func (o *Options) check() error {
 	switch {
@@ -287,6 +309,9 @@ func (o *Options) check() error {
 	}
 	if _, _, err := transport.ParseAddress(o.Listen); err != nil {
 		return fmt.Errorf("--listen: %w", err)
+	}
+	if err := o.checkHTTP(); err != nil {
+		return err
 	}
 	if err := o.checkSentinel(); err != nil {
 		return err

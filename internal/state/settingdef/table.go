@@ -99,7 +99,7 @@ var Topics = []Topic{
 		{Name: "min-free-bytes", Flag: true, Scope: Start, Unit: Bytes, Default: mib(256),
 			Help: "refuse writes when the disk has fewer free `bytes`"},
 		{Name: "snapshot-min-bytes", Flag: true, Scope: Start, Unit: Bytes, Default: mib(32),
-			Help: "minimum log size in `bytes` before a snapshot is taken"},
+			Help: "log size in `bytes` before a busy member takes a snapshot; an idle one does so sooner"},
 		{Name: "command-time-limit", Scope: Cluster, Unit: Milliseconds, Default: "10000",
 			Help: "run time after which a write or a script is undone and fails, from 1ms to 1h"},
 		{Name: "proto-max-bulk-len", Scope: Member, Unit: Bytes, Default: mib(512),

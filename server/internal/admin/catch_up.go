@@ -4,6 +4,8 @@ import (
 	"slices"
 	"time"
 
+	"diskv/internal/release"
+	"diskv/internal/state/settingdef"
 	"diskv/replica"
 )
 
@@ -85,5 +87,11 @@ func (s *Service) catchUpOnSettings(wanted map[string]*setting) (ofLeader map[st
 
 // replicates reports whether the value of a setting is in the state of the group, at its present feature level.
 func (s *Service) replicates(p *setting) bool {
-	return p.def != nil && p.def.Scope.Replicated() && (p.group == nil || s.lacks(p.group) == "")
+	if p.def == nil {
+		return false
+	}
+	if p.def.Scope == settingdef.Option {
+		return s.Router.View().Level >= release.GroupOptions
+	}
+	return p.def.Scope.Replicated() && (p.group == nil || s.lacks(p.group) == "")
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"diskv/internal/state/groupopt"
+	"diskv/internal/state/settingdef"
 	"diskv/server/internal/cluster"
 	"diskv/server/internal/settings"
 )
@@ -36,8 +37,10 @@ func startSettings() []setting {
 		{name: "index", get: func(s *Service) string { return strconv.Itoa(s.opts.Index) }},
 		{name: "join", get: func(s *Service) string { return strings.Join(s.opts.Join, ",") }},
 		{name: "listen", get: func(s *Service) string { return s.opts.Listen }},
-		definedText("log-format", anyText),
-		definedText("logfile", anyText),
+		{name: "log", get: func(s *Service) string { return cmp.Or(s.opts.LogFormat, "text") }},
+		{name: "log-file", get: func(s *Service) string { return s.opts.LogFile }},
+		shownText("log-format", getLogFormat),
+		shownText("logfile", func(s *Service) string { return s.opts.LogFile }),
 		{name: "max-memory", get: func(s *Service) string { return strconv.FormatInt(s.opts.MaxMemoryBytes, 10) }},
 		{name: "max-value-bytes", get: func(s *Service) string { return strconv.Itoa(s.opts.ValueLimit(s.Router.View().Level)) }},
 		{name: "min-free-bytes", get: func(s *Service) string { return strconv.FormatInt(s.opts.MinFreeBytes, 10) }},
@@ -59,6 +62,20 @@ func startSettings() []setting {
 		definedText("unixsocketperm", anyText),
 		{name: "upgrade-delay", get: func(s *Service) string { return s.opts.Replica.UpgradeDelay.String() }},
 	}
+}
+
+// shownText returns a remembered setting that begins with the effect of a flag.
+func shownText(name string, initial func(*Service) string) setting {
+	p := remembered(name, "", anyText)
+	p.get = func(s *Service) string { return s.recall(name, initial(s)) }
+	return p
+}
+
+func getLogFormat(s *Service) string {
+	if s.opts.LogFormat == "json" {
+		return "json"
+	}
+	return settingdef.Named("log-format").Default
 }
 
 func getPeers(s *Service) string {

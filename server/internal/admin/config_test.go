@@ -22,10 +22,6 @@ func TestEachSettingStandsInOneTable(t *testing.T) {
 func TestEachDefinitionIsBoundInItsScope(t *testing.T) {
 	for _, def := range settingdef.All() {
 		p := findSetting(def.Name)
-		if def.Name == "log" || def.Name == "log-file" { // they belong to the process, and not to the node
-			require.Nil(t, p)
-			continue
-		}
 		require.NotNil(t, p, def.Name)
 		_, isOption := groupopt.Find(def.Name)
 		scope := settingdef.Start

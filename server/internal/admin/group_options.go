@@ -67,6 +67,9 @@ func (s *Service) setOption(c Conn, args [][]byte) {
 		c.Fail(string(reply.Str))
 	default:
 		c.Await(s.opts.Replica.RequestTimeout, func() bool { return s.Node.Shared().Values[edit.Option] == edit.Value })
+		if !c.FromMember() { // each member catches up to answer this, so that its clients can use the option at once
+			s.Router.AskSiblings(arguments("CONFIG", "GET", edit.Option.String()))
+		}
 		replyOK(c)
 	}
 }
