@@ -65,7 +65,7 @@ func (d *Dispatcher) Measured(free, least int64) {
 	d.space.measured(free, least)
 	if d.store != nil {
 		d.store.ForgetScreened()
-		d.rewrites.measured(d.freeForRewrites(free), least, d.store.Values())
+		d.rewrites.measured(d.freeForRewrites(free), least, d.space.left().ForWrites, d.store.Values())
 	}
 }
 

@@ -5,6 +5,9 @@ import "diskv/internal/state/cold"
 // A pop from a list in a value file takes a few bytes of the log, but the next spill writes the whole list again. Its old bytes
 // leave the disk only after a cleaning and a snapshot. Such *rewrites* could fill a low disk in a second, and then the memory.
 // So they get a share of the free space between two measurements, and further ones wait. If no space comes back, they are refused.
+//
+// Nobody knows beforehand whether a write leaves a value behind. A worker changes its job and soon deletes it, and so frees space. So
+// a disk without spare bytes still has a small overdraft, which only the values that stay use up.
 
 const (
 	// The rewrites between two measurements get a share of the spare bytes beyond the needs of the cleaning, and a small one in any case.
@@ -13,6 +16,8 @@ const (
 	logShare = 8
 	// patientMeasurements is the number of measurements without spare bytes for which rewrites wait.
 	patientMeasurements = 3
+	// The overdraft is a share of the space that the log may still take, and at most these bytes.
+	overdraftShare, maxOverdraft = 4, 4 << 20
 )
 
 // rewrites counts them since the last measurement. Sizes are in bytes.
@@ -22,24 +27,43 @@ type rewrites struct {
 	before  cold.Turnover // at that time
 	passed  int64         // of the values that the commands of this member's clients have declared
 	starved int           // measurements in a row without spare bytes, since the last cleaning
+
+	overdrawn bool  // the disk has had no spare bytes since some measurement
+	base      int64 // [cold.Turnover.Total] at that one
 }
 
-// measured takes the free bytes of a disk, which are 0 if they are not known, and --min-free-bytes.
-func (r *rewrites) measured(free, least int64, values cold.Machine) {
+// measured takes the free bytes of a disk, which are 0 if they are not known, --min-free-bytes, and [kv.LogSpace.ForWrites].
+func (r *rewrites) measured(free, least, forLog int64, values cold.Machine) {
 	turnover := values.Turnover()
 	if free == 0 || turnover.Cold == 0 {
 		*r = rewrites{}
 		return
 	}
 	spare := free - least/logShare - turnover.Unspilled - values.SnapshotBytes()
-	starved := 0
-	if spare <= 0 && turnover.Cleaned == r.before.Cleaned {
-		starved = r.starved + 1
-	} else if spare <= 0 {
-		starved = 1
+	if spare <= 0 {
+		r.overdraw(turnover, forLog)
+		return
 	}
 	forCleaning := values.Stats().CleaningBytes / 2 * 3
-	*r = rewrites{share: max((spare-forCleaning)/rewriteShare, spare/leastRewriteShare), spare: spare, before: turnover, starved: starved}
+	*r = rewrites{share: max((spare-forCleaning)/rewriteShare, spare/leastRewriteShare), spare: spare, before: turnover}
+}
+
+// overdraw takes a measurement without spare bytes.
+func (r *rewrites) overdraw(turnover cold.Turnover, forLog int64) {
+	next := rewrites{before: turnover, overdrawn: true, base: turnover.Total()}
+	if r.overdrawn {
+		next.base = min(r.base, next.base)
+	}
+	next.spare = min(forLog/overdraftShare, maxOverdraft) - (turnover.Total() - next.base)
+	next.share = next.spare / rewriteShare
+	switch {
+	case next.share > 0:
+	case turnover.Cleaned == r.before.Cleaned:
+		next.starved = r.starved + 1
+	default:
+		next.starved = 1
+	}
+	*r = next
 }
 
 func (r *rewrites) refused() bool { return r.starved > patientMeasurements }
