@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -93,7 +94,7 @@ The user needs INFO, @transaction and the right to write the keys. Large collect
 	f.BoolVar(&r.how.Merge, "merge", false, "return the lost elements to a collection that a client has changed since")
 	f.StringVar(&r.how.End, "end", "", "for --merge: the `end` at which consumers take from a list, left or right (default: opposite to the later pushes)")
 	f.StringVar(&r.how.Into, "into", "", "restore the former values under names with this `prefix`, and touch no existing key")
-	f.BoolVar(&r.how.Partial, "partial", false, "let writes return in part: despite a conflict on another of their keys, or in several transactions")
+	f.BoolVar(&r.how.Partial, "partial", false, "let writes return in part: despite a conflict on another of their keys or elements, or in several transactions")
 	f.BoolVar(&r.how.Overwrite, "overwrite", false, "take the former value also of a key that a client has changed before the plan, and pass a gap in the log")
 	f.BoolVar(&r.how.Force, "force", false, "let a full cache evict other keys; with --merge, accept that old and new jobs share ids")
 	f.BoolVar(&r.yes, "yes", false, "carry the plan out")
@@ -196,8 +197,12 @@ func (r *undoRun) undo(ctx context.Context, source *history.Source, selection *h
 	r.out.Report, err = u.Apply(ctx)
 	r.out.Discarded = u.Discarded()
 	r.removeBar()
-	if written := r.out.Restored + r.out.Merged + r.out.Deleted; err != nil {
-		return fmt.Errorf("%w (%s written so far; to continue, run %s)", err, cli.Count(int(written), "key"), r.out.Command)
+	written := cli.Count(int(r.out.Restored+r.out.Merged+r.out.Deleted), "key")
+	if errors.Is(err, undo.ErrMixesJobs) {
+		return fmt.Errorf("%w (%s written so far)", err, written)
+	}
+	if err != nil {
+		return fmt.Errorf("%w (%s written so far; to continue, run %s)", err, written, r.out.Command)
 	}
 	return r.conclude()
 }

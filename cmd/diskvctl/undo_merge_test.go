@@ -375,3 +375,69 @@ func TestUndoRemovesNoJobOfBusyQueues(t *testing.T) {
 		})
 	}
 }
+
+func TestMergeTakesNoHalfOfAWriteToOneKey(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ before, mistake, since string }{
+		{"HSET k ann 100 bob 5", "HDEL k ann;HINCRBY k bob 100", "HSET k eve 0"},
+		{"ZADD k 100 ann 5 bob", "ZREM k ann;ZINCRBY k 100 bob", "ZADD k 0 eve"},
+		{"SADD k a b", "SREM k a;SADD k c", "SADD k d"},
+		{"RPUSH k a b", "LPOP k;RPUSH k c", "RPUSH k d"},
+		{"RPUSH k a b c", "LMOVE k k LEFT RIGHT;LPOP k;LSET k 0 x", "RPUSH k d"},
+		{"RPUSH k a", "DEL k;RPUSH k b", "RPUSH k c"},
+		{"XADD k 1 f v", "XADD k MAXLEN 1 2 f v", "XADD k 3 f v"},
+		{"XADD k 1 f v;XGROUP CREATE k g 0;XREADGROUP GROUP g c STREAMS k >", "XACK k g 1;XDEL k 1", "XADD k 3 f v"},
+	} {
+		bubble.Test(t, func(t *testing.T) {
+			s := newScene(t)
+			s.send(strings.Split(c.before, ";")...)
+			selection := s.mistake(strings.Split("MULTI;"+c.mistake+";EXEC", ";")...)
+			got := undoAround(t.Context(), s.args(selection, "--merge"), func() { s.send(c.since) })
+			require.Contains(t, got.stdout, "restored 0 keys; 1 conflict", c.mistake)
+			live := s.stateOf("k")
+			s.undone(undo.Report{Conflicts: 1}, selection, "--merge")
+			require.Equal(t, live, s.stateOf("k"), c.mistake)
+			require.EqualValues(t, 1, parse[undone](t, s.undo(selection, "--merge", "--partial", "--yes", "--json")).Merged, c.mistake)
+		})
+	}
+}
+
+// Transfers close accounts, within a hash or between two. Clients open and reopen accounts, but bring no money.
+func TestUndoKeepsTheSumOfRandomTransfers(t *testing.T) {
+	t.Parallel()
+	for n := range seed.Range(t, uint64(2)) {
+		bubble.Test(t, func(t *testing.T) {
+			s, random := newScene(t), rand.New(rand.NewPCG(n, 0))
+			bank := func() string { return fmt.Sprint("bank", random.IntN(2)) }
+			for round := range 20 {
+				s.send("HSET bank0 a 1 b 2 c 4", "HSET bank1 a 8 b 16 c 32")
+				from, closed := bank(), []string{"a", "b"}[:1+random.IntN(2)]
+				lines := []string{"MULTI"}
+				for _, account := range closed {
+					lines = append(lines, "HDEL "+from+" "+account, "HINCRBY "+bank()+" c "+s.do("HGET", from, account))
+				}
+				selection := s.mistake(append(lines, "EXEC")...)
+				for range random.IntN(3) {
+					s.send("HSETNX " + bank() + " " + []string{"a", "new"}[random.IntN(2)] + " 0")
+				}
+				flags := [][]string{nil, {"--merge"}, {"--merge"}, {"--overwrite"}}[random.IntN(4)]
+				got := undoAround(t.Context(), s.args(selection, flags...), func() { s.send("HSETNX " + bank() + " late 0") })
+				sum := s.do("EVAL", "local sum = 0 for i = 0, 1 do for _, v in ipairs(redis.call('HVALS', 'bank' .. i)) do sum = sum + v end end return sum", "0")
+				require.Equal(t, "63", sum, "seed %d, round %d, %v %v\n%s", n, round, lines, flags, got.stdout)
+				s.send("DEL bank0 bank1")
+			}
+		})
+	}
+}
+
+func TestMergeThatLeavesAnElementOutHoldsItsWriteBack(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		s := newScene(t)
+		s.send("HSET wallet ann 100 cy 50", "SET bob 5")
+		transfer := s.mistake("MULTI", "HDEL wallet ann cy", "INCRBY bob 150", "EXEC")
+		s.send("HSET wallet ann 0")
+		s.undone(undo.Report{Conflicts: 2}, transfer, "--merge")
+		s.undone(undo.Report{Restored: 1, Merged: 1, Elements: 1}, transfer, "--merge", "--partial")
+	})
+}

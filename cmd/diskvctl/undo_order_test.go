@@ -204,13 +204,14 @@ func TestMergeReturnsNoDeadlineThatPassesMeanwhile(t *testing.T) {
 			s.send("HSET cart new 1")
 			got := undoAround(t.Context(), s.args(selection, "--merge"), func() { time.Sleep(71 * time.Second) })
 			succeeds(t, got)
-			s.expect("1 1", "HMGET", "cart", "old", "new")
+			s.expect(" 1", "HMGET", "cart", "old", "new")
 			s.expect("-1", "TTL", "cart")
 
 			s.send("EXPIRE cart 30")
 			selection = s.mistake("DEL " + keys)
 			s.send("HSET cart newer 1")
-			require.Contains(t, succeeds(t, s.undo(selection, "--merge", "--yes")), "it does not get its former deadline")
+			require.Contains(t, s.undo(selection, "--merge", "--yes").stdout, "expire too soon for a merge")
+			s.expect("newer", "HKEYS", "cart")
 			s.expect("-1", "TTL", "cart")
 		})
 	}

@@ -4,12 +4,8 @@ import (
 	"context"
 	"fmt"
 	"math"
-	"slices"
 
-	"diskv/cmd/diskvctl/internal/importer"
 	"diskv/cmd/diskvctl/internal/remote"
-	"diskv/cmd/internal/cli"
-	"diskv/internal/health"
 	"diskv/internal/redis/ingest"
 	"diskv/internal/redis/verdict"
 	"diskv/kv"
@@ -23,96 +19,6 @@ func checkSizes(pending []*entry, limits ingest.Options) error {
 		if limits.MaxValue > 0 && !e.merges && !e.deletes() && e.before.Type() == kv.TypeString && e.before.Bytes() > limits.MaxValue {
 			return fmt.Errorf("%v had %d bytes, and the group now takes only %d: raise --max-value-bytes", e, e.before.Bytes(), limits.MaxValue)
 		}
-	}
-	return nil
-}
-
-// evictionHeadroom is the divisor of the memory limit for the part that a group with eviction keeps free.
-const evictionHeadroom = 32
-
-// need is the memory that an undo adds to one group.
-type need struct {
-	importer.Report
-	draft int64 // the largest overlap of a draft with the value that it replaces
-	late  int64 // the growth of the keys that clients consume and of their units, which return last
-}
-
-// checkMemory refuses data that does not fit into its group, or would evict other keys.
-func (u *Undo) checkMemory() error {
-	live, p := u.view.survey, u.plan
-	needsCopy := func(e *entry) bool { return e.merges || e.isLarge(u.limits) }
-	needs := map[*liveGroup]*need{nil: {}}
-	for _, g := range live.groups {
-		needs[g] = new(need)
-	}
-	for _, e := range u.pending {
-		n := needs[live.owners[e.shard]]
-		bytes, sparable := e.growth()
-		n.Memory += bytes + max(e.unindexed, 0)
-		n.Sparable += sparable
-		if e.merges || e.isLarge(u.limits) {
-			n.Memory -= memoryOf(p.drafts[draftKey{e.db, draftOf(e)}])
-		}
-		if e.isLarge(u.limits) {
-			n.draft = max(n.draft, min(memoryOf(e.now), memoryOf(e.before)))
-		}
-		if e.unit != nil && e.deletes() && slices.ContainsFunc(e.unit.members[:min(len(e.unit.members), batchKeys)], needsCopy) {
-			n.draft = max(n.draft, memoryOf(e.now)) // a moved value exists twice, until the last stage
-		}
-	}
-	for run := range runs(u.pending) {
-		if !slices.ContainsFunc(run, (*entry).isConsumed) {
-			continue
-		}
-		for _, e := range run {
-			bytes, _ := e.growth()
-			needs[live.owners[e.shard]].late += bytes
-		}
-	}
-	for _, d := range p.definitions.pending {
-		needs[live.groups[0]].Memory += d.memory // only a plain group has indexes
-	}
-	for _, g := range live.groups {
-		if err := needs[g].check(g, u.Force); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func memoryOf(v kv.Value) int64 {
-	if !v.Exists() {
-		return 0
-	}
-	bytes, _ := v.Memory()
-	return bytes
-}
-
-func (n *need) check(g *liveGroup, force bool) error {
-	n.Memory += n.draft - min(n.late, 0)
-	n.Sparable = min(max(n.Sparable, 0), n.Memory)
-	limits := &g.facts.Memory
-	if n.Memory <= 0 || limits.Limit == 0 {
-		return nil
-	}
-	name := "the group"
-	if g.id != 0 {
-		name = fmt.Sprint("group ", g.id)
-	}
-	const remedy = "raise --max-memory or maxmemory, or select fewer keys with --prefix or --db"
-	memory := importer.Memory{Groups: []*health.Facts{g.facts}}
-	free := memory.Free(&n.Report)
-	if unevicted := max(free-limits.Limit/evictionHeadroom, 0); limits.Evicts && !force && n.Memory > unevicted {
-		return fmt.Errorf("the former values need %s, and %s would evict other keys after %s: allow that with --force, or %s", cli.Size(n.Memory), name, cli.Size(unevicted), remedy)
-	}
-	if limits.Evicts && force {
-		free = limits.Limit
-	}
-	if n.Memory > free {
-		return fmt.Errorf("the former values need %s, and %s has only %s of free memory: %s", cli.Size(n.Memory), name, cli.Size(free), remedy)
-	}
-	if lacking := memory.LackingDisk(&n.Report); lacking > 0 {
-		return fmt.Errorf("%s lacks %s of disk space for the former values: free some, or enlarge its disks", name, cli.Size(lacking))
 	}
 	return nil
 }

@@ -1,16 +1,64 @@
 package undo
 
 import (
+	"bytes"
 	"fmt"
 	"maps"
 	"time"
 
 	"diskv/cmd/internal/cli"
+	"diskv/cmd/internal/history"
 	"diskv/kv"
 )
 
 // A deadline removes data without any write. A former one that has passed does so at the restore, and a wrong one that
 // stays with a conflict does so later. The plan tells of both.
+
+// observeDeadline records what a later write of a client has done to the deadline of a key.
+func (e *entry) observeDeadline(v *visit, c *history.Change) error {
+	if !c.After.Exists() {
+		e.persisted = false
+		return nil
+	}
+	if c.After.Deadline() == c.Before.Deadline() {
+		return nil
+	}
+	if at := v.Time.UnixMilli(); !e.renewed() || at < e.renewedAt {
+		e.renewedAt = at
+	}
+	e.persisted = c.After.Deadline() == 0 && c.After.Type() == c.Before.Type()
+	if !e.persisted || c.After.Type() != kv.TypeString {
+		return nil
+	}
+	d, err := history.Compare(*c)
+	e.persisted = bytes.Equal(d.Before.String, d.After.String) // a plain SET also removes the deadline
+	return err
+}
+
+// renewed reports whether a later write has changed the deadline of the key.
+func (e *entry) renewed() bool { return e.renewedAt != 0 }
+
+// isKeptAlive reports whether a client has extended the life of the former value, at a time in Unix ms.
+func (e *entry) isKeptAlive(now int64) bool {
+	former, present := e.before.Deadline(), e.now.Deadline()
+	renewedUnseen := e.unseen != nil && present != e.after.Deadline()
+	if !e.now.Exists() || former == 0 || !e.renewed() && !renewedUnseen {
+		return false
+	}
+	// After a deletion, the client has created a new key. Only a collection that was renewed in time would still have the former value.
+	continued := e.before.Type() != kv.TypeString && e.renewed() && e.renewedAt < former
+	if former <= now && !e.after.Exists() && !continued && !e.revived {
+		return false
+	}
+	if present == 0 {
+		return e.persisted
+	}
+	return present > max(former, now)
+}
+
+// isOutlived reports whether the selected writes have removed a value that would have expired by now, and a client has
+// created the key again. Nothing of those writes is left to take back.
+func (e *entry) isOutlived() bool { return e.expired && !e.after.Exists() && e.now.Exists() }
 
 // fieldDeadlines returns the deadlines of the fields of a hash in Unix ms, and nil for any other value.
 func fieldDeadlines(v kv.Value) (deadlines map[string]int64, _ error) {
@@ -74,7 +122,7 @@ func (e *entry) deadlineAdvice() string {
 		return ""
 	}
 	former, wrong := e.before.Deadline(), e.after.Deadline()
-	if wrong == 0 || wrong == former || e.renewed || e.now.Deadline() == 0 {
+	if wrong == 0 || wrong == former || e.renewed() || e.now.Deadline() == 0 {
 		return e.fieldDeadlineAdvice()
 	}
 	advice := "; it still expires at " + Date(time.UnixMilli(wrong)) + ", which PERSIST prevents"

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"diskv/cmd/internal/cli"
@@ -16,6 +15,7 @@ import (
 // The advice that ends the text of a conflict.
 const (
 	adviceMerge = "--merge returns its lost elements, and keeps the later writes"
+	advicePart  = "--merge --partial returns only the other lost elements"
 	adviceInto  = "--into PREFIX restores its former value under another name"
 )
 
@@ -49,8 +49,9 @@ func (u *Undo) decide(e *entry) (writes bool, _ error) {
 		u.leave(e, "an earlier undo has written it, and a later write has changed it together with other keys: begin the selection after that undo")
 		return false, nil
 	}
-	if e.earlier.holds() && e.earlier.followed && len(u.Selection.Kinds) > 0 && !e.now.Exists() && e.before.Exists() {
-		u.leave(e, "an earlier undo has restored it, and it was removed again: to take that back, begin the selection after that undo")
+	if again := e.earlier.repeatedRemoval(); again != nil && e.before.Exists() {
+		u.awaitsMerge = true
+		u.leave(e, fmt.Sprintf("an earlier undo has restored it, and it was removed again in %v: to take that back, begin the selection at that slot", again))
 		return false, nil
 	}
 	if e.earlier.holds() {
@@ -62,6 +63,10 @@ func (u *Undo) decide(e *entry) (writes bool, _ error) {
 	e.merges = false
 	switch {
 	case conflict.first == nil:
+	case e.isOutlived() && (u.Overwrite || u.Merge && e.removals <= 1):
+		u.discarded -= e.discarded
+		u.tally.find(e.finding(Expired, e.expiry()+", so it keeps what a client has written since"))
+		return false, nil
 	case !u.Overwrite:
 		return u.decideConflict(e, conflict.first)
 	case e.late != nil:
@@ -106,11 +111,9 @@ func (e *entry) setDeadline(now int64, changedSince bool) {
 	e.decidedAt = now
 	e.deadline = e.before.Deadline()
 	passed := e.deadline != 0 && e.deadline <= now
-	present := e.now.Deadline()
-	keptAlive := changedSince && e.now.Exists() && (e.renewed || passed) && e.deadline != 0 && (present == 0 || present > max(e.deadline, now))
 	switch {
-	case keptAlive:
-		e.deadline = present
+	case changedSince && e.isKeptAlive(now):
+		e.deadline = e.now.Deadline()
 		passed = false
 	case e.revived && passed:
 		e.deadline = 0
@@ -141,6 +144,9 @@ func (u *Undo) decideConflict(e *entry, conflict *Write) (writes bool, _ error) 
 	case !e.before.Exists() && !e.shrank:
 		advice = "--overwrite deletes it"
 	case !e.mayMerge() || conflict.Slot == "":
+	case e.exchanged && !u.Partial:
+		advice = "a write has both removed elements and changed others, and is undone whole or not at all; --merge --partial returns only the lost elements, and " + adviceInto
+		u.awaitsMerge = true
 	case !u.Merge:
 		advice = adviceMerge
 		u.awaitsMerge = true
@@ -186,7 +192,7 @@ func (u *Undo) obstacleToMerge(e *entry) string {
 	if needsDraft(e.lostType) && owner != nil && release.Lacks(owner.facts.Level, release.Merges) {
 		return fmt.Sprintf("--merge of a %v needs feature level %v: see diskvctl upgrade status", e.lostType, release.Merges)
 	}
-	if e.lacksTime() && !e.now.Exists() {
+	if e.lacksTime() {
 		return "its lost elements expire too soon for a merge, at " + Date(time.UnixMilli(e.deadline)) + "; " + adviceInto
 	}
 	if e.lostType == kv.TypeList && e.lost.end(u.End) == "" {
@@ -209,6 +215,10 @@ func (u *Undo) decideMerge(e *entry) (writes bool, _ error) {
 		u.leave(e, leftOut)
 		return false, nil
 	}
+	if !nothingReturns && e.lost.leftOut > 0 && e.unit != nil && !u.Partial {
+		u.leave(e, leftOut+"; a write is undone whole or not at all, and "+advicePart)
+		return false, nil
+	}
 	if e.lost.leftOut > 0 && !e.listed {
 		u.tally.find(e.finding(Note, leftOut))
 	}
@@ -217,10 +227,6 @@ func (u *Undo) decideMerge(e *entry) (writes bool, _ error) {
 		return false, nil
 	}
 	e.merges = true
-	if e.lacksTime() {
-		u.tally.find(e.finding(Note, "it does not get its former deadline, "+Date(time.UnixMilli(e.deadline))+", which is so near that its later writes would be lost"))
-		e.deadline = 0
-	}
 	if e.listed {
 		return true, nil
 	}
@@ -316,23 +322,4 @@ func (u *Undo) holdBack(pending []*entry) (rest []*entry, _ error) {
 		u.leave(e, fmt.Sprintf("held back by %v, because a write is undone whole or not at all; --partial undoes it alone", unit.blocker))
 	}
 	return nil, nil
-}
-
-// checkJobCounters reports the queues of BullMQ whose counter of ids has begun anew. New jobs then take the names of old
-// ones, so a merge would mix them up. It refuses that without Force.
-func (u *Undo) checkJobCounters() error {
-	var queues []string
-	for e := range u.plan.each {
-		queue, counts := strings.CutSuffix(e.key, ":id")
-		if counts && e.stays && e.before.Exists() && !e.after.Exists() && u.plan.keys[e.db][queue+":meta"] != nil {
-			queues = append(queues, queue)
-			u.tally.find(e.finding(Note, "this counter of job ids has begun anew, as in BullMQ, so new jobs take the names of old ones, and no undo in place "+
-				"can finish them all: restore the queue with --into PREFIX, and run a worker with that prefix"))
-		}
-	}
-	if len(queues) > 0 && u.Merge && !u.Force {
-		return fmt.Errorf("--merge would mix old and new jobs of %s, such as %.100q: use --into PREFIX, select other keys with --prefix, or add --force",
-			cli.Count(len(queues), "queue"), queues[0])
-	}
-	return nil
 }

@@ -167,6 +167,8 @@ func (d *definition) observe(v *visit, p *plan, exists, equal bool) {
 func (ds *definitions) decide(live *survey, overwrite bool, t *tally) {
 	for _, d := range ds.all {
 		switch {
+		case d.earlier.holds() && d.earlier.followed && !d.exists:
+			t.find(Finding{Kind: Conflict, Text: d.name + ": an earlier undo has restored it, and it was removed again: to take that back, begin the selection after that undo"})
 		case d.earlier.holds() || d.equal:
 		case overwrite || d.conflict == nil && !d.exists:
 			d.replaces = overwrite && (d.exists || ds.unseen)

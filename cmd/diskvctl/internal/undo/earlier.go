@@ -15,9 +15,10 @@ import (
 
 // earlierUndo is what the log shows of the undos of one key or definition. The groups may come in any order.
 type earlierUndo struct {
-	last     *event // the last write of an undo
-	revoked  *event // the last write that ends the effect of the undos before it
-	followed bool   // by a selected write of a client
+	last     *event   // the last write of an undo
+	revoked  *event   // the last write that ends the effect of the undos before it
+	followed bool     // by a selected write of a client
+	removals []*event // the selected deletions that follow an undo, and that no other undo has taken back
 }
 
 // holds reports whether the key or definition is done.
@@ -30,6 +31,9 @@ func (u *earlierUndo) covers(at *event) bool { return u.holds() && !at.before(u.
 
 // observe records a change. first is the first selected write of the key or definition.
 func (u *earlierUndo) observe(v *visit, at *event, first *Write, p *plan, selected bool) {
+	if v.mark.Kind == undomark.Restore || v.mark.Kind == undomark.Merge {
+		u.removals = slices.DeleteFunc(u.removals, func(removal *event) bool { return u.takesBack(v.mark, removal) })
+	}
 	ordinary := selected && v.mark.Kind == ""
 	namesAuthor := len(p.selection.By)+len(p.selection.Clients)+len(p.selection.Slots) > 0
 	switch {
@@ -42,6 +46,29 @@ func (u *earlierUndo) observe(v *visit, at *event, first *Write, p *plan, select
 	case ordinary && u.covers(at):
 		u.followed = true
 	}
+}
+
+// observeRemoval records a selected write that has deleted the key.
+func (u *earlierUndo) observeRemoval(v *visit, at *event) {
+	if u.covers(at) {
+		u.removals = append(u.removals, &event{at.moment, v.described()})
+	}
+}
+
+// takesBack reports whether a mark lists a removal, or a write between the last undo and that removal.
+func (u *earlierUndo) takesBack(mark undomark.Mark, removal *event) bool {
+	return slices.ContainsFunc(mark.Writes, func(write string) bool {
+		p, _ := history.ParsePosition(write)
+		return write == removal.Write.Slot || u.last.Compare(p) < 0 && p.Compare(removal.Position) < 0
+	})
+}
+
+// repeatedRemoval returns a selected write that has deleted the key again after an undo that holds, or nil.
+func (u *earlierUndo) repeatedRemoval() *Write {
+	if i := slices.IndexFunc(u.removals, u.covers); i >= 0 {
+		return u.removals[i].Write
+	}
+	return nil
 }
 
 // narrowMark takes the first selected write of a key out of the mark of an undo that has not returned its elements. A mark

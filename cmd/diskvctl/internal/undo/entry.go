@@ -17,10 +17,14 @@ type entry struct {
 	first     *event   // the first selected write
 	unit      *unit    // nil: the key is independent
 	unindexed int64    // the memory that the indexes have freed with its changes
+	drafted   int64    // the memory of the draft that an earlier run has left
+	prefix    int      // the bytes that Into has added to the name
 	shard     shard.ID
 	db        uint8
 	revived   bool // it returns although its deadline has passed
 	copies    bool // key is a new name, which must not exist
+	inQueue   bool // it belongs to a queue of BullMQ
+	countsIDs bool // it is the deleted counter of such a queue
 	divides   bool // since its undo, a selected write has changed it together with keys that are still to return
 
 	observations
@@ -50,11 +54,15 @@ type observations struct {
 	lostType kv.Type
 	late     *Write // the first write of a client that the shown plan lacks
 
-	shrank  bool // a selected write has removed elements of lostType
-	mixed   bool // and of another type
-	gained  bool // a selected write has done more than remove
-	renewed bool // a later write has changed its deadline
-	cleared bool // a later write has deleted it
+	removals  int   // selected writes that have deleted it
+	renewedAt int64 // the time of the first later write that has changed its deadline, in Unix ms; 0: none
+
+	shrank    bool // a selected write has removed elements of lostType
+	mixed     bool // and of another type
+	exchanged bool // one write has removed elements, and has also changed it in a way that no merge takes back
+	gained    bool // a selected write has done more than remove
+	persisted bool // a later write has removed its deadline, and has kept its value
+	cleared   bool // a later write has deleted it
 }
 
 // decision is what becomes of a key.
@@ -95,10 +103,11 @@ func (e *entry) deletes() bool { return !e.merges && (e.expired || !e.before.Exi
 // growth returns the memory that the write of the key adds, and the part of it that values-on-disk spares.
 func (e *entry) growth() (bytes, sparable int64) {
 	if e.merges {
-		return e.lost.bytes, 0
+		return max(e.lost.bytes, e.lost.freed) + int64(len(e.key)) + keyMemory, 0
 	}
 	if !e.deletes() {
 		bytes, sparable = e.before.Memory()
+		bytes += int64(e.prefix)
 	}
 	if e.now.Exists() {
 		present, spared := e.now.Memory()

@@ -26,18 +26,50 @@ func (p *plan) rename(prefix string, sharded bool) error {
 		return cli.Usage("--into %s: a prefix with braces would replace the hash tags of the keys", prefix)
 	}
 	clear(p.shards[:])
+	repeated := 0
 	for db, entries := range &p.keys {
 		copies := map[string]*entry{}
 		for _, e := range entries {
-			if key := prefix + e.key; e.before.Exists() {
-				copies[key] = &entry{key: key, db: e.db, shard: shard.Of([]byte(key)), before: e.before, first: e.first, revived: true, copies: true}
-				p.shards[copies[key].shard] = true
+			if !e.before.Exists() {
+				continue
+			}
+			c := e.copy(prefix)
+			copies[c.key] = c
+			p.shards[c.shard] = true
+			if e.removals > 1 && !e.revived {
+				repeated++
 			}
 		}
 		p.keys[db] = copies
 	}
+	if repeated > 0 {
+		p.note(Note, "the selection deletes %s more than once, and a copy has only the first value: for a later one, select its --slot, and another prefix", cli.Count(repeated, "key"))
+	}
 	p.definitions = definitions{}
 	return nil
+}
+
+// copy returns the entry for the former value of a key under a prefix. A copy outlives a deadline that has passed, so that
+// the operator can read it. But workers run on the copy of a queue, and a lock without a deadline would stop them for ever.
+func (e *entry) copy(prefix string) *entry {
+	key := prefix + e.key
+	return &entry{
+		key: key, db: e.db, shard: shard.Of([]byte(key)), before: e.before, first: e.first, unindexed: e.unindexed,
+		prefix: len(prefix), revived: e.revived || !e.inQueue, copies: true,
+	}
+}
+
+// noteRevivedCopies tells of the copies that lose a deadline.
+func (u *Undo) noteRevivedCopies() {
+	n := 0
+	for _, e := range u.pending {
+		if e.copies && e.deadline == 0 && e.before.Deadline() != 0 {
+			n++
+		}
+	}
+	if n > 0 {
+		u.tally.find(Finding{Kind: Note, Text: "the former deadline of " + cli.Count(n, "key") + " has passed, so the copy gets none, and stays until you delete it"})
+	}
 }
 
 // dropTaken reports the entries whose names exist, and returns the others.

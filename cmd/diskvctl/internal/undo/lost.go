@@ -58,6 +58,7 @@ type edit struct {
 	vanished bool      // a collection has lost all elements, and removed does not list them
 	removed  []element // not those that have only got another value
 	gained   bool      // it has done more than remove
+	dropped  bool      // a stream has lost a group, a consumer or a pending entry, which no merge returns
 }
 
 func editOf(c *history.Change) (e edit, _ error) {
@@ -84,6 +85,8 @@ func editOf(c *history.Change) (e edit, _ error) {
 			added[name]--
 		} else if t != kv.TypeStream || isStreamEntry(words) {
 			e.removed = append(e.removed, words)
+		} else {
+			e.dropped = true
 		}
 	}
 	return e, nil
@@ -95,6 +98,7 @@ type loss struct {
 	whole    kv.Value // if the key has lost all
 	before   kv.Value // of a list that has lost a part
 	elements []element
+	freed    int64 // memory
 }
 
 // pastUndo is a write of another undo.
@@ -149,7 +153,8 @@ type lost struct {
 	last     stream.ID             // that the stream has had
 	writes   []string              // whose losses return
 	side     string
-	bytes    int64
+	bytes    int64 // in commands
+	freed    int64 // the memory that their losses have freed
 }
 
 // observe records a change after the first loss.
@@ -281,6 +286,7 @@ func (l *lost) collect(e *entry, namedEnd string) error {
 	l.contested = 0
 	l.merged = kv.Value{}
 	l.leftOut = 0
+	l.freed = 0
 	restored := restoredElements{}
 	for i := range l.losses {
 		s := &l.losses[i]
@@ -297,6 +303,9 @@ func (l *lost) collect(e *entry, namedEnd string) error {
 		}
 		if restore != nil && len(part) == 0 {
 			continue
+		}
+		if len(part) > 0 || e.lostType == kv.TypeStream {
+			l.freed += s.freed
 		}
 		l.turn(e.lostType, part)
 		if restore != nil { // it has no neighbours from the time of its loss

@@ -52,7 +52,7 @@ func (e *entry) regainsDeadline() bool {
 	if !e.now.Exists() {
 		return e.deadline != 0
 	}
-	return e.deadline != 0 && e.now.Deadline() == 0 && !e.after.Exists() && !e.renewed
+	return e.deadline != 0 && e.now.Deadline() == 0 && !e.after.Exists() && !e.renewed()
 }
 
 // deadlineMargin is the least time that a key must have left when a merge returns its deadline. If that passed on the

@@ -13,6 +13,7 @@ import (
 // The phases of a round. Each begins when all keys of the earlier ones are settled.
 const (
 	freeingPhase = iota // so that a full group has memory for the others
+	counterPhase        // the counters of job ids, with their units
 	plainPhase
 	mixedPhase // writes with both plain and consumed keys
 	consumedFreeingPhase
@@ -36,7 +37,9 @@ func isPlain(e *entry) bool { return !e.isConsumed() }
 func phaseOf(part []*entry) int {
 	consumed := slices.ContainsFunc(part, (*entry).isConsumed)
 	switch {
-	case !consumed && part[0].early:
+	case slices.ContainsFunc(part, func(e *entry) bool { return e.countsIDs }):
+		return counterPhase
+	case !consumed && part[0].early && !slices.ContainsFunc(part, func(e *entry) bool { return e.inQueue }):
 		return freeingPhase
 	case !consumed:
 		return plainPhase
@@ -57,7 +60,7 @@ func (w *writer) schedule(entries []*entry) (parts [phases][][]*entry) {
 	shared := w.sharedWrites(entries)
 	for run := range runs(entries) {
 		keys := shared[run[0].first.Write]
-		if run[0].unit != nil || keys == nil {
+		if run[0].unit != nil || run[0].countsIDs || keys == nil {
 			add(run)
 		} else if keys[0] == run[0] {
 			add(keys)
@@ -83,7 +86,7 @@ func (w *writer) schedule(entries []*entry) (parts [phases][][]*entry) {
 func (w *writer) sharedWrites(entries []*entry) map[*Write][]*entry {
 	shared := map[*Write][]*entry{}
 	for _, e := range entries {
-		if keys := shared[e.first.Write]; e.unit == nil && len(keys) <= w.keys {
+		if keys := shared[e.first.Write]; e.unit == nil && !e.countsIDs && len(keys) <= w.keys {
 			shared[e.first.Write] = append(keys, e)
 		}
 	}

@@ -131,7 +131,7 @@ func (p *plan) visit(group shard.GroupID, w *history.Write) {
 		}
 		e.divides = e.divides && v.mark.Kind == ""
 	}
-	if v.mark.Kind != "" {
+	if v.mark.Kind != "" || len(p.drafts) > 0 {
 		p.noteDrafts(w)
 	}
 	if !v.selected || !selecting {
@@ -227,12 +227,18 @@ func (p *plan) observe(v *visit, e *entry, c *history.Change, selected bool) err
 		}
 	}
 	e.earlier.observe(v, at, e.first.Write, p, selected)
+	if selected && v.mark.Kind == "" && !c.After.Exists() && (c.Deleted || len(p.selection.Kinds) > 0) {
+		e.removals++
+		e.earlier.observeRemoval(v, at)
+	}
 	foreign := v.byClient() && !selected && !v.undoes(e.first.Slot)
 	if foreign || at.moment != e.first.moment {
 		e.trail.add(v, at.moment, foreign)
 	}
 	if foreign {
-		e.renewed = e.renewed || c.After.Exists() && c.After.Deadline() != c.Before.Deadline()
+		if err := e.observeDeadline(v, c); err != nil {
+			return err
+		}
 		e.cleared = e.cleared || c.Deleted
 		p.noteLate(e, v.described)
 	}
@@ -277,6 +283,7 @@ func (p *plan) observeSelected(v *visit, at *event, e *entry, c *history.Change)
 	}
 	e.mixed = e.mixed || e.shrank && e.lostType != c.Before.Type()
 	e.shrank = true
+	e.exchanged = e.exchanged || v.byClient() && (edit.gained || edit.dropped)
 	e.lostType = c.Before.Type()
 	if !p.merging {
 		return nil
@@ -285,7 +292,7 @@ func (p *plan) observeSelected(v *visit, at *event, e *entry, c *history.Change)
 		e.lost = new(lost)
 	}
 	at.Write = v.described()
-	s := loss{at: at, elements: edit.removed}
+	s := loss{at: at, elements: edit.removed, freed: max(memoryOf(c.Before)-memoryOf(c.After), 0)}
 	if edit.vanished {
 		s.whole = c.Before
 	} else if e.lostType == kv.TypeList {
@@ -337,11 +344,15 @@ func (p *plan) noteCut() {
 	}
 }
 
-// noteDrafts follows the drafts in a write of an undo.
+// noteDrafts follows the drafts that an undo builds, until they are published or removed.
 func (p *plan) noteDrafts(w *history.Write) {
 	for c := range w.Changes() {
-		if isDraft(c.Key) {
+		switch {
+		case !isDraft(c.Key):
+		case c.After.Exists():
 			p.drafts[draftKey{uint8(c.DB), string(c.Key)}] = c.After
+		default:
+			delete(p.drafts, draftKey{uint8(c.DB), string(c.Key)})
 		}
 	}
 }

@@ -15,7 +15,8 @@ import (
 
 // The stages.
 const (
-	restoringPlain = iota
+	restoringCounter = iota // of job ids
+	restoringPlain
 	mergingPlain
 	restoringConsumed
 	mergingConsumed
@@ -31,6 +32,8 @@ func stageOf(e *entry, moved stranded) (int, error) {
 	}
 	holds, err := moved.heldBy(e)
 	switch {
+	case e.countsIDs:
+		return restoringCounter, err
 	case holds:
 		return releasing, err
 	case e.merges && e.isConsumed():

@@ -15,6 +15,8 @@
 //  5. Whatever a write removes from a key, the plan has counted it: as a restored key, a deleted key or field, or a discarded write.
 //  6. A key with a moved value stays until the log shows that the merge of its former key has returned all elements.
 //  7. A key that clients consume gets no elements while an independent plain key is still to write.
+//  8. No other key of a job queue returns before its counter of ids.
+//  9. Without Force, a cache gets no write for which its last measurement has shown too little memory.
 package undo
 
 import (
@@ -79,7 +81,7 @@ type Report struct {
 	Merged    int64 `json:"merged"`
 	Elements  int64 `json:"elements"`  // that return to the merged keys
 	Done      int64 `json:"done"`      // by an earlier run, or absent then and now
-	Expired   int64 `json:"expired"`   // absent now, and not restored
+	Expired   int64 `json:"expired"`   // neither restored nor deleted
 	Conflicts int64 `json:"conflicts"` // also indexes and libraries
 	Refused   int64 `json:"refused"`   // the same
 	Unplanned int64 `json:"unplanned"` // whose restore has become a merge, or whose merge has shrunk
@@ -102,8 +104,9 @@ type Undo struct {
 	pending   []*entry // the keys that are still to write
 	discarded int64    // later writes
 	review    review
+	queues    jobQueues
 
-	awaitsMerge bool // Merge would solve a conflict
+	awaitsMerge bool // a further undo, such as one with Merge, would solve a conflict
 }
 
 // Select reads the log of a location up to the present, and finds the selected writes. It changes nothing.
@@ -117,6 +120,9 @@ func Select(ctx context.Context, c *client.Client, from *history.Source, o Optio
 	}
 	u.writer = newWriter(u.target, u.limits, u.tally, &o)
 	u.view, err = u.logs.selectWrites(ctx)
+	if err == nil {
+		u.queues = u.plan.findQueues()
+	}
 	if err == nil && o.Into != "" {
 		err = u.plan.rename(o.Into, u.view.sharded())
 	}
@@ -143,6 +149,9 @@ func (u *Undo) Exact() *history.Selection { return u.plan.writes.exact() }
 
 // Plan passes on the findings, and returns what Apply would do now. It fails if the data does not fit.
 func (u *Undo) Plan(ctx context.Context) (planned Report, err error) {
+	if u.Into != "" {
+		u.queues.noteFlows(u.tally)
+	}
 	u.plan.noteKept()
 	u.plan.noteCut()
 	for _, f := range u.plan.notes {
@@ -155,6 +164,7 @@ func (u *Undo) Plan(ctx context.Context) (planned Report, err error) {
 	if err != nil {
 		return planned, err
 	}
+	u.noteRevivedCopies()
 	u.plan.definitions.decide(u.view.survey, u.Overwrite, u.tally)
 	u.plan.shown = true
 	planned = u.tally.report
@@ -169,7 +179,7 @@ func (u *Undo) Plan(ctx context.Context) (planned Report, err error) {
 	for _, d := range u.plan.definitions.pending {
 		*d.counter(&planned)++
 	}
-	if err := u.checkJobCounters(); err != nil {
+	if err := u.queues.checkCounters(u.tally, u.Merge && !u.Force); err != nil {
 		return planned, err
 	}
 	if err := u.writer.checkUnits(u.view, u.pending); err != nil {
@@ -178,7 +188,7 @@ func (u *Undo) Plan(ctx context.Context) (planned Report, err error) {
 	if err := checkSizes(u.pending, u.limits); err != nil {
 		return planned, err
 	}
-	return planned, u.checkMemory()
+	return planned, u.checkMemory(u.view.survey)
 }
 
 // Step is a key that an undo writes.
@@ -213,8 +223,11 @@ func (u *Undo) Apply(ctx context.Context) (Report, error) {
 	if err := checkPermissions(ctx, u.target, u.view.sharded(), u.pending, u.plan.definitions.pending, u.limits); err != nil {
 		return u.tally.report, err
 	}
-	before := u.view.survey
-	err := u.plan.definitions.restore(ctx, u.target, u.tally) // first, so that the indexes take each key as it comes
+	before, err := u.recheckMemory(ctx)
+	if err != nil {
+		return u.tally.report, err
+	}
+	err = u.plan.definitions.restore(ctx, u.target, u.tally) // first, so that the indexes take each key as it comes
 	if err == nil {
 		err = u.restoreKeys(ctx)
 	}
@@ -245,6 +258,9 @@ func (u *Undo) restoreKeys(ctx context.Context) error {
 			return nil
 		}
 		if err != nil {
+			return err
+		}
+		if err := u.queues.checkCounters(u.tally, !u.Force); err != nil {
 			return err
 		}
 		if len(u.pending) < left {

@@ -240,6 +240,7 @@ type writer struct {
 	drafts  drafts
 	guarded bool
 	partial bool // see [Options]
+	force   bool // see [Options]
 	keys    int  // of a transaction. One changed key fails all of them, so the number follows the failures.
 
 	// The present round:
@@ -253,7 +254,7 @@ type writer struct {
 
 func newWriter(t *target, limits ingest.Options, tally *tally, o *Options) *writer {
 	return &writer{
-		target: t, tally: tally, guarded: o.Into == "", partial: o.Partial, keys: batchKeys,
+		target: t, tally: tally, guarded: o.Into == "", partial: o.Partial, force: o.Force, keys: batchKeys,
 		drafts: drafts{target: t, limits: limits, begun: map[*entry]built{}},
 	}
 }
@@ -267,7 +268,7 @@ func (w *writer) round(ctx context.Context, v *view, pending []*entry, progress 
 	w.written, w.failed, w.streak = 0, 0, 0
 	var err error
 	for _, parts := range w.schedule(pending) {
-		err = w.write(ctx, parts)
+		err = w.writeWithinMemory(ctx, parts)
 		if err != nil || slices.ContainsFunc(parts, hasUnsettled) {
 			break
 		}

@@ -1,0 +1,92 @@
+package undo
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"diskv/cmd/internal/cli"
+)
+
+// BullMQ names its jobs by a counter. If that begins anew, new jobs take the names of old ones, and an undo in place mixes
+// them up. So the counter returns first, and the undo stops if a producer was faster. The way out is a copy under another
+// prefix, but the jobs of a flow name each other by their whole keys, which a copy keeps.
+
+// ErrMixesJobs is the refusal for a counter of job ids that has begun anew. A repeated undo does not help.
+var ErrMixesJobs = errors.New("the undo would mix old and new jobs")
+
+// jobQueues has what a plan knows of the queues of BullMQ.
+type jobQueues struct {
+	counters []*entry // deleted ones, as far as they are not reported
+	flows    []*entry // the sets of the parents that wait for their children
+}
+
+// findQueues marks the keys of the plan that belong to a queue.
+func (p *plan) findQueues() (q jobQueues) {
+	for _, entries := range &p.keys {
+		names := map[string]bool{}
+		for key, e := range entries {
+			name, counts := strings.CutSuffix(key, ":id")
+			if !counts || !e.before.Exists() || entries[name+":meta"] == nil {
+				continue
+			}
+			names[name] = true
+			e.countsIDs = !e.after.Exists()
+			if e.countsIDs {
+				q.counters = append(q.counters, e)
+			}
+		}
+		for key, e := range entries {
+			e.inQueue = len(names) > 0 && beginsWithOneOf(key, names)
+			if e.inQueue && e.before.Exists() && strings.HasSuffix(key, ":waiting-children") {
+				q.flows = append(q.flows, e)
+			}
+		}
+	}
+	byKey := func(a, b *entry) int { return strings.Compare(a.key, b.key) }
+	slices.SortFunc(q.counters, byKey)
+	slices.SortFunc(q.flows, byKey)
+	return q
+}
+
+// beginsWithOneOf reports whether a key begins with one of some names and a colon.
+func beginsWithOneOf(key string, names map[string]bool) bool {
+	for i := range len(key) {
+		if key[i] == ':' && names[key[:i]] {
+			return true
+		}
+	}
+	return false
+}
+
+// checkCounters reports the counters that have become conflicts since its last call, and returns an error for them if refuse is set.
+func (q *jobQueues) checkCounters(t *tally, refuse bool) error {
+	var moved []string
+	for _, e := range q.counters {
+		if e.stays {
+			moved = append(moved, strings.TrimSuffix(e.key, ":id"))
+			t.find(e.finding(Note, "this counter of job ids has begun anew, as in BullMQ, so new jobs take the names of old ones, and no undo in place "+
+				"can finish them all: restore the queue with --into PREFIX, and run a worker with that prefix"))
+		}
+	}
+	if len(moved) == 0 {
+		return nil
+	}
+	q.counters = slices.DeleteFunc(q.counters, func(e *entry) bool { return e.stays })
+	q.noteFlows(t)
+	if !refuse {
+		return nil
+	}
+	return fmt.Errorf("%w of %s, such as %.100q: use --into PREFIX, select other keys with --prefix, or add --force",
+		ErrMixesJobs, cli.Count(len(moved), "queue"), moved[0])
+}
+
+// noteFlows reports once the queues whose flows do not run under another prefix.
+func (q *jobQueues) noteFlows(t *tally) {
+	for _, e := range q.flows {
+		t.find(e.finding(Note, "this queue has flows, whose jobs name each other by their former keys, so under the prefix of --into the parents never run: "+
+			"before you start a worker there, run the script in docs/undo.md#bullmq, or else add the flows again"))
+	}
+	q.flows = nil
+}
