@@ -417,11 +417,12 @@ func TestUndoKeepsTheSumOfRandomTransfers(t *testing.T) {
 					lines = append(lines, "HDEL "+from+" "+account, "HINCRBY "+bank()+" c "+s.do("HGET", from, account))
 				}
 				selection := s.mistake(append(lines, "EXEC")...)
+				open := func(names ...string) { s.send("HSETNX " + bank() + " " + names[random.IntN(len(names))] + " 0") }
 				for range random.IntN(3) {
-					s.send("HSETNX " + bank() + " " + []string{"a", "new"}[random.IntN(2)] + " 0")
+					open("a", "new")
 				}
 				flags := [][]string{nil, {"--merge"}, {"--merge"}, {"--overwrite"}}[random.IntN(4)]
-				got := undoAround(t.Context(), s.args(selection, flags...), func() { s.send("HSETNX " + bank() + " late 0") })
+				got := undoAround(t.Context(), s.args(selection, flags...), func() { open("a", "late") })
 				sum := s.do("EVAL", "local sum = 0 for i = 0, 1 do for _, v in ipairs(redis.call('HVALS', 'bank' .. i)) do sum = sum + v end end return sum", "0")
 				require.Equal(t, "63", sum, "seed %d, round %d, %v %v\n%s", n, round, lines, flags, got.stdout)
 				s.send("DEL bank0 bank1")
@@ -436,7 +437,9 @@ func TestMergeThatLeavesAnElementOutHoldsItsWriteBack(t *testing.T) {
 		s := newScene(t)
 		s.send("HSET wallet ann 100 cy 50", "SET bob 5")
 		transfer := s.mistake("MULTI", "HDEL wallet ann cy", "INCRBY bob 150", "EXEC")
-		s.send("HSET wallet ann 0")
+		s.send("HSET wallet eve 0")
+		undoAround(t.Context(), s.args(transfer, "--merge"), func() { s.send("HSET wallet ann 0") })
+		s.expect("155", "GET", "bob")
 		s.undone(undo.Report{Conflicts: 2}, transfer, "--merge")
 		s.undone(undo.Report{Restored: 1, Merged: 1, Elements: 1}, transfer, "--merge", "--partial")
 	})

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"diskv/client"
+	"diskv/kv"
 )
 
 // A client that sees a merged element may change another key of the same write at once, which could then not return. So the
@@ -14,6 +15,16 @@ import (
 // hasDraft reports whether the key gets its value or its elements from a draft.
 func (w *writer) hasDraft(e *entry) bool {
 	return e.merges && needsDraft(e.lostType) || e.isLarge(w.drafts.limits)
+}
+
+// watchedRounds is the number of rounds in which a busy key may fail the merge of its unit.
+const watchedRounds = 8
+
+// watchesMerge reports whether the guard of a batch also watches a key that merges. If a client wrote a lost element first,
+// the other keys of the unit would return without it. A key that never rests merges in the end, and that case is unplanned.
+func (w *writer) watchesMerge(b *batch, e *entry) bool {
+	replaceable := e.merges && (e.lostType == kv.TypeHash || e.lostType == kv.TypeZSet)
+	return replaceable && e.unit != nil && len(b.entries) > 1 && b.watched == nil && !w.partial && w.rounds <= watchedRounds
 }
 
 // share returns the commands of a key in a joint transaction.

@@ -244,6 +244,7 @@ type writer struct {
 	keys    int  // of a transaction. One changed key fails all of them, so the number follows the failures.
 
 	// The present round:
+	rounds   int // with this one
 	view     *view
 	progress func(written int64)
 	mu       sync.Mutex
@@ -264,6 +265,7 @@ var errStale = errors.New("the guards are stale")
 
 // round tries to write each entry once, and marks those that are settled.
 func (w *writer) round(ctx context.Context, v *view, pending []*entry, progress func(written int64)) error {
+	w.rounds++
 	w.view, w.progress = v, progress
 	w.written, w.failed, w.streak = 0, 0, 0
 	var err error
@@ -363,6 +365,9 @@ func (w *writer) guard(b *batch) (since client.Since, ok bool) {
 		return since, false
 	}
 	for _, e := range b.entries {
+		if w.watchesMerge(b, e) {
+			since.Keys = append(since.Keys, e.key)
+		}
 		if int(e.db) == since.DB {
 			since.Keys = append(since.Keys, e.watchedName())
 		} else {
