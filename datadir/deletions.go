@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"path/filepath"
+	"strings"
 
 	"diskv/internal/sys/vfs"
 	"diskv/kv"
@@ -15,7 +16,7 @@ import (
 // deletionsFile has a line for each deletion, and a checksum. Every release tolerates a name with this prefix.
 const (
 	deletionsFile  = "IDENTITY.deletions"
-	deletionFormat = "v1 first %d %d last %d %d time %d date %d keys %d others %d trimmed %d flags %t %t %t by %q %q %q\n"
+	deletionFormat = "v2 first %d %d last %d %d time %d date %d keys %d others %d trimmed %d flags %t %t %t by %q %q %q patterns %q\n"
 )
 
 func encodeDeletions(all []kv.Deletion) []byte {
@@ -23,7 +24,7 @@ func encodeDeletions(all []kv.Deletion) []byte {
 	for _, d := range all {
 		w := &d.Last
 		text = fmt.Appendf(text, deletionFormat, d.First.Slot, d.First.N, w.Slot, w.N, w.Time, w.Date, d.Keys, d.LeftOut, d.Trimmed,
-			d.OneConnection, d.Deleters, d.Removal, w.User, []byte(w.Client), w.Command)
+			d.OneConnection, d.Deleters, d.Removal, w.User, []byte(w.Client), w.Command, strings.Join(d.Patterns, "\x00"))
 	}
 	return seal(text)
 }
@@ -35,14 +36,17 @@ func decodeDeletions(content []byte) (all []kv.Deletion, _ error) {
 	}
 	for line := range bytes.Lines(text) {
 		var d kv.Deletion
-		var client string
+		var client, patterns string
 		w := &d.Last
 		_, err := fmt.Sscanf(string(line), deletionFormat, &d.First.Slot, &d.First.N, &w.Slot, &w.N, &w.Time, &w.Date, &d.Keys, &d.LeftOut, &d.Trimmed,
-			&d.OneConnection, &d.Deleters, &d.Removal, &w.User, &client, &w.Command)
+			&d.OneConnection, &d.Deleters, &d.Removal, &w.User, &client, &w.Command, &patterns)
 		if err != nil {
 			return nil, err
 		}
 		w.Client = append(w.Client, client...)
+		if patterns != "" {
+			d.Patterns = strings.Split(patterns, "\x00")
+		}
 		all = append(all, d)
 	}
 	return all, nil

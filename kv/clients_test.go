@@ -259,6 +259,18 @@ func TestOtherWorkOfAClientHidesNoDeletion(t *testing.T) {
 	}
 }
 
+func TestAnUndoEndsWithItsAnnouncements(t *testing.T) {
+	m := withKeys(t)
+	begun := func(kind string) uint64 {
+		m.mustDo("DISKV.EXEC diskv-import:{1}:" + kind + ":1.1 0 3 SET a b")
+		slot, _ := m.store.LastUndo()
+		return slot
+	}
+	first := begun("undo")
+	require.Equal(t, []uint64{first, first, first}, []uint64{begun("undo"), begun("undone"), begun("undone")})
+	require.Greater(t, begun("undo"), first)
+}
+
 func TestFirstDeletionOfADeleterDelaysAnIdleSnapshot(t *testing.T) {
 	m := withKeys(t)
 	m.mustDo("DEL k1")

@@ -24,23 +24,27 @@ type culprits struct {
 	undo    undoRun
 }
 
-// undoRun is the last undo. The log has no record of its beginning, so its transactions are those without a pause between them.
+// undoRun is the last undo. The log has no record of its beginning, so its transactions are those without a pause between them,
+// up to those that end announcements.
 type undoRun struct {
 	slot   uint64        // of its first transaction
 	date   int64         // of that slot, in ms since the Unix epoch
 	latest time.Duration // log time of its last transaction
+	ended  bool          // that transaction has ended an announcement
 }
 
 // undoPause separates two undos.
 const undoPause = 10 * time.Second
 
 // add counts a transaction with the mark of an undo.
-func (u *undoRun) add(slot uint64, date int64, now time.Duration) {
-	if u.slot == 0 || now-u.latest > undoPause {
+func (u *undoRun) add(kind undomark.Kind, slot uint64, date int64, now time.Duration) {
+	ends := kind == undomark.Undone
+	if u.slot == 0 || u.ended && !ends || now-u.latest > undoPause {
 		u.slot = slot
 		u.date = date
 	}
 	u.latest = now
+	u.ended = ends
 }
 
 // maxUndone exceeds the number of the deletions that a watch lists.
@@ -129,7 +133,7 @@ func (s *Store) followUndo(args [][]byte) {
 		return
 	}
 	c := &s.stats.culprits
-	c.undo.add(s.space.Slot, s.now()+s.wallOffset, time.Duration(s.logTime))
+	c.undo.add(mark.Kind, s.space.Slot, s.now()+s.wallOffset, time.Duration(s.logTime))
 	c.effect.Bytes = 0 // a draft is no loss
 	if c.effect.Keys <= 0 {
 		c.effect.Reset() // the restored keys make up for no further deletion

@@ -1,6 +1,7 @@
 package server_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -48,6 +49,29 @@ func TestMassDeletionNamesItsCulpritOnlyWithThePermissions(t *testing.T) {
 		}
 		awaitPage(t, nil, "http://"+host+"/metrics", `diskv_finding{class="warning",kind="mass_deletion"} 1`)
 		awaitPage(t, nil, "http://"+host+"/readyz", "ready")
+	})
+}
+
+func TestNamesOfDeletedKeysAreAsPrivateAsArguments(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := steadyGroup(t, 1)
+		c, host := g.dial(0), g.nodes[0].HTTPAddr()
+		c.pipeline("CONFIG SET slowlog-log-slower-than -1", "ACL SETUSER admin on >p +@all", "ACL SETUSER lister on >p +info +client|list")
+		for _, command := range []string{"SET private:%d v", "DEL private:%d"} {
+			var lines []string
+			for i := range 100 {
+				lines = append(lines, fmt.Sprintf(command, i))
+			}
+			c.pipeline(lines...)
+		}
+		awaitPage(t, nil, "http://admin:p@"+host+"/cluster.json", "--deleted 'private:*'")
+		for _, visitor := range []string{"", "lister:p@"} {
+			page := awaitPage(t, nil, "http://"+visitor+host+"/cluster.json", "diskvctl status prints the command")
+			require.NotRegexp(t, "private:|undo --from", page)
+		}
+		require.Equal(t, "OK", c.do("AUTH lister p"))
+		require.NotContains(t, c.text("INFO"), "private:")
 	})
 }
 

@@ -60,7 +60,7 @@ func TestAnnouncedCommandUndoesOnlyTheMassDeletion(t *testing.T) {
 		status := retried(t, "deleted 180 keys of group 1 with EVAL", do, "status").stdout
 		command := regexp.MustCompile(`applies it: diskvctl (.* --client .*)`).FindStringSubmatch(status)
 		require.NotNil(t, command, status)
-		undone := ctl(t, append(strings.Fields(command[1]), "--yes")...)
+		undone := ctl(t, append(announcedWords(command[1]), "--yes")...)
 		require.Zero(t, undone.status, undone.stdout+undone.stderr)
 		require.EqualValues(t, 300, repeatable(t, g.Addrs[0], "DBSIZE").Int)
 		require.Equal(t, "innocent 121", string(repeatable(t, g.Addrs[0], "GET 300").Str))
@@ -88,11 +88,16 @@ func TestAnnouncedCommandLeavesOutTheLogoutsOfAnApplication(t *testing.T) {
 		do := at(t, s.Addrs[0])
 		status := retried(t, "deleted 150 keys (?s:.*) have deleted 2 more", do, "status").stdout
 		command := regexp.MustCompile(`applies it: diskvctl (.*)`).FindStringSubmatch(status)
-		succeeds(t, ctl(t, append(strings.Fields(command[1]), "--yes")...))
+		succeeds(t, ctl(t, append(announcedWords(command[1]), "--yes")...))
 		s.expect("596", "DBSIZE")
 		s.expect("0", "EXISTS", "session:1", "session:50", "session:100", "session:150")
 		require.Eventually(t, func() bool { return !strings.Contains(do("status").stdout, "deleted 150 keys") }, patience, 100*time.Millisecond, "the announcement ends")
 	})
+}
+
+// announcedWords returns the arguments of a printed command, none of which has a space.
+func announcedWords(command string) []string {
+	return strings.Fields(strings.ReplaceAll(command, "'", ""))
 }
 
 // runAnnounced runs the command that status prints with some text.
@@ -100,37 +105,50 @@ func (s *scene) runAnnounced(text string, flags ...string) {
 	s.t.Helper()
 	status := retried(s.t, text, at(s.t, s.Addrs[0]), "status").stdout
 	command := regexp.MustCompile(`applies it: diskvctl (.*)`).FindStringSubmatch(status)
-	succeeds(s.t, ctl(s.t, append(strings.Fields(command[1]), append(flags, "--yes")...)...))
+	succeeds(s.t, ctl(s.t, append(announcedWords(command[1]), append(flags, "--yes")...)...))
 }
 
 func TestAnnouncedCommandRepeatsNoJobs(t *testing.T) {
 	t.Parallel()
-	for _, c := range []struct {
-		loop    string
-		deleter bool
-	}{
-		{"GETDEL order:%d", true}, {"MULTI,DEL order:%d,EXEC", true}, {"EXPIRE order:%d 0", true}, {"SET progress 1,GETDEL order:%d", false},
-	} {
+	for _, loop := range []string{"GETDEL order:%d", "MULTI,DEL order:%d,EXEC", "EXPIRE order:%d 0", "SET progress 1,GETDEL order:%d"} {
 		bubble.Test(t, func(t *testing.T) {
 			s := newScene(t)
 			s.fill("order:", 120, "v")
 			s.send("MSET session:30 v session:60 v session:90 v")
 			script := dialPlain(t, s.Addrs[0])
 			for i := 1; i <= 120; i++ {
-				script.send(strings.Split(fmt.Sprintf(c.loop, i), ",")...)
+				script.send(strings.Split(fmt.Sprintf(loop, i), ",")...)
 				if i%30 == 0 {
 					s.send(fmt.Sprint("DEL session:", i))
 					s.send("LPUSH queue job", "RPOP queue")
 				}
 			}
-			s.runAnnounced(`deleted 12\d keys`, "--merge")
-			s.expect("2", "EXISTS", "order:1", "order:120")
+			s.runAnnounced("deleted (117|120) keys", "--merge") // the jobs pay for three keys of a loop that also writes
+			s.expect("5", "EXISTS", "order:1", "order:31", "order:61", "order:91", "order:120")
 			s.expect("0", "EXISTS", "queue")
-			if c.deleter {
-				s.expect("0", "EXISTS", "session:30", "session:60", "session:90")
-			}
+			s.expect("0", "EXISTS", "session:30", "session:60", "session:90")
 		})
 	}
+}
+
+func TestAnnouncedCommandTakesWholeWritesOfASharedConnection(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		s := newScene(t)
+		s.fill("order:", 120, "v")
+		s.fill("session:", 120, "v")
+		s.send("SET orders 120")
+		for i := 1; i <= 120; i++ {
+			s.send("MULTI", fmt.Sprint("DEL order:", i), "DECR orders", "EXEC")
+			if i%30 == 1 {
+				s.send(fmt.Sprint("DEL session:", i))
+			}
+		}
+		s.runAnnounced(`deleted 120 keys .* 4 more .* --deleted 'order:\*'`)
+		s.expect("120", "GET", "orders")
+		s.expect("237", "DBSIZE")
+		require.NotContains(t, s.do("INFO"), "mass_deletion0")
+	})
 }
 
 func TestAnnouncedCommandUndoesATrim(t *testing.T) {

@@ -20,7 +20,7 @@ type Deletion struct {
 	Time        time.Time // of its last write
 	First, Last string    // its writes, as SLOT.N
 	Group       int64     // 0 outside a sharded cluster
-	LeftOut     int64     // keys that other connections of its program have deleted meanwhile
+	LeftOut     int64     // keys that its program has deleted meanwhile, and that are no part of it
 	Deleters    bool      // its connections only delete
 	Removal     bool      // it has writes such as GETDEL
 	Trimmed     int64     // bytes of its only key, if it is a trim
@@ -34,7 +34,12 @@ type Deletion struct {
 	OneConnection            bool // Client has sent all writes; otherwise they have only its host and name
 	// Command is the name of the last command. It needs the permission for SLOWLOG GET.
 	Command string
+	// Patterns match a key of each write. Without that permission, they are empty strings.
+	Patterns []string
 }
+
+// maxPatterns exceeds the number that a member sends.
+const maxPatterns = 256
 
 func (r *reader) deletions() (all []Deletion) {
 	for {
@@ -49,10 +54,14 @@ func (r *reader) deletions() (all []Deletion) {
 			parts.fields[key] = value
 		}
 		private := func(suffix string) string { return groupopt.Unquote(r.text(name + suffix)) }
+		var patterns []string
+		for n := range min(parts.number("patterns"), maxPatterns) {
+			patterns = append(patterns, private(fmt.Sprint("_pattern", n)))
+		}
 		all = append(all, Deletion{
 			Keys: parts.number("keys"), Time: parts.date("time"), First: parts.text("first"), Last: parts.text("last"), Group: parts.number("group"),
 			KeptFrom: parts.text("kept_from"), KeptUntil: parts.date("kept_until"), OneConnection: parts.flag("one_connection"), LeftOut: parts.number("left_out"),
-			Deleters: parts.flag("deleters"), Removal: parts.flag("removal"), Trimmed: parts.number("trimmed_bytes"),
+			Deleters: parts.flag("deleters"), Removal: parts.flag("removal"), Trimmed: parts.number("trimmed_bytes"), Patterns: patterns,
 			User: private("_user"), Client: private("_client"), ClientName: private("_client_name"), Command: private("_command"),
 		})
 	}
@@ -90,7 +99,7 @@ func (j *judge) deletions() {
 	anysort.Stable(best, func(a, b witness) int { return b.Time.Compare(a.Time) })
 	for _, w := range best {
 		next, command := w.remedy()
-		if w.User == "" {
+		if w.User == "" && command != "" {
 			next = "To see which client it was, run diskvctl status as a user with the permission +client|list.\n" + next
 		}
 		j.find(MassDeletion, w.describe(j.Name), next).Command = command
@@ -137,14 +146,6 @@ func (d *Deletion) describe(group string) string {
 // remedy returns the next step, and the command that undoes the deletion. If the member's files have all of it, it
 // prefers them to the archive, which may have begun later, and may be out of the observer's reach.
 func (w witness) remedy() (next, command string) {
-	plan := " This shows the plan, and --yes applies it:"
-	if w.LeftOut > 0 {
-		plan = fmt.Sprintf(" Other connections of that user and host have deleted %d more meanwhile. They look like those of an"+
-			" application, so the undo leaves these keys out.", w.LeftOut) + plan
-	} else if w.mixesPrograms() {
-		plan = " Several connections without a name have deleted these keys, so some may be rightful deletions of another program" +
-			" on that host: --prefix leaves them out." + plan
-	}
 	facts := w.member.Facts
 	archived := w.Time.Add(facts.Options.Retention())
 	switch {
@@ -156,23 +157,57 @@ func (w witness) remedy() (next, command string) {
 		if facts.Archive.Enabled {
 			next += ". An archive that was on by then allows all of it until " + date(archived)
 		}
-		return next + "." + plan, w.undo("diskv://"+w.member.Address, w.KeptFrom)
+		return w.offer(next, "diskv://"+w.member.Address, w.KeptFrom)
 	case facts.Archive.Enabled:
-		location := "ARCHIVE" // the status page names the store of the archive to no anonymous visitor
+		location := "" // the status page names the store of the archive to no anonymous visitor
 		if w.User != "" {
 			location = groupopt.Unquote(facts.Options[groupopt.Archive])
 		}
-		return "If that was a mistake, the archive can undo it until " + date(archived) + "." + plan, w.undo(location, w.First)
+		return w.offer("If that was a mistake, the archive can undo it until "+date(archived), location, w.First)
 	}
 	return "If that was a mistake, restore a backup. The group has no archive, and has not kept its earlier files: the log of a member has the reason.", ""
 }
 
-// mixesPrograms reports whether only their host connects the writes of a deletion.
-func (d *Deletion) mixesPrograms() bool {
-	return !d.OneConnection && d.Client != "" && d.ClientName == ""
+// offer adds the undo of the writes from one on to a sentence. An observer who may not know all its words gets no command,
+// because that would fail or take back too much.
+func (w witness) offer(sentence, location, from string) (next, command string) {
+	next = sentence + "."
+	if location == "" || from != w.Last && (w.User == "" || slices.Contains(w.Patterns, "")) {
+		return next + " diskvctl status prints the command for a user with the permissions +client|list and +slowlog|get.", ""
+	}
+	if w.LeftOut > 0 {
+		next += fmt.Sprintf(" That user and host have deleted %d more meanwhile. That looks like the work of an application, so the"+
+			" undo leaves it out: diskvlog history lists it.", w.LeftOut)
+	}
+	if from != w.Last {
+		next += w.doubt()
+		if len(w.Patterns) > 1 {
+			next += " Remove each --deleted whose keys had to go."
+		}
+	}
+	return next + " This shows the plan, and --yes applies it:", w.undo(location, from)
 }
 
-// undo returns the command that reverts the writes from one on. It has a word in capitals for what the observer may not know.
+// doubt says which rightful deletions the undo of several writes would take back too. A connection that only deletes has none.
+func (d *Deletion) doubt() string {
+	keys, who := "any keys", "that user and host"
+	if len(d.Patterns) > 0 {
+		keys = "keys with such names"
+	}
+	switch {
+	case d.Client == "":
+		who = "that user"
+	case !d.OneConnection || strings.HasSuffix(d.Client, ":0"):
+	case d.Deleters:
+		return ""
+	default:
+		who = "that connection"
+	}
+	return fmt.Sprintf(" diskv cannot tell the mistake from rightful deletions of %s by %s in that time. The undo takes"+
+		" those back too, so check its plan.", keys, who)
+}
+
+// undo returns the command that reverts the writes from one on.
 func (w witness) undo(location, from string) string {
 	words := []string{"diskvctl", "--addr", w.member.Address, "undo", "--from", location}
 	if groupopt.Unquote(w.member.Facts.Options[groupopt.BackupKey]) != "" {
@@ -187,10 +222,13 @@ func (w witness) undo(location, from string) string {
 	if from == w.Last {
 		words = append(words, "--slot", from)
 	} else {
-		words = append(words, "--since", from, "--until", w.Last, "--by", cmp.Or(w.User, "USER"))
+		words = append(words, "--since", from, "--until", w.Last, "--by", w.User)
 		words = append(words, w.clientFlag()...)
 		if w.Deleters {
 			words = append(words, "--deleters")
+		}
+		for _, pattern := range w.Patterns {
+			words = append(words, "--deleted", pattern)
 		}
 	}
 	for i, word := range words {
@@ -209,7 +247,7 @@ func (d *Deletion) kind() string {
 	return "removal" // such as GETDEL
 }
 
-// printableWord quotes a word for a shell. The name of a user may have control characters, which no terminal must get.
+// printableWord quotes a word for a shell. The name of a user or a key may have control characters, which no terminal must get.
 func printableWord(word string) string {
 	if utf8.ValidString(word) && !strings.ContainsFunc(word, func(r rune) bool { return !unicode.IsPrint(r) }) {
 		return input.ShellWord(word)

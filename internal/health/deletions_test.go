@@ -11,6 +11,8 @@ const (
 	looped   = "mass_deletion0:keys=300,time=60,first=7.2,last=90.1"
 	kept     = ",kept_from=7.2,kept_until=3900"
 	culprit  = " mass_deletion0_user:ops mass_deletion0_client:[::1]:5123 mass_deletion0_command:DEL"
+	patterns = ` mass_deletion0_pattern0:"order:*" mass_deletion0_pattern1:"\x1b*"`
+	pointer  = "UTC. diskvctl status prints the command for a user with the permissions +client|list and +slowlog|get."
 	archived = " archive_enabled:1 option_archive:s3://b option_archive_retention:168h0m0s"
 )
 
@@ -35,17 +37,20 @@ func TestMassDeletionIsAnnouncedWithItsUndo(t *testing.T) {
 		flushed + kept + ",group=2": "--from diskv://a:1 --group 2 --kind deletion --slot 7.2",
 		flushed + kept + " option_backup_public_key:age1a": "--from diskv://a:1 --private-key FILE --kind deletion --slot 7.2",
 		flushed + kept + archived:                          "allows all of it until 1970-01-08 at 00:01 UTC",
-		flushed + archived:                                 "--from ARCHIVE --kind deletion --slot",
+		flushed + archived:                                 pointer,
 		flushed + archived + culprit:                       "until 1970-01-08 at 00:01 UTC. This shows the plan, and --yes applies it: diskvctl --addr a:1 undo --from s3://b --kind deletion --slot",
 		flushed:                                            "restore a backup",
 		looped + ",kept_from=9.1,kept_until=3900" + archived + culprit: "--from s3://b --kind deletion --since 7.2",
-		looped + kept + " mass_deletion0_command:GETDEL":               "--kind removal",
-		looped + kept:                                                "--since 7.2 --until 90.1 --by USER",
-		looped + kept + archived + culprit:                           "some may be rightful deletions of another program",
-		looped + kept + culprit:                                      "--since 7.2 --until 90.1 --by ops --client ::1/",
-		looped + kept + ",one_connection=1" + culprit:                "--by ops --client '[::1]:5123'",
-		looped + kept + culprit + " mass_deletion0_client_name:$(x)": "--by ops --client '::1/$(x)'",
-		looped + ",kept_from=9.1,kept_until=3900":                    "except for its first keys. This shows the plan, and --yes applies it: diskvctl --addr a:1 undo --from diskv://a:1 --kind deletion --since 9.1",
+		looped + kept + culprit + " mass_deletion0_command:GETDEL":     "--kind removal",
+		looped + kept:                                                                   pointer,
+		looped + kept + archived + culprit:                                              "cannot tell the mistake from rightful deletions of any keys by that user and host",
+		looped + kept + ",patterns=1" + culprit:                                         pointer,
+		looped + kept + ",patterns=2" + culprit + patterns:                              `--client ::1/ --deleted 'order:*' --deleted $'\x1b\x2a'`,
+		looped + kept + ",patterns=2,one_connection=1" + culprit + patterns:             "rightful deletions of keys with such names by that connection",
+		looped + kept + culprit:                                                         "--since 7.2 --until 90.1 --by ops --client ::1/",
+		looped + kept + ",one_connection=1" + culprit:                                   "--by ops --client '[::1]:5123'",
+		looped + kept + culprit + " mass_deletion0_client_name:$(x)":                    "--by ops --client '::1/$(x)'",
+		looped + ",one_connection=1,deleters=1,kept_from=9.1,kept_until=3900" + culprit: "except for its first keys. This shows the plan, and --yes applies it: diskvctl --addr a:1 undo --from diskv://a:1 --kind deletion --since 9.1",
 	} {
 		require.Contains(t, judged(withAddresses(serving(info)))[0].String(), want, info)
 	}
@@ -58,6 +63,9 @@ func TestMassDeletionComesFromTheMemberThatKnowsMost(t *testing.T) {
 		"b:1": {"", looped + kept, looped},
 		"c:1": {looped, lagging, looped + kept},
 	} {
+		for i := range infos {
+			infos[i] += culprit
+		}
 		found := judged(withAddresses(serving(infos...)))
 		require.Len(t, found, 1)
 		require.Contains(t, found[0].Command, "diskv://"+source+" --kind deletion --since 7.2 --until 90.1")

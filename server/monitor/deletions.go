@@ -6,6 +6,7 @@ import (
 	"iter"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"diskv/internal/health"
@@ -16,7 +17,7 @@ import (
 )
 
 // Anybody who may monitor a group hears of a mass deletion. But its client is as private as CLIENT LIST, and its command
-// as SLOWLOG GET. So these have fields of their own in INFO, and the judge gets them only for an observer with the permission.
+// and the patterns of its keys as SLOWLOG GET. So these have fields of their own in INFO, and the judge gets them only for an observer with the permission.
 
 // DeletionFields yields the public fields of INFO about mass deletions. Package health reads them.
 func DeletionFields(s *node.Status) iter.Seq2[string, string] {
@@ -32,6 +33,9 @@ func DeletionFields(s *node.Status) iter.Seq2[string, string] {
 			}
 			if d.Trimmed > 0 {
 				line += fmt.Sprint(",trimmed_bytes=", d.Trimmed)
+			}
+			if len(d.Patterns) > 0 {
+				line += fmt.Sprint(",patterns=", len(d.Patterns))
 			}
 			if d.LeftOut > 0 {
 				line += fmt.Sprint(",left_out=", d.LeftOut)
@@ -55,7 +59,7 @@ func DeletionFields(s *node.Status) iter.Seq2[string, string] {
 // Culprits holds the private fields of INFO about mass deletions.
 type Culprits map[string]string
 
-const fieldPrefix, commandSuffix = "mass_deletion", "_command"
+const fieldPrefix, commandSuffix, patternSuffix = "mass_deletion", "_command", "_pattern"
 
 // CulpritsOf returns all these fields.
 func CulpritsOf(s *node.Status) Culprits {
@@ -70,6 +74,9 @@ func CulpritsOf(s *node.Status) Culprits {
 		add("_client", d.Last.Client.Addr())
 		add("_client_name", d.Last.Client.Name())
 		add(commandSuffix, strings.ToUpper(strings.TrimPrefix(d.Last.Command, "diskv."))) // a transaction is diskv.exec
+		for n, pattern := range d.Patterns {
+			all[fmt.Sprint(fieldPrefix, i, patternSuffix, n)] = strconv.Quote(pattern)
+		}
 	}
 	return all
 }
@@ -78,7 +85,8 @@ func CulpritsOf(s *node.Status) Culprits {
 func (c Culprits) Only(clients, commands bool) Culprits {
 	shown := make(Culprits)
 	for name, value := range c {
-		if isCommand := strings.HasSuffix(name, commandSuffix); isCommand && commands || !isCommand && clients {
+		isCommand := strings.HasSuffix(name, commandSuffix) || strings.Contains(name, patternSuffix)
+		if isCommand && commands || !isCommand && clients {
 			shown[name] = value
 		}
 	}

@@ -41,6 +41,7 @@ func (f *Flags) all() []selectingFlag {
 		{"group", &f.groups, false, "only the group with this `id`, in a sharded cluster"},
 		{"by", &f.rest.By, true, "only writes of this `user`"},
 		{"client", &f.rest.Clients, true, "only writes of the client with this `name`, address, host or HOST/NAME"},
+		{"deleted", &f.rest.Deleted, true, "only writes that removed a key with this `pattern`, with all their changes"},
 		{"kind", &f.kinds, true, "only this `kind` of change: deletion, removal, expiry or eviction"},
 	}
 }
@@ -89,6 +90,9 @@ func (f *Flags) Selection() (*Selection, error) {
 			return nil, cli.Usage("--kind %q: must be deletion, removal, expiry or eviction", text)
 		}
 		s.Kinds = append(s.Kinds, Kind(text))
+	}
+	if len(s.Deleted) > 0 && len(s.Kinds) == 0 {
+		s.Kinds = []Kind{KindRemoval}
 	}
 	return &s, nil
 }

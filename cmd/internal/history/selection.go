@@ -13,6 +13,7 @@ import (
 	"unicode/utf8"
 
 	"diskv/cmd/internal/cli"
+	"diskv/kv"
 )
 
 // TimeLayout formats a date in UTC, as flags take it.
@@ -28,6 +29,7 @@ type Selection struct {
 	By             []string
 	Clients        []string // addresses, hosts, names, or HOST/NAME
 	Deleters       bool     // only clients with [Client.Deleter]
+	Deleted        []string // patterns as in KEYS; a write must have removed a key that matches one
 	Keys, Prefixes []string
 	DBs            []int
 	Kinds          []Kind
@@ -44,14 +46,27 @@ const (
 	KindEviction Kind = "eviction"
 )
 
-// HasKind reports whether a write has changed a selected key in one of the selected ways. Its other changes then count too,
-// because half of a script or a transaction is a state that never existed.
+// HasKind reports whether a write has changed a selected key in one of the selected ways, and has removed a key of Deleted.
+// Its other changes then count too, because half of a script or a transaction is a state that never existed.
 func (s *Selection) HasKind(w *Write) bool {
+	if len(s.Deleted) > 0 && !s.hasDeleted(w) {
+		return false
+	}
 	if len(s.Kinds) == 0 {
 		return true
 	}
 	for c := range w.OfKeys(s) {
 		if slices.ContainsFunc(s.Kinds, func(k Kind) bool { return k.matches(w, &c) }) {
+			return true
+		}
+	}
+	return false
+}
+
+func (s *Selection) hasDeleted(w *Write) bool {
+	for c := range w.Changes() {
+		matches := func(pattern string) bool { return kv.Match([]byte(pattern), c.Key) }
+		if !c.After.Exists() && slices.ContainsFunc(s.Deleted, matches) {
 			return true
 		}
 	}
@@ -196,6 +211,7 @@ func (s *Selection) Args() (args []string) {
 	if s.Deleters {
 		args = append(args, "--deleters")
 	}
+	add("deleted", s.Deleted...)
 	add("key", s.Keys...)
 	add("prefix", s.Prefixes...)
 	for _, db := range s.DBs {

@@ -15,7 +15,6 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"diskv/internal/state/clienttag"
@@ -46,6 +45,8 @@ type Position struct {
 	N    int // counts the commands of the slot from 1
 }
 
+func (p Position) precedes(q Position) bool { return p.Slot < q.Slot || p.Slot == q.Slot && p.N < q.N }
+
 // Write describes a client's logged command.
 type Write struct {
 	Position
@@ -64,13 +65,16 @@ type Deletion struct {
 	First Position
 	Last  Write
 	Keys  int64
+	// Patterns are as KEYS takes them. Each write has deleted a key that matches one. There are none if its position or its
+	// connection is exact enough, or if the names have nothing in common.
+	Patterns []string
 	// OneConnection means that all writes have the client of the last one, and not only its host and name.
 	OneConnection bool
 	// Deleters means that all writes come from connections that only delete; see [clienttag.Tag.AsDeleter].
 	Deleters bool
 	// Removal means that some writes have an [Effect.Removal].
 	Removal bool
-	// LeftOut counts the keys that other connections of the program have deleted meanwhile, and that are no part of it.
+	// LeftOut counts the keys that the program has deleted meanwhile, and that are no part of it.
 	LeftOut int64
 	// Trimmed has the bytes that its only key has lost, if the write is a trim.
 	Trimmed int64
@@ -185,7 +189,7 @@ func largeBytes(before int64) int64 { return min(max(before/share, fewBytes), ma
 // recordDeletion adds a write that has deleted keys to a run or begins a new one, and judges that run.
 func (w *Watch) recordDeletion(p *program, write *Write, e *Effect, after Size) Verdict {
 	deleter, largeKeys, paid := write.Client.IsDeleter(), e.deletesLargeKeys(after), false
-	if !largeKeys {
+	if !largeKeys && !p.others.isContinuedBy(write, e) {
 		paid = p.credit.pay(write, e)
 	}
 	if paid && !deleter {
@@ -202,7 +206,8 @@ func (w *Watch) recordDeletion(p *program, write *Write, e *Effect, after Size) 
 	}
 	w.count(e, paid)
 	w.deletedAt = write.Time
-	v := w.judge(r, deleter)
+	deeper := r.file(write, e, largeKeys, &w.lost)
+	v := w.judge(r, deleter, deeper)
 	if v != Mass && !largeKeys {
 		return v
 	}
@@ -210,13 +215,12 @@ func (w *Watch) recordDeletion(p *program, write *Write, e *Effect, after Size) 
 	return Mass
 }
 
-// runOf returns the run for a deletion. A deleter that begins to write data takes its run along. All clients of a Unix socket
-// have one address, so none of them does.
+// runOf returns the run for a deletion. A deleter that begins to write data takes its run along.
 func (p *program) runOf(write *Write, e *Effect) *run {
 	if write.Client.IsDeleter() {
 		return &p.deleters
 	}
-	if p.deleters.isUnderWay(write.Time) && p.deleters.all.areOnlyOf(write) && !strings.HasSuffix(write.Client.Addr(), ":0") {
+	if p.deleters.isUnderWay(write.Time) && p.deleters.all.areOnlyOf(write) && p.deleters.all.areOfOneSocket() {
 		p.others = p.deleters
 		p.deleters = run{}
 	}
@@ -225,16 +229,13 @@ func (p *program) runOf(write *Write, e *Effect) *run {
 }
 
 // judge updates the peak of a run after a write, and returns the verdict on that write. An announced run grows only with its
-// loss, so that released locks do not prolong it. Deleters release none.
-func (w *Watch) judge(r *run, deleters bool) Verdict {
+// loss or a deeper one of a family, so that released locks do not prolong it. Deleters release none.
+func (w *Watch) judge(r *run, deleters, deeper bool) Verdict {
 	loss := min(r.lead(&w.lost), r.all.keys-r.paid)
-	if r.isAnnounced() {
-		loss = r.extent(&w.lost)
-	}
 	grown := loss > r.peak
 	r.peak = max(r.peak, loss)
 	switch large := largeLoss(r.keysBefore); {
-	case r.isAnnounced() && (grown || deleters && r.endedAt-r.begunAt <= longestRun), grown && loss >= large:
+	case r.isAnnounced() && (grown || deeper || deleters && r.endedAt-r.begunAt <= longestRun), grown && loss >= large:
 		return Mass
 	case grown && (deleters || beginningShare*loss >= large):
 		return Beginning
@@ -245,10 +246,11 @@ func (w *Watch) judge(r *run, deleters bool) Verdict {
 // announce reports a run in the place of its last report.
 func (w *Watch) announce(r *run, deleters bool) {
 	d := r.deletion(deleters)
+	r.massAt = d.Last.Time
+	r.lone = d.First == d.Last.Position
 	if r.announced != d.First {
 		w.found = slices.DeleteFunc(w.found, func(old Deletion) bool { return old.First == r.announced })
 		r.announced = d.First
-		r.peak = r.extent(&w.lost)
 	}
 	w.report(d)
 }

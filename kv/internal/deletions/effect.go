@@ -16,22 +16,41 @@ type Effect struct {
 	Removal bool
 
 	families []familyLoss
-	trim     trim // the largest one
+	names    []byte // holds those of families
+	trim     trim   // the largest one
 }
 
 // Reset empties the effect, and keeps its memory.
-func (e *Effect) Reset() { *e = Effect{families: e.families[:0]} }
+func (e *Effect) Reset() { *e = Effect{families: e.families[:0], names: e.names[:0]} }
 
 // CountKey adds a loss of 1 for a key that has gone, or of -1 for a new one, to the family of that key.
 func (e *Effect) CountKey(key []byte, loss int32) {
-	f := familyOf(key)
-	for i := range e.families {
-		if e.families[i].family == f {
-			e.families[i].keys += loss
-			return
+	f, i := familyOf(key), 0
+	for i < len(e.families) && e.families[i].family != f {
+		i++
+	}
+	if i == len(e.families) {
+		e.families = append(e.families, familyLoss{family: f})
+	}
+	l := &e.families[i]
+	l.keys += loss
+	if loss > 0 && l.nameTo == 0 {
+		name, whole := nameOf(key)
+		l.nameFrom = uint16(len(e.names))
+		e.names = append(e.names, name...)
+		l.nameTo = uint16(len(e.names))
+		l.wholeName = whole
+	}
+}
+
+// worst returns the family that has lost the most keys.
+func (e *Effect) worst() (worst familyLoss) {
+	for _, l := range e.families {
+		if l.keys > worst.keys {
+			worst = l
 		}
 	}
-	e.families = append(e.families, familyLoss{f, loss})
+	return worst
 }
 
 // CountTrim records that a collection of some bytes has lost a range of its elements.
@@ -79,15 +98,23 @@ const (
 // familyLoss is the number of deleted minus created keys of a family.
 type familyLoss struct {
 	family family
-	keys   int32
+	// Effect.names has the name of one deleted key there; see [nameOf].
+	wholeName        bool
+	nameFrom, nameTo uint16
+	keys             int32
 }
 
 // ledger has such a number for each family. Only differences count, so it may overflow.
 type ledger [families + 1]int32
 
-// familyOf hashes the words of a name that are no ids. An id is a word with a digit, or else the last word. So app:order:7 and
-// app:order:x belong together, and so do order7 and order8, but not user:7:cart and user:7:session.
 func familyOf(key []byte) family {
+	sum := familyHash(key)
+	return family((sum ^ sum>>32) % families)
+}
+
+// familyHash hashes the words of a name that are no ids. An id is a word with a digit, or else the last word. So app:order:7 and
+// app:order:x belong together, and so do order7 and order8, but not user:7:cart and user:7:session.
+func familyHash(key []byte) uint64 {
 	rest, sum, hasID := key[:min(len(key), familyBytes)], hashSeed, false
 	for more := true; more; {
 		var word []byte
@@ -99,7 +126,7 @@ func familyOf(key []byte) family {
 			sum = hash(sum, word[:stem])
 		}
 	}
-	return family((sum ^ sum>>32) % families)
+	return sum
 }
 
 // span returns the number of the digits, or of the other bytes, at the start of a word.

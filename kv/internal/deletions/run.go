@@ -1,6 +1,10 @@
 package deletions
 
-import "time"
+import (
+	"slices"
+	"strings"
+	"time"
+)
 
 const (
 	// A run ends at a pause. It begins anew if it is not large after longestRun.
@@ -12,7 +16,8 @@ const (
 
 // run is a series of deletions by one program.
 type run struct {
-	all, deletions   writes // the latter without those of [Effect.Removal]
+	all              writes
+	parts            parts
 	begunAt, endedAt time.Duration
 	keysBefore       int64 // of the store
 	paid             int64 // keys of all
@@ -22,9 +27,13 @@ type run struct {
 	own        ledger // the loss by this program
 	lostBefore ledger // see Watch.lost
 	worst      family // has lost the most
+	peaks      ledger // the largest loss of each family so far
 
 	peak      int64    // of its loss
 	announced Position // the first write in its last report; zero: none
+	// The last write of that report has this time, and may be its only one.
+	massAt time.Duration
+	lone   bool
 }
 
 // writes sums up some deletions.
@@ -32,18 +41,44 @@ type writes struct {
 	first           Position // zero: none
 	last            Write
 	manyConnections bool
-	keys            int64
+	removal         bool // one has an [Effect.Removal]
+	count, keys     int64
 }
 
-func (s *writes) add(write *Write, keys int64) {
-	if s.first == (Position{}) {
-		s.first = write.Position
-	}
-	s.manyConnections = s.keys > 0 && !s.areOnlyOf(write)
-	client := append(s.last.Client[:0], write.Client...)
+// add adds the next write. It reuses the memory of the last one.
+func (s *writes) add(write *Write, e *Effect) {
+	client := s.last.Client[:0]
+	s.join(&writes{first: write.Position, last: *write, removal: e.Removal, count: 1, keys: e.deleted()})
 	s.last = *write
-	s.last.Client = client
-	s.keys += keys
+	s.last.Client = append(client, write.Client...)
+}
+
+// join adds other writes. It may share the memory of their last one.
+func (s *writes) join(other *writes) {
+	if s.count == 0 {
+		*s = *other
+		return
+	}
+	s.manyConnections = other.manyConnections || !s.areOnlyOf(&other.last)
+	if other.first.precedes(s.first) {
+		s.first = other.first
+	}
+	if s.last.precedes(other.last.Position) {
+		s.last = other.last
+	}
+	s.removal = s.removal || other.removal
+	s.count += other.count
+	s.keys += other.keys
+}
+
+// isApartFrom reports whether one connection has sent these writes, but not all the other ones.
+func (s *writes) isApartFrom(other *writes) bool {
+	return !s.manyConnections && (other.manyConnections || !s.areOnlyOf(&other.last))
+}
+
+// areOfOneSocket reports whether one connection is known to have sent all these writes. All clients of a Unix socket have one address.
+func (s *writes) areOfOneSocket() bool {
+	return !s.manyConnections && !strings.HasSuffix(s.last.Client.Addr(), ":0")
 }
 
 // areOnlyOf reports whether the connection of a write has sent all these writes.
@@ -55,7 +90,23 @@ func (r *run) isAnnounced() bool { return r.announced != Position{} }
 
 // isUnderWay reports whether a deletion at a time may continue the run.
 func (r *run) isUnderWay(now time.Duration) bool {
-	return r.all.keys > 0 && now-r.endedAt <= pause && (r.isAnnounced() || now-r.begunAt <= longestRun)
+	if r.isAnnounced() { // the deletions that it leaves out do not prolong it
+		return now-r.massAt <= pause
+	}
+	return r.all.keys > 0 && now-r.endedAt <= pause && now-r.begunAt <= longestRun
+}
+
+// isContinuedBy reports whether a write is the next one of an announced loop. The jobs of workers on its host must not pay
+// for it, or the undo would end before the loop does.
+func (r *run) isContinuedBy(write *Write, e *Effect) bool {
+	if !r.isAnnounced() || !r.isUnderWay(write.Time) || e.Taken > 0 {
+		return false
+	}
+	l := e.worst()
+	kind := kindOf(e.names[l.nameFrom:l.nameTo])
+	return slices.ContainsFunc(r.parts, func(p part) bool {
+		return p.kind == kind && p.count > fewWrites && p.lost >= fewKeys && p.last.Client.SameConnection(write.Client)
+	})
 }
 
 // lossOf returns the keys of a family that the run has deleted, and that neither its program nor the others have made up for.
@@ -65,14 +116,6 @@ func (r *run) lossOf(f family, lost *ledger) int64 {
 
 // lead returns the loss of the worst family, or that of all keys if it is larger.
 func (r *run) lead(lost *ledger) int64 { return max(r.lossOf(r.worst, lost), r.lossOf(allKeys, lost)) }
-
-// extent returns the loss of all families that have one. Chance makes many small ones, so only an announced run is measured like this.
-func (r *run) extent(lost *ledger) (keys int64) {
-	for f := range allKeys {
-		keys += max(r.lossOf(f, lost), 0)
-	}
-	return max(keys, r.lossOf(allKeys, lost))
-}
 
 // isOver reports whether a deletion at a time begins another run.
 func (r *run) isOver(now time.Duration, lost *ledger) bool {
@@ -84,23 +127,21 @@ func (r *run) isOver(now time.Duration, lost *ledger) bool {
 }
 
 // isApartFrom reports whether a write and the run come from different connections, and one of the two is a single write that
-// is large. The logouts of an application are no part of a mistake at a console on its host.
+// is large. The logouts of an application are no part of a mistake at a console on its host. But the last, smaller
+// batch of xargs follows at once.
 func (r *run) isApartFrom(write *Write, large bool) bool {
 	if r.all.areOnlyOf(write) {
 		return false
 	}
 	if r.isAnnounced() {
-		return !large && r.all.first == r.all.last.Position
+		return !large && r.lone && write.Time-r.massAt > headStart
 	}
 	return large
 }
 
 // add adds a write that has deleted keys, before lost has counted it.
 func (r *run) add(write *Write, e *Effect, lost *ledger) {
-	r.all.add(write, e.deleted())
-	if !e.Removal {
-		r.deletions.add(write, e.deleted())
-	}
+	r.all.add(write, e)
 	r.endedAt = write.Time
 	r.count(allKeys, int32(e.Keys), lost)
 	for _, l := range e.families {
@@ -109,6 +150,20 @@ func (r *run) add(write *Write, e *Effect, lost *ledger) {
 			r.worst = l.family
 		}
 	}
+}
+
+// file adds a write to its part, after lost has counted it. It returns whether its family has never lacked so many keys.
+func (r *run) file(write *Write, e *Effect, largeKeys bool, lost *ledger) (deeper bool) {
+	l := e.worst()
+	p := r.parts.of(e.names[l.nameFrom:l.nameTo], l.wholeName, e.deleted() > keysPerJob, largeKeys && e.deleted() < fewKeys)
+	p.add(write, e)
+	loss := int32(r.lossOf(l.family, lost))
+	if loss <= r.peaks[l.family] {
+		return false
+	}
+	r.peaks[l.family] = loss
+	p.lost += e.deleted()
+	return true
 }
 
 // count adds to the loss of a family. Earlier growth makes up for no later deletion.
@@ -128,15 +183,15 @@ func (r *run) makeUp(e *Effect) {
 	}
 }
 
-// deletion describes the run. A few GETDELs of other connections among its deletions are probably rightful, and stay out.
+// deletion describes the run. A connection that does nothing but delete, many times, is a script: all its keys belong to it.
 func (r *run) deletion(deleters bool) Deletion {
-	s := &r.all
-	if s.manyConnections && share*(s.keys-r.deletions.keys) < s.keys {
-		s = &r.deletions
+	s, patterns := r.all, []string(nil)
+	if script := deleters && s.count > fewWrites && s.areOfOneSocket(); !script {
+		s, patterns = r.parts.mass(largeLoss(r.keysBefore))
 	}
 	d := Deletion{
-		First: s.first, Last: s.last, Keys: s.keys, LeftOut: r.leftOut + r.all.keys - s.keys,
-		OneConnection: !s.manyConnections, Deleters: deleters, Removal: s.keys > r.deletions.keys,
+		First: s.first, Last: s.last, Keys: s.keys, Patterns: patterns, LeftOut: r.leftOut + r.all.keys - s.keys,
+		OneConnection: !s.manyConnections, Deleters: deleters, Removal: s.removal,
 	}
 	if !deleters { // released locks are no loss
 		var net int64

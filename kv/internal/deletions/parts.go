@@ -1,0 +1,200 @@
+package deletions
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+	"strings"
+)
+
+// A run also has the rightful deletions of an application on the same host, or even on the same connection. What makes it a mass
+// deletion is its keys. So each write joins a part of the run by the family of its keys, and the announcement names only
+// the parts that have lost many. A write is never divided, because half of a transaction is a state that never existed.
+
+const (
+	maxParts = 32
+	// fewWrites is the most writes that a person types in one run.
+	fewWrites = 10
+	// separators end the words of a name.
+	separators = ":_-./|#"
+)
+
+// pattern matches the names with a prefix, any bytes, and a suffix. The suffix is a whole last word, as in user:*cart.
+type pattern struct{ prefix, suffix string }
+
+// nameOf returns the start of a key that a pattern may have, and whether that is all of it. No argument of a program has a zero byte.
+func nameOf(key []byte) (name []byte, whole bool) {
+	name, _, _ = bytes.Cut(key[:min(len(key), familyBytes)], []byte{0})
+	return name, len(name) == len(key)
+}
+
+// patternOf returns the narrowest pattern for a result of [nameOf].
+func patternOf(name string, whole bool) pattern {
+	last := strings.LastIndexByte(name, ':') + 1
+	if !whole || last == 0 {
+		return pattern{prefix: name}
+	}
+	return pattern{name[:last], name[last:]}
+}
+
+// union returns the narrowest pattern that covers both.
+func (p pattern) union(q pattern) pattern {
+	n := 0
+	for n < min(len(p.prefix), len(q.prefix)) && p.prefix[n] == q.prefix[n] {
+		n++
+	}
+	if p.suffix != q.suffix {
+		return pattern{prefix: p.prefix[:n]}
+	}
+	return pattern{p.prefix[:n], p.suffix}
+}
+
+func (p pattern) covers(q pattern) bool { return p.union(q) == p }
+
+var globEscaper = strings.NewReplacer(`\`, `\\`, `*`, `\*`, `?`, `\?`, `[`, `\[`)
+
+// String returns the pattern as KEYS takes it.
+func (p pattern) String() string {
+	return globEscaper.Replace(p.prefix) + "*" + globEscaper.Replace(p.suffix)
+}
+
+// kindOf refines the family of a name without a colon by its first words, which tell order_3f9a from session_c07e.
+func kindOf(name []byte) uint64 {
+	sum := familyHash(name)
+	if bytes.IndexByte(name, ':') >= 0 {
+		return sum
+	}
+	start := name[:span(name, false)]
+	return hash(sum, start[:bytes.LastIndexAny(start, separators)+1])
+}
+
+// part has the writes of a run whose keys are mostly of one family.
+type part struct {
+	writes
+	pattern pattern // each write has deleted a key that matches it
+	kind    uint64  // see [kindOf]
+	batches bool    // each write has deleted more keys than a job or a logout has
+	lost    int64   // the keys of those writes for which no new ones had made up
+	large   bool    // it has the deletion of a large collection
+	merged  bool    // it has all families that its pattern covers
+}
+
+// parts has at most maxParts.
+type parts []part
+
+// of finds or adds the part for a write that has deleted a key. The deletion of a large collection gets its own.
+func (ps *parts) of(name []byte, whole, batch, large bool) *part {
+	key, kind := patternOf(string(name), whole), kindOf(name)
+	for i := range *ps {
+		p := &(*ps)[i]
+		alike := p.kind == kind && p.batches == batch && !p.large && !large
+		if p.merged && p.pattern.covers(key) || !p.merged && alike {
+			p.pattern = p.pattern.union(key)
+			p.large = p.large || large
+			return p
+		}
+	}
+	if len(*ps) == maxParts {
+		ps.merge()
+		return ps.of(name, whole, batch, large)
+	}
+	kept := patternOf(string(name), whole) // a copy, so that key can stay on the stack
+	*ps = append(*ps, part{pattern: kept, kind: kind, batches: batch, large: large})
+	return &(*ps)[len(*ps)-1]
+}
+
+// merge joins the parts that share the most text in whole words. Ids without digits, as in user:ann:cart, make countless families.
+func (ps *parts) merge() {
+	joint := part{merged: true}
+	for i := range *ps {
+		for j := range i {
+			shared := (*ps)[i].pattern.union((*ps)[j].pattern)
+			shared.prefix = shared.prefix[:strings.LastIndexAny(shared.prefix, separators)+1]
+			if len(shared.prefix)+len(shared.suffix) > len(joint.pattern.prefix)+len(joint.pattern.suffix) {
+				joint.pattern = shared
+			}
+		}
+	}
+	var rest parts
+	for _, p := range *ps {
+		if !joint.pattern.covers(p.pattern) {
+			rest = append(rest, p)
+			continue
+		}
+		joint.join(&p.writes)
+		joint.lost += p.lost
+		joint.large = joint.large || p.large
+	}
+	*ps = append(rest, joint)
+}
+
+// weight ranks a part by its loss.
+func (p *part) weight() int64 {
+	if p.large {
+		return max(p.lost, share*fewKeys)
+	}
+	return p.lost
+}
+
+// mass returns the writes that make up a mass deletion, and their patterns. There is none if their names have nothing in common.
+//
+// It has the part with the largest loss. Another one must be more loss than turnover. It needs fewKeys or a tenth of the largest
+// loss, and a large loss of its own if its connections tell it apart.
+func (ps parts) mass(largeLoss int64) (sum writes, patterns []string) {
+	lead := &ps[0]
+	for i := range ps {
+		if ps[i].weight() > lead.weight() {
+			lead = &ps[i]
+		}
+	}
+	var named, rest []*part
+	for i := range ps {
+		p := &ps[i]
+		needed := min(fewKeys, lead.weight()/share)
+		if lead.count > fewWrites && lead.isApartFrom(&p.writes) {
+			needed = largeLoss
+		}
+		if p == lead || p.large || p.lost >= needed && 2*p.lost >= p.keys {
+			sum.join(&p.writes)
+			named = append(named, p)
+		} else {
+			rest = append(rest, p)
+		}
+	}
+	if sum.count == 1 && (lead.large || sum.keys >= largeLoss) {
+		return sum, nil
+	}
+	var all []pattern
+	for _, p := range named {
+		all = append(all, p.pattern)
+	}
+	for _, p := range rest {
+		apart := sum.count > 1 && sum.isApartFrom(&p.writes) // one write tells nothing about its connections
+		if !apart && slices.ContainsFunc(named, p.belongsTo) {
+			sum.join(&p.writes)
+			all = append(all, p.pattern)
+		}
+	}
+	return sum, widest(all)
+}
+
+// belongsTo reports whether the pattern of another part cannot keep this one out, or this one is the rest of its batches.
+func (p *part) belongsTo(other *part) bool {
+	return other.pattern.covers(p.pattern) || other.batches && other.kind == p.kind
+}
+
+// widest returns the text of the patterns that no other one covers, and nothing if one matches all names.
+func widest(all []pattern) (texts []string) {
+	slices.SortFunc(all, func(a, b pattern) int {
+		return cmp.Or(cmp.Compare(a.prefix, b.prefix), cmp.Compare(a.suffix, b.suffix))
+	})
+	for i, p := range all {
+		if p == (pattern{}) {
+			return nil
+		}
+		if !slices.ContainsFunc(all[:i], func(wider pattern) bool { return wider.covers(p) }) {
+			texts = append(texts, p.String())
+		}
+	}
+	return texts
+}

@@ -1,0 +1,122 @@
+package deletions
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/internal/state/clienttag"
+)
+
+func numbered(format string) func(int) string {
+	return func(i int) string { return fmt.Sprintf(format, i) }
+}
+
+// lettered returns names whose ids have no digits.
+func lettered(format string) func(int) string {
+	return func(i int) string { return fmt.Sprintf(format, []byte{byte('a' + i%26), byte('a' + i/26)}) }
+}
+
+func TestPatternsKeepOutTheLogoutsOfTheSameConnection(t *testing.T) {
+	long := strings.Repeat("x", familyBytes)
+	for want, c := range map[string]struct{ mistake, logout func(int) string }{
+		"order:*":         {numbered("order:%d"), numbered("session:%d")},
+		"order*":          {numbered("order%d"), numbered("session%d")},
+		"order-*":         {lettered("order-%s"), lettered("session-%s")},
+		"user:*items":     {lettered("user:%s:items"), lettered("user:%sx:session")},
+		"user:*cart":      {numbered("user:%d:cart"), numbered("user:%d:session")},
+		"app:cart:*items": {lettered("app:cart:%s:items"), numbered("app:session:%d")},
+		`\[a]\*\?\\*`:     {numbered("[a]*?\\\x00%d"), numbered("session:%d")},
+		long + "*":        {numbered(long + ":%d:cart"), numbered("session:%d")},
+	} {
+		g := withKeys(2000)
+		for i := range 600 {
+			if i%60 == 0 {
+				g.app(c.logout(i), Effect{Keys: 1})
+			}
+			g.app(c.mistake(i), Effect{Keys: 1})
+		}
+		require.Equal(t, []int64{600}, g.counts(), want)
+		d := g.Found()[0]
+		require.Equal(t, []any{[]string{want}, int64(10), uint64(2), g.slot}, []any{d.Patterns, d.LeftOut, d.First.Slot, d.Last.Slot})
+	}
+}
+
+func TestEachLargeLossHasAPatternButTurnoverHasNone(t *testing.T) {
+	g := withKeys(2000)
+	for i := range 600 {
+		g.app(fmt.Sprint("order:", i), Effect{Keys: 1})
+		g.app(fmt.Sprint("session:", i), Effect{Keys: 1})
+		g.app(fmt.Sprint("session:", i), Effect{Keys: -1})
+		if i%5 == 0 {
+			g.app(fmt.Sprint("invoice:", i), Effect{Keys: 1})
+		}
+	}
+	require.Equal(t, []int64{720}, g.counts())
+	require.Equal(t, []string{"invoice:*", "order:*"}, g.Found()[0].Patterns)
+}
+
+func TestAWorkerDoesNotPayForTheEndOfALoop(t *testing.T) {
+	g := withKeys(2000)
+	for i := range 600 {
+		if i > 590 {
+			g.send(clienttag.New("host:2", ""), "", Effect{Taken: 1})
+		}
+		g.app(fmt.Sprint("order:", i), Effect{Keys: 1})
+	}
+	require.Equal(t, []int64{600}, g.counts())
+}
+
+func TestTheLastBatchBelongsToALargeOne(t *testing.T) {
+	g := withKeys(2000)
+	g.writeKeys("host", "order:1", Effect{Keys: 500})
+	g.app("session:1", Effect{Keys: 1})
+	g.writeKeys("host", "order:2", Effect{Keys: 37})
+	require.Equal(t, []int64{537}, g.counts())
+}
+
+func TestSteadyLogoutsDoNotJoinAFinishedLoop(t *testing.T) {
+	g := withKeys(5000)
+	for i := range 600 {
+		g.writeKeys("host", fmt.Sprint("order:", i), Effect{Keys: 1})
+	}
+	for i := range 200 {
+		g.now += time.Second
+		g.app(fmt.Sprint("session:", i), Effect{Keys: 1})
+	}
+	require.Equal(t, []int64{600}, g.counts())
+}
+
+func TestNamesWithNothingInCommonHaveNoPattern(t *testing.T) {
+	g := withKeys(2000)
+	for i := range 600 {
+		g.writeKeys("host", lettered("%s")(i), Effect{Keys: 1})
+	}
+	g.app("session:1", Effect{Keys: 1})
+	require.Equal(t, []int64{601}, g.counts())
+	require.Empty(t, g.Found()[0].Patterns)
+}
+
+func TestALargeKeyIsAnnouncedWithoutTheDeletionsAroundIt(t *testing.T) {
+	g := withKeys(2000)
+	g.app("draft", Effect{Keys: 1})
+	g.app("queue", Effect{Keys: 1, Bytes: fewBytes})
+	g.app("session:1", Effect{Keys: 1})
+	require.Equal(t, []int64{1}, g.counts())
+	require.Equal(t, []uint64{2, 2}, []uint64{g.Found()[0].First.Slot, g.Found()[0].Last.Slot})
+}
+
+func TestAllKeysOfAScriptBelongToItsDeletion(t *testing.T) {
+	g, script := withKeys(2000), clienttag.New("host:1", "").AsDeleter()
+	g.slot++
+	g.send(script, "config", Effect{Keys: 1})
+	for i := range 600 {
+		g.slot++
+		g.send(script, fmt.Sprint("order:", i), Effect{Keys: 1})
+	}
+	require.Equal(t, []int64{601}, g.counts())
+	require.Empty(t, g.Found()[0].Patterns)
+}
