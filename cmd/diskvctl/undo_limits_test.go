@@ -7,7 +7,6 @@ package main
 import (
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -85,21 +84,25 @@ func TestUndoStopsBeforeACacheEvicts(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		s, value := newScene(t), strings.Repeat("v", 1000)
-		s.fill("k", 1000, value)
-		selection := s.mistake("FLUSHALL")
-		s.leaveFree(1_200_000)
-		got := undoAround(t.Context(), s.args(selection), func() { s.fill("live", 500, value) })
+		s.fill("k", 200, value) // one transaction at a time, because Progress waits for the network under a mutex
+		selection := s.during(func() { // the keys of one small write would return together
+			for i := range 200 {
+				s.send(fmt.Sprint("DEL k", i+1))
+			}
+		})
+		s.leaveFree(240_000)
+		got := undoAround(t.Context(), s.args(selection), func() { s.fill("live", 100, value) })
 		fails(t, cli.ExitFailure, "would evict other keys after", got)
-		s.expect("500", "DBSIZE")
+		s.expect("100", "DBSIZE")
 
-		s.leaveFree(1_200_000)
+		s.leaveFree(240_000)
 		source, err := history.Open(t.Context(), s.from, history.Access{})
 		require.NoError(t, err)
-		slot, err := strconv.ParseUint(selection[1], 10, 64)
-		require.NoError(t, err)
-		fillUp := sync.OnceFunc(func() { s.fill("later", 500, value) })
+		first, _ := history.ParsePosition(selection[1])
+		last, _ := history.ParsePosition(selection[3])
+		fillUp := sync.OnceFunc(func() { s.fill("later", 100, value) })
 		u, err := undo.Select(t.Context(), openClient(t, s.Group), source, undo.Options{
-			Selection: &history.Selection{Slots: []history.Position{{Slot: slot}}}, Timeout: patience, Progress: func(_, _ int64) { fillUp() },
+			Selection: &history.Selection{First: first, Last: last}, Timeout: patience, Progress: func(_, _ int64) { fillUp() },
 		})
 		require.NoError(t, err)
 		_, err = u.Plan(t.Context())
@@ -110,7 +113,7 @@ func TestUndoStopsBeforeACacheEvicts(t *testing.T) {
 		require.Zero(t, s.info("evicted_keys"))
 
 		rest := parse[undone](t, s.undo(selection, "--force", "--yes", "--json"))
-		require.EqualValues(t, 1000, part.Restored+rest.Restored)
+		require.EqualValues(t, 200, part.Restored+rest.Restored)
 		require.Positive(t, s.info("evicted_keys"))
 	})
 }
@@ -131,13 +134,14 @@ func TestUndoRevivesNoExpiredValue(t *testing.T) {
 		{text, "SET k wrong KEEPTTL", "PERSIST k", "", "--overwrite", restored},
 		{text, "SET k wrong KEEPTTL", "SET k new EX 900", "", "--overwrite", restored},
 		{hash, "DEL k", "HSET k new 1", "", "--merge", expired},
+		{hash, "HSET k more 1;EXPIRE k 900;DEL k", "HSET k new 1", "", "--merge", undo.Report{Conflicts: 1}},
 		{hash, "DEL k", "HSET k new 1", "EXPIRE k 900", "--merge", expired},
 		{hash, "DEL k", "HSET k new 1;EXPIRE k 900", "", "--merge", undo.Report{Merged: 1, Elements: 1}},
 	} {
 		bubble.Test(t, func(t *testing.T) {
 			s := newScene(t)
 			s.send(c.before...)
-			selection := s.mistake(c.mistake)
+			selection := s.mistake(strings.Split(c.mistake, ";")...)
 			s.send(strings.Split(c.early, ";")...)
 			time.Sleep(101 * time.Second)
 			if c.late != "" {

@@ -63,7 +63,7 @@ func (u *Undo) decide(e *entry) (writes bool, _ error) {
 	e.merges = false
 	switch {
 	case conflict.first == nil:
-	case e.isOutlived() && (u.Overwrite || u.Merge && e.removals <= 1):
+	case e.isOutlived() && (u.Overwrite || u.Merge && e.selected.moment == e.first.moment): // a further loss may have a later deadline
 		u.discarded -= e.discarded
 		u.tally.find(e.finding(Expired, e.expiry()+", so it keeps what a client has written since"))
 		return false, nil

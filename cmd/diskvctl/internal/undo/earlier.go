@@ -59,7 +59,7 @@ func (u *earlierUndo) observeRemoval(v *visit, at *event) {
 func (u *earlierUndo) takesBack(mark undomark.Mark, removal *event) bool {
 	return slices.ContainsFunc(mark.Writes, func(write string) bool {
 		p, _ := history.ParsePosition(write)
-		return write == removal.Write.Slot || u.last.Compare(p) < 0 && p.Compare(removal.Position) < 0
+		return write == removal.Slot || u.last.Compare(p) < 0 && p.Compare(removal.Position) < 0
 	})
 }
 
