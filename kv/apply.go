@@ -267,6 +267,9 @@ func (s *Store) start(c *command.Call, cmd *Command, a *admission) {
 		a.hold.lacked = len(c.Out) - before
 		s.budget.Abandon(relay.CannotHold)
 	}
+	if a.hold.capacity.Exceeds(len(c.Out)-before) && c.Going() && s.changesKeys() { // a script that only reads loses nothing
+		s.budget.Abandon(relay.TooLargeToHold)
+	}
 	if move := &s.replicaOf.move; move.Guarded && move.Phase == switchover.Switched && c.Logged {
 		guardWayBack(c, programs, s.programs, s.feed.recorder)
 	}

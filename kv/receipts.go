@@ -25,6 +25,16 @@ func (s *Store) capacityFor(cmd *Command, a *admission, op session.Operation) se
 	return s.sessions.CapacityFor(op, session.HeldShare(s.limit(), cmd.limit()))
 }
 
+// changesKeys reports whether the present command has changed a key. A script that it has cached does not count.
+func (s *Store) changesKeys() bool {
+	for change := range s.space.Journal.All() {
+		if change.Undo == nil {
+			return true
+		}
+	}
+	return false
+}
+
 // reclaimHeld lets the replies of dead proxies give way to one that has found no space.
 func (s *Store) reclaimHeld(size int) {
 	changed, grown := s.sessions.Reclaim(size, s.now())

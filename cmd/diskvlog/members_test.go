@@ -4,6 +4,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -11,6 +12,7 @@ import (
 	"diskv/datadir"
 	"diskv/internal/sys/vfs"
 	"diskv/paxos"
+	"diskv/server"
 	"diskv/snapshot"
 	"diskv/tests/bubble"
 	"diskv/tests/inproc"
@@ -30,7 +32,7 @@ func stateIn(t *testing.T, file string) paxos.HardState {
 // A single node grows to three members, and loses the one in the middle.
 func TestToolsFollowTheMembers(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		g := inproc.Start(t, 1, inproc.Joinable)
+		g := inproc.Start(t, 1, inproc.Joinable, func(o *server.Options) { o.Replica.IdleTime = time.Hour }) // the log stays
 		g.Join()
 		g.Join()
 		require.Eventually(t, func() bool {

@@ -86,6 +86,9 @@ func (srv *Server) greet(socket net.Conn, at port) {
 		srv.node.AcceptPeer(transport.Prepend(socket, first[:]))
 		return
 	}
+	if member { // it forwards for clients that a full leader has left to it; the rest of the crowd is for peers
+		crowded = srv.metrics.Clients.Load() > srv.settings.MaxClients.Load()+conn.Crowd/2
+	}
 	switch {
 	case crowded && !errors.Is(err, io.EOF):
 		srv.traffic.Rejected.Add(1)

@@ -105,7 +105,7 @@ func (s *sidecar) probe(n *node) {
 		return
 	}
 	n.put(func(r *replica.Replica) {
-		identity := must(parseReply(identityOf(r)))
+		identity := must(parseReply(identityOf(n, r)))
 		s.w.after(s.w.net.clientDelay(), func() {
 			s.do(func() {
 				s.core.Members().Answered(addressOf(n), identity)
@@ -128,7 +128,7 @@ func (s *sidecar) checkLinks(n *node) {
 	reply := resp.AppendArray(nil, len(tokens))
 	for _, token := range tokens {
 		l := s.relays[string(token)]
-		reply = relay.Traffic{Open: l != nil && l.at == n && l.alive(), Writing: l != nil && l.severed}.Append(reply)
+		reply = relay.Traffic{Open: l != nil && l.alive(), Writing: l != nil && l.severed}.Append(reply)
 	}
 	s.w.after(s.w.net.clientDelay(), func() {
 		s.do(func() {
@@ -185,14 +185,15 @@ func (m *receipts) Finish(r replica.Reply) {
 	})
 }
 
-func identityOf(r *replica.Replica) []byte {
+func identityOf(n *node, r *replica.Replica) []byte {
 	ready := "no"
 	if r.Serves() && r.Numbers() {
 		if ok, _ := r.Ready(); ok {
 			ready = "yes"
 		}
 	}
-	return resp.AppendStrings(resp.AppendArray(nil, 8), "cluster_id", "1", "feature_level", r.Level().String(), "ready", ready, "roster", fmt.Sprint(r.Members().Voters))
+	return resp.AppendStrings(resp.AppendArray(nil, 10), "cluster_id", "1", "member", addressOf(n),
+		"feature_level", r.Level().String(), "ready", ready, "roster", fmt.Sprint(r.Members().Voters))
 }
 
 func (s *sidecar) follow(a *application) {
@@ -204,6 +205,9 @@ func (s *sidecar) follow(a *application) {
 		}
 		if i := slices.IndexFunc(s.w.nodes, func(n *node) bool { return addressOf(n) == address }); i >= 0 {
 			a.link = newRelay(a, s.w.nodes[i])
+			if address != s.core.Members().Current() {
+				s.w.mark("proxy: spare member used")
+			}
 		} else if address != "" { // the member has been removed
 			s.core.Members().Failed(address, "no such host")
 			a.conn.LinkEnded(number, "no such host")

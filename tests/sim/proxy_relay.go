@@ -188,7 +188,7 @@ func (l *link) prepare(r *replica.Replica, words [][]byte) (c *relayed, p kv.Pre
 	switch name := string(c.args[0]); {
 	case name == relay.Begin:
 		l.s.relays[string(c.args[1])] = l
-		c.reply = identityOf(r)
+		c.reply = identityOf(l.at, r)
 	case name == "DISKV.SESSION":
 		c.reply = []byte("-CLUSTERDOWN no leader\r\n")
 		if leader := l.s.w.leader(); leader != nil {

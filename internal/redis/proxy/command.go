@@ -116,7 +116,18 @@ func newCommand(args [][]byte, catalog relay.Catalog) *command {
 	if c.verb == subscription && slices.ContainsFunc(args[1:], func(arg []byte) bool { return string(arg) == invalidations }) {
 		c.verb = pinning // a cache must notice that it has missed some
 	}
+	if c.restoresDefault() {
+		c.verb = harmless
+	}
 	return c
+}
+
+// restoresDefault reports whether the command ends a state that only a pinned connection can have.
+func (c *command) restoresDefault() bool {
+	if len(c.args) != 3 {
+		return false
+	}
+	return c.name == "client tracking" && bytes.EqualFold(c.args[2], []byte("off")) || c.name == "client reply" && bytes.EqualFold(c.args[2], []byte("on"))
 }
 
 func isNamed(args [][]byte, name string) bool {
@@ -168,6 +179,7 @@ type transaction struct {
 	reads  bool // it has a command that is no query
 	query  bool
 	mixed  bool // the member answers one of its commands itself
+	sets   bool // one of those is a setting
 	unsafe bool
 }
 
@@ -181,11 +193,10 @@ func (t *transaction) add(c *command) role {
 		t.unsafe = t.unsafe || c.traits == relay.Traits{} || c.traits.Unknown
 	case harmless, inquiry, unwatch, watch, multi: // the last two are refused
 		t.mixed = true
+	case setting:
+		t.mixed, t.sets = true, true
 	default:
-		if c.name != "select" {
-			return pins
-		}
-		t.mixed = true
+		return pins
 	}
 	return neutral
 }
@@ -213,6 +224,8 @@ func (c *command) roleIn(t *transaction) role {
 		return c.roleInStore()
 	case inquiry, watch, subscription:
 		return query
+	case setting: // a repetition may have another outcome than the one that a later write has met
+		return query
 	case publish:
 		return message
 	case pinning:
@@ -228,7 +241,7 @@ func (c *command) roleIn(t *transaction) role {
 		*t = transaction{}
 		c.mixed = ended.mixed
 		return ended.role()
-	case harmless, setting, unwatch:
+	case harmless, unwatch:
 	}
 	return neutral
 }

@@ -3,7 +3,9 @@ package proxy
 import (
 	"time"
 
+	"diskv/internal/redis/relay"
 	"diskv/internal/redis/resp"
+	"diskv/internal/redis/verdict"
 )
 
 // Conn is one connection of the application, with its link. It may outlive the application's socket, until its operations are settled.
@@ -114,6 +116,8 @@ func (c *Conn) answer(reply []byte) {
 	if first.write {
 		first.replyBytes = max(first.replyBytes, len(reply))
 	}
+	code := relay.Code(reply)
+	losesSettings := first.verb == exec && c.state.tx.sets && (code == verdict.UnknownResult || code == verdict.ReplyNotKept)
 	c.state.note(first, reply)
 	if len(c.state.login) > 0 && (len(login) == 0 || &login[0] != &c.state.login[0]) {
 		c.noteLogin()
@@ -121,6 +125,9 @@ func (c *Conn) answer(reply []byte) {
 	c.dequeue()
 	if first.verb == quit {
 		c.close()
+	}
+	if losesSettings {
+		c.giveUp("ERR", "the proxy does not know the settings of this connection after its transaction, so connect again")
 	}
 }
 
@@ -189,7 +196,7 @@ func (c *Conn) close() {
 	}
 	c.closing, c.closedAt = true, c.now
 	c.dropLink()
-	c.link.recheck, c.link.retryAt = false, 0
+	c.link.recheck, c.link.retryAt = "", 0
 	c.token += "+" // the member may have dismissed the old one
 	c.state = state{login: c.state.login, credential: c.state.credential}
 	c.reader, c.backlog = nil, backlog{}

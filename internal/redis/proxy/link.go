@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
 	"time"
 
@@ -58,7 +59,7 @@ type link struct {
 	failures int  // since the last reply to the application
 	cause    string
 	retryAt  time.Duration
-	recheck  bool // the member has closed the last link, and must be asked whether it meant to
+	recheck  string // the member that has closed the last link, and must be asked whether it meant to; empty: none
 }
 
 // Link returns the link that the connection wants. When the number changes, the driver closes the old socket, and dials the address
@@ -117,9 +118,11 @@ func (c *Conn) ReceiveLink(number uint64, data []byte) {
 // LinkEnded notes that a link has failed, or that the member has closed it.
 func (c *Conn) LinkEnded(number uint64, cause string) {
 	if number == c.link.number {
-		asks := c.link.relays && c.link.phase == serving
+		asks, address := c.link.relays && c.link.phase == serving, c.link.address
 		c.breakLink(cause)
-		c.link.recheck = asks && !c.closing
+		if asks && !c.closing {
+			c.link.recheck = address
+		}
 		c.step()
 	}
 }
@@ -127,7 +130,7 @@ func (c *Conn) LinkEnded(number uint64, cause string) {
 // wantsLink reports whether the connection needs a link now. An idle one waits for its next command, which spares a member the
 // handshakes of all connections at once.
 func (c *Conn) wantsLink() bool {
-	return len(c.queue) > 0 || c.state.subscriptions() > 0 || c.link.recheck
+	return len(c.queue) > 0 || c.state.subscriptions() > 0 || c.link.recheck != ""
 }
 
 // connect begins a link if one is due.
@@ -143,8 +146,8 @@ func (c *Conn) connect() {
 		return
 	}
 	l.number++
-	l.address = c.members.Current()
-	l.recheck = false
+	l.address = cmp.Or(l.recheck, c.members.Accepting())
+	l.recheck = ""
 	l.requests = resp.AppendCommand(nil, []byte(relay.Begin), []byte(c.token))
 	c.enter(greeting, 1)
 }
@@ -154,8 +157,12 @@ func (c *Conn) enter(p phase, replies int) {
 	c.link.since = c.now
 }
 
-// watchLink notices a silent new link, and the end of a pause. It returns whether the connection needs a step.
+// watchLink notices a silent new link, a failed spare member, and the end of a pause. It returns whether the connection needs a step.
 func (c *Conn) watchLink() bool {
+	if c.link.phase != absent && c.members.mustLeave(c.link.address) {
+		c.move()
+		return true
+	}
 	if c.link.phase == greeting && c.now-c.link.since > greetingTimeout {
 		c.breakLink("the member does not answer")
 		return true
@@ -163,13 +170,16 @@ func (c *Conn) watchLink() bool {
 	return c.link.phase == absent && c.wantsLink() && c.now >= c.link.retryAt
 }
 
-// move leaves the member, because another one has been chosen.
+// move leaves the member, unless it is the chosen one.
 func (c *Conn) move() {
+	if c.link.address == c.members.Current() {
+		return
+	}
 	if c.link.phase != absent {
 		c.breakLink("the member is not ready")
 	}
 	c.link.failures, c.link.retryAt = 0, 0
-	c.link.recheck = false
+	c.link.recheck = ""
 }
 
 // dropLink closes the link.
@@ -181,6 +191,9 @@ func (c *Conn) dropLink() {
 
 // breakLink gives up the link, and prepares the commands of its round for the next one.
 func (c *Conn) breakLink(cause string) {
+	if c.link.phase == greeting {
+		c.members.Refused(c.link.address)
+	}
 	round := c.queue[:c.sent]
 	c.link.cause = c.link.address + ": " + cause
 	c.link.retryAt = c.now + min(time.Duration(c.link.failures)*retryPause, maxRetryPause)

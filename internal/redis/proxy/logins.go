@@ -80,10 +80,15 @@ type Question struct {
 // TakeQuestion returns a question if the members have changed. [Members.Learn] takes its answer.
 func (p *Proxy) TakeQuestion() (q Question, due bool) {
 	m := &p.members
-	if !m.Ready() || m.learned && m.current.roster == m.roster || m.now < m.askAt {
+	if !m.Ready() {
 		return q, false
 	}
-	q = Question{Address: m.current.address, roster: m.current.roster}
+	who := m.accepting()
+	if m.learned && who.roster == m.roster || m.now < m.askAt && who.address+who.roster == m.asked {
+		return q, false
+	}
+	q = Question{Address: who.address, roster: who.roster}
+	m.asked = who.address + who.roster
 	q.credential = p.findLogin(func(*credential) bool { return true })
 	if q.credential != nil {
 		q.Login, q.User = q.credential.args, q.credential.user

@@ -14,6 +14,8 @@ import (
 // A frozen or cut-off member closes no connection. So the driver asks each member for its identity every [ProbeInterval].
 // All links go to one member, which the proxy leaves when another one has been better for a while. It compares the members
 // with each other, and not with the clock, so a pause of the proxy itself moves nothing. A false alarm costs only new links.
+//
+// A ready member may refuse new connections, as at its limit of clients. Its links then stay, and new ones go to another member.
 
 const (
 	// ProbeInterval is the time between two questions to a member.
@@ -26,6 +28,8 @@ const (
 	firstChoice = 500 * time.Millisecond
 	// rosterRetry is the time between two tries to learn the same addresses.
 	rosterRetry = 2 * time.Second
+	// avoidTime is the time for which new connections avoid a member that has refused one.
+	avoidTime = 2 * time.Second
 )
 
 // ErrSharded is the refusal of a cluster.
@@ -80,6 +84,7 @@ type member struct {
 	readyAt time.Duration // last answer that said ready
 	// stillReady is the time of the answer before the last one if both said ready, and otherwise 0.
 	stillReady time.Duration
+	avoidUntil time.Duration // it has refused a new connection
 }
 
 // Members chooses the member for all links.
@@ -96,6 +101,7 @@ type Members struct {
 	anonymous bool   // the last question had no login
 	roster    string // of the learned addresses
 	learned   bool
+	asked     string        // the address and the roster of the last question
 	askAt     time.Duration // for the addresses
 }
 
@@ -215,6 +221,44 @@ func (m *Members) Current() string {
 		return ""
 	}
 	return m.current.address
+}
+
+// Refused notes that a member has not served a new connection.
+func (m *Members) Refused(address string) {
+	if who := m.find(address); who != nil {
+		who.avoidUntil = m.now + avoidTime
+	}
+}
+
+// accepting returns the member for a new connection: the chosen one, or else the ready one whose last refusal is the oldest.
+// There must be a chosen member.
+func (m *Members) accepting() *member {
+	best := m.current
+	for _, who := range m.all {
+		usable := m.answers(who) && who.ready && who.cluster == m.cluster && who.level >= m.current.level
+		other := who.index != m.current.index // a member may have two addresses
+		if usable && other && m.now < best.avoidUntil && who.avoidUntil < best.avoidUntil {
+			best = who
+		}
+	}
+	return best
+}
+
+// Accepting returns the address for a new connection, or nothing.
+func (m *Members) Accepting() string {
+	if m.current == nil {
+		return ""
+	}
+	return m.accepting().address
+}
+
+// mustLeave reports whether the links to a member other than the chosen one should move, by the rules of [Members.choose].
+func (m *Members) mustLeave(address string) bool {
+	if address == m.Current() {
+		return false
+	}
+	who := m.find(address)
+	return who == nil || m.current.stillReady-who.readyAt >= leaveAfter
 }
 
 // Level returns the feature level of the chosen member, or 0.

@@ -7,6 +7,9 @@ import "time"
 // Many libraries send a whole pipeline before they read a reply. So the proxy leaves further replies at the member while many are
 // unread, and goes on reading commands (input.go).
 //
+// The end of a socket waits behind its unread bytes. So the proxy also goes on reading behind a blocking command, or it would give a
+// job to a worker that has left. If the limit stops that, the connection is closed when its job arrives, and the job returns.
+//
 // Above the limit it reads only for connections that hold little. A command or a reply may be larger than the limit, so one connection at
 // a time has the turn to complete one. Its bytes do not count against the others. A connection is closed if it holds much and makes no
 // progress, or keeps a turn for which another one waits.
@@ -23,6 +26,7 @@ const (
 // memory is the account of all connections.
 type memory struct {
 	limit, total           int64
+	subscribed             int64 // the part of the total for the names of subscriptions
 	commandTurn, replyTurn turn
 }
 
@@ -62,9 +66,11 @@ func (m *memory) pooled() int64 {
 // usage is the part of one connection.
 type usage struct {
 	commands, replies int64
+	subscribed        int64
 	progressAt        time.Duration // when the application has last sent or taken bytes
 	unreadSince       time.Duration // when the output has last been empty
 	refused           bool          // the driver waits for memory
+	inputPaused       bool          // the limit keeps the driver from reading the application
 	eviction          string        // why the connection has been closed for its memory
 }
 
@@ -78,6 +84,10 @@ func (c *Conn) account() {
 	}
 	u.replies = c.unwritten + int64(len(c.link.partial))
 	m.total += u.commands + u.replies
+	grown := c.state.subscribedBytes - u.subscribed
+	u.subscribed += grown
+	m.subscribed += grown
+	m.total += grown
 	if m.commandTurn.holder == c && u.commands <= allowance {
 		m.commandTurn = turn{}
 	}
@@ -86,22 +96,34 @@ func (c *Conn) account() {
 	}
 }
 
+// maySubscribe reports whether the connection may keep another name. Names stay for any time, so they get only half of the limit.
+func (c *Conn) maySubscribe(name []byte) bool {
+	own := c.state.subscribedBytes + subscriptionSize(name)
+	return own <= allowance || c.memory.subscribed-c.usage.subscribed+own <= c.memory.limit/2
+}
+
 // congested reports whether further replies should wait for the application. They go on if the backlog is larger, because
 // the replies to a pipeline of writes take less memory than its commands.
 func (c *Conn) congested() bool { return c.unwritten > maxUnread+c.backlog.bytes }
 
-// awaitsReader reports whether the commands go on only when the application reads.
-func (c *Conn) awaitsReader() bool {
-	return c.congested() || c.unwritten > 0 && len(c.queue) > 0 && c.queue[0].traits.Blocks
-}
+// blocked reports whether the first command may wait for any time.
+func (c *Conn) blocked() bool { return len(c.queue) > 0 && c.queue[0].traits.Blocks }
 
 // AdmitInput decides whether the driver may read from the application now. If not, the connection changes when it should ask again.
 func (c *Conn) AdmitInput() bool {
-	if c.queueBytes >= maxQueue && !c.awaitsReader() || c.pinned && len(c.link.requests) >= maxQueue {
+	if c.queueBytes >= maxQueue && !c.congested() && !c.blocked() || c.pinned && len(c.link.requests) >= maxQueue {
 		c.usage.refused = true
 		return false
 	}
-	return c.admit(c.usage.commands, len(c.queue) == 0, &c.memory.commandTurn)
+	admitted := c.admit(c.usage.commands, len(c.queue) == 0, &c.memory.commandTurn)
+	c.usage.inputPaused = !admitted
+	return admitted
+}
+
+// mayHaveLeft reports whether a pop has waited, and the proxy cannot see whether its worker is still there.
+func (c *Conn) mayHaveLeft(cmd *command) bool {
+	waited := cmd.wait != nil && (cmd.wait.ticket != 0 || c.trouble.active)
+	return waited && cmd.write && c.usage.inputPaused && !c.inputEnded
 }
 
 // AdmitReplies is [Conn.AdmitInput] for the link. A round with sessions goes on in a congestion, because other connections need these.
@@ -145,12 +167,20 @@ func (c *Conn) watchMemory() bool {
 	if cause == "" {
 		return asks
 	}
+	c.evict(cause)
+	return true
+}
+
+// evict closes the connection for its memory.
+func (c *Conn) evict(cause string) {
 	c.usage.eviction = cause
 	c.counts.Evicted++
 	c.dropOutput()
 	c.close()
-	return true
 }
+
+// blockedPipeline is the cause of an eviction.
+const blockedPipeline = "the commands behind its blocking command do not fit"
 
 // causeToEvict returns the reason for which the connection must give up its memory, or nothing.
 func (c *Conn) causeToEvict() string {
@@ -160,6 +190,8 @@ func (c *Conn) causeToEvict() string {
 	switch {
 	case stalls && c.unwritten > 0 && c.backlog.bytes > 0:
 		return "its pipeline does not fit, and it reads no replies"
+	case stalls && c.blocked() && c.backlog.bytes > 0 && c.link.phase == serving:
+		return blockedPipeline
 	case stalls && c.unwritten > allowance:
 		return "it does not read its replies"
 	case c.unwritten > 0 && c.now-c.usage.unreadSince >= stallTime && m.replyTurn.overdue(c):

@@ -121,7 +121,7 @@ func (p *Proxy) TakeReceipts() (m Receipts, due bool) {
 		m.numbers = append(m.numbers, r.seq)
 	}
 	p.receipts = append(others, m.entries...)
-	m.Address, m.at = p.members.Current(), p.now
+	m.Address, m.at = p.members.Accepting(), p.now
 	m.Args = [][]byte{[]byte(relay.Begin), []byte(option), list}
 	return m, true
 }

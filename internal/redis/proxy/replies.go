@@ -52,12 +52,16 @@ func (c *Conn) takePush(push []byte) {
 		c.takeSetupReply(push)
 		return
 	}
+	name, _ := cutFrame(rest)
+	if begins && !c.state.subscribed[kind][string(stringOf(name))] && !c.maySubscribe(stringOf(name)) {
+		c.giveUp("ERR", "the names of all subscriptions would exceed half of the proxy's --max-buffers: raise it, or subscribe to fewer channels")
+		return
+	}
 	c.send(push)
 	c.link.missed.notePush(stringOf(first), rest)
 	if kind < 0 {
 		return
 	}
-	name, _ := cutFrame(rest)
 	c.state.noteSubscription(kind, begins, stringOf(name))
 	if c.sent == 0 || c.queue[0].verb != subscription {
 		return
@@ -113,6 +117,9 @@ func (c *Conn) takeAnswer(cmd *command, reply []byte) {
 		c.release(cmd)
 		c.sent = 0
 		return
+	case cmd.session != nil && resp.Kind(reply[0]) == resp.KindArray && !isNull(reply) && c.mayHaveLeft(cmd):
+		c.evict(blockedPipeline)
+		return
 	}
 	refusesMulti := cmd.verb == multi && isError(reply) && !c.state.tx.open
 	c.link.failures = 0
@@ -155,6 +162,8 @@ func (c *Conn) answerKnown() {
 		switch {
 		case cmd.wait != nil && c.inputEnded:
 			c.close()
+		case c.mayHaveLeft(cmd):
+			c.evict(blockedPipeline)
 		case cmd.kept == nil || c.state.resp3:
 			c.answer(cmd.answer)
 		case cmd.verb == exec:

@@ -86,7 +86,7 @@ func (p *Proxy) TakeLookup() (l Lookup, due bool) {
 	for _, c := range p.conns {
 		if keys := c.dueResults(); len(keys) > 0 {
 			c.link.missed.retryAt = p.now + lookupRetry
-			return Lookup{Address: c.link.address, Commands: c.state.commandsToRead(keys), conn: c, link: c.link.number, keys: keys}, true
+			return Lookup{Address: p.members.Accepting(), Commands: c.state.commandsToRead(keys), conn: c, link: c.link.number, keys: keys}, true
 		}
 	}
 	return l, false

@@ -19,7 +19,7 @@ import (
 const maxSettling = 20 * time.Minute
 
 var errNotKept = resp.AppendError(nil, verdict.ReplyNotKept+" the command was executed once, but its member failed, and the group no longer has the reply: "+
-	"it keeps up to 32 MiB for a write, for at least a minute, and up to 64 KiB for a read while it has space")
+	"it keeps that of a write for at least a minute, and up to 64 KiB for a read while it has space")
 
 // sendRevocations appends the revocations to the requests, and returns their number.
 func (c *Conn) sendRevocations() (replies int) {

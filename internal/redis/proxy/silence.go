@@ -128,7 +128,7 @@ func (p *Proxy) TakeCheck() (k Check, due bool) {
 		}
 	}
 	p.unchecked = later
-	k.Address = p.members.Current()
+	k.Address = p.members.Accepting()
 	k.Args = [][]byte{[]byte(relay.Begin), []byte(relay.Check), bytes.Join(tokens, []byte(" ")), []byte(member)}
 	return k, len(tokens) > 0
 }

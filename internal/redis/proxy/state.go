@@ -19,7 +19,8 @@ type state struct {
 	name       []byte
 	settings   map[string][][]byte // the last successful command for each setting
 
-	subscribed [len(subscribeWords)]map[string]bool
+	subscribed      [len(subscribeWords)]map[string]bool
+	subscribedBytes int64
 
 	tx       transaction
 	queued   []*command // of tx, unless it has failed
@@ -45,7 +46,7 @@ func (s *state) note(c *command, reply []byte) {
 	case s.tx.open && c.isQueued():
 		s.noteQueued(c, reply)
 	case c.verb == exec && s.tx.open:
-		s.noteSelects(reply)
+		s.noteQueuedSettings(reply)
 		s.endTransaction()
 	case isError(reply):
 		s.txFailed = s.tx.open
@@ -65,16 +66,16 @@ func (s *state) noteQueued(c *command, reply []byte) {
 	s.txBytes += c.size
 }
 
-// noteSelects follows the SELECT commands of an executed transaction.
-func (s *state) noteSelects(reply []byte) {
-	if !s.tx.mixed || resp.Kind(reply[0]) != resp.KindArray {
+// noteQueuedSettings follows the settings of an executed transaction.
+func (s *state) noteQueuedSettings(reply []byte) {
+	if !s.tx.sets || resp.Kind(reply[0]) != resp.KindArray {
 		return
 	}
 	rest := body(reply)
 	for _, c := range s.queued {
 		var element []byte
 		element, rest = cutFrame(rest)
-		if c.name == "select" && len(element) > 0 && !isError(element) {
+		if c.verb == setting && len(element) > 0 && !isError(element) {
 			s.noteSetting(c)
 		}
 	}
@@ -163,11 +164,22 @@ func confirmation(word []byte) (kind int, begins bool) {
 	return -1, false
 }
 
+// subscriptionSize returns the memory of a subscription.
+func subscriptionSize(name []byte) int64 {
+	const entryBytes = 48
+	return entryBytes + int64(len(name))
+}
+
 func (s *state) noteSubscription(kind int, begins bool, name []byte) {
-	if !begins {
-		delete(s.subscribed[kind], string(name))
+	if s.subscribed[kind][string(name)] == begins {
 		return
 	}
+	if !begins {
+		delete(s.subscribed[kind], string(name))
+		s.subscribedBytes -= subscriptionSize(name)
+		return
+	}
+	s.subscribedBytes += subscriptionSize(name)
 	if s.subscribed[kind] == nil {
 		s.subscribed[kind] = make(map[string]bool)
 	}

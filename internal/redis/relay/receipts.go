@@ -26,6 +26,10 @@ const MaxReceipts = 200
 const CannotHold = verdict.TryAgain + " the command was not executed, because replies that no proxy has acknowledged fill their share of the memory: " +
 	"those of a dead proxy give way after a minute; raise the memory limit if this lasts"
 
+// TooLargeToHold is the error for a write that was undone, because the group can never hold its reply.
+const TooLargeToHold = "ERR the command was not executed, because its reply exceeds the 32 MiB that the group can keep for diskvd proxy, " +
+	"and a failover would lose it: take fewer elements at a time, or send this command directly to a member"
+
 // TakesReceipts reports whether an option is followed by receipts.
 func TakesReceipts(option []byte) bool {
 	return string(option) == Acknowledge || string(option) == Renew || string(option) == Refund

@@ -45,6 +45,12 @@ const (
 	freshWord     = "DISKV.OP.FRESH"
 )
 
+// The largest size of a [Prefix]. A member allows it beyond its limits for a command.
+const (
+	MaxPrefixArgs  = 6
+	MaxPrefixBytes = 128
+)
+
 // maxTicket leaves room for the tickets that follow.
 const maxTicket = 1 << 62
 

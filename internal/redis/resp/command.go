@@ -78,6 +78,8 @@ type CommandReader struct {
 	opt        Options
 	restricted bool // see Restrict
 
+	prefixArgs, prefixBytes uint8 // see AllowPrefix
+
 	buf  []byte
 	r, w int // buf[r:w] has arrived and is not consumed
 	pos  int // number of these bytes that are already parsed

@@ -10,12 +10,18 @@ type Limits struct {
 	Framing int64
 }
 
+// AllowPrefix lets each command exceed the raised limits by some arguments and their bytes.
+func (c *CommandReader) AllowPrefix(args, size uint8) { c.prefixArgs, c.prefixBytes = args, size }
+
 // limits returns the present limits.
 func (c *CommandReader) limits() Limits {
-	if c.opt.Raised != nil {
-		return c.opt.Raised()
+	if c.opt.Raised == nil {
+		return Limits{Bulk: c.opt.MaxBulk, Command: c.opt.MaxCommand, Args: c.opt.MaxArgs}
 	}
-	return Limits{Bulk: c.opt.MaxBulk, Command: c.opt.MaxCommand, Args: c.opt.MaxArgs}
+	most := c.opt.Raised()
+	most.Args += int(c.prefixArgs)
+	most.Command += int64(c.prefixBytes)
+	return most
 }
 
 // isPayload reports whether the next argument, of n bytes, is an acceptable payload of RESTORE.

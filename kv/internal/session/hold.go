@@ -72,6 +72,9 @@ func (c Capacity) Holds(size int) bool { return c.wants(size) && !c.full[sizeCla
 // Lacks reports whether a reply of some size is to be held, but has no space now.
 func (c Capacity) Lacks(size int) bool { return c.wants(size) && c.full[sizeClassOf(size)] }
 
+// Exceeds reports whether a reply of some size is to be held, but is too large for that at any time.
+func (c Capacity) Exceeds(size int) bool { return c.holds && size > MaxPoppedReply }
+
 func (c Capacity) wants(size int) bool { return c.holds && size > SmallReply && size <= MaxPoppedReply }
 
 // HeldBytes returns the size of the held replies.

@@ -4,6 +4,7 @@ import (
 	"sync"
 
 	"diskv/internal/atomicptr"
+	"diskv/internal/redis/relay"
 )
 
 // A proxy connects again when its relay ends, which would defeat CLIENT KILL and the limits of sweep.go. A last message could
@@ -42,6 +43,7 @@ func (c *Conn) BeginRelay(token string) bool {
 	c.pool.relays.remove(c)
 	atomicptr.Store(&c.token, &token)
 	c.pool.relays.add(token, c)
+	c.In.reader.AllowPrefix(relay.MaxPrefixArgs, relay.MaxPrefixBytes)
 	return true
 }
 

@@ -1,6 +1,8 @@
 package sidecar
 
 import (
+	"bytes"
+
 	"diskv/internal/redis/resp"
 )
 
@@ -24,8 +26,16 @@ func (s *Server) send(k *courier, address string, args [][]byte, take func(resp.
 		s.lock()
 		defer s.unlock()
 		k.busy = false
+		s.noteRefusal(address, reply)
 		take(reply)
 	})
+}
+
+// noteRefusal tells the core about a member that has not served a connection of the proxy's own. The caller has the lock.
+func (s *Server) noteRefusal(address string, reply resp.Value) {
+	if reply.Kind == 0 || reply.Err() != nil && bytes.HasPrefix(reply.Str, []byte("ERR max number of clients")) {
+		s.core.Members().Refused(address)
+	}
 }
 
 // deliver is one attempt of send. It keeps no connection after an error, because a load balancer may then choose a better member.

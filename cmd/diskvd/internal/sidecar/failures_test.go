@@ -363,10 +363,12 @@ func TestAConnectionOutlivesAllMembers(t *testing.T) {
 		admin.check("ACL SETUSER app on >secret +@all ~*", "+OK")
 		a := r.connect()
 		a.check("AUTH app secret; MULTI; INCR n", "+OK +OK +QUEUED")
+		g := r.gates[0]
+		g.set(func() { g.frozen = true }) // the proxy notices the new members late
 		r.Join()
 		r.Join()
-		time.Sleep(time.Second)
-		require.Eventually(r.t, func() bool { return dial(r.t, r.Addrs[1]).do("DISKV.MEMBERS REMOVE 0")[0] != '-' }, time.Minute, 100*time.Millisecond)
+		time.AfterFunc(time.Second, func() { g.set(func() { g.frozen = false }) })
+		require.Eventually(r.t, func() bool { return dial(r.t, r.Addrs[1]).do("DISKV.MEMBERS REMOVE 0")[0] != '-' }, time.Minute, time.Millisecond)
 		_ = r.AwaitEnd(0)
 		r.AwaitMembers(func(m *paxos.Membership) bool { return !m.Voters.Has(0) })
 		a.check("EXEC; ACL WHOAMI", "*1 :1 $3 app")

@@ -20,6 +20,7 @@ func (s *Server) lookUpResults() {
 		s.lock()
 		defer s.unlock()
 		s.lookingUp = false
+		s.noteRefusal(lookup.Address, reply)
 		s.core.LookedUp(lookup, reply)
 		if s.ctx.Err() == nil {
 			s.lookUpResults()

@@ -97,12 +97,13 @@ func (s *Server) askForMembers(question proxy.Question) {
 		reply, err = q.ask(question.Login)
 	}
 	code, _, _ := strings.Cut(string(reply.Str), " ")
-	refused := reply.Err() != nil && !verdict.InvitesRetry(code)
+	refused := reply.Err() != nil && verdict.Of(reply) == verdict.Decided
 	if err == nil && reply.Err() == nil {
 		reply, _ = q.ask(resp.Words("DISKV.ROUTES"))
 	}
 	s.lock()
 	defer s.unlock()
+	s.noteRefusal(question.Address, reply)
 	if refused {
 		s.opts.Logger.Warn("a member refuses the login with which the proxy asks for new members, so it tries another login of the application",
 			"address", question.Address, "user", cmp.Or(question.User, "default"), "error", code)
