@@ -206,6 +206,7 @@ func TestAllAreKilledDuringChanges(t *testing.T) {
 		op.introduce(m)
 		op.awaitVoters(4)
 
+		time.Sleep(3 * time.Second) // the leader holds an earlier removal back, so the crash would miss it
 		leaves := leaderOf(t, g)
 		require.NoError(t, dial(t, leaves).Send("DISKV.MEMBERS", "REMOVE", strconv.Itoa(leaves.Index)))
 		crash(50 * time.Millisecond)
