@@ -263,6 +263,9 @@ func (s *Service) lead(r *replica.Replica, o *order) (resp.Value, error) {
 	case o.verb == "list":
 		return s.memberList(r), nil
 	case o.verb == "join":
+		if err := s.checkDiscovery(r.Members(), o); err != nil {
+			return resp.Value{}, err
+		}
 		return s.admit(r, o)
 	case o.verb == "leader" && !o.away:
 		return intValue(self), r.MoveLeader(o.ID)
