@@ -200,6 +200,7 @@ func (srv *Server) BeginRound(r *replica.Replica) {
 
 // BeforeReplies runs on the event loop, before it finishes requests.
 func (srv *Server) BeforeReplies(r *replica.Replica) {
+	srv.admin.WatchMembers()
 	srv.handlers.Invalidate(r)
 	srv.listener.Follow(r)
 	srv.updateUsers(r)

@@ -131,9 +131,3 @@ func (rt *Router) Siblings() []string {
 	v := rt.View()
 	return v.Addrs(rt.siblings(v))
 }
-
-// hasVoterBeyond reports whether a voter has an address that none had in an earlier view.
-func (v *View) hasVoterBeyond(earlier *View) bool {
-	known := earlier.Addrs(earlier.Members.Voters)
-	return slices.ContainsFunc(v.Addrs(v.Members.Voters), func(addr string) bool { return !slices.Contains(known, addr) })
-}

@@ -197,9 +197,6 @@ func (rt *Router) Publish(r *replica.Replica) {
 	next.Level = r.Level()
 	if m := r.Members(); m != old.Members {
 		rt.setMembers(&next, m)
-		if next.hasVoterBeyond(old) {
-			next.NewVoterAt = rt.node.Uptime()
-		}
 	}
 	_, next.Why = r.Ready()
 	var leader paxos.ReplicaID

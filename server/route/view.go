@@ -28,8 +28,6 @@ type View struct {
 	Members *paxos.Membership
 	// LeaderSince is the uptime at which this member learned of the present leader, or of the last one.
 	LeaderSince time.Duration
-	// NewVoterAt is the uptime at which the voters last gained an address, or 0.
-	NewVoterAt time.Duration
 	// StandaloneReplies is the setting standalone-replies of a plain group. A new group
 	// has its first value before its first entry.
 	StandaloneReplies bool

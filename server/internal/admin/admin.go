@@ -111,9 +111,10 @@ type Service struct {
 	texts   byName // values of remembered settings
 	changed byName // has an empty text for each setting that CONFIG SET has changed
 
-	loop     stats.LoopMeter
-	speed    speedometer
-	arrivals arrivals
+	loop      stats.LoopMeter
+	speed     speedometer
+	arrivals  arrivals
+	discovery discovery
 
 	backups    atomic.Int64  // running
 	lending    chan struct{} // has an element for each DISKV.BACKUP FILE at work

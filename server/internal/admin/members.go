@@ -263,7 +263,7 @@ func (s *Service) lead(r *replica.Replica, o *order) (resp.Value, error) {
 	case o.verb == "list":
 		return s.memberList(r), nil
 	case o.verb == "join":
-		if err := s.checkDiscovery(r.Members(), o); err != nil {
+		if err := s.discovery.check(o, s.Node.Uptime()); err != nil {
 			return resp.Value{}, err
 		}
 		return s.admit(r, o)
@@ -280,27 +280,11 @@ func (s *Service) lead(r *replica.Replica, o *order) (resp.Value, error) {
 	if err := s.checkVanished(r); err != nil && o.Kind != replica.AddMember && o.Kind != replica.SetPriority {
 		return resp.Value{}, err
 	}
-	if err := s.checkDiscovery(r.Members(), o); err != nil {
+	if err := s.discovery.check(o, s.Node.Uptime()); err != nil {
 		return resp.Value{}, err
 	}
 	id, err := r.ChangeMembers(o.MemberChange)
 	return intValue(id), err
-}
-
-// discoveryTime is the time that proxies get to learn the address of a new voter. They notice one within 200 ms.
-const discoveryTime = 3 * time.Second
-
-// checkDiscovery holds the end of a voter back while another one is new. A proxy learns addresses only from the members that it
-// knows, so it would lose a group whose members are all replaced at once.
-func (s *Service) checkDiscovery(m *paxos.Membership, o *order) error {
-	v := s.Router.View()
-	removes := o.Kind == replica.RemoveMember && !o.force
-	replaces := o.Kind == replica.ReplaceMember && v.Addr(o.ID) != o.Address
-	recent := v.NewVoterAt != 0 && s.Node.Uptime()-v.NewVoterAt < discoveryTime
-	if recent && (removes || replaces) && m.Voters.Has(o.ID) {
-		return fmt.Errorf("%w: clients get %s to learn the address of a new member", replica.ErrPending, discoveryTime)
-	}
-	return nil
 }
 
 // handOver is [replica.Replica.HandOver], unless this member would take the leadership back.
