@@ -104,9 +104,9 @@ func (c *Core) CompleteVoters() Members {
 
 // Backlogged reports whether progress may wait for a processor, instead of a
 // disk or the network. Either this replica has a backlog of entries to apply, or
-// it leads and a voter is busy.
+// it leads and a voter is busy. One that waits for a snapshot needs no processor.
 func (c *Core) Backlogged() bool {
-	for id := range c.members.Voters.All() {
+	for id := range (c.members.Voters &^ c.lead.reloading).All() {
 		if p := &c.lead.peers[id]; p.busy && c.now-p.votedAt < c.cfg.ElectionTimeout {
 			return true
 		}

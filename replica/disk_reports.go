@@ -55,6 +55,12 @@ func (s *diskReports) runsBelow(now time.Duration, id paxos.ReplicaID, slot paxo
 	return heard.fresh(now) && heard.Kept < slot
 }
 
+// damagedBefore reports whether a member has recently said that it knows of damage, and has yet to apply a slot.
+func (s *diskReports) damagedBefore(now time.Duration, id paxos.ReplicaID, slot paxos.Slot) bool {
+	heard := &s.of[id]
+	return heard.fresh(now) && !heard.Sound && heard.Copies.Applied < slot
+}
+
 // logged takes the commit index that a sync will make durable. It follows one sync at a time.
 func (s *diskReports) logged(commit paxos.Slot, sync uint64) {
 	if s.sync == 0 {

@@ -97,6 +97,14 @@ func (c census) notUnformed() []string {
 	return c.describe(out, recovering, "lost its disk", "lost their disks")
 }
 
+// whyNoLeader gives the likely reason for which a group has no leader.
+func (c census) whyNoLeader(voters paxos.Members) string {
+	if len(c[intact]) >= voters.Quorum() {
+		return "an election is under way"
+	}
+	return fmt.Sprintf("fewer than %d of %d members can be reached, or an election is under way", voters.Quorum(), voters.Size())
+}
+
 // missing describes the voters that have their data, that lost their disks and that are not heard. It also
 // states the quorum. dispensable has the partner without which this member could go on.
 func (c census) missing(voters, dispensable paxos.Members) string {

@@ -55,6 +55,7 @@
 //
 // A member deletes its quarantine only with a permit too. In each of the last four rows, the others first verify their
 // files (verification.go), so that the member does not give up the last intact copy of a value. holders.go says who counts for a permit.
+// If the others cannot apply the log without it, a member goes back to a snapshot in its quarantine, but never to its votes (quarantined.go).
 //
 // # Use
 //

@@ -89,6 +89,10 @@ type Output struct {
 	// DiscardQuarantine requests the removal of the remains of lost disks and damaged files. The group has permitted that.
 	DiscardQuarantine bool
 
+	// QuarantinedSnapshot, if not nil, asks a member that has lost its disk for an intact snapshot of its group with one of these slots.
+	// If its quarantine has one, the driver stores that like a received one, and restarts the replica.
+	QuarantinedSnapshot *cold.Slots
+
 	// Lost, if not empty, is the reason why this replica's disk is not the one
 	// with which it last voted. The driver must quarantine the directory and
 	// restart the replica as one that has lost its disk.

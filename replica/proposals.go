@@ -90,6 +90,8 @@ func (r *Replica) Propose(t Token, cmd []byte) {
 func (r *Replica) admitProposal(size int) {
 	p := &r.proposals
 	switch {
+	case r.values.groupDown:
+		p.refusal = NoLeader
 	case !r.leading || r.suspect():
 		p.refusal = NotLeader
 	case p.bytes > 0 && p.bytes+size > r.opts.MaxQueueBytes:

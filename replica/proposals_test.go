@@ -246,8 +246,10 @@ func TestStatus(t *testing.T) {
 	g.run(time.Second)
 	ok, why := lead.r.Ready()
 	require.False(t, ok)
-	require.Contains(t, why, "no leader: fewer than 2 of 3 members can be reached")
+	require.Contains(t, why, "no leader: an election is under way", "it has heard the others lately")
 	g.run(2 * time.Second)
+	_, why = lead.r.Ready()
+	require.Contains(t, why, "no leader: fewer than 2 of 3 members can be reached")
 	for i, d := range lead.r.Status().Disks {
 		require.Equal(t, i == int(lead.index), d.Votes, "the others were not heard for a while")
 		require.False(t, d.Lost)

@@ -16,6 +16,10 @@ func (r *Replica) Read(t Token, q []byte) { r.ReadWithin(t, q, &Allowance{Bytes:
 // queries may share. The reply that exceeds the limit is still given. All
 // queries after it are Deferred, so the deferred queries are always the last.
 func (r *Replica) ReadWithin(t Token, q []byte, allow *Allowance) {
+	if r.values.groupDown {
+		r.out.reply(t, NoLeader, nil)
+		return
+	}
 	if !r.leading || r.suspect() {
 		r.out.reply(t, NotLeader, nil)
 		return
@@ -52,7 +56,7 @@ func (r *Replica) admitRead(q query) {
 // the query's arrival.
 func (r *Replica) confirmByLease(q *query) ReadPath {
 	l, ok := r.core.ReadLease()
-	if !ok || !r.machine.localReads() || !r.Serves() || r.suspect() {
+	if !ok || !r.machine.localReads() || !r.Serves() || r.suspect() || r.values.groupDown {
 		return ReadNoLease
 	}
 	q.at, q.atIsBound = l.LatestTime, !r.leading
@@ -102,7 +106,7 @@ func (r *Replica) ReadStale(t Token, q []byte, allow *Allowance) {
 // ReadHere is [Replica.ReadWithin] for any member that [Replica.Serves]. After NotLeader the
 // caller may try again.
 func (r *Replica) ReadHere(t Token, q []byte, allow *Allowance) {
-	if r.leading || !r.Serves() {
+	if r.leading || r.values.groupDown || !r.Serves() {
 		r.ReadWithin(t, q, allow)
 		return
 	}

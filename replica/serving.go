@@ -67,9 +67,10 @@ func (p *applyLag) measure(now time.Duration, opts *Options, applied paxos.Slot,
 }
 
 // Serves reports whether this member takes requests with [Replica.Submit], [Replica.ReadHere] and
-// [Replica.Await]. A follower does while it applies the log promptly, also during an election.
+// [Replica.Await]. A follower does while it applies the log promptly, also during an election. If it waits for a damaged
+// value like its leader, it takes them to refuse them, because forwarding would only delay the error.
 func (r *Replica) Serves() bool {
-	if r.leading {
+	if r.leading || r.values.groupDown {
 		return true
 	}
 	return r.applyLag.prompt && !r.opts.LeaderOnly && r.Numbers() && !r.HasLostDisk() && r.digests.reload == nil && !r.download.Active() &&

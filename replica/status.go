@@ -244,14 +244,15 @@ func (r *Replica) Ready() (ok bool, why string) {
 	case !r.hasLeader && m.Voters == paxos.Only(r.id.Index) && r.now.Mono < r.group.startedAt+r.oldCopy.listen:
 		return false, "this node has just started, and listens for members that its group may have gained"
 	case !r.hasLeader:
-		return false, fmt.Sprintf("no leader: fewer than %d of %d members can be reached, or an election is under way; %s",
-			m.Voters.Quorum(), m.Voters.Size(), r.missing())
+		return false, "no leader: " + r.sightings().census(m.Voters).whyNoLeader(m.Voters) + "; " + r.missing()
 	case r.values.lost != nil:
 		return false, "the log needs a value that no member has: this member repairs its other values, and then exits"
 	case r.digests.lacksValue():
 		return false, "this member needs a damaged value that the others have changed: it loads the state from the leader"
 	case r.values.incomplete():
 		return false, "this member builds its search indexes, and gets their damaged documents from the others"
+	case r.values.troubled || r.values.stop.pending(r.core.Applied()):
+		return false, "the log of this member needs a damaged value: it asks the other members for a copy"
 	case r.digests.reload != nil:
 		return false, "the state of this member differs from that of the majority: it loads the state from the leader"
 	case r.id.Phase == PhaseRecovering:

@@ -35,6 +35,8 @@ func (r *Replica) Numbers() bool {
 // before its reply.
 func (r *Replica) Submit(t Token, cmd []byte) {
 	switch queued := r.sender.Bytes(); {
+	case r.values.groupDown:
+		r.refusal = NoLeader
 	case !r.Serves():
 		r.refusal = NotLeader
 	case queued > 0 && queued+len(cmd) > r.opts.MaxQueueBytes && !r.Splits(len(cmd)):
@@ -113,9 +115,12 @@ type Wait sender.Wait
 // A wait that a leader may have seen has no timeout, because only the log knows its end.
 func (r *Replica) Await(t Token, cmd []byte, ticket int64) *Wait {
 	w := r.sender.NewWait(r.now.Mono, t, cmd, ticket)
-	if r.Serves() && r.Numbers() {
+	switch {
+	case r.values.groupDown:
+		r.out.reply(t, NoLeader, nil)
+	case r.Serves() && r.Numbers():
 		r.sender.Await(w)
-	} else {
+	default:
 		r.out.reply(t, NotLeader, nil)
 	}
 	return (*Wait)(w)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"diskv/internal/release"
 	"diskv/internal/state/cold"
 	"diskv/paxos"
 	"diskv/replica/internal/fetch"
@@ -35,6 +36,8 @@ type values struct {
 	gate   gate
 	kept   keptSnapshots
 
+	quarantined quarantinedState
+
 	upkeepReader batchReader // scratch memory
 
 	needed, expected fetch.Claim   // by the paused command: now, and probably later
@@ -43,6 +46,7 @@ type values struct {
 	outrun           error         // of a value that it needs, and that a member with a newer state no longer has
 	rereadAt         time.Duration // end of its pause after a failure
 	troubled         bool          // it is a logged step, and has failed to get a value
+	chosenAtMiss     paxos.Slot    // the commit index at that failure
 	stop             replayStop
 	salvage          *fetch.Salvage // follows lost in a group; nil: not begun
 
@@ -52,7 +56,8 @@ type values struct {
 	savedOn   bool // the newest snapshot has the setting
 	stats     cold.Stats
 	statsAt   time.Duration // time of the next look at them
-	hung      bool          // a read or a spill makes no progress, so requests time out
+	hung      bool          // a read, a repair or a spill makes no progress, so requests time out
+	groupDown bool          // the log has long waited for a damaged value, here and at the leader, so requests fail at once
 	tidyAt    time.Duration // last time without released files
 	idleSince time.Duration // start of the last pause that spillWhenIdle has seen
 	resignAt  time.Duration // earliest time of the next transfer of the leadership
@@ -348,7 +353,7 @@ func (v *values) tick(timeout time.Duration) {
 	}
 	lacksValue := !v.needed.Ready() || v.needed.Failed() // the brief pause of a query ends by itself
 	unrepaired := v.runner.turn.paused && lacksValue && f.Now >= v.missedAt+timeout
-	v.hung = f.LongestWait() >= timeout || unrepaired || v.holdsWrites() && v.spills.Stuck()
+	v.hung = f.LongestWait() >= timeout || unrepaired || v.troubled || v.holdsWrites() && v.spills.Stuck()
 	if v.machine != nil && f.Now >= v.statsAt {
 		v.statsAt = f.Now + statsInterval
 		v.review()
@@ -415,14 +420,24 @@ func (r *Replica) tickValues() {
 	v.tick(r.opts.RequestTimeout)
 	v.spillWhenIdle(&r.snapshots)
 	r.core.AllowBacklog(r.digests.allowedBacklog(r.reports.resources.MemoryLimit))
-	if r.exec.abandoned || v.outrun != nil {
+	if !v.troubled {
+		v.chosenAtMiss = r.core.Commit()
+	}
+	leaderWaits := r.leading || r.hasLeader && r.diskReports.damagedBefore(now, r.leader, v.chosenAtMiss)
+	v.groupDown = v.troubled && leaderWaits && now >= v.missedAt+r.opts.RequestTimeout/2
+	overdue := v.hung && r.core.Applied() < r.core.Commit()
+	if r.exec.abandoned || v.outrun != nil || overdue {
 		r.reads.refuseReady()
+	}
+	if v.fetcher.Recovering && r.hasLeader {
+		if wanted := v.quarantined.look(now, v.fetcher.Misses, r.core.Applied(), r.applyLag.leaderCommit, &r.diskReports); wanted != nil {
+			r.out.QuarantinedSnapshot = wanted
+		}
 	}
 	if !r.leading {
 		v.resignAt = now + r.opts.electionTimeout()
 	} else if (v.hung || v.incomplete()) && now >= v.resignAt {
-		v.resignAt = now + r.opts.RequestTimeout
-		r.core.TransferLeadership()
+		v.resign(r.core, r.levels.group, &r.reports, &r.diskReports, r.opts.RequestTimeout)
 	}
 	if v.kept.active && !v.keepsForPeer() {
 		r.dropCovered()
@@ -443,6 +458,22 @@ func (r *Replica) tickValues() {
 		r.reads.timeEntry.request()
 	} else {
 		r.core.AskRead(0, true)
+	}
+}
+
+// resign hands the leadership of a member that waits for values to one that gets further. Members that wait at the same
+// slot would pass it back and forth, and each election interrupts the repair and restarts the timeouts of the clients.
+func (v *values) resign(core *paxos.Core, level release.Level, rs *reports, disks *diskReports, pause time.Duration) {
+	now := v.fetcher.Now
+	behind := core.Applied() < core.Commit() && disks.inUse(level)
+	var noBetter []paxos.ReplicaID
+	for id := range v.fetcher.Peers.All() {
+		if rs.asksForCopy(id) || behind && disks.recent(now, id).Copies.Applied <= core.Applied() {
+			noBetter = append(noBetter, id)
+		}
+	}
+	if begun := core.TransferLeadership(noBetter...); begun {
+		v.resignAt = now + pause
 	}
 }
 

@@ -3,7 +3,6 @@ package server
 import (
 	"context"
 	"crypto/tls"
-	"errors"
 	"net"
 	"sync"
 	"time"
@@ -122,7 +121,7 @@ func (n *Node) close() error {
 func Run(ctx context.Context, n *Node) error {
 	for {
 		err := n.run(ctx)
-		if !errors.As(err, new(*node.LostDiskError)) && !errors.As(err, new(*replica.UnreadableError)) {
+		if !node.Reopens(err) {
 			return err
 		}
 		n, err = Open(n.opts)

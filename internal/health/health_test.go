@@ -236,3 +236,15 @@ func TestWhoVotesWithoutItsState(t *testing.T) {
 	own.Values.AcceptsBacklog = false
 	require.False(t, VotesWithoutState(1, own, facts("")))
 }
+
+func TestAdviceWhenTheLeaderLacksAValueToo(t *testing.T) {
+	const waits = "values_damage:checksum values_hung:1"
+	for state, want := range map[State]string{Lost: "Keep the quarantine", Hung: "rename IDENTITY"} {
+		g := serving(waits, waits, map[State]string{Hung: "disk_error:EIO"}[state])
+		g.Serving = false
+		g.Members[0].State = CutOff
+		g.Members[1].State = CutOff
+		g.Members[2].State = state
+		require.Contains(t, judged(g)[0].Next, want)
+	}
+}

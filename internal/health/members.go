@@ -30,7 +30,7 @@ func (j *judge) votes() {
 		case m.active():
 		case m.Facts != nil && m.Facts.Values.Reloading && !m.obstructed():
 			j.explain(m, missing, "waits for a damaged value, or for a copy of the data", "Wait: it recovers by itself. "+stopNobody)
-		case m.State == Behind, m.obstructed(): // it has its own finding
+		case m.State == Behind, m.obstructed(), m.Facts.LacksValue(): // it has its own finding
 		case m.State == Down:
 			j.down(m, missing)
 		case m.State == Hidden:
@@ -161,7 +161,7 @@ func (j *judge) outage() {
 	case len(j.having((*Facts).salvages)) > 0:
 		j.stoppedByLostValue()
 	case len(j.inState(Hung)) > 0: // their findings have the cause
-	case led && slices.ContainsFunc(j.Members, (*Member).awaitsValue):
+	case j.Leader != nil && slices.ContainsFunc(j.Members, (*Member).awaitsValue):
 		j.stalledByValues()
 	case led:
 		j.find(groupDown, j.Name+" has a leader, but too few members keep up with it for a majority",

@@ -86,7 +86,7 @@ func (j *judge) progress(m *Member) {
 	switch {
 	case p.DiskError != "":
 		j.findAt(m, j.weigh(diskHangs), "has a disk that hangs or fails, so it cannot vote",
-			first+"Check the disk of "+m.place()+": it may be detached, frozen or broken. "+stopNobody).Detail = p.DiskError
+			first+"Check the disk of "+m.place()+": it may be detached, frozen or broken. "+stopNobody+j.freeSnapshot()).Detail = p.DiskError
 	case p.FitsInPlace:
 		j.findAt(m, j.weigh(copyFails), cannotCopy,
 			first+"From feature level 0.5 it deletes its outdated data by itself, if the other members are a healthy majority and have verified their files. Otherwise free "+free)

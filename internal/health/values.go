@@ -81,11 +81,15 @@ func (f *Facts) diskAdvice() string {
 
 // awaitsValue reports whether a member votes, but cannot execute the log without a value or a copy from the others.
 func (m *Member) awaitsValue() bool {
-	if m.Facts == nil || !m.counts() || m.active() {
+	if m.Facts == nil || !m.counts() {
 		return false
 	}
-	v := &m.Facts.Values
-	return v.Reloading || v.Damage != "" && (m.State == CutOff || m.State == Behind)
+	return m.Facts.LacksValue() || m.Facts.Values.Damage != "" && (m.State == CutOff || m.State == Behind)
+}
+
+// LacksValue reports whether a member executes nothing until it gets a damaged value, or a copy of the data. f may be nil.
+func (f *Facts) LacksValue() bool {
+	return f != nil && (f.Values.Reloading || f.Values.Hung && f.Values.Damage != "")
 }
 
 // VotesWithoutState reports whether a member that waits for a copy still counts toward its leader's majority. Either facts may be nil.
@@ -109,8 +113,21 @@ func (j *judge) stoppedByLostValue() {
 // stalledByValues explains a group whose leader lacks a majority of members that execute the log.
 func (j *judge) stalledByValues() {
 	waiting := j.subject(j.those((*Member).awaitsValue), "waits for a damaged value", "wait for damaged values")
-	j.find(groupDown, waiting+", so writes wait until a majority has caught up",
-		"Wait: each member gets its values or a copy of the data by itself, one after the other. Start any member that is down. "+stopNobody)
+	next := "Wait: each member gets its values or a copy of the data by itself, one after the other. Start any member that is down. " + stopNobody
+	if lost := j.inState(Lost); len(lost) > 0 {
+		next += "\nKeep the quarantine of " + List(lost, (*Member).place) + ": it may have the last copy. If no member applies a slot or copies data for" +
+			" several minutes, no copy is left. Then restore a backup, or drop the key with diskvlog recover --force-new-group --drop-damaged-values: see " + lostMajorityPage + "."
+	}
+	j.find(groupDown, waiting+", so writes wait until a majority has caught up", next)
+}
+
+// freeSnapshot returns a further step for a member with a failing disk, whose snapshot may be the only way past a damaged value.
+func (j *judge) freeSnapshot() string {
+	if j.Serving || !slices.ContainsFunc(j.Members, (*Member).awaitsValue) {
+		return ""
+	}
+	return "\nThe others wait for a damaged value, and may need its snapshot. If only its IDENTITY or its log stays unreadable, stop it," +
+		" rename IDENTITY to IDENTITY.old, and start it. It then recovers as after a lost disk, and uses that snapshot."
 }
 
 // values looks at the value files of a member.

@@ -147,7 +147,7 @@ func (s *survey) group(listed roster) *group {
 		}
 	}
 	g.Needed = paxos.Quorum(g.Voters)
-	g.Serving = g.leader != nil && g.Voting+len(g.those(g.onlyVotes)) >= g.Needed
+	g.Serving = g.leader != nil && g.Voting > 0 && g.Voting+len(g.those(g.onlyVotes)) >= g.Needed
 	if g.Serving {
 		g.CanLose = max(g.Voting-g.Needed, 0)
 	}
@@ -238,7 +238,7 @@ func (g *group) classify(m *member) {
 	case stall == health.Hung && m.counts():
 		m.State = stall
 	case m == g.leader:
-		m.State, m.Votes = health.Leader, m.counts()
+		m.State, m.Votes = health.Leader, m.counts() && !m.facts.LacksValue()
 	case m.Leaving:
 		m.State = health.Leaving
 	case m.Joining && r == nil:
@@ -253,7 +253,7 @@ func (g *group) classify(m *member) {
 		m.State = health.Forming
 	case follows && stall != "":
 		m.State = stall
-	case follows && m.facts != nil && m.facts.Values.Reloading:
+	case follows && m.facts.LacksValue():
 		m.State = health.Behind
 	case follows:
 		m.State, m.Votes = health.Follower, true

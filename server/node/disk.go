@@ -138,6 +138,9 @@ func (n *Node) carryOutDisk(out replica.Output) {
 			}
 		})
 	}
+	if wanted := out.QuarantinedSnapshot; wanted != nil {
+		n.searchQuarantine(*wanted)
+	}
 	if task := out.SnapshotWrite; task != nil {
 		n.dir.NoteMemory(n.replica.Machine().Memory())
 		n.receiving = true

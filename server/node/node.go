@@ -62,6 +62,9 @@ type Node struct {
 	spiller   *diskWorker // writes value files
 	receiver  *diskWorker // writes the chunks of a copy; the last one waits for the load
 	receiving bool        // the directory may have an open transfer
+
+	searchesQuarantine bool // a worker looks for a snapshot there
+
 	prober    *diskWorker // has only the probes of the disk
 	fetchers  fetchers
 	archiving archiving
@@ -274,6 +277,11 @@ func (n *Node) Close() error {
 				return n.dir.Explain(err)
 			}
 		}
+		if path, ok := errors.AsType[revival](*f); ok {
+			if err := n.dir.Revive(string(path)); err != nil {
+				n.logger.Warn("the snapshot in quarantine could not be used; this member tries again", "error", err)
+			}
+		}
 		return *f
 	}
 	if err != nil {
@@ -300,7 +308,7 @@ func (n *Node) Fail(err error) {
 		err = n.dir.Explain(err)
 		atomicptr.Store(&n.failure, &err)
 		switch {
-		case errors.As(err, new(*replica.UnreadableError)):
+		case errors.As(err, new(*replica.UnreadableError)), errors.As(err, new(revival)):
 			n.logger.Warn("opening the data directory again", "because", err)
 		case errors.As(err, new(*cold.DamageError)):
 			n.logger.Error("stopping: a value on disk is lost", "error", err)

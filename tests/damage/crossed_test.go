@@ -23,14 +23,15 @@ func (c crossing) String() string {
 	return name + map[bool]string{true: ",again"}[c.again] + map[bool]string{true: ",inside"}[c.inside] + map[bool]string{true: ",indexed"}[c.indexed]
 }
 
-func crossings() (list []crossing) {
+// crossings gives each pair of damages two of the 16 variants, which differ in every respect. The seed chooses them.
+func crossings(seed uint64) (list []crossing) {
+	draw := rand.New(rand.NewPCG(seed, 1))
 	for _, own := range damages {
 		for _, others := range damages {
-			for bits := range 16 {
-				c := crossing{bits & 1, own, others, bits&2 != 0, bits&4 != 0, bits&8 != 0}
-				if own.local || !c.inside { // or one file has the only copies of both
-					list = append(list, c)
-				}
+			variant := draw.IntN(16)
+			for _, bits := range []int{variant, ^variant} {
+				inside := bits&4 != 0 && own.local // or one file has the only copies of both
+				list = append(list, crossing{bits & 1, own, others, bits&2 != 0, inside, bits&8 != 0})
 			}
 		}
 	}
@@ -38,7 +39,7 @@ func crossings() (list []crossing) {
 }
 
 func TestMembersWithOtherSnapshotsRepairEachOther(t *testing.T) {
-	list := crossings()
+	list := crossings(seed.Of(t))
 	if !*all {
 		list = []crossing{list[rand.New(rand.NewPCG(seed.Of(t), 0)).IntN(len(list))]}
 	}

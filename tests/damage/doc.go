@@ -15,6 +15,9 @@
 // value at each of the three members, or the newer version of one value at one member and the older version of another at the two others.
 // So all data has an intact copy, and a majority keeps IDENTITY, log and snapshot, or its memory.
 //
+// A member that loses IDENTITY or its log may also have the only snapshot after an edit whose old value the others lack. The group
+// must then go on from that snapshot. If the snapshot itself is damaged, the others must refuse each request in time.
+//
 // Clients edit the values before and after the damage. Without an operator, the group must take these writes, all members must
 // serve every acknowledged one, and a scrub must find their files sound. They must do so again after a restart. A member whose only
 // damage is in value files or PEERS must keep its epoch, and so its log and its vote, if all snapshots have the same age.

@@ -37,13 +37,19 @@ func Disks(nodes int) ([]*Disk, func(*server.Options)) {
 	}
 }
 
-// Used returns the size of all files.
+// Used returns the size of all files. One with several names counts once.
 func (d *Disk) Used() (used int64) {
+	seen := map[uint64]bool{}
 	_ = filepath.WalkDir(d.dir, func(_ string, e fs.DirEntry, err error) error {
 		if err != nil || e.IsDir() {
 			return nil //nolint:nilerr // the file is gone
 		}
-		if info, err := e.Info(); err == nil {
+		info, err := e.Info()
+		if err != nil {
+			return nil //nolint:nilerr // the same
+		}
+		if inode := info.Sys().(*syscall.Stat_t).Ino; !seen[inode] {
+			seen[inode] = true
 			used += info.Size()
 		}
 		return nil

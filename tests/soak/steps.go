@@ -52,7 +52,7 @@ var steps = []step{
 	}.run},
 	// Damage at all members, whose snapshots differ.
 	{name: "damage-crossed", weight: 135, least: 60, unit: "tests", run: suite{
-		find: named("./tests/damage", "TestMembersWithOtherSnapshotsRepairEachOther", "TestLastIntactCopyComesFromALostDisk"), chunk: 1,
+		find: named("./tests/damage", "TestMembersWithOtherSnapshotsRepairEachOther", "TestLastIntactCopyComesFromALostDisk", "TestNewerSnapshotComesFromALostDisk"), chunk: 1,
 		command: goTest + " {dir} -damage.all -run {run}",
 	}.run},
 	{name: "chart", weight: 200, least: 90, unit: "tests", tools: []string{"make", "podman", "mmdebstrap", "micromamba"}, run: suite{

@@ -44,3 +44,9 @@ func FillIn(values [][]byte, names []Name, search Search) {
 		values[places[i]] = value
 	}
 }
+
+// Slots is a range of slots.
+type Slots struct{ After, Through uint64 }
+
+// Has reports whether a slot is in the range.
+func (s Slots) Has(slot uint64) bool { return s.After < slot && slot <= s.Through }

@@ -19,6 +19,7 @@ type serving struct {
 
 	helpsUntil time.Duration // see HelpsPeer
 	askedAt    time.Duration // time of the last question
+	Misses     int64         // total of the questions for a value that this member lacks
 
 	saved      cold.Search // of the last machine; nil: there is none
 	Rerun      cold.Search // the same; see [cold.Machine.Rerun]
@@ -158,6 +159,7 @@ func (f *Fetcher) answer(l *load) {
 
 // answerWithout tells a peer that this member lacks a value. It says nothing during the load of a state, which may have it.
 func (f *Fetcher) answerWithout(q question) {
+	f.Misses++
 	reply := paxos.ValueReply{ValueRequest: paxos.ValueRequest(q.name)}
 	switch {
 	case f.Abandoned:
