@@ -26,13 +26,19 @@ type store interface {
 	IncrAll(ctx context.Context, keys []string) ([]int64, error)
 }
 
-// countWhileShardsMove increments counters without a pause, singly and in
-// pipelines. Meanwhile a quarter of all shards moves from one group to the
-// other and back. No call may fail, because the client must handle all
-// redirects itself. No connection breaks, so no increment may execute twice.
+// countWhileShardsMove is countDuring while a quarter of all shards moves from one group to the other and back.
 func (c *cluster) countWhileShardsMove(t *testing.T, s store) {
 	t.Helper()
-	const workers, keys, rounds, moves = 4, 25, 6, 6
+	c.countDuring(t, s, 7, func(step int) (config uint64, err error) {
+		return c.Masters.Move(patiently(t), shard.Range{First: 2000, Last: 6095}, shard.GroupID(2-step%2))
+	})
+}
+
+// countDuring increments counters without a pause, singly and in pipelines, through at least some reshardings. No call may
+// fail, because the client must handle all redirects itself. No connection breaks, so no increment may execute twice.
+func (c *cluster) countDuring(t *testing.T, s store, moves int, reshard func(step int) (config uint64, err error)) {
+	t.Helper()
+	const workers, keys, rounds = 4, 25, 6
 	ctx, stop := context.WithCancel(patiently(t))
 	defer stop()
 	var working sync.WaitGroup
@@ -55,10 +61,10 @@ func (c *cluster) countWhileShardsMove(t *testing.T, s store) {
 	}
 	moved := 0
 	for enough := false; !enough && ctx.Err() == nil; moved++ {
-		config, err := c.Masters.Move(patiently(t), shard.Range{First: 2000, Last: 6095}, shard.GroupID(2-moved%2))
+		config, err := reshard(moved)
 		require.NoError(t, err)
 		c.settle(t, config)
-		enough = moved >= moves
+		enough = moved+1 >= moves
 		for w := range workers {
 			enough = enough && done[w].Load() >= rounds
 		}
@@ -67,7 +73,7 @@ func (c *cluster) countWhileShardsMove(t *testing.T, s store) {
 	working.Wait()
 	for w := range workers {
 		require.GreaterOrEqual(t, done[w].Load(), int64(rounds), "worker %d", w)
-		t.Logf("worker %d: %d increments during %d moves", w, keys*done[w].Load(), moved)
+		t.Logf("worker %d: %d increments during %d steps", w, keys*done[w].Load(), moved)
 	}
 }
 
