@@ -128,6 +128,16 @@ func checkTools(g *group, w *writer) {
 	w.checkUninterrupted()
 }
 
+// interrupt ends a restore as soon as a condition of the shell holds.
+func (g *group) interrupt(restore, condition string) {
+	g.t.Helper()
+	g.run("(" + g.edited(restore, "diskvctl ", "exec diskvctl ") + `
+		) &
+		until ` + condition + `; do kill -0 $!; sleep 0.1; done
+		kill $!
+		if wait $!; then exit 1; fi`)
+}
+
 // checkRestore returns the group to a moment of its encrypted archive.
 func checkRestore(g *group, w *writer) {
 	t := g.t
@@ -140,7 +150,17 @@ func checkRestore(g *group, w *writer) {
 	g.run("diskvctl backup keygen wrong.key; kubectl create secret generic wrong --from-file=backup.key=wrong.key")
 	g.refusesChange(g.edited(restore, "--key-secret backup-key", "--key-secret wrong"), g.run("grep -o 'age1[0-9a-z]*' backup.key"))
 
-	g.step("the restore drops the writes between the moment and the stop, and no others")
+	g.step("after an interruption before any job, start names the old data, and serves it")
+	const stopping = `[ "$(kubectl get statefulset diskv -o jsonpath={.spec.replicas})" = 0 ]`
+	g.interrupt(restore, stopping)
+	require.Contains(t, g.run("diskvctl kubernetes start"), "the volumes have the data with which")
+	require.Equal(t, "mistake", string(w.ask("GET", "greeting").Str))
+
+	g.step("an interruption among the jobs leaves the members stopped")
+	g.interrupt(g.edited(restore, "monday", "interrupted"), stopping+` && [ -n "$(kubectl get jobs -l diskv/volume=diskv -o name)" ]`)
+	g.run(stopping)
+
+	g.step("its repetition drops the writes between the moment and the stop, and no others")
 	g.run(restore)
 	require.Equal(t, "hello", string(w.ask("GET", "greeting").Str))
 	dropped := w.missing()
