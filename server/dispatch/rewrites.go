@@ -39,22 +39,24 @@ func (r *rewrites) measured(free, least, forLog int64, values cold.Machine) {
 		*r = rewrites{}
 		return
 	}
-	spare := free - least/logShare - turnover.Unspilled - values.SnapshotBytes()
+	needed := turnover.Unspilled + values.SnapshotBytes()
+	spare := free - least/logShare - needed
 	if spare <= 0 {
-		r.overdraw(turnover, forLog)
+		r.overdraw(turnover, forLog-needed)
 		return
 	}
 	forCleaning := values.Stats().CleaningBytes / 2 * 3
 	*r = rewrites{share: max((spare-forCleaning)/rewriteShare, spare/leastRewriteShare), spare: spare, before: turnover}
 }
 
-// overdraw takes a measurement without spare bytes.
-func (r *rewrites) overdraw(turnover cold.Turnover, forLog int64) {
+// overdraw takes a measurement without spare bytes. unclaimed is the space of the log after the next spill and snapshot.
+func (r *rewrites) overdraw(turnover cold.Turnover, unclaimed int64) {
 	next := rewrites{before: turnover, overdrawn: true, base: turnover.Total()}
 	if r.overdrawn {
 		next.base = min(r.base, next.base)
 	}
-	next.spare = min(forLog/overdraftShare, maxOverdraft) - (turnover.Total() - next.base)
+	// The last rewrite may exceed its share by one value.
+	next.spare = min((unclaimed-cold.MaxValue)/overdraftShare, maxOverdraft) - (turnover.Total() - next.base)
 	next.share = next.spare / rewriteShare
 	switch {
 	case next.share > 0:
