@@ -380,6 +380,37 @@ func TestNoMessageFollowsAWriteWithAnUnknownResult(t *testing.T) {
 	}
 }
 
+func TestHeldMessagesDoNotSplitTheirPipeline(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		const timeout, pairs = 20 * time.Millisecond, 20
+		g := startGroup(t, 2, forwarding, func(o *server.Options) { o.Replica.RequestTimeout = timeout })
+		leader := g.leader()
+		c := g.dial(leader)
+		require.Eventually(t, func() bool { return c.do("SET k 0") == "OK" }, patience, time.Millisecond)
+		g.stop(1 - leader)
+		begun := time.Now()
+		replies := c.pipeline(append([]string{"SET k 1", "CLIENT ID"}, slices.Repeat([]string{"SET k 2", "PUBLISH c m"}, pairs)...)...)
+		for i := 2; i < len(replies); i += 2 {
+			require.Regexp(t, "^-(UNKNOWNRESULT|CLUSTERDOWN)", replies[i])
+			require.Regexp(t, "^-(ERR this command was not executed|CLUSTERDOWN)", replies[i+1])
+		}
+		require.True(t, bubble.Real || time.Since(begun) < pairs*timeout, "the writes have waited one by one, for %v", time.Since(begun))
+	})
+}
+
+func TestFinishedRepliesDoNotWaitForTheWholePipeline(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		c := startGroup(t, 1).dial(0)
+		begun := time.Now()
+		require.NoError(t, c.SendRaw("INCR n\r\nDEBUG SLEEP 0.02\r\nINCR n\r\nDEBUG SLEEP 1\r\n", 0))
+		require.Equal(t, "1", c.next())
+		require.True(t, bubble.Real || time.Since(begun) < time.Second)
+		require.Equal(t, []string{"OK", "2", "OK"}, []string{c.next(), c.next(), c.next()})
+	})
+}
+
 func TestAReadFindsTheKeyThatItsPipelineHasJustCached(t *testing.T) {
 	t.Parallel()
 	for _, policy := range []string{"allkeys-lru", "allkeys-lfu"} {

@@ -22,7 +22,8 @@ type Output struct {
 	staged      spoolQueue // precedes buf
 	loan        loan
 	debt        debt
-	kept        int // capacity of buf that outlasts a write, if above FlushBytes
+	kept        int           // capacity of buf that outlasts a write, if above FlushBytes
+	seenAt      time.Duration // uptime at which TimeWait has first found the present replies; 0: it has not
 	pushes      pushQueue
 	beforeWrite func() // runs once; guarded by pushes.sending
 
@@ -57,6 +58,14 @@ func (o *Output) Since(position int) []byte { return o.buf[min(position, len(o.b
 
 // Truncate drops the replies from a position on.
 func (o *Output) Truncate(position int) { o.buf = o.buf[:min(position, len(o.buf))] }
+
+// TimeWait starts a clock at its first call after a send, and returns the time on it.
+func (o *Output) TimeWait(now time.Duration) time.Duration {
+	if o.seenAt == 0 {
+		o.seenAt = now
+	}
+	return now - o.seenAt
+}
 
 // Keep lets a buffer of up to so many bytes outlast its write, for a client that will need it again.
 func (o *Output) Keep(bytes int) { o.kept = bytes }
@@ -106,6 +115,7 @@ func (o *Output) send(kept int) bool {
 func (o *Output) empty(kept int) {
 	o.SetUnsent(0)
 	o.debt.bytes = 0
+	o.seenAt = 0
 	o.endLoan()
 	if cap(o.buf) > kept {
 		o.buf = nil

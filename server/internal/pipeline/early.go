@@ -38,6 +38,9 @@ func (q *earlyReplies) hasRoom(bytes int) bool {
 	return len(q.list) < maxEarlyReplies && len(q.text)+bytes <= maxEarlyBytes
 }
 
+// isAtEnd reports whether all waiting replies precede the present command.
+func (q *earlyReplies) isAtEnd() bool { return q.due == q.written+len(q.list) }
+
 // add keeps a copy of a reply, which is empty for a client that wants none.
 func (q *earlyReplies) add(reply []byte, isTime bool) {
 	start := len(q.text)

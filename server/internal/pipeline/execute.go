@@ -116,7 +116,7 @@ func (e *executor) enqueue(req *command.Request, kind batchKind) {
 		}
 		e.finishBatch()
 	}
-	e.reject(req, e.replies.halt.refusal)
+	e.rejectHalted(req)
 }
 
 // add is [batch.add] for a request that follows all early replies so far.
@@ -185,9 +185,7 @@ func (e *executor) runBatch() []command.Request {
 		b.setWaiting(0)
 		wholePart := answered >= b.submitted
 		b.drop(answered)
-		if e.out.Staged() > 0 && !e.replies.capturing {
-			e.replies.send()
-		}
+		e.replies.sendOverdue()
 		if len(b.reqs) == 0 {
 			return nil
 		}

@@ -32,6 +32,8 @@ const (
 	pipelineGap = 50 * time.Millisecond
 	// maxHalt ends the connection of a client that never falls silent.
 	maxHalt = time.Second
+	// maxBacklogHalt ends a halt of messages also if the member never reaches the end of the client's input.
+	maxBacklogHalt = 10 * time.Second
 )
 
 // invitesRetry reports whether a reply is an error after which libraries repeat commands.
@@ -63,7 +65,7 @@ var unknownPrefix = []byte("-" + verdict.UnknownResult)
 
 // haltIfUnknown begins a halt of messages after such a reply, whichever way its write has taken.
 func (w *Replies) haltIfUnknown(reply []byte) {
-	if isUnknown(reply) && w.halt.refusal == "" && !w.session.Forwarded && !w.session.Native {
+	if isUnknown(reply) && (w.halt.refusal == "" || w.halt.ofMessages) && !w.session.Forwarded && !w.session.Native {
 		w.halt = halt{refusal: errMessageHeld, since: time.Now(), ofMessages: true}
 	}
 }
@@ -72,9 +74,24 @@ func (w *Replies) haltIfUnknown(reply []byte) {
 // for reads too, because each batch of them would wait anew for a leader.
 func (w *Replies) halts(req *command.Request) bool {
 	if w.halt.ofMessages {
-		return req.Publishes() || req.MayPublish()
+		return (req.Publishes() || req.MayPublish()) && time.Since(w.halt.since) <= maxBacklogHalt
 	}
 	return w.halt.refusal != "" && (req.Write || strings.HasPrefix(w.halt.refusal, verdict.ClusterDown))
+}
+
+// rejectHalted answers a request with the refusal of its pipeline. That of a plain message passes the batch. With an
+// fsync for each one, a busy connection would fall ever further behind, and so prolong its halt.
+func (e *executor) rejectHalted(req *command.Request) {
+	w := e.replies
+	passes := w.halt.ofMessages && req.Publishes() && !req.Step && !w.withinReply() && w.early.isAtEnd()
+	if !passes || !e.mayPass(len(w.halt.refusal)) {
+		e.reject(req, w.halt.refusal)
+		return
+	}
+	start := e.out.Len()
+	req.Stats.Reject()
+	w.Fail(w.halt.refusal)
+	e.postpone(start, false)
 }
 
 // awaitPipeline reports whether more of a halted pipeline has arrived. Otherwise it ends the halt.

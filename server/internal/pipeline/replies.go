@@ -172,6 +172,20 @@ func (w *Replies) flushIfLarge() {
 	}
 }
 
+// replyPatience is the time for which finished replies wait for the later slots of their pipeline.
+const replyPatience = 10 * time.Millisecond
+
+// sendOverdue follows the replies to a part of a batch. It sends them if they are staged, or have waited long.
+func (w *Replies) sendOverdue() {
+	if w.capturing {
+		return
+	}
+	waited := w.out.TimeWait(w.member.Node.Uptime())
+	if w.out.Staged() > 0 || waited >= replyPatience && !w.session.InExec {
+		w.send()
+	}
+}
+
 // maxStaged is the size of a client's staged replies at which the next long read waits for it.
 const maxStaged = 64 << 20
 
