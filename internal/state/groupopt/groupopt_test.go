@@ -77,6 +77,15 @@ func TestArchiveComesFromAnyVoterWithTheLongestRetention(t *testing.T) {
 	}
 }
 
+func TestOneMemberDoesNotShortenTheArchiveOfAnOperator(t *testing.T) {
+	const short = "archive-retention=1h0m0s"
+	for want, lines := range map[string][]string{"168h0m0s": {"", short, ""}, "1h0m0s": {short, short, short}} {
+		var g group
+		g.stored.Apply(nil, Edit{Cause: Operator, Option: Archive, Value: "/a"}.Append(nil))
+		require.Equal(t, "archive=/a archive-retention="+want, g.run(t, lines...))
+	}
+}
+
 func TestOldFlagsDoNotUndoAnOperator(t *testing.T) {
 	for _, flagsFirst := range []bool{true, false} {
 		var g group

@@ -65,11 +65,11 @@ func (p *Poll) decide(o Option, s *Stored, voters []Flags) (string, Cause) {
 	return "", 0
 }
 
-// longestRetention compares the voters whose flags speak of an archive, or else all.
+// longestRetention compares the voters whose flags speak of an archive. If none names its location, an operator has, and all count.
 func longestRetention(voters []Flags) string {
 	silent := func(f Flags) bool { return !f.Named.Has(Archive) && !f.Named.Has(Retention) }
-	if speaking := slices.DeleteFunc(slices.Clone(voters), silent); len(speaking) > 0 {
-		voters = speaking
+	if slices.ContainsFunc(voters, func(f Flags) bool { return f.Named.Has(Archive) }) {
+		voters = slices.DeleteFunc(slices.Clone(voters), silent)
 	}
 	longest := voters[0].Values
 	for _, f := range voters {
