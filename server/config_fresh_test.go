@@ -60,6 +60,19 @@ func TestConfigGetShowsAReturnedConfigSetAtEachMember(t *testing.T) {
 	})
 }
 
+func TestConfigGetWaitsForAnElection(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := startGroup(t, 3)
+		leader, follower := g.leader(), g.follower()
+		g.stop(follower)
+		require.Equal(t, "OK", g.served(leader).do("CONFIG SET lfu-log-factor 7"))
+		g.stop(leader)
+		g.Run(follower)
+		requireShown(t, g.dial(follower), "lfu-log-factor", "7")
+	})
+}
+
 func TestConfigGetAtAFollowerThatCannotCatchUp(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {

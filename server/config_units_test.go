@@ -33,3 +33,16 @@ func TestConfigTakesUnitsAndKeepsItsForms(t *testing.T) {
 		require.Contains(t, c.do("DISKV.OPTION archives x"), "give one of archive, archive-retention,")
 	})
 }
+
+func TestRewriteKeepsABulkLimitAboveThatOfThisStart(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		path := filepath.Join(t.TempDir(), "conf")
+		require.NoError(t, os.WriteFile(path, nil, 0o600))
+		g := startGroup(t, 1, func(o *server.Options) { o.ConfigFile, o.MaxValueBytes = path, 8<<20 })
+		require.Equal(t, []string{"OK", "OK"}, g.dial(0).pipeline("CONFIG SET proto-max-bulk-len 100mb", "CONFIG REWRITE"))
+		content, err := os.ReadFile(path)
+		require.NoError(t, err)
+		require.Contains(t, string(content), "proto-max-bulk-len 104857600")
+	})
+}

@@ -80,7 +80,7 @@ func (o *serveOptions) resetFlag(flags *pflag.FlagSet, err error) bool {
 	}
 	f.Changed = false
 	delete(o.places, f.Name)
-	return f.Value.Set(f.DefValue) == nil
+	return setDefault(f) == nil
 }
 
 // flagOf returns the first word of an error as the name of a flag.

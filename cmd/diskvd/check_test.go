@@ -47,6 +47,7 @@ func TestCheckSeesPathsThatAStartCannotCreate(t *testing.T) {
 		"log-file logs/log":                      "conf:1: --log-file logs/log: the directory logs",
 		"log-file .":                             "conf:1: --log-file .: this is a directory",
 		"dir file/data":                          "file is no directory",
+		"http unix:/run/s":                       "give HOST:PORT",
 		"http 8379":                              "conf:1: --http 8379: give HOST:PORT",
 		"http 127.0.0.1:99999":                   "at most 65535",
 		"http 127.0.0.1:7379":                    "give another port",
@@ -58,6 +59,15 @@ func TestCheckSeesPathsThatAStartCannotCreate(t *testing.T) {
 	for _, content := range []string{"unixsocket s", "dir new\nunixsocket s", "dir new/data\nlisten unix:new/s", "logfile logs/log"} {
 		got := runNow(t, noEnv, "--check", "--config", writeFile(t, "conf", content))
 		require.Zero(t, got.status, "%s: %s", content, got.stdout)
+	}
+}
+
+func TestCheckGoesOnAfterEachWrongFlag(t *testing.T) {
+	t.Chdir(t.TempDir())
+	lines := []string{"password-file nope", "max-value-bytes 1", "databases 100", "election-timeout 1ms", "http x", "max-memory 1", "slow-sync -1s"}
+	got := runNow(t, noEnv, "--check", "--config", writeFile(t, "conf", strings.Join(lines, "\n")))
+	for i := range lines {
+		require.Contains(t, got.stdout, fmt.Sprintf("conf:%d: ", i+1), lines[i])
 	}
 }
 

@@ -143,7 +143,7 @@ func (o *serveOptions) setFlags(f *configFile) error {
 		}
 		if err := flag.Value.Set(value); err != nil {
 			problems.Add(d.Errorf("%s %q: %w", d.Name, value, err))
-			_ = flag.Value.Set(flag.DefValue) // a refused value may leave a zero, and so cause further errors
+			_ = setDefault(flag) // a refused value may leave a zero, and so cause further errors
 			continue
 		}
 		flag.Changed = true

@@ -38,6 +38,14 @@ func bind(f *pflag.FlagSet, name string, target any) {
 	}
 }
 
+// setDefault gives a flag its default again.
+func setDefault(f *pflag.Flag) error {
+	if f.DefValue == "" && f.Value.Type() == "duration" { // the help shows no default of zero
+		return f.Value.Set("0s")
+	}
+	return f.Value.Set(f.DefValue)
+}
+
 // replaceDefault gives a bound flag another default for one command.
 func replaceDefault(f *pflag.FlagSet, name string, target *string, value string) {
 	*target = value

@@ -111,6 +111,8 @@ type Service struct {
 	texts   byName // values of remembered settings
 	changed byName // has an empty text for each setting that CONFIG SET has changed
 
+	leaderlessUntil atomic.Int64 // uptime before which CONFIG GET waits for no leader
+
 	loop      stats.LoopMeter
 	speed     speedometer
 	arrivals  arrivals

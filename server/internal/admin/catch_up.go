@@ -51,21 +51,49 @@ func withCurrentData(info Command) []Command {
 	return []Command{info}
 }
 
+// leaderlessPause is the time for which CONFIG GET does not wait again, after a wait for a leader has failed.
+const leaderlessPause = 5 * time.Second
+
 // catchUpOnSettings prepares CONFIG GET to show each CONFIG SET that has returned at any member. A follower that lags
-// cannot catch up, so it returns the leader's values by their names. Without a leader the member has only its own.
+// cannot catch up, so it returns the leader's values by their names. It waits for an election, but without a leader
+// the member has only its own values.
 func (s *Service) catchUpOnSettings(wanted map[string]*setting) (ofLeader map[string]string) {
-	v := s.Router.View()
-	if !v.Known || v.Alone() || s.opts.Shardmaster() {
+	var shared []*setting
+	for _, p := range wanted {
+		if p.def != nil && (p.def.Scope.Replicated() || p.def.Scope == settingdef.Option) {
+			shared = append(shared, p)
+		}
+	}
+	if len(shared) == 0 || s.Router.View().Alone() || s.opts.Shardmaster() {
 		return nil
 	}
+	for end := s.Node.Uptime() + patiently; ; time.Sleep(briefly / 5) {
+		ofLeader, current := s.askForSettings(shared)
+		now := s.Node.Uptime()
+		switch {
+		case current, now < time.Duration(s.leaderlessUntil.Load()):
+			return ofLeader
+		case now >= end:
+			s.leaderlessUntil.Store(int64(now + leaderlessPause))
+			return nil
+		}
+	}
+}
+
+// askForSettings is one attempt of catchUpOnSettings. current is false if no leader has answered.
+func (s *Service) askForSettings(shared []*setting) (ofLeader map[string]string, current bool) {
+	v := s.Router.View()
+	if !v.Known {
+		return nil, false
+	}
 	var names []string
-	for _, p := range wanted {
+	for _, p := range shared {
 		if s.replicates(p) {
 			names = append(names, p.name)
 		}
 	}
 	if len(names) == 0 {
-		return nil
+		return nil, true
 	}
 	limit := briefly
 	if v.Leading {
@@ -73,7 +101,7 @@ func (s *Service) catchUpOnSettings(wanted map[string]*setting) (ofLeader map[st
 	}
 	if s.Host.CatchUp(limit) {
 		_ = s.Node.Do(func(*replica.Replica) {}) // the users are published at the end of a round
-		return nil
+		return nil, true
 	}
 	reply := s.Router.QueryLeader(patiently, append(arguments("CONFIG", "GET"), arguments(names...)...))
 	ofLeader = make(map[string]string)
@@ -82,16 +110,13 @@ func (s *Service) catchUpOnSettings(wanted map[string]*setting) (ofLeader map[st
 			ofLeader[string(pair[0].Str)] = string(pair[1].Str)
 		}
 	}
-	return ofLeader
+	return ofLeader, reply.Kind != 0
 }
 
-// replicates reports whether the value of a setting is in the state of the group, at its present feature level.
+// replicates reports whether the value of a shared setting is in the state of the group, at its present feature level.
 func (s *Service) replicates(p *setting) bool {
-	if p.def == nil {
-		return false
-	}
 	if p.def.Scope == settingdef.Option {
 		return s.Router.View().Level >= release.GroupOptions
 	}
-	return p.def.Scope.Replicated() && (p.group == nil || s.lacks(p.group) == "")
+	return p.group == nil || s.lacks(p.group) == ""
 }

@@ -40,7 +40,7 @@ func startSettings() []setting {
 		{name: "log", get: func(s *Service) string { return cmp.Or(s.opts.LogFormat, "text") }},
 		{name: "log-file", get: func(s *Service) string { return s.opts.LogFile }},
 		shownText("log-format", getLogFormat),
-		shownText("logfile", func(s *Service) string { return s.opts.LogFile }),
+		shownText("logfile", func(s *Service) string { return cmp.Or(s.opts.LogFile, s.recall("logfile", "")) }),
 		{name: "max-memory", get: func(s *Service) string { return strconv.FormatInt(s.opts.MaxMemoryBytes, 10) }},
 		{name: "max-value-bytes", get: func(s *Service) string { return strconv.Itoa(s.opts.ValueLimit(s.Router.View().Level)) }},
 		{name: "min-free-bytes", get: func(s *Service) string { return strconv.FormatInt(s.opts.MinFreeBytes, 10) }},
@@ -64,18 +64,23 @@ func startSettings() []setting {
 	}
 }
 
-// shownText returns a remembered setting that begins with the effect of a flag.
-func shownText(name string, initial func(*Service) string) setting {
+// shownText returns a remembered setting that a flag may override.
+func shownText(name string, get func(*Service) string) setting {
 	p := remembered(name, "", anyText)
-	p.get = func(s *Service) string { return s.recall(name, initial(s)) }
+	p.get = get
 	return p
 }
 
 func getLogFormat(s *Service) string {
-	if s.opts.LogFormat == "json" {
+	plain := settingdef.Named("log-format").Default
+	switch line := s.recall("log-format", plain); {
+	case s.opts.LogFormat == "json":
 		return "json"
+	case s.opts.LogFormat == "text" && strings.EqualFold(line, "json"):
+		return plain
+	default:
+		return line
 	}
-	return settingdef.Named("log-format").Default
 }
 
 func getPeers(s *Service) string {

@@ -191,7 +191,7 @@ function clients(c) {
   const busy = membersOf(c).filter(m => m.connections > 0);
   if (busy.length === 0) return [h('p', 'muted', 'No client is connected.')];
   return [table([['at', '', m => m.name], ...usage], busy),
-    c.programs.length > 0 && table([...['host', 'user', 'name', 'library'].map(name => [name, 'long', p => p[name] || '–']), ...usage], c.programs),
+    c.programs.length > 0 && table([...['host', 'user', 'name', 'library'].map(name => [name, name === 'host' ? 'long' : 'long wide', p => p[name] || '–']), ...usage], c.programs),
     privacy(c, c.rights.clients, 'Hosts, users and names', '+client|list')];
 }
 
