@@ -402,12 +402,19 @@ func TestHeldMessagesDoNotSplitTheirPipeline(t *testing.T) {
 func TestFinishedRepliesDoNotWaitForTheWholePipeline(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
-		c := startGroup(t, 1).dial(0)
+		const fsync, slots = 5 * time.Millisecond, 40
+		var lagging atomic.Int64
+		g := slowLogs(t, &lagging, func() { time.Sleep(fsync) })
+		c := g.served(g.leader())
+		lagging.Store(int64(g.leader()))
 		begun := time.Now()
-		require.NoError(t, c.SendRaw("INCR n\r\nDEBUG SLEEP 0.02\r\nINCR n\r\nDEBUG SLEEP 1\r\n", 0))
+		require.NoError(t, c.SendRaw(strings.Repeat("INCR n\r\nCLIENT GETNAME\r\n", slots), 0))
 		require.Equal(t, "1", c.next())
-		require.True(t, bubble.Real || time.Since(begun) < time.Second)
-		require.Equal(t, []string{"OK", "2", "OK"}, []string{c.next(), c.next(), c.next()})
+		first := time.Since(begun)
+		for range 2*slots - 1 {
+			c.next()
+		}
+		require.True(t, bubble.Real || first < time.Since(begun)/2, "the first reply came after %v of %v", first, time.Since(begun))
 	})
 }
 

@@ -146,6 +146,7 @@ func TestLastIntactCopyComesFromALostDisk(t *testing.T) {
 					g.runAll()
 					g.edit(target)
 					g.requireRecovery()
+					require.NotContains(t, g.Logs[2].String(), "goes on from its snapshot in quarantine", "the single value is enough")
 				})
 			})
 		}
