@@ -174,7 +174,7 @@ func TestAWriteWhoseReplyIsTooLargeToHoldIsUndone(t *testing.T) {
 	job := make([]byte, 17<<20)
 	m.doArgs(append(args(t, "RPUSH q"), job, job))
 	for i, pop := range []string{"BLMPOP 0 1 q LEFT COUNT 2", "LPOP q 2", "DISKV.EXEC q 0 2 LPOP q 2 LPOP q"} {
-		require.True(t, m.do(once(session(i+1), 1, "q", pop)) == "-"+relay.TooLargeToHold+"\r\n", pop)
+		require.Equal(t, "-"+relay.TooLargeToHold+"\r\n", fmt.Sprintf("%.1000s", m.do(once(session(i+1), 1, "q", pop))), pop)
 	}
 	require.Greater(t, len(m.do(once(session(4), 1, "q", `EVAL "return redis.call('LRANGE', 'q', 0, -1)" 0`))), 34<<20, "it changes nothing")
 }
