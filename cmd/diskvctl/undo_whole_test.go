@@ -188,7 +188,7 @@ func TestConflictNamesTheRemedyForAWrongDeadline(t *testing.T) {
 	})
 }
 
-func TestMergeReturnsWhatARestoreOfAnEarlierStateLacks(t *testing.T) {
+func TestOnlyIntoReturnsWhatARestoreOfAnEarlierStateLacks(t *testing.T) {
 	t.Parallel()
 	for _, both := range []bool{false, true} {
 		bubble.Test(t, func(t *testing.T) {
@@ -197,16 +197,17 @@ func TestMergeReturnsWhatARestoreOfAnEarlierStateLacks(t *testing.T) {
 			first := s.mistake("LTRIM q 1 -1", "DEL h")
 			s.send("RPUSH q c d", "HSET h f 2")
 			second := s.mistake("DEL q h other")
-			want := undo.Report{Restored: 1, Merged: 1, Elements: 2, Conflicts: 1}
+			want := undo.Report{Restored: 1, Conflicts: 2}
 			if both { // one transaction lists both writes
 				first = []string{"--slot", first[1], "--slot", first[3], "--slot", second[1]}
 				second = append(second, "--key", "q", "--key", "other")
-				want = undo.Report{Done: 1, Merged: 1, Elements: 2}
+				want = undo.Report{Done: 1, Conflicts: 1}
 			}
 			succeeds(t, s.undo(first, "--overwrite", "--yes"))
 			s.undone(want, second, "--merge", "--end", "right")
-			s.expect("a b c d", "LRANGE", "q", "0", "-1")
-			s.undone(undo.Report{Done: 1}, second[:4], "--merge", "--end", "right", "--key", "q")
+			s.expect("a b", "LRANGE", "q", "0", "-1")
+			s.undone(undo.Report{Restored: 1}, second[:4], "--into", "old:", "--key", "q")
+			s.expect("b c d", "LRANGE", "old:q", "0", "-1")
 		})
 	}
 }

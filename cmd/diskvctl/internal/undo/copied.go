@@ -20,16 +20,23 @@ const copiesTimeout = 15 * time.Second
 // findCopies marks the copies that an earlier run has written.
 func (l *logs) findCopies(ctx context.Context, live *survey) error {
 	clear(l.away) // it ends with the selection, so it does not tell of later moves
-	for _, id := range l.holders(live) {
+	holders := l.holders(live)
+	for _, id := range holders {
 		err := l.findCopiesIn(ctx, id, live)
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		if err != nil {
-			l.plan.note(Note, "if this undo has run before, the copies that clients have consumed since may return again, because the later log is incomplete: %v", err)
-		}
+		l.noteIncomplete(err)
 	}
+	l.noteIncomplete(l.checkUnreadCopies(holders))
 	return nil
+}
+
+// noteIncomplete tells of a part of the later log that is missing. reason may be nil.
+func (l *logs) noteIncomplete(reason error) {
+	if reason != nil {
+		l.plan.note(Note, "if this undo has run before, the copies that clients have consumed since may return again, because the later log is incomplete: %v", reason)
+	}
 }
 
 // findCopiesIn reads as much of the log of one group as it can. Its error tells what is missing.
@@ -41,6 +48,9 @@ func (l *logs) findCopiesIn(ctx context.Context, id shard.GroupID, live *survey)
 	from := l.plan.selection
 	if l.selectedFrom[id] != g {
 		from = &history.Selection{Since: l.plan.writes.earliest.Add(-clockSkew)}
+		if !g.Covers(&history.Selection{Since: l.plan.writes.earliest}) {
+			gap = fmt.Errorf("the selection begins before %s", l.visible(g))
+		}
 	}
 	r, err := g.Begin(ctx, from)
 	for r != nil && err == nil {
@@ -63,6 +73,8 @@ func (l *logs) readCopies(ctx context.Context, r *history.Reader, id shard.Group
 		l.plan.visitCopies(&visit{Write: w, group: id, mark: w.Mark()})
 		return nil
 	}
+	stop := l.owners.follow(r)
+	defer stop()
 	for advanced := time.Now(); ; {
 		before := r.Last().Slot
 		err := r.Read(ctx, visit)

@@ -54,11 +54,18 @@ func (u *Undo) decide(e *entry) (writes bool, _ error) {
 		u.leave(e, fmt.Sprintf("an earlier undo has restored it, and it was removed again in %v: to take that back, begin the selection at that slot", again))
 		return false, nil
 	}
-	if e.earlier.holds() {
-		u.tally.add(&u.tally.report.Done)
+	st, err := e.standing()
+	if err != nil {
+		return false, err
+	}
+	if u.skipDone(e, &st) {
 		return false, nil
 	}
-	conflict := e.judge()
+	conflict := e.judge(&st)
+	if obstacle := u.obstacleOfEarlierUndo(e, &st); obstacle != "" {
+		u.leave(e, obstacle)
+		return false, nil
+	}
 	e.setDeadline(u.view.now(), conflict.first != nil)
 	e.merges = false
 	switch {
@@ -94,9 +101,43 @@ func (u *Undo) decide(e *entry) (writes bool, _ error) {
 	return false, nil
 }
 
+// skipDone reports a key whose selected writes are all taken back, and returns whether it is one.
+func (u *Undo) skipDone(e *entry, st *standing) bool {
+	var merged map[moment]bool
+	if !u.Merge { // a merge finds out by itself which elements are missing
+		merged = st.merged()
+	}
+	copied := e.copies && e.earlier.holds()
+	if next := st.outstanding(merged); next != nil && !copied && !e.earlier.covers(&event{moment: next.moment}) {
+		return false
+	}
+	if len(merged) > 0 || st.discards && !u.Overwrite { // another key of its writes may have the only copy of a moved value
+		e.block()
+	}
+	u.tally.add(&u.tally.report.Done)
+	return true
+}
+
+// obstacleOfEarlierUndo returns the text of a conflict if an earlier undo has left a key in a state that this one cannot build on, or "".
+func (u *Undo) obstacleOfEarlierUndo(e *entry, st *standing) string {
+	if e.earlier.holds() && e.earlier.followed {
+		return fmt.Sprintf("the undo in slot %v has taken back only some of its selected writes, and later ones follow: select them with --slot; %s", e.earlier.last.Position, adviceInto)
+	}
+	if st.opaque == nil || u.Overwrite {
+		return ""
+	}
+	text := fmt.Sprintf("the undo in %s may have returned it to a state before the selection", st.opaque.write.Place())
+	for _, s := range st.steps {
+		if s.selected && st.opaque.before(s.moment) {
+			return fmt.Sprintf("%s: to take back the writes after that undo, begin the selection at slot %v; %s", text, s.Position, adviceInto)
+		}
+	}
+	return text + "; " + adviceInto
+}
+
 // judge returns the later writes of clients that the key has, or may have.
-func (e *entry) judge() changesSince {
-	v := e.trail.judge(e.first.Position)
+func (e *entry) judge(st *standing) changesSince {
+	v := st.changesSince()
 	if v.first == nil {
 		v.first = e.unseen
 	}
@@ -143,6 +184,8 @@ func (u *Undo) decideConflict(e *entry, conflict *Write) (writes bool, _ error) 
 	switch {
 	case !e.before.Exists() && !e.shrank:
 		advice = "--overwrite deletes it"
+	case e.unseen != nil:
+		conflict = e.unseen
 	case !e.mayMerge() || conflict.Slot == "":
 	case e.exchanged && !u.Partial:
 		advice = "a write has both removed elements and changed others, and is undone whole or not at all; --merge --partial returns only the lost elements, and " + adviceInto

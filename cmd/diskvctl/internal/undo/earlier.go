@@ -5,9 +5,10 @@ import (
 
 	"diskv/cmd/internal/history"
 	"diskv/internal/state/undomark"
-	"diskv/kv"
 )
 
+// trail.go decides which writes an undo has taken back. This file decides which selected writes after an undo stay.
+//
 // A repeated undo must not overwrite what clients have written since its first run, even if its selection includes those
 // writes, as --since without --until does. So a key or a definition stays done once an undo has written it. That ends
 // when somebody undoes that undo, or when the user or client that the selection names makes the mistake again, or when
@@ -69,20 +70,6 @@ func (u *earlierUndo) repeatedRemoval() *Write {
 		return u.removals[i].Write
 	}
 	return nil
-}
-
-// narrowMark takes the first selected write of a key out of the mark of an undo that has not returned its elements. A mark
-// lists the writes of all keys in its transaction, so this key may have returned to an earlier state.
-func (e *entry) narrowMark(v *visit, c *history.Change) error {
-	if len(v.mark.Writes) == 1 || !v.undoes(e.first.Slot) || !c.After.Exists() {
-		return nil
-	}
-	missing, err := editOf(&history.Change{DB: c.DB, Key: c.Key, Before: e.before, After: c.After})
-	lasting := func(words element) bool { return e.before.Type() != kv.TypeHash || fieldDate(words) == 0 }
-	if missing.vanished || slices.ContainsFunc(missing.removed, lasting) {
-		v.mark.Writes = slices.DeleteFunc(slices.Clone(v.mark.Writes), func(write string) bool { return write == e.first.Slot })
-	}
-	return err
 }
 
 // later returns the later one of two events. known may be nil.

@@ -57,12 +57,13 @@ type observations struct {
 	removals  int   // selected writes that have deleted it
 	renewedAt int64 // the time of the first later write that has changed its deadline, in Unix ms; 0: none
 
-	shrank    bool // a selected write has removed elements of lostType
-	mixed     bool // and of another type
-	exchanged bool // one write has removed elements, and has also changed it in a way that no merge takes back
-	gained    bool // a selected write has done more than remove
-	persisted bool // a later write has removed its deadline, and has kept its value
-	cleared   bool // a later write has deleted it
+	shrank      bool // a selected write has removed elements of lostType
+	mixed       bool // and of another type
+	exchanged   bool // one write has removed elements, and has also changed it in a way that no merge takes back
+	gained      bool // a selected write has done more than remove
+	firstGained bool // the first one has
+	persisted   bool // a later write has removed its deadline, and has kept its value
+	cleared     bool // a later write has deleted it
 }
 
 // decision is what becomes of a key.

@@ -24,6 +24,7 @@ type logs struct {
 	readers map[shard.GroupID]*history.Reader
 	// selectedFrom has the history of each group in which the selected writes were sought.
 	selectedFrom map[shard.GroupID]*history.Group
+	owners       owners
 	// away has the shards that a group has not served at some time since its first selected write.
 	away map[shard.GroupID]*[shard.Count]bool
 }
@@ -78,6 +79,9 @@ func (l *logs) selectWrites(ctx context.Context) (*view, error) {
 		ends[id] = l.readers[id].Last().Slot
 	}
 	l.plan.ends = ends
+	if err := l.checkFormerGroups(live); err != nil {
+		return nil, err
+	}
 	if l.plan.writes.count == 0 {
 		return nil, l.nothingSelected(groups)
 	}
@@ -312,7 +316,9 @@ func (l *logs) read(ctx context.Context, id shard.GroupID, visit func(*history.W
 	for advanced := time.Now(); ; {
 		r := l.readers[id]
 		before := r.Last().Slot
+		stop := l.owners.follow(r)
 		err := r.Read(ctx, visit)
+		stop()
 		if errors.Is(err, history.ErrGap) {
 			if l.options.Into != "" && l.hasReadSelection(r) {
 				return nil
@@ -433,6 +439,7 @@ func (l *logs) readHolders(ctx context.Context) (*view, error) {
 			v.seen[id] = g.applied
 		}
 	}
+	l.distrustUnread(holders)
 	return v, nil
 }
 

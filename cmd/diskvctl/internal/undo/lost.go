@@ -19,7 +19,8 @@ import (
 //
 // Invariants:
 //  1. An element with a name returns only if nobody has written that name since its loss. That includes an earlier merge.
-//  2. A list has no names. Its loss returns at once, without the elements that an undo which holds has returned.
+//  2. A list has no names. Its loss returns at once, unless a merge has returned it.
+//  3. Only the losses, writes and merges that hold count. See trail.go.
 
 // element has the words of an element, as in [history.Side].
 type element = [][]byte
@@ -101,22 +102,40 @@ type loss struct {
 	freed    int64 // memory
 }
 
-// pastUndo is a write of another undo.
-type pastUndo struct {
+// naming is a write that has given a name a value.
+type naming struct {
 	moment
-	undomark.Mark
-	result kv.Value // of a restore
+	content uint64 // a hash of the element
+	value   uint64 // see valueOf
+	byUndo  bool
 }
 
-// rewrite is the last time that a name has got a value.
+// rewrite sums up the writes of a name that hold.
 type rewrite struct {
-	moment
+	moment           // of the last one
 	content uint64   // a hash of the element
 	undone  []uint64 // see valueOf, for each time that an undo has written the name
 }
 
 // returned reports whether an undo has written the name, then or earlier.
 func (r rewrite) returned() bool { return len(r.undone) > 0 }
+
+// rewriteOf returns the writes of a name that hold.
+func (l *lost) rewriteOf(name string, st *standing) (r rewrite) {
+	for _, n := range l.written[name] {
+		if !st.holds(n.moment) {
+			continue
+		}
+		if r.before(n.moment) {
+			r.moment = n.moment
+			r.content = n.content
+		}
+		if n.byUndo {
+			r.undone = append(r.undone, n.value)
+		}
+	}
+	return r
+}
 
 // valueOf returns a hash of an element, without the deadline of a field.
 func valueOf(t kv.Type, e element) uint64 {
@@ -136,12 +155,11 @@ func contentOf(e element) (sum uint64) {
 // lost follows the elements of one collection. The groups may come in any order.
 type lost struct {
 	losses      []loss
-	written     map[string]rewrite // by name
-	undos       []pastUndo
-	hasMerged   bool     // an earlier merge has returned elements with names
-	left, right int      // later pushes
-	contested   int      // names that a client had written when a merge returned them, since collect
-	merged      kv.Value // a stream before its first merge since collect
+	written     map[string][]naming // by name
+	hasMerged   bool                // an earlier merge has returned elements with names
+	left, right int                 // later pushes
+	contested   []moment            // the writes of clients to names that a merge has then returned, since collect
+	merged      kv.Value            // a stream before its first merge since collect
 
 	deadline time.Time // that of the decision, by the local clock
 
@@ -157,10 +175,10 @@ type lost struct {
 	freed    int64 // the memory that their losses have freed
 }
 
-// observe records a change after the first loss.
-func (l *lost) observe(v *visit, at moment, c *history.Change, t kv.Type) error {
+// observe records a change after the first loss. series is the beginning of its step.
+func (l *lost) observe(v *visit, at, series moment, c *history.Change, t kv.Type) error {
 	if t == kv.TypeList {
-		l.observeList(v, at, c)
+		l.observeList(v, c)
 		return nil
 	}
 	if !c.After.Exists() || c.After.Type() != t {
@@ -174,33 +192,30 @@ func (l *lost) observe(v *visit, at moment, c *history.Change, t kv.Type) error 
 		return err
 	}
 	if l.written == nil {
-		l.written = map[string]rewrite{}
+		l.written = map[string][]naming{}
 	}
 	for words := range d.After.Elements {
 		name := nameOf(t, words)
-		known, written := l.written[name]
-		if written && !known.returned() && v.mark.Kind == undomark.Merge && t != kv.TypeStream && l.losses[len(l.losses)-1].at.before(known.moment) {
-			l.contested++
-		}
-		if known.before(at) {
-			known.moment = at
-			known.content = contentOf(words)
-		}
-		if v.mark.Kind != "" {
-			known.undone = append(known.undone, valueOf(t, words))
+		known := l.written[name]
+		if n := len(known); n > 0 {
+			last := known[n-1]
+			returned := slices.ContainsFunc(known, func(n naming) bool { return n.byUndo })
+			if !returned && v.mark.Kind == undomark.Merge && t != kv.TypeStream && l.losses[len(l.losses)-1].at.before(last.moment) {
+				l.contested = append(l.contested, last.moment)
+			}
+			if last.tenure == at.tenure && !last.before(series) { // the writes of a step hold together
+				known = known[:n-1]
+			}
 		}
 		l.hasMerged = l.hasMerged || v.mark.Kind == undomark.Merge
-		l.written[name] = known
+		l.written[name] = append(known, naming{at, contentOf(words), valueOf(t, words), v.mark.Kind != ""})
 	}
 	return nil
 }
 
-func (l *lost) observeList(v *visit, at moment, c *history.Change) {
+func (l *lost) observeList(v *visit, c *history.Change) {
 	switch {
-	case v.mark.Kind == undomark.Restore:
-		l.undos = append(l.undos, pastUndo{at, v.mark, c.After})
 	case v.mark.Kind != "":
-		l.undos = append(l.undos, pastUndo{moment: at, Mark: v.mark})
 	case c.PushedLeft && !c.PushedRight:
 		l.left++
 	case c.PushedRight && !c.PushedLeft:
@@ -222,95 +237,38 @@ func (l *lost) end(named string) string {
 	return ""
 }
 
-// undosOf returns the undos of a loss of a list that hold: its merge, and a restore to a state before it. Each may be nil.
-func (l *lost) undosOf(s *loss) (merge, restore *pastUndo) {
-	precedes := func(write string) bool {
-		p, _ := history.ParsePosition(write)
-		return p.Compare(s.at.Position) <= 0
-	}
-	for i := range l.undos {
-		u := &l.undos[i]
-		takesBack := func(other *pastUndo) bool { return other != nil && u.Lists(undomark.Restore, other.String()) }
-		switch {
-		case u.before(s.at.moment):
-		case takesBack(restore):
-			merge = nil
-			restore = nil
-		case takesBack(merge):
-			merge = nil
-		case u.Lists(undomark.Merge, s.at.Slot):
-			merge = u
-		case restore == nil && u.Kind == undomark.Restore && slices.ContainsFunc(u.Writes, precedes):
-			restore = u
-		}
-	}
-	return merge, restore
-}
-
-// restoredElements counts the elements that each restore has put into a list, as far as no loss has claimed them.
-type restoredElements map[*pastUndo]map[string]int
-
-// without removes from a loss the elements that a restore has returned. It lacks those that were pushed after its state.
-func (r restoredElements) without(part []element, restore *pastUndo) ([]element, error) {
-	if r[restore] == nil && restore.result.Exists() && restore.result.Type() == kv.TypeList {
-		d, err := history.Compare(history.Change{Before: restore.result})
-		if err != nil {
-			return nil, err
-		}
-		r[restore] = map[string]int{}
-		for words := range d.Before.Elements {
-			r[restore][string(words[0])]++
-		}
-	}
-	var rest []element
-	for _, words := range part {
-		if counts := r[restore]; counts[string(words[0])] > 0 {
-			counts[string(words[0])]--
-		} else {
-			rest = append(rest, words)
-		}
-	}
-	return rest, nil
-}
-
-// mostWrites bounds the losses of a list that one merge returns, because its mark lists them all.
+// mostWrites bounds the losses of a list that one merge returns, because its mark lists them all. It also bounds
+// the writes that other marks list beside the first one of each key.
 const mostWrites = 2000
 
 // collect finds the elements that return to a key now.
 func (l *lost) collect(e *entry, namedEnd string) error {
 	anysort.Stable(l.losses, func(a, b loss) int { return b.at.compare(a.at.moment) }) // the newest first
-	anysort.Stable(l.undos, func(a, b pastUndo) int { return a.compare(b.moment) })
+	st, err := e.standing()
+	if err != nil {
+		return err
+	}
 	l.elements, l.groups, l.writes = nil, nil, nil
 	l.side = l.end(namedEnd)
 	l.renewed = nil
-	l.contested = 0
+	l.contested = nil
 	l.merged = kv.Value{}
 	l.leftOut = 0
 	l.freed = 0
-	restored := restoredElements{}
+	merged := st.merged()
 	for i := range l.losses {
 		s := &l.losses[i]
-		merge, restore := l.undosOf(s)
-		if merge != nil {
+		if !st.holds(s.at.moment) || e.lostType == kv.TypeList && merged[s.at.moment] {
 			continue
 		}
-		part, err := l.returning(s, e)
-		if err == nil && restore != nil {
-			part, err = restored.without(part, restore)
-		}
+		part, err := l.returning(s, e, &st)
 		if err != nil {
 			return err
-		}
-		if restore != nil && len(part) == 0 {
-			continue
 		}
 		if len(part) > 0 || e.lostType == kv.TypeStream {
 			l.freed += s.freed
 		}
 		l.turn(e.lostType, part)
-		if restore != nil { // it has no neighbours from the time of its loss
-			s = &loss{at: s.at}
-		}
 		l.elements, err = l.place(l.elements, s, part)
 		if err != nil {
 			return err
@@ -318,7 +276,7 @@ func (l *lost) collect(e *entry, namedEnd string) error {
 		l.writes = append(l.writes, s.at.Slot)
 	}
 	if e.lostType != kv.TypeList {
-		l.writes = []string{e.first.Slot}
+		l.writes = append(l.writes[:min(len(l.writes), mostWrites-1)], e.first.Slot)
 	}
 	l.turn(e.lostType, l.elements)
 	l.bytes = 0
@@ -329,7 +287,7 @@ func (l *lost) collect(e *entry, namedEnd string) error {
 }
 
 // returning returns the elements of a loss that nobody has written since, and adds its consumer groups.
-func (l *lost) returning(s *loss, e *entry) (elements []element, _ error) {
+func (l *lost) returning(s *loss, e *entry, st *standing) (elements []element, _ error) {
 	all := slices.Values(s.elements)
 	if s.whole.Exists() {
 		d, err := history.Compare(history.Change{Before: s.whole})
@@ -338,14 +296,14 @@ func (l *lost) returning(s *loss, e *entry) (elements []element, _ error) {
 		}
 		all = d.Before.Elements
 	}
-	superseded := func(name string) bool { return s.at.before(l.written[name].moment) }
+	superseded := func(name string) bool { return s.at.before(l.rewriteOf(name, st).moment) }
 	for words := range all {
 		switch {
 		case e.lostType == kv.TypeList:
 		case e.lostType == kv.TypeStream && !isStreamEntry(words):
 			continue
 		case superseded(nameOf(e.lostType, words)):
-			if later := l.written[nameOf(e.lostType, words)]; !slices.Contains(later.undone, valueOf(e.lostType, words)) && later.content != contentOf(words) {
+			if later := l.rewriteOf(nameOf(e.lostType, words), st); !slices.Contains(later.undone, valueOf(e.lostType, words)) && later.content != contentOf(words) {
 				l.leftOut++
 			}
 			continue
@@ -371,7 +329,7 @@ func (l *lost) returning(s *loss, e *entry) (elements []element, _ error) {
 	for _, g := range content.Groups {
 		if name := "group" + string(g.Name); !superseded(name) {
 			l.groups = append(l.groups, g)
-		} else if !l.written[name].returned() {
+		} else if !l.rewriteOf(name, st).returned() {
 			l.renewed = append(l.renewed, g)
 		}
 	}

@@ -65,9 +65,10 @@ type visit struct {
 	*history.Write
 	group       shard.GroupID // 0: a plain one
 	selected    bool
-	mark        undomark.Mark // for the present key
-	gains       bool          // a selected change does more than remove
-	counted     bool          // a key has counted it as a later write
+	mark        undomark.Mark    // for the present key
+	gains       bool             // a selected change does more than remove
+	counted     bool             // a key has counted it as a later write
+	earliest    history.Position // see earliestListed
 	description *Write
 	event       *event // of the last key
 }
@@ -93,6 +94,24 @@ func (v *visit) byClient() bool { return v.Cause != history.Expiry && v.Cause !=
 
 // undoes reports whether an undo has made this write, to take back the one at SLOT.N.
 func (v *visit) undoes(slot string) bool { return v.mark.Lists(undomark.Restore, slot) }
+
+// isUndo reports whether the write restores or merges the present key.
+func (v *visit) isUndo() bool {
+	return v.mark.Kind == undomark.Restore || v.mark.Kind == undomark.Merge
+}
+
+// earliestListed returns the earliest write that the mark lists.
+func (v *visit) earliestListed() history.Position {
+	if v.earliest != (history.Position{}) {
+		return v.earliest
+	}
+	for i, write := range v.mark.Writes {
+		if p, _ := history.ParsePosition(write); i == 0 || p.Compare(v.earliest) < 0 {
+			v.earliest = p
+		}
+	}
+	return v.earliest
+}
 
 // visit takes the next write of a group. The groups may come in any order.
 func (p *plan) visit(group shard.GroupID, w *history.Write) {
@@ -221,36 +240,45 @@ func (p *plan) observe(v *visit, e *entry, c *history.Change, selected bool) err
 		e.last = at
 		e.now = c.After
 	}
-	if e.lost != nil && !selected {
-		if err := e.narrowMark(v, c); err != nil {
-			return err
-		}
-	}
 	e.earlier.observe(v, at, e.first.Write, p, selected)
 	if selected && v.mark.Kind == "" && !c.After.Exists() && (c.Deleted || len(p.selection.Kinds) > 0) {
 		e.removals++
 		e.earlier.observeRemoval(v, at)
 	}
-	foreign := v.byClient() && !selected && !v.undoes(e.first.Slot)
-	if foreign || at.moment != e.first.moment {
-		e.trail.add(v, at.moment, foreign)
+	isFirst := at.moment == e.first.moment
+	if selected && v.isUndo() && !isFirst && (!e.first.isUndo || v.mark.Lists(v.mark.Kind, e.first.Slot)) {
+		selected = false // a range that begins with a mistake does not take back the undos in it
+		v.gains = v.gains || !v.mark.Lists(v.mark.Kind, e.first.Slot)
 	}
-	if foreign {
+	s := step{moment: at.moment, selected: selected, foreign: v.byClient() && !selected}
+	if s.foreign && !v.undoes(e.first.Slot) {
 		if err := e.observeDeadline(v, c); err != nil {
 			return err
 		}
 		e.cleared = e.cleared || c.Deleted
 		p.noteLate(e, v.described)
 	}
-	if selected && (v.mark.Kind == "" || at.moment == e.first.moment || !v.mark.Lists(v.mark.Kind, e.first.Slot)) {
-		if err := p.observeSelected(v, at, e, c); err != nil {
+	if selected {
+		edit, err := editOf(c)
+		if err != nil {
 			return err
 		}
+		s.gained = edit.gained
+		p.observeSelected(v, at, e, c, edit)
+	}
+	if isFirst && !s.foreign {
+		e.firstGained = e.firstGained || s.gained
+	} else {
+		e.trail.add(v, s, c)
 	}
 	if e.lost == nil {
 		return nil
 	}
-	return e.lost.observe(v, at.moment, c, e.lostType)
+	series := at.moment
+	if n := len(e.trail); n > 0 && e.trail[n-1].end == at.Position {
+		series = e.trail[n-1].moment
+	}
+	return e.lost.observe(v, at.moment, series, c, e.lostType)
 }
 
 // noteLate records a write of a client that the plan has not counted, if it is the first one of its key.
@@ -267,26 +295,22 @@ func (p *plan) noteUnseen(e *entry, unseen *Write) {
 }
 
 // observeSelected records what a selected write has removed from a key, and whether it has done more.
-func (p *plan) observeSelected(v *visit, at *event, e *entry, c *history.Change) error {
+func (p *plan) observeSelected(v *visit, at *event, e *entry, c *history.Change, edit edit) {
 	if e.selected == nil || !at.before(e.selected.moment) {
 		e.selected = at
 		e.after = c.After
 	}
-	edit, err := editOf(c)
-	if err != nil {
-		return err
-	}
 	v.gains = v.gains || edit.gained && v.byClient()
 	e.gained = e.gained || edit.gained
 	if !edit.vanished && len(edit.removed) == 0 {
-		return nil
+		return
 	}
 	e.mixed = e.mixed || e.shrank && e.lostType != c.Before.Type()
 	e.shrank = true
 	e.exchanged = e.exchanged || v.byClient() && (edit.gained || edit.dropped)
 	e.lostType = c.Before.Type()
 	if !p.merging {
-		return nil
+		return
 	}
 	if e.lost == nil {
 		e.lost = new(lost)
@@ -299,7 +323,6 @@ func (p *plan) observeSelected(v *visit, at *event, e *entry, c *history.Change)
 		s.before = c.Before
 	}
 	e.lost.losses = append(e.lost.losses, s)
-	return nil
 }
 
 // chargeIndexes divides the memory that the indexes have freed in a write among its keys. The undo of a key needs it again.

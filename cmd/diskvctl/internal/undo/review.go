@@ -2,6 +2,7 @@ package undo
 
 import (
 	"fmt"
+	"slices"
 
 	"diskv/cmd/internal/cli"
 	"diskv/kv"
@@ -43,8 +44,13 @@ func (u *Undo) reviewMerge(e *entry) error {
 	if l == nil { // the log was read anew
 		return nil
 	}
-	if l.contested > 0 && e.taken == 0 {
-		u.tally.find(e.finding(Unplanned, "a client has added and removed "+cli.Count(l.contested, "lost element")+" during the undo, and the merge has returned them"))
+	st, err := e.standing()
+	if err != nil {
+		return err
+	}
+	contested := len(slices.DeleteFunc(l.contested, func(at moment) bool { return !st.holds(at) }))
+	if contested > 0 && e.taken == 0 {
+		u.tally.find(e.finding(Unplanned, "a client has added and removed "+cli.Count(contested, "lost element")+" during the undo, and the merge has returned them"))
 	}
 	if e.lostType != kv.TypeStream || !l.merged.Exists() {
 		return nil

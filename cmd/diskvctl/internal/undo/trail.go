@@ -6,42 +6,248 @@ import (
 	"diskv/cmd/internal/history"
 	"diskv/internal/anysort"
 	"diskv/internal/state/undomark"
+	"diskv/kv"
 )
 
-// A later write of a client makes a key a conflict, unless another undo has taken that write back. That undo may be undone
-// in turn. So a key remembers its changes, and an undo among them returns it to its standing from before the write that it lists.
+// Undos overlap, and an undo keeps no state. So each one derives from the log which writes still hold on a key.
+//
+// The rule, for each key by itself:
+//  1. A write holds from its slot on. So does a merge.
+//  2. A restore returns the key to its state before the earliest write that its mark lists and that has changed this key.
+//     Exactly the writes that held then hold again, so a restore also takes back merges and other restores.
+//  3. That write may precede the selection, where the plan does not see it. Unless the mark or the restored value excludes
+//     that, the restore is opaque: the plan knows neither what it has taken back, nor where the elements are now.
+//  4. A merge takes back only the removals that it lists. To every other write it is a later write of a client.
+//
+// What a later undo may assume:
+//   - A key is done if each selected write has ceased to hold, or is taken back by a merge that holds.
+//   - It may be restored if only selected writes hold.
+//   - It may be merged if no opaque restore holds, and the logs show all its changes. Only the writes that hold count,
+//     both as losses and as later writes of an element.
+//   - Anything else is a conflict.
 
 // step is a change of a key, or a series of writes outside the selection.
 type step struct {
 	moment
-	write   *Write   // the first one outside the selection; nil for a selected write, an expiry and an eviction
-	writes  int64    // of the series, without those that another key has counted
-	reverts []string // the writes that an undo lists
+	end      history.Position // of the last write of a series
+	write    *Write           // nil for an expiry, an eviction and most selected writes
+	writes   int64            // outside the selection, without those that another key has counted
+	former   *kv.Value        // nil in a long trail
+	undo     *undoStep        // nil unless it is a restore or a merge
+	selected bool
+	foreign  bool // a client has made it outside the selection
+	gained   bool // it is selected, and has done more than remove
 }
+
+// undoStep is what the log shows of a restore or a merge.
+type undoStep struct {
+	undomark.Mark
+	earliest history.Position // of the listed writes
+	result   kv.Value
+}
+
+// detailedSteps is the number of the first changes of a key that keep their former values, and form no series.
+const detailedSteps = 64
 
 // trail has the changes of a key after its first selected write. The groups may come in any order.
 type trail []step
 
-// add records a change. foreign means that a client has made it outside the selection.
-func (t *trail) add(v *visit, at moment, foreign bool) {
-	s := step{moment: at}
-	if v.mark.Kind == undomark.Restore {
-		s.reverts = v.mark.Writes
-	}
-	if foreign && !v.counted {
+// add records a change.
+func (t *trail) add(v *visit, s step, c *history.Change) {
+	s.end = s.Position
+	if s.foreign && !v.counted {
 		v.counted = true
 		s.writes = 1
 	}
-	if n := len(*t); foreign && n > 0 && s.reverts == nil {
-		if last := &(*t)[n-1]; last.write != nil && last.reverts == nil && last.tenure == at.tenure {
+	if v.isUndo() {
+		s.undo = &undoStep{Mark: v.mark, earliest: v.earliestListed(), result: c.After}
+	}
+	detailed := len(*t) < detailedSteps || s.undo != nil || c.Deleted
+	if !detailed && s.foreign {
+		if last := &(*t)[len(*t)-1]; last.foreign && last.former == nil && last.tenure == s.tenure {
 			last.writes += s.writes
+			last.end = s.Position
 			return
 		}
 	}
-	if foreign {
+	if detailed {
+		s.former = new(c.Before)
+	}
+	if s.foreign || s.undo != nil {
 		s.write = v.described()
 	}
 	*t = append(*t, s)
+}
+
+// selectedWrites appends the selected writes of the trail to a list, until that has some length.
+func (t trail) selectedWrites(list []string, most int) []string {
+	for i := 0; i < len(t) && len(list) < most; i++ {
+		if t[i].selected && t[i].undo == nil {
+			list = append(list, t[i].String())
+		}
+	}
+	return list
+}
+
+// standing has the writes that hold on a key.
+type standing struct {
+	steps    []*step // in the order of the log
+	opaque   *step   // the last opaque restore among them, or nil
+	discards bool    // one restore has taken back both selected writes and others
+}
+
+// link is a step that holds, on top of those that held before it.
+type link struct {
+	*step
+	below  *link
+	opaque bool
+}
+
+// standing applies the rule to the trail of a key.
+func (e *entry) standing() (st standing, _ error) {
+	anysort.Stable(e.trail, func(a, b step) int { return a.compare(b.moment) })
+	steps := []*step{{moment: e.first.moment, end: e.first.Position, former: &e.before, selected: true, gained: e.firstGained}}
+	for i := range e.trail {
+		steps = append(steps, &e.trail[i])
+	}
+	var top *link
+	heldBefore := make([]*link, len(steps))
+	for i, s := range steps {
+		heldBefore[i] = top
+		if s.undo == nil || s.undo.Kind != undomark.Restore {
+			top = &link{step: s, below: top}
+			continue
+		}
+		target, exact, err := targetOf(s, steps[:i])
+		if err != nil {
+			return st, e.unreadable(err)
+		}
+		if target >= 0 {
+			st.discards = st.discards || top.mixesAbove(heldBefore[target])
+			top = heldBefore[target]
+		}
+		if !exact {
+			top = &link{step: s, below: top, opaque: !s.selected}
+		}
+	}
+	for ; top != nil; top = top.below {
+		st.steps = append(st.steps, top.step)
+		if top.opaque && st.opaque == nil {
+			st.opaque = top.step
+		}
+	}
+	slices.Reverse(st.steps)
+	return st, nil
+}
+
+// mixesAbove reports whether both selected writes and others hold on top of a link.
+func (l *link) mixesAbove(base *link) bool {
+	selected, foreign := false, false
+	for ; l != nil && l != base; l = l.below {
+		selected = selected || l.selected
+		foreign = foreign || l.foreign
+	}
+	return selected && foreign
+}
+
+// targetOf returns the index of the earliest step that a restore has certainly taken back, or -1. exact means that the key
+// has its state from before that step.
+func targetOf(restore *step, steps []*step) (target int, exact bool, _ error) {
+	first, hidden := steps[0], false // a series hides its writes
+	target = -1
+	for i, s := range steps {
+		expiresFirst := i > 0 && i+1 < len(steps) && steps[i+1].moment == s.moment
+		if !expiresFirst && restore.undo.Lists(undomark.Restore, s.String()) {
+			target = i
+			break
+		}
+		hidden = hidden || s.end != s.Position
+	}
+	oneLog := restore.tenure == first.tenure
+	switch {
+	case target >= 0 && !hidden && oneLog && restore.undo.earliest.Compare(first.Position) >= 0:
+		return target, true, nil
+	case target >= 0 && len(restore.undo.Writes) == 1:
+		return target, true, nil
+	case target < 0 && (hidden || !oneLog), target >= 0 && steps[target].former == nil:
+		return -1, false, nil
+	}
+	former := *steps[max(target, 0)].former
+	same, err := sameValue(former, restore.undo.result)
+	if same || err != nil {
+		return max(target, 0), true, err
+	}
+	if target != 0 {
+		return -1, false, nil
+	}
+	changes, err := changesWithTime(former)
+	if changes {
+		return 0, false, err
+	}
+	return -1, false, err
+}
+
+// sameValue reports whether two versions of a key have one content and one deadline.
+func sameValue(a, b kv.Value) (bool, error) {
+	const drift = 1000 // ms by which the clocks of two slots may differ
+	if !a.Exists() || !b.Exists() {
+		return a.Exists() == b.Exists(), nil
+	}
+	if a.Type() != b.Type() || max(a.Deadline()-b.Deadline(), b.Deadline()-a.Deadline()) > drift {
+		return false, nil
+	}
+	d, err := history.Compare(history.Change{Before: a, After: b})
+	if err != nil {
+		return false, err
+	}
+	sameWords := func(x, y element) bool { return slices.EqualFunc(x, y, slices.Equal) }
+	return slices.Equal(d.Before.String, d.After.String) && slices.EqualFunc(slices.Collect(d.Before.Elements), slices.Collect(d.After.Elements), sameWords), nil
+}
+
+// changesWithTime reports whether the restore of a value may differ from it, because the value has deadlines or other dates.
+func changesWithTime(v kv.Value) (bool, error) {
+	if !v.Exists() {
+		return false, nil
+	}
+	fields, err := fieldDeadlines(v)
+	return v.Deadline() != 0 || len(fields) > 0 || v.Type() == kv.TypeStream, err
+}
+
+// holds reports whether the write at a moment holds.
+func (st *standing) holds(at moment) bool {
+	i, found := slices.BinarySearchFunc(st.steps, at, func(s *step, at moment) int { return s.compare(at) })
+	return found || i > 0 && st.steps[i-1].tenure == at.tenure && at.Compare(st.steps[i-1].end) <= 0
+}
+
+// merged returns the selected writes whose removals a merge that holds has returned.
+func (st *standing) merged() map[moment]bool {
+	if len(st.steps) < 2 {
+		return nil
+	}
+	merged, open := map[moment]bool{}, map[string]moment{}
+	for _, s := range st.steps {
+		if s.undo != nil && s.undo.Kind == undomark.Merge {
+			for _, write := range s.undo.Writes {
+				if at, found := open[write]; found {
+					merged[at] = true
+				}
+			}
+		}
+		if s.selected {
+			open[s.String()] = s.moment
+		}
+	}
+	return merged
+}
+
+// outstanding returns the first selected write that is still to take back, or nil. merged has the result of that method.
+func (st *standing) outstanding(merged map[moment]bool) *step {
+	for _, s := range st.steps {
+		if s.selected && (s.gained || !merged[s.moment]) {
+			return s
+		}
+	}
+	return nil
 }
 
 // changesSince has the later writes of clients whose effect a key has.
@@ -50,43 +256,16 @@ type changesSince struct {
 	writes int64
 }
 
-// judge returns the later writes that hold at the end of the trail. first is the first selected write.
-func (t trail) judge(first history.Position) (now changesSince) {
-	if !slices.ContainsFunc(t, func(s step) bool { return s.write != nil }) {
-		return now
-	}
-	anysort.Stable(t, func(a, b step) int { return a.compare(b.moment) })
-	type past struct {
-		changesSince
-		order int
-	}
-	before := map[string]past{first.String(): {}}
-	for i, s := range t {
-		if _, known := before[s.String()]; !known {
-			before[s.String()] = past{now, i + 1}
+// changesSince returns the writes outside the selection that hold.
+func (st *standing) changesSince() (since changesSince) {
+	for _, s := range st.steps {
+		if !s.foreign {
+			continue
 		}
-		reached := past{order: i + 1}
-		if len(s.reverts) > len(before) { // the mark of a large unit
-			for write, p := range before {
-				if _, listed := slices.BinarySearch(s.reverts, write); listed && p.order < reached.order {
-					reached = p
-				}
-			}
-		} else {
-			for _, write := range s.reverts {
-				if p, known := before[write]; known && p.order < reached.order {
-					reached = p
-				}
-			}
+		if since.first == nil {
+			since.first = s.write
 		}
-		switch {
-		case reached.order <= i:
-			now = reached.changesSince
-		case now.first == nil:
-			now = changesSince{s.write, s.writes}
-		default:
-			now.writes += s.writes
-		}
+		since.writes += s.writes
 	}
-	return now
+	return since
 }

@@ -112,7 +112,7 @@ type Undo struct {
 // Select reads the log of a location up to the present, and finds the selected writes. It changes nothing.
 func Select(ctx context.Context, c *client.Client, from *history.Source, o Options) (*Undo, error) {
 	u := &Undo{Options: o, target: &target{client: c, timeout: o.Timeout}, plan: newPlan(*o.Selection, o.Merge), tally: &tally{found: o.Found}}
-	u.logs = &logs{source: from, target: u.target, plan: u.plan, options: &u.Options}
+	u.logs = &logs{source: from, target: u.target, plan: u.plan, options: &u.Options, owners: owners{}}
 	var err error
 	u.limits.MaxValue, err = u.target.maxValue(ctx)
 	if err != nil {

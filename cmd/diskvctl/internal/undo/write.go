@@ -116,6 +116,12 @@ func (b *batch) since() client.Since {
 			writes = append(writes, e.first.Slot)
 		}
 	}
+	most := len(writes) + mostWrites
+	for _, e := range b.entries {
+		if !e.merges { // so an undo that begins at one of them finds it listed
+			writes = e.trail.selectedWrites(writes, most)
+		}
+	}
 	first := b.entries[0]
 	if len(merged) > 0 && len(b.entries) > 1 {
 		return client.Since{DB: int(first.db), Name: undomark.JointKey(shardTags()[first.shard], writes, merged)}

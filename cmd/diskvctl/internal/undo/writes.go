@@ -9,6 +9,7 @@ import (
 
 	"diskv/cmd/internal/cli"
 	"diskv/cmd/internal/history"
+	"diskv/internal/state/undomark"
 	"diskv/shard"
 )
 
@@ -24,12 +25,16 @@ type Write struct {
 	origin     history.Position
 	identified bool   // Client names one connection
 	name       string // of the command, or the cause
+	isUndo     bool   // a restore or a merge
+	unread     bool   // it stands for the writes of a group whose log the location lacks
 	gap        bool   // it stands for the writes in a gap of the log
 }
 
 func describe(w *history.Write, group shard.GroupID) *Write {
+	kind := w.Mark().Kind
 	return &Write{
-		Group: group, Slot: w.Origin.String(), Time: w.Time.UTC(),
+		isUndo: kind == undomark.Restore || kind == undomark.Merge,
+		Group:  group, Slot: w.Origin.String(), Time: w.Time.UTC(),
 		User: w.User, Client: w.Client.String(), Command: w.Command(), origin: w.Origin, name: commandName(w),
 		identified: w.Client.Addr != "" && !strings.HasSuffix(w.Client.Addr, ":0"), // all clients of a Unix socket have one address
 	}
@@ -69,6 +74,12 @@ func (w *Write) String() string {
 func (w *Write) asConflict() string {
 	if w.gap {
 		return "it may have changed in a gap of the log"
+	}
+	if w.unread && w.Group == 0 {
+		return "it may have changed, because the logs do not show which groups have had its shard"
+	}
+	if w.unread {
+		return fmt.Sprintf("it may have changed, because its shard was in group %d, whose history the location lacks", w.Group)
 	}
 	if w.Slot == "" {
 		return fmt.Sprintf("it may have changed, because its shard moved to group %d before the history of that group begins", w.Group)
