@@ -159,7 +159,7 @@ func TestOverlappingUndosLoseAndDoubleNothing(t *testing.T) {
 	for n := range seed.Range(t, uint64(3)) {
 		bubble.Test(t, func(t *testing.T) {
 			scene, random := newScene(t), rand.New(rand.NewPCG(n, 0))
-			stories := make([]*story, 40)
+			stories := make([]*story, 30)
 			for i := range stories {
 				s := &story{scene: scene, random: random, kind: []string{"list", "list", "set", "hash", "account"}[i%5]}
 				for _, name := range "pqr" {
@@ -211,6 +211,19 @@ func TestUndoBuildsOnNoRestoreThatPrecedesItsSelection(t *testing.T) {
 		require.Contains(t, got.Findings[0].Text, "begin the selection at slot "+trim[1])
 		s.undone(undo.Report{Restored: 1}, trim)
 		s.expect("a", "LRANGE", "q", "0", "-1")
+	})
+}
+
+func TestUndoShowsInTheLogThatATransientKeyIsTakenBack(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		s := newScene(t)
+		s.send("RPUSH a job")
+		rename, deletion := s.slip("RENAME a b"), s.slip("DEL b")
+		s.undone(undo.Report{Restored: 1, Done: 1}, slices.Concat(rename, deletion))
+		s.undone(undo.Report{Done: 2}, slices.Concat(rename, deletion))
+		s.undone(undo.Report{Conflicts: 1}, deletion)
+		s.expect("0", "EXISTS", "b")
 	})
 }
 

@@ -84,7 +84,7 @@ func TestUndoStopsBeforeACacheEvicts(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		s, value := newScene(t), strings.Repeat("v", 1000)
-		s.fill("k", 200, value) // one transaction at a time, because Progress waits for the network under a mutex
+		s.fill("k", 200, value)        // one transaction at a time, because Progress waits for the network under a mutex
 		selection := s.during(func() { // the keys of one small write would return together
 			for i := range 200 {
 				s.send(fmt.Sprint("DEL k", i+1))

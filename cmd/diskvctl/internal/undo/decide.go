@@ -37,7 +37,7 @@ func (u *Undo) sift(entries []*entry) ([]*entry, error) {
 		if err != nil {
 			return nil, err
 		}
-		pending = append(pending, kept...)
+		pending = append(pending, u.withTransient(kept, run)...)
 	}
 	clear(entries[len(pending):])
 	return pending, nil
@@ -45,6 +45,7 @@ func (u *Undo) sift(entries []*entry) ([]*entry, error) {
 
 // decide sets what becomes of a key by itself, and returns whether that takes a write. It reports the other keys.
 func (u *Undo) decide(e *entry) (writes bool, _ error) {
+	e.transient = false
 	if e.earlier.holds() && e.divides {
 		u.leave(e, "an earlier undo has written it, and a later write has changed it together with other keys: begin the selection after that undo")
 		return false, nil
@@ -96,9 +97,18 @@ func (u *Undo) decide(e *entry) (writes bool, _ error) {
 	case e.expired:
 		u.tally.find(e.finding(Expired, e.expiry()))
 	default:
-		u.tally.add(&u.tally.report.Done)
+		e.transient = e.unit != nil && !e.now.Exists()
+		u.countDone(e)
 	}
 	return false, nil
+}
+
+// countDone counts a key as done, once.
+func (u *Undo) countDone(e *entry) {
+	if !e.skipped {
+		e.skipped = true
+		u.tally.add(&u.tally.report.Done)
+	}
 }
 
 // skipDone reports a key whose selected writes are all taken back, and returns whether it is one.
@@ -114,7 +124,7 @@ func (u *Undo) skipDone(e *entry, st *standing) bool {
 	if len(merged) > 0 || st.discards && !u.Overwrite { // another key of its writes may have the only copy of a moved value
 		e.block()
 	}
-	u.tally.add(&u.tally.report.Done)
+	u.countDone(e)
 	return true
 }
 

@@ -30,6 +30,7 @@ type entry struct {
 	observations
 	decision
 
+	skipped   bool // the report has counted it as done
 	listed    bool // its findings as overwritten or merged are out
 	promised  bool // the plan has said that it returns to its former state
 	settled   bool // this run has written it, or got a refusal
@@ -73,6 +74,7 @@ type decision struct {
 	expired      bool  // its former value has expired
 	lapsedFields int   // live fields of a hash whose former deadlines have passed
 	merges       bool
+	transient    bool // it was absent, and is absent again; see transient.go
 	stays        bool // as a conflict, or after a refusal
 	early        bool // it frees memory, or its unit does
 }

@@ -150,6 +150,7 @@ func (p *plan) visit(group shard.GroupID, w *history.Write) {
 		}
 		e.divides = e.divides && v.mark.Kind == ""
 	}
+	p.noteTransient(v, mark)
 	if v.mark.Kind != "" || len(p.drafts) > 0 {
 		p.noteDrafts(w)
 	}

@@ -200,8 +200,10 @@ type Step struct {
 
 // Steps returns the first keys that Apply would write.
 func (u *Undo) Steps(most int) (steps []Step) {
-	for _, e := range u.pending[:min(most, len(u.pending))] {
-		steps = append(steps, Step{DB: int(e.db), Key: []byte(e.key), Action: e.action()})
+	for _, e := range u.pending {
+		if len(steps) < most && !e.transient {
+			steps = append(steps, Step{DB: int(e.db), Key: []byte(e.key), Action: e.action()})
+		}
 	}
 	return steps
 }
@@ -299,6 +301,9 @@ func (u *Undo) reconsider(ctx context.Context) (err error) {
 
 // count adds a key that is written.
 func (r *Report) count(e *entry) {
+	if e.transient {
+		return
+	}
 	switch {
 	case e.merges:
 		r.Merged++
