@@ -2,7 +2,6 @@ package proxy
 
 import (
 	"bytes"
-	"slices"
 	"strings"
 	"time"
 
@@ -18,12 +17,14 @@ type command struct {
 	traits relay.Traits
 
 	// Set when it joins a round.
-	write    bool // it may change something; for EXEC, one of its transaction may
-	risky    bool // it is under way, and a failure leaves its outcome open for ever
-	message  bool // it is published outside the log
-	mixed    bool // an EXEC whose reply the member assembles, from the store's and its own
-	poisoned bool // an EXEC behind a command that makes it abort, whose reply has not come yet
-	aborts   bool // such an EXEC, also after that reply
+	write         bool // it may change something; for EXEC, one of its transaction may
+	risky         bool // it is under way, and a failure leaves its outcome open for ever
+	message       bool // it is published outside the log
+	mixed         bool // an EXEC whose reply the member assembles, from the store's and its own
+	poisoned      bool // an EXEC behind a command that makes it abort, whose reply has not come yet
+	aborts        bool // such an EXEC, also after that reply
+	committed     bool // it belongs to a transaction whose EXEC has been executed
+	asksAdmission bool // it is the proxy's own, see [Conn.askAdmission]
 
 	session    *session // has the number of its operation; nil: none
 	numberedAt time.Duration
@@ -47,6 +48,7 @@ const (
 type wait struct {
 	ends     time.Duration // 0: never
 	partEnds time.Duration // of the wait that a member has been asked for
+	drift    time.Duration // by which that wait may end early
 	ticket   int64
 	orphaned bool // it has a receipt for its refund
 }
@@ -113,16 +115,13 @@ func newCommand(args [][]byte, catalog relay.Catalog) *command {
 		return c
 	}
 	c.name, c.verb = lookUp(args)
-	if c.verb == subscription && slices.ContainsFunc(args[1:], func(arg []byte) bool { return string(arg) == invalidations }) {
-		c.verb = pinning // a cache must notice that it has missed some
-	}
 	if c.restoresDefault() {
 		c.verb = harmless
 	}
 	return c
 }
 
-// restoresDefault reports whether the command ends a state that only a pinned connection can have.
+// restoresDefault reports whether the command ends a state that cannot move.
 func (c *command) restoresDefault() bool {
 	if len(c.args) != 3 {
 		return false
@@ -154,6 +153,22 @@ func (c *command) isQueued() bool {
 	return c.verb != exec && c.verb != discard && c.verb != reset && c.verb != quit
 }
 
+// needsLogin reports whether a member with passwords refuses the command before a login.
+func (c *command) needsLogin() bool {
+	return c.verb != auth && c.verb != hello && c.verb != reset && c.verb != quit && !strings.HasPrefix(c.name, "diskv.")
+}
+
+// confirmsState reports whether the command begins or ends a state that cannot move, and has an ordinary reply that tells whether it has.
+func (c *command) confirmsState() bool { return c.name == "client tracking" || c.name == "monitor" }
+
+// awaitsReplicas reports whether the command is a WAIT or WAITAOF, which may take any time.
+func (c *command) awaitsReplicas() bool { return c.name == "wait" || c.name == "waitaof" }
+
+// mayHaveRun reports whether the command may have changed something.
+func (c *command) mayHaveRun() bool {
+	return c.risky || c.write && c.session != nil && c.outcome != revoked
+}
+
 // unsettled reports whether the command has an operation that may yet be executed.
 func (c *command) unsettled() bool { return c.session != nil && c.outcome == open }
 
@@ -166,7 +181,7 @@ const (
 	read                // the same, but it can get a number instead
 	write
 	message // it is sent at most once, and gets no number
-	login   // it changes the user or the protocol, so it ends its round
+	login   // it changes the user, the protocol or the kind of connection, so it ends its round
 	blocks  // it has a round of its own
 	unsafe  // the same, and it is never repeated
 	pins
@@ -181,6 +196,7 @@ type transaction struct {
 	mixed  bool // the member answers one of its commands itself
 	sets   bool // one of those is a setting
 	unsafe bool
+	pins   bool // its EXEC leaves a state that the proxy cannot follow
 }
 
 // add notes a queued command, and returns its role.
@@ -195,8 +211,13 @@ func (t *transaction) add(c *command) role {
 		t.mixed = true
 	case setting:
 		t.mixed, t.sets = true, true
+	case subscription, auth, hello:
+		t.pins = true
 	default:
-		return pins
+		if !c.confirmsState() {
+			return pins
+		}
+		t.pins = true
 	}
 	return neutral
 }
@@ -204,6 +225,8 @@ func (t *transaction) add(c *command) role {
 // role returns the role of the transaction's EXEC.
 func (t *transaction) role() role {
 	switch {
+	case t.pins:
+		return pins
 	case t.unsafe:
 		return unsafe
 	case t.writes:
@@ -218,6 +241,9 @@ func (t *transaction) role() role {
 func (c *command) roleIn(t *transaction) role {
 	if t.open && c.isQueued() {
 		return t.add(c)
+	}
+	if c.confirmsState() {
+		return login
 	}
 	switch c.verb {
 	case ofStore:

@@ -28,7 +28,7 @@ type Conn struct {
 	unwritten int64  // bytes of replies that have not reached the socket
 	usage     usage
 
-	// pinned means that the connection has a state which cannot move, such as tracking. The proxy then passes all on, and the
+	// pinned means that the connection has a state which cannot move, such as MONITOR. The proxy then passes all on, and the
 	// connection ends with its link.
 	pinned     bool
 	inputEnded bool
@@ -112,6 +112,11 @@ func (c *Conn) send(replies []byte) {
 // answer gives the first command its reply.
 func (c *Conn) answer(reply []byte) {
 	first, login := c.queue[0], c.state.login
+	if first.asksAdmission {
+		c.takeAdmission(reply)
+		return
+	}
+	monitors := first.name == "monitor" && !c.state.tx.open && !isError(reply)
 	c.send(reply)
 	if first.write {
 		first.replyBytes = max(first.replyBytes, len(reply))
@@ -125,6 +130,9 @@ func (c *Conn) answer(reply []byte) {
 	c.dequeue()
 	if first.verb == quit {
 		c.close()
+	}
+	if monitors {
+		c.pin()
 	}
 	if losesSettings {
 		c.giveUp("ERR", "the proxy does not know the settings of this connection after its transaction, so connect again")
@@ -167,6 +175,7 @@ func (c *Conn) step() {
 	if c.endsNow() {
 		c.close()
 	}
+	c.askAdmission()
 	c.connect()
 	if c.link.phase == serving && c.sent == 0 && len(c.queue) > 0 && !c.closing {
 		c.sendRound()
@@ -184,7 +193,8 @@ func (c *Conn) endsNow() bool {
 		return c.draining || c.gone && len(c.queue) == 0 && len(c.link.requests) == 0
 	case len(c.queue) > 0:
 		first := c.queue[0]
-		return !c.state.tx.open && (first.traits.Blocks || c.inputEnded && c.sent > 0 && (first.name == "wait" || first.name == "waitaof"))
+		endsWait := first.awaitsReplicas() && c.sent > 0 && (c.inputEnded || c.now >= c.lastWait)
+		return !c.state.tx.open && (first.traits.Blocks || endsWait)
 	}
 	return c.inputEnded || !c.reader.Partial() && !c.state.tx.open
 }
@@ -227,7 +237,7 @@ func (c *Conn) tick() {
 	if c.watchTrouble() {
 		acted = true
 	}
-	if acted {
+	if acted || c.endsNow() {
 		c.step()
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 
+	"diskv/internal/redis/relay"
 	"diskv/internal/redis/resp"
 )
 
@@ -68,6 +69,30 @@ func (c *Conn) parse(data []byte) {
 			}
 		}
 	}
+}
+
+// awaitsAdmission reports whether the connection sends a large command, and the member may yet ask it for a login.
+func (c *Conn) awaitsAdmission() bool {
+	admitted := c.state.admitted || c.state.login != nil || c.pinned
+	return !admitted && !c.closing && !c.inputEnded && c.reader.Held() > allowance
+}
+
+// askAdmission finds out whether such a connection needs a login. A member takes only small commands before that, and so does the proxy.
+func (c *Conn) askAdmission() {
+	if len(c.queue) == 0 && c.awaitsAdmission() {
+		c.queue = append(c.queue, &command{args: resp.Words("PING"), verb: harmless, asksAdmission: true})
+	}
+}
+
+// takeAdmission takes the answer to that question.
+func (c *Conn) takeAdmission(reply []byte) {
+	c.dequeue()
+	if relay.Code(reply) != "NOAUTH" {
+		c.state.admitted = true
+		return
+	}
+	c.send(resp.AppendError(nil, "ERR Protocol error: unauthenticated bulk length"))
+	c.close()
 }
 
 // errHTTP ends a connection before the body of a request, in which a web page could make a visitor's browser send commands.

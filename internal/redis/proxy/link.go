@@ -18,6 +18,7 @@ type phase uint8
 const (
 	absent      phase = iota
 	greeting          // DISKV.RELAY
+	restoring         // the settings of earlier users
 	loggingIn         // the login and the settings
 	revoking          // the unanswered operations
 	subscribing       // the subscriptions
@@ -46,6 +47,9 @@ type link struct {
 	// unnumbered lets the next round go without numbers, because the member refuses this login a session. It will refuse the writes too.
 	unnumbered bool
 	numbered   bool // the last round has had sessions
+
+	restoring []string // the setting for each owed reply of that phase; empty for a login
+	restored  []string // the settings that it has set
 
 	requests []byte // that the driver has not taken
 	partial  []byte // of the next reply
@@ -145,9 +149,13 @@ func (c *Conn) connect() {
 	if c.needsLogin {
 		return
 	}
-	l.number++
-	l.address = cmp.Or(l.recheck, c.members.Accepting())
+	address := cmp.Or(l.recheck, c.members.Accepting())
 	l.recheck = ""
+	if c.members.isForeign(c.members.find(address)) { // the greeting of release 0.5 would not tell
+		return
+	}
+	l.number++
+	l.address = address
 	l.requests = resp.AppendCommand(nil, []byte(relay.Begin), []byte(c.token))
 	c.enter(greeting, 1)
 }
@@ -201,7 +209,7 @@ func (c *Conn) breakLink(cause string) {
 	c.trouble.lacksSpace = false
 	c.dropLink()
 	c.state.watchLost = c.state.watching
-	if c.pinned {
+	if c.pinned || c.state.feedsCache() {
 		c.close()
 		return
 	}
@@ -235,11 +243,19 @@ func (c *Conn) takeSetupReply(reply []byte) {
 	switch l.phase {
 	case greeting:
 		c.takeGreeting(reply)
+	case restoring: // after an error, the present user tries
+		if !isError(reply) {
+			l.restored = append(l.restored, l.restoring[0])
+		}
+		l.restoring = l.restoring[1:]
 	case revoking:
 		c.takeRevocation(reply)
 	case seeding:
 		seeded := c.sessions.setSeed(stringOf(reply), l.since, c.now)
 		l.unnumbered = !seeded
+		if c.state.login == nil {
+			c.loginOptional = seeded
+		}
 	case reopening: // a command that is refused now makes EXEC abort, but a refused MULTI would let it run
 		if isError(reply) && l.owed == l.reopened {
 			c.giveUp("ERR", "the member refuses to open the transaction again: "+errorText(reply))
@@ -279,7 +295,10 @@ func (c *Conn) nextPhase() {
 	for number, replies := l.number, 0; l.owed == 0 && l.phase != serving && l.number == number; {
 		switch l.phase {
 		case greeting:
-			l.requests, replies = c.state.appendLogin(l.requests)
+			l.requests, l.restoring = c.state.appendEarlierSettings(l.requests)
+			c.enter(restoring, len(l.restoring))
+		case restoring:
+			l.requests, replies = c.state.appendLogin(l.requests, l.restored)
 			c.enter(loggingIn, replies)
 		case loggingIn:
 			c.enter(revoking, c.sendRevocations())

@@ -85,6 +85,9 @@ type member struct {
 	// stillReady is the time of the answer before the last one if both said ready, and otherwise 0.
 	stillReady time.Duration
 	avoidUntil time.Duration // it has refused a new connection
+
+	wasOwn    bool   // it has been a ready member of the proxy's cluster
+	ownRoster string // at the last such answer
 }
 
 // Members chooses the member for all links.
@@ -98,6 +101,9 @@ type Members struct {
 	cluster string        // that the connections belong to
 	sharded bool
 
+	strangers map[string]bool // the clusters that have run beside the proxy's own
+	ownRoster string          // at the last answer of a ready member
+
 	anonymous bool   // the last question had no login
 	roster    string // of the learned addresses
 	learned   bool
@@ -106,6 +112,7 @@ type Members struct {
 }
 
 func newMembers(addresses []string) (m Members) {
+	m.strangers = make(map[string]bool)
 	for _, address := range addresses {
 		if m.find(address) == nil {
 			m.all = append(m.all, &member{address: address, given: true})
@@ -155,6 +162,7 @@ func (m *Members) Answered(address string, reply resp.Value) {
 	}
 	m.sharded = m.sharded || id.sharded && (id.cluster == m.cluster || m.cluster == "" && who.given)
 	m.choose()
+	m.noteCluster(who)
 }
 
 // Failed notes that a new connection to a member has failed.
@@ -191,21 +199,6 @@ func (m *Members) choose() {
 		m.use(best) // even without a leader, it will hold the commands until it has one
 	case best.stillReady-max(present.readyAt, m.since) >= leaveAfter:
 		m.use(best)
-	}
-}
-
-// adopt takes the cluster of the first given member that is ready. Only such an address is trusted with passwords.
-func (m *Members) adopt() {
-	for _, who := range m.all {
-		if !who.probed && m.now < firstChoice {
-			return
-		}
-		if who.given && m.answers(who) && who.ready {
-			m.cluster = who.cluster
-			m.learned = false
-			m.use(who)
-			return
-		}
 	}
 }
 
@@ -281,7 +274,9 @@ func (m *Members) Refusal() error {
 }
 
 // Ready reports whether the chosen member executes commands.
-func (m *Members) Ready() bool { return m.current != nil && m.answers(m.current) && m.current.ready }
+func (m *Members) Ready() bool {
+	return m.current != nil && m.answers(m.current) && m.current.ready && m.current.cluster == m.cluster
+}
 
 // Trouble describes the members that are not ready.
 func (m *Members) Trouble() string {

@@ -12,7 +12,7 @@ import "time"
 //
 // Above the limit it reads only for connections that hold little. A command or a reply may be larger than the limit, so one connection at
 // a time has the turn to complete one. Its bytes do not count against the others. A connection is closed if it holds much and makes no
-// progress, or keeps a turn for which another one waits.
+// progress, or keeps a turn for which another one waits. A blocked command would keep its turn for any time, so it gives way at once.
 
 const (
 	// allowance is the memory that each connection may always use for commands, and again for replies.
@@ -115,6 +115,9 @@ func (c *Conn) AdmitInput() bool {
 		c.usage.refused = true
 		return false
 	}
+	if c.awaitsAdmission() {
+		return false
+	}
 	admitted := c.admit(c.usage.commands, len(c.queue) == 0, &c.memory.commandTurn)
 	c.usage.inputPaused = !admitted
 	return admitted
@@ -163,12 +166,31 @@ func (c *Conn) admit(held int64, stuck bool, t *turn) bool {
 func (c *Conn) watchMemory() bool {
 	asks := c.usage.refused
 	c.usage.refused = false
+	if c.blocksTurn() {
+		c.usage.eviction = "its blocked command takes memory for which other clients wait"
+		c.counts.Evicted++
+		c.giveUp("ERR", "blocked commands fill the proxy's --max-buffers: raise it, or wait for fewer keys")
+		return true
+	}
 	cause := c.causeToEvict()
 	if cause == "" {
 		return asks
 	}
 	c.evict(cause)
 	return true
+}
+
+// blocksTurn reports whether a command that waits at the member keeps the turn from another connection, and will not end soon.
+func (c *Conn) blocksTurn() bool {
+	t := &c.memory.commandTurn
+	if t.holder != c || !t.isWanted(c.now) || c.closing || len(c.queue) == 0 {
+		return false
+	}
+	first := c.queue[0]
+	if w := first.wait; w != nil && w.ticket != 0 && (w.ends == 0 || w.ends > c.now+stallTime) {
+		return true
+	}
+	return t.overdue(c) && c.sent > 0 && (first.wait != nil || first.awaitsReplicas())
 }
 
 // evict closes the connection for its memory.

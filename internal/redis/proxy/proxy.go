@@ -79,11 +79,14 @@ type shared struct {
 	counts    Counts
 	draining  bool
 	lastRound time.Duration // while draining, the time after which no round begins
-	changed   []*Conn
-	unchecked []*Conn       // have a quiet link, the first one first
-	receipts  []*receipt    // the one that was sent last comes last
-	renewAt   time.Duration // of the held replies
-	roles     []role        // memory for the next plan
+	lastWait  time.Duration // while draining, the time at which a WAIT ends
+	// loginOptional means that the last connection without a login was served.
+	loginOptional bool
+	changed       []*Conn
+	unchecked     []*Conn       // have a quiet link, the first one first
+	receipts      []*receipt    // the one that was sent last comes last
+	renewAt       time.Duration // of the held replies
+	roles         []role        // memory for the next plan
 }
 
 // Proxy holds the connections of one proxy. Only one goroutine at a time may use it, or any of them.
@@ -172,6 +175,7 @@ func (p *Proxy) followMembers() {
 func (p *Proxy) Drain(timeout time.Duration) {
 	p.draining = true
 	p.lastRound = p.now + timeout/2
+	p.lastWait = p.now + min(timeout/2, time.Second)
 	for _, r := range p.receipts {
 		r.sendAt = p.now
 	}

@@ -227,7 +227,7 @@ func TestAMemberOfReleaseFiveGetsNoNumbers(t *testing.T) {
 	c.answer("AUTH secret", "+OK")
 	c.answer("GET k; MULTI; INCR k", "$-1")
 	c.cut()
-	c.hears(`\+OK \$-1 -ERR the command was not executed.* -UNKNOWNRESULT .*`)
+	c.hears(`\+OK \$-1 -UNKNOWNRESULT .* -UNKNOWNRESULT .*`)
 }
 
 func TestASilentLinkToReleaseFiveTimesOut(t *testing.T) {
@@ -394,8 +394,8 @@ func TestAPinnedConnectionGetsOnlyWholeReplies(t *testing.T) {
 	c := talk{s.Open(), s}
 	c.say("MULTI", "HELLO 2", "EXEC")
 	c.greet()
-	c.answer("MULTI", "+OK")
-	c.answer("HELLO 2; EXEC", "+QUEUED", "*1", "*14")
+	c.answer("MULTI; HELLO 2", "+OK", "+QUEUED")
+	c.answer("EXEC", "*1", "*14")
 	c.cut()
 	c.hears(`\+OK \+QUEUED`)
 	require.True(t, c.Finished())
@@ -478,4 +478,26 @@ func FuzzConn(f *testing.F) {
 		require.Zero(t, s.Status().Buffers)
 		require.Zero(t, s.Status().Sessions)
 	})
+}
+
+func TestNoPartOfADoubtfulTransactionIsCalledUnexecuted(t *testing.T) {
+	s := newScript(t)
+	c := talk{s.Open(), s}
+	c.say("MULTI", "INCR k", "EXEC", "GET k")
+	c.greet()
+	c.seed("1")
+	c.answer("MULTI; INCR k; DISKV.OP.FRESH ~1~1 1 EXEC; GET k")
+	c.cut()
+	s.pass(proxy.DefaultPatience + time.Second)
+	c.hears("(-UNKNOWNRESULT [^-]*){3}-ERR the command was not executed[^-]*")
+
+	c = talk{s.Open(), s}
+	c.say("MULTI", "INCR k", "PING", "EXEC")
+	c.greet()
+	c.answer("MULTI; INCR k; PING; .* EXEC")
+	c.cut()
+	c.greet()
+	c.answer(".* DISKV.REVOKE", "$8\r\n*1\r\n:1\r\n\r\n")
+	c.answer("MULTI; INCR k; PING; .* EXEC", "-NOPERM no")
+	c.hears("(-UNKNOWNRESULT [^-]*){4}")
 }

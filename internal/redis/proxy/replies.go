@@ -42,6 +42,7 @@ func (c *Conn) isPush(reply []byte) bool {
 }
 
 func (c *Conn) takePush(push []byte) {
+	c.state.admitted = true
 	first, rest := cutFrame(body(push))
 	if len(first) > 0 && resp.Kind(first[0]) == resp.KindInt {
 		c.takeTicket(first, rest)
@@ -110,11 +111,15 @@ func (c *Conn) takeAnswer(cmd *command, reply []byte) {
 		c.breakLink(errorText(reply))
 		c.trouble.lacksSpace = lacksSpace
 		return
+	case cmd.committed && isError(reply):
+		c.giveUp("ERR", "the member refuses to repeat the reply of the transaction: "+errorText(reply))
+		return
 	case cmd.poisoned:
 		cmd.poisoned = false
 		return
 	case cmd.wait != nil && isNull(reply) && cmd.wait.goesOn(c.now):
 		c.release(cmd)
+		cmd.risky = false
 		c.sent = 0
 		return
 	case cmd.session != nil && resp.Kind(reply[0]) == resp.KindArray && !isNull(reply) && c.mayHaveLeft(cmd):
@@ -122,10 +127,27 @@ func (c *Conn) takeAnswer(cmd *command, reply []byte) {
 		return
 	}
 	refusesMulti := cmd.verb == multi && isError(reply) && !c.state.tx.open
+	if refusesMulti && c.link.relays {
+		c.withdrawRest(refusesLogin(reply))
+	}
+	if relay.Code(reply) == "NOAUTH" {
+		c.loginOptional = false
+	}
 	c.link.failures = 0
 	c.answer(c.replyFor(cmd, reply))
 	if (interrupts || refusesMulti) && c.link.relays { // the member executes nothing more
 		c.breakLink(errorText(reply))
+	}
+}
+
+// withdrawRest takes back the commands of the round behind the first one, which the member will never execute. Their numbers
+// are revoked as usual, unless the connection lacks the login for that.
+func (c *Conn) withdrawRest(lacksLogin bool) {
+	for _, later := range c.queue[1:c.sent] {
+		later.risky = false
+		if lacksLogin && later.unsettled() {
+			c.release(later)
+		}
 	}
 }
 

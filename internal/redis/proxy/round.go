@@ -20,6 +20,10 @@ const (
 	maxRoundSessions = maxSessions / 2
 	// maxWait is the longest wait under one number, which must end long before its session.
 	maxWait = 10 * time.Minute
+	// maxDrift is the time by which a member's clock may end a wait early.
+	maxDrift = 2 * time.Second
+	// maxUnnumberedWait is the longest wait of a pop below level 0.6. It can get a number only when it begins again.
+	maxUnnumberedWait = 2 * time.Second
 )
 
 // plan is the next round.
@@ -29,9 +33,9 @@ type plan struct {
 	sessions  int // that it needs from the pool
 }
 
-// numbers reports whether the commands on this link can get numbers.
+// numbers reports whether the commands on this link can get numbers. A tracked read must not go through the log.
 func (c *Conn) numbers() bool {
-	return c.link.relays && !c.link.unnumbered && c.members.Level() >= release.Revocations
+	return c.link.relays && !c.link.unnumbered && !c.state.tracking && c.members.Level() >= release.Revocations
 }
 
 // planRound chooses the commands of the next round. It has none if it must wait for a session.
@@ -128,7 +132,8 @@ func (c *Conn) sendRound() {
 		c.pin()
 	case p.roles[0] == blocks && c.unwritten > 0:
 		// Its reply must go straight to the socket. Otherwise the application could leave in between.
-	case (p.sessions > 0 || pops) && c.sessions.needsSeed(c.now):
+	case (p.sessions > 0 || pops) && (c.sessions.needsSeed(c.now) || c.state.login == nil && !c.loginOptional):
+		// The reply also tells whether the connection lacks a login, without which it could revoke nothing.
 		c.link.requests = resp.AppendCommand(c.link.requests, []byte("DISKV.SESSION"))
 		c.enter(seeding, 1)
 	default:
@@ -188,17 +193,21 @@ func (c *Conn) beginWait(cmd *command, prefix *relay.Prefix) {
 	if !c.link.relays {
 		return
 	}
-	if w.ends == 0 || w.ends > c.now+maxWait {
-		w.partEnds = c.now + maxWait
+	part := maxWait
+	if cmd.write && cmd.session == nil && c.members.Level() < release.Revocations {
+		part = maxUnnumberedWait
 	}
+	if w.ends == 0 || w.ends > c.now+part {
+		w.partEnds = c.now + part
+	}
+	w.drift = min(part/20, maxDrift)
 	prefix.Millis = max((w.partEnds - c.now + time.Millisecond - 1).Milliseconds(), 1)
 	prefix.Ticket = w.ticket
 }
 
 // goesOn reports whether a null only ends a part of the wait. An earlier one is that of CLIENT UNBLOCK.
 func (w *wait) goesOn(now time.Duration) bool {
-	const clockDrift = 2 * time.Second
-	return w.partEnds != w.ends && now >= w.partEnds-clockDrift
+	return w.partEnds != w.ends && now >= w.partEnds-w.drift
 }
 
 // pin begins to pass everything on.

@@ -98,16 +98,23 @@ func (c *Conn) fetch(place int) {
 		c.counts.Fetched++
 	}
 	_, dropping := indexdef.ParseDropping(cmd.kept)
-	if dropping || cmd.verb == exec && cmd.mixed && !isError(cmd.kept) {
-		return
+	repeats := dropping || cmd.verb == exec && cmd.mixed && !isError(cmd.kept)
+	if !repeats {
+		cmd.answer = cmd.kept
 	}
-	cmd.answer = cmd.kept
 	for i := place - 1; cmd.verb == exec && i >= 0; i-- {
-		if c.queue[i].verb == multi {
-			c.queue[i].answer = []byte("+OK\r\n")
+		part := c.queue[i]
+		switch {
+		case repeats:
+			part.committed = true
+		case part.verb == multi:
+			part.answer = []byte("+OK\r\n")
+		default:
+			part.answer = []byte("+QUEUED\r\n")
+		}
+		if part.verb == multi {
 			break
 		}
-		c.queue[i].answer = []byte("+QUEUED\r\n")
 	}
 }
 
@@ -165,18 +172,23 @@ func (c *Conn) watchTrouble() bool {
 
 // giveUp answers all commands with an error, and closes the connection. Later commands must not run without these, which may be a SELECT
 // or a MULTI. code is that of the errors if no command may have run.
+//
+// A library may report only the first error of a transaction or a pipeline. So no command before one that may have run is called unexecuted.
 func (c *Conn) giveUp(code, cause string) {
 	c.answerKnown()
-	mayHaveRun := func(cmd *command) bool { return cmd.risky || cmd.write && cmd.session != nil && cmd.outcome != revoked }
-	if slices.ContainsFunc(c.queue, mayHaveRun) {
+	doubtful := len(c.queue)
+	for doubtful > 0 && !c.queue[doubtful-1].mayHaveRun() {
+		doubtful--
+	}
+	if doubtful > 0 {
 		code = "ERR" // a library would repeat the whole pipeline after CLUSTERDOWN
 	}
 	unknown := resp.AppendError(nil, verdict.UnknownResult+" the command may have been executed: "+cause)
 	refusal := resp.AppendError(nil, code+" the command was not executed: "+cause)
-	for _, cmd := range c.queue {
+	for i := range c.queue {
 		switch {
 		case c.closing:
-		case mayHaveRun(cmd):
+		case i < doubtful:
 			c.counts.Unknown++
 			c.send(unknown)
 		default:

@@ -56,7 +56,7 @@ func (s *silence) judge(t relay.Traffic) (broken bool) {
 
 // listens reports whether the connection expects bytes from a member that can answer a check.
 func (c *Conn) listens() bool {
-	return c.link.relays && (c.link.phase != serving || c.sent > 0 || c.pinned || c.state.subscriptions() > 0)
+	return c.link.relays && (c.link.phase != serving || c.sent > 0 || c.pinned || c.state.tracking || c.state.subscriptions() > 0)
 }
 
 // watchSilence puts a quiet connection into the line for a check.
@@ -96,7 +96,7 @@ func (c *Conn) expectsReply() bool {
 	if w := first.wait; w != nil {
 		return w.ends != 0 && c.now >= w.ends
 	}
-	return first.name != "wait" && first.name != "waitaof"
+	return !first.awaitsReplicas()
 }
 
 // Check asks a member about some links.

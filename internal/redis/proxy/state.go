@@ -18,6 +18,9 @@ type state struct {
 	resp3      bool
 	name       []byte
 	settings   map[string][][]byte // the last successful command for each setting
+	setBy      map[string]author   // of those settings
+	admitted   bool                // the member has shown that it asks for no login
+	tracking   bool
 
 	subscribed      [len(subscribeWords)]map[string]bool
 	subscribedBytes int64
@@ -29,6 +32,12 @@ type state struct {
 
 	watching  bool
 	watchLost bool // the watched keys were those of an earlier link
+}
+
+// author is the login under which a setting was made.
+type author struct {
+	login [][]byte
+	user  string
 }
 
 // subscribeWords has the command for each kind of subscription.
@@ -60,6 +69,7 @@ func (s *state) noteQueued(c *command, reply []byte) {
 	s.txFailed = s.txFailed || isError(reply)
 	if s.txFailed {
 		s.queued, s.txBytes = nil, 0
+		s.tx.pins = false // nothing of it will run
 		return
 	}
 	s.queued = append(s.queued, c)
@@ -82,6 +92,10 @@ func (s *state) noteQueuedSettings(reply []byte) {
 }
 
 func (s *state) noteSuccess(c *command) {
+	s.admitted = s.admitted || c.needsLogin()
+	if c.name == "client tracking" {
+		s.tracking = !c.restoresDefault()
+	}
 	switch c.verb {
 	case auth:
 		s.noteLogin(c.args[1:])
@@ -143,7 +157,11 @@ func (s *state) noteSetting(c *command) {
 	if s.settings == nil {
 		s.settings = make(map[string][][]byte)
 	}
+	if s.setBy == nil {
+		s.setBy = make(map[string]author)
+	}
 	s.settings[key] = c.args
+	s.setBy[key] = author{s.login, s.user}
 }
 
 func (s *state) endTransaction() {
@@ -193,9 +211,34 @@ func (s *state) subscriptions() (n int) {
 	return n
 }
 
-// appendLogin appends the commands that give a new link the user and the settings, and returns their number. HELLO sets the name,
+// feedsCache reports whether a client-side cache depends on the link. Only the end of the connection tells it that it has missed invalidations.
+func (s *state) feedsCache() bool {
+	return s.tracking || slices.ContainsFunc(s.subscribed[:], func(names map[string]bool) bool { return names[invalidations] })
+}
+
+// appendEarlierSettings appends the settings that other users have made, each behind its login, because the present user may lack
+// the permission. It returns the setting of each command, which is empty for a login.
+func (s *state) appendEarlierSettings(dst []byte) (_ []byte, keys []string) {
+	all := slices.Sorted(maps.Keys(s.setBy))
+	slices.SortStableFunc(all, func(a, b string) int { return len(s.setBy[a].login) - len(s.setBy[b].login) }) // those without a login first
+	for _, key := range all {
+		by := s.setBy[key]
+		if by.user == s.user {
+			continue
+		}
+		if by.login != nil {
+			dst = resp.AppendCommand(dst, by.login...)
+			keys = append(keys, "")
+		}
+		dst = resp.AppendCommand(dst, s.settings[key]...)
+		keys = append(keys, key)
+	}
+	return dst, keys
+}
+
+// appendLogin appends the commands that give a new link the user and the settings that it lacks, and returns their number. HELLO sets the name,
 // because it needs no permission.
-func (s *state) appendLogin(dst []byte) (_ []byte, replies int) {
+func (s *state) appendLogin(dst []byte, restored []string) (_ []byte, replies int) {
 	if s.login != nil {
 		dst = resp.AppendCommand(dst, s.login...)
 		replies++
@@ -209,8 +252,10 @@ func (s *state) appendLogin(dst []byte) (_ []byte, replies int) {
 		replies++
 	}
 	for _, key := range slices.Sorted(maps.Keys(s.settings)) {
-		dst = resp.AppendCommand(dst, s.settings[key]...)
-		replies++
+		if !slices.Contains(restored, key) {
+			dst = resp.AppendCommand(dst, s.settings[key]...)
+			replies++
+		}
 	}
 	return dst, replies
 }

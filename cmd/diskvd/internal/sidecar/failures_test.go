@@ -411,6 +411,7 @@ func TestAnotherClusterEndsAllConnections(t *testing.T) {
 		r.Run(0)
 		require.Regexp(r.t, "^-[A-Z]+ .*another cluster.*\r\nEOF$", a.read(2))
 		r.connect().check("INCR n", ":1")
+		r.await("the warning", func(status) bool { return strings.Contains(r.log.String(), "former_cluster_id") })
 	})
 }
 

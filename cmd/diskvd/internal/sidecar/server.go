@@ -12,6 +12,7 @@ import (
 	"errors"
 	"log/slog"
 	"net"
+	"slices"
 	"sync"
 	"time"
 
@@ -71,6 +72,8 @@ type Server struct {
 // shown is what the log has last said about the group.
 type shown struct {
 	member  string
+	cluster string
+	foreign []string
 	level   release.Level
 	trouble time.Duration // since when no member has been ready, or since the last warning
 	warned  bool
@@ -161,6 +164,7 @@ func (s *Server) tick() (ended bool, err error) {
 	s.checkLinks()
 	s.sendReceipts()
 	s.lookUpResults()
+	s.reportClusters(members)
 	s.report(members)
 	status := s.core.Status()
 	s.limitHeap(status.Buffers)
@@ -177,6 +181,20 @@ func (s *Server) limitHeap(buffers int64) {
 		s.heap = heap
 		s.opts.LimitHeap(heap)
 	}
+}
+
+// reportClusters logs the addresses of other clusters, and a change of the proxy's own.
+func (s *Server) reportClusters(members *proxy.Members) {
+	cluster, foreign := members.Cluster(), members.Foreign()
+	if s.shown.cluster != "" && cluster != s.shown.cluster {
+		s.opts.Logger.Warn("the members now answer as another cluster, as after a restore, so the proxy closes all connections and serves that one",
+			"cluster_id", cluster, "former_cluster_id", s.shown.cluster)
+	}
+	if len(foreign) > 0 && !slices.Equal(foreign, s.shown.foreign) {
+		s.opts.Logger.Warn("some addresses belong to another cluster, and get no commands: correct --members, or restart the proxy if that cluster has replaced its own",
+			"addresses", foreign, "own_cluster_id", cluster)
+	}
+	s.shown.cluster, s.shown.foreign = cluster, foreign
 }
 
 // report logs the changes of the group.
@@ -197,8 +215,8 @@ func (s *Server) report(members *proxy.Members) {
 	s.shown.trouble, s.shown.warned = now, false
 	level := members.Level()
 	if level < release.Revocations && level != s.shown.level {
-		log.Warn("below feature level 0.6 only reads and idle connections survive a failover, and an unanswered write gets UNKNOWNRESULT: "+
-			"upgrade the members, and run diskvctl upgrade finish", "feature_level", level.String())
+		log.Warn("below feature level 0.6 only reads and idle connections survive a failover, and an unanswered write gets UNKNOWNRESULT; "+
+			"at a member of release 0.5, CLIENT KILL and timeout do not end an application's connection: upgrade the members, and run diskvctl upgrade finish", "feature_level", level.String())
 	} else if level != s.shown.level {
 		log.Info("writes run exactly once", "feature_level", level.String())
 	}
