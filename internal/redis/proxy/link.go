@@ -32,6 +32,8 @@ const (
 	greetingTimeout = 5 * time.Second
 	// retryPause is added to the pause before each further link that has answered no command, up to maxRetryPause.
 	retryPause, maxRetryPause = 25 * time.Millisecond, 500 * time.Millisecond
+	// maxRechecks is the number of tries to ask a member whether it has closed a link on purpose, as for CLIENT KILL.
+	maxRechecks = 3
 )
 
 // link is the connection to a member.
@@ -44,6 +46,7 @@ type link struct {
 	reopened int           // replies of the phase reopening
 	relays   bool          // the member knows DISKV.RELAY
 	newer    bool          // it may know commands that the proxy does not
+	rechecks bool          // its greeting asks whether the member has meant to close an earlier link
 	// unnumbered lets the next round go without numbers, because the member refuses this login a session. It will refuse the writes too.
 	unnumbered bool
 	numbered   bool // the last round has had sessions
@@ -122,7 +125,8 @@ func (c *Conn) ReceiveLink(number uint64, data []byte) {
 // LinkEnded notes that a link has failed, or that the member has closed it.
 func (c *Conn) LinkEnded(number uint64, cause string) {
 	if number == c.link.number {
-		asks, address := c.link.relays && c.link.phase == serving, c.link.address
+		unanswered := c.link.rechecks && c.link.phase == greeting && c.link.failures < maxRechecks
+		asks, address := c.link.relays && c.link.phase == serving || unanswered, c.link.address
 		c.breakLink(cause)
 		if asks && !c.closing {
 			c.link.recheck = address
@@ -149,13 +153,14 @@ func (c *Conn) connect() {
 	if c.needsLogin {
 		return
 	}
-	address := cmp.Or(l.recheck, c.members.Accepting())
+	address, rechecks := cmp.Or(l.recheck, c.members.Accepting()), l.recheck != ""
 	l.recheck = ""
 	if c.members.isForeign(c.members.find(address)) { // the greeting of release 0.5 would not tell
 		return
 	}
 	l.number++
 	l.address = address
+	l.rechecks = rechecks
 	l.requests = resp.AppendCommand(nil, []byte(relay.Begin), []byte(c.token))
 	c.enter(greeting, 1)
 }

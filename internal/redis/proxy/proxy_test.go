@@ -501,3 +501,16 @@ func TestNoPartOfADoubtfulTransactionIsCalledUnexecuted(t *testing.T) {
 	c.answer("MULTI; INCR k; PING; .* EXEC", "-NOPERM no")
 	c.hears("(-UNKNOWNRESULT [^-]*){4}")
 }
+
+func TestADismissalIsAskedForAgain(t *testing.T) {
+	s := newScript(t)
+	c := talk{s.Open(), s}
+	c.say("GET k")
+	c.greet()
+	c.answer("GET k", "$-1")
+	c.hears(`\$-1`)
+	c.cut()
+	c.cut() // the answer to the first question is lost
+	c.answer("DISKV.RELAY p-1", "-"+relay.CodeDismissed+" on purpose")
+	require.True(t, c.Finished())
+}
