@@ -38,14 +38,15 @@ func (s *logSpace) estimate() int64 {
 	return s.free - max(s.passed+s.passedBefore, s.applied-s.appliedAtMeasurement)
 }
 
-// left returns the bytes that the log may still take.
+// left returns the bytes that the log may still take. The next estimate may count the passed commands twice, as measured and as
+// passedBefore. So they count twice against writes now, or else they would take the space for deletions then.
 func (s *logSpace) left() kv.LogSpace {
 	if s.free == 0 {
 		return kv.LogSpace{ForWrites: math.MaxInt64, ForDeletions: math.MaxInt64}
 	}
 	free := s.estimate()
 	return kv.LogSpace{
-		ForWrites:    free - min(s.least/deletionShare, maxForDeletions),
+		ForWrites:    free - s.passed - min(s.least/deletionShare, maxForDeletions),
 		ForDeletions: free - diskspace.ForFlush(s.least),
 	}
 }
