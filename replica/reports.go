@@ -47,6 +47,29 @@ type reports struct {
 type heardReport struct {
 	paxos.Report
 	reportTime
+	missed uint64 // bytes that a low disk has since taken in place of its sender; see [reports.chargeLowDisks]
+	absent bool   // they are so many that the sender's disk no longer counts
+}
+
+// offersDisk reports whether the group may rely on the free space of a report.
+func (h *heardReport) offersDisk(now time.Duration) bool { return h.counts(now) && !h.absent }
+
+// chargeLowDisks counts an applied entry at a leader. The report of a dead member counts for seconds, and meanwhile a follower with
+// a low disk takes its place in the quorum. So that report ends when the follower has got a quarter of its free space.
+func (rs *reports) chargeLowDisks(bytes int, core *paxos.Core) {
+	voters := core.Members().Voters
+	low := voters.Where(rs.lacksRoom)
+	if low == 0 {
+		return
+	}
+	current := core.Current()
+	for written := range (low & current).All() {
+		for id := range (voters &^ low &^ current).All() {
+			heard := &rs.of[id]
+			heard.missed += uint64(bytes)
+			heard.absent = heard.absent || heard.missed > rs.of[written].FreeDisk/4
+		}
+	}
 }
 
 // lowDisk returns a voter with a low disk, and whether the majority needs one, after each has written some more bytes.
@@ -54,7 +77,7 @@ func (rs *reports) lowDisk(now time.Duration, voters paxos.Members, more uint64)
 	enough := 0
 	for id := range voters.All() {
 		switch heard := &rs.of[id]; {
-		case !heard.counts(now):
+		case !heard.offersDisk(now):
 		case rs.lacksRoomFor(id, more):
 			member, low = id, true
 		default:
@@ -132,7 +155,7 @@ func (rs *reports) writtenDisk(now time.Duration, voters, leader paxos.Members) 
 func (rs *reports) byFreeDisk(now time.Duration, voters paxos.Members) (heard []paxos.ReplicaID) {
 	space := func(id paxos.ReplicaID) uint64 { return cmp.Or(rs.of[id].FreeDisk, math.MaxUint64) }
 	for id := range voters.All() {
-		if rs.of[id].counts(now) {
+		if rs.of[id].offersDisk(now) {
 			heard = append(heard, id)
 		}
 	}

@@ -237,6 +237,9 @@ func (r *Replica) endEntry(e paxos.Entry) {
 	x := &r.exec
 	r.digests.endSlot(e, &r.machine)
 	r.writeThrottle.charge(r.now.Mono, len(e.Value), r.machine.Work()-x.begun)
+	if r.leading {
+		r.reports.chargeLowDisks(len(e.Value), r.core)
+	}
 	r.publishOptions()
 	if r.opts.OnApplied != nil {
 		h := r.headerAt(e.Slot)

@@ -140,6 +140,39 @@ func TestLeaderWithLowDiskTransfersLeadership(t *testing.T) {
 	})
 }
 
+func TestALowFollowerStopsGrowthAsSoonAsItIsNeeded(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		const free, value = 1 << 20, 10_000
+		var low atomic.Int64
+		low.Store(-1)
+		g := startGroup(t, 3, func(o *server.Options) {
+			o.MinFreeBytes = 2 * free
+			member := int64(o.Index)
+			o.FS = freeSpace{vfs.OS, func() (int64, error) {
+				if low.Load() == member {
+					return free, nil
+				}
+				return 1 << 40, nil
+			}}
+		})
+		leader := g.leader()
+		c := g.served(leader)
+		low.Store(int64(leader+1) % 3)
+		time.Sleep(3 * time.Second) // for its report
+		g.stop((leader + 2) % 3)
+		written := 0
+		for ; written < free; written += value {
+			if strings.HasPrefix(c.args("SET", "k", strings.Repeat("v", value)), "-MISCONF") {
+				break
+			}
+			time.Sleep(10 * time.Millisecond)
+		}
+		require.True(t, written < free || bubble.Real, "the follower's disk is full")
+		require.Eventually(t, func() bool { return !strings.HasPrefix(c.do("DEL k"), "-") }, patience, 10*time.Millisecond)
+	})
+}
+
 // freeSpace is a file system that reports another free space.
 type freeSpace struct {
 	vfs.FS

@@ -43,13 +43,18 @@ func (h *headroom) follow(values cold.Machine) (estimate int64) {
 	turnover := values.Turnover()
 	if turnover.Total() >= h.askAt {
 		h.askAt = math.MaxInt64
-		select {
-		case h.due <- struct{}{}:
-		default:
-		}
+		h.ask()
 	}
 	if turnover.Total() < h.estimateAt {
 		return 0
 	}
 	return max(h.free-(turnover.Spilled-h.spilled), 1)
+}
+
+// ask asks for a measurement. It never blocks.
+func (h *headroom) ask() {
+	select {
+	case h.due <- struct{}{}:
+	default:
+	}
 }

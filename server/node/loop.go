@@ -86,6 +86,7 @@ func (n *Node) round(inputs []Input) {
 	n.rules.Begin(now, n.factsAt(now.Mono))
 	n.followReserve(n.replica, now.Mono)
 	n.followHeadroom(n.replica)
+	n.followMajority(n.replica)
 	n.hooks.BeforeInputs(n.replica)
 	n.followPause()
 	for _, in := range inputs {

@@ -64,6 +64,7 @@ type Node struct {
 	receiving bool        // the directory may have an open transfer
 
 	searchesQuarantine bool // a worker looks for a snapshot there
+	majorityIsLow      bool // at the last round
 
 	prober    *diskWorker // has only the probes of the disk
 	fetchers  fetchers

@@ -59,6 +59,16 @@ func (n *Node) followHeadroom(r *replica.Replica) {
 	}
 }
 
+// followMajority asks for a measurement when a leader's majority begins or ceases to need a low disk, because only a measurement renews the verdict.
+func (n *Node) followMajority(r *replica.Replica) {
+	_, _, leading := r.Leader()
+	_, low := r.LowDisk()
+	if leading && low != n.majorityIsLow {
+		n.headroom.ask()
+	}
+	n.majorityIsLow = low
+}
+
 // measure measures the disk of the data directory.
 func (n *Node) measure() (replica.Resources, error) {
 	out := replica.Resources{LeastDisk: uint64(n.opts.MinFreeBytes), MemoryLimit: uint64(n.opts.MaxMemoryBytes), EarlierMemoryLimit: uint64(n.opts.EarlierMaxMemory())}
