@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -36,7 +37,24 @@ func (o *serveOptions) checkPaths() error {
 	if err := o.checkSocket(o.opts.SentinelListen); err != nil {
 		problems.Add(o.locate(fmt.Errorf("--sentinel-listen %s: %w", o.opts.SentinelListen, err)))
 	}
+	for _, port := range [][2]string{{"listen", o.opts.Listen}, {"sentinel-listen", o.opts.SentinelListen}, {"http", o.opts.HTTP}} {
+		if err := checkPort(port[1]); err != nil {
+			problems.Add(o.locate(fmt.Errorf("--%s %s: %w", port[0], port[1], err)))
+		}
+	}
 	return problems.Err()
+}
+
+// checkPort returns the reason why the port of a TCP address is none. Other addresses pass.
+func checkPort(address string) error {
+	_, port, err := net.SplitHostPort(address)
+	if err != nil || strings.HasPrefix(address, "unix:") {
+		return nil //nolint:nilerr // the options have their own check of the form
+	}
+	if _, err := net.LookupPort("tcp", port); err != nil {
+		return errors.New("a port is a number of at most 65535")
+	}
+	return nil
 }
 
 // checkLogFile returns the reason why a start cannot open its log. It does that before it makes the data directory.

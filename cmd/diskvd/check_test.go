@@ -48,6 +48,7 @@ func TestCheckSeesPathsThatAStartCannotCreate(t *testing.T) {
 		"log-file .":                             "conf:1: --log-file .: this is a directory",
 		"dir file/data":                          "file is no directory",
 		"http unix:/run/s":                       "give HOST:PORT",
+		"listen 127.0.0.1:837o":                  "conf:1: --listen 127.0.0.1:837o: a port is",
 		"http 8379":                              "conf:1: --http 8379: give HOST:PORT",
 		"http 127.0.0.1:99999":                   "at most 65535",
 		"http 127.0.0.1:7379":                    "give another port",

@@ -84,3 +84,6 @@ func TooNew(feature string, needed, group Level) string {
 	return fmt.Sprintf("ERR %s needs feature level %v, and the group has %v until diskvctl upgrade finish: see diskvctl upgrade status",
 		feature, needed, group)
 }
+
+// NotKnownYet takes the place of [TooNew] at a member that has no state yet, and so knows neither the level nor the settings of its group.
+const NotKnownYet = "LOADING this member copies the state of its group, and needs it for this command: try again, or use another member"

@@ -10,7 +10,6 @@ import (
 	"math"
 	"net"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -250,9 +249,6 @@ func (o *Options) checkHTTP() error {
 	_, port, err := net.SplitHostPort(o.HTTP)
 	if err != nil || strings.HasPrefix(o.HTTP, "unix:/") {
 		return fmt.Errorf("--http %s: give HOST:PORT, such as 127.0.0.1:8379", o.HTTP)
-	}
-	if _, err := strconv.ParseUint(port, 10, 16); errors.Is(err, strconv.ErrRange) {
-		return fmt.Errorf("--http %s: a port is at most 65535", o.HTTP)
 	}
 	if (o.HTTP == o.Listen || o.HTTP == o.SentinelListen) && port != "0" {
 		return fmt.Errorf("--http %s: this is the address for Redis clients: give another port", o.HTTP)

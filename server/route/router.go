@@ -195,6 +195,7 @@ func (rt *Router) Publish(r *replica.Replica) {
 	old := rt.View()
 	next := *old
 	next.Level = r.Level()
+	next.Stateless = r.HasLostDisk() && r.Applied() == 0
 	if m := r.Members(); m != old.Members {
 		rt.setMembers(&next, m)
 	}
@@ -231,7 +232,7 @@ func (rt *Router) Publish(r *replica.Replica) {
 		next.Placed = node.ConfigsOf(r).Newest()
 	}
 	if next.Leadership == old.Leadership && next.Level == old.Level && next.StandaloneReplies == old.StandaloneReplies && next.ClusterScope == old.ClusterScope &&
-		next.RedisVersion == old.RedisVersion && next.LogsClients == old.LogsClients &&
+		next.RedisVersion == old.RedisVersion && next.LogsClients == old.LogsClients && next.Stateless == old.Stateless &&
 		next.Source == old.Source && next.Forwards == old.Forwards && next.Reading == old.Reading && next.Placed == old.Placed && next.shards == old.shards && next.Members == old.Members {
 		return
 	}

@@ -19,6 +19,8 @@ type View struct {
 	Leadership
 	LeaderAddr string        // address of Leader for clients
 	Level      release.Level // feature level of the group
+	// Stateless means that this member recovers or joins, and has yet to get any state. Its Level and settings are not those of the group.
+	Stateless bool
 	// Service is the present service of the group. One that formed as a plain group may be sharded now.
 	Service paxos.Service
 	// Shardmasters has the addresses of --shardmasters, or else those of the conversion; [Router.Shardmasters]

@@ -115,6 +115,9 @@ func (s *Service) askForSettings(shared []*setting) (ofLeader map[string]string,
 
 // replicates reports whether the value of a shared setting is in the state of the group, at its present feature level.
 func (s *Service) replicates(p *setting) bool {
+	if s.Router.View().Stateless {
+		return true // the leader knows
+	}
 	if p.def.Scope == settingdef.Option {
 		return s.Router.View().Level >= release.GroupOptions
 	}

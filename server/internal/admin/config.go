@@ -6,6 +6,7 @@ import (
 
 	"diskv/internal/anysort"
 	"diskv/internal/redis/resp"
+	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/replica"
 	"diskv/server/internal/settings"
@@ -84,6 +85,10 @@ func (s *Service) configSet(c Conn, args [][]byte) {
 		p, apply, wrong := findSetting(name), func() {}, ""
 		if p == nil {
 			c.Fail("ERR Unknown option or number of arguments for CONFIG SET - '" + name + "'")
+			return
+		}
+		if p.group != nil && s.lacks(p.group) != "" && s.Router.View().Stateless && !s.opts.Shardmaster() {
+			c.Fail(release.NotKnownYet)
 			return
 		}
 		value := []byte(p.plain(typed))

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"diskv/internal/redis/acl"
+	"diskv/internal/release"
 	"diskv/internal/sys/conf"
 	"diskv/internal/sys/input"
 	"diskv/kv"
@@ -186,6 +187,10 @@ func (s *Service) Adopt(f *File) {
 func (s *Service) configRewrite(c Conn, _ [][]byte) {
 	if s.opts.ConfigFile == "" {
 		c.Fail("ERR The server is running without a config file")
+		return
+	}
+	if s.Router.View().Stateless {
+		c.Fail(release.NotKnownYet)
 		return
 	}
 	s.Host.CatchUp(s.opts.Replica.RequestTimeout)

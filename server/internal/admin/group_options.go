@@ -49,6 +49,8 @@ func (s *Service) setOption(c Conn, args [][]byte) {
 	}
 	var reply resp.Value
 	switch v := s.Router.View(); {
+	case v.Stateless:
+		reply = errorValue(release.NotKnownYet)
 	case v.Known && v.Level < release.GroupOptions:
 		reply = errorValue(release.TooNew("DISKV.OPTION", release.GroupOptions, v.Level))
 	case v.Known && v.Level < release.EncryptedBackups && edit.Option == groupopt.BackupKey:

@@ -87,7 +87,8 @@ func (r *resolver) prepare(cmd *command.Command) string {
 	if r.session.Tx.Open {
 		scratch = nil // Redis reports wrong options only in the reply to EXEC
 	}
-	level := r.member.Router.View().Level
+	view := r.member.Router.View()
+	level := view.Level
 	r.scratch.Level = level
 	refusal := scratch.Prepare(&req.Prepared, &cmd.Resolved, r.session.State.DB)
 	req.Command.FewReplicas = r.member.fewReplicas.Load()
@@ -101,6 +102,8 @@ func (r *resolver) prepare(cmd *command.Command) string {
 		r.stampAudience(req)
 	}
 	switch {
+	case view.Stateless && req.Level > level:
+		return release.NotKnownYet
 	case refusal != nil:
 		return command.ErrorText(refusal)
 	case req.Command.Session.IsValid() && int(req.Command.DB) < r.member.Node.Shared().Databases:
