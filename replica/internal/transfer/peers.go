@@ -13,11 +13,33 @@ type peer struct {
 	paxos.Copies
 	aliveUntil time.Duration
 	sound      bool
-	confirmed  bool // its digest was this member's own
+	trust      trust
 
 	needs      paxos.Slot // it needs the log after this slot, during its copy and until it has caught up; 0: no
 	needsUntil time.Duration
 	goal       paxos.Slot // that this member had applied at the last standing
+}
+
+// trust says what the digests tell about the state of a peer. A member has none for a while after its start.
+type trust uint8
+
+const (
+	disputed trust = iota // also before the first standing
+	unknown
+	confirmed // its digest was this member's own
+)
+
+// trustIn compares a standing with this member's own digest of the same slot, which may be 0.
+func trustIn(c *paxos.Copies, digest uint64) trust {
+	switch {
+	case c.Offered.Slot > c.Applied:
+		return disputed
+	case digest == 0 || c.Digest == 0:
+		return unknown
+	case digest == c.Digest:
+		return confirmed
+	}
+	return disputed
 }
 
 // hear takes a standing. digest is this member's own of the slot that the other has applied, or 0.
@@ -25,7 +47,7 @@ func (p *peer) hear(f *Facts, m *paxos.Standing, digest uint64) {
 	p.Copies = m.Copies
 	p.aliveUntil = f.Now + aliveFor
 	p.sound = m.Sound && !m.Stalled
-	p.confirmed = digest != 0 && digest == p.Digest && p.Offered.Slot <= p.Applied
+	p.trust = trustIn(&p.Copies, digest)
 	switch {
 	case p.Receiving.Slot != 0:
 		p.needs = p.Receiving.Slot
@@ -62,10 +84,10 @@ func (ps *peers) running(f *Facts, to paxos.ReplicaID, least paxos.Slot) (source
 	return p.Source, p.alive(f.Now) && p.Receiving.Slot >= least && ps.canFinish(f, p.Source, to, p.Receiving)
 }
 
-// newest returns the member with the newest confirmed snapshot, if its slot is high enough. The others are most likely to have the log after that.
-func (ps *peers) newest(f *Facts, among paxos.Members, least paxos.Slot) (source paxos.ReplicaID, ok bool) {
+// newest returns the member with the newest snapshot, if its slot and its trust are high enough. The others are most likely to have the log after that.
+func (ps *peers) newest(f *Facts, among paxos.Members, least paxos.Slot, needed trust) (source paxos.ReplicaID, ok bool) {
 	for id := range (among & f.Others).All() {
-		if p := &ps[id]; p.healthy(f.Now) && p.confirmed && p.Offered.Slot >= least {
+		if p := &ps[id]; p.healthy(f.Now) && p.trust >= needed && p.Offered.Slot >= least {
 			source, ok = id, true
 			least = p.Offered.Slot + 1
 		}

@@ -92,9 +92,12 @@ func (s *Sender) Supply(f *Facts, to paxos.ReplicaID, least paxos.Slot) {
 	}
 	h, receiver := &s.history[to], &s.peers[to]
 	own := h.stalled || h.partial.Has(f.Self) || receiver.Source == f.Self && receiver.Receiving == f.Newest
-	source, found := s.peers.newest(f, h.partial, least)
+	source, found := s.peers.newest(f, h.partial, least, confirmed)
 	if !found {
-		source, found = s.peers.newest(f, f.Others.Without(to), least)
+		source, found = s.peers.newest(f, f.Others.Without(to), least, confirmed)
+	}
+	if !found && f.Newest == s.unreadable { // if the quorum needs the receiver, no further slot brings digests or a new snapshot
+		source, found = s.peers.newest(f, f.Others.Without(to), least, unknown)
 	}
 	if own && f.Newest != s.unreadable || !found {
 		s.Offer(f, to)

@@ -86,6 +86,18 @@ func TestALeaderThatCannotReadItsSnapshotRefersToAFollower(t *testing.T) {
 	require.Equal(t, follower, l.supply().Source)
 }
 
+func TestOnlyALeaderWithoutASnapshotRefersToAnUnconfirmedOne(t *testing.T) {
+	for theirs, want := range map[uint64]paxos.ReplicaID{0: follower, 8: self} {
+		l := newLeader()
+		l.OnStanding(l.f, follower, &paxos.Standing{Sound: true, Copies: paxos.Copies{Applied: 5, Digest: theirs, Offered: snapshotAt(5)}}, 7)
+		own := l.supply()
+		require.Equal(t, self, own.Source)
+		l.OnAck(l.f, receiver, paxos.SnapshotAck{Slot: own.Snapshot.Slot, Offset: ReadBytes, Window: maxWindow})
+		l.OnRead(l.f, receiver, own.Snapshot.Slot, ReadBytes, nil, io.ErrUnexpectedEOF)
+		require.Equal(t, want, l.supply().Source)
+	}
+}
+
 func TestASourceLearnsThatItsCopyIsComplete(t *testing.T) {
 	l := newLeader()
 	own := l.supply().Snapshot
