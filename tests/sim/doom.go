@@ -136,6 +136,9 @@ func (w *group) victims() []*node {
 // tolerate kills the largest tolerated number of members in every group at the end of a
 // run. The remaining members must continue to serve.
 func (w *world) tolerate() {
+	if w.moves != nil {
+		each(w.stores, w.operator.announce)
+	}
 	var victims []*node
 	for _, g := range w.groups {
 		if len(g.nodes) >= 3 {

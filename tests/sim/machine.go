@@ -57,6 +57,7 @@ type machine struct {
 
 	work      int64  // see cost
 	limit     int64  // on memory
+	before    extent // of the store before the present command
 	cache     bool   // before the present command, the state left that limit to the leader
 	deviation uint64 // see miscompute
 	evicted   int64  // keys, up to the last command
@@ -159,6 +160,7 @@ func (m *machine) Apply(dst, command []byte) []byte {
 	}
 	m.mix(hash(command))
 	m.upload, m.cache = m.uploadOf(command), m.store != nil && m.store.LeaderEvicts()
+	m.before = m.extent()
 	spent, dropped := m.measure(func() { dst = m.state.Apply(dst, command) })
 	m.spent = spent
 	m.mix(hash(dst[start:]))

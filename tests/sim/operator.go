@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"slices"
 	"strings"
 	"time"
 
@@ -105,6 +106,25 @@ func (o *operator) join(g *group) []string {
 		args = append(args, n.address(second))
 	}
 	return args
+}
+
+// announce gives the shardmasters the addresses of a group whose members have changed. The router of a real member does that by
+// itself, and the simulation has none. With former members in the config, the death of a minority could hide the whole group.
+func (o *operator) announce(g *group) {
+	w := o.w
+	listed := func() bool {
+		in, member := w.moves.newest().Group(g.id)
+		return !member || !slices.ContainsFunc(g.nodes, func(n *node) bool {
+			return !slices.Contains(in.Servers, n.address(false)) && !slices.Contains(in.Servers, n.address(true))
+		})
+	}
+	for end := w.now + maxSettle; !listed(); {
+		if w.now > end {
+			w.fail("the shardmasters do not take the addresses of group %d: %s", g.id, w.state())
+		}
+		o.tell(o.join(g))
+		w.runUntil(maxFinal, func() bool { return !o.busy && listed() && w.whole() })
+	}
 }
 
 // move draws a move. Most moves affect shards with keys.

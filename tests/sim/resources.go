@@ -68,9 +68,32 @@ func (m *machine) checkMemory(op *operation, command []byte) {
 	if op.altersIndex() || op.handlesBlanks() {
 		return // its script may run in a full group
 	}
-	if p.Grows && !op.refunds() && m.Memory() > limit+int64(len(command))+overhead+indexCharge(op) {
+	if p.Grows && !op.refunds() && !m.hasRenewed(op, overhead) && m.Memory() > limit+int64(len(command))+overhead+indexCharge(op) {
 		m.node.w.fail("%v is executed with %d bytes in use and a limit of %d", op, m.Memory(), m.limit)
 	}
+}
+
+// extent is the size of a store.
+type extent struct {
+	keys  int
+	bytes int64
+}
+
+func (m *machine) extent() extent {
+	if m.store == nil {
+		return extent{}
+	}
+	return extent{m.store.Keys(), m.Memory()}
+}
+
+// hasRenewed reports whether an operation has only replaced a value with a deadline by one that is no larger. A full group takes
+// that, so that workers keep their locks. sessionBytes is the most that its session adds.
+func (m *machine) hasRenewed(op *operation, sessionBytes int64) bool {
+	now, allowed := m.extent(), m.before.bytes
+	if op.session.IsValid() {
+		allowed += sessionBytes
+	}
+	return op.verb == verbPutFor && now.keys <= m.before.keys && now.bytes <= allowed
 }
 
 // shrink gives some members a small memory or a nearly full disk for a while.
