@@ -72,7 +72,7 @@ removes. --merge returns the lost elements to a collection that is a conflict, s
 the former values under other names. After a break, run the command that the plan has printed. It skips the keys
 that are done.
 
-The user needs INFO, @transaction and the right to write the keys. Large collections are built under diskv-import:*.`,
+The user needs INFO, @transaction and the right to write the keys. For collections, it also writes diskv-import:*.`,
 		Example: `  diskvctl undo --from /var/backups/diskv/archive --slot 18.1
   diskvctl undo --from diskv://10.0.0.1:7379 --since '10m ago' --by cron --prefix user: --yes
   diskvctl undo --from archive --since 10m --kind deletion --key queue:default --merge`,
@@ -97,6 +97,7 @@ The user needs INFO, @transaction and the right to write the keys. Large collect
 	f.BoolVar(&r.how.Partial, "partial", false, "let writes return in part: despite a conflict on another of their keys or elements, or in several transactions")
 	f.BoolVar(&r.how.Overwrite, "overwrite", false, "take the former value also of a key that a client has changed before the plan, and pass a gap in the log")
 	f.BoolVar(&r.how.Force, "force", false, "let a full cache evict other keys; with --merge, accept that old and new jobs share ids")
+	f.Var(&r.how.Preview, "previewed", "limit --overwrite and --force to the `state` that a plan has seen; its command has the value")
 	f.BoolVar(&r.yes, "yes", false, "carry the plan out")
 	f.IntVar(&r.listed, "list", 100, "most conflicts and expired keys to print; all are counted")
 	return memguard.Protect(cmd)
@@ -212,7 +213,6 @@ func (r *undoRun) plan(ctx context.Context, u *undo.Undo) (err error) {
 	o := &r.out
 	o.Findings = []keyFinding{}
 	o.Writes, o.FirstWrites = u.Writes()
-	o.Command = strings.Join(slices.Concat([]string{"diskvctl undo"}, r.repeated, u.Exact().Args(), []string{"--yes"}), " ")
 	for _, w := range o.FirstWrites {
 		r.say("undo %s  %s  %s  %s", w.Place(), undo.Date(w.Time), w.Author(), w.Command)
 	}
@@ -225,9 +225,16 @@ func (r *undoRun) plan(ctx context.Context, u *undo.Undo) (err error) {
 	}
 	o.Report, err = u.Plan(ctx)
 	o.Discarded = u.Discarded()
+	if err != nil && r.how.Force && r.how.Preview.IsSet() {
+		return fmt.Errorf("%w; --force allows only what its preview has needed: for a new plan, leave out --previewed and --yes", err)
+	}
 	if err != nil {
 		return err
 	}
+	if (r.how.Overwrite || r.how.Force) && !r.how.Preview.IsSet() {
+		r.repeated = append(r.repeated, "--previewed", u.Seen().String())
+	}
+	o.Command = strings.Join(slices.Concat([]string{"diskvctl undo"}, r.repeated, u.Exact().Args(), []string{"--yes"}), " ")
 	steps := u.Steps(shownSteps + 1)
 	for _, s := range steps[:min(len(steps), shownSteps)] {
 		r.say("  %v", findingOf(s.DB, s.Key, s.Action))

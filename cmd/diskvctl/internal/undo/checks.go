@@ -7,6 +7,7 @@ import (
 
 	"diskv/cmd/diskvctl/internal/remote"
 	"diskv/internal/redis/ingest"
+	"diskv/internal/redis/resp"
 	"diskv/internal/redis/verdict"
 	"diskv/kv"
 )
@@ -82,8 +83,11 @@ func checkPermissions(ctx context.Context, t *target, sharded bool, pending []*e
 			continue
 		}
 		commands, err := draftCommands(e, limits)
+		if e.merges && e.mergesInSteps() {
+			commands = append(commands, resp.Words("GET ?", claimOf(e)))
+		}
 		if err == nil {
-			err = try(e, commands)
+			err = try(e, append(commands, receipts([]*entry{e}).commands...))
 		}
 		if err != nil {
 			return err
@@ -91,5 +95,7 @@ func checkPermissions(ctx context.Context, t *target, sharded bool, pending []*e
 	}
 	q := batcher{sharded: sharded, keys: batchKeys, command: func(e *entry) ([][]byte, error) { return e.commandWith([]byte{}), nil }}
 	small := func(e *entry) bool { return !e.merges && !e.isLarge(limits) }
-	return q.send(ctx, q.batches(pending, small), func(b *batch) error { return try(b.entries[0], b.commands) })
+	return q.send(ctx, q.batches(pending, small), func(b *batch) error {
+		return try(b.entries[0], append(b.commands, receipts(b.entries).commands...))
+	})
 }

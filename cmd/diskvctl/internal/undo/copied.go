@@ -17,30 +17,57 @@ import (
 // copiesTimeout limits the wait for a location that has stopped following its group.
 const copiesTimeout = 15 * time.Second
 
-// findCopies marks the copies that an earlier run has written.
-func (l *logs) findCopies(ctx context.Context, live *survey) error {
+// findCopies marks the copies that other runs have written. The guards of its view notice every later one.
+func (l *logs) findCopies(ctx context.Context) (*view, error) {
+	live, err := l.target.survey(ctx)
+	if err != nil {
+		return nil, err
+	}
 	clear(l.away) // it ends with the selection, so it does not tell of later moves
 	holders := l.holders(live)
+	var missing []error
 	for _, id := range holders {
-		err := l.findCopiesIn(ctx, id, live)
+		missing = append(missing, l.findCopiesIn(ctx, id, live))
 		if ctx.Err() != nil {
-			return context.Cause(ctx)
+			return nil, context.Cause(ctx)
 		}
-		l.noteIncomplete(err)
 	}
-	l.noteIncomplete(l.checkUnreadCopies(holders))
-	return nil
+	for _, reason := range append(missing, l.checkUnreadCopies(holders)) {
+		if err := l.noteIncomplete(reason); err != nil {
+			return nil, err
+		}
+	}
+	if l.lacksCopies { // the wait for the log has aged the survey
+		live, err = l.target.survey(ctx)
+	}
+	if err != nil {
+		return nil, err
+	}
+	v := &view{survey: live, seen: map[shard.GroupID]uint64{}}
+	for _, g := range live.groups {
+		v.seen[g.id] = g.applied
+	}
+	return v, nil
 }
 
-// noteIncomplete tells of a part of the later log that is missing. reason may be nil.
-func (l *logs) noteIncomplete(reason error) {
-	if reason != nil {
+// noteIncomplete tells of a part of the later log that is missing. It fails if the plan is shown without that. reason may be nil.
+func (l *logs) noteIncomplete(reason error) error {
+	switch {
+	case reason == nil:
+	case !l.plan.shown:
+		l.lacksCopies = true
 		l.plan.note(Note, "if this undo has run before, the copies that clients have consumed since may return again, because the later log is incomplete: %v", reason)
+	case !l.lacksCopies:
+		return fmt.Errorf("the log does not show whether another undo has written the copies meanwhile: %w", reason)
 	}
+	return nil
 }
 
 // findCopiesIn reads as much of the log of one group as it can. Its error tells what is missing.
 func (l *logs) findCopiesIn(ctx context.Context, id shard.GroupID, live *survey) (gap error) {
+	if r := l.copyReaders[id]; r != nil {
+		return l.readCopies(ctx, r, id, live.group(id))
+	}
 	g, err := l.presentHistory(ctx, id, live)
 	if err != nil {
 		return err
@@ -54,6 +81,7 @@ func (l *logs) findCopiesIn(ctx context.Context, id shard.GroupID, live *survey)
 	}
 	r, err := g.Begin(ctx, from)
 	for r != nil && err == nil {
+		l.copyReaders[id] = r
 		err = l.readCopies(ctx, r, id, live.group(id))
 		if !errors.Is(err, history.ErrGap) {
 			break
@@ -94,6 +122,9 @@ func (l *logs) readCopies(ctx context.Context, r *history.Reader, id shard.Group
 
 // visitCopies records the copies that a write of an undo has made, or taken back.
 func (p *plan) visitCopies(v *visit) {
+	if v.mark.Kind != "" || len(p.drafts) > 0 {
+		p.drafts.note(v.Write)
+	}
 	if v.mark.Kind == "" {
 		return
 	}

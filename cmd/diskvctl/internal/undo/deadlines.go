@@ -18,6 +18,7 @@ import (
 func (e *entry) observeDeadline(v *visit, c *history.Change) error {
 	if !c.After.Exists() {
 		e.persisted = false
+		e.redated = false
 		return nil
 	}
 	if c.After.Deadline() == c.Before.Deadline() {
@@ -26,13 +27,17 @@ func (e *entry) observeDeadline(v *visit, c *history.Change) error {
 	if at := v.Time.UnixMilli(); !e.renewed() || at < e.renewedAt {
 		e.renewedAt = at
 	}
-	e.persisted = c.After.Deadline() == 0 && c.After.Type() == c.Before.Type()
-	if !e.persisted || c.After.Type() != kv.TypeString {
-		return nil
+	keepsValue := c.Before.Exists() && c.After.Type() == c.Before.Type()
+	if keepsValue && c.After.Type() == kv.TypeString {
+		d, err := history.Compare(*c)
+		if err != nil {
+			return err
+		}
+		keepsValue = bytes.Equal(d.Before.String, d.After.String) // a SET also changes the deadline
 	}
-	d, err := history.Compare(*c)
-	e.persisted = bytes.Equal(d.Before.String, d.After.String) // a plain SET also removes the deadline
-	return err
+	e.persisted = keepsValue && c.After.Deadline() == 0
+	e.redated = keepsValue && c.After.Deadline() != 0
+	return nil
 }
 
 // renewed reports whether a later write has changed the deadline of the key.
@@ -54,6 +59,12 @@ func (e *entry) isKeptAlive(now int64) bool {
 		return e.persisted
 	}
 	return present > max(former, now)
+}
+
+// keepsNewDeadline reports whether a client has given a deadline to a value that had none. That of a new key is not meant for the former value.
+func (e *entry) keepsNewDeadline(now int64) bool {
+	continued := e.before.Exists() && e.after.Exists() && e.now.Exists() && !e.cleared
+	return continued && e.redated && e.before.Deadline() == 0 && e.now.Deadline() > now
 }
 
 // isOutlived reports whether the selected writes have removed a value that would have expired by now, and a client has

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"diskv/cmd/internal/cli"
+	"diskv/cmd/internal/history"
 	"diskv/internal/data/stream"
 	"diskv/internal/release"
 	"diskv/kv"
@@ -14,9 +15,10 @@ import (
 
 // The advice that ends the text of a conflict.
 const (
-	adviceMerge = "--merge returns its lost elements, and keeps the later writes"
-	advicePart  = "--merge --partial returns only the other lost elements"
-	adviceInto  = "--into PREFIX restores its former value under another name"
+	adviceMerge   = "--merge returns its lost elements, and keeps the later writes"
+	advicePart    = "--merge --partial returns only the other lost elements"
+	advicePreview = "the preview has not counted that: for a new plan, leave out --previewed and --yes"
+	adviceInto    = "--into PREFIX restores its former value under another name"
 )
 
 // sift reports the entries that need no write, and returns the others in the memory of its argument.
@@ -68,6 +70,9 @@ func (u *Undo) decide(e *entry) (writes bool, _ error) {
 		return false, nil
 	}
 	e.setDeadline(u.view.now(), conflict.first != nil)
+	if u.Overwrite && conflict.first != nil && e.keepsNewDeadline(e.decidedAt) {
+		e.deadline = e.now.Deadline()
+	}
 	e.merges = false
 	switch {
 	case conflict.first == nil:
@@ -77,6 +82,9 @@ func (u *Undo) decide(e *entry) (writes bool, _ error) {
 		return false, nil
 	case !u.Overwrite:
 		return u.decideConflict(e, conflict.first)
+	case e.late != nil && u.Preview.IsSet():
+		u.leave(e, e.late.asConflict()+"; "+advicePreview)
+		return false, nil
 	case e.late != nil:
 		u.leave(e, e.late.asConflict()+"; the plan has not counted that, so repeat the undo while no client writes this key")
 		return false, nil
@@ -348,6 +356,33 @@ func (e *entry) block() {
 	}
 }
 
+// noteSecondCopies tells of the queues that get elements back, although the key to which these have moved stays.
+func (u *Undo) noteSecondCopies(unit *unit, pending []*entry) error {
+	arrived := stranded{}
+	for _, e := range unit.members {
+		if !e.stays {
+			continue
+		}
+		if err := arrived.add(history.Change{DB: int(e.db), Key: []byte(e.key), Before: e.after, After: e.before}); err != nil {
+			return err
+		}
+	}
+	for _, e := range pending {
+		if e.warned || !e.isConsumed() {
+			continue
+		}
+		lost, err := contentOnlyIn(e.before, e.after, int(e.db), []byte(e.key))
+		if err != nil {
+			return err
+		}
+		e.warned = slices.ContainsFunc(lost, func(hash uint64) bool { return arrived[hash] })
+		if e.warned {
+			u.tally.find(e.finding(Note, "its elements have moved to a key that stays, and they all return, also those that workers have taken from there: such jobs run twice"))
+		}
+	}
+	return nil
+}
+
 // holdBack reports those pending keys of one unit that must stay, and returns the others.
 func (u *Undo) holdBack(pending []*entry) (rest []*entry, _ error) {
 	if len(pending) == 0 || pending[0].unit == nil {
@@ -368,8 +403,11 @@ func (u *Undo) holdBack(pending []*entry) (rest []*entry, _ error) {
 		}
 		pending = rest
 	}
-	if unit.blocker == nil || u.Partial {
+	if unit.blocker == nil {
 		return pending, nil
+	}
+	if u.Partial {
+		return pending, u.noteSecondCopies(unit, pending)
 	}
 	for _, e := range pending {
 		u.leave(e, fmt.Sprintf("held back by %v, because a write is undone whole or not at all; --partial undoes it alone", unit.blocker))

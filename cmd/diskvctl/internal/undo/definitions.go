@@ -28,7 +28,8 @@ type definition struct {
 	exists, equal bool // at the end of the log
 	earlier       earlierUndo
 	conflict      *Write
-	replaces      bool // the present one must go
+	late          *Write // a change after the preview
+	replaces      bool   // the present one must go
 }
 
 func (d *definition) counter(r *Report) *int64 {
@@ -65,6 +66,7 @@ type definitions struct {
 	drops   []uint64         // the slots of those that have dropped an index
 	sizes   []kv.IndexStatus // before the present write
 	unseen  bool             // a gap of the log may hide their changes
+	lateGap bool             // such a gap ends after the preview
 }
 
 // visit takes the next write, and reports whether it has selected a definition.
@@ -158,8 +160,14 @@ func (d *definition) observe(v *visit, p *plan, exists, equal bool) {
 	}
 	d.exists, d.equal = exists, equal
 	d.earlier.observe(v, &event{moment: moment{Position: v.Position}}, d.first, p, v.selected)
-	if !v.selected && !v.undoes(d.first.Slot) && d.conflict == nil {
+	if v.selected || v.undoes(d.first.Slot) {
+		return
+	}
+	if d.conflict == nil {
 		d.conflict = v.described()
+	}
+	if p.preview.missesSlot(v.group, v.Slot) {
+		d.late = v.described()
 	}
 }
 
@@ -170,8 +178,10 @@ func (ds *definitions) decide(live *survey, overwrite bool, t *tally) {
 		case d.earlier.holds() && d.earlier.followed && !d.exists:
 			t.find(Finding{Kind: Conflict, Text: d.name + ": an earlier undo has restored it, and it was removed again: to take that back, begin the selection after that undo"})
 		case d.earlier.holds() || d.equal:
+		case overwrite && d.late != nil:
+			t.find(Finding{Kind: Conflict, Text: d.name + ": " + d.late.asConflict() + "; " + advicePreview})
 		case overwrite || d.conflict == nil && !d.exists:
-			d.replaces = overwrite && (d.exists || ds.unseen)
+			d.replaces = overwrite && (d.exists || ds.unseen) && !ds.lateGap
 			d.shard = live.shardOf(d.first.Group)
 			ds.pending = append(ds.pending, d)
 		case d.conflict != nil:

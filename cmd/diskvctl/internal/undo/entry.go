@@ -17,7 +17,8 @@ type entry struct {
 	first     *event   // the first selected write
 	unit      *unit    // nil: the key is independent
 	unindexed int64    // the memory that the indexes have freed with its changes
-	drafted   int64    // the memory of the draft that an earlier run has left
+	drafted   int64    // the memory of the drafts that other runs have left
+	run       uint64   // the random id of this run
 	prefix    int      // the bytes that Into has added to the name
 	shard     shard.ID
 	db        uint8
@@ -37,6 +38,7 @@ type entry struct {
 	taken     int  // elements that its merge has left out, although the plan had them
 	announced int  // elements that the plan has said it leaves out; unlimited if it has no merge
 	refused   bool
+	warned    bool  // the plan has said that its moved elements may return twice
 	reviewed  bool  // the log must show how its write has ended; see review.go
 	discarded int64 // later writes, as far as the report has counted them
 	passed    int   // entries of a stream that its consumer groups had passed at the time of the plan
@@ -64,6 +66,8 @@ type observations struct {
 	gained      bool // a selected write has done more than remove
 	firstGained bool // the first one has
 	persisted   bool // a later write has removed its deadline, and has kept its value
+	redated     bool // a later write has given it a deadline, and has kept its value
+	previewed   bool // it has a later write that the preview of the command has seen
 	cleared     bool // a later write has deleted it
 }
 

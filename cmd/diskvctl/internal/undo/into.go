@@ -15,7 +15,7 @@ import (
 	"diskv/shard"
 )
 
-// With Into, the former values get other names, and each command fails if its name is taken. So it needs no guard, and no
+// With Into, the former values get other names, and each command fails if its name is taken. So it needs no
 // part of the log after the selection. A repeated run knows its own keys from the log, or else by their values.
 
 var errNameTaken = errors.New("the name is taken; choose another prefix for --into")
@@ -54,7 +54,7 @@ func (p *plan) rename(prefix string, sharded bool) error {
 func (e *entry) copy(prefix string) *entry {
 	key := prefix + e.key
 	return &entry{
-		key: key, db: e.db, shard: shard.Of([]byte(key)), before: e.before, first: e.first, unindexed: e.unindexed,
+		key: key, db: e.db, run: e.run, shard: shard.Of([]byte(key)), before: e.before, first: e.first, unindexed: e.unindexed,
 		prefix: len(prefix), revived: e.revived || !e.inQueue, copies: true,
 	}
 }

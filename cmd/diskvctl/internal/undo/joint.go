@@ -23,6 +23,9 @@ const watchedRounds = 8
 // watchesMerge reports whether the guard of a batch also watches a key that merges. If a client wrote a lost element first,
 // the other keys of the unit would return without it. A key that never rests merges in the end, and that case is unplanned.
 func (w *writer) watchesMerge(b *batch, e *entry) bool {
+	if e.merges && e.restsSinceSelection() { // another undo could restore it without a receipt
+		return true
+	}
 	replaceable := e.merges && (e.lostType == kv.TypeHash || e.lostType == kv.TypeZSet)
 	return replaceable && e.unit != nil && len(b.entries) > 1 && b.watched == nil && !w.partial && w.rounds <= watchedRounds
 }
@@ -86,6 +89,9 @@ func (w *writer) writeJoint(ctx context.Context, b *batch) error {
 func (w *writer) finish(ctx context.Context, e *entry, replies []client.Value) error {
 	var done bool
 	var err error
+	if e.merges {
+		defer w.merger(e).releaseClaim(ctx)
+	}
 	switch {
 	case e.merges && !needsDraft(e.lostType) && firstError(replies) == nil:
 		e.taken = 0

@@ -3,11 +3,14 @@ package undo
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"diskv/client"
 	"diskv/cmd/diskvctl/internal/importer"
+	"diskv/cmd/internal/history"
 	"diskv/internal/redis/ingest"
 	"diskv/internal/redis/rdb"
 	"diskv/internal/redis/resp"
@@ -54,7 +57,47 @@ type drafts struct {
 	target *target
 	limits ingest.Options
 	begun  map[*entry]built
+	seen   seenDrafts
 }
+
+// draftKey names the drafts of one key.
+type draftKey struct {
+	db     uint8
+	prefix string
+}
+
+// seenDrafts has the drafts that exist at the end of the log, with their memory by their names.
+type seenDrafts map[draftKey]map[string]int64
+
+// note follows the drafts that a write builds, publishes or removes.
+func (s seenDrafts) note(w *history.Write) {
+	for c := range w.Changes() {
+		if !isDraft(c.Key) {
+			continue
+		}
+		name := string(c.Key)
+		prefix, _, found := strings.Cut(name, draftInfix)
+		key := draftKey{uint8(c.DB), prefix}
+		switch {
+		case !found:
+		case !c.After.Exists():
+			delete(s[key], name)
+		case s[key] == nil:
+			s[key] = map[string]int64{name: memoryOf(c.After)}
+		default:
+			s[key][name] = memoryOf(c.After)
+		}
+		if len(s[key]) == 0 {
+			delete(s, key)
+		}
+	}
+}
+
+// of returns the drafts of a key.
+func (s seenDrafts) of(e *entry) map[string]int64 { return s[draftKey{e.db, helperPrefix(e)}] }
+
+// errDraftGone is the refusal for a draft that has vanished while it grew.
+var errDraftGone = errors.New("eviction or another undo has removed its draft: repeat the command")
 
 // built describes a draft that this run has begun.
 type built struct {
@@ -68,31 +111,43 @@ type refusedError struct{ error }
 
 func (r refusedError) Unwrap() error { return r.error }
 
-// send executes commands on the draft of an entry, and returns the last reply.
-func (d *drafts) send(ctx context.Context, e *entry, commands ...[][]byte) (client.Value, error) {
+// send executes commands on the draft of an entry, and returns the replies.
+func (d *drafts) send(ctx context.Context, e *entry, commands ...[][]byte) ([]client.Value, error) {
 	replies, _, err := d.target.transact(ctx, client.Since{DB: int(e.db), Name: e.mark()}, commands)
 	if isRefusal(err) {
-		return client.Value{}, refusedError{err}
+		return nil, refusedError{err}
 	}
 	if err != nil {
-		return client.Value{}, err
+		return nil, err
 	}
 	if err := firstError(replies); err != nil {
-		return client.Value{}, refusedError{err}
+		return nil, refusedError{err}
 	}
-	return replies[len(replies)-1], nil
+	return replies, nil
 }
 
-// build writes the draft of an entry.
+// build writes the draft of an entry. It deletes those of other runs, which may have been killed. A live run notices that.
 func (d *drafts) build(ctx context.Context, e *entry) error {
 	name := draftOf(e)
 	keep := resp.Words("PEXPIRE ? ?", name, draftLife.Milliseconds())
 	commands, cost := [][][]byte{resp.Words("DEL ?", name)}, 0
+	for other := range d.seen.of(e) {
+		commands = append(commands, resp.Words("DEL ?", other))
+	}
 	d.begun[e] = built{}
+	continues := false // the first command tells whether the draft still exists
+	flush := func(last ...[][]byte) ([]client.Value, error) {
+		replies, err := d.send(ctx, e, append(commands, last...)...)
+		if err == nil && continues && replies[0].Int == 0 {
+			return nil, refusedError{errDraftGone}
+		}
+		commands, cost = [][][]byte{keep}, 0
+		continues = true
+		return replies, err
+	}
 	whole, err := pieces(e, d.limits, func(args [][]byte) (err error) {
 		if cost > 0 && cost+costOf(args) > batchBytes {
-			_, err = d.send(ctx, e, append(commands, keep)...)
-			commands, cost = nil, 0
+			_, err = flush(keep)
 		}
 		commands = append(commands, args)
 		cost += costOf(args)
@@ -101,12 +156,13 @@ func (d *drafts) build(ctx context.Context, e *entry) error {
 	if err != nil {
 		return err
 	}
-	length, err := d.send(ctx, e, append(commands, keep, resp.Words("? ?", importer.LengthCommand(whole.kind), name))...)
+	replies, err := flush(keep, resp.Words("? ?", importer.LengthCommand(whole.kind), name))
 	if err != nil {
 		return err
 	}
+	length := replies[len(replies)-1]
 	if length.Int > whole.length || length.Int < whole.length-whole.dated {
-		return refusedError{fmt.Errorf("%d elements became %d: eviction or another undo has changed the draft", whole.length, length.Int)}
+		return refusedError{fmt.Errorf("%d elements became %d: a client has changed the draft; repeat the command", whole.length, length.Int)}
 	}
 	d.begun[e] = built{complete: true, merges: e.merges, length: length.Int}
 	return nil
@@ -130,7 +186,9 @@ func (d *drafts) restore(ctx context.Context, e *entry, guard client.Since) (exe
 	if err := d.ensure(ctx, e); err != nil {
 		return false, err
 	}
-	replies, executed, err := d.target.transact(ctx, guard, publication(e))
+	b := &batch{entries: []*entry{e}}
+	b.add(e, publication(e)...)
+	replies, executed, err := d.target.writeBatch(ctx, guard, b)
 	if err != nil || !executed {
 		return false, err
 	}

@@ -25,6 +25,9 @@ type logs struct {
 	// selectedFrom has the history of each group in which the selected writes were sought.
 	selectedFrom map[shard.GroupID]*history.Group
 	owners       owners
+	// copyReaders have looked for the copies of other runs, and lacksCopies means that they have missed a part of the log.
+	copyReaders map[shard.GroupID]*history.Reader
+	lacksCopies bool
 	// away has the shards that a group has not served at some time since its first selected write.
 	away map[shard.GroupID]*[shard.Count]bool
 }
@@ -361,7 +364,9 @@ func (l *logs) passGap(ctx context.Context, id shard.GroupID, gap error) error {
 	l.readers[id] = r
 	delete(l.away, id)
 	l.plan.note(Note, "the log lacks the slots %d to %d, so the plan can neither undo nor count their writes", last+1, r.Last().Slot)
+	late := l.plan.preview.missesSlot(id, r.Last().Slot)
 	l.plan.definitions.unseen = true
+	l.plan.definitions.lateGap = l.plan.definitions.lateGap || late
 	unseen := &Write{Group: id, gap: true}
 	for e := range l.plan.each {
 		if id != 0 && r.Store().ShardState(e.shard) < kv.Held {
@@ -369,7 +374,7 @@ func (l *logs) passGap(ctx context.Context, id shard.GroupID, gap error) error {
 		}
 		e.now = r.Store().Value(int(e.db), []byte(e.key))
 		if e.now.Exists() {
-			l.plan.noteUnseen(e, unseen)
+			l.plan.noteUnseen(e, unseen, late)
 		}
 	}
 	return nil
@@ -532,7 +537,7 @@ func (l *logs) distrustUnseen(id shard.GroupID, first *kv.Store) {
 	unseen, untouched, begun := &Write{Group: id}, first.Untouched(), configOf(first)
 	for e := range l.plan.each {
 		if begun > e.first.tenure && !untouched([]byte(e.key)) {
-			l.plan.noteUnseen(e, unseen)
+			l.plan.noteUnseen(e, unseen, l.plan.preview.missesConfig(begun))
 		}
 	}
 }

@@ -29,13 +29,19 @@ func markOf(id shard.ID, kind undomark.Kind, writes []string) string {
 	return undomark.Key(shardTags()[id], kind, writes)
 }
 
-// draftOf returns the name under which a large value grows. A repeated undo finds and replaces the draft.
-func draftOf(e *entry) string {
+// helperPrefix begins the names of the drafts, the receipt and the claim of a key.
+func helperPrefix(e *entry) string {
 	sum := sha256.Sum256([]byte(e.key))
 	return fmt.Sprintf("%s{%d}:draft:%x", kv.ImportPrefix, shardTags()[e.shard], sum[:16])
 }
 
-// isDraft reports whether a key of a marked transaction is a draft.
+// draftOf returns the name under which a large value grows. No other run adds to it or publishes it.
+func draftOf(e *entry) string { return helperPrefix(e) + draftInfix + e.runID() }
+
+// draftInfix precedes the id of the run in the name of a draft.
+const draftInfix = ":run:"
+
+// isDraft reports whether a key is a draft, a receipt or a claim.
 func isDraft(key []byte) bool {
 	return bytes.HasPrefix(key, []byte(kv.ImportPrefix)) && bytes.Contains(key, []byte("}:draft:"))
 }

@@ -119,7 +119,10 @@ func (u *Undo) checkMemory(live *survey) error {
 	}
 	for _, e := range u.pending {
 		if u.writer.hasDraft(e) {
-			e.drafted = memoryOf(u.plan.drafts[draftKey{e.db, draftOf(e)}])
+			e.drafted = 0
+			for _, bytes := range u.plan.drafts.of(e) {
+				e.drafted += bytes
+			}
 		}
 	}
 	add := func(g *liveGroup, d demand) { needs[g].add(d) }

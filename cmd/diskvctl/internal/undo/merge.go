@@ -13,14 +13,10 @@ import (
 	"diskv/kv"
 )
 
-// A merge only adds, so it does not watch its key, and a busy key cannot starve it. But two runs of one undo must not both
-// merge. So each transaction of a merge writes and deletes a receipt, and the first one watches that name since the slot up to
-// which the plan has seen the log.
+// A merge only adds, so it does not watch its key, and a busy key cannot starve it. fence.go keeps other undos out.
 
 // mergedElements is the most elements of a hash, set or sorted set in one transaction.
 const mergedElements = 1024
-
-func receiptOf(e *entry) string { return draftOf(e) + ":merged" }
 
 // watchedName returns the name that the guard of a key watches.
 func (e *entry) watchedName() string {
@@ -30,17 +26,20 @@ func (e *entry) watchedName() string {
 	return e.key
 }
 
-// receiptCommands is the number of the commands that begin each step of a merge.
-const receiptCommands = 2
-
-// withReceipt returns the commands of one step of a merge. The given ones come last.
-func withReceipt(e *entry, commands ...[][]byte) [][][]byte {
-	return append([][][]byte{resp.Words("SET ? 1", receiptOf(e)), resp.Words("DEL ?", receiptOf(e))}, commands...)
+// mergesInSteps reports whether a merge may take several transactions.
+func (e *entry) mergesInSteps() bool {
+	if needsDraft(e.lostType) {
+		return e.lostType == kv.TypeStream
+	}
+	return stepLength(e, e.lost.elements) < len(e.lost.elements)
 }
 
-// firstStep is withReceipt for the step that also returns the deadline.
+// firstStep returns the step of a merge that also takes the claim, and returns the deadline.
 func firstStep(e *entry, commands ...[][]byte) [][][]byte {
-	commands = withReceipt(e, commands...)
+	commands = append(receipt(e), commands...)
+	if e.mergesInSteps() {
+		commands = append(commands, claimCommand(e))
+	}
 	if e.regainsDeadline() {
 		commands = append(commands, resp.Words("PEXPIREAT ? ? NX", e.key, e.deadline))
 	}
@@ -70,16 +69,16 @@ func (e *entry) lacksTime() bool {
 
 // merger sends the transactions of one merge.
 type merger struct {
-	target *target
-	entry  *entry
-	guard  client.Since // of the next transaction
-	begun  bool
+	target  *target
+	entry   *entry
+	guard   client.Since // of the next transaction
+	begun   bool
+	claimed bool // the guard watches the claim
 }
 
 // merger returns the sender of a merge whose first step has executed.
 func (w *writer) merger(e *entry) *merger {
 	guard, _ := w.guard(&batch{entries: []*entry{e}})
-	guard.Keys = nil
 	return &merger{target: w.target, entry: e, guard: guard, begun: true}
 }
 
@@ -87,9 +86,16 @@ func (w *writer) merger(e *entry) *merger {
 func (m *merger) send(ctx context.Context, commands ...[][]byte) ([]client.Value, error) {
 	step := firstStep
 	if m.begun {
-		step = withReceipt
+		step = laterStep
 	} else if m.entry.nearsDeadline() {
 		return nil, nil
+	}
+	if m.begun && !m.claimed {
+		held, err := m.watchClaim(ctx)
+		if !held {
+			return nil, err
+		}
+		m.claimed = true
 	}
 	replies, executed, err := m.target.transact(ctx, m.guard, step(m.entry, commands...))
 	switch {
@@ -99,17 +105,18 @@ func (m *merger) send(ctx context.Context, commands ...[][]byte) ([]client.Value
 		return nil, nil
 	case err != nil || !executed:
 		return nil, err
-	case firstError(replies) != nil:
-		return nil, refusedError{firstError(replies)}
 	}
-	m.guard.Keys = nil
 	m.begun = true
+	if err := firstError(replies); err != nil {
+		return nil, refusedError{err}
+	}
 	return replies, nil
 }
 
 // merge adds the lost elements to the key of an entry. It returns false if the guard fails.
 func (d *drafts) merge(ctx context.Context, e *entry, guard client.Since) (executed bool, _ error) {
 	m := &merger{target: d.target, entry: e, guard: guard}
+	defer m.releaseClaim(ctx)
 	e.taken = 0
 	if needsDraft(e.lostType) {
 		return d.mergeDraft(ctx, m)
@@ -180,17 +187,24 @@ func mergeCommand(e *entry, length int64) [][]byte {
 func additions(e *entry) iter.Seq[[][][]byte] {
 	return func(yield func([][][]byte) bool) {
 		for rest := e.lost.elements; len(rest) > 0; {
-			n, cost := 1, costOf(rest[0])
-			for n < min(len(rest), mergedElements) && cost+costOf(rest[n])+len(e.key) <= batchBytes {
-				cost += costOf(rest[n]) + len(e.key)
-				n++
-			}
+			n := stepLength(e, rest)
 			if !yield(addCommands(e, rest[:n])) {
 				return
 			}
 			rest = rest[n:]
 		}
 	}
+}
+
+// stepLength returns how many of some elements fit into one transaction.
+func stepLength(e *entry, rest []element) (n int) {
+	for cost := 0; n < min(len(rest), mergedElements); n++ {
+		cost += costOf(rest[n]) + len(e.key)
+		if n > 0 && cost > batchBytes {
+			break
+		}
+	}
+	return n
 }
 
 func addCommands(e *entry, elements []element) (commands [][][]byte) {

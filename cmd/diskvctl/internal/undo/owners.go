@@ -106,11 +106,19 @@ func (o owners) since(t time.Time) []shard.GroupID {
 func (l *logs) distrustUnread(read []shard.GroupID) {
 	newest := l.owners.newest()
 	for e := range l.plan.each {
-		if e.unseen != nil || e.first.tenure >= newest {
+		if e.first.tenure >= newest {
+			continue
+		}
+		if preview := &l.plan.preview; preview.missesConfig(newest) {
+			if unseen := l.owners.unread(e.shard, max(e.first.tenure, preview.config), newest, read); unseen != nil {
+				l.plan.noteUnseen(e, unseen, true)
+			}
+		}
+		if e.unseen != nil {
 			continue
 		}
 		if unseen := l.owners.unread(e.shard, e.first.tenure, newest, read); unseen != nil {
-			l.plan.noteUnseen(e, unseen)
+			l.plan.noteUnseen(e, unseen, false)
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"math/rand/v2"
 	"slices"
 	"strings"
 
@@ -41,7 +42,9 @@ type plan struct {
 	writes      selected
 	keys        [kv.MaxDatabases]map[string]*entry
 	shards      [shard.Count]bool // those of the keys
-	drafts      map[draftKey]kv.Value
+	drafts      seenDrafts
+	run         uint64 // a random id
+	preview     Preview
 	definitions definitions
 	notes       []Finding
 	cutWrites   int // selected writes that also change keys outside the selection
@@ -50,14 +53,8 @@ type plan struct {
 	err         error // the first value that could not be read
 }
 
-// draftKey names a draft that an earlier run has left.
-type draftKey struct {
-	db   uint8
-	name string
-}
-
-func newPlan(s history.Selection, merging bool) *plan {
-	return &plan{selection: &s, merging: merging, writes: selected{selection: &s, tenure: ^uint64(0)}, drafts: map[draftKey]kv.Value{}}
+func newPlan(s history.Selection, merging bool, preview Preview) *plan {
+	return &plan{selection: &s, merging: merging, writes: selected{selection: &s, tenure: ^uint64(0)}, drafts: seenDrafts{}, run: rand.Uint64(), preview: preview}
 }
 
 // visit is one write on its way through the plan.
@@ -131,7 +128,7 @@ func (p *plan) visit(group shard.GroupID, w *history.Write) {
 	var changed, kept []*entry
 	selected := v.selected && p.selection.HasKind(w)
 	for c := range w.OfKeys(p.selection) {
-		if v.mark.Kind != "" && isDraft(c.Key) {
+		if isDraft(c.Key) {
 			continue
 		}
 		v.mark = mark.Of(c.Key)
@@ -152,7 +149,7 @@ func (p *plan) visit(group shard.GroupID, w *history.Write) {
 	}
 	p.noteTransient(v, mark)
 	if v.mark.Kind != "" || len(p.drafts) > 0 {
-		p.noteDrafts(w)
+		p.drafts.note(w)
 	}
 	if !v.selected || !selecting {
 		return
@@ -163,6 +160,8 @@ func (p *plan) visit(group shard.GroupID, w *history.Write) {
 			e.divides = true
 		}
 		tie(append(changed, kept...), p.leftOut(v))
+	} else if len(changed) > 0 && p.gainsOutside(v) {
+		p.cutWrites++
 	}
 	if matters || len(changed) > 0 {
 		p.writes.add(v.described(), w.Session)
@@ -188,6 +187,22 @@ func (p *plan) leftOut(v *visit) (changes []history.Change) {
 		p.cutWrites++
 	}
 	return changes
+}
+
+// gainsOutside reports whether a write has done more than remove in a key that the selection does not have.
+func (p *plan) gainsOutside(v *visit) bool {
+	if !v.byClient() || !p.namesKeys() && len(p.selection.DBs) == 0 {
+		return false
+	}
+	for c := range v.Changes() {
+		if !c.After.Exists() || p.selection.HasKey(c.DB, c.Key) || isDraft(c.Key) {
+			continue
+		}
+		if edit, err := editOf(&c); err != nil || edit.gained {
+			return true
+		}
+	}
+	return false
 }
 
 // noteArrivals records the keys of the plan that a shard move brings.
@@ -217,7 +232,7 @@ func (p *plan) add(v *visit, c *history.Change) {
 		return
 	}
 	if e == nil {
-		e = &entry{key: string(c.Key), db: uint8(c.DB), shard: shard.Of(c.Key)}
+		e = &entry{key: string(c.Key), db: uint8(c.DB), shard: shard.Of(c.Key), run: p.run}
 		if p.keys[c.DB] == nil {
 			p.keys[c.DB] = map[string]*entry{}
 		}
@@ -257,7 +272,7 @@ func (p *plan) observe(v *visit, e *entry, c *history.Change, selected bool) err
 			return err
 		}
 		e.cleared = e.cleared || c.Deleted
-		p.noteLate(e, v.described)
+		p.noteLate(e, v.described, p.preview.missesSlot(v.group, v.Slot))
 	}
 	if selected {
 		edit, err := editOf(c)
@@ -283,16 +298,17 @@ func (p *plan) observe(v *visit, e *entry, c *history.Change, selected bool) err
 }
 
 // noteLate records a write of a client that the plan has not counted, if it is the first one of its key.
-func (p *plan) noteLate(e *entry, write func() *Write) {
-	if p.shown && e.late == nil {
+func (p *plan) noteLate(e *entry, write func() *Write, afterPreview bool) {
+	e.previewed = e.previewed || !afterPreview
+	if (p.shown || afterPreview) && e.late == nil {
 		e.late = write()
 	}
 }
 
 // noteUnseen records that a key may have writes which no log shows.
-func (p *plan) noteUnseen(e *entry, unseen *Write) {
+func (p *plan) noteUnseen(e *entry, unseen *Write, afterPreview bool) {
 	e.unseen = unseen
-	p.noteLate(e, func() *Write { return unseen })
+	p.noteLate(e, func() *Write { return unseen }, afterPreview)
 }
 
 // observeSelected records what a selected write has removed from a key, and whether it has done more.
@@ -365,19 +381,6 @@ func (p *plan) noteKept() {
 func (p *plan) noteCut() {
 	if p.cutWrites > 0 {
 		p.note(Note, "the selection leaves out other keys of %s, so the undo takes back only a part", cli.Count(p.cutWrites, "write"))
-	}
-}
-
-// noteDrafts follows the drafts that an undo builds, until they are published or removed.
-func (p *plan) noteDrafts(w *history.Write) {
-	for c := range w.Changes() {
-		switch {
-		case !isDraft(c.Key):
-		case c.After.Exists():
-			p.drafts[draftKey{uint8(c.DB), string(c.Key)}] = c.After
-		default:
-			delete(p.drafts, draftKey{uint8(c.DB), string(c.Key)})
-		}
 	}
 }
 

@@ -61,10 +61,12 @@ func beginsWithOneOf(key string, names map[string]bool) bool {
 }
 
 // checkCounters reports the counters that have become conflicts since its last call, and returns an error for them if refuse is set.
-func (q *jobQueues) checkCounters(t *tally, refuse bool) error {
+// It also does for a counter that has begun anew after the preview, if limited is set.
+func (q *jobQueues) checkCounters(t *tally, refuse, limited bool) error {
 	var moved []string
 	for _, e := range q.counters {
 		if e.stays {
+			refuse = refuse || limited && e.late != nil && !e.previewed
 			moved = append(moved, strings.TrimSuffix(e.key, ":id"))
 			t.find(e.finding(Note, "this counter of job ids has begun anew, as in BullMQ, so new jobs take the names of old ones, and no undo in place "+
 				"can finish them all: restore the queue with --into PREFIX, and run a worker with that prefix"))

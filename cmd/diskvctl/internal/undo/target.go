@@ -252,13 +252,16 @@ func (t *target) execute(ctx context.Context, since client.Since, commands [][][
 	return t.exec(ctx, txn)
 }
 
-// writeBatch is transact for keys in any databases.
+// writeBatch is transact for keys in any databases. It adds their receipts.
 func (t *target) writeBatch(ctx context.Context, guard client.Since, b *batch) (replies []client.Value, executed bool, err error) {
 	txn := t.client.WatchSince(guard)
-	for i, args := range b.commands {
-		txn.Do(client.Command{Args: args, Key: 1, Write: true, DB: int(b.dbs[i])})
+	for _, part := range []batch{*b, receipts(b.entries)} {
+		for i, args := range part.commands {
+			txn.Do(client.Command{Args: args, Key: 1, Write: true, DB: int(part.dbs[i])})
+		}
 	}
-	return t.exec(ctx, txn)
+	replies, executed, err = t.exec(ctx, txn)
+	return replies[:min(len(replies), len(b.commands))], executed, err
 }
 
 func (t *target) exec(ctx context.Context, txn *client.Txn) (replies []client.Value, executed bool, err error) {

@@ -17,6 +17,7 @@
 //  7. A key that clients consume gets no elements while an independent plain key is still to write.
 //  8. No other key of a job queue returns before its counter of ids.
 //  9. Without Force, a cache gets no write for which its last measurement has shown too little memory.
+//  10. No element returns to a key that another undo has written since the plan last read the log. See fence.go.
 package undo
 
 import (
@@ -31,6 +32,7 @@ import (
 	"diskv/cmd/internal/history"
 	"diskv/internal/redis/ingest"
 	"diskv/kv"
+	"diskv/shard"
 )
 
 // Options are the settings of an undo.
@@ -42,6 +44,7 @@ type Options struct {
 	End       string        // of a list, for Merge: Left, Right, or empty for the one that the log tells
 	Into      string        // a prefix for the names of the former values; empty: their own names
 	Force     bool          // let the group evict other keys, and merge despite a counter of job ids
+	Preview   Preview       // limits Overwrite and Force to what an earlier plan has seen
 	Timeout   time.Duration // of a request, and of a wait without progress
 	// OpenMember opens the log of a running member, for a group that the location lacks. It may be nil.
 	OpenMember func(ctx context.Context, addr string) (*history.Source, error)
@@ -111,14 +114,14 @@ type Undo struct {
 
 // Select reads the log of a location up to the present, and finds the selected writes. It changes nothing.
 func Select(ctx context.Context, c *client.Client, from *history.Source, o Options) (*Undo, error) {
-	u := &Undo{Options: o, target: &target{client: c, timeout: o.Timeout}, plan: newPlan(*o.Selection, o.Merge), tally: &tally{found: o.Found}}
-	u.logs = &logs{source: from, target: u.target, plan: u.plan, options: &u.Options, owners: owners{}}
+	u := &Undo{Options: o, target: &target{client: c, timeout: o.Timeout}, plan: newPlan(*o.Selection, o.Merge, o.Preview), tally: &tally{found: o.Found}}
+	u.logs = &logs{source: from, target: u.target, plan: u.plan, options: &u.Options, owners: owners{}, copyReaders: map[shard.GroupID]*history.Reader{}}
 	var err error
 	u.limits.MaxValue, err = u.target.maxValue(ctx)
 	if err != nil {
 		return nil, err
 	}
-	u.writer = newWriter(u.target, u.limits, u.tally, &o)
+	u.writer = newWriter(u.target, u.limits, u.tally, &o, u.plan.drafts)
 	u.view, err = u.logs.selectWrites(ctx)
 	if err == nil {
 		u.queues = u.plan.findQueues()
@@ -127,7 +130,7 @@ func Select(ctx context.Context, c *client.Client, from *history.Source, o Optio
 		err = u.plan.rename(o.Into, u.view.sharded())
 	}
 	if err == nil && o.Into != "" {
-		err = u.logs.findCopies(ctx, u.view.survey)
+		u.view, err = u.logs.findCopies(ctx)
 	}
 	if err != nil {
 		return nil, err
@@ -179,7 +182,7 @@ func (u *Undo) Plan(ctx context.Context) (planned Report, err error) {
 	for _, d := range u.plan.definitions.pending {
 		*d.counter(&planned)++
 	}
-	if err := u.queues.checkCounters(u.tally, u.Merge && !u.Force); err != nil {
+	if err := u.queues.checkCounters(u.tally, u.Merge && !u.Force, u.Merge); err != nil {
 		return planned, err
 	}
 	if err := u.writer.checkUnits(u.view, u.pending); err != nil {
@@ -262,7 +265,7 @@ func (u *Undo) restoreKeys(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if err := u.queues.checkCounters(u.tally, !u.Force); err != nil {
+		if err := u.queues.checkCounters(u.tally, !u.Force, true); err != nil {
 			return err
 		}
 		if len(u.pending) < left {
@@ -280,8 +283,7 @@ func (u *Undo) restoreKeys(ctx context.Context) error {
 // reconsider reads on in the log, and decides anew on the pending keys. After an error, the last view still holds, and no key counts as written.
 func (u *Undo) reconsider(ctx context.Context) (err error) {
 	if u.Into != "" {
-		u.pending, err = u.dropTaken(ctx, u.pending)
-		return err
+		return u.reconsiderCopies(ctx)
 	}
 	present, err := u.logs.catchUp(ctx)
 	if err != nil {
@@ -297,6 +299,21 @@ func (u *Undo) reconsider(ctx context.Context) (err error) {
 	}
 	u.pending = pending
 	return nil
+}
+
+// reconsiderCopies is reconsider for Into.
+func (u *Undo) reconsiderCopies(ctx context.Context) error {
+	present, err := u.logs.findCopies(ctx)
+	if err != nil {
+		return err
+	}
+	u.view = present
+	pending, err := u.sift(u.pending)
+	if err != nil {
+		return err
+	}
+	u.pending, err = u.dropTaken(ctx, pending)
+	return err
 }
 
 // count adds a key that is written.

@@ -21,6 +21,9 @@ const (
 	unitKeys, unitBytes = 1 << 16, 16 << 20
 )
 
+// receiptBytes bounds the size of the commands of a receipt.
+const receiptBytes = 320
+
 var errTooLarge = errors.New("they exceed one transaction")
 
 // obstacle returns the reason why some keys cannot return in one transaction, or nil.
@@ -57,6 +60,9 @@ func (w *writer) fitsTransaction(part []*entry) bool { return w.obstacle(part) =
 func (w *writer) bytesInTransaction(e *entry) int {
 	const draftBytes, keyWords, elementWords = 1024, 8, 8
 	size := 2*len(e.key) + keyWords*wordOverhead
+	if e.needsReceipt() {
+		size += receiptBytes
+	}
 	switch {
 	case w.hasDraft(e):
 		return size + draftBytes

@@ -190,6 +190,9 @@ func (q batcher) batchOf(run []*entry) (batch, error) {
 		}
 		b.add(e, args)
 		b.cost += costOf(args) + len(e.key) + 4*wordOverhead // with its watch
+		if e.needsReceipt() {
+			b.cost += receiptBytes
+		}
 	}
 	return b, nil
 }
@@ -244,7 +247,6 @@ type writer struct {
 	target  *target
 	tally   *tally
 	drafts  drafts
-	guarded bool
 	partial bool // see [Options]
 	force   bool // see [Options]
 	keys    int  // of a transaction. One changed key fails all of them, so the number follows the failures.
@@ -259,10 +261,10 @@ type writer struct {
 	streak   int   // failed transactions in a row
 }
 
-func newWriter(t *target, limits ingest.Options, tally *tally, o *Options) *writer {
+func newWriter(t *target, limits ingest.Options, tally *tally, o *Options, seen seenDrafts) *writer {
 	return &writer{
-		target: t, tally: tally, guarded: o.Into == "", partial: o.Partial, force: o.Force, keys: batchKeys,
-		drafts: drafts{target: t, limits: limits, begun: map[*entry]built{}},
+		target: t, tally: tally, partial: o.Partial, force: o.Force && (!o.Preview.IsSet() || o.Preview.evicts), keys: batchKeys,
+		drafts: drafts{target: t, limits: limits, begun: map[*entry]built{}, seen: seen},
 	}
 }
 
@@ -362,9 +364,6 @@ func (w *writer) guard(b *batch) (since client.Since, ok bool) {
 	since = b.since()
 	if spansDatabases(b.entries) {
 		since.OtherDBs = map[int][]string{}
-	}
-	if !w.guarded {
-		return since, true
 	}
 	owner := w.view.owners[b.entries[0].shard]
 	if owner == nil || w.view.unsure[b.entries[0].shard] {
