@@ -157,7 +157,7 @@ func (w *Write) Selected(sel *Selection) iter.Seq[Change] {
 	return w.OfKeys(sel)
 }
 
-// OfKeys yields the changes of the keys that a selection has, of any kind.
+// OfKeys yields the changes of the keys that a selection has, of any kind. It has the helper keys of an undo only if it names them.
 func (w *Write) OfKeys(sel *Selection) iter.Seq[Change] {
 	return func(yield func(Change) bool) {
 		parts := []iter.Seq[Change]{w.Changes()}
@@ -171,12 +171,18 @@ func (w *Write) OfKeys(sel *Selection) iter.Seq[Change] {
 		}
 		for _, part := range parts {
 			for c := range part {
-				if sel.HasKey(c.DB, c.Key) && !yield(c) {
+				hidden := IsUndoHelper(c.Key) && len(sel.Keys)+len(sel.Prefixes) == 0
+				if sel.HasKey(c.DB, c.Key) && !hidden && !yield(c) {
 					return
 				}
 			}
 		}
 	}
+}
+
+// IsUndoHelper reports whether a key is a draft, a receipt or a claim of an undo.
+func IsUndoHelper(key []byte) bool {
+	return bytes.HasPrefix(key, []byte(kv.ImportPrefix)) && bytes.Contains(key, []byte("}:draft:"))
 }
 
 // Tenure orders the changes of a key across the groups of a cluster: first by the tenure, then by the position.

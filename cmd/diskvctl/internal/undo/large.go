@@ -72,7 +72,7 @@ type seenDrafts map[draftKey]map[string]int64
 // note follows the drafts that a write builds, publishes or removes.
 func (s seenDrafts) note(w *history.Write) {
 	for c := range w.Changes() {
-		if !isDraft(c.Key) {
+		if !history.IsUndoHelper(c.Key) {
 			continue
 		}
 		name := string(c.Key)
@@ -97,7 +97,7 @@ func (s seenDrafts) note(w *history.Write) {
 func (s seenDrafts) of(e *entry) map[string]int64 { return s[draftKey{e.db, helperPrefix(e)}] }
 
 // errDraftGone is the refusal for a draft that has vanished while it grew.
-var errDraftGone = errors.New("eviction or another undo has removed its draft: repeat the command")
+var errDraftGone = errors.New("eviction or another undo has removed its draft")
 
 // built describes a draft that this run has begun.
 type built struct {
@@ -162,7 +162,7 @@ func (d *drafts) build(ctx context.Context, e *entry) error {
 	}
 	length := replies[len(replies)-1]
 	if length.Int > whole.length || length.Int < whole.length-whole.dated {
-		return refusedError{fmt.Errorf("%d elements became %d: a client has changed the draft; repeat the command", whole.length, length.Int)}
+		return refusedError{fmt.Errorf("%d elements became %d: a client has changed the draft", whole.length, length.Int)}
 	}
 	d.begun[e] = built{complete: true, merges: e.merges, length: length.Int}
 	return nil

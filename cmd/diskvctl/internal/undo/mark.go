@@ -1,7 +1,6 @@
 package undo
 
 import (
-	"bytes"
 	"crypto/sha256"
 	"fmt"
 	"strconv"
@@ -40,8 +39,3 @@ func draftOf(e *entry) string { return helperPrefix(e) + draftInfix + e.runID() 
 
 // draftInfix precedes the id of the run in the name of a draft.
 const draftInfix = ":run:"
-
-// isDraft reports whether a key is a draft, a receipt or a claim.
-func isDraft(key []byte) bool {
-	return bytes.HasPrefix(key, []byte(kv.ImportPrefix)) && bytes.Contains(key, []byte("}:draft:"))
-}

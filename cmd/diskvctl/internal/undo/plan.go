@@ -128,7 +128,7 @@ func (p *plan) visit(group shard.GroupID, w *history.Write) {
 	var changed, kept []*entry
 	selected := v.selected && p.selection.HasKind(w)
 	for c := range w.OfKeys(p.selection) {
-		if isDraft(c.Key) {
+		if history.IsUndoHelper(c.Key) {
 			continue
 		}
 		v.mark = mark.Of(c.Key)
@@ -175,7 +175,7 @@ func (p *plan) leftOut(v *visit) (changes []history.Change) {
 	}
 	cut := false
 	for c := range v.Changes() {
-		if p.selection.HasKey(c.DB, c.Key) || isDraft(c.Key) {
+		if p.selection.HasKey(c.DB, c.Key) || history.IsUndoHelper(c.Key) {
 			continue
 		}
 		cut = true
@@ -195,7 +195,7 @@ func (p *plan) gainsOutside(v *visit) bool {
 		return false
 	}
 	for c := range v.Changes() {
-		if !c.After.Exists() || p.selection.HasKey(c.DB, c.Key) || isDraft(c.Key) {
+		if !c.After.Exists() || p.selection.HasKey(c.DB, c.Key) || history.IsUndoHelper(c.Key) {
 			continue
 		}
 		if edit, err := editOf(&c); err != nil || edit.gained {

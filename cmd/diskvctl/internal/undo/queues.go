@@ -61,7 +61,7 @@ func beginsWithOneOf(key string, names map[string]bool) bool {
 }
 
 // checkCounters reports the counters that have become conflicts since its last call, and returns an error for them if refuse is set.
-// It also does for a counter that has begun anew after the preview, if limited is set.
+// With limited, it also does so for a counter that has begun anew after the preview.
 func (q *jobQueues) checkCounters(t *tally, refuse, limited bool) error {
 	var moved []string
 	for _, e := range q.counters {

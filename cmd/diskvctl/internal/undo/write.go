@@ -462,6 +462,8 @@ func (w *writer) settle(e *entry, refusal error) {
 		}
 	case errors.Is(refusal, errNameTaken):
 		w.tally.find(e.finding(Conflict, refusal.Error()))
+	case w.hasDraft(e):
+		w.tally.find(e.finding(Refused, fmt.Sprintf("the group does not take its former value: %v; if another undo has run meanwhile, repeat the command", refusal)))
 	default:
 		w.tally.find(e.finding(Refused, fmt.Sprint("the group does not take its former value: ", refusal)))
 	}
