@@ -116,8 +116,11 @@ func (w *group) rot() {
 }
 
 // hasSecondCopy reports whether a voter beside the victim has its disk. Otherwise the group could not have each value.
+// While a disk is lost, the newest slots may have been only there and at the victim. So that voter must then have them too.
 func (w *group) hasSecondCopy() bool {
-	others := w.places(func(n *node) bool { return n != w.values.victim && n.intact() })
+	diskLost := slices.ContainsFunc(w.nodes, (*node).forgetful)
+	holdsAll := func(n *node) bool { return !diskLost || n.runs() && n.rep.Status().Last >= w.check.highest }
+	others := w.places(func(n *node) bool { return n != w.values.victim && n.intact() && holdsAll(n) })
 	return others&w.membership().Voters != 0
 }
 
