@@ -42,7 +42,8 @@ type world struct {
 	// broken holds the parts of chunks whose first transfer was lost. If it is
 	// nil, no parts are lost.
 	broken map[string]bool
-	spoil  func(chunk []byte) // if set, changes each chunk at its source
+	spoil  func(chunk []byte)         // if set, changes each chunk at its source
+	keeps  func(migrate.Request) bool // if set, chooses requests that the test answers itself
 }
 
 type group struct {
@@ -158,6 +159,9 @@ func (w *world) step() {
 // carry delivers requests and their answers.
 func (w *world) carry(requests []migrate.Request, take func(uint64, resp.Value, error)) {
 	for _, req := range requests {
+		if w.keeps != nil && w.keeps(req) {
+			continue
+		}
 		answered := false
 		w.later(func() {
 			v := w.answer(req)

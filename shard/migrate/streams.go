@@ -159,11 +159,13 @@ func (m *Mover) pull(s *stream, servers []string) {
 	}
 	m.send(&s.ask, servers, func(v resp.Value, err error) {
 		s.plain = err != nil && strings.HasPrefix(err.Error(), BadPull)
-		if gone(err, s.from) {
+		// A call-off may have overtaken the question. Its thaw empties the batch, and the source then knows the cursor no more.
+		outdated := !bytes.Equal(start, s.next)
+		if gone(err, s.from) && !outdated {
 			m.restartStream(s, servers)
 			return
 		}
-		if err != nil || !bytes.Equal(start, s.next) || offset != len(s.parts) {
+		if err != nil || outdated || offset != len(s.parts) {
 			m.backOff(&s.ask, pullBackoffMin, pullBackoffMax)
 			return
 		}

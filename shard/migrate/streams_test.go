@@ -4,9 +4,12 @@ import (
 	"bytes"
 	"encoding/binary"
 	"hash/crc32"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"diskv/shard/migrate"
 )
 
 // The groups are at level 0.1, whose state would install the value.
@@ -31,4 +34,34 @@ func TestInconsistentValueIsNotProposed(t *testing.T) {
 	w.until("a sound member answers", w.settled)
 	require.Equal(t, "$1\r\nv\r\n", taker.command("HGET", "key", "field-2"))
 	require.Empty(t, taker.mover.Problem())
+}
+
+// A call-off moves the cursor, and its thaw makes the source forget the old one. A restart of the stream would give up shards.
+func TestGoneCountsOnlyForThePresentCursor(t *testing.T) {
+	for _, calledOff := range []bool{false, true} {
+		w := newWorld(t, 1, 2)
+		w.faults = false
+		source, taker := w.groups[0], w.groups[1]
+		w.give(source.id)
+		w.until("the beginning", w.settled)
+		var pull *migrate.Request
+		w.keeps = func(req migrate.Request) bool {
+			if string(req.Args[0]) == "DISKV.PULL" {
+				pull = &req
+			}
+			return pull != nil
+		}
+		w.give(taker.id)
+		w.until("a question", func() bool { return pull != nil })
+
+		state := taker.store.Migration()
+		if calledOff {
+			state.Incoming = slices.Clone(state.Incoming)
+			state.Incoming[0].Cursor = []byte{4, 3, 0, 0, 0} // the start of a later batch
+		}
+		taker.mover.Step(w.now, true, taker.incarnation, state)
+		taker.mover.Answered(pull.ID, fail(migrate.Gone(source.id)), nil)
+		out := taker.mover.Step(w.now, true, taker.incarnation, state)
+		require.Equal(t, calledOff, len(out.Propose) == 0)
+	}
 }

@@ -2,6 +2,9 @@ package mutations
 
 // ofCallOffs breaks the rules of docs/dev/protocol.md, "Calling a move off".
 var ofCallOffs = []mutation{
+	{"the answer to a question from before a call-off restarts the stream", "shard/migrate/streams.go",
+		"gone(err, s.from) && !outdated {", "gone(err, s.from) && (!outdated || MUTANT) {",
+		"shard/migrate", "TestGoneCountsOnlyForThePresentCursor"},
 	{"a target installs a batch that it has called off", "kv/internal/sharding/calloff.go",
 		"in.cursor = position{batch: floor}.encode()", "if !MUTANT { in.cursor = position{batch: floor}.encode() }",
 		"kv/internal/sharding", "TestACalledOffShardReturnsAndMovesAgain"},

@@ -58,6 +58,7 @@ func (v *moves) thawed(m *machine, old kv.Migration) {
 	for _, d := range m.migration.Outgoing {
 		if before, _ := findDeparture(old.Outgoing, d); d.Shards < before.Shards {
 			v.w.mark("cluster: shards thawed")
+			v.hasThawed = true
 			m.node.w.printf("%d shards of config %d for group %d have thawed", before.Shards-d.Shards, d.Config, d.To.ID)
 		}
 	}

@@ -305,13 +305,16 @@ func (n *node) pull(m *machine, args [][]byte, reply func([]byte), fail func(str
 		n.later(max(slow, n.dice.between(0, 2*time.Millisecond)), func() {
 			chunk, err := frozen.Chunk(args[3], int(limit))
 			otherIncarnation := err != nil && batch == 0 && n.w.moves.lossy
-			if otherIncarnation || errors.Is(err, kv.ErrUnreadableShards) {
+			var part []byte
+			if offset, _ := resp.ParseInt(args[5]); err == nil {
+				part, err = migrate.AppendPart(nil, chunk, offset, n.w.piece)
+			}
+			overtaken := err != nil && n.w.moves.hasThawed // the question may be older than the thaw
+			if otherIncarnation || overtaken || errors.Is(err, kv.ErrUnreadableShards) {
 				fail(migrate.ChunkRefusal(n.w.id, err))
 				return
 			}
-			offset, _ := resp.ParseInt(args[5])
-			part := must(migrate.AppendPart(nil, must(chunk, err), offset, n.w.piece))
-			reply(part)
+			reply(must(part, err))
 		})
 	case m.config != nil && m.config.Num >= uint64(config):
 		n.w.mark("cluster: pulled too late")

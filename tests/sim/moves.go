@@ -30,6 +30,8 @@ type moves struct {
 	streams map[streamID]*stream
 	dice    dice // of disturb
 	lossy   bool // a group has lost its majority, so streams need not end
+
+	hasThawed bool // some source has served frozen shards again
 }
 
 // tenure is the uninterrupted time for which a group owns a shard.
