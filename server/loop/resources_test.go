@@ -122,6 +122,6 @@ func TestTheLogFillsNoDiskBetweenTwoMeasurements(t *testing.T) {
 		calls = append(calls, follower.submit(encode("SREM", "absent", strings.Repeat("x", leastDisk/10))))
 	}
 	for i, c := range calls {
-		require.Equal(t, i < 9, g.await(c) == ":0", "%d: %s", i, c.reply)
+		require.Equal(t, i < 5, g.await(c) == ":0", "%d: %s", i, c.reply) // one interval gets half of the space
 	}
 }
