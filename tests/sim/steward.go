@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"diskv/paxos"
@@ -168,12 +169,19 @@ func (s *steward) newOrder(n *node, c replica.MemberChange) *order {
 	return &order{MemberChange: c, of: n, began: number, asked: number, until: w.now + s.dice.around(20*w.plan.replica.ElectionTimeout)}
 }
 
+// giveUp records that a new group need not wait for the build of the member that an order ends or moves.
+func (o *order) giveUp() {
+	if o.Kind == replica.RemoveMember || o.Kind == replica.ReplaceMember || o.Kind == replica.MoveMember {
+		o.of.givenUp = true
+	}
+}
+
 // begin makes an order the present one.
 func (s *steward) begin(o *order) {
 	s.w.printf("steward: %v", o)
 	s.order, s.open = o, append(s.open, o)
-	if (o.Kind == replica.RemoveMember || o.Kind == replica.ReplaceMember || o.Kind == replica.MoveMember) && s.w.check.highest == 0 {
-		o.of.givenUp = true
+	if s.w.check.highest == 0 {
+		o.giveUp()
 	}
 	s.ask(o)
 	if o.Kind == replica.MoveMember && !o.stays {
@@ -212,6 +220,9 @@ func (s *steward) ask(o *order) {
 			_, o.err = r.ChangeMembers(o.MemberChange)
 		}
 		w.printf("steward: member %v answers %v: %v", n, o, o.err)
+		if o.err != nil && strings.Contains(o.err.Error(), "the group is new") { // a sharded one is so for longer than its first slot
+			o.giveUp()
+		}
 		s.answered(n, o)
 	})
 }
