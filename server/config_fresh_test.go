@@ -66,10 +66,11 @@ func TestConfigGetShowsAReturnedConfigSetAtEachMember(t *testing.T) {
 func TestConfigGetWaitsForAnElection(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
-		g := startGroup(t, 3)
-		leader, follower := g.leader(), g.follower()
+		g := startGroup(t, 3, forwarding)
+		leader := g.leader()
+		follower := (leader + 1) % 3
 		g.stop(follower)
-		require.Equal(t, "OK", g.served(leader).do("CONFIG SET lfu-log-factor 7"))
+		g.dial(leader).await("OK", "CONFIG SET lfu-log-factor 7")
 		g.stop(leader)
 		g.Run(follower)
 		requireShown(t, g.dial(follower), "lfu-log-factor", "7")
@@ -110,11 +111,11 @@ func TestAMemberWithoutStateKnowsThatItLacksTheSettings(t *testing.T) {
 			o.SegmentBytes = 64 << 10
 		})
 		c := g.served(g.leader())
-		require.Equal(t, "OK", c.do("CONFIG SET command-time-limit 30s"))
+		c.await("OK", "CONFIG SET command-time-limit 30s")
 		for i := range 8 {
 			value := make([]byte, 500_000)
 			_, _ = rand.NewChaCha8([32]byte{byte(i)}).Read(value)
-			c.args("SET", fmt.Sprint(i), string(value))
+			require.Eventually(t, func() bool { return c.args("SET", fmt.Sprint(i), string(value)) == "OK" }, patience, time.Millisecond)
 		}
 		g.AwaitEven()
 		for i := range 3 { // no member keeps the start of the log

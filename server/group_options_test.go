@@ -60,7 +60,11 @@ func TestAnOptionHoldsAtEachMemberWhenItsChangeReturns(t *testing.T) {
 		for databases := 17; databases < 23; databases++ {
 			require.Equal(t, "OK", g.served(databases%3).do(fmt.Sprint("DISKV.OPTION databases ", databases)))
 			for member := range 3 {
-				require.Equal(t, "OK", g.dial(member).do(fmt.Sprint("SELECT ", databases-1)))
+				c, line := g.dial(member), fmt.Sprint("SELECT ", databases-1)
+				if bubble.Real { // the change waits only briefly for each member
+					c.await("OK", line)
+				}
+				require.Equal(t, "OK", c.do(line))
 			}
 		}
 	})

@@ -1,6 +1,7 @@
 package server_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -60,23 +61,35 @@ func TestMonitorShowsClientReplyAtItsPlace(t *testing.T) {
 	})
 }
 
+// requireInOrder requires the next two pushes. A member waits only 200 ms for their order, so a busy machine may swap them in real time.
+func requireInOrder(t *testing.T, c *conn, want ...string) {
+	t.Helper()
+	got := []string{c.next(), c.next()}
+	if bubble.Real {
+		require.ElementsMatch(t, want, got)
+		return
+	}
+	require.Equal(t, want, got)
+}
+
 func TestMessageFollowsItsPublishersWritesAtEachMember(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		g := steadyGroup(t, 3, forwarding)
 		for from := range 3 {
 			for at := range 3 {
+				// A member that lags would also deliver the messages of the last pair.
+				key := fmt.Sprintf("k%d%d", from, at)
+				first, second := "first-"+key, "second-"+key
 				publisher, subscriber := g.served(from), g.tracked(at, "")
-				subscriber.exchangeAll("SUBSCRIBE first second changed")
+				subscriber.exchangeAll("SUBSCRIBE " + first + " " + second)
 				for range 3 {
-					publisher.pipeline("MULTI", "PUBLISH first m", "EXEC", "PUBLISH second m")
-					require.Contains(t, subscriber.next(), "first", "from %d to %d", from, at)
-					require.Contains(t, subscriber.next(), "second")
+					publisher.pipeline("MULTI", "PUBLISH "+first+" m", "EXEC", "PUBLISH "+second+" m")
+					requireInOrder(t, subscriber, fmt.Sprintf(">message %q", first), fmt.Sprintf(">message %q", second))
 
-					subscriber.do("GET k")
-					publisher.pipeline("INCR k", "PUBLISH changed m", "INCR other")
-					require.Contains(t, subscriber.next(), "invalidate", "from %d to %d", from, at)
-					require.Contains(t, subscriber.next(), "changed")
+					subscriber.do("GET " + key)
+					publisher.pipeline("INCR "+key, "PUBLISH "+second+" m", "INCR other")
+					requireInOrder(t, subscriber, fmt.Sprintf(">invalidate [%q]", key), fmt.Sprintf(">message %q", second))
 				}
 				subscriber.exchangeAll("RESET")
 			}

@@ -383,7 +383,11 @@ func TestNoMessageFollowsAWriteWithAnUnknownResult(t *testing.T) {
 func TestHeldMessagesDoNotSplitTheirPipeline(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
-		const timeout, pairs = 20 * time.Millisecond, 20
+		const pairs = 20
+		timeout := 20 * time.Millisecond // all end before the leader steps down
+		if bubble.Real {
+			timeout = 100 * time.Millisecond // a busy machine needs that for the first write
+		}
 		g := startGroup(t, 2, forwarding, func(o *server.Options) { o.Replica.RequestTimeout = timeout })
 		leader := g.leader()
 		c := g.dial(leader)

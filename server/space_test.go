@@ -146,7 +146,7 @@ func TestALowFollowerStopsGrowthAsSoonAsItIsNeeded(t *testing.T) {
 		const free, value = 1 << 20, 10_000
 		var low atomic.Int64
 		low.Store(-1)
-		g := startGroup(t, 3, func(o *server.Options) {
+		g := startGroup(t, 3, forwarding, func(o *server.Options) {
 			o.MinFreeBytes = 2 * free
 			member := int64(o.Index)
 			o.FS = freeSpace{vfs.OS, func() (int64, error) {
