@@ -45,9 +45,11 @@ func TestALowFollowerComesBackWhenTheDataHasShrunk(t *testing.T) {
 				grow(key)
 			}
 			awaitStatus(t, do, "can lose 0 more")
+			deletion := []string{"DEL"} // one command, or a copy of the data in between might fit only in place
 			for key := range keys - c.left {
-				g.Do(leader, "DEL", fmt.Sprint(key))
+				deletion = append(deletion, fmt.Sprint(key))
 			}
+			g.Do(leader, deletion...)
 
 			awaitStatus(t, do, "can lose 1 more")
 			require.Contains(t, g.Do(low, "INFO", "diskv"), fmt.Sprintf("epoch:%d\r\n", c.epoch))
