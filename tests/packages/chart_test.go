@@ -23,6 +23,7 @@ func chartSteps(t *testing.T, heading string, n int) []string {
 func TestChartRunsAGroup(t *testing.T) {
 	k, page := startKubernetes(t), chartSteps(t, "Install", 2)
 	require.NotContains(t, k.run("exec 2>&1\n"+page[0]), "PodSecurity")
+	k.run(witnessPod)
 	require.JSONEq(t, `{"app.kubernetes.io/instance":"diskv","app.kubernetes.io/name":"diskv"}`, k.run(`{
 		kubectl get service diskv diskv-members -o jsonpath='{range .items[*]}{.spec.selector}{"\n"}{end}'
 		kubectl get statefulset,pdb -o jsonpath='{range .items[*]}{.spec.selector.matchLabels}{"\n"}{end}'
@@ -40,6 +41,7 @@ func TestChartRunsAGroup(t *testing.T) {
 	k.startPod("diskv", 2)
 	k.await("set +e\n"+k.probes["diskv-0"]+"true", "ok\nok\nnot ready")
 	require.Contains(t, k.form("diskv"), "the group has formed: 3 members")
+	k.run("kubectl delete pod diskv-0 --force")
 	k.run("kubectl exec diskv-0 -- diskvctl --timeout 1m init diskv-0.diskv-members.default.svc.cluster.local:7379") // as for release 0.4
 	k.awaitReady("diskv")
 	k.await(page[1], "can lose 1 more")
@@ -171,3 +173,16 @@ func checkPreviousChart(k *kubernetes) {
 	k.await(list, "3 voters, and survives 1 failure")
 	k.await("kubectl exec masters-diskv-0 -- diskvctl status", "no group has joined yet")
 }
+
+// witnessPod creates the object of a first member, without which the job forms no group. The rig has no controller for that.
+const witnessPod = `kubectl create -f - <<END
+apiVersion: v1
+kind: Pod
+metadata:
+  name: diskv-0
+  labels: {app.kubernetes.io/instance: diskv, app.kubernetes.io/name: diskv, statefulset.kubernetes.io/pod-name: diskv-0}
+spec:
+  serviceAccountName: diskv-form
+  securityContext: {runAsNonRoot: true, seccompProfile: {type: RuntimeDefault}}
+  containers: [{name: diskv, image: diskv, securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}}]
+END`
