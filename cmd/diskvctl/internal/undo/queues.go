@@ -88,7 +88,7 @@ func (q *jobQueues) checkCounters(t *tally, refuse, limited bool) error {
 func (q *jobQueues) noteFlows(t *tally) {
 	for _, e := range q.flows {
 		t.find(e.finding(Note, "this queue has flows, whose jobs name each other by their former keys, so under the prefix of --into the parents never run: "+
-			"before you start a worker there, run the script in docs/undo.md#bullmq, or else add the flows again"))
+			"before you start a worker there, run the script in docs/dev/undo.md#bullmq, or else add the flows again"))
 	}
 	q.flows = nil
 }
