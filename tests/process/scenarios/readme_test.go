@@ -65,7 +65,7 @@ func consoleSteps(page string) (steps []consoleStep) {
 }
 
 // varying matches what differs between two runs: ids, slots, ballots, the counts of sessions, and numbers of several digits.
-var varying = regexp.MustCompile(`[0-9a-f]{8,}|\d+\.\d+|slot \d+|#\d+|^\d+ |\d\d+`)
+var varying = regexp.MustCompile(`[0-9a-f]{8,}|\d+\.\d+|slot[ =]\d+|#\d+|^\d+ |\d\d+`)
 
 // outline returns a text without its varying parts and its alignment.
 func outline(text string) string {
@@ -94,8 +94,21 @@ func startShell(t *testing.T, variables ...string) *shell {
 	t.Cleanup(func() {
 		_ = syscall.Kill(-child.PID(), syscall.SIGKILL) // the servers are in its process group
 		child.Kill()
+		if t.Failed() {
+			printLogs(t, cmd.Dir)
+		}
 	})
 	return &shell{t: t, dir: cmd.Dir, input: input}
+}
+
+// printLogs adds the logs of the servers in dir to the output of a test.
+func printLogs(t *testing.T, dir string) {
+	t.Helper()
+	names, _ := filepath.Glob(filepath.Join(dir, "*.log"))
+	for _, name := range names {
+		text, _ := os.ReadFile(name)
+		t.Logf("%s:\n%s", filepath.Base(name), text)
+	}
 }
 
 // run runs a command, and returns its output. It fails for an exit status other than 0.
