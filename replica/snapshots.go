@@ -142,15 +142,20 @@ func (s *snapshots) idleDue() int64 {
 
 // urgent reports whether even a busy replica needs a snapshot.
 func (s *snapshots) urgent(leading bool) bool {
-	return s.wanted || s.asBytes() >= s.dueAt(leading) || s.grown()
+	if s.wanted {
+		return true
+	}
+	if s.asBytes() < s.opts.SnapshotMinBytes { // each round asks, and the size of the state is a sum of many parts
+		return false
+	}
+	return s.asBytes() >= s.dueAt(leading) || s.grown()
 }
 
 // grown reports whether the data has grown by a third since the last snapshot. A log of new keys never
 // outgrows the data, but it replays several times slower than a snapshot loads.
 func (s *snapshots) grown() bool {
 	due := staggered(max(s.data/3, leastGrowth*s.opts.SnapshotMinBytes), int64(s.index))
-	growth := s.machine.snapshotBytes() - s.data
-	return s.logBytes >= due && growth >= due
+	return s.logBytes >= due && s.machine.snapshotBytes()-s.data >= due
 }
 
 // worthAfterSpill reports whether a snapshot should follow the spill that has just ended. It has hardly any values then. And the

@@ -15,8 +15,11 @@ const (
 	hugeBytes, smallBytes = 2 << 20, 4 << 10
 	// maxAbsent is the number of small pages that a collapse may add to the resident memory.
 	maxAbsent = 8
-	// A step ends after stepTime, or when it has looked at stepRanges ranges.
+	// A step ends after stepTime at the latest, or when it has looked at stepRanges ranges.
 	stepTime, stepRanges = 50 * time.Millisecond, 512
+	// timePerLookup is what huge pages may save a lookup. A collapse can hold a core for milliseconds, which would
+	// be the p99 of a light load. So the walk takes only as much time as the load stands to gain.
+	timePerLookup = 500 * time.Nanosecond
 	// restSteps is the pause after the kernel has found no huge page, because each search compacts memory.
 	restSteps = 60
 )
@@ -36,16 +39,17 @@ type kernel interface {
 
 // Collapser walks over the memory of the process again and again.
 type Collapser struct {
-	kernel  kernel  // nil: the system needs or takes no requests
-	next    uintptr // the address at which the walk goes on
-	resting int     // steps
+	kernel  kernel        // nil: the system needs or takes no requests
+	next    uintptr       // the address at which the walk goes on
+	resting int           // steps
+	credit  time.Duration // that the walk may take; negative after a slow collapse
 }
 
 // New returns a collapser for one goroutine.
 func New() *Collapser { return &Collapser{kernel: systemKernel()} }
 
-// Step continues the walk for a short time.
-func (c *Collapser) Step() {
+// Step continues the walk for a short time, which follows the number of lookups since the last step.
+func (c *Collapser) Step(lookups uint64) {
 	if c.kernel == nil {
 		return
 	}
@@ -53,7 +57,17 @@ func (c *Collapser) Step() {
 		c.resting--
 		return
 	}
-	deadline, left := time.Now().Add(stepTime), stepRanges
+	c.credit = min(c.credit+time.Duration(lookups)*timePerLookup, stepTime)
+	if c.credit <= 0 {
+		return
+	}
+	deadline := time.Now().Add(c.credit)
+	c.walk(deadline)
+	c.credit = time.Until(deadline)
+}
+
+func (c *Collapser) walk(deadline time.Time) {
+	left := stepRanges
 	for _, m := range c.kernel.mappings() {
 		first := (m.start + hugeBytes - 1) / hugeBytes * hugeBytes
 		for at := max(first, c.next); at+hugeBytes <= m.end; at += hugeBytes {

@@ -26,12 +26,14 @@ func (k *fakeKernel) collapse(address uintptr) bool {
 	return !k.fragmented
 }
 
-// stepper returns a function that takes a step, and returns the ranges that it has asked for.
-func (k *fakeKernel) stepper() func() []uintptr {
+// stepper returns a function that takes a step under a heavy load, and returns the ranges that it has asked for.
+func (k *fakeKernel) stepper() func() []uintptr { return k.stepperAt(1_000_000) }
+
+func (k *fakeKernel) stepperAt(lookups uint64) func() []uintptr {
 	c := &Collapser{kernel: k}
 	return func() []uintptr {
 		k.asked = nil
-		c.Step()
+		c.Step(lookups)
 		return k.asked
 	}
 }
@@ -58,6 +60,18 @@ func TestStepsAreShortAndContinueTheWalk(t *testing.T) {
 		require.Equal(t, []uintptr{stepRanges, stepRanges + 1}, step())
 		require.Equal(t, []uintptr{stepRanges + 2}, step())
 		require.Equal(t, []uintptr{0, 1}, step())
+	})
+}
+
+func TestALightLoadIsSeldomInterrupted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k := &fakeKernel{memory: []mapping{{0, 100 * hugeBytes}}, takes: 4 * time.Millisecond}
+		step := k.stepperAt(uint64(time.Millisecond / timePerLookup))
+		var asked []uintptr
+		for range 12 {
+			asked = append(asked, step()...)
+		}
+		require.Equal(t, []uintptr{0, 1, 2}, asked)
 	})
 }
 

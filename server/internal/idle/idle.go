@@ -29,6 +29,8 @@ const (
 	heapShare, leastBytes = 64, 4 << 20
 	// spareBytes stands for the garbage of a small heap.
 	spareBytes = 128 << 20
+	// bytesPerWrite is the size of a small write in the log.
+	bytesPerWrite = 128
 	// Deletions open notable gaps from these shares of --max-memory and of the remaining data on.
 	shrunkLimitShare, shrunkDataShare = 16, 4
 )
@@ -38,7 +40,20 @@ type sample struct {
 	collector.Heap
 	activity uint64
 	data     int64 // logical size of the state in this process
+	logBytes int64 // since the newest snapshot
 	saving   bool  // a snapshot keeps old values alive
+}
+
+// lookupsSince estimates the number of lookups between two samples. A follower sends no replies for the writes that it applies.
+func (s sample) lookupsSince(before sample) uint64 {
+	return s.activity - before.activity + uint64(max(s.logBytes-before.logBytes, 0))/bytesPerWrite
+}
+
+// read adds the figures of the replica.
+func (s *sample) read(r *replica.Replica) {
+	s.data = node.HeapBytes(r)
+	s.logBytes = r.Status().LogBytes
+	s.saving = r.Saving()
 }
 
 func worthwhile(bytes uint64, h collector.Heap) bool {
@@ -113,9 +128,10 @@ func Watch(n *node.Node) {
 		case <-ticker.C:
 		}
 		s := sample{Heap: collector.ReadHeap(), activity: n.Dir().Activity().Load()}
-		if n.Do(func(r *replica.Replica) { s.data, s.saving = node.HeapBytes(r), r.Saving() }) != nil {
+		if n.Do(s.read) != nil {
 			return
 		}
+		lookups := s.lookupsSince(j.last)
 		if j.noteShrinking(s, n.Options().MaxMemoryBytes) {
 			defrag.Run(n)
 		}
@@ -125,7 +141,7 @@ func Watch(n *node.Node) {
 			}
 		}
 		if j.wantsHugePages(gauge.Usage()) {
-			pages.Step()
+			pages.Step(lookups)
 		}
 	}
 }

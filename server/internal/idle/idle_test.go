@@ -59,6 +59,12 @@ func TestHugePagesNeedALoadAndSpareMemory(t *testing.T) {
 	require.False(t, j.wantsHugePages(roomy))
 }
 
+func TestLookupsIncludeTheWritesOfOtherMembers(t *testing.T) {
+	before := sample{activity: 10, logBytes: 1000 * bytesPerWrite}
+	require.EqualValues(t, 505, sample{activity: 15, logBytes: 1500 * bytesPerWrite}.lookupsSince(before))
+	require.EqualValues(t, 5, sample{activity: 15}.lookupsSince(before), "a snapshot has covered the log")
+}
+
 func TestADefragmentationFollowsTheLossOfMuchData(t *testing.T) {
 	var j judge
 	shrinks := func(data int64, saving bool) bool { return j.noteShrinking(sample{data: data, saving: saving}, 1600) }
