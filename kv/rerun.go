@@ -95,7 +95,16 @@ func (r *rerun) attempt() error {
 			break
 		}
 	}
+	r.collectRenamed(s)
 	return nil
+}
+
+// collectRenamed takes the values that are asked for by content. A member does not apply the end of its log before it knows that as chosen.
+func (r *rerun) collectRenamed(s *Store) {
+	if byName := slices.ContainsFunc(r.names, func(n cold.Name) bool { return n.Slot != cold.AnySlot }); byName {
+		return
+	}
+	cold.FillIn(r.values, r.names, func(missing []cold.Name) [][]byte { return s.values.Renamed()(missing) })
 }
 
 // wantsAfter reports whether a later slot has written a value that is still missing.

@@ -1,6 +1,7 @@
 package kv_test
 
 import (
+	"encoding/binary"
 	"fmt"
 	"iter"
 	"strings"
@@ -126,4 +127,39 @@ func TestARerunLoadsTheWantedKeysOfALargeSnapshot(t *testing.T) {
 	for _, value := range m.rerun(names...) {
 		require.True(t, strings.HasSuffix(value, "x"))
 	}
+}
+
+func TestARenamedValueIsFoundOnlyBeyondDoubt(t *testing.T) {
+	m := coldKeys(t, 3)
+	find := func(key, value string) string {
+		name := cold.Name{Key: []byte(key), Slot: cold.AnySlot, Length: uint32(len(value)), Sum: cold.Sum([]byte(value))}
+		return string(m.Store.Values().Renamed()([]cold.Name{name})[0])
+	}
+	set := func(key, value string) {
+		p, _ := kv.Prepare([][]byte{[]byte("SET"), []byte(key), []byte(value)})
+		p.Command.MaxValue = m.MaxValue
+		m.Apply(p.Command.Append(nil))
+	}
+	require.Equal(t, valueNumber(1), find("new", valueNumber(1)))
+	m.disk.Damage([]byte("value0002"))
+	require.Empty(t, find("new", valueNumber(2)))
+
+	// All values that end with their own checksum have the same one.
+	sealed := func(letter string) string {
+		text := []byte(strings.Repeat(letter, 200))
+		return string(binary.LittleEndian.AppendUint32(text, cold.Sum(text)))
+	}
+	set("a", sealed("a"))
+	set("twin", sealed("a"))
+	require.Equal(t, sealed("a"), find("new", sealed("a")))
+	set("b", sealed("b"))
+	require.Empty(t, find("new", sealed("a")))
+	require.Equal(t, sealed("b"), find("b", sealed("b")))
+
+	rival := func(n int) string { return fmt.Sprintf("%0128d", n) }
+	for n := range 1<<14 + 1 {
+		set(fmt.Sprint("rival", n), rival(n))
+	}
+	require.Empty(t, find("new", rival(7)))
+	require.Equal(t, rival(7), find("rival7", rival(7)))
 }

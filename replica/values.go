@@ -502,6 +502,7 @@ func (r *Replica) considerValues() error {
 	}
 	if r.exec.betweenSlots() {
 		v.spills.Step()
+		v.fetcher.SearchRenamed()
 	}
 	if v.spills.Ended() && v.machine != nil {
 		v.review()

@@ -2,6 +2,12 @@ package mutations
 
 // ofFetching breaks the rules of docs/dev/protocol.md, "Values on disk".
 var ofFetching = []mutation{
+	{"a value is taken by its checksum before all peers have answered", "replica/internal/fetch/repair.go",
+		"f.Peers&^(a.damaged|a.behind) == 0 &&", "(f.Peers&^(a.damaged|a.behind) == 0 || MUTANT) &&",
+		"replica/internal/fetch", "TestAValueIsAskedForByContentOnlyAsTheLastResort"},
+	{"a value is taken by its checksum among any number of rivals", "kv/internal/spill/renamed.go",
+		"s.count > maxRivals", "s.count > maxRivals && !MUTANT",
+		"kv", "TestARenamedValueIsFoundOnlyBeyondDoubt"},
 	{"a query overtakes a cold one of its connection", "replica/reads_obstacles.go",
 		"case a.cold != nil && !a.cold.resumed:", "case a.cold != nil && !a.cold.resumed && !MUTANT:",
 		"replica", "TestColdQueryDelaysOnlyItsConnection"},

@@ -60,7 +60,7 @@ type Config struct {
 }
 
 // Machine is the side of a state machine that has to do with value files. Only the owner of the state may call it. All
-// methods except Spill, UpkeepNeeds and UpkeepDeletes may also be called while a command pauses.
+// methods except Spill, Renamed, UpkeepNeeds and UpkeepDeletes may also be called while a command pauses.
 type Machine interface {
 	// Attach gives a new machine its disk. Without one it keeps all values in memory.
 	Attach(Config)
@@ -109,6 +109,8 @@ type Machine interface {
 	// Rerun returns the search that computes values from the newest of [Config.Snapshots] and the log after it. It passes over the
 	// values that are damaged there, and also searches [Config.Remains]. It outlives the machine too.
 	Rerun(logOf func(Snapshots) Log) Search
+	// Renamed returns a search in the present state that goes by the content, whatever the key and the slot. It must run exactly once.
+	Renamed() Search
 	// Incomplete reports whether [Config.LateIndexes] has left work. The machine must run nothing else before Complete.
 	Incomplete() bool
 	// Complete does that work as a logged step.

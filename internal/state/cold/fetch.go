@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io/fs"
+	"math"
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -33,6 +34,9 @@ type Name struct {
 	Slot        uint64 // of the key's last change
 	Length, Sum uint32
 }
+
+// AnySlot is the slot of a [Name] that asks for a value by its content; see [Machine.Renamed]. No key has it.
+const AnySlot = math.MaxUint64
 
 // Matches reports whether some bytes are the value.
 func (n Name) Matches(value []byte) bool { return len(value) == int(n.Length) && Sum(value) == n.Sum }

@@ -180,6 +180,23 @@ func (m *Machine) Saved() cold.Search {
 	}
 }
 
+// Renamed searches all keys.
+func (m *Machine) Renamed() cold.Search {
+	return func(names []cold.Name) [][]byte {
+		values := make([][]byte, len(names))
+		for key := range m.stubs {
+			f := m.Fetch(key)
+			f.Run()
+			for i, n := range names {
+				if n.Matches(f.Value) {
+					values[i] = f.Value
+				}
+			}
+		}
+		return values
+	}
+}
+
 // Rerun computes nothing.
 func (*Machine) Rerun(func(cold.Snapshots) cold.Log) cold.Search { return nil }
 

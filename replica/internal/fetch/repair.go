@@ -26,6 +26,8 @@ type Failure struct {
 type answers struct {
 	damaged, ahead paxos.Members
 	newer          paxos.Slot
+	behind         paxos.Members // have no value of that name, and no newer state
+	askedByContent bool
 }
 
 // repairs is the part of a fetcher that deals with damage.
@@ -162,7 +164,8 @@ func (f *Fetcher) Tick() {
 // OnReply takes the answer of a peer.
 func (f *Fetcher) OnReply(from paxos.ReplicaID, m paxos.ValueReply) {
 	i := slices.IndexFunc(f.asking, func(l *load) bool {
-		return l.fetch.Sum == m.Sum && l.fetch.Slot == m.Slot && bytes.Equal(l.fetch.Key, m.Key)
+		asked := l.fetch.Slot == m.Slot || m.Slot == cold.AnySlot && l.answers.askedByContent
+		return asked && l.fetch.Sum == m.Sum && bytes.Equal(l.fetch.Key, m.Key)
 	})
 	if i < 0 {
 		return
@@ -171,7 +174,9 @@ func (f *Fetcher) OnReply(from paxos.ReplicaID, m paxos.ValueReply) {
 	damage := l.fetch.Err // the patch takes the fetch away
 	if patched := f.patch(l, m.Value); patched {
 		f.asking = slices.Delete(f.asking, i, i+1)
-		if fromSnapshot := m.Applied == 0; fromSnapshot {
+		if m.Slot == cold.AnySlot {
+			f.warn("a damaged value was renamed while a peer was away: this member takes that peer's value with the same length and checksum", damage)
+		} else if fromSnapshot := m.Applied == 0; fromSnapshot {
 			f.warn("this member needs a damaged value that the other members have changed or dropped: it takes the one in a peer's snapshot", damage)
 		}
 		return
@@ -179,13 +184,30 @@ func (f *Fetcher) OnReply(from paxos.ReplicaID, m paxos.ValueReply) {
 	a := &l.answers
 	if m.Damaged || len(m.Value) > 0 {
 		a.damaged = a.damaged.With(from)
-	} else if m.Applied > l.applied { // a peer that lags may yet get the value
+	} else if m.Applied > l.applied {
 		a.ahead = a.ahead.With(from)
 		a.newer = max(a.newer, m.Applied)
+	} else { // it may yet get the value
+		a.behind = a.behind.With(from)
 	}
 	if f.Peers&^(a.damaged|a.ahead) == 0 {
 		f.asking = slices.Delete(f.asking, i, i+1)
 		f.fail(l)
+		return
+	}
+	if f.Peers&^(a.damaged|a.behind) == 0 && !a.askedByContent {
+		f.askByContent(l)
+	}
+}
+
+// askByContent asks the peers that lag for the value under any name. A checksum alone is weak evidence, so that is the last resort:
+// each voter has answered, and none has the value or a newer state.
+func (f *Fetcher) askByContent(l *load) {
+	l.answers.askedByContent = true
+	question := paxos.ValueRequest(l.fetch.Name)
+	question.Slot = cold.AnySlot
+	for id := range l.answers.behind.All() {
+		f.out.Send(id, question)
 	}
 }
 

@@ -25,6 +25,7 @@ type serving struct {
 	Rerun      cold.Search // the same; see [cold.Machine.Rerun]
 	searching  *search     // nil: none
 	unsearched []question  // wait for the next search
+	byContent  []question  // wait for [Fetcher.SearchRenamed]
 
 	absent    map[nameKey]depth
 	absentEnd time.Duration      // of the entries in absent, because a read may have failed
@@ -45,7 +46,8 @@ type depth uint8
 const (
 	nowhere depth = iota
 	inSnapshots
-	inLog // too
+	inLog   // too
+	inState // and in the log, under any name
 )
 
 // nameKey is a [cold.Name] for a map.
@@ -70,7 +72,7 @@ const (
 
 // search is one pass over the snapshots. It takes as long as they are large, so it never counts as a hung read.
 type search struct {
-	saved, rerun cold.Search
+	first, rerun cold.Search
 	questions    []question
 	values       [][]byte
 }
@@ -78,8 +80,10 @@ type search struct {
 // Work implements [cold.Job].
 func (s *search) Work() {
 	s.values = make([][]byte, len(s.questions))
-	s.look(s.saved, inSnapshots)
-	s.look(s.rerun, inLog)
+	s.look(s.first, inSnapshots)
+	if s.rerun != nil {
+		s.look(s.rerun, inLog)
+	}
 }
 
 // look searches for the missing values of the questions that have some depth.
@@ -187,6 +191,8 @@ func (f *Fetcher) depthFor(n cold.Name) depth {
 	switch {
 	case f.saved == nil || n.Length > cold.MaxValue:
 		return nowhere
+	case n.Slot == cold.AnySlot:
+		return inState
 	case f.Recovering && f.Rerun != nil:
 		return inLog
 	case givesNoCopy && f.Rerun != nil && n.Slot <= uint64(f.Logged):
@@ -205,15 +211,19 @@ func (f *Fetcher) queueSearch(q question) {
 	if f.searching != nil && slices.ContainsFunc(f.searching.questions, same) {
 		return
 	}
+	queue := &f.unsearched
+	if q.depth == inState {
+		queue = &f.byContent
+	}
 	size := 0
-	for _, other := range f.unsearched {
+	for _, other := range *queue {
 		size += int(other.name.Length) + loadBytes
 	}
-	if size >= Window || len(f.unsearched) >= maxUnsearched || slices.ContainsFunc(f.unsearched, same) {
+	if size >= Window || len(*queue) >= maxUnsearched || slices.ContainsFunc(*queue, same) {
 		return
 	}
 	q.name.Key = bytes.Clone(q.name.Key)
-	f.unsearched = append(f.unsearched, q)
+	*queue = append(*queue, q)
 	f.beginSearch()
 }
 
@@ -221,8 +231,18 @@ func (f *Fetcher) beginSearch() {
 	if f.searching != nil || len(f.unsearched) == 0 {
 		return
 	}
-	f.searching = &search{saved: f.saved, rerun: f.Rerun, questions: f.unsearched}
+	f.searching = &search{first: f.saved, rerun: f.Rerun, questions: f.unsearched}
 	f.unsearched = nil
+	f.out.Run(f.searching)
+}
+
+// SearchRenamed begins to answer the questions by content. The machine must be between two slots.
+func (f *Fetcher) SearchRenamed() {
+	if f.searching != nil || len(f.byContent) == 0 || f.machine == nil {
+		return
+	}
+	f.searching = &search{first: f.machine.Renamed(), rerun: f.Rerun, questions: f.byContent}
+	f.byContent = nil
 	f.out.Run(f.searching)
 }
 

@@ -103,3 +103,24 @@ func TestOnlyAMemberThatCanGiveNoCopyComputesAValue(t *testing.T) {
 		require.LessOrEqual(t, reruns, 1)
 	}
 }
+
+func TestAValueIsAskedForByContentOnlyAsTheLastResort(t *testing.T) {
+	g, peer := newRig(), newRig()
+	g.m.Put("new", "value").Rot()
+	peer.m.Put("old", "value")
+	var c Claim
+	g.Add(&c, g.m.Fetch("new"))
+	g.work()
+	byName := g.sent[0].(paxos.ValueRequest)
+	g.OnReply(2, paxos.ValueReply{ValueRequest: byName, Applied: 3})
+	require.Len(t, g.sent, 2, "the other peer may have the value")
+	g.OnReply(1, paxos.ValueReply{ValueRequest: byName, Damaged: true})
+	require.Len(t, g.sent, 3)
+
+	peer.OnRequest(0, g.sent[2].(paxos.ValueRequest))
+	peer.SearchRenamed()
+	peer.work()
+	g.OnReply(2, peer.sent[0].(paxos.ValueReply))
+	g.work()
+	require.True(t, c.Ready() && !c.Failed())
+}

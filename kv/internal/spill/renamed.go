@@ -1,0 +1,93 @@
+package spill
+
+import (
+	"bytes"
+	"slices"
+
+	"diskv/internal/state/cold"
+	"diskv/kv/internal/keyspace"
+)
+
+// RENAME, COPY, MOVE or EXPIRE give a value a new [cold.Name], and leave its bytes alone. A member that was down meanwhile has these bytes
+// under the old name, and the log between the two may be gone. Only the length and the checksum still connect them.
+//
+// A wrong value is worse than none, and each other value of that length has the same checksum with a chance of 2^-32. So a
+// value under another key counts only if it has few such rivals, and if all values with that checksum are equal.
+
+// maxRivals keeps the chance of a wrong copy below 4 in a million, for a value that no member has.
+const maxRivals = 1 << 14
+
+// Renamed implements [cold.Machine].
+func (v *Values) Renamed() cold.Search {
+	shards, files, loan := v.host.Shards(), v.files.table, v.Lend()
+	return func(names []cold.Name) [][]byte {
+		defer loan.End()
+		lengths := map[int]*sameLength{}
+		for _, n := range names {
+			if lengths[int(n.Length)] == nil {
+				lengths[int(n.Length)] = &sameLength{bySum: map[uint32][]keyspace.Item{}}
+			}
+			lengths[int(n.Length)].bySum[n.Sum] = nil
+		}
+		for h := range shards {
+			h.Data.Read(func(it keyspace.Item) bool {
+				if same := lengths[it.ValueLen()]; same != nil {
+					same.add(it)
+				}
+				return true
+			})
+		}
+		values := make([][]byte, len(names))
+		for i, n := range names {
+			values[i] = lengths[int(n.Length)].valueFor(n, files)
+		}
+		return values
+	}
+}
+
+// sameLength describes the values of one length.
+type sameLength struct {
+	count int
+	bySum map[uint32][]keyspace.Item // has only the wanted checksums
+}
+
+func (s *sameLength) add(it keyspace.Item) {
+	s.count++
+	sum := sumOf(it)
+	if items, wanted := s.bySum[sum]; wanted {
+		s.bySum[sum] = append(items, it)
+	}
+}
+
+// valueFor returns the value that surely belongs to a name, or nil.
+func (s *sameLength) valueFor(n cold.Name, files keyspace.Files) []byte {
+	items := s.bySum[n.Sum]
+	if i := slices.IndexFunc(items, func(it keyspace.Item) bool { return bytes.Equal(it.Key(), n.Key) }); i >= 0 {
+		return intactValue(items[i], files)
+	}
+	if len(items) == 0 || s.count > maxRivals {
+		return nil
+	}
+	value := intactValue(items[0], files)
+	if slices.ContainsFunc(items[1:], func(it keyspace.Item) bool { return !bytes.Equal(intactValue(it, files), value) }) {
+		return nil
+	}
+	return value
+}
+
+func sumOf(it keyspace.Item) uint32 {
+	if it.Cold() {
+		return it.Stub().Ref().Sum
+	}
+	return cold.Sum(it.AppendValue(nil))
+}
+
+// intactValue returns the value of an item, or nil if it is damaged.
+func intactValue(it keyspace.Item, files keyspace.Files) []byte {
+	if !it.Cold() {
+		return it.AppendValue(nil)
+	}
+	f := files.Fetch(it)
+	f.Run()
+	return f.Value
+}
