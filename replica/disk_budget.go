@@ -2,6 +2,7 @@ package replica
 
 import (
 	"diskv/internal/state/cold"
+	"diskv/internal/state/diskspace"
 )
 
 // diskBudget is the one judge of the free disk space. If each job judged for itself, a cleaning could take the space of
@@ -95,6 +96,7 @@ func (a *diskBudget) room(s *cold.Stats, released int64) cold.Room {
 	}
 	if room.Low { // the writes go on meanwhile
 		room.Bytes = min(room.Bytes, max(room.Bytes/3, s.CleaningBytes))
+		room.Unspilled = (a.free-a.machine.snapshotBytes())/2 - diskspace.ForFlush(a.least) // a spill still fits after a snapshot of them
 	}
 	return room
 }

@@ -138,6 +138,36 @@ func TestAPipelineOfColdPopsNoticesALowDisk(t *testing.T) {
 	})
 }
 
+// The disk has no space for a cleaning, and for only one more copy of the lists.
+func TestAWorkerDrainsLargeColdListsInTurns(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		const queues, jobs, free = 12, 40, 30 << 20
+		disks, onDisks := inproc.Disks(1)
+		g := startGroup(t, 1, onDisks, func(o *server.Options) { o.MinFreeBytes = 256 << 20 })
+		c := g.dial(0)
+		c.do("CONFIG SET values-on-disk yes")
+		job := strings.Repeat("x", 20_000)
+		for q := range 4 * queues {
+			c.do(fmt.Sprint("RPUSH q", q, strings.Repeat(" "+job, jobs)))
+		}
+		g.Save(0)
+		disks[0].Size.Store(disks[0].Used() + 150<<20)
+		require.Eventually(t, func() bool {
+			reserve, err := os.Stat(filepath.Join(g.Options[0].Dir, "RESERVE"))
+			return err == nil && reserve.Size() == 24<<20
+		}, patience, 100*time.Millisecond)
+		disks[0].Size.Store(disks[0].Used() + free)
+		time.Sleep(2 * time.Second) // for a measurement
+		for n := range queues * jobs {
+			require.Equal(t, job, g.Do(0, "LPOP", fmt.Sprint("q", n%queues)))
+			time.Sleep(10 * time.Millisecond)
+		}
+		left, _ := disks[0].FreeBytes("")
+		require.Greater(t, left, int64(free-2<<20), "no list was written again")
+	})
+}
+
 func TestADiskWithoutSpaceForColdQueuesLetsClientsDeleteThem(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {

@@ -7,7 +7,8 @@ import "diskv/internal/state/cold"
 // So they get a share of the free space between two measurements, and further ones wait. If no space comes back, they are refused.
 //
 // Nobody knows beforehand whether a write leaves a value behind. A worker changes its job and soon deletes it, and so frees space. So
-// a disk without spare bytes still has a small overdraft, which only the values that stay use up.
+// a disk without spare bytes still has an overdraft, which only the values that stay use up. These remain in memory while the disk is
+// low, so a list counts once, however many pops follow. The overdraft never exceeds the space that a spill of them would need.
 
 const (
 	// The rewrites between two measurements get a share of the spare bytes beyond the needs of the cleaning, and a small one in any case.
@@ -16,8 +17,8 @@ const (
 	logShare = 8
 	// patientMeasurements is the number of measurements without spare bytes for which rewrites wait.
 	patientMeasurements = 3
-	// The overdraft is a share of the space that the log may still take, and at most these bytes.
-	overdraftShare, maxOverdraft = 4, 4 << 20
+	// The overdraft leaves this divisor of its own size to the log, and has at most these bytes.
+	overdraftLogShare, maxOverdraft = 4, 32 << 20
 )
 
 // rewrites counts them since the last measurement. Sizes are in bytes.
@@ -55,8 +56,9 @@ func (r *rewrites) overdraw(turnover cold.Turnover, unclaimed int64) {
 	if r.overdrawn {
 		next.base = min(r.base, next.base)
 	}
+	used := turnover.Total() - next.base
 	// The last rewrite may exceed its share by one value.
-	next.spare = min((unclaimed-cold.MaxValue)/overdraftShare, maxOverdraft) - (turnover.Total() - next.base)
+	next.spare = min(unclaimed-cold.MaxValue-used/overdraftLogShare, maxOverdraft-used)
 	next.share = next.spare / rewriteShare
 	switch {
 	case next.share > 0:

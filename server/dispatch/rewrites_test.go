@@ -35,7 +35,7 @@ func TestOnlyValuesThatStayUseUpTheOverdraft(t *testing.T) {
 		r.measured(free, least, forLog, values)
 	}
 	require.True(t, r.refused())
-	require.InDelta(t, 2<<20, values.turnover.Unspilled, 1<<20)
+	require.InDelta(t, 8<<20, values.turnover.Unspilled, 100_000, "the log keeps a part")
 
 	values.turnover.Unspilled = 0
 	r.measured(free, least, forLog, values)

@@ -152,6 +152,8 @@ type Room struct {
 	Bytes int64 // that a cleaning may copy
 	// The disk is nearly low, or low. Less garbage is then worth a cleaning.
 	Crowded, Low bool
+	// Unspilled is the size up to which changed values stay in memory, and so in the snapshots, if the memory allows it.
+	Unspilled int64
 }
 
 // Pressure is the need for a spill.

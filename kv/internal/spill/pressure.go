@@ -102,10 +102,12 @@ func (v *Values) Pressure() cold.Pressure {
 	return cold.Calm
 }
 
-// worthAFile reports whether a job should spill the values in memory.
+// worthAFile reports whether a job should spill the values in memory. A low disk keeps more of them there, because a worker
+// pops from the same list again and again, and each spill would store all of it once more.
 func (v *Values) worthAFile() bool {
 	sums := v.host.Spillable()
-	return v.spills() && sums.Bytes-sums.Cold > min(v.config.FileBytes/smallestFile, v.budget(sums)/2)
+	kept := max(v.config.FileBytes/smallestFile, v.cleaning.room.Unspilled)
+	return v.spills() && sums.Bytes-sums.Cold > min(kept, v.budget(sums)/2)
 }
 
 // Spill implements [cold.Machine].
