@@ -5,27 +5,13 @@ import (
 	"io/fs"
 	"path/filepath"
 	"slices"
-	"strings"
 
+	"diskv/internal/sys/dirnames"
 	"diskv/internal/sys/vfs"
 )
 
-// foreignNames are the visible entries that file systems, filers and desktops put into any
-// directory, in lower case.
-var foreignNames = []string{
-	"lost+found", "aquota.user", "aquota.group", "quota.user", "quota.group",
-	"~snapshot", "~snapshtable", "#snapshot", "#recycle", "@eadir", "@tmp", "@recycle", "@recently-snapshot",
-	"$recycle.bin", "recycler", "system volume information", "thumbs.db", "desktop.ini",
-	"network trash folder", "temporary items", "icon\r",
-}
-
-// foreign reports whether an entry of a directory belongs to its volume or to a home
-// directory. It does not count as content, and diskv leaves it alone. No file of diskv is hidden.
-func foreign(e fs.DirEntry) bool { return foreignName(e.Name()) }
-
-func foreignName(name string) bool {
-	return strings.HasPrefix(name, ".") || slices.Contains(foreignNames, strings.ToLower(name))
-}
+// foreign reports whether an entry of a directory is no content; see [dirnames.Foreign].
+func foreign(e fs.DirEntry) bool { return dirnames.Foreign(e.Name()) }
 
 // content returns the entries of a directory without the foreign ones, and whether it has
 // foreign ones. A missing directory is empty.

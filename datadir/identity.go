@@ -5,10 +5,11 @@ import (
 	"fmt"
 	"io/fs"
 	"path/filepath"
-	"strings"
+	"slices"
 
 	"diskv/datadir/internal/legacy"
 	"diskv/internal/release"
+	"diskv/internal/sys/dirnames"
 	"diskv/internal/sys/vfs"
 	"diskv/paxos"
 	"diskv/replica"
@@ -93,18 +94,18 @@ func (d *Dir) remains() (lost string, err error) {
 	if err != nil {
 		return "", fmt.Errorf("data directory: %w", err)
 	}
+	var names []string
 	for _, e := range entries {
-		switch name := e.Name(); {
-		case name == "LOCK", name == "RESERVE", strings.HasPrefix(name, "IDENTITY."), strings.HasPrefix(name, "SHARDMASTERS"):
-		case name == "wal", name == "snapshot", name == "quarantine", strings.HasPrefix(name, "PEERS"):
-			lost = "IDENTITY is missing"
-			if d.alone() || d.place.Last() {
-				return "", fmt.Errorf("data directory %s has lost its IDENTITY: put that file back, or a backup of the whole directory", d.o.Path)
-			}
-		default:
-			return "", fmt.Errorf("data directory %s has no IDENTITY but holds %s: it is not diskv's, or it has lost files;"+
-				" give an empty directory, or put the lost files back", d.o.Path, name)
-		}
+		names = append(names, e.Name())
+	}
+	if slices.ContainsFunc(names, dirnames.Remains) {
+		lost = "IDENTITY is missing"
+	}
+	if lost != "" && (d.alone() || d.place.Last()) {
+		return "", fmt.Errorf("data directory %s has lost its IDENTITY: put that file back, or a backup of the whole directory", d.o.Path)
+	}
+	if err := dirnames.CheckUnused(d.o.Path, names); err != nil {
+		return "", err
 	}
 	return lost, nil
 }

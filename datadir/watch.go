@@ -15,6 +15,7 @@ import (
 	"diskv/datadir/internal/valuefile"
 	"diskv/internal/atomicptr"
 	"diskv/internal/release"
+	"diskv/internal/sys/dirnames"
 	"diskv/internal/sys/vfs"
 	"diskv/snapshot"
 	"diskv/wal"
@@ -241,7 +242,7 @@ func (w *Watch) Scrub(read func(bytes int) error) error {
 
 // Foreign returns the paths among the segments that diskv has not created, without those that every volume may have.
 func (w *Watch) Foreign() []string {
-	return slices.DeleteFunc(wal.Foreign(w.dir.fs, w.dir.LogPath()), func(path string) bool { return foreignName(filepath.Base(path)) })
+	return slices.DeleteFunc(wal.Foreign(w.dir.fs, w.dir.LogPath()), func(path string) bool { return dirnames.Foreign(filepath.Base(path)) })
 }
 
 // metered is a file system that reports each read.

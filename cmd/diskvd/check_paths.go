@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"diskv/internal/sys/conf"
+	"diskv/internal/sys/dirnames"
 )
 
 // checkPaths returns the reasons why a start could not create its log file or its unix sockets.
@@ -21,7 +22,7 @@ func (o *serveOptions) checkPaths() error {
 	if err := o.checkLogFile(); err != nil {
 		problems.Add(o.locate(fmt.Errorf("--log-file %s: %w", o.log.path, err)))
 	}
-	if err := checkDataDirectory(o.opts.Dir); err != nil {
+	if err := o.checkDataDirectory(); err != nil {
 		problems.Add(o.locate(fmt.Errorf("--dir %s: %w", o.opts.Dir, err)))
 	}
 	var checked []string
@@ -64,7 +65,11 @@ func (o *serveOptions) checkLogFile() error {
 	}
 	info, err := os.Stat(o.log.path)
 	if err != nil {
-		return checkDirectoryOf(o.log.path, o.madeDir)
+		path := o.log.path
+		if target, err := os.Readlink(path); err == nil { // the start would create the target
+			path = conf.Resolve(filepath.Dir(path), target)
+		}
+		return checkDirectoryOf(path, o.madeDir)
 	}
 	if info.IsDir() {
 		return errors.New("this is a directory: give the path of a file")
@@ -72,15 +77,42 @@ func (o *serveOptions) checkLogFile() error {
 	return checkAccess(o.log.path, unix.W_OK)
 }
 
-// checkDataDirectory returns the reason why a start can neither use a directory nor make it.
-func checkDataDirectory(dir string) error {
+// checkDataDirectory returns the reason why a start can neither use its directory nor make it.
+func (o *serveOptions) checkDataDirectory() error {
+	dir := o.opts.Dir
 	if dir == "" {
 		return nil
 	}
 	for !exists(dir) && dir != filepath.Dir(dir) {
+		if target, err := os.Readlink(filepath.Clean(dir)); err == nil {
+			return fmt.Errorf("%s is a link to %s, which does not exist: mount or make that, or give another path", dir, target)
+		}
 		dir = filepath.Dir(dir)
 	}
-	return checkDirectoryOf(filepath.Join(dir, "file"))
+	if err := checkDirectoryOf(filepath.Join(dir, "file")); err != nil {
+		return err
+	}
+	return o.checkContent()
+}
+
+// checkContent returns the reason why a start would not take over a directory that holds no data of diskv.
+func (o *serveOptions) checkContent() error {
+	dir := o.opts.Dir
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		return nil //nolint:nilerr // the start makes it
+	}
+	var names []string
+	for _, e := range entries {
+		if e.Name() == "IDENTITY" || dirnames.Remains(e.Name()) {
+			return nil // only a start can judge damage
+		}
+		names = append(names, e.Name())
+	}
+	if logs := filepath.Dir(o.log.path); o.log.path != "" && encloses(logs, dir) && encloses(dir, logs) {
+		names = append(names, filepath.Base(o.log.path)) // the start opens its log first
+	}
+	return dirnames.CheckUnused(dir, names)
 }
 
 // lastLine returns the line that counts for a directive without a flag.

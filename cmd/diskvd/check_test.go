@@ -35,6 +35,8 @@ func TestCheckListsAllProblemsAndWritesNothing(t *testing.T) {
 func TestCheckSeesPathsThatAStartCannotCreate(t *testing.T) {
 	t.Chdir(t.TempDir())
 	writeFile(t, "file", "")
+	require.NoError(t, os.Symlink("unmounted/data", "link"))
+	require.NoError(t, os.Mkdir("empty", 0o750))
 	for content, want := range map[string]string{
 		"hz 5\nunixsocket run/redis/s":           "conf:2: unixsocket run/redis/s: the directory run/redis does not exist",
 		"port 0\nunixsocket run/s":               "conf:2: unixsocket run/s: the directory run does not exist",
@@ -46,6 +48,13 @@ func TestCheckSeesPathsThatAStartCannotCreate(t *testing.T) {
 		"sentinel-listen unix:run/s":             "conf:1: --sentinel-listen unix:run/s: the directory run",
 		"log-file logs/log":                      "conf:1: --log-file logs/log: the directory logs",
 		"log-file .":                             "conf:1: --log-file .: this is a directory",
+		"dir link":                               "link is a link to unmounted/data, which does not exist",
+		"dir link/data":                          "link is a link to unmounted/data",
+		"log-file link":                          "the directory unmounted does not exist",
+		"dir empty\nlog-file empty/x.log":        "holds x.log",
+		"http localhost:7379":                    "give another port",
+		"http :7379":                             "give another port",
+		"sentinel-listen localhost:7379":         "other than that of --listen",
 		"dir file/data":                          "file is no directory",
 		"http unix:/run/s":                       "give HOST:PORT",
 		"listen 127.0.0.1:837o":                  "conf:1: --listen 127.0.0.1:837o: a port is",
@@ -57,7 +66,7 @@ func TestCheckSeesPathsThatAStartCannotCreate(t *testing.T) {
 		require.Contains(t, got.stdout, want)
 		require.Contains(t, got.stderr, "1 problem would stop the start", content)
 	}
-	for _, content := range []string{"unixsocket s", "dir new\nunixsocket s", "dir new/data\nlisten unix:new/s", "logfile logs/log"} {
+	for _, content := range []string{"unixsocket s", "dir new\nunixsocket s", "dir new/data\nlisten unix:new/s", "logfile logs/log", "http 127.0.0.2:7379"} {
 		got := runNow(t, noEnv, "--check", "--config", writeFile(t, "conf", content))
 		require.Zero(t, got.status, "%s: %s", content, got.stdout)
 	}
@@ -81,4 +90,24 @@ func TestCommandLinesOfRedisNameTheRightFlag(t *testing.T) {
 		require.Contains(t, got.stderr, want)
 		require.NotContains(t, got.stderr, "sesame")
 	}
+}
+
+func TestNoWayToNameADirectoryHidesItsData(t *testing.T) {
+	t.Chdir(t.TempDir())
+	require.NoError(t, os.Mkdir("redis", 0o750))
+	writeFile(t, "redis/dump.rdb", "REDIS0011")
+	refuses := func(want string) {
+		t.Helper()
+		require.Contains(t, runNow(t, noEnv, "--check", "--dir", "redis").stdout, want)
+		require.Contains(t, runNow(t, noEnv, "--listen", "127.0.0.1:0", "--dir", "redis").stderr, want)
+	}
+	refuses("and then run diskvctl import")
+	require.NoError(t, os.Mkdir("redis/diskv-data", 0o750))
+	refuses("puts the data: give --dir redis/diskv-data")
+
+	require.NoError(t, os.MkdirAll("damaged/snapshot", 0o750))
+	writeFile(t, "damaged/snapshot/00000000000000000009.snap", "")
+	got := runNow(t, noEnv, "--listen", "127.0.0.1:0", "--config", writeFile(t, "conf", "dir damaged"))
+	require.Contains(t, got.stderr, "has lost its IDENTITY")
+	require.NoDirExists(t, "damaged/diskv-data")
 }

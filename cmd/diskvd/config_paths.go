@@ -15,6 +15,7 @@ import (
 
 	"diskv/cmd/internal/cli"
 	"diskv/internal/sys/conf"
+	"diskv/internal/sys/dirnames"
 	"diskv/internal/sys/input"
 	"diskv/server"
 )
@@ -54,8 +55,11 @@ func exists(path string) bool {
 	return err == nil
 }
 
-// subdirectory holds the data if dir has other files, as that of Redis does.
-const subdirectory = "diskv-data"
+// hasSnapshot reports whether a directory has a snapshot of diskv. A folder named snapshot alone may be anybody's.
+func hasSnapshot(dir string) bool {
+	entries, _ := os.ReadDir(filepath.Join(dir, "snapshot"))
+	return slices.ContainsFunc(entries, func(e os.DirEntry) bool { return filepath.Ext(e.Name()) == ".snap" })
+}
 
 // readDir selects the data directory: dir itself if diskv has it alone, or else its subdirectory.
 func (o *serveOptions) readDir(f *configFile) error {
@@ -68,6 +72,7 @@ func (o *serveOptions) readDir(f *configFile) error {
 		return slices.ContainsFunc(entries, func(e os.DirEntry) bool { return match(e.Name()) })
 	}
 	own := has(func(name string) bool { return strings.HasPrefix(name, "IDENTITY") || name == "wal" })
+	own = own || hasSnapshot(f.workDir) // a damaged directory must not start as an empty one
 	shared := has(func(name string) bool { return !strings.HasPrefix(name, ".") && name != "lost+found" })
 	for _, name := range outputDirectives {
 		if path := f.value(name); path != "" && filepath.Dir(path) == filepath.Clean(f.workDir) {
@@ -79,7 +84,7 @@ func (o *serveOptions) readDir(f *configFile) error {
 		}
 	}
 	dir := f.workDir
-	if sub := filepath.Join(dir, subdirectory); shared && !own || exists(sub) && !exists(filepath.Join(dir, "IDENTITY")) {
+	if sub := filepath.Join(dir, dirnames.Subdirectory); shared && !own || exists(sub) && !exists(filepath.Join(dir, "IDENTITY")) {
 		dir = sub
 	}
 	f.set("dir", dir, f.last["dir"])

@@ -180,7 +180,7 @@ func TestNodeMovesIntoTheDirectoryOfRedis(t *testing.T) {
 		}
 		require.Equal(t, cli.ExitOK, p.end())
 		require.NoFileExists(t, filepath.Join(dir, "pid"))
-		require.FileExists(t, filepath.Join(dir, subdirectory, "IDENTITY"))
+		require.FileExists(t, filepath.Join(dir, "diskv-data", "IDENTITY"))
 
 		p = start(t, "--config", file)
 		require.Equal(t, "v;400;", session("GET k", "CONFIG GET timeout"))

@@ -246,11 +246,12 @@ func (o *Options) checkHTTP() error {
 	if o.HTTP == "" {
 		return nil
 	}
-	_, port, err := net.SplitHostPort(o.HTTP)
+	_, _, err := net.SplitHostPort(o.HTTP)
 	if err != nil || strings.HasPrefix(o.HTTP, "unix:/") {
 		return fmt.Errorf("--http %s: give HOST:PORT, such as 127.0.0.1:8379", o.HTTP)
 	}
-	if (o.HTTP == o.Listen || o.HTTP == o.SentinelListen) && port != "0" {
+	inUse := slices.ContainsFunc(o.Sockets, func(s Socket) bool { return clash(o.HTTP, s.Address) })
+	if inUse || clash(o.HTTP, o.Listen) || clash(o.HTTP, o.SentinelListen) {
 		return fmt.Errorf("--http %s: this is the address for Redis clients: give another port", o.HTTP)
 	}
 	return nil
@@ -335,7 +336,7 @@ func (o *Options) checkSentinel() error {
 		return fmt.Errorf("--sentinel-listen: %w", err)
 	case o.Shardmaster():
 		return errors.New("--sentinel-listen: shardmasters have no Sentinel clients")
-	case o.SentinelListen == o.Listen || strings.HasSuffix(o.SentinelListen, ":0"):
+	case o.SentinelListen == o.Listen || clash(o.SentinelListen, o.Listen) || strings.HasSuffix(o.SentinelListen, ":0"):
 		return fmt.Errorf("--sentinel-listen %s: give a fixed port other than that of --listen, such as 26379", o.SentinelListen)
 	}
 	return nil
