@@ -77,7 +77,7 @@ func TestNewGroupBeginsAtItsFirstDate(t *testing.T) {
 	r.restores(Target{Time: dateOf(3)}, 3)
 }
 
-// counting is a store that counts the listings of heads, and forbids deletions.
+// counting is a bucket that counts the listings of heads, and forbids deletions.
 type counting struct {
 	blob.Store
 	listings atomic.Int64
@@ -87,6 +87,8 @@ func (c *counting) First(ctx context.Context, dir string, n int) ([]string, erro
 	c.listings.Add(1)
 	return c.Store.First(ctx, dir, n)
 }
+
+func (c *counting) Bills() bool { return true }
 
 func (c *counting) Delete(context.Context, string) error { return fs.ErrPermission }
 
@@ -145,4 +147,22 @@ func TestFailedHeadIsWrittenLaterWithoutItsSegment(t *testing.T) {
 	r.store.beforePut, w.cancel = nil, func() {}
 	w.Stop()
 	require.EqualValues(t, 2, r.head())
+}
+
+func TestAnIdleLeaderSoonReplacesADeletedDirectory(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		w := r.writer(leading)
+		w.Start()
+		defer w.Stop()
+		r.choose(3)
+		time.Sleep(5*flushInterval + time.Second)
+		objects, err := r.store.List(t.Context(), "")
+		require.NoError(t, err)
+		for _, o := range objects {
+			require.NoError(t, r.store.Delete(t.Context(), o.Name))
+		}
+		time.Sleep(freeIdlePause + 2*flushInterval)
+		r.restores(Target{Slot: 3}, 3)
+	})
 }

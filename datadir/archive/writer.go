@@ -25,6 +25,8 @@ const (
 	// follower reads it only at every second tick, and a member without new entries once in idlePause.
 	followerPause = flushInterval * 3 / 2
 	idlePause     = time.Minute
+	// freeIdlePause replaces idlePause for a leader whose store bills nothing. It then soon replaces an archive that was deleted.
+	freeIdlePause = 5 * time.Second
 	// stopTimeout limits the last flush of a member.
 	stopTimeout = 5 * time.Second
 )
@@ -284,6 +286,9 @@ func (w *Writer) pause() time.Duration {
 	case w.level < release.ImmutableArchive || w.flushErr != nil || w.role == leading && w.upkeep.isDue(w.distrusts()):
 		return 0
 	case b.oldest().IsZero() && w.head.Slot >= b.archived:
+		if w.role == leading && !w.o.Store.Bills() {
+			return freeIdlePause
+		}
 		return idlePause
 	case w.role == following && b.bytes < w.segmentBytes():
 		return followerPause

@@ -29,6 +29,8 @@ type Store interface {
 	Select(ctx context.Context, r Range) ([]Object, error)
 	// Seeks reports whether Select reads only its range. Otherwise each call reads all names of the directory.
 	Seeks() bool
+	// Bills reports whether each request costs money.
+	Bills() bool
 	// Folders returns the directories at the top whose names start with prefix, sorted.
 	Folders(ctx context.Context, prefix string) ([]string, error)
 	// Delete durably removes an object. A missing one is no error.

@@ -181,3 +181,5 @@ func (b bucket) Delete(ctx context.Context, name string) error {
 	b.listings.forget(b.prefix + name)
 	return ignoreMissing(b.explain("delete", name, b.client.RemoveObject(ctx, b.name, b.prefix+name, minio.RemoveObjectOptions{})))
 }
+
+func (bucket) Bills() bool { return true }

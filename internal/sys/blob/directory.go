@@ -38,6 +38,8 @@ func (d directory) String() string          { return d.root }
 func (d directory) Sub(dir string) Store    { return directory{d.fs, d.path(dir)} }
 func (d directory) path(name string) string { return filepath.Join(d.root, name) }
 
+func (directory) Bills() bool { return false }
+
 func (d directory) Put(ctx context.Context, name string, content io.Reader) error {
 	if err := cmp.Or(ctx.Err(), checkName(name)); err != nil {
 		return err
