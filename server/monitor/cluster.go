@@ -7,6 +7,7 @@ import (
 
 	"diskv/internal/health"
 	"diskv/internal/state/groupopt"
+	"diskv/internal/sys/input"
 	"diskv/paxos"
 )
 
@@ -22,28 +23,32 @@ type cluster struct {
 	Tasks     []task           `json:"tasks"`
 	Events    []groupEvent     `json:"events"` // the newest first
 	Groups    []*group         `json:"groups"`
+
+	faulty   bool     // a finding has the severity of a fault
+	journals journals // for the next survey
 }
 
 type group struct {
-	ID         uint64           `json:"group"`
-	Name       string           `json:"name"` // inside a sentence
-	Condition  health.Condition `json:"condition"`
-	Serving    bool             `json:"serving"`
-	Voting     int              `json:"voting"`
-	Voters     int              `json:"voters"` // members that count, whether they vote now or not
-	Needed     int              `json:"needed"`
-	CanLose    int              `json:"can_lose"`
-	Leaving    bool             `json:"leaving"`
-	Shards     int              `json:"shards"`
-	Keys       int              `json:"keys"`
-	UsedBytes  int64            `json:"used_bytes"`
-	LimitBytes int64            `json:"limit_bytes"`
-	Archive    *reportArchive   `json:"archive"`
-	Encrypted  bool             `json:"backups_encrypted"`
-	Source     *reportSource    `json:"source"`
-	Migration  *reportMigration `json:"migration"`
-	Replicas   []reportReplica  `json:"replicas"`
-	Members    []*member        `json:"members"`
+	ID             uint64           `json:"group"`
+	Name           string           `json:"name"` // inside a sentence
+	Condition      health.Condition `json:"condition"`
+	Serving        bool             `json:"serving"`
+	Voting         int              `json:"voting"`
+	Voters         int              `json:"voters"` // members that count, whether they vote now or not
+	Needed         int              `json:"needed"`
+	CanLose        int              `json:"can_lose"`
+	Leaving        bool             `json:"leaving"`
+	Shards         int              `json:"shards"`
+	Keys           int              `json:"keys"`
+	UsedBytes      int64            `json:"used_bytes"`
+	LimitBytes     int64            `json:"limit_bytes"`
+	Archive        *reportArchive   `json:"archive"`
+	ArchiveCommand string           `json:"archive_command"` // turns the archive on; empty without a leader
+	Encrypted      bool             `json:"backups_encrypted"`
+	Source         *reportSource    `json:"source"`
+	Migration      *reportMigration `json:"migration"`
+	Replicas       []reportReplica  `json:"replicas"`
+	Members        []*member        `json:"members"`
 
 	own    bool          // the gathering member belongs to it
 	leader *member       // nil: none
@@ -99,7 +104,7 @@ func (s *survey) cluster() *cluster {
 		c.addMigrations()
 	}
 	c.judge(config)
-	c.addEvents()
+	c.addEvents(s.earlier)
 	c.conclude()
 	return c
 }
@@ -150,6 +155,9 @@ func (s *survey) group(listed roster) *group {
 	g.Serving = g.leader != nil && g.Voting > 0 && g.Voting+len(g.those(g.onlyVotes)) >= g.Needed
 	if g.Serving {
 		g.CanLose = max(g.Voting-g.Needed, 0)
+	}
+	if g.leader != nil {
+		g.ArchiveCommand = "diskvctl --addr " + input.ShellWord(g.leader.Address) + " option set archive LOCATION"
 	}
 	if g.newest != nil {
 		g.Archive = g.newest.Archive

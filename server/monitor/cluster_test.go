@@ -294,3 +294,35 @@ func FuzzReport(f *testing.F) {
 		s.cluster().shownTo(rights{}, addr)
 	})
 }
+
+func TestEventsOutlastTheirOnlyObserver(t *testing.T) {
+	w := world{}.add(1, "Lff")
+	w["1:0"].Events = []event{{Time: 1, Topic: "ballot", Text: "elected"}}
+	c := w.survey("1:1").cluster()
+	delete(w, "1:0")
+	for range 2 {
+		s := w.survey("1:1")
+		s.earlier = c.journals
+		c = s.cluster()
+		require.Len(t, c.Events, 1)
+	}
+}
+
+func TestAFaultOutranksAMassDeletionInTheHeadline(t *testing.T) {
+	w := world{}.add(1, "Lff")
+	headline := func() health.Condition {
+		c := w.agreed(t)
+		c.Groups[0].Condition = health.Deleted
+		c.conclude()
+		return c.Condition
+	}
+	w["1:1"].Certificate = &reportCertificate{Expires: 86400, Soon: true, Flag: "--tls-ca-file"}
+	require.Equal(t, health.Deleted, headline(), "that is a warning")
+	w["1:2"].Info = map[string]string{"archive_error": "down"}
+	require.Equal(t, health.Degraded, headline())
+}
+
+func TestTheCommandForBackupsNamesItsGroup(t *testing.T) {
+	c := sharded("Lff", "fLf", "ffL").agreed(t)
+	require.Equal(t, "diskvctl --addr 2:2 option set archive LOCATION", c.group(2).ArchiveCommand)
+}

@@ -14,12 +14,22 @@ type groupEvent struct {
 	Group string `json:"group"`
 }
 
-// addEvents merges the journals of all members. The first observation of an event has its best time.
-func (c *cluster) addEvents() {
+// journals has the events of members, by their addresses.
+type journals map[string][]event
+
+// addEvents merges the journals of all members. The first observation of an event has its best time. Some events
+// have only one observer, so a member that is down keeps its journal from the earlier survey.
+func (c *cluster) addEvents(earlier journals) {
+	c.journals = make(journals)
 	for _, g := range c.Groups {
 		var all []event
-		for m := range g.answering {
-			all = append(all, m.report.Events...)
+		for _, m := range g.Members {
+			events := earlier[m.Address]
+			if m.report != nil {
+				events = m.report.Events
+			}
+			c.journals[m.Address] = events
+			all = append(all, events...)
 		}
 		anysort.Stable(all, func(a, b event) int { return cmp.Compare(a.Time, b.Time) })
 		previous := make(map[string]string) // text by topic

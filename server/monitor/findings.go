@@ -41,6 +41,7 @@ func (c *cluster) judge(config *reportConfig) {
 			worst = &c.group(f.Group.ID).Condition
 		}
 		*worst = max(*worst, f.Condition)
+		c.faulty = c.faulty || f.Severity == health.Fault
 		if f.Severity != health.Advice && f.Next != "" { // the headline and the tasks show what only takes time
 			shown := shownFinding(f)
 			shown.ofOwnGroup = f.Group != nil && c.group(f.Group.ID).own

@@ -101,6 +101,7 @@ type survey struct {
 	own          *memberReport
 	shardmasters []string          // they may be incomplete, or in any order
 	answers      map[string]answer // by address
+	earlier      journals          // of the previous survey
 }
 
 // answer has a report, or the reason for its absence.
@@ -111,7 +112,7 @@ type answer struct {
 
 // gather returns the state of the cluster. Members send reports only while somebody asks.
 func (m *Monitor) gather() (*cluster, error) {
-	return m.cluster.get(reportLifetime, func(*cluster) (*cluster, error) {
+	return m.cluster.get(reportLifetime, func(old *cluster) (*cluster, error) {
 		own, err := m.ownReport()
 		if err != nil {
 			return nil, err
@@ -119,6 +120,9 @@ func (m *Monitor) gather() (*cluster, error) {
 		ctx, cancel := context.WithTimeout(context.Background(), gatherTimeout)
 		defer cancel()
 		s := &survey{own: own, shardmasters: m.router.Shardmasters(), answers: make(map[string]answer)}
+		if old != nil {
+			s.earlier = old.journals
+		}
 		for addrs := s.unasked(); len(addrs) > 0; addrs = s.unasked() { // an answer may name further members
 			m.router.Reports(ctx, addrs, stateTopic, s.take)
 		}

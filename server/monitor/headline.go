@@ -25,6 +25,9 @@ func (c *cluster) conclude() {
 		return
 	}
 	c.Condition = effect(worst)
+	if c.Condition == health.Deleted && c.faulty { // a mass deletion outranks only other warnings
+		c.Condition = health.Degraded
+	}
 	equals := slices.DeleteFunc(slices.Clone(c.Groups), func(g *group) bool { return effect(g) != c.Condition })
 	names := health.List(equals, func(g *group) string { return g.Name })
 	works := "Reads and writes work. "

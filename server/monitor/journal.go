@@ -45,6 +45,10 @@ type journal struct {
 	ballot paxos.Ballot
 	voters paxos.Slot
 
+	// The time since which this member has known no leader, or zero, and whether an event says so.
+	leaderlessAt time.Time
+	outageNoted  bool
+
 	archiveFails bool
 	replicas     []string // addresses
 
@@ -126,6 +130,7 @@ func (j *journal) observe(now time.Time, s *node.Status) {
 		j.compareDisk(id, s)
 		j.compareContact(id, s)
 	}
+	j.compareOutage(s)
 	j.compareLeader(s)
 	j.compareArchive(s)
 	j.compareFiles(s)
@@ -219,6 +224,23 @@ func (j *journal) compareContact(id paxos.ReplicaID, s *node.Status) {
 		p.silent, p.boot = true, d.Boot
 		e := j.note(topic, "Member %d stopped answering.", id)
 		e.Time -= min(d.Silence, s.Members[id].Silence+longSilence).Milliseconds() // an old leader was heard before this term
+		e.Fault = true
+	}
+}
+
+// compareOutage notes that this member has lost its leader for longer than an election takes. No leader is left to note that.
+func (j *journal) compareOutage(s *node.Status) {
+	switch {
+	case s.HasLeader:
+		j.leaderlessAt = time.Time{}
+		j.outageNoted = false
+	case j.last.HasLeader:
+		j.leaderlessAt = j.now
+	case !j.leaderlessAt.IsZero() && !j.outageNoted && j.now.Sub(j.leaderlessAt) > longSilence:
+		j.outageNoted = true
+		id := s.Identity.Index
+		e := j.note(fmt.Sprint("outage ", id, " ", j.now.UnixNano()), "Member %d lost its leader, and found no other one.", id)
+		e.Time = j.leaderlessAt.UnixMilli()
 		e.Fault = true
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -136,4 +137,22 @@ func TestJournalNotesMassDeletionsAndUndosOnce(t *testing.T) {
 	s.step(func(st *node.Status, _ *paxos.Membership) { st.Deletions, st.UndoSlot = nil, 9 }, "A client began an undo in slot 9.")
 	s.step(func(*node.Status, *paxos.Membership) {})
 	s.step(func(st *node.Status, _ *paxos.Membership) { st.UndoSlot = 0 }) // a snapshot of another member tells of no undo
+}
+
+func TestJournalNotesAnOutageButNoShortElection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStory(t)
+		led := func(is bool) func(*node.Status, *paxos.Membership) {
+			return func(st *node.Status, _ *paxos.Membership) { st.HasLeader = is }
+		}
+		s.step(led(false))
+		time.Sleep(longSilence / 2)
+		s.step(led(true))
+		time.Sleep(longSilence)
+		s.step(led(false))
+		s.step(led(false))
+		time.Sleep(2 * longSilence)
+		s.step(led(false), "Member 0 lost its leader, and found no other one.")
+		s.step(led(false))
+	})
 }

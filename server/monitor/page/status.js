@@ -110,12 +110,12 @@ function group(c, g, mixed) {
 // backupState returns the state of a group's archive in a few words, their colour, and what follows from it.
 function backupState(g) {
   if (g.members.every(m => m.cause)) return ['Unknown.', '', 'No member answers.'];
-  if (!g.archive) return ['No continuous backup.', 'warn', 'Turn it on with: diskvctl option set archive LOCATION'];
+  if (!g.archive) return ['No continuous backup.', 'warn', g.archive_command && 'Turn it on with: ' + g.archive_command];
   const encryption = g.backups_encrypted ? ' Backups are encrypted.' : ' Backups are not encrypted.';
   if (g.archive.failing) return ['The archive fails.', 'bad', 'diskvctl status shows the error.' + encryption];
   const lag = g.archive.lag_seconds;
   if (lag < 1 && !g.serving) return ['The archive is on.', 'warn', 'The group is down, so it may lack the last writes.' + encryption];
-  return ['The archive is on.', '', (lag < 1 ? 'It is up to date.' : 'It lacks the writes of the last ' + age(lag) + '.') + encryption];
+  return ['The archive is on.', '', (lag < 1 ? 'It has received every write.' : 'It lacks the writes of the last ' + age(lag) + '.') + encryption];
 }
 
 function backups(c) {
