@@ -77,6 +77,28 @@ func TestConfigGetWaitsForAnElection(t *testing.T) {
 	})
 }
 
+func TestConfigGetShowsASettingOfTheClusterThatItsGroupHasMissed(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		c := startCluster(t, 2)
+		c.groups[1].stop(0)
+		require.Equal(t, "OK", c.groups[0].dial(0).do("CONFIG SET command-time-limit 5000"))
+		c.groups[1].start(0)
+		requireShown(t, c.groups[1].dial(0), "command-time-limit", "5000")
+	})
+}
+
+func TestTheSettingReadFollowsLocalReads(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		c := startGroup(t, 1).dial(0)
+		for local, read := range map[string]string{"yes": "lease", "no": "quorum"} {
+			require.Equal(t, "OK", c.do("CONFIG SET local-reads "+local))
+			requireShown(t, c, "read", read)
+		}
+	})
+}
+
 func TestConfigGetAtAFollowerThatCannotCatchUp(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {

@@ -97,7 +97,7 @@ func (o *serveOptions) tuningFlags(f *pflag.FlagSet) {
 	bind(f, "slow-sync", &o.opts.SlowSync)
 	bind(f, "upgrade-delay", &o.upgradeDelay)
 	bind(f, "log", &o.logFormat)
-	f.StringVar(&o.read, "read", "quorum", "quorum or lease; a quorum confirms every read in both cases")
+	f.StringVar(&o.read, "read", "quorum", "quorum or lease; it has no effect, because the setting local-reads decides")
 	f.Lookup("read").Hidden = true // only for the command lines from before release 0.1
 }
 

@@ -64,23 +64,44 @@ func (s *Service) catchUpOnSettings(wanted map[string]*setting) (ofLeader map[st
 			shared = append(shared, p)
 		}
 	}
-	if len(shared) == 0 || s.Router.View().Alone() || s.opts.Shardmaster() {
+	if len(shared) == 0 || s.opts.Shardmaster() {
 		return nil
 	}
+	ofLeader, current := s.awaitSettings(shared)
+	if !current || !s.mayLackSettingsOfCluster(shared) {
+		return ofLeader
+	}
+	s.Router.AwaitPrograms() // also copies the settings of the other groups
+	ofLeader, _ = s.awaitSettings(shared)
+	return ofLeader
+}
+
+// mayLackSettingsOfCluster reports whether the group may have missed a CONFIG SET at another group, which waits only
+// briefly for a silent one.
+func (s *Service) mayLackSettingsOfCluster(shared []*setting) bool {
+	ofCluster := slices.ContainsFunc(shared, func(p *setting) bool { return p.def.Scope == settingdef.Cluster })
+	return ofCluster && s.Router.View().SharesSetup() && !s.Router.HasPrograms()
+}
+
+// awaitSettings repeats askForSettings for the time of an election.
+func (s *Service) awaitSettings(shared []*setting) (ofLeader map[string]string, current bool) {
+	if s.Router.View().Alone() {
+		return nil, true
+	}
 	for end := s.Node.Uptime() + patiently; ; time.Sleep(briefly / 5) {
-		ofLeader, current := s.askForSettings(shared)
+		ofLeader, current = s.askForSettings(shared)
 		now := s.Node.Uptime()
 		switch {
 		case current, now < time.Duration(s.leaderlessUntil.Load()):
-			return ofLeader
+			return ofLeader, current
 		case now >= end:
 			s.leaderlessUntil.Store(int64(now + leaderlessPause))
-			return nil
+			return nil, false
 		}
 	}
 }
 
-// askForSettings is one attempt of catchUpOnSettings. current is false if no leader has answered.
+// askForSettings asks the own group once. current is false if no leader has answered.
 func (s *Service) askForSettings(shared []*setting) (ofLeader map[string]string, current bool) {
 	v := s.Router.View()
 	if !v.Known {

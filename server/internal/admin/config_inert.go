@@ -200,10 +200,20 @@ func inertSettings() []setting {
 		inertText("locale-collate", ""),
 		inert("lua-enable-insecure-api", "no", noOrYes).or("lua-enable-deprecated-api").hide(),
 		inert("lua-replicate-commands", "yes", noOrYes).hide(),
-		{name: "read", get: fixed("quorum")}, // the release before 0.1 also had "lease"
+		{name: "read", get: getRead},
 		inert("slowlog-entry-max-argc", "32", anyCount),
 		inertSize("slowlog-entry-max-string-len", "128"),
 	}
+}
+
+// getRead shows local-reads in the words of the former flag --read.
+func getRead(s *Service) string {
+	for _, g := range kv.GroupSettings {
+		if g.Name == "local-reads" && s.applied(g) != 0 {
+			return "lease"
+		}
+	}
+	return "quorum"
 }
 
 // inert returns a setting that only remembers its value.

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/anysort"
@@ -27,6 +28,14 @@ func TestSettingsPageIsCurrent(t *testing.T) {
 	written, err := os.ReadFile(path)
 	require.NoError(t, err)
 	require.Equal(t, page, string(written), "run go test ./server/internal/admin -run SettingsPage -rewrite")
+}
+
+func TestSettingsPageNamesEachSetting(t *testing.T) {
+	page := settingsPage()
+	for _, p := range allSettings {
+		listed := strings.Contains(page, "`"+p.name+"`") || strings.Contains(page, "`--"+p.name+"`")
+		assert.True(t, listed, p.name)
+	}
 }
 
 // pageHead has an apostrophe for each backquote.
@@ -62,6 +71,7 @@ func settingsPage() string {
 	}
 	page.WriteString("\n## Without effect\n\ndiskv accepts these parameters of Redis and Valkey, but [they do not apply](configuration.md#directives-that-do-not-apply).\n\n")
 	page.WriteString(listOnPage(slices.DeleteFunc(inertSettings(), func(p setting) bool { return !p.inert })))
+	page.WriteString("\nThe former flag `--read` has no effect either. `CONFIG GET read` shows `lease` while `local-reads` is on, and otherwise `quorum`.\n")
 	page.WriteString("\n## Refused\n\ndiskv refuses each value of these parameters that differs from what it does. The error says what to use instead.\n\n")
 	page.WriteString(listOnPage(refusedSettings()))
 	return page.String()
