@@ -23,6 +23,8 @@ import (
 const (
 	errBarredScript = "MISCONF a disk of the group has less than --min-free-bytes free, and refused or growing calls of this script have used up their " +
 		"share of it: the script is refused until space is free; diskvctl status names the member"
+	errLargeCall = "MISCONF a disk of the group has less than --min-free-bytes free, and large calls of this script have used up their " +
+		"share of it: pass less than 2 KiB of arguments until space is free; diskvctl status names the member"
 	errIdleScript = "MISCONF a disk of the group has less than --min-free-bytes free, and calls of scripts that change nothing have used up their " +
 		"share of it: such calls are refused until space is free; diskvctl status names the member"
 	errManyScripts = "MISCONF a disk of the group has less than --min-free-bytes free, and too many large calls of scripts are under way: " +
@@ -123,6 +125,9 @@ func (s *Store) RefuseOnLowDisk(encoded []byte, now int64, space LogSpace) strin
 	if account.Bars(scripts, len(encoded), space.ForWrites) {
 		return errBarredScript
 	}
+	if account.BarsLarge(scripts, len(encoded), space.ForWrites, s.declaredBytes(cmd, a)) {
+		return errLargeCall
+	}
 	refused, idle := s.tryForRefusal(now, a)
 	if refused {
 		return errLowDisk
@@ -214,13 +219,31 @@ func (s *Store) tryForRefusal(now int64, a *admission) (refused, idle bool) {
 	return refusedForDisk(c.Out) && !c.MustRetry && !s.lowDisk.trialDrew, whole && s.lowDisk.trialEnded && !c.MustRetry
 }
 
+// partsOf returns the commands of a transaction, or the command itself.
+func partsOf(cmd *Command, a *admission) []admitted {
+	if a.transaction != nil {
+		return a.transaction.commands
+	}
+	return []admitted{{*a, cmd.Args}}
+}
+
+// declaredBytes returns the size of the items that a command or transaction declares.
+func (s *Store) declaredBytes(cmd *Command, a *admission) (bytes int64) {
+	seen := map[string]bool{}
+	for _, c := range partsOf(cmd, a) {
+		for _, key := range c.spec.Keys(c.args) {
+			if it, present := s.space.DBs[cmd.DB].Get(shard.Of(key), key); present && !seen[string(key)] {
+				seen[string(key)] = true
+				bytes += it.Size()
+			}
+		}
+	}
+	return bytes
+}
+
 // scriptsOf returns the scripts and functions that a command or transaction calls, and that may write.
 func (s *Store) scriptsOf(cmd *Command, a *admission) (scripts []lowdisk.Script) {
-	parts := []admitted{{*a, cmd.Args}}
-	if a.transaction != nil {
-		parts = a.transaction.commands
-	}
-	for _, c := range parts {
+	for _, c := range partsOf(cmd, a) {
 		switch {
 		case !c.mayGrow:
 		case c.spec.Flags&command.StoredPrograms != 0:

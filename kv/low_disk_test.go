@@ -105,6 +105,31 @@ func TestCallsThatWasteALowDiskAreBarred(t *testing.T) {
 	}
 }
 
+func TestLargeArgumentsDoNotBarAScriptFromDeleting(t *testing.T) {
+	const deletes, keeps = "return redis.call('del', KEYS[1])", "return redis.call('persist', KEYS[1])"
+	large := strings.Repeat("x", 20_000)
+	m := newScripted(t, release.Current, "SET small 1", "SETRANGE first 30000 x", "SETRANGE second 30000 x")
+	untilRefused := func(words ...string) (calls int) {
+		for ; calls < 1000 && m.screen(words...) == ""; calls++ {
+			m.log(words...)
+		}
+		return calls
+	}
+	for i := range 300 {
+		m.log("SET", fmt.Sprint(i), "1")
+	}
+	m.stamps.LowDisk = true
+	for i := 0; i < 300 && m.screen("EVAL", deletes, "1", fmt.Sprint(i), large) == ""; i++ {
+		m.log("EVAL", deletes, "1", fmt.Sprint(i), large)
+	}
+	require.Contains(t, m.screen("EVAL", deletes, "1", "small", large), "large calls of this script")
+	require.Equal(t, 1, untilRefused("EVAL", deletes, "1", "first", large), "the key pays for one call")
+	require.Empty(t, m.screen("EVAL", deletes, "1", "small"))
+
+	require.InDelta(t, 220, untilRefused("EVAL", keeps, "1", "second", large), 30, "a key that stays pays for nothing")
+	require.Empty(t, m.screen("EVAL", deletes, "1", "second"))
+}
+
 func TestAWorkerIsNeverBarred(t *testing.T) {
 	m := newQueues(t, release.Current)
 	m.stamps.LowDisk = true

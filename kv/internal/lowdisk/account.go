@@ -8,6 +8,8 @@
 //
 //   - Refusals bar only the calls that are as large as a refused one. A worker's other results still pass.
 //   - If a script that takes jobs is barred for its growth, then so is every script that takes jobs and adds something.
+//
+// Deleting must go on too. So a script that has only wasted the log with its arguments is barred only for further large calls.
 package lowdisk
 
 import "slices"
@@ -52,12 +54,17 @@ type Call struct {
 	Refused bool  // for the disk, as a whole or in a part that the script has ignored
 }
 
-// excess returns the bytes of a successful call that no worker needs. A renewal counts whole, because nothing else ends its repetition.
+// excess returns the bytes of a successful call that no worker needs.
 func (c Call) excess(scripts []Script) int64 {
+	return max(int64(argumentBytes(scripts, c.Bytes)-usualArguments)+min(c.Growth, 0), c.added())
+}
+
+// added returns the part of the excess that smaller arguments would not avoid. A renewal counts whole, because nothing else ends its repetition.
+func (c Call) added() int64 {
 	if c.Renews {
 		return int64(c.Bytes)
 	}
-	return max(int64(argumentBytes(scripts, c.Bytes)-usualArguments)+min(c.Growth, 0), c.Growth-usualGrowth, 0)
+	return max(c.Growth-usualGrowth, 0)
 }
 
 // usage is what calls have taken of the two shares, in bytes.
@@ -66,8 +73,9 @@ type usage struct{ refused, grown int64 }
 // record is the history of a script.
 type record struct {
 	usage
-	leastRefused int  // the smallest arguments of a refused call
-	works        bool // see [Call.Works]
+	added        int64 // the part of grown for [Call.added]
+	leastRefused int   // the smallest arguments of a refused call
+	works        bool  // see [Call.Works]
 }
 
 // Account has the costs since a disk became low. The zero value has none.
@@ -112,6 +120,7 @@ func (a *Account) Charge(scripts []Script, call Call) {
 		}
 		r.refused += cost.refused
 		r.grown += cost.grown
+		r.added += min(call.added(), cost.grown)
 		r.works = r.works || call.Works && !call.Refused
 		a.workerGrows = a.workerGrows || r.works && r.grown > tolerated
 		if known || len(a.byScript) < maxScripts {
@@ -123,7 +132,7 @@ func (a *Account) Charge(scripts []Script, call Call) {
 // Bars reports whether a call with a size in bytes must stay out of a log that has some free bytes. Some programs make a new source for
 // each call. If those have taken half of a share, only short new sources pass, such as an operator's deletion.
 func (a *Account) Bars(scripts []Script, bytes int, free int64) bool {
-	refusalsEnd, growthEnds := a.total.refused >= Share, a.total.grown >= max(Share, free/growthShare)
+	refusalsEnd, growthEnds := a.total.refused >= Share, a.total.grown >= growthLimit(free)
 	barsUnknown := (refusalsEnd || growthEnds) && a.firstCalls >= Share/2 && bytes > usualGrowth
 	arguments := argumentBytes(scripts, bytes)
 	return slices.ContainsFunc(scripts, func(s Script) bool {
@@ -131,11 +140,27 @@ func (a *Account) Bars(scripts []Script, bytes int, free int64) bool {
 		switch {
 		case refusalsEnd && r.refused > tolerated && arguments >= r.leastRefused-r.leastRefused/8: // the log has some more stamps
 			return true
-		case growthEnds && (r.grown > tolerated || r.works && a.workerGrows):
+		case growthEnds && (r.added > tolerated || r.works && a.workerGrows):
 			return true
 		}
 		return s.Unknown && barsUnknown
 	})
+}
+
+// growthLimit returns the share of the growing calls in a log that has some free bytes.
+func growthLimit(free int64) int64 { return max(Share, free/growthShare) }
+
+// BarsLarge reports whether a call must stay out of the log for the size of its arguments. held is the size of the keys that it declares.
+// Their deletion would pay for the arguments. A call need not delete them, so that credit ends after one more share.
+func (a *Account) BarsLarge(scripts []Script, bytes int, free, held int64) bool {
+	overdrawn := a.total.grown - growthLimit(free)
+	if overdrawn >= Share {
+		held = 0
+	}
+	if overdrawn < 0 || int64(argumentBytes(scripts, bytes)-usualArguments) <= held {
+		return false
+	}
+	return slices.ContainsFunc(scripts, func(s Script) bool { return a.byScript[s.Name].grown > tolerated })
 }
 
 // BarsIdle reports whether a call that will probably change nothing must stay out of the log. A poll that reads the clock

@@ -11,7 +11,7 @@ var producer, taker, finisher, popper = []Script{{Name: "add"}}, []Script{{Name:
 
 // untilBarred charges a call until it is barred, and returns the number of calls.
 func untilBarred(a *Account, scripts []Script, call Call, free int64) (calls int) {
-	for ; calls < 100_000 && !a.Bars(scripts, call.Bytes, free); calls++ {
+	for ; calls < 100_000 && !a.Bars(scripts, call.Bytes, free) && !a.BarsLarge(scripts, call.Bytes, free, 0); calls++ {
 		a.Charge(scripts, call)
 	}
 	return calls
