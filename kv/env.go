@@ -29,7 +29,7 @@ func storeOf(c *command.Call) *Store { return c.Env.(*storeEnv).store() }
 func (e *storeEnv) store() *Store { return (*Store)(e) }
 
 func (e *storeEnv) Memory() int64            { return e.store().Memory() }
-func (e *storeEnv) Full(reserve int64) bool  { return e.store().full(reserve) }
+func (e *storeEnv) Full(reserve int64) bool  { return e.store().fullForClients(reserve) }
 func (e *storeEnv) Overfull() bool           { return e.store().overfull() }
 func (e *storeEnv) BeyondDrainReserve() bool { return e.store().beyondDrainReserve() }
 func (e *storeEnv) Sharded() bool            { return e.store().Sharded() }

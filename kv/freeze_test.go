@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/golden"
+	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/shard"
 )
@@ -59,6 +60,22 @@ func TestFreezeTakesItsBytesFromTheWaitingOnes(t *testing.T) {
 	d := a.store.Migration().Outgoing[0]
 	require.Positive(t, d.Bytes)
 	require.Equal(t, total, d.Bytes+a.store.WaitingBytes(d))
+}
+
+func TestACacheWhoseVictimsAreFrozenServesItsOtherShards(t *testing.T) {
+	const script = `EVAL return(redis.call([[SET]],KEYS[1],1)) 1 other`
+	for policy, want := range map[string]string{"volatile-lru": "+OK", "noeviction": "OOM"} {
+		a, _, tags, _ := batchesMove(t)
+		a.store.RaiseLevel(release.MovingVictims)
+		a.expect("EXPIRE "+tags[0]+" 3600", ":1")
+		a.expect(fmt.Sprint("DISKV.SETTINGS maxmemory-policy ", policy, " maxmemory ", a.store.Memory()/2), "+OK")
+		require.Equal(t, "+OK\r\n", a.apply(kv.AppendFreeze(nil, 2, 2, 0, 1<<20)))
+		require.False(t, a.store.CanEvict())
+		require.Contains(t, a.do("SET other v"), want, policy)
+		require.Contains(t, a.do(script), want, policy)
+		a.do("SETRANGE other 1100000 v")
+		require.Contains(t, a.do("SET other v"), "-OOM", "the reserve is bounded")
+	}
 }
 
 func TestShardsLeaveInBatchesSmallOnesFirst(t *testing.T) {

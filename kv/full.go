@@ -55,7 +55,7 @@ func (s *Store) movesFreely(spec *Spec, args [][]byte, t *transaction) bool {
 // lacksMemoryFor reports whether the memory limit refuses a command with that flag.
 func (s *Store) lacksMemoryFor(spec *Spec, args [][]byte, t *transaction) bool {
 	switch {
-	case !s.full(0):
+	case !s.fullForClients(0):
 		return false
 	case !s.movesFreely(spec, args, t):
 		return true

@@ -44,6 +44,15 @@ func (s *Store) LimitWorkingMemory(bytes int64) { s.workingMemory = bytes }
 // bytes.
 func (s *Store) full(reserve int64) bool { return s.free(reserve) < 0 }
 
+// fullForClients is like [Store.full] for the writes of clients. A cache cannot evict the keys of a moving shard, so it keeps
+// its reserve until they have left or arrived.
+func (s *Store) fullForClients(reserve int64) bool {
+	if s.shards.MovingKeys() > 0 && s.has(release.MovingVictims) && s.setup.settings.Policy != command.NoEviction && !s.LeaderEvicts() {
+		reserve += max(s.limit()/evictionReserve, minEvictionReserve)
+	}
+	return s.full(reserve)
+}
+
 // unlimitedMemory is the free memory of a store without a limit.
 const unlimitedMemory = math.MaxInt64 / 2
 

@@ -14,6 +14,10 @@ const FittingShards = Sixth
 // of cluster clients had thousands of rows during a move.
 const NeighbouringShards = Sixth
 
+// MovingVictims lets a cache use its reserve for writes while all keys that it could evict are in moving shards. It refused
+// the writes of its other shards meanwhile.
+const MovingVictims = Sixth
+
 // CallOff lets a target skip frozen batches, and their source serve those shards again. It adds the commands call off, thaw
 // and seal, and their fields in images.
 const CallOff = Sixth
