@@ -78,8 +78,8 @@ podLabels: {} # also for the jobs
 podAnnotations: {}
 # For the pods of all jobs. A job with a classic sidecar never ends, so turn a service mesh off here, such as {linkerd.io/inject: disabled}.
 jobAnnotations: {}
-# For all pods. On OpenShift, which assigns the ids itself, set all three to null.
-podSecurityContext: {runAsUser: 65532, runAsGroup: 65532, fsGroup: 65532}
+podSecurityContext: {runAsUser: 65532, runAsGroup: 65532, fsGroup: 65532} # for all pods
+assignedIDs: false # true leaves those three ids out, for OpenShift, which assigns them itself
 extraVolumes: [] # also for the jobs
 extraVolumeMounts: []
 

@@ -13,7 +13,7 @@ spec:
     spec:
       securityContext:
         runAsNonRoot: true
-        runAsUser: 65532
+        runAsUser: 65532 # leave it out on OpenShift
         seccompProfile: {type: RuntimeDefault}
       initContainers:
         # With restartPolicy, it starts before the application and stops after it.
@@ -37,6 +37,7 @@ spec:
             timeoutSeconds: 5
           resources:
             requests: {cpu: 10m, memory: 64Mi}
+            limits: {cpu: 1, memory: 512Mi} # for 128 MiB of --max-buffers, and some thousand connections
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

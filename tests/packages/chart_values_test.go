@@ -122,6 +122,21 @@ func TestChartRunsInStrictClusters(t *testing.T) {
 	require.Equal(t, 8, pods)
 }
 
+func TestChartAsASubchart(t *testing.T) {
+	s := newShell(t)
+	s.run(`mkdir -p shop/charts; cp -R packaging/helm shop/charts/diskv
+		echo '{apiVersion: v2, name: shop, version: 1.0.0, dependencies: [{name: diskv, version: "*"}]}' > shop/Chart.yaml
+		echo 'diskv: {assignedIDs: true, resources: {limits: {cpu: 2}}, tools: {resources: {limits: {memory: 7Gi}}}}' > shop/values.yaml`)
+	text := s.run("helm template shop shop")
+	require.NotContains(t, text, "65532")
+	require.Regexp(t, `cpu\W+2\W+memory\W+7Gi`, text)
+
+	s.run(`echo '{apiVersion: v2, name: shop, version: 1.0.0,
+		dependencies: [{name: diskv, version: "*", alias: cache}, {name: diskv, version: "*", alias: queue}]}' > shop/Chart.yaml`)
+	_, err := s.try("helm template shop shop")
+	require.ErrorContains(t, err, "only one diskv group")
+}
+
 func TestSchemaListsTheNamesOfEachLevel(t *testing.T) {
 	content, err := os.ReadFile(repository + "/packaging/helm/values.schema.json")
 	require.NoError(t, err)

@@ -20,6 +20,13 @@
 {{- toJson $limits }}
 {{- end }}
 
+{{- /* The resources of a tool. It has the CPU limit of a member unless it names one, for the same quota. */}}
+{{- define "diskv.toolResources" -}}
+{{- $resources := (.Values.tools).resources | default .Values.resources | default dict | deepCopy }}
+{{- with ((.Values.resources).limits).cpu }}{{ $_ := merge $resources (dict "limits" (dict "cpu" .)) }}{{ end }}
+{{- toJson $resources }}
+{{- end }}
+
 {{- define "diskv.smallResources" -}}
 {requests: {cpu: 10m, memory: 64Mi}, limits: {{ include "diskv.jobLimits" (list . (dict "memory" "256Mi")) }}}
 {{- end }}

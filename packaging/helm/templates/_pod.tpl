@@ -21,6 +21,7 @@ priorityClassName: {{ quote .Values.priorityClassName }}
 {{- range $name, $value := hasKey .Values "podSecurityContext" | ternary .Values.podSecurityContext $ids }}
 {{- if not (kindIs "invalid" $value) }}{{ $_ := set $security $name $value }}{{ end }}
 {{- end }}
+{{- if .Values.assignedIDs }}{{ $security = omit $security "runAsUser" "runAsGroup" "fsGroup" }}{{ end }}
 securityContext: {{ toJson $security }}
 {{- end }}
 

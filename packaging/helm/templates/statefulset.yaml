@@ -1,4 +1,9 @@
 {{- $name := include "diskv.name" . }}
+{{- /* Names and labels follow the release alone, so two aliases would share their pods and volumes. All subcharts see one .Release. */}}
+{{- if and .Release.diskvChart (ne .Release.diskvChart .Template.Name) }}
+{{- fail "a Helm release can have only one diskv group, and this one has the chart twice: install the second group as a release of its own" }}
+{{- end }}
+{{- $_ := set .Release "diskvChart" .Template.Name }}
 {{- $scheme := ternary "HTTP" "HTTPS" (empty .Values.tlsSecret) }}
 {{- $members := toString .Values.members }}
 {{- /* With --reuse-values, a release of 0.1 lacks this value. */}}

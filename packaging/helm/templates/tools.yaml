@@ -11,7 +11,7 @@ spec:
   containers:
     - name: tool
       {{- include "diskv.container" $root | nindent 6 }}
-      resources: {{ ($root.Values.tools).resources | default $root.Values.resources | toJson }}
+      resources: {{ include "diskv.toolResources" $root }}
       command: {{ toJson .command }}
       env:
         {{- include "diskv.accessEnv" $root | nindent 8 }}
