@@ -17,6 +17,8 @@ import (
 	"net/http"
 	"strconv"
 	"time"
+
+	"diskv/internal/sys/input"
 )
 
 const (
@@ -35,10 +37,19 @@ type API struct {
 	Client    *http.Client
 	URL       string
 	Namespace string
+	context   string // of kubectl; empty: the current one
 	tokenFile string // empty behind kubectl proxy
 
 	patience time.Duration // for a request that fails for a passing reason; the jobs of the chart have none, and loop themselves
 	warn     func(format string, args ...any)
+}
+
+// kubectlFlags returns the flags with which a printed command of kubectl reaches the same namespace.
+func (a *API) kubectlFlags() string {
+	if a.context == "" {
+		return "-n " + a.Namespace
+	}
+	return "--context " + input.ShellWord(a.context) + " -n " + a.Namespace
 }
 
 // statusError is a refusal of the API server.

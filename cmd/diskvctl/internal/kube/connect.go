@@ -83,7 +83,10 @@ func ThroughKubectl(ctx context.Context, kubeContext, namespace string, stderr i
 	}
 	namespace = cmp.Or(namespace, strings.TrimSpace(string(current)), "default")
 	warn := func(format string, args ...any) { _, _ = fmt.Fprintf(stderr, format, args...) }
-	return &API{Client: &http.Client{Transport: transport}, URL: "http://localhost", Namespace: namespace, patience: workstationPatience, warn: warn}, stop, nil
+	return &API{
+		Client: &http.Client{Transport: transport}, URL: "http://localhost", Namespace: namespace, context: kubeContext,
+		patience: workstationPatience, warn: warn,
+	}, stop, nil
 }
 
 // startProxy starts kubectl proxy, and waits for the line that it prints when it listens.

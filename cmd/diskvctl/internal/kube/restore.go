@@ -40,6 +40,9 @@ func (t *Tools) Restore(ctx context.Context, r Restore) error {
 	if err != nil {
 		return fmt.Errorf("nothing was changed, because the check has failed: %w", err)
 	}
+	if err := t.checkLabel(ctx, &checked[0], r.Label); err != nil {
+		return err
+	}
 	if err := t.checkRights(ctx, volumes); err != nil {
 		return err
 	}
@@ -67,6 +70,9 @@ func (t *Tools) Restore(ctx context.Context, r Restore) error {
 	t.Printf("restored %s: %s, as the new cluster %s\n", done[0].moment(), done[0].Holds, done[0].Cluster)
 	for _, note := range done[0].Notes {
 		t.Printf("note: %s\n", note)
+	}
+	if err := t.noteRestore(ctx, &done[0], r.Label); err != nil {
+		t.Printf("warning: the check of a later restore will not know that this label is used: %v\n", err)
 	}
 	return t.Start(ctx)
 }

@@ -189,7 +189,7 @@ func (t *Tools) discard(ctx context.Context, j *job) {
 }
 
 func (t *Tools) nameRunning(j *job) {
-	t.Printf("the job %s may still run: end it with kubectl delete job -n %s %[1]s\n", j.meta.Name, t.API.Namespace)
+	t.Printf("the job %s may still run: end it with kubectl delete job %s %[1]s\n", j.meta.Name, t.API.kubectlFlags())
 }
 
 // awaitPod waits until the pod of a job has reached a state, or has failed.

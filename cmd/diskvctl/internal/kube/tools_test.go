@@ -148,7 +148,11 @@ func TestRestoreChecksBeforeItStops(t *testing.T) {
 		require.Contains(t, s.printed.String(), "warning: little space")
 		require.Empty(t, s.keys("jobs/"))
 
-		r.At = "END"
+		s.changes = nil
+		require.ErrorContains(t, restore(), "already been restored with this label")
+		require.NotContains(t, s.changes, "PATCH "+theSet)
+
+		r.At, r.Label = "END", "next"
 		require.NoError(t, restore())
 		require.Contains(t, s.ran[5], "--at=END", "the writes between the check and the stop stay")
 

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"diskv/cmd/internal/cli"
 	"diskv/cmd/internal/survivor"
 )
 
@@ -21,6 +22,8 @@ const lookPatience = 30 * time.Second
 type reading struct {
 	Content
 	err error
+	// untried means that err says nothing about the volume, as when the job lacked its image or its memory.
+	untried bool
 }
 
 // look reads the volumes of all members, and outlasts those that it cannot read. A claim without a volume is empty.
@@ -64,10 +67,28 @@ func (t *Tools) look(ctx context.Context, members int, doubted []int) ([]reading
 func (t *Tools) readSurvey(ctx context.Context, j *job) (r reading) {
 	var out bytes.Buffer
 	if err := t.finish(ctx, j, &out); err != nil {
-		return reading{err: explain(j, err, out.String())}
+		left, _ := t.API.listPods(ctx, j.selector())
+		return reading{err: explain(j, err, out.String()), untried: len(left) == 0 || !left[0].blamesVolume()}
 	}
 	r.err = t.decodeOutput(out.String(), &r.Content)
+	r.untried = r.err != nil
 	return r
+}
+
+// blamesVolume reports whether the pod of a failed survey looks as it would with a lost volume: the volume or its node is out
+// of reach, or the tool has failed on it.
+func (p *pod) blamesVolume() bool {
+	state := p.tool()
+	switch {
+	case state.Terminated != nil:
+		return state.Terminated.ExitCode == cli.ExitFailure && state.Terminated.Reason != "OOMKilled"
+	case state.Running != nil || p.Status.Phase == "Failed":
+		return false
+	case state.Waiting != nil:
+		return state.Waiting.Reason == "ContainerCreating"
+	}
+	why := p.condition("PodScheduled").Message
+	return !strings.Contains(why, "Insufficient") && !strings.Contains(why, "Too many pods")
 }
 
 // endSurvey deletes a job that only reads. A dead node would never confirm the end of its pod, which would keep the claim in use.
@@ -159,6 +180,12 @@ func (t *Tools) checkCopies(ctx context.Context, members int, lost []int) error 
 		}
 	}
 	const advice = "nothing was changed: check the names with kubectl get pods; if they are right, delete the claim and the pod with kubectl"
+	for _, i := range lost {
+		if all[i].untried {
+			return fmt.Errorf("%w\nthe volume of %s was not read, and may have the newest data, so nothing was changed:"+
+				" repeat the command when the job can run, or delete the claim and the pod with kubectl", all[i].err, t.podName(i))
+		}
+	}
 	best, err := survivor.Choose(logs)
 	if err != nil && best.Index >= 0 {
 		return fmt.Errorf("%w, so %s", err, advice)
@@ -169,6 +196,11 @@ func (t *Tools) checkCopies(ctx context.Context, members int, lost []int) error 
 	for _, i := range lost {
 		if best.Index < 0 && all[i].mayHaveData() {
 			return fmt.Errorf("no other volume has readable data, and that of %s may have the only copy, so %s", t.podName(i), advice)
+		}
+	}
+	for _, i := range lost {
+		if all[i].err != nil {
+			t.Printf("warning: the volume of %s cannot be read, and may have had later writes: %s\n", t.podName(i), cli.Escape(all[i].err.Error()))
 		}
 	}
 	return nil

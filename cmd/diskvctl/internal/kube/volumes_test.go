@@ -1,6 +1,7 @@
 package kube
 
 import (
+	"path"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -53,6 +54,56 @@ func TestStartNamesTheStateAndRefusesAMixture(t *testing.T) {
 	}
 }
 
+// replaceTwo replaces the last two volumes by force, and returns the number of deleted claims. disturb runs before each request.
+func (o *outage) replaceTwo(disturb func()) (deleted int, _ error) {
+	control := o.control
+	o.control = func() {
+		control()
+		disturb()
+		for i := range 3 {
+			o.put("persistentvolumeclaims/"+o.claimName(i), "{}")
+		}
+	}
+	err := o.replace([]string{"diskv-1", "diskv-2"}, true)
+	return strings.Count(strings.Join(o.changes, " "), "DELETE persistentvolumeclaims"), err
+}
+
+func TestForcedReplaceBelievesOnlyAFailureOfTheVolume(t *testing.T) {
+	state := func(s string) string { return "'containerStatuses': [{'name': 'tool', 'state': " + s + "}]" }
+	unscheduled := func(why string) string {
+		return "'containerStatuses': [], 'conditions': [{'type': 'PodScheduled', 'message': '" + why + "'}]"
+	}
+	for status, lost := range map[string]bool{
+		state("{'terminated': {'exitCode': 137, 'reason': 'OOMKilled'}}"): false,
+		state("{'terminated': {'exitCode': 0}}"):                          false, // its output is missing
+		state("{'waiting': {'reason': 'ImagePullBackOff'}}"):              false,
+		unscheduled("3 Insufficient memory"):                              false,
+		"'containerStatuses': [], 'phase': 'Failed'":                      false,
+		state("{'terminated': {'exitCode': 1}}"):                          true,
+		state("{'waiting': {'reason': 'ContainerCreating'}}"):             true,
+		unscheduled("2 nodes had volume node affinity conflict"):          true,
+		unscheduled(""): true, // its node is dead
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			o := outageOf(t, intactVolume, "no output", emptyVolume)
+			deleted, err := o.replaceTwo(func() {
+				for _, key := range o.keys("pods/job-") {
+					if o.logs[path.Base(key)] == "no output" {
+						o.put(key, "{'status': {%s}}", status)
+					}
+				}
+			})
+			if lost {
+				require.NoError(t, err, status)
+				require.Contains(t, o.printed.String(), "the volume of diskv-1 cannot be read")
+				return
+			}
+			require.ErrorContains(t, err, "diskv-1 was not read", status)
+			require.Zero(t, deleted)
+		})
+	}
+}
+
 func TestForcedReplaceKeepsTheLastCopy(t *testing.T) {
 	const older = `{"cluster": "old", "commit": 8}`
 	for _, c := range []struct {
@@ -70,15 +121,7 @@ func TestForcedReplaceKeepsTheLastCopy(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			o := outageOf(t, c.volumes...)
-			control := o.control
-			o.control = func() {
-				control()
-				for i := range 3 {
-					o.put("persistentvolumeclaims/"+o.claimName(i), "{}")
-				}
-			}
-			err := o.replace([]string{"diskv-1", "diskv-2"}, true)
-			deleted := strings.Count(strings.Join(o.changes, " "), "DELETE persistentvolumeclaims")
+			deleted, err := o.replaceTwo(func() {})
 			if c.refusal == "" {
 				require.NoError(t, err, c.volumes)
 				require.Equal(t, 2, deleted)
