@@ -143,9 +143,13 @@ func compile(c *command.Call, sha string, source []byte) (s *script.Script, know
 	return s, false
 }
 
+func roomFor(c *command.Call, kind program.Kind) program.Room {
+	return program.RoomFor(c.Level, kind, storeOf(c).limit(), c.Env.Full(0))
+}
+
 // keep stores a script, unless it exceeds the room of its kind.
 func keep(c *command.Call, s *script.Script, kind program.Kind) {
-	if room := program.RoomFor(c.Level, kind, storeOf(c).limit(), c.Env.Full(0)); room.Fits(s) {
+	if room := roomFor(c, kind); room.Fits(s) {
 		changePrograms(c, func(e *program.Edit) error {
 			e.AddScript(s, kind, room)
 			return nil
@@ -159,11 +163,19 @@ func scriptLoad(c *command.Call) {
 		return
 	}
 	sha := script.Digest(c.Args[2], c.Budget.Pass)
-	defer limitScript(c, sha).End()
-	if s, _ := compile(c, sha, c.Args[2]); s != nil && storable(c, s.Source, s.Weight) {
-		keep(c, s, program.Loaded)
-		c.Out = resp.AppendBulkString(c.Out, s.SHA)
+	if c.Trial && !storeOf(c).programs.KeepsLoaded(sha, roomFor(c, program.Loaded)) {
+		c.NeedLog()
+		return
 	}
+	defer limitScript(c, sha).End()
+	s, _ := compile(c, sha, c.Args[2])
+	if s == nil || !storable(c, s.Source, s.Weight) {
+		return
+	}
+	if !c.Trial {
+		keep(c, s, program.Loaded)
+	}
+	c.Out = resp.AppendBulkString(c.Out, s.SHA)
 }
 
 // scriptExists implements SCRIPT EXISTS sha1 ...

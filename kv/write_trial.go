@@ -37,6 +37,8 @@ func mayRunIdle(c *command.Call, spec *Spec) bool {
 	case idlewrite.KeyTaken:
 		it, present := c.DB.Get(c.Shard, c.Args[1])
 		return present && it.Kind() == keyspace.TypeString && (it.Expiry() == 0 || it.Expiry() > c.Now)
+	case idlewrite.Loaded:
+		return !c.Env.Sharded() // in a cluster it renews the script at groups that have dropped it
 	default:
 		return rule == idlewrite.NoDelivery
 	}

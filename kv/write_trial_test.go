@@ -1,6 +1,7 @@
 package kv_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -77,4 +78,43 @@ func TestAPollOfAStreamIsTriedWhileItsConsumerWasSeenLately(t *testing.T) {
 	require.Equal(t, m.log(claim...), reply)
 	m.log("XDEL", "s", "1-1")
 	require.Empty(t, m.try(claim...), "a pending entry that the stream has lost")
+}
+
+func TestOnlyTheLoadOfALoadedScriptIsTried(t *testing.T) {
+	load := []string{"script", "Load", "return 1"}
+	m := newScripted(t, release.Current)
+	require.Empty(t, m.try(load...), "an unknown script")
+	m.log("EVAL", "return 1", "0")
+	require.Empty(t, m.try(load...), "later scripts of EVAL would evict it")
+	reply := m.log(load...)
+	m.log("SCRIPT", "LOAD", "return 2")
+	digest := m.Store.Digest()
+	require.Equal(t, reply, m.try(load...))
+	require.Equal(t, digest, m.Store.Digest())
+	m.log("SCRIPT", "FLUSH")
+	require.Empty(t, m.try(load...), "a flushed script")
+
+	require.False(t, m.Store.Footprint(m.encode(load...), func([]byte) {}), "under a lease it must wait for an unapplied flush")
+
+	group := sharingGroup(t, 1, `SCRIPT LOAD "return 1"`)
+	group.store.RaiseLevel(release.Current)
+	answer, ok := group.store.Query(nil, group.now, m.encode(load...))
+	require.True(t, ok)
+	require.Empty(t, answer, "another group may lack it")
+}
+
+func TestARepeatedLoadSavesItsScriptFromEviction(t *testing.T) {
+	m := newScripted(t, release.Current, "DISKV.SETTINGS maxmemory 16000000")
+	load := []string{"SCRIPT", "LOAD", "return 1"}
+	logged, oldest := 0, m.load("return 0")
+	for i := range 100 {
+		if m.try(load...) == "" {
+			m.log(load...)
+			logged++
+		}
+		m.load(fmt.Sprintf("return %d --%s", i, strings.Repeat("x", 50_000)))
+		require.Equal(t, "*1\r\n:1\r\n", m.log("SCRIPT", "EXISTS", sha("return 1")))
+	}
+	require.Less(t, logged, 90)
+	require.Equal(t, "*1\r\n:0\r\n", m.log("SCRIPT", "EXISTS", oldest))
 }

@@ -108,3 +108,21 @@ func TestForwardedPollsSkipTheLog(t *testing.T) {
 		require.Equal(t, `"a"`, c.do("RPOP "+key))
 	})
 }
+
+func TestARepeatedScriptLoadSkipsTheLog(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := steadyGroup(t, 3, forwarding)
+		leader := g.dialLeader()
+		const load = "SCRIPT LOAD return(7)"
+		reply, call := leader.do(load), "EVALSHA "+leader.text(load)+" 0"
+		for i := range g.nodes {
+			c := g.dial(i)
+			requireNoSlots(t, leader, c, load, reply)
+			require.Equal(t, "OK", leader.do("SCRIPT FLUSH"))
+			require.Equal(t, []string{reply, "7"}, c.pipeline(load, call))
+			require.Equal(t, []string{reply, "OK", reply, "7"}, c.pipeline(load, "SCRIPT FLUSH", load, call))
+			require.Equal(t, "7", leader.do(call))
+		}
+	})
+}

@@ -2,7 +2,7 @@ package idlewrite
 
 import "bytes"
 
-// Forecast learns from the replies of one connection which of its commands gain by a trial. The zero value tries none.
+// Forecast learns from the replies of one connection which of its commands gain by a trial. The zero value is ready.
 //
 // Each kind has a credit. Two empty replies in a row earn the first trial, so a write that usually succeeds is hardly ever tried. A
 // trial in vain costs as much as sixteen empty replies earn, because a reply can mislead: SREM also returns 0 for a key that exists.
@@ -15,8 +15,9 @@ const (
 	trialLoss  = 16
 )
 
-// Pays reports whether a write is likely to be idle.
-func (f *Forecast) Pays(k Kind) bool { return f.credit[k] >= enough }
+// Pays reports whether a write is likely to be idle. SCRIPT LOAD always is: its reply tells nothing, libraries repeat it for each
+// new connection, and a trial in vain costs less than the compilation that follows.
+func (f *Forecast) Pays(k Kind) bool { return f.credit[k] >= enough || k.Rule() == Loaded }
 
 // Logged notes the RESP3 reply of a write that has gone through the log.
 func (f *Forecast) Logged(k Kind, reply []byte) {

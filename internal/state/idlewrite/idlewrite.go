@@ -15,6 +15,7 @@ const (
 	NoSource        // its first key is absent
 	KeyTaken        // its key has a string, as for a lock that is held
 	NoDelivery      // its streams have nothing for a consumer that they have seen lately
+	Loaded          // its script is loaded already, in a group that shares it with no other
 )
 
 // MaxArgs bounds the arguments of an idle write, because nobody pays for the look at its keys.
@@ -22,6 +23,8 @@ const MaxArgs = 16
 
 // Kind is a command that has a rule, or 0 for any other.
 type Kind uint8
+
+const scriptLoad = "script|load"
 
 var commands = [...]struct {
 	name string
@@ -37,6 +40,7 @@ var commands = [...]struct {
 	{"rpoplpush", NoSource}, {"brpoplpush", NoSource}, {"lmove", NoSource}, {"blmove", NoSource}, {"smove", NoSource},
 	{"set", KeyTaken}, {"setnx", KeyTaken},
 	{"xreadgroup", NoDelivery}, {"xautoclaim", NoDelivery},
+	{scriptLoad, Loaded},
 }
 
 var kinds = func() map[string]Kind {
@@ -51,6 +55,9 @@ var kinds = func() map[string]Kind {
 func KindOf(name string, args [][]byte) Kind {
 	if len(args) > MaxArgs || name == "set" && !setsIfAbsent(args) {
 		return 0
+	}
+	if len(args) == 3 && is(args[0], "script") && is(args[1], "load") {
+		name = scriptLoad
 	}
 	return kinds[name]
 }

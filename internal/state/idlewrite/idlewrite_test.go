@@ -17,6 +17,7 @@ func TestRules(t *testing.T) {
 		"rpop q": NoKeys, "lmove a b LEFT LEFT": NoSource, "xautoclaim s g c 1 0": NoDelivery,
 		"set k v NX": KeyTaken, "set k v PX 5 nx": KeyTaken, "setnx k v": KeyTaken,
 		"set k nx": Never, "set k v PX 5": Never, "set k v IFEQ nx": Never, "set k v NX GET": Never, "incr k": Never,
+		"script LOAD x": Loaded, "script flush sync": Never, "function load x": Never,
 		"del" + strings.Repeat(" k", MaxArgs): Never,
 	} {
 		require.Equal(t, rule, kindOf(line).Rule(), line)

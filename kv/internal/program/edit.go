@@ -74,6 +74,13 @@ func (p *Set) exceeds(kind Kind, r Room) bool {
 	return p.weight[kind] > r.weight || p.memory[kind] > r.memory
 }
 
+// KeepsLoaded reports whether another SCRIPT LOAD of a script can be left out. It would make a script of EVAL a loaded one, and a
+// loaded one the last to be evicted. That order does not matter while the loaded scripts fill at most half of their room.
+func (p *Set) KeepsLoaded(sha string, r Room) bool {
+	k, known := p.script(sha)
+	return known && k.kind == Loaded && !p.exceeds(Loaded, Room{weight: r.weight / 2, memory: r.memory / 2})
+}
+
 // AddScript stores a script, and removes the oldest ones of its kind until they fit into their room.
 func (e *Edit) AddScript(s *script.Script, kind Kind, room Room) {
 	p := e.set
