@@ -58,7 +58,12 @@ type Queue struct {
 }
 
 // Add queues a message, and reports whether the queue has taken it.
-func (q *Queue) Add(m *Message) bool {
+func (q *Queue) Add(m *Message) bool { return q.add(m, true) }
+
+// AddUndrained is Add for a caller that will send the message itself, or call [Queue.Resume].
+func (q *Queue) AddUndrained(m *Message) bool { return q.add(m, false) }
+
+func (q *Queue) add(m *Message, drains bool) bool {
 	all := q.Memory
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -82,7 +87,9 @@ func (q *Queue) Add(m *Message) bool {
 		default:
 		}
 	}
-	q.startDrain()
+	if drains {
+		q.startDrain()
+	}
 	return true
 }
 

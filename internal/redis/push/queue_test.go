@@ -82,3 +82,12 @@ func TestNoGoroutineStartsAfterClose(t *testing.T) {
 }
 
 func fixedMemory(limit int64) *Memory { return NewMemory(func() int64 { return limit }) }
+
+func TestAnUndrainedMessageStartsNoGoroutine(t *testing.T) {
+	o, first := newOwner(fixedMemory(1<<20)), new(Message)
+	require.True(t, o.AddUndrained(first))
+	require.Zero(t, o.drains)
+	require.True(t, o.Add(new(Message)))
+	require.Equal(t, 1, o.drains)
+	require.Same(t, first, o.Pop())
+}

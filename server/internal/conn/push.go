@@ -32,6 +32,16 @@ type pushQueue struct {
 // Push implements [push.Receiver].
 func (c *Conn) Push(m *push.Message) bool { return c.Out.pushes.Add(m) }
 
+// PushReply queues a message that answers the present command. Only the client's goroutine may call it. While that holds the
+// writer, its next flush sends the message, and a second goroutine would only cost two wake-ups.
+func (c *Conn) PushReply(m *push.Message) {
+	if q := &c.Out.pushes; q.held {
+		q.AddUndrained(m)
+	} else {
+		q.Add(m)
+	}
+}
+
 // Oldest implements [tracking.Conn].
 func (c *Conn) Oldest() *push.Message { return c.Out.pushes.Oldest() }
 

@@ -9,6 +9,7 @@ import (
 	"net"
 	"time"
 
+	"diskv/internal/redis/push"
 	"diskv/internal/redis/relay"
 	"diskv/internal/redis/resp"
 	"diskv/internal/redis/tracking"
@@ -57,6 +58,7 @@ type Pipeline interface {
 type Conn interface {
 	tracking.Conn
 	ExpectInvalidations()
+	PushReply(*push.Message)
 	BeforeNextWrite(wait func())
 	DiscardPushes()
 	ClosePushes()

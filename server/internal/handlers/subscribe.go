@@ -108,6 +108,6 @@ func confirm(c *Client, m *push.Message) {
 	if c.session.InExec {
 		c.reply(m.Head3)
 	} else {
-		c.conn.Push(m)
+		c.conn.PushReply(m)
 	}
 }
