@@ -18,6 +18,9 @@ var ofRestores = []mutation{
 
 // ofPipelines breaks the rules of docs/dev/protocol.md, "Origins" and "Forwarding".
 var ofPipelines = []mutation{
+	{"a wait joins a timeout whose barrier has begun", "server/internal/pipeline/timeouts.go",
+		"if ts.pending[t.at] == t {", "if ts.pending[t.at] == t && (t.waits == 0 || !MUTANT) {",
+		"server/internal/pipeline", "TestWaitsShareABarrierThatBeginsAfterTheirTime"},
 	{"the commands of a frame have the same number", "internal/state/origin/pipeline.go",
 		"h.Number++", "if !MUTANT { h.Number++ }",
 		"tests/sim", "TestMembers"},

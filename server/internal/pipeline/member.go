@@ -123,6 +123,7 @@ type Member struct {
 	forecast    *forecast.Table
 	noteScript  func(name []byte, neededLog bool) // of forecast; made once, because a method value allocates
 	stalls      stalls
+	timeouts    timeouts
 	pause       atomicptr.To[pause] // nil: none
 	blocked     atomic.Int64        // clients
 	lagsUntil   atomic.Int64        // uptime before which no client waits for this member to catch up
@@ -146,6 +147,7 @@ const (
 func NewMember(env Env, r *reserve.Reserve) *Member {
 	m := &Member{Env: env, forecast: forecast.New()}
 	m.noteScript = m.forecast.Note
+	m.timeouts = timeouts{loop: env.Node, pending: make(map[time.Duration]*timeout)}
 	m.unsent = unsentReplies{limit: env.Pool.UnsentLimit, batch: batchValues(env.Options)}
 	m.waiting = r.Open(func() int64 { return m.Dispatcher.Waiters.Bytes() }, min(leastAccount, env.Options.MaxMemoryBytes/8))
 	// Long reads never overdraw their limit, so they may have twice as much.

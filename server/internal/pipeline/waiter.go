@@ -6,7 +6,6 @@ import (
 	"diskv/kv"
 	"diskv/replica"
 	"diskv/server/dispatch"
-	"diskv/server/internal/barrier"
 	"diskv/server/node"
 	"diskv/server/route"
 )
@@ -36,14 +35,15 @@ type waiter struct {
 	events chan bool
 
 	// Only the client's goroutine uses the rest. A channel is nil while its events do not matter.
-	late, timeout <-chan time.Time
-	cancelled     <-chan struct{}
-	moved         <-chan struct{}  // announces a new view
-	confirmed     barrier.Outcome  // of the barrier after the timeout
-	giveUpTimer   <-chan time.Time // ends the patience with a group without a leader
-	atLeader      bool             // a leader has confirmed the wait
-	leaving       bool
-	timedOut      bool // the keys were empty after the timeout, unless the answer is an element
+	late        <-chan time.Time
+	timeout     *timeout        // nil: none
+	expired     <-chan struct{} // of timeout
+	cancelled   <-chan struct{}
+	moved       <-chan struct{}  // announces a new view
+	giveUpTimer <-chan time.Time // ends the patience with a group without a leader
+	atLeader    bool             // a leader has confirmed the wait
+	leaving     bool
+	timedOut    bool // the keys were empty after the timeout, unless the answer is an element
 }
 
 // enter begins the wait. It and the methods up to Gone run on the event loop.
@@ -143,18 +143,6 @@ func (w *waiter) Gone() bool { return w.abandoned || w.call.conn.Gone() }
 // lateAfter is the time without an answer after which a blocking call watches its client.
 const lateAfter = 100 * time.Millisecond
 
-// Each timeout needs a majority's confirmation, and that of a stream's consumer leads to a slot. So the long waits of a member end
-// together, at multiples of timeoutGrid, and share both. An idle Redis ends its waits at the ticks of hz, every 100 ms.
-const timeoutGrid, longWait = 50 * time.Millisecond, 500 * time.Millisecond
-
-// onGrid returns the time from an uptime to the timeout of a wait that has some time left.
-func onGrid(now, left time.Duration) time.Duration {
-	if left < longWait || left > time.Hour { // the sum could overflow
-		return left
-	}
-	return (now + left + timeoutGrid - 1).Truncate(timeoutGrid) - now
-}
-
 // waitHere has the command wait at this member. Without a reply and a refusal, it has taken
 // nothing.
 func (b *blockingCall) waitHere() (reply []byte, refusal string) {
@@ -201,18 +189,14 @@ func (b *blockingCall) waitHere() (reply []byte, refusal string) {
 // belongs to another member. It returns false if the node or the patience ends first.
 func (w *waiter) await() (answered bool) {
 	b := w.call
+	defer w.dropTimeout()
 	for {
 		select {
 		case last := <-w.events:
 			if last {
 				return true
 			}
-			w.atLeader = true
-			b.blocked(w.Ticket, w.ids)
-			if !b.Deadline.IsZero() && !w.leaving {
-				w.timeout = time.After(onGrid(b.member.Node.Uptime(), time.Until(b.Deadline)))
-			}
-			w.locate()
+			w.noteBlocked()
 		case <-w.late:
 			w.call.replies.letPushesPass()
 			b.watch()
@@ -221,10 +205,8 @@ func (w *waiter) await() (answered bool) {
 			}
 		case <-w.moved:
 			w.locate()
-		case <-w.timeout:
-			w.confirmed = barrier.Begin(w.call.member.Node) // a deposed leader must not claim that the keys are empty
-		case reply := <-w.confirmed:
-			w.timedOut = reply.Outcome == replica.Done
+		case <-w.expired:
+			w.timedOut = w.timeout.confirmed
 			w.withdraw()
 		case <-w.cancelled:
 			w.withdraw()
@@ -238,6 +220,29 @@ func (w *waiter) await() (answered bool) {
 				return false
 			}
 		}
+	}
+}
+
+// noteBlocked shows the client as blocked, and starts its timeout.
+func (w *waiter) noteBlocked() {
+	b := w.call
+	w.atLeader = true
+	if !b.shown {
+		w.late = nil // blocked does all that the timer would
+	}
+	b.blocked(w.Ticket, w.ids)
+	if !b.Deadline.IsZero() && !w.leaving && w.timeout == nil {
+		w.timeout = b.member.timeouts.join(b.Deadline)
+		w.expired = w.timeout.ended
+	}
+	w.locate()
+}
+
+func (w *waiter) dropTimeout() {
+	if w.timeout != nil {
+		w.call.member.timeouts.leave(w.timeout)
+		w.timeout = nil
+		w.expired = nil
 	}
 }
 
@@ -263,8 +268,7 @@ func (w *waiter) withdraw() {
 	w.leaving = true
 	w.cancelled = nil
 	w.moved = nil
-	w.timeout = nil
-	w.confirmed = nil
+	w.dropTimeout()
 	w.losePatience()
 	expired := w.timedOut
 	w.call.member.Node.Post(func(r *replica.Replica) { w.leave(r, expired) })
