@@ -146,10 +146,13 @@ func (o *Output) TakePushesBefore(moment push.Moment) { o.take(o.pushes.BytesBef
 
 // take is appendPushes for the client's goroutine. The client may read nothing until it has sent its pipeline.
 func (o *Output) take(queued int64) {
-	if queued > 0 {
-		defer o.conn.In.readAhead()()
-		o.buf = o.appendPushes(o.buf, queued)
+	if queued <= 0 {
+		return
 	}
+	if int64(len(o.buf))+queued >= FlushBytes { // otherwise nothing is sent yet
+		defer o.conn.In.readAhead()()
+	}
+	o.buf = o.appendPushes(o.buf, queued)
 }
 
 // writePushes sends out and returns it emptied.
