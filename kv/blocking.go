@@ -9,6 +9,7 @@ import (
 	"diskv/internal/redis/resp"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/draft"
+	"diskv/kv/internal/probe"
 	"diskv/kv/internal/types/stream"
 	"diskv/kv/internal/work"
 	"diskv/shard"
@@ -59,8 +60,7 @@ func (p *Prepared) Wait() Wait {
 	s, args := p.spec, p.Command.Args
 	w := Wait{keys: s.Keys(args), wants: waitKind{kind: command.ElementType(s)}, demand: 1}
 	if !command.ReadsStreams(s) {
-		d := command.Demand{Keys: w.keys, Count: 1}
-		(&command.Call{Args: args, Wait: &d}).Run(s)
+		d := demandOf(s, args, w.keys)
 		w.Timeout = d.Timeout
 		w.keys = d.Keys
 		w.demand = d.Count
@@ -78,6 +78,17 @@ func (p *Prepared) Wait() Wait {
 		w.demand = maxDemand
 	}
 	return w
+}
+
+// demandOf asks a blocking command that reads no streams for what it waits.
+func demandOf(s *Spec, args, keys [][]byte) command.Demand {
+	p := probe.Borrow()
+	defer p.Return()
+	p.Demand = command.Demand{Keys: keys, Count: 1}
+	p.Call.Args = args
+	p.Call.Wait = &p.Demand
+	p.Call.Run(s)
+	return p.Demand
 }
 
 // Refundable reports whether [Wait.Refund] undoes the command completely.
@@ -133,14 +144,17 @@ func StillWaits(reply []byte) bool {
 func (s *Store) inspect(db uint8, look func(c *command.Call)) error {
 	step := s.values.Suspend()
 	defer s.values.Resume(step)
-	c := &command.Call{
+	p := probe.Borrow()
+	defer p.Return()
+	p.Budget = work.For(0)
+	p.Call = command.Call{
 		Spec: &inspectionSpec, Crossed: true, Logged: true, NoTouch: true, Inspects: true,
-		Log: s.now(), Now: s.now(), Budget: new(work.For(0)),
+		Log: s.now(), Now: s.now(), Budget: &p.Budget,
 	}
-	s.connect(c, db)
-	c.Lookups = new(command.Lookups)
-	look(c)
-	return c.Budget.Missing()
+	s.connect(&p.Call, db)
+	p.Call.Lookups = &p.Lookups
+	look(&p.Call)
+	return p.Budget.Missing()
 }
 
 var inspectionSpec Spec

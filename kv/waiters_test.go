@@ -340,3 +340,11 @@ func TestOldPoppedRepliesLeaveRoomForWrites(t *testing.T) {
 	m.expect("SET k v", "+OK")
 	require.Greater(t, len(pop(3)), 1<<19)
 }
+
+func TestALookAtTheKeysOfAWaiterLeavesLittleGarbage(t *testing.T) {
+	l := newWaitingLeader(t)
+	p := l.prepare("BRPOP jobs 0")
+	require.LessOrEqual(t, testing.AllocsPerRun(100, func() { p.Wait() }), 1.0, "the list of keys")
+	l.resume(p, 0)
+	require.LessOrEqual(t, testing.AllocsPerRun(100, func() { l.Leave(&l.resume(p, 0).Waiter) }), 8.0)
+}

@@ -27,6 +27,7 @@ var excused = map[string][]string{
 	"internal/redis/tracking":  {"imports sync/atomic"},                                                  // counters for INFO
 	"internal/state/diskspace": {"imports syscall"},                                                      // the names of errors
 	"internal/sys/input":       {"imports os", "imports os/user"},                                        // health only quotes with it
+	"kv/internal/probe":        {"imports sync"},                                                         // scratch memory
 }
 
 // impure are packages, with all below them, that no package that decides may

@@ -21,8 +21,9 @@ const (
 // MostArgs is the highest limit on the arguments of a command.
 const MostArgs = 1 << 26
 
-// firstBuffer is the size of the buffer until a read fills it. Most connections never send so much at once.
-const firstBuffer = 1 << 10
+// firstBuffer is the size of the buffer until a read fills it. Most connections never send so much at once. Each such read
+// multiplies the size by bufferGrowth.
+const firstBuffer, bufferGrowth = 512, 4
 
 // maxHead is the maximum length of a line with a length in it. No valid number needs more.
 const maxHead = 32
@@ -499,7 +500,8 @@ func (c *CommandReader) Fill(src io.Reader) error {
 	n, err := read(src, c.buf[c.w:])
 	c.w += n
 	if c.w == len(c.buf) && len(c.buf) < c.opt.Buffer {
-		c.buf = append(make([]byte, 0, c.opt.Buffer), c.buf...)[:c.opt.Buffer]
+		size := min(bufferGrowth*len(c.buf), c.opt.Buffer)
+		c.buf = append(make([]byte, 0, size), c.buf...)[:size]
 	}
 	return err
 }

@@ -74,18 +74,7 @@ func (e *executor) block(req *command.Request) {
 		e.reject(req, e.replies.halt.refusal)
 		return
 	}
-	b := &blockingCall{
-		client: e.client, executor: e, replies: e.replies,
-		req: &request{Request: *req}, wait: req.Wait(), db: req.Command.DB, words: req.Command.Args, done: make(chan struct{}),
-	}
-	b.Blocking = route.Blocking{Prepared: &b.req.Prepared, Ticket: e.nextWait.ticket, Blocked: b.blocked}
-	if e.nextWait.timeout > 0 {
-		b.wait.Timeout = e.nextWait.timeout
-	}
-	if ms := b.wait.Timeout; ms > 0 && ms < math.MaxInt64/int64(time.Millisecond) {
-		b.ends = time.Now().Add(time.Duration(ms) * time.Millisecond)
-	}
-	b.ctx, b.cancel = context.WithCancelCause(context.Background())
+	b := e.newBlockingCall(req)
 	defer b.cancel(nil)
 	defer close(b.done)
 	reply, refusal := b.run()
@@ -104,6 +93,26 @@ func (e *executor) block(req *command.Request) {
 		return
 	}
 	b.finish(reply)
+}
+
+// newBlockingCall keeps its large temporary values out of the frames that stay while a client waits. Those fit into a stack
+// of 4 KiB, and the next size is twice as much.
+//
+//go:noinline
+func (e *executor) newBlockingCall(req *command.Request) *blockingCall {
+	b := &blockingCall{
+		client: e.client, executor: e, replies: e.replies,
+		req: &request{Request: *req}, wait: req.Wait(), db: req.Command.DB, words: req.Command.Args, done: make(chan struct{}),
+	}
+	b.Blocking = route.Blocking{Prepared: &b.req.Prepared, Ticket: e.nextWait.ticket, Blocked: b.blocked}
+	if e.nextWait.timeout > 0 {
+		b.wait.Timeout = e.nextWait.timeout
+	}
+	if ms := b.wait.Timeout; ms > 0 && ms < math.MaxInt64/int64(time.Millisecond) {
+		b.ends = time.Now().Add(time.Duration(ms) * time.Millisecond)
+	}
+	b.ctx, b.cancel = context.WithCancelCause(context.Background())
+	return b
 }
 
 // run returns the reply or a refusal. It returns neither if the call was cancelled.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
 	"diskv/internal/redis/relay"
 	"diskv/internal/release"
@@ -17,7 +18,6 @@ import (
 // resolver turns the arguments of one client into commands. Pollers use it, so it never blocks.
 type resolver struct {
 	client
-	scratch  kv.Scratch
 	forecast *idlewrite.Forecast
 	prefix   relay.Prefix // of the client's present command
 }
@@ -83,14 +83,9 @@ func (r *resolver) resolve(cmd *command.Command, table *command.Table, args [][]
 // prepare prepares the request of a command for the store, or returns its refusal.
 func (r *resolver) prepare(cmd *command.Command) string {
 	req := &cmd.Request
-	scratch := &r.scratch
-	if r.session.Tx.Open {
-		scratch = nil // Redis reports wrong options only in the reply to EXEC
-	}
 	view := r.member.Router.View()
 	level := view.Level
-	r.scratch.Level = level
-	refusal := scratch.Prepare(&req.Prepared, &cmd.Resolved, r.session.State.DB)
+	refusal := r.checkArguments(cmd, level)
 	req.Command.FewReplicas = r.member.fewReplicas.Load()
 	req.Command.MaxValue, req.Command.Databases = uint32(r.member.Settings.ValueLimit(r.member.Options.ValueLimit(level))), uint8(r.member.Node.Shared().Databases)
 	req.Command.NoTouch = r.session.State.NoTouch
@@ -121,6 +116,20 @@ func (r *resolver) prepare(cmd *command.Command) string {
 		return release.TooNew(fmt.Sprintf("an argument of more than %d bytes in KEYS", kv.MaxKey), req.Level, level)
 	}
 	return tooNew(req.Spec.Name, req.Level, level)
+}
+
+// scratches lends each *kv.Scratch for one check, so that an idle client has none.
+var scratches = sync.Pool{New: func() any { return new(kv.Scratch) }}
+
+// checkArguments fills in the prepared request of a command, or returns the store's refusal.
+func (r *resolver) checkArguments(cmd *command.Command, level release.Level) (refusal []byte) {
+	var scratch *kv.Scratch
+	if !r.session.Tx.Open { // otherwise Redis reports wrong options only in the reply to EXEC
+		scratch = scratches.Get().(*kv.Scratch)
+		defer scratches.Put(scratch)
+		scratch.Level = level
+	}
+	return scratch.Prepare(&cmd.Request.Prepared, &cmd.Resolved, r.session.State.DB)
 }
 
 func exceedsKey(arg []byte) bool { return len(arg) > kv.MaxKey }

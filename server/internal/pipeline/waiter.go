@@ -18,10 +18,11 @@ import (
 // join this member's [kv.Waiters] directly: XREAD, which takes nothing, a forwarded pop in a
 // session, and every pop in a group without origins.
 type waiter struct {
-	kv.Waiter
 	call     *blockingCall
 	replica  *replica.Replica // nil until the wait has entered
 	ofOrigin *replica.Wait    // nil for a direct wait
+	direct   *kv.Waiter       // nil for a wait of the origin
+	ticket   int64            // see [kv.Waiter]
 
 	withdrawn   bool // has left before it could enter
 	blockedAway bool // the origin's wait has blocked
@@ -52,7 +53,7 @@ func (w *waiter) enter(r *replica.Replica) {
 		w.call.member.Node.BetweenCommands(r, w.enter)
 		return
 	}
-	if w.Write && w.call.member.holdsWaiters() {
+	if w.call.Write && w.call.member.holdsWaiters() {
 		w.call.member.heldWaits = append(w.call.member.heldWaits, w.enter)
 		return
 	}
@@ -61,12 +62,13 @@ func (w *waiter) enter(r *replica.Replica) {
 	case w.withdrawn:
 		w.reply.Outcome = replica.NotLeader
 		w.Answer(nil)
-	case w.Write && r.Numbers() && !w.call.session.Forwarded:
+	case w.call.Write && r.Numbers() && !w.call.session.Forwarded:
 		w.timing = w.call.member.Node.BeginTiming()
-		w.ofOrigin = r.Await(w, w.Command.Append(nil), w.Ticket)
+		w.ofOrigin = r.Await(w, w.call.Command.Append(nil), w.ticket)
 	default:
 		now, _ := r.LeaderTime()
-		w.call.member.Dispatcher.Waiters.Enter(&w.Waiter, dispatch.Ticket(now))
+		w.direct = &kv.Waiter{Prepared: *w.call.Prepared, Wait: w.call.wait, Client: w, Ticket: w.ticket}
+		w.call.member.Dispatcher.Waiters.Enter(w.direct, dispatch.Ticket(now))
 	}
 }
 
@@ -75,14 +77,14 @@ func (w *waiter) leave(r *replica.Replica, expired bool) {
 	switch {
 	case w.ofOrigin != nil:
 		r.Leave(w.ofOrigin, expired)
-	case w.replica == nil: // still held
+	case w.direct == nil: // still held, or has never entered
 		w.withdrawn = true
 	case expired && r.Paused():
 		w.call.member.Node.BetweenCommands(r, func(r *replica.Replica) { w.leave(r, true) })
 	case expired:
-		w.call.member.Dispatcher.Waiters.Expire(&w.Waiter)
+		w.call.member.Dispatcher.Waiters.Expire(w.direct)
 	default:
-		w.call.member.Dispatcher.Waiters.Leave(&w.Waiter)
+		w.call.member.Dispatcher.Waiters.Leave(w.direct)
 	}
 }
 
@@ -90,7 +92,7 @@ func (w *waiter) leave(r *replica.Replica, expired bool) {
 func (w *waiter) Attempt(command []byte, follows bool) {
 	w.timing = w.call.member.Node.BeginTiming()
 	switch {
-	case !w.Write:
+	case !w.call.Write:
 		w.call.query(w.replica, w, command, true, &replica.Allowance{Bytes: maxReplies, Shared: &w.call.member.unsent.allow})
 	case follows:
 		w.replica.ProposeNext(w, command)
@@ -102,7 +104,7 @@ func (w *waiter) Attempt(command []byte, follows bool) {
 // Finish takes the outcome of a direct attempt, or an event of the origin's wait.
 func (w *waiter) Finish(reply replica.Reply) {
 	if reply.Outcome == replica.Blocked {
-		w.Ticket, w.blockedAway = w.ofOrigin.Ticket, true
+		w.ticket, w.blockedAway = w.ofOrigin.Ticket, true
 		w.Blocked(nil)
 		return
 	}
@@ -114,12 +116,15 @@ func (w *waiter) Finish(reply replica.Reply) {
 	if w.ofOrigin != nil {
 		w.Answer(reply.Data)
 	} else {
-		w.call.member.Dispatcher.Waiters.Finish(&w.Waiter, reply.Data)
+		w.call.member.Dispatcher.Waiters.Finish(w.direct, reply.Data)
 	}
 }
 
 // Blocked implements [kv.WaitingClient].
 func (w *waiter) Blocked(ids []byte) {
+	if w.direct != nil {
+		w.ticket = w.direct.Ticket
+	}
 	w.ids = ids
 	w.events <- false
 }
@@ -130,7 +135,7 @@ func (w *waiter) Answer(reply []byte) {
 	if reply != nil && !kv.StillWaits(reply) && !wrongShard(reply) && !w.abandoned {
 		w.call.served.Store(true)
 		w.call.out.SetUnsent(len(reply))
-		if w.Write {
+		if w.call.Write {
 			w.call.member.unsent.admit(reply, 0)
 		}
 	}
@@ -155,8 +160,7 @@ func (b *blockingCall) waitHere() (reply []byte, refusal string) {
 			return nil, refusal
 		}
 	}
-	w, view := &waiter{call: b, events: make(chan bool, 2)}, b.member.Router.View()
-	w.Waiter = kv.Waiter{Prepared: *b.Prepared, Wait: b.wait, Client: w, Ticket: b.Ticket}
+	w, view := &waiter{call: b, ticket: b.Ticket, events: make(chan bool, 2)}, b.member.Router.View()
 	if !b.member.Node.Post(w.enter) {
 		return nil, "CLUSTERDOWN " + node.ErrStopped.Error() + "; the command was not executed"
 	}
@@ -230,7 +234,7 @@ func (w *waiter) noteBlocked() {
 	if !b.shown {
 		w.late = nil // blocked does all that the timer would
 	}
-	b.blocked(w.Ticket, w.ids)
+	b.blocked(w.ticket, w.ids)
 	if !b.Deadline.IsZero() && !w.leaving && w.timeout == nil {
 		w.timeout = b.member.timeouts.join(b.Deadline)
 		w.expired = w.timeout.ended
