@@ -15,8 +15,12 @@ func Count(b []byte, from, to int64) int64 {
 	}
 	b = b[from/8 : (to+7)/8]
 	n := -int64(bits.OnesCount8(b[0]>>(8-from%8)) + bits.OnesCount8(b[len(b)-1]<<((to-1)%8+1)))
+	ones := func(word []byte) int { return bits.OnesCount64(binary.LittleEndian.Uint64(word)) }
+	for ; len(b) >= 64; b = b[64:] { // a shorter step spends most of its time on the slice
+		n += int64(ones(b) + ones(b[8:]) + ones(b[16:]) + ones(b[24:]) + ones(b[32:]) + ones(b[40:]) + ones(b[48:]) + ones(b[56:]))
+	}
 	for ; len(b) >= 8; b = b[8:] {
-		n += int64(bits.OnesCount64(binary.LittleEndian.Uint64(b)))
+		n += int64(ones(b))
 	}
 	for _, x := range b {
 		n += int64(bits.OnesCount8(x))
