@@ -40,7 +40,7 @@ func mayRunIdle(c *command.Call, spec *Spec) bool {
 	case idlewrite.Loaded:
 		return !c.Env.Sharded() // in a cluster it renews the script at groups that have dropped it
 	default:
-		return rule == idlewrite.NoDelivery
+		return rule == idlewrite.NoDelivery || rule == idlewrite.NoExcess
 	}
 }
 

@@ -118,3 +118,23 @@ func TestARepeatedLoadSavesItsScriptFromEviction(t *testing.T) {
 	require.Less(t, logged, 90)
 	require.Equal(t, "*1\r\n:0\r\n", m.log("SCRIPT", "EXISTS", oldest))
 }
+
+func TestATrimIsTriedWhileItRemovesNothing(t *testing.T) {
+	m := newScripted(t, release.Current, "DISKV.FEED seed", "SET string 1")
+	for i := range 250 {
+		m.log("XADD", "s", fmt.Sprint(i+1), "f", "v")
+	}
+	m.log("XGROUP", "CREATE", "s", "g", "0")
+	for _, options := range []string{"s MAXLEN 250", "s MAXLEN ~ 151", "s MINID 1", "s MINID ~ 100", "s MAXLEN ~ 0 LIMIT 99", "absent MAXLEN 0", "string MAXLEN 0"} {
+		trim, fed := strings.Fields("XTRIM "+options), m.Store.Feed().End()
+		reply := m.try(trim...)
+		require.Equal(t, m.log(trim...), reply, options)
+		require.Zero(t, m.Store.Effects(), options)
+		require.Equal(t, fed, m.Store.Feed().End(), options)
+	}
+	for _, options := range []string{"MAXLEN 249", "MAXLEN ~ 150", "MINID 2", "MINID ~ 101", "MAXLEN 0 DELREF", "MAXLEN 0 ACKED"} {
+		require.Empty(t, m.try(strings.Fields("XTRIM s "+options)...), options)
+		require.Equal(t, ":250\r\n", m.log("XLEN", "s"))
+	}
+	require.Equal(t, ":100\r\n", m.log("XTRIM", "s", "MAXLEN", "~", "150"))
+}

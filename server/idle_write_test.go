@@ -16,7 +16,7 @@ func TestWritesThatChangeNothingSkipTheLog(t *testing.T) {
 		g := steadyGroup(t, 3, forwarding)
 		leader := g.dialLeader()
 		require.Equal(t, []string{"OK", "OK"}, leader.pipeline("SET lock other", "XGROUP CREATE s g $ MKSTREAM"))
-		polls := []string{"RPOP jobs", "SET lock me NX PX 30000", "DEL absent", "GETEX absent EX 9", "ZPOPMIN absent", "SPOP absent 2", "LPOP jobs 2"}
+		polls := []string{"RPOP jobs", "SET lock me NX PX 30000", "DEL absent", "GETEX absent EX 9", "ZPOPMIN absent", "SPOP absent 2", "LPOP jobs 2", "XTRIM s MAXLEN ~ 9"}
 		if !bubble.Real { // on a busy machine, the consumer may fall silent between two polls
 			polls = append(polls, "XREADGROUP GROUP g c STREAMS s >", "XAUTOCLAIM s g c 60000 0")
 		}

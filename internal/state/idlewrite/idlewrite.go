@@ -15,6 +15,7 @@ const (
 	NoSource        // its first key is absent
 	KeyTaken        // its key has a string, as for a lock that is held
 	NoDelivery      // its streams have nothing for a consumer that they have seen lately
+	NoExcess        // its stream has nothing to trim
 	Loaded          // its script is loaded already, in a group that shares it with no other
 )
 
@@ -40,6 +41,7 @@ var commands = [...]struct {
 	{"rpoplpush", NoSource}, {"brpoplpush", NoSource}, {"lmove", NoSource}, {"blmove", NoSource}, {"smove", NoSource},
 	{"set", KeyTaken}, {"setnx", KeyTaken},
 	{"xreadgroup", NoDelivery}, {"xautoclaim", NoDelivery},
+	{"xtrim", NoExcess},
 	{scriptLoad, Loaded},
 }
 

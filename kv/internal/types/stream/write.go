@@ -104,6 +104,9 @@ func (s *streamDraft) trim(o *trimOptions) int {
 	}
 	switch {
 	case n == 0:
+	case s.C.Trial:
+		s.C.NeedLog()
+		return 0
 	case o.policy == onlyAcknowledged && o.byID:
 		return s.trimAcknowledged(excess, n)
 	case o.policy == onlyAcknowledged:
