@@ -1,8 +1,11 @@
 package kv
 
 import (
+	"bytes"
+	"cmp"
 	"iter"
 
+	"diskv/internal/anysort"
 	"diskv/internal/redis/acl"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
@@ -47,9 +50,10 @@ type Effect struct {
 	net   *keyspace.Net // nil for a shard move
 	moved movedShard
 	part  effectPart
+	added []keyspace.NetChange // see [tracer.addedAgain]
 }
 
-// Change is the result of an effect for one key.
+// Change is the result of an effect for one key. After an SADD or ZADD of present members, both values are the same.
 type Change struct {
 	DB            int
 	Key           []byte
@@ -89,19 +93,38 @@ func (e *Effect) Changes() iter.Seq[Change] {
 	if e.net == nil {
 		return e.convert(e.moved.all)
 	}
-	return e.convert(e.net.All)
+	return e.withAdded(e.convert(e.net.All), func([]byte) bool { return true })
 }
 
 // ChangesOf yields the changes of one key, in all databases. It walks no flushed database.
 func (e *Effect) ChangesOf(key []byte) iter.Seq[Change] {
 	if e.net != nil {
-		return e.convert(e.net.Of(key))
+		return e.withAdded(e.convert(e.net.Of(key)), func(added []byte) bool { return bytes.Equal(added, key) })
 	}
 	return e.convert(func(yield func(keyspace.NetChange) bool) {
 		if it, found := e.moved.data.Lookup(key); found {
 			yield(e.moved.change(it))
 		}
 	})
+}
+
+// withAdded extends some changes by the wanted keys that have only got members which they had.
+func (e *Effect) withAdded(changes iter.Seq[Change], wanted func(key []byte) bool) iter.Seq[Change] {
+	if len(e.added) == 0 {
+		return changes
+	}
+	return func(yield func(Change) bool) {
+		for c := range changes {
+			if !yield(c) {
+				return
+			}
+		}
+		for _, c := range e.added {
+			if wanted(c.Key) && !yield(e.change(c)) {
+				return
+			}
+		}
+	}
 }
 
 // Tenure orders the changes of a key in a sharded cluster without clocks. It never falls within a group, and
@@ -240,8 +263,30 @@ func (t *tracer) attribute(copied Command, a *admission) {
 			t.emit(Effect{Cause: ByExpiry, net: t.store.space.Net(), part: onlyExpired})
 			e.part = afterExpired
 		}
-		t.emit(t.journaled(e))
+		e = t.journaled(e)
+		e.added = t.addedAgain(e.net)
+		t.emit(e)
 	}
+}
+
+// addedAgain returns the keys to which the present command has only added members that they had. The client relies on these
+// members, as it does on a field after an HSET of the same value. So a history shows that write, and an undo sees a conflict.
+func (t *tracer) addedAgain(net *keyspace.Net) (added []keyspace.NetChange) {
+	for k, acts := range t.acts {
+		if acts&keyspace.Added == 0 {
+			continue
+		}
+		key, changed := []byte(k.key), false
+		for c := range net.Of(key) {
+			changed = changed || c.DB == k.db
+		}
+		it, found := t.store.space.DBs[k.db].Get(shard.Of(key), key)
+		if found && !changed && !hasExpired(it, t.store.now()) {
+			added = append(added, keyspace.NetChange{DB: k.db, Key: key, Before: it, After: it})
+		}
+	}
+	anysort.Func(added, func(a, b keyspace.NetChange) int { return cmp.Or(cmp.Compare(a.DB, b.DB), bytes.Compare(a.Key, b.Key)) })
+	return added
 }
 
 // removals reports changes that no command has asked for, before their commit.

@@ -426,3 +426,10 @@ func (c *Call) Note(key []byte, act keyspace.Act) {
 		note(c.DB.Number, key, act)
 	}
 }
+
+// NoteAdded tells a history that the command has added members to a key, unless it has failed.
+func (c *Call) NoteAdded(key []byte) {
+	if c.Space.Journal.Note != nil && !c.WrongType {
+		c.Note(key, keyspace.Added)
+	}
+}

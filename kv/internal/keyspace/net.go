@@ -169,6 +169,7 @@ const (
 	PushedLeft
 	PushedRight
 	Popped // a client has taken its last element, as a worker does
+	Added  // a client has added members, which it may have had already
 )
 
 // Flushed reports whether the command has flushed the keys that a database had before it.

@@ -72,6 +72,7 @@ func sadd(c *command.Call) {
 	s.InPlace()
 	c.Number(s.PutAll(c.Args[2:]))
 	s.Save("sadd")
+	c.NoteAdded(c.Args[1])
 }
 
 // smembers implements SMEMBERS key.

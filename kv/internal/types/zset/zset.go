@@ -195,6 +195,7 @@ func zadd(preset addOptions) func(*command.Call) {
 				incrementScore(c, o, members[0])
 			} else {
 				setScores(c, o, members)
+				c.NoteAdded(c.Args[1])
 			}
 		}
 	}
