@@ -256,16 +256,19 @@ func (a *app) printStatus(s *clusterStatus) {
 	for i := range s.Differences {
 		a.Printf("%s\n", s.Differences[i].String())
 	}
+	var older []string // deletions that must be undone after the one in the next step
 	for i, f := range s.Findings {
 		switch {
 		case i == 0: // it is the next step
+		case f.Kind == health.MassDeletion.Name && s.Findings[0].Kind == f.Kind:
+			older = append(older, fmt.Sprintf("then: %s. %s\n", f.Text, f.Remedy))
 		case f.Kind == health.MassDeletion.Name:
 			a.Printf("%s: %s. %s\n", f.Severity, f.Text, f.Remedy)
 		case f.Severity != health.Note.String():
 			a.Printf("%s: %s\n", f.Severity, f.Text)
 		}
 	}
-	a.Printf("next: %s\n", s.Next)
+	a.Printf("next: %s\n%s", s.Next, strings.Join(older, ""))
 }
 
 // roleInWords returns a role for a table. To an operator, both phases of an election are the same.

@@ -52,6 +52,7 @@ type undone struct {
 	Writes      int            `json:"writes"`
 	Commands    map[string]int `json:"commands"`
 	Discarded   int64          `json:"discarded"` // later writes
+	Split       int64          `json:"split"`     // those of them that stay on other keys
 	FirstWrites []*undo.Write  `json:"first_writes"`
 	Findings    []keyFinding   `json:"findings"`
 }
@@ -197,6 +198,7 @@ func (r *undoRun) undo(ctx context.Context, source *history.Source, selection *h
 	r.out.Applied = true
 	r.out.Report, err = u.Apply(ctx)
 	r.out.Discarded = u.Discarded()
+	r.out.Split = u.Split()
 	r.removeBar()
 	written := cli.Count(int(r.out.Restored+r.out.Merged+r.out.Deleted), "key")
 	if errors.Is(err, undo.ErrMixesJobs) {
@@ -225,6 +227,7 @@ func (r *undoRun) plan(ctx context.Context, u *undo.Undo) (err error) {
 	}
 	o.Report, err = u.Plan(ctx)
 	o.Discarded = u.Discarded()
+	o.Split = u.Split()
 	if err != nil && r.how.Force && r.how.Preview.IsSet() {
 		return fmt.Errorf("%w; --force allows only what its preview has needed: for a new plan, leave out --previewed and --yes", err)
 	}
@@ -330,6 +333,9 @@ func (o *undone) actions(t tense) string {
 	}
 	if o.Discarded > 0 {
 		text += fmt.Sprintf(", and %s %s", t.discard, cli.Count(int(o.Discarded), "later write"))
+	}
+	if o.Split > 0 {
+		text += fmt.Sprintf(", %d of them only in part", o.Split)
 	}
 	return text
 }

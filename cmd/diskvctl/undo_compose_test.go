@@ -198,6 +198,98 @@ func TestOverlappingUndosLoseAndDoubleNothing(t *testing.T) {
 	}
 }
 
+// bank is a random history of transfers between four accounts, and of their undos.
+type bank struct {
+	*scene
+	random *rand.Rand
+	keys   []string
+	writes []string // the slots of the transfers and of the undos
+	told   []string
+}
+
+func (b *bank) sum() (sum int) {
+	for _, key := range b.keys {
+		balance, _ := strconv.Atoi(b.do("GET", key))
+		sum += balance
+	}
+	return sum
+}
+
+// record runs f, and remembers the slots that it takes.
+func (b *bank) record(f func() string) {
+	var what string
+	span := b.during(func() { what = f() })
+	first, _ := strconv.Atoi(span[1])
+	last, _ := strconv.Atoi(span[3])
+	for slot := first; slot <= last; slot++ {
+		b.writes = append(b.writes, strconv.Itoa(slot))
+	}
+	b.told = append(b.told, fmt.Sprintf("slots %d to %d: %s => %s", first, last, what, b.do(append([]string{"MGET"}, b.keys...)...)))
+}
+
+// transfer moves a part of a balance, or all of it, which closes the account.
+func (b *bank) transfer() string {
+	order := b.random.Perm(len(b.keys))
+	from, to, amount := b.keys[order[0]], b.keys[order[1]], strconv.Itoa(1+b.random.IntN(50))
+	withdrawal := "DECRBY " + from + " " + amount
+	if balance := b.do("GET", from); balance != "" && b.random.IntN(3) == 0 {
+		amount = balance
+		withdrawal = "DEL " + from
+	}
+	b.send("MULTI", withdrawal, "INCRBY "+to+" "+amount, "EXEC")
+	return withdrawal + ", to " + to
+}
+
+// pick returns the flags of a random undo.
+func (b *bank) pick() (flags []string) {
+	recent := b.writes[max(len(b.writes)-6, 0):]
+	first := b.random.IntN(len(recent))
+	last := first + b.random.IntN(len(recent)-first)
+	flags = [][]string{
+		{"--slot", recent[last]}, {"--slot", recent[first], "--slot", recent[last]},
+		{"--since", recent[first], "--until", recent[last]}, {"--since", recent[first]},
+	}[b.random.IntN(4)]
+	flags = append(flags, [][]string{nil, nil, nil, {"--kind", "deletion"}, {"--by", "default"}}[b.random.IntN(5)]...)
+	return append(flags, [][]string{nil, nil, {"--merge"}, {"--overwrite"}}[b.random.IntN(4)]...)
+}
+
+// An undo keeps the sum unless it says that it splits a write. That ends the history, because it has half a transfer from then on.
+func TestUndosOfTransfersAndOfUndosKeepTheSum(t *testing.T) {
+	t.Parallel()
+	for n := range seed.Range(t, uint64(6)) {
+		bubble.Test(t, func(t *testing.T) {
+			scene, random, written := newScene(t), rand.New(rand.NewPCG(n, 0)), int64(0)
+			for i := range 4 {
+				b := &bank{scene: scene, random: random, keys: strings.Fields(fmt.Sprintf("a%d b%[1]d c%[1]d d%[1]d", i))}
+				b.send("MSET " + b.keys[0] + " 1000 " + b.keys[1] + " 2000")
+				b.record(b.transfer)
+				for range 12 {
+					for range random.IntN(3) {
+						b.record(b.transfer)
+					}
+					var got undone
+					b.record(func() string {
+						flags := b.pick()
+						o := b.undo(flags, "--yes", "--json")
+						if o.status == cli.ExitFailure {
+							require.Regexp(t, "matches no write|has both the undo", o.stdout+o.stderr)
+						} else {
+							got = parse[undone](t, o)
+						}
+						return fmt.Sprintf("undo %v: status %d, %+v", flags, o.status, got.Report)
+					})
+					written += got.Restored + got.Deleted
+					if got.Split > 0 {
+						break
+					}
+					require.Equal(t, 3000, b.sum(), "seed %d\n%s", n, strings.Join(b.told, "\n"))
+				}
+			}
+			require.Positive(t, written, "refusals alone would pass too")
+		})
+	}
+}
+
 func TestUndoBuildsOnNoRestoreThatPrecedesItsSelection(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {

@@ -253,7 +253,10 @@ func TestUndoMergesTheFormerDeadline(t *testing.T) {
 		require.Equal(t, former, s.stateOf("plain").Deadline)
 		require.Equal(t, renewed, s.stateOf("renewed").Deadline)
 		s.expect("-1", "TTL", "persisted")
-		require.Contains(t, got.Findings[0].Text, "gets its former deadline")
+		require.Len(t, got.Findings, 2)
+		notes := got.Findings[0].Text + got.Findings[1].Text
+		require.Contains(t, notes, "gets its former deadline")
+		require.Contains(t, notes, "would expire with the deadline that a client has set")
 	})
 }
 

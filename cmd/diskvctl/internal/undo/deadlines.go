@@ -8,6 +8,7 @@ import (
 
 	"diskv/cmd/internal/cli"
 	"diskv/cmd/internal/history"
+	"diskv/internal/state/undomark"
 	"diskv/kv"
 )
 
@@ -65,6 +66,39 @@ func (e *entry) isKeptAlive(now int64) bool {
 func (e *entry) keepsNewDeadline(now int64) bool {
 	continued := e.before.Exists() && e.after.Exists() && e.now.Exists() && !e.cleared
 	return continued && e.redated && e.before.Deadline() == 0 && e.now.Deadline() > now
+}
+
+// shortensLife reports whether a client has given the key a deadline at which its lost elements would not have expired.
+func (e *entry) shortensLife() bool {
+	if !e.now.Exists() || !e.renewed() || e.now.Deadline() <= e.decidedAt {
+		return false
+	}
+	return e.deadline == 0 || e.now.Deadline() < e.deadline
+}
+
+func (e *entry) shorterLife() string {
+	return "its lost elements would expire with the deadline that a client has set, at " + Date(time.UnixMilli(e.now.Deadline()))
+}
+
+// redating follows the deadline of a key between the decision on its merge and that merge.
+type redating struct {
+	expires  bool // the key had a deadline at the decision
+	changed  bool // by a client
+	merged   bool
+	overrode bool // the merge has set a deadline that a client had just removed
+	added    bool // the merge has met a deadline that a client had just added
+}
+
+func (r *redating) observe(v *visit, c *history.Change) {
+	switch {
+	case r.merged || !c.After.Exists():
+	case v.mark.Kind == undomark.Merge:
+		r.merged = true
+		r.overrode = r.changed && c.Before.Exists() && c.Before.Deadline() == 0 && c.After.Deadline() != 0
+		r.added = r.changed && c.Before.Exists() && c.Before.Deadline() != 0 && !r.expires
+	case c.After.Deadline() != c.Before.Deadline():
+		r.changed = true
+	}
 }
 
 // isOutlived reports whether the selected writes have removed a value that would have expired by now, and a client has

@@ -76,8 +76,9 @@ func (u *Undo) decide(e *entry) (writes bool, _ error) {
 	e.merges = false
 	switch {
 	case conflict.first == nil:
+		u.spare(e)
 	case e.isOutlived() && (u.Overwrite || u.Merge && e.selected.moment == e.first.moment): // a further loss may have a later deadline
-		u.discarded -= e.discarded
+		u.spare(e)
 		u.tally.find(e.finding(Expired, e.expiry()+", so it keeps what a client has written since"))
 		return false, nil
 	case !u.Overwrite:
@@ -88,10 +89,11 @@ func (u *Undo) decide(e *entry) (writes bool, _ error) {
 	case e.late != nil:
 		u.leave(e, e.late.asConflict()+"; the plan has not counted that, so repeat the undo while no client writes this key")
 		return false, nil
-	case !e.listed:
+	case e.listed:
+		u.discard(e, conflict.writes)
+	default:
 		e.listed = true
-		u.discarded += conflict.writes
-		e.discarded = conflict.writes
+		u.discard(e, conflict.writes)
 		u.tally.find(e.finding(Overwritten, conflict.first.asConflict()))
 	}
 	switch {
@@ -122,15 +124,22 @@ func (u *Undo) countDone(e *entry) {
 // skipDone reports a key whose selected writes are all taken back, and returns whether it is one.
 func (u *Undo) skipDone(e *entry, st *standing) bool {
 	var merged map[moment]bool
-	if !u.Merge { // a merge finds out by itself which elements are missing
+	if !u.Merge && !st.hasUnfinishedMerge() { // a merge finds out by itself which elements are missing
 		merged = st.merged()
 	}
 	copied := e.copies && e.earlier.holds()
-	if next := st.outstanding(merged); next != nil && !copied && !e.earlier.covers(&event{moment: next.moment}) {
+	next := st.outstanding(merged)
+	if next != nil && !copied && !e.earlier.covers(&event{moment: next.moment}) {
 		return false
+	}
+	if next != nil && !copied { // that write stays on this key, so it must stay on its other keys
+		e.block()
 	}
 	if len(merged) > 0 || st.discards && !u.Overwrite { // another key of its writes may have the only copy of a moved value
 		e.block()
+	}
+	if !st.discards { // otherwise the restore may be a write of this run, whose reply was lost
+		u.spare(e)
 	}
 	u.countDone(e)
 	return true
@@ -141,10 +150,14 @@ func (u *Undo) obstacleOfEarlierUndo(e *entry, st *standing) string {
 	if e.earlier.holds() && e.earlier.followed {
 		return fmt.Sprintf("the undo in slot %v has taken back only some of its selected writes, and later ones follow: select them with --slot; %s", e.earlier.last.Position, adviceInto)
 	}
-	if st.opaque == nil || u.Overwrite {
+	passes := u.Overwrite && (e.unit == nil || u.Partial) // on the other keys of its unit, that undo may count as done
+	if st.opaque == nil || passes {
 		return ""
 	}
 	text := fmt.Sprintf("the undo in %s may have returned it to a state before the selection", st.opaque.write.Place())
+	if u.Overwrite {
+		text += ", so --overwrite could split its write, and needs --partial"
+	}
 	for _, s := range st.steps {
 		if s.selected && st.opaque.before(s.moment) {
 			return fmt.Sprintf("%s: to take back the writes after that undo, begin the selection at slot %v; %s", text, s.Position, adviceInto)
@@ -256,6 +269,9 @@ func (u *Undo) obstacleToMerge(e *entry) string {
 	if e.lacksTime() {
 		return "its lost elements expire too soon for a merge, at " + Date(time.UnixMilli(e.deadline)) + "; " + adviceInto
 	}
+	if e.shortensLife() && e.unit != nil && !u.Partial { // the other keys of its write may have the only other copy
+		return e.shorterLife() + ": run PERSIST first, or add --partial"
+	}
 	if e.lostType == kv.TypeList && e.lost.end(u.End) == "" {
 		return "the log does not tell at which end its consumers take elements: add --end left or --end right"
 	}
@@ -295,10 +311,25 @@ func (u *Undo) decideMerge(e *entry) (writes bool, _ error) {
 	if e.regainsDeadline() {
 		u.tally.find(e.finding(Note, "it gets its former deadline, "+Date(time.UnixMilli(e.deadline))+", at which its later writes expire too"))
 	}
+	if e.shortensLife() {
+		u.tally.find(e.finding(Note, e.shorterLife()+", which PERSIST prevents"))
+	}
 	if e.lostType == kv.TypeStream && e.now.Exists() {
 		return true, u.noteGroups(e)
 	}
-	return true, nil
+	return true, u.noteLaterDeletion(e)
+}
+
+// noteLaterDeletion tells of a list whose jobs would return in the wrong order, if a later deletion was undone after this one.
+func (u *Undo) noteLaterDeletion(e *entry) error {
+	if e.lostType != kv.TypeList || !e.cleared {
+		return nil
+	}
+	st, err := e.standing()
+	if w := st.laterDeletion(); w != nil {
+		u.tally.find(e.finding(Note, fmt.Sprintf("it was deleted again in %v; if that was a mistake too, undo it first, or its newer elements will return ahead of these", w)))
+	}
+	return err
 }
 
 // noteGroups names the consumer groups that will not get the entries of a merge, or that it moves.
@@ -344,7 +375,7 @@ func countUpTo(entries []stream.Entry, position stream.ID) (n int) {
 // leave reports a conflict, which holds back the other keys of its unit.
 func (u *Undo) leave(e *entry, text string) {
 	e.block()
-	u.discarded -= e.discarded
+	u.spare(e)
 	u.tally.find(e.finding(Conflict, text+e.deadlineAdvice()))
 }
 

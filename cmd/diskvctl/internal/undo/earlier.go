@@ -35,16 +35,15 @@ func (u *earlierUndo) observe(v *visit, at *event, first *Write, p *plan, select
 	if v.mark.Kind == undomark.Restore || v.mark.Kind == undomark.Merge {
 		u.removals = slices.DeleteFunc(u.removals, func(removal *event) bool { return u.takesBack(v.mark, removal) })
 	}
-	ordinary := selected && v.mark.Kind == ""
 	namesAuthor := len(p.selection.By)+len(p.selection.Clients)+len(p.selection.Slots) > 0
 	switch {
 	case v.undoes(first.Slot), !p.merging && v.mark.Lists(undomark.Merge, first.Slot):
 		u.last = later(u.last, at)
-	case ordinary && namesAuthor:
+	case selected && namesAuthor:
 		u.revoked = later(u.revoked, at)
 	case u.last != nil && v.undoes(u.last.Position.String()):
 		u.revoked = later(u.revoked, at)
-	case ordinary && u.covers(at):
+	case selected && u.covers(at):
 		u.followed = true
 	}
 }

@@ -40,6 +40,24 @@ func laterStep(e *entry, commands ...[][]byte) [][][]byte {
 	return append([][][]byte{resp.Words("SET ? 1", receiptOf(e)), resp.Words("DEL ?", receiptOf(e))}, commands...)
 }
 
+// unfinishedReceipt replaces the first command of a step that others must follow. So the log shows a merge that has stopped halfway.
+func unfinishedReceipt(e *entry) [][]byte { return resp.Words("SET ? more", receiptOf(e)) }
+
+// leavesMergeUnfinished reports whether a step of the merge of a key is not the last one. That of a stream leaves its draft.
+func (v *visit) leavesMergeUnfinished(e *entry) bool {
+	if e.lostType == kv.TypeStream {
+		draft := helperPrefix(e) + draftInfix
+		for c := range v.Changes() {
+			if c.After.Exists() && strings.HasPrefix(string(c.Key), draft) {
+				return true
+			}
+		}
+		return false
+	}
+	_, commands, _ := kv.ReadTransaction(v.Args())
+	return len(commands) > 0 && slices.EqualFunc(commands[0], unfinishedReceipt(e), slices.Equal)
+}
+
 // needsReceipt reports whether the restore of a key could escape a merge that another undo has planned.
 func (e *entry) needsReceipt() bool {
 	if e.merges || len(e.trail) == 0 && !e.first.isUndo {

@@ -26,6 +26,9 @@ func (w *writer) watchesMerge(b *batch, e *entry) bool {
 	if e.merges && e.restsSinceSelection() { // another undo could restore it without a receipt
 		return true
 	}
+	if e.merges && e.regainsDeadline() && w.rounds <= watchedRounds { // it would override a PERSIST
+		return true
+	}
 	replaceable := e.merges && (e.lostType == kv.TypeHash || e.lostType == kv.TypeZSet)
 	return replaceable && e.unit != nil && len(b.entries) > 1 && b.watched == nil && !w.partial && w.rounds <= watchedRounds
 }
@@ -44,7 +47,12 @@ func (w *writer) share(e *entry) (commands [][][]byte, _ error) {
 	return [][][]byte{command}, err
 }
 
-func additionsAtOnce(e *entry) [][][]byte { return slices.Concat(slices.Collect(additions(e))...) }
+func additionsAtOnce(e *entry) (all [][][]byte) {
+	for commands := range additions(e) {
+		all = append(all, commands...)
+	}
+	return all
+}
 
 // writeJoint writes keys in one transaction, although some of them are large or merge.
 func (w *writer) writeJoint(ctx context.Context, b *batch) error {

@@ -160,6 +160,7 @@ type lost struct {
 	left, right int                 // later pushes
 	contested   []moment            // the writes of clients to names that a merge has then returned, since collect
 	merged      kv.Value            // a stream before its first merge since collect
+	redating    redating            // since collect
 
 	deadline time.Time // that of the decision, by the local clock
 
@@ -177,6 +178,7 @@ type lost struct {
 
 // observe records a change after the first loss. series is the beginning of its step.
 func (l *lost) observe(v *visit, at, series moment, c *history.Change, t kv.Type) error {
+	l.redating.observe(v, c)
 	if t == kv.TypeList {
 		l.observeList(v, c)
 		return nil
@@ -253,6 +255,7 @@ func (l *lost) collect(e *entry, namedEnd string) error {
 	l.renewed = nil
 	l.contested = nil
 	l.merged = kv.Value{}
+	l.redating = redating{expires: e.deadline != 0 || e.now.Exists() && e.now.Deadline() != 0}
 	l.leftOut = 0
 	l.freed = 0
 	merged := st.merged()

@@ -74,6 +74,7 @@ type merger struct {
 	guard   client.Since // of the next transaction
 	begun   bool
 	claimed bool // the guard watches the claim
+	more    bool // further steps of a hash, set or sorted set follow the next one
 }
 
 // merger returns the sender of a merge whose first step has executed.
@@ -97,7 +98,11 @@ func (m *merger) send(ctx context.Context, commands ...[][]byte) ([]client.Value
 		}
 		m.claimed = true
 	}
-	replies, executed, err := m.target.transact(ctx, m.guard, step(m.entry, commands...))
+	commands = step(m.entry, commands...)
+	if m.more {
+		commands[0] = unfinishedReceipt(m.entry)
+	}
+	replies, executed, err := m.target.transact(ctx, m.guard, commands)
 	switch {
 	case isRefusal(err):
 		return nil, refusedError{err}
@@ -121,7 +126,8 @@ func (d *drafts) merge(ctx context.Context, e *entry, guard client.Since) (execu
 	if needsDraft(e.lostType) {
 		return d.mergeDraft(ctx, m)
 	}
-	for commands := range additions(e) {
+	for commands, more := range additions(e) {
+		m.more = more
 		replies, err := m.send(ctx, commands...)
 		if replies == nil {
 			return false, err
@@ -183,12 +189,13 @@ func mergeCommand(e *entry, length int64) [][]byte {
 	return resp.Words("DISKV.MERGE ? ? LEN ?", e.key, draftOf(e), length)
 }
 
-// additions yields the commands of each transaction that adds elements to a hash, set or sorted set. None replaces a value.
-func additions(e *entry) iter.Seq[[][][]byte] {
-	return func(yield func([][][]byte) bool) {
+// additions yields the commands of each transaction that adds elements to a hash, set or sorted set, and whether more follow.
+// None replaces a value.
+func additions(e *entry) iter.Seq2[[][][]byte, bool] {
+	return func(yield func([][][]byte, bool) bool) {
 		for rest := e.lost.elements; len(rest) > 0; {
 			n := stepLength(e, rest)
-			if !yield(addCommands(e, rest[:n])) {
+			if !yield(addCommands(e, rest[:n]), n < len(rest)) {
 				return
 			}
 			rest = rest[n:]

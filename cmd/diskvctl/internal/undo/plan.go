@@ -48,13 +48,21 @@ type plan struct {
 	definitions definitions
 	notes       []Finding
 	cutWrites   int // selected writes that also change keys outside the selection
+	undos       undoFilter
+	joints      []*jointWrite  // only for an overwrite
+	restores    map[place]bool // the writes of undos that follow the shown plan
 	merging     bool
+	overwriting bool
 	shown       bool  // the operator has seen the counts
 	err         error // the first value that could not be read
 }
 
-func newPlan(s history.Selection, merging bool, preview Preview) *plan {
-	return &plan{selection: &s, merging: merging, writes: selected{selection: &s, tenure: ^uint64(0)}, drafts: seenDrafts{}, run: rand.Uint64(), preview: preview}
+func newPlan(o *Options) *plan {
+	s := *o.Selection
+	return &plan{
+		selection: &s, merging: o.Merge, overwriting: o.Overwrite, preview: o.Preview, run: rand.Uint64(),
+		writes: selected{selection: &s, tenure: ^uint64(0)}, drafts: seenDrafts{}, restores: map[place]bool{},
+	}
 }
 
 // visit is one write on its way through the plan.
@@ -123,10 +131,27 @@ func (p *plan) visit(group shard.GroupID, w *history.Write) {
 		return
 	}
 	mark := w.Mark()
+	if mark.Kind != "" || len(p.drafts) > 0 {
+		p.drafts.note(w)
+	}
+	if mark.Kind == undomark.Restore && p.shown {
+		p.restores[place{group, w.Origin.String()}] = true
+	}
+	switch {
+	case mark.Kind == "" || !v.selected:
+	case p.admitsUndo():
+		mark = undomark.Mark{}
+		v.gains = true // even if it only removes, it has taken back a write that did more
+	default:
+		v.selected = false
+		if selecting {
+			p.leaveOutUndo(v, mark)
+		}
+	}
 	v.mark = mark
 	matters := p.definitions.visit(v, p, selecting)
 	var changed, kept []*entry
-	selected := v.selected && p.selection.HasKind(w)
+	selected, touches := v.selected && p.selection.HasKind(w), false
 	for c := range w.OfKeys(p.selection) {
 		if history.IsUndoHelper(c.Key) {
 			continue
@@ -140,24 +165,25 @@ func (p *plan) visit(group shard.GroupID, w *history.Write) {
 			continue
 		}
 		p.err = cmp.Or(p.err, p.observe(v, e, &c, selected))
+		touches = true
 		if selected && !e.earlier.covers(v.eventOf(c.Key)) {
 			changed = append(changed, e)
-		} else if selected && v.mark.Kind == "" {
+		} else if selected {
 			kept = append(kept, e)
 		}
 		e.divides = e.divides && v.mark.Kind == ""
 	}
 	p.noteTransient(v, mark)
-	if v.mark.Kind != "" || len(p.drafts) > 0 {
-		p.drafts.note(w)
+	if touches && !selected && v.byClient() && p.overwriting && !p.shown {
+		p.err = cmp.Or(p.err, p.noteJoint(v))
 	}
 	if !v.selected || !selecting {
 		return
 	}
 	p.noteOthers(v)
-	if v.gains && len(changed) > 0 {
+	if v.gains && len(changed)+len(kept) > 0 {
 		for _, e := range kept {
-			e.divides = true
+			e.divides = e.divides || len(changed) > 0
 		}
 		tie(append(changed, kept...), p.leftOut(v))
 	} else if len(changed) > 0 && p.gainsOutside(v) {
@@ -257,16 +283,15 @@ func (p *plan) observe(v *visit, e *entry, c *history.Change, selected bool) err
 		e.now = c.After
 	}
 	e.earlier.observe(v, at, e.first.Write, p, selected)
-	if selected && v.mark.Kind == "" && !c.After.Exists() && (c.Deleted || len(p.selection.Kinds) > 0) {
+	if selected && !c.After.Exists() && (c.Deleted || len(p.selection.Kinds) > 0) {
 		e.removals++
 		e.earlier.observeRemoval(v, at)
 	}
 	isFirst := at.moment == e.first.moment
-	if selected && v.isUndo() && !isFirst && (!e.first.isUndo || v.mark.Lists(v.mark.Kind, e.first.Slot)) {
-		selected = false // a range that begins with a mistake does not take back the undos in it
-		v.gains = v.gains || !v.mark.Lists(v.mark.Kind, e.first.Slot)
+	s := step{moment: at.moment, selected: selected, foreign: v.byClient() && !selected, deleted: c.Deleted}
+	if v.mark.Kind == undomark.Merge {
+		s.unfinished = v.leavesMergeUnfinished(e)
 	}
-	s := step{moment: at.moment, selected: selected, foreign: v.byClient() && !selected}
 	if s.foreign && !v.undoes(e.first.Slot) {
 		if err := e.observeDeadline(v, c); err != nil {
 			return err
@@ -414,6 +439,7 @@ func (p *plan) forgetObservations() {
 	for e := range p.each {
 		e.observations = observations{}
 	}
+	p.joints = nil
 }
 
 // sorted returns the entries in the order of their writes. Keys that free memory come first, so that a full group has

@@ -17,7 +17,7 @@ type review struct{ waiting []*entry }
 // collect takes the keys that a round has written.
 func (r *review) collect(entries []*entry) {
 	for _, e := range entries {
-		e.reviewed = e.settled && !e.refused && e.mergesByName()
+		e.reviewed = e.settled && !e.refused && (e.mergesByName() || e.merges && (e.regainsDeadline() || e.unit != nil))
 		if e.reviewed {
 			r.waiting = append(r.waiting, e)
 		}
@@ -43,6 +43,12 @@ func (u *Undo) reviewMerge(e *entry) error {
 	l := e.lost
 	if l == nil { // the log was read anew
 		return nil
+	}
+	if l.redating.overrode {
+		u.tally.find(e.finding(Unplanned, "a client has removed its deadline during the undo, and the merge has set the former one: run PERSIST again"))
+	}
+	if l.redating.added {
+		u.tally.find(e.finding(Unplanned, "a client has given it a deadline during the undo, at which the merged elements expire too, unless you run PERSIST"))
 	}
 	st, err := e.standing()
 	if err != nil {

@@ -18,6 +18,8 @@ import (
 //  3. That write may precede the selection, where the plan does not see it. Unless the mark or the restored value excludes
 //     that, the restore is opaque: the plan knows neither what it has taken back, nor where the elements are now.
 //  4. A merge takes back only the removals that it lists. To every other write it is a later write of a client.
+//  5. A restore takes back a selected undo only if it lists it, and is opaque otherwise. Its own plan has seen that undo as
+//     the end of other writes, and so has left the other keys of that undo alone.
 //
 // What a later undo may assume:
 //   - A key is done if each selected write has ceased to hold, or is taken back by a merge that holds.
@@ -37,6 +39,9 @@ type step struct {
 	selected bool
 	foreign  bool // a client has made it outside the selection
 	gained   bool // it is selected, and has done more than remove
+	deleted  bool // see [history.Change]
+	// unfinished means that it is a step of a merge, and not the last one.
+	unfinished bool
 }
 
 // undoStep is what the log shows of a restore or a merge.
@@ -82,7 +87,7 @@ func (t *trail) add(v *visit, s step, c *history.Change) {
 // selectedWrites appends the selected writes of the trail to a list, until that has some length.
 func (t trail) selectedWrites(list []string, most int) []string {
 	for i := 0; i < len(t) && len(list) < most; i++ {
-		if t[i].selected && t[i].undo == nil {
+		if t[i].selected {
 			list = append(list, t[i].String())
 		}
 	}
@@ -122,12 +127,16 @@ func (e *entry) standing() (st standing, _ error) {
 		if err != nil {
 			return st, e.unreadable(err)
 		}
+		if target >= 0 && e.first.isUndo && s.passesOver(steps[target:i]) {
+			target = -1
+			exact = false
+		}
 		if target >= 0 {
 			st.discards = st.discards || top.mixesAbove(heldBefore[target])
 			top = heldBefore[target]
 		}
 		if !exact {
-			top = &link{step: s, below: top, opaque: !s.selected}
+			top = &link{step: s, below: top, opaque: true}
 		}
 	}
 	for ; top != nil; top = top.below {
@@ -138,6 +147,11 @@ func (e *entry) standing() (st standing, _ error) {
 	}
 	slices.Reverse(st.steps)
 	return st, nil
+}
+
+// passesOver reports whether some steps have a selected write that a restore does not list.
+func (s *step) passesOver(steps []*step) bool {
+	return slices.ContainsFunc(steps, func(earlier *step) bool { return earlier.selected && !s.undo.Lists(undomark.Restore, earlier.String()) })
 }
 
 // mixesAbove reports whether both selected writes and others hold on top of a link.
@@ -238,6 +252,32 @@ func (st *standing) merged() map[moment]bool {
 		}
 	}
 	return merged
+}
+
+// hasUnfinishedMerge reports whether the last merge of a selected write has stopped between its steps.
+func (st *standing) hasUnfinishedMerge() bool {
+	for i, s := range slices.Backward(st.steps) {
+		merges := func(earlier *step) bool { return earlier.selected && s.undo.Lists(undomark.Merge, earlier.String()) }
+		if s.undo != nil && slices.ContainsFunc(st.steps[:i], merges) {
+			return s.unfinished
+		}
+	}
+	return false
+}
+
+// laterDeletion returns a deletion outside the selection whose elements no merge has returned, or nil.
+func (st *standing) laterDeletion() *Write {
+	var merges []*undoStep
+	for _, s := range slices.Backward(st.steps) {
+		if s.undo != nil {
+			merges = append(merges, s.undo)
+			continue
+		}
+		if s.foreign && s.deleted && !slices.ContainsFunc(merges, func(m *undoStep) bool { return m.Lists(undomark.Merge, s.String()) }) {
+			return s.write
+		}
+	}
+	return nil
 }
 
 // outstanding returns the first selected write that is still to take back, or nil. merged has the result of that method.

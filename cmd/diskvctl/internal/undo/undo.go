@@ -13,11 +13,13 @@
 //  3. The first reading of the log fixes the selected writes.
 //  4. Without Partial, a unit returns in one transaction, and only while none of its keys is a conflict. Only 6 divides it.
 //  5. Whatever a write removes from a key, the plan has counted it: as a restored key, a deleted key or field, or a discarded write.
+//     It names each write that it discards only in part. See splits.go.
 //  6. A key with a moved value stays until the log shows that the merge of its former key has returned all elements.
 //  7. A key that clients consume gets no elements while an independent plain key is still to write.
 //  8. No other key of a job queue returns before its counter of ids.
 //  9. Without Force, a cache gets no write for which its last measurement has shown too little memory.
 //  10. No element returns to a key that another undo has written since the plan last read the log. See fence.go.
+//  11. A selection has only undos, or none. See undos.go.
 package undo
 
 import (
@@ -61,6 +63,7 @@ type Kind string
 const (
 	Conflict    Kind = "conflict"     // changed since, and left alone
 	Overwritten Kind = "overwritten"  // changed since, and taken back anyway
+	Split       Kind = "split"        // it loses a later write, which stays on other keys
 	Expired     Kind = "expired"      // the former deadline has passed
 	Refused     Kind = "refused"      // the group does not take the former value
 	NeverUndone Kind = "never undone" // such as a change of users
@@ -103,9 +106,10 @@ type Undo struct {
 	tally  *tally
 	writer *writer
 
-	view      *view    // the last reading
-	pending   []*entry // the keys that are still to write
-	discarded int64    // later writes
+	view      *view      // the last reading
+	pending   []*entry   // the keys that are still to write
+	discarded int64      // later writes
+	splits    [][]*entry // for each write that is discarded in part, the keys that lose it
 	review    review
 	queues    jobQueues
 
@@ -114,7 +118,7 @@ type Undo struct {
 
 // Select reads the log of a location up to the present, and finds the selected writes. It changes nothing.
 func Select(ctx context.Context, c *client.Client, from *history.Source, o Options) (*Undo, error) {
-	u := &Undo{Options: o, target: &target{client: c, timeout: o.Timeout}, plan: newPlan(*o.Selection, o.Merge, o.Preview), tally: &tally{found: o.Found}}
+	u := &Undo{Options: o, target: &target{client: c, timeout: o.Timeout}, plan: newPlan(&o), tally: &tally{found: o.Found}}
 	u.logs = &logs{source: from, target: u.target, plan: u.plan, options: &u.Options, owners: owners{}, copyReaders: map[shard.GroupID]*history.Reader{}}
 	var err error
 	u.limits.MaxValue, err = u.target.maxValue(ctx)
@@ -145,7 +149,7 @@ func (u *Undo) Writes() (count int, first []*Write) { return u.plan.writes.count
 func (u *Undo) Commands() map[string]int { return u.plan.writes.commands }
 
 // Discarded returns the number of the later writes whose effect Overwrite discards.
-func (u *Undo) Discarded() int64 { return u.discarded }
+func (u *Undo) Discarded() int64 { return max(u.discarded, u.Split()) }
 
 // Exact returns a selection of exactly the selected writes, which later writes do not join.
 func (u *Undo) Exact() *history.Selection { return u.plan.writes.exact() }
@@ -163,6 +167,9 @@ func (u *Undo) Plan(ctx context.Context) (planned Report, err error) {
 	u.pending, err = u.sift(u.plan.sorted())
 	if err == nil && u.Into != "" {
 		u.pending, err = u.dropTaken(ctx, u.pending)
+	}
+	if err == nil {
+		err = u.noteSplits()
 	}
 	if err != nil {
 		return planned, err
@@ -239,6 +246,7 @@ func (u *Undo) Apply(ctx context.Context) (Report, error) {
 	if err == nil {
 		u.tally.report.Evicted = evictedSince(ctx, u.target, before)
 		u.endAnnouncements(ctx)
+		u.endOwnAnnouncements(ctx)
 	}
 	return u.tally.report, err
 }
@@ -253,6 +261,11 @@ func (u *Undo) restoreKeys(ctx context.Context) error {
 		left := len(u.pending)
 		err := w.round(ctx, u.view, u.pending, func(written int64) { u.Progress(total-int64(left)+written, total) })
 		u.review.collect(u.pending)
+		for _, e := range u.pending {
+			if e.refused {
+				u.spare(e)
+			}
+		}
 		if err != nil || w.written == int64(left) && len(u.review.waiting) == 0 {
 			return err
 		}
@@ -374,7 +387,7 @@ func (t *tally) find(f Finding) {
 		t.report.Refused++
 	case Unplanned:
 		t.report.Unplanned++
-	case Overwritten, NeverUndone, Note:
+	case Overwritten, Split, NeverUndone, Note:
 	}
 	t.found(f)
 }

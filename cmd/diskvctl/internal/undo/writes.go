@@ -40,13 +40,16 @@ func describe(w *history.Write, group shard.GroupID) *Write {
 	}
 }
 
+// undoName stands for the command in each write of an undo.
+const undoName = "undo"
+
 // commandName returns the name under which a plan counts a write.
 func commandName(w *history.Write) string {
 	switch args := w.Args(); {
 	case len(args) == 0:
 		return w.CauseName()
 	case w.Mark().Kind != "":
-		return "undo"
+		return undoName
 	default:
 		return strings.TrimPrefix(strings.ToUpper(string(args[0])), "DISKV.")
 	}
@@ -96,6 +99,8 @@ type selected struct {
 	count     int
 	first     []*Write
 	last      *Write
+	undo      *Write // the first one that an undo has made, or nil
+	ordinary  *Write // the first other one, or nil
 	commands  map[string]int
 	spans     map[shard.GroupID]span
 
@@ -131,6 +136,11 @@ func (s *selected) add(w *Write, session string) {
 	if s.count == 0 {
 		s.commands = map[string]int{}
 		s.spans = map[shard.GroupID]span{}
+	}
+	if w.name == undoName {
+		s.undo = cmp.Or(s.undo, w)
+	} else {
+		s.ordinary = cmp.Or(s.ordinary, w)
 	}
 	s.commands[w.name]++
 	s.spans[w.Group] = span{cmp.Or(s.spans[w.Group].first, w.origin), w.origin}

@@ -1,0 +1,218 @@
+//go:build !e2e
+
+// These tests let deadlines pass and write thousands of keys, so they run only in virtual time.
+
+package main
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/cmd/diskvctl/internal/undo"
+	"diskv/cmd/internal/cli"
+	"diskv/tests/bubble"
+)
+
+// transfer moves 10 between two accounts, and returns the flags that select that.
+func (s *scene) transfer(from, to string) []string {
+	s.t.Helper()
+	return []string{"--slot", s.mistake("MULTI", "DECRBY "+from+" 10", "INCRBY "+to+" 10", "EXEC")[3]}
+}
+
+// undoTransfer undoes a transfer, and returns the flags that select that undo.
+func (s *scene) undoTransfer(selection []string) []string {
+	s.t.Helper()
+	return []string{"--slot", s.lastWrite(s.during(func() { s.undone(undo.Report{Restored: 2}, selection) }), "b").String()}
+}
+
+func TestFilterOrOpenRangeSelectsNoUndo(t *testing.T) {
+	t.Parallel()
+	for _, flags := range [][]string{nil, {"--kind", "deletion"}, {"--kind", "removal"}, {"--deleted", "*"}, {"--by", "default"}} {
+		bubble.Test(t, func(t *testing.T) {
+			s := newScene(t)
+			s.send("MSET a 100 session 1")
+			transfer := s.transfer("a", "b")
+			first := s.during(func() { s.undone(undo.Report{Restored: 1, Deleted: 1}, transfer) })
+			fails(t, cli.ExitFailure, "leaves out 1 write of earlier undos", s.undo(first[:2], flags...))
+			s.send("DEL session")
+			got := s.undone(undo.Report{Restored: 1}, first[:2], flags...)
+			require.Contains(t, got.Findings[0].Text, "leaves out 1 write of earlier undos")
+			s.expect("100  1", "MGET", "a", "b", "session")
+			fails(t, cli.ExitFailure, "leaves out", s.undo(first, "--kind", "deletion"))
+			s.undone(undo.Report{Restored: 2}, first)
+		})
+	}
+}
+
+func TestSelectedUndoReturnsWholeOrNotAtAll(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		s := newScene(t)
+		s.send("MSET a 100 b 100 c 100")
+		first := s.transfer("b", "c")
+		firstUndo := s.undoTransfer(first)
+		secondUndo := s.undoTransfer(s.transfer("a", "b"))
+		fails(t, cli.ExitFailure, "has both the undo", s.undo(slices.Concat(first, secondUndo), "--yes"))
+		s.undone(undo.Report{Conflicts: 3}, slices.Concat(firstUndo, secondUndo))
+		s.expect("100 100 100", "MGET", "a", "b", "c")
+		s.undone(undo.Report{Restored: 2}, secondUndo)
+		s.expect("90 110 100", "MGET", "a", "b", "c")
+	})
+}
+
+func TestUndoIsNotTakenBackByAnotherOneThatReachesItsFormerValue(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		s := newScene(t)
+		s.send("MSET a 100 b 100 c 100")
+		first := s.transfer("a", "c")
+		secondUndo := s.undoTransfer(s.transfer("c", "b"))
+		s.undone(undo.Report{Restored: 2}, first)
+		s.undone(undo.Report{Conflicts: 2}, secondUndo)
+		s.expect("100 100 100", "MGET", "a", "b", "c")
+	})
+}
+
+func TestOverwriteRepeatsNoHalfOfAWriteThatIsTakenBack(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		s := newScene(t)
+		s.send("MSET a 100 b 100 c 100")
+		first, second := s.transfer("a", "b"), s.transfer("b", "c")
+		s.undone(undo.Report{Restored: 3}, slices.Concat(first, second))
+		s.undone(undo.Report{Conflicts: 1, Done: 1}, second, "--overwrite")
+		s.expect("100 100 100", "MGET", "a", "b", "c")
+		s.undone(undo.Report{Restored: 1, Done: 1}, second, "--overwrite", "--partial")
+	})
+}
+
+func TestOverwriteNamesTheWritesThatItSplits(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		s := newScene(t)
+		s.send("MSET a 100 b 100 c 100")
+		wrong := s.transfer("a", "b")
+		s.transfer("b", "a")
+		s.undoTransfer(s.transfer("b", "c"))
+		require.Zero(t, parse[undone](t, s.undo(wrong, "--overwrite", "--json")).Split)
+		for range 100 { // a long trail forms series
+			s.send("INCRBY b 0")
+		}
+		s.transfer("b", "c")
+		plan := s.undo(wrong, "--overwrite").stdout
+		require.Regexp(t, `split: db 0 key "b": .* key "c" in database 0 stays`, plan)
+		require.Contains(t, plan, "later writes, 1 of them only in part")
+		require.EqualValues(t, 1, s.undone(undo.Report{Restored: 2}, wrong, "--overwrite").Split)
+	})
+}
+
+func TestOverwriteCountsNoWriteThatStays(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		s := newScene(t)
+		s.send("RPUSH q 1 2")
+		deletion := s.mistake("DEL q")
+		s.send("RPUSH q 3")
+		got := undoAround(t.Context(), s.args(deletion, "--overwrite"), func() { s.undone(undo.Report{Merged: 1, Elements: 2}, deletion, "--merge") })
+		s.expect("1 2 3", "LRANGE", "q", "0", "-1")
+		require.NotContains(t, got.stdout, "discarded")
+	})
+}
+
+func TestMergeTellsOfADeadlineThatItsElementsLacked(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		s := newScene(t)
+		s.send("RPUSH q 1 2", "RPUSH r 1 2", "RPUSH late 1 2")
+		rename, deletion, late := s.mistake("RENAME q oops"), s.mistake("DEL r"), s.mistake("RENAME late other")
+		s.send("RPUSH q 3", "EXPIRE q 5000", "RPUSH r 3", "EXPIRE r 5000", "RPUSH late 3")
+		s.undone(undo.Report{Conflicts: 2}, rename, "--merge")
+		s.send("PERSIST q")
+		s.undone(undo.Report{Merged: 1, Elements: 2, Deleted: 1}, rename, "--merge")
+		require.Contains(t, s.undone(undo.Report{Merged: 1, Elements: 2}, deletion, "--merge").Findings[0].Text, "would expire")
+
+		got := undoAround(t.Context(), s.args(late, "--merge"), func() { s.send("EXPIRE late 5000") })
+		require.Equal(t, exitDifferent, got.status)
+		require.Contains(t, got.stdout, "given it a deadline during the undo")
+	})
+}
+
+func TestMergeOverridesNoPersist(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		s := newScene(t)
+		s.send("RPUSH cart 1", "EXPIRE cart 1000")
+		deletion := s.mistake("DEL cart")
+		s.send("RPUSH cart 2")
+		succeeds(t, undoAround(t.Context(), s.args(deletion, "--merge"), func() { s.send("EXPIRE cart 5000", "PERSIST cart") }))
+		s.expect("1 2", "LRANGE", "cart", "0", "-1")
+		s.expect("-1", "TTL", "cart")
+	})
+}
+
+func TestTwoFlushesAreUndoneTheNewestFirst(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		s := newScene(t)
+		s.send("RPUSH q 1 2")
+		older := s.mistake("FLUSHALL")
+		s.send("RPUSH q 3", "FLUSHALL", "RPUSH q 4")
+		require.Contains(t, s.undo(older, "--merge").stdout, "undo it first")
+		status := retried(t, `(?s)next: .* --slot .*then: .* --slot `, at(t, s.Addrs...), "status").stdout
+		for _, flag := range regexp.MustCompile(`--slot \S+`).FindAllString(status, -1) {
+			require.Empty(t, parse[undone](t, s.undo(strings.Fields(flag), "--merge", "--yes", "--json")).Findings)
+		}
+		s.expect("1 2 3 4", "LRANGE", "q", "0", "-1")
+	})
+}
+
+func TestUndoOfAnImportLeavesNoAnnouncement(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		s := newScene(t)
+		s.undone(undo.Report{Deleted: 1500}, s.during(func() { s.fill("k", 1500, "v") }))
+		require.NotContains(t, s.do("INFO"), "mass_deletion0")
+	})
+}
+
+func TestMergeThatHasStoppedHalfwayIsNotDone(t *testing.T) {
+	t.Parallel()
+	for add, remove := range map[string]string{"'SADD', 'k', i": "'SREM', 'k', i", "'XADD', 'k', i .. '-0', 'f', 'v'": "'XDEL', 'k', i .. '-0'"} {
+		bubble.Test(t, func(t *testing.T) {
+			s := newScene(t)
+			repeat := func(command string, from, to, step int) {
+				for first := from; first <= to; first += 500 {
+					s.expect("0", "EVAL", fmt.Sprintf("for i = %d, %d, %d do redis.call(%s) end return 0", first, min(first+499, to), step, command), "0")
+				}
+			}
+			repeat(add, 1, 3000, 1)
+			removal := s.during(func() { repeat(remove, 1, 3000, 2) })
+			repeat(add, 9000, 9000, 1)
+			s.mergeAround(removal, "DISKV.WATCH", 1, func() {
+				plan := parse[undone](t, s.undo(removal, "--json"))
+				require.Equal(t, undo.Report{Conflicts: 1}, plan.Report, add)
+				require.Contains(t, plan.Findings[0].Text, "--merge returns")
+			})
+			s.undone(undo.Report{Done: 1}, removal)
+		})
+	}
+}
+
+func TestUndoKeepsAMemberThatAClientHasAddedAgain(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		s := newScene(t)
+		s.send("SADD direct ada", "SADD scripted ada", "ZADD scored 1 ada", "SADD alone ada")
+		selection := s.mistake("SADD direct bob", "SADD scripted bob", "ZADD scored 1 bob", "SADD alone bob")
+		s.send("SADD direct bob", "EVAL redis.call('SADD','scripted','bob') 0", "ZADD scored 1 bob", "SREM alone nobody")
+		_, err := s.plainConn.Do("ZADD", "alone", "1", "bob")
+		require.ErrorContains(t, err, "WRONGTYPE")
+		s.undone(undo.Report{Conflicts: 3, Restored: 1}, selection)
+		s.expect("1", "SISMEMBER", "direct", "bob")
+	})
+}
