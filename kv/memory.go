@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"iter"
 	"math"
-	"strings"
 
 	"diskv/internal/data/piece"
 	"diskv/internal/release"
@@ -76,34 +75,6 @@ func (s *Store) free(reserve int64) int64 {
 		left = min(left, own-s.Memory())
 	}
 	return left + reserve
-}
-
-// FreeForShards returns the memory that arriving shards may take, so that the group still accepts writes. A cache evicts for them.
-// room is the present limit of the members, or 0 without one. That of the last batch may be outdated in an idle group.
-func (s *Store) FreeForShards(room int64) ShardSize {
-	free := func(limit, used int64) int64 {
-		const excess = minEvictionReserve / 2 // a full cache is a little above its limit, and so may its only shard be
-		switch {
-		case limit <= 0:
-			return unlimitedMemory
-		case s.mayEvictAll():
-			return limit + excess
-		case s.CanEvict(): // an unknown part, so at most what the reserve for arrivals can hold meanwhile
-			return limit - used + max(limit/arrivalReserve/2, excess)
-		case strings.HasPrefix(s.Policy(), "volatile"):
-			return limit - used + excess
-		}
-		return limit - used
-	}
-	if s.setup.settings.ValuesOnDisk == 0 {
-		return ShardSize{Whole: min(free(room, s.Memory()), free(s.MemoryCap(), s.Memory())), Resident: unlimitedMemory}
-	}
-	return ShardSize{Whole: free(s.MemoryCap(), s.Memory()), Resident: free(room, s.resident())}
-}
-
-// mayEvictAll reports whether the policy lets each present key go.
-func (s *Store) mayEvictAll() bool {
-	return strings.HasPrefix(s.Policy(), "allkeys") || s.CanEvict() && s.space.Expires == s.space.Keys
 }
 
 // resident returns the part of [Store.Memory] that counts toward the room of the members. With values-on-disk only

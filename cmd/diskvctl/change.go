@@ -85,6 +85,7 @@ type changeJSON struct {
 	Settled bool   `json:"settled"`
 
 	Large []largeShard `json:"large_shards,omitempty"`
+	Short []shortage   `json:"short_of_memory,omitempty"`
 	// Deletions are the mass deletions of a leaving group, which status no longer shows.
 	Deletions []string `json:"mass_deletions,omitempty"`
 }
@@ -118,7 +119,7 @@ func (ch *change) run(ctx context.Context) error {
 	})
 }
 
-// warn names what the clients will feel of a change, and records that in out. It refuses a shard that does not fit, except in a dry run.
+// warn names what the clients will feel of a change, and records that in out. It refuses shards that do not fit, except in a dry run.
 func (ch *change) warn(ctx context.Context, out *changeJSON, before, after *shard.Config) error {
 	if len(out.Moves) == 0 || ch.words[0] == "FORFEIT" { // its shards begin empty
 		return nil
@@ -128,13 +129,14 @@ func (ch *change) warn(ctx context.Context, out *changeJSON, before, after *shar
 		members = append(members, g.Servers...)
 	}
 	ch.warnOfClusterClients(ctx, members)
-	out.Large = ch.largeShards(ctx, before, after)
+	out.Large, out.Short = weigh(ch.sizesOf(ctx, out.Moves, before, after), before, after)
 	out.Deletions = ch.leavingDeletions(ctx, before)
-	misfit := ch.warnOfPauses(out.Large)
+	oneMisfit := ch.warnOfPauses(out.Large)
+	sumMisfit := ch.warnOfShortages(out.Short)
 	if ch.dryRun || ch.force {
 		return nil
 	}
-	return misfit
+	return cmp.Or(oneMisfit, sumMisfit)
 }
 
 // leavingDeletions returns the announcements of the group that leaves.

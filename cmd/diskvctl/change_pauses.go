@@ -8,18 +8,21 @@ import (
 
 	"diskv/cmd/internal/cli"
 	"diskv/internal/health"
+	"diskv/internal/redis/resp"
 	"diskv/kv"
 	"diskv/shard"
 )
 
-// Nobody serves a shard while it moves, and a shard that does not fit into its receiver holds up all later changes. So the
-// plan of a change asks the groups for the sizes of their large shards.
+// Nobody serves a shard while it moves, and shards that do not fit into their receiver hold up all later changes. So the
+// plan of a change asks the groups for the sizes of their shards.
 
 const (
 	// moveThroughput in bytes per second is about that of a network with 1 Gbit/s.
 	moveThroughput = 100 << 20
 	// longPause is the shortest time away that a plan names.
 	longPause = time.Second
+	// leastLargeShard in bytes keeps the plan for a full receiver from naming every shard.
+	leastLargeShard = 1 << 20
 )
 
 // largeShard is a moving shard that does not fit into its receiver, or would be away for long.
@@ -31,9 +34,17 @@ type largeShard struct {
 	Lacking int64         `json:"lacking_bytes,omitempty"`
 }
 
+// shortage describes a receiver whose free memory is less than the sum of its new shards.
+type shortage struct {
+	Group   shard.GroupID `json:"group"`
+	Bytes   int64         `json:"bytes"`
+	Lacking int64         `json:"lacking_bytes"`
+	Evicts  bool          `json:"evicts,omitempty"`
+}
+
 // groupSizes is the reply of DISKV.SHARDSIZES.
 type groupSizes struct {
-	free   kv.ShardSize
+	intake kv.ShardIntake
 	shards map[shard.ID]kv.ShardSize
 }
 
@@ -43,44 +54,90 @@ func (a *app) askSizes(ctx context.Context, g shard.Group) *groupSizes {
 		request, cancel := context.WithTimeout(ctx, probeTimeout)
 		v, err := a.client.Ask(request, address, "DISKV.SHARDSIZES")
 		cancel()
-		if err != nil || len(v.Elems)%3 != 2 {
-			continue
+		if err == nil && len(v.Elems) > 0 {
+			return readSizes(v.Elems)
 		}
-		sizes := &groupSizes{free: kv.ShardSize{Whole: v.Elems[0].Int, Resident: v.Elems[1].Int}, shards: map[shard.ID]kv.ShardSize{}}
-		for row := range slices.Chunk(v.Elems[2:], 3) {
-			sizes.shards[shard.ID(row[0].Int)] = kv.ShardSize{Whole: row[1].Int, Resident: row[2].Int}
-		}
-		return sizes
 	}
 	return nil
 }
 
-// largeShards returns those of a change, by their numbers.
-func (a *app) largeShards(ctx context.Context, before, after *shard.Config) (all []largeShard) {
-	known := map[shard.GroupID]*groupSizes{}
-	sizesOf := func(c *shard.Config, id shard.GroupID) *groupSizes {
-		if _, asked := known[id]; !asked {
-			g, _ := c.Group(id)
-			known[id] = a.askSizes(ctx, g)
+func readSizes(rows []resp.Value) *groupSizes {
+	numbers := func(row resp.Value) (n [8]int64) {
+		for i := range min(len(row.Elems), len(n)) {
+			n[i] = row.Elems[i].Int
 		}
-		return known[id]
+		return n
 	}
-	for id := range shard.ID(shard.Count) {
-		from, to := before.Owner[id], after.Owner[id]
-		if from == to || sizesOf(before, from) == nil {
-			continue
-		}
-		size := sizesOf(before, from).shards[id]
-		one := largeShard{Shard: id, To: to, Bytes: size.Whole, Seconds: float64(size.Whole) / moveThroughput}
-		if receiver := sizesOf(after, to); receiver != nil {
-			one.Lacking = size.Lacking(receiver.free)
-		}
-		if one.Lacking > 0 || one.Seconds > longPause.Seconds() {
-			all = append(all, one)
+	n := numbers(rows[0])
+	sizes := &groupSizes{
+		intake: kv.ShardIntake{Batch: kv.ShardSize{Whole: n[0], Resident: n[1]}, Spare: kv.ShardSize{Whole: n[2], Resident: n[3]}, Evicts: n[4] != 0},
+		shards: map[shard.ID]kv.ShardSize{},
+	}
+	for _, row := range rows[1:] {
+		n = numbers(row)
+		sizes.shards[shard.ID(n[0])] = kv.ShardSize{Whole: n[1], Resident: n[2]}
+	}
+	return sizes
+}
+
+// sizesOf returns the sizes of the groups that give or take shards in a change. It lacks those that do not answer.
+func (a *app) sizesOf(ctx context.Context, moves []move, before, after *shard.Config) map[shard.GroupID]*groupSizes {
+	all := map[shard.GroupID]*groupSizes{}
+	for _, g := range slices.Concat(after.Groups, before.Groups) {
+		affected := slices.ContainsFunc(moves, func(m move) bool { return m.From == g.ID || m.To == g.ID })
+		if _, asked := all[g.ID]; affected && !asked {
+			all[g.ID] = a.askSizes(ctx, g)
 		}
 	}
 	return all
 }
+
+// weigh returns the large shards of a change, and the receivers that are short of memory, both by their numbers.
+func weigh(sizes map[shard.GroupID]*groupSizes, before, after *shard.Config) (large []largeShard, short []shortage) {
+	sums := map[shard.GroupID]kv.ShardSize{}
+	for id := range shard.ID(shard.Count) {
+		from, to := before.Owner[id], after.Owner[id]
+		if from == to || sizes[from] == nil {
+			continue
+		}
+		size := sizes[from].shards[id]
+		sums[to] = kv.ShardSize{Whole: sums[to].Whole + size.Whole, Resident: sums[to].Resident + size.Resident}
+		one := largeShard{Shard: id, To: to, Bytes: size.Whole, Seconds: float64(size.Whole) / moveThroughput}
+		if sizes[to] != nil && size.Whole >= leastLargeShard {
+			one.Lacking = size.Lacking(sizes[to].intake.Batch)
+		}
+		if one.Lacking > 0 || one.Seconds > longPause.Seconds() {
+			large = append(large, one)
+		}
+	}
+	for _, g := range after.Groups {
+		if sizes[g.ID] == nil {
+			continue
+		}
+		sum, in := sums[g.ID], sizes[g.ID].intake
+		if sum.Lacking(in.Spare) > 0 {
+			lacking := max(sum.Whole-in.Spare.Whole, sum.Resident-in.Spare.Resident)
+			short = append(short, shortage{Group: g.ID, Bytes: sum.Whole, Lacking: lacking, Evicts: in.Evicts})
+		}
+	}
+	return large, short
+}
+
+// warnOfShortages lists some receivers. It returns an error if one of them cannot make room.
+func (a *app) warnOfShortages(all []shortage) (misfit error) {
+	for _, s := range all {
+		text := fmt.Sprintf("the shards for group %d have %s, and it lacks %s of memory for them", s.Group, cli.Size(s.Bytes), cli.Size(s.Lacking))
+		if s.Evicts {
+			a.Warnf("%s, so it may evict keys", text)
+			continue
+		}
+		a.Warnf("%s", text)
+		misfit = fmt.Errorf("nothing was changed, because the shards do not fit into group %d: %s", s.Group, misfitRemedy)
+	}
+	return misfit
+}
+
+const misfitRemedy = "raise its maxmemory or --max-memory, or delete keys (--force overrides)"
 
 // warnOfPauses lists some large shards. It returns an error if one of them does not fit.
 func (a *app) warnOfPauses(all []largeShard) (misfit error) {
@@ -90,7 +147,7 @@ func (a *app) warnOfPauses(all []largeShard) (misfit error) {
 			continue
 		}
 		a.Warnf("shard %d has %s, and group %d lacks %s of memory for it", s.Shard, cli.Size(s.Bytes), s.To, cli.Size(s.Lacking))
-		misfit = fmt.Errorf("nothing was changed, because shard %d does not fit into group %d: raise its maxmemory or --max-memory, or delete keys (--force overrides)", s.Shard, s.To)
+		misfit = fmt.Errorf("nothing was changed, because shard %d does not fit into group %d: %s", s.Shard, s.To, misfitRemedy)
 	}
 	return misfit
 }

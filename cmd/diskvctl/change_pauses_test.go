@@ -11,6 +11,7 @@ import (
 	"diskv/cmd/internal/cli"
 	"diskv/internal/release"
 	"diskv/server"
+	"diskv/shard"
 	"diskv/tests/bubble"
 	"diskv/tests/inproc"
 )
@@ -29,10 +30,57 @@ func TestChangeNamesAShardThatDoesNotFit(t *testing.T) {
 
 		plan := do("shard", "move", "3300", "2", "--dry-run")
 		require.Zero(t, plan.status)
-		require.Regexp(t, `shard 3300 has 4882 KiB, and group 2 lacks 18\d\d KiB`, plan.stderr)
+		require.Regexp(t, `shard 3300 has 4882 KiB, and group 2 lacks 20\d\d KiB`, plan.stderr)
 		require.Contains(t, do("shard", "move", "3300", "2").stderr, "nothing was changed, because shard 3300 does not fit into group 2")
 		require.Contains(t, do("shard", "move", "3300", "2", "--force", "--wait", "3s").stderr, "has not finished: shard 3300 cannot move")
-		retried(t, `shard 3300 cannot move, because group 2 lacks 1.8 MiB of memory for it; group 1 still serves it`, do, "status")
+		retried(t, `shard 3300 cannot move, because group 2 lacks 2(.0)? MiB of memory for the move; group 1 still serves it`, do, "status")
+	})
+}
+
+// twoGroups returns a cluster in which group 1 has shards 0 to 8191, and group 2 the others. Each has about 2 MB in small shards.
+func twoGroups(t *testing.T) (do func(...string) outcome, one, two *inproc.Group) {
+	t.Helper()
+	masters := inproc.StartShardmasters(t, 1)
+	one, two = inproc.StartSharded(t, masters, 1, 1), inproc.StartSharded(t, masters, 2, 1)
+	do = at(t, masters.Addrs...)
+	succeeds(t, do("shard", "join", "1", one.Addrs[0]))
+	succeeds(t, do("shard", "join", "2", two.Addrs[0]))
+	succeeds(t, do("shard", "move", "0-8191", "1"))
+	succeeds(t, do("shard", "move", "8192-16383", "2"))
+	for i := range 200 {
+		key := fmt.Sprint("key", i)
+		[]*inproc.Group{one, two}[shard.Of([]byte(key))/8192].Do(0, "SETRANGE", key, "20000", "x")
+	}
+	return do, one, two
+}
+
+func TestADrainThatDoesNotFitLeavesItsReceiverWritable(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		do, one, _ := twoGroups(t)
+		one.Do(0, "CONFIG", "SET", "maxmemory", "3mb")
+		require.Regexp(t, `the shards for group 1 have \d+ KiB, and it lacks 10\d\d KiB`, do("shard", "leave", "2", "--dry-run").stderr)
+		require.Contains(t, do("shard", "leave", "2").stderr, "nothing was changed, because the shards do not fit into group 1")
+		succeeds(t, do("shard", "leave", "2", "--force", "--wait", "0"))
+		retried(t, `group 1 lacks 1(.\d)? MiB of memory for the move; group 2 still serves it`, do, "status")
+		one.Do(0, "SETRANGE", "b", "100000", "x")
+		require.Equal(t, "OK", one.Do(0, "SET", "{b}2", "v"))
+
+		one.Do(0, "CONFIG", "SET", "maxmemory", "2mb") // a full group reports its need too
+		retried(t, `group 1 lacks 2.\d MiB of memory for the move`, do, "status")
+		one.Do(0, "CONFIG", "SET", "maxmemory", "5mb")
+		succeeds(t, do("shard", "balance"))
+	})
+}
+
+func TestACacheTakesMoreShardsThanFit(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		do, one, _ := twoGroups(t)
+		one.Do(0, "CONFIG", "SET", "maxmemory", "3mb", "maxmemory-policy", "allkeys-lru")
+		left := do("shard", "leave", "2")
+		require.Zero(t, left.status)
+		require.Contains(t, left.stderr, "so it may evict keys")
 	})
 }
 

@@ -8,7 +8,7 @@ import (
 
 // Shards describes the obstacles of a member of a sharded group.
 type Shards struct {
-	// A leader knows the shard that stays in its group, because its receiver lacks some bytes of memory.
+	// A leader knows the shard that stays in its group, because its receiver lacks some bytes of memory for the rest of the move.
 	Misfit, MisfitGroup, Lacking int64
 	// Starved is the number of a leader's own group if frozen shards wait for its memory, or else 0.
 	Starved int64
@@ -39,7 +39,7 @@ func (s *Shards) Stuck() string {
 	if s.Lacking == 0 {
 		return ""
 	}
-	return fmt.Sprintf("shard %d cannot move, because group %d lacks %s of memory for it", s.Misfit, s.MisfitGroup, Size(s.Lacking))
+	return fmt.Sprintf("shard %d cannot move, because group %d lacks %s of memory for the move", s.Misfit, s.MisfitGroup, Size(s.Lacking))
 }
 
 // Starving describes the shards that nobody serves, with the command that ends that, or returns "".
@@ -55,7 +55,7 @@ func (j *judge) shards() {
 	for m := range j.answering {
 		if s := &m.Facts.Shards; s.Lacking > 0 {
 			j.find(shardMisfits, s.Stuck()+"; "+j.Name+" still serves it",
-				fmt.Sprintf("Raise the maxmemory or --max-memory of group %d, or delete keys there or in that shard.", s.MisfitGroup))
+				fmt.Sprintf("Raise the maxmemory or --max-memory of group %d, or delete keys there or in the moving shards.", s.MisfitGroup))
 		}
 		if text, command := m.Facts.Shards.Starving(); text != "" {
 			// The text has the command, because status shows only the remedy of the full memory.

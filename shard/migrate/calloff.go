@@ -62,8 +62,7 @@ func (m *Mover) Starved() bool {
 }
 
 func (m *Mover) lacksMemory() bool {
-	free := m.measured.FreeForShards(m.room)
-	return m.full || free.Whole <= 0 || free.Resident <= 0
+	return m.full || m.measured.ShardIntake(m.room).Full
 }
 
 // stepCallOff asks the source of a stream if an order, a floor or a lack of memory calls for that.

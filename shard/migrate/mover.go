@@ -134,7 +134,7 @@ func (m *Mover) Step(now time.Duration, leading bool, incarnation uint64, state 
 }
 
 // Full records whether the group's data has reached its memory limit. A full
-// group asks for no further shards.
+// group takes no further shards.
 func (m *Mover) Full(full bool) { m.full = full }
 
 func word(s string) []byte { return []byte(s) }

@@ -2,26 +2,29 @@ package migrate
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
+	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/shard"
 )
 
 // Nobody serves a frozen shard. If it did not fit into its target, it would stay away, and its first part would fill that
-// group. So a target offers its free memory with each question, and the source freezes only a batch that fits.
+// group. So a target offers its free memory with each question, and the source freezes only a batch that fits. A full target
+// offers less than nothing: it gets no batch, but its source can name the missing memory.
 
 // Misfit is a shard that stays in its group, because its target lacks memory.
 type Misfit struct {
 	Shard   shard.ID
 	To      shard.GroupID
-	Lacking int64 // bytes; 0: no shard waits
+	Lacking int64 // bytes, for this shard and all others that wait for the target; 0: no shard waits
 }
 
 func (m Misfit) String() string {
 	const mebibyte = 1 << 20
-	return fmt.Sprintf("shard %d stays here, because group %d lacks %d MiB of memory for it: raise its maxmemory or --max-memory, or delete keys",
+	return fmt.Sprintf("shard %d stays here, because group %d lacks %d MiB of memory for the move: raise its maxmemory or --max-memory, or delete keys",
 		m.Shard, m.To, (m.Lacking+mebibyte-1)/mebibyte)
 }
 
@@ -41,7 +44,7 @@ func (m *Mover) misfitProblem() string {
 }
 
 // MeasureShards lets the mover offer the free memory of a store to its sources, and heed the offers of its targets. room
-// is as for [kv.Store.FreeForShards].
+// is as for [kv.Store.ShardIntake].
 func (m *Mover) MeasureShards(store *kv.Store, room int64) {
 	m.measured = store
 	m.room = room
@@ -58,14 +61,69 @@ func (m *Mover) Offered(config uint64, to shard.GroupID, free kv.ShardSize) {
 // is withdrawn.
 const offerTurn, offerTime = 4 * time.Second, 2 * time.Second
 
-// offer returns the memory that the next batch of a stream may take. Several sources must not count on the same bytes.
+// makesOffer reports whether the next question of a stream names the free memory.
+func (m *Mover) makesOffer(s *stream) bool {
+	return m.level >= release.FittingShards && m.measured != nil && !s.plain
+}
+
+// onlyReports reports whether a full group asks for the next batch of a stream just to show its lack of memory.
+func (m *Mover) onlyReports(s *stream) bool {
+	if !m.full || !s.betweenBatches() || !m.makesOffer(s) {
+		return false
+	}
+	free := m.measured.ShardIntake(m.room).Batch
+	return min(free.Whole, free.Resident) < 0
+}
+
+// offer returns the memory that the next batch of a stream may take. Several sources must not count on the same bytes, nor
+// on those of the chunks that are still to be installed.
 func (m *Mover) offer(s *stream) kv.ShardSize {
-	free, streams := m.measured.FreeForShards(m.room), int64(len(m.streams))
-	hasTurn := m.streams[int64(m.now/offerTurn)%streams] == s && m.now%offerTurn < offerTime
+	all := m.measured.ShardIntake(m.room).Batch
+	if m.onlyReports(s) {
+		return all
+	}
+	free, shares := all, int64(len(m.streams))
+	for _, each := range m.streams {
+		claim := each.claim()
+		free.Whole = max(free.Whole-claim.Whole, 0)
+		free.Resident = max(free.Resident-claim.Resident, 0)
+	}
+	hasTurn := m.streams[int64(m.now/offerTurn)%shares] == s && m.now%offerTurn < offerTime
 	if hasTurn && !slices.ContainsFunc(m.streams, func(other *stream) bool { return !other.stalled(m.now) }) {
 		return free
 	}
-	return kv.ShardSize{Whole: free.Whole / streams, Resident: free.Resident / streams}
+	return kv.ShardSize{Whole: min(free.Whole, max(all.Whole/shares, 0)), Resident: min(free.Resident, max(all.Resident/shares, 0))}
+}
+
+// chunkGrowth bounds the memory that one byte of a chunk takes. Tiny keys with deadlines come near it.
+const chunkGrowth = 8
+
+// uninstalled returns the most memory that the proposed chunks of a stream will take.
+func (s *stream) uninstalled() (bytes int64) {
+	for _, p := range s.proposed {
+		bytes += chunkGrowth * p.bytes
+	}
+	return bytes
+}
+
+// claim returns the most memory that a stream still takes without a new offer.
+func (s *stream) claim() kv.ShardSize {
+	bytes := s.uninstalled()
+	claim := kv.ShardSize{Whole: bytes, Resident: bytes}
+	if !s.ended && !s.betweenBatches() {
+		claim.Whole += max(s.offered.Whole-s.batch.bytes, 0)
+		claim.Resident += max(s.offered.Resident-s.batch.bytes, 0)
+	}
+	return claim
+}
+
+// awaitsInstalls reports whether the free memory is so short that the next offer must wait for the exact size of the last batch.
+func (m *Mover) awaitsInstalls(s *stream) bool {
+	if len(s.proposed) == 0 || !m.makesOffer(s) {
+		return false
+	}
+	free := m.measured.ShardIntake(m.room).Batch
+	return 2*s.uninstalled() > min(free.Whole, free.Resident)
 }
 
 // stalled reports whether a stream has long waited for its next batch.
@@ -81,17 +139,19 @@ func (m *Mover) fit(f *freeze, d kv.Departure, planned int64) int64 {
 		return planned
 	}
 	all := m.measured.Memory()
-	if (kv.ShardSize{Whole: all, Resident: all}).Lacking(*f.offer) == 0 {
+	offered := min(f.offer.Whole, f.offer.Resident)
+	if all <= offered {
 		return planned
 	}
 	var first shard.ID
 	var size kv.ShardSize
 	for _, bytes := range []int64{planned, planned / batchChunks / batchChunks, 1} {
 		first, size = m.measured.NextBatch(d, max(bytes, 1))
-		if size.Lacking(*f.offer) == 0 {
+		if offered >= 0 && size.Lacking(*f.offer) == 0 {
 			return max(bytes, 1)
 		}
 	}
-	f.misfit = Misfit{Shard: first, To: f.to, Lacking: size.Lacking(*f.offer)}
+	_, waiting := m.measured.NextBatch(d, math.MaxInt64)
+	f.misfit = Misfit{Shard: first, To: f.to, Lacking: max(waiting.Whole-f.offer.Whole, waiting.Resident-f.offer.Resident)}
 	return 0
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -38,6 +39,7 @@ type stream struct {
 	chunkBytes int           // the size of the next chunk; all its parts need the same
 	askedAt    time.Duration // time of the last question for a new chunk
 	wanting    bool          // the stream has asked for a batch, and has none of it yet
+	offered    kv.ShardSize  // with the last question for a batch
 	batch      batchProgress
 	latency    latency // from the question for a chunk to its effect
 
@@ -47,7 +49,8 @@ type stream struct {
 
 // proposal is a chunk on its way through the log.
 type proposal struct {
-	end   []byte        // cursor
+	end   []byte // cursor
+	bytes int64
 	begun time.Duration // time of its question, or of its arrival if it had to be frozen first
 }
 
@@ -106,10 +109,15 @@ func (m *Mover) mayPull(s *stream) bool {
 		return false
 	}
 	// The other group serves the shards of the next batch until they are wanted. So only they can wait.
-	betweenBatches := len(s.parts) == 0 && kv.StartsBatch(s.next)
+	if !s.betweenBatches() || m.onlyReports(s) {
+		return true
+	}
 	capped := m.pace.received.overdrawn() && !s.wanting // a wanted batch may be frozen by now
-	return !betweenBatches || !m.full && !capped
+	return !m.full && !capped && !m.awaitsInstalls(s)
 }
+
+// betweenBatches reports whether the next question of a stream is for a new batch.
+func (s *stream) betweenBatches() bool { return len(s.parts) == 0 && kv.StartsBatch(s.next) }
 
 // is reports whether s belongs to an entry of the group's state.
 func (s *stream) is(in kv.Incoming) bool {
@@ -150,9 +158,13 @@ func (m *Mover) pull(s *stream, servers []string) {
 	if m.level >= release.LevelInPull && !s.plain {
 		args = append(args, number(int(m.level)))
 	}
-	if m.level >= release.FittingShards && m.measured != nil && !s.plain {
+	reporting := m.onlyReports(s)
+	if m.makesOffer(s) {
 		free := m.offer(s)
-		args = append(args, number(uint64(max(free.Whole, 0))), number(uint64(max(free.Resident, 0))))
+		if s.betweenBatches() {
+			s.offered = free
+		}
+		args = append(args, strconv.AppendInt(nil, free.Whole, 10), strconv.AppendInt(nil, free.Resident, 10))
 		if s.callOff.arrival.Heir {
 			args = append(args, word("SEALED"))
 		}
@@ -167,6 +179,10 @@ func (m *Mover) pull(s *stream, servers []string) {
 		}
 		if err != nil || outdated || offset != len(s.parts) {
 			m.backOff(&s.ask, pullBackoffMin, pullBackoffMax)
+			return
+		}
+		if reporting { // the batch was frozen before the group filled up
+			m.repeatAfter(&s.ask, starvedInterval)
 			return
 		}
 		part, more, ok := readPart(v, offset)
@@ -217,7 +233,7 @@ func (m *Mover) install(s *stream, chunk []byte, head *kv.ChunkHead) {
 	if len(s.proposed) == 0 {
 		s.movedAt = m.now
 	}
-	s.proposed = append(s.proposed, proposal{end: head.Next, begun: max(s.askedAt, s.batch.arrivedAt)})
+	s.proposed = append(s.proposed, proposal{end: head.Next, bytes: int64(len(chunk)), begun: max(s.askedAt, s.batch.arrivedAt)})
 	s.next, s.ended = head.Next, head.Last
 	s.batch.bytes += int64(len(chunk))
 	m.pace.received.spend(int64(len(chunk)))

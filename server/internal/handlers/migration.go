@@ -21,7 +21,7 @@ var migrationHandlers = []handler{
 	{&kv.Spec{Name: "diskv.settled", Arity: -1, Flags: kv.Admin | kv.Stale | kv.NoMulti, Group: "diskv", Since: "0.1.0", Complexity: "O(1)",
 		Syntax: "[#shard]", Summary: "Tells how far the group has come in taking configs."}, settled},
 	{&kv.Spec{Name: "diskv.shardsizes", Arity: 1, Flags: kv.Admin | kv.Stale | kv.NoMulti, Group: "diskv", Since: "0.6.0", Complexity: "O(N) where N is the number of shards",
-		Summary: "Returns the group's free memory and the sizes of its large shards."}, shardSizes},
+		Summary: "Returns the group's free memory and the sizes of its shards."}, shardSizes},
 	{&kv.Spec{Name: "diskv.calloff", Arity: 1, Flags: kv.Admin | kv.NoMulti, Group: "diskv", Since: "0.6.0", Complexity: "O(N)",
 		Summary: "Returns the frozen shards that the group awaits to their sources."}, callOff},
 	{&kv.Spec{Name: "diskv.thaw", Arity: 7, Flags: kv.Admin | kv.Stale | kv.NoMulti, Group: "diskv", Since: "0.6.0", Complexity: "O(N)",
@@ -110,34 +110,33 @@ func thaw(c *Client, args [][]byte) {
 	}
 }
 
-// leastListedShard is the size in bytes from which DISKV.SHARDSIZES lists a shard.
-const leastListedShard = 1 << 20
-
-// shardSizes implements DISKV.SHARDSIZES. It returns the two numbers of the free memory, and then each large shard with its two sizes.
+// shardSizes implements DISKV.SHARDSIZES. Its reply is a list of rows of numbers. The first has the group's [kv.ShardIntake]: the
+// two sizes of a batch, the two of the spare memory, and whether it evicts. Each shard with keys follows, with its two sizes.
 func shardSizes(c *Client, _ [][]byte) {
 	if !c.member.Router.View().Sharded() {
 		c.fail(errNotSharded)
 		return
 	}
-	var numbers []int64
+	var rows [][]int64
 	err := c.member.Node.Do(func(r *replica.Replica) {
 		store := node.StoreOf(r)
 		room, _ := r.MemoryBounds()
-		free := store.FreeForShards(room)
-		numbers = append(numbers, free.Whole, free.Resident)
+		in := store.ShardIntake(room)
+		rows = append(rows, []int64{in.Batch.Whole, in.Batch.Resident, in.Spare.Whole, in.Spare.Resident, int64(boolInt(in.Evicts))})
 		for id, size := range store.ShardSizes() {
-			if size.Whole >= leastListedShard {
-				numbers = append(numbers, int64(id), size.Whole, size.Resident)
-			}
+			rows = append(rows, []int64{int64(id), size.Whole, size.Resident})
 		}
 	})
 	if err != nil {
 		c.stopped()
 		return
 	}
-	reply := resp.AppendArray(nil, len(numbers))
-	for _, n := range numbers {
-		reply = resp.AppendInt(reply, n)
+	reply := resp.AppendArray(nil, len(rows))
+	for _, row := range rows {
+		reply = resp.AppendArray(reply, len(row))
+		for _, n := range row {
+			reply = resp.AppendInt(reply, n)
+		}
 	}
 	c.replies.Raw(reply)
 }

@@ -1,0 +1,66 @@
+package kv
+
+import "strings"
+
+// A move that filled its receiver would make that group refuse the writes to its own shards, and take every byte that an
+// operator frees. So arriving shards leave a share of the limit to the clients, unless the group can evict for them.
+
+// clientsShare is the divisor of the limit for that share.
+const clientsShare = 16
+
+// ShardIntake tells how much of other groups' shards a group can take.
+type ShardIntake struct {
+	Batch  ShardSize // at once; a cache evicts for it
+	Spare  ShardSize // in all, without an eviction
+	Evicts bool      // the group makes room for more than Spare
+	Full   bool      // the headroom is used up too
+}
+
+// ShardIntake returns the memory that arriving shards may take, so that the group still accepts writes. room is the present
+// limit of the members, or 0 without one. That of the last batch may be outdated in an idle group.
+func (s *Store) ShardIntake(room int64) ShardIntake {
+	// A group with little data cannot know yet whether its keys will have deadlines.
+	ofQuarter := s.freeBy(room, func(limit, used int64) int64 { return limit/4 - used })
+	mayBecomeCache := strings.HasPrefix(s.Policy(), "volatile") && min(ofQuarter.Whole, ofQuarter.Resident) > 0
+	in := ShardIntake{Evicts: s.CanEvict() || s.mayEvictAll() || mayBecomeCache}
+	left := s.freeBy(room, func(limit, used int64) int64 { return limit - used })
+	in.Spare = s.freeBy(room, func(limit, used int64) int64 { return limit - limit/clientsShare - used })
+	in.Batch = in.Spare
+	if in.Evicts {
+		in.Batch = s.freeBy(room, s.freeInCache)
+		left = in.Batch
+	}
+	in.Full = min(left.Whole, left.Resident) <= 0
+	return in
+}
+
+// freeBy applies a formula to both limits of the group.
+func (s *Store) freeBy(room int64, formula func(limit, used int64) int64) ShardSize {
+	free := func(limit, used int64) int64 {
+		if limit <= 0 {
+			return unlimitedMemory
+		}
+		return formula(limit, used)
+	}
+	if s.setup.settings.ValuesOnDisk == 0 {
+		return ShardSize{Whole: min(free(room, s.Memory()), free(s.MemoryCap(), s.Memory())), Resident: unlimitedMemory}
+	}
+	return ShardSize{Whole: free(s.MemoryCap(), s.Memory()), Resident: free(room, s.resident())}
+}
+
+// freeInCache returns the size of a batch for which a cache can make room.
+func (s *Store) freeInCache(limit, used int64) int64 {
+	const excess = minEvictionReserve / 2 // a full cache is a little above its limit, and so may its only shard be
+	switch {
+	case s.mayEvictAll():
+		return limit + excess
+	case s.CanEvict(): // an unknown part, so at most what the reserve for arrivals can hold meanwhile
+		return limit - used + max(limit/arrivalReserve/2, excess)
+	}
+	return limit - used + excess
+}
+
+// mayEvictAll reports whether the policy lets each present key go.
+func (s *Store) mayEvictAll() bool {
+	return strings.HasPrefix(s.Policy(), "allkeys") || s.CanEvict() && s.space.Expires == s.space.Keys
+}
