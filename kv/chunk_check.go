@@ -21,7 +21,7 @@ import (
 var errPartDiffers = errors.New("a part has another type or form than the one before")
 
 // ChunkChecker checks the layout of the collections in the chunks of one stream. The zero
-// value is ready. It cannot check a collection whose earlier parts it has not seen.
+// value is ready. It cannot check a collection whose earlier parts it has not seen, so it keeps a copy of them.
 type ChunkChecker struct {
 	key        []byte // of unfinished
 	unfinished Collection
@@ -41,6 +41,17 @@ func (c *ChunkChecker) Check(chunk []byte) error {
 	}
 	*c = next
 	return nil
+}
+
+// CheckChunk is [ChunkChecker.Check] without a copy: it uses the parts that the store has installed. So it skips the rest of
+// a collection unless the chunk is the next one of its stream.
+func (s *Store) CheckChunk(chunk []byte) error {
+	head, entries, err := sharding.ReadChunk(chunk)
+	if err != nil {
+		return err
+	}
+	_, err = checkerAfter(s.shards.Partial(&head), 0).entries(entries)
+	return err
 }
 
 // checkerAfter returns a checker that has seen the received parts of an unfinished shard, which may be nil.

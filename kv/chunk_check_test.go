@@ -56,6 +56,8 @@ func (x *transfer) run(t *testing.T, limit int) (reply string, objection error) 
 		chunk, err := x.from.Chunk(cursor, limit)
 		require.NoError(t, err)
 		if objection == nil {
+			twin := x.leader
+			require.Equal(t, twin.Check(chunk), x.to.CheckChunk(chunk), "the installed parts serve as well as a copy")
 			if objection = x.leader.Check(chunk); objection != nil {
 				require.Equal(t, objection, x.leader.Check(chunk), "the same chunk again")
 			}

@@ -43,8 +43,8 @@ type stream struct {
 	batch      batchProgress
 	latency    latency // from the question for a chunk to its effect
 
-	checker kv.ChunkChecker
-	refusal error // of the last chunk
+	checker kv.ChunkChecker // for level 0.1
+	refusal error           // of the last chunk
 }
 
 // proposal is a chunk on its way through the log.
@@ -200,8 +200,7 @@ func (m *Mover) pull(s *stream, servers []string) {
 			m.backOff(&s.ask, pullBackoffMax, effectTimeout)
 			return
 		}
-		// At level 0.1 the state installs any layout, and a replay must do the same.
-		s.refusal = s.checker.Check(chunk)
+		s.refusal = m.check(s, chunk)
 		if s.refusal != nil {
 			m.backOff(&s.ask, pullBackoffMax, effectTimeout)
 			return
@@ -225,6 +224,17 @@ func (m *Mover) pull(s *stream, servers []string) {
 			}
 		})
 	}, args...)
+}
+
+// check returns an error if a chunk has an inconsistent value. At level 0.1 the state installs any layout, and a replay must do
+// the same. So the leader checks every part, and needs a second copy of the arriving collection for that. Later the state refuses
+// such a chunk itself. The stream then restarts at that chunk, and this check finds the reason.
+func (m *Mover) check(s *stream, chunk []byte) error {
+	if m.level < release.CheckedChunks || m.measured == nil {
+		return s.checker.Check(chunk)
+	}
+	s.checker = kv.ChunkChecker{}
+	return m.measured.CheckChunk(chunk)
 }
 
 // install proposes the next chunk of a stream.

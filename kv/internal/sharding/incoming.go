@@ -204,6 +204,15 @@ func (s *State) installEntries(in *incoming, entries []byte, ahead, now int64) (
 	return cost
 }
 
+// Partial returns the received keys of the shard that a chunk continues, or nil if it is not the next one of a stream.
+func (s *State) Partial(h *ChunkHead) *keyspace.ShardData {
+	i, ok := s.findIncoming(way{h.Config, h.From, h.To})
+	if !ok || !bytes.Equal(h.Start, s.incoming[i].cursor) {
+		return nil
+	}
+	return s.incoming[i].partial
+}
+
 // mutablePartial returns the received part of a shard, for a change.
 func (s *State) mutablePartial(in *incoming, id shard.ID) *keyspace.ShardData {
 	if in.partial == nil {
