@@ -182,6 +182,11 @@ func (s *Store) WaitingBytes(of Departure) int64 { return s.shards.WaitingBytes(
 // ShardSizes yields the served shards that have keys.
 func (s *Store) ShardSizes() iter.Seq2[shard.ID, ShardSize] { return s.shards.Sizes() }
 
+// ShardElements returns the number of keys of a served shard, and estimates the entries of its collections from a sample of keys.
+func (s *Store) ShardElements(id shard.ID, sample int) (keys, entries int64) {
+	return s.shards.Elements(id, sample)
+}
+
 // NextBatch returns the first shard and the size of the batch that [AppendFreeze] would freeze now, for some bytes.
 func (s *Store) NextBatch(of Departure, bytes int64) (first shard.ID, size ShardSize) {
 	return s.shards.NextBatch(of, bytes, s.level)

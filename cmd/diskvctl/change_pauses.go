@@ -19,6 +19,8 @@ import (
 const (
 	// moveThroughput in bytes per second is about that of a network with 1 Gbit/s.
 	moveThroughput = 100 << 20
+	// The receiver of a shard needs about so much CPU time for each key, and for each entry of a collection.
+	keyTime, entryTime = 2 * time.Microsecond, time.Microsecond
 	// longPause is the shortest time away that a plan names.
 	longPause = time.Second
 	// leastLargeShard in bytes keeps the plan for a full receiver from naming every shard.
@@ -30,6 +32,7 @@ type largeShard struct {
 	Shard   shard.ID      `json:"shard"`
 	To      shard.GroupID `json:"to"`
 	Bytes   int64         `json:"bytes"`
+	Keys    int64         `json:"keys,omitempty"`
 	Seconds float64       `json:"seconds_away"`
 	Lacking int64         `json:"lacking_bytes,omitempty"`
 }
@@ -45,7 +48,19 @@ type shortage struct {
 // groupSizes is the reply of DISKV.SHARDSIZES.
 type groupSizes struct {
 	intake kv.ShardIntake
-	shards map[shard.ID]kv.ShardSize
+	shards map[shard.ID]contents
+}
+
+// contents describes a shard. Only a large one has the numbers of its elements.
+type contents struct {
+	kv.ShardSize
+	keys, entries int64
+}
+
+// secondsAway estimates the time of the shard's move. Its chunks travel while earlier ones are installed.
+func (c contents) secondsAway() float64 {
+	installing := time.Duration(c.keys)*keyTime + time.Duration(c.entries)*entryTime
+	return max(float64(c.Whole)/moveThroughput, installing.Seconds())
 }
 
 // askSizes returns the sizes of a group, or nil if no member tells them. Releases before 0.6 do not.
@@ -71,11 +86,11 @@ func readSizes(rows []resp.Value) *groupSizes {
 	n := numbers(rows[0])
 	sizes := &groupSizes{
 		intake: kv.ShardIntake{Batch: kv.ShardSize{Whole: n[0], Resident: n[1]}, Spare: kv.ShardSize{Whole: n[2], Resident: n[3]}, Evicts: n[4] != 0},
-		shards: map[shard.ID]kv.ShardSize{},
+		shards: map[shard.ID]contents{},
 	}
 	for _, row := range rows[1:] {
 		n = numbers(row)
-		sizes.shards[shard.ID(n[0])] = kv.ShardSize{Whole: n[1], Resident: n[2]}
+		sizes.shards[shard.ID(n[0])] = contents{ShardSize: kv.ShardSize{Whole: n[1], Resident: n[2]}, keys: n[3], entries: n[4]}
 	}
 	return sizes
 }
@@ -102,7 +117,7 @@ func weigh(sizes map[shard.GroupID]*groupSizes, before, after *shard.Config) (la
 		}
 		size := sizes[from].shards[id]
 		sums[to] = kv.ShardSize{Whole: sums[to].Whole + size.Whole, Resident: sums[to].Resident + size.Resident}
-		one := largeShard{Shard: id, To: to, Bytes: size.Whole, Seconds: float64(size.Whole) / moveThroughput}
+		one := largeShard{Shard: id, To: to, Bytes: size.Whole, Keys: size.keys, Seconds: size.secondsAway()}
 		if sizes[to] != nil && size.Whole >= leastLargeShard {
 			one.Lacking = size.Lacking(sizes[to].intake.Batch)
 		}
@@ -143,7 +158,7 @@ const misfitRemedy = "raise its maxmemory or --max-memory, or delete keys (--for
 func (a *app) warnOfPauses(all []largeShard) (misfit error) {
 	for _, s := range all {
 		if s.Lacking == 0 {
-			a.Warnf("shard %d has %s, so its commands wait for about %.1f s, if it moves at %s/s", s.Shard, cli.Size(s.Bytes), s.Seconds, cli.Size(moveThroughput))
+			a.Warnf("shard %d has %s in %s, so its commands wait for about %.1f s, or longer on slow or busy machines", s.Shard, cli.Size(s.Bytes), cli.Count(int(s.Keys), "key"), s.Seconds)
 			continue
 		}
 		a.Warnf("shard %d has %s, and group %d lacks %s of memory for it", s.Shard, cli.Size(s.Bytes), s.To, cli.Size(s.Lacking))

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -10,6 +11,7 @@ import (
 
 	"diskv/cmd/internal/cli"
 	"diskv/internal/release"
+	"diskv/kv"
 	"diskv/server"
 	"diskv/shard"
 	"diskv/tests/bubble"
@@ -122,8 +124,35 @@ func TestCallOffReturnsAFrozenShard(t *testing.T) {
 func TestChangeNamesALongPause(t *testing.T) {
 	var warnings strings.Builder
 	a := &app{Program: cli.Program{Err: &warnings}}
-	require.NoError(t, a.warnOfPauses([]largeShard{{Shard: 7, Bytes: 1 << 30, Seconds: 10.24}}))
-	require.Contains(t, warnings.String(), "shard 7 has 1024 MiB, so its commands wait for about 10.2 s")
+	require.NoError(t, a.warnOfPauses([]largeShard{{Shard: 7, Bytes: 1 << 30, Keys: 2, Seconds: 10.24}}))
+	require.Contains(t, warnings.String(), "shard 7 has 1024 MiB in 2 keys, so its commands wait for about 10.2 s")
+}
+
+func TestManyElementsMakeALongPause(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		masters := inproc.StartShardmasters(t, 1)
+		one := inproc.StartSharded(t, masters, 1, 1)
+		succeeds(t, at(t, masters.Addrs...)("shard", "join", "1", one.Addrs[0]))
+		one.Do(0, append([]string{"RPUSH", "b"}, slices.Repeat([]string{strings.Repeat("x", 1000)}, 3000)...)...)
+		one.Do(0, "SET", "{b}2", "v")
+		a := &app{client: openClient(t, one)}
+		sizes := a.askSizes(t.Context(), shard.Group{Servers: one.Addrs})
+		require.EqualValues(t, 2, sizes.shards[3300].keys)
+		require.EqualValues(t, 3000, sizes.shards[3300].entries)
+
+		sizes.shards[1] = contents{ShardSize: kv.ShardSize{Whole: 54 << 20}, keys: 1, entries: 3e6}
+		sizes.shards[2] = contents{ShardSize: kv.ShardSize{Whole: 54 << 20}, keys: 1e6}
+		sizes.shards[3] = contents{ShardSize: kv.ShardSize{Whole: 54 << 20}, keys: 1, entries: 1e4}
+		var before, after shard.Config
+		for id := range shard.Count {
+			before.Owner[id] = 1
+			after.Owner[id] = 2
+		}
+		large, _ := weigh(map[shard.GroupID]*groupSizes{1: sizes}, &before, &after)
+		require.Len(t, large, 2)
+		require.Equal(t, []shard.ID{1, 2}, []shard.ID{large[0].Shard, large[1].Shard})
+	})
 }
 
 func TestToolsWarnOfClusterClientsAtAGroupThatForwards(t *testing.T) {

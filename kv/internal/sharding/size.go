@@ -39,6 +39,28 @@ func (s *State) Sizes() iter.Seq2[shard.ID, Size] {
 	}
 }
 
+// Elements returns the number of keys of a served shard, and estimates the entries of its collections from its first keys.
+func (s *State) Elements(id shard.ID, sample int) (keys, entries int64) {
+	const coldEntryBytes = 32 // a guess, because a stub does not count its entries
+	d := s.dataOf(id)
+	if d == nil {
+		return 0, 0
+	}
+	var seen int64
+	d.Items.Ascend(func(it keyspace.Item) bool {
+		switch {
+		case !it.Cold():
+			entries += int64(it.Count())
+		case it.Kind() != keyspace.TypeString:
+			entries += int64(it.ValueLen() / coldEntryBytes)
+		}
+		seen += it.Size()
+		sample--
+		return sample > 0
+	})
+	return int64(d.Items.Len()), int64(float64(entries) * (float64(d.Bytes) / float64(max(seen, 1))))
+}
+
 // dataOf returns the keys of a served shard, or nil.
 func (s *State) dataOf(id shard.ID) *keyspace.ShardData { return s.space.DBs[0].Shards[id] }
 

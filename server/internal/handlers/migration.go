@@ -110,8 +110,16 @@ func thaw(c *Client, args [][]byte) {
 	}
 }
 
+const (
+	// leastCountedShard is the size in bytes below which a shard has too few elements for a long pause.
+	leastCountedShard = 2 << 20
+	// sampledKeys bounds the time for which DISKV.SHARDSIZES holds up the event loop. Each shard gets a share by its size.
+	sampledKeys = 1 << 16
+)
+
 // shardSizes implements DISKV.SHARDSIZES. Its reply is a list of rows of numbers. The first has the group's [kv.ShardIntake]: the
-// two sizes of a batch, the two of the spare memory, and whether it evicts. Each shard with keys follows, with its two sizes.
+// two sizes of a batch, the two of the spare memory, and whether it evicts. Each shard with keys follows, with its two sizes,
+// its keys and its entries.
 func shardSizes(c *Client, _ [][]byte) {
 	if !c.member.Router.View().Sharded() {
 		c.fail(errNotSharded)
@@ -123,8 +131,13 @@ func shardSizes(c *Client, _ [][]byte) {
 		room, _ := r.MemoryBounds()
 		in := store.ShardIntake(room)
 		rows = append(rows, []int64{in.Batch.Whole, in.Batch.Resident, in.Spare.Whole, in.Spare.Resident, int64(boolInt(in.Evicts))})
+		bytesPerSample := max(store.Memory()/sampledKeys, 1)
 		for id, size := range store.ShardSizes() {
-			rows = append(rows, []int64{int64(id), size.Whole, size.Resident})
+			var keys, entries int64
+			if size.Whole >= leastCountedShard {
+				keys, entries = store.ShardElements(id, int(size.Whole/bytesPerSample)+1)
+			}
+			rows = append(rows, []int64{int64(id), size.Whole, size.Resident, keys, entries})
 		}
 	})
 	if err != nil {
