@@ -34,6 +34,14 @@ func (s *Store) ShardIntake(room int64) ShardIntake {
 	return in
 }
 
+// NewGroupIntake returns the bounds for an empty group that joins the cluster, and takes over the maxmemory and the policy of this one.
+func (s *Store) NewGroupIntake() ShardIntake {
+	empty := NewSharded(s.shards.Group())
+	empty.setup.settings.MaxMemory = s.setup.settings.MaxMemory
+	empty.setup.settings.Policy = s.setup.settings.Policy
+	return empty.ShardIntake(0)
+}
+
 // freeBy applies a formula to both limits of the group.
 func (s *Store) freeBy(room int64, formula func(limit, used int64) int64) ShardSize {
 	free := func(limit, used int64) int64 {

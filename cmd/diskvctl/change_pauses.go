@@ -47,8 +47,9 @@ type shortage struct {
 
 // groupSizes is the reply of DISKV.SHARDSIZES.
 type groupSizes struct {
-	intake kv.ShardIntake
-	shards map[shard.ID]contents
+	intake     kv.ShardIntake
+	ofNewGroup kv.ShardIntake // which takes over the settings of this one
+	shards     map[shard.ID]contents
 }
 
 // contents describes a shard. Only a large one has the numbers of its elements.
@@ -69,7 +70,7 @@ func (a *app) askSizes(ctx context.Context, g shard.Group) *groupSizes {
 		request, cancel := context.WithTimeout(ctx, probeTimeout)
 		v, err := a.client.Ask(request, address, "DISKV.SHARDSIZES")
 		cancel()
-		if err == nil && len(v.Elems) > 0 {
+		if err == nil && len(v.Elems) >= 2 {
 			return readSizes(v.Elems)
 		}
 	}
@@ -83,13 +84,13 @@ func readSizes(rows []resp.Value) *groupSizes {
 		}
 		return n
 	}
-	n := numbers(rows[0])
-	sizes := &groupSizes{
-		intake: kv.ShardIntake{Batch: kv.ShardSize{Whole: n[0], Resident: n[1]}, Spare: kv.ShardSize{Whole: n[2], Resident: n[3]}, Evicts: n[4] != 0},
-		shards: map[shard.ID]contents{},
+	intake := func(row resp.Value) kv.ShardIntake {
+		n := numbers(row)
+		return kv.ShardIntake{Batch: kv.ShardSize{Whole: n[0], Resident: n[1]}, Spare: kv.ShardSize{Whole: n[2], Resident: n[3]}, Evicts: n[4] != 0}
 	}
-	for _, row := range rows[1:] {
-		n = numbers(row)
+	sizes := &groupSizes{intake: intake(rows[0]), ofNewGroup: intake(rows[1]), shards: map[shard.ID]contents{}}
+	for _, row := range rows[2:] {
+		n := numbers(row)
 		sizes.shards[shard.ID(n[0])] = contents{ShardSize: kv.ShardSize{Whole: n[1], Resident: n[2]}, keys: n[3], entries: n[4]}
 	}
 	return sizes
@@ -104,7 +105,20 @@ func (a *app) sizesOf(ctx context.Context, moves []move, before, after *shard.Co
 			all[g.ID] = a.askSizes(ctx, g)
 		}
 	}
+	for _, m := range moves {
+		if _, joined := before.Group(m.To); !joined && all[m.To] != nil && all[m.From] != nil {
+			all[m.To].inherit(all[m.From].ofNewGroup)
+		}
+	}
 	return all
+}
+
+// inherit adds the bounds that a joining group gets with the settings of its cluster.
+func (g *groupSizes) inherit(bounds kv.ShardIntake) {
+	in := &g.intake
+	in.Batch.Whole = min(in.Batch.Whole, bounds.Batch.Whole)
+	in.Spare.Whole = min(in.Spare.Whole, bounds.Spare.Whole)
+	in.Evicts = in.Evicts || bounds.Evicts
 }
 
 // weigh returns the large shards of a change, and the receivers that are short of memory, both by their numbers.

@@ -86,6 +86,20 @@ func TestACacheTakesMoreShardsThanFit(t *testing.T) {
 	})
 }
 
+func TestAJoinHeedsTheMaxmemoryOfTheCluster(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		masters := inproc.StartShardmasters(t, 1)
+		one, two := inproc.StartSharded(t, masters, 1, 1), inproc.StartSharded(t, masters, 2, 1)
+		do := at(t, masters.Addrs...)
+		succeeds(t, do("shard", "join", "1", one.Addrs[0]))
+		one.Do(0, "SETRANGE", "a", "5000000", "x")
+		require.Empty(t, do("shard", "join", "2", two.Addrs[0], "--dry-run").stderr)
+		one.Do(0, "CONFIG", "SET", "maxmemory", "3mb")
+		require.Contains(t, do("shard", "join", "2", two.Addrs[0]).stderr, "nothing was changed, because shard 15495 does not fit into group 2")
+	})
+}
+
 func TestCallOffReturnsAFrozenShard(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
