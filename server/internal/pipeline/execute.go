@@ -44,9 +44,16 @@ func (e *executor) asksReplica(req *command.Request) bool {
 	case req.Write:
 		return readOnly && req.IdleKind == 0 && e.tries(req)
 	case req.Keyed:
-		return readOnly && req.Blocks()
+		return readOnly && (req.Blocks() || req.Step && req.Spec == command.Transaction)
 	}
 	return true
+}
+
+// queuesAtReplica reports whether a follower that does not forward takes a request into a transaction. It answers the EXEC of
+// such reads with a linearizable read.
+func (e *executor) queuesAtReplica(req *command.Request, d route.Destination) bool {
+	s := e.session
+	return d.Reading && s.State.ReadOnly && !req.Write && !s.Native && !s.Forwarded
 }
 
 // clientShardWait is the longest time that a cluster client waits for a moving shard. TRYAGAIN would also fail the later writes of all

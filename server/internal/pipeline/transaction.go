@@ -56,7 +56,7 @@ func (p *Pipeline) admit(cmd *command.Command) (refusal string) {
 		return refusal
 	}
 	d := p.member.Router.Await(&req.Prepared)
-	if !d.Here && !p.executor.forwardsTo(d) {
+	if !d.Here && !p.executor.forwardsTo(d) && !p.executor.queuesAtReplica(req, d) {
 		return req.Redirect(d)
 	}
 	if req.Keyed {
