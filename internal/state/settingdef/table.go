@@ -93,7 +93,7 @@ var Topics = []Topic{
 		{Name: "max-value-bytes", Flag: true, Scope: Start, Unit: Bytes, Implied: "a sixteenth of --max-memory, from 8 to 512 MiB",
 			Help: "maximum size of a value in `bytes`"},
 		{Name: "max-copy-throughput", Flag: true, Scope: Member, Unit: Bytes, Implied: "none",
-			Help: "cap in `bytes` per second for full copies and shard moves"},
+			Help: "`bytes` per second for copies and moves; uncapped within one shard"},
 		{Name: "databases", Flag: true, Scope: Option, Unit: Count, Default: "16",
 			Help: "`number` of databases for SELECT; a sharded cluster has one"},
 		{Name: "min-free-bytes", Flag: true, Scope: Start, Unit: Bytes, Default: mib(256),
