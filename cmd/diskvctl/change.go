@@ -99,6 +99,9 @@ func (ch *change) run(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		if _, member := before.Group(ch.leaving); ch.words[0] == "LEAVE" && !member {
+			return ch.repeatLeave(ctx, before)
+		}
 		after, err := ch.preview(request, before)
 		if err != nil {
 			return err

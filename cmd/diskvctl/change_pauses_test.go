@@ -65,13 +65,16 @@ func TestADrainThatDoesNotFitLeavesItsReceiverWritable(t *testing.T) {
 		require.Contains(t, do("shard", "leave", "2").stderr, "nothing was changed, because the shards do not fit into group 1")
 		succeeds(t, do("shard", "leave", "2", "--force", "--wait", "0"))
 		retried(t, `group 1 lacks 1(.\d)? MiB of memory for the move; group 2 still serves it`, do, "status")
+		require.Contains(t, do("shard", "leave", "2", "--wait", "0").stdout, "is not drained yet")
 		one.Do(0, "SETRANGE", "b", "100000", "x")
 		require.Equal(t, "OK", one.Do(0, "SET", "{b}2", "v"))
 
 		one.Do(0, "CONFIG", "SET", "maxmemory", "2mb") // a full group reports its need too
 		retried(t, `group 1 lacks 2.\d MiB of memory for the move`, do, "status")
+		require.Contains(t, do("shard", "leave", "2", "--wait", "1s").stderr, "has not finished")
 		one.Do(0, "CONFIG", "SET", "maxmemory", "5mb")
-		succeeds(t, do("shard", "balance"))
+		again := do("shard", "leave", "2")
+		require.Contains(t, again.stdout+again.stderr, "is drained")
 	})
 }
 
@@ -110,13 +113,14 @@ func TestCallOffReturnsAFrozenShard(t *testing.T) {
 		succeeds(t, do("shard", "join", "2", two.Addrs[0]))
 		succeeds(t, do("shard", "move", "3300", "1"))
 		require.Contains(t, do("shard", "call-off", "3").stderr, "group 3 is not known")
-		succeeds(t, do("shard", "call-off", "2"))
+		require.Contains(t, do("shard", "call-off", "2").stdout, "nothing to call off")
 
 		one.Do(0, "SETRANGE", "b", "5000000", "x")
 		one.Do(0, "EXPIRE", "b", "100000")
 		two.Do(0, "CONFIG", "SET", "maxmemory", "3mb")
 		config := parse[changeJSON](t, do("shard", "move", "3300", "2", "--force", "--wait", "0", "--json")).Config
 		retried(t, `shard 3300 cannot move`, do, "status")
+		require.Contains(t, do("shard", "call-off", "2").stdout, "nothing to call off")
 		source := openClient(t, one)
 		require.Eventually(t, func() bool { // a question without an offer freezes the shard, like one from before the limit
 			_, err := source.Ask(t.Context(), one.Addrs[0], "DISKV.PULL", fmt.Sprint(config), "2", "", "1000", "0", "0", fmt.Sprint(int(release.Current)))
@@ -186,5 +190,7 @@ func TestToolsWarnOfClusterClientsAtAGroupThatForwards(t *testing.T) {
 		require.GreaterOrEqual(t, warnings(), 2)
 		succeeds(t, ctl(t, "--addr", one.Addrs[0], "option", "set", "forward", "no"))
 		require.Zero(t, warnings())
+		retried(t, "because the group has turned forwarding off", do, "status")
+		require.NotContains(t, do("status").stdout, "option set forward")
 	})
 }

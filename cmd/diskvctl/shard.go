@@ -91,7 +91,6 @@ processes running until the command reports that it is drained.`,
 			}
 			ch.words, ch.leaving = []string{"LEAVE", args[0]}, id
 			ch.apply = func(ctx context.Context, m *client.Shardmaster) (uint64, error) { return m.Leave(ctx, id) }
-			ch.check = func(_ context.Context, c *shard.Config) error { return checkGroup(c, id) }
 			return ch.run(cmd.Context())
 		},
 	})

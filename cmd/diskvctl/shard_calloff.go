@@ -42,8 +42,11 @@ func (a *app) callOff(ctx context.Context, id shard.GroupID) error {
 		return fmt.Errorf("group %d is not known to the shardmasters: diskvctl status lists the groups", id)
 	}
 	var refusal error
+	var effect bool
 	state, done := a.poll(ctx, fmt.Sprint("group ", id), func() (pending string) {
-		pending, refusal = a.orderCallOff(ctx, groups[i].Servers)
+		var frozen bool
+		pending, frozen, refusal = a.orderCallOff(ctx, groups[i].Servers)
+		effect = effect || frozen
 		return pending
 	})
 	if refusal != nil {
@@ -52,20 +55,25 @@ func (a *app) callOff(ctx context.Context, id shard.GroupID) error {
 	if !done {
 		return fmt.Errorf("the call-off is not confirmed, so run the command again: %s", state)
 	}
-	return a.Line(map[string]shard.GroupID{"group": id}, "called off: the shards that group %d awaits stay in their old groups until they fit", id)
+	out := map[string]any{"group": id, "called_off": effect}
+	if !effect {
+		return a.Line(out, "nothing to call off: no shard is frozen on its way to group %d", id)
+	}
+	return a.Line(out, "called off: the shards that group %d awaits stay in their old groups until they fit", id)
 }
 
-// orderCallOff sends the order once. pending is empty after a confirmation or a refusal.
-func (a *app) orderCallOff(ctx context.Context, members []string) (pending string, refusal error) {
+// orderCallOff sends the order once. pending is empty after a confirmation or a refusal. frozen is false if the order has
+// certainly had no effect.
+func (a *app) orderCallOff(ctx context.Context, members []string) (pending string, frozen bool, refusal error) {
 	for _, address := range members {
 		v, err := a.client.Ask(ctx, address, "DISKV.CALLOFF")
 		code, _, _ := strings.Cut(string(v.Str), " ")
 		switch {
 		case err == nil, code == "ERR", code == "NOPERM":
-			return "", err
+			return "", string(v.Str) == "OK", err
 		case code == "TRYAGAIN":
-			return err.Error(), nil
+			return err.Error(), true, nil
 		}
 	}
-	return "no leader answers", nil
+	return "no leader answers", false, nil
 }

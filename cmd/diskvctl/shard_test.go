@@ -154,6 +154,7 @@ func TestChangesWaitForMigration(t *testing.T) {
 		require.Equal(t, cli.ExitOK, got.status, got.stderr)
 		require.Contains(t, got.stdout, "created config 3; group 1 is drained: its processes can be stopped\n")
 		one.Stop(0)
+		require.Contains(t, do("shard", "leave", "1").stderr, "group 1 is not in config 3 (groups: 2): if it has left, it is drained")
 		require.Len(t, strings.Fields(do("scan").stdout), 100)
 		require.Equal(t, cli.ExitOK, do("get", "key-7").status)
 		require.Equal(t, cli.ExitOK, do("status").status, "a departed group does not affect health")

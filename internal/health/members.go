@@ -238,6 +238,8 @@ func (j *judge) sharedOptions() {
 func (j *judge) sharedOption(m *Member, o groupopt.Option) {
 	own, led, flag := m.Facts.Options[o], j.Leader.Facts.Options[o], m.Facts.Overridden[o]
 	switch {
+	case flag != "" && o == groupopt.Forward && own == "no": // status itself advises that value for cluster clients
+		j.findAt(m, optionsDiffer, "has a flag --forward that its group overrides", "Remove that flag. It has no effect, because the group has turned forwarding off.")
 	case flag != "":
 		f := j.findAt(m, optionsDiffer, fmt.Sprintf("has a flag --%v that its group overrides", o), "Remove that flag, or change the group:")
 		f.Detail = fmt.Sprintf("it has --%v %s, but follows the group's %s", o, flag, own)
