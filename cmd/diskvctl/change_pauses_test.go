@@ -40,10 +40,10 @@ func TestChangeNamesAShardThatDoesNotFit(t *testing.T) {
 }
 
 // twoGroups returns a cluster in which group 1 has shards 0 to 8191, and group 2 the others. Each has about 2 MB in small shards.
-func twoGroups(t *testing.T) (do func(...string) outcome, one, two *inproc.Group) {
+func twoGroups(t *testing.T) (do func(...string) outcome, one *inproc.Group) {
 	t.Helper()
 	masters := inproc.StartShardmasters(t, 1)
-	one, two = inproc.StartSharded(t, masters, 1, 1), inproc.StartSharded(t, masters, 2, 1)
+	one, two := inproc.StartSharded(t, masters, 1, 1), inproc.StartSharded(t, masters, 2, 1)
 	do = at(t, masters.Addrs...)
 	succeeds(t, do("shard", "join", "1", one.Addrs[0]))
 	succeeds(t, do("shard", "join", "2", two.Addrs[0]))
@@ -53,13 +53,13 @@ func twoGroups(t *testing.T) (do func(...string) outcome, one, two *inproc.Group
 		key := fmt.Sprint("key", i)
 		[]*inproc.Group{one, two}[shard.Of([]byte(key))/8192].Do(0, "SETRANGE", key, "20000", "x")
 	}
-	return do, one, two
+	return do, one
 }
 
 func TestADrainThatDoesNotFitLeavesItsReceiverWritable(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
-		do, one, _ := twoGroups(t)
+		do, one := twoGroups(t)
 		one.Do(0, "CONFIG", "SET", "maxmemory", "3mb")
 		require.Regexp(t, `the shards for group 1 have \d+ KiB, and it lacks 10\d\d KiB`, do("shard", "leave", "2", "--dry-run").stderr)
 		require.Contains(t, do("shard", "leave", "2").stderr, "nothing was changed, because the shards do not fit into group 1")
@@ -81,7 +81,7 @@ func TestADrainThatDoesNotFitLeavesItsReceiverWritable(t *testing.T) {
 func TestACacheTakesMoreShardsThanFit(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
-		do, one, _ := twoGroups(t)
+		do, one := twoGroups(t)
 		one.Do(0, "CONFIG", "SET", "maxmemory", "3mb", "maxmemory-policy", "allkeys-lru")
 		left := do("shard", "leave", "2")
 		require.Zero(t, left.status)
