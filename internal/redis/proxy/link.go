@@ -47,6 +47,7 @@ type link struct {
 	relays   bool          // the member knows DISKV.RELAY
 	newer    bool          // it may know commands that the proxy does not
 	rechecks bool          // its greeting asks whether the member has meant to close an earlier link
+	idle     bool          // it is wanted without a command
 	// unnumbered lets the next round go without numbers, because the member refuses this login a session. It will refuse the writes too.
 	unnumbered bool
 	numbered   bool // the last round has had sessions
@@ -135,10 +136,9 @@ func (c *Conn) LinkEnded(number uint64, cause string) {
 	}
 }
 
-// wantsLink reports whether the connection needs a link now. An idle one waits for its next command, which spares a member the
-// handshakes of all connections at once.
+// wantsLink reports whether the connection needs a link now. An idle one waits for its turn (idle.go).
 func (c *Conn) wantsLink() bool {
-	return len(c.queue) > 0 || c.state.subscriptions() > 0 || c.link.recheck != ""
+	return len(c.queue) > 0 || c.state.subscriptions() > 0 || c.link.recheck != "" || c.link.idle
 }
 
 // connect begins a link if one is due.
@@ -206,6 +206,9 @@ func (c *Conn) dropLink() {
 func (c *Conn) breakLink(cause string) {
 	if c.link.phase == greeting {
 		c.members.Refused(c.link.address)
+	}
+	if c.link.phase == serving && len(c.queue) == 0 && c.now-c.link.since >= maxRetryPause {
+		c.link.failures = 0 // it has worked, although no reply has shown that
 	}
 	round := c.queue[:c.sent]
 	c.link.cause = c.link.address + ": " + cause

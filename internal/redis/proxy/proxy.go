@@ -128,6 +128,7 @@ func (p *Proxy) Advance(now time.Duration) {
 	for _, c := range p.conns {
 		c.tick()
 	}
+	p.linkIdle()
 	p.renewReplies()
 }
 
