@@ -118,6 +118,9 @@ func (c *Conn) ReceiveLink(number uint64, data []byte) {
 			if !resumes {
 				l.partial = append([]byte(nil), data...)
 			}
+			if len(c.output) == 0 && cap(c.output) > leastAllowance {
+				c.output = nil // no account has that memory
+			}
 			return
 		}
 	}

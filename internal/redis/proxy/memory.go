@@ -13,10 +13,14 @@ import "time"
 // Above the limit it reads only for connections that hold little. A command or a reply may be larger than the limit, so one connection at
 // a time has the turn to complete one. Its bytes do not count against the others. A connection is closed if it holds much and makes no
 // progress, or keeps a turn for which another one waits. A blocked command would keep its turn for any time, so it gives way at once.
+//
+// What counts as little shrinks with the number of connections. Thousands of them may get a large message at once, and then all wait for
+// the turn, with the rest of their bytes in the members' sockets. So the turn passes on without a pause, in the order of the requests.
 
 const (
-	// allowance is the memory that each connection may always use for commands, and again for replies.
-	allowance = 64 << 10
+	// allowance is the memory that each connection may always use for commands, and again for replies. With many connections it
+	// shrinks, down to leastAllowance; see [shared.share].
+	allowance, leastAllowance = 64 << 10, 4 << 10
 	// maxUnread is the memory of the unread replies at which a connection takes no further ones.
 	maxUnread = 1 << 20
 	// stallTime is the time for which a connection may hold memory that others need.
@@ -35,15 +39,84 @@ type turn struct {
 	holder                *Conn // nil: none
 	wanted                bool  // by another connection, which asks again at each tick
 	wantedSince, wantedAt time.Duration
+	line                  []*Conn // have asked for it, the first one first
+	inLine                map[*Conn]bool
 }
 
 func (t *turn) isWanted(now time.Duration) bool { return t.wanted && now-t.wantedAt <= time.Second }
 
-func (t *turn) want(now time.Duration) {
-	if !t.isWanted(now) {
-		t.wantedSince = now
+// want puts a connection into the line.
+func (t *turn) want(c *Conn) {
+	if !t.isWanted(c.now) {
+		t.wantedSince = c.now
 	}
-	t.wanted, t.wantedAt = true, now
+	t.wanted, t.wantedAt = true, c.now
+	if t.inLine == nil {
+		t.inLine = make(map[*Conn]bool)
+	}
+	if !t.inLine[c] {
+		t.inLine[c] = true
+		t.line = append(t.line, c)
+	}
+}
+
+func (t *turn) give(c *Conn) {
+	t.holder = c
+	c.usage.progressAt = c.now
+}
+
+// pass ends the turn of its holder, and gives it to the first connection in the line that still needs it.
+func (t *turn) pass(demandOf func(*Conn) demand) {
+	t.holder = nil
+	t.wanted = false
+	for t.holder == nil && len(t.line) > 0 {
+		next := t.line[0]
+		t.line[0] = nil
+		t.line = t.line[1:]
+		delete(t.inLine, next)
+		if d := demandOf(next); d.stuck && d.held > d.allowed && !next.closing {
+			t.give(next)
+			next.Touch()
+		}
+	}
+}
+
+// demand describes the memory of a connection for one direction.
+type demand struct {
+	held    int64
+	allowed int64 // whatever the others hold
+	stuck   bool  // only more bytes can free it
+}
+
+// share returns the allowance for the present number of connections.
+func (s *shared) share() int64 {
+	return min(max(s.memory.limit/int64(4*len(s.conns)+1), leastAllowance), allowance)
+}
+
+// commandDemand describes the commands. A blocked command or an open transaction may stay for any time, and so keeps the whole allowance.
+func (c *Conn) commandDemand() demand {
+	d := demand{held: c.usage.commands, allowed: c.share(), stuck: len(c.queue) == 0}
+	rests := d.stuck && c.reader != nil && !c.reader.Partial()
+	if rests || c.blocked() {
+		d.allowed = allowance
+	}
+	return d
+}
+
+func (c *Conn) replyDemand() demand {
+	return demand{held: c.usage.replies, allowed: c.share(), stuck: c.unwritten == 0}
+}
+
+// endTurn passes the connection's turn on if it holds little, or has completed something that exceeds the limit only by a quarter.
+// The commands of several turns can then share an fsync.
+func (c *Conn) endTurn(t *turn, demandOf func(*Conn) demand) {
+	if t.holder != c {
+		return
+	}
+	d, m := demandOf(c), &c.memory
+	if d.held <= d.allowed || !d.stuck && m.total-m.limit <= m.limit/4 {
+		t.pass(demandOf)
+	}
 }
 
 // overdue reports whether others have waited too long for a connection to give up the turn.
@@ -88,12 +161,8 @@ func (c *Conn) account() {
 	u.subscribed += grown
 	m.subscribed += grown
 	m.total += grown
-	if m.commandTurn.holder == c && u.commands <= allowance {
-		m.commandTurn = turn{}
-	}
-	if m.replyTurn.holder == c && u.replies <= allowance {
-		m.replyTurn = turn{}
-	}
+	c.endTurn(&m.commandTurn, (*Conn).commandDemand)
+	c.endTurn(&m.replyTurn, (*Conn).replyDemand)
 }
 
 // maySubscribe reports whether the connection may keep another name. Names stay for any time, so they get only half of the limit.
@@ -118,7 +187,7 @@ func (c *Conn) AdmitInput() bool {
 	if c.awaitsAdmission() {
 		return false
 	}
-	admitted := c.admit(c.usage.commands, len(c.queue) == 0, &c.memory.commandTurn)
+	admitted := c.admit(c.commandDemand(), &c.memory.commandTurn)
 	c.usage.inputPaused = !admitted
 	return admitted
 }
@@ -136,28 +205,35 @@ func (c *Conn) AdmitReplies() bool {
 		c.link.silence.paused = true
 		return false
 	}
-	admitted := c.admit(c.usage.replies, c.unwritten == 0, &c.memory.replyTurn)
+	admitted := c.admit(c.replyDemand(), &c.memory.replyTurn)
 	c.link.silence.paused = !admitted
 	return admitted
 }
 
-// admit decides about more bytes for a connection that holds some. stuck means that only more bytes can free these.
-func (c *Conn) admit(held int64, stuck bool, t *turn) bool {
+// ReadSize returns the number of bytes that the driver may pass on from its next read of any socket.
+func (p *Proxy) ReadSize() int {
+	if p.memory.pooled() < p.memory.limit {
+		return allowance
+	}
+	return int(p.share())
+}
+
+// admit decides about more bytes for a connection that holds some.
+func (c *Conn) admit(d demand, t *turn) bool {
 	used := c.memory.pooled()
 	if t.holder == c {
-		used += held
+		used += d.held
 	}
-	if held <= allowance || used <= c.memory.limit {
+	if d.held <= d.allowed || used <= c.memory.limit {
 		return true
 	}
-	if stuck && t.holder == nil {
-		t.holder = c
-		c.usage.progressAt = c.now
+	if d.stuck && t.holder == nil {
+		t.give(c)
 	}
-	if stuck && t.holder != c {
-		t.want(c.now)
+	if d.stuck && t.holder != c {
+		t.want(c)
 	}
-	admitted := stuck && t.holder == c
+	admitted := d.stuck && t.holder == c
 	c.usage.refused = c.usage.refused || !admitted
 	return admitted
 }
@@ -214,7 +290,7 @@ func (c *Conn) causeToEvict() string {
 		return "its pipeline does not fit, and it reads no replies"
 	case stalls && c.blocked() && c.backlog.bytes > 0 && c.link.phase == serving:
 		return blockedPipeline
-	case stalls && c.unwritten > allowance:
+	case stalls && c.unwritten > c.share():
 		return "it does not read its replies"
 	case c.unwritten > 0 && c.now-c.usage.unreadSince >= stallTime && m.replyTurn.overdue(c):
 		return "it reads a large reply slowly, and other clients wait for that memory"

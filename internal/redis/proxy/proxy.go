@@ -109,7 +109,7 @@ func New(o Options) *Proxy {
 func (p *Proxy) Open() *Conn {
 	p.counts.Connections++
 	c := &Conn{shared: &p.shared, token: p.Name + "-" + strconv.FormatInt(p.counts.Connections, 36)}
-	c.reader = resp.NewCommandReader(nil, resp.Options{MaxArgs: resp.MostArgs, Buffer: readerBytes})
+	c.reader = resp.NewCommandReader(nil, resp.Options{MaxArgs: resp.MostArgs, Buffer: readerBytes, Frugal: true})
 	p.conns = append(p.conns, c)
 	return c
 }

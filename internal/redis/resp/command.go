@@ -40,6 +40,8 @@ type Options struct {
 	// for them only before it would refuse a command. Too many arguments are then a
 	// [*LimitError], up to MostArgs.
 	Raised func() Limits
+	// Frugal lets the memory of a large argument begin at twice the buffer, and not at 64 KiB.
+	Frugal bool
 }
 
 func (o Options) withDefaults() Options {
@@ -517,7 +519,7 @@ func (c *CommandReader) fillLarge(src io.Reader) error {
 		c.spill()
 		in := c.buf[c.r:c.w]
 		in = in[:min(int64(len(in)), c.bulk)]
-		c.growing = append(make([]byte, 0, firstSize(c.bulk)), in...)
+		c.growing = append(make([]byte, 0, c.firstSize()), in...)
 		c.pos = len(in)
 		c.consume()
 	}
@@ -536,6 +538,14 @@ func (c *CommandReader) fillLarge(src io.Reader) error {
 		c.crlf = true
 	}
 	return nil
+}
+
+// firstSize returns the initial capacity of the large argument that comes next.
+func (c *CommandReader) firstSize() int64 {
+	if c.opt.Frugal {
+		return min(c.bulk, 2*int64(len(c.buf)))
+	}
+	return firstSize(c.bulk)
 }
 
 // firstSize returns the initial capacity for size announced bytes.

@@ -1,33 +1,45 @@
 package sidecar
 
 import (
+	"bytes"
+	"crypto/tls"
 	"io"
 	"net"
-	"sync"
 
 	"diskv/internal/sys/host"
 )
 
-// An idle connection keeps small buffers, and a busy one borrows large ones.
+// An idle connection keeps small buffers, and a busy one borrows one of a few large ones.
 const (
-	smallBuffer = 1 << 10
-	largeBuffer = 64 << 10
+	smallBuffer  = 1 << 10
+	largeBuffer  = 64 << 10
+	largeBuffers = 8
+	// maxTrimmed is the size up to which a writer copies the rest of its bytes, to free those that it has written.
+	maxTrimmed = 4 << 20
 	// writeStep is the size of a blocking write. The core sees progress after each.
 	writeStep = 64 << 10
 )
 
-var largeBuffers = sync.Pool{New: func() any { return new([largeBuffer]byte) }}
+// source is a socket, or TLS on top of one.
+type source interface {
+	io.Reader
+	// ReadNow reads only bytes that have arrived.
+	ReadNow(b []byte) (int, error)
+}
 
-// pump passes the bytes of a source to take, until reading fails. With more, it adds the bytes that have arrived to a full read,
-// so that a pipeline stays in one piece.
-func pump(source io.Reader, more host.Socket, take func([]byte)) error {
-	small := make([]byte, smallBuffer)
+// pump passes the bytes of a source to take, until reading fails. After each part it waits until admits is true. Both get the lock.
+func (c *client) pump(from source, take func([]byte), admits func() bool) error {
+	s, small := c.server, make([]byte, smallBuffer)
 	for {
-		n, err := source.Read(small)
+		n, err := from.Read(small)
 		if n == len(small) {
-			err = pumpLarge(source, more, small, take)
+			s.lockAndTakeMore(from, small, take)
 		} else if n > 0 {
+			s.lock()
 			take(small[:n])
+		}
+		if n > 0 {
+			c.unlockWhen(admits)
 		}
 		if err != nil {
 			return err
@@ -35,23 +47,50 @@ func pump(source io.Reader, more host.Socket, take func([]byte)) error {
 	}
 }
 
-// pumpLarge goes on behind a full read, for as long as the reads fill a large buffer.
-func pumpLarge(source io.Reader, more host.Socket, first []byte, take func([]byte)) (err error) {
-	large := largeBuffers.Get().(*[largeBuffer]byte)
-	defer largeBuffers.Put(large)
-	n := copy(large[:], first)
-	if more != nil {
-		arrived, _ := more.ReadNow(large[n:]) // the next read meets any error again
-		n += max(arrived, 0)
+// lockAndTakeMore adds the bytes that have arrived to a full read, so that a pipeline stays in one piece. It takes the lock, and passes them
+// to take. It waits for no socket while it has a large buffer, so a few of these serve any number of connections.
+func (s *Server) lockAndTakeMore(from source, first []byte, take func([]byte)) {
+	large := <-s.buffers
+	s.mu.Lock()
+	size := min(s.core.ReadSize(), len(large))
+	s.mu.Unlock()
+	n := copy(large, first)
+	arrived, _ := from.ReadNow(large[n:size]) // the next read meets any error again
+	s.lock()
+	take(large[:n+max(arrived, 0)])
+	s.buffers <- large
+}
+
+// tlsSocket is the socket below TLS, whose reads can be kept from waiting.
+type tlsSocket struct {
+	net.Conn
+	raw     host.Socket
+	hurried bool
+}
+
+func (s *tlsSocket) Read(b []byte) (int, error) {
+	if !s.hurried {
+		return s.Conn.Read(b)
 	}
-	for full := more == nil || n == len(large); ; full = n == len(large) {
-		take(large[:n])
-		if !full || err != nil {
-			return err
-		}
-		n, err = source.Read(large[:])
-		n = max(n, 0)
+	n, err := s.raw.ReadNow(b) // TLS takes EAGAIN as temporary
+	return max(n, 0), err
+}
+
+// tlsSource is the source of a link with TLS.
+type tlsSource struct {
+	*tls.Conn
+	below *tlsSocket
+}
+
+func (s tlsSource) ReadNow(b []byte) (n int, err error) {
+	s.below.hurried = true
+	defer func() { s.below.hurried = false }()
+	for n < len(b) && err == nil {
+		var more int
+		more, err = s.Read(b[n:])
+		n += more
 	}
+	return n, err
 }
 
 // writer sends bytes on one socket. While it is busy, one goroutine owns it. Otherwise the server's lock guards it.
@@ -98,6 +137,9 @@ func (w *writer) advance(n int) {
 			w.spare = w.data[:0]
 		}
 		w.data, w.busy = nil, false
+	} else if w.done > len(w.data)/2 && len(w.data) <= maxTrimmed { // the core counts only the rest
+		w.data = bytes.Clone(w.data[w.done:])
+		w.done = 0
 	}
 	w.wrote(n)
 }

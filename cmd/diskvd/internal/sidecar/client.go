@@ -119,15 +119,11 @@ func describe(err error) string {
 func (c *client) serve() {
 	s := c.server
 	defer context.AfterFunc(s.ctx, c.interrupt)()
-	err := pump(c.raw, c.raw, func(data []byte) {
-		s.lock()
-		c.core.Receive(data)
-		c.unlockWhen(func() bool {
-			if c.closed {
-				return true
-			}
-			return c.core.AdmitInput()
-		})
+	err := c.pump(c.raw, c.core.Receive, func() bool {
+		if c.closed {
+			return true
+		}
+		return c.core.AdmitInput()
 	})
 	s.lock()
 	if errors.Is(err, io.EOF) {
@@ -176,11 +172,13 @@ func (c *client) serveLink(ctx context.Context, l *link, address string) error {
 		return err
 	}
 	context.AfterFunc(ctx, func() { _ = socket.Close() })
-	var source io.Reader = conn
+	var from source
 	var raw host.Socket
-	if conn == socket {
+	if secure, ok := conn.(tlsSource); ok {
+		from = secure
+	} else {
 		raw = host.SocketOf(socket)
-		source = raw
+		from = raw
 	}
 	s.lock()
 	l.socket = socket
@@ -188,17 +186,16 @@ func (c *client) serveLink(ctx context.Context, l *link, address string) error {
 	l.out = writer{server: s, conn: conn, raw: raw, wrote: func(int) { c.core.Touch() }, failed: func(error) { l.shut = true }}
 	c.core.Touch()
 	s.unlock()
-	return pump(source, nil, func(data []byte) {
-		s.lock()
+	take := func(data []byte) {
 		if c.core.Waits() && c.raw.HungUp() {
 			c.core.InputEnded()
 		}
 		c.core.ReceiveLink(l.number, data)
-		c.unlockWhen(func() bool {
-			if c.link != l {
-				return true
-			}
-			return c.core.AdmitReplies()
-		})
+	}
+	return c.pump(from, take, func() bool {
+		if c.link != l {
+			return true
+		}
+		return c.core.AdmitReplies()
 	})
 }

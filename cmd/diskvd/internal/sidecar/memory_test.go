@@ -2,6 +2,7 @@ package sidecar
 
 import (
 	"io"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/redis/resp"
 	"diskv/tests/bubble"
 	"diskv/tests/inproc"
 )
@@ -76,5 +78,49 @@ func TestAPipelineMayPrecedeAllReads(t *testing.T) {
 		_, _ = io.WriteString(r.connect().conn, strings.Repeat("GET "+key+"\r\n", 5*commands))
 		r.await("the eviction", func(s status) bool { return s.Evicted == 1 && s.Buffers == 0 })
 		require.Regexp(t, "--max-buffers.*its pipeline does not fit", r.log.String())
+	})
+}
+
+func TestManyConnectionsShareTheLimit(t *testing.T) {
+	virtual(t)
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		const limit, connections = 1 << 20, 200
+		r := rigFor(t, inproc.Start(t, 1), Options{MaxBuffers: limit})
+		var most int64
+		apps, value := make([]*app, connections), strings.Repeat("x", 100<<10)
+		for i := range apps {
+			apps[i] = r.connect()
+			apps[i].check("PING", "+PONG")
+		}
+		note := func() {
+			time.Sleep(time.Second)
+			most = max(most, r.proxy.status().Buffers)
+		}
+		command := string(resp.AppendCommand(nil, resp.Words("SET k "+value)...))
+		for _, part := range []string{command[:len(command)-10], command[len(command)-10:]} {
+			for _, a := range apps {
+				_, err := io.WriteString(a.conn, part)
+				require.NoError(t, err)
+			}
+			note()
+		}
+		for _, a := range apps {
+			a.expect(1, "+OK")
+			a.check("SUBSCRIBE c", "*3 $9 subscribe $1 c :1")
+		}
+		admin, start := dial(t, r.Addrs[0]), time.Now()
+		admin.do(strings.Repeat("PUBLISH c "+value+";", 4) + "PING")
+		note()
+		var reading sync.WaitGroup
+		heard := make([]int, connections)
+		for i, a := range apps {
+			reading.Go(func() { heard[i] = strings.Count(a.read(4), value) })
+		}
+		reading.Wait()
+		require.Equal(t, slices.Repeat([]int{4}, connections), heard)
+		require.Less(t, time.Since(start), 3*time.Second, "the turn passes on without a pause")
+		require.Less(t, most, int64(2*limit+connections*(12<<10)))
+		require.Zero(t, r.proxy.status().Evicted)
 	})
 }

@@ -19,6 +19,7 @@ import (
 	"diskv/internal/redis/proxy"
 	"diskv/internal/release"
 	"diskv/internal/sys/certs"
+	"diskv/internal/sys/host"
 	"diskv/internal/sys/respconn"
 	"diskv/kv"
 )
@@ -55,6 +56,8 @@ type Server struct {
 	ctx   context.Context //nolint:containedctx // ends all sockets when the server stops
 	stop  context.CancelFunc
 	tasks sync.WaitGroup
+	// buffers has the large buffers that no reader uses.
+	buffers chan []byte
 
 	mu        sync.Mutex
 	core      *proxy.Proxy
@@ -85,6 +88,10 @@ func New(o Options) *Server {
 	o.MaxBuffers = cmp.Or(o.MaxBuffers, proxy.DefaultMaxBuffers)
 	o.ShutdownTimeout = cmp.Or(o.ShutdownTimeout, DefaultShutdownTimeout)
 	s := &Server{opts: o, start: time.Now(), probes: make(map[string]context.CancelFunc)}
+	s.buffers = make(chan []byte, largeBuffers)
+	for range largeBuffers {
+		s.buffers <- make([]byte, largeBuffer)
+	}
 	s.ctx, s.stop = context.WithCancel(context.Background())
 	s.core = proxy.New(proxy.Options{Members: o.Members, Catalog: kv.ProxyCatalog(), Name: rand.Text(), Patience: o.Patience, MaxBuffers: o.MaxBuffers})
 	return s
@@ -174,7 +181,11 @@ func (s *Server) tick() (ended bool, err error) {
 
 // limitHeap keeps full buffers from growing fourfold with their garbage. A fixed limit would be too low for many clients, or a large value.
 func (s *Server) limitHeap(buffers int64) {
-	const base, perClient, step = 32 << 20, 128 << 10, 32 << 20
+	const base, step = 24 << 20, 8 << 20
+	perClient := int64(32 << 10)
+	if s.opts.TLS != nil {
+		perClient += 64 << 10 // TLS keeps the buffer of its largest records
+	}
 	heap := base + int64(s.clients)*perClient + 2*max(buffers, s.opts.MaxBuffers)
 	heap = (heap + step - 1) / step * step
 	if s.opts.LimitHeap != nil && heap != s.heap {
@@ -277,10 +288,11 @@ func (s *Server) dial(ctx context.Context, address string) (conn, socket net.Con
 	}
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
-	secure := tls.Client(socket, certs.For(s.opts.TLS.Config(), address))
+	below := &tlsSocket{Conn: socket, raw: host.SocketOf(socket)}
+	secure := tls.Client(below, certs.For(s.opts.TLS.Config(), address))
 	if err := secure.HandshakeContext(ctx); err != nil {
 		_ = socket.Close()
 		return nil, nil, err
 	}
-	return secure, socket, nil
+	return tlsSource{secure, below}, socket, nil
 }
