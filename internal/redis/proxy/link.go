@@ -70,6 +70,10 @@ type link struct {
 	recheck  string // the member that has closed the last link, and must be asked whether it meant to; empty: none
 }
 
+// works reports whether the member has taken the link. The rest of the setup of a relay may wait like any command, as during
+// CLIENT PAUSE, because a check finds a silent one.
+func (l *link) works() bool { return l.phase == serving || l.relays && l.phase > greeting }
+
 // Link returns the link that the connection wants. When the number changes, the driver closes the old socket, and dials the address
 // unless that is empty.
 func (c *Conn) Link() (number uint64, address string) { return c.link.number, c.link.address }

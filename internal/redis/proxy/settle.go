@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
 	"time"
 
@@ -151,7 +152,7 @@ func (c *Conn) watchTrouble() bool {
 		}
 		c.abandon()
 		return true
-	case c.link.phase == serving && c.members.Ready():
+	case c.link.works() && c.members.Ready():
 		return false
 	}
 	c.trouble.note(c.now)
@@ -162,7 +163,7 @@ func (c *Conn) watchTrouble() bool {
 	if c.now-c.trouble.since < patience {
 		return false
 	}
-	cause := c.link.cause
+	cause := cmp.Or(c.link.cause, cmp.Or(c.link.address, c.members.Current())+" does not answer a new connection")
 	if !c.members.Ready() {
 		cause = c.members.Trouble()
 	}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"diskv/internal/atomicptr"
+	"diskv/internal/redis/relay"
 	"diskv/kv"
 	"diskv/replica"
 	"diskv/server/internal/command"
@@ -56,7 +57,7 @@ func (c *client) paused(cmd *command.Command) bool {
 	switch {
 	case present == nil || cmd.Refusal != "" || c.member.Node.Uptime() >= present.until:
 		return false
-	case c.session.Sentinel || c.session.Greets(cmd):
+	case c.session.Sentinel || c.session.Greets(cmd) || asksForHealth(cmd):
 		return false
 	case c.session.Forwarded && cmd.Handler == "" && cmd.Request.Publishes():
 		return false // another member has published it
@@ -67,6 +68,15 @@ func (c *client) paused(cmd *command.Command) bool {
 	default:
 		return (cmd.Request.Write || cmd.Spec == command.Migrate || cmd.ReadsToWrite()) && !c.session.Queues(cmd)
 	}
+}
+
+// asksForHealth reports whether a command is one by which a proxy learns that the member or a relay works. These touch no data.
+// Without their answers, a pause would look like an outage.
+func asksForHealth(cmd *command.Command) bool {
+	if cmd.Spec.Flags&kv.NoAuth == 0 {
+		return false
+	}
+	return cmd.Named == command.Routes || cmd.Spec.Name == "diskv.relay" && !relay.TakesReceipts(cmd.Args[1])
 }
 
 // passesPause reports whether a command goes through the log without being a write. Only the

@@ -106,3 +106,27 @@ func TestASilentLinkIsReplacedBehindALoadBalancer(t *testing.T) {
 		admin.check("DISKV.RELAY CHECK token "+strconv.Itoa(follower)+"; DISKV.RELAY CHECK token 99", "*1 *0 *1 *0")
 	})
 }
+
+func TestAPauseIsNoOutage(t *testing.T) {
+	virtual(t)
+	scenario(t, 3, func(r *rig, admin *app) {
+		admin.check("ACL SETUSER app on >secret +@all ~*", "+OK")
+		unseeded, moved, subscriber := r.connect(), r.connect(), r.connect()
+		unseeded.check("PING", "+PONG")
+		moved.check("AUTH app secret; SELECT 1", "+OK +OK")
+		subscriber.check("SUBSCRIBE c", "*3 $9 subscribe $1 c :1")
+		dial(r.t, r.Addrs[r.Leader()]).check("CLIENT PAUSE 70000 ALL", "+OK")
+		time.Sleep(time.Second)
+		unseeded.send("INCR a")
+		time.Sleep(35 * time.Second)
+		r.gates[0].cutNow()
+		fresh := r.connect()
+		fresh.send("INCR b")
+		moved.send("INCR c")
+		for _, a := range []*app{unseeded, fresh, moved} {
+			a.expect(1, ":1")
+		}
+		require.Zero(r.t, r.proxy.status().moves)
+		require.NotContains(r.t, r.log.String(), "no member is ready")
+	})
+}
