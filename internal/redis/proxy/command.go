@@ -29,10 +29,11 @@ type command struct {
 	session    *session // has the number of its operation; nil: none
 	numberedAt time.Duration
 	outcome    outcome
-	kept       []byte // the store's reply in RESP3, if the operation has been executed
-	replyBytes int    // of the reply that the group may hold
-	answer     []byte // its reply, which needs no member
-	wait       *wait  // nil until a blocking command begins
+	kept       []byte        // the store's reply in RESP3, if the operation has been executed
+	replyBytes int           // of the reply that the group may hold
+	answer     []byte        // its reply, which needs no member
+	wait       *wait         // nil until a blocking command begins
+	deadline   time.Duration // of a WAIT or WAITAOF that has begun; 0: none
 }
 
 // outcome is what the log has said about an operation.

@@ -150,6 +150,7 @@ func (c *Conn) dequeue() {
 	}
 	c.queueBytes -= first.size
 	c.sent = max(c.sent-1, 0)
+	c.startTimeout()
 	c.counts.Commands++
 	c.trouble = trouble{}
 }

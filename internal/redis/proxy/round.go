@@ -173,9 +173,11 @@ func (c *Conn) encode(p *plan) {
 		if cmd.poisoned {
 			l.requests = append(l.requests, poison...)
 		}
+		cmd.shortenTimeout(c.now)
 		l.requests = prefix.Append(l.requests, cmd.args)
 	}
 	c.sent = len(p.roles)
+	c.startTimeout()
 	l.unnumbered = false
 }
 
@@ -183,7 +185,6 @@ func (c *Conn) encode(p *plan) {
 func (c *Conn) beginWait(cmd *command, prefix *relay.Prefix) {
 	if cmd.wait == nil {
 		cmd.wait = new(wait)
-		const century = 100 * 365 * 24 * 3600 * 1000 // ms
 		if ms := cmd.traits.Timeout; ms > 0 && ms < century {
 			cmd.wait.ends = c.now + time.Duration(ms)*time.Millisecond
 		}

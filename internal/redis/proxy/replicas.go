@@ -1,0 +1,33 @@
+package proxy
+
+import (
+	"strconv"
+	"time"
+
+	"diskv/internal/redis/resp"
+)
+
+// The timeout of a WAIT or WAITAOF begins when the commands before it have their replies. A repetition at another member gets only the
+// rest of that time, or each failover would prolong the wait.
+
+// century is the timeout in milliseconds from which a wait counts as endless.
+const century = 100 * 365 * 24 * 3600 * 1000
+
+// startTimeout notes the deadline of the first command, if that is a WAIT or WAITAOF which is under way for the first time.
+func (c *Conn) startTimeout() {
+	if c.sent == 0 || !c.queue[0].awaitsReplicas() || c.queue[0].deadline != 0 {
+		return
+	}
+	cmd := c.queue[0]
+	if ms, ok := resp.ParseInt(cmd.args[len(cmd.args)-1]); ok && ms > 0 && ms < century {
+		cmd.deadline = c.now + time.Duration(ms)*time.Millisecond
+	}
+}
+
+// shortenTimeout replaces the timeout of a command that has a deadline by the rest of its time. That is never 0, which means for ever.
+func (c *command) shortenTimeout(now time.Duration) {
+	if c.deadline != 0 {
+		rest := max((c.deadline - now + time.Millisecond - 1).Milliseconds(), 1)
+		c.args[len(c.args)-1] = strconv.AppendInt(nil, rest, 10)
+	}
+}
