@@ -228,6 +228,7 @@ func (c *Conn) close() {
 // tick does what has become due.
 func (c *Conn) tick() {
 	c.watchSilence()
+	c.yieldTurn()
 	acted := c.watchMemory()
 	if c.watchLink() {
 		acted = true

@@ -99,6 +99,7 @@ func (c *Conn) ReceiveLink(number uint64, data []byte) {
 	}
 	defer c.step()
 	l.silence.noteReceived(len(data), c.now)
+	c.usage.heardAt = c.now
 	if l.raw {
 		c.send(data)
 		return

@@ -25,6 +25,8 @@ const (
 	maxUnread = 1 << 20
 	// stallTime is the time for which a connection may hold memory that others need.
 	stallTime = 5 * time.Second
+	// lateAfter is the time for which the turn waits for the next bytes of a reply.
+	lateAfter = TickInterval
 )
 
 // memory is the account of all connections.
@@ -39,6 +41,7 @@ type turn struct {
 	holder                *Conn // nil: none
 	wanted                bool  // by another connection, which asks again at each tick
 	wantedSince, wantedAt time.Duration
+	givenAt               time.Duration
 	line                  []*Conn // have asked for it, the first one first
 	inLine                map[*Conn]bool
 }
@@ -61,7 +64,7 @@ func (t *turn) want(c *Conn) {
 }
 
 func (t *turn) give(c *Conn) {
-	t.holder = c
+	t.holder, t.givenAt = c, c.now
 	c.usage.progressAt = c.now
 }
 
@@ -107,15 +110,29 @@ func (c *Conn) replyDemand() demand {
 	return demand{held: c.usage.replies, allowed: c.share(), stuck: c.unwritten == 0}
 }
 
-// endTurn passes the connection's turn on if it holds little, or has completed something that exceeds the limit only by a quarter.
+// endTurn passes the connection's turn on if it holds little, or has completed something that the pool can bear.
 // The commands of several turns can then share an fsync.
 func (c *Conn) endTurn(t *turn, demandOf func(*Conn) demand) {
 	if t.holder != c {
 		return
 	}
-	d, m := demandOf(c), &c.memory
-	if d.held <= d.allowed || !d.stuck && m.total-m.limit <= m.limit/4 {
+	d := demandOf(c)
+	if d.held <= d.allowed || !d.stuck && c.bearsTurns() {
 		t.pass(demandOf)
+	}
+}
+
+// bearsTurns reports whether the pool can take the bytes of the turns. It may exceed the limit by a quarter, besides the allowances.
+func (s *shared) bearsTurns() bool {
+	m := &s.memory
+	return m.total-m.limit <= m.limit/4+2*s.share()*int64(len(s.conns))
+}
+
+// yieldTurn passes the turn for replies on if the rest of its reply is late, as after a lost packet. Others may have theirs in their sockets.
+func (c *Conn) yieldTurn() {
+	t := &c.memory.replyTurn
+	if t.holder == c && c.unwritten == 0 && t.isWanted(c.now) && c.now-max(t.givenAt, c.usage.heardAt) >= lateAfter && c.bearsTurns() {
+		t.pass((*Conn).replyDemand)
 	}
 }
 
@@ -141,6 +158,7 @@ type usage struct {
 	commands, replies int64
 	subscribed        int64
 	progressAt        time.Duration // when the application has last sent or taken bytes
+	heardAt           time.Duration // when the member has last sent bytes
 	unreadSince       time.Duration // when the output has last been empty
 	refused           bool          // the driver waits for memory
 	inputPaused       bool          // the limit keeps the driver from reading the application
