@@ -101,13 +101,13 @@ func (r *Release) stop(ctx context.Context, limit time.Duration) error {
 
 // Start starts all members, and waits until they are ready.
 func (r *Release) Start(ctx context.Context) error {
-	set, err := r.statefulSet(ctx)
-	if err != nil {
-		return err
-	}
 	r.Printf("starting the members\n")
-	if err := r.scale(ctx, set.members()); err != nil {
-		return err
+	set, err := r.statefulSet(ctx)
+	if err == nil {
+		err = r.scale(ctx, set.members())
+	}
+	if err != nil {
+		return fmt.Errorf("%w\nthe members may still be stopped: run diskvctl kubernetes start", err)
 	}
 	if err := r.disownReplicas(ctx); err != nil {
 		r.Printf("warning: Helm may need --force-conflicts to change members: %v\n", err)

@@ -68,8 +68,15 @@ func (t *Tools) Replace(ctx context.Context, names []string, force bool) error {
 		}
 	}
 	for _, i := range lost {
+		if p := all[i]; p != nil {
+			if err := t.API.remove(ctx, pods, p.Metadata, object{"dryRun": []string{"All"}}); err != nil {
+				return fmt.Errorf("nothing was changed, because the pod %s cannot be deleted: %w", t.podName(i), err)
+			}
+		}
+	}
+	for _, i := range lost {
 		if err := t.replace(ctx, i, t.Wait); err != nil {
-			return err
+			return fmt.Errorf("%w\nthe claim %s may be waiting for its deletion: repeat the command", err, t.claimName(i))
 		}
 		t.Printf("%s has a new claim\n", t.podName(i))
 	}

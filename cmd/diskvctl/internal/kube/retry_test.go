@@ -2,6 +2,7 @@ package kube
 
 import (
 	"net/http"
+	"path"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -66,4 +67,42 @@ func TestRestoreStopsNoGroupWithoutItsRights(t *testing.T) {
 			require.Equal(t, "3", s.replicas())
 		})
 	}
+}
+
+func TestAFailedRequestNamesWhatItLeavesBehind(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, restore := restoringSite(t)
+		s.fail = func(request string) (int, bool) {
+			if request == "POST jobs" {
+				return http.StatusBadGateway, true
+			}
+			return 0, false
+		}
+		require.Error(t, restore())
+		require.Contains(t, s.printed.String(), path.Base(s.created[0])+" may still run")
+
+		s, restore = restoringSite(t)
+		s.fail = func(request string) (int, bool) {
+			if request == "PATCH "+theSet && s.replicas() == "0" {
+				return http.StatusForbidden, false
+			}
+			return 0, false
+		}
+		require.ErrorContains(t, restore(), "run diskvctl kubernetes start")
+	})
+}
+
+func TestReplaceDeletesNoClaimWithoutTheRightToDeleteItsPod(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t).install()
+		c.setReady(2, "False")
+		c.fail = func(request string) (int, bool) {
+			if strings.HasPrefix(request, "DELETE pods") {
+				return http.StatusForbidden, false
+			}
+			return 0, false
+		}
+		require.ErrorContains(t, c.replace([]string{"diskv-2"}, false), "nothing was changed")
+		require.Empty(t, c.changes)
+	})
 }

@@ -158,6 +158,10 @@ func (t *Tools) create(ctx context.Context, work task, query string) (*job, erro
 	if hasCode(err, http.StatusConflict) { // the answer to an earlier attempt was lost
 		err = t.API.get(ctx, jobs, name, &created)
 	}
+	passing, _ := isPassing(err)
+	if mayExist := passing || err != nil && ctx.Err() != nil; mayExist && query == "" {
+		t.nameRunning(&job{meta: metadata{Name: name}})
+	}
 	return &job{work, created.Metadata}, err
 }
 
