@@ -16,7 +16,7 @@ import (
 //  1. It tries the scripts of a call up to their first permitted write, and refuses the call if the state would.
 //  2. Some refusals come after such a write. Package lowdisk counts them, and bars their scripts when they have taken too much.
 //  3. Any write takes some space in the log. So on a disk that is nearly full, clients may only delete whole keys,
-//     and at last only flush a database.
+//     then only large ones, and at last only flush a database.
 //
 // None of this is part of the state. A refused command has not run, so an outdated view can only refuse too much or too little.
 
@@ -31,6 +31,8 @@ const (
 		"try again when space is free; diskvctl status names the member"
 	errNoRewrites = "MISCONF a disk of the group has no space to write a changed value to a new value file: delete keys or free some space; " +
 		"diskvctl status names the member"
+	errSmallDeletion = "MISCONF a disk of the group is nearly full, and this deletion frees too little for its size: name only keys that exist, " +
+		"and delete the largest first; diskvctl status names the member"
 	errFull       = "MISCONF a disk of the group is full: only FLUSHDB and FLUSHALL may write until space is free; diskvctl status names the member"
 	errNearlyFull = "MISCONF a disk of the group is nearly full: only DEL or UNLINK of existing keys, FLUSHDB and FLUSHALL may write until space is free; " +
 		"diskvctl status names the member"
@@ -57,6 +59,23 @@ type LogSpace struct {
 	ForWrites, ForDeletions int64
 	// NoRewrites means that the disk has no space to write a changed value from a value file again.
 	NoRewrites bool
+}
+
+const (
+	// idleArguments is the number of bytes by which a deletion on a nearly full disk may exceed the keys that it frees.
+	idleArguments = 1 << 10
+	// The last part of the space for deletions, with this divisor, is for those that free this multiple of their size.
+	lastShare, lastGain = 4, 16
+)
+
+// affords reports whether a nearly full disk takes a deletion of some size that frees some bytes. Small deletions
+// would otherwise use up the space that the deletion of a large key needs.
+func (l LogSpace) affords(size, freed int64) bool {
+	last := (l.ForDeletions - l.ForWrites) / lastShare
+	if l.ForDeletions-size < last {
+		return freed >= lastGain*(size+framingBytes)
+	}
+	return size <= freed+idleArguments
 }
 
 // ForgetScreened tells the store that the calls which [Store.RefuseOnLowDisk] has let pass are no longer under way.
@@ -105,6 +124,8 @@ func (s *Store) RefuseOnLowDisk(encoded []byte, now int64, space LogSpace) strin
 		return errNearlyFull
 	case size > space.ForWrites && !deletesKeys(a) && s.lowDisk.account.BarsExempt(len(encoded), space.ForDeletions-space.ForWrites):
 		return errNearlyFull
+	case size > space.ForWrites && deletesKeys(a) && !s.flushesKeys(cmd.DB, a) && !space.affords(size, s.deletedBytes(cmd, a)):
+		return errSmallDeletion
 	case space.NoRewrites && s.mayRewrite(encoded, a) && !s.isVital(cmd.DB, a, cmd.Args):
 		return errNoRewrites
 	}
@@ -228,11 +249,22 @@ func partsOf(cmd *Command, a *admission) []admitted {
 }
 
 // declaredBytes returns the size of the items that a command or transaction declares.
-func (s *Store) declaredBytes(cmd *Command, a *admission) (bytes int64) {
+func (s *Store) declaredBytes(cmd *Command, a *admission) int64 {
+	return s.itemBytes(cmd.DB, partsOf(cmd, a))
+}
+
+// deletedBytes returns the size of the items that a command or transaction deletes by name.
+func (s *Store) deletedBytes(cmd *Command, a *admission) int64 {
+	other := func(c admitted) bool { return !keyDeletions[c.spec] }
+	return s.itemBytes(cmd.DB, slices.DeleteFunc(slices.Clone(partsOf(cmd, a)), other))
+}
+
+// itemBytes returns the size of the items that some commands declare. Each item counts once.
+func (s *Store) itemBytes(db uint8, commands []admitted) (bytes int64) {
 	seen := map[string]bool{}
-	for _, c := range partsOf(cmd, a) {
+	for _, c := range commands {
 		for _, key := range c.spec.Keys(c.args) {
-			if it, present := s.space.DBs[cmd.DB].Get(shard.Of(key), key); present && !seen[string(key)] {
+			if it, present := s.space.DBs[db].Get(shard.Of(key), key); present && !seen[string(key)] {
 				seen[string(key)] = true
 				bytes += it.Size()
 			}

@@ -160,6 +160,31 @@ func TestANearlyFullDiskTakesOnlyDeletions(t *testing.T) {
 	require.NotEmpty(t, m.Store.RefuseOnLowDisk(m.encode("FLUSHDB"), m.Now, kv.LogSpace{ForDeletions: 1000}))
 }
 
+func TestSmallDeletionsLeaveTheSpaceForLargeOnes(t *testing.T) {
+	m := newScripted(t, release.Current, "SET small 1")
+	for range 100 {
+		m.log("RPUSH", "queue", strings.Repeat("x", 1000))
+	}
+	absent := strings.Repeat("a", 2000)
+	plenty := kv.LogSpace{ForDeletions: 100_000}
+	last := kv.LogSpace{ForWrites: -80_000, ForDeletions: 20_000}
+	for name, c := range map[string]struct {
+		words        []string
+		plenty, last bool
+	}{
+		"a small key":              {[]string{"DEL", "small", "absent"}, true, false},
+		"a large key":              {[]string{"DEL", "queue", absent}, true, true},
+		"a flush":                  {[]string{"FLUSHDB"}, true, true},
+		"mostly absent names":      {[]string{"UNLINK", "small", absent}, false, false},
+		"one name many times":      {strings.Fields("DEL" + strings.Repeat(" small", 1000)), false, false},
+		"a transaction that reads": {transactionOf([]string{"EXISTS", "queue", absent}, []string{"DEL", "small"}), false, false},
+		"a transaction":            {transactionOf([]string{"DEL", absent}, []string{"DEL", "queue"}), true, true},
+	} {
+		require.Equal(t, c.plenty, m.Store.RefuseOnLowDisk(m.encode(c.words...), m.Now, plenty) == "", name)
+		require.Equal(t, c.last, m.Store.RefuseOnLowDisk(m.encode(c.words...), m.Now, last) == "", name)
+	}
+}
+
 func TestRenewalsHaveAShareOfALowDisk(t *testing.T) {
 	line := "SETEX lock 100 " + strings.Repeat("x", 1000)
 	for _, renewal := range [][]string{strings.Fields(line), evalWords(callArgs, line)} {
