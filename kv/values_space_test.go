@@ -50,6 +50,30 @@ func TestACleaningStaysWithinItsRoom(t *testing.T) {
 	require.LessOrEqual(t, m.stats().Cleaned, int64(room))
 }
 
+func TestTheLastResortCleansOneFileThatIsMostlyGarbage(t *testing.T) {
+	m := thinned(t, 5)
+	values := m.Store.Values()
+	room := cold.Room{Known: true, Crowded: true, Low: true, LastResort: 1 << 20}
+	values.LimitDisk(room)
+	require.Equal(t, cold.Result{}, m.spill(), "too little garbage")
+
+	for i := range 320 {
+		if i%5 > 1 {
+			m.Expect(fmt.Sprint("DEL k", i), "1")
+		}
+	}
+	values.LimitDisk(cold.Room{Known: true, Crowded: true, Low: true, LastResort: 1})
+	m.spill()
+	require.Zero(t, m.stats().Cleaned, "no file fits")
+	require.Equal(t, cold.Calm, values.Pressure())
+
+	files := m.stats()
+	values.LimitDisk(room)
+	require.Equal(t, cold.Due, values.Pressure())
+	require.Positive(t, m.spill().Released)
+	require.Less(t, m.stats().Cleaned, files.FileBytes/int64(files.Files)/2)
+}
+
 func TestSmallFilesAreMerged(t *testing.T) {
 	m := withDisk(kvtest.New(t))
 	for i := range 200 {

@@ -35,6 +35,8 @@ const (
 	pinFalls = 3
 	// logShare is the divisor of --min-free-bytes for the space that a cleaning leaves to the log.
 	logShare = 8
+	// lastLogShare is the divisor of the spare bytes for that space, if no file could be cleaned otherwise.
+	lastLogShare = 4
 )
 
 // measure takes the free space, and returns the part that is not reserved. released is the size of the files that the next snapshot frees.
@@ -92,7 +94,11 @@ func (a *diskBudget) room(s *cold.Stats, released int64) cold.Room {
 	room := cold.Room{Known: true, Crowded: a.crowded(), Low: a.low()}
 	if !a.needsBack(s, released) {
 		free := a.free - max(s.Spilled+s.Cleaned-a.written, 0)
-		room.Bytes = max(free-(s.Spillable-s.ColdBytes)-a.machine.snapshotBytes()-a.least/logShare, 0)
+		spare := free - (s.Spillable - s.ColdBytes) - a.machine.snapshotBytes()
+		room.Bytes = max(spare-a.least/logShare, 0)
+		if room.Low {
+			room.LastResort = max(spare-spare/lastLogShare-diskspace.ForFlush(a.least), 0)
+		}
 	}
 	if room.Low { // the writes go on meanwhile
 		room.Bytes = min(room.Bytes, max(room.Bytes/3, s.CleaningBytes))

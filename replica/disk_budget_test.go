@@ -42,6 +42,10 @@ func TestClaimsOnTheDiskEndInTheirOrder(t *testing.T) {
 	require.EqualValues(t, (900-unspilled-snapshotOfValues-least/logShare)/3, a.room(&stats, 0).Bytes, "a low disk keeps space for the writes")
 	a.measure(Resources{FreeDisk: 400, LeastDisk: least}, values, 0)
 	require.EqualValues(t, 400-unspilled-snapshotOfValues-least/logShare, a.room(&stats, 0).Bytes, "the snapshot and the log keep their space")
+	a.measure(Resources{FreeDisk: 230, LeastDisk: least}, values, 0)
+	require.Zero(t, a.room(&stats, 0).Bytes)
+	require.EqualValues(t, 75-least/128, a.room(&stats, 0).LastResort, "most of the log's share, or no space would ever come back")
+	require.Zero(t, a.room(&stats, 1).LastResort, "the snapshot comes first")
 	stats.Cleaned += 1000
 	require.Zero(t, a.room(&stats, 0).Bytes, "the measurement is older than a cleaning")
 	require.True(t, a.needsBack(&values.stats, 1))

@@ -154,6 +154,8 @@ type Room struct {
 	Crowded, Low bool
 	// Unspilled is the size up to which changed values stay in memory, and so in the snapshots, if the memory allows it.
 	Unspilled int64
+	// LastResort replaces Bytes on a low disk if no file fits into those. It is for one file that frees at least twice as much.
+	LastResort int64
 }
 
 // Pressure is the need for a spill.

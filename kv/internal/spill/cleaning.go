@@ -40,6 +40,7 @@ type cleaning struct {
 // attempt describes the start of a cleaning.
 type attempt struct {
 	garbage, allowance int64
+	lastResort         int64 // see [cold.Room]
 	tolerance          tolerance
 }
 
@@ -52,6 +53,7 @@ func (v *Values) nextAttempt(sums keyspace.Spillable) attempt {
 	a := attempt{garbage: v.files.bytes - sums.Cold - v.files.stuckGarbage, allowance: math.MaxInt64, tolerance: usual}
 	if room.Known {
 		a.allowance = room.Bytes
+		a.lastResort = room.LastResort
 	}
 	if room.Low {
 		a.tolerance = low
@@ -70,7 +72,8 @@ func (v *Values) cleaningDue(sums keyspace.Spillable) bool {
 	if !hasGarbage && v.files.small < manySmall {
 		return false
 	}
-	return next.tolerance != vain.tolerance || next.garbage-least > vain.garbage || next.allowance-least > vain.allowance
+	moreRoom := next.allowance-least > vain.allowance || next.lastResort-least > vain.lastResort
+	return next.tolerance != vain.tolerance || next.garbage-least > vain.garbage || moreRoom
 }
 
 // cleaningBytes returns the bytes that one cleaning copies beside the new values.

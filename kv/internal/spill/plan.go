@@ -70,7 +70,7 @@ func (c *census) unused(f *files) []uint32 {
 
 // victims chooses the files to empty: the damaged ones, small ones if there are many, and then the emptiest until little garbage is
 // left. all asks for each file. It stops after about effort live bytes, because new values wait for the next job. Only a
-// repair exceeds the allowance of the attempt.
+// repair exceeds the allowance of the attempt, or its last resort: one file that is at least half garbage, if nothing else frees space.
 func (c *census) victims(f *files, all bool, effort int64, a attempt) map[uint32]bool {
 	var candidates []uint32
 	var total, garbage int64
@@ -106,6 +106,15 @@ func (c *census) victims(f *files, all bool, effort int64, a attempt) map[uint32
 		choose(n)
 		total -= f.payload[n] - c.live[n]
 		garbage -= f.payload[n] - c.live[n]
+	}
+	if len(chosen) > 0 || len(c.unused(f)) > 0 {
+		return chosen
+	}
+	for _, n := range candidates {
+		if c.live[n] <= min(a.lastResort, f.payload[n]/2) {
+			choose(n)
+			break
+		}
 	}
 	return chosen
 }
