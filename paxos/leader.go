@@ -402,7 +402,7 @@ func (c *Core) sendEntries(id ReplicaID, p *progress) {
 	if p.busy && !c.sendsDespiteBacklog(p) {
 		return
 	}
-	if c.spares(id) || c.startsAnew(id) {
+	if c.Spares(id) || c.startsAnew(id) {
 		if p.next < c.logStart {
 			c.needSnapshot(id, p)
 		}

@@ -284,7 +284,7 @@ func (c *Core) flushLeases() {
 	}
 	c.peers(func(id ReplicaID) {
 		p := &l.peers[id]
-		starved := p.busy || p.snapshot || p.learner || c.spares(id) // it gets no entries, so all writes would wait
+		starved := p.busy || p.snapshot || p.learner || c.Spares(id) // it gets no entries, so all writes would wait
 		if g.Recall(c.now, uint8(id), !lends || starved) {
 			c.send(id, Lease{Step: LeaseRecall, Ballot: c.term})
 		}

@@ -7,8 +7,8 @@ package paxos
 // that recovers is not spared, because it votes again only when it has the log up to its Rejoin.
 func (c *Core) Spare(id ReplicaID, spare bool) { c.lead.peers[id].spared = spare }
 
-// spares reports whether a member currently gets no entries.
-func (c *Core) spares(id ReplicaID) bool {
+// Spares reports whether a leader currently sends a member no entries.
+func (c *Core) Spares(id ReplicaID) bool {
 	member := &c.lead.peers[id]
 	if !member.spared || member.learner && c.members.Voters.Has(id) {
 		return false

@@ -82,5 +82,6 @@ func TestAmongLowDisksTheFullestOneGetsNoEntries(t *testing.T) {
 		_, needed := g.leader().r.NeededDisk()
 		require.Equal(t, !spared, needed == free, "the writes go by each disk that gets them")
 		require.Equal(t, spared, fullest.r.Applied() < g.leader().r.Applied())
+		require.Equal(t, spared, g.leader().r.Status().Members[fullest.r.id.Index].Behind, "it ceases to count at once")
 	}
 }

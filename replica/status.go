@@ -98,7 +98,8 @@ type MemberStatus struct {
 	Sending, Sent  int64
 	CopySource     paxos.ReplicaID
 	CopyThroughput int64 // bytes per second, lately
-	// Behind means that it lacks a slot of ten seconds ago, and Stalled that its disk takes no writes.
+	// Behind means that it lacks a slot of ten seconds ago, or any chosen one while it gets no entries for its low disk.
+	// Stalled means that its disk takes no writes.
 	Behind, Stalled bool
 	// CopyProblem says why this leader has given up several copies in a row.
 	CopyProblem string
@@ -164,7 +165,8 @@ func (r *Replica) memberStatuses() []MemberStatus {
 	for id := range all.All() {
 		match, heard := r.core.Match(id)
 		out[id] = MemberStatus{Match: match, Silence: r.now.Mono - heard, Held: r.core.Held(id), Current: current.Has(id)}
-		out[id].Behind = id != r.id.Index && r.appliedHistory.lacks(r.core, id)
+		leftOut := r.core.Spares(id) && r.core.Held(id) < r.core.Commit()
+		out[id].Behind = id != r.id.Index && (leftOut || r.appliedHistory.lacks(r.core, id))
 		standing := r.diskReports.recent(r.now.Mono, id)
 		out[id].Stalled = standing.Stalled
 		out[id].AsksForPermit = standing.Ask != 0

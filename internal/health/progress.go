@@ -11,7 +11,7 @@ import (
 )
 
 // A member that answers is not always one that could vote. It counts toward the failures that its group can
-// survive only while its disk takes writes, and it has the slots of ten seconds ago.
+// survive only while its disk takes writes, and it has the slots of ten seconds ago. One that gets no entries for its low disk must have all.
 
 // Progress describes what keeps members from voting although they run.
 type Progress struct {
@@ -152,7 +152,11 @@ func (j *judge) laggards(leader *Member) {
 	}
 	for _, id := range anysort.Keys(p.Behind) {
 		if m := j.member(id); !m.obstructed() && p.CopyProblems[id] == "" && m.counts() {
-			j.findAt(m, j.weigh(memberBehind), "is more than 10 seconds behind, so it cannot stand in for another member",
+			lag := "is more than 10 seconds behind"
+			if m.Facts != nil && m.Facts.LacksSpace() {
+				lag = "is behind and low on disk space"
+			}
+			j.findAt(m, j.weigh(memberBehind), lag+", so it cannot stand in for another member",
 				"Wait while its lag shrinks. Otherwise check its free disk space, its CPU and its network. "+stopNobody)
 		}
 	}

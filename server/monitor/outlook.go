@@ -54,7 +54,7 @@ func outlookOf(s *node.Status, leader string) outlook {
 		case m.Stalled:
 			others = append(others, fmt.Sprintf("The disk of member %d takes no writes.", id))
 		case m.Behind:
-			others = append(others, fmt.Sprintf("Member %d is more than 10 seconds behind.", id))
+			others = append(others, fmt.Sprintf("Member %d is more than 10 seconds behind, or gets no writes for its low disk.", id))
 		default:
 			voting++
 		}
