@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"diskv/internal/release"
+	"diskv/internal/state/diskspace"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/lowdisk"
 	"diskv/kv/internal/spill"
@@ -34,8 +35,7 @@ const (
 	errSmallDeletion = "MISCONF a disk of the group is nearly full, and this deletion frees too little for its size: name only keys that exist, " +
 		"and delete the largest first; diskvctl status names the member"
 	errFull       = "MISCONF a disk of the group is full: only FLUSHDB and FLUSHALL may write until space is free; diskvctl status names the member"
-	errNearlyFull = "MISCONF a disk of the group is nearly full: only DEL or UNLINK of existing keys, FLUSHDB and FLUSHALL may write until space is free; " +
-		"diskvctl status names the member"
+	errNearlyFull = diskspace.NearlyFull
 )
 
 // screenWork bounds step 1, which cannot pause. It is enough to compile a script of some thousand lines.

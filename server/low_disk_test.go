@@ -146,3 +146,26 @@ func TestTheLastSpaceOfADiskIsForDeletions(t *testing.T) {
 		g.setFree(t, leastFree-1, "DEL absent", "0")
 	})
 }
+
+func TestAWorkerWaitsWhileADiskIsBrieflyNearlyFull(t *testing.T) {
+	t.Parallel()
+	for _, line := range []string{"RPOPLPUSH jobs active", "BRPOPLPUSH jobs active 1"} {
+		bubble.Run(t, line, func(t *testing.T) {
+			g := startLowGroup(t)
+			require.Equal(t, "1", g.dial(0).do("RPUSH jobs a"))
+			g.setFree(t, 8<<20, "SET probe 1", "-MISCONF")
+			c, reply := g.dial(0), make(chan string, 1)
+			go func() { reply <- c.do(line) }()
+			time.Sleep(time.Second)
+			require.Empty(t, reply)
+			g.setFree(t, leastFree-1, "DEL absent", "0")
+			require.Equal(t, `"a"`, <-reply)
+
+			g.setFree(t, 8<<20, "DEL absent", "-MISCONF a disk of the group is nearly full")
+			time.Sleep(2 * time.Second)
+			begun := time.Now()
+			require.Contains(t, c.do("RPOP active"), "nearly full")
+			require.Less(t, time.Since(begun), time.Second, "no snapshot has helped")
+		})
+	}
+}

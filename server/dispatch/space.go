@@ -13,9 +13,13 @@ import (
 // The space that a disk keeps for deletions: a share of --min-free-bytes, and at most these bytes.
 const deletionShare, maxForDeletions = 16, 16 << 20
 
+// A disk is often nearly full only until a snapshot frees the log. Writes wait for that during this number of measurements
+// in a row that leave them no more than these bytes.
+const patientWhileFull, crampedBytes = 5, 1 << 20
+
 const errUploadTooLarge = "-MISCONF not executed: the command is too large for the free space of a disk of the group; free some space, or split it up\r\n"
 
-// logSpace estimates the free space of the fullest disk that a write needs. All fields are in bytes.
+// logSpace estimates the free space of the fullest disk that a write needs. Sizes are in bytes.
 type logSpace struct {
 	free, least int64 // as measured, and --min-free-bytes; 0: not known
 
@@ -23,6 +27,8 @@ type logSpace struct {
 	// passed are the commands since the last measurement, and passedBefore those of the interval before. The latter may not have
 	// reached the disk, or the report of another member, when that was measured.
 	passed, passedBefore int64
+
+	cramped int // measurements in a row that have left writes no more than crampedBytes
 }
 
 func (s *logSpace) measured(free, least int64) {
@@ -31,7 +37,14 @@ func (s *logSpace) measured(free, least int64) {
 	s.appliedAtMeasurement = s.applied
 	s.passedBefore = s.passed
 	s.passed = 0
+	s.cramped++
+	if s.left().ForWrites > crampedBytes {
+		s.cramped = 0
+	}
 }
+
+// ExpectsSpace reports whether a write that a nearly full disk refuses should rather wait, because that state is new.
+func (d *Dispatcher) ExpectsSpace() bool { return d.space.cramped <= patientWhileFull }
 
 // estimate returns the present free space.
 func (s *logSpace) estimate() int64 {

@@ -3,6 +3,7 @@ package pipeline
 import (
 	"time"
 
+	"diskv/internal/state/diskspace"
 	"diskv/replica"
 	"diskv/server/internal/command"
 )
@@ -19,25 +20,28 @@ func (m *Member) needsScreening(req *command.Request) bool {
 	return low
 }
 
-// maxPacing bounds the time for which a write waits for the space that a cleaning frees.
+// maxPacing bounds the time for which a write waits for the space that a cleaning or a snapshot frees.
 const maxPacing = 5 * time.Second
 
 // screen returns the error for such a request, or "". If patient is set, it may ask for a later attempt instead.
 func (m *Member) screen(req *command.Request, patient bool) (refusal string, waits bool) {
 	encoded := req.Command.Append(nil)
-	var reply []byte
 	_ = m.Node.DoBetweenCommands(func(*replica.Replica) { // the request itself finds a node that has ended
 		if patient {
 			waits = m.Dispatcher.Paces(encoded, req.MayNeedNoSpace())
 		}
-		if !waits {
-			_, reply = m.Dispatcher.Screen(encoded)
+		if waits {
+			return
 		}
+		if _, reply := m.Dispatcher.Screen(encoded); reply != nil {
+			refusal = command.ErrorText(reply)
+		}
+		waits = patient && refusal == diskspace.NearlyFull && m.Dispatcher.ExpectsSpace()
 	})
-	if reply == nil {
-		return "", waits
+	if waits {
+		return "", true
 	}
-	return command.ErrorText(reply), false
+	return refusal, false
 }
 
 // executeScreened refuses such a request, or lets it go on.
