@@ -56,6 +56,11 @@ func (m *memory) room(voters paxos.Members) int64 {
 
 func (m *memory) reported(id paxos.ReplicaID) uint64 { return m.reports.of[id].MemoryLimit }
 
+// roomByFlags is room for the whole --max-memory of each member, as if no data took more memory than it counts.
+func (m *memory) roomByFlags(voters paxos.Members, options *optionReports) int64 {
+	return m.roomBy(voters, func(id paxos.ReplicaID) uint64 { return max(m.reported(id), options.of[id].maxMemory) })
+}
+
 // roomBy is room for some --max-memory of each member.
 func (m *memory) roomBy(voters paxos.Members, maxMemory func(paxos.ReplicaID) uint64) int64 {
 	limits := m.appendRooms(make([]int64, 0, paxos.MaxReplicas), voters, maxMemory)
@@ -206,9 +211,7 @@ func (r *Replica) workingMemory() int64 {
 	}
 	voters, used := r.Members().Voters, r.machine.Memory()
 	// Heavy data lowers the reported limits. That counts here only above half, so that no command fails which level 0.2 has run.
-	room := r.memory.roomBy(voters, func(id paxos.ReplicaID) uint64 {
-		return max(r.reports.of[id].MemoryLimit, r.optionReports.of[id].maxMemory)
-	})
+	room := r.memory.roomByFlags(voters, &r.optionReports)
 	if used > sizing.Needed(room, r.levels.group)/2 {
 		room = r.memory.room(voters)
 	}

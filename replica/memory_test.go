@@ -178,6 +178,7 @@ func TestHeavyDataBelowHalfKeepsItsWorkingMemory(t *testing.T) {
 	for _, m := range g.members {
 		room, _ := m.r.MemoryBounds()
 		require.EqualValues(t, 600<<20, room)
+		require.Equal(t, sizing.Room(gib, release.RoomForData), m.r.Status().RoomByFlags, "no flag has lowered the limit")
 		require.InDelta(t, sizing.MinWorking+gib/4, m.r.workingMemory(), 8)
 	}
 }

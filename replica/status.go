@@ -30,6 +30,7 @@ type Status struct {
 	SavingFailed bool
 	Memory       int64 // logical size of the state in bytes; see StateMachine
 	MemoryLimit  int64 // limit on Memory; 0: none
+	RoomByFlags  int64 // largest state by the members' --max-memory alone; 0: not known
 	Queued       int   // commands without a slot
 	Undecided    int   // slots that this replica has proposed and not applied
 	// Receiving is the snapshot that arrives from the member CopySource, if any. Received counts its bytes so far.
@@ -116,6 +117,7 @@ func (r *Replica) Status() Status {
 		Saving: r.snapshots.taking != nil || r.snapshots.wanted || r.healing.active, SavingFailed: r.snapshots.pause != 0,
 	}
 	s.Memory, s.MemoryLimit = r.Memory()
+	s.RoomByFlags = r.memory.roomByFlags(s.Membership.Voters, &r.optionReports)
 	s.CopyError = r.download.Err()
 	s.DiskError = r.disk.fault(r.now.Mono)
 	if r.unreadable.active() {

@@ -74,7 +74,7 @@ func (n *Node) reportMemory(r *replica.Replica) {
 	case now.short && !was.short && !n.dataIsHeavy(r):
 		n.logger.Warn("a member has too little memory for the data, and the group evicts nothing for its sake: give it more --max-memory, or lower maxmemory",
 			"used", used, "room", room, "limit", limit)
-	case room < was.room && n.dataIsHeavy(r):
+	case room < was.room && (n.dataIsHeavy(r) || room < r.Status().RoomByFlags): // another member may notice it first
 		n.logger.Info("the data takes more memory than it counts, which lowers the data limit", "from", was.room, "to", room, "used", used)
 	case room < was.room && !now.short:
 		n.logger.Warn("a member has less --max-memory than before, which lowers the data limit of the group", "from", was.room, "to", room, "used", used)

@@ -96,7 +96,7 @@ func (n *Node) followDisk(free int64) {
 	if n.lowDisk.Swap(low) != low {
 		if low {
 			n.logger.Warn("disk space is low: commands that need more are refused until space is free",
-				"member", member, "dir", n.dir.Path(), "free", free, "min free", least)
+				"low member", member, "dir", n.dir.Path(), "free", free, "min free", least)
 		} else {
 			n.logger.Info("disk space is sufficient again", "dir", n.dir.Path(), "free", free)
 		}
