@@ -153,11 +153,12 @@ func (j *judge) laggards(leader *Member) {
 	for _, id := range anysort.Keys(p.Behind) {
 		if m := j.member(id); !m.obstructed() && p.CopyProblems[id] == "" && m.counts() {
 			lag := "is more than 10 seconds behind"
+			next := "Wait while its lag shrinks. Otherwise check its free disk space, its CPU and its network. "
 			if m.Facts != nil && m.Facts.LacksSpace() {
 				lag = "is behind and low on disk space"
+				next = fmt.Sprintf("Free at least %s on the disk of %s. ", Size(m.Facts.spaceToFree()), m.place())
 			}
-			j.findAt(m, j.weigh(memberBehind), lag+", so it cannot stand in for another member",
-				"Wait while its lag shrinks. Otherwise check its free disk space, its CPU and its network. "+stopNobody)
+			j.findAt(m, j.weigh(memberBehind), lag+", so it cannot stand in for another member", next+stopNobody)
 		}
 	}
 }
