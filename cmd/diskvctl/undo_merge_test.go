@@ -230,7 +230,7 @@ func TestUndoTellsWhatAMergeLeavesOut(t *testing.T) {
 		selection := s.mistake("DEL all some same")
 		s.send("HINCRBY all f 1", "HINCRBY some f 1", "HINCRBY same f 1")
 		got := s.undone(undo.Report{Merged: 1, Elements: 1, Done: 1, Conflicts: 1}, selection, "--merge")
-		require.Len(t, got.Findings, 2)
+		require.Len(t, got.Findings, 3)
 		for _, f := range got.Findings {
 			require.Contains(t, f.Text, "leaves out 1 element")
 		}
@@ -405,7 +405,8 @@ func TestMergeTakesNoHalfOfAWriteToOneKey(t *testing.T) {
 	}
 }
 
-// Transfers close accounts, within a hash or between two. Clients open and reopen accounts, but bring no money.
+// Transfers close accounts, within a hash or between two. Clients open and reopen accounts with deposits
+// so small that they often equal a former balance.
 func TestUndoKeepsTheSumOfRandomTransfers(t *testing.T) {
 	t.Parallel()
 	for n := range seed.Range(t, uint64(2)) {
@@ -413,21 +414,29 @@ func TestUndoKeepsTheSumOfRandomTransfers(t *testing.T) {
 			s, random := newScene(t), rand.New(rand.NewPCG(n, 0))
 			bank := func() string { return fmt.Sprint("bank", random.IntN(2)) }
 			for round := range 20 {
-				s.send("HSET bank0 a 1 b 2 c 4", "HSET bank1 a 8 b 16 c 32")
+				s.send("HSET bank0 a 1 b 2 c 4", "HSET bank1 a 1 b 1 c 2")
 				from, closed := bank(), []string{"a", "b"}[:1+random.IntN(2)]
 				lines := []string{"MULTI"}
 				for _, account := range closed {
 					lines = append(lines, "HDEL "+from+" "+account, "HINCRBY "+bank()+" c "+s.do("HGET", from, account))
 				}
 				selection := s.mistake(append(lines, "EXEC")...)
-				open := func(names ...string) { s.send("HSETNX " + bank() + " " + names[random.IntN(len(names))] + " 0") }
+				flags := [][]string{nil, {"--merge"}, {"--merge"}, {"--overwrite"}}[random.IntN(4)]
+				total := 11
+				open := func(names ...string) {
+					deposit := random.IntN(2)
+					if slices.Contains(flags, "--overwrite") { // it would discard the deposit
+						deposit = 0
+					}
+					total += deposit
+					s.send(fmt.Sprint("HINCRBY ", bank(), " ", names[random.IntN(len(names))], " ", deposit))
+				}
 				for range random.IntN(3) {
 					open("a", "new")
 				}
-				flags := [][]string{nil, {"--merge"}, {"--merge"}, {"--overwrite"}}[random.IntN(4)]
 				got := undoAround(t.Context(), s.args(selection, flags...), func() { open("a", "late") })
 				sum := s.do("EVAL", "local sum = 0 for i = 0, 1 do for _, v in ipairs(redis.call('HVALS', 'bank' .. i)) do sum = sum + v end end return sum", "0")
-				require.Equal(t, "63", sum, "seed %d, round %d, %v %v\n%s", n, round, lines, flags, got.stdout)
+				require.Equal(t, fmt.Sprint(total), sum, "seed %d, round %d, %v %v\n%s", n, round, lines, flags, got.stdout)
 				s.send("DEL bank0 bank1")
 			}
 		})
@@ -445,5 +454,36 @@ func TestMergeThatLeavesAnElementOutHoldsItsWriteBack(t *testing.T) {
 		s.expect("155", "GET", "bob")
 		s.undone(undo.Report{Conflicts: 2}, transfer, "--merge")
 		s.undone(undo.Report{Restored: 1, Merged: 1, Elements: 1}, transfer, "--merge", "--partial")
+	})
+}
+
+func TestMergeTakesNoEqualValueAsReturned(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ before, mistake, since string }{
+		{"HSET a f 5 g 1;HSET b f 0", "HDEL a f;HINCRBY b f 5", "HINCRBY a f 5"},
+		{"ZADD a 5 f 1 g;ZADD b 1 f", "ZREM a f;ZINCRBY b 5 f", "ZINCRBY a 5 f"},
+		{"HSET a f 1 g 7", "RENAME a b", "HINCRBY a f 1"},
+		{"SADD a f g", "RENAME a b", "SADD a f"},
+		{"XADD a 1 f v", "RENAME a b", "XADD a 1 f v"},
+	} {
+		bubble.Test(t, func(t *testing.T) {
+			s := newScene(t)
+			s.send(strings.Split(c.before, ";")...)
+			selection := s.mistake(strings.Split("MULTI;"+c.mistake+";EXEC", ";")...)
+			s.send(c.since)
+			live := s.state(1)
+			s.undone(undo.Report{Conflicts: 2}, selection, "--merge")
+			require.Equal(t, live, s.state(1), c.mistake)
+		})
+	}
+	bubble.Test(t, func(t *testing.T) { // the merge of another write has returned the equal value
+		s := newScene(t)
+		s.send("HSET a f 5 g 1", "SET b 1")
+		transfer := s.mistake("MULTI", "HDEL a f", "INCRBY b 5", "EXEC")
+		s.send("HINCRBY a f 5")
+		removal := s.mistake("HDEL a f")
+		s.send("HSET a h 1")
+		s.undone(undo.Report{Merged: 1, Elements: 1}, removal, "--merge")
+		s.undone(undo.Report{Conflicts: 2}, transfer, "--merge")
 	})
 }

@@ -71,7 +71,7 @@ func TestUndoKeepsTheOnlyCopyOfAnElementThatAMergeLeavesOut(t *testing.T) {
 		s.send("HINCRBY stock tea 1")
 		s.undone(undo.Report{Conflicts: 2}, rename, "--merge")
 		s.undone(undo.Report{Merged: 1, Elements: 1, Conflicts: 1}, rename, "--merge", "--partial")
-		s.undone(undo.Report{Done: 1, Conflicts: 1}, rename, "--merge")
+		s.undone(undo.Report{Conflicts: 2}, rename, "--merge")
 		s.expect("100", "HGET", "old", "tea")
 	})
 }

@@ -286,14 +286,17 @@ func (u *Undo) decideMerge(e *entry) (writes bool, _ error) {
 	if e.gained && !e.listed {
 		u.tally.find(e.finding(Conflict, "--merge only returns its lost elements, and leaves what the selected writes have added or replaced; "+adviceInto+e.deadlineAdvice()))
 	}
-	leftOut := fmt.Sprintf("--merge leaves out %s to which a client has given another value since; %s", cli.Count(e.lost.leftOut, "element"), adviceInto)
+	leftOut := fmt.Sprintf("--merge leaves out %s that a client has written since; %s", cli.Count(e.lost.leftOut, "element"), adviceInto)
 	nothingReturns := len(e.lost.elements)+len(e.lost.groups) == 0
-	if nothingReturns && e.lost.leftOut > 0 && !e.lost.hasMerged {
+	if e.lost.leftOut > 0 && e.unit != nil && !u.Partial {
+		if !nothingReturns {
+			leftOut += "; a write is undone whole or not at all, and " + advicePart
+		}
 		u.leave(e, leftOut)
 		return false, nil
 	}
-	if !nothingReturns && e.lost.leftOut > 0 && e.unit != nil && !u.Partial {
-		u.leave(e, leftOut+"; a write is undone whole or not at all, and "+advicePart)
+	if nothingReturns && e.lost.differs && !e.lost.hasMerged {
+		u.leave(e, leftOut)
 		return false, nil
 	}
 	if e.lost.leftOut > 0 && !e.listed {

@@ -112,13 +112,10 @@ type naming struct {
 
 // rewrite sums up the writes of a name that hold.
 type rewrite struct {
-	moment           // of the last one
-	content uint64   // a hash of the element
-	undone  []uint64 // see valueOf, for each time that an undo has written the name
+	moment          // of the last one
+	content  uint64 // a hash of the element
+	returned bool   // an undo has written the name, then or earlier
 }
-
-// returned reports whether an undo has written the name, then or earlier.
-func (r rewrite) returned() bool { return len(r.undone) > 0 }
 
 // rewriteOf returns the writes of a name that hold.
 func (l *lost) rewriteOf(name string, st *standing) (r rewrite) {
@@ -130,11 +127,29 @@ func (l *lost) rewriteOf(name string, st *standing) (r rewrite) {
 			r.moment = n.moment
 			r.content = n.content
 		}
-		if n.byUndo {
-			r.undone = append(r.undone, n.value)
-		}
+		r.returned = r.returned || n.byUndo
 	}
 	return r
+}
+
+// countLeftOut counts a lost element whose name has been written since, unless the first of these writes is an undo that
+// has returned it. An equal value proves nothing, because an increment can reach it by chance.
+func (l *lost) countLeftOut(s *loss, words element, e *entry, st *standing) {
+	if e.lostType == kv.TypeSet && e.unit == nil { // a member has no value to lose
+		return
+	}
+	name := nameOf(e.lostType, words)
+	var next *naming
+	for i, n := range l.written[name] {
+		if s.at.before(n.moment) && st.holds(n.moment) && (next == nil || n.before(next.moment)) {
+			next = &l.written[name][i]
+		}
+	}
+	if next.byUndo && next.value == valueOf(e.lostType, words) {
+		return
+	}
+	l.leftOut++
+	l.differs = l.differs || l.rewriteOf(name, st).content != contentOf(words)
 }
 
 // valueOf returns a hash of an element, without the deadline of a field.
@@ -168,7 +183,8 @@ type lost struct {
 	elements []element
 	groups   []stream.GroupContent
 	renewed  []stream.GroupContent // the former state of the groups that a client has created again
-	leftOut  int                   // elements to which a client has given another value
+	leftOut  int                   // elements that a client has written since
+	differs  bool                  // one of them has another value
 	last     stream.ID             // that the stream has had
 	writes   []string              // whose losses return
 	side     string
@@ -257,6 +273,7 @@ func (l *lost) collect(e *entry, namedEnd string) error {
 	l.merged = kv.Value{}
 	l.redating = redating{expires: e.deadline != 0 || e.now.Exists() && e.now.Deadline() != 0}
 	l.leftOut = 0
+	l.differs = false
 	l.freed = 0
 	merged := st.merged()
 	for i := range l.losses {
@@ -306,9 +323,7 @@ func (l *lost) returning(s *loss, e *entry, st *standing) (elements []element, _
 		case e.lostType == kv.TypeStream && !isStreamEntry(words):
 			continue
 		case superseded(nameOf(e.lostType, words)):
-			if later := l.rewriteOf(nameOf(e.lostType, words), st); !slices.Contains(later.undone, valueOf(e.lostType, words)) && later.content != contentOf(words) {
-				l.leftOut++
-			}
+			l.countLeftOut(s, words, e, st)
 			continue
 		case e.lostType == kv.TypeHash && fieldDate(words) != 0 && fieldDate(words) <= e.decidedAt:
 			if !e.revived {
@@ -332,7 +347,7 @@ func (l *lost) returning(s *loss, e *entry, st *standing) (elements []element, _
 	for _, g := range content.Groups {
 		if name := "group" + string(g.Name); !superseded(name) {
 			l.groups = append(l.groups, g)
-		} else if !l.rewriteOf(name, st).returned() {
+		} else if !l.rewriteOf(name, st).returned {
 			l.renewed = append(l.renewed, g)
 		}
 	}
