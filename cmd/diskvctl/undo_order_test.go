@@ -216,3 +216,41 @@ func TestMergeReturnsNoDeadlineThatPassesMeanwhile(t *testing.T) {
 		})
 	}
 }
+
+func TestQueueWaitsForTheDataThatAScriptHasRemovedWithIt(t *testing.T) {
+	t.Parallel()
+	const drain = "redis.call('DEL','wait','delayed','job:a','job:b')"
+	for _, c := range []struct {
+		mistake []string
+		holds   bool
+	}{
+		{[]string{"EVAL " + drain + " 0"}, true},
+		{[]string{"MULTI", "DEL wait delayed", "DEL job:a job:b", "EXEC"}, true},
+		{[]string{"DEL wait delayed job:a job:b"}, false},
+		{[]string{"FLUSHALL"}, false},
+		{[]string{"MULTI", "FLUSHALL", "PING", "EXEC"}, false},
+	} {
+		for _, since := range []string{"HSET job:a data new", "HSET job:a data old", "HSET job:a data new;DEL job:a"} {
+			bubble.Test(t, func(t *testing.T) {
+				s := newScene(t)
+				s.send("LPUSH wait a", "ZADD delayed 1 b", "HSET job:a data old", "HSET job:b data old")
+				selection := s.during(func() {
+					for _, line := range c.mistake {
+						s.do(strings.Fields(line)...)
+					}
+				})
+				s.send("LPUSH wait new")
+				undoAround(t.Context(), s.args(selection, "--merge"), func() { s.send(strings.Split(since, ";")...) })
+				s.expect("old", "HGET", "job:b", "data")
+				if c.holds {
+					s.expect("new", "LRANGE", "wait", "0", "-1")
+					s.expect("0", "EXISTS", "delayed")
+					require.Contains(t, s.undo(selection, "--merge").stdout, `"wait": held back`)
+					require.Contains(t, s.undo(selection, "--merge", "--partial", "--yes").stdout, "may run without its data")
+				}
+				s.expect("new a", "LRANGE", "wait", "0", "-1")
+				s.expect("1", "EXISTS", "delayed")
+			})
+		}
+	}
+}

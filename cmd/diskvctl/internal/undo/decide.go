@@ -42,7 +42,7 @@ func (u *Undo) sift(entries []*entry) ([]*entry, error) {
 		pending = append(pending, u.withTransient(kept, run)...)
 	}
 	clear(entries[len(pending):])
-	return pending, nil
+	return u.holdQueues(pending)
 }
 
 // decide sets what becomes of a key by itself, and returns whether that takes a write. It reports the other keys.

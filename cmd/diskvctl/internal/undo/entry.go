@@ -31,18 +31,19 @@ type entry struct {
 	observations
 	decision
 
-	skipped    bool // the report has counted it as done
-	listed     bool // its findings as overwritten or merged are out
-	promised   bool // the plan has said that it returns to its former state
-	settled    bool // this run has written it, or got a refusal
-	taken      int  // elements that its merge has left out, although the plan had them
-	announced  int  // elements that the plan has said it leaves out; unlimited if it has no merge
-	refused    bool
-	overwrites bool  // its restore discards later writes
-	warned     bool  // the plan has said that its moved elements may return twice
-	reviewed   bool  // the log must show how its write has ended; see review.go
-	discarded  int64 // later writes, as far as the report has counted them
-	passed     int   // entries of a stream that its consumer groups had passed at the time of the plan
+	skipped       bool // the report has counted it as done
+	listed        bool // its findings as overwritten or merged are out
+	promised      bool // the plan has said that it returns to its former state
+	settled       bool // this run has written it, or got a refusal
+	taken         int  // elements that its merge has left out, although the plan had them
+	announced     int  // elements that the plan has said it leaves out; unlimited if it has no merge
+	refused       bool
+	overwrites    bool  // its restore discards later writes
+	warned        bool  // the plan has said that its moved elements may return twice
+	reviewed      bool  // the log must show how its write has ended; see review.go
+	discarded     int64 // later writes, as far as the report has counted them
+	warnedOfSweep bool  // the plan has said that its jobs may lack their data
+	passed        int   // entries of a stream that its consumer groups had passed at the time of the plan
 }
 
 // observations are what the log shows of a key from its first selected write on.

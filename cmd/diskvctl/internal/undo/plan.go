@@ -49,6 +49,7 @@ type plan struct {
 	notes       []Finding
 	cutWrites   int // selected writes that also change keys outside the selection
 	undos       undoFilter
+	sweeps      []sweep
 	joints      []*jointWrite  // only for an overwrite
 	restores    map[place]bool // the writes of undos that follow the shown plan
 	merging     bool
@@ -188,6 +189,9 @@ func (p *plan) visit(group shard.GroupID, w *history.Write) {
 		tie(append(changed, kept...), p.leftOut(v))
 	} else if len(changed) > 0 && p.gainsOutside(v) {
 		p.cutWrites++
+	}
+	if !v.gains && len(changed) > 1 && isSweep(w) {
+		p.sweeps = append(p.sweeps, changed)
 	}
 	if matters || len(changed) > 0 {
 		p.writes.add(v.described(), w.Session)

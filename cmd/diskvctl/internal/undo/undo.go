@@ -20,6 +20,7 @@
 //  9. Without Force, a cache gets no write for which its last measurement has shown too little memory.
 //  10. No element returns to a key that another undo has written since the plan last read the log. See fence.go.
 //  11. A selection has only undos, or none. See undos.go.
+//  12. Without Partial, a queue gets no elements while the data that one script has removed with them stays away. See sweeps.go.
 package undo
 
 import (
