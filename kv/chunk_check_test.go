@@ -113,9 +113,11 @@ func TestAPartMustContinueItsCollection(t *testing.T) {
 	x := newTransfer(t, release.Second, collectionFrom(TypeSet, draft.SmallForm, entries...))
 	chunk, err := x.from.Chunk(nil, 0)
 	require.NoError(t, err)
+	require.NoError(t, x.leader.Check(chunk))
 	require.Equal(t, "+OK\r\n", string(x.to.Apply(nil, AppendInstall(nil, 2, 1, chunk))))
 	x.from = newTransfer(t, release.Second, collectionFrom(TypeList, 0, entries...)).from
-	reply, _ := x.run(t, 0)
+	reply, objection := x.run(t, 0)
+	require.ErrorIs(t, objection, errPartDiffers)
 	require.Contains(t, reply, errPartDiffers.Error())
 }
 

@@ -36,7 +36,8 @@ func (s *Store) ShardIntake(room int64) ShardIntake {
 
 // NewGroupIntake returns the bounds for an empty group that joins the cluster, and takes over the maxmemory and the policy of this one.
 func (s *Store) NewGroupIntake() ShardIntake {
-	empty := NewSharded(s.shards.Group())
+	const anyGroup = 1
+	empty := NewSharded(anyGroup)
 	empty.setup.settings.MaxMemory = s.setup.settings.MaxMemory
 	empty.setup.settings.Policy = s.setup.settings.Policy
 	return empty.ShardIntake(0)
