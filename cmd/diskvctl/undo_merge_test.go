@@ -487,3 +487,17 @@ func TestMergeTakesNoEqualValueAsReturned(t *testing.T) {
 		s.undone(undo.Report{Conflicts: 2}, transfer, "--merge")
 	})
 }
+
+func TestOverwriteTellsThatItLeavesAMergedKey(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		s := newScene(t)
+		s.send("HSET stats a 100 b 200")
+		selection := s.mistake("DEL stats")
+		s.send("HINCRBY stats a 1")
+		s.undone(undo.Report{Merged: 1, Elements: 1}, selection, "--merge")
+		require.Contains(t, s.undo(selection, "--overwrite").stdout, "--overwrite leaves it as it is")
+		s.undone(undo.Report{Restored: 1}, selection, "--into", "was:")
+		s.expect("100", "HGET", "was:stats", "a")
+	})
+}

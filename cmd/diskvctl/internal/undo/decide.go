@@ -138,6 +138,9 @@ func (u *Undo) skipDone(e *entry, st *standing) bool {
 	if len(merged) > 0 || st.discards && !u.Overwrite { // another key of its writes may have the only copy of a moved value
 		e.block()
 	}
+	if len(merged) > 0 && u.Overwrite && !e.skipped {
+		u.tally.find(e.finding(Note, "an earlier undo has merged it, so --overwrite leaves it as it is, with its later writes; "+adviceInto))
+	}
 	if !st.discards { // otherwise the restore may be a write of this run, whose reply was lost
 		u.spare(e)
 	}
