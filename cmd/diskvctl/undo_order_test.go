@@ -254,3 +254,23 @@ func TestQueueWaitsForTheDataThatAScriptHasRemovedWithIt(t *testing.T) {
 		}
 	}
 }
+
+func TestMergeTellsOfJobsThatOvertakeOlderOnes(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		s := newScene(t)
+		for _, c := range []struct {
+			push, mistake string
+			overtakes     bool
+		}{
+			{"RPUSH", "LTRIM q 0 1", true}, {"RPUSH", "LTRIM q 2 -1", false}, {"RPUSH", "LREM q 1 c", true},
+			{"LPUSH", "LTRIM q 0 1", false}, {"LPUSH", "LTRIM q 2 -1", true}, {"LPUSH", "DEL q", false},
+		} {
+			s.send("DEL q", c.push+" q a b c d")
+			selection := s.mistake(c.mistake)
+			s.send(c.push + " q e")
+			plan := s.undo(selection, "--merge").stdout
+			require.Equal(t, c.overtakes, strings.Contains(plan, "ahead of older ones"), "%v\n%s", c, plan)
+		}
+	})
+}

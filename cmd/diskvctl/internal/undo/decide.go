@@ -323,7 +323,22 @@ func (u *Undo) decideMerge(e *entry) (writes bool, _ error) {
 	if e.lostType == kv.TypeStream && e.now.Exists() {
 		return true, u.noteGroups(e)
 	}
+	if err := u.noteOvertaking(e); err != nil {
+		return false, e.unreadable(err)
+	}
 	return true, u.noteLaterDeletion(e)
+}
+
+// noteOvertaking tells of a list whose lost elements were not the next ones for its consumers.
+func (u *Undo) noteOvertaking(e *entry) error {
+	if e.lostType != kv.TypeList || !e.now.Exists() {
+		return nil
+	}
+	overtakes, err := e.lost.overtakes()
+	if overtakes {
+		u.tally.find(e.finding(Note, "its lost elements were not all at the "+e.lost.side+" end, so they return ahead of older ones that it still has; --end names the other end"))
+	}
+	return err
 }
 
 // noteLaterDeletion tells of a list whose jobs would return in the wrong order, if a later deletion was undone after this one.

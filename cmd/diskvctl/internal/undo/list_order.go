@@ -67,3 +67,49 @@ func (l *lost) turn(t kv.Type, elements []element) {
 		slices.Reverse(elements)
 	}
 }
+
+// checkedLosses bounds the work of overtakes, which walks the whole list for each loss.
+const checkedLosses = 16
+
+// overtakes reports whether one of the newest losses that return has left older elements in the list.
+func (l *lost) overtakes() (bool, error) {
+	for i := range l.losses[:min(len(l.losses), checkedLosses)] {
+		s := &l.losses[i]
+		if !slices.Contains(l.writes, s.at.Slot) {
+			continue
+		}
+		if !s.before.Exists() { // it has taken all that the earlier losses had left
+			return false, nil
+		}
+		d, err := history.Compare(history.Change{Before: s.before})
+		if err != nil {
+			return false, err
+		}
+		list := d.Before.Elements
+		if l.side == Right {
+			all := slices.Collect(list)
+			list = slices.Values(all[len(all)-len(s.elements):])
+		}
+		if !beginsWith(list, s.elements) {
+			return true, nil
+		}
+	}
+	return false, nil
+}
+
+// beginsWith reports whether the first elements of a list are those of a part, in any order.
+func beginsWith(list iter.Seq[element], part []element) bool {
+	var sum uint64
+	for _, e := range part {
+		sum += contentOf(e)
+	}
+	n := 0
+	for e := range list {
+		if n == len(part) {
+			break
+		}
+		sum -= contentOf(e)
+		n++
+	}
+	return sum == 0
+}
