@@ -274,3 +274,18 @@ func TestPlanWarnsOfAPartOfAWrite(t *testing.T) {
 		require.Contains(t, s.undo(rename, "--merge", "--partial").stdout, `"q": its elements have moved to a key that stays`)
 	})
 }
+
+func TestPlanTakesNoCountForAMovedJob(t *testing.T) {
+	t.Parallel()
+	for _, count := range []string{"XADD events * count 2", "INCRBY cleaned 2", "HINCRBY stats cleaned 2"} {
+		bubble.Test(t, func(t *testing.T) {
+			s := newScene(t)
+			s.send("RPUSH q 1 2")
+			clean := s.mistake("MULTI", "DEL q", count, "EXEC")
+			s.send("RPUSH q 3", count)
+			plan := s.undo(clean, "--merge", "--partial").stdout
+			require.Contains(t, plan, "merge 2 elements")
+			require.NotContains(t, plan, "have moved", count)
+		})
+	}
+}

@@ -410,12 +410,18 @@ func (e *entry) block() {
 
 // noteSecondCopies tells of the queues that get elements back, although the key to which these have moved stays.
 func (u *Undo) noteSecondCopies(unit *unit, pending []*entry) error {
-	arrived := stranded{}
+	inStreams, inQueues := stranded{}, stranded{}
+	arrived := func(v kv.Value) stranded { // a count in a stream of events may equal the id of a job
+		if v.Type() == kv.TypeStream {
+			return inStreams
+		}
+		return inQueues
+	}
 	for _, e := range unit.members {
-		if !e.stays {
+		if !e.stays || !e.after.Exists() || !isQueueType(e.after.Type()) {
 			continue
 		}
-		if err := arrived.add(history.Change{DB: int(e.db), Key: []byte(e.key), Before: e.after, After: e.before}); err != nil {
+		if err := arrived(e.after).add(history.Change{DB: int(e.db), Key: []byte(e.key), Before: e.after, After: e.before}); err != nil {
 			return err
 		}
 	}
@@ -427,7 +433,7 @@ func (u *Undo) noteSecondCopies(unit *unit, pending []*entry) error {
 		if err != nil {
 			return err
 		}
-		e.warned = slices.ContainsFunc(lost, func(hash uint64) bool { return arrived[hash] })
+		e.warned = slices.ContainsFunc(lost, func(hash uint64) bool { return arrived(e.before)[hash] })
 		if e.warned {
 			u.tally.find(e.finding(Note, "its elements have moved to a key that stays, and they all return, also those that workers have taken from there: such jobs run twice"))
 		}

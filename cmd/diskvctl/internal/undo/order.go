@@ -29,8 +29,11 @@ func (e *entry) isConsumed() bool {
 	case e.deletes(), e.early && !e.shrank:
 		return false
 	}
-	return mergeable(e.before.Type()) && e.before.Type() != kv.TypeHash
+	return isQueueType(e.before.Type())
 }
+
+// isQueueType reports whether workers can take the elements of a type.
+func isQueueType(t kv.Type) bool { return mergeable(t) && t != kv.TypeHash }
 
 func isPlain(e *entry) bool { return !e.isConsumed() }
 

@@ -46,7 +46,7 @@ func (s sweep) blocker() (blocker *entry) {
 }
 
 func (e *entry) mayHaveJobData() bool {
-	return e.before.Exists() && (e.before.Type() == kv.TypeHash || !mergeable(e.before.Type()))
+	return e.before.Exists() && !isQueueType(e.before.Type())
 }
 
 // holdQueues reports the pending queues that must wait for another key of their sweep, and returns the other keys.
