@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -214,5 +215,16 @@ func TestUndoKeepsAMemberThatAClientHasAddedAgain(t *testing.T) {
 		require.ErrorContains(t, err, "WRONGTYPE")
 		s.undone(undo.Report{Conflicts: 3, Restored: 1}, selection)
 		s.expect("1", "SISMEMBER", "direct", "bob")
+	})
+}
+
+func TestUndoTakesTheNameOfAnExpiry(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		s := newScene(t)
+		name := s.mistake("SET session 1 PX 50")[3] + ".0"
+		time.Sleep(5 * time.Second)
+		require.Contains(t, s.undo([]string{"--since", name}).stderr, "add --kind expiry")
+		s.undone(undo.Report{Restored: 1}, []string{"--since", name, "--kind", "expiry"})
 	})
 }

@@ -94,6 +94,9 @@ func (f *Flags) Selection() (*Selection, error) {
 	if len(s.Deleted) > 0 && len(s.Kinds) == 0 {
 		s.Kinds = []Kind{KindRemoval}
 	}
+	if err := s.checkSlotStarts(slices.Concat(f.slots, f.since, f.until)); err != nil {
+		return nil, err
+	}
 	return &s, nil
 }
 
@@ -117,7 +120,7 @@ func (f *Flags) readBounds(s *Selection) (err error) {
 	if s.Last.Slot != 0 && s.Last.order(s.First) < 0 || !s.Until.IsZero() && s.Until.Before(s.Since) {
 		return cli.Usage("--until %s is before --since %s", f.until[0], f.since[0])
 	}
-	return s.checkSlotStarts(slices.Concat(f.slots, f.since, f.until))
+	return nil
 }
 
 // checkSlotStarts refuses SLOT.0, which history prints for an expiry, if it would select the writes of clients in that slot.
