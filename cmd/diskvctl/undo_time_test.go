@@ -242,3 +242,22 @@ func TestUndoReturnsToTheStateBeforeRandomWrites(t *testing.T) {
 		})
 	}
 }
+
+func TestUndoNamesTheArchiveIfAMemberLacksTheSlot(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		location := t.TempDir()
+		s := newScene(t, archivingTo(location))
+		s.from = "diskv://" + s.Addrs[0]
+		s.send("MSET k old stays 1")
+		time.Sleep(5 * time.Second)
+		selection := s.mistake("DEL k")
+		for range 3 {
+			s.send("SET other 1", "SAVE")
+			time.Sleep(5 * time.Second)
+		}
+		got := s.undo(selection)
+		fails(t, cli.ExitFailure, "--from "+location, got)
+		require.NotContains(t, got.stderr, "option set archive")
+	})
+}

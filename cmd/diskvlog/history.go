@@ -200,7 +200,7 @@ func describeReach(source *history.Source, groups []*history.Group, sel *history
 		fmt.Fprintf(&b, "note: %s\n", hint)
 	}
 	if !source.Archive {
-		b.WriteString("note: a member keeps only its recent log; for a week of history, use an archive: diskvctl option set archive LOCATION\n")
+		b.WriteString("note: a member keeps only its recent log; for a week of history, read the archive that diskvctl option list names, or else turn one on: diskvctl option set archive LOCATION\n")
 	}
 	return b.String()
 }

@@ -25,6 +25,7 @@ type logs struct {
 	// selectedFrom has the history of each group in which the selected writes were sought.
 	selectedFrom map[shard.GroupID]*history.Group
 	owners       owners
+	archive      string // the advice to read the archive of the running groups; empty if they have none
 	// copyReaders have looked for the copies of other runs, and lacksCopies means that they have missed a part of the log.
 	copyReaders map[shard.GroupID]*history.Reader
 	lacksCopies bool
@@ -47,6 +48,7 @@ func (l *logs) selectWrites(ctx context.Context) (*view, error) {
 	if err != nil {
 		return nil, err
 	}
+	l.archive = live.archiveAdvice()
 	groups, err := l.candidates(live)
 	if err != nil {
 		return nil, err
@@ -292,6 +294,9 @@ func (l *logs) visible(g *history.Group) string {
 func (l *logs) earlier() string {
 	if l.source.Archive {
 		return "select later writes, or see docs/backups.md#restore"
+	}
+	if l.archive != "" {
+		return l.archive
 	}
 	return "select later writes, or try another member; diskvctl option set archive LOCATION keeps a week"
 }

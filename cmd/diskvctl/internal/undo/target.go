@@ -1,6 +1,7 @@
 package undo
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,9 +11,11 @@ import (
 
 	"diskv/client"
 	"diskv/cmd/diskvctl/internal/remote"
+	"diskv/cmd/internal/history"
 	"diskv/internal/health"
 	"diskv/internal/redis/resp"
 	"diskv/internal/redis/verdict"
+	"diskv/internal/state/groupopt"
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/shard"
@@ -57,6 +60,18 @@ func (s *survey) group(id shard.GroupID) *liveGroup {
 func (s *survey) shardOf(id shard.GroupID) shard.ID {
 	i := slices.IndexFunc(s.owners[:], func(g *liveGroup) bool { return g != nil && g.id == id })
 	return shard.ID(max(i, 0))
+}
+
+// archiveAdvice returns the advice to read the archive of the groups, or "" if none has one.
+func (s *survey) archiveAdvice() string {
+	for _, g := range s.groups {
+		if !g.facts.Archive.Enabled {
+			continue
+		}
+		location := cmp.Or(groupopt.Unquote(g.facts.Options[groupopt.Archive]), "LOCATION")
+		return "use the archive, which may reach further back: --from " + history.ShellWord(location)
+	}
+	return ""
 }
 
 // now returns the time of the slowest clock, in Unix ms. A deadline before it has passed in every group.
