@@ -1,13 +1,17 @@
 package server_test
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/sys/vfs"
+	"diskv/server"
 	"diskv/shard"
 	"diskv/tests/bubble"
 )
@@ -35,6 +39,39 @@ func TestAShardThatDoesNotFitStaysInService(t *testing.T) {
 		c.settle()
 		require.Equal(t, "5000002", two.do("STRLEN "+large))
 		require.NotContains(t, one.do("INFO diskv"), "misfit")
+	})
+}
+
+func TestAShardStaysUntilTheDiskOfItsTargetTakesIt(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		const least, plenty = 64 << 20, 1 << 30
+		var free atomic.Int64
+		free.Store(plenty)
+		c := startCluster(t, 2, func(o *server.Options) {
+			if o.Group == 2 {
+				o.MinFreeBytes = least
+				o.FS = freeSpace{cmp.Or(o.FS, vfs.OS), func() (int64, error) { return free.Load(), nil }}
+			}
+		})
+		c.change("MOVE 0-8191 1")
+		c.settle()
+		one, large := c.groups[0].dial(0), tagIn(100, 199)
+		one.do("SETRANGE " + large + " 5000000 x")
+		free.Store(least - 20e6)
+		c.groups[1].awaitInfo(0, "disk_low:1")
+		c.change("MOVE 100-199 2")
+		c.groups[0].awaitInfo(0, "misfit_lacks_disk:1")
+		require.InDelta(t, 30e6, one.infoNumber("misfit_lacking_bytes"), 1e6)
+
+		free.Store(least + 6e6) // enough for the log, but not for a snapshot too
+		c.groups[0].awaitInfo(0, fmt.Sprint("misfit_shard:", shard.Of([]byte(large))))
+		require.InDelta(t, 4e6, one.infoNumber("misfit_lacking_bytes"), 1e6)
+		require.Equal(t, "5000002", one.do("APPEND "+large+" x"))
+
+		free.Store(plenty)
+		c.settle()
+		require.Equal(t, "5000002", c.groups[1].dial(0).do("STRLEN "+large))
 	})
 }
 

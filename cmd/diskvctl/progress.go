@@ -72,7 +72,11 @@ func (a *app) unsettled(ctx context.Context, num uint64, leaving shard.GroupID) 
 		for _, m := range members {
 			shards := health.ReadInfo(m.info).Shards
 			if text, command := shards.Starving(); text != "" {
-				return text + ": raise its limit, or run diskvctl " + command
+				remedy := "raise its limit"
+				if shards.StarvedOfDisk {
+					remedy = "free some"
+				}
+				return text + ": " + remedy + ", or run diskvctl " + command
 			}
 			if stuck := shards.Stuck(); stuck != "" {
 				return stuck

@@ -172,7 +172,7 @@ func (l *Loop) Begin(now replica.Time, facts Facts) {
 func (l *Loop) Output() replica.Output {
 	rd := l.look()
 	if rd.hasWholeStore() {
-		l.mover.run(rd, l.disk.low)
+		l.mover.run(rd)
 	}
 	if l.config.Masters != nil {
 		l.census.run(rd, l.config.Masters(rd.replica))
@@ -221,6 +221,7 @@ func (l *Loop) BetweenCommands(in func(*replica.Replica)) { l.deferred.add(l.rou
 func (l *Loop) Measured(free, least int64) {
 	l.disk.judge(&l.round, free, least)
 	l.waiters.dispatcher.Measured(l.disk.fullest, least-l.round.replica.ReservedDisk())
+	l.mover.disk = migrate.Disk{Known: l.disk.fullest != 0, Spare: l.disk.fullest - least, Low: l.disk.low}
 	judgeSize(&l.round)
 }
 

@@ -25,6 +25,8 @@ type shardMover struct {
 	clusterLevel release.Level // of the shardmasters; 0: not known
 	limited      bool          // the replica waits for that level
 
+	disk migrate.Disk // at the last measurement
+
 	unsent    [][]byte // proposals of the last step
 	uploading bool     // one of them goes through the log in pieces
 
@@ -32,8 +34,8 @@ type shardMover struct {
 	saidAt  time.Duration // time of the last report of problem
 }
 
-// run steps the mover if that is due. lowDisk means that the member refuses growing writes.
-func (m *shardMover) run(rd *round, lowDisk bool) {
+// run steps the mover if that is due.
+func (m *shardMover) run(rd *round) {
 	r := rd.replica
 	if !rd.store.Sharded() {
 		m.limited = false
@@ -63,7 +65,7 @@ func (m *shardMover) run(rd *round, lowDisk bool) {
 			return
 		}
 	}
-	m.step(rd, lowDisk)
+	m.step(rd)
 }
 
 // observe makes a step due if the store has changed in a way that concerns the mover.
@@ -80,11 +82,11 @@ func (m *shardMover) observe(store *kv.Store) {
 	}
 }
 
-func (m *shardMover) step(rd *round, lowDisk bool) {
+func (m *shardMover) step(rd *round) {
 	r := rd.replica
 	used, limit := r.Memory()
-	values := m.store.Values()
-	m.mover.Full(limit != 0 && used > limit || lowDisk && values.Active() && values.Stats().On)
+	m.mover.Full(limit != 0 && used > limit)
+	m.mover.SetDisk(m.disk)
 	m.mover.SetLoad(migrate.Load{Requests: m.store.Requests(), Memory: limit, Limit: rd.facts.CopyLimit})
 	m.mover.SetLevel(r.Level())
 	room, _ := r.MemoryBounds()

@@ -26,7 +26,7 @@ type callOff struct {
 	ordered bool          // an operator waits for a new floor
 	floor   uint32        // the proposed one, or 0
 	thawed  uint32        // the floor for which the source has nothing more to thaw
-	starved bool          // the source has frozen a batch, and this group has no memory for it
+	starved bool          // the source has frozen a batch, and this group has no memory or disk space for it
 }
 
 // pending reports whether the source may still have shards to thaw.
@@ -56,16 +56,16 @@ func (m *Mover) CallOff() (done func() bool, refusal string) {
 	}, ""
 }
 
-// Starved reports whether frozen shards wait for the memory of this group.
+// Starved reports whether frozen shards wait for the memory or the disk space of this group.
 func (m *Mover) Starved() bool {
 	return slices.ContainsFunc(m.streams, func(s *stream) bool { return s.callOff.starved })
 }
 
-func (m *Mover) lacksMemory() bool {
-	return m.full || m.measured.ShardIntake(m.room).Full
+func (m *Mover) lacksSpace() bool {
+	return m.refusesBatches() || m.measured.ShardIntake(m.room).Full
 }
 
-// stepCallOff asks the source of a stream if an order, a floor or a lack of memory calls for that.
+// stepCallOff asks the source of a stream if an order, a floor or a lack of space calls for that.
 func (m *Mover) stepCallOff(c *callOff, in kv.Incoming, servers []string) {
 	if m.measured == nil || m.level < release.CallOff {
 		return
@@ -82,7 +82,7 @@ func (m *Mover) stepCallOff(c *callOff, in kv.Incoming, servers []string) {
 		c.ordered = false
 		c.floor = 0
 	}
-	short := !c.arrival.Heir && m.now >= c.since+starvedInterval && m.lacksMemory()
+	short := !c.arrival.Heir && m.now >= c.since+starvedInterval && m.lacksSpace()
 	c.starved = c.starved && short
 	wanted := c.ordered || c.pending() || short
 	if !wanted || !m.due(&c.ask) {

@@ -77,6 +77,7 @@ type Mover struct {
 	blocked   bool          // the next config returns shards that have not left yet
 	problem   string
 	full      bool // see Full
+	disk      diskSpace
 	streams   []*stream
 	pace      pace
 	heldUntil time.Duration // see Hold
@@ -117,6 +118,7 @@ func (m *Mover) Step(now time.Duration, leading bool, incarnation uint64, state 
 	m.incarnation = incarnation
 	m.state = state
 	m.pace.step(now, m.opts.Rate)
+	m.disk.step(now)
 	m.stepStanding()
 	if m.standing.state == standingRetired {
 		m.abandonCatchUps()

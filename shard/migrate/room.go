@@ -15,15 +15,20 @@ import (
 // group. So a target offers its free memory with each question, and the source freezes only a batch that fits. A full target
 // offers less than nothing: it gets no batch, but its source can name the missing memory.
 
-// Misfit is a shard that stays in its group, because its target lacks memory.
+// Misfit is a shard that stays in its group, because its target lacks memory or disk space.
 type Misfit struct {
 	Shard   shard.ID
 	To      shard.GroupID
 	Lacking int64 // bytes, for this shard and all others that wait for the target; 0: no shard waits
+	OfDisk  bool  // the bytes are disk space
 }
 
 func (m Misfit) String() string {
 	const mebibyte = 1 << 20
+	if m.OfDisk {
+		return fmt.Sprintf("shard %d stays here, because group %d lacks %d MiB of disk space for the move: free some, or enlarge its disks",
+			m.Shard, m.To, (m.Lacking+mebibyte-1)/mebibyte)
+	}
 	return fmt.Sprintf("shard %d stays here, because group %d lacks %d MiB of memory for the move: raise its maxmemory or --max-memory, or delete keys",
 		m.Shard, m.To, (m.Lacking+mebibyte-1)/mebibyte)
 }
@@ -61,24 +66,30 @@ func (m *Mover) Offered(config uint64, to shard.GroupID, free kv.ShardSize) {
 // is withdrawn.
 const offerTurn, offerTime = 4 * time.Second, 2 * time.Second
 
+// intake returns the size of the shards that the memory and the disks of the group take at once.
+func (m *Mover) intake() kv.ShardSize { return m.disk.bound(m.measured.ShardIntake(m.room).Batch) }
+
+// refusesBatches reports whether the memory of the group is full, or a disk is low.
+func (m *Mover) refusesBatches() bool { return m.full || m.disk.Low }
+
 // makesOffer reports whether the next question of a stream names the free memory.
 func (m *Mover) makesOffer(s *stream) bool {
 	return m.level >= release.FittingShards && m.measured != nil && !s.plain
 }
 
-// onlyReports reports whether a full group asks for the next batch of a stream just to show its lack of memory.
+// onlyReports reports whether a full group asks for the next batch of a stream just to show its lack of memory or disk space.
 func (m *Mover) onlyReports(s *stream) bool {
-	if !m.full || !s.betweenBatches() || !m.makesOffer(s) {
+	if !m.refusesBatches() || !s.betweenBatches() || !m.makesOffer(s) {
 		return false
 	}
-	free := m.measured.ShardIntake(m.room).Batch
+	free := m.intake()
 	return min(free.Whole, free.Resident) < 0
 }
 
 // offer returns the memory that the next batch of a stream may take. Several sources must not count on the same bytes, nor
 // on those of the chunks that are still to be installed.
 func (m *Mover) offer(s *stream) kv.ShardSize {
-	all := m.measured.ShardIntake(m.room).Batch
+	all := m.intake()
 	if m.onlyReports(s) {
 		return all
 	}
@@ -92,7 +103,9 @@ func (m *Mover) offer(s *stream) kv.ShardSize {
 	if hasTurn && !slices.ContainsFunc(m.streams, func(other *stream) bool { return !other.stalled(m.now) }) {
 		return free
 	}
-	return kv.ShardSize{Whole: min(free.Whole, max(all.Whole/shares, 0)), Resident: min(free.Resident, max(all.Resident/shares, 0))}
+	free.Whole = min(free.Whole, max(all.Whole/shares, 0))
+	free.Resident = min(free.Resident, max(all.Resident/shares, 0))
+	return free
 }
 
 // chunkGrowth bounds the memory that one byte of a chunk takes. Tiny keys with deadlines come near it.
@@ -122,7 +135,7 @@ func (m *Mover) awaitsInstalls(s *stream) bool {
 	if len(s.proposed) == 0 || !m.makesOffer(s) {
 		return false
 	}
-	free := m.measured.ShardIntake(m.room).Batch
+	free := m.intake()
 	return 2*s.uninstalled() > min(free.Whole, free.Resident)
 }
 
@@ -152,6 +165,10 @@ func (m *Mover) fit(f *freeze, d kv.Departure, planned int64) int64 {
 		}
 	}
 	_, waiting := m.measured.NextBatch(d, math.MaxInt64)
+	if f.offer.OfDisk && size.Whole > f.offer.Whole {
+		f.misfit = Misfit{Shard: first, To: f.to, Lacking: diskCopies * (waiting.Whole - f.offer.Whole), OfDisk: true}
+		return 0
+	}
 	f.misfit = Misfit{Shard: first, To: f.to, Lacking: max(waiting.Whole-f.offer.Whole, waiting.Resident-f.offer.Resident)}
 	return 0
 }

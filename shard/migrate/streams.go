@@ -108,12 +108,15 @@ func (m *Mover) mayPull(s *stream) bool {
 	if s.ended || s.held || s.callOff.pending() || len(s.proposed) >= window || !m.due(&s.ask) {
 		return false
 	}
-	// The other group serves the shards of the next batch until they are wanted. So only they can wait.
-	if !s.betweenBatches() || m.onlyReports(s) {
+	// The other group serves the shards of the next batch until they are wanted. So only they can wait, unless a disk is low.
+	if !s.betweenBatches() {
+		return !m.disk.Low
+	}
+	if m.onlyReports(s) {
 		return true
 	}
 	capped := m.pace.received.overdrawn() && !s.wanting // a wanted batch may be frozen by now
-	return !m.full && !capped && !m.awaitsInstalls(s)
+	return !m.refusesBatches() && !capped && !m.awaitsInstalls(s)
 }
 
 // betweenBatches reports whether the next question of a stream is for a new batch.
@@ -165,6 +168,9 @@ func (m *Mover) pull(s *stream, servers []string) {
 			s.offered = free
 		}
 		args = append(args, strconv.AppendInt(nil, free.Whole, 10), strconv.AppendInt(nil, free.Resident, 10))
+		if free.OfDisk {
+			args = append(args, word("DISK"))
+		}
 		if s.callOff.arrival.Heir {
 			args = append(args, word("SEALED"))
 		}
@@ -246,6 +252,7 @@ func (m *Mover) install(s *stream, chunk []byte, head *kv.ChunkHead) {
 	s.proposed = append(s.proposed, proposal{end: head.Next, bytes: int64(len(chunk)), begun: max(s.askedAt, s.batch.arrivedAt)})
 	s.next, s.ended = head.Next, head.Last
 	s.batch.bytes += int64(len(chunk))
+	m.disk.recent += int64(len(chunk))
 	m.pace.received.spend(int64(len(chunk)))
 	if kv.StartsBatch(s.next) {
 		s.ask.at = m.pace.restUntil(m.now, s.batch.askedAt, m.now-s.batch.arrivedAt, s.batch.bytes)

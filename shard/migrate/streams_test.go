@@ -88,3 +88,27 @@ func TestAnArrivingCollectionIsKeptOnlyOnce(t *testing.T) {
 	})
 	require.Equal(t, ":100\r\n", taker.command("LLEN", "key"))
 }
+
+func TestALowDiskStopsABatch(t *testing.T) {
+	w := newWorld(t, 1, 2)
+	w.faults = false
+	source, taker := w.groups[0], w.groups[1]
+	w.give(source.id)
+	w.until("the beginning", w.settled)
+	for range 100 {
+		source.command("RPUSH", "key", strings.Repeat("x", 200))
+	}
+	w.give(taker.id)
+	w.until("the freeze", func() bool { return w.serving("key") == nil })
+	empty := taker.store.Memory()
+	w.until("the first chunks", func() bool { return taker.store.Memory() > empty+2000 })
+	taker.mover.SetDisk(migrate.Disk{Low: true})
+	for range 5000 {
+		w.step()
+	}
+	require.Nil(t, w.serving("key"))
+	require.Less(t, taker.store.Memory(), empty+10_000)
+	taker.mover.SetDisk(migrate.Disk{})
+	w.until("the arrival", w.settled)
+	require.Equal(t, ":100\r\n", taker.command("LLEN", "key"))
+}

@@ -275,7 +275,7 @@ func (n *node) pull(m *machine, args [][]byte, reply func([]byte), fail func(str
 	frozen, ok := m.store.Outgoing(uint64(config), shard.GroupID(to), batch)
 	waits := m.store.MayFreeze(uint64(config), shard.GroupID(to), batch)
 	withheld := false
-	if heir := len(args) > 10; ok && heir {
+	if heir := string(args[len(args)-1]) == "SEALED"; ok && heir {
 		withheld = n.loop.Mover().Withholds(frozen, uint64(config), shard.GroupID(to), n.rep.Level(), n.led)
 	}
 	st := n.rep.Status()
@@ -290,6 +290,7 @@ func (n *node) pull(m *machine, args [][]byte, reply func([]byte), fail func(str
 		n.loop.Mover().WantedInChunks(level, uint64(config), shard.GroupID(to), batch, int(limit))
 		if len(args) > 9 {
 			free := kv.ShardSize{Whole: int64(must(strconv.Atoi(string(args[8])))), Resident: int64(must(strconv.Atoi(string(args[9]))))}
+			free.OfDisk = len(args) > 10 && string(args[10]) == "DISK"
 			n.loop.Mover().Offered(uint64(config), shard.GroupID(to), free)
 		}
 		fail(migrate.CodeNotYet + " the batch is not frozen yet")

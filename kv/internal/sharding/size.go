@@ -13,6 +13,7 @@ import (
 type Size struct {
 	Whole    int64
 	Resident int64 // with values on disk
+	OfDisk   bool  // in an offer of free memory: the disks take less than the memory, so Whole is their bound
 }
 
 // Lacking returns the bytes by which the size exceeds some free memory, or 0 if it fits. Empty shards always fit.

@@ -16,6 +16,7 @@ func (s *Service) infoObstacles(w *strings.Builder, st *node.Status) {
 		field(w, "misfit_shard", m.Shard)
 		field(w, "misfit_group", m.To)
 		field(w, "misfit_lacking_bytes", m.Lacking)
+		field(w, "misfit_lacks_disk", boolInt(m.OfDisk))
 	}
 	if st.Starved {
 		field(w, "frozen_shards_lack_memory", 1)

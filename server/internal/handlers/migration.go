@@ -17,7 +17,7 @@ import (
 
 var migrationHandlers = []handler{
 	{&kv.Spec{Name: "diskv.pull", Arity: -6, Flags: kv.Admin | kv.Stale | kv.NoMulti, Group: "diskv", Since: "0.1.0", Complexity: "O(N)",
-		Syntax: "#config #group cursor #bytes #offset [lineage [level [#free #free-resident [SEALED]]]]", Summary: "Returns a piece of the shards that a config moves to another group."}, pull},
+		Syntax: "#config #group cursor #bytes #offset [lineage [level [#free #free-resident [DISK] [SEALED]]]]", Summary: "Returns a piece of the shards that a config moves to another group."}, pull},
 	{&kv.Spec{Name: "diskv.settled", Arity: -1, Flags: kv.Admin | kv.Stale | kv.NoMulti, Group: "diskv", Since: "0.1.0", Complexity: "O(1)",
 		Syntax: "[#shard]", Summary: "Tells how far the group has come in taking configs."}, settled},
 	{&kv.Spec{Name: "diskv.shardsizes", Arity: 1, Flags: kv.Admin | kv.Stale | kv.NoMulti, Group: "diskv", Since: "0.6.0", Complexity: "O(N) where N is the number of shards",
@@ -37,7 +37,7 @@ var positionHandler = handler{&kv.Spec{Name: "diskv.position", Arity: -1, Flags:
 
 const errNotSharded = "ERR this group has no shardmasters: it serves every shard, and moves none"
 
-// pull implements DISKV.PULL config group cursor limit offset [lineage [level [free free-resident [SEALED]]]].
+// pull implements DISKV.PULL config group cursor limit offset [lineage [level [free free-resident [DISK] [SEALED]]]].
 func pull(c *Client, args [][]byte) {
 	c.session.State.Member = c.session.IsMember()
 	config, ok1 := resp.ParseInt(args[1])
@@ -53,9 +53,9 @@ func pull(c *Client, args [][]byte) {
 	if len(args) > 7 && err == nil {
 		level, err = strconv.ParseUint(string(args[7]), 10, 16)
 	}
-	heir := len(args) == 11 && bytes.EqualFold(args[10], []byte("SEALED"))
+	heir := len(args) > 10 && bytes.EqualFold(args[len(args)-1], []byte("SEALED"))
 	if heir {
-		args = args[:10]
+		args = args[:len(args)-1]
 	}
 	free, ok5 := readOffer(args[min(8, len(args)):])
 	if !ok5 || err != nil || !ok1 || !ok2 || !ok3 || !ok4 || config < 1 || to < 1 || limit < 1 || offset < 0 {
@@ -80,12 +80,13 @@ func pull(c *Client, args [][]byte) {
 
 // readOffer reads the free memory in DISKV.PULL. It is nil without words.
 func readOffer(words [][]byte) (_ *kv.ShardSize, ok bool) {
-	if len(words) != 2 {
+	ofDisk := len(words) == 3 && bytes.EqualFold(words[2], []byte("DISK"))
+	if len(words) != 2 && !ofDisk {
 		return nil, len(words) == 0
 	}
 	whole, ok1 := resp.ParseInt(words[0])
 	resident, ok2 := resp.ParseInt(words[1])
-	return &kv.ShardSize{Whole: whole, Resident: resident}, ok1 && ok2
+	return &kv.ShardSize{Whole: whole, Resident: resident, OfDisk: ofDisk}, ok1 && ok2
 }
 
 // callOff implements DISKV.CALLOFF.
