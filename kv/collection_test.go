@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/shard"
 )
@@ -82,6 +83,29 @@ func TestCollectionLargerThanAChunkMigrates(t *testing.T) {
 	require.Greater(t, chunks, 2)
 	require.Equal(t, want, b.do("HGETALL {t}h"))
 	require.Equal(t, ":100\r\n:2\r\n", b.do("TTL {t}h")+b.do("SCARD {t}s"))
+}
+
+func TestAChunkHasABoundedNumberOfEntries(t *testing.T) {
+	c := configs(give(1, 0, shard.Count-1), give(2, 0, shard.Count-1))
+	a := newGroup(t, 1)
+	a.take(c[1], c[0])
+	a.fillHash("h", 30_000, "v")
+	a.take(c[2], nil)
+	a.freeze(2, 2, 0)
+	o, _ := a.store.Outgoing(2, 2, 0)
+	chunksAt := func(level release.Level) (chunks int) {
+		b := newGroup(t, 2)
+		b.take(c[2], c[1])
+		for ; len(b.store.Migration().Incoming) > 0; chunks++ {
+			chunk, err := o.ChunkAt(level, b.store.Migration().Incoming[0].Cursor, kv.MaxChunk)
+			require.NoError(t, err)
+			require.Equal(t, "+OK\r\n", b.apply(kv.AppendInstall(nil, 2, 1, chunk)))
+		}
+		require.Equal(t, ":30000\r\n", b.do("HLEN h"))
+		return chunks
+	}
+	require.Equal(t, 1, chunksAt(release.BoundedChunks-1))
+	require.GreaterOrEqual(t, chunksAt(release.BoundedChunks), 3)
 }
 
 func TestImageWithoutAPartIsRefused(t *testing.T) {

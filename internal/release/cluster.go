@@ -10,6 +10,10 @@ const KeyspaceScope = Third
 // FittingShards lets a group offer its free memory in DISKV.PULL, so that its source freezes only shards that fit.
 const FittingShards = Sixth
 
+// BoundedChunks lets a source end a chunk after a number of entries. All members must cut a chunk alike, because its parts
+// may come from different ones.
+const BoundedChunks = Sixth
+
 // NeighbouringShards lets a freeze take shards in the order of their numbers, and only large ones last. By size, the slot map
 // of cluster clients had thousands of rows during a move.
 const NeighbouringShards = Sixth

@@ -1,6 +1,7 @@
 package sharding
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -280,7 +281,14 @@ type chunkWriter struct {
 	owners  bool   // a session in entries has an owner
 
 	splitsStrings bool // the reader has feature level 0.2
+
+	boundsElements bool // chunkElements holds
+	elements       int  // of the collections so far
 }
+
+// chunkElements is the number of entries of collections after which a chunk takes no further part. The receiver checks a whole window of
+// chunks without a pause, and searches a sorted set for each of its members. With full chunks of short members, it would miss its heartbeats.
+const chunkElements = 8192
 
 // admit reports whether an entry of the given size fits, together with the
 // position after it. The first entry always fits.
@@ -303,17 +311,22 @@ func (w *chunkWriter) session(e *session.Session) bool {
 
 // item adds the remaining parts of an item, and reports whether all of them fitted.
 func (w *chunkWriter) item(id shard.ID, it *keyspace.Item) bool {
-	for {
+	for !w.boundsElements || w.elements < chunkElements {
+		first := w.at.sent
 		next := position{kind: behindItem, shard: id, key: it.Key()}
-		w.part, next.sent = image.AppendPart(append(w.part[:0], entryItem), it, w.at.sent, min(w.limit/2, image.PartBytes), w.splitsStrings)
+		w.part, next.sent = image.AppendPart(append(w.part[:0], entryItem), it, first, min(w.limit/2, image.PartBytes), w.splitsStrings)
 		if !w.admit(len(w.part), next) {
 			return false
 		}
 		w.entries = append(w.entries, w.part...)
+		if it.Kind() != keyspace.TypeString {
+			w.elements += cmp.Or(next.sent, it.Count()) - first
+		}
 		if next.sent == 0 {
 			return true
 		}
 	}
+	return false
 }
 
 func (w *chunkWriter) mark(id shard.ID) bool {

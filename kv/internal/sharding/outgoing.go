@@ -163,7 +163,7 @@ func (o *Outgoing) Chunk(cursor []byte, limit int) ([]byte, error) {
 }
 
 // ChunkAt is [Outgoing.Chunk] for a group with a feature level. From 0.2 on, a long string
-// takes several chunks.
+// takes several chunks. From 0.6 on, a chunk ends early if it has many entries of collections.
 func (o *Outgoing) ChunkAt(level release.Level, cursor []byte, limit int) ([]byte, error) {
 	at, err := readCursor(cursor)
 	if len(cursor) == 0 && BatchIndex(o.batch) == 0 {
@@ -176,6 +176,7 @@ func (o *Outgoing) ChunkAt(level release.Level, cursor []byte, limit int) ([]byt
 		return nil, fmt.Errorf("batch %d of config %d to group %d: %w", o.batch, o.config, o.to.ID, err)
 	}
 	w := chunkWriter{limit: min(limit, MaxChunk) - chunkFixed - len(cursor), at: at, splitsStrings: level >= release.StringParts}
+	w.boundsElements = level >= release.BoundedChunks
 	w.entries = make([]byte, 0, max(min(int64(w.limit), o.bytes), 0))
 	complete := o.write(&w)
 	if w.err != nil {
