@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/sys/vfs"
+	"diskv/paxos"
 	"diskv/server"
 	"diskv/shard"
 	"diskv/tests/bubble"
@@ -97,6 +98,38 @@ func TestSeveralSourcesShareTheFreeMemoryOfTheirTarget(t *testing.T) {
 		require.Equal(t, "OK", three.do("CONFIG SET maxmemory 8mb"))
 		c.settle()
 		require.Equal(t, "2", three.do("DBSIZE"))
+	})
+}
+
+func TestTheSlotMapNamesTheLeaderOfANewGroupAtOnce(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		c := clusterOf(t, steadyGroup, 1, 3, nil)
+		joining := steadyGroup(t, 3, func(o *server.Options) {
+			o.Service, o.Group, o.Shardmasters = paxos.ServiceSharded, 2, c.addrs(c.masters)
+		})
+		require.NotZero(t, joining.leader(), "the first member is the guess for an unknown leader")
+		one := c.groups[0].dialLeader()
+		masters := func() map[string]bool {
+			slots, err := one.Do("CLUSTER", "SLOTS")
+			require.NoError(t, err)
+			named := map[string]bool{}
+			for _, row := range slots.Elems {
+				named[string(row.Elems[2].Elems[2].Str)] = true
+			}
+			return named
+		}
+		c.change("JOIN 2 " + strings.Join(c.addrs(joining), " "))
+		var first map[string]bool
+		require.Eventually(t, func() bool {
+			first = masters()
+			return len(first) == 2
+		}, patience, time.Millisecond)
+		c.groups = append(c.groups, joining)
+		c.settle()
+		if !bubble.Real { // a slow machine may exceed the wait for the answer
+			require.Contains(t, first, strings.Trim(joining.dialLeader().do("CLUSTER MYID"), `"`))
+		}
 	})
 }
 

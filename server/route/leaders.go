@@ -21,14 +21,26 @@ import (
 const leadersInterval = 500 * time.Millisecond
 
 // findLeaders asks all other groups for their leaders, in parallel.
-func (rt *Router) findLeaders(ctx context.Context) {
+func (rt *Router) findLeaders(ctx context.Context) { rt.askForLeaders(ctx, false) }
+
+// FindNewLeaders asks the groups that this member has never asked for their leaders, and waits briefly. Right after a join, the
+// slot map would otherwise name a follower as master, and some clients fail all commands when that changes.
+func (rt *Router) FindNewLeaders() {
+	ctx, cancel := context.WithTimeout(rt.ctx, leadersInterval)
+	defer cancel()
+	rt.askForLeaders(ctx, true)
+}
+
+// askForLeaders publishes the leaders of the other groups, or only of those without an entry in [View.Leaders].
+func (rt *Router) askForLeaders(ctx context.Context, onlyNew bool) {
 	v := rt.View()
 	if v.Placed == nil {
 		return
 	}
 	var asking sync.WaitGroup
 	for _, g := range v.Placed.Groups {
-		if g.ID == v.group {
+		old, asked := v.Leaders[g.ID]
+		if g.ID == v.group || asked && onlyNew {
 			continue
 		}
 		asking.Go(func() {
@@ -36,16 +48,21 @@ func (rt *Router) findLeaders(ctx context.Context) {
 			if err == nil {
 				rt.silentGroups.remove(g.ID)
 			}
-			old, leader := v.Leaders[g.ID], ""
+			leader := ""
 			if r, _, ok := migrate.ReadReport(reply); err == nil && ok && r.Group == g.ID {
 				leader = r.Leader
 				if old != "" && old != leader {
 					rt.abandonLater(old)
 				}
 			}
-			if leader != old {
-				_ = rt.node.Do(func(*replica.Replica) { rt.setLeader(g.ID, leader) })
+			if asked && leader == old {
+				return
 			}
+			_ = rt.node.Do(func(*replica.Replica) {
+				if leader != "" || rt.View().Leaders[g.ID] == old { // a failure keeps the answer to a parallel question
+					rt.setLeader(g.ID, leader)
+				}
+			})
 		})
 	}
 	asking.Wait()

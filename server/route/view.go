@@ -51,7 +51,7 @@ type View struct {
 	// Placed is the newest config, with each moving shard at the group that serves it.
 	// It is nil without a config.
 	Placed *shard.Config
-	// Leaders has the addresses of the last known leaders of the other groups.
+	// Leaders has the addresses of the last known leaders of the other groups. It is empty for a group that has not named one.
 	Leaders map[shard.GroupID]string
 
 	group       shard.GroupID

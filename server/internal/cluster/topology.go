@@ -49,6 +49,7 @@ func (m *Member) Routes() *Topology {
 
 // topologyWith is like Topology, with another source for the health of members.
 func (m *Member) topologyWith(health func(shard.GroupID) route.GroupHealth) *Topology {
+	m.router.FindNewLeaders()
 	v, own := m.router.View(), m.router.OwnGroup()
 	t := &Topology{config: cmp.Or(v.Placed, &shard.Config{}), leaders: make(map[shard.GroupID]int), rosters: make(map[shard.GroupID][]string)}
 	t.epoch, t.store, t.Clustered = t.config.Num, m.storeID(), m.Clustered()
