@@ -8,6 +8,9 @@ import "strings"
 // clientsShare is the divisor of the limit for that share.
 const clientsShare = 16
 
+// LimitForShards returns the bytes by which a memory limit must rise, so that arriving shards may take some more.
+func LimitForShards(bytes int64) int64 { return bytes + bytes/(clientsShare-1) + 1 }
+
 // ShardIntake tells how much of other groups' shards a group can take.
 type ShardIntake struct {
 	Batch  ShardSize // at once; a cache evicts for it

@@ -31,12 +31,13 @@ func TestAShardThatDoesNotFitStaysInService(t *testing.T) {
 		require.Equal(t, "OK", two.do("CONFIG SET maxmemory 3mb"))
 		c.change("MOVE 100-299 2")
 		c.groups[0].awaitInfo(0, fmt.Sprint("misfit_shard:", shard.Of([]byte(large))))
-		require.InDelta(t, 2e6, one.infoNumber("misfit_lacking_bytes"), 2e5)
+		lacking := one.infoNumber("misfit_lacking_bytes")
+		require.InDelta(t, 2.2e6, lacking, 1e5)
 		require.Equal(t, "5000002", one.do("APPEND "+large+" x"))
 		require.Equal(t, `"v"`, two.do("GET "+small))
 		require.Equal(t, "OK", two.do("SET "+own+" v"))
 
-		require.Equal(t, "OK", two.do("CONFIG SET maxmemory 8mb"))
+		require.Equal(t, "OK", two.do(fmt.Sprint("CONFIG SET maxmemory ", 3<<20+int64(lacking)+10_000))) // with the two writes since
 		c.settle()
 		require.Equal(t, "5000002", two.do("STRLEN "+large))
 		require.NotContains(t, one.do("INFO diskv"), "misfit")

@@ -169,6 +169,7 @@ func (m *Mover) fit(f *freeze, d kv.Departure, planned int64) int64 {
 		f.misfit = Misfit{Shard: first, To: f.to, Lacking: diskCopies * (waiting.Whole - f.offer.Whole), OfDisk: true}
 		return 0
 	}
-	f.misfit = Misfit{Shard: first, To: f.to, Lacking: max(waiting.Whole-f.offer.Whole, waiting.Resident-f.offer.Resident)}
+	lacking := max(waiting.Whole-f.offer.Whole, waiting.Resident-f.offer.Resident)
+	f.misfit = Misfit{Shard: first, To: f.to, Lacking: kv.LimitForShards(lacking)}
 	return 0
 }
