@@ -139,17 +139,18 @@ func (l *lost) countLeftOut(s *loss, words element, e *entry, st *standing) {
 		return
 	}
 	name := nameOf(e.lostType, words)
-	var next *naming
-	for i, n := range l.written[name] {
-		if s.at.before(n.moment) && st.holds(n.moment) && (next == nil || n.before(next.moment)) {
-			next = &l.written[name][i]
+	last := l.rewriteOf(name, st)
+	next := naming{moment: last.moment}
+	for _, n := range l.written[name] {
+		if s.at.before(n.moment) && !next.before(n.moment) && st.holds(n.moment) {
+			next = n
 		}
 	}
 	if next.byUndo && next.value == valueOf(e.lostType, words) {
 		return
 	}
 	l.leftOut++
-	l.differs = l.differs || l.rewriteOf(name, st).content != contentOf(words)
+	l.differs = l.differs || last.content != contentOf(words)
 }
 
 // valueOf returns a hash of an element, without the deadline of a field.
