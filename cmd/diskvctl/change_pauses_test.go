@@ -35,7 +35,7 @@ func TestChangeNamesAShardThatDoesNotFit(t *testing.T) {
 		require.Regexp(t, `shard 3300 has 4882 KiB, and group 2 lacks 20\d\d KiB`, plan.stderr)
 		require.Contains(t, do("shard", "move", "3300", "2").stderr, "nothing was changed, because shard 3300 does not fit into group 2")
 		require.Contains(t, do("shard", "move", "3300", "2", "--force", "--wait", "3s").stderr, "has not finished: shard 3300 cannot move")
-		retried(t, `shard 3300 cannot move, because group 2 lacks 2(.0)? MiB of memory for the move; group 1 still serves it`, do, "status")
+		retried(t, `shard 3300 cannot move, because group 2 lacks 2.2 MiB of memory for the move; group 1 still serves it`, do, "status")
 	})
 }
 
