@@ -99,6 +99,15 @@ func TestTheSettingReadFollowsLocalReads(t *testing.T) {
 	})
 }
 
+func TestAShardmasterShowsItsSettings(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		c := startCluster(t, 1).masters.dial(0)
+		require.Contains(t, c.do("CONFIG GET *"), "maxclients")
+		requireShown(t, c, "read", "quorum")
+	})
+}
+
 func TestConfigGetAtAFollowerThatCannotCatchUp(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {

@@ -50,8 +50,11 @@ func (s *Service) lacksValue(g *kv.GroupSetting, value int64) string {
 	return ""
 }
 
-// applied returns a setting from the applied state of this member.
+// applied returns a setting from the applied state of this member, or 0 at a shardmaster, which has no such settings.
 func (s *Service) applied(g *kv.GroupSetting) (value int64) {
+	if s.opts.Shardmaster() {
+		return 0
+	}
 	_ = s.Node.Do(func(r *replica.Replica) { value = node.StoreOf(r).Setting(g) })
 	return value
 }
