@@ -94,7 +94,7 @@ func (a *application) receive(reply resp.Value) {
 	}
 	if text := string(reply.Str); reply.Err() != nil && strings.Contains(text, "but a later write") {
 		w.mark("proxy: refused write stays before a later one")
-	} else if reply.Err() != nil && strings.Contains(text, "executed: ") {
+	} else if reply.Err() != nil && (strings.Contains(text, "was not executed: ") || strings.Contains(text, "may have been executed: ")) {
 		w.mark("proxy: commands given up")
 		a.failed = true
 	}
