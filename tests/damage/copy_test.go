@@ -147,6 +147,7 @@ func TestLastIntactCopyComesFromALostDisk(t *testing.T) {
 					g.edit(target)
 					g.requireRecovery()
 					require.NotContains(t, g.Logs[2].String(), "goes on from its snapshot in quarantine", "the single value is enough")
+					require.NotContains(t, g.Logs[0].String()+g.Logs[1].String(), "the same length and checksum", "it is found by its name")
 				})
 			})
 		}
