@@ -10,8 +10,14 @@ import (
 // The timeout of a WAIT or WAITAOF begins when the commands before it have their replies. A repetition at another member gets only the
 // rest of that time, or each failover would prolong the wait.
 
-// century is the timeout in milliseconds from which a wait counts as endless.
-const century = 100 * 365 * 24 * 3600 * 1000
+// deadlineAfter returns the end of a timeout in milliseconds that begins now, or 0 if that is endless.
+func (s *shared) deadlineAfter(ms int64) time.Duration {
+	const century = 100 * 365 * 24 * 3600 * 1000
+	if ms <= 0 || ms >= century {
+		return 0
+	}
+	return s.now + time.Duration(ms)*time.Millisecond
+}
 
 // startTimeout notes the deadline of the first command, if that is a WAIT or WAITAOF which is under way for the first time.
 func (c *Conn) startTimeout() {
@@ -19,8 +25,8 @@ func (c *Conn) startTimeout() {
 		return
 	}
 	cmd := c.queue[0]
-	if ms, ok := resp.ParseInt(cmd.args[len(cmd.args)-1]); ok && ms > 0 && ms < century {
-		cmd.deadline = c.now + time.Duration(ms)*time.Millisecond
+	if ms, ok := resp.ParseInt(cmd.args[len(cmd.args)-1]); ok {
+		cmd.deadline = c.deadlineAfter(ms)
 	}
 }
 

@@ -184,10 +184,7 @@ func (c *Conn) encode(p *plan) {
 // beginWait lets a blocking command wait for the rest of its time, at its old place in the queue.
 func (c *Conn) beginWait(cmd *command, prefix *relay.Prefix) {
 	if cmd.wait == nil {
-		cmd.wait = new(wait)
-		if ms := cmd.traits.Timeout; ms > 0 && ms < century {
-			cmd.wait.ends = c.now + time.Duration(ms)*time.Millisecond
-		}
+		cmd.wait = &wait{ends: c.deadlineAfter(cmd.traits.Timeout)}
 	}
 	w := cmd.wait
 	w.partEnds = w.ends
