@@ -146,11 +146,16 @@ func TestAWorkerDrainsLargeColdListsInTurns(t *testing.T) {
 		disks, onDisks := inproc.Disks(1)
 		g := startGroup(t, 1, onDisks, func(o *server.Options) { o.MinFreeBytes = 256 << 20 })
 		c := g.dial(0)
-		c.do("CONFIG SET values-on-disk yes")
 		job := strings.Repeat("x", 20_000)
 		for q := range 4 * queues {
 			c.do(fmt.Sprint("RPUSH q", q, strings.Repeat(" "+job, jobs)))
 		}
+		c.do("CONFIG SET values-on-disk yes") // an earlier spill would leave the last lists in memory, and these claim disk space too
+		require.Eventually(t, func() bool {
+			c.do("INCR saves")
+			c.do("SAVE")
+			return strings.Contains(c.text("INFO everything"), "values_unspilled_bytes:0")
+		}, patience, 100*time.Millisecond)
 		g.Save(0)
 		disks[0].Size.Store(disks[0].Used() + 150<<20)
 		require.Eventually(t, func() bool {
