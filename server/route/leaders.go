@@ -4,13 +4,16 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"diskv/internal/redis/resp"
 	"diskv/internal/release"
+	"diskv/kv"
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/shard"
@@ -20,24 +23,36 @@ import (
 // leadersInterval is the time between two queries for the leaders of the other groups.
 const leadersInterval = 500 * time.Millisecond
 
-// findLeaders asks all other groups for their leaders, in parallel.
-func (rt *Router) findLeaders(ctx context.Context) { rt.askForLeaders(ctx, false) }
+// findLeaders asks all other groups for their leaders, in parallel. It also notes whether shards may be moving.
+func (rt *Router) findLeaders(ctx context.Context) {
+	othersSettled := rt.askForLeaders(ctx, false)
+	v := rt.View()
+	if othersSettled && (v.shards == nil || !slices.Contains(v.shards[:], kv.Awaited)) {
+		rt.unsettledRounds.Store(0)
+	} else {
+		rt.unsettledRounds.Add(1)
+	}
+}
 
 // FindNewLeaders asks the groups that this member has never asked for their leaders, and waits briefly. Right after a join, the
 // slot map would otherwise name a follower as master, and some clients fail all commands when that changes.
+// During a lasting move it first confirms the groups that still serve shards of others.
 func (rt *Router) FindNewLeaders() {
+	rt.confirmHolders()
 	ctx, cancel := context.WithTimeout(rt.ctx, leadersInterval)
 	defer cancel()
 	rt.askForLeaders(ctx, true)
 }
 
 // askForLeaders publishes the leaders of the other groups, or only of those without an entry in [View.Leaders].
-func (rt *Router) askForLeaders(ctx context.Context, onlyNew bool) {
+// settled means that each of them has confirmed that it has all its shards.
+func (rt *Router) askForLeaders(ctx context.Context, onlyNew bool) (settled bool) {
 	v := rt.View()
 	if v.Placed == nil {
-		return
+		return true
 	}
 	var asking sync.WaitGroup
+	var unsettled atomic.Bool
 	for _, g := range v.Placed.Groups {
 		old, asked := v.Leaders[g.ID]
 		if g.ID == v.group || asked && onlyNew {
@@ -49,7 +64,12 @@ func (rt *Router) askForLeaders(ctx context.Context, onlyNew bool) {
 				rt.silentGroups.remove(g.ID)
 			}
 			leader := ""
-			if r, _, ok := migrate.ReadReport(reply); err == nil && ok && r.Group == g.ID {
+			r, _, ok := migrate.ReadReport(reply)
+			answered := err == nil && ok && r.Group == g.ID
+			if !answered || r.Settled < v.Placed.Num {
+				unsettled.Store(true)
+			}
+			if answered {
 				leader = r.Leader
 				if old != "" && old != leader {
 					rt.abandonLater(old)
@@ -66,6 +86,7 @@ func (rt *Router) askForLeaders(ctx context.Context, onlyNew bool) {
 		})
 	}
 	asking.Wait()
+	return !unsettled.Load()
 }
 
 // setLeader publishes the leader of another group. An empty address means unknown.

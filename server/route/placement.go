@@ -44,11 +44,11 @@ func (m *placement) describe(store *kv.Store, v *View) {
 	if !store.Sharded() {
 		v.Service = paxos.ServicePlain
 		v.Shardmasters = nil
-		v.Placed = nil
+		v.logged = nil
 		v.shards = nil
 		return
 	}
-	v.Service, v.Placed, v.shards = paxos.ServiceSharded, m.placed(), new([shard.Count]kv.ShardState)
+	v.Service, v.logged, v.shards = paxos.ServiceSharded, m.placed(), new([shard.Count]kv.ShardState)
 	v.Shardmasters = m.router.opts.Shardmasters
 	if len(v.Shardmasters) == 0 {
 		v.Shardmasters = store.Shardmasters()
@@ -66,22 +66,16 @@ func (m *placement) placed() *shard.Config {
 	if h.Config == nil || len(h.Incoming) == 0 && len(h.Outgoing) == 0 {
 		return h.Config
 	}
-	c := &shard.Config{Num: h.Config.Num, Owner: h.Config.Owner, Groups: slices.Clone(h.Config.Groups)}
-	add := func(g shard.Group) {
-		i, ok := slices.BinarySearchFunc(c.Groups, g.ID, func(g shard.Group, id shard.GroupID) int { return cmp.Compare(g.ID, id) })
-		if !ok {
-			c.Groups = slices.Insert(c.Groups, i, g)
-		}
-	}
+	c := &shard.Config{Num: h.Config.Num, Lineage: h.Config.Lineage, Owner: h.Config.Owner, Groups: slices.Clone(h.Config.Groups)}
 	if slices.ContainsFunc(h.Outgoing, func(d kv.Departure) bool { return d.Waiting > 0 }) {
-		add(m.router.OwnGroup())
+		addGroup(c, m.router.OwnGroup())
 	}
 	for _, in := range h.Incoming {
-		add(in.From)
+		addGroup(c, in.From)
 	}
 	for id, to := range m.store.Kept {
 		if m.store.ShardState(id) == kv.Elsewhere {
-			add(to)
+			addGroup(c, to)
 			c.Owner[id] = to.ID
 		}
 	}
@@ -95,6 +89,14 @@ func (m *placement) placed() *shard.Config {
 		}
 	}
 	return c
+}
+
+// addGroup adds a group to the draft of a config, unless that has it.
+func addGroup(c *shard.Config, g shard.Group) {
+	i, ok := slices.BinarySearchFunc(c.Groups, g.ID, func(g shard.Group, id shard.GroupID) int { return cmp.Compare(g.ID, id) })
+	if !ok {
+		c.Groups = slices.Insert(c.Groups, i, g)
+	}
 }
 
 // Report describes the progress of a sharded group, and tells whether it serves a shard.

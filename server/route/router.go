@@ -52,6 +52,8 @@ type Router struct {
 	longMove     longMove
 	silentGroups groupSet // the groups that let a change wait in vain, and have not answered since
 
+	unsettledRounds atomic.Int64 // consecutive rounds of findLeaders in which a group may have awaited shards
+
 	levelAsked time.Time // used by followLevel only
 
 	placement *placement // nil in a shardmaster; used by the loop only
@@ -96,6 +98,7 @@ func New(n *node.Node, addr string) *Router {
 	} else {
 		rt.placement = &placement{router: rt}
 		rt.placement.describe(n.RecoveredStore(), first) // nobody has this view yet
+		first.place()
 	}
 	if first.Service != rt.opts.Service && first.Plain() {
 		n.Logger().Warn("--shardmasters has no effect while the group is a plain one: diskvctl cluster create converts it, and a member that has missed that learns it from the others")
@@ -137,6 +140,7 @@ func (rt *Router) followCluster() {
 		}
 	}
 	rt.every(leadersInterval, rt.findLeaders)
+	rt.every(leadersInterval, rt.findHolders)
 	rt.every(reviewInterval, rt.identities.review)
 	rt.every(healthInterval, rt.examineGroups)
 	rt.every(firstLevelInterval, rt.followLevel)
@@ -229,7 +233,10 @@ func (rt *Router) Publish(r *replica.Replica) {
 		}
 	}
 	if rt.placement == nil {
-		next.Placed = node.ConfigsOf(r).Newest()
+		next.logged = node.ConfigsOf(r).Newest()
+	}
+	if next.logged != old.logged || next.shards != old.shards {
+		next.place()
 	}
 	if next.Leadership == old.Leadership && next.Level == old.Level && next.StandaloneReplies == old.StandaloneReplies && next.ClusterScope == old.ClusterScope &&
 		next.RedisVersion == old.RedisVersion && next.LogsClients == old.LogsClients && next.Stateless == old.Stateless &&

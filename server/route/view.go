@@ -61,6 +61,8 @@ type View struct {
 	leaderless  time.Duration               // uptime at which this member lost its last leader
 	following   bool                        // another member is known to lead
 	shards      *[shard.Count]kv.ShardState // only in a sharded group
+	logged      *shard.Config               // Placed, as far as the group's own state tells
+	holdings    []holding                   // of other groups during a lasting move, the latest change last
 	changed     chan struct{}               // closed when a newer view replaces this one
 }
 
