@@ -114,6 +114,7 @@ type program struct {
 	// The connections that only delete have a run of their own, so an application on their host neither hides nor joins it.
 	// It also has their paid deletions, because the workers there may pay for the first ones of a mistake.
 	deleters, others run
+	undone           undoneRun
 }
 
 // Found returns a copy of the recent mass deletions, the oldest first.
@@ -134,7 +135,8 @@ func (w *Watch) Forget(undone func(first Position) bool) {
 	maps.DeleteFunc(w.trims, func(_ uint64, t trim) bool { return undone(t.at) })
 	for _, p := range w.programs {
 		for _, r := range []*run{&p.deleters, &p.others} {
-			if undone(r.announced) {
+			if r.isAnnounced() && undone(r.announced) {
+				p.undone.remember(r, r == &p.deleters)
 				*r = run{}
 			}
 		}
@@ -189,7 +191,8 @@ func largeBytes(before int64) int64 { return min(max(before/share, fewBytes), ma
 // recordDeletion adds a write that has deleted keys to a run or begins a new one, and judges that run.
 func (w *Watch) recordDeletion(p *program, write *Write, e *Effect, after Size) Verdict {
 	deleter, largeKeys, paid := write.Client.IsDeleter(), e.deletesLargeKeys(after), false
-	if !largeKeys && !p.others.isContinuedBy(write, e) {
+	resumes := p.undone.isResumedBy(write, e)
+	if !largeKeys && !resumes && !p.others.isContinuedBy(write, e) {
 		paid = p.credit.pay(write, e)
 	}
 	if paid && !deleter {
@@ -197,7 +200,8 @@ func (w *Watch) recordDeletion(p *program, write *Write, e *Effect, after Size) 
 		return Routine
 	}
 	r, keysBefore := p.runOf(write, e), after.Keys+e.Keys
-	if r.isOver(write.Time, &w.lost) || !deleter && r.isApartFrom(write, largeKeys || e.deleted() >= largeLoss(keysBefore)) {
+	apart := !deleter && r.isApartFrom(write, largeKeys || e.deleted() >= largeLoss(keysBefore))
+	if r.isOver(write.Time, &w.lost) || apart || resumes && !r.isAnnounced() {
 		*r = run{begunAt: write.Time, keysBefore: keysBefore}
 	}
 	r.add(write, e, &w.lost)
@@ -208,7 +212,7 @@ func (w *Watch) recordDeletion(p *program, write *Write, e *Effect, after Size) 
 	w.deletedAt = write.Time
 	deeper := r.file(write, e, largeKeys, &w.lost)
 	v := w.judge(r, deleter, deeper)
-	if v != Mass && !largeKeys {
+	if v != Mass && !largeKeys && !resumes {
 		return v
 	}
 	w.announce(r, deleter)

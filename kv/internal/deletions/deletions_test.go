@@ -298,3 +298,41 @@ func TestAFewGetdelsStayOutOfADeletion(t *testing.T) {
 	d := g.Found()[0]
 	require.Equal(t, []any{int64(300), int64(1), false, uint64(300)}, []any{d.Keys, d.LeftOut, d.Removal, d.Last.Slot})
 }
+
+func TestTheRestOfAnUndoneLoopIsAnnounced(t *testing.T) {
+	for name, del := range map[string]func(*group, string){
+		"shell":          (*group).shell,
+		"one connection": func(g *group, key string) { g.app(key, Effect{Keys: 1}) },
+	} {
+		g := withKeys(400)
+		undo := func(after time.Duration) {
+			g.now += after
+			g.Forget(func(Position) bool { return true })
+		}
+		for _, batch := range []int64{150, 80, 3, 1} {
+			first := g.slot + 1
+			for range batch {
+				del(g, "order:1")
+			}
+			require.Equal(t, []int64{batch}, g.counts(), name)
+			require.Equal(t, first, g.Found()[0].First.Slot, name)
+			undo(pause / 2)
+			del(g, "session:1")
+			require.Empty(t, g.counts(), "%s: another kind of key", name)
+		}
+		undo(pause)
+		del(g, "order:1")
+		require.Empty(t, g.counts(), "%s: the loop has ended", name)
+	}
+}
+
+func TestAnApplicationResumesNoUndoneLoopOnItsHost(t *testing.T) {
+	g := withKeys(400)
+	for range 150 {
+		g.slot++
+		g.send(clienttag.New("host:2", "").AsDeleter(), "order:1", Effect{Keys: 1})
+	}
+	g.Forget(func(Position) bool { return true })
+	g.app("order:1", Effect{Keys: 1})
+	require.Empty(t, g.counts())
+}
