@@ -259,16 +259,24 @@ func TestOtherWorkOfAClientHidesNoDeletion(t *testing.T) {
 	}
 }
 
-func TestAnUndoEndsWithItsAnnouncements(t *testing.T) {
+func TestUndosAreToldApartByTheirRuns(t *testing.T) {
 	m := withKeys(t)
-	begun := func(kind string) uint64 {
-		m.mustDo("DISKV.EXEC diskv-import:{1}:" + kind + ":1.1 0 3 SET a b")
-		slot, _ := m.store.LastUndo()
-		return slot
+	send := func(run, kind string) uint64 {
+		m.mustDo("DISKV.EXEC diskv-import:" + run + "{1}:" + kind + ":1.1 0 3 SET a b")
+		return m.slot
 	}
-	first := begun("undo")
-	require.Equal(t, []uint64{first, first, first}, []uint64{begun("undo"), begun("undone"), begun("undone")})
-	require.Greater(t, begun("undo"), first)
+	want := []uint64{send("0000000a", "undo"), send("0000000b", "merge"), send("", "undo")}
+	send("0000000a", "undone")
+	send("0000000b", "joint")
+	send("", "undo")
+	m.now += int64(time.Minute)
+	send("0000000b", "undo")
+	want = append(want, send("", "undo"))
+	var got []uint64
+	for _, u := range m.store.Undos() {
+		got = append(got, u.Slot)
+	}
+	require.Equal(t, want, got)
 }
 
 func TestFirstDeletionOfADeleterDelaysAnIdleSnapshot(t *testing.T) {

@@ -14,6 +14,9 @@ import (
 // Deletion is a mass deletion by a client, which an operator should hear of.
 type Deletion = deletions.Deletion
 
+// Undo is the beginning of an undo.
+type Undo = undomark.Beginning
+
 // culprits passes the writes of clients to package deletions. It is no part of the state, and no command reads it.
 type culprits struct {
 	watch   deletions.Watch
@@ -21,30 +24,7 @@ type culprits struct {
 	effect  deletions.Effect // of the last commit
 	drop    deletions.Write  // the last FT.DROPINDEX DD, whose keys go in later slots
 	undone  []undomark.Mark  // the last ones that have ended an announcement
-	undo    undoRun
-}
-
-// undoRun is the last undo. The log has no record of its beginning, so its transactions are those without a pause between them,
-// up to those that end announcements.
-type undoRun struct {
-	slot   uint64        // of its first transaction
-	date   int64         // of that slot, in ms since the Unix epoch
-	latest time.Duration // log time of its last transaction
-	ended  bool          // that transaction has ended an announcement
-}
-
-// undoPause separates two undos.
-const undoPause = 10 * time.Second
-
-// add counts a transaction with the mark of an undo.
-func (u *undoRun) add(kind undomark.Kind, slot uint64, date int64, now time.Duration) {
-	ends := kind == undomark.Undone
-	if u.slot == 0 || u.ended && !ends || now-u.latest > undoPause {
-		u.slot = slot
-		u.date = date
-	}
-	u.latest = now
-	u.ended = ends
+	undos   undomark.Runs
 }
 
 // maxUndone exceeds the number of the deletions that a watch lists.
@@ -133,7 +113,7 @@ func (s *Store) followUndo(args [][]byte) {
 		return
 	}
 	c := &s.stats.culprits
-	c.undo.add(mark.Kind, s.space.Slot, s.now()+s.wallOffset, time.Duration(s.logTime))
+	c.undos.Add(mark, Undo{Slot: s.space.Slot, Date: s.now() + s.wallOffset}, time.Duration(s.logTime))
 	c.effect.Bytes = 0 // a draft is no loss
 	if c.effect.Keys <= 0 {
 		c.effect.Reset() // the restored keys make up for no further deletion
@@ -160,12 +140,8 @@ func (s *Store) blameDrop() {
 // [Store.MassDeletion], it passes over the work of a queue.
 func (s *Store) Deletions() []Deletion { return s.stats.culprits.watch.Found() }
 
-// LastUndo returns the slot in which the last undo began that this store has executed, and its time in ms since the Unix
-// epoch. The slot is 0 if there was none.
-func (s *Store) LastUndo() (slot uint64, date int64) {
-	u := &s.stats.culprits.undo
-	return u.slot, u.date
-}
+// Undos returns the beginnings of the last few undos that this store has executed, the oldest first.
+func (s *Store) Undos() []Undo { return s.stats.culprits.undos.Beginnings() }
 
 // RecallDeletions adds an earlier result of [Store.Deletions] after a restart, because a snapshot has none. It leaves out
 // those that the replayed log has undone, or does not reach.

@@ -253,7 +253,6 @@ func (b *bank) pick() (flags []string) {
 	return append(flags, [][]string{nil, nil, {"--merge"}, {"--overwrite"}}[b.random.IntN(4)]...)
 }
 
-// An undo keeps the sum unless it says that it splits a write. That ends the history, because it has half a transfer from then on.
 func TestUndosOfTransfersAndOfUndosKeepTheSum(t *testing.T) {
 	t.Parallel()
 	for n := range seed.Range(t, uint64(6)) {
@@ -279,9 +278,6 @@ func TestUndosOfTransfersAndOfUndosKeepTheSum(t *testing.T) {
 						return fmt.Sprintf("undo %v: status %d, %+v", flags, o.status, got.Report)
 					})
 					written += got.Restored + got.Deleted
-					if got.Split > 0 {
-						break
-					}
 					require.Equal(t, 3000, b.sum(), "seed %d\n%s", n, strings.Join(b.told, "\n"))
 				}
 			}

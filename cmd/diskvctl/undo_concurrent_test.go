@@ -194,7 +194,7 @@ func TestOverwriteKeepsTheWritesThatFollowItsPreview(t *testing.T) {
 		s.send("MSET busy old counted old quiet old")
 		s.expect("lib", "FUNCTION", "LOAD", library)
 		selection := s.mistake("DEL busy counted quiet", "FUNCTION DELETE lib")
-		s.send("MSET busy seen counted seen")
+		s.send("SET busy seen", "SET counted seen")
 		command := s.previewed(selection, "--overwrite")
 		s.send("MSET busy late quiet late")
 		s.expect("lib", "FUNCTION", "LOAD", strings.Replace(library, "old", "new", 1))

@@ -6,6 +6,8 @@ package main
 
 import (
 	"fmt"
+	"io"
+	"net/http"
 	"regexp"
 	"slices"
 	"strings"
@@ -16,6 +18,8 @@ import (
 
 	"diskv/cmd/diskvctl/internal/undo"
 	"diskv/cmd/internal/cli"
+	"diskv/internal/sys/sockets"
+	"diskv/server"
 	"diskv/tests/bubble"
 )
 
@@ -105,10 +109,79 @@ func TestOverwriteNamesTheWritesThatItSplits(t *testing.T) {
 			s.send("INCRBY b 0")
 		}
 		s.transfer("b", "c")
-		plan := s.undo(wrong, "--overwrite").stdout
+		got := s.undone(undo.Report{Conflicts: 2}, wrong, "--overwrite")
+		require.Regexp(t, `key "c" in database 0 stays; select that write too, or add --partial`, got.Findings[0].Text)
+		require.Len(t, got.Findings, 2, "no key is listed as overwritten")
+		require.Zero(t, got.Discarded+got.Split)
+		s.expect("100 90 110", "MGET", "a", "b", "c")
+
+		plan := s.undo(wrong, "--overwrite", "--partial").stdout
 		require.Regexp(t, `split: db 0 key "b": .* key "c" in database 0 stays`, plan)
 		require.Contains(t, plan, "later writes, 1 of them only in part")
-		require.EqualValues(t, 1, s.undone(undo.Report{Restored: 2}, wrong, "--overwrite").Split)
+		require.EqualValues(t, 1, s.undone(undo.Report{Restored: 2}, wrong, "--overwrite", "--partial").Split)
+	})
+}
+
+func TestOverwriteHoldsBackAChainOfLaterWrites(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		s := newScene(t)
+		s.send("MSET a 1 b 1 c 1 x 1 y 1 absent 1", "RPUSH q old", "SADD queues q")
+		deletion := s.mistake("DEL a b c x y q")
+		s.transfer("a", "b")
+		s.transfer("b", "c")
+		s.transfer("c", "outside")
+		s.transfer("x", "y")
+		s.send("MULTI", "SADD queues q", "RPUSH q new", "EXEC")
+		require.EqualValues(t, 2, s.undone(undo.Report{Restored: 3, Conflicts: 3}, deletion, "--overwrite").Discarded)
+		s.expect("-10 0 0 10 1 1", "MGET", "a", "b", "c", "outside", "x", "y")
+
+		opening := s.transfer("x", "account")
+		s.send("MULTI", "DEL account", "INCRBY y 10", "EXEC")
+		s.undone(undo.Report{Conflicts: 2}, opening, "--overwrite")
+		s.expect("-9 11", "MGET", "x", "y")
+	})
+}
+
+func TestOverwriteCountsEachLaterWriteOnce(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		s := newScene(t)
+		s.send("MSET a 1 b 1 c 1 d 1 e 1 f 1")
+		deletion := s.mistake("DEL a b c d e f")
+		s.send("MSET a 2 b 2", "SET b 3", "MSET c 2 d 2", "MSET e 2 f 2", "DEL e f")
+		got := undoAround(t.Context(), s.args(deletion, "--overwrite"), func() { s.send("SET a 4", "SET d 4") })
+		require.Equal(t, exitDifferent, got.status)
+		require.Contains(t, got.stdout, "plan: restore 6 keys, and discard 5 later writes;")
+		require.Contains(t, got.stdout, "restored 4 keys, and discarded 5 later writes, 2 of them only in part; 2 conflicts")
+		require.Regexp(t, `split: db 0 key "b": .* key "a" in database 0 stays`, got.stdout)
+	})
+}
+
+func TestUndoReportsAMemberThatAClientAddsAgainBeforeTheRestore(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		s := newScene(t)
+		s.send("SADD set ada", "SADD calm ada")
+		selection := s.mistake("SADD set bob", "ZADD scored 1 bob", "SADD calm bob")
+		got := undoAround(t.Context(), s.args(selection), func() { s.send("SADD set bob", "ZADD scored 1 bob") })
+		require.Equal(t, exitDifferent, got.status, got.stdout)
+		require.Regexp(t, `unplanned: db 0 key "set": a client has added members`, got.stdout)
+		require.Contains(t, got.stdout, "restored 2 keys, and deleted 1 key; 2 keys not restored as planned")
+	})
+}
+
+func TestAnnouncementOutlastsAnUndoDuringWhichItsLoopGoesOn(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		s := newScene(t)
+		s.fill("order:", 400, "v")
+		batch := func(first, last string) {
+			s.do("EVAL", "for i = ARGV[1], ARGV[2] do redis.call('DEL', 'order:' .. i) end", "0", first, last)
+		}
+		selection := s.during(func() { batch("1", "150") })
+		succeeds(t, undoAround(t.Context(), s.args(selection), func() { batch("151", "230") }))
+		require.Contains(t, s.do("INFO"), "mass_deletion0:keys=230")
 	})
 }
 
@@ -226,5 +299,24 @@ func TestUndoTakesTheNameOfAnExpiry(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		require.Contains(t, s.undo([]string{"--since", name}).stderr, "add --kind expiry")
 		s.undone(undo.Report{Restored: 1}, []string{"--since", name, "--kind", "expiry"})
+	})
+}
+
+func TestEachUndoIsOneEventOnTheStatusPage(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		s := newScene(t, func(o *server.Options) { o.HTTP = "127.0.0.1:0" })
+		s.fill("k", 2000, "v")
+		s.undone(undo.Report{Restored: 1}, s.mistake("DEL k1"))
+		s.undone(undo.Report{Restored: 1}, s.mistake("DEL k2"))
+		s.undone(undo.Report{Restored: 2000}, s.mistake("FLUSHALL"))
+		time.Sleep(5 * time.Second)
+		web := http.Client{Transport: &http.Transport{DialContext: sockets.DialContext, DisableKeepAlives: true}}
+		reply, err := web.Get("http://" + s.Nodes[0].HTTPAddr() + "/cluster.json")
+		require.NoError(t, err)
+		defer reply.Body.Close()
+		page, err := io.ReadAll(reply.Body)
+		require.NoError(t, err)
+		require.Equal(t, 3, strings.Count(string(page), "began an undo"), "%s", page)
 	})
 }

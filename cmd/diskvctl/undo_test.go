@@ -108,7 +108,7 @@ func (s *scene) undone(want undo.Report, selection []string, flags ...string) un
 	o := s.undo(selection, append(flags, "--yes", "--json")...)
 	got := parse[undone](t, o)
 	require.Equal(t, want, got.Report, "%+v", got.Findings)
-	require.Equal(t, min(want.Conflicts, 1)*exitDifferent, int64(o.status), o.stderr)
+	require.Equal(t, min(want.Conflicts+got.Split, 1)*exitDifferent, int64(o.status), o.stderr)
 	return got
 }
 

@@ -142,11 +142,13 @@ func (j *journal) compareDeletions(s *node.Status) {
 	j.deletions = s.Deletions
 }
 
-// compareUndo notes the beginning of an undo.
-func (j *journal) compareUndo(s *node.Status) {
-	if s.UndoSlot > j.undoSlot {
-		j.undoSlot = s.UndoSlot
-		j.note(fmt.Sprint("undo ", s.UndoSlot), "A client began an undo in slot %d.", s.UndoSlot).Time = s.UndoDate
+// compareUndos notes the beginning of each undo.
+func (j *journal) compareUndos(s *node.Status) {
+	for _, u := range s.Undos {
+		if u.Slot > j.undoSlot {
+			j.undoSlot = u.Slot
+			j.note(fmt.Sprint("undo ", u.Slot), "A client began an undo in slot %d.", u.Slot).Time = u.Date
+		}
 	}
 }
 

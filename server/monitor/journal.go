@@ -135,7 +135,7 @@ func (j *journal) observe(now time.Time, s *node.Status) {
 	j.compareArchive(s)
 	j.compareFiles(s)
 	j.compareDeletions(s)
-	j.compareUndo(s)
+	j.compareUndos(s)
 	j.compareOptions(s)
 	j.compareSource(s)
 	j.compareMigration(s)

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/datadir/archive"
+	"diskv/kv"
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/server/node"
@@ -134,9 +135,12 @@ func TestJournalNotesMassDeletionsAndUndosOnce(t *testing.T) {
 	require.EqualValues(t, 900, events[0].Keys)
 	require.EqualValues(t, 1234, events[0].Time)
 
-	s.step(func(st *node.Status, _ *paxos.Membership) { st.Deletions, st.UndoSlot = nil, 9 }, "A client began an undo in slot 9.")
+	s.step(func(st *node.Status, _ *paxos.Membership) {
+		st.Deletions, st.Undos = nil, []kv.Undo{{Slot: 9}, {Slot: 10}}
+	},
+		"A client began an undo in slot 9.", "A client began an undo in slot 10.")
 	s.step(func(*node.Status, *paxos.Membership) {})
-	s.step(func(st *node.Status, _ *paxos.Membership) { st.UndoSlot = 0 }) // a snapshot of another member tells of no undo
+	s.step(func(st *node.Status, _ *paxos.Membership) { st.Undos = nil }) // a snapshot of another member tells of no undo
 }
 
 func TestJournalNotesAnOutageButNoShortElection(t *testing.T) {

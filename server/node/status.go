@@ -68,8 +68,7 @@ type Status struct {
 	HeldRepliesStuck bool  // old ones make writes wait
 
 	Deletions []Deletion // the oldest first
-	UndoSlot  uint64     // in which the last undo began; 0: none
-	UndoDate  int64      // of that slot, in ms since the Unix epoch
+	Undos     []kv.Undo  // the oldest first
 
 	FreeDisk    int64 // bytes
 	MinFreeDisk int64 // --min-free-bytes, and the space for cleaning value files
@@ -178,7 +177,7 @@ func (n *Node) Status() (Status, error) {
 			s.Misfit = n.Loop().Misfit()
 			s.Starved = n.Loop().Starved()
 			s.Deletions = recentDeletions(StoreOf(r).Deletions(), &s.Status, time.Now())
-			s.UndoSlot, s.UndoDate = StoreOf(r).LastUndo()
+			s.Undos = StoreOf(r).Undos()
 		}
 		if n.log != nil {
 			s.LogSize = n.log.Bytes()

@@ -3,14 +3,15 @@
 // An undo keeps no state, so a repeated one must find in the log what is done. Each of its transactions therefore has a
 // mark that lists the writes which it takes back:
 //
-//	DISKV.EXEC diskv-import:{3560}:undo:18.1,19.4 ...
+//	DISKV.EXEC diskv-import:5f0c81d2{3560}:undo:18.1,19.4 ...
 //
 // The mark stands in the place of the key that routes the transaction. So it needs no permission, and the tag puts it
 // into the shard of the keys. The prefix keeps the transaction out of the check for a conversion to a sharded cluster.
+// The text before the tag is a random id of the run, which tells two undos apart. The marks of release 0.5 have none.
 //
 // A transaction that restores some keys and merges others also lists a digest of each merged key:
 //
-//	DISKV.EXEC diskv-import:{3560}:joint:18.1,19.4:8c2574892063f995 ...
+//	DISKV.EXEC diskv-import:5f0c81d2{3560}:joint:18.1,19.4:8c2574892063f995 ...
 package undomark
 
 import (
@@ -24,6 +25,9 @@ import (
 
 // prefix begins each mark. It is the prefix of the drafts of an import.
 const prefix = "diskv-import:"
+
+// runBytes is the length of the id of a run.
+const runBytes = 8
 
 // Kind says what a transaction does.
 type Kind string
@@ -43,6 +47,7 @@ const joint Kind = "joint"
 type Mark struct {
 	Kind   Kind
 	Writes []string // as SLOT.N, in the order of their text
+	Run    string   // the id of the run; may be empty
 
 	merged []string // the digests of the keys for which Kind is Merge instead
 }
@@ -61,18 +66,18 @@ func (m Mark) Of(key []byte) Mark {
 }
 
 // JointKey returns the mark of a transaction that merges some keys, and restores the others.
-func JointKey(tag int32, writes, merged []string) string {
+func JointKey(run uint64, tag int32, writes, merged []string) string {
 	digests := make([]string, len(merged))
 	for i, key := range merged {
 		digests[i] = digest([]byte(key))
 	}
-	return Key(tag, joint, writes) + ":" + strings.Join(digests, ",")
+	return Key(run, tag, joint, writes) + ":" + strings.Join(digests, ",")
 }
 
 // Key returns a mark with a hash tag.
-func Key(tag int32, kind Kind, writes []string) string {
+func Key(run uint64, tag int32, kind Kind, writes []string) string {
 	writes = slices.Compact(slices.Sorted(slices.Values(writes)))
-	return fmt.Sprintf("%s{%d}:%s:%s", prefix, tag, kind, strings.Join(writes, ","))
+	return fmt.Sprintf("%s%08x{%d}:%s:%s", prefix, uint32(run), tag, kind, strings.Join(writes, ","))
 }
 
 // cut returns the kind of the mark of a logged command, and the text behind it. The results alias the arguments.
@@ -94,15 +99,19 @@ func Restores(args [][]byte) bool {
 // Read returns the mark of a logged command.
 func Read(args [][]byte) Mark {
 	kind, rest := cut(args)
-	writes := string(rest)
-	if Kind(kind) == joint {
-		writes, merged, _ := strings.Cut(writes, ":")
-		return Mark{Kind: Restore, Writes: slices.Sorted(strings.SplitSeq(writes, ",")), merged: strings.Split(merged, ",")}
-	}
-	if !slices.Contains([]Kind{Restore, Merge, Into, Undone}, Kind(kind)) {
+	if !slices.Contains([]Kind{Restore, Merge, Into, Undone, joint}, Kind(kind)) {
 		return Mark{}
 	}
-	return Mark{Kind: Kind(kind), Writes: slices.Sorted(strings.SplitSeq(writes, ","))}
+	run, _, _ := bytes.Cut(args[1][len(prefix):], []byte("{"))
+	m, writes := Mark{Kind: Kind(kind), Run: string(run[:min(len(run), runBytes)])}, string(rest)
+	if m.Kind == joint {
+		var merged string
+		writes, merged, _ = strings.Cut(writes, ":")
+		m.Kind = Restore
+		m.merged = strings.Split(merged, ",")
+	}
+	m.Writes = slices.Sorted(strings.SplitSeq(writes, ","))
+	return m
 }
 
 // Lists reports whether the mark has a kind, and lists the write at SLOT.N.

@@ -20,7 +20,14 @@ func (u *Undo) endAnnouncements(ctx context.Context) {
 	if u.Into != "" || r.Refused > 0 || u.awaitsMerge || back <= r.Conflicts {
 		return
 	}
-	for _, g := range u.view.groups {
+	if !slices.ContainsFunc(u.view.groups, func(g *liveGroup) bool { return len(g.facts.Deletions) > 0 }) {
+		return
+	}
+	live, err := u.target.survey(ctx) // a loop may have gone on during the undo
+	if err != nil {
+		return
+	}
+	for _, g := range live.groups {
 		for _, d := range g.facts.Deletions {
 			if u.plan.writes.include(g.id, &d) && back+r.Conflicts >= d.Keys {
 				u.endAnnouncement(ctx, g.id, &d)
@@ -30,7 +37,7 @@ func (u *Undo) endAnnouncements(ctx context.Context) {
 }
 
 func (u *Undo) endAnnouncement(ctx context.Context, group shard.GroupID, d *health.Deletion) {
-	mark := markOf(u.view.shardOf(group), undomark.Undone, []string{d.First})
+	mark := markOf(u.plan.run, u.view.shardOf(group), undomark.Undone, []string{d.First})
 	_, _, _ = u.target.transact(ctx, client.Since{Name: mark}, [][][]byte{resp.Words("SET ? 1", mark), resp.Words("DEL ?", mark)})
 }
 

@@ -39,6 +39,7 @@ func (u *Undo) sift(entries []*entry) ([]*entry, error) {
 		if err != nil {
 			return nil, err
 		}
+		u.spareHeldBack(run)
 		pending = append(pending, u.withTransient(kept, run)...)
 	}
 	clear(entries[len(pending):])
@@ -48,6 +49,7 @@ func (u *Undo) sift(entries []*entry) ([]*entry, error) {
 // decide sets what becomes of a key by itself, and returns whether that takes a write. It reports the other keys.
 func (u *Undo) decide(e *entry) (writes bool, _ error) {
 	e.transient = false
+	e.needsNoWrite = false
 	if e.earlier.holds() && e.divides {
 		u.leave(e, "an earlier undo has written it, and a later write has changed it together with other keys: begin the selection after that undo")
 		return false, nil
@@ -94,7 +96,7 @@ func (u *Undo) decide(e *entry) (writes bool, _ error) {
 	default:
 		e.listed = true
 		u.discard(e, conflict.writes)
-		u.tally.find(e.finding(Overwritten, conflict.first.asConflict()))
+		u.unlisted = append(u.unlisted, overwrite{e, conflict.first})
 	}
 	switch {
 	case !e.deletes():
@@ -110,6 +112,7 @@ func (u *Undo) decide(e *entry) (writes bool, _ error) {
 		e.transient = e.unit != nil && !e.now.Exists()
 		u.countDone(e)
 	}
+	e.needsNoWrite = true
 	return false, nil
 }
 

@@ -23,6 +23,7 @@ type definition struct {
 	source string               // of the former library
 	memory int64                // of the former index
 	first  *Write
+	run    uint64   // the random id of this run
 	shard  shard.ID // routes its transaction to the group of first, in whose log a repeated undo looks for the mark
 
 	exists, equal bool // at the end of the log
@@ -41,7 +42,7 @@ func (d *definition) counter(r *Report) *int64 {
 
 // transaction returns the commands that bring the definition back. An alias that names another index by now stays there.
 func (d *definition) transaction() (since client.Since, commands [][][]byte) {
-	since.Name = markOf(d.shard, undomark.Restore, []string{d.first.Slot})
+	since.Name = markOf(d.run, d.shard, undomark.Restore, []string{d.first.Slot})
 	switch {
 	case d.index == nil && d.replaces:
 		return since, [][][]byte{resp.Words("FUNCTION LOAD REPLACE ?", d.source)}
@@ -83,7 +84,7 @@ func (ds *definitions) visit(v *visit, p *plan, selecting bool) (selects bool) {
 		}
 		name := index.String()
 		if selecting && (anyKind || c.After == nil) && (len(p.selection.DBs) == 0 || slices.Contains(p.selection.DBs, index.DB)) {
-			former := &definition{name: name, index: c.Before, memory: ds.sizeOf(index)}
+			former := &definition{name: name, run: p.run, index: c.Before, memory: ds.sizeOf(index)}
 			ds.add(v, p, former, c.Before != nil)
 		}
 		if d := ds.find(name); d != nil {
@@ -94,7 +95,7 @@ func (ds *definitions) visit(v *visit, p *plan, selecting bool) (selects bool) {
 	for _, c := range v.Libraries {
 		name := fmt.Sprintf("function library %.100q", c.Name)
 		if selecting && anyKind && len(p.selection.DBs) == 0 {
-			ds.add(v, p, &definition{name: name, source: c.Before}, c.Before != "")
+			ds.add(v, p, &definition{name: name, run: p.run, source: c.Before}, c.Before != "")
 		}
 		if d := ds.find(name); d != nil && d.first.Group == v.group { // the other groups copy each change
 			d.observe(v, p, c.After != "", c.After == d.source)

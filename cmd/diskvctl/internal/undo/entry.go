@@ -38,12 +38,13 @@ type entry struct {
 	taken         int  // elements that its merge has left out, although the plan had them
 	announced     int  // elements that the plan has said it leaves out; unlimited if it has no merge
 	refused       bool
-	overwrites    bool  // its restore discards later writes
-	warned        bool  // the plan has said that its moved elements may return twice
-	reviewed      bool  // the log must show how its write has ended; see review.go
-	discarded     int64 // later writes, as far as the report has counted them
-	warnedOfSweep bool  // the plan has said that its jobs may lack their data
-	passed        int   // entries of a stream that its consumer groups had passed at the time of the plan
+	overwrites    bool   // its restore discards later writes
+	warned        bool   // the plan has said that its moved elements may return twice
+	reviewed      bool   // the log must show how its write has ended; see review.go
+	discarded     int64  // later writes, as far as the report has counted them
+	warnedOfSweep bool   // the plan has said that its jobs may lack their data
+	readUpTo      moment // its last change that the plan had seen at its write
+	passed        int    // entries of a stream that its consumer groups had passed at the time of the plan
 }
 
 // observations are what the log shows of a key from its first selected write on.
@@ -81,11 +82,14 @@ type decision struct {
 	lapsedFields int   // live fields of a hash whose former deadlines have passed
 	merges       bool
 	transient    bool // it was absent, and is absent again; see transient.go
+	needsNoWrite bool // it must end up absent, and is absent
 	stays        bool // as a conflict, or after a refusal
 	early        bool // it frees memory, or its unit does
 }
 
-func (e *entry) String() string { return fmt.Sprintf("key %.100q in database %d", e.key, e.db) }
+func (e *entry) String() string { return describeKey(int(e.db), e.key) }
+
+func describeKey(db int, key string) string { return fmt.Sprintf("key %.100q in database %d", key, db) }
 
 func (e *entry) finding(kind Kind, text string) Finding {
 	return Finding{Kind: kind, DB: int(e.db), Key: append([]byte{}, e.key...), Text: text}
@@ -104,7 +108,7 @@ func (e *entry) markKind() undomark.Kind {
 }
 
 // mark returns the mark of a transaction that builds the draft of this key.
-func (e *entry) mark() string { return markOf(e.shard, e.markKind(), []string{e.first.Slot}) }
+func (e *entry) mark() string { return markOf(e.run, e.shard, e.markKind(), []string{e.first.Slot}) }
 
 // deletes reports whether the key must end up absent.
 func (e *entry) deletes() bool { return !e.merges && (e.expired || !e.before.Exists()) }

@@ -23,9 +23,9 @@ var shardTags = sync.OnceValue(func() *[shard.Count]int32 {
 	return tags
 })
 
-// markOf returns the mark of a transaction that takes some writes back in a shard.
-func markOf(id shard.ID, kind undomark.Kind, writes []string) string {
-	return undomark.Key(shardTags()[id], kind, writes)
+// markOf returns the mark of a transaction with which a run takes some writes back in a shard.
+func markOf(run uint64, id shard.ID, kind undomark.Kind, writes []string) string {
+	return undomark.Key(run, shardTags()[id], kind, writes)
 }
 
 // helperPrefix begins the names of the drafts, the receipt and the claim of a key.

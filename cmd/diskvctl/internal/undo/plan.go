@@ -73,7 +73,6 @@ type visit struct {
 	selected    bool
 	mark        undomark.Mark    // for the present key
 	gains       bool             // a selected change does more than remove
-	counted     bool             // a key has counted it as a later write
 	earliest    history.Position // see earliestListed
 	description *Write
 	event       *event // of the last key

@@ -8,20 +8,30 @@ import (
 	"diskv/kv"
 )
 
-// A merge does not watch its key, so a client can change it between the plan and the write. Only the log
-// shows that. So the undo reads on after a merge, and reports what has ended otherwise than planned.
+// A merge does not watch its key, so a client can change it between the plan and the write. And no watch notices an SADD or ZADD
+// of a present member, which a restore then removes. Only the log shows both. So the undo reads on after such a write, and
+// reports what has ended otherwise than planned.
 
-// review has the merged keys whose outcome the next reading of the log shows.
+// review has the written keys whose outcome the next reading of the log shows.
 type review struct{ waiting []*entry }
 
 // collect takes the keys that a round has written.
 func (r *review) collect(entries []*entry) {
 	for _, e := range entries {
-		e.reviewed = e.settled && !e.refused && (e.mergesByName() || e.merges && (e.regainsDeadline() || e.unit != nil))
+		e.reviewed = e.settled && !e.refused && e.needsReview()
 		if e.reviewed {
+			e.readUpTo = e.last.moment
 			r.waiting = append(r.waiting, e)
 		}
 	}
+}
+
+// needsReview reports whether the write of a key may have met a client's write that its guard has missed.
+func (e *entry) needsReview() bool {
+	if e.merges {
+		return e.mergesByName() || e.regainsDeadline() || e.unit != nil
+	}
+	return !e.copies && hasMembers(e.now) && (e.gained || e.overwrites || e.deletes())
 }
 
 // mergesByName reports whether a client's write can take the place of an element that returns.
@@ -31,12 +41,37 @@ func (e *entry) mergesByName() bool { return e.merges && e.lostType != kv.TypeLi
 func (u *Undo) finishReview() error {
 	for _, e := range u.review.waiting {
 		delete(u.plan.keys[e.db], e.key)
-		if err := u.reviewMerge(e); err != nil {
+		if !e.merges {
+			u.reviewRestore(e)
+		} else if err := u.reviewMerge(e); err != nil {
 			return e.unreadable(err)
 		}
 	}
 	u.review.waiting = nil
 	return nil
+}
+
+// reviewRestore reports a write between the last reading of the log and the restore. The guard has passed it, so it has changed nothing.
+func (u *Undo) reviewRestore(e *entry) {
+	e.trail.sort()
+	var missed *step
+	for i := range e.trail {
+		s := &e.trail[i]
+		if !e.readUpTo.before(moment{s.tenure, s.end}) {
+			continue
+		}
+		if s.undo == nil && s.foreign {
+			missed = s
+		}
+		if s.undo == nil {
+			continue
+		}
+		if missed != nil {
+			u.tally.find(e.finding(Unplanned, fmt.Sprintf("a client has added members that it already had, in slot %v during the undo, "+
+				"and the restore may have removed them: diskvlog history shows that write, so that you can repeat it", missed.end)))
+		}
+		return
+	}
 }
 
 func (u *Undo) reviewMerge(e *entry) error {

@@ -33,7 +33,7 @@ type step struct {
 	moment
 	end      history.Position // of the last write of a series
 	write    *Write           // nil for an expiry, an eviction and most selected writes
-	writes   int64            // outside the selection, without those that another key has counted
+	writes   int64            // outside the selection
 	former   *kv.Value        // nil in a long trail
 	undo     *undoStep        // nil unless it is a restore or a merge
 	selected bool
@@ -60,8 +60,7 @@ type trail []step
 // add records a change.
 func (t *trail) add(v *visit, s step, c *history.Change) {
 	s.end = s.Position
-	if s.foreign && !v.counted {
-		v.counted = true
+	if s.foreign {
 		s.writes = 1
 	}
 	if v.isUndo() {
@@ -83,6 +82,9 @@ func (t *trail) add(v *visit, s step, c *history.Change) {
 	}
 	*t = append(*t, s)
 }
+
+// sort puts the changes of several groups in order.
+func (t trail) sort() { anysort.Stable(t, func(a, b step) int { return a.compare(b.moment) }) }
 
 // selectedWrites appends the selected writes of the trail to a list, until that has some length.
 func (t trail) selectedWrites(list []string, most int) []string {
@@ -110,7 +112,7 @@ type link struct {
 
 // standing applies the rule to the trail of a key.
 func (e *entry) standing() (st standing, _ error) {
-	anysort.Stable(e.trail, func(a, b step) int { return a.compare(b.moment) })
+	e.trail.sort()
 	steps := []*step{{moment: e.first.moment, end: e.first.Position, former: &e.before, selected: true, gained: e.firstGained}}
 	for i := range e.trail {
 		steps = append(steps, &e.trail[i])

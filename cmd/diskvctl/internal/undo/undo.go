@@ -13,7 +13,7 @@
 //  3. The first reading of the log fixes the selected writes.
 //  4. Without Partial, a unit returns in one transaction, and only while none of its keys is a conflict. Only 6 divides it.
 //  5. Whatever a write removes from a key, the plan has counted it: as a restored key, a deleted key or field, or a discarded write.
-//     It names each write that it discards only in part. See splits.go.
+//     Without Partial, it plans to discard no write in part. See splits.go.
 //  6. A key with a moved value stays until the log shows that the merge of its former key has returned all elements.
 //  7. A key that clients consume gets no elements while an independent plain key is still to write.
 //  8. No other key of a job queue returns before its counter of ids.
@@ -42,7 +42,7 @@ import (
 type Options struct {
 	Selection *history.Selection
 	Overwrite bool          // take the former value in a conflict that the plan lists
-	Partial   bool          // also undo the keys that a conflict holds back, and the units that exceed a transaction
+	Partial   bool          // also undo the keys that a conflict or a later write holds back, and the units that exceed a transaction
 	Merge     bool          // return the lost elements to a collection that is a conflict
 	End       string        // of a list, for Merge: Left, Right, or empty for the one that the log tells
 	Into      string        // a prefix for the names of the former values; empty: their own names
@@ -91,7 +91,7 @@ type Report struct {
 	Expired   int64 `json:"expired"`   // neither restored nor deleted
 	Conflicts int64 `json:"conflicts"` // also indexes and libraries
 	Refused   int64 `json:"refused"`   // the same
-	Unplanned int64 `json:"unplanned"` // whose restore has become a merge, or whose merge has shrunk
+	Unplanned int64 `json:"unplanned"` // whose write has ended otherwise than the plan has said
 	Indexes   int64 `json:"indexes"`
 	Libraries int64 `json:"libraries"`
 	Evicted   int64 `json:"evicted"` // by the group, during the undo
@@ -107,10 +107,11 @@ type Undo struct {
 	tally  *tally
 	writer *writer
 
-	view      *view      // the last reading
-	pending   []*entry   // the keys that are still to write
-	discarded int64      // later writes
-	splits    [][]*entry // for each write that is discarded in part, the keys that lose it
+	view      *view    // the last reading
+	pending   []*entry // the keys that are still to write
+	discarded int64    // later writes, each once for every key that loses it
+	joints    []*jointWrite
+	unlisted  []overwrite
 	review    review
 	queues    jobQueues
 
@@ -149,9 +150,6 @@ func (u *Undo) Writes() (count int, first []*Write) { return u.plan.writes.count
 // Commands returns the number of the selected writes for each command.
 func (u *Undo) Commands() map[string]int { return u.plan.writes.commands }
 
-// Discarded returns the number of the later writes whose effect Overwrite discards.
-func (u *Undo) Discarded() int64 { return max(u.discarded, u.Split()) }
-
 // Exact returns a selection of exactly the selected writes, which later writes do not join.
 func (u *Undo) Exact() *history.Selection { return u.plan.writes.exact() }
 
@@ -170,11 +168,15 @@ func (u *Undo) Plan(ctx context.Context) (planned Report, err error) {
 		u.pending, err = u.dropTaken(ctx, u.pending)
 	}
 	if err == nil {
-		err = u.noteSplits()
+		err = u.takeJoints()
+	}
+	if err == nil {
+		u.pending, err = u.holdSplits(u.pending)
 	}
 	if err != nil {
 		return planned, err
 	}
+	u.listOverwrites()
 	u.noteRevivedCopies()
 	u.plan.definitions.decide(u.view.survey, u.Overwrite, u.tally)
 	u.plan.shown = true
@@ -245,6 +247,7 @@ func (u *Undo) Apply(ctx context.Context) (Report, error) {
 		err = u.restoreKeys(ctx)
 	}
 	if err == nil {
+		u.listOverwrites()
 		u.tally.report.Evicted = evictedSince(ctx, u.target, before)
 		u.endAnnouncements(ctx)
 		u.endOwnAnnouncements(ctx)

@@ -124,9 +124,9 @@ func (b *batch) since() client.Since {
 	}
 	first := b.entries[0]
 	if len(merged) > 0 && len(b.entries) > 1 {
-		return client.Since{DB: int(first.db), Name: undomark.JointKey(shardTags()[first.shard], writes, merged)}
+		return client.Since{DB: int(first.db), Name: undomark.JointKey(first.run, shardTags()[first.shard], writes, merged)}
 	}
-	return client.Since{DB: int(first.db), Name: markOf(first.shard, first.markKind(), writes)}
+	return client.Since{DB: int(first.db), Name: markOf(first.run, first.shard, first.markKind(), writes)}
 }
 
 // isOneUnit reports whether no smaller transaction can take the keys whole.
