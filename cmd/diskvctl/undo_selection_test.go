@@ -93,6 +93,12 @@ func TestOverwriteRepeatsNoHalfOfAWriteThatIsTakenBack(t *testing.T) {
 		s.undone(undo.Report{Conflicts: 1, Done: 1}, second, "--overwrite")
 		s.expect("100 100 100", "MGET", "a", "b", "c")
 		s.undone(undo.Report{Restored: 1, Done: 1}, second, "--overwrite", "--partial")
+
+		s.send("MSET x 100 y 100") // this undo writes no third key, so an overwrite would split no later write
+		deposit, onward := s.mistake("INCRBY x 10"), s.transfer("x", "y")
+		s.undone(undo.Report{Restored: 2}, slices.Concat([]string{"--slot", deposit[3]}, onward))
+		s.undone(undo.Report{Conflicts: 1, Done: 1}, onward, "--overwrite")
+		s.expect("100 100", "MGET", "x", "y")
 	})
 }
 
