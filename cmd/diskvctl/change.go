@@ -86,6 +86,8 @@ type changeJSON struct {
 
 	Large []largeShard `json:"large_shards,omitempty"`
 	Short []shortage   `json:"short_of_memory,omitempty"`
+	// Stuck describes the obstacle of an earlier change.
+	Stuck string `json:"stuck_move,omitempty"`
 	// Deletions are the mass deletions of a leaving group, which status no longer shows.
 	Deletions []string `json:"mass_deletions,omitempty"`
 }
@@ -110,6 +112,7 @@ func (ch *change) run(ctx context.Context) error {
 		if err := ch.warn(request, &out, before, after); err != nil {
 			return err
 		}
+		out.Stuck = ch.warnOfStuckMove(ctx, before)
 		if after.Num == before.Num {
 			ch.apply = func(context.Context, *client.Shardmaster) (uint64, error) { return before.Num, nil }
 		}
@@ -140,6 +143,19 @@ func (ch *change) warn(ctx context.Context, out *changeJSON, before, after *shar
 		return nil
 	}
 	return cmp.Or(oneMisfit, sumMisfit)
+}
+
+// warnOfStuckMove names an earlier move that may hold this change up, and returns its state. That is no reason to refuse,
+// because the change may be the remedy, such as the new addresses of a group.
+func (ch *change) warnOfStuckMove(ctx context.Context, before *shard.Config) (state string) {
+	if ch.words[0] == "FORFEIT" { // it ends the wait for its group
+		return ""
+	}
+	state = ch.stuckMove(ctx, before.Num)
+	if state != "" {
+		ch.Warnf("an earlier change is stuck, and may hold this one up: %s", state)
+	}
+	return state
 }
 
 // leavingDeletions returns the announcements of the group that leaves.

@@ -39,6 +39,22 @@ func TestChangeNamesAShardThatDoesNotFit(t *testing.T) {
 	})
 }
 
+func TestAPlanNamesAMoveThatIsStuck(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		do, one := twoGroups(t)
+		require.Empty(t, do("shard", "move", "0", "2", "--dry-run").stderr)
+		one.Do(0, "CONFIG", "SET", "maxmemory", "3mb")
+		require.Zero(t, do("shard", "leave", "2", "--force", "--wait", "0").status)
+		retried(t, `cannot move`, do, "status")
+		const stuck = `shard \d+ cannot move, because group 1 lacks`
+		retried(t, `"stuck_move": ?"`+stuck, do, "shard", "balance", "--dry-run", "--json")
+		retried(t, "an earlier change is stuck, and may hold this one up: "+stuck, do, "shard", "balance", "--dry-run")
+		one.Stop(0)
+		retried(t, `stuck, .*: group 1 has not finished config \d+, and has no quorum`, do, "shard", "balance", "--dry-run")
+	})
+}
+
 // twoGroups returns a cluster in which group 1 has shards 0 to 8191, and group 2 the others. Each has about 2 MB in small shards.
 func twoGroups(t *testing.T) (do func(...string) outcome, one *inproc.Group) {
 	t.Helper()

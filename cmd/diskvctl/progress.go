@@ -10,6 +10,7 @@ import (
 	"diskv/client"
 	"diskv/cmd/internal/cli"
 	"diskv/internal/health"
+	"diskv/paxos"
 	"diskv/shard"
 )
 
@@ -69,18 +70,8 @@ func (a *app) unsettled(ctx context.Context, num uint64, leaving shard.GroupID) 
 	settled := 0
 	for _, g := range groups {
 		members := a.probe(ctx, g.Servers)
-		for _, m := range members {
-			shards := health.ReadInfo(m.info).Shards
-			if text, command := shards.Starving(); text != "" {
-				remedy := "raise its limit"
-				if shards.StarvedOfDisk {
-					remedy = "free some"
-				}
-				return text + ": " + remedy + ", or run diskvctl " + command
-			}
-			if stuck := shards.Stuck(); stuck != "" {
-				return stuck
-			}
+		if lack := lackOfSpace(members); lack != "" {
+			return lack
 		}
 		switch s := progressOf(g, members); {
 		case s.Leaving && s.ID != leaving:
@@ -103,6 +94,46 @@ func (a *app) unsettled(ctx context.Context, num uint64, leaving shard.GroupID) 
 		return ""
 	}
 	return fmt.Sprintf("%d of %s settled; %s", settled, cli.Count(settled+len(waits), "group"), strings.Join(waits, ", "))
+}
+
+// lackOfSpace describes a move of a group that waits for memory or disk space, or returns "".
+func lackOfSpace(members []member) string {
+	for _, m := range members {
+		shards := health.ReadInfo(m.info).Shards
+		if text, command := shards.Starving(); text != "" {
+			remedy := "raise its limit"
+			if shards.StarvedOfDisk {
+				remedy = "free some"
+			}
+			return text + ": " + remedy + ", or run diskvctl " + command
+		}
+		if stuck := shards.Stuck(); stuck != "" {
+			return stuck
+		}
+	}
+	return ""
+}
+
+// stuckMove describes an obstacle that keeps config num from settling without an operator, or returns "".
+func (a *app) stuckMove(ctx context.Context, num uint64) string {
+	ctx, cancel := context.WithTimeout(ctx, a.timeout)
+	defer cancel()
+	groups, _ := a.masters.Groups(ctx) // the change itself reports a failure of the shardmasters
+	for _, g := range groups {
+		if g.Forfeited || g.Leaving && g.Drained {
+			continue
+		}
+		members := a.probe(ctx, g.Servers)
+		if lack := lackOfSpace(members); lack != "" {
+			return lack
+		}
+		s := progressOf(g, members)
+		unfinished := s.Settled < num || !s.Drained
+		if unfinished && ctx.Err() == nil && readyCount(members) < paxos.Quorum(len(members)) {
+			return fmt.Sprintf("group %d has not finished config %d, and has no quorum", g.ID, num)
+		}
+	}
+	return ""
 }
 
 // groupProgress is the progress of a group through the configs.
