@@ -42,7 +42,7 @@ func (ch *change) withFlags(c *cobra.Command) *cobra.Command {
 	f.SortFlags = false
 	f.BoolVar(&ch.dryRun, "dry-run", false, "show the moves without applying them")
 	f.DurationVar(&ch.wait, "wait", 10*time.Minute, "how long to wait for the migration; 0 returns at once")
-	f.BoolVar(&ch.force, "force", false, "skip the check that the affected groups are up, and have memory for the shards")
+	f.BoolVar(&ch.force, "force", false, "skip the check that the affected groups are up, and have memory and disk space for the shards")
 	return c
 }
 
@@ -86,6 +86,8 @@ type changeJSON struct {
 
 	Large []largeShard `json:"large_shards,omitempty"`
 	Short []shortage   `json:"short_of_memory,omitempty"`
+	// ShortOfDisk has the receivers that lack disk space.
+	ShortOfDisk []shortage `json:"short_of_disk,omitempty"`
 	// Stuck describes the obstacle of an earlier change.
 	Stuck string `json:"stuck_move,omitempty"`
 	// Deletions are the mass deletions of a leaving group, which status no longer shows.
@@ -135,14 +137,17 @@ func (ch *change) warn(ctx context.Context, out *changeJSON, before, after *shar
 		members = append(members, g.Servers...)
 	}
 	ch.warnOfClusterClients(ctx, members)
-	out.Large, out.Short = weigh(ch.sizesOf(ctx, out.Moves, before, after), before, after)
+	sizes := ch.sizesOf(ctx, out.Moves, before, after)
+	out.Large, out.Short = weigh(sizes, before, after)
+	out.ShortOfDisk = weighDisks(sizes, before, after)
 	out.Deletions = ch.leavingDeletions(ctx, before)
 	oneMisfit := ch.warnOfPauses(out.Large)
 	sumMisfit := ch.warnOfShortages(out.Short)
+	diskMisfit := ch.warnOfDisks(out.ShortOfDisk)
 	if ch.dryRun || ch.force {
 		return nil
 	}
-	return cmp.Or(oneMisfit, sumMisfit)
+	return cmp.Or(oneMisfit, sumMisfit, diskMisfit)
 }
 
 // warnOfStuckMove names an earlier move that may hold this change up, and returns its state. That is no reason to refuse,

@@ -11,6 +11,7 @@ import (
 	"diskv/internal/redis/resp"
 	"diskv/kv"
 	"diskv/shard"
+	"diskv/shard/migrate"
 )
 
 // Nobody serves a shard while it moves, and shards that do not fit into their receiver hold up all later changes. So the
@@ -37,7 +38,7 @@ type largeShard struct {
 	Lacking int64         `json:"lacking_bytes,omitempty"`
 }
 
-// shortage describes a receiver whose free memory is less than the sum of its new shards.
+// shortage describes a receiver that lacks memory or disk space for the sum of its new shards.
 type shortage struct {
 	Group   shard.GroupID `json:"group"`
 	Bytes   int64         `json:"bytes"`
@@ -49,6 +50,7 @@ type shortage struct {
 type groupSizes struct {
 	intake     kv.ShardIntake
 	ofNewGroup kv.ShardIntake // which takes over the settings of this one
+	disk       migrate.Disk
 	shards     map[shard.ID]contents
 }
 
@@ -89,6 +91,8 @@ func readSizes(rows []resp.Value) *groupSizes {
 		return kv.ShardIntake{Batch: kv.ShardSize{Whole: n[0], Resident: n[1]}, Spare: kv.ShardSize{Whole: n[2], Resident: n[3]}, Evicts: n[4] != 0}
 	}
 	sizes := &groupSizes{intake: intake(rows[0]), ofNewGroup: intake(rows[1]), shards: map[shard.ID]contents{}}
+	first := numbers(rows[0])
+	sizes.disk = migrate.Disk{Known: first[5] != 0, Spare: first[6], Low: first[7] != 0}
 	for _, row := range rows[2:] {
 		n := numbers(row)
 		sizes.shards[shard.ID(n[0])] = contents{ShardSize: kv.ShardSize{Whole: n[1], Resident: n[2]}, keys: n[3], entries: n[4]}
@@ -123,39 +127,92 @@ func (g *groupSizes) inherit(bounds kv.ShardIntake) {
 
 // weigh returns the large shards of a change, and the receivers that are short of memory, both by their numbers.
 func weigh(sizes map[shard.GroupID]*groupSizes, before, after *shard.Config) (large []largeShard, short []shortage) {
-	sums := map[shard.GroupID]kv.ShardSize{}
 	for id := range shard.ID(shard.Count) {
 		from, to := before.Owner[id], after.Owner[id]
 		if from == to || sizes[from] == nil {
 			continue
 		}
 		size := sizes[from].shards[id]
-		sums[to] = kv.ShardSize{Whole: sums[to].Whole + size.Whole, Resident: sums[to].Resident + size.Resident}
 		one := largeShard{Shard: id, To: to, Bytes: size.Whole, Keys: size.keys, Seconds: size.secondsAway()}
 		if sizes[to] != nil && size.Whole >= leastLargeShard {
-			one.Lacking = size.Lacking(sizes[to].intake.Batch)
+			one.Lacking = missingMemory(size.ShardSize, sizes[to].intake.Batch)
 		}
 		if one.Lacking > 0 || one.Seconds > longPause.Seconds() {
 			large = append(large, one)
 		}
 	}
+	sums := arrivals(sizes, before, after)
 	for _, g := range after.Groups {
 		if sizes[g.ID] == nil {
 			continue
 		}
 		sum, in := sums[g.ID], sizes[g.ID].intake
-		if sum.Lacking(in.Spare) > 0 {
-			lacking := max(sum.Whole-in.Spare.Whole, sum.Resident-in.Spare.Resident)
+		if lacking := missingMemory(sum, in.Spare); lacking > 0 {
 			short = append(short, shortage{Group: g.ID, Bytes: sum.Whole, Lacking: lacking, Evicts: in.Evicts})
 		}
 	}
 	return large, short
 }
 
+// arrivals returns the size of the shards that each group gets from others.
+func arrivals(sizes map[shard.GroupID]*groupSizes, before, after *shard.Config) map[shard.GroupID]kv.ShardSize {
+	sums := map[shard.GroupID]kv.ShardSize{}
+	for id := range shard.ID(shard.Count) {
+		from, to := before.Owner[id], after.Owner[id]
+		if from != to && sizes[from] != nil {
+			size := sizes[from].shards[id]
+			sums[to] = kv.ShardSize{Whole: sums[to].Whole + size.Whole, Resident: sums[to].Resident + size.Resident}
+		}
+	}
+	return sums
+}
+
+// missingMemory returns the bytes by which the limit of a receiver must rise for some shards, or 0 if they fit.
+func missingMemory(size, free kv.ShardSize) int64 {
+	if size.Lacking(free) == 0 {
+		return 0
+	}
+	return kv.LimitForShards(max(size.Whole-free.Whole, size.Resident-free.Resident))
+}
+
+// weighDisks returns the receivers that are short of disk space, by their numbers.
+func weighDisks(sizes map[shard.GroupID]*groupSizes, before, after *shard.Config) (short []shortage) {
+	sums := arrivals(sizes, before, after)
+	for _, g := range after.Groups {
+		sum, receives := sums[g.ID]
+		if !receives || sizes[g.ID] == nil {
+			continue
+		}
+		if lacking := sizes[g.ID].disk.Lacking(sum.Whole); lacking > 0 {
+			short = append(short, shortage{Group: g.ID, Bytes: sum.Whole, Lacking: lacking})
+		}
+	}
+	return short
+}
+
+// sizeAtLeast is [cli.Size], but rounds up. A raise by the printed figure must suffice.
+func sizeAtLeast(bytes int64) string {
+	for _, unit := range []int64{1 << 30, 1 << 20, 1 << 10} {
+		if bytes >= 10*unit {
+			return cli.Size(bytes + unit - 1)
+		}
+	}
+	return cli.Size(bytes)
+}
+
+// warnOfDisks lists some receivers that lack disk space. It returns an error if there is one.
+func (a *app) warnOfDisks(all []shortage) (misfit error) {
+	for _, s := range all {
+		a.Warnf("the shards for group %d have %s, and it lacks %s of disk space for them", s.Group, cli.Size(s.Bytes), sizeAtLeast(s.Lacking))
+		misfit = fmt.Errorf("nothing was changed, because the shards do not fit on the disks of group %d: free some space, or enlarge them (--force overrides)", s.Group)
+	}
+	return misfit
+}
+
 // warnOfShortages lists some receivers. It returns an error if one of them cannot make room.
 func (a *app) warnOfShortages(all []shortage) (misfit error) {
 	for _, s := range all {
-		text := fmt.Sprintf("the shards for group %d have %s, and it lacks %s of memory for them", s.Group, cli.Size(s.Bytes), cli.Size(s.Lacking))
+		text := fmt.Sprintf("the shards for group %d have %s, and it lacks %s of memory for them", s.Group, cli.Size(s.Bytes), sizeAtLeast(s.Lacking))
 		if s.Evicts {
 			a.Warnf("%s, so it may evict keys", text)
 			continue
@@ -175,7 +232,7 @@ func (a *app) warnOfPauses(all []largeShard) (misfit error) {
 			a.Warnf("shard %d has %s in %s, so its commands wait for about %.1f s, or longer on slow or busy machines", s.Shard, cli.Size(s.Bytes), cli.Count(int(s.Keys), "key"), s.Seconds)
 			continue
 		}
-		a.Warnf("shard %d has %s, and group %d lacks %s of memory for it", s.Shard, cli.Size(s.Bytes), s.To, cli.Size(s.Lacking))
+		a.Warnf("shard %d has %s, and group %d lacks %s of memory for it", s.Shard, cli.Size(s.Bytes), s.To, sizeAtLeast(s.Lacking))
 		misfit = fmt.Errorf("nothing was changed, because shard %d does not fit into group %d: %s", s.Shard, s.To, misfitRemedy)
 	}
 	return misfit

@@ -2,11 +2,14 @@ package main
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"diskv/cmd/internal/cli"
@@ -32,7 +35,7 @@ func TestChangeNamesAShardThatDoesNotFit(t *testing.T) {
 
 		plan := do("shard", "move", "3300", "2", "--dry-run")
 		require.Zero(t, plan.status)
-		require.Regexp(t, `shard 3300 has 4882 KiB, and group 2 lacks 20\d\d KiB`, plan.stderr)
+		require.Regexp(t, `shard 3300 has 4882 KiB, and group 2 lacks 22\d\d KiB`, plan.stderr)
 		require.Contains(t, do("shard", "move", "3300", "2").stderr, "nothing was changed, because shard 3300 does not fit into group 2")
 		require.Contains(t, do("shard", "move", "3300", "2", "--force", "--wait", "3s").stderr, "has not finished: shard 3300 cannot move")
 		retried(t, `shard 3300 cannot move, because group 2 lacks 2.2 MiB of memory for the move; group 1 still serves it`, do, "status")
@@ -46,12 +49,66 @@ func TestAPlanNamesAMoveThatIsStuck(t *testing.T) {
 		require.Empty(t, do("shard", "move", "0", "2", "--dry-run").stderr)
 		one.Do(0, "CONFIG", "SET", "maxmemory", "3mb")
 		require.Zero(t, do("shard", "leave", "2", "--force", "--wait", "0").status)
-		retried(t, `cannot move`, do, "status")
+		time.Sleep(time.Second) // spares most of the repeated plans
 		const stuck = `shard \d+ cannot move, because group 1 lacks`
 		retried(t, `"stuck_move": ?"`+stuck, do, "shard", "balance", "--dry-run", "--json")
 		retried(t, "an earlier change is stuck, and may hold this one up: "+stuck, do, "shard", "balance", "--dry-run")
 		one.Stop(0)
 		retried(t, `stuck, .*: group 1 has not finished config \d+, and has no quorum`, do, "shard", "balance", "--dry-run")
+	})
+}
+
+func TestARaiseByThePlansFigureLetsAShardMove(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		masters := inproc.StartShardmasters(t, 1)
+		one, two := inproc.StartSharded(t, masters, 1, 1), inproc.StartSharded(t, masters, 2, 1)
+		do := at(t, masters.Addrs...)
+		succeeds(t, do("shard", "join", "1", one.Addrs[0]))
+		succeeds(t, do("shard", "join", "2", two.Addrs[0]))
+		one.Do(0, "SETRANGE", "b", "15000000", "x")
+		two.Do(0, "CONFIG", "SET", "maxmemory", "3mb")
+		plan := do("shard", "move", "3300", "2", "--dry-run").stderr
+		figures := regexp.MustCompile(`lacks (\d+) MiB of memory`).FindAllStringSubmatch(plan, -1)
+		require.Len(t, figures, 2, plan)
+		require.Equal(t, figures[0], figures[1], "for the shard, and for the sum")
+		lacking, err := strconv.Atoi(figures[0][1])
+		require.NoError(t, err)
+
+		two.Do(0, "CONFIG", "SET", "maxmemory", fmt.Sprint(3+lacking-1, "mb"))
+		fails(t, cli.ExitFailure, "does not fit", do("shard", "move", "3300", "2"))
+		two.Do(0, "CONFIG", "SET", "maxmemory", fmt.Sprint(3+lacking, "mb"))
+		require.Contains(t, succeeds(t, do("shard", "move", "3300", "2")), "migration complete")
+	})
+}
+
+func TestAPlanChecksTheDisksOfItsReceivers(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		const least = 256 << 20
+		disks, onDisks := inproc.Disks(1)
+		masters := inproc.StartShardmasters(t, 1)
+		one := inproc.StartSharded(t, masters, 1, 1)
+		two := inproc.StartSharded(t, masters, 2, 1, onDisks, func(o *server.Options) { o.MinFreeBytes = least })
+		do := at(t, masters.Addrs...)
+		succeeds(t, do("shard", "join", "1", one.Addrs[0]))
+		join := []string{"shard", "join", "2", two.Addrs[0]}
+		awaitPlan := func(warnings string) {
+			require.EventuallyWithT(t, func(t *assert.CollectT) {
+				assert.Regexp(t, warnings, do(append(slices.Clone(join), "--dry-run")...).stderr)
+			}, patience, time.Second) // the interval of the measurements
+		}
+
+		disks[0].Size.Store(least / 2)
+		awaitPlan(`group 2 have 0 bytes, and it lacks \d{3} MiB of disk space`)
+		fails(t, cli.ExitFailure, "nothing was changed, because the shards do not fit on the disks of group 2", do(join...))
+
+		require.Empty(t, one.Do(0, "SETRANGE", "a", fmt.Sprint(20<<20), "x"))
+		disks[0].Size.Store(least + 30<<20) // enough for the log, but not for a snapshot too
+		awaitPlan(`group 2 have 20 MiB, and it lacks \d\d MiB of disk space`)
+
+		disks[0].Size.Store(4 * least)
+		awaitPlan(`^$`)
 	})
 }
 
@@ -77,7 +134,7 @@ func TestADrainThatDoesNotFitLeavesItsReceiverWritable(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		do, one := twoGroups(t)
 		one.Do(0, "CONFIG", "SET", "maxmemory", "3mb")
-		require.Regexp(t, `the shards for group 1 have \d+ KiB, and it lacks 10\d\d KiB`, do("shard", "leave", "2", "--dry-run").stderr)
+		require.Regexp(t, `the shards for group 1 have \d+ KiB, and it lacks 1[01]\d\d KiB`, do("shard", "leave", "2", "--dry-run").stderr)
 		require.Contains(t, do("shard", "leave", "2").stderr, "nothing was changed, because the shards do not fit into group 1")
 		succeeds(t, do("shard", "leave", "2", "--force", "--wait", "0"))
 		retried(t, `group 1 lacks 1(.\d)? MiB of memory for the move; group 2 still serves it`, do, "status")

@@ -246,6 +246,9 @@ func (l *Loop) Mover() *migrate.Mover {
 // Misfit returns the shard that waits for the memory of its target, if this member leads.
 func (l *Loop) Misfit() migrate.Misfit { return l.mover.mover.Misfit() }
 
+// Disk returns the disk space that bounds arriving shards.
+func (l *Loop) Disk() migrate.Disk { return l.mover.disk }
+
 // Starved reports whether frozen shards wait for the memory of this group, if this member leads.
 func (l *Loop) Starved() bool { return l.mover.mover.Starved() }
 

@@ -23,6 +23,17 @@ type Disk struct {
 	Low   bool  // the group refuses growing writes
 }
 
+// Lacking returns the disk space that must be freed before shards of some size can arrive, or 0. A low disk takes not even empty ones.
+func (d Disk) Lacking(bytes int64) int64 {
+	switch {
+	case d.Low:
+		return diskCopies*bytes + max(-d.Spare, 1)
+	case d.Known:
+		return max(diskCopies*bytes-max(d.Spare, 0), 0)
+	}
+	return 0
+}
+
 // SetDisk records the last measurement before a step.
 func (m *Mover) SetDisk(d Disk) { m.disk.Disk = d }
 

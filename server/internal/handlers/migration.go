@@ -119,8 +119,8 @@ const (
 )
 
 // shardSizes implements DISKV.SHARDSIZES. Its reply is a list of rows of numbers. The first has the group's [kv.ShardIntake]: the
-// two sizes of a batch, the two of the spare memory, and whether it evicts. The second has the same for a new group with
-// its settings. Each shard with keys follows, with its two sizes, its keys and its entries.
+// two sizes of a batch, the two of the spare memory, and whether it evicts. It ends with the fields of its [migrate.Disk]. The second has the intake
+// of a new group with its settings. Each shard with keys follows, with its two sizes, its keys and its entries.
 func shardSizes(c *Client, _ [][]byte) {
 	if !c.member.Router.View().Sharded() {
 		c.fail(errNotSharded)
@@ -133,6 +133,8 @@ func shardSizes(c *Client, _ [][]byte) {
 		for _, in := range []kv.ShardIntake{store.ShardIntake(room), store.NewGroupIntake()} {
 			rows = append(rows, []int64{in.Batch.Whole, in.Batch.Resident, in.Spare.Whole, in.Spare.Resident, int64(boolInt(in.Evicts))})
 		}
+		disk := c.member.Node.Loop().Disk()
+		rows[0] = append(rows[0], int64(boolInt(disk.Known)), disk.Spare, int64(boolInt(disk.Low)))
 		bytesPerSample := max(store.Memory()/sampledKeys, 1)
 		for id, size := range store.ShardSizes() {
 			var keys, entries int64
