@@ -195,10 +195,11 @@ func (h *scriptHost) screen(a *admission, args [][]byte, refusal string) (goesOn
 }
 
 // The writes that change nothing while all their keys are absent, and those for which the first key is enough. With them
-// a worker polls an empty queue.
+// a worker polls an empty queue. The last ones can be attempts at a lock.
 var (
 	idleWithoutKeys   = specsOf(idlewrite.Names(idlewrite.NoKeys)...)
 	idleWithoutSource = specsOf(idlewrite.Names(idlewrite.NoSource)...)
+	idleWhileTaken    = specsOf(idlewrite.Names(idlewrite.KeyTaken)...)
 )
 
 func specsOf(names ...string) map[*Spec]bool {
@@ -213,6 +214,10 @@ func specsOf(names ...string) map[*Spec]bool {
 
 // isIdle reports whether a write will certainly change nothing.
 func (h *scriptHost) isIdle(spec *Spec, args [][]byte) bool {
+	if idleWhileTaken[spec] {
+		screening := storeOf(h.outer).trial.onlyRefuses // the lock may be free when the log runs the script
+		return !screening && idlewrite.KindOf(spec.Name, args) != 0 && isTaken(&h.inner, args[1])
+	}
 	needsSource := idleWithoutSource[spec]
 	return (needsSource || idleWithoutKeys[spec]) && len(args) <= idlewrite.MaxArgs && lacksKeys(&h.inner, spec, args, needsSource)
 }

@@ -97,7 +97,20 @@ func TestEachTrialAnswersLikeTheLog(t *testing.T) {
 		}
 	}
 	require.Subset(t, answered, []string{"get string", "pttl string", "hgetall hash", "xrange stream - +", "json.get json", "del absent",
-		"rpop absent", "lmove absent list LEFT LEFT", "rpoplpush absent list", "zpopmin absent", "zremrangebyscore absent 0 -1", "blmpop 0 1 absent LEFT"})
+		"rpop absent", "lmove absent list LEFT LEFT", "rpoplpush absent list", "zpopmin absent", "zremrangebyscore absent 0 -1", "blmpop 0 1 absent LEFT",
+		"setnx string 0"})
+}
+
+func TestAScriptTriesAHeldLockWithoutTheLog(t *testing.T) {
+	m := newScripted(t, release.Current, "SET lock owner PX 5000", "RPUSH list a")
+	for line, want := range map[string]string{
+		"SET lock me NX PX 100": "_\r\n", "SETNX lock me": ":0\r\n",
+		"SET lock me": "", "SET lock me XX": "", "SET lock me NX GET": "", "SET free me NX": "", "SET list me NX": "",
+	} {
+		require.Equal(t, want, m.try(append([]string{"EVALSHA", m.load(callArgs), "0"}, strings.Fields(line)...)...), line)
+	}
+	m.Now += int64(6 * time.Second)
+	require.Empty(t, m.try("EVALSHA", m.load(callArgs), "0", "SET", "lock", "me", "NX"), "the lock has expired")
 }
 
 func TestWhatEndsATrial(t *testing.T) {

@@ -35,13 +35,18 @@ func mayRunIdle(c *command.Call, spec *Spec) bool {
 	case idlewrite.NoKeys, idlewrite.NoSource:
 		return lacksKeys(c, spec, c.Args, rule == idlewrite.NoSource)
 	case idlewrite.KeyTaken:
-		it, present := c.DB.Get(c.Shard, c.Args[1])
-		return present && it.Kind() == keyspace.TypeString && (it.Expiry() == 0 || it.Expiry() > c.Now)
+		return isTaken(c, c.Args[1])
 	case idlewrite.Loaded:
 		return !c.Env.Sharded() // in a cluster it renews the script at groups that have dropped it
 	default:
 		return rule == idlewrite.NoDelivery || rule == idlewrite.NoExcess
 	}
+}
+
+// isTaken reports whether a key has a string that has not expired.
+func isTaken(c *command.Call, key []byte) bool {
+	it, present := c.DB.Get(shard.Of(key), key)
+	return present && it.Kind() == keyspace.TypeString && (it.Expiry() == 0 || it.Expiry() > c.Now)
 }
 
 // lacksKeys reports whether all keys of a write are absent, or its first one. An expired key counts as present, because the write removes it.
