@@ -42,6 +42,8 @@ func TestStatusNamesFaultsOfOptions(t *testing.T) {
 	g.Serves = false
 	g.examineArchive()
 	require.Contains(t, g.headline(nil), "archive may lack the last writes")
+	g.Archive.Lag = 3
+	require.Contains(t, g.headline(nil), "archive at least 3s behind")
 }
 
 func TestOptionSet(t *testing.T) {

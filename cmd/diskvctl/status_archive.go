@@ -76,5 +76,9 @@ func (a *archiveStatus) summary() string {
 	if a.Lag == 0 {
 		return "archive complete"
 	}
-	return fmt.Sprintf("archive %v behind", max(time.Duration(a.Lag*float64(time.Second)).Round(time.Second), time.Second))
+	lag := max(time.Duration(a.Lag*float64(time.Second)).Round(time.Second), time.Second)
+	if a.doubtful { // a member that has restarted knows only the lag since then
+		return fmt.Sprintf("archive at least %v behind", lag)
+	}
+	return fmt.Sprintf("archive %v behind", lag)
 }

@@ -114,7 +114,8 @@ function backupState(g) {
   const encryption = g.backups_encrypted ? ' Backups are encrypted.' : ' Backups are not encrypted.';
   if (g.archive.failing) return ['The archive fails.', 'bad', 'diskvctl status shows the error.' + encryption];
   const lag = g.archive.lag_seconds;
-  if (lag < 1 && !g.serving) return ['The archive is on.', 'warn', 'The group is down, so it may lack the last writes.' + encryption];
+  // A member that has restarted knows only the lag since then.
+  if (!g.serving) return ['The archive is on.', 'warn', 'The group is down, so it may lack the last writes' + (lag < 1 ? '.' : ', of at least ' + age(lag) + '.') + encryption];
   return ['The archive is on.', '', (lag < 1 ? 'It has received every write.' : 'It lacks the writes of the last ' + age(lag) + '.') + encryption];
 }
 
