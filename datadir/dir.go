@@ -95,12 +95,8 @@ func (d *Dir) toolWorkspace() *Workspace { return NewWorkspace("", d.snapshotPat
 // directory where that is safe.
 func Open(o Options) (*Dir, error) {
 	d := newDir(o)
-	d.place = ReadPlace(d.fs, d.o.Path)
-	if d.place != nil && d.place.Retired != "" {
-		return nil, &RetiredError{d.o.Path, d.place.Retired}
-	}
-	if d.place != nil && d.place.Forked != "" {
-		return nil, &ForkedError{d.o.Path, d.place.Forked}
+	if err := d.readPlace(); err != nil {
+		return nil, err
 	}
 	err := d.makeAndLock()
 	if err != nil {
@@ -120,6 +116,18 @@ func Open(o Options) (*Dir, error) {
 		return nil, d.explain(err)
 	}
 	return d, nil
+}
+
+// readPlace returns an error if the member may not start again.
+func (d *Dir) readPlace() error {
+	d.place = ReadPlace(d.fs, d.o.Path)
+	if d.place != nil && d.place.Retired != "" {
+		return &RetiredError{d.o.Path, d.place.Retired}
+	}
+	if d.place != nil && d.place.Forked != "" {
+		return &ForkedError{d.o.Path, d.place.Forked}
+	}
+	return nil
 }
 
 // Path returns the path of the directory.

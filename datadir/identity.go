@@ -140,6 +140,21 @@ func (d *Dir) awaitsInit() bool {
 	return !formsItself && (!d.o.Bootstrap || !d.id.Made)
 }
 
+// CheckOwner returns the error of [Open] for the directory of another member, or of one that has left its group. It changes
+// nothing, and leaves damage to Open.
+func CheckOwner(o Options) error {
+	d := newDir(o)
+	if err := d.readPlace(); err != nil {
+		return err
+	}
+	var sound bool
+	d.id, sound = ReadIdentity(d.fs, d.o.Path)
+	if !sound {
+		return nil
+	}
+	return d.checkOwner()
+}
+
 // checkOwner returns an error for the directory of another replica.
 func (d *Dir) checkOwner() error {
 	id, o := d.id, &d.o

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"net"
 	"slices"
 	"strings"
 
@@ -12,13 +13,16 @@ import (
 	"github.com/spf13/pflag"
 
 	"diskv/cmd/internal/cli"
+	"diskv/datadir"
+	"diskv/internal/sys/blob"
 	"diskv/internal/sys/conf"
 	"diskv/server"
+	"diskv/server/join"
 	"diskv/server/redis"
 )
 
 // runCheck implements --check. A start ends at its first problem, so a redis.conf with five of them would take
-// five attempts. It writes nothing, and opens no socket.
+// five attempts. It writes nothing, and neither listens nor connects.
 func (o *serveOptions) runCheck(cmd *cobra.Command) error {
 	var problems conf.Problems
 	problems.Add(o.readConfig(cmd.Flags()))
@@ -33,6 +37,9 @@ func (o *serveOptions) runCheck(cmd *cobra.Command) error {
 	if err == nil {
 		opts.Logger = slog.New(slog.DiscardHandler)
 		problems.Add(o.locate(opts.LoadTLS()))
+		problems.Add(o.locate(checkArchive(opts.Archive)))
+		problems.Add(o.locate(checkOwner(&opts)))
+		o.warnOfAbsentAddresses(&opts)
 	}
 	problems.Add(o.checkPaths())
 	remarks, err := redis.ExamineFiles(&opts)
@@ -53,6 +60,51 @@ func (o *serveOptions) runCheck(cmd *cobra.Command) error {
 	return nil
 }
 
+// checkArchive returns the reason why a start would refuse the location of its archive. It does not contact the store.
+func checkArchive(location string) error {
+	if location == "" {
+		return nil
+	}
+	if _, err := blob.Open(location); err != nil {
+		return fmt.Errorf("--archive: %w", err)
+	}
+	return nil
+}
+
+// checkOwner returns the reason why a start would refuse the data directory with some complete options.
+func checkOwner(opts *server.Options) error {
+	if join.Needed(opts) {
+		return nil
+	}
+	return datadir.CheckOwner(datadir.Options{Path: opts.Dir, Group: opts.Group, Service: opts.Service, Index: opts.Index, Size: opts.Founders()})
+}
+
+// warnOfAbsentAddresses notes the IP addresses on which this machine cannot listen. They are no problem, because the check
+// may run on another machine than the start.
+func (o *serveOptions) warnOfAbsentAddresses(opts *server.Options) {
+	present, err := net.InterfaceAddrs()
+	if err != nil {
+		return
+	}
+	wanted := []string{opts.Listen, opts.SentinelListen, opts.HTTP}
+	for _, s := range opts.Sockets {
+		if !s.Optional && s.Address != opts.Listen {
+			wanted = append(wanted, s.Address)
+		}
+	}
+	for _, address := range wanted {
+		host, _, _ := net.SplitHostPort(address)
+		ip := net.ParseIP(host)
+		has := func(a net.Addr) bool {
+			own, ok := a.(*net.IPNet)
+			return ok && (own.IP.Equal(ip) || own.IP.IsLoopback() && own.Contains(ip))
+		}
+		if ip != nil && !ip.IsUnspecified() && !slices.ContainsFunc(present, has) {
+			o.warnings.add(fmt.Sprintf("this machine lacks the address %s, so a start here could not listen on %s", host, address))
+		}
+	}
+}
+
 func printLine(out io.Writer, text string) { _, _ = fmt.Fprintln(out, cli.Escape(text)) }
 
 // completeOptions returns the options as far as they are known, and their first fault.
@@ -64,6 +116,9 @@ func (o *serveOptions) completeOptions(cmd *cobra.Command) (server.Options, erro
 	shared, err := o.sharedSettings(opts)
 	if err == nil {
 		err = shared.apply(&opts)
+	}
+	if err == nil {
+		err = join.Check(&opts)
 	}
 	if err == nil {
 		err = opts.Complete()

@@ -22,6 +22,7 @@ func (o *serveOptions) checkPaths() error {
 	if err := o.checkLogFile(); err != nil {
 		problems.Add(o.locate(fmt.Errorf("--log-file %s: %w", o.log.path, err)))
 	}
+	problems.Add(o.checkLogName())
 	if err := o.checkDataDirectory(); err != nil {
 		problems.Add(o.locate(fmt.Errorf("--dir %s: %w", o.opts.Dir, err)))
 	}
@@ -109,10 +110,19 @@ func (o *serveOptions) checkContent() error {
 		}
 		names = append(names, e.Name())
 	}
-	if logs := filepath.Dir(o.log.path); o.log.path != "" && encloses(logs, dir) && encloses(dir, logs) {
-		names = append(names, filepath.Base(o.log.path)) // the start opens its log first
-	}
 	return dirnames.CheckUnused(dir, names)
+}
+
+// checkLogName refuses a log that a start would create in an empty data directory, and then take for the file of another program.
+func (o *serveOptions) checkLogName() error {
+	logs := filepath.Dir(o.log.path)
+	if o.log.path == "" || !encloses(logs, o.opts.Dir) || !encloses(o.opts.Dir, logs) {
+		return nil
+	}
+	if _, used := identityOf(o.opts.Dir); used || dirnames.CheckUnused(o.opts.Dir, []string{filepath.Base(o.log.path)}) == nil {
+		return nil
+	}
+	return o.locate(fmt.Errorf("--log-file %s: in an empty data directory the name of the log must end with .log: rename it, or give another directory", o.log.path))
 }
 
 // lastLine returns the line that counts for a directive without a flag.

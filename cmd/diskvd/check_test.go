@@ -9,6 +9,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/cmd/internal/cli"
+	"diskv/internal/release"
+	"diskv/paxos"
+	"diskv/replica"
 )
 
 func TestCheckListsAllProblemsAndWritesNothing(t *testing.T) {
@@ -51,7 +54,7 @@ func TestCheckSeesPathsThatAStartCannotCreate(t *testing.T) {
 		"dir link":                               "link is a link to unmounted/data, which does not exist",
 		"dir link/data":                          "link is a link to unmounted/data",
 		"log-file link":                          "the directory unmounted does not exist",
-		"dir empty\nlog-file empty/x.log":        "holds x.log",
+		"dir empty\nlog-file empty/x.txt":        "must end with .log",
 		"http localhost:7379":                    "give another port",
 		"http :7379":                             "give another port",
 		"sentinel-listen localhost:7379":         "other than that of --listen",
@@ -70,6 +73,44 @@ func TestCheckSeesPathsThatAStartCannotCreate(t *testing.T) {
 		got := runNow(t, noEnv, "--check", "--config", writeFile(t, "conf", content))
 		require.Zero(t, got.status, "%s: %s", content, got.stdout)
 	}
+}
+
+func TestCheckGivesTheErrorOfTheStartForAWrongPlace(t *testing.T) {
+	t.Chdir(t.TempDir())
+	require.NoError(t, os.Mkdir("used", 0o750))
+	id := replica.Identity{Group: 1, Index: 1, Size: 3, Phase: replica.PhaseForming, Incarnation: paxos.Incarnation{Nonce: 1}, Release: release.Current}
+	writeFile(t, "used/IDENTITY", string(replica.AppendIdentity(nil, id)))
+	const a, b, c = "127.0.0.1:1", "127.0.0.1:2", "127.0.0.1:3"
+	const peers = " --peers " + a + "," + b + "," + c
+	for line, want := range map[string]string{
+		"--dir used --listen " + a + peers:                 "belongs to member 1, not to member 0",
+		"--dir used --group 2 --listen " + b + peers:       "not to group 2",
+		"--dir used --listen " + b + peers + ",[::1]:4":    "belongs to a group of 3 members",
+		"--dir new --listen " + a + peers + " --join " + b: "give only one of them",
+		"--dir new --listen " + a + " --join " + a:         "own address",
+		"--dir new --listen " + a + " --archive s3://":     "--archive: ",
+	} {
+		require.Contains(t, runNow(t, noEnv, strings.Fields(line+" --check")...).stdout, want)
+	}
+	for _, line := range []string{"--dir used --listen " + b + peers, "--dir new --listen " + a + " --join " + b} {
+		got := runNow(t, noEnv, strings.Fields(line+" --check")...)
+		require.Zero(t, got.status, got.stdout)
+	}
+}
+
+func TestCheckNotesAnAddressOfAnotherMachine(t *testing.T) {
+	t.Chdir(t.TempDir())
+	got := runNow(t, noEnv, "--check", "--config", writeFile(t, "conf", "bind 127.0.0.2 192.0.2.201 -192.0.2.202\nrequirepass sesame"))
+	require.Equal(t, 1, strings.Count(got.stdout, "this machine lacks"), got.stdout)
+	require.Contains(t, got.stdout, "note: this machine lacks the address 192.0.2.201")
+}
+
+func TestALogMayLieInAnEmptyDataDirectory(t *testing.T) {
+	t.Chdir(t.TempDir())
+	require.NoError(t, os.Mkdir("empty", 0o750))
+	require.Zero(t, runNow(t, noEnv, "--check", "--dir", "empty", "--log-file", "empty/diskv.log").status)
+	require.Contains(t, runNow(t, noEnv, "--dir", "empty", "--log-file", "empty/messages").stderr, "must end with .log")
+	require.NoFileExists(t, "empty/messages")
 }
 
 func TestCheckGoesOnAfterEachWrongFlag(t *testing.T) {

@@ -166,6 +166,9 @@ func (o *serveOptions) runInPlace(cmd *cobra.Command) error {
 	if err != nil {
 		return cli.UsageError{Err: o.locate(err)}
 	}
+	if err := o.checkLogName(); err != nil {
+		return cli.UsageError{Err: err}
+	}
 	if err := o.log.open(cmd.ErrOrStderr(), o.warnings); err != nil {
 		return cli.UsageError{Err: err}
 	}

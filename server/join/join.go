@@ -54,11 +54,9 @@ func Needed(o *config.Options) bool {
 	return len(o.Join) > 0 && (datadir.Unplaced(o.FS, o.Dir) || o.AwaitPlace && datadir.Retired(o.FS, o.Dir))
 }
 
-// Run gets a place for an empty member, and stores it in the directory. It waits while the group is
-// unreachable or busy, until ctx ends. It may be interrupted at any time, because the group gives an
-// address the same place again.
-func Run(ctx context.Context, o config.Options) error {
-	if !Needed(&o) {
+// Check returns the reason why [Run] would refuse some options before it asks the group.
+func Check(o *config.Options) error {
+	if !Needed(o) {
 		if id, ok := datadir.ReadIdentity(o.FS, o.Dir); ok && id.Alone() && len(o.Join) > 0 {
 			return fmt.Errorf("--join: data directory %s belongs to a separate single node, and two stores cannot merge:"+
 				" give an empty --dir to join, or omit --join to keep that node", o.Dir)
@@ -68,6 +66,28 @@ func Run(ctx context.Context, o config.Options) error {
 	if len(o.Peers) > 0 {
 		return errors.New("--join: --peers forms a new group, and --join enters one that runs: give only one of them")
 	}
+	complete := *o
+	if err := complete.Complete(); err != nil {
+		return err
+	}
+	if len(othersOf(&complete)) == 0 {
+		return fmt.Errorf("--join %s is this member's own address: give that of a member that runs, or another --listen", complete.OwnAddress())
+	}
+	return nil
+}
+
+// othersOf returns the addresses of Options.Join without the member's own.
+func othersOf(o *config.Options) []string {
+	return slices.DeleteFunc(slices.Clone(o.Join), func(a string) bool { return a == o.OwnAddress() })
+}
+
+// Run gets a place for an empty member, and stores it in the directory. It waits while the group is
+// unreachable or busy, until ctx ends. It may be interrupted at any time, because the group gives an
+// address the same place again.
+func Run(ctx context.Context, o config.Options) error {
+	if err := Check(&o); err != nil || !Needed(&o) {
+		return err
+	}
 	err := o.Complete()
 	if err == nil {
 		err = o.LoadTLS()
@@ -75,11 +95,7 @@ func Run(ctx context.Context, o config.Options) error {
 	if err != nil {
 		return err
 	}
-	j := &joiner{o: &o, own: o.OwnAddress(), said: map[string]time.Time{}}
-	j.members = slices.DeleteFunc(slices.Clone(o.Join), func(a string) bool { return a == j.own })
-	if len(j.members) == 0 {
-		return fmt.Errorf("--join %s is this member's own address: give that of a member that runs, or another --listen", j.own)
-	}
+	j := &joiner{o: &o, own: o.OwnAddress(), members: othersOf(&o), said: map[string]time.Time{}}
 	take := datadir.TakePlace
 	if datadir.Retired(o.FS, o.Dir) {
 		take = datadir.RetakePlace

@@ -28,7 +28,12 @@ func Foreign(name string) bool {
 
 // Preliminary reports whether diskv may create an entry before IDENTITY.
 func Preliminary(name string) bool {
-	return name == "LOCK" || name == "RESERVE" || strings.HasPrefix(name, "IDENTITY.") || strings.HasPrefix(name, "SHARDMASTERS")
+	return name == "LOCK" || name == "RESERVE" || strings.HasPrefix(name, "IDENTITY.") || strings.HasPrefix(name, "SHARDMASTERS") || ofLogFile(name)
+}
+
+// ofLogFile reports whether an entry looks like the file of --log-file, or like a rotated one.
+func ofLogFile(name string) bool {
+	return strings.HasSuffix(name, ".log") || strings.Contains(name, ".log.") || strings.Contains(name, ".log-")
 }
 
 // Remains reports whether an entry shows that the directory has had an IDENTITY.
