@@ -187,6 +187,9 @@ func (s *Store) ShardElements(id shard.ID, sample int) (keys, entries int64) {
 	return s.shards.Elements(id, sample)
 }
 
+// ShardExpiring estimates the bytes of a served shard's keys with deadlines from a sample of them.
+func (s *Store) ShardExpiring(id shard.ID, sample int) int64 { return s.shards.Expiring(id, sample) }
+
 // NextBatch returns the first shard and the size of the batch that [AppendFreeze] would freeze now, for some bytes.
 func (s *Store) NextBatch(of Departure, bytes int64) (first shard.ID, size ShardSize) {
 	return s.shards.NextBatch(of, bytes, s.level)

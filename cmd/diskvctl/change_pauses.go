@@ -51,6 +51,7 @@ type groupSizes struct {
 	intake     kv.ShardIntake
 	ofNewGroup kv.ShardIntake // which takes over the settings of this one
 	disk       migrate.Disk
+	volatile   bool // it evicts only keys with deadlines
 	shards     map[shard.ID]contents
 }
 
@@ -58,6 +59,13 @@ type groupSizes struct {
 type contents struct {
 	kv.ShardSize
 	keys, entries int64
+	expiring      int64 // the part of Whole that has deadlines
+}
+
+// evictable returns the memory that a volatile policy can free in the shard.
+func (c contents) evictable() kv.ShardSize {
+	share := float64(c.expiring) / float64(max(c.Whole, 1))
+	return kv.ShardSize{Whole: c.expiring, Resident: int64(share * float64(c.Resident))}
 }
 
 // secondsAway estimates the time of the shard's move. Its chunks travel while earlier ones are installed.
@@ -80,7 +88,7 @@ func (a *app) askSizes(ctx context.Context, g shard.Group) *groupSizes {
 }
 
 func readSizes(rows []resp.Value) *groupSizes {
-	numbers := func(row resp.Value) (n [8]int64) {
+	numbers := func(row resp.Value) (n [9]int64) {
 		for i := range min(len(row.Elems), len(n)) {
 			n[i] = row.Elems[i].Int
 		}
@@ -93,9 +101,10 @@ func readSizes(rows []resp.Value) *groupSizes {
 	sizes := &groupSizes{intake: intake(rows[0]), ofNewGroup: intake(rows[1]), shards: map[shard.ID]contents{}}
 	first := numbers(rows[0])
 	sizes.disk = migrate.Disk{Known: first[5] != 0, Spare: first[6], Low: first[7] != 0}
+	sizes.volatile = first[8] != 0
 	for _, row := range rows[2:] {
 		n := numbers(row)
-		sizes.shards[shard.ID(n[0])] = contents{ShardSize: kv.ShardSize{Whole: n[1], Resident: n[2]}, keys: n[3], entries: n[4]}
+		sizes.shards[shard.ID(n[0])] = contents{ShardSize: kv.ShardSize{Whole: n[1], Resident: n[2]}, keys: n[3], entries: n[4], expiring: n[5]}
 	}
 	return sizes
 }
@@ -112,6 +121,7 @@ func (a *app) sizesOf(ctx context.Context, moves []move, before, after *shard.Co
 	for _, m := range moves {
 		if _, joined := before.Group(m.To); !joined && all[m.To] != nil && all[m.From] != nil {
 			all[m.To].inherit(all[m.From].ofNewGroup)
+			all[m.To].volatile = all[m.From].volatile
 		}
 	}
 	return all
@@ -147,11 +157,34 @@ func weigh(sizes map[shard.GroupID]*groupSizes, before, after *shard.Config) (la
 			continue
 		}
 		sum, in := sums[g.ID], sizes[g.ID].intake
-		if lacking := missingMemory(sum, in.Spare); lacking > 0 {
-			short = append(short, shortage{Group: g.ID, Bytes: sum.Whole, Lacking: lacking, Evicts: in.Evicts})
+		s := shortage{Group: g.ID, Bytes: sum.Whole, Lacking: missingMemory(sum, in.Spare), Evicts: in.Evicts}
+		if s.Lacking == 0 {
+			continue
 		}
+		if in.Evicts && sizes[g.ID].volatile {
+			if lacking := missingMemory(sum, spareAfterEvictions(g.ID, sizes, before, after)); lacking > 0 {
+				s.Lacking = lacking
+				s.Evicts = false
+			}
+		}
+		short = append(short, s)
 	}
 	return large, short
+}
+
+// spareAfterEvictions returns the free memory of a receiver with a volatile policy, plus all that it can evict of its own and its
+// new shards. Such a group takes shards beyond its limit, and would then refuse writes if too few keys have deadlines.
+func spareAfterEvictions(to shard.GroupID, sizes map[shard.GroupID]*groupSizes, before, after *shard.Config) kv.ShardSize {
+	spare := sizes[to].intake.Spare
+	for id := range shard.ID(shard.Count) {
+		from := before.Owner[id]
+		if sizes[from] != nil && (from == to || after.Owner[id] == to) {
+			freed := sizes[from].shards[id].evictable()
+			spare.Whole += freed.Whole
+			spare.Resident += freed.Resident
+		}
+	}
+	return spare
 }
 
 // arrivals returns the size of the shards that each group gets from others.

@@ -162,6 +162,25 @@ func TestACacheTakesMoreShardsThanFit(t *testing.T) {
 	})
 }
 
+func TestAVolatileCacheGetsNoShardThatItCannotEvict(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		masters := inproc.StartShardmasters(t, 1)
+		one, two := inproc.StartSharded(t, masters, 1, 1), inproc.StartSharded(t, masters, 2, 1)
+		do := at(t, masters.Addrs...)
+		succeeds(t, do("shard", "join", "1", one.Addrs[0]))
+		succeeds(t, do("shard", "join", "2", two.Addrs[0]))
+		one.Do(0, "SETRANGE", "b", "3300000", "x")
+		one.Do(0, "SET", "{b}lock", "v", "EX", "100000")
+		two.Do(0, "CONFIG", "SET", "maxmemory", "3mb", "maxmemory-policy", "volatile-lru")
+		fails(t, cli.ExitFailure, "the shards do not fit into group 2", do("shard", "move", "3300", "2", "--wait", "0"))
+
+		one.Do(0, "PERSIST", "{b}lock")
+		one.Do(0, "EXPIRE", "b", "100000")
+		require.Contains(t, do("shard", "move", "3300", "2", "--dry-run").stderr, "so it may evict keys")
+	})
+}
+
 func TestAJoinHeedsTheMaxmemoryOfTheCluster(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {

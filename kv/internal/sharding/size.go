@@ -62,6 +62,25 @@ func (s *State) Elements(id shard.ID, sample int) (keys, entries int64) {
 	return int64(d.Items.Len()), int64(float64(entries) * (float64(d.Bytes) / float64(max(seen, 1))))
 }
 
+// Expiring estimates the part of a served shard's whole size that has deadlines, from a sample of those keys.
+func (s *State) Expiring(id shard.ID, sample int) (bytes int64) {
+	d := s.dataOf(id)
+	if d == nil || d.Deadlines.Len() == 0 {
+		return 0
+	}
+	whole := sizeOf(d).Whole
+	if d.Deadlines.Len() == d.Items.Len() {
+		return whole
+	}
+	var seen int
+	d.Deadlines.Ascend(func(of keyspace.Deadline) bool {
+		bytes += of.Item.Size() + keyspace.ItemMemory - keyspace.EntryOverhead + keyspace.DeadlineMemory
+		seen++
+		return seen < sample
+	})
+	return min(bytes/int64(seen)*int64(d.Deadlines.Len()), whole)
+}
+
 // dataOf returns the keys of a served shard, or nil.
 func (s *State) dataOf(id shard.ID) *keyspace.ShardData { return s.space.DBs[0].Shards[id] }
 

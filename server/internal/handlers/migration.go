@@ -3,6 +3,7 @@ package handlers
 import (
 	"bytes"
 	"strconv"
+	"strings"
 
 	"diskv/internal/redis/resp"
 	"diskv/internal/release"
@@ -119,8 +120,9 @@ const (
 )
 
 // shardSizes implements DISKV.SHARDSIZES. Its reply is a list of rows of numbers. The first has the group's [kv.ShardIntake]: the
-// two sizes of a batch, the two of the spare memory, and whether it evicts. It ends with the fields of its [migrate.Disk]. The second has the intake
-// of a new group with its settings. Each shard with keys follows, with its two sizes, its keys and its entries.
+// two sizes of a batch, the two of the spare memory, and whether it evicts. It ends with the fields of its [migrate.Disk], and whether its
+// policy is a volatile one. The second has the intake of a new group with its settings. Each shard with keys follows, with its
+// two sizes, its keys, its entries, and its bytes with deadlines.
 func shardSizes(c *Client, _ [][]byte) {
 	if !c.member.Router.View().Sharded() {
 		c.fail(errNotSharded)
@@ -133,15 +135,17 @@ func shardSizes(c *Client, _ [][]byte) {
 		for _, in := range []kv.ShardIntake{store.ShardIntake(room), store.NewGroupIntake()} {
 			rows = append(rows, []int64{in.Batch.Whole, in.Batch.Resident, in.Spare.Whole, in.Spare.Resident, int64(boolInt(in.Evicts))})
 		}
+		volatile := strings.HasPrefix(store.Policy(), "volatile")
 		disk := c.member.Node.Loop().Disk()
-		rows[0] = append(rows[0], int64(boolInt(disk.Known)), disk.Spare, int64(boolInt(disk.Low)))
+		rows[0] = append(rows[0], int64(boolInt(disk.Known)), disk.Spare, int64(boolInt(disk.Low)), int64(boolInt(volatile)))
 		bytesPerSample := max(store.Memory()/sampledKeys, 1)
 		for id, size := range store.ShardSizes() {
 			var keys, entries int64
+			sample := int(size.Whole/bytesPerSample) + 1
 			if size.Whole >= leastCountedShard {
-				keys, entries = store.ShardElements(id, int(size.Whole/bytesPerSample)+1)
+				keys, entries = store.ShardElements(id, sample)
 			}
-			rows = append(rows, []int64{int64(id), size.Whole, size.Resident, keys, entries})
+			rows = append(rows, []int64{int64(id), size.Whole, size.Resident, keys, entries, store.ShardExpiring(id, sample)})
 		}
 	})
 	if err != nil {
