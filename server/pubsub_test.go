@@ -154,6 +154,52 @@ func TestAScriptAmongManySubscriptionsGetsItsCountsAndRunsOnce(t *testing.T) {
 	})
 }
 
+// crowd subscribes to more channels than every stamp can carry.
+func (g *group) crowd(i int) {
+	g.t.Helper()
+	c := g.dial(i)
+	for n := range 100 {
+		c.do(fmt.Sprint("SUBSCRIBE other", n))
+	}
+}
+
+func TestAScriptCountsAChannelThatChangesWithEachRun(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := startGroup(t, 1)
+		g.crowd(0)
+		g.subscriber(0, "PSUBSCRIBE heard:*")
+		g.subscriber(0, "PSUBSCRIBE h*")
+		const script = `local now = redis.call('TIME')
+			local id = now[1] .. now[2] .. math.random(1e9)
+			return {redis.call('INCR', 'n'), redis.call('PUBLISH', 'heard:' .. id, 'm'), redis.call('PUBLISH', 'unheard:' .. id, 'm')}`
+		c := g.dial(0)
+		for n := 1; n <= 3; n++ {
+			require.Equal(t, fmt.Sprintf("[%d 2 0]", n), c.args("EVAL", script, "0"))
+		}
+	})
+}
+
+func TestNumsubInAScriptLeavesOutPatterns(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := startGroup(t, 1)
+		c := g.dial(0)
+		const numsub = " return(redis.call('pubsub','numsub',ARGV[1],ARGV[2])) 0 news now"
+		c.awaitExactly(`["news" 0 "now" 0]`, "EVAL_RO"+numsub)
+		g.subscriber(0, "SUBSCRIBE news")
+		g.subscriber(0, "PSUBSCRIBE n*")
+		require.Equal(t, `["news" 1 "now" 0]`, c.do("EVAL_RO"+numsub))
+		g.crowd(0)
+		require.Equal(t, `["news" 1 "now" 0]`, c.do("EVAL_RO"+numsub))
+		require.Equal(t, `["news" 1 "now" 0]`, c.do("EVAL"+numsub))
+		const built = "EVAL return{redis.call('pubsub','numsub','ne'..'ws')[2],redis.call('publish','ne'..'ws','m'),redis.call('publish',ARGV[1],'m')} 0 now"
+		for range 2 { // the second stamp foresees the channel
+			require.Equal(t, "[1 2 1]", c.do(built))
+		}
+	})
+}
+
 func TestPlainClientsOfAClusterCountAllSubscribers(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
@@ -170,6 +216,7 @@ func TestPlainClientsOfAClusterCountAllSubscribers(t *testing.T) {
 			conn.awaitExactly("1", "PUBSUB NUMPAT")
 			for _, key := range []string{"a", "b"} { // one in each group
 				conn.awaitExactly("[3 0]", "EVAL return{redis.call('publish','news','m'),redis.call('publish','other','m')} 1 "+key)
+				conn.awaitExactly(`["news" 2]`, "EVAL return(redis.call('pubsub','numsub','news')) 1 "+key)
 			}
 		}
 	})

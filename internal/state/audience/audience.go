@@ -78,7 +78,7 @@ type Stamp []byte
 type Flags uint8
 
 const (
-	// Complete stamps have all topics. In all others the count of a channel includes its patterns.
+	// Complete stamps have all topics. All others come from a [Builder].
 	Complete Flags = 1 << iota
 	// OfArguments stamps have all channels with subscribers among the command's arguments, up to
 	// [MaxArgument] bytes.

@@ -8,12 +8,13 @@ import (
 	"diskv/internal/state/audience"
 	"diskv/kv"
 	"diskv/server/internal/command"
+	"diskv/server/route"
 )
 
 // maxRecounts is the number of times that a command is sent again with further counts of subscribers.
 const maxRecounts = 3
 
-// stampAudience gives a command that may publish through the log the numbers of subscribers. Pollers call it,
+// stampAudience gives a script, or a command that may publish through the log, the numbers of subscribers. Pollers call it,
 // so it must not block.
 func (r *resolver) stampAudience(req *command.Request) {
 	view := r.member.Router.View()
@@ -22,13 +23,18 @@ func (r *resolver) stampAudience(req *command.Request) {
 	case view.Level < release.StampedAudience || r.session.Tx.Open:
 	case !r.member.Subscribers.Directory.Active():
 		req.Command.Audience = r.member.Subscribers.Census.Audience()
+	case !req.Write && req.Spec.RunsScript() && !countsOtherGroups(view):
+		r.member.Subscribers.Directory.StampQuery(&req.Command)
 	case !req.MayPublish():
-	case last && view.ClusterScope && !view.SoleGroup() && req.Spec.Flags&kv.PubSub == 0:
+	case last && countsOtherGroups(view) && req.Spec.Flags&kv.PubSub == 0:
 		req.Command.Audience, req.Command.Counts = kv.FullAudience, audience.Stamp{byte(audience.Refusable)} // only recount asks the other groups
 	default:
 		r.member.Subscribers.Directory.Stamp(&req.Command, last)
 	}
 }
+
+// countsOtherGroups reports whether the subscribers of other groups count. The directory knows only its own group.
+func countsOtherGroups(view *route.View) bool { return view.ClusterScope && !view.SoleGroup() }
 
 // lacksCounts reports whether the store has undone a request for a channel that its stamp does not have.
 func (req *request) lacksCounts() bool {
@@ -37,29 +43,41 @@ func (req *request) lacksCounts() bool {
 
 // recount adds the missing counts to such a request, which the caller submits again.
 func (e *executor) recount(req *request) {
-	channels, stamp := audience.ReadRefusal(req.reply), slices.Clone(req.Command.Counts)
-	counts := e.member.Subscribers.Directory.Count(channels, e.member.Broker.Match)
-	view := e.member.Router.View()
-	if view.ClusterScope {
-		e.member.countInOtherGroups(channels, counts)
-	}
-	if !view.ClusterScope || view.SoleGroup() { // a stamp knows only its own group
-		e.member.Subscribers.Directory.Learn(&req.Command, channels)
-	}
-	for i, channel := range channels {
-		stamp = audience.AppendCount(stamp, audience.TopicOf(channel.Kind, channel.Name), counts[i])
-	}
 	req.recounts++
-	if req.recounts == maxRecounts {
-		stamp[0] &^= byte(audience.Refusable)
-	}
-	req.Command.Counts, req.reply = stamp, nil
+	req.Command.Counts = e.nextStamp(req)
+	req.reply = nil
 	req.Encoded = req.Command.Append(nil)
+}
+
+// nextStamp returns the stamp for the next attempt of a refused request. A script that is refused twice probably takes its
+// channel from data that others change, so only the counts of all topics are sure to cover its next run.
+func (e *executor) nextStamp(req *request) audience.Stamp {
+	directory, view := e.member.Subscribers.Directory, e.member.Router.View()
+	if req.recounts > 1 && !countsOtherGroups(view) {
+		if all := directory.CompleteStamp(); all != nil {
+			return all
+		}
+	}
+	channels := audience.ReadRefusal(req.reply)
+	counts := directory.Count(channels, e.member.Broker.Match)
+	if countsOtherGroups(view) {
+		e.member.countInOtherGroups(channels, counts)
+	} else {
+		directory.Learn(&req.Command, channels)
+	}
+	b := audience.Extend(slices.Clone(req.Command.Counts))
+	for i, channel := range channels {
+		b.Add(audience.TopicOf(channel.Kind, channel.Name), counts[i])
+	}
+	if req.recounts == maxRecounts {
+		b.Stamp[0] &^= byte(audience.Refusable)
+	}
+	return b.Stamp
 }
 
 // countInOtherGroups adds the subscribers of other groups to the counts of channels. A pattern counts once
 // for each member that has it.
-func (m *Member) countInOtherGroups(channels []audience.Uncounted, counts []int64) {
+func (m *Member) countInOtherGroups(channels []audience.Uncounted, counts []audience.Receivers) {
 	numsub, others := command.Args("PUBSUB", "NUMSUB"), m.Router.Answering(m.Router.OtherGroups())
 	for _, channel := range channels {
 		numsub = append(numsub, channel.Name)
@@ -70,11 +88,11 @@ func (m *Member) countInOtherGroups(channels []audience.Uncounted, counts []int6
 	for i, channel := range channels {
 		for member := 0; member < len(others) && channel.Kind == audience.Channel; member++ {
 			if pairs := subscribers[member].Elems; len(pairs) == 2*len(channels) {
-				counts[i] += pairs[2*i+1].Int
+				counts[i].Direct += pairs[2*i+1].Int
 			}
 			for _, pattern := range matching[member].Elems {
 				if m.Broker.Match(pattern.Str, channel.Name) {
-					counts[i]++
+					counts[i].AddPattern(pattern.Str, 1)
 				}
 			}
 		}

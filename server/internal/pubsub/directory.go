@@ -334,24 +334,24 @@ func (d *Directory) await(behind func(*peer) bool) {
 	}
 }
 
-// Count returns the numbers of receivers of channels in the group. It may wait for a member that has just come.
-func (d *Directory) Count(channels []audience.Uncounted, match func(pattern, name []byte) bool) []int64 {
+// Count returns the receivers of channels in the group. It may wait for a member that has just come.
+func (d *Directory) Count(channels []audience.Uncounted, match func(pattern, name []byte) bool) []audience.Receivers {
 	d.await(func(p *peer) bool { return !p.complete })
-	counts := make([]int64, len(channels))
+	counts := make([]audience.Receivers, len(channels))
 	for i, c := range channels {
 		counts[i] = d.count(c, match)
 	}
 	return counts
 }
 
-func (d *Directory) count(c audience.Uncounted, match func(pattern, name []byte) bool) int64 {
+func (d *Directory) count(c audience.Uncounted, match func(pattern, name []byte) bool) audience.Receivers {
 	type candidate struct {
 		pattern     []byte
 		subscribers int64
 	}
 	var candidates []candidate
 	d.mu.RLock()
-	count := d.channels[audience.TopicOf(c.Kind, c.Name)]
+	receivers := audience.Receivers{Direct: d.channels[audience.TopicOf(c.Kind, c.Name)]}
 	if c.Kind == audience.Channel {
 		for pattern := range d.index.candidates(c.Name) {
 			candidates = append(candidates, candidate{pattern, d.patterns[string(pattern)]})
@@ -360,8 +360,8 @@ func (d *Directory) count(c audience.Uncounted, match func(pattern, name []byte)
 	d.mu.RUnlock() // patterns may take long to match
 	for _, p := range candidates {
 		if match(p.pattern, c.Name) {
-			count += p.subscribers
+			receivers.AddPattern(p.pattern, p.subscribers)
 		}
 	}
-	return count
+	return receivers
 }

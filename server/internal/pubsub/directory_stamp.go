@@ -16,8 +16,12 @@ type summary struct {
 }
 
 const (
-	// fewBytes is the size of the largest stamp with all topics. Every script carries it through the log.
+	// fewBytes is the size of the largest stamp with all topics that every script carries through the log.
 	fewBytes = 384
+	// completeBytes is that size for a script whose channels nobody can foresee.
+	completeBytes = 256 << 10
+	// channelCountBytes is the size of the count of a channel.
+	channelCountBytes = 15
 	// leastCountBytes is the size of the shortest count of a topic.
 	leastCountBytes = 7
 	// maxMatching bounds the steps of matching the arguments of one command against all patterns.
@@ -30,16 +34,40 @@ func (d *Directory) summarize() {
 	if n := len(d.channels) + len(d.patterns); n == 0 {
 		s.few = s.complete
 	} else if s.complete && n <= fewBytes/leastCountBytes {
-		s.all = audience.Stamp{byte(audience.Complete)}
-		for t, count := range d.channels {
-			s.all = audience.AppendCount(s.all, t, count)
-		}
-		for pattern, count := range d.patterns {
-			s.all = audience.AppendCount(s.all, audience.Topic{Kind: audience.Pattern, ID: pattern}, count)
-		}
+		s.all = d.allTopics()
 		s.few = len(s.all) <= fewBytes
 	}
 	atomicptr.Store(&d.summary, s)
+}
+
+// allTopics returns a stamp with all topics. The caller holds mu.
+func (d *Directory) allTopics() audience.Stamp {
+	all := audience.Stamp{byte(audience.Complete)}
+	for t, count := range d.channels {
+		all = audience.AppendCount(all, t, count)
+	}
+	for pattern, count := range d.patterns {
+		all = audience.AppendCount(all, audience.Topic{Kind: audience.Pattern, ID: pattern}, count)
+	}
+	return all
+}
+
+// CompleteStamp returns a stamp with all topics, or nil if they are too many. It may wait for a member that has just come.
+func (d *Directory) CompleteStamp() audience.Stamp {
+	d.await(func(p *peer) bool { return !p.complete })
+	d.mu.RLock()
+	defer d.mu.RUnlock()
+	if len(d.channels)+len(d.patterns) > completeBytes/leastCountBytes {
+		return nil
+	}
+	size := channelCountBytes * len(d.channels)
+	for pattern := range d.patterns {
+		size += leastCountBytes + len(pattern)
+	}
+	if size > completeBytes {
+		return nil
+	}
+	return d.allTopics()
 }
 
 // Stamp stamps a command of an active directory. refusable allows the store to undo the command for a missing
@@ -55,7 +83,21 @@ func (d *Directory) Stamp(c *kv.Command, refusable bool) {
 		c.Counts[0] = byte(audience.Refusable)
 	}
 	if s.complete || !refusable {
-		d.countLikelyChannels(c)
+		b := audience.Builder{Stamp: c.Counts}
+		d.countLikelyChannels(&b, c.Args)
+		c.Counts = b.Stamp
+	}
+}
+
+// noTopics is the stamp of a group without subscribers.
+var noTopics = audience.Stamp{byte(audience.Complete)}
+
+// StampQuery is [Directory.Stamp] for a script that only reads, and may call PUBSUB NUMSUB. Outside the log, a missing
+// stamp does not mean that there are no subscribers.
+func (d *Directory) StampQuery(c *kv.Command) {
+	d.Stamp(c, false)
+	if c.Counts == nil {
+		c.Counts = noTopics
 	}
 }
 
@@ -64,56 +106,57 @@ func (d *Directory) Learn(c *kv.Command, lacked []audience.Uncounted) { d.habits
 
 // countLikelyChannels adds the channels among the arguments to a stamp, and those that its script usually builds from them.
 // It stops when the patterns would take too long.
-func (d *Directory) countLikelyChannels(c *kv.Command) {
+func (d *Directory) countLikelyChannels(b *audience.Builder, args [][]byte) {
 	d.mu.RLock()
 	defer d.mu.RUnlock()
 	steps := 0
-	for _, arg := range c.Args {
+	for _, arg := range args {
 		if len(arg) > audience.MaxArgument {
 			continue
 		}
 		t := audience.TopicOf(audience.Channel, arg)
-		count := d.channels[t] + d.countMatching(arg, &steps)
+		receivers := d.receiversOf(t, arg, &steps)
 		if steps > maxMatching {
 			return
 		}
-		if count > 0 {
-			c.Counts = audience.AppendCount(c.Counts, t, count)
+		if receivers.Any() {
+			b.Add(t, receivers)
 		}
 		t.Kind = audience.ShardChannel
 		if d.channels[t] > 0 {
-			c.Counts = audience.AppendCount(c.Counts, t, d.channels[t])
+			b.Add(t, audience.Receivers{Direct: d.channels[t]})
 		}
 	}
-	c.Counts[0] |= byte(audience.OfArguments)
-	for _, r := range d.habits.of(c.Args) {
-		name, fits := r.channel(c.Args)
+	b.Stamp[0] |= byte(audience.OfArguments)
+	for _, r := range d.habits.of(args) {
+		name, fits := r.channel(args)
 		if !fits {
 			continue
 		}
 		t := audience.TopicOf(r.kind, name)
-		count := d.channels[t]
-		if r.kind == audience.Channel {
-			count += d.countMatching(name, &steps)
-		}
+		receivers := d.receiversOf(t, name, &steps)
 		if steps > maxMatching {
 			return
 		}
-		c.Counts = audience.AppendCount(c.Counts, t, count)
+		b.Add(t, receivers)
 	}
 }
 
-// countMatching returns the subscribers of the patterns that a channel matches, and adds its work to steps. The result has
+// receiversOf returns the receivers of the channel with a topic, and adds its work to steps. The result has
 // no meaning once these exceed maxMatching.
-func (d *Directory) countMatching(channel []byte, steps *int) (count int64) {
+func (d *Directory) receiversOf(t audience.Topic, channel []byte, steps *int) audience.Receivers {
+	receivers := audience.Receivers{Direct: d.channels[t]}
+	if t.Kind != audience.Channel {
+		return receivers
+	}
 	for pattern := range d.index.candidates(channel) {
 		*steps += (1 + len(pattern)) * (1 + len(channel))
 		if *steps > maxMatching {
-			return 0
+			break
 		}
 		if kv.Match(pattern, channel) {
-			count += d.patterns[string(pattern)]
+			receivers.AddPattern(pattern, d.patterns[string(pattern)])
 		}
 	}
-	return count
+	return receivers
 }

@@ -98,7 +98,34 @@ func TestAStampAmongManyTopicsHasTheArguments(t *testing.T) {
 	long := strings.Repeat("c1", audience.MaxArgument)
 	require.Equal(t, []int64{1, 2, 0, -1, -1}, []int64{a.counted("c2", "c2"), a.counted("c1", "c1"), a.counted("x", "x"), a.counted("c2", "x"), a.counted(long, long)})
 	missing := []audience.Uncounted{{Name: []byte("c1")}, {Name: []byte(long)}, {Kind: audience.ShardChannel, Name: []byte("c1")}}
-	require.Equal(t, []int64{2, 1, 0}, a.broker.directory.Count(missing, kv.Match))
+	matching := map[string]int64{"c1*": 1}
+	require.Equal(t, []audience.Receivers{{Direct: 1, ByPattern: matching}, {ByPattern: matching}, {}}, a.broker.directory.Count(missing, kv.Match))
+}
+
+func TestEachOfManyMatchingPatternsCountsOnce(t *testing.T) {
+	a, b := newListed(0), newListed(1)
+	args := []string{"EVAL"}
+	for i := range 300 { // more than a stamp lists
+		b.listen(Patterns, fmt.Sprintf("r%d:*", i))
+		args = append(args, fmt.Sprintf("r%d:a", i), fmt.Sprintf("r%d:b", i))
+	}
+	b.listen(Patterns, "r*")
+	exchange(a, b)
+	for _, channel := range []string{"r0:a", "r0:b", "r126:b", "r127:a", "r299:a", "r299:b"} {
+		require.EqualValues(t, 2, a.counted(channel, args...), channel)
+	}
+}
+
+func TestACompleteStampIsBounded(t *testing.T) {
+	a, b := newListed(0), newListed(1)
+	exchange(a, b)
+	d := a.broker.directory
+	for i := range completeBytes / channelCountBytes {
+		d.set(d.own, audience.TopicOf(audience.Channel, fmt.Append(nil, i)), 1)
+	}
+	require.InDelta(t, completeBytes, len(d.CompleteStamp()), channelCountBytes)
+	a.listen(Patterns, "*")
+	require.Nil(t, d.CompleteStamp())
 }
 
 func TestAShortSubscriptionTakesOneUpdate(t *testing.T) {
