@@ -200,6 +200,31 @@ func TestNumsubInAScriptLeavesOutPatterns(t *testing.T) {
 	})
 }
 
+func TestASubscriptionChangesAfterTheScriptsThatHaveReturned(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := steadyGroup(t, 3, forwarding)
+		for from := range 3 {
+			for at := range 3 {
+				channel := fmt.Sprintf("c%d%d", from, at)
+				publisher, subscriber := g.served(from), g.served(at)
+				publish := "EVAL return(redis.call('publish',ARGV[1],ARGV[2])) 0 " + channel
+				publisher.do(publish + " early")
+				subscriber.do("SUBSCRIBE " + channel)
+				publisher.do(publish + " heard")
+				got := subscriber.do("UNSUBSCRIBE")
+				if !bubble.Real { // nobody waits long for a member that the machine starves
+					require.Equal(t, fmt.Sprintf(`["message" %q "heard"]`, channel), got)
+				}
+				for !strings.Contains(got, "unsubscribe") {
+					got = subscriber.next()
+				}
+				require.Equal(t, "PONG", subscriber.do("PING"))
+			}
+		}
+	})
+}
+
 func TestPlainClientsOfAClusterCountAllSubscribers(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {

@@ -69,4 +69,7 @@ var ofRiders = []mutation{
 	{"a message overtakes the earlier writes of its publisher", "server/internal/handlers/message_order.go",
 		"if err != nil || applied >= slot {", "if err != nil || applied >= slot || MUTANT {",
 		"server", "TestMessageFollowsItsPublishersWritesAtEachMember"},
+	{"a subscription overtakes a script that has returned", "server/internal/handlers/subscription_order.go",
+		"OrderedInput == received {", "OrderedInput == received || MUTANT {",
+		"server", "TestASubscriptionChangesAfterTheScriptsThatHaveReturned"},
 }

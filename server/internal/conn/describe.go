@@ -51,6 +51,9 @@ func (c *Conn) countRead(n int) {
 	c.pool.Traffic.BytesIn.Add(int64(n))
 }
 
+// BytesIn returns the number of bytes that have been read from the client.
+func (c *Conn) BytesIn() int64 { return c.bytesIn.Load() }
+
 func (c *Conn) countWrite(n int) {
 	c.bytesOut.Add(int64(n))
 	c.pool.Traffic.Writes.Add(1)

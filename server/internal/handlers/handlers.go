@@ -66,6 +66,7 @@ type Conn interface {
 	RemoteAddr() net.Addr
 	LocalAddr() net.Addr
 	Buffers() (input, output int64)
+	BytesIn() int64
 	Stream() *conn.Stream
 
 	Quit()

@@ -54,8 +54,9 @@ type Member struct {
 	Monitors    *tracer.Monitors
 	Tracking    *tracking.Table // only the event loop uses it
 
-	clients registry
-	order   messageOrder
+	clients           registry
+	order             messageOrder
+	subscriptionOrder subscriptionOrder
 }
 
 // addressed returns the connection with an id, or nil. No client can address the link of a

@@ -40,6 +40,7 @@ func subscribe(kind pubsub.Kind) func(*Client, [][]byte) {
 }
 
 func subscribeTo(c *Client, kind pubsub.Kind, names [][]byte) {
+	c.member.subscriptionOrder.await(c)
 	holdConfirmations(c)
 	refusal := c.session.Broker.Subscribe(&c.session.Subs, kind, names, func(m *push.Message) { confirm(c, m) })
 	if refusal != "" {
@@ -69,6 +70,9 @@ func subscribeShard(c *Client, args [][]byte) {
 // unsubscribe returns the handler that ends subscriptions of one kind.
 func unsubscribe(kind pubsub.Kind) func(*Client, [][]byte) {
 	return func(c *Client, args [][]byte) {
+		if c.session.Subs.Count(kind) > 0 {
+			c.member.subscriptionOrder.await(c)
+		}
 		c.session.Broker.Unsubscribe(&c.session.Subs, kind, args[1:], func(m *push.Message) { confirm(c, m) })
 	}
 }

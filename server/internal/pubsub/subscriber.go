@@ -15,6 +15,9 @@ import (
 // Subscriber holds the topics of one client. They change under the broker's lock.
 type Subscriber struct {
 	Receiver push.Receiver // set before the first subscription
+	// OrderedInput is the number of bytes that the client had sent when its member last caught up for a change of its topics.
+	// Only the client's goroutine uses it.
+	OrderedInput int64
 
 	names  [kinds]map[string]struct{}
 	counts [kinds]atomic.Int64
