@@ -95,6 +95,19 @@ type lowDiskWatch struct {
 
 	trialEnded bool // the last trial has run to its end
 	trialDrew  bool // it has drawn random numbers, so the log may take another way
+	trialTimed bool // it has read the clock, with the same effect
+}
+
+// barsAsIdle reports whether the call of the last trial must stay out of the log as an idle one. If the outcome of a trial with chance
+// decided that, a script that writes with probability p would write with p². So the past of its scripts decides.
+func (w *lowDiskWatch) barsAsIdle(scripts []lowdisk.Script, idle bool) bool {
+	switch {
+	case w.trialDrew:
+		return w.account.BarsIdleScripts(scripts)
+	case w.trialTimed: // a barred poll still passes when a job is due, or its queue would never drain
+		return w.account.BarsIdleScripts(scripts) && idle
+	}
+	return w.account.BarsIdle() && idle
 }
 
 // framingBytes is about the size of the records around the commands of a slot.
@@ -153,7 +166,7 @@ func (s *Store) RefuseOnLowDisk(encoded []byte, now int64, space LogSpace) strin
 	if refused {
 		return errLowDisk
 	}
-	if idle && account.BarsIdle() {
+	if s.lowDisk.barsAsIdle(scripts, idle) {
 		return errIdleScript
 	}
 	if !account.Admit(scripts, len(encoded)) {
@@ -233,6 +246,7 @@ func (s *Store) tryForRefusal(now int64, a *admission) (refused, idle bool) {
 	s.trial.onlyRefuses = true
 	s.lowDisk.trialEnded = false
 	s.lowDisk.trialDrew = false
+	s.lowDisk.trialTimed = false
 	c := s.runTrial(nil, now, a)
 	s.trial.onlyRefuses = false
 	s.attempt = usual

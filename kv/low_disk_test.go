@@ -199,11 +199,11 @@ func TestRenewalsHaveAShareOfALowDisk(t *testing.T) {
 }
 
 func TestPollsThatFindNothingHaveAShareOfALowDisk(t *testing.T) {
-	testIdlePolls(t, "redis.call('time')")
-	testIdlePolls(t, "math.random()")
+	testIdlePolls(t, "redis.call('time')", true)
+	testIdlePolls(t, "math.random()", false)
 }
 
-func testIdlePolls(t *testing.T, first string) {
+func testIdlePolls(t *testing.T, first string, passesWithJob bool) {
 	t.Helper()
 	m := newScripted(t, release.Current)
 	poll := evalWords(first+" if redis.call('exists', 'jobs') == 1 then return redis.call('lpop', 'jobs') end", "")
@@ -216,11 +216,33 @@ func testIdlePolls(t *testing.T, first string) {
 	}
 	require.Greater(t, polls, 2000)
 	require.Contains(t, m.screen(poll...), "change nothing")
-	require.Empty(t, m.screen(transactionOf(poll, []string{"DEL", "k"})...))
+	require.Equal(t, passesWithJob, m.screen(transactionOf(poll, []string{"DEL", "k"})...) == "")
 	m.stamps.LowDisk = false
 	m.log("RPUSH", "jobs", "1")
 	m.stamps.LowDisk = true
-	require.Empty(t, m.screen(poll...))
+	require.Equal(t, passesWithJob, m.screen(poll...) == "")
+}
+
+func TestIdlePollsLeaveTheChanceOfOtherScripts(t *testing.T) {
+	m := newQueues(t, release.Current)
+	m.stamps.LowDisk = true
+	poll := evalWords("redis.call('time')", strings.Repeat("a", 1500))
+	for polls := 0; polls < 4000 && m.screen(poll...) == ""; polls++ {
+		m.log(poll...)
+	}
+	require.Contains(t, m.screen(poll...), "change nothing")
+	for _, chance := range []string{"math.random() < 0.3", "redis.sha1hex(redis.call('time')[2]) < '4d'"} {
+		sample, pops := evalWords("if "+chance+" then return redis.call('lpop', 'jobs') end return 0", ""), 0
+		for range 1000 {
+			m.Now += 1_001_000
+			m.Begin()
+			require.Empty(t, m.screen(sample...), chance)
+			if m.log(sample...) != ":0\r\n" {
+				pops++
+			}
+		}
+		require.InDelta(t, 300, pops, 90, chance)
+	}
 }
 
 func TestRepeatedCommandsOfAnOperatorLeaveTheSpaceForDeletions(t *testing.T) {

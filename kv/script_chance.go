@@ -122,7 +122,11 @@ func (h *scriptHost) drawFor(c *command.Call) rand.PCG {
 // vary notes that the script sees something which another run would see differently. It ends the trial of a script that may act on that.
 func (h *scriptHost) vary() {
 	s := storeOf(h.outer)
-	if !h.screens || h.neededLog || h.chance.varied || s.trial.onlyRefuses {
+	if s.trial.onlyRefuses {
+		s.lowDisk.trialTimed = true
+		return
+	}
+	if !h.screens || h.neededLog || h.chance.varied {
 		return
 	}
 	h.chance.varied = true

@@ -187,6 +187,7 @@ func (h *scriptHost) screen(a *admission, args [][]byte, refusal string) (goesOn
 	case a.write && (refusal != "" || !h.isIdle(a.spec, args)): // the log has the present limits and stamps
 		return h.needLog()
 	case a.spec.Name == "time" && storeOf(h.outer).trial.onlyRefuses:
+		storeOf(h.outer).lowDisk.trialTimed = true
 		return true
 	case a.spec.Flags&(command.ByLog|command.KeepsCursors|command.NoView) != 0:
 		return h.needLog()

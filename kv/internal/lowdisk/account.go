@@ -23,6 +23,8 @@ const (
 	exemptShare, framingBytes = 8, 128
 	// tolerated is the number of bytes that a script may have taken of a share without being barred.
 	tolerated = 64 << 10
+	// toleratedIdle is the same for the idle calls of a script that no trial can foresee.
+	toleratedIdle = 1 << 20
 	// The arguments of a worker's call, and the growth of the keys by it, that cost nothing.
 	usualArguments, usualGrowth = 2 << 10, 1 << 10
 	// maxScripts bounds the table. Each call of a further script counts as its first.
@@ -87,6 +89,7 @@ type Account struct {
 	renewals   int64 // bytes of the renewals outside scripts
 	exempt     int64 // bytes of the writes that have passed a nearly full disk without deleting a key
 	byScript   map[string]record
+	idleBy     map[string]int64 // the part of idle for each script
 
 	workerGrows bool // a script that works has taken more than is tolerated of the share for growth
 }
@@ -95,7 +98,7 @@ type Account struct {
 func (a *Account) Charge(scripts []Script, call Call) {
 	a.pending = max(a.pending-int64(call.Bytes), 0)
 	if call.Idle && !call.Refused {
-		a.idle += int64(call.Bytes)
+		a.chargeIdle(scripts, int64(call.Bytes))
 	}
 	cost := usage{refused: int64(call.Bytes)}
 	if !call.Refused {
@@ -125,6 +128,18 @@ func (a *Account) Charge(scripts []Script, call Call) {
 		a.workerGrows = a.workerGrows || r.works && r.grown > tolerated
 		if known || len(a.byScript) < maxScripts {
 			a.byScript[s.Name] = r
+		}
+	}
+}
+
+func (a *Account) chargeIdle(scripts []Script, bytes int64) {
+	a.idle += bytes
+	if a.idleBy == nil {
+		a.idleBy = make(map[string]int64)
+	}
+	for _, s := range scripts {
+		if a.idleBy[s.Name] > 0 || len(a.idleBy) < maxScripts {
+			a.idleBy[s.Name] += bytes
 		}
 	}
 }
@@ -166,6 +181,16 @@ func (a *Account) BarsLarge(scripts []Script, bytes int, free, held int64) bool 
 // BarsIdle reports whether a call that will probably change nothing must stay out of the log. A poll that reads the clock
 // cannot be answered outside it. The same script passes when it finds a job.
 func (a *Account) BarsIdle() bool { return a.idle >= Share }
+
+// BarsIdleScripts is [Account.BarsIdle] for a call that no trial can foresee. It judges by the past of the call's own scripts.
+// All such calls together get one more share. After that, only stored scripts that have never been idle pass.
+func (a *Account) BarsIdleScripts(scripts []Script) bool {
+	return a.BarsIdle() && slices.ContainsFunc(scripts, func(s Script) bool {
+		own := a.idleBy[s.Name]
+		suspect := own > 0 || s.Unknown || len(a.idleBy) >= maxScripts
+		return own >= toleratedIdle || suspect && a.idle >= 2*Share
+	})
+}
 
 // ChargeRenewal counts a renewal outside scripts.
 func (a *Account) ChargeRenewal(bytes int) { a.renewals += int64(bytes) }

@@ -84,3 +84,15 @@ func TestNewSourcesAreBarredTogether(t *testing.T) {
 	require.False(t, a.Bars([]Script{{Name: "new", Unknown: true}}, 100, 0))
 	require.False(t, a.Bars([]Script{{Name: "stored"}}, 2000, 0))
 }
+
+func TestIdleCallsThatNoTrialForeseesAreBounded(t *testing.T) {
+	for _, unknown := range []bool{false, true} {
+		var a Account
+		for i := range 20_000 {
+			if scripts := []Script{{Name: fmt.Sprint(i), Unknown: unknown}}; !a.BarsIdleScripts(scripts) {
+				a.Charge(scripts, Call{Bytes: 1000, Idle: true})
+			}
+		}
+		require.InDelta(t, 2*Share, a.idle, 1000)
+	}
+}
