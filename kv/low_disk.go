@@ -156,6 +156,7 @@ func (s *Store) RefuseOnLowDisk(encoded []byte, now int64, space LogSpace) strin
 		return ""
 	}
 	account, scripts := &s.lowDisk.account, s.scriptsOf(cmd, a)
+	account.Measure(space.ForWrites, s.space.Bytes)
 	if account.Bars(scripts, len(encoded), space.ForWrites) {
 		return errBarredScript
 	}

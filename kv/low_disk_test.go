@@ -141,6 +141,28 @@ func TestAWorkerIsNeverBarred(t *testing.T) {
 	}
 }
 
+func TestWorkersWithResultsUsePlentyOfSpace(t *testing.T) {
+	m := newQueues(t, release.Current)
+	m.stamps.LowDisk = true
+	finish := evalWords("redis.call('lpop', 'jobs') return redis.call('rpush', 'results', ARGV[1], ARGV[1])", strings.Repeat("x", 7000))
+	free := int64(74 << 20)
+	untilBarred := func() (jobs int) {
+		for ; jobs < 2000; jobs++ {
+			call := m.encode(finish...)
+			if m.Store.RefuseOnLowDisk(call, m.Now, kv.LogSpace{ForWrites: free, ForDeletions: free}) != "" {
+				break
+			}
+			require.Equal(t, byte(':'), m.log(finish...)[0])
+			free -= int64(len(call))
+		}
+		return jobs
+	}
+	require.InDelta(t, 1350, untilBarred(), 150, "10 MiB of plenty, and then the share")
+	m.log("DEL", "results")
+	require.InDelta(t, 40, untilBarred(), 39, "the deletion gives back all but the log")
+	require.Greater(t, free, int64(60<<20))
+}
+
 func TestANearlyFullDiskTakesOnlyDeletions(t *testing.T) {
 	m := newQueues(t, release.Current)
 	for line, passes := range map[string]bool{

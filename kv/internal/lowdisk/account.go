@@ -9,16 +9,23 @@
 //   - Refusals bar only the calls that are as large as a refused one. A worker's other results still pass.
 //   - If a script that takes jobs is barred for its growth, then so is every script that takes jobs and adds something.
 //
+// The results of jobs can be far larger than a share. So workers need none while the disk has plenty of space: see [Account.Measure].
+//
 // Deleting must go on too. So a script that has only wasted the log with its arguments is barred only for further large calls.
 package lowdisk
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 const (
 	// Share is the number of bytes that refused calls may take in all. Growing calls get at least as much.
 	Share = 4 << 20
 	// growthShare is the divisor of the free space for growing calls.
 	growthShare = 6
+	// plentyBytes is the free space that workers must leave to need no share.
+	plentyBytes = 64 << 20
 	// exemptShare is the divisor in [Account.BarsExempt], and framingBytes about what the log adds to a command.
 	exemptShare, framingBytes = 8, 128
 	// tolerated is the number of bytes that a script may have taken of a share without being barred.
@@ -92,7 +99,20 @@ type Account struct {
 	idleBy     map[string]int64 // the part of idle for each script
 
 	workerGrows bool // a script that works has taken more than is tolerated of the share for growth
+
+	leastKeys int64 // the least bytes of all keys that [Account.Measure] has seen
+	plenty    bool  // workers need no share for growth
 }
+
+// Measure takes the free bytes of the log, and the bytes of all keys. The disk has plenty of space if it would keep plentyBytes
+// after a snapshot with all that the keys have grown. So a deletion gives space back, and what the log has taken stays counted.
+func (a *Account) Measure(free, keys int64) {
+	a.leastKeys = min(cmp.Or(a.leastKeys, keys), keys)
+	a.plenty = free-(keys-a.leastKeys) > plentyBytes
+}
+
+// mayGrow reports whether a script needs no share for its growth and its arguments.
+func (a *Account) mayGrow(s Script) bool { return a.plenty && a.byScript[s.Name].works }
 
 // Charge counts a call against each of its scripts.
 func (a *Account) Charge(scripts []Script, call Call) {
@@ -100,9 +120,11 @@ func (a *Account) Charge(scripts []Script, call Call) {
 	if call.Idle && !call.Refused {
 		a.chargeIdle(scripts, int64(call.Bytes))
 	}
-	cost := usage{refused: int64(call.Bytes)}
-	if !call.Refused {
-		cost = usage{grown: call.excess(scripts)}
+	var cost usage
+	if call.Refused {
+		cost.refused = int64(call.Bytes)
+	} else if !call.Works || !a.plenty {
+		cost.grown = call.excess(scripts)
 	}
 	if cost == (usage{}) && !call.Works {
 		return
@@ -155,7 +177,7 @@ func (a *Account) Bars(scripts []Script, bytes int, free int64) bool {
 		switch {
 		case refusalsEnd && r.refused > tolerated && arguments >= r.leastRefused-r.leastRefused/8: // the log has some more stamps
 			return true
-		case growthEnds && (r.added > tolerated || r.works && a.workerGrows):
+		case growthEnds && !a.mayGrow(s) && (r.added > tolerated || r.works && a.workerGrows):
 			return true
 		}
 		return s.Unknown && barsUnknown
@@ -175,7 +197,7 @@ func (a *Account) BarsLarge(scripts []Script, bytes int, free, held int64) bool 
 	if overdrawn < 0 || int64(argumentBytes(scripts, bytes)-usualArguments) <= held {
 		return false
 	}
-	return slices.ContainsFunc(scripts, func(s Script) bool { return a.byScript[s.Name].grown > tolerated })
+	return slices.ContainsFunc(scripts, func(s Script) bool { return a.byScript[s.Name].grown > tolerated && !a.mayGrow(s) })
 }
 
 // BarsIdle reports whether a call that will probably change nothing must stay out of the log. A poll that reads the clock
