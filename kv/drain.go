@@ -29,6 +29,9 @@ const (
 	// workerGrowth is the number of bytes that such a script may add. Each element that it takes from a queue allows
 	// growthPerElement more, because one call may move a thousand due jobs and record an event for each.
 	workerGrowth, growthPerElement = 16 << 10, 256
+	// The result of a job comes as an argument. So a script may also add resultCopies of its arguments, of up to maxResult bytes.
+	// BullMQ stores a result in the job, in an event, and in the parent of a flow.
+	resultCopies, maxResult = 3, 64 << 10
 )
 
 // drainReserve is the part of the state for rule 3. A reserve above the limit would not do, because maxmemory may be set far below the data.
@@ -112,6 +115,15 @@ func (h *scriptHost) growth() int64 {
 	return space.Bytes - h.bytesBefore - growthPerElement*int64(space.Journal.Taken)
 }
 
+// resultAllowance returns the bytes that the script may add to store its arguments.
+func (h *scriptHost) resultAllowance() int64 {
+	var bytes int64
+	for _, arg := range h.outer.Args[3:] {
+		bytes += int64(len(arg))
+	}
+	return resultCopies * min(bytes, maxResult)
+}
+
 // breaksWorkerRule reports whether a script at its end breaks rule 2. It pays for the look at the changed keys.
 func (h *scriptHost) breaksWorkerRule() bool {
 	c := h.outer
@@ -119,7 +131,7 @@ func (h *scriptHost) breaksWorkerRule() bool {
 		return false
 	}
 	c.Spend(work.Key * c.Space.Journal.Len())
-	return h.growth() > workerGrowth || !c.Space.HasShrunkAKey()
+	return h.growth() > workerGrowth+h.resultAllowance() || !c.Space.HasShrunkAKey()
 }
 
 // failsForMemory reports whether the reserve for workers refuses a script as a whole.

@@ -219,6 +219,21 @@ func TestAScriptAddsOnlyIfItLeavesAKeySmaller(t *testing.T) {
 	}
 }
 
+func TestAWorkerStoresItsResultSeveralTimes(t *testing.T) {
+	const finish = "redis.call('lpop', 'jobs') for i = 1, %d do redis.call('rpush', 'results', ARGV[1]) end return 1"
+	for _, shortage := range []int{0, 2} {
+		m, code := newQueues(t, release.Current), "-"+shortages[shortage].code
+		shortages[shortage].begin(m)
+		for _, c := range []struct {
+			size, copies int
+			want         string
+		}{{9000, 2, ":1"}, {64 << 10, 3, ":1"}, {9000, 6, code}, {120_000, 2, code}} {
+			reply := m.log(evalWords(fmt.Sprintf(finish, c.copies), strings.Repeat("x", c.size))...)
+			require.True(t, strings.HasPrefix(reply, c.want), "%+v: %s", c, reply)
+		}
+	}
+}
+
 func TestTheReserveForWorkersIsBounded(t *testing.T) {
 	m := newQueues(t, release.Current)
 	m.limitBelow(10 << 20)
