@@ -244,3 +244,20 @@ func TestSecondDeletionIsNotDone(t *testing.T) {
 		s.undone(undo.Report{Conflicts: 1}, open)
 	})
 }
+
+func TestUndoHoldsBackAQueueWhoseCounterHasBegunAnew(t *testing.T) {
+	t.Parallel()
+	for _, flags := range [][]string{nil, {"--partial"}, {"--force"}} {
+		bubble.Test(t, func(t *testing.T) {
+			s := newScene(t)
+			s.send("MSET bull:q:id 7 bull:q2:id 7 other old", "HSET bull:q:meta version 5", "HSET bull:q2:meta version 5",
+				"HSET bull:q:7 data old", "ZADD bull:q:delayed 1 7")
+			flush := s.mistake("FLUSHALL")
+			s.send("INCR bull:q:id")
+			s.undone(undo.Report{Restored: 3, Conflicts: 4}, flush, flags...)
+			s.expect("0", "EXISTS", "bull:q:7", "bull:q:delayed", "bull:q:meta")
+			s.expect("1 7 old", "MGET", "bull:q:id", "bull:q2:id", "other")
+			s.undone(undo.Report{Restored: 4}, flush, "--prefix", "bull:q:", "--into", "old:")
+		})
+	}
+}

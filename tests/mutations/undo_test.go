@@ -100,4 +100,7 @@ var ofUndo = []mutation{
 	{"a merged key counts as restored", undoPackage + "/plan.go",
 		"v.mark = mark.Of(c.Key)", "if !MUTANT { v.mark = mark.Of(c.Key) }",
 		"cmd/diskvctl", "TestUndoMergesAndRestoresInOneTransaction"},
+	{"old jobs return under a counter that has begun anew", undoPackage + "/queues.go",
+		"if counter == nil || e.transient {", "if MUTANT || counter == nil || e.transient {",
+		"cmd/diskvctl", "TestUndoHoldsBackAQueueWhoseCounterHasBegunAnew"},
 }

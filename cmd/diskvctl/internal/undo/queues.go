@@ -60,6 +60,51 @@ func beginsWithOneOf(key string, names map[string]bool) bool {
 	return false
 }
 
+// queueName identifies a queue.
+type queueName struct {
+	db   uint8
+	name string
+}
+
+// stayingCounters has the counters of job ids that do not return.
+type stayingCounters map[queueName]*entry
+
+// staying returns the counters that are conflicts, and that checkCounters has not reported yet.
+func (q *jobQueues) staying() stayingCounters {
+	counters := stayingCounters{}
+	for _, e := range q.counters {
+		if e.stays && !e.skipped {
+			counters[queueName{e.db, strings.TrimSuffix(e.key, ":id")}] = e
+		}
+	}
+	return counters
+}
+
+// of returns the counter of the queue to which a key belongs, or nil.
+func (c stayingCounters) of(e *entry) *entry {
+	for i := range len(e.key) {
+		if e.key[i] != ':' {
+			continue
+		}
+		if counter := c[queueName{e.db, e.key[:i]}]; counter != nil {
+			return counter
+		}
+	}
+	return nil
+}
+
+// holdJobs reports a key whose queue's counter does not return, and returns whether it is one. That counter has yet to reach
+// the ids of old jobs, and a new job with such an id would run twice.
+func (u *Undo) holdJobs(e *entry, counters stayingCounters) (stays bool) {
+	counter := counters.of(e)
+	if counter == nil || e.transient {
+		return false
+	}
+	u.awaitsMerge = true
+	u.leave(e, fmt.Sprintf("held back by %v, because old and new jobs would share ids; %s", counter, adviceInto))
+	return true
+}
+
 // checkCounters reports the counters that have become conflicts since its last call, and returns an error for them if refuse is set.
 // With limited, it also does so for a counter that has begun anew after the preview.
 func (q *jobQueues) checkCounters(t *tally, refuse, limited bool) error {
@@ -80,7 +125,7 @@ func (q *jobQueues) checkCounters(t *tally, refuse, limited bool) error {
 	if !refuse {
 		return nil
 	}
-	return fmt.Errorf("%w of %s, such as %.100q: use --into PREFIX, select other keys with --prefix, or add --force",
+	return fmt.Errorf("%w of %s, such as %.100q: use --into PREFIX, select other keys with --prefix, or accept that with --merge --force",
 		ErrMixesJobs, cli.Count(len(moved), "queue"), moved[0])
 }
 

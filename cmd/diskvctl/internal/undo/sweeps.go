@@ -49,16 +49,23 @@ func (e *entry) mayHaveJobData() bool {
 	return e.before.Exists() && !isQueueType(e.before.Type())
 }
 
-// holdQueues reports the pending queues that must wait for another key of their sweep, and returns the other keys.
+// holdQueues reports the pending keys of queues that must wait for another key of their sweep, or for their counter of ids, and returns the other keys.
 func (u *Undo) holdQueues(pending []*entry) ([]*entry, error) {
 	blockers := u.plan.blockersOfQueues()
-	if len(blockers) == 0 || u.Into != "" {
+	var counters stayingCounters
+	if !u.Merge { // a merge refuses as a whole, unless it is forced
+		counters = u.queues.staying()
+	}
+	if len(blockers)+len(counters) == 0 || u.Into != "" {
 		return pending, nil
 	}
 	var rest []*entry
 	for run := range runs(pending) {
 		var kept []*entry
 		for _, e := range run {
+			if u.holdJobs(e, counters) {
+				continue
+			}
 			if !u.holdQueue(e, blockers[e]) {
 				kept = append(kept, e)
 			}
