@@ -1,14 +1,12 @@
 package undo
 
 import (
-	"bytes"
 	"fmt"
 	"slices"
 	"time"
 
 	"diskv/cmd/internal/cli"
 	"diskv/cmd/internal/history"
-	"diskv/internal/data/stream"
 	"diskv/internal/release"
 	"diskv/kv"
 )
@@ -323,7 +321,7 @@ func (u *Undo) decideMerge(e *entry) (writes bool, _ error) {
 	if e.shortensLife() {
 		u.tally.find(e.finding(Note, e.shorterLife()+", which PERSIST prevents"))
 	}
-	if e.lostType == kv.TypeStream && e.now.Exists() {
+	if e.lostType == kv.TypeStream {
 		return true, u.noteGroups(e)
 	}
 	if err := u.noteOvertaking(e); err != nil {
@@ -354,46 +352,6 @@ func (u *Undo) noteLaterDeletion(e *entry) error {
 		u.tally.find(e.finding(Note, fmt.Sprintf("it was deleted again in %v; if that was a mistake too, undo it first, or its newer elements will return ahead of these", w)))
 	}
 	return err
-}
-
-// noteGroups names the consumer groups that will not get the entries of a merge, or that it moves.
-func (u *Undo) noteGroups(e *entry) error {
-	item, err := e.now.Load()
-	if err != nil {
-		return err
-	}
-	entries := e.lost.streamContent().Entries
-	for _, g := range item.Collection.Stream().Groups {
-		passed := countUpTo(entries, g.Last)
-		e.passed += passed
-		if passed > 0 {
-			u.tally.find(e.finding(Note, fmt.Sprintf("consumer group %.100q has passed %d of the returning entries, from %v to %v, and will not get them; "+
-				"XGROUP SETID makes it read them, and the later ones again", g.Name, passed, entries[0].ID, entries[passed-1].ID)))
-		}
-		i := slices.IndexFunc(e.lost.renewed, func(former stream.GroupContent) bool { return bytes.Equal(former.Name, g.Name) })
-		if i < 0 {
-			continue
-		}
-		former := &e.lost.renewed[i]
-		switch again := countUpTo(entries, former.Last) - passed; {
-		case again <= 0:
-		case len(g.Pending) == 0:
-			u.tally.find(e.finding(Note, fmt.Sprintf("consumer group %.100q was created anew, and returns to its former position %v, with %d pending",
-				g.Name, former.Last, len(former.Pending))))
-		default:
-			u.tally.find(e.finding(Note, fmt.Sprintf("consumer group %.100q is behind its former position, and will get %d of the returning entries again; "+
-				"to skip them, set its position to %v with XGROUP SETID before the undo", g.Name, again, former.Last)))
-		}
-	}
-	return nil
-}
-
-// countUpTo returns the number of the first entries that a consumer group at a position has passed.
-func countUpTo(entries []stream.Entry, position stream.ID) (n int) {
-	for n < len(entries) && !position.Less(entries[n].ID) {
-		n++
-	}
-	return n
 }
 
 // leave reports a conflict, which holds back the other keys of its unit.

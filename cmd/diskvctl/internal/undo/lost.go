@@ -181,16 +181,17 @@ type lost struct {
 	deadline time.Time // that of the decision, by the local clock
 
 	// The result of collect:
-	elements []element
-	groups   []stream.GroupContent
-	renewed  []stream.GroupContent // the former state of the groups that a client has created again
-	leftOut  int                   // elements that a client has written since
-	differs  bool                  // one of them has another value
-	last     stream.ID             // that the stream has had
-	writes   []string              // whose losses return
-	side     string
-	bytes    int64 // in commands
-	freed    int64 // the memory that their losses have freed
+	elements  []element
+	groups    []stream.GroupContent
+	renewed   []stream.GroupContent // the former state of the groups that a client has created again
+	olderFrom map[string]int        // by group: the first of the elements that were lost before that group was
+	leftOut   int                   // elements that a client has written since
+	differs   bool                  // one of them has another value
+	last      stream.ID             // that the stream has had
+	writes    []string              // whose losses return
+	side      string
+	bytes     int64 // in commands
+	freed     int64 // the memory that their losses have freed
 }
 
 // observe records a change after the first loss. series is the beginning of its step.
@@ -270,6 +271,7 @@ func (l *lost) collect(e *entry, namedEnd string) error {
 	l.elements, l.groups, l.writes = nil, nil, nil
 	l.side = l.end(namedEnd)
 	l.renewed = nil
+	l.olderFrom = nil
 	l.contested = nil
 	l.merged = kv.Value{}
 	l.redating = redating{expires: e.deadline != 0 || e.now.Exists() && e.now.Deadline() != 0}
@@ -294,6 +296,7 @@ func (l *lost) collect(e *entry, namedEnd string) error {
 		if err != nil {
 			return err
 		}
+		l.markOlder()
 		l.writes = append(l.writes, s.at.Slot)
 	}
 	if e.lostType != kv.TypeList {
