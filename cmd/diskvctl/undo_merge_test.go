@@ -195,14 +195,15 @@ func TestUndoReturnsARenewedGroupToItsPosition(t *testing.T) {
 		s.send("XADD s 1 f v", "XADD s 2 f v", "XADD s 3 f v", "XGROUP CREATE s g 0", "XREADGROUP GROUP g c COUNT 2 STREAMS s >", "XACK s g 1",
 			"XGROUP CREATE s early 2")
 		selection := s.mistake("DEL s")
-		s.send("XGROUP CREATE s g $ MKSTREAM", "XGROUP CREATECONSUMER s g d", "XADD s 0-5 f v", "XGROUP CREATE s early 0", "XREADGROUP GROUP early c STREAMS s >")
+		s.send("XGROUP CREATE s g $ MKSTREAM", "XGROUP CREATECONSUMER s g d", "XADD s 4 f v", "XGROUP CREATE s early 0", "XREADGROUP GROUP early c STREAMS s >",
+			"XGROUP SETID s early 0")
 		plan := succeeds(t, s.undo(selection, "--merge", "--yes"))
 		require.Contains(t, plan, `"g" was created anew, and returns to its former position 2-0, with 1 pending`)
 		require.Regexp(t, `"early" is behind .* will get 2 of the returning entries again.* position to 2-0 `, plan)
 		s.expect(" 2-0 2-0 ", "XPENDING", "s", "g")
 		require.Len(t, s.value("XINFO", "CONSUMERS", "s", "g").Elems, 2)
-		require.Len(t, s.value("XREADGROUP", "GROUP", "g", "c", "STREAMS", "s", ">").Elems[0].Elems[1].Elems, 1)
-		s.expect(" 0-5 0-5 ", "XPENDING", "s", "early")
+		require.Len(t, s.value("XREADGROUP", "GROUP", "g", "c", "STREAMS", "s", ">").Elems[0].Elems[1].Elems, 2)
+		s.expect(" 4-0 4-0 ", "XPENDING", "s", "early")
 	})
 }
 

@@ -124,8 +124,10 @@ func TestUndoReviewsWhatClientsDidBeforeAMerge(t *testing.T) {
 	}{
 		{before: []string{"HSET h tea 100 rum 50"}, mistake: []string{"RENAME h old"}, since: []string{"HSET h gin 5"}, during: []string{"HINCRBY h tea -1"},
 			says: "the only copy", read: "HGET old tea", want: "100"},
-		{before: []string{"XADD s 2 f a", "XADD s 3 f b"}, mistake: []string{"RENAME s old"}, since: []string{"XADD s 1 f c"}, during: []string{"XADD s 2 f d"},
-			says: "has used the IDs of 1 lost element", read: "XLEN old", want: "2"},
+		{before: []string{"XADD s 2 f a", "XADD s 3 f b"}, mistake: []string{"RENAME s old"}, since: []string{"XGROUP CREATE s g $ MKSTREAM"},
+			during: []string{"XADD s 1 f c", "XADD s 2 f d"}, says: "has used the IDs of 1 lost element", read: "XLEN old", want: "2"},
+		{before: []string{"XADD s 2 f a"}, mistake: []string{"DEL s"}, since: []string{"XGROUP CREATE s g $ MKSTREAM"},
+			during: []string{"XADD s 1 f b"}, says: "begun anew, below the lost ones, during the undo", read: "XLEN s", want: "2"},
 		{before: []string{"XADD s 1 f a", "XGROUP CREATE s g 0"}, mistake: []string{"DEL s"}, since: []string{"XGROUP CREATE s g $ MKSTREAM"},
 			during: []string{"XADD s 9 f b", "XREADGROUP GROUP g c STREAMS s >"}, says: "has read on during the undo", read: "XLEN s", want: "2"},
 		{before: []string{"ZADD z 1 a 2 b"}, mistake: []string{"DEL z"}, since: []string{"ZADD z 3 c"}, during: []string{"ZADD z 5 a", "ZREM z a"},

@@ -5,10 +5,13 @@
 package main
 
 import (
+	"fmt"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/cmd/diskvctl/internal/undo"
 	"diskv/tests/bubble"
 )
 
@@ -30,4 +33,33 @@ func TestMergeNamesTheEntriesOfAnEarlierLossThatAGroupSkips(t *testing.T) {
 			require.NotContains(t, succeeds(t, s.undo(second, "--merge")), "will not get them", c)
 		})
 	}
+}
+
+func TestMergeLeavesAStreamWhoseIDsHaveBegunAnew(t *testing.T) {
+	t.Parallel()
+	for _, since := range [][]string{{"XADD s 1 f new"}, {"XADD s 10 f old"}, {"XADD s 5 f new", "XADD s 30 f new"}, {"XADD s 1 f new", "XDEL s 1"}} {
+		bubble.Test(t, func(t *testing.T) {
+			s := newScene(t)
+			s.send("XADD s 10 f old", "XADD s 20 f old", "XGROUP CREATE s g 10")
+			deletion := s.slip("DEL s")
+			s.send("XGROUP CREATE s g 0 MKSTREAM")
+			s.send(since...)
+			live := s.stateOf("s")
+			got := s.undone(undo.Report{Conflicts: 1}, deletion, "--merge")
+			require.Regexp(t, "IDs have begun anew.*--into", got.Findings[0].Text)
+			require.Equal(t, live, s.stateOf("s"))
+		})
+	}
+}
+
+func TestMergeTakesAStreamWhoseIDsOverlapInOneMillisecond(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		s, now := newScene(t), time.Now().UnixMilli()
+		s.send(fmt.Sprintf("XADD s %d-1 f old", now), "XGROUP CREATE s g $")
+		deletion := s.slip("DEL s")
+		s.send(fmt.Sprintf("XADD s %d-0 f new", now))
+		got := s.undone(undo.Report{Merged: 1, Elements: 1}, deletion, "--merge")
+		require.Contains(t, got.Findings[0].Text, "beyond 1 element")
+	})
 }

@@ -103,4 +103,7 @@ var ofUndo = []mutation{
 	{"old jobs return under a counter that has begun anew", undoPackage + "/queues.go",
 		"if counter == nil || e.transient {", "if MUTANT || counter == nil || e.transient {",
 		"cmd/diskvctl", "TestUndoHoldsBackAQueueWhoseCounterHasBegunAnew"},
+	{"a stream merges although its IDs have begun anew", undoPackage + "/decide.go",
+		"if e.lost.anew && !nothingReturns {", "if !MUTANT && e.lost.anew && !nothingReturns {",
+		"cmd/diskvctl", "TestMergeLeavesAStreamWhoseIDsHaveBegunAnew"},
 }

@@ -292,6 +292,10 @@ func (u *Undo) decideMerge(e *entry) (writes bool, _ error) {
 	}
 	leftOut := fmt.Sprintf("--merge leaves out %s that a client has written since; %s", cli.Count(e.lost.leftOut, "element"), adviceInto)
 	nothingReturns := len(e.lost.elements)+len(e.lost.groups) == 0
+	if e.lost.anew && !nothingReturns {
+		u.leave(e, idsBeganAnew+", so a merge could hide the new entries from its consumer groups, and make the next XADD fail; "+adviceInto)
+		return false, nil
+	}
 	if e.lost.leftOut > 0 && e.unit != nil && !u.Partial {
 		if !nothingReturns {
 			leftOut += "; a write is undone whole or not at all, and " + advicePart

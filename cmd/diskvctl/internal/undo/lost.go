@@ -188,6 +188,7 @@ type lost struct {
 	leftOut   int                   // elements that a client has written since
 	differs   bool                  // one of them has another value
 	last      stream.ID             // that the stream has had
+	anew      bool                  // a client has used IDs up to that one again
 	writes    []string              // whose losses return
 	side      string
 	bytes     int64 // in commands
@@ -277,6 +278,7 @@ func (l *lost) collect(e *entry, namedEnd string) error {
 	l.redating = redating{expires: e.deadline != 0 || e.now.Exists() && e.now.Deadline() != 0}
 	l.leftOut = 0
 	l.differs = false
+	l.anew = false
 	l.freed = 0
 	merged := st.merged()
 	for i := range l.losses {
@@ -348,6 +350,7 @@ func (l *lost) returning(s *loss, e *entry, st *standing) (elements []element, _
 	if l.last.Less(content.Last) {
 		l.last = content.Last
 	}
+	l.anew = l.anew || l.beganAnew(s.at, content.Last, st)
 	for _, g := range content.Groups {
 		if name := "group" + string(g.Name); !superseded(name) {
 			l.groups = append(l.groups, g)

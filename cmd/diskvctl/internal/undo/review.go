@@ -112,6 +112,8 @@ func (u *Undo) reviewMerge(e *entry) error {
 	case l.leftOut > leftOut:
 		u.tally.takeBackElements(l.leftOut - leftOut)
 		u.tally.find(e.finding(Unplanned, "a client has used the IDs of "+cli.Count(l.leftOut-leftOut, "lost element")+" during the undo, and its entries stay; "+adviceInto))
+	case l.anew:
+		u.tally.find(e.finding(Unplanned, idsBeganAnew+", during the undo: check its producers, and the positions of its consumer groups"))
 	case passed > e.passed:
 		u.tally.find(e.finding(Unplanned, fmt.Sprintf("a consumer group has read on during the undo, and will not get the returning entries from %v to %v "+
 			"that it has passed; XGROUP SETID makes it read them, and the later ones again", entries[0].ID, entries[len(entries)-1].ID)))

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"fmt"
 	"slices"
+	"strings"
+	"time"
 
 	"diskv/cmd/internal/cli"
 	"diskv/internal/data/stream"
@@ -98,4 +100,30 @@ func (l *lost) markOlder() {
 		}
 		l.olderFrom[string(g.Name)] = len(l.elements)
 	}
+}
+
+// idsBeganAnew is the beginning of the findings for a stream with [lost.anew].
+const idsBeganAnew = "its IDs have begun anew, below the lost ones"
+
+// beganAnew reports whether a client has added an entry after the deletion of a stream, with an ID up to the last one of that stream.
+// IDs from the clock do not count: they overlap only around the deletion, and the next ones are higher again.
+func (l *lost) beganAnew(deletion *event, last stream.ID, st *standing) bool {
+	fromClock := func(id stream.ID) bool {
+		return time.UnixMilli(int64(id.Millis)).Sub(deletion.Time).Abs() < clockSkew
+	}
+	byClient := func(n naming) bool { return !n.byUndo && deletion.before(n.moment) && st.holds(n.moment) }
+	for name, namings := range l.written {
+		text, isEntry := strings.CutPrefix(name, "entry")
+		if !isEntry {
+			continue
+		}
+		id, _ := stream.ParseID([]byte(text), 0)
+		if last.Less(id) || fromClock(id) && fromClock(last) {
+			continue
+		}
+		if slices.ContainsFunc(namings, byClient) {
+			return true
+		}
+	}
+	return false
 }
