@@ -106,4 +106,10 @@ var ofUndo = []mutation{
 	{"a stream merges although its IDs have begun anew", undoPackage + "/decide.go",
 		"if e.lost.anew && !nothingReturns {", "if !MUTANT && e.lost.anew && !nothingReturns {",
 		"cmd/diskvctl", "TestMergeLeavesAStreamWhoseIDsHaveBegunAnew"},
+	{"a write that a merge has redone counts as done", undoPackage + "/redo.go",
+		"if st.redo == nil || e.copies {", "if MUTANT || st.redo == nil || e.copies {",
+		"cmd/diskvctl", "TestUndoHalvesNoWriteThatAMergeHasRedone"},
+	{"the merge of an undo repeats that of its write", undoPackage + "/redo.go",
+		"if merge == nil {", "if MUTANT || merge == nil {",
+		"cmd/diskvctl", "TestMergeReturnsNoJobTwiceAfterItsOwnUndo"},
 }

@@ -61,6 +61,10 @@ func (u *Undo) decide(e *entry) (writes bool, _ error) {
 	if err != nil {
 		return false, err
 	}
+	if obstacle := e.obstacleOfRedo(&st); obstacle != "" {
+		u.leave(e, obstacle)
+		return false, nil
+	}
 	if u.skipDone(e, &st) {
 		return false, nil
 	}
@@ -153,6 +157,9 @@ func (u *Undo) skipDone(e *entry, st *standing) bool {
 func (u *Undo) obstacleOfEarlierUndo(e *entry, st *standing) string {
 	if e.earlier.holds() && e.earlier.followed {
 		return fmt.Sprintf("the undo in slot %v has taken back only some of its selected writes, and later ones follow: select them with --slot; %s", e.earlier.last.Position, adviceInto)
+	}
+	if obstacle := e.obstacleToRedo(st); obstacle != "" && !u.Overwrite {
+		return obstacle
 	}
 	passes := u.Overwrite && (e.unit == nil || u.Partial) // on the other keys of its unit, that undo may count as done
 	if st.opaque == nil || passes {

@@ -20,6 +20,8 @@ import (
 //  4. A merge takes back only the removals that it lists. To every other write it is a later write of a client.
 //  5. A restore takes back a selected undo only if it lists it, and is opaque otherwise. Its own plan has seen that undo as
 //     the end of other writes, and so has left the other keys of that undo alone.
+//  6. A merge that lists an undo reverses it only in part. If that undo has changed which selected writes hold, the key is a
+//     conflict while the merge holds. See redo.go.
 //
 // What a later undo may assume:
 //   - A key is done if each selected write has ceased to hold, or is taken back by a merge that holds.
@@ -100,6 +102,7 @@ func (t trail) selectedWrites(list []string, most int) []string {
 type standing struct {
 	steps    []*step // in the order of the log
 	opaque   *step   // the last opaque restore among them, or nil
+	redo     *step   // a merge among them that has reversed an undo of the selected writes, or nil
 	discards bool    // one restore has taken back both selected writes and others
 }
 
@@ -119,6 +122,7 @@ func (e *entry) standing() (st standing, _ error) {
 	}
 	var top *link
 	heldBefore := make([]*link, len(steps))
+	targets := map[*step]int{}
 	for i, s := range steps {
 		heldBefore[i] = top
 		if s.undo == nil || s.undo.Kind != undomark.Restore {
@@ -136,6 +140,7 @@ func (e *entry) standing() (st standing, _ error) {
 		if target >= 0 {
 			st.discards = st.discards || top.mixesAbove(heldBefore[target])
 			top = heldBefore[target]
+			targets[s] = target
 		}
 		if !exact {
 			top = &link{step: s, below: top, opaque: true}
@@ -148,6 +153,7 @@ func (e *entry) standing() (st standing, _ error) {
 		}
 	}
 	slices.Reverse(st.steps)
+	st.redo = st.findRedo(steps, targets)
 	return st, nil
 }
 
