@@ -289,3 +289,16 @@ func TestPlanTakesNoCountForAMovedJob(t *testing.T) {
 		})
 	}
 }
+
+func TestMergeTellsOfARenameThatItUndoesInPart(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		s := newScene(t)
+		s.send("HSET a x 1 y 1")
+		rename := s.mistake("RENAME a b")
+		s.send("HSET a new 1")
+		got := s.mergeAround(rename, "DEL\r\n$1\r\nb\r\n", 1, func() { s.send("HSET b late 1") })
+		require.Equal(t, undo.Report{Merged: 1, Elements: 2, Conflicts: 1, Unplanned: 1}, got)
+		s.expect("3", "HLEN", "b")
+	})
+}

@@ -38,6 +38,7 @@ func (u *Undo) sift(entries []*entry) ([]*entry, error) {
 			return nil, err
 		}
 		u.spareHeldBack(run)
+		u.noteHalfUndone(run)
 		pending = append(pending, u.withTransient(kept, run)...)
 	}
 	clear(entries[len(pending):])

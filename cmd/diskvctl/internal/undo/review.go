@@ -120,3 +120,18 @@ func (u *Undo) reviewMerge(e *entry) error {
 	}
 	return nil
 }
+
+// noteHalfUndone reports a unit that has become a conflict after the undo has written some of its keys. A merge that has left
+// elements out has a finding of its own.
+func (u *Undo) noteHalfUndone(run []*entry) {
+	unit := run[0].unit
+	if u.Partial || unit == nil || unit.blocker == nil || unit.blocker.settled || unit.blocker.skipped {
+		return
+	}
+	i := slices.IndexFunc(unit.members, func(e *entry) bool { return e.settled && !e.refused })
+	if i < 0 || slices.ContainsFunc(unit.members, (*entry).mergesInPart) {
+		return
+	}
+	u.tally.find(unit.blocker.finding(Unplanned, fmt.Sprintf("it has become a conflict after the undo of %v, so their write is undone only in part, "+
+		"and both keys may have the moved elements: remove those from this one", unit.members[i])))
+}
