@@ -339,7 +339,7 @@ func (u *Undo) decideMerge(e *entry) (writes bool, _ error) {
 	if err := u.noteOvertaking(e); err != nil {
 		return false, e.unreadable(err)
 	}
-	return true, u.noteLaterDeletion(e)
+	return true, u.noteLaterLoss(e)
 }
 
 // noteOvertaking tells of a list whose lost elements were not the next ones for its consumers.
@@ -354,16 +354,22 @@ func (u *Undo) noteOvertaking(e *entry) error {
 	return err
 }
 
-// noteLaterDeletion tells of a list whose jobs would return in the wrong order, if a later deletion was undone after this one.
-func (u *Undo) noteLaterDeletion(e *entry) error {
-	if e.lostType != kv.TypeList || !e.cleared {
+// noteLaterLoss tells of a list whose jobs would return in the wrong order, if a later deletion or trim was undone after this loss.
+func (u *Undo) noteLaterLoss(e *entry) error {
+	if e.lostType != kv.TypeList {
 		return nil
 	}
 	st, err := e.standing()
-	if w := st.laterDeletion(); w != nil {
-		u.tally.find(e.finding(Note, fmt.Sprintf("it was deleted again in %v; if that was a mistake too, undo it first, or its newer elements will return ahead of these", w)))
+	if err != nil {
+		return err
 	}
-	return err
+	const advice = "if that was a mistake too, undo it first, or its newer elements will return ahead of these"
+	if w := st.laterDeletion(); w != nil && e.cleared {
+		u.tally.find(e.finding(Note, fmt.Sprintf("it was deleted again in %v; %s", w, advice)))
+	} else if w := e.lost.laterTrim(&st); w != nil {
+		u.tally.find(e.finding(Note, fmt.Sprintf("it was trimmed later, in %v; %s", w, advice)))
+	}
+	return nil
 }
 
 // leave reports a conflict, which holds back the other keys of its unit.

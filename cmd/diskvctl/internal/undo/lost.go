@@ -174,6 +174,7 @@ type lost struct {
 	written     map[string][]naming // by name
 	hasMerged   bool                // an earlier merge has returned elements with names
 	left, right int                 // later pushes
+	trims       []*event            // the newest later LTRIMs outside the selection
 	contested   []moment            // the writes of clients to names that a merge has then returned, since collect
 	merged      kv.Value            // a stream before its first merge since collect
 	redating    redating            // since collect
@@ -200,6 +201,7 @@ func (l *lost) observe(v *visit, at, series moment, c *history.Change, t kv.Type
 	l.redating.observe(v, c)
 	if t == kv.TypeList {
 		l.observeList(v, c)
+		l.observeTrim(v, at)
 		return nil
 	}
 	if !c.After.Exists() || c.After.Type() != t {
