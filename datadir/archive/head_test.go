@@ -162,7 +162,9 @@ func TestAnIdleLeaderSoonReplacesADeletedDirectory(t *testing.T) {
 		for _, o := range objects {
 			require.NoError(t, r.store.Delete(t.Context(), o.Name))
 		}
+		require.Zero(t, w.Status().Gaps)
 		time.Sleep(freeIdlePause + 2*flushInterval)
 		r.restores(Target{Slot: 3}, 3)
+		require.EqualValues(t, 1, w.Status().Gaps, "the operator learns of the loss")
 	})
 }

@@ -57,6 +57,7 @@ func (w *Writer) adopt(ctx context.Context, id ID, head replica.Position) (ahead
 		w.seam = found
 	}
 	if head.Slot < w.head.Slot {
+		w.upkeep.headReceded = true
 		w.upkeep.hasten() // other objects may be gone too
 	}
 	w.head, ahead = head, head.Slot > b.last()

@@ -36,6 +36,8 @@ type upkeep struct {
 	credit  int64     // bytes of entries that make it due earlier
 	retryAt time.Time // after a failure
 	running bool
+	// headReceded means that the head of the archive has moved back since the last run.
+	headReceded bool
 	// The slots up to exposed cannot be restored since exposedAt, which is otherwise zero.
 	exposed   paxos.Slot
 	exposedAt time.Time
@@ -117,6 +119,7 @@ func (w *Writer) cover(ctx context.Context, h *History, archived paxos.Slot) err
 	if !h.unlisted {
 		w.noteRestorable(end, archived)
 	}
+	w.noteErased(h, !h.unlisted && len(h.Snapshots) == 0 && end < archived)
 	w.mu.Lock()
 	if n := len(h.Snapshots); n > 0 {
 		w.snapshotSlot = h.Snapshots[n-1].Last.Slot
@@ -148,6 +151,20 @@ func (w *Writer) cover(ctx context.Context, h *History, archived paxos.Slot) err
 	w.noteSnapshot(state.Header.Slot, head, suspect)
 	w.o.Logger.Info("snapshot archived", "slot", state.Header.Slot, "archive", h.Location())
 	return nil
+}
+
+// noteErased counts a history that lacks its beginning as a gap, if this member has seen a snapshot or a later head there.
+func (w *Writer) noteErased(h *History, lacksBeginning bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	hadMore := w.snapshotSlot > 0 || w.upkeep.headReceded
+	w.upkeep.headReceded = false
+	if !lacksBeginning || !hadMore {
+		return
+	}
+	w.snapshotSlot = 0
+	w.gaps++
+	w.o.Logger.Warn("the archive has lost files, so its earlier moments cannot be restored: find out what deletes them", "archive", h.Location())
 }
 
 // noteSnapshot records a snapshot that the member captured after it had read a head and suspected

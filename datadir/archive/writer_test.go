@@ -107,7 +107,7 @@ func TestArchiveBeginsLateOrIsErased(t *testing.T) {
 		r.choose(1)
 		r.work(w)
 		r.covers(4, 4)
-		require.Equal(t, Status{Slot: 4, Snapshots: 2}, w.Status())
+		require.Equal(t, Status{Slot: 4, Gaps: 1, Snapshots: 2}, w.Status())
 	})
 }
 
