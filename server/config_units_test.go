@@ -34,6 +34,20 @@ func TestConfigTakesUnitsAndKeepsItsForms(t *testing.T) {
 	})
 }
 
+func TestRewriteWritesNoLineThatAStartRefuses(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		path := filepath.Join(t.TempDir(), "conf")
+		require.NoError(t, os.WriteFile(path, nil, 0o600))
+		c := startGroup(t, 1, func(o *server.Options) { o.ConfigFile = path }).dial(0)
+		require.Equal(t, "OK", c.args("CONFIG", "SET", "slaveof", ""))
+		require.Equal(t, "OK", c.do("CONFIG REWRITE"))
+		content, err := os.ReadFile(path)
+		require.NoError(t, err)
+		require.NotRegexp(t, "replicaof|slaveof", string(content))
+	})
+}
+
 func TestRewriteKeepsABulkLimitAboveThatOfThisStart(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {

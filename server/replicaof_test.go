@@ -159,6 +159,7 @@ func TestReplicaOfAtAFollower(t *testing.T) {
 		awaitInfo(c, fmt.Sprintf("slave_repl_offset:%d\r\n", source.offset))
 		require.Regexp(t, fmt.Sprintf(`^\["slave" "127.0.0.1" \d+ "connected" %d\]$`, source.offset), c.do("ROLE"))
 		require.Contains(t, c.do("CONFIG GET replicaof"), "127.0.0.1 ")
+		require.Contains(t, c.args("CONFIG", "SET", "replicaof", ""), "send the command REPLICAOF NO ONE")
 		_, metrics := g.get(at, "/metrics")
 		require.Contains(t, metrics, "diskv_source_link_up 1")
 		var received int

@@ -234,6 +234,8 @@ func (s *Service) rewritten(p *setting) (value string, changed bool) {
 	switch {
 	case p.secret || p.startOnly || p.logged != nil || p.set == nil && p.group == nil:
 		return "", false
+	case refusedDirectives[p.name] != "": // the next start would refuse the line
+		return "", false
 	case p.name == "proto-max-bulk-len": // CONFIG GET shows the cap of this start, which the next one may not have
 		return strconv.FormatInt(s.Settings.MaxBulk.Load(), 10), changed
 	case p.group == nil:

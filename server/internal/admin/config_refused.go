@@ -13,7 +13,7 @@ func refusedSettings() []setting {
 		only("cluster-databases", "1", "a sharded cluster of diskv has one database: use a plain group for more"),
 		only("import-mode", "no", "diskv always expires and evicts keys: use diskvctl import or REPLICAOF"),
 		only("rdma-port", "0", "diskv has no RDMA: use port"),
-		only("replicaof", "", "send the command REPLICAOF").or("slaveof").words().showing(getSource),
+		sourceSetting(),
 		only("socket-mark-id", "0", "diskv does not mark its sockets: let the firewall match its user or port, and remove the setting"),
 		only("tls-auth-clients-user", "off", "diskv does not log clients in by their certificates: give the users passwords, and remove the setting"),
 		only("tls-ca-cert-dir", "", "diskv reads CA certificates from one file: join them in tls-ca-cert-file"),
@@ -51,6 +51,23 @@ func only(name, value, reason string) setting {
 		}
 		return value, ""
 	})
+}
+
+// sourceSetting returns the setting replicaof. CONFIG SET takes only the empty value, and only while that is true.
+func sourceSetting() setting {
+	p := only("replicaof", "", "send the command REPLICAOF").or("slaveof").words().showing(getSource)
+	setEmpty := p.set
+	p.set = func(s *Service, value []byte) (func(), string) {
+		if s == nil || len(value) > 0 {
+			return setEmpty(s, value)
+		}
+		source := getSource(s)
+		if source != "" {
+			return nil, "send the command REPLICAOF NO ONE"
+		}
+		return setEmpty(s, value)
+	}
+	return p
 }
 
 // spellProtocols accepts the lists that allow all versions of TLS that diskv speaks.

@@ -116,7 +116,7 @@ function backupState(g) {
   const lag = g.archive.lag_seconds;
   // A member that has restarted knows only the lag since then.
   if (!g.serving) return ['The archive is on.', 'warn', 'The group is down, so it may lack the last writes' + (lag < 1 ? '.' : ', of at least ' + age(lag) + '.') + encryption];
-  return ['The archive is on.', '', (lag < 1 ? 'It has received every write.' : 'It lacks the writes of the last ' + age(lag) + '.') + encryption];
+  return ['The archive is on.', '', (lag < 1 ? 'It is up to date.' : 'It lacks the writes of the last ' + age(lag) + '.') + encryption];
 }
 
 function backups(c) {
