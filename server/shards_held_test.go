@@ -28,6 +28,7 @@ func holdShard(t *testing.T, options ...func(*server.Options)) (c *cluster, key 
 
 // mapsTo reports whether the slot map of a group has a key at another group.
 func mapsTo(t *testing.T, asked *group, key string, holder *group) func() bool {
+	t.Helper()
 	m, id, want := asked.dial(0), int64(shard.Of([]byte(key))), holder.dial(0).text("CLUSTER MYID")
 	return func() bool {
 		slots, err := m.Do("CLUSTER", "SLOTS")
