@@ -24,8 +24,9 @@ func TestStreamsOfARealRedis(t *testing.T) {
 		"$c":        `a|b|ab|""`,
 		"$n":        "0|1|1|2|2|3|5|5|9|-1|x",
 		"$usual":    "1-0|1-1|1-2|1-3|1-4|1-5|1-6|1-7|1|2|2-1|0",
-		"$odd":      `-|+|$|>|x|1-|+01-02|1-1-*|(|(-|(0-0|0-*|18446744073709551616|(18446744073709551615-18446744073709551615`,
-		"$id":       "$usual|$usual|$usual|$usual|$usual|$usual|$usual|$odd",
+		"$odd":      `-|$|>|x|1-|+01-02|1-1-*|(|(-|(0-0|0-*|18446744073709551616|(18446744073709551615-18446744073709551615`,
+		"$from":     "$usual|$usual|$usual|$usual|$usual|$usual|$usual|$odd", // TestLastEntriesOfRedis8 has the + of XREAD
+		"$id":       "$from|$from|$from|$from|$from|$from|$from|$from|$from|$from|$from|$from|$from|$from|$from|+",
 		"$range":    "-|-|$id|(1-1|(1 +|+|$id|(1-4|(2",
 		"$trim":     "MAXLEN,$n|MINID,$id|MAXLEN,=,$n|LIMIT,$n|MAXLEN,~,1000|MAXLEN,~,0,LIMIT,0",
 		"$idle":     "0|0|0|-1|100000000|x", // only TIME makes an entry that old
@@ -42,7 +43,7 @@ func TestStreamsOfARealRedis(t *testing.T) {
 		XSETID $x $id |ENTRIESADDED,$n |MAXDELETEDID,$id |||x
 		XRANGE $x $range |COUNT,$n |||x
 		XREVRANGE $x +|$id -|$id |COUNT,$n
-		XREAD |COUNT,$n |||||NOACK|GROUP,g,c|BLOCK,x|BLOCK,-1 STREAMS $x,$id|$x,$x,$id,$id|$x,$id,$id
+		XREAD |COUNT,$n |||||NOACK|GROUP,g,c|BLOCK,x|BLOCK,-1 STREAMS $x,$from|$x,$x,$from,$from|$x,$from,$from
 		XREADGROUP GROUP $g $c |COUNT,$n |||NOACK STREAMS $x >
 		XREADGROUP GROUP $g $c |COUNT,$n STREAMS $x,0|$x,$id|$x,$x,>,$id|$x,$x,>,>
 		XGROUP CREATE $x $g 0|$|$id |MKSTREAM ||ENTRIESREAD,$n ||||x|MKSTREAM
@@ -57,4 +58,14 @@ func TestStreamsOfARealRedis(t *testing.T) {
 		?$timeless XPENDING $x $g |IDLE,$idle $range $n |$c
 		?$timeless XINFO CONSUMERS $x $g
 		?$timeless XINFO STREAM $x |FULL|FULL|FULL,COUNT,$n|x`)
+}
+
+// Valkey finds nothing for XREAD + if the newest entry was deleted. diskv follows Redis.
+func TestLastEntriesOfRedis8(t *testing.T) {
+	t.Parallel()
+	compareRandomlyWith(t, redis8, 600, map[string]string{"$x": "x|x|y", "$id": "1-0|1-1|1-2|1-3|1-4|2-0"}, `
+		DEL k|k|k|$x
+		XADD $x 1-*|1-*|2-* f v
+		XDEL $x $id $id
+		XREAD STREAMS $x,+|$x,$x,$id,+|$x,$x,+,+`)
 }
