@@ -24,11 +24,7 @@ import (
 func TestChangeNamesAShardThatDoesNotFit(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
-		masters := inproc.StartShardmasters(t, 1)
-		one, two := inproc.StartSharded(t, masters, 1, 1), inproc.StartSharded(t, masters, 2, 1)
-		do := at(t, masters.Addrs...)
-		succeeds(t, do("shard", "join", "1", one.Addrs[0]))
-		succeeds(t, do("shard", "join", "2", two.Addrs[0]))
+		do, one, two := joinedGroups(t)
 		succeeds(t, do("shard", "move", "3300", "1"))
 		one.Do(0, "SETRANGE", "b", "5000000", "x")
 		two.Do(0, "CONFIG", "SET", "maxmemory", "3mb")
@@ -61,11 +57,7 @@ func TestAPlanNamesAMoveThatIsStuck(t *testing.T) {
 func TestARaiseByThePlansFigureLetsAShardMove(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
-		masters := inproc.StartShardmasters(t, 1)
-		one, two := inproc.StartSharded(t, masters, 1, 1), inproc.StartSharded(t, masters, 2, 1)
-		do := at(t, masters.Addrs...)
-		succeeds(t, do("shard", "join", "1", one.Addrs[0]))
-		succeeds(t, do("shard", "join", "2", two.Addrs[0]))
+		do, one, two := joinedGroups(t)
 		one.Do(0, "SETRANGE", "b", "15000000", "x")
 		two.Do(0, "CONFIG", "SET", "maxmemory", "3mb")
 		plan := do("shard", "move", "3300", "2", "--dry-run").stderr
@@ -115,11 +107,7 @@ func TestAPlanChecksTheDisksOfItsReceivers(t *testing.T) {
 // twoGroups returns a cluster in which group 1 has shards 0 to 8191, and group 2 the others. Each has about 2 MB in small shards.
 func twoGroups(t *testing.T) (do func(...string) outcome, one *inproc.Group) {
 	t.Helper()
-	masters := inproc.StartShardmasters(t, 1)
-	one, two := inproc.StartSharded(t, masters, 1, 1), inproc.StartSharded(t, masters, 2, 1)
-	do = at(t, masters.Addrs...)
-	succeeds(t, do("shard", "join", "1", one.Addrs[0]))
-	succeeds(t, do("shard", "join", "2", two.Addrs[0]))
+	do, one, two := joinedGroups(t)
 	succeeds(t, do("shard", "move", "0-8191", "1"))
 	succeeds(t, do("shard", "move", "8192-16383", "2"))
 	for i := range 200 {
@@ -165,11 +153,7 @@ func TestACacheTakesMoreShardsThanFit(t *testing.T) {
 func TestAVolatileCacheGetsNoShardThatItCannotEvict(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
-		masters := inproc.StartShardmasters(t, 1)
-		one, two := inproc.StartSharded(t, masters, 1, 1), inproc.StartSharded(t, masters, 2, 1)
-		do := at(t, masters.Addrs...)
-		succeeds(t, do("shard", "join", "1", one.Addrs[0]))
-		succeeds(t, do("shard", "join", "2", two.Addrs[0]))
+		do, one, two := joinedGroups(t)
 		one.Do(0, "SETRANGE", "b", "3300000", "x")
 		one.Do(0, "SET", "{b}lock", "v", "EX", "100000")
 		two.Do(0, "CONFIG", "SET", "maxmemory", "3mb", "maxmemory-policy", "volatile-lru")
@@ -198,11 +182,7 @@ func TestAJoinHeedsTheMaxmemoryOfTheCluster(t *testing.T) {
 func TestCallOffReturnsAFrozenShard(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
-		masters := inproc.StartShardmasters(t, 1)
-		one, two := inproc.StartSharded(t, masters, 1, 1), inproc.StartSharded(t, masters, 2, 1)
-		do := at(t, masters.Addrs...)
-		succeeds(t, do("shard", "join", "1", one.Addrs[0]))
-		succeeds(t, do("shard", "join", "2", two.Addrs[0]))
+		do, one, two := joinedGroups(t)
 		succeeds(t, do("shard", "move", "3300", "1"))
 		require.Contains(t, do("shard", "call-off", "3").stderr, "group 3 is not known")
 		require.Contains(t, do("shard", "call-off", "2").stdout, "nothing to call off")
@@ -285,4 +265,15 @@ func TestToolsWarnOfClusterClientsAtAGroupThatForwards(t *testing.T) {
 		retried(t, "because the group has turned forwarding off", do, "status")
 		require.NotContains(t, do("status").stdout, "option set forward")
 	})
+}
+
+// joinedGroups starts a cluster of two empty groups with one member each. do runs diskvctl at its shardmaster.
+func joinedGroups(t *testing.T) (do func(...string) outcome, one, two *inproc.Group) {
+	t.Helper()
+	masters := inproc.StartShardmasters(t, 1)
+	one, two = inproc.StartSharded(t, masters, 1, 1), inproc.StartSharded(t, masters, 2, 1)
+	do = at(t, masters.Addrs...)
+	succeeds(t, do("shard", "join", "1", one.Addrs[0]))
+	succeeds(t, do("shard", "join", "2", two.Addrs[0]))
+	return do, one, two
 }
