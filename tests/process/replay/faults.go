@@ -23,10 +23,9 @@ type injection struct {
 
 // perform injects a fault. It returns only if all its members become healthy again.
 func (in *injection) perform() {
-	losses := func(m *process.Member) int { return strings.Count(m.Output(), "has lost its disk") }
-	before := make(map[*process.Member]int)
+	before := make(map[*process.Member]string)
 	for _, m := range in.members {
-		before[m] = losses(m)
+		before[m] = m.Output()
 	}
 	kind := Kinds[in.Kind]
 	kind.inject(in)
@@ -34,13 +33,31 @@ func (in *injection) perform() {
 	for _, m := range in.members {
 		in.must(m.Ready(in.ctx))
 		in.must(m.Alarm())
-		if losses(m) > before[m] {
+		if losesDisk(strings.TrimPrefix(m.Output(), before[m]), in.Kind == "no-space") {
 			if _, damaged := in.damaged.LoadAndDelete(m); !damaged && kind.layer != dataLayer {
 				in.must(errors.New(m.Name + " regards its intact disk as lost"))
 			}
 		}
 	}
 	in.To = in.load.Now()
+}
+
+// losesDisk reports whether a member has declared its disk lost in a part of its log. On a full disk one reason is right:
+// a member that lags has no room for a second copy, and the group permits it to give up the old one.
+func losesDisk(log string, full bool) bool {
+	permitted := false
+	for line := range strings.Lines(log) {
+		if !strings.Contains(line, "has lost its disk") {
+			continue
+		}
+		if strings.Contains(line, "because=") { // the other lines tell of the recovery that follows
+			permitted = full && strings.Contains(line, "no room for a second copy")
+		}
+		if !permitted {
+			return true
+		}
+	}
+	return false
 }
 
 // must ends the run and this goroutine after an error, like testing.T.Fatal.
