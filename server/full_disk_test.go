@@ -72,7 +72,7 @@ func coldQueues(t *testing.T, queues int, free int64) (*inproc.Disk, *process.Co
 	for q := range queues {
 		g.Do(0, "RPUSH", fmt.Sprint("q", q), "job", strings.Repeat("x", 30_000))
 	}
-	g.Save(0)
+	g.SaveAllCold(0)
 	time.Sleep(time.Second) // the log gives its preallocated space back
 	disks[0].Size.Store(disks[0].Used() + free)
 	c, err := process.Dial(g.Addrs[0])
@@ -121,7 +121,7 @@ func TestAPipelineOfColdPopsNoticesALowDisk(t *testing.T) {
 			c.do(fmt.Sprintf("RPUSH q%d job%s", q, strings.Repeat(" "+strings.Repeat("x", 50_000), 10)))
 			pops = append(pops, fmt.Sprint("LPOP q", q))
 		}
-		g.Save(0)
+		g.SaveAllCold(0)
 		g.Stop(0)
 		g.Run(0)
 		g.AwaitReady()
@@ -150,13 +150,8 @@ func TestAWorkerDrainsLargeColdListsInTurns(t *testing.T) {
 		for q := range 4 * queues {
 			c.do(fmt.Sprint("RPUSH q", q, strings.Repeat(" "+job, jobs)))
 		}
-		c.do("CONFIG SET values-on-disk yes") // an earlier spill would leave the last lists in memory, and these claim disk space too
-		require.Eventually(t, func() bool {
-			c.do("INCR saves")
-			c.do("SAVE")
-			return strings.Contains(c.text("INFO everything"), "values_unspilled_bytes:0")
-		}, patience, 100*time.Millisecond)
-		g.Save(0)
+		c.do("CONFIG SET values-on-disk yes")
+		g.SaveAllCold(0)
 		disks[0].Size.Store(disks[0].Used() + 150<<20)
 		require.Eventually(t, func() bool {
 			reserve, err := os.Stat(filepath.Join(g.Options[0].Dir, "RESERVE"))

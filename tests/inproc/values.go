@@ -66,6 +66,20 @@ func (g *Group) Save(i int) {
 	time.Sleep(100 * time.Millisecond)
 }
 
+// SaveAllCold is Save, repeated until all values that can move to disk are there. In real time one snapshot is not enough:
+// it skips the values that were written during a spill. These would claim disk space.
+func (g *Group) SaveAllCold(i int) {
+	g.t.Helper()
+	for deadline := time.Now().Add(patience); ; {
+		g.Save(i)
+		if strings.Contains(g.Do(i, "INFO", "everything"), "values_unspilled_bytes:0\r") {
+			break
+		}
+		require.True(g.t, time.Now().Before(deadline), "some values stay in memory")
+	}
+	g.Save(i)
+}
+
 // RequireCold requires that a node has the keys of FillCold, except for some.
 func (g *Group) RequireCold(i int, except ...string) {
 	g.t.Helper()
