@@ -147,10 +147,54 @@ func TestClientsThatNeverReadDoNotStopLargePopsForEver(t *testing.T) {
 		c.args("RPUSH", "huge", strings.Repeat("v", 1<<20))
 		const pop = "LMOVE huge huge LEFT RIGHT"
 		c.text(pop)
-		g.sendWithoutReading(7, pop+"\r\n")
+		stalled := g.sendWithoutReading(7, pop+"\r\n")
 		time.Sleep(100 * time.Millisecond)
 		require.Len(t, c.text(pop), 1<<20)
-		g.awaitLog(0, "clients that do not read their replies were disconnected")
+		time.Sleep(time.Minute)
+		begun := time.Now()
+		for range 5 {
+			require.Len(t, c.text(pop), 1<<20)
+		}
+		require.Less(t, time.Since(begun), time.Second)
+		receiveAll(t, stalled, 1)
+	})
+}
+
+func TestStuckRepliesHoldBackFurtherPops(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		const workers, refusal = 30, "this command was not executed, because slow clients hold the memory"
+		g, c := startSmall(t)
+		for range workers {
+			c.args("RPUSH", "jobs", strings.Repeat("v", 1<<20))
+		}
+		var stalled []*conn
+		for range workers {
+			stalled = append(stalled, g.sendWithoutReading(1, "LPOP jobs\r\n")...)
+			time.Sleep(100 * time.Millisecond)
+		}
+		time.Sleep(time.Minute)
+		left, err := strconv.Atoi(c.do("LLEN jobs"))
+		require.NoError(t, err)
+		require.InDelta(t, 2*unsentLimit>>20, workers-left, 4)
+
+		require.Equal(t, "OK", c.do("SET k v"))
+		require.Len(t, c.text("GET large"), elementBytes)
+		replies := c.pipeline("LPOP jobs", "GET k", "LPOP jobs")
+		require.Contains(t, replies[0], refusal)
+		require.Equal(t, `"v"`, replies[1])
+		require.Contains(t, replies[2], refusal)
+
+		taken := 0
+		for _, w := range stalled {
+			if v := w.message(); v.Err() != nil {
+				require.ErrorContains(t, v.Err(), refusal)
+			} else {
+				taken++
+			}
+		}
+		require.Equal(t, workers-left, taken)
+		require.Len(t, c.text("LPOP jobs"), 1<<20)
 	})
 }
 

@@ -105,7 +105,6 @@ func (o *Output) send(kept int) bool {
 			defer c.In.readAhead()()
 		}
 	}
-	o.debt.large.Store(o.debt.bytes >= FlushBytes)
 	ok := o.write(o.buf)
 	o.empty(kept)
 	return ok
@@ -114,7 +113,6 @@ func (o *Output) send(kept int) bool {
 // empty forgets the replies in memory, and keeps a buffer of up to some bytes.
 func (o *Output) empty(kept int) {
 	o.SetUnsent(0)
-	o.debt.bytes = 0
 	o.seenAt = 0
 	o.endLoan()
 	if cap(o.buf) > kept {
@@ -129,7 +127,6 @@ func (o *Output) trySend() bool {
 		n, _ := o.conn.raw.WriteNow(o.buf) // the next write meets the error again
 		o.conn.countWrite(n)
 		o.buf = o.buf[:copy(o.buf, o.buf[n:])]
-		o.debt.bytes = min(o.debt.bytes, len(o.buf))
 	}
 	return len(o.buf) == 0
 }

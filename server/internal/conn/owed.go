@@ -12,15 +12,14 @@ import (
 // the rest of the pipeline, because many libraries drop all replies of a broken one, and until the socket has delivered these replies.
 //
 // Such a client gives way without losing its connection. Its replies move to the spool (staged.go), and its large reads wait
-// unexecuted ([Output.FitsReads]). So only the replies of writes that the spool cannot take may still end it.
+// unexecuted ([Output.FitsReads]). Replies that the spool cannot take are stuck in memory, and at twice the limit they hold back all
+// writes that return values. Only stuck replies beyond [Pool.Overflow] end a connection: the member could execute nothing more.
 
 // debt is what a connection knows about the replies of its writes.
 type debt struct {
 	open      atomic.Bool  // the present pipeline has a write
 	pipelines atomic.Int64 // the finished ones with a write
 	delivered atomic.Int64 // the first of these, whose replies have left the socket
-	bytes     int          // of the replies of writes in the buffer
-	large     atomic.Bool  // the present or last send has FlushBytes of these
 }
 
 // Owe begins a debt. The service calls it for each write that arrives.
@@ -29,9 +28,6 @@ func (o *Output) Owe() {
 		o.debt.open.Store(true)
 	}
 }
-
-// CountWriteReply notes that some of the appended bytes answer a write.
-func (o *Output) CountWriteReply(bytes int) { o.debt.bytes += bytes }
 
 // endPipeline follows the last reply to all commands that have arrived.
 func (d *debt) endPipeline() {
@@ -99,37 +95,49 @@ type shortage struct {
 	now          time.Duration
 	congested    bool // a client need not be writing: it may keep its replies until the member has executed its next command
 	total, limit int64
-	stuck        int64 // the part of total that clients with a debt are being sent, so that the spool has not taken it
+	stuck        int64 // the part of total that stalled clients with a debt are being sent, so that the spool has not taken it
+	overflow     int64
 }
 
-// stalled reports whether a client has not read its replies for some time.
-func (s *shortage) stalled(v victim, patience time.Duration) bool {
+// stalled reports whether a client has not read its replies for SlowTime.
+func (s *shortage) stalled(v victim) bool {
 	since := v.Out.writing.Load()
-	return s.congested || since != 0 && s.now-time.Duration(since) >= patience
+	return s.congested || since != 0 && s.now-time.Duration(since) >= SlowTime
 }
 
-// ends reports whether a client must lose its connection. That of one with a debt needs a spool without space.
+// ends reports whether a client must lose its connection.
 func (s *shortage) ends(v victim) bool {
-	switch {
-	case !v.owed:
-		return s.total >= s.limit/2 && s.stalled(v, SlowTime)
-	case s.stuck >= 2*s.limit:
-		return s.stalled(v, SlowTime)
+	if v.owed {
+		return s.stuck > s.overflow && s.stalled(v)
 	}
-	return s.stuck >= MostOf(s.limit) && v.Out.debt.large.Load() && s.stalled(v, owedTime)
+	return s.total >= s.limit/2 && s.stalled(v)
+}
+
+// WrittenOff returns the bytes of stuck replies that do not count toward [Pool.UnsentLimit], so that other clients keep half of it.
+func (p *Pool) WrittenOff() int64 {
+	stuck := p.stuck.Load()
+	if stuck == 0 {
+		return 0
+	}
+	return max(min(stuck, p.Owed())-p.UnsentLimit()/2, 0)
 }
 
 // closeSlow disconnects slow clients when unsent replies take most of their memory limit.
 func (p *Pool) closeSlow(now time.Duration, congested bool) {
-	s := shortage{now: now, congested: congested, total: p.Unsent.Load(), limit: p.UnsentLimit()}
+	s := shortage{now: now, congested: congested, total: p.Unsent.Load(), limit: p.UnsentLimit(), overflow: p.Overflow()}
 	if s.total < MostOf(s.limit) {
+		p.stuck.Store(0)
 		return
 	}
 	victims := p.victims(func(c *Conn) int64 { return c.Out.unsent.Load() })
 	for _, v := range victims {
-		if v.owed && s.stalled(v, 0) {
+		if v.owed && s.stalled(v) {
 			s.stuck += v.bytes
 		}
+	}
+	p.stuck.Store(s.stuck)
+	if s.total-p.WrittenOff() < MostOf(s.limit) && s.total <= s.overflow {
+		return
 	}
 	closed, owed := 0, 0
 	for _, v := range victims {

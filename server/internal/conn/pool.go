@@ -67,6 +67,7 @@ type Pool struct {
 	unsentLimit func() int64
 	batches     atomic.Int64 // the shares of large batches; see batches.go
 	owed        atomic.Int64 // the part of Unsent of the clients with a debt; see owed.go
+	stuck       atomic.Int64 // the part of owed of stalled clients, at the last sweep
 	partial     partialCommands
 	spool       spool
 	pushed      *push.Memory

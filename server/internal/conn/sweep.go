@@ -17,14 +17,18 @@ import (
 const (
 	// SlowTime is the time that every client gets to read its replies.
 	SlowTime = time.Second
-	// owedTime takes its place for the replies of executed writes, unless the member is far above its limit.
-	owedTime = 5 * SlowTime
 	// congestionChecks is the number of times in SlowTime that a congested member looks for slow clients.
 	congestionChecks = 8
 )
 
 // UnsentLimit returns the memory for the unsent replies of all clients.
 func (p *Pool) UnsentLimit() int64 { return p.unsentLimit() }
+
+// overflowSlack is the part of [Pool.Overflow] that does not depend on --max-memory.
+const overflowSlack = 32 << 20
+
+// Overflow returns the bytes of unsent replies above which those of writes congest the member.
+func (p *Pool) Overflow() int64 { return 2*p.UnsentLimit() + overflowSlack }
 
 // Owed returns the bytes of the unsent replies of the clients with a debt; see [Output.Owes].
 func (p *Pool) Owed() int64 { return p.owed.Load() }

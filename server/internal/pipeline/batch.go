@@ -307,7 +307,7 @@ func (b *batch) submit(r *replica.Replica) {
 	}
 	unsent := &b.member.unsent
 	if b.kind == writes && b.held > 0 && unsent.overdrawn() || b.awaitsMemory() || b.starves() {
-		unsent.parked = append(unsent.parked, b)
+		unsent.park(b)
 		return
 	}
 	afterWrite := b.wrote && b.kind == reads

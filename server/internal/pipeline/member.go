@@ -148,7 +148,7 @@ func NewMember(env Env, r *reserve.Reserve) *Member {
 	m := &Member{Env: env, forecast: forecast.New()}
 	m.noteScript = m.forecast.Note
 	m.timeouts = timeouts{loop: env.Node, pending: make(map[time.Duration]*timeout)}
-	m.unsent = unsentReplies{limit: env.Pool.UnsentLimit, batch: batchValues(env.Options)}
+	m.unsent = unsentReplies{limit: env.Pool.UnsentLimit, overflow: env.Pool.Overflow, batch: batchValues(env.Options)}
 	m.waiting = r.Open(func() int64 { return m.Dispatcher.Waiters.Bytes() }, min(leastAccount, env.Options.MaxMemoryBytes/8))
 	// Long reads never overdraw their limit, so they may have twice as much.
 	reading := r.Open(func() int64 { return m.readers.Working() }, leastReaders)

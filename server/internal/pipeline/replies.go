@@ -110,7 +110,6 @@ func (w *Replies) complete(req *request, now time.Duration) {
 	w.count(req, now, w.out.Len()-start, command.IsError(req.reply))
 	req.reply = nil
 	if req.Write {
-		w.out.CountWriteReply(w.out.Len() - start)
 		w.wrote = max(w.wrote, req.slot)
 	}
 }

@@ -19,21 +19,19 @@ import (
 // The replies of chosen writes cannot wait, and one push may serve thousands of waiters. If they
 // overflow the memory, the member is congested: it executes nothing until they have left.
 type unsentReplies struct {
-	limit func() int64
-	batch int64 // bytes of the values that the writes of one batch may return
+	limit, overflow func() int64
+	batch           int64 // bytes of the values that the writes of one batch may return
 	// coversData is true while all data is far smaller than that. Any goroutine may read it.
 	coversData atomic.Bool
 
-	congested bool
-	allow     replica.Allowance // for the replies of the current turn
-	granted   int64             // the limit at its beginning
-	parked    []*batch
-	reserved  int64 // for the replies of writes that are under way; see window.go
-	grown     bool  // a write has got a large reply in this turn
+	congested  bool
+	allow      replica.Allowance // for the replies of the current turn
+	granted    int64             // the limit at its beginning
+	writtenOff int64             // [conn.Pool.WrittenOff] at that time
+	parked     []*batch
+	reserved   int64 // for the replies of writes that are under way; see window.go
+	grown      bool  // a write has got a large reply in this turn
 }
-
-// overflowSlack is the part of [unsentReplies.overflow] that does not depend on --max-memory.
-const overflowSlack = 32 << 20
 
 // batchValues returns the most bytes of the values that one batch of writes returns. A batch counts
 // each value with the limit of feature level 0.1, so that pops share it at every --max-memory.
@@ -54,7 +52,8 @@ func (u *unsentReplies) turn(r *replica.Replica, pool *conn.Pool) {
 		u.coversData.Store(covers)
 	}
 	u.granted = u.limit()
-	u.allow, u.grown = replica.Allowance{Bytes: int(u.granted - total)}, false
+	u.writtenOff = pool.WrittenOff()
+	u.allow, u.grown = replica.Allowance{Bytes: int(u.granted - total + u.writtenOff)}, false
 	if u.allow.Bytes <= 0 || len(u.parked) == 0 {
 		return
 	}
@@ -67,10 +66,27 @@ func (u *unsentReplies) turn(r *replica.Replica, pool *conn.Pool) {
 
 // overdrawn reports whether unsent replies exceed twice the limit. The replies to writes
 // cannot be refused, so writes that return values wait in parked then.
-func (u *unsentReplies) overdrawn() bool { return int64(u.allow.Bytes) <= -u.granted }
+func (u *unsentReplies) overdrawn() bool { return int64(u.allow.Bytes)-u.writtenOff <= -u.granted }
 
-// overflow returns the bytes of unsent replies above which those of writes congest the member.
-func (u *unsentReplies) overflow() int64 { return 2*u.limit() + overflowSlack }
+var writeLacksMemory = resp.AppendError(nil, "ERR this command was not executed, because slow clients hold the memory for replies, "+
+	"and the disk has no space for these: free disk space, or use CLIENT KILL on the clients with the largest omem")
+
+// park lets a batch wait for memory. Replies that are stuck may never leave, so a write that waits for them gets an error
+// after readPatience, and so do the later writes of its batch.
+func (u *unsentReplies) park(b *batch) {
+	stuck := b.kind == writes && u.writtenOff > 0 && u.overdrawn()
+	if stuck && b.starvedAt == 0 {
+		b.starvedAt = b.member.Node.Uptime()
+	}
+	if !stuck || !b.lostPatience() {
+		u.parked = append(u.parked, b)
+		return
+	}
+	first := &b.usePart(1)[0]
+	first.outcome = replica.Done
+	first.reply = writeLacksMemory
+	b.wake(0)
+}
 
 var replyDropped = resp.AppendError(nil, "ERR the command was executed, but the replies of its pipeline take too much memory: "+
 	"send fewer such commands at once, or raise --max-memory")

@@ -57,7 +57,7 @@ func (m *Member) takenByWrites() int64 { return m.Pool.Owed() + m.unsent.reserve
 // awaitsMemory reports whether the next part must wait until other clients have read the replies of their writes.
 func (b *batch) awaitsMemory() bool {
 	mayGrow := b.kind == writes && (b.counted || b.mixed) && b.window.large
-	return mayGrow && b.member.takenByWrites() >= conn.MostOf(b.member.unsent.limit())
+	return mayGrow && b.member.takenByWrites()-b.member.unsent.writtenOff >= conn.MostOf(b.member.unsent.limit())
 }
 
 // openWindow reserves memory for the replies of a part of writes, and stamps the bound on its first counted write.
