@@ -86,8 +86,8 @@ func (n *network) perform(ctx context.Context, c *call) (Value, error) {
 			}
 			continue
 		}
-		if c.unsure && (refusesLogin(v.Err()) || verdict.CodeOf(v.Err()) == codeNoPermission) {
-			return Value{}, c.failure(errors.New(string(v.Str))) // an earlier copy may have had the permission
+		if c.unsure && (refusesLogin(v.Err()) || verdict.Forgotten(v)) {
+			return Value{}, c.failure(errors.New(string(v.Str))) // an earlier copy may meet another state
 		}
 		outcome := verdict.Of(v)
 		if c.moving != nil && (outcome == verdict.Decided || verdict.CodeOf(v.Err()) == verdict.TryAgain) {

@@ -76,6 +76,12 @@ func TestWriteIsRetriedUntilFinalReply(t *testing.T) {
 		"too many clients":    {[]action{{reply: "-ERR max number of clients reached\r\n", close: true}, ok}, []string{s1 + "#1", s1 + "#1"}, nil, ""},
 		"disk full":           {[]action{fails("MISCONF x"), ok}, []string{s1 + "#1"}, client.ErrorReply("MISCONF x"), ""},
 		"disk full, unsure":   {[]action{lost, fails("MISCONF x"), ok}, []string{s1 + "#1", s1 + "#1", s1 + "#1"}, nil, ""},
+		"memory full":         {[]action{fails("OOM x")}, []string{s1 + "#1"}, client.ErrorReply("OOM x"), ""},
+		"memory full, unsure": {[]action{lost, fails("OOM x")}, []string{s1 + "#1", s1 + "#1"}, client.ErrUnknownOutcome, "OOM x"},
+		"read-only, unsure":   {[]action{lost, fails("READONLY x")}, []string{s1 + "#1", s1 + "#1"}, client.ErrUnknownOutcome, "READONLY x"},
+		"discarded, unsure": {
+			[]action{lost, fails("EXECABORT Transaction discarded because of: NOREPLICAS x")}, []string{s1 + "#1", s1 + "#1"}, client.ErrUnknownOutcome, "NOREPLICAS x",
+		},
 		"refused":             {[]action{fails("ERR syntax error")}, []string{s1 + "#1"}, client.ErrorReply("ERR syntax error"), ""},
 		"too long":            {[]action{fails("ERR argument of 9 bytes exceeds the limit of 8 bytes (--max-value-bytes)")}, []string{s1 + "#1"}, client.ErrorReply("ERR argument of 9 bytes exceeds the limit of 8 bytes (--max-value-bytes)"), ""},
 		"too long, unsure":    {[]action{lost, fails("ERR x (--max-value-bytes)"), ok}, []string{s1 + "#1", s1 + "#1", s1 + "#1"}, nil, ""},

@@ -338,6 +338,9 @@ func (d *delivery) judge(cmd *forwardedCommand, v resp.Value, overtaken bool) (a
 	}
 	switch verdict.Of(v) {
 	case verdict.Decided:
+		if cmd.unsure && verdict.PrecedesLog(v) {
+			return unknownResult(d.last), true
+		}
 		return v, true
 	case verdict.Refused:
 		if cmd.unsure && overtaken {

@@ -146,6 +146,20 @@ func TestRefusedWriteDoesNotFollowALaterOne(t *testing.T) {
 	})
 }
 
+func TestARefusalBeforeTheLogHidesNoEarlierCopy(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		const lost, refused = "", "-NOREPLICAS x\r\n"
+		for want, script := range map[string][]string{"NOREPLICAS": {refused}, "UNKNOWNRESULT": {lost, refused}} {
+			leader := fakeLeader(t, func(string) string {
+				reply := script[0]
+				script = script[1:]
+				return reply
+			})
+			require.Regexp(t, "^"+want, forwardTo(t, leader, "INCR n")[0])
+		}
+	})
+}
+
 func TestLinkThatIsOutOfStepIsDropped(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		for _, stray := range []string{">2\r\n+invalidate\r\n_\r\n", "+stray\r\n"} {

@@ -76,6 +76,26 @@ func Of(v resp.Value) Verdict {
 	return Decided
 }
 
+// PrecedesLog reports whether a leader may have given a [Decided] refusal without looking at the command's session.
+// It then tells nothing about an earlier copy.
+func PrecedesLog(v resp.Value) bool {
+	return CodeOf(v.Err()) == "NOREPLICAS" || v.Err() != nil && strings.HasPrefix(string(v.Str), "OOM not executed: the command is too large")
+}
+
+// Forgotten reports whether the session of a user may not remember a [Decided] refusal, because its reason can pass.
+// An earlier copy that is still on its way may then be executed.
+func Forgotten(v resp.Value) bool {
+	if v.Err() == nil {
+		return false
+	}
+	reason := strings.TrimPrefix(string(v.Str), "EXECABORT Transaction discarded because of: ")
+	switch code, _, _ := strings.Cut(reason, " "); code {
+	case "OOM", "NOREPLICAS", "READONLY", "NOPERM", Misconf:
+		return Of(v) == Decided
+	}
+	return false
+}
+
 // CodeOf returns the code of the error reply in err, or nothing.
 func CodeOf(err error) string {
 	var reply resp.ErrorReply
