@@ -8,6 +8,7 @@ import (
 	"diskv/internal/sys/iolock"
 	"diskv/internal/sys/quarantine"
 	"diskv/internal/sys/vfs"
+	"diskv/paxos"
 	"diskv/replica"
 	"diskv/snapshot"
 	"diskv/wal"
@@ -38,6 +39,11 @@ type Healing struct {
 // Heal returns the healing of a directory with its open log. It touches no file yet.
 func (d *Dir) Heal(old *wal.Log, found *Damage) *Healing {
 	return &Healing{dir: d, old: old, found: found}
+}
+
+// UnsoundSnapshot returns the finding for [replica.Output.UnsoundSnapshot].
+func (d *Dir) UnsoundSnapshot(slot paxos.Slot) *Damage {
+	return &Damage{File: snapshot.Path(d.snapshotPath(), uint64(slot)), Reason: "it names a damaged value file, and other members need a copy"}
 }
 
 // Seal closes the old log; see [wal.Log.Seal]. It should follow the finding soon, and may run beside Write.

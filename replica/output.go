@@ -80,6 +80,9 @@ type Output struct {
 	// Heal requests new files in place of all others, after [Replica.FilesDamaged]. Healed answers.
 	Heal *HealTask
 
+	// UnsoundSnapshot, if not zero, is the slot of a snapshot that names a damaged value file. The driver treats it as a damaged file.
+	UnsoundSnapshot paxos.Slot
+
 	// ProbeDisk requests a small write and its fsync, which must not wait behind other work. DiskProbed answers.
 	ProbeDisk bool
 

@@ -279,6 +279,9 @@ func (m *member) queueTasks(out Output) {
 			m.r.JobDone(job)
 		})
 	}
+	if out.UnsoundSnapshot != 0 {
+		task(m.findDamage)
+	}
 	if out.Heal != nil {
 		task(func() { m.writeHealed(out.Heal) })
 	}

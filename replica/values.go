@@ -37,6 +37,7 @@ type values struct {
 	kept   keptSnapshots
 
 	quarantined quarantinedState
+	unsound     unsoundSnapshot
 
 	upkeepReader batchReader // scratch memory
 
@@ -441,6 +442,11 @@ func (r *Replica) tickValues() {
 	}
 	if v.kept.active && !v.keepsForPeer() {
 		r.dropCovered()
+	}
+	waitsForSlot := r.leading && v.spills.Unsound && !r.healing.active && r.core.Commit() == r.snapshots.newest.Slot
+	if due := v.unsound.due(now, r.opts.electionTimeout(), waitsForSlot); due {
+		v.spills.Unsound = false
+		r.out.UnsoundSnapshot = r.snapshots.newest.Slot
 	}
 	needsSlot := r.keptLog.lacksProof(r.core, r.others())
 	if r.snapshots.taking == nil && v.wantsSnapshot(&r.snapshots) && (v.needsSnapshot() || !r.deletionHolds.shrinking(r.time())) {

@@ -161,6 +161,24 @@ func TestBusyFollowersChooseASlotForASoundSnapshot(t *testing.T) {
 	require.Greater(t, lead.r.snapshots.newest.Slot, unsound)
 }
 
+func TestLeaderReplacesAnUnsoundSnapshotWithoutANewSlot(t *testing.T) {
+	g := coldGroup(t, 3)
+	lead := g.leader()
+	lead.r.TakeSnapshot()
+	g.run(time.Second)
+	unsound := lead.r.snapshots.newest.Slot
+	delete(lead.snapshots, unsound)
+	for _, m := range g.followers() {
+		m.slow = true // like members that wait for that snapshot, they answer and give no vote
+	}
+
+	lead.disk().Level = cold.Due
+	lead.disk().Next = cold.Result{Released: 1, ReleasedDamaged: true}
+	g.run((unsoundPatience + 2) * lead.r.opts.electionTimeout())
+	require.Equal(t, unsound, lead.r.Applied())
+	require.Contains(t, lead.snapshots, unsound)
+}
+
 func TestMemberThatWaitsForACopyVotesWithinItsMemory(t *testing.T) {
 	g := coldGroup(t, 3)
 	lead, m, down := g.leader(), g.followers()[0], g.followers()[1]

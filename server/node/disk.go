@@ -81,6 +81,9 @@ func (n *Node) carryOutDisk(out replica.Output) {
 	if out.Heal != nil {
 		n.heal(*out.Heal)
 	}
+	if slot := out.UnsoundSnapshot; slot != 0 {
+		n.guard.Report(n.guard.Files(), n.dir.UnsoundSnapshot(slot))
+	}
 	log := n.log // a repair may replace it before a worker runs
 	if content := out.Peers; content != nil {
 		n.disk.do(func() {

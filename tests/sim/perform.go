@@ -52,6 +52,7 @@ func (n *node) perform(output replica.Output) {
 	add(len(out.Fetches) > 0, func(n *node) { each(n.out.Fetches, n.runJob) })
 	add(out.Spill != nil, func(n *node) { n.runJob(n.out.Spill) })
 	add(out.Heal != nil, func(n *node) { n.heal(n.out.Heal) })
+	add(out.UnsoundSnapshot != 0, func(n *node) { n.put(n.findDamage) })
 	add(out.ProbeDisk, (*node).probeDisk)
 	add(out.Verify != 0, func(n *node) { n.verify(n.out.Verify) })
 	add(out.DiscardQuarantine, (*node).discardQuarantine)
