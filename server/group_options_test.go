@@ -178,6 +178,11 @@ func TestOptionsOutlastRestartsAndChangeOnPurpose(t *testing.T) {
 		require.Equal(t, `["archive" "" "databases" "40"]`, c.do("CONFIG GET archive databases"), "only a changed flag counts")
 		g.awaitInfo(0, "overridden_archive:"+first)
 		g.awaitInfo(0, "archive_enabled:0")
+
+		c = restart(func(o *server.Options) { o.Databases, o.SentinelName = 16, "other" })
+		g.awaitInfo(0, "options_stored:archive archive-retention databases sentinel-name")
+		g.awaitInfo(0, "overridden_databases:16")
+		require.Equal(t, []string{"OK", `"1"`}, c.pipeline("SELECT 20", "GET a"), "no flag hides keys")
 	})
 }
 

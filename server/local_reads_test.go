@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"regexp"
 	"strconv"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -60,6 +61,11 @@ func TestLocalReadsSeeEveryWrite(t *testing.T) {
 				require.Equal(t, fmt.Sprintf(`"%d"`, n), c.do("GET n"))
 			}
 		}
+
+		require.Eventually(t, func() bool {
+			clients[0].do("GET n")
+			return strings.Contains(clients[0].text("INFO diskv"), "read_mode:lease")
+		}, patience, time.Millisecond)
 
 		leader, stopped := g.leader(), g.follower()
 		returned.Store(0)

@@ -12,6 +12,9 @@ import "slices"
 //
 // So one member's slip changes nothing, and members that never agreed keep their flags.
 type Poll struct {
+	// Refuses, if not nil, names the edits that must wait. The flags then stay overridden.
+	Refuses func(Edit) bool
+
 	agreed Values // the last unanimous value of each option; empty: none
 }
 
@@ -19,8 +22,10 @@ type Poll struct {
 // member calls it, because each may lead when another one begins to differ.
 func (p *Poll) Next(s *Stored, voters []Flags) (e Edit, due bool) {
 	for o := range flagged {
-		if value, cause := p.decide(o, s, voters); cause != 0 && !due {
-			e, due = Edit{Cause: cause, Option: o, Value: value}, true
+		value, cause := p.decide(o, s, voters)
+		next := Edit{Cause: cause, Option: o, Value: value}
+		if cause != 0 && !due && (p.Refuses == nil || !p.Refuses(next)) {
+			e, due = next, true
 		}
 	}
 	return e, due

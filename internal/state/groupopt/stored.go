@@ -29,7 +29,8 @@ func (s *Stored) Has() Set { return s.has }
 func (s *Stored) InForce(own *Flags, onlyVoter bool) Values {
 	v := own.Values
 	for o := range Count {
-		if s.has.Has(o) && (!onlyVoter || !own.Named.Has(o) || v[o] == s.flags[o]) {
+		mayHideKeys := o == Databases && v.Databases() < s.values.Databases() // see [Poll.Refuses]
+		if s.has.Has(o) && (!onlyVoter || mayHideKeys || !own.Named.Has(o) || v[o] == s.flags[o]) {
 			v[o] = s.values[o]
 		}
 	}

@@ -26,6 +26,8 @@ type Directive struct {
 	Line int    // from 1
 	Name string // in lower case
 	Args []string
+
+	comment string // at the end of the line, with the blank before it
 }
 
 // Errorf returns an error that names the place of the directive. No argument may be a secret.

@@ -79,14 +79,14 @@ func TestIncludes(t *testing.T) {
 }
 
 func TestRewriteKeepsTheRest(t *testing.T) {
-	path := write(t, filepath.Join(t.TempDir(), "real"), "# note\r\nhz 1\r\ninclude x\r\nold 1\r\nOLD 2\r\nport 1\r\n")
+	path := write(t, filepath.Join(t.TempDir(), "real"), "# note\r\nhz 1\r\ninclude x\r\nold 1\r\nOLD 2 # why\r\nport 1\r\n")
 	require.NoError(t, os.Symlink(path, path+".link"))
 	require.NoError(t, conf.Rewrite(path+".link", []conf.Change{
 		{Names: []string{"new", "old"}, Args: []string{"a b", ""}}, {Names: []string{"hz"}, Args: []string{"2"}},
 	}, func(conf.Directive) []string { return nil }))
 	content, err := os.ReadFile(path)
 	require.NoError(t, err)
-	require.Equal(t, "# note\r\ninclude x\r\nnew \"a b\" \"\"\r\nport 1\r\nhz 2\r\n", string(content))
+	require.Equal(t, "# note\r\ninclude x\r\nnew \"a b\" \"\" # why\r\nport 1\r\nhz 2\r\n", string(content))
 	info, err := os.Stat(path)
 	require.NoError(t, err)
 	require.EqualValues(t, 0o640, info.Mode())

@@ -39,12 +39,13 @@ func parse(file, content string, bare bool) (all []Directive, _ error) {
 		if line == "" || line[0] == '#' {
 			continue
 		}
-		words, err := split(line, bare)
+		words, comment, err := split(line, bare)
 		if err != nil {
 			problems.Add(d.Errorf("%w", err))
 			continue
 		}
 		d.Name, d.Args = strings.ToLower(words[0]), words[1:]
+		d.comment = comment
 		all = append(all, d)
 	}
 	return all, problems.Err()
@@ -59,7 +60,7 @@ var (
 const blanks = " \t\v\f"
 
 // split returns the words of a line that is not empty. A lone # after a value begins a comment.
-func split(line string, bare bool) (words []string, err error) {
+func split(line string, bare bool) (words []string, comment string, err error) {
 	if end := strings.IndexFunc(line, unicode.IsSpace); end > 0 { // a web page has a no-break space there
 		line = line[:end] + " " + strings.TrimLeftFunc(line[end:], unicode.IsSpace)
 	}
@@ -69,21 +70,21 @@ func split(line string, bare bool) (words []string, err error) {
 		line = line[len(word):]
 		switch {
 		case word == "#" && len(words) > 1:
-			return words, nil
+			return words, " #" + line, nil
 		case strings.ContainsRune("“”„‘’", []rune(word)[0]):
-			return nil, errCurly
+			return nil, "", errCurly
 		case word[0] != '"' && word[0] != '\'' && strings.ContainsFunc(word, isWideBlank):
-			return nil, errBlank
+			return nil, "", errBlank
 		case quoted:
 			parts, ok := resp.SplitInline([]byte(word))
 			if !ok || len(parts) != 1 {
-				return nil, errQuote
+				return nil, "", errQuote
 			}
 			word = string(parts[0])
 		}
 		words = append(words, word)
 	}
-	return words, nil
+	return words, "", nil
 }
 
 // isWideBlank reports whether a character looks like a blank, but would join two words.

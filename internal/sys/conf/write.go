@@ -36,16 +36,17 @@ func Rewrite(path string, changes []Change, respell func(Directive) []string) er
 	}
 	for _, d := range directives {
 		if args := respell(d); args != nil {
-			lines[d.Line-1] = lineOf(d.Name, args)
+			lines[d.Line-1] = lineOf(d.Name, args) + d.comment
 		}
 	}
 	const dropped = "\x00" // Parse refuses such a line
 	for _, c := range changes {
-		at := -1
+		at, comment := -1, ""
 		for _, d := range directives {
 			switch {
 			case slices.Contains(c.Names, d.Name):
 				at, lines[d.Line-1] = d.Line-1, dropped
+				comment = d.comment
 			case d.Name == "include":
 				at = -1
 			}
@@ -53,7 +54,7 @@ func Rewrite(path string, changes []Change, respell func(Directive) []string) er
 		if at < 0 {
 			at, lines = len(lines), append(lines, "")
 		}
-		lines[at] = lineOf(c.Names[0], c.Args)
+		lines[at] = lineOf(c.Names[0], c.Args) + comment
 	}
 	end := "\n"
 	if strings.Contains(content, "\r\n") {

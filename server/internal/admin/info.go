@@ -468,7 +468,11 @@ func (s *Service) infoDiskv(w *strings.Builder, st node.Status) {
 		field(w, "leader_address", s.Router.PeerAddr(st.Leader))
 	}
 	field(w, "ballot", st.Ballot)
-	field(w, "read_mode", "quorum") // the release before 0.1 also had "lease"
+	readMode := "quorum"
+	if st.Lease.Until != 0 {
+		readMode = "lease"
+	}
+	field(w, "read_mode", readMode)
 	field(w, "slot_commit", st.Commit)
 	field(w, "slot_applied", st.Applied)
 	field(w, "slot_last", st.Last)
