@@ -159,6 +159,22 @@ func TestAPipelineThatIsSentBeforeAnyReadEnds(t *testing.T) {
 	}
 }
 
+func TestAPipelineThatWasReadAheadSharesItsSlots(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		const pairs, size = 300, 40_000
+		g := startGroup(t, 1)
+		pair := fmt.Sprintf("*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$%d\r\n%s\r\nGET k\r\n", size, strings.Repeat("v", size))
+		slots := g.slotsOf(0, func() {
+			replies := sendAllFirst(t, g, strings.Repeat(pair, pairs))
+			for range 2 * pairs {
+				require.NoError(t, nextReply(t, replies).Err())
+			}
+		})
+		require.Less(t, slots, int64(pairs/10))
+	})
+}
+
 func TestAWatchedTransactionSendsALongReplyInParts(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {

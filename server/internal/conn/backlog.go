@@ -68,8 +68,8 @@ func (l *backlog) drop(b []byte) {
 	l.tail = append(joined[:0], joined[max(len(joined)-len(commandStart)+1, 0):]...)
 }
 
-// read removes the first bytes. Behind the last kept one it returns errCut.
-func (l *backlog) read(b []byte) (n int, err error) {
+// Read removes the first bytes. Behind the last kept one it returns errCut.
+func (l *backlog) Read(b []byte) (n int, err error) {
 	if len(l.parts) == 0 {
 		return 0, errCut
 	}

@@ -112,7 +112,7 @@ func (in *Input) Read(b []byte) (int, error) {
 		}
 		if in.ahead.pending() {
 			in.filled = true // the socket is unknown
-			return in.ahead.read(b)
+			return in.ahead.Read(b)
 		}
 		in.spools = false
 		in.buffered.Store(int64(in.reader.Buffered()))
@@ -299,14 +299,18 @@ func (in *Input) Farewell(err error) string {
 // gather reads on in a pipeline that is longer than the client's buffer, so that its writes
 // share one fsync. It takes only bytes that have arrived, and reports whether there were any.
 func (in *Input) gather() bool {
-	// Only [Input.Read] counts large commands, and keeps the order of bytes that were read ahead.
-	if !in.mayHaveMore() || in.reader.Held()+in.queued > gatheredCommand || in.ahead.pending() {
+	// Only [Input.Read] counts large commands.
+	if !in.mayHaveMore() || in.reader.Held()+in.queued > gatheredCommand {
 		return false
 	}
 	if in.exceedsLimit(0) || in.pool.stopping.Load() {
 		return false
 	}
 	in.conn.DelayPolling()
+	if in.ahead.pending() { // the next ordinary read meets an error again
+		in.filled = true
+		return in.reader.Fill(&in.ahead) == nil
+	}
 	return in.reader.Fill(arrivedReader{in.conn}) == nil
 }
 

@@ -95,11 +95,11 @@ func TestABacklogKeepsItsOrderAndCountsDroppedCommands(t *testing.T) {
 	require.Equal(t, 3, l.dropped)
 	buf := make([]byte, 8)
 	for _, want := range "abcd" {
-		n, err := l.read(buf)
+		n, err := l.Read(buf)
 		require.NoError(t, err)
 		require.Equal(t, string(want), string(buf[:n]))
 	}
-	_, err := l.read(buf)
+	_, err := l.Read(buf)
 	require.ErrorIs(t, err, errCut)
 	require.Zero(t, l.size()+l.account.Load())
 }
