@@ -70,6 +70,7 @@ func TestNoPathLosesTheReplyOfAPop(t *testing.T) {
 		"in a script":           `EVAL "return redis.call('LPOP',KEYS[1])" 1 {q}, GET {q}doc, CLIENT ID`,
 		"forwarded":             "LPOP {q}, GET {q}doc",
 		"forwarded, blocking":   "BLPOP {q} 1, GET {q}long",
+		"forwarded, long":       "MULTI, GET {q}doc, LPOP {q}, EXEC, INCR {q}n",
 		"forwarded, in a MULTI": "MULTI, LPOP {q}, EXEC, GET {q}doc",
 	} {
 		for disk, option := range map[string]func(*server.Options){"spool": withSpool, "no spool": withoutSpool} {

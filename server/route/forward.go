@@ -19,7 +19,7 @@ func (rt *Router) Forward(commands []*kv.Prepared, yield func(i int, reply resp.
 	rt.ForwardInParts(commands, nil, yield)
 }
 
-// ForwardInParts is Forward, but passes the long replies of reads to relay, unless that is nil.
+// ForwardInParts is Forward, but passes long replies to relay, unless that is nil.
 func (rt *Router) ForwardInParts(commands []*kv.Prepared, relay func(i int, reply *LongReply), yield func(i int, reply resp.Value)) {
 	cmds := make([]forwardedCommand, len(commands))
 	for i, p := range commands {
@@ -28,9 +28,9 @@ func (rt *Router) ForwardInParts(commands []*kv.Prepared, relay func(i int, repl
 	rt.forward(cmds, relay, yield)
 }
 
-// ForwardFresh is Forward for a write in a session of its client, which has sent no other copy and no later write. It may then have a trial.
-func (rt *Router) ForwardFresh(write *kv.Prepared, yield func(i int, reply resp.Value)) {
-	rt.forward([]forwardedCommand{{Prepared: write, fresh: true}}, nil, yield)
+// ForwardFresh is ForwardInParts for a write in a session of its client, which has sent no other copy and no later write. It may then have a trial.
+func (rt *Router) ForwardFresh(write *kv.Prepared, relay func(i int, reply *LongReply), yield func(i int, reply resp.Value)) {
+	rt.forward([]forwardedCommand{{Prepared: write, fresh: true}}, relay, yield)
 }
 
 func (rt *Router) forward(cmds []forwardedCommand, relay func(i int, reply *LongReply), yield func(i int, reply resp.Value)) {
@@ -46,8 +46,10 @@ func (rt *Router) forward(cmds []forwardedCommand, relay func(i int, reply *Long
 		}
 		if d.long != nil && done < len(cmds) {
 			relay(done, d.long)
-			done++
-			d.singly = true
+			if answered := d.endLong(cmds[done:]); answered {
+				cmds[done] = forwardedCommand{}
+				done++
+			}
 		}
 		d.long.close()
 		d.long = nil
@@ -59,7 +61,7 @@ func (rt *Router) forward(cmds []forwardedCommand, relay func(i int, reply *Long
 func (d *delivery) halt(cmds []forwardedCommand, answers []resp.Value) []resp.Value {
 	lastRun := -1
 	for i := range cmds {
-		if cmds[i].unsure || cmds[i].Write && i < len(answers) && verdict.Of(answers[i]) != verdict.Again {
+		if cmds[i].unsure || cmds[i].sent || cmds[i].Write && i < len(answers) && verdict.Of(answers[i]) != verdict.Again {
 			lastRun = i
 		}
 	}
@@ -101,6 +103,18 @@ type forwardedCommand struct {
 	encoded []byte       // wire form; nil: not encoded yet
 	fresh   bool         // only this member sends copies under its client's session
 	unsure  bool         // the group may have executed a copy
+	sent    bool         // the same for a write whose reply is long, or waits behind a long one
+}
+
+// passage returns the way of the reply, if long ones are relayed.
+func (f *forwardedCommand) passage() passage {
+	switch {
+	case !f.Write:
+		return longRead
+	case f.Values > 0:
+		return longWrite
+	}
+	return asValue
 }
 
 // movesCursor reports a read that must not be repeated, because it would then skip a page. It travels alone.
@@ -116,8 +130,8 @@ func newForwardLinks(name string) *outbound {
 	return o
 }
 
-// parsedValueMemory is the part of --max-memory that allows one value in the reply to a forwarded
-// write. It is several times the size of a parsed value.
+// parsedValueMemory is the part of --max-memory that allows one value in a reply that is
+// not relayed in parts. It is several times the size of a parsed value.
 const parsedValueMemory = 1 << 10
 
 // maxIdleForwardLinks is the maximum number of idle connections to one member. Each
@@ -139,9 +153,11 @@ type delivery struct {
 	hops   int           // hints followed without a pause
 	last   string        // failure of the last attempt
 
-	relays bool       // reads may get a long reply
-	long   *LongReply // of the command after the last answers; nil: none
-	singly bool       // reads leave one by one, because a long reply cuts off the later ones
+	relays  bool       // commands may get a long reply
+	long    *LongReply // of the command after the last answers; nil: none
+	open    *LongReply // a finished one, whose link has the next replies; nil: none
+	repeats int        // of long replies that broke off
+	singly  bool       // reads leave one by one, because a long reply cuts off the later ones
 }
 
 const (
@@ -158,6 +174,12 @@ func (d *delivery) progress() {
 
 // next returns the final answers of at least the first command, or begins its long reply.
 func (d *delivery) next(cmds []forwardedCommand) []resp.Value {
+	if d.open != nil {
+		if answers := d.resume(cmds); len(answers) > 0 || d.long != nil {
+			d.release(cmds[:len(answers)])
+			return answers
+		}
+	}
 	for {
 		view := d.router.View()
 		addr, n, refusal := d.destination(cmds)
@@ -265,17 +287,22 @@ func (d *delivery) attempt(addr string, cmds []forwardedCommand) []resp.Value {
 		d.last = err.Error()
 		return nil
 	}
-	encoded, whole := make([][]byte, len(cmds)), 0
+	encoded, ways := make([][]byte, len(cmds)), make([]passage, len(cmds))
 	for i := range cmds {
 		encoded[i] = cmds[i].encoded
-		if cmds[i].Write || !d.relays {
-			whole = i + 1
+		if d.relays {
+			ways[i] = cmds[i].passage()
 		}
 	}
 	if mayBeTried(cmds, d.router.View()) {
 		encoded[0] = withPrefix(Fresh, encoded[0])
 	}
-	replies, long, err := d.router.forwardLinks.exchangeInParts(ctx, addr, encoded, whole)
+	replies, long, err := d.router.forwardLinks.exchangeInParts(ctx, addr, encoded, ways)
+	return d.review(addr, cmds, replies, long, err)
+}
+
+// review returns the final answers among the results of an exchange.
+func (d *delivery) review(addr string, cmds []forwardedCommand, replies []resp.Value, long *LongReply, err error) []resp.Value {
 	if err != nil {
 		d.last = err.Error()
 	}
@@ -306,19 +333,12 @@ func (d *delivery) attempt(addr string, cmds []forwardedCommand) []resp.Value {
 	if limit := new(resp.LimitError); errors.As(err, &limit) && len(answers) == len(replies) {
 		answers = append(answers, errorValue("ERR the reply of "+addr+" cannot be passed on: "+limit.Error()))
 	}
-	for i := len(answers); i < len(cmds); i++ {
-		cmds[i].unsure = cmds[i].unsure || executed(i)
+	for i := range cmds {
+		open := i >= len(answers) && executed(i)
+		cmds[i].sent = open && d.long != nil
+		cmds[i].unsure = cmds[i].unsure || open && d.long == nil
 	}
 	return answers
-}
-
-// adopt keeps a long reply if it is the next one to be answered. long may be nil.
-func (d *delivery) adopt(long *LongReply, next bool) {
-	if long == nil || !next {
-		long.close()
-		return
-	}
-	d.long, long.silence = long, 2*(d.router.opts.Replica.RequestTimeout+askEvery)
 }
 
 // judge reports whether a reply is the final answer to a command. overtaken means that a

@@ -9,19 +9,35 @@ import (
 	"diskv/internal/redis/resp"
 )
 
-// LongReply is the reply to a forwarded read that is large, or late. It passes this member in parts.
+// LongReply is the reply to a forwarded command that is large, or the late one of a read. It passes this member in parts.
+// A long read cuts off the later replies of its link, because its client may stall. Those behind a write are read afterwards,
+// because a session does not keep every large reply.
 type LongReply struct {
-	links *outbound
-	link  *link
-	parts resp.ReplyParts
-	part  []byte
+	links    *outbound
+	link     *link
+	parts    resp.ReplyParts
+	part     []byte
+	ofWrite  bool
+	finished bool      // its last part has arrived
+	later    []passage // of the replies that the link owes behind this one
 	// reusable means that the link owes no further reply, and still executes writes.
 	reusable bool
 	silence  time.Duration // before the first part; the other member sends [resp.KeepAlive] meanwhile
+
+	repeatable, repeated bool // see Repeat
 }
 
+// passage is the way in which a reply passes this member.
+type passage uint8
+
 const (
-	// wholeReply is the size up to which a forwarded read gets its reply as a value.
+	asValue passage = iota
+	longRead
+	longWrite
+)
+
+const (
+	// wholeReply is the size up to which a forwarded command gets its reply as a value.
 	wholeReply = 256 << 10
 	// replyPart is the size of the later parts.
 	replyPart = 64 << 10
@@ -30,14 +46,21 @@ const (
 )
 
 // readOrBegin reads the next reply, or the beginning of a long one.
-func (l *link) readOrBegin() (resp.Value, *LongReply, error) {
+func (l *link) readOrBegin(way passage) (resp.Value, *LongReply, error) {
+	if way == asValue {
+		v, err := l.in.ReadReply()
+		return v, nil, err
+	}
 	parts := l.in.Parts()
 	first, err := parts.Append(nil, wholeReply)
+	for way == longWrite && err == nil && !parts.Done() && len(first) < wholeReply { // a late reply may yet be a refusal
+		first, err = parts.Append(first, wholeReply)
+	}
 	switch {
 	case err != nil:
 		return resp.Value{}, nil, err
 	case !parts.Done():
-		return resp.Value{}, &LongReply{link: l, parts: parts, part: first}, nil
+		return resp.Value{}, &LongReply{link: l, parts: parts, part: first, ofWrite: way == longWrite}, nil
 	}
 	v, err := resp.NewReplyReader(bytes.NewReader(first), resp.ReplyOptions{Buffer: min(len(first), 4<<10)}).ReadReply()
 	return v, nil, err
@@ -47,10 +70,11 @@ func (l *link) readOrBegin() (resp.Value, *LongReply, error) {
 // during its call. An empty part follows each second of silence.
 func (r *LongReply) Each(yield func(part []byte) bool) error {
 	begun, heard := false, time.Now()
-	r.link.waits = func() bool { return (begun || time.Since(heard) < r.silence) && yield(nil) }
+	r.link.waits = func() bool { return (begun && !r.ofWrite || time.Since(heard) < r.silence) && yield(nil) }
 	for {
 		begun = begun || len(r.part) > 0
-		if !yield(r.part) || r.parts.Done() {
+		r.finished = r.parts.Done()
+		if !yield(r.part) || r.finished {
 			return nil
 		}
 		heard = time.Now()
@@ -60,6 +84,60 @@ func (r *LongReply) Each(yield func(part []byte) bool) error {
 			return err
 		}
 	}
+}
+
+// Repeat asks for the whole reply to a write again, after Each has failed. It returns false if the reply has broken off too often.
+func (r *LongReply) Repeat() bool {
+	r.repeated = r.repeatable
+	return r.repeated
+}
+
+// maxRepeats bounds the calls of Repeat in one delivery.
+const maxRepeats = 3
+
+// adopt keeps a long reply if it is the next one to be answered. long may be nil.
+func (d *delivery) adopt(long *LongReply, next bool) {
+	if long == nil || !next {
+		long.close()
+		return
+	}
+	long.silence = 2 * (d.router.opts.Replica.RequestTimeout + askEvery)
+	long.repeatable = long.ofWrite && d.repeats < maxRepeats
+	d.long = long
+}
+
+// endLong follows the relay of the long reply to the first command. It reports whether that command is answered.
+func (d *delivery) endLong(cmds []forwardedCommand) (answered bool) {
+	long := d.long
+	d.long = nil
+	d.singly = d.singly || !long.ofWrite
+	if long.ofWrite && long.finished && len(long.later) > 0 {
+		long.link.waits = nil
+		d.open = long
+	} else {
+		long.close()
+		for i := range cmds {
+			cmds[i].unsure = cmds[i].unsure || cmds[i].sent
+			cmds[i].sent = false
+		}
+	}
+	if long.repeated {
+		d.repeats++
+		return false
+	}
+	d.release(cmds[:1])
+	return true
+}
+
+// resume is [delivery.attempt] for the commands whose replies follow the long one of a write on its link.
+func (d *delivery) resume(cmds []forwardedCommand) []resp.Value {
+	before := d.open
+	d.open = nil
+	addr := before.link.addr
+	ctx, cancel := d.attemptContext(addr)
+	defer cancel()
+	replies, long, err := before.links.exchangeOn(ctx, before.link, nil, before.later)
+	return d.review(addr, cmds[:len(before.later)], replies, long, err)
 }
 
 // readPatiently reads from the link for as long as its reader waits.
@@ -82,7 +160,7 @@ func (r *LongReply) close() {
 	}
 	l := r.link
 	l.waits = nil
-	if r.reusable && r.parts.Done() && l.in.Buffered() == 0 && l.conn.SetReadDeadline(time.Time{}) == nil {
+	if r.reusable && r.finished && l.in.Buffered() == 0 && l.conn.SetReadDeadline(time.Time{}) == nil {
 		r.links.put(l.addr, l)
 	} else {
 		r.links.drop(l)

@@ -240,24 +240,32 @@ func (o *outbound) call(ctx context.Context, addr string, args [][]byte) (resp.V
 // exchange is like call for several encoded commands that are sent together. With an
 // error it also returns the replies that have arrived.
 func (o *outbound) exchange(ctx context.Context, addr string, cmds [][]byte) ([]resp.Value, error) {
-	replies, _, err := o.exchangeInParts(ctx, addr, cmds, len(cmds))
+	replies, _, err := o.exchangeInParts(ctx, addr, cmds, make([]passage, len(cmds)))
 	return replies, err
 }
 
-// exchangeInParts is exchange, but only the first commands need their replies as a whole. It
-// returns at the first long reply to another one. The caller must close that reply.
-func (o *outbound) exchangeInParts(ctx context.Context, addr string, cmds [][]byte, whole int) ([]resp.Value, *LongReply, error) {
+// exchangeInParts is exchange, with a way for each reply. It
+// returns at the first long reply. The caller must close that reply.
+func (o *outbound) exchangeInParts(ctx context.Context, addr string, cmds [][]byte, ways []passage) ([]resp.Value, *LongReply, error) {
 	l, err := o.liveLink(ctx, addr)
 	if err != nil {
 		return nil, nil, err
 	}
-	replies, long, err := l.roundTripInParts(ctx, cmds, whole)
+	return o.exchangeOn(ctx, l, cmds, ways)
+}
+
+// exchangeOn is exchangeInParts on a given link. Without commands, it reads the replies that the link still owes.
+func (o *outbound) exchangeOn(ctx context.Context, l *link, cmds [][]byte, ways []passage) ([]resp.Value, *LongReply, error) {
+	addr := l.addr
+	replies, long, err := l.roundTripInParts(ctx, cmds, ways)
 	switch stopped := slices.ContainsFunc(replies, stopsWrites); {
 	case err != nil:
 		o.drop(l)
 		return replies, nil, fmt.Errorf("%s: %w", addr, err)
 	case long != nil:
-		long.links, long.reusable = o, !stopped && len(replies)+1 == len(cmds)
+		long.links = o
+		long.later = ways[len(replies)+1:]
+		long.reusable = !stopped && len(long.later) == 0
 	case stopped:
 		if err := o.greet(ctx, l); err != nil {
 			o.drop(l)
@@ -301,12 +309,12 @@ var errOutOfStep = errors.New("the member has sent bytes that answer no command"
 // roundTrip sends commands and reads their replies. After an error, or after the end of
 // ctx, the connection is unusable.
 func (l *link) roundTrip(ctx context.Context, cmds [][]byte) ([]resp.Value, error) {
-	replies, _, err := l.roundTripInParts(ctx, cmds, len(cmds))
+	replies, _, err := l.roundTripInParts(ctx, cmds, make([]passage, len(cmds)))
 	return replies, err
 }
 
 // roundTripInParts is roundTrip for [outbound.exchangeInParts].
-func (l *link) roundTripInParts(ctx context.Context, cmds [][]byte, whole int) (replies []resp.Value, long *LongReply, err error) {
+func (l *link) roundTripInParts(ctx context.Context, cmds [][]byte, ways []passage) (replies []resp.Value, long *LongReply, err error) {
 	l.ctx = ctx
 	if err := l.conn.SetDeadline(time.Time{}); err != nil {
 		return nil, nil, err
@@ -320,14 +328,10 @@ func (l *link) roundTripInParts(ctx context.Context, cmds [][]byte, whole int) (
 	if _, err := buffers.WriteTo(l.conn); err != nil {
 		return nil, nil, err
 	}
-	replies = make([]resp.Value, 0, len(cmds))
-	for i := range cmds {
+	replies = make([]resp.Value, 0, len(ways))
+	for _, way := range ways {
 		var v resp.Value
-		if i < whole {
-			v, err = l.in.ReadReply()
-		} else {
-			v, long, err = l.readOrBegin()
-		}
+		v, long, err = l.readOrBegin(way)
 		if err != nil {
 			return replies, nil, err
 		}

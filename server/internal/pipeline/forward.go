@@ -93,6 +93,7 @@ func (e *executor) forwardPart(reqs []request, overtaken bool) {
 	relay := func(i int, reply *route.LongReply) {
 		e.out.LockWriter()
 		e.replies.begin(&reqs[i])
+		e.replies.noteForwarded(&reqs[i].Prepared)
 		e.replies.relay(&reqs[i], reply)
 		if e.out.Staged() > 0 || !e.out.FitsReads(0) {
 			e.replies.flushStaged()
@@ -105,15 +106,12 @@ func (e *executor) forwardPart(reqs []request, overtaken bool) {
 		if overtaken {
 			reply = route.WithoutRetry(reply)
 		}
-		req.reply, req.away = resp.AppendValue(nil, reply), true
 		e.replies.noteForwarded(&req.Prepared)
-		req.Stats.Forwarded()
-		e.replies.complete(req, e.member.Node.Uptime())
-		e.session.Invalidate(req.keys)
+		e.replies.completeForwarded(req, resp.AppendValue(nil, reply))
 		e.replies.flushIfLarge()
 	}
 	if len(reqs) == 1 && reqs[0].Fresh {
-		e.member.Router.ForwardFresh(commands[0], answer)
+		e.member.Router.ForwardFresh(commands[0], relay, answer)
 		return
 	}
 	e.member.Router.ForwardInParts(commands, relay, answer)

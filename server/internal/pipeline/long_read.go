@@ -10,7 +10,6 @@ import (
 	"diskv/server/internal/cursors"
 	"diskv/server/internal/readers"
 	"diskv/server/node"
-	"diskv/server/route"
 )
 
 // longRead is the part of a request that continues on a view.
@@ -128,29 +127,4 @@ func (m *Member) passNotes(read *kv.LongRead) {
 	if notes := read.TakeNotes(); notes != nil {
 		m.Node.Post(func(r *replica.Replica) { node.StoreOf(r).Settle(notes) })
 	}
-}
-
-// relay passes on the long reply of a forwarded read.
-func (w *Replies) relay(req *request, reply *route.LongReply) {
-	r, from := w.addReader(nil, owedLink) // another member runs the read
-	defer r.End()
-	out, converter := w.newOutflow(r, from), req.Converter()
-	var converted []byte
-	err := reply.Each(func(part []byte) bool {
-		if !w.session.State.RESP3 {
-			converted, _ = converter.Append(converted[:0], part) // the link has checked the frames
-			part = converted
-		}
-		if !out.add(part) {
-			return true
-		}
-		return out.step(0)
-	})
-	if err != nil && out.refusal == "" {
-		out.refusal = "CLUSTERDOWN the read was forwarded, but its reply broke off; try again: " + err.Error()
-	}
-	req.away = true
-	req.Stats.Forwarded()
-	out.end(req)
-	w.session.Invalidate(req.keys)
 }

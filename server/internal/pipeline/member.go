@@ -64,7 +64,7 @@ type Router interface {
 	AwaitFor(*kv.Prepared, time.Duration) route.Destination
 
 	Forward(commands []*kv.Prepared, yield func(int, resp.Value))
-	ForwardFresh(write *kv.Prepared, yield func(i int, reply resp.Value))
+	ForwardFresh(write *kv.Prepared, relay func(int, *route.LongReply), yield func(i int, reply resp.Value))
 	ForwardInParts(commands []*kv.Prepared, relay func(int, *route.LongReply), yield func(int, resp.Value))
 	ForwardBlocking(context.Context, *route.Blocking) (resp.Value, bool)
 	LinkName() string

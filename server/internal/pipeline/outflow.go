@@ -22,7 +22,7 @@ type source uint8
 const (
 	streamed source = iota // each part leaves at once
 	rider                  // a short reply stays in memory, and a longer one becomes an error
-	owedView               // it is streamed after all, and the pool of readers drops it last
+	owedView               // it is streamed after all, and the pool of readers drops it last; also the reply to a forwarded write
 	owedLink               // it stays in memory while there is some, because the other member would break off a stalled reply
 )
 

@@ -62,7 +62,7 @@ func (w *world) HidesCluster() bool                     { return false }
 func (w *world) Databases() int                         { return 16 }
 func (w *world) EndPushes()                             {}
 
-func (w *world) ForwardFresh(write *kv.Prepared, yield func(int, resp.Value)) {
+func (w *world) ForwardFresh(write *kv.Prepared, _ func(int, *route.LongReply), yield func(int, resp.Value)) {
 	w.ForwardInParts([]*kv.Prepared{write}, nil, yield)
 }
 
