@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
 	"time"
@@ -26,6 +27,18 @@ type Blocking struct {
 	Ticket   int64     // see [kv.Waiter]
 	// Blocked must set the ticket and pin the IDs; see [kv.WaitingClient].
 	Blocked func(ticket int64, ids []byte)
+	// AnyLength lifts the limits of the reply. Only [Blocking.Encode] then has all of it.
+	AnyLength bool
+
+	long []byte // the last reply in RESP3, if it was too large to parse; nil: it was not
+}
+
+// Encode returns the RESP3 of the reply that [Router.ForwardBlocking] has returned.
+func (b *Blocking) Encode(reply resp.Value) []byte {
+	if b.long != nil && reply.Kind == resp.Kind(b.long[0]) && reply.Elems == nil {
+		return b.long
+	}
+	return resp.AppendValue(nil, reply)
 }
 
 // maxForwardedWait ends a wait long before its session expires. The ticket keeps its place.
@@ -125,17 +138,39 @@ func (l *link) block(commands []byte, b *Blocking) (reply resp.Value, blocked bo
 		err = reply.Err()
 	}
 	if err == nil {
-		reply, err = l.in.ReadReply()
+		reply, err = l.readAnswer(b)
 	}
 	if err == nil && reply.Kind == resp.KindPush && len(reply.Elems) == 2 && reply.Elems[0].Kind == resp.KindInt {
 		blocked = true
 		b.Blocked(reply.Elems[0].Int, reply.Elems[1].Str)
-		reply, err = l.in.ReadReply()
+		reply, err = l.readAnswer(b)
 	}
 	if err == nil && (reply.Kind == resp.KindPush || l.in.Buffered() > 0) {
 		err = errOutOfStep
 	}
 	return reply, blocked, err
+}
+
+// readAnswer reads the next reply to a blocking command. A large one stays encoded, because it may have any number of
+// elements. The result then has only its kind.
+func (l *link) readAnswer(b *Blocking) (resp.Value, error) {
+	b.long = nil
+	kind, err := l.in.NextKind()
+	if err != nil {
+		return resp.Value{}, err
+	}
+	if !b.AnyLength || kind != resp.KindArray && kind != resp.KindMap {
+		return l.in.ReadReply()
+	}
+	v, long, err := l.readOrBegin(longWrite)
+	if long == nil {
+		return v, err
+	}
+	whole, err := long.parts.Append(long.part, math.MaxInt)
+	if err == nil {
+		b.long = whole
+	}
+	return resp.Value{Kind: kind}, err
 }
 
 // cancelWhenMoved cancels the wait on a link when ctx ends, or when the command gets another

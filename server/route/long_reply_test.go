@@ -89,6 +89,15 @@ func TestALongWriteThatBreaksOffIsAskedForAgain(t *testing.T) {
 	})
 }
 
+func TestTheReplyToABlockingPopMayHaveAnyLength(t *testing.T) {
+	for _, whole := range []string{nulls(2), nulls(resp.DefaultMaxElems + 1)} {
+		l, b := &link{in: resp.NewReplyReader(strings.NewReader(whole), resp.ReplyOptions{})}, &Blocking{AnyLength: true}
+		reply, err := l.readAnswer(b)
+		require.NoError(t, err)
+		require.True(t, whole == string(b.Encode(reply)))
+	}
+}
+
 func TestLongRepliesPassInPartsAndInOrder(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		replies := map[string]string{

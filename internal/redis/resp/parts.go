@@ -24,6 +24,15 @@ const maxFrames = 1 << 60
 // Parts begins the next reply. The reader serves no other until the reply is done.
 func (r *ReplyReader) Parts() ReplyParts { return ReplyParts{reader: r, frames: 1} }
 
+// NextKind waits for the next reply, and returns its kind.
+func (r *ReplyReader) NextKind() (Kind, error) {
+	first, err := r.in.Peek(1)
+	if err != nil {
+		return 0, fmt.Errorf("read reply: %w", err)
+	}
+	return Kind(first[0]), nil
+}
+
 // Done reports whether the whole reply has been read.
 func (p *ReplyParts) Done() bool { return p.frames == 0 && p.payload == 0 }
 

@@ -130,8 +130,9 @@ func (b *blockingCall) run() (reply []byte, refusal string) {
 				b.watch()
 			}
 			b.replies.noteForwarded(b.Prepared)
+			b.AnyLength = b.Write // a read can be refused
 			if v, ok := b.member.Router.ForwardBlocking(b.ctx, &b.Blocking); ok {
-				reply, b.req.away = resp.AppendValue(nil, v), true
+				reply, b.req.away = b.Encode(v), true
 				b.logged = true
 			}
 		}
