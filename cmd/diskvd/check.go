@@ -6,6 +6,7 @@ import (
 	"io"
 	"log/slog"
 	"net"
+	"os"
 	"slices"
 	"strings"
 
@@ -67,6 +68,9 @@ func checkArchive(location string) error {
 	}
 	if _, err := blob.Open(location); err != nil {
 		return fmt.Errorf("--archive: %w", err)
+	}
+	if info, err := os.Stat(location); err == nil && !info.IsDir() {
+		return fmt.Errorf("--archive: %s is a file: give a directory or s3://BUCKET/PREFIX", location)
 	}
 	return nil
 }

@@ -83,12 +83,13 @@ func TestCheckGivesTheErrorOfTheStartForAWrongPlace(t *testing.T) {
 	const a, b, c = "127.0.0.1:1", "127.0.0.1:2", "127.0.0.1:3"
 	const peers = " --peers " + a + "," + b + "," + c
 	for line, want := range map[string]string{
-		"--dir used --listen " + a + peers:                 "belongs to member 1, not to member 0",
-		"--dir used --group 2 --listen " + b + peers:       "not to group 2",
-		"--dir used --listen " + b + peers + ",[::1]:4":    "belongs to a group of 3 members",
-		"--dir new --listen " + a + peers + " --join " + b: "give only one of them",
-		"--dir new --listen " + a + " --join " + a:         "own address",
-		"--dir new --listen " + a + " --archive s3://":     "--archive: ",
+		"--dir used --listen " + a + peers:                     "belongs to member 1, not to member 0",
+		"--dir used --group 2 --listen " + b + peers:           "not to group 2",
+		"--dir used --listen " + b + peers + ",[::1]:4":        "belongs to a group of 3 members",
+		"--dir new --listen " + a + peers + " --join " + b:     "give only one of them",
+		"--dir new --listen " + a + " --join " + a:             "own address",
+		"--dir new --listen " + a + " --archive s3://":         "--archive: ",
+		"--dir new --listen " + a + " --archive used/IDENTITY": "is a file",
 	} {
 		require.Contains(t, runNow(t, noEnv, strings.Fields(line+" --check")...).stdout, want)
 	}

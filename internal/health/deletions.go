@@ -147,7 +147,10 @@ func (d *Deletion) describe(group string) string {
 // prefers them to the archive, which may have begun later, and may be out of the observer's reach.
 func (w witness) remedy() (next, command string) {
 	facts := w.member.Facts
-	archived := w.Time.Add(facts.Options.Retention())
+	archived := " at any time"
+	if retention := facts.Options.Retention(); retention != 0 {
+		archived = " until " + date(w.Time.Add(retention))
+	}
 	switch {
 	case w.KeptFrom == w.First || w.KeptFrom != "" && !facts.Archive.Enabled:
 		next = "If that was a mistake, it can be undone until " + date(w.KeptUntil)
@@ -155,7 +158,7 @@ func (w witness) remedy() (next, command string) {
 			next += ", except for its first keys"
 		}
 		if facts.Archive.Enabled {
-			next += ". An archive that was on by then allows all of it until " + date(archived)
+			next += ". An archive that was on by then allows all of it" + archived
 		}
 		return w.offer(next, "diskv://"+w.member.Address, w.KeptFrom)
 	case facts.Archive.Enabled:
@@ -163,7 +166,7 @@ func (w witness) remedy() (next, command string) {
 		if w.User != "" {
 			location = groupopt.Unquote(facts.Options[groupopt.Archive])
 		}
-		return w.offer("If that was a mistake, the archive can undo it until "+date(archived), location, w.First)
+		return w.offer("If that was a mistake, the archive can undo it"+archived, location, w.First)
 	}
 	return "If that was a mistake, restore a backup. The group has no archive, and has not kept its earlier files: the log of a member has the reason.", ""
 }

@@ -13,6 +13,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
+
+	"diskv/internal/sys/input"
 )
 
 // httpServer returns the server for the status page, health checks and metrics.
@@ -75,7 +77,7 @@ func (m *Monitor) livez(w http.ResponseWriter, _ *http.Request) {
 // readyz reports whether the member can serve now. It must lead, or its leader must
 // answer, and it must not be drained.
 func (m *Monitor) readyz(w http.ResponseWriter, r *http.Request) {
-	settle, err := time.ParseDuration(cmp.Or(r.URL.Query().Get("settle"), "0"))
+	settle, err := input.Duration(cmp.Or(r.URL.Query().Get("settle"), "0"))
 	if err != nil {
 		http.Error(w, "settle: give a duration such as 30s", http.StatusBadRequest)
 		return

@@ -35,6 +35,19 @@ func (s *Service) catchUp(limit time.Duration) {
 	}
 }
 
+// catchUpFully waits up to a request timeout, and reports whether this member is a follower that is still behind its leader.
+func (s *Service) catchUpFully() (behind bool) {
+	timeout := s.opts.Replica.RequestTimeout
+	for end := s.Node.Uptime() + timeout; ; time.Sleep(briefly) {
+		done := s.Host.CatchUp(timeout)
+		v := s.Router.View()
+		behind = !done && v.Known && !v.Leading && v.Level >= release.OriginHeads // before that level, no follower can tell
+		if !behind || s.Node.Uptime() >= end {
+			return behind
+		}
+	}
+}
+
 // withCurrentData makes INFO catch up before the sections about data.
 func withCurrentData(info Command) []Command {
 	run := info.Run
@@ -124,7 +137,8 @@ func (s *Service) askForSettings(shared []*setting) (ofLeader map[string]string,
 		_ = s.Node.Do(func(*replica.Replica) {}) // the users are published at the end of a round
 		return nil, true
 	}
-	reply := s.Router.QueryLeader(patiently, append(arguments("CONFIG", "GET"), arguments(names...)...))
+	// A leader within a long command answers only when its own wait has ended.
+	reply := s.Router.QueryLeader(3*patiently, append(arguments("CONFIG", "GET"), arguments(names...)...))
 	ofLeader = make(map[string]string)
 	for pair := range slices.Chunk(reply.Elems, 2) {
 		if len(pair) == 2 {

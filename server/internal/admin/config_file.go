@@ -193,7 +193,10 @@ func (s *Service) configRewrite(c Conn, _ [][]byte) {
 		c.Fail(release.NotKnownYet)
 		return
 	}
-	s.Host.CatchUp(s.opts.Replica.RequestTimeout)
+	if behind := s.catchUpFully(); behind {
+		c.Fail("ERR Rewriting config file: this member is behind its group, and may lack a CONFIG SET: try again when it has caught up")
+		return
+	}
 	s.note.mu.Lock()
 	defer s.note.mu.Unlock()
 	var changes []conf.Change
