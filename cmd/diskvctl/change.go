@@ -137,7 +137,7 @@ func (ch *change) warn(ctx context.Context, out *changeJSON, before, after *shar
 		members = append(members, g.Servers...)
 	}
 	ch.warnOfClusterClients(ctx, members)
-	sizes := ch.sizesOf(ctx, out.Moves, before, after)
+	sizes := ch.sizesOf(ctx, ch.probeHolders(ctx, before, after), out.Moves, before)
 	out.Large, out.Short = weigh(sizes, before, after)
 	out.ShortOfDisk = weighDisks(sizes, before, after)
 	out.Deletions = ch.leavingDeletions(ctx, before)

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"diskv/cmd/internal/cli"
@@ -42,17 +41,28 @@ type largeShard struct {
 type shortage struct {
 	Group   shard.GroupID `json:"group"`
 	Bytes   int64         `json:"bytes"`
+	Earlier int64         `json:"earlier_bytes,omitempty"` // the part of Bytes that earlier changes still send
 	Lacking int64         `json:"lacking_bytes"`
 	Evicts  bool          `json:"evicts,omitempty"`
 }
 
-// groupSizes is the reply of DISKV.SHARDSIZES.
+// describe returns the warning about a lack of memory or disk space.
+func (s shortage) describe(resource string) string {
+	size := cli.Size(s.Bytes)
+	if s.Earlier > 0 {
+		size += fmt.Sprintf(" with the %s that are still on their way", cli.Size(s.Earlier))
+	}
+	return fmt.Sprintf("the shards for group %d have %s, and it lacks %s of %s for them", s.Group, size, sizeAtLeast(s.Lacking), resource)
+}
+
+// groupSizes is the reply of DISKV.SHARDSIZES, and what INFO adds to it.
 type groupSizes struct {
 	intake     kv.ShardIntake
 	ofNewGroup kv.ShardIntake // which takes over the settings of this one
 	disk       migrate.Disk
 	volatile   bool // it evicts only keys with deadlines
 	shards     map[shard.ID]contents
+	transit    transit
 }
 
 // contents describes a shard. Only a large one has the numbers of its elements.
@@ -74,17 +84,15 @@ func (c contents) secondsAway() float64 {
 	return max(float64(c.Whole)/moveThroughput, installing.Seconds())
 }
 
-// askSizes returns the sizes of a group, or nil if no member tells them. Releases before 0.6 do not.
-func (a *app) askSizes(ctx context.Context, g shard.Group) *groupSizes {
-	for _, address := range g.Servers {
-		request, cancel := context.WithTimeout(ctx, probeTimeout)
-		v, err := a.client.Ask(request, address, "DISKV.SHARDSIZES")
-		cancel()
-		if err == nil && len(v.Elems) >= 2 {
-			return readSizes(v.Elems)
-		}
+// askSizes returns the sizes that a member tells, or nil. Releases before 0.6 tell none.
+func (a *app) askSizes(ctx context.Context, address string) *groupSizes {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	v, err := a.client.Ask(ctx, address, "DISKV.SHARDSIZES")
+	if err != nil || len(v.Elems) < 2 {
+		return nil
 	}
-	return nil
+	return readSizes(v.Elems)
 }
 
 func readSizes(rows []resp.Value) *groupSizes {
@@ -109,14 +117,12 @@ func readSizes(rows []resp.Value) *groupSizes {
 	return sizes
 }
 
-// sizesOf returns the sizes of the groups that give or take shards in a change. It lacks those that do not answer.
-func (a *app) sizesOf(ctx context.Context, moves []move, before, after *shard.Config) map[shard.GroupID]*groupSizes {
+// sizesOf returns the sizes of some groups in a change. Those of a group that does not answer are nil.
+func (a *app) sizesOf(ctx context.Context, groups []probedGroup, moves []move, before *shard.Config) map[shard.GroupID]*groupSizes {
 	all := map[shard.GroupID]*groupSizes{}
-	for _, g := range slices.Concat(after.Groups, before.Groups) {
-		affected := slices.ContainsFunc(moves, func(m move) bool { return m.From == g.ID || m.To == g.ID })
-		if _, asked := all[g.ID]; affected && !asked {
-			all[g.ID] = a.askSizes(ctx, g)
-		}
+	answers := parallel(len(groups), func(i int) *groupSizes { return a.measure(ctx, groups[i]) })
+	for i, g := range groups {
+		all[g.id] = answers[i]
 	}
 	for _, m := range moves {
 		if _, joined := before.Group(m.To); !joined && all[m.To] != nil && all[m.From] != nil {
@@ -137,9 +143,10 @@ func (g *groupSizes) inherit(bounds kv.ShardIntake) {
 
 // weigh returns the large shards of a change, and the receivers that are short of memory, both by their numbers.
 func weigh(sizes map[shard.GroupID]*groupSizes, before, after *shard.Config) (large []largeShard, short []shortage) {
+	held := holders(sizes, before)
 	for id := range shard.ID(shard.Count) {
-		from, to := before.Owner[id], after.Owner[id]
-		if from == to || sizes[from] == nil {
+		from, to := held[id], after.Owner[id]
+		if before.Owner[id] == to || from == to || sizes[from] == nil {
 			continue
 		}
 		size := sizes[from].shards[id]
@@ -153,16 +160,17 @@ func weigh(sizes map[shard.GroupID]*groupSizes, before, after *shard.Config) (la
 	}
 	sums := arrivals(sizes, before, after)
 	for _, g := range after.Groups {
-		if sizes[g.ID] == nil {
+		sum := sums[g.ID]
+		if sum == nil {
 			continue
 		}
-		sum, in := sums[g.ID], sizes[g.ID].intake
-		s := shortage{Group: g.ID, Bytes: sum.Whole, Lacking: missingMemory(sum, in.Spare), Evicts: in.Evicts}
+		in := sizes[g.ID].intake
+		s := shortage{Group: g.ID, Bytes: sum.Whole, Earlier: sum.earlier, Lacking: missingMemory(sum.ShardSize, in.Spare), Evicts: in.Evicts}
 		if s.Lacking == 0 {
 			continue
 		}
 		if in.Evicts && sizes[g.ID].volatile {
-			if lacking := missingMemory(sum, spareAfterEvictions(g.ID, sizes, before, after)); lacking > 0 {
+			if lacking := missingMemory(sum.ShardSize, spareAfterEvictions(g.ID, sizes, before, after)); lacking > 0 {
 				s.Lacking = lacking
 				s.Evicts = false
 			}
@@ -176,28 +184,16 @@ func weigh(sizes map[shard.GroupID]*groupSizes, before, after *shard.Config) (la
 // new shards. Such a group takes shards beyond its limit, and would then refuse writes if too few keys have deadlines.
 func spareAfterEvictions(to shard.GroupID, sizes map[shard.GroupID]*groupSizes, before, after *shard.Config) kv.ShardSize {
 	spare := sizes[to].intake.Spare
+	held := holders(sizes, before)
 	for id := range shard.ID(shard.Count) {
-		from := before.Owner[id]
-		if sizes[from] != nil && (from == to || after.Owner[id] == to) {
+		from := held[id]
+		if sizes[from] != nil && (before.Owner[id] == to || after.Owner[id] == to) {
 			freed := sizes[from].shards[id].evictable()
 			spare.Whole += freed.Whole
 			spare.Resident += freed.Resident
 		}
 	}
 	return spare
-}
-
-// arrivals returns the size of the shards that each group gets from others.
-func arrivals(sizes map[shard.GroupID]*groupSizes, before, after *shard.Config) map[shard.GroupID]kv.ShardSize {
-	sums := map[shard.GroupID]kv.ShardSize{}
-	for id := range shard.ID(shard.Count) {
-		from, to := before.Owner[id], after.Owner[id]
-		if from != to && sizes[from] != nil {
-			size := sizes[from].shards[id]
-			sums[to] = kv.ShardSize{Whole: sums[to].Whole + size.Whole, Resident: sums[to].Resident + size.Resident}
-		}
-	}
-	return sums
 }
 
 // missingMemory returns the bytes by which the limit of a receiver must rise for some shards, or 0 if they fit.
@@ -212,12 +208,12 @@ func missingMemory(size, free kv.ShardSize) int64 {
 func weighDisks(sizes map[shard.GroupID]*groupSizes, before, after *shard.Config) (short []shortage) {
 	sums := arrivals(sizes, before, after)
 	for _, g := range after.Groups {
-		sum, receives := sums[g.ID]
-		if !receives || sizes[g.ID] == nil {
+		sum := sums[g.ID]
+		if sum == nil {
 			continue
 		}
 		if lacking := sizes[g.ID].disk.Lacking(sum.Whole); lacking > 0 {
-			short = append(short, shortage{Group: g.ID, Bytes: sum.Whole, Lacking: lacking})
+			short = append(short, shortage{Group: g.ID, Bytes: sum.Whole, Earlier: sum.earlier, Lacking: lacking})
 		}
 	}
 	return short
@@ -236,7 +232,7 @@ func sizeAtLeast(bytes int64) string {
 // warnOfDisks lists some receivers that lack disk space. It returns an error if there is one.
 func (a *app) warnOfDisks(all []shortage) (misfit error) {
 	for _, s := range all {
-		a.Warnf("the shards for group %d have %s, and it lacks %s of disk space for them", s.Group, cli.Size(s.Bytes), sizeAtLeast(s.Lacking))
+		a.Warnf("%s", s.describe("disk space"))
 		misfit = fmt.Errorf("nothing was changed, because the shards do not fit on the disks of group %d: free some space, or enlarge them (--force overrides)", s.Group)
 	}
 	return misfit
@@ -245,7 +241,7 @@ func (a *app) warnOfDisks(all []shortage) (misfit error) {
 // warnOfShortages lists some receivers. It returns an error if one of them cannot make room.
 func (a *app) warnOfShortages(all []shortage) (misfit error) {
 	for _, s := range all {
-		text := fmt.Sprintf("the shards for group %d have %s, and it lacks %s of memory for them", s.Group, cli.Size(s.Bytes), sizeAtLeast(s.Lacking))
+		text := s.describe("memory")
 		if s.Evicts {
 			a.Warnf("%s, so it may evict keys", text)
 			continue

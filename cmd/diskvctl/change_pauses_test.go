@@ -227,7 +227,7 @@ func TestManyElementsMakeALongPause(t *testing.T) {
 		one.Do(0, append([]string{"RPUSH", "b"}, slices.Repeat([]string{strings.Repeat("x", 1000)}, 3000)...)...)
 		one.Do(0, "SET", "{b}2", "v")
 		a := &app{client: openClient(t, one)}
-		sizes := a.askSizes(t.Context(), shard.Group{Servers: one.Addrs})
+		sizes := a.askSizes(t.Context(), one.Addrs[0])
 		require.EqualValues(t, 2, sizes.shards[3300].keys)
 		require.EqualValues(t, 3000, sizes.shards[3300].entries)
 

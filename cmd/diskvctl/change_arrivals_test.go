@@ -1,0 +1,67 @@
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/internal/redis/resp"
+	"diskv/kv"
+	"diskv/shard"
+	"diskv/shard/migrate"
+)
+
+// sized returns a group with some spare bytes of memory, and shards of some bytes.
+func sized(spare int64, shards map[shard.ID]int64) *groupSizes {
+	free := kv.ShardSize{Whole: spare, Resident: spare}
+	g := &groupSizes{intake: kv.ShardIntake{Batch: free, Spare: free}, shards: map[shard.ID]contents{}}
+	for id, bytes := range shards {
+		g.shards[id] = contents{ShardSize: kv.ShardSize{Whole: bytes, Resident: bytes}}
+	}
+	return g
+}
+
+// owned returns a config of three groups with the owners of the first shards.
+func owned(owners ...shard.GroupID) *shard.Config {
+	c := &shard.Config{Groups: []shard.Group{{ID: 1}, {ID: 2}, {ID: 3}}}
+	copy(c.Owner[:], owners)
+	return c
+}
+
+// answered returns a member whose INFO has some fields, which are separated by spaces.
+func answered(address, fields string) member {
+	return member{address: address, info: resp.InfoFields([]byte(strings.ReplaceAll(fields, " ", "\r\n")))}
+}
+
+func TestAPlanCountsTheShardsOnTheirWay(t *testing.T) {
+	sizes := map[shard.GroupID]*groupSizes{1: sized(0, map[shard.ID]int64{0: 600, 1: 500}), 2: sized(1000, nil), 3: sized(550, nil)}
+	short := func(before, after *shard.Config) []shortage {
+		_, all := weigh(sizes, before, after)
+		return all
+	}
+	both := []shortage{{Group: 2, Bytes: 1100, Earlier: 600, Lacking: kv.LimitForShards(100)}}
+	require.Empty(t, short(owned(1, 1), owned(1, 2)))
+	require.Equal(t, both, short(owned(2, 1), owned(2, 2)))
+	require.Empty(t, short(owned(2, 2, 1), owned(2, 2, 3)), "a change does not answer for other receivers")
+	require.Empty(t, short(owned(2, 2), owned(1, 1)), "the holder needs no memory to get its shards back")
+	require.Equal(t, []shortage{{Group: 3, Bytes: 600, Lacking: kv.LimitForShards(50)}}, short(owned(2, 1), owned(3, 1)), "a shard that is sent on has its size")
+
+	sizes[2].disk = migrate.Disk{Known: true, Spare: 2000}
+	require.Equal(t, []shortage{{Group: 2, Bytes: 1100, Earlier: 600, Lacking: 200}}, weighDisks(sizes, owned(2, 1), owned(2, 2)))
+
+	sizes[2] = sized(500, map[shard.ID]int64{0: 600})
+	require.Empty(t, short(owned(2, 1), owned(2, 2)), "a shard has arrived since its source has answered")
+}
+
+func TestAPlanCountsTheRestOfAFrozenShard(t *testing.T) {
+	sizes := map[shard.GroupID]*groupSizes{1: sized(0, map[shard.ID]int64{1: 500}), 2: sized(800, nil)}
+	sizes[1].readTransit(answered("", "used_memory:1170 used_memory_scripts:30 search_used_memory_indexes:40 migrations_outgoing:1"))
+	sizes[2].readTransit(answered("", "used_memory:200 shards_awaited:1"))
+	_, short := weigh(sizes, owned(2, 1), owned(2, 2))
+	require.Equal(t, []shortage{{Group: 2, Bytes: 900, Earlier: 400, Lacking: kv.LimitForShards(100)}}, short)
+
+	sizes[2].readTransit(answered("", "used_memory:200"))
+	_, short = weigh(sizes, owned(3, 1), owned(3, 2))
+	require.Empty(t, short, "it goes to another group")
+}
