@@ -29,8 +29,8 @@ func (a *app) kubernetes() *cobra.Command {
 		Use: "kubernetes", Short: "Operate a group of the Helm chart, through kubectl",
 		Long: `Operate a group of the Helm chart. Run these commands on your workstation: they reach the
 cluster through kubectl, with your rights. docs/kubernetes.md has the procedures.`,
-	}, k.withMemoryFlag(k.runCommand()), k.rotateCommand(), k.replaceCommand(), k.withMemoryFlag(k.restoreCommand()), k.recoverCommand(),
-		k.startCommand(), (&chartJobs{k}).root())
+	}, k.withMemoryFlag(k.runCommand()), k.withMemoryFlag(k.rotateCommand()), k.withMemoryFlag(k.replaceCommand()),
+		k.withMemoryFlag(k.restoreCommand()), k.recoverCommand(), k.withMemoryFlag(k.startCommand()), (&chartJobs{k}).root())
 	f := cmd.PersistentFlags()
 	f.StringVar(&k.name, "name", "diskv", "`name` of the StatefulSet")
 	f.StringVarP(&k.namespace, "namespace", "n", "", "its `namespace` (default: that of the context)")
@@ -131,16 +131,17 @@ After --grace, revoke all other passwords of that user. Open connections stay lo
 }
 
 func (k *kubernetesCommands) replaceCommand() *cobra.Command {
-	var force bool
+	var r kube.Replacement
 	cmd := &cobra.Command{
 		Use: "replace POD...", Short: "Give a pod a new, empty volume", Args: cli.Arguments(1, paxos.MaxReplicas),
 		Long: `Delete the claim and the pod of a member whose volume is gone for good, even on a dead node.
 The new pod copies the data from the other members.`,
 		RunE: k.withTools(func(ctx context.Context, t *kube.Tools, args []string) error {
-			return t.Replace(ctx, args, force)
+			return t.Replace(ctx, args, r)
 		}),
 	}
-	cmd.Flags().BoolVar(&force, "force", false, "also if the pod is ready, or the other members are no majority, but not both")
+	cmd.Flags().BoolVar(&r.Force, "force", false, "also if the pod is ready, or the other members are no majority, but not both")
+	cmd.Flags().BoolVar(&r.AcceptUnread, "accept-unread", false, "with --force, also if no job can read the volume, which may have the newest writes")
 	return cmd
 }
 

@@ -195,7 +195,7 @@ func (c *cluster) setReady(i int, status string) {
 }
 
 func (c *cluster) replace(names []string, force bool) error {
-	return (&Tools{Release: c.Release, Wait: time.Minute}).Replace(c.t.Context(), names, force)
+	return (&Tools{Release: c.Release, Wait: time.Minute}).Replace(c.t.Context(), names, Replacement{Force: force})
 }
 
 // aWhile returns a context that ends a wait which must not end by itself.

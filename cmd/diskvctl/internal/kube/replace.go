@@ -12,9 +12,15 @@ import (
 // memberContainer is the name of the container of diskvd in the StatefulSet.
 const memberContainer = "diskv"
 
+// Replacement has the risks that the operator accepts with new volumes.
+type Replacement struct {
+	Force        bool // go on if a pod is ready, or if the other members are no majority
+	AcceptUnread bool // go on if the job that reads a volume does not run
+}
+
 // Replace gives pods new, empty volumes. Without force, the other members must be a ready majority.
 // Even with force, it never takes the majority from a group that serves, nor the last copy of the data.
-func (t *Tools) Replace(ctx context.Context, names []string, force bool) error {
+func (t *Tools) Replace(ctx context.Context, names []string, r Replacement) error {
 	set, err := t.statefulSet(ctx)
 	if err != nil {
 		return err
@@ -41,13 +47,13 @@ func (t *Tools) Replace(ctx context.Context, names []string, force bool) error {
 			ready++
 		}
 	}
-	if serving != "" && !force {
+	if serving != "" && !r.Force {
 		return fmt.Errorf("%s is ready, so nothing was changed: if its node has just died, repeat the command in a minute", serving)
 	}
 	if serving != "" && ready < paxos.Quorum(set.members()) {
 		return fmt.Errorf("%s is ready, and the other members are no majority, so nothing was changed: if its node has just died, repeat the command in a minute", serving)
 	}
-	if ready < paxos.Quorum(set.members()) && !force {
+	if ready < paxos.Quorum(set.members()) && !r.Force {
 		return fmt.Errorf("only %d of %d members are ready, so this volume may have the only copy of some writes, and nothing was changed:"+
 			" if it is gone for good, see docs/kubernetes.md#a-majority-is-lost", ready, set.members())
 	}
@@ -61,7 +67,7 @@ func (t *Tools) Replace(ctx context.Context, names []string, force bool) error {
 	if ready < paxos.Quorum(set.members()) {
 		readable, err := t.hasJobs(ctx)
 		if readable {
-			err = t.checkCopies(ctx, set.members(), lost)
+			err = t.checkCopies(ctx, set.members(), lost, r)
 		}
 		if err != nil {
 			return err

@@ -239,15 +239,19 @@ func notStarted(p *pod) string {
 	return "the pod " + p.Metadata.Name + " has not started: " + cmp.Or(why, "its node does not answer")
 }
 
+// startLimit returns the time that a job has for its start, or 0 for no limit.
+func (t *Tools) startLimit(j *job) time.Duration {
+	if j.patience != 0 && (t.Wait == 0 || j.patience < t.Wait) {
+		return j.patience
+	}
+	return t.Wait
+}
+
 // finish copies the output of a job until its end.
 func (t *Tools) finish(ctx context.Context, j *job, out io.Writer) error {
-	limit := t.Wait
-	if j.patience != 0 && (limit == 0 || j.patience < limit) {
-		limit = j.patience
-	}
 	log := &resumed{out: out}
 	for {
-		p, err := t.awaitPod(ctx, j, limit, notStarted)
+		p, err := t.awaitPod(ctx, j, t.startLimit(j), notStarted)
 		if err != nil {
 			return err
 		}

@@ -22,12 +22,15 @@ const lookPatience = 30 * time.Second
 type reading struct {
 	Content
 	err error
-	// untried means that err says nothing about the volume, as when the job lacked its image or its memory.
+	// untried means that err says nothing about the volume, as when the job lacked its image or its memory, or was slow to start.
 	untried bool
+	// starting means that a node was still preparing the job. A volume that attaches slowly looks like one that never will.
+	starting bool
 }
 
 // look reads the volumes of all members, and outlasts those that it cannot read. A claim without a volume is empty.
-func (t *Tools) look(ctx context.Context, members int, doubted []int) ([]reading, error) {
+// The jobs on doubted volumes get less time, unless they are about to start and r wants their result.
+func (t *Tools) look(ctx context.Context, members int, doubted []int, r Replacement) ([]reading, error) {
 	running, err := t.memberPods(ctx)
 	if err != nil {
 		return nil, err
@@ -57,7 +60,12 @@ func (t *Tools) look(ctx context.Context, members int, doubted []int) ([]reading
 		defer t.endSurvey(ctx, surveys[i])
 	}
 	for i, j := range surveys {
-		if j != nil {
+		if j == nil {
+			continue
+		}
+		all[i] = t.readSurvey(ctx, j)
+		if all[i].starting && t.startLimit(j) != t.Wait && !r.AcceptUnread {
+			j.patience = 0
 			all[i] = t.readSurvey(ctx, j)
 		}
 	}
@@ -68,24 +76,25 @@ func (t *Tools) readSurvey(ctx context.Context, j *job) (r reading) {
 	var out bytes.Buffer
 	if err := t.finish(ctx, j, &out); err != nil {
 		left, _ := t.API.listPods(ctx, j.selector())
-		return reading{err: explain(j, err, out.String()), untried: len(left) == 0 || !left[0].blamesVolume()}
+		r.err = explain(j, err, out.String())
+		r.untried = len(left) == 0 || !left[0].blamesVolume()
+		r.starting = len(left) > 0 && left[0].tool().Waiting != nil && left[0].tool().Waiting.Reason == "ContainerCreating"
+		return r
 	}
 	r.err = t.decodeOutput(out.String(), &r.Content)
 	r.untried = r.err != nil
 	return r
 }
 
-// blamesVolume reports whether the pod of a failed survey looks as it would with a lost volume: the volume or its node is out
+// blamesVolume reports whether the pod of a failed survey points to a lost volume: the volume's node is out
 // of reach, or the tool has failed on it.
 func (p *pod) blamesVolume() bool {
 	state := p.tool()
 	switch {
 	case state.Terminated != nil:
 		return state.Terminated.ExitCode == cli.ExitFailure && state.Terminated.Reason != "OOMKilled"
-	case state.Running != nil || p.Status.Phase == "Failed":
+	case state.Running != nil || state.Waiting != nil || p.Status.Phase == "Failed":
 		return false
-	case state.Waiting != nil:
-		return state.Waiting.Reason == "ContainerCreating"
 	}
 	why := p.condition("PodScheduled").Message
 	return !strings.Contains(why, "Insufficient") && !strings.Contains(why, "Too many pods")
@@ -117,7 +126,7 @@ func (t *Tools) checkOneGroup(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	all, err := t.look(ctx, set.members(), nil)
+	all, err := t.look(ctx, set.members(), nil, Replacement{})
 	if err != nil {
 		return err
 	}
@@ -164,8 +173,8 @@ func (c *Content) describe() string {
 func (r *reading) mayHaveData() bool { return r.err != nil || r.Unfit == "" || r.Damaged || r.Restored }
 
 // checkCopies returns an error if the lost volumes may have writes that no other one has.
-func (t *Tools) checkCopies(ctx context.Context, members int, lost []int) error {
-	all, err := t.look(ctx, members, lost)
+func (t *Tools) checkCopies(ctx context.Context, members int, lost []int, risks Replacement) error {
+	all, err := t.look(ctx, members, lost, risks)
 	if err != nil {
 		return err
 	}
@@ -181,9 +190,9 @@ func (t *Tools) checkCopies(ctx context.Context, members int, lost []int) error 
 	}
 	const advice = "nothing was changed: check the names with kubectl get pods; if they are right, delete the claim and the pod with kubectl"
 	for _, i := range lost {
-		if all[i].untried {
+		if all[i].untried && !risks.AcceptUnread {
 			return fmt.Errorf("%w\nthe volume of %s was not read, and may have the newest data, so nothing was changed:"+
-				" repeat the command when the job can run, or delete the claim and the pod with kubectl", all[i].err, t.podName(i))
+				" repeat the command when the job can run; if the volume is gone for good, add --accept-unread", all[i].err, t.podName(i))
 		}
 	}
 	best, err := survivor.Choose(logs)

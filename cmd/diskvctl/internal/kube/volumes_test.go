@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -55,7 +56,7 @@ func TestStartNamesTheStateAndRefusesAMixture(t *testing.T) {
 }
 
 // replaceTwo replaces the last two volumes by force, and returns the number of deleted claims. disturb runs before each request.
-func (o *outage) replaceTwo(disturb func()) (deleted int, _ error) {
+func (o *outage) replaceTwo(acceptUnread bool, disturb func()) (deleted int, _ error) {
 	control := o.control
 	o.control = func() {
 		control()
@@ -64,7 +65,7 @@ func (o *outage) replaceTwo(disturb func()) (deleted int, _ error) {
 			o.put("persistentvolumeclaims/"+o.claimName(i), "{}")
 		}
 	}
-	err := o.replace([]string{"diskv-1", "diskv-2"}, true)
+	err := (&Tools{Release: o.Release, Wait: time.Minute}).Replace(o.t.Context(), []string{"diskv-1", "diskv-2"}, Replacement{Force: true, AcceptUnread: acceptUnread})
 	return strings.Count(strings.Join(o.changes, " "), "DELETE persistentvolumeclaims"), err
 }
 
@@ -80,28 +81,54 @@ func TestForcedReplaceBelievesOnlyAFailureOfTheVolume(t *testing.T) {
 		unscheduled("3 Insufficient memory"):                              false,
 		"'containerStatuses': [], 'phase': 'Failed'":                      false,
 		state("{'terminated': {'exitCode': 1}}"):                          true,
-		state("{'waiting': {'reason': 'ContainerCreating'}}"):             true,
+		state("{'waiting': {'reason': 'ContainerCreating'}}"):             false,
 		unscheduled("2 nodes had volume node affinity conflict"):          true,
 		unscheduled(""): true, // its node is dead
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			o := outageOf(t, intactVolume, "no output", emptyVolume)
-			deleted, err := o.replaceTwo(func() {
-				for _, key := range o.keys("pods/job-") {
-					if o.logs[path.Base(key)] == "no output" {
-						o.put(key, "{'status': {%s}}", status)
-					}
-				}
-			})
+			disturb := func() { o.setSurvey("no output", status) }
+			deleted, err := o.replaceTwo(false, disturb)
 			if lost {
 				require.NoError(t, err, status)
 				require.Contains(t, o.printed.String(), "the volume of diskv-1 cannot be read")
 				return
 			}
 			require.ErrorContains(t, err, "diskv-1 was not read", status)
+			require.ErrorContains(t, err, "add --accept-unread")
 			require.Zero(t, deleted)
+
+			o = outageOf(t, intactVolume, "no output", emptyVolume)
+			deleted, err = o.replaceTwo(true, disturb)
+			require.NoError(t, err, status)
+			require.Equal(t, 2, deleted)
 		})
 	}
+}
+
+// setSurvey changes the status of the jobs with some output.
+func (o *outage) setSurvey(output, status string) {
+	for _, key := range o.keys("pods/job-") {
+		if o.logs[path.Base(key)] == output {
+			o.put(key, "{'status': {%s}}", status)
+		}
+	}
+}
+
+func TestForcedReplaceWaitsForASlowVolume(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := outageOf(t, `{"cluster": "old", "commit": 8}`, intactVolume, emptyVolume)
+		attached := time.Now().Add(lookPatience + 10*time.Second)
+		deleted, err := o.replaceTwo(false, func() {
+			state := "{'waiting': {'reason': 'ContainerCreating'}}"
+			if time.Now().After(attached) {
+				state = "{'terminated': {'exitCode': 0}}"
+			}
+			o.setSurvey(intactVolume, "'containerStatuses': [{'name': 'tool', 'state': "+state+"}]")
+		})
+		require.ErrorContains(t, err, "diskv-1 has the newest data")
+		require.Zero(t, deleted)
+	})
 }
 
 func TestForcedReplaceKeepsTheLastCopy(t *testing.T) {
@@ -121,7 +148,7 @@ func TestForcedReplaceKeepsTheLastCopy(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			o := outageOf(t, c.volumes...)
-			deleted, err := o.replaceTwo(func() {})
+			deleted, err := o.replaceTwo(true, func() {})
 			if c.refusal == "" {
 				require.NoError(t, err, c.volumes)
 				require.Equal(t, 2, deleted)
