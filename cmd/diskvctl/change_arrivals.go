@@ -49,6 +49,7 @@ func (a *app) measure(ctx context.Context, g probedGroup) *groupSizes {
 	for _, m := range asked {
 		if sizes := a.askSizes(ctx, m.address); sizes != nil {
 			sizes.readTransit(m)
+			sizes.disks = disksOf(g.members)
 			return sizes
 		}
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/cmd/internal/cli"
 	"diskv/internal/redis/resp"
 	"diskv/kv"
 	"diskv/shard"
@@ -64,4 +65,23 @@ func TestAPlanCountsTheRestOfAFrozenShard(t *testing.T) {
 	sizes[2].readTransit(answered("", "used_memory:200"))
 	_, short = weigh(sizes, owned(3, 1), owned(3, 2))
 	require.Empty(t, short, "it goes to another group")
+}
+
+func TestAPlanChecksTheDiskOfEachMember(t *testing.T) {
+	sizes := map[shard.GroupID]*groupSizes{1: sized(0, map[shard.ID]int64{0: 300}), 2: sized(1000, nil)}
+	sizes[2].disk = migrate.Disk{Known: true, Spare: 900}
+	sizes[2].disks = disksOf([]member{
+		answered("large:1", "disk_free_bytes:1000 disk_min_free_bytes:100"),
+		answered("small:1", "disk_free_bytes:650 disk_min_free_bytes:100"),
+		answered("low:1", "disk_free_bytes:80 disk_min_free_bytes:100"),
+		answered("unmeasured:1", "disk_free_bytes:0 disk_min_free_bytes:100"),
+	})
+	require.Empty(t, weighDisks(sizes, owned(1, 1), owned(1, 2)), "an empty shard")
+	short := weighDisks(sizes, owned(1), owned(2))
+	require.Equal(t, []shortage{{Group: 2, Bytes: 300, Lacking: 620, Members: []string{"small:1", "low:1"}}}, short)
+
+	var warnings strings.Builder
+	a := &app{Program: cli.Program{Err: &warnings}}
+	require.ErrorContains(t, a.warnOfDisks(short), "the disks of group 2 at small:1, low:1: free some space")
+	require.Contains(t, warnings.String(), "lacks 620 bytes of disk space for them at small:1, low:1")
 }

@@ -44,6 +44,7 @@ type shortage struct {
 	Earlier int64         `json:"earlier_bytes,omitempty"` // the part of Bytes that earlier changes still send
 	Lacking int64         `json:"lacking_bytes"`
 	Evicts  bool          `json:"evicts,omitempty"`
+	Members []string      `json:"members,omitempty"` // the addresses of those whose disks lack the space
 }
 
 // describe returns the warning about a lack of memory or disk space.
@@ -63,6 +64,7 @@ type groupSizes struct {
 	volatile   bool // it evicts only keys with deadlines
 	shards     map[shard.ID]contents
 	transit    transit
+	disks      []memberDisk
 }
 
 // contents describes a shard. Only a large one has the numbers of its elements.
@@ -204,21 +206,6 @@ func missingMemory(size, free kv.ShardSize) int64 {
 	return kv.LimitForShards(max(size.Whole-free.Whole, size.Resident-free.Resident))
 }
 
-// weighDisks returns the receivers that are short of disk space, by their numbers.
-func weighDisks(sizes map[shard.GroupID]*groupSizes, before, after *shard.Config) (short []shortage) {
-	sums := arrivals(sizes, before, after)
-	for _, g := range after.Groups {
-		sum := sums[g.ID]
-		if sum == nil {
-			continue
-		}
-		if lacking := sizes[g.ID].disk.Lacking(sum.Whole); lacking > 0 {
-			short = append(short, shortage{Group: g.ID, Bytes: sum.Whole, Earlier: sum.earlier, Lacking: lacking})
-		}
-	}
-	return short
-}
-
 // sizeAtLeast is [cli.Size], but rounds up. A raise by the printed figure must suffice.
 func sizeAtLeast(bytes int64) string {
 	for _, unit := range []int64{1 << 30, 1 << 20, 1 << 10} {
@@ -227,15 +214,6 @@ func sizeAtLeast(bytes int64) string {
 		}
 	}
 	return cli.Size(bytes)
-}
-
-// warnOfDisks lists some receivers that lack disk space. It returns an error if there is one.
-func (a *app) warnOfDisks(all []shortage) (misfit error) {
-	for _, s := range all {
-		a.Warnf("%s", s.describe("disk space"))
-		misfit = fmt.Errorf("nothing was changed, because the shards do not fit on the disks of group %d: free some space, or enlarge them (--force overrides)", s.Group)
-	}
-	return misfit
 }
 
 // warnOfShortages lists some receivers. It returns an error if one of them cannot make room.
