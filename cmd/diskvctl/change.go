@@ -132,12 +132,9 @@ func (ch *change) warn(ctx context.Context, out *changeJSON, before, after *shar
 	if len(out.Moves) == 0 || ch.words[0] == "FORFEIT" { // its shards begin empty
 		return nil
 	}
-	var members []string
-	for _, g := range before.Groups {
-		members = append(members, g.Servers...)
-	}
-	ch.warnOfClusterClients(ctx, members)
-	sizes := ch.sizesOf(ctx, ch.probeHolders(ctx, before, after), out.Moves, before)
+	groups := ch.probeHolders(ctx, before, after)
+	ch.warnOfClusterClients(groups...)
+	sizes := ch.sizesOf(ctx, groups, out.Moves, before)
 	out.Large, out.Short = weigh(sizes, before, after)
 	out.ShortOfDisk = weighDisks(sizes, before, after)
 	out.Deletions = ch.leavingDeletions(ctx, before)

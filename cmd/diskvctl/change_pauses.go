@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"diskv/cmd/internal/cli"
-	"diskv/internal/health"
 	"diskv/internal/redis/resp"
 	"diskv/kv"
 	"diskv/shard"
@@ -243,14 +242,4 @@ func (a *app) warnOfPauses(all []largeShard) (misfit error) {
 		misfit = fmt.Errorf("nothing was changed, because shard %d does not fit into group %d: %s", s.Shard, s.To, misfitRemedy)
 	}
 	return misfit
-}
-
-// warnOfClusterClients warns if one of some members hides a change from the cluster clients that use it.
-func (a *app) warnOfClusterClients(ctx context.Context, addresses []string) {
-	for _, m := range a.probe(ctx, addresses) {
-		if health.ReadInfo(m.info).Shards.HidesMap {
-			a.Warnf("%s %s. %s: diskvctl --addr %[1]s %[4]s", m.address, health.HiddenMap, health.ShowMap, health.EndForwarding)
-			return
-		}
-	}
 }

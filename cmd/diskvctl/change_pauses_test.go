@@ -262,6 +262,7 @@ func TestToolsWarnOfClusterClientsAtAGroupThatForwards(t *testing.T) {
 		require.GreaterOrEqual(t, warnings(), 2)
 		succeeds(t, ctl(t, "--addr", one.Addrs[0], "option", "set", "forward", "no"))
 		require.Zero(t, warnings())
+		require.Contains(t, one.Do(0, "INFO", "diskv"), "slot_map_asked:1", "for the groups that still forward")
 		retried(t, "because the group has turned forwarding off", do, "status")
 		require.NotContains(t, do("status").stdout, "option set forward")
 	})

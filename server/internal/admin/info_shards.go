@@ -21,7 +21,12 @@ func (s *Service) infoObstacles(w *strings.Builder, st *node.Status) {
 	if st.Starved {
 		field(w, "frozen_shards_lack_memory", 1)
 	}
-	if asked := s.Traffic.SlotMapAsked.Load(); st.Shared.Forward && asked != 0 && time.Since(time.Unix(asked, 0)) < slotMapMemory {
+	asked := s.Traffic.SlotMapAsked.Load()
+	if asked == 0 || time.Since(time.Unix(asked, 0)) >= slotMapMemory {
+		return
+	}
+	field(w, "slot_map_asked", 1) // the client uses the other groups too, which may forward
+	if st.Shared.Forward {
 		field(w, "forwarding_hides_slot_map", 1)
 	}
 }
