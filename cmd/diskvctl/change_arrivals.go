@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"diskv/internal/health"
+	"diskv/internal/redis/resp"
 	"diskv/kv"
 	"diskv/shard"
 )
@@ -48,12 +49,21 @@ func (a *app) measure(ctx context.Context, g probedGroup) *groupSizes {
 	}
 	for _, m := range asked {
 		if sizes := a.askSizes(ctx, m.address); sizes != nil {
-			sizes.readTransit(m)
+			sizes.readTransit(m, a.indexBytes(ctx, m.address))
 			sizes.disks = disksOf(g.members)
 			return sizes
 		}
 	}
 	return nil
+}
+
+// indexBytes returns the memory of a member's search indexes, or 0 without an answer. Plain INFO lacks it.
+func (a *app) indexBytes(ctx context.Context, address string) int64 {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	v, _ := a.client.Ask(ctx, address, "INFO", "search")
+	search := member{info: resp.InfoFields(v.Str)}
+	return int64(search.number("search_used_memory_indexes"))
 }
 
 // transit describes the part of a group in the moves that are under way.
@@ -64,9 +74,9 @@ type transit struct {
 }
 
 // readTransit takes the transit from the INFO of the member that has told the sizes.
-func (g *groupSizes) readTransit(m member) {
+func (g *groupSizes) readTransit(m member, indexBytes int64) {
 	memory := health.ReadInfo(m.info).Memory
-	unserved := memory.Used - memory.Scripts - int64(m.number("search_used_memory_indexes"))
+	unserved := memory.Used - memory.Scripts - indexBytes
 	for _, size := range g.shards {
 		unserved -= size.Whole
 	}

@@ -57,12 +57,12 @@ func TestAPlanCountsTheShardsOnTheirWay(t *testing.T) {
 
 func TestAPlanCountsTheRestOfAFrozenShard(t *testing.T) {
 	sizes := map[shard.GroupID]*groupSizes{1: sized(0, map[shard.ID]int64{1: 500}), 2: sized(800, nil)}
-	sizes[1].readTransit(answered("", "used_memory:1170 used_memory_scripts:30 search_used_memory_indexes:40 migrations_outgoing:1"))
-	sizes[2].readTransit(answered("", "used_memory:200 shards_awaited:1"))
+	sizes[1].readTransit(answered("", "used_memory:1170 used_memory_scripts:30 migrations_outgoing:1"), 40)
+	sizes[2].readTransit(answered("", "used_memory:200 shards_awaited:1"), 0)
 	_, short := weigh(sizes, owned(2, 1), owned(2, 2))
 	require.Equal(t, []shortage{{Group: 2, Bytes: 900, Earlier: 400, Lacking: kv.LimitForShards(100)}}, short)
 
-	sizes[2].readTransit(answered("", "used_memory:200"))
+	sizes[2].readTransit(answered("", "used_memory:200"), 0)
 	_, short = weigh(sizes, owned(3, 1), owned(3, 2))
 	require.Empty(t, short, "it goes to another group")
 }
