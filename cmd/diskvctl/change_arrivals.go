@@ -51,6 +51,7 @@ func (a *app) measure(ctx context.Context, g probedGroup) *groupSizes {
 		if sizes := a.askSizes(ctx, m.address); sizes != nil {
 			sizes.readTransit(m, a.indexBytes(ctx, m.address))
 			sizes.disks = disksOf(g.members)
+			sizes.heap = heapUseOf(g.members)
 			return sizes
 		}
 	}
@@ -128,7 +129,8 @@ func (g *groupSizes) holds(id shard.ID) bool {
 // arrival is the size of the shards that a group has yet to receive.
 type arrival struct {
 	kv.ShardSize
-	earlier int64 // the part of Whole that earlier changes send
+	earlier int64   // the part of Whole that earlier changes send
+	weighed float64 // Whole, with each shard times the [heapUse.weight] of its source
 }
 
 // arrivals returns the arrival of each group that gets shards from others in a change, and has told its sizes.
@@ -137,7 +139,7 @@ func arrivals(sizes map[shard.GroupID]*groupSizes, before, after *shard.Config) 
 	for _, m := range movesBetween(before, after) {
 		if sizes[m.From] != nil && sizes[m.To] != nil {
 			frozen := frozenFor(m.To, sizes)
-			sums[m.To] = &arrival{ShardSize: kv.ShardSize{Whole: frozen}, earlier: frozen}
+			sums[m.To] = &arrival{ShardSize: kv.ShardSize{Whole: frozen}, earlier: frozen, weighed: float64(frozen)}
 		}
 	}
 	held := holders(sizes, before)
@@ -162,4 +164,5 @@ func arrivals(sizes map[shard.GroupID]*groupSizes, before, after *shard.Config) 
 func (a *arrival) add(source *groupSizes, id shard.ID) {
 	a.Whole += source.shards[id].Whole
 	a.Resident += source.shards[id].Resident
+	a.weighed += float64(source.shards[id].Whole) * source.heap.weight()
 }

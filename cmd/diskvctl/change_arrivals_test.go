@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -84,4 +85,34 @@ func TestAPlanChecksTheDiskOfEachMember(t *testing.T) {
 	a := &app{Program: cli.Program{Err: &warnings}}
 	require.ErrorContains(t, a.warnOfDisks(short), "the disks of group 2 at small:1, low:1: free some space")
 	require.Contains(t, warnings.String(), "lacks 620 bytes of disk space for them at small:1, low:1")
+}
+
+func TestAPlanAllowsForHeavyData(t *testing.T) {
+	// Each member has a --max-memory for 1000 bytes of plain data, or more.
+	heap := func(used, room int, follower string) heapUse {
+		leader := answered("", fmt.Sprintf("consensus_role:leader member_max_memory:4000 used_memory:%d data_room:%d", used, room))
+		return heapUseOf([]member{answered("", follower), leader})
+	}
+	const small, silent = "member_max_memory:2000", ""
+	for why, c := range map[string]struct {
+		source, receiver heapUse
+		lacking          int64
+	}{
+		"plain data":                    {heap(600, 1000, small), heap(0, 1000, small), 0},
+		"heavy data":                    {heap(600, 625, small), heap(0, 1000, small), kv.LimitForShards(960) - 1000},
+		"heavy data beside other data":  {heap(600, 800, small), heap(250, 1000, small), kv.LimitForShards(1000) - 1000},
+		"heavy data that fits":          {heap(600, 800, small), heap(0, 1000, small), 0},
+		"the receiver has such data":    {heap(600, 800, small), heap(130, 800, small), 0},
+		"the smallest member is silent": {heap(600, 1000, silent), heap(0, 1000, small), 0},
+	} {
+		sizes := map[shard.GroupID]*groupSizes{1: sized(0, map[shard.ID]int64{0: 600}), 2: sized(600, nil)}
+		sizes[1].heap = c.source
+		sizes[2].heap = c.receiver
+		var want []shortage
+		if c.lacking > 0 {
+			want = []shortage{{Group: 2, Bytes: 600, Lacking: c.lacking, Heavy: true}}
+		}
+		_, short := weigh(sizes, owned(1), owned(2))
+		require.Equal(t, want, short, why)
+	}
 }

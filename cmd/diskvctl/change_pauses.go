@@ -43,6 +43,7 @@ type shortage struct {
 	Earlier int64         `json:"earlier_bytes,omitempty"` // the part of Bytes that earlier changes still send
 	Lacking int64         `json:"lacking_bytes"`
 	Evicts  bool          `json:"evicts,omitempty"`
+	Heavy   bool          `json:"heavy,omitempty"`   // Lacking allows for data that takes more memory than it counts
 	Members []string      `json:"members,omitempty"` // the addresses of those whose disks lack the space
 }
 
@@ -64,6 +65,7 @@ type groupSizes struct {
 	shards     map[shard.ID]contents
 	transit    transit
 	disks      []memberDisk
+	heap       heapUse
 }
 
 // contents describes a shard. Only a large one has the numbers of its elements.
@@ -167,6 +169,10 @@ func weigh(sizes map[shard.GroupID]*groupSizes, before, after *shard.Config) (la
 		}
 		in := sizes[g.ID].intake
 		s := shortage{Group: g.ID, Bytes: sum.Whole, Earlier: sum.earlier, Lacking: missingMemory(sum.ShardSize, in.Spare), Evicts: in.Evicts}
+		if lacking := sizes[g.ID].heap.lacking(sum); lacking > s.Lacking {
+			s.Lacking = lacking
+			s.Heavy = true
+		}
 		if s.Lacking == 0 {
 			continue
 		}
@@ -174,6 +180,7 @@ func weigh(sizes map[shard.GroupID]*groupSizes, before, after *shard.Config) (la
 			if lacking := missingMemory(sum.ShardSize, spareAfterEvictions(g.ID, sizes, before, after)); lacking > 0 {
 				s.Lacking = lacking
 				s.Evicts = false
+				s.Heavy = false
 			}
 		}
 		short = append(short, s)
@@ -219,6 +226,9 @@ func sizeAtLeast(bytes int64) string {
 func (a *app) warnOfShortages(all []shortage) (misfit error) {
 	for _, s := range all {
 		text := s.describe("memory")
+		if s.Heavy {
+			text += ", because their data takes more memory than it counts"
+		}
 		if s.Evicts {
 			a.Warnf("%s, so it may evict keys", text)
 			continue
