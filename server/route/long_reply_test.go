@@ -94,7 +94,7 @@ func TestTheReplyToABlockingPopMayHaveAnyLength(t *testing.T) {
 		l, b := &link{in: resp.NewReplyReader(strings.NewReader(whole), resp.ReplyOptions{})}, &Blocking{AnyLength: true}
 		reply, err := l.readAnswer(b)
 		require.NoError(t, err)
-		require.True(t, whole == string(b.Encode(reply)))
+		require.Equal(t, whole, string(b.Encode(reply)))
 	}
 }
 
