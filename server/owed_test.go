@@ -6,6 +6,7 @@ package server_test
 
 import (
 	"fmt"
+	"io"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -91,6 +92,29 @@ func TestNoPathLosesTheReplyOfAPop(t *testing.T) {
 				require.True(t, refused == 0 || forwards && disk == "no spool", "%d reads were refused", refused)
 			})
 		}
+	}
+}
+
+func TestABacklogOfMessagesCostsNoPop(t *testing.T) {
+	t.Parallel()
+	for name, limit := range map[string]string{"the memory": "0 0 0", "its own limit": "1mb 0 0"} {
+		bubble.Run(t, name, func(t *testing.T) {
+			g, c := startSmall(t)
+			require.Equal(t, "OK", c.args("CONFIG", "SET", "client-output-buffer-limit", "pubsub "+limit))
+			c.args("RPUSH", "jobs", strings.Repeat("v", 2<<20), "second")
+			replies := sendAllFirst(t, g, "HELLO 3\r\nSUBSCRIBE ch\r\nLPOP jobs\r\n")
+			time.Sleep(time.Second)
+			for range 200 {
+				c.args("PUBLISH", "ch", strings.Repeat("m", elementBytes))
+			}
+			time.Sleep(10 * time.Second)
+
+			nextReply(t, replies)
+			nextReply(t, replies)
+			require.Len(t, nextReply(t, replies).Str, 2<<20)
+			_, err := replies.ReadReply()
+			require.ErrorIs(t, err, io.EOF, "the client learns that it has missed messages")
+		})
 	}
 }
 

@@ -93,6 +93,7 @@ type Conn struct {
 	heard             atomic.Int64 // latest read or write, in ns since since
 	bytesIn, bytesOut atomic.Int64
 	closed            atomic.Bool          // by this member
+	leaving           atomic.Bool          // see leaving.go
 	token             atomicptr.To[string] // of a relay; nil: none
 	released          chan struct{}
 }
@@ -129,7 +130,7 @@ const pollAfter = 2
 // Serve answers commands until the client disconnects, the service quits, or the pool stops.
 func (c *Conn) Serve() {
 	c.pool.register(c)
-	for !c.quitting && !c.Closed() {
+	for !c.quitting && !c.Closed() && !c.leaving.Load() {
 		if !c.peek() {
 			if c.service.WantsMore() {
 				if c.In.gather() {
@@ -154,6 +155,9 @@ func (c *Conn) Serve() {
 			}
 			c.read()
 		}
+		if c.leaving.Load() {
+			break
+		}
 		c.Out.LockWriter()
 		c.Out.TakePushes()
 		c.service.Do()
@@ -166,6 +170,9 @@ func (c *Conn) Serve() {
 	}
 	c.service.Quit()
 	flushed := c.Out.Flush()
+	if flushed && c.leaving.Load() {
+		c.leave()
+	}
 	if flushed && c.cut {
 		c.refuseDropped()
 	}

@@ -72,7 +72,7 @@ func (o *Output) Backlogged(bytes int64) bool {
 func (o *Output) StartDrain() { o.pool.serving.Go(o.drain) }
 
 // Overflowed implements [push.Owner].
-func (o *Output) Overflowed() { o.pool.serving.Go(o.conn.dropSlow) }
+func (o *Output) Overflowed() { o.pool.serving.Go(o.conn.dropBacklogged) }
 
 // signal wakes the receiver of a channel with capacity 1.
 func signal(wake chan<- struct{}) {

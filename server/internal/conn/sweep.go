@@ -87,9 +87,8 @@ func (p *Pool) closeBacklogged() {
 		if !p.pushed.Tight() {
 			return
 		}
-		v.HangUp()
-		if v.Out.pushes.Close() {
-			v.dropSlow()
+		if open := v.Out.pushes.Close(); open {
+			v.dropBacklogged()
 		}
 	}
 }
@@ -119,6 +118,8 @@ func (p *Pool) closeTimedOut() {
 		case o.idle > timeout:
 			p.Loop.Logger().Debug("an idle client was disconnected: see timeout", "client", c.addr)
 			c.HangUp()
+		case o.soft > limit.Seconds && c.service.Traits().Subscribed:
+			c.dropBacklogged()
 		case o.soft > limit.Seconds:
 			c.dropSlow()
 		}
