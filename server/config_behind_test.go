@@ -1,20 +1,72 @@
 //go:build !e2e
 
-// This test waits for many seconds of virtual time.
+// These tests wait for many seconds of virtual time.
 
 package server_test
 
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/sys/vfs"
 	"diskv/server"
 	"diskv/tests/bubble"
+	"diskv/tests/inproc"
+	"diskv/tests/process"
 )
+
+func TestRewriteWithoutALeaderWritesOnlyTheMembersSettings(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		path := filepath.Join(t.TempDir(), "conf")
+		require.NoError(t, os.WriteFile(path, nil, 0o600))
+		g := startGroup(t, 3, func(o *server.Options) { o.ConfigFile = path })
+		c := g.dial(0)
+		c.await("OK", "CONFIG SET lfu-log-factor 7 timeout 900")
+		g.stop(1)
+		g.stop(2)
+		time.Sleep(10 * time.Second)
+		require.Equal(t, "OK", c.do("CONFIG REWRITE"))
+		content, err := os.ReadFile(path)
+		require.NoError(t, err)
+		require.Equal(t, "timeout 900\n", string(content))
+	})
+}
+
+func TestTheFileOfASlowFounderUndoesNoConfigSet(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := inproc.New(t, 3, directives(t, "maxmemory-policy allkeys-lru"), func(o *server.Options) {
+			slow := o.Index == 2
+			o.FS = vfs.Hook(func(op *vfs.Op) error {
+				if slow && op.Kind == vfs.OpSync && strings.Contains(op.Path, "/wal/") {
+					time.Sleep(300 * time.Millisecond)
+				}
+				return nil
+			}).FS(vfs.OS)
+		})
+		for i := range 3 {
+			g.Run(i)
+		}
+		ask := func(args ...string) string {
+			c, err := process.Dial(g.Addrs[0])
+			if err != nil {
+				return ""
+			}
+			defer c.Close()
+			v, _ := c.Do(args...)
+			return show(v)
+		}
+		require.Eventually(t, func() bool { return ask("CONFIG", "SET", "maxmemory-policy", "noeviction") == "OK" }, patience, time.Millisecond)
+		time.Sleep(5 * time.Second)
+		require.Contains(t, ask("CONFIG", "GET", "maxmemory-policy"), "noeviction")
+	})
+}
 
 func TestRewriteRefusesAtAMemberThatIsBehind(t *testing.T) {
 	t.Parallel()

@@ -127,6 +127,9 @@ func (s *Service) configSet(c Conn, args [][]byte) {
 			commands = append(commands, p.logged(string(value)))
 		}
 	}
+	if len(edits)+len(replicated) > 0 {
+		s.awaitFiles(c)
+	}
 	for _, edit := range edits {
 		reply := c.EditUsers(kv.ForConfigSet, edit)
 		if reply.Err() != nil {

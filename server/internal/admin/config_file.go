@@ -197,12 +197,16 @@ func (s *Service) configRewrite(c Conn, _ [][]byte) {
 		c.Fail("ERR Rewriting config file: this member is behind its group, and may lack a CONFIG SET: try again when it has caught up")
 		return
 	}
+	cutOff := !s.Router.View().Known && !s.Router.View().Alone()
 	s.note.mu.Lock()
 	defer s.note.mu.Unlock()
 	var changes []conf.Change
 	var shared []entry
 	for i := range allSettings {
 		p := &allSettings[i]
+		if cutOff && (p.group != nil || p.edit != nil) {
+			continue // the group may have a newer value
+		}
 		value, changed := s.rewritten(p)
 		if !changed || p.check(value) != "" { // the next start would refuse a value that only level 0.1 takes
 			continue

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"diskv/internal/anysort"
 	"diskv/internal/atomicptr"
@@ -56,10 +57,11 @@ func hasDefault(p *setting) bool {
 
 // note is the state of noteFile.
 type note struct {
-	mu      sync.Mutex
-	digests map[string]string     // by key
-	spared  []string              // noted users that files without any user do not delete
-	pending atomicptr.To[[]entry] // not yet applied; nil: none
+	mu       sync.Mutex
+	digests  map[string]string     // by key
+	spared   []string              // noted users that files without any user do not delete
+	pending  atomicptr.To[[]entry] // not yet applied; nil: none
+	sharedAt atomic.Int64          // uptime at which they were applied; 0: there were none
 }
 
 // settingEntry returns the entry for a valid value of a setting of the group.
@@ -202,6 +204,7 @@ func (s *Service) Share(lostDisk bool, users func() *acl.Users, execute func([][
 			}
 		}
 		s.writeNote()
+		n.sharedAt.Store(int64(s.Node.Uptime()))
 		atomicptr.Store(&n.pending, nil)
 	}
 	s.warnOfSpared(users())

@@ -462,6 +462,7 @@ func (s *Service) infoDiskv(w *strings.Builder, st node.Status) {
 	field(w, "recent_command_over_limit", boolInt(overLimit))
 	field(w, "memory_full", boolInt(s.Node.FullMemory()))
 	s.infoValues(w, &st)
+	field(w, "config_file_pending", boolInt(s.Pending()))
 	field(w, "long_command", boolInt(s.Node.BusyWithin(time.Second)))
 	if st.HasLeader {
 		field(w, "leader", st.Leader)
