@@ -6,16 +6,20 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/state/cold"
 	"diskv/internal/sys/vfs"
+	"diskv/paxos"
 	"diskv/replica"
 	"diskv/server"
+	"diskv/snapshot"
 	"diskv/tests/bubble"
 )
 
@@ -25,7 +29,7 @@ const coldKeys = 40
 func coldValue(i int) string { return strings.Repeat(fmt.Sprintf("<%d>", i), 500) }
 
 // coldGroup starts a group whose members have the values of k0, k1, ... only on disk. Each read of a value file takes
-// the returned time of its member.
+// the returned time of its member. A shorter time also ends the reads that are waiting.
 func coldGroup(t *testing.T, size int) (*group, []atomic.Int64) {
 	t.Helper()
 	delays := make([]atomic.Int64, size)
@@ -36,7 +40,9 @@ func coldGroup(t *testing.T, size int) (*group, []atomic.Int64) {
 		o.Replica.SnapshotMinBytes = 8 << 10
 		o.FS = vfs.Hook(func(op *vfs.Op) error {
 			if op.Kind == vfs.OpRead && strings.HasSuffix(op.Path, valueSuffix) {
-				time.Sleep(time.Duration(delay.Load()))
+				for begun := time.Now(); time.Since(begun) < time.Duration(delay.Load()); {
+					time.Sleep(10 * time.Millisecond)
+				}
 			}
 			return nil
 		}).FS(vfs.OS)
@@ -58,6 +64,9 @@ func coldGroup(t *testing.T, size int) (*group, []atomic.Int64) {
 	time.Sleep(time.Second)
 	return g, delays
 }
+
+// heldRead is a delay that a test ends itself. A longer one would count as a hung disk.
+const heldRead = replica.DefaultRequestTimeout - 500*time.Millisecond
 
 const valueSuffix = ".values"
 
@@ -89,6 +98,19 @@ func (g *group) rotValue(member, key int) string {
 	return ""
 }
 
+// replaceSnapshots waits until a member has applied more than a slot, and has only a snapshot of that newer state.
+func (g *group) replaceSnapshots(member int, outdated paxos.Slot) {
+	assert.Eventually(g.t, func() bool {
+		s, _ := g.nodes[member].Status()
+		return s.Applied > outdated
+	}, patience, 10*time.Millisecond)
+	g.Do(member, "SAVE")
+	assert.Eventually(g.t, func() bool {
+		slots, _ := snapshot.List(vfs.OS, filepath.Join(g.opts[member].Dir, "snapshot"))
+		return len(slots) == 1
+	}, patience, 10*time.Millisecond)
+}
+
 func awaitRemoval(t *testing.T, path string) {
 	t.Helper()
 	require.Eventually(t, func() bool {
@@ -105,7 +127,7 @@ func TestSlowValueFilesDelayOnlyTheirReaders(t *testing.T) {
 			leader := g.leader()
 			reader, writer, other := g.dial(leader), g.dial(leader), g.dial(leader)
 			before := g.valueStatus(leader).ColdReads
-			delays[leader].Store(int64(2 * time.Second))
+			delays[leader].Store(int64(heldRead))
 			require.NoError(t, reader.Send("GET", "k1"))
 			require.NoError(t, writer.Send("APPEND", "k2", "+"))
 			for range 10 {
@@ -165,11 +187,16 @@ func TestGroupRepairsDamagedValues(t *testing.T) {
 		member = g.leader()
 		c = g.dial(member)
 		path := g.rotValue(member, 3)
-		delays[member].Store(int64(time.Second))
+		delays[member].Store(int64(heldRead))
+		before, err := g.nodes[member].Status()
+		require.NoError(t, err)
 		require.NoError(t, c.Send("APPEND", "k3", "+"))
-		time.Sleep(200 * time.Millisecond)
-		g.Do((member+1)%3, "SAVE")
-		g.Do((member+2)%3, "SAVE")
+		var saving sync.WaitGroup
+		for _, peer := range []int{(member + 1) % 3, (member + 2) % 3} {
+			saving.Go(func() { g.replaceSnapshots(peer, before.Applied) })
+		}
+		saving.Wait()
+		delays[member].Store(int64(time.Second))
 		g.awaitLog(member, "loads the state from the leader")
 		delays[member].Store(0)
 		require.Equal(t, coldValue(3)+"+", g.dial(member).text("GET k3"))
