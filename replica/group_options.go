@@ -121,8 +121,8 @@ func (p *optionReports) yielded(now time.Duration) {
 // SetFlags tells the replica the options with which its process was started.
 func (r *Replica) SetFlags(f groupopt.Flags) {
 	r.optionReports.own, r.optionReports.encoded = &f, f.Append(nil)
-	if check := r.opts.CheckOption; check != nil {
-		r.optionReports.poll.Refuses = func(e groupopt.Edit) bool { return e.Cause == groupopt.ChangedFlags && check(r, e) != nil }
+	if least := r.opts.LeastDatabases; least != nil {
+		r.optionReports.poll.LeastDatabases = func() int { return least(r) }
 	}
 }
 

@@ -81,8 +81,8 @@ type Options struct {
 	OnApplied func(e paxos.Entry, after Position)
 	// OnOptions, if not nil, precedes OnApplied if the options of the group have changed.
 	OnOptions func(*groupopt.Stored)
-	// CheckOption, if not nil, returns an error for an edit that the flags of the members must not make now.
-	CheckOption func(*Replica, groupopt.Edit) error
+	// LeastDatabases, if not nil, returns the number of databases that the keys need. No flag sets a lower one.
+	LeastDatabases func(*Replica) int
 
 	WindowBytes   int // see paxos.Config
 	MessageBytes  int // see paxos.Config

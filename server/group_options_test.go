@@ -186,6 +186,20 @@ func TestOptionsOutlastRestartsAndChangeOnPurpose(t *testing.T) {
 	})
 }
 
+func TestAFirstFlagHidesNoKeys(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := startGroup(t, 1)
+		require.Equal(t, []string{"OK", "OK"}, g.dial(0).pipeline("SELECT 10", "SET a 1"))
+		g.stop(0)
+		g.Options[0].Databases = 4
+		g.start(0)
+		g.awaitReady()
+		g.awaitInfo(0, "overridden_databases:4")
+		require.Equal(t, []string{"OK", `"1"`}, g.dial(0).pipeline("SELECT 10", "GET a"))
+	})
+}
+
 func TestShardmastersKeepTheirArchive(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {

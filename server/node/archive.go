@@ -183,7 +183,9 @@ func (n *Node) replicaOptions() replica.Options {
 		// Sentinel clients expect replicas that admit their role.
 		o.FirstCommand = (&kv.Command{User: kv.Member, Args: bytes.Fields([]byte("DISKV.SETTINGS standalone-replies no"))}).Append(nil)
 	}
-	o.CheckOption = func(r *replica.Replica, e groupopt.Edit) error { return CheckOption(r, e, n.Shared().Databases) }
+	if !n.opts.Shardmaster() {
+		o.LeastDatabases = leastDatabases
+	}
 	o.OnOptions = func(s *groupopt.Stored) {
 		n.archiving.followKeys(s)
 		if location, _ := s.Get(groupopt.Archive); location != "" && n.Shared() == nil { // later, followOptions does that

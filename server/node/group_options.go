@@ -1,13 +1,10 @@
 package node
 
 import (
-	"fmt"
-	"strconv"
 	"time"
 
 	"diskv/internal/atomicptr"
 	"diskv/internal/state/groupopt"
-	"diskv/internal/state/switchover"
 	"diskv/replica"
 )
 
@@ -44,22 +41,14 @@ func (s *Shared) retention() time.Duration {
 // Shared returns the shared options. Any goroutine may call it.
 func (n *Node) Shared() *Shared { return atomicptr.Load(&n.shared) }
 
-// CheckOption refuses a number of databases that would hide keys, or that the old primary of a move may lack.
-// present is the number in force.
-func CheckOption(r *replica.Replica, e groupopt.Edit, present int) error {
-	if e.Option != groupopt.Databases {
-		return nil
-	}
-	count, _ := strconv.Atoi(e.Value)
-	if phase := StoreOf(r).Switchover().Phase; count > present && (phase == switchover.Switched || phase.Frozen()) {
-		return fmt.Errorf("the old primary may have only %d databases, and would put further keys into a wrong one: run diskvctl migrate finish first", present)
-	}
+// leastDatabases returns the number of databases that shows all keys.
+func leastDatabases(r *replica.Replica) (least int) {
 	for _, db := range StoreOf(r).Databases() {
-		if db.Number >= count && db.Keys > 0 {
-			return fmt.Errorf("database %d has keys, which %d databases would hide: move or delete them first", db.Number, count)
+		if db.Keys > 0 {
+			least = db.Number + 1
 		}
 	}
-	return nil
+	return least
 }
 
 // followOptions publishes and logs the options in force, if they have changed. The loop calls it in each round.

@@ -57,8 +57,9 @@ func Find(name string) (Option, bool) {
 
 // Limits of values. They belong to the log format.
 const (
-	maxValueBytes = 4096
-	maxDatabases  = 64
+	maxValueBytes    = 4096
+	maxDatabases     = 64
+	defaultDatabases = 16
 )
 
 // Check returns an error unless a value has the option's one spelling.

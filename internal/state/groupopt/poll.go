@@ -1,6 +1,9 @@
 package groupopt
 
-import "slices"
+import (
+	"slices"
+	"strconv"
+)
 
 // Poll decides when the flags of the voters change the options of their group.
 //
@@ -12,8 +15,8 @@ import "slices"
 //
 // So one member's slip changes nothing, and members that never agreed keep their flags.
 type Poll struct {
-	// Refuses, if not nil, names the edits that must wait. The flags then stay overridden.
-	Refuses func(Edit) bool
+	// LeastDatabases, if not nil, returns the number of databases that the keys need. Flags with a lower one stay overridden.
+	LeastDatabases func() int
 
 	agreed Values // the last unanimous value of each option; empty: none
 }
@@ -23,12 +26,29 @@ type Poll struct {
 func (p *Poll) Next(s *Stored, voters []Flags) (e Edit, due bool) {
 	for o := range flagged {
 		value, cause := p.decide(o, s, voters)
-		next := Edit{Cause: cause, Option: o, Value: value}
-		if cause != 0 && !due && (p.Refuses == nil || !p.Refuses(next)) {
-			e, due = next, true
+		if o == Databases {
+			value, cause = p.keepDatabases(s, value, cause)
+		}
+		if cause != 0 && !due {
+			e, due = Edit{Cause: cause, Option: o, Value: value}, true
 		}
 	}
 	return e, due
+}
+
+// keepDatabases corrects a decision that would hide keys. A group that has not stored its number takes one that shows them all.
+func (p *Poll) keepDatabases(s *Stored, value string, cause Cause) (string, Cause) {
+	if cause == 0 || p.LeastDatabases == nil {
+		return value, cause
+	}
+	least := p.LeastDatabases()
+	switch wanted, _ := strconv.Atoi(value); {
+	case wanted >= least:
+		return value, cause
+	case s.has.Has(Databases):
+		return "", 0
+	}
+	return strconv.Itoa(max(least, defaultDatabases)), FirstFlags
 }
 
 // FirstKey returns the edit that gives a group the backup key of its leader's flags, unless it has that option.

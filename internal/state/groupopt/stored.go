@@ -29,7 +29,7 @@ func (s *Stored) Has() Set { return s.has }
 func (s *Stored) InForce(own *Flags, onlyVoter bool) Values {
 	v := own.Values
 	for o := range Count {
-		mayHideKeys := o == Databases && v.Databases() < s.values.Databases() // see [Poll.Refuses]
+		mayHideKeys := o == Databases && v.Databases() < s.values.Databases() // see [Poll.LeastDatabases]
 		if s.has.Has(o) && (!onlyVoter || mayHideKeys || !own.Named.Has(o) || v[o] == s.flags[o]) {
 			v[o] = s.values[o]
 		}

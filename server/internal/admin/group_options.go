@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 	"diskv/internal/release"
 	"diskv/internal/state/groupopt"
 	"diskv/internal/state/settingdef"
+	"diskv/internal/state/switchover"
 	"diskv/internal/sys/collector"
 	"diskv/internal/sys/envelope"
 	"diskv/internal/sys/input"
@@ -168,7 +170,7 @@ func (s *Service) proposeOption(e groupopt.Edit) resp.Value {
 	done := make(optionRequest, 1)
 	var refusal error
 	stopped := s.Node.DoBetweenCommands(func(r *replica.Replica) {
-		refusal = node.CheckOption(r, e, s.Node.Shared().Databases)
+		refusal = checkDatabases(r, e, s.Node.Shared().Databases)
 		if refusal == nil {
 			r.Propose(done, e.Append(nil))
 		}
@@ -185,6 +187,23 @@ func (s *Service) proposeOption(e groupopt.Edit) resp.Value {
 	case <-s.Node.Done():
 	}
 	return resp.Value{}
+}
+
+// checkDatabases refuses a number of databases that would hide keys, or that the old primary of a move may lack.
+func checkDatabases(r *replica.Replica, e groupopt.Edit, present int) error {
+	if e.Option != groupopt.Databases {
+		return nil
+	}
+	count, _ := strconv.Atoi(e.Value)
+	if phase := node.StoreOf(r).Switchover().Phase; count > present && (phase == switchover.Switched || phase.Frozen()) {
+		return fmt.Errorf("the old primary may have only %d databases, and would put further keys into a wrong one: run diskvctl migrate finish first", present)
+	}
+	for _, db := range node.StoreOf(r).Databases() {
+		if db.Number >= count && db.Keys > 0 {
+			return fmt.Errorf("database %d has keys, which %d databases would hide: move or delete them first", db.Number, count)
+		}
+	}
+	return nil
 }
 
 // sharedSetting returns the setting of CONFIG GET for an option of the group.
