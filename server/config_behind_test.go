@@ -38,6 +38,21 @@ func TestRewriteWithoutALeaderWritesOnlyTheMembersSettings(t *testing.T) {
 	})
 }
 
+func TestRewriteHasTheChangesOfAnotherMember(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		path := filepath.Join(t.TempDir(), "conf")
+		require.NoError(t, os.WriteFile(path, nil, 0o600))
+		g := steadyGroup(t, 3, forwarding, directives(t, ""), func(o *server.Options) { o.ConfigFile = path })
+		changes := []string{"acl-pubsub-default allchannels", "local-reads no", "redis-version 7.4.0", "standalone-replies no"}
+		require.Equal(t, "OK", g.dial(g.leader()).do("CONFIG SET "+strings.Join(changes, " ")))
+		require.Equal(t, "OK", g.dial(g.follower()).do("CONFIG REWRITE"))
+		content, err := os.ReadFile(path)
+		require.NoError(t, err)
+		require.ElementsMatch(t, changes, strings.Split(strings.TrimSpace(string(content)), "\n"))
+	})
+}
+
 func TestTheFileOfASlowFounderUndoesNoConfigSet(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {

@@ -314,6 +314,7 @@ func TestAFaultOutranksAMassDeletionInTheHeadline(t *testing.T) {
 		c := w.agreed(t)
 		c.Groups[0].Condition = health.Deleted
 		c.conclude()
+		require.NotContains(t, c.Summary, "shardmasters")
 		return c.Condition
 	}
 	w["1:1"].Certificate = &reportCertificate{Expires: 86400, Soon: true, Flag: "--tls-ca-file"}

@@ -43,7 +43,7 @@ func (c *cluster) conclude() {
 		c.Summary = "Requests for the keys of " + names + " fail."
 	case c.Condition == health.Refusing:
 		c.Summary = "Writes that add data to " + names + " fail. Reads and deletes work."
-	case worst.Condition > c.Condition:
+	case worst.Condition > effect(worst):
 		c.Summary = works + "Without the shardmasters no group can join or leave."
 	case c.Condition == health.AtRisk:
 		c.Summary = works + "One more failure stops " + strings.Replace(names, " and ", " or ", 1) + "."

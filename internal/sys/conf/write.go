@@ -46,7 +46,7 @@ func Rewrite(path string, changes []Change, respell func(Directive) []string) er
 			switch {
 			case slices.Contains(c.Names, d.Name):
 				at, lines[d.Line-1] = d.Line-1, dropped
-				comment = d.comment
+				comment += d.comment
 			case d.Name == "include":
 				at = -1
 			}

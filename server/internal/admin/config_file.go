@@ -245,16 +245,16 @@ func (s *Service) rewritten(p *setting) (value string, changed bool) {
 		return "", false
 	case p.name == "proto-max-bulk-len": // CONFIG GET shows the cap of this start, which the next one may not have
 		return strconv.FormatInt(s.Settings.MaxBulk.Load(), 10), changed
-	case p.group == nil:
+	case p.group == nil && (p.edit == nil || s.opts.Shardmaster()):
 		return p.get(s), changed
 	case s.opts.Shardmaster():
 		return "", false
+	case p.group == nil:
+		value = p.get(s)
 	case s.lacks(p.group) != "":
 		return p.get(s), changed
-	}
-	value = p.group.Format(s.applied(p.group))
-	if !hasDefault(p) && s.note.digests[p.name] == "" {
-		return value, changed
+	default:
+		value = p.group.Format(s.applied(p.group))
 	}
 	noted := cmp.Or(s.note.digests[p.name], settingEntry(p, p.def.Default).digest())
 	return value, changed || settingEntry(p, value).digest() != noted
