@@ -59,6 +59,8 @@ func TestConfigGetShowsAReturnedConfigSetAtEachMember(t *testing.T) {
 				require.Equal(t, "OK", set.args("CONFIG", "SET", name, value))
 				requireShown(t, get, name, value)
 			}
+			require.Equal(t, "OK", set.args("CONFIG", "SET", "local-reads", []string{"no", "yes"}[reader%2]))
+			requireShown(t, get, "read", []string{"quorum", "lease"}[reader%2])
 		}
 	})
 }

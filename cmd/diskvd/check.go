@@ -41,6 +41,9 @@ func (o *serveOptions) runCheck(cmd *cobra.Command) error {
 		problems.Add(o.locate(checkArchive(opts.Archive)))
 		problems.Add(o.locate(checkOwner(&opts)))
 		o.warnOfAbsentAddresses(&opts)
+		if info, err := os.Stat(opts.Archive); err == nil && !info.IsDir() {
+			o.warnings.add("--archive " + opts.Archive + " is a file, so nothing would be archived: give a directory or s3://BUCKET/PREFIX")
+		}
 	}
 	problems.Add(o.checkPaths())
 	remarks, err := redis.ExamineFiles(&opts)
@@ -68,9 +71,6 @@ func checkArchive(location string) error {
 	}
 	if _, err := blob.Open(location); err != nil {
 		return fmt.Errorf("--archive: %w", err)
-	}
-	if info, err := os.Stat(location); err == nil && !info.IsDir() {
-		return fmt.Errorf("--archive: %s is a file: give a directory or s3://BUCKET/PREFIX", location)
 	}
 	return nil
 }

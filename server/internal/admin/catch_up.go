@@ -73,6 +73,9 @@ const leaderlessPause = 5 * time.Second
 func (s *Service) catchUpOnSettings(wanted map[string]*setting) (ofLeader map[string]string) {
 	var shared []*setting
 	for _, p := range wanted {
+		if p.name == "read" { // its value follows from that setting
+			p = findSetting("local-reads")
+		}
 		if p.def != nil && (p.def.Scope.Replicated() || p.def.Scope == settingdef.Option) {
 			shared = append(shared, p)
 		}
