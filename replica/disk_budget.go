@@ -79,11 +79,6 @@ func (a *diskBudget) mayPin() bool {
 	return a.has(crowdedMargin*a.opts.SnapshotMinBytes + pinFalls*a.fall)
 }
 
-// mayKeepLog reports whether the log for an absent member may stay. It goes before a pinned snapshot does, however fast the disk fills.
-func (a *diskBudget) mayKeepLog() bool {
-	return a.has(a.machine.snapshotBytes() + roomyMargin*a.opts.SnapshotMinBytes + pinFalls*a.fall)
-}
-
 func (a *diskBudget) mayHold() bool { return a.has(a.machine.snapshotBytes() + holdReserve) }
 
 // needsBack reports whether released files must leave the disk before anything else is cleaned.

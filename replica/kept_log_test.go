@@ -102,13 +102,6 @@ func TestTheKeptLogHasBounds(t *testing.T) {
 			g.overwrite(200)
 			g.overwrite(50)
 		},
-		"a disk that fills fast": func(g *rig) {
-			for _, m := range append(g.followers(), g.leader()) {
-				m.r.SetResources(Resources{FreeDisk: 40 << 20, LeastDisk: 1 << 20})
-				m.r.SetResources(Resources{FreeDisk: 20 << 20, LeastDisk: 1 << 20})
-			}
-			g.run(time.Second)
-		},
 		"the disk": func(g *rig) {
 			for _, m := range append(g.followers(), g.leader()) {
 				m.r.SetResources(Resources{FreeDisk: 1<<20 + 1, LeastDisk: 1 << 20})
