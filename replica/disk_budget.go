@@ -18,12 +18,14 @@ import (
 type diskBudget struct {
 	opts    *Options
 	machine *machine
+	logged  *int64 // total of the log
 
 	free, least int64 // as measured, and --min-free-bytes
 	used        int64 // by this member's files; known only while the disk is low
 	reserved    int64
 	written     int64 // total of the value files at that time
 	fall        int64 // the largest recent loss of free space between two measurements
+	loggedThen  int64 // logged, when free has last changed
 }
 
 const (
@@ -44,8 +46,10 @@ func (a *diskBudget) measure(m Resources, values cold.Machine, released int64) (
 	free := int64(m.FreeDisk)
 	if free != a.free && free != 0 {
 		a.fall = max(a.free-free, a.fall/8*7)
+		a.loggedThen = *a.logged
 	}
-	*a = diskBudget{opts: a.opts, machine: a.machine, free: free, least: int64(m.LeastDisk), used: int64(m.UsedDisk), fall: a.fall}
+	a.free, a.least, a.used = free, int64(m.LeastDisk), int64(m.UsedDisk)
+	a.reserved, a.written = 0, 0
 	if values != nil && values.Active() {
 		s := values.Stats()
 		a.written = s.Spilled + s.Cleaned
@@ -70,9 +74,15 @@ func (a *diskBudget) hasInPlace(bytes int64) bool {
 
 func (a *diskBudget) low() bool     { return !a.has(0) }
 func (a *diskBudget) crowded() bool { return !a.has(crowdedMargin * a.opts.SnapshotMinBytes) }
-func (a *diskBudget) roomy() bool {
-	return a.has(a.machine.snapshotBytes() + roomyMargin*a.opts.SnapshotMinBytes)
+func (a *diskBudget) roomy() bool   { return a.roomyAfter(0) }
+
+func (a *diskBudget) roomyAfter(bytes int64) bool {
+	return a.has(bytes + a.machine.snapshotBytes() + roomyMargin*a.opts.SnapshotMinBytes)
 }
+
+// mayKeepLog reports whether the log for an absent member may stay. Fast writes would pass the margin before the next measurement,
+// so those since the last one count. Each takes its space twice: in the log, and in a value file.
+func (a *diskBudget) mayKeepLog() bool { return a.roomyAfter(2 * (*a.logged - a.loggedThen)) }
 
 // mayPin reports whether an old snapshot may stay for a member that copies it. The disk fills fast then, because no cleaning frees a file.
 func (a *diskBudget) mayPin() bool {

@@ -24,7 +24,7 @@ func (v storedValues) Stats() cold.Stats  { return v.stats }
 func TestClaimsOnTheDiskEndInTheirOrder(t *testing.T) {
 	const least, unspilled, cleaning = 800, 30, 200
 	values := storedValues{stats: cold.Stats{Files: 9, Spillable: 1000 + unspilled, ColdBytes: 1000, CleaningBytes: cleaning}}
-	a := diskBudget{opts: &Options{SnapshotMinBytes: 10}, machine: &machine{values: values}}
+	a := diskBudget{opts: &Options{SnapshotMinBytes: 10}, machine: &machine{values: values}, logged: new(int64)}
 	const low = least + unspilled + cleaning + snapshotOfValues
 	for free, want := range map[uint64][3]bool{
 		0:         {false, false, true},
@@ -54,7 +54,7 @@ func TestClaimsOnTheDiskEndInTheirOrder(t *testing.T) {
 
 func TestACopyEndsBeforeFastWritesMakeTheDiskLow(t *testing.T) {
 	const least, perSecond = 1000, 400
-	a := diskBudget{opts: &Options{SnapshotMinBytes: 10}, machine: &machine{}}
+	a := diskBudget{opts: &Options{SnapshotMinBytes: 10}, machine: &machine{}, logged: new(int64)}
 	measure := func(free uint64) { a.measure(Resources{FreeDisk: free, LeastDisk: least}, nil, 0) }
 	free := uint64(10 * least)
 	for measure(free); a.mayPin(); measure(free) {

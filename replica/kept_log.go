@@ -117,7 +117,7 @@ const quorumShare = 4
 
 func (k *keptLog) forAbsent(now time.Duration, covered paxos.Slot, core *paxos.Core, others paxos.Members, heard bool) paxos.Slot {
 	limit := k.snapshots.inFiles()
-	if limit == 0 || !k.diskBudget.roomy() {
+	if limit == 0 || !k.diskBudget.mayKeepLog() {
 		return covered
 	}
 	drop := covered

@@ -102,6 +102,14 @@ func TestTheKeptLogHasBounds(t *testing.T) {
 			g.overwrite(200)
 			g.overwrite(50)
 		},
+		"the disk, between two measurements": func(g *rig) {
+			for _, m := range append(g.followers(), g.leader()) {
+				m.r.SetResources(Resources{FreeDisk: 1<<20 + 100_000, LeastDisk: 1 << 20})
+			}
+			g.run(time.Second)
+			require.True(g.t, g.leader().r.keptLog.active)
+			g.overwrite(50)
+		},
 		"the disk": func(g *rig) {
 			for _, m := range append(g.followers(), g.leader()) {
 				m.r.SetResources(Resources{FreeDisk: 1<<20 + 1, LeastDisk: 1 << 20})

@@ -198,7 +198,7 @@ func (r *Replica) connectParts() {
 	r.proposals.gather = gather.Rule{Limit: r.opts.GatherTime, MinCrowd: r.opts.GatherClients}
 	r.reads = newReads(&r.out)
 	r.runner.turn = &r.exec
-	r.diskBudget = diskBudget{opts: &r.opts, machine: &r.machine}
+	r.diskBudget = diskBudget{opts: &r.opts, machine: &r.machine, logged: &r.snapshots.written}
 	r.values.connect(&r.out, &r.runner, &r.reads.cold, &r.diskBudget)
 	r.values.use(r.machine.values)
 	r.rollbackDetector = rollbackDetector{self: &r.id, out: &r.out}
