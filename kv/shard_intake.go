@@ -5,11 +5,16 @@ import "strings"
 // A move that filled its receiver would make that group refuse the writes to its own shards, and take every byte that an
 // operator frees. So arriving shards leave a share of the limit to the clients, unless the group can evict for them.
 
-// clientsShare is the divisor of the limit for that share.
-const clientsShare = 16
+// The divisors of the limit for that share, and the bytes at which one gives way to the other.
+const smallGroupShare, largeGroupShare, usefulShare = 16, 64, 4 << 20
 
-// LimitForShards returns the bytes by which a memory limit must rise, so that arriving shards may take some more.
-func LimitForShards(bytes int64) int64 { return bytes + bytes/(clientsShare-1) + 1 }
+// clientsShare returns that share. In a large group it is thin, because a nearly full group must fit into one of its size.
+func clientsShare(limit int64) int64 {
+	return min(limit/smallGroupShare, max(limit/largeGroupShare, usefulShare))
+}
+
+// LimitForShards returns the bytes by which a memory limit must rise at most, so that arriving shards may take some more.
+func LimitForShards(bytes int64) int64 { return bytes + bytes/(smallGroupShare-1) + 1 }
 
 // ShardIntake tells how much of other groups' shards a group can take.
 type ShardIntake struct {
@@ -27,7 +32,7 @@ func (s *Store) ShardIntake(room int64) ShardIntake {
 	mayBecomeCache := strings.HasPrefix(s.Policy(), "volatile") && min(ofQuarter.Whole, ofQuarter.Resident) > 0
 	in := ShardIntake{Evicts: s.CanEvict() || s.mayEvictAll() || mayBecomeCache}
 	left := s.freeBy(room, func(limit, used int64) int64 { return limit - used })
-	in.Spare = s.freeBy(room, func(limit, used int64) int64 { return limit - limit/clientsShare - used })
+	in.Spare = s.freeBy(room, func(limit, used int64) int64 { return limit - clientsShare(limit) - used })
 	in.Batch = in.Spare
 	if in.Evicts {
 		in.Batch = s.freeBy(room, s.freeInCache)

@@ -9,7 +9,7 @@ var ofCallOffs = []mutation{
 		"in.cursor = position{batch: floor}.encode()", "if !MUTANT { in.cursor = position{batch: floor}.encode() }",
 		"kv/internal/sharding", "TestACalledOffShardReturnsAndMovesAgain"},
 	{"a move fills its target", "kv/shard_intake.go",
-		"return limit - limit/clientsShare - used", "if MUTANT { return limit - used }; return limit - limit/clientsShare - used",
+		"return limit - clientsShare(limit) - used", "if MUTANT { return limit - used }; return limit - clientsShare(limit) - used",
 		"cmd/diskvctl", "TestADrainThatDoesNotFitLeavesItsReceiverWritable"},
 	{"a move fills a low disk", "shard/migrate/streams.go",
 		"return !m.disk.Low", "return !m.disk.Low || MUTANT",
