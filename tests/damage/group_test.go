@@ -140,6 +140,20 @@ func (g *group) write(args ...string) {
 	time.Sleep(writePause)
 }
 
+// Save is that of the group, with the patience of write: these disks can be low for a moment.
+func (g *group) Save(member int) {
+	g.t.Helper()
+	for _, command := range [][]string{{"INCR", "saves"}, {"SAVE"}} {
+		g.eventually(command[0], func(int) error {
+			return g.try(member, func(c *process.Conn) error {
+				_, err := c.Do(command...)
+				return err
+			})
+		})
+		time.Sleep(100 * time.Millisecond)
+	}
+}
+
 // edit changes documents in a way that needs their old values.
 func (g *group) edit(numbers ...int) {
 	g.t.Helper()
