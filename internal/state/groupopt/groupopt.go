@@ -57,9 +57,8 @@ func Find(name string) (Option, bool) {
 
 // Limits of values. They belong to the log format.
 const (
-	maxValueBytes    = 4096
-	maxDatabases     = 64
-	defaultDatabases = 16
+	maxValueBytes = 4096
+	maxDatabases  = 64
 )
 
 // Check returns an error unless a value has the option's one spelling.

@@ -162,3 +162,11 @@ func FuzzDecoders(f *testing.F) {
 		}
 	})
 }
+
+func TestACommonRetentionHoldsWithoutAnArchive(t *testing.T) {
+	const long, short = "archive-retention=720h0m0s", "archive-retention=1h0m0s"
+	var g group
+	require.Empty(t, g.run(t, long, "", ""))
+	require.Equal(t, long, g.run(t, long, long, long))
+	require.Equal(t, long, g.run(t, short, long, long))
+}

@@ -3,12 +3,14 @@ package groupopt
 import (
 	"slices"
 	"strconv"
+
+	"diskv/internal/state/settingdef"
 )
 
 // Poll decides when the flags of the voters change the options of their group.
 //
 //   - A group without an archive takes the one that some voters name, unless others name another one.
-//     It takes the longest retention among them.
+//     It takes the longest retention among them. Without an archive, it takes a retention that all voters name.
 //   - It takes any other option when all voters have the same value. While nobody names that value,
 //     the group saves itself the entry until some member differs.
 //   - A stored option changes when all voters name the same new value, as after a rolling restart.
@@ -48,7 +50,7 @@ func (p *Poll) keepDatabases(s *Stored, value string, cause Cause) (string, Caus
 	case s.has.Has(Databases):
 		return "", 0
 	}
-	return strconv.Itoa(max(least, defaultDatabases)), FirstFlags
+	return strconv.Itoa(max(least, int(settingdef.Named(Databases.String()).Number()))), FirstFlags
 }
 
 // FirstKey returns the edit that gives a group the backup key of its leader's flags, unless it has that option.
@@ -83,6 +85,9 @@ func (p *Poll) decide(o Option, s *Stored, voters []Flags) (string, Cause) {
 	case o == Retention:
 		if s.values[Archive] != "" {
 			return longestRetention(voters), FirstFlags
+		}
+		if unanimous && namers == len(voters) { // a default is not stored, because a later archive may come with a longer one
+			return first, FirstFlags
 		}
 	case unanimous && namers > 0, !unanimous && p.agreed[o] != "":
 		return p.agreed[o], FirstFlags
