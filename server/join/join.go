@@ -56,24 +56,29 @@ func Needed(o *config.Options) bool {
 
 // Check returns the reason why [Run] would refuse some options before it asks the group.
 func Check(o *config.Options) error {
-	if !Needed(o) {
+	_, err := prepare(*o)
+	return err
+}
+
+// prepare returns the complete options for asking the group, or nil if that is not needed.
+func prepare(o config.Options) (*config.Options, error) {
+	if !Needed(&o) {
 		if id, ok := datadir.ReadIdentity(o.FS, o.Dir); ok && id.Alone() && len(o.Join) > 0 {
-			return fmt.Errorf("--join: data directory %s belongs to a separate single node, and two stores cannot merge:"+
+			return nil, fmt.Errorf("--join: data directory %s belongs to a separate single node, and two stores cannot merge:"+
 				" give an empty --dir to join, or omit --join to keep that node", o.Dir)
 		}
-		return nil
+		return nil, nil
 	}
 	if len(o.Peers) > 0 {
-		return errors.New("--join: --peers forms a new group, and --join enters one that runs: give only one of them")
+		return nil, errors.New("--join: --peers forms a new group, and --join enters one that runs: give only one of them")
 	}
-	complete := *o
-	if err := complete.Complete(); err != nil {
-		return err
+	if err := o.Complete(); err != nil {
+		return nil, err
 	}
-	if len(othersOf(&complete)) == 0 {
-		return fmt.Errorf("--join %s is this member's own address: give that of a member that runs, or another --listen", complete.OwnAddress())
+	if len(othersOf(&o)) == 0 {
+		return nil, fmt.Errorf("--join %s is this member's own address: give that of a member that runs, or another --listen", o.OwnAddress())
 	}
-	return nil
+	return &o, nil
 }
 
 // othersOf returns the addresses of Options.Join without the member's own.
@@ -84,18 +89,15 @@ func othersOf(o *config.Options) []string {
 // Run gets a place for an empty member, and stores it in the directory. It waits while the group is
 // unreachable or busy, until ctx ends. It may be interrupted at any time, because the group gives an
 // address the same place again.
-func Run(ctx context.Context, o config.Options) error {
-	if err := Check(&o); err != nil || !Needed(&o) {
+func Run(ctx context.Context, given config.Options) error {
+	o, err := prepare(given)
+	if o == nil {
 		return err
 	}
-	err := o.Complete()
-	if err == nil {
-		err = o.LoadTLS()
-	}
-	if err != nil {
+	if err := o.LoadTLS(); err != nil {
 		return err
 	}
-	j := &joiner{o: &o, own: o.OwnAddress(), members: othersOf(&o), said: map[string]time.Time{}}
+	j := &joiner{o: o, own: o.OwnAddress(), members: othersOf(o), said: map[string]time.Time{}}
 	take := datadir.TakePlace
 	if datadir.Retired(o.FS, o.Dir) {
 		take = datadir.RetakePlace
