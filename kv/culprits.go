@@ -140,6 +140,10 @@ func (s *Store) blameDrop() {
 // [Store.MassDeletion], it passes over the work of a queue.
 func (s *Store) Deletions() []Deletion { return s.stats.culprits.watch.Found() }
 
+// PastDeletions returns the last mass deletions that have left [Store.Deletions], because they were undone or others took their
+// place. The caller must not change them.
+func (s *Store) PastDeletions() []Deletion { return s.stats.culprits.watch.Past() }
+
 // Undos returns the beginnings of the last few undos that this store has executed, the oldest first.
 func (s *Store) Undos() []Undo { return s.stats.culprits.undos.Beginnings() }
 

@@ -96,3 +96,18 @@ func TestRewriteRefusesAtAMemberThatIsBehind(t *testing.T) {
 		require.Equal(t, "OK", g.dial(g.leader()).do("CONFIG REWRITE"))
 	})
 }
+
+func TestRewriteOverwritesEditedLinesOfTheGroup(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		const started = "lfu-log-factor 7\nmaxmemory-policy allkeys-lru\nlfu-decay-time 1m\n"
+		path := filepath.Join(t.TempDir(), "conf")
+		c := startGroup(t, 1, directives(t, started), func(o *server.Options) { o.ConfigFile = path }).dial(0)
+		c.await("OK", "SET k v")
+		require.NoError(t, os.WriteFile(path, []byte("lfu-log-factor 9\nlfu-decay-time 1\nhash-max-ziplist-entries 3\n"), 0o600))
+		require.Equal(t, "OK", c.do("CONFIG REWRITE"))
+		content, err := os.ReadFile(path)
+		require.NoError(t, err)
+		require.Equal(t, "lfu-log-factor 7\nlfu-decay-time 1\nhash-max-listpack-entries 512\nmaxmemory-policy allkeys-lru\n", string(content))
+	})
+}

@@ -12,6 +12,7 @@ type archiveStatus struct {
 	// Lag is the age of the oldest write that no restorable moment has; 0 if they have all.
 	Lag float64 `json:"lag_seconds"`
 
+	erased   bool // it has lost files within the last day
 	doubtful bool // the group is down, so a member that does not answer may have later writes
 }
 
@@ -25,6 +26,7 @@ func (m *member) archiveLag() time.Duration {
 func (g *groupStatus) examineArchive() {
 	var leader *member
 	var lag time.Duration
+	var erased bool
 	for i := range g.probed {
 		m := &g.probed[i]
 		if m.role() == "leader" {
@@ -32,6 +34,7 @@ func (g *groupStatus) examineArchive() {
 		}
 		if m.archives() {
 			g.Archive, lag = &archiveStatus{}, max(lag, m.archiveLag())
+			erased = erased || m.info["archive_lost_files_at"] != ""
 		}
 	}
 	if leader != nil && leader.archives() { // the others learn later what it has written
@@ -39,6 +42,7 @@ func (g *groupStatus) examineArchive() {
 	}
 	if g.Archive != nil {
 		g.Archive.Lag = lag.Seconds()
+		g.Archive.erased = erased
 		g.Archive.doubtful = !g.Serves
 	}
 }
@@ -72,6 +76,9 @@ func (g *groupStatus) backupSummary() (parts []string) {
 func (a *archiveStatus) summary() string {
 	if a.Lag == 0 && a.doubtful {
 		return "archive may lack the last writes"
+	}
+	if a.Lag == 0 && a.erased {
+		return "archive has lost files"
 	}
 	if a.Lag == 0 {
 		return "archive complete"

@@ -15,7 +15,6 @@ import (
 
 	"diskv/cmd/internal/cli"
 	"diskv/datadir"
-	"diskv/internal/sys/blob"
 	"diskv/internal/sys/conf"
 	"diskv/server"
 	"diskv/server/join"
@@ -25,21 +24,18 @@ import (
 // runCheck implements --check. A start ends at its first problem, so a redis.conf with five of them would take
 // five attempts. It writes nothing, and neither listens nor connects.
 func (o *serveOptions) runCheck(cmd *cobra.Command) error {
-	var problems conf.Problems
+	problems := o.refused
 	problems.Add(o.readConfig(cmd.Flags()))
 	o.ignoreAdminShell()
-	opts, err := o.completeOptions(cmd)
-	for ; err != nil; opts, err = o.completeOptions(cmd) {
-		problems.Add(o.locate(err))
-		if !o.resetFlag(cmd.Flags(), err) {
-			break
-		}
-	}
+	opts, placed, err := o.passOverFaults(cmd, &problems)
 	if err == nil {
 		opts.Logger = slog.New(slog.DiscardHandler)
 		problems.Add(o.locate(opts.LoadTLS()))
-		problems.Add(o.locate(checkArchive(opts.Archive)))
-		problems.Add(o.locate(checkOwner(&opts)))
+		problems.Add(o.locate(opts.CheckArchive()))
+		o.warnOfRelativeArchive(opts.Archive)
+		if placed {
+			problems.Add(o.locate(checkOwner(&opts)))
+		}
 		o.warnOfAbsentAddresses(&opts)
 		if info, err := os.Stat(opts.Archive); err == nil && !info.IsDir() {
 			o.warnings.add("--archive " + opts.Archive + " is a file, so nothing would be archived: give a directory or s3://BUCKET/PREFIX")
@@ -61,17 +57,6 @@ func (o *serveOptions) runCheck(cmd *cobra.Command) error {
 		return cli.ExitError{Status: cli.ExitUsage, Err: errors.New(cli.Count(len(problems), "problem") + " would stop the start")}
 	}
 	printLine(out, "the configuration is valid")
-	return nil
-}
-
-// checkArchive returns the reason why a start would refuse the location of its archive. It does not contact the store.
-func checkArchive(location string) error {
-	if location == "" {
-		return nil
-	}
-	if _, err := blob.Open(location); err != nil {
-		return fmt.Errorf("--archive: %w", err)
-	}
 	return nil
 }
 
@@ -110,6 +95,35 @@ func (o *serveOptions) warnOfAbsentAddresses(opts *server.Options) {
 }
 
 func printLine(out io.Writer, text string) { _, _ = fmt.Fprintln(out, cli.Escape(text)) }
+
+// placeFlags depend on each other, so the check passes over all of them after a fault that it cannot reset.
+var placeFlags = strings.Fields("peers index join replace await-place bootstrap shardmasters group")
+
+// passOverFaults adds each fault of the options to the problems, and resets its flag. placed is false if the options
+// have lost the member's place thereby. The error is a fault that remains.
+func (o *serveOptions) passOverFaults(cmd *cobra.Command, problems *conf.Problems) (opts server.Options, placed bool, err error) {
+	placed = true
+	var last string
+	for {
+		opts, err = o.completeOptions(cmd)
+		if err == nil || err.Error() == last && !placed {
+			return opts, placed, err
+		}
+		last = err.Error()
+		problems.Add(o.locate(err))
+		if o.resetFlag(cmd.Flags(), err) {
+			continue
+		}
+		if !placed {
+			return opts, placed, err
+		}
+		placed = false
+		o.peers, o.join, o.shardmasters = nil, nil, nil
+		for _, name := range placeFlags {
+			forget(cmd.Flags().Lookup(name))
+		}
+	}
+}
 
 // completeOptions returns the options as far as they are known, and their first fault.
 func (o *serveOptions) completeOptions(cmd *cobra.Command) (server.Options, error) {

@@ -153,3 +153,46 @@ func TestNoWayToNameADirectoryHidesItsData(t *testing.T) {
 	require.Contains(t, got.stderr, "has lost its IDENTITY")
 	require.NoDirExists(t, "damaged/diskv-data")
 }
+
+func TestCheckGoesOnAfterWhatItCannotParse(t *testing.T) {
+	t.Chdir(t.TempDir())
+	file := writeFile(t, "conf", "timeout \"5\nnonsense 1")
+	env := envOf(map[string]string{"DISKV_MAX_CLIENTS": "many", "DISKV_UPGRADE_DELAY": "3"})
+	line := "--max-memory 2gigs --requirepass -sesame --slow-sync=5 stray --check --peers a:1,a:1 --archive s3:// --config " + file + " --http"
+	wanted := []string{
+		`--max-memory "2gigs"`, "unknown flag: --requirepass", `--slow-sync "5"`, "needs an argument: --http",
+		"DISKV_MAX_CLIENTS", "DISKV_UPGRADE_DELAY", "conf:1: ", "conf:2: ", "--peers", "--archive: ",
+	}
+	for _, command := range []string{"", "shardmaster "} {
+		got := runNow(t, env, strings.Fields(command+line)...)
+		require.Equal(t, cli.ExitUsage, got.status)
+		for _, want := range wanted {
+			require.Contains(t, got.stdout, want)
+		}
+		require.Contains(t, got.stderr, fmt.Sprint(len(wanted)+1, " problems"), "with the stray word: %s", got.stdout)
+		require.NotContains(t, got.stdout, "sesame")
+	}
+	got := runNow(t, envOf(map[string]string{"DISKV_CHECK": "yes"}), "--max-memory", "2gigs", "--slow-sync", "5")
+	require.Contains(t, got.stderr, "2 problems")
+
+	got = runNow(t, noEnv, "--check=no", "--max-memory", "2gigs")
+	require.Equal(t, cli.ExitUsage, got.status, "a start still refuses")
+	require.Contains(t, got.stderr, `--max-memory "2gigs"`)
+	require.Contains(t, runNow(t, noEnv, "--check", "--help").stdout, "Common flags")
+}
+
+func TestCheckListsEachWrongLineAboutSockets(t *testing.T) {
+	t.Chdir(t.TempDir())
+	lines := "port x\ntls-port y\nunixsocketperm z\nunixsocketgroup no-such-group\nunixsocket s"
+	require.Contains(t, runNow(t, noEnv, "--check", "--config", writeFile(t, "conf", lines)).stderr, "4 problems")
+}
+
+func TestARelativeArchiveGetsAWarning(t *testing.T) {
+	t.Chdir(t.TempDir())
+	got := runNow(t, noEnv, "--check", "--archive", "backups")
+	require.Zero(t, got.status)
+	require.Contains(t, got.stdout, "a start in another directory moves the archive")
+	for _, location := range []string{"/backups", "s3://bucket/backups"} {
+		require.NotContains(t, runNow(t, noEnv, "--check", "--archive", location).stdout, "moves the archive")
+	}
+}

@@ -29,6 +29,7 @@ var (
 // readPaths resolves the paths of these directives. A file to read that dir lacks stays relative
 // to the current directory, as with a flag.
 func (o *serveOptions) readPaths(f *configFile) error {
+	var problems conf.Problems
 	for _, name := range slices.Concat([]string{"dir"}, outputDirectives, inputDirectives) {
 		d := f.last[name]
 		if f.value(name) == "" {
@@ -36,7 +37,9 @@ func (o *serveOptions) readPaths(f *configFile) error {
 		}
 		path, err := input.Path(d.Args[0])
 		if err != nil {
-			return d.Errorf("%s %q: %w", d.Name, d.Args[0], err)
+			problems.Add(d.Errorf("%s %q: %w", d.Name, d.Args[0], err))
+			delete(f.last, name)
+			continue
 		}
 		if name == "dir" {
 			f.workDir = path
@@ -47,7 +50,7 @@ func (o *serveOptions) readPaths(f *configFile) error {
 		}
 		f.set(name, path, d)
 	}
-	return nil
+	return problems.Err()
 }
 
 func exists(path string) bool {

@@ -17,20 +17,20 @@ import (
 
 // readSockets turns bind, port, tls-port and unixsocket into --listen and further sockets.
 func (o *serveOptions) readSockets(f *configFile) error {
+	var problems conf.Problems
 	port, err := o.readPort(f)
-	if err != nil {
-		return err
-	}
+	problems.Add(err)
 	var sockets []config.Socket
 	if !f.given("listen") && port != "0" {
 		sockets = o.boundSockets(f, port)
 	}
 	if path := f.value("unixsocket"); path != "" {
 		socket, err := f.unixSocket(path)
-		if err != nil {
-			return err
-		}
+		problems.Add(err)
 		sockets = append(sockets, socket)
+	}
+	if len(problems) > 0 {
+		return problems.Err()
 	}
 	o.opts.Sockets = sockets
 	switch {
@@ -53,14 +53,18 @@ func (o *serveOptions) readSockets(f *configFile) error {
 
 // readPort returns the port of the file, or of the default address. 0 means none.
 func (o *serveOptions) readPort(f *configFile) (port string, _ error) {
+	var problems conf.Problems
 	ports := make(map[string]uint64)
 	for _, name := range []string{"port", "tls-port"} {
 		d, named := f.last[name]
 		n, err := strconv.ParseUint(f.value(name), 10, 16)
 		if named && err != nil {
-			return "", d.Errorf("%s must be a number from 0 to 65535", name)
+			problems.Add(d.Errorf("%s must be a number from 0 to 65535", name))
 		}
 		ports[name] = n
+	}
+	if len(problems) > 0 {
+		return "", problems.Err()
 	}
 	plain, hasPlain := f.last["port"]
 	switch d := f.last["tls-port"]; {
@@ -123,20 +127,22 @@ func (o *serveOptions) mainSocket(f *configFile, sockets []config.Socket) string
 }
 
 func (f *configFile) unixSocket(path string) (config.Socket, error) {
+	var problems conf.Problems
 	socket := config.Socket{Address: "unix:" + path}
 	if d, named := f.last["unixsocketperm"]; named {
 		mode, err := strconv.ParseUint(d.Args[0], 8, 9)
 		if err != nil {
-			return socket, d.Errorf("unixsocketperm must be an octal number such as 770")
+			problems.Add(d.Errorf("unixsocketperm must be an octal number such as 770"))
 		}
 		socket.Mode = fs.FileMode(mode)
 	}
 	if name := f.value("unixsocketgroup"); name != "" {
 		group, err := user.LookupGroup(name)
 		if err != nil {
-			return socket, f.last["unixsocketgroup"].Errorf("unixsocketgroup: %w", err)
+			problems.Add(f.last["unixsocketgroup"].Errorf("unixsocketgroup: %w", err))
+		} else {
+			socket.Group, _ = strconv.Atoi(group.Gid)
 		}
-		socket.Group, _ = strconv.Atoi(group.Gid)
 	}
-	return socket, nil
+	return socket, problems.Err()
 }

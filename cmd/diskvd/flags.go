@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"log/slog"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -32,6 +33,7 @@ type serveOptions struct {
 	upgradeDelay time.Duration
 	protected    bool
 	check        bool
+	refused      conf.Problems // of the flags and the variables, for --check
 	env          func(string) (string, bool)
 	onHangup     hangupSource
 	warnings     *warnings
@@ -156,6 +158,14 @@ func (o *serveOptions) options(cmd *cobra.Command) (server.Options, error) {
 	}
 	followService(&out, cmd.Flags())
 	return out, nil
+}
+
+// warnOfRelativeArchive notes a location that depends on the current directory. The group takes another path for a changed flag.
+func (o *serveOptions) warnOfRelativeArchive(location string) {
+	if location != "" && !strings.Contains(location, "://") && !filepath.IsAbs(location) {
+		o.warnings.add(fmt.Sprintf("--archive %s is relative, so a start in another directory moves the archive, even after diskvctl option set: give %s",
+			location, config.ArchiveLocation(location)))
+	}
 }
 
 // doubleDashes accepts -dir for --dir, as Go's package flag did before release 0.1.

@@ -73,7 +73,7 @@ func TestSlipInPeersMakesNoSeparateStore(t *testing.T) {
 
 func TestEveryFlagIsAKnownVariable(t *testing.T) {
 	names := []string{"cluster-secret", "password"}
-	for _, cmd := range []*cobra.Command{serveCommand(new(serveOptions)), shardmasterCommand(noEnv, nil, nil), devCommand(nil), proxyCommand(noEnv)} {
+	for _, cmd := range []*cobra.Command{serveCommand(new(serveOptions)), shardmasterCommand(new(serveOptions)), devCommand(nil), proxyCommand(noEnv)} {
 		cmd.Flags().VisitAll(func(f *pflag.Flag) { names = append(names, f.Name) })
 	}
 	require.Subset(t, cli.ServerSettings, names)

@@ -49,21 +49,31 @@ func main() {
 func run(ctx context.Context, args []string, env func(string) (string, bool), hangups hangupSource, stdout, stderr io.Writer) int {
 	w := new(warnings)
 	p := &cli.Program{Out: stdout, Err: stderr, OnWarning: w.add, OwnHelp: true}
-	root := cli.Root(serveCommand(&serveOptions{env: env, onHangup: hangups, warnings: w}))
+	member := &serveOptions{env: env, onHangup: hangups, warnings: w}
+	master := &serveOptions{env: env, onHangup: hangups, warnings: w}
+	root := cli.Root(serveCommand(member))
 	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {
 		if cmd.Flags().Lookup("dir") != nil { // the command runs members
 			p.WarnOfVariables(settingsOf(cmd), env)
 		}
+		if cmd.DisableFlagParsing { // see parseAllFlags
+			return nil
+		}
 		return cli.Environment(cmd.Flags(), env)
 	}
-	dev, shardmaster := devCommand(w), shardmasterCommand(env, hangups, w)
+	dev, shardmaster := devCommand(w), shardmasterCommand(master)
 	cli.GroupFlags(root, flagGroups())
 	cli.GroupFlags(shardmaster, flagGroups())
 	root.AddCommand(demoCommand(), dev, proxyCommand(env), shardmaster, cli.CompletionCommand("diskvd"), p.VersionCommand())
 	adviseOnHabits(root)
 	root.SetHelpCommand(nil) // cobra's default
 	root.SetVersionTemplate("diskvd {{.Version}}\n")
-	err := p.Execute(ctx, root, doubleDashes(args))
+	args = doubleDashes(args)
+	if mayAskForCheck(args, env) {
+		member.parseAllFlags(root)
+		master.parseAllFlags(shardmaster)
+	}
+	err := p.Execute(ctx, root, args)
 	w.flush(slog.New(slog.NewTextHandler(stderr, nil))) // they may explain a usage error
 	return p.Exit(err)
 }
@@ -113,8 +123,8 @@ restart such a member.`,
 	return cmd
 }
 
-func shardmasterCommand(env func(string) (string, bool), hangups hangupSource, w *warnings) *cobra.Command {
-	o := &serveOptions{env: env, onHangup: hangups, warnings: w, opts: server.Options{Service: paxos.ServiceShardmaster}}
+func shardmasterCommand(o *serveOptions) *cobra.Command {
+	o.opts.Service = paxos.ServiceShardmaster
 	cmd := &cobra.Command{
 		Use: "shardmaster", Short: "Run a member of the group that assigns shards to groups", Args: cli.Arguments(0, 0), RunE: o.run,
 		Long: `Run a shardmaster. A sharded cluster has one group of shardmasters, which assigns shards
@@ -173,6 +183,7 @@ func (o *serveOptions) runInPlace(cmd *cobra.Command) error {
 		return cli.UsageError{Err: err}
 	}
 	defer o.log.close()
+	o.warnOfRelativeArchive(opts.Archive)
 	o.warnings.flush(opts.Logger)
 	defer o.onHangup(func() { reload(opts.Logger, &o.log, opts.TLS) })()
 	_, used := identityOf(opts.Dir)

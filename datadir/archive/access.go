@@ -69,8 +69,11 @@ func (w *Writer) look(ctx context.Context) (bool, error) {
 		a.unseenAt = now
 	}
 	a.seen = a.seen || seen
-	if a.seen || now.Sub(a.unseenAt) < unseenGrace {
-		return a.seen, nil
+	if a.seen {
+		return true, nil
+	}
+	if now.Sub(a.unseenAt) < unseenGrace {
+		return false, w.flushErr // an empty location ends no failure
 	}
 	return false, fmt.Errorf("%v lacks the history of this group here: mount the archive of the other members at this path, or check the endpoint; "+
 		"if the history is gone, begin a new one with diskvctl option set archive LOCATION", w.o.Store)

@@ -63,3 +63,12 @@ func TestHangingStoreIsUnwritable(t *testing.T) {
 	done(nil)
 	require.False(t, w.Status().Unwritable)
 }
+
+func TestAnEmptyLocationEndsNoFailure(t *testing.T) {
+	r := newRig(t)
+	heir := r.writer(following)
+	r.choose(1)
+	heir.Bind(blob.Dir(vfs.NewMem(), "/archive"), true)
+	heir.flushErr = errDown
+	require.ErrorIs(t, heir.poll(t.Context()), errDown)
+}

@@ -166,5 +166,6 @@ func TestAnIdleLeaderSoonReplacesADeletedDirectory(t *testing.T) {
 		time.Sleep(freeIdlePause + 2*flushInterval)
 		r.restores(Target{Slot: 3}, 3)
 		require.EqualValues(t, 1, w.Status().Gaps, "the operator learns of the loss")
+		require.WithinDuration(t, time.Now(), w.Status().ErasedAt, time.Minute)
 	})
 }

@@ -164,6 +164,7 @@ func (w *Writer) noteErased(h *History, lacksBeginning bool) {
 	}
 	w.snapshotSlot = 0
 	w.gaps++
+	w.erasedAt = time.Now()
 	w.o.Logger.Warn("the archive has lost files, so its earlier moments cannot be restored: find out what deletes them", "archive", h.Location())
 }
 

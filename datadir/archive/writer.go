@@ -90,6 +90,7 @@ type Writer struct {
 	access    access
 	upkeep    upkeep
 	gaps      uint64
+	erasedAt  time.Time
 	failures  uint64
 	snapshots uint64
 	flushErr  error
@@ -413,17 +414,22 @@ type Status struct {
 	// the slots that await a snapshot after a gap, and the writes that await a mark.
 	Lag            time.Duration
 	BacklogBytes   int64
-	Gaps, Failures uint64 // since the start
-	Snapshots      uint64 // written since the start
-	Err            error  // of the last attempt, or the reason why the newest moment may not be restorable
-	Unwritable     bool   // this member cannot write the archive, and Err has the reason
+	Gaps, Failures uint64    // since the start
+	Snapshots      uint64    // written since the start
+	ErasedAt       time.Time // at which this member last found that the archive has lost files, or zero
+	Err            error     // of the last attempt, or the reason why the newest moment may not be restorable
+	Unwritable     bool      // this member cannot write the archive, and Err has the reason
 }
+
+// RecentlyErased reports whether operators should still hear of [Status.ErasedAt].
+func (s *Status) RecentlyErased() bool { return time.Since(s.ErasedAt) < 24*time.Hour }
 
 // Status describes the work of the writer.
 func (w *Writer) Status() Status {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	s := Status{Slot: w.backlog.archived, BacklogBytes: w.backlog.bytes, Gaps: w.gaps, Failures: w.failures, Snapshots: w.snapshots}
+	s.ErasedAt = w.erasedAt
 	s.Headless = s.Slot != 0 && w.head.Slot == 0
 	unwritable := w.unwritable()
 	s.Unwritable = unwritable != nil

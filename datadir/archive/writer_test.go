@@ -107,7 +107,9 @@ func TestArchiveBeginsLateOrIsErased(t *testing.T) {
 		r.choose(1)
 		r.work(w)
 		r.covers(4, 4)
-		require.Equal(t, Status{Slot: 4, Gaps: 1, Snapshots: 2}, w.Status())
+		s := w.Status()
+		require.True(t, s.RecentlyErased())
+		require.Equal(t, Status{Slot: 4, Gaps: 1, Snapshots: 2, ErasedAt: s.ErasedAt}, s)
 	})
 }
 

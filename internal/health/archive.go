@@ -21,6 +21,10 @@ func (j *judge) archive(m *Member) {
 	case a.Failing:
 		j.findAt(m, archiveFails, "reports that the archive fails, or cannot restore its newest moment", next).Detail = a.Error
 	}
+	if at := m.Facts.Archive.ErasedAt; !at.IsZero() {
+		j.findAt(m, archiveErased, "found on "+date(at)+" that the archive has lost files, so earlier moments cannot be restored",
+			"Find out what has deleted them, or whether a mount is missing. diskvctl backup list shows what can be restored. This warning ends after a day.")
+	}
 	if lag := m.Facts.Archive.Lag; m == j.Leader && lag > maxArchiveLag {
 		j.findAt(m, archiveLags, fmt.Sprintf("has not archived the writes of the last %v", lag.Round(time.Second)), next)
 	}

@@ -101,6 +101,7 @@ type Archive struct {
 	Failing    bool
 	Unwritable bool
 	Error      string
+	ErasedAt   time.Time // at which the member found, within the last day, that the archive has lost files
 }
 
 // Source describes the server that a group follows.
@@ -193,6 +194,7 @@ func (r *reader) facts() *Facts {
 		Archive: Archive{
 			Enabled: r.flag("archive_enabled"), Lag: r.duration("archive_lag_ms", time.Millisecond),
 			Failing: r.text("archive_error") != "", Unwritable: r.text("archive_writable") == "0", Error: r.text("archive_error"),
+			ErasedAt: r.date("archive_lost_files_at"),
 		},
 		Progress: r.progress(), Memory: r.memory(), Values: r.values(), Source: r.source(), Move: r.move(), Shards: r.shards(), Deletions: r.deletions(),
 	}

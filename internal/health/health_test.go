@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"diskv/internal/state/groupopt"
 )
 
 func fieldsOf(text string) map[string]string {
@@ -82,6 +84,7 @@ var ownFindings = [][2]string{
 	{"certificate_expires_soon:1 certificate_expires:9", "warning certificate_expires"},
 	{"certificate_expires_soon:1 certificate_expires:9 server_time_usec:9000000", "fault certificate_expired"},
 	{"archive_enabled:1 archive_lag_ms:31000 archive_writable:0", "fault archive_fails and fault archive_lags"},
+	{"archive_enabled:1 archive_lost_files_at:9", "warning archive_lost_files"},
 	{"source_state:stopped source_problem:full", "fault source_stopped"},
 	{"source_state:connecting source_problem:refused", "fault source_link_down"},
 	{"mass_deletion0:keys=5,first=7.1,last=7.1", "warning mass_deletion"},
@@ -247,4 +250,13 @@ func TestAdviceWhenTheLeaderLacksAValueToo(t *testing.T) {
 		g.Members[2].State = state
 		require.Contains(t, judged(g)[0].Next, want)
 	}
+}
+
+func TestAnotherRetentionIsReportedWithoutAnArchive(t *testing.T) {
+	g := serving("option_archive_retention:1h0m0s")
+	other := *g.Leader
+	other.ID, other.Facts = 1, new(*g.Leader.Facts)
+	other.Facts.Options[groupopt.Retention] = "2h0m0s"
+	g.Members = append(g.Members, &other)
+	require.Contains(t, kindsOf(judged(g)), "note options_differ")
 }

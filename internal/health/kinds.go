@@ -78,6 +78,7 @@ var (
 	archiveMissing   = Kind{"archive_missing", CheckArchive, Fault, Degraded}
 	archiveLags      = Kind{"archive_lags", CheckArchive, Fault, Degraded}
 	archiveFails     = Kind{"archive_fails", CheckArchive, Fault, Degraded}
+	archiveErased    = Kind{"archive_lost_files", CheckArchive, Warning, Healthy}
 	archiveUnmarked  = Kind{"archive_unmarked", CheckArchive, Warning, Degraded}
 	backupKeyDiffers = Kind{"backup_key_differs", CheckArchive, Warning, Degraded}
 

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"diskv/internal/state/groupopt"
+	"diskv/internal/sys/blob"
 	"diskv/internal/sys/envelope"
 	"diskv/paxos"
 )
@@ -62,6 +63,17 @@ func ArchiveLocation(location string) string {
 		return absolute
 	}
 	return location
+}
+
+// CheckArchive returns the reason why a member cannot open the location of its archive. It does not contact the store.
+func (o *Options) CheckArchive() error {
+	if o.Archive == "" {
+		return nil
+	}
+	if _, err := blob.Open(o.Archive); err != nil {
+		return fmt.Errorf("--archive: %w", err)
+	}
+	return nil
 }
 
 // checkShared reports a value that a group could not store.

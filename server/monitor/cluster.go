@@ -160,7 +160,7 @@ func (s *survey) group(listed roster) *group {
 		g.ArchiveCommand = "diskvctl --addr " + input.ShellWord(g.leader.Address) + " option set archive LOCATION"
 	}
 	if g.newest != nil {
-		g.Archive = g.newest.Archive
+		g.Archive = g.archive()
 		g.Encrypted = groupopt.Unquote(g.newest.facts().Options[groupopt.BackupKey]) != ""
 		g.Source = g.newest.Source
 		g.Migration = g.newest.Migration
@@ -308,4 +308,16 @@ func (c *cluster) group(id uint64) *group {
 		return c.Groups[i]
 	}
 	return &group{ID: id, Name: fmt.Sprintf("group %d", id)}
+}
+
+// archive returns the newest account of the archive. A loss of files counts also if a former leader has found it.
+func (g *group) archive() *reportArchive {
+	if g.newest.Archive == nil {
+		return nil
+	}
+	a := *g.newest.Archive
+	for m := range g.answering {
+		a.Erased = a.Erased || m.report.Archive != nil && m.report.Archive.Erased
+	}
+	return &a
 }

@@ -327,3 +327,11 @@ func TestTheCommandForBackupsNamesItsGroup(t *testing.T) {
 	c := sharded("Lff", "fLf", "ffL").agreed(t)
 	require.Equal(t, "diskvctl --addr 2:2 option set archive LOCATION", c.group(2).ArchiveCommand)
 }
+
+func TestALossOfArchivedFilesOutlastsItsLeader(t *testing.T) {
+	w := world{}.add(1, "Lff")
+	for addr, r := range w {
+		r.Archive = &reportArchive{Erased: addr == "1:2"}
+	}
+	require.True(t, w.agreed(t).Groups[0].Archive.Erased)
+}

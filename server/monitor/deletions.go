@@ -12,6 +12,7 @@ import (
 	"diskv/internal/health"
 	"diskv/internal/redis/acl"
 	"diskv/internal/state/groupopt"
+	"diskv/kv"
 	"diskv/paxos"
 	"diskv/server/node"
 )
@@ -125,21 +126,34 @@ func (c *cluster) findingsFor(rights rights) []finding {
 	return shown
 }
 
-// compareDeletions notes each mass deletion once, and keeps the number of its keys up to date.
+// deletionsNoted exceeds the number of the mass deletions that a store knows, with the past ones.
+const deletionsNoted = 64
+
+// compareDeletions notes each mass deletion, also one that was undone before a status showed it.
 func (j *journal) compareDeletions(s *node.Status) {
-	for _, d := range s.Deletions {
-		topic := fmt.Sprint("deletion ", d.First)
-		if !slices.ContainsFunc(j.deletions, func(old node.Deletion) bool { return old.First == d.First }) {
-			e := j.note(topic, "A client began a mass deletion in slot %d.", d.First.Slot)
-			e.Time = d.Last.Date
-			e.Fault = true
-		}
-		i := slices.IndexFunc(j.events, func(e event) bool { return e.Topic == topic })
-		if i >= 0 && d.Trimmed == 0 {
-			j.events[i].Keys = d.Keys
-		}
+	for i := range s.PastDeletions {
+		j.noteDeletion(&s.PastDeletions[i])
 	}
-	j.deletions = s.Deletions
+	for i := range s.Deletions {
+		j.noteDeletion(&s.Deletions[i].Deletion)
+	}
+}
+
+// noteDeletion notes a mass deletion once, and keeps the number of its keys up to date.
+func (j *journal) noteDeletion(d *kv.Deletion) {
+	topic := fmt.Sprint("deletion ", d.First)
+	if at := slices.Index(j.deletions, topic); at >= 0 {
+		j.deletions = slices.Delete(j.deletions, at, at+1)
+	} else {
+		e := j.note(topic, "A client began a mass deletion in slot %d.", d.First.Slot)
+		e.Time = d.Last.Date
+		e.Fault = true
+	}
+	j.deletions = append(j.deletions[max(len(j.deletions)+1-deletionsNoted, 0):], topic)
+	i := slices.IndexFunc(j.events, func(e event) bool { return e.Topic == topic })
+	if i >= 0 && d.Trimmed == 0 {
+		j.events[i].Keys = d.Keys
+	}
 }
 
 // compareUndos notes the beginning of each undo.

@@ -32,7 +32,8 @@ type event struct {
 	Keys  int64  `json:"keys,omitempty"` // of a mass deletion, which may still grow
 }
 
-// journal finds events by comparing each status of a member with the previous one. All members
+// journal finds events by comparing each status of a member with the previous one. Deletions, undos and the steps of a leader
+// are records with their own times, so they count even if no status shows their effect. All members
 // note the events of their group, so these outlast the member that they concern.
 type journal struct {
 	mu     sync.Mutex
@@ -53,8 +54,9 @@ type journal struct {
 	replicas     []string // addresses
 
 	// What has been noted already. The first status may have news too, because these have times of their own.
-	deletions []node.Deletion
+	deletions []string // topics, the one that a status has shown last at the end
 	undoSlot  uint64
+	step      uint64
 }
 
 // placeNotes are the facts about a member that no single status shows.
@@ -121,10 +123,13 @@ func (j *journal) observe(now time.Time, s *node.Status) {
 	}
 	if j.last == nil {
 		j.last = s
+		j.skipSteps(s)
 		for id, d := range s.Disks {
 			j.places[id] = placeNotes{epoch: d.Epoch, awaited: s.Membership.Joining.Has(paxos.ReplicaID(id)) && d.Epoch == 0}
 		}
 	}
+	j.followSteps(s)
+	j.now = now
 	j.compareMembers(j.last.Membership, s.Membership)
 	for id := range s.Membership.All().All() {
 		j.compareDisk(id, s)
@@ -137,12 +142,45 @@ func (j *journal) observe(now time.Time, s *node.Status) {
 	j.compareDeletions(s)
 	j.compareUndos(s)
 	j.compareOptions(s)
+	j.compareDataLimit(s)
 	j.compareSource(s)
 	j.compareMigration(s)
+	j.compareLevel(s)
+	j.last = s
+}
+
+// skipSteps passes over the steps that have led to the first status.
+func (j *journal) skipSteps(s *node.Status) {
+	for _, step := range s.Steps {
+		j.step = step.Number
+	}
+}
+
+// followSteps notes each step that this member has recorded as the leader since the last status, with the date of that step.
+func (j *journal) followSteps(s *node.Status) {
+	for _, step := range s.Steps {
+		if step.Number <= j.step {
+			continue
+		}
+		j.step = step.Number
+		j.now = step.Date
+		then := *j.last
+		then.Membership = step.Membership
+		then.Levels.Group = step.Level
+		then.Shared = step.Shared
+		j.compareMembers(j.last.Membership, then.Membership)
+		j.compareBallot(step.Ballot, &then)
+		j.compareOptions(&then)
+		j.compareLevel(&then)
+		j.last = &then
+	}
+}
+
+// compareLevel notes an upgrade of a group with data.
+func (j *journal) compareLevel(s *node.Status) {
 	if was, is := j.last.Levels.Group, s.Levels.Group; is > was && j.last.Keys > 0 {
 		j.note("level", "The feature level rose to %v.", is)
 	}
-	j.last = s
 }
 
 // compareMembers describes the sum of all changes between two memberships.
@@ -245,19 +283,26 @@ func (j *journal) compareOutage(s *node.Status) {
 	}
 }
 
-// compareLeader notes an election. It omits the new term of the same leader after a change of the voters,
-// and the leader that a follower finds at its start.
+// compareLeader notes an election.
 func (j *journal) compareLeader(s *node.Status) {
-	if !s.HasLeader || s.Ballot.Replica != s.Leader || s.Ballot == j.ballot {
+	if s.HasLeader && s.Ballot.Replica == s.Leader {
+		j.compareBallot(s.Ballot, s)
+	}
+}
+
+// compareBallot notes the new ballot of a leader. It omits the new term of the same leader after a change of the voters,
+// and the leader that a follower finds at its start.
+func (j *journal) compareBallot(b paxos.Ballot, s *node.Status) {
+	if b == j.ballot {
 		return
 	}
 	first := j.ballot == paxos.Ballot{}
-	found := first && s.Leader != s.Identity.Index
-	renewed := !first && j.ballot.Replica == s.Leader && j.voters != s.Membership.At
+	found := first && b.Replica != s.Identity.Index
+	renewed := !first && j.ballot.Replica == b.Replica && j.voters != s.Membership.At
 	if !found && !renewed {
-		j.note(fmt.Sprint("ballot ", s.Ballot), "Member %d was elected leader.", s.Leader)
+		j.note(fmt.Sprint("ballot ", b), "Member %d was elected leader.", b.Replica)
 	}
-	j.ballot, j.voters = s.Ballot, s.Membership.At
+	j.ballot, j.voters = b, s.Membership.At
 }
 
 // compareArchive notes the work of this member's writer.
@@ -270,14 +315,18 @@ func (j *journal) compareArchive(s *node.Status) {
 	if a.Snapshots > was.Snapshots {
 		j.note("snapshot"+unique, "The archive got a full backup.")
 	}
-	if a.Gaps > was.Gaps {
+	if a.ErasedAt.After(was.ErasedAt) {
+		e := j.note("gap"+unique, "The archive has lost files, which leaves a gap: earlier moments cannot be restored.")
+		e.Time = a.ErasedAt.UnixMilli()
+		e.Fault = true
+	} else if a.Gaps > was.Gaps {
 		j.note("gap"+unique, "The archive has a gap, within which no moment can be restored.").Fault = true
 	}
 	switch {
 	case !j.archiveFails && a.Err != nil && a.Failures > was.Failures && s.Members != nil:
 		j.archiveFails = true
 		j.note("archive", "The archive began to fail.").Fault = true
-	case j.archiveFails && a.Err == nil:
+	case j.archiveFails && a.Err == nil && a.Slot != 0 && !a.Headless: // an empty location has no error either
 		j.archiveFails = false
 		j.note("archive", "The archive works again.")
 	}

@@ -108,7 +108,8 @@ func TestJournalNotesElectionsSilenceAndTheArchive(t *testing.T) {
 	s.step(func(st *node.Status, _ *paxos.Membership) {
 		st.Archive.Failures, st.Archive.Err = 1, errors.New("a secret")
 	}, "The archive began to fail.")
-	s.step(func(st *node.Status, _ *paxos.Membership) { st.Archive.Snapshots, st.Archive.Err = 1, nil },
+	s.step(func(st *node.Status, _ *paxos.Membership) { st.Archive.Err = nil }) // the location is empty
+	s.step(func(st *node.Status, _ *paxos.Membership) { st.Archive.Snapshots, st.Archive.Slot = 1, 5 },
 		"The archive got a full backup.", "The archive works again.")
 	s.step(func(st *node.Status, m *paxos.Membership) {
 		m.Places[0].Drained, m.Places[1].Priority = true, 5
@@ -159,4 +160,24 @@ func TestJournalNotesAnOutageButNoShortElection(t *testing.T) {
 		s.step(led(false), "Member 0 lost its leader, and found no other one.")
 		s.step(led(false))
 	})
+}
+
+func TestJournalNotesEachStepOfALeaderWithItsDate(t *testing.T) {
+	s := newStory(t)
+	drained := *s.status.Membership
+	drained.Places[1].Drained = true
+	ballot := paxos.Ballot{Round: 3}
+	s.step(func(st *node.Status, m *paxos.Membership) {
+		st.Ballot = ballot
+		st.Steps = []node.Step{
+			{Number: 1, Date: time.UnixMilli(10), Ballot: ballot, Membership: &drained},
+			{Number: 2, Date: time.UnixMilli(20), Ballot: ballot, Membership: m},
+		}
+	}, "Member 1 was drained.", "Member 0 was elected leader.", "Member 1 is no longer drained.")
+	var times []int64
+	for _, e := range s.metrics.journal.recent() {
+		times = append(times, e.Time)
+	}
+	require.Equal(t, []int64{10, 10, 20}, times)
+	s.step(func(*node.Status, *paxos.Membership) {})
 }

@@ -10,15 +10,18 @@ import (
 	"diskv/server/node"
 )
 
-// compareOptions notes changes of the shared options, and a fall of the room for the data. Only the log
-// has the values, because they name the store of the archive.
+// compareOptions notes changes of the shared options. Only the log has the values, because they name the store of the archive.
 func (j *journal) compareOptions(s *node.Status) {
 	was, now := j.last.Shared, s.Shared
 	for o := range groupopt.Count {
 		if was != nil && now != nil && was.Values[o] != now.Values[o] {
-			j.note(fmt.Sprint("option ", o, " ", j.now.Unix()/10), "The option %v has changed.", o)
+			j.note(fmt.Sprint("option ", o, " ", now.EditedIn[o]), "The option %v has changed.", o)
 		}
 	}
+}
+
+// compareDataLimit notes a fall of the memory limit for the data.
+func (j *journal) compareDataLimit(s *node.Status) {
 	if s.MemoryRoom < j.last.MemoryRoom && !s.HeavyData {
 		j.note("room", "A member with less memory has lowered the data limit to %s.", health.Size(s.MemoryRoom)).Fault = true
 	}

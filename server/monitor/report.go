@@ -117,7 +117,8 @@ type reportProcess struct {
 type reportArchive struct {
 	Lag        float64 `json:"lag_seconds"`
 	Failing    bool    `json:"failing"`
-	Unwritable bool    `json:"unwritable"` // for this member
+	Unwritable bool    `json:"unwritable"`           // for this member
+	Erased     bool    `json:"lost_files,omitempty"` // within the last day
 }
 
 // reportShards describes the shards of a key/value group.
@@ -224,7 +225,7 @@ func (m *Monitor) report(after int64) (*report, error) {
 	r.Values = valuesOf(s, m.metrics)
 	r.OverLimit = m.metrics.overruns.recent()
 	if a := s.Archive; a != nil {
-		r.Archive = &reportArchive{Lag: a.Lag.Seconds(), Failing: a.Err != nil, Unwritable: a.Unwritable}
+		r.Archive = &reportArchive{Lag: a.Lag.Seconds(), Failing: a.Err != nil, Unwritable: a.Unwritable, Erased: a.RecentlyErased()}
 	}
 	r.Source, r.Certificate = sourceOf(s), certificateOf(m.expiry())
 	r.Migration, r.Replicas = migrationOf(s), m.replicas()

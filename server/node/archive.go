@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"sync/atomic"
 
@@ -66,8 +65,8 @@ func (n *Node) openArchive() error {
 	if n.opts.Archive == "" {
 		return nil
 	}
-	if _, err := blob.Open(n.opts.Archive); err != nil {
-		return fmt.Errorf("--archive: %w", err)
+	if err := n.opts.CheckArchive(); err != nil {
+		return err
 	}
 	n.collect()
 	return nil
@@ -184,9 +183,10 @@ func (n *Node) replicaOptions() replica.Options {
 		o.FirstCommand = (&kv.Command{User: kv.Member, Args: bytes.Fields([]byte("DISKV.SETTINGS standalone-replies no"))}).Append(nil)
 	}
 	if !n.opts.Shardmaster() {
-		o.LeastDatabases = leastDatabases
+		o.LeastDatabases = LeastDatabases
 	}
 	o.OnOptions = func(s *groupopt.Stored) {
+		n.optionEdits.compare(s)
 		n.archiving.followKeys(s)
 		if location, _ := s.Get(groupopt.Archive); location != "" && n.Shared() == nil { // later, followOptions does that
 			n.collect()
@@ -194,6 +194,7 @@ func (n *Node) replicaOptions() replica.Options {
 	}
 	observer := o.OnApplied
 	o.OnApplied = func(e paxos.Entry, after replica.Position) {
+		n.optionEdits.applied(e.Slot)
 		if w := atomicptr.Load(&n.archiving.writer); w != nil {
 			w.Add(e, after)
 		}

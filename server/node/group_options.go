@@ -5,6 +5,7 @@ import (
 
 	"diskv/internal/atomicptr"
 	"diskv/internal/state/groupopt"
+	"diskv/paxos"
 	"diskv/replica"
 )
 
@@ -13,6 +14,8 @@ type Shared struct {
 	Values groupopt.Values // in force
 	Stored groupopt.Set    // the group has these; the others come from Flags
 	Flags  groupopt.Flags
+	// EditedIn has the slot of the last change of each option, as far as this process has applied it.
+	EditedIn [groupopt.Count]paxos.Slot
 
 	Databases    int
 	Forward      bool
@@ -41,14 +44,13 @@ func (s *Shared) retention() time.Duration {
 // Shared returns the shared options. Any goroutine may call it.
 func (n *Node) Shared() *Shared { return atomicptr.Load(&n.shared) }
 
-// leastDatabases returns the number of databases that shows all keys.
-func leastDatabases(r *replica.Replica) (least int) {
-	for _, db := range StoreOf(r).Databases() {
-		if db.Keys > 0 {
-			least = db.Number + 1
-		}
+// LeastDatabases returns the number of databases that shows all keys of a store.
+func LeastDatabases(r *replica.Replica) int {
+	used := StoreOf(r).Databases()
+	if len(used) == 0 {
+		return 0
 	}
-	return least
+	return used[len(used)-1].Number + 1
 }
 
 // followOptions publishes and logs the options in force, if they have changed. The loop calls it in each round.
@@ -58,7 +60,7 @@ func (n *Node) followOptions() {
 		return
 	}
 	n.options = options
-	old, next := n.Shared(), &Shared{Values: options.Values, Stored: options.Stored, Flags: options.Flags}
+	old, next := n.Shared(), &Shared{Values: options.Values, Stored: options.Stored, Flags: options.Flags, EditedIn: n.optionEdits.slots}
 	next.Databases, next.Forward = next.Values.Databases(), next.Values[groupopt.Forward] == "yes"
 	next.SentinelOpen = next.Values[groupopt.SentinelOpen] == "yes"
 	n.archiving.followKeys(n.replica.GroupOptions())

@@ -134,6 +134,7 @@ func (n *Node) carryOut(out replica.Output) {
 	}
 	n.followMembers()
 	n.followOptions()
+	n.steps.follow(n.replica, n.Shared())
 	n.hooks.BeforeSend(n.replica)
 	n.rules.Follow(&out)
 	n.sendAll(out.Messages)

@@ -100,6 +100,8 @@ type Node struct {
 	since          uint64            // the claim that the transport has
 	noted          *paxos.Membership // see notePlace
 	options        *loop.Options     // from which shared follows
+	optionEdits    optionEdits
+	steps          steps
 	memoryNotes    memoryNotes
 	snapshotPace   snapshotPace
 	resources      replica.Resources // as the replica has them

@@ -70,6 +70,9 @@ type Status struct {
 	Deletions []Deletion // the oldest first
 	Undos     []kv.Undo  // the oldest first
 
+	PastDeletions []kv.Deletion // read-only; see [kv.Store.PastDeletions]
+	Steps         []Step        // read-only; the oldest first
+
 	FreeDisk    int64 // bytes
 	MinFreeDisk int64 // --min-free-bytes, and the space for cleaning value files
 	LowDisk     bool  // growing writes are refused
@@ -161,6 +164,8 @@ func (n *Node) Status() (Status, error) {
 		s.MemoryNeeded, s.HeavyData = r.MemoryNeeded(), n.dataIsHeavy(r)
 		s.MinFreeDisk = n.MinFreeDisk()
 		s.Saves = n.saves
+		s.Steps = n.steps.recent
+		s.Shared = n.Shared() // with the steps, and before the archive; see followOptions
 		s.Rounds = n.stopwatch.rounds
 		s.Worked = n.stopwatch.now - n.stopwatch.waited
 		n.excess.observe(n.stopwatch.now, s.MemoryLimit != 0 && s.Memory > s.MemoryLimit)
@@ -178,13 +183,16 @@ func (n *Node) Status() (Status, error) {
 			s.Starved = n.Loop().Starved()
 			s.Deletions = recentDeletions(StoreOf(r).Deletions(), &s.Status, time.Now())
 			s.Undos = StoreOf(r).Undos()
+			s.PastDeletions = StoreOf(r).PastDeletions()
 		}
 		if n.log != nil {
 			s.LogSize = n.log.Bytes()
 		}
 	})
 	s.Peers, s.FreeDisk, s.LowDisk = n.Peers(), n.freeDisk.Load(), n.lowDisk.Load()
-	s.Shared = n.Shared() // first; see followOptions
+	if err != nil {
+		s.Shared = n.Shared()
+	}
 	s.Archive = n.archiveStatus()
 	s.Files = n.guard.Status()
 	if s.Files.Damaged() {

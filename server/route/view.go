@@ -206,3 +206,8 @@ func (rt *Router) AwaitFor(p *kv.Prepared, limit time.Duration) Destination {
 		ask = min(2*ask+askGiverAfter, ask+shardWait)
 	}
 }
+
+// SameLeadership reports whether this member has neither found nor lost a leader since an earlier view.
+func (v *View) SameLeadership(earlier *View) bool {
+	return v.Known == earlier.Known && v.leaderless == earlier.leaderless && v.LeaderSince == earlier.LeaderSince
+}

@@ -21,18 +21,33 @@ func variable(flag string) string {
 
 // Environment sets each flag that the command line omits from its environment variable. It
 // skips --help and --version, because deployments commonly set DISKV_VERSION for their own use.
-func Environment(flags *pflag.FlagSet, env func(string) (string, bool)) (err error) {
+func Environment(flags *pflag.FlagSet, env func(string) (string, bool)) error {
+	refused := Variables(flags, env)
+	if len(refused) > 0 {
+		return refused[0].Err
+	}
+	return nil
+}
+
+// RefusedVariable is a flag whose variable has an invalid value.
+type RefusedVariable struct {
+	Flag *pflag.Flag
+	Err  error
+}
+
+// Variables is like [Environment], but returns all errors.
+func Variables(flags *pflag.FlagSet, env func(string) (string, bool)) (refused []RefusedVariable) {
 	flags.VisitAll(func(f *pflag.Flag) {
 		v, ok := env(variable(f.Name))
 		if !ok || f.Changed || f.Name == "help" || f.Name == "version" {
 			return
 		}
 		if wrong := f.Value.Set(v); wrong != nil {
-			err = Usage("environment variable %s: invalid value %q: %w", variable(f.Name), v, wrong)
+			refused = append(refused, RefusedVariable{f, Usage("environment variable %s: invalid value %q: %w", variable(f.Name), v, wrong)})
 		}
 		f.Changed = true
 	})
-	return err
+	return refused
 }
 
 // The settings that have variables. diskvd and diskvctl often share an environment, so each one

@@ -19,7 +19,7 @@ var Topics = []Topic{
 		{Name: "config", Flag: true, Scope: Start,
 			Help: "`file` in the syntax of redis.conf, with these flags as further directives; flags and variables override it"},
 		{Name: "check", Flag: true, Scope: Start, Unit: Switch, Default: "no",
-			Help: "list the problems of the config file and the flags, and exit without a start"},
+			Help: "list all problems of the config file and the flags, and exit without a start"},
 	}},
 	{"Members of a group", []Setting{
 		{Name: "peers", Flag: true, Scope: Start, Implied: "a single node",

@@ -37,6 +37,8 @@ const (
 	// maxFound bounds the list of mass deletions. Beyond it, one that is older than relevance leaves, or else the smallest.
 	maxFound  = 4
 	relevance = time.Hour
+	// maxPast bounds the record of those that have left the list.
+	maxPast = 16
 )
 
 // Position names a write.
@@ -93,6 +95,7 @@ const (
 // Watch follows the writes of a store. Its zero value is ready.
 type Watch struct {
 	found []Deletion // the oldest first
+	past  []Deletion // in the order in which they left found; replaced and never changed
 
 	lost      ledger        // by all programs; allKeys has no paid deletions
 	deletedAt time.Duration // of the last deletion in a run
@@ -120,6 +123,20 @@ type program struct {
 // Found returns a copy of the recent mass deletions, the oldest first.
 func (w *Watch) Found() []Deletion { return slices.Clone(w.found) }
 
+// Past returns the last mass deletions that have left [Watch.Found]. The caller must not change them.
+func (w *Watch) Past() []Deletion { return w.past }
+
+// retire moves the mass deletions with certain first writes from the list to the past.
+func (w *Watch) retire(leaves func(first Position) bool) {
+	for _, d := range w.found {
+		if leaves(d.First) {
+			kept := w.past[max(len(w.past)+1-maxPast, 0):]
+			w.past = append(slices.Clone(kept), d)
+		}
+	}
+	w.found = slices.DeleteFunc(w.found, func(d Deletion) bool { return leaves(d.First) })
+}
+
 // Recall adds the mass deletions from before the snapshot at which the watch has begun.
 func (w *Watch) Recall(earlier []Deletion) {
 	later := w.found
@@ -131,7 +148,7 @@ func (w *Watch) Recall(earlier []Deletion) {
 
 // Forget drops the mass deletions that are undone. It knows them by their first writes.
 func (w *Watch) Forget(undone func(first Position) bool) {
-	w.found = slices.DeleteFunc(w.found, func(d Deletion) bool { return undone(d.First) })
+	w.retire(undone)
 	maps.DeleteFunc(w.trims, func(_ uint64, t trim) bool { return undone(t.at) })
 	for _, p := range w.programs {
 		for _, r := range []*run{&p.deleters, &p.others} {
@@ -274,7 +291,7 @@ func (w *Watch) report(d Deletion) {
 			return old.Keys
 		}
 		least := slices.MinFunc(w.found, func(a, b Deletion) int { return cmp.Compare(weight(a), weight(b)) })
-		w.found = slices.DeleteFunc(w.found, func(old Deletion) bool { return old.First == least.First })
+		w.retire(func(first Position) bool { return first == least.First })
 	}
 	w.found = append(w.found, d)
 }

@@ -336,3 +336,16 @@ func TestAnApplicationResumesNoUndoneLoopOnItsHost(t *testing.T) {
 	g.app("order:1", Effect{Keys: 1})
 	require.Empty(t, g.counts())
 }
+
+func TestThePastHasTheDeletionsThatLeftTheList(t *testing.T) {
+	var w Watch
+	for slot := range uint64(maxFound + 1) {
+		w.report(Deletion{First: Position{Slot: slot}, Keys: int64(slot)})
+	}
+	w.Forget(func(first Position) bool { return first.Slot == 2 })
+	require.Equal(t, []Deletion{{}, {First: Position{Slot: 2}, Keys: 2}}, w.Past())
+	for slot := range uint64(2 * maxPast) {
+		w.report(Deletion{First: Position{Slot: 100 + slot}})
+	}
+	require.Len(t, w.Past(), maxPast)
+}

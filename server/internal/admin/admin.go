@@ -111,7 +111,7 @@ type Service struct {
 	texts   byName // values of remembered settings
 	changed byName // has an empty text for each setting that CONFIG SET has changed
 
-	leaderlessUntil atomic.Int64 // uptime before which CONFIG GET waits for no leader
+	vainWait atomicptr.To[vainWait] // the last one of CONFIG GET; nil after an answer of a leader
 
 	loop      stats.LoopMeter
 	speed     speedometer

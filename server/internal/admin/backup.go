@@ -118,6 +118,9 @@ func infoArchive(w *strings.Builder, st node.Status) {
 	field(w, "archive_lag_ms", a.Lag.Milliseconds())
 	field(w, "archive_backlog_bytes", a.BacklogBytes)
 	field(w, "archive_gaps", a.Gaps)
+	if a.RecentlyErased() {
+		field(w, "archive_lost_files_at", a.ErasedAt.Unix())
+	}
 	field(w, "archive_failures", a.Failures)
 	field(w, "archive_writable", boolInt(!a.Unwritable))
 	field(w, "archive_status", okOr(a.Err == nil))

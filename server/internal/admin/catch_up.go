@@ -4,9 +4,11 @@ import (
 	"slices"
 	"time"
 
+	"diskv/internal/atomicptr"
 	"diskv/internal/release"
 	"diskv/internal/state/settingdef"
 	"diskv/replica"
+	"diskv/server/route"
 )
 
 // A follower may acknowledge a write before another member has applied it, even the leader.
@@ -67,6 +69,17 @@ func withCurrentData(info Command) []Command {
 // leaderlessPause is the time for which CONFIG GET does not wait again, after a wait for a leader has failed.
 const leaderlessPause = 5 * time.Second
 
+// vainWait is such a wait.
+type vainWait struct {
+	endedAt time.Duration // uptime
+	view    *route.View
+}
+
+// spares reports whether a further wait would be in vain too, because the same outage lasts. w may be nil.
+func (w *vainWait) spares(now time.Duration, v *route.View) bool {
+	return w != nil && now < w.endedAt+leaderlessPause && v.SameLeadership(w.view)
+}
+
 // catchUpOnSettings prepares CONFIG GET to show each CONFIG SET that has returned at any member. A follower that lags
 // cannot catch up, so it returns the leader's values by their names. It waits for an election, but without a leader
 // the member has only its own values.
@@ -106,12 +119,15 @@ func (s *Service) awaitSettings(shared []*setting) (ofLeader map[string]string, 
 	}
 	for end := s.Node.Uptime() + patiently; ; time.Sleep(briefly / 5) {
 		ofLeader, current = s.askForSettings(shared)
-		now := s.Node.Uptime()
+		now, v := s.Node.Uptime(), s.Router.View()
 		switch {
-		case current, now < time.Duration(s.leaderlessUntil.Load()):
-			return ofLeader, current
+		case current:
+			atomicptr.Store(&s.vainWait, nil)
+			return ofLeader, true
+		case atomicptr.Load(&s.vainWait).spares(now, v):
+			return ofLeader, false
 		case now >= end:
-			s.leaderlessUntil.Store(int64(now + leaderlessPause))
+			atomicptr.Store(&s.vainWait, &vainWait{endedAt: now, view: v})
 			return nil, false
 		}
 	}

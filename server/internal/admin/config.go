@@ -7,6 +7,7 @@ import (
 	"diskv/internal/anysort"
 	"diskv/internal/redis/resp"
 	"diskv/internal/release"
+	"diskv/internal/state/settingdef"
 	"diskv/kv"
 	"diskv/replica"
 	"diskv/server/internal/settings"
@@ -70,6 +71,14 @@ func (p *setting) matches(name string, patterns [][]byte) (shown string, ok bool
 
 const errImmutable = "can't set immutable config"
 
+// immutable returns the reason why CONFIG SET cannot change a setting. For databases, which Redis has too, it keeps the words of Redis.
+func (p *setting) immutable() string {
+	if p.def == nil || p.def.Scope != settingdef.Option || p.name == "databases" {
+		return errImmutable
+	}
+	return errImmutable + ": run diskvctl option set " + p.name + " VALUE"
+}
+
 func (s *Service) configSet(c Conn, args [][]byte) {
 	if len(args)%2 != 0 {
 		c.Fail(errSyntax)
@@ -96,7 +105,7 @@ func (s *Service) configSet(c Conn, args [][]byte) {
 		case seen[p]:
 			wrong = "duplicate parameter"
 		case p.startOnly && p.get(s) != string(value):
-			wrong = errImmutable
+			wrong = p.immutable()
 		case p.group != nil && s.lacks(p.group) == "":
 			replicated[p.group], wrong = p.group.Parse(value)
 			if wrong == "" {
@@ -110,7 +119,7 @@ func (s *Service) configSet(c Conn, args [][]byte) {
 		case p.group != nil:
 			wrong = s.lacks(p.group)
 		case p.fits == nil && p.get(s) != string(value):
-			wrong = errImmutable
+			wrong = p.immutable()
 		}
 		if wrong == "" && p.fits != nil {
 			wrong = p.fits(s, value)

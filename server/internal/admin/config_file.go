@@ -202,12 +202,13 @@ func (s *Service) configRewrite(c Conn, _ [][]byte) {
 	defer s.note.mu.Unlock()
 	var changes []conf.Change
 	var shared []entry
+	byHand := s.editedSettings()
 	for i := range allSettings {
 		p := &allSettings[i]
 		if cutOff && (p.group != nil || p.edit != nil) {
 			continue // the group may have a newer value
 		}
-		value, changed := s.rewritten(p)
+		value, changed := s.rewritten(p, byHand[p])
 		if !changed || p.check(value) != "" { // the next start would refuse a value that only level 0.1 takes
 			continue
 		}
@@ -235,8 +236,33 @@ func (p *setting) argsOf(value string) []string {
 	return []string{value}
 }
 
-// rewritten returns the value of a setting, and whether CONFIG REWRITE must write it.
-func (s *Service) rewritten(p *setting) (value string, changed bool) {
+// editedSettings returns the settings of the group whose lines somebody has added, changed or deleted since they were noted.
+// As in Redis, CONFIG REWRITE overwrites such an edit, which the next start would otherwise apply.
+func (s *Service) editedSettings() map[*setting]bool {
+	if s.Pending() {
+		return nil // the note lacks lines that the start has read
+	}
+	directives, _ := conf.Read(s.opts.ConfigFile) // the rewrite reports a faulty file
+	present := &File{opts: s.file.opts, values: make(map[*setting]string)}
+	byHand := make(map[*setting]bool)
+	for _, d := range directives {
+		if p := findSetting(d.Name); p != nil {
+			byHand[p] = present.add(d) != nil
+		}
+	}
+	digests := make(map[string]string)
+	for _, e := range present.settingEntries() {
+		digests[e.key] = e.digest()
+	}
+	for i := range allSettings {
+		p := &allSettings[i]
+		byHand[p] = byHand[p] || digests[p.name] != s.note.digests[p.name]
+	}
+	return byHand
+}
+
+// rewritten returns the value of a setting, and whether CONFIG REWRITE must write it. byHand counts only for a setting of the group.
+func (s *Service) rewritten(p *setting, byHand bool) (value string, changed bool) {
 	_, changed = s.changed.get(p.name)
 	switch {
 	case p.secret || p.startOnly || p.logged != nil || p.set == nil && p.group == nil:
@@ -257,5 +283,5 @@ func (s *Service) rewritten(p *setting) (value string, changed bool) {
 		value = p.group.Format(s.applied(p.group))
 	}
 	noted := cmp.Or(s.note.digests[p.name], settingEntry(p, p.def.Default).digest())
-	return value, changed || settingEntry(p, value).digest() != noted
+	return value, changed || byHand || settingEntry(p, value).digest() != noted
 }

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"os"
@@ -33,8 +34,10 @@ func TestSettingsPageIsCurrent(t *testing.T) {
 func TestSettingsPageNamesEachSetting(t *testing.T) {
 	page := settingsPage()
 	for _, p := range allSettings {
-		listed := strings.Contains(page, "`"+p.name+"`") || strings.Contains(page, "`--"+p.name+"`")
-		assert.True(t, listed, p.name)
+		for _, name := range []string{p.name, cmp.Or(p.alias, p.name)} {
+			listed := strings.Contains(page, "`"+name+"`") || strings.Contains(page, "`--"+name+"`")
+			assert.True(t, listed, name)
+		}
 	}
 }
 
@@ -46,7 +49,7 @@ const pageHead = `# Settings
 This page lists every setting of a member and of its group. [Configuration](configuration.md) explains how to use them.
 
 A name with '--' is a flag of 'diskvd', and has a variable such as 'DISKV_MAX_MEMORY'. In the config file and in 'CONFIG',
-write it without the dashes. 'diskvd proxy --help' and 'diskvd dev --help' list the flags of those commands.
+write it without the dashes. A second name is an alias there. 'diskvd proxy --help' and 'diskvd dev --help' list the flags of those commands.
 
 | scope | holds for | to change it |
 |---|---|---|
@@ -125,7 +128,11 @@ func markCode(help string) string {
 func listOnPage(all []setting) string {
 	var names []string
 	for _, p := range all {
-		names = append(names, "`"+p.name+"`")
+		name := "`" + p.name + "`"
+		if p.alias != "" {
+			name += " (`" + p.alias + "`)"
+		}
+		names = append(names, name)
 	}
 	anysort.Values(names)
 	var lines []string

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"fmt"
+	"regexp"
 	"strconv"
 	"strings"
 
@@ -56,13 +57,18 @@ func plainOutputLimits(typed string) string {
 	return strings.Join(words, " ")
 }
 
-// explain adds the setting's unit to the reason against a duration. Other values keep the words of Redis.
+// numberWithUnit matches a value that begins like a number, but is no whole one.
+var numberWithUnit = regexp.MustCompile(`^\d+\D`)
+
+// explain adds the setting's unit to the reason against a duration, or against a number with a wrong unit. Other values keep the words of Redis.
 func (p *setting) explain(typed, wrong string) string {
 	step := p.unit.Step()
 	if step == 0 || len(typed) > maxText {
 		return wrong
 	}
 	switch d, err := input.Duration(typed); {
+	case err != nil && numberWithUnit.MatchString(typed):
+		return fmt.Sprintf("argument must be a duration such as 2m, or a whole number of %v", p.unit)
 	case err != nil || d == 0:
 		return wrong
 	case d%step != 0:

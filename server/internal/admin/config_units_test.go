@@ -42,7 +42,9 @@ func TestRefusalOfADurationNamesTheUnit(t *testing.T) {
 		{"timeout", "500ms", "argument must be a whole number of seconds"},
 		{"command-time-limit", "2h", "argument must be between 1 and 3600000 inclusive (2h0m0s is 7200000 milliseconds)"},
 		{"command-time-limit", "0", "argument must be between 1 and 3600000 inclusive"},
-		{"timeout", "1mb", "argument couldn't be parsed into an integer"},
+		{"timeout", "1mb", "argument must be a duration such as 2m, or a whole number of seconds"},
+		{"command-time-limit", "1.5", "argument must be a duration such as 2m, or a whole number of milliseconds"},
+		{"timeout", "x", "argument couldn't be parsed into an integer"},
 		{"timeout", strings.Repeat("0", maxText) + "1s", "argument couldn't be parsed into an integer"},
 		{"maxmemory", "30s", "argument must be a memory value"},
 	} {
@@ -76,4 +78,9 @@ func TestRewriteLeavesOnlyFormsOfTheFifthRelease(t *testing.T) {
 	content, err := os.ReadFile(path)
 	require.NoError(t, err)
 	require.Equal(t, kept+"lua-time-limit 5000\nclient-output-buffer-limit pubsub 1024 0 60\nclient-output-buffer-limit normal 1000 0 1\nrepl-backlog-size 1048576\n", string(content))
+}
+
+func TestRefusalOfAnOptionNamesItsCommand(t *testing.T) {
+	require.Equal(t, "can't set immutable config: run diskvctl option set archive VALUE", findSetting("archive").immutable())
+	require.Equal(t, "can't set immutable config", findSetting("daemonize").immutable())
 }

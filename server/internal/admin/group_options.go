@@ -198,10 +198,8 @@ func checkDatabases(r *replica.Replica, e groupopt.Edit, present int) error {
 	if phase := node.StoreOf(r).Switchover().Phase; count > present && (phase == switchover.Switched || phase.Frozen()) {
 		return fmt.Errorf("the old primary may have only %d databases, and would put further keys into a wrong one: run diskvctl migrate finish first", present)
 	}
-	for _, db := range node.StoreOf(r).Databases() {
-		if db.Number >= count && db.Keys > 0 {
-			return fmt.Errorf("database %d has keys, which %d databases would hide: move or delete them first", db.Number, count)
-		}
+	if least := node.LeastDatabases(r); count < least {
+		return fmt.Errorf("database %d has keys, which %d databases would hide: move or delete them first", least-1, count)
 	}
 	return nil
 }

@@ -113,6 +113,7 @@ function backupState(g) {
   if (!g.archive) return ['No continuous backup.', 'warn', g.archive_command && 'Turn it on with: ' + g.archive_command];
   const encryption = g.backups_encrypted ? ' Backups are encrypted.' : ' Backups are not encrypted.';
   if (g.archive.failing) return ['The archive fails.', 'bad', 'diskvctl status shows the error.' + encryption];
+  if (g.archive.lost_files) return ['The archive has lost files.', 'warn', 'Earlier moments cannot be restored. Find out what has deleted them.' + encryption];
   const lag = g.archive.lag_seconds;
   // A member that has restarted knows only the lag since then.
   if (!g.serving) return ['The archive is on.', 'warn', 'The group is down, so it may lack the last writes' + (lag < 1 ? '.' : ', of at least ' + age(lag) + '.') + encryption];
