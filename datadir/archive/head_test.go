@@ -3,6 +3,7 @@ package archive
 import (
 	"context"
 	"io/fs"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -168,4 +169,40 @@ func TestAnIdleLeaderSoonReplacesADeletedDirectory(t *testing.T) {
 		require.EqualValues(t, 1, w.Status().Gaps, "the operator learns of the loss")
 		require.WithinDuration(t, time.Now(), w.Status().ErasedAt, time.Minute)
 	})
+}
+
+func TestALeaderSoonNoticesDeletedObjectsBelowItsHead(t *testing.T) {
+	for name, c := range map[string]struct {
+		earlierSlots int // they need a snapshot
+		isDeleted    func(Object) bool
+	}{
+		"segments":               {0, Object.isSegment},
+		"segments of a snapshot": {2, Object.isSegment},
+		"the snapshot":           {2, func(o Object) bool { return !o.isSegment() }},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				r := newRig(t)
+				r.choose(c.earlierSlots)
+				w := r.writer(leading)
+				w.Start()
+				defer w.Stop()
+				time.Sleep(time.Minute + time.Second)
+				r.choose(3)
+				time.Sleep(time.Minute)
+				require.Zero(t, w.Status().ErasedAt)
+				h := r.history()
+				for _, o := range slices.Concat(h.Snapshots, h.Segments) {
+					if c.isDeleted(o) {
+						require.NoError(t, r.store.Delete(t.Context(), h.key(o.name())))
+					}
+				}
+				time.Sleep(time.Minute)
+				require.NotZero(t, w.Status().ErasedAt)
+				require.EqualValues(t, 1, w.Status().Gaps)
+				last := paxos.Slot(c.earlierSlots + 3)
+				r.restores(Target{Slot: last}, last)
+			})
+		})
+	}
 }

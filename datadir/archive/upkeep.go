@@ -38,6 +38,7 @@ type upkeep struct {
 	running bool
 	// headReceded means that the head of the archive has moved back since the last run.
 	headReceded bool
+	samples     samples
 	// The slots up to exposed cannot be restored since exposedAt, which is otherwise zero.
 	exposed   paxos.Slot
 	exposedAt time.Time
@@ -119,7 +120,8 @@ func (w *Writer) cover(ctx context.Context, h *History, archived paxos.Slot) err
 	if !h.unlisted {
 		w.noteRestorable(end, archived)
 	}
-	w.noteErased(h, !h.unlisted && len(h.Snapshots) == 0 && end < archived)
+	w.noteErased(h, !h.unlisted && end < archived)
+	w.setSamples(samplesOf(h))
 	w.mu.Lock()
 	if n := len(h.Snapshots); n > 0 {
 		w.snapshotSlot = h.Snapshots[n-1].Last.Slot
@@ -149,17 +151,20 @@ func (w *Writer) cover(ctx context.Context, h *History, archived paxos.Slot) err
 	}
 	w.noteRestorable(state.Header.Slot, archived)
 	w.noteSnapshot(state.Header.Slot, head, suspect)
+	w.setSamples(samples{snapshot: key, openedAt: time.Now()})
 	w.o.Logger.Info("snapshot archived", "slot", state.Header.Slot, "archive", h.Location())
 	return nil
 }
 
-// noteErased counts a history that lacks its beginning as a gap, if this member has seen a snapshot or a later head there.
-func (w *Writer) noteErased(h *History, lacksBeginning bool) {
+// noteErased counts a history that falls short of the archived slots as a gap, if a sample is gone. So it does with one that
+// has no snapshot, if this member has seen a snapshot or a later head there.
+func (w *Writer) noteErased(h *History, fallsShort bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	hadMore := w.snapshotSlot > 0 || w.upkeep.headReceded
 	w.upkeep.headReceded = false
-	if !lacksBeginning || !hadMore {
+	erased := w.upkeep.samples.missing || hadMore && len(h.Snapshots) == 0
+	if !fallsShort || !erased {
 		return
 	}
 	w.snapshotSlot = 0

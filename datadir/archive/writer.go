@@ -277,6 +277,7 @@ func (w *Writer) poll(ctx context.Context) (err error) {
 	if err := w.flush(ctx); err != nil {
 		return err
 	}
+	w.openSamples(ctx)
 	return w.prove(ctx)
 }
 
@@ -354,6 +355,7 @@ func (w *Writer) store(ctx context.Context, id ID, s segment, lost gap) error {
 		if err := w.o.Store.Put(ctx, key, content); err != nil {
 			return err
 		}
+		w.sampleSegment(key)
 	}
 	if lost == (gap{}) {
 		return nil
