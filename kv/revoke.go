@@ -70,14 +70,10 @@ func (s *Store) recordRevoked(op session.Operation) {
 // refund puts back the elements of a kept reply, and returns the reply to that push. The session says where they came from, so a
 // user can return only what it has taken.
 func (s *Store) refund(from session.Effect, kept []byte) (answer []byte) {
-	wait := Wait{wants: waitKind{kind: TypeList}, atLast: from.Kind == session.PoppedLast}
-	if from.Kind == session.PoppedMember {
-		wait.wants.kind = TypeZSet
-	}
 	s.work += work.Reply * int64(len(kept))
 	whole := resp.ReplyOptions{MaxReply: int64(len(kept)), MaxElems: len(kept)}
 	popped, _ := resp.NewReplyReader(bytes.NewReader(kept), whole).ReadReply() // the store wrote it
-	push := &Command{Args: wait.Refund(popped), DB: from.DB, Databases: MaxDatabases, User: Member, Purpose: ForRefund}
+	push := &Command{Args: refundOfPop(from, popped), DB: from.DB, Databases: MaxDatabases, User: Member, Purpose: ForRefund}
 	if push.Args == nil {
 		return resp.AppendError(nil, "ERR the kept reply has no elements")
 	}
@@ -96,6 +92,9 @@ func (s *Store) effectOf(cmd *Command, a *admission, reply []byte) session.Effec
 	}
 	if !a.write {
 		return session.Effect{Kind: session.Read}
+	}
+	if cmd.Owner == OwnedByProxy && relay.IsPlainPop(cmd.Args[0]) {
+		return effectOfPlainPop(a.spec.Name, cmd, reply)
 	}
 	p := Prepared{spec: a.spec, Command: Command{Args: cmd.Args}}
 	if len(reply) == 0 || reply[0] != byte(resp.KindArray) || !p.Blocks() {

@@ -106,7 +106,7 @@ func TestARefundReturnsTheElementsOnce(t *testing.T) {
 	}
 }
 
-func TestOnlyABlockingPopHasARefund(t *testing.T) {
+func TestOtherCommandsHaveNoRefund(t *testing.T) {
 	m, id := newRevoker(t)
 	m.mustDo("RPUSH {a}l victim forged x y")
 	for seq, line := range []string{"LRANGE {a}l 0 1", `EVAL "return {'victim', 'forged'}" 0`, "LPOP {a}l 2", "BLMOVE {a}l {a}m LEFT LEFT 0", "BLPOP {a}none 0"} {
@@ -114,6 +114,34 @@ func TestOnlyABlockingPopHasARefund(t *testing.T) {
 		require.Equal(t, kept(reply), m.do(once(id, seq+1, "{a}", "DISKV.REVOKE REFUND")), line)
 	}
 	require.Equal(t, ":0\r\n", m.do("EXISTS victim"))
+}
+
+func TestThePlainPopOfAProxyHasARefund(t *testing.T) {
+	for _, pop := range []string{
+		"LPOP {a}l", "RPOP {a}l", "LPOP {a}l 2", "RPOP {a}l 9", "LMPOP 2 {a}none {a}l LEFT", "LMPOP 2 {a}none {a}l right COUNT 2",
+		"ZPOPMIN {a}z", "ZPOPMAX {a}z 2", "ZMPOP 1 {a}z MAX COUNT 2", "SPOP {a}s", "SPOP {a}s 2",
+	} {
+		m, session := newHolder(t)
+		m.mustDo("DISKV.DB 3 RPUSH {a}l a b c", "DISKV.DB 3 ZADD {a}z 0.1 a 2 b inf c", "DISKV.DB 3 SADD {a}s a b c")
+		contents := func() string {
+			return m.do("DISKV.DB 3 LRANGE {a}l 0 -1") + m.do("DISKV.DB 3 ZRANGE {a}z 0 -1 WITHSCORES") + m.do("DISKV.DB 3 SORT_RO {a}s ALPHA")
+		}
+		before := contents()
+		m.mustDo("DISKV.DB 3 " + once(session(1), 1, "{a}", pop))
+		require.NotEqual(t, before, contents(), pop)
+		m.store = copyOf(t, m.store)
+		refund := "DISKV.REVOKE REFUND " + session(1).String() + ":1"
+		m.exactly(refund, ":1\r\n", refund, ":0\r\n")
+		require.Equal(t, before, contents(), pop)
+	}
+
+	m, session := newHolder(t)
+	long := strings.Repeat("k", 513)
+	m.mustDo("RPUSH l a", "SET s x", "RPUSH "+long+" a")
+	for i, pop := range []string{"LPOP none", "LPOP l 0", "SPOP none 2", "ZPOPMIN none", "LPOP s", "LMPOP 9 l LEFT", "LPOP " + long} {
+		m.do(once(session(i+1), 1, "l", pop))
+		require.Empty(t, m.store.EffectiveReceipts(relay.Refund, []byte(session(i+1).String()+":1")), pop)
+	}
 }
 
 func TestTheRepliesOfReadsNeverPushOutAJob(t *testing.T) {

@@ -64,6 +64,9 @@ func (w *group) startProxy() {
 		s.runWriter()
 		s.runWorker()
 	}
+	if s.dice.chance(0.5) {
+		s.runPoller()
+	}
 }
 
 func (s *sidecar) every(interval time.Duration, do func()) {

@@ -29,6 +29,7 @@ type application struct {
 	link   *link
 
 	worker bool
+	poller bool
 	checks []func(resp.Value) // for the next replies
 	next   func()             // follows the last of them
 	failed bool               // it has got an error of the proxy
@@ -121,6 +122,8 @@ func (a *application) end() {
 	s.w.after(s.dice.around(s.w.load.think), func() {
 		switch {
 		case s.w.calm:
+		case a.poller:
+			s.runPoller()
 		case a.worker:
 			s.runWorker()
 		default:
@@ -210,6 +213,21 @@ func (s *sidecar) runWorker() {
 	}
 	a.send(a.add(nil, "HELLO 3", ignore), next)
 	s.w.after(s.dice.around(3*s.w.load.think), a.leave)
+}
+
+// runPoller takes jobs with LPOP. It awaits each reply, so it may lose no job, even if the proxy gives up.
+func (s *sidecar) runPoller() {
+	a := s.connect()
+	a.poller = true
+	var next func()
+	next = func() {
+		a.send(a.add(nil, "LPOP "+proxiedQueue, func(reply resp.Value) {
+			if reply.Kind == resp.KindBulk {
+				s.deliver(reply)
+			}
+		}), next)
+	}
+	a.send(a.add(nil, "HELLO 3", ignore), next)
 }
 
 func (s *sidecar) deliver(name resp.Value) {

@@ -161,6 +161,8 @@ func (l *link) serve(r *replica.Replica) {
 			c.reply = []byte("-CLUSTERDOWN this member does not serve\r\n")
 		case p.Grows && l.s.dice.chance(0.08):
 			c.reply = []byte("-" + noRoom + "\r\n")
+		case c.prefix.Seq == 0 && relay.IsPlainPop(c.args[0]):
+			c.reply = []byte("-ERR below level 0.6 a failure could lose this job\r\n")
 		case p.Blocks():
 			l.await(r, c)
 		case p.Write:
@@ -186,6 +188,15 @@ func (l *link) prepare(r *replica.Replica, words [][]byte) (c *relayed, p kv.Pre
 	c = &relayed{link: l}
 	c.prefix, c.args = relay.Cut(words)
 	switch name := string(c.args[0]); {
+	case name == relay.Begin && len(c.args) == 3:
+		var effective []byte
+		if r.Serves() {
+			effective = l.at.machine().store.EffectiveReceipts(string(c.args[1]), c.args[2])
+		}
+		c.args = [][]byte{[]byte(relay.Revoke), c.args[1], effective}
+		if effective == nil {
+			c.reply = resp.AppendInt(nil, 0)
+		}
 	case name == relay.Begin:
 		l.s.relays[string(c.args[1])] = l
 		c.reply = identityOf(l.at, r)

@@ -32,7 +32,7 @@ type command struct {
 	kept       []byte        // the store's reply in RESP3, if the operation has been executed
 	replyBytes int           // of the reply that the group may hold
 	answer     []byte        // its reply, which needs no member
-	wait       *wait         // nil until a blocking command begins
+	wait       *wait         // nil until a blocking command begins, or a plain pop is given up
 	deadline   time.Duration // of a WAIT or WAITAOF that has begun; 0: none
 }
 

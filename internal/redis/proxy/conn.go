@@ -223,6 +223,7 @@ func (c *Conn) close() {
 		}
 	}
 	c.queue, c.queueBytes = rest, 0
+	c.refunds.add(rest)
 }
 
 // tick does what has become due.

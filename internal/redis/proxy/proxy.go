@@ -75,6 +75,7 @@ type shared struct {
 	logins    logins
 	members   Members
 	sessions  sessions
+	refunds   refunds
 	memory    memory
 	counts    Counts
 	draining  bool

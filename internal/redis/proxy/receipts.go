@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"diskv/internal/anysort"
 	"diskv/internal/redis/relay"
 	"diskv/internal/redis/resp"
 )
@@ -34,6 +35,7 @@ type receipt struct {
 	option  string // relay.Acknowledge, relay.Renew or relay.Refund
 	session *session
 	seq     uint64
+	rank    rank // of a refund
 	sendAt  time.Duration
 	lastAt  time.Duration // it ends with the answer to a message from that time on
 }
@@ -86,8 +88,13 @@ func (s *shared) refund(pop *command) {
 		return
 	}
 	pop.wait.orphaned = true
+	if s.draining {
+		s.refunds.sendAt = s.now
+	} else if s.refunds.sendAt <= s.now {
+		s.refunds.sendAt = s.now + refundDelay
+	}
 	of := pop.session
-	s.receipts = append(s.receipts, &receipt{option: relay.Refund, session: of, seq: of.seq, sendAt: s.now, lastAt: s.now + maxSettling})
+	s.receipts = append(s.receipts, &receipt{option: relay.Refund, session: of, seq: of.seq, rank: pop.rank(), sendAt: s.refunds.sendAt, lastAt: s.now + maxSettling})
 }
 
 // Receipts is a message with some receipts.
@@ -107,7 +114,6 @@ func (p *Proxy) TakeReceipts() (m Receipts, due bool) {
 		return m, false
 	}
 	option := p.receipts[first].option
-	var list []byte
 	var others []*receipt
 	for _, r := range p.receipts {
 		if r.sendAt > p.now || r.option != option || len(m.entries) == relay.MaxReceipts {
@@ -115,9 +121,13 @@ func (p *Proxy) TakeReceipts() (m Receipts, due bool) {
 			m.More = m.More || r.sendAt <= p.now
 			continue
 		}
-		list = relay.AppendReceipt(list, r.session.id, r.seq)
 		r.sendAt = p.now + receiptDelay
 		m.entries = append(m.entries, r)
+	}
+	anysort.Stable(m.entries, func(a, b *receipt) int { return b.rank.compare(a.rank) }) // the last job returns first
+	var list []byte
+	for _, r := range m.entries {
+		list = relay.AppendReceipt(list, r.session.id, r.seq)
 		m.numbers = append(m.numbers, r.seq)
 	}
 	p.receipts = append(others, m.entries...)

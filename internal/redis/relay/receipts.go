@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"iter"
 	"strconv"
+	"strings"
 
 	"diskv/internal/redis/resp"
 	"diskv/internal/redis/verdict"
@@ -33,6 +34,16 @@ const TooLargeToHold = "ERR the command was not executed, because its reply exce
 // TakesReceipts reports whether an option is followed by receipts.
 func TakesReceipts(option []byte) bool {
 	return string(option) == Acknowledge || string(option) == Renew || string(option) == Refund
+}
+
+// IsPlainPop reports whether a command takes elements without blocking, which [Refund] can put back.
+func IsPlainPop(name []byte) bool {
+	for _, pop := range [...]string{"lpop", "rpop", "lmpop", "spop", "zpopmin", "zpopmax", "zmpop"} {
+		if len(name) == len(pop) && strings.EqualFold(string(name), pop) {
+			return true
+		}
+	}
+	return false
 }
 
 // AppendReceipt adds an operation to a list of receipts.

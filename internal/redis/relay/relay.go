@@ -25,7 +25,7 @@ const (
 	// Revoke, as an operation of a session, answers with the kept reply of that operation as a string. If the operation has not
 	// been executed, it answers with an integer, and the operation never will be.
 	Revoke = "DISKV.REVOKE"
-	// Refund is the option of Revoke that puts back the elements which a blocking pop has taken.
+	// Refund is the option of Revoke that puts back the elements which a pop has taken.
 	Refund = "REFUND"
 )
 

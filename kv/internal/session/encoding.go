@@ -16,18 +16,19 @@ import (
 // A session in a sessions record of an image:
 //
 //	birth u64 (ms), random u64, seq u64, shard u16, flags u8, database u8, used i64 (ms),
-//	reply u32 + bytes, owner u32 + bytes if there is one
+//	reply u32 + bytes, owner u32 + bytes if there is one, key u32 + bytes if there is one
 //
 // A session in a chunk of a migration:
 //
 //	birth u64 (ms), random u64, seq u64, shard u16, flags u8,
 //	reply u32 + bytes if there is one, owner u32 + bytes if there is one
 const (
-	withoutReply = 1  // flag: the reply was not kept, or stays with another shard
-	withOwner    = 2  // flag; needs release.SessionOwners
-	kindShift    = 2  // of the three flags that hold the Kind; only in an image, with release.Revocations
-	withHold     = 32 // flag: see [Effect.Held]; the same
-	withOverdue  = 64 // flag: see [Effect.Overdue]; the same
+	withoutReply = 1   // flag: the reply was not kept, or stays with another shard
+	withOwner    = 2   // flag; needs release.SessionOwners
+	kindShift    = 2   // of the three flags that hold the Kind; only in an image, with release.Revocations
+	withHold     = 32  // flag: see [Effect.Held]; the same
+	withOverdue  = 64  // flag: see [Effect.Overdue]; the same
+	withKey      = 128 // flag: see [Effect.Key]; the same
 
 	entryOverhead = 40 // bytes of a session in an image, besides its reply and owner
 )
@@ -50,6 +51,9 @@ func (e *Session) appendHead(dst []byte, effect Effect) []byte {
 	}
 	if effect.Overdue {
 		flags |= withOverdue
+	}
+	if effect.Key != "" {
+		flags |= withKey
 	}
 	dst = binary.LittleEndian.AppendUint64(AppendID(dst, e.ID), e.Seq)
 	return append(binary.LittleEndian.AppendUint16(dst, uint16(e.Shard)), flags)
@@ -123,11 +127,15 @@ func ReadFromChunk(in *wire.Reader) Session {
 // no table writes.
 func ReadEntry(in *wire.Reader) (e Session, valid bool) {
 	e, flags := readHead(in)
-	e.Effect = Effect{Kind: Kind(flags &^ (withHold | withOverdue) >> kindShift), DB: in.Uint8(), Held: flags&withHold != 0, Overdue: flags&withOverdue != 0}
+	e.Effect = Effect{Kind: Kind(flags &^ (withHold | withOverdue | withKey) >> kindShift), DB: in.Uint8(), Held: flags&withHold != 0, Overdue: flags&withOverdue != 0}
+	hasKey := flags&withKey != 0
 	flags &= 1<<kindShift - 1
 	e.Used, e.Reply = in.Int64(), in.Bytes(MaxPoppedReply)
 	e.Owner = readOwner(in, flags)
-	return e, e.validHead(flags) && e.Effect.valid() && (flags&withoutReply != 0) == (len(e.Reply) == 0)
+	if hasKey {
+		e.Effect.Key = string(in.Bytes(MaxPopKey))
+	}
+	return e, e.validHead(flags) && e.Effect.valid() && hasKey == (e.Effect.Key != "") && (flags&withoutReply != 0) == (len(e.Reply) == 0)
 }
 
 // Reader reads the sessions records of an image. The zero value is ready.
@@ -216,6 +224,9 @@ func (s *Snapshot) Write(w *image.Writer) {
 		w.Entry(image.Sessions)
 		w.Buf = binary.LittleEndian.AppendUint64(append(e.appendHead(w.Buf, e.Effect), e.Effect.DB), uint64(e.Used))
 		w.Buf = e.appendOwner(wire.AppendBytes(w.Buf, e.Reply))
+		if e.Effect.Key != "" {
+			w.Buf = wire.AppendBytes(w.Buf, []byte(e.Effect.Key))
+		}
 		return w.Err() == nil
 	})
 	w.Flush()

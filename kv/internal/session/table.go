@@ -74,7 +74,13 @@ type Session struct {
 }
 
 // size returns the size of the session in the records of an image.
-func (e *Session) size() int64 { return int64(len(e.Reply)+len(e.Owner)) + entryOverhead }
+func (e *Session) size() int64 {
+	size := int64(len(e.Reply)+len(e.Owner)) + entryOverhead
+	if e.Effect.Key != "" {
+		size += int64(4 + len(e.Effect.Key))
+	}
+	return size
+}
 
 func newTree() ordered.Tree[Session] {
 	return ordered.New(keyspace.Degree, func(a, b Session) bool { return a.ID.Compare(b.ID) < 0 })

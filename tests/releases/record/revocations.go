@@ -29,4 +29,12 @@ func recordRevocations(r *recorder) {
 		r.do("DISKV.REVOKE " + option + " " + id.String() + ":1")
 		r.once(id, 1, "", "DISKV.REVOKE")
 	}
+
+	r.do("SADD members a b c")
+	for _, line := range []string{"LPOP l 1", "LMPOP 1 l RIGHT", "ZPOPMAX z", "SPOP members 2"} {
+		id := r.newSession(0)
+		r.once(id, 1, "", line)
+		r.image()
+		r.once(id, 1, ":1", "DISKV.REVOKE REFUND")
+	}
 }
