@@ -13,3 +13,6 @@ const CountedReplies = Sixth
 
 // OrderedMessages adds DISKV.MEMBER AFTER, with which a PUBLISH waits at each member for the earlier writes of its connection.
 const OrderedMessages = Sixth
+
+// ReportedShortage adds the note with which a leader tells the other members that min-replicas-to-write is not met.
+const ReportedShortage = Sixth

@@ -53,8 +53,8 @@ type Node struct {
 
 	dir       *datadir.Dir
 	transport *transport.Transport
-	onNote    func(from uint8, note []byte) // may be nil
-	gathered  [paxos.MaxReplicas][]Input    // each used by the reader of one peer
+	onNote    []func(from uint8, note []byte)
+	gathered  [paxos.MaxReplicas][]Input // each used by the reader of one peer
 	inbox     *inbox
 	headroom  headroom
 	disk      *diskWorker

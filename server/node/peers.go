@@ -124,12 +124,12 @@ func (n *Node) sendAll(messages []paxos.Envelope) {
 // order, and may be lost. The group needs feature level 0.2.
 func (n *Node) SendNote(to uint8, note []byte) { n.transport.SendNote(to, note) }
 
-// OnNote sets the receiver of notes, before [Node.Start]. It must not block.
-func (n *Node) OnNote(receive func(from uint8, note []byte)) { n.onNote = receive }
+// OnNote adds a receiver of all notes, before [Node.Start]. It must not block.
+func (n *Node) OnNote(receive func(from uint8, note []byte)) { n.onNote = append(n.onNote, receive) }
 
 func (n *Node) receiveNote(from uint8, note []byte) {
-	if n.onNote != nil {
-		n.onNote(from, note)
+	for _, receive := range n.onNote {
+		receive(from, note)
 	}
 }
 

@@ -169,6 +169,8 @@ func (srv *Server) openParts() error {
 		Metrics: srv.metrics, Traffic: &srv.traffic, Latency: &srv.latency,
 	}, srv.node.Reserve())
 	srv.node.OnRound(srv.pipelines.Facts)
+	srv.pipelines.Shortage.Notes = srv.node
+	srv.node.OnNote(srv.pipelines.Shortage.Receive)
 	*srv.handlers = handlers.Member{
 		Options: srv.opts, Commands: srv.commands, Node: srv.node, Router: srv.router, Cluster: srv.cluster, Pool: srv.pool, Pipelines: srv.pipelines,
 		Cursors: srv.pipelines.Cursors,

@@ -116,18 +116,18 @@ type Env struct {
 // Member holds what the pipelines of one member share.
 type Member struct {
 	Env
-	Cursors *cursors.Table
+	Cursors  *cursors.Table
+	Shortage ReplicaShortage
 
-	readers     *readers.Pool
-	places      riderPlaces
-	forecast    *forecast.Table
-	noteScript  func(name []byte, neededLog bool) // of forecast; made once, because a method value allocates
-	stalls      stalls
-	timeouts    timeouts
-	pause       atomicptr.To[pause] // nil: none
-	blocked     atomic.Int64        // clients
-	lagsUntil   atomic.Int64        // uptime before which no client waits for this member to catch up
-	fewReplicas atomic.Bool         // this member leads, and lacks the followers of min-replicas-to-write
+	readers    *readers.Pool
+	places     riderPlaces
+	forecast   *forecast.Table
+	noteScript func(name []byte, neededLog bool) // of forecast; made once, because a method value allocates
+	stalls     stalls
+	timeouts   timeouts
+	pause      atomicptr.To[pause] // nil: none
+	blocked    atomic.Int64        // clients
+	lagsUntil  atomic.Int64        // uptime before which no client waits for this member to catch up
 
 	// Only the event loop uses these.
 	unsent    unsentReplies
@@ -172,7 +172,7 @@ func (m *Member) Facts(now time.Duration) loop.Facts {
 	return loop.Facts{
 		ClientsPaused: atomicptr.Load(&m.pause).lasts(now),
 		LazyExpiry:    m.Settings.LazyExpiry.Load(),
-		FewReplicas:   m.fewReplicas.Load(),
+		FewReplicas:   m.Shortage.here.Load(),
 		NoRoom:        m.noRoom(),
 		WaiterBytes:   m.waiting.Limit(),
 	}
@@ -191,19 +191,6 @@ func (m *Member) EndRound(r *replica.Replica, now time.Duration) {
 
 // Blocked returns the number of clients that wait.
 func (m *Member) Blocked() int64 { return m.blocked.Load() }
-
-// CountReplicas checks min-replicas-to-write. It runs on the loop, once a second as in Redis.
-func (m *Member) CountReplicas(r *replica.Replica) {
-	members := r.Status().Members
-	good, lag := int64(0), m.Settings.MaxLag.Load()
-	followers := r.Members().Voters.Without(paxos.ReplicaID(m.Options.Index))
-	for i, other := range members {
-		if followers.Has(paxos.ReplicaID(i)) && other.Match > 0 && int64(other.Silence/time.Second) <= lag {
-			good++
-		}
-	}
-	m.fewReplicas.Store(len(members) > 0 && lag > 0 && good < m.Settings.MinReplicas.Load())
-}
 
 // tooFull returns the error for a growing write while disk space is low, and otherwise an
 // empty string. The state judges a command with the stamp.

@@ -86,7 +86,7 @@ func (r *resolver) prepare(cmd *command.Command) string {
 	view := r.member.Router.View()
 	level := view.Level
 	refusal := r.checkArguments(cmd, level)
-	req.Command.FewReplicas = r.member.fewReplicas.Load()
+	req.Command.FewReplicas = r.member.Shortage.here.Load()
 	req.Command.MaxValue, req.Command.Databases = uint32(r.member.Settings.ValueLimit(r.member.Options.ValueLimit(level))), uint8(r.member.Node.Shared().Databases)
 	req.Command.NoTouch = r.session.State.NoTouch
 	if req.Grows {

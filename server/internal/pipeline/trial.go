@@ -60,12 +60,6 @@ func (e *executor) tries(req *command.Request) bool {
 	return len(b.reqs) == 0 || b.kind != writes || req.Command.LowDisk || e.member.tooFull(req) != ""
 }
 
-// mayLackReplicas reports whether the leader may refuse writes for min-replicas-to-write without the knowledge of this member. A trial
-// then assumes so, and leaves each script to the log that would get this refusal.
-func (m *Member) mayLackReplicas() bool {
-	return m.Settings.MinReplicas.Load() > 0 && !m.Router.View().Leading
-}
-
 // declined returns the requests of the batch if the first one is a declined trial, and otherwise nil. They outlast the batch.
 func (b *batch) declined() []command.Request {
 	if b.reqs[0].outcome != replica.Declined {

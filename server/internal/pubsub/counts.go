@@ -21,7 +21,7 @@ type Counts struct {
 	others  paxos.Members // the other members in the census
 }
 
-// NewCounts returns the counts of a member, and takes over the notes between members. The broker must not be in use yet.
+// NewCounts returns the counts of a member, and listens to the notes between members. The broker must not be in use yet.
 func NewCounts(n *node.Node, b *Broker) *Counts {
 	others := n.Members().All().Without(paxos.ReplicaID(n.Options().Index))
 	c := &Counts{Census: NewCensus(b, n, others), Directory: NewDirectory(b, n), node: n, others: others}
