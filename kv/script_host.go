@@ -221,6 +221,7 @@ func (h *scriptHost) Execute(dst []byte, args [][]byte, resp3 bool) []byte {
 	before := h.outer.Budget.Used()
 	h.inner.Cold = false
 	h.inner.ShowsTime = false
+	h.inner.Trial = s.trial.running && a.write
 	changes := s.space.Journal.Changes
 	counting.run(&h.inner, a.spec, counting.now())
 	h.changed = h.changed || a.write && s.space.Journal.Changes > changes
@@ -230,6 +231,7 @@ func (h *scriptHost) Execute(dst []byte, args [][]byte, resp3 bool) []byte {
 	if h.inner.ShowsTime {
 		h.vary()
 	}
+	h.screenReply(&a, h.inner.Out[len(dst):])
 	h.recordError(h.inner.Out, len(dst))
 	h.outer.MustRetry = h.outer.MustRetry || h.inner.MustRetry
 	if h.inner.MustRetry && a.spec.Group == "search" {

@@ -203,6 +203,9 @@ var (
 	idleWhileTaken    = specsOf(idlewrite.Names(idlewrite.KeyTaken)...)
 )
 
+// endsOwnTrial has the writes to streams that end a trial by themselves, before their first change.
+var endsOwnTrial = specsOf(slices.Concat(idlewrite.Names(idlewrite.NoDelivery), idlewrite.Names(idlewrite.NoExcess))...)
+
 func specsOf(names ...string) map[*Spec]bool {
 	specs := make(map[*Spec]bool)
 	for _, s := range keyCommands {
@@ -213,14 +216,25 @@ func specsOf(names ...string) map[*Spec]bool {
 	return specs
 }
 
-// isIdle reports whether a write will certainly change nothing.
+// isIdle reports whether a write will certainly change nothing, or will end a trial before a change.
 func (h *scriptHost) isIdle(spec *Spec, args [][]byte) bool {
+	screening := storeOf(h.outer).trial.onlyRefuses // the key may have changed when the log runs the script
+	if endsOwnTrial[spec] {
+		return !screening && len(args) <= idlewrite.MaxArgs
+	}
 	if idleWhileTaken[spec] {
-		screening := storeOf(h.outer).trial.onlyRefuses // the lock may be free when the log runs the script
 		return !screening && idlewrite.KindOf(spec.Name, args) != 0 && isTaken(&h.inner, args[1])
 	}
 	needsSource := idleWithoutSource[spec]
 	return (needsSource || idleWithoutKeys[spec]) && len(args) <= idlewrite.MaxArgs && lacksKeys(&h.inner, spec, args, needsSource)
+}
+
+// screenReply looks at the reply to a command of a script. A logged poll of a stream always refreshes its consumer, so only its reply
+// tells whether a trial would have answered it.
+func (h *scriptHost) screenReply(a *admission, reply []byte) {
+	if h.screens && a.write && h.outer.Logged && !h.neededLog && endsOwnTrial[a.spec] && !idlewrite.IsEmpty(reply) {
+		h.needLog()
+	}
 }
 
 // endScreening makes the last checks of a run that has begun after some work of its command, and tells the observer.

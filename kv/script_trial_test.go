@@ -113,6 +113,35 @@ func TestAScriptTriesAHeldLockWithoutTheLog(t *testing.T) {
 	require.Empty(t, m.try("EVALSHA", m.load(callArgs), "0", "SET", "lock", "me", "NX"), "the lock has expired")
 }
 
+func TestAScriptPollsAStreamWithoutTheLog(t *testing.T) {
+	m := newScripted(t, release.Current, "XADD s 1-1 f v", "XADD s 2-1 f v", "XGROUP CREATE s g 0", "XREADGROUP GROUP g c STREAMS s >", "XGROUP CREATE s unread 0")
+	var neededLog bool
+	m.Store.ObserveScripts(func(_ []byte, needed bool) { neededLog = needed })
+	call := func(line string) []string {
+		return append([]string{"EVALSHA", m.load(pcallArgs), "0"}, strings.Fields(line)...)
+	}
+	idle := []string{"XAUTOCLAIM s g c 60000 0", "XREADGROUP GROUP g c STREAMS s >", "XTRIM s MAXLEN 2", "XTRIM s MAXLEN ~ 1", "XTRIM absent MINID 5"}
+	for _, line := range idle {
+		words := call(line)
+		reply := m.try(words...)
+		require.NotEmpty(t, reply, line)
+		require.Equal(t, reply, m.log(words...), line)
+		require.False(t, neededLog, line)
+	}
+	for _, line := range []string{"XAUTOCLAIM s g c 0 0", "XREADGROUP GROUP unread c STREAMS s >", "XTRIM s MAXLEN 1"} {
+		words := call(line)
+		digest := m.Store.Digest()
+		require.Empty(t, m.try(words...), line)
+		require.Equal(t, digest, m.Store.Digest(), line)
+		m.log(words...)
+		require.True(t, neededLog, line)
+	}
+	m.Now += int64(2 * time.Second)
+	for _, line := range []string{idle[1], "XAUTOCLAIM s g c 60000 2"} {
+		require.Empty(t, m.try(call(line)...), "the consumer must be refreshed")
+	}
+}
+
 func TestWhatEndsATrial(t *testing.T) {
 	m := newScripted(t, release.Current, "SET k 1", "RPUSH list a", "DISKV.SETTINGS command-time-limit 40")
 	var observed []bool

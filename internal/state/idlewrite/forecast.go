@@ -22,7 +22,7 @@ func (f *Forecast) Pays(k Kind) bool { return f.credit[k] >= enough || k.Rule() 
 // Logged notes the RESP3 reply of a write that has gone through the log.
 func (f *Forecast) Logged(k Kind, reply []byte) {
 	credit := &f.credit[k]
-	switch empty := isEmpty(reply); {
+	switch empty := IsEmpty(reply); {
 	case empty && *credit < enough:
 		*credit++
 	case !empty && *credit > 0:
@@ -39,8 +39,8 @@ func (f *Forecast) Wasted(k Kind) { f.credit[k] = max(f.credit[k]-trialLoss, eno
 // noClaims ends the reply of an XAUTOCLAIM that has neither claimed nor dropped an entry.
 var noClaims = []byte("\r\n*0\r\n*0\r\n")
 
-// isEmpty reports whether a reply is a null, a zero, or has no elements.
-func isEmpty(reply []byte) bool {
+// IsEmpty reports whether a reply is a null, a zero, or has no elements.
+func IsEmpty(reply []byte) bool {
 	switch string(reply) {
 	case "_\r\n", ":0\r\n", "*0\r\n", "~0\r\n":
 		return true
