@@ -7,6 +7,7 @@ import (
 	"diskv/internal/redis/relay"
 	"diskv/internal/redis/resp"
 	"diskv/internal/release"
+	"diskv/internal/state/audience"
 	"diskv/internal/state/groupopt"
 	"diskv/internal/state/origin"
 	"diskv/internal/state/switchover"
@@ -146,6 +147,9 @@ func (s *Store) apply(dst, command []byte) []byte {
 	if counts {
 		s.pipeline.replies.left -= int64(len(dst) - start)
 		s.pipeline.replies.work += s.stall.work - worked
+		if audience.IsRefusal(dst[start:]) { // its member repeats it, so no later write may overtake it
+			s.pipeline.replies.full = true
+		}
 	}
 	return dst
 }

@@ -3,3 +3,7 @@ package release
 // CountedAudience is the level from which members tell each other the numbers of their subscribers, and
 // stamp them on scripts and transactions. PUBLISH there then returns the true count.
 const CountedAudience = Third
+
+// PipelinedAudience lets a command that is undone for a missing count send back the later writes of its pipeline. Before, only
+// the last command of a pipeline could be undone, and the others assumed one subscriber.
+const PipelinedAudience = CountedReplies

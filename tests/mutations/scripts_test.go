@@ -49,4 +49,13 @@ var ofScripts = []mutation{
 	{"a query overtakes a declined trial", "replica/reads.go",
 		"a.Tentative:\n\t\ta.Bytes = 0", "a.Tentative:\n\t\tif !MUTANT { a.Bytes = 0 }",
 		"tests/sim", scriptRuns},
+	{"a write overtakes a script that lacks a count of subscribers", "kv/apply.go",
+		"if audience.IsRefusal(dst[start:]) {", "if audience.IsRefusal(dst[start:]) && !MUTANT {",
+		"server", "TestPipelinedScriptsCountTheirSubscribers"},
+	{"the trial of a script changes a stream", "kv/script_host.go",
+		"h.inner.Trial = s.trial.running && a.write", "h.inner.Trial = s.trial.running && a.write && !MUTANT",
+		"kv", "TestAScriptPollsAStreamWithoutTheLog"},
+	{"a trial at a follower ignores the leader's min-replicas-to-write", "server/internal/pipeline/min_replicas.go",
+		"|| m.Shortage.reported())", "|| m.Shortage.reported() && !MUTANT)",
+		"server", "TestATrialAtAFollowerObeysTheMinReplicasOfTheLeader"},
 }

@@ -83,8 +83,8 @@ const (
 	// OfArguments stamps have all channels with subscribers among the command's arguments, up to
 	// [MaxArgument] bytes.
 	OfArguments
-	// Refusable stamps undo the command at a channel of unknown count. No later command of
-	// the client may be under way, because it would overtake the next attempt.
+	// Refusable stamps undo the command at a channel of unknown count. A later write of the client would overtake
+	// the next attempt. So none may be under way, unless the store can send it back.
 	Refusable
 )
 

@@ -7,6 +7,7 @@ import (
 	"diskv/internal/release"
 	"diskv/internal/state/audience"
 	"diskv/kv"
+	"diskv/replica"
 	"diskv/server/internal/command"
 	"diskv/server/route"
 )
@@ -18,7 +19,7 @@ const maxRecounts = 3
 // so it must not block.
 func (r *resolver) stampAudience(req *command.Request) {
 	view := r.member.Router.View()
-	last := !r.conn.In.Partial() // no later command has to wait for its reply
+	refusable := view.Level >= release.PipelinedAudience || !r.conn.In.Partial() // otherwise later commands would wait for its reply
 	switch {
 	case view.Level < release.StampedAudience || r.session.Tx.Open:
 	case !r.member.Subscribers.Directory.Active():
@@ -26,10 +27,10 @@ func (r *resolver) stampAudience(req *command.Request) {
 	case !req.Write && req.Spec.RunsScript() && !countsOtherGroups(view):
 		r.member.Subscribers.Directory.StampQuery(&req.Command)
 	case !req.MayPublish():
-	case last && countsOtherGroups(view) && req.Spec.Flags&kv.PubSub == 0:
+	case refusable && countsOtherGroups(view) && req.Spec.Flags&kv.PubSub == 0:
 		req.Command.Audience, req.Command.Counts = kv.FullAudience, audience.Stamp{byte(audience.Refusable)} // only recount asks the other groups
 	default:
-		r.member.Subscribers.Directory.Stamp(&req.Command, last)
+		r.member.Subscribers.Directory.Stamp(&req.Command, refusable)
 	}
 }
 
@@ -41,12 +42,53 @@ func (req *request) lacksCounts() bool {
 	return req.Command.Counts.Has(audience.Refusable) && audience.IsRefusal(req.reply)
 }
 
-// recount adds the missing counts to such a request, which the caller submits again.
-func (e *executor) recount(req *request) {
+// recount adds the missing counts to such a request, which the caller submits again with the later ones.
+func (e *executor) recount(req *request, later []request) {
 	req.recounts++
 	req.Command.Counts = e.nextStamp(req)
 	req.reply = nil
 	req.Encoded = req.Command.Append(nil)
+	e.foresee(later)
+}
+
+// foresee adds the channels that their scripts usually build to the stamps of requests that have not run. Otherwise each call
+// in a pipeline would be refused in turn, and cost a slot of its own.
+func (e *executor) foresee(reqs []request) {
+	var channels []audience.Uncounted
+	var owners []*request // of each channel
+	for i := range reqs {
+		req := &reqs[i]
+		if req.foreseen || req.kind != writes || req.outcome != replica.Deferred || req.given != nil || !req.Command.Counts.Has(audience.Refusable) {
+			continue
+		}
+		for _, channel := range e.member.Subscribers.Directory.UsualChannels(&req.Command) {
+			channels = append(channels, channel)
+			owners = append(owners, req)
+			req.foreseen = true
+		}
+	}
+	if len(channels) == 0 {
+		return
+	}
+	counts := e.member.countReceivers(channels)
+	for i := 0; i < len(owners); {
+		req := owners[i]
+		b := audience.Extend(slices.Clone(req.Command.Counts))
+		for ; i < len(owners) && owners[i] == req; i++ {
+			b.Add(audience.TopicOf(channels[i].Kind, channels[i].Name), counts[i])
+		}
+		req.Command.Counts = b.Stamp
+		req.Encoded = req.Command.Append(nil)
+	}
+}
+
+// countReceivers returns the receivers of channels, in all groups that count.
+func (m *Member) countReceivers(channels []audience.Uncounted) []audience.Receivers {
+	counts := m.Subscribers.Directory.Count(channels, m.Broker.Match)
+	if countsOtherGroups(m.Router.View()) {
+		m.countInOtherGroups(channels, counts)
+	}
+	return counts
 }
 
 // nextStamp returns the stamp for the next attempt of a refused request. A script that is refused twice probably takes its
@@ -59,10 +101,8 @@ func (e *executor) nextStamp(req *request) audience.Stamp {
 		}
 	}
 	channels := audience.ReadRefusal(req.reply)
-	counts := directory.Count(channels, e.member.Broker.Match)
-	if countsOtherGroups(view) {
-		e.member.countInOtherGroups(channels, counts)
-	} else {
+	counts := e.member.countReceivers(channels)
+	if !countsOtherGroups(view) || view.Level >= release.PipelinedAudience { // before, a stamp would take its own group's count for all
 		directory.Learn(&req.Command, channels)
 	}
 	b := audience.Extend(slices.Clone(req.Command.Counts))

@@ -103,7 +103,8 @@ func (b *batch) add(req *command.Request, kind batchKind) bool {
 	held, onlyPops := b.charge(req, kind)
 	// Where the store counts the replies, their sizes need no estimate.
 	// In a cache, the marks also let it send back the writes that would outrun their evictions.
-	needsMark := held > 0 || req.Grows && (b.member.isCache.Load() || b.mixed && mayAmplify(req.Spec))
+	// They also stop the writes behind a command that lacks a count of subscribers.
+	needsMark := held > 0 || req.Command.Counts.Has(audience.Refusable) || req.Grows && (b.member.isCache.Load() || b.mixed && mayAmplify(req.Spec))
 	counts := kind == writes && (b.counted || needsMark && req.Encoded == nil && b.member.Router.View().Level >= release.CountedReplies)
 	if len(b.reqs) == 0 {
 		b.begin(kind)
@@ -240,7 +241,7 @@ func (b *batch) encode(cmd *kv.Command, size int) []byte {
 
 // endsWith reports whether no request may follow one in the batch.
 func (b *batch) endsWith(last *request) bool {
-	if last.Command.Counts.Has(audience.Refusable) {
+	if cmd := &last.Command; last.kind == writes && cmd.Counts.Has(audience.Refusable) && !cmd.OpensCount && !cmd.Counted {
 		return true // it would overtake the next attempt
 	}
 	if last.Write && indexdef.IsDrop(last.Spec.Name) {

@@ -304,7 +304,7 @@ func (e *executor) outcomes() int {
 				e.replies.flushStaged()
 			}
 		case req.lacksCounts():
-			e.recount(req)
+			e.recount(req, reqs[i+1:])
 			return i
 		case req.executed():
 			e.replies.complete(req, now)

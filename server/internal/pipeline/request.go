@@ -24,6 +24,7 @@ type request struct {
 	given    []byte        // the encoding with which it has joined the batch; nil: none
 	trial    bool          // a write in a batch of reads
 	away     bool          // the reply is from another member
+	foreseen bool          // its stamp has the channels that the refusal of an earlier request has suggested
 	recounts uint8         // repetitions with further counts of subscribers
 
 	// Of a write: its place in the batch, and that of its next rider.

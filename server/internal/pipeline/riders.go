@@ -185,7 +185,7 @@ func (b *batch) reviewRiders() {
 			b.endLongRead(req)
 			req.outcome, req.reply, req.recorded = 0, nil, false
 		}
-		repeats = repeats || req.kind == writes && req.outcome == replica.Deferred || forwards && wrongShard(req.reply)
+		repeats = repeats || req.kind == writes && (req.outcome == replica.Deferred || req.lacksCounts()) || forwards && wrongShard(req.reply)
 	}
 	var next *request // write
 	overtaken := false

@@ -104,6 +104,16 @@ func (d *Directory) StampQuery(c *kv.Command) {
 // Learn notes the channels that the stamp of a script has lacked, so that the stamps of its next calls have them.
 func (d *Directory) Learn(c *kv.Command, lacked []audience.Uncounted) { d.habits.learn(c.Args, lacked) }
 
+// UsualChannels returns the channels that the script of a command usually builds from its arguments.
+func (d *Directory) UsualChannels(c *kv.Command) (channels []audience.Uncounted) {
+	for _, r := range d.habits.of(c.Args) {
+		if name, fits := r.channel(c.Args); fits {
+			channels = append(channels, audience.Uncounted{Kind: r.kind, Name: name})
+		}
+	}
+	return channels
+}
+
 // countLikelyChannels adds the channels among the arguments to a stamp, and those that its script usually builds from them.
 // It stops when the patterns would take too long.
 func (d *Directory) countLikelyChannels(b *audience.Builder, args [][]byte) {

@@ -1,0 +1,83 @@
+//go:build !e2e
+
+package server_test
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/server"
+	"diskv/tests/bubble"
+)
+
+// requireCounts sends a pipeline of scripts that build their channels, between reads and other writes. Only room3 has receivers.
+func requireCounts(t *testing.T, c *conn, key, channel string, receivers int) {
+	t.Helper()
+	c.do("DEL " + key)
+	script := "EVAL return{redis.call('publish','room'.." + channel + ",'m'),redis.call('incr',KEYS[1])} 1 " + key
+	var lines, want []string
+	for i := range 40 {
+		count := 0
+		if i == 3 {
+			count = receivers
+		}
+		lines = append(lines, fmt.Sprint(script, " ", i), "GET "+key, "INCR "+key)
+		want = append(want, fmt.Sprintf("[%d %d]", count, 2*i+1), fmt.Sprintf(`"%d"`, 2*i+1), fmt.Sprint(2*i+2))
+	}
+	require.Equal(t, want, c.pipeline(lines...))
+}
+
+// The names of rooms: one that a member can foresee, and one from the data.
+const roomOfArgument, roomOfData = "ARGV[1]", "((redis.call('get',KEYS[1])or'0')/2)"
+
+func TestPipelinedScriptsCountTheirSubscribers(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := steadyGroup(t, 3, forwarding)
+		g.crowd(g.follower())
+		g.subscriber(0, "SUBSCRIBE room3")
+		g.subscriber(1, "SUBSCRIBE room3")
+		leader := g.dialLeader()
+		slot := func() int64 { return number(t, leader.text("INFO diskv"), "slot_commit") }
+		for _, c := range []*conn{g.dialLeader(), g.dial(g.follower())} {
+			before := slot()
+			requireCounts(t, c, "n", roomOfArgument, 2)
+			require.Less(t, slot()-before, int64(15), "one refusal serves the whole pipeline")
+			requireCounts(t, c, "n", roomOfData, 2)
+		}
+	})
+}
+
+func TestAMessageWaitsForTheScriptThatLacksACount(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := startGroup(t, 1)
+		g.crowd(0)
+		subscriber := g.subscriber(0, "SUBSCRIBE news")
+		replies := g.dial(0).pipeline("EVAL return(redis.call('publish','ne'..'ws','first')) 0", "PUBLISH news second", "SET k v")
+		require.Equal(t, []string{"1", "1", "OK"}, replies)
+		require.Contains(t, subscriber.next(), "first")
+		require.Contains(t, subscriber.next(), "second")
+	})
+}
+
+func TestPipelinedScriptsCountTheSubscribersOfAllGroups(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		c := clusterOf(t, steadyGroup, 2, 1, []func(*server.Options){forwarding})
+		for _, g := range c.groups {
+			require.Equal(t, "OK", g.dial(0).do("CONFIG SET keyspace-scope cluster"))
+			g.subscriber(0, "SUBSCRIBE room3")
+		}
+		for _, g := range c.groups {
+			conn := g.dial(0)
+			conn.awaitExactly("2", "PUBLISH room3 m")
+			for _, key := range []string{"a", "b"} { // one in each group
+				requireCounts(t, conn, key, roomOfArgument, 2)
+				requireCounts(t, conn, key, roomOfData, 2)
+			}
+		}
+	})
+}
