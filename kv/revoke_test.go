@@ -273,7 +273,7 @@ func TestOnlyAbandonedRepliesGiveWay(t *testing.T) {
 func TestAReceiptReturnsOnlyItsOwnPop(t *testing.T) {
 	m, session := newHolder(t)
 	m.mustDo("RPUSH q a b c")
-	m.as("+@all ~*").mustDo(once(session(1), 2, "q", "BLPOP q 0"), once(session(2), 1, "q", "LPOP q 1"))
+	m.as("+@all ~*").mustDo(once(session(1), 2, "q", "BLPOP q 0"), once(session(2), 1, "q", `EVAL "return redis.call('LPOP', KEYS[1], 1)" 1 q`))
 	m.user = kv.Member
 	others := fmt.Sprintf("%s:1 %[1]s:3 %s:1 %s:1 x:1 :", session(1), session(2), session(3))
 	require.Nil(t, m.store.EffectiveReceipts(relay.Refund, []byte(others)))

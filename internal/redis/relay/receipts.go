@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"iter"
 	"strconv"
-	"strings"
 
 	"diskv/internal/redis/resp"
 	"diskv/internal/redis/verdict"
@@ -38,10 +37,16 @@ func TakesReceipts(option []byte) bool {
 
 // IsPlainPop reports whether a command takes elements without blocking, which [Refund] can put back.
 func IsPlainPop(name []byte) bool {
-	for _, pop := range [...]string{"lpop", "rpop", "lmpop", "spop", "zpopmin", "zpopmax", "zmpop"} {
-		if len(name) == len(pop) && strings.EqualFold(string(name), pop) {
-			return true
-		}
+	var lower [len("zpopmin")]byte
+	if len(name) > len(lower) {
+		return false
+	}
+	for i, c := range name {
+		lower[i] = c | ('a' - 'A')
+	}
+	switch string(lower[:len(name)]) {
+	case "lpop", "rpop", "lmpop", "spop", "zpopmin", "zpopmax", "zmpop":
+		return true
 	}
 	return false
 }
