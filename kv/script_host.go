@@ -228,7 +228,7 @@ func (h *scriptHost) Execute(dst []byte, args [][]byte, resp3 bool) []byte {
 	if h.inner.Cold && h.outer.Has(release.CheapLoops) {
 		h.outer.Spend(h.outer.Budget.Used() - before) // it has waited for memory as long again
 	}
-	if h.inner.ShowsTime {
+	if h.inner.ShowsTime && !endsOwnTrial[a.spec] { // the reply to an idle poll has no time
 		h.vary()
 	}
 	h.screenReply(&a, h.inner.Out[len(dst):])

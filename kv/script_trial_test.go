@@ -123,6 +123,7 @@ func TestAScriptPollsAStreamWithoutTheLog(t *testing.T) {
 	idle := []string{"XAUTOCLAIM s g c 60000 0", "XREADGROUP GROUP g c STREAMS s >", "XTRIM s MAXLEN 2", "XTRIM s MAXLEN ~ 1", "XTRIM absent MINID 5"}
 	for _, line := range idle {
 		words := call(line)
+		m.Now += int64(100 * time.Millisecond)
 		reply := m.try(words...)
 		require.NotEmpty(t, reply, line)
 		require.Equal(t, reply, m.log(words...), line)
@@ -140,6 +141,8 @@ func TestAScriptPollsAStreamWithoutTheLog(t *testing.T) {
 	for _, line := range []string{idle[1], "XAUTOCLAIM s g c 60000 2"} {
 		require.Empty(t, m.try(call(line)...), "the consumer must be refreshed")
 	}
+	m.log(call(idle[1])...)
+	require.NotEmpty(t, m.try(call(idle[1])...), "a refresh does not end the later trials")
 }
 
 func TestWhatEndsATrial(t *testing.T) {

@@ -23,7 +23,11 @@ func requireCounts(t *testing.T, c *conn, key, channel string, receivers int) {
 		if i == 3 {
 			count = receivers
 		}
-		lines = append(lines, fmt.Sprint(script, " ", i), "GET "+key, "INCR "+key)
+		call := script
+		if channel == roomOfArgument {
+			call = fmt.Sprint(script, " ", i)
+		}
+		lines = append(lines, call, "GET "+key, "INCR "+key)
 		want = append(want, fmt.Sprintf("[%d %d]", count, 2*i+1), fmt.Sprintf(`"%d"`, 2*i+1), fmt.Sprint(2*i+2))
 	}
 	require.Equal(t, want, c.pipeline(lines...))
