@@ -58,6 +58,45 @@ func TestUndoReturnsQueuesAfterTheirData(t *testing.T) {
 	}
 }
 
+func TestBullMQJobsReturnAfterTheirSchedulersAndDependencies(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		s := newScene(t, smallValues)
+		var records []string
+		s.send("SET bull:a:id 1", "HSET bull:a:meta version 5", "LPUSH bull:a:wait 1", "ZADD bull:a:delayed 1 1")
+		s.send("SET bull:b:id 1", "HSET bull:b:meta version 5", "ZADD bull:b:repeat 1 daily")
+		for i := range 600 {
+			key := fmt.Sprintf("bull:b:%d:dependencies", i)
+			s.send("SADD " + key + " " + strings.Repeat("v", 500))
+			if i%100 == 99 {
+				records = append(records, key)
+			}
+		}
+		selection := s.mistake("FLUSHALL")
+		writes := s.during(func() { s.undone(undo.Report{Restored: 607}, selection) })
+		for _, queue := range []string{"bull:a:wait", "bull:a:delayed"} {
+			for _, record := range append(records, "bull:b:repeat") {
+				require.Positive(t, s.lastWrite(writes, queue).Compare(s.lastWrite(writes, record)), "%s before %s", queue, record)
+			}
+		}
+	})
+}
+
+func TestUndoNamesTheValuesThatALaterExpiryHides(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		s := newScene(t)
+		selection := s.during(func() {
+			for _, value := range []string{"100", "5", "7"} {
+				s.send("SET balance " + value + " PX 100")
+				time.Sleep(time.Second)
+			}
+			s.send("SET last 1")
+		})
+		require.Contains(t, s.undo(selection, "--kind", "expiry").stdout, "removes 1 key more than once, and only the last value returns")
+	})
+}
+
 func TestUndoMergesAndRestoresInOneTransaction(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ add, remove string }{

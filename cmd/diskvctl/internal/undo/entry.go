@@ -11,22 +11,23 @@ import (
 
 // entry is a key that the selected writes have changed.
 type entry struct {
-	key       string
-	before    kv.Value // before the first selected write
-	after     kv.Value // after the last one
-	first     *event   // the first selected write
-	unit      *unit    // nil: the key is independent
-	unindexed int64    // the memory that the indexes have freed with its changes
-	drafted   int64    // the memory of the drafts that other runs have left
-	run       uint64   // the random id of this run
-	prefix    int      // the bytes that Into has added to the name
-	shard     shard.ID
-	db        uint8
-	revived   bool // it returns although its deadline has passed
-	copies    bool // key is a new name, which must not exist
-	inQueue   bool // it belongs to a queue of BullMQ
-	countsIDs bool // it is the deleted counter of such a queue
-	divides   bool // since its undo, a selected write has changed it together with keys that are still to return
+	key          string
+	before       kv.Value // before the first selected write
+	after        kv.Value // after the last one
+	first        *event   // the first selected write
+	unit         *unit    // nil: the key is independent
+	unindexed    int64    // the memory that the indexes have freed with its changes
+	drafted      int64    // the memory of the drafts that other runs have left
+	run          uint64   // the random id of this run
+	prefix       int      // the bytes that Into has added to the name
+	shard        shard.ID
+	db           uint8
+	revived      bool // it returns although its deadline has passed
+	removedAgain bool // it has expired or was evicted several times
+	copies       bool // key is a new name, which must not exist
+	inQueue      bool // it belongs to a queue of BullMQ
+	countsIDs    bool // it is the deleted counter of such a queue
+	divides      bool // since its undo, a selected write has changed it together with keys that are still to return
 
 	observations
 	decision

@@ -35,10 +35,13 @@ func (e *entry) isConsumed() bool {
 // isQueueType reports whether workers can take the elements of a type.
 func isQueueType(t kv.Type) bool { return mergeable(t) && t != kv.TypeHash }
 
-func isPlain(e *entry) bool { return !e.isConsumed() }
+// returnsLast reports whether a worker may take a job from the key, and then need other keys.
+func (e *entry) returnsLast() bool { return e.isConsumed() && !e.describesJobs() }
+
+func isPlain(e *entry) bool { return !e.returnsLast() }
 
 func phaseOf(part []*entry) int {
-	consumed := slices.ContainsFunc(part, (*entry).isConsumed)
+	consumed := slices.ContainsFunc(part, (*entry).returnsLast)
 	switch {
 	case slices.ContainsFunc(part, func(e *entry) bool { return e.countsIDs }):
 		return counterPhase
@@ -79,7 +82,7 @@ func (w *writer) schedule(entries []*entry) (parts [phases][][]*entry) {
 			add(part)
 			continue
 		}
-		add(slices.DeleteFunc(slices.Clone(part), (*entry).isConsumed))
+		add(slices.DeleteFunc(slices.Clone(part), (*entry).returnsLast))
 		add(slices.DeleteFunc(part, isPlain))
 	}
 	return parts

@@ -39,23 +39,24 @@ type plan struct {
 	// ends has the last slot of each group that can have selected writes. It is nil during the first reading.
 	ends map[shard.GroupID]uint64
 
-	writes      selected
-	keys        [kv.MaxDatabases]map[string]*entry
-	shards      [shard.Count]bool // those of the keys
-	drafts      seenDrafts
-	run         uint64 // a random id
-	preview     Preview
-	definitions definitions
-	notes       []Finding
-	cutWrites   int // selected writes that also change keys outside the selection
-	undos       undoFilter
-	sweeps      []sweep
-	joints      []*jointWrite  // only for an overwrite
-	restores    map[place]bool // the writes of undos that follow the shown plan
-	merging     bool
-	overwriting bool
-	shown       bool  // the operator has seen the counts
-	err         error // the first value that could not be read
+	writes       selected
+	keys         [kv.MaxDatabases]map[string]*entry
+	shards       [shard.Count]bool // those of the keys
+	drafts       seenDrafts
+	run          uint64 // a random id
+	preview      Preview
+	definitions  definitions
+	notes        []Finding
+	removedAgain int // keys of which only the last expiry or eviction counts
+	cutWrites    int // selected writes that also change keys outside the selection
+	undos        undoFilter
+	sweeps       []sweep
+	joints       []*jointWrite  // only for an overwrite
+	restores     map[place]bool // the writes of undos that follow the shown plan
+	merging      bool
+	overwriting  bool
+	shown        bool  // the operator has seen the counts
+	err          error // the first value that could not be read
 }
 
 func newPlan(o *Options) *plan {
@@ -253,6 +254,7 @@ func (p *plan) add(v *visit, c *history.Change) {
 	again := e != nil && e.revived && !v.byClient() && !e.after.Exists() && !c.After.Exists()
 	mergesBoth := again && e.lost != nil && e.lostType == c.Before.Type()
 	if again && !mergesBoth {
+		p.countRemovedAgain(e)
 		if at.before(e.first.moment) {
 			return
 		}
@@ -273,6 +275,21 @@ func (p *plan) add(v *visit, c *history.Change) {
 	e.before = c.Before
 	e.revived = !v.byClient()
 	p.writes.tenure = min(p.writes.tenure, at.tenure)
+}
+
+func (p *plan) countRemovedAgain(e *entry) {
+	if !e.removedAgain {
+		e.removedAgain = true
+		p.removedAgain++
+	}
+}
+
+// noteRemovedAgain tells of the values that a later expiry or eviction hides.
+func (p *plan) noteRemovedAgain() {
+	if p.removedAgain > 0 {
+		p.note(Note, "the selection removes %s more than once, and only the last value returns: --merge returns all elements of a collection, "+
+			"and --into with an earlier --until copies an earlier value", cli.Count(p.removedAgain, "key"))
+	}
 }
 
 // observe records a change of a key of the plan.

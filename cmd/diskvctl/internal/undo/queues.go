@@ -50,6 +50,15 @@ func (p *plan) findQueues() (q jobQueues) {
 	return q
 }
 
+// jobRecords end the names of the collections from which no worker takes a job. A worker that finishes one needs them,
+// to release its parent or to plan its repetition.
+var jobRecords = []string{"dependencies", "waiting-children", "unsuccessful", "repeat", "completed", "failed", "logs", "events"}
+
+// describesJobs reports whether the key is such a collection of a queue.
+func (e *entry) describesJobs() bool {
+	return e.inQueue && slices.Contains(jobRecords, e.key[strings.LastIndexByte(e.key, ':')+1:])
+}
+
 // beginsWithOneOf reports whether a key begins with one of some names and a colon.
 func beginsWithOneOf(key string, names map[string]bool) bool {
 	for i := range len(key) {

@@ -36,11 +36,11 @@ func stageOf(e *entry, moved stranded) (int, error) {
 		return restoringCounter, err
 	case holds:
 		return releasing, err
-	case e.merges && e.isConsumed():
+	case e.merges && e.returnsLast():
 		return mergingConsumed, err
 	case e.merges:
 		return mergingPlain, err
-	case e.isConsumed():
+	case e.returnsLast():
 		return restoringConsumed, err
 	}
 	return restoringPlain, err

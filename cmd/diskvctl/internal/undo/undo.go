@@ -160,6 +160,7 @@ func (u *Undo) Plan(ctx context.Context) (planned Report, err error) {
 	}
 	u.plan.noteKept()
 	u.plan.noteCut()
+	u.plan.noteRemovedAgain()
 	for _, f := range u.plan.notes {
 		u.tally.find(f)
 	}
