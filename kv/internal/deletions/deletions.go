@@ -34,8 +34,9 @@ const (
 	creditLife = time.Minute
 
 	maxPrograms = 1024
-	// maxFound bounds the list of mass deletions. Beyond it, one that is older than relevance leaves, or else the smallest.
-	maxFound  = 4
+	// maxFound bounds the list of mass deletions, and allows for a flush of each of the usual databases. Beyond it, one that is
+	// older than relevance leaves, or else the smallest.
+	maxFound  = 16
 	relevance = time.Hour
 	// maxPast bounds the record of those that have left the list.
 	maxPast = 16

@@ -2,6 +2,7 @@ package deletions
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -137,13 +138,14 @@ func TestCreditHasLimits(t *testing.T) {
 
 func TestSmallDeletionsDoNotHideALargeOne(t *testing.T) {
 	g := withKeys(1e6)
-	for _, keys := range []int64{5000, 9, 8, 7, 6, 5} {
+	medium := slices.Repeat([]int64{9}, maxFound-2)
+	for _, keys := range slices.Concat([]int64{5000}, medium, []int64{7, 6, 5}) {
 		g.write("a", Effect{Flushed: keys})
 	}
-	require.Equal(t, []int64{5000, 9, 8, 5}, g.counts())
+	require.Equal(t, slices.Concat([]int64{5000}, medium, []int64{5}), g.counts())
 	g.now += relevance + 1
 	g.write("a", Effect{Flushed: 1})
-	require.Equal(t, []int64{9, 8, 5, 1}, g.counts())
+	require.Equal(t, append(medium, 5, 1), g.counts())
 }
 
 func TestTheTrafficOfAQueueHidesNoDeletion(t *testing.T) {
@@ -335,6 +337,15 @@ func TestAnApplicationResumesNoUndoneLoopOnItsHost(t *testing.T) {
 	g.Forget(func(Position) bool { return true })
 	g.app("order:1", Effect{Keys: 1})
 	require.Empty(t, g.counts())
+}
+
+func TestAFlushOfEachDatabaseIsAnnounced(t *testing.T) {
+	const databases = 16
+	var w Watch
+	for slot := range uint64(databases) {
+		w.Record(&Write{Position: Position{Slot: slot + 1}}, &Effect{Flushed: 500}, Size{})
+	}
+	require.Len(t, w.Found(), databases)
 }
 
 func TestThePastHasTheDeletionsThatLeftTheList(t *testing.T) {
