@@ -41,10 +41,10 @@ func (d *Dir) identify() error {
 	default:
 		d.id, err = replica.DecodeIdentity(b)
 		switch {
-		case errors.Is(err, replica.ErrIdentity) && !d.alone() && !d.place.Last():
+		case errors.Is(err, replica.ErrIdentity) && d.hasPeers():
 			return d.replaceIdentity(b, err)
 		case errors.Is(err, replica.ErrIdentity):
-			return fmt.Errorf("%s: %w; nothing was changed: put the file back as it was", d.identityPath(), err)
+			return d.damagedIdentity(err)
 		case err != nil:
 			return err
 		}
@@ -101,8 +101,8 @@ func (d *Dir) remains() (lost string, err error) {
 	if slices.ContainsFunc(names, dirnames.Remains) {
 		lost = "IDENTITY is missing"
 	}
-	if lost != "" && (d.alone() || d.place.Last()) {
-		return "", fmt.Errorf("data directory %s has lost its IDENTITY: put that file back, or a backup of the whole directory", d.o.Path)
+	if lost != "" && !d.hasPeers() {
+		return "", fmt.Errorf("data directory %s %w", d.o.Path, errNoIdentity)
 	}
 	if err := dirnames.CheckUnused(d.o.Path, names); err != nil {
 		return "", err
@@ -140,19 +140,52 @@ func (d *Dir) awaitsInit() bool {
 	return !formsItself && (!d.o.Bootstrap || !d.id.Made)
 }
 
-// CheckOwner returns the error of [Open] for the directory of another member, or of one that has left its group. It changes
-// nothing, and leaves damage to Open.
+// CheckOwner returns the error of [Open] for the directory of another member, of one that has left its group, or of a single node
+// that has lost its IDENTITY or its log. It changes nothing, and leaves other damage to Open.
 func CheckOwner(o Options) error {
 	d := newDir(o)
 	if err := d.readPlace(); err != nil {
 		return err
 	}
-	var sound bool
-	d.id, sound = ReadIdentity(d.fs, d.o.Path)
-	if !sound {
+	content, err := vfs.ReadFile(d.fs, d.identityPath())
+	_, isOld := legacy.DecodeIdentity(content)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return d.checkRemains()
+	case err != nil || isOld:
 		return nil
 	}
-	return d.checkOwner()
+	d.id, err = replica.DecodeIdentity(content)
+	switch {
+	case errors.Is(err, replica.ErrIdentity) && d.hasPeers():
+		return nil
+	case errors.Is(err, replica.ErrIdentity):
+		return d.damagedIdentity(err)
+	case err != nil:
+		return err
+	}
+	if err := d.checkOwner(); err != nil {
+		return err
+	}
+	if _, err := d.fs.Stat(d.LogPath()); errors.Is(err, fs.ErrNotExist) && d.id.HasLog() && !d.hasPeers() {
+		return d.noLog()
+	}
+	return nil
+}
+
+// checkRemains returns the error of [Dir.remains] for a lost IDENTITY.
+func (d *Dir) checkRemains() error {
+	_, err := d.remains()
+	if errors.Is(err, errNoIdentity) {
+		return err
+	}
+	return nil
+}
+
+var errNoIdentity = errors.New("has lost its IDENTITY: put that file back, or a backup of the whole directory")
+
+func (d *Dir) damagedIdentity(damage error) error {
+	return fmt.Errorf("%s: %w; nothing was changed: put the file back as it was", d.identityPath(), damage)
 }
 
 // checkOwner returns an error for the directory of another replica.

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"net"
 	"os"
 	"slices"
 	"strings"
@@ -36,7 +35,7 @@ func (o *serveOptions) runCheck(cmd *cobra.Command) error {
 		if placed {
 			problems.Add(o.locate(checkOwner(&opts)))
 		}
-		o.warnOfAbsentAddresses(&opts)
+		problems.Add(o.checkAddresses(&opts))
 		if info, err := os.Stat(opts.Archive); err == nil && !info.IsDir() {
 			o.warnings.add("--archive " + opts.Archive + " is a file, so nothing would be archived: give a directory or s3://BUCKET/PREFIX")
 		}
@@ -66,32 +65,6 @@ func checkOwner(opts *server.Options) error {
 		return nil
 	}
 	return datadir.CheckOwner(datadir.Options{Path: opts.Dir, Group: opts.Group, Service: opts.Service, Index: opts.Index, Size: opts.Founders()})
-}
-
-// warnOfAbsentAddresses notes the IP addresses on which this machine cannot listen. They are no problem, because the check
-// may run on another machine than the start.
-func (o *serveOptions) warnOfAbsentAddresses(opts *server.Options) {
-	present, err := net.InterfaceAddrs()
-	if err != nil {
-		return
-	}
-	wanted := []string{opts.Listen, opts.SentinelListen, opts.HTTP}
-	for _, s := range opts.Sockets {
-		if !s.Optional && s.Address != opts.Listen {
-			wanted = append(wanted, s.Address)
-		}
-	}
-	for _, address := range wanted {
-		host, _, _ := net.SplitHostPort(address)
-		ip := net.ParseIP(host)
-		has := func(a net.Addr) bool {
-			own, ok := a.(*net.IPNet)
-			return ok && (own.IP.Equal(ip) || own.IP.IsLoopback() && own.Contains(ip))
-		}
-		if ip != nil && !ip.IsUnspecified() && !slices.ContainsFunc(present, has) {
-			o.warnings.add(fmt.Sprintf("this machine lacks the address %s, so a start here could not listen on %s", host, address))
-		}
-	}
 }
 
 func printLine(out io.Writer, text string) { _, _ = fmt.Fprintln(out, cli.Escape(text)) }

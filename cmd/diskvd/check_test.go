@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"net"
 	"os"
 	"strings"
 	"testing"
@@ -27,7 +28,7 @@ func TestCheckListsAllProblemsAndWritesNothing(t *testing.T) {
 	require.NotContains(t, got.stdout, "sesame")
 	require.Contains(t, runNow(t, noEnv, "--config", writeFile(t, "conf", "timeout soon\nhz fast")).stderr, "diskvd --check lists")
 
-	got = runNow(t, noEnv, "--check", "--config", writeFile(t, "conf", "hz 5\ndir new\nlogfile log\nrename-command FLUSHDB \"\""))
+	got = runNow(t, noEnv, "--check", "--listen", "127.0.0.1:0", "--config", writeFile(t, "conf", "hz 5\ndir new\nlogfile log\nrename-command FLUSHDB \"\""))
 	require.Zero(t, got.status, got.stderr)
 	require.Equal(t, "note: these directives have no effect in diskv: hz\nthe configuration is valid\n", got.stdout)
 	entries, err := os.ReadDir(".")
@@ -106,6 +107,24 @@ func TestCheckNotesAnAddressOfAnotherMachine(t *testing.T) {
 	require.Contains(t, got.stdout, "note: this machine lacks the address 192.0.2.201")
 }
 
+func TestCheckFindsAddressesThatOverlapOrAreTaken(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for lines, overlap := range map[string]bool{
+		"bind 127.0.0.1 localhost": true, "bind 0.0.0.0 127.0.0.1": true,
+		"bind 127.0.0.1 -::1": false, "bind 0.0.0.0 -::": false, "port 7001\nhttp :7002": false,
+	} {
+		got := runNow(t, noEnv, "--check", "--config", writeFile(t, "conf", lines+"\nrequirepass sesame"))
+		require.Equal(t, overlap, strings.Contains(got.stdout, "overlap: leave one out"), lines)
+		require.Equal(t, overlap, got.status != 0, lines)
+	}
+	taken, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	defer taken.Close()
+	got := runNow(t, noEnv, "--check", "--listen", taken.Addr().String())
+	require.Zero(t, got.status)
+	require.Contains(t, got.stdout, "note: a process listens on "+taken.Addr().String())
+}
+
 func TestALogMayLieInAnEmptyDataDirectory(t *testing.T) {
 	t.Chdir(t.TempDir())
 	require.NoError(t, os.Mkdir("empty", 0o750))
@@ -149,6 +168,7 @@ func TestNoWayToNameADirectoryHidesItsData(t *testing.T) {
 
 	require.NoError(t, os.MkdirAll("damaged/snapshot", 0o750))
 	writeFile(t, "damaged/snapshot/00000000000000000009.snap", "")
+	require.Contains(t, runNow(t, noEnv, "--check", "--dir", "damaged").stdout, "has lost its IDENTITY")
 	got := runNow(t, noEnv, "--listen", "127.0.0.1:0", "--config", writeFile(t, "conf", "dir damaged"))
 	require.Contains(t, got.stderr, "has lost its IDENTITY")
 	require.NoDirExists(t, "damaged/diskv-data")
