@@ -61,7 +61,7 @@ func (n *Node) reportMemory(r *replica.Replica) {
 	room, configured := r.MemoryBounds()
 	capacity := CapacityOf(r, room)
 	known := !ValuesOnDisk(r) || used > capacity/2 // little data says nothing about its kind
-	was, now := n.memoryNotes, memoryNotes{room: room, short: limit > capacity}
+	was, now := n.memoryNotes, memoryNotes{room: room, short: room != 0 && limit > capacity}
 	if room != 0 && configured > capacity && known {
 		now.unreached = configured
 	}
