@@ -158,7 +158,7 @@ func (w witness) remedy() (next, command string) {
 			next += ", except for its first keys"
 		}
 		if facts.Archive.Enabled {
-			next += ". An archive that was on by then allows all of it" + archived
+			next += ". Only if the archive was on before the deletion can it undo all of it" + archived
 		}
 		return w.offer(next, "diskv://"+w.member.Address, w.KeptFrom)
 	case facts.Archive.Enabled:
