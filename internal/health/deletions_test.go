@@ -36,7 +36,7 @@ func TestMassDeletionIsAnnouncedWithItsUndo(t *testing.T) {
 		flushed + kept:              "a client deleted 5000 keys of the group on 1970",
 		flushed + kept + ",group=2": "--from diskv://a:1 --group 2 --kind deletion --slot 7.2",
 		flushed + kept + " option_backup_public_key:age1a": "--from diskv://a:1 --private-key FILE --kind deletion --slot 7.2",
-		flushed + kept + archived:                          "allows all of it until 1970-01-08 at 00:01 UTC",
+		flushed + kept + archived:                          "undo all of it until 1970-01-08 at 00:01 UTC",
 		flushed + archived:                                 pointer,
 		flushed + culprit + " archive_enabled:1 option_archive:s3://b option_archive_retention:0s": "the archive can undo it at any time. This",
 		flushed + archived + culprit: "until 1970-01-08 at 00:01 UTC. This shows the plan, and --yes applies it: diskvctl --addr a:1 undo --from s3://b --kind deletion --slot",
