@@ -188,15 +188,6 @@ func (l *link) prepare(r *replica.Replica, words [][]byte) (c *relayed, p kv.Pre
 	c = &relayed{link: l}
 	c.prefix, c.args = relay.Cut(words)
 	switch name := string(c.args[0]); {
-	case name == relay.Begin && len(c.args) == 3:
-		var effective []byte
-		if r.Serves() {
-			effective = l.at.machine().store.EffectiveReceipts(string(c.args[1]), c.args[2])
-		}
-		c.args = [][]byte{[]byte(relay.Revoke), c.args[1], effective}
-		if effective == nil {
-			c.reply = resp.AppendInt(nil, 0)
-		}
 	case name == relay.Begin:
 		l.s.relays[string(c.args[1])] = l
 		c.reply = identityOf(l.at, r)

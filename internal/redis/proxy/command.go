@@ -21,6 +21,7 @@ type command struct {
 	risky         bool // it is under way, and a failure leaves its outcome open for ever
 	message       bool // it is published outside the log
 	mixed         bool // an EXEC whose reply the member assembles, from the store's and its own
+	changes       bool // an EXEC whose transaction can change the data
 	poisoned      bool // an EXEC behind a command that makes it abort, whose reply has not come yet
 	aborts        bool // such an EXEC, also after that reply
 	committed     bool // it belongs to a transaction whose EXEC has been executed
@@ -190,14 +191,15 @@ const (
 
 // transaction sums up the queued commands.
 type transaction struct {
-	open   bool
-	writes bool
-	reads  bool // it has a command that is no query
-	query  bool
-	mixed  bool // the member answers one of its commands itself
-	sets   bool // one of those is a setting
-	unsafe bool
-	pins   bool // its EXEC leaves a state that the proxy cannot follow
+	open    bool
+	writes  bool
+	changes bool // one of those writes can change the data
+	reads   bool // it has a command that is no query
+	query   bool
+	mixed   bool // the member answers one of its commands itself
+	sets    bool // one of those is a setting
+	unsafe  bool
+	pins    bool // its EXEC leaves a state that the proxy cannot follow
 }
 
 // add notes a queued command, and returns its role.
@@ -205,6 +207,7 @@ func (t *transaction) add(c *command) role {
 	switch c.verb {
 	case ofStore, publish:
 		t.writes = t.writes || c.traits.Write
+		t.changes = t.changes || c.mayChangeData()
 		t.reads = t.reads || c.traits.Read
 		t.query = t.query || c.traits.Query
 		t.unsafe = t.unsafe || c.traits == relay.Traits{} || c.traits.Unknown
@@ -266,7 +269,7 @@ func (c *command) roleIn(t *transaction) role {
 	case exec:
 		ended := *t
 		*t = transaction{}
-		c.mixed = ended.mixed
+		c.mixed, c.changes = ended.mixed, ended.changes
 		return ended.role()
 	case harmless, unwatch:
 	}

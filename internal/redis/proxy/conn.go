@@ -211,6 +211,7 @@ func (c *Conn) close() {
 	c.token += "+" // the member may have dismissed the old one
 	c.state = state{login: c.state.login, credential: c.state.credential}
 	c.reader, c.backlog = nil, backlog{}
+	c.returnPlainPops()
 	var rest []*command
 	for _, cmd := range c.queue {
 		if cmd.wait != nil && cmd.session != nil {
@@ -223,7 +224,6 @@ func (c *Conn) close() {
 		}
 	}
 	c.queue, c.queueBytes = rest, 0
-	c.refunds.add(rest)
 }
 
 // tick does what has become due.

@@ -20,7 +20,6 @@ const (
 	greeting          // DISKV.RELAY
 	restoring         // the settings of earlier users
 	loggingIn         // the login and the settings
-	refunding         // the jobs that must return before those of this connection
 	revoking          // the unanswered operations
 	subscribing       // the subscriptions
 	reopening         // the open transaction
@@ -265,8 +264,6 @@ func (c *Conn) takeSetupReply(reply []byte) {
 			l.restored = append(l.restored, l.restoring[0])
 		}
 		l.restoring = l.restoring[1:]
-	case refunding: // after an error, the revocations return them
-		c.counts.Refunds += valueOf(reply).Int
 	case revoking:
 		c.takeRevocation(reply)
 	case seeding:
@@ -320,8 +317,6 @@ func (c *Conn) nextPhase() {
 			l.requests, replies = c.state.appendLogin(l.requests, l.restored)
 			c.enter(loggingIn, replies)
 		case loggingIn:
-			c.enter(refunding, c.sendLaterRefunds())
-		case refunding:
 			c.enter(revoking, c.sendRevocations())
 		case revoking:
 			c.settle()

@@ -126,16 +126,14 @@ func (c *Conn) loseLogin(reply []byte) {
 	}
 	c.giveUp(relay.Code(reply), "the member refuses the login of this connection, so connect again: "+errorText(reply))
 	c.dropLink()
-	var pops []*command
-	for _, cmd := range c.queue {
+	for _, cmd := range slices.Backward(c.queue) { // the last job returns first
 		if cmd.wait == nil {
 			c.forget(cmd)
-			continue
+		} else {
+			c.refund(cmd)
 		}
-		c.refund(cmd)
-		pops = append(pops, cmd)
 	}
-	c.queue = pops
+	c.queue = slices.DeleteFunc(c.queue, func(cmd *command) bool { return cmd.wait == nil })
 	c.needsLogin = true
 }
 

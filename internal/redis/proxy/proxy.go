@@ -75,7 +75,6 @@ type shared struct {
 	logins    logins
 	members   Members
 	sessions  sessions
-	refunds   refunds
 	memory    memory
 	counts    Counts
 	draining  bool
@@ -187,14 +186,16 @@ func (p *Proxy) Drain(timeout time.Duration) {
 }
 
 // Abort ends the connections that [Proxy.Drain] has not ended. The driver should then give their revocations and receipts a moment,
-// because the group would hold their replies.
+// because the group would hold their replies and their jobs.
 func (p *Proxy) Abort() {
 	for _, c := range p.conns {
 		c.dropOutput()
 		c.close()
-		for _, cmd := range c.queue {
+		for _, cmd := range slices.Backward(c.queue) { // the last job returns first
 			if cmd.wait == nil {
 				c.acknowledge(cmd.session, 0)
+			} else {
+				c.refund(cmd)
 			}
 		}
 		c.step()

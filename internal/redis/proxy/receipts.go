@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"diskv/internal/anysort"
 	"diskv/internal/redis/relay"
 	"diskv/internal/redis/resp"
 )
@@ -35,7 +34,6 @@ type receipt struct {
 	option  string // relay.Acknowledge, relay.Renew or relay.Refund
 	session *session
 	seq     uint64
-	rank    rank // of a refund
 	sendAt  time.Duration
 	lastAt  time.Duration // it ends with the answer to a message from that time on
 }
@@ -88,13 +86,8 @@ func (s *shared) refund(pop *command) {
 		return
 	}
 	pop.wait.orphaned = true
-	if s.draining {
-		s.refunds.sendAt = s.now
-	} else if s.refunds.sendAt <= s.now {
-		s.refunds.sendAt = s.now + refundDelay
-	}
 	of := pop.session
-	s.receipts = append(s.receipts, &receipt{option: relay.Refund, session: of, seq: of.seq, rank: pop.rank(), sendAt: s.refunds.sendAt, lastAt: s.now + maxSettling})
+	s.receipts = append(s.receipts, &receipt{option: relay.Refund, session: of, seq: of.seq, sendAt: s.now, lastAt: s.now + maxSettling})
 }
 
 // Receipts is a message with some receipts.
@@ -124,7 +117,6 @@ func (p *Proxy) TakeReceipts() (m Receipts, due bool) {
 		r.sendAt = p.now + receiptDelay
 		m.entries = append(m.entries, r)
 	}
-	anysort.Stable(m.entries, func(a, b *receipt) int { return b.rank.compare(a.rank) }) // the last job returns first
 	var list []byte
 	for _, r := range m.entries {
 		list = relay.AppendReceipt(list, r.session.id, r.seq)

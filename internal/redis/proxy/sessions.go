@@ -20,24 +20,22 @@ const (
 
 // session has one operation under way, or none.
 type session struct {
-	id        []byte
-	seq       uint64 // of its last operation
-	operation uint64 // its place among the operations of all sessions
-	user      string
-	born      time.Duration // at or before its birth
-	waits     bool          // it is taken for a blocking pop
-	receipt   *receipt      // its acknowledgement, while one is due
+	id      []byte
+	seq     uint64 // of its last operation
+	user    string
+	born    time.Duration // at or before its birth
+	waits   bool          // it is taken for a blocking pop
+	receipt *receipt      // its acknowledgement, while one is due
 }
 
 // sessions is the pool of a proxy.
 type sessions struct {
 	// seed is an id from DISKV.SESSION. All ids have its birth. Their random bits are a hash of it and of a count, because
 	// an error may show an id to its user, and each id is enough for a receipt.
-	seed       [16]byte
-	seeded     bool
-	born       time.Duration // of the seed
-	derived    uint64
-	operations uint64 // so far
+	seed    [16]byte
+	seeded  bool
+	born    time.Duration // of the seed
+	derived uint64
 
 	idle    map[string][]*session // by user; the last one is taken first
 	used    int
@@ -90,8 +88,6 @@ func (p *sessions) take(user string, waits bool) (s *session) {
 		s = &session{id: p.nextID(), user: user, born: p.born}
 	}
 	s.seq++
-	p.operations++
-	s.operation = p.operations
 	s.waits = waits
 	if waits {
 		p.waiting++

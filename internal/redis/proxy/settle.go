@@ -73,9 +73,6 @@ func (c *Conn) takeRevocation(reply []byte) {
 // Those behind the last executed write run again, under new numbers. An earlier one keeps its outcome. If it has been revoked, the member had
 // refused it: it is sent under its old number, and so gets the same refusal or the error of a revoked operation.
 func (c *Conn) settle() {
-	if c.closing {
-		c.refunds.remove(c.queue)
-	}
 	overtaken := false
 	for i, cmd := range slices.Backward(c.queue) {
 		overtaken = overtaken || cmd.outcome == executed && cmd.write
@@ -200,9 +197,6 @@ func (c *Conn) giveUp(code, cause string) {
 			c.send(refusal)
 		}
 	}
-	if !c.closing {
-		c.returnPlainPops()
-	}
 	c.close()
 }
 
@@ -215,8 +209,7 @@ func (c *Conn) fail(code, cause string) {
 // abandon forgets the operations of a closed connection.
 func (c *Conn) abandon() {
 	c.dropLink()
-	c.refunds.remove(c.queue)
-	for _, cmd := range c.queue {
+	for _, cmd := range slices.Backward(c.queue) { // the last job returns first
 		c.forget(cmd)
 	}
 	c.queue = nil

@@ -3,6 +3,7 @@ package relay
 import (
 	"bytes"
 	"iter"
+	"slices"
 	"strconv"
 
 	"diskv/internal/redis/resp"
@@ -49,6 +50,31 @@ func IsPlainPop(name []byte) bool {
 		return true
 	}
 	return false
+}
+
+// KeepsData reports whether a command that counts as a write changes no data with these arguments. An operand
+// that looks like an option which writes, such as a member named STORE, counts as that option.
+func KeepsData(args [][]byte) bool {
+	is := func(word string) bool { return isWord(args[0], word) }
+	has := func(option string) bool {
+		return slices.ContainsFunc(args[min(2, len(args)):], func(arg []byte) bool { return isWord(arg, option) })
+	}
+	switch {
+	case is("publish"), is("spublish"):
+		return true
+	case is("sort"), is("georadius"), is("georadiusbymember"):
+		return !has("store") && !has("storedist")
+	case is("bitfield"):
+		return !has("set") && !has("incrby")
+	case is("getex"):
+		return len(args) == 2
+	}
+	return false
+}
+
+// isWord reports whether an argument is a word of lower-case ASCII letters, in any case.
+func isWord(arg []byte, word string) bool {
+	return slices.EqualFunc(arg, []byte(word), func(c, letter byte) bool { return c|('a'-'A') == letter })
 }
 
 // AppendReceipt adds an operation to a list of receipts.

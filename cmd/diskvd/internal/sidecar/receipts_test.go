@@ -104,6 +104,7 @@ func TestAProxyThatStopsAtItsTimeoutLeavesNoReplyBehind(t *testing.T) {
 		require.NoError(r.t, <-r.ended)
 		require.Contains(r.t, r.log.String(), "--shutdown-timeout")
 		require.Zero(r.t, admin.heldReplies())
+		admin.check("LLEN q", ":2")
 	})
 }
 
