@@ -29,7 +29,7 @@ func (o *serveOptions) runCheck(cmd *cobra.Command) error {
 	opts, placed, err := o.passOverFaults(cmd, &problems)
 	if err == nil {
 		opts.Logger = slog.New(slog.DiscardHandler)
-		problems.Add(o.locate(opts.LoadTLS()))
+		o.addEach(&problems, opts.LoadTLS())
 		problems.Add(o.locate(opts.CheckArchive()))
 		o.warnOfRelativeArchive(opts.Archive)
 		if placed {
@@ -67,6 +67,18 @@ func checkOwner(opts *server.Options) error {
 	return datadir.CheckOwner(datadir.Options{Path: opts.Dir, Group: opts.Group, Service: opts.Service, Index: opts.Index, Size: opts.Founders()})
 }
 
+// addEach adds the problems in an error that are new, each with its line of the config file.
+func (o *serveOptions) addEach(problems *conf.Problems, err error) {
+	var found conf.Problems
+	found.Add(err)
+	for _, problem := range found {
+		problem = o.locate(problem)
+		if !slices.ContainsFunc(*problems, func(known error) bool { return known.Error() == problem.Error() }) {
+			problems.Add(problem)
+		}
+	}
+}
+
 func printLine(out io.Writer, text string) { _, _ = fmt.Fprintln(out, cli.Escape(text)) }
 
 // placeFlags depend on each other, so the check passes over all of them after a fault that it cannot reset.
@@ -83,7 +95,7 @@ func (o *serveOptions) passOverFaults(cmd *cobra.Command, problems *conf.Problem
 			return opts, placed, err
 		}
 		last = err.Error()
-		problems.Add(o.locate(err))
+		o.addEach(problems, err)
 		if o.resetFlag(cmd.Flags(), err) {
 			continue
 		}

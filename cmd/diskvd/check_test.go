@@ -125,6 +125,24 @@ func TestCheckFindsAddressesThatOverlapOrAreTaken(t *testing.T) {
 	require.Contains(t, got.stdout, "note: a process listens on "+taken.Addr().String())
 }
 
+func TestNoFileOrSecretHidesAnotherProblem(t *testing.T) {
+	t.Chdir(t.TempDir())
+	got := runNow(t, noEnv, strings.Fields("--check --tls-cert-file no.crt --tls-key-file no.key --tls-ca-file no.ca --source-ca-file no.source")...)
+	for _, file := range []string{"no.crt", "no.key", "no.ca", "--source-ca-file: open no.source"} {
+		require.Contains(t, got.stdout, file)
+	}
+	got = runNow(t, noEnv, "--check", "--listen", "127.0.0.1:1", "--peers", "127.0.0.1:1,127.0.0.2", "--password-file", writeFile(t, "password", "sesame"))
+	require.Contains(t, got.stdout, "--peers, member 1")
+	require.Contains(t, got.stdout, "a password needs a cluster secret")
+}
+
+func TestAConfigLineThatOverridesThePasswordVariableIsNoted(t *testing.T) {
+	t.Chdir(t.TempDir())
+	file := writeFile(t, "conf", "password-file "+writeFile(t, "password", "sesame"))
+	got := runNow(t, envOf(map[string]string{"DISKV_PASSWORD": "other"}), "--check", "--config", file)
+	require.Contains(t, got.stdout, "conf:1: password-file overrides DISKV_PASSWORD")
+}
+
 func TestALogMayLieInAnEmptyDataDirectory(t *testing.T) {
 	t.Chdir(t.TempDir())
 	require.NoError(t, os.Mkdir("empty", 0o750))

@@ -201,6 +201,9 @@ func (o *serveOptions) sharded() bool {
 func (o *serveOptions) readPassword(f *configFile) error {
 	d, named := f.last["requirepass"]
 	_, inEnvironment := o.env("DISKV_PASSWORD")
+	if line, inFile := o.places["password-file"]; inFile && inEnvironment {
+		o.warnings.add(line.Place() + ": password-file overrides DISKV_PASSWORD: remove one of them")
+	}
 	switch {
 	case !named:
 	case o.opts.PasswordFile != "" || inEnvironment:

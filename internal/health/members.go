@@ -241,7 +241,7 @@ func (j *judge) sharedOption(m *Member, o groupopt.Option) {
 	case flag != "" && o == groupopt.Forward && own == "no": // status itself advises that value for cluster clients
 		j.findAt(m, optionsDiffer, "has a flag --forward that its group overrides", "Remove that flag. It has no effect, because the group has turned forwarding off.")
 	case flag != "":
-		f := j.findAt(m, optionsDiffer, fmt.Sprintf("has a flag --%v that its group overrides", o), "Remove that flag, or change the group:")
+		f := j.findAt(m, optionsDiffer, fmt.Sprintf("has a flag --%v that its group overrides", o), "Remove that flag or its config line, or change the group:")
 		f.Detail = fmt.Sprintf("it has --%v %s, but follows the group's %s", o, flag, own)
 		value := input.ShellWord(groupopt.Unquote(flag))
 		if o == groupopt.Archive {

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"diskv/internal/sys/certs"
+	"diskv/internal/sys/conf"
 	"diskv/paxos"
 	"diskv/server/transport"
 )
@@ -51,14 +52,18 @@ func (o *Options) checkAccess() error {
 }
 
 // LoadTLS loads the TLS files of complete options, if there are any.
-func (o *Options) LoadTLS() (err error) {
+func (o *Options) LoadTLS() error {
+	var problems conf.Problems
 	if o.TLS.Cert != "" {
-		o.certificates, err = o.TLS.Follow(o.Logger)
+		certificates, err := o.TLS.Follow(o.Logger)
+		problems.Add(err)
+		if err == nil {
+			o.certificates = certificates
+		}
 	}
-	if err == nil {
-		_, err = o.SourceTLSConfig()
-	}
-	return err
+	_, err := o.SourceTLSConfig()
+	problems.Add(err)
+	return problems.Err()
 }
 
 // Credentials identify this member to others, after LoadTLS.

@@ -17,6 +17,7 @@ import (
 	"diskv/internal/state/settingdef"
 	"diskv/internal/sys/certs"
 	"diskv/internal/sys/collector"
+	"diskv/internal/sys/conf"
 	"diskv/internal/sys/vfs"
 	"diskv/kv"
 	"diskv/paxos"
@@ -231,7 +232,7 @@ func (o *Options) setDefaults() {
 	}
 }
 
-// Complete fills in the defaults, and reports the first invalid setting. It does not look
+// Complete fills in the defaults, and reports an invalid setting. It does not look
 // at files or resolve addresses.
 func (o *Options) Complete() error {
 	o.setDefaults()
@@ -298,27 +299,27 @@ func (o *Options) check() error {
 	if err := o.checkService(); err != nil {
 		return err
 	}
-	if err := o.checkAccess(); err != nil {
-		return err
+	var problems conf.Problems
+	for _, check := range []func() error{o.checkAccess, o.checkBootstrap, o.checkListen, o.checkHTTP, o.checkSentinel, o.checkPeers} {
+		problems.Add(check())
 	}
-	if err := o.checkBootstrap(); err != nil {
-		return err
-	}
+	return problems.Err()
+}
+
+func (o *Options) checkListen() error {
 	if _, _, err := transport.ParseAddress(o.Listen); err != nil {
 		return fmt.Errorf("--listen: %w", err)
 	}
-	if err := o.checkHTTP(); err != nil {
-		return err
-	}
-	if err := o.checkSentinel(); err != nil {
-		return err
-	}
+	return nil
+}
+
+func (o *Options) checkPeers() error {
 	seen := make(map[string]int)
 	for i, p := range o.Peers {
 		if p == "" && o.Resumed() {
 			continue
 		}
-		if _, _, err := transport.ParseAddress(p); err != nil {
+		if _, _, err := transport.ParseAddress(p); err != nil && p != o.Listen { // that one has its own check
 			return fmt.Errorf("--peers, member %d: %w", i, err)
 		}
 		if j, ok := seen[p]; ok {

@@ -4,6 +4,8 @@ import (
 	"crypto/tls"
 	"errors"
 	"strings"
+
+	"diskv/internal/sys/conf"
 )
 
 // sourceFlags turns the names of the member's own TLS flags into those for the source.
@@ -18,7 +20,12 @@ func (o *Options) SourceTLSConfig() (*tls.Config, error) {
 	}
 	config, err := files.Load()
 	if err != nil {
-		return nil, errors.New(sourceFlags.Replace(err.Error()))
+		var problems conf.Problems
+		problems.Add(err)
+		for i, each := range problems {
+			problems[i] = errors.New(sourceFlags.Replace(each.Error()))
+		}
+		return nil, problems.Err()
 	}
 	if o.certificates == nil {
 		return config, nil

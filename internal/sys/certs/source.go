@@ -13,6 +13,7 @@ import (
 	"strings"
 	"sync"
 
+	"diskv/internal/sys/conf"
 	"diskv/internal/sys/input"
 )
 
@@ -22,19 +23,20 @@ type Files struct{ Cert, Key, CA string }
 // contents has the content of each of the [Files].
 type contents struct{ cert, key, ca string }
 
-func (f Files) read() (c contents, failure error) {
+func (f Files) read() (contents, error) {
+	var problems conf.Problems
 	read := func(flag, path string) string {
 		if path == "" {
 			return ""
 		}
 		b, err := os.ReadFile(path)
 		if err != nil {
-			failure = fmt.Errorf("%s: %w", flag, err)
+			problems.Add(fmt.Errorf("%s: %w", flag, err))
 		}
 		return string(b)
 	}
-	c = contents{read("--tls-cert-file", f.Cert), read("--tls-key-file", f.Key), read("--tls-ca-file", f.CA)}
-	return c, failure
+	c := contents{read("--tls-cert-file", f.Cert), read("--tls-key-file", f.Key), read("--tls-ca-file", f.CA)}
+	return c, problems.Err()
 }
 
 // parse returns settings for both ends of a connection. Without session tickets, each
