@@ -119,8 +119,9 @@ type Group struct {
 	// Replayed receives the slots that a replay has read, and the most that it will read. It may be nil.
 	Replayed func(done, total int64)
 
-	bases []Point // of the snapshots, ascending; the zero Point is the empty state
-	load  func(ctx context.Context, base Point) (replay, error)
+	ofMember bool    // the location is no archive
+	bases    []Point // of the snapshots, ascending; the zero Point is the empty state
+	load     func(ctx context.Context, base Point) (replay, error)
 }
 
 // replay is a state that follows the log of a location.
@@ -209,10 +210,20 @@ func (g *Group) Replay(ctx context.Context, sel *Selection, visit func(*Write) e
 		read = r.Last().Slot
 		expected := errors.Is(err, ErrGap) && read >= span.To.Slot
 		if err != nil && !expected || r.stopped() {
-			return err
+			return g.explain(err, read)
 		}
 	}
 	return nil
+}
+
+// explain returns the error of a replay that has ended early, after a slot. A member had the next slot at the time of
+// [Open], so its log has no gap, but has been replaced since.
+func (g *Group) explain(err error, last uint64) error {
+	if !g.ofMember || !errors.Is(err, ErrGap) {
+		return err
+	}
+	return fmt.Errorf("a snapshot has replaced the log of %s after slot %d while it was read: try again; if the selected writes are gone then, "+
+		"try another member or the archive", g.Location, last)
 }
 
 func (g *Group) report(done, total uint64) {
@@ -258,7 +269,7 @@ func (g *Group) ReplayBackward(ctx context.Context, sel *Selection, visit func(*
 		}
 		err = r.Read(ctx, visit)
 		if expected := errors.Is(err, ErrGap) && r.Last().Slot >= g.Spans[i].To.Slot; err != nil && !expected {
-			return err
+			return g.explain(err, r.Last().Slot)
 		}
 		unread = first
 		if enough() || sel.startsAfter(g, base) {

@@ -122,6 +122,7 @@ func (m *member) listBases(g *Group) error {
 // survey reads the log once, to learn how far it continues each snapshot.
 func (m *member) survey(ctx context.Context) (*Group, error) {
 	g := &Group{Cluster: m.id.Cluster, ID: uint64(m.id.Group), Sharded: m.id.Service == paxos.ServiceSharded, Location: m.location, load: m.load}
+	g.ofMember = true
 	if err := m.listBases(g); err != nil {
 		return nil, err
 	}
