@@ -351,7 +351,8 @@ func (o *undone) exceptions() (text string) {
 	add(o.Expired, "key", " expired")
 	add(o.Refused, "item", " refused")
 	add(o.Unplanned, "key", " not restored as planned")
-	add(o.Conflicts, "conflict", " left alone")
+	add(o.MergedConflicts, "conflict", " merged, but undone only in part")
+	add(o.Conflicts-o.MergedConflicts, "conflict", " left alone")
 	add(o.Evicted, "key", " evicted meanwhile, so raise the memory limit")
 	return text
 }

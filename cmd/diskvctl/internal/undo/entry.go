@@ -73,6 +73,7 @@ type observations struct {
 	redated     bool // a later write has given it a deadline, and has kept its value
 	previewed   bool // it has a later write that the preview of the command has seen
 	cleared     bool // a later write has deleted it
+	stubbed     bool // it was a job of BullMQ, and a later write has created it without its data
 }
 
 // decision is what becomes of a key.

@@ -182,18 +182,19 @@ type lost struct {
 	deadline time.Time // that of the decision, by the local clock
 
 	// The result of collect:
-	elements  []element
-	groups    []stream.GroupContent
-	renewed   []stream.GroupContent // the former state of the groups that a client has created again
-	olderFrom map[string]int        // by group: the first of the elements that were lost before that group was
-	leftOut   int                   // elements that a client has written since
-	differs   bool                  // one of them has another value
-	last      stream.ID             // that the stream has had
-	anew      bool                  // a client has used IDs up to that one again
-	writes    []string              // whose losses return
-	side      string
-	bytes     int64 // in commands
-	freed     int64 // the memory that their losses have freed
+	newestLoss moment // a write before it is no surprise to the merge
+	elements   []element
+	groups     []stream.GroupContent
+	renewed    []stream.GroupContent // the former state of the groups that a client has created again
+	olderFrom  map[string]int        // by group: the first of the elements that were lost before that group was
+	leftOut    int                   // elements that a client has written since
+	differs    bool                  // one of them has another value
+	last       stream.ID             // that the stream has had
+	anew       bool                  // a client has used IDs up to that one again
+	writes     []string              // whose losses return
+	side       string
+	bytes      int64 // in commands
+	freed      int64 // the memory that their losses have freed
 }
 
 // observe records a change after the first loss. series is the beginning of its step.
@@ -223,7 +224,7 @@ func (l *lost) observe(v *visit, at, series moment, c *history.Change, t kv.Type
 		if n := len(known); n > 0 {
 			last := known[n-1]
 			returned := slices.ContainsFunc(known, func(n naming) bool { return n.byUndo })
-			if !returned && v.mark.Kind == undomark.Merge && t != kv.TypeStream && l.losses[len(l.losses)-1].at.before(last.moment) {
+			if !returned && v.mark.Kind == undomark.Merge && t != kv.TypeStream && l.newestLoss.before(last.moment) {
 				l.contested = append(l.contested, last.moment)
 			}
 			if last.tenure == at.tenure && !last.before(series) { // the writes of a step hold together
@@ -276,6 +277,10 @@ func (l *lost) collect(e *entry, namedEnd string) error {
 	l.renewed = nil
 	l.olderFrom = nil
 	l.contested = nil
+	l.newestLoss = moment{}
+	if len(l.losses) > 0 {
+		l.newestLoss = l.losses[0].at.moment
+	}
 	l.merged = kv.Value{}
 	l.redating = redating{expires: e.deadline != 0 || e.now.Exists() && e.now.Deadline() != 0}
 	l.leftOut = 0

@@ -319,6 +319,11 @@ func (p *plan) observe(v *visit, e *entry, c *history.Change, selected bool) err
 		e.cleared = e.cleared || c.Deleted
 		p.noteLate(e, v.described, p.preview.missesSlot(v.group, v.Slot))
 	}
+	if s.foreign && v.mark.Kind == "" {
+		if err := e.observeStub(c); err != nil {
+			return err
+		}
+	}
 	if selected {
 		edit, err := editOf(c)
 		if err != nil {

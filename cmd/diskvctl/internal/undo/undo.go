@@ -62,7 +62,7 @@ type Kind string
 
 // The kinds of findings.
 const (
-	Conflict    Kind = "conflict"     // changed since, and left alone
+	Conflict    Kind = "conflict"     // changed since, and left alone or only merged
 	Overwritten Kind = "overwritten"  // changed since, and taken back anyway
 	Split       Kind = "split"        // it loses a later write, which stays on other keys
 	Expired     Kind = "expired"      // the former deadline has passed
@@ -95,6 +95,9 @@ type Report struct {
 	Indexes   int64 `json:"indexes"`
 	Libraries int64 `json:"libraries"`
 	Evicted   int64 `json:"evicted"` // by the group, during the undo
+
+	// MergedConflicts are both in Merged and in Conflicts, because they keep what the selected writes have added or replaced.
+	MergedConflicts int64 `json:"-"`
 }
 
 // Undo is one undo. Its methods are for one goroutine, in the order Select, Plan, Apply.
@@ -157,6 +160,8 @@ func (u *Undo) Exact() *history.Selection { return u.plan.writes.exact() }
 func (u *Undo) Plan(ctx context.Context) (planned Report, err error) {
 	if u.Into != "" {
 		u.queues.noteFlows(u.tally)
+	} else if err := u.plan.noteStubs(); err != nil {
+		return planned, err
 	}
 	u.plan.noteKept()
 	u.plan.noteCut()
@@ -343,6 +348,9 @@ func (r *Report) count(e *entry) {
 	case e.merges:
 		r.Merged++
 		r.Elements += int64(len(e.lost.elements) - e.taken)
+		if e.gained {
+			r.MergedConflicts++
+		}
 	case e.deletes():
 		r.Deleted++
 	default:
