@@ -16,7 +16,7 @@ import (
 // deletionsFile has a line for each deletion, and a checksum. Every release tolerates a name with this prefix.
 const (
 	deletionsFile  = "IDENTITY.deletions"
-	deletionFormat = "v2 first %d %d last %d %d time %d date %d keys %d others %d trimmed %d flags %t %t %t by %q %q %q patterns %q\n"
+	deletionFormat = "v3 first %d %d last %d %d time %d date %d keys %d others %d trimmed %d flags %t %t %t %t db %d by %q %q %q patterns %q\n"
 )
 
 func encodeDeletions(all []kv.Deletion) []byte {
@@ -24,7 +24,7 @@ func encodeDeletions(all []kv.Deletion) []byte {
 	for _, d := range all {
 		w := &d.Last
 		text = fmt.Appendf(text, deletionFormat, d.First.Slot, d.First.N, w.Slot, w.N, w.Time, w.Date, d.Keys, d.LeftOut, d.Trimmed,
-			d.OneConnection, d.Deleters, d.Removal, w.User, []byte(w.Client), w.Command, strings.Join(d.Patterns, "\x00"))
+			d.OneConnection, d.Deleters, d.Removal, d.OneDB, d.DB, w.User, []byte(w.Client), w.Command, strings.Join(d.Patterns, "\x00"))
 	}
 	return seal(text)
 }
@@ -39,7 +39,7 @@ func decodeDeletions(content []byte) (all []kv.Deletion, _ error) {
 		var client, patterns string
 		w := &d.Last
 		_, err := fmt.Sscanf(string(line), deletionFormat, &d.First.Slot, &d.First.N, &w.Slot, &w.N, &w.Time, &w.Date, &d.Keys, &d.LeftOut, &d.Trimmed,
-			&d.OneConnection, &d.Deleters, &d.Removal, &w.User, &client, &w.Command, &patterns)
+			&d.OneConnection, &d.Deleters, &d.Removal, &d.OneDB, &d.DB, &w.User, &client, &w.Command, &patterns)
 		if err != nil {
 			return nil, err
 		}

@@ -8,13 +8,14 @@ import (
 	"diskv/internal/state/clienttag"
 )
 
-const notedDeletion = `v2 first 7 2 last 90 1 time 5 date 6 keys 300 others 2 trimmed 0 flags true false true by "o p\n" "" "del" patterns "a:*\x00b c*"` + "\n"
+const notedDeletion = `v3 first 7 2 last 90 1 time 5 date 6 keys 300 others 2 trimmed 0 flags true false true true db 3 by "o p\n" "" "del" patterns "a:*\x00b c*"` + "\n"
 
 func TestNotedDeletionsGolden(t *testing.T) {
-	const content = notedDeletion + "f447fefa\n"
+	const content = notedDeletion + "2d7878ba\n"
 	all, err := decodeDeletions([]byte(content))
 	require.NoError(t, err)
 	require.Equal(t, []string{"a:*", "b c*"}, all[0].Patterns)
+	require.Equal(t, []any{true, 3}, []any{all[0].OneDB, all[0].DB})
 	require.Equal(t, content, string(encodeDeletions(all)))
 	require.Equal(t, []any{uint64(7), int64(300), "o p\n"}, []any{all[0].First.Slot, all[0].Keys, all[0].Last.User})
 

@@ -52,6 +52,9 @@ func (c *culprits) count(change *keyspace.Change, j *keyspace.Journal) {
 		c.effect.Flushed += change.Loss.Keys
 		return
 	}
+	if change.Undo == nil {
+		c.effect.CountDB(int(change.DB.Number))
+	}
 	switch {
 	case change.Undo != nil:
 	case change.Existed && change.Gone:

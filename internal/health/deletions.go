@@ -23,6 +23,7 @@ type Deletion struct {
 	LeftOut     int64     // keys that its program has deleted meanwhile, and that are no part of it
 	Deleters    bool      // its connections only delete
 	Removal     bool      // it has writes such as GETDEL
+	DB          string    // the number of the database that has all its keys; empty: several, or unknown
 	Trimmed     int64     // bytes of its only key, if it is a trim
 
 	// The member's files can undo the writes from KeptFrom on, until KeptUntil. Both are zero without such files.
@@ -61,7 +62,7 @@ func (r *reader) deletions() (all []Deletion) {
 		all = append(all, Deletion{
 			Keys: parts.number("keys"), Time: parts.date("time"), First: parts.text("first"), Last: parts.text("last"), Group: parts.number("group"),
 			KeptFrom: parts.text("kept_from"), KeptUntil: parts.date("kept_until"), OneConnection: parts.flag("one_connection"), LeftOut: parts.number("left_out"),
-			Deleters: parts.flag("deleters"), Removal: parts.flag("removal"), Trimmed: parts.number("trimmed_bytes"), Patterns: patterns,
+			Deleters: parts.flag("deleters"), Removal: parts.flag("removal"), Trimmed: parts.number("trimmed_bytes"), Patterns: patterns, DB: parts.text("db"),
 			User: private("_user"), Client: private("_client"), ClientName: private("_client_name"), Command: private("_command"),
 		})
 	}
@@ -227,6 +228,9 @@ func (w witness) undo(location, from string) string {
 	} else {
 		words = append(words, "--since", from, "--until", w.Last, "--by", w.User)
 		words = append(words, w.clientFlag()...)
+		if w.DB != "" {
+			words = append(words, "--db", w.DB)
+		}
 		if w.Deleters {
 			words = append(words, "--deleters")
 		}

@@ -77,6 +77,9 @@ type Deletion struct {
 	Deleters bool
 	// Removal means that some writes have an [Effect.Removal].
 	Removal bool
+	// OneDB means that the writes have changed only keys of the database DB.
+	OneDB bool
+	DB    int
 	// LeftOut counts the keys that the program has deleted meanwhile, and that are no part of it.
 	LeftOut int64
 	// Trimmed has the bytes that its only key has lost, if the write is a trim.

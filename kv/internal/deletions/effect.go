@@ -15,6 +15,7 @@ type Effect struct {
 	// Removal means that the keys have gone without DEL, UNLINK or EXPIRE, as with GETDEL.
 	Removal bool
 
+	dbs      databases
 	families []familyLoss
 	names    []byte // holds those of families
 	trim     trim   // the largest one
@@ -22,6 +23,27 @@ type Effect struct {
 
 // Reset empties the effect, and keeps its memory.
 func (e *Effect) Reset() { *e = Effect{families: e.families[:0], names: e.names[:0]} }
+
+// CountDB records that the write has changed a key of a database in any way.
+func (e *Effect) CountDB(db int) { e.dbs = e.dbs.union(databases{some: true, only: db}) }
+
+// databases tells whether some keys are all in one database. Its zero value has no keys.
+type databases struct {
+	some, many bool
+	only       int // 0 if there are many
+}
+
+func (d databases) isOne() bool { return d.some && !d.many }
+
+func (d databases) union(other databases) databases {
+	switch {
+	case !d.some:
+		return other
+	case !other.some || d == other:
+		return d
+	}
+	return databases{some: true, many: true}
+}
 
 // CountKey adds a loss of 1 for a key that has gone, or of -1 for a new one, to the family of that key.
 func (e *Effect) CountKey(key []byte, loss int32) {
@@ -78,8 +100,13 @@ func (e *Effect) clearsQueue() bool { return e.Trimmed && e.Taken >= fewKeys || 
 // deletesLargeKeys reports whether a write has deleted much of the data, whatever the number of its keys. A worker that
 // takes the last element does not count. A client that clears a queue may also take its name from a set, as Sidekiq does.
 func (e *Effect) deletesLargeKeys(after Size) bool {
+	return e.deletesBytes(largeBytes(after.Bytes + e.Bytes))
+}
+
+// deletesBytes reports whether a write that is no worker's has deleted keys with at least some bytes.
+func (e *Effect) deletesBytes(least int64) bool {
 	byWorker := e.Taken > 0 && e.Elements < fewKeys*e.Taken
-	return e.Keys > 0 && !byWorker && e.Bytes >= largeBytes(after.Bytes+e.Bytes)
+	return e.Keys > 0 && !byWorker && e.Bytes >= least
 }
 
 // family stands for the keys whose names differ only in their ids. Families may share a number, and then make up for each other.

@@ -51,6 +51,11 @@ func (p pattern) union(q pattern) pattern {
 
 func (p pattern) covers(q pattern) bool { return p.union(q) == p }
 
+// hasStem reports whether the prefix is more than a letter or two that names share by chance.
+func (p pattern) hasStem() bool {
+	return len(p.prefix) >= shortestStem || strings.ContainsAny(p.prefix, separators)
+}
+
 var globEscaper = strings.NewReplacer(`\`, `\\`, `*`, `\*`, `?`, `\?`, `[`, `\[`)
 
 // String returns the pattern as KEYS takes it.
@@ -68,12 +73,27 @@ func kindOf(name []byte) uint64 {
 	return hash(sum, start[:bytes.LastIndexAny(start, separators)+1])
 }
 
+// class has what the writes of a part have in common, besides the names of their keys.
+type class struct {
+	batches bool      // each has deleted more keys than a job or a logout has
+	heavy   bool      // each has deleted a few keys that would be large in a small store
+	place   databases // none for deleters, because a loop over all databases is one mistake
+}
+
+func classOf(write *Write, e *Effect) class {
+	c := class{batches: e.deleted() > keysPerJob, heavy: e.deleted() < fewKeys && e.deletesBytes(fewBytes)}
+	if !write.Client.IsDeleter() {
+		c.place = e.dbs
+	}
+	return c
+}
+
 // part has the writes of a run whose keys are mostly of one family.
 type part struct {
 	writes
+	class
 	pattern pattern // each write has deleted a key that matches it
 	kind    uint64  // see [kindOf]
-	batches bool    // each write has deleted more keys than a job or a logout has
 	lost    int64   // the keys of those writes for which no new ones had made up
 	large   bool    // it has the deletion of a large collection
 	merged  bool    // it has all families that its pattern covers
@@ -82,24 +102,24 @@ type part struct {
 // parts has at most maxParts.
 type parts []part
 
-// of finds or adds the part for a write that has deleted a key. The deletion of a large collection gets its own.
-func (ps *parts) of(name []byte, whole, batch, large bool) *part {
+// of finds or adds the part for a write that has deleted a key. Heavy keys share a part only if their names begin alike.
+// The data shrinks while a loop deletes queues, so its first ones may not count as large, although the later ones do.
+func (ps *parts) of(name []byte, whole bool, c class) *part {
 	key, kind := patternOf(string(name), whole), kindOf(name)
 	for i := range *ps {
 		p := &(*ps)[i]
-		alike := p.kind == kind && p.batches == batch && !p.large && !large
+		alike := p.kind == kind && p.class == c && (!c.heavy || p.pattern.union(key).hasStem())
 		if p.merged && p.pattern.covers(key) || !p.merged && alike {
 			p.pattern = p.pattern.union(key)
-			p.large = p.large || large
 			return p
 		}
 	}
 	if len(*ps) == maxParts {
 		ps.merge()
-		return ps.of(name, whole, batch, large)
+		return ps.of(name, whole, c)
 	}
 	kept := patternOf(string(name), whole) // a copy, so that key can stay on the stack
-	*ps = append(*ps, part{pattern: kept, kind: kind, batches: batch, large: large})
+	*ps = append(*ps, part{pattern: kept, kind: kind, class: c})
 	return &(*ps)[len(*ps)-1]
 }
 
@@ -168,7 +188,11 @@ func (ps parts) mass(largeLoss int64) (sum writes, patterns []string) {
 	for _, p := range named {
 		all = append(all, p.pattern)
 	}
+	dbs, pool := sum.dbs, !sum.areOfOneSocket()
 	for _, p := range rest {
+		if pool && dbs.isOne() && p.place.isOne() && p.place != dbs { // --db keeps it out
+			continue
+		}
 		apart := sum.count > 1 && sum.isApartFrom(&p.writes) // one write tells nothing about its connections
 		if !apart && slices.ContainsFunc(named, p.belongsTo) {
 			sum.join(&p.writes)
@@ -179,8 +203,10 @@ func (ps parts) mass(largeLoss int64) (sum writes, patterns []string) {
 }
 
 // belongsTo reports whether the pattern of another part cannot keep this one out, or this one is the rest of its batches.
+// A loop over many keys also has those of the same kind that only differ in size.
 func (p *part) belongsTo(other *part) bool {
-	return other.pattern.covers(p.pattern) || other.batches && other.kind == p.kind
+	otherSize := !other.large && (other.heavy || p.heavy)
+	return other.pattern.covers(p.pattern) || other.kind == p.kind && (other.batches || otherSize)
 }
 
 // widest returns the text of the patterns that no other one covers, and nothing if one matches all names.

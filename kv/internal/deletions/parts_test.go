@@ -120,3 +120,64 @@ func TestAllKeysOfAScriptBelongToItsDeletion(t *testing.T) {
 	require.Equal(t, []int64{601}, g.counts())
 	require.Empty(t, g.Found()[0].Patterns)
 }
+
+func TestALoopOverQueuesIsAnnouncedFromItsFirstKey(t *testing.T) {
+	const queues, queueBytes = 14, 200 << 10
+	for _, others := range []int64{0, 8*queueBytes + 1000} { // then only the last queue is large
+		for _, deleter := range []bool{true, false} {
+			g := withKeys(20)
+			g.size.Bytes = queues*queueBytes + others
+			for i := range queues {
+				client := clienttag.New("host:1", "")
+				if deleter {
+					client = clienttag.New(fmt.Sprint("host:", 1000+i), "").AsDeleter()
+				}
+				g.slot++
+				g.send(client, fmt.Sprint("queue:", i), Effect{Keys: 1, Bytes: queueBytes, Elements: 1000})
+			}
+			require.Equal(t, []int64{queues}, g.counts())
+			d := g.Found()[0]
+			require.Equal(t, []any{[]string{"queue:*"}, uint64(1), int64(0)}, []any{d.Patterns, d.First.Slot, d.LeftOut})
+		}
+	}
+}
+
+func TestLargeKeysWithUnlikeNamesKeepTheirPatterns(t *testing.T) {
+	g := withKeys(2000)
+	g.app("mail", Effect{Keys: 1, Bytes: fewBytes})
+	g.app("draft", Effect{Keys: 1})
+	g.app("media", Effect{Keys: 1, Bytes: fewBytes})
+	require.Equal(t, []string{"mail*", "media*"}, g.Found()[0].Patterns)
+}
+
+func inDBs(e Effect, dbs ...int) Effect {
+	for _, db := range dbs {
+		e.CountDB(db)
+	}
+	return e
+}
+
+func TestADeletionNamesItsOnlyDatabase(t *testing.T) {
+	g := withKeys(2000)
+	for i := range 600 {
+		g.writeKeys("host", fmt.Sprint("order:", i), inDBs(Effect{Keys: 1}, 1))
+		if i%60 == 5 {
+			g.app(fmt.Sprint("order:", i), inDBs(Effect{Keys: 1}, 0))
+		}
+	}
+	d := g.Found()[0]
+	require.Equal(t, []any{int64(600), int64(10), true, 1}, []any{d.Keys, d.LeftOut, d.OneDB, d.DB})
+
+	g.writeKeys("host", "order:600", inDBs(Effect{Keys: 1}, 1, 2))
+	require.False(t, g.Found()[0].OneDB, "a database would divide that write")
+}
+
+func TestALoopOverAllDatabasesIsOneDeletion(t *testing.T) {
+	g := withKeys(1000)
+	for i := range 16 * 50 {
+		g.slot++
+		g.send(clienttag.New(fmt.Sprint("host:", i/50+1), "").AsDeleter(), fmt.Sprint("order:", i), inDBs(Effect{Keys: 1}, i/50))
+	}
+	require.Equal(t, []int64{800}, g.counts())
+	require.False(t, g.Found()[0].OneDB)
+}

@@ -43,12 +43,13 @@ type writes struct {
 	manyConnections bool
 	removal         bool // one has an [Effect.Removal]
 	count, keys     int64
+	dbs             databases // of all keys that they have changed
 }
 
 // add adds the next write. It reuses the memory of the last one.
 func (s *writes) add(write *Write, e *Effect) {
 	client := s.last.Client[:0]
-	s.join(&writes{first: write.Position, last: *write, removal: e.Removal, count: 1, keys: e.deleted()})
+	s.join(&writes{first: write.Position, last: *write, removal: e.Removal, count: 1, keys: e.deleted(), dbs: e.dbs})
 	s.last = *write
 	s.last.Client = append(client, write.Client...)
 }
@@ -69,6 +70,7 @@ func (s *writes) join(other *writes) {
 	s.removal = s.removal || other.removal
 	s.count += other.count
 	s.keys += other.keys
+	s.dbs = s.dbs.union(other.dbs)
 }
 
 // isApartFrom reports whether one connection has sent these writes, but not all the other ones.
@@ -155,7 +157,8 @@ func (r *run) add(write *Write, e *Effect, lost *ledger) {
 // file adds a write to its part, after lost has counted it. It returns whether its family has never lacked so many keys.
 func (r *run) file(write *Write, e *Effect, largeKeys bool, lost *ledger) (deeper bool) {
 	l := e.worst()
-	p := r.parts.of(e.names[l.nameFrom:l.nameTo], l.wholeName, e.deleted() > keysPerJob, largeKeys && e.deleted() < fewKeys)
+	p := r.parts.of(e.names[l.nameFrom:l.nameTo], l.wholeName, classOf(write, e))
+	p.large = p.large || largeKeys && e.deleted() < fewKeys
 	p.add(write, e)
 	loss := int32(r.lossOf(l.family, lost))
 	if loss <= r.peaks[l.family] {
@@ -191,7 +194,7 @@ func (r *run) deletion(deleters bool) Deletion {
 	}
 	d := Deletion{
 		First: s.first, Last: s.last, Keys: s.keys, Patterns: patterns, LeftOut: r.leftOut + r.all.keys - s.keys,
-		OneConnection: !s.manyConnections, Deleters: deleters, Removal: s.removal,
+		OneConnection: !s.manyConnections, Deleters: deleters, Removal: s.removal, OneDB: s.dbs.isOne(), DB: s.dbs.only,
 	}
 	if !deleters { // released locks are no loss
 		var net int64
