@@ -26,6 +26,7 @@ func TestStatusNamesFaultsOfOptions(t *testing.T) {
 		{archive + "archive_lag_ms:40000", archive, false, "has not archived the writes of the last 40s"},
 		{archive, archive + "archive_lag_ms:90000", false, "Check that both use the same directory"},
 		{archive, archive + "archive_writable:0 archive_error:denied", false, "db1 cannot write the archive: denied"},
+		{"", "config_lines_ignored:requirepass", true, "has not applied the lines of its config file that differ from the group: requirepass"},
 		{"option_databases:16", "option_databases:4", true, "db1 has another --databases than its leader: it has --databases 4, and the leader 16"},
 		{"option_databases:16", "option_databases:16 overridden_databases:4", true, "diskvctl --addr db0 option set databases 4"},
 		{memory, "member_max_memory:1000", false, "db1 has too little memory for the data. Restart it with --max-memory 2000"},

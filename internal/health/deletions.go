@@ -180,7 +180,7 @@ func (w witness) offer(sentence, location, from string) (next, command string) {
 		return next + " diskvctl status prints the command for a user with the permissions +client|list and +slowlog|get.", ""
 	}
 	if w.LeftOut > 0 {
-		next += fmt.Sprintf(" That user and host have deleted %d more meanwhile. That looks like the work of an application, so the"+
+		next += fmt.Sprintf(" That user and host have deleted %d more at about that time. That looks like the work of an application, so the"+
 			" undo leaves it out: diskvlog history lists it.", w.LeftOut)
 	}
 	if from != w.Last {

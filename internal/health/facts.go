@@ -41,6 +41,8 @@ type Facts struct {
 
 	Options    groupopt.Values // in force, as [groupopt.Show] spells them
 	Overridden groupopt.Values // the flags that the group overrides
+	// IgnoredLines names the lines of the config file that a start with an empty disk has not applied, and that differ from the group.
+	IgnoredLines string
 }
 
 // Files describes the checks and repairs of a member's files.
@@ -198,6 +200,7 @@ func (r *reader) facts() *Facts {
 		},
 		Progress: r.progress(), Memory: r.memory(), Values: r.values(), Source: r.source(), Move: r.move(), Shards: r.shards(), Deletions: r.deletions(),
 	}
+	f.IgnoredLines = r.text("config_lines_ignored")
 	for o := range groupopt.Count {
 		name := strings.ReplaceAll(o.String(), "-", "_")
 		f.Options[o] = r.text("option_" + name)

@@ -232,6 +232,10 @@ func (j *judge) sharedOptions() {
 		for o := range groupopt.Count {
 			j.sharedOption(m, o)
 		}
+		if names := m.Facts.IgnoredLines; names != "" {
+			j.findAt(m, optionsDiffer, "began with an empty disk, and has not applied the lines of its config file that differ from the group: "+names,
+				"If the file is right, send CONFIG SET, ACL SETUSER or ACL LOAD, and ACL DELUSER for a deleted line. Otherwise correct the file, and restart the member.")
+		}
 	}
 }
 

@@ -61,7 +61,8 @@ type note struct {
 	digests  map[string]string     // by key
 	spared   []string              // noted users that files without any user do not delete
 	pending  atomicptr.To[[]entry] // not yet applied; nil: none
-	sharedAt atomic.Int64          // uptime at which they were applied; 0: there were none
+	ignored  atomicptr.To[ignoredLines]
+	sharedAt atomic.Int64 // uptime at which they were applied; 0: there were none
 }
 
 // settingEntry returns the entry for a valid value of a setting of the group.
@@ -203,6 +204,9 @@ func (s *Service) Share(lostDisk bool, users func() *acl.Users, execute func([][
 				n.digests[e.key] = e.digest()
 			}
 		}
+		if lostDisk {
+			atomicptr.Store(&n.ignored, &ignoredLines{entries: slices.DeleteFunc(slices.Clone(*pending), func(e entry) bool { return e.gone || s.holds(e, users()) }), users: users})
+		}
 		s.writeNote()
 		n.sharedAt.Store(int64(s.Node.Uptime()))
 		atomicptr.Store(&n.pending, nil)
@@ -215,7 +219,7 @@ func (s *Service) Share(lostDisk bool, users func() *acl.Users, execute func([][
 		}
 	}
 	if len(differing) > 0 {
-		s.Node.Logger().Warn("the group keeps newer values than this member's files: update the files, or send CONFIG SET or ACL LOAD",
+		s.Node.Logger().Warn("the group has other values than this member's files, and keeps them: update the files, or send CONFIG SET or ACL LOAD",
 			"differing", strings.Join(differing, " "))
 	}
 	return nil

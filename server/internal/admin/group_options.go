@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"diskv/internal/atomicptr"
 	"diskv/internal/redis/resp"
 	"diskv/internal/release"
 	"diskv/internal/state/groupopt"
@@ -232,6 +233,9 @@ func (s *Service) infoOptions(w *strings.Builder, st node.Status) {
 		if st.Shared.Stored.Has(o) {
 			stored = append(stored, o.String())
 		}
+	}
+	if ignored := atomicptr.Load(&s.note.ignored).names(s); len(ignored) > 0 {
+		field(w, "config_lines_ignored", strings.Join(ignored, " "))
 	}
 	field(w, "options_stored", strings.Join(stored, " "))
 	field(w, "member_max_memory", s.opts.MaxMemoryBytes)
