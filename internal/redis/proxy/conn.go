@@ -176,6 +176,7 @@ func (c *Conn) step() {
 	if c.endsNow() {
 		c.close()
 	}
+	c.revokeWait()
 	c.askAdmission()
 	c.connect()
 	if c.link.phase == serving && c.sent == 0 && len(c.queue) > 0 && !c.closing {
@@ -185,7 +186,7 @@ func (c *Conn) step() {
 	c.Touch()
 }
 
-// endsNow reports whether a connection that is ending has had all its replies. A blocking command does not keep it.
+// endsNow reports whether a connection that is ending has had all its replies. A blocking command keeps it only as in stopping.go.
 func (c *Conn) endsNow() bool {
 	switch {
 	case c.closing || !c.inputEnded && !c.draining:
@@ -195,7 +196,8 @@ func (c *Conn) endsNow() bool {
 	case len(c.queue) > 0:
 		first := c.queue[0]
 		endsWait := first.awaitsReplicas() && c.sent > 0 && (c.inputEnded || c.now >= c.lastWait)
-		return !c.state.tx.open && (first.traits.Blocks || endsWait)
+		endsBlock := first.traits.Blocks && (c.inputEnded || c.mayEndWait(first))
+		return !c.state.tx.open && (endsBlock || endsWait)
 	}
 	return c.inputEnded || !c.reader.Partial() && !c.state.tx.open
 }
