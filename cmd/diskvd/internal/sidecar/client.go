@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"os"
 	"sync"
 	"time"
 
@@ -14,6 +15,9 @@ import (
 
 // linger is the time for which a closed client may still send. Closing a socket with unread bytes could destroy the last replies.
 const linger = time.Second
+
+// maxLingers is the number of such times for a client that is behind with its replies.
+const maxLingers = 30
 
 // client has the sockets of one connection of the application. The server's lock guards its fields.
 type client struct {
@@ -119,12 +123,7 @@ func describe(err error) string {
 func (c *client) serve() {
 	s := c.server
 	defer context.AfterFunc(s.ctx, c.interrupt)()
-	err := c.pump(c.raw, c.core.Receive, func() bool {
-		if c.closed {
-			return true
-		}
-		return c.core.AdmitInput()
-	})
+	err := c.read()
 	s.lock()
 	if errors.Is(err, io.EOF) {
 		c.core.InputEnded()
@@ -136,6 +135,31 @@ func (c *client) serve() {
 	s.lock()
 	s.clients--
 	s.unlock()
+}
+
+// read passes the input to the core until it ends. A closed client lingers on while replies are on their way, or while it sends,
+// which shows that it has yet to read the end. Those replies may hold jobs.
+func (c *client) read() error {
+	var sends bool
+	take := func(data []byte) {
+		sends = c.closed
+		c.core.Receive(data)
+	}
+	admits := func() bool {
+		if c.closed {
+			return true
+		}
+		return c.core.AdmitInput()
+	}
+	for lingers := 1; ; lingers++ {
+		sends = false
+		err := c.pump(c.raw, take, admits)
+		isBehind := sends || !c.raw.Delivered()
+		if !errors.Is(err, os.ErrDeadlineExceeded) || !isBehind || lingers == maxLingers {
+			return err
+		}
+		_ = c.socket.SetDeadline(time.Now().Add(linger))
+	}
 }
 
 // interrupt ends the goroutines of a client when the server stops.

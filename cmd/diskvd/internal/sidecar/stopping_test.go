@@ -54,3 +54,22 @@ func TestAStoppingProxyGivesAnUnprotectedPopTimeForItsReply(t *testing.T) {
 		admin.check("LRANGE q 0 -1", "*1 $1 b")
 	})
 }
+
+func TestAStoppingProxyWaitsForABusyWorkerToRead(t *testing.T) {
+	scenario(t, 1, func(r *rig, admin *app) {
+		admin.check("RPUSH q a b c", ":3")
+		worker := r.connect()
+		worker.check("PING", "+PONG")
+		worker.send("LPOP q; LPOP q")
+		time.Sleep(100 * time.Millisecond)
+		r.stop()
+		for range 6 {
+			time.Sleep(linger / 2)
+			worker.send("LPOP q") // fails on a closed socket, and a library would then drop its replies
+		}
+		worker.expect(3, "$1 a $1 b EOF")
+		require.NoError(r.t, <-r.ended)
+		require.NotContains(r.t, r.log.String(), "--shutdown-timeout")
+		admin.check("LLEN q", ":1")
+	})
+}
