@@ -41,6 +41,7 @@ func (o *serveOptions) runCheck(cmd *cobra.Command) error {
 		}
 	}
 	problems.Add(o.checkPaths())
+	o.warnOfOptionalFiles()
 	remarks, err := redis.ExamineFiles(&opts)
 	problems.Add(err)
 

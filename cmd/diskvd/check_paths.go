@@ -47,6 +47,21 @@ func (o *serveOptions) checkPaths() error {
 	return problems.Err()
 }
 
+// warnOfOptionalFiles notes the files of directives that a start would do without.
+func (o *serveOptions) warnOfOptionalFiles() {
+	note := func(directive, path string) {
+		if err := checkDirectoryOf(path, o.madeDir); err != nil {
+			o.warnings.add(fmt.Sprintf("%s %s would have no effect: %v", directive, path, err))
+		}
+	}
+	if _, err := os.Stat(o.log.path); err != nil && o.log.optional {
+		note("logfile", o.log.path)
+	}
+	if _, err := os.Stat(o.pidFile); err != nil && o.pidFile != "" {
+		note("pidfile", o.pidFile)
+	}
+}
+
 // checkPort returns the reason why the port of a TCP address is none. Other addresses pass.
 func checkPort(address string) error {
 	_, port, err := net.SplitHostPort(address)

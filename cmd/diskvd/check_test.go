@@ -143,6 +143,13 @@ func TestAConfigLineThatOverridesThePasswordVariableIsNoted(t *testing.T) {
 	require.Contains(t, got.stdout, "conf:1: password-file overrides DISKV_PASSWORD")
 }
 
+func TestCheckNotesTheFilesThatAStartWouldDoWithout(t *testing.T) {
+	t.Chdir(t.TempDir())
+	got := runNow(t, noEnv, "--check", "--config", writeFile(t, "conf", "logfile none/log\npidfile none/pid"))
+	require.Zero(t, got.status)
+	require.Regexp(t, `note: logfile \S*none/log would have no effect: .*\nnote: pidfile \S*none/pid would have no effect`, got.stdout)
+}
+
 func TestALogMayLieInAnEmptyDataDirectory(t *testing.T) {
 	t.Chdir(t.TempDir())
 	require.NoError(t, os.Mkdir("empty", 0o750))

@@ -48,6 +48,9 @@ func adviseOnHabits(root *cobra.Command) {
 		if len(args) > 0 && strings.ContainsAny(args[0], "./") {
 			return cli.Usage("a config file needs its flag: diskvd --config %s", input.ShellWord(args[0]))
 		}
+		if len(args) > 0 && (args[0] == "yes" || args[0] == "no") {
+			return cli.Usage("a switch takes its value after =, as in --protected-mode=%s", args[0])
+		}
 		return checkArgs(cmd, args)
 	}
 }

@@ -102,6 +102,7 @@ func TestUsageErrorsAreOneLine(t *testing.T) {
 		{"dev --http-port 65535", "--http-port 65535: must be 1 to 65533"},
 		{"dev --pprof", "--pprof requires --http-port"},
 		{"dev --groups 17", "--groups 17: must be 1 to 16"},
+		{"--protected-mode no", "a switch takes its value after =, as in --protected-mode=no"},
 		{"dev --index 1", "unknown flag: --index"},
 		{"--group 0", "--group 0 is the shardmasters': groups have numbers from 1 on"},
 		{"--shardmasters m:1,nowhere", `--shardmasters, member 1: address "nowhere" is neither host:port nor unix:/path`},
