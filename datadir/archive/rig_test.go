@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"sync"
 	"testing"
 	"time"
 
@@ -50,6 +51,7 @@ type rig struct {
 	t       *testing.T
 	id      ID
 	store   *faulty
+	mu      sync.Mutex // guards the next two against the captures of a started writer
 	machine datadir.Machine
 	player  *replica.Player
 	value   string
@@ -86,6 +88,8 @@ func (r *rig) writer(as role) *Writer {
 }
 
 func (r *rig) state() *replica.SnapshotTask {
+	r.mu.Lock()
+	defer r.mu.Unlock()
 	s := &replica.SnapshotTask{Header: r.player.Header(), Image: r.machine.Image()}
 	_, s.Header.State = datadir.NewGenesis(3, s.Header.Slot)
 	return s
@@ -112,9 +116,12 @@ func (r *rig) raise() {
 }
 
 func (r *rig) apply(e paxos.Entry) {
-	require.NoError(r.t, r.player.Apply(e))
+	r.mu.Lock()
+	err := r.player.Apply(e)
 	h := r.player.Header()
 	r.states[e.Slot] = record.Digest(r.machine.Image().Records)
+	r.mu.Unlock()
+	require.NoError(r.t, err)
 	for _, w := range r.writers {
 		w.Add(e, h.Position())
 	}
