@@ -169,6 +169,9 @@ func (c *Conn) release(cmd *command) {
 
 // step does all that the state of the connection allows. Each event ends with it.
 func (c *Conn) step() {
+	if c.link.leaveAt != 0 {
+		c.move()
+	}
 	c.answerKnown()
 	for c.refill() {
 		c.answerKnown()

@@ -34,6 +34,8 @@ const (
 	retryPause, maxRetryPause = 25 * time.Millisecond, 500 * time.Millisecond
 	// maxRechecks is the number of tries to ask a member whether it has closed a link on purpose, as for CLIENT KILL.
 	maxRechecks = 3
+	// leaveGrace is the time in which a member that is stopping may still answer the writes that have no numbers.
+	leaveGrace = 500 * time.Millisecond
 )
 
 // link is the connection to a member.
@@ -42,6 +44,7 @@ type link struct {
 	address  string // empty: none
 	phase    phase
 	since    time.Duration // of the phase
+	leaveAt  time.Duration // the end of leaveGrace; 0: the connection is not leaving
 	owed     int           // replies of the phase
 	reopened int           // replies of the phase reopening
 	relays   bool          // the member knows DISKV.RELAY
@@ -184,6 +187,9 @@ func (c *Conn) watchLink() bool {
 		c.move()
 		return true
 	}
+	if c.link.leaveAt != 0 && c.now >= c.link.leaveAt {
+		return true
+	}
 	if c.link.phase == greeting && c.now-c.link.since > greetingTimeout {
 		c.breakLink("the member does not answer")
 		return true
@@ -191,10 +197,18 @@ func (c *Conn) watchLink() bool {
 	return c.link.phase == absent && c.wantsLink() && c.now >= c.link.retryAt
 }
 
-// move leaves the member, unless it is the chosen one.
+// move leaves the member, unless it is the chosen one. No other member could tell the outcome of a write without a number, so
+// such a round first gets a moment for its replies.
 func (c *Conn) move() {
 	if c.link.address == c.members.Current() {
+		c.link.leaveAt = 0
 		return
+	}
+	if slices.ContainsFunc(c.queue[:c.sent], func(cmd *command) bool { return cmd.risky && cmd.write }) {
+		c.link.leaveAt = cmp.Or(c.link.leaveAt, c.now+leaveGrace)
+		if c.now < c.link.leaveAt {
+			return
+		}
 	}
 	if c.link.phase != absent {
 		c.breakLink("the member is not ready")

@@ -230,6 +230,31 @@ func TestAMemberOfReleaseFiveGetsNoNumbers(t *testing.T) {
 	c.hears(`\+OK \$-1 -UNKNOWNRESULT .* -UNKNOWNRESULT .*`)
 }
 
+func TestAWriteWithoutANumberGetsAMomentAtAStoppingMember(t *testing.T) {
+	for reply, want := range map[string]string{":1": ":1", "": "-UNKNOWNRESULT .*"} {
+		s := newScript(t)
+		c := talk{s.Open(), s}
+		c.say("INCR k")
+		c.answer("DISKV.RELAY p-.*", "-ERR unknown command")
+		c.answer("INCR k")
+		c.say("INCR k")
+		_, first := c.Link()
+		s.states[first] = "no"
+		for s.Members().Current() == first {
+			s.pass(proxy.ProbeInterval)
+		}
+		c.hears("")
+		if reply == "" {
+			s.pass(time.Second)
+		} else {
+			c.answer("", reply)
+		}
+		c.hears(want)
+		_, next := c.Link()
+		require.NotEqual(t, first, next, "no further round goes to that member")
+	}
+}
+
 func TestASilentLinkToReleaseFiveTimesOut(t *testing.T) {
 	for line, want := range map[string]string{"INCR k": "-UNKNOWNRESULT .*passes no bytes", "BLPOP q 0": "", "WAIT 1 0": ""} {
 		s := newScript(t)
