@@ -21,14 +21,14 @@ import (
 //
 // Above the limit, only one client at a time may go on with a large command. So that
 // command completes and frees its memory. Small commands always pass. A client that keeps
-// such memory for partialTime loses its connection, unless a long command makes progress:
-// its own, or the one that it waits for.
+// such memory for partialTime loses its connection, unless there is progress: of its own long
+// command, or of the turns that it waits for.
 type partialCommands struct {
 	limit     func() int64
 	total     atomic.Int64  // bytes, of all clients
 	overdraft chan struct{} // holds an element while a client reads above the limit
 
-	progress  atomicptr.To[time.Time] // of a long command with the overdraft; nil: none yet
+	progress  atomicptr.To[time.Time] // of the clients with the overdraft; nil: none yet
 	executing atomic.Bool             // that command is complete, and waits for its reply
 }
 
@@ -224,6 +224,14 @@ func (in *Input) admit() error {
 
 // EndTurn lets another client read above the limit, after a whole command or transaction. Its memory counts until the next read.
 func (in *Input) EndTurn() {
+	if in.overdrawn {
+		atomicptr.Store(&in.pool.partial.progress, new(time.Now()))
+	}
+	in.giveUpTurn()
+}
+
+// giveUpTurn ends a turn, which is no progress unless its command is complete.
+func (in *Input) giveUpTurn() {
 	in.since = time.Time{}
 	if !in.overdrawn {
 		return
@@ -241,7 +249,7 @@ func (in *Input) EndTurn() {
 func (in *Input) Release() {
 	if in.held.Load() != 0 {
 		in.pool.partial.total.Add(-in.held.Swap(0))
-		in.EndTurn()
+		in.giveUpTurn()
 	}
 }
 
