@@ -107,6 +107,7 @@ func (p *Proxy) TakeReceipts() (m Receipts, due bool) {
 		return m, false
 	}
 	option := p.receipts[first].option
+	var list []byte
 	var others []*receipt
 	for _, r := range p.receipts {
 		if r.sendAt > p.now || r.option != option || len(m.entries) == relay.MaxReceipts {
@@ -114,12 +115,9 @@ func (p *Proxy) TakeReceipts() (m Receipts, due bool) {
 			m.More = m.More || r.sendAt <= p.now
 			continue
 		}
+		list = relay.AppendReceipt(list, r.session.id, r.seq)
 		r.sendAt = p.now + receiptDelay
 		m.entries = append(m.entries, r)
-	}
-	var list []byte
-	for _, r := range m.entries {
-		list = relay.AppendReceipt(list, r.session.id, r.seq)
 		m.numbers = append(m.numbers, r.seq)
 	}
 	p.receipts = append(others, m.entries...)

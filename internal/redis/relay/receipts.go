@@ -36,20 +36,11 @@ func TakesReceipts(option []byte) bool {
 	return string(option) == Acknowledge || string(option) == Renew || string(option) == Refund
 }
 
+var plainPops = []string{"lpop", "rpop", "lmpop", "spop", "zpopmin", "zpopmax", "zmpop"}
+
 // IsPlainPop reports whether a command takes elements without blocking, which [Refund] can put back.
 func IsPlainPop(name []byte) bool {
-	var lower [len("zpopmin")]byte
-	if len(name) > len(lower) {
-		return false
-	}
-	for i, c := range name {
-		lower[i] = c | ('a' - 'A')
-	}
-	switch string(lower[:len(name)]) {
-	case "lpop", "rpop", "lmpop", "spop", "zpopmin", "zpopmax", "zmpop":
-		return true
-	}
-	return false
+	return slices.ContainsFunc(plainPops, func(pop string) bool { return isWord(name, pop) })
 }
 
 // KeepsData reports whether a command that counts as a write changes no data with these arguments. An operand
