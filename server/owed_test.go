@@ -95,6 +95,35 @@ func TestNoPathLosesTheReplyOfAPop(t *testing.T) {
 	}
 }
 
+func TestABurstOfPopsKeepsItsRepliesInTheMemoryThatItHasFreed(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		const workers, jobBytes = 28, 4 << 20 // beyond twice the limit for replies, and its slack
+		g := startGroup(t, 1, withoutSpool, func(o *server.Options) { o.MaxMemoryBytes = 256 << 20 })
+		c := g.dial(0)
+		for i := range workers {
+			require.Equal(t, fmt.Sprint(i+1), c.args("RPUSH", "staged", strings.Repeat("v", jobBytes)))
+		}
+		blocked := g.sendWithoutReading(workers, "BLPOP jobs 0\r\n")
+		time.Sleep(time.Second)
+		require.Equal(t, "OK", c.do("RENAME staged jobs"))
+		time.Sleep(time.Minute)
+		require.Equal(t, "OK", c.do("SET other clients"))
+
+		var reading sync.WaitGroup
+		for _, worker := range blocked {
+			reading.Go(func() {
+				v, err := worker.Receive()
+				if assert.NoError(t, err) && assert.NoError(t, v.Err()) {
+					assert.Equal(t, jobBytes, len(v.Elems[1].Str))
+				}
+			})
+		}
+		reading.Wait()
+		require.Equal(t, "0", c.do("LLEN jobs"))
+	})
+}
+
 func TestABacklogOfMessagesCostsNoPop(t *testing.T) {
 	t.Parallel()
 	for name, limit := range map[string]string{"the memory": "0 0 0", "its own limit": "1mb 0 0"} {

@@ -143,7 +143,7 @@ func (srv *Server) openPool() (err error) {
 			Raised: func() resp.Limits { return srv.limits.Now().Reader() },
 		},
 	}
-	srv.pool, err = conn.NewPool(env, func(used func() int64, least int64) func() int64 { return srv.node.Reserve().Open(used, least).Limit })
+	srv.pool, err = conn.NewPool(env, func(used func() int64, least int64) conn.Account { return srv.node.Reserve().Open(used, least) })
 	return err
 }
 

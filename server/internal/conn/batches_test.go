@@ -7,7 +7,7 @@ import (
 )
 
 func TestLargeBatchesShareAPool(t *testing.T) {
-	p := &Pool{unsentLimit: func() int64 { return 2 << 20 }}
+	p := &Pool{replies: fixedAccount(2 << 20)}
 	a, b := &Conn{pool: p}, &Conn{pool: p}
 	require.True(t, a.GrowBatch(smallBatch+1<<20))
 	require.True(t, b.GrowBatch(smallBatch), "a small batch needs no share")

@@ -108,6 +108,11 @@ func (e *echo) Quit()           {}
 // testAccount is the limit of each account of memory.
 const testAccount = 8 << 20
 
+type fixedAccount int64
+
+func (a fixedAccount) Limit() int64 { return int64(a) }
+func (a fixedAccount) Most() int64  { return int64(a) }
+
 // testMinFree is the free space below which the disk is low.
 const testMinFree = 1 << 20
 
@@ -127,7 +132,7 @@ func connect(t *testing.T, call func(*Conn)) *peer {
 	pool, err := NewPool(Env{
 		Loop: loop, Options: o, Settings: settings.New(), Traffic: new(stats.Traffic),
 		Sockets: new(atomic.Int64), Unsent: new(atomic.Int64), SlowClients: new(atomic.Int64),
-	}, func(func() int64, int64) func() int64 { return func() int64 { return testAccount } })
+	}, func(func() int64, int64) Account { return fixedAccount(testAccount) })
 	require.NoError(t, err)
 	loop.pool = pool
 	go pool.Sweep(func() {})

@@ -13,7 +13,8 @@ import (
 //
 // Such a client gives way without losing its connection. Its replies move to the spool (staged.go), and its large reads wait
 // unexecuted ([Output.FitsReads]). Replies that the spool cannot take are stuck in memory, and at twice the limit they hold back all
-// writes that return values. Only stuck replies beyond [Pool.Overflow] end a connection: the member could execute nothing more.
+// writes that return values. They may take all free memory, and a pop frees as much as its reply takes. Only stuck replies beyond that
+// end a connection: the member would be killed, and lose the replies of all clients.
 
 // debt is what a connection knows about the replies of its writes.
 type debt struct {
@@ -96,7 +97,7 @@ type shortage struct {
 	congested    bool // a client need not be writing: it may keep its replies until the member has executed its next command
 	total, limit int64
 	stuck        int64 // the part of total that stalled clients with a debt are being sent, so that the spool has not taken it
-	overflow     int64
+	mostStuck    int64
 }
 
 // stalled reports whether a client has not read its replies for SlowTime.
@@ -108,7 +109,7 @@ func (s *shortage) stalled(v victim) bool {
 // ends reports whether a client must lose its connection.
 func (s *shortage) ends(v victim) bool {
 	if v.owed {
-		return s.stuck > s.overflow && s.stalled(v)
+		return s.stuck > s.mostStuck && s.stalled(v)
 	}
 	return s.total >= s.limit/2 && s.stalled(v)
 }
@@ -122,9 +123,20 @@ func (p *Pool) WrittenOff() int64 {
 	return max(min(stuck, p.Owed())-p.UnsentLimit()/2, 0)
 }
 
+// mostStuck returns the bytes of stuck replies that the member can hold.
+func (p *Pool) mostStuck() int64 { return max(p.Overflow(), p.replies.Most()) }
+
+// Overflows reports whether the unsent replies leave no memory for those of further writes. Waiting does not free the stuck ones, so
+// they count only as far as the free memory cannot hold them.
+func (p *Pool) Overflows() bool {
+	overflow := p.Overflow()
+	held := min(p.stuck.Load(), p.Owed(), p.mostStuck()-overflow)
+	return p.Unsent.Load()-held > overflow
+}
+
 // closeSlow disconnects slow clients when unsent replies take most of their memory limit.
 func (p *Pool) closeSlow(now time.Duration, congested bool) {
-	s := shortage{now: now, congested: congested, total: p.Unsent.Load(), limit: p.UnsentLimit(), overflow: p.Overflow()}
+	s := shortage{now: now, congested: congested, total: p.Unsent.Load(), limit: p.UnsentLimit(), mostStuck: p.mostStuck()}
 	if s.total < MostOf(s.limit) {
 		p.stuck.Store(0)
 		return
@@ -136,7 +148,7 @@ func (p *Pool) closeSlow(now time.Duration, congested bool) {
 		}
 	}
 	p.stuck.Store(s.stuck)
-	if s.total-p.WrittenOff() < MostOf(s.limit) && s.total <= s.overflow {
+	if s.total-p.WrittenOff() < MostOf(s.limit) && !p.Overflows() {
 		return
 	}
 	closed, owed := 0, 0

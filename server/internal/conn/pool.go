@@ -64,16 +64,16 @@ type Pool struct {
 	dismissed dismissals
 	relays    relays
 
-	unsentLimit func() int64
-	batches     atomic.Int64 // the shares of large batches; see batches.go
-	owed        atomic.Int64 // the part of Unsent of the clients with a debt; see owed.go
-	stuck       atomic.Int64 // the part of owed of stalled clients, at the last sweep
-	partial     partialCommands
-	spool       spool
-	pushed      *push.Memory
-	congested   atomic.Bool
-	congestion  chan struct{} // announces a change of congested; capacity 1
-	timing      bool          // the [timeouts] of some client count; used by Sweep
+	replies    Account      // counts Unsent
+	batches    atomic.Int64 // the shares of large batches; see batches.go
+	owed       atomic.Int64 // the part of Unsent of the clients with a debt; see owed.go
+	stuck      atomic.Int64 // the part of owed of stalled clients, at the last sweep
+	partial    partialCommands
+	spool      spool
+	pushed     *push.Memory
+	congested  atomic.Bool
+	congestion chan struct{} // announces a change of congested; capacity 1
+	timing     bool          // the [timeouts] of some client count; used by Sweep
 
 	mu       sync.Mutex
 	conns    map[net.Conn]*Conn // nil before the first command
@@ -82,8 +82,14 @@ type Pool struct {
 	closed   chan struct{}
 }
 
-// Accounts opens an account of memory that gets at least some bytes, and returns its changing limit.
-type Accounts func(used func() int64, least int64) (limit func() int64)
+// Accounts opens an account of memory that gets at least some bytes.
+type Accounts func(used func() int64, least int64) Account
+
+// Account has the changing limits of one kind of memory; see package reserve.
+type Account interface {
+	Limit() int64
+	Most() int64
+}
 
 // leastUnsent is the limit for unsent replies in a full member, in bytes.
 const leastUnsent = 8 << 20
@@ -94,12 +100,12 @@ func NewPool(env Env, open Accounts) (*Pool, error) {
 	o := env.Options
 	values := 4 * int64(o.ValueLimit(release.First))
 	p.lobby = lobby.New(max(o.MaxMemoryBytes/lobbyShare, minLobbyMemory))
-	p.unsentLimit = open(env.Unsent.Load, min(leastUnsent, o.MaxMemoryBytes/8))
+	p.replies = open(env.Unsent.Load, min(leastUnsent, o.MaxMemoryBytes/8))
 	open(p.batches.Load, 0) // the other accounts must leave them their memory
 	p.spool = spool{fs: cmp.Or(o.FS, vfs.OS), dir: o.Dir, minFree: env.Loop.MinFreeDisk}
-	p.partial.limit = open(p.partial.total.Load, values+4*limits.CommandOverhead)
+	p.partial.limit = open(p.partial.total.Load, values+4*limits.CommandOverhead).Limit
 	p.partial.overdraft = make(chan struct{}, 1)
-	p.pushed = push.NewMemory(open(func() int64 { return p.pushed.Bytes() }, values))
+	p.pushed = push.NewMemory(open(func() int64 { return p.pushed.Bytes() }, values).Limit)
 	for range pollerCount() {
 		next, err := newPoller(env.Loop)
 		if err != nil {

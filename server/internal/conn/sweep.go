@@ -22,7 +22,7 @@ const (
 )
 
 // UnsentLimit returns the memory for the unsent replies of all clients.
-func (p *Pool) UnsentLimit() int64 { return p.unsentLimit() }
+func (p *Pool) UnsentLimit() int64 { return p.replies.Limit() }
 
 // overflowSlack is the part of [Pool.Overflow] that does not depend on --max-memory.
 const overflowSlack = 32 << 20

@@ -109,7 +109,7 @@ func newWorld(t *testing.T) *world {
 	}
 	memory := reserve.New(o.MaxMemoryBytes, nil)
 	pool, err := conn.NewPool(conn.Env{Loop: stoppedClock{}, Options: o, Settings: env.Settings, Traffic: env.Traffic, Unsent: new(atomic.Int64)},
-		func(used func() int64, least int64) func() int64 { return memory.Open(used, least).Limit })
+		func(used func() int64, least int64) conn.Account { return memory.Open(used, least) })
 	require.NoError(t, err)
 	t.Cleanup(pool.Close)
 	env.Pool = pool

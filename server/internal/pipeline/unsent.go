@@ -43,7 +43,7 @@ func batchValues(o *config.Options) int64 {
 // it before it takes new batches.
 func (u *unsentReplies) turn(r *replica.Replica, pool *conn.Pool) {
 	total, was := pool.Unsent.Load(), u.congested
-	if is := (was || u.grown) && total > u.overflow(); is != was {
+	if is := (was || u.grown) && pool.Overflows(); is != was {
 		u.congested = is
 		r.Congest(is)
 		pool.SetCongested(is)

@@ -92,6 +92,7 @@ type Account struct {
 	used  func() int64
 	least int64
 	limit atomic.Int64
+	most  atomic.Int64
 }
 
 // Open adds an account whose limit never falls below least. used returns its bytes, and must not block.
@@ -106,6 +107,9 @@ func (r *Reserve) Open(used func() int64, least int64) *Account {
 
 // Limit returns the bytes that the account may have now.
 func (a *Account) Limit() int64 { return a.limit.Load() }
+
+// Most returns the bytes with which the account would use up the reserve. It may pass its limit only to keep what nobody can make again.
+func (a *Account) Most() int64 { return a.most.Load() }
 
 // Hold stands for old values that one reader keeps in memory.
 type Hold struct {
@@ -204,9 +208,11 @@ func (r *Reserve) limitAccounts() (counted int64) {
 	for _, a := range r.accounts {
 		counted += a.used()
 	}
-	left := sizing.Reserve(r.limit, r.facts.Data)/2 - counted
+	reserve := sizing.Reserve(r.limit, r.facts.Data)
+	left := reserve/2 - counted
 	for _, a := range r.accounts {
 		a.limit.Store(max(min(left+a.used(), r.limit/accountShare), a.least))
+		a.most.Store(reserve - counted + a.used())
 	}
 	return counted
 }
