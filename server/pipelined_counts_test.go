@@ -5,6 +5,7 @@ package server_test
 import (
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -50,6 +51,24 @@ func TestPipelinedScriptsCountTheirSubscribers(t *testing.T) {
 			requireCounts(t, c, "n", roomOfArgument, 2)
 			require.Less(t, slot()-before, int64(15), "one refusal serves the whole pipeline")
 			requireCounts(t, c, "n", roomOfData, 2)
+		}
+	})
+}
+
+func TestScriptsCountTheSubscribersOfAMemberThatHasJustStarted(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := steadyGroup(t, 3, forwarding)
+		leader, restarted := g.dialLeader(), g.follower()
+		for i := range 8 {
+			publish := fmt.Sprint("EVAL return(redis.call('publish',ARGV[1],'m')) 0 room", i)
+			g.subscriber((restarted+1)%3, fmt.Sprint("SUBSCRIBE room", i))
+			g.stop(restarted)
+			time.Sleep(2*time.Second + time.Duration(i)*35*time.Millisecond) // for each phase of the renewals
+			g.start(restarted)
+			g.subscriber(restarted, fmt.Sprint("SUBSCRIBE room", i))
+			require.Equal(t, "2", leader.do(publish))
+			require.Equal(t, "2", g.dial(restarted).do(publish))
 		}
 	})
 }

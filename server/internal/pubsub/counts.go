@@ -19,7 +19,12 @@ type Counts struct {
 	node    *node.Node
 	renewAt time.Duration // uptime of the next renewal
 	others  paxos.Members // the other members in the census
+	cut     paxos.Members // those without a connection at the last renewal
+	lookAt  time.Duration // uptime of the next look at their connections
 }
+
+// lookInterval is the least time between two looks at the connections, while a member lacks one.
+const lookInterval = 2 * time.Millisecond
 
 // NewCounts returns the counts of a member, and listens to the notes between members. The broker must not be in use yet.
 func NewCounts(n *node.Node, b *Broker) *Counts {
@@ -39,11 +44,19 @@ func (c *Counts) Renew(r *replica.Replica, now time.Duration) {
 		c.others, c.renewAt = others, now
 		c.Census.SetOthers(others)
 	}
+	if c.cut != 0 && now >= c.lookAt {
+		c.lookAt = now + lookInterval
+		if c.cut&c.connected() != 0 { // the notes to that member were lost, and subscriptions wait for them
+			c.renewAt = now
+		}
+	}
 	switch due := now >= c.renewAt; {
 	case r.Level() < release.StampedAudience || c.node.Options().Shardmaster():
 		return
 	case r.Level() >= release.CountedAudience && (due || !c.Directory.Active()):
-		c.Directory.Renew(c.others, c.connected())
+		connected := c.connected()
+		c.cut = c.others &^ connected
+		c.Directory.Renew(c.others, connected)
 	case due:
 		c.Census.Renew()
 	default:

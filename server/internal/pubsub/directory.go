@@ -48,6 +48,7 @@ type peer struct {
 	received position
 	counts   map[audience.Topic]int64
 	complete bool // counts has all topics
+	outdated bool // see directory_trust.go
 
 	// To the peer.
 	sent      update // the last one with a position
@@ -91,7 +92,12 @@ func (d *Directory) Renew(others, connected paxos.Members) {
 			d.peers = append(d.peers, &peer{index: uint8(id), heard: now})
 		}
 	}
+	d.distrustSilent(now)
+	isolated := d.isolated(now)
 	for _, p := range d.peers {
+		if isolated { // its silence begins to count when this member is back
+			p.heard = now - trustTime
+		}
 		id, silence := paxos.ReplicaID(p.index), now-p.heard
 		if !others.Has(id) || silence > maxSilence || silence > patience && !connected.Has(id) {
 			d.forget(p)
@@ -130,7 +136,13 @@ func (d *Directory) Receive(from uint8, note []byte) {
 	if p == nil {
 		return
 	}
-	p.heard, p.gone = d.link.Uptime(), false
+	now := d.link.Uptime()
+	d.distrustSilent(now)
+	p.heard = now
+	p.gone = false
+	if len(p.counts) <= fewTopics {
+		d.askAnew(p)
+	}
 	d.take(p, &u)
 	due := d.acknowledge(p, u.ack)
 	d.summarize() // before the acknowledgement leaves
@@ -150,6 +162,7 @@ func (d *Directory) take(p *peer, u *update) {
 		p.received = position{stream: u.at.stream}
 		p.counts = map[audience.Topic]int64{}
 		p.complete = false
+		p.outdated = false
 	}
 	if p.counts == nil || u.at != (position{p.received.stream, p.received.number + 1}) {
 		return
@@ -336,7 +349,7 @@ func (d *Directory) await(behind func(*peer) bool) {
 
 // Count returns the receivers of channels in the group. It may wait for a member that has just come.
 func (d *Directory) Count(channels []audience.Uncounted, match func(pattern, name []byte) bool) []audience.Receivers {
-	d.await(func(p *peer) bool { return !p.complete })
+	d.awaitCounts()
 	counts := make([]audience.Receivers, len(channels))
 	for i, c := range channels {
 		counts[i] = d.count(c, match)

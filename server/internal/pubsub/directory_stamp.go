@@ -2,6 +2,7 @@ package pubsub
 
 import (
 	"slices"
+	"time"
 
 	"diskv/internal/atomicptr"
 	"diskv/internal/state/audience"
@@ -13,7 +14,11 @@ type summary struct {
 	complete bool           // every member that is not gone has sent all its topics
 	few      bool           // complete, and all is their stamp
 	all      audience.Stamp // nil without subscribers
+	until    time.Duration  // see [Directory.trustedUntil]
 }
+
+// noSummary knows no count.
+var noSummary summary
 
 const (
 	// fewBytes is the size of the largest stamp with all topics that every script carries through the log.
@@ -31,6 +36,7 @@ const (
 // summarize renews the summary. The caller holds mu.
 func (d *Directory) summarize() {
 	s := &summary{complete: !slices.ContainsFunc(d.peers, func(p *peer) bool { return !p.gone && !p.complete })}
+	s.until = d.trustedUntil()
 	if n := len(d.channels) + len(d.patterns); n == 0 {
 		s.few = s.complete
 	} else if s.complete && n <= fewBytes/leastCountBytes {
@@ -54,7 +60,7 @@ func (d *Directory) allTopics() audience.Stamp {
 
 // CompleteStamp returns a stamp with all topics, or nil if they are too many. It may wait for a member that has just come.
 func (d *Directory) CompleteStamp() audience.Stamp {
-	d.await(func(p *peer) bool { return !p.complete })
+	d.awaitCounts()
 	d.mu.RLock()
 	defer d.mu.RUnlock()
 	if len(d.channels)+len(d.patterns) > completeBytes/leastCountBytes {
@@ -74,6 +80,9 @@ func (d *Directory) CompleteStamp() audience.Stamp {
 // count; otherwise it guesses 1. Stamp waits for nobody, and its work is bounded.
 func (d *Directory) Stamp(c *kv.Command, refusable bool) {
 	s := atomicptr.Load(&d.summary)
+	if refusable && d.link.Uptime() >= s.until {
+		s = &noSummary
+	}
 	if s.few {
 		c.Counts = s.all
 		return

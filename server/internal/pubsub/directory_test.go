@@ -65,6 +65,11 @@ func (m *member) counted(channel string, args ...string) int64 {
 	return -1
 }
 
+// recounted returns the count for a script that the store has undone.
+func (m *member) recounted(channel string) int64 {
+	return m.broker.directory.Count([]audience.Uncounted{{Name: []byte(channel)}}, kv.Match)[0].Direct
+}
+
 func TestASubscriptionWaitsUntilTheOthersCountIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, b := newListed(0), newListed(1)
@@ -208,13 +213,44 @@ func TestASilentMemberDelaysOnceAndThenCountsNothing(t *testing.T) {
 		require.True(t, isDone(a.awaitKnown()))
 		time.Sleep(RenewalInterval)
 		a.renew(true)
-		require.EqualValues(t, 1, a.counted("news"), "b may only be slow")
+		require.EqualValues(t, 1, a.recounted("news"), "b may only be slow")
 		a.renew(false)
 		require.Zero(t, a.counted("news"))
 		a.outbox = nil
 		b.renew(true)
 		exchange(a, b)
 		require.Equal(t, []int64{1, 1}, []int64{a.counted("news"), b.counted("third")})
+	})
+}
+
+func TestAMemberThatWasSilentTrustsNoOldCount(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, stalled := newListed(0), newListed(1)
+		exchange(a, stalled)
+		a.listen(Channels, "first")
+		a.listen(Channels, "second") // waits for the acknowledgement of the first
+		<-a.awaitKnown()
+		require.EqualValues(t, -1, stalled.counted("second", "second"))
+		a.deliver(stalled)
+		require.EqualValues(t, -1, stalled.counted("second", "second"), "a note that has waited proves nothing")
+
+		count := make(chan int64, 1)
+		go func() { count <- stalled.recounted("second") }()
+		synctest.Wait()
+		exchange(a, stalled)
+		require.EqualValues(t, 1, <-count)
+		require.EqualValues(t, 1, stalled.counted("second"))
+	})
+}
+
+func TestAMemberThatIsCutOffCallsNobodyGone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := newListed(0)
+		for range 2 * maxSilence / RenewalInterval {
+			a.broker.directory.Renew(paxos.FirstMembers(3).Without(0), 0)
+			time.Sleep(RenewalInterval)
+		}
+		require.EqualValues(t, -1, a.counted("news", "news"))
 	})
 }
 

@@ -1,0 +1,69 @@
+package pubsub
+
+import (
+	"math"
+	"slices"
+	"time"
+)
+
+// A subscription waits only briefly for a silent member, which may be stalled or cut off. When that member goes on, its counts lack a
+// subscriber who has been confirmed. So it trusts the counts of a peer only while it hears from that peer. After a silence it asks
+// for a new stream, and a script that publishes waits for that.
+
+// trustTime is the silence after which the counts of a peer are outdated. It is longer than the pause between two signs of life, and
+// shorter than the wait of a subscription.
+const trustTime = patience - RenewalInterval/5
+
+// fewTopics is about what one update holds. A longer stream waits until a script needs it, because slow heartbeats make silences regular.
+const fewTopics = updateBytes / channelCountBytes
+
+// distrustSilent marks the counts of silent peers as outdated. They still count until a new stream begins.
+func (d *Directory) distrustSilent(now time.Duration) {
+	for _, p := range d.peers {
+		if !p.gone && now-p.heard > trustTime {
+			p.outdated = true
+		}
+	}
+}
+
+// askAnew asks a peer for a new stream, once, if its counts are outdated.
+func (d *Directory) askAnew(p *peer) {
+	if !p.outdated || p.received == (position{}) {
+		return
+	}
+	p.late = false
+	p.received = position{} // each acknowledgement now repeats the question
+	d.send(p, p.unacked)
+}
+
+// awaitCounts waits until this member has the present counts of its peers. A silent one delays that once.
+func (d *Directory) awaitCounts() {
+	d.mu.Lock()
+	d.distrustSilent(d.link.Uptime())
+	for _, p := range d.peers {
+		d.askAnew(p)
+	}
+	d.mu.Unlock()
+	d.await(func(p *peer) bool { return !p.complete || p.outdated })
+}
+
+// trustedUntil returns the uptime from which some counts are outdated.
+func (d *Directory) trustedUntil() time.Duration {
+	until := time.Duration(math.MaxInt64)
+	for _, p := range d.peers {
+		switch {
+		case p.gone:
+		case p.outdated:
+			return 0
+		default:
+			until = min(until, p.heard+trustTime)
+		}
+	}
+	return until
+}
+
+// isolated reports whether this member hears none of several peers. It is then more likely cut off than they are gone.
+func (d *Directory) isolated(now time.Duration) bool {
+	heard := slices.ContainsFunc(d.peers, func(p *peer) bool { return now-p.heard < trustTime })
+	return len(d.peers) > 1 && !heard
+}
