@@ -167,8 +167,12 @@ func TestUndoWritesEachCopyOnce(t *testing.T) {
 			selection := []string{"--since", time.Now().Add(time.Second).Format(time.RFC3339Nano), "--key", "b"}
 			time.Sleep(2 * time.Second)
 			s.send("DEL b")
-			for _, prefix := range []string{"old:", "other:", "third:"} {
-				require.Empty(t, s.undone(undo.Report{Restored: 1}, selection, "--into", prefix).Findings)
+			for i, prefix := range []string{"old:", "other:", "third:"} {
+				findings := s.undone(undo.Report{Restored: 1}, selection, "--into", prefix).Findings
+				require.LessOrEqual(t, len(findings), min(i, 1), "the earlier copy may be in another group")
+				for _, f := range findings {
+					require.Contains(t, f.Text, "another undo has already returned 1 key")
+				}
 				s.expect("job", "LPOP", prefix+"b")
 				s.undone(undo.Report{Done: 1}, selection, "--into", prefix)
 				s.expect("0", "EXISTS", prefix+"b")
@@ -355,6 +359,7 @@ func TestUndoRemovesNoJobOfBusyQueues(t *testing.T) {
 				mistakes := [][]string{
 					{"DEL " + a}, {"FLUSHALL"}, {"LTRIM " + a + " 0 0"}, {"RENAME " + a + " " + b}, {"RENAME " + a + " moved"},
 					{"MULTI", "LMOVE " + a + " " + b + " LEFT LEFT", "DEL " + queue(), "EXEC"},
+					{"COPY " + a + " " + b + " REPLACE", "DEL " + a}, {"SORT " + a + " ALPHA STORE sorted", "LTRIM " + a + " 0 0"},
 				}
 				mistake := random.IntN(len(mistakes))
 				divided := mistake >= 3 // a move that returns in part leaves a second copy

@@ -14,7 +14,7 @@ var ofUndo = []mutation{
 		"if !u.Partial {", "if !u.Partial && !MUTANT {",
 		"cmd/diskvctl", "TestQueueWaitsForTheDataThatAScriptHasRemovedWithIt"},
 	{"a partial undo deletes the only copy", undoPackage + "/decide.go",
-		"if held[e] {", "if held[e] && !MUTANT {",
+		"if held[e] != \"\" {", "if held[e] != \"\" && !MUTANT {",
 		"cmd/diskvctl", "TestUndoTakesAWriteBackWholeOrNotAtAll"},
 	{"writes that exceed a transaction return in part", undoPackage + "/whole.go",
 		"if w.partial || run[0].unit == nil {", "if MUTANT || w.partial || run[0].unit == nil {",

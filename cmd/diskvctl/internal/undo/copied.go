@@ -125,6 +125,7 @@ func (p *plan) visitCopies(v *visit) {
 	if v.mark.Kind != "" || len(p.drafts) > 0 {
 		p.drafts.note(v.Write)
 	}
+	p.noteReturns(v, v.mark)
 	if v.mark.Kind == "" {
 		return
 	}

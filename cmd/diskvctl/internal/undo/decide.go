@@ -17,6 +17,7 @@ const (
 	advicePart    = "--merge --partial returns only the other lost elements"
 	advicePreview = "the preview has not counted that: for a new plan, leave out --previewed and --yes"
 	adviceInto    = "--into PREFIX restores its former value under another name"
+	adviceCopies  = "--into PREFIX restores the former values under other names"
 )
 
 // sift reports the entries that need no write, and returns the others in the memory of its argument.
@@ -29,7 +30,17 @@ func (u *Undo) sift(entries []*entry) ([]*entry, error) {
 			if err != nil {
 				return nil, err
 			}
-			if writes {
+			if !writes {
+				continue
+			}
+			if u.holdCut(e) {
+				continue
+			}
+			stays, err := u.holdDerived(e)
+			if err != nil {
+				return nil, err
+			}
+			if !stays {
 				kept = append(kept, e)
 			}
 		}
@@ -43,6 +54,17 @@ func (u *Undo) sift(entries []*entry) ([]*entry, error) {
 	}
 	clear(entries[len(pending):])
 	return u.holdQueues(pending)
+}
+
+// holdCut reports a key whose write the selection has only in part, and returns whether it stays.
+func (u *Undo) holdCut(e *entry) (stays bool) {
+	if !e.cut || u.Partial {
+		return false
+	}
+	u.awaitsMerge = true
+	u.leave(e, "the selection leaves out other keys of its write, and a write is undone whole or not at all: "+
+		"widen --key, --prefix or --db, or add --partial, which takes back only a part")
+	return true
 }
 
 // decide sets what becomes of a key by itself, and returns whether that takes a write. It reports the other keys.
@@ -224,6 +246,9 @@ func (e *entry) expiry() string {
 // decideConflict plans the merge of a key that a client has changed, or else reports the conflict.
 func (u *Undo) decideConflict(e *entry, conflict *Write) (writes bool, _ error) {
 	advice := adviceInto
+	if e.countsIDs {
+		advice = u.queues.advice(e)
+	}
 	switch {
 	case !e.before.Exists() && !e.shrank:
 		advice = "--overwrite deletes it"
@@ -426,14 +451,14 @@ func (u *Undo) holdBack(pending []*entry) (rest []*entry, _ error) {
 		return pending, nil
 	}
 	unit := pending[0].unit
-	if len(unit.outside) > 0 && !u.Overwrite || slices.ContainsFunc(unit.members, (*entry).mergesInPart) || unit.blocker != nil && u.Partial {
-		held, err := unit.onlyCopies(pending)
+	if len(unit.outside) > 0 && !u.Overwrite || slices.ContainsFunc(unit.members, (*entry).mergesInPart) || unit.blocker != nil {
+		held, err := unit.onlyCopies(pending, u.plan.derivations.newDescent())
 		if err != nil {
 			return nil, err
 		}
 		for _, e := range pending {
-			if held[e] {
-				u.leave(e, "it has the only copy of a moved value, whose former key is a conflict, has another value, or is not selected")
+			if held[e] != "" {
+				u.leave(e, held[e])
 			} else {
 				rest = append(rest, e)
 			}

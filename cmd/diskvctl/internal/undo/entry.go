@@ -27,6 +27,9 @@ type entry struct {
 	copies       bool // key is a new name, which must not exist
 	inQueue      bool // it belongs to a queue of BullMQ
 	countsIDs    bool // it is the deleted counter of such a queue
+	isCounter    bool // it is the counter of such a queue, or its copy
+	derived      bool // it may have a value that another key of its unit has lost; see derived.go
+	cut          bool // one of its writes has done more than remove, and has keys outside the selection
 	divides      bool // since its undo, a selected write has changed it together with keys that are still to return
 
 	observations

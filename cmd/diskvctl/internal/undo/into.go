@@ -45,7 +45,12 @@ func (p *plan) rename(prefix string, sharded bool) error {
 	if repeated > 0 {
 		p.note(Note, "the selection deletes %s more than once, and a copy has only the first value: for a later one, select its --slot, and another prefix", cli.Count(repeated, "key"))
 	}
+	p.prefix = prefix
 	p.definitions = definitions{}
+	p.derivations = derivations{}
+	p.sweeps = nil
+	clear(p.returns.keys)
+	clear(p.returns.counters)
 	return nil
 }
 
@@ -55,7 +60,7 @@ func (e *entry) copy(prefix string) *entry {
 	key := prefix + e.key
 	return &entry{
 		key: key, db: e.db, run: e.run, shard: shard.Of([]byte(key)), before: e.before, first: e.first, unindexed: e.unindexed,
-		prefix: len(prefix), revived: e.revived || !e.inQueue, copies: true,
+		prefix: len(prefix), revived: e.revived || !e.inQueue, copies: true, isCounter: e.isCounter,
 	}
 }
 

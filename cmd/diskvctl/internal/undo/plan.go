@@ -51,6 +51,9 @@ type plan struct {
 	cutWrites    int // selected writes that also change keys outside the selection
 	undos        undoFilter
 	sweeps       []sweep
+	derivations  derivations
+	returns      returns
+	prefix       string         // that Into has added to the keys
 	joints       []*jointWrite  // only for an overwrite
 	restores     map[place]bool // the writes of undos that follow the shown plan
 	merging      bool
@@ -64,6 +67,7 @@ func newPlan(o *Options) *plan {
 	return &plan{
 		selection: &s, merging: o.Merge, overwriting: o.Overwrite, preview: o.Preview, run: rand.Uint64(),
 		writes: selected{selection: &s, tenure: ^uint64(0)}, drafts: seenDrafts{}, restores: map[place]bool{},
+		returns: returns{keys: map[keyName]*returnedKey{}, counters: map[keyName]*returnedKey{}},
 	}
 }
 
@@ -135,6 +139,7 @@ func (p *plan) visit(group shard.GroupID, w *history.Write) {
 	if mark.Kind != "" || len(p.drafts) > 0 {
 		p.drafts.note(w)
 	}
+	p.noteReturns(v, mark)
 	if mark.Kind == undomark.Restore && p.shown {
 		p.restores[place{group, w.Origin.String()}] = true
 	}
@@ -186,10 +191,16 @@ func (p *plan) visit(group shard.GroupID, w *history.Write) {
 		for _, e := range kept {
 			e.divides = e.divides || len(changed) > 0
 		}
-		tie(append(changed, kept...), p.leftOut(v))
+		outside, cut := p.leftOut(v)
+		tie(append(changed, kept...), outside)
+		p.derivations.note(v, changed)
+		if cut {
+			p.markCut(changed)
+		}
 	} else if len(changed) > 0 && p.gainsOutside(v) {
-		p.cutWrites++
+		p.markCut(changed)
 	}
+	p.err = cmp.Or(p.err, p.noteUnselected(v))
 	if !v.gains && len(changed) > 1 && isSweep(w) {
 		p.sweeps = append(p.sweeps, changed)
 	}
@@ -198,12 +209,19 @@ func (p *plan) visit(group shard.GroupID, w *history.Write) {
 	}
 }
 
-// leftOut returns the changes of a write to existing keys that the selection does not have.
-func (p *plan) leftOut(v *visit) (changes []history.Change) {
-	if !p.namesKeys() && len(p.selection.DBs) == 0 {
-		return nil
+// markCut records the selected keys of a write that has others too.
+func (p *plan) markCut(changed []*entry) {
+	p.cutWrites++
+	for _, e := range changed {
+		e.cut = true
 	}
-	cut := false
+}
+
+// leftOut returns the changes of a write to existing keys that the selection does not have. cut means that it lacks any key of the write.
+func (p *plan) leftOut(v *visit) (changes []history.Change, cut bool) {
+	if !p.filtersKeys() {
+		return nil, false
+	}
 	for c := range v.Changes() {
 		if p.selection.HasKey(c.DB, c.Key) || history.IsUndoHelper(c.Key) {
 			continue
@@ -213,15 +231,12 @@ func (p *plan) leftOut(v *visit) (changes []history.Change) {
 			changes = append(changes, c)
 		}
 	}
-	if cut {
-		p.cutWrites++
-	}
-	return changes
+	return changes, cut
 }
 
 // gainsOutside reports whether a write has done more than remove in a key that the selection does not have.
 func (p *plan) gainsOutside(v *visit) bool {
-	if !v.byClient() || !p.namesKeys() && len(p.selection.DBs) == 0 {
+	if !v.byClient() || !p.filtersKeys() {
 		return false
 	}
 	for c := range v.Changes() {
@@ -447,6 +462,9 @@ func (p *plan) note(kind Kind, format string, args ...any) {
 
 // namesKeys reports whether the selection asks for certain keys, and so for nothing else.
 func (p *plan) namesKeys() bool { return len(p.selection.Keys)+len(p.selection.Prefixes) > 0 }
+
+// filtersKeys reports whether the selection may leave out some keys of a write.
+func (p *plan) filtersKeys() bool { return p.namesKeys() || len(p.selection.DBs) > 0 }
 
 // each yields all entries.
 func (p *plan) each(yield func(*entry) bool) {

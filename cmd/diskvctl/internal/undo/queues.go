@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"diskv/cmd/internal/cli"
+	"diskv/cmd/internal/history"
 )
 
 // BullMQ names its jobs by a counter. If that begins anew, new jobs take the names of old ones, and an undo in place mixes
@@ -18,13 +19,16 @@ var ErrMixesJobs = errors.New("the undo would mix old and new jobs")
 
 // jobQueues has what a plan knows of the queues of BullMQ.
 type jobQueues struct {
-	counters []*entry // deleted ones, as far as they are not reported
-	flows    []*entry // the sets of the parents that wait for their children
+	counters   []*entry // deleted ones, as far as they are not reported
+	flows      []*entry // the sets of the parents that wait for their children
+	severalDBs bool     // the plan has keys in several databases
 }
 
 // findQueues marks the keys of the plan that belong to a queue.
 func (p *plan) findQueues() (q jobQueues) {
+	databases := 0
 	for _, entries := range &p.keys {
+		databases += min(len(entries), 1)
 		names := map[string]bool{}
 		for key, e := range entries {
 			name, counts := strings.CutSuffix(key, ":id")
@@ -32,6 +36,7 @@ func (p *plan) findQueues() (q jobQueues) {
 				continue
 			}
 			names[name] = true
+			e.isCounter = true
 			e.countsIDs = !e.after.Exists()
 			if e.countsIDs {
 				q.counters = append(q.counters, e)
@@ -44,6 +49,7 @@ func (p *plan) findQueues() (q jobQueues) {
 			}
 		}
 	}
+	q.severalDBs = databases > 1
 	byKey := func(a, b *entry) int { return strings.Compare(a.key, b.key) }
 	slices.SortFunc(q.counters, byKey)
 	slices.SortFunc(q.flows, byKey)
@@ -89,41 +95,55 @@ func (q *jobQueues) staying() stayingCounters {
 	return counters
 }
 
-// of returns the counter of the queue to which a key belongs, or nil.
-func (c stayingCounters) of(e *entry) *entry {
+// queueOf returns what a map has for the queue to which a key belongs, or nil.
+func queueOf[T any](queues map[queueName]*T, e *entry) *T {
 	for i := range len(e.key) {
 		if e.key[i] != ':' {
 			continue
 		}
-		if counter := c[queueName{e.db, e.key[:i]}]; counter != nil {
-			return counter
+		if found := queues[queueName{e.db, e.key[:i]}]; found != nil {
+			return found
 		}
 	}
 	return nil
 }
 
+// flags returns the flags that copy the queue of a counter, and no other key.
+func (q *jobQueues) flags(counter *entry) string {
+	flags := "--prefix " + history.ShellWord(strings.TrimSuffix(counter.key, "id"))
+	if q.severalDBs {
+		flags += fmt.Sprint(" --db ", counter.db)
+	}
+	return flags + " --into old:"
+}
+
+// advice returns the next step for the queue of a counter that stays.
+func (q *jobQueues) advice(counter *entry) string {
+	return q.flags(counter) + " restores this queue under another name"
+}
+
 // holdJobs reports a key whose queue's counter does not return, and returns whether it is one. That counter has yet to reach
 // the ids of old jobs, and a new job with such an id would run twice.
 func (u *Undo) holdJobs(e *entry, counters stayingCounters) (stays bool) {
-	counter := counters.of(e)
+	counter := queueOf(counters, e)
 	if counter == nil || e.transient {
 		return false
 	}
 	u.awaitsMerge = true
-	u.leave(e, fmt.Sprintf("held back by %v, because old and new jobs would share ids; %s", counter, adviceInto))
+	u.leave(e, fmt.Sprintf("held back by %v, because old and new jobs would share ids; %s", counter, u.queues.advice(counter)))
 	return true
 }
 
 // checkCounters reports the counters that have become conflicts since its last call, and returns an error for them if refuse is set.
 // With limited, it also does so for a counter that has begun anew after the preview.
 func (q *jobQueues) checkCounters(t *tally, refuse, limited bool) error {
-	var moved []string
+	var moved []*entry
 	for _, e := range q.counters {
 		if e.stays {
 			refuse = refuse || limited && e.late != nil && !e.previewed
-			moved = append(moved, strings.TrimSuffix(e.key, ":id"))
+			moved = append(moved, e)
 			t.find(e.finding(Note, "this counter of job ids has begun anew, as in BullMQ, so new jobs take the names of old ones, and no undo in place "+
-				"can finish them all: restore the queue with --into PREFIX, and run a worker with that prefix"))
+				"can finish them all: restore only this queue with "+q.flags(e)+" in place of any other --key or --prefix, and put old: before the prefix of a worker"))
 		}
 	}
 	if len(moved) == 0 {
@@ -134,8 +154,8 @@ func (q *jobQueues) checkCounters(t *tally, refuse, limited bool) error {
 	if !refuse {
 		return nil
 	}
-	return fmt.Errorf("%w of %s, such as %.100q: use --into PREFIX, select other keys with --prefix, or accept that with --merge --force",
-		ErrMixesJobs, cli.Count(len(moved), "queue"), moved[0])
+	return fmt.Errorf("%w of %s, such as %.100q: copy each one as with %s, select other keys with --prefix, or accept that with --merge --force",
+		ErrMixesJobs, cli.Count(len(moved), "queue"), strings.TrimSuffix(moved[0].key, ":id"), q.flags(moved[0]))
 }
 
 // noteFlows reports once the queues whose flows do not run under another prefix.

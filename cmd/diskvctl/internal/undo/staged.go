@@ -34,7 +34,7 @@ func stageOf(e *entry, moved stranded) (int, error) {
 	switch {
 	case e.countsIDs:
 		return restoringCounter, err
-	case holds:
+	case holds, e.derived && !e.merges:
 		return releasing, err
 	case e.merges && e.returnsLast():
 		return mergingConsumed, err

@@ -49,20 +49,25 @@ func (e *entry) mayHaveJobData() bool {
 	return e.before.Exists() && !isQueueType(e.before.Type())
 }
 
-// holdQueues reports the pending keys of queues that must wait for another key of their sweep, or for their counter of ids, and returns the other keys.
+// holdQueues reports the pending keys of queues that must wait for another key of their sweep, or for their counter of ids,
+// or that another undo has returned. It returns the other keys.
 func (u *Undo) holdQueues(pending []*entry) ([]*entry, error) {
 	blockers := u.plan.blockersOfQueues()
 	var counters stayingCounters
-	if !u.Merge { // a merge refuses as a whole, unless it is forced
+	if !u.Merge && u.Into == "" { // a merge refuses as a whole, unless it is forced
 		counters = u.queues.staying()
 	}
-	if len(blockers)+len(counters) == 0 || u.Into != "" {
+	returned := u.returnedQueues()
+	if len(blockers)+len(counters)+len(returned) == 0 {
 		return pending, nil
 	}
 	var rest []*entry
 	for run := range runs(pending) {
 		var kept []*entry
 		for _, e := range run {
+			if u.holdReturned(e, returned) {
+				continue
+			}
 			if u.holdJobs(e, counters) {
 				continue
 			}

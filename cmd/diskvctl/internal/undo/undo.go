@@ -21,6 +21,7 @@
 //  10. No element returns to a key that another undo has written since the plan last read the log. See fence.go.
 //  11. A selection has only undos, or none. See undos.go.
 //  12. Without Partial, a queue gets no elements while the data that one script has removed with them stays away. See sweeps.go.
+//  13. A key keeps a value that is derived from the lost value of a key that stays. See derived.go.
 package undo
 
 import (
@@ -42,7 +43,7 @@ import (
 type Options struct {
 	Selection *history.Selection
 	Overwrite bool          // take the former value in a conflict that the plan lists
-	Partial   bool          // also undo the keys that a conflict or a later write holds back, and the units that exceed a transaction
+	Partial   bool          // also undo the keys that a conflict or a later write holds back, a part of a write, and the units that exceed a transaction
 	Merge     bool          // return the lost elements to a collection that is a conflict
 	End       string        // of a list, for Merge: Left, Right, or empty for the one that the log tells
 	Into      string        // a prefix for the names of the former values; empty: their own names
@@ -164,10 +165,15 @@ func (u *Undo) Plan(ctx context.Context) (planned Report, err error) {
 		return planned, err
 	}
 	u.plan.noteKept()
-	u.plan.noteCut()
+	if u.Partial || u.Into != "" {
+		u.plan.noteCut()
+	}
 	u.plan.noteRemovedAgain()
 	for _, f := range u.plan.notes {
 		u.tally.find(f)
+	}
+	if err := u.tieDerived(); err != nil {
+		return planned, err
 	}
 	u.pending, err = u.sift(u.plan.sorted())
 	if err == nil && u.Into != "" {
@@ -184,6 +190,7 @@ func (u *Undo) Plan(ctx context.Context) (planned Report, err error) {
 	}
 	u.listOverwrites()
 	u.noteRevivedCopies()
+	u.noteReturned()
 	u.plan.definitions.decide(u.view.survey, u.Overwrite, u.tally)
 	u.plan.shown = true
 	planned = u.tally.report

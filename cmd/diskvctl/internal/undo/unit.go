@@ -131,9 +131,26 @@ func (s stranded) heldBy(e *entry) (bool, error) {
 	return false, err
 }
 
+// reasonToKeep returns why a key may have the only copy of a value, or "".
+func reasonToKeep(e *entry, lost stranded, d *descent) (string, error) {
+	origin, err := d.originAtRisk(e)
+	if err != nil {
+		return "", err
+	}
+	if origin != nil {
+		return derivedFrom(origin, "does not get its former value back"), nil
+	}
+	holds, err := lost.heldBy(e)
+	if !holds {
+		return "", err
+	}
+	return "it has the only copy of a moved value, whose former key is a conflict, has another value, or is not selected; " + adviceCopies, nil
+}
+
 // onlyCopies returns those of some members that hold the only copy of a moved value, because its former key stays as it is.
-func (u *unit) onlyCopies(pending []*entry) (map[*entry]bool, error) {
-	lost, held := stranded{}, map[*entry]bool{}
+// Each has the text of its conflict.
+func (u *unit) onlyCopies(pending []*entry, d *descent) (map[*entry]string, error) {
+	lost, held := stranded{}, map[*entry]string{}
 	for _, c := range u.outside {
 		if err := lost.add(c); err != nil {
 			return nil, err
@@ -150,15 +167,21 @@ func (u *unit) onlyCopies(pending []*entry) (map[*entry]bool, error) {
 			if err := lost.add(history.Change{DB: int(e.db), Key: []byte(e.key), Before: e.before, After: e.after}); err != nil {
 				return nil, err
 			}
+			if err := d.follow(e); err != nil {
+				return nil, err
+			}
 		}
 		staying = nil
 		for _, e := range pending {
-			holds, err := lost.heldBy(e)
+			if held[e] != "" {
+				continue
+			}
+			reason, err := reasonToKeep(e, lost, d)
 			if err != nil {
 				return nil, err
 			}
-			if holds && !held[e] {
-				held[e] = true
+			if reason != "" {
+				held[e] = reason
 				staying = append(staying, e) // so its own former value is stranded too
 			}
 		}

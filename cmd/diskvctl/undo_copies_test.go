@@ -1,0 +1,141 @@
+//go:build !e2e
+
+// These tests run many undos, so they run only in virtual time.
+
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/cmd/diskvctl/internal/undo"
+	"diskv/tests/bubble"
+)
+
+func TestUndoKeepsAValueThatIsDerivedFromAConflict(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ before, mistake string }{
+		{"SET a gold", "COPY a b;DEL a"},
+		{"SET a gold", "COPY a b;SET a junk"},
+		{"MSET a gold b former", "COPY a b REPLACE;APPEND b !;DEL a"},
+		{"SET a gold", "COPY a t;COPY t b;DEL a t"},
+		{"SET a gold", "RENAME a b;APPEND b !"},
+		{"SET a gold", "MULTI;RENAME a t;RENAME t b;APPEND b !;EXEC"},
+		{"SET a gold", "MOVE a 1;SELECT 1;APPEND a !;COPY a b DB 0;DEL a;SELECT 0"},
+		{"SET a gold", "BITOP NOT b a;DEL a"},
+		{"SADD a gold", "SUNIONSTORE b a;DEL a"},
+		{"SADD a gold", "ZUNIONSTORE b 1 a;DEL a"},
+		{"RPUSH a gold", "SORT a ALPHA STORE b;DEL a"},
+		{"SET a gold", "EVAL redis.call('SET',KEYS[2],redis.call('GET',KEYS[1])..'!') 2 a b;DEL a"},
+		{"SET a gold", "EVAL redis.call('SET','b',redis.call('GET','a')..'!') 0;DEL a"},
+		{"SET a gold", "EVAL redis.call('SET','b',redis.call('GETSET','a','')..'!') 0"},
+	} {
+		bubble.Test(t, func(t *testing.T) {
+			s := newScene(t)
+			s.send(c.before)
+			selection := s.mistake(strings.Split(c.mistake, ";")...)
+			copied := s.stateOf("b")
+			got := undoAround(t.Context(), s.args(selection, "--partial"), func() { s.send("SET a new") })
+			require.Equal(t, copied, s.stateOf("b"), "%s\n%s", c.mistake, got.stdout)
+			for _, partial := range []string{"--partial=false", "--partial"} {
+				require.Regexp(t, `"b": it may have the only copy .* key "a".*--into`, s.undo(selection, partial, "--yes").stdout, c.mistake)
+				require.Equal(t, copied, s.stateOf("b"), c.mistake)
+			}
+			s.undone(undo.Report{Conflicts: 1}, selection, "--key", "b", "--partial")
+			succeeds(t, s.undo(selection, "--overwrite", "--yes"))
+			require.NotEqual(t, copied, s.stateOf("b"), c.mistake)
+		})
+	}
+}
+
+func TestUndoHoldsBackNoKeyForAnOriginThatHasLostNothing(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ mistake, since, flag string }{
+		{"COPY a b REPLACE;APPEND b 0;EXPIRE a 900", "SET a new", "--partial=false"},
+		{"SET a 7;COPY a b REPLACE", "SET a new", "--partial=false"},
+		{"MSET a x b y", "SET a new", "--partial"},
+		{"EVAL redis.call('DECR','a')redis.call('INCR','b') 0", "INCR a", "--partial"},
+		{"COPY b a REPLACE;DEL b", "APPEND a !", "--partial=false"},
+	} {
+		bubble.Test(t, func(t *testing.T) {
+			s := newScene(t)
+			s.send("MSET a 100 b 5")
+			selection := s.mistake(strings.Split(c.mistake, ";")...)
+			s.send(c.since)
+			s.undone(undo.Report{Restored: 1, Conflicts: 1}, selection, c.flag)
+			s.expect("5", "GET", "b")
+		})
+	}
+}
+
+func TestUndoReturnsAQueueUnderOneName(t *testing.T) {
+	t.Parallel()
+	flushed := func(t *testing.T) (*scene, []string) {
+		s := newScene(t)
+		for _, q := range []string{"bull:mail", "bull:invoice"} {
+			s.send("SET "+q+":id 1", "HSET "+q+":meta version 5", "LPUSH "+q+":wait 1")
+		}
+		flush := s.mistake("FLUSHALL")
+		s.send("INCR bull:mail:id")
+		return s, flush
+	}
+	bubble.Test(t, func(t *testing.T) {
+		s, flush := flushed(t)
+		plan := s.undo(flush).stdout
+		require.Contains(t, plan, "--prefix bull:mail: --into old:")
+		require.NotContains(t, plan, "--prefix bull:invoice:")
+		require.NotContains(t, plan, "--into PREFIX")
+		s.undone(undo.Report{Restored: 3, Conflicts: 3}, flush)
+		got := s.undone(undo.Report{Restored: 3, Conflicts: 3}, flush, "--prefix", "bull:", "--into", "old:")
+		require.Contains(t, got.Findings[0].Text, "already returned its queue, with the counter in place")
+		s.expect("0", "EXISTS", "old:bull:invoice:wait")
+		s.undone(undo.Report{Conflicts: 3}, flush, "--prefix", "bull:mail:", "--into", "other:")
+		got = s.undone(undo.Report{Restored: 3, Done: 3}, flush, "--into", "old:", "--force")
+		require.Contains(t, got.Findings[0].Text, "already returned 3 keys")
+	})
+	bubble.Test(t, func(t *testing.T) {
+		s, flush := flushed(t)
+		s.undone(undo.Report{Restored: 6}, flush, "--into", "old:")
+		require.NotContains(t, s.undo(flush).stdout, "--prefix bull:invoice:")
+		s.undone(undo.Report{Conflicts: 6}, flush)
+		s.undone(undo.Report{Conflicts: 3}, flush, "--prefix", "bull:invoice:", "--merge")
+		s.send("DEL old:bull:invoice:id old:bull:invoice:meta old:bull:invoice:wait")
+		s.undone(undo.Report{Restored: 3, Conflicts: 3}, flush)
+	})
+}
+
+func TestPlanTellsOfKeysThatAnotherUndoHasReturned(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		s := newScene(t)
+		s.send("RPUSH q job")
+		deletion := s.mistake("DEL q")
+		copying := s.during(func() { s.undone(undo.Report{Restored: 1}, deletion, "--into", "old:") })
+		require.Contains(t, s.undo(deletion, "--key", "q").stdout, `already returned 1 key, such as key "q" in database 0 as "old:q"`)
+		require.Contains(t, s.undo(deletion, "--into", "other:").stdout, `as "old:q"`)
+		s.undone(undo.Report{Deleted: 1}, copying)
+		s.send("RPUSH q new")
+		require.Empty(t, s.undone(undo.Report{Merged: 1, Elements: 1}, deletion, "--merge").Findings)
+		require.Contains(t, s.undo(deletion, "--into", "old:").stdout, `already returned 1 key, such as key "q" in database 0 in place`)
+	})
+}
+
+func TestSelectionOfKeysTakesNoHalfOfAWrite(t *testing.T) {
+	t.Parallel()
+	for _, withdrawal := range []string{"DECRBY a 100", "DEL a"} {
+		bubble.Test(t, func(t *testing.T) {
+			s := newScene(t)
+			s.send("MSET a 100 b 100")
+			transfer := s.mistake("MULTI", withdrawal, "INCRBY b 100", "EXEC")
+			for _, flags := range [][]string{{"--key", "a"}, {"--prefix", "a"}, {"--key", "a", "--merge"}, {"--key", "b", "--overwrite"}} {
+				s.undone(undo.Report{Conflicts: 1}, transfer, flags...)
+			}
+			s.undone(undo.Report{Restored: 1}, transfer, "--key", "a", "--into", "old:")
+			s.undone(undo.Report{Restored: 1}, transfer, "--key", "a", "--partial")
+			s.undone(undo.Report{Restored: 1, Done: 1}, transfer)
+			s.undone(undo.Report{Restored: 1}, s.mistake("DEL a b"), "--key", "a")
+		})
+	}
+}
