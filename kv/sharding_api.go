@@ -190,6 +190,11 @@ func (s *Store) ShardElements(id shard.ID, sample int) (keys, entries int64) {
 // ShardExpiring estimates the bytes of a served shard's keys with deadlines from a sample of them.
 func (s *Store) ShardExpiring(id shard.ID, sample int) int64 { return s.shards.Expiring(id, sample) }
 
+// ShardsInTransit yields the frozen shards that have keys, and all awaited shards. It looks at one key for each bytesPerSample.
+func (s *Store) ShardsInTransit(bytesPerSample int64) iter.Seq[sharding.Transit] {
+	return s.shards.InTransit(bytesPerSample)
+}
+
 // NextBatch returns the first shard and the size of the batch that [AppendFreeze] would freeze now, for some bytes.
 func (s *Store) NextBatch(of Departure, bytes int64) (first shard.ID, size ShardSize) {
 	return s.shards.NextBatch(of, bytes, s.level)

@@ -141,10 +141,11 @@ func (ch *change) warn(ctx context.Context, out *changeJSON, before, after *shar
 	oneMisfit := ch.warnOfPauses(out.Large)
 	sumMisfit := ch.warnOfShortages(out.Short)
 	diskMisfit := ch.warnOfDisks(out.ShortOfDisk)
+	unknownSize := ch.warnOfUnknownSizes(sizes, before, after)
 	if ch.dryRun || ch.force {
 		return nil
 	}
-	return cmp.Or(oneMisfit, sumMisfit, diskMisfit)
+	return cmp.Or(oneMisfit, sumMisfit, diskMisfit, unknownSize)
 }
 
 // warnOfStuckMove names an earlier move that may hold this change up, and returns its state. That is no reason to refuse,

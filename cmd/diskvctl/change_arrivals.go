@@ -2,10 +2,9 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
-	"diskv/internal/health"
-	"diskv/internal/redis/resp"
 	"diskv/kv"
 	"diskv/shard"
 )
@@ -49,7 +48,6 @@ func (a *app) measure(ctx context.Context, g probedGroup) *groupSizes {
 	}
 	for _, m := range asked {
 		if sizes := a.askSizes(ctx, m.address); sizes != nil {
-			sizes.readTransit(m, a.indexBytes(ctx, m.address))
 			sizes.disks = disksOf(g.members)
 			sizes.heap = heapUseOf(g.members)
 			return sizes
@@ -58,47 +56,59 @@ func (a *app) measure(ctx context.Context, g probedGroup) *groupSizes {
 	return nil
 }
 
-// indexBytes returns the memory of a member's search indexes, or 0 without an answer. Plain INFO lacks it.
-func (a *app) indexBytes(ctx context.Context, address string) int64 {
-	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
-	defer cancel()
-	v, _ := a.client.Ask(ctx, address, "INFO", "search")
-	search := member{info: resp.InfoFields(v.Str)}
-	return int64(search.number("search_used_memory_indexes"))
+// awaitedShard is a shard on its way to a group.
+type awaitedShard struct {
+	from     shard.GroupID
+	received kv.ShardSize
 }
 
-// transit describes the part of a group in the moves that are under way.
-type transit struct {
-	gives, awaits bool
-	// unserved estimates the bytes of its frozen and its half-received shards. No group tells the sizes of those.
-	unserved int64
-}
-
-// readTransit takes the transit from the INFO of the member that has told the sizes.
-func (g *groupSizes) readTransit(m member, indexBytes int64) {
-	memory := health.ReadInfo(m.info).Memory
-	unserved := memory.Used - memory.Scripts - indexBytes
-	for _, size := range g.shards {
-		unserved -= size.Whole
-	}
-	g.transit = transit{gives: m.number("migrations_outgoing") > 0, awaits: m.number("shards_awaited") > 0, unserved: max(unserved, 0)}
-}
-
-// frozenFor estimates the bytes of frozen shards that a group has yet to receive. It counts those for other receivers too.
-func frozenFor(to shard.GroupID, sizes map[shard.GroupID]*groupSizes) (bytes int64) {
-	own := sizes[to].transit
-	if !own.awaits {
-		return 0
-	}
-	for id, g := range sizes {
-		if id != to && g != nil && g.transit.gives {
-			bytes += g.transit.unserved
+// countFrozen adds each frozen shard to the shards of its source, unless it has arrived. A source keeps it until its whole move is over.
+func countFrozen(sizes map[shard.GroupID]*groupSizes) {
+	for _, g := range sizes {
+		if g == nil {
+			continue
+		}
+		for id, awaited := range g.awaited {
+			source := sizes[awaited.from]
+			if source == nil {
+				continue
+			}
+			if frozen, found := source.frozen[id]; found {
+				source.shards[id] = frozen
+			}
 		}
 	}
-	if !own.gives {
-		bytes -= own.unserved // that part takes its memory already
+}
+
+// warnOfUnknownSizes names the first shard that a change sends on while it comes from a group that tells no sizes. It returns
+// an error if there is one.
+func (a *app) warnOfUnknownSizes(sizes map[shard.GroupID]*groupSizes, before, after *shard.Config) error {
+	for id := range shard.ID(shard.Count) {
+		if before.Owner[id] == after.Owner[id] {
+			continue
+		}
+		if from := silentSource(sizes, id, before.Owner[id]); from != 0 {
+			a.Warnf("shard %d is still on its way from group %d, which does not tell its size", id, from)
+			return fmt.Errorf("nothing was changed, because shard %d may not fit into group %d: wait until it has arrived from group %d (--force overrides)", id, after.Owner[id], from)
+		}
 	}
-	return max(bytes, 0)
+	return nil
+}
+
+// silentSource follows the way of an awaited shard back from its owner. It returns the group without sizes at which that ends, or 0.
+func silentSource(sizes map[shard.GroupID]*groupSizes, id shard.ID, owner shard.GroupID) shard.GroupID {
+	g := sizes[owner]
+	for range len(sizes) { // the way of a shard that returns is a circle
+		if g == nil || g.holds(id) {
+			break
+		}
+		from := g.awaited[id].from
+		g = sizes[from]
+		if g == nil {
+			return from
+		}
+	}
+	return 0
 }
 
 // holders returns the group that has the keys of each shard. Until a move is over, that is not its owner.
@@ -117,7 +127,7 @@ func holders(sizes map[shard.GroupID]*groupSizes, c *shard.Config) [shard.Count]
 	return held
 }
 
-// holds reports whether the group serves keys of a shard. g may be nil.
+// holds reports whether the group has the keys of a shard. g may be nil.
 func (g *groupSizes) holds(id shard.ID) bool {
 	if g == nil {
 		return false
@@ -138,8 +148,7 @@ func arrivals(sizes map[shard.GroupID]*groupSizes, before, after *shard.Config) 
 	sums := map[shard.GroupID]*arrival{}
 	for _, m := range movesBetween(before, after) {
 		if sizes[m.From] != nil && sizes[m.To] != nil {
-			frozen := frozenFor(m.To, sizes)
-			sums[m.To] = &arrival{ShardSize: kv.ShardSize{Whole: frozen}, earlier: frozen, weighed: float64(frozen)}
+			sums[m.To] = &arrival{}
 		}
 	}
 	held := holders(sizes, before)
@@ -151,18 +160,25 @@ func arrivals(sizes map[shard.GroupID]*groupSizes, before, after *shard.Config) 
 		// A shard passes through its present owner, also if this change sends it on.
 		owner, next := before.Owner[id], after.Owner[id]
 		if sum := sums[owner]; sum != nil && owner != held[id] {
-			sum.add(source, id)
-			sum.earlier += source.shards[id].Whole
+			rest := sizes[owner].yetToReceive(id, source)
+			sum.add(rest, source)
+			sum.earlier += rest.Whole
 		}
 		if sum := sums[next]; sum != nil && next != owner && next != held[id] {
-			sum.add(source, id)
+			sum.add(sizes[next].yetToReceive(id, source), source)
 		}
 	}
 	return sums
 }
 
-func (a *arrival) add(source *groupSizes, id shard.ID) {
-	a.Whole += source.shards[id].Whole
-	a.Resident += source.shards[id].Resident
-	a.weighed += float64(source.shards[id].Whole) * source.heap.weight()
+// yetToReceive returns the size of a shard of a source, without the part that takes this group's memory already.
+func (g *groupSizes) yetToReceive(id shard.ID, source *groupSizes) kv.ShardSize {
+	size, received := source.shards[id], g.awaited[id].received
+	return kv.ShardSize{Whole: max(size.Whole-received.Whole, 0), Resident: max(size.Resident-received.Resident, 0)}
+}
+
+func (a *arrival) add(size kv.ShardSize, source *groupSizes) {
+	a.Whole += size.Whole
+	a.Resident += size.Resident
+	a.weighed += float64(size.Whole) * source.heap.weight()
 }

@@ -58,14 +58,35 @@ func TestAPlanCountsTheShardsOnTheirWay(t *testing.T) {
 
 func TestAPlanCountsTheRestOfAFrozenShard(t *testing.T) {
 	sizes := map[shard.GroupID]*groupSizes{1: sized(0, map[shard.ID]int64{1: 500}), 2: sized(800, nil)}
-	sizes[1].readTransit(answered("", "used_memory:1170 used_memory_scripts:30 migrations_outgoing:1"), 40)
-	sizes[2].readTransit(answered("", "used_memory:200 shards_awaited:1"), 0)
-	_, short := weigh(sizes, owned(2, 1), owned(2, 2))
+	sizes[1].frozen = sized(0, map[shard.ID]int64{0: 600, 2: 9000}).shards // shard 2 has arrived, and is empty now
+	sizes[2].awaited = map[shard.ID]awaitedShard{0: {from: 1, received: kv.ShardSize{Whole: 200, Resident: 200}}}
+	sizes[3] = sized(550, nil)
+	countFrozen(sizes)
+	_, short := weigh(sizes, owned(2, 1, 2), owned(2, 2, 2))
 	require.Equal(t, []shortage{{Group: 2, Bytes: 900, Earlier: 400, Lacking: kv.LimitForShards(100)}}, short)
 
-	sizes[2].readTransit(answered("", "used_memory:200"), 0)
+	_, short = weigh(sizes, owned(2, 1, 2), owned(3, 1, 3))
+	require.Equal(t, []shortage{{Group: 3, Bytes: 600, Lacking: kv.LimitForShards(50)}}, short, "the next group needs memory for all of it")
+
+	sizes[3].awaited = sizes[2].awaited
+	sizes[2].awaited = nil
 	_, short = weigh(sizes, owned(3, 1), owned(3, 2))
 	require.Empty(t, short, "it goes to another group")
+}
+
+func TestAPlanRefusesToSendOnAShardOfUnknownSize(t *testing.T) {
+	sizes := map[shard.GroupID]*groupSizes{1: nil, 2: sized(0, nil), 3: sized(0, nil)}
+	sizes[2].awaited = map[shard.ID]awaitedShard{0: {from: 1}}
+	var warnings strings.Builder
+	a := &app{Program: cli.Program{Err: &warnings}}
+	require.NoError(t, a.warnOfUnknownSizes(sizes, owned(2, 2), owned(2, 3)), "another shard")
+	require.ErrorContains(t, a.warnOfUnknownSizes(sizes, owned(2), owned(3)), "wait until it has arrived from group 1 (--force overrides)")
+	require.Contains(t, warnings.String(), "shard 0 is still on its way from group 1")
+
+	sizes[3].awaited = map[shard.ID]awaitedShard{0: {from: 2}}
+	require.Error(t, a.warnOfUnknownSizes(sizes, owned(3), owned(2)), "by way of another group")
+	sizes[1] = sized(0, nil)
+	require.NoError(t, a.warnOfUnknownSizes(sizes, owned(3), owned(2)), "an empty shard")
 }
 
 func TestAPlanChecksTheDiskOfEachMember(t *testing.T) {

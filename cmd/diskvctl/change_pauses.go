@@ -61,9 +61,10 @@ type groupSizes struct {
 	intake     kv.ShardIntake
 	ofNewGroup kv.ShardIntake // which takes over the settings of this one
 	disk       migrate.Disk
-	volatile   bool // it evicts only keys with deadlines
-	shards     map[shard.ID]contents
-	transit    transit
+	volatile   bool                  // it evicts only keys with deadlines
+	shards     map[shard.ID]contents // the served ones, and those of [countFrozen]
+	frozen     map[shard.ID]contents
+	awaited    map[shard.ID]awaitedShard
 	disks      []memberDisk
 	heap       heapUse
 }
@@ -109,13 +110,25 @@ func readSizes(rows []resp.Value) *groupSizes {
 		n := numbers(row)
 		return kv.ShardIntake{Batch: kv.ShardSize{Whole: n[0], Resident: n[1]}, Spare: kv.ShardSize{Whole: n[2], Resident: n[3]}, Evicts: n[4] != 0}
 	}
-	sizes := &groupSizes{intake: intake(rows[0]), ofNewGroup: intake(rows[1]), shards: map[shard.ID]contents{}}
+	sizes := &groupSizes{
+		intake: intake(rows[0]), ofNewGroup: intake(rows[1]),
+		shards: map[shard.ID]contents{}, frozen: map[shard.ID]contents{}, awaited: map[shard.ID]awaitedShard{},
+	}
 	first := numbers(rows[0])
 	sizes.disk = migrate.Disk{Known: first[5] != 0, Spare: first[6], Low: first[7] != 0}
 	sizes.volatile = first[8] != 0
 	for _, row := range rows[2:] {
 		n := numbers(row)
-		sizes.shards[shard.ID(n[0])] = contents{ShardSize: kv.ShardSize{Whole: n[1], Resident: n[2]}, keys: n[3], entries: n[4], expiring: n[5]}
+		id, frozen, from := shard.ID(n[0]), n[6] != 0, shard.GroupID(n[7])
+		c := contents{ShardSize: kv.ShardSize{Whole: n[1], Resident: n[2]}, keys: n[3], entries: n[4], expiring: n[5]}
+		switch {
+		case frozen:
+			sizes.frozen[id] = c
+		case from != 0:
+			sizes.awaited[id] = awaitedShard{from: from, received: c.ShardSize}
+		default:
+			sizes.shards[id] = c
+		}
 	}
 	return sizes
 }
@@ -127,6 +140,7 @@ func (a *app) sizesOf(ctx context.Context, groups []probedGroup, moves []move, b
 	for i, g := range groups {
 		all[g.id] = answers[i]
 	}
+	countFrozen(all)
 	for _, m := range moves {
 		if _, joined := before.Group(m.To); !joined && all[m.To] != nil && all[m.From] != nil {
 			all[m.To].inherit(all[m.From].ofNewGroup)

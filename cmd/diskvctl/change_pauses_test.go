@@ -211,6 +211,36 @@ func TestCallOffReturnsAFrozenShard(t *testing.T) {
 	})
 }
 
+func TestAPlanKnowsTheSizeOfAFrozenShard(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		masters := inproc.StartShardmasters(t, 1)
+		do := at(t, masters.Addrs...)
+		var groups []*inproc.Group
+		for id := range uint64(3) {
+			groups = append(groups, inproc.StartSharded(t, masters, id+1, 1))
+			succeeds(t, do("shard", "join", fmt.Sprint(id+1), groups[id].Addrs[0]))
+		}
+		one := groups[0]
+		succeeds(t, do("shard", "move", "3300", "1"))
+		one.Do(0, "SETRANGE", "b", "5000000", "x")
+		groups[1].Do(0, "CONFIG", "SET", "maxmemory", "3mb")
+		groups[2].Do(0, "CONFIG", "SET", "maxmemory", "3mb")
+		config := parse[changeJSON](t, do("shard", "move", "3300", "2", "--force", "--wait", "0", "--json")).Config
+		retried(t, `shard 3300 cannot move`, do, "status")
+		source := openClient(t, one)
+		require.Eventually(t, func() bool { // a question without an offer freezes the shard
+			_, err := source.Ask(t.Context(), one.Addrs[0], "DISKV.PULL", fmt.Sprint(config), "2", "", "1000", "0", "0", fmt.Sprint(int(release.Current)))
+			return err == nil
+		}, patience, 7*time.Millisecond)
+
+		require.Contains(t, do("shard", "move", "3300", "3", "--dry-run").stderr, "shard 3300 has 4882 KiB, and group 3 lacks")
+		fails(t, cli.ExitFailure, "shard 3300 does not fit into group 3", do("shard", "move", "3300", "3", "--wait", "0"))
+		one.Stop(0)
+		fails(t, cli.ExitFailure, "wait until it has arrived from group 1", do("shard", "move", "3300", "3", "--wait", "0"))
+	})
+}
+
 func TestChangeNamesALongPause(t *testing.T) {
 	var warnings strings.Builder
 	a := &app{Program: cli.Program{Err: &warnings}}

@@ -25,7 +25,12 @@ func sizeOf(d *keyspace.ShardData) Size {
 	if d == nil {
 		return Size{}
 	}
-	whole := d.Bytes + (keyspace.ItemMemory-keyspace.EntryOverhead)*int64(d.Items.Len()) + keyspace.DeadlineMemory*int64(d.Deadlines.Len())
+	return sizeWith(d, int64(d.Deadlines.Len()))
+}
+
+// sizeWith returns the size of a shard with a number of deadlines.
+func sizeWith(d *keyspace.ShardData, deadlines int64) Size {
+	whole := d.Bytes + (keyspace.ItemMemory-keyspace.EntryOverhead)*int64(d.Items.Len()) + keyspace.DeadlineMemory*deadlines
 	return Size{Whole: whole, Resident: whole - d.Spillable.Spared()}
 }
 
@@ -42,8 +47,11 @@ func (s *State) Sizes() iter.Seq2[shard.ID, Size] {
 
 // Elements returns the number of keys of a served shard, and estimates the entries of its collections from its first keys.
 func (s *State) Elements(id shard.ID, sample int) (keys, entries int64) {
+	return elementsOf(s.dataOf(id), sample)
+}
+
+func elementsOf(d *keyspace.ShardData, sample int) (keys, entries int64) {
 	const coldEntryBytes = 32 // a guess, because a stub does not count its entries
-	d := s.dataOf(id)
 	if d == nil {
 		return 0, 0
 	}

@@ -122,7 +122,8 @@ const (
 // shardSizes implements DISKV.SHARDSIZES. Its reply is a list of rows of numbers. The first has the group's [kv.ShardIntake]: the
 // two sizes of a batch, the two of the spare memory, and whether it evicts. It ends with the fields of its [migrate.Disk], and whether its
 // policy is a volatile one. The second has the intake of a new group with its settings. Each shard with keys follows, with its
-// two sizes, its keys, its entries, and its bytes with deadlines.
+// two sizes, its keys, its entries, and its bytes with deadlines. The row of a frozen shard goes on with 1, and that of an awaited
+// shard with 0 and its source. The sizes of an awaited shard are those of its received part.
 func shardSizes(c *Client, _ [][]byte) {
 	if !c.member.Router.View().Sharded() {
 		c.fail(errNotSharded)
@@ -146,6 +147,10 @@ func shardSizes(c *Client, _ [][]byte) {
 				keys, entries = store.ShardElements(id, sample)
 			}
 			rows = append(rows, []int64{int64(id), size.Whole, size.Resident, keys, entries, store.ShardExpiring(id, sample)})
+		}
+		for t := range store.ShardsInTransit(bytesPerSample) {
+			frozen := int64(boolInt(t.From == 0))
+			rows = append(rows, []int64{int64(t.Shard), t.Size.Whole, t.Size.Resident, t.Keys, t.Entries, t.Expiring, frozen, int64(t.From)})
 		}
 	})
 	if err != nil {
