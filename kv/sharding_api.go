@@ -195,6 +195,9 @@ func (s *Store) ShardsInTransit(bytesPerSample int64) iter.Seq[sharding.Transit]
 	return s.shards.InTransit(bytesPerSample)
 }
 
+// PartialShardBytes returns the size of the received parts of the shards that arrive now.
+func (s *Store) PartialShardBytes() int64 { return s.shards.PartialBytes() }
+
 // NextBatch returns the first shard and the size of the batch that [AppendFreeze] would freeze now, for some bytes.
 func (s *Store) NextBatch(of Departure, bytes int64) (first shard.ID, size ShardSize) {
 	return s.shards.NextBatch(of, bytes, s.level)

@@ -3,6 +3,7 @@ package node
 import (
 	"time"
 
+	"diskv/datadir"
 	"diskv/internal/release"
 	"diskv/internal/state/sizing"
 	"diskv/replica"
@@ -18,7 +19,11 @@ func (n *Node) followReserve(r *replica.Replica, now time.Duration) {
 		return
 	}
 	heap := HeapBytes(r)
-	n.reserve.Update(now, reserve.Facts{Data: heap + heldBytes(r), OnDisk: r.Machine().Memory() - heap, Resident: ResidentBytes(r), Saving: r.Saving(), Loading: r.Loading()})
+	facts := reserve.Facts{Data: heap + heldBytes(r), OnDisk: r.Machine().Memory() - heap, Resident: ResidentBytes(r), Saving: r.Saving(), Loading: r.Loading()}
+	if store, ok := r.Machine().(datadir.Store); ok {
+		facts.Partial = store.PartialShardBytes()
+	}
+	n.reserve.Update(now, facts)
 	if v := activeValues(r); v != nil {
 		v.LimitMemory(n.reserve.ValueRoom(sizing.Room(n.opts.MaxMemoryBytes, release.Current)))
 	}

@@ -64,3 +64,11 @@ func (in *incoming) describe(id shard.ID) Transit {
 	}
 	return t
 }
+
+// PartialBytes returns the size of the received parts of the shards that arrive now.
+func (s *State) PartialBytes() (bytes int64) {
+	for i := range s.incoming {
+		bytes += sizeOf(s.incoming[i].partial).Whole
+	}
+	return bytes
+}

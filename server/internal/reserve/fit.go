@@ -5,6 +5,10 @@ package reserve
 // its data, and reports a lower limit if it must.
 //
 // A measurement only ends the growth. It never falls below the present data, so it refuses no overwrite.
+//
+// It cannot end the growth of a large shard that arrives, because nobody serves that shard until it is whole. A lower limit would
+// end up below the data, and the group would refuse all writes. The chunks of the move also inflate the heap. So the limit
+// then falls only for a heap that is really tight, and the first measurement after the arrival lowers it further.
 type fit struct {
 	room int64 // 0: not known
 	last int64 // the previous measurement without old values; 0: none
@@ -40,8 +44,11 @@ func (f *fit) measure(limit int64, facts Facts, live, capacity int64, held bool)
 	if held {
 		return
 	}
-	// One collection may meet a large command.
-	if lower := max(room, f.last, present+present/stepShare); f.last != 0 && (f.room == 0 || lower < f.room-step) {
+	lower := max(room, f.last, present+present/stepShare) // one collection may meet a large command
+	if facts.Partial > step {
+		lower = max(lower, leaving(limit/tightKeptShare))
+	}
+	if f.last != 0 && (f.room == 0 || lower < f.room-step) {
 		f.room = lower
 	}
 	f.last = room

@@ -50,6 +50,7 @@ type Facts struct {
 	Data     int64 // logical size of the state in this process
 	OnDisk   int64 // the rest of its size, with values-on-disk
 	Resident int64 // the part of both that counts toward the data limit
+	Partial  int64 // the received part of the shards that arrive now
 	Saving   bool  // it writes a snapshot
 	Loading  bool  // it builds a state that Data does not count yet
 }

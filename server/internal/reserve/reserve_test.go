@@ -231,6 +231,24 @@ func TestHeavyDataGetsLessRoom(t *testing.T) {
 	require.Zero(t, m.DataRoom(), "the process has further members")
 }
 
+func TestALargeShardArrivesBelowTheLimit(t *testing.T) {
+	const tight = (capacity - limit/tightKeptShare - otherBytes) * 2 / 3
+	m := newMember(0)
+	for data := int64(400); data <= 544; data += 8 { // 529 MiB would leave the usual part of the heap free
+		m.Data = data * mib
+		m.Partial = m.Data
+		m.collect(32 + data*3/2)
+	}
+	require.InDelta(t, tight, m.DataRoom(), mib)
+
+	m.Partial = 0
+	m.collect(32 + 544*3/2)
+	require.InDelta(t, 552*mib, m.DataRoom(), mib, "the growth ends above the shard")
+	m.Partial = 100 * mib
+	m.collect(32 + 544*3/2)
+	require.InDelta(t, 552*mib, m.DataRoom(), mib, "another shard does not raise the limit")
+}
+
 func TestCachedValuesGiveWayOnce(t *testing.T) {
 	const room = 720 * mib
 	m := newMember(540)
