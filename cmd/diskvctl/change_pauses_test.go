@@ -290,6 +290,10 @@ func TestToolsWarnOfClusterClientsAtAGroupThatForwards(t *testing.T) {
 		require.Zero(t, warnings())
 		dialPlain(t, one.Addrs[0]).send("CLUSTER SLOTS")
 		require.GreaterOrEqual(t, warnings(), 2)
+		one.Do(0, "SETRANGE", "b", "5000000", "x")
+		one.Do(0, "CONFIG", "SET", "maxmemory", "3mb") // this fault takes the next step
+		retried(t, `(?m)^warning: .* get no MOVED.* option set forward no$`, do, "status")
+		one.Do(0, "CONFIG", "SET", "maxmemory", "0")
 		succeeds(t, ctl(t, "--addr", one.Addrs[0], "option", "set", "forward", "no"))
 		require.Zero(t, warnings())
 		require.Contains(t, one.Do(0, "INFO", "diskv"), "slot_map_asked:1", "for the groups that still forward")

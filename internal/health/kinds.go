@@ -95,7 +95,6 @@ var (
 	groupDetached = Kind{"group_detached", CheckMembers, Fault, Unavailable}
 	shardsMove    = Kind{"shards_move", CheckMembers, Note, Migrating}
 	shardMisfits  = Kind{"shard_misfits", CheckMemory, Fault, Degraded}
-	mapHidden     = Kind{"slot_map_hidden", CheckMembers, Warning, Healthy}
 	setupsDiffer  = Kind{"setups_differ", CheckMembers, Note, Healthy}
 	setupUnknown  = Kind{"setup_unknown", CheckMembers, Warning, Healthy}
 )
@@ -111,3 +110,6 @@ func (k Kind) worseIf(holds bool, c Condition) Kind {
 	}
 	return k
 }
+
+// MapHidden lasts until an option changes, so status shows that command also behind a more urgent finding.
+var MapHidden = Kind{"slot_map_hidden", CheckMembers, Warning, Healthy}

@@ -88,7 +88,7 @@ func (j *judge) shards() {
 	}
 	for m := range j.answering {
 		if m.Facts.Shards.HidesMap {
-			j.find(mapHidden, j.Name+" "+HiddenMap, ShowMap+":").Command = "diskvctl --addr " + input.ShellWord(m.Address) + " " + EndForwarding
+			j.find(MapHidden, j.Name+" "+HiddenMap, ShowMap+":").Command = "diskvctl --addr " + input.ShellWord(m.Address) + " " + EndForwarding
 			return
 		}
 	}
