@@ -214,13 +214,7 @@ func TestCallOffReturnsAFrozenShard(t *testing.T) {
 func TestAPlanKnowsTheSizeOfAFrozenShard(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
-		masters := inproc.StartShardmasters(t, 1)
-		do := at(t, masters.Addrs...)
-		var groups []*inproc.Group
-		for id := range uint64(3) {
-			groups = append(groups, inproc.StartSharded(t, masters, id+1, 1))
-			succeeds(t, do("shard", "join", fmt.Sprint(id+1), groups[id].Addrs[0]))
-		}
+		do, groups := threeGroups(t)
 		one := groups[0]
 		succeeds(t, do("shard", "move", "3300", "1"))
 		one.Do(0, "SETRANGE", "b", "5000000", "x")
@@ -238,6 +232,22 @@ func TestAPlanKnowsTheSizeOfAFrozenShard(t *testing.T) {
 		fails(t, cli.ExitFailure, "shard 3300 does not fit into group 3", do("shard", "move", "3300", "3", "--wait", "0"))
 		one.Stop(0)
 		fails(t, cli.ExitFailure, "wait until it has arrived from group 1", do("shard", "move", "3300", "3", "--wait", "0"))
+	})
+}
+
+func TestStatusNamesEachReceiverThatIsStuck(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		do, groups := threeGroups(t)
+		succeeds(t, do("shard", "move", "0-16383", "1"))
+		for i, key := range []string{"a", "b"} {
+			groups[0].Do(0, "SETRANGE", key, "5000000", "x")
+			groups[1+i].Do(0, "CONFIG", "SET", "maxmemory", "3mb")
+		}
+		require.Zero(t, do("shard", "move", "15495", "3", "--force", "--wait", "0").status)
+		retried(t, `group 3 lacks`, do, "status")
+		require.Zero(t, do("shard", "move", "3300", "2", "--force", "--wait", "0").status)
+		retried(t, `fault: shard 15495 cannot move, because group 3 lacks .*\nnext: shard 3300 cannot move, because group 2 lacks`, do, "status")
 	})
 }
 
@@ -311,4 +321,16 @@ func joinedGroups(t *testing.T) (do func(...string) outcome, one, two *inproc.Gr
 	succeeds(t, do("shard", "join", "1", one.Addrs[0]))
 	succeeds(t, do("shard", "join", "2", two.Addrs[0]))
 	return do, one, two
+}
+
+// threeGroups is [joinedGroups] for three groups.
+func threeGroups(t *testing.T) (do func(...string) outcome, groups []*inproc.Group) {
+	t.Helper()
+	masters := inproc.StartShardmasters(t, 1)
+	do = at(t, masters.Addrs...)
+	for id := range uint64(3) {
+		groups = append(groups, inproc.StartSharded(t, masters, id+1, 1))
+		succeeds(t, do("shard", "join", fmt.Sprint(id+1), groups[id].Addrs[0]))
+	}
+	return do, groups
 }

@@ -96,7 +96,7 @@ func (a *app) unsettled(ctx context.Context, num uint64, leaving shard.GroupID) 
 	return fmt.Sprintf("%d of %s settled; %s", settled, cli.Count(settled+len(waits), "group"), strings.Join(waits, ", "))
 }
 
-// lackOfSpace describes a move of a group that waits for memory or disk space, or returns "".
+// lackOfSpace describes the moves of a group that wait for memory or disk space, or returns "".
 func lackOfSpace(members []member) string {
 	for _, m := range members {
 		shards := health.ReadInfo(m.info).Shards
@@ -107,8 +107,12 @@ func lackOfSpace(members []member) string {
 			}
 			return text + ": " + remedy + ", or run diskvctl " + command
 		}
-		if stuck := shards.Stuck(); stuck != "" {
-			return stuck
+		var stuck []string
+		for _, misfit := range shards.Misfits {
+			stuck = append(stuck, misfit.String())
+		}
+		if len(stuck) > 0 {
+			return strings.Join(stuck, "; ")
 		}
 	}
 	return ""

@@ -8,10 +8,8 @@ import (
 
 // Shards describes the obstacles of a member of a sharded group.
 type Shards struct {
-	// A leader knows the shard that stays in its group, because its receiver lacks some bytes of memory for the rest of the move.
-	Misfit, MisfitGroup, Lacking int64
-	// LacksDisk means that those bytes are disk space.
-	LacksDisk bool
+	// Misfits has one shard for each receiver that holds up a move from the group. Only a leader knows them.
+	Misfits []Misfit
 	// Starved is the number of a leader's own group if frozen shards wait for its memory, or else 0.
 	Starved int64
 	// StarvedOfDisk means that they wait for its disk space.
@@ -28,9 +26,9 @@ const (
 )
 
 func (r *reader) shards() Shards {
-	s := Shards{
-		Misfit: r.number("misfit_shard"), MisfitGroup: r.number("misfit_group"), Lacking: r.number("misfit_lacking_bytes"),
-		LacksDisk: r.flag("misfit_lacks_disk"), HidesMap: r.flag("forwarding_hides_slot_map"),
+	s := Shards{HidesMap: r.flag("forwarding_hides_slot_map")}
+	for m := r.misfit(0); m.Lacking > 0; m = r.misfit(len(s.Misfits)) {
+		s.Misfits = append(s.Misfits, m)
 	}
 	if r.flag("frozen_shards_lack_memory") {
 		s.Starved = r.number("group")
@@ -39,20 +37,31 @@ func (r *reader) shards() Shards {
 	return s
 }
 
-// Stuck describes the misfit, or returns "".
-func (s *Shards) Stuck() string {
-	if s.Lacking == 0 {
-		return ""
-	}
-	return fmt.Sprintf("shard %d cannot move, because group %d lacks %s of %s for the move", s.Misfit, s.MisfitGroup, Size(s.Lacking), resource(s.LacksDisk))
+// Misfit is a shard that stays in its group, because its receiver lacks some bytes for the rest of the move.
+type Misfit struct {
+	Shard, Group, Lacking int64
+	OfDisk                bool // the bytes are disk space, and not memory
 }
 
-// remedy returns the next step for the misfit.
-func (s *Shards) remedy() string {
-	if s.LacksDisk {
-		return fmt.Sprintf("Free some space on the disks of group %d, enlarge them, or delete keys in the moving shards.", s.MisfitGroup)
+// misfit reads a misfit by its index. The fields begin with misfit_, misfit1_, misfit2_ and so on.
+func (r *reader) misfit(i int) Misfit {
+	prefix := "misfit_"
+	if i > 0 {
+		prefix = fmt.Sprintf("misfit%d_", i)
 	}
-	return fmt.Sprintf("Raise the maxmemory or --max-memory of group %d, or delete keys there or in the moving shards.", s.MisfitGroup)
+	return Misfit{Shard: r.number(prefix + "shard"), Group: r.number(prefix + "group"), Lacking: r.number(prefix + "lacking_bytes"), OfDisk: r.flag(prefix + "lacks_disk")}
+}
+
+func (m Misfit) String() string {
+	return fmt.Sprintf("shard %d cannot move, because group %d lacks %s of %s for the move", m.Shard, m.Group, Size(m.Lacking), resource(m.OfDisk))
+}
+
+// remedy returns the next step.
+func (m Misfit) remedy() string {
+	if m.OfDisk {
+		return fmt.Sprintf("Free some space on the disks of group %d, enlarge them, or delete keys in the moving shards.", m.Group)
+	}
+	return fmt.Sprintf("Raise the maxmemory or --max-memory of group %d, or delete keys there or in the moving shards.", m.Group)
 }
 
 func resource(disk bool) string {
@@ -73,8 +82,8 @@ func (s *Shards) Starving() (text, command string) {
 // shards finds the obstacles of a resharding.
 func (j *judge) shards() {
 	for m := range j.answering {
-		if s := &m.Facts.Shards; s.Lacking > 0 {
-			j.find(shardMisfits, s.Stuck()+"; "+j.Name+" still serves it", s.remedy())
+		for _, misfit := range m.Facts.Shards.Misfits {
+			j.find(shardMisfits, misfit.String()+"; "+j.Name+" still serves it", misfit.remedy())
 		}
 		if text, command := m.Facts.Shards.Starving(); text != "" {
 			// The text has the command, because status shows only the remedy of the full memory.

@@ -243,8 +243,8 @@ func (l *Loop) Mover() *migrate.Mover {
 	return l.mover.mover
 }
 
-// Misfit returns the shard that waits for the memory of its target, if this member leads.
-func (l *Loop) Misfit() migrate.Misfit { return l.mover.mover.Misfit() }
+// Misfits returns the shards that wait for the memory of their targets, if this member leads.
+func (l *Loop) Misfits() []migrate.Misfit { return l.mover.mover.Misfits() }
 
 // Disk returns the disk space that bounds arriving shards.
 func (l *Loop) Disk() migrate.Disk { return l.mover.disk }

@@ -52,7 +52,7 @@ type Status struct {
 	// Details of these numbers; read-only.
 	Moves     kv.Migration // in a key/value group
 	Waiting   []int64      // bytes that each of Moves.Outgoing has yet to freeze
-	Misfit    migrate.Misfit
+	Misfits   []migrate.Misfit
 	Starved   bool              // frozen shards wait for the memory of this group
 	Standings []master.Standing // in a shardmaster
 	Newest    *shard.Config     // nil: no configs
@@ -179,7 +179,7 @@ func (n *Node) Status() (Status, error) {
 			s.describeConfigs(ConfigsOf(r))
 		} else {
 			s.describeStore(StoreOf(r), &n.shardCounts)
-			s.Misfit = n.Loop().Misfit()
+			s.Misfits = n.Loop().Misfits()
 			s.Starved = n.Loop().Starved()
 			s.Deletions = recentDeletions(StoreOf(r).Deletions(), &s.Status, time.Now())
 			s.Undos = StoreOf(r).Undos()

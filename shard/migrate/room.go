@@ -1,11 +1,14 @@
 package migrate
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
+	"diskv/internal/anysort"
 	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/shard"
@@ -33,19 +36,23 @@ func (m Misfit) String() string {
 		m.Shard, m.To, (m.Lacking+mebibyte-1)/mebibyte)
 }
 
-// Misfit returns the first shard that waits for the memory of its target.
-func (m *Mover) Misfit() Misfit {
-	if i := slices.IndexFunc(m.freezes, func(f *freeze) bool { return f.misfit.Lacking > 0 }); i >= 0 {
-		return m.freezes[i].misfit
+// Misfits returns the first shard that waits for each target without enough memory or disk space, by the numbers of the targets.
+func (m *Mover) Misfits() (all []Misfit) {
+	for _, f := range m.freezes {
+		if f.misfit.Lacking > 0 {
+			all = append(all, f.misfit)
+		}
 	}
-	return Misfit{}
+	anysort.Stable(all, func(a, b Misfit) int { return cmp.Compare(a.To, b.To) })
+	return all
 }
 
 func (m *Mover) misfitProblem() string {
-	if misfit := m.Misfit(); misfit.Lacking > 0 {
-		return misfit.String()
+	var texts []string
+	for _, misfit := range m.Misfits() {
+		texts = append(texts, misfit.String())
 	}
-	return ""
+	return strings.Join(texts, "; ")
 }
 
 // MeasureShards lets the mover offer the free memory of a store to its sources, and heed the offers of its targets. room

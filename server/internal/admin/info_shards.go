@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"fmt"
 	"strings"
 	"time"
 
@@ -12,11 +13,15 @@ const slotMapMemory = 7 * 24 * time.Hour
 
 // infoObstacles writes the fields about the obstacles of a resharding, if there are any.
 func (s *Service) infoObstacles(w *strings.Builder, st *node.Status) {
-	if m := st.Misfit; m.Lacking > 0 {
-		field(w, "misfit_shard", m.Shard)
-		field(w, "misfit_group", m.To)
-		field(w, "misfit_lacking_bytes", m.Lacking)
-		field(w, "misfit_lacks_disk", boolInt(m.OfDisk))
+	for i, m := range st.Misfits {
+		prefix := "misfit_"
+		if i > 0 {
+			prefix = fmt.Sprintf("misfit%d_", i)
+		}
+		field(w, prefix+"shard", m.Shard)
+		field(w, prefix+"group", m.To)
+		field(w, prefix+"lacking_bytes", m.Lacking)
+		field(w, prefix+"lacks_disk", boolInt(m.OfDisk))
 	}
 	if st.Starved {
 		field(w, "frozen_shards_lack_memory", 1)
