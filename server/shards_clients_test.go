@@ -155,6 +155,30 @@ func TestTheSlotMapStaysSmallDuringAMove(t *testing.T) {
 	})
 }
 
+func TestAForwardingLeaderWaitsOnceForAStalledMove(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		c := startCluster(t, 2, func(o *server.Options) { o.Forward = true })
+		c.change("MOVE 0-8191 1")
+		c.change("MOVE 8192-16383 2")
+		c.settle()
+		moving, own := tagIn(100, 199), tagIn(9000, 9999)
+		c.groups[0].stop(0)
+		c.change("MOVE 100-199 2")
+		c.groups[1].awaitInfo(0, "shards_awaited:100")
+
+		began := time.Now()
+		replies := c.groups[1].dial(0).pipeline("GET "+moving, "EXISTS "+own, "GET "+moving, "INCR "+own)
+		require.Equal(t, "0", replies[1])
+		for _, i := range []int{0, 2, 3} {
+			require.Contains(t, replies[i], "-TRYAGAIN")
+		}
+		if !bubble.Real {
+			require.InDelta(t, 8, time.Since(began).Seconds(), 0.5)
+		}
+	})
+}
+
 func TestAShortMoveFailsNoCommandOfAnotherShard(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {

@@ -119,7 +119,8 @@ func (e *executor) newBlockingCall(req *command.Request) *blockingCall {
 func (b *blockingCall) run() (reply []byte, refusal string) {
 	for b.ctx.Err() == nil {
 		b.Deadline = b.nextDeadline()
-		switch d := b.executor.awaitShard(b.Prepared); {
+		d := b.executor.awaitShard(b.Prepared, b.executor.outlastsMoves() || b.executor.session.Forwards())
+		switch {
 		case b.waitsHere(d):
 			reply, refusal = b.waitHere()
 		case !b.executor.forwardsTo(d):

@@ -142,7 +142,7 @@ func (p *Pipeline) handle(cmd *command.Command, passed obstacle) {
 func (e *executor) execute(req *command.Request, passed obstacle) {
 	var d route.Destination
 	if passed == shardArriving {
-		d = e.awaitShard(&req.Prepared)
+		d = e.awaitShard(&req.Prepared, e.outlastsMoves())
 	} else {
 		d = e.member.Router.View().Locate(&req.Prepared)
 	}

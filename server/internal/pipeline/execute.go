@@ -56,19 +56,25 @@ func (e *executor) queuesAtReplica(req *command.Request, d route.Destination) bo
 	return d.Reading && s.State.ReadOnly && !req.Write && !s.Native && !s.Forwarded
 }
 
-// clientShardWait is the longest time that a cluster client waits for a moving shard. TRYAGAIN would also fail the later writes of all
+// clientShardWait is the longest time that a client waits for a moving shard. TRYAGAIN would also fail the later writes of all
 // callers that share its connection.
 const clientShardWait = 8 * time.Second
 
 // awaitShard returns the destination of a command, once its shard has arrived. A pipeline that has given up waits no second time.
-func (e *executor) awaitShard(p *kv.Prepared) route.Destination {
+// The wait is short for a command that is repeated afterwards.
+func (e *executor) awaitShard(p *kv.Prepared, repeated bool) route.Destination {
 	switch {
 	case e.replies.halt.refusal != "" && !e.replies.halt.ofMessages:
 		return e.member.Router.View().Locate(p)
-	case e.session.Forwarded || e.session.Native || e.session.Forwards(): // they repeat the command by themselves
+	case repeated:
 		return e.member.Router.Await(p)
 	}
 	return e.member.Router.AwaitFor(p, clientShardWait)
+}
+
+// outlastsMoves reports whether the client is a member, a proxy or the Go client. Their commands are repeated while a shard moves.
+func (e *executor) outlastsMoves() bool {
+	return e.session.Forwarded || e.session.Native || e.session.Relay
 }
 
 // readsStale reports whether a follower answers a request without asking the leader.
@@ -96,7 +102,8 @@ func (e *executor) elsewhere(req *command.Request, d route.Destination) {
 			return
 		}
 	}
-	if e.forwardsTo(d) {
+	waitedInVain := d.Arriving && !e.outlastsMoves() // the router would wait anew
+	if e.forwardsTo(d) && !waitedInVain {
 		e.enqueue(req, forwards)
 		return
 	}
