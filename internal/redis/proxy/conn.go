@@ -118,6 +118,7 @@ func (c *Conn) answer(reply []byte) {
 	}
 	monitors := first.name == "monitor" && !c.state.tx.open && !isError(reply)
 	c.send(reply)
+	c.noteJob(first, reply)
 	if first.write {
 		first.replyBytes = max(first.replyBytes, len(reply))
 	}
@@ -202,7 +203,7 @@ func (c *Conn) endsNow() bool {
 		endsBlock := first.traits.Blocks && (c.inputEnded || c.mayEndWait(first))
 		return !c.state.tx.open && (endsBlock || endsWait)
 	}
-	return c.inputEnded || !c.reader.Partial() && !c.state.tx.open
+	return c.inputEnded || !c.reader.Partial() && !c.state.tx.open && c.mayEndIdle()
 }
 
 // close ends the connection after the output so far. Only the operations that may yet be executed stay, to be revoked.

@@ -70,17 +70,18 @@ type Counts struct {
 // shared is all that the connections of a proxy have in common.
 type shared struct {
 	Options
-	now       time.Duration
-	conns     []*Conn // the oldest first
-	logins    logins
-	members   Members
-	sessions  sessions
-	memory    memory
-	counts    Counts
-	draining  bool
-	lastRound time.Duration // while draining, the time after which no round begins
-	lastWait  time.Duration // while draining, the time at which a WAIT ends
-	lastPop   time.Duration // and that for a blocking write without a number
+	now         time.Duration
+	conns       []*Conn // the oldest first
+	logins      logins
+	members     Members
+	sessions    sessions
+	memory      memory
+	counts      Counts
+	draining    bool
+	lastRound   time.Duration // while draining, the time after which no round begins
+	lastWait    time.Duration // while draining, the time at which a WAIT ends
+	lastPop     time.Duration // and that for a blocking write without a number
+	recordUntil time.Duration // see recordTime
 	// loginOptional means that the last connection without a login was served.
 	loginOptional bool
 	changed       []*Conn

@@ -3,6 +3,8 @@ package proxy
 import (
 	"slices"
 	"time"
+
+	"diskv/internal/redis/resp"
 )
 
 // A stopping proxy ends blocked commands, but the group may have executed one whose reply is on its way. Only a numbered pop can
@@ -21,10 +23,28 @@ func (s *shared) mayEndWait(cmd *command) bool {
 	case !cmd.write || !cmd.mayHaveRun():
 		return true
 	case cmd.session != nil:
-		return slices.ContainsFunc(refundedWaits, func(name string) bool { return isNamed(cmd.args, name) })
+		return cmd.isBlockingPop()
 	}
 	return s.now >= s.lastPop
 }
+
+func (c *command) isBlockingPop() bool {
+	return c.traits.Blocks && slices.ContainsFunc(refundedWaits, func(name string) bool { return isNamed(c.args, name) })
+}
+
+// recordTime is the time for which a stopping proxy keeps idle connections after it has delivered a job. Celery records each task
+// through another connection, and drops the task if that fails.
+const recordTime = 500 * time.Millisecond
+
+// noteJob begins that time if a reply has a job.
+func (s *shared) noteJob(cmd *command, reply []byte) {
+	if cmd.isBlockingPop() && resp.Kind(reply[0]) == resp.KindArray && !isNull(reply) {
+		s.recordUntil = s.now + recordTime
+	}
+}
+
+// mayEndIdle reports whether a stopping proxy may close a connection without a command.
+func (s *shared) mayEndIdle() bool { return s.now >= min(s.recordUntil, s.lastRound) }
 
 // revokeWait begins the revocation of a numbered blocking command that keeps a stopping proxy.
 func (c *Conn) revokeWait() {

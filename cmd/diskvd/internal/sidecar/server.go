@@ -121,7 +121,8 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 			stopping, deadline = nil, time.After(s.opts.ShutdownTimeout)
 		case <-deadline:
 			status := s.status()
-			s.opts.Logger.Warn("some commands have not finished within --shutdown-timeout", "connections", status.Open+status.Settling)
+			s.opts.Logger.Warn("some commands have not finished within --shutdown-timeout: the jobs of their pops are lost unless a member answers now",
+				"connections", status.Open+status.Settling)
 			s.abort()
 			end = time.After(abortTime)
 		case <-end:

@@ -36,6 +36,24 @@ func TestAStoppingProxyDeliversTheJobsThatCannotReturn(t *testing.T) {
 	}
 }
 
+func TestAStoppingProxyLetsAWorkerRecordItsLastJob(t *testing.T) {
+	scenario(t, 1, func(r *rig, admin *app) {
+		admin.check("RPUSH q a b", ":2")
+		worker, pooled := r.connect(), r.connect()
+		pooled.check("PING", "+PONG")
+		worker.check("BRPOP q 1", "*2 $1 q $1 b")
+		r.stop()
+		time.Sleep(100 * time.Millisecond)
+		pooled.check("HSET unacked tag b", ":1")
+		worker.send("BRPOP q 1")
+		worker.expect(1, "EOF")
+		pooled.expect(1, "EOF")
+		require.NoError(r.t, <-r.ended)
+		require.NotContains(r.t, r.log.String(), "--shutdown-timeout")
+		admin.check("LRANGE q 0 -1", "*1 $1 a")
+	})
+}
+
 func TestAStoppingProxyGivesAnUnprotectedPopTimeForItsReply(t *testing.T) {
 	scenario(t, 1, func(r *rig, admin *app) {
 		worker, idle := r.connect(), r.connect()
