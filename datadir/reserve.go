@@ -30,6 +30,8 @@ const (
 	mostForLog = 256 << 20
 	// cushionShare is the divisor of --min-free-bytes for the size of the cushion.
 	cushionShare = 16
+	// mostCushion bounds it, because neither a measurement of the disk nor a stop can pass its writing.
+	mostCushion = 64 << 20
 	// leastReserve is the smallest useful size of a part, and of a directory that gets one.
 	leastReserve = 1 << 20
 	// tightDisk is the free space below which a start takes the base before the member measures its disk.
@@ -58,7 +60,7 @@ func (f *reserveFile) extendLoan() { f.lentUntil.Store(time.Now().Add(loanTime).
 
 // next returns the parts for some free bytes beside the present ones. least is --min-free-bytes, and data the size of the directory.
 func (r reserve) next(free, least, data int64) reserve {
-	start, cushion := min(mostForStart, least/startShare), least/cushionShare
+	start, cushion := min(mostForStart, least/startShare), min(mostCushion, least/cushionShare)
 	room, before := free+r.base, r.base
 	switch {
 	case start < leastReserve:

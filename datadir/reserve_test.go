@@ -115,3 +115,8 @@ func TestTheReserveDoesNotGrowByAnOutdatedMeasurement(t *testing.T) {
 	require.NoError(t, err)
 	require.EqualValues(t, 8*mib, file.Size())
 }
+
+func TestAHugeThresholdGetsNoHugeCushion(t *testing.T) {
+	const least = 100 << 30
+	require.EqualValues(t, mostCushion, reserve{}.next(least/2, least, 1<<30).cushion)
+}
