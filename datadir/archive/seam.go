@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 	"slices"
 
 	"diskv/replica"
@@ -30,6 +31,9 @@ const (
 )
 
 func (s seam) needsSnapshot() bool { return s == unchecked || s == diverged }
+
+// adoptionTime is the time in which a new leader may still have to apply slots that its predecessor has archived.
+const adoptionTime = 5 * time.Second
 
 // adopt compares the head with the member's log, and releases the entries that others have
 // archived. It reports whether the head is ahead of the member.
@@ -61,7 +65,7 @@ func (w *Writer) adopt(ctx context.Context, id ID, head replica.Position) (ahead
 		w.upkeep.hasten() // other objects may be gone too
 	}
 	w.head, ahead = head, head.Slot > b.last()
-	if w.seam == foreign || ahead && w.role == leading {
+	if w.seam == foreign || ahead && w.role == leading && time.Since(w.roleAt) >= adoptionTime {
 		return ahead, fmt.Errorf("%v has a slot %d that this member has not applied: if that lasts, a copy of this group wrote it: give another --archive",
 			w.o.Store.Sub(id.String()), head.Slot)
 	}

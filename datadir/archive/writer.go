@@ -73,6 +73,7 @@ type Writer struct {
 	members   int
 	level     release.Level
 	role      role
+	roleAt    time.Time // of its last change
 	keys      envelope.PublicKeys
 	backlog   backlog
 	unflushed int64 // bytes added since the last early flush
@@ -186,6 +187,7 @@ func (w *Writer) Follow(r *replica.Replica) {
 	}
 	if now != w.role {
 		w.role = now
+		w.roleAt = time.Now()
 		w.upkeep = upkeep{}
 		w.tendErr = nil
 		w.readAt = time.Time{}

@@ -131,6 +131,20 @@ func TestOtherGroupsAtOneLocation(t *testing.T) {
 	foreign.covers(1, 3)
 }
 
+func TestANewLeaderMayLagBehindTheArchive(t *testing.T) {
+	r, restarted := newRig(t), newRig(t)
+	restarted.store = r.store
+	former := r.writer(leading)
+	r.choose(3)
+	r.work(former)
+	w := restarted.writer(leading)
+	restarted.choose(2)
+	w.roleAt = time.Now().Add(time.Hour)
+	require.NoError(t, w.flush(t.Context()))
+	w.roleAt = time.Now().Add(-adoptionTime)
+	require.ErrorContains(t, w.flush(t.Context()), "has not applied")
+}
+
 func TestRetention(t *testing.T) {
 	r := newRig(t)
 	w := r.writer(leading)
