@@ -12,7 +12,7 @@ type reportSlow struct {
 	Seconds float64 `json:"seconds"`
 	Command string  `json:"command"`
 	Stage   string  `json:"stage"`            // the slowest one
-	Others  int     `json:"others,omitempty"` // further commands of its pipeline that the slow log still has
+	Others  int     `json:"others,omitempty"` // further commands of its pipeline or script that the slow log still has
 	// Only visitors with the rights see these two.
 	Arguments string `json:"arguments,omitempty"`
 	Client    string `json:"client,omitempty"`

@@ -154,7 +154,7 @@ function slow(c) {
   return [table([
     timeColumn(s => s.time * 1000),
     ['at', 'wide', s => s.member], ['duration', 'num', s => seconds(s.seconds)], ['slowest stage', 'apart', s => s.stage],
-    ['command', 'long', s => [h('code', '', s.command + ' ' + (s.arguments || '')), s.others && h('span', 'muted', ' and ' + whole(s.others) + ' more in its pipeline')]], c.rights.arguments && ['client', 'wide', s => s.client],
+    ['command', 'long', s => [h('code', '', s.command + ' ' + (s.arguments || '')), s.others && h('span', 'muted', ' and ' + whole(s.others) + ' more in its pipeline or script')]], c.rights.arguments && ['client', 'wide', s => s.client],
   ], c.slow), privacy(c, c.rights.arguments, 'Arguments', '+slowlog|get')];
 }
 
