@@ -1,6 +1,7 @@
 package route
 
 import (
+	"bytes"
 	"errors"
 	"slices"
 	"strings"
@@ -147,6 +148,7 @@ const maxIdleForwardLinks = 512
 //  3. An error states that the command was executed, was not executed, or has an unknown outcome.
 type delivery struct {
 	router *Router
+	begun  time.Time     // of the wait for the next answer
 	until  time.Time     // deadline; every answer extends it
 	pause  time.Duration // before the next attempt
 	hint   string        // address in the last MOVED
@@ -168,8 +170,21 @@ const (
 // progress extends the deadline. A member may take one request timeout to report an
 // unknown outcome, and the next leader may take another.
 func (d *delivery) progress() {
-	d.until = time.Now().Add(2 * d.router.opts.Replica.RequestTimeout)
+	d.begun = time.Now()
+	d.until = d.begun.Add(2 * d.router.opts.Replica.RequestTimeout)
 	d.pause, d.hops = firstPause, 0
+}
+
+// moveWait is the longest time that forwarded commands wait for a moving shard, like those of a cluster client.
+const moveWait = 8 * time.Second
+
+// outwaited reports whether a reply is the last refusal for a moving shard. The other member waits again in each attempt. If
+// the deadline cut one short, its writes would have an unknown result, and the later writes of their pipeline would overtake them.
+func (d *delivery) outwaited(v resp.Value) bool {
+	if !bytes.HasSuffix(v.Str, []byte(onItsWay)) {
+		return false
+	}
+	return time.Since(d.begun) > moveWait-shardWait || time.Until(d.until) < 2*shardWait
 }
 
 // next returns the final answers of at least the first command, or begins its long reply.
@@ -369,7 +384,7 @@ func (d *delivery) judge(cmd *forwardedCommand, v resp.Value, overtaken bool) (a
 		return v, !cmd.unsure
 	case verdict.Again:
 		// A repetition would only add to an overload.
-		return v, !cmd.unsure && string(v.Str) == Overloaded
+		return v, !cmd.unsure && (string(v.Str) == Overloaded || d.outwaited(v))
 	case verdict.Elsewhere:
 		d.hint, _ = movedTo(resp.ErrorReply(v.Str))
 	case verdict.Unknown:
