@@ -54,6 +54,9 @@ func (m *Member) topologyWith(health func(shard.GroupID) route.GroupHealth) *Top
 	t := &Topology{config: cmp.Or(v.Placed, &shard.Config{}), leaders: make(map[shard.GroupID]int), rosters: make(map[shard.GroupID][]string)}
 	t.epoch, t.store, t.Clustered = t.config.Num, m.storeID(), m.Clustered()
 	t.group, t.index, t.address = m.group(), m.opts.Index, cmp.Or(m.router.PeerAddr(m.self()), m.router.Addr())
+	if v.Sharded() {
+		t.config = closeGaps(t.config, own.ID, v.Awaits)
+	}
 	if v.Plain() {
 		t.config.Groups = []shard.Group{own}
 		for i := 0; v.HadLeader && i < shard.Count; i++ {
