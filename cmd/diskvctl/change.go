@@ -111,10 +111,11 @@ func (ch *change) run(ctx context.Context) error {
 			return err
 		}
 		out := changeJSON{Before: before.Num, Config: after.Num, DryRun: ch.dryRun, Moves: movesBetween(before, after)}
-		if err := ch.warn(request, &out, before, after); err != nil {
-			return err
-		}
+		refusal := ch.warn(request, &out, before, after)
 		out.Stuck = ch.warnOfStuckMove(ctx, before)
+		if refusal != nil {
+			return refusal
+		}
 		if after.Num == before.Num {
 			ch.apply = func(context.Context, *client.Shardmaster) (uint64, error) { return before.Num, nil }
 		}
