@@ -70,6 +70,58 @@ func TestUndoHoldsBackNoKeyForAnOriginThatHasLostNothing(t *testing.T) {
 	}
 }
 
+func TestUndoKeepsACopyWhoseOriginALaterWriteHasTaken(t *testing.T) {
+	t.Parallel()
+	for _, since := range []string{
+		"DEL a", "DEL a;RPUSH a new", "MULTI;DEL a;RPUSH a new;EXEC", "SET a new", "LTRIM a 1 0",
+		"RPUSH c new;RENAME c a", "RPUSH c new;COPY c a REPLACE", "RENAME a c;DEL c",
+	} {
+		for _, mistake := range []string{"COPY a b", "COPY a t;RENAME t b", "RPUSH a more;COPY a b"} {
+			bubble.Test(t, func(t *testing.T) {
+				s := newScene(t)
+				s.send("RPUSH a gold")
+				selection := s.mistake(strings.Split(mistake, ";")...)
+				s.send(strings.Split(since, ";")...)
+				for _, flags := range [][]string{{"--yes"}, {"--yes", "--partial"}, {"--yes", "--merge"}, {"--yes", "--key", "b", "--key", "t"}} {
+					got := s.undo(selection, flags...)
+					require.Equal(t, exitDifferent, got.status, "%s, then %s", mistake, since)
+					require.Regexp(t, `"b": it may have the only copy .* key "a".*--overwrite`, got.stdout)
+					s.expect("gold", "LINDEX", "b", "0")
+				}
+				s.undo(selection, "--overwrite", "--partial", "--yes")
+				s.expect("0", "EXISTS", "b")
+			})
+		}
+	}
+}
+
+func TestUndoDeletesACopyWhoseOriginHasMovedOnOrReturned(t *testing.T) {
+	t.Parallel()
+	copied := func(t *testing.T) (*scene, []string) {
+		s := newScene(t)
+		s.send("RPUSH a gold")
+		return s, s.mistake("COPY a b")
+	}
+	for _, since := range []string{"LPOP a", "RPUSH a new;LPOP a", "LSET a 0 new", "DEL a;RPUSH a gold new"} {
+		bubble.Test(t, func(t *testing.T) {
+			s, selection := copied(t)
+			s.send(strings.Split(since, ";")...)
+			s.undone(undo.Report{Deleted: 1}, selection)
+		})
+	}
+	bubble.Test(t, func(t *testing.T) {
+		s, selection := copied(t)
+		s.undone(undo.Report{Restored: 1}, s.mistake("DEL a"))
+		s.send("LPOP a")
+		s.undone(undo.Report{Deleted: 1}, selection)
+	})
+	bubble.Test(t, func(t *testing.T) {
+		s, selection := copied(t)
+		s.send("DEL a")
+		s.undone(undo.Report{Restored: 1, Deleted: 1}, selection[:2])
+	})
+}
+
 func TestUndoReturnsAQueueUnderOneName(t *testing.T) {
 	t.Parallel()
 	flushed := func(t *testing.T) (*scene, []string) {

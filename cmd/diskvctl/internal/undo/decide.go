@@ -22,6 +22,9 @@ const (
 
 // sift reports the entries that need no write, and returns the others in the memory of its argument.
 func (u *Undo) sift(entries []*entry) ([]*entry, error) {
+	if err := u.plan.followTakings(); err != nil {
+		return nil, err
+	}
 	pending := entries[:0]
 	for run := range runs(entries) {
 		var kept []*entry

@@ -29,6 +29,9 @@ type derivations struct {
 	unselected map[keyName]*entry
 	// ofUnselected has the keys that may have the lost values of those. It is nil before the plan.
 	ofUnselected *descent
+	// taken has the origins that have lost their values after the selected writes, and ofTaken the keys that may have those.
+	taken   map[keyName]*takenOrigin
+	ofTaken *descent
 }
 
 func hashName(name []byte) uint64 { return maphash.Bytes(contentSeed, name) }
@@ -40,6 +43,7 @@ func (d *derivations) add(f *flow) {
 	if d.byName == nil {
 		d.byName = map[uint64][]*flow{}
 		d.unselected = map[keyName]*entry{}
+		d.taken = map[keyName]*takenOrigin{}
 	}
 	slices.Sort(f.names)
 	for _, name := range slices.Compact(f.names) {
@@ -58,13 +62,9 @@ func (d *derivations) note(v *visit, changed []*entry) {
 		return
 	}
 	at := targets[0].selected.moment
-	_, commands, ok := kv.ReadTransaction(v.Args())
-	if !ok {
-		commands = [][][]byte{v.Args()}
-	}
 	var named map[string][]*entry
 	script := &flow{at: at, targets: targets, scripted: true}
-	for _, args := range commands {
+	for _, args := range v.commands() {
 		if isScript(args) {
 			script.names = append(script.names, namesInScript(args)...)
 			continue
@@ -180,9 +180,13 @@ func (f *flow) carriesLoss(source *entry) bool {
 	if source.selected == nil || source.selected.before(f.at) {
 		return false
 	}
+	return !f.transfers(source)
+}
+
+// transfers reports whether the flow is a script that has only changed a number or added elements in a key.
+func (f *flow) transfers(source *entry) bool {
 	unselected := source.first == nil
-	transfers := f.scripted && source.isRecounted() && (unselected || slices.Contains(f.targets, source))
-	return !transfers
+	return f.scripted && source.isRecounted() && (unselected || slices.Contains(f.targets, source))
 }
 
 // isRecounted reports whether the selected writes have left the key with all its elements, or with another number.
@@ -240,6 +244,12 @@ func (d *descent) follow(origin *entry) error {
 	if err != nil {
 		return origin.unreadable(err)
 	}
+	d.followFlows(origin, flows)
+	return nil
+}
+
+// followFlows adds the keys to which some flows may have carried the value of an origin.
+func (d *descent) followFlows(origin *entry, flows []*flow) {
 	var open []*flow
 	reach := func(f *flow, by map[*flow][]*entry, e *entry) {
 		if len(d.origins[f])+len(d.carried[f]) == 0 {
@@ -265,7 +275,6 @@ func (d *descent) follow(origin *entry) error {
 			}
 		}
 	}
-	return nil
 }
 
 // followUnselected finds the keys that may have the lost values of keys outside the selection.
@@ -279,15 +288,18 @@ func (d *derivations) followUnselected() error {
 	return nil
 }
 
-// holdDerived reports a key that may have the lost value of a key outside the selection, and returns whether it stays.
+// holdDerived reports a key that may have the lost value of a key or a write outside the selection, and returns whether it stays.
 func (u *Undo) holdDerived(e *entry) (stays bool, _ error) {
 	d := u.plan.derivations.ofUnselected
 	if d == nil || u.Overwrite {
 		return false, nil
 	}
 	origin, err := d.originAtRisk(e)
-	if origin == nil {
+	if err != nil {
 		return false, err
+	}
+	if origin == nil {
+		return u.holdOrphan(e)
 	}
 	u.leave(e, derivedFrom(origin, "is not selected"))
 	return true, nil

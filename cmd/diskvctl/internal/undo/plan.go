@@ -91,6 +91,14 @@ func (v *visit) described() *Write {
 	return v.description
 }
 
+// commands returns the commands of a transaction, or else the only one.
+func (v *visit) commands() [][][]byte {
+	if _, commands, ok := kv.ReadTransaction(v.Args()); ok {
+		return commands
+	}
+	return [][][]byte{v.Args()}
+}
+
 // eventOf returns the write as an event of a key.
 func (v *visit) eventOf(key []byte) *event {
 	if at := (moment{v.Tenure(key), v.Position}); v.event == nil || v.event.moment != at {
@@ -180,6 +188,9 @@ func (p *plan) visit(group shard.GroupID, w *history.Write) {
 		e.divides = e.divides && v.mark.Kind == ""
 	}
 	p.noteTransient(v, mark)
+	if !selected {
+		p.derivations.noteTakings(v, mark)
+	}
 	if touches && !selected && v.byClient() && p.overwriting && !p.shown {
 		p.err = cmp.Or(p.err, p.noteJoint(v))
 	}
@@ -483,6 +494,7 @@ func (p *plan) forgetObservations() {
 		e.observations = observations{}
 	}
 	p.joints = nil
+	clear(p.derivations.taken)
 }
 
 // sorted returns the entries in the order of their writes. Keys that free memory come first, so that a full group has

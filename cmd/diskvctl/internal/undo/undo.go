@@ -21,7 +21,7 @@
 //  10. No element returns to a key that another undo has written since the plan last read the log. See fence.go.
 //  11. A selection has only undos, or none. See undos.go.
 //  12. Without Partial, a queue gets no elements while the data that one script has removed with them stays away. See sweeps.go.
-//  13. A key keeps a value that is derived from the lost value of a key that stays. See derived.go.
+//  13. A key keeps a value that is derived from the lost value of a key that stays. See derived.go and orphans.go.
 package undo
 
 import (

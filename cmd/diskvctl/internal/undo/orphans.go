@@ -1,0 +1,154 @@
+package undo
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+
+	"diskv/cmd/internal/history"
+	"diskv/internal/state/undomark"
+	"diskv/kv"
+)
+
+// After COPY a b and DEL a, the key b has the only copy, also if the selection has only the COPY. So the plan records the
+// writes outside the selection that take the whole value from the origin of a flow, and the derived keys stay. An origin
+// that clients only use, with pops or with a new string, holds nothing back.
+
+// takenOrigin is a key that a flow may have read, and whose value a later write outside the selection has taken.
+type takenOrigin struct {
+	now     kv.Value
+	last    moment // of the change that has left now
+	takings []*taking
+}
+
+// taking is such a write.
+type taking struct {
+	moment
+	write  *Write
+	value  kv.Value
+	undone bool
+}
+
+// noteTakings records the changes of a write outside the selection to the origins of flows.
+func (d *derivations) noteTakings(v *visit, mark undomark.Mark) {
+	if len(d.byName) == 0 {
+		return
+	}
+	for c := range v.Changes() {
+		flows := d.byName[hashName(c.Key)]
+		if flows == nil {
+			continue
+		}
+		name, at := keyName{c.DB, string(c.Key)}, v.eventOf(c.Key).moment
+		o := d.taken[name]
+		if mark.Kind == "" && v.byClient() && takesValue(v, &c) && o.isReadAnew(flows, at) {
+			if o == nil {
+				o = new(takenOrigin)
+				d.taken[name] = o
+			}
+			o.takings = append(o.takings, &taking{moment: at, write: v.described(), value: c.Before})
+		}
+		if o != nil {
+			o.observe(at, c.After, mark.Of(c.Key))
+		}
+	}
+}
+
+// takesValue reports whether a write has removed a key otherwise than by a pop, or has replaced a collection as a whole.
+func takesValue(v *visit, c *history.Change) bool {
+	switch {
+	case !c.Before.Exists():
+		return false
+	case !c.After.Exists():
+		return !c.Popped
+	case c.Before.Type() != c.After.Type():
+		return true
+	case c.Before.Type() == kv.TypeString:
+		return false
+	}
+	return slices.ContainsFunc(v.commands(), func(args [][]byte) bool { return replacesKey(args, c.Key) })
+}
+
+// replacesKey reports whether a command overwrites or removes a key, whatever it has.
+func replacesKey(args [][]byte, key []byte) bool {
+	if len(args) == 0 {
+		return false
+	}
+	spec, known := kv.Find(args)
+	if !known {
+		return false
+	}
+	i := slices.IndexFunc(spec.Keys(args), func(named []byte) bool { return bytes.Equal(named, key) })
+	if i < 0 {
+		return false
+	}
+	flags := spec.KeyFlags(args, i)
+	return slices.Contains(flags, "OW") || slices.Contains(flags, "RM")
+}
+
+// isReadAnew reports whether a flow before some moment may have read a value that no recorded write has taken. o may be nil.
+func (o *takenOrigin) isReadAnew(flows []*flow, at moment) bool {
+	return slices.ContainsFunc(flows, func(f *flow) bool {
+		takenBefore := func(t *taking) bool { return !t.undone && f.at.before(t.moment) && t.before(at) }
+		return f.at.before(at) && (o == nil || !slices.ContainsFunc(o.takings, takenBefore))
+	})
+}
+
+// observe records a change of the key, which may be the undo of a taking.
+func (o *takenOrigin) observe(at moment, value kv.Value, mark undomark.Mark) {
+	if !at.before(o.last) {
+		o.last = at
+		o.now = value
+	}
+	for _, t := range o.takings {
+		t.undone = t.undone || mark.Lists(undomark.Restore, t.write.Slot) || mark.Lists(undomark.Merge, t.write.Slot)
+	}
+}
+
+// followTakings finds the keys that may have the values which later writes have taken.
+func (p *plan) followTakings() error {
+	d := &p.derivations
+	d.ofTaken = d.newDescent()
+	for name, o := range d.taken {
+		for _, t := range o.takings {
+			if err := p.followTaking(name, o.now, t); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// followTaking adds the keys that may have the value which one write has taken from a key, unless that has it again.
+func (p *plan) followTaking(name keyName, now kv.Value, t *taking) error {
+	if t.undone {
+		return nil
+	}
+	d := &p.derivations
+	origin := &entry{key: name.name, db: uint8(name.db), before: t.value, after: now}
+	origin.selected = &event{t.moment, t.write}
+	flows, err := d.lossFlows(origin)
+	if err != nil {
+		return origin.unreadable(err)
+	}
+	if e := p.keys[name.db][name.name]; e != nil && e.selected != nil {
+		tied, err := d.lossFlows(e) // the unit of the key protects these
+		if err != nil || !e.before.Exists() {
+			return err
+		}
+		flows = slices.DeleteFunc(flows, func(f *flow) bool { return slices.Contains(tied, f) || f.transfers(e) })
+	}
+	d.ofTaken.followFlows(origin, flows)
+	return nil
+}
+
+// holdOrphan reports a key that may have the value which a later write has taken from its origin, and returns whether it stays.
+func (u *Undo) holdOrphan(e *entry) (stays bool, _ error) {
+	origin, err := u.plan.derivations.ofTaken.originAtRisk(e)
+	if origin == nil {
+		return false, err
+	}
+	u.leave(e, fmt.Sprintf("it may have the only copy of a value, because a selected write has derived it from %v, which has lost that value in %v: "+
+		"widen the selection to that write, or add --overwrite, which discards this copy", origin, origin.selected.Write))
+	return true, nil
+}
