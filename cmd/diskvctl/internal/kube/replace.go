@@ -73,6 +73,14 @@ func (t *Tools) Replace(ctx context.Context, names []string, r Replacement) erro
 			return err
 		}
 	}
+	old := map[int]claim{} // all are read first, so that a failure changes nothing
+	for _, i := range lost {
+		var c claim
+		if err := t.API.get(ctx, claims, t.claimName(i), &c); err != nil && !notFound(err) {
+			return fmt.Errorf("nothing was changed, because the claim %s cannot be read: %w", t.claimName(i), err)
+		}
+		old[i] = c
+	}
 	for _, i := range lost {
 		if p := all[i]; p != nil {
 			if err := t.API.remove(ctx, pods, p.Metadata, object{"dryRun": []string{"All"}}); err != nil {
@@ -81,7 +89,7 @@ func (t *Tools) Replace(ctx context.Context, names []string, r Replacement) erro
 		}
 	}
 	for _, i := range lost {
-		if err := t.replace(ctx, i, t.Wait); err != nil {
+		if err := t.replace(ctx, i, old[i], t.Wait); err != nil {
 			return fmt.Errorf("%w\nthe claim %s may be waiting for its deletion: repeat the command", err, t.claimName(i))
 		}
 		t.Printf("%s has a new claim\n", t.podName(i))
@@ -116,15 +124,12 @@ func (p *pod) runsMember() bool {
 	return c.State.Running != nil && c.Started && !nodeIsDead
 }
 
-// replace deletes a claim and its pod, and waits until the StatefulSet has made both again.
-func (r *Release) replace(ctx context.Context, i int, limit time.Duration) error {
-	var old claim
-	err := r.API.get(ctx, claims, r.claimName(i), &old)
-	if err == nil {
-		err = r.API.remove(ctx, claims, old.Metadata, nil)
-	}
-	if err != nil && !notFound(err) {
-		return err
+// replace deletes a claim and its pod, and waits until the StatefulSet has made both again. old is zero if there is no claim.
+func (r *Release) replace(ctx context.Context, i int, old claim, limit time.Duration) error {
+	if old.Metadata.Name != "" {
+		if err := r.API.remove(ctx, claims, old.Metadata, nil); err != nil && !notFound(err) {
+			return err
+		}
 	}
 	return r.await(ctx, limit, func() (string, error) {
 		// The pod is read first. If the claim is not the new one afterwards, that pod cannot have a new volume.
