@@ -158,6 +158,66 @@ func TestUndoReturnsAQueueUnderOneName(t *testing.T) {
 	})
 }
 
+func TestQueuesThatFlowsConnectAreCopiedTogether(t *testing.T) {
+	t.Parallel()
+	queues := []string{"bull:parents:", "bull:children:", "bull:leaves:"}
+	for _, busy := range queues {
+		bubble.Test(t, func(t *testing.T) {
+			s := newScene(t)
+			for _, q := range append([]string{"bull:other:"}, queues...) {
+				s.send("SET "+q+"id 1", "HSET "+q+"meta version 5")
+			}
+			s.send("ZADD bull:parents:waiting-children 1 p", "SADD bull:parents:p:dependencies bull:children:c",
+				"ZADD bull:children:waiting-children 1 c", "SADD bull:children:c:dependencies bull:leaves:l")
+			flush := s.mistake("FLUSHALL")
+			s.send("INCR " + busy + "id")
+			for _, q := range queues {
+				require.Contains(t, s.undo(flush).stdout, "--prefix "+q+" --into old:")
+				require.Contains(t, s.undo(flush, "--merge").stdout, "--prefix "+q+" --into old:")
+			}
+			s.undone(undo.Report{Restored: 2, Conflicts: 10}, flush)
+			succeeds(t, s.undo(flush, "--prefix", busy, "--into", "old:", "--yes"))
+			s.undone(undo.Report{Done: 2, Conflicts: 10}, flush, "--merge")
+			for _, q := range queues {
+				succeeds(t, s.undo(flush, "--prefix", q, "--into", "old:", "--yes"))
+				s.expect("1", "EXISTS", "old:"+q+"meta")
+			}
+		})
+	}
+}
+
+func TestMergeGoesOnAfterTheCopyOfAQueue(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		s := newScene(t)
+		s.send("SET bull:q:id 7", "HSET bull:q:meta version 5", "LPUSH bull:q:wait 7", "LPUSH plain old")
+		flush := s.mistake("FLUSHALL")
+		s.send("INCR bull:q:id", "LPUSH bull:q:wait 1", "LPUSH plain new")
+		require.Contains(t, s.undo(flush, "--merge").stderr, "--prefix bull:q: --into old:")
+		s.undone(undo.Report{Restored: 3}, flush, "--prefix", "bull:q:", "--into", "old:")
+		require.NotContains(t, s.undo(flush, "--merge").stdout, "--into old:")
+		s.undone(undo.Report{Merged: 1, Elements: 1, Conflicts: 3}, flush, "--merge")
+		s.expect("new old", "LRANGE", "plain", "0", "-1")
+		s.expect("1", "LLEN", "bull:q:wait")
+	})
+}
+
+func TestPlanTellsOfJobsThatRunTwice(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		s := newScene(t)
+		s.send("SET bull:q:id 7", "HSET bull:q:meta version 5", "LPUSH bull:q:active 7", "ZADD bull:q:repeat 1 daily", "LPUSH users:active u")
+		flush := s.mistake("FLUSHALL")
+		inPlace, copying := s.undo(flush).stdout, s.undo(flush, "--into", "old:").stdout
+		require.Regexp(t, `"old:bull:q:repeat": the copy has 1 job scheduler, such as "daily",.*removeJobScheduler`, copying)
+		require.NotContains(t, inPlace, "scheduler")
+		for _, plan := range []string{inPlace, copying} {
+			require.Contains(t, plan, `bull:q:active": these jobs were active`)
+			require.NotContains(t, plan, `users:active": these jobs`)
+		}
+	})
+}
+
 func TestPlanTellsOfKeysThatAnotherUndoHasReturned(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {

@@ -250,7 +250,7 @@ func (e *entry) expiry() string {
 func (u *Undo) decideConflict(e *entry, conflict *Write) (writes bool, _ error) {
 	advice := adviceInto
 	if e.countsIDs {
-		advice = u.queues.advice(e)
+		advice = u.adviceForCounter(e)
 	}
 	switch {
 	case !e.before.Exists() && !e.shrank:

@@ -86,3 +86,49 @@ func (p *plan) noteStubs() error {
 		"so retry them afterwards, also if they count as completed", cli.Count(len(keys), "BullMQ job"), strings.Join(names, ", "))
 	return nil
 }
+
+// noteRepeatedJobs tells of the pending keys of BullMQ that make jobs run twice.
+func (u *Undo) noteRepeatedJobs() error {
+	if len(u.queues.byName) == 0 {
+		return nil
+	}
+	for _, e := range u.pending {
+		switch {
+		case u.queues.isPart(e, ":active", kv.TypeList) && !e.after.Exists():
+			u.tally.find(e.finding(Note, "these jobs were active when the queue was deleted, so BullMQ takes them for stalled and runs them again, "+
+				"also those that a worker has finished since"))
+		case u.queues.isPart(e, ":repeat", kv.TypeZSet) && e.copies:
+			if err := u.noteSchedulers(e); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// isPart reports whether a key gets the former value of a certain collection of a queue, in place or as a copy.
+func (q *jobQueues) isPart(e *entry, suffix string, t kv.Type) bool {
+	name, found := strings.CutSuffix(e.key[e.prefix:], suffix)
+	return found && q.byName[queueName{e.db, name}] != nil && !e.deletes() && e.before.Exists() && e.before.Type() == t
+}
+
+// noteSchedulers tells of the job schedulers in the copy of a queue. An application adds its schedulers at each start,
+// so those that the live queue lacks now are at risk too.
+func (u *Undo) noteSchedulers(e *entry) error {
+	item, err := e.before.Load()
+	if err != nil {
+		return e.unreadable(err)
+	}
+	var names []string
+	count := 0
+	for words := range item.Collection.Elements() {
+		count++
+		if count <= namedJobs {
+			names = append(names, fmt.Sprintf("%.100q", words[len(words)-1]))
+		}
+	}
+	u.tally.find(e.finding(Note, fmt.Sprintf("the copy has %s, such as %s, and each tick runs twice, for ever, if the live queue has the same one or gets it later: "+
+		"before you start a worker on the copy, call removeJobScheduler there for each, and add those that the live queue lacks with upsertJobScheduler",
+		cli.Count(count, "job scheduler"), strings.Join(names, ", "))))
+	return nil
+}

@@ -19,13 +19,16 @@ var ErrMixesJobs = errors.New("the undo would mix old and new jobs")
 
 // jobQueues has what a plan knows of the queues of BullMQ.
 type jobQueues struct {
-	counters   []*entry // deleted ones, as far as they are not reported
-	flows      []*entry // the sets of the parents that wait for their children
-	severalDBs bool     // the plan has keys in several databases
+	counters   []*entry             // deleted ones, as far as they are not reported
+	flows      []*entry             // the sets of the parents that wait for their children
+	byName     map[queueName]*entry // the counters of all queues
+	connected  [][]*entry           // the deleted counters of queues that flows connect; see flows.go
+	severalDBs bool                 // the plan has keys in several databases
 }
 
 // findQueues marks the keys of the plan that belong to a queue.
-func (p *plan) findQueues() (q jobQueues) {
+func (p *plan) findQueues() (q jobQueues, _ error) {
+	q.byName = map[queueName]*entry{}
 	databases := 0
 	for _, entries := range &p.keys {
 		databases += min(len(entries), 1)
@@ -36,6 +39,7 @@ func (p *plan) findQueues() (q jobQueues) {
 				continue
 			}
 			names[name] = true
+			q.byName[e.queue()] = e
 			e.isCounter = true
 			e.countsIDs = !e.after.Exists()
 			if e.countsIDs {
@@ -53,7 +57,8 @@ func (p *plan) findQueues() (q jobQueues) {
 	byKey := func(a, b *entry) int { return strings.Compare(a.key, b.key) }
 	slices.SortFunc(q.counters, byKey)
 	slices.SortFunc(q.flows, byKey)
-	return q
+	err := q.connectQueues(p)
+	return q, err
 }
 
 // jobRecords end the names of the collections from which no worker takes a job. A worker that finishes one needs them,
@@ -81,6 +86,14 @@ type queueName struct {
 	name string
 }
 
+// queue returns the queue of a counter.
+func (e *entry) queue() queueName { return queueName{e.db, strings.TrimSuffix(e.key, ":id")} }
+
+// dropCounter takes a counter that stays for another reason out of those that checkCounters reports.
+func (q *jobQueues) dropCounter(e *entry) {
+	q.counters = slices.DeleteFunc(q.counters, func(counter *entry) bool { return counter == e })
+}
+
 // stayingCounters has the counters of job ids that do not return.
 type stayingCounters map[queueName]*entry
 
@@ -89,7 +102,7 @@ func (q *jobQueues) staying() stayingCounters {
 	counters := stayingCounters{}
 	for _, e := range q.counters {
 		if e.stays && !e.skipped {
-			counters[queueName{e.db, strings.TrimSuffix(e.key, ":id")}] = e
+			counters[e.queue()] = e
 		}
 	}
 	return counters
@@ -155,14 +168,5 @@ func (q *jobQueues) checkCounters(t *tally, refuse, limited bool) error {
 		return nil
 	}
 	return fmt.Errorf("%w of %s, such as %.100q: copy each one as with %s, select other keys with --prefix, or accept that with --merge --force",
-		ErrMixesJobs, cli.Count(len(moved), "queue"), strings.TrimSuffix(moved[0].key, ":id"), q.flags(moved[0]))
-}
-
-// noteFlows reports once the queues whose flows do not run under another prefix.
-func (q *jobQueues) noteFlows(t *tally) {
-	for _, e := range q.flows {
-		t.find(e.finding(Note, "this queue has flows, whose jobs name each other by their former keys, so under the prefix of --into the parents never run: "+
-			"before you start a worker there, run the script in docs/dev/undo.md#bullmq, or else add the flows again"))
-	}
-	q.flows = nil
+		ErrMixesJobs, cli.Count(len(moved), "queue"), moved[0].queue().name, q.flags(moved[0]))
 }

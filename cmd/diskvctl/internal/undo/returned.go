@@ -2,7 +2,6 @@ package undo
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"diskv/cmd/internal/cli"
@@ -101,10 +100,18 @@ func (u *Undo) returnedQueues() map[queueName]*returnedKey {
 	queues := map[queueName]*returnedKey{}
 	for _, r := range u.plan.returns.counters {
 		if r.of.isCounter && (!u.Force || r.late) {
-			queues[queueName{r.of.db, strings.TrimSuffix(r.of.key, ":id")}] = r
+			queues[r.of.queue()] = r
 		}
 	}
 	return queues
+}
+
+// adviceForCounter returns the next step for a counter of job ids that is a conflict.
+func (u *Undo) adviceForCounter(e *entry) string {
+	if r := u.returnedQueues()[e.queue()]; r != nil {
+		return fmt.Sprintf("another undo has already returned its queue, with the counter %v", r)
+	}
+	return u.queues.advice(e)
 }
 
 // holdReturned reports a key of a queue that another undo has returned, and returns whether it is one.
@@ -112,9 +119,6 @@ func (u *Undo) holdReturned(e *entry, queues map[queueName]*returnedKey) (stays 
 	r := queueOf(queues, e)
 	if r == nil || e.transient {
 		return false
-	}
-	if e.countsIDs { // it has not begun anew
-		u.queues.counters = slices.DeleteFunc(u.queues.counters, func(counter *entry) bool { return counter == e })
 	}
 	u.leave(e, fmt.Sprintf("another undo has already returned its queue, with the counter %v, so its jobs would run twice; --force returns it anyway", r))
 	return true

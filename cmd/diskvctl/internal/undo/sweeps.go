@@ -58,7 +58,11 @@ func (u *Undo) holdQueues(pending []*entry) ([]*entry, error) {
 		counters = u.queues.staying()
 	}
 	returned := u.returnedQueues()
-	if len(blockers)+len(counters)+len(returned) == 0 {
+	for _, r := range returned { // nothing of that queue returns, so no jobs mix
+		u.queues.dropCounter(r.of)
+	}
+	flows := u.blockersOfFlows(returned)
+	if len(blockers)+len(counters)+len(returned)+len(flows) == 0 {
 		return pending, nil
 	}
 	var rest []*entry
@@ -69,6 +73,9 @@ func (u *Undo) holdQueues(pending []*entry) ([]*entry, error) {
 				continue
 			}
 			if u.holdJobs(e, counters) {
+				continue
+			}
+			if u.holdFlows(e, flows) {
 				continue
 			}
 			if !u.holdQueue(e, blockers[e]) {

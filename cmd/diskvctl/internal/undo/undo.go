@@ -134,7 +134,7 @@ func Select(ctx context.Context, c *client.Client, from *history.Source, o Optio
 	u.writer = newWriter(u.target, u.limits, u.tally, &o, u.plan.drafts)
 	u.view, err = u.logs.selectWrites(ctx)
 	if err == nil {
-		u.queues = u.plan.findQueues()
+		u.queues, err = u.plan.findQueues()
 	}
 	if err == nil && o.Into != "" {
 		err = u.plan.rename(o.Into, u.view.sharded())
@@ -191,6 +191,9 @@ func (u *Undo) Plan(ctx context.Context) (planned Report, err error) {
 	u.listOverwrites()
 	u.noteRevivedCopies()
 	u.noteReturned()
+	if err := u.noteRepeatedJobs(); err != nil {
+		return planned, err
+	}
 	u.plan.definitions.decide(u.view.survey, u.Overwrite, u.tally)
 	u.plan.shown = true
 	planned = u.tally.report
