@@ -200,6 +200,13 @@ func TestAForwardedPipelineWaitsOnceForAStalledMove(t *testing.T) {
 			require.InDelta(t, 7.5, time.Since(began).Seconds(), 1)
 		}
 		require.Equal(t, "0", client.do("EXISTS "+own))
+
+		began = time.Now()
+		replies := c.groups[2].dial(0).pipeline("GET "+moving, "EXISTS "+own, "GET "+moving, "EXISTS "+own)
+		require.Equal(t, []string{replies[0], "0", replies[0], "0"}, replies)
+		if !bubble.Real {
+			require.InDelta(t, 7.5, time.Since(began).Seconds(), 1)
+		}
 	})
 }
 

@@ -64,7 +64,7 @@ const clientShardWait = 8 * time.Second
 // The wait is short for a command that is repeated afterwards.
 func (e *executor) awaitShard(p *kv.Prepared, repeated bool) route.Destination {
 	switch {
-	case e.replies.halt.refusal != "" && !e.replies.halt.ofMessages:
+	case e.replies.halt.invitesRetry():
 		return e.member.Router.View().Locate(p)
 	case repeated:
 		return e.member.Router.Await(p)
