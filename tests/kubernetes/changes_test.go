@@ -39,7 +39,7 @@ func TestResizing(t *testing.T) {
 
 	g.step("the resized group loses its majority, and has two survivors")
 	g.loseMajority(w, "diskv-1", "diskv-2", "diskv-4")
-	g.run(g.edited(g.block("A majority is lost", 1), "diskv-2", "diskv-2 diskv-4"))
+	g.run(g.edited(g.block("A majority is lost", 1), "diskv-2", "diskv-2 diskv-4 --accept-unread"))
 	g.run("kubectl wait --for condition=Ready=false --timeout 5m pod/diskv-0 pod/diskv-3")
 	g.follow("A majority is lost", 2)
 	w.check()

@@ -104,6 +104,7 @@ func TestFormsFromRenderedTemplates(t *testing.T) {
 	g.requireUnformed()
 
 	g.step("the record precedes the first write")
+	g.run("kubectl wait --for jsonpath={.status.podIP} --timeout 5m pod/diskv-0")
 	first := endpoint{host: g.field("pod/diskv-0", ".status.podIP"), password: g.password()}
 	g.run(sync)
 	eventually(t, 20*time.Millisecond, func() error {

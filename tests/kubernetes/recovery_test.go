@@ -21,7 +21,7 @@ func TestRestartsAndLostMajority(t *testing.T) {
 
 	g.step("two volumes die")
 	g.loseMajority(w, "diskv-1", "diskv-2")
-	g.follow("A majority is lost", 1)
+	g.run(g.edited(g.block("A majority is lost", 1), "--force", "--force --accept-unread"))
 	g.await(status, "diskvctl kubernetes recover")
 
 	g.step("the recovery")
