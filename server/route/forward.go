@@ -181,7 +181,7 @@ const moveWait = 8 * time.Second
 // outwaited reports whether a reply is the last refusal for a moving shard. The other member waits again in each attempt. If
 // the deadline cut one short, its writes would have an unknown result, and the later writes of their pipeline would overtake them.
 func (d *delivery) outwaited(v resp.Value) bool {
-	if !bytes.HasSuffix(v.Str, []byte(onItsWay)) {
+	if !bytes.HasSuffix(v.Str, []byte(verdict.OnItsWay)) {
 		return false
 	}
 	return time.Since(d.begun) > moveWait-shardWait || time.Until(d.until) < 2*shardWait

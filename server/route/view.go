@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"diskv/internal/atomicptr"
+	"diskv/internal/redis/verdict"
 	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/paxos"
@@ -106,7 +107,7 @@ func (v *View) Locate(p *kv.Prepared) Destination {
 	case state == kv.Held:
 		return Destination{Refusal: "CLUSTERDOWN this group serves nothing until the shardmasters confirm its shards"}
 	case state == kv.Awaited && v.Leading:
-		return Destination{Refusal: fmt.Sprint("TRYAGAIN shard ", p.Shard, onItsWay), Soon: true, Arriving: true}
+		return Destination{Refusal: fmt.Sprint("TRYAGAIN shard ", p.Shard, verdict.OnItsWay), Soon: true, Arriving: true}
 	case state == kv.Awaited:
 		return v.leader() // the leader knows more
 	}
@@ -157,9 +158,6 @@ func (v *View) leader() Destination {
 		return Destination{Refusal: "CLUSTERDOWN " + cmp.Or(v.Why, "no leader: an election is under way"), Soon: true}
 	}
 }
-
-// onItsWay ends the refusal for an arriving shard.
-const onItsWay = " is on its way to this group"
 
 // shardWait is the time for which a command waits for a moving shard, if a member repeats it afterwards. Most moves take less.
 const shardWait = time.Second

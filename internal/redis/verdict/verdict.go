@@ -115,3 +115,6 @@ func Reserved(text []byte) bool {
 	}
 	return Of(v) != Decided
 }
+
+// OnItsWay ends the [TryAgain] for a shard that has not arrived at its group.
+const OnItsWay = " is on its way to this group"

@@ -53,11 +53,11 @@ func (e *executor) forwardsTo(d route.Destination) bool {
 }
 
 // forward has other members execute requests in order, and answers them. overtaken means that a
-// later write of the pipeline has been executed. A halt stops forwarded reads too, because each could wait anew for a moving shard.
+// later write of the pipeline has been executed. A halt for a moving shard stops forwarded reads too, because each could wait anew.
 func (e *executor) forward(reqs []request, overtaken bool) {
 	for len(reqs) > 0 && !e.relayEnded() {
 		n := 1
-		if req := &reqs[0]; e.replies.halts(&req.Request) || e.replies.halt.invitesRetry() {
+		if req := &reqs[0]; e.replies.halts(&req.Request) || e.replies.halt.ofMove() {
 			e.out.LockWriter()
 			e.replies.begin(req)
 			req.Stats.Reject()

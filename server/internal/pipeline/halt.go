@@ -26,6 +26,9 @@ type halt struct {
 // invitesRetry reports whether the pipeline has had a refusal after which libraries repeat it.
 func (h *halt) invitesRetry() bool { return h.refusal != "" && !h.ofMessages }
 
+// ofMove reports whether the pipeline has waited in vain for a moving shard.
+func (h *halt) ofMove() bool { return strings.HasSuffix(h.refusal, verdict.OnItsWay) }
+
 // errMessageHeld invites no retry, because a library would repeat the writes too.
 const errMessageHeld = "ERR this command was not executed, because it may publish, and an earlier write of its pipeline has an unknown result: " +
 	"send it again when that write is certain"
