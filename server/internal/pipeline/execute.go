@@ -181,7 +181,7 @@ func (e *executor) runBatch() []command.Request {
 		if !submitted {
 			submitted = e.awaitBatch()
 		}
-		if !submitted {
+		if !submitted || e.missedByNode() {
 			for i := range b.reqs {
 				e.replies.begin(&b.reqs[i])
 				b.reqs[i].Stats.Reject()
@@ -279,6 +279,19 @@ func (e *executor) awaitBatch() bool {
 		case <-late:
 			e.replies.letPushesPass()
 		}
+	}
+}
+
+// missedByNode reports whether the node has ended while the batch was on its way to it, or parked.
+func (e *executor) missedByNode() bool {
+	if e.batch.submitted > 0 {
+		return false
+	}
+	select {
+	case <-e.member.Node.Done():
+		return true
+	default:
+		return false
 	}
 }
 

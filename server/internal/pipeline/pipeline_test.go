@@ -178,6 +178,28 @@ func TestNoWriteFollowsAnInvitationToRetry(t *testing.T) {
 	})
 }
 
+// endingNode takes a batch, and ends before it runs.
+type endingNode struct{ worldNode }
+
+func (endingNode) Post(...node.Input) bool { return true }
+
+func (endingNode) Done() <-chan struct{} {
+	done := make(chan struct{})
+	close(done)
+	return done
+}
+
+func TestABatchThatTheNodeHasMissedWasNotExecuted(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		w.view.Leading = true
+		w.member.Node = endingNode{worldNode{w}}
+		w.send("SET k 1", "GET k", "SET k 2")
+		refusal := " -CLUSTERDOWN the server is stopping; the command was not executed"
+		require.Equal(t, strings.Repeat(refusal, 3)[1:], w.received())
+	})
+}
+
 func TestPollerGivesUpAtEveryObstacle(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		takes := func(line string, change func(*world)) bool {
