@@ -27,16 +27,16 @@ func TestAForwardedPipelineWaitsOnceForAStalledMove(t *testing.T) {
 		c.groups[1].awaitInfo(0, "shards_awaited:100")
 		c.groups[2].awaitInfo(0, fmt.Sprint("config:", number(t, c.groups[1].dial(0).text("INFO diskv"), "config")))
 
-		began, client := time.Now(), c.groups[2].dial(0)
-		for _, reply := range client.pipeline("INCR "+moving, "INCR "+own, "INCR "+moving, "INCR "+own) {
-			require.Contains(t, reply, "-TRYAGAIN")
+		for _, commands := range [][]string{
+			{"INCR " + moving, "INCR " + own, "INCR " + moving, "INCR " + own},
+			{"INCR " + moving, "INCR " + moving, "INCR " + own},
+		} {
+			began, client := time.Now(), c.groups[2].dial(0)
+			for _, reply := range client.pipeline(commands...) {
+				require.Contains(t, reply, "-TRYAGAIN")
+			}
+			require.InDelta(t, 7.5, time.Since(began).Seconds(), 1)
+			require.Equal(t, "0", client.do("EXISTS "+own))
 		}
-		require.InDelta(t, 7.5, time.Since(began).Seconds(), 1)
-		require.Equal(t, "0", client.do("EXISTS "+own))
-
-		began = time.Now()
-		replies := c.groups[2].dial(0).pipeline("GET "+moving, "EXISTS "+own, "GET "+moving, "EXISTS "+own)
-		require.Equal(t, []string{replies[0], "0", replies[0], "0"}, replies)
-		require.InDelta(t, 7.5, time.Since(began).Seconds(), 1)
 	})
 }

@@ -181,10 +181,15 @@ const moveWait = 8 * time.Second
 // outwaited reports whether a reply is the last refusal for a moving shard. The other member waits again in each attempt. If
 // the deadline cut one short, its writes would have an unknown result, and the later writes of their pipeline would overtake them.
 func (d *delivery) outwaited(v resp.Value) bool {
-	if !bytes.HasSuffix(v.Str, []byte(verdict.OnItsWay)) {
+	if !awaitsShard(v) {
 		return false
 	}
 	return time.Since(d.begun) > moveWait-shardWait || time.Until(d.until) < 2*shardWait
+}
+
+// awaitsShard reports whether a reply is the refusal of a group whose shard has not arrived.
+func awaitsShard(v resp.Value) bool {
+	return v.Kind == resp.KindError && bytes.HasSuffix(v.Str, []byte(verdict.OnItsWay))
 }
 
 // next returns the final answers of at least the first command, or begins its long reply.
@@ -324,10 +329,11 @@ func (d *delivery) review(addr string, cmds []forwardedCommand, replies []resp.V
 	if err != nil && !errors.Is(err, errNotSent) && cmds[0].movesCursor() {
 		return []resp.Value{errorValue("ERR a page of the cursor may be lost; repeat FT.AGGREGATE: " + d.last)}
 	}
+	unread := errors.Is(err, errNotSent) || long == nil && slices.ContainsFunc(replies, d.endsWrites)
 	// executed reports whether this attempt may have executed a write.
 	executed := func(i int) bool {
 		if i >= len(replies) {
-			return cmds[i].Write && !errors.Is(err, errNotSent)
+			return cmds[i].Write && !unread
 		}
 		is := verdict.Of(replies[i])
 		return cmds[i].Write && (is == verdict.Decided || is == verdict.Unknown) && !cmds[i].losesSession(replies[i])
@@ -354,6 +360,12 @@ func (d *delivery) review(addr string, cmds []forwardedCommand, replies []resp.V
 		cmds[i].unsure = cmds[i].unsure || open && d.long == nil
 	}
 	return answers
+}
+
+// endsWrites reports whether a reply proves that the other member has executed no later write of the connection.
+// In an older group, a write that misses its shard in the log stops no later one.
+func (d *delivery) endsWrites(v resp.Value) bool {
+	return (verdict.Of(v) == verdict.Elsewhere || awaitsShard(v)) && d.router.View().Level >= release.OrderedPipelines
 }
 
 // judge reports whether a reply is the final answer to a command. overtaken means that a
