@@ -122,7 +122,7 @@ func (t *Tools) decodeOutput(output string, v any) error {
 		t.Printf("%s\n", strings.TrimSpace(warnings))
 	}
 	if err := json.NewDecoder(strings.NewReader("{" + rest)).Decode(v); err != nil {
-		return fmt.Errorf("read the result of a job: %w", err)
+		return fmt.Errorf("the log of a job lacks its result (%w): run the command again", err)
 	}
 	return nil
 }
