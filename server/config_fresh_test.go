@@ -135,6 +135,29 @@ func TestConfigGetAtAFollowerThatCannotCatchUp(t *testing.T) {
 	})
 }
 
+func TestConfigGetAtALaggingFollowerOfAFullLeader(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		var lagging atomic.Int64
+		repaired := make(chan struct{})
+		g := slowLogs(t, &lagging, func() { <-repaired })
+		repair := sync.OnceFunc(func() { close(repaired) })
+		defer repair()
+		leader, follower := g.leader(), g.follower()
+		get, set := g.dial(follower), g.dial(leader)
+		require.Equal(t, "OK", set.do("SET k v"))
+		g.AwaitEven()
+		require.Equal(t, "OK", set.do("CONFIG SET maxclients 1"))
+		lagging.Store(int64(follower))
+		require.Equal(t, "OK", set.do("CONFIG SET hash-max-listpack-entries 7"))
+		require.Contains(t, get.do("CONFIG GET hash-max-listpack-entries"), "-ERR this member lags, and its leader refuses")
+		require.Equal(t, `["timeout" "0"]`, get.do("CONFIG GET timeout"), "that is a setting of the member")
+
+		repair()
+		requireShown(t, get, "hash-max-listpack-entries", "7")
+	})
+}
+
 func TestAMemberWithoutStateKnowsThatItLacksTheSettings(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {

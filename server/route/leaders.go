@@ -2,6 +2,7 @@ package route
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -169,12 +170,17 @@ func (rt *Router) AwaitElection() *View {
 }
 
 // QueryLeader sends a question of a follower to its leader, once. Without an answer in time
-// the reply is zero.
-func (rt *Router) QueryLeader(limit time.Duration, args [][]byte) (reply resp.Value) {
-	if v := rt.View(); v.following {
-		ctx, cancel := context.WithTimeout(rt.ctx, limit)
-		defer cancel()
-		reply, _ = rt.queryLinks.call(ctx, v.LeaderAddr, args)
+// the reply is zero. If the leader refuses the connection, the reply is its error.
+func (rt *Router) QueryLeader(limit time.Duration, args [][]byte) resp.Value {
+	v := rt.View()
+	if !v.following {
+		return resp.Value{}
+	}
+	ctx, cancel := context.WithTimeout(rt.ctx, limit)
+	defer cancel()
+	reply, err := rt.queryLinks.call(ctx, v.LeaderAddr, args)
+	if refusal, ok := errors.AsType[resp.ErrorReply](err); ok {
+		return errorValue(refusal.Error())
 	}
 	return reply
 }

@@ -1,6 +1,8 @@
 package admin
 
 import (
+	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -80,10 +82,12 @@ func (w *vainWait) spares(now time.Duration, v *route.View) bool {
 	return w != nil && now < w.endedAt+leaderlessPause && v.SameLeadership(w.view)
 }
 
+var errNoLeader = errors.New("no leader has answered")
+
 // catchUpOnSettings prepares CONFIG GET to show each CONFIG SET that has returned at any member. A follower that lags
 // cannot catch up, so it returns the leader's values by their names. It waits for an election, but without a leader
-// the member has only its own values.
-func (s *Service) catchUpOnSettings(wanted map[string]*setting) (ofLeader map[string]string) {
+// the member has only its own values. The error is the reply for a follower whose leader refuses to tell.
+func (s *Service) catchUpOnSettings(wanted map[string]*setting) (ofLeader map[string]string, _ error) {
 	var shared []*setting
 	for _, p := range wanted {
 		if p.name == "read" { // its value follows from that setting
@@ -94,15 +98,17 @@ func (s *Service) catchUpOnSettings(wanted map[string]*setting) (ofLeader map[st
 		}
 	}
 	if len(shared) == 0 || s.opts.Shardmaster() {
-		return nil
+		return nil, nil
 	}
-	ofLeader, current := s.awaitSettings(shared)
-	if !current || !s.mayLackSettingsOfCluster(shared) {
-		return ofLeader
+	ofLeader, err := s.awaitSettings(shared)
+	if err == nil && s.mayLackSettingsOfCluster(shared) {
+		s.Router.AwaitPrograms() // also copies the settings of the other groups
+		ofLeader, err = s.awaitSettings(shared)
 	}
-	s.Router.AwaitPrograms() // also copies the settings of the other groups
-	ofLeader, _ = s.awaitSettings(shared)
-	return ofLeader
+	if errors.Is(err, errNoLeader) {
+		return nil, nil
+	}
+	return ofLeader, err
 }
 
 // mayLackSettingsOfCluster reports whether the group may have missed a CONFIG SET at another group, which waits only
@@ -113,31 +119,31 @@ func (s *Service) mayLackSettingsOfCluster(shared []*setting) bool {
 }
 
 // awaitSettings repeats askForSettings for the time of an election.
-func (s *Service) awaitSettings(shared []*setting) (ofLeader map[string]string, current bool) {
+func (s *Service) awaitSettings(shared []*setting) (ofLeader map[string]string, err error) {
 	if s.Router.View().Alone() {
-		return nil, true
+		return nil, nil
 	}
 	for end := s.Node.Uptime() + patiently; ; time.Sleep(briefly / 5) {
-		ofLeader, current = s.askForSettings(shared)
+		ofLeader, err = s.askForSettings(shared)
 		now, v := s.Node.Uptime(), s.Router.View()
 		switch {
-		case current:
+		case err == nil:
 			atomicptr.Store(&s.vainWait, nil)
-			return ofLeader, true
+			return ofLeader, nil
 		case atomicptr.Load(&s.vainWait).spares(now, v):
-			return ofLeader, false
+			return nil, err
 		case now >= end:
 			atomicptr.Store(&s.vainWait, &vainWait{endedAt: now, view: v})
-			return nil, false
+			return nil, err
 		}
 	}
 }
 
-// askForSettings asks the own group once. current is false if no leader has answered.
-func (s *Service) askForSettings(shared []*setting) (ofLeader map[string]string, current bool) {
+// askForSettings asks the own group once. It returns no values if the member's own are current.
+func (s *Service) askForSettings(shared []*setting) (ofLeader map[string]string, _ error) {
 	v := s.Router.View()
 	if !v.Known {
-		return nil, false
+		return nil, errNoLeader
 	}
 	var names []string
 	for _, p := range shared {
@@ -146,7 +152,7 @@ func (s *Service) askForSettings(shared []*setting) (ofLeader map[string]string,
 		}
 	}
 	if len(names) == 0 {
-		return nil, true
+		return nil, nil
 	}
 	limit := briefly
 	if v.Leading {
@@ -154,17 +160,23 @@ func (s *Service) askForSettings(shared []*setting) (ofLeader map[string]string,
 	}
 	if s.Host.CatchUp(limit) {
 		_ = s.Node.Do(func(*replica.Replica) {}) // the users are published at the end of a round
-		return nil, true
+		return nil, nil
 	}
 	// A leader within a long command answers only when its own wait has ended.
 	reply := s.Router.QueryLeader(3*patiently, append(arguments("CONFIG", "GET"), arguments(names...)...))
+	switch {
+	case reply.Kind == 0, reply.Err() != nil && v.Level < release.OriginHeads: // before that level, no follower can tell that it lags
+		return nil, errNoLeader
+	case reply.Err() != nil:
+		return nil, fmt.Errorf("ERR this member lags, and its leader refuses to tell the settings of the group (%w): try again, or ask another member", reply.Err())
+	}
 	ofLeader = make(map[string]string)
 	for pair := range slices.Chunk(reply.Elems, 2) {
 		if len(pair) == 2 {
 			ofLeader[string(pair[0].Str)] = string(pair[1].Str)
 		}
 	}
-	return ofLeader, reply.Kind != 0
+	return ofLeader, nil
 }
 
 // replicates reports whether the value of a shared setting is in the state of the group, at its present feature level.

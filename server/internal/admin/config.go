@@ -42,7 +42,11 @@ func (s *Service) configGet(c Conn, args [][]byte) {
 			}
 		}
 	}
-	ofLeader := s.catchUpOnSettings(found)
+	ofLeader, err := s.catchUpOnSettings(found)
+	if err != nil {
+		c.Reply(resp.AppendError(nil, err.Error()))
+		return
+	}
 	out := resp.AppendMap(nil, len(found))
 	for _, name := range anysort.Keys(found) {
 		value, told := ofLeader[found[name].name]
