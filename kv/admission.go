@@ -31,6 +31,8 @@ type admission struct {
 	needsReplicas bool         // min-replicas-to-write applies
 	transaction   *transaction // nil for other commands
 	hold          replyHold
+
+	deferredRefusal string // see [Store.refuseOrDefer]
 }
 
 // level returns the feature level of the command. A transaction has the highest

@@ -179,7 +179,7 @@ func (s *Store) execute(dst []byte, cmd *Command, a *admission, refusal string) 
 	case s.replicaOf.withholds(a):
 		refusal = errLoading
 	default:
-		refusal = a.refusal(s.shortages(cmd, a))
+		refusal = s.refuseOrDefer(cmd, a)
 	}
 	if refusal != "" {
 		return resp.AppendError(dst, refusal), false
@@ -255,6 +255,8 @@ func (s *Store) start(c *command.Call, cmd *Command, a *admission) {
 	c.Spend(c.Prices().Command + c.Prices().Arg*len(c.Args))
 	if d := cmd.Purpose.checkIn(c.DB, c.User, a.key, c.Budget); d.Reason != acl.Allowed {
 		c.Fail(d.Reply())
+	} else if a.transaction != nil && s.trial.running && !s.trial.onlyRefuses {
+		s.runIfIdle(c, cmd, a)
 	} else if a.transaction != nil {
 		s.transact(c, a.transaction)
 	} else if d := c.Deny(a.spec, c.Args); d.Reason != acl.Allowed {
@@ -263,6 +265,9 @@ func (s *Store) start(c *command.Call, cmd *Command, a *admission) {
 		s.runIfIdle(c, cmd, a)
 	} else {
 		c.Run(a.spec)
+	}
+	if a.deferredRefusal != "" && !s.budget.Overdrawn() && !foundPresent(c.Out[before:]) {
+		s.budget.Abandon(a.deferredRefusal)
 	}
 	if s.indexes.Grown() && !a.grows && s.indexLimits.group == nil && c.Going() && s.overfull() { // such as MOVE into a database with an index
 		s.budget.Abandon(OutOfMemory)

@@ -19,6 +19,8 @@ import (
 //  3. Any write takes some space in the log. So on a disk that is nearly full, clients may only delete whole keys,
 //     then only large ones, and at last only flush a database.
 //
+// Writes that change nothing stay out of the log too: see low_disk_idle.go.
+//
 // None of this is part of the state. A refused command has not run, so an outdated view can only refuse too much or too little.
 
 const (
@@ -46,7 +48,7 @@ func (p *Prepared) TakesLowDiskStamp(level release.Level) bool {
 	if p.mayNeedNoSpace {
 		return level >= release.StampedLowDisk
 	}
-	return p.Grows && (p.OnlyMoves(level) || p.mayRenew(level))
+	return p.Grows && (p.OnlyMoves(level) || p.mayRenew(level) || p.mayFindPresent(level))
 }
 
 // OnlyMoves reports whether a command outside scripts needs more space only to move elements, which is no growth from feature level 0.6 on.
@@ -96,6 +98,9 @@ type lowDiskWatch struct {
 	trialEnded bool // the last trial has run to its end
 	trialDrew  bool // it has drawn random numbers, so the log may take another way
 	trialTimed bool // it has read the clock, with the same effect
+
+	foreseeing bool      // the present trial is that of [Store.foresee]
+	foreseen   foresight // by the last trial of a plain write or a transaction
 }
 
 // barsAsIdle reports whether the call of the last trial must stay out of the log as an idle one. If the outcome of a trial with chance
@@ -115,7 +120,13 @@ const framingBytes = 128
 
 // RefuseOnLowDisk returns the error for an encoded write that must stay out of the log while a disk is low, or "". It leaves the state alone,
 // and never pauses. now is the log time in ns. No other command may be under way.
-func (s *Store) RefuseOnLowDisk(encoded []byte, now int64, space LogSpace) string {
+func (s *Store) RefuseOnLowDisk(encoded []byte, now int64, space LogSpace) (refusal string) {
+	s.examineWrite(encoded, func(cmd *Command, a *admission) { refusal = s.refuseOnLowDisk(encoded, cmd, a, now, space) })
+	return refusal
+}
+
+// examineWrite decodes a write outside the log, and calls examine if it would run. That cannot pause, or wait for a value on disk.
+func (s *Store) examineWrite(encoded []byte, examine func(*Command, *admission)) {
 	outer := s.values.Begin(spill.Outside)
 	defer s.values.Resume(outer)
 	pausing := s.pausing.pause
@@ -124,13 +135,17 @@ func (s *Store) RefuseOnLowDisk(encoded []byte, now int64, space LogSpace) strin
 	defer s.endCommand()
 	cmd := &s.decoded
 	if cmd.decode(encoded, s.level) != nil {
-		return ""
+		return
 	}
 	a, refusal := s.admit(cmd)
+	if refusal == "" && (!a.keyed || s.shards.Serves(a.shard)) && !s.isRepeated(cmd) {
+		examine(cmd, a)
+	}
+}
+
+func (s *Store) refuseOnLowDisk(encoded []byte, cmd *Command, a *admission, now int64, space LogSpace) string {
 	size := int64(len(encoded))
 	switch {
-	case refusal != "" || a.keyed && !s.shards.Serves(a.shard) || s.isRepeated(cmd):
-		return ""
 	case size > space.ForDeletions && !s.flushesKeys(cmd.DB, a):
 		return errFull
 	case size > space.ForWrites && !s.isVital(cmd.DB, a, cmd.Args):
@@ -145,10 +160,15 @@ func (s *Store) RefuseOnLowDisk(encoded []byte, now int64, space LogSpace) strin
 	if size > space.ForWrites && !deletesKeys(a) {
 		s.lowDisk.account.ChargeExempt(len(encoded))
 	}
-	switch {
-	case !cmd.LowDisk:
+	if !cmd.LowDisk {
 		return ""
-	case s.shortages(cmd, a).lowDisk:
+	}
+	foreseen := effective
+	if s.mayFindPresent(a) {
+		foreseen = s.foresee(now, a)
+	}
+	switch {
+	case s.shortages(cmd, a).lowDisk && foreseen == effective:
 		return errLowDisk
 	case s.lowDisk.account.BarsRenewals() && s.renews(&s.space.DBs[cmd.DB], a.spec, cmd.Args):
 		return errLowDisk

@@ -221,10 +221,13 @@ func (h *scriptHost) Execute(dst []byte, args [][]byte, resp3 bool) []byte {
 	before := h.outer.Budget.Used()
 	h.inner.Cold = false
 	h.inner.ShowsTime = false
-	h.inner.Trial = s.trial.running && a.write
+	h.inner.Trial = s.trial.running && endsOwnTrial[a.spec]
 	changes := s.space.Journal.Changes
 	counting.run(&h.inner, a.spec, counting.now())
 	h.changed = h.changed || a.write && s.space.Journal.Changes > changes
+	if h.changed && s.trial.running {
+		h.needLog()
+	}
 	if h.inner.Cold && h.outer.Has(release.CheapLoops) {
 		h.outer.Spend(h.outer.Budget.Used() - before) // it has waited for memory as long again
 	}

@@ -66,7 +66,9 @@ func (s *Store) runTrial(dst []byte, now int64, a *admission) *command.Call {
 	s.counting.deferring = true
 	c := s.newCall(dst, s.now(), max(s.logTime, now)/nanosPerMilli)
 	c.NowIsBound = s.leased.timeIsBound && !t.onlyRefuses
+	effects := s.space.Effects
 	s.start(c, &s.decoded, a)
+	s.space.Effects = effects // an undo leaves them, because in the log every member has the same ones
 	t.running = false
 	return c
 }
@@ -189,10 +191,15 @@ func (h *scriptHost) screen(a *admission, args [][]byte, refusal string) (goesOn
 	case a.spec.Name == "time" && storeOf(h.outer).trial.onlyRefuses:
 		storeOf(h.outer).lowDisk.trialTimed = true
 		return true
-	case a.spec.Flags&(command.ByLog|command.KeepsCursors|command.NoView) != 0:
+	case differsInLog(a.spec):
 		return h.needLog()
 	}
 	return true
+}
+
+// differsInLog reports whether a read may get another reply in the log than in a trial.
+func differsInLog(spec *Spec) bool {
+	return spec.Flags&(command.ByLog|command.KeepsCursors|command.NoView) != 0
 }
 
 // The writes that change nothing while all their keys are absent, and those for which the first key is enough. With them
@@ -216,9 +223,12 @@ func specsOf(names ...string) map[*Spec]bool {
 	return specs
 }
 
-// isIdle reports whether a write will certainly change nothing, or will end a trial before a change.
+// isIdle reports whether a write will certainly change nothing, or will end a trial before a change. On a low disk the trial may end after it.
 func (h *scriptHost) isIdle(spec *Spec, args [][]byte) bool {
 	screening := storeOf(h.outer).trial.onlyRefuses // the key may have changed when the log runs the script
+	if h.outer.LowDisk && !h.outer.Logged && !screening && undoableWrites[spec] {
+		return true
+	}
 	if endsOwnTrial[spec] {
 		return !screening && len(args) <= idlewrite.MaxArgs
 	}

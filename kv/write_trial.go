@@ -9,14 +9,19 @@ import (
 
 // A plain write has a trial like a script (script_trial.go), if package idlewrite has a rule for it. It runs only in a state in which it
 // changes nothing, so the trial needs no undo. The log gives every refusal, because it has the present limits and stamps.
+// On a low disk more writes have a trial: see low_disk_idle.go.
 
 // mayBeTried reports whether a write may come as a query.
-func (a *admission) mayBeTried(args [][]byte) bool {
-	return a.spec.RunsScript() || idlewrite.KindOf(a.spec.Name, args) != 0
+func (a *admission) mayBeTried(cmd *Command) bool {
+	return a.spec.RunsScript() || idlewrite.KindOf(a.spec.Name, cmd.Args) != 0 || cmd.LowDisk
 }
 
-// runIfIdle runs a plain write in a trial, or ends that trial.
+// runIfIdle runs a plain write or a transaction in a trial, or ends that trial.
 func (s *Store) runIfIdle(c *command.Call, cmd *Command, a *admission) {
+	if cmd.LowDisk && a.isUndoable() {
+		s.runUnlessEffective(c, cmd, a)
+		return
+	}
 	if a.refusal(s.shortages(cmd, a)) != "" || !mayRunIdle(c, a.spec) {
 		c.NeedLog()
 		return
@@ -24,10 +29,13 @@ func (s *Store) runIfIdle(c *command.Call, cmd *Command, a *admission) {
 	c.Trial = true
 	c.NowIsBound = false // no such reply shows the time, and a write that is idle at a later time is idle now
 	c.Run(a.spec)
-	if s.publisher.pending != nil || s.space.Journal.Len() > 0 { // only the log brings an event, such as keymiss, to all members
+	if s.hasEffects() {
 		c.NeedLog()
 	}
 }
+
+// hasEffects reports whether the present command has changed a key or has published. Only the log brings an event, such as keymiss, to all members.
+func (s *Store) hasEffects() bool { return s.publisher.pending != nil || s.space.Journal.Len() > 0 }
 
 // mayRunIdle reports whether a write will change nothing, or will end its trial before a change.
 func mayRunIdle(c *command.Call, spec *Spec) bool {

@@ -75,6 +75,61 @@ func TestRefusedCallsTakeNoSlotsOfALowDisk(t *testing.T) {
 	})
 }
 
+func TestWritesThatChangeNothingTakeNoSlotsOfALowDisk(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := startLowGroup(t)
+		leader := g.dialLeader()
+		leader.pipeline("RPUSH jobs a b c d e f", "HSET h f v", "SADD s m", "XGROUP CREATE events g $ MKSTREAM")
+		call, tried := callAny(leader), 0
+		g.setFree(t, leastFree-1, "SET k v", "-MISCONF ")
+		for i := range g.nodes {
+			c := g.dial(i)
+			before := number(t, leader.text("INFO diskv"), "slot_commit")
+			for range 30 {
+				replies := c.pipeline("LREM jobs 0 x", "RPUSH jobs x", "HDEL h x", "SREM s x", "RPOPLPUSH empty jobs", call+"LREM jobs 0 x",
+					"MULTI", "XACK events g 1-1", call+"SREM s x", "SCARD s", "EXEC", "XGROUP CREATE events g $", "XGROUP CREATE events new $",
+					"WATCH h", "MULTI", "HDEL h x", "EXEC", "SCRIPT LOAD "+anyCall)
+				require.Regexp(t, `^0\|-MISCONF [^|]*\|0\|0\|nil\|0\|OK(\|QUEUED){3}\|\[0 0 1\]\|-BUSYGROUP [^|]*\|-MISCONF [^|]*\|OK\|OK\|QUEUED\|\[0\]\|"\w{40}"$`,
+					strings.Join(replies, "|"))
+			}
+			if number(t, c.text("INFO stats"), "total_commands_forwarded") == 0 {
+				require.Less(t, number(t, leader.text("INFO diskv"), "slot_commit")-before, int64(20), "member %d", i)
+				tried++
+			}
+		}
+		require.GreaterOrEqual(t, tried, 2, "a follower with a low disk forwards its writes in a session")
+		for i := range g.nodes {
+			c, job := g.dial(i), string(rune('a'+i))
+			require.Equal(t, []string{"0", `"` + job + `"`, "1", "0", "0"},
+				c.pipeline("LREM active 0 "+job, "LMOVE jobs active LEFT LEFT", "LREM active 0 "+job, "LREM active 0 "+job, "LLEN active"))
+		}
+	})
+}
+
+func TestIdleOperationsOfASessionHaveAShareOfALowDisk(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := startLowGroup(t)
+		c := g.dialLeader()
+		require.Equal(t, "2", c.do("RPUSH jobs a b"))
+		g.setFree(t, leastFree-1, "SET k v", "-MISCONF ")
+		session, seq := c.text("DISKV.SESSION"), 0
+		remove := func(job string) string {
+			seq++
+			return c.do(fmt.Sprint("DISKV.ONCE jobs ", session, " ", seq, " LREM jobs 0 ", job))
+		}
+		absent, calls := strings.Repeat("x", 50_000), 0
+		for calls < 200 && remove(absent) == "0" {
+			calls++
+		}
+		require.InDelta(t, 84, calls, 5)
+		require.Contains(t, remove(absent), "used up their share")
+		require.Equal(t, "1", remove("a"))
+		require.Equal(t, "0", c.do("LREM jobs 0 "+absent))
+	})
+}
+
 func TestAStubbornProducerIsBarredUntilSpaceIsFree(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
@@ -105,6 +160,7 @@ func TestWorkersMoveJobsInEachShortage(t *testing.T) {
 			bubble.Test(t, func(t *testing.T) {
 				g := startLowGroup(t)
 				require.Equal(t, "15", g.dial(0).do("RPUSH jobs"+strings.Repeat(" job", 15)))
+				require.Equal(t, "OK", g.dial(0).do("XGROUP CREATE events workers $ MKSTREAM"))
 				if code == "OOM" {
 					require.Equal(t, "OK", g.dial(0).do("CONFIG SET maxmemory 1"))
 					g.setFree(t, 1<<40, "SET k v", "-OOM ")
@@ -116,6 +172,8 @@ func TestWorkersMoveJobsInEachShortage(t *testing.T) {
 					for _, line := range []string{"RPOPLPUSH jobs active", "BLMOVE jobs active LEFT RIGHT 0", "EVAL " + anyCall + " 0 RPOPLPUSH jobs active"} {
 						require.Equal(t, `"job"`, c.do(line), line)
 					}
+					require.Regexp(t, "^-BUSYGROUP ", c.do("XGROUP CREATE events workers $ MKSTREAM"))
+					require.Regexp(t, "^-"+code+" ", c.do("XGROUP CREATE events others $"))
 					require.Equal(t, "nil", c.do("BLMOVE empty active LEFT RIGHT 0.01"))
 					require.Equal(t, `["job" "job"]`, c.pipeline("MULTI", "RPOPLPUSH jobs active", "EVAL "+anyCall+" 0 RPOP jobs", "EXEC")[3])
 					require.Equal(t, "[1 1]", c.pipeline("MULTI", fmt.Sprint("ZADD unacked_index 1 ", i), fmt.Sprint("HSET unacked ", i, " job"), "EXEC")[3])

@@ -24,6 +24,7 @@ const LongKeyArguments = Fifth
 
 // DrainingWorkers lets commands that only move an element or renew a lock pass full memory and a low disk, and gives workers a reserve of memory.
 // There a script may add something only if it leaves a key smaller. On a low disk, EVAL keeps the source of a call that succeeds.
+// XGROUP CREATE and CREATECONSUMER pass if they create nothing.
 const DrainingWorkers = Sixth
 
 // LightScripts counts a stored script with its source, and a library with its memory, instead of the work of their compilation.

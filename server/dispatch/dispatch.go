@@ -132,6 +132,24 @@ func (d *Dispatcher) refuseForDisk(p *kv.Prepared) string {
 	return d.store.RefuseOnLowDisk(p.Command.Append(nil), now, left)
 }
 
+// MayBeIdle is [kv.Store.MayBeIdle] for a write of this member's own client, while a disk is low. A nearly full disk has stricter rules.
+func (d *Dispatcher) MayBeIdle(command []byte) bool {
+	if d.NoRoom == "" || !d.hasStore() || int64(len(command)) > d.space.left().ForWrites {
+		return false
+	}
+	now, _ := d.replica.LeaderTime()
+	return d.store.MayBeIdle(command, now)
+}
+
+// AdmitIdle is [kv.Store.AdmitIdle] for such a write.
+func (d *Dispatcher) AdmitIdle(command []byte) (refusal string) {
+	if !d.hasStore() {
+		return ""
+	}
+	now, _ := d.replica.LeaderTime()
+	return d.store.AdmitIdle(command, now)
+}
+
 // hasStore reports whether the store can run a command now. A snapshot may have replaced it since Follow.
 func (d *Dispatcher) hasStore() bool {
 	return d.store != nil && !d.replica.Paused() && d.store.Slot() >= uint64(d.replica.Applied())

@@ -95,7 +95,7 @@ type Call struct {
 	Cold bool
 	// FewReplicas refuses writes, because fewer replicas than min-replicas-to-write are online.
 	FewReplicas bool
-	// LowDisk refuses a script that needs more space.
+	// LowDisk refuses a script that needs more space. Outside the log it marks a trial on a low disk.
 	LowDisk bool
 	// FromSource marks a command of the server that the group follows. Nothing has expired for
 	// it, because that server sends a deletion when its own clock says so.

@@ -34,6 +34,8 @@ const (
 	toleratedIdle = 1 << 20
 	// The arguments of a worker's call, and the growth of the keys by it, that cost nothing.
 	usualArguments, usualGrowth = 2 << 10, 1 << 10
+	// untriedShare is the number of bytes for the calls of each command that no trial can judge.
+	untriedShare = 256 << 10
 	// maxScripts bounds the table. Each call of a further script counts as its first.
 	maxScripts = 4096
 )
@@ -97,6 +99,8 @@ type Account struct {
 	exempt     int64 // bytes of the writes that have passed a nearly full disk without deleting a key
 	byScript   map[string]record
 	idleBy     map[string]int64 // the part of idle for each script
+	idleWrites int64            // bytes of the plain writes that have passed, although they would change nothing
+	untried    map[string]int64 // by command: bytes of the writes that no trial can judge
 
 	workerGrows bool // a script that works has taken more than is tolerated of the share for growth
 
@@ -212,6 +216,28 @@ func (a *Account) BarsIdleScripts(scripts []Script) bool {
 		suspect := own > 0 || s.Unknown || len(a.idleBy) >= maxScripts
 		return own >= toleratedIdle || suspect && a.idle >= 2*Share
 	})
+}
+
+// AdmitIdleWrite counts a plain write that is about to enter the log, although it would change nothing. It returns false if
+// such writes have used up their share.
+func (a *Account) AdmitIdleWrite(bytes int) bool {
+	if a.idleWrites >= Share {
+		return false
+	}
+	a.idleWrites += int64(bytes) + framingBytes
+	return true
+}
+
+// AdmitUntried is the same for a command that no trial can judge. Each one has its own share, so that the retries of one do not bar the others.
+func (a *Account) AdmitUntried(name string, bytes int) bool {
+	if a.untried[name] >= untriedShare {
+		return false
+	}
+	if a.untried == nil {
+		a.untried = make(map[string]int64)
+	}
+	a.untried[name] += int64(bytes) + framingBytes
+	return true
 }
 
 // ChargeRenewal counts a renewal outside scripts.

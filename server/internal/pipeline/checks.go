@@ -159,8 +159,7 @@ func (e *executor) execute(req *command.Request, passed obstacle) {
 	case otherMember:
 		e.elsewhere(req, d)
 	case refusedWrite:
-		e.replies.refusing = e.session.Forwarded
-		e.reject(req, refusal)
+		e.refuseForDisk(req, refusal)
 	case halted:
 		e.reject(req, refusal)
 	case lowDisk:

@@ -9,7 +9,7 @@ import (
 // A plain write that is likely to change nothing, such as a poll of an empty queue, has a trial like a script (trial.go). Its
 // connection's forecast chooses it. Two more rules apply:
 //
-//  1. It has none while a disk is low, because the dispatcher may refuse it.
+//  1. While a disk is low, the dispatcher chooses in place of the forecast (low_disk.go).
 //  2. It gives its trial up if a write or a message follows in its pipeline. A declined trial would otherwise cost a second slot.
 
 // idleKind returns the kind of a request that may be such a write. Pollers call it.

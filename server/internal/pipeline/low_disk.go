@@ -44,11 +44,67 @@ func (m *Member) screen(req *command.Request, patient bool) (refusal string, wai
 	return refusal, false
 }
 
-// executeScreened refuses such a request, or lets it go on.
+// executeScreened refuses such a request, gives it a trial, or lets it go on.
 func (e *executor) executeScreened(req *command.Request) {
 	if req.Command.LowDisk {
 		e.finishBatch() // its scripts must see the earlier writes
 	}
+	if e.member.mayBeIdle(req) {
+		e.executeIdle(req)
+		return
+	}
+	e.executeUnlessRefused(req)
+}
+
+// mayBeIdle reports whether a write may change nothing in this member's present state.
+func (m *Member) mayBeIdle(req *command.Request) (idle bool) {
+	if req.Spec == nil || req.Spec.RunsScript() { // a script has had its trial
+		return false
+	}
+	encoded := req.Command.Append(nil)
+	_ = m.Node.DoBetweenCommands(func(*replica.Replica) { idle = m.Dispatcher.MayBeIdle(encoded) })
+	return idle
+}
+
+// executeIdle keeps such a write out of the log. Its trial is a linearizable read, so an outdated state here only costs time.
+// If no trial can answer it, it needs a share of the disk.
+func (e *executor) executeIdle(req *command.Request) {
+	e.finishBatch() // the earlier writes may give it something to change
+	if e.member.mayTryIdle(req) {
+		markForTrial(req)
+		e.execute(req, lowDisk)
+		return
+	}
+	encoded, refusal := req.Command.Append(nil), ""
+	_ = e.member.Node.DoBetweenCommands(func(*replica.Replica) { refusal = e.member.Dispatcher.AdmitIdle(encoded) })
+	if refusal != "" {
+		e.refuseForDisk(req, refusal)
+		return
+	}
+	e.executeUnlessRefused(req)
+}
+
+// mayTryIdle reports whether such a write may still have a trial. See [Member.wantsTrial] for sessions.
+func (m *Member) mayTryIdle(req *command.Request) bool {
+	if req.WasTried || req.Blocks() || req.Command.Session.IsValid() && !req.OnlyCopy {
+		return false
+	}
+	return req.Keyed || m.Router.View().Plain() // otherwise the reply may have to wait for the other groups
+}
+
+// markForTrial makes a trial of a write. The stamp lets the store run it as a query.
+func markForTrial(req *command.Request) {
+	req.Tentative = true
+	req.WasTried = true
+	req.IdleKind = 0 // no later write may end this trial
+	req.Command.LowDisk = true
+	if req.Encoded != nil {
+		req.Encoded = req.Command.Append(nil)
+	}
+}
+
+// executeUnlessRefused sends a write to the log, unless the dispatcher refuses it.
+func (e *executor) executeUnlessRefused(req *command.Request) {
 	refusal, waits := e.member.screen(req, true)
 	if waits {
 		e.finishBatch()
@@ -65,11 +121,16 @@ func (e *executor) executeScreened(req *command.Request) {
 		e.execute(req, lowDisk)
 		return
 	}
+	e.refuseForDisk(req, refusal)
+}
+
+// refuseForDisk answers a write with a refusal. See [executor.refuseWrite] for the later ones.
+func (e *executor) refuseForDisk(req *command.Request, refusal string) {
 	e.replies.refusing = e.session.Forwarded
 	e.reject(req, refusal)
 }
 
-// screen is the same for a blocking command, and returns its error or "".
+// screen is [executor.executeUnlessRefused] for a blocking command, and returns its error or "".
 func (b *blockingCall) screen() string {
 	const pause = 20 * time.Millisecond
 	for end := time.Now().Add(maxPacing); ; time.Sleep(pause) {

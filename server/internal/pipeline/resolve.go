@@ -65,9 +65,9 @@ func (r *resolver) resolve(cmd *command.Command, table *command.Table, args [][]
 	req.Command.FewReplicas = req.Command.FewReplicas && by.Purpose != kv.ForRefund
 	req.Fresh = prefix != nil && prefix.Fresh
 	if cmd.Refusal == "" && req.Write {
-		fresh := by.Fresh || req.Fresh
+		req.OnlyCopy = by.Fresh || req.Fresh
 		req.IdleKind = r.member.idleKind(req)
-		req.Tentative = r.expectsIdle(req, fresh) || r.member.wantsTrial(req, fresh) || r.triesAtReplica(req)
+		req.Tentative = r.expectsIdle(req, req.OnlyCopy) || r.member.wantsTrial(req, req.OnlyCopy) || r.triesAtReplica(req)
 	}
 	if req.Write {
 		r.out.Owe()

@@ -341,14 +341,20 @@ func lrange(c *command.Call) {
 
 // ltrim implements LTRIM key start stop.
 func ltrim(c *command.Call) {
-	if l, from, to, ok := listRange(c); ok {
-		l.InPlace()
-		l.Splice(to, l.Len())
-		l.Splice(0, from)
-		l.Changed = l.Existed // as in Redis, even if all elements stay
-		l.Save("ltrim")
-		c.OK()
+	l, from, to, ok := listRange(c)
+	if !ok {
+		return
 	}
+	if c.LowDisk && !c.Logged && from == 0 && to == l.Len() { // a low disk has no space for an event and a touched WATCH alone
+		c.OK()
+		return
+	}
+	l.InPlace()
+	l.Splice(to, l.Len())
+	l.Splice(0, from)
+	l.Changed = l.Existed // as in Redis, even if all elements stay
+	l.Save("ltrim")
+	c.OK()
 }
 
 // linsert implements LINSERT key BEFORE|AFTER pivot element.

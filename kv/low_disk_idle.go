@@ -1,0 +1,169 @@
+package kv
+
+import (
+	"slices"
+	"strings"
+
+	"diskv/internal/release"
+	"diskv/kv/internal/command"
+)
+
+// A producer that retries the pipeline LREM, RPUSH on MISCONF sends removals that remove nothing. If the log took them, they would use
+// up a low disk, and so stop the workers. No rule on keys tells such an *idle* write from a worker's, so the client's member runs it:
+//
+//  1. It runs each write on its own state, and undoes it. One that has an effect goes to the log, with the others of its pipeline.
+//  2. An idle one gets a trial, which is a linearizable query with the stamp [Command.LowDisk]. A change is undone, and ends it.
+//  3. Some idle writes need the log all the same, such as an operation of a session. They have a share, and are refused beyond it.
+//
+// Only changes of keys are undone outside the log. Any other write counts as idle, unless it flushes keys or is one of diskv's own.
+
+const (
+	errIdleWrite = "MISCONF a disk of the group has less than --min-free-bytes free, and writes that change nothing have used up their " +
+		"share of it: this one is refused until space is free; diskvctl status names the member"
+	errRepeatedCommand = "MISCONF a disk of the group has less than --min-free-bytes free, and calls of this command have used up their " +
+		"share of it at this member: free some space, or use another member; diskvctl status names the member"
+)
+
+// foresight is what a write would do in the present state.
+type foresight uint8
+
+const (
+	effective foresight = iota
+	unchanging
+	unforeseen // it takes too long, or needs a value from the disk or a time entry
+)
+
+// undoableWrites change only keys.
+var undoableWrites = func() map[*Spec]bool {
+	specs := make(map[*Spec]bool)
+	for _, named := range keyCommands {
+		for _, s := range append([]*Spec{named}, named.Subcommands...) {
+			takesKeys := s.FirstKey != 0 || s.Flags&MovableKeys != 0
+			if s.IsWrite() && takesKeys && !s.RunsScript() && !isOwn(s) {
+				specs[s] = true
+			}
+		}
+	}
+	return specs
+}()
+
+// isOwn reports whether a command is one that Redis lacks. Members and tools send those.
+func isOwn(s *Spec) bool { return strings.HasPrefix(s.Name, "diskv.") }
+
+// isUndoable reports whether a trial can undo a plain write or a transaction.
+func (a *admission) isUndoable() bool {
+	if a.transaction == nil {
+		return undoableWrites[a.spec]
+	}
+	return !slices.ContainsFunc(a.transaction.commands, func(c admitted) bool { return c.write && !undoableWrites[c.spec] && !c.spec.RunsScript() })
+}
+
+// runUnlessEffective runs such a write in a trial, and ends that trial unless its reply is the one that the log would give.
+func (s *Store) runUnlessEffective(c *command.Call, cmd *Command, a *admission) {
+	watch := &s.lowDisk
+	if s.refuseOrDefer(cmd, a) != "" {
+		watch.foreseen = unchanging
+		c.NeedLog()
+		return
+	}
+	if a.transaction != nil {
+		s.transact(c, a.transaction)
+	} else {
+		c.Trial = endsOwnTrial[a.spec]
+		c.Run(a.spec)
+	}
+	switch {
+	case s.hasEffects() || c.Budget.Refusal == errNeedsLog:
+		watch.foreseen = effective
+	case c.Budget.Overdrawn() || c.MustRetry:
+		watch.foreseen = unforeseen
+	default:
+		watch.foreseen = unchanging
+	}
+	byLog := func(part admitted) bool { return !part.write && differsInLog(part.spec) }
+	if watch.foreseeing || watch.foreseen == effective || slices.ContainsFunc(partsOf(cmd, a), byLog) {
+		c.NeedLog()
+	}
+}
+
+// foresee runs the decoded write, which must be undoable, and leaves no trace of it. It takes a bounded time.
+func (s *Store) foresee(now int64, a *admission) foresight {
+	s.scripting.queryTime = max(s.logTime, now)
+	s.decoded.LowDisk = true
+	usual := s.attempt
+	s.attempt = attempt{units: screenWork, running: true}
+	s.lowDisk.foreseeing = true
+	s.lowDisk.foreseen = effective // if its user may not run it
+	s.runTrial(nil, now, a)
+	s.lowDisk.foreseeing = false
+	s.attempt = usual
+	s.dropEffects()
+	return s.lowDisk.foreseen
+}
+
+// MayBeIdle reports whether an encoded write may change nothing, so that a low disk should not take it unchecked. That is false
+// for a single script. As with [Store.RefuseOnLowDisk], now is the log time in ns, and no other command may be under way.
+func (s *Store) MayBeIdle(encoded []byte, now int64) (mayBeIdle bool) {
+	s.examineWrite(encoded, func(cmd *Command, a *admission) {
+		if !s.isJudgedAsIdle(cmd, a) {
+			return
+		}
+		if a.isUndoable() {
+			foreseen := s.foresee(now, a)
+			mayBeIdle = foreseen != effective
+		} else {
+			mayBeIdle = s.untriedPart(cmd, a) != nil
+		}
+	})
+	return mayBeIdle
+}
+
+// AdmitIdle counts such a write that is about to enter the log, if it is still idle. It returns the error for one beyond its share, or "".
+// A write that no trial can foresee always passes, because it may delete.
+func (s *Store) AdmitIdle(encoded []byte, now int64) (refusal string) {
+	account := &s.lowDisk.account
+	s.examineWrite(encoded, func(cmd *Command, a *admission) {
+		if !s.isJudgedAsIdle(cmd, a) {
+			return
+		}
+		foreseen := unforeseen
+		if a.isUndoable() {
+			foreseen = s.foresee(now, a)
+		}
+		untried := s.untriedPart(cmd, a)
+		switch {
+		case foreseen == unchanging, untried != nil && loadsProgram(untried):
+			if admitted := account.AdmitIdleWrite(len(encoded)); !admitted {
+				refusal = errIdleWrite
+			}
+		case untried != nil:
+			if admitted := account.AdmitUntried(untried.Name, len(encoded)); !admitted {
+				refusal = errRepeatedCommand
+			}
+		}
+	})
+	return refusal
+}
+
+// isJudgedAsIdle reports whether the rules of this file apply to a command. Those that a low disk refuses anyway need no share.
+func (s *Store) isJudgedAsIdle(cmd *Command, a *admission) bool {
+	if !s.has(release.StampedLowDisk) || !a.write || cmd.Purpose != 0 || s.replicaOf.withholds(a) {
+		return false
+	}
+	return !s.shortages(cmd, a).lowDisk || s.mayFindPresent(a)
+}
+
+// untriedPart returns the first command of a write that counts as idle because no trial can undo it, or nil.
+func (s *Store) untriedPart(cmd *Command, a *admission) *Spec {
+	var first *Spec
+	for _, c := range partsOf(cmd, a) {
+		switch {
+		case !c.write || undoableWrites[c.spec] || c.spec.RunsScript():
+		case isOwn(c.spec) || c.spec.MayPublish() || s.flushesKeys(cmd.DB, &c.admission):
+			return nil
+		case first == nil:
+			first = c.spec
+		}
+	}
+	return first
+}
