@@ -283,7 +283,7 @@ func (s *Store) start(c *command.Call, cmd *Command, a *admission) {
 		guardWayBack(c, programs, s.programs, s.feed.recorder)
 	}
 	if s.publisher.counter != nil {
-		s.publisher.endCounting(&s.budget)
+		s.endCounting(c, cmd, a)
 	}
 	if s.trial.onlyRefuses && !s.budget.Overdrawn() {
 		s.lowDisk.trialEnded = true

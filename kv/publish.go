@@ -8,6 +8,7 @@ import (
 	"diskv/internal/quoted"
 	"diskv/internal/redis/rdb"
 	"diskv/internal/redis/resp"
+	"diskv/internal/release"
 	"diskv/internal/state/audience"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/work"
@@ -122,11 +123,33 @@ func (p *publisher) counterOf(c *command.Call, cmd *Command) *audience.Counter {
 }
 
 // endCounting undoes the present command if its member must send it again with further counts.
-func (p *publisher) endCounting(budget *work.Budget) {
-	if refusal := p.counter.Refusal(); refusal != "" && !budget.Overdrawn() {
-		budget.Abandon(refusal)
+func (s *Store) endCounting(c *command.Call, cmd *Command, a *admission) {
+	if counter := s.publisher.counter; counter.Refuses() && !s.budget.Overdrawn() {
+		if c.Logged && cmd.Counts.Has(audience.LooksAhead) && a.spec.RunsScript() && s.has(release.LookingAhead) {
+			s.lookAhead(c, a.spec)
+		}
+		s.budget.Abandon(counter.Refusal())
 	}
-	p.counter = nil
+	s.publisher.counter = nil
+}
+
+// A script looks ahead for this number of runs, or until they have taken this work. The numbers belong to the log format.
+const lookAheadRuns, lookAheadWork = 64, 4 << 20
+
+// lookAhead repeats a script that is about to be undone, so that the counter meets the channels of its next runs. Workers that pop
+// their channels from one queue would otherwise each return with the count of a channel that another one has just taken.
+func (s *Store) lookAhead(c *command.Call, spec *Spec) {
+	start, end, charged := len(c.Out), s.budget.Used()+lookAheadWork, s.lowDisk.call
+	s.trial.holding = true // no monitor or statistic sees these runs
+	s.counting.deferring = true
+	changes := 0
+	for i := 0; i < lookAheadRuns && s.space.Journal.Changes > changes && s.budget.Used() < end && !s.budget.Overdrawn(); i++ {
+		changes = s.space.Journal.Changes
+		c.Run(spec)
+		c.Out = c.Out[:start]
+	}
+	s.dropEffects()
+	s.lowDisk.call = charged
 }
 
 // MayPublish reports whether the command, or a part of the transaction, can publish through the log.

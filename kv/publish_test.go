@@ -31,6 +31,34 @@ func TestPublishAnswersFromTheStampedAudience(t *testing.T) {
 	}
 }
 
+func TestARefusalNamesTheChannelsOfTheNextRuns(t *testing.T) {
+	const pops = "local id = redis.call('LPOP', 'jobs') redis.call('PUBLISH', id, 'm') "
+	for _, c := range []struct {
+		level  release.Level
+		source string
+		named  int
+	}{
+		{release.Current, pops, 65},
+		{release.Fifth, pops, 1},
+		{release.Current, pops + "for i = 1, 1e6 do end", 2},
+		{release.Current, pops + "while id == '3' do end", 3},
+		{release.Current, "redis.call('PUBLISH', math.random(1e9), 'm')", 1},
+	} {
+		m := newScripted(t, c.level, "DISKV.SETTINGS command-time-limit 200")
+		m.log(evalWords("for i = 1, 100 do redis.call('RPUSH', 'jobs', i) end", "")...)
+		m.load(c.source)
+		var got traces
+		m.Store.CountIn(&got)
+		m.Store.Listen(func(kv.Publication) { t.Error("an undone run has published") })
+		m.stamps.Counts = audience.Stamp{byte(audience.Refusable | audience.LooksAhead)}
+		refusal := []byte(m.log(evalWords(c.source, "")...))
+		require.True(t, audience.IsRefusal(refusal), "%s", refusal)
+		require.Len(t, audience.ReadRefusal(refusal), c.named, c.source)
+		require.LessOrEqual(t, len(got), 2, "only the first run counts")
+		require.Equal(t, ":100\r\n", m.Do("LLEN jobs"))
+	}
+}
+
 func TestACommandIsUndoneForAMissingCount(t *testing.T) {
 	m := newMachine(t).raised()
 	stamp := audience.AppendCount([]byte{byte(audience.OfArguments | audience.Refusable)}, audience.TopicOf(audience.Channel, []byte("named")), 2)

@@ -7,3 +7,6 @@ const CountedAudience = Third
 // PipelinedAudience lets a command that is undone for a missing count send back the later writes of its pipeline. Before, only
 // the last command of a pipeline could be undone, and the others assumed one subscriber.
 const PipelinedAudience = CountedReplies
+
+// LookingAhead lets a script that is undone for a missing count also name the channels of its next runs.
+const LookingAhead = Sixth

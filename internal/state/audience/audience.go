@@ -35,6 +35,9 @@ const MaxPattern = 1024
 
 const hashBytes = 8
 
+// ChannelCountBytes is the size of the count of a channel.
+const ChannelCountBytes = 7 + hashBytes
+
 // TopicOf returns the topic of a name.
 func TopicOf(kind Kind, name []byte) Topic {
 	if kind == Pattern {
@@ -86,6 +89,8 @@ const (
 	// Refusable stamps undo the command at a channel of unknown count. A later write of the client would overtake
 	// the next attempt. So none may be under way, unless the store can send it back.
 	Refusable
+	// LooksAhead stamps are [Refusable], and the refusal also names the channels of the script's next runs. They need feature level 0.6.
+	LooksAhead
 )
 
 // MaxArgument is the length of the longest argument that [OfArguments] covers.
@@ -96,5 +101,5 @@ func (s Stamp) Has(f Flags) bool { return len(s) > 0 && Flags(s[0])&f != 0 }
 
 // Valid reports whether a stamp is well-formed, and not empty.
 func (s Stamp) Valid() bool {
-	return len(s) > 0 && Flags(s[0]) < Refusable<<1 && ReadCounts(s[1:], func(Kind, []byte, int64) {}) == nil
+	return len(s) > 0 && Flags(s[0]) < LooksAhead<<1 && ReadCounts(s[1:], func(Kind, []byte, int64) {}) == nil
 }

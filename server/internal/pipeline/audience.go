@@ -12,8 +12,19 @@ import (
 	"diskv/server/route"
 )
 
-// maxRecounts is the number of times that a command is sent again with further counts of subscribers.
-const maxRecounts = 3
+// A command that is refused for a missing count is sent again with that count. If it is refused twice, it probably takes its channel from
+// data that others change. Only the counts of all topics are sure to cover its next run, but they may be large. So a script first looks ahead.
+const (
+	// cheapStamp is the size of the counts of all topics up to which looking ahead does not pay, and maxStamp their largest size.
+	cheapStamp, maxStamp = 4 << 10, 2 << 20
+	// recountsAhead is the number of repetitions after which a script that looks ahead gets all counts.
+	recountsAhead = 4
+	// maxRecounts is the number of repetitions after which a command fails, because all counts are too large.
+	maxRecounts = 8
+)
+
+var errUncountable = []byte("-ERR not executed: the script publishes to another channel in each run, and there are too many subscribed channels " +
+	"to count them all: pass the channel as an argument\r\n")
 
 // stampAudience gives a script, or a command that may publish through the log, the numbers of subscribers. Pollers call it,
 // so it must not block.
@@ -91,12 +102,12 @@ func (m *Member) countReceivers(channels []audience.Uncounted) []audience.Receiv
 	return counts
 }
 
-// nextStamp returns the stamp for the next attempt of a refused request. A script that is refused twice probably takes its
-// channel from data that others change, so only the counts of all topics are sure to cover its next run.
+// nextStamp returns the stamp for the next attempt of a refused request.
 func (e *executor) nextStamp(req *request) audience.Stamp {
 	directory, view := e.member.Subscribers.Directory, e.member.Router.View()
-	if req.recounts > 1 && !countsOtherGroups(view) {
-		if all := directory.CompleteStamp(); all != nil {
+	looksAhead := e.member.paysToLookAhead(req)
+	if looksAhead && req.recounts == recountsAhead+1 || !looksAhead && req.recounts > 1 {
+		if all := e.member.completeStamp(); all != nil {
 			return all
 		}
 	}
@@ -109,10 +120,50 @@ func (e *executor) nextStamp(req *request) audience.Stamp {
 	for i, channel := range channels {
 		b.Add(audience.TopicOf(channel.Kind, channel.Name), counts[i])
 	}
-	if req.recounts == maxRecounts {
-		b.Stamp[0] &^= byte(audience.Refusable)
+	if looksAhead {
+		b.Stamp[0] |= byte(audience.LooksAhead)
 	}
 	return b.Stamp
+}
+
+// paysToLookAhead reports whether a request can look ahead, and the counts of all topics would cost more. It may wait for a member that has just come.
+func (m *Member) paysToLookAhead(req *request) bool {
+	view := m.Router.View()
+	if view.Level < release.LookingAhead || !req.Spec.RunsScript() {
+		return false
+	}
+	if countsOtherGroups(view) {
+		return true
+	}
+	all := m.Subscribers.Directory.CompleteStamp(cheapStamp)
+	return all == nil
+}
+
+// completeStamp returns a stamp with the topics of all groups that count, or nil if they are too many.
+func (m *Member) completeStamp() audience.Stamp {
+	all := m.Subscribers.Directory.CompleteStamp(maxStamp)
+	if all == nil || !countsOtherGroups(m.Router.View()) {
+		return all
+	}
+	others := m.Router.Answering(m.Router.OtherGroups())
+	for _, patterns := range m.Router.AskMembers(others, command.Args("PUBSUB", "NUMPAT")) {
+		for _, pattern := range patterns.Elems {
+			all = audience.AppendCount(all, audience.TopicOf(audience.Pattern, pattern.Str), 1)
+		}
+	}
+	var channels []audience.Uncounted
+	for _, names := range m.Router.AskMembers(others, command.Args("PUBSUB", "CHANNELS")) {
+		for _, name := range names.Elems {
+			channels = append(channels, audience.Uncounted{Kind: audience.Channel, Name: name.Str})
+		}
+	}
+	if len(all)+audience.ChannelCountBytes*len(channels) > maxStamp {
+		return nil
+	}
+	for i, receivers := range m.countReceivers(channels) {
+		all = audience.AppendCount(all, audience.TopicOf(audience.Channel, channels[i].Name), receivers.Direct) // replaces this group's count
+	}
+	return all
 }
 
 // countInOtherGroups adds the subscribers of other groups to the counts of channels. A pattern counts once

@@ -323,6 +323,9 @@ func (e *executor) outcomes() int {
 			if e.batch.kind == writes {
 				e.replies.flushStaged()
 			}
+		case req.lacksCounts() && req.recounts == maxRecounts:
+			req.reply = errUncountable
+			e.replies.complete(req, now)
 		case req.lacksCounts():
 			e.recount(req, reqs[i+1:])
 			return i

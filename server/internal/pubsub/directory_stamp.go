@@ -23,10 +23,6 @@ var noSummary summary
 const (
 	// fewBytes is the size of the largest stamp with all topics that every script carries through the log.
 	fewBytes = 384
-	// completeBytes is that size for a script whose channels nobody can foresee.
-	completeBytes = 256 << 10
-	// channelCountBytes is the size of the count of a channel.
-	channelCountBytes = 15
 	// leastCountBytes is the size of the shortest count of a topic.
 	leastCountBytes = 7
 	// maxMatching bounds the steps of matching the arguments of one command against all patterns.
@@ -58,19 +54,19 @@ func (d *Directory) allTopics() audience.Stamp {
 	return all
 }
 
-// CompleteStamp returns a stamp with all topics, or nil if they are too many. It may wait for a member that has just come.
-func (d *Directory) CompleteStamp() audience.Stamp {
+// CompleteStamp returns a stamp with all topics, or nil if their counts exceed some bytes. It may wait for a member that has just come.
+func (d *Directory) CompleteStamp(most int) audience.Stamp {
 	d.awaitCounts()
 	d.mu.RLock()
 	defer d.mu.RUnlock()
-	if len(d.channels)+len(d.patterns) > completeBytes/leastCountBytes {
+	if len(d.channels)+len(d.patterns) > most/leastCountBytes {
 		return nil
 	}
-	size := channelCountBytes * len(d.channels)
+	size := audience.ChannelCountBytes * len(d.channels)
 	for pattern := range d.patterns {
 		size += leastCountBytes + len(pattern)
 	}
-	if size > completeBytes {
+	if size > most {
 		return nil
 	}
 	return d.allTopics()

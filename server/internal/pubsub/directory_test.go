@@ -122,15 +122,16 @@ func TestEachOfManyMatchingPatternsCountsOnce(t *testing.T) {
 }
 
 func TestACompleteStampIsBounded(t *testing.T) {
+	const completeBytes = 256 << 10
 	a, b := newListed(0), newListed(1)
 	exchange(a, b)
 	d := a.broker.directory
-	for i := range completeBytes / channelCountBytes {
+	for i := range completeBytes / audience.ChannelCountBytes {
 		d.set(d.own, audience.TopicOf(audience.Channel, fmt.Append(nil, i)), 1)
 	}
-	require.InDelta(t, completeBytes, len(d.CompleteStamp()), channelCountBytes)
+	require.InDelta(t, completeBytes, len(d.CompleteStamp(completeBytes)), audience.ChannelCountBytes)
 	a.listen(Patterns, "*")
-	require.Nil(t, d.CompleteStamp())
+	require.Nil(t, d.CompleteStamp(completeBytes))
 }
 
 func TestAShortSubscriptionTakesOneUpdate(t *testing.T) {

@@ -4,6 +4,8 @@ import (
 	"math"
 	"slices"
 	"time"
+
+	"diskv/internal/state/audience"
 )
 
 // A subscription waits only briefly for a silent member, which may be stalled or cut off. When that member goes on, its counts lack a
@@ -15,7 +17,7 @@ import (
 const trustTime = patience - RenewalInterval/5
 
 // fewTopics is about what one update holds. A longer stream waits until a script needs it, because slow heartbeats make silences regular.
-const fewTopics = updateBytes / channelCountBytes
+const fewTopics = updateBytes / audience.ChannelCountBytes
 
 // distrustSilent marks the counts of silent peers as outdated. They still count until a new stream begins.
 func (d *Directory) distrustSilent(now time.Duration) {
