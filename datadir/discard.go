@@ -87,7 +87,7 @@ func (d *Dir) checkRoomForCopy(needed int64) error {
 	if lent := d.lendReserve(lacking); lent {
 		return nil
 	}
-	short := &diskspace.Shortage{Lacking: lacking, Own: d.ownBytes()}
+	short := &diskspace.Shortage{Lacking: lacking, Own: d.ownBytes(), Values: d.values.discardableBytes()}
 	for _, f := range transfer.Awaited(d.values.Folder) { // the copy would need these again
 		if valuefile.CheckPresent(d.fs, d.snapshotPath(), f) == nil {
 			short.Own -= f.Size

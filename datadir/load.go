@@ -114,8 +114,14 @@ func (d *Dir) loadReplica(later postponed) (*replica.Replica, *wal.Log, error) {
 		return r, nil, err
 	}
 	begun := time.Now()
+	if d.hasPeers() {
+		if err := d.values.readDiscard(); err != nil {
+			return nil, nil, asDamage(err)
+		}
+	}
+	cfg.ValuesDiscarded = d.values.discardedBelow != 0
 	workspace := *d.values.workspace
-	workspace.config.LateIndexes = later.indexes
+	workspace.config.LateIndexes = later.indexes || cfg.ValuesDiscarded
 	if err := d.loadSnapshot(&cfg, &workspace); err != nil {
 		return nil, nil, err
 	}

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"maps"
 	"path/filepath"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -25,7 +26,8 @@ type valueFiles struct {
 	manifests map[uint64]transfer.Manifest // of the snapshots that the member may send, by slot
 	newest    uint64
 
-	replaying atomic.Bool // a start replays the log
+	replaying      atomic.Bool // a start replays the log
+	discardedBelow uint64      // set by a start; see discard_values.go
 }
 
 // leastFileBytes keeps the number of files low under a tiny SnapshotMinBytes.
@@ -64,6 +66,9 @@ func (v *valueFiles) note(info snapshot.Info, files []cold.FileInfo) int64 {
 	defer v.mu.Unlock()
 	m := transfer.Manifest{Slot: info.Header.Slot, SnapshotBytes: info.Size, Files: files}
 	v.manifests[m.Slot] = m
+	if v.discarded(m.Slot) {
+		files = nil // the manifest still names them, so that no member gets the snapshot without them
+	}
 	if m.Slot >= v.newest {
 		v.newest = m.Slot
 		v.SetNewest(files)
@@ -95,6 +100,9 @@ func (v *valueFiles) drop(keep uint64) error {
 	if err := transfer.Forget(v.Folder, keep); err != nil {
 		return err
 	}
+	if err := v.removeMarks(keep); err != nil {
+		return err
+	}
 	return v.sweep()
 }
 
@@ -108,7 +116,7 @@ func (v *valueFiles) named() ([]cold.FileInfo, error) {
 		return nil, err
 	}
 	all := transfer.Awaited(v.Folder)
-	for _, slot := range slots {
+	for _, slot := range slices.DeleteFunc(slots, v.discarded) {
 		files, err := valuefile.NamedBy(v.FS, snapshot.Path(v.Dir, slot))
 		useless := errors.As(err, new(*snapshot.CorruptionError)) || errors.Is(err, fs.ErrNotExist)
 		if err != nil && !useless {

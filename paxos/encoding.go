@@ -187,7 +187,7 @@ func DecodeEnvelope(b []byte) (Envelope, error) {
 //	38 Permission      see Permission.append
 //	39 SnapshotReferral see SnapshotReferral.append
 //	40 SnapshotAck     as 12, window u64, gap u8
-//	41 Standing        as 37, verified u8, verified log u8
+//	41 Standing        as 37, verified u8, verified log u8, for values u8
 func appendMessage(dst []byte, m Message) []byte {
 	switch m := m.(type) {
 	case PreVote:

@@ -202,10 +202,10 @@ var goldenMessages = []struct {
 		0a00000000000000 02               // size of the arriving snapshot, source
 		0b00000000000000                  // received
 	`},
-	{"29", Standing{Kept: 2, Verified: 5, VerifiedLog: 2}, false, `
+	{"29", Standing{Kept: 2, Verified: 5, VerifiedLog: 2, ForValues: true}, false, `
 		0200000000000000 00 00 0000000000000000 00 0000000000000000 // as above
 		` + strings.Repeat("00", 8+8+48+1+48+1+8) + ` // copies
-		05 02 // verified, verified log
+		05 02 01 // verified, verified log, for values
 	`},
 	{"27", SnapshotReferral{Ballot: testBallot, Source: 2, Snapshot: SnapshotID{9, digest, 100}}, false, hexBallot + `
 		02 0900000000000000 // source, slot

@@ -28,6 +28,9 @@ type Standing struct {
 	Verified Members
 	// VerifiedLog has those for which it has verified its log and its snapshot file, if it only lacks a value. It needs that level too.
 	VerifiedLog Members
+	// ForValues means that it waits for the others to verify their files, because it would give up its value files.
+	// That needs no permit, so Ask is 0. It needs feature level 0.6.
+	ForValues bool
 }
 
 // Permission is a leader's answer to the Ask of a Standing, while the sender has the [Permit].
@@ -44,7 +47,7 @@ const (
 )
 
 func (m Standing) kind() messageKind {
-	if m.Verified|m.VerifiedLog != 0 {
+	if m.Verified|m.VerifiedLog != 0 || m.ForValues {
 		return kindStandingVerified
 	}
 	return kindStanding
@@ -53,7 +56,7 @@ func (m Standing) kind() messageKind {
 func (Permission) kind() messageKind { return kindPermission }
 
 // append appends kept u64 | sound u8 | stalled u8 | ask u64 | with votes u8 | last vote u64 | copies.
-// If it names a member as verified, it goes on with verified u8 | verified log u8.
+// If one of the remaining fields is set, it goes on with verified u8 | verified log u8 | for values u8.
 func (m Standing) append(dst []byte) []byte {
 	dst = wire.AppendBool(le.AppendUint64(dst, uint64(m.Kept)), m.Sound)
 	dst = wire.AppendBool(dst, m.Stalled)
@@ -61,6 +64,7 @@ func (m Standing) append(dst []byte) []byte {
 	dst = m.Copies.append(le.AppendUint64(dst, uint64(m.LastVote)))
 	if m.kind() == kindStandingVerified {
 		dst = append(dst, uint8(m.Verified), uint8(m.VerifiedLog))
+		dst = wire.AppendBool(dst, m.ForValues)
 	}
 	return dst
 }
@@ -76,8 +80,9 @@ func readVerifiedStanding(r *wire.Reader) Standing {
 	m := readStanding(r)
 	m.Verified = readMembers(r)
 	m.VerifiedLog = readMembers(r)
+	m.ForValues = r.Bool()
 	if m.kind() != kindStandingVerified {
-		r.Fail(fmt.Errorf("%w: a standing with verified members names none", wire.ErrBadValue))
+		r.Fail(fmt.Errorf("%w: a long standing has none of its further fields", wire.ErrBadValue))
 	}
 	return m
 }

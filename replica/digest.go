@@ -62,7 +62,12 @@ type reload struct {
 	bytes   int
 	// forValue means that the state was right, but lacked a damaged value.
 	forValue bool
+	// discarded means that the member has given up all its value files; see discard_values.go.
+	discarded bool
 }
+
+// discardedValues reports whether the member waits for a snapshot without its value files.
+func (d *digests) discardedValues() bool { return d.reload != nil && d.reload.discarded }
 
 // lacksValue reports whether the member waits for a snapshot because of a damaged value.
 func (d *digests) lacksValue() bool { return d.reload != nil && d.reload.forValue }

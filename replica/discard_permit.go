@@ -20,6 +20,7 @@ import (
 //
 // A member gives up its log only if its votes end before the permit's slot. The quorum then has every slot in which it has voted.
 // A member with a wrong state needs a copy too, but still votes. It abstains from its permit, which its vote would void.
+// A member whose value files make enough room gives up only these, and needs no permit (discard_values.go).
 
 // discardPermit is the side of the member that asks.
 type discardPermit struct {
@@ -49,7 +50,8 @@ type discard uint8
 const (
 	discardNothing discard = iota
 	discardQuarantine
-	discardLog // with its votes, and the snapshots
+	discardLog    // with its votes, and the snapshots
+	discardValues // needs no permit; see discard_values.go
 )
 
 // discardForSpace returns what a member must give up for free disk space. short is the failure of its last copy, or nil.
@@ -74,7 +76,7 @@ func discardForSpace(short *diskspace.Shortage, flows, crowded bool) discard {
 func (p *discardPermit) ask(needed discard) (number uint64, withVotes bool) {
 	p.asked = 0
 	p.subject = needed
-	if needed != discardNothing {
+	if needed == discardQuarantine || needed == discardLog {
 		p.asked = p.rand.Uint64() | 1
 	}
 	return p.asked, needed == discardLog

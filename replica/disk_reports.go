@@ -83,7 +83,9 @@ func (r *Replica) sendStanding() {
 		return
 	}
 	m := r.ownStanding()
-	m.Ask, m.WithVotes = r.discardPermit.ask(r.neededDiscard())
+	needed := r.neededDiscard()
+	m.Ask, m.WithVotes = r.discardPermit.ask(needed)
+	m.ForValues = needed == discardValues
 	r.out.broadcast(r.others(), standingAt(r.levels.group, m))
 	r.onStanding(r.id.Index, m)
 }
@@ -99,8 +101,12 @@ func standingAt(level release.Level, m paxos.Standing) paxos.Standing {
 
 // neededDiscard returns what this member must give up at present.
 func (r *Replica) neededDiscard() discard {
+	short, flows := r.download.Shortage(r.now.Mono), r.download.Flows()
+	if short != nil && !flows && r.fitsWithoutValues(short) {
+		return discardValues
+	}
 	crowded := r.reports.resources.Quarantined && r.diskBudget.crowded()
-	return discardForSpace(r.download.Shortage(r.now.Mono), r.download.Flows(), crowded)
+	return discardForSpace(short, flows, crowded)
 }
 
 // hasten lets the next tick send the reports, because the others need news about a copy.
@@ -141,6 +147,7 @@ func (r *Replica) onStanding(from paxos.ReplicaID, m paxos.Standing) {
 	r.verification.hear(r.now.Mono, from, m)
 	if from != r.id.Index {
 		r.transfersEnded(r.transfers.OnStanding(r.transferFacts(), from, &m, r.digests.ofRecent(m.Copies.Applied)))
+		r.considerDiscardingValues()
 	}
 	if !r.leading {
 		return

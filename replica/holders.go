@@ -55,7 +55,7 @@ func (h holders) whole(member paxos.ReplicaID) paxos.Members {
 func (h holders) ofLog(member paxos.ReplicaID) paxos.Members {
 	return h.core.CompleteVoters().Where(func(id paxos.ReplicaID) bool {
 		m := h.standing(id)
-		return m.WithVotes && m.VerifiedLog.Has(member) && hasSteadyDisk(m)
+		return (m.WithVotes || m.ForValues) && m.VerifiedLog.Has(member) && hasSteadyDisk(m)
 	})
 }
 

@@ -77,14 +77,14 @@ func (l *lowDisk) fits(entries []paxos.Entry) bool {
 }
 
 // withhold decides whether a leader keeps back a copy that a low member has already refused, and records the decision.
-// The same offer would fail again, until the snapshot or the free space changes. A member that asks for a permit needs
+// The same offer would fail again, until the snapshot or the free space changes. A member that asks to give up data needs
 // the offers, because they renew its question.
 func (l *lowDisk) withhold(now time.Duration, to paxos.ReplicaID, standing *heardStanding, voters paxos.Members) bool {
 	newest := l.snapshots.newest
 	offer, last := lastOffer{newest.Slot, l.reports.of[to].FreeDisk}, l.offers[to]
 	_, needed := l.reports.lowDisk(now, voters, 0)
 	tooSmall := l.reports.lacksRoom(to) && offer.free < uint64(newest.Size)
-	refused := standing.fresh(now) && !standing.Sound && standing.Ask == 0
+	refused := standing.fresh(now) && !standing.Sound && standing.Ask == 0 && !standing.ForValues
 	unchanged := offer.newest == last.newest && offer.free <= last.free
 	if tooSmall && refused && unchanged && !needed {
 		l.withheld = l.withheld.With(to)

@@ -92,6 +92,11 @@ type Output struct {
 	// DiscardQuarantine requests the removal of the remains of lost disks and damaged files. The group has permitted that.
 	DiscardQuarantine bool
 
+	// DiscardValues, if not nil, is the newest snapshot, or zero without one. The driver must end the replica, record durably that this
+	// snapshot has no values, and start the replica again. Until a newer snapshot is there, each start has
+	// [Config.ValuesDiscarded], and removes the value files that no unfinished copy needs.
+	DiscardValues *SnapshotInfo
+
 	// QuarantinedSnapshot, if not nil, asks a member that has lost its disk for an intact snapshot of its group with one of these slots.
 	// If its quarantine has one, the driver stores that like a received one, and restarts the replica.
 	QuarantinedSnapshot *cold.Slots

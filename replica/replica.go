@@ -44,6 +44,9 @@ type Config struct {
 	// StopReplayAt is the first slot that Replay leaves for the time after Start; 0: none. A driver sets it when an earlier
 	// replay has failed in that slot for a damaged value, and the member has peers.
 	StopReplayAt paxos.Slot
+	// ValuesDiscarded means that the snapshot has given up its value files; see [Output.DiscardValues]. The replica drops the
+	// state of Machine, takes the log without executing it, and asks for a newer snapshot.
+	ValuesDiscarded bool
 	// Unreadable is the error with which the disk has failed to give IDENTITY, the log or the snapshot. The replica then has no
 	// data, only asks its group, and ends with an [*UnreadableError] in [Output.Outdated]. Its Identity may lack the nonce and the cluster.
 	Unreadable error
@@ -150,6 +153,9 @@ func New(cfg Config) (*Replica, error) {
 	r.unreadable = unreadable{cause: cfg.Unreadable, cluster: r.id.Cluster, discardPermit: &r.discardPermit}
 	r.connectParts()
 	r.values.kept.oldest = cfg.Snapshot.Slot
+	if cfg.ValuesDiscarded {
+		r.awaitCopy(cfg.Snapshot.Slot)
+	}
 	r.values.stopReplay(cfg.StopReplayAt, cfg.Snapshot.Slot)
 	r.snapshots.newest, r.snapshots.data, r.deletionHolds.gapless = cfg.Snapshot, r.machine.snapshotBytes(), cfg.Snapshot.Slot
 	r.SetAddresses(cfg.Addresses)

@@ -251,6 +251,8 @@ func (r *Replica) Ready() (ok bool, why string) {
 		return false, "no leader: " + r.sightings().census(m.Voters).whyNoLeader(m.Voters) + "; " + r.missing()
 	case r.values.lost != nil:
 		return false, "the log needs a value that no member has: this member repairs its other values, and then exits"
+	case r.digests.discardedValues():
+		return false, "this member has deleted its value files to make room: it keeps its log and its vote, and copies the data"
 	case r.digests.lacksValue():
 		return false, "this member needs a damaged value that the others have changed: it loads the state from the leader"
 	case r.values.incomplete():

@@ -382,6 +382,8 @@ func (v *values) status(reloading bool) cold.Status {
 	}
 	if v.machine != nil {
 		s.Stats = v.machine.Stats()
+	} else {
+		s.On = reloading // the dropped state has had values on disk
 	}
 	return s
 }
@@ -493,7 +495,8 @@ func (r *Replica) considerValues() error {
 		r.out.warn("a command needs a damaged value that the other members have changed: this member keeps its log and its vote, and loads the state from the leader",
 			"error", v.outrun.Error())
 		r.reads.ready.putBack(r.reads.cold.takeAll())
-		r.digests.reload = &reload{from: r.core.Applied(), forValue: true}
+		from := max(r.core.Applied(), r.snapshots.newest.Slot+1) // only a newer snapshot may replace the value files
+		r.digests.reload = &reload{from: from, forValue: true}
 		r.digests.lookAt = r.now.Mono // hands the leadership over
 		r.reports.sendAt = r.now.Mono
 	case l == nil || r.exec.vacant:

@@ -25,9 +25,9 @@ type verification struct {
 
 // questionSeries describes the questions of a member since it last had no need to give up data.
 type questionSeries struct {
-	request   uint64 // of its scrub; 0: the member does not ask
-	withVotes bool
-	askedAt   time.Duration // of the last question
+	request  uint64        // of its scrub; 0: the member does not ask
+	ownFiles bool          // not only a quarantine
+	askedAt  time.Duration // of the last question
 }
 
 // seriesPause is the silence that ends a series. It outlasts a start that reads a large snapshot up to a bad sector.
@@ -37,14 +37,14 @@ func (s *questionSeries) lasts(now time.Duration) bool {
 	return s.request != 0 && now < s.askedAt+seriesPause
 }
 
-// asked takes a question, and requests a scrub for the first of a series. A scrub for a quarantine does not serve for a log.
-func (v *verification) asked(now time.Duration, from paxos.ReplicaID, withVotes bool) {
+// asked takes a question, and requests a scrub for the first of a series. A scrub for a quarantine does not serve for a log or for values.
+func (v *verification) asked(now time.Duration, from paxos.ReplicaID, ownFiles bool) {
 	s := &v.of[from]
-	if !s.lasts(now) || withVotes && !s.withVotes {
+	if !s.lasts(now) || ownFiles && !s.ownFiles {
 		v.requested++
 		v.out.Verify = v.requested
 		v.out.event("a member asks to give up data: this member verifies its files first", "peer", from)
-		*s = questionSeries{request: v.requested, withVotes: withVotes}
+		*s = questionSeries{request: v.requested, ownFiles: ownFiles}
 	}
 	s.askedAt = now
 }
@@ -54,10 +54,11 @@ func (v *verification) end(from paxos.ReplicaID) { v.of[from] = questionSeries{}
 
 // hear takes a standing. A series lasts through the recovery of its member, so that one scrub serves for its log and its quarantine.
 func (v *verification) hear(now time.Duration, from paxos.ReplicaID, m paxos.Standing) {
+	ownFiles := m.WithVotes || m.ForValues
 	switch {
-	case m.WithVotes && from == v.out.self.Index: // these files are about to go
-	case m.Ask != 0:
-		v.asked(now, from, m.WithVotes)
+	case ownFiles && from == v.out.self.Index: // these files are about to go
+	case m.Ask != 0 || m.ForValues:
+		v.asked(now, from, ownFiles)
 	case m.Sound && m.LastVote != 0:
 		v.end(from)
 	}

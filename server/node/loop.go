@@ -166,6 +166,9 @@ func (n *Node) carryOut(out replica.Output) {
 	if out.Forked != "" {
 		n.Fail(forked(out.Forked))
 	}
+	if newest := out.DiscardValues; newest != nil {
+		n.Fail(valuesDiscard(newest.Slot))
+	}
 	if out.Lost != "" {
 		n.Fail(&LostDiskError{out.Lost})
 	}

@@ -285,6 +285,11 @@ func (n *Node) Close() error {
 				n.logger.Warn("the snapshot in quarantine could not be used; this member tries again", "error", err)
 			}
 		}
+		if newest, ok := errors.AsType[valuesDiscard](*f); ok {
+			if err := n.dir.DiscardValues(paxos.Slot(newest)); err != nil {
+				n.logger.Warn("the value files could not be given up; this member tries again", "error", err)
+			}
+		}
 		return *f
 	}
 	if err != nil {
@@ -311,7 +316,7 @@ func (n *Node) Fail(err error) {
 		err = n.dir.Explain(err)
 		atomicptr.Store(&n.failure, &err)
 		switch {
-		case errors.As(err, new(*replica.UnreadableError)), errors.As(err, new(revival)):
+		case reloads(err):
 			n.logger.Warn("opening the data directory again", "because", err)
 		case errors.As(err, new(*cold.DamageError)):
 			n.logger.Error("stopping: a value on disk is lost", "error", err)

@@ -36,11 +36,12 @@ func TestValueThatIsGoneNeedsACopy(t *testing.T) {
 		g.loseOldValue(1)
 		g.edit(20)
 		g.requireRecovery()
-		require.Contains(t, g.Logs[0].String(), "with the group's permission")
+		require.Contains(t, g.Logs[0].String(), deletesValues)
+		require.Equal(t, "0", g.epoch(0))
 	})
 }
 
-// Each of them holds the log while the other one copies.
+// Each of them keeps its files while the other one copies, and both keep their votes.
 func TestTwoMembersThatNeedACopyTakeTurns(t *testing.T) {
 	t.Parallel()
 	for _, restarts := range []bool{false, true} {
@@ -54,10 +55,9 @@ func TestTwoMembersThatNeedACopyTakeTurns(t *testing.T) {
 			}
 			g.edit(20)
 			g.requireRecovery()
-			for i := range 2 {
-				require.Equal(t, "1", g.epoch(i))
+			for i := range members {
+				require.Equal(t, "0", g.epoch(i))
 			}
-			require.Equal(t, "0", g.epoch(2))
 		})
 	}
 }
@@ -85,9 +85,12 @@ func TestTheSourceOfTwoCopiesReplacesItsSnapshot(t *testing.T) {
 	})
 }
 
+// deletesValues is in the log of a member that makes room for a copy.
+const deletesValues = "this member deletes its value files"
+
 func (g *group) someoneGaveUp() error {
 	for i := range members {
-		if strings.Contains(g.Logs[i].String(), "with the group's permission") {
+		if strings.Contains(g.Logs[i].String(), deletesValues) {
 			return nil
 		}
 	}
@@ -154,7 +157,7 @@ func TestLastIntactCopyComesFromALostDisk(t *testing.T) {
 	}
 }
 
-// The copy does not fit, and gets no permit without the third member.
+// The copy does not fit, and the member keeps its values while only one other has them.
 func TestMemberThatNeedsACopyKeepsTheMajority(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
@@ -171,6 +174,8 @@ func TestMemberThatNeedsACopyKeepsTheMajority(t *testing.T) {
 			g.edit(20)
 			time.Sleep(time.Second)
 		}
+		time.Sleep(time.Minute)
+		require.Error(t, g.someoneGaveUp())
 		require.Equal(t, "0", g.epoch(0))
 		g.Run(2)
 		g.requireRecovery()

@@ -4,7 +4,6 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
-	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -165,8 +164,7 @@ func (s scenario) run(t *testing.T) {
 	}
 }
 
-// mayLoseDisk reports whether a member has lost its vote, or may need a copy for a value that a newer snapshot has replaced.
+// mayLoseDisk reports whether a member starts with damage in a file that holds its vote.
 func (s scenario) mayLoseDisk(role int) bool {
-	harmed := slices.ContainsFunc(s.harms, func(h harm) bool { return h.role == role })
-	return s.restart && s.harms[0].role == role && s.harms[0].file.holdsVote || harmed && s.ahead != nobody
+	return s.restart && s.harms[0].role == role && s.harms[0].file.holdsVote
 }

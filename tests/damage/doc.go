@@ -20,7 +20,7 @@
 //
 // Clients edit the values before and after the damage. Without an operator, the group must take these writes, all members must
 // serve every acknowledged one, and a scrub must find their files sound. They must do so again after a restart. A member whose only
-// damage is in value files or PEERS must keep its epoch, and so its log and its vote, if all snapshots have the same age.
+// damage is in value files or PEERS must keep its epoch, and so its log and its vote, even if it needs a copy.
 //
 // The default tier runs a sample, which SEED chooses. To run all cases, or some:
 //

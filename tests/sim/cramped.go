@@ -16,6 +16,7 @@ import (
 //  1. A member gives up data only while the others that have their disks are a quorum, and have every slot in its log.
 //  2. No member gives up its log while another one that has done so does not vote yet, unless that has had time to lose its permit.
 //  3. A member gives up data only while another one has an intact copy of each value.
+//  4. A member gives up only its value files, if that is enough, and another one has a newer snapshot with intact values.
 
 // room is the part of a disk that has to do with copies.
 type room struct {
@@ -62,6 +63,7 @@ func (n *node) shortage() error {
 	switch {
 	case !r.cramped || w.unchecked() || slices.ContainsFunc(w.nodes, lostByFault):
 	case w.calm && (w.level < release.Standings || !w.membership().Voters.Majority(helpers) || !r.refused) && !r.crossed:
+	case n.disk.lacksValues():
 	case r.quarantined:
 		return &diskspace.Shortage{Lacking: 1, Quarantined: 1}
 	case !r.gaveUp:
@@ -69,9 +71,41 @@ func (n *node) shortage() error {
 		if len(w.members(func(o *node) bool { return o.disk.room.refused })) > 1 {
 			w.mark("two members lack room for a copy")
 		}
-		return &diskspace.Shortage{Lacking: 1, Own: 1}
+		return &diskspace.Shortage{Lacking: 1, Own: 1, Values: n.valueBytes()}
 	}
 	return nil
+}
+
+// valueBytes returns the part of a shortage that the value files would cure. At some members they are too small.
+func (n *node) valueBytes() int64 {
+	if len(n.namedFiles()) == 0 || n.id == 2 {
+		return 0
+	}
+	return 1
+}
+
+// lacksValues reports whether the newest snapshot has given up its value files.
+func (d *disk) lacksValues() bool { return d.newestSnapshot() < d.values.discardedBelow }
+
+// discardValues checks a member that gives up its value files, and starts it again without them.
+func (n *node) discardValues(newest paxos.Slot) {
+	w := n.w
+	holds := func(o *node) bool { return o != n && o.disk.newestSnapshot() > newest && o.hasIntactValues() }
+	if w.choose(holds) == nil {
+		w.fail("member %v gives up its values, although no other member has a newer snapshot with intact ones", n)
+	}
+	w.mark("values: files given up for a copy")
+	if n.disk.room.crossed {
+		w.mark("values: data given up after all members rot")
+	}
+	n.crash()
+	n.disk.values.discardedBelow = newest + 1
+	if n.disk.lacksValues() {
+		for _, f := range n.disk.values.files {
+			f.cut(0)
+		}
+	}
+	w.after(n.dice.between(0, 10*time.Millisecond), func() { w.revive(n) })
 }
 
 // makesRoom reports whether the member may give up data at any moment, which counts like the loss of its disk.
@@ -131,7 +165,7 @@ func (n *node) checkOthersHold(slot paxos.Slot) {
 	if !n.w.membership().Voters.Majority(holders) {
 		n.w.fail("member %v gives up data, although only the members %v have slot %d", n, holders, slot)
 	}
-	if n.w.choose(func(o *node) bool { return o != n && o.intact() && o.hasIntactValues() }) == nil {
+	if n.w.choose(func(o *node) bool { return o != n && o.intact() && !o.disk.lacksValues() && o.hasIntactValues() }) == nil {
 		n.w.fail("member %v gives up data, although each other member has a damaged value", n)
 	}
 }

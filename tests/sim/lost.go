@@ -53,6 +53,7 @@ func (d *disk) wipe() {
 	d.snapshots = make(map[paxos.Slot][]byte)
 	d.holds, d.owed = nil, nil
 	d.values.files = nil
+	d.values.discardedBelow = 0
 	d.node.bySnap = false
 	d.node.facts = memberFacts{}
 }

@@ -178,6 +178,7 @@ func (n *node) load(id replica.Identity, stopAt paxos.Slot) (*replica.Replica, e
 	w := n.w
 	cfg := replica.Config{Options: n.opts, Identity: id, Peers: n.disk.peers, Rand: n.dice.Rand, Addresses: n.peers(), Machine: newMachine(n).forReplica()}
 	cfg.StopReplayAt = stopAt
+	cfg.ValuesDiscarded = id.HasLog() && n.disk.lacksValues()
 	if cfg.Joined = n.disk.joined; w.steward != nil {
 		cfg.ListenAtStart = w.plan.replica.ElectionTimeout
 	}

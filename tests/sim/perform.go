@@ -56,6 +56,7 @@ func (n *node) perform(output replica.Output) {
 	add(out.ProbeDisk, (*node).probeDisk)
 	add(out.Verify != 0, func(n *node) { n.verify(n.out.Verify) })
 	add(out.DiscardQuarantine, (*node).discardQuarantine)
+	add(out.DiscardValues != nil, func(n *node) { n.discardValues(n.out.DiscardValues.Slot) })
 	add(out.Lost != "", func(n *node) { n.toldLost(n.out.Lost) })
 	add(out.Forked != "", func(n *node) { n.toldForked(n.out.Forked) })
 	add(out.Retired != "", func(n *node) {

@@ -18,7 +18,8 @@ type valueDisk struct {
 	files  []*valueFile // that this member has opened
 	reader reader
 
-	lateIndexes bool // for the machine that a start is loading
+	lateIndexes    bool       // for the machine that a start is loading
+	discardedBelow paxos.Slot // the snapshots below this slot have given up their files
 }
 
 // reader is the party that uses the files at present.

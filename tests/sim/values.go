@@ -120,7 +120,7 @@ func (w *group) rot() {
 func (w *group) hasSecondCopy() bool {
 	diskLost := slices.ContainsFunc(w.nodes, (*node).forgetful)
 	holdsAll := func(n *node) bool { return !diskLost || n.runs() && n.rep.Status().Last >= w.check.highest }
-	others := w.places(func(n *node) bool { return n != w.values.victim && n.intact() && holdsAll(n) })
+	others := w.places(func(n *node) bool { return n != w.values.victim && n.intact() && !n.disk.lacksValues() && holdsAll(n) })
 	return others&w.membership().Voters != 0
 }
 
@@ -219,6 +219,7 @@ func (n *node) whenDiskAnswers(after time.Duration, do func()) {
 // loadUpToDamage loads as package datadir does. A load that needs a damaged value is repeated up to that step.
 func (n *node) loadUpToDamage(id replica.Identity) (rep *replica.Replica, err error) {
 	d := &n.disk.values
+	d.lateIndexes = n.disk.lacksValues()
 	defer func() { d.lateIndexes = false }()
 	for stopAt := paxos.Slot(0); ; {
 		d.restart()

@@ -270,6 +270,22 @@ func (d *Disk) Sweep(named func() ([]cold.FileInfo, error)) error {
 	return err
 }
 
+// BytesExcept returns the size of the files in the directory, apart from some, as far as it can read them.
+func (d *Disk) BytesExcept(files []cold.FileInfo) (bytes int64) {
+	except := setOf(files)
+	entries, _ := d.FS.ReadDir(d.Dir)
+	for _, e := range entries {
+		id, ok := idOf(e.Name())
+		if !ok || except[id] || !e.Type().IsRegular() {
+			continue
+		}
+		if info, err := e.Info(); err == nil {
+			bytes += info.Size()
+		}
+	}
+	return bytes
+}
+
 // Close ends a disk whose machine and views are gone.
 func (d *Disk) Close() {
 	for _, f := range d.files() {

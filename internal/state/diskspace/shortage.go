@@ -19,6 +19,7 @@ type Shortage struct {
 	Lacking     int64 // beyond the free space
 	Quarantined int64 // of the files in quarantine that the member may give up
 	Own         int64 // of its log, its snapshots and their value files, apart from the copy
+	Values      int64 // the part of Own in value files
 	ToKeepUp    int64 // to be freed so that a low disk is not low again after the copy; 0: not known, or none
 }
 

@@ -56,6 +56,7 @@ func (p piece) end() int64 { return p.offset + int64(len(p.data)) }
 // failure is the last error of a copy that has made no progress since. The leader repeats its offer each second.
 type failure struct {
 	err     error // nil: none
+	offer   Offer
 	at      time.Duration
 	offset  int64
 	applied paxos.Slot // by the member at that time
@@ -96,6 +97,9 @@ func (r *Receiver) Progress(now time.Duration) Progress {
 
 // Err returns the last error of a copy, unless the member has made progress since.
 func (r *Receiver) Err() error { return r.failure.err }
+
+// Refused returns the offer of the copy that has had that error, or zero.
+func (r *Receiver) Refused() Offer { return r.failure.offer }
 
 // Shortage returns the reason why the last offer did not fit on the disk, or nil.
 func (r *Receiver) Shortage(now time.Duration) *diskspace.Shortage {
@@ -253,7 +257,7 @@ func (r *Receiver) Fail(f *Facts, err error) {
 	if !short || r.Shortage(f.Now) == nil {
 		r.out.Warn("snapshot could not be received", "slot", r.in.Snapshot.Slot, "error", err.Error())
 	}
-	r.failure = failure{err: err, at: f.Now, offset: max(r.in.offset, 0), applied: f.Applied}
+	r.failure = failure{err: err, offer: r.in.Offer, at: f.Now, offset: max(r.in.offset, 0), applied: f.Applied}
 	r.End()
 }
 
