@@ -149,6 +149,27 @@ func TestOverwriteHoldsBackAChainOfLaterWrites(t *testing.T) {
 	})
 }
 
+func TestAWriteDuringAnOverwriteSplitsNoLaterTransfer(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		s := newScene(t)
+		s.send("MSET a 100 b 100 c 100 d 100 e 100 f 100 g 100 h 100")
+		first := s.transfer("a", "b")
+		s.transfer("c", "d")
+		s.transfer("e", "f")
+		last := s.transfer("g", "h")
+		s.transfer("d", "e")
+		s.transfer("b", "c")
+		s.transfer("h", "g")
+		selection := []string{"--since", first[len(first)-1], "--until", last[len(last)-1]}
+		got := undoAround(t.Context(), s.args(selection, "--overwrite"), func() { s.send("INCRBY f 0") })
+		require.Equal(t, exitDifferent, got.status, got.stderr)
+		require.Contains(t, got.stdout, "plan: restore 8 keys, and discard 3 later writes;")
+		require.Contains(t, got.stdout, "restored 2 keys, and discarded 1 later write; 6 conflicts")
+		s.expect("90 100 100 100 100 110 100 100", "MGET", "a", "b", "c", "d", "e", "f", "g", "h")
+	})
+}
+
 func TestOverwriteCountsEachLaterWriteOnce(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
@@ -156,7 +177,7 @@ func TestOverwriteCountsEachLaterWriteOnce(t *testing.T) {
 		s.send("MSET a 1 b 1 c 1 d 1 e 1 f 1")
 		deletion := s.mistake("DEL a b c d e f")
 		s.send("MSET a 2 b 2", "SET b 3", "MSET c 2 d 2", "MSET e 2 f 2", "DEL e f")
-		got := undoAround(t.Context(), s.args(deletion, "--overwrite"), func() { s.send("SET a 4", "SET d 4") })
+		got := undoAround(t.Context(), s.args(deletion, "--overwrite", "--partial"), func() { s.send("SET a 4", "SET d 4") })
 		require.Equal(t, exitDifferent, got.status)
 		require.Contains(t, got.stdout, "plan: restore 6 keys, and discard 5 later writes;")
 		require.Contains(t, got.stdout, "restored 4 keys, and discarded 5 later writes, 2 of them only in part; 2 conflicts")

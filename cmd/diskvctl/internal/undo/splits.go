@@ -233,8 +233,8 @@ func (u *Undo) spareHeldBack(run []*entry) {
 	}
 }
 
-// listOverwrites reports the keys that lose later writes, and the writes that this splits, each once. Without Partial, only a key
-// that has become a conflict during the undo splits one.
+// listOverwrites reports the keys that lose later writes, and the writes that this splits, each once. Without Partial, only a write
+// to a counter of job ids can be split, by a conflict that arises during the undo.
 func (u *Undo) listOverwrites() {
 	for _, o := range u.unlisted {
 		if o.overwrites {

@@ -13,7 +13,7 @@
 //  3. The first reading of the log fixes the selected writes.
 //  4. Without Partial, a unit returns in one transaction, and only while none of its keys is a conflict. Only 6 divides it.
 //  5. Whatever a write removes from a key, the plan has counted it: as a restored key, a deleted key or field, or a discarded write.
-//     Without Partial, it plans to discard no write in part. See splits.go.
+//     Without Partial, it discards no write in part, except on a counter of job ids. See splits.go and discarded.go.
 //  6. A key with a moved value stays until the log shows that the merge of its former key has returned all elements.
 //  7. A key that clients consume gets no elements while an independent plain key is still to write.
 //  8. No other key of a job queue returns before its counter of ids.
@@ -188,6 +188,7 @@ func (u *Undo) Plan(ctx context.Context) (planned Report, err error) {
 	if err != nil {
 		return planned, err
 	}
+	u.pending = u.tieDiscarded(u.pending)
 	u.listOverwrites()
 	u.noteRevivedCopies()
 	u.noteReturned()

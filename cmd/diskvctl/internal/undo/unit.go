@@ -50,12 +50,16 @@ func tie(entries []*entry, outside []history.Change) {
 	}
 	joined.outside = append(joined.outside, outside...)
 	for _, e := range entries {
-		other := cmp.Or(e.unit, joined).root()
-		if other != joined {
-			other.parent = joined
-			joined.outside = append(joined.outside, other.outside...)
-		}
+		joined.absorb(cmp.Or(e.unit, joined).root())
 		e.unit = joined
+	}
+}
+
+// absorb lets one root join another.
+func (u *unit) absorb(other *unit) {
+	if other != u {
+		other.parent = u
+		u.outside = append(u.outside, other.outside...)
 	}
 }
 
