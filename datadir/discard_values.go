@@ -2,11 +2,11 @@ package datadir
 
 import (
 	"errors"
-	"fmt"
 	"path/filepath"
 	"strings"
 
 	"diskv/datadir/internal/transfer"
+	"diskv/internal/sys/quarantine"
 	"diskv/internal/sys/vfs"
 	"diskv/paxos"
 	"diskv/snapshot"
@@ -16,15 +16,10 @@ import (
 // empty file marks its newest snapshot. While that snapshot is the newest one, no snapshot keeps a value file from a sweep, and
 // each start leaves the replica without a state. A newer snapshot ends that, whether or not the mark is still there.
 
-// suffixNoValues follows the slot in the name of a mark.
-const suffixNoValues = ".novalues"
-
-func noValuesName(slot uint64) string { return fmt.Sprintf("%020d%s", slot, suffixNoValues) }
-
 // DiscardValues makes the next start remove the value files, if its newest snapshot has this slot. The member must have stopped.
 func (d *Dir) DiscardValues(newest paxos.Slot) error {
 	d.values.Close() // or their space would outlast their names
-	return vfs.WriteFile(d.fs, filepath.Join(d.snapshotPath(), noValuesName(uint64(newest))), nil)
+	return vfs.WriteFile(d.fs, filepath.Join(d.snapshotPath(), quarantine.NoValuesName(uint64(newest))), nil)
 }
 
 // readDiscard looks for the mark of the newest snapshot, before a load.
@@ -39,7 +34,7 @@ func (v *valueFiles) readDiscard() error {
 	}
 	entries, err := v.FS.ReadDir(v.Dir)
 	for _, e := range entries {
-		if e.Name() == noValuesName(newest) {
+		if e.Name() == quarantine.NoValuesName(newest) {
 			v.discardedBelow = newest + 1
 		}
 	}
@@ -53,7 +48,7 @@ func (v *valueFiles) discarded(slot uint64) bool { return slot < v.discardedBelo
 func (v *valueFiles) removeMarks(keep uint64) error {
 	entries, err := v.FS.ReadDir(v.Dir)
 	for _, e := range entries {
-		if strings.Contains(e.Name(), suffixNoValues) && e.Name() < noValuesName(keep) {
+		if strings.Contains(e.Name(), quarantine.NoValuesSuffix) && e.Name() < quarantine.NoValuesName(keep) {
 			err = errors.Join(err, vfs.RemoveAll(v.FS, filepath.Join(v.Dir, e.Name())))
 		}
 	}

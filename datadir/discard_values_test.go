@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/datadir/internal/valuefile"
+	"diskv/internal/sys/quarantine"
 	"diskv/internal/sys/vfs"
 	"diskv/snapshot"
 )
@@ -20,7 +21,7 @@ func TestAMarkCountsOnlyForTheNewestSnapshot(t *testing.T) {
 		require.NoError(t, v.readDiscard())
 		return v.discarded(slot)
 	}
-	mark := filepath.Join(folder.Dir, noValuesName(7))
+	mark := filepath.Join(folder.Dir, quarantine.NoValuesName(7))
 	require.NoError(t, os.WriteFile(snapshot.Path(folder.Dir, 7), nil, 0o600))
 	require.False(t, discarded(7))
 	require.NoError(t, os.WriteFile(mark, nil, 0o600))

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -13,9 +14,12 @@ import (
 	"diskv/cmd/internal/survivor"
 	"diskv/datadir"
 	"diskv/internal/release"
+	"diskv/internal/sys/quarantine"
+	"diskv/internal/sys/vfs"
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/server"
+	"diskv/snapshot"
 	"diskv/tests/bubble"
 )
 
@@ -55,6 +59,20 @@ func TestDamagedDataOfAnotherMachineGetsAWarning(t *testing.T) {
 		require.Equal(t, cli.ExitFailure, call("", "survivor", t.TempDir(), "--out", saved).status)
 		require.Equal(t, cli.ExitOK, call("", "survivor", damaged, "--out", saved).status)
 		require.Contains(t, call("", "survivor", formatted(t), saved).stderr, "the damaged data of "+saved+" may have later writes")
+	})
+}
+
+func TestAMemberThatHasGivenUpItsValuesIsNoSurvivor(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		dir := formatted(t)
+		slots, err := snapshot.List(vfs.OS, filepath.Join(dir, "snapshot"))
+		require.NoError(t, err)
+		mark := quarantine.NoValuesName(slices.Max(append(slots, 0)))
+		require.NoError(t, os.WriteFile(filepath.Join(dir, "snapshot", mark), nil, 0o600))
+		other := formatted(t)
+		got := call("", "survivor", dir, other)
+		require.Contains(t, got.stdout, "take "+other)
+		require.Contains(t, got.stderr, dir+" cannot begin a new group: it has deleted all its value files")
 	})
 }
 

@@ -129,6 +129,7 @@ func describe(d *inspect.Directory) (Log, error) {
 	}
 	l.Commit = paxos.Slot(info.Log.Commit)
 	covered := l.judgeSnapshot(info)
+	l.judgeValues(d.Path, covered)
 	// A snapshot from the leader may have replaced stale entries, which the log still has.
 	after := max(l.Commit-min(l.Commit, chosenSlots), covered)
 	report, err := l.readTail(d.Path, after)
@@ -176,6 +177,13 @@ func (l *Log) judgeSnapshot(info *inspect.Info) paxos.Slot {
 		l.LacksValues = cmp.Or(l.LacksValues, f.Problem)
 	}
 	return paxos.Slot(newest.Slot)
+}
+
+// judgeValues notes if the member has given up the value files of its newest snapshot. A group that began there would lack nearly all data.
+func (l *Log) judgeValues(dir string, newest paxos.Slot) {
+	if _, err := os.Stat(filepath.Join(dir, "snapshot", quarantine.NoValuesName(uint64(newest)))); err == nil {
+		l.noteDamage("it has deleted all its value files, to make room for a copy; diskvlog dump shows its last writes")
+	}
 }
 
 func (l *Log) noteDamage(why string) {
