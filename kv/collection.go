@@ -31,6 +31,13 @@ func (v *Collection) Check() error {
 // that add it: field and value, score and member, or the element alone. The collection must pass Check.
 func (v *Collection) Elements() iter.Seq[[][]byte] { return types.Of(v.kind).Elements(&v.entries) }
 
+// ListElements yields the elements of a list, from one of its ends.
+func (v *Collection) ListElements(fromRight bool) iter.Seq[[]byte] {
+	return func(yield func([]byte) bool) {
+		v.entries.Walk(0, v.entries.Len(), fromRight, func(_ int, e seq.Entry) bool { return yield(e.Key) })
+	}
+}
+
 // ExpiryDates yields the fields of a hash that expire, the earliest first, with their dates like
 // [ImageItem.ExpiryDate]. The collection must pass Check.
 func (v *Collection) ExpiryDates(wallOffset int64) iter.Seq2[[]byte, int64] {

@@ -278,6 +278,45 @@ func TestUndoMergesSeveralTrimsInOrder(t *testing.T) {
 	})
 }
 
+func TestUndoMergesScatteredRemovalsInTheOrderOfTheirList(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		s, random := newScene(t), rand.New(rand.NewPCG(1, 2))
+		const lists, jobs = 20, 30
+		var accident, later []string
+		var want [][]string // in the order of the pushes
+		for l := range lists {
+			push, all := []string{"LPUSH", "RPUSH"}[l%2], make([]string, jobs)
+			for i := range all {
+				all[i] = fmt.Sprint(i)
+			}
+			s.send(fmt.Sprintf("%s q%d %s", push, l, strings.Join(all, " ")))
+			left := slices.Clone(all)
+			for range 6 {
+				if i := random.IntN(len(left)); i%3 > 0 {
+					accident = append(accident, fmt.Sprintf("LREM q%d 1 %s", l, left[i]))
+					left = slices.Delete(left, i, i+1)
+				} else {
+					accident = append(accident, fmt.Sprintf("LTRIM q%d 1 -2", l))
+					left = left[1 : len(left)-1]
+				}
+			}
+			later = append(later, fmt.Sprintf("%s q%d new", push, l))
+			lost := slices.DeleteFunc(all, func(job string) bool { return slices.Contains(left, job) })
+			want = append(want, slices.Concat(lost, left, []string{"new"}))
+		}
+		selection := s.mistake(accident...)
+		s.send(later...)
+		require.Equal(t, cli.ExitOK, s.undo(selection, "--merge", "--yes").status)
+		for l, order := range want {
+			if l%2 == 0 {
+				slices.Reverse(order)
+			}
+			s.expect(strings.Join(order, " "), "LRANGE", fmt.Sprint("q", l), "0", "-1")
+		}
+	})
+}
+
 func TestUndoAsksForAnotherTryAfterASnapshot(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {

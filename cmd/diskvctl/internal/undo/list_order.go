@@ -5,56 +5,70 @@ import (
 	"iter"
 	"slices"
 
-	"diskv/cmd/internal/history"
 	"diskv/internal/state/undomark"
 	"diskv/kv"
 )
 
-// The older one of two losses of a list usually has the older jobs, so it returns nearer to the consumers. But a trim at the
-// producers' end takes the newest jobs first. Such a loss returns beside its former neighbour, if that returns too.
+// The lost elements of a list return in the order that they had in it. The list before a loss still has the elements of the
+// newer losses, unless those were pushed later. So it tells the place of each lost element among them.
 
 // place adds the elements of a loss to those of the newer losses. All of them begin at the producers' end.
 func (l *lost) place(newer []element, s *loss, part []element) ([]element, error) {
 	if len(newer) == 0 || !s.before.Exists() {
 		return append(newer, part...), nil
 	}
-	n, neighbour, err := l.takenFromProducers(s, part)
+	item, err := s.before.Load()
 	if err != nil {
 		return nil, err
 	}
-	at := -1
-	if n > 0 && neighbour != nil {
-		at = slices.IndexFunc(newer, func(e element) bool { return bytes.Equal(e[0], neighbour[0]) })
-	}
-	if at < 0 {
+	fromConsumers := item.Collection.ListElements(l.side == Right)
+	if n, _ := commonStart(fromConsumers, reversed(part)); n == len(part) {
 		return append(newer, part...), nil
 	}
-	return append(slices.Insert(newer, at, part[:n]...), part[n:]...), nil
+	n, neighbour := commonStart(item.Collection.ListElements(l.side != Right), part)
+	newest, rest := part[:n], part[n:]
+	if n > 0 {
+		at := slices.IndexFunc(newer, func(e element) bool { return bytes.Equal(e[0], neighbour) })
+		if at >= 0 { // spares the walk through the whole list
+			newer, newest = slices.Insert(newer, at, newest...), nil
+		}
+	}
+	return interleave(fromConsumers, newer, rest, newest), nil
 }
 
-// takenFromProducers returns how many elements of a loss were at the producers' end, and the element beside them.
-func (l *lost) takenFromProducers(s *loss, part []element) (n int, neighbour element, _ error) {
-	d, err := history.Compare(history.Change{Before: s.before})
-	if err != nil {
-		return 0, nil, err
+// interleave orders the elements of a loss among the newer ones, like a list that has both. newest were at its producers' end.
+func interleave(fromConsumers iter.Seq[[]byte], newer, part, newest []element) []element {
+	endsWith := func(elements []element, e []byte) bool {
+		return len(elements) > 0 && bytes.Equal(elements[len(elements)-1][0], e)
 	}
-	n, neighbour = commonStart(d.Before.Elements, s.elements)
-	if l.side == Right {
-		return n, neighbour, nil
+	var placed []element // from the consumers' end
+	for e := range fromConsumers {
+		if len(newer) == 0 || len(part)+len(newest) == 0 {
+			break
+		}
+		switch {
+		case endsWith(part, e):
+			placed = append(placed, part[len(part)-1])
+			part = part[:len(part)-1]
+		case endsWith(newer, e):
+			placed = append(placed, newer[len(newer)-1])
+			newer = newer[:len(newer)-1]
+		}
 	}
-	if n == len(part) { // spares the walk through the list
-		return 0, nil, nil
-	}
-	all := slices.Collect(d.Before.Elements)
-	slices.Reverse(all)
-	n, neighbour = commonStart(slices.Values(all), part)
-	return n, neighbour, nil
+	slices.Reverse(placed)
+	return append(newer, slices.Concat(newest, part, placed)...)
+}
+
+func reversed(elements []element) []element {
+	elements = slices.Clone(elements)
+	slices.Reverse(elements)
+	return elements
 }
 
 // commonStart returns the number of elements with which both a list and a part begin, and the next one of the list.
-func commonStart(list iter.Seq[element], part []element) (n int, next element) {
+func commonStart(list iter.Seq[[]byte], part []element) (n int, next []byte) {
 	for e := range list {
-		if n == len(part) || !bytes.Equal(e[0], part[n][0]) {
+		if n == len(part) || !bytes.Equal(e, part[n][0]) {
 			return n, e
 		}
 		n++
@@ -69,7 +83,7 @@ func (l *lost) turn(t kv.Type, elements []element) {
 	}
 }
 
-// checkedLosses bounds the work of overtakes, which walks the whole list for each loss.
+// checkedLosses bounds the work of overtakes, which may read a cold list for each loss.
 const checkedLosses = 16
 
 // overtakes reports whether one of the newest losses that return has left older elements in the list.
@@ -82,16 +96,11 @@ func (l *lost) overtakes() (bool, error) {
 		if !s.before.Exists() { // it has taken all that the earlier losses had left
 			return false, nil
 		}
-		d, err := history.Compare(history.Change{Before: s.before})
+		item, err := s.before.Load()
 		if err != nil {
 			return false, err
 		}
-		list := d.Before.Elements
-		if l.side == Right {
-			all := slices.Collect(list)
-			list = slices.Values(all[len(all)-len(s.elements):])
-		}
-		if !beginsWith(list, s.elements) {
+		if !beginsWith(item.Collection.ListElements(l.side == Right), s.elements) {
 			return true, nil
 		}
 	}
@@ -99,7 +108,7 @@ func (l *lost) overtakes() (bool, error) {
 }
 
 // beginsWith reports whether the first elements of a list are those of a part, in any order.
-func beginsWith(list iter.Seq[element], part []element) bool {
+func beginsWith(list iter.Seq[[]byte], part []element) bool {
 	var sum uint64
 	for _, e := range part {
 		sum += contentOf(e)
@@ -109,7 +118,7 @@ func beginsWith(list iter.Seq[element], part []element) bool {
 		if n == len(part) {
 			break
 		}
-		sum -= contentOf(e)
+		sum -= contentOf(element{e})
 		n++
 	}
 	return sum == 0
