@@ -81,7 +81,7 @@ func TestWritesThatChangeNothingTakeNoSlotsOfALowDisk(t *testing.T) {
 		g := startLowGroup(t)
 		leader := g.dialLeader()
 		leader.pipeline("RPUSH jobs a b c d e f", "HSET h f v", "SADD s m", "XGROUP CREATE events g $ MKSTREAM")
-		call, tried := callAny(leader), 0
+		call, forwarded := callAny(leader), int64(0)
 		g.setFree(t, leastFree-1, "SET k v", "-MISCONF ")
 		for i := range g.nodes {
 			c := g.dial(i)
@@ -93,12 +93,10 @@ func TestWritesThatChangeNothingTakeNoSlotsOfALowDisk(t *testing.T) {
 				require.Regexp(t, `^0\|-MISCONF [^|]*\|0\|0\|nil\|0\|OK(\|QUEUED){3}\|\[0 0 1\]\|-BUSYGROUP [^|]*\|-MISCONF [^|]*\|OK\|OK\|QUEUED\|\[0\]\|"\w{40}"$`,
 					strings.Join(replies, "|"))
 			}
-			if number(t, c.text("INFO stats"), "total_commands_forwarded") == 0 {
-				require.Less(t, number(t, leader.text("INFO diskv"), "slot_commit")-before, int64(20), "member %d", i)
-				tried++
-			}
+			require.Less(t, number(t, leader.text("INFO diskv"), "slot_commit")-before, int64(20), "member %d", i)
+			forwarded += number(t, c.text("INFO stats"), "total_commands_forwarded")
 		}
-		require.GreaterOrEqual(t, tried, 2, "a follower with a low disk forwards its writes in a session")
+		require.Positive(t, forwarded, "a follower with a low disk forwards its writes in a session")
 		for i := range g.nodes {
 			c, job := g.dial(i), string(rune('a'+i))
 			require.Equal(t, []string{"0", `"` + job + `"`, "1", "0", "0"},

@@ -253,11 +253,17 @@ func (d *delivery) destination(cmds []forwardedCommand) (addr string, n int, ref
 // together reports whether a command may leave before the one before it has its answer.
 // A write waits for a read, because a repetition of the read would see the write. A
 // command without keys follows no redirect of a key, which may lead to another group.
+// On a low disk a write travels alone, so that it needs no space if it changes nothing.
 func (d *delivery) together(before, cmd *forwardedCommand) bool {
-	if before.movesCursor() || cmd.movesCursor() {
+	if before.movesCursor() || cmd.movesCursor() || before.Write && d.lowDisk() {
 		return false
 	}
 	return (before.Write || !cmd.Write && !d.singly) && (d.hint == "" || cmd.Keyed)
+}
+
+func (d *delivery) lowDisk() bool {
+	_, low := d.router.node.LowDisk()
+	return low
 }
 
 // wait waits for the pause before the next attempt, or for a change of the leader. It
@@ -314,7 +320,7 @@ func (d *delivery) attempt(addr string, cmds []forwardedCommand) []resp.Value {
 			ways[i] = cmds[i].passage()
 		}
 	}
-	if mayBeTried(cmds, d.router.View()) {
+	if mayBeTried(cmds, d.router.View(), d.lowDisk()) {
 		encoded[0] = withPrefix(Fresh, encoded[0])
 	}
 	replies, long, err := d.router.forwardLinks.exchangeInParts(ctx, addr, encoded, ways)

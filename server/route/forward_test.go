@@ -200,11 +200,14 @@ func TestOnlyAFreshScriptThatTravelsAloneMayBeTried(t *testing.T) {
 		return forwardedCommand{Prepared: &p, session: new(onceSession), unsure: unsure}
 	}
 	script, write, view := command("EVAL return 0", false), command("SET k v", false), &View{Level: release.FreshCopies}
-	require.True(t, mayBeTried([]forwardedCommand{script}, view))
-	require.False(t, mayBeTried([]forwardedCommand{script}, &View{Level: release.Fourth}))
-	require.False(t, mayBeTried([]forwardedCommand{script, write}, view))
-	require.False(t, mayBeTried([]forwardedCommand{write}, view))
-	require.False(t, mayBeTried([]forwardedCommand{command("EVAL return 0", true)}, view))
+	require.True(t, mayBeTried([]forwardedCommand{script}, view, false))
+	require.False(t, mayBeTried([]forwardedCommand{script}, &View{Level: release.Fourth}, false))
+	require.False(t, mayBeTried([]forwardedCommand{script, write}, view, false))
+	require.False(t, mayBeTried([]forwardedCommand{write}, view, false))
+	require.False(t, mayBeTried([]forwardedCommand{command("EVAL return 0", true)}, view, false))
+	require.True(t, mayBeTried([]forwardedCommand{write}, view, true))
+	require.False(t, mayBeTried([]forwardedCommand{write, write}, view, true))
+	require.False(t, mayBeTried([]forwardedCommand{command("SET k v", true)}, view, true))
 	script.session = nil // it has the session of a client
-	require.False(t, mayBeTried([]forwardedCommand{script}, view))
+	require.False(t, mayBeTried([]forwardedCommand{script}, view, false))
 }

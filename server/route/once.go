@@ -234,12 +234,13 @@ func (f *forwardedCommand) encode(v *View) {
 
 // mayBeTried reports whether the other member may try a write as a read, which its session would not remember. That is safe
 // while no other copy can run, and if no later write travels with it: a repetition would run after that one.
-func mayBeTried(cmds []forwardedCommand, v *View) bool {
+// On a low disk, any write may have a trial.
+func mayBeTried(cmds []forwardedCommand, v *View, lowDisk bool) bool {
 	f := &cmds[0]
-	if len(cmds) > 1 || f.session == nil && !f.fresh || f.unsure || f.Spec == nil || v.Level < release.FreshCopies {
+	if len(cmds) > 1 || f.session == nil && !f.fresh || f.unsure || v.Level < release.FreshCopies {
 		return false
 	}
-	return f.Spec.RunsScript() || idlewrite.KindOf(f.Spec.Name, f.Command.Args) != 0
+	return lowDisk || f.Spec != nil && (f.Spec.RunsScript() || idlewrite.KindOf(f.Spec.Name, f.Command.Args) != 0)
 }
 
 // withPrefix returns an encoded command with a further word before its others.

@@ -340,7 +340,9 @@ func TestOnALowDiskNoReadGoesThroughTheLog(t *testing.T) {
 	c.say("INCR k", "INCR k", "GET k", "EVAL a", "EVAL b", "INCR k")
 	c.greet()
 	c.seed("1")
-	c.answer("DISKV.OP ~1~1 1 INCR k; DISKV.OP.FRESH ~1~2 1 INCR k; GET k", ":1", ":2", ":2")
+	c.answer("DISKV.OP.FRESH ~1~1 1 INCR k", ":1")
+	c.answer("DISKV.OP.FRESH ~1~. . INCR k", ":2")
+	c.answer("GET k", ":2")
 	c.answer("DISKV.OP.FRESH ~1~. . EVAL a", ":2")
 	c.answer("DISKV.OP.FRESH ~1~. . EVAL b", ":2")
 }

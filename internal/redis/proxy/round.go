@@ -62,7 +62,6 @@ func (c *Conn) planRound() plan {
 		switch r {
 		case write:
 			p.lastWrite = i
-			queried = queried || cmd.traits.Script && c.members.lowDisk() // only the last write of a round may stay out of the log
 		case read:
 			reads++
 		case query:
@@ -70,7 +69,8 @@ func (c *Conn) planRound() plan {
 		default:
 		}
 		endsWatch := inTransaction && !tx.open || cmd.verb == unwatch
-		if r >= login || c.state.watchLost && endsWatch {
+		alone := r == write && c.members.lowDisk() // only the last write of a round may stay out of the log
+		if r >= login || alone || c.state.watchLost && endsWatch {
 			break
 		}
 	}
