@@ -58,6 +58,13 @@ func (a *admission) isUndoable() bool {
 	return !slices.ContainsFunc(a.transaction.commands, func(c admitted) bool { return c.write && !undoableWrites[c.spec] && !c.spec.RunsScript() })
 }
 
+// dropMessages removes PUBLISH and SPUBLISH from a transaction that is only examined. They need the log, but change nothing.
+func (a *admission) dropMessages() {
+	if t := a.transaction; t != nil {
+		t.commands = slices.DeleteFunc(t.commands, func(c admitted) bool { return c.write && c.spec.Flags&PubSub != 0 })
+	}
+}
+
 // runUnlessEffective runs such a write in a trial, and ends that trial unless its reply is the one that the log would give.
 func (s *Store) runUnlessEffective(c *command.Call, cmd *Command, a *admission) {
 	watch := &s.lowDisk
@@ -108,6 +115,7 @@ func (s *Store) MayBeIdle(encoded []byte, now int64) (mayBeIdle bool) {
 		if !s.isJudgedAsIdle(cmd, a) {
 			return
 		}
+		a.dropMessages()
 		if a.isUndoable() {
 			foreseen := s.foresee(now, a)
 			mayBeIdle = foreseen != effective
@@ -126,6 +134,7 @@ func (s *Store) AdmitIdle(encoded []byte, now int64) (refusal string) {
 		if !s.isJudgedAsIdle(cmd, a) {
 			return
 		}
+		a.dropMessages()
 		foreseen := unforeseen
 		if a.isUndoable() {
 			foreseen = s.foresee(now, a)

@@ -105,6 +105,32 @@ func TestWritesThatChangeNothingTakeNoSlotsOfALowDisk(t *testing.T) {
 	})
 }
 
+func TestPollsOfPendingEntriesAndMessagesDoNotFillALowDisk(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := startLowGroup(t)
+		c := g.dialLeader()
+		c.pipeline("RPUSH jobs a", "XGROUP CREATE events g $ MKSTREAM", "XADD events 1-1 f v", "XREADGROUP GROUP g busy STREAMS events >")
+		g.setFree(t, leastFree-1, "SET k v", "-MISCONF ")
+		before := number(t, c.text("INFO diskv"), "slot_commit")
+		for range 100 {
+			replies := c.pipeline("XREADGROUP GROUP g idle STREAMS events 0", "XCLAIM events g idle 3600000 1-1")
+			require.Regexp(t, `^\[\["events" \[\]\]\]\|\[\]$`, strings.Join(replies, "|"))
+		}
+		require.Less(t, number(t, c.text("INFO diskv"), "slot_commit")-before, int64(50))
+		require.Equal(t, `["1-1"]`, c.do("XCLAIM events g idle 0 1-1 JUSTID"))
+		require.Contains(t, c.do("XPENDING events g"), `"idle"`)
+
+		publish, calls := "PUBLISH news "+strings.Repeat("x", 50_000), 0
+		for calls < 200 && c.pipeline("MULTI", publish, "LREM jobs 0 x", "EXEC")[3] == "[0 0]" {
+			calls++
+		}
+		require.InDelta(t, 84, calls, 5)
+		require.Equal(t, "0", c.do(publish))
+		require.Equal(t, `[0 "a"]`, c.pipeline("MULTI", publish, "LPOP jobs", "EXEC")[3])
+	})
+}
+
 func TestIdleOperationsOfASessionHaveAShareOfALowDisk(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {

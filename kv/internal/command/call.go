@@ -433,3 +433,6 @@ func (c *Call) NoteAdded(key []byte) {
 		c.Note(key, keyspace.Added)
 	}
 }
+
+// TriesOnLowDisk reports whether the call is a trial on a low disk, which is undone if it changes anything.
+func (c *Call) TriesOnLowDisk() bool { return c.LowDisk && !c.Logged }

@@ -345,7 +345,7 @@ func ltrim(c *command.Call) {
 	if !ok {
 		return
 	}
-	if c.LowDisk && !c.Logged && from == 0 && to == l.Len() { // a low disk has no space for an event and a touched WATCH alone
+	if c.TriesOnLowDisk() && from == 0 && to == l.Len() { // a low disk has no space for an event and a touched WATCH alone
 		c.OK()
 		return
 	}

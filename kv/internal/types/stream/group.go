@@ -163,6 +163,10 @@ func (g *consumerGroup) seenLately(name []byte) bool {
 // entries have become pending. Consumers go on above the memory limit, so that they can drain a
 // queue, but only within the reserve.
 func (g *consumerGroup) saveActivity(name []byte, delivered bool) {
+	if g.C.TriesOnLowDisk() && !delivered && g.seenLately(name) { // a newer date alone is not worth the space
+		g.Save()
+		return
+	}
 	consumer, tracksActivity := stream.Consumer{Name: name, Seen: presentDate(g.C)}, g.C.Has(release.ConsumerActivity)
 	if tracksActivity && !delivered {
 		consumer.Active = stream.NeverActive
