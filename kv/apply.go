@@ -251,6 +251,10 @@ func (s *Store) start(c *command.Call, cmd *Command, a *admission) {
 	c.LowDisk = cmd.LowDisk
 	c.User = userAmong(s.setup.users, cmd)
 	c.Restricted = cmd.restricts(c.User)
+	seed, seeded := cmd.Counts.Seed()
+	if seeded && c.Logged {
+		s.seeded = seededDraws{on: true, seed: seed}
+	}
 	before, programs := len(c.Out), s.programs
 	c.Spend(c.Prices().Command + c.Prices().Arg*len(c.Args))
 	if d := cmd.Purpose.checkIn(c.DB, c.User, a.key, c.Budget); d.Reason != acl.Allowed {
@@ -319,6 +323,9 @@ func (s *Store) start(c *command.Call, cmd *Command, a *admission) {
 		}
 		s.observers.finalReads(a.transaction)
 		s.countLookups(c)
+	}
+	if seeded && c.Logged {
+		s.seeded = seededDraws{}
 	}
 	s.countWork(c.Logged)
 	s.budget = work.Budget{}

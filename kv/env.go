@@ -46,7 +46,17 @@ func (e *storeEnv) Chance(c *command.Call) *rand.Rand {
 
 func (e *storeEnv) Decoder() *rdb.Decoder { return &e.caches.decoder }
 
+// seededDraws has the random numbers of the present logged command, if its member has given it a seed.
+type seededDraws struct {
+	on          bool
+	seed, drawn uint64
+}
+
 func (e *storeEnv) nextSource(now int64, logged bool) rand.PCG {
+	if seeded := &e.seeded; logged && seeded.on {
+		seeded.drawn++
+		return *rand.NewPCG(seeded.seed, seeded.drawn)
+	}
 	draws := &e.caches.drawn
 	if logged {
 		draws = &e.drawnInBatch

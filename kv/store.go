@@ -54,6 +54,7 @@ type Store struct {
 	workingMemory int64 // of each command; 0: no bound
 	indexLimits   indexLimits
 	drawnInBatch  uint64 // sources of random numbers for its commands so far
+	seeded        seededDraws
 	pipeline      pipelineOrder
 
 	// Fields of this process only, no part of the state.

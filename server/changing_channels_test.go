@@ -4,6 +4,7 @@ package server_test
 
 import (
 	"fmt"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -110,6 +111,27 @@ func TestAScriptWithARandomChannelCountsAllGroups(t *testing.T) {
 		for _, key := range []string{"a", "b"} { // one in each group
 			require.Equal(t, "[1 2 0]", conn.args("EVAL", publishesAtRandom, "1", key))
 			require.Equal(t, "2", conn.args("EVAL", "return redis.call('PUBLISH', 'room' .. math.random(ARGV[1]), 'm')", "1", key, fmt.Sprint(rooms)))
+		}
+	})
+}
+
+func TestARepeatedScriptKeepsItsChance(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		const calls = 400
+		const publish = "return redis.call('PUBLISH', 'job:' .. redis.call('INCR', 'id'), 'm')"
+		g := steadyGroup(t, 3, forwarding)
+		g.throng(0, 1000)
+		c := g.dial(g.follower())
+		c.do("SADD coin heads tails")
+		for _, toss := range []string{"math.random() < 0.5", "redis.call('SRANDMEMBER', 'coin') == 'heads'"} {
+			c.do("DEL id")
+			for range calls {
+				c.args("EVAL", "if "+toss+" then "+publish+" end", "0")
+			}
+			written, err := strconv.Atoi(c.text("GET id"))
+			require.NoError(t, err)
+			require.InDelta(t, calls/2, written, 50, "five standard deviations: %s", toss)
 		}
 	})
 }

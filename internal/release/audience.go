@@ -10,3 +10,6 @@ const PipelinedAudience = CountedReplies
 
 // LookingAhead lets a script that is undone for a missing count also name the channels of its next runs.
 const LookingAhead = Sixth
+
+// SeededAttempts gives each attempt of a command that may be undone for a missing count the same random numbers.
+const SeededAttempts = Sixth

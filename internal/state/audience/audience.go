@@ -73,7 +73,7 @@ func ReadCounts(list []byte, visit func(kind Kind, id []byte, count int64)) erro
 	return r.Close()
 }
 
-// Stamp is one byte of [Flags], and a list of counts. A later count of a topic replaces an earlier one.
+// Stamp is one byte of [Flags], a seed if it is [Seeded], and a list of counts. A later count of a topic replaces an earlier one.
 // The empty stamp knows nothing.
 type Stamp []byte
 
@@ -91,7 +91,12 @@ const (
 	Refusable
 	// LooksAhead stamps are [Refusable], and the refusal also names the channels of the script's next runs. They need feature level 0.6.
 	LooksAhead
+	// Seeded stamps have the seed of the command's random numbers, so that each attempt draws the same ones. Otherwise only
+	// the draws that lead to a refusal would be repeated. They need feature level 0.6.
+	Seeded
 )
+
+const seedBytes = 8
 
 // MaxArgument is the length of the longest argument that [OfArguments] covers.
 const MaxArgument = 256
@@ -101,5 +106,29 @@ func (s Stamp) Has(f Flags) bool { return len(s) > 0 && Flags(s[0])&f != 0 }
 
 // Valid reports whether a stamp is well-formed, and not empty.
 func (s Stamp) Valid() bool {
-	return len(s) > 0 && Flags(s[0]) < LooksAhead<<1 && ReadCounts(s[1:], func(Kind, []byte, int64) {}) == nil
+	return len(s) >= s.headBytes() && Flags(s[0]) < Seeded<<1 && ReadCounts(s.counts(), func(Kind, []byte, int64) {}) == nil
+}
+
+func (s Stamp) headBytes() int {
+	if s.Has(Seeded) {
+		return 1 + seedBytes
+	}
+	return 1
+}
+
+func (s Stamp) counts() []byte { return s[s.headBytes():] }
+
+// Seed returns the seed of a valid stamp, if it has one.
+func (s Stamp) Seed() (seed uint64, ok bool) {
+	if !s.Has(Seeded) {
+		return 0, false
+	}
+	return binary.LittleEndian.Uint64(s[1:]), true
+}
+
+// WithSeed returns a copy of a valid stamp that has a seed.
+func (s Stamp) WithSeed(seed uint64) Stamp {
+	counts := s.counts()
+	head := append(make(Stamp, 0, 1+seedBytes+len(counts)), s[0]|byte(Seeded))
+	return append(binary.LittleEndian.AppendUint64(head, seed), counts...)
 }

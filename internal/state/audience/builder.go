@@ -15,7 +15,7 @@ const maxListed = 128
 // Extend returns a builder that appends to a valid stamp.
 func Extend(stamp Stamp) *Builder {
 	b := &Builder{Stamp: stamp, listed: map[string]struct{}{}}
-	_ = ReadCounts(stamp[1:], func(kind Kind, id []byte, _ int64) {
+	_ = ReadCounts(stamp.counts(), func(kind Kind, id []byte, _ int64) {
 		if kind == Pattern {
 			b.listed[string(id)] = struct{}{}
 		}

@@ -29,7 +29,7 @@ func NewCounter(stamp Stamp, args [][]byte) *Counter {
 			c.counts[t], c.counts[Topic{ShardChannel, t.ID}] = 0, 0
 		}
 	}
-	_ = ReadCounts(stamp[1:], func(kind Kind, id []byte, count int64) {
+	_ = ReadCounts(stamp.counts(), func(kind Kind, id []byte, count int64) {
 		if kind == Pattern {
 			c.patterns = append(c.patterns, pattern{id, count})
 		} else {

@@ -1,6 +1,7 @@
 package pipeline
 
 import (
+	"math/rand/v2"
 	"slices"
 
 	"diskv/internal/redis/resp"
@@ -43,6 +44,9 @@ func (r *resolver) stampAudience(req *command.Request) {
 	default:
 		r.member.Subscribers.Directory.Stamp(&req.Command, refusable)
 	}
+	if counts := req.Command.Counts; counts.Has(audience.Refusable) && view.Level >= release.SeededAttempts {
+		req.Command.Counts = counts.WithSeed(rand.Uint64())
+	}
 }
 
 // countsOtherGroups reports whether the subscribers of other groups count. The directory knows only its own group.
@@ -56,7 +60,11 @@ func (req *request) lacksCounts() bool {
 // recount adds the missing counts to such a request, which the caller submits again with the later ones.
 func (e *executor) recount(req *request, later []request) {
 	req.recounts++
+	seed, seeded := req.Command.Counts.Seed()
 	req.Command.Counts = e.nextStamp(req)
+	if seeded {
+		req.Command.Counts = req.Command.Counts.WithSeed(seed)
+	}
 	req.reply = nil
 	req.Encoded = req.Command.Append(nil)
 	e.foresee(later)
