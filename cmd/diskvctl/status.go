@@ -156,7 +156,8 @@ func statusOf(id shard.GroupID, standing string, members []member) groupStatus {
 	if i := slices.IndexFunc(members, func(m member) bool { return m.role() == "leader" }); i >= 0 {
 		leader = health.ReadInfo(members[i].info)
 	}
-	leads, ready, onlyVoting := false, 0, 0
+	var ready []*health.Facts
+	leads, onlyVoting := false, 0
 	for i, m := range members {
 		ms := memberStatus{
 			Member: m.place.id, Address: m.address, Role: m.role(), Ready: m.ready(), Epoch: m.number("epoch"),
@@ -182,7 +183,7 @@ func statusOf(id shard.GroupID, standing string, members []member) groupStatus {
 			ms.Problem = "" // its finding is the better description
 		}
 		if ms.Ready && ms.State == placeVoter {
-			ready++
+			ready = append(ready, health.ReadInfo(m.info))
 		} else if ms.State == placeVoter && health.VotesWithoutState(ms.Member, health.ReadInfo(m.info), leader) && unheard(members, i) == "" {
 			onlyVoting++
 		}
@@ -199,7 +200,8 @@ func statusOf(id shard.GroupID, standing string, members []member) groupStatus {
 		g.Members = append(g.Members, ms)
 	}
 	needed := paxos.Quorum(len(voters(members)))
-	g.Serves, g.CanLose = leads && ready > 0 && ready+onlyVoting >= needed, max(ready-needed, 0)
+	g.Serves = leads && len(ready) > 0 && len(ready)+onlyVoting >= needed
+	g.CanLose = health.CanLose(ready, needed)
 	g.examineArchive()
 	g.examineEncryption()
 	g.examineReplication()

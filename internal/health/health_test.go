@@ -260,3 +260,12 @@ func TestAnotherRetentionIsReportedWithoutAnArchive(t *testing.T) {
 	g.Members = append(g.Members, &other)
 	require.Contains(t, kindsOf(judged(g)), "note options_differ")
 }
+
+func TestAGroupCannotLoseItsOnlyMemberWithIntactValues(t *testing.T) {
+	intact, damaged := ReadInfo(map[string]string{}), ReadInfo(map[string]string{"values_damage": "missing"})
+	require.Equal(t, 1, CanLose([]*Facts{intact, nil, damaged}, 2))
+	require.Equal(t, 0, CanLose([]*Facts{intact, damaged, damaged}, 2))
+	require.Equal(t, 0, CanLose([]*Facts{damaged, damaged, damaged}, 2))
+	require.Equal(t, 1, CanLose([]*Facts{intact, intact, damaged, damaged, damaged}, 3))
+	require.Equal(t, 0, CanLose([]*Facts{intact}, 2))
+}

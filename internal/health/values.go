@@ -92,6 +92,18 @@ func (f *Facts) LacksValue() bool {
 	return f != nil && (f.Values.Reloading || f.Values.Hung && f.Values.Damage != "")
 }
 
+// CanLose returns how many of its ready voters a group can lose, given their facts. A majority must remain, and a member
+// without damaged values: the others may all lack the same one. Facts may be nil.
+func CanLose(ready []*Facts, majority int) int {
+	intact := 0
+	for _, f := range ready {
+		if f == nil || f.Values.Damage == "" {
+			intact++
+		}
+	}
+	return max(min(len(ready)-majority, intact-1), 0)
+}
+
 // VotesWithoutState reports whether a member that waits for a copy still counts toward its leader's majority. Either facts may be nil.
 func VotesWithoutState(id int, own, leader *Facts) bool {
 	if own == nil || leader == nil {

@@ -142,6 +142,7 @@ func (s *survey) group(listed roster) *group {
 		g.Members = append(g.Members, m)
 	}
 	g.findLeader()
+	var voting []*health.Facts
 	for _, m := range g.Members {
 		g.classify(m)
 		if m.counts() {
@@ -149,12 +150,13 @@ func (s *survey) group(listed roster) *group {
 		}
 		if m.Votes {
 			g.Voting++
+			voting = append(voting, m.facts)
 		}
 	}
 	g.Needed = paxos.Quorum(g.Voters)
 	g.Serving = g.leader != nil && g.Voting > 0 && g.Voting+len(g.those(g.onlyVotes)) >= g.Needed
 	if g.Serving {
-		g.CanLose = max(g.Voting-g.Needed, 0)
+		g.CanLose = health.CanLose(voting, g.Needed)
 	}
 	if g.leader != nil {
 		g.ArchiveCommand = "diskvctl --addr " + input.ShellWord(g.leader.Address) + " option set archive LOCATION"
