@@ -17,8 +17,8 @@ import (
 	"time"
 )
 
-// patience is the time after the deadline of its step at which a command counts as hung.
-const patience = 6 * time.Minute
+// patience is the time after the deadline of its step at which a command counts as hung. The longest test needs 7 minutes on a slow machine.
+const patience = 10 * time.Minute
 
 var errHung = errors.New("a command hangs")
 
