@@ -1,11 +1,15 @@
 package kv
 
 import (
+	"cmp"
+	"math"
 	"slices"
 	"strings"
 
 	"diskv/internal/release"
 	"diskv/kv/internal/command"
+	"diskv/kv/internal/keyspace"
+	"diskv/shard"
 )
 
 // A producer that retries the pipeline LREM, RPUSH on MISCONF sends removals that remove nothing. If the log took them, they would use
@@ -15,11 +19,15 @@ import (
 //  2. An idle one gets a trial, which is a linearizable query with the stamp [Command.LowDisk]. A change is undone, and ends it.
 //  3. Some idle writes need the log all the same, such as an operation of a session. They have a share, and are refused beyond it.
 //
+// A write that only puts off deadlines can be repeated for ever too, such as the EXPIRE of a sliding session. It has a share of its own.
+//
 // Only changes of keys are undone outside the log. Any other write counts as idle, unless it flushes keys or is one of diskv's own.
 
 const (
 	errIdleWrite = "MISCONF a disk of the group has less than --min-free-bytes free, and writes that change nothing have used up their " +
 		"share of it: this one is refused until space is free; diskvctl status names the member"
+	errPostponement = "MISCONF a disk of the group has less than --min-free-bytes free, and writes that only extend a time to live have used up " +
+		"their share of it: this one is refused until space is free; diskvctl status names the member"
 	errRepeatedCommand = "MISCONF a disk of the group has less than --min-free-bytes free, and calls of this command have used up their " +
 		"share of it at this member: free some space, or use another member; diskvctl status names the member"
 )
@@ -30,6 +38,7 @@ type foresight uint8
 const (
 	effective foresight = iota
 	unchanging
+	postponing // it only puts off deadlines
 	unforeseen // it takes too long, or needs a value from the disk or a time entry
 )
 
@@ -80,6 +89,8 @@ func (s *Store) runUnlessEffective(c *command.Call, cmd *Command, a *admission) 
 		c.Run(a.spec)
 	}
 	switch {
+	case s.onlyPostpones(cmd, a):
+		watch.foreseen = postponing
 	case s.hasEffects() || c.Budget.Refusal == errNeedsLog:
 		watch.foreseen = effective
 	case c.Budget.Overdrawn() || c.MustRetry:
@@ -88,9 +99,31 @@ func (s *Store) runUnlessEffective(c *command.Call, cmd *Command, a *admission) 
 		watch.foreseen = unchanging
 	}
 	byLog := func(part admitted) bool { return !part.write && differsInLog(part.spec) }
-	if watch.foreseeing || watch.foreseen == effective || slices.ContainsFunc(partsOf(cmd, a), byLog) {
+	if watch.foreseeing || watch.foreseen == effective || watch.foreseen == postponing || slices.ContainsFunc(partsOf(cmd, a), byLog) {
 		c.NeedLog()
 	}
+}
+
+var deadlineWrites = specsOf("expire", "pexpire", "expireat", "pexpireat", "getex", "persist",
+	"hexpire", "hpexpire", "hexpireat", "hpexpireat", "hgetex", "hpersist")
+
+// onlyPostpones reports whether the running write has changed deadlines, and none of them lets a key end sooner.
+func (s *Store) onlyPostpones(cmd *Command, a *admission) bool {
+	other := func(part admitted) bool { return part.write && !deadlineWrites[part.spec] }
+	if s.space.Journal.Len() == 0 || slices.ContainsFunc(partsOf(cmd, a), other) {
+		return false
+	}
+	end := func(it keyspace.Item) int64 { return cmp.Or(it.Expiry(), math.MaxInt64) }
+	for change := range s.space.Journal.All() {
+		if change.Undo != nil || change.Vacated != nil {
+			continue
+		}
+		key := change.Before.Key()
+		if after, present := change.DB.Get(shard.Of(key), key); !present || end(after) < end(change.Before) {
+			return false
+		}
+	}
+	return true
 }
 
 // foresee runs the decoded write, which must be undoable, and leaves no trace of it. It takes a bounded time.
@@ -144,6 +177,10 @@ func (s *Store) AdmitIdle(encoded []byte, now int64) (refusal string) {
 		case foreseen == unchanging, untried != nil && loadsProgram(untried):
 			if admitted := account.AdmitIdleWrite(len(encoded)); !admitted {
 				refusal = errIdleWrite
+			}
+		case foreseen == postponing:
+			if admitted := account.AdmitPostponement(len(encoded)); !admitted {
+				refusal = errPostponement
 			}
 		case untried != nil:
 			if admitted := account.AdmitUntried(untried.Name, len(encoded)); !admitted {

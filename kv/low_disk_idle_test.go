@@ -197,6 +197,32 @@ func TestIdleWritesWithoutATrialHaveAShareOfALowDisk(t *testing.T) {
 	}
 }
 
+func TestLaterDeadlinesHaveAShareOfALowDisk(t *testing.T) {
+	key := strings.Repeat("k", 4000)
+	for _, line := range []string{"EXPIRE K 200", "GETEX K EX 200", "PERSIST K", "MULTI PEXPIRE K 200000"} {
+		m := newScripted(t, release.Current)
+		m.log("SET", key, "v", "EX", "100")
+		m.log("SET", "lasting", "v")
+		encode := func(line string) []byte {
+			line, inTransaction := strings.CutPrefix(line, "MULTI ")
+			words := strings.Fields(strings.ReplaceAll(line, " K", " "+key))
+			if inTransaction {
+				words = transactionOf([]string{"EXISTS", "absent"}, words)
+			}
+			return m.encode(words...)
+		}
+		require.True(t, m.Store.MayBeIdle(encode(line), m.Now), line)
+		calls := 0
+		for calls < 5000 && m.Store.AdmitIdle(encode(line), m.Now) == "" {
+			calls++
+		}
+		require.InDelta(t, 1000, calls, 100, line)
+		for _, freeing := range []string{"EXPIRE K 5", "EXPIRE K 0", "EXPIRE lasting 900", "DEL K"} {
+			require.False(t, m.Store.MayBeIdle(encode(freeing), m.Now), freeing)
+		}
+	}
+}
+
 func TestALongRemovalIsLeftToItsTrial(t *testing.T) {
 	m := newScripted(t, release.Current)
 	for range 40 {

@@ -34,6 +34,7 @@ type values struct {
 	ballot paxos.Ballot // of the entries that ahead has seen
 	reader batchReader  // has the commands of one of them
 	gate   gate
+	claims valueClaims
 	kept   keptSnapshots
 
 	quarantined quarantinedState
@@ -100,6 +101,7 @@ func (v *values) connect(out *outbox, n *runner, queries *coldReads, a *diskBudg
 func (v *values) use(m cold.Machine) {
 	v.ahead.Reset(v.fetcher)
 	v.gate.reset(v.fetcher)
+	v.claims.reset(v.fetcher)
 	v.endCommand()
 	if v.salvage != nil {
 		v.salvage.Close()

@@ -91,16 +91,17 @@ type record struct {
 
 // Account has the costs since a disk became low. The zero value has none.
 type Account struct {
-	total      usage
-	firstCalls int64 // the part of total for the first call of each script
-	pending    int64 // bytes of the large calls that have passed, and are not charged yet
-	idle       int64 // bytes of the idle calls
-	renewals   int64 // bytes of the renewals outside scripts
-	exempt     int64 // bytes of the writes that have passed a nearly full disk without deleting a key
-	byScript   map[string]record
-	idleBy     map[string]int64 // the part of idle for each script
-	idleWrites int64            // bytes of the plain writes that have passed, although they would change nothing
-	untried    map[string]int64 // by command: bytes of the writes that no trial can judge
+	total         usage
+	firstCalls    int64 // the part of total for the first call of each script
+	pending       int64 // bytes of the large calls that have passed, and are not charged yet
+	idle          int64 // bytes of the idle calls
+	renewals      int64 // bytes of the renewals outside scripts
+	exempt        int64 // bytes of the writes that have passed a nearly full disk without deleting a key
+	byScript      map[string]record
+	idleBy        map[string]int64 // the part of idle for each script
+	idleWrites    int64            // bytes of the plain writes that have passed, although they would change nothing
+	postponements int64            // bytes of the plain writes that have only put off deadlines
+	untried       map[string]int64 // by command: bytes of the writes that no trial can judge
 
 	workerGrows bool // a script that works has taken more than is tolerated of the share for growth
 
@@ -220,11 +221,17 @@ func (a *Account) BarsIdleScripts(scripts []Script) bool {
 
 // AdmitIdleWrite counts a plain write that is about to enter the log, although it would change nothing. It returns false if
 // such writes have used up their share.
-func (a *Account) AdmitIdleWrite(bytes int) bool {
-	if a.idleWrites >= Share {
+func (a *Account) AdmitIdleWrite(bytes int) bool { return take(&a.idleWrites, bytes) }
+
+// AdmitPostponement is the same for a plain write that only puts off deadlines.
+func (a *Account) AdmitPostponement(bytes int) bool { return take(&a.postponements, bytes) }
+
+// take adds a write to the used bytes of a share, unless that is used up.
+func take(used *int64, bytes int) (taken bool) {
+	if *used >= Share {
 		return false
 	}
-	a.idleWrites += int64(bytes) + framingBytes
+	*used += int64(bytes) + framingBytes
 	return true
 }
 

@@ -26,7 +26,11 @@ const maxPacing = 5 * time.Second
 // screen returns the error for such a request, or "". If patient is set, it may ask for a later attempt instead.
 func (m *Member) screen(req *command.Request, patient bool) (refusal string, waits bool) {
 	encoded := req.Command.Append(nil)
-	_ = m.Node.DoBetweenCommands(func(*replica.Replica) { // the request itself finds a node that has ended
+	var tried []byte // only a write with the stamp runs in the check
+	if req.Command.LowDisk {
+		tried = encoded
+	}
+	m.withValues(tried, func() {
 		if patient {
 			waits = m.Dispatcher.Paces(encoded, req.MayNeedNoSpace())
 		}
@@ -42,6 +46,28 @@ func (m *Member) screen(req *command.Request, patient bool) (refusal string, wai
 		return "", true
 	}
 	return refusal, false
+}
+
+// maxValueWait bounds the time for which the check of a write waits for its values. Without them, most writes pass.
+const maxValueWait = time.Second
+
+// withValues runs a check on the event loop, while the values that an encoded write declares are in memory.
+func (m *Member) withValues(encoded []byte, check func()) {
+	var claim replica.ValueClaim
+	for end := time.Now().Add(maxValueWait); ; time.Sleep(time.Millisecond) {
+		done, late := false, time.Now().After(end)
+		err := m.Node.DoBetweenCommands(func(r *replica.Replica) {
+			ready := r.ClaimValues(&claim, encoded)
+			done = ready || late
+			if done {
+				check()
+				r.ReleaseValues(&claim)
+			}
+		})
+		if err != nil || done { // the request itself finds a node that has ended
+			return
+		}
+	}
 }
 
 // executeScreened refuses such a request, gives it a trial, or lets it go on.
@@ -76,7 +102,7 @@ func (e *executor) executeIdle(req *command.Request) {
 		return
 	}
 	encoded, refusal := req.Command.Append(nil), ""
-	_ = e.member.Node.DoBetweenCommands(func(*replica.Replica) { refusal = e.member.Dispatcher.AdmitIdle(encoded) })
+	e.member.withValues(encoded, func() { refusal = e.member.Dispatcher.AdmitIdle(encoded) })
 	if refusal != "" {
 		e.refuseForDisk(req, refusal)
 		return
