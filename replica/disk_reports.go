@@ -55,10 +55,15 @@ func (s *diskReports) runsBelow(now time.Duration, id paxos.ReplicaID, slot paxo
 	return heard.fresh(now) && heard.Kept < slot
 }
 
+// unsound reports whether a member has recently said that it knows of damage.
+func (s *diskReports) unsound(now time.Duration, id paxos.ReplicaID) bool {
+	heard := &s.of[id]
+	return heard.fresh(now) && !heard.Sound
+}
+
 // damagedBefore reports whether a member has recently said that it knows of damage, and has yet to apply a slot.
 func (s *diskReports) damagedBefore(now time.Duration, id paxos.ReplicaID, slot paxos.Slot) bool {
-	heard := &s.of[id]
-	return heard.fresh(now) && !heard.Sound && heard.Copies.Applied < slot
+	return s.unsound(now, id) && s.of[id].Copies.Applied < slot
 }
 
 // logged takes the commit index that a sync will make durable. It follows one sync at a time.

@@ -106,6 +106,8 @@ type MemberStatus struct {
 	CopyProblem string
 	// AsksForPermit means that it needs to give up data.
 	AsksForPermit bool
+	// Damaged means that it has recently reported damage, or lacks a part of the state.
+	Damaged bool
 }
 
 // Status describes the replica.
@@ -172,6 +174,7 @@ func (r *Replica) memberStatuses() []MemberStatus {
 		standing := r.diskReports.recent(r.now.Mono, id)
 		out[id].Stalled = standing.Stalled
 		out[id].AsksForPermit = standing.Ask != 0
+		out[id].Damaged = r.diskReports.unsound(r.now.Mono, id)
 		if out[id].Behind {
 			out[id].CopyProblem = r.transfers.Problem(id)
 		}

@@ -80,6 +80,9 @@ const stopNobody = "Do not stop another member meanwhile."
 func (j *judge) progress(m *Member) {
 	p := &m.Facts.Progress
 	lacks := Size(p.CopyLacks)
+	if p.ToKeepUp > 0 && !p.FitsInPlace {
+		lacks = Size(max(p.CopyLacks, m.Facts.spaceToFree()))
+	}
 	cannotCopy := "cannot copy the data of its group, because its disk lacks " + lacks
 	free := fmt.Sprintf("%s on the disk of %s, or enlarge it. %s", lacks, m.place(), stopNobody)
 	first := j.startFirst()
@@ -92,7 +95,7 @@ func (j *judge) progress(m *Member) {
 			first+"From feature level 0.5 it deletes its outdated data by itself, if the other members are a healthy majority and have verified their files. Otherwise free "+free)
 	case p.ToKeepUp > 0:
 		j.findAt(m, j.weigh(copyFails), cannotCopy, first+fmt.Sprintf("Free at least %s on the disk of %s, or enlarge it. "+
-			"With less, it would stay below --min-free-bytes, and get no writes after the copy. %s", Size(m.Facts.spaceToFree()), m.place(), stopNobody))
+			"With less, it would stay below --min-free-bytes, and get no writes after the copy. %s", lacks, m.place(), stopNobody))
 	case p.CopyLacks > 0:
 		j.findAt(m, j.weigh(copyFails), cannotCopy, first+"Free "+free)
 	case p.CopyError != "":

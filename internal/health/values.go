@@ -92,8 +92,7 @@ func (f *Facts) LacksValue() bool {
 	return f != nil && (f.Values.Reloading || f.Values.Hung && f.Values.Damage != "")
 }
 
-// CanLose returns how many of its ready voters a group can lose, given their facts. A majority must remain, and a member
-// without damaged values: the others may all lack the same one. Facts may be nil.
+// CanLose returns how many of its ready voters a group can lose, given their facts, which may be nil.
 func CanLose(ready []*Facts, majority int) int {
 	intact := 0
 	for _, f := range ready {
@@ -101,8 +100,12 @@ func CanLose(ready []*Facts, majority int) int {
 			intact++
 		}
 	}
-	return max(min(len(ready)-majority, intact-1), 0)
+	return Spare(len(ready), intact, majority)
 }
+
+// Spare is [CanLose] for the numbers of ready voters, and of those among them without damage. A majority must remain, and
+// an intact member: the others may all lack the same value.
+func Spare(ready, intact, majority int) int { return max(min(ready-majority, intact-1), 0) }
 
 // VotesWithoutState reports whether a member that waits for a copy still counts toward its leader's majority. Either facts may be nil.
 func VotesWithoutState(id int, own, leader *Facts) bool {

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"diskv/internal/health"
 	"diskv/replica"
 	"diskv/server/node"
 )
@@ -45,7 +46,7 @@ func outlookOf(s *node.Status, leader string) outlook {
 	case size == 1:
 		return outlook{State: groupAtRisk, CanLose: new(int), Text: "A single node has no failover, and its disk holds the only copy."}
 	}
-	voting := 0
+	voting, intact := 0, 0
 	var others []string
 	for id := range voters.All() {
 		switch d, m := s.Disks[id], s.Members[id]; {
@@ -55,14 +56,18 @@ func outlookOf(s *node.Status, leader string) outlook {
 			others = append(others, fmt.Sprintf("The disk of member %d takes no writes.", id))
 		case m.Behind:
 			others = append(others, fmt.Sprintf("Member %d is more than 10 seconds behind, or gets no writes for its low disk.", id))
+		case m.Damaged:
+			others = append(others, fmt.Sprintf("Member %d has damaged data.", id))
+			voting++
 		default:
 			voting++
+			intact++
 		}
 	}
 	for id := range s.Membership.Joining.All() {
 		others = append(others, fmt.Sprintf("Member %d joins, and does not count yet.", id))
 	}
-	canLose := max(voting-needed, 0)
+	canLose := health.Spare(voting, intact, needed)
 	o := outlook{State: groupSafe, CanLose: &canLose}
 	o.Text = fmt.Sprintf("%d of %d members vote, and %d are needed. ", voting, size, needed)
 	switch {

@@ -50,6 +50,8 @@ func TestOutlook(t *testing.T) {
 	s.Membership = &paxos.Membership{Voters: 0b11001, Joining: 0b100}
 	s.HasLeader, s.Members, s.Disks = true, make([]replica.MemberStatus, 5), []replica.DiskStatus{voter, never, lost, voter, voter}
 	require.Equal(t, "3 of 3 members vote, and 2 are needed. The group survives the loss of one member. Member 2 joins, and does not count yet.", outlookOf(&s, "").Text)
+	s.Members[0].Damaged, s.Members[3].Damaged = true, true
+	require.Zero(t, *outlookOf(&s, "").CanLose, "only one member may have some value")
 	s.HasLeader, s.Members = false, nil
 	s.Why = "no leader: fewer than 2 of 3 members can be reached"
 	require.Equal(t, outlook{State: groupStopped, Text: "The group cannot serve requests. No leader: fewer than 2 of 3 members can be reached."}, outlookOf(&s, ""))
