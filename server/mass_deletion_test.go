@@ -65,7 +65,7 @@ func TestNamesOfDeletedKeysAreAsPrivateAsArguments(t *testing.T) {
 			}
 			c.pipeline(lines...)
 		}
-		awaitPage(t, nil, "http://admin:p@"+host+"/cluster.json", "--deleted 'private:*'")
+		awaitPage(t, nil, "http://admin:p@"+host+"/cluster.json", `--deleted 'private:\u003cn\u003e'`)
 		for _, visitor := range []string{"", "lister:p@"} {
 			page := awaitPage(t, nil, "http://"+visitor+host+"/cluster.json", "diskvctl status prints the command")
 			require.NotRegexp(t, "private:|undo --from", page)

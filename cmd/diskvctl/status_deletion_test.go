@@ -144,10 +144,28 @@ func TestAnnouncedCommandTakesWholeWritesOfASharedConnection(t *testing.T) {
 				s.send(fmt.Sprint("DEL session:", i))
 			}
 		}
-		s.runAnnounced(`deleted 120 keys .* 4 more .* --deleted 'order:\*'`)
+		s.runAnnounced(`deleted 120 keys .* 4 more .* --deleted 'order:<n>'`)
 		s.expect("120", "GET", "orders")
 		s.expect("237", "DBSIZE")
 		require.NotContains(t, s.do("INFO"), "mass_deletion0")
+	})
+}
+
+func TestAnnouncedCommandLeavesOutLogoutsUnderTheSamePrefix(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		s := newScene(t)
+		s.fill("user:", 120, "v")
+		s.send("MSET user:7:session v user:lock:7 v")
+		for i := 1; i <= 120; i++ {
+			s.send(fmt.Sprint("DEL user:", i))
+			if i == 60 {
+				s.send("DEL user:7:session", "DEL user:lock:7")
+			}
+		}
+		s.runAnnounced(`deleted 120 keys .* 2 more .* --deleted 'user:<n>'`)
+		s.expect("0", "EXISTS", "user:7:session", "user:lock:7")
+		s.expect("120", "DBSIZE")
 	})
 }
 

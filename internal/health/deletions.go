@@ -182,6 +182,9 @@ func (w witness) offer(sentence, location, from string) (next, command string) {
 	if w.LeftOut > 0 {
 		next += fmt.Sprintf(" That user and host have deleted %d more at about that time. That looks like the work of an application, so the"+
 			" undo leaves it out: diskvlog history lists it.", w.LeftOut)
+		if from != w.Last && len(w.Patterns) > 0 {
+			next += " If it is the rest of the mistake, run the command without --deleted."
+		}
 	}
 	if from != w.Last {
 		next += w.doubt()

@@ -13,7 +13,6 @@ import (
 	"unicode/utf8"
 
 	"diskv/cmd/internal/cli"
-	"diskv/kv"
 )
 
 // TimeLayout formats a date in UTC, as flags take it.
@@ -29,7 +28,7 @@ type Selection struct {
 	By             []string
 	Clients        []string // addresses, hosts, names, or HOST/NAME
 	Deleters       bool     // only clients with [Client.Deleter]
-	Deleted        []string // patterns as in KEYS; a write must have removed a key that matches one
+	Deleted        []string // see matchesPattern; a write must have removed a key that matches one
 	Keys, Prefixes []string
 	DBs            []int
 	Kinds          []Kind
@@ -65,7 +64,7 @@ func (s *Selection) HasKind(w *Write) bool {
 
 func (s *Selection) hasDeleted(w *Write) bool {
 	for c := range w.Changes() {
-		matches := func(pattern string) bool { return kv.Match([]byte(pattern), c.Key) }
+		matches := func(pattern string) bool { return matchesPattern(pattern, c.Key) }
 		if !c.After.Exists() && slices.ContainsFunc(s.Deleted, matches) {
 			return true
 		}

@@ -68,7 +68,7 @@ type Deletion struct {
 	First Position
 	Last  Write
 	Keys  int64
-	// Patterns are as KEYS takes them. Each write has deleted a key that matches one. There are none if its position or its
+	// Patterns are as diskvctl undo --deleted takes them. Each write has deleted a key that matches one. There are none if its position or its
 	// connection is exact enough, or if the names have nothing in common.
 	Patterns []string
 	// OneConnection means that all writes have the client of the last one, and not only its host and name.
@@ -221,7 +221,8 @@ func (w *Watch) recordDeletion(p *program, write *Write, e *Effect, after Size) 
 		return Routine
 	}
 	r, keysBefore := p.runOf(write, e), after.Keys+e.Keys
-	apart := !deleter && r.isApartFrom(write, largeKeys || e.deleted() >= largeLoss(keysBefore))
+	large := largeKeys || e.deleted() >= largeLoss(keysBefore)
+	apart := !deleter && (r.isApartFrom(write, large) || large && r.isRepeatedBy(e, &w.lost))
 	if r.isOver(write.Time, &w.lost) || apart || resumes && !r.isAnnounced() {
 		*r = run{begunAt: write.Time, keysBefore: keysBefore}
 	}
@@ -232,11 +233,11 @@ func (w *Watch) recordDeletion(p *program, write *Write, e *Effect, after Size) 
 	w.count(e, paid)
 	w.deletedAt = write.Time
 	deeper := r.file(write, e, largeKeys, &w.lost)
-	v := w.judge(r, deleter, deeper)
+	v := w.judge(r, deleter, deeper || large)
 	if v != Mass && !largeKeys && !resumes {
 		return v
 	}
-	w.announce(r, deleter)
+	w.announce(r, deleter, after)
 	return Mass
 }
 
@@ -254,13 +255,13 @@ func (p *program) runOf(write *Write, e *Effect) *run {
 }
 
 // judge updates the peak of a run after a write, and returns the verdict on that write. An announced run grows only with its
-// loss or a deeper one of a family, so that released locks do not prolong it. Deleters release none.
-func (w *Watch) judge(r *run, deleters, deeper bool) Verdict {
+// loss or a notable write, which is large or deepens the loss of a family. So released locks do not prolong it. Deleters release none.
+func (w *Watch) judge(r *run, deleters, notable bool) Verdict {
 	loss := min(r.lead(&w.lost), r.all.keys-r.paid)
 	grown := loss > r.peak
 	r.peak = max(r.peak, loss)
 	switch large := largeLoss(r.keysBefore); {
-	case r.isAnnounced() && (grown || deeper || deleters && r.endedAt-r.begunAt <= longestRun), grown && loss >= large:
+	case r.isAnnounced() && (grown || notable || deleters && r.endedAt-r.begunAt <= longestRun), grown && loss >= large:
 		return Mass
 	case grown && (deleters || beginningShare*loss >= large):
 		return Beginning
@@ -269,8 +270,8 @@ func (w *Watch) judge(r *run, deleters, deeper bool) Verdict {
 }
 
 // announce reports a run in the place of its last report.
-func (w *Watch) announce(r *run, deleters bool) {
-	d := r.deletion(deleters)
+func (w *Watch) announce(r *run, deleters bool, after Size) {
+	d := r.deletion(deleters, after)
 	r.massAt = d.Last.Time
 	r.lone = d.First == d.Last.Position
 	if r.announced != d.First {

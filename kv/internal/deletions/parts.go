@@ -2,7 +2,6 @@ package deletions
 
 import (
 	"bytes"
-	"cmp"
 	"slices"
 	"strings"
 )
@@ -39,10 +38,7 @@ func patternOf(name string, whole bool) pattern {
 
 // union returns the narrowest pattern that covers both.
 func (p pattern) union(q pattern) pattern {
-	n := 0
-	for n < min(len(p.prefix), len(q.prefix)) && p.prefix[n] == q.prefix[n] {
-		n++
-	}
+	n := commonPrefix(p.prefix, q.prefix)
 	if p.suffix != q.suffix {
 		return pattern{prefix: p.prefix[:n]}
 	}
@@ -56,21 +52,37 @@ func (p pattern) hasStem() bool {
 	return len(p.prefix) >= shortestStem || strings.ContainsAny(p.prefix, separators)
 }
 
-var globEscaper = strings.NewReplacer(`\`, `\\`, `*`, `\*`, `?`, `\?`, `[`, `\[`)
+var globEscaper = strings.NewReplacer(`\`, `\\`, `*`, `\*`, `?`, `\?`, `[`, `\[`, `<`, `[<]`)
 
 // String returns the pattern as KEYS takes it.
 func (p pattern) String() string {
 	return globEscaper.Replace(p.prefix) + "*" + globEscaper.Replace(p.suffix)
 }
 
-// kindOf refines the family of a name without a colon by its first words, which tell order_3f9a from session_c07e.
+// kindOf refines the family of a name. The number of its segments tells user:7 from user:7:3f9a, and its ending tells it from
+// user:7.lock. Without a colon, the first words tell order_3f9a from session_c07e.
 func kindOf(name []byte) uint64 {
-	sum := familyHash(name)
-	if bytes.IndexByte(name, ':') >= 0 {
+	colons := bytes.Count(name, []byte{':'})
+	sum := hash(familyHash(name), endingOf(name)) + uint64(colons)
+	if colons > 0 {
 		return sum
 	}
 	start := name[:span(name, false)]
 	return hash(sum, start[:bytes.LastIndexAny(start, separators)+1])
+}
+
+// endingOf returns what follows the number in the last segment of a name, if that is a separator and a word.
+func endingOf(name []byte) []byte {
+	rest := name[bytes.LastIndexByte(name, ':')+1:]
+	rest = rest[span(rest, false):]
+	rest = rest[span(rest, true):]
+	if len(rest) <= shortestStem || strings.IndexByte(separators, rest[0]) < 0 {
+		return nil
+	}
+	if slices.ContainsFunc(rest[1:], func(b byte) bool { return b < 'a' || b > 'z' }) {
+		return nil
+	}
+	return rest
 }
 
 // class has what the writes of a part have in common, besides the names of their keys.
@@ -93,6 +105,7 @@ type part struct {
 	writes
 	class
 	pattern pattern // each write has deleted a key that matches it
+	shape   shape   // the same, but narrower
 	kind    uint64  // see [kindOf]
 	lost    int64   // the keys of those writes for which no new ones had made up
 	large   bool    // it has the deletion of a large collection
@@ -111,6 +124,7 @@ func (ps *parts) of(name []byte, whole bool, c class) *part {
 		alike := p.kind == kind && p.class == c && (!c.heavy || p.pattern.union(key).hasStem())
 		if p.merged && p.pattern.covers(key) || !p.merged && alike {
 			p.pattern = p.pattern.union(key)
+			p.shape.add(string(name), whole)
 			return p
 		}
 	}
@@ -118,8 +132,8 @@ func (ps *parts) of(name []byte, whole bool, c class) *part {
 		ps.merge()
 		return ps.of(name, whole, c)
 	}
-	kept := patternOf(string(name), whole) // a copy, so that key can stay on the stack
-	*ps = append(*ps, part{pattern: kept, kind: kind, class: c})
+	kept := string(name) // a copy, so that key can stay on the stack
+	*ps = append(*ps, part{pattern: patternOf(kept, whole), shape: shapeOf(kept, whole), kind: kind, class: c})
 	return &(*ps)[len(*ps)-1]
 }
 
@@ -141,6 +155,10 @@ func (ps *parts) merge() {
 			rest = append(rest, p)
 			continue
 		}
+		if joint.count == 0 {
+			joint.shape = p.shape
+		}
+		joint.shape = joint.shape.union(p.shape)
 		joint.join(&p.writes)
 		joint.lost += p.lost
 		joint.large = joint.large || p.large
@@ -156,11 +174,11 @@ func (p *part) weight() int64 {
 	return p.lost
 }
 
-// mass returns the writes that make up a mass deletion, and their patterns. There is none if their names have nothing in common.
+// mass returns the writes that make up a mass deletion, and their patterns. There is none if their names have no common shape or prefix.
 //
 // It has the part with the largest loss. Another one must be more loss than turnover. It needs fewKeys or a tenth of the largest
 // loss, and a large loss of its own if its connections tell it apart.
-func (ps parts) mass(largeLoss int64) (sum writes, patterns []string) {
+func (ps parts) mass(largeLoss int64, deleters bool) (sum writes, patterns []string) {
 	lead := &ps[0]
 	for i := range ps {
 		if ps[i].weight() > lead.weight() {
@@ -174,7 +192,7 @@ func (ps parts) mass(largeLoss int64) (sum writes, patterns []string) {
 		if lead.count > fewWrites && lead.isApartFrom(&p.writes) {
 			needed = largeLoss
 		}
-		if p == lead || p.large || p.lost >= needed && 2*p.lost >= p.keys {
+		if p == lead || p.large || p.lost >= needed && !p.isTurnover() {
 			sum.join(&p.writes)
 			named = append(named, p)
 		} else {
@@ -184,19 +202,17 @@ func (ps parts) mass(largeLoss int64) (sum writes, patterns []string) {
 	if sum.count == 1 && (lead.large || sum.keys >= largeLoss) {
 		return sum, nil
 	}
-	var all []pattern
-	for _, p := range named {
-		all = append(all, p.pattern)
-	}
+	all := slices.Clone(named)
 	dbs, pool := sum.dbs, !sum.areOfOneSocket()
 	for _, p := range rest {
 		if pool && dbs.isOne() && p.place.isOne() && p.place != dbs { // --db keeps it out
 			continue
 		}
 		apart := sum.count > 1 && sum.isApartFrom(&p.writes) // one write tells nothing about its connections
-		if !apart && slices.ContainsFunc(named, p.belongsTo) {
+		belongs := slices.ContainsFunc(named, p.belongsTo) || deleters && slices.ContainsFunc(named, p.isScannedWith)
+		if !apart && belongs {
 			sum.join(&p.writes)
-			all = append(all, p.pattern)
+			all = append(all, p)
 		}
 	}
 	return sum, widest(all)
@@ -206,21 +222,47 @@ func (ps parts) mass(largeLoss int64) (sum writes, patterns []string) {
 // A loop over many keys also has those of the same kind that only differ in size.
 func (p *part) belongsTo(other *part) bool {
 	otherSize := !other.large && (other.heavy || p.heavy)
-	return other.pattern.covers(p.pattern) || other.kind == p.kind && (other.batches || otherSize)
+	return other.covers(p) || other.kind == p.kind && (other.batches || otherSize)
 }
 
-// widest returns the text of the patterns that no other one covers, and nothing if one matches all names.
-func widest(all []pattern) (texts []string) {
-	slices.SortFunc(all, func(a, b pattern) int {
-		return cmp.Or(cmp.Compare(a.prefix, b.prefix), cmp.Compare(a.suffix, b.suffix))
-	})
-	for i, p := range all {
-		if p == (pattern{}) {
-			return nil
-		}
-		if !slices.ContainsFunc(all[:i], func(wider pattern) bool { return wider.covers(p) }) {
-			texts = append(texts, p.String())
+// isScannedWith reports whether a shell loop over the prefix of another part explains this one, as user:* does user:7:cart.
+func (p *part) isScannedWith(other *part) bool {
+	return other.pattern.hasStem() && other.pattern.covers(p.pattern) && !p.isTurnover()
+}
+
+// isTurnover reports whether new keys have replaced most of the deleted ones.
+func (p *part) isTurnover() bool { return 2*p.lost < p.keys }
+
+// covers reports whether the text of the part matches all names of another one.
+func (p *part) covers(other *part) bool {
+	if p.shape == nil {
+		return p.pattern.covers(other.pattern)
+	}
+	return p.shape.covers(other.shape)
+}
+
+// text returns the narrowest value of --deleted for the part.
+func (p *part) text() string {
+	if p.shape == nil {
+		return p.pattern.String()
+	}
+	return p.shape.String()
+}
+
+// widest returns the texts of the parts that no other one covers, and nothing if one matches all names.
+func widest(all []*part) (texts []string) {
+	var kept []*part
+	for _, p := range all {
+		if !slices.ContainsFunc(kept, func(wider *part) bool { return wider.covers(p) }) {
+			kept = append(slices.DeleteFunc(kept, p.covers), p)
 		}
 	}
+	for _, p := range kept {
+		texts = append(texts, p.text())
+	}
+	if slices.Contains(texts, "*") {
+		return nil
+	}
+	slices.Sort(texts)
 	return texts
 }

@@ -23,14 +23,24 @@ func lettered(format string) func(int) string {
 func TestPatternsKeepOutTheLogoutsOfTheSameConnection(t *testing.T) {
 	long := strings.Repeat("x", familyBytes)
 	for want, c := range map[string]struct{ mistake, logout func(int) string }{
-		"order:*":         {numbered("order:%d"), numbered("session:%d")},
-		"order*":          {numbered("order%d"), numbered("session%d")},
-		"order-*":         {lettered("order-%s"), lettered("session-%s")},
-		"user:*items":     {lettered("user:%s:items"), lettered("user:%sx:session")},
-		"user:*cart":      {numbered("user:%d:cart"), numbered("user:%d:session")},
-		"app:cart:*items": {lettered("app:cart:%s:items"), numbered("app:session:%d")},
-		`\[a]\*\?\\*`:     {numbered("[a]*?\\\x00%d"), numbered("session:%d")},
-		long + "*":        {numbered(long + ":%d:cart"), numbered("session:%d")},
+		"order:<n>":           {numbered("order:%d"), numbered("session:%d")},
+		"order<n>":            {numbered("order%d"), numbered("session%d")},
+		"order-<id>":          {lettered("order-%s"), lettered("session-%s")},
+		"user:<id>:items":     {lettered("user:%s:items"), lettered("user:%sx:session")},
+		"user:<n>:cart":       {numbered("user:%d:cart"), numbered("user:%d:session")},
+		"app:cart:<id>:items": {lettered("app:cart:%s:items"), numbered("app:session:%d")},
+		`\[a]\*\?\\*`:         {numbered("[a]*?\\\x00%d"), numbered("session:%d")},
+		"user:<n>":            {numbered("user:%d"), numbered("user:%d:session")},
+		"job:<n>":             {numbered("job:%d"), numbered("job:lock:%d")},
+		"cart:<n>":            {numbered("cart:%d"), numbered("cart:%d:3f9a")},
+		"item:<n>":            {numbered("item:%d"), numbered("item:%d.lock")},
+		"t<n>":                {numbered("t%d"), numbered("token:%d")},
+		"u_<n>_cart":          {numbered("u_%d_cart"), numbered("u_%d_session")},
+		"name:<id>":           {lettered("name:%s"), lettered("name:%s:session")},
+		"shop:42:<n>":         {numbered("shop:42:%d"), numbered("shop:42:%d:lock")},
+		"[<]n>:<n>":           {numbered("<n>:%d"), numbered("session:%d")},
+		"<id>":                {lettered("%s"), numbered("session:%d")},
+		long + "*":            {numbered(long + ":%d:cart"), numbered("session:%d")},
 	} {
 		g := withKeys(2000)
 		for i := range 600 {
@@ -56,7 +66,7 @@ func TestEachLargeLossHasAPatternButTurnoverHasNone(t *testing.T) {
 		}
 	}
 	require.Equal(t, []int64{720}, g.counts())
-	require.Equal(t, []string{"invoice:*", "order:*"}, g.Found()[0].Patterns)
+	require.Equal(t, []string{"invoice:<n>", "order:<n>"}, g.Found()[0].Patterns)
 }
 
 func TestAWorkerDoesNotPayForTheEndOfALoop(t *testing.T) {
@@ -93,7 +103,7 @@ func TestSteadyLogoutsDoNotJoinAFinishedLoop(t *testing.T) {
 func TestNamesWithNothingInCommonHaveNoPattern(t *testing.T) {
 	g := withKeys(2000)
 	for i := range 600 {
-		g.writeKeys("host", lettered("%s")(i), Effect{Keys: 1})
+		g.writeKeys("host", lettered("%s")(i)+strings.Repeat("x", familyBytes), Effect{Keys: 1})
 	}
 	g.app("session:1", Effect{Keys: 1})
 	require.Equal(t, []int64{601}, g.counts())
@@ -121,6 +131,41 @@ func TestAllKeysOfAScriptBelongToItsDeletion(t *testing.T) {
 	require.Empty(t, g.Found()[0].Patterns)
 }
 
+func TestAShellLoopOverAllKeysHasNoPattern(t *testing.T) {
+	g := withKeys(421)
+	g.shell("queue:a")
+	for i := range 400 {
+		g.shell(fmt.Sprint("cache:", i))
+		if i%20 == 0 {
+			g.shell(fmt.Sprint("balance:", i))
+		}
+	}
+	require.Equal(t, []int64{421}, g.counts())
+	require.Empty(t, g.Found()[0].Patterns)
+}
+
+func TestAShellLoopOverAPrefixHasItsRareShapesButNoTurnover(t *testing.T) {
+	g := withKeys(2000)
+	for i := range 600 {
+		if i%60 == 0 {
+			g.shell(fmt.Sprintf("user:%d:cart", i))
+			g.app(fmt.Sprintf("user:%d:session", i), Effect{Keys: -1})
+			g.shell(fmt.Sprintf("user:%d:session", i))
+		}
+		g.shell(fmt.Sprint("user:", i))
+	}
+	require.Equal(t, []string{"user:<n>", "user:<n>:cart"}, g.Found()[0].Patterns)
+}
+
+func TestASecondDrainOfARefilledQueueIsAnnounced(t *testing.T) {
+	g := withKeys(500)
+	g.writeKeys("host", "job:1", Effect{Keys: 400})
+	g.now += 3 * time.Second
+	g.app("job:2", Effect{Keys: -280})
+	g.writeKeys("host", "job:2", Effect{Keys: 250})
+	require.Equal(t, []int64{400, 250}, g.counts())
+}
+
 func TestALoopOverQueuesIsAnnouncedFromItsFirstKey(t *testing.T) {
 	const queues, queueBytes = 14, 200 << 10
 	for _, others := range []int64{0, 8*queueBytes + 1000} { // then only the last queue is large
@@ -137,7 +182,7 @@ func TestALoopOverQueuesIsAnnouncedFromItsFirstKey(t *testing.T) {
 			}
 			require.Equal(t, []int64{queues}, g.counts())
 			d := g.Found()[0]
-			require.Equal(t, []any{[]string{"queue:*"}, uint64(1), int64(0)}, []any{d.Patterns, d.First.Slot, d.LeftOut})
+			require.Equal(t, []any{[]string{"queue:<n>"}, uint64(1), int64(0)}, []any{d.Patterns, d.First.Slot, d.LeftOut})
 		}
 	}
 }
@@ -147,7 +192,7 @@ func TestLargeKeysWithUnlikeNamesKeepTheirPatterns(t *testing.T) {
 	g.app("mail", Effect{Keys: 1, Bytes: fewBytes})
 	g.app("draft", Effect{Keys: 1})
 	g.app("media", Effect{Keys: 1, Bytes: fewBytes})
-	require.Equal(t, []string{"mail*", "media*"}, g.Found()[0].Patterns)
+	require.Equal(t, []string{"mail", "media"}, g.Found()[0].Patterns)
 }
 
 func inDBs(e Effect, dbs ...int) Effect {

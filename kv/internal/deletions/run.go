@@ -12,6 +12,8 @@ const (
 	longestRun = 5 * time.Minute
 	// headStart is the age up to which a run goes on although a few new keys have made up for it.
 	headStart = time.Second
+	// remnantShare is the divisor of the keys of a store for those that may remain after a loop over all of them.
+	remnantShare = 100
 )
 
 // run is a series of deletions by one program.
@@ -141,6 +143,13 @@ func (r *run) isApartFrom(write *Write, large bool) bool {
 	return large
 }
 
+// isRepeatedBy reports whether a large write deletes what has been refilled since an announced one, as a second drain of a
+// queue does. The loss of the run would hardly grow, so that write needs a run of its own.
+func (r *run) isRepeatedBy(e *Effect, lost *ledger) bool {
+	refilled := r.peak - r.lead(lost)
+	return r.isAnnounced() && r.lone && 2*refilled >= e.deleted()
+}
+
 // add adds a write that has deleted keys, before lost has counted it.
 func (r *run) add(write *Write, e *Effect, lost *ledger) {
 	r.all.add(write, e)
@@ -187,10 +196,13 @@ func (r *run) makeUp(e *Effect) {
 }
 
 // deletion describes the run. A connection that does nothing but delete, many times, is a script: all its keys belong to it.
-func (r *run) deletion(deleters bool) Deletion {
+// So it is with many such connections that have left next to nothing of the store.
+func (r *run) deletion(deleters bool, after Size) Deletion {
 	s, patterns := r.all, []string(nil)
-	if script := deleters && s.count > fewWrites && s.areOfOneSocket(); !script {
-		s, patterns = r.parts.mass(largeLoss(r.keysBefore))
+	emptied := after.Keys <= r.keysBefore/remnantShare
+	script := deleters && s.count > fewWrites && (s.areOfOneSocket() || emptied)
+	if !script {
+		s, patterns = r.parts.mass(largeLoss(r.keysBefore), deleters)
 	}
 	d := Deletion{
 		First: s.first, Last: s.last, Keys: s.keys, Patterns: patterns, LeftOut: r.leftOut + r.all.keys - s.keys,
