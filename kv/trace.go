@@ -62,6 +62,8 @@ type Change struct {
 	Deleted bool
 	// Popped means that a pop, LREM or ZREM has taken the last element of the key, which is absent afterwards.
 	Popped bool
+	// Discarded means that a trim, a deletion, a rename or a new collection has taken elements. The key may exist afterwards.
+	Discarded bool
 	// PushedLeft and PushedRight name the ends at which a list has got elements.
 	PushedLeft, PushedRight bool
 }
@@ -163,6 +165,7 @@ func (e *Effect) change(net keyspace.NetChange) Change {
 		acts := e.store.tracer.acts[actedKey{net.DB, string(net.Key)}]
 		c.Deleted = !c.After.Exists() && (acts&keyspace.Deleted != 0 || e.net.Flushed(net.DB))
 		c.Popped = !c.After.Exists() && !c.Deleted && acts&keyspace.Popped != 0
+		c.Discarded = acts&(keyspace.Deleted|keyspace.Discarded) != 0 || e.net.Flushed(net.DB)
 		c.PushedLeft = acts&keyspace.PushedLeft != 0
 		c.PushedRight = acts&keyspace.PushedRight != 0
 	}

@@ -95,6 +95,48 @@ func TestUndoKeepsACopyWhoseOriginALaterWriteHasTaken(t *testing.T) {
 	}
 }
 
+func TestUndoKeepsACopyWhoseOriginWasTrimmedOrRefilled(t *testing.T) {
+	t.Parallel()
+	const byScript = "EVAL redis.call('COPY','a','b') 0"
+	for _, c := range []struct{ before, mistake, since string }{
+		{"RPUSH a gold tin", "COPY a b", "LTRIM a 1 -1"},
+		{"RPUSH a gold tin", byScript, "LTRIM a 1 -1"},
+		{"ZADD a 1 gold 2 tin", "COPY a b", "ZREMRANGEBYRANK a 0 0"},
+		{"XADD a 1 gold 1;XADD a 2 tin 1", "COPY a b", "XTRIM a MAXLEN 1"},
+		{"RPUSH a gold tin", "COPY a b", "EVAL redis.call('LTRIM','a',1,-1) 0"},
+		{"RPUSH a gold", "COPY a b", "EVAL redis.call('DEL','a')redis.call('RPUSH','a','new') 0"},
+		{"RPUSH a gold", byScript, "DEL a;RPUSH a new"},
+		{"HSET a f gold", "COPY a b", "EVAL redis.call('DEL','a')redis.call('HSET','a','f','new') 0"},
+		{"SADD a gold;SADD c new", "COPY a b", "EVAL redis.call('RENAME','c','a') 0"},
+		{"SADD a gold;SADD c new", "COPY a b", "EVAL redis.call('SUNIONSTORE','a','c') 0"},
+		{"SADD a gold", "COPY a b", "EVAL redis.call('RENAME','a','c')redis.call('DEL','c')redis.call('SADD','a','new') 0"},
+	} {
+		bubble.Test(t, func(t *testing.T) {
+			s := newScene(t)
+			s.send(strings.Split(c.before, ";")...)
+			selection := s.mistake(c.mistake)
+			s.send(strings.Split(c.since, ";")...)
+			require.Regexp(t, `"b": it may have the only copy .* key "a".*--overwrite`, s.undo(selection, "--yes").stdout, c)
+			s.expect("1", "EXISTS", "b")
+		})
+	}
+}
+
+func TestUndoKeepsACopyUntilEachTrimOfItsOriginIsUndone(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		s := newScene(t)
+		s.send("RPUSH a gold silver tin")
+		selection := s.mistake("COPY a b")
+		first, second := s.mistake("LTRIM a 1 -1"), s.mistake("LTRIM a 1 -1")
+		s.send("RPUSH a new")
+		s.undone(undo.Report{Merged: 1, Elements: 1}, first, "--merge")
+		s.undone(undo.Report{Conflicts: 1}, selection)
+		s.undone(undo.Report{Merged: 1, Elements: 1}, second, "--merge")
+		s.undone(undo.Report{Deleted: 1}, selection)
+	})
+}
+
 func TestUndoDeletesACopyWhoseOriginHasMovedOnOrReturned(t *testing.T) {
 	t.Parallel()
 	copied := func(t *testing.T) (*scene, []string) {

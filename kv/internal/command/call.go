@@ -311,6 +311,7 @@ func (c *Call) Set(key, value []byte, expiry int64) {
 // StoreCopy sets a key to the value and expiry of an item. Both share a large value.
 func (c *Call) StoreCopy(key []byte, of keyspace.Item) {
 	defer c.NotifyReplaced(c.Replacing(key), key, of.Kind())
+	c.Note(key, keyspace.Discarded)
 	c.notifyRecreated(key)
 	switch {
 	case !c.Spend(c.Budget.Find(key) + c.Prices().Bytes(len(of.Flat()))):

@@ -230,6 +230,7 @@ func (v *Collection) Save(events ...string) {
 		var old command.Replaced
 		if v.replaces {
 			old = c.Replacing(v.Key)
+			c.Note(v.Key, keyspace.Discarded)
 		}
 		v.digestResult()
 		c.Put(c.Space.Successor(v.stored, v.Kind, v.Key, &v.Entries, v.expiry))
@@ -262,6 +263,7 @@ func (v *Collection) countTaken(events []string) {
 		journal.Unlisted += taken
 		return
 	case slices.ContainsFunc(events, isTrim):
+		v.C.Note(v.Key, keyspace.Discarded)
 		journal.LostRange = true
 		journal.Trimmed = journal.Trimmed || v.Kind == keyspace.TypeList
 		return

@@ -132,6 +132,7 @@ func restoreKey(c *command.Call) {
 		c.OK()
 	default:
 		old := c.Replacing(key)
+		c.Note(key, keyspace.Discarded)
 		c.Remove(key) // for the event "new"
 		c.Put(it)
 		restoreAccess(c, key, o)

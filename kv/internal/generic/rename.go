@@ -45,6 +45,7 @@ func renameItem(c *command.Call, it keyspace.Item) {
 		defer c.LimitGrowth(c.Env.Memory())
 		defer c.Space.NetLosses(c.Space.Journal.Len())
 		c.StoreCopy(to, it)
+		c.Note(it.Key(), keyspace.Discarded)
 		c.Remove(it.Key())
 		c.Notify(command.GenericEvents, "rename_from", it.Key())
 		c.Notify(command.GenericEvents, "rename_to", to)

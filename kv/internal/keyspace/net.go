@@ -168,8 +168,9 @@ const (
 	Deleted Act = 1 << iota // by DEL or UNLINK
 	PushedLeft
 	PushedRight
-	Popped // a client has taken its last element, as a worker does
-	Added  // a client has added members, which it may have had already
+	Popped    // a client has taken its last element, as a worker does
+	Added     // a client has added members, which it may have had already
+	Discarded // a trim, a rename or a new collection has taken its elements
 )
 
 // Flushed reports whether the command has flushed the keys that a database had before it.

@@ -11,7 +11,7 @@ import (
 )
 
 // After COPY a b and DEL a, the key b has the only copy, also if the selection has only the COPY. So the plan records the
-// writes outside the selection that take the whole value from the origin of a flow, and the derived keys stay. An origin
+// writes outside the selection that remove, replace or trim the origin of a flow, and the derived keys stay. An origin
 // that clients only use, with pops or with a new string, holds nothing back.
 
 // takenOrigin is a key that a flow may have read, and whose value a later write outside the selection has taken.
@@ -27,6 +27,8 @@ type taking struct {
 	write  *Write
 	value  kv.Value
 	undone bool
+	// repeated means that further takings have followed. They have no record, so a merge of this one does not settle it.
+	repeated bool
 }
 
 // noteTakings records the changes of a write outside the selection to the origins of flows.
@@ -41,12 +43,16 @@ func (d *derivations) noteTakings(v *visit, mark undomark.Mark) {
 		}
 		name, at := keyName{c.DB, string(c.Key)}, v.eventOf(c.Key).moment
 		o := d.taken[name]
-		if mark.Kind == "" && v.byClient() && takesValue(v, &c) && o.isReadAnew(flows, at) {
+		takes := mark.Kind == "" && v.byClient() && takesValue(v, &c)
+		switch {
+		case takes && o.isReadAnew(flows, at):
 			if o == nil {
 				o = new(takenOrigin)
 				d.taken[name] = o
 			}
 			o.takings = append(o.takings, &taking{moment: at, write: v.described(), value: c.Before})
+		case takes && o != nil:
+			o.takings[len(o.takings)-1].repeated = true
 		}
 		if o != nil {
 			o.observe(at, c.After, mark.Of(c.Key))
@@ -54,7 +60,7 @@ func (d *derivations) noteTakings(v *visit, mark undomark.Mark) {
 	}
 }
 
-// takesValue reports whether a write has removed a key otherwise than by a pop, or has replaced a collection as a whole.
+// takesValue reports whether a write has removed a key otherwise than by a pop, or has replaced or trimmed a collection.
 func takesValue(v *visit, c *history.Change) bool {
 	switch {
 	case !c.Before.Exists():
@@ -65,6 +71,8 @@ func takesValue(v *visit, c *history.Change) bool {
 		return true
 	case c.Before.Type() == kv.TypeString:
 		return false
+	case c.Discarded:
+		return true
 	}
 	return slices.ContainsFunc(v.commands(), func(args [][]byte) bool { return replacesKey(args, c.Key) })
 }
@@ -101,7 +109,8 @@ func (o *takenOrigin) observe(at moment, value kv.Value, mark undomark.Mark) {
 		o.now = value
 	}
 	for _, t := range o.takings {
-		t.undone = t.undone || mark.Lists(undomark.Restore, t.write.Slot) || mark.Lists(undomark.Merge, t.write.Slot)
+		merged := !t.repeated && mark.Lists(undomark.Merge, t.write.Slot)
+		t.undone = t.undone || merged || mark.Lists(undomark.Restore, t.write.Slot)
 	}
 }
 
@@ -127,6 +136,8 @@ func (p *plan) followTaking(name keyName, now kv.Value, t *taking) error {
 	d := &p.derivations
 	origin := &entry{key: name.name, db: uint8(name.db), before: t.value, after: now}
 	origin.selected = &event{t.moment, t.write}
+	// The scripts of a queue name its stream of events, whose routine trims must not hold back all their keys.
+	origin.shrank = mergeable(t.value.Type()) && t.value.Type() != kv.TypeStream
 	flows, err := d.lossFlows(origin)
 	if err != nil {
 		return origin.unreadable(err)
