@@ -317,6 +317,45 @@ func TestUndoMergesScatteredRemovalsInTheOrderOfTheirList(t *testing.T) {
 	})
 }
 
+func TestUndoMergesManyRemovalsFromALongListInItsOrder(t *testing.T) {
+	t.Parallel()
+	for _, push := range []string{"LPUSH", "RPUSH"} {
+		bubble.Test(t, func(t *testing.T) {
+			s, random := newScene(t), rand.New(rand.NewPCG(1, 2))
+			const jobs, losses = 300, 40
+			padding := strings.Repeat("x", 2000)
+			pushes := func(from, to int) (lines []string) {
+				for i := from; i < to; i++ {
+					lines = append(lines, fmt.Sprint(push, " q ", i, padding))
+				}
+				return lines
+			}
+			s.send(pushes(0, jobs)...)
+			var selection []string
+			var lost []int
+			for round := 1; round <= 2; round++ { // the second one also removes jobs that the first list lacks
+				var accident []string
+				for len(accident) < losses {
+					if job := random.IntN(round * jobs); !slices.Contains(lost, job) {
+						lost = append(lost, job)
+						accident = append(accident, fmt.Sprint("LREM q 1 ", job, padding))
+					}
+				}
+				for _, line := range accident {
+					selection = append(selection, "--slot", s.mistake(line)[1])
+				}
+				s.send(pushes(round*jobs, (round+1)*jobs)...)
+			}
+			s.undone(undo.Report{Merged: 1, Elements: 2 * losses}, selection, "--merge")
+			slices.Sort(lost)
+			pop := map[string]string{"LPUSH": "RPOP", "RPUSH": "LPOP"}[push]
+			for _, job := range lost {
+				s.expect(fmt.Sprint(job, padding), pop, "q")
+			}
+		})
+	}
+}
+
 func TestUndoAsksForAnotherTryAfterASnapshot(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {

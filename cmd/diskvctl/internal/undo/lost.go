@@ -288,6 +288,7 @@ func (l *lost) collect(e *entry, namedEnd string) error {
 	l.anew = false
 	l.freed = 0
 	merged := st.merged()
+	var listParts []*listPart
 	for i := range l.losses {
 		s := &l.losses[i]
 		if !st.holds(s.at.moment) || e.lostType == kv.TypeList && merged[s.at.moment] {
@@ -301,14 +302,20 @@ func (l *lost) collect(e *entry, namedEnd string) error {
 			l.freed += s.freed
 		}
 		l.turn(e.lostType, part)
-		l.elements, err = l.place(l.elements, s, part)
-		if err != nil {
-			return err
+		if e.lostType == kv.TypeList {
+			listParts = append(listParts, &listPart{s, part})
+		} else {
+			l.elements = append(l.elements, part...)
 		}
 		l.markOlder()
 		l.writes = append(l.writes, s.at.Slot)
 	}
-	if e.lostType != kv.TypeList {
+	if e.lostType == kv.TypeList {
+		l.elements, err = l.orderList(listParts)
+		if err != nil {
+			return err
+		}
+	} else {
 		l.writes = append(l.writes[:min(len(l.writes), mostWrites-1)], e.first.Slot)
 	}
 	l.turn(e.lostType, l.elements)
