@@ -312,6 +312,7 @@ func TestMergeTellsOfJobsThatOvertakeOlderOnes(t *testing.T) {
 			s.send(c.push + " q e")
 			plan := s.undo(selection, "--merge").stdout
 			require.Equal(t, c.overtakes, strings.Contains(plan, "ahead of older ones"), "%v\n%s", c, plan)
+			require.Equal(t, c.overtakes, strings.Contains(plan, "keep their order only in one undo"), "%v\n%s", c, plan)
 		}
 	})
 }

@@ -377,7 +377,8 @@ func (u *Undo) noteOvertaking(e *entry) error {
 	}
 	overtakes, err := e.lost.overtakes()
 	if overtakes {
-		u.tally.find(e.finding(Note, "its lost elements were not all at the "+e.lost.side+" end, so they return ahead of older ones that it still has; --end names the other end"))
+		u.tally.find(e.finding(Note, "its lost elements were not all at the "+e.lost.side+" end, so they return ahead of older ones that it still has; "+
+			"--end names the other end, and several trims keep their order only in one undo"))
 	}
 	return err
 }
@@ -391,11 +392,11 @@ func (u *Undo) noteLaterLoss(e *entry) error {
 	if err != nil {
 		return err
 	}
-	const advice = "if that was a mistake too, undo it first, or its newer elements will return ahead of these"
+	const advice = "if that was a mistake too, %s, or its elements will return ahead of these"
 	if w := st.laterDeletion(); w != nil && e.cleared {
-		u.tally.find(e.finding(Note, fmt.Sprintf("it was deleted again in %v; %s", w, advice)))
+		u.tally.find(e.finding(Note, fmt.Sprintf("it was deleted again in %v; "+advice, w, "undo it first")))
 	} else if w := e.lost.laterTrim(&st); w != nil {
-		u.tally.find(e.finding(Note, fmt.Sprintf("it was trimmed later, in %v; %s", w, advice)))
+		u.tally.find(e.finding(Note, fmt.Sprintf("it was trimmed later, in %v; "+advice, w, "select both in one undo")))
 	}
 	return nil
 }
