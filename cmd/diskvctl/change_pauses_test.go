@@ -285,6 +285,17 @@ func TestManyElementsMakeALongPause(t *testing.T) {
 	})
 }
 
+func TestCallOffFailsWithoutALeader(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		do, _, two := joinedGroups(t)
+		two.Stop(0)
+		out := do("shard", "call-off", "2", "--timeout", "2s")
+		require.Equal(t, 1, out.status)
+		require.Contains(t, out.stderr, "no leader answers; fix what diskvctl status reports")
+	})
+}
+
 func TestToolsWarnOfClusterClientsAtAGroupThatForwards(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {

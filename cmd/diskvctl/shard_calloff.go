@@ -53,7 +53,7 @@ func (a *app) callOff(ctx context.Context, id shard.GroupID) error {
 		return refusal
 	}
 	if !done {
-		return fmt.Errorf("the call-off is not confirmed, so run the command again: %s", state)
+		return fmt.Errorf("group %d has not confirmed the call-off: %s; fix what diskvctl status reports, and run the command again", id, state)
 	}
 	out := map[string]any{"group": id, "called_off": effect}
 	if !effect {
