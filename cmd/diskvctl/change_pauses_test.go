@@ -323,6 +323,23 @@ func TestToolsWarnOfClusterClientsAtAGroupThatForwards(t *testing.T) {
 	})
 }
 
+func TestOnlyAResetEndsTheWarningOfClusterClients(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		one := inproc.StartSharded(t, inproc.StartShardmasters(t, 1), 1, 1, func(o *server.Options) { o.Forward = true })
+		infoAfterRestart := func() string {
+			one.Stop(0)
+			one.Run(0)
+			one.AwaitReady()
+			return one.Do(0, "INFO", "diskv")
+		}
+		dialPlain(t, one.Addrs[0]).send("CLUSTER NODES")
+		require.Contains(t, infoAfterRestart(), "forwarding_hides_slot_map:1")
+		one.Do(0, "CONFIG", "RESETSTAT")
+		require.NotContains(t, infoAfterRestart(), "slot_map")
+	})
+}
+
 // joinedGroups starts a cluster of two empty groups with one member each. do runs diskvctl at its shardmaster.
 func joinedGroups(t *testing.T) (do func(...string) outcome, one, two *inproc.Group) {
 	t.Helper()

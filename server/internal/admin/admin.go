@@ -106,6 +106,8 @@ type Service struct {
 	Member
 	opts *config.Options
 
+	SlotMap SlotMapUse
+
 	file    *File
 	note    note
 	texts   byName // values of remembered settings
@@ -129,7 +131,9 @@ type Service struct {
 
 // New returns the service of a member.
 func New(m Member) *Service {
-	return &Service{Member: m, opts: m.Node.Options(), lending: make(chan struct{}, maxBackups)}
+	s := &Service{Member: m, opts: m.Node.Options(), lending: make(chan struct{}, maxBackups)}
+	s.SlotMap.open(s.disk(), s.opts.Dir, m.Node.Logger())
+	return s
 }
 
 // Handler answers a command exactly once. args begin with the command's name.

@@ -184,6 +184,7 @@ func (s *Service) configSet(c Conn, args [][]byte) {
 func (s *Service) configResetStat(c Conn, _ [][]byte) {
 	s.Metrics.Reset()
 	s.Traffic.Reset()
+	s.SlotMap.forget()
 	s.Replicas.ResetCounts()
 	s.Router.Migrated.In.Store(0)
 	s.Router.Migrated.Out.Store(0)

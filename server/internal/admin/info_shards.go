@@ -3,13 +3,9 @@ package admin
 import (
 	"fmt"
 	"strings"
-	"time"
 
 	"diskv/server/node"
 )
-
-// slotMapMemory is the time for which a question for the slot map shows a cluster client. Without MOVED, some libraries ask only at their start.
-const slotMapMemory = 7 * 24 * time.Hour
 
 // infoObstacles writes the fields about the obstacles of a resharding, if there are any.
 func (s *Service) infoObstacles(w *strings.Builder, st *node.Status) {
@@ -26,8 +22,7 @@ func (s *Service) infoObstacles(w *strings.Builder, st *node.Status) {
 	if st.Starved {
 		field(w, "frozen_shards_lack_memory", 1)
 	}
-	asked := s.Traffic.SlotMapAsked.Load()
-	if asked == 0 || time.Since(time.Unix(asked, 0)) >= slotMapMemory {
+	if !s.SlotMap.isRecent() {
 		return
 	}
 	field(w, "slot_map_asked", 1) // the client uses the other groups too, which may forward

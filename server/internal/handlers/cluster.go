@@ -3,7 +3,6 @@ package handlers
 import (
 	"fmt"
 	"strings"
-	"time"
 
 	"diskv/internal/anysort"
 	"diskv/internal/redis/resp"
@@ -106,7 +105,7 @@ func clusterSubcommands() []subcommand {
 // askedTopology notes that a cluster client asks for the slot map, and returns that. diskv's own tools need no MOVED.
 func askedTopology(c *Client) *cluster.Topology {
 	if !c.session.Native && c.session.State.LibName != "diskvctl" {
-		c.member.Admin.Traffic.SlotMapAsked.Store(time.Now().Unix())
+		c.member.Admin.SlotMap.Note(c.member.Pool.Go)
 	}
 	return c.member.Cluster.Topology()
 }

@@ -22,7 +22,6 @@ type Traffic struct {
 	Reads, BytesIn        atomic.Int64
 	Writes, BytesOut      atomic.Int64
 	Errors                atomic.Int64 // error replies
-	SlotMapAsked          atomic.Int64 // the last time, in s since the Unix epoch; 0: never
 	// Denied counts the refusals of ACL LOG, by their acl.Reason.
 	Denied [6]atomic.Int64
 
@@ -74,7 +73,7 @@ func (t *Traffic) Codes(yield func(code string, n int64) bool) {
 
 // Reset sets all counts to zero.
 func (t *Traffic) Reset() {
-	for _, n := range []*atomic.Int64{&t.Connections, &t.Rejected, &t.Evicted, &t.OversizedInputs, &t.Reads, &t.BytesIn, &t.Writes, &t.BytesOut, &t.Errors, &t.SlotMapAsked} {
+	for _, n := range []*atomic.Int64{&t.Connections, &t.Rejected, &t.Evicted, &t.OversizedInputs, &t.Reads, &t.BytesIn, &t.Writes, &t.BytesOut, &t.Errors} {
 		n.Store(0)
 	}
 	for i := range t.Denied {
