@@ -40,3 +40,39 @@ func TestAForwardedPipelineWaitsOnceForAStalledMove(t *testing.T) {
 		}
 	})
 }
+
+func TestABlockingCommandWaitsForAStalledMoveWithinItsTimeout(t *testing.T) {
+	t.Parallel()
+	for name, way := range map[string]struct {
+		forward bool
+		group   int
+	}{"at the receiver": {false, 1}, "at a receiver that forwards": {true, 1}, "at a bystander": {true, 2}} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			bubble.Test(t, func(t *testing.T) {
+				c := startCluster(t, 3, func(o *server.Options) { o.Forward = way.forward })
+				c.change("MOVE 0-16383 3")
+				c.change("MOVE 100-199 1")
+				c.settle()
+				time.Sleep(time.Minute) // group 3 forgets who held the shards in those moves
+				queue, asked := tagIn(100, 199), c.groups[way.group]
+				require.Equal(t, "1", c.groups[0].dial(0).do("RPUSH "+queue+" job"))
+				c.groups[0].stop(0)
+				c.change("MOVE 100-199 2")
+				c.groups[1].awaitInfo(0, "shards_awaited:100")
+				asked.awaitInfo(0, fmt.Sprint("config:", c.newest()))
+
+				for timeout, seconds := range map[int]float64{1: 7.5, 20: 15.5} {
+					began := time.Now()
+					require.Regexp(t, "^-TRYAGAIN", asked.dial(0).do(fmt.Sprint("BLPOP ", queue, " ", timeout)))
+					require.InDelta(t, seconds, time.Since(began).Seconds(), 1.5)
+				}
+				worker, reply := asked.dial(0), make(chan string, 1)
+				go func() { reply <- worker.do("BLPOP " + queue + " 0") }()
+				time.Sleep(20 * time.Second)
+				c.groups[0].start(0)
+				require.Contains(t, <-reply, "job")
+			})
+		})
+	}
+}

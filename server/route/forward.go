@@ -175,16 +175,13 @@ func (d *delivery) progress() {
 	d.pause, d.hops = firstPause, 0
 }
 
-// moveWait is the longest time that forwarded commands wait for a moving shard, like those of a cluster client.
-const moveWait = 8 * time.Second
-
 // outwaited reports whether a reply is the last refusal for a moving shard. The other member waits again in each attempt. If
 // the deadline cut one short, its writes would have an unknown result, and the later writes of their pipeline would overtake them.
 func (d *delivery) outwaited(v resp.Value) bool {
 	if !awaitsShard(v) {
 		return false
 	}
-	return time.Since(d.begun) > moveWait-shardWait || time.Until(d.until) < 2*shardWait
+	return time.Since(d.begun) > verdict.MoveWait-shardWait || time.Until(d.until) < 2*shardWait
 }
 
 // awaitsShard reports whether a reply is the refusal of a group whose shard has not arrived.

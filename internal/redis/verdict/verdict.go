@@ -5,6 +5,7 @@ package verdict
 import (
 	"errors"
 	"strings"
+	"time"
 
 	"diskv/internal/redis/resp"
 )
@@ -118,3 +119,7 @@ func Reserved(text []byte) bool {
 
 // OnItsWay ends the [TryAgain] for a shard that has not arrived at its group.
 const OnItsWay = " is on its way to this group"
+
+// MoveWait is the time for which a command waits for a moving shard, also if a member forwards it. [TryAgain] would also fail
+// the later writes of all callers that share its connection.
+const MoveWait = 8 * time.Second

@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"math"
+	"strings"
 	"sync/atomic"
 	"time"
 
 	"diskv/internal/atomicptr"
 	"diskv/internal/redis/resp"
+	"diskv/internal/redis/verdict"
 	"diskv/kv"
 	"diskv/replica"
 	"diskv/server/internal/command"
@@ -119,11 +121,11 @@ func (e *executor) newBlockingCall(req *command.Request) *blockingCall {
 func (b *blockingCall) run() (reply []byte, refusal string) {
 	for b.ctx.Err() == nil {
 		b.Deadline = b.nextDeadline()
-		d := b.executor.awaitShard(b.Prepared, b.executor.outlastsMoves() || b.executor.session.Forwards())
+		d := b.executor.awaitShard(b.Prepared, b.executor.outlastsMoves())
 		switch {
 		case b.waitsHere(d):
 			reply, refusal = b.waitHere()
-		case !b.executor.forwardsTo(d):
+		case !b.executor.forwardsTo(d), b.executor.waitedInVain(d):
 			refusal = b.req.Redirect(d)
 		default:
 			b.replies.letPushesPass()
@@ -136,6 +138,12 @@ func (b *blockingCall) run() (reply []byte, refusal string) {
 				reply, b.req.away = b.Encode(v), true
 				b.logged = true
 			}
+		}
+		if b.outwaitsMove(reply, refusal) {
+			b.prepareLongWait()
+			reply = nil
+			refusal = ""
+			continue
 		}
 		// A null may have used up the number in the session of a forwarding member.
 		last := b.session.Forwarded || !b.ends.IsZero() && !time.Now().Before(b.ends)
@@ -151,6 +159,33 @@ func (b *blockingCall) run() (reply []byte, refusal string) {
 		}
 	}
 	return nil, ""
+}
+
+// outwaitsMove reports whether an answer is the refusal for a moving shard, and the call has time for another wait. A worker
+// has asked to wait, and many end at any error. A null would be wrong, because the shard may have elements.
+func (b *blockingCall) outwaitsMove(reply []byte, refusal string) bool {
+	if b.executor.outlastsMoves() || b.replies.halt.invitesRetry() {
+		return false
+	}
+	if command.IsError(reply) {
+		refusal = command.ErrorText(reply)
+	}
+	hasTime := b.ends.IsZero() || time.Until(b.ends) > verdict.MoveWait
+	return hasTime && strings.HasSuffix(refusal, verdict.OnItsWay)
+}
+
+// prepareLongWait sends the earlier replies, and lets the call end with its client or its member.
+func (b *blockingCall) prepareLongWait() {
+	b.watch()
+	if !b.replies.flush() {
+		b.cancel(errClientGone)
+	}
+	b.replies.letPushesPass()
+	select {
+	case <-b.member.Node.Done():
+		b.cancel(node.ErrStopped)
+	default:
+	}
 }
 
 // nextDeadline returns the end of the next wait. Only the client's own member renews a wait.

@@ -6,6 +6,7 @@ import (
 
 	"diskv/internal/atomicptr"
 	"diskv/internal/redis/resp"
+	"diskv/internal/redis/verdict"
 	"diskv/kv"
 	"diskv/replica"
 	"diskv/server/internal/command"
@@ -56,10 +57,6 @@ func (e *executor) queuesAtReplica(req *command.Request, d route.Destination) bo
 	return d.Reading && s.State.ReadOnly && !req.Write && !s.Native && !s.Forwarded
 }
 
-// clientShardWait is the longest time that a client waits for a moving shard. TRYAGAIN would also fail the later writes of all
-// callers that share its connection.
-const clientShardWait = 8 * time.Second
-
 // awaitShard returns the destination of a command, once its shard has arrived. A pipeline that has given up waits no second time.
 // The wait is short for a command that is repeated afterwards.
 func (e *executor) awaitShard(p *kv.Prepared, repeated bool) route.Destination {
@@ -69,13 +66,16 @@ func (e *executor) awaitShard(p *kv.Prepared, repeated bool) route.Destination {
 	case repeated:
 		return e.member.Router.Await(p)
 	}
-	return e.member.Router.AwaitFor(p, clientShardWait)
+	return e.member.Router.AwaitFor(p, verdict.MoveWait)
 }
 
 // outlastsMoves reports whether the client is a member, a proxy or the Go client. Their commands are repeated while a shard moves.
 func (e *executor) outlastsMoves() bool {
 	return e.session.Forwarded || e.session.Native || e.session.Relay
 }
+
+// waitedInVain reports whether the result of awaitShard is final. The router would wait anew for a forwarded command.
+func (e *executor) waitedInVain(d route.Destination) bool { return d.Arriving && !e.outlastsMoves() }
 
 // readsStale reports whether a follower answers a request without asking the leader.
 func (e *executor) readsStale(req *command.Request, d route.Destination) bool {
@@ -102,8 +102,7 @@ func (e *executor) elsewhere(req *command.Request, d route.Destination) {
 			return
 		}
 	}
-	waitedInVain := d.Arriving && !e.outlastsMoves() // the router would wait anew
-	if e.forwardsTo(d) && !waitedInVain {
+	if e.forwardsTo(d) && !e.waitedInVain(d) {
 		e.enqueue(req, forwards)
 		return
 	}
