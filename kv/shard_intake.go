@@ -1,6 +1,11 @@
 package kv
 
-import "strings"
+import (
+	"strings"
+
+	"diskv/internal/state/sizing"
+	"diskv/shard"
+)
 
 // A move that filled its receiver would make that group refuse the writes to its own shards, and take every byte that an
 // operator frees. So arriving shards leave a share of the limit to the clients, unless the group can evict for them.
@@ -41,6 +46,18 @@ func (s *Store) ShardIntake(room int64) ShardIntake {
 	in.Full = min(left.Whole, left.Resident) <= 0
 	return in
 }
+
+// HeapForShards returns the heap that arriving shards may really take, or 0 for no bound. roomByFlags is room before heavy data
+// has lowered it. A cache evicts for such data, and values on disk give way to it.
+func (s *Store) HeapForShards(room, roomByFlags int64) int64 {
+	if s.setup.settings.ValuesOnDisk != 0 || s.ShardIntake(room).Evicts {
+		return 0
+	}
+	return sizing.FreeHeap(roomByFlags, room, s.Memory())
+}
+
+// ShardHeap estimates the heap that a served shard takes in a receiver that has its values in memory.
+func (s *Store) ShardHeap(id shard.ID) int64 { return s.shards.Heap(id) }
 
 // NewGroupIntake returns the bounds for an empty group that joins the cluster, and takes over the maxmemory and the policy of this one.
 func (s *Store) NewGroupIntake() ShardIntake {

@@ -186,6 +186,11 @@ func (r *Replica) MemoryBounds() (room, configured int64) {
 	return r.memory.room(r.Members().Voters), r.memory.capped(0)
 }
 
+// RoomByFlags returns the room of [Replica.MemoryBounds] as if no data took more memory than it counts.
+func (r *Replica) RoomByFlags() int64 {
+	return r.memory.roomByFlags(r.Members().Voters, &r.optionReports)
+}
+
 // MajorityRoom returns the largest state that some majority can hold, in bytes, or 0 if no member has a limit.
 func (r *Replica) MajorityRoom() int64 {
 	voters := r.Members().Voters

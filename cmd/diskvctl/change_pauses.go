@@ -100,7 +100,7 @@ func (a *app) askSizes(ctx context.Context, address string) *groupSizes {
 }
 
 func readSizes(rows []resp.Value) *groupSizes {
-	numbers := func(row resp.Value) (n [9]int64) {
+	numbers := func(row resp.Value) (n [10]int64) {
 		for i := range min(len(row.Elems), len(n)) {
 			n[i] = row.Elems[i].Int
 		}
@@ -117,10 +117,11 @@ func readSizes(rows []resp.Value) *groupSizes {
 	first := numbers(rows[0])
 	sizes.disk = migrate.Disk{Known: first[5] != 0, Spare: first[6], Low: first[7] != 0}
 	sizes.volatile = first[8] != 0
+	sizes.intake.Batch.Heap = first[9]
 	for _, row := range rows[2:] {
 		n := numbers(row)
 		id, frozen, from := shard.ID(n[0]), n[6] != 0, shard.GroupID(n[7])
-		c := contents{ShardSize: kv.ShardSize{Whole: n[1], Resident: n[2]}, keys: n[3], entries: n[4], expiring: n[5]}
+		c := contents{ShardSize: kv.ShardSize{Whole: n[1], Resident: n[2], Heap: n[8]}, keys: n[3], entries: n[4], expiring: n[5]}
 		switch {
 		case frozen:
 			sizes.frozen[id] = c
@@ -156,6 +157,9 @@ func (g *groupSizes) inherit(bounds kv.ShardIntake) {
 	in.Batch.Whole = min(in.Batch.Whole, bounds.Batch.Whole)
 	in.Spare.Whole = min(in.Spare.Whole, bounds.Spare.Whole)
 	in.Evicts = in.Evicts || bounds.Evicts
+	if in.Evicts {
+		in.Batch.Heap = 0
+	}
 }
 
 // weigh returns the large shards of a change, and the receivers that are short of memory, both by their numbers.
@@ -223,7 +227,7 @@ func missingMemory(size, free kv.ShardSize) int64 {
 	if size.Lacking(free) == 0 {
 		return 0
 	}
-	return kv.LimitForShards(max(size.Whole-free.Whole, size.Resident-free.Resident))
+	return kv.LimitForShards(max(size.Whole-free.Whole, size.Resident-free.Resident, size.LackingHeap(free)))
 }
 
 // sizeAtLeast is [cli.Size], but rounds up. A raise by the printed figure must suffice.

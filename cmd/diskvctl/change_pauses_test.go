@@ -285,6 +285,31 @@ func TestManyElementsMakeALongPause(t *testing.T) {
 	})
 }
 
+func TestAHeavyShardMovesOnlyIfItsRealSizeFits(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		masters := inproc.StartShardmasters(t, 1)
+		one := inproc.StartSharded(t, masters, 1, 1)
+		two := inproc.StartSharded(t, masters, 2, 1, func(o *server.Options) { o.MaxMemoryBytes = 128 << 20 })
+		do := at(t, masters.Addrs...)
+		succeeds(t, do("shard", "join", "1", one.Addrs[0]))
+		succeeds(t, do("shard", "join", "2", two.Addrs[0]))
+		succeeds(t, do("shard", "move", "3300", "1"))
+		one.Do(0, "CONFIG", "SET", "values-on-disk", "no")
+		two.Do(0, "CONFIG", "SET", "values-on-disk", "no")
+		push := append([]string{"RPUSH", "b"}, slices.Repeat([]string{strings.Repeat("x", 520)}, 2000)...)
+		for range 56 { // MiB, of a limit of 64
+			one.Do(0, push...)
+		}
+		require.Contains(t, do("shard", "move", "3300", "2").stderr, "shard 3300 does not fit into group 2")
+		succeeds(t, do("shard", "move", "3300", "2", "--force", "--wait", "0"))
+		retried(t, `shard 3300 cannot move`, do, "status")
+		one.Do(0, "LTRIM", "b", "0", "99999")
+		succeeds(t, do("shard", "move", "3300", "2"))
+		require.Len(t, two.Do(0, "LINDEX", "b", "99999"), 520)
+	})
+}
+
 func TestCallOffFailsWithoutALeader(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {

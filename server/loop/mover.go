@@ -91,6 +91,7 @@ func (m *shardMover) step(rd *round) {
 	m.mover.SetLevel(r.Level())
 	room, _ := r.MemoryBounds()
 	m.mover.MeasureShards(m.store, room)
+	m.mover.SetFreeHeap(m.store.HeapForShards(room, r.RoomByFlags()))
 	m.mover.SharePrograms(m.store)
 	m.mover.CopySetups(m.store)
 	m.mover.SetAddresses(m.addresses)

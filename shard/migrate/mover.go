@@ -88,6 +88,7 @@ type Mover struct {
 	book         addressBook
 
 	measured  *kv.Store // see MeasureShards
+	freeHeap  int64     // that arriving shards may take; 0: no bound
 	room      int64
 	heir      *kv.Store   // see CopySetups
 	programs  *kv.Store   // see SharePrograms

@@ -62,6 +62,9 @@ func (m *Mover) MeasureShards(store *kv.Store, room int64) {
 	m.room = room
 }
 
+// SetFreeHeap records the result of [kv.Store.HeapForShards] before a step.
+func (m *Mover) SetFreeHeap(bytes int64) { m.freeHeap = bytes }
+
 // Offered records the free memory of a group that has asked for a batch. It follows [Mover.WantedInChunks].
 func (m *Mover) Offered(config uint64, to shard.GroupID, free kv.ShardSize) {
 	if i := m.findFreeze(config, to); i >= 0 {
@@ -100,6 +103,16 @@ func (m *Mover) offer(s *stream) kv.ShardSize {
 	if m.onlyReports(s) {
 		return all
 	}
+	free := m.share(s, all)
+	if m.freeHeap != 0 {
+		heap := m.share(s, kv.ShardSize{Whole: m.freeHeap})
+		free.Heap = max(heap.Whole, 1)
+	}
+	return free
+}
+
+// share returns the part of some free memory that is left for a stream.
+func (m *Mover) share(s *stream, all kv.ShardSize) kv.ShardSize {
 	free, shares := all, int64(len(m.streams))
 	for _, each := range m.streams {
 		claim := each.claim()
@@ -151,6 +164,9 @@ func (s *stream) stalled(now time.Duration) bool {
 	return s.wanting && len(s.proposed) == 0 && now >= s.movedAt+offerTime
 }
 
+// heaviest bounds the heap that one counted byte takes.
+const heaviest = 2
+
 // fit returns the bytes for the next freeze: the planned ones, or those of a single shard. It returns 0 and notes the misfit if
 // even that exceeds the offer.
 func (m *Mover) fit(f *freeze, d kv.Departure, planned int64) int64 {
@@ -160,7 +176,7 @@ func (m *Mover) fit(f *freeze, d kv.Departure, planned int64) int64 {
 	}
 	all := m.measured.Memory()
 	offered := min(f.offer.Whole, f.offer.Resident)
-	if all <= offered {
+	if all <= offered && (kv.ShardSize{Heap: heaviest * all}).LackingHeap(*f.offer) == 0 {
 		return planned
 	}
 	var first shard.ID
@@ -176,7 +192,7 @@ func (m *Mover) fit(f *freeze, d kv.Departure, planned int64) int64 {
 		f.misfit = Misfit{Shard: first, To: f.to, Lacking: diskCopies * (waiting.Whole - f.offer.Whole), OfDisk: true}
 		return 0
 	}
-	lacking := max(waiting.Whole-f.offer.Whole, waiting.Resident-f.offer.Resident)
+	lacking := max(waiting.Whole-f.offer.Whole, waiting.Resident-f.offer.Resident, size.LackingHeap(*f.offer))
 	f.misfit = Misfit{Shard: first, To: f.to, Lacking: kv.LimitForShards(lacking)}
 	return 0
 }

@@ -171,6 +171,9 @@ func (m *Mover) pull(s *stream, servers []string) {
 		if free.OfDisk {
 			args = append(args, word("DISK"))
 		}
+		if free.Heap != 0 {
+			args = append(args, word("HEAP"), strconv.AppendInt(nil, free.Heap, 10))
+		}
 		if s.callOff.arrival.Heir {
 			args = append(args, word("SEALED"))
 		}

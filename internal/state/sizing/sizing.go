@@ -46,6 +46,18 @@ func Needed(data int64, level release.Level) int64 {
 	return base + (data+3)/4*5
 }
 
+// FreeHeap returns the heap that new data may really take before the members lower their limit below the data, or 0 if they
+// never do. byFlags is the room that their --max-memory gives, and room the present one, which heavy data may have lowered.
+func FreeHeap(byFlags, room, data int64) int64 {
+	const besideData = 46 << 20 // with an eighth of --max-memory: the runtime, the end of the log, and the least reserve
+	maxMemory := Needed(byFlags, release.RoomForData)
+	if maxMemory < LeastHeld || room <= 0 {
+		return 0
+	}
+	heap := maxMemory - maxMemory/8 - besideData
+	return max(int64(float64(heap)*float64(room-data)/float64(room)), 1)
+}
+
 // Capacity returns the size at which data of the present kind fills some room, if only its resident part counts. It is below
 // the data exactly if the resident part is above the room.
 func Capacity(room, data, resident int64) int64 {

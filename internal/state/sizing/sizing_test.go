@@ -49,3 +49,15 @@ func TestCapacityIsBelowTheDataExactlyAboveTheRoom(t *testing.T) {
 	require.Equal(t, int64(room), Capacity(room, data, data))
 	require.Zero(t, Capacity(0, data, room), "no limit")
 }
+
+func TestFreeHeapTakesAFullGroupOfTheSameSize(t *testing.T) {
+	for maxMemory := int64(LeastHeld); maxMemory < 1<<40; maxMemory += maxMemory / 2 {
+		room := Room(maxMemory, release.Current)
+		heap := FreeHeap(room, room, 0)
+		require.Greater(t, heap, room)
+		require.Less(t, heap, maxMemory-maxMemory/8)
+		require.InEpsilon(t, heap/2, FreeHeap(room, room/2, room/4), 0.001, "heavy data fills half of the lowered room")
+	}
+	require.Zero(t, FreeHeap(LeastHeld/4, LeastHeld/4, 0))
+	require.Zero(t, FreeHeap(0, 0, 0))
+}

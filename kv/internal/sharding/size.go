@@ -13,12 +13,21 @@ import (
 type Size struct {
 	Whole    int64
 	Resident int64 // with values on disk
+	Heap     int64 // with values in memory, what they really take: see [State.Heap]; 0: not known
 	OfDisk   bool  // in an offer of free memory: the disks take less than the memory, so Whole is their bound
 }
 
 // Lacking returns the bytes by which the size exceeds some free memory, or 0 if it fits. Empty shards always fit.
 func (s Size) Lacking(free Size) int64 {
-	return max(s.Whole-max(free.Whole, 0), s.Resident-max(free.Resident, 0), 0)
+	return max(s.Whole-max(free.Whole, 0), s.Resident-max(free.Resident, 0), s.LackingHeap(free))
+}
+
+// LackingHeap is [Size.Lacking] for the heap alone.
+func (s Size) LackingHeap(free Size) int64 {
+	if free.Heap == 0 {
+		return 0
+	}
+	return max(s.Heap-free.Heap, 0)
 }
 
 func sizeOf(d *keyspace.ShardData) Size {
@@ -43,6 +52,23 @@ func (s *State) Sizes() iter.Seq2[shard.ID, Size] {
 			}
 		}
 	}
+}
+
+const (
+	// leastWeighed is the size in bytes below which the excess of a shard is within the error of any measurement.
+	leastWeighed = 1 << 20
+	// weighedShare is the divisor of a batch's size for its smallest shard that is worth an estimate. It bounds their number.
+	weighedShare = 16
+)
+
+// Heap estimates the heap that a served shard takes in a receiver that has its values in memory. It is at least the whole size.
+func (s *State) Heap(id shard.ID) int64 {
+	d := s.dataOf(id)
+	whole := sizeOf(d).Whole
+	if whole < leastWeighed {
+		return whole
+	}
+	return whole + d.ExcessHeap()
 }
 
 // Elements returns the number of keys of a served shard, and estimates the entries of its collections from its first keys.
@@ -103,6 +129,13 @@ func (s *State) NextBatch(of Departure, bytes int64, level release.Level) (first
 		one := sizeOf(s.dataOf(id))
 		size.Whole += one.Whole
 		size.Resident += one.Resident
+	}
+	for _, id := range ids {
+		heap := sizeOf(s.dataOf(id)).Whole
+		if heap >= size.Whole/weighedShare {
+			heap = s.Heap(id)
+		}
+		size.Heap += heap
 	}
 	return ids[0], size
 }

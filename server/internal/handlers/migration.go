@@ -18,7 +18,7 @@ import (
 
 var migrationHandlers = []handler{
 	{&kv.Spec{Name: "diskv.pull", Arity: -6, Flags: kv.Admin | kv.Stale | kv.NoMulti, Group: "diskv", Since: "0.1.0", Complexity: "O(N)",
-		Syntax: "#config #group cursor #bytes #offset [lineage [level [#free #free-resident [DISK] [SEALED]]]]", Summary: "Returns a piece of the shards that a config moves to another group."}, pull},
+		Syntax: "#config #group cursor #bytes #offset [lineage [level [#free #free-resident [DISK] [HEAP:#bytes] [SEALED]]]]", Summary: "Returns a piece of the shards that a config moves to another group."}, pull},
 	{&kv.Spec{Name: "diskv.settled", Arity: -1, Flags: kv.Admin | kv.Stale | kv.NoMulti, Group: "diskv", Since: "0.1.0", Complexity: "O(1)",
 		Syntax: "[#shard]", Summary: "Tells how far the group has come in taking configs."}, settled},
 	{&kv.Spec{Name: "diskv.shardsizes", Arity: 1, Flags: kv.Admin | kv.Stale | kv.NoMulti, Group: "diskv", Since: "0.6.0", Complexity: "O(N) where N is the number of shards",
@@ -38,7 +38,7 @@ var positionHandler = handler{&kv.Spec{Name: "diskv.position", Arity: -1, Flags:
 
 const errNotSharded = "ERR this group has no shardmasters: it serves every shard, and moves none"
 
-// pull implements DISKV.PULL config group cursor limit offset [lineage [level [free free-resident [DISK] [SEALED]]]].
+// pull implements DISKV.PULL config group cursor limit offset [lineage [level [free free-resident [DISK] [HEAP bytes] [SEALED]]]].
 func pull(c *Client, args [][]byte) {
 	c.session.State.Member = c.session.IsMember()
 	config, ok1 := resp.ParseInt(args[1])
@@ -81,13 +81,21 @@ func pull(c *Client, args [][]byte) {
 
 // readOffer reads the free memory in DISKV.PULL. It is nil without words.
 func readOffer(words [][]byte) (_ *kv.ShardSize, ok bool) {
+	var heap int64
+	if n := len(words); n >= 4 && bytes.EqualFold(words[n-2], []byte("HEAP")) {
+		heap, ok = resp.ParseInt(words[n-1])
+		if !ok || heap < 1 {
+			return nil, false
+		}
+		words = words[:n-2]
+	}
 	ofDisk := len(words) == 3 && bytes.EqualFold(words[2], []byte("DISK"))
 	if len(words) != 2 && !ofDisk {
 		return nil, len(words) == 0
 	}
 	whole, ok1 := resp.ParseInt(words[0])
 	resident, ok2 := resp.ParseInt(words[1])
-	return &kv.ShardSize{Whole: whole, Resident: resident, OfDisk: ofDisk}, ok1 && ok2
+	return &kv.ShardSize{Whole: whole, Resident: resident, Heap: heap, OfDisk: ofDisk}, ok1 && ok2
 }
 
 // callOff implements DISKV.CALLOFF.
@@ -117,13 +125,15 @@ const (
 	leastCountedShard = 2 << 20
 	// sampledKeys bounds the time for which DISKV.SHARDSIZES holds up the event loop. Each shard gets a share by its size.
 	sampledKeys = 1 << 16
+	// weighedShards is the most shards whose heap it estimates, for the same reason.
+	weighedShards = 64
 )
 
 // shardSizes implements DISKV.SHARDSIZES. Its reply is a list of rows of numbers. The first has the group's [kv.ShardIntake]: the
-// two sizes of a batch, the two of the spare memory, and whether it evicts. It ends with the fields of its [migrate.Disk], and whether its
-// policy is a volatile one. The second has the intake of a new group with its settings. Each shard with keys follows, with its
-// two sizes, its keys, its entries, and its bytes with deadlines. The row of a frozen shard goes on with 1, and that of an awaited
-// shard with 0 and its source. The sizes of an awaited shard are those of its received part.
+// two sizes of a batch, the two of the spare memory, and whether it evicts. It ends with the fields of its [migrate.Disk], whether its
+// policy is a volatile one, and its free heap. The second has the intake of a new group with its settings. Each shard with keys follows, with its
+// two sizes, its keys, its entries, and its bytes with deadlines. The row of a frozen shard goes on with 1, that of an awaited
+// shard with 0 and its source, and that of a large served one with 0, 0 and its heap. The sizes of an awaited shard are those of its received part.
 func shardSizes(c *Client, _ [][]byte) {
 	if !c.member.Router.View().Sharded() {
 		c.fail(errNotSharded)
@@ -139,6 +149,7 @@ func shardSizes(c *Client, _ [][]byte) {
 		volatile := strings.HasPrefix(store.Policy(), "volatile")
 		disk := c.member.Node.Loop().Disk()
 		rows[0] = append(rows[0], int64(boolInt(disk.Known)), disk.Spare, int64(boolInt(disk.Low)), int64(boolInt(volatile)))
+		rows[0] = append(rows[0], store.HeapForShards(room, r.RoomByFlags()))
 		bytesPerSample := max(store.Memory()/sampledKeys, 1)
 		for id, size := range store.ShardSizes() {
 			var keys, entries int64
@@ -146,7 +157,11 @@ func shardSizes(c *Client, _ [][]byte) {
 			if size.Whole >= leastCountedShard {
 				keys, entries = store.ShardElements(id, sample)
 			}
-			rows = append(rows, []int64{int64(id), size.Whole, size.Resident, keys, entries, store.ShardExpiring(id, sample)})
+			row := []int64{int64(id), size.Whole, size.Resident, keys, entries, store.ShardExpiring(id, sample)}
+			if size.Whole >= store.Memory()/weighedShards {
+				row = append(row, 0, 0, store.ShardHeap(id))
+			}
+			rows = append(rows, row)
 		}
 		for t := range store.ShardsInTransit(bytesPerSample) {
 			frozen := int64(boolInt(t.From == 0))
