@@ -120,7 +120,8 @@ func (j *judge) losses() {
 		if m.active() {
 			text += ", and has recovered"
 		}
-		j.find(diskLost, text, "Find the cause in its log, and check the disk or the volume at "+m.Address+". This warning ends after a day.")
+		j.find(diskLost, text, "Find the cause in its log, and check the disk or the volume at "+m.Address+
+			". A member also gives up its files if its disk is too small for a copy of the data beside them. This warning ends after a day.")
 	}
 }
 
