@@ -136,6 +136,7 @@ func (ch *change) warn(ctx context.Context, out *changeJSON, before, after *shar
 	groups := ch.probeHolders(ctx, before, after)
 	ch.warnOfClusterClients(groups...)
 	sizes := ch.sizesOf(ctx, groups, out.Moves, before)
+	ch.warnOfUncheckedMoves(groups, sizes, out.Moves)
 	out.Large, out.Short = weigh(sizes, before, after)
 	out.ShortOfDisk = weighDisks(sizes, before, after)
 	out.Deletions = ch.leavingDeletions(ctx, before)

@@ -89,6 +89,23 @@ func TestAPlanRefusesToSendOnAShardOfUnknownSize(t *testing.T) {
 	require.NoError(t, a.warnOfUnknownSizes(sizes, owned(3), owned(2)), "an empty shard")
 }
 
+func TestAPlanNamesAGroupThatItCannotCheck(t *testing.T) {
+	sizes := map[shard.GroupID]*groupSizes{2: sized(0, nil), 3: sized(0, nil)}
+	var groups []probedGroup
+	for id := range shard.GroupID(3) {
+		groups = append(groups, probedGroup{id + 1, []member{answered("a:1", "service:sharded")}})
+	}
+	warnings := func(from, to shard.GroupID) string {
+		var text strings.Builder
+		(&app{Program: cli.Program{Err: &text}}).warnOfUncheckedMoves(groups, sizes, []move{{From: from, To: to}})
+		return text.String()
+	}
+	require.Contains(t, warnings(1, 2), "group 1 tells no sizes")
+	require.Contains(t, warnings(2, 1), "group 1 tells no sizes")
+	require.Empty(t, warnings(2, 3))
+	require.Empty(t, warnings(0, 1), "the shards of the first group begin empty")
+}
+
 func TestAPlanChecksTheDiskOfEachMember(t *testing.T) {
 	sizes := map[shard.GroupID]*groupSizes{1: sized(0, map[shard.ID]int64{0: 300}), 2: sized(1000, nil)}
 	sizes[2].disk = migrate.Disk{Known: true, Spare: 900}

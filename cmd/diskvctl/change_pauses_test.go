@@ -348,6 +348,20 @@ func TestToolsWarnOfClusterClientsAtAGroupThatForwards(t *testing.T) {
 	})
 }
 
+func TestADrainWarnsOfTheClusterClientsOfAnotherGroup(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		masters := inproc.StartShardmasters(t, 1)
+		one := inproc.StartSharded(t, masters, 1, 1)
+		two := inproc.StartSharded(t, masters, 2, 3, func(o *server.Options) { o.Forward = true })
+		do := at(t, masters.Addrs...)
+		succeeds(t, do("shard", "join", "1", one.Addrs[0]))
+		succeeds(t, do("shard", "join", "2", strings.Join(two.Addrs, ",")))
+		dialPlain(t, one.Addrs[0]).send("CLUSTER SLOTS")
+		require.Contains(t, do("member", "drain", "0", "--group", "2").stderr, "option set forward no")
+	})
+}
+
 func TestOnlyAResetEndsTheWarningOfClusterClients(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {

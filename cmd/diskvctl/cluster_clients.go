@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"slices"
 
 	"diskv/internal/health"
@@ -27,6 +28,20 @@ func (a *app) warnOfClusterClients(groups ...probedGroup) {
 			a.Warnf("%s %s. %s: diskvctl --addr %[1]s %[4]s", g.members[i].address, health.HiddenMap, health.ShowMap, health.EndForwarding)
 		}
 	}
+}
+
+// warnOfClusterClientsAt is [app.warnOfClusterClients] for the group at some addresses. It looks at the whole cluster only if it must.
+func (a *app) warnOfClusterClientsAt(ctx context.Context, addresses []string) {
+	groups := []probedGroup{{members: a.probe(ctx, addresses)}}
+	if own := groups[0].members; slices.ContainsFunc(own, forwardsCommands) && !slices.ContainsFunc(own, seesClusterClients) {
+		if cluster, err := a.gather(ctx, addresses); err == nil {
+			groups = nil
+			for _, g := range cluster.Groups {
+				groups = append(groups, probedGroup{members: g.probed})
+			}
+		}
+	}
+	a.warnOfClusterClients(groups...)
 }
 
 // markHiddenMaps tells the judge of each member that forwards, if some group has seen a cluster client. c describes s.

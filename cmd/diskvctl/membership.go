@@ -343,7 +343,7 @@ func (g *chosenGroup) drain(ctx context.Context, a memberArguments) error {
 	for _, m := range g.list.Members {
 		addresses = append(addresses, m.Address)
 	}
-	g.warnOfClusterClients(probedGroup{members: g.probe(ctx, addresses)})
+	g.warnOfClusterClientsAt(ctx, addresses)
 	if _, err := g.order(ctx, "DRAIN", strconv.Itoa(a.id), "YES"); err != nil {
 		return err
 	}
