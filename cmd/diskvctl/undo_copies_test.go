@@ -5,8 +5,10 @@
 package main
 
 import (
+	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -46,6 +48,25 @@ func TestUndoKeepsAValueThatIsDerivedFromAConflict(t *testing.T) {
 			s.undone(undo.Report{Conflicts: 1}, selection, "--key", "b", "--partial")
 			succeeds(t, s.undo(selection, "--overwrite", "--yes"))
 			require.NotEqual(t, copied, s.stateOf("b"), c.mistake)
+		})
+	}
+}
+
+func TestOverwriteKeepsAValueWhoseFormerKeyIsNotSelected(t *testing.T) {
+	t.Parallel()
+	for _, mistake := range []string{"RENAME a b", "COPY a b REPLACE;DEL a", "LMOVE a b LEFT LEFT"} {
+		bubble.Test(t, func(t *testing.T) {
+			s := newScene(t)
+			s.send("RPUSH a gold", "RPUSH b tin")
+			selection := s.mistake(strings.Split(mistake, ";")...)
+			for range 2 {
+				got := s.undone(undo.Report{Conflicts: 1}, selection, "--key", "b", "--overwrite", "--partial")
+				require.Regexp(t, "only copy .* select both keys; --into", got.Findings[len(got.Findings)-1].Text)
+				require.Zero(t, got.Discarded)
+				s.expect("gold", "LINDEX", "b", "0")
+				s.send("RPUSH b new")
+			}
+			s.undone(undo.Report{Restored: 2}, selection, "--overwrite")
 		})
 	}
 }
@@ -257,6 +278,38 @@ func TestPlanTellsOfJobsThatRunTwice(t *testing.T) {
 			require.Contains(t, plan, `bull:q:active": these jobs were active`)
 			require.NotContains(t, plan, `users:active": these jobs`)
 		}
+	})
+}
+
+func TestPlanTellsOfAQueueThatReturnsPaused(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		s := newScene(t)
+		s.send("MSET bull:q:id 7 bull:r:id 7", "HSET bull:q:meta version 5 paused 1", "HSET bull:r:meta version 5")
+		flush := s.mistake("FLUSHALL")
+		for _, plan := range []string{s.undo(flush).stdout, s.undo(flush, "--into", "old:").stdout} {
+			require.Regexp(t, `bull:q:meta": this queue returns paused.*queue.resume\(\)`, plan)
+			require.NotContains(t, plan, `bull:r:meta": this queue`)
+		}
+	})
+}
+
+func TestPlanCountsTheJobsThatACopyCannotFinish(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		s := newScene(t)
+		s.send("SET bull:q:id 5", "HSET bull:q:meta version 5", "LPUSH bull:q:wait 1 2 3 4", "ZADD bull:q:delayed 9 5")
+		for id := 1; id <= 5; id++ {
+			s.send(fmt.Sprintf("HSET bull:q:%d timestamp 1", id))
+		}
+		loop := s.during(func() {
+			s.send("DEL bull:q:id bull:q:meta bull:q:1", "LPUSH bull:q:wait 1", "DEL bull:q:wait bull:q:delayed")
+			s.send(fmt.Sprint("HSET bull:q:2 timestamp ", time.Now().Add(time.Second).UnixMilli()), "DEL bull:q:2 bull:q:3")
+		})
+		plan := s.undo(loop, "--kind", "deletion", "--into", "old:").stdout
+		require.Regexp(t, `cannot finish 2 jobs, such as "4", "5", .* COPY each "bull:q:ID" to "old:bull:q:ID"`, plan)
+		require.Contains(t, plan, `share 2 ids, such as "1", "2", and`)
+		require.NotContains(t, s.undo(loop, "--kind", "deletion").stdout, "cannot finish")
 	})
 }
 

@@ -455,7 +455,7 @@ func (u *Undo) holdBack(pending []*entry) (rest []*entry, _ error) {
 		return pending, nil
 	}
 	unit := pending[0].unit
-	if len(unit.outside) > 0 && !u.Overwrite || slices.ContainsFunc(unit.members, (*entry).mergesInPart) || unit.blocker != nil {
+	if len(unit.outside) > 0 || slices.ContainsFunc(unit.members, (*entry).mergesInPart) || unit.blocker != nil {
 		held, err := unit.onlyCopies(pending, u.plan.derivations.newDescent())
 		if err != nil {
 			return nil, err

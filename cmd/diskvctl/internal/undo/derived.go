@@ -291,7 +291,7 @@ func (d *derivations) followUnselected() error {
 // holdDerived reports a key that may have the lost value of a key or a write outside the selection, and returns whether it stays.
 func (u *Undo) holdDerived(e *entry) (stays bool, _ error) {
 	d := u.plan.derivations.ofUnselected
-	if d == nil || u.Overwrite {
+	if d == nil {
 		return false, nil
 	}
 	origin, err := d.originAtRisk(e)
@@ -301,7 +301,7 @@ func (u *Undo) holdDerived(e *entry) (stays bool, _ error) {
 	if origin == nil {
 		return u.holdOrphan(e)
 	}
-	u.leave(e, derivedFrom(origin, "is not selected"))
+	u.leave(e, derivedFrom(origin, "is not selected: select both keys"))
 	return true, nil
 }
 

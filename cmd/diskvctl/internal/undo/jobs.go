@@ -77,18 +77,22 @@ func (p *plan) noteStubs() error {
 	if len(keys) == 0 {
 		return nil
 	}
-	slices.Sort(keys)
-	var names []string
-	for _, key := range keys[:min(len(keys), namedJobs)] {
-		names = append(names, fmt.Sprintf("%.100q", key))
-	}
 	p.note(Note, "a client has written the deleted hash of %s, such as %s: those jobs ran without their data, and no undo runs them again, "+
-		"so retry them afterwards, also if they count as completed", cli.Count(len(keys), "BullMQ job"), strings.Join(names, ", "))
+		"so retry them afterwards, also if they count as completed", cli.Count(len(keys), "BullMQ job"), nameJobs(keys))
 	return nil
 }
 
-// noteRepeatedJobs tells of the pending keys of BullMQ that make jobs run twice.
-func (u *Undo) noteRepeatedJobs() error {
+// nameJobs quotes the first few of some keys or ids.
+func nameJobs(jobs []string) string {
+	var names []string
+	for _, job := range slices.Sorted(slices.Values(jobs))[:min(len(jobs), namedJobs)] {
+		names = append(names, fmt.Sprintf("%.100q", job))
+	}
+	return strings.Join(names, ", ")
+}
+
+// noteQueueStates tells of the pending keys of BullMQ that make jobs run twice, or not at all.
+func (u *Undo) noteQueueStates() error {
 	if len(u.queues.byName) == 0 {
 		return nil
 	}
@@ -99,6 +103,10 @@ func (u *Undo) noteRepeatedJobs() error {
 				"also those that a worker has finished since"))
 		case u.queues.isPart(e, ":repeat", kv.TypeZSet) && e.copies:
 			if err := u.noteSchedulers(e); err != nil {
+				return err
+			}
+		case u.queues.isPart(e, ":meta", kv.TypeHash):
+			if err := u.notePaused(e); err != nil {
 				return err
 			}
 		}
@@ -131,4 +139,30 @@ func (u *Undo) noteSchedulers(e *entry) error {
 		"before you start a worker on the copy, call removeJobScheduler there for each, and add those that the live queue lacks with upsertJobScheduler",
 		cli.Count(count, "job scheduler"), strings.Join(names, ", "))))
 	return nil
+}
+
+// notePaused tells of a queue that returns paused. queue.obliterate() pauses it in a write of its own, which is no deletion.
+func (u *Undo) notePaused(meta *entry) error {
+	paused, err := meta.formerField("paused")
+	if paused != "" {
+		u.tally.find(meta.finding(Note, "this queue returns paused, as after queue.obliterate(), so no job runs until you call queue.resume()"))
+	}
+	return err
+}
+
+// formerField returns a field of the former value of a small hash, or "".
+func (e *entry) formerField(name string) (string, error) {
+	if e.before.Type() != kv.TypeHash {
+		return "", nil
+	}
+	item, err := e.before.Load()
+	if err != nil {
+		return "", e.unreadable(err)
+	}
+	for field := range item.Collection.Elements() {
+		if string(field[0]) == name {
+			return string(field[1]), nil
+		}
+	}
+	return "", nil
 }

@@ -155,6 +155,9 @@ func (p *plan) followTaking(name keyName, now kv.Value, t *taking) error {
 
 // holdOrphan reports a key that may have the value which a later write has taken from its origin, and returns whether it stays.
 func (u *Undo) holdOrphan(e *entry) (stays bool, _ error) {
+	if u.Overwrite {
+		return false, nil
+	}
 	origin, err := u.plan.derivations.ofTaken.originAtRisk(e)
 	if origin == nil {
 		return false, err

@@ -161,7 +161,11 @@ func (u *Undo) Exact() *history.Selection { return u.plan.writes.exact() }
 func (u *Undo) Plan(ctx context.Context) (planned Report, err error) {
 	if u.Into != "" {
 		u.queues.noteFlows(u.tally)
-	} else if err := u.plan.noteStubs(); err != nil {
+		err = u.plan.noteIncompleteCopies(&u.queues)
+	} else {
+		err = u.plan.noteStubs()
+	}
+	if err != nil {
 		return planned, err
 	}
 	u.plan.noteKept()
@@ -192,7 +196,7 @@ func (u *Undo) Plan(ctx context.Context) (planned Report, err error) {
 	u.listOverwrites()
 	u.noteRevivedCopies()
 	u.noteReturned()
-	if err := u.noteRepeatedJobs(); err != nil {
+	if err := u.noteQueueStates(); err != nil {
 		return planned, err
 	}
 	u.plan.definitions.decide(u.view.survey, u.Overwrite, u.tally)

@@ -1,0 +1,107 @@
+package undo
+
+import (
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"diskv/cmd/internal/cli"
+)
+
+// A loop deletes the keys that it has listed, while a producer of BullMQ adds jobs. Their ids vanish with the list of the
+// waiting jobs, but their hashes stay, so a copy of the queue has ids without data. Once the loop has deleted the counter,
+// new jobs also take the ids of old ones, and a copy has one hash for two jobs. The plan counts both kinds.
+
+// These end the names of the collections that have the ids of a queue's jobs. Each id is in only one of them.
+var (
+	unfinishedStates = []string{"wait", "paused", "active", "delayed", "prioritized", "waiting-children"}
+	finishedStates   = []string{"completed", "failed"}
+)
+
+// noteIncompleteCopies tells of the jobs that the copies of the queues cannot finish.
+func (p *plan) noteIncompleteCopies(q *jobQueues) error {
+	for _, counter := range slices.SortedFunc(maps.Values(q.byName), func(a, b *entry) int { return strings.Compare(a.String(), b.String()) }) {
+		bare, shared, err := p.incompleteJobs(counter)
+		if err != nil {
+			return err
+		}
+		name := counter.queue().name
+		if len(bare) > 0 {
+			p.note(Note, "the copy of the queue %.100q cannot finish %s, such as %s, because the selection has only the id, and not the hash: "+
+				"before you start a worker on the copy, COPY each %.100q to %.100q, as the script in docs/dev/undo.md#jobs-without-a-hash does",
+				name, cli.Count(len(bare), "job"), nameJobs(bare), name+":ID", p.prefix+name+":ID")
+		}
+		if len(shared) > 0 {
+			p.note(Note, "in the queue %.100q, an old and a new job share %s, such as %s, and the copy can finish only one job for each: "+
+				"diskvlog history --key %.100q shows the data of both, so add the other one again",
+				name, cli.Count(len(shared), "id"), nameJobs(shared), name+":ID")
+		}
+	}
+	return nil
+}
+
+// incompleteJobs returns the ids of the unfinished jobs in the copy of a queue that have no hash, and those that two jobs have.
+func (p *plan) incompleteJobs(counter *entry) (bare, shared []string, _ error) {
+	unfinished, err := p.countIDs(counter, unfinishedStates)
+	if err != nil {
+		return nil, nil, err
+	}
+	finished, err := p.countIDs(counter, finishedStates)
+	if err != nil {
+		return nil, nil, err
+	}
+	for id, count := range unfinished {
+		hash := p.copyInQueue(counter, id)
+		if hash == nil {
+			bare = append(bare, id)
+			continue
+		}
+		replaced, err := hash.isNewerThanLossOf(counter)
+		if err != nil {
+			return nil, nil, err
+		}
+		if replaced || count+finished[id] > 1 {
+			shared = append(shared, id)
+		}
+	}
+	return bare, shared, nil
+}
+
+// copyInQueue returns the copy of a key of a counter's queue, or nil.
+func (p *plan) copyInQueue(counter *entry, suffix string) *entry {
+	return p.keys[counter.db][p.prefix+counter.queue().name+":"+suffix]
+}
+
+// countIDs returns how often the copies of some collections of a queue have each id.
+func (p *plan) countIDs(counter *entry, states []string) (map[string]int, error) {
+	counts := map[string]int{}
+	for _, state := range states {
+		e := p.copyInQueue(counter, state)
+		if e == nil || !isQueueType(e.before.Type()) {
+			continue
+		}
+		item, err := e.before.Load()
+		if err != nil {
+			return nil, e.unreadable(err)
+		}
+		for words := range item.Collection.Elements() {
+			counts[string(words[len(words)-1])]++
+		}
+	}
+	return counts, nil
+}
+
+// isNewerThanLossOf reports whether a producer has written the former hash of a job after the deletion of its counter.
+// The plan sees no write before the selected one, so it relies on the producer's clock.
+func (e *entry) isNewerThanLossOf(counter *entry) (bool, error) {
+	if !counter.countsIDs || !counter.first.before(e.first.moment) {
+		return false, nil
+	}
+	text, err := e.formerField("timestamp")
+	if err != nil {
+		return false, err
+	}
+	added, err := strconv.ParseInt(text, 10, 64)
+	return err == nil && added > counter.first.Time.UnixMilli(), nil
+}
