@@ -71,6 +71,29 @@ func TestOverwriteKeepsAValueWhoseFormerKeyIsNotSelected(t *testing.T) {
 	}
 }
 
+func TestOverwriteKeepsAValueThatALaterWriteHasMoved(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ before, since string }{
+		{"RPUSH a gold", "RENAME a b"},
+		{"RPUSH a gold tin", "LMOVE a b LEFT LEFT;RPUSH b new"},
+		{"SET a gold", "RENAME a b;APPEND b !"},
+		{"SADD a gold", "RENAME a c;RENAME c b"},
+	} {
+		bubble.Test(t, func(t *testing.T) {
+			s := newScene(t)
+			s.send(c.before, "RPUSH b former", "SET c former")
+			deletion := s.mistake("DEL b")
+			s.send(strings.Split(c.since, ";")...)
+			moved := s.stateOf("b")
+			got := s.undone(undo.Report{Conflicts: 1}, deletion, "--overwrite", "--partial")
+			require.Regexp(t, "only copy .* select that write too", got.Findings[0].Text)
+			require.Equal(t, moved, s.stateOf("b"), c.since)
+			s.undo(deletion[:2], "--overwrite", "--partial", "--yes")
+			s.expect("former", "LINDEX", "b", "0")
+		})
+	}
+}
+
 func TestUndoHoldsBackNoKeyForAnOriginThatHasLostNothing(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ mistake, since, flag string }{
@@ -303,12 +326,12 @@ func TestPlanCountsTheJobsThatACopyCannotFinish(t *testing.T) {
 			s.send(fmt.Sprintf("HSET bull:q:%d timestamp 1", id))
 		}
 		loop := s.during(func() {
-			s.send("DEL bull:q:id bull:q:meta bull:q:1", "LPUSH bull:q:wait 1", "DEL bull:q:wait bull:q:delayed")
+			s.send("DEL bull:q:id bull:q:meta bull:q:1", "LPUSH bull:q:wait 1 4", "DEL bull:q:wait bull:q:delayed")
 			s.send(fmt.Sprint("HSET bull:q:2 timestamp ", time.Now().Add(time.Second).UnixMilli()), "DEL bull:q:2 bull:q:3")
 		})
 		plan := s.undo(loop, "--kind", "deletion", "--into", "old:").stdout
 		require.Regexp(t, `cannot finish 2 jobs, such as "4", "5", .* COPY each "bull:q:ID" to "old:bull:q:ID"`, plan)
-		require.Contains(t, plan, `share 2 ids, such as "1", "2", and`)
+		require.Contains(t, plan, `share 3 ids, such as "1", "2", "4", and`)
 		require.NotContains(t, s.undo(loop, "--kind", "deletion").stdout, "cannot finish")
 	})
 }

@@ -188,6 +188,23 @@ func TestConflictNamesTheRemedyForAWrongDeadline(t *testing.T) {
 	})
 }
 
+func TestConflictNamesTheRemedyForAWrongDeadlineThatHasPassed(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		s := newScene(t)
+		s.send("RPUSH q a", "RPUSH saved a")
+		selection := s.mistake("EXPIRE q 5", "EXPIRE saved 5")
+		s.send("RPUSH q b", "PERSIST saved")
+		time.Sleep(10 * time.Second)
+		s.send("RPUSH q c")
+		plan := s.undo(selection, "--merge").stdout
+		require.Regexp(t, `"q": .*--kind expiry --merge\n`, plan)
+		require.NotRegexp(t, `"saved": .*--kind expiry`, plan)
+		s.undone(undo.Report{Merged: 1, Elements: 2}, selection[:2], "--key", "q", "--kind", "expiry", "--merge")
+		s.expect("a b c", "LRANGE", "q", "0", "-1")
+	})
+}
+
 func TestOnlyIntoReturnsWhatARestoreOfAnEarlierStateLacks(t *testing.T) {
 	t.Parallel()
 	for _, both := range []bool{false, true} {

@@ -132,6 +132,7 @@ func TestDumpAdmitsThatAScriptMayHideAFlush(t *testing.T) {
 func TestHistoryRefusesBadInput(t *testing.T) {
 	for _, tt := range []struct{ args, want string }{
 		{"d --slot 1.0", "count from 1"},
+		{"d --until 25.0", "use --until 24 or --since 25"},
 		{"d --slot x", "SLOT or SLOT.N"},
 		{"d --since lately", "an age such as 10m"},
 		{"d --since 5.2 --until 5.1", "is before --since"},

@@ -127,7 +127,9 @@ func (f *Flags) readBounds(s *Selection) (err error) {
 func (s *Selection) checkSlotStarts(bounds []string) error {
 	for _, text := range bounds {
 		if positionSyntax.MatchString(text) && strings.HasSuffix(text, ".0") && s.HasDeletions() {
-			return cli.Usage("%s: the writes of a slot count from 1; for the expiry at its start, add --kind expiry", text)
+			p, _ := ParsePosition(text)
+			return cli.Usage("%s: the writes of a slot count from 1; for the expiry at its start, add --kind expiry; "+
+				"for the writes before or after it, use --until %d or --since %d", text, p.Slot-1, p.Slot)
 		}
 	}
 	return nil

@@ -161,8 +161,12 @@ func (u *Undo) noteLapsedFields(e *entry) error {
 	return nil
 }
 
-// deadlineAdvice returns the end of the text of a conflict, if a deadline of the selected writes still runs.
+// deadlineAdvice returns the end of the text of a conflict, if a deadline of the selected writes still runs, or has removed its elements.
 func (e *entry) deadlineAdvice() string {
+	if e.hasMetWrongDeadline() {
+		return "; its wrong deadline has passed, at " + Date(time.UnixMilli(e.after.Deadline())) +
+			": to return the elements that have expired, select this key with --since and --kind expiry --merge"
+	}
 	if !e.before.Exists() || !e.after.Exists() || !e.now.Exists() {
 		return ""
 	}
@@ -190,4 +194,16 @@ func (e *entry) fieldDeadlineAdvice() string {
 		return ""
 	}
 	return "; " + cli.Count(len(wrong), "field") + " will still expire, which HPERSIST prevents"
+}
+
+// hasMetWrongDeadline reports whether a selected write has given a collection a deadline that has passed, and that no client has changed.
+func (e *entry) hasMetWrongDeadline() bool {
+	if !e.before.Exists() || !e.after.Exists() || !mergeable(e.after.Type()) {
+		return false
+	}
+	wrong := e.after.Deadline()
+	if wrong == 0 || wrong == e.before.Deadline() || wrong > e.decidedAt {
+		return false
+	}
+	return !e.renewed() || e.renewedAt >= wrong
 }

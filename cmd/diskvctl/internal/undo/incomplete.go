@@ -1,6 +1,7 @@
 package undo
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -19,26 +20,33 @@ var (
 	finishedStates   = []string{"completed", "failed"}
 )
 
-// noteIncompleteCopies tells of the jobs that the copies of the queues cannot finish.
-func (p *plan) noteIncompleteCopies(q *jobQueues) error {
-	for _, counter := range slices.SortedFunc(maps.Values(q.byName), func(a, b *entry) int { return strings.Compare(a.String(), b.String()) }) {
+// incompleteCopies returns notes on the jobs that the copies of the queues cannot finish.
+func (u *Undo) incompleteCopies() (notes []Finding, _ error) {
+	p := u.plan
+	note := func(format string, args ...any) {
+		notes = append(notes, Finding{Kind: Note, Text: fmt.Sprintf(format, args...)})
+	}
+	for _, counter := range slices.SortedFunc(maps.Values(u.queues.byName), func(a, b *entry) int { return strings.Compare(a.String(), b.String()) }) {
+		if copied := p.copyInQueue(counter, "id"); copied == nil || copied.stays {
+			continue
+		}
 		bare, shared, err := p.incompleteJobs(counter)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		name := counter.queue().name
 		if len(bare) > 0 {
-			p.note(Note, "the copy of the queue %.100q cannot finish %s, such as %s, because the selection has only the id, and not the hash: "+
+			note("the copy of the queue %.100q cannot finish %s, such as %s, because the selection has only the id, and not the hash: "+
 				"before you start a worker on the copy, COPY each %.100q to %.100q, as the script in docs/dev/undo.md#jobs-without-a-hash does",
 				name, cli.Count(len(bare), "job"), nameJobs(bare), name+":ID", p.prefix+name+":ID")
 		}
 		if len(shared) > 0 {
-			p.note(Note, "in the queue %.100q, an old and a new job share %s, such as %s, and the copy can finish only one job for each: "+
+			note("in the queue %.100q, an old and a new job share %s, such as %s, and the copy can finish only one job for each: "+
 				"diskvlog history --key %.100q shows the data of both, so add the other one again",
 				name, cli.Count(len(shared), "id"), nameJobs(shared), name+":ID")
 		}
 	}
-	return nil
+	return notes, nil
 }
 
 // incompleteJobs returns the ids of the unfinished jobs in the copy of a queue that have no hash, and those that two jobs have.
@@ -52,12 +60,12 @@ func (p *plan) incompleteJobs(counter *entry) (bare, shared []string, _ error) {
 		return nil, nil, err
 	}
 	for id, count := range unfinished {
-		hash := p.copyInQueue(counter, id)
-		if hash == nil {
+		replaced := false
+		if hash := p.copyInQueue(counter, id); hash == nil {
 			bare = append(bare, id)
-			continue
+		} else {
+			replaced, err = hash.isNewerThanLossOf(counter)
 		}
-		replaced, err := hash.isNewerThanLossOf(counter)
 		if err != nil {
 			return nil, nil, err
 		}

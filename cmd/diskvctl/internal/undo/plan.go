@@ -58,6 +58,7 @@ type plan struct {
 	restores     map[place]bool // the writes of undos that follow the shown plan
 	merging      bool
 	overwriting  bool
+	partial      bool
 	shown        bool  // the operator has seen the counts
 	err          error // the first value that could not be read
 }
@@ -65,7 +66,7 @@ type plan struct {
 func newPlan(o *Options) *plan {
 	s := *o.Selection
 	return &plan{
-		selection: &s, merging: o.Merge, overwriting: o.Overwrite, preview: o.Preview, run: rand.Uint64(),
+		selection: &s, merging: o.Merge, overwriting: o.Overwrite, partial: o.Partial, preview: o.Preview, run: rand.Uint64(),
 		writes: selected{selection: &s, tenure: ^uint64(0)}, drafts: seenDrafts{}, restores: map[place]bool{},
 		returns: returns{keys: map[keyName]*returnedKey{}, counters: map[keyName]*returnedKey{}},
 	}

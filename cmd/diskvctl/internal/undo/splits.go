@@ -11,7 +11,7 @@ import (
 
 // Overwrite discards the later writes of a key. If such a write has also changed a key that the undo does not overwrite, half
 // of it would stay: the receiver of a transfer keeps the money, and the sender gets it back. So that key stays a conflict.
-// With Partial it returns, and the plan names and counts each write that it splits.
+// With Partial it returns, and the plan names and counts each write that it splits. But see moves.go.
 
 // jointWrite is a later write that has changed several keys.
 type jointWrite struct {
@@ -20,6 +20,7 @@ type jointWrite struct {
 	others      int         // changed keys that no selected write precedes
 	firstOther  string      // describes one of them
 	indivisible bool        // it has done more than remove
+	moves       []move      // only with Partial
 	named       bool        // its finding is out
 }
 
@@ -68,7 +69,10 @@ func (p *plan) noteJoint(v *visit) error {
 	if w.indivisible || len(w.parts) > 1 {
 		p.joints = append(p.joints, w)
 	}
-	return nil
+	if !w.indivisible || !p.partial {
+		return nil
+	}
+	return w.noteMoves(v)
 }
 
 // add adds the change of a key. Its entry is nil if the plan has none.
@@ -161,23 +165,27 @@ func (u *Undo) holdSplits(pending []*entry) (_ []*entry, err error) {
 		return pending, nil
 	}
 	for u.leaveSplitKeys() {
-		var rest []*entry
-		for run := range runs(pending) {
-			kept := slices.DeleteFunc(slices.Clone(run), func(e *entry) bool { return e.stays || e.transient && e.unit.blocker != nil })
-			if unit := run[0].unit; unit != nil && unit.blocker != nil {
-				kept, err = u.holdBack(kept)
-			}
-			if err != nil {
-				return nil, err
-			}
-			rest = append(rest, kept...)
-		}
-		pending, err = u.holdQueues(rest)
+		pending, err = u.dropStaying(pending)
 		if err != nil {
 			return nil, err
 		}
 	}
 	return pending, nil
+}
+
+// dropStaying reports the keys that new conflicts hold back, and returns the pending keys without both.
+func (u *Undo) dropStaying(pending []*entry) (rest []*entry, err error) {
+	for run := range runs(pending) {
+		kept := slices.DeleteFunc(slices.Clone(run), func(e *entry) bool { return e.stays || e.transient && e.unit.blocker != nil })
+		if unit := run[0].unit; unit != nil && unit.blocker != nil {
+			kept, err = u.holdBack(kept)
+		}
+		if err != nil {
+			return nil, err
+		}
+		rest = append(rest, kept...)
+	}
+	return u.holdQueues(rest)
 }
 
 // leaveSplitKeys makes a conflict of each key that would lose a part of a write, and returns whether there was one. The other

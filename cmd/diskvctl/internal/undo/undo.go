@@ -21,7 +21,7 @@
 //  10. No element returns to a key that another undo has written since the plan last read the log. See fence.go.
 //  11. A selection has only undos, or none. See undos.go.
 //  12. Without Partial, a queue gets no elements while the data that one script has removed with them stays away. See sweeps.go.
-//  13. A key keeps a value that is derived from the lost value of a key that stays. See derived.go and orphans.go.
+//  13. A key keeps a value that is derived from the lost value of a key that stays. See derived.go, orphans.go and moves.go.
 package undo
 
 import (
@@ -161,11 +161,7 @@ func (u *Undo) Exact() *history.Selection { return u.plan.writes.exact() }
 func (u *Undo) Plan(ctx context.Context) (planned Report, err error) {
 	if u.Into != "" {
 		u.queues.noteFlows(u.tally)
-		err = u.plan.noteIncompleteCopies(&u.queues)
-	} else {
-		err = u.plan.noteStubs()
-	}
-	if err != nil {
+	} else if err := u.plan.noteStubs(); err != nil {
 		return planned, err
 	}
 	u.plan.noteKept()
@@ -180,6 +176,10 @@ func (u *Undo) Plan(ctx context.Context) (planned Report, err error) {
 		return planned, err
 	}
 	u.pending, err = u.sift(u.plan.sorted())
+	var incomplete []Finding
+	if err == nil && u.Into != "" {
+		incomplete, err = u.incompleteCopies() // before dropTaken forgets the hashes that an earlier run has copied
+	}
 	if err == nil && u.Into != "" {
 		u.pending, err = u.dropTaken(ctx, u.pending)
 	}
@@ -189,6 +189,9 @@ func (u *Undo) Plan(ctx context.Context) (planned Report, err error) {
 	if err == nil {
 		u.pending, err = u.holdSplits(u.pending)
 	}
+	if err == nil {
+		u.pending, err = u.holdMoves(u.pending)
+	}
 	if err != nil {
 		return planned, err
 	}
@@ -196,6 +199,9 @@ func (u *Undo) Plan(ctx context.Context) (planned Report, err error) {
 	u.listOverwrites()
 	u.noteRevivedCopies()
 	u.noteReturned()
+	for _, f := range incomplete {
+		u.tally.find(f)
+	}
 	if err := u.noteQueueStates(); err != nil {
 		return planned, err
 	}
