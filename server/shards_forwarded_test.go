@@ -76,3 +76,37 @@ func TestABlockingCommandWaitsForAStalledMoveWithinItsTimeout(t *testing.T) {
 		})
 	}
 }
+
+func TestAWorkerThatLeavesDuringAMoveTakesNoJob(t *testing.T) {
+	t.Parallel()
+	for name, way := range map[string]struct {
+		forward bool
+		group   int
+	}{"at the receiver": {false, 1}, "at a receiver that forwards": {true, 1}, "at a bystander": {true, 2}} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			bubble.Test(t, func(t *testing.T) {
+				c := startCluster(t, 3, func(o *server.Options) { o.Forward = way.forward })
+				c.change("MOVE 0-16383 3")
+				c.change("MOVE 100-199 1")
+				c.settle()
+				time.Sleep(time.Minute) // group 3 forgets who held the shards in those moves
+				queue, asked := tagIn(100, 199), c.groups[way.group]
+				require.Equal(t, "2", c.groups[0].dial(0).do("RPUSH "+queue+" first second"))
+				c.groups[0].stop(0)
+				c.change("MOVE 100-199 2")
+				c.groups[1].awaitInfo(0, "shards_awaited:100")
+				asked.awaitInfo(0, fmt.Sprint("config:", c.newest()))
+
+				worker := asked.dial(0)
+				require.NoError(t, worker.Send("BLPOP", queue, "0"))
+				time.Sleep(500 * time.Millisecond)
+				worker.Close()
+				c.groups[0].start(0)
+				c.settle()
+				time.Sleep(20 * time.Second)
+				require.Equal(t, `["first" "second"]`, c.groups[1].dial(0).do("LRANGE "+queue+" 0 -1"))
+			})
+		})
+	}
+}

@@ -30,8 +30,9 @@ type blockingCall struct {
 	req      *request
 	wait     kv.Wait
 	db       uint8
-	words    [][]byte  // as the client sent them
-	ends     time.Time // zero: never; Deadline ends only the present wait
+	words    [][]byte      // as the client sent them
+	begun    time.Duration // the member's uptime
+	ends     time.Time     // zero: never; Deadline ends only the present wait
 
 	ctx          context.Context //nolint:containedctx // lasts as long as the call
 	cancel       context.CancelCauseFunc
@@ -105,6 +106,7 @@ func (e *executor) newBlockingCall(req *command.Request) *blockingCall {
 	b := &blockingCall{
 		client: e.client, executor: e, replies: e.replies,
 		req: &request{Request: *req}, wait: req.Wait(), db: req.Command.DB, words: req.Command.Args, done: make(chan struct{}),
+		begun: e.member.Node.Uptime(),
 	}
 	b.Blocking = route.Blocking{Prepared: &b.req.Prepared, Ticket: e.nextWait.ticket, Blocked: b.blocked}
 	if e.nextWait.timeout > 0 {
@@ -123,6 +125,8 @@ func (b *blockingCall) run() (reply []byte, refusal string) {
 		b.Deadline = b.nextDeadline()
 		d := b.executor.awaitShard(b.Prepared, b.executor.outlastsMoves())
 		switch {
+		case !b.executor.outlastsMoves() && b.lostClient():
+			b.cancel(errClientGone)
 		case b.waitsHere(d):
 			reply, refusal = b.waitHere()
 		case !b.executor.forwardsTo(d), b.executor.waitedInVain(d):
@@ -232,8 +236,12 @@ func (b *blockingCall) waitsHere(d route.Destination) bool {
 	return b.executor.runsHere(&b.req.Request, d)
 }
 
-// lostClient reports whether nobody would read the reply.
-func (b *blockingCall) lostClient() bool { return b.killed() || b.stopWatching != nil && b.conn.Gone() }
+// lostClient reports whether nobody would read the reply. A call that has waited for its shard or for another member may
+// be late without a watch.
+func (b *blockingCall) lostClient() bool {
+	late := b.stopWatching != nil || b.member.Node.Uptime()-b.begun >= lateAfter
+	return b.killed() || late && b.conn.Gone()
+}
 
 // finish gives the client its reply; nil means that the call was cancelled.
 func (b *blockingCall) finish(reply []byte) {
