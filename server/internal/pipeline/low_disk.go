@@ -55,16 +55,16 @@ const maxValueWait = time.Second
 func (m *Member) withValues(encoded []byte, check func()) {
 	var claim replica.ValueClaim
 	for end := time.Now().Add(maxValueWait); ; time.Sleep(time.Millisecond) {
-		done, late := false, time.Now().After(end)
+		waits, late := false, time.Now().After(end)
 		err := m.Node.DoBetweenCommands(func(r *replica.Replica) {
 			ready := r.ClaimValues(&claim, encoded)
-			done = ready || late
-			if done {
+			waits = !ready && !late
+			if !waits {
 				check()
 				r.ReleaseValues(&claim)
 			}
 		})
-		if err != nil || done { // the request itself finds a node that has ended
+		if err != nil || !waits { // the request itself finds a node that has ended
 			return
 		}
 	}
