@@ -4,6 +4,7 @@ package server_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -92,20 +93,36 @@ func TestAWorkerThatLeavesDuringAMoveTakesNoJob(t *testing.T) {
 				c.settle()
 				time.Sleep(time.Minute) // group 3 forgets who held the shards in those moves
 				queue, asked := tagIn(100, 199), c.groups[way.group]
-				require.Equal(t, "2", c.groups[0].dial(0).do("RPUSH "+queue+" first second"))
+				const jobs = `["1" "2" "3" "4"]`
+				require.Equal(t, "4", c.groups[0].dial(0).do("RPUSH "+queue+" 1 2 3 4"))
+				c.groups[0].dial(0).pipeline("XGROUP CREATE "+queue+"s g 0 MKSTREAM", "XADD "+queue+"s 1-1 f v")
 				c.groups[0].stop(0)
 				c.change("MOVE 100-199 2")
 				c.groups[1].awaitInfo(0, "shards_awaited:100")
 				asked.awaitInfo(0, fmt.Sprint("config:", c.newest()))
 
-				worker := asked.dial(0)
-				require.NoError(t, worker.Send("BLPOP", queue, "0"))
+				var workers []*conn
+				for _, lines := range [][]string{
+					{"BLPOP K 0"}, {"BLPOP K 0"}, {"SET Kdone 1", "BLPOP K 0"}, {"GET Kdone", "BRPOP K 0"}, {"BLMOVE K Kactive LEFT LEFT 0"},
+					{"XREADGROUP group g c block 0 noack streams Ks >"},
+				} {
+					worker := asked.dial(0)
+					workers = append(workers, worker)
+					for _, line := range lines {
+						require.NoError(t, worker.Send(strings.Fields(strings.ReplaceAll(line, " K", " "+queue))...))
+					}
+				}
 				time.Sleep(500 * time.Millisecond)
-				worker.Close()
+				for _, worker := range workers {
+					worker.Close()
+				}
+				time.Sleep(50 * time.Millisecond)
 				c.groups[0].start(0)
 				c.settle()
 				time.Sleep(20 * time.Second)
-				require.Equal(t, `["first" "second"]`, c.groups[1].dial(0).do("LRANGE "+queue+" 0 -1"))
+				owner := c.groups[1].dial(0)
+				require.Equal(t, jobs, owner.do("LRANGE "+queue+" 0 -1"))
+				require.Contains(t, owner.do("XREADGROUP GROUP g c STREAMS "+queue+"s >"), "1-1")
 			})
 		})
 	}

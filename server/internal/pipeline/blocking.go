@@ -30,9 +30,8 @@ type blockingCall struct {
 	req      *request
 	wait     kv.Wait
 	db       uint8
-	words    [][]byte      // as the client sent them
-	begun    time.Duration // the member's uptime
-	ends     time.Time     // zero: never; Deadline ends only the present wait
+	words    [][]byte  // as the client sent them
+	ends     time.Time // zero: never; Deadline ends only the present wait
 
 	ctx          context.Context //nolint:containedctx // lasts as long as the call
 	cancel       context.CancelCauseFunc
@@ -106,7 +105,6 @@ func (e *executor) newBlockingCall(req *command.Request) *blockingCall {
 	b := &blockingCall{
 		client: e.client, executor: e, replies: e.replies,
 		req: &request{Request: *req}, wait: req.Wait(), db: req.Command.DB, words: req.Command.Args, done: make(chan struct{}),
-		begun: e.member.Node.Uptime(),
 	}
 	b.Blocking = route.Blocking{Prepared: &b.req.Prepared, Ticket: e.nextWait.ticket, Blocked: b.blocked}
 	if e.nextWait.timeout > 0 {
@@ -125,7 +123,7 @@ func (b *blockingCall) run() (reply []byte, refusal string) {
 		b.Deadline = b.nextDeadline()
 		d := b.executor.awaitShard(b.Prepared, b.executor.outlastsMoves())
 		switch {
-		case !b.executor.outlastsMoves() && b.lostClient():
+		case b.lostClient():
 			b.cancel(errClientGone)
 		case b.waitsHere(d):
 			reply, refusal = b.waitHere()
@@ -138,10 +136,7 @@ func (b *blockingCall) run() (reply []byte, refusal string) {
 			}
 			b.replies.noteForwarded(b.Prepared)
 			b.AnyLength = b.Write // a read can be refused
-			if v, ok := b.member.Router.ForwardBlocking(b.ctx, &b.Blocking); ok {
-				reply, b.req.away = b.Encode(v), true
-				b.logged = true
-			}
+			reply = b.forward()
 		}
 		if b.outwaitsMove(reply, refusal) {
 			b.prepareLongWait()
@@ -163,6 +158,36 @@ func (b *blockingCall) run() (reply []byte, refusal string) {
 		}
 	}
 	return nil, ""
+}
+
+// forward has the command wait at another member. Without a reply, it has taken nothing.
+func (b *blockingCall) forward() (reply []byte) {
+	defer b.executor.noteStall(time.Now())
+	attempt, end := context.WithCancel(b.ctx)
+	defer end()
+	b.checkClient(attempt, lateAfter)
+	v, ok := b.member.Router.ForwardBlocking(b.ctx, &b.Blocking)
+	if !ok {
+		return nil
+	}
+	b.req.away = true
+	b.logged = true
+	return b.Encode(v)
+}
+
+// checkClient cancels a forwarded call whose client leaves before it has a watch, such as while the other member waits for
+// the shard. Only the call's own goroutine could begin a watch, and that waits for the reply.
+func (b *blockingCall) checkClient(attempt context.Context, after time.Duration) {
+	const interval = 20 * time.Millisecond
+	time.AfterFunc(after, func() {
+		switch {
+		case attempt.Err() != nil, atomicptr.Load(&b.executor.blocking) == b:
+		case b.conn.Gone():
+			b.cancel(errClientGone)
+		default:
+			b.checkClient(attempt, interval)
+		}
+	})
 }
 
 // outwaitsMove reports whether an answer is the refusal for a moving shard, and the call has time for another wait. A worker
@@ -239,7 +264,7 @@ func (b *blockingCall) waitsHere(d route.Destination) bool {
 // lostClient reports whether nobody would read the reply. A call that has waited for its shard or for another member may
 // be late without a watch.
 func (b *blockingCall) lostClient() bool {
-	late := b.stopWatching != nil || b.member.Node.Uptime()-b.begun >= lateAfter
+	late := b.stopWatching != nil || b.executor.stalled
 	return b.killed() || late && b.conn.Gone()
 }
 

@@ -22,6 +22,7 @@ type executor struct {
 	batch    batch
 	submit   [1]node.Input // submits batch; an array, so that posting it allocates nothing
 	nextWait forwardedWait
+	stalled  bool // some command has waited long for a shard or another member, so the client may have left before a later one
 
 	// Read by other goroutines.
 	blocking atomicptr.To[blockingCall] // nil unless the client waits for keys
@@ -60,6 +61,7 @@ func (e *executor) queuesAtReplica(req *command.Request, d route.Destination) bo
 // awaitShard returns the destination of a command, once its shard has arrived. A pipeline that has given up waits no second time.
 // The wait is short for a command that is repeated afterwards.
 func (e *executor) awaitShard(p *kv.Prepared, repeated bool) route.Destination {
+	defer e.noteStall(time.Now())
 	switch {
 	case e.replies.halt.invitesRetry():
 		return e.member.Router.View().Locate(p)
@@ -67,6 +69,11 @@ func (e *executor) awaitShard(p *kv.Prepared, repeated bool) route.Destination {
 		return e.member.Router.Await(p)
 	}
 	return e.member.Router.AwaitFor(p, verdict.MoveWait)
+}
+
+// noteStall ends a wait that has begun at some time.
+func (e *executor) noteStall(begun time.Time) {
+	e.stalled = e.stalled || time.Since(begun) >= lateAfter
 }
 
 // outlastsMoves reports whether the client is a member, a proxy or the Go client. Their commands are repeated while a shard moves.

@@ -2,6 +2,7 @@ package pipeline
 
 import (
 	"slices"
+	"time"
 
 	"diskv/internal/redis/resp"
 	"diskv/internal/release"
@@ -86,6 +87,7 @@ func (e *executor) unhalted(reqs []request) int {
 
 // forwardPart is forward for requests that no halt can stop any more.
 func (e *executor) forwardPart(reqs []request, overtaken bool) {
+	defer e.noteStall(time.Now())
 	commands := make([]*kv.Prepared, len(reqs))
 	for i := range reqs {
 		commands[i] = &reqs[i].Prepared
