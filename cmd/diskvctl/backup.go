@@ -56,6 +56,9 @@ For a continuous backup, see diskvd --archive. For encryption, see diskvctl back
 			}
 			a.options.Connections = 1 // a backup belongs to its connection
 			a.options.DialTimeout, a.options.StallTimeout = a.timeout, a.timeout
+			if !cmd.Flags().Changed("timeout") {
+				a.options.StallTimeout = max(a.timeout, chunkTimeout)
+			}
 			return a.withClient(cmd.Context(), func(context.Context) error {
 				if masters, err := a.mastersOrNone(cmd.Context()); err != nil {
 					return err
@@ -177,11 +180,15 @@ func (a *app) checkPlain(ctx context.Context, leader member) error {
 	return err
 }
 
+// chunkTimeout replaces the default of --timeout for the next bytes of a backup. A busy member may need long for them, if
+// its data compresses well or lies on a slow disk.
+const chunkTimeout = 2 * time.Minute
+
 // copyCapture stores the snapshot that a leader has captured, and verifies it.
 func (a *app) copyCapture(ctx context.Context, c capture, store blob.Store, draw archive.Progress) (*archive.History, archive.Object, error) {
 	var received int64
 	content := &chunks{next: func() ([]byte, error) {
-		ctx, cancel := context.WithTimeout(ctx, a.timeout)
+		ctx, cancel := context.WithTimeout(ctx, a.options.StallTimeout)
 		defer cancel()
 		v, err := a.client.Ask(ctx, c.leader.address, "DISKV.BACKUP", "READ")
 		if err != nil { // not wrapped, because an EOF of the connection is not the end of the backup
