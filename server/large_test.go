@@ -59,7 +59,7 @@ func TestLargeCommandsAtEveryMember(t *testing.T) {
 			require.Equal(t, manyPieces, c.text("GET "+key+"copy"))
 
 			require.NoError(t, worker.Send("BLPOP", "jobs", "0"))
-			g.dial(g.leader()).awaitBlockedClients(1)
+			g.dial(1).awaitBlockedClients(1)
 			c.do("MULTI")
 			c.args("APPEND", key, manyPieces)
 			c.args("RPUSH", "jobs", key)
