@@ -32,12 +32,12 @@ func TestShutdownStopsASingleNode(t *testing.T) {
 func TestShutdownOfAMemberNeedsItsSetting(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
-		g := steadyGroup(t, 3, forwarding, func(o *server.Options) { o.ShutdownCommand = []string{"", "no", "local"}[o.Index] })
-		for member := range 2 {
+		g := steadyGroup(t, 3, forwarding, func(o *server.Options) { o.ShutdownCommand = []string{"local", "", "no"}[o.Index] })
+		for _, member := range []int{1, 2} {
 			require.Contains(t, g.dial(member).do("SHUTDOWN"), "enable-shutdown-command is no")
 		}
-		require.NoError(t, g.dial(2).Send("SHUTDOWN"))
-		g.awaitLog(2, "msg=stopped")
-		require.Equal(t, "OK", g.dial(0).do("SET k v"))
+		require.NoError(t, g.dial(0).Send("SHUTDOWN")) // it never leads a steady group
+		g.awaitLog(0, "msg=stopped")
+		require.Equal(t, "OK", g.dial(1).do("SET k v"))
 	})
 }
