@@ -70,7 +70,7 @@ RACE_PACKAGES := ./server/... ./client/... ./datadir ./datadir/archive ./cmd/dis
 PORTABLE := -tags portable,e2e -gcflags='diskv/server/...=-l -dwarf=false'
 
 # CI runs this in the idle time of other steps, so the limit covers those too.
-RACE := CGO_ENABLED=1 $(PROGRESS) $(GO) test -vet=off -race -timeout 60m
+RACE := CGO_ENABLED=1 $(PROGRESS) $(GO) test -vet=off -count=1 -race -timeout 60m
 
 # Whole servers are slow under the race detector. With SAMPLE=n, it runs the first and every nth further test of each of their files.
 # Many files have few tests, so that is more than one in n.
@@ -114,10 +114,10 @@ OF_THE_HEAP = ViewPinsEachLeaf|ViewsPinOnly|LeaveNoGarbage|CloseToTheHeap|Alloca
 COLD ?= ./server ./kv/... ./tests/releases
 
 test-cold: ## run the tests of server, kv and the recorded logs with every value on disk; COLD=packages
-	$(PROGRESS) $(GO) test -vet=off -timeout 60m -tags allcold -skip '$(OF_THE_HEAP)' $(COLD)
+	$(PROGRESS) $(GO) test -vet=off -count=1 -timeout 60m -tags allcold -skip '$(OF_THE_HEAP)' $(COLD)
 
 test-commands: ## run every command on every type, hot and cold, through a group; RUN=regexp selects commands
-	$(ROOMY) $(PROGRESS) $(GO) test -vet=off -timeout 60m ./server -run '^TestEveryCommandMeetsEveryState$$' -v -commands.all -commands.run '$(RUN)'
+	$(ROOMY) $(PROGRESS) $(GO) test -vet=off -count=1 -timeout 60m ./server -run '^TestEveryCommandMeetsEveryState$$' -v -commands.all -commands.run '$(RUN)'
 
 test-lab: ## run only the lab's scenarios, with real processes
 	GO=$(GO) $(PROGRESS) tests/lab.sh

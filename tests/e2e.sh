@@ -34,5 +34,5 @@ fi
   done
 )
 
-# The tests mostly wait, so two packages share a CPU. make lint runs go vet.
-"$go" test -tags e2e -json -vet=off -timeout 30m -p $((2 * $(nproc))) $packages "$@" | "$go" run ./tests/summary
+# The tests mostly wait, so two packages share a CPU. make lint runs go vet. To cache the results would take minutes.
+"$go" test -tags e2e -json -count=1 -vet=off -timeout 30m -p $((2 * $(nproc))) $packages "$@" | "$go" run ./tests/summary
