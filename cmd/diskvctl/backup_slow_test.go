@@ -35,6 +35,6 @@ func TestABackupWaitsForAMemberThatIsSlowToEncodeIt(t *testing.T) {
 		}
 		succeeds(t, backUp())
 		require.Contains(t, backUp("--timeout", "10s").stderr, "the backup was interrupted")
-		time.Sleep(time.Minute)
+		time.Sleep(time.Minute) // the slow read must end before the member stops
 	})
 }
