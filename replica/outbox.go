@@ -70,13 +70,15 @@ const (
 	arenaBytes = 8 << 10
 	// maxArena is the capacity from which the arena is not reused. It would keep a huge reply in memory until small ones had filled the rest.
 	maxArena = 4 << 20
+	// maxCopied is the length from which the arena is not reused either. The next large reply would copy it.
+	maxCopied = 64 << 10
 	// minRoom is the least [Allowance.Room] that is worth a try.
 	minRoom = 64
 )
 
 // reserve makes room for a small reply, so that the arena rarely copies earlier ones.
 func (a *arena) reserve() {
-	if cap(*a)-len(*a) < arenaBytes/16 || cap(*a) >= maxArena {
+	if cap(*a)-len(*a) < arenaBytes/16 || cap(*a) >= maxArena || len(*a) >= maxCopied {
 		*a = make([]byte, 0, arenaBytes)
 	}
 }

@@ -2,6 +2,7 @@ package conn
 
 import (
 	"math/bits"
+	"slices"
 	"sync"
 )
 
@@ -34,6 +35,13 @@ func (o *Output) Expect(n int) {
 	}
 	o.loan = loan{shared, class, o.buf}
 	o.buf = append(*shared, o.buf...)
+}
+
+// Grow prepares for a large reply, and for some more bytes if the buffer must grow for it. Small steps would leave four times as much garbage.
+func (o *Output) Grow(reply, more int) {
+	if reply >= FlushBytes && cap(o.buf)-len(o.buf) < reply {
+		o.buf = slices.Grow(o.buf, reply+more)
+	}
 }
 
 // endLoan returns the shared buffer, if there is one. Its replies must have left.

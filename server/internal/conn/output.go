@@ -1,7 +1,6 @@
 package conn
 
 import (
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -38,9 +37,7 @@ func (o *Output) Append(b []byte) { o.buf = append(o.buf, b...) }
 
 // AppendRESP2 adds a RESP3 reply in the form of RESP2.
 func (o *Output) AppendRESP2(resp3 []byte) {
-	if len(resp3) >= FlushBytes {
-		o.buf = slices.Grow(o.buf, len(resp3)) // small steps would leave four times as much garbage
-	}
+	o.Grow(len(resp3), 0)
 	o.buf = resp.AppendRESP2(o.buf, resp3)
 }
 

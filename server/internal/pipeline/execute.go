@@ -307,6 +307,7 @@ func (e *executor) outcomes() int {
 	reqs, now := e.batch.reqs, e.member.Node.Uptime()
 	e.out.Expect(e.batch.replyBytes)
 	e.publishDue(reqs) // before a slow client can delay them
+	laterBytes := e.batch.replyBytes
 	for i := 0; i < len(reqs); i++ {
 		if e.relayEnded() {
 			break // no later request may be forwarded or published
@@ -314,6 +315,8 @@ func (e *executor) outcomes() int {
 		req := &reqs[i]
 		e.batch.setWaiting(e.batch.window.waiting - len(req.reply))
 		e.replies.begin(req)
+		laterBytes -= len(req.reply)
+		e.replies.expect(len(req.reply), laterBytes)
 		halted := req.outcome == replica.Deferred && e.replies.halts(&req.Request)
 		if req.isMessage() && req.outcome != replica.Done && !halted {
 			e.publishDue(reqs[i:])

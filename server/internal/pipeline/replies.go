@@ -159,6 +159,11 @@ func (w *Replies) flush() bool {
 	return w.out.Flush()
 }
 
+// expect prepares for a reply, and for as many of the later bytes as will leave with it.
+func (w *Replies) expect(reply, later int) {
+	w.out.Grow(reply, max(min(later, maxReplies-w.out.Len()), 0))
+}
+
 // flushIfLarge sends the finished replies if they are large. More replies of the same batch
 // may follow, so nobody else may send yet.
 func (w *Replies) flushIfLarge() {
