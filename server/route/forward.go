@@ -1,7 +1,6 @@
 package route
 
 import (
-	"bytes"
 	"errors"
 	"slices"
 	"strings"
@@ -186,7 +185,7 @@ func (d *delivery) outwaited(v resp.Value) bool {
 
 // awaitsShard reports whether a reply is the refusal of a group whose shard has not arrived.
 func awaitsShard(v resp.Value) bool {
-	return v.Kind == resp.KindError && bytes.HasSuffix(v.Str, []byte(verdict.OnItsWay))
+	return v.Kind == resp.KindError && verdict.AwaitsShard(string(v.Str))
 }
 
 // next returns the final answers of at least the first command, or begins its long reply.

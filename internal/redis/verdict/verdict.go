@@ -120,6 +120,9 @@ func Reserved(text []byte) bool {
 // OnItsWay ends the [TryAgain] for a shard that has not arrived at its group.
 const OnItsWay = " is on its way to this group"
 
+// AwaitsShard reports whether the text of an error is that refusal.
+func AwaitsShard(text string) bool { return strings.HasSuffix(text, OnItsWay) }
+
 // MoveWait is the time for which a command waits for a moving shard, also if a member forwards it. [TryAgain] would also fail
 // the later writes of all callers that share its connection.
 const MoveWait = 8 * time.Second

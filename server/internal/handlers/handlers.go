@@ -20,6 +20,7 @@ import (
 	"diskv/server/internal/conn"
 	"diskv/server/internal/session"
 	"diskv/server/node"
+	"diskv/server/route"
 )
 
 // Replies takes the reply of a handler. Package pipeline describes the methods.
@@ -47,6 +48,7 @@ type Pipeline interface {
 	AskLeader(kv.Purpose, [][]byte) resp.Value
 	PassToLeader(*kv.Spec, [][]byte)
 	Exec()
+	AwaitShard(*kv.Prepared) route.Destination
 
 	BeginForwarded()
 	BlockNext(millis, ticket int64)

@@ -52,7 +52,7 @@ func subscribeTo(c *Client, kind pubsub.Kind, names [][]byte) {
 func subscribeShard(c *Client, args [][]byte) {
 	req := command.Request{Prepared: kv.Prepared{Keyed: true, Shard: shard.Of(args[1])}}
 	elsewhere := func(name []byte) bool { return shard.Of(name) != req.Shard }
-	switch d := c.member.Router.Await(&req.Prepared); {
+	switch d := c.pipeline.AwaitShard(&req.Prepared); {
 	case c.session.InExec:
 		c.fail("ERR SSUBSCRIBE isn't allowed for a DENY BLOCKING client")
 	case c.member.Router.View().Sharded() && slices.ContainsFunc(args[1:], elsewhere):

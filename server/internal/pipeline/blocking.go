@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"math"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -200,7 +199,7 @@ func (b *blockingCall) outwaitsMove(reply []byte, refusal string) bool {
 		refusal = command.ErrorText(reply)
 	}
 	hasTime := b.ends.IsZero() || time.Until(b.ends) > verdict.MoveWait
-	return hasTime && strings.HasSuffix(refusal, verdict.OnItsWay)
+	return hasTime && verdict.AwaitsShard(refusal)
 }
 
 // prepareLongWait sends the earlier replies, and lets the call end with its client or its member.

@@ -71,6 +71,11 @@ func (e *executor) awaitShard(p *kv.Prepared, repeated bool) route.Destination {
 	return e.member.Router.AwaitFor(p, verdict.MoveWait)
 }
 
+// AwaitShard returns the destination of a command outside the log, after the same wait as for any other.
+func (p *Pipeline) AwaitShard(req *kv.Prepared) route.Destination {
+	return p.executor.awaitShard(req, p.executor.outlastsMoves())
+}
+
 // noteStall ends a wait that has begun at some time.
 func (e *executor) noteStall(begun time.Time) {
 	e.stalled = e.stalled || time.Since(begun) >= lateAfter
@@ -357,7 +362,7 @@ func (e *executor) outcomes() int {
 			continue
 		default:
 			req.Stats.Reject()
-			e.replies.Fail(req.Redirect(e.member.Router.Await(&req.Prepared)))
+			e.replies.Fail(req.Redirect(e.awaitShard(&req.Prepared, true)))
 			e.replies.endForwarded()
 		}
 		if !req.recorded || req.undone() {

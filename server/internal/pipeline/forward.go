@@ -54,11 +54,11 @@ func (e *executor) forwardsTo(d route.Destination) bool {
 }
 
 // forward has other members execute requests in order, and answers them. overtaken means that a
-// later write of the pipeline has been executed. A halt for a moving shard stops forwarded reads too, because each could wait anew.
+// later write of the pipeline has been executed.
 func (e *executor) forward(reqs []request, overtaken bool) {
 	for len(reqs) > 0 && !e.relayEnded() {
 		n := 1
-		if req := &reqs[0]; e.replies.halts(&req.Request) || e.replies.halt.ofMove() {
+		if req := &reqs[0]; e.replies.haltsForwarded(&req.Request) {
 			e.out.LockWriter()
 			e.replies.begin(req)
 			req.Stats.Reject()

@@ -26,9 +26,6 @@ type halt struct {
 // invitesRetry reports whether the pipeline has had a refusal after which libraries repeat it.
 func (h *halt) invitesRetry() bool { return h.refusal != "" && !h.ofMessages }
 
-// ofMove reports whether the pipeline has waited in vain for a moving shard.
-func (h *halt) ofMove() bool { return strings.HasSuffix(h.refusal, verdict.OnItsWay) }
-
 // errMessageHeld invites no retry, because a library would repeat the writes too.
 const errMessageHeld = "ERR this command was not executed, because it may publish, and an earlier write of its pipeline has an unknown result: " +
 	"send it again when that write is certain"
@@ -83,6 +80,12 @@ func (w *Replies) halts(req *command.Request) bool {
 		return (req.Publishes() || req.MayPublish()) && time.Since(w.halt.since) <= maxBacklogHalt
 	}
 	return w.halt.refusal != "" && (req.Write || strings.HasPrefix(w.halt.refusal, verdict.ClusterDown))
+}
+
+// haltsForwarded is halts for a request that goes to another member. A halt for a moving shard stops such reads too, because each
+// could wait anew.
+func (w *Replies) haltsForwarded(req *command.Request) bool {
+	return w.halts(req) || verdict.AwaitsShard(w.halt.refusal)
 }
 
 // rejectHalted answers a request with the refusal of its pipeline. That of a plain message passes the batch. With an

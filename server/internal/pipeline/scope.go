@@ -36,7 +36,7 @@ func (e *executor) executeInAllGroups(req *command.Request) {
 	}
 	e.conn.DelayPolling()
 	e.settle()
-	if e.replies.halts(req) {
+	if e.replies.haltsForwarded(req) {
 		e.reject(req, e.replies.halt.refusal)
 		return
 	}

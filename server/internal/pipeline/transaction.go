@@ -11,6 +11,7 @@ import (
 	"diskv/kv"
 	"diskv/server/internal/command"
 	"diskv/server/internal/session"
+	"diskv/server/route"
 )
 
 var replyNullString = resp.AppendRESP2(nil, replyNull)
@@ -55,7 +56,7 @@ func (p *Pipeline) admit(cmd *command.Command) (refusal string) {
 	if refusal := p.executor.refuseSpanning(req); refusal != "" {
 		return refusal
 	}
-	d := p.member.Router.Await(&req.Prepared)
+	d := p.executor.locateQueued(req)
 	if !d.Here && !p.executor.forwardsTo(d) && !p.executor.queuesAtReplica(req, d) {
 		return req.Redirect(d)
 	}
@@ -71,6 +72,17 @@ func (p *Pipeline) admit(cmd *command.Command) (refusal string) {
 		return "" // the member that executes it judges the disks
 	}
 	return p.member.tooFull(req)
+}
+
+// locateQueued returns the destination of a command after MULTI. It waits for an arriving shard only if the answer would be
+// a redirect. A member that forwards waits at EXEC.
+func (e *executor) locateQueued(req *command.Request) route.Destination {
+	d := e.member.Router.View().Locate(&req.Prepared)
+	if !d.Arriving || e.forwardsTo(d) {
+		return d
+	}
+	e.finishBatch() // the commands before it need not wait
+	return e.awaitShard(&req.Prepared, e.outlastsMoves())
 }
 
 // lacksMemory reports whether this member knows that the store would refuse commands of
