@@ -30,6 +30,50 @@ func TestUndoNamesTheJobsThatRanWithoutTheirData(t *testing.T) {
 	})
 }
 
+func TestACopyNamesTheJobsWhoseIDsHadLeftTheQueue(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		s := newScene(t)
+		for id := 1; id <= 3; id++ {
+			s.send(fmt.Sprintf("HSET bull:q:%d name j data {} opts {} timestamp 1", id))
+		}
+		s.send("SET bull:q:id 3", "HSET bull:q:meta v 1", "HSET bull:q:1 finishedOn 2", "LPUSH bull:q:wait 2 3")
+		loop := s.mistake("DEL bull:q:1 bull:q:2 bull:q:3", "RPOP bull:q:wait", "DEL bull:q:id bull:q:meta bull:q:wait")
+		plan := s.undo(loop, "--kind", "deletion", "--into", "old:").stdout
+		require.Contains(t, plan, `cannot finish 1 job, such as "2", because the selection has the hash, but the id had left the queue`)
+	})
+}
+
+func TestUndoWarnsOfTheTasksThatCeleryHadReserved(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		s := newScene(t)
+		s.send("LPUSH celery b", "HSET unacked tag a", "ZADD unacked_index 1 tag", "HSET other:unacked f v")
+		flush := s.mistake("FLUSHALL")
+		const note = `"unacked": Celery's workers had reserved these tasks`
+		plan := s.undo(flush).stdout
+		require.Contains(t, plan, note)
+		require.NotContains(t, plan, `"other:unacked": Celery`)
+		require.NotContains(t, s.undo(flush, "--key", "celery").stdout, note)
+		require.NotContains(t, s.undo(flush, "--into", "old:").stdout, note, "no worker looks there")
+
+		s.send("HSET unacked later c", "ZADD unacked_index 2 later")
+		require.Contains(t, s.undo(flush, "--merge").stdout, note)
+	})
+}
+
+func TestAMergeSaysThatItsSelectionHasTheNewJobsToo(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		s := newScene(t)
+		s.send("LPUSH q a b")
+		both := s.mistake("DEL q", "LPUSH q c")
+		const note = "the undo removes what they have added"
+		require.Contains(t, s.undo(both, "--merge").stdout, note)
+		require.NotContains(t, s.undo(both, "--merge", "--kind", "deletion").stdout, note)
+	})
+}
+
 func TestAMergeOfTwoRemovalsEndsAsPlanned(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {

@@ -370,6 +370,20 @@ func (u *Undo) decideMerge(e *entry) (writes bool, _ error) {
 	return true, u.noteLaterLoss(e)
 }
 
+// noteUndoneAdditions tells of the collections from which a merge takes elements away. That happens if its selection has all
+// later writes, such as the pushes in an open range, because the key is then no conflict.
+func (u *Undo) noteUndoneAdditions() {
+	if !u.Merge {
+		return
+	}
+	for _, e := range u.pending {
+		if !e.merges && !e.overwrites && e.shrank && e.gained && e.now.Exists() {
+			u.tally.find(e.finding(Note, "the selection also has writes that have added to it, and the undo removes what they have added, despite --merge: "+
+				"to keep that, select only the loss, with --kind deletion or --slot"))
+		}
+	}
+}
+
 // noteOvertaking tells of a list whose lost elements were not the next ones for its consumers.
 func (u *Undo) noteOvertaking(e *entry) error {
 	if e.lostType != kv.TypeList || !e.now.Exists() {

@@ -12,7 +12,8 @@ import (
 
 // A loop deletes the keys that it has listed, while a producer of BullMQ adds jobs. Their ids vanish with the list of the
 // waiting jobs, but their hashes stay, so a copy of the queue has ids without data. Once the loop has deleted the counter,
-// new jobs also take the ids of old ones, and a copy has one hash for two jobs. The plan counts both kinds.
+// new jobs also take the ids of old ones, and a copy has one hash for two jobs. And a worker may take the id of a job whose hash
+// is gone, so a copy has data without an id. The plan counts all three kinds.
 
 // These end the names of the collections that have the ids of a queue's jobs. Each id is in only one of them.
 var (
@@ -26,11 +27,19 @@ func (u *Undo) incompleteCopies() (notes []Finding, _ error) {
 	note := func(format string, args ...any) {
 		notes = append(notes, Finding{Kind: Note, Text: fmt.Sprintf(format, args...)})
 	}
+	waiting, err := u.unfinishedHashes()
+	if err != nil {
+		return nil, err
+	}
 	for _, counter := range slices.SortedFunc(maps.Values(u.queues.byName), func(a, b *entry) int { return strings.Compare(a.String(), b.String()) }) {
 		if copied := p.copyInQueue(counter, "id"); copied == nil || copied.stays {
 			continue
 		}
-		bare, shared, err := p.incompleteJobs(counter)
+		unfinished, err := p.countIDs(counter, unfinishedStates)
+		if err != nil {
+			return nil, err
+		}
+		bare, shared, err := p.incompleteJobs(counter, unfinished)
 		if err != nil {
 			return nil, err
 		}
@@ -45,16 +54,47 @@ func (u *Undo) incompleteCopies() (notes []Finding, _ error) {
 				"diskvlog history --key %.100q shows the data of both, so add the other one again",
 				name, cli.Count(len(shared), "id"), nameJobs(shared), name+":ID")
 		}
+		unlisted := slices.DeleteFunc(waiting[counter], func(id string) bool { return unfinished[id] > 0 })
+		if len(unlisted) > 0 {
+			note("the copy of the queue %.100q cannot finish %s, such as %s, because the selection has the hash, but the id had left the queue: "+
+				"a worker has probably run those without their data, so add each job again whose %.100q has no field finishedOn when the copy is drained",
+				name, cli.Count(len(unlisted), "job"), nameJobs(unlisted), p.prefix+name+":ID")
+		}
 	}
 	return notes, nil
 }
 
-// incompleteJobs returns the ids of the unfinished jobs in the copy of a queue that have no hash, and those that two jobs have.
-func (p *plan) incompleteJobs(counter *entry) (bare, shared []string, _ error) {
-	unfinished, err := p.countIDs(counter, unfinishedStates)
-	if err != nil {
-		return nil, nil, err
+// unfinishedHashes returns the ids of the copied jobs that had not finished at their deletion, by the counter of their queue.
+func (u *Undo) unfinishedHashes() (map[*entry][]string, error) {
+	ids := map[*entry][]string{}
+	for e := range u.plan.each {
+		name := e.key[e.prefix:]
+		counter := queueOf(u.queues.byName, &entry{key: name, db: e.db})
+		if counter == nil {
+			continue
+		}
+		unfinished, err := e.wasUnfinishedJob()
+		if err != nil {
+			return nil, err
+		}
+		if unfinished {
+			ids[counter] = append(ids[counter], strings.TrimPrefix(name, counter.queue().name+":"))
+		}
 	}
+	return ids, nil
+}
+
+func (e *entry) wasUnfinishedJob() (bool, error) {
+	wasJob, err := isJob(e.before)
+	if err != nil || !wasJob {
+		return false, err
+	}
+	finishedOn, err := e.formerField("finishedOn")
+	return finishedOn == "", err
+}
+
+// incompleteJobs returns the ids of the unfinished jobs in the copy of a queue that have no hash, and those that two jobs have.
+func (p *plan) incompleteJobs(counter *entry, unfinished map[string]int) (bare, shared []string, _ error) {
 	finished, err := p.countIDs(counter, finishedStates)
 	if err != nil {
 		return nil, nil, err

@@ -199,6 +199,8 @@ func (u *Undo) Plan(ctx context.Context) (planned Report, err error) {
 	u.listOverwrites()
 	u.noteRevivedCopies()
 	u.noteReturned()
+	u.noteReservedTasks()
+	u.noteUndoneAdditions()
 	for _, f := range incomplete {
 		u.tally.find(f)
 	}
