@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/redis/script"
 	"diskv/server"
 	"diskv/tests/bubble"
 )
@@ -75,5 +76,29 @@ func TestCommandsOnAllKeysWaitOnceForAStalledMove(t *testing.T) {
 			require.Regexp(t, "^-TRYAGAIN", reply)
 		}
 		require.InDelta(t, 8, time.Since(began).Seconds(), 0.5)
+	})
+}
+
+func TestATransactionFindsTheScriptThatItsClientHasSentToAnotherGroup(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		c := startCluster(t, 2, func(o *server.Options) { o.Forward = true })
+		c.change("MOVE 0-8191 1")
+		c.change("MOVE 8192-16383 2")
+		c.settle()
+		const source = "return(redis.call('INCR',KEYS[1]))"
+		here, there, client := tagIn(100, 199), tagIn(9000, 9999), c.groups[0].dial(0)
+		call := "EVALSHA " + script.SHA([]byte(source)) + " 1 " + there
+		require.Equal(t, "1", client.do("EVAL "+source+" 1 "+here))
+		require.Regexp(t, "^-NOSCRIPT", client.do(call))
+
+		require.Equal(t, "OK", client.do("ACL SETUSER app on nopass ~* +@all -eval"))
+		limited := c.groups[0].dial(0)
+		require.Equal(t, "OK", limited.do("AUTH app x"))
+		require.Contains(t, limited.pipeline("MULTI", call, "EXEC")[2], "NOSCRIPT")
+
+		require.Equal(t, "[-1 0 1]", client.pipeline("MULTI", "DECR "+there, call, call, "EXEC")[4])
+		require.Equal(t, "OK", client.do("SCRIPT FLUSH"))
+		require.Contains(t, client.pipeline("MULTI", call, "EXEC")[2], "NOSCRIPT")
 	})
 }

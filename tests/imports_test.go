@@ -95,7 +95,7 @@ var arrows = map[string][]string{
 	},
 	"server/internal/pipeline": {
 		"server/internal/allkeys", "server/internal/barrier", "server/internal/command", "server/internal/conn", "server/internal/cursors",
-		"server/internal/duty", "server/internal/limits", "server/internal/pipeline/internal/forecast", "server/internal/pubsub",
+		"server/internal/duty", "server/internal/limits", "server/internal/pipeline/internal", "server/internal/pubsub",
 		"server/internal/readers", "server/internal/reserve", "server/internal/session", "server/internal/settings", "server/internal/stats",
 		"server/internal/tracer", "kv", "paxos", "replica", "server/config", "server/dispatch", "server/loop", "server/monitor",
 		"server/node", "server/route", "shard/master", "internal/state",

@@ -21,6 +21,7 @@ import (
 	"diskv/server/internal/cursors"
 	"diskv/server/internal/limits"
 	"diskv/server/internal/pipeline/internal/forecast"
+	"diskv/server/internal/pipeline/internal/sources"
 	"diskv/server/internal/pubsub"
 	"diskv/server/internal/readers"
 	"diskv/server/internal/reserve"
@@ -123,6 +124,7 @@ type Member struct {
 	places     riderPlaces
 	forecast   *forecast.Table
 	noteScript func(name []byte, neededLog bool) // of forecast; made once, because a method value allocates
+	sources    *sources.Cache
 	stalls     stalls
 	timeouts   timeouts
 	pause      atomicptr.To[pause] // nil: none
@@ -147,6 +149,7 @@ const (
 func NewMember(env Env, r *reserve.Reserve) *Member {
 	m := &Member{Env: env, forecast: forecast.New()}
 	m.noteScript = m.forecast.Note
+	m.sources = sources.New(int(min(env.Options.MaxMemoryBytes/sourceShare, maxSources)))
 	m.timeouts = timeouts{loop: env.Node, pending: make(map[time.Duration]*timeout)}
 	m.unsent = unsentReplies{limit: env.Pool.UnsentLimit, overflow: env.Pool.Overflow, batch: batchValues(env.Options)}
 	m.waiting = r.Open(func() int64 { return m.Dispatcher.Waiters.Bytes() }, min(leastAccount, env.Options.MaxMemoryBytes/8))

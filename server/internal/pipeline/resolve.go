@@ -71,6 +71,7 @@ func (r *resolver) resolve(cmd *command.Command, table *command.Table, args [][]
 	}
 	if req.Write {
 		r.out.Owe()
+		r.noteSource(cmd)
 	}
 	req.Caching = r.session.State.Tracking.Caching
 	counted := cmp.Or(cmd.Spec, cmd.Named)

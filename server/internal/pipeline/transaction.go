@@ -115,6 +115,7 @@ func (p *Pipeline) Exec() {
 		}
 	}
 	p.quitIfExpelled()
+	p.supplySources(&tx)
 	full := p.lacksMemory(&tx, tx.Queue...)
 	if p.isOneRequest(&tx) && !full {
 		p.executeArgs(tx.Args())
