@@ -101,6 +101,21 @@ func TestAnnouncementLastsUntilTheMerge(t *testing.T) {
 	})
 }
 
+func TestAnnouncementLastsWhileAMergeLacksItsEnd(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		s := newScene(t)
+		s.fill("order:", 400, "v")
+		s.send("LPUSH q a b")
+		flush := s.mistake("FLUSHALL")
+		s.send("LPUSH q c", "RPUSH q d")
+		require.Contains(t, s.undo(flush, "--merge", "--yes").stdout, "add --end")
+		require.Contains(t, s.do("INFO"), "mass_deletion0:")
+		succeeds(t, s.undo(flush, "--merge", "--end", "right", "--yes"))
+		require.NotContains(t, s.do("INFO"), "mass_deletion0:")
+	})
+}
+
 func TestCleanupWithAnIndexIsAnnounced(t *testing.T) {
 	t.Parallel()
 	for add, remove := range map[string]string{"'SADD', 'all'": "SREM", "'ZADD', 'all', 1": "ZREM"} {

@@ -271,6 +271,7 @@ func (u *Undo) decideConflict(e *entry, conflict *Write) (writes bool, _ error) 
 			u.noteUnplanned(e, conflict)
 			return u.decideMerge(e)
 		}
+		u.awaitsMerge = true
 	}
 	u.leave(e, conflict.asConflict()+"; "+advice)
 	return false, nil

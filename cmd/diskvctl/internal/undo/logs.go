@@ -345,7 +345,8 @@ func (l *logs) read(ctx context.Context, id shard.GroupID, visit func(*history.W
 		if r.Last().Slot > before {
 			advanced = time.Now()
 		} else if time.Since(advanced) > l.target.timeout {
-			return fmt.Errorf("%s has not reached the present within %v (--timeout): %s; see diskvctl status", l.source.Location, l.target.timeout, lacks(r))
+			return fmt.Errorf("%s has not reached the present within %v (--timeout): %s; "+
+				"if nothing writes to it any more, name a running member with --from diskv://HOST:PORT, and otherwise see diskvctl status", l.source.Location, l.target.timeout, lacks(r))
 		}
 		if err := pause(ctx); err != nil {
 			return err
