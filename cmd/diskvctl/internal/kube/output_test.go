@@ -66,3 +66,27 @@ func TestJobLeavesTheSumOfBothStreams(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, sumOf("a\nb\n"), string(sum))
 }
+
+func TestAJobRunsAgainIfItsLogIsLost(t *testing.T) {
+	for lost, succeeds := range map[int]bool{1: true, maxRuns: false} {
+		synctest.Test(t, func(t *testing.T) {
+			s, runs := newSite(t), 0
+			s.outcome = func(string) (string, int) {
+				runs++
+				if runs <= lost {
+					return "", 0
+				}
+				return `{"pending": "new"}`, 0
+			}
+			contents, err := s.tools.survey(t.Context(), []volume{{claim: "data-diskv-0"}})
+			require.Empty(t, s.keys("jobs/"))
+			if !succeeds {
+				require.ErrorContains(t, err, "lacks its result")
+				require.Equal(t, maxRuns, runs)
+				return
+			}
+			require.NoError(t, err)
+			require.Equal(t, "new", contents[0].Pending)
+		})
+	}
+}

@@ -81,7 +81,7 @@ func (t *Tools) Restore(ctx context.Context, r Restore) error {
 func (t *Tools) restoreAll(ctx context.Context, r Restore, volumes []volume, check bool) ([]restored, error) {
 	var all []task
 	for i, v := range volumes {
-		work := task{claim: v.claim, command: append([]string{
+		work := task{claim: v.claim, answers: true, command: append([]string{
 			"diskvctl", "restore", "--json", "--dir=" + dataDir, "--index=" + strconv.Itoa(i), "--members=" + strconv.Itoa(len(volumes)),
 			"--from=" + r.From, "--at=" + r.At, "--label=" + r.Label,
 		}, r.Flags...)}

@@ -18,7 +18,7 @@ type Content struct {
 }
 
 func surveyTask(v volume) task {
-	return task{claim: v.claim, node: v.node, small: true, command: jobCommand("survey", "--dir="+dataDir)}
+	return task{claim: v.claim, node: v.node, small: true, answers: true, command: jobCommand("survey", "--dir="+dataDir)}
 }
 
 // survey reads all volumes. It asks no member, because they may be stopped, and in a resized group an empty pod does not listen.

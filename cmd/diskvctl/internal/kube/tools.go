@@ -42,6 +42,7 @@ type task struct {
 	small   bool   // it reserves little memory, so it fits beside a member
 	port    int    // if not 0, the pod is ready when it listens there
 	summed  bool   // its output may exceed a file of the log
+	answers bool   // it ends its output with a result in JSON, and may run again
 	// patience replaces a longer [Tools.Wait] for its start, unless it is 0.
 	patience time.Duration
 }
@@ -94,13 +95,35 @@ func (t *Tools) runAll(ctx context.Context, all []task) (outputs []string, _ err
 	}
 	for _, j := range submitted {
 		var out bytes.Buffer
-		if err := t.finish(ctx, j, &out); err != nil {
+		if err := t.collect(ctx, j, &out); err != nil {
 			cause = err
 			return nil, explain(j, err, out.String())
 		}
 		outputs = append(outputs, out.String())
 	}
 	return outputs, nil
+}
+
+// maxRuns bounds the jobs for one task.
+const maxRuns = 3
+
+// collect is finish for the whole output. A container runtime may lose the log of a job that ends at once, so a job that has
+// succeeded without its result is replaced by another.
+func (t *Tools) collect(ctx context.Context, j *job, out *bytes.Buffer) error {
+	for runs := 1; ; runs++ {
+		err := t.finish(ctx, j, out)
+		hasResult := strings.Contains("\n"+out.String(), resultStart)
+		if err != nil || hasResult || !j.answers || runs == maxRuns {
+			return err
+		}
+		next, err := t.submit(ctx, j.task)
+		if err != nil {
+			return err
+		}
+		t.discard(ctx, j)
+		*j = *next
+		out.Reset()
+	}
 }
 
 // explain returns the error of a job with its output.
@@ -115,9 +138,12 @@ func explain(j *job, err error, output string) error {
 	return errors.New(why)
 }
 
+// resultStart begins the JSON in the output of a job.
+const resultStart = "\n{"
+
 // decodeOutput reads the JSON in the output of a job. It prints the lines before that, which are warnings.
 func (t *Tools) decodeOutput(output string, v any) error {
-	warnings, rest, _ := strings.Cut("\n"+output, "\n{")
+	warnings, rest, _ := strings.Cut("\n"+output, resultStart)
 	if warnings != "" {
 		t.Printf("%s\n", strings.TrimSpace(warnings))
 	}

@@ -74,7 +74,7 @@ func (t *Tools) look(ctx context.Context, members int, doubted []int, r Replacem
 
 func (t *Tools) readSurvey(ctx context.Context, j *job) (r reading) {
 	var out bytes.Buffer
-	if err := t.finish(ctx, j, &out); err != nil {
+	if err := t.collect(ctx, j, &out); err != nil {
 		left, _ := t.API.listPods(ctx, j.selector())
 		r.err = explain(j, err, out.String())
 		r.untried = len(left) == 0 || !left[0].blamesVolume()
