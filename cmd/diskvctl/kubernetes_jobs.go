@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -163,7 +164,8 @@ func (j *chartJobs) surveyCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return cli.PrintJSON(j.Out, content)
+			// Indented, it has thousands of lines, and a busy container runtime drops those that it has not logged soon after the exit.
+			return json.NewEncoder(j.Out).Encode(content)
 		},
 	}
 	cmd.Flags().StringVar(&h.Dir, "dir", "", "data `directory`")

@@ -68,13 +68,13 @@ func TestJobLeavesTheSumOfBothStreams(t *testing.T) {
 }
 
 func TestAJobRunsAgainIfItsLogIsLost(t *testing.T) {
-	for lost, succeeds := range map[int]bool{1: true, maxRuns: false} {
+	for lost, succeeds := range map[int]bool{2: true, maxRuns: false} {
 		synctest.Test(t, func(t *testing.T) {
 			s, runs := newSite(t), 0
 			s.outcome = func(string) (string, int) {
 				runs++
 				if runs <= lost {
-					return "", 0
+					return []string{"", `{"pending": "n`}[runs%2], 0
 				}
 				return `{"pending": "new"}`, 0
 			}

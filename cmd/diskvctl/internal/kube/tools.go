@@ -107,14 +107,16 @@ func (t *Tools) runAll(ctx context.Context, all []task) (outputs []string, _ err
 // maxRuns bounds the jobs for one task.
 const maxRuns = 3
 
-// collect is finish for the whole output. A container runtime may lose the log of a job that ends at once, so a job that has
-// succeeded without its result is replaced by another.
+// collect is finish for the whole output. A container runtime may lose the end of a log if the job exits right after
+// writing it. So a job that has succeeded without a whole result is replaced by another.
 func (t *Tools) collect(ctx context.Context, j *job, out *bytes.Buffer) error {
 	for runs := 1; ; runs++ {
 		err := t.finish(ctx, j, out)
-		hasResult := strings.Contains("\n"+out.String(), resultStart)
-		if err != nil || hasResult || !j.answers || runs == maxRuns {
+		if err != nil || !j.answers || runs == maxRuns {
 			return err
+		}
+		if _, err := readResult(out.String(), new(json.RawMessage)); err == nil {
+			return nil
 		}
 		next, err := t.submit(ctx, j.task)
 		if err != nil {
@@ -138,16 +140,19 @@ func explain(j *job, err error, output string) error {
 	return errors.New(why)
 }
 
-// resultStart begins the JSON in the output of a job.
-const resultStart = "\n{"
+// readResult reads the JSON in the output of a job, and returns the lines before it.
+func readResult(output string, v any) (warnings string, _ error) {
+	warnings, rest, _ := strings.Cut("\n"+output, "\n{")
+	return strings.TrimSpace(warnings), json.NewDecoder(strings.NewReader("{" + rest)).Decode(v)
+}
 
-// decodeOutput reads the JSON in the output of a job. It prints the lines before that, which are warnings.
+// decodeOutput is readResult, but prints the warnings.
 func (t *Tools) decodeOutput(output string, v any) error {
-	warnings, rest, _ := strings.Cut("\n"+output, resultStart)
+	warnings, err := readResult(output, v)
 	if warnings != "" {
-		t.Printf("%s\n", strings.TrimSpace(warnings))
+		t.Printf("%s\n", warnings)
 	}
-	if err := json.NewDecoder(strings.NewReader("{" + rest)).Decode(v); err != nil {
+	if err != nil {
 		return fmt.Errorf("the log of a job lacks its result (%w): run the command again", err)
 	}
 	return nil
