@@ -117,6 +117,21 @@ func TestSlowReadersCostNoPoppedElement(t *testing.T) {
 	})
 }
 
+// The workers hold more than each reader, and together more than half of the limit. So only their debts protect them.
+func TestReadersGiveWayBeforeWorkersWithLargerReplies(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g, c := startSmall(t)
+		c.args("RPUSH", "huge", strings.Repeat("v", 1<<20))
+		workers := g.sendWithoutReading(5, "LMOVE huge huge LEFT RIGHT\r\n")
+		time.Sleep(100 * time.Millisecond)
+		g.sendWithoutReading(30, strings.Repeat("GET large\r\n", 8))
+		g.awaitLog(0, "clients that do not read their replies were disconnected")
+		time.Sleep(20 * time.Second)
+		receiveAll(t, workers, 1)
+	})
+}
+
 func TestLargePopsWaitForMemory(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {

@@ -44,7 +44,7 @@ var ofRiders = []mutation{
 		"server", "TestLargePopsWaitForMemory"},
 	{"a client loses the replies of its pops because others do not read", "server/internal/pipeline/resolve.go",
 		"r.out.Owe()", "if !MUTANT { r.out.Owe() }",
-		"server", "TestSlowReadersCostNoPoppedElement"},
+		"server", "TestReadersGiveWayBeforeWorkersWithLargerReplies"},
 	{"the reads of clients with a debt take all memory", "server/internal/conn/owed.go",
 		"|| !o.Owes()", "|| !o.Owes() || MUTANT",
 		"server", "TestWorkersThatNeverReadLeaveMemoryToOthers"},
