@@ -71,6 +71,11 @@ var steps = []step{
 		find: inFiles(scenarios, "TestMemoryLimitIsTrue", `^\tt\.Run\("(.+?)"`, "memory_test.go"), chunk: 1,
 		command: goTest + ` -tags e2e {dir} -scenarios.memory=384 -scenarios.cgroup="$CGROUP" -run {run}`,
 	}.run},
+	// The smallest member that holds its limit, full and under deep pipelines.
+	{name: "busy", weight: 15, least: 10, unit: "tests", run: suite{
+		find: named(scenarios, "TestBusyClientsOfAFullMember"), chunk: 1,
+		command: goTest + ` -tags e2e {dir} -scenarios.memory=128 -scenarios.cgroup="$CGROUP" -run {run}`,
+	}.run},
 	// Commands and bulk paths with ten times the memory limit in data, likewise. A case needs up to 6 GB of disk.
 	{name: "values", weight: 150, least: 60, unit: "cases", run: suite{
 		find: inFiles(scenarios, "TestValuesOnDisk", `^\tt\.Run\("(.+?)"`, "values_test.go"), chunk: 1,

@@ -33,6 +33,7 @@ const (
 	fullPercent    = 2        // replaces minPercent in a full heap
 	unseenBytes    = 32 << 20 // of the process, which the runtime does not count: mostly the program
 	unseenShare    = 5        // the divisor of a low limit that replaces unseenBytes
+	overshoot      = 6 << 20  // by which the runtime passes its limit, if large values arrive during a collection
 	smallestHeap   = 4 << 20  // the runtime applies the percentage to at least so many bytes
 )
 
@@ -57,11 +58,19 @@ func Configure(limit int64) {
 // Limit sets only the memory limit, unless GOMEMLIMIT does. Without one, a tool that holds a state needs twice its size.
 func Limit(limit int64) {
 	if os.Getenv("GOMEMLIMIT") == "" {
-		debug.SetMemoryLimit(softLimit(limit))
+		debug.SetMemoryLimit(runtimeLimit(limit))
 	}
 }
 
-// softLimit returns the limit for the runtime.
+// runtimeLimit returns the limit with which the runtime stays within [softLimit]. Tiny limits have no memory to spare for that.
+func runtimeLimit(limit int64) int64 {
+	if limit < sizing.LeastHeld {
+		return softLimit(limit)
+	}
+	return softLimit(limit) - overshoot
+}
+
+// softLimit returns the memory that the runtime may take.
 func softLimit(limit int64) int64 {
 	if limit < sizing.LeastHeld {
 		return limit - limit/unseenShare

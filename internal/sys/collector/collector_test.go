@@ -51,7 +51,7 @@ func TestConfigure(t *testing.T) {
 	t.Setenv("GOGC", "")
 	t.Setenv("GOMEMLIMIT", "")
 	Configure(math.MaxInt64 - 1)
-	require.Equal(t, uint64(math.MaxInt64-1-unseenBytes), setting(limit))
+	require.Equal(t, uint64(math.MaxInt64-1-unseenBytes-overshoot), setting(limit))
 	g := NewGauge()
 	before := g.Usage().Collections
 	g.Collect()
@@ -77,7 +77,8 @@ func TestConfigure(t *testing.T) {
 }
 
 func TestLowLimitLeavesMemoryForTheProgram(t *testing.T) {
-	const programBytes = 25 << 20
-	require.LessOrEqual(t, softLimit(128<<20)+programBytes, int64(128<<20))
+	const programBytes = 33 << 20 // if all of it is resident
+	require.Less(t, runtimeLimit(128<<20)+programBytes, int64(128<<20))
+	require.Equal(t, softLimit(64<<20), runtimeLimit(64<<20))
 	require.EqualValues(t, 224<<20, softLimit(256<<20))
 }

@@ -26,10 +26,25 @@ func (c *Conn) GrowBatch(bytes int) bool {
 	return true
 }
 
-// EndBatch gives the share of a batch back.
+// TakeRoom reports whether the present batch may have some bytes that are prepared for its replies. They only save garbage, so they
+// leave half of the memory for batches to the requests.
+func (c *Conn) TakeRoom(bytes int) bool {
+	lacking := int64(bytes-smallBatch) - c.roomShare
+	if lacking <= 0 {
+		return true
+	}
+	if c.pool.batches.Add(lacking) > c.pool.UnsentLimit()/4 {
+		c.pool.batches.Add(-lacking)
+		return false
+	}
+	c.roomShare += lacking
+	return true
+}
+
+// EndBatch gives the shares of a batch back.
 func (c *Conn) EndBatch() {
-	if c.batchShare > 0 {
-		c.pool.batches.Add(-c.batchShare)
-		c.batchShare = 0
+	if shares := c.batchShare + c.roomShare; shares > 0 {
+		c.pool.batches.Add(-shares)
+		c.batchShare, c.roomShare = 0, 0
 	}
 }

@@ -76,6 +76,7 @@ type Conn struct {
 	raw     host.Socket
 
 	batchShare int64 // of Pool.batches
+	roomShare  int64 // the same for the room of its replies
 
 	polling        *polling
 	pollableRounds int  // rounds since the last one that a poller could not have served

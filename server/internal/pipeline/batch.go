@@ -198,8 +198,12 @@ func (b *batch) takeSpare() {
 	if ok && cap(spare.reqs) > keptBatch {
 		ok = b.conn.GrowBatch(cap(spare.reqs) * requestBytes)
 	}
-	if ok {
-		b.batchMemory = *spare
+	if !ok {
+		return
+	}
+	b.batchMemory = *spare
+	if !b.conn.TakeRoom(cap(b.replies)) {
+		b.replies = nil
 	}
 }
 
@@ -258,7 +262,9 @@ func (b *batch) reset() {
 	// The next batch probably needs as much room as this one.
 	most := max(b.mostBytes, b.replyBytes)
 	if need := most + most/8 + 128; b.kind <= writes && need > cap(b.replies) && need <= maxRoom {
-		b.replies = make([]byte, 0, min(max(need, 2*cap(b.replies)), maxRoom))
+		if room := min(max(need, 2*cap(b.replies)), maxRoom); b.conn.TakeRoom(room) {
+			b.replies = make([]byte, 0, room)
+		}
 	}
 	b.reqs = b.reqs[:0]
 	b.commands = b.commands[:0]

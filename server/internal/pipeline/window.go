@@ -21,6 +21,9 @@ const (
 	leastBound = conn.FlushBytes
 	// spareShare is the divisor of the spare memory that a client gets beyond its known need.
 	spareShare = 8
+	// partShare is the divisor of the pool for the largest part. On their way through the slot's buffer and the client's, replies take
+	// four times their size for a moment. A small member that is full has no more than the pool for that.
+	partShare = 8
 )
 
 // replyWindow sizes the parts of one client's batches of writes, from the replies of the previous part.
@@ -48,7 +51,7 @@ func (w *replyWindow) limit(requests int) int {
 // clients. While most of the pool is free, it is generous, so that a new pipeline needs only one slot.
 func (w *replyWindow) bound(free, pool int64) int64 {
 	wanted := max(2*int64(w.bytes), (free-pool/2)/spareShare)
-	return max(min(wanted, free/2, maxReplies), leastBound)
+	return max(min(wanted, free/2, pool/partShare, maxReplies), leastBound)
 }
 
 // takenByWrites returns the memory of the clients with a debt, and that for the replies of writes under way.

@@ -17,8 +17,8 @@ type fit struct {
 const (
 	// keptShare is the divisor of --max-memory for the part of the heap that the data must leave free.
 	keptShare = 8
-	// For a room below half of --max-memory, a smaller part is enough. Neither is below leastKept bytes.
-	tightKeptShare, leastKept = 16, 18 << 20
+	// For a room below half of --max-memory, a smaller part is enough. Neither is below leastKept bytes, which busy clients and their garbage need.
+	tightKeptShare, leastKept = 16, 32 << 20
 	// stepShare is the divisor of --max-memory for the least change of the room.
 	stepShare = 64
 	// otherBytes is the part of the live heap that does not grow with the data.

@@ -210,12 +210,22 @@ func (r *Reserve) limitAccounts() (counted int64) {
 		counted += a.used()
 	}
 	reserve := sizing.Reserve(r.limit, r.facts.Data)
-	left := reserve/2 - counted
+	left := r.shared(reserve)/2 - counted
 	for _, a := range r.accounts {
 		a.limit.Store(max(min(left+a.used(), r.limit/accountShare), a.least))
 		a.most.Store(reserve - counted + a.used())
 	}
 	return counted
+}
+
+// shared returns the part of the reserve that clients may fill. In a small member, the program, the runtime and the end of the log take
+// more than [sizing.Reserve] assumes. That cannot follow, because logged commands depend on it.
+func (r *Reserve) shared(reserve int64) int64 {
+	const leastBase = 68 << 20
+	if r.limit < sizing.LeastHeld {
+		return reserve
+	}
+	return min(reserve, max(r.limit-r.facts.Data-leastBase, 0))
 }
 
 // watchHeap returns the holds that must end.

@@ -67,6 +67,15 @@ func TestAccountsShareWhatTheDataLeaves(t *testing.T) {
 	require.EqualValues(t, 10*mib, b.Limit(), "nobody starves")
 }
 
+func TestAccountsOfASmallMemberLeaveMemoryForTheProgram(t *testing.T) {
+	r := New(sizing.LeastHeld, nil)
+	a := r.Open(func() int64 { return 0 }, mib)
+	for data, want := range map[int64]int64{0: 16, 48: 6, 64: 1} {
+		r.Update(0, Facts{Data: data * mib})
+		require.Equal(t, want*mib, a.Limit(), data)
+	}
+}
+
 func TestASnapshotSlowsTheWrites(t *testing.T) {
 	m := newMember(700)
 	m.Saving = true

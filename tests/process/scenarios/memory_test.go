@@ -23,7 +23,7 @@ import (
 )
 
 var (
-	memoryMiB = flag.Int("scenarios.memory", 0, "run TestMemoryLimitIsTrue and TestValuesOnDisk with this --max-memory, in MiB")
+	memoryMiB = flag.Int("scenarios.memory", 0, "run the tests of the memory limit and of values on disk with this --max-memory, in MiB")
 	cgroup    = flag.String("scenarios.cgroup", "", "a cgroup below which these tests give each member one of this size")
 )
 

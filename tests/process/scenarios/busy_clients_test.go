@@ -1,0 +1,77 @@
+//go:build e2e
+
+package scenarios
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"diskv/tests/process"
+)
+
+// A member that one list has filled stays within --max-memory while many clients send deep pipelines with large replies.
+func TestBusyClientsOfAFullMember(t *testing.T) {
+	if *memoryMiB == 0 {
+		t.Skip("needs -scenarios.memory")
+	}
+	const move = "LMOVE list list LEFT RIGHT"
+	for _, load := range []struct {
+		command                      string
+		elementBytes, clients, depth int
+	}{{move, 2000, 50, 200}, {move, 20_000, 10, 200}, {move, 500_000, 10, 10}, {"LRANGE list 0 20", 50_000, 20, 10}} {
+		t.Run(fmt.Sprint(load.elementBytes), func(t *testing.T) {
+			m := startLimited(t, process.Options{Size: 1}).Groups[0].Members[0]
+			fillList(t, dial(t, m), load.elementBytes)
+			var clients sync.WaitGroup
+			for range load.clients {
+				c := dial(t, m)
+				clients.Go(func() {
+					for range 5 {
+						assert.NoError(t, repeat(c, load.command, load.depth))
+					}
+				})
+			}
+			clients.Wait()
+		})
+	}
+}
+
+// fillList pushes elements that do not compress, until the member refuses.
+func fillList(t *testing.T, c *process.Conn, elementBytes int) {
+	t.Helper()
+	random, element := rand.NewChaCha8([32]byte{}), make([]byte, elementBytes)
+	for {
+		command := []string{"RPUSH", "list"}
+		for range max(50_000/elementBytes, 1) {
+			_, _ = random.Read(element)
+			command = append(command, string(element))
+		}
+		if _, err := c.Do(command...); err != nil {
+			require.ErrorContains(t, err, "OOM")
+			return
+		}
+	}
+}
+
+// repeat sends a command so many times at once, and returns the first error.
+func repeat(c *process.Conn, command string, times int) error {
+	if err := c.SendRaw(strings.Repeat(command+"\r\n", times), times); err != nil {
+		return err
+	}
+	for range times {
+		v, err := c.Receive()
+		if err != nil {
+			return err
+		}
+		if err := v.Err(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
