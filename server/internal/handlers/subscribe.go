@@ -52,18 +52,21 @@ func subscribeTo(c *Client, kind pubsub.Kind, names [][]byte) {
 func subscribeShard(c *Client, args [][]byte) {
 	req := command.Request{Prepared: kv.Prepared{Keyed: true, Shard: shard.Of(args[1])}}
 	elsewhere := func(name []byte) bool { return shard.Of(name) != req.Shard }
-	switch d := c.pipeline.AwaitShard(&req.Prepared); {
-	case c.session.InExec:
+	if c.session.InExec {
 		c.fail("ERR SSUBSCRIBE isn't allowed for a DENY BLOCKING client")
-	case c.member.Router.View().Sharded() && slices.ContainsFunc(args[1:], elsewhere):
+		return
+	}
+	if c.member.Router.View().Sharded() && slices.ContainsFunc(args[1:], elsewhere) {
 		c.fail(command.ErrCrossSlot)
-	case !c.member.Router.View().Serves(req.Shard):
+		return
+	}
+	if d := c.pipeline.AwaitShard(&req.Prepared); !c.member.Router.View().Serves(req.Shard) {
 		c.fail(req.Redirect(d))
-	default:
-		subscribeTo(c, pubsub.ShardChannels, args[1:])
-		if !c.member.Router.View().Serves(req.Shard) {
-			c.member.unsubscribeMigrated()
-		}
+		return
+	}
+	subscribeTo(c, pubsub.ShardChannels, args[1:])
+	if !c.member.Router.View().Serves(req.Shard) {
+		c.member.unsubscribeMigrated()
 	}
 }
 
