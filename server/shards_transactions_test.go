@@ -102,3 +102,34 @@ func TestATransactionFindsTheScriptThatItsClientHasSentToAnotherGroup(t *testing
 		require.Contains(t, client.pipeline("MULTI", call, "EXEC")[2], "NOSCRIPT")
 	})
 }
+
+func TestTransactionsFollowTheUsesAndFlushesOfAScript(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		c := startCluster(t, 2, func(o *server.Options) { o.Forward = true })
+		c.change("MOVE 0-8191 1")
+		c.change("MOVE 8192-16383 2")
+		c.settle()
+		const source = "return(1)"
+		here, there := tagIn(100, 199), tagIn(9000, 9999)
+		client, operator := c.groups[0].dial(0), c.groups[1].dial(0)
+		call := "EVALSHA " + script.SHA([]byte(source)) + " 1 "
+		inTransaction := func() string { return client.pipeline("MULTI", call+there, "EXEC")[2] }
+
+		for _, flush := range [][]string{{"SCRIPT FLUSH"}, {"MULTI", "SCRIPT FLUSH", "EXEC"}} {
+			require.Equal(t, "1", client.do("EVAL "+source+" 1 "+here))
+			time.Sleep(time.Second)
+			require.Contains(t, operator.pipeline(flush...)[len(flush)-1], "OK")
+			require.Contains(t, inTransaction(), "NOSCRIPT", flush)
+		}
+
+		require.Equal(t, "1", client.do("EVAL "+source+" 1 "+here))
+		client.pipeline("MULTI", "SCRIPT FLUSH", "DISCARD")
+		var others []string
+		for i := range 600 {
+			others = append(others, fmt.Sprintf("EVAL return(%d+1) 1 %s", i, here), call+here)
+		}
+		client.pipeline(others...)
+		require.Equal(t, "[1]", inTransaction(), "its calls have kept it")
+	})
+}

@@ -30,6 +30,7 @@ type Pipelines interface {
 	PauseLeft(now time.Duration) (left time.Duration, all bool)
 	Blocked() int64
 	CountReplicas(*replica.Replica)
+	ForgetScripts(age time.Duration)
 }
 
 // Member names the parts of a member that handlers use. It knows all clients, and so is the [admin.Host].

@@ -3,6 +3,7 @@ package handlers
 import (
 	"slices"
 	"strconv"
+	"time"
 
 	"diskv/internal/redis/acl"
 	"diskv/internal/redis/resp"
@@ -22,6 +23,9 @@ var memberHandlers = container(&kv.Spec{Name: "diskv.member", Arity: -2, Flags: 
 	subcommand{name: "for", arity: -5, since: "0.2.0",
 		syntax: "user #birth command [arg...]", summary: "Applies CLIENT or MONITOR to this member's clients.", run: membersOnly(runFor), usage: []string{
 			"FOR <user> <birth> <command> [<arg> ...]", "    Run CLIENT or MONITOR here, for a client of another member."}},
+	subcommand{name: "forget", arity: 3, since: "0.6.0",
+		syntax: "#microseconds", summary: "Follows a SCRIPT FLUSH at another member.", run: membersOnly(memberForget), usage: []string{
+			"FORGET <microseconds>", "    Forget the scripts that clients sent with EVAL before a SCRIPT FLUSH of that age."}},
 	subcommand{name: "health", arity: 2, since: "0.2.0", summary: "Tells which members have failed.", run: membersOnly(memberHealth), usage: []string{
 		"HEALTH", "    Return the group, and at a leader the health of each member."}},
 	subcommand{name: "members", arity: -3, since: "0.2.0",
@@ -40,6 +44,16 @@ func membersOnly(run func(*Client, [][]byte)) func(*Client, [][]byte) {
 		c.session.ShowAsMember()
 		run(c, args)
 	}
+}
+
+func memberForget(c *Client, args [][]byte) {
+	age, err := strconv.ParseUint(string(args[2]), 10, 48)
+	if err != nil {
+		c.fail("ERR DISKV.MEMBER FORGET needs a number of microseconds")
+		return
+	}
+	c.member.Pipelines.ForgetScripts(time.Duration(age) * time.Microsecond)
+	c.ok()
 }
 
 func memberHealth(c *Client, _ [][]byte) { c.replies.Raw(c.member.Router.AppendVerdict(nil)) }

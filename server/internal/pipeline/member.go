@@ -150,6 +150,7 @@ func NewMember(env Env, r *reserve.Reserve) *Member {
 	m := &Member{Env: env, forecast: forecast.New()}
 	m.noteScript = m.forecast.Note
 	m.sources = sources.New(int(min(env.Options.MaxMemoryBytes/sourceShare, maxSources)))
+	r.Open(m.sources.Bytes, 0) // their limit is fixed, but the other accounts must leave them that memory
 	m.timeouts = timeouts{loop: env.Node, pending: make(map[time.Duration]*timeout)}
 	m.unsent = unsentReplies{limit: env.Pool.UnsentLimit, overflow: env.Pool.Overflow, batch: batchValues(env.Options)}
 	m.waiting = r.Open(func() int64 { return m.Dispatcher.Waiters.Bytes() }, min(leastAccount, env.Options.MaxMemoryBytes/8))

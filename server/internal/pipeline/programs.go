@@ -1,6 +1,10 @@
 package pipeline
 
-import "diskv/server/internal/command"
+import (
+	"time"
+
+	"diskv/server/internal/command"
+)
 
 // waitsForPrograms reports whether a request must wait for the programs of other groups, or
 // they for it. Pollers call it, so it must not block.
@@ -30,13 +34,17 @@ func (e *executor) executeWithPrograms(req *command.Request) {
 		e.replies.endForwarded()
 		return
 	}
-	start := e.out.Len()
+	start, begun := e.out.Len(), time.Now()
 	e.execute(req, sharedPrograms)
 	// A command without keys comes from a member of this group, which spreads it itself.
 	if _, changes := req.Programs(); changes && (!e.session.Forwarded || req.Keyed) {
 		e.finishBatch()
-		if !command.IsError(e.out.Since(start)) {
-			router.SpreadPrograms()
+		if command.IsError(e.out.Since(start)) {
+			return
+		}
+		router.SpreadPrograms()
+		if flushesScripts(req.Command.Args) {
+			e.spreadFlush(begun)
 		}
 	}
 }

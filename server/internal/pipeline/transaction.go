@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"slices"
+	"time"
 	"strings"
 
 	"diskv/internal/redis/acl"
@@ -138,7 +139,7 @@ func (p *Pipeline) Exec() {
 // isOneRequest reports whether EXEC only adds a request to the batch, because nothing here depends on its reply.
 func (p *Pipeline) isOneRequest(tx *session.Transaction) bool {
 	plain := tx.Open && !tx.Failed && tx.Count > 0 && len(tx.Watched) == 0
-	return plain && onlyForStore(tx) && !p.member.Monitors.Any()
+	return plain && onlyForStore(tx) && !p.member.Monitors.Any() && !queuesFlush(tx)
 }
 
 // executeAndAssemble has the store execute its commands of a transaction, and then runs the others.
@@ -148,7 +149,7 @@ func (p *Pipeline) executeAndAssemble(tx *session.Transaction) {
 	if early {
 		p.log.traceQueue(tx)
 	}
-	whole := onlyForStore(tx)
+	whole, begun := onlyForStore(tx), time.Now()
 	var executed bool
 	var v resp.Value
 	if whole {
@@ -156,6 +157,9 @@ func (p *Pipeline) executeAndAssemble(tx *session.Transaction) {
 	} else {
 		v = p.Ask(tx.Args())
 		executed = v.Kind == resp.KindArray && len(v.Elems) == tx.Count
+	}
+	if executed && queuesFlush(tx) {
+		p.spreadFlush(begun)
 	}
 	if !executed {
 		p.session.Answered.Add(-int64(tx.Count))

@@ -8,6 +8,7 @@ package sources
 import (
 	"container/list"
 	"sync"
+	"time"
 
 	"diskv/internal/redis/script"
 )
@@ -21,39 +22,32 @@ type Cache struct {
 
 	mu     sync.Mutex
 	bySHA  map[string]*list.Element
-	recent list.List // of entry, the most recent one first
+	recent list.List // of *entry, the most recent one first
 	bytes  int
 }
 
 type entry struct {
 	sha    string
 	source []byte
+	sent   time.Time // with the last EVAL
 }
 
 // New returns a cache for some bytes of source.
 func New(limit int) *Cache { return &Cache{limit: limit, bySHA: map[string]*list.Element{}} }
 
-// largestShare is the divisor of the limit that gives the largest script, so that one cannot push out all others.
-const largestShare = 4
-
-// Add keeps a copy of a script, unless that is too large.
+// Add keeps a copy of a script that a client sends now. The oldest ones make room, but the newest stays whatever its size.
 func (c *Cache) Add(source []byte) {
-	if len(source) > c.limit/largestShare {
-		return
-	}
 	sha := script.SHA(source)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if known := c.bySHA[sha]; known != nil {
-		c.recent.MoveToFront(known)
+	if known := c.use(sha); known != nil {
+		known.sent = time.Now()
 		return
 	}
-	c.bySHA[sha] = c.recent.PushFront(entry{sha, append([]byte{}, source...)})
+	c.bySHA[sha] = c.recent.PushFront(&entry{sha, append([]byte{}, source...), time.Now()})
 	c.bytes += len(source)
-	for c.bytes > c.limit || c.recent.Len() > maxScripts {
-		oldest, _ := c.recent.Remove(c.recent.Back()).(entry)
-		delete(c.bySHA, oldest.sha)
-		c.bytes -= len(oldest.source)
+	for c.bytes > c.limit && c.recent.Len() > 1 || c.recent.Len() > maxScripts {
+		c.remove(c.recent.Back())
 	}
 }
 
@@ -61,20 +55,48 @@ func (c *Cache) Add(source []byte) {
 func (c *Cache) Use(sha string) []byte {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	known := c.bySHA[sha]
-	if known == nil {
-		return nil
+	if known := c.use(sha); known != nil {
+		return known.source
 	}
-	c.recent.MoveToFront(known)
-	e, _ := known.Value.(entry)
-	return e.source
+	return nil
 }
 
-// Clear forgets all scripts.
-func (c *Cache) Clear() {
+// Forget follows a SCRIPT FLUSH that began some time ago. It keeps the scripts that were sent since, because libraries
+// send theirs again as soon as the first group has lost them.
+func (c *Cache) Forget(age time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	clear(c.bySHA)
-	c.recent.Init()
-	c.bytes = 0
+	for _, element := range c.bySHA {
+		if time.Since(entryOf(element).sent) >= age {
+			c.remove(element)
+		}
+	}
+}
+
+// Bytes returns the size of the scripts.
+func (c *Cache) Bytes() int64 {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return int64(c.bytes)
+}
+
+func (c *Cache) use(sha string) *entry {
+	element := c.bySHA[sha]
+	if element == nil {
+		return nil
+	}
+	c.recent.MoveToFront(element)
+	return entryOf(element)
+}
+
+func (c *Cache) remove(element *list.Element) {
+	e := entryOf(element)
+	c.recent.Remove(element)
+	delete(c.bySHA, e.sha)
+	c.bytes -= len(e.source)
+}
+
+func entryOf(element *list.Element) *entry {
+	e, _ := element.Value.(*entry)
+	return e
 }

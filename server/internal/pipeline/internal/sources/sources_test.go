@@ -3,6 +3,8 @@ package sources
 import (
 	"fmt"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -20,16 +22,33 @@ func TestTheLeastRecentlyUsedScriptGoesFirst(t *testing.T) {
 		}
 		require.Nil(t, c.Use(script.SHA(numbered(600-kept))))
 		require.NotNil(t, c.Use(script.SHA(numbered(601-kept))))
-		c.Clear()
+		c.Forget(0)
 		require.Nil(t, c.Use(script.SHA(numbered(0))))
 	}
 }
 
-func TestALargeScriptPushesNoOtherOut(t *testing.T) {
+func TestTheNewestScriptStaysWhateverItsSize(t *testing.T) {
 	t.Parallel()
-	c, small, large := New(100), []byte("return 1"), make([]byte, 95)
+	c, small, large := New(100), []byte("return 1"), make([]byte, 200)
 	c.Add(small)
 	c.Add(large)
-	require.Equal(t, small, c.Use(script.SHA(small)))
-	require.Nil(t, c.Use(script.SHA(large)))
+	require.Equal(t, large, c.Use(script.SHA(large)))
+	require.EqualValues(t, len(large), c.Bytes())
+	c.Add(small)
+	require.EqualValues(t, len(small), c.Bytes())
+}
+
+func TestAFlushSparesTheScriptsThatWereSentDuringIt(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c, used, sent := New(100), []byte("return 1"), []byte("return 2")
+		c.Add(used)
+		c.Add(sent)
+		time.Sleep(time.Second)
+		c.Use(script.SHA(used))
+		c.Add(sent)
+		c.Forget(time.Millisecond)
+		require.Nil(t, c.Use(script.SHA(used)))
+		require.Equal(t, sent, c.Use(script.SHA(sent)))
+	})
 }
