@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"fmt"
 	"slices"
-	"time"
 	"strings"
+	"time"
 
 	"diskv/internal/redis/acl"
 	"diskv/internal/redis/resp"
