@@ -10,7 +10,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/redis/script"
 	"diskv/server"
 	"diskv/tests/bubble"
 )
@@ -76,60 +75,5 @@ func TestCommandsOnAllKeysWaitOnceForAStalledMove(t *testing.T) {
 			require.Regexp(t, "^-TRYAGAIN", reply)
 		}
 		require.InDelta(t, 8, time.Since(began).Seconds(), 0.5)
-	})
-}
-
-func TestATransactionFindsTheScriptThatItsClientHasSentToAnotherGroup(t *testing.T) {
-	t.Parallel()
-	bubble.Test(t, func(t *testing.T) {
-		c := startCluster(t, 2, func(o *server.Options) { o.Forward = true })
-		c.change("MOVE 0-8191 1")
-		c.change("MOVE 8192-16383 2")
-		c.settle()
-		const source = "return(redis.call('INCR',KEYS[1]))"
-		here, there, client := tagIn(100, 199), tagIn(9000, 9999), c.groups[0].dial(0)
-		call := "EVALSHA " + script.SHA([]byte(source)) + " 1 " + there
-		require.Equal(t, "1", client.do("EVAL "+source+" 1 "+here))
-		require.Regexp(t, "^-NOSCRIPT", client.do(call))
-
-		require.Equal(t, "OK", client.do("ACL SETUSER app on nopass ~* +@all -eval"))
-		limited := c.groups[0].dial(0)
-		require.Equal(t, "OK", limited.do("AUTH app x"))
-		require.Contains(t, limited.pipeline("MULTI", call, "EXEC")[2], "NOSCRIPT")
-
-		require.Equal(t, "[-1 0 1]", client.pipeline("MULTI", "DECR "+there, call, call, "EXEC")[4])
-		require.Equal(t, "OK", client.do("SCRIPT FLUSH"))
-		require.Contains(t, client.pipeline("MULTI", call, "EXEC")[2], "NOSCRIPT")
-	})
-}
-
-func TestTransactionsFollowTheUsesAndFlushesOfAScript(t *testing.T) {
-	t.Parallel()
-	bubble.Test(t, func(t *testing.T) {
-		c := startCluster(t, 2, func(o *server.Options) { o.Forward = true })
-		c.change("MOVE 0-8191 1")
-		c.change("MOVE 8192-16383 2")
-		c.settle()
-		const source = "return(1)"
-		here, there := tagIn(100, 199), tagIn(9000, 9999)
-		client, operator := c.groups[0].dial(0), c.groups[1].dial(0)
-		call := "EVALSHA " + script.SHA([]byte(source)) + " 1 "
-		inTransaction := func() string { return client.pipeline("MULTI", call+there, "EXEC")[2] }
-
-		for _, flush := range [][]string{{"SCRIPT FLUSH"}, {"MULTI", "SCRIPT FLUSH", "EXEC"}} {
-			require.Equal(t, "1", client.do("EVAL "+source+" 1 "+here))
-			time.Sleep(time.Second)
-			require.Contains(t, operator.pipeline(flush...)[len(flush)-1], "OK")
-			require.Contains(t, inTransaction(), "NOSCRIPT", flush)
-		}
-
-		require.Equal(t, "1", client.do("EVAL "+source+" 1 "+here))
-		client.pipeline("MULTI", "SCRIPT FLUSH", "DISCARD")
-		var others []string
-		for i := range 600 {
-			others = append(others, fmt.Sprintf("EVAL return(%d+1) 1 %s", i, here), call+here)
-		}
-		client.pipeline(others...)
-		require.Equal(t, "[1]", inTransaction(), "its calls have kept it")
 	})
 }

@@ -33,6 +33,9 @@ var memberHandlers = container(&kv.Spec{Name: "diskv.member", Arity: -2, Flags: 
 			"MEMBERS <subcommand> [<arg> ...]", "    Take the next step of DISKV.MEMBERS, if this member leads."}},
 	subcommand{name: "sentinel", arity: 2, since: "0.2.0", summary: "Names the Sentinel port.", run: membersOnly(memberSentinel), usage: []string{
 		"SENTINEL", "    Return the address of --sentinel-listen for clients, or an empty string."}},
+	subcommand{name: "source", arity: 3, since: "0.6.0",
+		syntax: "sha1", summary: "Returns a script of this group.", run: membersOnly(memberSource), usage: []string{
+			"SOURCE <sha1>", "    Answer like SCRIPT SHOW at a leader, and with null at a follower."}},
 )
 
 func membersOnly(run func(*Client, [][]byte)) func(*Client, [][]byte) {
@@ -54,6 +57,15 @@ func memberForget(c *Client, args [][]byte) {
 	}
 	c.member.Pipelines.ForgetScripts(time.Duration(age) * time.Microsecond)
 	c.ok()
+}
+
+// memberSource implements DISKV.MEMBER SOURCE. A follower may have a script that was flushed, and a redirect would close the link.
+func memberSource(c *Client, args [][]byte) {
+	if !c.member.Router.View().Leading {
+		c.replies.Raw(resp.AppendNull(nil))
+		return
+	}
+	c.replies.Raw(resp.AppendValue(nil, c.pipeline.Ask(append(command.Args("SCRIPT", "SHOW"), args[2]))))
 }
 
 func memberHealth(c *Client, _ [][]byte) { c.replies.Raw(c.member.Router.AppendVerdict(nil)) }

@@ -26,6 +26,7 @@ const (
 	paused
 	unchecked // the user's rights need a closer look
 	onlyListening
+	unsharedScript
 	inTransaction
 	outsideLog
 	invalid
@@ -58,6 +59,8 @@ func (p *Pipeline) check(cmd *command.Command, passed obstacle) obstacle {
 		return unchecked
 	case s.OnlyListens() && cmd.Refusal == "" && cmd.Spec.Flags&kv.WhileSubscribed == 0:
 		return onlyListening
+	case passed < unsharedScript && p.callsUnshared(cmd):
+		return unsharedScript
 	case s.Queues(cmd):
 		return inTransaction
 	case cmd.Handler != "":
@@ -121,6 +124,9 @@ func (p *Pipeline) handle(cmd *command.Command, passed obstacle) {
 	case onlyListening:
 		cmd.Refusal = errOnlyListens(cmd)
 		p.refuse(cmd)
+	case unsharedScript:
+		p.shareScript(cmd)
+		p.handle(cmd, unsharedScript)
 	case inTransaction:
 		p.queue(cmd)
 	case outsideLog:

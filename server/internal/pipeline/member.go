@@ -71,6 +71,7 @@ type Router interface {
 	LinkName() string
 	QueryLeader(limit time.Duration, args [][]byte) resp.Value
 
+	Addr() string
 	Siblings() []string
 	OtherGroups() []string
 	Answering(addrs []string) []string

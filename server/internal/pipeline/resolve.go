@@ -71,8 +71,6 @@ func (r *resolver) resolve(cmd *command.Command, table *command.Table, args [][]
 	}
 	if req.Write {
 		r.out.Owe()
-	}
-	if cmd.Spec != nil && cmd.Spec.RunsScript() {
 		r.noteSource(cmd)
 	}
 	req.Caching = r.session.State.Tracking.Caching

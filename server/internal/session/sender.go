@@ -21,8 +21,8 @@ type Sender struct {
 	Fresh bool
 }
 
-// byMember is the sender of a command that needs no permission.
-var byMember = Sender{user: kv.Member}
+// ByMember is the sender of a command that needs no permission.
+var ByMember = Sender{user: kv.Member}
 
 // Sender returns the sender of the client's own commands.
 func (s *Session) Sender() Sender {
@@ -35,7 +35,7 @@ func (s *Session) Sender() Sender {
 // StepSender returns the sender of the commands that a handler makes for the client.
 func (s *Session) StepSender() Sender {
 	if s.purpose == 0 || s.login.member {
-		return byMember
+		return ByMember
 	}
 	by := s.Sender()
 	by.Purpose = s.purpose

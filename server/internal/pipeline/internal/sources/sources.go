@@ -1,8 +1,11 @@
-// Package sources keeps the scripts that the clients of a forwarding member have sent with EVAL.
+// Package sources lets the plain clients of a cluster call each script in every group.
 //
-// Such a script stays in the group that has run it. But a plain client sees one server: ioredis sends EVAL once for each connection,
-// and then only EVALSHA. In another group that call fails with NOSCRIPT, and the rest of its transaction takes effect without it.
-// So the member puts the source back into the transaction.
+// A script of EVAL stays in the group that has run it. But a plain client sees one server: ioredis sends EVAL once for each connection,
+// and then only EVALSHA. In another group that call would fail with NOSCRIPT, and the rest of its transaction or pipeline would take
+// effect without it. So before the first call by its SHA, a member finds the source and loads it into all groups (share.go).
+// Programs that make a new source for each call never pay for that.
+//
+// The member also keeps the last sources of its own clients, because their group may leave before the first call.
 package sources
 
 import (
@@ -16,7 +19,7 @@ import (
 // maxScripts is the number of the scripts of EVAL that Redis keeps.
 const maxScripts = 500
 
-// Cache has the most recently used scripts. Any goroutine may use it, and no call blocks for long.
+// Cache is what a member knows of the scripts. Any goroutine may use it, and only [Cache.Share] blocks for long.
 type Cache struct {
 	limit int // of bytes
 
@@ -24,41 +27,39 @@ type Cache struct {
 	bySHA  map[string]*list.Element
 	recent list.List // of *entry, the most recent one first
 	bytes  int
+
+	attempts map[string]attempt
+	turns    map[string]chan struct{} // of the scripts that are being shared
+	flushes  int
 }
 
 type entry struct {
 	sha    string
 	source []byte
-	sent   time.Time // with the last EVAL
+
+	// At the last EVAL.
+	sent      time.Time
+	placement uint64
 }
 
 // New returns a cache for some bytes of source.
-func New(limit int) *Cache { return &Cache{limit: limit, bySHA: map[string]*list.Element{}} }
+func New(limit int) *Cache {
+	return &Cache{limit: limit, bySHA: map[string]*list.Element{}, attempts: map[string]attempt{}, turns: map[string]chan struct{}{}}
+}
 
-// Add keeps a copy of a script that a client sends now. The oldest ones make room, but the newest stays whatever its size.
-func (c *Cache) Add(source []byte) {
+// Add keeps a copy of a script that a client sends now. The client may have got NOSCRIPT, so the script is shared anew.
+func (c *Cache) Add(source []byte, placement uint64) {
 	sha := script.SHA(source)
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if last := c.attempts[sha]; last.outcome == absent || last.outcome == shared && time.Since(last.at) >= retryAfter {
+		delete(c.attempts, sha)
+	}
 	if known := c.use(sha); known != nil {
-		known.sent = time.Now()
+		known.sent, known.placement = time.Now(), placement
 		return
 	}
-	c.bySHA[sha] = c.recent.PushFront(&entry{sha, append([]byte{}, source...), time.Now()})
-	c.bytes += len(source)
-	for c.bytes > c.limit && c.recent.Len() > 1 || c.recent.Len() > maxScripts {
-		c.remove(c.recent.Back())
-	}
-}
-
-// Use marks the script with a SHA in lower case as used, and returns it or nil. The caller must not change it.
-func (c *Cache) Use(sha string) []byte {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if known := c.use(sha); known != nil {
-		return known.source
-	}
-	return nil
+	c.keep(&entry{sha, append([]byte{}, source...), time.Now(), placement})
 }
 
 // Forget follows a SCRIPT FLUSH that began some time ago. It keeps the scripts that were sent since, because libraries
@@ -66,6 +67,8 @@ func (c *Cache) Use(sha string) []byte {
 func (c *Cache) Forget(age time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.flushes++
+	clear(c.attempts)
 	for _, element := range c.bySHA {
 		if time.Since(entryOf(element).sent) >= age {
 			c.remove(element)
@@ -73,13 +76,23 @@ func (c *Cache) Forget(age time.Duration) {
 	}
 }
 
-// Bytes returns the size of the scripts.
+// Bytes returns the memory of the cache.
 func (c *Cache) Bytes() int64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return int64(c.bytes)
+	return int64(c.bytes + attemptBytes*len(c.attempts))
 }
 
+// keep adds a new entry. The oldest ones make room, but it stays whatever its size.
+func (c *Cache) keep(e *entry) {
+	c.bySHA[e.sha] = c.recent.PushFront(e)
+	c.bytes += len(e.source)
+	for c.bytes > c.limit && c.recent.Len() > 1 || c.recent.Len() > maxScripts {
+		c.remove(c.recent.Back())
+	}
+}
+
+// use makes an entry the most recent one, and returns it or nil.
 func (c *Cache) use(sha string) *entry {
 	element := c.bySHA[sha]
 	if element == nil {

@@ -2,6 +2,7 @@ package sources
 
 import (
 	"fmt"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -11,44 +12,135 @@ import (
 	"diskv/internal/redis/script"
 )
 
+var (
+	source = []byte("return 1")
+	sha    = script.SHA(source)
+)
+
+// cluster knows one script, and takes a millisecond for a load.
+type cluster struct {
+	placement uint64
+	holds     bool
+	silent    bool
+	full      bool
+	loaded    [][]byte
+}
+
+func (c *cluster) Placement() uint64 { return c.placement }
+
+func (c *cluster) Find() (_ []byte, sure bool) {
+	if c.holds {
+		return source, true
+	}
+	return nil, !c.silent
+}
+
+func (c *cluster) Load(source []byte) bool {
+	time.Sleep(time.Millisecond)
+	c.loaded = append(c.loaded, source)
+	return !c.full
+}
+
 func TestTheLeastRecentlyUsedScriptGoesFirst(t *testing.T) {
 	t.Parallel()
 	numbered := func(i int) []byte { return fmt.Appendf(nil, "return %03d", i) }
 	for limit, kept := range map[int]int{1 << 20: maxScripts, 5 * len(numbered(0)): 5} {
 		c := New(limit)
 		for i := range 600 {
-			c.Add(numbered(i))
-			require.Equal(t, numbered(0), c.Use(script.SHA(numbered(0))))
+			c.Add(numbered(i), 0)
+			c.Due(script.SHA(numbered(0)), false)
 		}
-		require.Nil(t, c.Use(script.SHA(numbered(600-kept))))
-		require.NotNil(t, c.Use(script.SHA(numbered(601-kept))))
-		c.Forget(0)
-		require.Nil(t, c.Use(script.SHA(numbered(0))))
+		require.Contains(t, c.bySHA, script.SHA(numbered(0)))
+		require.NotContains(t, c.bySHA, script.SHA(numbered(600-kept)))
+		require.Contains(t, c.bySHA, script.SHA(numbered(601-kept)))
 	}
 }
 
 func TestTheNewestScriptStaysWhateverItsSize(t *testing.T) {
 	t.Parallel()
-	c, small, large := New(100), []byte("return 1"), make([]byte, 200)
-	c.Add(small)
-	c.Add(large)
-	require.Equal(t, large, c.Use(script.SHA(large)))
+	c, large := New(100), make([]byte, 200)
+	c.Add(source, 0)
+	c.Add(large, 0)
 	require.EqualValues(t, len(large), c.Bytes())
-	c.Add(small)
-	require.EqualValues(t, len(small), c.Bytes())
+	c.Add(source, 0)
+	require.EqualValues(t, len(source), c.Bytes())
+}
+
+func TestManyCallersShareAScriptOnce(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c, groups := New(100), &cluster{holds: true}
+		var callers sync.WaitGroup
+		for range 10 {
+			callers.Go(func() { c.Share(sha, false, groups) })
+		}
+		callers.Wait()
+		require.Equal(t, [][]byte{source}, groups.loaded)
+		c.Add(source, 0)
+		require.False(t, c.Due(sha, false), "each new connection sends it")
+		time.Sleep(time.Hour)
+		require.False(t, c.Due(sha, false))
+		c.Add(source, 0)
+		require.True(t, c.Due(sha, false), "it may have been evicted")
+	})
+}
+
+func TestAnOwnSourceServesOnlyIfItsGroupHasLeftOrIsSilent(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c, groups := New(100), &cluster{}
+		c.Add(source, 0)
+		c.Share(sha, false, groups)
+		require.Empty(t, groups.loaded)
+		for _, groups := range []*cluster{{placement: 1}, {silent: true}} {
+			c := New(100)
+			c.Add(source, 0)
+			c.Share(sha, false, groups)
+			require.Equal(t, [][]byte{source}, groups.loaded)
+		}
+	})
+}
+
+func TestOnlyReadsRememberThatNoGroupHasAScript(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c, groups := New(100), &cluster{}
+		c.Share(sha, true, groups)
+		require.False(t, c.Due(sha, true))
+		require.True(t, c.Due(sha, false))
+		c.Add(source, 0)
+		require.True(t, c.Due(sha, true))
+		require.False(t, c.Due("no name of a script", false))
+	})
+}
+
+func TestARefusedScriptStaysAtHandAndIsTriedAgain(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c, groups := New(100), &cluster{holds: true, full: true}
+		c.Share(sha, false, groups)
+		require.Equal(t, source, c.Unshared(sha))
+		require.False(t, c.Due(sha, false))
+		time.Sleep(retryAfter)
+		groups.full = false
+		c.Share(sha, false, groups)
+		require.Nil(t, c.Unshared(sha))
+	})
 }
 
 func TestAFlushSparesTheScriptsThatWereSentDuringIt(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c, used, sent := New(100), []byte("return 1"), []byte("return 2")
-		c.Add(used)
-		c.Add(sent)
+		c, sent := New(100), []byte("return 22")
+		c.Add(source, 0)
+		c.Add(sent, 0)
 		time.Sleep(time.Second)
-		c.Use(script.SHA(used))
-		c.Add(sent)
+		go c.Share(sha, false, &cluster{holds: true})
+		synctest.Wait()
+		c.Add(sent, 0)
 		c.Forget(time.Millisecond)
-		require.Nil(t, c.Use(script.SHA(used)))
-		require.Equal(t, sent, c.Use(script.SHA(sent)))
+		time.Sleep(time.Second)
+		require.EqualValues(t, len(sent), c.Bytes())
+		require.True(t, c.Due(sha, false), "the flush may have followed its load")
 	})
 }

@@ -1,0 +1,130 @@
+package sources
+
+import (
+	"time"
+)
+
+// Cluster is what the sharing of one script needs. Its methods wait for other members.
+type Cluster interface {
+	// Placement returns the number of the present placement of the shards.
+	Placement() uint64
+	// Find returns the source from any group, or nil. sure means that all groups have answered.
+	Find() (source []byte, sure bool)
+	// Load gives the script to all groups, as SCRIPT LOAD does. It returns false if that is refused.
+	Load(source []byte) bool
+}
+
+// attempt is the outcome of the last sharing of a script.
+type attempt struct {
+	outcome outcome
+	at      time.Time
+}
+
+type outcome uint8
+
+const (
+	shared  outcome = iota + 1
+	refused         // the cache has the source
+	absent          // no group has it; noted only for EVALSHA_RO, whose script may be in a member's own cache for ever
+)
+
+const (
+	// shaLength is that of the name of a script.
+	shaLength = 40
+	// retryAfter is the least time between two attempts for a script, unless it is flushed.
+	retryAfter = 10 * time.Second
+	// maxAttempts bounds the remembered attempts, and attemptBytes is the memory of one.
+	maxAttempts, attemptBytes = 8192, 128
+)
+
+func (a attempt) holds() bool {
+	return a.outcome == shared || a.outcome != 0 && time.Since(a.at) < retryAfter
+}
+
+// Due counts a call of the script with a SHA in lower case, and reports whether [Cache.Share] must precede it.
+func (c *Cache) Due(sha string, onlyReads bool) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.due(sha, onlyReads)
+}
+
+func (c *Cache) due(sha string, onlyReads bool) bool {
+	c.use(sha)
+	last := c.attempts[sha]
+	return len(sha) == shaLength && (!last.holds() || last.outcome == absent && !onlyReads)
+}
+
+// Share gives a script to all groups, if it exists. Many clients may call a new script at once, so they take turns.
+func (c *Cache) Share(sha string, onlyReads bool, cluster Cluster) {
+	flushes, due := c.awaitTurn(sha, onlyReads)
+	if !due {
+		return
+	}
+	defer c.endTurn(sha)
+	source, result := c.find(sha, cluster), shared
+	if source == nil {
+		result = absent
+	} else if loaded := cluster.Load(source); !loaded {
+		result = refused
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if flushes != c.flushes || result == absent && !onlyReads {
+		return
+	}
+	if len(c.attempts) >= maxAttempts {
+		clear(c.attempts)
+	}
+	c.attempts[sha] = attempt{result, time.Now()}
+	if result == refused && c.use(sha) == nil {
+		c.keep(&entry{sha: sha, source: source, placement: cluster.Placement()})
+	}
+}
+
+// awaitTurn returns the flushes so far. If the script is still due, the caller must end its turn.
+func (c *Cache) awaitTurn(sha string, onlyReads bool) (flushes int, due bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for turn := c.turns[sha]; turn != nil; turn = c.turns[sha] {
+		c.mu.Unlock()
+		<-turn
+		c.mu.Lock()
+	}
+	due = c.due(sha, onlyReads)
+	if due {
+		c.turns[sha] = make(chan struct{})
+	}
+	return c.flushes, due
+}
+
+func (c *Cache) endTurn(sha string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	close(c.turns[sha])
+	delete(c.turns, sha)
+}
+
+// find returns the source of a script that exists, or nil. If no group has it, it was flushed or evicted, unless its group has left.
+func (c *Cache) find(sha string, cluster Cluster) []byte {
+	source, sure := cluster.Find()
+	if source != nil {
+		return source
+	}
+	placement := cluster.Placement()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if own := c.use(sha); own != nil && (!sure || own.placement != placement) {
+		return own.source
+	}
+	return nil
+}
+
+// Unshared returns the source of a script that the groups have refused to share, or nil. The caller must not change it.
+func (c *Cache) Unshared(sha string) []byte {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if known := c.use(sha); known != nil && c.attempts[sha].outcome == refused {
+		return known.source
+	}
+	return nil
+}

@@ -1,0 +1,97 @@
+//go:build !e2e
+
+package server_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/internal/redis/script"
+	"diskv/server"
+	"diskv/tests/bubble"
+)
+
+// scripted is a cluster of two forwarding groups, with a key in each.
+type scripted struct {
+	*cluster
+	first, second string
+}
+
+func startScripted(t *testing.T) scripted {
+	t.Helper()
+	c := startCluster(t, 2, func(o *server.Options) { o.Forward = true })
+	c.change("MOVE 0-8191 1")
+	c.change("MOVE 8192-16383 2")
+	c.settle()
+	return scripted{c, tagIn(100, 199), tagIn(9000, 9999)}
+}
+
+const incrScript = "return(redis.call('INCR',KEYS[1]))"
+
+func evalSHA(source, key string) string { return "EVALSHA " + script.SHA([]byte(source)) + " 1 " + key }
+
+func TestAPlainClientFindsAScriptInEveryGroup(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		c := startScripted(t)
+		client := c.groups[0].dial(0)
+		replies := client.pipeline("EVAL "+incrScript+" 1 "+c.first, evalSHA(incrScript, c.second), "GET "+c.second)
+		require.Equal(t, []string{"1", "1", `"1"`}, replies)
+
+		require.Equal(t, "OK", client.do("ACL SETUSER app on nopass ~* +@all -eval -script"))
+		require.Equal(t, "7", client.do("EVAL return(7) 1 "+c.first))
+		limited := c.groups[1].dial(0)
+		limited.awaitReply("AUTH app x", "OK")
+		require.Equal(t, "[OK 7]", limited.pipeline("MULTI", "SET "+c.second+" v", evalSHA("return(7)", c.second), "EXEC")[3])
+	})
+}
+
+func TestAScriptOutlivesItsGroup(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		c := startScripted(t)
+		client, limited := c.groups[0].dial(0), c.groups[0].dial(0)
+		require.Equal(t, "1", client.do("EVAL "+incrScript+" 1 "+c.second))
+		require.Equal(t, "OK", client.do("ACL SETUSER app on nopass ~* +@all -eval"))
+		limited.awaitReply("AUTH app x", "OK")
+		require.Regexp(t, "^-NOPERM", limited.do("EVAL return(1) 1 "+c.second))
+		c.change("LEAVE 2")
+		c.settle()
+		require.Equal(t, "[0 1]", client.pipeline("MULTI", "DECR "+c.second, evalSHA(incrScript, c.second), "EXEC")[3])
+		require.Regexp(t, "^-NOSCRIPT", limited.do(evalSHA("return(1)", c.second)), "a refused EVAL stores nothing")
+	})
+}
+
+func TestATransactionCarriesAScriptThatCannotBeShared(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		c := startScripted(t)
+		client, source := c.groups[0].dial(0), incrScript+"--"+strings.Repeat("x", 4<<20)
+		require.Equal(t, "1", client.args("EVAL", source, "1", c.first))
+		call := evalSHA(source, c.second)
+		require.Equal(t, "[-1 0 1]", client.pipeline("MULTI", "DECR "+c.second, call, call, "EXEC")[4])
+	})
+}
+
+func TestAllMembersFollowAScriptFlush(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		c := startScripted(t)
+		client, operator := c.groups[0].dial(0), c.groups[1].dial(0)
+		for i, flush := range [][]string{{"SCRIPT FLUSH"}, {"MULTI", "SCRIPT FLUSH", "EXEC"}} {
+			for range 2 { // the second time, the member must not think that the script is still shared
+				require.Equal(t, "1", client.do("EVAL return(1) 1 "+c.first))
+				require.Equal(t, "1", client.do(evalSHA("return(1)", c.second)))
+				time.Sleep(time.Second)
+				require.Contains(t, operator.pipeline(flush...)[len(flush)-1], "OK")
+			}
+			c.change(fmt.Sprint("MOVE ", i, " 2"))
+			c.settle()
+			require.Regexp(t, "^-NOSCRIPT", client.do(evalSHA("return(1)", c.second)), flush)
+		}
+	})
+}
