@@ -2,6 +2,7 @@ package server_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -62,6 +63,16 @@ func TestTablesOfClientsEndAtTheirShare(t *testing.T) {
 					return reply == "QUEUED"
 				}, patience, 100*time.Millisecond, end)
 			}
+		},
+		"one transaction of many commands": func(t *testing.T, g *group) {
+			t.Helper()
+			c, reply := g.dial(0), "QUEUED"
+			require.Equal(t, "OK", c.do("MULTI"))
+			for queued := 0; reply == "QUEUED"; queued += 500 {
+				require.Less(t, queued, 100_000)
+				reply = c.pipeline(slices.Repeat([]string{"SET k v"}, 500)...)[499]
+			}
+			require.Contains(t, reply, "OOM the transaction does not fit")
 		},
 		"the backlog of replicas": func(t *testing.T, g *group) {
 			t.Helper()

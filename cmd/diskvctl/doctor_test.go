@@ -20,7 +20,7 @@ const soundInfo = "ready:1 consensus_role:leader state_differs:0 diskv_version:1
 	"wal_recent_syncs:1000 wal_recent_sync_p50_usec:900 wal_recent_sync_p99_usec:5000 wal_syncs:0 wal_sync_usec:0 " +
 	"disk_in_memory:0 disk_free_bytes:9000 disk_min_free_bytes:1000 rdb_last_bgsave_status:ok " +
 	"used_memory_dataset:100 used_memory:100 maxmemory:1000 maxmemory_policy:noeviction " +
-	"connected_clients:1 maxclients:100 maxclients_lacking_files:0 total_error_replies:0 used_cpu_sys:0 used_cpu_user:0 " +
+	"connected_clients:1 maxclients:100 maxclients_by_memory:100 maxclients_lacking_files:0 total_error_replies:0 used_cpu_sys:0 used_cpu_user:0 " +
 	"memory_full:0 wal_syncs_slow:0 recent_command_over_limit:0"
 
 // groupWith returns a group with one member for each list of changed fields.
@@ -64,6 +64,7 @@ func TestDoctorAndStatusFindEachFault(t *testing.T) {
 		{"used_memory:950 maxmemory_policy:allkeys-lru", true, ""},
 		{"memory_full:1", false, "memory: the data of group 1 has reached its memory limit of 1.0 KiB"},
 		{"connected_clients:95", true, "limits: " + leader + "uses 95 of 100 connections"},
+		{"connected_clients:48 maxclients_by_memory:50", true, "limits: " + leader + "uses 48 of the 50 connections that fit beside its data"},
 		{"maxclients_lacking_files:7", true, "limits: " + leader + "has a limit of open files that allows 7 clients fewer than --max-clients"},
 		{"server_time_usec:102000000", true, ""}, // slow replies explain it
 		{"server_time_usec:105000000", true, "clock: db0 is 3s ahead of db1"},

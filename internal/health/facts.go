@@ -85,6 +85,7 @@ type Memory struct {
 // Clients describes the connections and commands at a member.
 type Clients struct {
 	Connected, Max int64
+	Fitting        int64 // into the memory that the data leaves, up to Max; 0 before release 0.6
 	LackingFiles   int64 // by which the limit of open files lowers --max-clients
 	OverLimit      bool  // a command was refused for its size within OverrunMemory
 }
@@ -189,7 +190,7 @@ func (r *reader) facts() *Facts {
 			SyncP50: r.duration("wal_recent_sync_p50_usec", time.Microsecond), SyncP99: r.duration("wal_recent_sync_p99_usec", time.Microsecond),
 		},
 		Clients: Clients{
-			Connected: r.number("connected_clients"), Max: r.number("maxclients"),
+			Connected: r.number("connected_clients"), Max: r.number("maxclients"), Fitting: r.number("maxclients_by_memory"),
 			LackingFiles: r.number("maxclients_lacking_files"), OverLimit: r.flag("recent_command_over_limit"),
 		},
 		Certificate: Certificate{Expires: r.number("certificate_expires"), Soon: r.flag("certificate_expires_soon"), Flag: r.text("certificate_flag")},

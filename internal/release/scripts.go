@@ -32,5 +32,8 @@ const DrainingWorkers = Sixth
 // memory outside the limit, so EVAL keeps its script also when memory is full, or the limit is small.
 const LightScripts = Sixth
 
+// SmallWorkingMemory lets the leader of small members log less than the 64 MiB of working memory that they do not have.
+const SmallWorkingMemory = Sixth
+
 // MicrosecondsInScripts gives TIME in a script the microseconds of the log time, instead of whole milliseconds and a counter.
 const MicrosecondsInScripts = Sixth

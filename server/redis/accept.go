@@ -55,7 +55,8 @@ func (srv *Server) accept(socket net.Conn, at port) {
 // greet reads the first byte of a connection. It passes a member to the transport, and
 // serves a client.
 func (srv *Server) greet(socket net.Conn, at port) {
-	crowded := srv.metrics.Clients.Load() > srv.settings.MaxClients.Load()
+	most := min(srv.settings.MaxClients.Load(), srv.node.Reserve().FittingClients())
+	crowded := srv.metrics.Clients.Load() > most
 	patience := time.Duration(srv.settings.IdleTimeout.Load()) * time.Second
 	if crowded {
 		patience = crowdTimeout
@@ -92,6 +93,7 @@ func (srv *Server) greet(socket net.Conn, at port) {
 	switch {
 	case crowded && !errors.Is(err, io.EOF):
 		srv.traffic.Rejected.Add(1)
+		srv.explainRefusal(most)
 		_ = socket.SetWriteDeadline(time.Now().Add(crowdTimeout))
 		_, _ = socket.Write(resp.AppendError(nil, "ERR max number of clients reached"))
 	case err == nil:
@@ -109,6 +111,14 @@ func (srv *Server) greet(socket net.Conn, at port) {
 		}
 	}
 	_ = socket.Close()
+}
+
+// explainRefusal logs once a minute that the memory, and not --max-clients, sets the most clients. Libraries know the error by its text.
+func (srv *Server) explainRefusal(most int64) {
+	now, due := int64(srv.node.Uptime()), srv.explainAt.Load()
+	if most < srv.settings.MaxClients.Load() && now >= due && srv.explainAt.CompareAndSwap(due, now+int64(time.Minute)) {
+		srv.node.Logger().Warn("a connection was refused, because no more fit beside the data: close some, or raise --max-memory", "connections", most)
+	}
 }
 
 // serve puts the parts of a client together, and runs them until the connection ends.

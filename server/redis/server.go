@@ -13,6 +13,7 @@ import (
 	"context"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 	"unsafe"
 
@@ -71,6 +72,7 @@ type Server struct {
 	tracked     tracking.Counts
 	latency     stats.Latency
 	traffic     stats.Traffic
+	explainAt   atomic.Int64 // the uptime from which explainRefusal logs again
 
 	// Only the event loop uses these.
 	duties   *duty.Duties
@@ -162,6 +164,7 @@ func (srv *Server) openParts() error {
 		Options: srv.opts, Settings: srv.settings, Limits: srv.limits, Users: srv.users, Denials: srv.aclLog, Node: srv.node, Router: srv.router,
 	})
 	srv.realm.Queues.Limit = srv.node.Reserve().Open(srv.realm.Queues.Bytes, leastQueued).Limit
+	srv.realm.Queues.Most = func() int64 { return max(srv.node.Reserve().Spare()/2, leastQueued) } // EXEC copies a transaction
 	srv.pipelines = pipeline.NewMember(pipeline.Env{
 		Node: srv.node, Router: srv.router, Cluster: srv.cluster, Pool: srv.pool, Dispatcher: srv.node.Loop().Dispatcher(),
 		Options: srv.opts, Settings: srv.settings, Limits: srv.limits, Removed: removed,

@@ -72,7 +72,7 @@ var steps = []step{
 		command: goTest + ` -tags e2e {dir} -scenarios.memory=384 -scenarios.cgroup="$CGROUP" -run {run}`,
 	}.run},
 	// The smallest member that holds its limit, full and under deep pipelines.
-	{name: "busy", weight: 15, least: 10, unit: "tests", run: suite{
+	{name: "busy", weight: 20, least: 5, unit: "tests", run: suite{
 		find: named(scenarios, "TestBusyClientsOfAFullMember"), chunk: 1,
 		command: goTest + ` -tags e2e {dir} -scenarios.memory=128 -scenarios.cgroup="$CGROUP" -run {run}`,
 	}.run},

@@ -14,9 +14,11 @@ import (
 const (
 	// base is the memory of a process without data and clients: the program, the runtime, and the end of the log.
 	base = 96 << 20
+	// leastBase is the part of it that even a small member cannot save.
+	leastBase = 68 << 20
 	// garbageShare is the divisor of --max-memory for the least room of the collector.
 	garbageShare = 16
-	// MinWorking is the working memory that every command gets.
+	// MinWorking is the working memory of a command in a batch that names none. Only a small member gives less.
 	MinWorking = 64 << 20
 	// LeastHeld is the lowest --max-memory that a full member holds. Below it, the program and the log leave too little for the data.
 	LeastHeld = 128 << 20
@@ -102,6 +104,15 @@ func Reserve(maxMemory, data int64) int64 {
 	return max(maxMemory-data-min(base+maxMemory/garbageShare, maxMemory/4), 0)
 }
 
+// Spare returns the memory that the data really leaves to clients. In a small member that is less than the [Reserve], on which the
+// logged commands of earlier levels depend. Below [LeastHeld] it sets no bound.
+func Spare(maxMemory, data int64) int64 {
+	if maxMemory < LeastHeld {
+		return math.MaxInt64
+	}
+	return max(maxMemory-data-leastBase, 0)
+}
+
 // Working returns the memory that one logged command may add while it runs, in a group with some room.
 //
 // A quarter of --max-memory is enough to replace and return a value of a sixteenth, also in a script. More is
@@ -109,6 +120,9 @@ func Reserve(maxMemory, data int64) int64 {
 func Working(room, data int64, level release.Level) int64 {
 	maxMemory := Needed(room, level)
 	most := MinWorking + maxMemory/8*2
+	if level >= release.SmallWorkingMemory {
+		most = min(most, max(Spare(maxMemory, data), maxMemory/4))
+	}
 	if level < release.RoomForData || data <= maxMemory/2 {
 		return most
 	}

@@ -41,6 +41,13 @@ func TestWorkingMemoryIsWhatTheDataLeavesFree(t *testing.T) {
 	require.EqualValues(t, MinWorking, Working(0, gib, now), "no member has told its limit")
 }
 
+func TestASmallMemberGivesOnlyTheWorkingMemoryThatItHas(t *testing.T) {
+	room := Room(LeastHeld, release.Current)
+	require.EqualValues(t, 60*mib, Working(room, 0, release.Current))
+	require.EqualValues(t, 32*mib, Working(room, room, release.Current))
+	require.EqualValues(t, 96*mib, Working(room, room, release.Fifth))
+}
+
 func TestCapacityIsBelowTheDataExactlyAboveTheRoom(t *testing.T) {
 	const room, data = 100 << 30, 3000 << 30
 	require.Equal(t, 2*int64(data), Capacity(room, data, room/2))

@@ -1,5 +1,11 @@
 package reserve
 
+import (
+	"cmp"
+
+	"diskv/internal/state/sizing"
+)
+
 // fit finds the largest state that the heap has room for. The state counts logical bytes, and some data takes a fifth
 // more than that, or worse. Such data would eat the reserve, and then end all members at once. So each member measures
 // its data, and reports a lower limit if it must.
@@ -23,6 +29,8 @@ const (
 	stepShare = 64
 	// otherBytes is the part of the live heap that does not grow with the data.
 	otherBytes = 32 << 20
+	// smallBase is the part of --max-memory that no data can have: leastKept, the program, the runtime and the end of the log.
+	smallBase = 80 << 20
 )
 
 // measure takes the bytes of a collection. held means that live may include many old values.
@@ -52,4 +60,12 @@ func (f *fit) measure(limit int64, facts Facts, live, capacity int64, held bool)
 		f.room = lower
 	}
 	f.last = room
+}
+
+// boundSmall lowers the room of a small member without a measurement. Under a heavy load it would be full before the first one.
+func (f *fit) boundSmall(limit int64, facts Facts) {
+	most := max(limit-smallBase, facts.Data, facts.Resident)
+	if limit >= sizing.LeastHeld && limit-smallBase < limit/2 && facts.Data >= limit/keptShare && facts.Partial <= limit/stepShare {
+		f.room = min(cmp.Or(f.room, most), most)
+	}
 }

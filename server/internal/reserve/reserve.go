@@ -61,6 +61,7 @@ type Reserve struct {
 	limit      int64
 	gauge      collector.Gauge // nil: the heap belongs to another program
 	pressed    atomic.Bool
+	spare      atomic.Int64
 	fragmented chan struct{} // capacity 1
 
 	mu       sync.Mutex
@@ -85,7 +86,18 @@ type Reserve struct {
 
 // New returns the reserve of a member with a --max-memory. Without a gauge it only limits the accounts.
 func New(limit int64, gauge collector.Gauge) *Reserve {
-	return &Reserve{limit: limit, gauge: gauge, fewestGaps: math.MaxInt64, fragmented: make(chan struct{}, 1)}
+	r := &Reserve{limit: limit, gauge: gauge, fewestGaps: math.MaxInt64, fragmented: make(chan struct{}, 1)}
+	r.spare.Store(sizing.Spare(limit, 0))
+	return r
+}
+
+// Spare returns [sizing.Spare] for the present data.
+func (r *Reserve) Spare() int64 { return r.spare.Load() }
+
+// FittingClients returns the number of connections for which the member has memory.
+func (r *Reserve) FittingClients() int64 {
+	const clientBytes, leastClients, forRequests = 12 << 10, 1000, 24 << 20
+	return max((r.Spare()-forRequests)/clientBytes, leastClients)
 }
 
 // Account is the memory of one kind, which its user counts and keeps near the limit.
@@ -210,22 +222,14 @@ func (r *Reserve) limitAccounts() (counted int64) {
 		counted += a.used()
 	}
 	reserve := sizing.Reserve(r.limit, r.facts.Data)
-	left := r.shared(reserve)/2 - counted
+	spare := sizing.Spare(r.limit, r.facts.Data)
+	r.spare.Store(spare)
+	left := min(reserve, spare)/2 - counted
 	for _, a := range r.accounts {
 		a.limit.Store(max(min(left+a.used(), r.limit/accountShare), a.least))
 		a.most.Store(reserve - counted + a.used())
 	}
 	return counted
-}
-
-// shared returns the part of the reserve that clients may fill. In a small member, the program, the runtime and the end of the log take
-// more than [sizing.Reserve] assumes. That cannot follow, because logged commands depend on it.
-func (r *Reserve) shared(reserve int64) int64 {
-	const leastBase = 68 << 20
-	if r.limit < sizing.LeastHeld {
-		return reserve
-	}
-	return min(reserve, max(r.limit-r.facts.Data-leastBase, 0))
 }
 
 // watchHeap returns the holds that must end.
@@ -250,6 +254,9 @@ func (r *Reserve) watchHeap(now time.Duration, counted int64) (ended []*Hold) {
 			r.heapRoom = max(capacity-r.excess-r.limit/pressedShare, 1)
 		}
 		r.saved, ended = false, r.takeHolds()
+	}
+	if u.Limit == r.limit && !r.facts.Loading {
+		r.fit.boundSmall(r.limit, r.facts)
 	}
 	if r.freed && r.Pressed() { // an idle member would stay pressed
 		r.gauge.Collect()

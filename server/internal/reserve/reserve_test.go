@@ -76,6 +76,15 @@ func TestAccountsOfASmallMemberLeaveMemoryForTheProgram(t *testing.T) {
 	}
 }
 
+func TestConnectionsGetWhatTheDataLeaves(t *testing.T) {
+	r := New(256*mib, nil)
+	require.Greater(t, r.FittingClients(), int64(10_000))
+	r.Update(0, Facts{Data: 128 * mib})
+	require.EqualValues(t, 3072, r.FittingClients())
+	r.Update(0, Facts{Data: 200 * mib})
+	require.EqualValues(t, 1000, r.FittingClients())
+}
+
 func TestASnapshotSlowsTheWrites(t *testing.T) {
 	m := newMember(700)
 	m.Saving = true
@@ -271,4 +280,15 @@ func TestCachedValuesGiveWayOnce(t *testing.T) {
 	require.EqualValues(t, room/2, m.ValueRoom(room))
 	m.collect(300)
 	require.EqualValues(t, room, m.ValueRoom(room))
+}
+
+func TestASmallMemberKnowsItsRoomWithoutAMeasurement(t *testing.T) {
+	for _, c := range []struct {
+		Facts
+		want int64
+	}{{Facts{Data: 20 * mib}, 48 * mib}, {Facts{Data: 60 * mib}, 60 * mib}, {Facts{Data: 20 * mib, Partial: 10 * mib}, 0}} {
+		var f fit
+		f.boundSmall(sizing.LeastHeld, c.Facts)
+		require.Equal(t, c.want, f.room, c.Facts)
+	}
 }

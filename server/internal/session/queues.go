@@ -7,6 +7,8 @@ import "sync/atomic"
 type Queues struct {
 	// Limit returns the bytes for all transactions beside the one that grows. nil means no limit. Set it before the first session.
 	Limit func() int64
+	// Most returns the bytes for all of them. Set it with Limit.
+	Most func() int64
 
 	bytes atomic.Int64
 }
@@ -14,7 +16,10 @@ type Queues struct {
 // smallTransaction is the memory in bytes up to which a transaction counts as a part of its connection.
 const smallTransaction = 16 << 10
 
-const errQueuesFull = "OOM the open transactions of other clients have filled their memory: send smaller ones, or raise --max-memory"
+const (
+	errQueuesFull = "OOM the open transactions of other clients have filled their memory: send smaller ones, or raise --max-memory"
+	errNoMemory   = "OOM the transaction does not fit into the memory that the data leaves free: send smaller ones, or raise --max-memory"
+)
 
 // Bytes returns the memory of the transactions that are not small.
 func (q *Queues) Bytes() int64 { return q.bytes.Load() }
@@ -26,6 +31,9 @@ func (q *Queues) grow(tx *Transaction, size int) (refusal string) {
 	}
 	if q.Limit != nil && q.Bytes()-tx.counted > q.Limit() {
 		return errQueuesFull
+	}
+	if q.Most != nil && q.Bytes()-tx.counted+int64(size) > q.Most() {
+		return errNoMemory
 	}
 	q.bytes.Add(int64(size) - tx.counted)
 	tx.counted = int64(size)

@@ -15,7 +15,7 @@ import (
 	"diskv/tests/process"
 )
 
-// A member that one list has filled stays within --max-memory while many clients send deep pipelines with large replies.
+// A full member stays within --max-memory while many clients send deep pipelines with large replies, or large writes.
 func TestBusyClientsOfAFullMember(t *testing.T) {
 	if *memoryMiB == 0 {
 		t.Skip("needs -scenarios.memory")
@@ -40,6 +40,22 @@ func TestBusyClientsOfAFullMember(t *testing.T) {
 			clients.Wait()
 		})
 	}
+	t.Run("large writes", func(t *testing.T) {
+		m := startLimited(t, process.Options{Size: 1}).Groups[0].Members[0]
+		do(t, m, "CONFIG", "SET", "maxmemory-policy", "allkeys-lru")
+		value := strings.Repeat("v", 1_000_000)
+		var clients sync.WaitGroup
+		for i := range 50 {
+			c := dial(t, m)
+			clients.Go(func() {
+				for k := range 6 {
+					_, err := c.Do("SET", fmt.Sprint(i, ":", k), value)
+					assert.NoError(t, err)
+				}
+			})
+		}
+		clients.Wait()
+	})
 }
 
 // fillList pushes elements that do not compress, until the member refuses.

@@ -1,0 +1,35 @@
+//go:build !e2e
+
+package server_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/internal/state/sizing"
+	"diskv/server"
+	"diskv/tests/bubble"
+)
+
+func TestASmallMemberAdmitsTheConnectionsThatFitBesideItsData(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := startGroup(t, 1, func(o *server.Options) { o.MaxMemoryBytes = sizing.LeastHeld })
+		c := g.dial(0)
+		require.Greater(t, number(t, c.text("INFO clients"), "maxclients_by_memory"), int64(3000))
+		for i := range 30 {
+			require.Equal(t, "OK", c.args("SET", fmt.Sprint(i), strings.Repeat("v", 1<<20)))
+		}
+		time.Sleep(time.Second)
+		require.EqualValues(t, 1000, number(t, c.text("INFO clients"), "maxclients_by_memory"))
+		for range 999 {
+			require.Equal(t, "PONG", g.dial(0).do("PING"))
+		}
+		require.Equal(t, "-ERR max number of clients reached", g.dial(0).do("PING"))
+		g.awaitLog(0, "no more fit beside the data")
+	})
+}
