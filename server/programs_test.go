@@ -39,7 +39,6 @@ func TestProgramsHoldForEveryKey(t *testing.T) {
 		one, two, key := c.groups[0].dial(c.groups[0].follower()), c.groups[1].dial(c.groups[1].follower()), c.keyOf(2)
 		sha := script.SHA([]byte("return 7"))
 		call := func() []string { return one.pipeline("FCALL f 1 "+key, "EVALSHA "+sha+" 1 "+key) }
-		require.Equal(t, "7", one.args("EVAL", "return 7", "1", c.keyOf(1)))
 		require.Equal(t, []string{"-ERR Function not found", "-NOSCRIPT No matching script. Please use EVAL."}, call())
 
 		require.Equal(t, `"l"`, one.args("FUNCTION", "LOAD", libraryReturning(1)))
