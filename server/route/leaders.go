@@ -72,8 +72,8 @@ func (rt *Router) askForLeaders(ctx context.Context, onlyNew bool) (settled bool
 			}
 			if answered {
 				leader = r.Leader
-				if old != "" && old != leader {
-					rt.abandonLater(old)
+				if asked && old != leader {
+					rt.abandonFormer(g, old, leader)
 				}
 			}
 			if asked && leader == old {
@@ -187,6 +187,19 @@ func (rt *Router) QueryLeader(limit time.Duration, args [][]byte) resp.Value {
 
 // timeToAnswer is the time that a deposed leader gets to answer.
 const timeToAnswer = 500 * time.Millisecond
+
+// abandonFormer calls abandonLater for the former leader of a group. While none was known, commands may wait at any member.
+func (rt *Router) abandonFormer(g shard.Group, old, leader string) {
+	former := []string{old}
+	if old == "" {
+		former = rt.reach(g)
+	}
+	for _, addr := range former {
+		if addr != leader {
+			rt.abandonLater(addr)
+		}
+	}
+}
 
 // abandonLater closes the connections to a deposed leader after some time for answers.
 // The old leader may be paused or partitioned.

@@ -33,9 +33,10 @@ type outbound struct {
 	admit func(ctx context.Context, l *link) error
 
 	mu     sync.Mutex
-	open   map[*link]struct{} // all connections
-	idle   map[string][]*link // unused connections by address, the oldest first
-	good   map[string]string  // the address that last answered, by list of servers
+	open   map[*link]struct{}   // all connections
+	idle   map[string][]*link   // unused connections by address, the oldest first
+	good   map[string]string    // the address that last answered, by list of servers
+	failed map[string]time.Time // the last query without an answer, by address
 	closed bool
 }
 
@@ -86,7 +87,7 @@ const (
 func newOutbound(maxReply int64) *outbound {
 	return &outbound{
 		maxReply: maxReply, present: transport.Credentials{}.Present, maxIdle: maxIdleLinks, deafness: maxDeafness,
-		open: make(map[*link]struct{}), idle: make(map[string][]*link), good: make(map[string]string),
+		open: make(map[*link]struct{}), idle: make(map[string][]*link), good: make(map[string]string), failed: make(map[string]time.Time),
 	}
 }
 
@@ -365,9 +366,9 @@ func (l *link) dead() bool {
 func (o *outbound) ask(ctx context.Context, servers []string, args [][]byte) (resp.Value, error) {
 	group := strings.Join(servers, ",")
 	o.mu.Lock()
-	first := o.good[group]
+	first, queue := o.good[group], slices.Clone(servers)
+	slices.SortStableFunc(queue, func(a, b string) int { return o.failed[a].Compare(o.failed[b]) })
 	o.mu.Unlock()
-	queue := slices.Clone(servers)
 	if first != "" {
 		queue = slices.Insert(queue, 0, first)
 	}
@@ -386,6 +387,9 @@ func (o *outbound) ask(ctx context.Context, servers []string, args [][]byte) (re
 			o.forget(group, addr)
 			if refusal.Kind == 0 {
 				err = failure
+			}
+			if ctx.Err() != nil { // the others are not to blame
+				break
 			}
 			continue
 		}
@@ -411,13 +415,15 @@ func (o *outbound) remember(group, addr string) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.good[group] = addr
+	delete(o.failed, addr)
 }
 
 // forget makes the next query to a group begin elsewhere, because this address did not
-// answer.
+// answer. It comes last from now on: a member that hangs takes all the time of a query.
 func (o *outbound) forget(group, addr string) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
+	o.failed[addr] = time.Now()
 	if o.good[group] == addr {
 		delete(o.good, group)
 	}

@@ -96,6 +96,20 @@ func TestRequestFollowsMoved(t *testing.T) {
 	})
 }
 
+func TestMembersThatHangHideNoOther(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		servers := []string{newAnswering(t, "").addr, newAnswering(t, "").addr, newAnswering(t, "+here\r\n").addr}
+		o := newOutbound(1 << 10)
+		defer o.close()
+		for _, want := range []string{"", "", "here", "here"} {
+			ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+			v, _ := o.ask(ctx, servers, [][]byte{[]byte("QUERY")})
+			cancel()
+			require.Equal(t, want, string(v.Str))
+		}
+	})
+}
+
 // A node that stops does not wait for replies.
 func TestCloseFailsPendingRequests(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
