@@ -41,12 +41,30 @@ func TestAPlainClientFindsAScriptInEveryGroup(t *testing.T) {
 		client := c.groups[0].dial(0)
 		replies := client.pipeline("EVAL "+incrScript+" 1 "+c.first, evalSHA(incrScript, c.second), "GET "+c.second)
 		require.Equal(t, []string{"1", "1", `"1"`}, replies)
+		require.Equal(t, "5", client.do("EVAL return(5) 1 "+c.second))
+		require.Equal(t, "[0 1]", client.do("SCRIPT EXISTS "+script.SHA(nil)+" "+script.SHA([]byte("return(5)"))))
 
 		require.Equal(t, "OK", client.do("ACL SETUSER app on nopass ~* +@all -eval -script"))
 		require.Equal(t, "7", client.do("EVAL return(7) 1 "+c.first))
 		limited := c.groups[1].dial(0)
 		limited.awaitReply("AUTH app x", "OK")
 		require.Equal(t, "[OK 7]", limited.pipeline("MULTI", "SET "+c.second+" v", evalSHA("return(7)", c.second), "EXEC")[3])
+	})
+}
+
+func TestATransactionIsRefusedWholeWhileTheGroupOfItsScriptIsDown(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		c := startScripted(t)
+		require.Equal(t, "1", c.groups[1].dial(0).do("EVAL "+incrScript+" 1 "+c.second))
+		c.groups[1].Stop(0)
+		client := c.groups[0].dial(0)
+		transaction := []string{"MULTI", "INCR " + c.first, evalSHA(incrScript, c.first), "EXEC"}
+		replies := client.pipeline(transaction...)
+		require.Contains(t, replies[2], "no group that answers has this script")
+		require.Contains(t, replies[3], "EXECABORT")
+		c.groups[1].start(0)
+		require.Equal(t, "[1 2]", client.pipeline(transaction...)[3])
 	})
 }
 

@@ -16,3 +16,6 @@ const OrderedMessages = Sixth
 
 // ReportedShortage adds the note with which a leader tells the other members that min-replicas-to-write is not met.
 const ReportedShortage = Sixth
+
+// SharedEvalScripts adds DISKV.MEMBER SOURCE and FORGET, with which a member that forwards finds a script of EVAL in any group.
+const SharedEvalScripts = Sixth

@@ -59,7 +59,7 @@ func (p *Pipeline) check(cmd *command.Command, passed obstacle) obstacle {
 		return unchecked
 	case s.OnlyListens() && cmd.Refusal == "" && cmd.Spec.Flags&kv.WhileSubscribed == 0:
 		return onlyListening
-	case passed < unsharedScript && p.callsUnshared(cmd):
+	case passed < unsharedScript && p.namesUnshared(cmd):
 		return unsharedScript
 	case s.Queues(cmd):
 		return inTransaction
@@ -125,7 +125,7 @@ func (p *Pipeline) handle(cmd *command.Command, passed obstacle) {
 		cmd.Refusal = errOnlyListens(cmd)
 		p.refuse(cmd)
 	case unsharedScript:
-		p.shareScript(cmd)
+		p.shareScripts(cmd)
 		p.handle(cmd, unsharedScript)
 	case inTransaction:
 		p.queue(cmd)

@@ -8,6 +8,7 @@ import (
 
 	"diskv/internal/redis/resp"
 	"diskv/internal/redis/verdict"
+	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/server/internal/command"
 	"diskv/server/internal/session"
@@ -24,7 +25,7 @@ var withSource = map[string]string{"evalsha": "eval", "evalsha_ro": "eval_ro"}
 // spansGroupsUnseen reports whether the client's commands reach several groups without its knowledge.
 func (c *client) spansGroupsUnseen() bool {
 	view := c.member.Router.View()
-	return view.Sharded() && view.SharesPrograms() && c.session.Forwards()
+	return view.SharesPrograms() && view.Level >= release.SharedEvalScripts && c.session.Forwards()
 }
 
 // noteSource keeps the script of an EVAL. Pollers call it, so it must not block.
@@ -41,29 +42,60 @@ func (m *Member) placement() uint64 {
 	return 0
 }
 
-// calledScript returns the SHA of an EVALSHA or EVALSHA_RO, or "".
-func calledScript(cmd *command.Command) string {
-	if cmd.Refusal != "" || !cmd.Spec.RunsScript() || withSource[cmd.Named.Name] == "" {
-		return ""
+// maxAskedScripts is the number of the arguments of SCRIPT EXISTS that are looked for in other groups.
+const maxAskedScripts = 100
+
+// namedScripts returns the SHAs that a command calls or asks for.
+func namedScripts(cmd *command.Command) [][]byte {
+	switch {
+	case cmd.Spec == nil || cmd.Refusal != "":
+		return nil
+	case cmd.Spec.RunsScript() && withSource[cmd.Named.Name] != "":
+		return cmd.Args[1:2]
+	case cmd.Named == scriptSpec && strings.EqualFold(string(cmd.Args[1]), "exists"):
+		return cmd.Args[2:min(len(cmd.Args), 2+maxAskedScripts)]
 	}
-	return strings.ToLower(string(cmd.Args[1]))
+	return nil
 }
 
-// callsUnshared reports whether a command calls a script that some group may lack. Pollers call it, so it must not block.
-func (p *Pipeline) callsUnshared(cmd *command.Command) bool {
-	if cmd.Spec == nil || !cmd.Spec.RunsScript() || !p.spansGroupsUnseen() || p.replies.halt.invitesRetry() {
+var scriptSpec, _ = kv.Lookup([]byte("script"))
+
+func lowerSHA(name []byte) string { return strings.ToLower(string(name)) }
+
+// onlyReadsScript reports whether a command is EVALSHA_RO.
+func onlyReadsScript(cmd *command.Command) bool { return cmd.Spec.RunsScript() && !cmd.Spec.IsWrite() }
+
+// namesUnshared reports whether a command names a script that some group may lack. Pollers call it, so it must not block.
+func (p *Pipeline) namesUnshared(cmd *command.Command) bool {
+	names := namedScripts(cmd)
+	if len(names) == 0 || !p.spansGroupsUnseen() || p.replies.halt.invitesRetry() || p.session.Tx.Failed {
 		return false
 	}
-	return p.member.sources.Due(calledScript(cmd), !cmd.Spec.IsWrite())
+	return slices.ContainsFunc(names, func(name []byte) bool { return p.member.sources.Due(lowerSHA(name), onlyReadsScript(cmd)) })
 }
 
-// shareScript gives the script of such a command to all groups.
-func (p *Pipeline) shareScript(cmd *command.Command) {
+const errScriptUnreachable = "ERR no group that answers has this script, so the transaction would apply in part: send the script with SCRIPT LOAD"
+
+// shareScripts gives the scripts of such a command to all groups. A transaction waits for an election in the group that may have one.
+func (p *Pipeline) shareScripts(cmd *command.Command) {
 	p.conn.DelayPolling()
 	p.executor.settle() // an earlier command may have the source
-	defer p.executor.noteStall(time.Now())
-	search := &scriptSearch{client: p.client, sha: calledScript(cmd), call: &cmd.Request}
-	p.member.sources.Share(search.sha, !cmd.Spec.IsWrite(), search)
+	begun := time.Now()
+	defer p.executor.noteStall(begun)
+	for _, name := range namedScripts(cmd) {
+		search := &scriptSearch{client: p.client, sha: lowerSHA(name), call: &cmd.Request}
+		for {
+			decided := p.member.sources.Share(search.sha, onlyReadsScript(cmd), search)
+			if decided || !p.session.Tx.Open || !cmd.Spec.RunsScript() {
+				break
+			}
+			if time.Since(begun) >= p.member.Options.Replica.RequestTimeout || p.killed() || p.member.Pool.Stopping() {
+				cmd.Refusal = errScriptUnreachable
+				return
+			}
+			time.Sleep(lateAfter)
+		}
+	}
 }
 
 // scriptSearch is the [sources.Cluster] for the script of one call.
@@ -79,7 +111,7 @@ func (s *scriptSearch) Find() (source []byte, sure bool) {
 	router, lacking := s.member.Router, 0
 	all := slices.Concat([]string{router.Addr()}, router.Siblings(), router.OtherGroups())
 	for _, reply := range router.AskMembers(all, command.Args("DISKV.MEMBER", "SOURCE", s.sha)) {
-		if verdict.CodeOf(reply.Err()) == "NOSCRIPT" {
+		if code := verdict.CodeOf(reply.Err()); code == "NOSCRIPT" || code == "ERR" { // an earlier release does not know the question
 			lacking++
 		} else if reply.Kind == resp.KindBulk {
 			return reply.Str, true
@@ -141,7 +173,7 @@ func (p *Pipeline) supplySources(tx *session.Transaction) {
 		if name == "" {
 			continue
 		}
-		sha := calledScript(q)
+		sha := lowerSHA(q.Args[1])
 		source := p.member.sources.Unshared(sha)
 		if source == nil || slices.Contains(supplied, sha) || !p.session.May(name, "", "0") {
 			continue

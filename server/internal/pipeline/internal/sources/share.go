@@ -55,30 +55,37 @@ func (c *Cache) due(sha string, onlyReads bool) bool {
 }
 
 // Share gives a script to all groups, if it exists. Many clients may call a new script at once, so they take turns.
-func (c *Cache) Share(sha string, onlyReads bool, cluster Cluster) {
+// Share returns false if only a group that does not answer may have it.
+func (c *Cache) Share(sha string, onlyReads bool, cluster Cluster) (decided bool) {
 	flushes, due := c.awaitTurn(sha, onlyReads)
 	if !due {
-		return
+		return true
 	}
 	defer c.endTurn(sha)
-	source, result := c.find(sha, cluster), shared
+	source, sure := c.find(sha, cluster)
+	if source == nil && (!sure || !onlyReads) {
+		return sure
+	}
+	result := shared
 	if source == nil {
 		result = absent
 	} else if loaded := cluster.Load(source); !loaded {
 		result = refused
 	}
+	placement := cluster.Placement()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if flushes != c.flushes || result == absent && !onlyReads {
-		return
+	if flushes != c.flushes {
+		return true
 	}
 	if len(c.attempts) >= maxAttempts {
 		clear(c.attempts)
 	}
 	c.attempts[sha] = attempt{result, time.Now()}
 	if result == refused && c.use(sha) == nil {
-		c.keep(&entry{sha: sha, source: source, placement: cluster.Placement()})
+		c.keep(&entry{sha: sha, source: source, placement: placement})
 	}
+	return true
 }
 
 // awaitTurn returns the flushes so far. If the script is still due, the caller must end its turn.
@@ -105,18 +112,18 @@ func (c *Cache) endTurn(sha string) {
 }
 
 // find returns the source of a script that exists, or nil. If no group has it, it was flushed or evicted, unless its group has left.
-func (c *Cache) find(sha string, cluster Cluster) []byte {
+func (c *Cache) find(sha string, cluster Cluster) (_ []byte, sure bool) {
 	source, sure := cluster.Find()
 	if source != nil {
-		return source
+		return source, true
 	}
 	placement := cluster.Placement()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if own := c.use(sha); own != nil && (!sure || own.placement != placement) {
-		return own.source
+		return own.source, true
 	}
-	return nil
+	return nil, sure
 }
 
 // Unshared returns the source of a script that the groups have refused to share, or nil. The caller must not change it.

@@ -114,6 +114,14 @@ func TestOnlyReadsRememberThatNoGroupHasAScript(t *testing.T) {
 	})
 }
 
+func TestASilentGroupLeavesAnUnknownScriptUndecided(t *testing.T) {
+	t.Parallel()
+	c := New(100)
+	require.False(t, c.Share(sha, true, &cluster{silent: true}))
+	require.True(t, c.Due(sha, true))
+	require.True(t, c.Share(sha, false, &cluster{}))
+}
+
 func TestARefusedScriptStaysAtHandAndIsTriedAgain(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
