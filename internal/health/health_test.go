@@ -135,6 +135,12 @@ func TestFullGroupLearnsOfValuesOnDiskIfItGains(t *testing.T) {
 	}
 }
 
+func TestFullGroupLearnsOfItsScripts(t *testing.T) {
+	const full = "memory_full:1 used_memory:1024 maxmemory:1024 used_memory_scripts:"
+	require.Contains(t, judged(serving(full + "512"))[0].Next, "Scripts and functions take 0.5 KiB")
+	require.NotContains(t, judged(serving(full + "100"))[0].Next, "Scripts")
+}
+
 func TestSmallGroupOfAClusterNeedsValuesOnDiskToo(t *testing.T) {
 	for info, want := range map[string]string{"data_room:500": "warning values_in_memory", "data_room:9000": "", "values_on_disk:1": ""} {
 		masters := serving("feature_level:0.4")

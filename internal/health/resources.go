@@ -116,13 +116,18 @@ func (j *judge) lowDisks() {
 func (j *judge) memory(newest *Facts) {
 	next := "Delete keys, raise maxmemory, or restart the members one after the other with more --max-memory." + newest.diskAdvice()
 	m := &newest.Memory
+	manyScripts := m.Limit > 0 && m.Scripts > m.Limit/notableScripts
+	whenFull := next
+	if manyScripts { // only the first finding gives the next step
+		whenFull += " Scripts and functions take " + Size(m.Scripts) + " of it: SCRIPT FLUSH and FUNCTION DELETE free that."
+	}
 	switch {
 	case m.Full:
-		j.find(memoryFull, "the data of "+j.Name+" has reached its memory limit of "+Size(m.Limit), next)
+		j.find(memoryFull, "the data of "+j.Name+" has reached its memory limit of "+Size(m.Limit), whenFull)
 	case m.Limit > 0 && !m.Evicts && float64(m.Used) > NearlyFull*float64(m.Limit):
-		j.find(memoryNearlyFull, fmt.Sprintf("the data of %s uses %s of its memory limit of %s", j.Name, Size(m.Used), Size(m.Limit)), next)
+		j.find(memoryNearlyFull, fmt.Sprintf("the data of %s uses %s of its memory limit of %s", j.Name, Size(m.Used), Size(m.Limit)), whenFull)
 	}
-	if m.Limit > 0 && m.Scripts > m.Limit/notableScripts {
+	if manyScripts {
 		j.find(scriptsLarge, fmt.Sprintf("the scripts and functions of %s take %s of its memory limit of %s", j.Name, Size(m.Scripts), Size(m.Limit)),
 			"Pass changing values as arguments, not in the source. SCRIPT FLUSH and FUNCTION DELETE free the memory.")
 	}

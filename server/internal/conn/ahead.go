@@ -64,10 +64,7 @@ func (in *Input) hasSpace() bool {
 }
 
 // spare reports whether there is memory for reading ahead. The other half stays for commands that can complete.
-func (p *partialCommands) spare() bool {
-	whole := p.account.Limit()
-	return p.total.Load() < min(whole, whole/commandCopies+p.forLasting)/2
-}
+func (p *partialCommands) spare() bool { return p.total.Load() < p.limit()/2 }
 
 // readAhead reads commands into the backlog while a write waits for the client, until stop is called.
 func (in *Input) readAhead() (stop func()) {

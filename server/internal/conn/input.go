@@ -19,33 +19,17 @@ import (
 // partialCommands bounds the memory of commands and transactions that have arrived only
 // in part.
 //
-// Above the limit, only one client at a time may go on with a large command, until it is executed. So that
+// Above the limit, only one client at a time may go on with a large command. So that
 // command completes and frees its memory. Small commands always pass. A client that keeps
 // such memory for partialTime loses its connection, unless there is progress: of its own long
 // command, or of the turns that it waits for.
 type partialCommands struct {
-	account  Account
-	total    atomic.Int64 // bytes, of all clients
-	arriving atomic.Int64 // the part of total in the commands that are being read
-	// forLasting is the memory for open transactions and backlogs beside the low limit of a small member. They may stay for long, and
-	// would cost others their connections.
-	forLasting int64
-	overdraft  chan struct{} // holds an element while a client reads above the limit
+	limit     func() int64
+	total     atomic.Int64  // bytes, of all clients
+	overdraft chan struct{} // holds an element while a client reads above the limit
 
 	progress  atomicptr.To[time.Time] // of the clients with the overdraft; nil: none yet
 	executing atomic.Bool             // that command is complete, and waits for its reply
-}
-
-// open gives the input its account. least and usual are the least limits of this member and of a large one.
-func (p *partialCommands) open(open Accounts, least, usual int64) {
-	p.account = open(func() int64 { return p.total.Load() + (commandCopies-1)*p.arriving.Load() }, commandCopies*least)
-	p.forLasting = usual - least
-	p.overdraft = make(chan struct{}, 1)
-}
-
-// limit returns the bytes above which clients take turns.
-func (p *partialCommands) limit() int64 {
-	return p.account.Limit()/commandCopies + min(p.total.Load()-p.arriving.Load(), p.forLasting)
 }
 
 // movedAt returns the last time at which the client with the overdraft has made progress.
@@ -58,8 +42,6 @@ func (p *partialCommands) movedAt() time.Time {
 
 const (
 	partialTime = 5 * time.Second
-	// commandCopies is the memory that each byte of a write takes on its way: as input, as an encoding, and in the log.
-	commandCopies = 3
 	// A command counts above countedCommand bytes, and may wait above largeCommand.
 	countedCommand = 16 << 10
 	largeCommand   = 80 << 10
@@ -86,7 +68,6 @@ type Input struct {
 	queued, queuedArgs int          // memory of the commands of an open transaction, and the bytes of their arguments
 	timed              bool         // a deadline is set
 	held               atomic.Int64 // this client's part of partialCommands.total
-	arriving           int          // its part of partialCommands.arriving
 	since              time.Time    // start of the current command's part in held; zero: none
 	fresh              int          // bytes of a long command since its last progress
 	filled             bool         // the last read has got all the bytes that it could take
@@ -217,7 +198,6 @@ func (in *Input) admit() error {
 		return errQueryBuffer
 	}
 	all.total.Add(held - in.held.Swap(held))
-	in.setArriving(in.reader.Held())
 	if in.since.IsZero() {
 		in.since = time.Now()
 	}
@@ -269,23 +249,7 @@ func (in *Input) giveUpTurn() {
 func (in *Input) Release() {
 	if in.held.Load() != 0 {
 		in.pool.partial.total.Add(-in.held.Swap(0))
-		in.setArriving(0)
 		in.giveUpTurn()
-	}
-}
-
-func (in *Input) setArriving(bytes int) {
-	in.pool.partial.arriving.Add(int64(bytes - in.arriving))
-	in.arriving = bytes
-}
-
-// HasTurn reports whether the client reads above the limit.
-func (in *Input) HasTurn() bool { return in.overdrawn }
-
-// yieldTurn ends the turn of a complete command that is not large, because its client may not read for long.
-func (in *Input) yieldTurn() {
-	if in.overdrawn && in.pool.partial.executing.Load() && !in.Large() {
-		in.EndTurn()
 	}
 }
 

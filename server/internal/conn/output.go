@@ -97,7 +97,6 @@ func (o *Output) send(kept int) bool {
 		o.StageOwed()
 	}
 	if !sent {
-		c.In.yieldTurn()
 		c.DelayPolling()
 		if c.loggedIn { // an unauthenticated client gets no more memory
 			defer c.In.readAhead()()

@@ -103,13 +103,9 @@ func NewPool(env Env, open Accounts) (*Pool, error) {
 	p.replies = open(env.Unsent.Load, min(leastUnsent, o.MaxMemoryBytes/8))
 	open(p.batches.Load, 0) // the other accounts must leave them their memory
 	p.spool = spool{fs: cmp.Or(o.FS, vfs.OS), dir: o.Dir, minFree: env.Loop.MinFreeDisk}
-	usualPartial := values + 4*limits.CommandOverhead
-	leastPartial, leastPushed := usualPartial, values
-	if o.MaxMemoryBytes >= sizing.LeastHeld { // it must hold its limit, and a single command or message passes anyway
-		leastPartial, leastPushed = min(leastPartial, o.MaxMemoryBytes/64), min(leastPushed, o.MaxMemoryBytes/8)
-	}
-	p.partial.open(open, leastPartial, usualPartial)
-	p.pushed = push.NewMemory(open(func() int64 { return p.pushed.Bytes() }, leastPushed).Limit)
+	p.partial.limit = open(p.partial.total.Load, values+4*limits.CommandOverhead).Limit
+	p.partial.overdraft = make(chan struct{}, 1)
+	p.pushed = push.NewMemory(open(func() int64 { return p.pushed.Bytes() }, values).Limit)
 	for range pollerCount() {
 		next, err := newPoller(env.Loop)
 		if err != nil {

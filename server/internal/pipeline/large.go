@@ -24,13 +24,6 @@ func (p *Pipeline) handleLarge(cmd *command.Command) {
 	p.conn.In.Release()
 }
 
-// keepsTurn reports whether a command needs handleLarge. That also holds for a smaller write that has arrived above the memory limit of
-// the input. Otherwise each client would in turn add one such write to those under way.
-func (p *Pipeline) keepsTurn(cmd *command.Command) bool {
-	in := &p.conn.In
-	return in.Large() || in.HasTurn() && (cmd.Request.Write && !cmd.Request.Blocks() || cmd.Named == command.Exec)
-}
-
 // encodeLarge encodes a large write, and moves its arguments into the encoding. That frees the
 // copy from the socket.
 func (p *Pipeline) encodeLarge(cmd *command.Command) {

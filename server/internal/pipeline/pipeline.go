@@ -86,8 +86,8 @@ func (p *Pipeline) Take(args [][]byte, err error) {
 	p.replies.mute.advance()
 	p.next.Request.Silent = p.replies.mute.silent
 	p.session.ShowCommand(&p.next)
-	if !p.session.Queues(&p.next) && !p.keepsTurn(&p.next) {
-		p.conn.In.EndTurn()
+	if in := &p.conn.In; !p.session.Queues(&p.next) && !in.Large() {
+		in.EndTurn()
 	}
 }
 
@@ -106,7 +106,7 @@ func (p *Pipeline) Try() bool {
 // Do implements [conn.Service].
 func (p *Pipeline) Do() {
 	cmd := &p.next
-	if p.keepsTurn(cmd) && !p.session.Queues(cmd) {
+	if p.conn.In.Large() && !p.session.Queues(cmd) {
 		p.handleLarge(cmd)
 	} else {
 		p.handle(cmd, none)
