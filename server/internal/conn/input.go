@@ -27,6 +27,7 @@ type partialCommands struct {
 	limit     func() int64
 	total     atomic.Int64  // bytes, of all clients
 	overdraft chan struct{} // holds an element while a client reads above the limit
+	next      chan struct{} // the same while a client is the first that waits; the others keep their order
 
 	progress  atomicptr.To[time.Time] // of the clients with the overdraft; nil: none yet
 	executing atomic.Bool             // that command is complete, and waits for its reply
@@ -47,7 +48,7 @@ const (
 	largeCommand   = 80 << 10
 	// gatheredCommand is the size up to which a command that has arrived joins a batch without being counted.
 	gatheredCommand = 256 << 10
-	// progressBytes of a command above splitBytes count as progress.
+	// progressBytes of a command above largeCommand count as progress.
 	progressBytes = 1 << 20
 )
 
@@ -72,6 +73,7 @@ type Input struct {
 	fresh              int          // bytes of a long command since its last progress
 	filled             bool         // the last read has got all the bytes that it could take
 	overdrawn          bool         // this client has the overdraft
+	places             int          // that it has taken in the gate
 
 	ahead    backlog     // its memory counts in partialCommands.total
 	spools   bool        // the client has stalled, so the input that lacks memory goes to the spool
@@ -142,7 +144,7 @@ func (in *Input) Large() bool { return in.held.Load() > splitBytes }
 
 // recordProgress gives a long command more time while its bytes keep arriving.
 func (in *Input) recordProgress(n int) {
-	if !in.Large() {
+	if in.held.Load() <= largeCommand {
 		return
 	}
 	in.fresh += n
@@ -201,6 +203,12 @@ func (in *Input) admit() error {
 	if in.since.IsZero() {
 		in.since = time.Now()
 	}
+	isNext := false
+	defer func() {
+		if isNext {
+			<-all.next
+		}
+	}()
 	for all.total.Load() > all.limit() && !in.pool.stopping.Load() {
 		if moved := all.movedAt(); !in.overdrawn && held > largeCommand && moved.After(in.since) {
 			in.since = moved
@@ -212,12 +220,20 @@ func (in *Input) admit() error {
 			return errEvicted
 		case in.overdrawn || held <= largeCommand:
 			return nil
+		case !isNext:
+			all.next <- struct{}{}
+			isNext = true
+			continue
 		}
 		select {
 		case all.overdraft <- struct{}{}:
 			in.overdrawn = true
 		case <-time.After(20 * time.Millisecond):
 		}
+	}
+	if isNext && !in.overdrawn { // its buffer will double. Otherwise all who wait would see the same free memory
+		all.total.Add(held)
+		in.held.Add(held)
 	}
 	return nil
 }
@@ -247,6 +263,7 @@ func (in *Input) giveUpTurn() {
 
 // Release removes the client from the account.
 func (in *Input) Release() {
+	in.leaveGate()
 	if in.held.Load() != 0 {
 		in.pool.partial.total.Add(-in.held.Swap(0))
 		in.giveUpTurn()

@@ -10,7 +10,16 @@ import (
 // maxWaiting bounds the bytes of a blocking command. The leader attempts it without pieces.
 const maxWaiting = 10 << 20
 
-// handleLarge is handle for a large command, or for the EXEC of a large transaction. Until it has been executed, no
+// needsGate reports whether a command is a write that must wait for memory. The link of a member never waits: two members that
+// forward to each other would both keep their gates shut.
+func (p *Pipeline) needsGate(cmd *command.Command) bool {
+	if !p.conn.In.Crowded() || p.err != nil || p.session.Forwarded || p.session.Queues(cmd) {
+		return false
+	}
+	return cmd.Request.Write && !cmd.Request.Blocks() || cmd.Named == command.Exec
+}
+
+// handleLarge is handle for a large or gated command, or for the EXEC of such a transaction. Until a large one has been executed, no
 // other client may read above the limit of input.
 func (p *Pipeline) handleLarge(cmd *command.Command) {
 	if p.err == nil && p.executor.waits(cmd) {
@@ -18,6 +27,9 @@ func (p *Pipeline) handleLarge(cmd *command.Command) {
 		cmd.Refusal = tooLongToWait(&cmd.Request)
 	} else {
 		p.conn.In.KeepTurn()
+	}
+	if p.gated {
+		p.conn.In.EnterGate()
 	}
 	p.handle(cmd, none)
 	p.executor.finishBatch()

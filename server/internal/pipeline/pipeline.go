@@ -52,8 +52,9 @@ type Pipeline struct {
 	log      *recorder
 	handlers Handlers
 
-	next command.Command // taken, but not yet handled
-	err  error           // the input had this error in place of next
+	next  command.Command // taken, but not yet handled
+	err   error           // the input had this error in place of next
+	gated bool            // next must pass the gate for large writes
 }
 
 // Open returns the pipeline of a connection, and attaches it. It needs [Pipeline.Attach] before its first command.
@@ -86,14 +87,15 @@ func (p *Pipeline) Take(args [][]byte, err error) {
 	p.replies.mute.advance()
 	p.next.Request.Silent = p.replies.mute.silent
 	p.session.ShowCommand(&p.next)
-	if in := &p.conn.In; !p.session.Queues(&p.next) && !in.Large() {
+	p.gated = p.needsGate(&p.next)
+	if in := &p.conn.In; !p.session.Queues(&p.next) && !in.Large() && !p.gated {
 		in.EndTurn()
 	}
 }
 
 // Try implements [conn.Polled].
 func (p *Pipeline) Try() bool {
-	if p.check(&p.next, none) != none {
+	if p.gated || p.check(&p.next, none) != none {
 		return false
 	}
 	if !p.executor.tryExecute(&p.next.Request) {
@@ -106,7 +108,7 @@ func (p *Pipeline) Try() bool {
 // Do implements [conn.Service].
 func (p *Pipeline) Do() {
 	cmd := &p.next
-	if p.conn.In.Large() && !p.session.Queues(cmd) {
+	if p.gated || p.conn.In.Large() && !p.session.Queues(cmd) {
 		p.handleLarge(cmd)
 	} else {
 		p.handle(cmd, none)
