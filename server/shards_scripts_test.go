@@ -68,6 +68,37 @@ func TestATransactionIsRefusedWholeWhileTheGroupOfItsScriptIsDown(t *testing.T) 
 	})
 }
 
+func TestAFirstCallKeepsItsPlaceThroughAnOutage(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		c := startScripted(t)
+		client := c.groups[0].dial(0)
+		require.Equal(t, "1", client.do("EVAL "+incrScript+" 1 "+c.first))
+		c.groups[1].stop(0)
+		require.NoError(t, client.SendRaw(evalSHA(incrScript, c.second)+"\r\nINCR "+c.second+"\r\n", 2))
+		time.Sleep(2*c.groups[0].Options[0].Replica.RequestTimeout + time.Second)
+		c.groups[1].start(0)
+		require.NotContains(t, show(client.message()), "NOSCRIPT")
+		client.message()
+		require.Regexp(t, `^\d$`, client.do(evalSHA(incrScript, c.second)))
+	})
+}
+
+func TestAGroupThatHasLeftSharesAScriptAgainAfterAFlush(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		c := startScripted(t)
+		c.change("LEAVE 2")
+		c.settle()
+		client := c.groups[1].dial(0)
+		for range 2 {
+			require.Equal(t, "1", client.do("EVAL return(1) 0"))
+			require.Equal(t, "1", client.do(evalSHA("return(1)", c.first)))
+			require.Equal(t, "OK", c.groups[0].dial(0).do("SCRIPT FLUSH"))
+		}
+	})
+}
+
 func TestAScriptOutlivesItsGroup(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {

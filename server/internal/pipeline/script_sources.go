@@ -7,11 +7,13 @@ import (
 	"time"
 
 	"diskv/internal/redis/resp"
+	"diskv/internal/redis/script"
 	"diskv/internal/redis/verdict"
 	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/server/internal/command"
 	"diskv/server/internal/session"
+	"diskv/shard"
 )
 
 // A command of a plain client may reach a group that lacks its script. Package sources has the reasons.
@@ -30,9 +32,23 @@ func (c *client) spansGroupsUnseen() bool {
 
 // noteSource keeps the script of an EVAL. Pollers call it, so it must not block.
 func (r *resolver) noteSource(cmd *command.Command) {
-	if cmd.Named == evalSpec && cmd.Refusal == "" && r.spansGroupsUnseen() && r.session.LoggedIn() && r.session.May("eval", "", "0") {
-		r.member.sources.Add(cmd.Args[1], r.member.placement())
+	if cmd.Named != evalSpec || cmd.Refusal != "" || !r.spansGroupsUnseen() || !r.session.LoggedIn() || !r.session.May("eval", "", "0") {
+		return
 	}
+	r.member.sources.Add(cmd.Args[1], r.member.placement())
+	if !r.member.placed() { // nobody tells it of a flush
+		r.member.sources.Doubt(script.SHA(cmd.Args[1]))
+	}
+}
+
+// placed reports whether this member's group belongs to the cluster.
+func (m *Member) placed() bool {
+	config := m.Router.View().Placed
+	if config == nil {
+		return false
+	}
+	_, ok := config.Group(shard.GroupID(m.Options.Group))
+	return ok
 }
 
 func (m *Member) placement() uint64 {
@@ -121,17 +137,21 @@ func (s *scriptSearch) Find() (source []byte, sure bool) {
 	return nil, placed != nil && lacking >= len(placed.Groups)
 }
 
-// Load goes to the group of the call, so that it needs no other group to be up. With a key, that group spreads the script itself.
+// Load prefers this member's group, which needs no shard for it. The group of the call may be down or await its shard, and
+// then gets the script before it serves. Only if this group cannot store the script does the other one load and spread it.
 func (s *scriptSearch) Load(source []byte) bool {
 	load := append(command.Args("SCRIPT", "LOAD"), source)
-	reply := s.forwardArgs(kv.TransactionArgs(s.call.Key, nil, [][][]byte{load}), session.ByMember)
-	if len(reply.Elems) != 1 || reply.Elems[0].Err() != nil {
+	if s.member.Router.View().Known {
+		if reply := s.forwardArgs(load, session.ByMember); reply.Err() == nil {
+			s.member.Router.SpreadPrograms()
+			return true
+		}
+	}
+	if d := s.member.Router.View().Locate(&s.call.Prepared); !s.call.Keyed || d.Here || d.Arriving {
 		return false
 	}
-	if len(s.call.Key) == 0 {
-		s.member.Router.SpreadPrograms()
-	}
-	return true
+	reply := s.forwardArgs(kv.TransactionArgs(s.call.Key, nil, [][][]byte{load}), session.ByMember)
+	return len(reply.Elems) == 1 && reply.Elems[0].Err() == nil
 }
 
 // flushesScripts reports whether a command is SCRIPT FLUSH.

@@ -126,6 +126,13 @@ func (c *Cache) find(sha string, cluster Cluster) (_ []byte, sure bool) {
 	return nil, sure
 }
 
+// Doubt makes a script due again.
+func (c *Cache) Doubt(sha string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	delete(c.attempts, sha)
+}
+
 // Unshared returns the source of a script that the groups have refused to share, or nil. The caller must not change it.
 func (c *Cache) Unshared(sha string) []byte {
 	c.mu.Lock()
