@@ -150,7 +150,7 @@ func connect(t *testing.T, call func(*Conn)) *peer {
 		pool.Stop()
 		pool.Wait()
 		pool.Close()
-		require.Zero(t, pool.partial.total.Load()+pool.Unsent.Load()+pool.Owed()+pool.pushed.Bytes()+pool.spool.bytes.Load(), "memory of a client that is gone")
+		require.Zero(t, pool.partial.total.Load()+pool.partial.queued.Load()+pool.Unsent.Load()+pool.Owed()+pool.pushed.Bytes()+pool.spool.bytes.Load(), "memory of a client that is gone")
 	})
 	return &peer{e, t, near, bufio.NewScanner(near)}
 }

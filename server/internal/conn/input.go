@@ -26,11 +26,20 @@ import (
 type partialCommands struct {
 	limit     func() int64
 	total     atomic.Int64  // bytes, of all clients
+	queued    atomic.Int64  // the part of total in open transactions
 	overdraft chan struct{} // holds an element while a client reads above the limit
 	next      chan struct{} // the same while a client is the first that waits; the others keep their order
 
 	progress  atomicptr.To[time.Time] // of the clients with the overdraft; nil: none yet
 	executing atomic.Bool             // that command is complete, and waits for its reply
+}
+
+// open gives the input its account. least and usual are the least limits of this member and of a large one. Open transactions get
+// the difference in addition. They have a limit of their own, and may stay for long, which above this limit would cost their connections.
+func (p *partialCommands) open(open Accounts, least, usual int64) {
+	account := open(p.total.Load, least)
+	p.limit = func() int64 { return account.Limit() + min(p.queued.Load(), usual-least) }
+	p.overdraft, p.next = make(chan struct{}, 1), make(chan struct{}, 1)
 }
 
 // movedAt returns the last time at which the client with the overdraft has made progress.
@@ -69,6 +78,7 @@ type Input struct {
 	queued, queuedArgs int          // memory of the commands of an open transaction, and the bytes of their arguments
 	timed              bool         // a deadline is set
 	held               atomic.Int64 // this client's part of partialCommands.total
+	heldQueued         int          // its part of partialCommands.queued
 	since              time.Time    // start of the current command's part in held; zero: none
 	fresh              int          // bytes of a long command since its last progress
 	filled             bool         // the last read has got all the bytes that it could take
@@ -200,6 +210,7 @@ func (in *Input) admit() error {
 		return errQueryBuffer
 	}
 	all.total.Add(held - in.held.Swap(held))
+	in.holdQueued(in.queued)
 	if in.since.IsZero() {
 		in.since = time.Now()
 	}
@@ -266,8 +277,14 @@ func (in *Input) Release() {
 	in.leaveGate()
 	if in.held.Load() != 0 {
 		in.pool.partial.total.Add(-in.held.Swap(0))
+		in.holdQueued(0)
 		in.giveUpTurn()
 	}
+}
+
+func (in *Input) holdQueued(bytes int) {
+	in.pool.partial.queued.Add(int64(bytes - in.heldQueued))
+	in.heldQueued = bytes
 }
 
 // KeepTurn tells the waiting clients that a large command is complete, and is being executed.

@@ -104,14 +104,14 @@ func NewPool(env Env, open Accounts) (*Pool, error) {
 	p.replies = open(env.Unsent.Load, min(leastUnsent, o.MaxMemoryBytes/8))
 	open(p.batches.Load, 0) // the other accounts must leave them their memory
 	p.spool = spool{fs: cmp.Or(o.FS, vfs.OS), dir: o.Dir, minFree: env.Loop.MinFreeDisk}
-	leastPartial, leastPushed := values+4*limits.CommandOverhead, values
+	usualPartial := values + 4*limits.CommandOverhead
+	leastPartial, leastPushed := usualPartial, values
 	if o.MaxMemoryBytes >= sizing.LeastHeld { // it must hold its limit, and a single command or message passes anyway
 		leastPartial, leastPushed = min(leastPartial, o.MaxMemoryBytes/12), min(leastPushed, o.MaxMemoryBytes/8)
 	}
 	p.gate = newGate(o.MaxMemoryBytes)
 	open(p.gate.copies, 0)
-	p.partial.limit = open(p.partial.total.Load, leastPartial).Limit
-	p.partial.overdraft, p.partial.next = make(chan struct{}, 1), make(chan struct{}, 1)
+	p.partial.open(open, leastPartial, usualPartial)
 	p.pushed = push.NewMemory(open(func() int64 { return p.pushed.Bytes() }, leastPushed).Limit)
 	for range pollerCount() {
 		next, err := newPoller(env.Loop)
