@@ -116,7 +116,11 @@ func (srv *Server) greet(socket net.Conn, at port) {
 // explainRefusal logs once a minute that the memory, and not --max-clients, sets the most clients. Libraries know the error by its text.
 func (srv *Server) explainRefusal(most int64) {
 	now, due := int64(srv.node.Uptime()), srv.explainAt.Load()
-	if most < srv.settings.MaxClients.Load() && now >= due && srv.explainAt.CompareAndSwap(due, now+int64(time.Minute)) {
+	if most >= srv.settings.MaxClients.Load() || now < due {
+		return
+	}
+	first := srv.explainAt.CompareAndSwap(due, now+int64(time.Minute))
+	if first {
 		srv.node.Logger().Warn("a connection was refused, because no more fit beside the data: close some, or raise --max-memory", "connections", most)
 	}
 }
