@@ -95,6 +95,15 @@ func stopsWrites(reply resp.Value) bool {
 	return reply.Kind == resp.KindError && verdict.CodeOf(reply.Err()) == verdict.Misconf
 }
 
+// endsLink reports whether the other member closes a forwarded connection after this reply. That end may still be on its way, and
+// a write that is sent meanwhile would have an unknown result.
+func endsLink(reply resp.Value) bool {
+	if reply.Kind != resp.KindError {
+		return false
+	}
+	return verdict.Of(reply) == verdict.Elsewhere || awaitsShard(reply) || verdict.CodeOf(reply.Err()) == verdict.ClusterDown
+}
+
 // forwardedCommand is a command on its way to the member that executes it.
 type forwardedCommand struct {
 	*kv.Prepared

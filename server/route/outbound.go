@@ -267,6 +267,8 @@ func (o *outbound) exchangeOn(ctx context.Context, l *link, cmds [][]byte, ways 
 		long.links = o
 		long.later = ways[len(replies)+1:]
 		long.reusable = !stopped && len(long.later) == 0
+	case len(o.greeting) > 0 && slices.ContainsFunc(replies, endsLink):
+		o.drop(l)
 	case stopped:
 		if err := o.greet(ctx, l); err != nil {
 			o.drop(l)

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/redis/resp"
+	"diskv/internal/redis/verdict"
 	"diskv/internal/sys/sockets"
 	"diskv/server/node"
 	"diskv/tests/bubble"
@@ -93,6 +94,21 @@ func TestRequestFollowsMoved(t *testing.T) {
 		}
 		require.EqualValues(t, 1, follower.asked.Load())
 		require.EqualValues(t, 3, leader.asked.Load())
+	})
+}
+
+func TestALinkThatTheOtherMemberWillCloseIsNotUsedAgain(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		for reply, idle := range map[string]int{"+OK": 1, "-ERR wrong": 1, "-MOVED 0 a:1": 0, "-TRYAGAIN shard 1" + verdict.OnItsWay: 0} {
+			o, member := newOutbound(1<<10), newAnswering(t, reply+"\r\n")
+			l, err := o.link(t.Context(), member.addr)
+			require.NoError(t, err)
+			o.greeting = [][][]byte{{[]byte("DISKV.FORWARDED")}}
+			_, _, err = o.exchangeOn(t.Context(), l, [][]byte{resp.AppendCommand(nil, []byte("INCR"))}, []passage{asValue})
+			require.NoError(t, err)
+			require.Len(t, o.idle[member.addr], idle, reply)
+			o.close()
+		}
 	})
 }
 
