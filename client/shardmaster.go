@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"time"
 
 	"diskv/internal/redis/resp"
 	"diskv/internal/redis/verdict"
@@ -60,23 +61,41 @@ func (o *Options) openShardmaster(ctx context.Context, t *trust, addrs []string)
 		return nil, err
 	}
 	n := newNetwork(*o, t)
+	all := newGroup(slices.Clone(addrs))
 	err := o.reach(ctx, func(ctx context.Context) error {
-		var failures []error
-		for _, addr := range addrs {
-			if _, err := n.ask(ctx, addr, Query("PING")); err != nil {
-				failures = append(failures, err)
-			}
+		err := n.findMaster(ctx, all, learnTimeout)
+		if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
+			err = n.findMaster(ctx, all, o.StallTimeout)
 		}
-		if len(failures) == len(addrs) {
-			return multiError(failures)
-		}
-		return nil
+		return err
 	})
 	if err != nil {
 		n.close()
 		return nil, err
 	}
-	return &Shardmaster{masters: &masters{net: n, all: newGroup(slices.Clone(addrs))}}, nil
+	return &Shardmaster{masters: &masters{net: n, all: all}}, nil
+}
+
+// findMaster greets all shardmasters, each for some time at most, so that one that hangs hides no other. Calls then begin at the
+// first one that has answered.
+func (n *network) findMaster(ctx context.Context, all *group, each time.Duration) error {
+	var failures []error
+	found := false
+	for _, addr := range all.members {
+		limited, cancel := context.WithTimeout(ctx, each)
+		_, err := n.ask(limited, addr, Query("PING"))
+		cancel()
+		if err != nil {
+			failures = append(failures, err)
+		} else if !found {
+			found = all.lead(addr)
+			each = learnTimeout
+		}
+	}
+	if !found {
+		return multiError(failures)
+	}
+	return nil
 }
 
 // Close closes all connections, also for the views that [Shardmaster.If]

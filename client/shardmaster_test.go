@@ -4,11 +4,13 @@ import (
 	"context"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"diskv/client"
 	"diskv/internal/redis/resp"
+	"diskv/internal/sys/sockets"
 	"diskv/shard"
 	"diskv/tests/bubble"
 )
@@ -69,6 +71,22 @@ func TestShardmasterCommands(t *testing.T) {
 		require.Equal(t, []string{
 			"JOIN 7 a:1 unix:/b", "LEAVE 7", "MOVE 5-9 7", "MOVE 5 7", "BALANCE IF 3", "QUERY", "QUERY 9", "GROUPS",
 		}, lines)
+	})
+}
+
+func TestAShardmasterThatHangsHidesNoOther(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		hung, err := sockets.Listen("tcp", "127.0.0.1:0")
+		require.NoError(t, err)
+		defer func() { _ = hung.Close() }()
+		ctx, cancel := context.WithTimeout(t.Context(), 9*time.Second) // below the time after which a connection counts as lost
+		defer cancel()
+		s, err := client.OpenShardmaster(ctx, hung.Addr().String(), newFake(t, replies(says(":4"))).addr)
+		require.NoError(t, err)
+		defer s.Close()
+		_, err = s.Leave(ctx, 1)
+		require.NoError(t, err)
 	})
 }
 

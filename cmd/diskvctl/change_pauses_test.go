@@ -15,7 +15,9 @@ import (
 	"diskv/cmd/internal/cli"
 	"diskv/internal/release"
 	"diskv/kv"
+	"diskv/internal/sys/sockets"
 	"diskv/server"
+	"diskv/server/transport"
 	"diskv/shard"
 	"diskv/tests/bubble"
 	"diskv/tests/inproc"
@@ -318,6 +320,23 @@ func TestCallOffFailsWithoutALeader(t *testing.T) {
 		out := do("shard", "call-off", "2", "--timeout", "2s")
 		require.Equal(t, 1, out.status)
 		require.Contains(t, out.stderr, "no leader answers; fix what diskvctl status reports")
+	})
+}
+
+func TestCallOffPassesAMemberThatHangs(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		masters := inproc.StartShardmasters(t, 1)
+		group := inproc.StartSharded(t, masters, 1, 3)
+		do := at(t, masters.Addrs...)
+		succeeds(t, do("shard", "join", "1", strings.Join(group.Addrs, ",")))
+		group.Stop(0)
+		network, address, err := transport.ParseAddress(group.Addrs[0])
+		require.NoError(t, err)
+		hung, err := sockets.Listen(network, address)
+		require.NoError(t, err)
+		defer func() { _ = hung.Close() }()
+		succeeds(t, do("shard", "call-off", "1"))
 	})
 }
 

@@ -65,8 +65,11 @@ func (a *app) callOff(ctx context.Context, id shard.GroupID) error {
 // orderCallOff sends the order once. pending is empty after a confirmation or a refusal. frozen is false if the order has
 // certainly had no effect.
 func (a *app) orderCallOff(ctx context.Context, members []string) (pending string, frozen bool, refusal error) {
-	for _, address := range members {
-		v, err := a.client.Ask(ctx, address, "DISKV.CALLOFF")
+	for _, m := range a.probe(ctx, members) {
+		if m.timedOut() { // it would take all the time
+			continue
+		}
+		v, err := a.client.Ask(ctx, m.address, "DISKV.CALLOFF")
 		code, _, _ := strings.Cut(string(v.Str), " ")
 		switch {
 		case err == nil, code == "ERR", code == "NOPERM":
