@@ -126,6 +126,15 @@ func (v *View) Sharded() bool { return v.Service == paxos.ServiceSharded }
 // Plain reports whether this member's group owns every shard, without shardmasters.
 func (v *View) Plain() bool { return v.Service == paxos.ServicePlain }
 
+// InCluster reports whether this member's group has joined its cluster, and has not left it.
+func (v *View) InCluster() bool {
+	if v.Placed == nil {
+		return false
+	}
+	_, ok := v.Placed.Group(v.group)
+	return ok
+}
+
 // SoleGroup reports whether this member's group is the only one that has or expects shards.
 func (v *View) SoleGroup() bool {
 	return v.Placed != nil && len(v.Placed.Groups) == 1 && v.Placed.Groups[0].ID == v.group

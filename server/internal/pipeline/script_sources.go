@@ -13,7 +13,6 @@ import (
 	"diskv/kv"
 	"diskv/server/internal/command"
 	"diskv/server/internal/session"
-	"diskv/shard"
 )
 
 // A command of a plain client may reach a group that lacks its script. Package sources has the reasons.
@@ -36,19 +35,9 @@ func (r *resolver) noteSource(cmd *command.Command) {
 		return
 	}
 	r.member.sources.Add(cmd.Args[1], r.member.placement())
-	if !r.member.placed() { // nobody tells it of a flush
+	if !r.member.Router.View().InCluster() { // nobody tells it of a flush
 		r.member.sources.Doubt(script.SHA(cmd.Args[1]))
 	}
-}
-
-// placed reports whether this member's group belongs to the cluster.
-func (m *Member) placed() bool {
-	config := m.Router.View().Placed
-	if config == nil {
-		return false
-	}
-	_, ok := config.Group(shard.GroupID(m.Options.Group))
-	return ok
 }
 
 func (m *Member) placement() uint64 {
