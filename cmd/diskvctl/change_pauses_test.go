@@ -14,8 +14,8 @@ import (
 
 	"diskv/cmd/internal/cli"
 	"diskv/internal/release"
-	"diskv/kv"
 	"diskv/internal/sys/sockets"
+	"diskv/kv"
 	"diskv/server"
 	"diskv/server/transport"
 	"diskv/shard"
