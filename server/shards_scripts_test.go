@@ -99,6 +99,20 @@ func TestAGroupThatHasLeftSharesAScriptAgainAfterAFlush(t *testing.T) {
 	})
 }
 
+func TestARefusedEvalStillGivesItsScript(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		c := startScripted(t)
+		client := c.groups[0].dial(0)
+		require.Regexp(t, "^-CROSSSLOT", client.do("EVAL return(1) 2 "+c.first+" "+c.second))
+		require.Equal(t, "1", client.do(evalSHA("return(1)", c.second)))
+		c.groups[1].stop(0)
+		require.Regexp(t, "^-(CLUSTERDOWN|UNKNOWNRESULT)", client.do("EVAL return(2) 1 "+c.second))
+		c.groups[1].start(0)
+		require.Equal(t, "[2]", client.pipeline("MULTI", evalSHA("return(2)", c.second), "EXEC")[2])
+	})
+}
+
 func TestAScriptOutlivesItsGroup(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {

@@ -71,8 +71,8 @@ func (r *resolver) resolve(cmd *command.Command, table *command.Table, args [][]
 	}
 	if req.Write {
 		r.out.Owe()
-		r.noteSource(cmd)
 	}
+	r.noteSource(cmd)
 	req.Caching = r.session.State.Tracking.Caching
 	counted := cmp.Or(cmd.Spec, cmd.Named)
 	if req.Spec != nil && req.Spec != cmd.Named {

@@ -31,20 +31,16 @@ func (c *client) spansGroupsUnseen() bool {
 
 // noteSource keeps the script of an EVAL. Pollers call it, so it must not block.
 func (r *resolver) noteSource(cmd *command.Command) {
-	if cmd.Named != evalSpec || cmd.Refusal != "" || !r.spansGroupsUnseen() || !r.session.LoggedIn() || !r.session.May("eval", "", "0") {
+	if cmd.Named != evalSpec || cmd.Refusal != "" && cmd.Refusal != command.ErrCrossSlot {
 		return
 	}
-	r.member.sources.Add(cmd.Args[1], r.member.placement())
+	if !r.spansGroupsUnseen() || !r.session.LoggedIn() || !r.session.May("eval", "", "0") {
+		return
+	}
+	r.member.sources.Add(cmd.Args[1])
 	if !r.member.Router.View().InCluster() { // nobody tells it of a flush
 		r.member.sources.Doubt(script.SHA(cmd.Args[1]))
 	}
-}
-
-func (m *Member) placement() uint64 {
-	if placed := m.Router.View().Placed; placed != nil {
-		return placed.Num
-	}
-	return 0
 }
 
 // maxAskedScripts is the number of the arguments of SCRIPT EXISTS that are looked for in other groups.
@@ -109,8 +105,6 @@ type scriptSearch struct {
 	sha  string
 	call *command.Request
 }
-
-func (s *scriptSearch) Placement() uint64 { return s.member.placement() }
 
 func (s *scriptSearch) Find() (source []byte, sure bool) {
 	router, lacking := s.member.Router, 0

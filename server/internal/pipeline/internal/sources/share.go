@@ -6,8 +6,6 @@ import (
 
 // Cluster is what the sharing of one script needs. Its methods wait for other members.
 type Cluster interface {
-	// Placement returns the number of the present placement of the shards.
-	Placement() uint64
 	// Find returns the source from any group, or nil. sure means that all groups have answered.
 	Find() (source []byte, sure bool)
 	// Load gives the script to all groups, as SCRIPT LOAD does. It returns false if that is refused.
@@ -72,7 +70,6 @@ func (c *Cache) Share(sha string, onlyReads bool, cluster Cluster) (decided bool
 	} else if loaded := cluster.Load(source); !loaded {
 		result = refused
 	}
-	placement := cluster.Placement()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if flushes != c.flushes {
@@ -82,8 +79,11 @@ func (c *Cache) Share(sha string, onlyReads bool, cluster Cluster) (decided bool
 		clear(c.attempts)
 	}
 	c.attempts[sha] = attempt{result, time.Now()}
-	if result == refused && c.use(sha) == nil {
-		c.keep(&entry{sha: sha, source: source, placement: placement})
+	switch own := c.bySHA[sha]; {
+	case result == refused && own == nil:
+		c.keep(&entry{sha: sha, source: source})
+	case result == shared && own != nil: // so it cannot come back after a flush that this member misses
+		c.remove(own)
 	}
 	return true
 }
@@ -111,16 +111,15 @@ func (c *Cache) endTurn(sha string) {
 	delete(c.turns, sha)
 }
 
-// find returns the source of a script that exists, or nil. If no group has it, it was flushed or evicted, unless its group has left.
+// find returns the source of a script, or nil. sure means that no silent group may have it.
 func (c *Cache) find(sha string, cluster Cluster) (_ []byte, sure bool) {
 	source, sure := cluster.Find()
 	if source != nil {
 		return source, true
 	}
-	placement := cluster.Placement()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if own := c.use(sha); own != nil && (!sure || own.placement != placement) {
+	if own := c.use(sha); own != nil {
 		return own.source, true
 	}
 	return nil, sure

@@ -5,7 +5,8 @@
 // effect without it. So before the first call by its SHA, a member finds the source and loads it into all groups (share.go).
 // Programs that make a new source for each call never pay for that.
 //
-// The member also keeps the last sources of its own clients, because their group may leave before the first call.
+// The member also keeps the last sources of its own clients, because the EVAL may be refused, or its group may leave before
+// the first call. ioredis sends no second one in either case.
 package sources
 
 import (
@@ -36,10 +37,7 @@ type Cache struct {
 type entry struct {
 	sha    string
 	source []byte
-
-	// At the last EVAL.
-	sent      time.Time
-	placement uint64
+	sent   time.Time // with the last EVAL
 }
 
 // New returns a cache for some bytes of source.
@@ -48,7 +46,7 @@ func New(limit int) *Cache {
 }
 
 // Add keeps a copy of a script that a client sends now. The client may have got NOSCRIPT, so the script is shared anew.
-func (c *Cache) Add(source []byte, placement uint64) {
+func (c *Cache) Add(source []byte) {
 	sha := script.SHA(source)
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -56,10 +54,10 @@ func (c *Cache) Add(source []byte, placement uint64) {
 		delete(c.attempts, sha)
 	}
 	if known := c.use(sha); known != nil {
-		known.sent, known.placement = time.Now(), placement
+		known.sent = time.Now()
 		return
 	}
-	c.keep(&entry{sha, append([]byte{}, source...), time.Now(), placement})
+	c.keep(&entry{sha, append([]byte{}, source...), time.Now()})
 }
 
 // Forget follows a SCRIPT FLUSH that began some time ago. It keeps the scripts that were sent since, because libraries

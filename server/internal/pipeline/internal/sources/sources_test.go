@@ -19,14 +19,11 @@ var (
 
 // cluster knows one script, and takes a millisecond for a load.
 type cluster struct {
-	placement uint64
-	holds     bool
-	silent    bool
-	full      bool
-	loaded    [][]byte
+	holds  bool
+	silent bool
+	full   bool
+	loaded [][]byte
 }
-
-func (c *cluster) Placement() uint64 { return c.placement }
 
 func (c *cluster) Find() (_ []byte, sure bool) {
 	if c.holds {
@@ -47,7 +44,7 @@ func TestTheLeastRecentlyUsedScriptGoesFirst(t *testing.T) {
 	for limit, kept := range map[int]int{1 << 20: maxScripts, 5 * len(numbered(0)): 5} {
 		c := New(limit)
 		for i := range 600 {
-			c.Add(numbered(i), 0)
+			c.Add(numbered(i))
 			c.Due(script.SHA(numbered(0)), false)
 		}
 		require.Contains(t, c.bySHA, script.SHA(numbered(0)))
@@ -59,10 +56,10 @@ func TestTheLeastRecentlyUsedScriptGoesFirst(t *testing.T) {
 func TestTheNewestScriptStaysWhateverItsSize(t *testing.T) {
 	t.Parallel()
 	c, large := New(100), make([]byte, 200)
-	c.Add(source, 0)
-	c.Add(large, 0)
+	c.Add(source)
+	c.Add(large)
 	require.EqualValues(t, len(large), c.Bytes())
-	c.Add(source, 0)
+	c.Add(source)
 	require.EqualValues(t, len(source), c.Bytes())
 }
 
@@ -76,27 +73,24 @@ func TestManyCallersShareAScriptOnce(t *testing.T) {
 		}
 		callers.Wait()
 		require.Equal(t, [][]byte{source}, groups.loaded)
-		c.Add(source, 0)
+		c.Add(source)
 		require.False(t, c.Due(sha, false), "each new connection sends it")
 		time.Sleep(time.Hour)
 		require.False(t, c.Due(sha, false))
-		c.Add(source, 0)
+		c.Add(source)
 		require.True(t, c.Due(sha, false), "it may have been evicted")
 	})
 }
 
-func TestAnOwnSourceServesOnlyIfItsGroupHasLeftOrIsSilent(t *testing.T) {
+func TestAnOwnSourceServesUntilItIsShared(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c, groups := New(100), &cluster{}
-		c.Add(source, 0)
-		c.Share(sha, false, groups)
-		require.Empty(t, groups.loaded)
-		for _, groups := range []*cluster{{placement: 1}, {silent: true}} {
-			c := New(100)
-			c.Add(source, 0)
+		c.Add(source)
+		for range 2 {
 			c.Share(sha, false, groups)
 			require.Equal(t, [][]byte{source}, groups.loaded)
+			c.Doubt(sha)
 		}
 	})
 }
@@ -108,7 +102,7 @@ func TestOnlyReadsRememberThatNoGroupHasAScript(t *testing.T) {
 		c.Share(sha, true, groups)
 		require.False(t, c.Due(sha, true))
 		require.True(t, c.Due(sha, false))
-		c.Add(source, 0)
+		c.Add(source)
 		require.True(t, c.Due(sha, true))
 		require.False(t, c.Due("no name of a script", false))
 	})
@@ -140,12 +134,12 @@ func TestAFlushSparesTheScriptsThatWereSentDuringIt(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c, sent := New(100), []byte("return 22")
-		c.Add(source, 0)
-		c.Add(sent, 0)
+		c.Add(source)
+		c.Add(sent)
 		time.Sleep(time.Second)
 		go c.Share(sha, false, &cluster{holds: true})
 		synctest.Wait()
-		c.Add(sent, 0)
+		c.Add(sent)
 		c.Forget(time.Millisecond)
 		time.Sleep(time.Second)
 		require.EqualValues(t, len(sent), c.Bytes())
