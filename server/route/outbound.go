@@ -1,6 +1,7 @@
 package route
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -328,15 +329,17 @@ func (l *link) roundTripInParts(ctx context.Context, cmds [][]byte, ways []passa
 	if transport.IsEncrypted(l.conn) && len(cmds) > 1 {
 		buffers = net.Buffers{slices.Concat(cmds...)} // otherwise each command takes a system call
 	}
-	if _, err := buffers.WriteTo(l.conn); err != nil {
-		return nil, nil, err
+	// A member that refuses the start of a long pipeline closes the link. Only its replies tell that it has executed no later write.
+	_, unsent := buffers.WriteTo(l.conn)
+	if unsent != nil && ctx.Err() != nil {
+		return nil, nil, unsent
 	}
 	replies = make([]resp.Value, 0, len(ways))
 	for _, way := range ways {
 		var v resp.Value
 		v, long, err = l.readOrBegin(way)
 		if err != nil {
-			return replies, nil, err
+			return replies, nil, cmp.Or(unsent, err)
 		}
 		if long != nil {
 			break
@@ -345,6 +348,9 @@ func (l *link) roundTripInParts(ctx context.Context, cmds [][]byte, ways []passa
 			return replies, nil, errOutOfStep
 		}
 		replies = append(replies, v)
+	}
+	if unsent != nil {
+		return replies, nil, unsent
 	}
 	if long == nil && l.in.Buffered() > 0 {
 		return nil, nil, errOutOfStep // any of the replies may belong to an earlier command

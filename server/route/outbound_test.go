@@ -3,6 +3,7 @@ package route
 import (
 	"context"
 	"net"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -109,6 +110,28 @@ func TestALinkThatTheOtherMemberWillCloseIsNotUsedAgain(t *testing.T) {
 			require.Len(t, o.idle[member.addr], idle, reply)
 			o.close()
 		}
+	})
+}
+
+func TestARefusalArrivesAlthoughTheRestOfThePipelineCannotLeave(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		l, err := sockets.Listen("tcp", "127.0.0.1:0")
+		require.NoError(t, err)
+		defer func() { _ = l.Close() }()
+		go func() {
+			if conn, err := l.Accept(); err == nil {
+				_, _ = conn.Read(make([]byte, 1))
+				_, _ = conn.Write([]byte("-TRYAGAIN later\r\n"))
+				time.Sleep(100 * time.Millisecond)
+				_ = conn.Close()
+			}
+		}()
+		o := newOutbound(1 << 10)
+		defer o.close()
+		replies, err := o.exchange(t.Context(), l.Addr().String(), slices.Repeat([][]byte{make([]byte, 1<<20)}, 32))
+		require.Error(t, err)
+		require.Len(t, replies, 1)
+		require.EqualError(t, replies[0].Err(), "TRYAGAIN later")
 	})
 }
 
