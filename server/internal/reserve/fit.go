@@ -16,8 +16,9 @@ import (
 // end up below the data, and the group would refuse all writes. The chunks of the move also inflate the heap. So the limit
 // then falls only for a heap that is really tight, and the first measurement after the arrival lowers it further.
 type fit struct {
-	room int64 // 0: not known
-	last int64 // the previous measurement without old values; 0: none
+	room  int64 // 0: not known
+	last  int64 // the previous measurement without old values; 0: none
+	small int64 // see boundSmall; 0: none
 }
 
 const (
@@ -31,6 +32,8 @@ const (
 	otherBytes = 32 << 20
 	// smallBase is the part of --max-memory that no data can have: leastKept, the program, the runtime and the end of the log.
 	smallBase = 80 << 20
+	// aheadShare is the divisor of --max-memory for the writes that a cache may be ahead of its evictions.
+	aheadShare = 12
 )
 
 // measure takes the bytes of a collection. held means that live may include many old values.
@@ -63,9 +66,15 @@ func (f *fit) measure(limit int64, facts Facts, live, capacity int64, held bool)
 }
 
 // boundSmall lowers the room of a small member without a measurement. Under a heavy load it would be full before the first one.
+// The bound follows data that has come from elsewhere, but not that of a cache, which is a few writes ahead of its evictions.
 func (f *fit) boundSmall(limit int64, facts Facts) {
-	most := max(limit-smallBase, facts.Data, facts.Resident)
-	if limit >= sizing.LeastHeld && limit-smallBase < limit/2 && facts.Data >= limit/keptShare && facts.Partial <= limit/stepShare {
-		f.room = min(cmp.Or(f.room, most), most)
+	present := max(facts.Data, facts.Resident)
+	if limit < sizing.LeastHeld || limit-smallBase >= limit/2 || facts.Data < limit/keptShare || facts.Loading || facts.Partial > limit/stepShare {
+		f.small = 0
+		return
 	}
+	if most := max(limit-smallBase, present); f.small == 0 || most < f.small || present > f.small+limit/aheadShare {
+		f.small = most
+	}
+	f.room = min(cmp.Or(f.room, f.small), f.small)
 }

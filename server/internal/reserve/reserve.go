@@ -255,7 +255,7 @@ func (r *Reserve) watchHeap(now time.Duration, counted int64) (ended []*Hold) {
 		}
 		r.saved, ended = false, r.takeHolds()
 	}
-	if u.Limit == r.limit && !r.facts.Loading {
+	if u.Limit == r.limit {
 		r.fit.boundSmall(r.limit, r.facts)
 	}
 	if r.freed && r.Pressed() { // an idle member would stay pressed

@@ -292,3 +292,12 @@ func TestASmallMemberKnowsItsRoomWithoutAMeasurement(t *testing.T) {
 		require.Equal(t, c.want, f.room, c.Facts)
 	}
 }
+
+func TestTheRoomOfASmallCacheDoesNotCreep(t *testing.T) {
+	var f fit
+	for _, step := range [][2]int64{{20, 48}, {52, 48}, {62, 62}, {55, 55}, {58, 55}} {
+		f.room = 63 * mib // by a measurement
+		f.boundSmall(sizing.LeastHeld, Facts{Data: step[0] * mib})
+		require.Equal(t, step[1]*mib, f.room, step)
+	}
+}
