@@ -26,6 +26,8 @@ const (
 	keptShare = 8
 	// For a room below half of --max-memory, a smaller part is enough. Neither is below leastKept bytes, which busy clients and their garbage need.
 	tightKeptShare, leastKept = 16, 32 << 20
+	// leastKeptBesideCache replaces leastKept with values on disk. Their cache gives way, and each byte of room holds many of data.
+	leastKeptBesideCache = 18 << 20
 	// stepShare is the divisor of --max-memory for the least change of the room.
 	stepShare = 64
 	// otherBytes is the part of the live heap that does not grow with the data.
@@ -45,9 +47,13 @@ func (f *fit) measure(limit int64, facts Facts, live, capacity int64, held bool)
 	}
 	perByte := max(float64(live-otherBytes)/float64(data), 1)
 	leaving := func(free int64) int64 { return max(data+int64(float64(capacity-free-live)/perByte), 1) }
-	room, step := leaving(max(limit/keptShare, leastKept)), limit/stepShare
+	kept := int64(leastKept)
+	if facts.OnDisk > 0 {
+		kept = leastKeptBesideCache
+	}
+	room, step := leaving(max(limit/keptShare, kept)), limit/stepShare
 	if room < limit/2 {
-		room = max(room, min(leaving(max(limit/tightKeptShare, leastKept)), limit/2))
+		room = max(room, min(leaving(max(limit/tightKeptShare, kept)), limit/2))
 	}
 	if f.room != 0 && room > f.room+2*step {
 		f.room = room
@@ -68,6 +74,12 @@ func (f *fit) measure(limit int64, facts Facts, live, capacity int64, held bool)
 // boundSmall lowers the room of a small member without a measurement. Under a heavy load it would be full before the first one.
 // The bound follows data that has come from elsewhere, but not that of a cache, which is a few writes ahead of its evictions.
 func (f *fit) boundSmall(limit int64, facts Facts) {
+	if facts.OnDisk > 0 { // see leastKeptBesideCache
+		if f.small != 0 {
+			*f = fit{}
+		}
+		return
+	}
 	present := max(facts.Data, facts.Resident)
 	if limit < sizing.LeastHeld || limit-smallBase >= limit/2 || facts.Data < limit/keptShare || facts.Loading || facts.Partial > limit/stepShare {
 		f.small = 0

@@ -301,3 +301,10 @@ func TestTheRoomOfASmallCacheDoesNotCreep(t *testing.T) {
 		require.Equal(t, step[1]*mib, f.room, step)
 	}
 }
+
+func TestValuesOnDiskEndTheBoundOfASmallMember(t *testing.T) {
+	var f fit
+	f.boundSmall(sizing.LeastHeld, Facts{Data: 20 * mib})
+	f.boundSmall(sizing.LeastHeld, Facts{Data: 20 * mib, OnDisk: mib})
+	require.Zero(t, f.room)
+}
