@@ -4,7 +4,6 @@ import (
 	"encoding/xml"
 	"io"
 	"math"
-	"math/rand/v2"
 	"testing"
 	"time"
 
@@ -23,19 +22,18 @@ func sampled(s series, elapsed time.Duration, value func(seconds float64) float6
 
 func TestOnlyALastingRiseIsATrend(t *testing.T) {
 	const short, long = 3 * time.Minute, 2 * time.Hour
-	random := rand.New(rand.NewPCG(1, 2))
-	garbage := func() float64 { return 60 + 40*random.Float64() }
+	garbage := func(s float64) float64 { return 60 + 40*math.Mod(s*math.Phi, 1) } // evenly spread in each window
 	for name, c := range map[string]struct {
 		elapsed time.Duration
 		value   func(float64) float64
 		want    string
 	}{
-		"garbage":                 {long, func(float64) float64 { return garbage() }, steady},
-		"a slow leak":             {long, func(s float64) float64 { return garbage() + s/360 }, rising},
-		"a fast leak":             {short, func(s float64) float64 { return garbage() + s/2 }, rising},
-		"a table that fills":      {long, func(s float64) float64 { return garbage() + min(s/10, 100) }, steady},
+		"garbage":                 {long, garbage, steady},
+		"a slow leak":             {long, func(s float64) float64 { return garbage(s) + s/360 }, rising},
+		"a fast leak":             {short, func(s float64) float64 { return garbage(s) + s/2 }, rising},
+		"a table that fills":      {long, func(s float64) float64 { return garbage(s) + min(s/10, 100) }, steady},
 		"one step":                {long, func(s float64) float64 { return 60 + 50*math.Floor(s/5000) }, steady},
-		"a part of a slow cycle":  {short, func(s float64) float64 { return garbage() + s/6 }, steady},
+		"a part of a slow cycle":  {short, func(s float64) float64 { return garbage(s) + s/6 }, steady},
 		"a sawtooth":              {long, func(s float64) float64 { return math.Mod(s, 300) }, steady},
 		"a run of only a warm-up": {90 * time.Second, func(s float64) float64 { return s }, tooShort},
 	} {
