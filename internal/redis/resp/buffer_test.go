@@ -20,3 +20,17 @@ func TestTheBufferGrowsWhenAReadFillsIt(t *testing.T) {
 		require.Len(t, r.buf, size)
 	}
 }
+
+func TestForecastOfAPartialCommand(t *testing.T) {
+	for input, want := range map[string]int64{
+		"":       0,
+		"*3\r\n": 0,
+		"*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$60000\r\n": 60_004,
+		"*100\r\n$3\r\nDEL\r\n$5\r\nfirst\r\n":     400,
+	} {
+		r := NewCommandReader(nil, Options{})
+		_ = r.Fill(strings.NewReader(input))
+		require.False(t, r.Ready())
+		require.Equal(t, want, r.Forecast(), input)
+	}
+}

@@ -176,6 +176,19 @@ func (c *CommandReader) Held() int {
 	return arrived + cap(c.growing) + spanBytes*len(c.args) + sliceBytes*len(c.spilled) + max(len(c.buf)-c.opt.Buffer, 0)
 }
 
+// Forecast returns the probable bytes of a partial command, as if its missing arguments were like those that it has announced.
+func (c *CommandReader) Forecast() int64 {
+	if c.want <= 0 || c.skipping {
+		return 0
+	}
+	announced, missing := int64(len(c.spilled)+len(c.args)), int64(c.want)
+	if c.bulk >= 0 {
+		announced++
+		missing--
+	}
+	return c.size + c.size/max(announced, 1)*missing
+}
+
 // advance parses the buffered bytes until it finds a command or an error.
 func (c *CommandReader) advance() bool {
 	for c.pending == nil && !c.done {

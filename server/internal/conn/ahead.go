@@ -144,7 +144,10 @@ func (c *Conn) refuseDropped() {
 
 // WatchEnd calls ended when the client is [Conn.Gone], when the pool stops, or at the latest in stop. A client
 // is disconnected if it sends more meanwhile than the member can keep.
-func (in *Input) WatchEnd(ended func()) (stop func()) { return in.watch(in.admitAhead, ended) }
+func (in *Input) WatchEnd(ended func()) (stop func()) {
+	in.ticket.end()
+	return in.watch(in.admitAhead, ended)
+}
 
 // WatchEndOrThrottle is WatchEnd for a wait that takes no job. When memory is short, further input stays in the
 // socket, where it may hide the end. So a bulk load outlasts CLIENT PAUSE.

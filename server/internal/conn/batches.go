@@ -41,8 +41,9 @@ func (c *Conn) TakeRoom(bytes int) bool {
 	return true
 }
 
-// EndBatch gives the shares of a batch back.
+// EndBatch gives the shares and the ticket of a batch back.
 func (c *Conn) EndBatch() {
+	c.In.ticket.end()
 	if shares := c.batchShare + c.roomShare; shares > 0 {
 		c.pool.batches.Add(-shares)
 		c.batchShare, c.roomShare = 0, 0

@@ -9,32 +9,59 @@ import (
 // No idle client may keep a large buffer for its replies. But growing a new one for each write leaves five times the
 // replies as garbage, and each collection marks all keys. So clients borrow such buffers for one write.
 
-// sharedBuffers holds each *[]byte that is not borrowed. Those at index i have 2*FlushBytes << i bytes.
-var sharedBuffers [6]sync.Pool
+const (
+	// ownReplies is the size of the replies for which a client uses its own buffer.
+	ownReplies = 4 << 10
+	// keptOutput is the largest such buffer that outlasts a write.
+	keptOutput = 2 * ownReplies
+)
+
+// sharedBuffers holds each *sharedBuffer that is not borrowed. Those at index i have keptOutput << i bytes.
+var sharedBuffers [10]sync.Pool
+
+type sharedBuffer struct {
+	bytes []byte
+	class int
+	// outgrown is the earlier buffer of the same loan, which the results of [Output.Since] may still use; nil: none.
+	outgrown *sharedBuffer
+}
 
 // loan is a shared buffer that stands in for the client's own one.
 type loan struct {
-	shared *[]byte // nil: none
-	class  int
+	shared *sharedBuffer // nil: none
 	own    []byte
 }
 
 // Expect prepares for n more bytes of replies.
 func (o *Output) Expect(n int) {
-	need := len(o.buf) + n
-	if need <= max(cap(o.buf), FlushBytes) || o.loan.shared != nil {
-		return
+	if need := len(o.buf) + n; need > max(cap(o.buf), ownReplies) {
+		o.borrow(need)
 	}
-	class := bits.Len(uint((need - 1) / (2 * FlushBytes)))
+}
+
+// expectSmall is Expect for a reply of which nobody has warned. Large ones are left to Grow.
+func (o *Output) expectSmall(n int) {
+	if need := len(o.buf) + n; need > max(cap(o.buf), ownReplies) && need <= 2*FlushBytes {
+		o.borrow(need)
+	}
+}
+
+// borrow moves the replies into a shared buffer of some bytes, if there are such buffers.
+func (o *Output) borrow(bytes int) {
+	class := bits.Len(uint((bytes - 1) / keptOutput))
 	if class >= len(sharedBuffers) {
 		return
 	}
-	shared, ok := sharedBuffers[class].Get().(*[]byte)
+	shared, ok := sharedBuffers[class].Get().(*sharedBuffer)
 	if !ok {
-		shared = new(make([]byte, 0, 2*FlushBytes<<class))
+		shared = &sharedBuffer{bytes: make([]byte, 0, keptOutput<<class), class: class}
 	}
-	o.loan = loan{shared, class, o.buf}
-	o.buf = append(*shared, o.buf...)
+	if o.loan.shared == nil {
+		o.loan.own = o.buf
+	}
+	shared.outgrown = o.loan.shared
+	o.loan.shared = shared
+	o.buf = append(shared.bytes, o.buf...) //nolint:gocritic // the shared slice stays empty
 }
 
 // Grow prepares for a large reply, and for some more bytes if the buffer must grow for it. Small steps would leave four times as much garbage.
@@ -44,11 +71,17 @@ func (o *Output) Grow(reply, more int) {
 	}
 }
 
-// endLoan returns the shared buffer, if there is one. Its replies must have left.
+// endLoan returns the shared buffers, if there are any. Their replies must have left.
 func (o *Output) endLoan() {
-	if l := o.loan; l.shared != nil {
-		o.buf = l.own
-		o.loan = loan{}
-		sharedBuffers[l.class].Put(l.shared)
+	if o.loan.shared == nil {
+		return
 	}
+	for shared := o.loan.shared; shared != nil; {
+		outgrown := shared.outgrown
+		shared.outgrown = nil
+		sharedBuffers[shared.class].Put(shared)
+		shared = outgrown
+	}
+	o.buf = o.loan.own[:0]
+	o.loan = loan{}
 }

@@ -113,6 +113,7 @@ func (p *Pool) NewConn(socket net.Conn, first []byte) *Conn {
 	c.Out.pushes.Owner = &c.Out
 
 	c.In = Input{conn: c, pool: p, timed: true} // the wait for the first bytes may have left a deadline
+	c.In.ticket.gate = &p.admission
 	c.In.ahead.account = &p.partial.total
 	c.In.ahead.spooled.spool = &p.spool
 	c.In.reader = resp.NewCommandReader(&c.In, p.Reader)
@@ -212,7 +213,7 @@ func (c *Conn) peek() bool {
 
 // read gives the service the next command.
 func (c *Conn) read() {
-	args, err := c.In.reader.ReadCommand()
+	args, err := c.In.readCommand()
 	if err != nil {
 		_, c.garbled = errors.AsType[*resp.ProtocolError](err)
 		c.cut = errors.Is(err, errCut)

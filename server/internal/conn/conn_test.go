@@ -126,6 +126,11 @@ type peer struct {
 
 func connect(t *testing.T, call func(*Conn)) *peer {
 	t.Helper()
+	return join(t, startPool(t), call)
+}
+
+func startPool(t *testing.T) *Pool {
+	t.Helper()
 	o := &config.Options{Dir: t.TempDir(), Listen: "127.0.0.1:0", Group: 1, MaxMemoryBytes: 1 << 30}
 	require.NoError(t, o.Complete())
 	loop := &fakeLoop{started: time.Now()}
@@ -136,7 +141,16 @@ func connect(t *testing.T, call func(*Conn)) *peer {
 	require.NoError(t, err)
 	loop.pool = pool
 	go pool.Sweep(func() {})
+	t.Cleanup(func() {
+		pool.Close()
+		require.Zero(t, pool.partial.total.Load()+pool.partial.queued.Load()+pool.Unsent.Load()+pool.Owed()+pool.pushed.Bytes()+pool.spool.bytes.Load(), "memory of a client that is gone")
+	})
+	return pool
+}
 
+// join connects a client to a pool.
+func join(t *testing.T, pool *Pool, call func(*Conn)) *peer {
+	t.Helper()
 	near, far := bubble.Connect(t)
 	e := &echo{conn: pool.NewConn(far, nil), call: call}
 	e.conn.Attach(e)
@@ -149,8 +163,6 @@ func connect(t *testing.T, call func(*Conn)) *peer {
 	t.Cleanup(func() {
 		pool.Stop()
 		pool.Wait()
-		pool.Close()
-		require.Zero(t, pool.partial.total.Load()+pool.partial.queued.Load()+pool.Unsent.Load()+pool.Owed()+pool.pushed.Bytes()+pool.spool.bytes.Load(), "memory of a client that is gone")
 	})
 	return &peer{e, t, near, bufio.NewScanner(near)}
 }
@@ -206,6 +218,18 @@ func TestLargeRepliesBorrowTheirBuffer(t *testing.T) {
 			require.Less(t, <-capacities, FlushBytes, "the last one has gone back")
 			require.Equal(t, 4*FlushBytes, <-capacities)
 		}
+	})
+}
+
+func TestIdleClientKeepsNoBufferOfMediumReplies(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		capacities := make(chan int, 1)
+		p := connect(t, func(c *Conn) { capacities <- cap(c.Out.buf) })
+		word := strings.Repeat("x", 40_000)
+		p.send(word + "\r\n")
+		require.Equal(t, word, p.next())
+		p.send("call\r\n")
+		require.LessOrEqual(t, <-capacities, keptOutput)
 	})
 }
 

@@ -19,9 +19,9 @@ func TestWritesPassTheGateInOrder(t *testing.T) {
 		require.Empty(t, passed, "the small write fits, but came later")
 		g.leave(first)
 		synctest.Wait()
-		require.Equal(t, gatePlaces, <-passed)
+		require.Equal(t, cap(g.places), <-passed)
 		require.Empty(t, passed)
-		g.leave(gatePlaces)
+		g.leave(cap(g.places))
 		require.Equal(t, 1, <-passed)
 	})
 }

@@ -84,6 +84,7 @@ type Input struct {
 	filled             bool         // the last read has got all the bytes that it could take
 	overdrawn          bool         // this client has the overdraft
 	places             int          // that it has taken in the gate
+	ticket             ticket
 
 	ahead    backlog     // its memory counts in partialCommands.total
 	spools   bool        // the client has stalled, so the input that lacks memory goes to the spool
@@ -347,6 +348,11 @@ func (in *Input) gather() bool {
 	}
 	if in.exceedsLimit(0) || in.pool.stopping.Load() {
 		return false
+	}
+	if bytes := in.ticketBytes(); bytes > 0 {
+		if admitted := in.ticket.try(bytes); !admitted {
+			return false
+		}
 	}
 	in.conn.DelayPolling()
 	if in.ahead.pending() { // the next ordinary read meets an error again

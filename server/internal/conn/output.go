@@ -21,7 +21,7 @@ type Output struct {
 	staged      spoolQueue // precedes buf
 	loan        loan
 	debt        debt
-	kept        int           // capacity of buf that outlasts a write, if above FlushBytes
+	kept        int           // capacity of buf that outlasts a write, if above keptOutput
 	seenAt      time.Duration // uptime at which TimeWait has first found the present replies; 0: it has not
 	pushes      pushQueue
 	beforeWrite func() // runs once; guarded by pushes.sending
@@ -33,16 +33,24 @@ type Output struct {
 }
 
 // Append adds encoded replies.
-func (o *Output) Append(b []byte) { o.buf = append(o.buf, b...) }
+func (o *Output) Append(b []byte) {
+	o.expectSmall(len(b))
+	o.buf = append(o.buf, b...)
+}
 
 // AppendRESP2 adds a RESP3 reply in the form of RESP2.
 func (o *Output) AppendRESP2(resp3 []byte) {
+	o.expectSmall(len(resp3))
 	o.Grow(len(resp3), 0)
 	o.buf = resp.AppendRESP2(o.buf, resp3)
 }
 
 // AppendBulk adds a string.
-func (o *Output) AppendBulk(b []byte) { o.buf = resp.AppendBulk(o.buf, b) }
+func (o *Output) AppendBulk(b []byte) {
+	const frame = 16 // the length and the line ends
+	o.expectSmall(len(b) + frame)
+	o.buf = resp.AppendBulk(o.buf, b)
+}
 
 // Spare returns an empty slice in which the caller can encode the argument of the next Append.
 func (o *Output) Spare() []byte { return o.buf[len(o.buf):] }
@@ -76,7 +84,7 @@ func (o *Output) Flush() bool {
 }
 
 // Send sends the replies, but no message. It returns false after an error. The caller has locked the writer.
-func (o *Output) Send() bool { return o.send(max(o.kept, FlushBytes)) }
+func (o *Output) Send() bool { return o.send(max(o.kept, keptOutput)) }
 
 // SendPart is Send within a long reply. It keeps the buffer for the next part.
 func (o *Output) SendPart() bool { return o.send(4 * FlushBytes) }
@@ -98,6 +106,7 @@ func (o *Output) send(kept int) bool {
 	}
 	if !sent {
 		c.In.leaveGate()
+		c.In.ticket.end()
 		c.DelayPolling()
 		if c.loggedIn { // an unauthenticated client gets no more memory
 			defer c.In.readAhead()()

@@ -101,6 +101,7 @@ func (c *Conn) pollable() bool {
 // poll lets a poller serve the client for as long as it can.
 func (c *Conn) poll() {
 	c.In.Release()
+	c.In.ticket.end()
 	c.Out.LockWriter()
 	c.polling.handOver()
 	c.DelayPolling()
@@ -171,6 +172,7 @@ func (l *polling) advance() owner {
 		if !l.conn.Out.trySend() {
 			return ownGoroutine
 		}
+		l.conn.Out.endLoan()
 		if l.drained {
 			l.conn.Out.debt.endPipeline()
 			if l.state.CompareAndSwap(owned, idle) {

@@ -69,7 +69,8 @@ type Pool struct {
 	owed       atomic.Int64 // the part of Unsent of the clients with a debt; see owed.go
 	stuck      atomic.Int64 // the part of owed of stalled clients, at the last sweep
 	partial    partialCommands
-	gate       gate
+	gate       gate // of complete large writes
+	admission  gate // of the tickets
 	spool      spool
 	pushed     *push.Memory
 	congested  atomic.Bool
@@ -110,7 +111,8 @@ func NewPool(env Env, open Accounts) (*Pool, error) {
 		leastPartial, leastPushed = min(leastPartial, o.MaxMemoryBytes/12), min(leastPushed, o.MaxMemoryBytes/8)
 	}
 	p.gate = newGate(o.MaxMemoryBytes)
-	open(p.gate.copies, 0)
+	p.admission = newGate(o.MaxMemoryBytes)
+	open(func() int64 { return max(p.gate.copies(), p.admission.copies()) }, 0) // a write may be behind both
 	p.partial.open(open, leastPartial, usualPartial)
 	p.pushed = push.NewMemory(open(func() int64 { return p.pushed.Bytes() }, leastPushed).Limit)
 	for range pollerCount() {

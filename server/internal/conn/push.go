@@ -152,6 +152,7 @@ func (o *Output) take(queued int64) {
 	if int64(len(o.buf))+queued >= FlushBytes { // otherwise nothing is sent yet
 		defer o.conn.In.readAhead()()
 	}
+	o.expectSmall(int(min(queued, FlushBytes)))
 	o.buf = o.appendPushes(o.buf, queued)
 }
 

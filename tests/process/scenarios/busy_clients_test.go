@@ -40,22 +40,27 @@ func TestBusyClientsOfAFullMember(t *testing.T) {
 			clients.Wait()
 		})
 	}
-	t.Run("large writes", func(t *testing.T) {
-		m := startLimited(t, process.Options{Size: 1}).Groups[0].Members[0]
-		do(t, m, "CONFIG", "SET", "maxmemory-policy", "allkeys-lru")
-		value := strings.Repeat("v", 1_000_000)
-		var clients sync.WaitGroup
-		for i := range 50 {
-			c := dial(t, m)
-			clients.Go(func() {
-				for k := range 6 {
-					_, err := c.Do("SET", fmt.Sprint(i, ":", k), value)
-					assert.NoError(t, err)
-				}
-			})
-		}
-		clients.Wait()
-	})
+	for clientCount, valueBytes := range map[int]int{50: 1_000_000, 800: 60_000} {
+		t.Run(fmt.Sprint(clientCount, " writers"), func(t *testing.T) {
+			m := startLimited(t, process.Options{Size: 1}).Groups[0].Members[0]
+			do(t, m, "CONFIG", "SET", "maxmemory-policy", "allkeys-lru")
+			value := strings.Repeat("v", valueBytes)
+			var clients sync.WaitGroup
+			for i := range clientCount {
+				c := dial(t, m)
+				clients.Go(func() {
+					for k := range 6 {
+						key := fmt.Sprint(i, ":", k)
+						_, err := c.Do("SET", key, value)
+						assert.NoError(t, err)
+						_, err = c.Do("GET", key)
+						assert.NoError(t, err)
+					}
+				})
+			}
+			clients.Wait()
+		})
+	}
 }
 
 // fillList pushes elements that do not compress, until the member refuses.

@@ -1,0 +1,102 @@
+package conn
+
+import (
+	"time"
+
+	"diskv/internal/redis/resp"
+)
+
+// A thousand clients may each send 60 kB at the same moment. If the member read all of these commands, it would hold three copies
+// of each until its fsync. So a command that outgrows the reader's buffer needs a ticket first, and waits in the socket until then.
+//
+// A ticket is a lease on places of a gate. It ends with the batch of its command, or else after a short time. So a client that sends
+// slowly, blocks, or leaves a transaction open cannot stop the others. The memory of such clients counts in [partialCommands].
+
+const (
+	// The lease while the command arrives, and from then on.
+	arrivalLease, executionLease = 50 * time.Millisecond, time.Second
+	// ticketShare is the divisor of the gate for the largest ticket. A huge upload would otherwise keep out all others.
+	ticketShare = 8
+)
+
+// ticket admits the commands of one batch. Only the owner of the connection uses it.
+type ticket struct {
+	gate    *gate
+	lease   *time.Timer // gives the places back; nil: the client has had no ticket for this batch
+	places  int32
+	arrived bool // the lease is executionLease
+}
+
+// await waits for a ticket for some bytes, unless the batch has had one.
+func (t *ticket) await(bytes int64) {
+	if t.lease == nil {
+		t.begin(t.gate.enter(min(bytes, t.gate.size()/ticketShare)))
+	}
+}
+
+// try is await if that need not wait, and returns false otherwise. A pipeline must also end its batch while other clients wait.
+func (t *ticket) try(bytes int64) bool {
+	if t.lease != nil {
+		return !t.gate.full()
+	}
+	places := t.gate.tryEnter(min(bytes, t.gate.size()/ticketShare))
+	if places == 0 {
+		return false
+	}
+	t.begin(places)
+	return true
+}
+
+func (t *ticket) begin(places int) {
+	g := t.gate
+	t.places = int32(places)
+	t.lease = time.AfterFunc(arrivalLease, func() { g.leave(places) })
+}
+
+// renew extends the lease when the first command has arrived.
+func (t *ticket) renew() {
+	if t.lease == nil || t.arrived {
+		return
+	}
+	t.arrived = true
+	if lasts := t.lease.Stop(); lasts {
+		t.lease.Reset(executionLease)
+	}
+}
+
+// end gives the places back, if the lease still has them.
+func (t *ticket) end() {
+	if t.lease == nil {
+		return
+	}
+	if lasts := t.lease.Stop(); lasts {
+		t.gate.leave(int(t.places))
+	}
+	*t = ticket{gate: t.gate}
+}
+
+// ticketBytes returns the size of the ticket that the partial command needs, or 0. The link of a member needs none, because its
+// clients have had theirs. A client without a login must delay nobody, and the one with the overdraft is awaited by others.
+func (in *Input) ticketBytes() int64 {
+	bytes := in.reader.Forecast()
+	if bytes <= resp.DefaultBuffer || !in.conn.loggedIn || in.overdrawn || in.conn.service.Traits().Member {
+		return 0
+	}
+	return bytes
+}
+
+// readCommand waits for the next command, or for the error in its place.
+func (in *Input) readCommand() ([][]byte, error) {
+	for !in.reader.Ready() {
+		if bytes := in.ticketBytes(); bytes > 0 {
+			in.ticket.await(bytes)
+		} else if !in.reader.Partial() && in.queued == 0 {
+			in.ticket.end()
+		}
+		if err := in.reader.Fill(in); err != nil {
+			return nil, err
+		}
+	}
+	in.ticket.renew()
+	return in.reader.ReadCommand()
+}
