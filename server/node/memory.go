@@ -75,11 +75,14 @@ func (n *Node) reportMemory(r *replica.Replica) {
 		n.logger.Warn("maxmemory is above the data limit of the members, which follows from the smallest --max-memory: raise that flag, or lower maxmemory",
 			"maxmemory", configured, "room", room, "needed max memory", sizing.Needed(sizing.Resident(configured, used, ResidentBytes(r)), r.Level()))
 	}
+	byHeap := room < was.room && (n.dataIsHeavy(r) || room < r.Status().RoomByFlags) // another member may notice it first
 	switch {
 	case now.short && !was.short && !n.dataIsHeavy(r):
 		n.logger.Warn("a member has too little memory for the data, and the group evicts nothing for its sake: give it more --max-memory, or lower maxmemory",
 			"used", used, "room", room, "limit", limit)
-	case room < was.room && (n.dataIsHeavy(r) || room < r.Status().RoomByFlags): // another member may notice it first
+	case byHeap && used < room/8: // too little data for a measurement
+		n.logger.Info("a small member needs over half of its --max-memory for its work, which lowers the data limit", "from", was.room, "to", room)
+	case byHeap:
 		n.logger.Info("the data takes more memory than it counts, which lowers the data limit", "from", was.room, "to", room, "used", used)
 	case room < was.room && !now.short:
 		n.logger.Warn("a member has less --max-memory than before, which lowers the data limit of the group", "from", was.room, "to", room, "used", used)

@@ -72,19 +72,19 @@ func (f *fit) measure(limit int64, facts Facts, live, capacity int64, held bool)
 }
 
 // boundSmall lowers the room of a small member without a measurement. Under a heavy load it would be full before the first one.
+// The bound holds from the start, or an empty member would accept a shard or an import that it cannot keep.
 // The bound follows data that has come from elsewhere, but not that of a cache, which is a few writes ahead of its evictions.
 func (f *fit) boundSmall(limit int64, facts Facts) {
-	if facts.OnDisk > 0 { // see leastKeptBesideCache
+	if limit < sizing.LeastHeld || limit-smallBase >= limit/2 {
+		return
+	}
+	if facts.OnDisk > 0 || facts.Loading { // see leastKeptBesideCache
 		if f.small != 0 {
 			*f = fit{}
 		}
 		return
 	}
 	present := max(facts.Data, facts.Resident)
-	if limit < sizing.LeastHeld || limit-smallBase >= limit/2 || facts.Data < limit/keptShare || facts.Loading || facts.Partial > limit/stepShare {
-		f.small = 0
-		return
-	}
 	if most := max(limit-smallBase, present); f.small == 0 || most < f.small || present > f.small+limit/aheadShare {
 		f.small = most
 	}

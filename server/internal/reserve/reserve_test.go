@@ -286,7 +286,7 @@ func TestASmallMemberKnowsItsRoomWithoutAMeasurement(t *testing.T) {
 	for _, c := range []struct {
 		Facts
 		want int64
-	}{{Facts{Data: 20 * mib}, 48 * mib}, {Facts{Data: 60 * mib}, 60 * mib}, {Facts{Data: 20 * mib, Partial: 10 * mib}, 0}} {
+	}{{Facts{Data: 20 * mib}, 48 * mib}, {Facts{Data: 60 * mib}, 60 * mib}, {Facts{}, 48 * mib}, {Facts{Data: 20 * mib, Partial: 10 * mib}, 48 * mib}} {
 		var f fit
 		f.boundSmall(sizing.LeastHeld, c.Facts)
 		require.Equal(t, c.want, f.room, c.Facts)
@@ -300,6 +300,14 @@ func TestTheRoomOfASmallCacheDoesNotCreep(t *testing.T) {
 		f.boundSmall(sizing.LeastHeld, Facts{Data: step[0] * mib})
 		require.Equal(t, step[1]*mib, f.room, step)
 	}
+}
+
+func TestASmallMemberKeepsTheDataThatItLoads(t *testing.T) {
+	var f fit
+	for _, facts := range []Facts{{}, {Loading: true}, {Data: 55 * mib}} {
+		f.boundSmall(sizing.LeastHeld, facts)
+	}
+	require.EqualValues(t, 55*mib, f.room)
 }
 
 func TestValuesOnDiskEndTheBoundOfASmallMember(t *testing.T) {
