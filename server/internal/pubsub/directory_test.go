@@ -166,6 +166,10 @@ func TestAStampHasTheChannelsThatItsScriptBuilds(t *testing.T) {
 	require.EqualValues(t, 0, a.counted("room:x:news", "EVALSHA", "abc", "1", "key", "7", "x"))
 	require.EqualValues(t, -1, a.counted("room:25:news", "EVALSHA", "other", "1", "key", "7", "25"))
 	require.EqualValues(t, -1, a.counted("room:25:news", "EVALSHA", "abc", "1", "key"))
+
+	call.Args = bytes.Fields([]byte("EVALSHA parts 1 room: news 17"))
+	a.broker.directory.Learn(&call, []audience.Uncounted{{Name: []byte("room:17:news")}})
+	require.EqualValues(t, 2, a.counted("room:25:news", "EVALSHA", "parts", "1", "room:", "news", "25"), "built from three arguments")
 }
 
 func TestTheIndexMissesNoPattern(t *testing.T) {

@@ -25,41 +25,57 @@ type habit struct {
 
 // recipe builds the name of a channel.
 type recipe struct {
-	kind          audience.Kind
-	before, after string
-	argument      int // the position of the text between them; 0: there is none
+	kind  audience.Kind
+	parts []part
+}
+
+// part is a fixed text, or an argument of the call.
+type part struct {
+	text     string
+	argument int // its position; 0: the part is text
 }
 
 const (
-	maxRecipes = 8 // of one script
+	// maxChannels of one script are remembered, each with up to two recipes.
+	maxChannels, maxRecipes = 8, 16
 	// firstKey is the position of the first key or argument in the call of a script.
 	firstKey = 3
 )
 
-// recipeOf explains a channel by the longest argument that is a part of its name.
-func recipeOf(channel audience.Uncounted, args [][]byte) recipe {
-	r, longest := recipe{kind: channel.Kind, before: string(channel.Name)}, 0
-	for i := firstKey; i < len(args); i++ {
-		if at := bytes.LastIndex(channel.Name, args[i]); at >= 0 && len(args[i]) > longest {
-			longest = len(args[i])
-			r.before = string(channel.Name[:at])
-			r.argument = i
-			r.after = string(channel.Name[at+longest:])
+// explain cuts a name at the longest argument that is a part of it. It cuts both rests in the same way, down to some depth.
+func explain(name []byte, args [][]byte, depth int) []part {
+	if len(name) == 0 {
+		return nil
+	}
+	argument, start, end := 0, 0, 0
+	for i := firstKey; i < len(args) && depth > 0; i++ {
+		if at := bytes.LastIndex(name, args[i]); at >= 0 && len(args[i]) > end-start {
+			argument, start, end = i, at, at+len(args[i])
 		}
 	}
-	return r
+	if argument == 0 {
+		return []part{{text: string(name)}}
+	}
+	return slices.Concat(explain(name[:start], args, depth-1), []part{{argument: argument}}, explain(name[end:], args, depth-1))
 }
 
 // channel returns the name for a call, or false if the recipe does not fit it.
 func (r *recipe) channel(args [][]byte) (name []byte, ok bool) {
-	name = []byte(r.before)
-	if r.argument == 0 {
-		return name, true
+	for _, p := range r.parts {
+		switch {
+		case p.argument == 0:
+			name = append(name, p.text...)
+		case p.argument >= len(args) || len(args[p.argument]) > audience.MaxArgument:
+			return nil, false
+		default:
+			name = append(name, args[p.argument]...)
+		}
 	}
-	if r.argument >= len(args) || len(args[r.argument]) > audience.MaxArgument {
-		return nil, false
-	}
-	return append(append(name, args[r.argument]...), r.after...), true
+	return name, true
+}
+
+func (r *recipe) equal(other recipe) bool {
+	return r.kind == other.kind && slices.Equal(r.parts, other.parts)
 }
 
 // find returns the place of a call's script, and its habit. The call has at least two arguments.
@@ -88,12 +104,14 @@ func (h *habits) learn(args [][]byte, channels []audience.Uncounted) {
 	}
 	place, next := h.find(args)
 	next.recipes = slices.Clone(next.recipes)
-	for _, channel := range channels[:min(len(channels), maxRecipes)] {
+	for _, channel := range channels[:min(len(channels), maxChannels)] {
 		if len(channel.Name) > audience.MaxArgument {
 			continue
 		}
-		if r := recipeOf(channel, args); !slices.Contains(next.recipes, r) {
-			next.recipes = append(next.recipes, r)
+		for _, depth := range []int{1, 3} { // a short argument may occur in a name by chance
+			if r := (recipe{channel.Kind, explain(channel.Name, args, depth)}); !slices.ContainsFunc(next.recipes, r.equal) {
+				next.recipes = append(next.recipes, r)
+			}
 		}
 	}
 	next.recipes = next.recipes[max(len(next.recipes)-maxRecipes, 0):]
