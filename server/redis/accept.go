@@ -55,7 +55,7 @@ func (srv *Server) accept(socket net.Conn, at port) {
 // greet reads the first byte of a connection. It passes a member to the transport, and
 // serves a client.
 func (srv *Server) greet(socket net.Conn, at port) {
-	most := min(srv.settings.MaxClients.Load(), srv.node.Reserve().FittingClients())
+	most := min(srv.settings.MaxClients.Load(), srv.node.Reserve().MaxClients())
 	crowded := srv.metrics.Clients.Load() > most
 	patience := time.Duration(srv.settings.IdleTimeout.Load()) * time.Second
 	if crowded {

@@ -94,8 +94,8 @@ func New(limit int64, gauge collector.Gauge) *Reserve {
 // Spare returns [sizing.Spare] for the present data.
 func (r *Reserve) Spare() int64 { return r.spare.Load() }
 
-// FittingClients returns the number of connections for which the member has memory.
-func (r *Reserve) FittingClients() int64 {
+// MaxClients returns the number of connections for which the member has memory.
+func (r *Reserve) MaxClients() int64 {
 	const clientBytes, leastClients, forRequests = 12 << 10, 1000, 24 << 20
 	return max((r.Spare()-forRequests)/clientBytes, leastClients)
 }

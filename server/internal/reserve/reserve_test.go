@@ -78,11 +78,11 @@ func TestAccountsOfASmallMemberLeaveMemoryForTheProgram(t *testing.T) {
 
 func TestConnectionsGetWhatTheDataLeaves(t *testing.T) {
 	r := New(256*mib, nil)
-	require.Greater(t, r.FittingClients(), int64(10_000))
+	require.Greater(t, r.MaxClients(), int64(10_000))
 	r.Update(0, Facts{Data: 128 * mib})
-	require.EqualValues(t, 3072, r.FittingClients())
+	require.EqualValues(t, 3072, r.MaxClients())
 	r.Update(0, Facts{Data: 200 * mib})
-	require.EqualValues(t, 1000, r.FittingClients())
+	require.EqualValues(t, 1000, r.MaxClients())
 }
 
 func TestASnapshotSlowsTheWrites(t *testing.T) {
