@@ -111,7 +111,7 @@ func (ch *change) run(ctx context.Context) error {
 			return err
 		}
 		out := changeJSON{Before: before.Num, Config: after.Num, DryRun: ch.dryRun, Moves: movesBetween(before, after)}
-		refusal := ch.warn(request, &out, before, after)
+		refusal := ch.warn(ctx, &out, before, after)
 		out.Stuck = ch.warnOfStuckMove(ctx, before)
 		if refusal != nil {
 			return refusal
@@ -133,6 +133,8 @@ func (ch *change) warn(ctx context.Context, out *changeJSON, before, after *shar
 	if len(out.Moves) == 0 || ch.words[0] == "FORFEIT" { // its shards begin empty
 		return nil
 	}
+	ctx, cancel := context.WithTimeout(ctx, ch.timeout+2*probeTimeout) // members that hang must not use up the time for the sizes
+	defer cancel()
 	groups := ch.probeHolders(ctx, before, after)
 	ch.warnOfClusterClients(groups...)
 	sizes := ch.sizesOf(ctx, groups, out.Moves, before)

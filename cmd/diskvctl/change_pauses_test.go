@@ -330,14 +330,36 @@ func TestCallOffPassesAMemberThatHangs(t *testing.T) {
 		group := inproc.StartSharded(t, masters, 1, 3)
 		do := at(t, masters.Addrs...)
 		succeeds(t, do("shard", "join", "1", strings.Join(group.Addrs, ",")))
-		group.Stop(0)
-		network, address, err := transport.ParseAddress(group.Addrs[0])
-		require.NoError(t, err)
-		hung, err := sockets.Listen(network, address)
-		require.NoError(t, err)
-		defer func() { _ = hung.Close() }()
+		replaceByHungMember(t, group, 0)
 		succeeds(t, do("shard", "call-off", "1"))
 	})
+}
+
+func TestAMemberThatHangsHidesNoMisfit(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		masters := inproc.StartShardmasters(t, 1)
+		one, two := inproc.StartSharded(t, masters, 1, 1), inproc.StartSharded(t, masters, 2, 3)
+		do := at(t, masters.Addrs...)
+		succeeds(t, do("shard", "join", "1", one.Addrs[0]))
+		succeeds(t, do("shard", "join", "2", strings.Join(two.Addrs, ",")))
+		succeeds(t, do("shard", "move", "3300", "1"))
+		one.Do(0, "SETRANGE", "b", "5000000", "x")
+		two.Do(two.Leader(), "CONFIG", "SET", "maxmemory", "3mb")
+		replaceByHungMember(t, two, (two.Leader()+1)%3)
+		require.Contains(t, do("shard", "move", "3300", "2", "--wait", "0", "--timeout", "2s").stderr, "shard 3300 does not fit into group 2")
+	})
+}
+
+// replaceByHungMember stops a member, and lets its address accept connections that get no answer.
+func replaceByHungMember(t *testing.T, group *inproc.Group, i int) {
+	t.Helper()
+	group.Stop(i)
+	network, address, err := transport.ParseAddress(group.Addrs[i])
+	require.NoError(t, err)
+	hung, err := sockets.Listen(network, address)
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = hung.Close() })
 }
 
 func TestToolsWarnOfClusterClientsAtAGroupThatForwards(t *testing.T) {
