@@ -127,3 +127,40 @@ func TestAWorkerThatLeavesDuringAMoveTakesNoJob(t *testing.T) {
 		})
 	}
 }
+
+func TestAPipelineWaitsOnceForSeveralMovingShards(t *testing.T) {
+	t.Parallel()
+	for name, asked := range map[string]int{"at the receiver": 2, "forwarded": 3} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			bubble.Test(t, func(t *testing.T) {
+				c := startCluster(t, 4, func(o *server.Options) { o.Forward = true })
+				c.change("MOVE 0-8191 1")
+				c.change("MOVE 8192-16383 2")
+				c.settle()
+				time.Sleep(time.Minute) // group 4 forgets who held the shards in those moves
+				early, late := tagIn(8100, 8191), tagIn(8192, 8299)
+				c.groups[0].stop(0)
+				c.groups[1].stop(0)
+				c.change("MOVE 8100-8299 3")
+				c.groups[2].awaitInfo(0, "shards_awaited:200")
+				c.groups[3].awaitInfo(0, fmt.Sprint("config:", number(t, c.groups[2].dial(0).text("INFO diskv"), "config")))
+
+				began, client := time.Now(), c.groups[asked].dial(0)
+				replies := make(chan []string)
+				go func() { replies <- client.pipeline("INCR "+early, "INCR "+late) }()
+				time.Sleep(4 * time.Second)
+				c.groups[0].start(0)
+				both := <-replies
+				require.Equal(t, "1", both[0])
+				require.Contains(t, both[1], "-TRYAGAIN")
+				require.InDelta(t, 8, time.Since(began).Seconds(), 1.1)
+
+				time.Sleep(100 * time.Millisecond)
+				began = time.Now()
+				require.Contains(t, client.do("INCR "+late), "-TRYAGAIN")
+				require.InDelta(t, 8, time.Since(began).Seconds(), 1.1, "the next pipeline waits anew")
+			})
+		})
+	}
+}

@@ -98,7 +98,7 @@ var arrows = map[string][]string{
 		"server/internal/duty", "server/internal/limits", "server/internal/pipeline/internal", "server/internal/pubsub",
 		"server/internal/readers", "server/internal/reserve", "server/internal/session", "server/internal/settings", "server/internal/stats",
 		"server/internal/tracer", "kv", "paxos", "replica", "server/config", "server/dispatch", "server/loop", "server/monitor",
-		"server/node", "server/route", "shard/master", "internal/state",
+		"server/internal/movewait", "server/node", "server/route", "shard/master", "internal/state",
 	},
 	"server/internal/handlers": {
 		"server/internal/admin", "server/internal/auth", "server/internal/barrier", "server/internal/clientlist", "server/internal/cluster",
@@ -124,6 +124,7 @@ var arrows = map[string][]string{
 	"server/internal/keytransfer": {"kv", "internal/sys"},
 	"server/internal/limits":      {"server/config", "kv", "internal/redis"},
 	"server/internal/tracer":      {"internal/redis"},
+	"server/internal/movewait":    {"internal/redis"},
 	"server/internal/clientlist":  {"internal/redis"},
 	"server/internal/duty":        {"server/internal/stats", "server/monitor", "server/node", "replica", "kv"},
 	"server/internal/allkeys":     {"kv", "shard", "internal/redis"},
@@ -146,7 +147,7 @@ var arrows = map[string][]string{
 	},
 	"server/route": {
 		"server/config", "server/node", "server/transport", "replica", "paxos", "kv", "shard", "shard/master", "shard/migrate",
-		"internal/sys",
+		"server/internal/movewait", "internal/sys",
 	},
 	"server/node": {
 		"server/loop", "shard/migrate", "server/internal/guard", "server/config", "server/transport", "server/internal/reserve",

@@ -10,6 +10,7 @@ import (
 	"diskv/internal/redis/verdict"
 	"diskv/internal/release"
 	"diskv/kv"
+	"diskv/server/internal/movewait"
 	"diskv/server/node"
 )
 
@@ -21,23 +22,23 @@ func (rt *Router) Forward(commands []*kv.Prepared, yield func(i int, reply resp.
 
 // ForwardInParts is Forward, but passes long replies to relay, unless that is nil.
 func (rt *Router) ForwardInParts(commands []*kv.Prepared, relay func(i int, reply *LongReply), yield func(i int, reply resp.Value)) {
+	rt.ForwardPipelined(commands, false, new(movewait.Budget), relay, yield)
+}
+
+// ForwardPipelined is ForwardInParts for a part of a pipeline, which may have waited for shards already. fresh means a single write
+// in a session of its client, which has sent no other copy and no later write. It may then have a trial.
+func (rt *Router) ForwardPipelined(commands []*kv.Prepared, fresh bool, waits *movewait.Budget, relay func(i int, reply *LongReply), yield func(i int, reply resp.Value)) {
 	cmds := make([]forwardedCommand, len(commands))
 	for i, p := range commands {
-		cmds[i].Prepared = p
+		cmds[i] = forwardedCommand{Prepared: p, fresh: fresh}
 	}
-	rt.forward(cmds, relay, yield)
-}
-
-// ForwardFresh is ForwardInParts for a write in a session of its client, which has sent no other copy and no later write. It may then have a trial.
-func (rt *Router) ForwardFresh(write *kv.Prepared, relay func(i int, reply *LongReply), yield func(i int, reply resp.Value)) {
-	rt.forward([]forwardedCommand{{Prepared: write, fresh: true}}, relay, yield)
-}
-
-func (rt *Router) forward(cmds []forwardedCommand, relay func(i int, reply *LongReply), yield func(i int, reply resp.Value)) {
-	d := delivery{router: rt, relays: relay != nil}
+	d := delivery{router: rt, relays: relay != nil, waits: waits}
 	for done := 0; done < len(cmds); {
 		d.progress()
 		replies := d.next(cmds[done:])
+		if d.metMove {
+			waits.Spend(d.begun)
+		}
 		replies = d.halt(cmds[done:], replies)
 		for i, v := range replies {
 			yield(done, v)
@@ -163,6 +164,9 @@ type delivery struct {
 	hops   int           // hints followed without a pause
 	last   string        // failure of the last attempt
 
+	waits   *movewait.Budget // of the client's pipeline; nil: the command has its own
+	metMove bool             // the wait for the next answer has been one for a shard
+
 	relays  bool       // commands may get a long reply
 	long    *LongReply // of the command after the last answers; nil: none
 	open    *LongReply // a finished one, whose link has the next replies; nil: none
@@ -181,15 +185,13 @@ func (d *delivery) progress() {
 	d.begun = time.Now()
 	d.until = d.begun.Add(2 * d.router.opts.Replica.RequestTimeout)
 	d.pause, d.hops = firstPause, 0
+	d.metMove = false
 }
 
-// outwaited reports whether a reply is the last refusal for a moving shard. The other member waits again in each attempt. If
+// outwaited reports whether the time for a moving shard is over. The other member waits again in each attempt. If
 // the deadline cut one short, its writes would have an unknown result, and the later writes of their pipeline would overtake them.
-func (d *delivery) outwaited(v resp.Value) bool {
-	if !awaitsShard(v) {
-		return false
-	}
-	return time.Since(d.begun) > verdict.MoveWait-shardWait || time.Until(d.until) < 2*shardWait
+func (d *delivery) outwaited() bool {
+	return time.Since(d.begun) > d.waits.Left(d.begun)-shardWait || time.Until(d.until) < 2*shardWait
 }
 
 // awaitsShard reports whether a reply is the refusal of a group whose shard has not arrived.
@@ -242,9 +244,12 @@ func (d *delivery) destination(cmds []forwardedCommand) (addr string, n int, ref
 	}
 	hint := d.hint
 	d.hint = ""
+	d.metMove = d.metMove || first.Arriving
 	switch {
 	case hint != "":
 		return hint, n, ""
+	case first.Arriving && !cmds[0].unsure && d.outwaited():
+		return "", n, first.Refusal
 	case first.Soon:
 		d.last = first.Refusal
 		return "", n, ""
@@ -406,8 +411,9 @@ func (d *delivery) judge(cmd *forwardedCommand, v resp.Value, overtaken bool) (a
 		}
 		return v, !cmd.unsure
 	case verdict.Again:
+		d.metMove = d.metMove || awaitsShard(v)
 		// A repetition would only add to an overload.
-		return v, !cmd.unsure && (string(v.Str) == Overloaded || d.outwaited(v))
+		return v, !cmd.unsure && (string(v.Str) == Overloaded || awaitsShard(v) && d.outwaited())
 	case verdict.Elsewhere:
 		d.hint, _ = movedTo(resp.ErrorReply(v.Str))
 	case verdict.Unknown:

@@ -10,6 +10,7 @@ import (
 	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/paxos"
+	"diskv/server/internal/movewait"
 	"diskv/shard"
 	"diskv/shard/migrate"
 )
@@ -169,7 +170,7 @@ func (v *View) leader() Destination {
 }
 
 // shardWait is the time for which a command waits for a moving shard, if a member repeats it afterwards. Most moves take less.
-const shardWait = time.Second
+const shardWait = movewait.Short
 
 // askGiverAfter is the delay before the first question whether the giver still serves
 // an awaited shard. A batch of shards takes about as long. The delay doubles before

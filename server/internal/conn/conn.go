@@ -147,7 +147,7 @@ func (c *Conn) Serve() {
 			if !flushed || c.quitting {
 				return
 			}
-			if !c.In.mayHaveMore() && !c.In.ahead.pending() {
+			if !c.In.MayHaveMore() && !c.In.ahead.pending() {
 				c.Out.debt.endPipeline()
 			}
 			c.pollableRounds++

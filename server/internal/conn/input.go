@@ -343,7 +343,7 @@ func (in *Input) Farewell(err error) string {
 // share one fsync. It takes only bytes that have arrived, and reports whether there were any.
 func (in *Input) gather() bool {
 	// Only [Input.Read] counts large commands.
-	if !in.mayHaveMore() || in.reader.Held()+in.queued > gatheredCommand {
+	if !in.MayHaveMore() || in.reader.Held()+in.queued > gatheredCommand {
 		return false
 	}
 	if in.exceedsLimit(0) || in.pool.stopping.Load() {
@@ -362,8 +362,8 @@ func (in *Input) gather() bool {
 	return in.reader.Fill(arrivedReader{in.conn}) == nil
 }
 
-// mayHaveMore reports whether the last read has probably left a part of the pipeline in the socket.
-func (in *Input) mayHaveMore() bool { return in.filled || in.reader.Partial() }
+// MayHaveMore reports whether the last read has probably left a part of the pipeline in the socket.
+func (in *Input) MayHaveMore() bool { return in.filled || in.reader.Partial() }
 
 // countedReader reads the connection without a deadline of its own.
 type countedReader struct{ *Conn }

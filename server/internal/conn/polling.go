@@ -162,7 +162,7 @@ func (l *polling) advance() owner {
 			l.conn.taken = false
 		}
 		switch {
-		case l.conn.hasBatch() && (l.conn.taken || l.conn.In.mayHaveMore()) && l.conn.service.WantsMore():
+		case l.conn.hasBatch() && (l.conn.taken || l.conn.In.MayHaveMore()) && l.conn.service.WantsMore():
 			return ownGoroutine // it can add the rest of the pipeline to this batch
 		case l.conn.hasBatch():
 			return eventLoop

@@ -120,6 +120,7 @@ func (e *executor) newBlockingCall(req *command.Request) *blockingCall {
 func (b *blockingCall) run() (reply []byte, refusal string) {
 	for b.ctx.Err() == nil {
 		b.Deadline = b.nextDeadline()
+		b.executor.moveWaits.Reset() // the client has asked to wait
 		d := b.executor.awaitShard(b.Prepared, b.executor.outlastsMoves())
 		switch {
 		case b.lostClient():

@@ -6,11 +6,11 @@ import (
 
 	"diskv/internal/atomicptr"
 	"diskv/internal/redis/resp"
-	"diskv/internal/redis/verdict"
 	"diskv/kv"
 	"diskv/replica"
 	"diskv/server/internal/command"
 	"diskv/server/internal/conn"
+	"diskv/server/internal/movewait"
 	"diskv/server/node"
 	"diskv/server/route"
 )
@@ -18,11 +18,12 @@ import (
 // executor takes the requests of one client to the place where they run, and repeats those that did not run there.
 type executor struct {
 	client
-	replies  *Replies
-	batch    batch
-	submit   [1]node.Input // submits batch; an array, so that posting it allocates nothing
-	nextWait forwardedWait
-	stalled  bool // some command has waited long for a shard or another member, so the client may have left before a later one
+	replies   *Replies
+	batch     batch
+	submit    [1]node.Input // submits batch; an array, so that posting it allocates nothing
+	nextWait  forwardedWait
+	moveWaits movewait.Budget
+	stalled   bool // some command has waited long for a shard or another member, so the client may have left before a later one
 
 	// Read by other goroutines.
 	blocking atomicptr.To[blockingCall] // nil unless the client waits for keys
@@ -61,14 +62,16 @@ func (e *executor) queuesAtReplica(req *command.Request, d route.Destination) bo
 // awaitShard returns the destination of a command, once its shard has arrived. A pipeline that has given up waits no second time.
 // The wait is short for a command that is repeated afterwards.
 func (e *executor) awaitShard(p *kv.Prepared, repeated bool) route.Destination {
-	defer e.noteStall(time.Now())
+	begun := time.Now()
+	defer e.noteStall(begun)
 	switch {
 	case e.replies.halt.invitesRetry():
 		return e.member.Router.View().Locate(p)
 	case repeated:
 		return e.member.Router.Await(p)
 	}
-	return e.member.Router.AwaitFor(p, verdict.MoveWait)
+	defer e.moveWaits.Spend(begun)
+	return e.member.Router.AwaitFor(p, e.moveWaits.Left(begun))
 }
 
 // AwaitShard returns the destination of a command outside the log, after the same wait as for any other.

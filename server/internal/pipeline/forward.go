@@ -112,11 +112,10 @@ func (e *executor) forwardPart(reqs []request, overtaken bool) {
 		e.replies.completeForwarded(req, resp.AppendValue(nil, reply))
 		e.replies.flushIfLarge()
 	}
-	if len(reqs) == 1 && reqs[0].Fresh {
-		e.member.Router.ForwardFresh(commands[0], relay, answer)
-		return
+	if e.outlastsMoves() { // such a client repeats each command by itself
+		e.moveWaits.Reset()
 	}
-	e.member.Router.ForwardInParts(commands, relay, answer)
+	e.member.Router.ForwardPipelined(commands, len(reqs) == 1 && reqs[0].Fresh, &e.moveWaits, relay, answer)
 }
 
 // forwardUndone sends requests to another member after this one has lost their shard, or can no

@@ -20,6 +20,7 @@ import (
 	"diskv/server/internal/conn"
 	"diskv/server/internal/cursors"
 	"diskv/server/internal/limits"
+	"diskv/server/internal/movewait"
 	"diskv/server/internal/pipeline/internal/forecast"
 	"diskv/server/internal/pipeline/internal/sources"
 	"diskv/server/internal/pubsub"
@@ -65,8 +66,7 @@ type Router interface {
 	AwaitFor(*kv.Prepared, time.Duration) route.Destination
 
 	Forward(commands []*kv.Prepared, yield func(int, resp.Value))
-	ForwardFresh(write *kv.Prepared, relay func(int, *route.LongReply), yield func(i int, reply resp.Value))
-	ForwardInParts(commands []*kv.Prepared, relay func(int, *route.LongReply), yield func(int, resp.Value))
+	ForwardPipelined(commands []*kv.Prepared, fresh bool, waits *movewait.Budget, relay func(int, *route.LongReply), yield func(int, resp.Value))
 	ForwardBlocking(context.Context, *route.Blocking) (resp.Value, bool)
 	LinkName() string
 	QueryLeader(limit time.Duration, args [][]byte) resp.Value

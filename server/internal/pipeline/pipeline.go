@@ -144,7 +144,12 @@ func (p *Pipeline) Finish() { p.executor.finishBatch() }
 func (p *Pipeline) TryFinish(now time.Duration) bool { return p.executor.tryFinishBatch(now) }
 
 // AwaitMore implements [conn.Service].
-func (p *Pipeline) AwaitMore() bool { return p.replies.awaitPipeline() }
+func (p *Pipeline) AwaitMore() bool {
+	if !p.conn.In.MayHaveMore() {
+		p.executor.moveWaits.Reset()
+	}
+	return p.replies.awaitPipeline()
+}
 
 // Quit implements [conn.Service]. No message follows the reply to QUIT.
 func (p *Pipeline) Quit() { p.handlers.EndPushes() }

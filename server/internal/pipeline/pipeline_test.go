@@ -21,6 +21,7 @@ import (
 	"diskv/server/internal/command"
 	"diskv/server/internal/conn"
 	"diskv/server/internal/limits"
+	"diskv/server/internal/movewait"
 	"diskv/server/internal/reserve"
 	"diskv/server/internal/session"
 	"diskv/server/internal/settings"
@@ -62,11 +63,7 @@ func (w *world) HidesCluster() bool                     { return false }
 func (w *world) Databases() int                         { return 16 }
 func (w *world) EndPushes()                             {}
 
-func (w *world) ForwardFresh(write *kv.Prepared, _ func(int, *route.LongReply), yield func(int, resp.Value)) {
-	w.ForwardInParts([]*kv.Prepared{write}, nil, yield)
-}
-
-func (w *world) ForwardInParts(commands []*kv.Prepared, _ func(int, *route.LongReply), yield func(int, resp.Value)) {
+func (w *world) ForwardPipelined(commands []*kv.Prepared, _ bool, _ *movewait.Budget, _ func(int, *route.LongReply), yield func(int, resp.Value)) {
 	w.batches = append(w.batches, len(commands))
 	for i, p := range commands {
 		last := p.Command.Args[len(p.Command.Args)-1]
