@@ -183,6 +183,24 @@ func TestHeavyDataBelowHalfKeepsItsWorkingMemory(t *testing.T) {
 	}
 }
 
+func TestTheFirstLowerRoomIsReportedAtOnce(t *testing.T) {
+	g := newRig(t, 3, Options{})
+	g.members[0].level = release.RoomForData
+	g.startAll()
+	own := Resources{MemoryLimit: sizing.LeastHeld}
+	for _, m := range g.members {
+		m.r.SetResources(own)
+	}
+	g.run(5 * memberReportInterval)
+	m := g.members[0]
+	m.r.reports.sendAt = m.r.now.Mono + memberReportInterval
+	own.DataRoom = 48 << 20
+	m.r.SetResources(own)
+	g.run(memberReportInterval / 10)
+	room, _ := m.r.MemoryBounds()
+	require.EqualValues(t, own.DataRoom, room)
+}
+
 func TestLowDiskAfterMoreBytes(t *testing.T) {
 	g := formed(t, 3, Options{})
 	for i, m := range g.members {

@@ -196,7 +196,7 @@ func (r *Replica) SetResources(m Resources) {
 
 // tickReports sends this member's report when it is due.
 func (r *Replica) tickReports() {
-	if r.now.Mono < r.reports.sendAt {
+	if r.now.Mono < r.reports.sendAt && !r.hasNewRoom() {
 		return
 	}
 	r.reports.sendAt = r.now.Mono + memberReportInterval
@@ -218,6 +218,17 @@ func (r *Replica) tickReports() {
 	}
 }
 
+// hasNewRoom reports whether the last report lacks a [Resources.DataRoom] that lowers the limit. Within one interval, clients
+// could fill a small member beyond it.
+func (r *Replica) hasNewRoom() bool {
+	own := &r.reports.resources
+	return own.DataRoom != 0 && r.memory.reported(r.id.Index) == own.MemoryLimit && r.ownMemoryLimit() < own.MemoryLimit
+}
+
+func (r *Replica) ownMemoryLimit() uint64 {
+	return r.memory.ownLimit(r.Members().Voters.Has(r.id.Index), r.clock.Applied() != 0)
+}
+
 func (r *Replica) ownReport() paxos.Report {
 	m := r.reports.resources
 	var reloadFrom paxos.Slot
@@ -227,7 +238,6 @@ func (r *Replica) ownReport() paxos.Report {
 		offered := r.diskReports.recent(r.now.Mono, r.leader).Copies.Offered
 		reloadFrom = r.lowDisk.wantedCopy(r.now.Mono, offered, r.core.Applied())
 	}
-	limit := r.memory.ownLimit(r.Members().Voters.Has(r.id.Index), r.clock.Applied() != 0)
-	return paxos.Report{Level: uint32(r.opts.Level), Clock: r.ownClock(), FreeDisk: m.FreeDisk, MemoryLimit: limit,
+	return paxos.Report{Level: uint32(r.opts.Level), Clock: r.ownClock(), FreeDisk: m.FreeDisk, MemoryLimit: r.ownMemoryLimit(),
 		DigestSlot: r.digests.slot, Digest: r.digests.own, Reload: reloadFrom}
 }
