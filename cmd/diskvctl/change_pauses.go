@@ -62,6 +62,7 @@ type groupSizes struct {
 	ofNewGroup kv.ShardIntake // which takes over the settings of this one
 	disk       migrate.Disk
 	volatile   bool                  // it evicts only keys with deadlines
+	capped     bool                  // it has a maxmemory, and so takes over none
 	shards     map[shard.ID]contents // the served ones, and those of [countFrozen]
 	frozen     map[shard.ID]contents
 	awaited    map[shard.ID]awaitedShard
@@ -100,7 +101,7 @@ func (a *app) askSizes(ctx context.Context, address string) *groupSizes {
 }
 
 func readSizes(rows []resp.Value) *groupSizes {
-	numbers := func(row resp.Value) (n [10]int64) {
+	numbers := func(row resp.Value) (n [11]int64) {
 		for i := range min(len(row.Elems), len(n)) {
 			n[i] = row.Elems[i].Int
 		}
@@ -118,6 +119,7 @@ func readSizes(rows []resp.Value) *groupSizes {
 	sizes.disk = migrate.Disk{Known: first[5] != 0, Spare: first[6], Low: first[7] != 0}
 	sizes.volatile = first[8] != 0
 	sizes.intake.Batch.Heap = first[9]
+	sizes.capped = first[10] != 0
 	for _, row := range rows[2:] {
 		n := numbers(row)
 		id, frozen, from := shard.ID(n[0]), n[6] != 0, shard.GroupID(n[7])
@@ -143,7 +145,7 @@ func (a *app) sizesOf(ctx context.Context, groups []probedGroup, moves []move, b
 	}
 	countFrozen(all)
 	for _, m := range moves {
-		if _, joined := before.Group(m.To); !joined && all[m.To] != nil && all[m.From] != nil {
+		if before.Held(m.To) == 0 && all[m.To] != nil && all[m.From] != nil {
 			all[m.To].inherit(all[m.From].ofNewGroup)
 			all[m.To].volatile = all[m.From].volatile
 		}
@@ -151,11 +153,13 @@ func (a *app) sizesOf(ctx context.Context, groups []probedGroup, moves []move, b
 	return all
 }
 
-// inherit adds the bounds that a joining group gets with the settings of its cluster.
+// inherit adds the bounds that a group without shards gets with the settings of its cluster.
 func (g *groupSizes) inherit(bounds kv.ShardIntake) {
 	in := &g.intake
-	in.Batch.Whole = min(in.Batch.Whole, bounds.Batch.Whole)
-	in.Spare.Whole = min(in.Spare.Whole, bounds.Spare.Whole)
+	if !g.capped {
+		in.Batch.Whole = min(in.Batch.Whole, bounds.Batch.Whole)
+		in.Spare.Whole = min(in.Spare.Whole, bounds.Spare.Whole)
+	}
 	in.Evicts = in.Evicts || bounds.Evicts
 	if in.Evicts {
 		in.Batch.Heap = 0

@@ -40,6 +40,21 @@ func TestChangeNamesAShardThatDoesNotFit(t *testing.T) {
 	})
 }
 
+func TestAGroupWithoutShardsInheritsMaxmemoryUnlessItHasOne(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		do, groups := threeGroups(t)
+		succeeds(t, do("shard", "move", "0-3300", "1"))
+		succeeds(t, do("shard", "move", "3301-16383", "2"))
+		groups[0].Do(0, "SETRANGE", "b", "5000000", "x")
+		groups[1].Do(0, "CONFIG", "SET", "maxmemory", "3mb")
+		require.Contains(t, do("shard", "move", "3300-3301", "3", "--dry-run").stderr, "group 3 lacks")
+		groups[2].Do(0, "CONFIG", "SET", "maxmemory", "20mb")
+		succeeds(t, do("shard", "move", "3300-3301", "3"))
+		require.Equal(t, "x", groups[2].Do(0, "GETRANGE", "b", "5000000", "-1"))
+	})
+}
+
 func TestAPlanNamesAMoveThatIsStuck(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {

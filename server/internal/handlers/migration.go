@@ -131,7 +131,7 @@ const (
 
 // shardSizes implements DISKV.SHARDSIZES. Its reply is a list of rows of numbers. The first has the group's [kv.ShardIntake]: the
 // two sizes of a batch, the two of the spare memory, and whether it evicts. It ends with the fields of its [migrate.Disk], whether its
-// policy is a volatile one, and its free heap. The second has the intake of a new group with its settings. Each shard with keys follows, with its
+// policy is a volatile one, its free heap, and whether it has a maxmemory. The second has the intake of a new group with its settings. Each shard with keys follows, with its
 // two sizes, its keys, its entries, and its bytes with deadlines. The row of a frozen shard goes on with 1, that of an awaited
 // shard with 0 and its source, and that of a large served one with 0, 0 and its heap. The sizes of an awaited shard are those of its received part.
 func shardSizes(c *Client, _ [][]byte) {
@@ -149,7 +149,7 @@ func shardSizes(c *Client, _ [][]byte) {
 		volatile := strings.HasPrefix(store.Policy(), "volatile")
 		disk := c.member.Node.Loop().Disk()
 		rows[0] = append(rows[0], int64(boolInt(disk.Known)), disk.Spare, int64(boolInt(disk.Low)), int64(boolInt(volatile)))
-		rows[0] = append(rows[0], store.HeapForShards(room, r.RoomByFlags()))
+		rows[0] = append(rows[0], store.HeapForShards(room, r.RoomByFlags()), int64(boolInt(store.MemoryCap() != 0)))
 		bytesPerSample := max(store.Memory()/sampledKeys, 1)
 		for id, size := range store.ShardSizes() {
 			var keys, entries int64
