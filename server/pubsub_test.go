@@ -234,16 +234,36 @@ func TestPlainClientsOfAClusterCountAllSubscribers(t *testing.T) {
 			require.Equal(t, "OK", conn.do("CONFIG SET keyspace-scope cluster"))
 			c.groups[i].subscriber(0, "SUBSCRIBE news")
 		}
-		c.groups[1].subscriber(0, "PSUBSCRIBE n*")
+		for range 3 {
+			c.groups[1].subscriber(0, "PSUBSCRIBE n*")
+		}
 		for _, conn := range conns {
-			conn.awaitExactly("3", "PUBLISH news m")
+			conn.awaitExactly("5", "PUBLISH news m")
 			conn.awaitExactly(`["news" 2]`, "PUBSUB NUMSUB news")
 			conn.awaitExactly("1", "PUBSUB NUMPAT")
 			for _, key := range []string{"a", "b"} { // one in each group
-				conn.awaitExactly("[3 0]", "EVAL return{redis.call('publish','news','m'),redis.call('publish','other','m')} 1 "+key)
+				conn.awaitExactly("[5 0]", "EVAL return{redis.call('publish','news','m'),redis.call('publish','other','m')} 1 "+key)
 				conn.awaitExactly(`["news" 2]`, "EVAL return(redis.call('pubsub','numsub','news')) 1 "+key)
 			}
 		}
+	})
+}
+
+func TestAGroupThatHasLeftKeepsNoSubscribers(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		c := clusterOf(t, startGroup, 2, 1, []func(*server.Options){forwarding})
+		staying, leaving := c.groups[0], c.groups[1]
+		kept, plain := staying.subscriber(0, "SUBSCRIBE a"), leaving.dial(0)
+		leaving.subscriber(0, "SUBSCRIBE a")
+		c.change("LEAVE 2")
+		plain.await("pubsub_clients:0", "INFO clients")
+		require.Contains(t, plain.do("SUBSCRIBE a"), "-ERR this group has left its cluster")
+		staying.dial(0).do("PUBLISH a m")
+		kept.awaitPayload("m")
+
+		c.change("JOIN 2 " + strings.Join(c.addrs(leaving), " "))
+		plain.await(`"subscribe"`, "SUBSCRIBE a")
 	})
 }
 

@@ -1,6 +1,7 @@
 package handlers
 
 import (
+	"sync/atomic"
 	"time"
 
 	"diskv/internal/redis/tracking"
@@ -58,6 +59,7 @@ type Member struct {
 	clients           registry
 	order             messageOrder
 	subscriptionOrder subscriptionOrder
+	leftCluster       atomic.Bool // the group has left its cluster while this member ran
 }
 
 // addressed returns the connection with an id, or nil. No client can address the link of a

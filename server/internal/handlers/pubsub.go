@@ -6,6 +6,7 @@ import (
 	"diskv/internal/anysort"
 	"diskv/internal/redis/resp"
 	"diskv/kv"
+	"diskv/server/internal/command"
 	"diskv/server/internal/pubsub"
 )
 
@@ -69,14 +70,22 @@ func listTopics(kind pubsub.Kind) func(*Client, [][]byte) {
 	}
 }
 
-// countPatterns implements PUBSUB NUMPAT. Another member gets the patterns themselves, to
-// count each one once.
+// countPatterns implements PUBSUB NUMPAT. Another member gets the patterns themselves, to count each one once. The list
+// repeats a pattern for each of its subscribers, whom a script's PUBLISH counts. All releases read such a list.
 func countPatterns(c *Client, args [][]byte) {
-	if c.session.Forwarded {
-		listTopics(pubsub.Patterns)(c, args)
-		return
+	patterns := topicsOf(c, pubsub.Patterns, args)
+	switch {
+	case !c.session.Forwarded:
+		c.integer(int64(len(patterns)))
+	case c.session.Broker.Closed():
+		c.stopped()
+	default:
+		var repeated []string
+		for i, n := range c.session.Broker.Subscribers(pubsub.Patterns, command.Args(patterns...)) {
+			repeated = append(repeated, slices.Repeat(patterns[i:i+1], int(n))...)
+		}
+		c.texts(repeated...)
 	}
-	c.integer(int64(len(topicsOf(c, pubsub.Patterns, args))))
 }
 
 func countSubscribers(kind pubsub.Kind) func(*Client, [][]byte) {

@@ -7,6 +7,7 @@ import (
 	"diskv/kv"
 	"diskv/server/internal/command"
 	"diskv/server/internal/pubsub"
+	"diskv/server/route"
 	"diskv/shard"
 )
 
@@ -40,6 +41,10 @@ func subscribe(kind pubsub.Kind) func(*Client, [][]byte) {
 }
 
 func subscribeTo(c *Client, kind pubsub.Kind, names [][]byte) {
+	if c.member.leftCluster.Load() && !c.session.Sentinel {
+		c.fail("ERR this group has left its cluster, and gets no messages from it: subscribe at a member of another group")
+		return
+	}
 	c.member.subscriptionOrder.await(c)
 	holdConfirmations(c)
 	refusal := c.session.Broker.Subscribe(&c.session.Subs, kind, names, func(m *push.Message) { confirm(c, m) })
@@ -106,6 +111,24 @@ func (m *Member) WatchViews() {
 		view = m.Router.View()
 		m.Cluster.AnnounceLeader(m.Broker, old, view)
 		m.unsubscribeMigrated()
+		m.followMembership(old, view)
+	}
+}
+
+// followMembership disconnects the subscribers when the group has left its cluster. They would wait for ever, without a reason to reconnect.
+func (m *Member) followMembership(old, view *route.View) {
+	if view.InCluster() {
+		m.leftCluster.Store(false)
+		return
+	}
+	if !old.InCluster() || view.Placed == nil {
+		return
+	}
+	m.leftCluster.Store(true)
+	for _, c := range m.clients.all() {
+		if c.session.Subscribed() && !c.session.Sentinel {
+			c.conn.HangUp()
+		}
 	}
 }
 

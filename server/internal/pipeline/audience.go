@@ -4,7 +4,6 @@ import (
 	"math/rand/v2"
 	"slices"
 
-	"diskv/internal/redis/resp"
 	"diskv/internal/release"
 	"diskv/internal/state/audience"
 	"diskv/kv"
@@ -154,10 +153,8 @@ func (m *Member) completeStamp() audience.Stamp {
 		return all
 	}
 	others := m.Router.Answering(m.Router.OtherGroups())
-	for _, patterns := range m.Router.AskMembers(others, command.Args("PUBSUB", "NUMPAT")) {
-		for _, pattern := range patterns.Elems {
-			all = audience.AppendCount(all, audience.TopicOf(audience.Pattern, pattern.Str), 1)
-		}
+	for pattern, subscribers := range m.patternsAt(others) {
+		all = audience.AppendCount(all, audience.TopicOf(audience.Pattern, []byte(pattern)), subscribers) // adds to this group's count
 	}
 	var channels []audience.Uncounted
 	for _, names := range m.Router.AskMembers(others, command.Args("PUBSUB", "CHANNELS")) {
@@ -174,25 +171,38 @@ func (m *Member) completeStamp() audience.Stamp {
 	return all
 }
 
-// countInOtherGroups adds the subscribers of other groups to the counts of channels. A pattern counts once
-// for each member that has it.
+// patternsAt returns the number of subscribers of each pattern at some members. One before release 0.6 tells only of one for each.
+func (m *Member) patternsAt(members []string) map[string]int64 {
+	subscribers := map[string]int64{}
+	for _, patterns := range m.Router.AskMembers(members, command.Args("PUBSUB", "NUMPAT")) {
+		for _, pattern := range patterns.Elems {
+			subscribers[string(pattern.Str)]++
+		}
+	}
+	return subscribers
+}
+
+// countInOtherGroups adds the subscribers of other groups to the counts of channels.
 func (m *Member) countInOtherGroups(channels []audience.Uncounted, counts []audience.Receivers) {
 	numsub, others := command.Args("PUBSUB", "NUMSUB"), m.Router.Answering(m.Router.OtherGroups())
 	for _, channel := range channels {
 		numsub = append(numsub, channel.Name)
 	}
-	patterns := make(chan []resp.Value, 1)
-	go func() { patterns <- m.Router.AskMembers(others, command.Args("PUBSUB", "NUMPAT")) }()
-	subscribers, matching := m.Router.AskMembers(others, numsub), <-patterns
+	patterns := make(chan map[string]int64, 1)
+	go func() { patterns <- m.patternsAt(others) }()
+	subscribers, byPattern := m.Router.AskMembers(others, numsub), <-patterns
 	for i, channel := range channels {
-		for member := 0; member < len(others) && channel.Kind == audience.Channel; member++ {
-			if pairs := subscribers[member].Elems; len(pairs) == 2*len(channels) {
+		if channel.Kind != audience.Channel {
+			continue
+		}
+		for _, reply := range subscribers {
+			if pairs := reply.Elems; len(pairs) == 2*len(channels) {
 				counts[i].Direct += pairs[2*i+1].Int
 			}
-			for _, pattern := range matching[member].Elems {
-				if m.Broker.Match(pattern.Str, channel.Name) {
-					counts[i].AddPattern(pattern.Str, 1)
-				}
+		}
+		for pattern, n := range byPattern {
+			if m.Broker.Match([]byte(pattern), channel.Name) {
+				counts[i].AddPattern([]byte(pattern), n)
 			}
 		}
 	}
