@@ -20,7 +20,7 @@ func TestASmallMemberAdmitsTheConnectionsThatFitBesideItsData(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		g := startGroup(t, 1, func(o *server.Options) { o.MaxMemoryBytes = sizing.LeastHeld })
 		c := g.dial(0)
-		require.Greater(t, number(t, c.text("INFO clients"), "maxclients_by_memory"), int64(3000))
+		require.Greater(t, number(t, c.text("INFO clients"), "maxclients_by_memory"), int64(2000))
 		for i := range 30 {
 			require.Equal(t, "OK", c.args("SET", fmt.Sprint(i), strings.Repeat("v", 1<<20)))
 		}

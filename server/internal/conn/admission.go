@@ -53,14 +53,18 @@ func (t *ticket) begin(places int) {
 	t.lease = time.AfterFunc(arrivalLease, func() { g.leave(places) })
 }
 
-// renew extends the lease when the first command has arrived.
-func (t *ticket) renew() {
-	if t.lease == nil || t.arrived {
+// setArrived begins the lease that suits a complete command, or a further one of its transaction.
+func (t *ticket) setArrived(arrived bool) {
+	if t.lease == nil || t.arrived == arrived {
 		return
 	}
-	t.arrived = true
+	t.arrived = arrived
+	next := arrivalLease
+	if arrived {
+		next = executionLease
+	}
 	if lasts := t.lease.Stop(); lasts {
-		t.lease.Reset(executionLease)
+		t.lease.Reset(next)
 	}
 }
 
@@ -75,11 +79,19 @@ func (t *ticket) end() {
 	*t = ticket{gate: t.gate}
 }
 
+// bufferBytes returns the size to which the reader's buffer may grow. In a crowd, the usual one would be half of a client's memory.
+func (in *Input) bufferBytes() int {
+	if in.conn.OwnsBatch(resp.DefaultBuffer) {
+		return resp.DefaultBuffer
+	}
+	return leastOwnBatch
+}
+
 // ticketBytes returns the size of the ticket that the partial command needs, or 0. The link of a member needs none, because its
 // clients have had theirs. A client without a login must delay nobody, and the one with the overdraft is awaited by others.
 func (in *Input) ticketBytes() int64 {
 	bytes := in.reader.Forecast()
-	if bytes <= resp.DefaultBuffer || !in.conn.loggedIn || in.overdrawn || in.conn.service.Traits().Member {
+	if bytes <= int64(in.bufferBytes()) || !in.conn.loggedIn || in.overdrawn || in.conn.service.Traits().Member {
 		return 0
 	}
 	return bytes
@@ -88,15 +100,17 @@ func (in *Input) ticketBytes() int64 {
 // readCommand waits for the next command, or for the error in its place.
 func (in *Input) readCommand() ([][]byte, error) {
 	for !in.reader.Ready() {
+		in.reader.SetBuffer(in.bufferBytes())
+		in.ticket.setArrived(false)
 		if bytes := in.ticketBytes(); bytes > 0 {
 			in.ticket.await(bytes)
-		} else if !in.reader.Partial() && in.queued == 0 {
+		} else if !in.reader.Partial() {
 			in.ticket.end()
 		}
 		if err := in.reader.Fill(in); err != nil {
 			return nil, err
 		}
 	}
-	in.ticket.renew()
+	in.ticket.setArrived(true)
 	return in.reader.ReadCommand()
 }

@@ -77,6 +77,15 @@ func TestStalledClientsLoseTheirTickets(t *testing.T) {
 	}
 }
 
+func TestOpenTransactionKeepsNoTicket(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		pool := startPool(t)
+		crowd(t, pool, 1, 2*leastGated, func(c *Conn) { c.In.SetQueued(leastGated, leastGated) })
+		require.Positive(t, pool.partial.queued.Load())
+		require.Empty(t, pool.admission.places)
+	})
+}
+
 func TestPipelineGivesWayToWaitingClients(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newGate(0)

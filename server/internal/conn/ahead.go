@@ -146,6 +146,7 @@ func (c *Conn) refuseDropped() {
 // is disconnected if it sends more meanwhile than the member can keep.
 func (in *Input) WatchEnd(ended func()) (stop func()) {
 	in.ticket.end()
+	in.spools = true
 	return in.watch(in.admitAhead, ended)
 }
 
@@ -205,8 +206,10 @@ func (in *Input) admitWithinLimit() bool {
 	return true
 }
 
-// admitAhead is admitWithinLimit, and also disconnects a client for whose input there is no memory.
+// admitAhead is admitWithinLimit, and also disconnects a client for whose input there is no memory. An ordinary pipeline may use the spool.
 func (in *Input) admitAhead() bool {
+	const ordinaryPipeline = 1 << 20
+	in.spools = in.spools && in.ahead.size() < ordinaryPipeline
 	if !in.fitsAhead() {
 		in.pool.Traffic.Evicted.Add(1)
 		in.dropWaiting("--max-memory")

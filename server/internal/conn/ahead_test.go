@@ -62,6 +62,28 @@ func TestThrottledClientKeepsItsConnection(t *testing.T) {
 	})
 }
 
+func TestOrdinaryPipelineBehindAWaitOutlastsALackOfMemory(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		watching, sent := make(chan struct{}), make(chan struct{})
+		p := connect(t, func(c *Conn) {
+			c.pool.partial.total.Add(testAccount)
+			defer c.pool.partial.total.Add(-testAccount)
+			defer c.In.WatchEnd(func() {})()
+			close(watching)
+			<-sent
+			for c.In.ahead.size() < 50_000 && !c.Closed() {
+				time.Sleep(time.Millisecond)
+			}
+		})
+		p.send("call\r\n")
+		<-watching
+		word := strings.Repeat("x", 50_000)
+		p.send(word + "\r\n")
+		close(sent)
+		require.Equal(t, []string{"call", word}, []string{p.next(), p.next()})
+	})
+}
+
 func TestInputBehindAWaitIsBounded(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		for _, limit := range []int64{1 << 20, 1 << 30} {

@@ -11,12 +11,14 @@ import (
 
 const (
 	// ownReplies is the size of the replies for which a client uses its own buffer.
-	ownReplies = 4 << 10
+	ownReplies = 1 << 10
 	// keptOutput is the largest such buffer that outlasts a write.
 	keptOutput = 2 * ownReplies
+	// leastShared is the size of the smallest shared buffer.
+	leastShared = 8 << 10
 )
 
-// sharedBuffers holds each *sharedBuffer that is not borrowed. Those at index i have keptOutput << i bytes.
+// sharedBuffers holds each *sharedBuffer that is not borrowed. Those at index i have leastShared << i bytes.
 var sharedBuffers [10]sync.Pool
 
 type sharedBuffer struct {
@@ -48,13 +50,13 @@ func (o *Output) expectSmall(n int) {
 
 // borrow moves the replies into a shared buffer of some bytes, if there are such buffers.
 func (o *Output) borrow(bytes int) {
-	class := bits.Len(uint((bytes - 1) / keptOutput))
+	class := bits.Len(uint((bytes - 1) / leastShared))
 	if class >= len(sharedBuffers) {
 		return
 	}
 	shared, ok := sharedBuffers[class].Get().(*sharedBuffer)
 	if !ok {
-		shared = &sharedBuffer{bytes: make([]byte, 0, keptOutput<<class), class: class}
+		shared = &sharedBuffer{bytes: make([]byte, 0, leastShared<<class), class: class}
 	}
 	if o.loan.shared == nil {
 		o.loan.own = o.buf

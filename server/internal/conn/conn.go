@@ -164,7 +164,7 @@ func (c *Conn) Serve() {
 		c.Out.TakePushes()
 		c.service.Do()
 		c.taken = false
-		if c.Out.Mark() >= FlushBytes {
+		if c.Out.Mark() >= FlushBytes || !c.OwnsBatch(c.Out.Len()) {
 			if !c.Out.Flush() {
 				return
 			}

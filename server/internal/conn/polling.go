@@ -165,6 +165,7 @@ func (l *polling) advance() owner {
 		case l.conn.hasBatch() && (l.conn.taken || l.conn.In.MayHaveMore()) && l.conn.service.WantsMore():
 			return ownGoroutine // it can add the rest of the pipeline to this batch
 		case l.conn.hasBatch():
+			l.sendEarly()
 			return eventLoop
 		case l.conn.taken || l.conn.In.reader.Partial():
 			return ownGoroutine
@@ -188,6 +189,15 @@ func (l *polling) advance() owner {
 		}
 		if !l.conn.In.reader.Ready() {
 			return ownGoroutine
+		}
+	}
+}
+
+// sendEarly sends the replies so far, if a crowd of clients cannot keep so many during the next batch.
+func (l *polling) sendEarly() {
+	if out := &l.conn.Out; !l.conn.OwnsBatch(out.Len()) {
+		if sent := out.trySend(); sent {
+			out.endLoan()
 		}
 	}
 }

@@ -66,6 +66,7 @@ type Pool struct {
 
 	replies    Account      // counts Unsent
 	batches    atomic.Int64 // the shares of large batches; see batches.go
+	ownBatch   atomic.Int64 // the bytes of a batch that need no share
 	owed       atomic.Int64 // the part of Unsent of the clients with a debt; see owed.go
 	stuck      atomic.Int64 // the part of owed of stalled clients, at the last sweep
 	partial    partialCommands
@@ -103,6 +104,7 @@ func NewPool(env Env, open Accounts) (*Pool, error) {
 	values := 4 * int64(o.ValueLimit(release.First))
 	p.lobby = lobby.New(max(o.MaxMemoryBytes/lobbyShare, minLobbyMemory))
 	p.replies = open(env.Unsent.Load, min(leastUnsent, o.MaxMemoryBytes/8))
+	p.divideBatches()
 	open(p.batches.Load, 0) // the other accounts must leave them their memory
 	p.spool = spool{fs: cmp.Or(o.FS, vfs.OS), dir: o.Dir, minFree: env.Loop.MinFreeDisk}
 	usualPartial := values + 4*limits.CommandOverhead
@@ -141,6 +143,7 @@ func (p *Pool) Accept(socket net.Conn, needsLogin bool, serve func(net.Conn)) {
 	}
 	p.conns[socket] = nil
 	p.Sockets.Add(1)
+	p.divideBatches()
 	p.serving.Go(func() {
 		serve(socket)
 		p.mu.Lock()
@@ -165,6 +168,7 @@ func (p *Pool) register(c *Conn) {
 func (p *Pool) dropSocket(socket net.Conn) {
 	delete(p.conns, socket)
 	p.Sockets.Store(int64(len(p.conns)))
+	p.divideBatches()
 }
 
 // all returns the served clients, the oldest first.

@@ -63,6 +63,7 @@ func (p *Pool) Sweep(eachSecond func()) {
 			p.closeSlow(p.Loop.Uptime(), false)
 			p.evictClients()
 			p.closeTimedOut()
+			p.divideBatches()
 			eachSecond()
 		case <-p.pushed.Tightened():
 			p.closeBacklogged()

@@ -39,6 +39,8 @@ type batch struct {
 	words int // their number of arguments
 	held  int // largest possible size of the replies; see maxHeld
 
+	usualReply int // the mean size of the replies to the last reads, unless it counts as unsent
+
 	onlyPops bool           // all its commands are in removesItsReply
 	idleKind idlewrite.Kind // of its first plain write with a trial; 0: none
 
@@ -170,14 +172,17 @@ func (b *batch) add(req *command.Request, kind batchKind) bool {
 // The memory of a request and of each of its arguments, beside their bytes. For short commands it is most of a batch.
 const requestBytes, wordBytes = 768, 64
 
-// shortPipeline is the number of requests whose memory needs no share. Hundreds of clients may have as many.
-const shortPipeline = 16
-
-// memoryWith returns the memory of the batch with a further request of some size. That of a short pipeline is only its bytes.
+// memoryWith returns the memory of the batch with a further request of some size. That of reads includes their probable replies.
 func (b *batch) memoryWith(req *command.Request, size int) int {
-	overhead := (len(b.reqs)+1)*requestBytes + (b.words+len(req.Command.Args))*wordBytes
-	return b.bytes + size + max(overhead-shortPipeline*requestBytes, 0)
+	each := requestBytes
+	if b.kind <= staleReads {
+		each += b.usualReply
+	}
+	return b.bytes + size + (len(b.reqs)+1)*each + (b.words+len(req.Command.Args))*wordBytes
 }
+
+// forRequests returns the part of the memory that needs a share of [conn.Conn.GrowBatch].
+func (m *batchMemory) forRequests() int { return cap(m.reqs)*requestBytes + cap(m.commands) }
 
 // mayAmplify reports whether a growing write may store much more than its arguments. The views of riders would keep each result.
 func mayAmplify(s *kv.Spec) bool { return s.Flags&kv.Fast == 0 && s.Name != "set" }
@@ -195,10 +200,10 @@ func (b *batch) begin(kind batchKind) {
 // takeSpare reuses the memory of an earlier batch. A long list of requests needs its share, however few of them the batch will have.
 func (b *batch) takeSpare() {
 	spare, ok := spareMemory.Get().(*batchMemory)
-	if ok && cap(spare.reqs) > keptBatch {
-		ok = b.conn.GrowBatch(cap(spare.reqs) * requestBytes)
-	}
 	if !ok {
+		return
+	}
+	if grown := b.conn.GrowBatch(spare.forRequests()); !grown {
 		return
 	}
 	b.batchMemory = *spare
@@ -237,6 +242,9 @@ func (b *batch) charge(req *command.Request, kind batchKind) (held int, onlyPops
 func (b *batch) encode(cmd *kv.Command, size int) []byte {
 	if size > keptCommands {
 		return cmd.Append(make([]byte, 0, cmd.Size()))
+	}
+	if size > cap(b.commands)-len(b.commands) { // the earlier requests keep the old array, so append would leave five times their bytes
+		b.commands = make([]byte, 0, max(2*cap(b.commands), size))
 	}
 	start := len(b.commands)
 	b.commands = cmd.Append(b.commands)
@@ -280,7 +288,8 @@ func (b *batch) reset() {
 	b.window.requests = 0
 	b.starvedAt = 0
 	b.allow.Room = nil
-	if cap(b.reqs) > keptBatch || cap(b.commands) > keptCommands || cap(b.replies) > keptReplies {
+	large := cap(b.reqs) > keptBatch || cap(b.commands) > keptCommands || cap(b.replies) > keptReplies
+	if large || !b.conn.OwnsBatch(b.forRequests()+cap(b.replies)) {
 		spareMemory.Put(new(b.batchMemory))
 		b.batchMemory = batchMemory{}
 	}
@@ -375,6 +384,12 @@ func (b *batch) wake(slot paxos.Slot) {
 	b.member.Node.EndTiming(&b.timing, max(b.awaited, slot))
 	b.closeWindow()
 	b.freePlaces()
+	if b.kind <= staleReads && b.submitted > 0 {
+		b.usualReply = b.replyBytes / b.submitted
+		if b.usualReply >= conn.FlushBytes {
+			b.usualReply = 0
+		}
+	}
 	if b.replyBytes >= conn.FlushBytes {
 		b.out.SetUnsent(b.replyBytes)
 	}

@@ -62,6 +62,7 @@ type Reserve struct {
 	gauge      collector.Gauge // nil: the heap belongs to another program
 	pressed    atomic.Bool
 	spare      atomic.Int64
+	maxClients atomic.Int64
 	fragmented chan struct{} // capacity 1
 
 	mu       sync.Mutex
@@ -87,7 +88,7 @@ type Reserve struct {
 // New returns the reserve of a member with a --max-memory. Without a gauge it only limits the accounts.
 func New(limit int64, gauge collector.Gauge) *Reserve {
 	r := &Reserve{limit: limit, gauge: gauge, fewestGaps: math.MaxInt64, fragmented: make(chan struct{}, 1)}
-	r.spare.Store(sizing.Spare(limit, 0))
+	r.setSpare(0)
 	return r
 }
 
@@ -95,9 +96,19 @@ func New(limit int64, gauge collector.Gauge) *Reserve {
 func (r *Reserve) Spare() int64 { return r.spare.Load() }
 
 // MaxClients returns the number of connections for which the member has memory.
-func (r *Reserve) MaxClients() int64 {
-	const clientBytes, leastClients, forRequests = 12 << 10, 1000, 24 << 20
-	return max((r.Spare()-forRequests)/clientBytes, leastClients)
+func (r *Reserve) MaxClients() int64 { return r.maxClients.Load() }
+
+// setSpare renews the results of Spare and MaxClients for some bytes of data.
+func (r *Reserve) setSpare(data int64) {
+	const (
+		clientBytes   = 16 << 10 // of a connection that is busy with short commands
+		leastClients  = 1000
+		forRequests   = 24 << 20
+		overheadShare = 10 // the divisor of the data for the memory that it takes beyond its count
+	)
+	spare := sizing.Spare(r.limit, data)
+	r.spare.Store(spare)
+	r.maxClients.Store(max((spare-forRequests-data/overheadShare)/clientBytes, leastClients))
 }
 
 // Account is the memory of one kind, which its user counts and keeps near the limit.
@@ -222,9 +233,8 @@ func (r *Reserve) limitAccounts() (counted int64) {
 		counted += a.used()
 	}
 	reserve := sizing.Reserve(r.limit, r.facts.Data)
-	spare := sizing.Spare(r.limit, r.facts.Data)
-	r.spare.Store(spare)
-	left := min(reserve, spare)/2 - counted
+	r.setSpare(r.facts.Data)
+	left := min(reserve, r.Spare())/2 - counted
 	for _, a := range r.accounts {
 		a.limit.Store(max(min(left+a.used(), r.limit/accountShare), a.least))
 		a.most.Store(reserve - counted + a.used())

@@ -80,7 +80,7 @@ func TestConnectionsGetWhatTheDataLeaves(t *testing.T) {
 	r := New(256*mib, nil)
 	require.Greater(t, r.MaxClients(), int64(10_000))
 	r.Update(0, Facts{Data: 128 * mib})
-	require.EqualValues(t, 3072, r.MaxClients())
+	require.EqualValues(t, 1484, r.MaxClients())
 	r.Update(0, Facts{Data: 200 * mib})
 	require.EqualValues(t, 1000, r.MaxClients())
 }

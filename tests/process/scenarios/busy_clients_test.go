@@ -40,6 +40,23 @@ func TestBusyClientsOfAFullMember(t *testing.T) {
 			clients.Wait()
 		})
 	}
+	t.Run("a crowd of pipelines", func(t *testing.T) {
+		m := startLimited(t, process.Options{Size: 1}).Groups[0].Members[0]
+		fillList(t, dial(t, m), 2000)
+		do(t, m, "LTRIM", "list", "500", "-1")
+		var clients sync.WaitGroup
+		for i := range 600 {
+			c := dial(t, m)
+			clients.Go(func() {
+				for _, command := range []string{fmt.Sprint("SET ", i, " ", strings.Repeat("v", 1000)), "LINDEX list 0"} {
+					for range 3 {
+						assert.NoError(t, repeat(c, command, 16))
+					}
+				}
+			})
+		}
+		clients.Wait()
+	})
 	for clientCount, valueBytes := range map[int]int{50: 1_000_000, 800: 60_000} {
 		t.Run(fmt.Sprint(clientCount, " writers"), func(t *testing.T) {
 			m := startLimited(t, process.Options{Size: 1}).Groups[0].Members[0]
