@@ -104,3 +104,24 @@ func TestPipelinedScriptsCountTheSubscribersOfAllGroups(t *testing.T) {
 		}
 	})
 }
+
+func TestAScriptThatCountsOtherGroupsUsuallyRunsOnce(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		const calls = 100
+		c := clusterOf(t, steadyGroup, 2, 1, []func(*server.Options){forwarding})
+		c.change("MOVE " + c.groups[0].dial(0).do("CLUSTER KEYSLOT a") + " 1")
+		c.settle()
+		for _, g := range c.groups {
+			require.Equal(t, "OK", g.dial(0).do("CONFIG SET keyspace-scope cluster"))
+		}
+		conn, subscriber := c.groups[0].dial(0), c.groups[1].dial(0)
+		before := conn.infoNumber("slot_commit")
+		for i := range calls {
+			subscriber.args("SUBSCRIBE", fmt.Sprint("room", i))
+			require.Equal(t, "1", conn.args("EVAL", "redis.call('incr', KEYS[1]) return redis.call('publish', 'room' .. ARGV[1], 'm')", "1", "a", fmt.Sprint(i)))
+			subscriber.next()
+		}
+		require.Less(t, conn.infoNumber("slot_commit")-before, 1.3*calls)
+	})
+}

@@ -31,20 +31,21 @@ type Request struct {
 	Encoded []byte // as a log entry or as a query; nil: not yet
 	// Fixed marks a query whose answer never changes once a member has it. A member
 	// that does not lead may answer it.
-	Fixed     bool
-	Fresh     bool           // a proxy's operation that has no other copy, and no write behind it
-	Tentative bool           // a write that is first tried as a read
-	OnlyCopy  bool           // an operation of a session that no other copy can execute, whoever has sent it
-	WasTried  bool           // a low disk has given it a trial
-	IdleKind  idlewrite.Kind // of a plain write that may change nothing
-	Native    bool           // the client has sent one of diskv's own commands
-	Step      bool           // of a handler, which counts itself
-	Untraced  bool           // MONITOR shows the command once it has been executed
-	Silent    bool           // the client expects no reply
-	Caching   bool           // CLIENT CACHING applies to it
-	Behind    int            // number of the connection's early replies that precede its own
-	Stats     *monitor.CommandStats
-	Begun     time.Duration // uptime
+	Fixed       bool
+	Fresh       bool           // a proxy's operation that has no other copy, and no write behind it
+	Tentative   bool           // a write that is first tried as a read
+	OnlyCopy    bool           // an operation of a session that no other copy can execute, whoever has sent it
+	CountsFirst bool           // its script will probably publish, so the other groups are asked before its first run
+	WasTried    bool           // a low disk has given it a trial
+	IdleKind    idlewrite.Kind // of a plain write that may change nothing
+	Native      bool           // the client has sent one of diskv's own commands
+	Step        bool           // of a handler, which counts itself
+	Untraced    bool           // MONITOR shows the command once it has been executed
+	Silent      bool           // the client expects no reply
+	Caching     bool           // CLIENT CACHING applies to it
+	Behind      int            // number of the connection's early replies that precede its own
+	Stats       *monitor.CommandStats
+	Begun       time.Duration // uptime
 }
 
 // Internal reports whether only members may send a command of the store. It would be a way

@@ -39,7 +39,8 @@ func (r *resolver) stampAudience(req *command.Request) {
 		r.member.Subscribers.Directory.StampQuery(&req.Command)
 	case !req.MayPublish():
 	case refusable && countsOtherGroups(view) && req.Spec.Flags&kv.PubSub == 0:
-		req.Command.Audience, req.Command.Counts = kv.FullAudience, audience.Stamp{byte(audience.Refusable)} // only recount asks the other groups
+		req.Command.Audience, req.Command.Counts = kv.FullAudience, audience.Stamp{byte(audience.Refusable)} // only foresee and recount ask the other groups
+		req.CountsFirst = req.Spec.RunsScript() && r.member.Subscribers.Directory.SpendCredit(&req.Command)
 	default:
 		r.member.Subscribers.Directory.Stamp(&req.Command, refusable)
 	}
@@ -70,13 +71,14 @@ func (e *executor) recount(req *request, later []request) {
 }
 
 // foresee adds the channels that their scripts usually build to the stamps of requests that have not run. Otherwise each call
-// in a pipeline would be refused in turn, and cost a slot of its own.
+// in a pipeline would be refused in turn, and cost a slot of its own. Before the first run of a batch, it takes only those with CountsFirst.
 func (e *executor) foresee(reqs []request) {
 	var channels []audience.Uncounted
 	var owners []*request // of each channel
 	for i := range reqs {
 		req := &reqs[i]
-		if req.foreseen || req.kind != writes || req.outcome != replica.Deferred || req.given != nil || !req.Command.Counts.Has(audience.Refusable) {
+		isDue := req.outcome == replica.Deferred || req.outcome == 0 && req.CountsFirst
+		if req.foreseen || req.kind != writes || !isDue || req.given != nil || !req.Command.Counts.Has(audience.Refusable) {
 			continue
 		}
 		for _, channel := range e.member.Subscribers.Directory.UsualChannels(&req.Command) {

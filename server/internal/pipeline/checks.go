@@ -178,7 +178,7 @@ func (e *executor) execute(req *command.Request, passed obstacle) {
 // tryExecute is execute for a request that meets no obstacle and fits into the batch. Otherwise it returns false.
 func (e *executor) tryExecute(req *command.Request) bool {
 	found, _ := e.check(req, e.member.Router.View().Locate(&req.Prepared), none)
-	if found != none {
+	if found != none || req.CountsFirst {
 		return false
 	}
 	return e.add(req, e.kindHere(req))

@@ -191,6 +191,9 @@ func (e *executor) runBatch() []command.Request {
 		e.publish(b)
 		return nil
 	}
+	if !submitted && b.kind == writes {
+		e.foresee(b.reqs)
+	}
 	for ; !e.conn.Quitting() && !e.killed(); submitted = false {
 		if !submitted {
 			submitted = e.awaitBatch()

@@ -109,6 +109,9 @@ func (d *Directory) StampQuery(c *kv.Command) {
 // Learn notes the channels that the stamp of a script has lacked, so that the stamps of its next calls have them.
 func (d *Directory) Learn(c *kv.Command, lacked []audience.Uncounted) { d.habits.learn(c.Args, lacked) }
 
+// SpendCredit counts a call of a script, and returns true if that will probably publish to its [Directory.UsualChannels].
+func (d *Directory) SpendCredit(c *kv.Command) bool { return d.habits.spendCredit(c.Args) }
+
 // UsualChannels returns the channels that the script of a command usually builds from its arguments.
 func (d *Directory) UsualChannels(c *kv.Command) (channels []audience.Uncounted) {
 	for _, r := range d.habits.of(c.Args) {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"hash/maphash"
 	"slices"
+	"sync/atomic"
 
 	"diskv/internal/atomicptr"
 	"diskv/internal/state/audience"
@@ -21,6 +22,7 @@ type habits struct {
 type habit struct {
 	script  uint64 // the hash of the first argument of its calls
 	recipes []recipe
+	credit  *atomic.Int32 // the further calls that are expected to publish; nil without a recipe
 }
 
 // recipe builds the name of a channel.
@@ -38,6 +40,9 @@ type part struct {
 const (
 	// maxChannels of one script are remembered, each with up to two recipes.
 	maxChannels, maxRecipes = 8, 16
+	// Each call that has lacked a count earns creditPerMiss, up to maxCredit. So a script that always publishes
+	// rarely runs twice, and one that rarely publishes rarely asks other groups in vain.
+	creditPerMiss, maxCredit = 32, 1024
 	// firstKey is the position of the first key or argument in the call of a script.
 	firstKey = 3
 )
@@ -97,6 +102,19 @@ func (h *habits) of(args [][]byte) []recipe {
 	return found.recipes
 }
 
+// spendCredit takes one credit of a call's script, and returns false if it has none.
+func (h *habits) spendCredit(args [][]byte) bool {
+	if len(args) < firstKey {
+		return false
+	}
+	_, found := h.find(args)
+	if found.credit == nil || found.credit.Load() <= 0 {
+		return false
+	}
+	found.credit.Add(-1)
+	return true
+}
+
 // learn notes the channels that the stamp of a call has lacked.
 func (h *habits) learn(args [][]byte, channels []audience.Uncounted) {
 	if len(args) < firstKey {
@@ -104,6 +122,10 @@ func (h *habits) learn(args [][]byte, channels []audience.Uncounted) {
 	}
 	place, next := h.find(args)
 	next.recipes = slices.Clone(next.recipes)
+	if next.credit == nil {
+		next.credit = new(atomic.Int32)
+	}
+	next.credit.Store(min(next.credit.Load()+creditPerMiss, maxCredit))
 	for _, channel := range channels[:min(len(channels), maxChannels)] {
 		if len(channel.Name) > audience.MaxArgument {
 			continue
