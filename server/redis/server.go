@@ -163,7 +163,7 @@ func (srv *Server) openParts() error {
 	srv.realm = session.NewRealm(session.Env{
 		Options: srv.opts, Settings: srv.settings, Limits: srv.limits, Users: srv.users, Denials: srv.aclLog, Node: srv.node, Router: srv.router,
 	})
-	srv.realm.Queues.Limit = srv.node.Reserve().Open(srv.realm.Queues.Bytes, leastQueued).Limit
+	srv.realm.Queues.Limit = srv.node.Reserve().Open(srv.realm.Queues.Bytes, leastQueued/2).Limit
 	srv.realm.Queues.Most = func() int64 { return max(srv.node.Reserve().Spare()/2, leastQueued) } // EXEC copies a transaction
 	srv.pipelines = pipeline.NewMember(pipeline.Env{
 		Node: srv.node, Router: srv.router, Cluster: srv.cluster, Pool: srv.pool, Dispatcher: srv.node.Loop().Dispatcher(),

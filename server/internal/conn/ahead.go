@@ -206,13 +206,11 @@ func (in *Input) admitWithinLimit() bool {
 	return true
 }
 
-// admitAhead is admitWithinLimit, and also disconnects a client for whose input there is no memory. An ordinary pipeline may use the spool.
+// admitAhead is admitWithinLimit, and also disconnects a client whose input fits neither in memory nor in the spool.
 func (in *Input) admitAhead() bool {
-	const ordinaryPipeline = 1 << 20
-	in.spools = in.spools && in.ahead.size() < ordinaryPipeline
 	if !in.fitsAhead() {
 		in.pool.Traffic.Evicted.Add(1)
-		in.dropWaiting("--max-memory")
+		in.dropWaiting("--max-memory and the free disk space")
 		return false
 	}
 	return in.admitWithinLimit()

@@ -62,7 +62,7 @@ func TestThrottledClientKeepsItsConnection(t *testing.T) {
 	})
 }
 
-func TestOrdinaryPipelineBehindAWaitOutlastsALackOfMemory(t *testing.T) {
+func TestPipelineBehindAWaitOutlastsALackOfMemory(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		watching, sent := make(chan struct{}), make(chan struct{})
 		p := connect(t, func(c *Conn) {
@@ -71,16 +71,19 @@ func TestOrdinaryPipelineBehindAWaitOutlastsALackOfMemory(t *testing.T) {
 			defer c.In.WatchEnd(func() {})()
 			close(watching)
 			<-sent
-			for c.In.ahead.size() < 50_000 && !c.Closed() {
+			for c.In.ahead.size() < 50*40_000 && !c.Closed() {
 				time.Sleep(time.Millisecond)
 			}
 		})
 		p.send("call\r\n")
 		<-watching
-		word := strings.Repeat("x", 50_000)
-		p.send(word + "\r\n")
+		word := strings.Repeat("x", 40_000)
+		p.send(strings.Repeat(word+"\r\n", 50))
 		close(sent)
-		require.Equal(t, []string{"call", word}, []string{p.next(), p.next()})
+		require.Equal(t, "call", p.next())
+		for range 50 {
+			require.Equal(t, word, p.next())
+		}
 	})
 }
 
@@ -90,6 +93,7 @@ func TestInputBehindAWaitIsBounded(t *testing.T) {
 			p := connect(t, untilGone)
 			pool := p.conn.pool
 			pool.Settings.QueryBuffer.Store(limit)
+			pool.spool.fs = &fixedDisk{FS: pool.spool.fs, spool: &pool.spool} // full
 			p.send("call\r\n")
 			_, _ = p.socket.Write(make([]byte, testAccount))
 			<-p.conn.Released()

@@ -161,6 +161,10 @@ func (w *Replies) flush() bool {
 
 // expect prepares for a reply, and for as many of the later bytes as will leave with it.
 func (w *Replies) expect(reply, later int) {
+	if w.out.Staged() > 0 { // this one will probably move to the spool by itself
+		w.out.Expect(reply)
+		return
+	}
 	w.out.Grow(reply, max(min(later, maxReplies-w.out.Len()), 0))
 }
 

@@ -123,6 +123,9 @@ func (b *batch) reserveBound(twice bool) int64 {
 func (b *batch) closeWindow() {
 	w := &b.window
 	w.owed = 0
+	if b.replyBytes >= leastBound { // also those of queries, which leave one by one if they are staged
+		w.owed = b.replyBytes
+	}
 	if !w.open {
 		return
 	}
@@ -132,9 +135,6 @@ func (b *batch) closeWindow() {
 	w.bytes = b.replyBytes
 	w.large = b.replyBytes >= leastBound
 	w.requests = min(2*w.requests, maxBatch)
-	if w.large {
-		w.owed = b.replyBytes
-	}
 	for i := 1; i < b.submitted; i++ {
 		if req := &b.reqs[i]; req.kind == writes && req.outcome == replica.Deferred { // the first that was sent back
 			w.requests = 2 * i

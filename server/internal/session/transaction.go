@@ -31,6 +31,7 @@ type Transaction struct {
 	Keyed   bool // in a sharded group: the transaction has keys, all of them in Shard
 	Shard   shard.ID
 	bytes   int   // approximate size of the DISKV.EXEC
+	index   int   // bytes of known
 	counted int64 // its part of [Queues]
 }
 
@@ -44,7 +45,7 @@ const bytesPerArgument = 32
 
 // Memory returns the approximate memory of the transaction in bytes.
 func (tx *Transaction) Memory() int {
-	return tx.bytes + len(tx.Queue)*int(unsafe.Sizeof(command.Command{}))
+	return tx.bytes + tx.index + len(tx.Queue)*int(unsafe.Sizeof(command.Command{}))
 }
 
 // takes adds the size of more arguments to the transaction. It returns false if they do
@@ -183,6 +184,9 @@ func (s *Session) Watch(keys [][]byte, token []byte) (refusal string) {
 	}
 	if !tx.takes(make([][]byte, 2*len(keys)), room) {
 		return s.realm.Limits.NoRoom()
+	}
+	for _, key := range keys {
+		tx.index += len(key) + 2*bytesPerArgument
 	}
 	if refusal := s.realm.Queues.grow(tx, tx.Memory()); refusal != "" {
 		return refusal

@@ -40,6 +40,22 @@ func TestBusyClientsOfAFullMember(t *testing.T) {
 			clients.Wait()
 		})
 	}
+	t.Run("large reads behind a write", func(t *testing.T) {
+		m := startLimited(t, process.Options{Size: 1}).Groups[0].Members[0]
+		do(t, m, "SET", "large", strings.Repeat("v", 200_000))
+		const reads = 30
+		var clients []*process.Conn
+		for range 100 {
+			c := dial(t, m)
+			require.NoError(t, c.SendRaw("INCR n\r\n"+strings.Repeat("GET large\r\n", reads), 1+reads))
+			clients = append(clients, c)
+		}
+		var reading sync.WaitGroup
+		for _, c := range clients {
+			reading.Go(func() { assert.NoError(t, receive(c, 1+reads)) })
+		}
+		reading.Wait()
+	})
 	t.Run("a crowd of pipelines", func(t *testing.T) {
 		m := startLimited(t, process.Options{Size: 1}).Groups[0].Members[0]
 		fillList(t, dial(t, m), 2000)
@@ -102,7 +118,12 @@ func repeat(c *process.Conn, command string, times int) error {
 	if err := c.SendRaw(strings.Repeat(command+"\r\n", times), times); err != nil {
 		return err
 	}
-	for range times {
+	return receive(c, times)
+}
+
+// receive reads some replies, and returns the first error.
+func receive(c *process.Conn, replies int) error {
+	for range replies {
 		v, err := c.Receive()
 		if err != nil {
 			return err
