@@ -3,6 +3,7 @@ package server_test
 import (
 	"context"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 	"testing"
@@ -258,12 +259,14 @@ func TestAGroupThatHasLeftKeepsNoSubscribers(t *testing.T) {
 		leaving.subscriber(0, "SUBSCRIBE a")
 		c.change("LEAVE 2")
 		plain.await("pubsub_clients:0", "INFO clients")
-		require.Contains(t, plain.do("SUBSCRIBE a"), "-ERR this group has left its cluster")
+		_, err := plain.Do("SUBSCRIBE", "a")
+		require.ErrorIs(t, err, io.EOF)
 		staying.dial(0).do("PUBLISH a m")
 		kept.awaitPayload("m")
 
 		c.change("JOIN 2 " + strings.Join(c.addrs(leaving), " "))
-		plain.await(`"subscribe"`, "SUBSCRIBE a")
+		c.settle()
+		leaving.subscriber(0, "SUBSCRIBE a")
 	})
 }
 

@@ -130,13 +130,16 @@ func (ch *change) run(ctx context.Context) error {
 
 // warn names what the clients will feel of a change, and records that in out. It refuses shards that do not fit, except in a dry run.
 func (ch *change) warn(ctx context.Context, out *changeJSON, before, after *shard.Config) error {
-	if len(out.Moves) == 0 || ch.words[0] == "FORFEIT" { // its shards begin empty
+	if len(out.Moves) == 0 {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, ch.timeout+2*probeTimeout) // members that hang must not use up the time for the sizes
 	defer cancel()
 	groups := ch.probeHolders(ctx, before, after)
 	ch.warnOfClusterClients(groups...)
+	if ch.words[0] == "FORFEIT" { // its shards begin empty
+		return nil
+	}
 	sizes := ch.sizesOf(ctx, groups, out.Moves, before)
 	ch.warnOfUncheckedMoves(groups, sizes, out.Moves)
 	out.Large, out.Short = weigh(sizes, before, after)

@@ -42,7 +42,7 @@ func subscribe(kind pubsub.Kind) func(*Client, [][]byte) {
 
 func subscribeTo(c *Client, kind pubsub.Kind, names [][]byte) {
 	if c.member.leftCluster.Load() && !c.session.Sentinel {
-		c.fail("ERR this group has left its cluster, and gets no messages from it: subscribe at a member of another group")
+		c.conn.Quit() // after an error, ioredis would end its process instead of connecting again
 		return
 	}
 	c.member.subscriptionOrder.await(c)
@@ -125,6 +125,7 @@ func (m *Member) followMembership(old, view *route.View) {
 		return
 	}
 	m.leftCluster.Store(true)
+	m.Node.Logger().Info("the group has left its cluster and gets no messages from it, so it disconnects each subscriber: use a member of another group")
 	for _, c := range m.clients.all() {
 		if c.session.Subscribed() && !c.session.Sentinel {
 			c.conn.HangUp()
