@@ -3,6 +3,7 @@
 package scenarios
 
 import (
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"strings"
@@ -84,10 +85,9 @@ func TestBusyClientsOfAFullMember(t *testing.T) {
 				clients.Go(func() {
 					for k := range 6 {
 						key := fmt.Sprint(i, ":", k)
-						_, err := c.Do("SET", key, value)
-						assert.NoError(t, err)
-						_, err = c.Do("GET", key)
-						assert.NoError(t, err)
+						_, setErr := c.Do("SET", key, value)
+						_, getErr := c.Do("GET", key)
+						assert.NoError(t, errors.Join(setErr, getErr))
 					}
 				})
 			}
