@@ -123,5 +123,12 @@ func TestAScriptThatCountsOtherGroupsUsuallyRunsOnce(t *testing.T) {
 			subscriber.next()
 		}
 		require.Less(t, conn.infoNumber("slot_commit")-before, 1.3*calls)
+
+		before = conn.infoNumber("slot_commit")
+		for i := range calls {
+			replies := conn.pipeline("MULTI", fmt.Sprint("INCR {a}", i), fmt.Sprint("PUBLISH room", i, " m"), "EXEC")
+			require.Equal(t, "[1 1]", replies[3])
+		}
+		require.Less(t, conn.infoNumber("slot_commit")-before, 1.3*calls, "transactions")
 	})
 }

@@ -35,7 +35,7 @@ type Request struct {
 	Fresh       bool           // a proxy's operation that has no other copy, and no write behind it
 	Tentative   bool           // a write that is first tried as a read
 	OnlyCopy    bool           // an operation of a session that no other copy can execute, whoever has sent it
-	CountsFirst bool           // its script will probably publish, so the other groups are asked before its first run
+	CountsFirst bool           // it will probably publish, so the other groups are asked before its first run
 	WasTried    bool           // a low disk has given it a trial
 	IdleKind    idlewrite.Kind // of a plain write that may change nothing
 	Native      bool           // the client has sent one of diskv's own commands

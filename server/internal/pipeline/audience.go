@@ -40,7 +40,7 @@ func (r *resolver) stampAudience(req *command.Request) {
 	case !req.MayPublish():
 	case refusable && countsOtherGroups(view) && req.Spec.Flags&kv.PubSub == 0:
 		req.Command.Audience, req.Command.Counts = kv.FullAudience, audience.Stamp{byte(audience.Refusable)} // only foresee and recount ask the other groups
-		req.CountsFirst = req.Spec.RunsScript() && r.member.Subscribers.Directory.SpendCredit(&req.Command)
+		req.CountsFirst = r.member.Subscribers.Directory.SpendCredit(&req.Command)
 	default:
 		r.member.Subscribers.Directory.Stamp(&req.Command, refusable)
 	}

@@ -20,7 +20,7 @@ type habits struct {
 
 // habit has the latest recipes of one script.
 type habit struct {
-	script  uint64 // the hash of the first argument of its calls
+	script  uint64 // the hash that its calls have in common
 	recipes []recipe
 	credit  *atomic.Int32 // the further calls that are expected to publish; nil without a recipe
 }
@@ -45,6 +45,8 @@ const (
 	creditPerMiss, maxCredit = 32, 1024
 	// firstKey is the position of the first key or argument in the call of a script.
 	firstKey = 3
+	// transaction is the command for which a transaction stands in the log.
+	transaction = "DISKV.EXEC"
 )
 
 // explain cuts a name at the longest argument that is a part of it. It cuts both rests in the same way, down to some depth.
@@ -86,6 +88,9 @@ func (r *recipe) equal(other recipe) bool {
 // find returns the place of a call's script, and its habit. The call has at least two arguments.
 func (h *habits) find(args [][]byte) (place *atomicptr.To[habit], found habit) {
 	script := maphash.Bytes(h.seed, args[1])
+	if string(args[0]) == transaction { // its first argument is any key, but those from one place in a program have the same length
+		script = maphash.Comparable(h.seed, len(args))
+	}
 	place = &h.scripts[script%uint64(len(h.scripts))]
 	if known := atomicptr.Load(place); known != nil && known.script == script {
 		return place, *known
