@@ -163,8 +163,7 @@ func (srv *Server) openParts() error {
 	srv.realm = session.NewRealm(session.Env{
 		Options: srv.opts, Settings: srv.settings, Limits: srv.limits, Users: srv.users, Denials: srv.aclLog, Node: srv.node, Router: srv.router,
 	})
-	srv.realm.Queues.Limit = srv.node.Reserve().Open(srv.realm.Queues.Bytes, leastQueued/2).Limit
-	srv.realm.Queues.Most = func() int64 { return max(srv.node.Reserve().Spare()/2, leastQueued) } // EXEC copies a transaction
+	srv.limitQueues(&srv.realm.Queues)
 	srv.pipelines = pipeline.NewMember(pipeline.Env{
 		Node: srv.node, Router: srv.router, Cluster: srv.cluster, Pool: srv.pool, Dispatcher: srv.node.Loop().Dispatcher(),
 		Options: srv.opts, Settings: srv.settings, Limits: srv.limits, Removed: removed,
@@ -188,6 +187,14 @@ const (
 	leastTracked = 4 << 20
 	leastQueued  = 16 << 20
 )
+
+// limitQueues bounds the open transactions. Where the data leaves little, those beside the one that grows get half of leastQueued.
+func (srv *Server) limitQueues(queues *session.Queues) {
+	free := srv.node.Reserve()
+	account := free.Open(queues.Bytes, leastQueued/2)
+	queues.Limit = func() int64 { return max(account.Limit(), min(free.Spare()/2, leastQueued)) }
+	queues.Most = func() int64 { return max(free.Spare()/2, leastQueued) } // EXEC copies a transaction
+}
 
 // openTracking returns the table of tracked keys. It is full for ever, so it leaves half of its limit to the users that come and go.
 func (srv *Server) openTracking() (table *tracking.Table) {
