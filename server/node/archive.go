@@ -172,6 +172,7 @@ func (n *Node) replicaOptions() replica.Options {
 	o := n.opts.Replica
 	o.ProbesDisk = true
 	o.PauseWork = cmp.Or(o.PauseWork, pauseWork)
+	o.TurnWork = cmp.Or(o.TurnWork, turnWork(n.opts.MaxMemoryBytes))
 	o.WindowBytes = cmp.Or(o.WindowBytes, int(min(n.opts.MaxMemoryBytes/windowShare, maxWindowBytes)))
 	o.GatherTime = cmp.Or(o.GatherTime, gatherTime)
 	o.ReserveDelay = cmp.Or(o.ReserveDelay, reserveDelay)

@@ -36,6 +36,16 @@ func (n *Node) followReserve(r *replica.Replica, now time.Duration) {
 	}
 }
 
+// turnWork returns [replica.Options.TurnWork] for a --max-memory, or 0 for the default. The member sees the memory of replies only
+// between turns, and one turn of the default size may give 30 MiB to waiting consumers.
+func turnWork(maxMemory int64) int64 {
+	const share, large = 128, 1 << 30
+	if maxMemory < sizing.LeastHeld || maxMemory >= large {
+		return 0
+	}
+	return maxMemory / share
+}
+
 // setResources passes a measurement to the replica.
 func (n *Node) setResources(r *replica.Replica, measured replica.Resources) {
 	measured.DataRoom = n.resources.DataRoom

@@ -87,14 +87,18 @@ func (in *Input) bufferBytes() int {
 	return leastOwnBatch
 }
 
-// ticketBytes returns the size of the ticket that the partial command needs, or 0. The link of a member needs none, because its
-// clients have had theirs. A client without a login must delay nobody, and the one with the overdraft is awaited by others.
-func (in *Input) ticketBytes() int64 {
-	bytes := in.reader.Forecast()
-	if bytes <= int64(in.bufferBytes()) || !in.conn.loggedIn || in.overdrawn || in.conn.service.Traits().Member {
-		return 0
+// AwaitTicket precedes a transaction that begins a batch. It may be large, although none of its commands has needed a ticket.
+func (in *Input) AwaitTicket(bytes int) {
+	if in.needsTicket(int64(bytes)) {
+		in.ticket.await(int64(bytes))
+		in.ticket.setArrived(true)
 	}
-	return bytes
+}
+
+// needsTicket reports whether a command of some size needs one. The link of a member needs none, because its
+// clients have had theirs. A client without a login must delay nobody, and the one with the overdraft is awaited by others.
+func (in *Input) needsTicket(bytes int64) bool {
+	return bytes > int64(in.bufferBytes()) && in.conn.loggedIn && !in.overdrawn && !in.conn.service.Traits().Member
 }
 
 // readCommand waits for the next command, or for the error in its place.
@@ -102,7 +106,7 @@ func (in *Input) readCommand() ([][]byte, error) {
 	for !in.reader.Ready() {
 		in.reader.SetBuffer(in.bufferBytes())
 		in.ticket.setArrived(false)
-		if bytes := in.ticketBytes(); bytes > 0 {
+		if bytes := in.reader.Forecast(); in.needsTicket(bytes) {
 			in.ticket.await(bytes)
 		} else if !in.reader.Partial() {
 			in.ticket.end()

@@ -349,7 +349,7 @@ func (in *Input) gather() bool {
 	if in.exceedsLimit(0) || in.pool.stopping.Load() {
 		return false
 	}
-	if bytes := in.ticketBytes(); bytes > 0 {
+	if bytes := in.reader.Forecast(); in.needsTicket(bytes) {
 		if admitted := in.ticket.try(bytes); !admitted {
 			return false
 		}

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"sync/atomic"
 	"time"
+
+	"diskv/internal/state/sizing"
 )
 
 // A client can repeat a read after a lost connection, but not a pop. So the member must know which connections it owes the reply of
@@ -130,6 +132,9 @@ func (p *Pool) mostStuck() int64 { return max(p.Overflow(), p.replies.Most()) }
 // they count only as far as the free memory cannot hold them.
 func (p *Pool) Overflows() bool {
 	overflow := p.Overflow()
+	if memory := p.Options.MaxMemoryBytes; memory >= sizing.LeastHeld { // a small member that is full has no such slack
+		overflow -= max(overflowSlack-memory/smallSlackShare, 0)
+	}
 	held := min(p.stuck.Load(), p.Owed(), p.mostStuck()-overflow)
 	return p.Unsent.Load()-held > overflow
 }

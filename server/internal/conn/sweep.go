@@ -27,7 +27,10 @@ func (p *Pool) UnsentLimit() int64 { return p.replies.Limit() }
 // overflowSlack is the part of [Pool.Overflow] that does not depend on --max-memory.
 const overflowSlack = 32 << 20
 
-// Overflow returns the bytes of unsent replies above which those of writes congest the member.
+// smallSlackShare is the divisor of --max-memory that bounds that part for a congestion.
+const smallSlackShare = 32
+
+// Overflow returns the bytes of unsent replies above which those of writes congest the member at the latest.
 func (p *Pool) Overflow() int64 { return 2*p.UnsentLimit() + overflowSlack }
 
 // Owed returns the bytes of the unsent replies of the clients with a debt; see [Output.Owes].

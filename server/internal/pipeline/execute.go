@@ -139,6 +139,9 @@ func (e *executor) enqueue(req *command.Request, kind batchKind) {
 		e.giveUpTrials()
 	}
 	for !e.replies.halts(req) {
+		if req.Spec == command.Transaction && len(e.batch.reqs) == 0 {
+			e.conn.In.AwaitTicket(req.Command.Size())
+		}
 		if e.add(req, kind) {
 			return
 		}

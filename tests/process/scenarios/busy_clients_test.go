@@ -57,6 +57,20 @@ func TestBusyClientsOfAFullMember(t *testing.T) {
 		}
 		reading.Wait()
 	})
+	t.Run("one entry for many groups", func(t *testing.T) {
+		m := startLimited(t, process.Options{Size: 1}).Groups[0].Members[0]
+		fillList(t, dial(t, m), 2000)
+		do(t, m, "LTRIM", "list", "1000", "-1")
+		var consumers sync.WaitGroup
+		for i := range 300 {
+			do(t, m, "XGROUP", "CREATE", "s", fmt.Sprint(i), "$", "MKSTREAM")
+			c := dial(t, m)
+			require.NoError(t, c.SendRaw(fmt.Sprintf("XREADGROUP GROUP %d c BLOCK 0 STREAMS s >\r\n", i), 1))
+			consumers.Go(func() { assert.NoError(t, receive(c, 1)) })
+		}
+		do(t, m, "XADD", "s", "*", "field", strings.Repeat("v", 200_000))
+		consumers.Wait()
+	})
 	t.Run("a crowd of pipelines", func(t *testing.T) {
 		m := startLimited(t, process.Options{Size: 1}).Groups[0].Members[0]
 		fillList(t, dial(t, m), 2000)
