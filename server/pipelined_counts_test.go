@@ -132,3 +132,25 @@ func TestAScriptThatCountsOtherGroupsUsuallyRunsOnce(t *testing.T) {
 		require.Less(t, conn.infoNumber("slot_commit")-before, 1.3*calls, "transactions")
 	})
 }
+
+func TestAScriptCountsTheSubscribersThatCameWhileItWaited(t *testing.T) {
+	t.Parallel()
+	for _, others := range []int{0, 200} {
+		t.Run(fmt.Sprint(others, " other channels"), func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
+				g := steadyGroup(t, 1)
+				if others > 0 {
+					g.throng(0, others)
+				}
+				admin, publisher := g.dial(0), g.dial(0)
+				require.Equal(t, "OK", admin.do("CLIENT PAUSE 60000 WRITE"))
+				count := make(chan string)
+				go func() { count <- publisher.args("EVAL", "return redis.call('publish', ARGV[1], 'm')", "0", "late") }()
+				admin.await("blocked_clients:1", "INFO clients")
+				g.subscriber(0, "SUBSCRIBE late")
+				require.Equal(t, "OK", admin.do("CLIENT UNPAUSE"))
+				require.Equal(t, "1", <-count)
+			})
+		})
+	}
+}

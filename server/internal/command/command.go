@@ -43,6 +43,7 @@ type Request struct {
 	Untraced    bool           // MONITOR shows the command once it has been executed
 	Silent      bool           // the client expects no reply
 	Caching     bool           // CLIENT CACHING applies to it
+	StampedAt   uint32         // the version of the directory of subscribers that has stamped it; 0: its stamp must stay
 	Behind      int            // number of the connection's early replies that precede its own
 	Stats       *monitor.CommandStats
 	Begun       time.Duration // uptime

@@ -42,10 +42,33 @@ func (r *resolver) stampAudience(req *command.Request) {
 		req.Command.Audience, req.Command.Counts = kv.FullAudience, audience.Stamp{byte(audience.Refusable)} // only foresee and recount ask the other groups
 		req.CountsFirst = r.member.Subscribers.Directory.SpendCredit(&req.Command)
 	default:
+		if view.Level >= release.PipelinedAudience {
+			req.StampedAt = r.member.Subscribers.Directory.Version()
+		}
 		r.member.Subscribers.Directory.Stamp(&req.Command, refusable)
 	}
 	if counts := req.Command.Counts; counts.Has(audience.Refusable) && view.Level >= release.SeededAttempts {
 		req.Command.Counts = counts.WithSeed(rand.Uint64())
+	}
+}
+
+// restamp renews the counts of the writes that have waited while a subscription changed. Otherwise a script could see what a client
+// has written after its SUBSCRIBE, and still not count that client. It runs on the event loop, before the writes get their order.
+func (b *batch) restamp(part []request) {
+	for i := range part {
+		req := &part[i]
+		if req.StampedAt == 0 || req.kind != writes || req.given != nil || req.recounts > 0 || req.foreseen {
+			continue
+		}
+		directory := b.member.Subscribers.Directory
+		version := directory.Version()
+		if req.StampedAt == version {
+			continue
+		}
+		req.StampedAt = version
+		if renewed := directory.Restamp(&req.Command); renewed {
+			req.Encoded = b.encode(&req.Command, req.Command.Size())
+		}
 	}
 }
 

@@ -337,6 +337,7 @@ func (b *batch) submit(r *replica.Replica) {
 	part := b.usePart(b.nextPart(r))
 	if b.kind == writes {
 		b.awaited++
+		b.restamp(part)
 		b.openWindow(part, r.Level())
 		b.takePlaces(part)
 		b.submitWrites(r, part)

@@ -11,6 +11,7 @@ import (
 
 // summary is the part of a directory that most stamps need.
 type summary struct {
+	version  uint32         // differs from that of each recent one, and from 0
 	complete bool           // every member that is not gone has sent all its topics
 	few      bool           // complete, and all is their stamp
 	all      audience.Stamp // nil without subscribers
@@ -32,6 +33,10 @@ const (
 // summarize renews the summary. The caller holds mu.
 func (d *Directory) summarize() {
 	s := &summary{complete: !slices.ContainsFunc(d.peers, func(p *peer) bool { return !p.gone && !p.complete })}
+	s.version = 1
+	if last := atomicptr.Load(&d.summary); last != nil {
+		s.version = max(last.version+1, 1)
+	}
 	s.until = d.trustedUntil()
 	if n := len(d.channels) + len(d.patterns); n == 0 {
 		s.few = s.complete
@@ -92,6 +97,27 @@ func (d *Directory) Stamp(c *kv.Command, refusable bool) {
 		d.countLikelyChannels(&b, c.Args)
 		c.Counts = b.Stamp
 	}
+}
+
+// Version returns a number that changes with the counts of an active directory. It is never 0.
+func (d *Directory) Version() uint32 { return atomicptr.Load(&d.summary).version }
+
+// Restamp gives a command of [Directory.Stamp] the present counts. It returns false and changes nothing if that would need
+// another kind of stamp, because the writes behind the command rely on whether the store may undo it.
+func (d *Directory) Restamp(c *kv.Command) bool {
+	refusable := c.Counts.Has(audience.Refusable)
+	var fresh kv.Command
+	fresh.Args = c.Args
+	d.Stamp(&fresh, true)
+	if fresh.Counts.Has(audience.Refusable) != refusable {
+		return false
+	}
+	if seed, seeded := c.Counts.Seed(); seeded {
+		fresh.Counts = fresh.Counts.WithSeed(seed)
+	}
+	c.Audience = fresh.Audience
+	c.Counts = fresh.Counts
+	return true
 }
 
 // noTopics is the stamp of a group without subscribers.
