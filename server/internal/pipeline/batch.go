@@ -39,7 +39,9 @@ type batch struct {
 	words int // their number of arguments
 	held  int // largest possible size of the replies; see maxHeld
 
-	usualReply int // the mean size of the replies to the last reads, unless it counts as unsent
+	expected   int  // bytes of the probable replies to its reads
+	hasRead    bool // usualReply is known
+	usualReply int  // the mean size of the replies to the last reads, unless it counts as unsent
 
 	onlyPops bool           // all its commands are in removesItsReply
 	idleKind idlewrite.Kind // of its first plain write with a trial; 0: none
@@ -164,6 +166,7 @@ func (b *batch) add(req *command.Request, kind batchKind) bool {
 	b.tracker = b.session.Tracker
 	b.bytes += size + len(added.guard)
 	b.words += len(req.Command.Args)
+	b.expected += b.probableReply(req)
 	b.held = min(b.held+held, maxHeld)
 	b.onlyPops = onlyPops
 	return true
@@ -172,13 +175,22 @@ func (b *batch) add(req *command.Request, kind batchKind) bool {
 // The memory of a request and of each of its arguments, beside their bytes. For short commands it is most of a batch.
 const requestBytes, wordBytes = 768, 64
 
-// memoryWith returns the memory of the batch with a further request of some size. That of reads includes their probable replies.
+// memoryWith returns the memory of the batch with a further request of some size.
 func (b *batch) memoryWith(req *command.Request, size int) int {
-	each := requestBytes
-	if b.kind <= staleReads {
-		each += b.usualReply
+	return b.bytes + size + b.expected + b.probableReply(req) + (len(b.reqs)+1)*requestBytes + (b.words+len(req.Command.Args))*wordBytes
+}
+
+// probableReply returns the bytes that the reply to a read will probably take without counting as unsent. A crowd may
+// send its first reads all at once, so there an unknown reply is a large one.
+func (b *batch) probableReply(req *command.Request) int {
+	const unknownReply = 8 << 10
+	switch {
+	case req.Write:
+		return 0
+	case !b.hasRead && !b.conn.OwnsBatch(4*unknownReply):
+		return unknownReply
 	}
-	return b.bytes + size + (len(b.reqs)+1)*each + (b.words+len(req.Command.Args))*wordBytes
+	return b.usualReply
 }
 
 // forRequests returns the part of the memory that needs a share of [conn.Conn.GrowBatch].
@@ -278,6 +290,7 @@ func (b *batch) reset() {
 	b.commands = b.commands[:0]
 	b.bytes = 0
 	b.words = 0
+	b.expected = 0
 	b.conn.EndBatch()
 	b.held = 0
 	b.idleKind = 0
@@ -386,6 +399,7 @@ func (b *batch) wake(slot paxos.Slot) {
 	b.closeWindow()
 	b.freePlaces()
 	if b.kind <= staleReads && b.submitted > 0 {
+		b.hasRead = true
 		b.usualReply = b.replyBytes / b.submitted
 		if b.usualReply >= conn.FlushBytes {
 			b.usualReply = 0
