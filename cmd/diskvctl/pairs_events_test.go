@@ -270,6 +270,8 @@ func fillDisks(s *trial) {
 		for _, addr := range s.group.Addrs {
 			c := dialPlain(s.t, addr)
 			require.Eventually(s.t, func() bool { return (c.do("SET", "probe", "x") != "OK") == full }, patience, 50*time.Millisecond)
+			// A follower may take the probe a second before it takes transactions again.
+			require.Eventually(s.t, func() bool { return (s.info(addr, "disk_low") == "1") == full }, patience, 50*time.Millisecond)
 		}
 	}
 	refuse(s, "MISCONF", func() { set(true) }, func() { set(false) })
