@@ -138,7 +138,7 @@ func (srv *Server) openPool() (err error) {
 	}
 	least := srv.limits.At(release.First).Reader()
 	env := conn.Env{
-		Loop: srv.node, Options: o, Settings: srv.settings,
+		Loop: srv.node, Options: o, Settings: srv.settings, Memory: srv.node.Reserve(),
 		Traffic: &srv.traffic, Sockets: &srv.metrics.Clients, Unsent: &srv.metrics.UnsentBytes, SlowClients: &srv.metrics.SlowClients,
 		Reader: resp.Options{
 			MaxBulk: least.Bulk, MaxCommand: least.Command, MaxArgs: least.Args,

@@ -11,17 +11,25 @@ import (
 //
 // A ticket is a lease on places of a gate. It ends with the batch of its command, or else after a short time. So a client that sends
 // slowly, blocks, or leaves a transaction open cannot stop the others. The memory of such clients counts in [partialCommands].
+//
+// With the garbage of its way through a follower, a command takes about eight times its size. So the less memory the data leaves, the more
+// places a ticket takes. In a pressed member the collector takes the CPU, and then every client looks slow. If the leases ended as usual,
+// more commands would enter the slower the member gets. So there they last longer.
 
 const (
 	// The lease while the command arrives, and from then on.
 	arrivalLease, executionLease = 50 * time.Millisecond, time.Second
 	// ticketShare is the divisor of the gate for the largest ticket. A huge upload would otherwise keep out all others.
 	ticketShare = 8
+	// The leases in a pressed member.
+	pressedArrivalLease, pressedExecutionLease = 500 * time.Millisecond, 5 * time.Second
+	// mostScarcity is the largest factor for the places of a ticket.
+	mostScarcity = 8
 )
 
 // ticket admits the commands of one batch. Only the owner of the connection uses it.
 type ticket struct {
-	gate    *gate
+	pool    *Pool
 	lease   *time.Timer // gives the places back; nil: the client has had no ticket for this batch
 	places  int32
 	arrived bool // the lease is executionLease
@@ -30,16 +38,16 @@ type ticket struct {
 // await waits for a ticket for some bytes, unless the batch has had one.
 func (t *ticket) await(bytes int64) {
 	if t.lease == nil {
-		t.begin(t.gate.enter(min(bytes, t.gate.size()/ticketShare)))
+		t.begin(t.pool.admission.enter(t.pool.charge(bytes)))
 	}
 }
 
 // try is await if that need not wait, and returns false otherwise. A pipeline must also end its batch while other clients wait.
 func (t *ticket) try(bytes int64) bool {
 	if t.lease != nil {
-		return !t.gate.full()
+		return !t.pool.admission.full()
 	}
-	places := t.gate.tryEnter(min(bytes, t.gate.size()/ticketShare))
+	places := t.pool.admission.tryEnter(t.pool.charge(bytes))
 	if places == 0 {
 		return false
 	}
@@ -47,10 +55,32 @@ func (t *ticket) try(bytes int64) bool {
 	return true
 }
 
+// charge returns the bytes of the gate that a command takes.
+func (p *Pool) charge(bytes int64) int64 {
+	size, scarcity := p.admission.size(), int64(mostScarcity)
+	if fitting := (p.Memory.Spare() - p.Sockets.Load()*connectionBytes) / gateShare; fitting > 0 && !p.Memory.Pressed() {
+		scarcity = min(max(size/fitting, 1), mostScarcity)
+	}
+	return min(scarcity*max(bytes, placeBytes-1), size/ticketShare)
+}
+
+// term returns the length of a lease that begins now.
+func (t *ticket) term() time.Duration {
+	switch pressed := t.pool.Memory.Pressed(); {
+	case pressed && t.arrived:
+		return pressedExecutionLease
+	case pressed:
+		return pressedArrivalLease
+	case t.arrived:
+		return executionLease
+	}
+	return arrivalLease
+}
+
 func (t *ticket) begin(places int) {
-	g := t.gate
+	g := &t.pool.admission
 	t.places = int32(places)
-	t.lease = time.AfterFunc(arrivalLease, func() { g.leave(places) })
+	t.lease = time.AfterFunc(t.term(), func() { g.leave(places) })
 }
 
 // setArrived begins the lease that suits a complete command, or a further one of its transaction.
@@ -59,12 +89,8 @@ func (t *ticket) setArrived(arrived bool) {
 		return
 	}
 	t.arrived = arrived
-	next := arrivalLease
-	if arrived {
-		next = executionLease
-	}
 	if lasts := t.lease.Stop(); lasts {
-		t.lease.Reset(next)
+		t.lease.Reset(t.term())
 	}
 }
 
@@ -74,9 +100,9 @@ func (t *ticket) end() {
 		return
 	}
 	if lasts := t.lease.Stop(); lasts {
-		t.gate.leave(int(t.places))
+		t.pool.admission.leave(int(t.places))
 	}
-	*t = ticket{gate: t.gate}
+	*t = ticket{pool: t.pool}
 }
 
 // bufferBytes returns the size to which the reader's buffer may grow. In a crowd, the usual one would be half of a client's memory.

@@ -88,8 +88,9 @@ func TestOpenTransactionKeepsNoTicket(t *testing.T) {
 
 func TestPipelineGivesWayToWaitingClients(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		g := newGate(0)
-		pipeline, late := ticket{gate: &g}, ticket{gate: &g}
+		pool := &Pool{Env: Env{Memory: freeMemory{spare: 1 << 30}, Sockets: new(atomic.Int64)}, admission: newGate(0)}
+		g := &pool.admission
+		pipeline, late := ticket{pool: pool}, ticket{pool: pool}
 		require.True(t, pipeline.try(1))
 		require.True(t, pipeline.try(leastGated), "its batch has a share of its own")
 		go func() { g.leave(g.enter(leastGated)) }()
@@ -100,4 +101,29 @@ func TestPipelineGivesWayToWaitingClients(t *testing.T) {
 		synctest.Wait()
 		require.Empty(t, g.places)
 	})
+}
+
+func TestScarceMemoryAdmitsFewerCommandsForLonger(t *testing.T) {
+	for name, c := range map[string]struct {
+		memory  freeMemory
+		tickets int
+		lease   time.Duration
+	}{
+		"empty":   {freeMemory{spare: 1 << 30}, 512, arrivalLease},
+		"full":    {freeMemory{spare: 64 << 20}, 128, arrivalLease},
+		"pressed": {freeMemory{spare: 64 << 20, pressed: true}, 64, pressedArrivalLease},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				pool := &Pool{Env: Env{Memory: c.memory, Sockets: new(atomic.Int64)}, admission: newGate(256 << 20)}
+				for range c.tickets {
+					require.True(t, (&ticket{pool: pool}).try(10_000))
+				}
+				last, begun := ticket{pool: pool}, time.Now()
+				last.await(10_000)
+				require.Equal(t, c.lease, time.Since(begun))
+				last.end()
+			})
+		})
+	}
 }

@@ -113,7 +113,7 @@ func (p *Pool) NewConn(socket net.Conn, first []byte) *Conn {
 	c.Out.pushes.Owner = &c.Out
 
 	c.In = Input{conn: c, pool: p, timed: true} // the wait for the first bytes may have left a deadline
-	c.In.ticket.gate = &p.admission
+	c.In.ticket.pool = p
 	c.In.ahead.account = &p.partial.total
 	c.In.ahead.spooled.spool = &p.spool
 	c.In.reader = resp.NewCommandReader(&c.In, p.Reader)

@@ -129,13 +129,21 @@ func connect(t *testing.T, call func(*Conn)) *peer {
 	return join(t, startPool(t), call)
 }
 
+type freeMemory struct {
+	spare   int64
+	pressed bool
+}
+
+func (m freeMemory) Spare() int64  { return m.spare }
+func (m freeMemory) Pressed() bool { return m.pressed }
+
 func startPool(t *testing.T) *Pool {
 	t.Helper()
 	o := &config.Options{Dir: t.TempDir(), Listen: "127.0.0.1:0", Group: 1, MaxMemoryBytes: 1 << 30}
 	require.NoError(t, o.Complete())
 	loop := &fakeLoop{started: time.Now()}
 	pool, err := NewPool(Env{
-		Loop: loop, Options: o, Settings: settings.New(), Traffic: new(stats.Traffic),
+		Loop: loop, Options: o, Settings: settings.New(), Traffic: new(stats.Traffic), Memory: freeMemory{spare: 1 << 30},
 		Sockets: new(atomic.Int64), Unsent: new(atomic.Int64), SlowClients: new(atomic.Int64),
 	}, func(func() int64, int64) Account { return fixedAccount(testAccount) })
 	require.NoError(t, err)

@@ -41,12 +41,19 @@ type Loop interface {
 	MinFreeDisk() int64
 }
 
+// Memory is what the data leaves free. Package reserve describes the methods.
+type Memory interface {
+	Spare() int64
+	Pressed() bool
+}
+
 // Env is all that connections know of their member.
 type Env struct {
 	Loop     Loop
 	Options  *config.Options
 	Settings *settings.Values
 	Reader   resp.Options // the limits of a command
+	Memory   Memory
 
 	Traffic     *stats.Traffic
 	Sockets     *atomic.Int64 // open ones

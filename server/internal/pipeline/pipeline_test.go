@@ -105,7 +105,7 @@ func newWorld(t *testing.T) *world {
 		Monitors: new(tracer.Monitors), Metrics: monitor.NewMetrics(testTable.Table, 0), Traffic: new(stats.Traffic), Latency: new(stats.Latency),
 	}
 	memory := reserve.New(o.MaxMemoryBytes, nil)
-	pool, err := conn.NewPool(conn.Env{Loop: stoppedClock{}, Options: o, Settings: env.Settings, Traffic: env.Traffic, Unsent: new(atomic.Int64), Sockets: new(atomic.Int64)},
+	pool, err := conn.NewPool(conn.Env{Memory: reserve.New(o.MaxMemoryBytes, nil), Loop: stoppedClock{}, Options: o, Settings: env.Settings, Traffic: env.Traffic, Unsent: new(atomic.Int64), Sockets: new(atomic.Int64)},
 		func(used func() int64, least int64) conn.Account { return memory.Open(used, least) })
 	require.NoError(t, err)
 	t.Cleanup(pool.Close)
