@@ -92,3 +92,18 @@ func TestAHeldShardIsReachedWithoutItsReceiver(t *testing.T) {
 		})
 	}
 }
+
+func TestOnlyAFlushIsRefusedWhileAShardStaysAtItsSource(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		c, key := holdShard(t)
+		one, two := c.groups[0].dial(0), c.groups[1].dial(0)
+		require.Equal(t, []string{"1", "0"}, []string{one.do("DBSIZE"), two.do("DBSIZE")})
+		require.Regexp(t, "^-ERR shards of this group are moving", one.do("FLUSHALL"))
+		require.Regexp(t, "^-ERR shards of this group are moving", two.do("FLUSHALL"))
+		require.Equal(t, "OK", two.do("CONFIG SET keyspace-scope cluster"))
+		require.Equal(t, "OK", two.do("FLUSHALL"))
+		c.settle()
+		require.Equal(t, "0", two.do("EXISTS "+key))
+	})
+}

@@ -77,3 +77,27 @@ func TestCommandsOnAllKeysWaitOnceForAStalledMove(t *testing.T) {
 		require.InDelta(t, 8, time.Since(began).Seconds(), 0.5)
 	})
 }
+
+func TestTheKeysOfAGroupLackNoFrozenShard(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		c, _, own := stalledMove(t, false)
+		client := c.groups[1].dial(0)
+		require.Equal(t, "OK", client.do("SET "+own+" v"))
+
+		began := time.Now()
+		for _, reply := range client.pipeline("SCAN 0", "DBSIZE", "KEYS *") {
+			require.Regexp(t, "^-TRYAGAIN no group serves the keys of shard 100,", reply)
+		}
+		require.InDelta(t, 8, time.Since(began).Seconds(), 0.5)
+		time.Sleep(time.Second)
+		require.Regexp(t, "^-ERR shards of this group are moving", client.do("FLUSHALL"))
+		require.Regexp(t, "^-ERR shards of this group are moving", client.pipeline("MULTI", "FLUSHDB", "EXEC")[2])
+
+		back := time.AfterFunc(3*time.Second, func() { c.groups[0].start(0) })
+		defer back.Stop()
+		require.Equal(t, "1", c.groups[1].dial(0).do("DBSIZE"))
+		c.settle()
+		require.Equal(t, "OK", client.do("FLUSHALL"))
+	})
+}

@@ -127,7 +127,7 @@ var arrows = map[string][]string{
 	"server/internal/movewait":    {"internal/redis"},
 	"server/internal/clientlist":  {"internal/redis"},
 	"server/internal/duty":        {"server/internal/stats", "server/monitor", "server/node", "replica", "kv"},
-	"server/internal/allkeys":     {"kv", "shard", "internal/redis"},
+	"server/internal/allkeys":     {"server/internal/movewait", "server/route", "kv", "shard", "internal/redis"},
 	"server/internal/follow":      {"server/config", "server/node", "replica", "paxos", "kv", "shard", "internal/sys"},
 	"server/internal/graphs":      {"server/node", "replica", "kv"},
 	"server/internal/guard":       {"datadir", "internal/sys"},

@@ -46,6 +46,7 @@ func (m *placement) describe(store *kv.Store, v *View) {
 		v.Shardmasters = nil
 		v.logged = nil
 		v.shards = nil
+		v.Moving = nil
 		return
 	}
 	v.Service, v.logged, v.shards = paxos.ServiceSharded, m.placed(), new([shard.Count]kv.ShardState)
@@ -56,6 +57,21 @@ func (m *placement) describe(store *kv.Store, v *View) {
 	for id := range shard.ID(shard.Count) {
 		v.shards[id] = store.ShardState(id)
 	}
+	v.Moving = moving(store)
+}
+
+// moving returns [View.Moving].
+func moving(store *kv.Store) (ids []shard.ID) {
+	var kept [shard.Count]bool
+	for id := range store.Kept {
+		kept[id] = true
+	}
+	for id := range shard.ID(shard.Count) {
+		if state := store.ShardState(id); state == kv.Awaited || state == kv.Leaving || state == kv.Elsewhere && kept[id] {
+			ids = append(ids, id)
+		}
+	}
+	return ids
 }
 
 // placed returns the config with each moving shard at the group that serves it. A

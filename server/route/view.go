@@ -53,6 +53,8 @@ type View struct {
 	// Placed is the newest config, with each moving shard at the group that serves it.
 	// It is nil without a config.
 	Placed *shard.Config
+	// Moving has the shards that this group awaits, has yet to give away, or keeps for another group, in ascending order.
+	Moving []shard.ID
 	// Leaders has the addresses of the last known leaders of the other groups. It is empty for a group that has not named one.
 	Leaders map[shard.GroupID]string
 

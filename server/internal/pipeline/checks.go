@@ -35,6 +35,7 @@ const (
 
 	// Those of the destination. The steps of handlers meet only these.
 	allGroups
+	movingShards
 	sharedPrograms
 	shardArriving
 	publication
@@ -81,6 +82,8 @@ func (e *executor) check(req *command.Request, d route.Destination, passed obsta
 	switch {
 	case passed < allGroups && e.spansGroups(req):
 		return allGroups, ""
+	case passed < movingShards && e.mayMissShards(req):
+		return movingShards, ""
 	case passed < sharedPrograms && e.waitsForPrograms(req):
 		return sharedPrograms, ""
 	case passed < shardArriving && d.Arriving:
@@ -155,6 +158,8 @@ func (e *executor) execute(req *command.Request, passed obstacle) {
 	switch found, refusal := e.check(req, d, passed); found {
 	case allGroups:
 		e.executeInAllGroups(req)
+	case movingShards:
+		e.executeBesideMoves(req)
 	case sharedPrograms:
 		e.executeWithPrograms(req)
 	case shardArriving:

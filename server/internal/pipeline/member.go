@@ -16,6 +16,7 @@ import (
 	"diskv/replica"
 	"diskv/server/config"
 	"diskv/server/dispatch"
+	"diskv/server/internal/allkeys"
 	"diskv/server/internal/command"
 	"diskv/server/internal/conn"
 	"diskv/server/internal/cursors"
@@ -82,6 +83,7 @@ type Router interface {
 
 	HasPrograms() bool
 	AwaitPrograms() bool
+	CopyChanges() bool
 	SpreadPrograms()
 }
 
@@ -126,6 +128,7 @@ type Member struct {
 	forecast   *forecast.Table
 	noteScript func(name []byte, neededLog bool) // of forecast; made once, because a method value allocates
 	sources    *sources.Cache
+	moves      *allkeys.Moves
 	stalls     stalls
 	timeouts   timeouts
 	pause      atomicptr.To[pause] // nil: none
@@ -148,7 +151,7 @@ const (
 
 // NewMember returns a member without pipelines. Its waits and long reads take their memory from r.
 func NewMember(env Env, r *reserve.Reserve) *Member {
-	m := &Member{Env: env, forecast: forecast.New()}
+	m := &Member{Env: env, forecast: forecast.New(), moves: allkeys.NewMoves(env.Router)}
 	m.noteScript = m.forecast.Note
 	m.sources = sources.New(int(min(env.Options.MaxMemoryBytes/sourceShare, maxSources)))
 	r.Open(m.sources.Bytes, 0) // their limit is fixed, but the other accounts must leave them that memory

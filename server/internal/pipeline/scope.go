@@ -1,6 +1,11 @@
 package pipeline
 
 import (
+	"bytes"
+	"fmt"
+	"slices"
+	"time"
+
 	"diskv/internal/redis/resp"
 	"diskv/server/internal/allkeys"
 	"diskv/server/internal/command"
@@ -47,4 +52,53 @@ func (e *executor) executeInAllGroups(req *command.Request) {
 	e.replies.noteForwarded(&req.Prepared)
 	e.replies.complete(&request{Request: *req, reply: reply, away: true}, e.member.Node.Uptime())
 	e.replies.flushIfLarge()
+}
+
+// mayMissShards reports whether a request covers the keys of this group, while some are on their way from or to another one.
+// Pollers call it, so it must not block.
+func (e *executor) mayMissShards(req *command.Request) bool {
+	if len(e.member.Router.View().Moving) == 0 || e.session.Forwarded || !req.OnAllKeys() {
+		return false
+	}
+	continuesScan := req.Spec.Name == "scan" && string(req.Command.Args[1]) != "0"
+	return !continuesScan || !e.member.moves.ServedLately()
+}
+
+// errFlushDuringMove invites no retry, because the client's slot map would then be outdated.
+const errFlushDuringMove = "ERR shards of this group are moving, and their keys would survive a flush of each group: " +
+	"repeat it when diskvctl status shows no move, or run CONFIG SET keyspace-scope cluster"
+
+// executeBesideMoves executes a request for which mayMissShards holds.
+func (e *executor) executeBesideMoves(req *command.Request) {
+	e.conn.DelayPolling()
+	e.finishBatch() // the commands before it need not wait
+	if refusal := e.awaitMoves(req); refusal != "" {
+		e.reject(req, refusal)
+		return
+	}
+	e.execute(req, movingShards)
+}
+
+// awaitMoves waits until such a request misses no shard, or returns its refusal.
+func (e *executor) awaitMoves(req *command.Request) (refusal string) {
+	if e.replies.halt.invitesRetry() {
+		return e.replies.halt.refusal
+	}
+	begun := time.Now()
+	defer e.noteStall(begun)
+	if req.Write && slices.ContainsFunc(req.Command.Args, namesFlush) {
+		if ended := e.member.moves.AwaitEnd(); !ended {
+			return errFlushDuringMove
+		}
+		return ""
+	}
+	defer e.moveWaits.Spend(begun)
+	if id, frozen := e.member.moves.AwaitServed(e.moveWaits.Left(begun)); frozen {
+		return fmt.Sprint("TRYAGAIN no group serves the keys of shard ", id, ", which is moving: diskvctl status names the cause")
+	}
+	return ""
+}
+
+func namesFlush(arg []byte) bool {
+	return bytes.EqualFold(arg, []byte("flushall")) || bytes.EqualFold(arg, []byte("flushdb"))
 }

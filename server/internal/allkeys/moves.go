@@ -1,0 +1,106 @@
+package allkeys
+
+import (
+	"slices"
+	"time"
+
+	"diskv/internal/atomicptr"
+	"diskv/internal/redis/resp"
+	"diskv/server/internal/movewait"
+	"diskv/server/route"
+	"diskv/shard"
+)
+
+// A cluster client asks each group for its own keys. No group would name those of a frozen shard, for as long as its move stands
+// still. So both groups of a move first wait until somebody serves the shard. As in Redis Cluster, the client can
+// still miss a key that changes its group between two of its questions.
+
+// Router is what a member knows of its cluster. [route.Router] describes the methods.
+type Router interface {
+	View() *route.View
+	AskMembers(addrs []string, args [][]byte) []resp.Value
+}
+
+// Moves waits for the shards that arrive at a member's group, or leave it. Any goroutine may use it.
+type Moves struct {
+	router   Router
+	servedAt atomicptr.To[time.Time] // the start of the last wait that has seen every shard served
+}
+
+// NewMoves returns the moves of a router's group.
+func NewMoves(r Router) *Moves { return &Moves{router: r} }
+
+// The pause between two looks at the shards doubles from the first to the last.
+const firstPause, lastPause = 4 * time.Millisecond, 100 * time.Millisecond
+
+// AwaitServed waits until each moving shard has been seen in the service of some group. After the limit it returns one that has not.
+func (m *Moves) AwaitServed(limit time.Duration) (_ shard.ID, frozen bool) {
+	begun, open := time.Now(), slices.Clone(m.router.View().Moving)
+	await(limit, func() bool {
+		open = m.unserved(open)
+		return len(open) == 0
+	})
+	if len(open) > 0 {
+		return open[0], true
+	}
+	atomicptr.Store(&m.servedAt, &begun)
+	return 0, false
+}
+
+// ServedLately reports whether no shard can have been frozen for longer than a short move. A scan has many pages, and
+// would hardly advance if each one waited for the next batch of a resharding.
+func (m *Moves) ServedLately() bool {
+	at := atomicptr.Load(&m.servedAt)
+	return at != nil && time.Since(*at) < movewait.Short
+}
+
+// AwaitEnd waits briefly until no shard is on its way or yet to leave, and returns false if one is.
+func (m *Moves) AwaitEnd() (ended bool) {
+	return await(movewait.Short, func() bool {
+		v := m.router.View()
+		pending := func(id shard.ID) bool { return v.Serves(id) || v.Awaits(id) }
+		if slices.ContainsFunc(v.Moving, pending) {
+			return false
+		}
+		frozen := m.unserved(slices.Clone(v.Moving))
+		return len(frozen) == 0
+	})
+}
+
+// await repeats a check until it succeeds, and returns false after the limit.
+func await(limit time.Duration, check func() bool) bool {
+	deadline := time.Now().Add(limit)
+	for pause := firstPause; ; pause = min(2*pause, lastPause) {
+		if succeeded := check(); succeeded {
+			return true
+		}
+		if !time.Now().Before(deadline) {
+			return false
+		}
+		time.Sleep(min(pause, time.Until(deadline)))
+	}
+}
+
+// unserved removes the shards from a list that no longer move, or that some group serves. It asks the other leaders.
+func (m *Moves) unserved(ids []shard.ID) []shard.ID {
+	v := m.router.View()
+	ids = slices.DeleteFunc(ids, func(id shard.ID) bool {
+		_, moving := slices.BinarySearch(v.Moving, id)
+		return !moving || v.Serves(id)
+	})
+	if len(ids) == 0 {
+		return nil
+	}
+	var leaders []string
+	for _, g := range v.Placed.Groups {
+		if leader := v.Leaders[g.ID]; leader != "" {
+			leaders = append(leaders, leader)
+		}
+	}
+	for _, reply := range m.router.AskMembers(leaders, askServed) {
+		if reply.Kind == resp.KindBulk && len(reply.Str) == len(shards{}) {
+			ids = slices.DeleteFunc(ids, (*shards)(reply.Str).has)
+		}
+	}
+	return ids
+}
