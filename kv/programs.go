@@ -73,6 +73,7 @@ type ProgramCounts struct {
 	Memory                        int64 // their part of [Store.Memory]
 	LibraryMemory                 int64 // the part of that which is no script
 	Evicted                       int64 // scripts, since the state was loaded
+	Flushed                       int64 // Unix time in ms of the last SCRIPT FLUSH in a cluster that this group knows of; 0: none
 }
 
 // Programs counts the scripts and functions.
@@ -81,6 +82,7 @@ func (s *Store) Programs() ProgramCounts {
 	return ProgramCounts{
 		Scripts: n.Scripts, Libraries: n.Libraries, Functions: n.Functions,
 		Memory: s.programs.Memory(s.level), LibraryMemory: s.programs.LibraryMemory(s.level), Evicted: n.Evicted,
+		Flushed: s.programs.ScriptsFlushed(),
 	}
 }
 

@@ -158,3 +158,42 @@ func TestAllMembersFollowAScriptFlush(t *testing.T) {
 		}
 	})
 }
+
+func TestAGroupThatHasLeftBringsNoFlushedScriptBack(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		c := startScripted(t)
+		c.change("LEAVE 2")
+		c.settle()
+		client, operator := c.groups[1].dial(0), c.groups[0].dial(0)
+		require.Equal(t, "1", client.do("EVAL return(1) 0"), "in the state of the group that has left")
+		require.Equal(t, "2", client.do("EVAL return(2) 1 "+c.first), "in the cache of its member")
+		loaded := operator.text("SCRIPT LOAD return(3)")
+		require.Equal(t, "[1]", client.do("SCRIPT EXISTS "+loaded))
+		require.Equal(t, "OK", operator.do("SCRIPT FLUSH"))
+		for _, source := range []string{"return(1)", "return(2)"} {
+			require.Regexp(t, "^-NOSCRIPT", client.do(evalSHA(source, c.first)))
+			require.Equal(t, "[0]", operator.do("SCRIPT EXISTS "+script.SHA([]byte(source))))
+		}
+		loaded = operator.text("SCRIPT LOAD return(4)")
+		require.Equal(t, "[1]", client.do("SCRIPT EXISTS "+loaded))
+		require.Equal(t, "OK", operator.do("SCRIPT FLUSH"))
+		require.Equal(t, "[0]", client.do("SCRIPT EXISTS "+loaded))
+	})
+}
+
+func TestAFlushThatAGroupHasMissedSparesALaterScript(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		c := startCluster(t, 2)
+		c.change("MOVE 0-8191 1")
+		c.change("MOVE 8192-16383 2")
+		c.settle()
+		key := tagIn(9000, 9999)
+		resume := c.groups[1].stall(0)
+		client := c.groups[1].dial(0)
+		require.Equal(t, "OK", c.groups[0].dial(0).do("SCRIPT FLUSH"))
+		time.AfterFunc(time.Second, resume)
+		require.Equal(t, []string{"1", "2"}, client.pipeline("EVAL "+incrScript+" 1 "+key, evalSHA(incrScript, key)))
+	})
+}

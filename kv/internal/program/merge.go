@@ -56,6 +56,14 @@ func readChange(in *wire.Reader) (e ledgerEntry, source []byte) {
 // Version returns the number of changes that the group has made or learned.
 func (p *Set) Version() uint64 { return p.ledger.number }
 
+// ScriptsFlushed returns the date of the last SCRIPT FLUSH that the group has made or learned, in ms, or 0.
+func (p *Set) ScriptsFlushed() int64 {
+	if flush := p.ledger.find(scriptsFlushed, ""); flush != nil {
+		return flush.stamp.date
+	}
+	return 0
+}
+
 // After returns the first changes after a version that are still in force. last is the version that they reach.
 func (p *Set) After(version uint64) (encoded []byte, last uint64, more bool) {
 	last, weight := p.ledger.number, 0

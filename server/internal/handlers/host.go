@@ -32,6 +32,7 @@ type Pipelines interface {
 	Blocked() int64
 	CountReplicas(*replica.Replica)
 	ForgetScripts(age time.Duration)
+	DoubtScripts()
 }
 
 // Member names the parts of a member that handlers use. It knows all clients, and so is the [admin.Host].

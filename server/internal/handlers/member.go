@@ -8,9 +8,11 @@ import (
 	"diskv/internal/redis/acl"
 	"diskv/internal/redis/resp"
 	"diskv/kv"
+	"diskv/replica"
 	"diskv/server/internal/auth"
 	"diskv/server/internal/command"
 	"diskv/server/internal/session"
+	"diskv/server/node"
 )
 
 // memberHandlers implement DISKV.MEMBER, with which members ask each other about matters
@@ -20,6 +22,8 @@ var memberHandlers = container(&kv.Spec{Name: "diskv.member", Arity: -2, Flags: 
 	subcommand{name: "after", arity: 3, since: "0.6.0",
 		syntax: "#slot", summary: "Holds relayed messages until a slot is applied.", run: membersOnly(memberAfter), usage: []string{
 			"AFTER <slot>", "    Hold the next messages of this link until the slot is applied here."}},
+	subcommand{name: "calls", arity: 2, since: "0.6.0", summary: "Waits for the scripts that have counted subscribers.", run: membersOnly(memberCalls), usage: []string{
+		"CALLS", "    Wait briefly until the present calls of scripts at this member have ended."}},
 	subcommand{name: "for", arity: -5, since: "0.2.0",
 		syntax: "user #birth command [arg...]", summary: "Applies CLIENT or MONITOR to this member's clients.", run: membersOnly(runFor), usage: []string{
 			"FOR <user> <birth> <command> [<arg> ...]", "    Run CLIENT or MONITOR here, for a client of another member."}},
@@ -35,7 +39,7 @@ var memberHandlers = container(&kv.Spec{Name: "diskv.member", Arity: -2, Flags: 
 		"SENTINEL", "    Return the address of --sentinel-listen for clients, or an empty string."}},
 	subcommand{name: "source", arity: 3, since: "0.6.0",
 		syntax: "sha1", summary: "Returns a script of this group.", run: membersOnly(memberSource), usage: []string{
-			"SOURCE <sha1>", "    Answer like SCRIPT SHOW at a leader, and with null at a follower."}},
+			"SOURCE <sha1>", "    Return the reply of SCRIPT SHOW and the time of the last SCRIPT FLUSH, or null at a follower."}},
 )
 
 func membersOnly(run func(*Client, [][]byte)) func(*Client, [][]byte) {
@@ -55,7 +59,11 @@ func memberForget(c *Client, args [][]byte) {
 		c.fail("ERR DISKV.MEMBER FORGET needs a number of microseconds")
 		return
 	}
-	c.member.Pipelines.ForgetScripts(time.Duration(age) * time.Microsecond)
+	if c.conn.Gone() { // the other member has given up, so the age is wrong
+		c.member.Pipelines.DoubtScripts()
+	} else {
+		c.member.Pipelines.ForgetScripts(time.Duration(age) * time.Microsecond)
+	}
 	c.ok()
 }
 
@@ -65,7 +73,18 @@ func memberSource(c *Client, args [][]byte) {
 		c.replies.Raw(resp.AppendNull(nil))
 		return
 	}
-	c.replies.Raw(resp.AppendValue(nil, c.pipeline.Ask(append(command.Args("SCRIPT", "SHOW"), args[2]))))
+	source := c.pipeline.Ask(append(command.Args("SCRIPT", "SHOW"), args[2]))
+	var flushed int64
+	if err := c.member.Node.DoBetweenCommands(func(r *replica.Replica) { flushed = node.StoreOf(r).Programs().Flushed }); err != nil {
+		c.stopped()
+		return
+	}
+	c.replies.Raw(resp.AppendInt(resp.AppendValue(resp.AppendArray(nil, 2), source), flushed))
+}
+
+func memberCalls(c *Client, _ [][]byte) {
+	c.member.Subscribers.Directory.Calls.AwaitPresent()
+	c.ok()
 }
 
 func memberHealth(c *Client, _ [][]byte) { c.replies.Raw(c.member.Router.AppendVerdict(nil)) }

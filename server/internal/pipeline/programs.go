@@ -13,7 +13,18 @@ func (e *executor) waitsForPrograms(req *command.Request) bool {
 		return false
 	}
 	uses, changes := req.Programs()
-	return uses && e.member.Router.View().SharesPrograms() && (changes || !e.member.Router.HasPrograms())
+	uses = uses || mayStoreScript(req)
+	return uses && e.member.Router.View().SharesPrograms() && (changes || !e.member.Router.HasPrograms() || e.missesChanges(req))
+}
+
+// mayStoreScript reports whether a request may have an EVAL. A flush that its group learns of only afterwards would remove the script.
+func mayStoreScript(req *command.Request) bool {
+	return req.Spec == evalSpec || req.Spec == command.Transaction && req.MayPublish()
+}
+
+// missesChanges reports whether a client's request runs in a group that has left its cluster, and so is told of no change.
+func (e *executor) missesChanges(req *command.Request) bool {
+	return !req.Keyed && !e.session.Forwarded && !e.member.Router.View().InCluster()
 }
 
 // executeWithPrograms executes a request for which waitsForPrograms holds. Before it, the
@@ -33,6 +44,9 @@ func (e *executor) executeWithPrograms(req *command.Request) {
 		e.reject(req, "CLUSTERDOWN the command was not executed: the group has no leader that knows the functions and scripts of the cluster")
 		e.replies.endForwarded()
 		return
+	}
+	if e.missesChanges(req) {
+		router.CopyChanges()
 	}
 	start, begun := e.out.Len(), time.Now()
 	e.execute(req, sharedPrograms)

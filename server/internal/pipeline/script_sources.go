@@ -12,6 +12,7 @@ import (
 	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/server/internal/command"
+	"diskv/server/internal/pipeline/internal/sources"
 	"diskv/server/internal/session"
 )
 
@@ -106,18 +107,35 @@ type scriptSearch struct {
 	call *command.Request
 }
 
-func (s *scriptSearch) Find() (source []byte, sure bool) {
+// Find passes over the source of a group that has yet to learn of a flush.
+func (s *scriptSearch) Find() sources.Finding {
 	router, lacking := s.member.Router, 0
 	all := slices.Concat([]string{router.Addr()}, router.Siblings(), router.OtherGroups())
-	for _, reply := range router.AskMembers(all, command.Args("DISKV.MEMBER", "SOURCE", s.sha)) {
-		if code := verdict.CodeOf(reply.Err()); code == "NOSCRIPT" || code == "ERR" { // an earlier release does not know the question
+	replies := router.AskMembers(all, command.Args("DISKV.MEMBER", "SOURCE", s.sha))
+	var flushed int64
+	for _, reply := range replies {
+		if len(reply.Elems) == 2 {
+			flushed = max(flushed, reply.Elems[1].Int)
+		}
+	}
+	found := sources.Finding{Flushed: time.UnixMilli(flushed)}
+	for _, reply := range replies {
+		if len(reply.Elems) != 2 {
+			if verdict.CodeOf(reply.Err()) == "ERR" { // an earlier release does not know the question
+				lacking++
+			}
+			continue
+		}
+		switch shown := reply.Elems[0]; {
+		case reply.Elems[1].Int < flushed, verdict.CodeOf(shown.Err()) == "NOSCRIPT":
 			lacking++
-		} else if reply.Kind == resp.KindBulk {
-			return reply.Str, true
+		case shown.Kind == resp.KindBulk:
+			found.Source = shown.Str
 		}
 	}
 	placed := router.View().Placed
-	return nil, placed != nil && lacking >= len(placed.Groups)
+	found.Sure = placed != nil && lacking >= len(placed.Groups)
+	return found
 }
 
 // Load prefers this member's group, which needs no shard for it. The group of the call may be down or await its shard, and
@@ -161,6 +179,9 @@ func (c *client) spreadFlush(begun time.Time) {
 
 // ForgetScripts follows a SCRIPT FLUSH that began some time ago, at any member.
 func (m *Member) ForgetScripts(age time.Duration) { m.sources.Forget(age) }
+
+// DoubtScripts follows a SCRIPT FLUSH of unknown age.
+func (m *Member) DoubtScripts() { m.sources.DoubtAll() }
 
 // supplySources turns the first EVALSHA of each script in a transaction into an EVAL, if the script is too large to share, or met a full group.
 func (p *Pipeline) supplySources(tx *session.Transaction) {

@@ -1,6 +1,7 @@
 package pubsub
 
 import (
+	"sync/atomic"
 	"time"
 
 	"diskv/internal/release"
@@ -14,6 +15,7 @@ import (
 type Counts struct {
 	Census    *Census
 	Directory *Directory
+	toldUntil atomic.Int64 // uptime until which a call in another group may have this member's counts
 
 	// Used by the loop.
 	node    *node.Node
@@ -64,6 +66,12 @@ func (c *Counts) Renew(r *replica.Replica, now time.Duration) {
 	}
 	c.renewAt = now + RenewalInterval
 }
+
+// Tell notes that another member is about to get this one's counts.
+func (c *Counts) Tell() { c.toldUntil.Store(int64(c.node.Uptime() + patience)) }
+
+// ToldLately reports whether a call with such counts may be under way.
+func (c *Counts) ToldLately() bool { return c.node.Uptime() < time.Duration(c.toldUntil.Load()) }
 
 // connected returns the members to which this one has a connection.
 func (c *Counts) connected() (members paxos.Members) {

@@ -21,6 +21,9 @@ import (
 // repeats a lost one. A receiver that lacks the beginning of a stream gets a new one, with all topics.
 // The subscribers of a member that is gone do not count, as for a plain PUBLISH.
 type Directory struct {
+	// Calls has those of this member. It acknowledges a new subscriber when the earlier ones have ended.
+	Calls Calls
+
 	link    Link
 	summary atomicptr.To[summary] // nil before the first renewal
 	habits  habits
@@ -46,6 +49,7 @@ type peer struct {
 
 	// From the peer.
 	received position
+	held     bool // the acknowledgement of that update waits for calls
 	counts   map[audience.Topic]int64
 	complete bool // counts has all topics
 	outdated bool // see directory_trust.go
@@ -143,10 +147,13 @@ func (d *Directory) Receive(from uint8, note []byte) {
 	if len(p.counts) <= fewTopics {
 		d.askAnew(p)
 	}
-	d.take(p, &u)
+	rises := d.take(p, &u)
 	due := d.acknowledge(p, u.ack)
 	d.summarize() // before the acknowledgement leaves
-	if due || u.at.number > 0 {
+	if rises {
+		p.held = d.Calls.AfterPresent(func() { d.release(p, u.at) })
+	}
+	if due || u.at.number > 0 && !p.held {
 		d.send(p, due)
 	}
 	if d.heard != nil {
@@ -155,8 +162,18 @@ func (d *Directory) Receive(from uint8, note []byte) {
 	}
 }
 
-// take applies the counts of an update, if it is the next one.
-func (d *Directory) take(p *peer, u *update) {
+// release sends the held acknowledgement of an update.
+func (d *Directory) release(p *peer, at position) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if p.held && p.received == at {
+		p.held = false
+		d.send(p, false)
+	}
+}
+
+// take applies the counts of an update, if it is the next one. It returns true if one of them rises.
+func (d *Directory) take(p *peer, u *update) (rises bool) {
 	if u.at.number == 1 && u.at.stream != p.received.stream {
 		d.forget(p)
 		p.received = position{stream: u.at.stream}
@@ -165,12 +182,16 @@ func (d *Directory) take(p *peer, u *update) {
 		p.outdated = false
 	}
 	if p.counts == nil || u.at != (position{p.received.stream, p.received.number + 1}) {
-		return
+		return false
 	}
 	p.received, p.complete = u.at, p.complete || u.last
+	p.held = false
 	_ = audience.ReadCounts(u.counts, func(kind audience.Kind, id []byte, count int64) { // decodeUpdate has checked them
-		d.set(p.counts, audience.Topic{Kind: kind, ID: string(id)}, count)
+		t := audience.Topic{Kind: kind, ID: string(id)}
+		rises = rises || count > p.counts[t]
+		d.set(p.counts, t, count)
 	})
+	return rises
 }
 
 // acknowledge takes the position up to which a peer has this member's updates. It reports whether
@@ -261,6 +282,9 @@ func (d *Directory) send(p *peer, withCounts bool) {
 		u = p.sent
 	}
 	u.ack = p.received
+	if p.held {
+		u.ack.number--
+	}
 	d.link.SendNote(p.index, u.encode())
 }
 
@@ -308,12 +332,13 @@ func (d *Directory) sendChanges() {
 	}
 }
 
-// AwaitKnown waits until the other members know the present subscriptions of this one. A silent member delays
+// AwaitKnown waits until the scripts at all members count the present subscriptions of this one. A silent member delays
 // that once.
 func (d *Directory) AwaitKnown() {
 	d.mu.RLock()
 	changes := d.changes
 	d.mu.RUnlock()
+	d.Calls.AwaitPresent()
 	d.await(func(p *peer) bool { return p.confirmed < changes })
 }
 

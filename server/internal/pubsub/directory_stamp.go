@@ -62,6 +62,10 @@ func (d *Directory) allTopics() audience.Stamp {
 // CompleteStamp returns a stamp with all topics, or nil if their counts exceed some bytes. It may wait for a member that has just come.
 func (d *Directory) CompleteStamp(most int) audience.Stamp {
 	d.awaitCounts()
+	return d.allTopicsWithin(most)
+}
+
+func (d *Directory) allTopicsWithin(most int) audience.Stamp {
 	d.mu.RLock()
 	defer d.mu.RUnlock()
 	if len(d.channels)+len(d.patterns) > most/leastCountBytes {
@@ -80,14 +84,24 @@ func (d *Directory) CompleteStamp(most int) audience.Stamp {
 // Stamp stamps a command of an active directory. refusable allows the store to undo the command for a missing
 // count; otherwise it guesses 1. Stamp waits for nobody, and its work is bounded.
 func (d *Directory) Stamp(c *kv.Command, refusable bool) {
+	if s := d.summaryFor(refusable); s.few {
+		c.Counts = s.all
+	} else {
+		d.stampLikely(c, s, refusable)
+	}
+}
+
+// summaryFor returns the summary, but no outdated one for a command that can get its counts later.
+func (d *Directory) summaryFor(refusable bool) *summary {
 	s := atomicptr.Load(&d.summary)
 	if refusable && d.link.Uptime() >= s.until {
-		s = &noSummary
+		return &noSummary
 	}
-	if s.few {
-		c.Counts = s.all
-		return
-	}
+	return s
+}
+
+// stampLikely is Stamp with the channels that a command will probably use.
+func (d *Directory) stampLikely(c *kv.Command, s *summary, refusable bool) {
 	c.Audience, c.Counts = kv.FullAudience, audience.Stamp{0}
 	if refusable {
 		c.Counts[0] = byte(audience.Refusable)
@@ -102,22 +116,24 @@ func (d *Directory) Stamp(c *kv.Command, refusable bool) {
 // Version returns a number that changes with the counts of an active directory. It is never 0.
 func (d *Directory) Version() uint32 { return atomicptr.Load(&d.summary).version }
 
-// Restamp gives a command of [Directory.Stamp] the present counts. It returns false and changes nothing if that would need
-// another kind of stamp, because the writes behind the command rely on whether the store may undo it.
-func (d *Directory) Restamp(c *kv.Command) bool {
-	refusable := c.Counts.Has(audience.Refusable)
-	var fresh kv.Command
-	fresh.Args = c.Args
-	d.Stamp(&fresh, true)
-	if fresh.Counts.Has(audience.Refusable) != refusable {
-		return false
+// Restamp gives a command the present counts, after [Directory.Stamp] with refusable. The stamp keeps its kind, because the writes
+// behind the command rely on whether the store may undo it. So it stays as it is if it has all topics, and they have become too many.
+func (d *Directory) Restamp(c *kv.Command) {
+	const mostBytes = 64 << 10
+	switch s := d.summaryFor(true); {
+	case c.Counts.Has(audience.Refusable):
+		seed, seeded := c.Counts.Seed()
+		d.stampLikely(c, s, true)
+		if seeded {
+			c.Counts = c.Counts.WithSeed(seed)
+		}
+	case s.few:
+		c.Counts = s.all
+	default:
+		if all := d.allTopicsWithin(mostBytes); all != nil {
+			c.Counts = all
+		}
 	}
-	if seed, seeded := c.Counts.Seed(); seeded {
-		fresh.Counts = fresh.Counts.WithSeed(seed)
-	}
-	c.Audience = fresh.Audience
-	c.Counts = fresh.Counts
-	return true
 }
 
 // noTopics is the stamp of a group without subscribers.

@@ -34,6 +34,7 @@ func (d *Directory) askAnew(p *peer) {
 		return
 	}
 	p.late = false
+	p.held = false
 	p.received = position{} // each acknowledgement now repeats the question
 	d.send(p, p.unacked)
 }

@@ -6,10 +6,17 @@ import (
 
 // Cluster is what the sharing of one script needs. Its methods wait for other members.
 type Cluster interface {
-	// Find returns the source from any group, or nil. sure means that all groups have answered.
-	Find() (source []byte, sure bool)
+	// Find asks all groups for the script.
+	Find() Finding
 	// Load gives the script to all groups, as SCRIPT LOAD does. It returns false if that is refused.
 	Load(source []byte) bool
+}
+
+// Finding has the answers of the groups.
+type Finding struct {
+	Source  []byte    // nil: none of them has it
+	Sure    bool      // all groups have answered
+	Flushed time.Time // the last SCRIPT FLUSH that they know of, by the clock of its group
 }
 
 // attempt is the outcome of the last sharing of a script.
@@ -31,6 +38,8 @@ const (
 	shaLength = 40
 	// retryAfter is the least time between two attempts for a script, unless it is flushed.
 	retryAfter = 10 * time.Second
+	// clockError is the usual difference between the clock of a group and that of a member.
+	clockError = 10 * time.Millisecond
 	// maxAttempts bounds the remembered attempts, and attemptBytes is the memory of one.
 	maxAttempts, attemptBytes = 8192, 128
 )
@@ -60,6 +69,7 @@ func (c *Cache) Share(sha string, onlyReads bool, cluster Cluster) (decided bool
 		return true
 	}
 	defer c.endTurn(sha)
+	begun := time.Now()
 	source, sure := c.find(sha, cluster)
 	if source == nil && (!sure || !onlyReads) {
 		return sure
@@ -81,7 +91,7 @@ func (c *Cache) Share(sha string, onlyReads bool, cluster Cluster) (decided bool
 	c.attempts[sha] = attempt{result, time.Now()}
 	switch own := c.bySHA[sha]; {
 	case result == refused && own == nil:
-		c.keep(&entry{sha: sha, source: source})
+		c.keep(&entry{sha, source, begun})
 	case result == shared && own != nil: // so it cannot come back after a flush that this member misses
 		c.remove(own)
 	}
@@ -113,16 +123,20 @@ func (c *Cache) endTurn(sha string) {
 
 // find returns the source of a script, or nil. sure means that no silent group may have it.
 func (c *Cache) find(sha string, cluster Cluster) (_ []byte, sure bool) {
-	source, sure := cluster.Find()
-	if source != nil {
-		return source, true
-	}
+	found := cluster.Find()
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if found.Flushed.After(c.knownFlush.Add(clockError)) { // this member has missed it
+		c.knownFlush = found.Flushed
+		c.dropUntil(found.Flushed.Add(clockError))
+	}
+	if found.Source != nil {
+		return found.Source, true
+	}
 	if own := c.use(sha); own != nil {
 		return own.source, true
 	}
-	return nil, sure
+	return nil, found.Sure
 }
 
 // Doubt makes a script due again.
@@ -130,6 +144,14 @@ func (c *Cache) Doubt(sha string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	delete(c.attempts, sha)
+}
+
+// DoubtAll makes all scripts due again.
+func (c *Cache) DoubtAll() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.flushes++
+	clear(c.attempts)
 }
 
 // Unshared returns the source of a script that the groups have refused to share, or nil. The caller must not change it.

@@ -32,6 +32,8 @@ type Cache struct {
 	attempts map[string]attempt
 	turns    map[string]chan struct{} // of the scripts that are being shared
 	flushes  int
+	// knownFlush is the time up to which this member has followed every SCRIPT FLUSH.
+	knownFlush time.Time
 }
 
 type entry struct {
@@ -66,9 +68,15 @@ func (c *Cache) Forget(age time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.flushes++
+	c.knownFlush = time.Now()
+	c.dropUntil(c.knownFlush.Add(-age))
+}
+
+// dropUntil removes the scripts that were sent until a flush, and makes all others due again.
+func (c *Cache) dropUntil(flush time.Time) {
 	clear(c.attempts)
 	for _, element := range c.bySHA {
-		if time.Since(entryOf(element).sent) >= age {
+		if !entryOf(element).sent.After(flush) {
 			c.remove(element)
 		}
 	}

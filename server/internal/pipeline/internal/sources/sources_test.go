@@ -19,17 +19,19 @@ var (
 
 // cluster knows one script, and takes a millisecond for a load.
 type cluster struct {
-	holds  bool
-	silent bool
-	full   bool
-	loaded [][]byte
+	holds   bool
+	silent  bool
+	full    bool
+	loaded  [][]byte
+	flushed time.Time
 }
 
-func (c *cluster) Find() (_ []byte, sure bool) {
+func (c *cluster) Find() Finding {
+	found := Finding{Sure: !c.silent, Flushed: c.flushed}
 	if c.holds {
-		return source, true
+		found.Source = source
 	}
-	return nil, !c.silent
+	return found
 }
 
 func (c *cluster) Load(source []byte) bool {
@@ -144,5 +146,30 @@ func TestAFlushSparesTheScriptsThatWereSentDuringIt(t *testing.T) {
 		time.Sleep(time.Second)
 		require.EqualValues(t, len(sent), c.Bytes())
 		require.True(t, c.Due(sha, false), "the flush may have followed its load")
+	})
+}
+
+func TestAMissedFlushRemovesOnlyTheEarlierScripts(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c, later := New(100), []byte("return 22")
+		c.Add(source)
+		groups := &cluster{flushed: time.Now().Add(-time.Millisecond)}
+		time.Sleep(time.Second)
+		c.Add(later)
+		c.Share(sha, false, groups)
+		c.Share(script.SHA(later), false, groups)
+		require.Equal(t, [][]byte{later}, groups.loaded)
+	})
+}
+
+func TestAKnownFlushSparesAScriptRightAfterIt(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c, groups := New(100), &cluster{flushed: time.Now()}
+		c.Forget(0)
+		c.Add(source)
+		c.Share(sha, false, groups)
+		require.Equal(t, [][]byte{source}, groups.loaded)
 	})
 }
