@@ -154,3 +154,32 @@ func TestAScriptCountsTheSubscribersThatCameWhileItWaited(t *testing.T) {
 		})
 	}
 }
+
+func TestASubscriptionWaitsForTheScriptsThatLackIt(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		c := clusterOf(t, steadyGroup, 2, 3, []func(*server.Options){forwarding})
+		c.change("MOVE 0-16383 1")
+		c.settle()
+		g, other := c.groups[0], c.groups[1]
+		require.Equal(t, "OK", g.dialLeader().do("CONFIG SET keyspace-scope cluster"))
+		leader, caller := g.leader(), g.follower()
+		publisher := g.dial(caller)
+		publish := "EVAL return(redis.call('publish',ARGV[1],'m')) 1 k room"
+		for i, subscriber := range []*conn{g.dial(caller), g.dial(3 - leader - caller), other.dial(0)} {
+			for range 3 { // it learns to ask before the first run
+				publisher.do(publish)
+			}
+			time.Sleep(time.Second)
+			resume := g.stall(leader)
+			count := make(chan string)
+			go func() { count <- publisher.do(publish) }()
+			time.Sleep(10 * time.Millisecond)
+			begun := time.Now()
+			time.AfterFunc(100*time.Millisecond, resume)
+			require.Contains(t, subscriber.do("SUBSCRIBE room"), "subscribe")
+			require.InDelta(t, 110, time.Since(begun).Milliseconds(), 10, "subscriber %d", i)
+			<-count
+		}
+	})
+}

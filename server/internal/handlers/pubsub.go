@@ -29,8 +29,11 @@ var pubsubHandlers = container(&kv.Spec{Name: "pubsub", Arity: -2, Flags: kv.Pub
 			"SHARDNUMSUB [<shardchannel> ...]", "    Like NUMSUB, for shard channels."}},
 )
 
-// askCounted returns the replies of the other members that count for the client.
+// askCounted returns the replies of the other members that count for the client. The caller must read its own counts afterwards.
 func askCounted(c *Client, args [][]byte) []resp.Value {
+	if c.session.Forwarded {
+		c.member.Subscribers.Tell()
+	}
 	if !c.session.CountsAll() {
 		return nil
 	}
@@ -39,11 +42,12 @@ func askCounted(c *Client, args [][]byte) []resp.Value {
 
 // topicsOf returns the sorted topics for a PUBSUB command with an optional pattern.
 func topicsOf(c *Client, kind pubsub.Kind, args [][]byte) []string {
+	others := askCounted(c, args)
 	names := c.session.Broker.Topics(kind)
 	if len(args) > 2 {
 		names = slices.DeleteFunc(names, func(name string) bool { return !c.session.Broker.Match(args[2], []byte(name)) })
 	}
-	for _, reply := range askCounted(c, args) {
+	for _, reply := range others {
 		for _, name := range reply.Elems {
 			names = append(names, string(name.Str))
 		}

@@ -89,7 +89,15 @@ func unsubscribe(kind pubsub.Kind) func(*Client, [][]byte) {
 // new subscriptions. A pipeline of them waits once.
 func holdConfirmations(c *Client) {
 	if !c.session.Sentinel {
-		c.conn.BeforeNextWrite(c.member.Subscribers.Directory.AwaitKnown)
+		c.conn.BeforeNextWrite(c.member.awaitCounted)
+	}
+}
+
+// awaitCounted waits for that. The scripts of other groups ask for their counts, so only those that have asked already matter.
+func (m *Member) awaitCounted() {
+	m.Subscribers.Directory.AwaitKnown()
+	if m.Router.View().ClusterScope && m.Subscribers.ToldLately() {
+		m.Router.AskMembers(m.Router.OtherGroups(), command.Args("DISKV.MEMBER", "CALLS"))
 	}
 }
 

@@ -36,6 +36,7 @@ func (r *resolver) stampAudience(req *command.Request) {
 	case !r.member.Subscribers.Directory.Active():
 		req.Command.Audience = r.member.Subscribers.Census.Audience()
 	case !req.Write && req.Spec.RunsScript() && !countsOtherGroups(view):
+		req.StampedAt = r.member.Subscribers.Directory.Version()
 		r.member.Subscribers.Directory.StampQuery(&req.Command)
 	case !req.MayPublish():
 	case refusable && countsOtherGroups(view) && req.Spec.Flags&kv.PubSub == 0:
@@ -52,21 +53,50 @@ func (r *resolver) stampAudience(req *command.Request) {
 	}
 }
 
-// restamp renews the counts of the writes that have waited while a subscription changed. Otherwise a script could see what a client
-// has written after its SUBSCRIBE, and still not count that client. It runs on the event loop, before the writes get their order.
+// beginCall makes new subscriptions wait for the batch, if a request for this member has counts, and renews those. [pubsub.Calls] has the reason.
+func (b *batch) beginCall(req *command.Request) {
+	if req.StampedAt == 0 && req.Command.Counts == nil {
+		return
+	}
+	if b.call == 0 {
+		b.call = b.member.Subscribers.Directory.Calls.Begin()
+	}
+	if req.Encoded == nil {
+		b.member.renewCounts(req)
+	}
+}
+
+func (b *batch) endCall() {
+	if b.call != 0 {
+		b.member.Subscribers.Directory.Calls.End(b.call)
+		b.call = 0
+	}
+}
+
+// renewCounts stamps a request again, and returns true, if a subscription has changed since its last stamp.
+func (m *Member) renewCounts(req *command.Request) (renewed bool) {
+	directory := m.Subscribers.Directory
+	if req.StampedAt == 0 || req.StampedAt == directory.Version() {
+		return false
+	}
+	req.StampedAt = directory.Version()
+	if req.Write {
+		directory.Restamp(&req.Command)
+	} else {
+		directory.StampQuery(&req.Command)
+	}
+	return true
+}
+
+// restamp renews the counts of writes whose batch has waited, because a subscription waits for it only briefly. It runs on the event
+// loop, before the writes get their order.
 func (b *batch) restamp(part []request) {
 	for i := range part {
 		req := &part[i]
-		if req.StampedAt == 0 || req.kind != writes || req.given != nil || req.recounts > 0 || req.foreseen {
+		if req.kind != writes || req.given != nil || req.recounts > 0 || req.foreseen {
 			continue
 		}
-		directory := b.member.Subscribers.Directory
-		version := directory.Version()
-		if req.StampedAt == version {
-			continue
-		}
-		req.StampedAt = version
-		if renewed := directory.Restamp(&req.Command); renewed {
+		if renewed := b.member.renewCounts(&req.Request); renewed {
 			req.Encoded = b.encode(&req.Command, req.Command.Size())
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"diskv/replica"
 	"diskv/server/internal/command"
 	"diskv/server/internal/conn"
+	"diskv/server/internal/pubsub"
 	"diskv/server/node"
 )
 
@@ -46,6 +47,7 @@ type batch struct {
 	onlyPops bool           // all its commands are in removesItsReply
 	idleKind idlewrite.Kind // of its first plain write with a trial; 0: none
 
+	call   pubsub.Call   // lasts from its first request with counts of subscribers
 	passed bool          // messages may pass it; see Replies.letPushesPass
 	done   chan struct{} // capacity 1
 
@@ -127,6 +129,9 @@ func (b *batch) add(req *command.Request, kind batchKind) bool {
 		if wide {
 			b.wideRiders++
 		}
+	}
+	if kind < forwards {
+		b.beginCall(req)
 	}
 	req.Command.Follows = kind == writes && b.ordered && len(b.reqs) > 0
 	req.Command.OpensCount, req.Command.Counted = counts && !b.counted, counts && b.counted
@@ -278,6 +283,7 @@ func (b *batch) endsWith(last *request) bool {
 // reset empties the batch.
 func (b *batch) reset() {
 	b.endLongReads()
+	b.endCall()
 	clear(b.reqs)
 	// The next batch probably needs as much room as this one.
 	most := max(b.mostBytes, b.replyBytes)

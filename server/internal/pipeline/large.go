@@ -33,6 +33,7 @@ func (p *Pipeline) handleLarge(cmd *command.Command) {
 	}
 	p.handle(cmd, none)
 	p.executor.finishBatch()
+	p.executor.batch.endCall() // of a command that was refused
 	p.conn.In.Release()
 }
 
@@ -42,6 +43,10 @@ func (p *Pipeline) encodeLarge(cmd *command.Command) {
 	req := &cmd.Request
 	if !p.conn.In.Large() || cmd.Refusal != "" || !req.Write || req.Encoded != nil || req.Publishes() {
 		return
+	}
+	if req.StampedAt != 0 { // its counts cannot change any more
+		p.executor.finishBatch()
+		p.executor.batch.beginCall(req)
 	}
 	req.Encoded = req.Command.Append(make([]byte, 0, req.Command.Size()))
 	if decoded, err := kv.DecodeCommand(req.Encoded); err == nil {
