@@ -280,13 +280,10 @@ func (p *Prepared) Reshape(reply []byte) []byte {
 		return p.transaction.reshape(reply)
 	}
 	if p.spec != nil && command.Shape(p.spec, p.Command.Args) != 0 {
-		reply, _ = resp.Reshape(make([]byte, 0, len(reply)+reshapeSlack), reply, command.Shape(p.spec, p.Command.Args))
+		reply, _ = resp.Reshape(make([]byte, 0, len(reply)), reply, command.Shape(p.spec, p.Command.Args))
 	}
 	return reply
 }
-
-// reshapeSlack is about what a reply with a few large values grows by. Without it, append would copy those again.
-const reshapeSlack = 64
 
 func (t *transaction) reshape(reply []byte) []byte {
 	end := len(t.commands)
@@ -297,7 +294,7 @@ func (t *transaction) reshape(reply []byte) []byte {
 		return reply
 	}
 	head := bytes.IndexByte(reply, '\n') + 1
-	out, rest := append(make([]byte, 0, len(reply)+reshapeSlack), reply[:head]...), reply[head:]
+	out, rest := append(make([]byte, 0, len(reply)), reply[:head]...), reply[head:]
 	for _, c := range t.commands[:end] {
 		out, rest = resp.Reshape(out, rest, command.Shape(c.spec, c.args))
 	}

@@ -45,6 +45,13 @@ func (o *Output) AppendRESP2(resp3 []byte) {
 	o.buf = resp.AppendRESP2(o.buf, resp3)
 }
 
+// AppendConverted adds a RESP3 reply in the form that a converter gives it.
+func (o *Output) AppendConverted(c *resp.Converter, resp3 []byte) {
+	const heads = 64 // that a reply with a few large values may gain
+	o.Grow(len(resp3)+heads, 0)
+	o.buf, _ = c.Append(o.buf, resp3) // the store has made the reply
+}
+
 // AppendBulk adds a string.
 func (o *Output) AppendBulk(b []byte) {
 	const frame = 16 // the length and the line ends

@@ -99,19 +99,31 @@ func (w *Replies) resume(current mute) { w.mute = current }
 // must not block.
 func (w *Replies) complete(req *request, now time.Duration) {
 	w.noteIdle(req)
-	if !w.session.State.RESP3 {
-		req.reply = req.Reshape(req.reply)
-	}
 	if req.Step && command.IsError(req.reply) && !w.session.Migrating {
 		req.reply = resp.AppendError(nil, refusalFor(req, command.ErrorText(req.reply)))
 	}
 	start := w.out.Len()
-	w.Reply(req.reply)
+	w.replyTo(req)
 	w.count(req, now, w.out.Len()-start, command.IsError(req.reply))
 	req.reply = nil
 	if req.Write {
 		w.wrote = max(w.wrote, req.slot)
 	}
+}
+
+// replyTo appends the reply of a request in the shape of the client's protocol. It copies a large one only once.
+func (w *Replies) replyTo(req *request) {
+	if w.session.State.RESP3 {
+		w.Reply(req.reply)
+		return
+	}
+	if len(req.reply) >= conn.FlushBytes && !w.drops() && !command.IsError(req.reply) {
+		if converter := req.Converter(); converter.Shape != 0 {
+			w.out.AppendConverted(&converter, req.reply)
+			return
+		}
+	}
+	w.Reply(req.Reshape(req.reply))
 }
 
 // count adds an answered request to the statistics and the logs of commands. These show no frame
