@@ -31,6 +31,8 @@ const (
 	huge = 1000
 	// A measurement is the best of some rounds, each with one pipeline of calls.
 	costRounds, costCalls = 3, 64
+	// slowCall is the CPU time from which a single call is enough. LCS of two large strings takes about a second.
+	slowCall = 20 * time.Millisecond
 )
 
 // valuesOfSize returns a value of each type with n elements. A command runs on the first one that suits it.
@@ -90,14 +92,23 @@ func (m *meter) suits(c *command, words call, k *kind) bool {
 }
 
 func (m *meter) measure(c *command, words call, k *kind) time.Duration {
+	n := costCalls
+	if single := m.round(c, words, k, 1); single >= slowCall {
+		n = 1
+	}
 	best := time.Duration(math.MaxInt64)
 	for range costRounds {
-		calls := m.prepare(c, words, k, costCalls)
-		before := m.cpu()
-		m.pipeline(calls...)
-		best = min(best, (m.cpu()-before)/costCalls)
+		best = min(best, m.round(c, words, k, n))
 	}
 	return best
+}
+
+// round returns the CPU time for each call in a pipeline of n.
+func (m *meter) round(c *command, words call, k *kind, n int) time.Duration {
+	calls := m.prepare(c, words, k, n)
+	before := m.cpu()
+	m.pipeline(calls...)
+	return (m.cpu() - before) / time.Duration(n)
 }
 
 // plainCall returns the first call of a command that has keys and needs no variable, or nil.
