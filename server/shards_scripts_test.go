@@ -197,3 +197,30 @@ func TestAFlushThatAGroupHasMissedSparesALaterScript(t *testing.T) {
 		require.Equal(t, []string{"1", "2"}, client.pipeline("EVAL "+incrScript+" 1 "+key, evalSHA(incrScript, key)))
 	})
 }
+
+func TestAMemberThatHasMissedAFlushSharesItsScriptsAgain(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		c := startScripted(t)
+		client, operator := c.groups[0].dial(0), c.groups[1].dial(0)
+		for range 2 {
+			require.Equal(t, "1", client.do("EVAL return(1) 1 "+c.first))
+			require.Equal(t, "1", client.do(evalSHA("return(1)", c.second)))
+			// On the link of a member, nobody follows a flush with DISKV.MEMBER FORGET.
+			require.Equal(t, []string{"OK", "OK"}, operator.pipeline("DISKV.FORWARDED", "SCRIPT FLUSH"))
+			time.Sleep(3 * time.Second)
+		}
+	})
+}
+
+func TestAFollowerTakesTheScriptsOfAClusterClient(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		c := clusterOf(t, steadyGroup, 2, 3, nil)
+		follower, other := c.groups[0].dial(c.groups[0].follower()), c.groups[1].dialLeader()
+		sha := follower.text("SCRIPT LOAD return(1)")
+		require.Equal(t, "[1]", other.do("SCRIPT EXISTS "+sha))
+		require.Equal(t, "OK", follower.do("SCRIPT FLUSH"))
+		require.Equal(t, "[0]", other.do("SCRIPT EXISTS "+sha))
+	})
+}

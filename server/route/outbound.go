@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -128,6 +129,9 @@ func (o *outbound) link(ctx context.Context, addr string) (*link, error) {
 	}
 	if err := o.greet(ctx, l); err != nil {
 		o.drop(l)
+		if ctx.Err() != nil || errors.Is(err, os.ErrDeadlineExceeded) {
+			return nil, fmt.Errorf("%s does not answer: %w", addr, err)
+		}
 		return nil, fmt.Errorf("%s does not speak diskv: %w", addr, err)
 	}
 	return l, nil

@@ -117,7 +117,7 @@ func (e *executor) elsewhere(req *command.Request, d route.Destination) {
 			return
 		}
 	}
-	if e.forwardsTo(d) && !e.waitedInVain(d) {
+	if e.forwardsTo(d) && !e.waitedInVain(d) || e.takesForLeader(req, d) {
 		e.enqueue(req, forwards)
 		return
 	}

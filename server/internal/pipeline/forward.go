@@ -1,6 +1,7 @@
 package pipeline
 
 import (
+	"bytes"
 	"slices"
 	"time"
 
@@ -51,6 +52,15 @@ func (e *executor) refuseWrite(req *command.Request) string {
 // forwardsTo reports whether this member forwards a command with that destination.
 func (e *executor) forwardsTo(d route.Destination) bool {
 	return e.session.Forwards() && (d.Addr != "" || d.Soon)
+}
+
+// takesForLeader reports whether a follower that does not forward passes a request to its leader all the same. Replicas of Redis
+// Cluster take SCRIPT LOAD and SCRIPT FLUSH, so libraries send them to every member, and expect no redirect.
+func (e *executor) takesForLeader(req *command.Request, d route.Destination) bool {
+	if d.Addr == "" || req.Keyed || e.session.Forwarded || e.session.Native || !e.member.Router.View().Sharded() {
+		return false
+	}
+	return req.Write && bytes.EqualFold(req.Command.Args[0], []byte("script"))
 }
 
 // forward has other members execute requests in order, and answers them. overtaken means that a

@@ -11,9 +11,11 @@ import (
 	"diskv/internal/redis/verdict"
 	"diskv/internal/release"
 	"diskv/kv"
+	"diskv/replica"
 	"diskv/server/internal/command"
 	"diskv/server/internal/pipeline/internal/sources"
 	"diskv/server/internal/session"
+	"diskv/server/node"
 )
 
 // A command of a plain client may reach a group that lacks its script. Package sources has the reasons.
@@ -182,6 +184,39 @@ func (m *Member) ForgetScripts(age time.Duration) { m.sources.Forget(age) }
 
 // DoubtScripts follows a SCRIPT FLUSH of unknown age.
 func (m *Member) DoubtScripts() { m.sources.DoubtAll() }
+
+// flushWatch notices the flushes of which no other member has told this one. Only the event loop uses it.
+type flushWatch struct {
+	lookedAt time.Duration // uptime
+	version  uint64        // of the group's programs
+	flushed  int64         // see [kv.ProgramCounts]
+}
+
+// missedFlushAfter is the stall of a member after which its whole group may have yet to learn of a flush.
+const missedFlushAfter = time.Second
+
+// look returns true if the scripts may have been flushed since its last call.
+func (w *flushWatch) look(store *kv.Store, now time.Duration) (doubts bool) {
+	doubts = now-w.lookedAt > missedFlushAfter
+	w.lookedAt = now
+	if version := store.ProgramsVersion(); version != w.version {
+		w.version = version
+		flushed := store.Programs().Flushed
+		doubts = doubts || flushed != w.flushed
+		w.flushed = flushed
+	}
+	return doubts
+}
+
+// watchFlushes runs on the event loop.
+func (m *Member) watchFlushes(r *replica.Replica, now time.Duration) {
+	if !m.Router.View().Sharded() || r.Paused() {
+		return
+	}
+	if doubts := m.flushes.look(node.StoreOf(r), now); doubts {
+		m.DoubtScripts()
+	}
+}
 
 // supplySources turns the first EVALSHA of each script in a transaction into an EVAL, if the script is too large to share, or met a full group.
 func (p *Pipeline) supplySources(tx *session.Transaction) {
