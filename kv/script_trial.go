@@ -205,7 +205,7 @@ func differsInLog(spec *Spec) bool {
 // The writes that change nothing while all their keys are absent, and those for which the first key is enough. With them
 // a worker polls an empty queue. The last ones can be attempts at a lock.
 var (
-	idleWithoutKeys   = specsOf(idlewrite.Names(idlewrite.NoKeys)...)
+	idleWithoutKeys   = specsOf(slices.Concat(idlewrite.Names(idlewrite.NoKeys), idlewrite.Names(idlewrite.NoElements))...)
 	idleWithoutSource = specsOf(idlewrite.Names(idlewrite.NoSource)...)
 	idleWhileTaken    = specsOf(idlewrite.Names(idlewrite.KeyTaken)...)
 )

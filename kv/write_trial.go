@@ -7,8 +7,8 @@ import (
 	"diskv/shard"
 )
 
-// A plain write has a trial like a script (script_trial.go), if package idlewrite has a rule for it. It runs only in a state in which it
-// changes nothing, so the trial needs no undo. The log gives every refusal, because it has the present limits and stamps.
+// A plain write has a trial like a script (script_trial.go), if package idlewrite has a rule for it. Most run only in a state in which they
+// change nothing. Those on the elements of a collection just run, and a change is undone. The log gives every refusal, because it has the present limits and stamps.
 // On a low disk more writes have a trial: see low_disk_idle.go.
 
 // mayBeTried reports whether a write may come as a query.
@@ -26,22 +26,32 @@ func (s *Store) runIfIdle(c *command.Call, cmd *Command, a *admission) {
 		c.NeedLog()
 		return
 	}
-	c.Trial = true
-	c.NowIsBound = false // no such reply shows the time, and a write that is idle at a later time is idle now
+	if !dependsOnElements(c, a.spec) {
+		c.Trial = true
+		c.NowIsBound = false // no such reply shows the time, and a write that is idle at a later time is idle now
+	}
 	c.Run(a.spec)
 	if s.hasEffects() {
 		c.NeedLog()
 	}
 }
 
+// dependsOnElements reports whether only its run can tell that a write changes nothing.
+func dependsOnElements(c *command.Call, spec *Spec) bool {
+	rule := idlewrite.KindOf(spec.Name, c.Args).Rule()
+	return rule == idlewrite.NoElements || rule == idlewrite.HasElements
+}
+
 // hasEffects reports whether the present command has changed a key or has published. Only the log brings an event, such as keymiss, to all members.
 func (s *Store) hasEffects() bool { return s.publisher.pending != nil || s.space.Journal.Len() > 0 }
 
-// mayRunIdle reports whether a write will change nothing, or will end its trial before a change.
+// mayRunIdle reports whether a write will change nothing, will end its trial before a change, or depends on elements.
 func mayRunIdle(c *command.Call, spec *Spec) bool {
 	switch rule := idlewrite.KindOf(spec.Name, c.Args).Rule(); rule {
 	case idlewrite.NoKeys, idlewrite.NoSource:
 		return lacksKeys(c, spec, c.Args, rule == idlewrite.NoSource)
+	case idlewrite.NoElements, idlewrite.HasElements:
+		return c.Logged || !c.Env.Withholds(c.DB.Number, c.Args[1])
 	case idlewrite.KeyTaken:
 		return isTaken(c, c.Args[1])
 	case idlewrite.Loaded:

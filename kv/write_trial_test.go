@@ -15,10 +15,10 @@ import (
 func TestEachTriedWriteAnswersLikeTheLog(t *testing.T) {
 	m := newScripted(t, release.Current, "DISKV.FEED seed", "SET string 1 PX 5000", "HSET hash 0 1", "RPUSH list 0", "SADD set 0", "ZADD zset 1 0")
 	var answered []string
-	for _, rule := range []idlewrite.Rule{idlewrite.NoKeys, idlewrite.NoSource, idlewrite.KeyTaken} {
+	for _, rule := range []idlewrite.Rule{idlewrite.NoKeys, idlewrite.NoSource, idlewrite.KeyTaken, idlewrite.NoElements, idlewrite.HasElements} {
 		for _, name := range idlewrite.Names(rule) {
 			for _, key := range strings.Fields("absent string hash list set zset") {
-				for _, form := range []string{"K", "K 0", "K 0 -1", "K list", "K list LEFT LEFT", "K list 0", "1 K LEFT", "1 K MIN", "K - +", "K EX 9", "K v NX PX 9"} {
+				for _, form := range []string{"K", "K 0", "K 7", "K 7 8", "K 0 -1", "K list", "K list LEFT LEFT", "K list 0", "1 K LEFT", "1 K MIN", "K - +", "K EX 9", "K v NX PX 9"} {
 					line := name + " " + strings.ReplaceAll(form, "K", key)
 					fed := m.Store.Feed().End()
 					reply := m.try(strings.Fields(line)...)
@@ -33,7 +33,8 @@ func TestEachTriedWriteAnswersLikeTheLog(t *testing.T) {
 			}
 		}
 	}
-	require.Subset(t, answered, []string{"del absent", "rpop absent", "getex absent EX 9", "lmove absent list LEFT LEFT", "set string v NX PX 9", "setnx string 0"})
+	require.Subset(t, answered, []string{"del absent", "rpop absent", "getex absent EX 9", "lmove absent list LEFT LEFT", "set string v NX PX 9", "setnx string 0",
+		"hdel absent 7", "hdel hash 7", "srem set 7", "zrem zset 7", "zremrangebyscore zset 7 8", "lrem list 7 8", "sadd set 0", "hsetnx hash 0 -1"})
 }
 
 func TestTheLogGetsEachWriteWithAnEffectOrARefusal(t *testing.T) {
@@ -53,6 +54,26 @@ func TestTheLogGetsEachWriteWithAnEffectOrARefusal(t *testing.T) {
 	require.Equal(t, "_\r\n", m.try("SET", "lock", "me", "NX"))
 	m.Now += int64(time.Second)
 	declines("SET lock me NX", "DEL lock")
+}
+
+func TestATrialUndoesAChangeOfElements(t *testing.T) {
+	m := newScripted(t, release.Current, "HSET hash a 1 b 2", "HPEXPIRE hash 1000 FIELDS 1 b", "SADD set a", "ZADD zset 1 a 2 b", "RPUSH list a b a")
+	require.Equal(t, ":0\r\n", m.try("HSETNX", "hash", "b", "3"))
+	m.Now += int64(2 * time.Second)
+	state := func() (replies []string) {
+		for _, read := range []string{"HGET hash a", "SMEMBERS set", "ZRANGE zset 0 -1", "LRANGE list 0 -1", "EXISTS absent"} {
+			replies = append(replies, m.log(strings.Fields(read)...))
+		}
+		return replies
+	}
+	require.Empty(t, m.try("HSETNX", "hash", "b", "3"), "an expired field")
+	before := state()
+	for _, line := range []string{"HDEL hash x a", "HSETNX absent a 1", "SADD set a b", "SREM set a", "ZREMRANGEBYSCORE zset 0 1", "LREM list 0 a"} {
+		digest := m.Store.Digest()
+		require.Empty(t, m.try(strings.Fields(line)...), line)
+		require.Equal(t, digest, m.Store.Digest(), line)
+		require.Equal(t, before, state(), line)
+	}
 }
 
 func TestAPollOfAStreamIsTriedWhileItsConsumerWasSeenLately(t *testing.T) {

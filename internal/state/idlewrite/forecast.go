@@ -5,7 +5,7 @@ import "bytes"
 // Forecast learns from the replies of one connection which of its commands gain by a trial. The zero value is ready.
 //
 // Each kind has a credit. Two empty replies in a row earn the first trial, so a write that usually succeeds is hardly ever tried. A
-// trial in vain costs as much as sixteen empty replies earn, because a reply can mislead: SREM also returns 0 for a key that exists.
+// trial in vain costs as much as sixteen empty replies earn, because a reply can mislead: EXPIRE with NX also returns 0 for a key that exists.
 type Forecast struct{ credit [len(commands)]int8 }
 
 const (

@@ -10,13 +10,15 @@ type Rule uint8
 
 // The rules.
 const (
-	Never      Rule = iota
-	NoKeys          // all its keys are absent
-	NoSource        // its first key is absent
-	KeyTaken        // its key has a string, as for a lock that is held
-	NoDelivery      // its streams have nothing for a consumer that they have seen lately
-	NoExcess        // its stream has nothing to trim
-	Loaded          // its script is loaded already, in a group that shares it with no other
+	Never       Rule = iota
+	NoKeys           // all its keys are absent
+	NoSource         // its first key is absent
+	KeyTaken         // its key has a string, as for a lock that is held
+	NoDelivery       // its streams have nothing for a consumer that they have seen lately
+	NoExcess         // its stream has nothing to trim
+	NoElements       // its collection is absent, or has none of the elements to remove
+	HasElements      // its collection has all the elements to add
+	Loaded           // its script is loaded already, in a group that shares it with no other
 )
 
 // MaxArgs bounds the arguments of an idle write, because nobody pays for the look at its keys.
@@ -32,14 +34,15 @@ var commands = [...]struct {
 	rule Rule
 }{
 	{"", Never},
-	{"del", NoKeys}, {"unlink", NoKeys}, {"getdel", NoKeys}, {"getex", NoKeys}, {"hdel", NoKeys},
+	{"del", NoKeys}, {"unlink", NoKeys}, {"getdel", NoKeys}, {"getex", NoKeys}, {"hdel", NoElements},
 	{"expire", NoKeys}, {"pexpire", NoKeys}, {"expireat", NoKeys}, {"pexpireat", NoKeys}, {"persist", NoKeys},
 	{"lpop", NoKeys}, {"rpop", NoKeys}, {"lmpop", NoKeys}, {"blpop", NoKeys}, {"brpop", NoKeys}, {"blmpop", NoKeys},
-	{"lrem", NoKeys}, {"ltrim", NoKeys}, {"spop", NoKeys}, {"srem", NoKeys},
+	{"lrem", NoElements}, {"ltrim", NoKeys}, {"spop", NoKeys}, {"srem", NoElements},
 	{"zpopmin", NoKeys}, {"zpopmax", NoKeys}, {"zmpop", NoKeys}, {"bzpopmin", NoKeys}, {"bzpopmax", NoKeys}, {"bzmpop", NoKeys},
-	{"zrem", NoKeys}, {"zremrangebyscore", NoKeys}, {"zremrangebyrank", NoKeys}, {"zremrangebylex", NoKeys},
+	{"zrem", NoElements}, {"zremrangebyscore", NoElements}, {"zremrangebyrank", NoElements}, {"zremrangebylex", NoElements},
 	{"rpoplpush", NoSource}, {"brpoplpush", NoSource}, {"lmove", NoSource}, {"blmove", NoSource}, {"smove", NoSource},
 	{"set", KeyTaken}, {"setnx", KeyTaken},
+	{"hsetnx", HasElements}, {"sadd", HasElements},
 	{"xreadgroup", NoDelivery}, {"xautoclaim", NoDelivery},
 	{"xtrim", NoExcess},
 	{scriptLoad, Loaded},
