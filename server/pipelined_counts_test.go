@@ -183,3 +183,23 @@ func TestASubscriptionWaitsForTheScriptsThatLackIt(t *testing.T) {
 		}
 	})
 }
+
+func TestAScriptCountsTheSubscribersOfASilentMemberOfAnotherGroup(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		c := clusterOf(t, steadyGroup, 2, 3, []func(*server.Options){forwarding})
+		c.change("MOVE 0-16383 1")
+		c.settle()
+		publisher, other := c.groups[0].dialLeader(), c.groups[1]
+		require.Equal(t, "OK", publisher.do("CONFIG SET keyspace-scope cluster"))
+		silent := other.follower()
+		other.subscriber(silent, "SUBSCRIBE room")
+		other.subscriber(silent, "PSUBSCRIBE r*")
+		other.subscriber(other.leader(), "SUBSCRIBE room")
+		time.Sleep(10 * time.Second) // the idle links to it close
+		other.interceptAfter(silent, make(chan struct{}))
+		for range 2 {
+			require.Equal(t, "3", publisher.do("EVAL return(redis.call('publish',ARGV[1],'m')) 1 k room"))
+		}
+	})
+}

@@ -223,7 +223,7 @@ func (rt *Router) AskMembers(addrs []string, args [][]byte) []resp.Value {
 		asking.Go(func() {
 			var err error
 			replies[i], err = rt.relays.links.call(ctx, addr, args)
-			if err != nil && !time.Now().Before(deadline) {
+			if overdue := time.Since(deadline); err != nil && overdue >= 0 && overdue < ownStall {
 				rt.noteSilence(addr)
 			}
 		})
@@ -231,3 +231,6 @@ func (rt *Router) AskMembers(addrs []string, args [][]byte) []resp.Value {
 	asking.Wait()
 	return replies
 }
+
+// ownStall is the delay of a timeout that shows that this member has stood still, and not the other one.
+const ownStall = 100 * time.Millisecond

@@ -24,6 +24,9 @@ var memberHandlers = container(&kv.Spec{Name: "diskv.member", Arity: -2, Flags: 
 			"AFTER <slot>", "    Hold the next messages of this link until the slot is applied here."}},
 	subcommand{name: "calls", arity: 2, since: "0.6.0", summary: "Waits for the scripts that have counted subscribers.", run: membersOnly(memberCalls), usage: []string{
 		"CALLS", "    Wait briefly until the present calls of scripts at this member have ended."}},
+	subcommand{name: "count", arity: -3, since: "0.6.0",
+		syntax: "channel...", summary: "Counts the subscribers of this group.", run: membersOnly(memberCount), usage: []string{
+			"COUNT <channel> [<channel> ...]", "    Return the subscribers of channels and of their patterns, at all members of this group."}},
 	subcommand{name: "for", arity: -5, since: "0.2.0",
 		syntax: "user #birth command [arg...]", summary: "Applies CLIENT or MONITOR to this member's clients.", run: membersOnly(runFor), usage: []string{
 			"FOR <user> <birth> <command> [<arg> ...]", "    Run CLIENT or MONITOR here, for a client of another member."}},
@@ -80,6 +83,12 @@ func memberSource(c *Client, args [][]byte) {
 		return
 	}
 	c.replies.Raw(resp.AppendInt(resp.AppendValue(resp.AppendArray(nil, 2), source), flushed))
+}
+
+func memberCount(c *Client, args [][]byte) {
+	counts := c.member.Subscribers
+	counts.Tell()
+	c.replies.Raw(counts.Directory.AppendGroupCounts(nil, int64(c.member.Node.Options().Group), args[2:], c.member.Broker.Match))
 }
 
 func memberCalls(c *Client, _ [][]byte) {

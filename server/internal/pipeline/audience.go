@@ -208,7 +208,8 @@ func (m *Member) completeStamp() audience.Stamp {
 		return all
 	}
 	others := m.Router.Answering(m.Router.OtherGroups())
-	for pattern, subscribers := range m.patternsAt(others) {
+	patterns, _ := m.patternsAt(others)
+	for pattern, subscribers := range patterns {
 		all = audience.AppendCount(all, audience.TopicOf(audience.Pattern, []byte(pattern)), subscribers) // adds to this group's count
 	}
 	var channels []audience.Uncounted
@@ -224,41 +225,4 @@ func (m *Member) completeStamp() audience.Stamp {
 		all = audience.AppendCount(all, audience.TopicOf(audience.Channel, channels[i].Name), receivers.Direct) // replaces this group's count
 	}
 	return all
-}
-
-// patternsAt returns the number of subscribers of each pattern at some members. One before release 0.6 tells only of one for each.
-func (m *Member) patternsAt(members []string) map[string]int64 {
-	subscribers := map[string]int64{}
-	for _, patterns := range m.Router.AskMembers(members, command.Args("PUBSUB", "NUMPAT")) {
-		for _, pattern := range patterns.Elems {
-			subscribers[string(pattern.Str)]++
-		}
-	}
-	return subscribers
-}
-
-// countInOtherGroups adds the subscribers of other groups to the counts of channels.
-func (m *Member) countInOtherGroups(channels []audience.Uncounted, counts []audience.Receivers) {
-	numsub, others := command.Args("PUBSUB", "NUMSUB"), m.Router.Answering(m.Router.OtherGroups())
-	for _, channel := range channels {
-		numsub = append(numsub, channel.Name)
-	}
-	patterns := make(chan map[string]int64, 1)
-	go func() { patterns <- m.patternsAt(others) }()
-	subscribers, byPattern := m.Router.AskMembers(others, numsub), <-patterns
-	for i, channel := range channels {
-		if channel.Kind != audience.Channel {
-			continue
-		}
-		for _, reply := range subscribers {
-			if pairs := reply.Elems; len(pairs) == 2*len(channels) {
-				counts[i].Direct += pairs[2*i+1].Int
-			}
-		}
-		for pattern, n := range byPattern {
-			if m.Broker.Match([]byte(pattern), channel.Name) {
-				counts[i].AddPattern([]byte(pattern), n)
-			}
-		}
-	}
 }
