@@ -50,7 +50,8 @@ func (w *group) tryPipeline(d dice, then func()) {
 		return
 	}
 	for _, op := range ops {
-		op.tried = op.verb != verbDelete || op.number%2 == 0 // a DEL also has a trial without a script
+		addsToSet := op.verb == verbAppend && op.shortArgs(phaseWatch)[0] == "SADD"
+		op.tried = op.verb != verbDelete && !addsToSet || op.number%2 == 0 // DEL and SADD also have a trial without a script
 	}
 	n := w.drawNode(d)
 	p := &pipeline{tentative: true}
@@ -61,6 +62,9 @@ func (w *group) tryPipeline(d dice, then func()) {
 			return
 		}
 		w.mark("scripts: declined write logged")
+		if ops[i].verb == verbAppend && !ops[i].tried {
+			w.mark("scripts: plain addition to a set undone")
+		}
 		if !w.calm && d.chance(0.2) { // the leader then tries the script too
 			w.lowDisksUntil = w.now + w.soon()
 		}
