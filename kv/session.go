@@ -86,9 +86,8 @@ func (s *Store) applyOnce(dst []byte, cmd *Command, a *admission, refusal string
 	if !final || audience.IsRefusal(reply) || cmd.Waiting && StillWaits(reply) || !s.mustRemember(cmd, a.spec, reply) {
 		return dst
 	}
-	keepsLarge := cmd.Owner == OwnedByMembers || a.mayPop() // the clients of a member know nothing of sessions
 	held := capacity.Holds(len(reply))
-	if !held && len(reply) > MaxSessionReply && (!keepsLarge || len(reply) > min(cmd.limit()+2*MaxKey, session.MaxPoppedReply)) {
+	if !held && len(reply) > MaxSessionReply && (!s.keepsLargeReply(cmd, a) || len(reply) > min(cmd.limit()+2*MaxKey, session.MaxPoppedReply)) {
 		reply = nil
 	}
 	if cmd.Owner == OwnedByProxy && !a.write && len(reply) > session.SmallReply && s.full(0) { // it would take the reserve for workers
@@ -99,6 +98,13 @@ func (s *Store) applyOnce(dst []byte, cmd *Command, a *admission, refusal string
 	effect.Held = held
 	s.space.Account(s.sessions.Record(op, a.shard, effect, reply, s.now()))
 	return dst
+}
+
+// keepsLargeReply reports whether a session keeps a reply above [MaxSessionReply]. The clients of a member know nothing of sessions,
+// so its own do. But a few dozen copies of one large value, as from GETEX, would take the memory of all keys in a small group.
+func (s *Store) keepsLargeReply(cmd *Command, a *admission) bool {
+	crowded := s.has(release.BoundedMemberReplies) && s.sessions.ExceedsShare(s.limit())
+	return a.mayPop() || cmd.Owner == OwnedByMembers && !crowded
 }
 
 // mayPop reports whether the command may hand out data that nobody can read again.

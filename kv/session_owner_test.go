@@ -1,6 +1,7 @@
 package kv_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -122,4 +123,22 @@ func TestSessionsOfMembersKeepTheRepliesOfWriters(t *testing.T) {
 	before := m.as("+@all -@write ~*").store.Memory()
 	require.Contains(t, m.do(once(kv.NewSessionID(epoch, 2), 1, "k", `EVAL_RO "return redis.call('get', KEYS[1])" 1 k`)), large)
 	require.Less(t, m.store.Memory()-before, int64(len(large)))
+}
+
+func TestTheSessionsOfMembersKeepFewCopiesOfALargeValue(t *testing.T) {
+	const limit, size = 16 << 20, 1 << 20
+	for level, bounded := range map[release.Level]bool{release.Fifth: false, release.Current: true} {
+		m := newMachine(t)
+		m.store.RaiseLevel(level)
+		m.do(fmt.Sprint("DISKV.SETTINGS maxmemory ", limit))
+		m.doArgs([][]byte{[]byte("SET"), []byte("k"), make([]byte, size)})
+		m.owner = kv.OwnedByMembers
+		for i := range uint64(12) {
+			require.Greater(t, len(m.do(once(kv.NewSessionID(epoch, 1+i), 1, "k", "GETEX k EX 100"))), size)
+		}
+		require.Equal(t, bounded, m.store.Memory() < limit/2)
+		pop := once(kv.NewSessionID(epoch, 99), 1, "k", "GETDEL k")
+		m.do(pop)
+		require.Greater(t, len(m.do(pop)), size)
+	}
 }

@@ -19,3 +19,6 @@ const ReportedShortage = Sixth
 
 // SharedEvalScripts adds DISKV.MEMBER SOURCE and FORGET, with which a member that forwards finds a script of EVAL in any group.
 const SharedEvalScripts = Sixth
+
+// BoundedMemberReplies lets the sessions of members keep a large reply only within the share of all replies, unless it may have a popped element.
+const BoundedMemberReplies = Sixth
