@@ -19,7 +19,7 @@ import (
 const (
 	// The lease while the command arrives, and from then on.
 	arrivalLease, executionLease = 50 * time.Millisecond, time.Second
-	// ticketShare is the divisor of the gate for the largest ticket. A huge upload would otherwise keep out all others.
+	// ticketShare is the divisor of the gate for the largest ticket, while memory is free. A huge upload would otherwise keep out all others.
 	ticketShare = 8
 	// The leases in a pressed member.
 	pressedArrivalLease, pressedExecutionLease = 500 * time.Millisecond, 5 * time.Second
@@ -61,7 +61,8 @@ func (p *Pool) charge(bytes int64) int64 {
 	if fitting := (p.Memory.Spare() - p.Sockets.Load()*connectionBytes) / gateShare; fitting > 0 && !p.Memory.Pressed() {
 		scarcity = min(max(size/fitting, 1), mostScarcity)
 	}
-	return min(scarcity*max(bytes, placeBytes-1), size/ticketShare)
+	charged := scarcity * min(max(bytes, placeBytes-1), size/ticketShare)
+	return min(charged, size/2-1) // one command can arrive while another runs
 }
 
 // term returns the length of a lease that begins now.
