@@ -107,3 +107,49 @@ func TestOnlyAFlushIsRefusedWhileAShardStaysAtItsSource(t *testing.T) {
 		require.Equal(t, "0", two.do("EXISTS "+key))
 	})
 }
+
+func TestADrainedGroupFollowsTheLaterConfigs(t *testing.T) {
+	t.Parallel()
+	for _, down := range []bool{false, true} {
+		bubble.Run(t, fmt.Sprint("down=", down), func(t *testing.T) {
+			c, key := startCluster(t, 3, forwarding), tagIn(100, 199)
+			drained, three := c.groups[1], c.groups[2]
+			c.change("LEAVE 3")
+			c.settle()
+			c.change("LEAVE 2")
+			c.settle()
+			c.masters.dialLeader().await("unknown", "DISKV.SHARDS STANDING 2 0")
+			if down { // the shardmasters drop the configs meanwhile
+				drained.stop(0)
+			}
+			c.groups = []*group{c.groups[0], three}
+			for _, change := range []string{"JOIN 3 " + c.addrs(three)[0], "MOVE 0-16383 1", "MOVE 100-199 3"} {
+				c.change(change)
+				c.settle()
+			}
+			if down {
+				drained.start(0)
+			}
+			drained.awaitInfo(0, fmt.Sprint("config_settled:", c.newest()))
+			require.True(t, mapsTo(t, drained, key, three)())
+			c.change("LEAVE 1")
+			c.settle()
+			drained.awaitInfo(0, fmt.Sprint("config_settled:", c.newest()))
+			c.groups[0].stop(0)
+			drained.stop(0)
+			drained.start(0)
+
+			client, subscriber := drained.dial(0), three.subscriber(0, "SUBSCRIBE news")
+			require.Equal(t, "1", client.do("INCR "+key))
+			require.Equal(t, "[1]", three.dial(0).do("SCRIPT EXISTS "+client.text("SCRIPT LOAD return(1)")))
+			client.do("PUBLISH news m")
+			require.Contains(t, subscriber.next(), "news")
+
+			c.groups = []*group{drained, three}
+			c.change("JOIN 2 " + c.addrs(drained)[0])
+			c.change("MOVE 100-199 2")
+			c.settle()
+			require.Equal(t, "2", client.do("INCR "+key))
+		})
+	}
+}

@@ -17,6 +17,8 @@ func (m *Mover) stepConfig() {
 	case len(m.state.Incoming) > 0, !m.due(&m.config):
 	case m.state.Detached:
 		m.catchUp()
+	case m.forgotten():
+		m.followFromOutside(own)
 	case own == nil, own.Num+1 == m.missed:
 		m.stepFirst()
 	case !m.trusted():

@@ -73,6 +73,7 @@ type Mover struct {
 	missed    uint64        // a requested config that is no longer kept
 	own       uint64        // the last config of the group that the shardmasters have confirmed
 	differs   bool          // their config of that number differs or does not exist
+	lostTrack bool          // the group is forgotten, and their next config has nothing in common with its own
 	previous  *shard.Config // the config before the group's first one
 	blocked   bool          // the next config returns shards that have not left yet
 	problem   string

@@ -101,6 +101,8 @@ func (m *Mover) diagnose() string {
 		return fmt.Sprintf("group %d was recovered from a survivor and waits for the shardmasters to contact it; if its addresses have changed, run diskvctl shard join %d ADDRESS...", m.opts.Group, m.opts.Group)
 	case own == nil && st.incarnation == otherIncarnation:
 		return fmt.Sprintf("the shardmasters know another group %d, with data of config %d: start this empty group with a different --group", m.opts.Group, st.settled)
+	case m.lostTrack && m.forgotten():
+		return fmt.Sprintf("group %d has left its cluster, and knows none of the present groups: give its clients other addresses, and stop it", m.opts.Group)
 	case own != nil && m.differs:
 		return fmt.Sprintf("this group's config %d is missing or different on the shardmasters: migrations are suspended; check --shardmasters", own.Num)
 	case own != nil && own.Held(m.opts.Group) > 0 && (st.state == standingUnknown || st.incarnation == otherIncarnation):

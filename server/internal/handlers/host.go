@@ -1,7 +1,6 @@
 package handlers
 
 import (
-	"sync/atomic"
 	"time"
 
 	"diskv/internal/redis/tracking"
@@ -60,7 +59,6 @@ type Member struct {
 	clients           registry
 	order             messageOrder
 	subscriptionOrder subscriptionOrder
-	leftCluster       atomic.Bool // the group has left its cluster while this member ran
 }
 
 // addressed returns the connection with an id, or nil. No client can address the link of a

@@ -41,7 +41,7 @@ func subscribe(kind pubsub.Kind) func(*Client, [][]byte) {
 }
 
 func subscribeTo(c *Client, kind pubsub.Kind, names [][]byte) {
-	if c.member.leftCluster.Load() && !c.session.Sentinel {
+	if hasLeftCluster(c.member.Router.View()) && !c.session.Sentinel {
 		c.conn.Quit() // after an error, ioredis would end its process instead of connecting again
 		return
 	}
@@ -125,14 +125,9 @@ func (m *Member) WatchViews() {
 
 // followMembership disconnects the subscribers when the group has left its cluster. They would wait for ever, without a reason to reconnect.
 func (m *Member) followMembership(old, view *route.View) {
-	if view.InCluster() {
-		m.leftCluster.Store(false)
+	if hasLeftCluster(old) || !hasLeftCluster(view) {
 		return
 	}
-	if !old.InCluster() || view.Placed == nil {
-		return
-	}
-	m.leftCluster.Store(true)
 	m.Node.Logger().Info("the group has left its cluster and gets no messages from it, so it disconnects each subscriber: use a member of another group")
 	for _, c := range m.clients.all() {
 		if c.session.Subscribed() && !c.session.Sentinel {
@@ -140,6 +135,8 @@ func (m *Member) followMembership(old, view *route.View) {
 		}
 	}
 }
+
+func hasLeftCluster(v *route.View) bool { return v.Sharded() && v.Placed != nil && !v.InCluster() }
 
 // confirm answers a command with a confirmation. In the queue it keeps its place among the
 // messages, and CLIENT REPLY does not suppress it.
