@@ -305,7 +305,7 @@ func (w *waiter) abandon() (reply []byte, refusal string) {
 	case !b.Write:
 		return nil, ""
 	case err == nil && b.wait.Refundable() && !w.call.session.Forwarded:
-		return nil, "CLUSTERDOWN no leader has answered in time; the command keeps no element"
+		return nil, "CLUSTERDOWN no leader has answered in time; if the command has taken an element, it returns to its key unless this member stops first"
 	}
 	return replyUnknown, ""
 }
