@@ -18,7 +18,7 @@ func TestEachTriedWriteAnswersLikeTheLog(t *testing.T) {
 	for _, rule := range []idlewrite.Rule{idlewrite.NoKeys, idlewrite.NoSource, idlewrite.KeyTaken, idlewrite.NoElements, idlewrite.HasElements} {
 		for _, name := range idlewrite.Names(rule) {
 			for _, key := range strings.Fields("absent string hash list set zset") {
-				for _, form := range []string{"K", "K 0", "K 7", "K 7 8", "K 0 -1", "K list", "K list LEFT LEFT", "K list 0", "1 K LEFT", "1 K MIN", "K - +", "K EX 9", "K v NX PX 9"} {
+				for _, form := range []string{"K", "K 0", "K 7", "K 7 8", "K NX 5 0", "K 0 -1", "K list", "K list LEFT LEFT", "K list 0", "1 K LEFT", "1 K MIN", "K - +", "K EX 9", "K v NX PX 9"} {
 					line := name + " " + strings.ReplaceAll(form, "K", key)
 					fed := m.Store.Feed().End()
 					reply := m.try(strings.Fields(line)...)
@@ -34,7 +34,7 @@ func TestEachTriedWriteAnswersLikeTheLog(t *testing.T) {
 		}
 	}
 	require.Subset(t, answered, []string{"del absent", "rpop absent", "getex absent EX 9", "lmove absent list LEFT LEFT", "set string v NX PX 9", "setnx string 0",
-		"hdel absent 7", "hdel hash 7", "srem set 7", "zrem zset 7", "zremrangebyscore zset 7 8", "lrem list 7 8", "sadd set 0", "hsetnx hash 0 -1"})
+		"hdel absent 7", "hdel hash 7", "srem set 7", "zrem zset 7", "zremrangebyscore zset 7 8", "lrem list 7 8", "sadd set 0", "zadd zset NX 5 0", "hsetnx hash 0 -1"})
 }
 
 func TestTheLogGetsEachWriteWithAnEffectOrARefusal(t *testing.T) {
@@ -97,6 +97,8 @@ func TestAPollOfAStreamIsTriedWhileItsConsumerWasSeenLately(t *testing.T) {
 	require.Empty(t, m.try(strings.Fields("XAUTOCLAIM s g c 0 0")...), "an idle entry")
 	reply := m.try(claim...)
 	require.Equal(t, m.log(claim...), reply)
+	require.Equal(t, ":0\r\n", m.try("XACK", "s", "g", "2-2"))
+	require.Empty(t, m.try("XACK", "s", "g", "1-1"), "a pending entry")
 	m.log("XDEL", "s", "1-1")
 	require.Empty(t, m.try(claim...), "a pending entry that the stream has lost")
 }

@@ -42,7 +42,7 @@ var commands = [...]struct {
 	{"zrem", NoElements}, {"zremrangebyscore", NoElements}, {"zremrangebyrank", NoElements}, {"zremrangebylex", NoElements},
 	{"rpoplpush", NoSource}, {"brpoplpush", NoSource}, {"lmove", NoSource}, {"blmove", NoSource}, {"smove", NoSource},
 	{"set", KeyTaken}, {"setnx", KeyTaken},
-	{"hsetnx", HasElements}, {"sadd", HasElements},
+	{"hsetnx", HasElements}, {"sadd", HasElements}, {"zadd", HasElements}, {"xack", NoElements},
 	{"xreadgroup", NoDelivery}, {"xautoclaim", NoDelivery},
 	{"xtrim", NoExcess},
 	{scriptLoad, Loaded},
@@ -59,6 +59,9 @@ var kinds = func() map[string]Kind {
 // KindOf returns the kind of a write with a name in lower case. args begins with the name.
 func KindOf(name string, args [][]byte) Kind {
 	if len(args) > MaxArgs || name == "set" && !setsIfAbsent(args) {
+		return 0
+	}
+	if name == "zadd" && (len(args) < 3 || !is(args[2], "nx")) { // a new score also returns 0
 		return 0
 	}
 	if len(args) == 3 && is(args[0], "script") && is(args[1], "load") {
