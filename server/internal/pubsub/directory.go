@@ -202,7 +202,9 @@ func (d *Directory) acknowledge(p *peer, ack position) (due bool) {
 		has = ack.number
 	}
 	switch {
-	case p.sent.at.stream == 0, has+1 < p.sent.at.number, has < p.sent.at.number && !p.unacked: // it has lost updates
+	case p.sent.at.stream == 0, has+1 < p.sent.at.number, has < p.sent.at.number && !p.unacked, p.late && has == 0 && len(p.dirty) > 0:
+		// It has lost updates, or asks anew. It trusts the new stream at once, so the next subscriptions must wait for it.
+		p.late = false
 		d.beginStream(p)
 		return true
 	case ack != p.sent.at:

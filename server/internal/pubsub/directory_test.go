@@ -334,3 +334,26 @@ func FuzzDecodeUpdate(f *testing.F) {
 		}
 	})
 }
+
+func TestASubscriptionWaitsAgainForAMemberThatHasAskedAnew(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, b := newListed(0), newListed(1)
+		exchange(a, b)
+		a.listen(Channels, "early")
+		exchange(a, b)
+		a.listen(Channels, "missed")
+		<-a.awaitKnown() // b stands still
+		call := b.broker.directory.Calls.Begin()
+		exchange(a, b)
+		require.EqualValues(t, 1, b.counted("missed"), "it trusts its counts again, and has yet to acknowledge them")
+
+		a.listen(Channels, "next")
+		done := a.awaitKnown()
+		require.False(t, isDone(done))
+		b.broker.directory.Calls.End(call)
+		synctest.Wait()
+		exchange(a, b)
+		require.True(t, isDone(done))
+		require.EqualValues(t, 1, b.counted("next"))
+	})
+}
