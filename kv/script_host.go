@@ -331,6 +331,8 @@ func (h *scriptHost) admit(args [][]byte) (a admission, refusal string) {
 		refusal = fmt.Sprintf("ERR %s command is not allowed with BLOCK option from scripts", args[0])
 	case spec.Flags&command.AllKeys != 0 && s.ClusterScope() && !s.shards.Alone():
 		refusal = errAllKeysInScript
+	case spec.Flags&command.AllKeys != 0 && a.write && s.shards.Moves() && c.Has(release.NoFlushDuringMoves):
+		refusal = errFlushInScript
 	case spec.Flags&command.AllKeys != 0 && !s.Sharded():
 		recordForCluster(c, coversAllKeys, func() [][]byte { return args[:1] })
 	case !a.keyed:

@@ -140,6 +140,8 @@ const scopeCluster = 1
 
 const errAllKeysInScript = "ERR a script sees only the keys of one group, and keyspace-scope is cluster: send this command outside the script"
 
+const errFlushInScript = "ERR shards of this group are moving, and their keys would survive a flush: repeat it when diskvctl status shows no move"
+
 // ClusterScope reports whether commands on all keys and keyspace events cover all groups of a cluster.
 func (s *Store) ClusterScope() bool {
 	return s.Sharded() && s.setup.settings.KeyspaceScope == scopeCluster

@@ -101,6 +101,9 @@ func TestOnlyAFlushIsRefusedWhileAShardStaysAtItsSource(t *testing.T) {
 		require.Equal(t, []string{"1", "0"}, []string{one.do("DBSIZE"), two.do("DBSIZE")})
 		require.Regexp(t, "^-ERR shards of this group are moving", one.do("FLUSHALL"))
 		require.Regexp(t, "^-ERR shards of this group are moving", two.do("FLUSHALL"))
+		for _, master := range []*conn{one, two} {
+			require.Regexp(t, "^-ERR shards of this group are moving", master.do("EVAL return(redis.call('flushall')) 0"))
+		}
 		require.Equal(t, "OK", two.do("CONFIG SET keyspace-scope cluster"))
 		require.Equal(t, "OK", two.do("FLUSHALL"))
 		c.settle()

@@ -25,3 +25,6 @@ const MovingVictims = Sixth
 // CallOff lets a target skip frozen batches, and their source serve those shards again. It adds the commands call off, thaw
 // and seal, and their fields in images.
 const CallOff = Sixth
+
+// NoFlushDuringMoves refuses FLUSHALL and FLUSHDB in a script while shards arrive or leave. Their keys survived a flush of each group.
+const NoFlushDuringMoves = Sixth

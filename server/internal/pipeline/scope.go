@@ -66,7 +66,7 @@ func (e *executor) mayMissShards(req *command.Request) bool {
 
 // errFlushDuringMove invites no retry, because the client's slot map would then be outdated.
 const errFlushDuringMove = "ERR shards of this group are moving, and their keys would survive a flush of each group: " +
-	"repeat it when diskvctl status shows no move, or run CONFIG SET keyspace-scope cluster"
+	"repeat it when diskvctl status shows no move, or set keyspace-scope to cluster for this one flush"
 
 // executeBesideMoves executes a request for which mayMissShards holds.
 func (e *executor) executeBesideMoves(req *command.Request) {
