@@ -224,3 +224,18 @@ func TestAFollowerTakesTheScriptsOfAClusterClient(t *testing.T) {
 		require.Equal(t, "[0]", other.do("SCRIPT EXISTS "+sha))
 	})
 }
+
+func TestAScriptInUseOutlastsNewerOnesInEveryGroup(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		c := startScripted(t)
+		client := c.groups[0].dial(0)
+		require.Equal(t, "OK", c.groups[1].dial(0).do("CONFIG SET maxmemory 16mb"))
+		client.do("SCRIPT LOAD " + incrScript)
+		for i := range 40 {
+			require.Equal(t, fmt.Sprintf("[%d]", i+1), client.pipeline("MULTI", evalSHA(incrScript, c.second), "EXEC")[2])
+			client.args("SCRIPT", "LOAD", fmt.Sprintf("return %d --%s", i, strings.Repeat("x", 100_000)))
+		}
+		require.Positive(t, c.groups[1].dial(0).infoNumber("evicted_scripts"))
+	})
+}

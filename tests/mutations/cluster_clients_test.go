@@ -12,7 +12,7 @@ var ofClusterClients = []mutation{
 		"uses = uses || mayStoreScript(req)", "uses = uses || mayStoreScript(req) && !MUTANT",
 		"server", "TestAGroupThatHasLeftSharesAScriptAgainAfterAFlush"},
 	{"a member trusts its shared scripts after a missed flush", "server/internal/pipeline/script_sources.go",
-		"now); doubts {", "now); doubts && !MUTANT {",
+		"Sharded() && !r.Paused() {", "Sharded() && !r.Paused() && !MUTANT {",
 		"server", "TestAMemberThatHasMissedAFlushSharesItsScriptsAgain"},
 	{"a silent member of another group has no subscribers", "server/internal/pipeline/audience_groups.go",
 		"if !complete {", "if !complete && !MUTANT {",

@@ -137,7 +137,7 @@ type Member struct {
 
 	// Only the event loop uses these.
 	unsent    unsentReplies
-	flushes   flushWatch
+	programs  programWatch
 	waiting   *reserve.Account // of the dispatcher
 	heldWaits []node.Input     // enter when nothing holds them any more
 	heldReads []heldReads      // the oldest first
@@ -189,7 +189,7 @@ func (m *Member) Facts(now time.Duration) loop.Facts {
 
 // EndRound runs on the event loop, after it has finished requests.
 func (m *Member) EndRound(r *replica.Replica, now time.Duration) {
-	m.watchFlushes(r, now)
+	m.watchPrograms(r, now)
 	m.enterHeldWaits(r)
 	if m.releasesReads(r) {
 		m.Node.Post(func(*replica.Replica) {}) // the next round begins at once

@@ -131,6 +131,7 @@ func (s *scriptSearch) Find() sources.Finding {
 		switch shown := reply.Elems[0]; {
 		case reply.Elems[1].Int < flushed, verdict.CodeOf(shown.Err()) == "NOSCRIPT":
 			lacking++
+			found.Lacking = true
 		case shown.Kind == resp.KindBulk:
 			found.Source = shown.Str
 		}
@@ -185,8 +186,8 @@ func (m *Member) ForgetScripts(age time.Duration) { m.sources.Forget(age) }
 // DoubtScripts follows a SCRIPT FLUSH of unknown age.
 func (m *Member) DoubtScripts() { m.sources.DoubtAll() }
 
-// flushWatch notices the flushes of which no other member has told this one. Only the event loop uses it.
-type flushWatch struct {
+// programWatch notices loads, and the flushes of which no other member has told this one. Only the event loop uses it.
+type programWatch struct {
 	lookedAt time.Duration // uptime
 	version  uint64        // of the group's programs
 	flushed  int64         // see [kv.ProgramCounts]
@@ -195,26 +196,26 @@ type flushWatch struct {
 // missedFlushAfter is the stall of a member after which its whole group may have yet to learn of a flush.
 const missedFlushAfter = time.Second
 
-// look returns true if the scripts may have been flushed since its last call.
-func (w *flushWatch) look(store *kv.Store, now time.Duration) (doubts bool) {
-	doubts = now-w.lookedAt > missedFlushAfter
+// look tells the cache what may have happened to the scripts since its last call.
+func (w *programWatch) look(store *kv.Store, now time.Duration, cache *sources.Cache) {
+	doubts := now-w.lookedAt > missedFlushAfter
 	w.lookedAt = now
 	if version := store.ProgramsVersion(); version != w.version {
 		w.version = version
+		cache.NoteLoad()
 		flushed := store.Programs().Flushed
 		doubts = doubts || flushed != w.flushed
 		w.flushed = flushed
 	}
-	return doubts
+	if doubts {
+		cache.DoubtAll()
+	}
 }
 
-// watchFlushes runs on the event loop.
-func (m *Member) watchFlushes(r *replica.Replica, now time.Duration) {
-	if !m.Router.View().Sharded() || r.Paused() {
-		return
-	}
-	if doubts := m.flushes.look(node.StoreOf(r), now); doubts {
-		m.DoubtScripts()
+// watchPrograms runs on the event loop.
+func (m *Member) watchPrograms(r *replica.Replica, now time.Duration) {
+	if m.Router.View().Sharded() && !r.Paused() {
+		m.programs.look(node.StoreOf(r), now, m.sources)
 	}
 }
 

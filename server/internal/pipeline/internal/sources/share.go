@@ -16,6 +16,7 @@ type Cluster interface {
 type Finding struct {
 	Source  []byte    // nil: none of them has it
 	Sure    bool      // all groups have answered
+	Lacking bool      // one that has answered lacks it
 	Flushed time.Time // the last SCRIPT FLUSH that they know of, by the clock of its group
 }
 
@@ -23,6 +24,7 @@ type Finding struct {
 type attempt struct {
 	outcome outcome
 	at      time.Time
+	loads   int // see [Cache.NoteLoad]
 }
 
 type outcome uint8
@@ -44,8 +46,18 @@ const (
 	maxAttempts, attemptBytes = 8192, 128
 )
 
-func (a attempt) holds() bool {
-	return a.outcome == shared || a.outcome != 0 && time.Since(a.at) < retryAfter
+func (c *Cache) holds(a attempt) bool {
+	if a.outcome == shared {
+		return a.loads == c.loads
+	}
+	return a.outcome != 0 && time.Since(a.at) < retryAfter
+}
+
+// NoteLoad follows a change of the cluster's programs. Any group may have dropped a script for it, so the next call of each one asks them.
+func (c *Cache) NoteLoad() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.loads++
 }
 
 // Due counts a call of the script with a SHA in lower case, and reports whether [Cache.Share] must precede it.
@@ -58,48 +70,56 @@ func (c *Cache) Due(sha string, onlyReads bool) bool {
 func (c *Cache) due(sha string, onlyReads bool) bool {
 	c.use(sha)
 	last := c.attempts[sha]
-	return len(sha) == shaLength && (!last.holds() || last.outcome == absent && !onlyReads)
+	return len(sha) == shaLength && (!c.holds(last) || last.outcome == absent && !onlyReads)
 }
 
 // Share gives a script to all groups, if it exists. Many clients may call a new script at once, so they take turns.
 // Share returns false if only a group that does not answer may have it.
 func (c *Cache) Share(sha string, onlyReads bool, cluster Cluster) (decided bool) {
-	flushes, due := c.awaitTurn(sha, onlyReads)
+	before, due := c.awaitTurn(sha, onlyReads)
 	if !due {
 		return true
 	}
 	defer c.endTurn(sha)
 	begun := time.Now()
-	source, sure := c.find(sha, cluster)
-	if source == nil && (!sure || !onlyReads) {
-		return sure
+	found := c.find(sha, cluster)
+	source := found.Source
+	if source == nil && (!found.Sure || !onlyReads) {
+		return found.Sure
 	}
 	result := shared
-	if source == nil {
+	switch {
+	case source == nil:
 		result = absent
-	} else if loaded := cluster.Load(source); !loaded {
-		result = refused
+	case before.wasShared && !found.Lacking: // another load would make all members ask again
+	default:
+		if loaded := cluster.Load(source); !loaded {
+			result = refused
+		}
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if flushes != c.flushes {
+	if before.flushes != c.flushes {
 		return true
 	}
 	if len(c.attempts) >= maxAttempts {
 		clear(c.attempts)
 	}
-	c.attempts[sha] = attempt{result, time.Now()}
-	switch own := c.bySHA[sha]; {
-	case result == refused && own == nil:
+	c.attempts[sha] = attempt{result, time.Now(), before.loads}
+	if source != nil && c.bySHA[sha] == nil { // the groups drop their oldest scripts, also those in use
 		c.keep(&entry{sha, source, begun})
-	case result == shared && own != nil: // so it cannot come back after a flush that this member misses
-		c.remove(own)
 	}
 	return true
 }
 
-// awaitTurn returns the flushes so far. If the script is still due, the caller must end its turn.
-func (c *Cache) awaitTurn(sha string, onlyReads bool) (flushes int, due bool) {
+// turnStart is what a cache knew when a turn began.
+type turnStart struct {
+	flushes, loads int
+	wasShared      bool
+}
+
+// awaitTurn waits for the others that share a script. If it is still due, the caller must end its turn.
+func (c *Cache) awaitTurn(sha string, onlyReads bool) (_ turnStart, due bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for turn := c.turns[sha]; turn != nil; turn = c.turns[sha] {
@@ -111,7 +131,7 @@ func (c *Cache) awaitTurn(sha string, onlyReads bool) (flushes int, due bool) {
 	if due {
 		c.turns[sha] = make(chan struct{})
 	}
-	return c.flushes, due
+	return turnStart{c.flushes, c.loads, c.attempts[sha].outcome == shared}, due
 }
 
 func (c *Cache) endTurn(sha string) {
@@ -121,8 +141,8 @@ func (c *Cache) endTurn(sha string) {
 	delete(c.turns, sha)
 }
 
-// find returns the source of a script, or nil. sure means that no silent group may have it.
-func (c *Cache) find(sha string, cluster Cluster) (_ []byte, sure bool) {
+// find asks the groups for a script, and takes the source from the cache if none has it.
+func (c *Cache) find(sha string, cluster Cluster) Finding {
 	found := cluster.Find()
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -130,13 +150,10 @@ func (c *Cache) find(sha string, cluster Cluster) (_ []byte, sure bool) {
 		c.knownFlush = found.Flushed
 		c.dropUntil(found.Flushed.Add(clockError))
 	}
-	if found.Source != nil {
-		return found.Source, true
+	if own := c.use(sha); own != nil && found.Source == nil {
+		found.Source = own.source
 	}
-	if own := c.use(sha); own != nil {
-		return own.source, true
-	}
-	return nil, found.Sure
+	return found
 }
 
 // Doubt makes a script due again.

@@ -6,7 +6,7 @@
 // Programs that make a new source for each call never pay for that.
 //
 // The member also keeps the last sources of its own clients, because the EVAL may be refused, or its group may leave before
-// the first call. ioredis sends no second one in either case.
+// the first call. ioredis sends no second one in either case. And it keeps the sources that it has shared, because a group may drop them.
 package sources
 
 import (
@@ -32,6 +32,7 @@ type Cache struct {
 	attempts map[string]attempt
 	turns    map[string]chan struct{} // of the scripts that are being shared
 	flushes  int
+	loads    int
 	// knownFlush is the time up to which this member has followed every SCRIPT FLUSH.
 	knownFlush time.Time
 }

@@ -27,7 +27,7 @@ type cluster struct {
 }
 
 func (c *cluster) Find() Finding {
-	found := Finding{Sure: !c.silent, Flushed: c.flushed}
+	found := Finding{Sure: !c.silent, Flushed: c.flushed, Lacking: !c.holds}
 	if c.holds {
 		found.Source = source
 	}
@@ -84,16 +84,20 @@ func TestManyCallersShareAScriptOnce(t *testing.T) {
 	})
 }
 
-func TestAnOwnSourceServesUntilItIsShared(t *testing.T) {
+func TestAScriptIsLoadedAgainOnlyIfAGroupHasDroppedIt(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c, groups := New(100), &cluster{}
-		c.Add(source)
+		c, groups := New(100), &cluster{holds: true}
 		for range 2 {
+			require.True(t, c.Due(sha, false))
 			c.Share(sha, false, groups)
+			require.False(t, c.Due(sha, false))
 			require.Equal(t, [][]byte{source}, groups.loaded)
-			c.Doubt(sha)
+			c.NoteLoad()
 		}
+		groups.holds = false
+		c.Share(sha, false, groups)
+		require.Equal(t, [][]byte{source, source}, groups.loaded)
 	})
 }
 
