@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/paxos"
 	"diskv/server"
 	"diskv/shard"
 	"diskv/tests/bubble"
@@ -153,6 +154,28 @@ func TestADrainedGroupFollowsTheLaterConfigs(t *testing.T) {
 			c.change("MOVE 100-199 2")
 			c.settle()
 			require.Equal(t, "2", client.do("INCR "+key))
+		})
+	}
+}
+
+func TestADrainedGroupLeavesItsNumberToNewMachines(t *testing.T) {
+	t.Parallel()
+	for pause := time.Duration(0); pause < time.Second; pause += 300 * time.Millisecond {
+		bubble.Run(t, fmt.Sprint(pause), func(t *testing.T) {
+			c := startCluster(t, 2)
+			old := c.groups[1]
+			fresh := startGroup(t, 1, func(o *server.Options) {
+				o.Service, o.Group, o.Shardmasters = paxos.ServiceSharded, 2, c.addrs(c.masters)
+			})
+			time.Sleep(pause) // for each phase of its questions to the shardmasters
+			c.change("LEAVE 2")
+			c.settle()
+			c.masters.dialLeader().await("unknown", "DISKV.SHARDS STANDING 2 0")
+			c.groups[1] = fresh
+			c.change("JOIN 2 " + c.addrs(fresh)[0])
+			c.settle()
+			time.Sleep(3 * time.Second)
+			require.Less(t, old.dial(0).infoNumber("config"), float64(c.newest()))
 		})
 	}
 }

@@ -25,8 +25,21 @@ func (m *Mover) stepConfig() {
 	case m.own != own.Num:
 		m.compareOwn(own)
 	default:
-		m.queryConfig(own.Num+1, func(c *shard.Config) { m.takeConfig(c, nil) })
+		m.queryConfig(own.Num+1, func(c *shard.Config) { m.takeNext(own, c) })
 	}
+}
+
+// takeNext takes the config after the group's own one. If that brings the group back, other machines may have joined under its
+// number, and both would serve the same shards. So the shardmasters must have confirmed this incarnation since that config exists.
+func (m *Mover) takeNext(own, next *shard.Config) {
+	_, was := own.Group(m.opts.Group)
+	_, is := next.Group(m.opts.Group)
+	if is && !was && (m.standing.newest < next.Num || !m.trusted()) {
+		m.repeatAfter(&m.standAsk, 0)
+		m.repeatAfter(&m.config, m.opts.PollInterval)
+		return
+	}
+	m.takeConfig(next, nil)
 }
 
 // compareOwn compares the group's config with the shardmasters' config of the
@@ -56,6 +69,7 @@ func (m *Mover) stepFirst() {
 	joined := m.standing.joined
 	switch {
 	case joined == 0 || m.standing.incarnation == otherIncarnation:
+	case m.state.Config != nil && !m.trusted(): // other machines may have joined under its number
 	case m.previous != nil && m.previous.Num+1 == joined:
 		m.queryConfig(joined, func(c *shard.Config) { m.takeConfig(c, m.previous) })
 	case joined == 1:
