@@ -57,6 +57,21 @@ func checkJoin(id shard.GroupID, members []member, masters []string) error {
 	return checkQuorum(id, members)
 }
 
+// checkNumberFree returns an error if an empty group would take the number of one that the shardmasters still need. They would
+// look for its shards at the new addresses, and every move would stop.
+func checkNumberFree(id shard.GroupID, members []member, known []client.GroupState) error {
+	i := slices.IndexFunc(known, func(g client.GroupState) bool { return g.ID == id })
+	if i < 0 || known[i].Forfeited || known[i].Settled == 0 {
+		return nil
+	}
+	isOld := func(m member) bool { return slices.Contains(known[i].Servers, m.address) || m.number("config") != 0 }
+	if slices.ContainsFunc(members, isOld) {
+		return nil
+	}
+	return fmt.Errorf("the number %d still belongs to the group at %s, and this one is empty: start it with another --group, or repeat this when diskvctl status no longer lists group %d",
+		id, strings.Join(known[i].Servers, ","), id)
+}
+
 // checkArchives returns an error if the members of a new group would end the backups of the cluster.
 func (a *app) checkArchives(ctx context.Context, members []member) error {
 	masters := a.probe(ctx, a.masterAddrs)

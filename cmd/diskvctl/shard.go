@@ -68,6 +68,13 @@ joined, the command updates its addresses.`,
 				if err := checkJoin(id, members, a.masterAddrs); err != nil {
 					return err
 				}
+				known, err := ch.masters.Groups(ctx)
+				if err != nil {
+					return err
+				}
+				if err := checkNumberFree(id, members, known); err != nil {
+					return err
+				}
 				if _, joined := c.Group(id); joined { // a fault of the archive must not keep it from new addresses
 					return nil
 				}

@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -39,5 +40,21 @@ func TestJoinRefusesAGroupThatNeedsValuesOnDisk(t *testing.T) {
 		one.Do(0, "CONFIG", "SET", "values-on-disk", "yes")
 		two.Do(0, "CONFIG", "SET", "values-on-disk", "yes")
 		succeeds(t, join("--dry-run"))
+	})
+}
+
+func TestJoinRefusesAnEmptyGroupUnderANumberInUse(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		masters := inproc.StartShardmasters(t, 1)
+		one, old, fresh := inproc.StartSharded(t, masters, 1, 1), inproc.StartSharded(t, masters, 2, 1), inproc.StartSharded(t, masters, 2, 1)
+		do := at(t, masters.Addrs...)
+		succeeds(t, do("shard", "join", "1", one.Addrs[0]))
+		succeeds(t, do("shard", "join", "2", old.Addrs[0]))
+		time.Sleep(3 * time.Second)
+		require.Contains(t, do("shard", "join", "2", fresh.Addrs[0]).stderr, "the number 2 still belongs to the group at "+old.Addrs[0])
+		succeeds(t, do("shard", "leave", "2"))
+		time.Sleep(3 * time.Second)
+		succeeds(t, do("shard", "join", "2", fresh.Addrs[0]))
 	})
 }
