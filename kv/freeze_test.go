@@ -62,6 +62,17 @@ func TestFreezeTakesItsBytesFromTheWaitingOnes(t *testing.T) {
 	require.Equal(t, total, d.Bytes+a.store.WaitingBytes(d))
 }
 
+func TestAScriptCannotFlushBesideTheLastFrozenBatch(t *testing.T) {
+	const flush = "EVAL return(redis.call([[FLUSHALL]])) 0"
+	a, _, _, _ := batchesMove(t)
+	a.store.RaiseLevel(release.NoFlushDuringMoves)
+	require.Equal(t, "+OK\r\n", a.apply(kv.AppendFreeze(nil, 2, 2, 0, 1<<20)))
+	require.Zero(t, a.store.Migration().Outgoing[0].Waiting)
+	require.Contains(t, a.do(flush), "shards of this group are moving")
+	require.Equal(t, "+OK\r\n", a.apply(kv.AppendRelease(nil, 2, 2)))
+	a.expect(flush, "+OK")
+}
+
 func TestACacheWhoseVictimsAreFrozenServesItsOtherShards(t *testing.T) {
 	const script = `EVAL return(redis.call([[SET]],KEYS[1],1)) 1 other`
 	for policy, want := range map[string]string{"volatile-lru": "+OK", "noeviction": "OOM"} {

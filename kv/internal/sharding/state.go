@@ -115,8 +115,8 @@ func (s *State) Alone() bool {
 	return s.config != nil && len(s.config.Groups) == 1 && s.config.Groups[0].ID == s.group && len(s.incoming) == 0
 }
 
-// Moves reports whether the group awaits shards, or has yet to give some away.
-func (s *State) Moves() bool { return len(s.incoming) > 0 || len(s.leaving) > 0 }
+// Moves reports whether the group awaits shards, has yet to give some away, or keeps some for another group.
+func (s *State) Moves() bool { return len(s.incoming) > 0 || len(s.leaving) > 0 || len(s.outgoing) > 0 }
 
 // WrongShard returns the refusal of a command whose shard this group does not serve.
 func (s *State) WrongShard(id shard.ID) string {
