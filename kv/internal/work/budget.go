@@ -66,6 +66,14 @@ func (b *Budget) Spend(work int) bool {
 	return b.Left >= b.pauseAt || b.rest()
 }
 
+// Expect overdraws the budget at once if it lacks the work that a read is about to spend. That read then starts on a view, without
+// a first attempt in vain.
+func (b *Budget) Expect(work int) {
+	if work > b.Left {
+		b.Spend(work)
+	}
+}
+
 // credit returns the work that Spend takes without a pause or an overdraft. It is negative after an overdraft.
 func (b *Budget) credit() int { return b.Left - b.pauseAt }
 

@@ -95,15 +95,20 @@ func bitRange(it keyspace.Item, s bitSpan) (from, to int64) {
 // scanBits visits the parts of a string that cover a range of bits, until visit returns
 // false. first is the position of a part's first bit.
 func scanBits(c *command.Call, it keyspace.Item, from, to int64, visit func(first int64, part []byte) bool) {
-	perWork := c.Prices().Scanned
-	if it.Paged() && it.ValueLen() >= work.ColdBytes/4 {
-		perWork = min(perWork, 4)
-	}
+	perWork := scannedPerWork(c, it)
 	for offset, part := range it.Parts(int(from/8), int((to+7)/8)) {
 		if !c.Spend(len(part)/perWork) || !visit(8*int64(offset), part) {
 			return
 		}
 	}
+}
+
+// scannedPerWork returns the bytes of a string that one unit of work scans.
+func scannedPerWork(c *command.Call, it keyspace.Item) int {
+	if it.Paged() && it.ValueLen() >= work.ColdBytes/4 {
+		return min(c.Prices().Scanned, 4)
+	}
+	return c.Prices().Scanned
 }
 
 // bitSpan is the range of BITCOUNT or BITPOS: [start [end [BYTE | BIT]]].
@@ -182,6 +187,9 @@ func bitCount(c *command.Call) {
 	}
 	n := int64(0)
 	from, to := bitRange(it, s)
+	if !c.Logged {
+		c.Budget.Expect(int((to-from)/8) / scannedPerWork(c, it))
+	}
 	scanBits(c, it, from, to, func(first int64, part []byte) bool {
 		n += bitmap.Count(part, from-first, to-first)
 		return true
