@@ -86,7 +86,9 @@ func (v *Collection) scaled(work int) int {
 	return work + work/4*bits.Len(uint(n))
 }
 
-func (v *Collection) seekWork() int { return v.scaled(v.C.Prices().Seek) }
+// SeekWork returns the work to find an entry, which each walk begins with.
+func (v *Collection) SeekWork() int { return v.scaled(v.C.Prices().Seek) }
+
 func (v *Collection) editWork() int { return v.scaled(v.C.Prices().Edit) }
 
 // changeWork returns the work of a seek and an edit.
@@ -101,13 +103,13 @@ func WalkSteps(e seq.Entry) int { return stepsFor(len(e.Key) + len(e.Value)) }
 
 // At returns the entry at an index.
 func (v *Collection) At(i int) seq.Entry {
-	v.C.Spend(v.seekWork())
+	v.C.Spend(v.SeekWork())
 	return v.Entries.At(i)
 }
 
 // Search is [seq.Seq.Search].
 func (v *Collection) Search(key []byte) (index int, value []byte, found bool) {
-	v.C.Spend(v.seekWork() + len(key))
+	v.C.Spend(v.SeekWork() + len(key))
 	return v.Entries.Search(key)
 }
 
@@ -123,7 +125,7 @@ func (v *Collection) Walk(from, to int, reverse bool) iter.Seq2[int, seq.Entry] 
 // walk is the body of Walk. In a function of its own it keeps draft and loop on the stack.
 func (v *Collection) walk(from, to int, reverse bool, yield func(int, seq.Entry) bool) {
 	c := v.C
-	c.Spend(v.seekWork())
+	c.Spend(v.SeekWork())
 	step, entries := c.Prices().Step, v.Entries
 	entries.Walk(from, to, reverse, func(i int, e seq.Entry) bool {
 		return c.Spend(step*stepsFor(len(e.Key)+len(e.Value))) && yield(i, e)
@@ -306,7 +308,7 @@ func (v *Collection) Sample(n int, count int64) (size int, indexes iter.Seq[int]
 	if count > 0 || n == 0 {
 		size = min(size, n)
 	}
-	each, shuffles := work.Entry+min(n*work.Step, v.seekWork()), count > 0 && size < n
+	each, shuffles := work.Entry+min(n*work.Step, v.SeekWork()), count > 0 && size < n
 	if !v.C.Spend(size*each) || shuffles && !v.C.Budget.Hold(size*movedBytes) {
 		return 0, func(func(int) bool) {}
 	}

@@ -211,7 +211,7 @@ func (b *Combination) unite(sources []source, yield func([]byte, float64) bool) 
 
 // probeWork returns the work to look for one of n names, which come in order, in the source.
 func (s *source) probeWork(n int) int {
-	return min(work.Next*(2+s.Members()/max(n, 1)), s.seekWork()/2)
+	return min(work.Next*(2+s.Members()/max(n, 1)), s.SeekWork()/2)
 }
 
 func (b *Combination) intersect(first *source, others []source, yield func([]byte, float64) bool) {

@@ -31,7 +31,7 @@ func (v *Collection) apply(edits []edit) {
 		return
 	}
 	for _, e := range edits {
-		if !v.C.Spend(v.seekWork() + len(e.Key)/8) {
+		if !v.C.Spend(v.SeekWork() + len(e.Key)/8) {
 			return
 		}
 		from, _, found := v.Entries.Search(e.Key)

@@ -77,7 +77,7 @@ func (h *Hash) readDates() {
 		h.overlay = noOverlay
 		return
 	}
-	d.C.Spend(d.seekWork())
+	d.C.Spend(d.SeekWork())
 	h.overlay = &overlay{dates: dated.Read(d.Entries)}
 	if !d.C.Alive(dated.First(&d.Entries)) {
 		h.lapsed, _ = h.dates.Expired(d.C.Now)

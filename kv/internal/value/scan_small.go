@@ -28,14 +28,15 @@ func SmallPage(v *draft.Collection, compact Compact, nameOf func(seq.Entry) []by
 		return v.Forward(0, n), 0
 	}
 	order := make([]uint64, 0, n) // the hash of each name, and below it the index of its entry
-	for i, e := range v.Forward(0, n) {
+	price, step := 0, c.Prices().Step
+	for i, e := range v.Entries.Forward(0, n) {
 		name := nameOf(e)
-		c.Spend(work.Entry + len(name)/8)
+		price += step*draft.WalkSteps(e) + work.Entry + len(name)/8
 		if hash := uint64(draft.HashOf(name)); hash >= o.Cursor {
 			order = append(order, hash<<32|uint64(i))
 		}
 	}
-	c.Spend(work.Order / 2 * len(order))
+	c.Spend(v.SeekWork() + price + work.Order/2*len(order))
 	order, next = firstPage(order, o.Cursor, o.Count)
 	places := make([]int32, n) // by index: 1 plus the place of the entry in the page
 	for place, hashed := range order {
