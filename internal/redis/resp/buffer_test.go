@@ -9,7 +9,7 @@ import (
 
 func TestTheBufferGrowsWhenAReadFillsIt(t *testing.T) {
 	const ping = "*1\r\n$4\r\nPING\r\n"
-	for commands, size := range map[int]int{10: firstBuffer, 100: bufferGrowth * firstBuffer, 1000: DefaultBuffer} {
+	for commands, size := range map[int]int{10: firstBuffer, 50: bufferGrowth * firstBuffer, 1000: DefaultBuffer} {
 		r := NewCommandReader(strings.NewReader(strings.Repeat(ping, commands)), Options{})
 		for range commands {
 			args, err := r.ReadCommand()

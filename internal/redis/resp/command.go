@@ -23,7 +23,7 @@ const MostArgs = 1 << 26
 
 // firstBuffer is the size of the buffer until a read fills it. Most connections never send so much at once. Each such read
 // multiplies the size by bufferGrowth.
-const firstBuffer, bufferGrowth = 512, 4
+const firstBuffer, bufferGrowth = 256, 4
 
 // maxHead is the maximum length of a line with a length in it. No valid number needs more.
 const maxHead = 32

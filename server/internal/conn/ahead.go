@@ -3,6 +3,7 @@ package conn
 import (
 	"errors"
 	"os"
+	"sync"
 	"time"
 
 	"diskv/internal/redis/resp"
@@ -160,12 +161,14 @@ func (in *Input) WatchEndOrThrottle(ended func()) (stop func()) {
 }
 
 func (in *Input) watch(admit func() bool, ended func()) (stop func()) {
-	done, loggedIn := make(chan struct{}), in.conn.loggedIn
+	var done sync.WaitGroup // much smaller than a channel, and each blocked client has one
+	done.Add(1)
+	loggedIn := in.conn.loggedIn
 	_ = in.conn.socket.SetReadDeadline(time.Time{})
 	in.timed = true
 	in.watching = true
 	disarm := in.conn.polling.goWhenHeard(func() {
-		defer close(done)
+		defer done.Done()
 		defer ended()
 		switch {
 		case in.pool.stopping.Load(): // checked last, as in Read
@@ -183,7 +186,7 @@ func (in *Input) watch(admit func() bool, ended func()) (stop func()) {
 	return func() {
 		if begun := disarm(); begun {
 			_ = in.conn.socket.SetReadDeadline(time.Now())
-			<-done
+			done.Wait()
 		} else {
 			ended()
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -38,9 +39,9 @@ type blockingCall struct {
 	shown        bool   // other clients see it as blocked
 	logged       bool   // an attempt has had a reply, which its session may keep
 
-	served    atomic.Bool   // this member has the reply
-	done      chan struct{} // closed when the reply is in the client's output
-	unblocked bool          // by CLIENT UNBLOCK; valid after done
+	served    atomic.Bool    // this member has the reply
+	done      sync.WaitGroup // ends when the reply is in the client's output
+	unblocked bool           // by CLIENT UNBLOCK; valid after done
 }
 
 // Reasons for the end of a wait.
@@ -77,7 +78,7 @@ func (e *executor) block(req *command.Request) {
 	}
 	b := e.newBlockingCall(req)
 	defer b.cancel(nil)
-	defer close(b.done)
+	defer b.done.Done()
 	reply, refusal := b.run()
 	if b.stopWatching != nil {
 		b.stopWatching()
@@ -103,8 +104,9 @@ func (e *executor) block(req *command.Request) {
 func (e *executor) newBlockingCall(req *command.Request) *blockingCall {
 	b := &blockingCall{
 		client: e.client, executor: e, replies: e.replies,
-		req: &request{Request: *req}, wait: req.Wait(), db: req.Command.DB, words: req.Command.Args, done: make(chan struct{}),
+		req: &request{Request: *req}, wait: req.Wait(), db: req.Command.DB, words: req.Command.Args,
 	}
+	b.done.Add(1)
 	b.Blocking = route.Blocking{Prepared: &b.req.Prepared, Ticket: e.nextWait.ticket, Blocked: b.blocked}
 	if e.nextWait.timeout > 0 {
 		b.wait.Timeout = e.nextWait.timeout
@@ -303,7 +305,7 @@ func (b *blockingCall) finish(reply []byte) {
 // the invalidations of a pop follow its reply.
 func (p *Pipeline) YieldToReply() {
 	if b := atomicptr.Load(&p.executor.blocking); b != nil && p.member.Node.Do(func(*replica.Replica) {}) == nil && b.served.Load() {
-		<-b.done
+		b.done.Wait()
 	}
 }
 
@@ -334,7 +336,7 @@ func (p *Pipeline) Unblock(withError bool) bool {
 	} else {
 		b.cancel(errUnblockNull)
 	}
-	<-b.done
+	b.done.Wait()
 	return b.unblocked
 }
 
