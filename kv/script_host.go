@@ -224,7 +224,8 @@ func (h *scriptHost) Execute(dst []byte, args [][]byte, resp3 bool) []byte {
 	h.inner.Trial = s.trial.running && endsOwnTrial[a.spec]
 	changes := s.space.Journal.Changes
 	counting.run(&h.inner, a.spec, counting.now())
-	h.changed = h.changed || a.write && s.space.Journal.Changes > changes
+	changed := a.write && s.space.Journal.Changes > changes
+	h.changed = h.changed || changed
 	if h.changed && s.trial.running {
 		h.needLog()
 	}
@@ -234,7 +235,7 @@ func (h *scriptHost) Execute(dst []byte, args [][]byte, resp3 bool) []byte {
 	if h.inner.ShowsTime && !endsOwnTrial[a.spec] { // the reply to an idle poll has no time
 		h.vary()
 	}
-	h.screenReply(&a, h.inner.Out[len(dst):])
+	h.screenOutcome(&a, h.inner.Out[len(dst):], changed)
 	h.recordError(h.inner.Out, len(dst))
 	h.outer.MustRetry = h.outer.MustRetry || h.inner.MustRetry
 	if h.inner.MustRetry && a.spec.Group == "search" {

@@ -223,7 +223,8 @@ func specsOf(names ...string) map[*Spec]bool {
 	return specs
 }
 
-// isIdle reports whether a write will certainly change nothing, or will end a trial before a change. On a low disk the trial may end after it.
+// isIdle reports whether a write may run in a trial. Most such writes certainly change nothing, or end the trial before a change.
+// One that depends on elements, and any write on a low disk, may end it afterwards.
 func (h *scriptHost) isIdle(spec *Spec, args [][]byte) bool {
 	screening := storeOf(h.outer).trial.onlyRefuses // the key may have changed when the log runs the script
 	if h.outer.LowDisk && !h.outer.Logged && !screening && undoableWrites[spec] {
@@ -232,6 +233,9 @@ func (h *scriptHost) isIdle(spec *Spec, args [][]byte) bool {
 	if endsOwnTrial[spec] {
 		return !screening && len(args) <= idlewrite.MaxArgs
 	}
+	if !screening && dependsOnElements(spec, args) {
+		return !isWithheld(&h.inner, args[1])
+	}
 	if idleWhileTaken[spec] {
 		return !screening && idlewrite.KindOf(spec.Name, args) != 0 && isTaken(&h.inner, args[1])
 	}
@@ -239,10 +243,15 @@ func (h *scriptHost) isIdle(spec *Spec, args [][]byte) bool {
 	return (needsSource || idleWithoutKeys[spec]) && len(args) <= idlewrite.MaxArgs && lacksKeys(&h.inner, spec, args, needsSource)
 }
 
-// screenReply looks at the reply to a command of a script. A logged poll of a stream always refreshes its consumer, so only its reply
-// tells whether a trial would have answered it.
-func (h *scriptHost) screenReply(a *admission, reply []byte) {
-	if h.screens && a.write && h.outer.Logged && !h.neededLog && endsOwnTrial[a.spec] && !idlewrite.IsEmpty(reply) {
+// screenOutcome looks at the outcome of a logged command of a script, to learn whether a trial would have answered it.
+func (h *scriptHost) screenOutcome(a *admission, reply []byte, changed bool) {
+	if !h.screens || !a.write || !h.outer.Logged || h.neededLog {
+		return
+	}
+	if endsOwnTrial[a.spec] {
+		changed = !idlewrite.IsEmpty(reply) // a logged poll of a stream always refreshes its consumer
+	}
+	if changed {
 		h.needLog()
 	}
 }

@@ -98,7 +98,7 @@ func TestEachTrialAnswersLikeTheLog(t *testing.T) {
 	}
 	require.Subset(t, answered, []string{"get string", "pttl string", "hgetall hash", "xrange stream - +", "json.get json", "del absent",
 		"rpop absent", "lmove absent list LEFT LEFT", "rpoplpush absent list", "zpopmin absent", "zremrangebyscore absent 0 -1", "blmpop 0 1 absent LEFT",
-		"setnx string 0"})
+		"setnx string 0", "sadd set 0", "pfadd hll 0", "hdel hash list"})
 }
 
 func TestAScriptTriesAHeldLockWithoutTheLog(t *testing.T) {
@@ -143,6 +143,26 @@ func TestAScriptPollsAStreamWithoutTheLog(t *testing.T) {
 	}
 	m.log(call(idle[1])...)
 	require.NotEmpty(t, m.try(call(idle[1])...), "a refresh does not end the later trials")
+}
+
+func TestARateLimiterRefusesWithoutTheLog(t *testing.T) {
+	const limiter = `redis.call('zremrangebyscore', 'calls', 0, ARGV[1] - 10)
+		if redis.call('zcard', 'calls') >= 2 then return 0 end
+		return redis.call('zadd', 'calls', ARGV[1], ARGV[1])`
+	m := newScripted(t, release.Current, "ZADD calls 1 1 2 2 3 3")
+	var neededLog bool
+	m.Store.ObserveScripts(func(_ []byte, needed bool) { neededLog = needed })
+	sha := m.load(limiter)
+	require.Equal(t, ":0\r\n", m.try("EVALSHA", sha, "0", "10"))
+	require.Equal(t, ":0\r\n", m.log("EVALSHA", sha, "0", "10"))
+	require.False(t, neededLog)
+
+	digest := m.Store.Digest()
+	require.Empty(t, m.try("EVALSHA", sha, "0", "11"), "it drops the oldest call")
+	require.Equal(t, digest, m.Store.Digest())
+	require.Equal(t, ":3\r\n", m.log("ZCARD", "calls"))
+	require.Equal(t, ":0\r\n", m.log("EVALSHA", sha, "0", "11"))
+	require.True(t, neededLog)
 }
 
 func TestWhatEndsATrial(t *testing.T) {

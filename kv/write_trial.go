@@ -26,7 +26,7 @@ func (s *Store) runIfIdle(c *command.Call, cmd *Command, a *admission) {
 		c.NeedLog()
 		return
 	}
-	if !dependsOnElements(c, a.spec) {
+	if !dependsOnElements(a.spec, c.Args) {
 		c.Trial = true
 		c.NowIsBound = false // no such reply shows the time, and a write that is idle at a later time is idle now
 	}
@@ -37,8 +37,8 @@ func (s *Store) runIfIdle(c *command.Call, cmd *Command, a *admission) {
 }
 
 // dependsOnElements reports whether only its run can tell that a write changes nothing.
-func dependsOnElements(c *command.Call, spec *Spec) bool {
-	rule := idlewrite.KindOf(spec.Name, c.Args).Rule()
+func dependsOnElements(spec *Spec, args [][]byte) bool {
+	rule := idlewrite.KindOf(spec.Name, args).Rule()
 	return rule == idlewrite.NoElements || rule == idlewrite.HasElements
 }
 
@@ -51,7 +51,7 @@ func mayRunIdle(c *command.Call, spec *Spec) bool {
 	case idlewrite.NoKeys, idlewrite.NoSource:
 		return lacksKeys(c, spec, c.Args, rule == idlewrite.NoSource)
 	case idlewrite.NoElements, idlewrite.HasElements:
-		return c.Logged || !c.Env.Withholds(c.DB.Number, c.Args[1])
+		return !isWithheld(c, c.Args[1])
 	case idlewrite.KeyTaken:
 		return isTaken(c, c.Args[1])
 	case idlewrite.Loaded:
@@ -59,6 +59,11 @@ func mayRunIdle(c *command.Call, spec *Spec) bool {
 	default:
 		return rule == idlewrite.NoDelivery || rule == idlewrite.NoExcess
 	}
+}
+
+// isWithheld reports whether a blocked client is about to change a key, which a trial must not miss.
+func isWithheld(c *command.Call, key []byte) bool {
+	return !c.Logged && c.Env.Withholds(c.DB.Number, key)
 }
 
 // isTaken reports whether a key has a string that has not expired.
@@ -73,8 +78,8 @@ func lacksKeys(c *command.Call, spec *Spec, args [][]byte, onlyFirst bool) bool 
 		if _, present := c.DB.Get(shard.Of(args[i]), args[i]); present {
 			return false
 		}
-		if !c.Logged && c.Env.Withholds(c.DB.Number, args[i]) {
-			return false // a blocked client is about to fill it
+		if isWithheld(c, args[i]) {
+			return false
 		}
 		if onlyFirst {
 			break

@@ -13,12 +13,13 @@ import (
 )
 
 func TestEachTriedWriteAnswersLikeTheLog(t *testing.T) {
-	m := newScripted(t, release.Current, "DISKV.FEED seed", "SET string 1 PX 5000", "HSET hash 0 1", "RPUSH list 0", "SADD set 0", "ZADD zset 1 0")
+	m := newScripted(t, release.Current, "DISKV.FEED seed", "SET string 1 PX 5000", "HSET hash 0 1", "RPUSH list 0", "SADD set 0", "ZADD zset 1 0",
+		"PFADD sketch 0")
 	var answered []string
 	for _, rule := range []idlewrite.Rule{idlewrite.NoKeys, idlewrite.NoSource, idlewrite.KeyTaken, idlewrite.NoElements, idlewrite.HasElements} {
 		for _, name := range idlewrite.Names(rule) {
-			for _, key := range strings.Fields("absent string hash list set zset") {
-				for _, form := range []string{"K", "K 0", "K 7", "K 7 8", "K NX 5 0", "K 0 -1", "K list", "K list LEFT LEFT", "K list 0", "1 K LEFT", "1 K MIN", "K - +", "K EX 9", "K v NX PX 9"} {
+			for _, key := range strings.Fields("absent string hash list set zset sketch") {
+				for _, form := range []string{"K", "K 0", "K 7", "K 7 8", "K NX 5 0", "K GT 0 0", "K GT 5 0", "K 7 1", "K 6 1", "K 0 -1", "K list", "K list LEFT LEFT", "K list 0", "1 K LEFT", "1 K MIN", "K - +", "K EX 9", "K v NX PX 9"} {
 					line := name + " " + strings.ReplaceAll(form, "K", key)
 					fed := m.Store.Feed().End()
 					reply := m.try(strings.Fields(line)...)
@@ -34,7 +35,8 @@ func TestEachTriedWriteAnswersLikeTheLog(t *testing.T) {
 		}
 	}
 	require.Subset(t, answered, []string{"del absent", "rpop absent", "getex absent EX 9", "lmove absent list LEFT LEFT", "set string v NX PX 9", "setnx string 0",
-		"hdel absent 7", "hdel hash 7", "srem set 7", "zrem zset 7", "zremrangebyscore zset 7 8", "lrem list 7 8", "sadd set 0", "zadd zset NX 5 0", "hsetnx hash 0 -1"})
+		"hdel absent 7", "hdel hash 7", "srem set 7", "zrem zset 7", "zremrangebyscore zset 7 8", "lrem list 7 8", "sadd set 0", "zadd zset NX 5 0", "hsetnx hash 0 -1",
+		"zadd zset GT 0 0", "pfadd sketch 0", "pfadd sketch", "setbit string 7 1", "delifeq string 7"})
 }
 
 func TestTheLogGetsEachWriteWithAnEffectOrARefusal(t *testing.T) {
@@ -57,18 +59,20 @@ func TestTheLogGetsEachWriteWithAnEffectOrARefusal(t *testing.T) {
 }
 
 func TestATrialUndoesAChangeOfElements(t *testing.T) {
-	m := newScripted(t, release.Current, "HSET hash a 1 b 2", "HPEXPIRE hash 1000 FIELDS 1 b", "SADD set a", "ZADD zset 1 a 2 b", "RPUSH list a b a")
+	m := newScripted(t, release.Current, "HSET hash a 1 b 2", "HPEXPIRE hash 1000 FIELDS 1 b", "SADD set a", "ZADD zset 1 a 2 b", "RPUSH list a b a",
+		"PFADD sketch a", "SET string 1")
 	require.Equal(t, ":0\r\n", m.try("HSETNX", "hash", "b", "3"))
 	m.Now += int64(2 * time.Second)
 	state := func() (replies []string) {
-		for _, read := range []string{"HGET hash a", "SMEMBERS set", "ZRANGE zset 0 -1", "LRANGE list 0 -1", "EXISTS absent"} {
+		for _, read := range []string{"HGET hash a", "SMEMBERS set", "ZRANGE zset 0 -1", "LRANGE list 0 -1", "EXISTS absent", "GET sketch", "GET string"} {
 			replies = append(replies, m.log(strings.Fields(read)...))
 		}
 		return replies
 	}
 	require.Empty(t, m.try("HSETNX", "hash", "b", "3"), "an expired field")
 	before := state()
-	for _, line := range []string{"HDEL hash x a", "HSETNX absent a 1", "SADD set a b", "SREM set a", "ZREMRANGEBYSCORE zset 0 1", "LREM list 0 a"} {
+	for _, line := range []string{"HDEL hash x a", "HSETNX absent a 1", "SADD set a b", "SREM set a", "ZREMRANGEBYSCORE zset 0 1", "LREM list 0 a",
+		"ZADD zset GT 3 a", "PFADD absent", "PFADD sketch b", "SETBIT string 0 1", "SETBIT string 99 1", "DELIFEQ string 1"} {
 		digest := m.Store.Digest()
 		require.Empty(t, m.try(strings.Fields(line)...), line)
 		require.Equal(t, digest, m.Store.Digest(), line)

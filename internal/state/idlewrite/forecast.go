@@ -22,12 +22,20 @@ func (f *Forecast) Pays(k Kind) bool { return f.credit[k] >= enough || k.Rule() 
 // Logged notes the RESP3 reply of a write that has gone through the log.
 func (f *Forecast) Logged(k Kind, reply []byte) {
 	credit := &f.credit[k]
-	switch empty := IsEmpty(reply); {
-	case empty && *credit < enough:
+	switch idle := k.seemsIdle(reply); {
+	case idle && *credit < enough:
 		*credit++
-	case !empty && *credit > 0:
+	case !idle && *credit > 0:
 		*credit /= 2
 	}
+}
+
+// seemsIdle reports whether a reply is the one of an idle write.
+func (k Kind) seemsIdle(reply []byte) bool {
+	if commands[k].name == setBit {
+		return string(reply) == ":1\r\n" // the earlier value of the bit
+	}
+	return IsEmpty(reply)
 }
 
 // Saved notes a trial that has answered its write.

@@ -16,8 +16,8 @@ const (
 	KeyTaken         // its key has a string, as for a lock that is held
 	NoDelivery       // its streams have nothing for a consumer that they have seen lately
 	NoExcess         // its stream has nothing to trim
-	NoElements       // its collection is absent, or has none of the elements to remove
-	HasElements      // its collection has all the elements to add
+	NoElements       // its key is absent, or has nothing that it would remove
+	HasElements      // its key has all that it would add, such as the members of a set, or a bit
 	Loaded           // its script is loaded already, in a group that shares it with no other
 )
 
@@ -27,7 +27,7 @@ const MaxArgs = 16
 // Kind is a command that has a rule, or 0 for any other.
 type Kind uint8
 
-const scriptLoad = "script|load"
+const scriptLoad, setBit = "script|load", "setbit"
 
 var commands = [...]struct {
 	name string
@@ -42,7 +42,8 @@ var commands = [...]struct {
 	{"zrem", NoElements}, {"zremrangebyscore", NoElements}, {"zremrangebyrank", NoElements}, {"zremrangebylex", NoElements},
 	{"rpoplpush", NoSource}, {"brpoplpush", NoSource}, {"lmove", NoSource}, {"blmove", NoSource}, {"smove", NoSource},
 	{"set", KeyTaken}, {"setnx", KeyTaken},
-	{"hsetnx", HasElements}, {"sadd", HasElements}, {"zadd", HasElements}, {"xack", NoElements},
+	{"hsetnx", HasElements}, {"sadd", HasElements}, {"zadd", HasElements}, {"pfadd", HasElements}, {setBit, HasElements},
+	{"xack", NoElements}, {"delifeq", NoElements},
 	{"xreadgroup", NoDelivery}, {"xautoclaim", NoDelivery},
 	{"xtrim", NoExcess},
 	{scriptLoad, Loaded},
@@ -58,16 +59,26 @@ var kinds = func() map[string]Kind {
 
 // KindOf returns the kind of a write with a name in lower case. args begins with the name.
 func KindOf(name string, args [][]byte) Kind {
-	if len(args) > MaxArgs || name == "set" && !setsIfAbsent(args) {
-		return 0
-	}
-	if name == "zadd" && (len(args) < 3 || !is(args[2], "nx")) { // a new score also returns 0
+	if len(args) > MaxArgs || !hasIdleForm(name, args) {
 		return 0
 	}
 	if len(args) == 3 && is(args[0], "script") && is(args[1], "load") {
 		name = scriptLoad
 	}
 	return kinds[name]
+}
+
+// hasIdleForm reports whether the options of a write let it be idle often, and let its reply tell so.
+func hasIdleForm(name string, args [][]byte) bool {
+	switch name {
+	case "set":
+		return setsIfAbsent(args)
+	case "zadd": // without a condition, a reply of 0 usually means a new score
+		return len(args) > 2 && (is(args[2], "nx") || is(args[2], "gt") || is(args[2], "lt"))
+	case setBit:
+		return len(args) == 4 && string(args[3]) == "1"
+	}
+	return true
 }
 
 // Rule returns the state in which a write of the kind is idle.

@@ -17,10 +17,21 @@ func TestRules(t *testing.T) {
 		"rpop q": NoKeys, "lmove a b LEFT LEFT": NoSource, "xautoclaim s g c 1 0": NoDelivery,
 		"set k v NX": KeyTaken, "set k v PX 5 nx": KeyTaken, "setnx k v": KeyTaken,
 		"set k nx": Never, "set k v PX 5": Never, "set k v IFEQ nx": Never, "set k v NX GET": Never, "incr k": Never,
+		"zadd z GT 1 m": HasElements, "zadd z 1 m": Never, "setbit k 7 1": HasElements, "setbit k 7 0": Never,
 		"script LOAD x": Loaded, "script flush sync": Never, "function load x": Never,
 		"del" + strings.Repeat(" k", MaxArgs): Never,
 	} {
 		require.Equal(t, rule, kindOf(line).Rule(), line)
+	}
+}
+
+func TestSetBitIsTriedWhileItFindsItsBitsSet(t *testing.T) {
+	for reply, pays := range map[string]bool{":1\r\n": true, ":0\r\n": false} {
+		var f Forecast
+		for range enough {
+			f.Logged(kindOf("setbit k 7 1"), []byte(reply))
+		}
+		require.Equal(t, pays, f.Pays(kindOf("setbit k 7 1")), reply)
 	}
 }
 
