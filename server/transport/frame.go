@@ -134,7 +134,7 @@ type payloads struct {
 	learned func(addressTable)
 
 	head  [frameHeadSize]byte
-	parts [2][]byte // unfinished payload of each lane; nil between payloads
+	parts [2]unfinished // of each lane
 }
 
 func newPayloads(in io.Reader, limit int, arrived func()) *payloads {
@@ -177,15 +177,14 @@ func (p *payloads) next() ([]byte, error) {
 		case kindControl, kindBulk:
 			p.arrived()
 			part := &p.parts[h.kind-kindControl]
-			*part, err = p.extend(*part, h)
+			body, err := p.readBody(h, part.length)
 			if err != nil {
 				return nil, err
 			}
 			if h.last {
-				whole := *part
-				*part = nil
-				return whole, nil
+				return part.finish(body), nil
 			}
+			part.add(body)
 		default:
 			return nil, fmt.Errorf("frame of kind %d after the handshake: %w", h.kind, errProtocol)
 		}
@@ -200,36 +199,22 @@ func readHead(in io.Reader, buf []byte) (frameHead, error) {
 	return decodeFrameHead(buf)
 }
 
-// extend appends the body of a frame to the unfinished payload. It allocates memory for
-// the current frame, and at most twice the bytes that have arrived.
-func (p *payloads) extend(part []byte, h frameHead) ([]byte, error) {
-	have := len(part)
+// readBody reads the body of a frame that follows some bytes of its payload. It allocates memory only for this frame.
+func (p *payloads) readBody(h frameHead, have int) ([]byte, error) {
 	switch {
 	case h.length > p.limit-have:
 		return nil, fmt.Errorf("payload of %d bytes and more, at most %d: %w", have+h.length, p.limit, wire.ErrTooLong)
 	case h.length == 0 && !h.last:
 		return nil, fmt.Errorf("empty frame in the middle of a payload: %w", errProtocol)
 	}
-	if have == 0 && h.last && h.length >= leastBuffered {
-		part = buffers.Get().(*Buffer)[:0]
-	}
-	if cap(part)-have < h.length {
-		room := have + h.length
-		if have > 0 {
-			room = max(room, min(2*have, p.limit))
-		}
-		grown := make([]byte, have, room)
-		copy(grown, part)
-		part = grown
-	}
-	part = part[:have+h.length]
-	if _, err := io.ReadFull(p, part[have:]); err != nil {
+	body := newBody(h.length)
+	if _, err := io.ReadFull(p, body); err != nil {
 		return nil, err
 	}
-	if frameSum(p.head[:], part[have:]) != h.sum {
+	if frameSum(p.head[:], body) != h.sum {
 		return nil, fmt.Errorf("frame of kind %d with %d bytes: %w", h.kind, h.length, errChecksum)
 	}
-	return part, nil
+	return body, nil
 }
 
 // checkKeepalive checks a frame whose body is empty.

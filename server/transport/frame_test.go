@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 	"io"
+	"slices"
 	"strings"
 	"testing"
 	"testing/iotest"
@@ -143,12 +144,28 @@ func TestPayloadAllocatesOnlyForReceivedBytes(t *testing.T) {
 	in := newPayloads(bytes.NewReader(b[:frameHeadSize]), 1<<30, func() {})
 	_, err := in.next()
 	require.ErrorIs(t, err, io.EOF)
-	require.LessOrEqual(t, cap(in.parts[1]), maxBody)
+	require.Empty(t, in.parts[1].bodies)
 
 	b = binary.LittleEndian.AppendUint32(nil, maxBody+1)
 	b = append(b, 1, byte(kindBulk), 0, 0, 0, 0, 0, 0)
 	_, err = newPayloads(bytes.NewReader(b), 1<<30, func() {}).next()
 	require.ErrorIs(t, err, wire.ErrTooLong)
+}
+
+func TestALongPayloadHasNoUnusedMemory(t *testing.T) {
+	var frames, want []byte
+	for i, length := range []int{maxBody, maxBody, 100, maxBody, maxBody} {
+		body := bytes.Repeat([]byte{byte(i)}, length)
+		frames = appendFrame(frames, kindBulk, i == 4, body)
+		want = append(want, body...)
+	}
+	in := newPayloads(bytes.NewReader(slices.Concat(frames, frames[len(frames)-maxFrame:])), 1<<30, func() {})
+	got, err := in.next()
+	require.NoError(t, err)
+	_, err = in.next() // may reuse a buffer
+	require.NoError(t, err)
+	require.True(t, bytes.Equal(want, got))
+	require.Equal(t, len(got), cap(got))
 }
 
 // resum corrects the checksum of each frame in a stream.
