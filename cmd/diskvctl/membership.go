@@ -130,7 +130,7 @@ func (g *chosenGroup) changing(change func(context.Context, memberArguments) err
 		return g.open(cmd.Context(), func(ctx context.Context) error {
 			if g.list.Leader == nil && !g.force {
 				if !g.awaitLeader(ctx) {
-					return fmt.Errorf("%s has no leader that answers, so nothing has changed: %s", g.list.name(), g.list.leaderlessAdvice(cmd.Name(), parsed.id))
+					return fmt.Errorf("%s has no leader that answers, so nothing has changed: %s", g.list.name(), g.list.leaderlessAdvice(cmd.Name(), parsed.id, g.flag()))
 				}
 			}
 			absent := g.list.require(parsed.id)
@@ -354,7 +354,7 @@ func (g *chosenGroup) drain(ctx context.Context, a memberArguments) error {
 	if state, done := g.await(ctx, g.timeout, "waiting", func() string { return g.list.indispensable(a.id) }); !done {
 		return fmt.Errorf("member %d is drained, but must not be stopped: %s; see diskvctl member list", a.id, state)
 	}
-	return g.report(a.id, "member %d is drained and may be stopped; member %d leads. Afterwards run: diskvctl member undrain %d", a.id, leader, a.id)
+	return g.report(a.id, "member %d is drained and may be stopped; member %d leads. Afterwards run: diskvctl member undrain %d%s", a.id, leader, a.id, g.flag())
 }
 
 func (g *chosenGroup) undrain(ctx context.Context, a memberArguments) error {

@@ -34,6 +34,14 @@ func (g *chosenGroup) withFlags(cmd *cobra.Command) *cobra.Command {
 	return cmd
 }
 
+// flag returns the words that choose the same group in a further command.
+func (g *chosenGroup) flag() string {
+	if g.choice == "" {
+		return ""
+	}
+	return " --group " + g.choice
+}
+
 // waiting adds the flag that limits the wait to a command.
 func (g *chosenGroup) waiting(cmd *cobra.Command) *cobra.Command {
 	cmd.Flags().DurationVar(&g.wait, "wait", 10*time.Minute, "how long to wait for the end of the change; 0 does not wait for a member to catch up")

@@ -118,11 +118,11 @@ func (l *memberList) summary() string {
 	}
 }
 
-// leaderlessAdvice returns the next step after a command for a member that has found no leader.
-func (l *memberList) leaderlessAdvice(command string, id int) string {
+// leaderlessAdvice returns the next step after a command for a member that has found no leader. flag chooses the group.
+func (l *memberList) leaderlessAdvice(command string, id int, flag string) string {
 	voters := slices.DeleteFunc(slices.Clone(l.Members), func(m listedMember) bool { return m.State != placeVoter })
 	if len(voters) == 2 && (command == "remove" || command == "replace") {
-		return fmt.Sprintf("if member %d is gone for good, diskvctl member remove --force %d goes on without it", id, id)
+		return fmt.Sprintf("if member %d is gone for good, diskvctl member remove --force %d%s goes on without it", id, id, flag)
 	}
 	return "see diskvctl status"
 }
