@@ -370,9 +370,7 @@ func (e *executor) outcomes() int {
 			i += e.forwardUndone(reqs[i:]) - 1
 			continue
 		default:
-			req.Stats.Reject()
-			e.replies.Fail(req.Redirect(e.awaitShard(&req.Prepared, true)))
-			e.replies.endForwarded()
+			e.redirectUndone(reqs[i : i+1])
 		}
 		if !req.recorded || req.undone() {
 			e.session.Invalidate(req.keys)
@@ -380,6 +378,19 @@ func (e *executor) outcomes() int {
 		e.replies.flushIfLarge()
 	}
 	return len(reqs)
+}
+
+// redirectUndone answers one request that this member could not execute after all, for a client that gets redirects.
+func (e *executor) redirectUndone(one []request) {
+	req := &one[0]
+	d := e.awaitShard(&req.Prepared, true)
+	if e.takesForLeader(&req.Request, d) {
+		e.forward(one, false)
+		return
+	}
+	req.Stats.Reject()
+	e.replies.Fail(req.Redirect(d))
+	e.replies.endForwarded()
 }
 
 // runsAtFollower reports whether this member can still execute a request after it has lost the

@@ -54,13 +54,13 @@ func (e *executor) forwardsTo(d route.Destination) bool {
 	return e.session.Forwards() && (d.Addr != "" || d.Soon)
 }
 
-// takesForLeader reports whether a follower that does not forward passes a request to its leader all the same. Replicas of Redis
-// Cluster take SCRIPT LOAD and SCRIPT FLUSH, so libraries send them to every member, and expect no redirect.
+// takesForLeader reports whether a follower that does not forward passes a request to its leader all the same. Cluster clients
+// expect no redirect for a write without keys. They send SCRIPT LOAD to every member, and repeat a redirected FLUSHALL at any group.
 func (e *executor) takesForLeader(req *command.Request, d route.Destination) bool {
 	if d.Addr == "" || req.Keyed || e.session.Forwarded || e.session.Native || !e.member.Router.View().Sharded() {
 		return false
 	}
-	return req.Write && bytes.EqualFold(req.Command.Args[0], []byte("script"))
+	return req.Write && !bytes.HasPrefix(bytes.ToLower(req.Command.Args[0]), []byte("diskv.")) // diskv's tools find the leader by redirects
 }
 
 // forward has other members execute requests in order, and answers them. overtaken means that a
