@@ -28,3 +28,7 @@ const CallOff = Sixth
 
 // NoFlushDuringMoves refuses FLUSHALL and FLUSHDB in a script while shards arrive or leave. Their keys survived a flush of each group.
 const NoFlushDuringMoves = Sixth
+
+// LeavingAddresses adds DISKV.SHARDS READDRESS, by which a leaving group tells the shardmasters of its new members. Its shards could
+// not move any more once the last old member was gone.
+const LeavingAddresses = Sixth

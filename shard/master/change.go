@@ -62,17 +62,13 @@ func (m *Machine) same(next *shard.Config) bool {
 
 // join adds a group to next, or updates its addresses.
 func (m *Machine) join(next *shard.Config, c command) (refusal string) {
-	for _, g := range m.groups {
-		switch {
-		case g.id == c.group && g.forfeited:
+	for i := range m.groups {
+		g := &m.groups[i]
+		if g.id == c.group && g.forfeited {
 			return fmt.Sprintf("ERR group %d was forfeited, and its shards are still being reassigned: use another group number, or wait", g.id)
-		case g.id == c.group, g.forfeited:
-			continue
 		}
-		for _, a := range g.servers {
-			if slices.Contains(c.servers, a) {
-				return fmt.Sprintf("ERR address %s is in group %d (%s): groups cannot share servers", a, g.id, g.standing())
-			}
+		if refusal := g.refuseSharing(c); refusal != "" {
+			return refusal
 		}
 	}
 	at, known := slices.BinarySearchFunc(next.Groups, c.group, compareGroup)

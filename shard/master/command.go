@@ -24,10 +24,12 @@ const (
 
 	opForfeit  op = 8
 	opStanding op = 9 // a read
+
+	opReaddress op = 10 // from release.LeavingAddresses
 )
 
 // isWrite reports whether the command must pass through the log.
-func (o op) isWrite() bool { return o < opQuery || o == opForfeit }
+func (o op) isWrite() bool { return o < opQuery || o == opForfeit || o == opReaddress }
 
 // command is a change in the log, or a query.
 //
@@ -36,7 +38,7 @@ func (o op) isWrite() bool { return o < opQuery || o == opForfeit }
 //
 //	0   version  1 byte, 1
 //	1   op       1 byte: 1 join, 2 leave, 3 move, 4 balance, 5 passed, 6 query, 7 groups,
-//	             8 forfeit, 9 standing
+//	             8 forfeit, 9 standing, 10 readdress
 //	2   flags    1 byte: 1 = num is set (IF num, QUERY num, PASSED), 2 = drained,
 //	             4 = anew
 //	3   reserved 1 byte, zero
@@ -167,6 +169,8 @@ var operations = [256]operation{
 	opGroups:   {"GROUPS", 0, 0, 0},
 	opForfeit:  {"FORFEIT", 1, 1, hasNum | hasGroup},
 	opStanding: {"STANDING", 1, 2, hasGroup | hasIncarnation},
+
+	opReaddress: {"READDRESS", 3, math.MaxInt, hasGroup | hasIncarnation | hasServers},
 }
 
 const (

@@ -111,6 +111,39 @@ func (m *Machine) passed(c command) (refusal string) {
 	return ""
 }
 
+// readdress records the new addresses of a leaving group, which is in no further config. It ignores any other group, because the
+// command may be late.
+func (m *Machine) readdress(c command) (refusal string) {
+	at, known := m.find(c.group)
+	if !known {
+		return ""
+	}
+	g := &m.groups[at]
+	if g.left == 0 || g.forfeited || g.incarnation != c.incarnation {
+		return ""
+	}
+	for i := range m.groups {
+		if refusal := m.groups[i].refuseSharing(c); refusal != "" {
+			return refusal
+		}
+	}
+	g.servers = c.servers
+	return ""
+}
+
+// refuseSharing returns the error for a command that gives one of the group's addresses to another group, or "".
+func (g *group) refuseSharing(c command) string {
+	if g.id == c.group || g.forfeited {
+		return ""
+	}
+	for _, a := range g.servers {
+		if slices.Contains(c.servers, a) {
+			return fmt.Sprintf("ERR address %s is in group %d (%s): groups cannot share servers", a, g.id, g.standing())
+		}
+	}
+	return ""
+}
+
 // advance drops the groups and configs that are no longer needed.
 func (m *Machine) advance() {
 	m.settleForfeited()

@@ -68,6 +68,22 @@ func TestDepartedGroupIsKeptUntilDrained(t *testing.T) {
 		GROUPS -> [[1 member 1 3 1 a:1]]`)
 }
 
+func TestOnlyALeavingGroupIsReaddressedWithoutAConfig(t *testing.T) {
+	m := master.New()
+	story(t, m, `
+		JOIN 1 a:1 -> 1
+		JOIN 2 b:1 -> 2
+		PASSED 2 2 1 7 -> 2
+		READDRESS 2 7 member:1 -> 2
+		LEAVE 2 -> 3
+		READDRESS 2 8 rival:1 -> 3
+		READDRESS 3 7 unknown:1 -> 3
+		READDRESS 2 7 c:1 a:1 -> ERR address a:1 is in group 1 (member): groups cannot share servers
+		GROUPS -> [[1 member 1 0 0 a:1] [2 leaving 2 2 1 b:1]]
+		READDRESS 2 7 b:1 c:1 -> 3
+		GROUPS -> [[1 member 1 0 0 a:1] [2 leaving 2 2 1 b:1 c:1]]`)
+}
+
 // Groups that have left wait neither for each other nor for groups that joined
 // later.
 func TestGroupsThatLeftDoNotWaitForEachOther(t *testing.T) {

@@ -107,6 +107,8 @@ func (m *Machine) Apply(dst, encoded []byte) []byte {
 		text = m.change(c)
 	case opPassed:
 		text = m.passed(c)
+	case opReaddress:
+		text = m.readdress(c)
 	case opQuery, opGroups, opStanding:
 		text = "ERR internal error: a read cannot go through the log"
 	}

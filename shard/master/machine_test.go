@@ -23,7 +23,7 @@ func do(tb testing.TB, m *master.Machine, line string) string {
 	if refusal != nil {
 		return text(tb, refusal)
 	}
-	require.Equal(tb, strings.Contains("join leave move balance passed forfeit", strings.ToLower(strings.Fields(line)[0])), p.Write, line)
+	require.Equal(tb, strings.Contains("join leave move balance passed forfeit readdress", strings.ToLower(strings.Fields(line)[0])), p.Write, line)
 	if !p.Write {
 		before := m.Digest()
 		reply, ok := m.Query(nil, epoch, p.Encoded)

@@ -49,7 +49,7 @@ func Prepare(args [][]byte) (p Prepared, refusal []byte) {
 	return Prepared{
 		Encoded: c.encode(),
 		Write:   c.op.isWrite(),
-		Growing: c.op.isWrite() && c.op != opPassed && c.op != opForfeit, // these two allow configs to be dropped
+		Growing: c.op.isWrite() && c.op != opPassed && c.op != opForfeit && c.op != opReaddress, // these allow configs to be dropped
 		Fixed:   c.op == opQuery && c.numbered,
 
 		Internal: c.op == opPassed,
@@ -64,7 +64,7 @@ func parse(sub []byte, args [][]byte) (c command, text string) {
 	}
 	c.op = op(i)
 	// A change may end with IF num. IF is never a valid address.
-	if n := len(args); c.op.isWrite() && c.op != opPassed && n >= 2 && bytes.EqualFold(args[n-2], []byte("if")) {
+	if n := len(args); c.op.isWrite() && c.op != opPassed && c.op != opReaddress && n >= 2 && bytes.EqualFold(args[n-2], []byte("if")) {
 		if !c.number(args[n-1]) {
 			return c, errNumber
 		}
@@ -109,7 +109,7 @@ func (c *command) arguments(args [][]byte) (text string) {
 		return ""
 	case opBalance, opGroups:
 		return ""
-	case opJoin, opLeave, opPassed, opForfeit, opStanding:
+	case opJoin, opLeave, opPassed, opForfeit, opStanding, opReaddress:
 	}
 	gid, ok := resp.ParseInt(args[0])
 	if !ok || gid < 0 { // check reports 0 with a more specific error
@@ -119,9 +119,10 @@ func (c *command) arguments(args [][]byte) (text string) {
 	args = args[1:]
 	switch c.op {
 	case opJoin:
-		for _, a := range args {
-			c.servers = append(c.servers, string(a[:min(len(a), shard.MaxAddress+1)]))
-		}
+		c.serversOf(args)
+	case opReaddress:
+		c.serversOf(args[1:])
+		return c.incarnationOf(args)
 	case opPassed:
 		if !c.number(args[0]) {
 			return errNumber
@@ -139,6 +140,13 @@ func (c *command) arguments(args [][]byte) (text string) {
 	default:
 	}
 	return ""
+}
+
+// serversOf takes the addresses of a group, which check validates.
+func (c *command) serversOf(args [][]byte) {
+	for _, a := range args {
+		c.servers = append(c.servers, string(a[:min(len(a), shard.MaxAddress+1)]))
+	}
 }
 
 // incarnationOf parses the optional incarnation of a group.

@@ -20,11 +20,11 @@ type announcement struct {
 	refusal string
 }
 
-// addressBook has the addresses of other groups in the newest config. A migration keeps those of
-// its own config, and a group adopts no further config while it awaits shards.
+// addressBook has the newest addresses of all groups. A migration keeps those of its own config, and a group
+// adopts no further config while it awaits shards. A leaving group is in no further config at all.
 type addressBook struct {
 	ask     ask
-	servers map[shard.GroupID][]string // nil while all migrations belong to the newest config
+	servers map[shard.GroupID][]string // nil while the configs are enough
 }
 
 // SetAddresses records the addresses that the configs must have for this group. With nil they
@@ -35,6 +35,10 @@ func (m *Mover) SetAddresses(servers []string) { m.announcement.servers = server
 // that has left, so it holds only for a config in which the group is known to be a member.
 func (m *Mover) stepAnnouncement() {
 	a, newest := &m.announcement, m.standing.newest
+	if m.leavesWithNewMembers() {
+		m.announceWhileLeaving()
+		return
+	}
 	if own := m.state.Config; own != nil && own.Num >= newest && own.Num > a.toldIn {
 		g, _ := own.Group(m.opts.Group)
 		a.told, a.toldIn = g.Servers, own.Num
@@ -57,7 +61,7 @@ func (m *Mover) stepAnnouncement() {
 		case err == nil:
 			a.told, a.toldIn = servers, uint64(v.Int)
 		case code == "ERR":
-			a.refusal = fmt.Sprintf("the shardmasters refuse the addresses of this group's members: %v; see diskvctl member list", err)
+			a.refuse(err)
 			fallthrough
 		case code != master.CodeConfigChanged:
 			m.repeatAfter(&a.ask, standingInterval)
@@ -65,12 +69,52 @@ func (m *Mover) stepAnnouncement() {
 	}, append(args, word("IF"), number(newest))...)
 }
 
-// stepAddressBook asks for the addresses of all groups while a migration of an older config lasts.
+func (a *announcement) refuse(err error) {
+	a.refusal = fmt.Sprintf("the shardmasters refuse the addresses of this group's members: %v; see diskvctl member list", err)
+}
+
+func (m *Mover) leavesWithNewMembers() bool {
+	return m.standing.state == standingLeaving && m.announcement.servers != nil
+}
+
+// announceWhileLeaving corrects the group's entry in the address book. No config orders these announcements, so a late
+// one may overwrite a newer one, and the group keeps comparing.
+func (m *Mover) announceWhileLeaving() {
+	a, listed := &m.announcement, m.book.servers[m.opts.Group]
+	if listed == nil || slices.Equal(listed, a.servers) {
+		a.refusal = ""
+		return
+	}
+	if !m.trusted() || !m.due(&a.ask) {
+		return
+	}
+	args := [][]byte{word("DISKV.SHARDS"), word("READDRESS"), number(m.opts.Group), number(m.incarnation)}
+	for _, address := range a.servers {
+		args = append(args, word(address))
+	}
+	m.send(&a.ask, nil, func(_ resp.Value, err error) {
+		m.repeatAfter(&a.ask, standingInterval)
+		if verdict.CodeOf(err) == "ERR" {
+			a.refuse(err)
+		}
+	}, args...)
+}
+
+// needsAddressBook reports whether the addresses in the group's configs may be outdated.
+func (m *Mover) needsAddressBook() bool {
+	newest := m.standing.newest
+	outdatedSource := func(in kv.Incoming) bool {
+		_, isMember := m.state.Config.Group(in.From.ID)
+		return in.Config < newest || !isMember
+	}
+	outdatedTarget := func(out kv.Departure) bool { return out.Config < newest }
+	return m.leavesWithNewMembers() || slices.ContainsFunc(m.state.Incoming, outdatedSource) || slices.ContainsFunc(m.state.Outgoing, outdatedTarget)
+}
+
+// stepAddressBook asks for the addresses of all groups while it needs them.
 func (m *Mover) stepAddressBook() {
-	b, newest := &m.book, m.standing.newest
-	outdated := slices.ContainsFunc(m.state.Incoming, func(in kv.Incoming) bool { return in.Config < newest }) ||
-		slices.ContainsFunc(m.state.Outgoing, func(out kv.Departure) bool { return out.Config < newest })
-	if !outdated || !m.trusted() {
+	b := &m.book
+	if !m.needsAddressBook() || !m.trusted() {
 		m.forget(&b.ask)
 		b.servers = nil
 		return

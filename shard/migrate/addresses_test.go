@@ -30,6 +30,27 @@ func TestMigrationFollowsNewAddresses(t *testing.T) {
 	}
 }
 
+func TestALeavingGroupReplacesAllItsMembers(t *testing.T) {
+	for seed := range seeds(3) {
+		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
+			t.Parallel()
+			w := newCluster(t, seed, 2)
+			one, two := w.groups[0], w.groups[1]
+			w.join(1)
+			w.join(2)
+			w.until("the beginning", w.atRest)
+			w.fill("first")
+			before := two.store.Keys()
+			require.NoError(t, w.ask("LEAVE", "1").Err())
+			w.until("some shards are there", func() bool { return two.store.Keys() >= before+int(seed%3) })
+			one.moved = "new:1"
+			w.until("the group is drained", func() bool { return len(w.masters.Groups()) == 1 })
+			require.Equal(t, keys, two.store.Keys())
+			require.Equal(t, uint64(3), w.masters.Newest().Num)
+		})
+	}
+}
+
 func TestNewAddressesBringNoGroupBack(t *testing.T) {
 	t.Parallel()
 	w := newCluster(t, 1, 2)

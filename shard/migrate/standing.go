@@ -31,6 +31,7 @@ const (
 // States of a group.
 const (
 	standingMember    = "member"
+	standingLeaving   = "leaving"
 	standingUnknown   = "unknown"
 	standingForfeited = "forfeited" // given up by an operator
 	standingRetired   = "retired"   // replaced by another incarnation

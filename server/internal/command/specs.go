@@ -68,6 +68,8 @@ var Shards = &kv.Spec{
 			Syntax: "[IF:#config]", Summary: "Evens out how many shards the groups own"},
 		{Name: "forfeit", Arity: -3, Flags: kv.Write | kv.Admin, Group: "diskv", Since: "0.2.0", Complexity: "O(N)",
 			Syntax: "#group [IF:#config]", Summary: "Gives up a group that is gone for good, and its data"},
+		{Name: "readdress", Arity: -5, Flags: kv.Write | kv.Admin, Group: "diskv", Since: "0.6.0", Complexity: "O(N)",
+			Syntax: "#group #incarnation address...", Summary: "A leaving group has new addresses"},
 		{Name: "standing", Arity: -3, Flags: kv.ReadOnly, Group: "diskv", Since: "0.2.0", Complexity: "O(1)",
 			Syntax: "#group [#incarnation]", Summary: "Says what the shardmasters know of a group"},
 		{Name: "query", Arity: -2, Flags: kv.ReadOnly | kv.Stale, Group: "diskv", Since: "0.2.0", Complexity: "O(N)",
