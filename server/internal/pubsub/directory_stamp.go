@@ -165,10 +165,15 @@ func (d *Directory) UsualChannels(c *kv.Command) (channels []audience.Uncounted)
 }
 
 // countLikelyChannels adds the channels among the arguments to a stamp, and those that its script usually builds from them.
-// It stops when the patterns would take too long.
+// Each part stops when the patterns would take too long.
 func (d *Directory) countLikelyChannels(b *audience.Builder, args [][]byte) {
 	d.mu.RLock()
 	defer d.mu.RUnlock()
+	d.countArguments(b, args)
+	d.countUsualChannels(b, args)
+}
+
+func (d *Directory) countArguments(b *audience.Builder, args [][]byte) {
 	steps := 0
 	for _, arg := range args {
 		if len(arg) > audience.MaxArgument {
@@ -188,6 +193,10 @@ func (d *Directory) countLikelyChannels(b *audience.Builder, args [][]byte) {
 		}
 	}
 	b.Stamp[0] |= byte(audience.OfArguments)
+}
+
+func (d *Directory) countUsualChannels(b *audience.Builder, args [][]byte) {
+	steps := 0
 	for _, r := range d.habits.of(args) {
 		name, fits := r.channel(args)
 		if !fits {

@@ -203,8 +203,34 @@ func TestTheIndexMissesNoPattern(t *testing.T) {
 	for pattern := range patterns {
 		index.remove(pattern)
 	}
-	require.Empty(t, index.byPrefix)
+	require.Empty(t, index.byEnds)
 	require.Zero(t, index.lengths)
+}
+
+func TestTheIndexTellsPatternsApartByEitherEnd(t *testing.T) {
+	var index patternIndex
+	for i := range 100 {
+		for _, form := range []string{"room%d:*", "*.user%d", "room7:*:item%d"} {
+			index.add(fmt.Sprintf(form, i))
+		}
+	}
+	var found []string
+	for pattern := range index.candidates([]byte("room7:a.user42")) {
+		found = append(found, string(pattern))
+	}
+	require.ElementsMatch(t, []string{"room7:*", "*.user42"}, found)
+}
+
+func TestLongArgumentsDoNotHideTheUsualChannelOfAScript(t *testing.T) {
+	a, b := newListed(0), newListed(1)
+	for i := range 200 {
+		b.listen(Patterns, fmt.Sprintf("*user%d:*", i))
+	}
+	exchange(a, b)
+	line := "EVALSHA abc 0 " + strings.Repeat("x", audience.MaxArgument)
+	require.EqualValues(t, -1, a.counted("user7:news", strings.Fields(line)...))
+	a.broker.directory.Learn(&kv.Command{Args: bytes.Fields([]byte(line))}, []audience.Uncounted{{Name: []byte("user7:news")}})
+	require.EqualValues(t, 1, a.counted("user7:news", strings.Fields(line)...))
 }
 
 func TestASilentMemberDelaysOnceAndThenCountsNothing(t *testing.T) {
