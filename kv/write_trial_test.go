@@ -83,7 +83,7 @@ func TestATrialUndoesAChangeOfElements(t *testing.T) {
 func TestAPollOfAStreamIsTriedWhileItsConsumerWasSeenLately(t *testing.T) {
 	read, claim := strings.Fields("XREADGROUP GROUP g c STREAMS s >"), strings.Fields("XAUTOCLAIM s g c 5000 0")
 	m := newScripted(t, release.Current, "XGROUP CREATE s g $ MKSTREAM")
-	for _, poll := range [][]string{read, claim} {
+	for _, poll := range [][]string{read, claim, strings.Fields("XREADGROUP GROUP g c STREAMS s 0")} {
 		require.Empty(t, m.try(poll...), "an unknown or silent consumer")
 		reply := m.log(poll...)
 		digest := m.Store.Digest()
@@ -96,7 +96,9 @@ func TestAPollOfAStreamIsTriedWhileItsConsumerWasSeenLately(t *testing.T) {
 	m.log("XADD", "s", "1-1", "f", "v")
 	require.Empty(t, m.try(read...), "a new entry")
 	m.log(read...)
+	pending := m.log("XPENDING", "s", "g", "-", "+", "1")
 	require.Empty(t, m.try(strings.Fields("XREADGROUP GROUP g c STREAMS s 0")...), "a second delivery")
+	require.Equal(t, pending, m.log("XPENDING", "s", "g", "-", "+", "1"))
 	require.Empty(t, m.try(strings.Fields("XREADGROUP GROUP g c CLAIM 0 STREAMS s >")...), "an idle entry")
 	require.Empty(t, m.try(strings.Fields("XAUTOCLAIM s g c 0 0")...), "an idle entry")
 	reply := m.try(claim...)

@@ -44,8 +44,12 @@ func (f *Forecast) Saved(k Kind) { f.credit[k] = min(f.credit[k]+trialGain, most
 // Wasted notes a write that was meant for a trial, and has needed the log.
 func (f *Forecast) Wasted(k Kind) { f.credit[k] = max(f.credit[k]-trialLoss, enough-trialLoss) }
 
-// noClaims ends the reply of an XAUTOCLAIM that has neither claimed nor dropped an entry.
-var noClaims = []byte("\r\n*0\r\n*0\r\n")
+var (
+	// noClaims ends the reply of an XAUTOCLAIM that has neither claimed nor dropped an entry.
+	noClaims = []byte("\r\n*0\r\n*0\r\n")
+	// noPending ends the map of an XREADGROUP that has found no pending entry in its last stream.
+	noPending = []byte("\r\n*0\r\n")
+)
 
 // IsEmpty reports whether a reply is a null, a zero, or has no elements.
 func IsEmpty(reply []byte) bool {
@@ -53,5 +57,5 @@ func IsEmpty(reply []byte) bool {
 	case "_\r\n", ":0\r\n", "*0\r\n", "~0\r\n":
 		return true
 	}
-	return bytes.HasSuffix(reply, noClaims)
+	return bytes.HasSuffix(reply, noClaims) || bytes.HasSuffix(reply, noPending) && reply[0] == '%'
 }

@@ -73,8 +73,8 @@ func hasIdleForm(name string, args [][]byte) bool {
 	switch name {
 	case "set":
 		return setsIfAbsent(args)
-	case "zadd": // without a condition, a reply of 0 usually means a new score
-		return len(args) > 2 && (is(args[2], "nx") || is(args[2], "gt") || is(args[2], "lt"))
+	case "zadd":
+		return addsOnCondition(args)
 	case setBit:
 		return len(args) == 4 && string(args[3]) == "1"
 	}
@@ -92,6 +92,16 @@ func Names(r Rule) (names []string) {
 		}
 	}
 	return names
+}
+
+// addsOnCondition reports whether a ZADD has the option NX, GT, LT or CH. Without them, a reply of 0 usually means a new score.
+func addsOnCondition(args [][]byte) bool {
+	for _, option := range args[min(2, len(args)):] {
+		if !is(option, "xx") {
+			return is(option, "nx") || is(option, "gt") || is(option, "lt") || is(option, "ch")
+		}
+	}
+	return false
 }
 
 // setsIfAbsent reports whether a SET has the option NX, and otherwise at most a deadline.

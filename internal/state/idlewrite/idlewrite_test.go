@@ -17,7 +17,8 @@ func TestRules(t *testing.T) {
 		"rpop q": NoKeys, "lmove a b LEFT LEFT": NoSource, "xautoclaim s g c 1 0": NoDelivery,
 		"set k v NX": KeyTaken, "set k v PX 5 nx": KeyTaken, "setnx k v": KeyTaken,
 		"set k nx": Never, "set k v PX 5": Never, "set k v IFEQ nx": Never, "set k v NX GET": Never, "incr k": Never,
-		"zadd z GT 1 m": HasElements, "zadd z 1 m": Never, "setbit k 7 1": HasElements, "setbit k 7 0": Never,
+		"zadd z GT 1 m": HasElements, "zadd z XX CH 1 m": HasElements, "zadd z XX 1 gt": Never, "zadd z 1 m": Never,
+		"setbit k 7 1": HasElements, "setbit k 7 0": Never,
 		"script LOAD x": Loaded, "script flush sync": Never, "function load x": Never,
 		"del" + strings.Repeat(" k", MaxArgs): Never,
 	} {
@@ -32,6 +33,14 @@ func TestSetBitIsTriedWhileItFindsItsBitsSet(t *testing.T) {
 			f.Logged(kindOf("setbit k 7 1"), []byte(reply))
 		}
 		require.Equal(t, pays, f.Pays(kindOf("setbit k 7 1")), reply)
+	}
+}
+
+func TestEmptyReplies(t *testing.T) {
+	for reply, empty := range map[string]bool{
+		"%1 $1 s *0 ": true, "%1 $1 s *1 *2 $3 1-1 _ ": false, "*3 $3 0-0 *0 *0 ": true, "*3 $3 0-0 *1 $3 1-1 *0 ": false,
+	} {
+		require.Equal(t, empty, IsEmpty([]byte(strings.ReplaceAll(reply, " ", "\r\n"))), reply)
 	}
 }
 

@@ -89,7 +89,7 @@ type Call struct {
 	WrongType bool
 	// InScript marks a command that a script has called.
 	InScript bool
-	// Trial marks a write that runs as a query. It must call [Call.NeedLog] in place of its first change.
+	// Trial marks a write that runs as a query. A change ends it, so it should call [Call.NeedLog] before costly ones.
 	Trial bool
 	// Cold marks a command of a script that has met a huge hash, set or sorted set.
 	Cold bool

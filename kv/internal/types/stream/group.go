@@ -163,7 +163,7 @@ func (g *consumerGroup) seenLately(name []byte) bool {
 // entries have become pending. Consumers go on above the memory limit, so that they can drain a
 // queue, but only within the reserve.
 func (g *consumerGroup) saveActivity(name []byte, delivered bool) {
-	if g.C.TriesOnLowDisk() && !delivered && g.seenLately(name) { // a newer date alone is not worth the space
+	if (g.C.Trial || g.C.TriesOnLowDisk()) && !delivered && g.seenLately(name) { // a newer date alone is not worth a slot
 		g.Save()
 		return
 	}
