@@ -21,8 +21,8 @@ import (
 
 // holding is the last answer of another group. It outlasts a silence, as a dead leader keeps its shards in the slot map.
 type holding struct {
-	group  shard.Group
-	served []byte // the reply to DISKV.SERVED
+	group  shard.Group // with its newest addresses
+	served []byte      // the reply to DISKV.SERVED
 }
 
 func (h holding) has(id shard.ID) bool { return h.served[id/8]&(0x80>>(id%8)) != 0 }
@@ -44,15 +44,20 @@ func (v *View) place() {
 			}
 		}
 	}
-	if c.Owner == v.logged.Owner {
-		return
-	}
+	readdressed := false
 	for _, h := range v.holdings {
-		if c.Held(h.group.ID) > 0 {
+		i := slices.IndexFunc(c.Groups, func(g shard.Group) bool { return g.ID == h.group.ID })
+		switch {
+		case i < 0 && c.Held(h.group.ID) > 0:
 			addGroup(c, h.group)
+		case i >= 0 && !slices.Equal(c.Groups[i].Servers, h.group.Servers): // a group takes no config while it awaits shards
+			c.Groups[i] = h.group
+			readdressed = true
 		}
 	}
-	v.Placed = c
+	if readdressed || c.Owner != v.logged.Owner {
+		v.Placed = c
+	}
 }
 
 // corrects reports whether the holding of a group has given it a shard that the own state places elsewhere.
@@ -67,9 +72,28 @@ func (v *View) corrects(group shard.GroupID) bool {
 
 // findHolders asks all other groups for their shards while a move lasts, and forgets the answers afterwards.
 func (rt *Router) findHolders(ctx context.Context) {
+	rt.renewHoldings(ctx, rt.unsettledRounds.Load() >= lastingRounds)
+}
+
+// findSilentHolders looks for the other groups of a move at their newest addresses, if one of them does not answer, and findHolders
+// has yet to do that. After a restart, the slot map would otherwise name machines that are long gone, and node-redis waits for them for ever.
+func (rt *Router) findSilentHolders() {
+	v, rounds := rt.View(), rt.unsettledRounds.Load()
+	silent := func(g shard.Group) bool { return g.ID != v.group && v.Leaders[g.ID] == "" }
+	if len(v.Moving) == 0 || rounds > lastingRounds+1 || !slices.ContainsFunc(v.Placed.Groups, silent) {
+		return
+	}
+	rt.unsettledRounds.Store(max(rounds, lastingRounds)) // or findHolders would forget the answers
+	ctx, cancel := context.WithTimeout(rt.ctx, leadersInterval)
+	defer cancel()
+	rt.renewHoldings(ctx, true)
+	rt.askForLeaders(ctx, false)
+}
+
+func (rt *Router) renewHoldings(ctx context.Context, lasting bool) {
 	v := rt.View()
 	var groups []shard.Group
-	if v.Placed != nil && rt.unsettledRounds.Load() >= lastingRounds && !rt.opts.NoExamination {
+	if v.Placed != nil && lasting && !rt.opts.NoExamination {
 		groups = rt.possibleHolders(ctx, v)
 	}
 	unlisted := func(h holding) bool {

@@ -43,6 +43,7 @@ func (rt *Router) FindNewLeaders() {
 	ctx, cancel := context.WithTimeout(rt.ctx, leadersInterval)
 	defer cancel()
 	rt.askForLeaders(ctx, true)
+	rt.findSilentHolders()
 }
 
 // askForLeaders publishes the leaders of the other groups, or only of those without an entry in [View.Leaders].
