@@ -82,15 +82,24 @@ func failure(format string, args ...any) resp.Value {
 
 // at executes a command at the group that serves a shard. served is nil if the reply is an error.
 func (c Cluster) at(id shard.ID, args [][]byte) (reply resp.Value, served *shards) {
-	key := strconv.AppendInt(nil, int64(routingKeys()[id]), 10)
-	v := c.Execute(kv.TransactionArgs(key, nil, [][][]byte{askServed, args}))
+	reply, served = withServed(c.Execute, strconv.AppendInt(nil, int64(routingKeys()[id]), 10), args)
+	if served != nil && !served.has(id) {
+		return failure("ERR the group of shard %d has sent a malformed reply", id), nil
+	}
+	return reply, served
+}
+
+// withServed executes a command at the group of a key, and also returns the shards that it has covered. served is nil if the
+// reply is an error. Without a key, it is the own group.
+func withServed(execute func([][]byte) resp.Value, key []byte, args [][]byte) (reply resp.Value, served *shards) {
+	v := execute(kv.TransactionArgs(key, nil, [][][]byte{askServed, args}))
 	for _, part := range append(v.Elems, v) {
 		if part.Err() != nil {
 			return part, nil
 		}
 	}
-	if len(v.Elems) != 2 || len(v.Elems[0].Str) != len(shards{}) || !(*shards)(v.Elems[0].Str).has(id) {
-		return failure("ERR the group of shard %d has sent a malformed reply", id), nil
+	if len(v.Elems) != 2 || len(v.Elems[0].Str) != len(shards{}) {
+		return failure("ERR a group has sent a malformed reply to %s", askServed[0]), nil
 	}
 	return v.Elems[1], (*shards)(v.Elems[0].Str)
 }
@@ -188,8 +197,7 @@ func (c Cluster) flush(args [][]byte) (ok resp.Value) {
 // scan implements SCAN. A cursor names a shard, and means the same in every group. A group passes over the
 // shards of others, so the page ends before the first of them.
 func (c Cluster) scan(args [][]byte) resp.Value {
-	cursor, _ := strconv.ParseUint(string(args[1]), 10, 64)
-	from := shard.ID(cursor % shard.Count)
+	from := shardOfCursor(args[1])
 	page, served := c.at(from, args)
 	if served == nil {
 		return page
@@ -198,10 +206,14 @@ func (c Cluster) scan(args [][]byte) resp.Value {
 		return failure("ERR the group of shard %d has sent a malformed page", from)
 	}
 	next, keys, end := &page.Elems[0], &page.Elems[1], served.firstMissing(from)
-	cursor, _ = strconv.ParseUint(string(next.Str), 10, 64)
-	if cursor == 0 || shard.ID(cursor%shard.Count) >= end {
+	if string(next.Str) == "0" || shardOfCursor(next.Str) >= end {
 		next.Str = strconv.AppendUint(nil, uint64(end%shard.Count), 10)
 		keys.Elems = slices.DeleteFunc(keys.Elems, func(key resp.Value) bool { return shard.Of(key.Str) >= end })
 	}
 	return page
+}
+
+func shardOfCursor(text []byte) shard.ID {
+	cursor, _ := strconv.ParseUint(string(text), 10, 64)
+	return shard.ID(cursor % shard.Count)
 }

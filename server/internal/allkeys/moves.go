@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"diskv/internal/atomicptr"
 	"diskv/internal/redis/resp"
 	"diskv/server/internal/movewait"
 	"diskv/server/route"
@@ -22,10 +21,7 @@ type Router interface {
 }
 
 // Moves waits for the shards that arrive at a member's group, or leave it. Any goroutine may use it.
-type Moves struct {
-	router   Router
-	servedAt atomicptr.To[time.Time] // the start of the last wait that has seen every shard served
-}
+type Moves struct{ router Router }
 
 // NewMoves returns the moves of a router's group.
 func NewMoves(r Router) *Moves { return &Moves{router: r} }
@@ -35,7 +31,11 @@ const firstPause, lastPause = 4 * time.Millisecond, 100 * time.Millisecond
 
 // AwaitServed waits until each moving shard has been seen in the service of some group. After the limit it returns one that has not.
 func (m *Moves) AwaitServed(limit time.Duration) (_ shard.ID, frozen bool) {
-	begun, open := time.Now(), slices.Clone(m.router.View().Moving)
+	return m.awaitServed(m.router.View().Moving, limit)
+}
+
+func (m *Moves) awaitServed(ids []shard.ID, limit time.Duration) (_ shard.ID, frozen bool) {
+	open := slices.Clone(ids)
 	await(limit, func() bool {
 		open = m.unserved(open)
 		return len(open) == 0
@@ -43,15 +43,46 @@ func (m *Moves) AwaitServed(limit time.Duration) (_ shard.ID, frozen bool) {
 	if len(open) > 0 {
 		return open[0], true
 	}
-	atomicptr.Store(&m.servedAt, &begun)
 	return 0, false
 }
 
-// ServedLately reports whether no shard can have been frozen for longer than a short move. A scan has many pages, and
-// would hardly advance if each one waited for the next batch of a resharding.
-func (m *Moves) ServedLately() bool {
-	at := atomicptr.Load(&m.servedAt)
-	return at != nil && time.Since(*at) < movewait.Short
+// Scan returns the reply to SCAN for the own group, or after the limit a frozen shard. execute runs a command in that group.
+//
+// A scan has many pages, and would hardly advance if each one waited for all moving shards. So a page waits only for those that
+// it has passed over. It runs again if one of them comes back, because no other group will name its keys.
+func (m *Moves) Scan(args [][]byte, limit time.Duration, execute func([][]byte) resp.Value) (page resp.Value, _ shard.ID, frozen bool) {
+	for deadline := time.Now().Add(limit); ; time.Sleep(firstPause) {
+		page, served := withServed(execute, nil, args)
+		if served == nil {
+			return page, 0, false
+		}
+		view := m.router.View()
+		passed := passedOver(view.Moving, served, args[1], page)
+		if id, frozen := m.awaitServed(passed, time.Until(deadline)); frozen {
+			return resp.Value{}, id, true
+		}
+		back := slices.IndexFunc(passed, func(id shard.ID) bool { return !view.Awaits(id) && m.router.View().Serves(id) })
+		if back < 0 {
+			return page, 0, false
+		}
+		if !time.Now().Before(deadline) {
+			return resp.Value{}, passed[back], true
+		}
+	}
+}
+
+// passedOver returns the moving shards between a cursor and the end of its page, which the group did not serve.
+func passedOver(moving []shard.ID, served *shards, cursor []byte, page resp.Value) (passed []shard.ID) {
+	from, end := shardOfCursor(cursor), shard.ID(shard.Count)
+	if len(page.Elems) > 0 && string(page.Elems[0].Str) != "0" {
+		end = shardOfCursor(page.Elems[0].Str)
+	}
+	for _, id := range moving {
+		if from <= id && id < end && !served.has(id) {
+			passed = append(passed, id)
+		}
+	}
+	return passed
 }
 
 // AwaitEnd waits briefly until no shard is on its way or yet to leave, and returns false if one is.

@@ -9,6 +9,7 @@ import (
 	"diskv/internal/redis/resp"
 	"diskv/server/internal/allkeys"
 	"diskv/server/internal/command"
+	"diskv/shard"
 )
 
 // A server cannot tell a cluster client, which sends KEYS to every group, from a plain one, which sends it
@@ -45,38 +46,62 @@ func (e *executor) executeInAllGroups(req *command.Request) {
 		e.reject(req, e.replies.halt.refusal)
 		return
 	}
-	cluster := allkeys.Cluster{MaxReply: e.member.Pool.UnsentLimit(), Execute: func(args [][]byte) resp.Value {
-		return e.forwardArgs(args, e.session.Sender())
-	}}
-	reply := resp.AppendValue(nil, cluster.Run(req.Spec, req.Command.Args))
+	cluster := allkeys.Cluster{MaxReply: e.member.Pool.UnsentLimit(), Execute: e.forwardForClient}
+	e.completeComposed(req, cluster.Run(req.Spec, req.Command.Args))
+}
+
+func (e *executor) forwardForClient(args [][]byte) resp.Value {
+	return e.forwardArgs(args, e.session.Sender())
+}
+
+// completeComposed answers a request with a reply that other commands have given.
+func (e *executor) completeComposed(req *command.Request, reply resp.Value) {
 	e.replies.noteForwarded(&req.Prepared)
-	e.replies.complete(&request{Request: *req, reply: reply, away: true}, e.member.Node.Uptime())
+	e.replies.complete(&request{Request: *req, reply: resp.AppendValue(nil, reply), away: true}, e.member.Node.Uptime())
 	e.replies.flushIfLarge()
 }
 
 // mayMissShards reports whether a request covers the keys of this group, while some are on their way from or to another one.
 // Pollers call it, so it must not block.
 func (e *executor) mayMissShards(req *command.Request) bool {
-	if len(e.member.Router.View().Moving) == 0 || e.session.Forwarded || !req.OnAllKeys() {
-		return false
-	}
-	continuesScan := req.Spec.Name == "scan" && string(req.Command.Args[1]) != "0"
-	return !continuesScan || !e.member.moves.ServedLately()
+	return req.OnAllKeys() && !e.session.Forwarded && len(e.member.Router.View().Moving) > 0
 }
 
 // errFlushDuringMove invites no retry, because the client's slot map would then be outdated.
 const errFlushDuringMove = "ERR shards of this group are moving, and their keys would survive a flush of each group: " +
-	"repeat it when diskvctl status shows no move, or set keyspace-scope to cluster for this one flush"
+	"other groups may have flushed; repeat it when diskvctl status shows no move, or set keyspace-scope to cluster, flush, and set it back"
 
 // executeBesideMoves executes a request for which mayMissShards holds.
 func (e *executor) executeBesideMoves(req *command.Request) {
 	e.conn.DelayPolling()
 	e.finishBatch() // the commands before it need not wait
+	if req.Spec.Name == "scan" && !req.Command.Session.IsValid() && !e.replies.haltsForwarded(req) {
+		e.scanBesideMoves(req)
+		return
+	}
 	if refusal := e.awaitMoves(req); refusal != "" {
 		e.reject(req, refusal)
 		return
 	}
 	e.execute(req, movingShards)
+}
+
+// scanBesideMoves executes a SCAN for which mayMissShards holds.
+func (e *executor) scanBesideMoves(req *command.Request) {
+	e.settle()
+	begun := time.Now()
+	page, id, frozen := e.member.moves.Scan(req.Command.Args, e.moveWaits.Left(begun), e.forwardForClient)
+	e.moveWaits.Spend(begun)
+	e.noteStall(begun)
+	if frozen {
+		e.reject(req, errFrozen(id))
+		return
+	}
+	e.completeComposed(req, page)
+}
+
+func errFrozen(id shard.ID) string {
+	return fmt.Sprint("TRYAGAIN no group serves the keys of shard ", id, ", which is moving: diskvctl status names the cause")
 }
 
 // awaitMoves waits until such a request misses no shard, or returns its refusal.
@@ -94,7 +119,7 @@ func (e *executor) awaitMoves(req *command.Request) (refusal string) {
 	}
 	defer e.moveWaits.Spend(begun)
 	if id, frozen := e.member.moves.AwaitServed(e.moveWaits.Left(begun)); frozen {
-		return fmt.Sprint("TRYAGAIN no group serves the keys of shard ", id, ", which is moving: diskvctl status names the cause")
+		return errFrozen(id)
 	}
 	return ""
 }
