@@ -90,7 +90,7 @@ type changeJSON struct {
 	ShortOfDisk []shortage `json:"short_of_disk,omitempty"`
 	// Stuck describes the obstacle of an earlier change.
 	Stuck string `json:"stuck_move,omitempty"`
-	// Deletions are the mass deletions of a leaving group, which status no longer shows.
+	// Deletions are the mass deletions of a leaving group, which status shows only to those who know its address.
 	Deletions []string `json:"mass_deletions,omitempty"`
 }
 
@@ -124,6 +124,9 @@ func (ch *change) run(ctx context.Context) error {
 				return err
 			}
 		}
+		if out.Settled {
+			out.Deletions = ch.leavingDeletions(ctx, before.Groups) // a drain may take long
+		}
 		return ch.Result(out, func() { ch.print(out, after) })
 	})
 }
@@ -144,7 +147,7 @@ func (ch *change) warn(ctx context.Context, out *changeJSON, before, after *shar
 	ch.warnOfUncheckedMoves(groups, sizes, out.Moves)
 	out.Large, out.Short = weigh(sizes, before, after)
 	out.ShortOfDisk = weighDisks(sizes, before, after)
-	out.Deletions = ch.leavingDeletions(ctx, before)
+	out.Deletions = ch.leavingDeletions(ctx, before.Groups)
 	oneMisfit := ch.warnOfPauses(out.Large)
 	sumMisfit := ch.warnOfShortages(out.Short)
 	diskMisfit := ch.warnOfDisks(out.ShortOfDisk)
@@ -169,8 +172,10 @@ func (ch *change) warnOfStuckMove(ctx context.Context, before *shard.Config) (st
 }
 
 // leavingDeletions returns the announcements of the group that leaves.
-func (ch *change) leavingDeletions(ctx context.Context, before *shard.Config) (announced []string) {
-	for _, g := range before.Groups {
+func (ch *change) leavingDeletions(ctx context.Context, groups []shard.Group) (announced []string) {
+	ctx, cancel := context.WithTimeout(ctx, ch.timeout)
+	defer cancel()
+	for _, g := range groups {
 		if g.ID != ch.leaving {
 			continue
 		}
@@ -234,8 +239,12 @@ func (ch *change) print(out changeJSON, after *shard.Config) {
 	default:
 		ch.Printf("created config %d\n", out.Config)
 	}
-	for _, text := range out.Deletions {
-		ch.Printf("warning: status no longer shows this after group %d has left, and an undo from a member needs that group running: %s\n", ch.leaving, text)
+	ch.printDeletions(out.Deletions)
+}
+
+func (ch *change) printDeletions(announced []string) {
+	for _, text := range announced {
+		ch.Printf("warning: after group %d has left, status shows this only with its --addr, and an undo from a member needs that group running: %s\n", ch.leaving, text)
 	}
 }
 

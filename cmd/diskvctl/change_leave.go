@@ -36,5 +36,9 @@ func (ch *change) repeatLeave(ctx context.Context, newest *shard.Config) error {
 		return err
 	}
 	out.Settled = true
-	return ch.Line(out, "group %d is drained: its processes can be stopped", ch.leaving)
+	out.Deletions = ch.leavingDeletions(ctx, []shard.Group{{ID: ch.leaving, Servers: groups[i].Servers}})
+	return ch.Result(out, func() {
+		ch.Printf("group %d is drained: its processes can be stopped\n", ch.leaving)
+		ch.printDeletions(out.Deletions)
+	})
 }

@@ -142,7 +142,22 @@ func (a *app) gather(ctx context.Context, seeds []string) (*clusterStatus, error
 		gs.Shards, gs.Settled, gs.Drained = config.Held(g.ID), &progress.Settled, &progress.Drained
 		s.Groups = append(s.Groups, gs)
 	}
+	for _, m := range named {
+		a.addDrained(ctx, s, m)
+	}
 	return s, nil
+}
+
+// addDrained adds the group of a member that the shardmasters have forgotten, if it still knows a mass deletion.
+func (a *app) addDrained(ctx context.Context, s *clusterStatus, m member) {
+	id := shard.GroupID(m.number("group"))
+	listed := slices.ContainsFunc(s.Groups, func(g groupStatus) bool { return g.Group == id })
+	if listed || len(health.ReadInfo(m.info).Deletions) == 0 {
+		return
+	}
+	g := statusOf(id, "leaving", a.probeGroup(ctx, m))
+	g.Settled, g.Drained = s.Config, new(true)
+	s.Groups = append(s.Groups, g)
 }
 
 // statusOf describes a group from the INFO of its members.
@@ -269,6 +284,9 @@ func (a *app) printStatus(s *clusterStatus) {
 		case f.Severity != health.Note.String():
 			a.Printf("%s: %s\n", f.Severity, f.Text)
 		}
+	}
+	if s.Config != nil && slices.ContainsFunc(s.Findings, func(f shownFinding) bool { return f.Kind == health.MassDeletion.Name }) {
+		a.Printf("note: if a group has left the cluster since the deletion, run diskvctl status at its --addr to see its part\n")
 	}
 	a.Printf("next: %s\n%s", s.Next, strings.Join(older, ""))
 }

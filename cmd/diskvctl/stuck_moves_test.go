@@ -1,0 +1,126 @@
+//go:build !e2e
+
+package main
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/internal/release"
+	"diskv/server"
+	"diskv/tests/bubble"
+	"diskv/tests/inproc"
+)
+
+// heldShard is a cluster whose group 1 keeps serving the key "b" after a change, because shard 3300 does not fit into group 2.
+type heldShard struct {
+	do       func(args ...string) outcome
+	one, two *inproc.Group
+	login    []string
+	config   uint64
+}
+
+// holdShard needs a password if members will join.
+func holdShard(t *testing.T, password string, change ...string) *heldShard {
+	t.Helper()
+	secured := func(o *server.Options) {
+		if password != "" {
+			inproc.Joinable(o)
+			o.Password = password
+		}
+	}
+	masters := inproc.StartShardmasters(t, 1, secured)
+	d := &heldShard{one: inproc.StartSharded(t, masters, 1, 1, secured), two: inproc.StartSharded(t, masters, 2, 1, secured)}
+	d.do = func(args ...string) outcome {
+		env := func(name string) (string, bool) { return password, name == "DISKV_PASSWORD" && password != "" }
+		return ctlWith(t, env, "", append(args, "--addr", masters.Addrs[0])...)
+	}
+	succeeds(t, d.do("shard", "join", "1", d.one.Addrs[0]))
+	succeeds(t, d.do("shard", "join", "2", d.two.Addrs[0]))
+	succeeds(t, d.do("shard", "move", "3300", "1"))
+	if password != "" {
+		d.login = []string{password}
+	}
+	require.Equal(t, "5000001", d.dial(t, d.one).do("SETRANGE", "b", "5000000", "x"))
+	require.Equal(t, "OK", d.dial(t, d.two).do("CONFIG", "SET", "maxmemory", "3mb"))
+	d.config = parse[changeJSON](t, d.do(append(change, "--force", "--wait", "0", "--json")...)).Config
+	retried(t, `shard 3300 cannot move`, d.do, "status")
+	return d
+}
+
+func (d *heldShard) dial(t *testing.T, g *inproc.Group) plainConn {
+	t.Helper()
+	return dialPlain(t, g.Addrs[0], d.login...)
+}
+
+func TestALeavingGroupIsFoundAtItsNewMachine(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		d := holdShard(t, "the-password-of-a-test", "shard", "leave", "1")
+		d.one.Join()
+		succeeds(t, d.do("member", "remove", "0", "--group", "1"))
+		require.Error(t, d.one.AwaitEnd(0))
+		time.Sleep(3 * time.Second)
+		require.Contains(t, d.do("shard", "forfeit", "1", "--yes").stderr, "still responds")
+
+		d.two.Stop(0)
+		d.two.Run(0)
+		d.two.AwaitReady()
+		receiver := d.dial(t, d.two)
+		nodes := receiver.do("CLUSTER", "NODES")
+		require.Contains(t, nodes, d.one.Addrs[1])
+		require.NotContains(t, nodes, d.one.Addrs[0]+"@")
+		require.Contains(t, receiver.do("STRLEN", "b"), "MOVED 3300 "+d.one.Addrs[1])
+
+		require.Equal(t, "OK", receiver.do("CONFIG", "SET", "maxmemory", "0"))
+		succeeds(t, d.do("shard", "leave", "1"))
+		require.Equal(t, "x", receiver.do("GETRANGE", "b", "5000000", "-1"))
+	})
+}
+
+func TestAScanGetsTheKeysOfAShardThatComesBack(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		d := holdShard(t, "", "shard", "move", "3300", "2")
+		scanner, source := d.dial(t, d.one), openClient(t, d.one)
+		require.Eventually(t, func() bool { // a question without an offer freezes the shard
+			_, err := scanner.Do("SCAN", "0")
+			require.NoError(t, err)
+			_, err = source.Ask(t.Context(), d.one.Addrs[0], "DISKV.PULL", fmt.Sprint(d.config), "2", "", "1000", "0", "0", fmt.Sprint(int(release.Current)))
+			return err == nil
+		}, patience, 7*time.Millisecond)
+
+		begun := time.Now()
+		page, err := scanner.Do("SCAN", "3301")
+		require.NoError(t, err)
+		require.Empty(t, page.Elems[1].Elems)
+		require.Less(t, time.Since(begun), 100*time.Millisecond, "a page behind the shard does not wait")
+
+		require.NoError(t, scanner.Send("SCAN", "3300"))
+		retried(t, `called off`, d.do, "shard", "call-off", "2")
+		page, err = scanner.Receive()
+		require.NoError(t, err)
+		require.NoError(t, page.Err())
+		require.Len(t, page.Elems[1].Elems, 1)
+	})
+}
+
+func TestAFlushDuringADrainStaysKnown(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		d := holdShard(t, "", "shard", "leave", "1")
+		d.two.Do(0, "SET", "a", "v")
+		d.two.Do(0, "CONFIG", "SET", "keyspace-scope", "cluster")
+		left := make(chan outcome)
+		go func() { left <- d.do("shard", "leave", "1") }()
+		time.Sleep(time.Second)
+		d.two.Do(0, "FLUSHALL")
+		require.Regexp(t, `warning: .* deleted 1 key of group 1 `, (<-left).stdout)
+
+		require.Contains(t, d.do("status").stdout, "if a group has left the cluster since the deletion, run diskvctl status at its --addr")
+		require.Regexp(t, `(?s)deleted 1 key of group 1 .* undo --from .* --group 1 `, succeeds(t, at(t, d.one.Addrs[0])("status")))
+	})
+}
