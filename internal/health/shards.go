@@ -16,17 +16,19 @@ type Shards struct {
 	StarvedOfDisk bool
 	// HidesMap means that the member forwards commands, although a client has lately asked it for the slot map.
 	HidesMap bool
+	// RepeatsKeys means that such a client gets the keys of all groups from each of them.
+	RepeatsKeys bool
 }
 
 // The words for [Shards.HidesMap].
 const (
 	HiddenMap     = "forwards commands, so its cluster clients get no MOVED, and miss the groups that join or leave"
-	ShowMap       = "If all clients use cluster mode, turn forwarding off"
+	ShowMap       = "If all clients use cluster mode, make sure that keyspace-scope is group, and turn forwarding off"
 	EndForwarding = "option set forward no"
 )
 
 func (r *reader) shards() Shards {
-	s := Shards{HidesMap: r.flag("forwarding_hides_slot_map")}
+	s := Shards{HidesMap: r.flag("forwarding_hides_slot_map"), RepeatsKeys: r.flag("scope_repeats_keys")}
 	for m := r.misfit(0); m.Lacking > 0; m = r.misfit(len(s.Misfits)) {
 		s.Misfits = append(s.Misfits, m)
 	}
@@ -95,6 +97,21 @@ func (j *judge) shards() {
 			j.find(shardMisfits, text+"; to return them to their old groups, run "+command, remedy)
 		}
 	}
+	j.hiddenMap()
+	j.repeatedKeys()
+}
+
+func (j *judge) repeatedKeys() {
+	for m := range j.answering {
+		if m.Facts.Shards.RepeatsKeys {
+			j.find(MapHidden, j.Name+" has keyspace-scope cluster, so SCAN and DBSIZE of its cluster clients cover each key several times",
+				"If all clients use cluster mode, run CONFIG SET keyspace-scope group.")
+			return
+		}
+	}
+}
+
+func (j *judge) hiddenMap() {
 	for m := range j.answering {
 		if m.Facts.Shards.HidesMap {
 			j.find(MapHidden, j.Name+" "+HiddenMap, ShowMap+":").Command = "diskvctl --addr " + input.ShellWord(m.Address) + " " + EndForwarding

@@ -29,4 +29,7 @@ func (s *Service) infoObstacles(w *strings.Builder, st *node.Status) {
 	if st.Shared.Forward {
 		field(w, "forwarding_hides_slot_map", 1)
 	}
+	if v := s.Router.View(); v.ClusterScope && !v.SoleGroup() {
+		field(w, "scope_repeats_keys", 1)
+	}
 }
