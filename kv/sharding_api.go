@@ -145,6 +145,9 @@ func ReadChunkHead(chunk []byte) (ChunkHead, error) {
 	return h, err
 }
 
+// RedateChunk gives a chunk, which [ReadChunkHead] has verified, a later log time of its source, in ns. Its keys have aged until then.
+func RedateChunk(chunk []byte, logTime int64) { sharding.Redate(chunk, logTime) }
+
 // Sharded reports whether the group belongs to a sharded cluster.
 func (s *Store) Sharded() bool { return s.shards.Group() != 0 }
 

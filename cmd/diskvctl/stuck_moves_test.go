@@ -56,6 +56,17 @@ func (d *heldShard) dial(t *testing.T, g *inproc.Group) plainConn {
 	return dialPlain(t, g.Addrs[0], d.login...)
 }
 
+// freeze freezes the shard all the same, by a question without an offer. It calls a function just before.
+func (d *heldShard) freeze(t *testing.T, before func()) {
+	t.Helper()
+	source := openClient(t, d.one)
+	require.Eventually(t, func() bool {
+		before()
+		_, err := source.Ask(t.Context(), d.one.Addrs[0], "DISKV.PULL", fmt.Sprint(d.config), "2", "", "1000", "0", "0", fmt.Sprint(int(release.Current)))
+		return err == nil
+	}, patience, 7*time.Millisecond)
+}
+
 func TestALeavingGroupIsFoundAtItsNewMachine(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
@@ -85,13 +96,8 @@ func TestAScanGetsTheKeysOfAShardThatComesBack(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		d := holdShard(t, "", "shard", "move", "3300", "2")
-		scanner, source := d.dial(t, d.one), openClient(t, d.one)
-		require.Eventually(t, func() bool { // a question without an offer freezes the shard
-			_, err := scanner.Do("SCAN", "0")
-			require.NoError(t, err)
-			_, err = source.Ask(t.Context(), d.one.Addrs[0], "DISKV.PULL", fmt.Sprint(d.config), "2", "", "1000", "0", "0", fmt.Sprint(int(release.Current)))
-			return err == nil
-		}, patience, 7*time.Millisecond)
+		scanner := d.dial(t, d.one)
+		d.freeze(t, func() { scanner.do("SCAN", "0") })
 
 		begun := time.Now()
 		page, err := scanner.Do("SCAN", "3301")
@@ -105,6 +111,46 @@ func TestAScanGetsTheKeysOfAShardThatComesBack(t *testing.T) {
 		require.NoError(t, err)
 		require.NoError(t, page.Err())
 		require.Len(t, page.Elems[1].Elems, 1)
+	})
+}
+
+func TestKeysAgeWhileTheirMoveStandsStill(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		d := holdShard(t, "", "shard", "move", "3300", "2")
+		source := d.dial(t, d.one)
+		end := time.Now().Add(time.Minute).UnixMilli()
+		require.Equal(t, "OK", source.do("SET", "{b}token", "v", "PXAT", fmt.Sprint(end)))
+		require.Equal(t, "OK", source.do("SET", "{b}short", "v", "PX", "5000"))
+		require.Equal(t, "1", source.do("HSETEX", "{b}hash", "PXAT", fmt.Sprint(end), "FIELDS", "1", "f", "v"))
+		d.freeze(t, func() {})
+		time.Sleep(10 * time.Second)
+		d.two.Do(0, "CONFIG", "SET", "maxmemory", "0")
+		succeeds(t, d.do("shard", "move", "3300", "2"))
+
+		target := d.dial(t, d.two)
+		require.Equal(t, "0", target.do("EXISTS", "{b}short"))
+		key, err := target.Do("PEXPIRETIME", "{b}token")
+		require.NoError(t, err)
+		fields, err := target.Do("HPEXPIRETIME", "{b}hash", "FIELDS", "1", "f")
+		require.NoError(t, err)
+		for _, moved := range []int64{key.Int, fields.Elems[0].Int} {
+			require.GreaterOrEqual(t, moved, end-1, "dates are rounded to ms")
+			require.Less(t, moved, end+100)
+		}
+	})
+}
+
+func TestStatusNamesAScopeThatRepeatsKeys(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		do, one, _ := joinedGroups(t)
+		one.Do(0, "CONFIG", "SET", "keyspace-scope", "cluster")
+		require.NotContains(t, do("status").stdout, "keyspace-scope")
+		one.Do(0, "CLUSTER", "SLOTS")
+		require.Contains(t, do("status").stdout, "run CONFIG SET keyspace-scope group")
+		one.Do(0, "CONFIG", "SET", "keyspace-scope", "group")
+		require.NotContains(t, do("status").stdout, "keyspace-scope")
 	})
 }
 

@@ -32,3 +32,7 @@ const NoFlushDuringMoves = Sixth
 // LeavingAddresses adds DISKV.SHARDS READDRESS, by which a leaving group tells the shardmasters of its new members. Its shards could
 // not move any more once the last old member was gone.
 const LeavingAddresses = Sixth
+
+// AgingOnTheWay adds the source's log time to the reply of DISKV.PULL. Keys did not age between their freeze and their arrival,
+// so a move that stood still put off their deadlines.
+const AgingOnTheWay = Sixth

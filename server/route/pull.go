@@ -37,6 +37,7 @@ func (rt *Router) PullInto(dst []byte, free *kv.ShardSize, heir bool, level rele
 	chunkBytes := int(min(limit, kv.MaxChunk))
 	var frozen *kv.Outgoing
 	var foreign, found, waits, leading, applied bool
+	var logTime int64
 	for deadline := time.Now().Add(pullWait); ; {
 		shown := rt.View()
 		if rt.node.Do(func(r *replica.Replica) {
@@ -46,7 +47,7 @@ func (rt *Router) PullInto(dst []byte, free *kv.ShardSize, heir bool, level rele
 				return
 			}
 			frozen, found = store.Outgoing(config, to, batch)
-			_, _, leading = r.Leader()
+			logTime, leading = r.LeaderTime() // the estimate of a follower may lag, but cannot outrun real time
 			if found {
 				waits = false
 				if heir {
@@ -82,7 +83,7 @@ func (rt *Router) PullInto(dst []byte, free *kv.ShardSize, heir bool, level rele
 	case found:
 		chunk, err := rt.chunk(frozen, min(level, v.Level), cursor, chunkBytes)
 		if err == nil {
-			out, err = migrate.AppendPart(dst, chunk, offset, maxPart)
+			out, err = migrate.AppendDatedPart(dst, chunk, offset, maxPart, level, logTime)
 		}
 		if err != nil {
 			return dst, migrate.ChunkRefusal(v.group, err)

@@ -209,6 +209,7 @@ func (m *Mover) pull(s *stream, servers []string) {
 			m.backOff(&s.ask, pullBackoffMax, effectTimeout)
 			return
 		}
+		clock := readClock(v, m.now)
 		s.refusal = m.check(s, chunk)
 		if s.refusal != nil {
 			m.backOff(&s.ask, pullBackoffMax, effectTimeout)
@@ -220,7 +221,7 @@ func (m *Mover) pull(s *stream, servers []string) {
 			s.batch = batchProgress{askedAt: s.askedAt, arrivedAt: m.now}
 		}
 		if !m.sharing() || !kv.StartsBatch(start) {
-			m.install(s, chunk, &head)
+			m.install(s, chunk, &head, clock)
 			return
 		}
 		// The batch is frozen, so the source has every function and user that its keys have met. A
@@ -229,7 +230,7 @@ func (m *Mover) pull(s *stream, servers []string) {
 		m.CatchUpOn(SharedTopics(m.programs), []shard.Group{{ID: s.from, Servers: servers}}, func(bool) {
 			s.held = false
 			if bytes.Equal(start, s.next) {
-				m.install(s, chunk, &head)
+				m.install(s, chunk, &head, clock)
 			}
 		})
 	}, args...)
@@ -247,7 +248,10 @@ func (m *Mover) check(s *stream, chunk []byte) error {
 }
 
 // install proposes the next chunk of a stream.
-func (m *Mover) install(s *stream, chunk []byte, head *kv.ChunkHead) {
+func (m *Mover) install(s *stream, chunk []byte, head *kv.ChunkHead, clock sourceClock) {
+	if clock.logTime != 0 {
+		kv.RedateChunk(chunk, clock.logTime+int64(m.now-clock.heardAt))
+	}
 	m.propose(kv.AppendInstall(nil, s.config, s.from, chunk))
 	if len(s.proposed) == 0 {
 		s.movedAt = m.now
@@ -310,26 +314,4 @@ func (m *Mover) restartStream(s *stream, servers []string) {
 		sources = []kv.Source{{Config: s.config, From: shard.Group{ID: s.from, Servers: servers}, To: s.to, Shards: all}}
 	}
 	m.propose(kv.AppendRedirect(nil, s.config, s.from, s.to, sources))
-}
-
-// AppendPart appends the reply to DISKV.PULL: the length of the chunk, and at
-// most most bytes of it from offset on.
-func AppendPart(dst, chunk []byte, offset int64, most int) ([]byte, error) {
-	if offset >= int64(len(chunk)) {
-		return dst, fmt.Errorf("offset %d: the chunk has %d bytes", offset, len(chunk))
-	}
-	part := chunk[offset:]
-	dst = resp.AppendArray(dst, 2)
-	dst = resp.AppendInt(dst, int64(len(chunk)))
-	return resp.AppendBulk(dst, part[:min(len(part), most)]), nil
-}
-
-// readPart parses a reply of [AppendPart]. more reports whether the chunk
-// continues.
-func readPart(v resp.Value, offset int) (part []byte, more, ok bool) {
-	if len(v.Elems) != 2 || len(v.Elems[1].Str) == 0 || v.Elems[0].Int > kv.MaxChunkBytes {
-		return nil, false, false
-	}
-	part = v.Elems[1].Str
-	return part, int64(offset+len(part)) < v.Elems[0].Int, true
 }

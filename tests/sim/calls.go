@@ -302,13 +302,14 @@ func (n *node) pull(m *machine, args [][]byte, reply func([]byte), fail func(str
 		if !n.led {
 			n.w.mark("cluster: pulled from a follower")
 		}
+		logTime, _ := n.rep.LeaderTime()
 		slow := n.w.moves.stream(streamID{uint64(config), n.w.id, shard.GroupID(to)}).slowUntil - n.w.now
 		n.later(max(slow, n.dice.between(0, 2*time.Millisecond)), func() {
 			chunk, err := frozen.Chunk(args[3], int(limit))
 			otherIncarnation := err != nil && batch == 0 && n.w.moves.lossy
 			var part []byte
 			if offset, _ := resp.ParseInt(args[5]); err == nil {
-				part, err = migrate.AppendPart(nil, chunk, offset, n.w.piece)
+				part, err = migrate.AppendDatedPart(nil, chunk, offset, n.w.piece, level, logTime)
 			}
 			overtaken := err != nil && n.w.moves.hasThawed // the question may be older than the thaw
 			if otherIncarnation || overtaken || errors.Is(err, kv.ErrUnreadableShards) {

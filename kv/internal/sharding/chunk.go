@@ -32,7 +32,7 @@ const MaxChunkBytes = command.HardMaxValue + MaxChunk
 //	4   config    8 bytes: number of the config that moves the shards
 //	12  from      8 bytes: group
 //	20  to        8 bytes: group
-//	28  log time  8 bytes: log time of the source at the freeze, ns
+//	28  log time  8 bytes: log time of the source at the freeze, ns; see [Redate]
 //	36  sessions  8 bytes: session time of the source at the freeze, ns
 //	    start     u32 + bytes: cursor of this chunk
 //	    next      u32 + bytes: cursor of the next chunk
@@ -269,6 +269,18 @@ func ReadChunk(chunk []byte) (ChunkHead, []byte, error) {
 		return ChunkHead{}, nil, fmt.Errorf("migration chunk: %w", err)
 	}
 	return h, entries, nil
+}
+
+// Redate puts a later log time of its source into a valid chunk. The target gives each key the time to live that it had at that time,
+// so the keys age on their way.
+func Redate(chunk []byte, logTime int64) {
+	const logTimeAt = 28
+	if logTime <= int64(binary.LittleEndian.Uint64(chunk[logTimeAt:])) {
+		return
+	}
+	binary.LittleEndian.PutUint64(chunk[logTimeAt:], uint64(logTime))
+	end := len(chunk) - chunkChecksum
+	binary.LittleEndian.PutUint32(chunk[end:], crc32.Checksum(chunk[:end], castagnoli))
 }
 
 // chunkWriter collects entries, up to a limit.

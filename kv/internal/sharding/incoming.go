@@ -169,7 +169,7 @@ func (p *position) before(next *position) bool {
 }
 
 // installEntries applies verified entries to the state. ahead is the time in ms by which now is
-// ahead of the other group's log time at the freeze.
+// ahead of the other group's log time in the chunk.
 func (s *State) installEntries(in *incoming, entries []byte, ahead, now int64) (cost int64) {
 	for r := wire.NewReader(entries); r.Len() > 0; {
 		cost += work.Key
@@ -226,7 +226,7 @@ func (s *State) mutablePartial(in *incoming, id shard.ID) *keyspace.ShardData {
 }
 
 // shifted returns the deadline of a key from another group, in ms of this
-// group's log time. The key keeps the time to live that it had at the freeze.
+// group's log time. The key keeps the time to live that it had at the time in its chunk.
 func shifted(expiry, ahead int64) int64 {
 	if expiry == 0 {
 		return 0
