@@ -222,8 +222,11 @@ func TestAFollowerAnswersWhatAReplicaOfRedisDoes(t *testing.T) {
 			require.Equal(t, fmt.Sprint(i+1), plain.do("DBSIZE"), "never stale")
 		}
 		const reads, writes = "EVAL return(redis.call('GET',KEYS[1])) 1 7", "EVAL return(redis.call('DEL',KEYS[1])) 1 7"
-		for _, line := range []string{"GET 7", reads, "XREAD BLOCK 10 STREAMS s $", "FLUSHALL"} {
+		for _, line := range []string{"GET 7", reads, "XREAD BLOCK 10 STREAMS s $"} {
 			require.Contains(t, plain.do(line), "MOVED", line)
+		}
+		for _, line := range []string{"FLUSHALL", "FLUSHDB", "FUNCTION FLUSH"} { // node-redis would repeat them at another group after MOVED
+			require.Regexp(t, "^-READONLY ", plain.do(line), line)
 		}
 		reader.do("READONLY")
 		require.Equal(t, `"v"`, reader.do(reads))

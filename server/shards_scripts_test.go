@@ -225,24 +225,6 @@ func TestAFollowerTakesTheScriptsOfAClusterClient(t *testing.T) {
 	})
 }
 
-// node-redis repeats a redirected command without keys at any group, so its flush of this one would be lost.
-func TestAFollowerPassesWritesWithoutKeysToItsLeader(t *testing.T) {
-	t.Parallel()
-	bubble.Test(t, func(t *testing.T) {
-		c := clusterOf(t, steadyGroup, 2, 3, nil)
-		follower, leader, other := c.groups[0].dial(c.groups[0].follower()), c.groups[0].dialLeader(), c.groups[1].dialLeader()
-		require.Equal(t, "OK", other.do("SET "+c.keyOf(2)+" v"))
-		for _, flush := range []string{"FLUSHALL", "FLUSHDB", "EVAL return(redis.call('flushall')) 0"} {
-			require.Equal(t, "OK", leader.do("SET "+c.keyOf(1)+" v"))
-			require.Equal(t, "OK", follower.do(flush))
-			require.Equal(t, []string{"0", "1"}, []string{leader.do("DBSIZE"), other.do("DBSIZE")}, flush)
-		}
-		require.Equal(t, `"l"`, follower.args("FUNCTION", "LOAD", libraryReturning(1)))
-		require.Equal(t, leader.do("FUNCTION LIST"), other.do("FUNCTION LIST"))
-		require.Regexp(t, "^-MOVED", follower.do("DEL "+c.keyOf(1)))
-	})
-}
-
 func TestAScriptInUseOutlastsNewerOnesInEveryGroup(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {

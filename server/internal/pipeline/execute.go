@@ -121,7 +121,7 @@ func (e *executor) elsewhere(req *command.Request, d route.Destination) {
 		e.enqueue(req, forwards)
 		return
 	}
-	e.reject(req, req.Redirect(d))
+	e.reject(req, e.redirect(req, d))
 	e.replies.endForwarded()
 }
 
@@ -370,7 +370,9 @@ func (e *executor) outcomes() int {
 			i += e.forwardUndone(reqs[i:]) - 1
 			continue
 		default:
-			e.redirectUndone(reqs[i : i+1])
+			req.Stats.Reject()
+			e.replies.Fail(e.redirect(&req.Request, e.awaitShard(&req.Prepared, true)))
+			e.replies.endForwarded()
 		}
 		if !req.recorded || req.undone() {
 			e.session.Invalidate(req.keys)
@@ -378,19 +380,6 @@ func (e *executor) outcomes() int {
 		e.replies.flushIfLarge()
 	}
 	return len(reqs)
-}
-
-// redirectUndone answers one request that this member could not execute after all, for a client that gets redirects.
-func (e *executor) redirectUndone(one []request) {
-	req := &one[0]
-	d := e.awaitShard(&req.Prepared, true)
-	if e.takesForLeader(&req.Request, d) {
-		e.forward(one, false)
-		return
-	}
-	req.Stats.Reject()
-	e.replies.Fail(req.Redirect(d))
-	e.replies.endForwarded()
 }
 
 // runsAtFollower reports whether this member can still execute a request after it has lost the

@@ -54,13 +54,27 @@ func (e *executor) forwardsTo(d route.Destination) bool {
 	return e.session.Forwards() && (d.Addr != "" || d.Soon)
 }
 
-// takesForLeader reports whether a follower that does not forward passes a request to its leader all the same. Cluster clients
-// expect no redirect for a write without keys. They send SCRIPT LOAD to every member, and repeat a redirected FLUSHALL at any group.
+// takesForLeader reports whether a follower that does not forward passes a request to its leader all the same. Replicas of Redis
+// Cluster take SCRIPT LOAD and SCRIPT FLUSH, so libraries send them to every member, and expect no redirect.
 func (e *executor) takesForLeader(req *command.Request, d route.Destination) bool {
-	if d.Addr == "" || req.Keyed || e.session.Forwarded || e.session.Native || !e.member.Router.View().Sharded() {
+	return e.writesToWholeGroup(req, d) && bytes.EqualFold(req.Command.Args[0], []byte("script"))
+}
+
+// writesToWholeGroup reports whether a cluster client has sent a write without keys to a follower.
+func (e *executor) writesToWholeGroup(req *command.Request, d route.Destination) bool {
+	if d.Addr == "" || req.Keyed || !req.Write {
 		return false
 	}
-	return req.Write && !bytes.HasPrefix(bytes.ToLower(req.Command.Args[0]), []byte("diskv.")) // diskv's tools find the leader by redirects
+	return !e.session.Forwarded && !e.session.Native && e.member.Router.View().Sharded()
+}
+
+// redirect returns the error for a request that belongs elsewhere. A flush or a change of functions gets that of a replica of Redis.
+// After MOVED, node-redis would repeat it at any group, and report success although this one has missed it.
+func (e *executor) redirect(req *command.Request, d route.Destination) string {
+	if e.writesToWholeGroup(req, d) && (namesFlush(req.Command.Args[0]) || bytes.EqualFold(req.Command.Args[0], []byte("function"))) {
+		return "READONLY You can't write against a read only replica. The leader of this group is " + d.Addr
+	}
+	return req.Redirect(d)
 }
 
 // forward has other members execute requests in order, and answers them. overtaken means that a
