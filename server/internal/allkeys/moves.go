@@ -1,6 +1,7 @@
 package allkeys
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -29,44 +30,48 @@ func NewMoves(r Router) *Moves { return &Moves{router: r} }
 // The pause between two looks at the shards doubles from the first to the last.
 const firstPause, lastPause = 4 * time.Millisecond, 100 * time.Millisecond
 
-// AwaitServed waits until each moving shard has been seen in the service of some group. After the limit it returns one that has not.
-func (m *Moves) AwaitServed(limit time.Duration) (_ shard.ID, frozen bool) {
+// AwaitServed waits until each moving shard has been seen in the service of some group. After the limit it returns the error reply.
+func (m *Moves) AwaitServed(limit time.Duration) (refusal string) {
 	return m.awaitServed(m.router.View().Moving, limit)
 }
 
-func (m *Moves) awaitServed(ids []shard.ID, limit time.Duration) (_ shard.ID, frozen bool) {
+func (m *Moves) awaitServed(ids []shard.ID, limit time.Duration) (refusal string) {
 	open := slices.Clone(ids)
 	await(limit, func() bool {
 		open = m.unserved(open)
 		return len(open) == 0
 	})
 	if len(open) > 0 {
-		return open[0], true
+		return errFrozen(open[0])
 	}
-	return 0, false
+	return ""
 }
 
-// Scan returns the reply to SCAN for the own group, or after the limit a frozen shard. execute runs a command in that group.
+func errFrozen(id shard.ID) string {
+	return fmt.Sprint("TRYAGAIN no group serves the keys of shard ", id, ", which is moving: diskvctl status names the cause")
+}
+
+// Scan returns the reply to SCAN for the own group, or after the limit a refusal. execute runs a command in that group.
 //
 // A scan has many pages, and would hardly advance if each one waited for all moving shards. So a page waits only for those that
 // it has passed over. It runs again if one of them comes back, because no other group will name its keys.
-func (m *Moves) Scan(args [][]byte, limit time.Duration, execute func([][]byte) resp.Value) (page resp.Value, _ shard.ID, frozen bool) {
+func (m *Moves) Scan(args [][]byte, limit time.Duration, execute func([][]byte) resp.Value) (_ resp.Value, refusal string) {
 	for deadline := time.Now().Add(limit); ; time.Sleep(firstPause) {
 		page, served := withServed(execute, nil, args)
 		if served == nil {
-			return page, 0, false
+			return page, ""
 		}
 		view := m.router.View()
 		passed := passedOver(view.Moving, served, args[1], page)
-		if id, frozen := m.awaitServed(passed, time.Until(deadline)); frozen {
-			return resp.Value{}, id, true
+		if refusal := m.awaitServed(passed, time.Until(deadline)); refusal != "" {
+			return resp.Value{}, refusal
 		}
 		back := slices.IndexFunc(passed, func(id shard.ID) bool { return !view.Awaits(id) && m.router.View().Serves(id) })
 		if back < 0 {
-			return page, 0, false
+			return page, ""
 		}
 		if !time.Now().Before(deadline) {
-			return resp.Value{}, passed[back], true
+			return resp.Value{}, errFrozen(passed[back])
 		}
 	}
 }
@@ -85,8 +90,12 @@ func passedOver(moving []shard.ID, served *shards, cursor []byte, page resp.Valu
 	return passed
 }
 
-// AwaitEnd waits briefly until no shard is on its way or yet to leave, and returns false if one is.
+// AwaitEnd waits briefly until no shard is on its way, and returns false if one is. It does not wait for a shard that is yet
+// to leave: its keys would then survive a flush, if the client has flushed their receiver already.
 func (m *Moves) AwaitEnd() (ended bool) {
+	if v := m.router.View(); slices.ContainsFunc(v.Moving, v.Serves) {
+		return false
+	}
 	return await(movewait.Short, func() bool {
 		v := m.router.View()
 		pending := func(id shard.ID) bool { return v.Serves(id) || v.Awaits(id) }

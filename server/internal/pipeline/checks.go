@@ -35,6 +35,7 @@ const (
 
 	// Those of the destination. The steps of handlers meet only these.
 	allGroups
+	leftCluster
 	movingShards
 	sharedPrograms
 	shardArriving
@@ -82,6 +83,8 @@ func (e *executor) check(req *command.Request, d route.Destination, passed obsta
 	switch {
 	case passed < allGroups && e.spansGroups(req):
 		return allGroups, ""
+	case e.asksDrainedGroup(req):
+		return leftCluster, errLeftCluster
 	case passed < movingShards && e.mayMissShards(req):
 		return movingShards, ""
 	case passed < sharedPrograms && e.waitsForPrograms(req):
@@ -171,7 +174,7 @@ func (e *executor) execute(req *command.Request, passed obstacle) {
 		e.elsewhere(req, d)
 	case refusedWrite:
 		e.refuseForDisk(req, refusal)
-	case halted:
+	case halted, leftCluster:
 		e.reject(req, refusal)
 	case lowDisk:
 		e.executeScreened(req)

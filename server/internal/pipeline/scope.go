@@ -2,14 +2,12 @@ package pipeline
 
 import (
 	"bytes"
-	"fmt"
 	"slices"
 	"time"
 
 	"diskv/internal/redis/resp"
 	"diskv/server/internal/allkeys"
 	"diskv/server/internal/command"
-	"diskv/shard"
 )
 
 // A server cannot tell a cluster client, which sends KEYS to every group, from a plain one, which sends it
@@ -61,6 +59,26 @@ func (e *executor) completeComposed(req *command.Request, reply resp.Value) {
 	e.replies.flushIfLarge()
 }
 
+const errLeftCluster = "ERR this group has left its cluster and has no keys: reload the slot map, or connect to another group"
+
+// asksDrainedGroup reports whether a request lists or flushes the keys of a group that has left its cluster. A job that sends
+// only such commands gets no MOVED, and would never learn that its slot map is outdated. Pollers call it, so it must not block.
+func (e *executor) asksDrainedGroup(req *command.Request) bool {
+	if !req.OnAllKeys() || e.session.Forwarded || e.session.GroupScope {
+		return false
+	}
+	if v := e.member.Router.View(); !v.Sharded() || v.Placed == nil || v.InCluster() || len(v.Moving) > 0 {
+		return false
+	}
+	switch req.Spec.Name {
+	case "flushall", "flushdb", "keys":
+		return true
+	case "scan":
+		return string(req.Command.Args[1]) == "0" // one that is under way may have seen all keys
+	}
+	return false
+}
+
 // mayMissShards reports whether a request covers the keys of this group, while some are on their way from or to another one.
 // Pollers call it, so it must not block.
 func (e *executor) mayMissShards(req *command.Request) bool {
@@ -90,18 +108,14 @@ func (e *executor) executeBesideMoves(req *command.Request) {
 func (e *executor) scanBesideMoves(req *command.Request) {
 	e.settle()
 	begun := time.Now()
-	page, id, frozen := e.member.moves.Scan(req.Command.Args, e.moveWaits.Left(begun), e.forwardForClient)
+	page, refusal := e.member.moves.Scan(req.Command.Args, e.moveWaits.Left(begun), e.forwardForClient)
 	e.moveWaits.Spend(begun)
 	e.noteStall(begun)
-	if frozen {
-		e.reject(req, errFrozen(id))
+	if refusal != "" {
+		e.reject(req, refusal)
 		return
 	}
 	e.completeComposed(req, page)
-}
-
-func errFrozen(id shard.ID) string {
-	return fmt.Sprint("TRYAGAIN no group serves the keys of shard ", id, ", which is moving: diskvctl status names the cause")
 }
 
 // awaitMoves waits until such a request misses no shard, or returns its refusal.
@@ -118,10 +132,7 @@ func (e *executor) awaitMoves(req *command.Request) (refusal string) {
 		return ""
 	}
 	defer e.moveWaits.Spend(begun)
-	if id, frozen := e.member.moves.AwaitServed(e.moveWaits.Left(begun)); frozen {
-		return errFrozen(id)
-	}
-	return ""
+	return e.member.moves.AwaitServed(e.moveWaits.Left(begun))
 }
 
 func namesFlush(arg []byte) bool {
