@@ -10,6 +10,7 @@ import (
 
 	"diskv/client"
 	"diskv/cmd/internal/cli"
+	"diskv/kv"
 	"diskv/shard"
 	"diskv/shard/master"
 )
@@ -49,11 +50,21 @@ func (f *forfeit) run(cmd *cobra.Command, args []string) (err error) {
 		if err != nil {
 			return err
 		}
-		if err := f.confirm(request, config); err != nil {
+		if err := f.checkLost(request); err != nil {
+			return err
+		}
+		after, err := master.Preview(config, client.Query(master.Name, "FORFEIT", fmt.Sprint(f.id)).Args)
+		if err != nil {
+			return err
+		}
+		if err := f.checkMemory(cmd.Context(), config, after); err != nil {
 			return err
 		}
 		if f.dryRun {
-			return f.showPlan(config)
+			return f.showPlan(config, after)
+		}
+		if err := f.confirm(config); err != nil {
+			return err
 		}
 		out := changeJSON{Before: config.Num, Moves: []move{}}
 		if err := f.commit(cmd.Context(), &out); err != nil {
@@ -64,21 +75,16 @@ func (f *forfeit) run(cmd *cobra.Command, args []string) (err error) {
 }
 
 // showPlan prints the moves of a dry run.
-func (f *forfeit) showPlan(before *shard.Config) error {
-	after, err := master.Preview(before, client.Query(master.Name, "FORFEIT", fmt.Sprint(f.id)).Args)
-	if err != nil {
-		return err
-	}
+func (f *forfeit) showPlan(before, after *shard.Config) error {
 	out := changeJSON{Before: before.Num, Config: after.Num, DryRun: true, Moves: movesBetween(before, after)}
 	return f.Result(out, func() {
 		f.printMoves(out.Moves)
-		f.Printf("dry run: would discard all data held only by group %d; those shards would start empty\n", f.id)
+		f.Printf("dry run: would discard all data held only by group %d; shards that had arrived there would start empty\n", f.id)
 	})
 }
 
-// confirm checks that the group is known and unreachable. Then it explains the data loss and
-// asks the operator to type the group number.
-func (f *forfeit) confirm(ctx context.Context, config *shard.Config) error {
+// checkLost returns an error unless the group is known and unreachable.
+func (f *forfeit) checkLost(ctx context.Context) error {
 	groups, err := f.masters.Groups(ctx)
 	if err != nil {
 		return err
@@ -92,7 +98,50 @@ func (f *forfeit) confirm(ctx context.Context, config *shard.Config) error {
 			return err
 		}
 	}
-	if f.yes || f.dryRun {
+	return nil
+}
+
+// checkMemory warns of each group that lacks memory for the shards that have not reached the lost one, and then refuses. They move
+// to their next owner without the usual check. Even their present holder has them twice until that move ends.
+func (f *forfeit) checkMemory(ctx context.Context, before, after *shard.Config) (refusal error) {
+	ctx, cancel := context.WithTimeout(ctx, f.timeout+2*probeTimeout)
+	defer cancel()
+	groups := slices.DeleteFunc(f.probeHolders(ctx, before, after), func(g probedGroup) bool { return g.id == f.id })
+	sizes := parallel(len(groups), func(i int) *groupSizes { return f.measure(ctx, groups[i]) })
+	saved := map[shard.GroupID]kv.ShardSize{}
+	for id := range shard.ID(shard.Count) {
+		if before.Owner[id] != f.id {
+			continue
+		}
+		sum := saved[after.Owner[id]]
+		for _, source := range sizes {
+			if source != nil {
+				sum.Whole += source.shards[id].Whole + source.frozen[id].Whole
+				sum.Resident += source.shards[id].Resident + source.frozen[id].Resident
+			}
+		}
+		saved[after.Owner[id]] = sum
+	}
+	for i, g := range groups {
+		if sizes[i] == nil || saved[g.id].Whole == 0 {
+			continue
+		}
+		lacking := missingMemory(saved[g.id], sizes[i].intake.Spare)
+		if lacking == 0 {
+			continue
+		}
+		f.Warnf("%s of data has not reached group %d, and will be copied into group %d, even if that still has it. It would then refuse writes or evict keys: "+
+			"raise its maxmemory or --max-memory by %s for that time", cli.Size(saved[g.id].Whole), f.id, g.id, sizeAtLeast(lacking))
+		if !f.force && !f.dryRun {
+			refusal = fmt.Errorf("nothing was changed, because group %d lacks memory for those shards (--force overrides)", g.id)
+		}
+	}
+	return refusal
+}
+
+// confirm explains the data loss, and asks the operator to type the group number.
+func (f *forfeit) confirm(config *shard.Config) error {
+	if f.yes {
 		return nil
 	}
 	return f.Confirm(f.Err, fmt.Sprintf("Group %d owns %s. All data held only by this group will be lost permanently.\n"+

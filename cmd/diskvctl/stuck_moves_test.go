@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/cmd/internal/cli"
 	"diskv/internal/release"
 	"diskv/server"
 	"diskv/tests/bubble"
@@ -138,6 +139,45 @@ func TestKeysAgeWhileTheirMoveStandsStill(t *testing.T) {
 			require.GreaterOrEqual(t, moved, end-1, "dates are rounded to ms")
 			require.Less(t, moved, end+100)
 		}
+	})
+}
+
+func TestAForfeitNeedsMemoryForTheShardsThatReturn(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		d := holdShard(t, "", "shard", "move", "3300", "2")
+		d.two.Stop(0)
+		d.one.Do(0, "CONFIG", "SET", "maxmemory", "7mb")
+		refused := d.do("shard", "forfeit", "2", "--yes")
+		fails(t, cli.ExitFailure, "group 1 lacks memory for those shards", refused)
+		require.Regexp(t, `raise its maxmemory or --max-memory by 3\d\d\d KiB`, refused.stderr)
+
+		d.one.Do(0, "CONFIG", "SET", "maxmemory", "12mb")
+		succeeds(t, d.do("shard", "forfeit", "2", "--yes"))
+		require.Equal(t, "x", d.one.Do(0, "GETRANGE", "b", "5000000", "-1"))
+	})
+}
+
+func TestASourceRefusesAFlushBeforeItsKeysCanLeave(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		d := holdShard(t, "", "shard", "move", "3300", "2")
+		begun := time.Now()
+		require.Contains(t, d.dial(t, d.one).do("FLUSHALL"), "shards of this group are moving")
+		require.Less(t, time.Since(begun), 100*time.Millisecond)
+	})
+}
+
+func TestADrainedGroupTellsAScanThatItsMapIsOutdated(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		do, one, _ := joinedGroups(t)
+		succeeds(t, do("shard", "leave", "1"))
+		drained := dialPlain(t, one.Addrs[0])
+		for _, command := range [][]string{{"SCAN", "0"}, {"KEYS", "*"}, {"FLUSHALL"}} {
+			require.Contains(t, drained.do(command...), "this group has left its cluster", command)
+		}
+		require.Equal(t, "0", drained.do("DBSIZE"))
 	})
 }
 
