@@ -34,5 +34,6 @@ fi
   done
 )
 
-# The tests mostly wait, so two packages share a CPU. make lint runs go vet. To cache the results would take minutes.
-"$go" test -tags e2e -json -count=1 -vet=off -timeout 30m -p $((2 * $(nproc))) $packages "$@" | "$go" run ./tests/summary
+# Each large package runs many groups at once. With more than one for each CPU, a slow machine misses their election timeouts.
+# make lint runs go vet. To cache the results would take minutes.
+"$go" test -tags e2e -json -count=1 -vet=off -timeout 30m -p "$(nproc)" $packages "$@" | "$go" run ./tests/summary
