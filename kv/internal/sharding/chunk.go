@@ -194,7 +194,7 @@ func readCursor(cursor []byte) (position, error) {
 type ChunkHead struct {
 	Config   uint64
 	From, To shard.GroupID
-	LogTime  int64 // log time of the source at the freeze, in ns
+	LogTime  int64 // log time of the source at the freeze or later, in ns; see [Redate]
 	// SessionTime is the session time of the source at the freeze; see
 	// [session.Table].
 	SessionTime int64
