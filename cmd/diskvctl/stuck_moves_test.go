@@ -178,6 +178,9 @@ func TestADrainedGroupTellsAScanThatItsMapIsOutdated(t *testing.T) {
 			require.Contains(t, drained.do(command...), "this group has left its cluster", command)
 		}
 		require.Equal(t, "0", drained.do("DBSIZE"))
+		drained.do("MULTI")
+		drained.do("FLUSHDB")
+		require.Contains(t, drained.do("EXEC"), "this group has left its cluster")
 	})
 }
 

@@ -270,7 +270,7 @@ func (p *identities) review(ctx context.Context) {
 // refuse returns the error for a server that is not admitted, and logs it now and then.
 func (p *identities) refuse(addr string, id identity, wrong string) error {
 	err := fmt.Errorf("%s is %v, %s: stop that process, or give it the right directory", addr, id, wrong)
-	if v := p.router.View(); id.group == v.group && v.Sharded() && v.Placed != nil && !v.InCluster() {
+	if v := p.router.View(); id.group == v.group && v.OutsideCluster() {
 		err = fmt.Errorf("this group has left its cluster, and the one at %s has joined under its number: give the clients other addresses, and stop this group", addr)
 	}
 	if p.claimReport(addr) {

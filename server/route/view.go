@@ -138,6 +138,9 @@ func (v *View) InCluster() bool {
 	return ok
 }
 
+// OutsideCluster reports whether this member's group is sharded, and the newest config lacks it.
+func (v *View) OutsideCluster() bool { return v.Sharded() && v.Placed != nil && !v.InCluster() }
+
 // SoleGroup reports whether this member's group is the only one that has or expects shards.
 func (v *View) SoleGroup() bool {
 	return v.Placed != nil && len(v.Placed.Groups) == 1 && v.Placed.Groups[0].ID == v.group

@@ -41,7 +41,7 @@ func subscribe(kind pubsub.Kind) func(*Client, [][]byte) {
 }
 
 func subscribeTo(c *Client, kind pubsub.Kind, names [][]byte) {
-	if hasLeftCluster(c.member.Router.View()) && !c.session.Sentinel {
+	if c.member.Router.View().OutsideCluster() && !c.session.Sentinel {
 		c.conn.Quit() // after an error, ioredis would end its process instead of connecting again
 		return
 	}
@@ -125,7 +125,7 @@ func (m *Member) WatchViews() {
 
 // followMembership disconnects the subscribers when the group has left its cluster. They would wait for ever, without a reason to reconnect.
 func (m *Member) followMembership(old, view *route.View) {
-	if hasLeftCluster(old) || !hasLeftCluster(view) {
+	if old.OutsideCluster() || !view.OutsideCluster() {
 		return
 	}
 	m.Node.Logger().Info("the group has left its cluster and gets no messages from it, so it disconnects each subscriber: use a member of another group")
@@ -135,8 +135,6 @@ func (m *Member) followMembership(old, view *route.View) {
 		}
 	}
 }
-
-func hasLeftCluster(v *route.View) bool { return v.Sharded() && v.Placed != nil && !v.InCluster() }
 
 // confirm answers a command with a confirmation. In the queue it keeps its place among the
 // messages, and CLIENT REPLY does not suppress it.

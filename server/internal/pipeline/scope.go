@@ -67,16 +67,16 @@ func (e *executor) asksDrainedGroup(req *command.Request) bool {
 	if !req.OnAllKeys() || e.session.Forwarded || e.session.GroupScope {
 		return false
 	}
-	if v := e.member.Router.View(); !v.Sharded() || v.Placed == nil || v.InCluster() || len(v.Moving) > 0 {
+	if v := e.member.Router.View(); !v.OutsideCluster() || len(v.Moving) > 0 {
 		return false
 	}
 	switch req.Spec.Name {
-	case "flushall", "flushdb", "keys":
+	case "keys":
 		return true
 	case "scan":
 		return string(req.Command.Args[1]) == "0" // one that is under way may have seen all keys
 	}
-	return false
+	return flushes(req)
 }
 
 // mayMissShards reports whether a request covers the keys of this group, while some are on their way from or to another one.
@@ -125,7 +125,7 @@ func (e *executor) awaitMoves(req *command.Request) (refusal string) {
 	}
 	begun := time.Now()
 	defer e.noteStall(begun)
-	if req.Write && slices.ContainsFunc(req.Command.Args, namesFlush) {
+	if flushes(req) {
 		if ended := e.member.moves.AwaitEnd(); !ended {
 			return errFlushDuringMove
 		}
@@ -133,6 +133,11 @@ func (e *executor) awaitMoves(req *command.Request) (refusal string) {
 	}
 	defer e.moveWaits.Spend(begun)
 	return e.member.moves.AwaitServed(e.moveWaits.Left(begun))
+}
+
+// flushes reports whether a request on all keys is a flush, or a transaction with one.
+func flushes(req *command.Request) bool {
+	return req.Write && slices.ContainsFunc(req.Command.Args, namesFlush)
 }
 
 func namesFlush(arg []byte) bool {
