@@ -127,6 +127,7 @@ func (s *Store) apply(dst, command []byte) []byte {
 	}
 	fits := s.pipeline.replies.admit(cmd, a.spec)
 	if !runs {
+		s.pipeline.replies.missed(cmd, a.spec)
 		return resp.AppendError(dst, s.shards.WrongShard(a.shard)) // before the session's checks, so that the session records nothing
 	}
 	if !fits {
@@ -149,6 +150,9 @@ func (s *Store) apply(dst, command []byte) []byte {
 		s.pipeline.replies.work += s.stall.work - worked
 		if audience.IsRefusal(dst[start:]) { // its member repeats it, so no later write may overtake it
 			s.pipeline.replies.full = true
+		}
+		if len(dst) > start && StillWaits(dst[start:]) {
+			s.pipeline.replies.missed(cmd, a.spec)
 		}
 	}
 	return dst

@@ -50,9 +50,10 @@ type waitKind struct {
 }
 
 // Blocks reports whether the command asks to wait instead of answering null.
-func (p *Prepared) Blocks() bool {
-	s := p.spec
-	return s != nil && s.Flags&Blocking != 0 && (!command.ReadsStreams(s) || command.HasBlockOption(s, p.Command.Args))
+func (p *Prepared) Blocks() bool { return blocks(p.spec, p.Command.Args) }
+
+func blocks(s *Spec, args [][]byte) bool {
+	return s != nil && s.Flags&Blocking != 0 && (!command.ReadsStreams(s) || command.HasBlockOption(s, args))
 }
 
 // Wait describes a command that [Prepared.Blocks].

@@ -66,3 +66,11 @@ func (c *replyCount) admit(cmd *Command, spec *Spec) bool {
 	}
 	return true
 }
+
+// missed records a command that has found no element, or has missed its shard. If it is a counted blocking pop, its member
+// lets it wait, and so the rest of its pipeline is sent back. The pop of a session never waits.
+func (c *replyCount) missed(cmd *Command, spec *Spec) {
+	if (cmd.OpensCount || cmd.Counted) && !cmd.Session.IsValid() && blocks(spec, cmd.Args) {
+		c.full = true
+	}
+}

@@ -71,6 +71,38 @@ func TestLargeRepliesSendTheRestOfAPipelineBack(t *testing.T) {
 	require.Equal(t, ":4\r\n", apply("+INCR n"))
 }
 
+func TestAPopThatHasToWaitSendsTheRestBack(t *testing.T) {
+	m := kvtest.New(t)
+	m.Store.RaiseLevel(release.CountedReplies)
+	m.Do("XGROUP CREATE s g $ MKSTREAM")
+	m.Do("RPUSH filled job")
+	for words, waits := range map[string]bool{
+		"BLPOP empty 0":        true,
+		"BLPOP empty filled 0": false,
+		"LPOP empty":           false,
+		"XREADGROUP GROUP g c BLOCK 0 STREAMS s >": true,
+		"XREADGROUP GROUP g c STREAMS s >":         false,
+	} {
+		pop := kv.Command{Args: kvtest.Args(t, words), OpensCount: true, ReplyBound: 32 << 10}
+		next := kv.Command{Args: kvtest.Args(t, "INCR n"), Counted: true}
+		m.Begin()
+		m.Store.Apply(nil, pop.Append(nil))
+		require.Equal(t, waits, string(m.Store.Apply(nil, next.Append(nil))) == kv.SentBack, words)
+	}
+}
+
+func TestAPopThatMissesItsShardSendsTheRestBack(t *testing.T) {
+	m := kvtest.NewGroup(t, 1)
+	m.Store.RaiseLevel(release.CountedReplies)
+	own := shard.Of([]byte("own"))
+	require.Equal(t, "+OK\r\n", m.Take(kvtest.Configs(kvtest.Give(1, own, own))[1], nil))
+	foreign := kv.Command{Args: kvtest.Args(t, "BLPOP foreign 0"), OpensCount: true, ReplyBound: 32 << 10}
+	next := kv.Command{Args: kvtest.Args(t, "BLPOP own 0"), Counted: true}
+	m.Begin()
+	require.Contains(t, string(m.Store.Apply(nil, foreign.Append(nil))), "-WRONGSHARD")
+	require.Equal(t, kv.SentBack, string(m.Store.Apply(nil, next.Append(nil))))
+}
+
 func TestMarksOfACountNeedTheirLevel(t *testing.T) {
 	m := kvtest.New(t)
 	m.Store.RaiseLevel(release.Fifth)

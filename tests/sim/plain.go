@@ -118,6 +118,9 @@ func (w *group) drawPipeline(d dice) []*operation {
 			ops[i] = w.plainWrite(d)
 		}
 	}
+	if !reads && w.load.workers > 0 && ops[0].number%8 == 0 {
+		ops = slices.Insert(ops, len(ops)/2, w.literal(keyQueue, "BLPOP", emptyList, "0"))
+	}
 	return ops
 }
 

@@ -17,7 +17,7 @@ import (
 //     pipeline, and no later one. That also holds if it runs on a view, much later.
 //   - A rider has run when its member answers the carrier from its own execution.
 //   - The other members do not run it, and must get the same state.
-//   - No write runs behind one of its pipeline that the store has sent back.
+//   - No write runs behind one of its pipeline that the store has sent back, or behind a counted pop that has to wait.
 
 // rider is a read between two writes of a pipeline.
 type rider struct {
@@ -165,10 +165,21 @@ func sentBack(reply []byte) bool { return string(reply) == kv.SentBack }
 // checkCount checks a write that a member has applied behind the earlier ones of its pipeline.
 func (c *checker) checkCount(q *request, earlier []*request) {
 	back := slices.IndexFunc(earlier, func(e *request) bool { return sentBack([]byte(e.op.outcome)) })
+	waits := slices.IndexFunc(earlier, (*request).hasToWait)
 	switch reply := []byte(q.op.outcome); {
+	case sentBack(reply) && waits >= 0:
+		c.w.mark("members: write sent back behind a pop")
 	case sentBack(reply):
 		c.w.mark("members: write sent back")
 	case back >= 0 && !wrongShard(reply):
 		c.w.fail("%v overtakes %v of its pipeline, which was sent back", q.op, earlier[back].op)
+	case waits >= 0:
+		c.w.fail("%v overtakes %v of its pipeline, which has to wait", q.op, earlier[waits].op)
 	}
+}
+
+// hasToWait reports whether a request is a counted pop that has found nothing.
+func (q *request) hasToWait() bool {
+	op := q.op
+	return (op.opensCount || op.counted) && slices.Contains(op.words, emptyList) && op.outcome != "" && kv.StillWaits([]byte(op.outcome))
 }

@@ -18,6 +18,9 @@ const (
 	sortedSet  = "qz"
 )
 
+// emptyList never gets a job. The pops in the pipelines of plain clients ask for it.
+const emptyList = "q0"
+
 var queues = []string{firstList, secondList, sortedSet}
 
 // pop is a blocking command.

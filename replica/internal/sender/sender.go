@@ -384,5 +384,16 @@ func (s *Sender) void(c *Command) {
 	}
 	s.bytes += len(rest) - len(c.Bytes)
 	s.numberedBytes += len(rest) - len(c.Bytes)
-	c.Token, c.Bytes = nil, rest
+	c.Token = heirOf(c.Token)
+	c.Bytes = rest
+	c.ForGood = true
+}
+
+// heirOf returns the token for the reply to a command whose client has been told Unknown, or nil. An earlier leader may
+// have executed that command, and the element of a pop must then return to its key.
+func heirOf(token any) any {
+	if t, ok := token.(interface{ AfterUnknown() any }); ok {
+		return t.AfterUnknown()
+	}
+	return nil
 }

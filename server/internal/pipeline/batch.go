@@ -32,6 +32,7 @@ type batch struct {
 	rewrites bool              // a part has ended for its cold values
 	screened bool              // the disk was low at its first request
 	mixed    bool              // it has had requests of several kinds
+	pops     bool              // all its requests are blocking pops; see pops.go
 	// messages is the kind of the publications that its writes carry; 0: none.
 	messages   batchKind
 	wideRiders int
@@ -109,8 +110,8 @@ func (b *batch) add(req *command.Request, kind batchKind) bool {
 	held, onlyPops := b.charge(req, kind)
 	// Where the store counts the replies, their sizes need no estimate.
 	// In a cache, the marks also let it send back the writes that would outrun their evictions.
-	// They also stop the writes behind a command that lacks a count of subscribers.
-	needsMark := held > 0 || req.Command.Counts.Has(audience.Refusable) || req.Grows && (b.member.isCache.Load() || b.mixed && mayAmplify(req.Spec))
+	// They also stop the writes behind a command that lacks a count of subscribers, or that has to wait.
+	needsMark := held > 0 || b.pops || req.Command.Counts.Has(audience.Refusable) || req.Grows && (b.member.isCache.Load() || b.mixed && mayAmplify(req.Spec))
 	counts := kind == writes && (b.counted || needsMark && req.Encoded == nil && b.member.Router.View().Level >= release.CountedReplies)
 	if len(b.reqs) == 0 {
 		b.begin(kind)
@@ -303,6 +304,7 @@ func (b *batch) reset() {
 	b.submitted = 0
 	b.mostBytes, b.replyBytes = 0, 0
 	b.ordered, b.counted, b.mixed = false, false, false
+	b.pops = false
 	b.messages, b.wideRiders = 0, 0
 	b.window.requests = 0
 	b.starvedAt = 0

@@ -65,16 +65,16 @@ func (e *executor) waits(cmd *command.Command) bool {
 	return cmd.Refusal == "" && cmd.Request.Blocks() && (!cmd.Request.Command.Session.IsValid() || e.nextWait.timeout > 0)
 }
 
-// block answers a command that may wait.
-func (e *executor) block(req *command.Request) {
+// block answers a command that may wait. It reports whether the command has had its reply without waiting.
+func (e *executor) block(req *command.Request) (atOnce bool) {
 	e.conn.DelayPolling()
 	e.settle()
 	if e.conn.Quitting() || e.killed() {
-		return
+		return false
 	}
 	if e.replies.halts(req) {
 		e.reject(req, e.replies.halt.refusal)
-		return
+		return false
 	}
 	b := e.newBlockingCall(req)
 	defer b.cancel(nil)
@@ -92,9 +92,10 @@ func (e *executor) block(req *command.Request) {
 	if refusal != "" {
 		e.reject(req, refusal)
 		e.replies.endForwarded()
-		return
+		return false
 	}
 	b.finish(reply)
+	return !b.shown
 }
 
 // newBlockingCall keeps its large temporary values out of the frames that stay while a client waits. Those fit into a stack

@@ -143,7 +143,7 @@ func (p *Pipeline) handle(cmd *command.Command, passed obstacle) {
 		p.announce(cmd)
 		p.handle(cmd, monitored)
 	case mayBlock:
-		p.executor.block(req)
+		p.executor.popOrBlock(req)
 	default:
 		p.encodeLarge(cmd)
 		p.executor.execute(req, none)

@@ -24,6 +24,7 @@ type executor struct {
 	nextWait  forwardedWait
 	moveWaits movewait.Budget
 	stalled   bool // some command has waited long for a shard or another member, so the client may have left before a later one
+	popping   bool // the last command of this pipeline was a blocking pop that has not waited; see pops.go
 
 	// Read by other goroutines.
 	blocking atomicptr.To[blockingCall] // nil unless the client waits for keys
@@ -208,6 +209,10 @@ func (e *executor) runBatch() []command.Request {
 				e.replies.Fail("CLUSTERDOWN " + node.ErrStopped.Error() + "; the command was not executed")
 			}
 			e.replies.endForwarded()
+			return nil
+		}
+		if b.pops && e.lostPops() {
+			e.refundPops()
 			return nil
 		}
 		b.reviewRiders()

@@ -5,7 +5,7 @@
 //
 //  1. The resolver finds its entry, its keys and its shard (resolve.go).
 //  2. One list of checks decides whether it runs, is refused, or has to wait (checks.go).
-//  3. The executor adds it to the batch for the event loop or for another member (execute.go, riders.go), or lets it block (blocking.go).
+//  3. The executor adds it to the batch for the event loop or for another member (execute.go, riders.go), or lets it block (blocking.go, pops.go).
 //  4. [Replies] appends its reply to the output, and the recorder counts it.
 //
 // A command outside the log goes to [Handlers] in place of step 3. Most of these wait for the replies to all earlier commands (early.go).
@@ -108,6 +108,10 @@ func (p *Pipeline) Try() bool {
 // Do implements [conn.Service].
 func (p *Pipeline) Do() {
 	cmd := &p.next
+	if p.executor.popping && !p.continuesPops(cmd) {
+		p.executor.endPops()
+		cmd.Request.Begun = p.conn.Now() // waiting is no latency
+	}
 	if p.gated || p.conn.In.Large() && !p.session.Queues(cmd) {
 		p.handleLarge(cmd)
 	} else {
@@ -138,7 +142,7 @@ func (p *Pipeline) Batch() (commands int, submit node.Input) {
 }
 
 // Finish implements [conn.Service].
-func (p *Pipeline) Finish() { p.executor.finishBatch() }
+func (p *Pipeline) Finish() { p.executor.endPops() }
 
 // TryFinish implements [conn.Polled].
 func (p *Pipeline) TryFinish(now time.Duration) bool { return p.executor.tryFinishBatch(now) }

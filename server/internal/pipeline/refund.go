@@ -17,31 +17,38 @@ import (
 // refundPause is the time between two tries of a refund.
 const refundPause = 100 * time.Millisecond
 
-// refund puts back the elements of a reply that has no client any more. It tries until the
-// group has answered, or this member stops. The call may have ended.
+// refund puts back the elements of a reply that has no client any more. The call may have ended.
 func (b *blockingCall) refund(reply []byte) {
-	args := refundOf(&b.wait, reply)
-	if args == nil || b.keptForProxy() {
+	if !b.keptForProxy() {
+		b.putBack(b.db, refundOf(&b.wait, reply))
+	}
+}
+
+// putBack executes the result of refundOf, unless that is nil. It tries until the group has answered, or this member stops.
+func (c *client) putBack(db uint8, args [][]byte) {
+	if args == nil {
 		return
 	}
 	p, answer := kv.Prepare(args)
-	p.Command.DB, p.Command.Databases, p.Command.User = b.db, uint8(b.member.Node.Shared().Databases), kv.Member
-	if b.member.Router.View().Level >= release.StampedRights {
+	p.Command.DB = db
+	p.Command.Databases = uint8(c.member.Node.Shared().Databases)
+	p.Command.User = kv.Member
+	if c.member.Router.View().Level >= release.StampedRights {
 		p.Command.Purpose = kv.ForRefund
 	}
 	for answer == nil {
-		answer = b.member.tryRefund(&p)
+		answer = c.member.tryRefund(&p)
 		if answer != nil {
 			break
 		}
 		select {
 		case <-time.After(refundPause):
-		case <-b.member.Node.Done():
+		case <-c.member.Node.Done():
 			answer = resp.AppendError(nil, node.ErrStopped.Error())
 		}
 	}
 	if command.IsError(answer) {
-		b.member.Node.Logger().Warn("cannot put back the elements of a blocked client that has gone", "client", b.session.Addr, "error", command.ErrorText(answer))
+		c.member.Node.Logger().Warn("cannot put back the elements of a blocked client that has gone", "client", c.session.Addr, "error", command.ErrorText(answer))
 	}
 }
 

@@ -85,6 +85,9 @@ func (req *request) Finish(reply replica.Reply) {
 	if req.Command.Counted && string(reply.Data) == kv.SentBack {
 		reply.Outcome, reply.Data = replica.Deferred, nil
 	}
+	if b.pops && mustWait(reply) {
+		reply.Outcome, reply.Data = replica.Declined, nil
+	}
 	if b.kind == writes {
 		reply.Data = b.member.unsent.admit(reply.Data, b.writeBytes)
 		b.writeBytes += len(reply.Data)

@@ -60,7 +60,7 @@ func (e *executor) tries(req *command.Request) bool {
 	return len(b.reqs) == 0 || b.kind != writes || req.Command.LowDisk || e.member.tooFull(req) != ""
 }
 
-// declined returns the requests of the batch if the first one is a declined trial, and otherwise nil. They outlast the batch.
+// declined returns the requests of the batch if the first one is a declined trial or a pop that has to wait, and otherwise nil. They outlast the batch.
 func (b *batch) declined() []command.Request {
 	if b.reqs[0].outcome != replica.Declined {
 		return nil
@@ -96,7 +96,11 @@ func (e *executor) executeAgain(reqs []command.Request) {
 		if !resumed {
 			return
 		}
-		e.execute(req, sharedPrograms)
+		if isPop(req) {
+			e.popAgain(req, i == 0)
+		} else {
+			e.execute(req, sharedPrograms)
+		}
 	}
 }
 
