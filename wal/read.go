@@ -47,13 +47,19 @@ type indexed struct {
 // The caller owns the payloads. Concurrent calls run one after another, and do not delay
 // Append. Read returns a CorruptionError for damage that it meets.
 func (l *Log) Read(from, to uint64, maxBytes int) ([]Record, error) {
+	recs, _, err := l.ReadWhole(from, to, maxBytes)
+	return recs, err
+}
+
+// ReadWhole is [Log.Read], and also reports whether it has returned all records of the range.
+func (l *Log) ReadWhole(from, to uint64, maxBytes int) (recs []Record, whole bool, err error) {
 	l.reads.Lock()
 	defer l.reads.Unlock()
 	l.mu.Lock()
 	closing := l.closing
 	l.mu.Unlock()
 	if closing {
-		return nil, ErrClosed
+		return nil, false, ErrClosed
 	}
 	r := reading{from: from, to: to, room: maxBytes}
 	for number := uint64(0); !r.full; {
@@ -70,10 +76,10 @@ func (l *Log) Read(from, to uint64, maxBytes int) ([]Record, error) {
 			err = l.readAt(&r, s, positions)
 		}
 		if err != nil && l.holds(s.number) {
-			return nil, fmt.Errorf("read log: %w", err)
+			return nil, false, fmt.Errorf("read log: %w", err)
 		}
 	}
-	return r.out, nil
+	return r.out, !r.full, nil
 }
 
 // reading gathers the records of one Read.

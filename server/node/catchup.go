@@ -11,7 +11,8 @@ import (
 // lagging member. It reads fewer slots if their entries are large.
 const (
 	catchUpSlots = 64
-	catchUpBytes = 16 << 20
+	// catchUpBytes bounds the memory of a read of several slots. Large entries may follow the small ones of the probe.
+	catchUpBytes = 1 << 20
 	// catchUpProbe is the number of slots in the first read, which shows the size of
 	// the entries. Reading far more than a message holds costs the leader more than
 	// sending the message.
@@ -49,27 +50,19 @@ func readChosen(log *wal.Log, task paxos.LogRead) ([]paxos.Entry, error) {
 // ballots, and only the last counts. So if a read stops early, readSlots reads a single
 // slot again.
 func readSlots(log *wal.Log, from paxos.Slot, most, limit int) ([]paxos.Entry, error) {
-	for _, slots := range []int{most, 1} {
-		room := 2 * catchUpBytes
-		if slots == 1 {
-			room = wal.MaxBatch
-		}
-		recs, err := log.Read(uint64(from), uint64(from)+uint64(slots)-1, room)
+	recs, whole, err := log.ReadWhole(uint64(from), uint64(from)+uint64(most)-1, max(catchUpBytes, 2*limit))
+	if err == nil && !whole {
+		recs, err = log.Read(uint64(from), uint64(from), wal.MaxBatch)
+	}
+	if err != nil {
+		return nil, err
+	}
+	out := make([]replica.Record, len(recs))
+	for i, rec := range recs {
+		out[i], err = datadir.FromLog(rec)
 		if err != nil {
 			return nil, err
 		}
-		size := 0
-		out := make([]replica.Record, len(recs))
-		for i, rec := range recs {
-			size += len(rec.Payload)
-			out[i], err = datadir.FromLog(rec)
-			if err != nil {
-				return nil, err
-			}
-		}
-		if size <= catchUpBytes || slots == 1 {
-			return replica.ChosenEntries(out, from, limit)
-		}
 	}
-	return nil, nil
+	return replica.ChosenEntries(out, from, limit)
 }

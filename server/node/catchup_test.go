@@ -3,11 +3,13 @@ package node
 import (
 	"bytes"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/sys/collector"
 	"diskv/paxos"
 	"diskv/tests/bubble"
 	"diskv/wal"
@@ -35,6 +37,17 @@ func chosenLog(t *testing.T, sizes []int) *wal.Log {
 	last := log.Append(recs)
 	require.Eventually(t, func() bool { return log.Durable() >= last }, time.Minute, time.Millisecond)
 	return log
+}
+
+func TestReadChosenReadsLittleBeyondItsMessage(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		log := chosenLog(t, slices.Concat([]int{10, 10}, slices.Repeat([]int{200 << 10}, 40)))
+		before := collector.ReadHeap().Allocated
+		entries, err := readChosen(log, paxos.LogRead{From: 1, Limit: 256 << 10})
+		require.NoError(t, err)
+		require.Len(t, entries, 3)
+		require.Less(t, collector.ReadHeap().Allocated-before, uint64(8<<20))
+	})
 }
 
 func TestReadChosenFillsAMessage(t *testing.T) {
