@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/state/sizing"
 	"diskv/server"
 	"diskv/tests/bubble"
 )
@@ -63,6 +64,18 @@ func TestTablesOfClientsEndAtTheirShare(t *testing.T) {
 					return reply == "QUEUED"
 				}, patience, 100*time.Millisecond, end)
 			}
+		},
+		"watched keys": func(t *testing.T, g *group) {
+			t.Helper()
+			c, other, taken := g.dial(0), g.dial(0), 0
+			for taken < 400 && !strings.Contains(c.args("WATCH", long(taken, 32<<10)), "OOM the watched keys") {
+				taken++
+			}
+			require.InDelta(t, sizing.Spare(memory, 0)/10/(2*32<<10), taken, 2)
+			require.Contains(t, other.args("WATCH", long(0, 32<<10)), "OOM the watched keys")
+			require.Equal(t, "OK", other.do("WATCH short"))
+			c.do("UNWATCH")
+			require.Equal(t, "OK", other.args("WATCH", long(0, 32<<10)))
 		},
 		"one transaction of many commands": func(t *testing.T, g *group) {
 			t.Helper()

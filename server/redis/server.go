@@ -186,7 +186,11 @@ func (srv *Server) openParts() error {
 const (
 	leastTracked = 4 << 20
 	leastQueued  = 16 << 20
+	leastWatched = 1 << 20
 )
+
+// watchShare is the divisor of the spare memory for watched keys. Connections, subscriptions and tracking need the rest.
+const watchShare = 10
 
 // limitQueues bounds the open transactions. Where the data leaves little, those beside the one that grows get half of leastQueued.
 func (srv *Server) limitQueues(queues *session.Queues) {
@@ -194,6 +198,7 @@ func (srv *Server) limitQueues(queues *session.Queues) {
 	account := free.Open(queues.Bytes, leastQueued/2)
 	queues.Limit = func() int64 { return max(account.Limit(), min(free.Spare()/2, leastQueued)) }
 	queues.Most = func() int64 { return max(free.Spare()/2, leastQueued) } // EXEC copies a transaction
+	queues.MostWatched = func() int64 { return max(free.Spare()/watchShare, leastWatched) }
 }
 
 // openTracking returns the table of tracked keys. It is full for ever, so it leaves half of its limit to the users that come and go.

@@ -1,8 +1,11 @@
 package handlers
 
 import (
+	"hash/maphash"
 	"net"
+	"slices"
 
+	"diskv/internal/anysort"
 	"diskv/server/internal/command"
 	"diskv/server/internal/session"
 	"diskv/server/internal/stats"
@@ -50,7 +53,9 @@ func (m *Member) Clients() stats.Clients {
 		db  uint8
 		key string
 	}
-	watched, awaited := make(map[databaseKey]bool), make(map[databaseKey]bool) // true: a deletion ends the wait
+	var watched []uint64 // hashes, because a set of the keys would take as much memory again as the watches
+	seed := maphash.MakeSeed()
+	awaited := make(map[databaseKey]bool) // true: a deletion ends the wait
 	n := stats.Clients{Blocked: m.Pipelines.Blocked()}
 	for _, c := range m.clients.all() {
 		if c.session.FromMember() {
@@ -59,7 +64,7 @@ func (m *Member) Clients() stats.Clients {
 		}
 		watches := c.session.Shown().Watches()
 		for i := range watches {
-			watched[databaseKey{watches[i].DB(), string(watches[i].Key)}] = true
+			watched = append(watched, maphash.Bytes(seed, watches[i].Key)+uint64(watches[i].DB()))
 		}
 		if wait, db, timed := c.pipeline.Awaited(); wait != nil {
 			n.Timed += boolInt(timed)
@@ -74,7 +79,8 @@ func (m *Member) Clients() stats.Clients {
 		n.Subscribed += boolInt(c.session.Subscribed())
 		n.Watching += boolInt(len(watches) > 0)
 	}
-	n.WatchedKeys, n.AwaitedKeys = len(watched), len(awaited)
+	anysort.Values(watched)
+	n.WatchedKeys, n.AwaitedKeys = len(slices.Compact(watched)), len(awaited)
 	for _, needed := range awaited {
 		n.NeededKeys += boolInt(needed)
 	}

@@ -9,16 +9,20 @@ type Queues struct {
 	Limit func() int64
 	// Most returns the bytes for all of them. Set it with Limit.
 	Most func() int64
+	// MostWatched returns the bytes for their watched keys, which may stay for as long as their connections. Set it with Limit.
+	MostWatched func() int64
 
-	bytes atomic.Int64
+	bytes   atomic.Int64
+	watched atomic.Int64 // the part of bytes for watched keys
 }
 
 // smallTransaction is the memory in bytes up to which a transaction counts as a part of its connection.
 const smallTransaction = 16 << 10
 
 const (
-	errQueuesFull = "OOM the open transactions of other clients have filled their memory: send smaller ones, or raise --max-memory"
-	errNoMemory   = "OOM the transaction does not fit into the memory that the data leaves free: send smaller ones, or raise --max-memory"
+	errQueuesFull  = "OOM the open transactions of other clients have filled their memory: send smaller ones, or raise --max-memory"
+	errNoMemory    = "OOM the transaction does not fit into the memory that the data leaves free: send smaller ones, or raise --max-memory"
+	errWatchesFull = "OOM the watched keys of all clients have filled their memory: watch fewer keys, or raise --max-memory"
 )
 
 // Bytes returns the memory of the transactions that are not small.
@@ -40,8 +44,27 @@ func (q *Queues) grow(tx *Transaction, size int) (refusal string) {
 	return ""
 }
 
+// watch is grow for a transaction that consists of watched keys.
+func (q *Queues) watch(tx *Transaction, size int) (refusal string) {
+	if size <= smallTransaction {
+		return ""
+	}
+	growth := int64(size) - tx.countedWatches
+	if q.MostWatched != nil && q.watched.Load()+growth > q.MostWatched() {
+		return errWatchesFull
+	}
+	if refusal := q.grow(tx, size); refusal != "" {
+		return refusal
+	}
+	q.watched.Add(growth)
+	tx.countedWatches = int64(size)
+	return ""
+}
+
 // release ends the count of a transaction.
 func (q *Queues) release(tx *Transaction) {
 	q.bytes.Add(-tx.counted)
 	tx.counted = 0
+	q.watched.Add(-tx.countedWatches)
+	tx.countedWatches = 0
 }

@@ -33,6 +33,8 @@ type Transaction struct {
 	bytes   int   // approximate size of the DISKV.EXEC
 	index   int   // bytes of known
 	counted int64 // its part of [Queues]
+
+	countedWatches int64 // the part of counted for Watched
 }
 
 type databaseKey struct {
@@ -179,6 +181,7 @@ func (s *Session) Unwatched(named [][]byte) (keys [][]byte, refusal string) {
 // Watch makes the next EXEC depend on keys from Unwatched. token is their reply to DISKV.WATCH.
 func (s *Session) Watch(keys [][]byte, token []byte) (refusal string) {
 	tx, room := &s.Tx, s.realm.Limits.Now().Room()
+	bytes, index := tx.bytes, tx.index
 	if !tx.takes(keys, room) {
 		return s.realm.Limits.NoRoom()
 	}
@@ -188,7 +191,9 @@ func (s *Session) Watch(keys [][]byte, token []byte) (refusal string) {
 	for _, key := range keys {
 		tx.index += len(key) + 2*bytesPerArgument
 	}
-	if refusal := s.realm.Queues.grow(tx, tx.Memory()); refusal != "" {
+	if refusal := s.realm.Queues.watch(tx, tx.Memory()); refusal != "" {
+		tx.bytes = bytes
+		tx.index = index
 		return refusal
 	}
 	tx.InShard(shard.Of(keys[0]), s.realm.Router.View().Sharded())
