@@ -45,6 +45,18 @@ func TestTheSecondLevelRaisesTheLimitOfValues(t *testing.T) {
 	})
 }
 
+func TestASmallMemberSendsShorterCommandsInPieces(t *testing.T) {
+	t.Parallel()
+	for memory, inPieces := range map[int64]bool{128 << 20: true, 512 << 20: false} {
+		bubble.Run(t, fmt.Sprint(memory>>20, " MiB"), func(t *testing.T) {
+			g := steadyGroup(t, 2, func(o *server.Options) { o.MaxMemoryBytes = memory })
+			c := g.served(g.leader())
+			slots := g.slotsOf(g.leader(), func() { require.Equal(t, "OK", c.args("SET", "k", strings.Repeat("v", 3<<20))) })
+			require.Equal(t, inPieces, slots > 3, slots)
+		})
+	}
+}
+
 func TestLargeCommandsAtEveryMember(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {

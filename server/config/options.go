@@ -15,6 +15,7 @@ import (
 
 	"diskv/internal/release"
 	"diskv/internal/state/settingdef"
+	"diskv/internal/state/sizing"
 	"diskv/internal/sys/certs"
 	"diskv/internal/sys/collector"
 	"diskv/internal/sys/conf"
@@ -218,6 +219,7 @@ func (o *Options) setDefaults() {
 	o.Logger = cmp.Or(o.Logger, slog.Default())
 	o.LogLevel = cmp.Or(o.LogLevel, new(slog.LevelVar))
 	r := &o.Replica
+	r.PieceBytes = cmp.Or(r.PieceBytes, sizing.Piece(o.MaxMemoryBytes, replica.DefaultPieceBytes))
 	if first := time.Duration(o.ValueLimit(release.First)>>20) * timeoutPerMiB; r.ElectionTimeout == 0 && first > paxos.DefaultElectionTimeout {
 		r.FirstElectionTimeout = first
 	}

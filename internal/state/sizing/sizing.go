@@ -113,6 +113,16 @@ func Spare(maxMemory, data int64) int64 {
 	return max(maxMemory-data-leastBase, 0)
 }
 
+// Piece returns the length of the pieces of a large command, where most is that of a large member. A command that passes through
+// the log at once has about a dozen copies at the leader. For 4 MiB, a small member that is full has no memory for them.
+func Piece(maxMemory int64, most int) int {
+	const share = 512
+	if maxMemory < LeastHeld {
+		return most
+	}
+	return int(min(maxMemory/share, int64(most)))
+}
+
 // Working returns the memory that one logged command may add while it runs, in a group with some room.
 //
 // A quarter of --max-memory is enough to replace and return a value of a sixteenth, also in a script. More is

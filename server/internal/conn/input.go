@@ -11,6 +11,7 @@ import (
 
 	"diskv/internal/atomicptr"
 	"diskv/internal/redis/resp"
+	"diskv/internal/state/sizing"
 	"diskv/replica"
 	"diskv/server/internal/settings"
 	"diskv/server/node"
@@ -25,6 +26,7 @@ import (
 // command, or of the turns that it waits for.
 type partialCommands struct {
 	limit     func() int64
+	split     int64         // the result of splitBytes
 	total     atomic.Int64  // bytes, of all clients
 	queued    atomic.Int64  // the part of total in open transactions
 	overdraft chan struct{} // holds an element while a client reads above the limit
@@ -61,10 +63,12 @@ const (
 	progressBytes = 1 << 20
 )
 
-// A command above splitBytes goes through the log in pieces. While it is under way, its member has
+// splitBytes returns the size above which a command goes through the log in pieces. While it is under way, its member has
 // up to three copies: the encoding, the pieces in the state, and the new value. So such a command
 // keeps its turn in [partialCommands] until its execution has ended.
-const splitBytes = replica.WindowPieces * replica.DefaultPieceBytes
+func splitBytes(maxMemory int64) int64 {
+	return replica.WindowPieces * int64(sizing.Piece(maxMemory, replica.DefaultPieceBytes))
+}
 
 var errEvicted = errors.New("incomplete commands take too much memory (--max-memory), and this one was not executed: connect again")
 
@@ -151,7 +155,7 @@ func (in *Input) patience() time.Duration {
 }
 
 // Large reports whether the present command or transaction is above splitBytes.
-func (in *Input) Large() bool { return in.held.Load() > splitBytes }
+func (in *Input) Large() bool { return in.held.Load() > in.pool.partial.split }
 
 // recordProgress gives a long command more time while its bytes keep arriving.
 func (in *Input) recordProgress(n int) {

@@ -122,6 +122,7 @@ func NewPool(env Env, open Accounts) (*Pool, error) {
 	p.gate = newGate(o.MaxMemoryBytes)
 	p.admission = newGate(o.MaxMemoryBytes)
 	open(func() int64 { return max(p.gate.copies(), p.admission.copies()) }, 0) // a write may be behind both
+	p.partial.split = splitBytes(o.MaxMemoryBytes)
 	p.partial.open(open, leastPartial, usualPartial)
 	p.pushed = push.NewMemory(open(func() int64 { return p.pushed.Bytes() }, leastPushed).Limit)
 	for range pollerCount() {

@@ -2,7 +2,6 @@ package follow
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"strings"
@@ -111,7 +110,7 @@ func (l *link) log(step upstream.Step, after progress) { l.submit(l.steps.Next(s
 // submit waits for room in the window, and passes a command to the replica. Later commands could
 // overtake one that travels in pieces, so that one travels alone.
 func (l *link) submit(command []byte, after progress) {
-	if len(command) > replica.WindowPieces*cmp.Or(l.node.Options().Replica.PieceBytes, replica.DefaultPieceBytes) {
+	if len(command) > replica.WindowPieces*l.node.Options().Replica.PieceBytes {
 		l.drain()
 		defer l.drain()
 	}
