@@ -16,6 +16,7 @@ import (
 	"io"
 	"net/http"
 	"strconv"
+	"sync/atomic"
 	"time"
 
 	"diskv/internal/sys/input"
@@ -42,6 +43,7 @@ type API struct {
 
 	patience time.Duration // for a request that fails for a passing reason; the jobs of the chart have none, and loop themselves
 	warn     func(format string, args ...any)
+	outages  atomic.Int64 // grows whenever a request has failed for leastOutage
 }
 
 // kubectlFlags returns the flags with which a printed command of kubectl reaches the same namespace.
@@ -142,6 +144,22 @@ func (a *API) doOnce(ctx context.Context, method, path, contentType string, body
 
 func (a *API) get(ctx context.Context, k kind, name string, out any) error {
 	return a.do(ctx, http.MethodGet, a.path(k, "/"+name), "", nil, out)
+}
+
+// create creates an object with a new name. A conflict means that the answer to an earlier attempt was lost, or that
+// another request has changed the namespace's quota at the same time.
+func (a *API) create(ctx context.Context, k kind, name, query string, body, out any) error {
+	return a.retry(ctx, func() error {
+		refusal := a.doOnce(ctx, http.MethodPost, a.path(k, query), "application/json", body, out)
+		if !hasCode(refusal, http.StatusConflict) {
+			return refusal
+		}
+		err := a.get(ctx, k, name, out)
+		if notFound(err) {
+			return &statusError{code: http.StatusTooManyRequests, message: refusal.Error()}
+		}
+		return err
+	})
 }
 
 func (a *API) listPods(ctx context.Context, selector string) ([]pod, error) {

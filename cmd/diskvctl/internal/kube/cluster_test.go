@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"io"
 	"maps"
 	"net/http"
 	"net/http/httptest"
@@ -34,6 +35,8 @@ type cluster struct {
 	control func()
 	// fail returns a status for a request, or 0. With lost, the request has its effect all the same.
 	fail func(request string) (status int, lost bool)
+	// stream may replace the body of a log.
+	stream func(r *http.Request, log io.ReadCloser) io.ReadCloser
 }
 
 func newCluster(t *testing.T) *cluster {
@@ -117,7 +120,11 @@ func (c *cluster) RoundTrip(r *http.Request) (*http.Response, error) {
 	} else {
 		_ = json.NewEncoder(w).Encode(answer)
 	}
-	return w.Result(), nil
+	response := w.Result()
+	if c.stream != nil && strings.HasSuffix(key, "/log") {
+		response.Body = c.stream(r, response.Body)
+	}
+	return response, nil
 }
 
 func (c *cluster) serve(r *http.Request, key string) (status int, answer any) {

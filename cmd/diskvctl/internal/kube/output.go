@@ -7,11 +7,13 @@ import (
 	"fmt"
 	"hash/crc64"
 	"io"
+	"math"
 	"net/http"
 	"os"
 	"os/exec"
 	"strings"
 	"syscall"
+	"time"
 
 	"diskv/cmd/internal/cli"
 )
@@ -66,7 +68,7 @@ func RunSummed(ctx context.Context, command []string, out io.Writer, sumFile str
 	return cli.ExitError{Status: exit.ExitCode()}
 }
 
-var errRotated = errors.New("the kubelet has rotated the log of the job, so some of its output is lost")
+var errRotated = errors.New("the kubelet has rotated the log of the job, or has put an error into it, so the output is not whole")
 
 // resumed writes each byte of a log once, although each stream of it starts at the beginning.
 type resumed struct {
@@ -101,14 +103,46 @@ func (r *resumed) copy(stream io.Reader) error {
 }
 
 // copyLog copies the log of a pod. Proxies end an idle stream, so following a long job takes several calls.
+// A stream that stalls ends like a broken one.
 func (t *Tools) copyLog(ctx context.Context, p *pod, log *resumed, follow bool) error {
 	query := fmt.Sprintf("/%s/log?follow=%t&container=%s", p.Metadata.Name, follow, toolContainer)
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var stall *time.Timer
+	stall = time.AfterFunc(math.MaxInt64, func() {
+		if follow && t.stillRuns(ctx, p) {
+			stall.Reset(requestTimeout)
+		} else {
+			cancel()
+		}
+	})
+	stall.Reset(requestTimeout)
+	defer stall.Stop()
 	stream, err := t.API.open(ctx, http.MethodGet, t.API.path(pods, query), "", nil)
 	if err != nil {
 		return err
 	}
 	defer stream.Close()
-	return log.copy(stream)
+	return log.copy(timedReader{stream, stall})
+}
+
+// stillRuns reports whether the silence of a pod's log may be that of its tool.
+func (t *Tools) stillRuns(ctx context.Context, p *pod) bool {
+	var now pod
+	err := t.API.doOnce(ctx, http.MethodGet, t.API.path(pods, "/"+p.Metadata.Name), "", nil, &now)
+	return err == nil && now.tool().Running != nil
+}
+
+// timedReader runs a timer during each read. So a slow reader of the output does not look like a stalled stream.
+type timedReader struct {
+	stream io.Reader
+	stall  *time.Timer
+}
+
+func (r timedReader) Read(p []byte) (int, error) {
+	r.stall.Reset(requestTimeout)
+	defer r.stall.Stop()
+	return r.stream.Read(p)
 }
 
 // copyRest copies what is missing of the log of an ended job. It returns an error unless the output is whole.

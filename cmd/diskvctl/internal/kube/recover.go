@@ -36,7 +36,7 @@ func (t *Tools) Recover(ctx context.Context, r Recovery) error {
 	}
 	contents, err := t.survey(ctx, volumes)
 	if err != nil {
-		return fmt.Errorf("nothing was changed: %w\nthat volume may have the newest writes: if it is gone for good, run diskvctl kubernetes replace --force first", err)
+		return fmt.Errorf("nothing was changed: %w\nthat volume may have the newest writes: if it is gone for good, first run %s", err, t.command("replace POD --force"))
 	}
 	if interrupted(contents) {
 		return t.resumeRecovery(ctx, volumes, contents, r.Apply)

@@ -21,6 +21,16 @@ type Release struct {
 func (r *Release) podName(i int) string   { return r.Name + "-" + strconv.Itoa(i) }
 func (r *Release) claimName(i int) string { return "data-" + r.podName(i) }
 
+// command returns a command of diskvctl kubernetes for a message. Without the flags, it could act on a release of the same name elsewhere.
+func (r *Release) command(words string) string {
+	return "diskvctl kubernetes " + words + " " + r.API.kubectlFlags() + " --name " + r.Name
+}
+
+// kubectl is command for kubectl.
+func (r *Release) kubectl(words string) string {
+	return "kubectl " + words + " " + r.API.kubectlFlags()
+}
+
 // ordinal returns the number of one of the first pods.
 func (r *Release) ordinal(name string, members int) (int, error) {
 	for i := range members {
@@ -64,11 +74,16 @@ func (r *Release) memberPods(ctx context.Context) (map[int]*pod, error) {
 }
 
 // await calls look until it returns no obstacle. It prints an obstacle that lasts. A limit of 0 means none.
+// The limit begins anew after an outage of the API server, during which no node could start a pod, or report that.
 func (r *Release) await(ctx context.Context, limit time.Duration, look func() (obstacle string, err error)) error {
 	const silence = 5 * time.Second
 	began, printed := time.Now(), ""
 	for {
+		outages := r.API.outages.Load()
 		obstacle, err := look()
+		if r.API.outages.Load() != outages {
+			began = time.Now()
+		}
 		switch waited := time.Since(began); {
 		case err != nil || obstacle == "":
 			return err
@@ -107,7 +122,7 @@ func (r *Release) Start(ctx context.Context) error {
 		err = r.scale(ctx, set.members())
 	}
 	if err != nil {
-		return fmt.Errorf("%w\nthe members may still be stopped: run diskvctl kubernetes start", err)
+		return fmt.Errorf("%w\nthe members may still be stopped: run %s", err, r.command("start"))
 	}
 	if err := r.disownReplicas(ctx); err != nil {
 		r.Printf("warning: Helm may need --force-conflicts to change members: %v\n", err)

@@ -59,10 +59,10 @@ func (t *Tools) Replace(ctx context.Context, names []string, r Replacement) erro
 	}
 	if i, found := lastSurvivor(all, lost, set.members()); found && ready < paxos.Quorum(set.members()) {
 		return fmt.Errorf("%s runs, and no member that would keep its volume does, so it may have the only copy of the data, and nothing was changed:"+
-			" check the names with kubectl get pods; if they are right, delete the claim and the pod with kubectl", t.podName(i))
+			" check the names with %s; if they are right, delete the claim and the pod with kubectl", t.podName(i), t.kubectl("get pods"))
 	}
 	if set.Spec.Replicas < set.members() {
-		return fmt.Errorf("the StatefulSet has %d of %d pods, and only a pod gets a new claim: run diskvctl kubernetes start first", set.Spec.Replicas, set.members())
+		return fmt.Errorf("the StatefulSet has %d of %d pods, and only a pod gets a new claim: first run %s", set.Spec.Replicas, set.members(), t.command("start"))
 	}
 	if ready < paxos.Quorum(set.members()) {
 		readable, err := t.hasJobs(ctx)

@@ -58,14 +58,15 @@ func (t *Tools) Restore(ctx context.Context, r Restore) error {
 		r.At = strconv.FormatUint(checked[0].Slot, 10)
 	}
 	if err := t.freeVolumes(ctx); err != nil {
-		return fmt.Errorf("%w; no volume was changed, and diskvctl kubernetes start resumes the group", err)
+		return fmt.Errorf("%w; no volume was changed, and this resumes the group: %s", err, t.command("start"))
 	}
 	done, err := t.restoreAll(ctx, r, volumes, false)
 	if err == nil && slices.ContainsFunc(done, func(other restored) bool { return other.Cluster != done[0].Cluster }) {
 		err = errors.New("the volumes have got different states: give an exact --at, and --users-at")
 	}
 	if err != nil {
-		return fmt.Errorf("%w\nthe members stay stopped: repeat the command with another --label; or give up with diskvctl kubernetes start, which tells what the volumes have", err)
+		return fmt.Errorf("%w\nthe members stay stopped: repeat the command with another --label; "+
+			"or give up with this one, which tells what the volumes have: %s", err, t.command("start"))
 	}
 	t.Printf("restored %s: %s, as the new cluster %s\n", done[0].moment(), done[0].Holds, done[0].Cluster)
 	for _, note := range done[0].Notes {
@@ -127,7 +128,7 @@ func (t *Tools) volumes(ctx context.Context) ([]volume, error) {
 				return "", err
 			}
 			if c.Spec.VolumeName == "" {
-				return fmt.Sprintf("the claim %s has no volume: see kubectl describe pod %s", t.claimName(i), t.podName(i)), nil
+				return fmt.Sprintf("the claim %s has no volume: see %s", t.claimName(i), t.kubectl("describe pod "+t.podName(i))), nil
 			}
 			all[i] = volume{claim: t.claimName(i)}
 			if p := running[i]; p != nil {

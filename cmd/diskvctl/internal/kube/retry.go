@@ -15,6 +15,8 @@ const (
 	// workstationPatience also covers a login that waits for a browser.
 	workstationPatience = 10 * time.Minute
 	longestRetryPause   = 8 * time.Second
+	leastOutage         = 3 * time.Second
+	loginRetries        = 2
 )
 
 // silentError is a request without an answer. The API server may have executed it.
@@ -41,16 +43,24 @@ func fromServer(err error) bool {
 // retry calls a request until it has a lasting result, or the patience ends.
 func (a *API) retry(ctx context.Context, request func() error) error {
 	began, next := time.Now(), pollInterval
-	for {
+	for refusedLogins := 0; ; {
 		err := request()
 		passing, asked := isPassing(err)
+		if hasCode(err, http.StatusUnauthorized) { // kubectl renews an expired token only after that answer
+			refusedLogins++
+			passing = refusedLogins <= loginRetries
+		}
 		if !passing || time.Since(began) >= a.patience || ctx.Err() != nil {
 			return err
+		}
+		wait := max(next, min(asked, a.patience))
+		if time.Since(began)+wait >= leastOutage {
+			a.outages.Add(1)
 		}
 		if next == longestRetryPause/2 {
 			a.warn("waiting for the API server, for up to %v: %v\n", a.patience, err)
 		}
-		if err := pause(ctx, max(next, min(asked, a.patience))); err != nil {
+		if err := pause(ctx, wait); err != nil {
 			return err
 		}
 		next = min(2*next, longestRetryPause)

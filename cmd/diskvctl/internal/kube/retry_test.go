@@ -1,11 +1,13 @@
 package kube
 
 import (
+	"io"
 	"net/http"
 	"path"
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -35,6 +37,77 @@ func TestRestoreOutlastsTheFailureOfEachRequest(t *testing.T) {
 			require.Empty(t, s.keys("jobs/"))
 		})
 	}
+}
+
+func TestRestoreOutlastsAConflictOverAQuotaAndAnExpiredToken(t *testing.T) {
+	for request, status := range map[string]int{"POST jobs": http.StatusConflict, "GET pods": http.StatusUnauthorized} {
+		synctest.Test(t, func(t *testing.T) {
+			s, restore := restoringSite(t)
+			requests := 0
+			s.fail = func(got string) (int, bool) {
+				if got != request {
+					return 0, false
+				}
+				requests++
+				return requests % 2 * status, false
+			}
+			require.NoError(t, restore(), request)
+			require.Len(t, s.ran, 6)
+		})
+	}
+}
+
+func TestRestoreNeedsNoFollowedLog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, restore := restoringSite(t)
+		s.stream = func(r *http.Request, log io.ReadCloser) io.ReadCloser {
+			if r.URL.Query().Get("follow") == "true" {
+				return io.NopCloser(strings.NewReader("failed to create fsnotify watcher: too many open files"))
+			}
+			return log
+		}
+		control, polls := s.control, 0
+		s.control = func() {
+			control()
+			polls++
+			for _, key := range s.keys("pods/job-") {
+				state := []string{"{'running': {}}", "{'terminated': {}}"}[polls%7/6]
+				s.put(key, "{'status': {'containerStatuses': [{'name': 'tool', 'state': %s}]}}", state)
+			}
+		}
+		require.NoError(t, restore())
+	})
+}
+
+// stalledStream returns nothing until its request ends.
+type stalledStream struct{ request *http.Request }
+
+func (s stalledStream) Read([]byte) (int, error) {
+	<-s.request.Context().Done()
+	return 0, s.request.Context().Err()
+}
+
+func TestAStalledLogIsReadAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, streams := newSite(t), 0
+		s.outcome = func(string) (string, int) { return "output\n", -1 }
+		s.stream = func(r *http.Request, log io.ReadCloser) io.ReadCloser {
+			streams++
+			if streams <= 2 {
+				return io.NopCloser(stalledStream{r})
+			}
+			return log
+		}
+		time.AfterFunc(10*requestTimeout+time.Second, func() {
+			s.mu.Lock()
+			defer s.mu.Unlock()
+			require.Equal(t, 1, streams, "a silent tool keeps its stream")
+			s.put(s.keys("pods/job-")[0], "{'status': {'containerStatuses': [{'name': 'tool', 'state': {'terminated': {}}}]}}")
+		})
+		var out strings.Builder
+		require.NoError(t, s.tools.Run(t.Context(), []string{"diskvlog", "dump"}, &out))
+		require.Equal(t, "output\n", out.String())
+	})
 }
 
 func TestFailedPollEndsNoJob(t *testing.T) {
@@ -88,7 +161,8 @@ func TestAFailedRequestNamesWhatItLeavesBehind(t *testing.T) {
 			}
 			return 0, false
 		}
-		require.ErrorContains(t, restore(), "run diskvctl kubernetes start")
+		s.API.context = "prod"
+		require.ErrorContains(t, restore(), "run diskvctl kubernetes start --context prod -n shop --name diskv")
 	})
 }
 

@@ -69,7 +69,7 @@ func (t *Tools) chooseSurvivor(contents []Content, r Recovery) (int, error) {
 	best, err := survivor.Choose(logs)
 	switch {
 	case best.Index < 0:
-		err = fmt.Errorf("%w: use diskvctl kubernetes restore", err)
+		err = fmt.Errorf("%w: use %s", err, t.command("restore"))
 	case r.Survivor != "":
 		best, err = t.namedSurvivor(logs, r.Survivor)
 	case err != nil:
@@ -79,7 +79,7 @@ func (t *Tools) chooseSurvivor(contents []Content, r Recovery) (int, error) {
 		return 0, err
 	}
 	chosen := &logs[best.Index]
-	if err := r.checkNeed(logs, chosen); err != nil {
+	if err := r.checkNeed(logs, chosen, t.command("start")); err != nil {
 		return 0, err
 	}
 	t.Printf("the survivor %s has all slots up to %d; later writes are lost\n", t.podName(best.Index), best.Slot)
@@ -95,8 +95,8 @@ func (t *Tools) chooseSurvivor(contents []Content, r Recovery) (int, error) {
 // checkChoice returns an error if the operator has to choose, because another volume may have later writes than the best one.
 func (t *Tools) checkChoice(logs []survivor.Log, best survivor.Choice) error {
 	if i, ok := survivor.Doubtful(logs, best); ok {
-		return fmt.Errorf("%s %s: read them with kubectl exec %[1]s -- diskvlog dump %[3]s, and name one of the two with --survivor",
-			t.podName(i), survivor.Doubt, cmp.Or(logs[i].Quarantined, dataDir))
+		return fmt.Errorf("%s %s: read them with %s -- diskvlog dump %s, and name one of the two with --survivor",
+			t.podName(i), survivor.Doubt, t.kubectl("exec "+t.podName(i)), cmp.Or(logs[i].Quarantined, dataDir))
 	}
 	if i := slices.IndexFunc(logs, func(l survivor.Log) bool { return l.Damaged }); i >= 0 {
 		return fmt.Errorf("the damaged volume of %s may have later writes: repair its storage, restore a backup, or go on with --survivor %s", t.podName(i), t.podName(best.Index))
@@ -104,8 +104,8 @@ func (t *Tools) checkChoice(logs []survivor.Log, best survivor.Choice) error {
 	return nil
 }
 
-// checkNeed returns an error if a majority of the members has the data of the chosen log's cluster.
-func (r Recovery) checkNeed(logs []survivor.Log, chosen *survivor.Log) error {
+// checkNeed returns an error if a majority of the members has the data of the chosen log's cluster. start is the command that starts them.
+func (r Recovery) checkNeed(logs []survivor.Log, chosen *survivor.Log, start string) error {
 	sound := 0
 	for i := range logs {
 		if logs[i].Sound() && logs[i].Cluster == chosen.Cluster {
@@ -116,8 +116,8 @@ func (r Recovery) checkNeed(logs []survivor.Log, chosen *survivor.Log) error {
 	if sound < paxos.Quorum(max(len(logs), chosen.Voters)) || repairsSingleNode || r.Force {
 		return nil
 	}
-	return fmt.Errorf("%d of %d members have their data, so the group needs no recovery: see diskvctl status, after diskvctl kubernetes start if they are stopped;"+
-		" if one of them cannot be repaired, keep its volume, and add --force", sound, len(logs))
+	return fmt.Errorf("%d of %d members have their data, so the group needs no recovery: see diskvctl status, after %s if they are stopped;"+
+		" if one of them cannot be repaired, keep its volume, and add --force", sound, len(logs), start)
 }
 
 // check returns the reason why a log cannot begin a group of some members.

@@ -9,7 +9,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -42,6 +41,7 @@ type task struct {
 	small   bool   // it reserves little memory, so it fits beside a member
 	port    int    // if not 0, the pod is ready when it listens there
 	summed  bool   // its output may exceed a file of the log
+	follows bool   // the operator sees its output while it runs
 	answers bool   // it ends its output with a result in JSON, and may run again
 	// patience replaces a longer [Tools.Wait] for its start, unless it is 0.
 	patience time.Duration
@@ -58,12 +58,12 @@ func (j *job) selector() string { return "job-name%3D" + j.meta.Name }
 
 // Run runs a command, and copies its output. The error has its exit status.
 func (t *Tools) Run(ctx context.Context, command []string, out io.Writer) error {
-	return t.run(ctx, task{command: command, summed: true}, out)
+	return t.run(ctx, task{command: command, summed: true, follows: true}, out)
 }
 
 // RunSmall is Run for a command that needs little memory.
 func (t *Tools) RunSmall(ctx context.Context, command []string, out io.Writer) error {
-	return t.run(ctx, task{command: command, small: true}, out)
+	return t.run(ctx, task{command: command, small: true, follows: true}, out)
 }
 
 func (t *Tools) run(ctx context.Context, work task, out io.Writer) error {
@@ -185,10 +185,7 @@ func (t *Tools) create(ctx context.Context, work task, query string) (*job, erro
 		"spec":     object{"backoffLimit": 0, "ttlSecondsAfterFinished": day, "template": template},
 	}
 	var created struct{ Metadata metadata }
-	err = t.API.do(ctx, http.MethodPost, t.API.path(jobs, query), "application/json", request, &created)
-	if hasCode(err, http.StatusConflict) { // the answer to an earlier attempt was lost
-		err = t.API.get(ctx, jobs, name, &created)
-	}
+	err = t.API.create(ctx, jobs, name, query, request, &created)
 	passing, _ := isPassing(err)
 	if mayExist := passing || err != nil && ctx.Err() != nil; mayExist && query == "" {
 		t.nameRunning(&job{meta: metadata{Name: name}})
@@ -237,7 +234,7 @@ func (t *Tools) awaitPod(ctx context.Context, j *job, limit time.Duration, obsta
 		case len(all) == 0 && p != nil:
 			return "", fmt.Errorf("the pod of the job %s was deleted", j.meta.Name)
 		case len(all) == 0:
-			return "the job " + j.meta.Name + " has no pod: see kubectl get events", nil
+			return "the job " + j.meta.Name + " has no pod: see " + t.kubectl("get events"), nil
 		}
 		p = &all[0]
 		if p.tool().Terminated != nil {
@@ -278,7 +275,7 @@ func (t *Tools) startLimit(j *job) time.Duration {
 	return t.Wait
 }
 
-// finish copies the output of a job until its end.
+// finish copies the output of a job until its end. It follows the log only if it must, because a kubelet may put its own errors there.
 func (t *Tools) finish(ctx context.Context, j *job, out io.Writer) error {
 	log := &resumed{out: out}
 	for {
@@ -290,7 +287,9 @@ func (t *Tools) finish(ctx context.Context, j *job, out io.Writer) error {
 			err := t.copyRest(ctx, p, log)
 			return cmp.Or(err, exitError(ended.ExitCode, ended.Reason))
 		}
-		_ = t.copyLog(ctx, p, log, true) // copyRest judges the result
+		if j.follows {
+			_ = t.copyLog(ctx, p, log, true) // copyRest judges the result
+		}
 		if err := pause(ctx, pollInterval); err != nil {
 			return err
 		}

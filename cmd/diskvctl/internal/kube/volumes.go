@@ -2,7 +2,9 @@ package kube
 
 import (
 	"bytes"
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -130,11 +132,16 @@ func (t *Tools) checkOneGroup(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	var clusters, described []string
+	var clusters, described, empty []string
+	var unread error
 	restored, hasRun := 0, false
 	for i, r := range all {
 		if r.err != nil {
-			return fmt.Errorf("%w\nif that volume is lost, add --force", r.err)
+			unread = errors.Join(unread, r.err)
+			continue
+		}
+		if r.Cluster == "" {
+			empty = append(empty, t.podName(i))
 		}
 		described = append(described, t.podName(i)+" has "+r.describe())
 		if r.Cluster != "" && !slices.Contains(clusters, r.Cluster) {
@@ -145,8 +152,12 @@ func (t *Tools) checkOneGroup(ctx context.Context) error {
 		}
 		hasRun = hasRun || r.Cluster != "" && !r.Restored
 	}
-	if len(clusters) > 1 || restored > 0 && restored < len(all) && !hasRun {
-		return fmt.Errorf("the volumes have different states (%s): repeat the restore or the recovery", strings.Join(described, "; "))
+	if len(clusters) > 1 || restored > 0 && restored < len(described) && !hasRun {
+		return fmt.Errorf("the volumes have different states (%s): repeat the recovery, or the restore with another --label", strings.Join(described, "; "))
+	}
+	if unread != nil {
+		return fmt.Errorf("%w\nof the other volumes, %s\nif that volume is lost, add --force to start the members with that data",
+			unread, cmp.Or(strings.Join(described, "; "), "none can be read either"))
 	}
 	switch {
 	case restored == len(all):
@@ -155,6 +166,9 @@ func (t *Tools) checkOneGroup(ctx context.Context) error {
 		t.Printf("the volumes have the data with which the cluster %s has stopped\n", clusters[0])
 	default:
 		t.Printf("no volume has data\n")
+	}
+	if len(clusters) > 0 && len(empty) > 0 {
+		t.Printf("these members have no data: %s\n", strings.Join(empty, ", "))
 	}
 	return nil
 }
@@ -188,7 +202,7 @@ func (t *Tools) checkCopies(ctx context.Context, members int, lost []int, risks 
 			}
 		}
 	}
-	const advice = "nothing was changed: check the names with kubectl get pods; if they are right, delete the claim and the pod with kubectl"
+	advice := "nothing was changed: check the names with " + t.kubectl("get pods") + "; if they are right, delete the claim and the pod with kubectl"
 	for _, i := range lost {
 		if all[i].untried && !risks.AcceptUnread {
 			return fmt.Errorf("%w\nthe volume of %s was not read, and may have the newest data, so nothing was changed:"+

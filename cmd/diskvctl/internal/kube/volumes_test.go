@@ -1,6 +1,7 @@
 package kube
 
 import (
+	"net/http"
 	"path"
 	"strings"
 	"testing"
@@ -38,6 +39,9 @@ func TestStartNamesTheStateAndRefusesAMixture(t *testing.T) {
 		{[]string{restoredVolume, intactVolume, intactVolume}, false, "diskv-0 has restored data of the cluster new; diskv-1 has the cluster old"},
 		{[]string{restoredVolume, emptyVolume, restoredVolume}, false, "diskv-1 has no data"},
 		{[]string{intactVolume, unreadableVolume, intactVolume}, false, "if that volume is lost, add --force"},
+		{[]string{restoredVolume, restoredVolume, unreadableVolume}, false, "of the other volumes, diskv-0 has restored data"},
+		{[]string{unreadableVolume, restoredVolume, intactVolume}, false, "the volumes have different states"},
+		{[]string{intactVolume, emptyVolume, emptyVolume}, true, "these members have no data: diskv-1, diskv-2"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			o := outageOf(t, c.volumes...)
@@ -125,6 +129,35 @@ func TestForcedReplaceWaitsForASlowVolume(t *testing.T) {
 				state = "{'terminated': {'exitCode': 0}}"
 			}
 			o.setSurvey(intactVolume, "'containerStatuses': [{'name': 'tool', 'state': "+state+"}]")
+		})
+		require.ErrorContains(t, err, "diskv-1 has the newest data")
+		require.Zero(t, deleted)
+	})
+}
+
+func TestForcedReplaceBlamesNoNodeForAnOutageOfTheAPIServer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := outageOf(t, `{"cluster": "old", "commit": 8}`, intactVolume, emptyVolume)
+		var began time.Time // of the outage, at the first look at the job of diskv-1
+		polls := 0
+		o.fail = func(request string) (int, bool) {
+			if request == "GET pods" {
+				polls++
+			}
+			if polls == 2 && began.IsZero() {
+				began = time.Now()
+			}
+			if time.Since(began) < lookPatience+time.Second {
+				return http.StatusServiceUnavailable, false
+			}
+			return 0, false
+		}
+		deleted, err := o.replaceTwo(false, func() {
+			status := "'containerStatuses': []"
+			if !began.IsZero() && time.Since(began) > lookPatience+15*time.Second {
+				status = "'containerStatuses': [{'name': 'tool', 'state': {'terminated': {'exitCode': 0}}}]"
+			}
+			o.setSurvey(intactVolume, status)
 		})
 		require.ErrorContains(t, err, "diskv-1 has the newest data")
 		require.Zero(t, deleted)
