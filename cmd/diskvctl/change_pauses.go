@@ -261,7 +261,7 @@ func (a *app) warnOfShortages(all []shortage) (misfit error) {
 	return misfit
 }
 
-const misfitRemedy = "raise its maxmemory or --max-memory, or delete keys (--force overrides)"
+const misfitRemedy = "raise its maxmemory or --max-memory, set values-on-disk there, or delete keys (--force overrides)"
 
 // warnOfPauses lists some large shards. It returns an error if one of them does not fit.
 func (a *app) warnOfPauses(all []largeShard) (misfit error) {

@@ -4,6 +4,7 @@ package main
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -82,9 +83,10 @@ func TestALeavingGroupIsFoundAtItsNewMachine(t *testing.T) {
 		d.two.Run(0)
 		d.two.AwaitReady()
 		receiver := d.dial(t, d.two)
-		nodes := receiver.do("CLUSTER", "NODES")
-		require.Contains(t, nodes, d.one.Addrs[1])
-		require.NotContains(t, nodes, d.one.Addrs[0]+"@")
+		require.Eventually(t, func() bool { // when the shardmasters have answered it
+			return strings.Contains(receiver.do("CLUSTER", "NODES"), d.one.Addrs[1])
+		}, 2*time.Second, 10*time.Millisecond)
+		require.NotContains(t, receiver.do("CLUSTER", "NODES"), d.one.Addrs[0]+"@")
 		require.Contains(t, receiver.do("STRLEN", "b"), "MOVED 3300 "+d.one.Addrs[1])
 
 		require.Equal(t, "OK", receiver.do("CONFIG", "SET", "maxmemory", "0"))
