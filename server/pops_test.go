@@ -48,6 +48,45 @@ func TestAPipelinedPopWaitsInItsPlace(t *testing.T) {
 	})
 }
 
+func TestAPopBehindAFullBatchObeysALaterPause(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := startGroup(t, 1)
+		worker, c := g.dial(0), g.dial(0)
+		c.do("RPUSH q" + strings.Repeat(" job", 129))
+		require.NoError(t, worker.SendRaw(strings.Repeat("BLPOP q 0\r\n", 128)+"BLPOP never 0.1\r\nBLPOP q 0\r\n", 0))
+		c.awaitBlockedClients(1)
+		require.Equal(t, "OK", c.do("CLIENT PAUSE 10000 WRITE"))
+		time.Sleep(time.Second)
+		require.Equal(t, "1", c.do("LLEN q"))
+	})
+}
+
+func TestWaitingBatchesOfPopsHaveAShareOfTheMemory(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := startGroup(t, 1, func(o *server.Options) { o.MaxMemoryBytes = 128 << 20 })
+		c := g.dial(0)
+		slotsOfTenPops := func() int64 {
+			c.do("RPUSH q" + strings.Repeat(" job", 10))
+			return g.slotsOf(0, func() { c.exchangeAll(strings.Repeat("BLPOP q 0, ", 10) + "PING") })
+		}
+		var workers []*conn
+		for i := range 40 { // each keeps about 120 KiB
+			c.do(fmt.Sprintf("RPUSH q%d job", i))
+			workers = append(workers, g.dial(0))
+			require.NoError(t, workers[i].SendRaw(strings.Repeat(fmt.Sprintf("BLPOP q%d 0\r\n", i), 128), 0))
+			c.awaitBlockedClients(i + 1)
+		}
+		require.EqualValues(t, 10, slotsOfTenPops())
+		for _, worker := range workers {
+			worker.Close()
+		}
+		c.awaitBlockedClients(0)
+		require.EqualValues(t, 2, slotsOfTenPops())
+	})
+}
+
 // The other member stops after the first pop, so the batch of the later ones stays unchosen.
 func TestPipelinedPopsThatReachNoClientReturn(t *testing.T) {
 	t.Parallel()
@@ -58,23 +97,19 @@ func TestPipelinedPopsThatReachNoClientReturn(t *testing.T) {
 			worker, c := g.served(leader), g.dial(leader)
 			c.do("RPUSH q 1 2 3 4")
 			require.NoError(t, worker.SendRaw(strings.Repeat("BLPOP q 0\r\n", 3), 0))
-			time.Sleep(3 * time.Millisecond) // between the two fsyncs
+			require.Equal(t, `["q" "1"]`, worker.next(), "it does not wait for the next fsync")
 			g.nodes[follower].Crash()
 			require.Error(t, g.halt(follower))
 			if leaves {
 				time.Sleep(200 * time.Millisecond)
 				worker.Close()
 			} else {
-				require.Equal(t, `["q" "1"]`, worker.next())
 				require.Contains(t, worker.next(), "-UNKNOWNRESULT")
 				require.Contains(t, worker.next(), "-UNKNOWNRESULT")
 			}
 			g.start(follower)
 			require.Eventually(t, func() bool { return c.do("SET settled 1") == "OK" }, patience, time.Millisecond)
-			require.Eventually(t, func() bool { return c.do("SORT q") == `["2" "3" "4"]` }, patience, time.Millisecond)
-			if leaves {
-				require.Equal(t, `["2" "3" "4"]`, c.do("LRANGE q 0 -1"))
-			}
+			require.Eventually(t, func() bool { return c.do("LRANGE q 0 -1") == `["2" "3" "4"]` }, patience, time.Millisecond)
 		})
 	}
 }

@@ -33,6 +33,7 @@ type batch struct {
 	screened bool              // the disk was low at its first request
 	mixed    bool              // it has had requests of several kinds
 	pops     bool              // all its requests are blocking pops; see pops.go
+	popBytes int64             // its part of Member.heldPops
 	// messages is the kind of the publications that its writes carry; 0: none.
 	messages   batchKind
 	wideRiders int
@@ -67,6 +68,7 @@ type batch struct {
 	starvedAt  time.Duration    // uptime since which its large reads lack memory; 0: they do not
 	places     int              // of the riders of the present part; see rider_places.go
 	replica    *replica.Replica // that has the present part of writes
+	refunds    *refunds         // of the pops of the present part with an unknown result; nil: none
 }
 
 // batchMemory is reused by later batches.
@@ -304,7 +306,11 @@ func (b *batch) reset() {
 	b.submitted = 0
 	b.mostBytes, b.replyBytes = 0, 0
 	b.ordered, b.counted, b.mixed = false, false, false
-	b.pops = false
+	if b.pops {
+		b.member.heldPops.Add(-b.popBytes)
+		b.popBytes = 0
+		b.pops = false
+	}
 	b.messages, b.wideRiders = 0, 0
 	b.window.requests = 0
 	b.starvedAt = 0
@@ -380,6 +386,7 @@ func (b *batch) submit(r *replica.Replica) {
 // usePart makes the first requests the present part, and returns them. It clears the results of an earlier part.
 func (b *batch) usePart(n int) []request {
 	b.submitted = n
+	b.refunds = nil
 	for i := range b.reqs {
 		req := &b.reqs[i]
 		req.outcome, req.reply = 0, nil

@@ -167,7 +167,7 @@ func (e *executor) settle() {
 func (e *executor) finishBatch() {
 	for len(e.batch.reqs) > 0 {
 		rest := e.runBatch()
-		e.executeAgain(rest)
+		e.executeRest(rest)
 	}
 	e.replies.writeDue()
 }
@@ -225,6 +225,9 @@ func (e *executor) runBatch() []command.Request {
 		wholePart := answered >= b.submitted
 		b.drop(answered)
 		e.replies.sendOverdue()
+		if b.pops {
+			e.sendElements()
+		}
 		if len(b.reqs) == 0 {
 			return nil
 		}

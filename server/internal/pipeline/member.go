@@ -142,6 +142,7 @@ type Member struct {
 	heldWaits []node.Input     // enter when nothing holds them any more
 	heldReads []heldReads      // the oldest first
 	isCache   atomic.Bool      // the group evicts keys; any goroutine may read it
+	heldPops  atomic.Int64     // bytes of the pops in batches, and behind those that wait; any goroutine may use it
 }
 
 // The limits of accounts in a full member, in bytes.
@@ -156,6 +157,7 @@ func NewMember(env Env, r *reserve.Reserve) *Member {
 	m.noteScript = m.forecast.Note
 	m.sources = sources.New(int(min(env.Options.MaxMemoryBytes/sourceShare, maxSources)))
 	r.Open(m.sources.Bytes, 0) // their limit is fixed, but the other accounts must leave them that memory
+	r.Open(m.heldPops.Load, 0) // likewise
 	m.timeouts = timeouts{loop: env.Node, pending: make(map[time.Duration]*timeout)}
 	m.unsent = unsentReplies{limit: env.Pool.UnsentLimit, overflow: env.Pool.Overflow, batch: batchValues(env.Options)}
 	m.waiting = r.Open(func() int64 { return m.Dispatcher.Waiters.Bytes() }, min(leastAccount, env.Options.MaxMemoryBytes/8))

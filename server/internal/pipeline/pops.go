@@ -19,8 +19,12 @@ import (
 //  2. Only a blocking call forwards a pop, or answers it with null.
 //  3. As with a blocking call, elements that reach no client return to their keys.
 
-// maxPops bounds a batch of pops, because each wait in its middle logs the rest once more.
-const maxPops = 128
+const (
+	// maxPops bounds a batch of pops, because each wait in its middle logs the rest once more.
+	maxPops = 128
+	// popShare is the divisor of --max-memory for the pops of all batches. They stay in memory while an earlier one waits.
+	popShare = 32
+)
 
 // isPop reports whether a request is a blocking write outside a session.
 func isPop(req *command.Request) bool {
@@ -40,15 +44,69 @@ func (e *executor) endPops() {
 
 // popOrBlock adds a command that may wait to a batch of pops, or else answers it.
 func (e *executor) popOrBlock(req *command.Request) {
-	for e.popping && e.mayBatchPop(req) {
-		e.batch.pops = true
-		if len(e.batch.reqs) < maxPops && e.add(req, writes) {
+	for {
+		if added := e.addPop(req); added {
 			return
 		}
+		if !e.batch.pops {
+			break
+		}
 		e.finishBatch()
+		if resumed := e.awaitTurn(req); !resumed { // a pop of that batch may have waited
+			return
+		}
 	}
 	atOnce := e.block(req)
 	e.popping = atOnce && isPop(req)
+	if isPop(req) {
+		e.sendElements()
+	}
+}
+
+// addPop adds a request to the batch of pops, if it may join that.
+func (e *executor) addPop(req *command.Request) (added bool) {
+	b := &e.batch
+	if !e.popping || len(b.reqs) >= maxPops || !e.mayBatchPop(req) {
+		return false
+	}
+	b.pops = true
+	if added := e.add(req, writes); !added {
+		return false
+	}
+	b.popBytes += popBytes(req)
+	e.member.heldPops.Add(popBytes(req))
+	return true
+}
+
+// popBytes returns the memory of a request that has been read.
+func popBytes(req *command.Request) int64 {
+	return int64(requestBytes + req.Command.Size() + len(req.Command.Args)*wordBytes)
+}
+
+// executeRest is executeAgain, and counts the pops among the requests for as long as one of them waits.
+func (e *executor) executeRest(reqs []command.Request) {
+	var bytes int64
+	for i := range reqs {
+		if isPop(&reqs[i]) {
+			bytes += popBytes(&reqs[i])
+		}
+	}
+	if bytes > 0 {
+		e.member.heldPops.Add(bytes)
+		defer e.member.heldPops.Add(-bytes)
+	}
+	e.executeAgain(reqs)
+}
+
+// sendElements sends the replies so far. If they waited for the fsync of a later command, CLIENT KILL would lose their elements.
+func (e *executor) sendElements() {
+	if e.conn.Quitting() {
+		return
+	}
+	if sent := e.replies.flush(); !sent {
+		e.conn.Quit()
+	}
+	e.out.LockWriter()
 }
 
 // mayBatchPop reports whether a pop meets no obstacle on its way to this member's log.
@@ -56,6 +114,8 @@ func (e *executor) mayBatchPop(req *command.Request) bool {
 	view := e.member.Router.View()
 	switch {
 	case view.Level < release.CountedReplies || e.session.Forwarded || e.session.Relay:
+		return false
+	case e.member.heldPops.Load() >= e.member.Options.MaxMemoryBytes/popShare:
 		return false
 	case req.Command.Size() > conn.FlushBytes || e.stalled && e.conn.Gone():
 		return false
@@ -89,50 +149,69 @@ func (e *executor) lostPops() bool {
 	return e.killed() || late && e.conn.Gone()
 }
 
-// refundPops puts back the elements of a finished batch of pops, in their former order, and ends the connection.
+// refundPops puts back the elements of a finished batch of pops, and ends the connection.
 func (e *executor) refundPops() {
-	var refunds []func()
+	all := &refunds{client: e.client}
 	for i := range e.batch.reqs {
 		if req := &e.batch.reqs[i]; req.executed() {
-			refunds = append(refunds, req.orphan().refund(req.reply))
+			all.add(req.Command.DB, new(req.Wait()), req.reply)
 		}
 	}
-	e.member.Pool.Go(func() {
-		for _, refund := range slices.Backward(refunds) {
-			refund()
-		}
-	})
+	e.member.Pool.Go(all.run)
 	e.conn.Quit()
 }
 
-// orphanedPop is a pop whose client gets no elements. It outlasts its batch.
-type orphanedPop struct {
+// refunds collects the elements of a batch that reach no client. It outlasts that batch.
+type refunds struct {
 	client
+	commands []refund
+	awaited  int // replies after the outcome Unknown
+}
+
+type refund struct {
 	db   uint8
-	wait kv.Wait // its keys are no longer valid
+	args [][]byte
 }
 
-func (req *request) orphan() *orphanedPop {
-	return &orphanedPop{client: req.batch.client, db: req.Command.DB, wait: req.Wait()}
+func (r *refunds) add(db uint8, wait *kv.Wait, reply []byte) {
+	r.commands = append(r.commands, refund{db, refundOf(wait, reply)})
 }
 
-// refund returns a function that puts back the elements of a reply. That function may take long, and does not need the reply.
-func (o *orphanedPop) refund(reply []byte) func() {
-	args := refundOf(&o.wait, reply)
-	return func() { o.putBack(o.db, args) }
+// run puts the elements back in their former order.
+func (r *refunds) run() {
+	for _, c := range slices.Backward(r.commands) {
+		r.putBack(c.db, c.args)
+	}
+}
+
+// latePop is the token of a pop whose client has been told that its result is unknown. Only the event loop uses it.
+type latePop struct {
+	refunds *refunds
+	db      uint8
+	wait    kv.Wait // its keys are no longer valid
 }
 
 // AfterUnknown returns the token for a reply that comes after the outcome Unknown, or nil. The replica calls it.
 func (req *request) AfterUnknown() any {
-	if !req.batch.pops {
+	b := req.batch
+	if !b.pops {
 		return nil
 	}
-	return req.orphan()
+	if b.refunds == nil {
+		b.refunds = &refunds{client: b.client}
+	}
+	b.refunds.awaited++
+	return &latePop{b.refunds, req.Command.DB, req.Wait()}
 }
 
 // Finish takes that reply.
-func (o *orphanedPop) Finish(reply replica.Reply) {
+func (p *latePop) Finish(reply replica.Reply) {
+	all := p.refunds
 	if reply.Outcome == replica.Done {
-		go o.refund(reply.Data)() // the pool may be stopping
+		all.add(p.db, &p.wait, reply.Data)
+	}
+	all.awaited--
+	if all.awaited == 0 {
+		go all.run() // the pool may be stopping
 	}
 }
