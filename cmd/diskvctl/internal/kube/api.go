@@ -43,7 +43,7 @@ type API struct {
 
 	patience time.Duration // for a request that fails for a passing reason; the jobs of the chart have none, and loop themselves
 	warn     func(format string, args ...any)
-	outages  atomic.Int64 // grows whenever a request has failed for leastOutage
+	outages  atomic.Int64 // grows whenever a request has failed or stalled for leastOutage
 }
 
 // kubectlFlags returns the flags with which a printed command of kubectl reaches the same namespace.
@@ -114,7 +114,10 @@ func (a *API) open(ctx context.Context, method, path, contentType string, body a
 	}
 	defer response.Body.Close()
 	status := struct{ Message string }{method + " " + path + ": " + response.Status}
-	_ = json.NewDecoder(response.Body).Decode(&status) // a proxy may answer without JSON
+	err = json.NewDecoder(response.Body).Decode(&status)
+	if err != nil && response.StatusCode == http.StatusNotFound { // only the API server's own answer says that an object is absent
+		return nil, &statusError{code: http.StatusBadGateway, message: status.Message + ", from a proxy in front of the API server"}
+	}
 	seconds, _ := strconv.Atoi(response.Header.Get("Retry-After"))
 	return nil, &statusError{response.StatusCode, status.Message, time.Duration(seconds) * time.Second}
 }

@@ -35,6 +35,8 @@ type cluster struct {
 	control func()
 	// fail returns a status for a request, or 0. With lost, the request has its effect all the same.
 	fail func(request string) (status int, lost bool)
+	// delay may return the time for which the next request stalls.
+	delay func() time.Duration
 	// stream may replace the body of a log.
 	stream func(r *http.Request, log io.ReadCloser) io.ReadCloser
 }
@@ -97,6 +99,9 @@ func (c *cluster) RoundTrip(r *http.Request) (*http.Response, error) {
 	if err := r.Context().Err(); err != nil {
 		return nil, err
 	}
+	if c.delay != nil {
+		time.Sleep(c.delay())
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.control()
@@ -112,6 +117,9 @@ func (c *cluster) RoundTrip(r *http.Request) (*http.Response, error) {
 	status = max(status, failure)
 	if status >= http.StatusMultipleChoices {
 		answer = object{"message": key + ": " + http.StatusText(status)}
+	}
+	if failure == http.StatusNotFound { // of a gateway
+		answer = "404 page not found"
 	}
 	w := httptest.NewRecorder()
 	w.WriteHeader(status)

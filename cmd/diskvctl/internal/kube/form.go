@@ -84,7 +84,7 @@ func (f *Forming) Run(ctx context.Context) error {
 	}
 	if record.Data["attempt"] != f.attempt {
 		f.Printf("nothing forms: the ConfigMap %s records that %s\n", f.recordName(), record.Data["reason"])
-		if strings.HasSuffix(record.Data["reason"], earlierInstallation) {
+		if strings.HasSuffix(record.Data["reason"], earlierInstallation) || f.lostOrder(ctx, &record) {
 			f.Printf("%s\n", f.byHand())
 		}
 		return nil
@@ -95,6 +95,17 @@ func (f *Forming) Run(ctx context.Context) error {
 	}
 	f.Printf("the group has formed: %s\n", group)
 	return nil
+}
+
+// lostOrder reports whether an earlier run in this installation has closed the record, and no member has got its order.
+func (f *Forming) lostOrder(ctx context.Context, record *configMap) bool {
+	set, err := f.statefulSet(ctx)
+	if err != nil || record.Data["attempt"] == "" || record.Metadata.CreationTimestamp.Before(set.Metadata.CreationTimestamp) {
+		return false
+	}
+	seen := f.Group.Look(ctx)
+	witnessed, _ := f.hasWitness(ctx) // only a hint depends on it
+	return witnessed && !seen.Exists
 }
 
 // advance reads the record, and takes the next step. It returns no obstacle once the record has its last state.

@@ -79,6 +79,19 @@ func TestGroupFormsOnce(t *testing.T) {
 	})
 }
 
+func TestARunAfterALostOrderNamesTheCommand(t *testing.T) {
+	for _, exists := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			g := newGroup(t)
+			g.put(theRecord, "{'data': {'state': 'formed', 'reason': 'the chart has formed the group', 'attempt': 'earlier'}}")
+			g.sighting = Sighting{Exists: exists}
+			require.NoError(t, g.job(true))
+			require.Zero(t, g.orders.Load())
+			require.Equal(t, !exists, strings.Contains(g.printed.String(), "diskvctl init"))
+		})
+	}
+}
+
 func TestRecordClosesWithoutForming(t *testing.T) {
 	upgrade := func(g *emptyGroup, gone ...string) {
 		time.Sleep(time.Second)

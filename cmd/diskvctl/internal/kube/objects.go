@@ -28,11 +28,14 @@ type container struct {
 	Resources struct{ Limits, Requests Resources }
 }
 
+type podVolume struct{ PersistentVolumeClaim struct{ ClaimName string } }
+
 type podSpec struct {
 	NodeName           string
 	PriorityClassName  string
 	ServiceAccountName string
 	Containers         []container
+	Volumes            []podVolume
 	NodeSelector       map[string]string
 	Tolerations        []object
 	Affinity           struct {
@@ -59,6 +62,10 @@ func (s *podSpec) member() container {
 		return s.Containers[i]
 	}
 	return container{}
+}
+
+func (s *podSpec) mounts(claim string) bool {
+	return slices.ContainsFunc(s.Volumes, func(v podVolume) bool { return v.PersistentVolumeClaim.ClaimName == claim })
 }
 
 func (s *podSpec) hasTLS() bool { return s.variable("DISKV_TLS_CERT_FILE") != "" }

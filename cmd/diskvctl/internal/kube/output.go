@@ -75,6 +75,7 @@ type resumed struct {
 	out     io.Writer
 	written int64
 	sum     outputSum // of the written bytes
+	failed  error     // of a write; out may have a part of those bytes, so nothing may follow
 }
 
 // copy writes the new part of a stream. It writes nothing if the stream no longer begins with the written bytes.
@@ -90,6 +91,7 @@ func (r *resumed) copy(stream io.Reader) error {
 	for {
 		n, readErr := stream.Read(buffer)
 		if _, err := io.MultiWriter(r.out, &r.sum).Write(buffer[:n]); err != nil {
+			r.failed = err
 			return err
 		}
 		r.written += int64(n)

@@ -6,6 +6,7 @@ import (
 	"path"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -54,6 +55,25 @@ func TestOutputArrivesWholeOrTheRunFails(t *testing.T) {
 			require.Equal(t, "a\nb\n", out.String(), name)
 		})
 	}
+}
+
+// briefDisk takes only a part of the first write.
+type briefDisk struct{ writes int }
+
+func (d *briefDisk) Write(p []byte) (int, error) {
+	d.writes++
+	if d.writes == 1 {
+		return len(p) / 2, syscall.ENOSPC
+	}
+	return len(p), nil
+}
+
+func TestAFailedWriteOfTheOutputEndsTheRun(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSite(t)
+		s.outcome = func(string) (string, int) { return "a\nb\n", -1 }
+		require.ErrorIs(t, s.tools.Run(aWhile(t), []string{"diskvlog", "dump"}, &briefDisk{}), syscall.ENOSPC)
+	})
 }
 
 func TestJobLeavesTheSumOfBothStreams(t *testing.T) {

@@ -78,18 +78,19 @@ func (r *Release) memberPods(ctx context.Context) (map[int]*pod, error) {
 func (r *Release) await(ctx context.Context, limit time.Duration, look func() (obstacle string, err error)) error {
 	const silence = 5 * time.Second
 	began, printed := time.Now(), ""
+	counted := began
 	for {
 		outages := r.API.outages.Load()
 		obstacle, err := look()
 		if r.API.outages.Load() != outages {
-			began = time.Now()
+			counted = time.Now()
 		}
-		switch waited := time.Since(began); {
+		switch {
 		case err != nil || obstacle == "":
 			return err
-		case limit > 0 && waited >= limit:
+		case limit > 0 && time.Since(counted) >= limit:
 			return fmt.Errorf("after %v, %s", limit, obstacle)
-		case obstacle != printed && waited >= silence:
+		case obstacle != printed && time.Since(began) >= silence:
 			r.Printf("waiting: %s\n", obstacle)
 			printed = obstacle
 		}

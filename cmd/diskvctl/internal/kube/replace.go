@@ -89,10 +89,32 @@ func (t *Tools) Replace(ctx context.Context, names []string, r Replacement) erro
 		}
 	}
 	for _, i := range lost {
+		if err := t.freeClaim(ctx, t.claimName(i)); err != nil {
+			return fmt.Errorf("no volume was changed, because a job still has the claim %s: %w", t.claimName(i), err)
+		}
+	}
+	for _, i := range lost {
 		if err := t.replace(ctx, i, old[i], t.Wait); err != nil {
 			return fmt.Errorf("%w\nthe claim %s may be waiting for its deletion: repeat the command", err, t.claimName(i))
 		}
 		t.Printf("%s has a new claim\n", t.podName(i))
+	}
+	return nil
+}
+
+// freeClaim deletes the pods that the jobs of earlier commands have left on a claim. On a dead node they would keep it for ever.
+func (t *Tools) freeClaim(ctx context.Context, claim string) error {
+	left, err := t.API.listPods(ctx, t.volumeSelector())
+	if err != nil {
+		return err
+	}
+	for _, p := range left {
+		if !p.Spec.mounts(claim) {
+			continue
+		}
+		if err := t.API.remove(ctx, pods, p.Metadata, object{"gracePeriodSeconds": 0}); err != nil {
+			return err
+		}
 	}
 	return nil
 }

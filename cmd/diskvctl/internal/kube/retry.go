@@ -45,6 +45,9 @@ func (a *API) retry(ctx context.Context, request func() error) error {
 	began, next := time.Now(), pollInterval
 	for refusedLogins := 0; ; {
 		err := request()
+		if a.patience > 0 && time.Since(began) >= leastOutage {
+			a.outages.Add(1)
+		}
 		passing, asked := isPassing(err)
 		if hasCode(err, http.StatusUnauthorized) { // kubectl renews an expired token only after that answer
 			refusedLogins++
@@ -53,14 +56,10 @@ func (a *API) retry(ctx context.Context, request func() error) error {
 		if !passing || time.Since(began) >= a.patience || ctx.Err() != nil {
 			return err
 		}
-		wait := max(next, min(asked, a.patience))
-		if time.Since(began)+wait >= leastOutage {
-			a.outages.Add(1)
-		}
 		if next == longestRetryPause/2 {
 			a.warn("waiting for the API server, for up to %v: %v\n", a.patience, err)
 		}
-		if err := pause(ctx, wait); err != nil {
+		if err := pause(ctx, max(next, min(asked, a.patience))); err != nil {
 			return err
 		}
 		next = min(2*next, longestRetryPause)

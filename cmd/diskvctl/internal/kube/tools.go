@@ -288,7 +288,10 @@ func (t *Tools) finish(ctx context.Context, j *job, out io.Writer) error {
 			return cmp.Or(err, exitError(ended.ExitCode, ended.Reason))
 		}
 		if j.follows {
-			_ = t.copyLog(ctx, p, log, true) // copyRest judges the result
+			_ = t.copyLog(ctx, p, log, true) // copyRest judges the stream
+		}
+		if log.failed != nil {
+			return log.failed
 		}
 		if err := pause(ctx, pollInterval); err != nil {
 			return err

@@ -2,7 +2,6 @@ package kube
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +11,7 @@ import (
 
 	"diskv/cmd/internal/cli"
 	"diskv/cmd/internal/survivor"
+	"diskv/paxos"
 )
 
 // Pods tell little about their volumes while the group is down. So the commands that start members or delete volumes
@@ -155,9 +155,12 @@ func (t *Tools) checkOneGroup(ctx context.Context) error {
 	if len(clusters) > 1 || restored > 0 && restored < len(described) && !hasRun {
 		return fmt.Errorf("the volumes have different states (%s): repeat the recovery, or the restore with another --label", strings.Join(described, "; "))
 	}
+	if len(described) < paxos.Quorum(len(all)) {
+		return fmt.Errorf("%w\nmost volumes were not read, and a restore may have changed them: repeat the command when their jobs can run;"+
+			" add --force only if they are lost for good", unread)
+	}
 	if unread != nil {
-		return fmt.Errorf("%w\nof the other volumes, %s\nif that volume is lost, add --force to start the members with that data",
-			unread, cmp.Or(strings.Join(described, "; "), "none can be read either"))
+		return fmt.Errorf("%w\nof the other volumes, %s\nif that volume is lost, add --force to start the members with that data", unread, strings.Join(described, "; "))
 	}
 	switch {
 	case restored == len(all):

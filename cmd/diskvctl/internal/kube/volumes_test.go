@@ -1,6 +1,7 @@
 package kube
 
 import (
+	"fmt"
 	"net/http"
 	"path"
 	"strings"
@@ -41,6 +42,7 @@ func TestStartNamesTheStateAndRefusesAMixture(t *testing.T) {
 		{[]string{intactVolume, unreadableVolume, intactVolume}, false, "if that volume is lost, add --force"},
 		{[]string{restoredVolume, restoredVolume, unreadableVolume}, false, "of the other volumes, diskv-0 has restored data"},
 		{[]string{unreadableVolume, restoredVolume, intactVolume}, false, "the volumes have different states"},
+		{[]string{intactVolume, unreadableVolume, unreadableVolume}, false, "most volumes were not read"},
 		{[]string{intactVolume, emptyVolume, emptyVolume}, true, "these members have no data: diskv-1, diskv-2"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
@@ -161,6 +163,59 @@ func TestForcedReplaceBlamesNoNodeForAnOutageOfTheAPIServer(t *testing.T) {
 		})
 		require.ErrorContains(t, err, "diskv-1 has the newest data")
 		require.Zero(t, deleted)
+	})
+}
+
+func TestForcedReplaceBlamesNoNodeForAStalledAPIServer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := outageOf(t, `{"cluster": "old", "commit": 8}`, intactVolume, emptyVolume)
+		starts := time.Now().Add(lookPatience + 10*time.Second)
+		stalls := time.Now().Add(time.Second)
+		o.delay = func() time.Duration {
+			if time.Now().Equal(stalls) {
+				return lookPatience - 3*time.Second
+			}
+			return 0
+		}
+		deleted, err := o.replaceTwo(false, func() {
+			status := "'containerStatuses': []"
+			if time.Now().After(starts) {
+				status = "'containerStatuses': [{'name': 'tool', 'state': {'terminated': {'exitCode': 0}}}]"
+			}
+			o.setSurvey(intactVolume, status)
+		})
+		require.ErrorContains(t, err, "diskv-1 has the newest data")
+		require.Zero(t, deleted)
+	})
+}
+
+func TestForcedReplaceBelievesNo404OfAGateway(t *testing.T) {
+	for _, request := range []string{"GET configmaps/diskv-tools", "GET persistentvolumeclaims/data-diskv-1"} {
+		synctest.Test(t, func(t *testing.T) {
+			o, answered := outageOf(t, `{"cluster": "old", "commit": 8}`, intactVolume, emptyVolume), false
+			o.fail = func(got string) (int, bool) {
+				if got != request || answered {
+					return 0, false
+				}
+				answered = true
+				return http.StatusNotFound, false
+			}
+			_, err := o.replaceTwo(false, func() {})
+			require.ErrorContains(t, err, "diskv-1 has the newest data", request)
+		})
+	}
+}
+
+func TestReplaceFreesTheClaimFromThePodsOfEarlierJobs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := outageOf(t, intactVolume, emptyVolume, emptyVolume)
+		for i := range 2 {
+			o.put(fmt.Sprint("pods/left-", i), `{'metadata': {'labels': {'%s': 'diskv'}, 'finalizers': ['a dead node']},
+				'spec': {'volumes': [{'persistentVolumeClaim': {'claimName': '%s'}}]}}`, volumeLabel, o.claimName(i))
+		}
+		_, err := o.replaceTwo(false, func() {})
+		require.NoError(t, err)
+		require.Equal(t, []string{"pods/left-0"}, o.keys("pods/left-"))
 	})
 }
 
