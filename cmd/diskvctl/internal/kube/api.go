@@ -59,6 +59,7 @@ type statusError struct {
 	code       int
 	message    string
 	retryAfter time.Duration
+	reason     string // such as NotFound; a proxy gives none
 }
 
 func (e *statusError) Error() string { return e.message }
@@ -113,13 +114,13 @@ func (a *API) open(ctx context.Context, method, path, contentType string, body a
 		return response.Body, nil
 	}
 	defer response.Body.Close()
-	status := struct{ Message string }{method + " " + path + ": " + response.Status}
+	status := struct{ Message, Reason string }{Message: method + " " + path + ": " + response.Status}
 	err = json.NewDecoder(response.Body).Decode(&status)
 	if err != nil && response.StatusCode == http.StatusNotFound { // only the API server's own answer says that an object is absent
 		return nil, &statusError{code: http.StatusBadGateway, message: status.Message + ", from a proxy in front of the API server"}
 	}
 	seconds, _ := strconv.Atoi(response.Header.Get("Retry-After"))
-	return nil, &statusError{response.StatusCode, status.Message, time.Duration(seconds) * time.Second}
+	return nil, &statusError{response.StatusCode, status.Message, time.Duration(seconds) * time.Second, status.Reason}
 }
 
 // do sends a request, and decodes the answer into out, unless that is nil.
@@ -142,11 +143,29 @@ func (a *API) doOnce(ctx context.Context, method, path, contentType string, body
 	if out == nil {
 		return nil
 	}
+	if !json.Valid(text) {
+		return silentError{errors.New("the answer is not from the API server of Kubernetes, because it is no JSON")}
+	}
 	return json.Unmarshal(text, out)
 }
 
 func (a *API) get(ctx context.Context, k kind, name string, out any) error {
 	return a.do(ctx, http.MethodGet, a.path(k, "/"+name), "", nil, out)
+}
+
+// getSurely is get for an object whose absence turns a guard off. It asks again after a 404 that may be a proxy's.
+func (a *API) getSurely(ctx context.Context, k kind, name string, out any) error {
+	const attempts, interval = 3, time.Second
+	for attempt := 1; ; attempt++ {
+		err := a.get(ctx, k, name, out)
+		status, _ := errors.AsType[*statusError](err)
+		if !notFound(err) || status.reason != "" || attempt == attempts {
+			return err
+		}
+		if err := pause(ctx, interval); err != nil {
+			return err
+		}
+	}
 }
 
 // create creates an object with a new name. A conflict means that the answer to an earlier attempt was lost, or that

@@ -35,6 +35,8 @@ type cluster struct {
 	control func()
 	// fail returns a status for a request, or 0. With lost, the request has its effect all the same.
 	fail func(request string) (status int, lost bool)
+	// gatewayPage is the body if that status is 404 or 200.
+	gatewayPage string
 	// delay may return the time for which the next request stalls.
 	delay func() time.Duration
 	// stream may replace the body of a log.
@@ -116,10 +118,10 @@ func (c *cluster) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 	status = max(status, failure)
 	if status >= http.StatusMultipleChoices {
-		answer = object{"message": key + ": " + http.StatusText(status)}
+		answer = object{"message": key + ": " + http.StatusText(status), "reason": strings.ReplaceAll(http.StatusText(status), " ", "")}
 	}
-	if failure == http.StatusNotFound { // of a gateway
-		answer = "404 page not found"
+	if failure == http.StatusNotFound || failure == http.StatusOK {
+		answer = c.gatewayPage
 	}
 	w := httptest.NewRecorder()
 	w.WriteHeader(status)

@@ -132,7 +132,7 @@ func (t *Tools) copyLog(ctx context.Context, p *pod, log *resumed, follow bool) 
 func (t *Tools) stillRuns(ctx context.Context, p *pod) bool {
 	var now pod
 	err := t.API.doOnce(ctx, http.MethodGet, t.API.path(pods, "/"+p.Metadata.Name), "", nil, &now)
-	return err == nil && now.tool().Running != nil
+	return err == nil && now.tool().Running != nil && !now.lostNode()
 }
 
 // timedReader runs a timer during each read. So a slow reader of the output does not look like a stalled stream.

@@ -73,6 +73,9 @@ func (t *Tools) Replace(ctx context.Context, names []string, r Replacement) erro
 			return err
 		}
 	}
+	if err := t.checkStillLost(ctx, lost, all); err != nil {
+		return err
+	}
 	old := map[int]claim{} // all are read first, so that a failure changes nothing
 	for _, i := range lost {
 		var c claim
@@ -98,6 +101,21 @@ func (t *Tools) Replace(ctx context.Context, names []string, r Replacement) erro
 			return fmt.Errorf("%w\nthe claim %s may be waiting for its deletion: repeat the command", err, t.claimName(i))
 		}
 		t.Printf("%s has a new claim\n", t.podName(i))
+	}
+	return nil
+}
+
+// checkStillLost returns an error if a lost member has come back since the pods were read. The look at the volumes takes minutes.
+func (t *Tools) checkStillLost(ctx context.Context, lost []int, before map[int]*pod) error {
+	now, err := t.memberPods(ctx)
+	if err != nil {
+		return err
+	}
+	runs := func(p *pod) bool { return p != nil && (p.ready() || p.runsMember()) }
+	for _, i := range lost {
+		if runs(now[i]) && !runs(before[i]) {
+			return fmt.Errorf("%s has come back, so nothing was changed: see diskvctl status, and repeat the command for the members that are still lost", t.podName(i))
+		}
 	}
 	return nil
 }

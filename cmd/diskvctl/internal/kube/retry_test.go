@@ -39,8 +39,8 @@ func TestRestoreOutlastsTheFailureOfEachRequest(t *testing.T) {
 	}
 }
 
-func TestRestoreOutlastsAConflictOverAQuotaAndAnExpiredToken(t *testing.T) {
-	for request, status := range map[string]int{"POST jobs": http.StatusConflict, "GET pods": http.StatusUnauthorized} {
+func TestRestoreOutlastsAQuotaATokenAndAGateway(t *testing.T) {
+	for request, status := range map[string]int{"POST jobs": http.StatusConflict, "GET pods": http.StatusUnauthorized, "GET " + theSet: http.StatusOK} {
 		synctest.Test(t, func(t *testing.T) {
 			s, restore := restoringSite(t)
 			requests := 0
@@ -107,6 +107,24 @@ func TestAStalledLogIsReadAgain(t *testing.T) {
 		var out strings.Builder
 		require.NoError(t, s.tools.Run(t.Context(), []string{"diskvlog", "dump"}, &out))
 		require.Equal(t, "output\n", out.String())
+	})
+}
+
+func TestARestoreEndsWhenTheNodeOfAJobDies(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, restore := restoringSite(t)
+		control := s.control
+		s.control = func() {
+			control()
+			if s.replicas() != "0" {
+				return
+			}
+			for _, key := range s.keys("pods/job-") {
+				s.put(key, `{'status': {'conditions': [{'type': 'Ready', 'status': 'False'}],
+					'containerStatuses': [{'name': 'tool', 'ready': true, 'state': {'running': {}}}]}}`)
+			}
+		}
+		require.ErrorContains(t, restore(), "does not answer, or has evicted it")
 	})
 }
 

@@ -256,8 +256,18 @@ func (p *pod) tool() containerState {
 	return containerState{}
 }
 
+// lostNode reports whether the state of the pod's containers may be outdated. Kubernetes marks the pods of a dead node as
+// not ready, and later evicts them, but only the node updates their containers.
+func (p *pod) lostNode() bool {
+	allReady := !slices.ContainsFunc(p.Status.ContainerStatuses, func(c containerStatus) bool { return !c.Ready })
+	return p.Metadata.DeletionTimestamp != nil || allReady && p.condition("Ready").Status == "False"
+}
+
 func notStarted(p *pod) string {
 	state, why := p.tool(), p.condition("PodScheduled").Message
+	if state.Running != nil && p.lostNode() {
+		return "the node of the pod " + p.Metadata.Name + " does not answer, or has evicted it"
+	}
 	if state.Running != nil {
 		return ""
 	}

@@ -40,7 +40,7 @@ func (t *Tools) look(ctx context.Context, members int, doubted []int, r Replacem
 	all, surveys := make([]reading, members), make([]*job, members)
 	for i := range all {
 		var c claim
-		if err := t.API.get(ctx, claims, t.claimName(i), &c); err != nil && !notFound(err) {
+		if err := t.API.getSurely(ctx, claims, t.claimName(i), &c); err != nil && !notFound(err) {
 			return nil, err
 		}
 		if c.Spec.VolumeName == "" {
@@ -79,7 +79,7 @@ func (t *Tools) readSurvey(ctx context.Context, j *job) (r reading) {
 	if err := t.collect(ctx, j, &out); err != nil {
 		left, _ := t.API.listPods(ctx, j.selector())
 		r.err = explain(j, err, out.String())
-		r.untried = len(left) == 0 || !left[0].blamesVolume()
+		r.untried = fromServer(err) || len(left) == 0 || !left[0].blamesVolume()
 		r.starting = len(left) > 0 && left[0].tool().Waiting != nil && left[0].tool().Waiting.Reason == "ContainerCreating"
 		return r
 	}
@@ -99,8 +99,11 @@ func (p *pod) blamesVolume() bool {
 		return false
 	}
 	why := p.condition("PodScheduled").Message
-	return !strings.Contains(why, "Insufficient") && !strings.Contains(why, "Too many pods")
+	return !slices.ContainsFunc(passingObstacles, func(words string) bool { return strings.Contains(why, words) })
 }
+
+// passingObstacles are the scheduler's words for a node that is full or cordoned, and for a pod that is held back.
+var passingObstacles = []string{"Insufficient", "Too many pods", "unschedulable", "scheduling gates"}
 
 // endSurvey deletes a job that only reads. A dead node would never confirm the end of its pod, which would keep the claim in use.
 func (t *Tools) endSurvey(ctx context.Context, j *job) {
@@ -115,7 +118,7 @@ func (t *Tools) endSurvey(ctx context.Context, j *job) {
 
 // hasJobs reports whether the chart is of release 0.5 or later.
 func (t *Tools) hasJobs(ctx context.Context) (bool, error) {
-	err := t.API.get(ctx, configMaps, t.Name+"-tools", nil)
+	err := t.API.getSurely(ctx, configMaps, t.Name+"-tools", nil)
 	if notFound(err) {
 		return false, nil
 	}
@@ -153,7 +156,7 @@ func (t *Tools) checkOneGroup(ctx context.Context) error {
 		hasRun = hasRun || r.Cluster != "" && !r.Restored
 	}
 	if len(clusters) > 1 || restored > 0 && restored < len(described) && !hasRun {
-		return fmt.Errorf("the volumes have different states (%s): repeat the recovery, or the restore with another --label", strings.Join(described, "; "))
+		return t.mixtureError(described, unread)
 	}
 	if len(described) < paxos.Quorum(len(all)) {
 		return fmt.Errorf("%w\nmost volumes were not read, and a restore may have changed them: repeat the command when their jobs can run;"+
@@ -174,6 +177,16 @@ func (t *Tools) checkOneGroup(ctx context.Context) error {
 		t.Printf("these members have no data: %s\n", strings.Join(empty, ", "))
 	}
 	return nil
+}
+
+// mixtureError describes volumes with different states. A restore needs all volumes, and only a running pod gets a new one.
+func (t *Tools) mixtureError(described []string, unread error) error {
+	err := fmt.Errorf("the volumes have different states (%s): repeat the recovery, or the restore with another --label", strings.Join(described, "; "))
+	if unread == nil {
+		return err
+	}
+	return fmt.Errorf("%w\n%w\nif that volume is lost, first keep the clients away, run %s, end its wait with Ctrl-C, and run %s",
+		err, unread, t.command("start --force"), t.command("replace POD --force --accept-unread"))
 }
 
 func (c *Content) describe() string {

@@ -41,7 +41,7 @@ func TestStartNamesTheStateAndRefusesAMixture(t *testing.T) {
 		{[]string{restoredVolume, emptyVolume, restoredVolume}, false, "diskv-1 has no data"},
 		{[]string{intactVolume, unreadableVolume, intactVolume}, false, "if that volume is lost, add --force"},
 		{[]string{restoredVolume, restoredVolume, unreadableVolume}, false, "of the other volumes, diskv-0 has restored data"},
-		{[]string{unreadableVolume, restoredVolume, intactVolume}, false, "the volumes have different states"},
+		{[]string{unreadableVolume, restoredVolume, intactVolume}, false, "and run diskvctl kubernetes replace POD --force"},
 		{[]string{intactVolume, unreadableVolume, unreadableVolume}, false, "most volumes were not read"},
 		{[]string{intactVolume, emptyVolume, emptyVolume}, true, "these members have no data: diskv-1, diskv-2"},
 	} {
@@ -81,14 +81,15 @@ func TestForcedReplaceBelievesOnlyAFailureOfTheVolume(t *testing.T) {
 		return "'containerStatuses': [], 'conditions': [{'type': 'PodScheduled', 'message': '" + why + "'}]"
 	}
 	for status, lost := range map[string]bool{
-		state("{'terminated': {'exitCode': 137, 'reason': 'OOMKilled'}}"): false,
-		state("{'terminated': {'exitCode': 0}}"):                          false, // its output is missing
-		state("{'waiting': {'reason': 'ImagePullBackOff'}}"):              false,
-		unscheduled("3 Insufficient memory"):                              false,
-		"'containerStatuses': [], 'phase': 'Failed'":                      false,
-		state("{'terminated': {'exitCode': 1}}"):                          true,
-		state("{'waiting': {'reason': 'ContainerCreating'}}"):             false,
-		unscheduled("2 nodes had volume node affinity conflict"):          true,
+		state("{'terminated': {'exitCode': 137, 'reason': 'OOMKilled'}}"):                        false,
+		state("{'terminated': {'exitCode': 0}}"):                                                 false, // its output is missing
+		state("{'waiting': {'reason': 'ImagePullBackOff'}}"):                                     false,
+		unscheduled("1 node(s) were unschedulable, 2 node(s) had volume node affinity conflict"): false,
+		unscheduled("3 Insufficient memory"):                                                     false,
+		"'containerStatuses': [], 'phase': 'Failed'":                                             false,
+		state("{'terminated': {'exitCode': 1}}"):                                                 true,
+		state("{'waiting': {'reason': 'ContainerCreating'}}"):                                    false,
+		unscheduled("2 nodes had volume node affinity conflict"):                                 true,
 		unscheduled(""): true, // its node is dead
 	} {
 		synctest.Test(t, func(t *testing.T) {
@@ -190,9 +191,14 @@ func TestForcedReplaceBlamesNoNodeForAStalledAPIServer(t *testing.T) {
 }
 
 func TestForcedReplaceBelievesNo404OfAGateway(t *testing.T) {
-	for _, request := range []string{"GET configmaps/diskv-tools", "GET persistentvolumeclaims/data-diskv-1"} {
+	for request, page := range map[string]string{
+		"GET configmaps/diskv-tools":              `{"message": "no Route matched"}`,
+		"GET persistentvolumeclaims/data-diskv-1": `{"message": "no Route matched"}`,
+		"GET " + theSet:                           "404 page not found",
+	} {
 		synctest.Test(t, func(t *testing.T) {
 			o, answered := outageOf(t, `{"cluster": "old", "commit": 8}`, intactVolume, emptyVolume), false
+			o.gatewayPage = page
 			o.fail = func(got string) (int, bool) {
 				if got != request || answered {
 					return 0, false
@@ -204,6 +210,37 @@ func TestForcedReplaceBelievesNo404OfAGateway(t *testing.T) {
 			require.ErrorContains(t, err, "diskv-1 has the newest data", request)
 		})
 	}
+}
+
+func TestForcedReplaceBlamesNoVolumeForARefusedPoll(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o, polls := outageOf(t, `{"cluster": "old", "commit": 8}`, intactVolume, emptyVolume), 0
+		o.fail = func(request string) (int, bool) {
+			if request == "GET pods" {
+				polls++
+			}
+			if request == "GET pods" && polls == 2 {
+				return http.StatusForbidden, false
+			}
+			return 0, false
+		}
+		_, err := o.replaceTwo(false, func() { o.setSurvey(intactVolume, "'containerStatuses': []") })
+		require.ErrorContains(t, err, "diskv-1 was not read")
+	})
+}
+
+func TestForcedReplaceSparesAMemberThatHasComeBack(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o, back := outageOf(t, intactVolume, "no output", emptyVolume), time.Now().Add(lookPatience/2)
+		deleted, err := o.replaceTwo(false, func() {
+			o.setSurvey("no output", "'containerStatuses': []")
+			if time.Now().After(back) {
+				o.setReady(1, "True")
+			}
+		})
+		require.ErrorContains(t, err, "diskv-1 has come back")
+		require.Zero(t, deleted)
+	})
 }
 
 func TestReplaceFreesTheClaimFromThePodsOfEarlierJobs(t *testing.T) {
