@@ -43,7 +43,7 @@ var ofRiders = []mutation{
 		"b.pops && e.lostPops()", "b.pops && e.lostPops() && !MUTANT",
 		"server", "TestPipelinedPopsThatReachNoClientReturn"},
 	{"pipelined pops keep the elements after an unknown result", "server/internal/pipeline/pops.go",
-		"if !req.batch.pops {", "if !req.batch.pops || MUTANT {",
+		"if !b.pops {", "if !b.pops || MUTANT {",
 		"server", "TestPipelinedPopsThatReachNoClientReturn"},
 	{"the bound of a pipeline's replies ignores the free memory", "server/internal/pipeline/window.go",
 		"wanted := max(", "if MUTANT { return maxReplies }; wanted := max(",
