@@ -140,11 +140,11 @@ func (a *API) doOnce(ctx context.Context, method, path, contentType string, body
 	if err != nil {
 		return silentError{fmt.Errorf("the answer of the API server of Kubernetes has broken off: %w", err)}
 	}
+	if (len(text) > 0 || out != nil) && !json.Valid(text) {
+		return silentError{errors.New("the answer is not from the API server of Kubernetes, because it is no JSON")}
+	}
 	if out == nil {
 		return nil
-	}
-	if !json.Valid(text) {
-		return silentError{errors.New("the answer is not from the API server of Kubernetes, because it is no JSON")}
 	}
 	return json.Unmarshal(text, out)
 }

@@ -158,7 +158,7 @@ func (t *Tools) awaitOffer(ctx context.Context, offer *job) (string, error) {
 		return "", err
 	}
 	p, err := t.awaitPod(ctx, offer, 0, func(p *pod) string {
-		if p.ready() {
+		if p.ready() || p.lostNode() {
 			return ""
 		}
 		return "a job reads the data of " + strings.TrimPrefix(offer.claim, "data-")
@@ -170,6 +170,9 @@ func (t *Tools) awaitOffer(ctx context.Context, offer *job) (string, error) {
 	if p.tool().Terminated != nil {
 		_ = t.finish(ctx, offer, &out) // the output has the reason
 		return "", fmt.Errorf("%s: the job has ended (%s): %s", offer.claim, p.tool().Terminated.Reason, strings.TrimSpace(out.String()))
+	}
+	if !p.ready() {
+		return "", fmt.Errorf("%s: %s", offer.claim, notStarted(p))
 	}
 	log := &resumed{out: &out}
 	if err := t.API.retry(ctx, func() error { return t.copyLog(ctx, p, log, false) }); err != nil {

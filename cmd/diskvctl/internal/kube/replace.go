@@ -79,7 +79,7 @@ func (t *Tools) Replace(ctx context.Context, names []string, r Replacement) erro
 	old := map[int]claim{} // all are read first, so that a failure changes nothing
 	for _, i := range lost {
 		var c claim
-		if err := t.API.get(ctx, claims, t.claimName(i), &c); err != nil && !notFound(err) {
+		if err := t.API.getSurely(ctx, claims, t.claimName(i), &c); err != nil && !notFound(err) {
 			return fmt.Errorf("nothing was changed, because the claim %s cannot be read: %w", t.claimName(i), err)
 		}
 		old[i] = c
@@ -111,9 +111,10 @@ func (t *Tools) checkStillLost(ctx context.Context, lost []int, before map[int]*
 	if err != nil {
 		return err
 	}
-	runs := func(p *pod) bool { return p != nil && (p.ready() || p.runsMember()) }
+	ready := func(p *pod) bool { return p != nil && p.ready() }
+	runs := func(p *pod) bool { return p != nil && p.runsMember() }
 	for _, i := range lost {
-		if runs(now[i]) && !runs(before[i]) {
+		if ready(now[i]) && !ready(before[i]) || runs(now[i]) && !runs(before[i]) {
 			return fmt.Errorf("%s has come back, so nothing was changed: see diskvctl status, and repeat the command for the members that are still lost", t.podName(i))
 		}
 	}

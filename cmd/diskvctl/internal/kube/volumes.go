@@ -71,7 +71,19 @@ func (t *Tools) look(ctx context.Context, members int, doubted []int, r Replacem
 			all[i] = t.readSurvey(ctx, j)
 		}
 	}
+	for i, j := range surveys {
+		if all[i].err != nil && !all[i].untried && t.hasRevived(ctx, j) {
+			j.patience = 0
+			all[i] = t.readSurvey(ctx, j)
+		}
+	}
 	return all, context.Cause(ctx)
+}
+
+// hasRevived reports whether a failed survey no longer points to a lost volume. Its node may return during the wait for another one.
+func (t *Tools) hasRevived(ctx context.Context, j *job) bool {
+	left, err := t.API.listPods(ctx, j.selector())
+	return err != nil || len(left) > 0 && !left[0].blamesVolume()
 }
 
 func (t *Tools) readSurvey(ctx context.Context, j *job) (r reading) {
@@ -102,8 +114,8 @@ func (p *pod) blamesVolume() bool {
 	return !slices.ContainsFunc(passingObstacles, func(words string) bool { return strings.Contains(why, words) })
 }
 
-// passingObstacles are the scheduler's words for a node that is full or cordoned, and for a pod that is held back.
-var passingObstacles = []string{"Insufficient", "Too many pods", "unschedulable", "scheduling gates"}
+// passingObstacles are the scheduler's words for a node that is full, cordoned or briefly unfit, and for a pod that is held back.
+var passingObstacles = []string{"Insufficient", "Too many pods", "unschedulable", "scheduling gates", "-pressure", "network-unavailable"}
 
 // endSurvey deletes a job that only reads. A dead node would never confirm the end of its pod, which would keep the claim in use.
 func (t *Tools) endSurvey(ctx context.Context, j *job) {
@@ -235,6 +247,12 @@ func (t *Tools) checkCopies(ctx context.Context, members int, lost []int, risks 
 	for _, i := range lost {
 		if best.Index < 0 && all[i].mayHaveData() {
 			return fmt.Errorf("no other volume has readable data, and that of %s may have the only copy, so %s", t.podName(i), advice)
+		}
+	}
+	for _, i := range lost {
+		if all[i].Damaged && !risks.AcceptUnread {
+			return fmt.Errorf("the damaged volume of %s may have the newest data, so nothing was changed: repair its storage, or restore a backup;"+
+				" to lose those writes, add --accept-unread", t.podName(i))
 		}
 	}
 	for _, i := range lost {

@@ -85,6 +85,7 @@ func TestForcedReplaceBelievesOnlyAFailureOfTheVolume(t *testing.T) {
 		state("{'terminated': {'exitCode': 0}}"):                                                 false, // its output is missing
 		state("{'waiting': {'reason': 'ImagePullBackOff'}}"):                                     false,
 		unscheduled("1 node(s) were unschedulable, 2 node(s) had volume node affinity conflict"): false,
+		unscheduled("1 node(s) had untolerated taint {node.kubernetes.io/disk-pressure}"):        false,
 		unscheduled("3 Insufficient memory"):                                                     false,
 		"'containerStatuses': [], 'phase': 'Failed'":                                             false,
 		state("{'terminated': {'exitCode': 1}}"):                                                 true,
@@ -241,6 +242,33 @@ func TestForcedReplaceSparesAMemberThatHasComeBack(t *testing.T) {
 		require.ErrorContains(t, err, "diskv-1 has come back")
 		require.Zero(t, deleted)
 	})
+}
+
+func TestForcedReplaceReadsAVolumeWhoseNodeHasComeBack(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := outageOf(t, `{"cluster": "old", "commit": 8}`, intactVolume, "no output")
+		back := time.Now().Add(lookPatience * 3 / 2) // during the wait for the last volume
+		_, err := o.replaceTwo(false, func() {
+			o.setSurvey("no output", "'containerStatuses': []")
+			status := "'containerStatuses': []"
+			if time.Now().After(back) {
+				status = "'containerStatuses': [{'name': 'tool', 'state': {'terminated': {'exitCode': 0}}}]"
+			}
+			o.setSurvey(intactVolume, status)
+		})
+		require.ErrorContains(t, err, "diskv-1 has the newest data")
+	})
+}
+
+func TestForcedReplaceKeepsADamagedVolume(t *testing.T) {
+	for accepted, want := range map[bool]int{false: 0, true: 2} {
+		synctest.Test(t, func(t *testing.T) {
+			o := outageOf(t, intactVolume, `{"unfit": "a wrong checksum", "damaged": true}`, emptyVolume)
+			deleted, err := o.replaceTwo(accepted, func() {})
+			require.Equal(t, accepted, err == nil, err)
+			require.Equal(t, want, deleted)
+		})
+	}
 }
 
 func TestReplaceFreesTheClaimFromThePodsOfEarlierJobs(t *testing.T) {
