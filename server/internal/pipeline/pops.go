@@ -17,7 +17,7 @@ import (
 // Invariants:
 //  1. A batch of pops has no other request, and ends before any other command is handled.
 //  2. Only a blocking call forwards a pop, or answers it with null.
-//  3. As with a blocking call, elements that reach no client return to their keys.
+//  3. As with a blocking call, elements return to their keys if the client has left before their replies are in its output.
 
 const (
 	// maxPops bounds a batch of pops, because each wait in its middle logs the rest once more.
