@@ -106,7 +106,11 @@ func TestRedisToolsOnACluster(t *testing.T) {
 	})
 
 	t.Run("FLUSHALL of all groups", func(t *testing.T) {
-		require.Equal(t, "OK", tool(t, first, "redis-cli", "-c", "flushall"), "a follower names the leader")
+		leader, err := c.Groups[0].Leader(patiently(t))
+		require.NoError(t, err)
+		follower := c.Groups[0].Members[(leader.Index+1)%3]
+		require.Regexp(t, "^READONLY .* "+leader.Addr, tool(t, follower, "redis-cli", "-c", "flushall"), "a follower names the leader")
+		require.Equal(t, "OK", tool(t, leader, "redis-cli", "-c", "flushall"))
 		out := program(t, "redis-cli", "--cluster", "call", first.Addr, "flushall", "--cluster-only-masters")
 		require.Equal(t, 2, strings.Count(out, "OK"), out)
 		require.Contains(t, program(t, "redis-cli", "--cluster", "info", last.Addr), "[OK] 0 keys in 2 masters.")
