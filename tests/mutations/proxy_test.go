@@ -101,6 +101,6 @@ var ofProxy = []mutation{
 		"case !cmd.write || !cmd.mayHaveRun():", "case !cmd.write || !cmd.mayHaveRun() || MUTANT:",
 		sidecar, "TestAStoppingProxyDeliversTheJobsThatCannotReturn"},
 	{"a member returns a job that the proxy can still fetch", "server/internal/pipeline/refund.go",
-		"b.keptForProxy() {", "b.keptForProxy() && !MUTANT {",
+		"!b.keptForProxy() {", "!b.keptForProxy() || MUTANT {",
 		sidecar, "TestAMemberLeavesTheRefundToTheProxy"},
 }
