@@ -241,6 +241,25 @@ func TestIdleClientKeepsNoBufferOfMediumReplies(t *testing.T) {
 	})
 }
 
+// A batch goes on with its replies after a failed send.
+func TestNothingFollowsHalfAReply(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		pool := startPool(t)
+		pool.Options.ReplyTimeout = time.Second
+		p := join(t, pool, func(c *Conn) {
+			c.Out.Append([]byte(strings.Repeat("x", 16<<20)))
+			c.Out.Send()
+		})
+		p.send("call\r\n")
+		time.Sleep(1500 * time.Millisecond)
+		require.NoError(t, p.socket.SetReadDeadline(time.Now().Add(time.Minute)))
+		got, err := io.ReadAll(p.socket)
+		require.NoError(t, err)
+		require.Less(t, len(got), 16<<20)
+		require.Empty(t, strings.Trim(string(got), "x"))
+	})
+}
+
 func TestMessageWaitsForTheReplyUnderWay(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		p := connect(t, func(c *Conn) {

@@ -25,6 +25,7 @@ type Output struct {
 	seenAt      time.Duration // uptime at which TimeWait has first found the present replies; 0: it has not
 	pushes      pushQueue
 	beforeWrite func() // runs once; guarded by pushes.sending
+	torn        bool   // a write has failed, so the client would take further bytes for the rest of its reply; the same guard
 
 	unsent  atomic.Int64 // the client's part of [Env.Unsent]
 	owed    atomic.Int64 // its part of [Pool.Owed]
@@ -137,7 +138,7 @@ func (o *Output) empty(kept int) {
 
 // trySend sends as much as the socket takes at once, and reports whether that was all.
 func (o *Output) trySend() bool {
-	if len(o.buf) > 0 && !transport.IsEncrypted(o.conn.socket) {
+	if len(o.buf) > 0 && !o.torn && !transport.IsEncrypted(o.conn.socket) {
 		n, _ := o.conn.raw.WriteNow(o.buf) // the next write meets the error again
 		o.conn.countWrite(n)
 		o.buf = o.buf[:copy(o.buf, o.buf[n:])]
@@ -181,15 +182,13 @@ func (o *Output) writeBytes(b []byte) bool {
 	defer o.conn.noteActivity()
 	o.writing.Store(int64(o.pool.Loop.Uptime()))
 	defer o.writing.Store(0)
-	for len(b) > 0 {
+	for len(b) > 0 && !o.torn {
 		n, err := o.writePart(b)
 		o.conn.countWrite(n)
-		if err != nil {
-			return false
-		}
+		o.torn = err != nil
 		b = b[n:]
 	}
-	return true
+	return !o.torn
 }
 
 // writePart sends the beginning of b. With a ReplyTimeout the part is small, so that a client
