@@ -87,6 +87,28 @@ func TestWaitingBatchesOfPopsHaveAShareOfTheMemory(t *testing.T) {
 	})
 }
 
+func TestPopsRunOnlyOneLargeReplyAheadOfTheSocket(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := startGroup(t, 1)
+		worker, c := g.dial(0), g.dial(0)
+		const jobs = 128
+		for range jobs {
+			c.args("RPUSH", "q", strings.Repeat("j", 100_000))
+		}
+		id := worker.do("CLIENT ID")
+		require.NoError(t, worker.SendRaw(strings.Repeat("BLPOP q 0\r\n", jobs), jobs))
+		time.Sleep(time.Second)
+		require.Equal(t, "1", c.do("CLIENT KILL ID "+id))
+		got := 0
+		for _, err := worker.Receive(); err == nil; _, err = worker.Receive() {
+			got++
+		}
+		require.Positive(t, got)
+		require.Equal(t, fmt.Sprint(jobs-got-1), c.do("LLEN q"))
+	})
+}
+
 // The other member stops after the first pop, so the batch of the later ones stays unchosen.
 func TestPipelinedPopsThatReachNoClientReturn(t *testing.T) {
 	t.Parallel()

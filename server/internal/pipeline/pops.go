@@ -18,6 +18,8 @@ import (
 //  1. A batch of pops has no other request, and ends before any other command is handled.
 //  2. Only a blocking call forwards a pop, or answers it with null.
 //  3. As with a blocking call, elements return to their keys if the client has left before their replies are in its output.
+//  4. A part takes no further element once its replies have leastBound bytes, and the next part waits until the socket has them.
+//     So a client that reads slowly and loses its connection loses no more elements than with blocking calls.
 
 const (
 	// maxPops bounds a batch of pops, because each wait in its middle logs the rest once more.

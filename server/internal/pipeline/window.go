@@ -113,6 +113,9 @@ func (b *batch) reserveBound(twice bool) int64 {
 	}
 	pool := b.member.unsent.limit() / 2
 	bound := w.bound((pool-b.member.takenByWrites())/shares, pool/shares)
+	if b.pops {
+		bound = leastBound
+	}
 	if bound > leastBound || w.large {
 		w.reserved += shares * bound
 	}
