@@ -38,6 +38,7 @@ type partialCommands struct {
 
 // open gives the input its account. least and usual are the least limits of this member and of a large one. Open transactions get
 // the difference in addition. They have a limit of their own, and may stay for long, which above this limit would cost their connections.
+// Those above split get nothing, like a single command of their size: a small member needs that memory for their copies.
 func (p *partialCommands) open(open Accounts, least, usual int64) {
 	account := open(p.total.Load, least)
 	p.limit = func() int64 { return account.Limit() + min(p.queued.Load(), usual-least) }
@@ -288,6 +289,9 @@ func (in *Input) Release() {
 }
 
 func (in *Input) holdQueued(bytes int) {
+	if in.Large() {
+		bytes = 0
+	}
 	in.pool.partial.queued.Add(int64(bytes - in.heldQueued))
 	in.heldQueued = bytes
 }

@@ -32,6 +32,9 @@ func (p *Pipeline) executeArgs(args [][]byte) {
 		p.executor.reject(&cmd.Request, p.session.Abort(&cmd))
 		return
 	}
+	if cmd.Named == command.Transaction {
+		p.encodeLarge(&cmd)
+	}
 	p.executor.execute(&cmd.Request, none)
 }
 

@@ -149,7 +149,7 @@ func (p *Pipeline) executeAndAssemble(tx *session.Transaction) {
 	if early {
 		p.log.traceQueue(tx)
 	}
-	whole, begun := onlyForStore(tx), time.Now()
+	whole, flushes, begun := onlyForStore(tx), queuesFlush(tx), time.Now()
 	var executed bool
 	var v resp.Value
 	if whole {
@@ -158,7 +158,7 @@ func (p *Pipeline) executeAndAssemble(tx *session.Transaction) {
 		v = p.Ask(tx.Args())
 		executed = v.Kind == resp.KindArray && len(v.Elems) == tx.Count
 	}
-	if executed && queuesFlush(tx) {
+	if executed && flushes {
 		p.spreadFlush(begun)
 	}
 	if !executed {
@@ -198,7 +198,11 @@ type streamedStep struct {
 func (p *Pipeline) executeWhole(tx *session.Transaction) (executed bool) {
 	start := p.out.Len()
 	p.replies.step = streamedStep{streams: !p.replies.drops()}
-	p.executeNow(tx.Args())
+	args := tx.Args()
+	if p.conn.In.Large() && !p.member.Monitors.Any() {
+		tx.Queue = nil // it would keep the copy that encodeLarge frees
+	}
+	p.executeNow(args)
 	step := p.replies.step
 	p.replies.step = streamedStep{}
 	if step.streams && step.streamed {
