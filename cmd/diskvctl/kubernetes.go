@@ -4,7 +4,9 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"os/signal"
 	"regexp"
+	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -63,13 +65,25 @@ func (k *kubernetesCommands) withTools(f func(context.Context, *kube.Tools, []st
 		case k.JSON:
 			return cli.Usage("--json: this command prints only text; for a tool in a job, give the flag after --")
 		}
-		api, stop, err := kube.ThroughKubectl(cmd.Context(), k.context, k.namespace, k.Err)
+		ctx, release := untilHangUp(cmd.Context())
+		defer release()
+		api, stop, err := kube.ThroughKubectl(ctx, k.context, k.namespace, k.Err)
 		if err != nil {
 			return err
 		}
 		defer stop()
-		return f(cmd.Context(), &kube.Tools{Release: k.release(api), KeySecret: k.keySecret, Memory: k.memory, Wait: k.wait}, args)
+		return f(ctx, &kube.Tools{Release: k.release(api), KeySecret: k.keySecret, Memory: k.memory, Wait: k.wait}, args)
 	}
+}
+
+// untilHangUp lets a command end in order when its terminal or the reader of its output has gone. If the signals killed it,
+// kubectl proxy would live on with the operator's rights. A command under nohup goes on.
+func untilHangUp(ctx context.Context) (context.Context, context.CancelFunc) {
+	signal.Ignore(syscall.SIGPIPE)
+	if signal.Ignored(syscall.SIGHUP) {
+		return context.WithCancel(ctx)
+	}
+	return signal.NotifyContext(ctx, syscall.SIGHUP)
 }
 
 func (k *kubernetesCommands) release(api *kube.API) *kube.Release {

@@ -17,7 +17,7 @@ spec:
   backoffLimit: 0
   template:
     metadata:
-      labels: {diskv/restore: {{ $name }}}
+      labels: {{ merge (dict "diskv/restore" $name) (include "diskv.texts" $.Values.podLabels | fromJson) | toJson }}
       annotations: {{ include "diskv.jobAnnotations" $ }}
     spec:
       {{- include "diskv.pod" $ | nindent 6 }}

@@ -26,6 +26,9 @@ const TerminationLog = "/dev/termination-log"
 
 const sumPrefix = "output: "
 
+// bySignal plus the number of a signal is the exit status of a container that it has ended.
+const bySignal = 128
+
 var sumTable = crc64.MakeTable(crc64.ECMA)
 
 // outputSum is the length and the checksum of an output. It skips line ends, which a container runtime may change.
@@ -48,7 +51,7 @@ func (s *outputSum) String() string {
 
 // RunSummed runs a tool within its job. Both its streams go to out, and their sum to a file. The error has its exit status.
 func RunSummed(ctx context.Context, command []string, out io.Writer, sumFile string) error {
-	const killed = 128 + int(syscall.SIGKILL)
+	const killed = bySignal + int(syscall.SIGKILL)
 	var sum outputSum
 	tool := exec.CommandContext(ctx, command[0], command[1:]...)
 	tool.Cancel = func() error { return tool.Process.Signal(syscall.SIGTERM) }

@@ -57,6 +57,14 @@ func TestOutputArrivesWholeOrTheRunFails(t *testing.T) {
 	}
 }
 
+func TestAKilledJobSaysSo(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSite(t)
+		s.outcome = func(string) (string, int) { return "a\n", 137 }
+		require.ErrorContains(t, s.tools.Run(t.Context(), []string{"diskvlog", "dump"}, io.Discard), "the job was killed before its end")
+	})
+}
+
 // briefDisk takes only a part of the first write.
 type briefDisk struct{ writes int }
 

@@ -1,6 +1,7 @@
 package kube
 
 import (
+	"fmt"
 	"io"
 	"net/http"
 	"path"
@@ -55,6 +56,23 @@ func TestRestoreOutlastsAQuotaATokenAndAGateway(t *testing.T) {
 			require.Len(t, s.ran, 6)
 		})
 	}
+}
+
+func TestAPageOfAGatewayConfirmsNoPatch(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, restore := restoringSite(t)
+		s.gatewayPage = "<html>Sign in</html>"
+		patches := 0
+		s.fail = func(request string) (int, bool) {
+			if request != "PATCH "+theSet {
+				return 0, false
+			}
+			patches++
+			return patches % 2 * http.StatusOK, false
+		}
+		require.NoError(t, restore())
+		require.Equal(t, "3", s.replicas())
+	})
 }
 
 func TestRestoreNeedsNoFollowedLog(t *testing.T) {
@@ -125,6 +143,19 @@ func TestARestoreEndsWhenTheNodeOfAJobDies(t *testing.T) {
 			}
 		}
 		require.ErrorContains(t, restore(), "does not answer, or has evicted it")
+	})
+}
+
+func TestARecoveryEndsWhenTheSurvivorsNodeDies(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := newOutage(t, intactVolume, emptyVolume, emptyVolume)
+		control, dies := o.control, time.Now().Add(2*time.Minute)
+		o.control = func() {
+			control()
+			o.setSurvey("the output of the offer\n", fmt.Sprintf(`'conditions': [{'type': 'Ready', 'status': 'False'}],
+				'containerStatuses': [{'name': 'tool', 'ready': %t, 'state': {'running': {}}}]`, time.Now().After(dies)))
+		}
+		require.ErrorContains(t, o.recover(Recovery{Apply: true}), "does not answer, or has evicted it")
 	})
 }
 

@@ -295,7 +295,7 @@ func (t *Tools) finish(ctx context.Context, j *job, out io.Writer) error {
 		}
 		if ended := p.tool().Terminated; ended != nil {
 			err := t.copyRest(ctx, p, log)
-			return cmp.Or(err, exitError(ended.ExitCode, ended.Reason))
+			return cmp.Or(err, p.exitError())
 		}
 		if j.follows {
 			_ = t.copyLog(ctx, p, log, true) // copyRest judges the stream
@@ -309,12 +309,16 @@ func (t *Tools) finish(ctx context.Context, j *job, out io.Writer) error {
 	}
 }
 
-func exitError(status int, reason string) error {
-	switch {
-	case reason == "OOMKilled":
+// exitError returns the error of a pod whose tool has ended.
+func (p *pod) exitError() error {
+	switch ended := p.tool().Terminated; {
+	case ended.Reason == "OOMKilled":
 		return errors.New("the job has run out of memory: give it more with --memory, such as --memory 8Gi")
-	case status != 0:
-		return cli.ExitError{Status: status}
+	case ended.ExitCode > bySignal:
+		why := cmp.Or(p.Status.Message, p.condition("DisruptionTarget").Message, "see the events of its pod "+p.Metadata.Name)
+		return cli.ExitError{Status: ended.ExitCode, Err: fmt.Errorf("the job was killed before its end: %s", why)}
+	case ended.ExitCode != 0:
+		return cli.ExitError{Status: ended.ExitCode}
 	}
 	return nil
 }

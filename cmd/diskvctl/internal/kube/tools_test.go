@@ -1,6 +1,7 @@
 package kube
 
 import (
+	"encoding/json"
 	"fmt"
 	"path"
 	"strconv"
@@ -194,7 +195,9 @@ func TestToolGetsMoreMemoryWithoutAnUpgrade(t *testing.T) {
 			require.NoError(t, err)
 			require.Equal(t, []string{"8Gi " + want}, outputs)
 		}
-		require.ErrorContains(t, exitError(137, "OOMKilled"), "--memory")
+		var killed pod
+		require.NoError(t, json.Unmarshal([]byte(`{"status": {"containerStatuses": [{"name": "tool", "state": {"terminated": {"exitCode": 137, "reason": "OOMKilled"}}}]}}`), &killed))
+		require.ErrorContains(t, killed.exitError(), "--memory")
 	})
 }
 

@@ -244,7 +244,13 @@ func (t *Tools) checkCopies(ctx context.Context, members int, lost []int, risks 
 	if best.Index >= 0 && slices.Contains(lost, owners[best.Index]) {
 		return fmt.Errorf("the volume of %s has the newest data, so %s", t.podName(owners[best.Index]), advice)
 	}
+	if i, doubtful := survivor.Doubtful(logs, best); doubtful && slices.Contains(lost, owners[i]) {
+		return fmt.Errorf("the volume of %s %s, so %s", t.podName(owners[i]), survivor.Doubt, advice)
+	}
 	for _, i := range lost {
+		if best.Index >= 0 && logs[best.Index].LacksValues != "" && all[i].err == nil && all[i].Unfit == "" {
+			return fmt.Errorf("the volume of %s may have the only copy of the values that %s lacks, so %s", t.podName(i), t.podName(owners[best.Index]), advice)
+		}
 		if best.Index < 0 && all[i].mayHaveData() {
 			return fmt.Errorf("no other volume has readable data, and that of %s may have the only copy, so %s", t.podName(i), advice)
 		}

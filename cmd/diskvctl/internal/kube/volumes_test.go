@@ -213,6 +213,26 @@ func TestForcedReplaceBelievesNo404OfAGateway(t *testing.T) {
 	}
 }
 
+func TestReplaceTakesNo404OfAGatewayForADeletedClaim(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o, reads := outageOf(t, intactVolume, emptyVolume, emptyVolume), 0
+		o.gatewayPage = `{"message": "no Route matched"}`
+		o.fail = func(request string) (int, bool) {
+			if request != "GET persistentvolumeclaims/data-diskv-1" {
+				return 0, false
+			}
+			reads++
+			if reads == 2 { // the first one precedes its survey
+				return http.StatusNotFound, false
+			}
+			return 0, false
+		}
+		deleted, err := o.replaceTwo(false, func() {})
+		require.NoError(t, err)
+		require.Equal(t, 2, deleted)
+	})
+}
+
 func TestForcedReplaceBlamesNoVolumeForARefusedPoll(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o, polls := outageOf(t, `{"cluster": "old", "commit": 8}`, intactVolume, emptyVolume), 0
@@ -296,6 +316,8 @@ func TestForcedReplaceKeepsTheLastCopy(t *testing.T) {
 		{[]string{emptyVolume, emptyVolume, intactVolume}, "diskv-2 has the newest data"},
 		{[]string{older, `{"cluster": "other"}`, emptyVolume}, "different groups"},
 		{[]string{older, intactVolume, emptyVolume}, "diskv-1 has the newest data"},
+		{[]string{snapshotVolume, longerVolume, emptyVolume}, "diskv-1 has later slots"},
+		{[]string{`{"cluster": "old", "commit": 9, "lacks_values": "gone"}`, emptyVolume, older}, "the values that diskv-0 lacks"},
 		{[]string{emptyVolume, emptyVolume, unreadableVolume}, "diskv-2 may have the only copy"},
 		{[]string{unreadableVolume, `{"unfit": "EIO", "damaged": true}`, emptyVolume}, "diskv-1 may have the only copy"},
 	} {
