@@ -43,6 +43,7 @@ type API struct {
 
 	patience time.Duration // for a request that fails for a passing reason; the jobs of the chart have none, and loop themselves
 	warn     func(format string, args ...any)
+	landmark atomic.Value // the path of an object that is known to exist
 	outages  atomic.Int64 // grows whenever a request has failed or stalled for leastOutage
 }
 
@@ -90,8 +91,33 @@ func (a *API) path(k kind, rest string) string {
 	return k.group + "/namespaces/" + a.Namespace + "/" + k.plural + rest
 }
 
-// open sends a request, and returns the body of a successful answer.
+// mayBeGateway reports whether an error is a 404 that a proxy without a route may have given.
+func mayBeGateway(err error) bool {
+	status, _ := errors.AsType[*statusError](err)
+	return notFound(err) && status.reason == ""
+}
+
+// open sends a request, and returns the body of a successful answer. A 404 without a reason counts only from a server
+// that finds the landmark.
 func (a *API) open(ctx context.Context, method, path, contentType string, body any) (io.ReadCloser, error) {
+	answer, refusal := a.send(ctx, method, path, contentType, body)
+	landmark, known := a.landmark.Load().(string)
+	if !known || !mayBeGateway(refusal) {
+		return answer, refusal
+	}
+	found, err := a.send(ctx, http.MethodGet, landmark, "", nil)
+	if err != nil {
+		return nil, fromGateway(refusal.Error())
+	}
+	_ = found.Close()
+	return a.send(ctx, method, path, contentType, body) // the route may have just returned
+}
+
+func fromGateway(message string) error {
+	return &statusError{code: http.StatusBadGateway, message: message + ", from a proxy in front of the API server"}
+}
+
+func (a *API) send(ctx context.Context, method, path, contentType string, body any) (io.ReadCloser, error) {
 	var content bytes.Buffer
 	if body != nil {
 		if err := json.NewEncoder(&content).Encode(body); err != nil {
@@ -117,7 +143,7 @@ func (a *API) open(ctx context.Context, method, path, contentType string, body a
 	status := struct{ Message, Reason string }{Message: method + " " + path + ": " + response.Status}
 	err = json.NewDecoder(response.Body).Decode(&status)
 	if err != nil && response.StatusCode == http.StatusNotFound { // only the API server's own answer says that an object is absent
-		return nil, &statusError{code: http.StatusBadGateway, message: status.Message + ", from a proxy in front of the API server"}
+		return nil, fromGateway(status.Message)
 	}
 	seconds, _ := strconv.Atoi(response.Header.Get("Retry-After"))
 	return nil, &statusError{response.StatusCode, status.Message, time.Duration(seconds) * time.Second, status.Reason}
@@ -153,13 +179,12 @@ func (a *API) get(ctx context.Context, k kind, name string, out any) error {
 	return a.do(ctx, http.MethodGet, a.path(k, "/"+name), "", nil, out)
 }
 
-// getSurely is get for an object whose absence turns a guard off. It asks again after a 404 that may be a proxy's.
+// getSurely is get for an object whose absence turns a guard off. It asks again, because only some instances of a proxy may lack the route.
 func (a *API) getSurely(ctx context.Context, k kind, name string, out any) error {
 	const attempts, interval = 3, time.Second
 	for attempt := 1; ; attempt++ {
 		err := a.get(ctx, k, name, out)
-		status, _ := errors.AsType[*statusError](err)
-		if !notFound(err) || status.reason != "" || attempt == attempts {
+		if !mayBeGateway(err) || attempt == attempts {
 			return err
 		}
 		if err := pause(ctx, interval); err != nil {

@@ -1,6 +1,7 @@
 package kube
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"fmt"
@@ -24,6 +25,9 @@ const (
 	stateNew    = "new"
 	stateFormed = "formed"
 )
+
+// orderPending marks a closed record until a job has seen the group. The order may have got lost.
+const orderPending = "pending"
 
 // Sighting is what the members tell about their group.
 type Sighting struct {
@@ -82,11 +86,37 @@ func (f *Forming) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if record.Data["attempt"] != f.attempt {
-		f.Printf("nothing forms: the ConfigMap %s records that %s\n", f.recordName(), record.Data["reason"])
-		if strings.HasSuffix(record.Data["reason"], earlierInstallation) || f.lostOrder(ctx, &record) {
-			f.Printf("%s\n", f.byHand())
+	if record.Data["attempt"] == f.attempt {
+		return f.order(ctx, &record)
+	}
+	f.Printf("nothing forms: the ConfigMap %s records that %s\n", f.recordName(), record.Data["reason"])
+	mayBeLost := record.Data["order"] == orderPending
+	if mayBeLost && f.Group.Look(ctx).Exists {
+		f.confirmOrder(ctx)
+		return nil
+	}
+	if mayBeLost || strings.HasSuffix(record.Data["reason"], earlierInstallation) {
+		f.Printf("%s\n", f.byHand())
+	}
+	return nil
+}
+
+// order forms the group, after this run has closed the record. It looks again, because an outage may have delayed the answer for hours.
+func (f *Forming) order(ctx context.Context, record *configMap) error {
+	var seen Sighting
+	err := f.await(ctx, 0, func() (string, error) {
+		seen = f.Group.Look(ctx)
+		if seen.Exists {
+			return "", nil
 		}
+		return cmp.Or(seen.Obstacle, f.checkWitness(ctx, record)), nil
+	})
+	if err != nil {
+		return err
+	}
+	if seen.Exists {
+		f.Printf("nothing forms: the members have a group already\n")
+		f.confirmOrder(ctx)
 		return nil
 	}
 	group, err := f.Group.Form(ctx)
@@ -94,18 +124,13 @@ func (f *Forming) Run(ctx context.Context) error {
 		return fmt.Errorf("%w; the record forbids a second attempt, so see diskvctl status", err)
 	}
 	f.Printf("the group has formed: %s\n", group)
+	f.confirmOrder(ctx)
 	return nil
 }
 
-// lostOrder reports whether an earlier run in this installation has closed the record, and no member has got its order.
-func (f *Forming) lostOrder(ctx context.Context, record *configMap) bool {
-	set, err := f.statefulSet(ctx)
-	if err != nil || record.Data["attempt"] == "" || record.Metadata.CreationTimestamp.Before(set.Metadata.CreationTimestamp) {
-		return false
-	}
-	seen := f.Group.Look(ctx)
-	witnessed, _ := f.hasWitness(ctx) // only a hint depends on it
-	return witnessed && !seen.Exists
+// confirmOrder records that the members have had a group. Only a hint depends on it.
+func (f *Forming) confirmOrder(ctx context.Context) {
+	_ = f.API.patch(ctx, configMaps, f.recordName(), object{"data": object{"order": ""}})
 }
 
 // advance reads the record, and takes the next step. It returns no obstacle once the record has its last state.
@@ -126,13 +151,6 @@ func (f *Forming) advance(ctx context.Context, record *configMap) (obstacle stri
 	if seen.Obstacle != "" {
 		return seen.Obstacle, nil
 	}
-	witnessed, err := f.hasWitness(ctx) // after the look, so that the witness has answered it
-	if err != nil {
-		return "", err
-	}
-	if !witnessed {
-		return "all members have restarted since the installation, so they may have lost a group; " + f.byHand(), nil
-	}
 	history, err := f.Group.History(ctx)
 	switch {
 	case err != nil:
@@ -140,16 +158,32 @@ func (f *Forming) advance(ctx context.Context, record *configMap) (obstacle stri
 	case history != "":
 		obstacle = "the archive has a history, " + history + ": restore it, or give a new group another archive"
 	default:
+		obstacle = f.checkWitness(ctx, record)
+	}
+	if obstacle == "" {
 		return f.closeRecord(ctx, record, "the chart has formed the group", f.attempt)
 	}
 	_ = pause(ctx, archivePause) // the caller notices the end of ctx
 	return obstacle, nil
 }
 
-// hasWitness reports whether some member is still the first process of its name.
-func (f *Forming) hasWitness(ctx context.Context) (bool, error) {
+// checkWitness returns an obstacle without a witness. It follows a look, so that the witness has answered that.
+func (f *Forming) checkWitness(ctx context.Context, record *configMap) (obstacle string) {
+	witnessed, err := f.hasWitness(ctx, record)
+	switch {
+	case err != nil:
+		return "the members' pods cannot be read: " + err.Error()
+	case !witnessed:
+		return "no member has run ever since the first installation, so they may have lost a group; " + f.byHand()
+	}
+	return ""
+}
+
+// hasWitness reports whether some member is still the first process of its name. A record that is older than the StatefulSet
+// belongs to an earlier one, whose members a person may have formed.
+func (f *Forming) hasWitness(ctx context.Context, record *configMap) (bool, error) {
 	set, err := f.statefulSet(ctx)
-	if err != nil {
+	if err != nil || record.Metadata.CreationTimestamp.Before(set.Metadata.CreationTimestamp) {
 		return false, err
 	}
 	all, err := f.memberPods(ctx)
@@ -209,8 +243,12 @@ func (f *Forming) olderObject(ctx context.Context) (string, error) {
 
 // closeRecord changes the record to formed, unless it has changed since it was read.
 func (f *Forming) closeRecord(ctx context.Context, record *configMap, reason, attempt string) (obstacle string, _ error) {
+	data := object{"state": stateFormed, "reason": reason, "attempt": attempt}
+	if attempt != "" {
+		data["order"] = orderPending
+	}
 	return "the record changes", f.API.patch(ctx, configMaps, f.recordName(), object{
 		"metadata": object{"resourceVersion": record.Metadata.ResourceVersion},
-		"data":     object{"state": stateFormed, "reason": reason, "attempt": attempt},
+		"data":     data,
 	})
 }

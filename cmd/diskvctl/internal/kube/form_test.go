@@ -56,6 +56,55 @@ func (g *emptyGroup) job(allowed bool) error {
 	return (&Forming{Release: g.Release, Group: g, Allowed: allowed}).Run(aWhile(g.t))
 }
 
+// reinstall replaces all objects but the record and the claims.
+func (g *emptyGroup) reinstall() {
+	time.Sleep(time.Hour)
+	for _, key := range append(g.keys("pods/"), theSet, "roles/diskv-form") {
+		delete(g.objects, key)
+	}
+	g.put("roles/diskv-form", "{}")
+	g.install()
+}
+
+func TestAnOpenRecordOfAnEarlierInstallationNamesTheCommand(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := newGroup(t)
+		g.put(theRecord, "{'data': {'state': 'new'}}")
+		g.reinstall()
+		require.ErrorIs(t, g.job(true), context.DeadlineExceeded)
+		require.Zero(t, g.orders.Load())
+		require.Contains(t, g.printed.String(), "diskvctl init")
+	})
+}
+
+func TestAHistoryHidesTheCommandThatForms(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := newGroup(t)
+		g.put(theRecord, "{'data': {'state': 'new'}}")
+		g.reinstall()
+		g.history = "/backups/plain-1"
+		require.Error(t, g.job(true))
+		require.Contains(t, g.printed.String(), g.history)
+		require.NotContains(t, g.printed.String(), "diskvctl init")
+	})
+}
+
+func TestADelayedOrderNeedsItsWitnessAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := newGroup(t)
+		g.control = func() {
+			if field(g.objects[theRecord], "data.state") != stateFormed {
+				return
+			}
+			for _, key := range g.keys("pods/") {
+				g.put(key, "{'status': {'containerStatuses': [{'name': '%s', 'restartCount': 1}]}}", memberContainer)
+			}
+		}
+		require.ErrorIs(t, g.job(true), context.DeadlineExceeded)
+		require.Zero(t, g.orders.Load())
+	})
+}
+
 func TestGroupFormsOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newGroup(t)
@@ -83,7 +132,8 @@ func TestARunAfterALostOrderNamesTheCommand(t *testing.T) {
 	for _, exists := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			g := newGroup(t)
-			g.put(theRecord, "{'data': {'state': 'formed', 'reason': 'the chart has formed the group', 'attempt': 'earlier'}}")
+			g.put(theRecord, "{'data': {'state': 'formed', 'reason': 'the chart has formed the group', 'attempt': 'earlier', 'order': 'pending'}}")
+			g.reinstall()
 			g.sighting = Sighting{Exists: exists}
 			require.NoError(t, g.job(true))
 			require.Zero(t, g.orders.Load())

@@ -47,6 +47,9 @@ func (r *Release) statefulSet(ctx context.Context) (*statefulSet, error) {
 	if notFound(err) {
 		return nil, fmt.Errorf("namespace %s: %w: check --namespace and --name", r.API.Namespace, err)
 	}
+	if err == nil {
+		r.API.landmark.Store(r.API.path(statefulSets, "/"+r.Name))
+	}
 	return &set, err
 }
 

@@ -178,6 +178,9 @@ func (t *Tools) freeVolumes(ctx context.Context) error {
 // Resume starts the members after a restore that was given up. It first ends the jobs of that restore: they outlive an
 // interrupted command, and would replace the data that the operator now wants to keep. Without force, it then reads the volumes.
 func (t *Tools) Resume(ctx context.Context, force bool) error {
+	if _, err := t.statefulSet(ctx); err != nil {
+		return fmt.Errorf("no member was started: %w", err)
+	}
 	if err := t.endVolumeJobs(ctx); err != nil {
 		return fmt.Errorf("no member was started: %w; if its node is dead, delete that pod with kubectl delete --force", err)
 	}

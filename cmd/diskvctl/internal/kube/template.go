@@ -23,11 +23,15 @@ type podTemplate struct {
 // template reads the chart's template for tools.
 func (t *Tools) template(ctx context.Context) (*podTemplate, error) {
 	var stored configMap
-	if err := t.API.get(ctx, configMaps, t.Name+"-tools", &stored); err != nil {
+	err := t.API.get(ctx, configMaps, t.Name+"-tools", &stored)
+	if notFound(err) {
 		return nil, fmt.Errorf("namespace %s: %w: check --namespace and --name; the chart and the image must be of release 0.5 or later", t.API.Namespace, err)
 	}
+	if err != nil {
+		return nil, err
+	}
 	template := &podTemplate{sums: stored.Data["sums"] == "true"}
-	err := json.Unmarshal([]byte(stored.Data["pod"]), template)
+	err = json.Unmarshal([]byte(stored.Data["pod"]), template)
 	if containers, _ := template.Spec["containers"].([]any); len(containers) == 1 {
 		template.container, _ = containers[0].(object)
 	}

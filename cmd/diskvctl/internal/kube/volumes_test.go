@@ -213,6 +213,29 @@ func TestForcedReplaceBelievesNo404OfAGateway(t *testing.T) {
 	}
 }
 
+func TestForcedReplaceOutlastsAGatewayWithoutARoute(t *testing.T) {
+	for first := 2; first < 30; first++ {
+		synctest.Test(t, func(t *testing.T) {
+			o, requests := outageOf(t, emptyVolume, intactVolume, emptyVolume), 0
+			o.gatewayPage = `{"message": "no Route matched"}`
+			var began time.Time
+			o.fail = func(string) (int, bool) {
+				requests++
+				if requests == first {
+					began = time.Now()
+				}
+				if time.Since(began) < 5*time.Second {
+					return http.StatusNotFound, false
+				}
+				return 0, false
+			}
+			deleted, err := o.replaceTwo(false, func() {})
+			require.ErrorContains(t, err, "diskv-1 has the newest data", first)
+			require.Zero(t, deleted)
+		})
+	}
+}
+
 func TestReplaceTakesNo404OfAGatewayForADeletedClaim(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o, reads := outageOf(t, intactVolume, emptyVolume, emptyVolume), 0
