@@ -109,6 +109,28 @@ func TestPopsRunOnlyOneLargeReplyAheadOfTheSocket(t *testing.T) {
 	})
 }
 
+func TestClientKillReturnsWhenTheElementsAreBack(t *testing.T) {
+	t.Parallel()
+	for _, pops := range []int{2, 100} {
+		bubble.Test(t, func(t *testing.T) {
+			g := startGroup(t, 1, slowFsync)
+			worker, c := g.dial(0), g.dial(0)
+			for i := range pops {
+				c.do(fmt.Sprintf("RPUSH q%d %d", i%2, i))
+			}
+			id, want := worker.do("CLIENT ID"), c.exchangeAll("LRANGE q0 1 -1, LRANGE q1 0 -1")
+			slots := g.slotsOf(0, func() {
+				require.NoError(t, worker.SendRaw(strings.Repeat("BLPOP q0 q1 0\r\n", pops), 0))
+				worker.next()
+				time.Sleep(time.Millisecond) // the other pops wait for their fsync
+				require.Equal(t, "1", c.do("CLIENT KILL ID "+id))
+				require.Equal(t, want, c.exchangeAll("LRANGE q0 0 -1, LRANGE q1 0 -1"))
+			})
+			require.EqualValues(t, 3, slots, "the first pop, the others, and their return")
+		})
+	}
+}
+
 // The other member stops after the first pop, so the batch of the later ones stays unchosen.
 func TestPipelinedPopsThatReachNoClientReturn(t *testing.T) {
 	t.Parallel()

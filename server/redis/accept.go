@@ -131,6 +131,7 @@ func (srv *Server) serve(c *conn.Conn, at port, member bool) (shutdown bool) {
 	s := srv.realm.Open(c, session.Port{Table: at.commands.Table, Broker: at.broker, Sentinel: at.sentinel}, member)
 	defer s.Close()
 	p := srv.pipelines.Open(c, s)
+	defer p.AwaitRefund()
 	h := srv.handlers.Open(at.commands, s, c, p, p.Replies())
 	defer h.Close()
 	p.Attach(h)

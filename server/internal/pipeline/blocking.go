@@ -276,8 +276,7 @@ func (b *blockingCall) finish(reply []byte) {
 	req := b.req
 	switch cause := context.Cause(b.ctx); {
 	case reply != nil && !b.session.Forwarded && b.lostClient():
-		b.member.Pool.Go(func() { b.refund(reply) })
-		b.conn.Quit()
+		b.executor.quitWithRefund(func() { b.refund(reply) })
 		return
 	case reply != nil:
 	case errors.Is(cause, errUnblocked):

@@ -26,6 +26,8 @@ type executor struct {
 	stalled   bool // some command has waited long for a shard or another member, so the client may have left before a later one
 	popping   bool // the last command of this pipeline was a blocking pop that has not waited; see pops.go
 
+	refunded chan struct{} // closes when the elements of a client that has gone are back; nil: it has had none
+
 	// Read by other goroutines.
 	blocking atomicptr.To[blockingCall] // nil unless the client waits for keys
 	resuming atomic.Bool                // a pause has delayed the present command, which has neither ended nor blocked yet

@@ -159,8 +159,7 @@ func (e *executor) refundPops() {
 			all.add(req.Command.DB, new(req.Wait()), req.reply)
 		}
 	}
-	e.member.Pool.Go(all.run)
-	e.conn.Quit()
+	e.quitWithRefund(all.run)
 }
 
 // refunds collects the elements of a batch that reach no client. It outlasts that batch.
@@ -170,20 +169,14 @@ type refunds struct {
 	awaited  int // replies after the outcome Unknown
 }
 
-type refund struct {
-	db   uint8
-	args [][]byte
-}
-
 func (r *refunds) add(db uint8, wait *kv.Wait, reply []byte) {
 	r.commands = append(r.commands, refund{db, refundOf(wait, reply)})
 }
 
 // run puts the elements back in their former order.
 func (r *refunds) run() {
-	for _, c := range slices.Backward(r.commands) {
-		r.putBack(c.db, c.args)
-	}
+	slices.Reverse(r.commands)
+	r.putBack(r.commands)
 }
 
 // latePop is the token of a pop whose client has been told that its result is unknown. Only the event loop uses it.
