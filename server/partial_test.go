@@ -46,9 +46,12 @@ func TestALargeTransactionGivesUpItsQueueForItsEncoding(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		g := startGroup(t, 1, slowFsync, func(o *server.Options) { o.MaxMemoryBytes = 256 << 20 })
 		c, value := g.dial(0), strings.Repeat("v", 4_000_000)
-		for _, first := range []string{"UNWATCH", "WATCH other"} {
-			c.do(first)
-			c.do("MULTI")
+		for first, reply := range map[string]string{
+			"MULTI": "[OK OK OK OK]", "WATCH other, MULTI": "[OK OK OK OK]", "MULTI, PING": "[PONG OK OK OK OK]",
+		} {
+			for command := range strings.SplitSeq(first, ", ") {
+				c.do(command)
+			}
 			for i := range 4 {
 				require.Equal(t, "QUEUED", c.args("SET", fmt.Sprint(i), value))
 			}
@@ -56,7 +59,7 @@ func TestALargeTransactionGivesUpItsQueueForItsEncoding(t *testing.T) {
 			require.NoError(t, c.SendRaw("EXEC\r\n", 1))
 			time.Sleep(time.Millisecond) // half of its first fsync
 			require.Less(t, heldHeap()-queued, int64(3*len(value)), first)
-			require.Equal(t, "[OK OK OK OK]", c.next())
+			require.Equal(t, reply, c.next())
 		}
 	})
 }

@@ -11,6 +11,7 @@ import (
 
 	"diskv/internal/atomicptr"
 	"diskv/internal/redis/resp"
+	"diskv/internal/release"
 	"diskv/internal/state/sizing"
 	"diskv/replica"
 	"diskv/server/internal/settings"
@@ -38,7 +39,7 @@ type partialCommands struct {
 
 // open gives the input its account. least and usual are the least limits of this member and of a large one. Open transactions get
 // the difference in addition. They have a limit of their own, and may stay for long, which above this limit would cost their connections.
-// Those above split get nothing, like a single command of their size: a small member needs that memory for their copies.
+// In a member that is nearly full, those above split get nothing, like a single command of their size. Their copies need that memory.
 func (p *partialCommands) open(open Accounts, least, usual int64) {
 	account := open(p.total.Load, least)
 	p.limit = func() int64 { return account.Limit() + min(p.queued.Load(), usual-least) }
@@ -288,8 +289,11 @@ func (in *Input) Release() {
 	}
 }
 
+// roomyValues is the spare memory from which large transactions get more than commands, in values of the largest size.
+const roomyValues = 5
+
 func (in *Input) holdQueued(bytes int) {
-	if in.Large() {
+	if p := in.pool; in.Large() && p.Memory.Spare() < roomyValues*int64(p.Options.ValueLimit(release.Current)) {
 		bytes = 0
 	}
 	in.pool.partial.queued.Add(int64(bytes - in.heldQueued))

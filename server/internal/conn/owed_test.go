@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/sys/host"
+	"diskv/tests/bubble"
 )
 
 type slowSocket struct {
@@ -29,4 +30,17 @@ func TestADebtLastsUntilTheSocketHasDeliveredItsPipeline(t *testing.T) {
 	socket.delivered = false
 	o.debt.endPipeline()
 	require.False(t, o.Owes(), "these are the replies of reads")
+}
+
+func TestRepliesOverflowEarlierInAFullMember(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		pool := startPool(t)
+		pool.Unsent.Store(2 * testAccount)
+		defer pool.Unsent.Store(0)
+		require.False(t, pool.Overflows())
+		pool.Memory = freeMemory{spare: 2 * testAccount}
+		require.True(t, pool.Overflows())
+		pool.Unsent.Store(testAccount)
+		require.False(t, pool.Overflows(), "reads may take that much")
+	})
 }

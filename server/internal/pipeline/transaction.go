@@ -149,16 +149,19 @@ func (p *Pipeline) executeAndAssemble(tx *session.Transaction) {
 	if early {
 		p.log.traceQueue(tx)
 	}
-	whole, flushes, begun := onlyForStore(tx), queuesFlush(tx), time.Now()
+	whole, args, begun := onlyForStore(tx), tx.Args(), time.Now()
+	if p.conn.In.Large() {
+		tx.Share(args)
+	}
 	var executed bool
 	var v resp.Value
 	if whole {
-		executed = p.executeWhole(tx)
+		executed = p.executeWhole(args)
 	} else {
-		v = p.Ask(tx.Args())
+		v = p.Ask(args)
 		executed = v.Kind == resp.KindArray && len(v.Elems) == tx.Count
 	}
-	if executed && flushes {
+	if executed && queuesFlush(tx) {
 		p.spreadFlush(begun)
 	}
 	if !executed {
@@ -195,13 +198,9 @@ type streamedStep struct {
 }
 
 // executeWhole executes and answers such a transaction. It returns false if that was aborted or refused.
-func (p *Pipeline) executeWhole(tx *session.Transaction) (executed bool) {
+func (p *Pipeline) executeWhole(args [][]byte) (executed bool) {
 	start := p.out.Len()
 	p.replies.step = streamedStep{streams: !p.replies.drops()}
-	args := tx.Args()
-	if p.conn.In.Large() && !p.member.Monitors.Any() {
-		tx.Queue = nil // it would keep the copy that encodeLarge frees
-	}
 	p.executeNow(args)
 	step := p.replies.step
 	p.replies.step = streamedStep{}

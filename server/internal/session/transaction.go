@@ -93,6 +93,24 @@ func (tx *Transaction) Args() [][]byte {
 	return kv.TransactionArgs(key, tx.Watched, commands)
 }
 
+// Share makes the queued commands parts of the result of Args. When those arguments move into their encoding, the queue then
+// keeps no second copy.
+func (tx *Transaction) Share(args [][]byte) {
+	_, commands, ok := kv.ReadTransaction(args)
+	if !ok {
+		return
+	}
+	for _, q := range tx.Queue {
+		if q.Handler != "" {
+			continue
+		}
+		q.Args = commands[0]
+		q.Request.Command.Args = commands[0]
+		q.Request.Key = nil
+		commands = commands[1:]
+	}
+}
+
 // BeginTransaction makes the session queue its commands.
 func (s *Session) BeginTransaction() {
 	s.Tx.Open = true
