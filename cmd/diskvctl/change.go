@@ -110,6 +110,9 @@ func (ch *change) run(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		if err := ch.checkMasters(ctx, before); err != nil {
+			return err
+		}
 		out := changeJSON{Before: before.Num, Config: after.Num, DryRun: ch.dryRun, Moves: movesBetween(before, after)}
 		refusal := ch.warn(ctx, &out, before, after)
 		out.Stuck = ch.warnOfStuckMove(ctx, before)
@@ -129,6 +132,33 @@ func (ch *change) run(ctx context.Context) error {
 		}
 		return ch.Result(out, func() { ch.print(out, after) })
 	})
+}
+
+// checkMasters returns an error if a group has a later config than the shardmasters, as after their recovery from a survivor that
+// had lagged. A second config with that number could give the same shards to two groups.
+func (ch *change) checkMasters(ctx context.Context, before *shard.Config) error {
+	if ch.force {
+		return nil
+	}
+	var servers []string
+	for _, g := range before.Groups {
+		servers = append(servers, g.Servers...)
+	}
+	ctx, cancel := context.WithTimeout(ctx, ch.timeout+probeTimeout)
+	defer cancel()
+	for _, m := range ch.probe(ctx, servers) {
+		adopted := m.number("config")
+		if adopted <= before.Num {
+			continue
+		}
+		newest, err := ch.masters.Newest(ctx)
+		if err != nil || adopted <= newest.Num { // commit notices a concurrent change
+			return err
+		}
+		return fmt.Errorf("nothing was changed, because %s has config %d, and the shardmasters have lost all after config %d: %s",
+			m.address, adopted, newest.Num, health.RestoreCluster)
+	}
+	return nil
 }
 
 // warn names what the clients will feel of a change, and records that in out. It refuses shards that do not fit, except in a dry run.

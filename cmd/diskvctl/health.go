@@ -79,7 +79,7 @@ func (s *clusterStatus) observed() *health.Cluster {
 func (g *groupStatus) observed(config *uint64) *health.Group {
 	out := &health.Group{
 		ID: uint64(g.Group), Name: g.name(), Serving: g.Serves, CanLose: g.CanLose, SetupError: g.setupError,
-		Leaving: g.Standing == "leaving", Behind: g.Settled != nil && config != nil && *g.Settled < *config,
+		Leaving: g.Standing == "leaving", Behind: g.Settled != nil && config != nil && *g.Settled < *config, Ahead: g.ahead,
 	}
 	for i, m := range g.Members {
 		probed := &g.probed[i]

@@ -105,7 +105,11 @@ func (j *chartJobs) rotateCommand() *cobra.Command {
 			if err := j.editDefaultUser(cmd.Context(), "resetpass "+rules); err != nil {
 				return fmt.Errorf("the old password may still work: %w", err)
 			}
-			j.Printf("the group accepts only the password of the Secret; CLIENT KILL USER default ends the open connections\n")
+			accepted := "only the password of the Secret"
+			if strings.Contains(rules, " ") {
+				accepted = "TWO passwords, password and next-password of the Secret: to revoke the second, remove that key and rotate again"
+			}
+			j.Printf("the group accepts %s; CLIENT KILL USER default ends the open connections\n", accepted)
 			return nil
 		},
 	}
@@ -121,6 +125,9 @@ func (j *chartJobs) passwordRules() (string, error) {
 	}
 	next, err := cli.PasswordIn(filepath.Join(filepath.Dir(j.passwordFile), "next-password"))
 	if errors.Is(err, fs.ErrNotExist) {
+		return "#" + acl.Hash(password), nil
+	}
+	if err == nil && next == password {
 		return "#" + acl.Hash(password), nil
 	}
 	return "#" + acl.Hash(password) + " #" + acl.Hash(next), err

@@ -160,10 +160,14 @@ func TestChartRotatesThePasswordToThatOfTheSecret(t *testing.T) {
 		require.NotZero(t, <-ended)
 
 		j.write("next-password", "the-third-password")
-		retried(t, "accepts only the password of the Secret", rotate)
+		retried(t, "accepts TWO passwords", rotate)
 		accepts(firstPassword, false)
 		accepts("the-second-password", true)
 		accepts("the-third-password", true)
+
+		j.write("password", "the-third-password")
+		retried(t, "accepts only the password of the Secret", rotate)
+		accepts("the-second-password", false)
 	})
 }
 

@@ -113,12 +113,12 @@ type restoreSource struct {
 	history *archive.History
 	moment  archive.Target
 	replay  func(archive.Progress) (*archive.State, error)
+	notes   []string
 
 	// Only in a sharded cluster:
 	mark    archive.MarkNumber
 	lineage string
 	members int // 0: as in the old group
-	notes   []string
 }
 
 // find returns the source that the flags name.
@@ -147,7 +147,12 @@ func (r *restoreFlags) find(ctx context.Context, to archive.Target) (*restoreSou
 	h.SetPrivateKeys(keys)
 	h.SetScratch(r.dir)
 	replay := func(progress archive.Progress) (*archive.State, error) { return h.Replay(ctx, to, progress) }
-	return &restoreSource{history: h, moment: to, replay: replay}, nil
+	source := &restoreSource{history: h, moment: to, replay: replay}
+	if later := h.Later(ctx); later != "" && !r.oldUsers {
+		source.notes = []string{"the users and passwords are those at the end of this history, and " + later +
+			" has later writes: if that group has revoked a password, revoke it again after the start"}
+	}
+	return source, nil
 }
 
 // present reads the users and the backup key to keep. The newest state may be far larger than the moment, so a restore

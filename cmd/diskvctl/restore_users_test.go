@@ -62,6 +62,15 @@ func TestRestoreKeepsThePresentUsers(t *testing.T) {
 		dialPlain(t, g.Addrs[0], "shop", "fresh").expect("v", "GET", "k")
 		require.Contains(t, dialPlain(t, g.Addrs[0]).do("AUTH", "shop", "leaked"), "WRONGPASS")
 
+		t.Log("a later history may have revoked further passwords")
+		both := t.TempDir()
+		require.NoError(t, os.CopyFS(both, os.DirFS(location)))
+		dialPlain(t, g.Addrs[0], clusterPassword).expect("OK", "SET", "later", "v")
+		succeeds(t, do("backup", "--to", both))
+		earlier := filepath.Join(both, filepath.Base(first.Location))
+		require.Contains(t, succeeds(t, try("--from", earlier)), "revoke it again after the start")
+		require.NotContains(t, succeeds(t, try("--from", first.Location)), "revoke")
+
 		damageNewestSnapshot(t, location)
 		got := try()
 		require.Contains(t, succeeds(t, got), "the OLD users and passwords")

@@ -47,6 +47,7 @@ type groupStatus struct {
 
 	probed     []member // the sources of Members
 	setupError string   // why its leader has not shown its users and settings
+	ahead      bool     // of the shardmasters
 }
 
 // memberStatus describes one member.
@@ -140,6 +141,10 @@ func (a *app) gather(ctx context.Context, seeds []string) (*clusterStatus, error
 		members := a.probeListed(ctx, uint64(g.ID), g.Servers)
 		gs, progress := statusOf(g.ID, standing, members), progressOf(g, members)
 		gs.Shards, gs.Settled, gs.Drained = config.Held(g.ID), &progress.Settled, &progress.Drained
+		if progress.Settled > config.Num { // perhaps by a concurrent change
+			newest, err := masters.Newest(ctx)
+			gs.ahead = err == nil && progress.Settled > newest.Num
+		}
 		s.Groups = append(s.Groups, gs)
 	}
 	for _, m := range named {

@@ -12,6 +12,9 @@ import (
 
 const maxClockSkew = 500 * time.Millisecond
 
+// RestoreCluster is the remedy for shardmasters that have lost configs.
+const RestoreCluster = "restore the whole cluster from its archive, or import its groups into a new one"
+
 // placeInCluster looks at a group from outside: from the observer, and from the shardmasters.
 func (j *judge) placeInCluster(c *Cluster) {
 	if !j.Serving {
@@ -52,6 +55,9 @@ func (j *judge) placeInConfig(c *Cluster) {
 			"If this lasts, check that the shardmasters reach it at its addresses in the config.")
 	case j.Leaving:
 		j.find(shardsMove, j.Name+" is leaving the cluster", "Keep it running until it is drained, when the other groups have all its shards.")
+	case j.Ahead:
+		j.find(configsLost, fmt.Sprintf("%s has a later config than the shardmasters, who have lost all after config %d", j.Name, c.Config),
+			"Change no shards, and "+RestoreCluster+".")
 	case j.Behind:
 		j.find(shardsMove, fmt.Sprintf("%s is migrating to config %d", j.Name, c.Config), "Wait. If it makes no progress, the log of its leader has the reason.")
 	}

@@ -93,6 +93,7 @@ var (
 	clusterEmpty  = Kind{"cluster_empty", CheckMembers, Note, Unavailable}
 	groupOutside  = Kind{"group_outside", CheckMembers, Warning, Degraded}
 	groupDetached = Kind{"group_detached", CheckMembers, Fault, Unavailable}
+	configsLost   = Kind{"configs_lost", CheckMembers, Fault, AtRisk}
 	shardsMove    = Kind{"shards_move", CheckMembers, Note, Migrating}
 	shardMisfits  = Kind{"shard_misfits", CheckMemory, Fault, Degraded}
 	setupsDiffer  = Kind{"setups_differ", CheckMembers, Note, Healthy}

@@ -37,6 +37,7 @@ type Group struct {
 	Forfeited  bool
 	Unlisted   bool   // the config lacks it
 	Behind     bool   // it has not completed the newest config
+	Ahead      bool   // it has completed a config that the shardmasters lack
 	SetupError string // why its users and settings are unknown
 }
 

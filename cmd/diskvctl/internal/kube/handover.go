@@ -17,6 +17,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"diskv/cmd/internal/cli"
 	"diskv/cmd/internal/survivor"
 	"diskv/datadir"
 	"diskv/internal/sys/sockets"
@@ -35,6 +36,8 @@ type Handover struct {
 	Secret string
 	Nonce  string      // tells this recovery from others
 	TLS    *tls.Config // nil: none
+
+	fs vfs.FS // tells the free space; nil: that of the system
 }
 
 // file returns the path of the new group's first snapshot. An installation leaves the quarantine alone.
@@ -86,8 +89,28 @@ func (h *Handover) Prepare(members int, accepted Losses) (lost survivor.LostKeys
 	if err := h.clear(); err != nil {
 		return lost, err
 	}
-	_, err = s.WriteGenesis(h.file())
-	return lost, err
+	if _, err := s.WriteGenesis(h.file()); err != nil {
+		return lost, err
+	}
+	if err := h.checkSpace(); err != nil {
+		return lost, errors.Join(err, h.clear())
+	}
+	return lost, nil
+}
+
+// checkSpace returns an error if the volume cannot take the installed copy of the snapshot. An installation would notice
+// that only after it has moved the old data away.
+func (h *Handover) checkSpace() error {
+	const smallFiles = 1 << 20
+	info, err := os.Stat(h.file())
+	if err != nil {
+		return err
+	}
+	free, err := cmp.Or(h.fs, vfs.OS).FreeBytes(h.Dir)
+	if needed := info.Size() + smallFiles; err == nil && free < needed {
+		return fmt.Errorf("the volume lacks %s for the new group's data beside the old: grow it, see docs/kubernetes.md#grow-a-volume", cli.Size(needed-free))
+	}
+	return err
 }
 
 // Serve offers the snapshot until ctx ends.
@@ -147,6 +170,9 @@ func (h *Handover) Fetch(ctx context.Context, address string) error {
 
 // Install verifies the snapshot, makes the directory that of a member of the new group, and removes the snapshot.
 func (h *Handover) Install(index int) error {
+	if err := h.checkSpace(); err != nil {
+		return err
+	}
 	if err := datadir.InstallGenesis(h.file(), h.Dir, index); err != nil {
 		return err
 	}

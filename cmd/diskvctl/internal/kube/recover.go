@@ -30,6 +30,9 @@ func (t *Tools) Recover(ctx context.Context, r Recovery) error {
 	if err := t.checkDown(ctx); err != nil {
 		return err
 	}
+	if err := t.endEarlierRun(ctx, r.Apply); err != nil {
+		return err
+	}
 	volumes, err := t.volumes(ctx)
 	if err != nil {
 		return err
@@ -77,6 +80,22 @@ func (t *Tools) chooseAgain(ctx context.Context, volumes []volume, r Recovery) (
 		return 0, err
 	}
 	return t.chooseSurvivor(contents, r)
+}
+
+// endEarlierRun ends the jobs of an interrupted run. Its offer never ends by itself, and a volume attaches to one node only.
+func (t *Tools) endEarlierRun(ctx context.Context, apply bool) error {
+	set, err := t.statefulSet(ctx)
+	if err != nil || set.Spec.Replicas > 0 {
+		return err
+	}
+	if apply {
+		return t.endVolumeJobs(ctx)
+	}
+	left, err := t.volumeJobs(ctx)
+	if len(left) > 0 {
+		t.Printf("the job %s of an earlier run may keep this one from reading a volume; --yes ends it\n", left[0].Metadata.Name)
+	}
+	return err
 }
 
 // checkDown returns an error if the group serves.
@@ -145,7 +164,7 @@ func (t *Tools) copySurvivor(ctx context.Context, volumes []volume, survivor int
 		}
 	}
 	_, err = t.runAll(ctx, others)
-	t.discard(ctx, offer)
+	t.leave(ctx, offer, err)
 	if err != nil {
 		return err
 	}

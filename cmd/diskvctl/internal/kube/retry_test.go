@@ -159,6 +159,32 @@ func TestARecoveryEndsWhenTheSurvivorsNodeDies(t *testing.T) {
 	})
 }
 
+func TestAFailedPollEndsNoOfferButTheNextRecoveryDoes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := newOutage(t, intactVolume, emptyVolume, emptyVolume)
+		const untilTheCopies = 3 + 1 + 2
+		o.fail = func(request string) (int, bool) {
+			if request == "GET pods" && len(o.ran) == untilTheCopies {
+				return http.StatusForbidden, false
+			}
+			return 0, false
+		}
+		require.ErrorContains(t, o.recover(Recovery{Apply: true}), "Forbidden")
+		left := o.keys("jobs/")
+		require.Len(t, left, 3)
+
+		o.fail = func(string) (int, bool) { return 0, false }
+		outcome := o.outcome
+		o.outcome = func(command string) (string, int) {
+			for _, key := range left {
+				require.NotContains(t, o.objects, key, command)
+			}
+			return outcome(command)
+		}
+		require.NoError(t, o.recover(Recovery{Apply: true}))
+	})
+}
+
 func TestFailedPollEndsNoJob(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, restore := restoringSite(t)

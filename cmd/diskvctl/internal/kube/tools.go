@@ -130,6 +130,9 @@ func (t *Tools) collect(ctx context.Context, j *job, out *bytes.Buffer) error {
 
 // explain returns the error of a job with its output.
 func explain(j *job, err error, output string) error {
+	if fromServer(err) {
+		return fmt.Errorf("%s: %w", cmp.Or(j.claim, j.meta.Name), err)
+	}
 	why := strings.TrimSpace(output)
 	if exit, ended := errors.AsType[cli.ExitError](err); !ended || exit.Err != nil {
 		why = strings.TrimSpace(err.Error() + "\n" + why)
