@@ -148,7 +148,7 @@ func (r *restoreFlags) find(ctx context.Context, to archive.Target) (*restoreSou
 	h.SetScratch(r.dir)
 	replay := func(progress archive.Progress) (*archive.State, error) { return h.Replay(ctx, to, progress) }
 	source := &restoreSource{history: h, moment: to, replay: replay}
-	if later := h.Later(ctx); later != "" && !r.oldUsers {
+	if later := laterHistory(ctx, r.from, h); later != "" && !r.oldUsers {
 		source.notes = []string{"the users and passwords are those at the end of this history, and " + later +
 			" has later writes: if that group has revoked a password, revoke it again after the start"}
 	}

@@ -1,10 +1,32 @@
 package main
 
 import (
+	"cmp"
+	"context"
+	"path"
+	"strings"
+
 	"diskv/datadir/archive"
 	"diskv/internal/state/groupopt"
 	"diskv/kv"
 )
+
+// laterHistory returns the place of another history of the same group number that ends after the one at a location, or "".
+// It only serves a warning, so an archive that cannot be listed has none.
+func laterHistory(ctx context.Context, location string, h *archive.History) string {
+	if !archive.IsHistory(location) {
+		return ""
+	}
+	root, _ := path.Split(strings.TrimRight(location, "/"))
+	all, _ := archive.FindAll(ctx, cmp.Or(root, "."))
+	for _, other := range all {
+		sameGroup := other.Group == h.Group && other.Service == h.Service
+		if sameGroup && other.ID != h.ID && other.Newest().Time.After(h.Newest().Time) {
+			return other.Location()
+		}
+	}
+	return ""
+}
 
 // printKept tells which users and which backup key a restored group has.
 func (a *app) printKept(k *archive.Kept, hasUsers bool) {

@@ -226,19 +226,3 @@ func LocationOf(ctx context.Context, store blob.Store, group paxos.GroupID) (str
 	}
 	return "", err
 }
-
-// Later returns the place of another history of the same group number that ends later, or "". It only serves a warning,
-// so a history that cannot be listed is left out.
-func (h *History) Later(ctx context.Context) string {
-	ids, _ := histories(ctx, h.store, "")
-	for _, id := range ids {
-		if id == h.ID || id.Group != h.Group || id.Service != h.Service {
-			continue
-		}
-		other, err := Open(ctx, h.store, id)
-		if err == nil && other.Newest().Time.After(h.Newest().Time) {
-			return other.Location()
-		}
-	}
-	return ""
-}
