@@ -57,7 +57,7 @@ func ThroughKubectl(ctx context.Context, kubeContext, namespace string, stderr i
 		cmd.Stderr = stderr
 		return cmd
 	}
-	current, err := kubectl("config", "view", "--minify", "--output=jsonpath={..namespace}").Output()
+	current, err := kubectl("config", "view", "--minify", "--output=jsonpath={.contexts[0].context.namespace}").Output()
 	if err != nil {
 		return nil, nil, fmt.Errorf("this command needs kubectl with a context, so run it on your workstation: %w", err)
 	}

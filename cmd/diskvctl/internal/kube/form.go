@@ -149,7 +149,7 @@ func (f *Forming) advance(ctx context.Context, record *configMap) (obstacle stri
 		return f.closeRecord(ctx, record, "the members had a group already", "")
 	}
 	if seen.Obstacle != "" {
-		return seen.Obstacle, nil
+		return seen.Obstacle + f.stalledRollout(ctx), nil
 	}
 	history, err := f.Group.History(ctx)
 	switch {
@@ -164,7 +164,27 @@ func (f *Forming) advance(ctx context.Context, record *configMap) (obstacle stri
 		return f.closeRecord(ctx, record, "the chart has formed the group", f.attempt)
 	}
 	_ = pause(ctx, archivePause) // the caller notices the end of ctx
-	return obstacle, nil
+	return obstacle + f.stalledRollout(ctx), nil
+}
+
+// stalledRollout returns the end of an obstacle that names the pods with an older template, or "". A rollout waits for its first pod,
+// which is never ready without a group. So an upgrade that corrects a first installation reaches no other pod.
+func (f *Forming) stalledRollout(ctx context.Context) string {
+	set, err := f.statefulSet(ctx)
+	if err != nil || set.Status.UpdateRevision == "" {
+		return ""
+	}
+	all, _ := f.memberPods(ctx) // only a hint depends on it
+	var old []string
+	for i := range set.members() {
+		if p := all[i]; p != nil && p.Metadata.Labels["controller-revision-hash"] != set.Status.UpdateRevision {
+			old = append(old, f.podName(i))
+		}
+	}
+	if len(old) == 0 {
+		return ""
+	}
+	return "; the last upgrade has not reached all pods, so first run " + f.kubectl("delete pod "+strings.Join(old, " "))
 }
 
 // checkWitness returns an obstacle without a witness. It follows a look, so that the witness has answered that.

@@ -77,6 +77,22 @@ func TestAnOpenRecordOfAnEarlierInstallationNamesTheCommand(t *testing.T) {
 	})
 }
 
+func TestARolloutWithoutAGroupNamesItsOldPods(t *testing.T) {
+	for _, prepare := range []func(*emptyGroup){
+		func(g *emptyGroup) { g.sighting.Obstacle = "diskv-0 is down" },
+		func(g *emptyGroup) { g.history = "/backups/plain-1" },
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			g := newGroup(t)
+			prepare(g)
+			g.put(theSet, "{'status': {'updateRevision': 'new'}}")
+			g.put("pods/diskv-2", "{'metadata': {'labels': {'controller-revision-hash': 'new'}}}")
+			require.Error(t, g.job(true))
+			require.Contains(t, g.printed.String(), "kubectl delete pod diskv-0 diskv-1 -n shop")
+		})
+	}
+}
+
 func TestAHistoryHidesTheCommandThatForms(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newGroup(t)

@@ -15,7 +15,7 @@ type metadata struct {
 	Generation                 int
 	CreationTimestamp          time.Time
 	DeletionTimestamp          *time.Time
-	Annotations                map[string]string
+	Labels, Annotations        map[string]string
 	ManagedFields              []object
 }
 
@@ -74,7 +74,10 @@ func (s *podSpec) isShardmaster() bool {
 	return slices.ContainsFunc(s.Containers, func(c container) bool { return slices.Contains(c.Command, "shardmaster") })
 }
 
-type condition struct{ Type, Status, Message string }
+type condition struct {
+	Type, Status, Message string
+	LastTransitionTime    time.Time
+}
 
 type containerState struct {
 	Waiting    *struct{ Reason, Message string }
@@ -120,7 +123,10 @@ type statefulSet struct {
 		Template             struct{ Spec podSpec }
 		VolumeClaimTemplates []claim
 	}
-	Status struct{ ObservedGeneration, Replicas, UpdatedReplicas int }
+	Status struct {
+		ObservedGeneration, Replicas, UpdatedReplicas int
+		UpdateRevision                                string
+	}
 }
 
 type replicaSet struct {

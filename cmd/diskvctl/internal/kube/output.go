@@ -31,14 +31,15 @@ const bySignal = 128
 
 var sumTable = crc64.MakeTable(crc64.ECMA)
 
-// outputSum is the length and the checksum of an output. It skips line ends, which a container runtime may change.
+// outputSum is the length and the checksum of an output. It skips line feeds, which a container runtime may add. It counts
+// carriage returns, because containerd drops some, and so damages binary data.
 type outputSum struct {
 	bytes int64
 	crc   uint64
 }
 
 func (s *outputSum) Write(p []byte) (int, error) {
-	for line := range bytes.FieldsFuncSeq(p, func(r rune) bool { return r == '\r' || r == '\n' }) {
+	for line := range bytes.SplitSeq(p, []byte("\n")) {
 		s.bytes += int64(len(line))
 		s.crc = crc64.Update(s.crc, sumTable, line)
 	}
@@ -71,7 +72,7 @@ func RunSummed(ctx context.Context, command []string, out io.Writer, sumFile str
 	return cli.ExitError{Status: exit.ExitCode()}
 }
 
-var errRotated = errors.New("the kubelet has rotated the log of the job, or has put an error into it, so the output is not whole")
+var errRotated = errors.New("the kubelet has rotated the log of the job, has put an error into it, or has changed its line ends, so the output is not whole")
 
 // resumed writes each byte of a log once, although each stream of it starts at the beginning.
 type resumed struct {

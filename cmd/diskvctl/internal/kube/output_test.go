@@ -27,7 +27,8 @@ func TestOutputArrivesWholeOrTheRunFails(t *testing.T) {
 		first, last, message string // the log while the job runs and after its end, and the termination message
 		whole                bool
 	}{
-		"a log that grows":                   {"a\n", "a\nb\n", sumOf("a\r\nb"), true},
+		"a log that grows":                   {"a\n", "a\nb\n", sumOf("a\nb"), true},
+		"a lost carriage return":             {"a\n", "a\nb\n", sumOf("a\r\nb\n"), false},
 		"a rotation behind the whole output": {"a\nb\n", "b\n", sumOf("a\nb\n"), true},
 		"a rotation between two streams":     {"a\n", "b\nc\n", sumOf("a\nb\nc\n"), false},
 		"a rotation before the first stream": {"", "b\n", sumOf("a\nb\n"), false},

@@ -25,10 +25,6 @@ func (t *Tools) Replace(ctx context.Context, names []string, r Replacement) erro
 	if err != nil {
 		return err
 	}
-	all, err := t.memberPods(ctx)
-	if err != nil {
-		return err
-	}
 	var lost []int
 	for _, name := range names {
 		i, err := t.ordinal(name, set.members())
@@ -36,6 +32,10 @@ func (t *Tools) Replace(ctx context.Context, names []string, r Replacement) erro
 			return err
 		}
 		lost = append(lost, i)
+	}
+	all, err := t.settledPods(ctx, lost)
+	if err != nil {
+		return err
 	}
 	ready, serving := 0, "" // the ready members that stay, and a ready one that would lose its volume
 	for i, p := range all {
@@ -103,6 +103,29 @@ func (t *Tools) Replace(ctx context.Context, names []string, r Replacement) erro
 		t.Printf("%s has a new claim\n", t.podName(i))
 	}
 	return nil
+}
+
+// nodeGrace exceeds the time for which the pods of a dead node still look ready.
+const nodeGrace = time.Minute
+
+// settledPods returns the members' pods, but waits if a lost one runs and has only just stopped being ready. It may be the survivor of the others.
+func (t *Tools) settledPods(ctx context.Context, lost []int) (map[int]*pod, error) {
+	all, err := t.memberPods(ctx)
+	var wait time.Duration
+	for _, i := range lost {
+		if p := all[i]; p != nil && p.runsMember() && !p.ready() {
+			wait = max(wait, time.Until(p.condition("Ready").LastTransitionTime.Add(nodeGrace)))
+		}
+	}
+	if wait == 0 {
+		return all, err
+	}
+	wait = min(wait, nodeGrace)
+	t.Printf("waiting %v, because Kubernetes may not have noticed the death of other nodes yet\n", wait.Round(time.Second))
+	if err := pause(ctx, wait); err != nil {
+		return nil, err
+	}
+	return t.memberPods(ctx)
 }
 
 // checkStillLost returns an error if a lost member has come back since the pods were read. The look at the volumes takes minutes.

@@ -303,6 +303,23 @@ func TestForcedReplaceReadsAVolumeWhoseNodeHasComeBack(t *testing.T) {
 	})
 }
 
+func TestReplaceOutwaitsTheReadinessOfDeadPods(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t).install()
+		c.put("pods/diskv-0", `{'status': {'conditions': [{'type': 'Ready', 'status': 'False', 'lastTransitionTime': '%s'}],
+			'containerStatuses': [{'name': '%s', 'started': true, 'state': {'running': {}}}]}}`, time.Now().Format(time.RFC3339), memberContainer)
+		noticed := time.Now().Add(50 * time.Second)
+		c.control = func() {
+			if time.Now().After(noticed) {
+				c.setReady(1, "False")
+				c.setReady(2, "False")
+			}
+		}
+		require.ErrorContains(t, c.replace([]string{"diskv-0"}, false), "only 0 of 3 members are ready")
+		require.Empty(t, c.changes)
+	})
+}
+
 func TestForcedReplaceKeepsADamagedVolume(t *testing.T) {
 	for accepted, want := range map[bool]int{false: 0, true: 2} {
 		synctest.Test(t, func(t *testing.T) {
