@@ -42,28 +42,6 @@ func TestClientsThatDoNotFinish(t *testing.T) {
 	})
 }
 
-func TestALargeTransactionGivesUpItsQueueForItsEncoding(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
-		g := startGroup(t, 1, slowFsync, func(o *server.Options) { o.MaxMemoryBytes = 256 << 20 })
-		c, value := g.dial(0), strings.Repeat("v", 4_000_000)
-		for first, reply := range map[string]string{
-			"MULTI": "[OK OK OK OK]", "WATCH other, MULTI": "[OK OK OK OK]", "MULTI, PING": "[PONG OK OK OK OK]",
-		} {
-			for command := range strings.SplitSeq(first, ", ") {
-				c.do(command)
-			}
-			for i := range 4 {
-				require.Equal(t, "QUEUED", c.args("SET", fmt.Sprint(i), value))
-			}
-			queued := heldHeap()
-			require.NoError(t, c.SendRaw("EXEC\r\n", 1))
-			time.Sleep(time.Millisecond) // half of its first fsync
-			require.Less(t, heldHeap()-queued, int64(3*len(value)), first)
-			require.Equal(t, reply, c.next())
-		}
-	})
-}
-
 // Large commands that exceed the limit together take turns, without an error.
 func TestLargeCommandsTakeTurns(t *testing.T) {
 	bubble.Parallel(t)

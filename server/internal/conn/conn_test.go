@@ -246,16 +246,16 @@ func TestNothingFollowsHalfAReply(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		pool := startPool(t)
 		pool.Options.ReplyTimeout = time.Second
+		sent := make(chan bool, 1)
 		p := join(t, pool, func(c *Conn) {
-			c.Out.Append([]byte(strings.Repeat("x", 16<<20)))
-			c.Out.Send()
+			c.Out.Append([]byte(strings.Repeat("x", 32<<20)))
+			sent <- c.Out.Send()
 		})
 		p.send("call\r\n")
-		time.Sleep(1500 * time.Millisecond)
+		require.False(t, <-sent)
 		require.NoError(t, p.socket.SetReadDeadline(time.Now().Add(time.Minute)))
 		got, err := io.ReadAll(p.socket)
 		require.NoError(t, err)
-		require.Less(t, len(got), 16<<20)
 		require.Empty(t, strings.Trim(string(got), "x"))
 	})
 }
