@@ -87,7 +87,7 @@ func (n *node) forgetful() bool { return n.joined && !n.intact() }
 // mayLose reports whether a member may lose its disk. A majority must keep its disks, or
 // one of two. Members that have not joined, or are not readmitted, count as lost.
 func (w *group) mayLose(n *node) bool {
-	return (w.keepsMajority(n, w.steward.openOrders()) || w.survivorOf(n) != nil) && !w.doomed && !w.calm && n != w.values.keeper &&
+	return (w.keepsMajority(n, w.steward.openOrders()) || w.survivorOf(n) != nil) && !w.doomed && !w.calm && n != w.values.keeper && !w.hasLastValues(n) &&
 		!slices.ContainsFunc(w.nodes, func(n *node) bool { return n.disk.fork || n.makesRoom() || n.asks() })
 }
 

@@ -124,6 +124,21 @@ func (w *group) hasSecondCopy() bool {
 	return others&w.membership().Voters != 0
 }
 
+// hasLastValues reports whether n may have the only copies of the victim's damaged values. A third member that lags can compute
+// them again, unless the victim has dropped a part of the log that it lacks.
+func (w *group) hasLastValues(n *node) bool {
+	victim := w.values.victim
+	if victim == nil || victim == n || victim.hasIntactValues() {
+		return false
+	}
+	logStart := victim.disk.newestSnapshot() + 1
+	if victim.runs() {
+		logStart = victim.rep.Status().LogStart
+	}
+	follows := func(o *node) bool { return o != n && o != victim && o.intact() && o.facts.kept+1 >= logStart }
+	return len(w.nodes) > 2 && !slices.ContainsFunc(w.nodes, follows)
+}
+
 // needsRepair reports whether a member may still depend on the values of the others.
 func (p *valuePlan) needsRepair(n *node) bool {
 	exposed := n == p.victim || p.keeper != nil && n != p.keeper
