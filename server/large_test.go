@@ -2,6 +2,7 @@ package server_test
 
 import (
 	"fmt"
+	"io"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -162,6 +163,32 @@ func TestLargeValuesReachAnotherGroupAndMove(t *testing.T) {
 		for _, tag := range []string{tagIn(0, 100), tagIn(16000, 16383)} {
 			require.Equal(t, long, first.text("GET "+tag+"string"))
 			require.Equal(t, manyPieces, first.text("LINDEX "+tag+"list 1"))
+		}
+	})
+}
+
+// Some of these replies become the client's buffer, and the others are converted or copied.
+func TestVeryLargeRepliesOfScriptsArriveWhole(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := startGroup(t, 1)
+		const size = 5 << 20
+		long := fmt.Sprintf("string.rep('v', %d)", size)
+		bulk := fmt.Sprintf("$%d\r\n%s\r\n", size, strings.Repeat("v", size))
+		socket := rawConn(t, g.nodes[0].Addr())
+		for script, reply := range map[string]string{
+			"return " + long: bulk,
+			"redis.call('INCR', 'n') return {" + long + "}": "*1\r\n" + bulk,
+			"return {map = {k = " + long + "}}":             "*2\r\n$1\r\nk\r\n" + bulk,
+		} {
+			eval := fmt.Sprintf("EVAL %q 0\r\n", script)
+			_, err := io.WriteString(socket, eval+"PING\r\n"+eval)
+			require.NoError(t, err)
+			want := reply + "+PONG\r\n" + reply
+			got := make([]byte, len(want))
+			_, err = io.ReadFull(socket, got)
+			require.NoError(t, err)
+			require.True(t, string(got) == want, script) //nolint:testifylint // a diff would have megabytes
 		}
 	})
 }

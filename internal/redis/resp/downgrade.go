@@ -17,7 +17,7 @@ import "bytes"
 // diskv itself. If it is malformed all the same, AppendRESP2 appends an error reply
 // instead, so that the client stays in step.
 func AppendRESP2(dst, resp3 []byte) []byte {
-	if plain(resp3) {
+	if IsPlain(resp3) {
 		return append(dst, resp3...)
 	}
 	if string(resp3) == "_\r\n" {
@@ -34,9 +34,9 @@ func AppendRESP2(dst, resp3 []byte) []byte {
 	return dst
 }
 
-// plain is a fast check for the most frequent replies. It reports whether b is one frame
+// IsPlain is a fast check for the most frequent replies. It reports whether b is one frame
 // that RESP2 has too.
-func plain(b []byte) bool {
+func IsPlain(b []byte) bool {
 	if len(b) < 4 {
 		return false
 	}
@@ -45,7 +45,7 @@ func plain(b []byte) bool {
 		return bytes.IndexByte(b, '\n') == len(b)-1
 	case KindBulk:
 		_, end := shortBulk(b, 0)
-		return end+2 == len(b)
+		return end+2 == len(b) || isLongBulk(b)
 	case KindArray:
 		n, at := shortHead(b, 0)
 		for ; n > 0; n-- {
@@ -58,6 +58,16 @@ func plain(b []byte) bool {
 		return at == len(b)
 	}
 	return false
+}
+
+// isLongBulk reports whether b is one bulk string whose length has too many digits for [shortBulk].
+func isLongBulk(b []byte) bool {
+	head := bytes.IndexByte(b, '\n') + 1
+	if head <= maxDigits+len("$\r\n") || !bytes.HasSuffix(b, []byte("\r\n")) {
+		return false
+	}
+	length := len(b) - head - 2
+	return length >= 0 && bytes.Equal(b[:head], appendHead(nil, KindBulk, int64(length)))
 }
 
 // downgrade converts replies frame by frame. Each frame has its head first, so the

@@ -14,6 +14,8 @@ const (
 	ownReplies = 1 << 10
 	// keptOutput is the largest such buffer that outlasts a write.
 	keptOutput = 2 * ownReplies
+	// keptPart is the largest buffer that outlasts a part of a long reply.
+	keptPart = 4 * FlushBytes
 	// leastShared is the size of the smallest shared buffer.
 	leastShared = 8 << 10
 )
@@ -71,6 +73,16 @@ func (o *Output) Grow(reply, more int) {
 	if reply >= FlushBytes && cap(o.buf)-len(o.buf) < reply {
 		o.buf = slices.Grow(o.buf, reply+more)
 	}
+}
+
+// Adopt lets a large reply be the buffer, which saves a copy. It returns false if there are earlier replies, or if the buffer would
+// outlast its write. The caller must call Send or Stage next, and nobody may change the reply until then.
+func (o *Output) Adopt(reply []byte) bool {
+	if len(o.buf) > 0 || len(reply) <= max(o.kept, keptPart) {
+		return false
+	}
+	o.buf = slices.Clip(reply)
+	return true
 }
 
 // endLoan returns the shared buffers, if there are any. Their replies must have left.

@@ -307,3 +307,13 @@ func TestHalfACommandTimesOutOnlyWithoutALogin(t *testing.T) {
 		require.Contains(t, p.next(), "half a command and then nothing for 1m0s")
 	})
 }
+
+func TestOnlyAnEmptyOutputAdoptsAReply(t *testing.T) {
+	o, reply := new(Output), make([]byte, keptPart+1, 2*keptPart)
+	require.False(t, o.Adopt(reply[:keptPart]), "the next reply would overwrite it")
+	require.True(t, o.Adopt(reply))
+	require.Same(t, &reply[0], &o.Since(0)[0])
+	require.False(t, o.Adopt(reply))
+	o.Append([]byte("x"))
+	require.Zero(t, reply[:len(reply)+1][len(reply)], "the memory behind it is not the output's")
+}

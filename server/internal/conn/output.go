@@ -95,7 +95,7 @@ func (o *Output) Flush() bool {
 func (o *Output) Send() bool { return o.send(max(o.kept, keptOutput)) }
 
 // SendPart is Send within a long reply. It keeps the buffer for the next part.
-func (o *Output) SendPart() bool { return o.send(4 * FlushBytes) }
+func (o *Output) SendPart() bool { return o.send(keptPart) }
 
 func (o *Output) send(kept int) bool {
 	c := o.conn

@@ -18,7 +18,7 @@ func (o *Output) Stage() bool {
 	if err != nil {
 		return false
 	}
-	o.empty(4 * FlushBytes)
+	o.empty(keptPart)
 	return true
 }
 

@@ -340,7 +340,10 @@ func (e *executor) outcomes() int {
 		e.batch.setWaiting(e.batch.window.waiting - len(req.reply))
 		e.replies.begin(req)
 		laterBytes -= len(req.reply)
-		e.replies.expect(len(req.reply), laterBytes)
+		req.adopted = e.replies.adopt(req)
+		if !req.adopted {
+			e.replies.expect(len(req.reply), laterBytes)
+		}
 		halted := req.outcome == replica.Deferred && e.replies.halts(&req.Request)
 		if req.isMessage() && req.outcome != replica.Done && !halted {
 			e.publishDue(reqs[i:])

@@ -1,6 +1,7 @@
 package pipeline
 
 import (
+	"slices"
 	"time"
 
 	"diskv/internal/redis/resp"
@@ -102,10 +103,14 @@ func (w *Replies) complete(req *request, now time.Duration) {
 	if req.Step && command.IsError(req.reply) && !w.session.Migrating {
 		req.reply = resp.AppendError(nil, refusalFor(req, command.ErrorText(req.reply)))
 	}
-	start := w.out.Len()
-	w.replyTo(req)
-	w.count(req, now, w.out.Len()-start, command.IsError(req.reply))
-	req.reply = nil
+	size := len(req.reply)
+	if !req.adopted {
+		start := w.out.Len()
+		w.replyTo(req)
+		size = w.out.Len() - start
+	}
+	w.count(req, now, size, command.IsError(req.reply))
+	req.reply, req.adopted = nil, false
 	if req.Write {
 		w.wrote = max(w.wrote, req.slot)
 	}
@@ -169,6 +174,20 @@ func (w *Replies) flush() bool {
 		return w.out.Send()
 	}
 	return w.out.Flush()
+}
+
+// adopt gives the output a very large reply without a copy, if the client gets it as it is. A full member has no memory for
+// that copy while its next script runs. [Replies.complete] and [Replies.flushIfLarge] must follow.
+func (w *Replies) adopt(req *request) bool {
+	if len(req.reply) < maxReplies || !req.executed() || command.IsError(req.reply) || w.capturing || w.drops() || w.session.InExec {
+		return false
+	}
+	converter := req.Converter()
+	shaped := converter.Shape != 0 || slices.ContainsFunc(converter.Inner, func(s resp.Shape) bool { return s != 0 })
+	if !w.session.State.RESP3 && (shaped || !resp.IsPlain(req.reply)) {
+		return false
+	}
+	return w.out.Adopt(req.reply)
 }
 
 // expect prepares for a reply, and for as many of the later bytes as will leave with it.

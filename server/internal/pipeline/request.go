@@ -25,6 +25,7 @@ type request struct {
 	trial    bool          // a write in a batch of reads
 	away     bool          // the reply is from another member
 	foreseen bool          // its stamp has the channels that the refusal of an earlier request has suggested
+	adopted  bool          // the output has the reply already; see [Replies.adopt]
 	recounts uint8         // repetitions with further counts of subscribers
 
 	// Of a write: its place in the batch, and that of its next rider.
