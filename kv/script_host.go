@@ -120,6 +120,9 @@ func runProgram(c *command.Call, flags script.Flags, run func(*script.Engine, sc
 	}
 }
 
+// Grow implements [script.Host].
+func (h *scriptHost) Grow(dst []byte, n int) []byte { return h.outer.Budget.Grow(dst, n) }
+
 // refuse refuses a script that may write. A trial leaves that to the log, which has the present limits and stamps.
 func (h *scriptHost) refuse(refusal string) {
 	if h.needLog() {
@@ -148,6 +151,9 @@ func (h *scriptHost) end(out []byte, err error) {
 	default:
 		if !failedAt(out, len(c.Out)) {
 			h.countCaught()
+		}
+		if size > len(c.Out) { // the script has not paid for a copy of the earlier replies in its transaction
+			out = c.Budget.Fit(out)
 		}
 		c.Out = out
 	}

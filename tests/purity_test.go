@@ -21,7 +21,7 @@ var deciders = []string{"paxos", "replica", "kv", "shard", "server/dispatch", "s
 var excused = map[string][]string{
 	"internal/coroutine":       {"imports runtime/debug"},                                                // the stack of a panic
 	"internal/data/btreenode":  {"imports unsafe"},                                                       // the nodes of google/btree
-	"internal/data/piece":      {"imports sync", "imports unsafe"},                                       // scratch buffers; strings without a copy
+	"internal/data/piece":      {"imports sync", "imports sync/atomic", "imports unsafe"},                // scratch buffers; a hook for large ones; strings without a copy
 	"internal/data/vector":     {"imports golang.org/x/sys/cpu", "imports unsafe"},                       // all kernels give the same bits
 	"internal/redis/push":      {"imports sync", "imports sync/atomic", "uses a channel", "uses select"}, // a queue to a connection, which no decider reads
 	"internal/redis/tracking":  {"imports sync/atomic"},                                                  // counters for INFO

@@ -32,7 +32,7 @@ func (b *Buffer) room(n int) {
 	old := b.text.String()
 	b.paid = size
 	b.text.Reset()
-	b.text.Grow(size)
+	vm.growBuilder(&b.text, size)
 	vm.write(&b.text, old)
 }
 

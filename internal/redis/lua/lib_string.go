@@ -81,15 +81,15 @@ func stringRep(c *Call) {
 	size := min(n, beyondAnyBudget/len(s)) * len(s)
 	c.vm.steps(4)
 	c.vm.chargeText(size)
-	piece := strings.Repeat(s, min(n, max(pieceBytes/len(s), 1)))
-	if len(piece) == size {
-		c.Push(c.vm.named(piece))
+	block := strings.Repeat(s, min(n, max(pieceBytes/len(s), 1)))
+	if len(block) == size {
+		c.Push(c.vm.named(block))
 		return
 	}
 	var b strings.Builder
-	b.Grow(size)
+	c.vm.growBuilder(&b, size)
 	for b.Len() < size {
-		c.vm.write(&b, piece[:min(len(piece), size-b.Len())])
+		c.vm.write(&b, block[:min(len(block), size-b.Len())])
 	}
 	c.Push(c.vm.named(b.String()))
 }
@@ -123,7 +123,7 @@ func (c *Call) mapBytes(s string, f func(int) byte) {
 	c.vm.chargeText(len(s))
 	c.vm.spend(len(s)>>3*c.vm.rules.step + len(s))
 	var b strings.Builder
-	b.Grow(len(s))
+	c.vm.growBuilder(&b, len(s))
 	for i := range len(s) {
 		c.vm.pass(2)
 		b.WriteByte(f(i))

@@ -1,5 +1,7 @@
 package lua
 
+import "diskv/internal/data/piece"
+
 // Go's collector frees the values of a script, at times that differ between members. So the
 // budget sees a count instead: every allocation adds to it, and a walk from the roots replaces
 // it with the size of the reachable values. The walk frees nothing but abandoned coroutines.
@@ -10,6 +12,7 @@ type account struct {
 	held     int // of the budget
 	live     int // at the last walk
 	reserved int // in use outside of values
+	fresh    int // allocated in small parts since the last wait for room
 	texts    float64
 	measure  func() int // the walk; nil if garbage stays in the count
 }
@@ -40,6 +43,18 @@ func (m *meter) provide(bytes int) {
 		m.budget.Free(-more)
 	} else if !m.budget.Hold(more) {
 		panic(abort{ErrBudget})
+	}
+	m.fresh += spare + min(bytes, piece.LargeBuffer/2)
+	if m.fresh >= piece.LargeBuffer { // many small values outrun the collector as a large one does
+		m.fresh = 0
+		m.awaitRoom(piece.LargeBuffer)
+	}
+}
+
+// awaitRoom waits until the process has room for some bytes. That differs between members, so it must not settle any work.
+func (m *meter) awaitRoom(bytes int) {
+	for wait := piece.WaitForRoom(bytes); wait(); {
+		m.budget.Pass(piece.WaitWork)
 	}
 }
 

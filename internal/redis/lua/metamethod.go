@@ -204,7 +204,7 @@ func (c *Call) concatenate(values []Value, of []expression, line int) Value {
 			c.vm.steps(n - first)
 			c.vm.chargeConcat(size)
 			var b strings.Builder
-			b.Grow(size)
+			c.vm.growBuilder(&b, size)
 			for _, v := range values[first:] {
 				c.vm.write(&b, v.ref.(string))
 			}

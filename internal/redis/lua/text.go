@@ -29,9 +29,9 @@ func (c *Call) NewBytes(text []byte) Value {
 		return c.vm.named(string(text))
 	}
 	var b strings.Builder
-	b.Grow(len(text))
-	for piece := range Pieces(c, text) {
-		b.Write(piece)
+	c.vm.growBuilder(&b, len(text))
+	for part := range Pieces(c, text) {
+		b.Write(part)
 	}
 	return c.vm.named(b.String())
 }
@@ -71,9 +71,15 @@ func (m *meter) clone(s string) string {
 		return strings.Clone(s)
 	}
 	var b strings.Builder
-	b.Grow(len(s))
+	m.growBuilder(&b, len(s))
 	m.write(&b, s)
 	return b.String()
+}
+
+// growBuilder gives an empty builder room for n bytes.
+func (m *meter) growBuilder(b *strings.Builder, n int) {
+	m.awaitRoom(n)
+	b.Grow(n)
 }
 
 // write appends a string whose copy is paid.

@@ -24,6 +24,8 @@ type Host interface {
 	// the reply in RESP3. Unless resp3 is set, pairs have their shape for RESP2. It must
 	// not keep the arguments.
 	Execute(dst []byte, args [][]byte, resp3 bool) []byte
+	// Grow returns dst with capacity for n more bytes of the script's reply. The copy is paid.
+	Grow(dst []byte, n int) []byte
 	// Permits reports whether the user may execute a command, and whether it exists. It
 	// takes its work from the budget.
 	Permits(args [][]byte) (permitted, known bool)
@@ -161,7 +163,7 @@ func (e *Engine) answerJob(c *lua.Call) {
 	var result lua.Value
 	raised := c.Try(func() { result = e.invokeJob(c) })
 	c.Pin(result)
-	w := replyWriter{c: c, dialect: e.dialect, out: e.job.out, resp3: e.resp3}
+	w := replyWriter{c: c, host: e.host, dialect: e.dialect, out: e.job.out, resp3: e.resp3}
 	if raised == nil {
 		w.value(result, 0)
 	} else {

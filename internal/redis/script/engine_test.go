@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"slices"
 	"strings"
 	"testing"
 
@@ -33,6 +34,7 @@ type host struct {
 
 func (h *host) Execute(dst []byte, _ [][]byte, _ bool) []byte { return append(dst, h.reply...) }
 func (h *host) Permits([][]byte) (bool, bool)                 { return true, true }
+func (h *host) Grow(dst []byte, n int) []byte                 { return slices.Grow(dst, n) }
 func (h *host) Draws()                                        {}
 func (h *host) Work() int                                     { return 0 }
 func (h *host) Log(_ int, message string)                     { h.messages = append(h.messages[:0], message) }

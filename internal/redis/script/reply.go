@@ -26,6 +26,7 @@ func shorten(line string) string {
 // replyWriter converts a Lua value to a reply. It ignores metatables.
 type replyWriter struct {
 	c       *lua.Call
+	host    Host
 	dialect Dialect
 	out     []byte
 	resp3   bool
@@ -38,7 +39,7 @@ func (w *replyWriter) room(n int) {
 	n += head
 	w.c.ChargeCopy(8, 3*n)
 	if cap(w.out)-len(w.out) < n {
-		w.out = appendText(w.c, make([]byte, 0, max(len(w.out)+len(w.out)/2, len(w.out)+n)), w.out)
+		w.out = w.host.Grow(w.out, n)
 	}
 }
 

@@ -20,6 +20,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"diskv/internal/data/piece"
 	"diskv/internal/state/sizing"
 )
 
@@ -50,6 +51,7 @@ func Configured() bool { return processLimit.Load() != 0 }
 func Configure(limit int64) {
 	processLimit.Store(limit)
 	Limit(limit)
+	piece.DelayLargeBuffers(processBuffers.begin)
 	if os.Getenv("GOGC") == "" {
 		adapting.Do(func() { adapt(cycle{}) })
 	}

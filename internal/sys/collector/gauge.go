@@ -12,7 +12,9 @@ type Usage struct {
 	Limit       int64  // of the process
 	Capacity    int64  // the part of it that the heap may take
 	Live        int64  // at the last collection
+	Objects     int64  // alive or not, at present
 	Gaps        int64  // between the objects, at present
+	Free        int64  // and not yet returned to the system
 }
 
 // Gauge measures a heap.
@@ -48,7 +50,7 @@ func (g *gauge) Usage() Usage {
 	at := func(i int) int64 { return int64(g.samples[i].Value.Uint64()) }
 	limit, beside := processLimit.Load(), at(6)-at(2)-at(3)-at(4)-at(5)
 	capacity := (softLimit(limit) - beside) / 100 * 97 // the runtime keeps the rest as headroom
-	return Usage{Collections: uint64(at(0)), Limit: limit, Capacity: capacity, Live: at(1), Gaps: at(2)}
+	return Usage{Collections: uint64(at(0)), Limit: limit, Capacity: capacity, Live: at(1), Objects: at(3), Gaps: at(2), Free: at(4)}
 }
 
 func (g *gauge) Collect() {

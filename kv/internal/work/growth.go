@@ -23,7 +23,15 @@ func (b *Budget) Grow(dst []byte, n int) []byte {
 	if most := b.memory.limit/2 + StepBytes; len(dst) >= StepBytes && len(dst)+n <= most && b.memory.limit > 0 {
 		size = stepToward(most, len(dst)+n)
 	}
-	return b.Append(piece.Uncleared(size), dst)
+	return b.Append(b.allocate(size), dst)
+}
+
+// allocate returns an empty buffer, whose room may hold any bytes.
+func (b *Budget) allocate(size int) []byte {
+	for wait := piece.WaitForRoom(size); wait(); {
+		b.Pass(piece.WaitWork)
+	}
+	return piece.Uncleared(size)
 }
 
 // stepToward returns the next capacity for some bytes, of a long buffer that the working memory limits to most. Plain doubling could
@@ -37,6 +45,14 @@ func stepToward(most, need int) int {
 		size /= 2
 	}
 	return size
+}
+
+// Fit returns a long buffer without the capacity that [Budget.Grow] has added in vain, because others count only its length.
+func (b *Budget) Fit(full []byte) []byte {
+	if unused := cap(full) - len(full); unused < 4*StepBytes || unused < len(full)/8 {
+		return full
+	}
+	return b.Append(b.allocate(len(full)+StepBytes/16), full)
 }
 
 // Append is the built-in append for bytes that are paid.

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"diskv/internal/data/piece"
 )
 
 func TestLongCopiesPause(t *testing.T) {
@@ -57,4 +59,34 @@ func TestALongReplyLeavesLittleGarbage(t *testing.T) {
 		}
 	}
 	require.Less(t, allocated, memory*4/5)
+}
+
+func TestFitCopiesOnlyABufferWithMuchUnusedRoom(t *testing.T) {
+	b := Of(1)
+	roomy := append(make([]byte, 0, 6*StepBytes), bytes.Repeat([]byte("01"), StepBytes/2)...)
+	fitted := b.Fit(roomy)
+	require.True(t, bytes.Equal(roomy, fitted))
+	require.Less(t, cap(fitted), 2*StepBytes)
+	snug := roomy[:3*StepBytes]
+	require.Same(t, &snug[0], &b.Fit(snug)[0])
+}
+
+func TestAWaitForRoomPausesAndIsFree(t *testing.T) {
+	steps := 3
+	piece.DelayLargeBuffers(func(int) piece.Wait {
+		return func() bool {
+			steps--
+			return steps >= 0
+		}
+	})
+	b, pauses := Of(1), 0
+	b.PauseEvery(StepBytes, func() bool {
+		pauses++
+		return true
+	})
+	b.Grow(nil, StepBytes)
+	require.Zero(t, pauses)
+	b.Grow(nil, 4*StepBytes)
+	require.Equal(t, 3, pauses)
+	require.Zero(t, b.Spent())
 }

@@ -48,6 +48,7 @@ func TestMemoryLimitIsTrue(t *testing.T) {
 		require.Contains(t, m.Output(), "a backup was ended")
 	})
 	t.Run("tools", testToolsBesideAFullMember)
+	t.Run("largest replies", testLargestReplies)
 	t.Run("recovery", func(t *testing.T) {
 		g := startLimited(t, process.Options{Size: 3}).Groups[0]
 		leader := leaderOf(t, g)
