@@ -10,15 +10,13 @@ import (
 )
 
 // The runtime never delays an allocation until a collection has ended. A few buffers for large replies, each garbage a moment later,
-// therefore take a full member beyond its limit. So a buffer that does not fit waits for a collection first. If the kernel could
-// still kill the process for it, the buffer also waits for earlier replies, which other goroutines are sending.
+// therefore take a full member beyond its limit. So a buffer waits for collections, and for the earlier replies that other goroutines are
+// sending. All clients wait with it, so it does that only if the kernel could otherwise kill the process.
 
 const (
-	largeShare = 64 // the divisor of the limit that gives the smallest buffer that waits in a heap that is only tight
-	waitStep   = 5 * time.Millisecond
-	shortWait  = 200 * time.Millisecond // for a buffer that would only displace pages of the program
-	longWait   = 2 * time.Second        // a client that does not read gives way within that time
-	// vainPause follows a long wait without success. Otherwise a member with too much data would wait for each buffer.
+	waitStep = 5 * time.Millisecond
+	maxWait  = 2 * time.Second // a client that does not read gives way within that time
+	// vainPause follows a wait without success. Otherwise a member with too much data would wait for each buffer.
 	vainPause = 30 * time.Second
 )
 
@@ -27,9 +25,8 @@ type largeBuffers struct {
 	usage   func() Usage
 	collect func()
 
-	collecting  atomic.Bool
-	collections atomic.Int64 // that have ended
-	pausing     atomic.Bool  // see vainPause
+	collecting atomic.Bool
+	pausing    atomic.Bool // see vainPause
 }
 
 // processBuffers watches the heap of this process. While collections take much CPU time, the runtime returns no memory unasked.
@@ -37,20 +34,12 @@ var processBuffers = largeBuffers{usage: func() Usage { return newGauge().Usage(
 
 // begin returns the wait of one buffer.
 func (l *largeBuffers) begin(bytes int) piece.Wait {
-	start, collections := time.Now(), l.collections.Load()
+	start := time.Now()
 	return func() bool {
-		u, waited := l.usage(), time.Since(start)
-		if u.Limit < sizing.LeastHeld {
+		if l.pausing.Load() || l.usage().survives(int64(bytes)) {
 			return false
 		}
-		excess := u.Objects + u.Gaps + int64(bytes) - u.Capacity
-		fatal := excess+u.Free > unseenBytes && !l.pausing.Load()
-		collected := l.collections.Load() > collections
-		tight := excess > 0 && int64(bytes) >= u.Limit/largeShare
-		if !fatal && (!tight || collected || waited >= shortWait) {
-			return false
-		}
-		if waited >= longWait {
+		if time.Since(start) >= maxWait {
 			l.pausing.Store(true)
 			time.AfterFunc(vainPause, func() { l.pausing.Store(false) })
 			return false
@@ -68,7 +57,11 @@ func (l *largeBuffers) startCollection() {
 	}
 	go func() {
 		l.collect()
-		l.collections.Add(1)
 		l.collecting.Store(false)
 	}()
+}
+
+// survives reports whether a new buffer would at most displace pages of the program. A tiny limit does not hold anyway.
+func (u Usage) survives(bytes int64) bool {
+	return u.Limit < sizing.LeastHeld || u.Objects+u.Gaps+u.Free+bytes <= u.Capacity+unseenBytes
 }

@@ -1,6 +1,7 @@
 package collector
 
 import (
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -12,9 +13,13 @@ const mebibyte = 1 << 20
 
 // fakeHeap returns the buffers of a heap of 450 MiB. It has some MiB of objects at first, and others after each collection.
 func fakeHeap(collectionTime time.Duration, objects ...int64) *largeBuffers {
-	l := &largeBuffers{collect: func() { time.Sleep(collectionTime) }}
+	var collections atomic.Int64
+	l := &largeBuffers{collect: func() {
+		time.Sleep(collectionTime)
+		collections.Add(1)
+	}}
 	l.usage = func() Usage {
-		present := objects[min(int(l.collections.Load()), len(objects)-1)]
+		present := objects[min(int(collections.Load()), len(objects)-1)]
 		return Usage{Limit: 512 * mebibyte, Capacity: 450 * mebibyte, Objects: present * mebibyte}
 	}
 	return l
@@ -38,13 +43,11 @@ func TestALargeBufferWaitsForRoom(t *testing.T) {
 		objects        []int64
 		wait           time.Duration
 	}{
-		"it fits":                          {30, quick, []int64{420}, 0},
-		"it is small":                      {7, quick, []int64{470}, 0},
-		"garbage is in its way":            {30, quick, []int64{480, 410}, waitStep},
-		"the program gives way":            {30, quick, []int64{440}, waitStep},
-		"a reply leaves":                   {30, quick, []int64{480, 480, 480, 440}, 3 * waitStep},
-		"a slow collection is needed":      {30, slow, []int64{480, 410}, 100 * waitStep},
-		"a slow collection can be avoided": {30, slow, []int64{440, 410}, shortWait},
+		"it fits":                     {30, quick, []int64{420}, 0},
+		"garbage is in its way":       {30, quick, []int64{480, 410}, waitStep},
+		"the program gives way":       {30, quick, []int64{440}, 0},
+		"a reply leaves":              {30, quick, []int64{480, 480, 480, 440}, 3 * waitStep},
+		"a slow collection is needed": {30, slow, []int64{480, 410}, 100 * waitStep},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -54,12 +57,12 @@ func TestALargeBufferWaitsForRoom(t *testing.T) {
 	}
 }
 
-func TestAHeapThatStaysTooFullSeldomWaitsLong(t *testing.T) {
+func TestAHeapThatStaysTooFullSeldomWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := fakeHeap(waitStep-1, 480)
-		require.Equal(t, longWait, timeToAllocate(l, 30))
-		require.Equal(t, waitStep, timeToAllocate(l, 30))
+		require.Equal(t, maxWait, timeToAllocate(l, 30))
+		require.Zero(t, timeToAllocate(l, 30))
 		time.Sleep(vainPause)
-		require.Equal(t, longWait, timeToAllocate(l, 30))
+		require.Equal(t, maxWait, timeToAllocate(l, 30))
 	})
 }
