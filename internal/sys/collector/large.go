@@ -16,7 +16,7 @@ import (
 const (
 	waitStep = 5 * time.Millisecond
 	maxWait  = 2 * time.Second // a client that does not read gives way within that time
-	// vainPause follows a wait without success. Otherwise a member with too much data would wait for each buffer.
+	// vainPause follows a wait without success, as in a member with too much data. Meanwhile a buffer waits for only one collection.
 	vainPause = 30 * time.Second
 )
 
@@ -25,8 +25,9 @@ type largeBuffers struct {
 	usage   func() Usage
 	collect func()
 
-	collecting atomic.Bool
-	pausing    atomic.Bool // see vainPause
+	collecting  atomic.Bool
+	collections atomic.Int64 // that have ended
+	pausing     atomic.Bool  // see vainPause
 }
 
 // processBuffers watches the heap of this process. While collections take much CPU time, the runtime returns no memory unasked.
@@ -34,9 +35,10 @@ var processBuffers = largeBuffers{usage: func() Usage { return newGauge().Usage(
 
 // begin returns the wait of one buffer.
 func (l *largeBuffers) begin(bytes int) piece.Wait {
-	start := time.Now()
+	start, collections := time.Now(), l.collections.Load()
 	return func() bool {
-		if l.pausing.Load() || l.usage().survives(int64(bytes)) {
+		collected := l.collections.Load() > collections
+		if collected && l.pausing.Load() || l.usage().survives(int64(bytes)) {
 			return false
 		}
 		if time.Since(start) >= maxWait {
@@ -57,6 +59,7 @@ func (l *largeBuffers) startCollection() {
 	}
 	go func() {
 		l.collect()
+		l.collections.Add(1)
 		l.collecting.Store(false)
 	}()
 }

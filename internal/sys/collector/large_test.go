@@ -1,7 +1,6 @@
 package collector
 
 import (
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -13,13 +12,9 @@ const mebibyte = 1 << 20
 
 // fakeHeap returns the buffers of a heap of 450 MiB. It has some MiB of objects at first, and others after each collection.
 func fakeHeap(collectionTime time.Duration, objects ...int64) *largeBuffers {
-	var collections atomic.Int64
-	l := &largeBuffers{collect: func() {
-		time.Sleep(collectionTime)
-		collections.Add(1)
-	}}
+	l := &largeBuffers{collect: func() { time.Sleep(collectionTime) }}
 	l.usage = func() Usage {
-		present := objects[min(int(collections.Load()), len(objects)-1)]
+		present := objects[min(int(l.collections.Load()), len(objects)-1)]
 		return Usage{Limit: 512 * mebibyte, Capacity: 450 * mebibyte, Objects: present * mebibyte}
 	}
 	return l
@@ -57,11 +52,11 @@ func TestALargeBufferWaitsForRoom(t *testing.T) {
 	}
 }
 
-func TestAHeapThatStaysTooFullSeldomWaits(t *testing.T) {
+func TestAHeapThatStaysTooFullSeldomWaitsLong(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := fakeHeap(waitStep-1, 480)
 		require.Equal(t, maxWait, timeToAllocate(l, 30))
-		require.Zero(t, timeToAllocate(l, 30))
+		require.Equal(t, waitStep, timeToAllocate(l, 30))
 		time.Sleep(vainPause)
 		require.Equal(t, maxWait, timeToAllocate(l, 30))
 	})
