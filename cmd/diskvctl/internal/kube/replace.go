@@ -15,7 +15,7 @@ const memberContainer = "diskv"
 // Replacement has the risks that the operator accepts with new volumes.
 type Replacement struct {
 	Force        bool // go on if a pod is ready, or if the other members are no majority
-	AcceptUnread bool // go on if the job that reads a volume does not run
+	AcceptUnread bool // go on if a volume cannot be read
 }
 
 // Replace gives pods new, empty volumes. Without force, the other members must be a ready majority.

@@ -174,6 +174,9 @@ func (t *Tools) checkOneGroup(ctx context.Context) error {
 		return fmt.Errorf("%w\nmost volumes were not read, and a restore may have changed them: repeat the command when their jobs can run;"+
 			" add --force only if they are lost for good", unread)
 	}
+	if unread != nil && restored == len(described) { // a restored group waits for all its members
+		return fmt.Errorf("%w\nof the other volumes, %s\n%s", unread, strings.Join(described, "; "), t.replaceAfterStart())
+	}
 	if unread != nil {
 		return fmt.Errorf("%w\nof the other volumes, %s\nif that volume is lost, add --force to start the members with that data", unread, strings.Join(described, "; "))
 	}
@@ -197,8 +200,13 @@ func (t *Tools) mixtureError(described []string, unread error) error {
 	if unread == nil {
 		return err
 	}
-	return fmt.Errorf("%w\n%w\nif that volume is lost, first keep the clients away, run %s, end its wait with Ctrl-C, and run %s",
-		err, unread, t.command("start --force"), t.command("replace POD --force --accept-unread"))
+	return fmt.Errorf("%w\n%w\n%s", err, unread, t.replaceAfterStart())
+}
+
+// replaceAfterStart returns the advice for a lost volume of a stopped group that cannot serve without it.
+func (t *Tools) replaceAfterStart() string {
+	return fmt.Sprintf("if that volume is lost, first keep the clients away, run %s, end its wait with Ctrl-C, and run %s",
+		t.command("start --force"), t.command("replace POD --force --accept-unread"))
 }
 
 func (c *Content) describe() string {
@@ -213,6 +221,21 @@ func (c *Content) describe() string {
 
 // mayHaveData reports whether a volume may be a copy of the group's data.
 func (r *reading) mayHaveData() bool { return r.err != nil || r.Unfit == "" || r.Damaged || r.Restored }
+
+// keepsRestore reports whether a majority of the volumes stays with restored data, so that a lost one has nothing more. Such a group
+// takes no write until all its members have started.
+func keepsRestore(all []reading, lost []int, gone reading) bool {
+	copies := map[string]int{}
+	for i, r := range all {
+		if r.Restored && !slices.Contains(lost, i) && (gone.err != nil || gone.Restored && gone.Cluster == r.Cluster) {
+			copies[r.Cluster]++
+			if copies[r.Cluster] >= paxos.Quorum(len(all)) {
+				return true
+			}
+		}
+	}
+	return false
+}
 
 // checkCopies returns an error if the lost volumes may have writes that no other one has.
 func (t *Tools) checkCopies(ctx context.Context, members int, lost []int, risks Replacement) error {
@@ -232,9 +255,9 @@ func (t *Tools) checkCopies(ctx context.Context, members int, lost []int, risks 
 	}
 	advice := "nothing was changed: check the names with " + t.kubectl("get pods") + "; if they are right, delete the claim and the pod with kubectl"
 	for _, i := range lost {
-		if all[i].untried && !risks.AcceptUnread {
+		if all[i].err != nil && !risks.AcceptUnread { // a network volume outlives its node
 			return fmt.Errorf("%w\nthe volume of %s was not read, and may have the newest data, so nothing was changed:"+
-				" repeat the command when the job can run; if the volume is gone for good, add --accept-unread", all[i].err, t.podName(i))
+				" repeat the command when its node answers and the job can run; if the volume is gone for good, add --accept-unread", all[i].err, t.podName(i))
 		}
 	}
 	best, err := survivor.Choose(logs)
@@ -251,7 +274,7 @@ func (t *Tools) checkCopies(ctx context.Context, members int, lost []int, risks 
 		if best.Index >= 0 && logs[best.Index].LacksValues != "" && all[i].err == nil && all[i].Unfit == "" {
 			return fmt.Errorf("the volume of %s may have the only copy of the values that %s lacks, so %s", t.podName(i), t.podName(owners[best.Index]), advice)
 		}
-		if best.Index < 0 && all[i].mayHaveData() {
+		if best.Index < 0 && all[i].mayHaveData() && !keepsRestore(all, lost, all[i]) {
 			return fmt.Errorf("no other volume has readable data, and that of %s may have the only copy, so %s", t.podName(i), advice)
 		}
 	}

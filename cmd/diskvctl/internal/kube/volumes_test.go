@@ -41,6 +41,7 @@ func TestStartNamesTheStateAndRefusesAMixture(t *testing.T) {
 		{[]string{restoredVolume, emptyVolume, restoredVolume}, false, "diskv-1 has no data"},
 		{[]string{intactVolume, unreadableVolume, intactVolume}, false, "if that volume is lost, add --force"},
 		{[]string{restoredVolume, restoredVolume, unreadableVolume}, false, "of the other volumes, diskv-0 has restored data"},
+		{[]string{restoredVolume, unreadableVolume, restoredVolume}, false, "and run diskvctl kubernetes replace POD --force"},
 		{[]string{unreadableVolume, restoredVolume, intactVolume}, false, "and run diskvctl kubernetes replace POD --force"},
 		{[]string{intactVolume, unreadableVolume, unreadableVolume}, false, "most volumes were not read"},
 		{[]string{intactVolume, emptyVolume, emptyVolume}, true, "these members have no data: diskv-1, diskv-2"},
@@ -75,33 +76,28 @@ func (o *outage) replaceTwo(acceptUnread bool, disturb func()) (deleted int, _ e
 	return strings.Count(strings.Join(o.changes, " "), "DELETE persistentvolumeclaims"), err
 }
 
-func TestForcedReplaceBelievesOnlyAFailureOfTheVolume(t *testing.T) {
+func TestForcedReplaceKeepsAVolumeThatItHasNotRead(t *testing.T) {
 	state := func(s string) string { return "'containerStatuses': [{'name': 'tool', 'state': " + s + "}]" }
 	unscheduled := func(why string) string {
 		return "'containerStatuses': [], 'conditions': [{'type': 'PodScheduled', 'message': '" + why + "'}]"
 	}
-	for status, lost := range map[string]bool{
-		state("{'terminated': {'exitCode': 137, 'reason': 'OOMKilled'}}"):                        false,
-		state("{'terminated': {'exitCode': 0}}"):                                                 false, // its output is missing
-		state("{'waiting': {'reason': 'ImagePullBackOff'}}"):                                     false,
-		unscheduled("1 node(s) were unschedulable, 2 node(s) had volume node affinity conflict"): false,
-		unscheduled("1 node(s) had untolerated taint {node.kubernetes.io/disk-pressure}"):        false,
-		unscheduled("3 Insufficient memory"):                                                     false,
-		"'containerStatuses': [], 'phase': 'Failed'":                                             false,
-		state("{'terminated': {'exitCode': 1}}"):                                                 true,
-		state("{'waiting': {'reason': 'ContainerCreating'}}"):                                    false,
-		unscheduled("2 nodes had volume node affinity conflict"):                                 true,
-		unscheduled(""): true, // its node is dead
+	for _, status := range []string{
+		state("{'terminated': {'exitCode': 137, 'reason': 'OOMKilled'}}"),
+		state("{'terminated': {'exitCode': 0}}"), // its output is missing
+		state("{'waiting': {'reason': 'ImagePullBackOff'}}"),
+		unscheduled("1 node(s) were unschedulable, 2 node(s) had volume node affinity conflict"),
+		unscheduled("1 node(s) had untolerated taint {node.kubernetes.io/disk-pressure}"),
+		unscheduled("3 Insufficient memory"),
+		"'containerStatuses': [], 'phase': 'Failed'",
+		state("{'terminated': {'exitCode': 1}}"),
+		state("{'waiting': {'reason': 'ContainerCreating'}}"),
+		unscheduled("2 nodes had volume node affinity conflict"),
+		unscheduled(""), // its node is dead
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			o := outageOf(t, intactVolume, "no output", emptyVolume)
 			disturb := func() { o.setSurvey("no output", status) }
 			deleted, err := o.replaceTwo(false, disturb)
-			if lost {
-				require.NoError(t, err, status)
-				require.Contains(t, o.printed.String(), "the volume of diskv-1 cannot be read")
-				return
-			}
 			require.ErrorContains(t, err, "diskv-1 was not read", status)
 			require.ErrorContains(t, err, "add --accept-unread")
 			require.Zero(t, deleted)
@@ -110,6 +106,24 @@ func TestForcedReplaceBelievesOnlyAFailureOfTheVolume(t *testing.T) {
 			deleted, err = o.replaceTwo(true, disturb)
 			require.NoError(t, err, status)
 			require.Equal(t, 2, deleted)
+			require.Contains(t, o.printed.String(), "the volume of diskv-1 cannot be read")
+		})
+	}
+}
+
+func TestForcedReplaceCountsRestoredVolumesAsCopies(t *testing.T) {
+	for _, c := range []struct {
+		volumes  []string // the last one goes
+		replaces bool
+	}{
+		{[]string{restoredVolume, restoredVolume, unreadableVolume}, true},
+		{[]string{restoredVolume, restoredVolume, restoredVolume}, true},
+		{[]string{restoredVolume, restoredVolume, intactVolume}, false},
+		{[]string{restoredVolume, emptyVolume, unreadableVolume}, false},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			err := outageOf(t, c.volumes...).tools.checkCopies(t.Context(), 3, []int{2}, Replacement{Force: true, AcceptUnread: true})
+			require.Equal(t, c.replaces, err == nil, "%v: %v", c.volumes, err)
 		})
 	}
 }
@@ -276,7 +290,7 @@ func TestForcedReplaceBlamesNoVolumeForARefusedPoll(t *testing.T) {
 func TestForcedReplaceSparesAMemberThatHasComeBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o, back := outageOf(t, intactVolume, "no output", emptyVolume), time.Now().Add(lookPatience/2)
-		deleted, err := o.replaceTwo(false, func() {
+		deleted, err := o.replaceTwo(true, func() {
 			o.setSurvey("no output", "'containerStatuses': []")
 			if time.Now().After(back) {
 				o.setReady(1, "True")
@@ -291,7 +305,7 @@ func TestForcedReplaceReadsAVolumeWhoseNodeHasComeBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o := outageOf(t, `{"cluster": "old", "commit": 8}`, intactVolume, "no output")
 		back := time.Now().Add(lookPatience * 3 / 2) // during the wait for the last volume
-		_, err := o.replaceTwo(false, func() {
+		_, err := o.replaceTwo(true, func() {
 			o.setSurvey("no output", "'containerStatuses': []")
 			status := "'containerStatuses': []"
 			if time.Now().After(back) {
