@@ -7,6 +7,7 @@ import (
 
 	"diskv/internal/data/piece"
 	"diskv/internal/state/sizing"
+	"diskv/internal/sys/host"
 )
 
 // The runtime never delays an allocation until a collection has ended. A few buffers for large replies, each garbage a moment later,
@@ -15,15 +16,19 @@ import (
 
 const (
 	waitStep = 5 * time.Millisecond
-	maxWait  = 2 * time.Second // a client that does not read gives way within that time
+	// A wait is in vain after sendTime and two collections, or after maxWait. The command itself may hold the memory.
+	sendTime, maxWait = 250 * time.Millisecond, 2 * time.Second
+	// margin is the part of the limit for what other goroutines allocate meanwhile.
+	margin = 12 << 20
 	// vainPause follows a wait without success, as in a member with too much data. Meanwhile a buffer waits for only one collection.
 	vainPause = 30 * time.Second
 )
 
 // largeBuffers delays the allocation of large buffers in a full heap. Any goroutine may use it.
 type largeBuffers struct {
-	usage   func() Usage
-	collect func()
+	usage     func() Usage
+	anonymous func() int64 // see [host.Anonymous]
+	collect   func()
 
 	collecting  atomic.Bool
 	collections atomic.Int64 // that have ended
@@ -31,17 +36,17 @@ type largeBuffers struct {
 }
 
 // processBuffers watches the heap of this process. While collections take much CPU time, the runtime returns no memory unasked.
-var processBuffers = largeBuffers{usage: func() Usage { return newGauge().Usage() }, collect: debug.FreeOSMemory}
+var processBuffers = largeBuffers{usage: func() Usage { return newGauge().Usage() }, anonymous: host.Anonymous, collect: debug.FreeOSMemory}
 
 // begin returns the wait of one buffer.
 func (l *largeBuffers) begin(bytes int) piece.Wait {
 	start, collections := time.Now(), l.collections.Load()
 	return func() bool {
-		collected := l.collections.Load() > collections
-		if collected && l.pausing.Load() || l.usage().survives(int64(bytes)) {
+		collected, waited := l.collections.Load()-collections, time.Since(start)
+		if collected > 0 && l.pausing.Load() || l.fits(int64(bytes)) {
 			return false
 		}
-		if time.Since(start) >= maxWait {
+		if collected >= 2 && waited >= sendTime || waited >= maxWait {
 			l.pausing.Store(true)
 			time.AfterFunc(vainPause, func() { l.pausing.Store(false) })
 			return false
@@ -64,7 +69,12 @@ func (l *largeBuffers) startCollection() {
 	}()
 }
 
-// survives reports whether a new buffer would at most displace pages of the program. A tiny limit does not hold anyway.
-func (u Usage) survives(bytes int64) bool {
-	return u.Limit < sizing.LeastHeld || u.Objects+u.Gaps+u.Free+bytes <= u.Capacity+unseenBytes
+// fits reports whether a new buffer would at most displace pages of the program. A tiny limit does not hold anyway.
+func (l *largeBuffers) fits(bytes int64) bool {
+	u := l.usage()
+	if u.Limit < sizing.LeastHeld || u.Objects+u.Gaps+u.Free+bytes <= u.Capacity+unseenBytes {
+		return true
+	}
+	taken := l.anonymous() // the runtime also counts the room in buffers that nobody has touched
+	return taken > 0 && taken+bytes <= u.Limit-margin
 }

@@ -6,6 +6,7 @@ package host
 
 import (
 	"errors"
+	"fmt"
 	"math"
 	"os"
 	"runtime/metrics"
@@ -38,6 +39,16 @@ func Resident() uint64 {
 	samples := []metrics.Sample{{Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/released:bytes"}}
 	metrics.Read(samples)
 	return samples[0].Value.Uint64() - samples[1].Value.Uint64()
+}
+
+// Anonymous returns the part of [Resident] that the kernel cannot reclaim, or 0 where the system does not tell it.
+func Anonymous() int64 {
+	text, _ := os.ReadFile("/proc/self/statm")
+	var size, resident, ofFiles int64
+	if _, err := fmt.Sscan(string(text), &size, &resident, &ofFiles); err != nil {
+		return 0
+	}
+	return (resident - ofFiles) * int64(os.Getpagesize())
 }
 
 // AddressSpace returns the limit of ulimit -v in bytes, and the part that this process has taken. Both are 0
