@@ -122,6 +122,11 @@ func TestChartRunsInStrictClusters(t *testing.T) {
 	require.Equal(t, 8, pods)
 }
 
+func TestChartGivesNoToolALimitBelowItsRequest(t *testing.T) {
+	text := newShell(t).run(render + "--set resources.limits.cpu=2,tools.resources.requests.cpu=3")
+	require.Contains(t, strings.ReplaceAll(text, `\`, ""), `{"limits":{"cpu":3},"requests":{"cpu":3}}`)
+}
+
 func TestChartAsASubchart(t *testing.T) {
 	s := newShell(t)
 	s.run(`mkdir -p shop/charts; cp -R packaging/helm shop/charts/diskv

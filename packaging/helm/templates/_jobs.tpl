@@ -20,10 +20,14 @@
 {{- toJson $limits }}
 {{- end }}
 
-{{- /* The resources of a tool. It has the CPU limit of a member unless it names one, for the same quota. */}}
+{{- /* The resources of a tool. It has the CPU limit of a member unless it names one or requests more, for the same quota. */}}
 {{- define "diskv.toolResources" -}}
 {{- $resources := (.Values.tools).resources | default .Values.resources | default dict | deepCopy }}
-{{- with ((.Values.resources).limits).cpu }}{{ $_ := merge $resources (dict "limits" (dict "cpu" .)) }}{{ end }}
+{{- with ((.Values.resources).limits).cpu }}
+{{- $request := ($resources.requests).cpu }}
+{{- $above := gt (include "diskv.millicores" $request | int64) (include "diskv.millicores" . | int64) }}
+{{- $_ := merge $resources (dict "limits" (dict "cpu" (ternary $request . $above))) }}
+{{- end }}
 {{- toJson $resources }}
 {{- end }}
 

@@ -182,7 +182,7 @@ func (t *Tools) Resume(ctx context.Context, force bool) error {
 		return fmt.Errorf("no member was started: %w", err)
 	}
 	if err := t.endVolumeJobs(ctx); err != nil {
-		return fmt.Errorf("no member was started: %w; if its node is dead, delete that pod with kubectl delete --force", err)
+		return fmt.Errorf("no member was started: %w", err)
 	}
 	readable, err := t.hasJobs(ctx)
 	if readable && !force {
@@ -217,7 +217,8 @@ func (t *Tools) endVolumeJobs(ctx context.Context) error {
 	return t.await(ctx, t.Wait, func() (string, error) {
 		all, err := t.API.listPods(ctx, t.volumeSelector())
 		if i := slices.IndexFunc(all, func(p pod) bool { return p.tool().Terminated == nil && p.Status.Phase != "Failed" }); i >= 0 {
-			return "the pod " + all[i].Metadata.Name + " still has the volume of a member", nil
+			name := all[i].Metadata.Name
+			return "the pod " + name + " still has the volume of a member; if its node is dead, run " + t.kubectl("delete pod --force "+name), nil
 		}
 		return "", err
 	})

@@ -53,6 +53,9 @@ func (a *API) retry(ctx context.Context, request func() error) error {
 			refusedLogins++
 			passing = refusedLogins <= loginRetries
 		}
+		if passing && errors.Is(ctx.Err(), context.Canceled) { // Ctrl-C has ended the request, or kubectl proxy
+			return silentError{context.Cause(ctx)}
+		}
 		if !passing || time.Since(began) >= a.patience || ctx.Err() != nil {
 			return err
 		}

@@ -1,6 +1,8 @@
 package kube
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -254,4 +256,12 @@ func TestReplaceDeletesNoClaimWithoutTheRightToDeleteItsPod(t *testing.T) {
 		require.ErrorContains(t, c.replace([]string{"diskv-2"}, false), "nothing was changed")
 		require.Empty(t, c.changes)
 	})
+}
+
+func TestAnInterruptIsNoOutageOfTheAPIServer(t *testing.T) {
+	ctx, interrupt := context.WithCancelCause(t.Context())
+	interrupt(errors.New("interrupted"))
+	err := new(API).retry(ctx, func() error { return silentError{io.EOF} })
+	require.EqualError(t, err, "interrupted")
+	require.True(t, fromServer(err), "it says nothing about a job")
 }
