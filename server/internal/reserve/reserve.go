@@ -43,6 +43,9 @@ const (
 	leastWriteRate = 2 << 20
 	// savePatience is the time for which a hold slows the writes after its last progress.
 	savePatience = 10 * time.Second
+	// recheckDelay is the time after which a lower data limit is measured again. One large command can mislead several collections,
+	// and refused writes leave no garbage that would cause the next one.
+	recheckDelay = 250 * time.Millisecond
 )
 
 // Facts describe a member.
@@ -75,6 +78,7 @@ type Reserve struct {
 	// Used by the loop only.
 	facts       Facts
 	lookAt      time.Duration
+	recheckAt   time.Duration // 0: never
 	collections uint64
 	fewestGaps  int64 // since the last collection; the heap can use the others
 	free        int64 // at the last collection
@@ -260,7 +264,11 @@ func (r *Reserve) watchHeap(now time.Duration, counted int64) (ended []*Hold) {
 		if u.Limit == r.limit && !r.facts.Loading { // otherwise the heap has more than this state
 			held := r.saved || len(r.holds) > 0 && r.holds[0].counted
 			capacity := u.Capacity - r.gaps.counted(r.limit)
+			before := r.fit.room
 			r.fit.measure(r.limit, r.facts, u.Live-counted, capacity, held)
+			if r.fit.room != 0 && r.fit.room < before {
+				r.recheckAt = now + recheckDelay
+			}
 			r.heapRoom = max(capacity-r.excess-r.limit/pressedShare, 1)
 		}
 		r.saved, ended = false, r.takeHolds()
@@ -268,7 +276,11 @@ func (r *Reserve) watchHeap(now time.Duration, counted int64) (ended []*Hold) {
 	if u.Limit == r.limit {
 		r.fit.boundSmall(r.limit, r.facts)
 	}
-	if r.freed && r.Pressed() { // an idle member would stay pressed
+	recheck := r.recheckAt != 0 && now >= r.recheckAt
+	if recheck {
+		r.recheckAt = 0
+	}
+	if recheck || r.freed && r.Pressed() { // an idle member would stay pressed
 		r.gauge.Collect()
 	}
 	r.freed = false

@@ -316,3 +316,19 @@ func TestValuesOnDiskEndTheBoundOfASmallMember(t *testing.T) {
 	f.boundSmall(sizing.LeastHeld, Facts{Data: 20 * mib, OnDisk: mib})
 	require.Zero(t, f.room)
 }
+
+func TestALowerDataLimitIsMeasuredAgain(t *testing.T) {
+	m := newMember(500)
+	m.collect(500)
+	usual := m.DataRoom()
+	m.collect(800) // both meet one large command
+	m.collect(800)
+	require.Less(t, m.DataRoom(), usual)
+	m.Update(recheckDelay-1, m.Facts)
+	require.Zero(t, m.forced)
+	m.Update(recheckDelay, m.Facts)
+	m.Update(2*recheckDelay, m.Facts)
+	require.Equal(t, 1, m.forced)
+	m.collect(500)
+	require.Equal(t, usual, m.DataRoom())
+}
