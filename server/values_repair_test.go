@@ -16,7 +16,6 @@ import (
 
 	"diskv/internal/state/cold"
 	"diskv/internal/sys/vfs"
-	"diskv/paxos"
 	"diskv/replica"
 	"diskv/server"
 	"diskv/snapshot"
@@ -98,12 +97,9 @@ func (g *group) rotValue(member, key int) string {
 	return ""
 }
 
-// replaceSnapshots waits until a member has applied more than a slot, and has only a snapshot of that newer state.
-func (g *group) replaceSnapshots(member int, outdated paxos.Slot) {
-	assert.Eventually(g.t, func() bool {
-		s, _ := g.nodes[member].Status()
-		return s.Applied > outdated
-	}, patience, 10*time.Millisecond)
+// replaceSnapshots waits until a member has a new value, and has only a snapshot of that newer state.
+func (g *group) replaceSnapshots(member int, key, value string) {
+	assert.Eventually(g.t, func() bool { return g.Do(member, "GET", key) == value }, patience, 10*time.Millisecond)
 	g.Do(member, "SAVE")
 	assert.Eventually(g.t, func() bool {
 		slots, _ := snapshot.List(vfs.OS, filepath.Join(g.opts[member].Dir, "snapshot"))
@@ -188,12 +184,10 @@ func TestGroupRepairsDamagedValues(t *testing.T) {
 		c = g.dial(member)
 		path := g.rotValue(member, 3)
 		delays[member].Store(int64(heldRead))
-		before, err := g.nodes[member].Status()
-		require.NoError(t, err)
 		require.NoError(t, c.Send("APPEND", "k3", "+"))
 		var saving sync.WaitGroup
 		for _, peer := range []int{(member + 1) % 3, (member + 2) % 3} {
-			saving.Go(func() { g.replaceSnapshots(peer, before.Applied) })
+			saving.Go(func() { g.replaceSnapshots(peer, "k3", coldValue(3)+"+") })
 		}
 		saving.Wait()
 		delays[member].Store(int64(time.Second))
