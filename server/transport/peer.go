@@ -258,10 +258,11 @@ func (p *peer) serve(conn net.Conn) error {
 	var both sync.WaitGroup
 	ended := make(chan error, 2)
 	stop := make(chan struct{})
+	droppedBefore := p.queue.takeDropped() // a later overflow gets a warning
 	both.Go(func() { ended <- p.write(conn, stop) })
 	both.Go(func() { ended <- p.watch(conn) })
 
-	if p.queue.takeDropped() {
+	if droppedBefore {
 		p.reportLost()
 	}
 	p.queue.setDirect(p.directWriter(conn))
