@@ -184,7 +184,7 @@ func show(v resp.Value) string {
 	case resp.KindSimple, resp.KindVerbatim:
 		return string(v.Str)
 	case resp.KindBulk:
-		return strconv.Quote(string(v.Str))
+		return quote(v.Str)
 	case resp.KindInt:
 		return strconv.FormatInt(v.Int, 10)
 	case resp.KindNull:
@@ -200,6 +200,18 @@ func show(v resp.Value) string {
 		return open + strings.Join(all, " ") + "]"
 	}
 	return fmt.Sprintf("%c?", v.Kind)
+}
+
+// quote is strconv.Quote, which takes seconds for the largest values of these tests.
+//
+//go:norace
+func quote(text []byte) string {
+	for _, b := range text {
+		if b < ' ' || b > '~' || b == '"' || b == '\\' {
+			return strconv.Quote(string(text))
+		}
+	}
+	return `"` + string(text) + `"`
 }
 
 // get sends a GET request to the HTTP address of a node.

@@ -82,7 +82,7 @@ func TestRepliesOfOnePushWaitForTheirClients(t *testing.T) {
 				_, err := fmt.Sscan(rest, &unsent)
 				peak = max(peak, int64(unsent))
 				return err == nil && number(t, c.text("INFO clients"), "blocked_clients") == 0
-			}, patience, 20*time.Millisecond)
+			}, patience, 100*time.Millisecond)
 			require.Less(t, peak, int64((readers-2)*largeReply))
 			g.awaitLog(member, "clients that do not read their replies were disconnected")
 			require.Equal(t, "1", c.do("DEL s"))

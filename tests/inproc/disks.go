@@ -21,7 +21,15 @@ type Disk struct {
 	mu   sync.Mutex
 	thaw chan struct{} // nil unless it hangs
 	last string        // of FillBefore
+	// atMost is the last result of Used, plus all bytes that were written since. It saves most writes a measurement.
+	atMost atomic.Int64
 }
+
+// unmeasured is more than the size of any disk.
+const unmeasured = 1 << 60
+
+// margin covers the writes that a measurement misses because they are under way.
+const margin = 256 << 10
 
 // Disks returns a disk for each node, and the option that puts the nodes on them.
 func Disks(nodes int) ([]*Disk, func(*server.Options)) {
@@ -32,6 +40,7 @@ func Disks(nodes int) ([]*Disk, func(*server.Options)) {
 	return disks, func(o *server.Options) {
 		d := disks[o.Index]
 		d.dir = o.Dir
+		d.atMost.Store(unmeasured)
 		d.FS = vfs.Hook(d.admit).FS(vfs.OS)
 		o.FS = d
 	}
@@ -54,6 +63,7 @@ func (d *Disk) Used() (used int64) {
 		}
 		return nil
 	})
+	d.atMost.Store(used)
 	return used
 }
 
@@ -82,6 +92,9 @@ func (d *Disk) FillBefore(written string) {
 }
 
 func (d *Disk) admit(op *vfs.Op) error {
+	if op.Kind == vfs.OpTruncate {
+		d.atMost.Add(op.Off)
+	}
 	if op.Kind != vfs.OpWrite && op.Kind != vfs.OpSync {
 		return nil
 	}
@@ -95,8 +108,18 @@ func (d *Disk) admit(op *vfs.Op) error {
 	if thaw != nil {
 		<-thaw
 	}
-	if size := d.Size.Load(); size != 0 && op.Kind == vfs.OpWrite && d.Used()+int64(len(op.Data)) > size {
+	if op.Kind == vfs.OpWrite {
+		return d.take(int64(len(op.Data)))
+	}
+	return nil
+}
+
+// take counts the bytes of a write, or refuses it. It measures only near the end of the space, where the bound is too coarse.
+func (d *Disk) take(bytes int64) error {
+	size := d.Size.Load()
+	if size != 0 && d.atMost.Load()+bytes+margin > size && d.Used()+bytes > size {
 		return syscall.ENOSPC
 	}
+	d.atMost.Add(bytes)
 	return nil
 }
