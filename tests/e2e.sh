@@ -7,7 +7,7 @@ cd "$(dirname "$0")/.."
 go=${GO:-go}
 
 # The slowest packages come first, so that none runs alone at the end.
-patterns=${PACKAGES:-./tests/process/scenarios ./server ./tests/releases ./tests/upgrade ./cmd/... ./...}
+patterns=${PACKAGES:-./tests/process/scenarios ./server ./tests/damage ./tests/releases ./tests/upgrade ./cmd/... ./...}
 
 # The tag changes the tests of a package if it adds files, or if they import tests/bubble.
 describe() {

@@ -15,6 +15,9 @@ import (
 var all = flag.Bool("damage.all", false, "run all cases, as make soak does")
 
 func TestMain(m *testing.M) {
+	if bubble.Real {
+		_ = flag.Set("test.parallel", "4") // the cases mostly wait
+	}
 	bubble.SaveCPU()
 	m.Run()
 }
