@@ -80,6 +80,7 @@ var (
 	claims       = kind{"/api/v1", "persistentvolumeclaims"}
 	configMaps   = kind{"/api/v1", "configmaps"}
 	secrets      = kind{"/api/v1", "secrets"}
+	quotas       = kind{"/api/v1", "resourcequotas"}
 	statefulSets = kind{"/apis/apps/v1", "statefulsets"}
 	replicaSets  = kind{"/apis/apps/v1", "replicasets"}
 	jobs         = kind{"/apis/batch/v1", "jobs"}

@@ -39,7 +39,7 @@ func (t *Tools) Recover(ctx context.Context, r Recovery) error {
 	}
 	contents, err := t.survey(ctx, volumes)
 	if err != nil {
-		return fmt.Errorf("nothing was changed: %w\nthat volume may have the newest writes: if it is gone for good, first run %s", err, t.command("replace POD --force"))
+		return fmt.Errorf("nothing was changed: %w", err)
 	}
 	if interrupted(contents) {
 		return t.resumeRecovery(ctx, volumes, contents, r.Apply)
@@ -48,7 +48,7 @@ func (t *Tools) Recover(ctx context.Context, r Recovery) error {
 	if err != nil {
 		return fmt.Errorf("nothing was changed: %w", err)
 	}
-	if err := t.checkRights(ctx, volumes); err != nil {
+	if err := t.checkRequests(ctx, volumes, min(len(volumes), 2)); err != nil { // the offer, and a job that takes it
 		return err
 	}
 	if !r.Apply {

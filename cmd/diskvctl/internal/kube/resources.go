@@ -15,6 +15,11 @@ import (
 // Resources are the requests or the limits of a container. An empty one is absent.
 type Resources struct{ CPU, Memory string }
 
+// of returns the amount of the resource cpu or memory.
+func (r Resources) of(name string) string {
+	return map[string]string{"cpu": r.CPU, "memory": r.Memory}[name]
+}
+
 func (r Resources) equal(other Resources) bool {
 	return sameQuantity(r.CPU, other.CPU) && sameQuantity(r.Memory, other.Memory)
 }

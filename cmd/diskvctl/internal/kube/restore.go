@@ -43,7 +43,7 @@ func (t *Tools) Restore(ctx context.Context, r Restore) error {
 	if err := t.checkLabel(ctx, &checked[0], r.Label); err != nil {
 		return err
 	}
-	if err := t.checkRights(ctx, volumes); err != nil {
+	if err := t.checkRequests(ctx, volumes, 1); err != nil {
 		return err
 	}
 	t.Printf("%s can be restored to all volumes\n", checked[0].moment())
@@ -56,6 +56,9 @@ func (t *Tools) Restore(ctx context.Context, r Restore) error {
 		r.At = strconv.FormatUint(checked[0].Mark, 10)
 	case !strings.EqualFold(r.At, "end"): // the archive grows until the stop
 		r.At = strconv.FormatUint(checked[0].Slot, 10)
+	}
+	if err := t.noteAttempt(ctx, &checked[0], r.Label); err != nil {
+		return fmt.Errorf("nothing was changed: %w", err)
 	}
 	if err := t.freeVolumes(ctx); err != nil {
 		return fmt.Errorf("%w; no volume was changed, and this resumes the group: %s", err, t.command("start"))
@@ -72,9 +75,7 @@ func (t *Tools) Restore(ctx context.Context, r Restore) error {
 	for _, note := range done[0].Notes {
 		t.Printf("note: %s\n", note)
 	}
-	if err := t.noteRestore(ctx, &done[0], r.Label); err != nil {
-		t.Printf("warning: the check of a later restore will not know that this label is used: %v\n", err)
-	}
+	t.noteRestore(ctx, restoreName(&done[0], r.Label))
 	return t.Start(ctx)
 }
 
@@ -140,9 +141,13 @@ func (t *Tools) volumes(ctx context.Context) ([]volume, error) {
 	return all, err
 }
 
-// checkRights tries the requests that follow the stop of the members, without their effects.
-func (t *Tools) checkRights(ctx context.Context, volumes []volume) error {
-	if err := t.tryRequests(ctx, volumes[0]); err != nil {
+// checkRequests tries the requests that follow the stop of the members, without their effects. Some jobs must run together then.
+func (t *Tools) checkRequests(ctx context.Context, volumes []volume, together int) error {
+	err := t.tryRequests(ctx, volumes[0])
+	if err == nil {
+		err = t.checkQuotas(ctx, together)
+	}
+	if err != nil {
 		return fmt.Errorf("nothing was changed, because a request after the stop of the members would fail: %w", err)
 	}
 	return nil

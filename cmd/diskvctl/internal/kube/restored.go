@@ -13,6 +13,7 @@ import (
 
 const (
 	restoresAnnotation = "diskv/restores"
+	attemptAnnotation  = "diskv/restore-attempt"
 	keptRestores       = 20
 )
 
@@ -39,13 +40,24 @@ func (r *Release) checkLabel(ctx context.Context, to *restored, label string) er
 	return err
 }
 
-// noteRestore adds a restore to the annotation.
-func (r *Release) noteRestore(ctx context.Context, to *restored, label string) error {
+// noteAttempt names the restore that is about to begin. Its jobs outlive an interrupted command, and start may then complete it.
+func (r *Release) noteAttempt(ctx context.Context, to *restored, label string) error {
+	return r.annotate(ctx, object{attemptAnnotation: restoreName(to, label)})
+}
+
+// noteRestore adds a restore to those that the volumes have had. A failure is no reason to keep the group down.
+func (r *Release) noteRestore(ctx context.Context, name string) {
 	past, err := r.pastRestores(ctx)
-	if err != nil {
-		return err
+	if err == nil {
+		past = append(past, name)
+		kept := strings.Join(past[max(len(past)-keptRestores, 0):], " ")
+		err = r.annotate(ctx, object{restoresAnnotation: kept, attemptAnnotation: nil})
 	}
-	past = append(past, restoreName(to, label))
-	kept := strings.Join(past[max(len(past)-keptRestores, 0):], " ")
-	return r.API.patch(ctx, statefulSets, r.Name, object{"metadata": object{"annotations": object{restoresAnnotation: kept}}})
+	if err != nil {
+		r.Printf("warning: the check of a later restore will not know that this label is used: %v\n", err)
+	}
+}
+
+func (r *Release) annotate(ctx context.Context, annotations object) error {
+	return r.API.patch(ctx, statefulSets, r.Name, object{"metadata": object{"annotations": annotations}})
 }

@@ -23,19 +23,25 @@ func surveyTask(v volume) task {
 
 // survey reads all volumes. It asks no member, because they may be stopped, and in a resized group an empty pod does not listen.
 func (t *Tools) survey(ctx context.Context, volumes []volume) ([]Content, error) {
-	var all []task
+	var surveys []*job
 	for _, v := range volumes {
-		all = append(all, surveyTask(v))
-	}
-	outputs, err := t.runAll(ctx, all)
-	if err != nil {
-		return nil, err
-	}
-	contents := make([]Content, len(outputs))
-	for i, output := range outputs {
-		if err := t.decodeOutput(output, &contents[i]); err != nil {
+		j, err := t.submit(ctx, surveyTask(v))
+		if err != nil {
 			return nil, err
 		}
+		defer t.endSurvey(ctx, j)
+		surveys = append(surveys, j)
+	}
+	var contents []Content
+	for _, j := range surveys {
+		r := t.readSurvey(ctx, j)
+		if r.untried && !r.starting {
+			return nil, r.err
+		}
+		if r.err != nil {
+			return nil, fmt.Errorf("%w\nthat volume may have the newest writes: if it is gone for good, first run %s", r.err, t.command("replace POD --force"))
+		}
+		contents = append(contents, r.Content)
 	}
 	return contents, nil
 }

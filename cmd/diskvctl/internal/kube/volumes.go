@@ -183,6 +183,9 @@ func (t *Tools) checkOneGroup(ctx context.Context) error {
 	switch {
 	case restored == len(all):
 		t.Printf("all volumes have the restored data, as the new cluster %s; the old group is gone\n", clusters[0])
+		if attempt := set.Metadata.Annotations[attemptAnnotation]; attempt != "" {
+			t.noteRestore(ctx, attempt)
+		}
 	case len(clusters) == 1:
 		t.Printf("the volumes have the data with which the cluster %s has stopped\n", clusters[0])
 	default:
