@@ -22,6 +22,8 @@ type Tools struct {
 	KeySecret string        // the Secret with the private key of the backups, or empty
 	Memory    string        // the memory limit of a job, or empty for that of the chart
 	Wait      time.Duration // for the start or the end of a pod
+
+	warned []string // the lines that jobs have put before their results
 }
 
 const (
@@ -149,11 +151,14 @@ func readResult(output string, v any) (warnings string, _ error) {
 	return strings.TrimSpace(warnings), json.NewDecoder(strings.NewReader("{" + rest)).Decode(v)
 }
 
-// decodeOutput is readResult, but prints the warnings.
+// decodeOutput is readResult, but prints the warnings. The jobs of all volumes often have the same ones.
 func (t *Tools) decodeOutput(output string, v any) error {
 	warnings, err := readResult(output, v)
-	if warnings != "" {
-		t.Printf("%s\n", warnings)
+	for line := range strings.Lines(warnings) {
+		if line = strings.TrimSuffix(line, "\n"); !slices.Contains(t.warned, line) {
+			t.warned = append(t.warned, line)
+			t.Printf("%s\n", line)
+		}
 	}
 	if err != nil {
 		return fmt.Errorf("the log of a job lacks its result (%w): run the command again", err)

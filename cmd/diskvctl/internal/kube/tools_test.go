@@ -146,7 +146,7 @@ func TestRestoreChecksBeforeItStops(t *testing.T) {
 		require.Equal(t, "0 <nil> "+command+" --at=42 --label=l --old-users", s.ran[5])
 		require.Equal(t, "3", s.replicas())
 		require.Equal(t, "[map[manager:helm]]", field(s.objects[theSet], "metadata.managedFields"))
-		require.Contains(t, s.printed.String(), "warning: little space")
+		require.Equal(t, 1, strings.Count(s.printed.String(), "warning: little space"))
 		require.Empty(t, s.keys("jobs/"))
 
 		s.changes = nil
