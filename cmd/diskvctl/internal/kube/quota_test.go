@@ -90,15 +90,3 @@ func TestRecoveryNeedsTheQuotaForTwoJobs(t *testing.T) {
 		require.NoError(t, o.recover(Recovery{Apply: true}))
 	})
 }
-
-func TestRecoveryBlamesNoVolumeForAJobThatCouldNotRun(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		o := outageOf(t, intactVolume, unreadableVolume, emptyVolume)
-		require.ErrorContains(t, o.recover(Recovery{}), "replace POD --force")
-
-		o.control = o.runMembers // a quota refuses the pods
-		err := o.recover(Recovery{})
-		require.ErrorContains(t, err, "has no pod")
-		require.NotContains(t, err.Error(), "replace")
-	})
-}

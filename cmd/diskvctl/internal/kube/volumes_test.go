@@ -76,24 +76,52 @@ func (o *outage) replaceTwo(acceptUnread bool, disturb func()) (deleted int, _ e
 	return strings.Count(strings.Join(o.changes, " "), "DELETE persistentvolumeclaims"), err
 }
 
-func TestForcedReplaceKeepsAVolumeThatItHasNotRead(t *testing.T) {
-	state := func(s string) string { return "'containerStatuses': [{'name': 'tool', 'state': " + s + "}]" }
-	unscheduled := func(why string) string {
-		return "'containerStatuses': [], 'conditions': [{'type': 'PodScheduled', 'message': '" + why + "'}]"
+func toolState(s string) string {
+	return "'containerStatuses': [{'name': 'tool', 'state': " + s + "}]"
+}
+
+func unscheduled(why string) string {
+	return "'containerStatuses': [], 'conditions': [{'type': 'PodScheduled', 'message': '" + why + "'}]"
+}
+
+// failedSurveys are states of a job's pod, and whether they point to a lost volume.
+var failedSurveys = map[string]bool{
+	toolState("{'terminated': {'exitCode': 137, 'reason': 'OOMKilled'}}"):                    false,
+	toolState("{'terminated': {'exitCode': 0}}"):                                             false, // its output is missing
+	toolState("{'waiting': {'reason': 'ImagePullBackOff'}}"):                                 false,
+	unscheduled("1 node(s) were unschedulable, 2 node(s) had volume node affinity conflict"): false,
+	unscheduled("1 node(s) had untolerated taint {node.kubernetes.io/disk-pressure}"):        false,
+	unscheduled("3 Insufficient memory"):                                                     false,
+	"'containerStatuses': [], 'phase': 'Failed'":                                             false,
+	toolState("{'terminated': {'exitCode': 1}}"):                                             true,
+	toolState("{'waiting': {'reason': 'ContainerCreating'}}"):                                true,
+	unscheduled("2 nodes had volume node affinity conflict"):                                 true,
+	unscheduled(""): true, // its node is dead
+}
+
+func TestRecoverySuggestsANewVolumeOnlyIfTheOldOneSeemsLost(t *testing.T) {
+	for status, lost := range failedSurveys {
+		synctest.Test(t, func(t *testing.T) {
+			o := outageOf(t, intactVolume, "no output", emptyVolume)
+			control := o.control
+			o.control = func() {
+				control()
+				o.setSurvey("no output", status)
+			}
+			err := o.recover(Recovery{})
+			require.ErrorContains(t, err, "nothing was changed")
+			require.Equal(t, lost, strings.Contains(err.Error(), "replace POD --force"), status)
+
+			o.control = o.runMembers // a quota refuses the pods
+			err = o.recover(Recovery{})
+			require.ErrorContains(t, err, "has no pod")
+			require.NotContains(t, err.Error(), "replace")
+		})
 	}
-	for _, status := range []string{
-		state("{'terminated': {'exitCode': 137, 'reason': 'OOMKilled'}}"),
-		state("{'terminated': {'exitCode': 0}}"), // its output is missing
-		state("{'waiting': {'reason': 'ImagePullBackOff'}}"),
-		unscheduled("1 node(s) were unschedulable, 2 node(s) had volume node affinity conflict"),
-		unscheduled("1 node(s) had untolerated taint {node.kubernetes.io/disk-pressure}"),
-		unscheduled("3 Insufficient memory"),
-		"'containerStatuses': [], 'phase': 'Failed'",
-		state("{'terminated': {'exitCode': 1}}"),
-		state("{'waiting': {'reason': 'ContainerCreating'}}"),
-		unscheduled("2 nodes had volume node affinity conflict"),
-		unscheduled(""), // its node is dead
-	} {
+}
+
+func TestForcedReplaceKeepsAVolumeThatItHasNotRead(t *testing.T) {
+	for status := range failedSurveys {
 		synctest.Test(t, func(t *testing.T) {
 			o := outageOf(t, intactVolume, "no output", emptyVolume)
 			disturb := func() { o.setSurvey("no output", status) }
