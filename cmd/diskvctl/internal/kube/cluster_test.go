@@ -35,6 +35,8 @@ type cluster struct {
 	control func()
 	// fail returns a status for a request, or 0. With lost, the request has its effect all the same.
 	fail func(request string) (status int, lost bool)
+	// refusal is the reason for which the admission refuses each pod, if any.
+	refusal string
 	// gatewayPage is the body if that status is 404 or 200.
 	gatewayPage string
 	// delay may return the time for which the next request stalls.
@@ -119,6 +121,9 @@ func (c *cluster) RoundTrip(r *http.Request) (*http.Response, error) {
 	status = max(status, failure)
 	if status >= http.StatusMultipleChoices {
 		answer = object{"message": key + ": " + http.StatusText(status), "reason": strings.ReplaceAll(http.StatusText(status), " ", "")}
+	}
+	if c.refusal != "" && r.Method == http.MethodPost && key == "pods" {
+		status, answer = http.StatusForbidden, object{"message": c.refusal, "reason": "Forbidden"}
 	}
 	if failure == http.StatusNotFound || failure == http.StatusOK {
 		answer = c.gatewayPage

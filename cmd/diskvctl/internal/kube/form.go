@@ -61,6 +61,9 @@ const archivePause = 15 * time.Second
 // writes to it and replaces its pods so quickly.
 const firstPods = 15 * time.Second
 
+// installation bounds the time between the creation of the role and that of the StatefulSet.
+const installation = 5 * time.Minute
+
 // earlierInstallation ends the reason of a record that has closed without knowing of a group.
 const earlierInstallation = " is from an earlier installation"
 
@@ -194,16 +197,21 @@ func (f *Forming) checkWitness(ctx context.Context, record *configMap) (obstacle
 	case err != nil:
 		return "the members' pods cannot be read: " + err.Error()
 	case !witnessed:
-		return "no member has run ever since the first installation, so they may have lost a group; " + f.byHand()
+		return "all members have restarted since the first installation, so they may have lost a group; " + f.byHand()
 	}
 	return ""
 }
 
 // hasWitness reports whether some member is still the first process of its name. A record that is older than the StatefulSet
-// belongs to an earlier one, whose members a person may have formed.
+// belongs to an earlier one, whose members a person may have formed. So does a much older role, if no job could write a record.
 func (f *Forming) hasWitness(ctx context.Context, record *configMap) (bool, error) {
 	set, err := f.statefulSet(ctx)
 	if err != nil || record.Metadata.CreationTimestamp.Before(set.Metadata.CreationTimestamp) {
+		return false, err
+	}
+	var role struct{ Metadata metadata }
+	err = f.API.get(ctx, roles, f.Name+"-form", &role)
+	if err != nil || set.Metadata.CreationTimestamp.Sub(role.Metadata.CreationTimestamp) > installation {
 		return false, err
 	}
 	all, err := f.memberPods(ctx)

@@ -66,6 +66,20 @@ func (g *emptyGroup) reinstall() {
 	g.install()
 }
 
+func TestAHeldJobFormsNoGroupInALaterStatefulSet(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := newGroup(t)
+		time.Sleep(time.Hour)
+		for _, key := range append(append(g.keys("pods/"), g.keys("persistentvolumeclaims/")...), theSet) {
+			delete(g.objects, key)
+		}
+		g.install()
+		require.ErrorIs(t, g.job(true), context.DeadlineExceeded)
+		require.Zero(t, g.orders.Load())
+		require.Contains(t, g.printed.String(), "diskvctl init")
+	})
+}
+
 func TestAnOpenRecordOfAnEarlierInstallationNamesTheCommand(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newGroup(t)

@@ -61,6 +61,29 @@ func TestRestoreKeepsTheGroupIfAQuotaWouldRefuseItsJobs(t *testing.T) {
 	}
 }
 
+func TestRestoreHeedsTheAdmissionOfAPod(t *testing.T) {
+	for refusal, want := range map[string]string{
+		"failed quota: team: must specify requests.cpu for: tool":     "must specify requests.cpu for: tool: change tools.resources",
+		"maximum memory usage per Container is 2Gi, but limit is 4Gi": "change tools.resources",
+		"exceeded quota: team, requested: limits.memory=4Gi":          "the quota team has too little limits.memory",
+		"exceeded quota: teams, requested: limits.memory=4Gi":         "",
+		`User "operator" cannot create resource "pods"`:               "",
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s, restore := restorableSite(t)
+			s.limit(usage("limits.memory", "3Gi", "3Gi") + ", 'spec': {'scopes': ['NotTerminating']}")
+			s.refusal = refusal
+			err := restore("")
+			if want == "" {
+				require.NoError(t, err, refusal)
+				return
+			}
+			require.ErrorContains(t, err, want)
+			require.NotContains(t, s.changes, "PATCH "+theSet)
+		})
+	}
+}
+
 func TestRestoreOutlastsAQuotaThatLagsOrIsHidden(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, restore := restorableSite(t)
@@ -76,7 +99,9 @@ func TestRestoreOutlastsAQuotaThatLagsOrIsHidden(t *testing.T) {
 		s.fail = func(request string) (int, bool) {
 			return map[string]int{"GET resourcequotas": http.StatusForbidden}[request], false
 		}
+		s.refusal = "exceeded quota: team, requested: limits.memory=4Gi"
 		require.NoError(t, restore("second"))
+		require.Contains(t, s.printed.String(), "warning: the jobs may not fit the quota")
 	})
 }
 

@@ -10,11 +10,14 @@ import (
 
 // A volume refuses a second restore of the same moment with the same label, but can tell only after the replay, when the
 // members have stopped. So the StatefulSet remembers the last restores, and the check refuses such a one.
+//
+// The jobs of a restore outlive an interrupted command. So a restore counts from its beginning, until start finds no trace of it.
 
 const (
 	restoresAnnotation = "diskv/restores"
-	attemptAnnotation  = "diskv/restore-attempt"
 	keptRestores       = 20
+	// unfinished follows the name of the last restore, while nobody knows its result.
+	unfinished = "?"
 )
 
 // restoreName identifies a restore in the annotation.
@@ -23,41 +26,61 @@ func restoreName(to *restored, label string) string {
 	return fmt.Sprintf("%x", sum[:6])
 }
 
-func (r *Release) pastRestores(ctx context.Context) ([]string, error) {
+// pastRestores returns the names of the restores, and apart from these that of an unfinished one.
+func (s *statefulSet) pastRestores() (names []string, attempt string) {
+	text, open := strings.CutSuffix(s.Metadata.Annotations[restoresAnnotation], unfinished)
+	names = strings.Fields(text)
+	if !open || len(names) == 0 {
+		return names, ""
+	}
+	return names[:len(names)-1], names[len(names)-1]
+}
+
+// checkLabel returns an error if the volumes may have had this restore before. A stopped group has nothing to lose by
+// another try of an unfinished one.
+func (r *Release) checkLabel(ctx context.Context, to *restored, label string) error {
 	set, err := r.statefulSet(ctx)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	return strings.Fields(set.Metadata.Annotations[restoresAnnotation]), nil
-}
-
-// checkLabel returns an error if the volumes have had this restore before.
-func (r *Release) checkLabel(ctx context.Context, to *restored, label string) error {
-	past, err := r.pastRestores(ctx)
-	if slices.Contains(past, restoreName(to, label)) {
+	name := restoreName(to, label)
+	past, attempt := set.pastRestores()
+	if slices.Contains(past, name) || name == attempt && set.Spec.Replicas > 0 {
 		return fmt.Errorf("nothing was changed, because %s has already been restored with this label: to restore it again, give a new --label", to.moment())
 	}
-	return err
+	return nil
 }
 
-// noteAttempt names the restore that is about to begin. Its jobs outlive an interrupted command, and start may then complete it.
-func (r *Release) noteAttempt(ctx context.Context, to *restored, label string) error {
-	return r.annotate(ctx, object{attemptAnnotation: restoreName(to, label)})
-}
-
-// noteRestore adds a restore to those that the volumes have had. A failure is no reason to keep the group down.
-func (r *Release) noteRestore(ctx context.Context, name string) {
-	past, err := r.pastRestores(ctx)
-	if err == nil {
-		past = append(past, name)
-		kept := strings.Join(past[max(len(past)-keptRestores, 0):], " ")
-		err = r.annotate(ctx, object{restoresAnnotation: kept, attemptAnnotation: nil})
-	}
+// noteAttempt adds a restore that is about to begin.
+func (r *Release) noteAttempt(ctx context.Context, name string) error {
+	set, err := r.statefulSet(ctx)
 	if err != nil {
-		r.Printf("warning: the check of a later restore will not know that this label is used: %v\n", err)
+		return err
 	}
+	past, attempt := set.pastRestores()
+	if attempt != "" && attempt != name {
+		past = append(past, attempt)
+	}
+	return r.keepRestores(ctx, append(past, name+unfinished))
 }
 
-func (r *Release) annotate(ctx context.Context, annotations object) error {
-	return r.API.patch(ctx, statefulSets, r.Name, object{"metadata": object{"annotations": annotations}})
+// settleAttempt keeps an unfinished restore if the volumes have got it, and else frees its label. A failure is no reason to keep the group down.
+func (r *Release) settleAttempt(ctx context.Context, used bool) {
+	set, err := r.statefulSet(ctx)
+	if err != nil {
+		return
+	}
+	past, attempt := set.pastRestores()
+	if attempt == "" {
+		return
+	}
+	if used {
+		past = append(past, attempt)
+	}
+	_ = r.keepRestores(ctx, past) // otherwise the label stays taken
+}
+
+func (r *Release) keepRestores(ctx context.Context, names []string) error {
+	kept := strings.Join(names[max(len(names)-keptRestores, 0):], " ")
+	return r.API.patch(ctx, statefulSets, r.Name, object{"metadata": object{"annotations": object{restoresAnnotation: kept}}})
 }

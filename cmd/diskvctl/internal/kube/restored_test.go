@@ -35,3 +35,29 @@ func TestStartNotesTheLabelOfARestoreThatItCompletes(t *testing.T) {
 		})
 	}
 }
+
+func TestTheLabelOfAnInterruptedRestoreStopsNoGroup(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, restore := restorableSite(t)
+		succeed := s.outcome
+		interrupt := func(label string) {
+			s.outcome = func(command string) (string, int) {
+				if strings.Contains(command, "--index=2") && !strings.Contains(command, "--check") {
+					return "killed", 1
+				}
+				return succeed(command)
+			}
+			require.ErrorContains(t, restore(label), "the members stay stopped")
+			s.outcome = succeed
+		}
+		interrupt("a")
+		interrupt("a")
+		require.NoError(t, restore("b"))
+		interrupt("c")
+		require.NoError(t, s.tools.Resume(t.Context(), true))
+		for _, label := range []string{"a", "b", "c"} {
+			require.ErrorContains(t, restore(label), "give a new --label")
+			require.Equal(t, "3", s.replicas())
+		}
+	})
+}

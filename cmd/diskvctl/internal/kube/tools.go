@@ -242,7 +242,7 @@ func (t *Tools) awaitPod(ctx context.Context, j *job, limit time.Duration, obsta
 		case len(all) == 0 && p != nil:
 			return "", fmt.Errorf("the pod of the job %s was deleted", j.meta.Name)
 		case len(all) == 0:
-			return "the job " + j.meta.Name + " has no pod: see " + t.kubectl("get events"), nil
+			return "the job " + j.meta.Name + " has no pod, as when a quota is full: see " + t.kubectl("get events"), nil
 		}
 		p = &all[0]
 		if p.tool().Terminated != nil {

@@ -120,7 +120,7 @@ func TestRestoreChecksBeforeItStops(t *testing.T) {
 			}
 			return fmt.Sprintf("diskvctl: warning: little space\n{\n\"slot\": 42, \"holds\": \"2 keys\", \"cluster\": %q}\n", cluster(command)), 0
 		}
-		r := Restore{From: "/b", At: "1h ago", Label: "l", Flags: []string{"--old-users"}, Apply: true}
+		r := Restore{From: "/b", At: "1h ago", Label: "k", Flags: []string{"--old-users"}, Apply: true}
 		restore := func() error {
 			s.ran = nil
 			return s.tools.Restore(t.Context(), r)
@@ -139,6 +139,8 @@ func TestRestoreChecksBeforeItStops(t *testing.T) {
 
 		require.NoError(t, s.Start(t.Context()))
 		cluster = func(string) string { return "c1" }
+		require.ErrorContains(t, restore(), "give a new --label")
+		r.Label = "l"
 		require.NoError(t, restore())
 		require.Len(t, s.ran, 6)
 		const command = "data-diskv-2 diskvctl restore --json --dir=/data --index=2 --members=3 --from=/b"

@@ -183,14 +183,12 @@ func (t *Tools) checkOneGroup(ctx context.Context) error {
 	switch {
 	case restored == len(all):
 		t.Printf("all volumes have the restored data, as the new cluster %s; the old group is gone\n", clusters[0])
-		if attempt := set.Metadata.Annotations[attemptAnnotation]; attempt != "" {
-			t.noteRestore(ctx, attempt)
-		}
 	case len(clusters) == 1:
 		t.Printf("the volumes have the data with which the cluster %s has stopped\n", clusters[0])
 	default:
 		t.Printf("no volume has data\n")
 	}
+	t.settleAttempt(ctx, restored > 0)
 	if len(clusters) > 0 && len(empty) > 0 {
 		t.Printf("these members have no data: %s\n", strings.Join(empty, ", "))
 	}
