@@ -155,7 +155,8 @@ func readResult(output string, v any) (warnings string, _ error) {
 func (t *Tools) decodeOutput(output string, v any) error {
 	warnings, err := readResult(output, v)
 	for line := range strings.Lines(warnings) {
-		if line = strings.TrimSuffix(line, "\n"); !slices.Contains(t.warned, line) {
+		line = strings.TrimSuffix(line, "\n")
+		if !slices.Contains(t.warned, line) {
 			t.warned = append(t.warned, line)
 			t.Printf("%s\n", line)
 		}
