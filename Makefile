@@ -192,7 +192,7 @@ crashreplay: build ## run five real processes into every kind of fault for DURAT
 crashstates: build ## start from every state that a power cut may leave of a disk (12,000 and more)
 	$(BIN)/crashreplay enumerate
 
-POWERCUT = $(BIN)/crashreplay powercut --file-systems $(FILE_SYSTEMS) $(if $(SEED),--seed $(SEED))
+POWERCUT = $(BIN)/crashreplay powercut --file-systems $(FILE_SYSTEMS) $(if $(SEED),--seed $(SEED)) $(REPLAY_FLAGS)
 
 # It builds without the CPU profile, so that the control shares most of the compiled packages.
 powercut: ## cut the power on ext4, XFS and btrfs, then prove that a build without fdatasync fails (needs root); FILE_SYSTEMS=xfs, CUTS=n, SEED=n
