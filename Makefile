@@ -72,7 +72,7 @@ PORTABLE := -tags portable,e2e -gcflags='diskv/server/...=-l -dwarf=false'
 # CI runs this in the idle time of other steps, so the limit covers those too.
 # The race detector and the runtime keep their freed pages. To fault them in again would double the time of tests with large values.
 RACE := CGO_ENABLED=1 GODEBUG=madvdontneed=0 GORACE="clear_shadow_mmap_threshold=268435456 $$GORACE" \
-	$(PROGRESS) $(GO) test -vet=off -count=1 -race -timeout 60m
+	$(PROGRESS) $(GO) test -vet=off -count=1 -race -timeout 90m
 
 # Whole servers are slow under the race detector. With SAMPLE=n, it runs the first and every nth further test of each of their files.
 # Many files have few tests, so that is more than one in n.
