@@ -63,7 +63,7 @@ PROFILE := $(CURDIR)/cmd/diskvd/cpu.pgo
 PGO     ?= $(if $(filter-out amd64 v1 v2,$(shell GOARCH=$(GOARCH) GOAMD64=$(GOAMD64) $(GO) env GOARCH GOAMD64)),off,$(PROFILE))
 
 # Packages that start goroutines. The scenarios drive processes, which have no race detector.
-RACE_PACKAGES := ./server/... ./client/... ./datadir ./datadir/archive ./cmd/diskvd ./cmd/diskvctl ./cmd/internal/cli \
+RACE_PACKAGES := ./cmd/diskvctl ./server/... ./client/... ./datadir ./datadir/archive ./cmd/diskvd ./cmd/internal/cli \
 	./internal/data/piece ./internal/sys/vfs/... ./tests/process ./tests/process/workload ./tests/process/replay
 
 # The tag makes Go compile the server again, which is faster without inlining.
