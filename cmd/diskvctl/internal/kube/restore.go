@@ -57,7 +57,7 @@ func (t *Tools) Restore(ctx context.Context, r Restore) error {
 	case !strings.EqualFold(r.At, "end"): // the archive grows until the stop
 		r.At = strconv.FormatUint(checked[0].Slot, 10)
 	}
-	if err := t.noteAttempt(ctx, restoreName(&checked[0], r.Label)); err != nil {
+	if err := t.noteRestore(ctx, restoreName(&checked[0], r.Label), unfinished); err != nil {
 		return fmt.Errorf("nothing was changed: %w", err)
 	}
 	if err := t.freeVolumes(ctx); err != nil {
@@ -75,10 +75,9 @@ func (t *Tools) Restore(ctx context.Context, r Restore) error {
 	for _, note := range done[0].Notes {
 		t.Printf("note: %s\n", note)
 	}
-	if err := t.noteAttempt(ctx, restoreName(&done[0], r.Label)); err != nil { // with --at end, the moment may be later than that of the check
-		t.Printf("warning: the check of a later restore will not know that this label is used: %v\n", err)
+	if err := t.noteRestore(ctx, restoreName(&done[0], r.Label), ""); err != nil { // with --at end, the moment may be later than that of the check
+		t.Printf("warning: the check of a later restore may not know that this label is used: %v\n", err)
 	}
-	t.settleAttempt(ctx, true)
 	return t.Start(ctx)
 }
 
@@ -198,6 +197,9 @@ func (t *Tools) Resume(ctx context.Context, force bool) error {
 	}
 	if err != nil {
 		return fmt.Errorf("no member was started: %w", err)
+	}
+	if force { // once the members have run, their volumes no longer show a restore
+		t.settleAttempt(ctx, true)
 	}
 	return t.Start(ctx)
 }

@@ -51,8 +51,8 @@ func (r *Release) checkLabel(ctx context.Context, to *restored, label string) er
 	return nil
 }
 
-// noteAttempt adds a restore that is about to begin.
-func (r *Release) noteAttempt(ctx context.Context, name string) error {
+// noteRestore adds a restore. Its mark is unfinished or empty.
+func (r *Release) noteRestore(ctx context.Context, name, mark string) error {
 	set, err := r.statefulSet(ctx)
 	if err != nil {
 		return err
@@ -61,7 +61,7 @@ func (r *Release) noteAttempt(ctx context.Context, name string) error {
 	if attempt != "" && attempt != name {
 		past = append(past, attempt)
 	}
-	return r.keepRestores(ctx, append(past, name+unfinished))
+	return r.keepRestores(ctx, append(past, name+mark))
 }
 
 // settleAttempt keeps an unfinished restore if the volumes have got it, and else frees its label. A failure is no reason to keep the group down.

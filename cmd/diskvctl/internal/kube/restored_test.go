@@ -55,6 +55,9 @@ func TestTheLabelOfAnInterruptedRestoreStopsNoGroup(t *testing.T) {
 		require.NoError(t, restore("b"))
 		interrupt("c")
 		require.NoError(t, s.tools.Resume(t.Context(), true))
+		s.outcome = func(string) (string, int) { return intactVolume, 0 }
+		require.NoError(t, s.tools.Resume(t.Context(), false))
+		s.outcome = succeed
 		for _, label := range []string{"a", "b", "c"} {
 			require.ErrorContains(t, restore(label), "give a new --label")
 			require.Equal(t, "3", s.replicas())

@@ -188,7 +188,7 @@ func (t *Tools) checkOneGroup(ctx context.Context) error {
 	default:
 		t.Printf("no volume has data\n")
 	}
-	t.settleAttempt(ctx, restored > 0)
+	t.settleAttempt(ctx, restored > 0 || set.Spec.Replicas > 0) // members that run may have begun with restored data
 	if len(clusters) > 0 && len(empty) > 0 {
 		t.Printf("these members have no data: %s\n", strings.Join(empty, ", "))
 	}
