@@ -22,6 +22,30 @@ func TestQuotaOnCPULimits(t *testing.T) {
 	w.check()
 }
 
+func TestAnInstallationWhoseJobNeverRanLeavesARecord(t *testing.T) {
+	t.Parallel()
+	g := newGroup(t, "unseen")
+	secret, chart := g.installation()
+	chart = g.edited(chart, "--wait", "--set members=1")
+	g.run(secret + "\nkubectl create quota small --hard pods=0")
+	g.await("kubectl get quota small -o jsonpath={.status.used.pods}", "0")
+	g.run(chart + "\nkubectl delete job -l diskv/form=diskv --cascade=foreground\nkubectl delete quota small")
+	g.requireUnformed()
+	g.run(initialize)
+	g.run("kubectl exec diskv-0 -- diskvctl set greeting hello")
+
+	g.step("a new installation without the claims forms nothing, and names the command")
+	g.uninstall()
+	g.run("kubectl delete pvc --all\n" + chart)
+	g.await(formingLog, "diskvctl init")
+	g.requireUnformed()
+
+	g.step("without the record too, it starts afresh")
+	g.uninstall()
+	g.run("kubectl delete pvc --all\nkubectl delete configmap diskv-formed\n" + chart)
+	g.await(formingLog, "the group has formed")
+}
+
 func TestAJobThatAQuotaHasHeldBackFormsNoSecondGroup(t *testing.T) {
 	t.Parallel()
 	g := newGroup(t, "pod-quota")

@@ -32,6 +32,11 @@
 {{ if not (regexMatch "^v?0\\.[1-4]([.@-]|$)" (include "diskv.release" .)) }}true{{ end }}
 {{- end }}
 
+{{- /* Not empty if the image is of release 0.6 or later. */}}
+{{- define "diskv.hasJobsOf06" -}}
+{{ if not (regexMatch "^v?0\\.[1-5]([.@-]|$)" (include "diskv.release" .)) }}true{{ end }}
+{{- end }}
+
 {{- define "diskv.secret" -}}
 {{ .Values.secret | default (include "diskv.name" .) }}
 {{- end }}

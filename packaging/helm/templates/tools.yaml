@@ -48,7 +48,7 @@ metadata:
 data:
   pod: {{ include "diskv.toolPod" (dict "root" .) | fromYaml | toJson | quote }}
   # From release 0.6 on, the image can leave a checksum of a tool's output.
-  sums: {{ not (regexMatch "^v?0\\.5([.@-]|$)" (include "diskv.release" .)) | quote }}
+  sums: {{ include "diskv.hasJobsOf06" . | default "false" | quote }}
 {{- end }}
 {{- with .Values.verify }}
 {{- if .schedule }}

@@ -6,24 +6,19 @@ import (
 	"crypto/rand"
 	"fmt"
 	"net/http"
-	"slices"
 	"strings"
 	"time"
-
-	"diskv/paxos"
 )
 
 // Empty volumes look like those of a new group, also if they only are not mounted. So a ConfigMap records that the group
 // has existed, and the job orders the members to form only after it has itself changed that record from new to formed.
 // That change succeeds once.
-//
-// A person can also form the group, and the job may be held back or cut off meanwhile. So the job also needs a witness: a member
-// that has run without a restart since the installation. That member would know of any group, whatever has become of the volumes.
 
 // The states of the record.
 const (
-	stateNew    = "new"
-	stateFormed = "formed"
+	stateInstalled = "installed" // Helm has written it, and no job has seen it
+	stateNew       = "new"
+	stateFormed    = "formed"
 )
 
 // orderPending marks a closed record until a job has seen the group. The order may have got lost.
@@ -57,13 +52,6 @@ type Forming struct {
 // archivePause is the time between two looks at an archive that prevents the forming. Requests to S3 cost money.
 const archivePause = 15 * time.Second
 
-// firstPods is the time after the creation of a StatefulSet within which a pod is the first of its name. Nobody forms a group,
-// writes to it and replaces its pods so quickly.
-const firstPods = 15 * time.Second
-
-// installation bounds the time between the creation of the role and that of the StatefulSet.
-const installation = 5 * time.Minute
-
 // earlierInstallation ends the reason of a record that has closed without knowing of a group.
 const earlierInstallation = " is from an earlier installation"
 
@@ -92,16 +80,25 @@ func (f *Forming) Run(ctx context.Context) error {
 	if record.Data["attempt"] == f.attempt {
 		return f.order(ctx, &record)
 	}
-	f.Printf("nothing forms: the ConfigMap %s records that %s\n", f.recordName(), record.Data["reason"])
-	mayBeLost := record.Data["order"] == orderPending
-	if mayBeLost && f.Group.Look(ctx).Exists {
+	f.explainRecord(ctx, &record)
+	return nil
+}
+
+// explainRecord prints why a closed record lets nothing form, and what to do if there may never have been a group.
+func (f *Forming) explainRecord(ctx context.Context, record *configMap) {
+	reason := record.Data["reason"]
+	doubtful := strings.HasSuffix(reason, earlierInstallation)
+	switch {
+	case record.Data["order"] != orderPending:
+	case f.Group.Look(ctx).Exists:
 		f.confirmOrder(ctx)
-		return nil
+	default:
+		reason, doubtful = "an earlier job has begun to form the group", true
 	}
-	if mayBeLost || strings.HasSuffix(record.Data["reason"], earlierInstallation) {
+	f.Printf("nothing forms: the ConfigMap %s records that %s\n", f.recordName(), reason)
+	if doubtful {
 		f.Printf("%s\n", f.byHand())
 	}
-	return nil
 }
 
 // order forms the group, after this run has closed the record. It looks again, because an outage may have delayed the answer for hours.
@@ -142,6 +139,8 @@ func (f *Forming) advance(ctx context.Context, record *configMap) (obstacle stri
 	switch {
 	case notFound(err):
 		return "the record is new", f.createRecord(ctx)
+	case err == nil && record.Data["state"] == stateInstalled:
+		return "the record is new", f.openRecord(ctx, record)
 	case err != nil || record.Data["state"] != stateNew:
 		return "", err
 	case !f.Allowed:
@@ -190,50 +189,11 @@ func (f *Forming) stalledRollout(ctx context.Context) string {
 	return "; the last upgrade has not reached all pods, so first run " + f.kubectl("delete pod "+strings.Join(old, " "))
 }
 
-// checkWitness returns an obstacle without a witness. It follows a look, so that the witness has answered that.
-func (f *Forming) checkWitness(ctx context.Context, record *configMap) (obstacle string) {
-	witnessed, err := f.hasWitness(ctx, record)
-	switch {
-	case err != nil:
-		return "the members' pods cannot be read: " + err.Error()
-	case !witnessed:
-		return "all members have restarted since the first installation, so they may have lost a group; " + f.byHand()
-	}
-	return ""
-}
-
-// hasWitness reports whether some member is still the first process of its name. A record that is older than the StatefulSet
-// belongs to an earlier one, whose members a person may have formed. So does a much older role, if no job could write a record.
-func (f *Forming) hasWitness(ctx context.Context, record *configMap) (bool, error) {
-	set, err := f.statefulSet(ctx)
-	if err != nil || record.Metadata.CreationTimestamp.Before(set.Metadata.CreationTimestamp) {
-		return false, err
-	}
-	var role struct{ Metadata metadata }
-	err = f.API.get(ctx, roles, f.Name+"-form", &role)
-	if err != nil || set.Metadata.CreationTimestamp.Sub(role.Metadata.CreationTimestamp) > installation {
-		return false, err
-	}
-	all, err := f.memberPods(ctx)
-	for _, p := range all {
-		first := p.Metadata.CreationTimestamp.Sub(set.Metadata.CreationTimestamp) <= firstPods
-		restarted := slices.ContainsFunc(p.Status.ContainerStatuses, func(c containerStatus) bool { return c.Name == memberContainer && c.RestartCount > 0 })
-		if first && !restarted {
-			return true, nil
-		}
-	}
-	return false, err
-}
-
 // createRecord writes the first record, unless another job has written a different one.
 func (f *Forming) createRecord(ctx context.Context) error {
-	older, err := f.olderObject(ctx)
+	data, err := f.firstRecord(ctx)
 	if err != nil {
 		return err
-	}
-	data := object{"state": stateNew}
-	if older != "" {
-		data = object{"state": stateFormed, "reason": older + earlierInstallation}
 	}
 	// The record has no label and no owner, so that no tool prunes it. Unlike a POST, an apply needs only the right to this one
 	// name. It cannot change a field of another manager.
@@ -242,40 +202,40 @@ func (f *Forming) createRecord(ctx context.Context) error {
 	return f.API.do(ctx, http.MethodPatch, path, applyPatch, record, nil)
 }
 
-// olderObject names the StatefulSet or a claim, if that is older than the role of this job. Each tool creates roles first,
-// so such an object is from a chart that kept no record, and its group may have formed.
-func (f *Forming) olderObject(ctx context.Context) (string, error) {
-	var role, set struct{ Metadata metadata }
-	if err := f.API.get(ctx, roles, f.Name+"-form", &role); err != nil {
-		return "", err
+// openRecord is createRecord for a record that Helm has left.
+func (f *Forming) openRecord(ctx context.Context, record *configMap) error {
+	data, err := f.firstRecord(ctx)
+	if err != nil {
+		return err
 	}
-	if err := f.API.get(ctx, statefulSets, f.Name, &set); err != nil {
-		return "", err
-	}
-	began := role.Metadata.CreationTimestamp
-	if set.Metadata.CreationTimestamp.Before(began) {
-		return "the StatefulSet " + f.Name, nil
-	}
-	for i := range paxos.MaxReplicas {
-		var c claim
-		err := f.API.get(ctx, claims, f.claimName(i), &c)
-		if err != nil && !notFound(err) {
-			return "", err
-		}
-		if err == nil && c.Metadata.CreationTimestamp.Before(began) {
-			return "the claim " + f.claimName(i), nil
-		}
-	}
-	return "", nil
+	return f.changeRecord(ctx, record, data)
 }
 
-// closeRecord changes the record to formed, unless it has changed since it was read.
+// firstRecord returns the data of the record before any look at the members.
+func (f *Forming) firstRecord(ctx context.Context) (object, error) {
+	found, err := f.installation(ctx)
+	if err != nil {
+		return nil, err
+	}
+	older, err := f.olderObject(ctx, found)
+	if older != "" {
+		return object{"state": stateFormed, "reason": older + earlierInstallation}, err
+	}
+	return object{"state": stateNew, "statefulSet": found.set.UID}, err
+}
+
+// closeRecord changes the record to formed.
 func (f *Forming) closeRecord(ctx context.Context, record *configMap, reason, attempt string) (obstacle string, _ error) {
 	data := object{"state": stateFormed, "reason": reason, "attempt": attempt}
 	if attempt != "" {
 		data["order"] = orderPending
 	}
-	return "the record changes", f.API.patch(ctx, configMaps, f.recordName(), object{
+	return "the record changes", f.changeRecord(ctx, record, data)
+}
+
+// changeRecord fails if the record has changed since it was read.
+func (f *Forming) changeRecord(ctx context.Context, record *configMap, data object) error {
+	return f.API.patch(ctx, configMaps, f.recordName(), object{
 		"metadata": object{"resourceVersion": record.Metadata.ResourceVersion},
 		"data":     data,
 	})

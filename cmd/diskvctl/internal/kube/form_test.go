@@ -76,8 +76,31 @@ func TestAHeldJobFormsNoGroupInALaterStatefulSet(t *testing.T) {
 		g.install()
 		require.ErrorIs(t, g.job(true), context.DeadlineExceeded)
 		require.Zero(t, g.orders.Load())
+		require.Contains(t, g.printed.String(), "is newer than the first installation")
 		require.Contains(t, g.printed.String(), "diskvctl init")
 	})
+}
+
+func TestARecordOfHelmHoldsForOneStatefulSet(t *testing.T) {
+	for reinstalled, orders := range map[bool]int32{false: 1, true: 0} {
+		synctest.Test(t, func(t *testing.T) {
+			g := &emptyGroup{cluster: newCluster(t)}
+			g.put(theRecord, "{'data': {'state': 'installed'}}")
+			time.Sleep(time.Minute)
+			g.put("roles/diskv-form", "{}")
+			g.install()
+			g.sighting.Obstacle = "diskv-2 is down"
+			require.ErrorIs(t, g.job(true), context.DeadlineExceeded)
+			require.Equal(t, stateNew, g.state())
+
+			g.sighting = Sighting{}
+			if reinstalled {
+				g.reinstall()
+			}
+			require.Equal(t, reinstalled, g.job(true) != nil)
+			require.Equal(t, orders, g.orders.Load())
+		})
+	}
 }
 
 func TestAnOpenRecordOfAnEarlierInstallationNamesTheCommand(t *testing.T) {
@@ -168,6 +191,7 @@ func TestARunAfterALostOrderNamesTheCommand(t *testing.T) {
 			require.NoError(t, g.job(true))
 			require.Zero(t, g.orders.Load())
 			require.Equal(t, !exists, strings.Contains(g.printed.String(), "diskvctl init"))
+			require.Equal(t, exists, strings.Contains(g.printed.String(), "has formed the group"))
 		})
 	}
 }
