@@ -82,7 +82,7 @@ func (a *app) listBackups() *cobra.Command {
 	return &cobra.Command{
 		Use: "list LOCATION", Short: "Show the moments that can be restored, and the gaps", Args: cli.Arguments(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			histories, err := archive.FindAll(cmd.Context(), args[0])
+			histories, err := archive.Outlines(cmd.Context(), args[0])
 			if err != nil {
 				return err
 			}
@@ -100,7 +100,7 @@ func (a *app) verifyBackups() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			histories, err := archive.FindAll(cmd.Context(), args[0])
+			histories, err := archive.Outlines(cmd.Context(), args[0])
 			if err != nil {
 				return err
 			}

@@ -130,7 +130,7 @@ func (r *restoreFlags) find(ctx context.Context, to archive.Target) (*restoreSou
 	if len(r.addresses) > 0 {
 		return r.findInCluster(ctx, to, keys)
 	}
-	all, err := archive.FindAll(ctx, r.from)
+	all, err := archive.OutlinesFrom(ctx, r.from, to)
 	if err != nil {
 		return nil, err
 	}

@@ -18,7 +18,7 @@ func laterHistory(ctx context.Context, location string, h *archive.History) stri
 		return ""
 	}
 	root, _ := path.Split(strings.TrimRight(location, "/"))
-	all, _ := archive.FindAll(ctx, cmp.Or(root, "."))
+	all, _ := archive.OutlinesFrom(ctx, cmp.Or(root, "."), archive.Target{})
 	for _, other := range all {
 		sameGroup := other.Group == h.Group && other.Service == h.Service
 		if sameGroup && other.ID != h.ID && other.Newest().Time.After(h.Newest().Time) {

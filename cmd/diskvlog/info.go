@@ -37,7 +37,7 @@ and the number of records of each kind. Exit status 5: part of the directory is 
 }
 
 func (a *app) archiveInfo(ctx context.Context, location string) error {
-	archive, err := inspect.OpenArchive(ctx, location)
+	archive, err := inspect.OutlineArchive(ctx, location)
 	if err != nil {
 		return err
 	}

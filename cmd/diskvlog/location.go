@@ -33,7 +33,7 @@ func (a *app) openArchive(ctx context.Context, location string) (*inspect.Archiv
 	if err != nil {
 		return nil, err
 	}
-	archive, err := inspect.OpenArchive(ctx, location)
+	archive, err := inspect.OutlineArchive(ctx, location)
 	if err != nil {
 		return nil, err
 	}

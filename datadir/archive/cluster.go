@@ -34,15 +34,27 @@ func newCluster(masters *History) *Cluster {
 
 // FindCluster returns the only cluster at a location: an archive, or the history of shardmasters.
 func FindCluster(ctx context.Context, location string) (*Cluster, error) {
-	all, err := FindAll(ctx, location)
+	store, prefix, err := openLocation(location)
 	if err != nil {
 		return nil, err
 	}
+	ids, err := histories(ctx, store, prefix)
+	if err != nil {
+		return nil, err
+	}
+	if len(ids) == 0 {
+		return nil, noBackup(location)
+	}
 	var masters *History
 	var choices []string
-	for _, h := range all {
-		if n := len(h.Marks); n > 0 {
-			masters, choices = h, append(choices, fmt.Sprintf("%s (until %s)", h.Location(), h.Marks[n-1].Time().Format(shownTime)))
+	for _, id := range ids {
+		h := &History{ID: id, store: store}
+		newest, err := h.markBefore(ctx, afterAllMarks)
+		if err != nil {
+			return nil, err
+		}
+		if newest != 0 {
+			masters, choices = h, append(choices, fmt.Sprintf("%s (until %s)", h.Location(), newest.Time().Format(shownTime)))
 		}
 	}
 	switch len(choices) {
@@ -67,8 +79,8 @@ func (c *Cluster) complete(ctx context.Context, n MarkNumber) (Mark, error) {
 	}
 	for _, p := range m {
 		id, slot := historyOf(p), paxos.Slot(p.Slot)
-		if c.histories[id] == nil {
-			h, err := Open(ctx, c.masters.store, id)
+		if known := c.histories[id]; known == nil || slot < known.from {
+			h, err := outlineFrom(ctx, c.masters.store, id, Target{Slot: max(slot, 1)})
 			if err != nil {
 				return nil, err
 			}
@@ -88,10 +100,19 @@ const staleAfter = 10 * time.Second
 // may be zero, and then only the newest mark will do. The notes are for the operator.
 func (c *Cluster) Choose(ctx context.Context, number MarkNumber, until time.Time) (m Mark, notes []string, err error) {
 	var skipped error
-	marks := c.masters.Marks
-	for _, n := range slices.Backward(marks) {
-		if number != 0 && n != number || !until.IsZero() && n.Time().After(until) {
-			continue
+	end := afterAllMarks
+	if number != 0 {
+		end = number + 1
+	}
+	if !until.IsZero() {
+		end = min(end, MarkNumber(until.UnixMilli()+1))
+	}
+	for n, err := range c.masters.marksBackward(ctx, end) {
+		if err != nil {
+			return nil, nil, err
+		}
+		if n < number {
+			break
 		}
 		m, err = c.complete(ctx, n)
 		if errors.Is(err, errIncomplete) || errors.As(err, new(*Damage)) {
@@ -113,7 +134,20 @@ func (c *Cluster) Choose(ctx context.Context, number MarkNumber, until time.Time
 		}
 		return m, notes, nil
 	}
-	return nil, nil, cmp.Or(skipped, fmt.Errorf("%s has no such mark: choose a time from %v to %v", c.masters.Location(), marks[0], marks[len(marks)-1]))
+	if skipped != nil {
+		return nil, nil, skipped
+	}
+	return nil, nil, c.masters.noSuchMark(ctx)
+}
+
+// noSuchMark returns an error with the range of the marks.
+func (h *History) noSuchMark(ctx context.Context) error {
+	oldest := afterAllMarks
+	if _, err := h.eachMark(ctx, 0, afterAllMarks, 1, func(n MarkNumber) { oldest = min(oldest, n) }); err != nil {
+		return err
+	}
+	newest, err := h.markBefore(ctx, afterAllMarks)
+	return cmp.Or(err, fmt.Errorf("%s has no such mark: choose a time from %v to %v", h.Location(), oldest, newest))
 }
 
 // verifyMarks checks the checksums of all marks, and that the newest one is complete. Older
@@ -177,15 +211,14 @@ func derive(format string, args ...any) uint64 {
 	return max(binary.LittleEndian.Uint64(sum[:]), 1)
 }
 
-// HistoryOf returns the history of one group, and its moment at a mark from Choose. Group 0 is the shardmasters.
+// HistoryOf returns the history of one group as [OutlinesFrom] does, and its moment at a mark from Choose. Group 0 is the shardmasters.
 func (c *Cluster) HistoryOf(m Mark, group shard.GroupID) (*History, Target, error) {
 	i := m.index(group)
 	if i < 0 {
 		return nil, Target{}, fmt.Errorf("%v has no group %d: start that group empty, and let it join", m.Number(), group)
 	}
 	h := c.histories[historyOf(m[i])]
-	h.keys = c.masters.keys
-	h.scratch = c.masters.scratch
+	h.readLike(c.masters)
 	return h, Target{Slot: paxos.Slot(m[i].Slot)}, nil
 }
 

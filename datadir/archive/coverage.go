@@ -31,7 +31,7 @@ func (h *History) verifyCoverage(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	all, err := List(ctx, h.store, "")
+	all, err := outlineAll(ctx, h.store, "")
 	if err != nil {
 		return err
 	}
@@ -40,7 +40,10 @@ func (h *History) verifyCoverage(ctx context.Context) error {
 		return err
 	}
 	for _, g := range state.Machine.(datadir.Configs).Groups() {
-		problem := h.uncovered(g, newest, all)
+		problem, err := h.uncovered(ctx, g, newest, all)
+		if err != nil {
+			return err
+		}
 		if problem == "" {
 			continue
 		}
@@ -54,9 +57,9 @@ func (h *History) verifyCoverage(ctx context.Context) error {
 }
 
 // uncovered describes the writes of a group that a mark of these shardmasters lacks, or returns "".
-func (h *History) uncovered(g master.Standing, m Mark, all []*History) string {
+func (h *History) uncovered(ctx context.Context, g master.Standing, m Mark, all []*History) (string, error) {
 	if g.Forfeited || g.Incarnation == 0 { // it has no data
-		return ""
+		return "", nil
 	}
 	marked := Point{Time: h.End().Time} // the group had joined by then
 	if i := slices.IndexFunc(m, func(p mark.Position) bool { return p.ID == g.ID && p.Incarnation == g.Incarnation }); i >= 0 {
@@ -67,18 +70,28 @@ func (h *History) uncovered(g master.Standing, m Mark, all []*History) string {
 	})
 	switch {
 	case i < 0 && time.Since(marked.Time) > joinGrace:
-		return fmt.Sprintf("group %d has no history here", g.ID)
-	case i >= 0 && all[i].stretchAfter(marked) > maxUnmarked:
-		return fmt.Sprintf("the log of group %d goes on until %v", g.ID, all[i].Newest())
+		return fmt.Sprintf("group %d has no history here", g.ID), nil
+	case i < 0:
+		return "", nil
 	}
-	return ""
+	stretch, err := all[i].stretchAfter(ctx, marked)
+	if stretch > maxUnmarked {
+		return fmt.Sprintf("the log of group %d goes on until %v", g.ID, all[i].Newest()), nil
+	}
+	return "", err
 }
 
 // stretchAfter returns the time between the first and the last writes in the log after a point. Idle time before them does not count.
-func (h *History) stretchAfter(p Point) time.Duration {
-	i := slices.IndexFunc(h.Segments, func(s Object) bool { return s.Last.Slot > p.Slot && s.Last.Time.After(p.Time) })
+func (h *History) stretchAfter(ctx context.Context, p Point) (time.Duration, error) {
+	later := func(s Object) bool { return s.Last.Slot > p.Slot && s.Last.Time.After(p.Time) }
+	i := slices.IndexFunc(h.Segments, later)
 	if i < 0 {
-		return 0
+		return 0, nil
 	}
-	return h.Newest().Time.Sub(h.Segments[i].Last.Time)
+	segments, err := h.segmentsOf(ctx, h.Segments[i])
+	if err != nil {
+		return 0, err
+	}
+	first := segments[slices.IndexFunc(segments, later)]
+	return h.Newest().Time.Sub(first.Last.Time), nil
 }

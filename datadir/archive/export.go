@@ -88,7 +88,7 @@ func paced() Progress {
 	}
 }
 
-// Import stores the result of [Export], and reads it back.
+// Import stores the result of [Export], and reads it back. The history is one of [Outlines].
 func Import(ctx context.Context, store blob.Store, key string, content io.Reader, progress Progress) (*History, Object, error) {
 	id, o, ok := parseKey(key)
 	if !ok {
@@ -97,7 +97,7 @@ func Import(ctx context.Context, store blob.Store, key string, content io.Reader
 	if err := store.Put(ctx, key, content); err != nil {
 		return nil, o, err
 	}
-	h, err := Open(ctx, store, id)
+	h, err := outline(ctx, store, id)
 	if err != nil {
 		return nil, o, err
 	}

@@ -33,15 +33,16 @@ func (h *History) Load(ctx context.Context, slot paxos.Slot, progress Progress) 
 // Advance lists the history again, and applies its further entries. It calls next before each one, and ends
 // with the first error of next. It checks the digests like [History.Replay].
 func (s *State) Advance(ctx context.Context, progress Progress, next func(Entry) error) error {
-	h, err := Open(ctx, s.history.store, s.ID)
+	h, err := outlineFrom(ctx, s.history.store, s.ID, Target{Slot: max(s.Header.Slot, 1)})
 	if err != nil {
 		return err
 	}
-	s.history.Snapshots, s.history.Segments = h.Snapshots, h.Segments
-	s.named = nil
+	h.readLike(s.history)
+	s.history = h
+	s.names = nil
 	chain := slices.Collect(h.chain(s.Header.Slot))
 	var refusal error
-	err = s.play(ctx, chain, &meter{total: sizeOf(chain), progress: progress}, func(e Entry) bool {
+	err = s.play(ctx, chain, endless, &meter{total: sizeOf(chain), progress: progress}, func(e Entry) bool {
 		refusal = next(e)
 		return refusal != nil
 	})

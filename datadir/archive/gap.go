@@ -48,11 +48,14 @@ func (h *History) checkEnd(ctx context.Context) error {
 	if err != nil || head.Slot <= h.Newest().Slot {
 		return err
 	}
-	now, err := Open(ctx, h.store, h.ID) // a leader may have written since the listing
-	if last := now.Newest().Slot; err == nil && last < head.Slot {
+	now, err := outlineFrom(ctx, h.store, h.ID, Target{}) // a leader may have written since the listing
+	if err != nil {
+		return err
+	}
+	if last := now.Newest().Slot; last < head.Slot {
 		h.missing = fmt.Sprintf("slots %d to %d are missing at the end", last+1, head.Slot)
 	}
-	return err
+	return nil
 }
 
 // checkNewest returns an error if the newest moment cannot be restored for lack of entries.

@@ -29,6 +29,10 @@ type History struct {
 	keys    envelope.PrivateKeys
 	scratch string // see SetScratch
 
+	outlined bool       // see [Outlines]
+	from     paxos.Slot // an outline lacks the objects that end before this slot
+	omitted  []Object   // the snapshots among those
+
 	unlisted bool // a partial listing lacks the newest segments
 	listed   int  // names that partial listings have read
 }
@@ -36,6 +40,12 @@ type History struct {
 // SetScratch names the directory in which a replay keeps the values of a state with values-on-disk. The default is
 // that for temporary files.
 func (h *History) SetScratch(dir string) { h.scratch = dir }
+
+// readLike gives a new listing the private keys and the scratch directory of another.
+func (h *History) readLike(other *History) {
+	h.keys = other.keys
+	h.scratch = other.scratch
+}
 
 // Location returns the place of the history, in the form that [Find] takes.
 func (h *History) Location() string { return h.store.Sub(h.String()).String() }
@@ -109,7 +119,12 @@ func IsHistory(location string) bool {
 
 // FindAll returns the histories at a location: an archive, or one history in it. There is at least one.
 func FindAll(ctx context.Context, location string) ([]*History, error) {
-	root, prefix := location, ""
+	return findWith(ctx, location, List)
+}
+
+// openLocation returns the archive of a location, and the prefix of the histories that it names.
+func openLocation(location string) (_ blob.Store, prefix string, _ error) {
+	root := location
 	if IsHistory(location) {
 		root, prefix = path.Split(strings.TrimRight(location, "/"))
 		if root == "" {
@@ -117,12 +132,22 @@ func FindAll(ctx context.Context, location string) ([]*History, error) {
 		}
 	}
 	store, err := blob.Open(root)
+	return store, prefix, err
+}
+
+func noBackup(location string) error {
+	return fmt.Errorf("%s holds no backup: name the location of diskvd --archive or diskvctl backup --to", location)
+}
+
+// findWith is FindAll with a function like [List].
+func findWith(ctx context.Context, location string, list func(context.Context, blob.Store, string) ([]*History, error)) ([]*History, error) {
+	store, prefix, err := openLocation(location)
 	if err != nil {
 		return nil, err
 	}
-	all, err := List(ctx, store, prefix)
+	all, err := list(ctx, store, prefix)
 	if err == nil && len(all) == 0 {
-		err = fmt.Errorf("%s holds no backup: name the location of diskvd --archive or diskvctl backup --to", location)
+		err = noBackup(location)
 	}
 	for _, h := range all {
 		if err := h.checkEnd(ctx); err != nil {
@@ -258,12 +283,15 @@ type Summary struct {
 // Summary describes the history.
 func (h *History) Summary() Summary {
 	s := Summary{
-		Location: h.Location(), Snapshots: len(h.Snapshots), Segments: len(h.Segments), Bytes: h.Bytes(),
+		Location: h.Location(), Snapshots: len(h.Snapshots), Bytes: h.Bytes(),
 		Spans: h.Spans(), Newest: h.Newest(), Marks: h.Marks, Missing: h.missing,
 	}
 	for _, o := range slices.Concat(h.Snapshots, h.Segments) {
+		if o.isSegment() {
+			s.Segments += o.segments()
+		}
 		if o.keyID != 0 {
-			s.Encrypted++
+			s.Encrypted += o.segments()
 		}
 	}
 	return s

@@ -84,6 +84,7 @@ type Object struct {
 	// can list the archive, and guesses all writes of an object exactly, can confirm that guess.
 	digest uint64
 	keyID  uint64 // of the public keys; 0 for a plain object
+	run    *run   // only in an outline
 }
 
 func (o Object) isSegment() bool { return o.First.Slot != 0 }

@@ -3,7 +3,9 @@ package archive
 import (
 	"context"
 	"fmt"
+	"iter"
 	"math"
+	"slices"
 	"strings"
 	"time"
 
@@ -165,6 +167,42 @@ func (h *History) eachMark(ctx context.Context, after, before MarkNumber, most i
 		return ok && seeks
 	})
 	return len(objects) == most, err
+}
+
+// listMarks returns the marks between two numbers, ascending.
+func (h *History) listMarks(ctx context.Context, after, before MarkNumber) (all []MarkNumber, _ error) {
+	_, err := h.selectNames(ctx, marksBetween(after, before), func(name string) bool {
+		if n, ok := parseMark(name); ok {
+			all = append(all, n)
+		}
+		return false
+	})
+	slices.Sort(all)
+	return slices.Compact(all), err
+}
+
+// marksBackward yields the marks below a number, the newest first. It lists an hour of them at a time, and ends after an error.
+func (h *History) marksBackward(ctx context.Context, end MarkNumber) iter.Seq2[MarkNumber, error] {
+	return func(yield func(MarkNumber, error) bool) {
+		for {
+			newest, err := h.markBefore(ctx, end)
+			if err == nil && newest == 0 || !yield(newest, err) || err != nil {
+				return
+			}
+			after := max(newest-MarkNumber(time.Hour.Milliseconds()), 0)
+			page, err := h.listMarks(ctx, after, newest)
+			if err != nil {
+				yield(0, err)
+				return
+			}
+			for _, n := range slices.Backward(page) {
+				if !yield(n, nil) {
+					return
+				}
+			}
+			end = after + 1
+		}
+	}
 }
 
 // afterAllMarks exceeds the number of every mark.

@@ -54,6 +54,10 @@ func (h *History) Preview(ctx context.Context, to Target, usersAt paxos.Slot, pr
 
 // preview takes the same way to a moment as [History.Replay].
 func (h *History) preview(ctx context.Context, to Target, progress Progress) (*Preview, error) {
+	return widely(ctx, h, to, func() (*Preview, error) { return h.previewListed(ctx, to, progress) })
+}
+
+func (h *History) previewListed(ctx context.Context, to Target, progress Progress) (*Preview, error) {
 	span, err := h.resolve(&to)
 	if err != nil {
 		return nil, err
@@ -68,7 +72,7 @@ func (h *History) preview(ctx context.Context, to Target, progress Progress) (*P
 			continue
 		}
 		if err == nil {
-			err = p.readLog(h.fetch(ctx, chain, m), to, counter)
+			err = p.readLog(h.fetch(ctx, chain, toward(base.Last.Slot, to), m), to, counter)
 		}
 		p.Members = counter.Members
 		return p, err

@@ -7,6 +7,7 @@ import (
 	"io"
 	"iter"
 	"runtime/debug"
+	"slices"
 	"sync"
 
 	"diskv/datadir"
@@ -106,6 +107,18 @@ func (h *History) open(ctx context.Context, o Object, m *meter) (*snapshot.Reade
 // Check verifies the checksums of one object, in bounded memory. It needs no private key.
 func (h *History) Check(ctx context.Context, o Object, progress Progress) error {
 	m := &meter{total: o.Size, progress: progress}
+	for part, err := range h.unfold(ctx, []Object{o}, anySegment) {
+		if err == nil {
+			err = h.check(ctx, part, m)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (h *History) check(ctx context.Context, o Object, m *meter) error {
 	if o.keyID != 0 {
 		_, err := h.checkEnvelope(ctx, o, m)
 		return err
@@ -139,32 +152,40 @@ func downloads(memoryLimit int64) int {
 	return int(min(max(memoryLimit/4/maxSegmentBytes, 1), most))
 }
 
-// fetch yields verified segments in order.
-func (h *History) fetch(ctx context.Context, segments []Object, m *meter) iter.Seq[*download] {
+// fetch yields the chosen segments of some objects in order, after their verification.
+func (h *History) fetch(ctx context.Context, objects []Object, choose func(Object) bool, m *meter) iter.Seq[*download] {
 	return func(yield func(*download) bool) {
 		var running sync.WaitGroup
 		defer running.Wait()
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
 		prefetched := downloads(debug.SetMemoryLimit(-1)) // -1 only reads it
-		ring := make([]*download, prefetched)
-		for i := range len(segments) + prefetched {
-			if i >= prefetched {
-				d := ring[i%prefetched]
+		var queue []*download
+		deliver := func(keep int) bool {
+			for len(queue) > keep {
+				d := queue[0]
+				queue = slices.Delete(queue, 0, 1)
 				<-d.done
 				if !yield(d) {
-					return
+					return false
 				}
 			}
-			if i < len(segments) {
-				d := &download{Object: segments[i], done: make(chan struct{})}
-				ring[i%prefetched] = d
-				running.Go(func() {
-					defer close(d.done)
-					d.segment, d.err = h.segment(ctx, d.Object, m)
-				})
-			}
+			return true
 		}
+		for o, err := range h.unfold(ctx, objects, choose) {
+			if more := deliver(prefetched - 1); !more {
+				return
+			}
+			d := &download{Object: o, err: err, done: make(chan struct{})}
+			queue = append(queue, d)
+			running.Go(func() {
+				defer close(d.done)
+				if d.err == nil {
+					d.segment, d.err = h.segment(ctx, d.Object, m)
+				}
+			})
+		}
+		deliver(0)
 	}
 }
 
@@ -179,8 +200,18 @@ func (h *History) segment(ctx context.Context, o Object, m *meter) (segment, err
 
 // Entries visits each slot in some of the history's segments once, in order. It passes over gaps.
 func (h *History) Entries(ctx context.Context, segments []Object, progress Progress, visit func(Entry) error) error {
+	return h.entries(ctx, segments, anySegment, progress, visit)
+}
+
+// EntriesOf is Entries for the segments that choose takes. In an outline it must also take each stretch that contains one of these.
+func (h *History) EntriesOf(ctx context.Context, choose func(Object) bool, progress Progress, visit func(Entry) error) error {
+	segments := slices.DeleteFunc(slices.Clone(h.Segments), func(o Object) bool { return !choose(o) })
+	return h.entries(ctx, segments, choose, progress, visit)
+}
+
+func (h *History) entries(ctx context.Context, segments []Object, choose func(Object) bool, progress Progress, visit func(Entry) error) error {
 	var last paxos.Slot
-	for d := range h.fetch(ctx, segments, &meter{total: sizeOf(segments), progress: progress}) {
+	for d := range h.fetch(ctx, segments, choose, &meter{total: sizeOf(segments), progress: progress}) {
 		if d.err != nil {
 			return d.err
 		}

@@ -31,6 +31,13 @@ func (t Target) excludes(slot paxos.Slot, date time.Time) bool {
 	return date.After(t.Time)
 }
 
+func (t Target) isNewest() bool { return t.Slot == 0 && t.Time.IsZero() }
+
+// precedes reports whether the target needs nothing of a segment, whose first new slot is next. The date in a name is up to a millisecond late.
+func (t Target) precedes(next paxos.Slot, s Object) bool {
+	return t.excludes(next, s.First.Time.Add(1-time.Millisecond))
+}
+
 // after reports whether the target lies after a point.
 func (t Target) after(p Point) bool { return t.Slot > p.Slot || t.Slot == 0 && t.Time.After(p.Time) }
 
@@ -51,11 +58,11 @@ type State struct {
 	membership   *paxos.Membership // nil before the first change
 	shardmasters []string          // of a restored group of a cluster
 	player       *replica.Player
-	successor    paxos.ClusterID           // of the restored group; 0: a hash of the state
-	edited       bool                      // by Keep
-	mismatch     error                     // the first contradiction since the archive last confirmed the state
-	confirmed    Point                     // the last moment without a mismatch
-	named        map[replica.Position]bool // built at the first mismatch
+	successor    paxos.ClusterID // of the restored group; 0: a hash of the state
+	edited       bool            // by Keep
+	mismatch     error           // the first contradiction since the archive last confirmed the state
+	confirmed    Point           // the last moment without a mismatch
+	names        *names          // built at the first mismatch
 }
 
 // Location returns the place of the state's history.
@@ -67,6 +74,10 @@ func (s *State) Point() Point { return pointOf(s.Header.Position()) }
 // Replay rebuilds the state at a moment. It checks each slot against the digest of
 // the group's state. If a snapshot is damaged, it starts from an older one.
 func (h *History) Replay(ctx context.Context, to Target, progress Progress) (*State, error) {
+	return widely(ctx, h, to, func() (*State, error) { return h.replay(ctx, to, progress) })
+}
+
+func (h *History) replay(ctx context.Context, to Target, progress Progress) (*State, error) {
 	span, err := h.resolve(&to)
 	if err != nil {
 		return nil, err
@@ -107,7 +118,7 @@ func (h *History) Replay(ctx context.Context, to Target, progress Progress) (*St
 
 // resolve gives the zero target the newest slot, and returns the span of a target.
 func (h *History) resolve(to *Target) (Span, error) {
-	newest := to.Slot == 0 && to.Time.IsZero()
+	newest := to.isNewest()
 	if err := h.checkNewest(); err != nil && (newest || to.after(h.End())) {
 		return Span{}, err
 	}
@@ -167,11 +178,13 @@ func (h *History) spanOf(to Target) (Span, error) {
 func (h *History) chainTo(base Object, to Target) (chain []Object, reached bool) {
 	end := base.Last
 	for s := range h.chain(end.Slot) {
-		// The date in a name is up to a millisecond late.
-		if to.excludes(end.Slot+1, s.First.Time.Add(1-time.Millisecond)) {
+		if to.precedes(end.Slot+1, s) {
 			return chain, true
 		}
 		chain, end = append(chain, s), s.Last
+		if last := s.lastSegment(); to.precedes(last.First.Slot, last) { // it lies within a run
+			return chain, true
+		}
 	}
 	return chain, !to.after(end)
 }
@@ -228,13 +241,13 @@ func (h *History) replayFrom(ctx context.Context, base Object, chain []Object, t
 
 // playTo applies a chain up to a target.
 func (s *State) playTo(ctx context.Context, chain []Object, to Target, m *meter) error {
-	return s.play(ctx, chain, m, func(e Entry) bool { return to.excludes(e.Slot, time.Unix(0, e.After.Date)) })
+	return s.play(ctx, chain, to, m, func(e Entry) bool { return to.excludes(e.Slot, time.Unix(0, e.After.Date)) })
 }
 
-// play applies a chain, until stop reports true for the next entry.
-func (s *State) play(ctx context.Context, chain []Object, m *meter, stop func(Entry) bool) error {
+// play applies the segments of a chain that a target needs, until stop reports true for the next entry.
+func (s *State) play(ctx context.Context, chain []Object, to Target, m *meter, stop func(Entry) bool) error {
 	grow := memneed.Step(sizeOf(chain))
-	for d := range s.history.fetch(ctx, chain, m) {
+	for d := range s.history.fetch(ctx, chain, toward(s.Header.Slot, to), m) {
 		if d.err != nil {
 			return d.err
 		}
@@ -262,7 +275,9 @@ func (s *State) play(ctx context.Context, chain []Object, m *meter, stop func(En
 				s.Header = s.player.Header()
 				s.followMembers(&e.Entry)
 			}
-			s.compare(e.After, d.Object)
+			if err := s.compare(ctx, e.After, d.Object); err != nil {
+				return err
+			}
 		}
 	}
 	return nil
@@ -285,22 +300,27 @@ func (s *State) followMembers(e *paxos.Entry) {
 //
 // A mismatch is no damage yet, because a member with a wrong state archives the right
 // entries with wrong digests. A digest covers all earlier slots, so an equal one ends the mismatch.
-func (s *State) compare(p replica.Position, from Object) {
+func (s *State) compare(ctx context.Context, p replica.Position, from Object) error {
 	own := s.Header.Position()
 	switch {
 	case p.Slot != own.Slot:
-		return
+		return nil
 	case p.Digest == own.Digest:
 		s.mismatch = nil
 	case s.mismatch == nil && p.Contradicts(own):
 		s.mismatch = &Damage{File: s.history.file(from), Reason: fmt.Sprintf("its state at slot %d does not follow from the earlier objects", p.Slot)}
 	}
-	if s.mismatch != nil && s.isNamed() {
+	if s.mismatch != nil {
+		if s.names == nil {
+			s.names = newNames(s.history)
+		}
+		if named, err := s.names.has(ctx, own); !named {
+			return err
+		}
 		s.mismatch = nil
 	}
-	if s.mismatch == nil {
-		s.confirmed = pointOf(own)
-	}
+	s.confirmed = pointOf(own)
+	return nil
 }
 
 // settle applies further entries until the archive confirms the state. It returns the mismatch that remains.
@@ -308,22 +328,11 @@ func (s *State) settle(ctx context.Context) error {
 	if s.mismatch == nil {
 		return nil
 	}
-	err := s.play(ctx, slices.Collect(s.history.chain(s.Header.Slot)), &meter{}, func(Entry) bool { return s.mismatch == nil })
+	err := s.play(ctx, slices.Collect(s.history.chain(s.Header.Slot)), endless, &meter{}, func(Entry) bool { return s.mismatch == nil })
 	if s.mismatch == nil {
 		return nil
 	}
 	return cmp.Or(err, s.mismatch)
-}
-
-// isNamed reports whether the name of some object has the slot and the digest of the state.
-func (s *State) isNamed() bool {
-	if s.named == nil {
-		s.named = make(map[replica.Position]bool)
-		for _, o := range slices.Concat(s.history.Snapshots, s.history.Segments) {
-			s.named[replica.Position{Slot: o.Last.Slot, Digest: o.digest}] = true
-		}
-	}
-	return s.named[replica.Position{Slot: s.Header.Slot, Digest: s.Header.Digest}]
 }
 
 // Install turns a directory into that of a member of a new group, and returns its cluster id.
@@ -359,7 +368,7 @@ func (s *State) Install(ctx context.Context, dir *datadir.Dir, index int, label 
 		}
 	}
 	// A second group with this id would write into the archive of the first one.
-	successor, err := Open(ctx, s.history.store, ID{s.Service, s.Group, genesis.Cluster()})
+	successor, err := outlineFrom(ctx, s.history.store, ID{s.Service, s.Group, genesis.Cluster()}, Target{})
 	if err != nil {
 		return 0, err
 	}

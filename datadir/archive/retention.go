@@ -83,6 +83,9 @@ func (h *History) dates() sparseDates {
 func (d sparseDates) addSegment(o Object) {
 	d.add(o.First.Time)
 	d.add(o.Last.Time)
+	for t := o.First.Time; o.run != nil && t.Before(o.Last.Time); t = t.Add(minJump / 2) { // a run has no jump
+		d.add(t)
+	}
 }
 
 // retainedSince is RetainedSince for the result of openEnd. A long pause can only lie between two snapshots that are as

@@ -176,21 +176,26 @@ func (r *rig) history() *History {
 	return h
 }
 
-// restores requires that a target yields the state of a slot.
-func (r *rig) restores(to Target, slot paxos.Slot) *State {
+// restores requires that a target yields the state of a slot, with an outline and with the whole listing.
+func (r *rig) restores(to Target, slot paxos.Slot) (s *State) {
 	r.t.Helper()
-	s, err := r.history().Replay(r.t.Context(), to, nil)
-	require.NoError(r.t, err)
-	require.Equal(r.t, slot, s.Header.Slot)
-	require.Equal(r.t, r.states[slot], record.Digest(s.Machine.Image().Records))
-	require.Equal(r.t, 3, s.Members)
+	for _, h := range []*History{r.outlineFrom(to), r.history()} {
+		var err error
+		s, err = h.Replay(r.t.Context(), to, nil)
+		require.NoError(r.t, err)
+		require.Equal(r.t, slot, s.Header.Slot)
+		require.Equal(r.t, r.states[slot], record.Digest(s.Machine.Image().Records))
+		require.Equal(r.t, 3, s.Members)
+	}
 	return s
 }
 
 func (r *rig) refuses(to Target, message string) {
 	r.t.Helper()
-	_, err := r.history().Replay(r.t.Context(), to, nil)
-	require.ErrorContains(r.t, err, message)
+	for _, h := range []*History{r.outlineFrom(to), r.history()} {
+		_, err := h.Replay(r.t.Context(), to, nil)
+		require.ErrorContains(r.t, err, message)
+	}
 }
 
 // covers requires the first and last slots of all spans, and restores them by their shown dates.
@@ -205,6 +210,7 @@ func (r *rig) covers(slots ...paxos.Slot) {
 	}
 	require.Equal(r.t, slots, got)
 	require.NoError(r.t, r.history().Verify(r.t.Context(), nil))
+	require.NoError(r.t, r.outline().Verify(r.t.Context(), nil))
 }
 
 func (r *rig) get(name string) []byte {

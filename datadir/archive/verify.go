@@ -22,15 +22,18 @@ func (h *History) Verify(ctx context.Context, progress Progress) error {
 		if !errors.Is(err, fs.ErrNotExist) || try == maxRelistings {
 			return err
 		}
-		now, err := Open(ctx, h.store, h.ID)
+		open := Open
+		if h.outlined {
+			open = outline
+		}
+		now, err := open(ctx, h.store, h.ID)
 		if err == nil {
 			err = now.checkEnd(ctx)
 		}
 		if err != nil {
 			return err
 		}
-		now.keys = h.keys
-		now.scratch = h.scratch
+		now.readLike(h)
 		*h = *now
 	}
 }
@@ -75,7 +78,9 @@ func (s *State) checkSnapshot(ctx context.Context, o Object) error {
 	recorded := replica.Position{Slot: o.Last.Slot, Digest: o.digest}
 	wrong := recorded.Contradicts(s.Header.Position())
 	if wrong {
-		s.compare(recorded, o)
+		if err := s.compare(ctx, recorded, o); err != nil {
+			return err
+		}
 	}
 	if err := s.settle(ctx); err != nil || !wrong {
 		return err

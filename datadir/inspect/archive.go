@@ -36,6 +36,16 @@ func OpenArchive(ctx context.Context, location string) (*Archive, error) {
 	return &Archive{h, ctx}, err
 }
 
+// OutlineArchive is OpenArchive in little memory. See [archive.Outlines].
+func OutlineArchive(ctx context.Context, location string) (*Archive, error) {
+	all, err := archive.Outlines(ctx, location)
+	if err != nil {
+		return nil, err
+	}
+	h, err := archive.Only(location, all)
+	return &Archive{h, ctx}, err
+}
+
 // archiveFault converts damage to a *Fault.
 func archiveFault(err error) error {
 	if d, ok := errors.AsType[*archive.Damage](err); ok {
@@ -44,9 +54,9 @@ func archiveFault(err error) error {
 	return err
 }
 
-// scan presents the entries of segments as frames of a log, in which each entry commits itself.
-func (a *Archive) scan(segments []archive.Object, progress Progress, visit func(frame) error) error {
-	return archiveFault(a.Entries(a.ctx, segments, archive.Progress(progress), func(e archive.Entry) error {
+// scan presents the entries of the chosen segments as frames of a log, in which each entry commits itself.
+func (a *Archive) scan(choose func(archive.Object) bool, progress Progress, visit func(frame) error) error {
+	return archiveFault(a.EntriesOf(a.ctx, choose, archive.Progress(progress), func(e archive.Entry) error {
 		slot := uint64(e.Slot)
 		payload := append(paxos.AppendEntryHead(binary.LittleEndian.AppendUint64(nil, slot), e.Entry), e.Value...)
 		return visit(frame{Record: wal.Record{Type: wal.TypeData, Index: slot, Tag: slot, Payload: payload}})
@@ -55,16 +65,17 @@ func (a *Archive) scan(segments []archive.Object, progress Progress, visit func(
 
 // Dump is like the function [Dump]. It reads only the segments within the bounds of the filter.
 func (a *Archive) Dump(f Filter, progress Progress, visit func(*Record) error) error {
-	segments := slices.DeleteFunc(slices.Clone(a.Segments), func(s archive.Object) bool {
+	outside := func(s archive.Object) bool {
 		return uint64(s.Last.Slot) < f.FirstSlot || f.LastSlot != 0 && uint64(s.First.Slot) > f.LastSlot ||
 			s.Last.Time.Before(f.Since) || !f.Until.IsZero() && s.First.Time.Sub(f.Until) > time.Millisecond
-	})
-	return a.scan(segments, progress, newDumper(f, visit).frame)
+	}
+	return a.scan(func(s archive.Object) bool { return !outside(s) }, progress, newDumper(f, visit).frame)
 }
 
 // Stat is like [Directory.Stat].
 func (a *Archive) Stat(progress Progress) (*Stats, error) {
-	return statsOf(func(visit func(frame) error) error { return a.scan(a.Segments, progress, visit) })
+	all := func(archive.Object) bool { return true }
+	return statsOf(func(visit func(frame) error) error { return a.scan(all, progress, visit) })
 }
 
 // Replay is like [Directory.Replay]. An archive holds only chosen entries.

@@ -14,7 +14,7 @@ import (
 )
 
 func openArchive(ctx context.Context, location string, keys envelope.PrivateKeys, a Access) (groups []*Group, _ error) {
-	all, err := archive.FindAll(ctx, location)
+	all, err := archive.Outlines(ctx, location)
 	if err != nil {
 		return nil, err
 	}

@@ -29,6 +29,7 @@ type Range struct {
 type selection struct {
 	Range
 	objects []Object
+	bound   string // no later name can be in the result; empty: none
 }
 
 // has reports whether a name within the directory lies in the range.
@@ -38,7 +39,7 @@ func (r *Range) endsBefore(base string) bool { return r.Before != "" && base >= 
 
 // offer adds an object of the range, if it is wanted.
 func (s *selection) offer(o Object) {
-	if s.Keep != nil && !s.Keep(o.Name) {
+	if s.bound != "" && o.Name > s.bound || s.Keep != nil && !s.Keep(o.Name) {
 		return
 	}
 	s.objects = append(s.objects, o)
@@ -54,6 +55,7 @@ func (s *selection) trim() {
 	anysort.Func(s.objects, byName)
 	if s.isFull() {
 		s.objects = s.objects[:s.Limit]
+		s.bound = s.objects[s.Limit-1].Name
 	}
 }
 
@@ -158,7 +160,7 @@ func (b bucket) Select(ctx context.Context, r Range) ([]Object, error) {
 			s.offer(o)
 		}
 		return !s.isFull() && !r.endsBefore(strings.TrimPrefix(o.Name, dir))
-	}, func() { s.objects = nil })
+	}, func() { s = selection{Range: r} })
 	if err != nil {
 		return nil, err
 	}
