@@ -23,6 +23,35 @@ func open(t *testing.T, size int) *Dir {
 	return d
 }
 
+func TestAMemberThatAwaitsInitTakesAnotherSize(t *testing.T) {
+	o := Options{FS: vfs.NewMem(), Path: "data", Group: 1, Logger: slog.New(slog.DiscardHandler), AwaitInit: true}
+	nonces := map[uint64]bool{}
+	for _, o.Size = range []int{5, 3, 1, 3} {
+		require.NoError(t, CheckOwner(o))
+		d, err := Open(o)
+		require.NoError(t, err)
+		_, _, err = d.Load()
+		require.NoError(t, err)
+		require.NoError(t, d.Close())
+		id, _ := ReadIdentity(o.FS, o.Path)
+		require.Equal(t, o.Size, id.Size)
+		nonces[id.Incarnation.Nonce] = true
+	}
+	require.Len(t, nonces, 4)
+
+	o.Size, o.AwaitInit = 1, false
+	require.ErrorContains(t, CheckOwner(o), "belongs to a group of 3 members")
+
+	o.Size, o.AwaitInit = 3, true
+	d, err := Open(o)
+	require.NoError(t, err)
+	require.NoError(t, d.Reset("it has been in a group"))
+	require.NoError(t, d.Close())
+	o.Size = 5
+	_, err = Open(o)
+	require.ErrorContains(t, err, "belongs to a group of 3 members")
+}
+
 // Somebody removes the directory file by file, and LOCK comes last.
 func TestMissingFileMeansThatTheDirectoryIsGone(t *testing.T) {
 	d := open(t, 1)

@@ -49,6 +49,7 @@ func (d *Dir) identify() error {
 			return err
 		}
 		d.kept = d.id
+		d.resizeUnformed()
 		if err := d.checkOwner(); err != nil {
 			return err
 		}
@@ -62,6 +63,16 @@ func (d *Dir) identify() error {
 		return d.store(d.id)
 	}
 	return nil
+}
+
+// resizeUnformed lets a first installation be repeated with another number of members. A member that has never been in a group
+// has neither data nor a vote, and its new nonce makes it an empty disk to the others. Without --await-init it could form by itself.
+func (d *Dir) resizeUnformed() {
+	if d.id.Phase != replica.PhaseForming || !d.o.AwaitInit || d.id.Size == d.o.Size {
+		return
+	}
+	d.id.Size = d.o.Size
+	d.id.Incarnation = paxos.Incarnation{Nonce: randomUint64()}
 }
 
 // countStart records the start in IDENTITY. It runs after loading, so a failed start
@@ -164,6 +175,7 @@ func CheckOwner(o Options) error {
 	case err != nil:
 		return err
 	}
+	d.resizeUnformed()
 	if err := d.checkOwner(); err != nil {
 		return err
 	}
