@@ -331,7 +331,8 @@ func (s *Service) infoMemory(w *strings.Builder, st node.Status) {
 	field(w, "mem_cluster_links", queuedForPeers(&st))
 	field(w, "mem_aof_buffer", st.Unsynced.Bytes)
 	lacking(w, "mem_clients_slaves mem_replicas_repl_buffer") // replicas read the backlog, and one connection brings a source
-	lacking(w, "allocator_muzzy active_defrag_running lazyfree_pending_objects lazyfreed_objects mem_overhead_db_hashtable_rehashing")
+	field(w, "active_defrag_running", boolInt(s.Node.Reserve().DefragTime(time.Now()).Running))
+	lacking(w, "allocator_muzzy lazyfree_pending_objects lazyfreed_objects mem_overhead_db_hashtable_rehashing")
 	field(w, "mem_not_counted_for_evict", 0)
 }
 

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"strings"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -95,7 +96,10 @@ func (s *Service) infoStats(w *strings.Builder, st node.Status) {
 	field(w, "io_threaded_accept_processed", t.Connections.Load())
 	field(w, "dump_payload_sanitizations", restores) // each RESTORE checks its whole payload
 	lacking(w, "total_forks latest_fork_usec slave_expires_tracked_keys acl_access_denied_tls_cert")
-	lacking(w, "active_defrag_hits active_defrag_misses active_defrag_key_hits active_defrag_key_misses total_active_defrag_time current_active_defrag_time")
+	defrag := s.Node.Reserve().DefragTime(time.Now())
+	field(w, "total_active_defrag_time", defrag.Total.Milliseconds())
+	field(w, "current_active_defrag_time", defrag.Current.Milliseconds())
+	lacking(w, "active_defrag_hits active_defrag_misses active_defrag_key_hits active_defrag_key_misses")
 	lacking(w, "io_threaded_freed_objects io_threaded_poll_processed io_threaded_total_prefetch_batches io_threaded_total_prefetch_entries")
 	lacking(w, "expired_time_cap_reached_count") // a number of keys bounds each removal, and no time
 }

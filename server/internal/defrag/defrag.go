@@ -41,6 +41,7 @@ func stepTime(last, waited time.Duration, pressed bool) time.Duration {
 func Run(n *node.Node) {
 	runtime.GC() // which opens the gaps
 	begun, gaps := time.Now(), int64(collector.ReadHeap().Gaps)
+	n.Reserve().Defragmenting(begun)
 	var freed int64
 	if !n.Options().Shardmaster() {
 		move(n, func(gain int64) bool {

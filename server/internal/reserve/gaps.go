@@ -47,10 +47,36 @@ func (g *gaps) counted(limit int64) int64 { return max(g.stuck-limit/usualGapsSh
 // Fragmented announces that the heap needs a defragmentation. The receiver must answer with [Reserve.Defragmented].
 func (r *Reserve) Fragmented() <-chan struct{} { return r.fragmented }
 
+// DefragTime is the time that defragmentations have taken, with their pauses.
+type DefragTime struct {
+	Running        bool
+	Current, Total time.Duration
+}
+
+// Defragmenting reports the start of a defragmentation.
+func (r *Reserve) Defragmenting(begun time.Time) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.defragBegun = begun
+}
+
+// DefragTime returns the times for INFO.
+func (r *Reserve) DefragTime(now time.Time) DefragTime {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.defragBegun.IsZero() {
+		return DefragTime{Total: r.defragTotal}
+	}
+	current := now.Sub(r.defragBegun)
+	return DefragTime{Running: true, Current: current, Total: r.defragTotal + current}
+}
+
 // Defragmented reports the end of a defragmentation, with the bytes of the gaps that it could not close. One such report
 // proves nothing, because the values may have changed while it counted them.
 func (r *Reserve) Defragmented(left int64, took time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.defragBegun = time.Time{}
+	r.defragTotal += took
 	r.gaps = gaps{suspect: left, stuck: min(r.gaps.suspect, left), retryAt: r.lookAt + max(restFactor*took, leastRest)}
 }

@@ -75,6 +75,9 @@ type Reserve struct {
 	freed    bool    // a hold has ended that the last collection has counted
 	gaps     gaps
 
+	defragBegun time.Time // zero: none runs
+	defragTotal time.Duration
+
 	// Used by the loop only.
 	facts       Facts
 	lookAt      time.Duration

@@ -188,6 +188,15 @@ func TestLastingGapsCallForADefragmentation(t *testing.T) {
 	require.True(t, m.withGaps(40))
 }
 
+func TestDefragmentationsAddUpTheirTime(t *testing.T) {
+	r, begun := New(limit, nil), time.Unix(100, 0)
+	r.Defragmenting(begun)
+	r.Defragmented(0, time.Second)
+	require.Equal(t, DefragTime{Total: time.Second}, r.DefragTime(begun))
+	r.Defragmenting(begun)
+	require.Equal(t, DefragTime{Running: true, Current: time.Minute, Total: 61 * time.Second}, r.DefragTime(begun.Add(time.Minute)))
+}
+
 func TestGapsThatStayCountTowardTheLimit(t *testing.T) {
 	m := newMember(400)
 	require.True(t, m.withGaps(300))
