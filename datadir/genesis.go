@@ -55,6 +55,38 @@ func OpenSurvivor(dir string) (*Survivor, error) {
 	return survivorOf(lock, from)
 }
 
+// OpenRestored is like OpenSurvivor for a member that has the first snapshot of a restored group, and has never met the others.
+func OpenRestored(dir string) (*Survivor, error) {
+	d, err := lockExisting(dir)
+	if err != nil {
+		return nil, err
+	}
+	s := &Survivor{Identity: d.id, lock: d}
+	if err := s.loadRestored(d); err != nil {
+		s.Close()
+		return nil, err
+	}
+	return s, nil
+}
+
+func (s *Survivor) loadRestored(d *Dir) error {
+	if d.id.Phase != replica.PhaseRestored {
+		return fmt.Errorf("data directory %s belongs to a member that is %v, and not restored", d.o.Path, d.id.Phase)
+	}
+	var cfg replica.Config
+	if err := d.loadSnapshot(&cfg, d.toolWorkspace()); err != nil {
+		return d.explain(err)
+	}
+	h := cfg.Header
+	if h.State == nil {
+		return fmt.Errorf("data directory %s has lost its restored snapshot", d.o.Path)
+	}
+	s.machine, s.level = cfg.Machine.(Machine), uint16(h.Level)
+	s.Slot, s.Time, s.logTime = h.Slot, time.Unix(0, h.LogTime+h.WallOffset).UTC(), h.LogTime
+	s.Holds = s.machine.Summary()
+	return nil
+}
+
 // lockSurvivor locks a directory. from has its data, or the quarantined data at a path that is not empty.
 func lockSurvivor(dir, quarantined string) (lock, from *Dir, _ error) {
 	d, err := lockExisting(dir)

@@ -67,6 +67,39 @@ func TestChartRecoversWritesThatOnlyAQuarantineHas(t *testing.T) {
 	})
 }
 
+func TestChartRecoversFromTheOnlyCopyOfAnInterruptedRecovery(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := inproc.Start(t, 1)
+		require.Contains(t, g.Do(0, "SET", "greeting", "hello", "EX", "3600"), "OK")
+		g.Stop(0)
+		h := &kube.Handover{Dir: g.Options[0].Dir}
+		old := surveyOf(t, h.Dir)
+		require.NoError(t, prepare(h, 3, kube.Losses{}))
+		require.NoError(t, h.Install(1))
+
+		copied := surveyOf(t, h.Dir)
+		require.True(t, copied.Restored)
+		require.GreaterOrEqual(t, copied.Commit, old.Commit)
+		require.NoError(t, prepare(h, 3, kube.Losses{}))
+		require.NotEqual(t, copied.Cluster, surveyOf(t, h.Dir).Pending)
+		next := foundFrom(t, h, 3)
+		retried(t, "^hello", at(t, next.Addrs...), "get", "greeting")
+		require.Regexp(t, `^3(5\d\d|600)$`, next.Do(next.Leader(), "EVAL", "return tostring(redis.call('TTL', KEYS[1]))", "1", "greeting"))
+		require.NoError(t, h.Install(1))
+	})
+}
+
+func TestChartCallsAnEmptyVolumeNoCluster(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := inproc.New(t, 3)
+		g.Run(0)
+		g.Stop(0)
+		require.Empty(t, surveyOf(t, g.Options[0].Dir).Cluster)
+	})
+}
+
 func TestChartOverlooksNoDataWithoutAnIdentityOrALog(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {

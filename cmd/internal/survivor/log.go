@@ -113,6 +113,10 @@ func describe(d *inspect.Directory) (Log, error) {
 	if id.Phase != replica.PhaseMember {
 		l.recovering = id.Phase == replica.PhaseRecovering
 		l.Unfit = "its member is " + id.Phase.String()
+		if l.Restored {
+			first, _, _ := snapshot.Newest(vfs.OS, filepath.Join(d.Path, "snapshot")) // its load reports any damage
+			l.Commit = paxos.Slot(first.Header.Slot)
+		}
 		return l, nil
 	}
 	info, err := d.Info(nil)

@@ -61,6 +61,9 @@ func (h *Handover) token() string {
 func (h *Handover) Survey() (Content, error) {
 	l, err := survivor.Read(h.Dir)
 	c := Content{Log: l}
+	if c.Cluster == paxos.ClusterID(0).String() { // its member has started, but knows no group
+		c.Cluster = ""
+	}
 	if waiting, err := snapshot.Open(vfs.OS, h.file()); err == nil {
 		c.Pending = paxos.ClusterID(waiting.Header().Cluster).String()
 		_ = waiting.Close()
@@ -78,7 +81,7 @@ func (h *Handover) Prepare(members int, accepted Losses) (lost survivor.LostKeys
 	if err := accepted.check(&l, members); err != nil {
 		return lost, err
 	}
-	s, lost, err := survivor.Open(h.Dir, l.Quarantined, accepted.DropDamagedValues)
+	s, lost, err := h.open(&l, accepted)
 	if err != nil {
 		return lost, err
 	}
@@ -96,6 +99,15 @@ func (h *Handover) Prepare(members int, accepted Losses) (lost survivor.LostKeys
 		return lost, errors.Join(err, h.clear())
 	}
 	return lost, nil
+}
+
+// open loads the data that a log describes.
+func (h *Handover) open(l *survivor.Log, accepted Losses) (*datadir.Survivor, survivor.LostKeys, error) {
+	if l.Restored {
+		s, err := datadir.OpenRestored(h.Dir)
+		return s, survivor.LostKeys{}, err
+	}
+	return survivor.Open(h.Dir, l.Quarantined, accepted.DropDamagedValues)
 }
 
 // checkSpace returns an error if the volume cannot take the installed copy of the snapshot. An installation would notice

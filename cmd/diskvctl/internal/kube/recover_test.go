@@ -56,18 +56,18 @@ func TestRecoveryRefusesBeforeItStops(t *testing.T) {
 		survivor string
 		volumes  []string
 	}{
-		"use diskvctl kubernetes restore":   {"", []string{emptyVolume, restoredVolume, emptyVolume}},
-		"2 of 3 members have their data":    {"", []string{intactVolume, intactVolume, emptyVolume}},
-		"after diskvctl kubernetes start":   {"diskv-0", []string{intactVolume, intactVolume, emptyVolume}},
-		"upgrade with members=5":            {"", []string{emptyVolume, `{"voters": 4}`, `{"voters": 4}`}},
-		"or go on with --survivor diskv-1":  {"", []string{`{"unfit": "EIO", "damaged": true}`, intactVolume, emptyVolume}},
-		"or add --drop-damaged-values":      {"", []string{emptyVolume, `{"lacks_values": "gone"}`, emptyVolume}},
-		"diskv-1 has later slots":           {"", []string{snapshotVolume, longerVolume, emptyVolume}},
-		"different groups":                  {"", []string{intactVolume, `{"cluster": "other"}`, emptyVolume}},
-		"(cut): restore a backup, or add":   {"", []string{emptyVolume, `{"suspect": "cut"}`, emptyVolume}},
-		"diskv-0 cannot begin a new group":  {"diskv-0", []string{emptyVolume, intactVolume, emptyVolume}},
-		`"diskv-3" is no member`:            {"diskv-3", []string{emptyVolume, intactVolume, emptyVolume}},
-		"no member has its data: use diskv": {"", []string{restoredVolume, `{"unfit": "empty", "pending": "other"}`, restoredVolume}},
+		"use diskvctl kubernetes restore":  {"", []string{emptyVolume, emptyVolume, emptyVolume}},
+		"2 of 3 members have their data":   {"", []string{intactVolume, intactVolume, emptyVolume}},
+		"after diskvctl kubernetes start":  {"diskv-0", []string{intactVolume, intactVolume, emptyVolume}},
+		"upgrade with members=5":           {"", []string{emptyVolume, `{"voters": 4}`, `{"voters": 4}`}},
+		"or go on with --survivor diskv-1": {"", []string{`{"unfit": "EIO", "damaged": true}`, intactVolume, emptyVolume}},
+		"or add --drop-damaged-values":     {"", []string{emptyVolume, `{"lacks_values": "gone"}`, emptyVolume}},
+		"diskv-1 has later slots":          {"", []string{snapshotVolume, longerVolume, emptyVolume}},
+		"different groups":                 {"", []string{intactVolume, `{"cluster": "other"}`, emptyVolume}},
+		"(cut): restore a backup, or add":  {"", []string{emptyVolume, `{"suspect": "cut"}`, emptyVolume}},
+		"diskv-0 cannot begin a new group": {"diskv-0", []string{emptyVolume, intactVolume, emptyVolume}},
+		`"diskv-3" is no member`:           {"diskv-3", []string{emptyVolume, intactVolume, emptyVolume}},
+		"name one with --survivor":         {"", []string{restoredVolume, `{"cluster": "other", "unfit": "restored", "restored": true}`, emptyVolume}},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			o := newOutage(t, test.volumes...)
@@ -151,6 +151,23 @@ func TestRecoveryResumesAfterTheSurvivorHasLostItsOldData(t *testing.T) {
 		require.Equal(t, []string{"0 <nil> data-diskv-1 diskvctl kubernetes job install --dir=/data --index=1"}, o.ran[3:])
 		require.Equal(t, "3", o.replicas())
 	})
+}
+
+func TestRecoveryTakesARestoredCopyOnlyAsTheLastOne(t *testing.T) {
+	for _, c := range []struct {
+		volumes []string
+		offer   string
+	}{
+		{[]string{emptyVolume, restoredVolume, emptyVolume}, "data-diskv-1"},
+		{[]string{restoredVolume, `{"unfit": "empty", "pending": "other"}`, restoredVolume}, "data-diskv-0"},
+		{[]string{restoredVolume, restoredVolume, intactVolume}, "data-diskv-2"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			o := newOutage(t, c.volumes...)
+			require.NoError(t, o.recover(Recovery{Apply: true}))
+			require.Regexp(t, c.offer+" .* offer", o.ran[3])
+		})
+	}
 }
 
 func TestRecoveryOfASingleNodeResumes(t *testing.T) {

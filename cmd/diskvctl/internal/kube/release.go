@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"diskv/paxos"
@@ -133,10 +134,14 @@ func (r *Release) Start(ctx context.Context) error {
 	}
 	return r.await(ctx, 0, func() (string, error) {
 		all, err := r.memberPods(ctx)
+		var unready []string
 		for i := range set.members() {
 			if all[i] == nil || !all[i].ready() {
-				return r.podName(i) + " is not ready", err
+				unready = append(unready, r.podName(i))
 			}
+		}
+		if len(unready) > 0 {
+			return "these pods are not ready: " + strings.Join(unready, ", ") + "; see " + r.kubectl("get pods"), err
 		}
 		r.Printf("all members are ready\n")
 		return "", nil

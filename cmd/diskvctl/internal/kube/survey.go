@@ -66,8 +66,13 @@ func interrupted(all []Content) bool {
 // chooseSurvivor returns the ordinal of the survivor, and prints what it has.
 func (t *Tools) chooseSurvivor(contents []Content, r Recovery) (int, error) {
 	logs := make([]survivor.Log, len(contents))
+	onlyRestored := !slices.ContainsFunc(contents, func(c Content) bool { return c.Unfit == "" })
 	for i := range contents {
 		logs[i] = contents[i].Log
+		if onlyRestored && logs[i].Restored { // the volume of the first survivor may be lost by now
+			logs[i].Unfit = ""
+			t.Printf("%s has %s\n", t.podName(i), contents[i].describe())
+		}
 		if logs[i].Unfit != "" {
 			t.Printf("%s cannot begin a new group: %s\n", t.podName(i), cli.Escape(logs[i].Unfit))
 		}
@@ -114,7 +119,7 @@ func (t *Tools) checkChoice(logs []survivor.Log, best survivor.Choice) error {
 func (r Recovery) checkNeed(logs []survivor.Log, chosen *survivor.Log, start string) error {
 	sound := 0
 	for i := range logs {
-		if logs[i].Sound() && logs[i].Cluster == chosen.Cluster {
+		if logs[i].Sound() && !logs[i].Restored && logs[i].Cluster == chosen.Cluster {
 			sound++
 		}
 	}

@@ -168,7 +168,7 @@ func (t *Tools) checkOneGroup(ctx context.Context) error {
 		hasRun = hasRun || r.Cluster != "" && !r.Restored
 	}
 	if len(clusters) > 1 || restored > 0 && restored < len(described) && !hasRun {
-		return t.mixtureError(described, unread)
+		return t.mixtureError(all, described, unread)
 	}
 	if len(described) < paxos.Quorum(len(all)) {
 		return fmt.Errorf("%w\nmost volumes were not read, and a restore may have changed them: repeat the command when their jobs can run;"+
@@ -196,18 +196,39 @@ func (t *Tools) checkOneGroup(ctx context.Context) error {
 }
 
 // mixtureError describes volumes with different states. A restore needs all volumes, and only a running pod gets a new one.
-func (t *Tools) mixtureError(described []string, unread error) error {
+func (t *Tools) mixtureError(all []reading, described []string, unread error) error {
 	err := fmt.Errorf("the volumes have different states (%s): repeat the recovery, or the restore with another --label", strings.Join(described, "; "))
-	if unread == nil {
-		return err
+	if unread != nil {
+		return fmt.Errorf("%w\n%w\n%s", err, unread, t.replaceAfterStart())
 	}
-	return fmt.Errorf("%w\n%w\n%s", err, unread, t.replaceAfterStart())
+	if changed := t.changedMinority(all); len(changed) > 0 {
+		return fmt.Errorf("%w\nor go back to the old group, which a majority still has: run %s, end its wait with Ctrl-C, and run %s",
+			err, t.command("start --force"), t.command("replace "+strings.Join(changed, " ")))
+	}
+	return err
+}
+
+// changedMinority returns the pods with restored data, if a majority has sound data of one other cluster.
+func (t *Tools) changedMinority(all []reading) (changed []string) {
+	var old []string
+	for i, r := range all {
+		switch {
+		case r.Restored:
+			changed = append(changed, t.podName(i))
+		case r.Sound():
+			old = append(old, r.Cluster)
+		}
+	}
+	if len(old) < paxos.Quorum(len(all)) || len(slices.Compact(old)) > 1 {
+		return nil
+	}
+	return changed
 }
 
 // replaceAfterStart returns the advice for a lost volume of a stopped group that cannot serve without it.
 func (t *Tools) replaceAfterStart() string {
-	return fmt.Sprintf("if that volume is lost, first keep the clients away, run %s, end its wait with Ctrl-C, and run %s",
-		t.command("start --force"), t.command("replace POD --force --accept-unread"))
+	return fmt.Sprintf("if that volume is lost, first keep the clients away, run %s, end its wait with Ctrl-C, and run %s;"+
+		" if the members do not become ready then, repeat the restore or the recovery", t.command("start --force"), t.command("replace POD --force --accept-unread"))
 }
 
 func (c *Content) describe() string {
@@ -223,19 +244,16 @@ func (c *Content) describe() string {
 // mayHaveData reports whether a volume may be a copy of the group's data.
 func (r *reading) mayHaveData() bool { return r.err != nil || r.Unfit == "" || r.Damaged || r.Restored }
 
-// keepsRestore reports whether a majority of the volumes stays with restored data, so that a lost one has nothing more. Such a group
-// takes no write until all its members have started.
+// keepsRestore reports whether restored data stays in place of a lost volume. One copy is enough for a recovery, but a volume that
+// can be read goes only if a majority has the same data.
 func keepsRestore(all []reading, lost []int, gone reading) bool {
-	copies := map[string]int{}
+	copies := 0
 	for i, r := range all {
 		if r.Restored && !slices.Contains(lost, i) && (gone.err != nil || gone.Restored && gone.Cluster == r.Cluster) {
-			copies[r.Cluster]++
-			if copies[r.Cluster] >= paxos.Quorum(len(all)) {
-				return true
-			}
+			copies++
 		}
 	}
-	return false
+	return copies >= paxos.Quorum(len(all)) || copies > 0 && gone.err != nil
 }
 
 // checkCopies returns an error if the lost volumes may have writes that no other one has.

@@ -38,6 +38,7 @@ func TestStartNamesTheStateAndRefusesAMixture(t *testing.T) {
 		{[]string{intactVolume, intactVolume, emptyVolume}, true, "the data with which the cluster old has stopped"},
 		{[]string{restoredVolume, restoredVolume, restoredVolume}, true, "all volumes have the restored data"},
 		{[]string{restoredVolume, intactVolume, intactVolume}, false, "diskv-0 has restored data of the cluster new; diskv-1 has the cluster old"},
+		{[]string{intactVolume, restoredVolume, intactVolume}, false, "Ctrl-C, and run diskvctl kubernetes replace diskv-1 -n"},
 		{[]string{restoredVolume, emptyVolume, restoredVolume}, false, "diskv-1 has no data"},
 		{[]string{intactVolume, unreadableVolume, intactVolume}, false, "if that volume is lost, add --force"},
 		{[]string{restoredVolume, restoredVolume, unreadableVolume}, false, "of the other volumes, diskv-0 has restored data"},
@@ -147,7 +148,9 @@ func TestForcedReplaceCountsRestoredVolumesAsCopies(t *testing.T) {
 		{[]string{restoredVolume, restoredVolume, unreadableVolume}, true},
 		{[]string{restoredVolume, restoredVolume, restoredVolume}, true},
 		{[]string{restoredVolume, restoredVolume, intactVolume}, false},
-		{[]string{restoredVolume, emptyVolume, unreadableVolume}, false},
+		{[]string{restoredVolume, emptyVolume, unreadableVolume}, true},
+		{[]string{restoredVolume, emptyVolume, restoredVolume}, false},
+		{[]string{emptyVolume, emptyVolume, unreadableVolume}, false},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			err := outageOf(t, c.volumes...).tools.checkCopies(t.Context(), 3, []int{2}, Replacement{Force: true, AcceptUnread: true})
