@@ -32,6 +32,8 @@ type History struct {
 	outlined bool       // see [Outlines]
 	from     paxos.Slot // an outline lacks the objects that end before this slot
 	omitted  []Object   // the snapshots among those
+	page     int        // see maxScans; 0: outlinePage
+	ahead    readAhead
 
 	unlisted bool // a partial listing lacks the newest segments
 	listed   int  // names that partial listings have read

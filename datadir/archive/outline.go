@@ -16,8 +16,12 @@ import (
 // Tools read outlines, because a whole listing of a week takes 300 MiB. An outline is a [History] with a [run] in place of
 // most segments. It may also leave out the objects before a snapshot, until a replay needs them.
 
-// outlinePage bounds the names that an outline holds at a time. A store that cannot seek reads all its names for each page.
-const outlinePage = 64 << 10
+const (
+	// outlinePage is the number of names that an outline holds at a time.
+	outlinePage = 64 << 10
+	// maxScans bounds the pages of a store that cannot seek, because it reads all its names for each one. Its pages grow instead.
+	maxScans = 8
+)
 
 // Outlines is [FindAll] in little memory. An element of Segments may stand for many segments, which [History.Summary] counts.
 func Outlines(ctx context.Context, location string) ([]*History, error) {
@@ -65,6 +69,12 @@ func outline(ctx context.Context, store blob.Store, id ID) (*History, error) {
 	if err != nil {
 		return nil, err
 	}
+	now, err := openSnapshots(ctx, store, id)
+	if err != nil {
+		return nil, err
+	}
+	// A snapshot that was pruned meanwhile would seem to precede a gap.
+	h.Snapshots = slices.DeleteFunc(h.Snapshots, func(o Object) bool { return !slices.Contains(now.Snapshots, o) })
 	h.Marks, err = h.listMarks(ctx, 0, afterAllMarks)
 	return h, err
 }
@@ -133,8 +143,8 @@ func (h *History) snapshotsBefore(slot paxos.Slot) int {
 
 // listRuns returns the chosen segments of a range as runs. A run also ends at a snapshot, so that a replay lists only the runs that it reads.
 func (h *History) listRuns(ctx context.Context, r blob.Range, keep func(name string) bool) (runs []Object, _ error) {
-	r.Limit = outlinePage
-	for {
+	for first := true; ; first = false {
+		r.Limit = max(h.page, outlinePage)
 		chosen := 0 // the page may be shorter, because it lacks the objects that are deleted meanwhile
 		page, err := h.selectNames(ctx, r, func(name string) bool {
 			if !keep(name) {
@@ -159,10 +169,26 @@ func (h *History) listRuns(ctx context.Context, r blob.Range, keep func(name str
 			}
 			runs = append(runs, o)
 		}
-		if chosen < outlinePage {
+		if chosen < r.Limit {
 			return runs, nil
 		}
+		if first && !h.store.Seeks() {
+			if err := h.fitPage(ctx, r); err != nil {
+				return nil, err
+			}
+		}
 	}
+}
+
+// fitPage chooses the size of a page by the number of names in a range.
+func (h *History) fitPage(ctx context.Context, r blob.Range) error {
+	names := 0
+	_, err := h.selectNames(ctx, r, func(string) bool {
+		names++
+		return false
+	})
+	h.page = max(h.page, names/maxScans+1)
+	return err
 }
 
 // widely returns the result of a way to a moment. If that fails for lack of the objects that an outline has left out,

@@ -1,6 +1,8 @@
 package archive
 
 import (
+	"context"
+	"io"
 	"io/fs"
 	"math/rand/v2"
 	"slices"
@@ -9,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/sys/blob"
 	"diskv/paxos"
 )
 
@@ -114,6 +117,68 @@ func TestAnOldLogCostsLittle(t *testing.T) {
 	require.Equal(t, old, h.Summary().Segments)
 	require.Len(t, h.Spans(), 1)
 	require.Less(t, len(h.Segments), 10)
+}
+
+// watched is a store that calls a function before each request that reads.
+type watched struct {
+	blob.Store
+	before func(name string) error
+}
+
+func (w watched) Get(ctx context.Context, name string) (io.ReadCloser, error) {
+	if err := w.before(name); err != nil {
+		return nil, err
+	}
+	return w.Store.Get(ctx, name)
+}
+
+func (w watched) Select(ctx context.Context, r blob.Range) ([]blob.Object, error) {
+	if err := w.before(r.Dir); err != nil {
+		return nil, err
+	}
+	return w.Store.Select(ctx, r)
+}
+
+func TestADirectoryIsReadOnceForManyRuns(t *testing.T) {
+	r := newRig(t)
+	r.scatter(rand.New(rand.NewPCG(1, 1)))
+	want, h, scans := r.history().Segments, r.outline(), 0
+	r.store.Store = watched{r.store.Store, func(string) error { scans++; return nil }}
+	var got []Object
+	for s, err := range h.unfold(t.Context(), h.Segments, anySegment) {
+		require.NoError(t, err)
+		got = append(got, s)
+	}
+	require.Equal(t, want, got)
+	require.Equal(t, 1, scans)
+}
+
+func TestPruningDuringAnOutlineShowsNoGap(t *testing.T) {
+	r := archived(t, "v")
+	r.backUp()
+	old, plain := r.history(), r.store.Store
+	r.store.Store = watched{plain, func(dir string) error {
+		if dir == r.id.key(segmentsDir) {
+			r.store.Store = plain
+			_, err := old.Prune(t.Context(), dateOf(13))
+			return err
+		}
+		return nil
+	}}
+	require.Len(t, r.outline().Spans(), 1)
+}
+
+func TestAFailedRequestBringsNoOldUsersBack(t *testing.T) {
+	r := archived(t, "v")
+	h, moment := r.outline(), Target{Slot: 6}
+	newest := r.id.key(r.history().Segments[3].name())
+	r.store.Store = watched{r.store.Store, func(name string) error { return map[string]error{newest: errDown}[name] }}
+	_, err := h.Present(t.Context(), moment, 0, nil)
+	require.ErrorContains(t, err, "repeat the command")
+	_, err = h.Preview(t.Context(), moment, 0, nil)
+	require.ErrorIs(t, err, errDown)
+	_, err = h.Present(t.Context(), moment, 9, nil)
+	require.NoError(t, err)
 }
 
 func TestAnOutlineNoticesSegmentsThatVanish(t *testing.T) {

@@ -45,7 +45,7 @@ func (h *History) selectNames(ctx context.Context, r blob.Range, keep func(name 
 	for i := range objects {
 		objects[i].Name = strings.TrimPrefix(objects[i].Name, root)
 	}
-	return objects, err
+	return objects, failureOf(err)
 }
 
 // deleteAll deletes the objects of a range that doomed chooses, the first names first.

@@ -53,10 +53,17 @@ func (h *History) Present(ctx context.Context, moment Target, slot paxos.Slot, p
 		p = &Present{unreadable: fmt.Errorf("%w for the newest state: restore with more free memory, or give --users-at with a slot before the data grew", memneed.ErrShort)}
 	case ctx.Err() != nil:
 		return nil, err
+	case errors.As(err, new(storeFailure)):
+		return nil, usersUnread(err)
 	default:
 		p = &Present{unreadable: err}
 	}
 	return p, nil
+}
+
+// usersUnread explains a failure of the store. Going on with the users of the moment would bring revoked passwords back.
+func usersUnread(failure error) error {
+	return fmt.Errorf("the present users and backup key cannot be read: %w; repeat the command, or give --users-at with an earlier slot", failure)
 }
 
 func (p *Present) read(ctx context.Context, h *History, progress Progress) error {

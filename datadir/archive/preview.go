@@ -45,6 +45,8 @@ func (h *History) Preview(ctx context.Context, to Target, usersAt paxos.Slot, pr
 		return nil, fmt.Errorf("--users-at %d: %w", usersAt, err)
 	case ctx.Err() != nil:
 		return nil, err
+	case errors.As(err, new(storeFailure)):
+		return nil, usersUnread(err)
 	default:
 		p.UsersSlot = p.Slot
 		p.Warnings = append(p.Warnings, revival(err))

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"iter"
 	"runtime/debug"
 	"slices"
@@ -41,6 +42,19 @@ func asDamage(err error) error {
 	return err
 }
 
+// storeFailure is the error of a request to the store, for an object that may be sound. Another try may succeed.
+type storeFailure struct{ error }
+
+func (f storeFailure) Unwrap() error { return f.error }
+
+// failureOf marks an error of the store. A missing object is no failure.
+func failureOf(err error) error {
+	if err == nil || errors.Is(err, io.EOF) || errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return storeFailure{err}
+}
+
 // Progress receives the number of bytes read so far and in total. It may be nil.
 type Progress func(done, total int64)
 
@@ -72,7 +86,7 @@ func (m metered) Read(b []byte) (int, error) {
 	if errors.Is(err, io.ErrUnexpectedEOF) { // a lost connection must not look like a truncated object
 		err = errors.New("the download was interrupted: try again")
 	}
-	return n, err
+	return n, failureOf(err)
 }
 
 func (h *History) file(o Object) string { return h.Location() + "/" + o.name() }
@@ -81,7 +95,7 @@ func (h *History) file(o Object) string { return h.Location() + "/" + o.name() }
 func (h *History) open(ctx context.Context, o Object, m *meter) (*snapshot.Reader, error) {
 	body, err := h.store.Get(ctx, h.key(o.name()))
 	if err != nil {
-		return nil, err
+		return nil, failureOf(err)
 	}
 	content, size := io.Reader(metered{body, m}), o.Size
 	if o.keyID != 0 {

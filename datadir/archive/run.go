@@ -7,6 +7,7 @@ import (
 	"iter"
 	"math"
 	"path"
+	"sort"
 
 	"diskv/internal/sys/blob"
 	"diskv/paxos"
@@ -65,10 +66,13 @@ func (h *History) segmentsOf(ctx context.Context, o Object) ([]Object, error) {
 		return []Object{o}, nil
 	}
 	first, last := o.run.first, o.run.last
-	inner := &History{ID: h.ID, store: h.store}
-	between := blob.Range{Dir: segmentsDir, After: path.Base(first.name()), Before: path.Base(last.name())}
-	if err := inner.listSegments(ctx, between, 0, anySegment); err != nil {
+	between, err := h.namesBetween(ctx, first.name(), last.name())
+	if err != nil {
 		return nil, err
+	}
+	var inner History
+	for _, stored := range between {
+		inner.add(stored.Name, stored.Size)
 	}
 	all, end := []Object{first}, first.Last.Slot
 	for _, s := range append(inner.Segments, last) {
@@ -79,6 +83,40 @@ func (h *History) segmentsOf(ctx context.Context, o Object) ([]Object, error) {
 		end = max(end, s.Last.Slot)
 	}
 	return all, nil
+}
+
+// readAhead is the page of names that follows one name.
+type readAhead struct {
+	after string
+	names []blob.Object
+}
+
+// between returns the names between two others, if the page has them all.
+func (a *readAhead) between(after, before string) (_ []blob.Object, whole bool) {
+	end := sort.Search(len(a.names), func(i int) bool { return a.names[i].Name >= before })
+	start := sort.Search(end, func(i int) bool { return a.names[i].Name > after })
+	return a.names[start:end], a.after <= after && end < len(a.names)
+}
+
+// namesBetween lists the segments between two names. A store that cannot seek lists a whole page, which also serves the next runs.
+func (h *History) namesBetween(ctx context.Context, after, before string) ([]blob.Object, error) {
+	if names, whole := h.ahead.between(after, before); whole {
+		return names, nil
+	}
+	r := blob.Range{Dir: segmentsDir, After: path.Base(after)}
+	if h.store.Seeks() {
+		r.Before = path.Base(before)
+		return h.selectNames(ctx, r, nil)
+	}
+	r.Limit = max(h.page, outlinePage) // far more than a run has
+	h.ahead = readAhead{}
+	page, err := h.selectNames(ctx, r, nil)
+	if err != nil {
+		return nil, err
+	}
+	h.ahead = readAhead{after, page}
+	names, _ := h.ahead.between(after, before)
+	return names, nil
 }
 
 func anySegment(Object) bool { return true }
