@@ -166,6 +166,25 @@ func TestReplaceWorksOnADeadNode(t *testing.T) {
 	})
 }
 
+func TestReplaceSparesASurvivorThatStillLooksReady(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t).install()
+		for i := range 3 {
+			c.put("pods/"+c.podName(i), "{'status': {'containerStatuses': [{'name': '%s', 'started': true, 'ready': true, 'state': {'running': {}}}]}}", memberContainer)
+		}
+		time.AfterFunc(50*time.Second, func() {
+			c.mu.Lock()
+			defer c.mu.Unlock()
+			for i := range 3 {
+				c.setReady(i, "False")
+			}
+			c.put("pods/diskv-0", "{'status': {'containerStatuses': [{'name': '%s', 'started': true, 'state': {'running': {}}}]}}", memberContainer)
+		})
+		require.ErrorContains(t, c.replace([]string{"diskv-0"}, true), "diskv-0 runs, and no member")
+		require.Empty(t, c.changes)
+	})
+}
+
 func TestReplaceSparesTheLastSurvivor(t *testing.T) {
 	const running = "'started': true, 'state': {'running': {}}"
 	for why, lost := range map[string]string{

@@ -33,7 +33,7 @@ func (t *Tools) Replace(ctx context.Context, names []string, r Replacement) erro
 		}
 		lost = append(lost, i)
 	}
-	all, err := t.settledPods(ctx, lost)
+	all, err := t.settledPods(ctx, lost, r.Force)
 	if err != nil {
 		return err
 	}
@@ -108,13 +108,18 @@ func (t *Tools) Replace(ctx context.Context, names []string, r Replacement) erro
 // nodeGrace exceeds the time for which the pods of a dead node still look ready.
 const nodeGrace = time.Minute
 
-// settledPods returns the members' pods, but waits if a lost one runs and has only just stopped being ready. It may be the survivor of the others.
-func (t *Tools) settledPods(ctx context.Context, lost []int) (map[int]*pod, error) {
+// settledPods returns the members' pods, but waits if a lost one runs, and is ready or has only just stopped being so. It may be the
+// survivor of the others. Without force, a ready one is refused anyway.
+func (t *Tools) settledPods(ctx context.Context, lost []int, force bool) (map[int]*pod, error) {
 	all, err := t.memberPods(ctx)
 	var wait time.Duration
 	for _, i := range lost {
-		if p := all[i]; p != nil && p.runsMember() && !p.ready() {
+		switch p := all[i]; {
+		case p == nil || !p.runsMember():
+		case !p.ready():
 			wait = max(wait, time.Until(p.condition("Ready").LastTransitionTime.Add(nodeGrace)))
+		case force:
+			wait = nodeGrace
 		}
 	}
 	if wait == 0 {
