@@ -95,6 +95,9 @@ func (j *chartJobs) checkChange(cmd *cobra.Command, c *kube.Change, r *kube.Rele
 			return err
 		}
 	}
+	if j.isUnformed(ctx, j.addressesOfPods(now.Members), now.Unscheduled) { // it has no members to change
+		return c.CheckPlacement(ctx, r, now)
+	}
 	resizes, err := j.needsResize(ctx, wanted, now.Members)
 	if err != nil {
 		return err
@@ -171,6 +174,23 @@ func (a *app) dataInMemory(ctx context.Context) (bytes int64) {
 		return nil
 	})
 	return bytes
+}
+
+// isUnformed reports whether a first installation is stuck: some members run and know no group, and the others have no node.
+func (a *app) isUnformed(ctx context.Context, addresses []string, unscheduled func(ordinal int) bool) (unformed bool) {
+	_ = a.withClient(ctx, func(ctx context.Context) error {
+		for i, m := range a.probe(ctx, addresses) {
+			if m.role() == "unreachable" && unscheduled(i) {
+				continue
+			}
+			unformed = m.role() == "forming"
+			if !unformed {
+				break
+			}
+		}
+		return nil
+	})
+	return unformed
 }
 
 // needsResize reports whether the group must get other members. It asks the group, because an upgrade that

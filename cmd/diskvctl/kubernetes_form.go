@@ -27,13 +27,16 @@ func (g *foundingGroup) Look(ctx context.Context) (s kube.Sighting) {
 	if err != nil {
 		return kube.Sighting{Obstacle: err.Error()}
 	}
-	for _, m := range g.seen {
+	for i, m := range g.seen {
 		why := m.info["not_ready_because"]
 		switch {
 		case m.role() == "unreachable":
 			s.Obstacle = m.address + ": " + m.failure()
 		case m.role() != "forming":
 			s.Exists = true
+		case len(m.peers()) != len(g.seen):
+			s.Obstacle = m.address + " has started with " + cli.Count(len(m.peers()), "member")
+			s.Resized = append(s.Resized, i)
 		case !strings.Contains(why, "all its members are empty"): // only then does the member take an order at once
 			s.Obstacle = m.address + ": " + why
 		}

@@ -311,6 +311,34 @@ func TestChartRecoversFromALostMajority(t *testing.T) {
 	})
 }
 
+func TestAStuckFirstInstallationIsNoGroup(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := inproc.New(t, 3, asPods, func(o *server.Options) { o.Bootstrap, o.AwaitInit = false, true })
+		j, began := newChartJob(t, g), time.Now()
+		unformed := func(unscheduled bool) bool {
+			return j.app().isUnformed(t.Context(), g.Addrs, func(int) bool { return unscheduled })
+		}
+		require.False(t, unformed(true), "no member answers")
+		g.Run(0)
+		g.Run(1)
+		require.True(t, unformed(true))
+		require.False(t, unformed(false), "the third one may have data")
+
+		t.Log("a person forms it only when no new pod can pass for a first one")
+		g.Run(2)
+		a := j.app()
+		a.timeout = time.Minute
+		require.NoError(t, a.withClient(t.Context(), func(ctx context.Context) error {
+			a.awaitFormingAge(ctx, g.Addrs[0])
+			_, err := a.orderForming(ctx, g.Addrs[0])
+			return err
+		}))
+		require.GreaterOrEqual(t, time.Since(began), kube.FormingAge)
+		require.False(t, unformed(true))
+	})
+}
+
 func TestInitSucceedsOnAGroupOfTheChart(t *testing.T) {
 	formed := client.ErrorReply("ERR the group has formed already: there is nothing to do")
 	require.True(t, formedByChart(firstPod, formed))

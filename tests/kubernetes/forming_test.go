@@ -87,6 +87,24 @@ func formOnlyOnce(g *group, pods []string) {
 	}
 }
 
+func TestAStuckFirstInstallationShrinks(t *testing.T) {
+	t.Parallel()
+	g := newGroup(t, "too-many")
+	secret, chart := g.installation()
+	g.run(secret + "\n" + g.edited(chart, "--wait", "--set members=5"))
+	g.await("kubectl get pods"+members+"--field-selector status.phase=Running -o name | wc -l", "3")
+	g.run("kubectl wait --for jsonpath={.status.containerStatuses[0].started}=true --timeout 5m pods" + members + "--field-selector status.phase=Running")
+	g.await(formingLog, "waiting")
+
+	g.step("the job names each further command")
+	g.run("helm upgrade diskv packaging/helm --reset-then-reuse-values --set members=3")
+	g.await(formingLog, "first run kubectl delete pod")
+	g.run(formingLog + " | grep -o 'kubectl delete pod.*' | tail -n 1 | bash")
+	g.await(formingLog, "diskvctl init")
+	g.run(formingLog + " | grep -o 'kubectl exec.*' | tail -n 1 | bash")
+	g.awaitHealthy(3)
+}
+
 func TestFormsFromRenderedTemplates(t *testing.T) {
 	t.Parallel()
 	g := newGroup(t, "rendered")

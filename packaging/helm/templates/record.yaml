@@ -13,7 +13,7 @@ metadata:
   name: {{ $name }}
   annotations: {helm.sh/hook: pre-install}
 {{- if $record }}
-data: {state: formed, reason: this record is from an earlier installation}
+data: {state: formed, reason: it is from an earlier installation}
 {{- else }}
 data: {state: installed}
 {{- end }}

@@ -43,6 +43,11 @@ func (r *Release) Installed(ctx context.Context) (*Installed, error) {
 	return now, nil
 }
 
+// Unscheduled reports whether a member has no pod, or one without a node.
+func (now *Installed) Unscheduled(i int) bool {
+	return now.pods[i] == nil || now.pods[i].Spec.NodeName == ""
+}
+
 // Change is the state that an upgrade or a rollback wants.
 type Change struct {
 	Members                   int

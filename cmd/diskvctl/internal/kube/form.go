@@ -28,6 +28,7 @@ const orderPending = "pending"
 type Sighting struct {
 	Exists   bool   // some member has data, or knows that the group has run
 	Obstacle string // why the members cannot form a group now; empty if they can
+	Resized  []int  // the members that have started with another size of the group
 }
 
 // Group is the members, as the job that forms them sees them.
@@ -150,6 +151,9 @@ func (f *Forming) advance(ctx context.Context, record *configMap) (obstacle stri
 	if seen.Exists {
 		return f.closeRecord(ctx, record, "the members had a group already", "")
 	}
+	if len(seen.Resized) > 0 {
+		return "some members have started before the value members has changed, so first run " + f.deletePods(seen.Resized), nil
+	}
 	if seen.Obstacle != "" {
 		return seen.Obstacle + f.stalledRollout(ctx), nil
 	}
@@ -177,16 +181,25 @@ func (f *Forming) stalledRollout(ctx context.Context) string {
 		return ""
 	}
 	all, _ := f.memberPods(ctx) // only a hint depends on it
-	var old []string
+	var old []int
 	for i := range set.members() {
 		if p := all[i]; p != nil && p.Metadata.Labels["controller-revision-hash"] != set.Status.UpdateRevision {
-			old = append(old, f.podName(i))
+			old = append(old, i)
 		}
 	}
 	if len(old) == 0 {
 		return ""
 	}
-	return "; the last upgrade has not reached all pods, so first run " + f.kubectl("delete pod "+strings.Join(old, " "))
+	return "; the last upgrade has not reached all pods, so first run " + f.deletePods(old)
+}
+
+// deletePods returns the command that restarts some members.
+func (f *Forming) deletePods(ordinals []int) string {
+	words := "delete pod"
+	for _, i := range ordinals {
+		words += " " + f.podName(i)
+	}
+	return f.kubectl(words)
 }
 
 // createRecord writes the first record, unless another job has written a different one.

@@ -244,6 +244,7 @@ func TestFormingWaits(t *testing.T) {
 		{"data-diskv-0: Forbidden", refuse("GET persistentvolumeclaims")},
 		{"diskv-2 is down", func(g *emptyGroup) { g.sighting.Obstacle = "diskv-2 is down" }},
 		{"the archive has a history, /backups/plain-1", func(g *emptyGroup) { g.history = "/backups/plain-1" }},
+		{"first run kubectl delete pod diskv-0 diskv-2 -n shop", func(g *emptyGroup) { g.sighting.Resized = []int{0, 2} }},
 		{"the archive cannot be read", func(g *emptyGroup) { g.unreadable = errors.New("no credentials") }},
 	} {
 		synctest.Test(t, func(t *testing.T) {

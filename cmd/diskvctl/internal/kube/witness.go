@@ -11,9 +11,12 @@ import (
 // A person can form the group, and the job that forms may be held back or cut off meanwhile. So that job needs a witness: a member
 // that has run without a restart since the installation. That member would know of any group, whatever has become of the volumes.
 
-// firstPods is the time after the creation of a StatefulSet within which a pod is the first of its name. Nobody forms a group,
-// writes to it and replaces its pods so quickly.
+// firstPods is the time after the creation of a StatefulSet within which a pod counts as the first of its name.
 const firstPods = 15 * time.Second
+
+// FormingAge is the uptime of a member from which a person may form its group. So a pod that replaces a member of that group
+// never counts as a first one. Times of creation have whole seconds.
+const FormingAge = firstPods + 2*time.Second
 
 // installationTime bounds the time between the creation of the role and that of the StatefulSet.
 const installationTime = 5 * time.Minute
@@ -90,5 +93,5 @@ func (f *Forming) doubt(ctx context.Context, record *configMap) (string, error) 
 			return "", nil
 		}
 	}
-	return "all members have restarted since the first installation", err
+	return "all members have restarted, or started late", err
 }
