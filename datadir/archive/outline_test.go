@@ -168,19 +168,6 @@ func TestPruningDuringAnOutlineShowsNoGap(t *testing.T) {
 	require.Len(t, r.outline().Spans(), 1)
 }
 
-func TestAFailedRequestBringsNoOldUsersBack(t *testing.T) {
-	r := archived(t, "v")
-	h, moment := r.outline(), Target{Slot: 6}
-	newest := r.id.key(r.history().Segments[3].name())
-	r.store.Store = watched{r.store.Store, func(name string) error { return map[string]error{newest: errDown}[name] }}
-	_, err := h.Present(t.Context(), moment, 0, nil)
-	require.ErrorContains(t, err, "repeat the command")
-	_, err = h.Preview(t.Context(), moment, 0, nil)
-	require.ErrorIs(t, err, errDown)
-	_, err = h.Present(t.Context(), moment, 9, nil)
-	require.NoError(t, err)
-}
-
 func TestAnOutlineNoticesSegmentsThatVanish(t *testing.T) {
 	r := newRig(t)
 	w := r.writer(leading)

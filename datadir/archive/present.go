@@ -44,7 +44,12 @@ func (h *History) Present(ctx context.Context, moment Target, slot paxos.Slot, p
 		return p, nil
 	}
 	err := p.read(ctx, h, progress)
-	runtime.GC() // closes the unnamed files of that state
+	runtime.GC()                                               // closes the unnamed files of that state
+	if sound, ok := soundAfter(err, moment); ok && slot == 0 { // its users are newer than those of the moment
+		p = &Present{slot: sound, incomplete: true}
+		err = p.read(ctx, h, progress)
+		runtime.GC()
+	}
 	switch {
 	case err == nil:
 	case slot != 0:
@@ -78,6 +83,8 @@ func (p *Present) read(ctx context.Context, h *History, progress Progress) error
 	return nil
 }
 
+const lacksNewest = "the archive lacks its newest entries, so it may not know the last changes of users and passwords: check ACL LIST"
+
 // Kept tells what a restore has taken from a [Present].
 type Kept struct {
 	// Slot selects the same users and key at another member.
@@ -96,7 +103,7 @@ type Kept struct {
 func (s *State) Keep(p *Present, oldUsers bool) (Kept, error) {
 	k := Kept{Slot: s.Header.Slot, Key: s.backupKey()}
 	if p.incomplete {
-		k.Warnings = append(k.Warnings, "the archive lacks its newest entries, so it may not know the last changes of users and passwords: check ACL LIST")
+		k.Warnings = append(k.Warnings, lacksNewest)
 	}
 	if p.unreadable != nil {
 		k.revive(p.unreadable)

@@ -39,8 +39,12 @@ func (h *History) Preview(ctx context.Context, to Target, usersAt paxos.Slot, pr
 		return p, nil
 	}
 	_, err = h.preview(ctx, Target{Slot: p.UsersSlot}, progress)
+	sound, isSound := soundAfter(err, Target{Slot: p.Slot})
 	switch {
 	case err == nil:
+	case isSound && usersAt == 0:
+		p.UsersSlot = sound
+		p.Warnings = append(p.Warnings, lacksNewest)
 	case usersAt != 0:
 		return nil, fmt.Errorf("--users-at %d: %w", usersAt, err)
 	case ctx.Err() != nil:
@@ -75,6 +79,7 @@ func (h *History) previewListed(ctx context.Context, to Target, progress Progres
 		}
 		if err == nil {
 			err = p.readLog(h.fetch(ctx, chain, toward(base.Last.Slot, to), m), to, counter)
+			err = withWayOut(err, p.Point)
 		}
 		p.Members = counter.Members
 		return p, err

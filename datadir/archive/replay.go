@@ -97,12 +97,12 @@ func (h *History) replay(ctx context.Context, to Target, progress Progress) (*St
 			return nil, err
 		}
 		if err := s.playTo(ctx, chain, to, m); err != nil {
-			return nil, s.withWayOut(err)
+			return nil, withWayOut(err, s.confirmed)
 		}
 		if s.mismatch != nil {
 			// Only later entries can confirm the state. It is then built once more.
 			if err := s.settle(ctx); err != nil {
-				return nil, s.withWayOut(err)
+				return nil, withWayOut(err, s.confirmed)
 			}
 			notes = append(notes, "a member with a wrong state archived this moment: the restore has the right state, which later digests confirm")
 			s, err = h.replayFrom(ctx, base, chain, to, &meter{})
@@ -147,12 +147,30 @@ func (h *History) datesWentBack() error {
 	return fmt.Errorf("%s: the dates of the group went back: give a slot", h.Location())
 }
 
-// withWayOut adds the last moment before a damage to its error.
-func (s *State) withWayOut(err error) error {
-	if errors.As(err, new(*Damage)) && s.confirmed.Slot != 0 {
-		return fmt.Errorf("%w; %s", err, onPurpose(s.confirmed))
+// brokenLog is a damage in the log, with the last moment before it.
+type brokenLog struct {
+	damage error
+	sound  Point
+}
+
+func (b *brokenLog) Error() string { return b.damage.Error() + "; " + onPurpose(b.sound) }
+func (b *brokenLog) Unwrap() error { return b.damage }
+
+// withWayOut adds the last sound moment to the error of a damage.
+func withWayOut(err error, sound Point) error {
+	if errors.As(err, new(*Damage)) && sound.Slot != 0 {
+		return &brokenLog{err, sound}
 	}
 	return err
+}
+
+// soundAfter returns the last slot before the damage that an error reports, if that lies after a moment.
+func soundAfter(err error, moment Target) (_ paxos.Slot, ok bool) {
+	b, ok := errors.AsType[*brokenLog](err)
+	if !ok {
+		return 0, false
+	}
+	return b.sound.Slot, moment.excludes(b.sound.Slot, b.sound.Time.Add(-time.Millisecond))
 }
 
 // spanOf returns the span of a target, or an error with the nearest restorable moments.
