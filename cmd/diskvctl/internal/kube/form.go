@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 )
@@ -100,6 +101,9 @@ func (f *Forming) explainRecord(ctx context.Context, record *configMap) {
 	if doubtful {
 		f.Printf("%s\n", f.byHand())
 	}
+	if stuck := f.outdatedPods(ctx, (*pod).cannotStart); len(stuck) > 0 {
+		f.Printf("some pods cannot start, and the rollout may never reach them: run %s\n", f.deletePods(stuck))
+	}
 }
 
 // order forms the group, after this run has closed the record. It looks again, because an outage may have delayed the answer for hours.
@@ -176,21 +180,33 @@ func (f *Forming) advance(ctx context.Context, record *configMap) (obstacle stri
 // stalledRollout returns the end of an obstacle that names the pods with an older template, or "". A rollout waits for its first pod,
 // which is never ready without a group. So an upgrade that corrects a first installation reaches no other pod.
 func (f *Forming) stalledRollout(ctx context.Context) string {
-	set, err := f.statefulSet(ctx)
-	if err != nil || set.Status.UpdateRevision == "" {
-		return ""
-	}
-	all, _ := f.memberPods(ctx) // only a hint depends on it
-	var old []int
-	for i := range set.members() {
-		if p := all[i]; p != nil && p.Metadata.Labels["controller-revision-hash"] != set.Status.UpdateRevision {
-			old = append(old, i)
-		}
-	}
+	old := f.outdatedPods(ctx, func(*pod) bool { return true })
 	if len(old) == 0 {
 		return ""
 	}
 	return "; the last upgrade has not reached all pods, so first run " + f.deletePods(old)
+}
+
+// outdatedPods returns the chosen members that have an older template. Only hints depend on it, so it ignores errors.
+func (f *Forming) outdatedPods(ctx context.Context, choose func(*pod) bool) (old []int) {
+	set, err := f.statefulSet(ctx)
+	if err != nil || set.Status.UpdateRevision == "" {
+		return nil
+	}
+	all, _ := f.memberPods(ctx)
+	for i := range set.members() {
+		if p := all[i]; p != nil && p.Metadata.Labels["controller-revision-hash"] != set.Status.UpdateRevision && choose(p) {
+			old = append(old, i)
+		}
+	}
+	return old
+}
+
+// cannotStart reports whether the kubelet has failed to start the member of a pod, as with a wrong image.
+func (p *pod) cannotStart() bool {
+	return slices.ContainsFunc(p.Status.ContainerStatuses, func(c containerStatus) bool {
+		return c.Name == memberContainer && c.State.Waiting != nil && c.State.Waiting.Reason != "ContainerCreating"
+	})
 }
 
 // deletePods returns the command that restarts some members.

@@ -130,6 +130,19 @@ func TestARolloutWithoutAGroupNamesItsOldPods(t *testing.T) {
 	}
 }
 
+func TestARolloutOfAFormedGroupNamesOnlyPodsThatCannotStart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := newGroup(t)
+		g.put(theRecord, "{'data': {'state': 'formed', 'reason': 'the chart has formed the group'}}")
+		g.put(theSet, "{'status': {'updateRevision': 'new'}}")
+		require.NoError(t, g.job(true))
+		require.NotContains(t, g.printed.String(), "delete pod")
+		g.put("pods/diskv-1", "{'status': {'containerStatuses': [{'name': '%s', 'state': {'waiting': {'reason': 'ImagePullBackOff'}}}]}}", memberContainer)
+		require.NoError(t, g.job(true))
+		require.Contains(t, g.printed.String(), "run kubectl delete pod diskv-1 -n shop")
+	})
+}
+
 func TestAHistoryHidesTheCommandThatForms(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newGroup(t)
