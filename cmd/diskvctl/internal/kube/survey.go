@@ -33,13 +33,14 @@ func (t *Tools) survey(ctx context.Context, volumes []volume) ([]Content, error)
 		surveys = append(surveys, j)
 	}
 	var contents []Content
-	for _, j := range surveys {
+	for i, j := range surveys {
 		r := t.readSurvey(ctx, j)
 		if r.untried && !r.starting {
 			return nil, r.err
 		}
 		if r.err != nil {
-			return nil, fmt.Errorf("%w\nthat volume may have the newest writes: if it is gone for good, first run %s", r.err, t.command("replace POD --force"))
+			return nil, fmt.Errorf("%w\nthat volume may have the newest writes: if it is gone for good, first run %s",
+				r.err, t.command("replace "+t.podName(i)+" --force --accept-unread"))
 		}
 		contents = append(contents, r.Content)
 	}

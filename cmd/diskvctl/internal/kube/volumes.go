@@ -172,7 +172,7 @@ func (t *Tools) checkOneGroup(ctx context.Context) error {
 	}
 	if len(described) < paxos.Quorum(len(all)) {
 		return fmt.Errorf("%w\nmost volumes were not read, and a restore may have changed them: repeat the command when their jobs can run;"+
-			" add --force only if they are lost for good", unread)
+			" add --force only if they are lost for good, end its wait with Ctrl-C, and see docs/kubernetes.md#a-majority-is-lost", unread)
 	}
 	if unread != nil && restored == len(described) { // a restored group waits for all its members
 		return fmt.Errorf("%w\nof the other volumes, %s\n%s", unread, strings.Join(described, "; "), t.replaceAfterStart())

@@ -111,7 +111,7 @@ func TestRecoverySuggestsANewVolumeOnlyIfTheOldOneSeemsLost(t *testing.T) {
 			}
 			err := o.recover(Recovery{})
 			require.ErrorContains(t, err, "nothing was changed")
-			require.Equal(t, lost, strings.Contains(err.Error(), "replace POD --force"), status)
+			require.Equal(t, lost, strings.Contains(err.Error(), "replace diskv-1 --force --accept-unread"), status)
 
 			o.control = o.runMembers // a quota refuses the pods
 			err = o.recover(Recovery{})
