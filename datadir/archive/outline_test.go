@@ -153,6 +153,15 @@ func TestADirectoryIsReadOnceForManyRuns(t *testing.T) {
 	require.Equal(t, 1, scans)
 }
 
+func TestThePagesOfADirectoryGrowWithIt(t *testing.T) {
+	r := newRig(t)
+	r.scatter(rand.New(rand.NewPCG(1, 1)))
+	h := r.history()
+	require.NoError(t, h.fitPage(t.Context(), segmentsFrom(0, 0)))
+	require.Greater(t, h.page*maxScans, len(h.Segments))
+	require.LessOrEqual(t, (h.page-1)*maxScans, len(h.Segments))
+}
+
 func TestPruningDuringAnOutlineShowsNoGap(t *testing.T) {
 	r := archived(t, "v")
 	r.backUp()
