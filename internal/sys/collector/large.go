@@ -20,7 +20,7 @@ const (
 	sendTime, maxWait = 250 * time.Millisecond, 2 * time.Second
 	// margin is the part of the limit for what other goroutines allocate meanwhile.
 	margin = 12 << 20
-	// vainPause follows a wait without success, as in a member with too much data. Meanwhile a buffer waits for only one collection.
+	// vainPause follows a wait without success, as in a member with too much data. Meanwhile a buffer waits only for leastCollections.
 	vainPause = 30 * time.Second
 )
 
@@ -43,7 +43,7 @@ func (l *largeBuffers) begin(bytes int) piece.Wait {
 	start, collections := time.Now(), l.collections.Load()
 	return func() bool {
 		collected, waited := l.collections.Load()-collections, time.Since(start)
-		if collected > 0 && l.pausing.Load() || l.fits(int64(bytes)) {
+		if l.fits(int64(bytes)) || l.pausing.Load() && collected >= l.leastCollections(int64(bytes)) {
 			return false
 		}
 		if collected >= 2 && waited >= sendTime || waited >= maxWait {
@@ -55,6 +55,15 @@ func (l *largeBuffers) begin(bytes int) piece.Wait {
 		time.Sleep(waitStep)
 		return true
 	}
+}
+
+// leastCollections returns the collections for which a buffer waits in any case. The first one may have begun while the last
+// command still had its buffers. So a buffer that would pass the limit itself, and not only the margin, waits for a second one.
+func (l *largeBuffers) leastCollections(bytes int64) int64 {
+	if l.anonymous()+bytes > l.usage().Limit {
+		return 2
+	}
+	return 1
 }
 
 // startCollection starts a collection, unless one is under way.

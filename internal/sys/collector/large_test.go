@@ -63,6 +63,16 @@ func TestAHeapThatStaysTooFullSeldomWaitsLong(t *testing.T) {
 	})
 }
 
+func TestABufferBeyondTheLimitAlwaysWaitsForAWholeCollection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := fakeHeap(waitStep-1, 480)
+		l.anonymous = func() int64 { return 482 * mebibyte }
+		require.Equal(t, sendTime, timeToAllocate(l, 30))
+		require.Equal(t, waitStep, timeToAllocate(l, 30))
+		require.Equal(t, 2*waitStep, timeToAllocate(l, 31))
+	})
+}
+
 func TestUntouchedMemoryDelaysNoBuffer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := fakeHeap(waitStep-1, 480)
