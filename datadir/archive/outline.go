@@ -28,8 +28,8 @@ func Outlines(ctx context.Context, location string) ([]*History, error) {
 	return findWith(ctx, location, outlineAll)
 }
 
-// OutlinesFrom is [Outlines] for a restore. It leaves out the marks, and all that precedes the snapshot before a moment. So its
-// time does not depend on the age of the archive.
+// OutlinesFrom is [Outlines] for a restore. It leaves out the marks, and all that precedes the snapshot before a moment. It lists
+// all later segments, and a store that cannot seek also passes over the earlier names.
 func OutlinesFrom(ctx context.Context, location string, moment Target) ([]*History, error) {
 	return findWith(ctx, location, func(ctx context.Context, store blob.Store, prefix string) ([]*History, error) {
 		return eachHistory(ctx, store, prefix, func(id ID) (*History, error) { return outlineFrom(ctx, store, id, moment) })
