@@ -13,5 +13,8 @@ const FifthImages = Fifth
 // SixthImages gives images format 8, which release 0.5 refuses. Those of shardmasters keep their records and format.
 const SixthImages = Sixth
 
+// SeventhImages gives images format 9, which release 0.6 refuses. Those of shardmasters keep their records and format.
+const SeventhImages = Seventh
+
 // FastDigests gives snapshot files version 2, whose digest is xxh3-128.
 const FastDigests = Fifth

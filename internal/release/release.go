@@ -8,7 +8,7 @@ import (
 )
 
 // Version is the version of this release.
-const Version = "0.6.0"
+const Version = "0.7.0"
 
 // Level is a feature level. A release that adds a command, a record, a message or changed
 // behaviour introduces a new level. The level has the major and minor version of that
@@ -44,8 +44,11 @@ const (
 	// Sixth is release 0.6.
 	Sixth Level = 0<<8 | 6
 
+	// Seventh is release 0.7.
+	Seventh Level = 0<<8 | 7
+
 	// Current is the highest level that this release supports.
-	Current = Sixth
+	Current = Seventh
 )
 
 func (l Level) String() string { return fmt.Sprintf("%d.%d", l>>8, l&0xff) }

@@ -29,7 +29,7 @@
 //	1  reserved  3 bytes, zero
 //	4  count     4 bytes: entries of a settings, penalties, programs, changes, keys, removals or sessions record; shards of an
 //	             incoming, leaving or outgoing record; the format of a state record, which is
-//	             3 at feature level 0.1, 4 at 0.2, 5 at 0.3, 6 at 0.4, 7 at 0.5, and then 8; 1 in the group record of a converted group; otherwise zero
+//	             3 at feature level 0.1, 4 at 0.2, 5 at 0.3, 6 at 0.4, 7 at 0.5, 8 at 0.6, and then 9; 1 in the group record of a converted group; otherwise zero
 //
 // The rest depends on the kind:
 //
@@ -157,14 +157,17 @@ const (
 	thirdFormat     = 5
 	fourthFormat    = 6
 	fifthFormat     = 7
-	newestFormat    = 8
+	sixthFormat     = 8
+	newestFormat    = 9
 )
 
 // formatAt returns the format of the images of a feature level.
 func formatAt(level release.Level) uint32 {
 	switch {
-	case level >= release.SixthImages:
+	case level >= release.SeventhImages:
 		return newestFormat
+	case level >= release.SixthImages:
+		return sixthFormat
 	case level >= release.FifthImages:
 		return fifthFormat
 	case level >= release.FourthImages:
