@@ -35,3 +35,16 @@ func recordBulk(r *recorder) {
 		r.do("FLUSHALL")
 	}
 }
+
+// recordSmallSets combines sorted sets of integers, on both sides of the bounds within which one pass merges them.
+func recordSmallSets(r *recorder) {
+	for _, n := range []int{128, 129, 512, 513} {
+		r.do("FLUSHALL")
+		r.repeat(n, "for step = 1, 6 do redis.call('sadd', 's' .. step, i * step) end redis.call('sadd', 'words', 'm' .. i)")
+		for _, keys := range []string{"s1 s2", "s1 s2 s3 s4 s5", "s1 s2 s3 s4 s5 s6", "s1 words", "words s1", "s1 absent"} {
+			for _, name := range []string{"SINTER", "SDIFF", "SUNION", "SINTERSTORE out", "SDIFFSTORE out"} {
+				r.do(name + " " + keys)
+			}
+		}
+	}
+}

@@ -12,10 +12,13 @@ import (
 	"diskv/tests/releases/goldenlog"
 )
 
-var chapters = []struct {
+// workload writes one chapter of the log.
+type workload struct {
 	name  string
 	write func(*recorder)
-}{
+}
+
+var chapters = []workload{
 	{"replies", recordReplies},
 	{"commands", recordCommands},
 	{"collections", recordCollections},
@@ -51,6 +54,16 @@ var chapters = []struct {
 	{"low-disk", recordLowDisk},
 	{"full-queues", recordFullQueues},
 	{"habits", recordHabits},
+	{"job-libraries", recordJobLibraries},
+	{"drain-reserve", recordDrainReserve},
+	{"renewals", recordRenewals},
+	{"held-replies", recordHeldReplies},
+	{"member-replies", recordMemberReplies},
+	{"script-memory", recordScriptMemory},
+	{"attempts", recordAttempts},
+	{"small-sets", recordSmallSets},
+	{"call-off", recordCallOff},
+	{"moving-cache", recordMovingCache},
 }
 
 // unlogged names the wrappers, which the log stores as fields, the pure queries, and FT.CURSOR, which always fails.
@@ -60,15 +73,27 @@ var unlogged = []string{"diskv.db", "diskv.once", "diskv.served", "diskv.watch",
 func recordLog(dir string) {
 	seen := map[*kv.Spec]bool{}
 	for _, c := range chapters {
-		r := newRecorder(&goldenlog.Chapter{Name: c.name, Level: release.Current}, seen, 0)
-		c.write(r)
-		r.image()
+		chapter := c.record(seen)
 		var b bytes.Buffer
-		check(goldenlog.Write(&b, r.chapter))
+		check(goldenlog.Write(&b, chapter))
 		check(os.WriteFile(filepath.Join(dir, c.name+".gz"), b.Bytes(), 0o644))
-		log.Printf("%s: %d slots, %d bytes", c.name, len(r.chapter.Slots), b.Len())
+		log.Printf("%s: %d slots, %d bytes", c.name, len(chapter.Slots), b.Len())
 	}
-	var missing []string
+	if missing := missingCommands(seen); len(missing) > 0 {
+		log.Panicf("these commands never succeed in the log; add them to a chapter: %q", missing)
+	}
+}
+
+// record runs a workload at the newest level, and adds the commands that have succeeded to seen.
+func (w workload) record(seen map[*kv.Spec]bool) *goldenlog.Chapter {
+	r := newRecorder(&goldenlog.Chapter{Name: w.name, Level: release.Current}, seen, 0)
+	w.write(r)
+	r.image()
+	return r.chapter
+}
+
+// missingCommands returns the names of the logged commands that are not in seen.
+func missingCommands(seen map[*kv.Spec]bool) (missing []string) {
 	for _, spec := range kv.Commands().All() {
 		if len(spec.Subcommands) == 0 && !seen[spec] && !slices.Contains(unlogged, spec.Name) {
 			missing = append(missing, spec.Name)
@@ -79,7 +104,5 @@ func recordLog(dir string) {
 			}
 		}
 	}
-	if len(missing) > 0 {
-		log.Panicf("these commands never succeed in the log; add them to a chapter: %q", missing)
-	}
+	return missing
 }

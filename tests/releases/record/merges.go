@@ -1,6 +1,11 @@
 package main
 
-import "fmt"
+import (
+	"fmt"
+
+	"diskv/internal/state/clienttag"
+	"diskv/kv"
+)
 
 // recordMerges merges lists and streams of several sizes, with interleaved IDs and consumer groups.
 func recordMerges(r *recorder) {
@@ -22,7 +27,8 @@ func recordMerges(r *recorder) {
 	}
 }
 
-// recordCountedPipelines logs pipelines whose replies or work exceed their bounds, and the transaction of an undo that fails.
+// recordCountedPipelines logs pipelines whose replies or work exceed their bounds, and the transactions of an undo that fail.
+// A client that only deletes then finds the key that they have left.
 func recordCountedPipelines(r *recorder) {
 	r.do("SETRANGE large 1000000 x")
 	for _, line := range []string{"INCR n", "GETEX large", "BITOP NOT other large"} {
@@ -35,5 +41,8 @@ func recordCountedPipelines(r *recorder) {
 		r.pass(0)
 	}
 	r.do("DISKV.EXEC diskv-import:{0}:undo:1.1 0 2 DEL n 3 SADD large a")
-	r.do("GET n")
+	r.as(kv.Member, "DISKV.ACL SETUSER limited on ~* +@all -sadd")
+	r.as("limited", "DISKV.EXEC diskv-import:{0}:undo:1.1 0 2 DEL n 3 SADD members a")
+	r.stamp.Client = clienttag.New("10.0.0.7:50000", "cleanup").AsDeleter()
+	r.expect(":1", "DEL n")
 }

@@ -49,7 +49,7 @@ func (r *recorder) pull(from *recorder) {
 			from.mix(10)
 			continue
 		}
-		chunk := must(out.Chunk(in.Cursor, 6000))
+		chunk := must(out.ChunkAt(r.chapter.Level, in.Cursor, 6000))
 		if step%4 == 1 {
 			r.apply(kv.AppendInstall(nil, in.Config, in.From.ID, chunk[:len(chunk)-1]))
 			r.pass(time.Millisecond)

@@ -1,6 +1,11 @@
 package main
 
-import "diskv/kv"
+import (
+	"time"
+
+	"diskv/internal/redis/relay"
+	"diskv/kv"
+)
 
 // recordRevocations settles the operations of a proxy: reads, writes, numbers that were never used, and pops whose worker has left.
 func recordRevocations(r *recorder) {
@@ -36,5 +41,67 @@ func recordRevocations(r *recorder) {
 		r.once(id, 1, "", line)
 		r.image()
 		r.once(id, 1, ":1", "DISKV.REVOKE REFUND")
+	}
+	recordFailedRevocations(r)
+}
+
+// recordFailedRevocations logs malformed revocations, a refund to a key of another type, and a read whose reply full memory does not keep.
+func recordFailedRevocations(r *recorder) {
+	r.expect("-ERR", "DISKV.REVOKE")
+	r.expect("-ERR", "DISKV.REVOKE OTHER")
+	r.expect(":0", "DISKV.REVOKE REFUND unknown:1")
+
+	id := r.newSession(0)
+	r.do("RPUSH replaced job")
+	r.once(id, 1, "$3", "LPOP replaced")
+	r.do("SET replaced", text(100))
+	r.once(id, 1, "-WRONGTYPE", "DISKV.REVOKE REFUND")
+
+	r.next.MemoryLimit = 1
+	r.once(id, 2, "$100", "GET replaced")
+	r.once(id, 2, "-"+kv.CodeReplyNotKept, "GET replaced")
+}
+
+// recordHeldReplies fills the share of the replies that no proxy has acknowledged, until those of a dead proxy give way.
+func recordHeldReplies(r *recorder) {
+	r.do("SETRANGE large 600000 a")
+	r.next.MemoryLimit = 16 << 20 // the large replies get 1 MiB
+	r.stamp.Owner = kv.OwnedByProxy
+	dead, alive, waiting := r.newSession(0), r.newSession(0), r.newSession(0)
+	r.once(dead, 1, "$", "GETEX large")
+	r.once(alive, 1, "$", "GETEX large")
+	for _, wait := range []time.Duration{49 * time.Second, time.Second, 9 * time.Second, time.Second} {
+		r.pass(wait)
+		r.once(waiting, 1, "-"+relay.CannotHold, "GETEX large")
+		r.expect(":0", "DISKV.REVOKE RENEW "+alive.String()+":1")
+		r.image()
+	}
+	r.once(waiting, 1, "$", "GETEX large")
+	r.once(alive, 1, "$", "GETEX large")
+	r.once(dead, 1, "-"+kv.CodeReplyNotKept, "GETEX large")
+
+	// A reply that is too large for any share undoes only a script that has changed a key.
+	const copies = `local v = redis.call('get', 'large') return {v, v, v, v, v}" 0`
+	r.next.MemoryLimit = 0
+	r.do("SETRANGE large 7000000 a")
+	r.once(r.newSession(0), 1, "*5", `EVAL "`+copies)
+	r.once(r.newSession(0), 1, "-"+relay.TooLargeToHold, `EVAL "redis.call('incr', 'n') `+copies)
+	r.expect("_", "GET n")
+}
+
+// recordMemberReplies fills the share of the large replies in the sessions of members. Then they keep only those of pops.
+func recordMemberReplies(r *recorder) {
+	r.do("SETRANGE large 1000000 a")
+	r.do("RPUSH jobs", text(kv.MaxSessionReply))
+	r.next.MemoryLimit = 16 << 20
+	r.stamp.Owner = kv.OwnedByMembers
+	var id kv.SessionID
+	for range 8 {
+		id = r.newSession(0)
+		r.once(id, 1, "$", "GETEX large")
+	}
+	r.once(id, 1, "-"+kv.CodeReplyNotKept, "GETEX large")
+	for range 2 {
+		r.once(id, 2, "$", "LPOP jobs")
 	}
 }

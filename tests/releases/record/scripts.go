@@ -1,11 +1,15 @@
 package main
 
 import (
+	"crypto/sha1"
 	"fmt"
 	"os"
 	"strings"
+	"time"
 
 	"diskv/internal/golden"
+	"diskv/internal/state/audience"
+	"diskv/kv"
 )
 
 func recordScripts(r *recorder) {
@@ -67,5 +71,51 @@ func recordFunctions(r *recorder) {
 		} {
 			r.do(line)
 		}
+	}
+}
+
+// recordScriptMemory fills the shares of both kinds of scripts, and logs the prices of a transaction that alternates between scripts.
+func recordScriptMemory(r *recorder) {
+	const size = 50_000
+	evalSHA := func(number int) string {
+		return fmt.Sprintf("EVALSHA %x 0", sha1.Sum([]byte(paddedScript(number, size))))
+	}
+	r.next.MemoryLimit = 4 << 20
+	for i := range 60 {
+		r.expect("$", "SCRIPT LOAD", paddedScript(i, size))
+		r.expect(":", "EVAL", paddedScript(100+i, size), "0")
+	}
+	r.image()
+	r.expect("-NOSCRIPT", evalSHA(0))
+	r.expect("-NOSCRIPT", evalSHA(100))
+	r.add(transaction(nil, evalSHA(59), evalSHA(59), evalSHA(159), evalSHA(159)))
+	r.add(transaction(nil, evalSHA(59), evalSHA(159), evalSHA(59), evalSHA(159)))
+	r.pass(time.Millisecond)
+
+	r.next.MemoryLimit = 1
+	r.expect(":200", "EVAL", paddedScript(200, size), "0")
+	r.expect(":200", evalSHA(200))
+}
+
+// recordAttempts logs scripts whose results vary between attempts: by the time, by chance, or by the channel that they pop.
+func recordAttempts(r *recorder) {
+	for range 3 {
+		r.add(words("EVAL", "return redis.call('time')", "0"))
+		r.do("EVAL", "return {redis.call('time'), redis.call('time')}", "0")
+	}
+
+	r.stamp.Audience = kv.FullAudience
+	r.repeat(70, "redis.call('rpush', 'channels', 'channel' .. i)")
+	for _, flags := range []audience.Flags{audience.Refusable, audience.Refusable | audience.LooksAhead} {
+		r.stamp.Counts = audience.Stamp{byte(flags)}
+		r.expect("-", "EVAL", "return redis.call('publish', redis.call('lpop', 'channels'), 'm')", "0")
+		r.expect("-", "EVAL", "return redis.call('publish', redis.call('lindex', 'channels', 0), 'm')", "0")
+		r.expect("-", "EVAL", "for i = 1, 20000 do end return redis.call('publish', redis.call('lpop', 'channels'), 'm')", "0")
+	}
+	r.expect(":70", "LLEN channels")
+
+	for _, seed := range []uint64{7, 7, 8} {
+		r.stamp.Counts = audience.Stamp{byte(audience.Refusable)}.WithSeed(seed)
+		r.expect("*2", "EVAL", "return {math.random(1000000), redis.call('randomkey')}", "0")
 	}
 }

@@ -6,6 +6,9 @@ import (
 	"diskv/internal/state/clienttag"
 )
 
+// workerScript is the size of the longest new script that a worker may load during a shortage.
+const workerScript = 1 << 10
+
 // recordLowDisk logs the calls of workers and producers with the stamp of a low disk, and with the names of their clients.
 func recordLowDisk(r *recorder) {
 	r.stamp.Client = clienttag.New("10.0.0.7:50000", "worker")
@@ -49,10 +52,14 @@ func recordWorkers(r *recorder, begin func()) {
 			r.do("EVAL", fmt.Sprintf("redis.call(%s) return redis.call('rpush', 'results', ('v'):rep(%d))", first, size), "0")
 		}
 	}
+	for _, size := range []int{64 << 10, 72 << 10} { // of a job's result
+		r.do("EVAL", "redis.call('lpop', 'jobs') return redis.call('rpush', 'results', ARGV[1], ARGV[1], ARGV[1])", "0", text(size))
+	}
 	r.do("EVAL", "redis.pcall('set', 'k', 1) return 7", "0")
 	r.add(transaction(nil, "LPOP jobs", `EVAL "`+call+`" 0 SET k 1`))
 	r.expect("$", "SCRIPT LOAD", call)
 	r.expect("$", "FUNCTION LOAD REPLACE", functions)
-	r.expect("-", "SCRIPT LOAD", "return 'unknown'")
+	r.expect("$", "SCRIPT LOAD", paddedScript(0, workerScript))
+	r.expect("-", "SCRIPT LOAD", paddedScript(0, workerScript+1))
 	r.image()
 }
