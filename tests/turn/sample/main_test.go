@@ -1,0 +1,67 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/tests/change"
+)
+
+// someTests returns TestReal, which needs the tag e2e, TestVirtual, which excludes it, and 20 tests of both tiers.
+func someTests(t *testing.T) []change.Test {
+	t.Helper()
+	files := map[string]string{
+		"a_test.go": "//go:build e2e\n\npackage p\nfunc TestReal() {}\n",
+		"b_test.go": "//go:build !e2e\n\npackage p\nfunc TestVirtual() {}\n",
+		"c_test.go": "package p\n",
+	}
+	for i := range 20 {
+		files["c_test.go"] += fmt.Sprintf("func Test%d() {}\n", i)
+	}
+	dir := t.TempDir()
+	for name, text := range files {
+		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
+	}
+	all, err := change.TestsIn(dir)
+	require.NoError(t, err)
+	return all
+}
+
+func TestEachTurnHasTheChangedTestsAndThoseOfItsTier(t *testing.T) {
+	all := someTests(t)
+	changed := all[2:3]
+	times := map[string]int{}
+	for number := range 4 {
+		t.Setenv("TURN", strconv.Itoa(number))
+		taken, left := shares{plain: 4, e2e: 1}.divide(all, changed)
+		require.Len(t, slices.Concat(taken, left), 21)
+		for _, test := range taken {
+			times[test.Name]++
+		}
+	}
+	want := map[string]int{"TestReal": 4, "Test0": 4}
+	for i := 1; i < 20; i++ {
+		want[fmt.Sprint("Test", i)] = 1
+	}
+	require.Equal(t, want, times)
+}
+
+func TestAProgramWithoutTheTagLacksItsTests(t *testing.T) {
+	t.Setenv("TURN", "all")
+	all := someTests(t)
+	taken, left := shares{plain: 4}.divide(all, nil)
+	require.Equal(t, all[1:], taken)
+	require.Empty(t, left)
+}
+
+func TestAGivenSkipStays(t *testing.T) {
+	args := []string{"-test.v=true", "-test.skip=Heap"}
+	require.Equal(t, args, withSkip(args, nil))
+	require.Equal(t, append(args[:2:2], "-test.skip=^(TestReal|TestVirtual)$|Heap"), withSkip(args, someTests(t)[:2]))
+}
