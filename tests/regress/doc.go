@@ -1,0 +1,50 @@
+// Regress runs short, ordinary programs on this build and on earlier releases, and names each program that has become worse.
+//
+//	go run ./tests/regress -release 0.5=DIR -release 0.6=DIR   # everything, on all three builds
+//	TURN=7 go run ./tests/regress                              # a sample on this build, against the recorded counts
+//	go run ./tests/regress -run sidekiq                        # some programs, in all their settings
+//
+// A fix for a rare case often adds a refusal, a wait or an fsync. Its own test cannot see what that does to a queue or a rate
+// limiter, so these programs send what such libraries send. The exit status is 1 after a new regression, and 2 if the run
+// itself could not be completed.
+//
+// # Method
+//
+// A case is a program in one setting: at a single node, or at the leader, a follower or the proxy of a group of three. The
+// members have 512 MiB, and are empty or a full cache. Each run of a case gets new processes, so it does not depend on other
+// cases. A script fills a cache within the members, which keeps that cheap.
+//
+// These are findings:
+//
+//   - an error or a wrong reply, also if the releases have it too;
+//   - another reply than a release has given, where the program names no reply;
+//   - over 1.5 times the slots, bytes in the log or CPU time of the better release, beyond a floor;
+//   - a member whose RssAnon exceeds its --max-memory.
+//
+// A release that fails a case is no yardstick for it. Without -release, the counts of the releases come from
+// testdata/counts.tsv. CPU time and memory depend on the machine, and are then shown but not judged. CPU time is only
+// comparable between programs that were built with the same flags.
+//
+// Timing decides how many concurrent requests share a slot, and in how many parts a long pipeline arrives. So each run counts the
+// slots that timing alone could add, and its floors rise by them. A case with a new finding runs up to twice more, and fails
+// only if the finding returns each time.
+//
+// listed.go has the findings that do not fail: known regressions, and costs that are accepted for safety. The run names each
+// entry that no longer occurs.
+//
+// # Adding a program
+//
+// Add it to the file programs_*.go of its topic:
+//
+//	{name: "page-views", on: leader | proxy | fullNode, run: func(a *app) {
+//		c := a.connect()
+//		for i := range 100 {
+//			c.do(cmd("INCR views").gets(i+1), cmd("EXPIRE views 3600"))
+//		}
+//	}},
+//
+// Each call of do is one pipeline. Name the right reply with gets, or leave it to the comparison with the releases. A reply that
+// depends on time or chance needs gets, with a rule such as anything. Then record the counts, also after a change of a program:
+//
+//	go run ./tests/regress -release 0.5=DIR -release 0.6=DIR -record -run page-views
+package main

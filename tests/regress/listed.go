@@ -1,0 +1,107 @@
+package main
+
+// listed has the findings that do not fail the run. A known entry is a fault that awaits its fix, and goes with that fix.
+// Where a limit is known to be too low, a smaller program that passes keeps it from falling further.
+// An accepted entry is a cost that safety needs. It goes when the releases have that cost too.
+var listed = []entry{
+	// Reads in a pipeline.
+	{
+		status: known, program: "archive-documents", on: node,
+		aspects: []aspect{failure}, text: `^GET got the error ERR this read was not executed`,
+		reason: "A large read between two writes keeps a view of the keys. The member drops views, and the DEL behind the read still runs.",
+	},
+	{
+		status: known, program: "stream-progress-reader", on: node,
+		aspects: []aspect{failure}, text: `^XREAD got the wrong reply nil$`,
+		reason: "A blocked XREAD is tried only after the whole slot, in which the producer's pipeline has deleted the stream.",
+	},
+	{
+		status: known, program: "queue-script-wakes-worker", on: node,
+		aspects: []aspect{failure}, text: `^(LLEN|DEL) got the wrong reply 1$`,
+		reason: "The leader does not foresee the push of a script, so the rest of the producer's pipeline overtakes the blocked worker.",
+	},
+	{
+		status: known, program: "audience-between-writes", on: proxy,
+		aspects: []aspect{failure}, text: `^ZUNION got the error .*command-time-limit`,
+		reason: "The proxy puts each read between two writes into the log, where the time limit of writes applies.",
+	},
+
+	// Scripts.
+	{
+		status: known, program: "limiter-with-retry-after", on: leader,
+		aspects: []aspect{slots, logBytes, cpu},
+		reason:  "A script that reads a TTL and has written once always uses the log, also when it only refuses a call.",
+	},
+	{
+		status: known, program: "ten-large-scripts-maxmemory", on: node,
+		aspects: []aspect{cpu},
+		reason:  "The cache of compiled scripts has a fixed share of the data limit, so scripts in use are compiled again and again.",
+	},
+	{
+		status: known, program: "transaction-of-two-scripts", on: node,
+		aspects: []aspect{failure}, text: `^EXEC got the error .*command-time-limit`,
+		reason: "A transaction pays for a compilation at each change of script.",
+	},
+	{
+		status: known, program: "scripts-notify-users", on: node | leader,
+		aspects: []aspect{slots, logBytes, cpu},
+		reason:  "A script that finds its channel in the data lacks the count of subscribers, so each call is repeated in a slot of its own.",
+	},
+	{
+		status: known, program: "script-beside-generated-ones", on: node,
+		aspects: []aspect{failure}, text: `^EXEC got the error NOSCRIPT`,
+		reason: "Scripts of EVAL are evicted in the order of their arrival, also one that is in constant use. Release 0.5 does that too.",
+	},
+
+	// Limits on memory.
+	{
+		status: known, program: "transactions-of-5-mb", on: fullNode,
+		aspects: []aspect{failure}, text: refusedTransaction,
+		reason: openTransactions,
+	},
+	{
+		status: known, program: "transactions-of-500-kb", on: fullNode,
+		aspects: []aspect{failure}, text: refusedTransaction,
+		reason: openTransactions,
+	},
+	{
+		status: known, program: "transactions-of-counters", on: fullNode,
+		aspects: []aspect{failure}, text: refusedTransaction,
+		reason: openTransactions,
+	},
+	{
+		status: known, program: "transaction-of-130000-fields", on: fullNode,
+		aspects: []aspect{failure}, text: refusedTransaction,
+		reason: "A queued command takes far more memory than its arguments, so one transaction of 5 MB exceeds the bound of a full member.",
+	},
+	{
+		status: known, program: "pool-of-5000", on: fullNode,
+		aspects: []aspect{failure}, text: `^PING got the error ERR max number of clients`,
+		reason: "Each connection counts with 16 KiB, also an idle one, so a full member admits only about 4,000.",
+	},
+	{
+		status: known, program: "pipelines-beside-idle-pools", on: fullNode,
+		aspects: []aspect{slots}, factor: 2,
+		reason: "Idle connections are subtracted from the memory for batches, so the pipelines of others are split.",
+	},
+	{
+		status: known, program: "client-cache-250000-keys", on: fullNode,
+		aspects: []aspect{failure}, text: `^PING got the wrong reply \["message" "__redis__:invalidate"`,
+		reason: "Tracking has 4 MiB in a full member, and invalidates unchanged keys to stay within them.",
+	},
+	{
+		status: known, program: "gateways-of-50000-users", on: node,
+		aspects: []aspect{failure}, text: `^SUBSCRIBE got the error OOM the subscriptions`,
+		reason: "Subscriptions have a fixed 1/32 of the memory, however much is free. Release 0.5 refuses them too.",
+	},
+	{
+		status: known, program: "import-56-mb-into-128-mib", on: node,
+		aspects: []aspect{failure}, text: `^SET got the error OOM`,
+		reason: "The reserves of a member of 128 MiB leave 48 MiB for data, where release 0.5 held 64.",
+	},
+}
+
+const (
+	openTransactions   = "All open transactions share one bound, and those beyond it are refused instead of waiting."
+	refusedTransaction = `^\w+ got the error (OOM|EXECABORT)`
+)
