@@ -44,6 +44,7 @@ func TestChecksBite(t *testing.T) {
 		name  string
 		wreck func(*replica.Output)
 		want  string // part of the expected error
+		seed  uint64 // promises to show it; 0: the first one does
 	}{
 		{
 			name: "votes leave before their sync",
@@ -145,6 +146,7 @@ func TestChecksBite(t *testing.T) {
 		},
 		{
 			name:  "a hold that is not stored",
+			seed:  16,
 			wreck: func(o *replica.Output) { o.Holds = nil },
 			want:  "cannot undo the mass deletion",
 		},
@@ -207,7 +209,7 @@ func TestChecksBite(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			var first error
-			for seed := uint64(1); seed <= 60; seed++ {
+			for _, seed := range searchOrder(1, 61, 1, max(tt.seed, 1)) {
 				res := Run(Options{Seed: seed, Ops: 300, sabotage: tt.wreck})
 				if res.Err == nil {
 					continue
@@ -216,6 +218,7 @@ func TestChecksBite(t *testing.T) {
 					first = res.Err
 				}
 				if bytes.Contains([]byte(res.Err.Error()), []byte(tt.want)) {
+					t.Logf("seed %d shows it", seed)
 					return
 				}
 			}

@@ -45,6 +45,7 @@ const defaultOps = 500
 // seedCounts are the numbers of seeds for one kind of runs.
 type seedCounts struct {
 	small, full    int // by TEST_SIZE
+	smallOps       int // client operations of a run at the small size; 0: as usual
 	marked         int // so many from seed 1 on set every mark
 	markedAnywhere int // so many set every mark, wherever they begin
 }
@@ -68,18 +69,34 @@ func TestSim(t *testing.T) {
 
 // TestGroups does the same with several groups, between which shards move.
 func TestGroups(t *testing.T) {
-	run(t, Options{Groups: true}, *groupSeedsFlag, seedCounts{small: 1, full: 12, marked: 300, markedAnywhere: 600})
+	run(t, Options{Groups: true}, *groupSeedsFlag, seedCounts{small: 1, smallOps: 150, full: 12, marked: 300, markedAnywhere: 600})
 }
 
 // The few seeds of TestGroups may miss the events that tests/mutations needs.
 func TestGroupsMeetRareEvents(t *testing.T) {
 	wanted := []mark{"cluster: member restored again", "cluster: pipeline stopped"}
-	for seed := uint64(1); len(wanted) > 0; seed++ {
-		require.Less(t, seed, uint64(50), "no run has met %q", wanted)
+	for _, seed := range searchOrder(1, 50, 1, 1, 9) {
 		res := Run(Options{Groups: true, Seed: seed, Ops: 60})
 		require.NoError(t, res.Err)
 		wanted = slices.DeleteFunc(wanted, func(m mark) bool { return res.Marks[m] > 0 })
+		t.Logf("seed %d leaves %q", seed, wanted)
+		if len(wanted) == 0 {
+			return
+		}
 	}
+	t.Fatalf("no run has met %q", wanted)
+}
+
+// searchOrder returns the seeds from first up to end, in steps, for a search for rare events. At the small size the promising
+// ones come first. A change of behaviour may move the events, which only makes the search longer: -v tells their new seeds.
+func searchOrder(first, end, step uint64, promising ...uint64) []uint64 {
+	seeds := size.Pick(promising, nil)
+	for seed := first; seed < end; seed += step {
+		if !slices.Contains(seeds, seed) {
+			seeds = append(seeds, seed)
+		}
+	}
+	return seeds
 }
 
 // TestMembers does the same with light runs, which ambush the clients of all members.
@@ -104,7 +121,7 @@ func TestLeases(t *testing.T) {
 
 // TestValues does the same with all kinds of runs, in which the members keep values on disk.
 func TestValues(t *testing.T) {
-	run(t, Options{Values: true}, *valueSeedsFlag, seedCounts{small: 4, full: 40, marked: 300, markedAnywhere: 1000})
+	run(t, Options{Values: true}, *valueSeedsFlag, seedCounts{small: 4, smallOps: 150, full: 40, marked: 300, markedAnywhere: 1000})
 }
 
 // TestScripts does the same with short runs, in which members try scripts as reads.
@@ -133,18 +150,26 @@ func TestValuesMeetRareEvents(t *testing.T) {
 
 // The rules of cramped.go are at stake only if a member that has the last intact copy of a value must give up its data.
 func TestTheLastCopyOutlastsDamageAtAllMembers(t *testing.T) {
-	for seed, met := uint64(2), 0; met < 3; seed += 8 { // see chooseKind
-		require.Less(t, seed, uint64(1600), "too few runs have met that")
+	met := 0
+	for _, seed := range searchOrder(2, 1600, 8, 42, 154, 186) { // see chooseKind
 		res := Run(Options{Values: true, Seed: seed, Ops: 100})
 		require.NoError(t, res.Err)
 		met += min(res.Marks["values: data given up after all members rot"], 1)
+		t.Logf("%d runs have met it after seed %d", met, seed)
+		if met == 3 {
+			return
+		}
 	}
+	t.Fatal("too few runs have met that")
 }
 
 func run(t *testing.T, o Options, seeds int, counts seedCounts) {
 	t.Helper()
-	seeds = cmp.Or(seeds, size.Pick(counts.small, counts.full))
 	o.Ops = *opsFlag
+	if chosen := seeds != 0 || *seedFlag != 0 || *forFlag != 0 || o.Ops != defaultOps; !chosen && !size.Full() {
+		o.Ops = cmp.Or(counts.smallOps, o.Ops)
+	}
+	seeds = cmp.Or(seeds, size.Pick(counts.small, counts.full))
 	if *seedFlag != 0 {
 		o.Seed = *seedFlag
 		if *verboseFlag {
@@ -211,14 +236,14 @@ func run(t *testing.T, o Options, seeds int, counts seedCounts) {
 	group.Wait()
 	took := time.Since(began)
 	t.Logf("%d seeds of %d operations in %v (%.1f a second): %v virtual, %d events, %d slots\n%v",
-		done, *opsFlag, took.Round(time.Millisecond), float64(done)/took.Seconds(), vtime.Round(time.Second), events, slots, seen)
+		done, o.Ops, took.Round(time.Millisecond), float64(done)/took.Seconds(), vtime.Round(time.Second), events, slots, seen)
 	t.Logf("%d histories, %d changes of members (%d of the voters), %d faults (%d crashes, %d lost disks), traces %016x",
 		done, seen[changeChosen], seen[votersChanged], faults, seen["crash"], seen["disk lost"], traces)
 	enough := counts.markedAnywhere
 	if *firstFlag == 1 {
 		enough = counts.marked
 	}
-	if done >= enough && *opsFlag >= defaultOps && !*changingFlag && !t.Failed() {
+	if done >= enough && o.Ops >= defaultOps && !*changingFlag && !t.Failed() {
 		require.Empty(t, missing(t, seen, o), "these events never happened in %d seeds", done)
 	}
 }
