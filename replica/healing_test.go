@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"crypto/sha256"
 	"testing"
 	"time"
 
@@ -26,7 +25,7 @@ func (m *member) writeHealed(task *HealTask) {
 	var info SnapshotInfo
 	if s := task.Snapshot; s != nil {
 		data := imageBytes(s.Image)
-		info = SnapshotInfo{Slot: s.Header.Slot, Digest: sha256.Sum256(data), Size: int64(len(data))}
+		info = SnapshotInfo{Slot: s.Header.Slot, Digest: digestOf(data), Size: int64(len(data))}
 		m.snapshots[info.Slot] = snapshotFile{info: info, header: s.Header, data: data}
 	}
 	m.log = []Record{{Kind: RecordState, Payload: task.State}}

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/zeebo/xxh3"
 )
 
 // testMachine is a small state machine. Its keys have values and deadlines:
@@ -56,7 +58,7 @@ func (m *testMachine) Begin(slot uint64, logTime int64) {
 func (m *testMachine) SetWallOffset(ns int64) { m.offset = ns }
 
 func (m *testMachine) Apply(dst, command []byte) []byte {
-	f := strings.Fields(string(command))
+	f := wordsOf(command)
 	if len(f) < 3 {
 		return append(dst, "-ERR"...)
 	}
@@ -131,7 +133,9 @@ func (i testImage) Records(add func([]byte) error) error {
 	}
 	for _, k := range slices.Sorted(maps.Keys(i.items)) {
 		it := i.items[k]
-		if err := add(fmt.Appendf(nil, "%s %s %d", k, it.value, it.deadline)); err != nil {
+		line := append(make([]byte, 0, len(k)+len(it.value)+22), k...)
+		line = append(append(line, ' '), it.value...)
+		if err := add(strconv.AppendInt(append(line, ' '), it.deadline, 10)); err != nil {
 			return err
 		}
 	}
@@ -146,6 +150,19 @@ func imageBytes(i Image) []byte {
 		return nil
 	})
 	return bytes.Join(append(lines, nil), []byte("\n"))
+}
+
+// digestOf identifies the content of a snapshot file. SHA-256 would take a third of the time of these tests.
+func digestOf(data []byte) (digest [32]byte) {
+	sum := xxh3.Hash128(data).Bytes()
+	copy(digest[:], sum[:])
+	copy(digest[len(sum):], sum[:])
+	return digest
+}
+
+// wordsOf splits a command at its spaces. It is faster than strings.Fields on large values.
+func wordsOf(command []byte) []string {
+	return slices.DeleteFunc(strings.Split(string(command), " "), func(word string) bool { return word == "" })
 }
 
 func loadImage(data []byte) *testMachine {

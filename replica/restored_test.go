@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"crypto/sha256"
 	"testing"
 	"time"
 
@@ -24,7 +23,7 @@ func (m *member) restore() {
 	machine.slot = slot
 	data := imageBytes(machine.Image())
 	m.snapshots[slot] = snapshotFile{
-		info:   SnapshotInfo{Slot: slot, Digest: sha256.Sum256(data), Size: int64(len(data))},
+		info:   SnapshotInfo{Slot: slot, Digest: digestOf(data), Size: int64(len(data))},
 		header: SnapshotHeader{Slot: slot, Digest: 1, State: paxos.AppendHardState(nil, hard)},
 		data:   data,
 	}

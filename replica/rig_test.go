@@ -2,7 +2,6 @@ package replica
 
 import (
 	"bytes"
-	"crypto/sha256"
 	"errors"
 	"maps"
 	"math/rand/v2"
@@ -360,7 +359,7 @@ func (m *member) saveSnapshot(s *SnapshotTask) {
 		return
 	}
 	data := imageBytes(s.Image)
-	info := SnapshotInfo{Slot: s.Header.Slot, Digest: sha256.Sum256(data), Size: int64(len(data))}
+	info := SnapshotInfo{Slot: s.Header.Slot, Digest: digestOf(data), Size: int64(len(data))}
 	m.snapshots[info.Slot] = snapshotFile{info: info, header: s.Header, data: data}
 	m.r.SnapshotSaved(info, nil)
 }
@@ -379,7 +378,7 @@ func (m *member) writeSnapshot(w *SnapshotWriteTask) {
 		m.r.SnapshotWritten(int64(len(have)), nil, nil)
 		return
 	}
-	require.Equal(m.rig.t, w.Snapshot.Digest, sha256.Sum256(have))
+	require.Equal(m.rig.t, w.Snapshot.Digest, digestOf(have))
 	header := m.rig.headerOf(w.Snapshot)
 	m.snapshots[w.Snapshot.Slot] = snapshotFile{info: w.Snapshot, header: header, data: have}
 	m.r.SnapshotVerified(header)

@@ -34,7 +34,7 @@ func (m *coldMachine) Begin(slot uint64, logTime int64) {
 
 func (m *coldMachine) Apply(dst, command []byte) []byte {
 	_, body, _ := origin.Cut(command)
-	if w := strings.Fields(string(body)); len(w) == 3 {
+	if w := wordsOf(body); len(w) == 3 {
 		if w[0] == "set" {
 			m.disk.Change(w[1])
 		}
