@@ -12,6 +12,7 @@ import (
 
 	"diskv/kv"
 	"diskv/tests/kvtest"
+	"diskv/tests/size"
 )
 
 const createGraph = "FT.CREATE i PREFIX 1 d: SCHEMA t TAG n NUMERIC v VECTOR HNSW 10 TYPE UINT8 DIM 6 DISTANCE_METRIC L2 M 8 EF_CONSTRUCTION 40"
@@ -65,7 +66,7 @@ func (m *machine) find(query, point string) (found []string, work int64) {
 // compare returns the share of the exact results that the graph finds, and its share of the work.
 func (w *world) compare(query string) (recall, effort float64) {
 	var wanted, hits, ours, theirs float64
-	for range 20 {
+	for range size.Pick(6, 20) {
 		point := w.point()
 		got, work := w.m.find(query, point)
 		want, scan := w.restarted.find(query, point)

@@ -16,6 +16,7 @@ import (
 	"diskv/kv"
 	"diskv/tests/kvtest"
 	"diskv/tests/seed"
+	"diskv/tests/size"
 )
 
 var seeds = flag.Int("search.seeds", 3, "seeds of TestIndexAgreesWithScan")
@@ -212,7 +213,7 @@ func TestIndexAgreesWithScan(t *testing.T) {
 		level := []release.Level{release.Current, release.Current, release.Indexes}[seed%4%3]
 		w := &world{Rand: rand.New(rand.NewPCG(uint64(seed), 0)), t: t, m: machineAt(t, level), restarted: machineAt(t, level), json: seed%3 == 1}
 		w.create()
-		for round := range 225 {
+		for round := range size.Pick(125, 225) {
 			if round%25 == 24 {
 				// These keys are removed first, so that the others stay in memory after their expiry.
 				w.both(`EVAL "for i = 1, 600 do redis.call('SET', 'crowd' .. i, 1, 'PX', 1) end" 0`)

@@ -11,6 +11,7 @@ import (
 
 	"diskv/internal/release"
 	"diskv/tests/kvtest"
+	"diskv/tests/size"
 )
 
 // orders returns an index of n hashes or documents. Their field n has ties and gaps, and several values in JSON.
@@ -60,13 +61,17 @@ func (m *machine) viewed(line string) (reply string, memory int64) {
 // Level 0.3 holds and sorts all matches. A restored store has other ids.
 func TestWindowsAndWalksChangeNoReply(t *testing.T) {
 	for _, kind := range []string{"HASH", "JSON"} {
-		old, m := orders(t, release.Third, kind, 6000), orders(t, release.Current, kind, 6000)
+		docs := size.Pick(4500, 6000) // more than a window
+		old, m := orders(t, release.Third, kind, docs), orders(t, release.Current, kind, docs)
 		restored := &machine{tb: t, store: kvtest.CopyOf(t, m.store)}
-		for _, query := range []string{"*", "@t:{t1}", "aa* ~bb3", `-"aa1 bb2"`, "@n:[-200 (200]", "@n<=9 -aa2", "@at<900|@t:{t0|t2}", "@at<400", "-@n:[-inf inf]"} {
-			for _, form := range []string{
+		for q, query := range []string{"*", "@t:{t1}", "aa* ~bb3", `-"aa1 bb2"`, "@n:[-200 (200]", "@n<=9 -aa2", "@at<900|@t:{t0|t2}", "@at<400", "-@n:[-inf inf]"} {
+			for f, form := range []string{
 				"FT.SEARCH i '%s' NOCONTENT SORTBY n LIMIT 20 9", "FT.SEARCH i '%s' NOCONTENT WITHSCORES SORTBY n DESC", "FT.SEARCH i '%s' SORTBY at DESC",
 				"FT.AGGREGATE i '%s' LOAD 1 __key SORTBY 2 @n DESC MAX 30", "FT.AGGREGATE i '%s' ADDSCORES LOAD 1 __key FILTER @at%%13==0",
 			} {
+				if !size.Full() && (q+f)%2 == 0 == (kind == "JSON") { // each pair meets one kind of keys
+					continue
+				}
 				line := fmt.Sprintf(form, query) + " DIALECT 2"
 				want, _ := old.logged(line)
 				got, spent := m.logged(line)
@@ -82,7 +87,7 @@ func TestWindowsAndWalksChangeNoReply(t *testing.T) {
 }
 
 func TestCostsDoNotGrowWithTheMatches(t *testing.T) {
-	for _, kind := range []string{"HASH", "JSON"} {
+	for _, kind := range size.Pick([]string{"HASH"}, []string{"HASH", "JSON"}) {
 		small, large := orders(t, release.Current, kind, 5000), orders(t, release.Current, kind, 20000)
 		for _, line := range []string{
 			"FT.SEARCH i * SORTBY at DESC", "FT.SEARCH i @t:{t1} SORTBY at", "FT.SEARCH i '-@t:{t1} @at>5' SORTBY at DESC DIALECT 4",

@@ -12,6 +12,7 @@ import (
 	"diskv/internal/release"
 	"diskv/tests/kvtest"
 	"diskv/tests/seed"
+	"diskv/tests/size"
 )
 
 // priceOf returns the work of a write.
@@ -158,7 +159,7 @@ func TestUpdatesEqualARebuild(t *testing.T) {
 			options += " SKIPINITIALSCAN FILTER '!exists(@m) || @m != 7'"
 		}
 		fields := 0
-		for round := range 90 {
+		for round := range size.Pick(30, 90) {
 			if round%3 == 0 {
 				restart(t, w.m.store)
 				w.restarted.store = kvtest.CopyOf(t, w.m.store)
@@ -170,7 +171,7 @@ func TestUpdatesEqualARebuild(t *testing.T) {
 			}
 			if round == 0 {
 				w.both("FT.CREATE i " + options + " SCHEMA " + w.fieldWords(0))
-			} else if fields+1 < len(addedFields) && w.IntN(10) == 0 {
+			} else if fields+1 < len(addedFields) && w.IntN(size.Pick(4, 10)) == 0 {
 				fields++
 				w.both("FT.ALTER i SCHEMA ADD " + w.fieldWords(fields))
 			}
