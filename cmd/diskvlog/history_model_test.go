@@ -16,6 +16,7 @@ import (
 	"diskv/tests/bubble"
 	"diskv/tests/inproc"
 	"diskv/tests/seed"
+	"diskv/tests/size"
 	"diskv/tests/workload"
 )
 
@@ -173,7 +174,7 @@ func requireRead(t *testing.T, state map[string]*folded, read map[string]reading
 
 func TestHistoryAgreesWithWhatClientsRead(t *testing.T) {
 	t.Parallel()
-	for n := range seed.Range(t, uint64(2)) {
+	for n := range seed.Range(t, size.Pick[uint64](1, 2)) {
 		bubble.Run(t, fmt.Sprint("seed ", n), func(t *testing.T) { compareWithModel(t, n) })
 	}
 }

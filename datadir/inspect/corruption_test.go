@@ -14,6 +14,7 @@ import (
 
 	"diskv/internal/golden"
 	"diskv/paxos"
+	"diskv/tests/size"
 	"diskv/wal"
 )
 
@@ -74,7 +75,7 @@ func TestFlippedBytes(t *testing.T) {
 	seen := verdicts{}
 	for _, name := range []string{seg1, seg2, seg3, "wal/MANIFEST"} {
 		content := golden.Tree(t, dir)[name]
-		for i := 0; i < len(content); i += 5 {
+		for i := 0; i < len(content); i += size.Pick(11, 5) {
 			write(t, dir, name, flip(content, i, 0x40))
 			seen[agree(t, dir, fmt.Sprintf("%s, byte %d", name, i))]++
 		}
@@ -102,7 +103,7 @@ func TestCutFiles(t *testing.T) {
 	seen := verdicts{}
 	for _, name := range []string{seg1, seg3, "wal/MANIFEST", "IDENTITY"} {
 		content := golden.Tree(t, dir)[name]
-		for i := 0; i < len(content); i += 3 {
+		for i := 0; i < len(content); i += size.Pick(7, 3) {
 			write(t, dir, name, content[:i])
 			seen[agree(t, dir, fmt.Sprintf("%s cut to %d bytes", name, i))]++
 		}

@@ -25,6 +25,7 @@ import (
 	"diskv/snapshot"
 	"diskv/tests/bubble"
 	"diskv/tests/inproc"
+	"diskv/tests/size"
 	"diskv/wal"
 )
 
@@ -109,7 +110,7 @@ func requireEverySlot(t *testing.T, dir string, want map[uint64][sha256.Size]byt
 		from = info.Snapshots[0].Slot
 	}
 	to := min(info.Log.Commit, uint64(len(want)))
-	step := max((to-from)/60, 1)
+	step := max((to-from)/size.Pick[uint64](20, 60), 1)
 	for slot := from; slot <= to; slot += step {
 		r, err := d.Replay(Target{Slot: slot}, nil)
 		require.NoError(t, err, "slot %d of %d to %d", slot, from, to)
@@ -173,7 +174,7 @@ func TestReplayMatchesReplicaState(t *testing.T) {
 			g.Stop(i)
 		}
 		want := applied(t, g.Options[0].Dir, datadir.Store{Store: kv.New()})
-		require.Greater(t, requireEverySlot(t, g.Options[0].Dir, want), 50)
+		require.Greater(t, requireEverySlot(t, g.Options[0].Dir, want), size.Pick(16, 50))
 		for _, o := range g.Options[1:] {
 			require.Positive(t, requireEverySlot(t, o.Dir, want))
 			d, err := Open(o.Dir)

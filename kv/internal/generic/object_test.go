@@ -12,6 +12,7 @@ import (
 	"diskv/kv"
 	"diskv/shard"
 	"diskv/tests/kvtest"
+	"diskv/tests/size"
 )
 
 func TestObjectSubcommands(t *testing.T) {
@@ -28,7 +29,7 @@ func TestObjectSubcommands(t *testing.T) {
 
 // The test compares the estimate with the growth of the heap.
 func TestMemoryUsageApproximatesKeySize(t *testing.T) {
-	const keys = 30_000
+	keys := size.Pick(10_000, 30_000)
 	heap := func() int64 {
 		runtime.GC()
 		var m runtime.MemStats
@@ -43,7 +44,7 @@ func TestMemoryUsageApproximatesKeySize(t *testing.T) {
 			c := kv.Command{Args: kvtest.Args(t, fmt.Sprintf("SET {k}%09d %s%s", i*7919%keys, strings.Repeat("x", 100), options))}
 			s.Apply(nil, c.Append(nil))
 		}
-		taken := float64(heap()-before) / keys
+		taken := float64(heap()-before) / float64(keys)
 		reply, ok := kvtest.Query(t, s, kvtest.Epoch, "MEMORY USAGE {k}000000001")
 		require.True(t, ok)
 		require.InEpsilon(t, taken, kvtest.Read(t, []byte(reply)).Int, 0.15, "%q: %.0f bytes a key are taken", options, taken)

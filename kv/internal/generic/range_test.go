@@ -15,6 +15,7 @@ import (
 	"diskv/kv"
 	"diskv/shard"
 	"diskv/tests/kvtest"
+	"diskv/tests/size"
 )
 
 func TestRangeReturnsKeysInOrder(t *testing.T) {
@@ -105,7 +106,7 @@ func pages(t *testing.T, m *kvtest.Machine, start, end string, limit int, revers
 
 func TestRangePagesJoin(t *testing.T) {
 	rnd := rand.New(rand.NewPCG(1, 5))
-	for range 300 {
+	for range size.Pick(100, 300) {
 		m := kvtest.New(t)
 		var keys []string
 		for range rnd.IntN(40) {
