@@ -66,21 +66,22 @@ func contents(admin *app) string {
 }
 
 // The gate cuts the link at each byte in each direction, and every other time cuts the next link too. The member gets the rest of a cut
-// round when the conversation is over.
+// round when the conversation is over. The small size takes a sample of the bytes.
 func TestAConversationSurvivesACutAtEveryByte(t *testing.T) {
 	t.Parallel()
-	for name, conversation := range conversations {
+	for name := range conversations {
 		for _, hello := range []string{"HELLO 2", "HELLO 3"} {
 			t.Run(name+" "+hello, func(t *testing.T) {
 				t.Parallel()
-				bubble.Test(t, func(t *testing.T) { cutEverywhere(t, hello, conversation) })
+				bubble.Test(t, func(t *testing.T) { cutEverywhere(t, name, hello) })
 			})
 		}
 	}
 }
 
-func cutEverywhere(t *testing.T, hello string, conversation []exchange) {
+func cutEverywhere(t *testing.T, name, hello string) {
 	t.Helper()
+	conversation := conversations[name]
 	r, dice := newRig(t, 1), rand.New(rand.NewPCG(1, 2))
 	g, admin := r.gates[0], dial(t, r.Addrs[0])
 	admin.check("ACL SETUSER app on >secret +@all ~n ~z", "+OK")
@@ -89,11 +90,13 @@ func cutEverywhere(t *testing.T, hello string, conversation []exchange) {
 	require.Equal(t, want, converse(admin, r.connect(), hello, conversation), "without a cut")
 	var sizes [2]int
 	g.set(func() { sizes = g.passed })
-	stride := 1
+	stride := size.Pick(7, 1) // odd, so that every other cut has a second one
 	if bubble.Real {
 		stride = 97 // each cut takes real time
 	} else if hello == "HELLO 3" {
-		stride = size.Pick(7, 1) // it differs only in its replies
+		stride = size.Pick(29, 1) // it differs only in its replies
+	} else if name == "subscriptions" {
+		stride = size.Pick(3, 1) // the replies to its only writes have four bytes
 	}
 	for direction, bytes := range sizes {
 		for at := 0; at < bytes; at += stride {
@@ -114,5 +117,5 @@ func cutEverywhere(t *testing.T, hello string, conversation []exchange) {
 	require.Zero(t, s.Sessions)
 	require.Zero(t, s.Buffers)
 	require.Positive(t, s.Resumed)
-	require.True(t, stride > 1 || s.Fetched > 0 && s.Revoked > 0, "%+v", s)
+	require.True(t, stride > 7 || s.Fetched > 0 && s.Revoked > 0, "%+v", s)
 }
