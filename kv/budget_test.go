@@ -316,7 +316,9 @@ func (h *hostile) prepare(args [][]byte) []byte {
 
 // run executes a command, and returns its cost and its reply.
 func (h *hostile) run(spec *Spec, encoded []byte) (cost, []byte) {
-	runtime.GC()
+	if checksCPUTime() {
+		runtime.GC()
+	}
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
 	runtime.LockOSThread()

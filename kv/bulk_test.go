@@ -19,6 +19,7 @@ import (
 	"diskv/kv/internal/draft"
 	"diskv/kv/internal/work"
 	"diskv/shard"
+	"diskv/tests/size"
 )
 
 func newBulkStore() *Store {
@@ -47,7 +48,9 @@ func newTwins(t *testing.T, seed uint64) *twins {
 func (w *twins) do(args [][]byte, keys ...string) string {
 	w.t.Helper()
 	want, got := applyArgs(w.single, args...), applyArgs(w.bulk, args...)
-	want = doubleLine.ReplaceAllStringFunc(want, shortened)
+	if want[0] == ',' || strings.Contains(want, "\n,") { // the pattern is slow on large payloads
+		want = doubleLine.ReplaceAllStringFunc(want, shortened)
+	}
 	if want[0] == '~' { // the form of a set decides its order
 		want, got = sortedLines(want), sortedLines(got)
 	}
@@ -114,7 +117,7 @@ func (w *twins) line(head, format string) [][]byte {
 
 func TestBulkEditsEqualSingleOnes(t *testing.T) {
 	w := newTwins(t, 1)
-	for range 300 {
+	for range size.Pick(150, 300) {
 		from := w.rnd.IntN(2) * w.rnd.IntN(600)
 		ranks := fmt.Sprint(from, " ", []int{-1, -9, from + 1<<w.rnd.IntN(10)}[w.rnd.IntN(3)])
 		switch w.rnd.IntN(14) {

@@ -13,6 +13,7 @@ import (
 	"diskv/internal/release"
 	"diskv/kv/internal/keyspace"
 	"diskv/shard"
+	"diskv/tests/size"
 )
 
 // sparseStore returns a store in which deletions have left gaps between the keys.
@@ -116,9 +117,9 @@ var valueShapes = map[string][]string{
 	"appended lines": {"APPEND", "KEY", strings.Repeat("v", 2500)},
 }
 
-// thinOut writes about 8 MiB of a shape to some stores, and then removes most of it.
-func thinOut(command []string, stores ...*Store) {
-	count := 8 << 20 / len(strings.Join(command, ""))
+// thinOut writes about so many bytes of a shape to some stores, and then removes most of it.
+func thinOut(command []string, total int, stores ...*Store) {
+	count := total / len(strings.Join(command, ""))
 	for _, s := range stores {
 		for i := range count {
 			line := slices.Clone(command)
@@ -147,7 +148,7 @@ func TestDefragmentBringsTheGapsCloseToTheHeapOfNewValues(t *testing.T) {
 		s := New()
 		s.RaiseLevel(release.Current)
 		empty := gapsOfTheHeap()
-		thinOut(valueShapes[name], s)
+		thinOut(valueShapes[name], 8<<20, s)
 		before, steps := gapsOfTheHeap()-empty, 0
 		for step := range s.Defragment(anyGain) {
 			step(never)
@@ -164,7 +165,7 @@ func TestDefragmentKeepsWritesAndImages(t *testing.T) {
 		s, plain := New(), New()
 		s.RaiseLevel(release.Current)
 		plain.RaiseLevel(release.Current)
-		thinOut(command, s, plain)
+		thinOut(command, size.Pick(2<<20, 8<<20), s, plain)
 		runtime.GC()
 		image, digest, i := s.Image(), s.Digest(), 0
 		for step := range s.Defragment(anyGain) {
@@ -174,6 +175,7 @@ func TestDefragmentKeepsWritesAndImages(t *testing.T) {
 			line[slices.Index(line, "KEY")] = fmt.Sprintf("{%d}%d", i*11%50, i*11)
 			require.Equal(t, executeLine(plain, line...), executeLine(s, line...))
 		}
+		require.Greater(t, i, 1, name)
 		require.Equal(t, plain.Digest(), s.Digest(), name)
 		require.Equal(t, digest, record.Digest(image.Records), name)
 		RequireInvariants(t, s)

@@ -9,6 +9,7 @@ import (
 
 	"diskv/internal/release"
 	"diskv/kv"
+	"diskv/tests/size"
 )
 
 func TestKeyIsAbsentFromItsExpiry(t *testing.T) {
@@ -115,7 +116,7 @@ func TestExpiredKeysAreRemovedIncrementally(t *testing.T) {
 func TestRemovalKeepsUpWithTheLoadInOneBatch(t *testing.T) {
 	s := kv.New()
 	now := epoch
-	for slot := range uint64(50) {
+	for slot := range size.Pick[uint64](15, 50) {
 		s.Begin(slot+1, now)
 		for i := range 2000 {
 			c := kv.Command{Args: args(t, fmt.Sprintf("SET k%d.%d v PX 1", slot, i))}

@@ -17,6 +17,7 @@ import (
 	"diskv/shard"
 	"diskv/tests/mix"
 	"diskv/tests/seed"
+	"diskv/tests/size"
 )
 
 var feedSeeds = flag.Int("kv.feed-seeds", 1, "seeds of TestAReplicaOfTheFeedHasTheSameData")
@@ -192,8 +193,9 @@ func (f *feedTrial) round(n int, favoured []string) {
 func TestAReplicaOfTheFeedHasTheSameData(t *testing.T) {
 	for seed := range seed.Range(t, *feedSeeds) {
 		f := newFeedTrial(t, seed)
-		for n := range 200 {
-			if n == 161 {
+		rounds := size.Pick(80, 200)
+		for n := range rounds {
+			if n == rounds-size.Pick(19, 39) {
 				f.run("EVAL", mix.Grow, "0", "530")
 			}
 			f.round(n, nil)

@@ -267,7 +267,7 @@ func TestFieldsWithDatesFollowTheModel(t *testing.T) {
 				m.sleep(20 * time.Millisecond)
 				m.settle()
 			}
-			for range 100 {
+			for range size.Pick(40, 100) {
 				m.step()
 			}
 			for step := range m.store.Compact() {

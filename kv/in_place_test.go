@@ -14,6 +14,7 @@ import (
 	"diskv/internal/release"
 	"diskv/kv/internal/keyspace"
 	"diskv/shard"
+	"diskv/tests/size"
 )
 
 // inPlaceCases has commands that change trees in place, or share them. In a word, ? stands for one
@@ -83,7 +84,7 @@ func TestConcurrentReadersCopiesAndRollbacksSeeNoChangeInPlace(t *testing.T) {
 	}
 	both(words("SADD one 1")())
 	var late []func() // reads that begin after further writes
-	for slot := range uint64(2500) {
+	for slot := range size.Pick[uint64](1200, 2500) {
 		s.Begin(slot+1, int64(slot+1)*nanosPerMilli)
 		model.Begin(slot+1, int64(slot+1)*nanosPerMilli)
 		for _, line := range []string{"RPUSH l? $", "HSET h? # $", "SADD s? # # #", "ZADD z? % #"} {

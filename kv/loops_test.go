@@ -11,6 +11,7 @@ import (
 
 	"diskv/internal/release"
 	"diskv/shard"
+	"diskv/tests/size"
 )
 
 // limitedAt returns a machine with a feature level and a command-time-limit.
@@ -48,14 +49,14 @@ func TestEditsInPlaceEqualEditsOfCopies(t *testing.T) {
 	}
 	rare := []string{"DEL $k", "MOVE $k 1", "SWAPDB 0 1", "FLUSHDB", "PFDEBUG TODENSE $p", "PFMERGE $p $p", "BITOP OR $k $k"}
 	random := rand.New(rand.NewPCG(1, 2))
-	fill := func(step string, size int) string {
+	fill := func(step string, length int) string {
 		words := strings.Fields(step)
 		for i, word := range words {
 			switch word {
 			case "$k", "$p":
 				word = fmt.Sprint(word[1:], random.IntN(2))
 			case "$n":
-				word = fmt.Sprint(random.IntN(size))
+				word = fmt.Sprint(random.IntN(length))
 			case "$v":
 				word = fmt.Sprint("v", random.Uint64())
 			}
@@ -64,15 +65,15 @@ func TestEditsInPlaceEqualEditsOfCopies(t *testing.T) {
 		return "all[#all+1]=redis.sha1hex(cjson.encode(redis.pcall(" + strings.Join(words, ",") + ")))"
 	}
 	copying, editing := limitedAt(t, release.Second, 1000), limitedAt(t, release.CheapLoops, 1000)
-	for round := range 12 {
-		size := []int{3000, 17_000, 40_000}[round%3]
+	for round := range size.Pick(6, 12) {
+		length := []int{3000, 17_000, 40_000}[round%3]
 		script := "local all={} "
 		for range 150 {
 			from := steps
 			if random.IntN(30) == 0 {
 				from = rare
 			}
-			script += fill(from[random.IntN(len(from))], size) + " "
+			script += fill(from[random.IntN(len(from))], length) + " "
 		}
 		image := editing.store.Image()
 		want := records(t, image)

@@ -15,6 +15,7 @@ import (
 	"diskv/kv"
 	"diskv/tests/kvtest"
 	"diskv/tests/mix"
+	"diskv/tests/size"
 )
 
 // idleTwins are two members with the same log. Only the first one examines and tries the writes, as on a low disk.
@@ -119,8 +120,11 @@ func TestNoWriteThatChangesNothingNeedsALowDisk(t *testing.T) {
 			}
 			name := strings.Join(slices.Compact([]string{named.Name, spec.Name}), " ")
 			var before []string
-			for _, key := range strings.Fields("absent string hash list set zset stream json words") {
+			for k, key := range strings.Fields("absent string hash list set zset stream json words") {
 				for i := range 3 * len(forms) {
+					if !size.Full() && i%3 != (i/3+k)%3 { // each form meets each key in one of the three ways
+						continue
+					}
 					if before == nil {
 						w.log("FLUSHALL")
 						for _, line := range fill {

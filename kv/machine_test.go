@@ -49,12 +49,10 @@ func newMachine(t *testing.T) *machine {
 
 // do executes a line and returns its reply, as RESP3.
 func (m *machine) do(line string) string {
-	m.t.Helper()
 	return m.doArgs(args(m.t, line))
 }
 
 func (m *machine) doArgs(a [][]byte) string {
-	m.t.Helper()
 	r, text := kv.Commands().Resolve(a)
 	if text != "" {
 		return string(resp.AppendError(nil, text))

@@ -14,6 +14,7 @@ import (
 	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/shard"
+	"diskv/tests/size"
 )
 
 // sharingGroup returns a group of a cluster that shares its programs, after it has executed
@@ -35,8 +36,17 @@ func libraryOf(name, function string, result int) string {
 	return fmt.Sprintf(`"#!lua name=%s\nredis.register_function('%s',function() return %d end)"`, name, function, result)
 }
 
-// learn copies all changes of another group, and returns the number of merges.
+// learn is merge, followed by a restart.
 func (m *machine) learn(from *machine) (merges int) {
+	m.t.Helper()
+	merges = m.merge(from)
+	kv.RequireInvariants(m.t, m.store)
+	m.store = copyOf(m.t, m.store)
+	return merges
+}
+
+// merge copies all changes of another group, and returns the number of merges.
+func (m *machine) merge(from *machine) (merges int) {
 	m.t.Helper()
 	for c := (kv.ProgramChanges{More: true}); c.More; {
 		c = from.store.ProgramsAfter(c.Last)
@@ -49,8 +59,6 @@ func (m *machine) learn(from *machine) (merges int) {
 		command, _ = m.store.MergeCommand(c.Encoded)
 		require.Nil(m.t, command, "nothing is missing after a merge")
 	}
-	kv.RequireInvariants(m.t, m.store)
-	m.store = copyOf(m.t, m.store)
 	return merges
 }
 
@@ -172,9 +180,10 @@ func TestAnEvictedScriptReturnsOnlyWithItsNextLoad(t *testing.T) {
 	require.Zero(t, two.learn(one))
 	one.sleep(time.Second)
 	one.expect(`SCRIPT LOAD "return 1"`, "$40")
-	two.learn(one)
+	learn := size.Pick((*machine).merge, (*machine).learn) // each restart compiles all scripts
+	learn(two, one)
 	two.expect("EVALSHA "+sha("return 1")+" 0", ":1")
-	require.Greater(t, one.learn(two), 1, "large histories come in parts")
+	require.Greater(t, learn(one, two), 1, "large histories come in parts")
 }
 
 func TestTheLedgerRemembersALimitedNumberOfDeletions(t *testing.T) {

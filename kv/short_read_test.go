@@ -12,6 +12,7 @@ import (
 
 	"diskv/internal/release"
 	"diskv/shard"
+	"diskv/tests/size"
 )
 
 // witness is a store that reports all that a read shows or leaves behind.
@@ -70,7 +71,8 @@ func TestShortPathAgreesWithTheFullOne(t *testing.T) {
 		return bytes.Fields([]byte(strings.Replace(line, "?", key, 1)))
 	}
 	now, matched := int64(1e18), 0
-	for round := range 1000 {
+	rounds := size.Pick(400, 1000)
+	for round := range rounds {
 		if round%3 == 0 {
 			now += chance.Int64N(1e9)
 			short.Begin(uint64(round+1), now)
@@ -99,7 +101,7 @@ func TestShortPathAgreesWithTheFullOne(t *testing.T) {
 			require.Equal(t, full.read(at, &cmd, query), short.read(at, &cmd, query), "round %d: %.40q", round, cmd.Args)
 		}
 	}
-	require.Greater(t, matched, 4000)
+	require.Greater(t, matched, 4*rounds)
 	require.Equal(t, full.Digest(), short.Digest())
 }
 

@@ -4,6 +4,7 @@ package kvtest
 import (
 	"bytes"
 	"cmp"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -54,13 +55,11 @@ func (m *Machine) Raised() *Machine {
 
 // Do executes a line and returns its reply, as RESP3.
 func (m *Machine) Do(line string) string {
-	m.T.Helper()
 	return m.DoArgs(Args(m.T, line))
 }
 
 // DoArgs is Do for arguments.
 func (m *Machine) DoArgs(a [][]byte) string {
-	m.T.Helper()
 	r, text := kv.Commands().Resolve(a)
 	if text != "" {
 		return string(resp.AppendError(nil, text))
@@ -145,20 +144,26 @@ func (m *Machine) Watch(keys string) string {
 
 // Args splits a line like redis-cli.
 func Args(tb testing.TB, line string) [][]byte {
-	tb.Helper()
 	a, err := resp.NewCommandReader(strings.NewReader(line+"\n"), resp.Options{Buffer: len(line) + 1}).ReadCommand()
-	require.NoError(tb, err, line)
+	if err != nil { // Helper and require each walk the stack, which takes longer than most commands
+		tb.Helper()
+		require.NoError(tb, err, line)
+	}
 	return a
 }
 
 // RequireReply checks that a reply is one complete frame.
 func RequireReply(tb testing.TB, reply []byte) {
-	tb.Helper()
 	r := resp.NewReplyReader(bytes.NewReader(reply), resp.ReplyOptions{Buffer: min(len(reply)+16, 16<<10)})
 	_, err := r.ReadReply()
-	require.NoError(tb, err, "%q", reply)
-	_, err = r.ReadReply()
-	require.ErrorIs(tb, err, io.EOF, "%q", reply)
+	if err != nil {
+		tb.Helper()
+		require.NoError(tb, err, "%q", reply)
+	}
+	if _, err = r.ReadReply(); !errors.Is(err, io.EOF) {
+		tb.Helper()
+		require.ErrorIs(tb, err, io.EOF, "%q", reply)
+	}
 }
 
 // Replay applies a log and returns the replies.
