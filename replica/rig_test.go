@@ -428,7 +428,6 @@ func (m *member) work() bool {
 // settle delivers messages and completes syncs and tasks until nothing is left.
 // No time passes.
 func (g *rig) settle() {
-	g.t.Helper()
 	for range 10_000 {
 		batch := g.network
 		g.network = nil
@@ -456,7 +455,9 @@ func (g *rig) deliver(e paxos.Envelope) {
 		return
 	}
 	back, err := paxos.DecodeEnvelope(paxos.AppendEnvelope(nil, e))
-	require.NoError(g.t, err)
+	if err != nil { // require would walk the stack for each message
+		g.t.Fatal(err)
+	}
 	to.r.Receive(back)
 	to.carryOut()
 }

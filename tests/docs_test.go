@@ -97,7 +97,13 @@ func TestReferencesToPagesLeadSomewhere(t *testing.T) {
 	reference := regexp.MustCompile(`(docs/[\w/-]+\.md|CHANGELOG\.md)(?:#([\w-]+))?`)
 	texts, anchors := projectTexts(t), 0
 	for path, text := range texts {
-		for _, m := range reference.FindAllStringSubmatch(text, -1) {
+		var naming strings.Builder // the pattern is too slow for all lines
+		for line := range strings.Lines(text) {
+			if strings.Contains(line, ".md") {
+				naming.WriteString(line)
+			}
+		}
+		for _, m := range reference.FindAllStringSubmatch(naming.String(), -1) {
 			page, exists := texts["../"+m[1]]
 			if assert.True(t, exists, "%s names %s, which does not exist", path, m[1]) && m[2] != "" {
 				assert.Contains(t, anchorsOf(page), m[2], "%s names %s", path, m[0])
