@@ -8,7 +8,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/tests/bubble"
 	"diskv/tests/process"
 )
 
@@ -31,7 +30,7 @@ func (g *group) loseOldValue(damaged int) {
 
 func TestValueThatIsGoneNeedsACopy(t *testing.T) {
 	t.Parallel()
-	bubble.Test(t, func(t *testing.T) {
+	play(t, func(t *testing.T) {
 		g := startGroup(t, true)
 		g.loseOldValue(1)
 		g.edit(20)
@@ -44,8 +43,8 @@ func TestValueThatIsGoneNeedsACopy(t *testing.T) {
 // Each of them keeps its files while the other one copies, and both keep their votes.
 func TestTwoMembersThatNeedACopyTakeTurns(t *testing.T) {
 	t.Parallel()
-	for _, restarts := range []bool{false, true} {
-		bubble.Test(t, func(t *testing.T) {
+	for _, restarts := range variants(t, false, true) {
+		play(t, func(t *testing.T) {
 			g := startGroup(t, false)
 			g.loseOldValue(2)
 			if restarts {
@@ -65,7 +64,7 @@ func TestTwoMembersThatNeedACopyTakeTurns(t *testing.T) {
 // The only member that can send a copy finds damage in garbage, and must write a sound snapshot first.
 func TestTheSourceOfTwoCopiesReplacesItsSnapshot(t *testing.T) {
 	t.Parallel()
-	bubble.Test(t, func(t *testing.T) {
+	play(t, func(t *testing.T) {
 		const target = 20
 		g := startGroup(t, false)
 		var paths [members]string
@@ -100,7 +99,7 @@ func (g *group) someoneGaveUp() error {
 // Nobody has read the damaged copies when the third member needs to give up its files.
 func TestLastIntactCopyOutlastsTheNeedForACopy(t *testing.T) {
 	t.Parallel()
-	bubble.Test(t, func(t *testing.T) {
+	play(t, func(t *testing.T) {
 		const target = 20
 		g := startGroup(t, false)
 		g.Stop(2)
@@ -128,13 +127,13 @@ func TestLastIntactCopyOutlastsTheNeedForACopy(t *testing.T) {
 func TestLastIntactCopyComesFromALostDisk(t *testing.T) {
 	for _, file := range files {
 		for _, damage := range damages {
-			sampled := file.name == "IDENTITY" && damage.local
+			sampled := file.name == "IDENTITY" && (damage.name == "flipped" || damage.local && !fewest())
 			if !file.holdsVote || file.name == "snapshot" || !sampled && !*all { // only the snapshot tells where a value is
 				continue
 			}
 			t.Run(file.name+"-"+damage.name, func(t *testing.T) {
 				t.Parallel()
-				bubble.Test(t, func(t *testing.T) {
+				play(t, func(t *testing.T) {
 					const target = 20
 					g := startGroup(t, true)
 					g.write("SET", "last", "the log has a record")
@@ -160,7 +159,7 @@ func TestLastIntactCopyComesFromALostDisk(t *testing.T) {
 // The copy does not fit, and the member keeps its values while only one other has them.
 func TestMemberThatNeedsACopyKeepsTheMajority(t *testing.T) {
 	t.Parallel()
-	bubble.Test(t, func(t *testing.T) {
+	play(t, func(t *testing.T) {
 		g := startGroup(t, false)
 		g.loseOldValue(1)
 		g.Stop(2)

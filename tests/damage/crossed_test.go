@@ -5,7 +5,6 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"diskv/tests/bubble"
 	"diskv/tests/seed"
 )
 
@@ -46,7 +45,7 @@ func TestMembersWithOtherSnapshotsRepairEachOther(t *testing.T) {
 	for _, c := range list {
 		t.Run(c.String(), func(t *testing.T) {
 			t.Parallel()
-			bubble.Test(t, c.run)
+			play(t, c.run)
 		})
 	}
 }

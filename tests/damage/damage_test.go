@@ -4,12 +4,15 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"diskv/tests/bubble"
 	"diskv/tests/seed"
+	"diskv/tests/size"
+	"diskv/tests/turn"
 )
 
 var all = flag.Bool("damage.all", false, "run all cases, as make soak does")
@@ -20,6 +23,28 @@ func TestMain(m *testing.M) {
 	}
 	bubble.SaveCPU()
 	m.Run()
+}
+
+// play runs a case. In real time, a numbered turn has only that of TestTheCaseOfThisTurn.
+func play(t *testing.T, body func(t *testing.T)) {
+	t.Helper()
+	if _, numbered := turn.Number(); numbered && bubble.Real {
+		t.Skip("a numbered turn runs one case of damage in real time: set TURN=all")
+	}
+	bubble.Test(t, body)
+}
+
+// fewest reports whether each test runs only one variant of its case.
+func fewest() bool { return !*all && !size.Full() && !bubble.Real }
+
+// variants returns the variants of a case that run: all, or the one that the seed chooses.
+func variants[T any](t *testing.T, list ...T) []T {
+	t.Helper()
+	if !fewest() {
+		return list
+	}
+	chosen := seed.Of(t) % uint64(len(list))
+	return list[chosen : chosen+1]
 }
 
 // The roles of the members at the time of the damage.
@@ -92,10 +117,17 @@ func combinations(file fileKind, damage damageKind, restart bool) (list [][]harm
 
 func TestDamage(t *testing.T) {
 	first := seed.Of(t)
+	others, ofValues := variants(t, files[1:]...), variants(t, damages...)
 	for f, file := range files {
+		if file != valueFile && !slices.Contains(others, file) {
+			continue
+		}
 		t.Run(file.name, func(t *testing.T) {
 			t.Parallel()
 			for d, damage := range damages {
+				if file == valueFile && !slices.ContainsFunc(ofValues, func(k damageKind) bool { return k.name == damage.name }) {
+					continue
+				}
 				list := scenarios(file, damage)
 				if !*all {
 					list = sample(list, first, f, d)
@@ -103,7 +135,7 @@ func TestDamage(t *testing.T) {
 				for _, s := range list {
 					t.Run(s.String(), func(t *testing.T) {
 						t.Parallel()
-						bubble.Test(t, s.run)
+						play(t, s.run)
 					})
 				}
 			}

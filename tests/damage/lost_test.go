@@ -8,15 +8,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/datadir"
-	"diskv/tests/bubble"
 )
 
 // An index or the log needs a document that no member has. Each one has further damage, which the others can repair.
 func TestALostValueCostsOnlyItsKey(t *testing.T) {
-	for _, indexed := range []bool{false, true} {
+	for _, indexed := range variants(t, false, true) {
 		t.Run(fmt.Sprint("indexed=", indexed), func(t *testing.T) {
 			t.Parallel()
-			bubble.Test(t, func(t *testing.T) {
+			play(t, func(t *testing.T) {
 				const lost = 7
 				g := startGroup(t, indexed)
 				if !indexed {

@@ -8,7 +8,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/tests/bubble"
 	"diskv/tests/process"
 )
 
@@ -40,7 +39,7 @@ func TestNewerSnapshotComesFromALostDisk(t *testing.T) {
 			}
 			t.Run(file.name+"-"+damage.name, func(t *testing.T) {
 				t.Parallel()
-				bubble.Test(t, func(t *testing.T) {
+				play(t, func(t *testing.T) {
 					g := startGroup(t, (f+d)%2 == 1)
 					g.loseNewerSnapshot(file, damage)
 					if file.name == "snapshot" { // only the snapshot names the new value
@@ -64,7 +63,7 @@ func TestNewerSnapshotComesFromALostDisk(t *testing.T) {
 
 func TestMajorityThatLacksAValueRefusesInTime(t *testing.T) {
 	t.Parallel()
-	bubble.Test(t, func(t *testing.T) {
+	play(t, func(t *testing.T) {
 		g := startGroup(t, false)
 		g.loseNewerSnapshot(files[1], damages[0])
 		g.requireOrderlyOutage()

@@ -6,7 +6,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/tests/bubble"
 	"diskv/tests/process"
 )
 
@@ -15,17 +14,19 @@ func TestAnAbsentMemberRepairsARenamedValue(t *testing.T) {
 	t.Parallel()
 	const mark = "<renamed>"
 	text := mark + strings.Repeat(".", textBytes)
-	for _, c := range []struct {
+	type renaming struct {
 		command, db, key string
 		applied          bool // by the absent member after its start; otherwise the value is the last entry of its log
-	}{
+	}
+	renamings := []renaming{
 		{"RENAME old new", "0", "new", true},
 		{"COPY old new DB 1", "1", "new", false},
 		{"MOVE old 1", "1", "old", true},
-	} {
+	}
+	for _, c := range variants(t, renamings...) {
 		t.Run(c.command, func(t *testing.T) {
 			t.Parallel()
-			bubble.Test(t, func(t *testing.T) {
+			play(t, func(t *testing.T) {
 				g := startGroup(t, false)
 				g.write("SET", "old", text)
 				if c.applied {

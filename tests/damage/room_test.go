@@ -2,8 +2,10 @@ package damage
 
 import (
 	"errors"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -11,7 +13,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/release"
-	"diskv/tests/bubble"
 	"diskv/tests/inproc"
 	"diskv/tests/process"
 )
@@ -75,7 +76,7 @@ func TestCopyBesideALostDisk(t *testing.T) {
 	for name, lose := range losses {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			bubble.Test(t, func(t *testing.T) {
+			play(t, func(t *testing.T) {
 				g := startGroup(t, false)
 				g.leaveBehind()
 				lose(g)
@@ -91,7 +92,7 @@ func TestCopyBesideALostDisk(t *testing.T) {
 
 func TestCopyWhileTheThirdMemberIsGone(t *testing.T) {
 	t.Parallel()
-	bubble.Test(t, func(t *testing.T) {
+	play(t, func(t *testing.T) {
 		g := startGroup(t, false)
 		g.leaveBehind()
 		g.Run(0)
@@ -106,15 +107,16 @@ func TestCopyWhileTheThirdMemberIsGone(t *testing.T) {
 }
 
 func TestLostDiskDuringACopy(t *testing.T) {
-	for name, needCopy := range map[string]func(g *group){
+	causes := map[string]func(g *group){
 		"away":   func(g *group) { g.leaveBehind(); g.runAll() },
 		"damage": func(g *group) { g.loseOldValue(1) },
-	} {
+	}
+	for _, name := range variants(t, slices.Sorted(maps.Keys(causes))...) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			bubble.Test(t, func(t *testing.T) {
+			play(t, func(t *testing.T) {
 				g := startGroup(t, name == "damage")
-				needCopy(g)
+				causes[name](g)
 				g.awaitSlowCopy()
 				g.Stop(1)
 				g.emptyDisk(1)
@@ -131,7 +133,7 @@ func TestLostDiskDuringACopy(t *testing.T) {
 // A start in the middle of the copy repairs no value, because that would take the space again.
 func TestMemberWithoutValuesVotesAfterARestart(t *testing.T) {
 	t.Parallel()
-	bubble.Test(t, func(t *testing.T) {
+	play(t, func(t *testing.T) {
 		g := startGroup(t, true)
 		g.loseOldValue(1)
 		g.awaitSlowCopy()
@@ -154,7 +156,7 @@ func TestMemberWithoutValuesVotesAfterARestart(t *testing.T) {
 
 func TestCopyNeedsThePermitBelowItsLevel(t *testing.T) {
 	t.Parallel()
-	bubble.Test(t, func(t *testing.T) {
+	play(t, func(t *testing.T) {
 		g := startGroup(t, false, inproc.Supporting(release.DiscardedValues-1))
 		g.loseOldValue(1)
 		g.edit(20)
