@@ -121,6 +121,9 @@ func Start(tb testing.TB, size int, changes ...func(*server.Options)) *Group {
 // StartSteady starts a group with a constant leader, even on a busy machine. Tests use
 // it for behaviour under a constant leader. After the loss of its leader the group no
 // longer serves.
+//
+// The leader is never member 0. It is usually member 1, but a test must not rely on that.
+// With STEADY_LEADER=2 it is member 2, as in every other round of make check.
 func StartSteady(tb testing.TB, size int, changes ...func(*server.Options)) *Group {
 	tb.Helper()
 	g := New(tb, size, changes...)
@@ -142,10 +145,7 @@ func StartSteady(tb testing.TB, size int, changes ...func(*server.Options)) *Gro
 	g.Run(0)
 	g.AwaitReady()
 	for g.Leader() == 0 {
-		g.AwaitEven() // a leader transfers its role only to a member that has answered lately
-		g.Stop(0)
-		g.Run(0)
-		g.AwaitReady()
+		g.handOver()
 	}
 	g.Stop(0)
 	g.Options[0] = steady
@@ -153,6 +153,23 @@ func StartSteady(tb testing.TB, size int, changes ...func(*server.Options)) *Gro
 	g.AwaitReady()
 	g.AwaitEven()
 	return g
+}
+
+// handOver restarts member 0, which passes its leadership to the first member that has answered lately.
+func (g *Group) handOver() {
+	g.t.Helper()
+	g.AwaitEven()
+	passOver := len(g.Nodes) > 2 && os.Getenv("STEADY_LEADER") == "2"
+	if passOver {
+		g.Stop(1)
+		time.Sleep(2 * paxos.DefaultElectionTimeout)
+	}
+	g.Stop(0)
+	g.Run(0)
+	if passOver {
+		g.Run(1)
+	}
+	g.AwaitReady()
 }
 
 func (g *Group) end() {
@@ -218,10 +235,10 @@ func (g *Group) AwaitReady() {
 		if n == nil {
 			continue
 		}
-		require.Eventually(g.t, func() bool {
+		require.Eventually(g.t, BackOff(func() bool {
 			s, err := n.Status()
 			return err == nil && s.Ready
-		}, patience, 2*time.Millisecond, "node %d is ready", i)
+		}), patience, 2*time.Millisecond, "node %d is ready", i)
 	}
 }
 
@@ -250,7 +267,7 @@ func (g *Group) AwaitEven() {
 func (g *Group) Leader() int {
 	g.t.Helper()
 	found := -1
-	require.Eventually(g.t, func() bool {
+	require.Eventually(g.t, BackOff(func() bool {
 		var highest paxos.Ballot
 		found = -1
 		for i, n := range g.Nodes {
@@ -266,6 +283,6 @@ func (g *Group) Leader() int {
 			}
 		}
 		return found >= 0
-	}, patience, 2*time.Millisecond, "a leader")
+	}), patience, 2*time.Millisecond, "a leader")
 	return found
 }
