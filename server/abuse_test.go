@@ -17,6 +17,7 @@ import (
 	"diskv/server"
 	"diskv/server/transport"
 	"diskv/tests/bubble"
+	"diskv/tests/inproc"
 )
 
 // rawConn opens a plain connection without a RESP client.
@@ -173,7 +174,7 @@ func TestPeersBypassMaxClients(t *testing.T) {
 			_ = rawConn(t, g.nodes[leader].Addr())
 		}
 		g.start(away)
-		require.Eventually(t, func() bool {
+		require.Eventually(t, inproc.BackOff(func() bool {
 			n := g.nodes[leader]
 			s, err := n.Status()
 			if err != nil {
@@ -185,7 +186,7 @@ func TestPeersBypassMaxClients(t *testing.T) {
 				}
 			}
 			return true
-		}, patience, 5*time.Millisecond)
+		}), patience, 5*time.Millisecond)
 	})
 }
 

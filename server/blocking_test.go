@@ -11,12 +11,13 @@ import (
 	"diskv/server"
 	"diskv/shard"
 	"diskv/tests/bubble"
+	"diskv/tests/inproc"
 )
 
 // awaitReply repeats a command until its reply contains a text.
 func (c *conn) awaitReply(words, text string) {
 	c.t.Helper()
-	require.Eventually(c.t, func() bool { return strings.Contains(c.text(words), text) }, patience, time.Millisecond, "%s has %q", words, text)
+	require.Eventually(c.t, inproc.BackOff(func() bool { return strings.Contains(c.text(words), text) }), patience, time.Millisecond, "%s has %q", words, text)
 }
 
 func (c *conn) awaitBlockedClients(n int) {

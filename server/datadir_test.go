@@ -24,6 +24,7 @@ import (
 	"diskv/server"
 	"diskv/snapshot"
 	"diskv/tests/bubble"
+	"diskv/tests/inproc"
 )
 
 // stopped returns a group that has written keys on every member and is stopped.
@@ -38,16 +39,16 @@ func stopped(t *testing.T, size int, changes ...func(*server.Options)) *group {
 		g.untilAnswered("OK", fmt.Sprintf("SET k%d %s", i, strings.Repeat("v", 100)))
 	}
 	g.AwaitEven()
-	require.Eventually(t, func() bool {
+	require.Eventually(t, inproc.BackOff(func() bool {
 		_, err := os.Stat(filepath.Join(g.opts[0].Dir, "PEERS"))
 		return size == 1 || err == nil
-	}, patience, time.Millisecond)
+	}), patience, time.Millisecond)
 	if least := g.opts[0].Replica.SnapshotMinBytes; 0 < least && least < 1<<20 {
 		for _, n := range g.nodes {
-			require.Eventually(t, func() bool {
+			require.Eventually(t, inproc.BackOff(func() bool {
 				s, err := n.Status()
 				return err == nil && s.Snapshot.Slot > 0
-			}, patience, time.Millisecond, "it has a snapshot")
+			}), patience, time.Millisecond, "it has a snapshot")
 		}
 	}
 	for i := range size {
@@ -217,11 +218,11 @@ func TestMissingSnapshotIsDetected(t *testing.T) {
 				n := g.nodes[0]
 				// The log must end at the snapshot's slot. Without the snapshot, such a log
 				// looks complete and empty.
-				require.Eventually(t, func() bool {
+				require.Eventually(t, inproc.BackOff(func() bool {
 					s, err := n.Status()
 					_, first := os.Stat(filepath.Join(g.opts[0].Dir, "wal", fmt.Sprintf("%020d", 1)))
 					return err == nil && s.Snapshot.Slot > 0 && s.Snapshot.Slot == s.Last && errors.Is(first, fs.ErrNotExist)
-				}, patience, time.Millisecond)
+				}), patience, time.Millisecond)
 				require.NoError(t, g.halt(0))
 				require.NoError(t, os.RemoveAll(filepath.Join(g.opts[0].Dir, "snapshot")))
 				if size == 1 {
@@ -241,10 +242,10 @@ func TestMissingSnapshotIsDetected(t *testing.T) {
 // awaitRecovered waits until a member that lost its disk votes again.
 func (g *group) awaitRecovered(i int) {
 	g.t.Helper()
-	require.Eventually(g.t, func() bool {
+	require.Eventually(g.t, inproc.BackOff(func() bool {
 		s, err := g.nodes[i].Status()
 		return err == nil && s.Ready && s.Identity.Phase == replica.PhaseMember && s.Identity.Incarnation.Epoch == 1
-	}, patience, 5*time.Millisecond)
+	}), patience, 5*time.Millisecond)
 }
 
 // A member quarantines its damaged files with a note of the reason, and recovers
@@ -382,10 +383,10 @@ func TestBootstrapDoesNotFormAGroupWhileDisksAreMissing(t *testing.T) {
 				g.start(i)
 				require.Contains(t, g.logs[i].String(), "--bootstrap is ignored")
 			}
-			require.Eventually(t, func() bool {
+			require.Eventually(t, inproc.BackOff(func() bool {
 				_, why := g.get(0, "/readyz")
 				return strings.Contains(why, "all its members are empty")
-			}, patience, 5*time.Millisecond)
+			}), patience, 5*time.Millisecond)
 			for i := range 3 {
 				require.Contains(t, g.dial(i).do("SET k w"), "-CLUSTERDOWN")
 				require.NoError(t, g.halt(i))
@@ -424,10 +425,10 @@ func TestEmptyMembersDoNotFormAGroup(t *testing.T) {
 		for i := range 3 {
 			g.start(i)
 		}
-		require.Eventually(t, func() bool {
+		require.Eventually(t, inproc.BackOff(func() bool {
 			_, why := g.get(0, "/readyz")
 			return strings.Contains(why, "diskvctl init ADDRESS")
-		}, patience, 5*time.Millisecond)
+		}), patience, 5*time.Millisecond)
 		for i := range 3 {
 			require.Contains(t, g.dial(i).do("GET k"), "-CLUSTERDOWN")
 		}
@@ -468,10 +469,10 @@ func TestMemberVotesAfterReadmission(t *testing.T) {
 		g.start(0)
 		g.start(1)
 		// One member with its disk and one without are no majority.
-		require.Eventually(t, func() bool {
+		require.Eventually(t, inproc.BackOff(func() bool {
 			status, why := g.get(0, "/readyz")
 			return status == 503 && strings.Contains(why, "this member lost its disk")
-		}, patience, 5*time.Millisecond)
+		}), patience, 5*time.Millisecond)
 		require.Equal(t, 1, strings.Count(g.dial(0).do("GET k"), "-CLUSTERDOWN"))
 		begun := time.Now()
 		require.Never(t, func() bool {
@@ -481,7 +482,7 @@ func TestMemberVotesAfterReadmission(t *testing.T) {
 		require.GreaterOrEqual(t, time.Since(begun), time.Second)
 
 		g.start(2)
-		require.Eventually(t, func() bool { return strings.HasPrefix(g.dial(2).do("CLUSTER SLOTS"), "[[0 ") }, patience, 5*time.Millisecond)
+		require.Eventually(t, inproc.BackOff(func() bool { return strings.HasPrefix(g.dial(2).do("CLUSTER SLOTS"), "[[0 ") }), patience, 5*time.Millisecond)
 		c := g.dialLeader()
 		require.Equal(t, "30", c.do("DBSIZE"), "the other two go on without it")
 		g.awaitRecovered(0)
@@ -496,10 +497,10 @@ func TestDirectoriesOfTwoClustersSwapped(t *testing.T) {
 		for i := range 3 {
 			one.start(i)
 		}
-		require.Eventually(t, func() bool {
+		require.Eventually(t, inproc.BackOff(func() bool {
 			_, why := one.get(0, "/readyz")
 			return strings.Contains(why, "this is a member of cluster") && strings.Contains(why, "another group's data directory")
-		}, patience, 5*time.Millisecond, "the one that is alone is told why")
+		}), patience, 5*time.Millisecond, "the one that is alone is told why")
 		one.awaitLog(1, "another group's data directory")
 		leader := one.leader()
 		require.NotZero(t, leader, "the two others are a majority")

@@ -16,6 +16,8 @@ import (
 	"diskv/tests/bubble"
 	"diskv/tests/everycommand"
 	"diskv/tests/inproc"
+	"diskv/tests/size"
+	"diskv/tests/turn"
 )
 
 var (
@@ -23,11 +25,14 @@ var (
 	chosenCommands = flag.String("commands.run", "", "a regexp for the commands of that test")
 )
 
+// commandShare says of how many commands a turn of CI takes one, with all its cases.
+const commandShare = 6
+
 // Package everycommand explains this test.
 func TestEveryCommandMeetsEveryState(t *testing.T) {
 	t.Parallel()
 	const parts = 4
-	every := 61 // a prime, so that the sample has all ways and places
+	every := size.Pick(241, 61) // a prime, so that the sample has all ways and places
 	if *allCases {
 		every = 1
 	}
@@ -40,7 +45,8 @@ func TestEveryCommandMeetsEveryState(t *testing.T) {
 				target := inproc.Start(t, 1, withoutFsync, func(o *server.Options) { o.Listen = "127.0.0.1:0" })
 				rig := everycommand.NewRig(t, startMovableGroup(t), reference.Nodes[0].Addr(), target.Nodes[0].Addr())
 				for i, name := range rig.Commands() {
-					if i%parts == part && chosen.MatchString(name) {
+					inTurn := !*allCases || turn.TakesIndex(i/parts, commandShare)
+					if i%parts == part && inTurn && chosen.MatchString(name) {
 						rig.Run(name, every)
 					}
 				}

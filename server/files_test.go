@@ -18,6 +18,7 @@ import (
 	"diskv/server"
 	"diskv/server/internal/guard"
 	"diskv/tests/bubble"
+	"diskv/tests/inproc"
 	"diskv/wal"
 )
 
@@ -56,11 +57,11 @@ func (g *group) awaitManifest(i int) {
 	g.t.Helper()
 	const newestAt = 32 // see docs/dev/format.md
 	dir := filepath.Join(g.opts[i].Dir, "wal")
-	require.Eventually(g.t, func() bool {
+	require.Eventually(g.t, inproc.BackOff(func() bool {
 		report, err := wal.Scan(vfs.OS, dir, nil)
 		manifest, _ := os.ReadFile(filepath.Join(dir, "MANIFEST"))
 		return err == nil && binary.LittleEndian.Uint64(manifest[newestAt:]) > report.LastSegment
-	}, patience, 5*time.Millisecond)
+	}), patience, 5*time.Millisecond)
 }
 
 // segment returns the file of the open segment plus a distance, or "".
@@ -405,10 +406,10 @@ func TestForeignFileIsNoDamage(t *testing.T) {
 		g.requireSurvives(filledKeys)
 		g.awaitLog(0, segment+".bak")
 		require.Equal(t, "OK", g.dial(0).do("SAVE"))
-		require.Eventually(t, func() bool {
+		require.Eventually(t, inproc.BackOff(func() bool {
 			_, err := os.Stat(segment)
 			return err != nil
-		}, patience, time.Millisecond, "the snapshot drops the segment")
+		}), patience, time.Millisecond, "the snapshot drops the segment")
 		require.NoError(t, os.Remove(g.file(0, "IDENTITY")))
 		g.awaitRepair(0)
 		g.requireSurvives(filledKeys)

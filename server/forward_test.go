@@ -8,8 +8,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/sys/vfs"
 	"diskv/server"
 	"diskv/tests/bubble"
+	"diskv/tests/inproc"
+	"diskv/tests/size"
 )
 
 func forwarding(o *server.Options) { o.Forward = true }
@@ -36,7 +39,7 @@ func TestFollowerForwardsCommands(t *testing.T) {
 				require.Contains(t, c.do("SET k"), "-ERR wrong number of arguments")
 
 				var lines, want []string
-				for i := range 3000 {
+				for i := range size.Pick(1100, 3000) {
 					lines = append(lines, fmt.Sprintf("SET n%d %d", i%7, i), fmt.Sprintf("GET n%d", i%7))
 					want = append(want, "OK", fmt.Sprintf("%q", fmt.Sprint(i)))
 					if i%100 == 0 {
@@ -100,9 +103,11 @@ func TestCommandIsForwardedOnlyOnce(t *testing.T) {
 func TestNoForwardedWriteOvertakesOneThatALowDiskRefuses(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
-		g := steadyGroup(t, 2, forwarding, func(o *server.Options) { o.MinFreeBytes = 1 << 62 })
+		g := steadyGroup(t, 2, forwarding, func(o *server.Options) {
+			o.MinFreeBytes, o.FS = leastFree, freeSpace{vfs.OS, func() (int64, error) { return lowFree(), nil }}
+		})
 		member := g.dial(g.leader())
-		require.Eventually(t, func() bool { return number(t, member.text("INFO"), "disk_low") == 1 }, patience, time.Millisecond)
+		require.Eventually(t, inproc.BackOff(func() bool { return number(t, member.text("INFO"), "disk_low") == 1 }), patience, time.Millisecond)
 		codes := func(c *conn, lines ...string) (words []string) {
 			for _, reply := range c.pipeline(lines...) {
 				words = append(words, strings.Fields(reply)[0])

@@ -27,7 +27,7 @@ func withoutSharedFlags(o *server.Options) {
 func (g *group) awaitInfo(i int, line string) {
 	g.t.Helper()
 	c := g.dial(i)
-	require.Eventually(g.t, func() bool { return strings.Contains(c.text("INFO"), "\r\n"+line+"\r\n") }, patience, 10*time.Millisecond, "%s at member %d", line, i)
+	require.Eventually(g.t, inproc.BackOff(func() bool { return strings.Contains(c.text("INFO"), "\r\n"+line+"\r\n") }), patience, 10*time.Millisecond, "%s at member %d", line, i)
 }
 
 // lead moves the leadership to a member.
@@ -233,9 +233,9 @@ func TestLeaderThatCannotArchiveHandsOver(t *testing.T) {
 		require.Equal(t, "OK", g.dial(broken).do("SET b 1"))
 		awaitArchived(t, location, 2)
 		g.awaitInfo(broken, "archive_writable:0")
-		require.Eventually(t, func() bool {
+		require.Eventually(t, inproc.BackOff(func() bool {
 			return strings.Contains(g.dial(broken).do(fmt.Sprint("DISKV.MEMBERS LEADER TO ", broken)), "cannot write the archive")
-		}, patience, 10*time.Millisecond)
+		}), patience, 10*time.Millisecond)
 	})
 }
 
@@ -264,10 +264,10 @@ func TestRestartWithLittleMemoryEvictsNothing(t *testing.T) {
 		}
 		shrink(0)
 		g.awaitLog(0, "the group evicts the rest")
-		require.Eventually(t, func() bool {
+		require.Eventually(t, inproc.BackOff(func() bool {
 			s, err := g.Nodes[2].Status()
 			return err == nil && s.Memory <= 8<<20
-		}, patience, 10*time.Millisecond, "less memory at all members is on purpose")
+		}), patience, 10*time.Millisecond, "less memory at all members is on purpose")
 	})
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"diskv/server"
 	"diskv/tests/bubble"
+	"diskv/tests/inproc"
 )
 
 func TestSingleNodeFormatsItselfAndKeepsEverything(t *testing.T) {
@@ -204,10 +205,10 @@ func TestLaggingFollowerReceivesSnapshot(t *testing.T) {
 		g.start(away)
 		want, err := g.nodes[g.leader()].Status()
 		require.NoError(t, err)
-		require.Eventually(t, func() bool {
+		require.Eventually(t, inproc.BackOff(func() bool {
 			s, err := g.nodes[away].Status()
 			return err == nil && s.Applied >= want.Applied && s.Keys == want.Keys
-		}, patience, time.Millisecond)
+		}), patience, time.Millisecond)
 		require.Contains(t, g.logs[away].String(), "snapshot installed")
 		g.stop(away)
 		g.start(away)

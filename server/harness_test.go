@@ -270,5 +270,5 @@ func accept(tb testing.TB, l net.Listener) net.Conn {
 // awaitLog waits until a node has logged a text.
 func (g *group) awaitLog(i int, text string) {
 	g.t.Helper()
-	require.Eventually(g.t, func() bool { return strings.Contains(g.logs[i].String(), text) }, patience, time.Millisecond, text)
+	require.Eventually(g.t, inproc.BackOff(func() bool { return strings.Contains(g.logs[i].String(), text) }), patience, time.Millisecond, text)
 }

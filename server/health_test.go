@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/tests/bubble"
+	"diskv/tests/inproc"
 )
 
 // awaitHealth waits until all descriptions of the cluster show a member with these flags.
@@ -38,7 +39,7 @@ func TestEveryMemberReportsASilentFollower(t *testing.T) {
 			if i != silent {
 				g.dial(i).awaitHealth(g.opts[silent].Listen, "slave,fail")
 				c := g.dial(i) // an election changes the verdict for a while
-				require.Eventually(t, func() bool { return strings.Contains(c.do("SENTINEL REPLICAS mymaster"), "s_down,slave") }, patience, time.Millisecond)
+				require.Eventually(t, inproc.BackOff(func() bool { return strings.Contains(c.do("SENTINEL REPLICAS mymaster"), "s_down,slave") }), patience, time.Millisecond)
 			}
 		}
 		resume()

@@ -8,6 +8,7 @@ import (
 
 	"diskv/server"
 	"diskv/tests/bubble"
+	"diskv/tests/inproc"
 )
 
 func fillOrders(t *testing.T, c *conn) {
@@ -45,9 +46,9 @@ func TestAnIdleLeaderTakesOneStepAfterTheOther(t *testing.T) {
 		c := g.dialLeader()
 		fillOrders(t, c)
 		require.Equal(t, "OK", c.do("FT.ALTER i SCHEMA ADD u TAG"))
-		require.Eventually(t, func() bool {
+		require.Eventually(t, inproc.BackOff(func() bool {
 			return number(t, c.text("INFO search"), "search_number_of_active_indexes_indexing") == 0
-		}, patience, time.Millisecond)
+		}), patience, time.Millisecond)
 		_, metrics := g.get(0, "/metrics")
 		require.Contains(t, metrics, `diskv_search_index_documents{db="0",index="i"} 1000`)
 	})

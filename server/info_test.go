@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/tests/bubble"
+	"diskv/tests/inproc"
 )
 
 // sections returns the names of the sections in an INFO reply.
@@ -113,11 +114,11 @@ func TestFollowersAreListedAsReplicas(t *testing.T) {
 		g := steadyGroup(t, 3)
 		c := g.dial(g.leader())
 		require.Equal(t, "OK", c.do("SET k v"))
-		require.Eventually(t, func() bool {
+		require.Eventually(t, inproc.BackOff(func() bool {
 			info := c.text("INFO replication")
 			at := number(t, info, "master_repl_offset")
 			return strings.Count(info, ",state=online,offset="+strconv.FormatInt(at, 10)+",lag=0") == 2
-		}, patience, time.Millisecond)
+		}), patience, time.Millisecond)
 		require.Regexp(t, `^\["master" \d+ \[\["\S+" "0" "\d+"\] \["\S+" "0" "\d+"\]\]\]$`, c.do("ROLE"))
 		follower := g.follower()
 		require.Regexp(t, `^\["slave" "`+regexp.QuoteMeta(g.nodes[g.leader()].Addr())+`" 0 "connected" \d+\]$`, g.dial(follower).do("ROLE"))
@@ -154,7 +155,7 @@ func TestLastSaveRisesWithoutNewWrites(t *testing.T) {
 				_ = os.Chtimes(file, time.Time{}, time.Unix(1000, 0)) // an older snapshot may just have gone
 			}
 			c.do(command)
-			require.Eventually(t, func() bool { return c.do("LASTSAVE") != "1000" }, patience, time.Millisecond, command)
+			require.Eventually(t, inproc.BackOff(func() bool { return c.do("LASTSAVE") != "1000" }), patience, time.Millisecond, command)
 		}
 	})
 }

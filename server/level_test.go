@@ -69,7 +69,7 @@ func TestMaxmemoryHoldsForTheGroup(t *testing.T) {
 			for i := range g.nodes {
 				c := g.dial(i)
 				require.Contains(t, c.args("SET", "more", "v"), "-OOM", when)
-				require.Eventually(t, func() bool { return c.do("CONFIG GET maxmemory") == `["maxmemory" "1024"]` }, patience, time.Millisecond, when)
+				require.Eventually(t, inproc.BackOff(func() bool { return c.do("CONFIG GET maxmemory") == `["maxmemory" "1024"]` }), patience, time.Millisecond, when)
 			}
 		}
 		c := g.dial(g.follower())

@@ -13,6 +13,7 @@ import (
 	"diskv/internal/sys/vfs"
 	"diskv/server"
 	"diskv/tests/bubble"
+	"diskv/tests/size"
 )
 
 // lowGroup is a group in which the test sets the free space of all disks but that of member 0.
@@ -22,6 +23,10 @@ type lowGroup struct {
 }
 
 const leastFree = 1 << 30
+
+// lowFree returns the free bytes of a disk that is low, but not nearly full. With the small size the disk has no room
+// for the cushion of its reserve, which has 64 MiB of random bytes and no effect on a pretended measurement.
+func lowFree() int64 { return size.Pick[int64](160<<20, leastFree-1) }
 
 // loadLongScript needs space. A worker may load a short one.
 var loadLongScript = "SCRIPT LOAD return(1)--" + strings.Repeat("-", 1024)
@@ -60,7 +65,7 @@ func TestRefusedCallsTakeNoSlotsOfALowDisk(t *testing.T) {
 		g := startLowGroup(t)
 		leader := g.dialLeader()
 		schedule := "EVALSHA " + leader.text("SCRIPT LOAD return(redis.call('ZADD','due',redis.call('TIME')[1],ARGV[1]))") + " 0 job"
-		g.setFree(t, leastFree-1, "SET k v", "-MISCONF ")
+		g.setFree(t, lowFree(), "SET k v", "-MISCONF ")
 		for i := range g.nodes {
 			c := g.dial(i)
 			before := number(t, leader.text("INFO diskv"), "slot_commit")
@@ -82,7 +87,7 @@ func TestWritesThatChangeNothingTakeNoSlotsOfALowDisk(t *testing.T) {
 		leader := g.dialLeader()
 		leader.pipeline("RPUSH jobs a b c d e f", "HSET h f v", "SADD s m", "XGROUP CREATE events g $ MKSTREAM")
 		call, forwarded := callAny(leader), int64(0)
-		g.setFree(t, leastFree-1, "SET k v", "-MISCONF ")
+		g.setFree(t, lowFree(), "SET k v", "-MISCONF ")
 		for i := range g.nodes {
 			c := g.dial(i)
 			before := number(t, leader.text("INFO diskv"), "slot_commit")
@@ -111,7 +116,7 @@ func TestPollsOfPendingEntriesAndMessagesDoNotFillALowDisk(t *testing.T) {
 		g := startLowGroup(t)
 		c := g.dialLeader()
 		c.pipeline("RPUSH jobs a", "XGROUP CREATE events g $ MKSTREAM", "XADD events 1-1 f v", "XREADGROUP GROUP g busy STREAMS events >")
-		g.setFree(t, leastFree-1, "SET k v", "-MISCONF ")
+		g.setFree(t, lowFree(), "SET k v", "-MISCONF ")
 		before := number(t, c.text("INFO diskv"), "slot_commit")
 		for range 100 {
 			replies := c.pipeline("XREADGROUP GROUP g idle STREAMS events 0", "XCLAIM events g idle 3600000 1-1")
@@ -137,7 +142,7 @@ func TestIdleOperationsOfASessionHaveAShareOfALowDisk(t *testing.T) {
 		g := startLowGroup(t)
 		c := g.dialLeader()
 		require.Equal(t, "2", c.do("RPUSH jobs a b"))
-		g.setFree(t, leastFree-1, "SET k v", "-MISCONF ")
+		g.setFree(t, lowFree(), "SET k v", "-MISCONF ")
 		session, seq := c.text("DISKV.SESSION"), 0
 		remove := func(job string) string {
 			seq++
@@ -161,7 +166,7 @@ func TestAStubbornProducerIsBarredUntilSpaceIsFree(t *testing.T) {
 		c := g.dial(0)
 		require.Equal(t, "3", c.do("RPUSH jobs a b c"))
 		produce := "EVAL redis.call('EXPIRE','jobs',999);return(redis.call('RPUSH','jobs',ARGV[1])) 0 " + strings.Repeat("x", 50_000)
-		g.setFree(t, leastFree-1, "SET k v", "-MISCONF ")
+		g.setFree(t, lowFree(), "SET k v", "-MISCONF ")
 		require.Eventually(t, func() bool {
 			reply := c.do(produce)
 			assert.Regexp(t, "^-MISCONF ", reply)
@@ -189,7 +194,7 @@ func TestWorkersMoveJobsInEachShortage(t *testing.T) {
 					require.Equal(t, "OK", g.dial(0).do("CONFIG SET maxmemory 1"))
 					g.setFree(t, 1<<40, "SET k v", "-OOM ")
 				} else {
-					g.setFree(t, leastFree-1, "SET k v", "-MISCONF ")
+					g.setFree(t, lowFree(), "SET k v", "-MISCONF ")
 				}
 				for i := range g.nodes {
 					c := g.dial(i)
@@ -225,7 +230,7 @@ func TestTheLastSpaceOfADiskIsForDeletions(t *testing.T) {
 			require.Equal(t, "1", c.do(call+"LLEN jobs"))
 			require.Equal(t, "1", c.do(fmt.Sprint("DEL ", i)))
 		}
-		g.setFree(t, leastFree-1, "DEL absent", "0")
+		g.setFree(t, lowFree(), "DEL absent", "0")
 	})
 }
 
@@ -242,7 +247,7 @@ func TestAWorkerWaitsWhileADiskIsBrieflyNearlyFull(t *testing.T) {
 			if !bubble.Real {
 				require.Empty(t, reply)
 			}
-			g.setFree(t, leastFree-1, "DEL absent", "0")
+			g.setFree(t, lowFree(), "DEL absent", "0")
 			got := <-reply
 			if bubble.Real && strings.Contains(got, "nearly full") { // a busy machine may outlast the wait, or elect another leader
 				g.dial(0).await("1", "LLEN jobs")

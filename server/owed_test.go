@@ -7,6 +7,8 @@ package server_test
 import (
 	"fmt"
 	"io"
+	"maps"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -18,6 +20,7 @@ import (
 
 	"diskv/server"
 	"diskv/tests/bubble"
+	"diskv/tests/size"
 )
 
 // stalledWorkers is the number of clients whose unread replies exceed unsentLimit.
@@ -61,7 +64,7 @@ func fillQueue(c *conn) {
 func TestNoPathLosesTheReplyOfAPop(t *testing.T) {
 	t.Parallel()
 	small := func(o *server.Options) { o.MaxMemoryBytes = windowMemory }
-	for name, lines := range map[string]string{
+	paths := map[string]string{
 		"before reads":          "LPOP {q}, GET {q}doc, CLIENT ID",
 		"before a long read":    "LPOP {q}, GET {q}long, CLIENT ID",
 		"before a script":       `LPOP {q}, EVAL_RO "return redis.call('GET',KEYS[1])" 1 {q}doc`,
@@ -73,8 +76,13 @@ func TestNoPathLosesTheReplyOfAPop(t *testing.T) {
 		"forwarded, blocking":   "BLPOP {q} 1, GET {q}long",
 		"forwarded, long":       "MULTI, GET {q}doc, LPOP {q}, EXEC, INCR {q}n",
 		"forwarded, in a MULTI": "MULTI, LPOP {q}, EXEC, GET {q}doc",
-	} {
+	}
+	for i, name := range slices.Sorted(maps.Keys(paths)) {
+		lines := paths[name]
 		for disk, option := range map[string]func(*server.Options){"spool": withSpool, "no spool": withoutSpool} {
+			if !size.Full() && (disk == "spool") != (i%2 == 0) { // the paths take turns at the disks
+				continue
+			}
 			bubble.Run(t, name+"/"+disk, func(t *testing.T) {
 				var g *group
 				forwards := strings.HasPrefix(name, "forwarded")

@@ -15,6 +15,7 @@ import (
 	"diskv/internal/redis/resp"
 	"diskv/server"
 	"diskv/tests/bubble"
+	"diskv/tests/inproc"
 )
 
 // subscriber returns a RESP2 connection with one subscription.
@@ -426,7 +427,7 @@ func TestSentinelNamesTheNextLeader(t *testing.T) {
 		asked := (old + 1) % 3
 		c := g.dial(asked)
 		await := func(question string, want func() string) {
-			require.Eventually(t, func() bool { return strings.Contains(c.do("SENTINEL "+question), want()) }, patience, time.Millisecond, question)
+			require.Eventually(t, inproc.BackOff(func() bool { return strings.Contains(c.do("SENTINEL "+question), want()) }), patience, time.Millisecond, question)
 		}
 		leader := func() string { return g.opts[g.leader()].Listen }
 		c.script(`

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/tests/bubble"
+	"diskv/tests/size"
 )
 
 // Other goroutines than the loop read images. The race detector finds any memory that they
@@ -50,7 +51,7 @@ func TestReadersOfImagesBesideWrites(t *testing.T) {
 				}
 			})
 		}
-		for n := 2; n <= 150; n++ {
+		for n := 2; n <= size.Pick(50, 150); n++ {
 			write(n)
 		}
 	})

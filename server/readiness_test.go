@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/tests/bubble"
+	"diskv/tests/inproc"
 )
 
 // A source or a replica changes what the leader says in ROLE, but not what its followers may serve.
@@ -19,10 +20,10 @@ func TestFollowersAreReadyBesideASourceOrAReplica(t *testing.T) {
 		c := g.dialLeader()
 		awaitReady := func() {
 			t.Helper()
-			require.Eventually(t, func() bool {
+			require.Eventually(t, inproc.BackOff(func() bool {
 				status, _ := g.get(g.follower(), "/readyz?caught-up")
 				return status == http.StatusOK
-			}, patience, time.Millisecond)
+			}), patience, time.Millisecond)
 		}
 		g.dialFeed(t, g.leader()).fullCopy()
 		require.Equal(t, "OK", c.do("SET k "+strings.Repeat("v", 10_000))) // the feed's offset passes the slot

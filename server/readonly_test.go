@@ -12,6 +12,7 @@ import (
 
 	"diskv/server"
 	"diskv/tests/bubble"
+	"diskv/tests/size"
 )
 
 // Only a connection after READONLY may get old values, and it cannot write.
@@ -150,26 +151,27 @@ func TestRepliesOfOneRunTakeBoundedMemory(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		g := steadyGroup(t, 3)
 		leader := g.leader()
-		const size, reads = 4 << 20, 100
-		value := strings.Repeat("v", size)
+		const valueBytes = 4 << 20
+		reads := size.Pick(40, 100)
+		value := strings.Repeat("v", valueBytes)
 		require.Equal(t, "OK", g.dial(leader).args("SET", "k", value))
 		for _, at := range []int{leader, (leader + 1) % 3} {
 			before := liveHeap()
 			c := g.dial(at)
 			require.Equal(t, "OK", c.do("READONLY"))
-			require.Eventually(t, func() bool { return c.do("STRLEN k") == strconv.Itoa(size) }, patience, time.Millisecond)
+			require.Eventually(t, func() bool { return c.do("STRLEN k") == strconv.Itoa(valueBytes) }, patience, time.Millisecond)
 			require.NoError(t, c.SendRaw(strings.Repeat("GET k\r\nSTRLEN k\r\n", reads), 2*reads))
 			most := int64(0)
 			for i := range reads {
 				v, err := c.Receive()
 				require.NoError(t, err)
-				require.Len(t, v.Str, size)
+				require.Len(t, v.Str, valueBytes)
 				if i%10 == 0 {
 					most = max(most, heldHeap()-before)
 				}
-				require.Equal(t, strconv.Itoa(size), c.receive(), "in the order of the commands")
+				require.Equal(t, strconv.Itoa(valueBytes), c.receive(), "in the order of the commands")
 			}
-			require.Less(t, most, int64(reads*size/2), "bytes of heap")
+			require.Less(t, most, int64(reads*valueBytes/2), "bytes of heap")
 		}
 	})
 }

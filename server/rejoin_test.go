@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/tests/bubble"
+	"diskv/tests/inproc"
 )
 
 // A group joins again after the shardmasters have dropped the configs from its absence.
@@ -27,9 +28,9 @@ func TestGroupComesBackAfterItLeft(t *testing.T) {
 			c.change(line)
 			c.settle()
 		}
-		require.Eventually(t, func() bool {
+		require.Eventually(t, inproc.BackOff(func() bool {
 			return strings.HasPrefix(masters.do("DISKV.SHARDS QUERY 5"), "-COMPACTED")
-		}, patience, 5*time.Millisecond)
+		}), patience, 5*time.Millisecond)
 
 		away.start(0)
 		away.awaitReady()

@@ -119,10 +119,10 @@ func (s *scriptedSource) wait() {
 // awaitInfo waits until INFO replication has a text, and returns the section.
 func awaitInfo(c *conn, text string) (info string) {
 	c.t.Helper()
-	require.Eventually(c.t, func() bool {
+	require.Eventually(c.t, inproc.BackOff(func() bool {
 		info = c.text("INFO replication")
 		return strings.Contains(info, text)
-	}, patience, 5*time.Millisecond, text)
+	}), patience, 5*time.Millisecond, text)
 	return info
 }
 

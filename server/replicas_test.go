@@ -19,6 +19,7 @@ import (
 	"diskv/server"
 	"diskv/server/transport"
 	"diskv/tests/bubble"
+	"diskv/tests/inproc"
 )
 
 // feedConn is a connection that acts as a replica.
@@ -173,7 +174,7 @@ func TestInfoAndRoleShowReplicas(t *testing.T) {
 		require.Equal(t, "SET k v", f.next())
 		f.send(fmt.Sprint("REPLCONF ACK ", f.offset, " FACK 0"))
 		line := fmt.Sprintf("feed_replica0:ip=standby.example,port=6380,state=online,offset=%d,", f.offset)
-		require.Eventually(t, func() bool { return strings.Contains(c.text("INFO replication"), line) }, patience, time.Millisecond)
+		require.Eventually(t, inproc.BackOff(func() bool { return strings.Contains(c.text("INFO replication"), line) }), patience, time.Millisecond)
 
 		info := c.text("INFO")
 		for _, field := range []string{"master_replid:" + f.id, "connected_slaves:0", "repl_backlog_active:1", "sync_full:1"} {
@@ -182,7 +183,7 @@ func TestInfoAndRoleShowReplicas(t *testing.T) {
 		require.Contains(t, c.do("ROLE"), fmt.Sprintf(`[["standby.example" "6380" "%d"]]`, f.offset))
 		require.Contains(t, c.text("CLIENT LIST TYPE replica"), "flags=S")
 		require.Equal(t, "1", c.do("CLIENT KILL TYPE replica"))
-		require.Eventually(t, func() bool { return strings.Contains(c.text("INFO replication"), "feed_replicas:0") }, patience, time.Millisecond)
+		require.Eventually(t, inproc.BackOff(func() bool { return strings.Contains(c.text("INFO replication"), "feed_replicas:0") }), patience, time.Millisecond)
 	})
 }
 
@@ -300,6 +301,6 @@ func TestMetricsShowTheSlowestReplica(t *testing.T) {
 		require.Equal(t, 2, metric("replicas"))
 		require.Greater(t, metric("lag_bytes"), large)
 		acknowledge(slow, "large")
-		require.Eventually(t, func() bool { return metric("lag_bytes") < large }, patience, 5*time.Millisecond)
+		require.Eventually(t, inproc.BackOff(func() bool { return metric("lag_bytes") < large }), patience, 5*time.Millisecond)
 	})
 }

@@ -14,6 +14,7 @@ import (
 	"diskv/internal/sys/collector"
 	"diskv/server"
 	"diskv/tests/bubble"
+	"diskv/tests/inproc"
 )
 
 // fullHeap is a gauge whose heap passes its limit on the test's order, and grows from then on.
@@ -63,7 +64,7 @@ func TestAFullHeapEndsAllWhoKeepOldValues(t *testing.T) {
 			_, err := io.Copy(io.Discard, conn)
 			require.NotErrorIs(t, err, os.ErrDeadlineExceeded)
 		}
-		require.Eventually(t, func() bool { return number(t, c.text("INFO replication"), "feed_replicas") == 1 }, patience, time.Millisecond,
+		require.Eventually(t, inproc.BackOff(func() bool { return number(t, c.text("INFO replication"), "feed_replicas") == 1 }), patience, time.Millisecond,
 			"a replica that keeps up holds nothing")
 	})
 }

@@ -160,7 +160,7 @@ func TestScriptsDrainAGroupWithLowDisks(t *testing.T) {
 		var free atomic.Int64
 		free.Store(1 << 40)
 		g := steadyGroup(t, 3, forwarding, func(o *server.Options) {
-			o.MinFreeBytes = 1 << 30
+			o.MinFreeBytes = leastFree
 			o.FS = freeSpace{vfs.OS, func() (int64, error) {
 				if o.Index == 0 {
 					return 1 << 40, nil
@@ -170,7 +170,7 @@ func TestScriptsDrainAGroupWithLowDisks(t *testing.T) {
 		})
 		call := callAny(g.dial(0))
 		require.Equal(t, "6", g.dial(0).do("RPUSH jobs 0 0 1 1 2 2"))
-		free.Store(1<<30 - 1)
+		free.Store(lowFree())
 		for i := range g.nodes {
 			c, job := g.dial(i), fmt.Sprintf(`"%d"`, i)
 			require.Eventually(t, func() bool { return strings.HasPrefix(c.do("SET k v"), "-MISCONF") }, patience, 50*time.Millisecond)
@@ -215,14 +215,14 @@ func TestALowDiskRefusesAScriptBeforeTheLog(t *testing.T) {
 		var free atomic.Int64
 		free.Store(1 << 40)
 		c := startGroup(t, 1, func(o *server.Options) {
-			o.MinFreeBytes = 1 << 30
+			o.MinFreeBytes = leastFree
 			o.FS = freeSpace{vfs.OS, func() (int64, error) { return free.Load(), nil }}
 		}).dial(0)
 		push := callAny(c) + "RPUSH jobs a"
 		for i := range 10 { // the member learns that it always writes
 			require.Equal(t, fmt.Sprint(i+1), c.do(push))
 		}
-		free.Store(1<<30 - 1)
+		free.Store(lowFree())
 		require.Eventually(t, func() bool { return strings.HasPrefix(c.do("SET k v"), "-MISCONF") }, patience, 50*time.Millisecond)
 		refusal := c.do(push)
 		require.Regexp(t, "^-MISCONF ", refusal)

@@ -10,6 +10,7 @@ import (
 
 	"diskv/server"
 	"diskv/tests/bubble"
+	"diskv/tests/inproc"
 )
 
 func withSentinel(o *server.Options) { o.SentinelListen = o.Listen + "s" }
@@ -22,7 +23,7 @@ func TestSentinelPortAnswersAsASentinel(t *testing.T) {
 		asked, other := (old+1)%3, (old+2)%3
 		c, listener := dial(t, g.opts[asked].SentinelListen), dial(t, g.opts[asked].SentinelListen)
 		await := func(words, text string) {
-			require.Eventually(t, func() bool { return strings.Contains(c.do(words), text) }, patience, time.Millisecond, words)
+			require.Eventually(t, inproc.BackOff(func() bool { return strings.Contains(c.do(words), text) }), patience, time.Millisecond, words)
 		}
 		require.Equal(t, `["sentinel" ["mymaster"]]`, c.do("ROLE"))
 		require.Regexp(t, `"id" \d+ "mode" "sentinel" "modules" \[\]\]$`, c.do("HELLO 2"))
@@ -52,9 +53,9 @@ func TestSentinelPortAnswersAsASentinel(t *testing.T) {
 			}
 		}
 		awaitEvent("+switch-master", "mymaster "+g.opts[old].Listen+" 0 unix:")
-		require.Eventually(t, func() bool {
+		require.Eventually(t, inproc.BackOff(func() bool {
 			return strings.Contains(c.do("SENTINEL GET-MASTER-ADDR-BY-NAME mymaster"), strconv.Quote(g.opts[g.leader()].Listen))
-		}, patience, time.Millisecond)
+		}), patience, time.Millisecond)
 		await("SENTINEL REPLICAS mymaster", "s_down,slave")
 		awaitEvent("+sdown", "slave "+g.opts[old].Listen+" ")
 		g.start(old)

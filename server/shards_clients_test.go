@@ -15,6 +15,7 @@ import (
 	"diskv/server"
 	"diskv/shard"
 	"diskv/tests/bubble"
+	"diskv/tests/inproc"
 )
 
 func TestAShardThatDoesNotFitStaysInService(t *testing.T) {
@@ -122,10 +123,10 @@ func TestTheSlotMapNamesTheLeaderOfANewGroupAtOnce(t *testing.T) {
 		}
 		c.change("JOIN 2 " + strings.Join(c.addrs(joining), " "))
 		var first map[string]bool
-		require.Eventually(t, func() bool {
+		require.Eventually(t, inproc.BackOff(func() bool {
 			first = masters()
 			return len(first) == 2
-		}, patience, time.Millisecond)
+		}), patience, time.Millisecond)
 		c.groups = append(c.groups, joining)
 		c.settle()
 		if !bubble.Real { // a slow machine may exceed the wait for the answer

@@ -12,7 +12,12 @@ import (
 
 	"diskv/server"
 	"diskv/tests/bubble"
+	"diskv/tests/size"
 )
+
+// forgetHolders waits until the groups of a settled cluster have forgotten who held the shards in the past moves.
+// That takes one round of questions for the leaders, and one for the holders.
+func forgetHolders() { time.Sleep(size.Pick(8*time.Second, time.Minute)) }
 
 func TestAForwardedPipelineWaitsOnceForAStalledMove(t *testing.T) {
 	t.Parallel()
@@ -21,7 +26,7 @@ func TestAForwardedPipelineWaitsOnceForAStalledMove(t *testing.T) {
 		c.change("MOVE 0-8191 1")
 		c.change("MOVE 8192-16383 3")
 		c.settle()
-		time.Sleep(time.Minute) // group 3 forgets who held the shards in those moves
+		forgetHolders()
 		moving, own := tagIn(100, 199), tagIn(9000, 9999)
 		c.groups[0].stop(0)
 		c.change("MOVE 100-199 2")
@@ -55,7 +60,7 @@ func TestABlockingCommandWaitsForAStalledMoveWithinItsTimeout(t *testing.T) {
 				c.change("MOVE 0-16383 3")
 				c.change("MOVE 100-199 1")
 				c.settle()
-				time.Sleep(time.Minute) // group 3 forgets who held the shards in those moves
+				forgetHolders()
 				queue, asked := tagIn(100, 199), c.groups[way.group]
 				require.Equal(t, "1", c.groups[0].dial(0).do("RPUSH "+queue+" job"))
 				c.groups[0].stop(0)
@@ -91,7 +96,7 @@ func TestAWorkerThatLeavesDuringAMoveTakesNoJob(t *testing.T) {
 				c.change("MOVE 0-16383 3")
 				c.change("MOVE 100-199 1")
 				c.settle()
-				time.Sleep(time.Minute) // group 3 forgets who held the shards in those moves
+				forgetHolders()
 				queue, asked := tagIn(100, 199), c.groups[way.group]
 				const jobs = `["1" "2" "3" "4"]`
 				require.Equal(t, "4", c.groups[0].dial(0).do("RPUSH "+queue+" 1 2 3 4"))
@@ -138,7 +143,7 @@ func TestAPipelineWaitsOnceForSeveralMovingShards(t *testing.T) {
 				c.change("MOVE 0-8191 1")
 				c.change("MOVE 8192-16383 2")
 				c.settle()
-				time.Sleep(time.Minute) // group 4 forgets who held the shards in those moves
+				forgetHolders()
 				early, late := tagIn(8100, 8191), tagIn(8192, 8299)
 				c.groups[0].stop(0)
 				c.groups[1].stop(0)

@@ -17,6 +17,8 @@ import (
 	"diskv/shard"
 	"diskv/snapshot"
 	"diskv/tests/bubble"
+	"diskv/tests/inproc"
+	"diskv/tests/size"
 )
 
 // cluster holds groups in this process, and their shardmasters.
@@ -89,10 +91,10 @@ func (c *cluster) settle() {
 	num := c.newest()
 	for id, g := range c.groups {
 		m := g.dial(g.leader())
-		require.Eventually(c.t, func() bool {
+		require.Eventually(c.t, inproc.BackOff(func() bool {
 			v, err := m.Do("DISKV.SETTLED")
 			return err == nil && v.Elems[1].Int == int64(num) && v.Elems[2].Int == 1
-		}, patience, 2*time.Millisecond, "group %d has settled config %d", id+1, num)
+		}), patience, 2*time.Millisecond, "group %d has settled config %d", id+1, num)
 	}
 }
 
@@ -139,7 +141,7 @@ func TestShardsMoveWithTheirDataAndSessions(t *testing.T) {
 		require.Greater(t, ttl, 3_500_000)
 		moved := fmt.Sprintf("-MOVED %d %s", id, c.groups[1].opts[c.groups[1].leader()].Listen)
 		for _, m := range []*conn{one, c.groups[0].dial(c.groups[0].follower())} {
-			require.Eventually(t, func() bool { return m.do("GET "+tag+"7") == moved }, patience, time.Millisecond, "each member learns the other leader")
+			require.Eventually(t, inproc.BackOff(func() bool { return m.do("GET "+tag+"7") == moved }), patience, time.Millisecond, "each member learns the other leader")
 		}
 		require.Equal(t, "501", two.do("DBSIZE"), "what is not served is not seen")
 		require.Equal(t, "500", one.do("DBSIZE"))
@@ -417,7 +419,7 @@ func TestForwardingReachesEveryGroup(t *testing.T) {
 		c := steadyCluster(t, forwarding)
 		m := c.groups[0].dial(c.groups[0].follower())
 		var lines, want []string
-		for i := range 1000 {
+		for i := range size.Pick(200, 1000) {
 			lines = append(lines, fmt.Sprintf("SET k%d %d", i, i), fmt.Sprintf("GET k%d", i))
 			want = append(want, "OK", fmt.Sprintf("%q", fmt.Sprint(i)))
 		}

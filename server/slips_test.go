@@ -127,10 +127,10 @@ func TestAStartDoesNotReadALargeHeldLog(t *testing.T) {
 		}
 		require.Equal(t, "1", c.do("DEL large"))
 		require.Equal(t, "OK", c.do("SAVE"))
-		require.Eventually(t, func() bool {
+		require.Eventually(t, inproc.BackOff(func() bool {
 			_, err := os.Stat(filepath.Join(g.Options[0].Dir, "IDENTITY.segments"))
 			return err == nil
-		}, patience, time.Millisecond)
+		}), patience, time.Millisecond)
 		g.Stop(0)
 		require.NoError(t, rotFile(segment))
 		g.Run(0)
@@ -148,10 +148,10 @@ func TestDamageInAHeldLogCostsOnlyTheUndo(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		g, keys, segment := flushedAndFilled(t)
 		require.Equal(t, "OK", dial(t, g.Addrs[0]).do("SAVE"))
-		require.Eventually(t, func() bool {
+		require.Eventually(t, inproc.BackOff(func() bool {
 			_, err := os.Stat(filepath.Join(g.Options[0].Dir, "IDENTITY.held"))
 			return err == nil
-		}, patience, time.Millisecond)
+		}), patience, time.Millisecond)
 		g.Stop(0) // a running member would repair the log
 		require.NoError(t, rotFile(segment))
 		require.True(t, datadir.OnlyUndoDamaged(g.Options[0].Dir), "diskvlog advises a start")

@@ -57,7 +57,7 @@ func TestEveryMemberIsOneStandaloneServer(t *testing.T) {
 		require.Equal(t, []string{"OK", `"v"`, "OK"}, follower.pipeline("READONLY", "GET k", "READWRITE"))
 
 		require.Equal(t, "OK", follower.do("CONFIG SET standalone-replies no"))
-		require.Eventually(t, func() bool { return strings.Contains(follower.text("INFO"), "role:slave") }, patience, time.Millisecond)
+		require.Eventually(t, inproc.BackOff(func() bool { return strings.Contains(follower.text("INFO"), "role:slave") }), patience, time.Millisecond)
 		requireOldReplies(t, follower)
 		require.Regexp(t, "^[12]$", follower.do("WAIT 1 0"))
 		require.Contains(t, leader.text("INFO replication"), "slave0:ip=")

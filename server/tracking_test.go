@@ -15,6 +15,7 @@ import (
 	"diskv/server"
 	"diskv/tests/bubble"
 	"diskv/tests/inproc"
+	"diskv/tests/size"
 )
 
 // message returns the next message: a reply or a push.
@@ -257,7 +258,8 @@ func TestNoInvalidationOvertakesTheReplyOfItsRead(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		g := steadyGroup(t, 3)
 		leader := g.leader()
-		const keys, rounds = 4, 150
+		const keys = 4
+		rounds := size.Pick(40, 150) // each delay of the write twice
 		name := func(i int) string { return fmt.Sprintf("k%d", i%keys) }
 		padding := strings.Repeat("x", 20_000)
 		other := g.dial(leader)

@@ -235,7 +235,7 @@ func TestWatchOutlivesALeader(t *testing.T) {
 		g.stop(leader)
 		g.leader()
 		ask := g.dial((leader + 1) % 3)
-		require.Eventually(t, func() bool { return !strings.HasPrefix(ask.do("GET same"), "-") }, patience, 5*time.Millisecond)
+		require.Eventually(t, inproc.BackOff(func() bool { return !strings.HasPrefix(ask.do("GET same"), "-") }), patience, 5*time.Millisecond)
 		require.Equal(t, `[2 PONG "2"]`, c.do("EXEC"))
 		require.Equal(t, "nil", other.do("EXEC"))
 		begin(c, "same")

@@ -2,6 +2,7 @@ package everycommand
 
 import (
 	"fmt"
+	"hash/crc32"
 	"slices"
 	"strconv"
 	"testing"
@@ -100,14 +101,14 @@ func (r *Rig) Run(name string, every int) {
 	if p.command.blocking() && !slices.ContainsFunc(cases, func(c *testCase) bool { return c.arrival != nil }) {
 		r.t.Errorf("no call of %s waits: give its timeout a mark in words.go, or its type a feed in waits.go", name)
 	}
-	for _, s := range scenesOf(sample(cases, every, len(name))) {
+	for _, s := range scenesOf(sample(cases, every, int(crc32.ChecksumIEEE([]byte(name))>>1))) {
 		r.compare(s)
 	}
 }
 
-// sample returns one in every so many cases. The offset varies the way and the place among the commands.
+// sample returns one in every so many cases, and at least one. The offset varies the kind, the way and the place among the commands.
 func sample(cases []*testCase, every, offset int) (chosen []*testCase) {
-	for i := offset % every; i < len(cases); i += every {
+	for i := offset % max(min(every, len(cases)), 1); i < len(cases); i += every {
 		chosen = append(chosen, cases[i])
 	}
 	return chosen
