@@ -25,6 +25,7 @@ import (
 	"diskv/shard/migrate"
 	"diskv/tests/bubble"
 	"diskv/tests/inproc"
+	"diskv/tests/size"
 )
 
 // secured is a cluster of single members with TLS, a secret and a password.
@@ -143,6 +144,7 @@ func TestClusterRestoresToOneMarkDuringMigrations(t *testing.T) {
 					assert.Error(t, t.Context().Err(), err.Error())
 					return
 				}
+				time.Sleep(size.Pick(3*time.Millisecond, 0))
 			}
 		})
 		t.Cleanup(load.Wait)

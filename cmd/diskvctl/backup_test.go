@@ -22,6 +22,7 @@ import (
 	"diskv/tests/bubble"
 	"diskv/tests/inproc"
 	"diskv/tests/process"
+	"diskv/tests/size"
 )
 
 // repeatable sends a command to a member until it succeeds.
@@ -70,6 +71,7 @@ func startDatedLoad(t *testing.T, c *client.Client) *datedLoad {
 				}
 				l.dates.Store(v.Elems[0].Int, v.Elems[1].Int)
 				l.newest.Store(v.Elems[1].Int)
+				time.Sleep(size.Pick(7*time.Millisecond, 0))
 			}
 		})
 	}

@@ -5,14 +5,15 @@ import (
 	"context"
 	"encoding/json"
 	"flag"
+	"iter"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
@@ -67,11 +68,25 @@ func at(t *testing.T, addrs ...string) func(args ...string) outcome {
 // retried repeats a run until its output matches. On a busy machine, a member may miss a probe.
 func retried(t *testing.T, pattern string, do func(...string) outcome, args ...string) (got outcome) {
 	t.Helper()
-	require.EventuallyWithT(t, func(t *assert.CollectT) {
-		got = do(args...)
-		assert.Regexp(t, pattern, got.stdout+got.stderr)
-	}, patience, 10*time.Millisecond)
+	wanted := regexp.MustCompile(pattern)
+	for range attempts() {
+		if got = do(args...); wanted.MatchString(got.stdout + got.stderr) {
+			break
+		}
+	}
+	require.Regexp(t, wanted, got.stdout+got.stderr)
 	return got
+}
+
+// attempts yields until the patience ends. Its pauses grow with the wait, because each run of the program costs milliseconds of CPU time.
+func attempts() iter.Seq[int] {
+	const shortest, longest = 10 * time.Millisecond, 250 * time.Millisecond
+	return func(yield func(int) bool) {
+		begun := time.Now()
+		for n := 0; yield(n) && time.Since(begun) < patience; n++ {
+			time.Sleep(min(max(time.Since(begun)/4, shortest), longest))
+		}
+	}
 }
 
 func openClient(t *testing.T, g *inproc.Group) *client.Client {

@@ -20,6 +20,7 @@ import (
 	"diskv/server"
 	"diskv/tests/bubble"
 	"diskv/tests/inproc"
+	"diskv/tests/size"
 )
 
 func succeeds(t *testing.T, o outcome) string {
@@ -51,7 +52,7 @@ func keepWriting(t *testing.T, c *client.Client) (stop func()) {
 			}
 			select {
 			case <-ended.Done():
-			case <-time.After(2 * time.Millisecond): // leaves the processors to other tests
+			case <-time.After(size.Pick(20*time.Millisecond, 2*time.Millisecond)): // leaves the processors to other tests
 			}
 		}
 	})

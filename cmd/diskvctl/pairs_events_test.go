@@ -21,6 +21,7 @@ import (
 	"diskv/tests/bubble"
 	"diskv/tests/inproc"
 	"diskv/tests/seed"
+	"diskv/tests/size"
 )
 
 // events is the other side of [TestPairs]. Each one starts its servers. Members 0 and 1 have the clients.
@@ -212,7 +213,7 @@ func TestPipelinesKeepTheirOrderWhileAShardMoves(t *testing.T) {
 		s := newTrial(t, plainWrites, rand.New(rand.NewPCG(seed.Of(t), 0)))
 		moveTo := beginSharded(s)
 		s.pause = time.Microsecond
-		for range 3 {
+		for range size.Pick(1, 3) {
 			s.during(func() { moveTo(2) })
 			moveTo(1)
 		}

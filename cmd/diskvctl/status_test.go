@@ -20,10 +20,12 @@ import (
 // member may briefly be unready.
 func healthy(t *testing.T, do func(args ...string) outcome) (got outcome) {
 	t.Helper()
-	require.Eventually(t, func() bool {
-		got = do("status")
-		return got.status == cli.ExitOK
-	}, patience, 10*time.Millisecond)
+	for range attempts() {
+		if got = do("status"); got.status == cli.ExitOK {
+			break
+		}
+	}
+	require.Equal(t, cli.ExitOK, got.status, got.stdout+got.stderr)
 	return got
 }
 

@@ -21,6 +21,7 @@ import (
 	"diskv/tests/bubble"
 	"diskv/tests/inproc"
 	"diskv/tests/seed"
+	"diskv/tests/size"
 )
 
 // slip runs a command on a key, and returns the flags that select it.
@@ -156,7 +157,7 @@ func (s *story) check(before []string, context string) {
 // Many stories share each undo, so that a transaction and its mark have the keys of several.
 func TestOverlappingUndosLoseAndDoubleNothing(t *testing.T) {
 	t.Parallel()
-	for n := range seed.Range(t, uint64(3)) {
+	for n := range seed.Range(t, size.Pick[uint64](1, 3)) {
 		bubble.Test(t, func(t *testing.T) {
 			scene, random := newScene(t), rand.New(rand.NewPCG(n, 0))
 			stories := make([]*story, 30)
@@ -255,7 +256,7 @@ func (b *bank) pick() (flags []string) {
 
 func TestUndosOfTransfersAndOfUndosKeepTheSum(t *testing.T) {
 	t.Parallel()
-	for n := range seed.Range(t, uint64(6)) {
+	for n := range seed.Range(t, size.Pick[uint64](1, 6)) {
 		bubble.Test(t, func(t *testing.T) {
 			scene, random, written := newScene(t), rand.New(rand.NewPCG(n, 0)), int64(0)
 			for i := range 4 {

@@ -14,6 +14,7 @@ import (
 
 	"diskv/cmd/diskvctl/internal/undo"
 	"diskv/tests/bubble"
+	"diskv/tests/size"
 )
 
 func TestUndoKeepsAValueThatIsDerivedFromAConflict(t *testing.T) {
@@ -116,11 +117,14 @@ func TestUndoHoldsBackNoKeyForAnOriginThatHasLostNothing(t *testing.T) {
 
 func TestUndoKeepsACopyWhoseOriginALaterWriteHasTaken(t *testing.T) {
 	t.Parallel()
-	for _, since := range []string{
+	for i, since := range []string{
 		"DEL a", "DEL a;RPUSH a new", "MULTI;DEL a;RPUSH a new;EXEC", "SET a new", "LTRIM a 1 0",
 		"RPUSH c new;RENAME c a", "RPUSH c new;COPY c a REPLACE", "RENAME a c;DEL c",
 	} {
-		for _, mistake := range []string{"COPY a b", "COPY a t;RENAME t b", "RPUSH a more;COPY a b"} {
+		for j, mistake := range []string{"COPY a b", "COPY a t;RENAME t b", "RPUSH a more;COPY a b"} {
+			if (i+j)%size.Pick(3, 1) != 0 {
+				continue
+			}
 			bubble.Test(t, func(t *testing.T) {
 				s := newScene(t)
 				s.send("RPUSH a gold")

@@ -19,6 +19,7 @@ import (
 	"diskv/internal/release"
 	"diskv/tests/bubble"
 	"diskv/tests/seed"
+	"diskv/tests/size"
 )
 
 func TestUndoTakesAWriteBackWholeOrNotAtAll(t *testing.T) {
@@ -411,7 +412,7 @@ func TestUndosCompose(t *testing.T) {
 // Each job has a name of its own. Mistakes remove or move jobs, while clients add and take others.
 func TestUndoRemovesNoJobOfBusyQueues(t *testing.T) {
 	t.Parallel()
-	for n := range seed.Range(t, uint64(3)) {
+	for n := range seed.Range(t, size.Pick[uint64](1, 3)) {
 		bubble.Test(t, func(t *testing.T) {
 			s, random, made := newScene(t), rand.New(rand.NewPCG(n, 0)), 0
 			queue := func() string { return fmt.Sprint("q", random.IntN(4)) }

@@ -27,6 +27,16 @@ func (s *scene) lastWrite(writes []string, key string) history.Position {
 	return position
 }
 
+// lastWrites is lastWrite for several keys. It reads the log once for each.
+func (s *scene) lastWrites(writes, keys []string) map[string]history.Position {
+	s.t.Helper()
+	last := map[string]history.Position{}
+	for _, key := range keys {
+		last[key] = s.lastWrite(writes, key)
+	}
+	return last
+}
+
 func TestUndoReturnsQueuesAfterTheirData(t *testing.T) {
 	t.Parallel()
 	queues := []string{"a-list", "a-set", "a-stream", "a-zset"}
@@ -49,9 +59,11 @@ func TestUndoReturnsQueuesAfterTheirData(t *testing.T) {
 				})
 				require.Regexp(t, `\nrestored \d+ keys, and merged 2 elements`, got.stdout, got.stderr)
 			})
+			records := []string{"job:1", "job:99", "z-hash"}
+			last := s.lastWrites(writes, slices.Concat(queues, records))
 			for _, queue := range queues {
-				for _, data := range []string{"job:1", "job:99", "z-hash"} {
-					require.GreaterOrEqual(t, s.lastWrite(writes, queue).Compare(s.lastWrite(writes, data)), 0, "%s: %s before %s", name, queue, data)
+				for _, data := range records {
+					require.GreaterOrEqual(t, last[queue].Compare(last[data]), 0, "%s: %s before %s", name, queue, data)
 				}
 			}
 		})
@@ -74,9 +86,12 @@ func TestBullMQJobsReturnAfterTheirSchedulersAndDependencies(t *testing.T) {
 		}
 		selection := s.mistake("FLUSHALL")
 		writes := s.during(func() { s.undone(undo.Report{Restored: 607}, selection) })
-		for _, queue := range []string{"bull:a:wait", "bull:a:delayed"} {
-			for _, record := range append(records, "bull:b:repeat") {
-				require.Positive(t, s.lastWrite(writes, queue).Compare(s.lastWrite(writes, record)), "%s before %s", queue, record)
+		queues := []string{"bull:a:wait", "bull:a:delayed"}
+		records = append(records, "bull:b:repeat")
+		last := s.lastWrites(writes, slices.Concat(queues, records))
+		for _, queue := range queues {
+			for _, record := range records {
+				require.Positive(t, last[queue].Compare(last[record]), "%s before %s", queue, record)
 			}
 		}
 	})

@@ -20,6 +20,7 @@ import (
 	"diskv/tests/bubble"
 	"diskv/tests/inproc"
 	"diskv/tests/seed"
+	"diskv/tests/size"
 	"diskv/tests/workload"
 )
 
@@ -195,7 +196,7 @@ func withoutExpired(state map[string]keyState, now int64) map[string]keyState {
 func TestUndoReturnsToTheStateBeforeRandomWrites(t *testing.T) {
 	t.Parallel()
 	const databases = 3
-	for n := range seed.Range(t, uint64(2)) {
+	for n := range seed.Range(t, size.Pick[uint64](1, 2)) {
 		bubble.Test(t, func(t *testing.T) {
 			s, steps := newScene(t), workload.New(n, workload.Options{Databases: databases, Lifetimes: []int{50, 500, 900000}})
 			work := func(count int) {
