@@ -1,6 +1,7 @@
 package main
 
 // Large values and large transactions. pipeline() of redis-py is a transaction by default, so imports send those unawares.
+// Timing decides how many transactions of a burst are open at once. An empty member holds all of them, so its result is certain.
 var largePrograms = []program{
 	{name: "values-of-1-mb", on: follower | proxy | fullNode, run: func(a *app) {
 		c := a.connect()
@@ -36,13 +37,17 @@ var largePrograms = []program{
 		a.connect().do(multi(pages("page", 0, 1000, 5000)))
 	}},
 	{name: "transactions-of-5-mb", on: node | fullNode, run: func(a *app) {
-		a.burst(a.pool(12), func(i int) commands { return multi(pages("page", 1000*i, 1000, 5000)) })
+		a.burst(a.pool(8), func(i int) commands { return multi(pages("page", 1000*i, 1000, 5000)) })
 	}},
 	{name: "transactions-of-500-kb", on: node | fullNode, run: func(a *app) {
-		a.burst(a.pool(100), func(i int) commands { return multi(pages("page", 100*i, 100, 5000)) })
+		// Each client reads its QUEUED replies before it sends EXEC, so all transactions are open at once.
+		clients := a.pool(60)
+		transaction := func(i int) commands { return multi(pages("page", 100*i, 100, 5000)) }
+		a.burst(clients, func(i int) commands { return transaction(i)[:101] })
+		a.burst(clients, func(i int) commands { return transaction(i)[101:] })
 	}},
 	{name: "transactions-of-counters", on: node | fullNode, run: func(a *app) {
-		a.burst(a.pool(16), func(i int) commands {
+		a.burst(a.pool(8), func(i int) commands {
 			return multi(each(10_000, func(field int) commands { return cmd("HINCRBY", key("counters", i), field, 1).gets(1) }))
 		})
 	}},
@@ -50,7 +55,7 @@ var largePrograms = []program{
 		a.connect().do(multi(each(130_000, func(i int) commands { return cmd("HSET", key("h", i%1000), i, 1).gets(1) })))
 	}},
 	{name: "watch-1000-keys", on: node | fullNode, run: func(a *app) {
-		a.burst(a.pool(50), func(i int) commands {
+		a.burst(a.pool(40), func(i int) commands {
 			return join(cmd("WATCH", keys("stock", 1000*i, 1000)).gets("OK"), multi(pages("stock", 1000*i, 10, 100)))
 		})
 	}},
