@@ -1,4 +1,4 @@
-package value_test
+package generic_test
 
 import (
 	"fmt"
@@ -11,8 +11,8 @@ import (
 	"diskv/tests/kvtest"
 )
 
-// scanAll returns the names of a whole scan, and the number of its pages. It calls between after each page.
-func scanAll(m *kvtest.Machine, command string, between func()) (names []string, pages int) {
+// scanCollection returns the names of a whole scan, and the number of its pages. It calls between after each page.
+func scanCollection(m *kvtest.Machine, command string, between func()) (names []string, pages int) {
 	for cursor := "0"; cursor != "0" || pages == 0; pages++ {
 		reply := kvtest.Read(m.T, []byte(m.Do(fmt.Sprintf(command, cursor))))
 		cursor = string(reply.Elems[0].Str)
@@ -49,7 +49,7 @@ func TestScansPageWhatRedisKeepsInNoListpack(t *testing.T) {
 				want = append(want, fmt.Sprint(c.prefix, i))
 				m.Do(fmt.Sprintf(c.add, want[i]))
 			}
-			names, pages := scanAll(m, c.scan, func() {})
+			names, pages := scanCollection(m, c.scan, func() {})
 			require.ElementsMatch(t, want, names, c)
 			require.Equal(t, wantPages, pages, c)
 		}
@@ -66,7 +66,7 @@ func TestAScanGoesOnWhileItsCollectionGrowsAndShrinks(t *testing.T) {
 		m.Do(fmt.Sprintf("HSET k stays%d %s goes%d v", i, long, i))
 	}
 	round := 0
-	names, _ := scanAll(m, "HSCAN k %s NOVALUES MATCH stays*", func() {
+	names, _ := scanCollection(m, "HSCAN k %s NOVALUES MATCH stays*", func() {
 		round++
 		m.Do(fmt.Sprintf("HDEL k goes%d", round))
 		for i := range 10 { // the hashed form begins in the fourth round
