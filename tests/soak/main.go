@@ -5,7 +5,8 @@
 // that is left, so the later steps inherit what an earlier one saves or overdraws. But each keeps half of
 // its planned time, so a slow machine makes the run longer, and drops no step. No search is killed at its deadline,
 // because that would hide a hang. It stops by itself: it tries no further seed, or begins no further part
-// of its list. SEED orders these lists, so other runs cover other parts.
+// of its list. SEED orders these lists, so other runs cover other parts. With WHOLE=yes, as in make soak-whole,
+// each list runs to its end, however long that takes.
 //
 // The table at the end has a result for each step:
 //
@@ -45,6 +46,7 @@ func main() {
 		fmt.Fprintln(os.Stderr, "soak:", err)
 		os.Exit(2)
 	}
+	p.whole = os.Getenv("WHOLE") == "yes"
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	status := p.run(ctx, os.Stdout)
 	stop()
@@ -56,6 +58,7 @@ type plan struct {
 	budget time.Duration
 	seed   uint64
 	steps  []step
+	whole  bool
 }
 
 func newPlan(minutes, seed string, names []string) (plan, error) {
@@ -96,7 +99,7 @@ func (p plan) run(ctx context.Context, out io.Writer) int {
 		budget := p.allot(i, time.Since(begun))
 		_, _ = fmt.Fprintf(out, "\n== %s for %s (after %s, SEED=%d)\n", s.name, clock(budget), clock(time.Since(begun)), p.seed)
 		start := time.Now()
-		result, note := s.judge(&search{ctx: ctx, out: out, seed: p.seed, deadline: start.Add(budget)})
+		result, note := s.judge(&search{ctx: ctx, out: out, seed: p.seed, deadline: start.Add(budget), whole: p.whole})
 		_, _ = fmt.Fprintf(out, "%s: %s\n", result, note)
 		results[result]++
 		rows = append(rows, row(s.name, result, budget, time.Since(start), note))

@@ -70,6 +70,15 @@ func TestAStepThatOverdrawsStarvesNoOther(t *testing.T) {
 	})
 }
 
+func TestAWholeSoakEndsEachList(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := plan{budget: time.Minute, whole: true, steps: []step{sleeping("many", 999, time.Second, nil)}}
+		var out strings.Builder
+		require.Zero(t, p.run(t.Context(), &out))
+		require.Contains(t, out.String(), "999 of 999 parts")
+	})
+}
+
 func TestOnlyPassedTestsCount(t *testing.T) {
 	const out = "--- PASS: TestAB (0s)\n--- SKIP: TestC (0s)\n"
 	s := &search{out: io.Discard, total: 3}

@@ -28,6 +28,7 @@ type search struct {
 	out      io.Writer
 	seed     uint64
 	deadline time.Time
+	whole    bool // a list runs to its end, also beyond the deadline
 
 	// These count in the unit of the step.
 	done, skipped atomic.Int64
@@ -35,6 +36,19 @@ type search struct {
 }
 
 func (s *search) left() time.Duration { return time.Until(s.deadline) }
+
+// owesParts reports whether the step must go on, whatever the time.
+func (s *search) owesParts() bool {
+	return s.whole && s.done.Load()+s.skipped.Load() < int64(s.total)
+}
+
+// hungAt returns the time at which a command that begins now counts as hung.
+func (s *search) hungAt() time.Time {
+	if s.whole && s.left() < 0 {
+		return time.Now().Add(patience)
+	}
+	return s.deadline.Add(patience)
+}
 
 // lasting returns the time for a command that needs a reserve to start and to end.
 func (s *search) lasting(reserve time.Duration) time.Duration {
@@ -58,7 +72,7 @@ func (s *search) summary(unit string) string {
 func (s *search) shell(format string, args ...any) (string, error) {
 	line := fmt.Sprintf(format, args...)
 	_, _ = fmt.Fprintf(s.out, "%.150s\n", line)
-	ctx, cancel := context.WithDeadlineCause(s.ctx, s.deadline.Add(patience), errHung)
+	ctx, cancel := context.WithDeadlineCause(s.ctx, s.hungAt(), errHung)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, "bash", "-c", line)
 	cmd.Env = append(os.Environ(), fmt.Sprint("SEED=", s.seed))
@@ -113,7 +127,7 @@ func (s *search) parts(n, workers int, run func(i int) error) error {
 					failure.CompareAndSwap(nil, &err)
 				}
 				quickest = min(quickest, time.Since(begun))
-				if s.left() <= quickest/2 {
+				if s.left() <= quickest/2 && !s.owesParts() {
 					return
 				}
 			}
