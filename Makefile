@@ -26,8 +26,15 @@ GOLANGCI_DIR     ?= $(BIN)/golangci-lint-$(GOLANGCI_VERSION)
 APIDIFF_VERSION := v0.0.0-20261211212107-2c960c75c82f
 APIDIFF_DIR     := $(BIN)/apidiff-$(APIDIFF_VERSION)
 
-# The commits of the releases 0.1 to 0.5. tests/upgrade names them too.
-RELEASES := 292a71a f3419843 db33644b 471a3376 74bfb2d1
+# The commits of the releases 0.1 to 0.6. tests/upgrade names them too.
+RELEASES := 292a71a f3419843 db33644b 471a3376 74bfb2d1 c4864200
+
+# With TURN=n, the slow checks run a sample that rotates with n: see tests/turn. The tests of upgrades and make apidiff then
+# use the last release, and an older one.
+BASELINES := $(shell tests/releases/baselines.sh '$(TURN)' $(RELEASES))
+
+# $(call sample,FLAGS) lets go test run this turn's sample of each package. It needs the target sampler.
+sample = -exec "'$(BIN)/sample' $(1)"
 
 # The S3 server of tests/compat.
 MINIO_VERSION := 2025.01.20.14.49.07
@@ -74,11 +81,6 @@ PORTABLE := -tags portable,e2e -gcflags='diskv/server/...=-l -dwarf=false'
 RACE := CGO_ENABLED=1 GODEBUG=madvdontneed=0 GORACE="clear_shadow_mmap_threshold=268435456 $$GORACE" \
 	$(PROGRESS) $(GO) test -vet=off -count=1 -race -timeout 90m
 
-# Whole servers are slow under the race detector. With SAMPLE=n, it runs the first and every nth further test of each of their files.
-# Many files have few tests, so that is more than one in n.
-SAMPLE ?= 1
-UNSAMPLED = $(shell awk -F '[^[:alnum:]_]' 'FNR == 1 { n = 0 } /^func Test/ && n++ % $(SAMPLE) { print "^" $$2 "$$" }' server/*_test.go cmd/diskvctl/*_test.go | paste -sd '|' -)
-
 # A regexp for the tests of the poller, which serves only real sockets.
 POLLER_TESTS = $(shell sed -n 's/^func \(Test[[:alnum:]_]*\).*/^\1$$/p' server/poller*_test.go | paste -sd '|' -)
 
@@ -86,7 +88,7 @@ POLLER_TESTS = $(shell sed -n 's/^func \(Test[[:alnum:]_]*\).*/^\1$$/p' server/p
 MODULES := tests/compat tests/bench/load
 
 .DEFAULT_GOAL := help
-.PHONY: help build static deb image packages-test test-kubernetes test test-e2e test-cold test-commands test-lab soak cross macos race race-e2e precompile tools fuzz sim sim-groups sim-members sim-changes sim-leases sim-scripts sim-proxy sim-values mutations explore scenarios crashreplay crashstates powercut nonsense endurance compat load load-test profile bench bench-compare bench-commands bench-cache bench-search bench-build baseline apidiff lint fmt tidy clean
+.PHONY: help build static deb image packages-test test-kubernetes check regress regress-counts regress-record sampler test test-e2e test-cold test-commands test-lab soak soak-whole cross macos race race-e2e precompile tools fuzz sim sim-groups sim-members sim-changes sim-leases sim-scripts sim-proxy sim-values mutations explore scenarios crashreplay crashstates powercut nonsense endurance compat load load-test profile bench bench-compare bench-commands bench-cache bench-search bench-build baseline apidiff lint fmt tidy clean
 
 help: ## print this list
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  make %-13s %s\n", $$1, $$2}'
@@ -108,15 +110,37 @@ image: static ## build the container image with docker, podman or buildah; ENGIN
 test: ## run the default tests, which need only Go
 	$(GO) test ./...
 
-test-e2e: ## run the tests with real sockets, processes and earlier releases
-	GO=$(GO) $(PROGRESS) tests/e2e.sh
+check: sampler $(GOLANGCI_DIR) ## lint and test what the present change touches, and repeat its new tests; BASE=commit
+	@$(GO) build -o $(BIN)/ ./tests/check
+	@GO=$(GO) TURN=$${TURN:-$$(tests/turn/of-commit.sh)} $(BIN)/check -sample $(BIN)/sample -lint '$(LINT) --build-tags e2e,packages'
+
+sampler:
+	@$(GO) build -o $(BIN)/ ./tests/turn/sample
+
+# The releases with which make regress compares this checkout. None of the three builds uses a CPU profile.
+COMPARED := 0.5=$(BIN)/release-74bfb2d1 0.6=$(BIN)/release-c4864200
+COMPARED_DIRS := $(foreach release,$(COMPARED),$(lastword $(subst =, ,$(release))))
+REGRESS = $(ROOMY) $(GO) build -o $(BIN)/regress/ ./cmd/diskvd ./cmd/diskvctl ./cmd/diskvlog ./tests/regress && \
+	exec $(BIN)/regress/regress -build $(BIN)/regress -run '$(RUN)'
+
+regress: $(COMPARED_DIRS) ## run ordinary programs on this checkout and the two releases before it, and name what has become worse; RUN=regexp
+	$(REGRESS) $(COMPARED:%=-release %)
+
+regress-counts: ## run them on this checkout alone, and compare only with the recorded counts; RUN=regexp
+	$(REGRESS)
+
+regress-record: $(COMPARED_DIRS) ## record the counts of those releases, after a program has been added or changed; RUN=regexp
+	$(REGRESS) $(COMPARED:%=-release %) -record
+
+test-e2e: sampler ## run the tests with real sockets, processes and earlier releases
+	GO=$(GO) BASELINES='$(BASELINES)' $(PROGRESS) tests/e2e.sh $(call sample,-of 10 -e2e 1)
 
 # These tests measure how values lie in memory, which only make test can show.
 OF_THE_HEAP = ViewPinsEachLeaf|ViewsPinOnly|LeaveNoGarbage|CloseToTheHeap|Allocates|AppendGrowsInPlace|MemoryUsageApproximates|BackupMakesLittleGarbage
 COLD ?= ./server ./kv/... ./tests/releases
 
-test-cold: ## run the tests of server, kv and the recorded logs with every value on disk; COLD=packages
-	$(PROGRESS) $(GO) test -vet=off -count=1 -timeout 60m -tags allcold -skip '$(OF_THE_HEAP)' $(COLD)
+test-cold: sampler ## run the tests of server, kv and the recorded logs with every value on disk; COLD=packages
+	$(PROGRESS) $(GO) test -vet=off -count=1 -timeout 60m -tags allcold $(call sample,-of 8) -skip '$(OF_THE_HEAP)' $(COLD)
 
 test-commands: ## run every command on every type, hot and cold, through a group; RUN=regexp selects commands
 	$(ROOMY) $(PROGRESS) $(GO) test -vet=off -count=1 -timeout 60m ./server -run '^TestEveryCommandMeetsEveryState$$' -v -commands.all -commands.run '$(RUN)'
@@ -127,6 +151,11 @@ test-lab: ## run only the lab's scenarios, with real processes
 soak: ## search with random seeds for MINUTES (30); STEPS=names, SEED=n repeats a search
 	GO=$(GO) MINUTES=$(MINUTES) tests/soak.sh $(STEPS)
 
+soak-whole: ## before a release: all of CI without samples, make regress, and each list of the soak to its end; takes hours
+	TURN=all .ci/run
+	$(MAKE) regress
+	WHOLE=yes $(MAKE) soak MINUTES=120
+
 # Nothing runs this code, so it is not optimised.
 cross: ## check that the programs compile for macOS
 	$(ROOMY) GOOS=darwin GOARCH=arm64 $(PROGRESS) $(GO) build -gcflags='all=-N -l -dwarf=false' ./cmd/diskvd ./cmd/diskvctl ./cmd/diskvlog
@@ -135,8 +164,8 @@ macos: ## test the code for other systems than Linux
 	$(PROGRESS) $(GO) test -vet=off $(PORTABLE) ./internal/sys/host
 	$(PROGRESS) $(GO) test -vet=off $(PORTABLE) ./server -run '^Test(Blocking|EveryMember|Pipeline|Restart)'
 
-race: ## run the default tests of concurrent packages under the race detector; TEST_SIZE=full, SAMPLE=n
-	@$(RACE) -skip '$(UNSAMPLED)' $(RACE_PACKAGES) ./wal/... ./snapshot/...
+race: sampler ## run the default tests of concurrent packages under the race detector; TEST_SIZE=full
+	$(RACE) $(call sample,-of 16) $(RACE_PACKAGES) ./wal/... ./snapshot/...
 	$(RACE) -run '^TestConcurrent' ./kv ./kv/internal/search/hnsw
 
 # go list compiles, before any test watches the clock.
@@ -208,9 +237,9 @@ nonsense: ## send random commands and bytes to a group for DURATION (2m), SEED=n
 endurance: build ## age a group under a mixed load and faults for DURATION (2m), and fail on a trend; the chart is bin/endurance.svg
 	$(GO) run ./tests/endurance -diskvd $(BIN)/diskvd -duration $(DURATION) -chart $(BIN)/endurance.svg
 
-compat: $(COMPAT_TOOLS) ## try the users' clients on real processes (needs Debian's redis-tools, redis-server, python3-redis, python3-django-redis, python3-celery, ruby-sidekiq, php-redis, php-illuminate-queue, php-illuminate-redis, php-symfony-cache, haproxy, chromium, prometheus; Node.js 20; micromamba)
+compat: sampler $(COMPAT_TOOLS) ## try the users' clients on real processes (needs Debian's redis-tools, redis-server, python3-redis, python3-django-redis, python3-celery, ruby-sidekiq, php-redis, php-illuminate-queue, php-illuminate-redis, php-symfony-cache, haproxy, chromium, prometheus; Node.js 20; micromamba)
 	cd tests/compat && PATH="$(MINIO_DIR)/bin:$$PATH" VALKEY_DIR=$(VALKEY_DIR) REDIS8_DIR=$(REDIS8_DIR) REDIS6_DIR=$(REDIS6_DIR) REDISVL_DIR=$(REDISVL_DIR) \
-		$(PROGRESS) $(GO) test -vet=off -count=1 -timeout 30m -v -run '$(RUN)' ./... $(COMPAT_FLAGS)
+		$(PROGRESS) $(GO) test -vet=off -count=1 -timeout 30m -v $(call sample,-of 3) -run '$(RUN)' ./... $(COMPAT_FLAGS)
 
 tools: $(GOLANGCI_DIR) $(COMPAT_TOOLS) ## download ahead what make lint, compat and packages-test install into bin/
 	tests/packages/tools.sh
@@ -281,14 +310,15 @@ load: ## build the load program, bin/load
 load-test: ## run the tests of the load program and of bench-compare
 	cd tests/bench/load && $(PROGRESS) $(GO) test -vet=off -tags e2e ./...
 
-baseline: $(RELEASES:%=$(BIN)/release-%) ## build the programs of the earlier releases, for tests/upgrade
+baseline: $(BASELINES:%=$(BIN)/release-%) ## build the programs of the earlier releases, for tests/upgrade
 
-$(BIN)/release-%:
+$(BIN)/release-%: tests/releases/in-checkout.sh
 	$(ROOMY) tests/releases/in-checkout.sh $* $(GO) build -o $@.unfinished/ ./cmd/diskvctl ./cmd/diskvlog ./cmd/diskvd
+	rm -rf $@
 	mv $@.unfinished $@
 
 apidiff: $(APIDIFF_DIR)/apidiff ## check that Go programs written for the earlier releases still compile
-	$(ROOMY) PATH="$(APIDIFF_DIR):$$PATH" $(PROGRESS) tests/releases/apidiff.sh $(RELEASES)
+	$(ROOMY) PATH="$(APIDIFF_DIR):$$PATH" $(PROGRESS) tests/releases/apidiff.sh $(BASELINES)
 
 $(APIDIFF_DIR)/apidiff:
 	$(ROOMY) GOBIN=$(APIDIFF_DIR) $(PROGRESS) $(GO) install golang.org/x/exp/cmd/apidiff@$(APIDIFF_VERSION)

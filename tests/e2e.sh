@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # e2e.sh [FLAG...] runs the tests with real sockets, processes and timers, with flags for go test. PACKAGES
-# narrows the choice, as in PACKAGES=./cmd/... The end of the output lists the tests that were left out, for
-# example for lack of git history, root or FUSE. With CI=true, the lack of these three is a failure.
+# narrows the choice, as in PACKAGES=./cmd/..., and BASELINES names the commits of the releases to upgrade from.
+# The end of the output lists the tests that were left out, for example for lack of git history, root or FUSE.
+# With CI=true, the lack of these three is a failure.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 go=${GO:-go}
@@ -27,7 +28,7 @@ fi
   "$go" list -tags e2e -export -test $packages ./cmd/diskvctl ./cmd/diskvlog >/dev/null
   "$go" run ./cmd/diskvd version >/dev/null
   grep -qx diskv/tests/upgrade <<<"$packages" || exit 0
-  for commit in $(sed -n 's/^RELEASES *:= *//p' Makefile); do
+  for commit in ${BASELINES:-$(sed -n 's/^RELEASES *:= *//p' Makefile)}; do
     if git cat-file -e "$commit^{commit}" 2>/dev/null; then # tests/upgrade reports the others
       make --no-print-directory --silent baseline RELEASES="$commit"
     fi

@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # Named steps, for .ci/run. A script defines a function step_NAME for each step, lists
-# the names in the array steps, and ends with: run_steps "$@"
+# the names in the array steps, gives each its CPU seconds in the table budgets, and ends with: run_steps "$@"
 
 duration() { printf '%dm%02ds' $(($1 / 60)) $(($1 % 60)); }
 
@@ -50,18 +50,25 @@ run_step() {
   cat "$record.log"
 }
 
+# remark SECONDS BUDGET marks a time that is a quarter and ten seconds above its budget. That is no failure, because the speed of
+# a virtual machine varies by more.
+remark() { (($1 <= $2 * 5 / 4 + 10)) || echo '  over budget'; }
+
 # print_results STEP... prints the table of results. It fails unless all steps have passed.
 print_results() {
-  local row='%-14s %-8s %7s %7s %7s\n' name result begun wall user system cpu=0 overall=ok
-  printf "\n$row" STEP RESULT START WALL CPU
+  local row='%-14s %-8s %7s %7s %7s %7s%s\n' name result begun wall user system used budget cpu=0 allowed=0 overall=ok
+  printf "\n$row" STEP RESULT START WALL CPU BUDGET ''
   for name; do
     result='not run' begun=0 wall=0 user=0 system=0
     [ ! -s "$records/$name.result" ] || read -r result begun wall user system <"$records/$name.result"
     [ "$result" = ok ] || overall=FAILED
-    cpu=$((cpu + user + system))
-    printf "$row" "$name" "$result" "$(duration "$begun")" "$(duration $((wall)))" "$(duration $((user + system)))"
+    used=$((user + system))
+    budget=${budgets[$name]}
+    cpu=$((cpu + used))
+    allowed=$((allowed + budget))
+    printf "$row" "$name" "$result" "$(duration "$begun")" "$(duration $((wall)))" "$(duration $used)" "$(duration "$budget")" "$(remark $used "$budget")"
   done
-  printf "$row" total $overall '' "$(duration $SECONDS)" "$(duration $cpu)"
+  printf "$row" total $overall '' "$(duration $SECONDS)" "$(duration $cpu)" "$(duration $allowed)" "$(remark $cpu $allowed)"
   [ $overall = ok ]
 }
 

@@ -13,6 +13,8 @@
 // So one build for each package of tests serves all mutations. Without a mutation, the named
 // tests must pass in that build.
 //
-// `go test` only checks that every edit still applies. `make mutations` runs them.
+// `go test` only checks that every edit still applies. `make mutations` runs them. With TURN=n it runs
+// a quarter, and those whose file or test has changed.
+//
 // After a change of the code, adapt an edit that no longer applies.
 package mutations

@@ -16,6 +16,9 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"diskv/tests/change"
+	"diskv/tests/turn"
 )
 
 var runFlag = flag.Bool("mutations.run", false, "compile the mutations, and run their tests")
@@ -39,6 +42,8 @@ const (
 	switchFile = "package %s\n\nimport \"os\"\n\nvar mutation = os.Getenv(%q)\n"
 	// patience limits a test. A mutation that makes it hang does not count as caught.
 	patience = 5 * time.Minute
+	// share says of how many tests a turn takes one, with its mutations.
+	share = 4
 )
 
 // edit returns the files with all mutations, by their paths from the root.
@@ -84,9 +89,10 @@ func TestMutationsAreCaught(t *testing.T) {
 	if !*runFlag {
 		t.Skip("needs -mutations.run: make mutations")
 	}
-	programs := compile(t)
+	chosen := ofThisTurn(t)
+	programs := compile(t, chosen)
 	seen := map[string]bool{}
-	for _, m := range mutations {
+	for _, m := range chosen {
 		t.Run(m.name, func(t *testing.T) {
 			// A test that several mutations share runs only once without them.
 			key := m.pkg + " " + m.test
@@ -106,8 +112,36 @@ func TestMutationsAreCaught(t *testing.T) {
 	}
 }
 
-// compile builds the tests with all edits, and returns the program of each package.
-func compile(t *testing.T) map[string]string {
+// ofThisTurn returns this turn's sample of the mutations, and those whose rule or test the present change has touched.
+func ofThisTurn(t *testing.T) []mutation {
+	t.Helper()
+	if _, sampled := turn.Number(); !sampled {
+		return mutations
+	}
+	c, err := change.Find(root)
+	require.NoError(t, err)
+	changedTests := map[string][]change.Test{}
+	var chosen []mutation
+	for _, m := range mutations {
+		if _, known := changedTests[m.pkg]; !known {
+			changedTests[m.pkg], err = c.Tests(m.pkg)
+			require.NoError(t, err)
+		}
+		if turn.Takes(m.pkg+" "+m.test, share) || c.Touches(m.file) || slices.ContainsFunc(changedTests[m.pkg], m.isCaughtBy) {
+			chosen = append(chosen, m)
+		}
+	}
+	t.Logf("this turn has %d of %d mutations", len(chosen), len(mutations))
+	return chosen
+}
+
+func (m mutation) isCaughtBy(test change.Test) bool {
+	name, _, _ := strings.Cut(strings.Fields(m.test)[0], "/")
+	return name == test.Name
+}
+
+// compile builds the tests of some mutations with all edits, and returns the program of each package.
+func compile(t *testing.T, chosen []mutation) map[string]string {
 	t.Helper()
 	files, err := edit(t, mutations)
 	require.NoError(t, err)
@@ -123,7 +157,7 @@ func compile(t *testing.T) map[string]string {
 	require.NoError(t, os.WriteFile(overlay, text, 0o600))
 
 	programs := map[string]string{}
-	for _, m := range mutations {
+	for _, m := range chosen {
 		programs[m.pkg] = filepath.Join(dir, path.Base(m.pkg)+".test")
 	}
 	args := []string{"test", "-c", "-vet=off", "-ldflags=-s -w", "-overlay", overlay, "-o", dir + "/"}

@@ -21,6 +21,5 @@ mkdir "$copy"
 git archive "$commit" | tar -x -C "$copy"
 cd "$copy"
 
-# The libraries keep the flags of a normal build, which has compiled them already. The commit's own
-# packages compile faster without inlining and debug information.
-GOFLAGS="$(go env GOFLAGS) -buildvcs=false -ldflags=-s '-gcflags=diskv/...=-l -dwarf=false'" "$@" 9>&-
+# The compiler keeps the flags of a normal build, which has compiled the libraries already. make regress compares CPU time.
+GOFLAGS="$(go env GOFLAGS) -buildvcs=false -ldflags=-s" "$@" 9>&-

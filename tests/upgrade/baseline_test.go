@@ -8,6 +8,8 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
+	"strings"
 	"sync"
 	"testing"
 
@@ -18,7 +20,15 @@ import (
 )
 
 // releases has the commit of each earlier release, by its level. The Makefile names the same commits.
-var releases = map[string]string{"0.1": "292a71a", "0.2": "f3419843", "0.3": "db33644b", "0.4": "471a3376", "0.5": "74bfb2d1"}
+var releases = map[string]string{
+	"0.1": "292a71a", "0.2": "f3419843", "0.3": "db33644b", "0.4": "471a3376", "0.5": "74bfb2d1", "0.6": "c4864200",
+}
+
+// chosen reports whether the tests use a release. tests/e2e.sh names those of this turn in the variable BASELINES.
+func chosen(commit string) bool {
+	commits := strings.Fields(os.Getenv("BASELINES"))
+	return len(commits) == 0 || slices.Contains(commits, commit)
+}
 
 // root is the directory of the module.
 const root = "../.."
@@ -76,7 +86,7 @@ func eachReleaseWith(t *testing.T, behaviour release.Level, test func(*testing.T
 	t.Helper()
 	t.Parallel()
 	for level, commit := range releases {
-		if release.Lacks(level, behaviour) {
+		if release.Lacks(level, behaviour) || !chosen(commit) {
 			continue
 		}
 		t.Run(level, func(t *testing.T) {

@@ -2,7 +2,7 @@
 //
 //	TURN=5 go test -exec "$PWD/bin/sample -of 8" ./server
 //
-// The sample has one test in eight here, and all tests that the present change has added or edited. Packages
+// The sample has one test in eight here, and the tests that the present change has added or edited. Packages
 // tests/turn and tests/change have the rules. A last line gives the size of the sample and its CPU time.
 package main
 
@@ -20,6 +20,10 @@ import (
 	"diskv/tests/change"
 	"diskv/tests/turn"
 )
+
+// mostChanged is about the number of changed tests that a sample takes from a package. If there are more, they take turns too,
+// because a change of many tests would make CI run out of time.
+const mostChanged = 12
 
 // shares says of how many tests the sample takes one.
 type shares struct {
@@ -88,12 +92,15 @@ func changedHere() ([]change.Test, error) {
 
 // divide returns the tests of the sample, and the others that the program has.
 func (s shares) divide(all, changed []change.Test) (taken, left []change.Test) {
+	shareOfChanged := (len(changed) + mostChanged - 1) / mostChanged
 	for _, t := range all {
 		share := s.of(t)
-		isChanged := slices.ContainsFunc(changed, func(c change.Test) bool { return c.Name == t.Name })
+		if slices.ContainsFunc(changed, func(c change.Test) bool { return c.Name == t.Name }) {
+			share = min(share, shareOfChanged)
+		}
 		switch {
 		case share == 0:
-		case isChanged || turn.Takes(t.Name, share):
+		case turn.Takes(t.Name, share):
 			taken = append(taken, t)
 		default:
 			left = append(left, t)

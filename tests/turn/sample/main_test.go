@@ -52,6 +52,17 @@ func TestEachTurnHasTheChangedTestsAndThoseOfItsTier(t *testing.T) {
 	require.Equal(t, want, times)
 }
 
+func TestManyChangedTestsTakeTurns(t *testing.T) {
+	all := someTests(t)[2:]
+	t.Setenv("TURN", "0")
+	first, rest := shares{plain: 100}.divide(all, all)
+	t.Setenv("TURN", "1")
+	second, _ := shares{plain: 100}.divide(all, all)
+	require.NotEmpty(t, first)
+	require.NotEmpty(t, second)
+	require.Equal(t, rest, second)
+}
+
 func TestAProgramWithoutTheTagLacksItsTests(t *testing.T) {
 	t.Setenv("TURN", "all")
 	all := someTests(t)
