@@ -1,8 +1,8 @@
 // Regress runs short, ordinary programs on this build and on earlier releases, and names each program that has become worse.
 //
-//	go run ./tests/regress -release 0.5=DIR -release 0.6=DIR   # everything, on all three builds
-//	TURN=7 go run ./tests/regress                              # a sample on this build, against the recorded counts
-//	go run ./tests/regress -run sidekiq                        # some programs, in all their settings
+//	make regress                 # everything, on all three builds
+//	make regress RUN=sidekiq     # some programs
+//	make regress-counts TURN=7   # a sample on this build, against the recorded counts
 //
 // A fix for a rare case often adds a refusal, a wait or an fsync. Its own test cannot see what that does to a queue or a rate
 // limiter, so these programs send what such libraries send. The exit status is 1 after a new regression, and 2 if the run
@@ -18,11 +18,11 @@
 //
 //   - an error or a wrong reply, also if the releases have it too;
 //   - another reply than a release has given, where the program names no reply;
-//   - over 1.5 times the slots, bytes in the log or CPU time of the better release, beyond a floor;
+//   - over 1.5 times the slots, bytes in the log, CPU time or elapsed time of the better release, beyond a floor;
 //   - a member whose RssAnon exceeds its --max-memory.
 //
 // A release that fails a case is no yardstick for it. Without -release, the counts of the releases come from
-// testdata/counts.tsv. CPU time and memory depend on the machine, and are then shown but not judged. CPU time is only
+// testdata/counts.tsv. Times and memory depend on the machine, and are then shown but not judged. Times are only
 // comparable between programs that were built with the same flags.
 //
 // Timing decides how many concurrent requests share a slot, and in how many parts a long pipeline arrives. So each run counts the
@@ -46,5 +46,5 @@
 // Each call of do is one pipeline. Name the right reply with gets, or leave it to the comparison with the releases. A reply that
 // depends on time or chance needs gets, with a rule such as anything. Then record the counts, also after a change of a program:
 //
-//	go run ./tests/regress -release 0.5=DIR -release 0.6=DIR -record -run page-views
+//	make regress-record RUN=page-views
 package main

@@ -18,6 +18,8 @@ const (
 	// bytesInASlot converts the floor of the slots to that of the bytes. It covers the records around a batch, and a few evicted keys.
 	bytesInASlot = 256
 	cpuFloor     = 150 * time.Millisecond
+	// elapsedFloor covers a slow fsync or a snapshot. A wait of 3 ms for each of a hundred calls exceeds it.
+	elapsedFloor = 250 * time.Millisecond
 )
 
 // comparison has the outcomes of a case on all builds.
@@ -25,7 +27,7 @@ type comparison struct {
 	testCase
 	now      outcome
 	releases []outcome // the oldest first
-	live     bool      // the releases have just run on this machine, so CPU time and memory count too
+	live     bool      // the releases have just run on this machine, so times and memory count too
 }
 
 // aspect is what a finding is about.
@@ -37,6 +39,7 @@ const (
 	slots    aspect = "slots"
 	logBytes aspect = "log bytes"
 	cpu      aspect = "CPU time"
+	elapsed  aspect = "elapsed time"
 	peak     aspect = "peak memory"
 )
 
@@ -129,7 +132,7 @@ func (c comparison) suspect() (found []suspicion, judged []aspect) {
 	judged = append(judged, replies)
 	for _, release := range passed {
 		if release.digest != c.now.digest {
-			const text = "their digest is %08x, and was %08x in %s; after a change of the program, use -record"
+			const text = "their digest is %08x, and was %08x in %s; a reply that varies needs gets, and a changed program needs make regress-record"
 			found = append(found, textual(replies, fmt.Sprintf(text, c.now.digest, release.digest, release.build)))
 		}
 	}
@@ -171,7 +174,9 @@ func (c comparison) scales() []scale {
 		{logBytes, "", func(o outcome) int64 { return o.logBytes }, floor * bytesInASlot},
 	}
 	if c.live {
-		scales = append(scales, scale{cpu, " ms", func(o outcome) int64 { return o.cpu.Milliseconds() }, cpuFloor.Milliseconds()})
+		scales = append(scales,
+			scale{cpu, " ms", func(o outcome) int64 { return o.cpu.Milliseconds() }, cpuFloor.Milliseconds()},
+			scale{elapsed, " ms", func(o outcome) int64 { return o.elapsed.Milliseconds() }, elapsedFloor.Milliseconds()})
 	}
 	return scales
 }

@@ -9,8 +9,8 @@ import (
 
 // compared returns a case whose releases have taken 100 and 400 slots. This build equals the better one, until change runs.
 func compared(change func(*comparison)) comparison {
-	better := outcome{build: "0.5", digest: 7, costs: costs{100, 100_000, time.Second}}
-	dearer := outcome{build: "0.6", digest: 7, costs: costs{400, 100_000, time.Second}}
+	better := outcome{build: "0.5", digest: 7, costs: costs{100, 100_000, time.Second, time.Second}}
+	dearer := outcome{build: "0.6", digest: 7, costs: costs{400, 100_000, time.Second, time.Second}}
 	c := comparison{testCase: testCase{program{name: "queue"}, leader}, now: better, releases: []outcome{better, dearer}, live: true}
 	change(&c)
 	return c
@@ -40,11 +40,13 @@ func TestJudge(t *testing.T) {
 		{"bytes", "WORSE: log bytes", func(c *comparison) { c.now.logBytes = 150_001 }},
 		{"CPU time", "WORSE: CPU time", func(c *comparison) { c.now.cpu = 1501 * time.Millisecond }},
 		{"CPU time within the floor", "ok", func(c *comparison) { c.releases[0].cpu, c.now.cpu = time.Millisecond, cpuFloor }},
+		{"a wait", "WORSE: elapsed time", func(c *comparison) { c.now.elapsed = 1501 * time.Millisecond }},
+		{"a wait within the floor", "ok", func(c *comparison) { c.releases[0].elapsed, c.now.elapsed = time.Millisecond, elapsedFloor }},
 		{"a peak at the limit", "ok", func(c *comparison) { c.now.peak = 512 * mib }},
 		{"a peak above the program's limit", "WORSE: peak memory", func(c *comparison) { c.memory, c.now.peak = 128*mib, 129*mib }},
 		{"recorded counts", "WORSE: slots", func(c *comparison) {
 			c.live = false
-			c.now.slots, c.now.cpu, c.now.peak = 200, time.Hour, 1024*mib
+			c.now.slots, c.now.cpu, c.now.elapsed, c.now.peak = 200, time.Hour, time.Hour, 1024*mib
 		}},
 		{"a failed release is no yardstick", "ok", func(c *comparison) {
 			c.releases[0] = outcome{build: "0.5", failures: []string{"OOM"}}

@@ -29,12 +29,12 @@ var listed = []entry{
 	// Scripts.
 	{
 		status: known, program: "limiter-with-retry-after", on: leader,
-		aspects: []aspect{slots, logBytes, cpu},
+		aspects: []aspect{slots, logBytes, cpu, elapsed},
 		reason:  "A script that reads a TTL and has written once always uses the log, also when it only refuses a call.",
 	},
 	{
 		status: known, program: "ten-large-scripts-maxmemory", on: node,
-		aspects: []aspect{cpu},
+		aspects: []aspect{cpu, elapsed},
 		reason:  "The cache of compiled scripts has a fixed share of the data limit, so scripts in use are compiled again and again.",
 	},
 	{
@@ -44,7 +44,7 @@ var listed = []entry{
 	},
 	{
 		status: known, program: "scripts-notify-users", on: node | leader,
-		aspects: []aspect{slots, logBytes, cpu},
+		aspects: []aspect{slots, logBytes, cpu, elapsed},
 		reason:  "A script that finds its channel in the data lacks the count of subscribers, so each call is repeated in a slot of its own.",
 	},
 	{

@@ -27,6 +27,7 @@ type costs struct {
 	slots    int64
 	logBytes int64         // at the leader
 	cpu      time.Duration // of all members and the proxy
+	elapsed  time.Duration // until the program's end
 }
 
 // outcome is the result of one run of a case on one build.
@@ -97,8 +98,9 @@ func (m *meter) restart(ctx context.Context) (err error) {
 
 // spent returns the costs since the last restart.
 func (m *meter) spent(ctx context.Context) (costs, error) {
+	elapsed := time.Since(m.begun)
 	now, err := m.total(ctx)
-	return costs{now.slots - m.before.slots, now.logBytes - m.before.logBytes, now.cpu - m.before.cpu}, err
+	return costs{now.slots - m.before.slots, now.logBytes - m.before.logBytes, now.cpu - m.before.cpu, elapsed}, err
 }
 
 // total waits until the members have finished their work, and returns their costs since the start.

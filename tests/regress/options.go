@@ -107,7 +107,7 @@ func (o *options) selectCases() (cases []testCase, _ error) {
 		}
 	}
 	if len(cases) == 0 {
-		return nil, fmt.Errorf("no program matches -run %q: -list shows their names", o.names)
+		return nil, fmt.Errorf("no program matches -run %q: go run ./tests/regress -list shows their names", o.names)
 	}
 	return cases, nil
 }

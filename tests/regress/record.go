@@ -29,7 +29,7 @@ func parseRecord(text string) (record, error) {
 		}
 		name, o, err := parseCounts(line)
 		if err != nil {
-			return nil, fmt.Errorf("%s:%d: %w: remove the line, and use -record", recordPath, i+1, err)
+			return nil, fmt.Errorf("%s:%d: %w: remove the line, and run make regress-record", recordPath, i+1, err)
 		}
 		r[name] = append(r[name], o)
 	}
@@ -84,7 +84,6 @@ func (r record) covers(cases []testCase) error {
 	if len(missing) == 0 {
 		return nil
 	}
-	const step = "go run ./tests/regress -release NAME=DIR -release NAME=DIR -record -run"
-	return fmt.Errorf("%s lacks programs: record them on the last two releases with %s '^(%s)$'",
-		recordPath, step, strings.Join(slices.Compact(missing), "|"))
+	return fmt.Errorf("%s lacks programs: record them on the last two releases with make regress-record RUN='^(%s)$'",
+		recordPath, strings.Join(slices.Compact(missing), "|"))
 }

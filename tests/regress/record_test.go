@@ -16,7 +16,7 @@ func TestRecordKeepsWhatHasNotRun(t *testing.T) {
 	queue, lock := testCase{program{name: "queue"}, leader}, testCase{program{name: "lock"}, fullNode}
 	r, err := parseRecord("queue at leader\t0.5\t1\t2\t0000000a\nremoved at node\t0.5\t1\t2\t0000000b\n")
 	require.NoError(t, err)
-	require.ErrorContains(t, r.covers([]testCase{queue, lock}), "-record -run '^(lock)$'")
+	require.ErrorContains(t, r.covers([]testCase{queue, lock}), "make regress-record RUN='^(lock)$'")
 
 	releases := []outcome{{build: "0.5", digest: 255, costs: costs{slots: 3, logBytes: 4}}, {build: "0.6", failures: []string{"SET got OOM"}}}
 	r.update([]row{{comparison: comparison{testCase: lock, releases: releases}}})

@@ -18,6 +18,7 @@ var columns = []column{
 	{"slots", true, func(o outcome) int64 { return o.slots }},
 	{"log, kB", true, func(o outcome) int64 { return o.logBytes / 1000 }},
 	{"CPU, ms", false, func(o outcome) int64 { return o.cpu.Milliseconds() }},
+	{"elapsed, ms", false, func(o outcome) int64 { return o.elapsed.Milliseconds() }},
 	{"peak, MiB", false, func(o outcome) int64 { return o.peak / mib }},
 }
 

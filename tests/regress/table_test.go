@@ -20,10 +20,10 @@ func TestReportNamesTheWorseProgram(t *testing.T) {
 	printTable(&out, rows)
 	printFindings(&out, rows)
 	require.Equal(t, `
-                       |                slots |              log, kB | CPU, ms | peak, MiB |
-program  setting       |    0.5    0.6    now |    0.5    0.6    now |     now |       now | verdict
-queue    leader        |    100    400    400 |    100    100    100 |    1000 |         0 | WORSE: slots
-lock     proxy         |      -    400  fails |      -    100  fails |   fails |        20 | known: failure
+                       |                slots |              log, kB | CPU, ms | elapsed, ms | peak, MiB |
+program  setting       |    0.5    0.6    now |    0.5    0.6    now |     now |         now |       now | verdict
+queue    leader        |    100    400    400 |    100    100    100 |    1000 |        1000 |         0 | WORSE: slots
+lock     proxy         |      -    400  fails |      -    100  fails |   fails |       fails |        20 | known: failure
 
 Known regressions:
   The bound is too low.
