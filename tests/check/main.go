@@ -2,7 +2,8 @@
 // Package tests/change says what belongs to the change.
 //
 //	format     gofmt, on the changed files
-//	tests      the changed packages, and the checks of the sources and the manual
+//	types      all packages and their tests still compile, in both tiers
+//	tests      the changed packages, those whose tests read a changed file, and the checks of the sources and the manual
 //	dependents a sample of the tests of whole servers, groups and recorded logs, if they import a changed package
 //	lint       golangci-lint, on the changed packages
 //	repeat     the new and edited tests, again and again: shuffled, under load, in both tiers and with other leaders
@@ -64,7 +65,7 @@ func (c *checker) prepare() error {
 	if err != nil {
 		return err
 	}
-	c.plan, err = newPlan(os.DirFS("."), found.Files, found.Tests, imports)
+	c.plan, err = newPlan(project{".", imports, found.Tests}, found.Files)
 	return err
 }
 
@@ -74,6 +75,14 @@ type step struct {
 	count int // of the things that it checks
 	unit  string
 	run   func(context.Context) error
+}
+
+// failure returns the result of a step that has ended with an error.
+func failure(ctx context.Context) string {
+	if ctx.Err() != nil {
+		return "interrupted"
+	}
+	return "FAILED"
 }
 
 // run runs all steps, also after a failure, and prints their table. It returns whether all have passed.
@@ -95,7 +104,7 @@ func (c *checker) run(ctx context.Context) bool {
 			fmt.Printf("\n== %s\n", s.name)
 			if err := s.run(ctx); err != nil {
 				fmt.Println(err)
-				result = "FAILED"
+				result = failure(ctx)
 				passed = false
 			}
 		}
@@ -104,7 +113,7 @@ func (c *checker) run(ctx context.Context) bool {
 	_ = table.Flush()
 	fmt.Printf("\n%s", &report)
 	for _, command := range c.elsewhere {
-		fmt.Printf("Some changed tests need more than Go. Run them with: %s\n", command)
+		fmt.Printf("These tests have not run, because they need more time or tools: %s\n", command)
 	}
 	return passed
 }

@@ -1,8 +1,6 @@
 package main
 
 import (
-	"fmt"
-	"io/fs"
 	"maps"
 	"path"
 	"slices"
@@ -22,19 +20,20 @@ var slow = []string{"cmd/diskvctl", "server"}
 
 // needTools has the directories whose tests need more than Go, and the command that runs them.
 var needTools = map[string]string{
-	"tests/compat":     "make compat RUN=",
-	"tests/packages":   "make packages-test RUN=",
-	"tests/kubernetes": "make test-kubernetes RUN=",
+	"tests/compat":     "make compat",
+	"tests/packages":   "make packages-test",
+	"tests/kubernetes": "make test-kubernetes",
 }
 
 // plan says what a change needs. All paths are relative to the root of the checkout.
 type plan struct {
 	sources   []string            // the changed Go files that still exist
+	compiled  []string            // modules
 	linted    map[string][]string // the changed packages of each module
 	whole     map[string][]string // the packages of each module whose tests all run
 	sampled   []string
 	repeated  []repetition
-	elsewhere []string // commands for the changed tests that make check cannot run
+	elsewhere []string // commands for the tests that make check cannot run
 }
 
 // repetition has the new and edited tests of a package in one tier.
@@ -44,52 +43,77 @@ type repetition struct {
 	tests       []change.Test
 }
 
-// newPlan plans the checks of some changed files. imports has all packages that the tests of a package are built from.
-func newPlan(tree fs.FS, files []string, changedTests func(dir string) ([]change.Test, error), imports map[string][]string) (plan, error) {
+// newPlan plans the checks of some changed files.
+func newPlan(in project, files []string) (plan, error) {
 	p := plan{linted: map[string][]string{}, whole: map[string][]string{".": slices.Clone(always)}}
 	edited := map[string]bool{} // whether the change of a package reaches those that import it
+	var outside []string
 	for _, file := range files {
-		if strings.HasSuffix(file, ".go") && exists(tree, file) {
+		isSource := strings.HasSuffix(file, ".go")
+		if isSource && in.has(file) {
 			p.sources = append(p.sources, file)
 		}
-		if dir, ok := packageOf(tree, file); ok {
-			edited[dir] = edited[dir] || !strings.HasSuffix(file, "_test.go") && !strings.Contains(file, "/testdata/")
+		if isSource || path.Base(file) == "go.mod" {
+			p.compiled = in.modules()
 		}
+		dir, ok := in.packageOf(file)
+		if !ok {
+			outside = append(outside, file)
+			continue
+		}
+		edited[dir] = edited[dir] || !strings.HasSuffix(file, "_test.go") && !strings.Contains(file, "/testdata/")
 	}
 	for _, dir := range slices.Sorted(maps.Keys(edited)) {
-		tests, err := changedTests(dir)
-		if err != nil {
+		if err := p.addChanged(in, dir); err != nil {
 			return plan{}, err
 		}
-		p.add(moduleOf(tree, dir), dir, tests, imports[dir])
+	}
+	for _, dir := range slices.Sorted(maps.Keys(in.imports)) {
+		if in.reads(dir, outside) {
+			p.addTests(in, dir)
+		}
 	}
 	dependencies := slices.Contains(files, "go.mod")
 	for _, dir := range wide {
-		reached := dependencies || slices.ContainsFunc(imports[dir], func(imported string) bool { return edited[imported] })
-		if reached && !slices.Contains(p.whole["."], dir) && !slices.Contains(p.sampled, dir) {
-			p.sampled = append(p.sampled, dir)
+		reached := dependencies || slices.ContainsFunc(in.imports[dir], func(imported string) bool { return edited[imported] })
+		if reached && !slices.Contains(p.whole["."], dir) {
+			p.sampled = with(p.sampled, dir)
 		}
 	}
 	return p, nil
 }
 
-// add plans the checks of a changed package.
-func (p *plan) add(module, dir string, tests []change.Test, imports []string) {
+// addChanged plans the checks of a changed package.
+func (p *plan) addChanged(in project, dir string) error {
+	module := in.moduleOf(dir)
 	p.linted[module] = append(p.linted[module], dir)
-	if command, ok := needTools[dir]; ok {
-		if len(tests) > 0 {
-			names := strings.Trim(change.Pattern(tests), "^()$")
-			p.elsewhere = append(p.elsewhere, fmt.Sprintf("%s'%s'", command, names))
-		}
-		return
+	tests, err := in.changedTests(dir)
+	if err != nil {
+		return err
 	}
-	switch {
-	case slices.Contains(slow, dir):
-		p.sampled = append(p.sampled, dir)
-	case !slices.Contains(p.whole[module], dir):
-		p.whole[module] = append(p.whole[module], dir)
+	p.addTests(in, dir)
+	if _, ok := needTools[dir]; !ok {
+		p.addRepetitions(module, dir, tests, in.imports[dir])
 	}
+	return nil
+}
 
+// addTests plans one run of the tests of a package.
+func (p *plan) addTests(in project, dir string) {
+	switch {
+	case needTools[dir] != "":
+		p.elsewhere = with(p.elsewhere, needTools[dir])
+	case in.onlyInRealTime(dir):
+		p.elsewhere = with(p.elsewhere, "make test-e2e PACKAGES=./"+dir)
+	case slices.Contains(slow, dir):
+		p.sampled = with(p.sampled, dir)
+	default:
+		module := in.moduleOf(dir)
+		p.whole[module] = with(p.whole[module], dir)
+	}
+}
+
+func (p *plan) addRepetitions(module, dir string, tests []change.Test, imports []string) {
 	var plain, e2e []change.Test
 	for _, t := range tests {
 		if t.Exists() {
@@ -108,29 +132,10 @@ func (p *plan) add(module, dir string, tests []change.Test, imports []string) {
 	}
 }
 
-// packageOf returns the directory of the package that a file belongs to, also as its data.
-func packageOf(tree fs.FS, file string) (string, bool) {
-	owner, _, isData := strings.Cut(file, "/testdata/")
-	if !isData {
-		owner = path.Dir(file)
+// with returns a list that has an element once.
+func with(list []string, element string) []string {
+	if slices.Contains(list, element) {
+		return list
 	}
-	for dir := owner; dir != "."; dir = path.Dir(dir) {
-		if sources, _ := fs.Glob(tree, dir+"/*.go"); len(sources) > 0 {
-			return dir, true
-		}
-	}
-	return "", false
-}
-
-// moduleOf returns the directory of the module that has a package.
-func moduleOf(tree fs.FS, dir string) string {
-	for dir != "." && !exists(tree, dir+"/go.mod") {
-		dir = path.Dir(dir)
-	}
-	return dir
-}
-
-func exists(tree fs.FS, file string) bool {
-	_, err := fs.Stat(tree, file)
-	return err == nil
+	return append(list, element)
 }

@@ -22,6 +22,8 @@ func planOf(t *testing.T, files ...string) plan {
 		"server/server_test.go":       "package p\nfunc TestBubble() {}",
 		"server/monitor/page.go":      "",
 		"server/monitor/web/page.js":  "",
+		"server/monitor/page_test.go": "package p\nconst page = \"../../docs/monitoring.md\"",
+		"tests/library/real_test.go":  "//go:build e2e\n\npackage p\nfunc TestReal() {}",
 		"tests/compat/go.mod":         "",
 		"tests/compat/client_test.go": "package p\nfunc TestOne() {}\nfunc TestTwo() {}",
 	} {
@@ -29,9 +31,9 @@ func planOf(t *testing.T, files ...string) plan {
 		require.NoError(t, os.MkdirAll(filepath.Dir(path), 0o700))
 		require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
 	}
-	imports := map[string][]string{"server": {"kv", "wal", "server/monitor", "tests/bubble"}, "tests/sim": {"kv"}}
+	imports := map[string][]string{"server": {"kv", "wal", "server/monitor", "tests/bubble"}, "server/monitor": nil, "tests/sim": {"kv"}}
 	tests := func(dir string) ([]change.Test, error) { return change.TestsIn(filepath.Join(root, dir)) }
-	p, err := newPlan(os.DirFS(root), files, tests, imports)
+	p, err := newPlan(project{root, imports, tests}, files)
 	require.NoError(t, err)
 	return p
 }
@@ -74,5 +76,21 @@ func TestTestsThatNeedToolsAreLintedAndNamed(t *testing.T) {
 	p := planOf(t, "tests/compat/client_test.go")
 	require.Equal(t, map[string][]string{"tests/compat": {"tests/compat"}}, p.linted)
 	require.Empty(t, p.repeated)
-	require.Equal(t, []string{"make compat RUN='TestOne|TestTwo'"}, p.elsewhere)
+	require.Equal(t, []string{"make compat"}, p.elsewhere)
+}
+
+func TestAnyChangedSourceCompilesAllModules(t *testing.T) {
+	for _, file := range []string{"kv/store.go", "deleted/package.go", "go.mod"} {
+		require.Equal(t, []string{".", "tests/compat"}, planOf(t, file).compiled, file)
+	}
+}
+
+func TestAPageRunsTheTestsThatReadIt(t *testing.T) {
+	require.Equal(t, []string{"tests", "tests/mutations", "server/monitor"}, planOf(t, "docs/monitoring.md").whole["."])
+}
+
+func TestAPackageWithOnlyRealTimeTestsIsNamed(t *testing.T) {
+	p := planOf(t, "tests/library/real_test.go")
+	require.Equal(t, always, p.whole["."])
+	require.Equal(t, []string{"make test-e2e PACKAGES=./tests/library"}, p.elsewhere)
 }

@@ -27,6 +27,7 @@ func (c *checker) steps() []step {
 	}
 	return []step{
 		{"format", len(c.sources), "files", c.checkFormat},
+		{"types", len(c.compiled), "modules", c.checkTypes},
 		{"tests", count(c.whole), "packages", c.testWhole},
 		{"dependents", len(c.sampled), "packages", c.testSamples},
 		{"lint", count(c.linted), "packages", c.lintPackages},
@@ -48,6 +49,18 @@ func (c *checker) checkFormat(ctx context.Context) error {
 	}
 	if len(out) > 0 {
 		return fmt.Errorf("%sThese files are not formatted: run make fmt", out)
+	}
+	return nil
+}
+
+// checkTypes uses go vet with a trivial analyzer, which is much cheaper than to compile each test. Unchanged packages are in its cache.
+func (c *checker) checkTypes(ctx context.Context) error {
+	for _, module := range c.compiled {
+		for _, tags := range []string{"", "e2e,packages"} {
+			if err := show(command(ctx, module, goTool, "vet", "-buildtag", "-tags="+tags, "./...")); err != nil {
+				return err
+			}
+		}
 	}
 	return nil
 }
