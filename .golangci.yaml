@@ -31,7 +31,7 @@ linters:
   exclusions:
     rules:
       - linters: [thelper] # the function is the body of a test
-        source: 'bubble\.(Test|Run|Case)\('
+        source: '(bubble\.(Test|Run|Case)|\bplay)\('
 formatters:
   enable:
     - gofmt

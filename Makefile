@@ -31,6 +31,9 @@ RELEASES := 292a71a f3419843 db33644b 471a3376 74bfb2d1 c4864200
 
 # With TURN=n, the slow checks run a sample that rotates with n: see tests/turn. The tests of upgrades and make apidiff then
 # use the last release, and an older one.
+ifneq ($(shell echo '$(TURN)' | grep -Ecx '(all|[0-9]{1,18})?'),1)
+$(error TURN=$(TURN): give a whole number, or all)
+endif
 BASELINES := $(shell tests/releases/baselines.sh '$(TURN)' $(RELEASES))
 
 # $(call sample,FLAGS) lets go test run this turn's sample of each package. It needs the target sampler.
@@ -121,7 +124,7 @@ sampler:
 COMPARED := 0.5=$(BIN)/release-74bfb2d1 0.6=$(BIN)/release-c4864200
 COMPARED_DIRS := $(foreach release,$(COMPARED),$(lastword $(subst =, ,$(release))))
 REGRESS = $(ROOMY) $(GO) build -o $(BIN)/regress/ ./cmd/diskvd ./cmd/diskvctl ./cmd/diskvlog ./tests/regress && \
-	exec $(BIN)/regress/regress -build $(BIN)/regress -run '$(RUN)'
+	exec $(BIN)/regress/regress -build $(BIN)/regress -run '$(value RUN)'
 
 regress: $(COMPARED_DIRS) ## run ordinary programs on this checkout and the two releases before it, and name what has become worse; RUN=regexp
 	$(REGRESS) $(COMPARED:%=-release %)
@@ -133,7 +136,7 @@ regress-record: $(COMPARED_DIRS) ## record the counts of those releases, after a
 	$(REGRESS) $(COMPARED:%=-release %) -record
 
 test-e2e: sampler ## run the tests with real sockets, processes and earlier releases
-	GO=$(GO) BASELINES='$(BASELINES)' $(PROGRESS) tests/e2e.sh $(call sample,-of 10 -e2e 1)
+	GO=$(GO) BASELINES='$(BASELINES)' $(PROGRESS) tests/e2e.sh $(call sample,-of 10 -e2e 3)
 
 # These tests measure how values lie in memory, which only make test can show.
 OF_THE_HEAP = ViewPinsEachLeaf|ViewsPinOnly|LeaveNoGarbage|CloseToTheHeap|Allocates|AppendGrowsInPlace|MemoryUsageApproximates|BackupMakesLittleGarbage
@@ -325,7 +328,7 @@ $(APIDIFF_DIR)/apidiff:
 
 # Each checkout has its own cache. In a shared one, findings keep the paths of the checkout that made them, and
 # once that is gone the linter cannot read its exceptions.
-LINT := GOLANGCI_LINT_CACHE=$(BIN)/lint-cache GOGC=400 GOMEMLIMIT=6GiB $(PROGRESS) $(GOLANGCI_DIR)/bin/golangci-lint run
+LINT := GOLANGCI_LINT_CACHE=$(BIN)/lint-cache GOGC=400 GOMEMLIMIT=6GiB $(PROGRESS) $(GOLANGCI_DIR)/bin/golangci-lint run --allow-parallel-runners
 
 lint: $(GOLANGCI_DIR) ## run golangci-lint
 	for m in . $(MODULES); do (cd $$m && $(LINT) --build-tags e2e,packages ./...) || exit 1; done

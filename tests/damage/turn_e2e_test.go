@@ -13,7 +13,7 @@ import (
 func TestTheCaseOfThisTurn(t *testing.T) {
 	number, numbered := turn.Number()
 	if !numbered {
-		return // TestDamage runs the whole sample
+		t.Skip("needs a number in TURN; TestDamage runs the whole sample")
 	}
 	var list []scenario
 	for f, file := range files {

@@ -143,9 +143,9 @@ func (m *Machine) Watch(keys string) string {
 }
 
 // Args splits a line like redis-cli.
-func Args(tb testing.TB, line string) [][]byte {
+func Args(tb testing.TB, line string) [][]byte { //nolint:thelper // Helper walks the stack, which takes longer than most commands
 	a, err := resp.NewCommandReader(strings.NewReader(line+"\n"), resp.Options{Buffer: len(line) + 1}).ReadCommand()
-	if err != nil { // Helper and require each walk the stack, which takes longer than most commands
+	if err != nil {
 		tb.Helper()
 		require.NoError(tb, err, line)
 	}
@@ -153,7 +153,7 @@ func Args(tb testing.TB, line string) [][]byte {
 }
 
 // RequireReply checks that a reply is one complete frame.
-func RequireReply(tb testing.TB, reply []byte) {
+func RequireReply(tb testing.TB, reply []byte) { //nolint:thelper // as in Args
 	r := resp.NewReplyReader(bytes.NewReader(reply), resp.ReplyOptions{Buffer: min(len(reply)+16, 16<<10)})
 	_, err := r.ReadReply()
 	if err != nil {

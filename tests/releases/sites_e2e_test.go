@@ -24,6 +24,7 @@ import (
 	"diskv/kv"
 	"diskv/tests/process"
 	"diskv/tests/releases/site"
+	"diskv/tests/turn"
 )
 
 var buildPrograms func() (process.Programs, error)
@@ -80,11 +81,15 @@ type opened struct {
 	written  int64 // increments of the counter since then
 }
 
-func eachSite(t *testing.T, test func(*opened)) {
+// eachSite runs a test for the recorded sites. A turn of CI takes one in share of them.
+func eachSite(t *testing.T, share int, test func(*opened)) {
 	t.Helper()
 	p := programs(t)
-	for _, r := range recorded {
-		for _, siteName := range r.sites {
+	for i, r := range recorded {
+		for j, siteName := range r.sites {
+			if !turn.TakesIndex(i+j, share) {
+				continue
+			}
 			name, s := r.name, site.All[slices.IndexFunc(site.All, func(s site.Site) bool { return s.Name == siteName })]
 			t.Run(name+"/"+s.Name, func(t *testing.T) {
 				recording, err := filepath.Abs(filepath.Join("testdata", name, "sites", s.Name))
@@ -99,7 +104,7 @@ func eachSite(t *testing.T, test func(*opened)) {
 }
 
 func TestToolsRebuildTheRecordedStates(t *testing.T) {
-	eachSite(t, func(o *opened) {
+	eachSite(t, 1, func(o *opened) {
 		before := golden.Tree(o.t, ".")
 		today, err := o.Offline(o.t.Context(), o.programs)
 		require.NoError(o.t, err)
@@ -121,7 +126,7 @@ func (o *opened) requireEncryption() {
 }
 
 func TestServersContinueTheRecordedDirectories(t *testing.T) {
-	eachSite(t, func(o *opened) {
+	eachSite(t, 4, func(o *opened) {
 		t, ctx := o.t, o.t.Context()
 		o.start()
 		o.use()

@@ -21,9 +21,12 @@ import (
 	"diskv/tests/turn"
 )
 
-// mostChanged is about the number of changed tests that a sample takes from a package. If there are more, they take turns too,
-// because a change of many tests would make CI run out of time.
-const mostChanged = 12
+// few is a number of tests that is not worth a sample. A small package thus runs whole, and so do the changed tests of a large one.
+// If more have changed, they take turns too, because CI would otherwise run out of time.
+const few = 12
+
+// shareOfFew returns the share that leaves up to about [few] of some tests.
+func shareOfFew(tests int) int { return max((tests+few-1)/few, 1) }
 
 // shares says of how many tests the sample takes one.
 type shares struct {
@@ -35,8 +38,8 @@ func main() {
 	log.SetFlags(0)
 	log.SetPrefix("sample: ")
 	var s shares
-	flag.IntVar(&s.plain, "of", 1, "take one in `n` tests of the default tier")
-	flag.IntVar(&s.e2e, "e2e", 0, "the program has the tag e2e; take one in `n` tests that need it")
+	flag.IntVar(&s.plain, "of", 1, "take at least one in `n` tests of the default tier")
+	flag.IntVar(&s.e2e, "e2e", 0, "the program has the tag e2e; take at least one in `n` tests that need it")
 	flag.Parse()
 	if flag.NArg() == 0 || s.plain < 1 || s.e2e < 0 {
 		log.Fatal(`usage: go test -exec "sample -of N [-e2e N]" PACKAGE, where N is at least 1`)
@@ -92,11 +95,13 @@ func changedHere() ([]change.Test, error) {
 
 // divide returns the tests of the sample, and the others that the program has.
 func (s shares) divide(all, changed []change.Test) (taken, left []change.Test) {
-	shareOfChanged := (len(changed) + mostChanged - 1) / mostChanged
+	needTag := slices.DeleteFunc(slices.Clone(all), func(t change.Test) bool { return t.Exists() })
+	s.plain = min(s.plain, shareOfFew(len(all)-len(needTag)))
+	s.e2e = min(s.e2e, shareOfFew(len(needTag)))
 	for _, t := range all {
 		share := s.of(t)
 		if slices.ContainsFunc(changed, func(c change.Test) bool { return c.Name == t.Name }) {
-			share = min(share, shareOfChanged)
+			share = min(share, shareOfFew(len(changed)))
 		}
 		switch {
 		case share == 0:

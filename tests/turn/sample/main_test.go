@@ -13,7 +13,7 @@ import (
 	"diskv/tests/change"
 )
 
-// someTests returns TestReal, which needs the tag e2e, TestVirtual, which excludes it, and 20 tests of both tiers.
+// someTests returns TestReal, which needs the tag e2e, TestVirtual, which excludes it, and 60 tests of both tiers.
 func someTests(t *testing.T) []change.Test {
 	t.Helper()
 	files := map[string]string{
@@ -21,7 +21,7 @@ func someTests(t *testing.T) []change.Test {
 		"b_test.go": "//go:build !e2e\n\npackage p\nfunc TestVirtual() {}\n",
 		"c_test.go": "package p\n",
 	}
-	for i := range 20 {
+	for i := range 60 {
 		files["c_test.go"] += fmt.Sprintf("func Test%d() {}\n", i)
 	}
 	dir := t.TempDir()
@@ -39,14 +39,14 @@ func TestEachTurnHasTheChangedTestsAndThoseOfItsTier(t *testing.T) {
 	times := map[string]int{}
 	for number := range 4 {
 		t.Setenv("TURN", strconv.Itoa(number))
-		taken, left := shares{plain: 4, e2e: 1}.divide(all, changed)
-		require.Len(t, slices.Concat(taken, left), 21)
+		taken, left := shares{plain: 4, e2e: 4}.divide(all, changed)
+		require.Len(t, slices.Concat(taken, left), 61)
 		for _, test := range taken {
 			times[test.Name]++
 		}
 	}
 	want := map[string]int{"TestReal": 4, "Test0": 4}
-	for i := 1; i < 20; i++ {
+	for i := 1; i < 60; i++ {
 		want[fmt.Sprint("Test", i)] = 1
 	}
 	require.Equal(t, want, times)
@@ -54,13 +54,22 @@ func TestEachTurnHasTheChangedTestsAndThoseOfItsTier(t *testing.T) {
 
 func TestManyChangedTestsTakeTurns(t *testing.T) {
 	all := someTests(t)[2:]
+	changed := all[:2*few]
+	left := changed
+	for _, number := range []string{"0", "1"} {
+		require.NotEmpty(t, left)
+		t.Setenv("TURN", number)
+		taken, _ := shares{plain: 100}.divide(all, changed)
+		left = slices.DeleteFunc(slices.Clone(left), func(c change.Test) bool { return slices.Contains(taken, c) })
+	}
+	require.Empty(t, left)
+}
+
+func TestASmallPackageRunsWhole(t *testing.T) {
 	t.Setenv("TURN", "0")
-	first, rest := shares{plain: 100}.divide(all, all)
-	t.Setenv("TURN", "1")
-	second, _ := shares{plain: 100}.divide(all, all)
-	require.NotEmpty(t, first)
-	require.NotEmpty(t, second)
-	require.Equal(t, rest, second)
+	all := someTests(t)[2:][:few]
+	taken, _ := shares{plain: 100}.divide(all, nil)
+	require.Equal(t, all, taken)
 }
 
 func TestAProgramWithoutTheTagLacksItsTests(t *testing.T) {
