@@ -3,7 +3,7 @@
 // The change is all that differs from a base, also in files that are not yet committed. The base is the first of these:
 //
 //   - the commit that the variable BASE names;
-//   - the last commit shared with the upstream branch, if the checkout has anything that this branch lacks;
+//   - the last commit shared with the upstream branch, or else with the default branch of origin, if the checkout has anything that this branch lacks;
 //   - the last commit that is older than four hours. A fresh clone cannot know where a submission begins.
 package change
 
@@ -50,7 +50,11 @@ func (c *Change) findBase() (string, error) {
 		}
 		return base, nil
 	}
-	if shared, err := c.commit("merge-base", "HEAD", "@{upstream}"); err == nil {
+	for _, branch := range []string{"@{upstream}", "origin/HEAD"} {
+		shared, err := c.commit("merge-base", "HEAD", branch)
+		if err != nil {
+			continue
+		}
 		files, err := c.filesSince(shared)
 		if err != nil || len(files) > 0 {
 			return shared, err

@@ -83,6 +83,9 @@ func TestTheBaseIsNamedOrUpstreamOrOld(t *testing.T) {
 	clone.commit()
 	require.Equal(t, []string{"own"}, clone.change().Files)
 
+	clone.git("switch", "-c", "without-upstream")
+	require.Equal(t, []string{"own"}, clone.change().Files)
+
 	t.Setenv("BASE", "HEAD~2")
 	require.Equal(t, []string{"own", "recent"}, clone.change().Files)
 	t.Setenv("BASE", "--help")

@@ -2,8 +2,8 @@
 // Package tests/change says what belongs to the change.
 //
 //	format     gofmt, on the changed files
-//	types      all packages and their tests still compile, in both tiers
-//	tests      the changed packages, those whose tests read a changed file, and the checks of the sources and the manual
+//	types      all packages and their tests still compile for this system, in both tiers
+//	tests      the changed packages, those whose tests name a changed file, and the checks of the sources and the manual
 //	dependents a sample of the tests of whole servers, groups and recorded logs, if they import a changed package
 //	lint       golangci-lint, on the changed packages
 //	repeat     the new and edited tests, again and again: shuffled, under load, in both tiers and with other leaders

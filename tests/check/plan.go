@@ -68,7 +68,9 @@ func newPlan(in project, files []string) (plan, error) {
 			return plan{}, err
 		}
 	}
-	for _, dir := range slices.Sorted(maps.Keys(in.imports)) {
+	withTests := slices.AppendSeq(slices.Collect(maps.Keys(in.imports)), maps.Keys(needTools))
+	slices.Sort(withTests)
+	for _, dir := range withTests {
 		if in.reads(dir, outside) {
 			p.addTests(in, dir)
 		}

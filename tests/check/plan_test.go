@@ -89,6 +89,14 @@ func TestAPageRunsTheTestsThatReadIt(t *testing.T) {
 	require.Equal(t, []string{"tests", "tests/mutations", "server/monitor"}, planOf(t, "docs/monitoring.md").whole["."])
 }
 
+func TestATestNamesAFileInSeveralWays(t *testing.T) {
+	for _, source := range []string{`open("../../docs/undo.md")`, `read("docs/undo.md")`, `page("undo.md")`} {
+		require.True(t, names(source, "docs/undo.md"), source)
+	}
+	require.False(t, names(`"refused: see docs/undo.md"`, "docs/undo.md"))
+	require.False(t, names(`command("run")`, ".ci/run"))
+}
+
 func TestAPackageWithOnlyRealTimeTestsIsNamed(t *testing.T) {
 	p := planOf(t, "tests/library/real_test.go")
 	require.Equal(t, always, p.whole["."])

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"io/fs"
 	"os"
 	"path"
@@ -58,14 +57,24 @@ func (p project) modules() []string {
 	return all
 }
 
-// reads reports whether a test of a package names one of some files outside all packages, as in "../../docs/settings.md".
+// reads reports whether a test of a package names one of some files outside all packages.
 func (p project) reads(dir string, files []string) bool {
 	tree := os.DirFS(p.root)
 	tests, _ := fs.Glob(tree, dir+"/*_test.go")
 	return slices.ContainsFunc(tests, func(test string) bool {
 		text, _ := fs.ReadFile(tree, test)
-		return slices.ContainsFunc(files, func(file string) bool { return bytes.Contains(text, []byte("../"+file+`"`)) })
+		return slices.ContainsFunc(files, func(file string) bool { return names(string(text), file) })
 	})
+}
+
+// names reports whether a source has a file's path as a string: "../../docs/undo.md", "docs/undo.md" or "undo.md".
+// A message that ends with the path is no such string.
+func names(source, file string) bool {
+	forms := []string{"../" + file + `"`, `"` + file + `"`}
+	if path.Ext(file) != "" { // a name such as "run" is also a plain word
+		forms = append(forms, `"`+path.Base(file)+`"`)
+	}
+	return slices.ContainsFunc(forms, func(form string) bool { return strings.Contains(source, form) })
 }
 
 // onlyInRealTime reports whether a package has tests, all of which need the tag e2e.
