@@ -115,7 +115,7 @@ test: ## run the default tests, which need only Go
 
 check: sampler $(GOLANGCI_DIR) ## lint and test what the present change touches, and repeat its new tests; BASE=commit
 	@$(GO) build -o $(BIN)/ ./tests/check
-	@GO=$(GO) TURN=$${TURN:-$$(tests/turn/of-commit.sh)} $(BIN)/check -sample $(BIN)/sample -lint '$(LINT) --build-tags e2e,packages'
+	@GO=$(GO) TURN=$${TURN:-$$(tests/turn/of-commit.sh)} $(PROGRESS) $(BIN)/check -sample $(BIN)/sample -lint '$(LINT) --build-tags e2e,packages'
 
 sampler:
 	@$(GO) build -o $(BIN)/ ./tests/turn/sample
