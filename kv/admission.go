@@ -31,6 +31,7 @@ type admission struct {
 	needsReplicas bool         // min-replicas-to-write applies
 	transaction   *transaction // nil for other commands
 	hold          replyHold
+	read          readLimit
 
 	deferredRefusal string // see [Store.refuseOrDefer]
 }

@@ -82,8 +82,10 @@ func (s *Store) Apply(dst, command []byte) []byte {
 			s.work += int64(len(body))
 			s.space.AddEffect(keyspace.Checksum(nil, body) ^ uint64(s.origins.Unfinished())<<32)
 		}
+		s.pipeline.origin = h.Origin
 		return s.origins.Apply(dst, s.space.Slot, h, body, s.apply)
 	}
+	s.pipeline.origin = 0
 	return s.apply(dst, command)
 }
 
@@ -136,6 +138,7 @@ func (s *Store) apply(dst, command []byte) []byte {
 	if s.shards.Detached() {
 		return resp.AppendError(dst, sharding.ErrDetached)
 	}
+	a.read = s.limitOfRead(cmd, a)
 	start, worked, counts := len(dst), s.stall.work, cmd.OpensCount || cmd.Counted
 	switch {
 	case refusal == "" && hasReceipts(a.spec, cmd.Args):
@@ -242,6 +245,9 @@ func (s *Store) start(c *command.Call, cmd *Command, a *admission) {
 		s.resetBudget(a.spec, c.MaxValue)
 		s.pausing.enable(&s.budget)
 	}
+	if a.read.applies {
+		s.limitReadBudget()
+	}
 	if s.has(release.LookupsByKeyCount) {
 		s.budget.FindAmong(&s.space.Keys)
 	}
@@ -280,6 +286,9 @@ func (s *Store) start(c *command.Call, cmd *Command, a *admission) {
 	if s.indexes.Grown() && !a.grows && s.indexLimits.group == nil && c.Going() && s.overfull() { // such as MOVE into a database with an index
 		s.budget.Abandon(OutOfMemory)
 	}
+	if a.read.exceeded(len(c.Out)-before) && c.Going() {
+		s.budget.Abandon(relay.LongRead)
+	}
 	if a.hold.capacity.Lacks(len(c.Out)-before) && c.Going() {
 		a.hold.lacked = len(c.Out) - before
 		s.budget.Abandon(relay.CannotHold)
@@ -304,6 +313,8 @@ func (s *Store) start(c *command.Call, cmd *Command, a *admission) {
 	if s.budget.Dropped() {
 		s.pausing.ruined = true
 		c.Out = resp.AppendError(c.Out[:before], s.overdraft())
+	} else if s.budget.Overdrawn() && a.read.applies {
+		c.Out = s.sendReadBack(c.Out[:before], cmd)
 	} else if s.budget.Overdrawn() {
 		s.attempt.outlasted = true
 		s.trial.declined = lacksReply(&s.budget) && !lacksValue(&s.budget)

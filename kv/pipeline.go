@@ -1,6 +1,9 @@
 package kv
 
-import "diskv/kv/internal/work"
+import (
+	"diskv/internal/state/origin"
+	"diskv/kv/internal/work"
+)
 
 // pipelineOrder keeps the writes of a pipeline in order while a shard moves. The member repeats a write that has
 // missed its shard at another group, and by then the later writes would have run. So these carry the mark
@@ -11,6 +14,7 @@ import "diskv/kv/internal/work"
 type pipelineOrder struct {
 	stopped bool // a write of the present pipeline has missed its shard
 	replies replyCount
+	origin  origin.ID // of the present command; 0: none
 }
 
 // refusing reports whether the rest of the present pipeline will be refused.
@@ -32,7 +36,8 @@ func (p *pipelineOrder) admit(cmd *Command, spec *Spec, served bool) bool {
 }
 
 // SentBack is the reply to a command with the mark [Command.Counted] that was not executed, and never will be. The same holds
-// for the later writes of its pipeline. No script can return a reply of this type.
+// for the later writes of its pipeline. A costly read gets it with [Command.OpensCount] too.
+// No script can return a reply of this type.
 const SentBack = "!9\r\nSENT BACK\r\n"
 
 // replyCount bounds the replies to the writes of a pipeline. A thousand pops may return gigabytes, and their member can neither
@@ -44,10 +49,11 @@ const SentBack = "!9\r\nSENT BACK\r\n"
 //
 // This is no part of the state either. The rest of a pipeline that a stall has split finds no open count, and is sent back.
 type replyCount struct {
-	open bool
-	full bool  // a write was sent back
-	left int64 // bytes of the bound; negative after the reply that has exceeded it
-	work int   // of the counted writes
+	open  bool
+	full  bool  // a command was sent back
+	bound int64 // see [Command.ReplyBound]
+	left  int64 // bytes of the bound; negative after the reply that has exceeded it
+	work  int   // of the counted writes
 }
 
 // mostPipelineWork is the work after which the rest of a pipeline is sent back. It belongs to the log format.
@@ -60,7 +66,7 @@ func (c *replyCount) admit(cmd *Command, spec *Spec) bool {
 		c.full = c.full || !c.open || c.left < 0 || c.work > mostPipelineWork
 		return !c.full
 	case cmd.OpensCount:
-		*c = replyCount{open: true, left: int64(cmd.ReplyBound)}
+		*c = replyCount{open: true, bound: int64(cmd.ReplyBound), left: int64(cmd.ReplyBound)}
 	case spec == nil || spec.Flags&Blocking == 0: // otherwise it may be an attempt within the pipeline
 		*c = replyCount{}
 	}

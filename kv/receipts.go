@@ -7,11 +7,11 @@ import (
 	"diskv/kv/internal/work"
 )
 
-// The store holds the reply to a proxy's write until the proxy has it (session/hold.go). A receipt names such an operation. With it,
+// The store holds the reply to a proxy's operation until the proxy has it (session/hold.go). A receipt names such an operation. With it,
 // the proxy acknowledges or renews the reply, or has the elements of a pop put back. Only that proxy knows the id of the session, so a receipt
 // needs no permission, and works after the password of its user has changed. It reveals no reply, and begins no session.
 
-// replyHold is the part of an admission for a proxy's write that must be undone if its reply finds no space.
+// replyHold is the part of an admission for a proxy's operation that must be undone if its reply finds no space.
 type replyHold struct {
 	capacity session.Capacity
 	lacked   int // bytes of that reply; 0: it has found space
@@ -19,10 +19,14 @@ type replyHold struct {
 
 // capacityFor returns the replies that the session can hold for an operation.
 func (s *Store) capacityFor(cmd *Command, a *admission, op session.Operation) session.Capacity {
-	if cmd.Owner != OwnedByProxy || !a.write {
+	if cmd.Owner != OwnedByProxy || !a.write && !a.read.applies {
 		return session.Capacity{}
 	}
-	return s.sessions.CapacityFor(op, session.HeldShare(s.limit(), cmd.limit()))
+	share := session.HeldShare(s.limit(), cmd.limit())
+	if !a.write {
+		share /= keptForReads
+	}
+	return s.sessions.CapacityFor(op, share)
 }
 
 // changesKeys reports whether the present command has changed a key. A script that it has cached does not count.

@@ -58,6 +58,7 @@ func (s *Store) applyOnce(dst []byte, cmd *Command, a *admission, refusal string
 	op, kept, refused := s.sessions.Admit(cmd.Session, cmd.Seq, cmd.sessionOwner(), s.now())
 	switch {
 	case refused != "":
+		s.pipeline.replies.full = s.pipeline.replies.full || a.read.applies // no write may overtake a failed read
 		return resp.AppendError(dst, refused)
 	case a.spec != nil && a.spec.Name == revokeName && refusal == "":
 		return s.revoke(dst, cmd, op, kept)
@@ -67,7 +68,7 @@ func (s *Store) applyOnce(dst []byte, cmd *Command, a *admission, refusal string
 	}
 
 	start, capacity := len(dst), s.capacityFor(cmd, a, op)
-	if a.values > 0 { // only then can its member stop the later writes of its pipeline
+	if a.values > 0 || a.read.applies { // only then can its member stop the later writes of its pipeline
 		a.hold.capacity = capacity
 	}
 	dst, executed := s.execute(dst, cmd, a, refusal)
@@ -90,7 +91,7 @@ func (s *Store) applyOnce(dst []byte, cmd *Command, a *admission, refusal string
 	if !held && len(reply) > MaxSessionReply && (!s.keepsLargeReply(cmd, a) || len(reply) > min(cmd.limit()+2*MaxKey, session.MaxPoppedReply)) {
 		reply = nil
 	}
-	if cmd.Owner == OwnedByProxy && !a.write && len(reply) > session.SmallReply && s.full(0) { // it would take the reserve for workers
+	if cmd.Owner == OwnedByProxy && !a.write && !held && len(reply) > session.SmallReply && s.full(0) { // it would take the reserve for workers
 		reply = nil
 	}
 	s.work += int64(len(reply))

@@ -163,6 +163,15 @@ func (h *valuesHost) Declared(encoded []byte) iter.Seq[keyspace.Item] {
 	}
 }
 
+// HoldBack implements [spill.Host].
+func (h *valuesHost) HoldBack(encoded []byte) []byte {
+	_, body, _ := origin.Cut(encoded)
+	if cmd, err := DecodeCommand(body); err != nil || !cmd.Counted {
+		return nil
+	}
+	return []byte(SentBack)
+}
+
 // maxDeclared bounds the keys that one search for declared items looks up. Any further ones are read when they are needed.
 const maxDeclared = 4096
 

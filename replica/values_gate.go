@@ -95,7 +95,8 @@ func (g *gate) load(f *fetch.Fetcher, m cold.Machine, batch []command) {
 	}
 }
 
-// refuseLost refuses the commands of the batch that need a lost value, and reports whether there were any.
+// refuseLost refuses the commands of the batch that need a lost value, and reports whether there were any. It holds back the rest of
+// their pipelines, because a write may depend on the reply to an earlier read.
 func (g *gate) refuseLost(m cold.Machine, p *proposals) (refused bool) {
 	if !g.claim.Failed() {
 		return false
@@ -107,6 +108,7 @@ func (g *gate) refuseLost(m cold.Machine, p *proposals) (refused bool) {
 			continue
 		}
 		refused = true
+		n -= p.holdBackRest(m, i)
 		reply := resp.AppendError(nil, "IOERR not executed: "+err.Error()+": SET or DEL the key (after FT.DROPINDEX, if an index has it), drop it with diskvlog repair, or restore a backup")
 		if removed := p.answerQueued(i, reply); removed {
 			i--
@@ -114,6 +116,22 @@ func (g *gate) refuseLost(m cold.Machine, p *proposals) (refused bool) {
 		}
 	}
 	return refused
+}
+
+// holdBackRest answers the commands that follow one of the queue in its pipeline, as far as their member can submit them again.
+// It returns how many of them have left the queue.
+func (p *proposals) holdBackRest(m cold.Machine, refused int) (removed int) {
+	for i := refused + 1; i < len(p.queue) && p.queue[i].follows; i++ {
+		reply := m.HoldBack(p.queue[i].bytes)
+		if reply == nil {
+			continue
+		}
+		if left := p.answerQueued(i, reply); left {
+			i--
+			removed++
+		}
+	}
+	return removed
 }
 
 func (g *gate) lostAmong(needs []*cold.Fetch) error {
@@ -125,7 +143,7 @@ func (g *gate) lostAmong(needs []*cold.Fetch) error {
 	return nil
 }
 
-// answerQueued gives a command of the queue an error reply in place of its execution. That of a numbered command goes through the log,
+// answerQueued gives a command of the queue a reply in place of its execution. That of a numbered command goes through the log,
 // because an earlier leader may have proposed the command itself.
 func (p *proposals) answerQueued(i int, reply []byte) (removed bool) {
 	c := &p.queue[i]

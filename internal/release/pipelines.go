@@ -22,3 +22,7 @@ const SharedEvalScripts = Sixth
 
 // BoundedMemberReplies lets the sessions of members keep a large reply only within the share of all replies, unless it may have a popped element.
 const BoundedMemberReplies = Sixth
+
+// BoundedLoggedReads lets the store send a costly read of a pipeline back, with the commands behind it. It also holds the reply to
+// a proxy's read like that to a write.
+const BoundedLoggedReads = Seventh

@@ -27,6 +27,10 @@ const MaxReceipts = 200
 const CannotHold = verdict.TryAgain + " the command was not executed, because replies that no proxy has acknowledged fill their share of the memory: " +
 	"those of a dead proxy give way after a minute; raise the memory limit if this lasts"
 
+// LongRead is the error for a read with a number that takes too long for the log, or whose reply the group cannot hold. The member
+// refuses all later commands of the relay with it, until one has [Prefix.Resumes]. The proxy repeats the read without a number.
+const LongRead = verdict.TryAgain + " the read was not executed, because it is too long for the log: send it without a number"
+
 // TooLargeToHold is the error for a write that was undone, because the group can never hold its reply.
 const TooLargeToHold = "ERR the command was not executed, because its reply exceeds the 32 MiB that the group can keep for diskvd proxy, " +
 	"and a failover would lose it: take fewer elements at a time, or send this command directly to a member"

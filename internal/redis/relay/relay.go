@@ -4,7 +4,8 @@
 // DISKV.RELAY. It then differs from the connection of any other client in these ways:
 //
 //  1. A command may have a [Prefix], which makes it an operation of a session, or lets it go on waiting.
-//  2. The member executes nothing behind a reply that [Interrupts], or behind a refused MULTI. It closes the connection.
+//  2. The member executes nothing behind a reply that [Interrupts], or behind a refused MULTI. It closes the connection,
+//     except after [LongRead].
 //  3. The member remembers that it has closed the connection on purpose, and then refuses its token with [CodeDismissed].
 //
 // A relay has the rights of its login, and no others. docs/dev/protocol.md has the argument for exactly once.
@@ -43,6 +44,7 @@ const (
 	waitWord      = "DISKV.WAIT"
 	operationWord = "DISKV.OP"
 	freshWord     = "DISKV.OP.FRESH"
+	resumeWord    = "DISKV.RESUME"
 )
 
 // The largest size of a [Prefix]. A member allows it beyond its limits for a command.
@@ -57,7 +59,11 @@ const maxTicket = 1 << 62
 // Prefix precedes the name of a command:
 //
 //	[DISKV.WAIT milliseconds ticket] [DISKV.OP|DISKV.OP.FRESH session number] name argument ...
+//	DISKV.RESUME name argument ...
 type Prefix struct {
+	// Resumes ends the refusals after [LongRead].
+	Resumes bool
+
 	// Millis replaces the timeout of a blocking command, unless it is 0. The member then announces the
 	// wait with a push of the ticket and of the IDs of an XREAD.
 	Millis int64
@@ -81,7 +87,13 @@ func (p *Prefix) Append(dst []byte, args [][]byte) []byte {
 	if p.Seq != 0 {
 		words += 3
 	}
+	if p.Resumes {
+		words++
+	}
 	dst = resp.AppendArray(dst, words)
+	if p.Resumes {
+		dst = resp.AppendBulkString(dst, resumeWord)
+	}
 	if p.Millis != 0 {
 		dst = resp.AppendBulkString(dst, waitWord)
 		dst = appendNumber(appendNumber(dst, p.Millis), p.Ticket)
@@ -107,6 +119,9 @@ func appendNumber(dst []byte, n int64) []byte {
 
 // Cut removes the prefix of a command. A malformed one stays, and makes the command unknown.
 func Cut(args [][]byte) (p Prefix, rest [][]byte) {
+	if len(args) > 1 && string(args[0]) == resumeWord {
+		return Prefix{Resumes: true}, args[1:]
+	}
 	if len(args) > 3 && string(args[0]) == waitWord {
 		millis, _ := resp.ParseInt(args[1])
 		ticket, ok := resp.ParseInt(args[2])

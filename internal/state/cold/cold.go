@@ -89,6 +89,8 @@ type Machine interface {
 	// Needs appends a new fetch for each value that a command of the log or a query declares, would load, and would miss. It stops after
 	// about limit bytes.
 	Needs(dst []*Fetch, command []byte, limit int) []*Fetch
+	// HoldBack returns the reply that makes the member of a command submit it again, or nil if that member expects no such reply.
+	HoldBack(command []byte) (reply []byte)
 	// HasUpkeep reports whether the upkeep of a slot may load values. That is its work beside the commands: expiry, and a step in the
 	// scan or the drop of a search index.
 	HasUpkeep() bool

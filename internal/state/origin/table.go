@@ -112,6 +112,14 @@ func (t *Table) find(id ID) *Entry {
 	return nil
 }
 
+// Unconfirmed returns the bytes of the replies that the table keeps for an origin.
+func (t *Table) Unconfirmed(id ID) int {
+	if e := t.find(id); e != nil {
+		return e.Unconfirmed()
+	}
+	return 0
+}
+
 // emptyFrom reports whether neither this member nor a later one has an origin.
 func (t *Table) emptyFrom(member int) bool {
 	return !slices.ContainsFunc(t[member:], func(e Entry) bool { return e.ID != 0 })

@@ -32,6 +32,8 @@ type Host interface {
 	Items(key []byte) iter.Seq[keyspace.Item]
 	// Declared yields the items that an encoded command names and is likely to load. nil stands for the running command.
 	Declared(command []byte) iter.Seq[keyspace.Item]
+	// HoldBack is [cold.Machine.HoldBack].
+	HoldBack(command []byte) (reply []byte)
 	// Indexed reports whether there is a search index, or the unfinished drop of one.
 	Indexed() bool
 	// Upkeep yields the items that the next slot is likely to load beside its commands.
@@ -133,6 +135,9 @@ func (v *Values) Needs(dst []*cold.Fetch, command []byte, limit int) []*cold.Fet
 	}
 	return v.appendMissing(dst, v.host.Declared(command), limit)
 }
+
+// HoldBack implements [cold.Machine].
+func (v *Values) HoldBack(command []byte) []byte { return v.host.HoldBack(command) }
 
 // HasUpkeep implements [cold.Machine].
 func (v *Values) HasUpkeep() bool { return len(v.files.numbers) > 0 && v.host.Indexed() }

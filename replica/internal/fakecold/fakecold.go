@@ -146,6 +146,9 @@ func (m *Machine) Needs(dst []*cold.Fetch, command []byte, _ int) []*cold.Fetch 
 	return dst
 }
 
+// HoldBack implements [cold.Machine].
+func (m *Machine) HoldBack([]byte) []byte { return nil }
+
 // Supply implements [cold.Machine].
 func (m *Machine) Supply(f *cold.Fetch) {
 	m.Pinned[f.Ref] = string(f.Value)

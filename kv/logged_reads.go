@@ -1,0 +1,99 @@
+package kv
+
+import (
+	"diskv/internal/redis/relay"
+	"diskv/internal/redis/resp"
+	"diskv/internal/release"
+	"diskv/internal/state/origin"
+	"diskv/kv/internal/command"
+)
+
+// A rider can fail after the write behind it is in the log. If that write deletes its key, the value is gone. So a member logs
+// such a read, and a proxy logs each read between two writes. GET and DEL are then as safe as GETDEL.
+//
+// But every member runs a logged read, and must keep its reply. So the store sends a costly one back, with the rest of its pipeline.
+// It then runs as a query, and the later writes wait for its reply.
+//
+// Invariants:
+//  1. A logged read has a reply that a snapshot or a session keeps, or no later command of its count runs.
+//  2. Only the state and the command decide that, and never the memory, the disk or the cache of one member.
+
+// The limits of a logged read. They belong to the log format.
+const (
+	loggedReadWork   = 2 << 20
+	loggedReadMemory = 8 << 20
+	// keptForReads divides the memory for the replies of an origin or of proxies. The rest is for writes, which cannot give way.
+	keptForReads = 2
+)
+
+// readLimit is the part of an admission for a logged read that may be sent back.
+type readLimit struct {
+	applies bool
+	reply   int64 // its most bytes
+}
+
+// exceeded reports whether a reply of some size sends the read back.
+func (l readLimit) exceeded(size int) bool { return l.applies && int64(size) > l.reply }
+
+// limitOfRead returns the limit of a command that its pipeline has admitted.
+func (s *Store) limitOfRead(cmd *Command, a *admission) readLimit {
+	switch {
+	case a.write || !cmd.OpensCount && !cmd.Counted || !s.has(release.BoundedLoggedReads):
+		return readLimit{}
+	case cmd.Owner == OwnedByProxy:
+		return readLimit{true, s.pipeline.replies.bound}
+	case cmd.Session.IsValid():
+		return readLimit{} // its client repeats it as it is
+	}
+	kept := origin.MaxReplies/keptForReads - s.origins.Unconfirmed(s.pipeline.origin)
+	return readLimit{true, min(s.pipeline.replies.bound, int64(kept))}
+}
+
+// limitReadBudget lowers the new budget of a logged read.
+func (s *Store) limitReadBudget() {
+	s.budget.LimitTo(loggedReadWork)
+	s.budget.LimitMemory(min(s.budget.Spare(), loggedReadMemory))
+}
+
+// sendReadBack ends a logged read that has overdrawn its budget, and the rest of its pipeline. Only a proxy can repeat its own
+// operation as a query, because it must have the reply before the next write.
+func (s *Store) sendReadBack(dst []byte, cmd *Command) []byte {
+	s.observers.reads.clear()
+	s.space.RollBack()
+	s.publisher.pending = nil
+	s.pipeline.replies.full = true
+	if cmd.Owner == OwnedByProxy {
+		return resp.AppendError(dst, relay.LongRead)
+	}
+	return append(dst, SentBack...)
+}
+
+// MayBeLogged reports whether a read of a pipeline can go through the log at a feature level. An older store sends no read
+// back, so it gets only those that are about as short as GETDEL. It is not meant for embedding.
+func (p *Prepared) MayBeLogged(level release.Level) bool {
+	rides, narrow := p.MayRide()
+	switch {
+	case !rides || level < release.CountedReplies || p.spec.Flags&command.QueryOnly != 0:
+		return false
+	case level >= release.BoundedLoggedReads:
+		return true
+	}
+	return narrow && p.spec.Flags&Fast != 0 && p.Values <= 1
+}
+
+// OnlyReads reports whether the command changes nothing, even if it goes through the log as an operation of a session. It is not
+// meant for embedding.
+func (p *Prepared) OnlyReads() bool {
+	if p.transaction != nil {
+		return p.transaction.lastWrite() < 0
+	}
+	return p.spec != nil && !p.spec.IsWrite()
+}
+
+// Footprint is [Store.Footprint] for a command that is not encoded. It is not meant for embedding.
+func (p *Prepared) Footprint(visit func(key []byte)) (named bool) {
+	if p.spec == nil || len(p.Command.Args) > maxFootprint {
+		return false
+	}
+	return visitRead(p.spec, p.transaction, p.Command.Args, visit)
+}
