@@ -103,7 +103,7 @@ func findScript(c *command.Call, sha string) *script.Script {
 
 func runScript(c *command.Call, stored *script.Script) {
 	store := storeOf(c)
-	s := store.scripting.compiled.Runnable(stored, c.Level, c.Budget, func() int64 { return store.programs.CompiledLimit(c.Level, store.memoryLimit) })
+	s := store.scripting.compiled.Runnable(stored, c.Level, c.Budget, (*scriptOwner)(store))
 	if s == nil {
 		return
 	}

@@ -34,6 +34,9 @@ type scripting struct {
 	host     scriptHost // of the present run
 	runTime  int64      // TIME of the present run; 0 before the first call
 
+	lent      int64 // free memory for the compiled forms, in bytes
+	hasLender bool  // somebody calls LendToScripts
+
 	// Read-only scripts leave no trace in the state.
 	read          program.Cache
 	readTime      int64 // their last TIME

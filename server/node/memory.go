@@ -22,6 +22,7 @@ func (n *Node) followReserve(r *replica.Replica, now time.Duration) {
 	facts := reserve.Facts{Data: heap + heldBytes(r), OnDisk: r.Machine().Memory() - heap, Resident: ResidentBytes(r), Saving: r.Saving(), Loading: r.Loading()}
 	if store, ok := r.Machine().(datadir.Store); ok {
 		facts.Partial = store.PartialShardBytes()
+		facts.Borrowed = store.LendToScripts(n.reserve.Lendable())
 	}
 	n.reserve.Update(now, facts)
 	if v := activeValues(r); v != nil {

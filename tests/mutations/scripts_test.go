@@ -67,4 +67,7 @@ var ofScripts = []mutation{
 	{"a trial at a follower ignores the leader's min-replicas-to-write", "server/internal/pipeline/min_replicas.go",
 		"|| m.Shortage.reported())", "|| m.Shortage.reported() && !MUTANT)",
 		"server", "TestATrialAtAFollowerObeysTheMinReplicasOfTheLeader"},
+	{"compiled scripts keep the memory that they have borrowed", "kv/internal/program/compiled.go",
+		"k.cache.shrink(owner.CompiledLimit() - further)", "if !MUTANT { k.cache.shrink(owner.CompiledLimit() - further) }",
+		"kv", "TestCompiledScriptsBorrowFreeMemory"},
 }

@@ -33,11 +33,6 @@ var listed = []entry{
 		reason:  "A script that reads a TTL and has written once always uses the log, also when it only refuses a call.",
 	},
 	{
-		status: known, program: "ten-large-scripts-maxmemory", on: node,
-		aspects: []aspect{cpu, elapsed},
-		reason:  "The cache of compiled scripts has a fixed share of the data limit, so scripts in use are compiled again and again.",
-	},
-	{
 		status: known, program: "transaction-of-two-scripts", on: node,
 		aspects: []aspect{failure}, text: `^EXEC got the error .*command-time-limit`,
 		reason: "A transaction pays for a compilation at each change of script.",

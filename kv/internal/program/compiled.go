@@ -16,7 +16,8 @@ const (
 	// maxLightWeight is the weight up to which the state has only the source: about 24 KB of code. It belongs to the log format.
 	maxLightWeight = 4 << 20
 
-	// compiledShare is the divisor of the memory limit for the compiled forms. The other numbers bound the result, in bytes.
+	// compiledShare is the divisor of the memory limit for what the compiled forms get even in a full member. The other numbers
+	// bound the result, in bytes.
 	compiledShare               = 32
 	leastCompiled, mostCompiled = 2 << 20, 128 << 20
 )
@@ -31,10 +32,17 @@ func stored(s *script.Script) *script.Script {
 	return s
 }
 
+// Owner is the store that has a [Compiled].
+type Owner interface {
+	// CompiledLimit returns the bytes that the compiled forms may take now.
+	CompiledLimit() int64
+	// Has reports whether a call can still find the stored form of a script.
+	Has(stored *script.Script) bool
+}
+
 // Compiled holds the compiled forms of the scripts that a member has run lately. The zero value is ready.
 type Compiled struct {
-	recent, older map[*script.Script]*script.Script // by the form in the state
-	bytes         int64                             // of recent
+	cache compileCache
 
 	inTransaction bool
 	last          string // SHA of the previous script of the transaction
@@ -49,8 +57,8 @@ func (k *Compiled) BeginTransaction() {
 // EndTransaction undoes BeginTransaction.
 func (k *Compiled) EndTransaction() { k.inTransaction = false }
 
-// CompiledLimit returns the bytes that the compiled forms of a set may take under a memory limit; 0 means no limit.
-func (p *Set) CompiledLimit(level release.Level, limit int64) int64 {
+// CompiledShare returns the bytes that the compiled forms of a set may always take under a memory limit; 0 means no limit.
+func (p *Set) CompiledShare(level release.Level, limit int64) int64 {
 	if limit == 0 {
 		return mostCompiled
 	}
@@ -61,9 +69,8 @@ func (p *Set) CompiledLimit(level release.Level, limit int64) int64 {
 	return bytes
 }
 
-// Runnable compiles a script unless that has happened. It returns nil if the budget is overdrawn. limit returns
-// the result of [Set.CompiledLimit].
-func (k *Compiled) Runnable(s *script.Script, level release.Level, budget *work.Budget, limit func() int64) *script.Script {
+// Runnable compiles a script unless that has happened. It returns nil if the budget is overdrawn.
+func (k *Compiled) Runnable(s *script.Script, level release.Level, budget *work.Budget, owner Owner) *script.Script {
 	if s.Compiled() {
 		return s
 	}
@@ -74,29 +81,35 @@ func (k *Compiled) Runnable(s *script.Script, level release.Level, budget *work.
 			return nil
 		}
 	}
-	if found := k.recent[s]; found != nil {
-		return found
-	}
-	found := k.older[s]
-	if found == nil {
-		found = recompile(s)
-		budget.Pass(s.Weight)
-	}
-	k.add(s, found, limit())
-	return found
+	return k.compile(s, budget, owner)
 }
 
-// add keeps a compiled form. The recent ones become the older ones at half of the limit.
-func (k *Compiled) add(s, compiled *script.Script, limit int64) {
-	size := int64(scriptOverhead + len(s.Source) + s.Memory)
-	if k.recent == nil || k.bytes+size > limit/2 {
-		k.older = k.recent
-		k.recent = map[*script.Script]*script.Script{}
-		k.bytes = 0
+// compile takes a script from the cache, or compiles it at no price.
+func (k *Compiled) compile(s *script.Script, budget *work.Budget, owner Owner) *script.Script {
+	if cached := k.cache.get(s); cached != nil {
+		return cached
 	}
-	k.recent[s] = compiled
-	k.bytes += size
+	compiled := recompile(s)
+	k.trim(owner, cachedBytes(s))
+	k.cache.add(s, compiled)
+	budget.Pass(s.Weight)
+	return compiled
 }
+
+// Trim drops compiled forms until they are within their limit. Those of evicted and flushed scripts go little by little, also below it.
+func (k *Compiled) Trim(owner Owner) { k.trim(owner, 0) }
+
+// trim is Trim with space for some further bytes.
+func (k *Compiled) trim(owner Owner, further int64) {
+	if k.cache.bytes+further <= leastCompiled {
+		return
+	}
+	k.cache.sweep(owner)
+	k.cache.shrink(owner.CompiledLimit() - further)
+}
+
+// Bytes returns the memory of the compiled forms.
+func (k *Compiled) Bytes() int64 { return k.cache.bytes }
 
 // recompile returns the compiled form of a stored script. The newest rules take every source that earlier ones have taken.
 func recompile(s *script.Script) *script.Script {

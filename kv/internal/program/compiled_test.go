@@ -71,21 +71,68 @@ func TestLoadedScriptsStayWithinTheirShare(t *testing.T) {
 	require.EqualValues(t, math.MaxInt64, RoomFor(release.Fifth, Loaded, limit, false).memory)
 }
 
+// owner has a fixed limit, and all scripts that are not gone.
+type owner struct {
+	limit int64
+	gone  map[*script.Script]bool
+}
+
+func (o *owner) CompiledLimit() int64      { return o.limit }
+func (o *owner) Has(s *script.Script) bool { return !o.gone[s] }
+
+func (o *owner) run(k *Compiled, s *script.Script) *script.Script {
+	return k.Runnable(s, release.Current, new(work.Of(math.MaxInt/2)), o)
+}
+
 func TestOnlyScriptsInUseStayCompiled(t *testing.T) {
-	var k Compiled
-	run := func(s *script.Script) *script.Script {
-		return k.Runnable(s, release.Current, new(work.Of(math.MaxInt/2)), func() int64 { return 100 << 10 })
-	}
-	hot, once := stored(numbered(t, -1, 5)), stored(numbered(t, -2, 5))
+	k, o := new(Compiled), &owner{limit: leastCompiled}
+	hot, once := stored(numbered(t, -1, 100)), stored(numbered(t, -2, 100))
 	require.False(t, hot.Compiled())
-	first, unused := run(hot), run(once)
+	first, unused := o.run(k, hot), o.run(k, once)
 	require.True(t, first.Compiled())
 	for i := range 200 {
-		run(stored(numbered(t, i, 5)))
-		require.Same(t, first, run(hot))
+		o.run(k, stored(numbered(t, i, 100)))
+		require.Same(t, first, o.run(k, hot))
+		require.LessOrEqual(t, k.Bytes(), o.limit)
 	}
-	require.Less(t, len(k.recent)+len(k.older), 50)
-	require.NotSame(t, unused, run(once))
+	require.Less(t, len(k.cache.entries), 50)
+	require.NotSame(t, unused, o.run(k, once))
+}
+
+func TestScriptsInTurnStayCompiledAsFarAsTheyFit(t *testing.T) {
+	k, o := new(Compiled), &owner{limit: math.MaxInt64}
+	forms := make([]*script.Script, 50)
+	scripts := make([]*script.Script, len(forms))
+	for i := range scripts {
+		scripts[i] = stored(numbered(t, i, 100))
+	}
+	misses := func() (n int) {
+		for i, s := range scripts {
+			if form := o.run(k, s); form != forms[i] {
+				forms[i] = form
+				n++
+			}
+		}
+		return n
+	}
+	misses()
+	o.limit = k.Bytes()
+	require.Greater(t, o.limit, int64(leastCompiled))
+	require.Zero(t, misses())
+	o.limit--
+	k.Trim(o)
+	require.LessOrEqual(t, k.Bytes(), o.limit)
+	require.Less(t, misses()+misses(), len(scripts)/2)
+}
+
+func TestEvictedScriptsLeaveTheCompiledOnes(t *testing.T) {
+	k, o := new(Compiled), &owner{limit: math.MaxInt64, gone: map[*script.Script]bool{}}
+	for i := range 100 {
+		s := stored(numbered(t, i, 100))
+		o.run(k, s)
+		o.gone[s] = true
+	}
+	require.LessOrEqual(t, k.Bytes(), int64(leastCompiled))
 }
 
 func TestNoPriceDependsOnWhatIsCompiled(t *testing.T) {
@@ -94,7 +141,7 @@ func TestNoPriceDependsOnWhatIsCompiled(t *testing.T) {
 	price := func(level release.Level, scripts ...*script.Script) int {
 		budget := new(work.Of(math.MaxInt / 2))
 		for _, s := range scripts {
-			k.Runnable(s, level, budget, func() int64 { return mostCompiled })
+			k.Runnable(s, level, budget, &owner{limit: mostCompiled})
 		}
 		return budget.Used()
 	}

@@ -283,15 +283,16 @@ func (p *Set) Counts() Counts {
 // LibraryBytes returns the size of the libraries in an image.
 func (p *Set) LibraryBytes() int64 { return p.bytes[library] }
 
-// maxCached bounds the weight of [Cache].
-const maxCached = 32 << 20
+// The bounds of [Cache]: the weight of one script, and the bytes of all.
+const maxCachedWeight, maxCachedBytes = 32 << 20, 4 << 20
 
 // Cache holds the scripts that EVAL_RO has run at this member. Libraries send EVALSHA_RO, and the source only after
 // NOSCRIPT. A read cannot store its script in the state, so without this cache each call would take two
-// requests and a compilation. Only queries may look at it. It starts again when it is full.
+// requests and a compilation. Only queries may look at it. Like the state, it has only the source of a light script. It
+// starts again when it is full.
 type Cache struct {
 	bySHA   map[string]*script.Script
-	weight  int
+	bytes   int64
 	flushes int64 // of the programs, when it started
 }
 
@@ -305,12 +306,12 @@ func (r *Cache) Get(p *Set, sha string) *script.Script {
 
 // Add keeps a script that Get has not found.
 func (r *Cache) Add(p *Set, s *script.Script) {
-	if s.Weight > maxCached {
+	if s.Weight > maxCachedWeight {
 		return
 	}
-	if r.bySHA == nil || r.flushes != p.flushes || r.weight+s.Weight > maxCached {
+	if r.bySHA == nil || r.flushes != p.flushes || r.bytes+memoryOf(s) > maxCachedBytes {
 		*r = Cache{bySHA: map[string]*script.Script{}, flushes: p.flushes}
 	}
-	r.bySHA[s.SHA] = s
-	r.weight += s.Weight
+	r.bySHA[s.SHA] = stored(s)
+	r.bytes += memoryOf(s)
 }

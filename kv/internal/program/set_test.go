@@ -93,7 +93,7 @@ func TestAFlushEmptiesTheCache(t *testing.T) {
 	var cache Cache
 	p, s := NewSet(), compiled(t, "return 1")
 	cache.Add(p, s)
-	require.Same(t, s, cache.Get(p, s.SHA))
+	require.Equal(t, s.SourceOnly(), cache.Get(p, s.SHA))
 	e := edit(p, 0, 0)
 	e.FlushScripts()
 	require.Nil(t, cache.Get(e.Result(), s.SHA))

@@ -6,6 +6,8 @@
 //
 // Memory that its user can count is an [Account]. Its limit shrinks as the data and the other accounts grow.
 //
+// A cache that can shrink at once, like that of compiled scripts, borrows what the accounts leave: see [Reserve.Lendable].
+//
 // Nobody can count old values exactly, but the collector can. So their users only open a [Hold], and the reserve
 // looks at the heap after each collection. When little is free, it is pressed: snapshots run at full speed, and writes slow
 // down. When almost nothing is free, it ends the oldest hold. A logged command never asks. It takes its
@@ -54,11 +56,12 @@ type Facts struct {
 	OnDisk   int64 // the rest of its size, with values-on-disk
 	Resident int64 // the part of both that counts toward the data limit
 	Partial  int64 // the received part of the shards that arrive now
+	Borrowed int64 // the used part of [Reserve.Lendable]
 	Saving   bool  // it writes a snapshot
 	Loading  bool  // it builds a state that Data does not count yet
 }
 
-// Reserve is the free memory of one member. Only the event loop calls Update, WriteRate, DataRoom and ValueRoom. Any goroutine may
+// Reserve is the free memory of one member. Only the event loop calls Update, WriteRate, Lendable, DataRoom and ValueRoom. Any goroutine may
 // call the other methods.
 type Reserve struct {
 	limit      int64
@@ -89,12 +92,14 @@ type Reserve struct {
 	holdSaves   bool  // see [Hold.Saved]
 	defragments bool  // a copy of gaps.pending
 	heapRoom    int64 // the largest Data that the last collection would not have found pressed; 0: not known
+	unclaimed   int64 // the part of the accounts' memory that none of them uses
+	unpressed   int64 // the largest Borrowed that the last collection would not have found pressed
 	fit         fit
 }
 
 // New returns the reserve of a member with a --max-memory. Without a gauge it only limits the accounts.
 func New(limit int64, gauge collector.Gauge) *Reserve {
-	r := &Reserve{limit: limit, gauge: gauge, fewestGaps: math.MaxInt64, fragmented: make(chan struct{}, 1)}
+	r := &Reserve{limit: limit, gauge: gauge, fewestGaps: math.MaxInt64, unpressed: math.MaxInt64, fragmented: make(chan struct{}, 1)}
 	r.setSpare(0)
 	return r
 }
@@ -204,6 +209,10 @@ func (r *Reserve) ValueRoom(room int64) int64 {
 	return min(room, max(cmp.Or(r.heapRoom, room), room/2))
 }
 
+// Lendable returns the bytes that a cache may borrow until the next Update. They lower neither the limit of an account nor that of
+// the data, because the cache gives way to both, and to old values.
+func (r *Reserve) Lendable() int64 { return max(min(r.unclaimed, r.unpressed), 0) }
+
 // Due reports whether it is time for the next Update.
 func (r *Reserve) Due(now time.Duration) bool { return now >= r.lookAt }
 
@@ -242,6 +251,7 @@ func (r *Reserve) limitAccounts() (counted int64) {
 	reserve := sizing.Reserve(r.limit, r.facts.Data)
 	r.setSpare(r.facts.Data)
 	left := min(reserve, r.Spare())/2 - counted
+	r.unclaimed = left
 	for _, a := range r.accounts {
 		a.limit.Store(max(min(left+a.used(), r.limit/accountShare), a.least))
 		a.most.Store(reserve - counted + a.used())
@@ -254,7 +264,7 @@ func (r *Reserve) watchHeap(now time.Duration, counted int64) (ended []*Hold) {
 	u := r.gauge.Usage()
 	r.fewestGaps = min(r.fewestGaps, u.Gaps)
 	if u.Collections != r.collections {
-		r.collections, r.excess = u.Collections, u.Live-r.facts.Data
+		r.collections, r.excess = u.Collections, u.Live-r.facts.Data-r.facts.Borrowed
 		r.free = u.Capacity - u.Live - r.fewestGaps
 		if r.gaps.measure(now, r.limit, r.fewestGaps, u.Live, r.free) {
 			select {
@@ -264,11 +274,12 @@ func (r *Reserve) watchHeap(now time.Duration, counted int64) (ended []*Hold) {
 		}
 		r.fewestGaps = math.MaxInt64
 		r.pressed.Store(r.free < r.limit/pressedShare)
+		r.unpressed = r.facts.Borrowed + r.free - r.limit/pressedShare
 		if u.Limit == r.limit && !r.facts.Loading { // otherwise the heap has more than this state
 			held := r.saved || len(r.holds) > 0 && r.holds[0].counted
 			capacity := u.Capacity - r.gaps.counted(r.limit)
 			before := r.fit.room
-			r.fit.measure(r.limit, r.facts, u.Live-counted, capacity, held)
+			r.fit.measure(r.limit, r.facts, u.Live-counted-r.facts.Borrowed, capacity, held)
 			if r.fit.room != 0 && r.fit.room < before {
 				r.recheckAt = now + recheckDelay
 			}

@@ -341,3 +341,30 @@ func TestALowerDataLimitIsMeasuredAgain(t *testing.T) {
 	m.collect(500)
 	require.Equal(t, usual, m.DataRoom())
 }
+
+func TestACacheBorrowsWhatNobodyNeeds(t *testing.T) {
+	var replies int64
+	m := newMember(200)
+	account := m.Open(func() int64 { return replies }, mib)
+	half := sizing.Reserve(limit, m.Data) / 2
+	require.Equal(t, half, m.Lendable())
+
+	m.collect(200)
+	room := m.DataRoom()
+	m.Borrowed = 250 * mib
+	for range 3 {
+		m.collect(450)
+	}
+	require.Equal(t, room, m.DataRoom())
+	require.EqualValues(t, limit/accountShare, account.Limit())
+
+	replies = 100 * mib
+	m.update()
+	require.Equal(t, half-replies, m.Lendable())
+
+	m.collect(1000) // old values
+	require.EqualValues(t, 100*mib, m.Lendable())
+	m.Borrowed = 100 * mib
+	m.collect(850)
+	require.EqualValues(t, 100*mib, m.Lendable(), "the smaller cache does not lower it again")
+}

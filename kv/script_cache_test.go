@@ -1,0 +1,71 @@
+package kv_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/internal/release"
+)
+
+// largeScript returns a script of about 16 kB with a last statement.
+func largeScript(last string) string {
+	return strings.Repeat("if ARGV[9] then return redis.call('get', 'k') end\n", 320) + last
+}
+
+// loadLarge loads n such scripts, each of which returns its number.
+func (m *scripted) loadLarge(n int) (shas []string) {
+	for i := range n {
+		shas = append(shas, m.load(largeScript(fmt.Sprint("return ", i))))
+	}
+	return shas
+}
+
+// requireCompiled requires that further calls of some scripts compile nothing.
+func (m *scripted) requireCompiled(t *testing.T, command string, shas []string) {
+	t.Helper()
+	allocations := testing.AllocsPerRun(1, func() {
+		for i, sha := range shas {
+			require.Equal(t, fmt.Sprintf(":%d\r\n", i), m.try(command, sha, "0"))
+		}
+	})
+	require.Less(t, allocations, float64(50*len(shas)))
+}
+
+func TestCompiledScriptsBorrowFreeMemory(t *testing.T) {
+	const lent = 64 << 20
+	m := newScripted(t, release.Current)
+	m.Store.LimitMemory(4 << 20)
+	shas := m.loadLarge(30)
+	require.Zero(t, m.Store.LendToScripts(lent))
+	m.requireCompiled(t, "EVALSHA", shas)
+	require.Greater(t, m.Store.LendToScripts(lent), int64(1<<20))
+	require.LessOrEqual(t, m.Store.LendToScripts(1<<20), int64(1<<20))
+
+	m.Store.LendToScripts(lent)
+	m.requireCompiled(t, "EVALSHA", shas)
+	m.log("SCRIPT", "FLUSH")
+	for range shas {
+		m.Store.LendToScripts(lent)
+	}
+	require.Zero(t, m.Store.LendToScripts(lent), "flushed scripts return their memory")
+}
+
+func TestAReplayKeepsItsScriptsCompiled(t *testing.T) {
+	m := newScripted(t, release.Current)
+	m.Store.LimitMemory(100 << 20)
+	m.requireCompiled(t, "EVALSHA", m.loadLarge(30))
+}
+
+func TestReadOnlyScriptsStayCompiled(t *testing.T) {
+	m := newScripted(t, release.Current)
+	var shas []string
+	for i := range 30 {
+		source := largeScript(fmt.Sprint("return ", i))
+		m.try("EVAL_RO", source, "0")
+		shas = append(shas, sha(source))
+	}
+	m.requireCompiled(t, "EVALSHA_RO", shas)
+}
