@@ -154,6 +154,7 @@ func keep(c *command.Call, s *script.Script, kind program.Kind) {
 			e.AddScript(s, kind, room)
 			return nil
 		})
+		storeOf(c).scripting.compiled.Pin(s, c.Level)
 	}
 }
 

@@ -69,3 +69,34 @@ func TestReadOnlyScriptsStayCompiled(t *testing.T) {
 	}
 	m.requireCompiled(t, "EVALSHA_RO", shas)
 }
+
+// execWords returns the words of a transaction.
+func execWords(commands ...[]string) []string {
+	words := []string{"DISKV.EXEC", "", "0"}
+	for _, command := range commands {
+		words = append(append(words, fmt.Sprint(len(command))), command...)
+	}
+	return words
+}
+
+func TestATransactionPaysForEachScriptOnce(t *testing.T) {
+	sources := []string{largeScript("return redis.call('incr', 'a')"), largeScript("return redis.call('incr', 'b')")}
+	for level, want := range map[release.Level]string{release.Sixth: "command-time-limit", release.Current: ":100\r\n:100\r\n"} {
+		for _, loads := range []bool{false, true} {
+			m := newScripted(t, level, "DISKV.SETTINGS command-time-limit 200")
+			var calls [][]string
+			for i := range 200 {
+				source := sources[i%2]
+				if i < 2 && loads {
+					m.load(source)
+				}
+				if i < 2 && !loads || i%7 == 6 {
+					calls = append(calls, []string{"EVAL", source, "0"})
+				} else {
+					calls = append(calls, []string{"EVALSHA", sha(source), "0"})
+				}
+			}
+			require.Contains(t, m.log(execWords(calls...)...), want, level)
+		}
+	}
+}

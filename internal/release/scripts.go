@@ -37,3 +37,7 @@ const SmallWorkingMemory = Sixth
 
 // MicrosecondsInScripts gives TIME in a script the microseconds of the log time, instead of whole milliseconds and a counter.
 const MicrosecondsInScripts = Sixth
+
+// PinnedScripts lets a transaction pay for each of its scripts once, instead of for each change of script. Their compiled forms
+// take up to half of its working memory.
+const PinnedScripts = Seventh

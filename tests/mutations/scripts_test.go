@@ -70,4 +70,10 @@ var ofScripts = []mutation{
 	{"compiled scripts keep the memory that they have borrowed", "kv/internal/program/compiled.go",
 		"k.cache.shrink(owner.CompiledLimit() - further)", "if !MUTANT { k.cache.shrink(owner.CompiledLimit() - further) }",
 		"kv", "TestCompiledScriptsBorrowFreeMemory"},
+	{"a transaction pays again for a pinned script", "kv/internal/program/compiled.go",
+		"pinned != nil {", "pinned != nil && !MUTANT {",
+		"kv", "TestATransactionPaysForEachScriptOnce"},
+	{"the pins of a transaction outlast it", "kv/internal/program/compiled.go",
+		"k.transaction = transaction{} }", "if MUTANT { k.transaction.running = false } else { k.transaction = transaction{} } }",
+		"kv/internal/program", "TestNoPriceDependsOnWhatIsCompiled"},
 }

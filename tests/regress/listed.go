@@ -33,11 +33,6 @@ var listed = []entry{
 		reason:  "A script that reads a TTL and has written once always uses the log, also when it only refuses a call.",
 	},
 	{
-		status: known, program: "transaction-of-two-scripts", on: node,
-		aspects: []aspect{failure}, text: `^EXEC got the error .*command-time-limit`,
-		reason: "A transaction pays for a compilation at each change of script.",
-	},
-	{
 		status: known, program: "scripts-notify-users", on: node | leader,
 		aspects: []aspect{slots, logBytes, cpu, elapsed},
 		reason:  "A script that finds its channel in the data lacks the count of subscribers, so each call is repeated in a slot of its own.",

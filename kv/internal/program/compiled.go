@@ -10,7 +10,8 @@ import (
 // state has only the sources, and each member keeps the compiled forms of those that it has run lately.
 //
 // No price may depend on what a member has compiled, so nobody pays for a miss of that cache. Two rules bound this work for
-// each command: a heavy script stays compiled in the state, and a transaction pays for each change of its script.
+// each command: a heavy script stays compiled in the state, and a transaction pays for each script after its first one.
+// It *pins* what it has paid for, in its own working memory. A script that is not pinned pays again after each change of script.
 
 const (
 	// maxLightWeight is the weight up to which the state has only the source: about 24 KB of code. It belongs to the log format.
@@ -42,20 +43,35 @@ type Owner interface {
 
 // Compiled holds the compiled forms of the scripts that a member has run lately. The zero value is ready.
 type Compiled struct {
-	cache compileCache
+	cache       compileCache
+	transaction transaction
+}
 
-	inTransaction bool
-	last          string // SHA of the previous script of the transaction
+// transaction is what the running transaction has compiled. It follows from that command alone, so prices may depend on it.
+type transaction struct {
+	running bool
+	last    string                    // SHA of the previous script that was not pinned
+	pinned  map[string]*script.Script // by SHA
+	bytes   int                       // of working memory, for the pinned ones
 }
 
 // BeginTransaction makes the following scripts those of one command, until EndTransaction.
-func (k *Compiled) BeginTransaction() {
-	k.inTransaction = true
-	k.last = ""
-}
+func (k *Compiled) BeginTransaction() { k.transaction.running = true }
 
 // EndTransaction undoes BeginTransaction.
-func (k *Compiled) EndTransaction() { k.inTransaction = false }
+func (k *Compiled) EndTransaction() { k.transaction = transaction{} }
+
+// Pin keeps a compiled script for the rest of the transaction, if there is one. The caller has paid for its work and memory.
+func (k *Compiled) Pin(s *script.Script, level release.Level) {
+	t := &k.transaction
+	if !t.running || level < release.PinnedScripts || !s.Compiled() {
+		return
+	}
+	if t.pinned == nil {
+		t.pinned = map[string]*script.Script{}
+	}
+	t.pinned[s.SHA] = s
+}
 
 // CompiledShare returns the bytes that the compiled forms of a set may always take under a memory limit; 0 means no limit.
 func (p *Set) CompiledShare(level release.Level, limit int64) int64 {
@@ -74,14 +90,26 @@ func (k *Compiled) Runnable(s *script.Script, level release.Level, budget *work.
 	if s.Compiled() {
 		return s
 	}
-	if k.inTransaction && level >= release.LightScripts {
-		changes := k.last != "" && k.last != s.SHA
-		k.last = s.SHA
-		if changes && !budget.Spend(s.Weight) {
-			return nil
-		}
+	t := &k.transaction
+	if !t.running || level < release.LightScripts {
+		return k.compile(s, budget, owner)
 	}
-	return k.compile(s, budget, owner)
+	if pinned := t.pinned[s.SHA]; pinned != nil {
+		return pinned
+	}
+	changes := t.last != "" && t.last != s.SHA
+	t.last = s.SHA
+	if changes && !budget.Spend(s.Weight) {
+		return nil
+	}
+	compiled := k.compile(s, budget, owner)
+	leavesHalf := t.bytes+s.Memory <= budget.Spare()-s.Memory // the commands need working memory too
+	if level >= release.PinnedScripts && leavesHalf {
+		budget.Keep(s.Memory)
+		t.bytes += s.Memory
+		k.Pin(compiled, level)
+	}
+	return compiled
 }
 
 // compile takes a script from the cache, or compiles it at no price.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 
@@ -147,9 +148,37 @@ func TestNoPriceDependsOnWhatIsCompiled(t *testing.T) {
 	}
 	for range 2 { // cold, and then warm
 		k.BeginTransaction()
-		require.Equal(t, a.Weight+b.Weight, price(release.Current, a, a, b, b, a))
+		require.Equal(t, a.Weight+b.Weight, price(release.Sixth, a, a, b, b, a))
 		require.Zero(t, price(release.Fifth, a, b, a))
 		k.EndTransaction()
 		require.Zero(t, price(release.Current, a, b, a))
+		k.BeginTransaction()
+		require.Equal(t, b.Weight, price(release.Current, a, a, b, b, a, b))
+		k.EndTransaction()
 	}
+}
+
+func TestATransactionPinsScriptsInHalfOfItsMemory(t *testing.T) {
+	k, o := new(Compiled), &owner{}
+	var scripts []*script.Script
+	for i := range 40 {
+		scripts = append(scripts, stored(numbered(t, 10+i, 100)))
+	}
+	memory, weight := scripts[0].Memory, scripts[0].Weight
+	budget := new(work.Of(math.MaxInt / 2))
+	budget.LimitMemory(60 * memory)
+	round := func() (forms []*script.Script) {
+		for _, s := range scripts {
+			forms = append(forms, k.Runnable(s, release.Current, budget, o))
+		}
+		return forms
+	}
+	k.BeginTransaction()
+	first := round()
+	require.Equal(t, 30*memory, budget.Spare())
+	require.Equal(t, 39*weight, budget.Used())
+	second := round()
+	require.Equal(t, 49*weight, budget.Used(), "the others pay for each change")
+	require.True(t, slices.Equal(first[:30], second[:30]), "whatever the cache holds")
+	require.False(t, budget.Overdrawn())
 }
