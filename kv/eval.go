@@ -63,6 +63,11 @@ func eval(c *command.Call) {
 	if s == nil {
 		return
 	}
+	if known {
+		if goesOn := noteCall(c, s); !goesOn {
+			return
+		}
+	}
 	onlyReads := !c.Spec.IsWrite() || storeOf(c).trial.running && storeOf(c).trial.atReplica
 	if !known && !onlyReads && mayKeepSource(c) {
 		keep(c, s, program.Evaluated)
@@ -85,11 +90,36 @@ func evalSHA(c *command.Call) {
 	}
 	sha := lowerName(c.Args[1])
 	defer limitScript(c, sha).End()
-	if s := findScript(c, sha); s != nil {
-		runScript(c, s)
-	} else {
+	s := findScript(c, sha)
+	if s == nil {
 		c.Fail("NOSCRIPT No matching script. Please use EVAL.")
+		return
 	}
+	if goesOn := noteCall(c, s); goesOn {
+		runScript(c, s)
+	}
+}
+
+// noteCall protects a known script from eviction, and returns false if that has ended a trial. Only the log can change the order of
+// eviction, so a trial gives way to one logged call when evictions are near. A call that cannot use the log keeps the script at its member.
+//
+// Like a penalty, the note is outside the journal: it is no write, and also holds for a call that is undone.
+func noteCall(c *command.Call, called *script.Script) (goesOn bool) {
+	s := storeOf(c)
+	kind, awaits := s.programs.AwaitsCall(called.SHA)
+	switch {
+	case !awaits || !c.Has(release.KeptScripts):
+	case c.Logged:
+		s.programs = s.programs.Called(called.SHA)
+		c.Budget.Pass(work.Program)
+	case !s.programs.Crowded(kind, roomFor(c, kind)):
+	case s.trial.running && !s.trial.atReplica && !s.trial.onlyRefuses && !c.LowDisk:
+		c.Budget.Abandon(errNeedsLog)
+		return false
+	case s.scripting.read.Get(s.programs, called.SHA) == nil:
+		s.scripting.read.Add(s.programs, called)
+	}
+	return true
 }
 
 // findScript returns a script of the group, for a read-only command outside the log also one of this member, or nil.

@@ -41,3 +41,6 @@ const MicrosecondsInScripts = Sixth
 // PinnedScripts lets a transaction pay for each of its scripts once, instead of for each change of script. Their compiled forms
 // take up to half of its working memory.
 const PinnedScripts = Seventh
+
+// KeptScripts evicts the scripts that nobody has called for the longest time, instead of the oldest ones. Images note the recent calls.
+const KeptScripts = Seventh

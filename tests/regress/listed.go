@@ -37,11 +37,6 @@ var listed = []entry{
 		aspects: []aspect{slots, logBytes, cpu, elapsed},
 		reason:  "A script that finds its channel in the data lacks the count of subscribers, so each call is repeated in a slot of its own.",
 	},
-	{
-		status: known, program: "script-beside-generated-ones", on: node,
-		aspects: []aspect{failure}, text: `^EXEC got the error NOSCRIPT`,
-		reason: "Scripts of EVAL are evicted in the order of their arrival, also one that is in constant use. Release 0.5 does that too.",
-	},
 
 	// Limits on memory.
 	{

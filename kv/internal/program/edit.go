@@ -75,23 +75,21 @@ func (p *Set) exceeds(kind Kind, r Room) bool {
 }
 
 // KeepsLoaded reports whether another SCRIPT LOAD of a script can be left out. It would make a script of EVAL a loaded one, and a
-// loaded one the last to be evicted. That order does not matter while the loaded scripts fill at most half of their room.
+// loaded one the last to be evicted.
 func (p *Set) KeepsLoaded(sha string, r Room) bool {
 	k, known := p.script(sha)
-	return known && k.kind == Loaded && !p.exceeds(Loaded, Room{weight: r.weight / 2, memory: r.memory / 2})
+	return known && k.kind == Loaded && !p.Crowded(Loaded, r)
 }
 
-// AddScript stores a script, and removes the oldest ones of its kind until they fit into their room.
+// AddScript stores a script, and evicts others of its kind until they fit into their room.
 func (e *Edit) AddScript(s *script.Script, kind Kind, room Room) {
-	p := e.set
 	e.budget.Keep(s.Memory)
-	room = room.beside(p, s, kind)
-	p.addScript(s, kind)
+	room = e.set.store(s, kind, room, e.level)
 	if kind == Loaded { // also a known script, which another group may have evicted
 		e.record(ledgerEntry{kind: scriptLoaded, name: s.SHA})
 	}
-	for p.exceeds(kind, room) && e.budget.Spend(work.Key) {
-		p.evictScript(kind)
+	for e.set.exceeds(kind, room) && e.budget.Spend(work.Key) {
+		e.set.evictBeside(s.SHA)
 	}
 }
 

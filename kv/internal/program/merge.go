@@ -111,7 +111,7 @@ func (p *Set) Merged(changes []byte, engine *Engine, level release.Level, limit 
 		if err == nil && p.ledger.lacks(&e) {
 			libraries = libraries || e.kind.family() == ofLibraries
 			var n int
-			n, err = p.mergeChange(e, source, &budget, engine, RoomFor(level, Loaded, limit, false))
+			n, err = p.mergeChange(e, source, &budget, engine, level, limit)
 			visited += n
 		}
 	}
@@ -126,7 +126,7 @@ func (p *Set) Merged(changes []byte, engine *Engine, level release.Level, limit 
 var errProgramName = errors.New("a source does not match its name")
 
 // mergeChange adds one change, and returns the number of visited entries. The caller installs the libraries.
-func (p *Set) mergeChange(e ledgerEntry, source []byte, budget script.Budget, engine *Engine, room Room) (visited int, err error) {
+func (p *Set) mergeChange(e ledgerEntry, source []byte, budget script.Budget, engine *Engine, level release.Level, limit int64) (visited int, err error) {
 	var compiled *script.Script
 	switch e.kind {
 	case scriptLoaded:
@@ -143,10 +143,9 @@ func (p *Set) mergeChange(e ledgerEntry, source []byte, budget script.Budget, en
 	visited = p.ledger.add(e)
 	switch e.kind {
 	case scriptLoaded:
-		room = room.beside(p, compiled, Loaded)
-		p.addScript(compiled, Loaded)
+		room := p.store(compiled, Loaded, RoomFor(level, Loaded, limit, false), level)
 		for p.exceeds(Loaded, room) {
-			p.evictScript(Loaded)
+			p.evictBeside(compiled.SHA)
 		}
 	case scriptsFlushed:
 		p.flushes++

@@ -12,26 +12,35 @@ import (
 	"diskv/kv/internal/image"
 )
 
-// Write adds the programs and their ledger to an image.
+// Write adds the programs and their ledger to an image. An entry of a programs record is:
+//
+//	kind u8, with the bits of a script's usage in the present period; source u32 + bytes
 func (p *Set) Write(w *image.Writer) {
-	add := func(kind Kind, source string) bool {
+	add := func(kind Kind, use usage, source string) bool {
 		w.Entry(image.Programs)
-		w.Buf = wire.AppendBytes(append(w.Buf, byte(kind)), []byte(source))
+		w.Buf = wire.AppendBytes(append(w.Buf, byte(kind)|byte(use)), []byte(source))
 		return w.Err() == nil
 	}
-	ordered.Of(p.ages).Ascend(func(k keptScript) bool { return add(k.kind, k.value.Source) })
-	ordered.Of(p.libraries).Ascend(func(l named[*script.Library]) bool { return add(library, l.value.Source) })
+	ordered.Of(p.ages).Ascend(func(k keptScript) bool { return add(k.kind, p.presentUsage(k), k.value.Source) })
+	ordered.Of(p.libraries).Ascend(func(l named[*script.Library]) bool { return add(library, 0, l.value.Source) })
 	w.Flush()
 	p.writeLedger(w)
 }
 
 // ReadEntry reads one entry of a programs record.
 func ReadEntry(in *wire.Reader) (Kind, []byte) {
-	kind, source := Kind(in.Uint8()), in.Bytes(command.HardMaxValue)
-	if kind >= kinds {
+	kind, _, source := readEntry(in)
+	return kind, source
+}
+
+func readEntry(in *wire.Reader) (Kind, usage, []byte) {
+	head, source := in.Uint8(), in.Bytes(command.HardMaxValue)
+	use := usage(head) & (added | called)
+	kind := Kind(head &^ byte(use))
+	if kind >= kinds || kind == library && use != 0 {
 		in.Fail(image.ErrEntry)
 	}
-	return kind, source
+	return kind, use, source
 }
 
 // ledgerEntryOverhead is the size of an entry of a changes record, without its name and source.
@@ -142,7 +151,10 @@ func (p *Set) ReadRecord(in *wire.Reader, kind byte, count uint32, engine *Engin
 
 // restoreProgram compiles one entry of a programs record.
 func (p *Set) restoreProgram(in *wire.Reader, engine *Engine, level release.Level) error {
-	kind, source := ReadEntry(in)
+	kind, use, source := readEntry(in)
+	if use != 0 && level < release.KeptScripts {
+		in.Fail(image.ErrEntry)
+	}
 	if in.Err() != nil {
 		return in.Err()
 	}
@@ -156,7 +168,7 @@ func (p *Set) restoreProgram(in *wire.Reader, engine *Engine, level release.Leve
 	}
 	s, err := script.Compile(string(source), &budget, rules)
 	if err == nil {
-		p.addScript(s, kind)
+		p.addScript(s, kind, use)
 	}
 	return err
 }

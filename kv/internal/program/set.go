@@ -44,7 +44,7 @@ const (
 // the journal share it: a changed clone replaces it.
 type Set struct {
 	scripts   ordered.Tree[keptScript]              // by SHA
-	ages      ordered.Tree[keptScript]              // the same, by kind and age
+	ages      ordered.Tree[keptScript]              // the same, by kind and in the order of eviction
 	libraries ordered.Tree[named[*script.Library]]  // by name
 	functions ordered.Tree[named[*script.Function]] // by name in lower case
 	added     uint64                                // number of the newest script
@@ -53,6 +53,8 @@ type Set struct {
 	weight [kinds]int64
 	bytes  [kinds]int64 // in an image
 	memory [kinds]int64
+
+	periods [library]period
 
 	evicted int64 // for INFO; no part of the state
 	flushes int64 // of the scripts, for [Cache]; the same
@@ -66,6 +68,8 @@ type named[T any] struct {
 type keptScript struct {
 	named[*script.Script]
 	kind   Kind
+	usage  usage
+	period uint64 // of its usage; only the order, and whether it is the present one, belong to the state
 	number uint64 // only the order belongs to the state
 }
 
@@ -74,10 +78,8 @@ func nameLess[T any](a, b named[T]) bool { return a.name < b.name }
 // NewSet returns an empty set.
 func NewSet() *Set {
 	return &Set{
-		scripts: ordered.New(degree, func(a, b keptScript) bool { return a.name < b.name }),
-		ages: ordered.New(degree, func(a, b keptScript) bool {
-			return a.kind < b.kind || a.kind == b.kind && a.number < b.number
-		}),
+		scripts:   ordered.New(degree, func(a, b keptScript) bool { return a.name < b.name }),
+		ages:      ordered.New(degree, evictedEarlier),
 		libraries: ordered.New(degree, nameLess[*script.Library]),
 		functions: ordered.New(degree, nameLess[*script.Function]),
 		ledger:    newLedger(),
@@ -103,24 +105,36 @@ func (p *Set) script(sha string) (keptScript, bool) {
 	return ordered.Of(p.scripts).Get(keptScript{named: named[*script.Script]{name: sha}})
 }
 
-// addScript makes a script the newest of a kind.
-func (p *Set) addScript(s *script.Script, kind Kind) {
+// addScript makes a script the newest of a kind and a usage in the present period, or without a usage the newest of period 0.
+func (p *Set) addScript(s *script.Script, kind Kind, use usage) {
 	if old, ok := p.script(s.SHA); ok {
 		p.removeScript(old)
 	}
 	p.added++
-	k := keptScript{named[*script.Script]{s.SHA, stored(s)}, kind, p.added}
+	k := keptScript{named: named[*script.Script]{s.SHA, stored(s)}, kind: kind, usage: use, number: p.added}
+	if use != 0 {
+		k.period = p.periods[kind].number()
+	}
 	ordered.Of(p.scripts).ReplaceOrInsert(k)
 	ordered.Of(p.ages).ReplaceOrInsert(k)
-	p.count(1, kind, s.Source, s.Weight)
-	p.memory[kind] += memoryOf(s)
+	p.countScript(1, k)
 }
 
 func (p *Set) removeScript(k keptScript) {
 	ordered.Of(p.scripts).Delete(k)
 	ordered.Of(p.ages).Delete(k)
-	p.count(-1, k.kind, k.value.Source, k.value.Weight)
-	p.memory[k.kind] -= memoryOf(k.value)
+	p.countScript(-1, k)
+}
+
+// countScript is count for a script.
+func (p *Set) countScript(sign int64, k keptScript) {
+	s := k.value
+	p.count(sign, k.kind, s.Source, s.Weight)
+	p.memory[k.kind] += sign * memoryOf(s)
+	if p.presentUsage(k)&added != 0 {
+		p.periods[k.kind].weight += sign * int64(s.Weight)
+		p.periods[k.kind].memory += sign * memoryOf(s)
+	}
 }
 
 // memoryOf returns the bytes of a script in the state.
@@ -143,18 +157,6 @@ func libraryMemory(l *script.Library) int64 {
 	return int64(bytes)
 }
 
-// evictScript removes the oldest script of a kind. There must be one.
-func (p *Set) evictScript(kind Kind) {
-	var first keptScript
-	ordered.Of(p.ages).AscendGreaterOrEqual(keptScript{kind: kind}, func(k keptScript) bool {
-		first = k
-		return false
-	})
-	p.removeScript(first)
-	p.evicted++
-	p.ledger.forget(p.ledger.find(scriptLoaded, first.name))
-}
-
 func (p *Set) flushScripts() {
 	p.flushes++
 	ordered.Of(p.scripts).Clear(false)
@@ -162,6 +164,7 @@ func (p *Set) flushScripts() {
 	clear(p.weight[:library])
 	clear(p.bytes[:library])
 	clear(p.memory[:library])
+	clear(p.periods[:])
 }
 
 // Library returns the library with a name, or nil.
@@ -237,7 +240,7 @@ func (p *Set) Function(name string) *script.Function {
 	return f.value
 }
 
-// Scripts yields the scripts of EVAL and then the loaded ones, each by age.
+// Scripts yields the scripts of EVAL and then the loaded ones, each in the order of eviction.
 func (p *Set) Scripts(yield func(*script.Script, Kind) bool) {
 	ordered.Of(p.ages).Ascend(func(k keptScript) bool { return yield(k.value, k.kind) })
 }
