@@ -17,17 +17,18 @@ import (
 //	what                                             the rule
 //	math.random, unless the script has seeded it     the first draw ends a trial
 //	SRANDMEMBER, RANDOMKEY and each other Env.Chance the same
-//	a time to live or an idle time in a reply        ends a trial if the script has ever needed the log after one
 //	TIME, PUBSUB NUMSUB, SCAN, OBJECT                end a trial, by the flags ByLog, KeepsCursors and NoView
 //	limits, stamps, penalties and stored sources     end a trial when they refuse it
 //
-// Most scripts that show a time to live return it at once, like a lock that is taken, and so keep their trials. A script with
-// the flag no-writes treats its draws in the same way. os.clock counts work, so it is equal in both runs.
+// A script with the flag no-writes rarely needs the log, so its draws end a trial only if it has ever needed the log after one.
+//
+// A time to live or an idle time is no matter of chance. A script that compares it with a threshold acts in its second run as for a slightly
+// later call, which the client cannot tell from a slower network. os.clock counts work, so it is equal in both runs.
 
 // reruns is what a member knows about the scripts whose runs it has dropped. It is no part of the state.
 type reruns struct {
-	fickle map[uint64]bool     // by name: the scripts that have needed the log after they had seen chance or the clock
-	unused map[uint64]rand.PCG // by call: the random numbers of a query that must wait for a value or a time entry
+	loggedByChance map[uint64]bool     // by name: the scripts that have needed the log after a draw
+	unused         map[uint64]rand.PCG // by call: the random numbers of a query that must wait for a value or a time entry
 }
 
 // maxReruns bounds each table. A full one starts anew.
@@ -40,13 +41,15 @@ func checksumOf(args ...[]byte) (sum uint64) {
 	return sum
 }
 
-func (r *reruns) isFickle(name []byte) bool { return len(r.fickle) > 0 && r.fickle[checksumOf(name)] }
+func (r *reruns) mayLogByChance(name []byte) bool {
+	return len(r.loggedByChance) > 0 && r.loggedByChance[checksumOf(name)]
+}
 
-func (r *reruns) addFickle(name []byte) {
-	if r.fickle == nil || len(r.fickle) >= maxReruns {
-		r.fickle = make(map[uint64]bool)
+func (r *reruns) addLoggedByChance(name []byte) {
+	if r.loggedByChance == nil || len(r.loggedByChance) >= maxReruns {
+		r.loggedByChance = make(map[uint64]bool)
 	}
-	r.fickle[checksumOf(name)] = true
+	r.loggedByChance[checksumOf(name)] = true
 }
 
 // takeUnused removes the random numbers that a dropped run of a call has left, and returns them.
@@ -67,11 +70,11 @@ func (r *reruns) addUnused(args [][]byte, source rand.PCG) {
 	r.unused[checksumOf(args...)] = source
 }
 
-// scriptChance is the part of a [scriptHost] that concerns chance and the clock.
+// scriptChance is the part of a [scriptHost] that concerns chance.
 type scriptChance struct {
 	first, source rand.PCG // of all random numbers in a query: at its start, and now
 	drew          bool     // the script has used them
-	varied        bool     // it has seen something that another run would see differently
+	drewInTrial   bool     // that has not ended its trial, or would not have
 }
 
 // beginChance gives the run its random numbers, and returns the seed of math.random.
@@ -102,10 +105,10 @@ func (h *scriptHost) Draws() {
 	case !h.screens || h.neededLog:
 	case storeOf(h.outer).trial.onlyRefuses:
 		storeOf(h.outer).lowDisk.trialDrew = true
-	case h.flags&script.NoWrites != 0:
-		h.vary()
-	default:
+	case h.flags&script.NoWrites == 0 || storeOf(h.outer).scripting.reruns.mayLogByChance(h.outer.Args[1]):
 		h.needLog()
+	default:
+		h.chance.drewInTrial = true
 	}
 }
 
@@ -117,20 +120,4 @@ func (h *scriptHost) drawFor(c *command.Call) rand.PCG {
 	}
 	high := h.chance.source.Uint64()
 	return *rand.NewPCG(high, h.chance.source.Uint64())
-}
-
-// vary notes that the script sees something which another run would see differently. It ends the trial of a script that may act on that.
-func (h *scriptHost) vary() {
-	s := storeOf(h.outer)
-	if s.trial.onlyRefuses {
-		s.lowDisk.trialTimed = true
-		return
-	}
-	if !h.screens || h.neededLog || h.chance.varied {
-		return
-	}
-	h.chance.varied = true
-	if s.scripting.reruns.isFickle(h.outer.Args[1]) {
-		h.needLog()
-	}
 }

@@ -51,8 +51,7 @@ func newChancy(t *testing.T) *scripted {
 }
 
 func TestATrialKeepsTheDistributionOfOutcomes(t *testing.T) {
-	conditions := append([]string{"tonumber(redis.sha1hex(redis.call('pttl', 'lease')):sub(1, 1), 16) < 4"}, oneInFour...)
-	for _, condition := range conditions {
+	for _, condition := range oneInFour {
 		for head, needsLog := range map[string]string{"": "redis.call('incr', 'lease')", "#!lua flags=no-writes\n": "redis.call('time')"} {
 			m := newChancy(t)
 			source := head + "if " + condition + " then " + needsLog + " return 1 end return 0"
@@ -95,6 +94,24 @@ func TestScriptsThatDoNotActOnChanceKeepTheirTrials(t *testing.T) {
 			_, logged := m.call("EVALSHA", sha, "0")
 			require.False(t, logged, source)
 		}
+	}
+}
+
+func TestALimiterThatReadsATimeRefusesWithoutTheLog(t *testing.T) {
+	for _, read := range []string{"'pttl', 'lease'", "'ttl', 'lease'", "'httl', 'hash', 'FIELDS', 1, 'a'", "'xinfo', 'consumers', 'jobs', 'g'"} {
+		m := newChancy(t)
+		m.Do("HEXPIRE hash 1000 FIELDS 1 a")
+		m.Do("XGROUP CREATE jobs g 0 MKSTREAM")
+		m.Do("XGROUP CREATECONSUMER jobs g worker")
+		var neededLog bool
+		m.Store.ObserveScripts(func(_ []byte, needed bool) { neededLog = needed })
+		sha := m.load("local wait = redis.call(" + read + ") if redis.call('get', 'used') == '2' then return wait end return redis.call('incr', 'used')")
+		for i := range 4 {
+			_, logged := m.call("EVALSHA", sha, "0")
+			require.Equal(t, i < 2, logged, read)
+		}
+		m.log("EVALSHA", sha, "0")
+		require.False(t, neededLog, "a logged refusal tells the member that trials pay")
 	}
 }
 

@@ -166,8 +166,8 @@ func emptied[T any](list []T) []T {
 // needLog notes that the run needs the log, and ends it if it is a trial. It returns false in that case.
 func (h *scriptHost) needLog() (goesOn bool) {
 	s := storeOf(h.outer)
-	if h.chance.varied && !h.neededLog {
-		s.scripting.reruns.addFickle(h.outer.Args[1])
+	if h.chance.drewInTrial && !h.neededLog {
+		s.scripting.reruns.addLoggedByChance(h.outer.Args[1])
 	}
 	h.neededLog = true
 	if s.trial.running {

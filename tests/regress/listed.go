@@ -28,11 +28,6 @@ var listed = []entry{
 
 	// Scripts.
 	{
-		status: known, program: "limiter-with-retry-after", on: leader,
-		aspects: []aspect{slots, logBytes, cpu, elapsed},
-		reason:  "A script that reads a TTL and has written once always uses the log, also when it only refuses a call.",
-	},
-	{
 		status: known, program: "scripts-notify-users", on: node | leader,
 		aspects: []aspect{slots, logBytes, cpu, elapsed},
 		reason:  "A script that finds its channel in the data lacks the count of subscribers, so each call is repeated in a slot of its own.",
