@@ -32,7 +32,7 @@ func TestPublishAnswersFromTheStampedAudience(t *testing.T) {
 }
 
 func TestARefusalNamesTheChannelsOfTheNextRuns(t *testing.T) {
-	const pops = "local id = redis.call('LPOP', 'jobs') redis.call('PUBLISH', id, 'm') "
+	const pops = "local id = redis.call('LPOP', 'jobs') assert(redis.call('PUBLISH', id, 'm')) "
 	for _, c := range []struct {
 		level  release.Level
 		source string
@@ -42,7 +42,7 @@ func TestARefusalNamesTheChannelsOfTheNextRuns(t *testing.T) {
 		{release.Fifth, pops, 1},
 		{release.Current, pops + "for i = 1, 1e6 do end", 2},
 		{release.Current, pops + "while id == '3' do end", 3},
-		{release.Current, "redis.call('PUBLISH', math.random(1e9), 'm')", 1},
+		{release.Current, "return redis.call('PUBLISH', math.random(1e9), 'm')", 1},
 	} {
 		m := newScripted(t, c.level, "DISKV.SETTINGS command-time-limit 200")
 		m.log(evalWords("for i = 1, 100 do redis.call('RPUSH', 'jobs', i) end", "")...)
@@ -82,4 +82,49 @@ func TestACommandIsUndoneForAMissingCount(t *testing.T) {
 	cmd.Seq, cmd.Counts = 2, stamp
 	require.Equal(t, "*5\r\n:2\r\n:2\r\n:0\r\n:1\r\n:1\r\n", m.apply(cmd.Append(nil)), "a guess")
 	require.False(t, audience.IsRefusal([]byte(m.doArgs([][]byte{[]byte("EVAL"), []byte("return {err = ARGV[1]}"), []byte("0"), bytes.TrimSpace(refusal[1:])}))))
+}
+
+func TestOnlyAScriptThatCanSeeTheCountNeedsIt(t *testing.T) {
+	const head = "local rcall = redis.call local function tell(c) return rcall('PUBLISH', c, 'm') end "
+	for source, needsCount := range map[string]bool{
+		"redis.call('PUBLISH', 'c', 'm')":                          false,
+		"redis.pcall('SPUBLISH', 'c', 'm')":                        false,
+		"rcall('PUBLISH', 'c', 'm')":                               false,
+		"tell('c')":                                                false,
+		"local function outer() return tell('c') end outer()":      false,
+		"local function f() tell('c') return 1 end return f()":     false,
+		"pcall(rcall, 'PUBLISH', 'c', 'm')":                        false,
+		"xpcall(function() return tell('c') end, tostring)":        false,
+		"local _ = tell('c')":                                      false,
+		"local a, ok, n = 1, pcall(tell, 'c') return a":            false,
+		"coroutine.wrap(function() tell('c') end)()":               false,
+		"return tell('c')":                                         true,
+		"return pcall(tell, 'c')":                                  true,
+		"local n = tell('c') return function() return n end":       true,
+		"local ok, n = pcall(tell, 'c') return n":                  true,
+		"local n, _ = tell('c'), tostring(1) return n":             true,
+		"if tell('c') > 0 then end":                                true,
+		"rcall('SET', 'n', tell('c'))":                             true,
+		"tostring(1) return tell('c') + 1":                         true,
+		"repeat local n = tell('c') until n":                       true,
+		"for n in tell, 'c' do break end":                          true,
+		"string.gsub('c', '.', tell)":                              true,
+		"return coroutine.wrap(function() return tell('c') end)()": true,
+		"local t = setmetatable({}, {__index = function(_, c) return tell(c) end}) tostring(1) return t.c": true,
+		"pcall(function() error() end) pcall(function() rcall('SET', 'n', tell('c')) end)":                 true,
+	} {
+		for _, level := range []release.Level{release.Sixth, release.Current} {
+			m, published := newScripted(t, level), 0
+			m.log("FUNCTION", "LOAD", "#!lua name=l\nredis.register_function('f', function() "+head+source+" end)")
+			m.Store.Listen(func(kv.Publication) { published++ })
+			m.stamps.Counts = audience.Stamp{byte(audience.Refusable)}
+			eval := evalWords(head+source, "")
+			for _, words := range [][]string{eval, execWords(eval), {"FCALL", "f", "0"}} {
+				published = 0
+				refused := audience.IsRefusal([]byte(m.log(words...)))
+				require.Equal(t, needsCount || level < release.DiscardedCounts, refused, source)
+				require.Equal(t, refused, published == 0, source)
+			}
+		}
+	}
 }

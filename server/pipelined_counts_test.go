@@ -55,6 +55,27 @@ func TestPipelinedScriptsCountTheirSubscribers(t *testing.T) {
 	})
 }
 
+func TestPipelinedScriptsThatDiscardTheCountShareASlot(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := steadyGroup(t, 3, forwarding)
+		g.crowd(g.follower())
+		leader := g.dialLeader()
+		slot := func() int64 { return number(t, leader.text("INFO diskv"), "slot_commit") }
+		for _, c := range []*conn{g.dialLeader(), g.dial(g.follower())} {
+			c.do("DEL n")
+			var lines, want []string
+			for i := range 40 {
+				lines = append(lines, "EVAL redis.call('publish','room'..redis.call('incr',KEYS[1]),'m')return(0+redis.call('get',KEYS[1])) 1 n")
+				want = append(want, fmt.Sprint(i+1))
+			}
+			before := slot()
+			require.Equal(t, want, c.pipeline(lines...))
+			require.Less(t, slot()-before, int64(5))
+		}
+	})
+}
+
 func TestScriptsCountTheSubscribersOfAMemberThatHasJustStarted(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {

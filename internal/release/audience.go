@@ -13,3 +13,6 @@ const LookingAhead = Sixth
 
 // SeededAttempts gives each attempt of a command that may be undone for a missing count the same random numbers.
 const SeededAttempts = Sixth
+
+// DiscardedCounts lets a script publish without the count of its channel, if it discards the reply.
+const DiscardedCounts = Seventh

@@ -88,4 +88,10 @@ var ofScripts = []mutation{
 	{"an image forgets the calls of scripts", "kv/internal/program/records.go",
 		"p.addScript(s, kind, use)", "if MUTANT { use &^= called }\n\t\tp.addScript(s, kind, use)",
 		"kv", "TestARestoredMemberEvictsTheSameScripts"},
+	{"a script needs the count that it discards", "kv/publish.go",
+		"if c.InScript && c.Has(release.DiscardedCounts)", "if !MUTANT && c.InScript && c.Has(release.DiscardedCounts)",
+		"server", "TestPipelinedScriptsThatDiscardTheCountShareASlot"},
+	{"a statement discards the results of later calls", "internal/redis/lua/discard.go",
+		"c.use = mayRead", "if !MUTANT { c.use = mayRead }",
+		"kv", "TestOnlyAScriptThatCanSeeTheCountNeedsIt"},
 }

@@ -26,13 +26,6 @@ var listed = []entry{
 		reason: "The proxy puts each read between two writes into the log, where the time limit of writes applies.",
 	},
 
-	// Scripts.
-	{
-		status: known, program: "scripts-notify-users", on: node | leader,
-		aspects: []aspect{slots, logBytes, cpu, elapsed},
-		reason:  "A script that finds its channel in the data lacks the count of subscribers, so each call is repeated in a slot of its own.",
-	},
-
 	// Limits on memory.
 	{
 		status: known, program: "transactions-of-5-mb", on: fullNode,

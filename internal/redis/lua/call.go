@@ -30,9 +30,10 @@ type Call struct {
 	vm      *VM
 	thread  *thread
 	fn      *Function
-	line    int  // that the function has reached
-	method  bool // it has called a method last
-	tails   int  // functions that ended in a tail call to this one
+	line    int       // that the function has reached
+	method  bool      // it has called a method last
+	use     resultUse // of the results of its present call
+	tails   int       // functions that ended in a tail call to this one
 	args    []Value
 	slots   []Value // the local variables
 	base    int     // of slots in the stack
@@ -152,6 +153,7 @@ func (th *thread) enter(f *Function, weight int) *Call {
 	c.fn = f
 	c.tails = 0
 	c.method = false
+	c.use = mayRead
 	return c
 }
 

@@ -154,7 +154,7 @@ func (k *compiler) statement(s statement) execute {
 	case *assignment:
 		return k.assign(s)
 	case *callStatement:
-		f := k.call(s.call)
+		f := k.discardedCall(s.call)
 		return func(c *Call) signal {
 			top := c.thread.top
 			f(c)
@@ -191,6 +191,7 @@ func declare(v *variable) func(*Call, Value) {
 }
 
 func (k *compiler) local(s *localStatement) execute {
+	markUnread(s)
 	if len(s.vars) == 1 && len(s.values) == 1 {
 		x, slot := k.expression(s.values[0]), s.vars[0].slot
 		if !s.vars[0].captured {

@@ -2,6 +2,9 @@ package lua
 
 // call compiles a call. The results lie on the stack above the caller's top.
 func (k *compiler) call(e *call) func(*Call) []Value {
+	if e.discarded {
+		return k.discardedCall(e)
+	}
 	prepare := k.callee(e)
 	line, method := e.line, e.method != ""
 	return func(c *Call) []Value {
@@ -25,6 +28,7 @@ func (k *compiler) tailCall(e *call) execute {
 		f := prepare(c)
 		c.line, c.method = line, method
 		if f.run != nil {
+			c.use = passesOn
 			c.results = th.call(f, base)
 			return returned
 		}

@@ -236,6 +236,7 @@ func basePcall(c *Call) {
 	th := c.thread
 	base := th.top
 	c.Push(Bool(true))
+	c.use = passesOn
 	if fault := th.protect(func() { c.callInPlace(f, c.args[1:]) }); fault != nil {
 		th.top = base
 		if t := fault.Value.Table(); t != nil && isText(t.GetString("err")) {
@@ -259,6 +260,7 @@ func baseXpcall(c *Call) {
 	th := c.thread
 	base := th.top
 	c.Push(Bool(true))
+	c.use = passesOn
 	fault := th.protect(func() { c.callInPlace(f, nil) })
 	if fault == nil {
 		return

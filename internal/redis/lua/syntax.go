@@ -38,10 +38,11 @@ type (
 		line        int
 	}
 	call struct {
-		function expression // or the object of a method
-		method   string
-		args     []expression
-		line     int
+		function  expression // or the object of a method
+		method    string
+		args      []expression
+		line      int
+		discarded bool // nobody reads its results
 	}
 	unary struct {
 		op   token

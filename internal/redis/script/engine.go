@@ -73,7 +73,7 @@ type job struct {
 type state struct {
 	main     func(*lua.Call)
 	host     Host
-	inHost   bool
+	inHost   *lua.Call  // the redis.call whose command the host executes; nil: none
 	fewArgs  [12][]byte // backing array of a short command
 	resp3    bool       // after redis.setresp(3)
 	json     jsonOptions
@@ -201,7 +201,7 @@ func (e *Engine) invokeJob(c *lua.Call) lua.Value {
 func (e *Engine) run(r Run, main func(*lua.Call)) error {
 	e.state = state{main: main, host: r.Host, json: defaultJSON}
 	err := e.vm.Run(r.Budget, r.Rules, r.Seed, e.begin)
-	if e.inHost {
+	if e.inHost != nil {
 		panic(err) // the host has panicked, and its state is unknown
 	}
 	e.state = state{}
@@ -212,10 +212,13 @@ func (e *Engine) run(r Run, main func(*lua.Call)) error {
 // Collect returns the script's garbage to the budget while the host executes a command. At other
 // times it does nothing.
 func (e *Engine) Collect() {
-	if e.inHost {
+	if e.inHost != nil {
 		e.vm.Collect()
 	}
 }
+
+// DiscardsReply reports whether the host executes a command whose reply the script cannot see, unless it is an error.
+func (e *Engine) DiscardsReply() bool { return e.inHost != nil && e.inHost.Discarded() }
 
 // errorText returns the error reply for a raised value.
 func errorText(c *lua.Call, raised *lua.Error) string {

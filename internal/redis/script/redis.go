@@ -109,9 +109,9 @@ func (e *Engine) command(c *lua.Call) (reply lua.Value, failed bool) {
 		return errorTable(c, fault), true
 	}
 	c.Settle()
-	e.inHost = true
+	e.inHost = c
 	e.lastReply = e.host.Execute(e.lastReply[:0], args, e.resp3)
-	e.inHost = false
+	e.inHost = nil
 	c.Settle() // the reply is incomplete if the command has overdrawn the budget
 	c.Reserve(len(e.lastReply))
 	r := replyReader{c: c, rest: e.lastReply, resp3: e.resp3}

@@ -4,7 +4,7 @@
 // state. Libraries wait for as many confirmations as it has counted, so a guess makes them hang. The member
 // that takes the command therefore stamps it with counts: of all topics if they are few, and otherwise of
 // the channels among its arguments. A command that meets another channel is undone with a [Counter.Refusal], and
-// its member sends it again with that count.
+// its member sends it again with that count. A script that discards the reply of PUBLISH needs none.
 package audience
 
 import (
