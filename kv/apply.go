@@ -70,6 +70,7 @@ func (s *Store) Begin(slot uint64, logTime int64) {
 func (s *Store) Apply(dst, command []byte) []byte {
 	outer := s.values.Begin(spill.Logged)
 	defer s.values.Resume(outer)
+	defer s.observers.waiters.catchEntries(s)
 	s.caches.reads.forget()
 	s.stats.culprits.applied++
 	s.lowDisk.logged += int64(len(command))
@@ -157,6 +158,9 @@ func (s *Store) apply(dst, command []byte) []byte {
 		if len(dst) > start && StillWaits(dst[start:]) {
 			s.pipeline.replies.missed(cmd, a.spec)
 		}
+	}
+	if refusal == "" && (cmd.Waiting || len(s.pipeline.replies.owed.list) > 0) {
+		s.reviewOwed(cmd, a.spec, dst[start:])
 	}
 	return dst
 }

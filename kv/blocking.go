@@ -145,6 +145,11 @@ func StillWaits(reply []byte) bool {
 func (s *Store) inspect(db uint8, look func(c *command.Call)) error {
 	step := s.values.Suspend()
 	defer s.values.Resume(step)
+	return s.look(db, look)
+}
+
+// look is [Store.inspect] within the running step, which decides whether it waits for the disk.
+func (s *Store) look(db uint8, look func(c *command.Call)) error {
 	p := probe.Borrow()
 	defer p.Return()
 	p.Budget = work.For(0)
@@ -237,41 +242,4 @@ func countElements(c *command.Call, key []byte, from waitKind) int64 {
 	default:
 		panic("kv: nobody can wait for a " + from.kind.String())
 	}
-}
-
-// push is a forecast of new elements in a key.
-type push struct {
-	db    uint8
-	key   []byte
-	kind  Type
-	count int64
-}
-
-// appendPushes appends the elements that a command or transaction will probably add.
-func (p *Prepared) appendPushes(dst []push) []push {
-	db := p.Command.DB
-	add := func(s *Spec, args [][]byte) {
-		if s.Flags&command.Feeds == 0 {
-			return
-		}
-		f := push{db, args[1], command.ElementType(s), int64(len(args) - 2)}
-		switch f.kind {
-		case TypeList:
-		case TypeZSet:
-			f.count /= 2
-		case TypeStream:
-			f.count = 1
-		default:
-			panic("kv: nobody can wait for a " + f.kind.String())
-		}
-		dst = append(dst, f)
-	}
-	if p.transaction == nil {
-		add(p.spec, p.Command.Args)
-		return dst
-	}
-	for _, c := range p.transaction.commands {
-		add(c.spec, c.args)
-	}
-	return dst
 }

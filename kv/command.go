@@ -35,8 +35,8 @@ import (
 //	   counts    4 bytes of length, an [audience.Stamp]      only in version 3
 //
 // Up to four things precede all this, in this order: the tag of the [Command.Client], the byte 4 if the command
-// [Command.Follows] another, the byte 6 for [Command.LowDisk], and either the byte 7 for [Command.OpensCount] with
-// 4 bytes of [Command.ReplyBound], or the byte 8 for [Command.Counted].
+// [Command.Follows] another, the byte 6 for [Command.LowDisk], and one of three marks: the byte 7 for [Command.OpensCount] with
+// 4 bytes of [Command.ReplyBound], the byte 8 for [Command.Counted], or the byte 9 for an attempt behind which others wait.
 type Command struct {
 	// Session and Seq identify an operation that is executed only once. The
 	// zero Session means none.
@@ -88,6 +88,9 @@ type Command struct {
 	Client clienttag.Tag
 	Args   [][]byte // name and arguments
 
+	// othersWait marks an attempt whose keys have further waiters without one; see [owedKeys]. It needs feature level 0.7.
+	othersWait bool
+
 	fromSource bool              // see [command.Call.FromSource]; a step implies it, so it has no encoding
 	fromValkey bool              // the same for [command.Call.FromValkey]
 	deepPaths  deeppaths.Setting // and for [command.Call.DeepPaths]
@@ -114,6 +117,7 @@ const (
 	lowDiskMark    = 6                            // the same
 	opensCountMark = 7                            // the same
 	countedMark    = 8                            // the same
+	othersWaitMark = 9                            // the same
 	maxCommandArg  = command.HardMaxValue + 1<<20 // the payload of RESTORE exceeds its value
 	minEncodedArg  = 4
 
@@ -152,7 +156,7 @@ func (c *Command) Size() int {
 	}
 	if c.OpensCount {
 		size += opensCountBytes
-	} else if c.Counted {
+	} else if c.Counted || c.othersWait {
 		size++
 	}
 	if c.hasDatabase() {
@@ -215,6 +219,8 @@ func (c *Command) Append(dst []byte) []byte {
 		dst = binary.LittleEndian.AppendUint32(append(dst, opensCountMark), c.ReplyBound)
 	} else if c.Counted {
 		dst = append(dst, countedMark)
+	} else if c.othersWait {
+		dst = append(dst, othersWaitMark)
 	}
 	dst = append(dst, version, flags)
 	dst = binary.LittleEndian.AppendUint32(dst, c.MaxValue)
@@ -278,6 +284,9 @@ func (c *Command) decode(b []byte, level release.Level) error {
 	}
 	if level >= release.CountedReplies {
 		b, c.ReplyBound, c.OpensCount, c.Counted = cutCountMark(b)
+	}
+	if level >= release.WaitersFirst && !c.OpensCount && !c.Counted {
+		b, c.othersWait = cutMark(b, othersWaitMark)
 	}
 	if c.decodePlain(b, args) {
 		return nil

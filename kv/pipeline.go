@@ -54,6 +54,7 @@ type replyCount struct {
 	bound int64 // see [Command.ReplyBound]
 	left  int64 // bytes of the bound; negative after the reply that has exceeded it
 	work  int   // of the counted writes
+	owed  owedKeys
 }
 
 // mostPipelineWork is the work after which the rest of a pipeline is sent back. It belongs to the log format.
@@ -63,7 +64,7 @@ const mostPipelineWork = 16 * work.PerMilli
 func (c *replyCount) admit(cmd *Command, spec *Spec) bool {
 	switch {
 	case cmd.Counted:
-		c.full = c.full || !c.open || c.left < 0 || c.work > mostPipelineWork
+		c.full = c.full || c.owed.due || !c.open || c.left < 0 || c.work > mostPipelineWork
 		return !c.full
 	case cmd.OpensCount:
 		*c = replyCount{open: true, bound: int64(cmd.ReplyBound), left: int64(cmd.ReplyBound)}

@@ -20,6 +20,7 @@ type attempt struct {
 	outlasted bool // the read has overdrawn its budget
 	accesses  int  // to keys, counted already
 	riding    bool // see Store.Ride
+	memory    int  // the bound of that rider, in bytes
 	skipped   bool // the read goes to a view at once
 }
 
@@ -44,7 +45,7 @@ func (a *attempt) limit(b *work.Budget) {
 		b.Reset(0)
 	}
 	if a.riding {
-		b.LimitMemory(riderMemory)
+		b.LimitMemory(a.memory)
 	} else {
 		b.LimitMemory(attemptMemory)
 	}

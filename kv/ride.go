@@ -57,16 +57,25 @@ func visitRead(s *Spec, t *transaction, args [][]byte, visit func(key []byte)) (
 }
 
 // Ride executes a read between two commands of a slot, at the slot's log time. The read must be one that [Prepared.MayRide].
-// Like a logged command, it sees elements that blocked clients have not taken yet.
+// Like a logged command, it sees elements that blocked clients have not taken yet; see [Store.Yields].
 //
 // If the read takes long, needs a value from the disk, or onView is set, it returns as a [LongRead], and dst is unchanged.
 // If that read names all its keys, its view has only their shards.
 func (s *Store) Ride(dst, query []byte, onView bool) (reply []byte, long *LongRead) {
+	if onView {
+		return s.ride(dst, query, 0)
+	}
+	return s.ride(dst, query, riderMemory)
+}
+
+// ride is [Store.Ride] with the bytes of memory beyond which the read takes a view. Without any, it does so at once.
+func (s *Store) ride(dst, query []byte, memory int) (reply []byte, long *LongRead) {
 	waiters, timeIsBound := s.observers.waiters, s.leased.timeIsBound
 	s.observers.waiters = nil
 	s.leased.timeIsBound = false
 	s.attempt.riding = true
-	s.attempt.skipped = onView
+	s.attempt.skipped = memory == 0
+	s.attempt.memory = memory
 	reply, long, ok := s.QueryOrBegin(dst, s.logTime, query)
 	s.observers.waiters = waiters
 	s.leased.timeIsBound = timeIsBound

@@ -8,6 +8,7 @@ import (
 
 	"diskv/internal/ordered"
 	"diskv/internal/redis/resp"
+	"diskv/internal/release"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/work"
 )
@@ -48,6 +49,12 @@ type Waiter struct {
 	blocked    bool
 	leaving    bool
 	late       bool // the attempt follows the slot of its push
+	guessed    bool // the attempt follows a guess, and has not started yet
+
+	// Only for XREAD; see waiters_readers.go.
+	arrival   uint64 // the first serial
+	blockedAt uint64 // the newest slot when it has blocked
+	caught    []byte // the reply of a ride; nil: none
 }
 
 func compareWaiters(a, b *Waiter) int {
@@ -59,6 +66,7 @@ type waitQueue struct {
 	waitKind
 	key              *awaitedKey
 	idle             ordered.Tree[*Waiter] // without an attempt, in order
+	riders           ordered.Tree[*Waiter] // only if shared: the blocked readers that may ride, by arrival
 	members, blocked int
 	claimed          int64  // total demand of the attempts
 	emptyAt          uint64 // serial of the last attempt that has found nothing
@@ -97,12 +105,17 @@ type Waiters struct {
 	all     bool                // any key may have changed
 	sharded bool                // at the last step
 	targets map[databaseKey]int // of moves that follow their push in a later slot
-	newTree func() ordered.Tree[*Waiter]
+
+	newTree, newRiders func() ordered.Tree[*Waiter]
+	newestSlot         uint64 // of any store so far
+	catches            catches
 
 	ticket       int64
 	serial       uint64
 	bytes, limit int64
+	pops         int  // waiters that write
 	writes, late int  // attempts in the log, and the late ones of them
+	missed       bool // an attempt has found nothing since the last step
 	draining     bool // see Draining
 
 	chosen []*Waiter // their attempts start together
@@ -128,15 +141,19 @@ func (ws *Waiters) SetLimit(bytes int64) { ws.limit = bytes }
 // NewWaiters returns an empty set that may take limit bytes. It needs [Waiters.Follow] first.
 func NewWaiters(limit int64) *Waiters {
 	less := func(a, b *Waiter) bool { return compareWaiters(a, b) < 0 }
+	earlier := func(a, b *Waiter) bool { return a.arrival < b.arrival }
 	return &Waiters{
 		keys: make(map[databaseKey]*awaitedKey), targets: make(map[databaseKey]int),
-		newTree: ordered.Factory(keyspace.Degree, less), limit: limit,
+		newTree: ordered.Factory(keyspace.Degree, less), newRiders: ordered.Factory(keyspace.Degree, earlier), limit: limit,
 	}
 }
 
 // Follow sets the member's present store and role.
 func (ws *Waiters) Follow(s *Store, leading bool) {
 	ws.all = ws.all || s != ws.store
+	if ws.store != nil {
+		ws.newestSlot = max(ws.newestSlot, ws.store.Slot())
+	}
 	ws.store, ws.leading, s.observers.waiters = s, leading, ws
 }
 
@@ -152,6 +169,9 @@ func (ws *Waiters) Enter(w *Waiter, now int64) {
 		return
 	}
 	ws.bytes += w.size
+	if w.Write {
+		ws.pops++
+	}
 	if s := ws.store; !s.Sharded() {
 		s.stats.clusterCheck.recordWaiter(w, now/1000+s.wallOffset)
 	}
@@ -161,6 +181,7 @@ func (ws *Waiters) Enter(w *Waiter, now int64) {
 		w.Ticket = 1 // readers do not compete
 	}
 	w.Ticket, w.serial = cmp.Or(w.Ticket, max(ws.ticket+1, now)), ws.nextSerial()
+	w.arrival = w.serial
 	ws.ticket = max(ws.ticket, w.Ticket)
 	for _, key := range w.keys {
 		l := ws.queue(databaseKey{w.Command.DB, string(key)}, w.wants)
@@ -175,7 +196,7 @@ func (ws *Waiters) Enter(w *Waiter, now int64) {
 	}
 	ws.Step()
 	if !w.attempting {
-		w.block(nil)
+		ws.block(w, nil)
 	}
 }
 
@@ -197,11 +218,14 @@ func (ws *Waiters) queue(at databaseKey, from waitKind) *waitQueue {
 		}
 	}
 	l := &waitQueue{waitKind: from, key: k, idle: ws.newTree()}
+	if from.shared {
+		l.riders = ws.newRiders()
+	}
 	k.queues = append(k.queues, l)
 	return l
 }
 
-func (w *Waiter) block(ids []byte) {
+func (ws *Waiters) block(w *Waiter, ids []byte) {
 	if w.blocked {
 		return
 	}
@@ -211,6 +235,9 @@ func (w *Waiter) block(ids []byte) {
 	}
 	ids = bytes.Clone(ids)
 	w.Pin(ids)
+	if w.wants.shared {
+		ws.addReader(w)
+	}
 	w.Client.Blocked(ids)
 }
 
@@ -236,7 +263,12 @@ func (ws *Waiters) Expire(w *Waiter) {
 	ws.Leave(w)
 }
 
+// answer ends a wait. The reply of a ride replaces any later one.
 func (ws *Waiters) answer(w *Waiter, reply []byte) {
+	if w.caught != nil {
+		reply = w.caught
+	}
+	w.dropReader()
 	for _, l := range w.queues {
 		ordered.Of(l.idle).Delete(w)
 		if w.blocked {
@@ -251,6 +283,9 @@ func (ws *Waiters) answer(w *Waiter, reply []byte) {
 		}
 	}
 	ws.bytes -= w.size
+	if w.Write {
+		ws.pops--
+	}
 	w.queues = nil
 	w.Client.Answer(reply)
 }
@@ -279,7 +314,7 @@ func (ws *Waiters) Finish(w *Waiter, reply []byte) {
 		}
 	}
 	switch {
-	case !foundNothing:
+	case !foundNothing || w.caught != nil:
 		ws.answer(w, reply)
 	case w.leaving:
 		ws.answer(w, nil)
@@ -287,7 +322,7 @@ func (ws *Waiters) Finish(w *Waiter, reply []byte) {
 		for _, l := range w.queues {
 			ordered.Of(l.idle).ReplaceOrInsert(w)
 		}
-		w.block(bytes.TrimSpace(reply[1:]))
+		ws.block(w, bytes.TrimSpace(reply[1:]))
 	}
 }
 
@@ -318,6 +353,7 @@ func (ws *Waiters) recordChange(c *keyspace.Change) {
 		if k := ws.keys[databaseKey{c.DB.Number, string(c.Before.Key())}]; k != nil {
 			k.changed = ws.nextSerial()
 			ws.review(k)
+			ws.catches.noteFed(k)
 		}
 	}
 }
@@ -344,7 +380,7 @@ func (ws *Waiters) Step() (busy bool) {
 		for _, l := range slices.Clone(k.queues) {
 			if l.shared {
 				ws.serve(l, plenty)
-			} else if ordered.Of(l.idle).Len() > 0 {
+			} else if l.hasIdle() {
 				ws.serve(l, ws.supply(l)-l.claimed)
 			}
 		}
@@ -353,6 +389,8 @@ func (ws *Waiters) Step() (busy bool) {
 	started := ws.start(false)
 	busy = started || len(ws.pending) > 0
 	ws.effort = 0
+	ws.catches = catches{}
+	ws.missed = false
 	ws.draining = ws.draining && ws.leading && (busy || ws.writes > 0)
 	return busy
 }
@@ -367,18 +405,6 @@ func (ws *Waiters) chooseRefused(k *awaitedKey) {
 			}
 			return true
 		})
-	}
-}
-
-// Proposed follows the proposal of each other write. It attempts waiters in the same slot,
-// for the elements that the write will probably add. A pipeline shares the bound of one step.
-func (ws *Waiters) Proposed(p *Prepared, endsPipeline bool) {
-	if !ws.empty() {
-		ws.pushes = p.appendPushes(ws.pushes)
-		ws.start(true)
-	}
-	if endsPipeline {
-		ws.effort = 0
 	}
 }
 
@@ -406,6 +432,9 @@ func (ws *Waiters) serve(l *waitQueue, supply int64) {
 		case ws.effort >= stepBytes:
 			ws.review(l.key)
 			return
+		case w.caught != nil:
+			ws.effort += w.size - int64(len(w.caught)) // nobody copies the reply
+			ws.answer(w, w.caught)
 		case w.blocked && w.Write && w.Client.Gone():
 			ws.effort += w.size
 			ws.answer(w, nil)
@@ -448,54 +477,24 @@ func (ws *Waiters) start(withPush bool) (started bool) {
 				ws.late++
 			}
 			if w.target != nil {
-				ws.pushes = append(ws.pushes, push{w.Command.DB, w.target[0], TypeList, 1})
+				ws.pushes = append(ws.pushes, push{db: w.Command.DB, key: w.target[0], kind: TypeList, count: 1})
 				if w.late {
 					ws.targets[w.targetKey()]++
 				}
 			}
-			w.Client.Attempt(w.Command.Append(make([]byte, 0, w.Command.Size())), follows)
+			w.Client.Attempt(ws.encodeAttempt(w), follows)
 			follows, started = follows || w.Write, true
 		}
 	}
 	return started
 }
 
-func (ws *Waiters) servePush(f push) {
-	k := ws.keys[databaseKey{f.db, string(f.key)}]
-	if k == nil || ws.effort >= stepBytes {
-		return
-	}
-	for _, l := range slices.Clone(k.queues) {
-		ws.effort++
-		if l.kind == f.kind && !l.shared {
-			ws.serve(l, f.count)
-		}
-	}
+// encodeAttempt returns the command for the attempt that starts now. After a guess, it tells the state whether others wait.
+func (ws *Waiters) encodeAttempt(w *Waiter) []byte {
+	cmd := w.Command
+	cmd.othersWait = w.guessed && ws.store.has(release.WaitersFirst) && slices.ContainsFunc(w.queues, (*waitQueue).hasIdle)
+	w.guessed = false
+	return cmd.Append(make([]byte, 0, cmd.Size()))
 }
 
-// withholds reports whether a query must wait for attempts before it reads a key.
-func (ws *Waiters) withholds(db uint8, key []byte) bool {
-	if ws.empty() || !ws.leading {
-		return false
-	}
-	due := ws.targets[databaseKey{db, string(key)}] > 0
-	if k := ws.keys[databaseKey{db, string(key)}]; k != nil && !due {
-		queues := slices.Clone(k.queues) // a waiter may leave during a pause in Spend
-		due = slices.ContainsFunc(queues, func(l *waitQueue) bool {
-			unsettled := k.queued || ws.all || ordered.Of(l.idle).Len() < l.members
-			return unsettled && l.blocked > 0 && !l.shared && ws.store.budget.Spend(work.Key) && ws.supply(l) > 0
-		})
-	}
-	ws.draining = ws.draining || due
-	return due
-}
-
-// Waiting reports whether there are waiters. due means that the state may hold elements which
-// belong to blocked ones.
-func (ws *Waiters) Waiting() (some, due bool) {
-	return !ws.empty(), !ws.empty() && (ws.all || len(ws.pending) > 0 || ws.late > 0)
-}
-
-// Draining reports whether a query waits for attempts. New writes and waiters must then wait
-// too, or a steady flow of them could starve the query.
-func (ws *Waiters) Draining() bool { return ws.draining }
+func (l *waitQueue) hasIdle() bool { return ordered.Of(l.idle).Len() > 0 }

@@ -145,7 +145,7 @@ func TestWaitersAreServedInOrder(t *testing.T) {
 		"no group":     {group, readGroup, "XGROUP DESTROY s g", "NOGROUP[^;]*", 2},
 		"no stream":    {group, readGroup + ";" + readGroup, "FLUSHALL", "UNBLOCKED[^;]*;UNBLOCKED[^;]*", 2},
 		"history":      {group, "XREADGROUP GROUP g c BLOCK 0 STREAMS s 0", "", "s", 0},
-		"readers":      {"XADD s 1 f v", "XREAD BLOCK 0 STREAMS s $;XREAD BLOCK 0 STREAMS t s $ $;XREAD BLOCK 0 STREAMS s 2", "XADD s 2 f w", "s 2-0 f w;s 2-0 f w;blocked", 4},
+		"readers":      {"XADD s 1 f v", "XREAD BLOCK 0 STREAMS s $;XREAD BLOCK 0 STREAMS t s $ $;XREAD BLOCK 0 STREAMS s 2", "XADD s 2 f w", "s 2-0 f w;s 2-0 f w;blocked", 2},
 	} {
 		t.Run(name, func(t *testing.T) {
 			split := func(s string) []string { return strings.FieldsFunc(s, func(r rune) bool { return r == ';' }) }

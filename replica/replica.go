@@ -453,6 +453,7 @@ func (r *Replica) turn() error {
 	if err := r.work(); err != nil {
 		return err
 	}
+	r.takeIntake() // the dispatcher may have held the requests until this work
 	r.measurePace()
 	r.sendNotices()
 	if !r.leading {

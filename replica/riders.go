@@ -28,13 +28,19 @@ type riding interface {
 	Ride(dst, query []byte, onView bool) (reply []byte, long LongRead)
 }
 
+// yielding is a [riding] machine that may send a write back, so that blocked clients are served first.
+type yielding interface {
+	// Yields reports whether it does so with the next command. The riders of that command then wait for its repetition.
+	Yields(command []byte) bool
+}
+
 // sized is a [LongRead] that knows its bytes.
 type sized interface{ Memory() int64 }
 
 // maxRiderWork bounds the work of the riders of one allowance. All other queries wait for the end of their slot.
 const maxRiderWork = 4 << 20
 
-// carrierOf returns the carrier of the machine's next command, or nil. proposed is its token if it has no number.
+// carrierOf returns the carrier of the machine's next command, or nil if no riders run before it. proposed is its token if it has no number.
 func carrierOf(command []byte, proposed Token, s *sender.Sender, m *machine) carrier {
 	if m.riding == nil {
 		return nil
@@ -44,6 +50,12 @@ func carrierOf(command []byte, proposed Token, s *sender.Sender, m *machine) car
 		t = s.TokenAtItsPlace(command, m.origins())
 	}
 	c, _ := t.(carrier)
+	if c == nil {
+		return nil
+	}
+	if y, ok := m.riding.(yielding); ok && y.Yields(command) {
+		return nil
+	}
 	return c
 }
 

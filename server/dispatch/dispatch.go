@@ -87,7 +87,7 @@ func (d *Dispatcher) TakeBlocked() (change int) {
 }
 
 // Holds implements [replica.Dispatcher].
-func (d *Dispatcher) Holds() bool { return d.Waiters.Draining() }
+func (d *Dispatcher) Holds() bool { return d.Waiters.Draining() || d.Waiters.Owes() }
 
 // Waiting implements [replica.Dispatcher].
 func (d *Dispatcher) Waiting() (some, due bool) { return d.Waiters.Waiting() }
@@ -99,6 +99,10 @@ func (d *Dispatcher) Screen(command []byte) (replacement, refusal []byte) {
 	}
 	p, ok := kv.PrepareEncoded(command)
 	if !ok || p.Command.Purpose == kv.ForRefund {
+		return nil, nil
+	}
+	if !p.Write && !p.Command.Session.IsValid() { // a read that its pipeline has logged
+		d.space.passed += int64(p.Command.Size())
 		return nil, nil
 	}
 	p.Command.LowDisk = p.Command.LowDisk || d.NoRoom != "" && p.TakesLowDiskStamp(d.level)

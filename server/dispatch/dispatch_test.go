@@ -53,3 +53,12 @@ func TestDeletionsLeaveTheSpaceForAFlush(t *testing.T) {
 	s.measured(2<<20-1, 256<<20)
 	require.Negative(t, s.left().ForDeletions)
 }
+
+func TestLeaderLeavesALoggedReadAsItIs(t *testing.T) {
+	d := New(1 << 20)
+	d.FewReplicas = true
+	d.NoRoom = "OOM the disk is low"
+	replacement, refusal := d.Screen(encoded("GET k"))
+	require.Nil(t, replacement)
+	require.Nil(t, refusal)
+}

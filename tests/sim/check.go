@@ -452,6 +452,7 @@ func (c *checker) executed(m *machine, command, reply []byte) {
 	h, command, headed := origin.Cut(command)
 	if headed && first {
 		c.headed(h, reply)
+		c.noteMissed(h, command, reply)
 	}
 	switch {
 	case h.Kind == origin.Whole:

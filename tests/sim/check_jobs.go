@@ -26,6 +26,7 @@ type ledger struct {
 	all    []*job
 	queued map[string]int        // number of jobs, by queue
 	filled map[string]paxos.Slot // the last slot that added a job to the empty queue
+	missed missedQueues
 }
 
 // job is a unique element of a queue.

@@ -118,6 +118,7 @@ func (c *checker) ballotOf(e paxos.Entry, _ replica.Position) {
 func (c *checker) ran(m *machine, q *request, reply []byte, first bool) {
 	w, op, s := c.w, q.op, paxos.Slot(m.slot)
 	q.executed = q.executed || m.node == q.at && q.alive()
+	m.noteEntry(op, reply)
 	switch {
 	case !first:
 		return
@@ -141,6 +142,7 @@ func (c *checker) ran(m *machine, q *request, reply []byte, first bool) {
 		w.jobs.taken(op, reply)
 		return
 	}
+	w.jobs.checkPrecedence(m, op, reply)
 	if op.adds != nil {
 		w.jobs.added(m, op, reply)
 	}

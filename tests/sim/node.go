@@ -65,6 +65,7 @@ type node struct {
 	lease     paxos.ReadLease    // the same
 	reads     replica.ReadCounts // the same
 	numbering *numbering
+	reader    *streamReader // nil: none
 	caches    caches
 	link      *sourceLink // the newest of this process; nil: none
 

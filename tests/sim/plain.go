@@ -98,6 +98,9 @@ func (w *group) plainClient(d dice) {
 		}
 		ops := w.drawPipeline(d)
 		w.issued += len(ops)
+		if w.load.workers > 0 && ops[0].number%16 == 5 {
+			w.followStream(w.drawNode(d), w.drawNode(d))
+		}
 		w.pipeline(w.drawNode(d), ops, func() { w.plainClient(d) })
 	})
 }
@@ -113,13 +116,16 @@ func (w *group) drawPipeline(d dice) []*operation {
 		case reads:
 			ops[i] = w.plainRead(w.drawKey(d).name)
 		case w.load.workers > 0 && d.chance(0.3):
-			ops[i] = w.push(queues[d.IntN(len(queues))])
+			ops[i] = w.pushOrScript(queues[d.IntN(len(queues))])
 		default:
 			ops[i] = w.plainWrite(d)
 		}
 	}
 	if !reads && w.load.workers > 0 && ops[0].number%8 == 0 {
 		ops = slices.Insert(ops, len(ops)/2, w.literal(keyQueue, "BLPOP", emptyList, "0"))
+	}
+	if !reads && w.load.workers > 0 && ops[0].number%8 == 4 {
+		ops = append(w.misleadLeader(), ops...)
 	}
 	return ops
 }

@@ -15,7 +15,7 @@ import (
 //   - The next command that the member applies after a rider is its carrier.
 //   - The history has a rider directly before its carrier, in the order of the log. So it must show all earlier writes of its
 //     pipeline, and no later one. That also holds if it runs on a view, much later.
-//   - A rider has run when its member answers the carrier from its own execution.
+//   - A rider has run when its member answers the carrier from its own execution, unless that was sent back.
 //   - The other members do not run it, and must get the same state.
 //   - No write runs behind one of its pipeline that the store has sent back, or behind a counted pop that has to wait.
 
@@ -131,7 +131,7 @@ func (m *machine) checkCarrier(command []byte) {
 // checkRiders checks the riders of a write that has its outcome.
 func (c *checker) checkRiders(q *request, r replica.Reply) {
 	switch {
-	case q.nextRider == len(q.riders):
+	case q.nextRider == len(q.riders), sentBack(r.Data):
 	case r.Outcome == replica.Done && q.executed:
 		c.w.fail("member %d has executed %v without its riders", q.at.id, q.op)
 	case r.Outcome == replica.Done && q.slot != 0:

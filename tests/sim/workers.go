@@ -203,6 +203,7 @@ func (t *wait) end() {
 // dropClients ends the requests and waits of a process that has died.
 func (n *node) dropClients() {
 	w := n.w
+	n.reader = nil
 	w.open = slices.DeleteFunc(w.open, func(q *request) bool { return q.at == n })
 	for _, t := range slices.Clone(w.waits) {
 		if t.at == n {

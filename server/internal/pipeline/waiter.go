@@ -324,7 +324,7 @@ func (w *waiter) refundLater() {
 	}
 }
 
-func (m *Member) holdsWaiters() bool { return m.Dispatcher.Holds() || m.unsent.overdrawn() }
+func (m *Member) holdsWaiters() bool { return m.Dispatcher.Waiters.Draining() || m.unsent.overdrawn() }
 
 // enterHeldWaits begins the waits that nothing holds any more. It runs on the event loop.
 func (m *Member) enterHeldWaits(r *replica.Replica) {
