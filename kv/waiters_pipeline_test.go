@@ -212,6 +212,15 @@ func TestTheRepliesOfRidingReadersAreBounded(t *testing.T) {
 	require.GreaterOrEqual(t, l.attempts, readers-1-4<<20/size)
 }
 
+func TestAReaderRidesOnALargeEntry(t *testing.T) {
+	l := newLeaderAt(t, release.Current)
+	states := l.block("XREAD BLOCK 0 STREAMS k $")
+	l.proposePipeline(`EVAL "redis.call('XADD', 'k', 1, 'f', string.rep('v', 3000000))" 0`)
+	l.slots[0] = append(l.slots[0], func() { l.store.Apply(nil, new(l.prepare("DEL k")).Command.Append(nil)) })
+	l.settle()
+	require.Len(t, states(), len("k 1-0 f ")+3_000_000)
+}
+
 func TestOthersWaitGoldenBytes(t *testing.T) {
 	golden := []byte("\x09\x01\x40\x00\x00\x00\x00\x03\x00\x00\x00\x05\x00\x00\x00BLPOP\x01\x00\x00\x00k\x01\x00\x00\x000")
 	cmd, err := kv.DecodeCommand(golden)

@@ -18,7 +18,8 @@ import (
 //  3. A ride that finds nothing, fails or exceeds a bound leaves the reader to its next attempt.
 
 const (
-	// maxCaughtBytes bounds the replies of the rides between two steps, and maxCatchWork their work.
+	// maxCaughtBytes bounds the replies of the rides between two steps, and maxCatchWork their work. The last ride may
+	// take as much again.
 	maxCaughtBytes = 4 << 20
 	maxCatchWork   = 16 * work.PerMilli
 )
@@ -96,14 +97,16 @@ func (ws *Waiters) ride(w *Waiter) (again bool) {
 		c.work += work.Visit
 		return true
 	}
-	before := s.work
+	before, allowance := s.work, s.attempt.units
+	s.attempt.units = maxCatchWork
 	reply, long := s.ride(nil, w.Command.Append(nil), maxCaughtBytes)
+	s.attempt.units = allowance
 	c.work += s.work - before
 	s.work = before // no part of the slot's work
 	switch {
 	case long != nil:
 		long.Close()
-		c.work += maxCatchWork / 16 // for the view
+		c.work += work.PerMilli // for the view
 		return false
 	case StillWaits(reply):
 		return true

@@ -152,7 +152,6 @@ func (m *machine) Begin(slot uint64, logTime int64) {
 // Apply implements replica.StateMachine.
 func (m *machine) Apply(dst, command []byte) []byte {
 	m.checkCarrier(command)
-	m.prepareRide()
 	m.commands++
 	start, stalled := len(dst), m.store != nil && m.store.Stalled() != 0
 	if !stalled {

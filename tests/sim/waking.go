@@ -164,13 +164,6 @@ func (t *streamReader) awaitsEntry(m *machine) bool {
 	return t != nil && t.machine == m && m.slot > t.slot && t.due == nil
 }
 
-// prepareRide undoes the random allowance of the last query, with which a reader could not ride.
-func (m *machine) prepareRide() {
-	if m.node.reader.awaitsEntry(m) {
-		m.store.SetReadAllowance(0)
-	}
-}
-
 // noteEntry handles the execution of a request at any member.
 func (m *machine) noteEntry(op *operation, reply []byte) {
 	t := m.node.reader
